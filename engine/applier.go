@@ -129,6 +129,7 @@ func (a *Applier) run(call *shard.Call) (err error) {
 	call.BeginClient(&a.client, &a.w)
 	defer call.EndClient()
 	if len(a.commands) > 1 {
+		call.MakeRoom()
 		call.BeginUnit()
 		defer call.EndUnit()
 	}

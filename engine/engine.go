@@ -54,6 +54,7 @@ type Engine struct {
 	Accounts *Accounts
 	Refusals Refusals
 	limits   limits
+	eviction eviction
 	sampler  sampler
 
 	transfers transfers
@@ -178,10 +179,14 @@ func New(o Options) (*Engine, error) {
 		ExpiryBatch:    o.Config.MaxKeysPerTTLCheck,
 
 		EventClasses: e.events.classes,
-		Hooks:        shard.Hooks{Effects: o.Effects, Slow: e.slow, Read: e.remember, Event: e.events.happened},
+		Hooks: shard.Hooks{
+			Effects: o.Effects, Slow: e.slow, Read: e.remember, Event: e.events.happened,
+			OtherBytes: e.otherBytes, MayEvict: e.mayEvict,
+		},
 	})
 	e.foreignOnly = !e.Params.Bool("shard-inline")
 	e.limits.watch(e)
+	e.followEvictionSettings()
 	e.clients.init()
 	e.states = make(map[string]any)
 	for i := range o.Families {

@@ -75,7 +75,7 @@ func (s *Session) dispatch(args [][]byte) bool {
 func (s *Session) plain(c *Command) bool {
 	e := s.engine
 	return s.multi == nil && s.reply == replyOn && s.unlimited() && !s.restricted && s.caching == cachingAsUsual && c.Flags&(Long|Protected|Blocking|travels) == 0 && c.Start == nil &&
-		e.closed.load()&^closedTo(c.Flags) == 0 && !e.pause.any() && !e.Monitors.any() && (c.Flags&DenyOOM == 0 || e.limits.maxMemory.Load() == 0) &&
+		e.closed.load()&^closedTo(c.Flags) == 0 && !e.pause.any() && !e.Monitors.any() && (c.Flags&DenyOOM == 0 || e.limits.maxMemory.Load() == 0 || e.Shards.Evicts()) &&
 		(c.Flags&Write == 0 || !e.limits.replicasMissing() && e.writesRefused.Load() == nil)
 }
 
@@ -114,7 +114,7 @@ func (s *Session) gate(c *Command, args [][]byte) error {
 			flags |= m.flags // EXEC does what is queued
 		}
 	}
-	if max := e.limits.maxMemory.Load(); max > 0 && (flags&DenyOOM != 0 || queued) && e.memory() > max {
+	if (flags&DenyOOM != 0 || queued) && e.outOfMemory() {
 		return resp.ErrOOM
 	}
 	if flags&Write != 0 {
@@ -143,14 +143,20 @@ func (s *Session) gate(c *Command, args [][]byte) error {
 	return nil
 }
 
-// body is the handler of a command that is about to run with a call; if the system has no
-// memory for what the command may store, it is one that says so.
+// body is the handler of a command that is about to run with a call. It makes room for what the
+// command may store; if there is none, the handler is one that says so.
 func (c *Command) body(call *shard.Call) shard.Handler {
-	if c.Flags&DenyOOM != 0 && call.ReserveArgs() != nil {
+	switch {
+	case c.Flags&DenyOOM == 0:
+	case !call.MakeRoom():
+		return refuseOverLimit
+	case call.ReserveArgs() != nil:
 		return refuseMemory
 	}
 	return c.Run
 }
+
+func refuseOverLimit(*shard.Call) error { return shard.Rejected{Reply: resp.ErrOOM} }
 
 func refuseMemory(*shard.Call) error { return resp.ErrNoMemory }
 

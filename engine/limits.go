@@ -13,6 +13,7 @@ import (
 // single atomic load finds them. CONFIG SET changes them.
 type limits struct {
 	maxMemory     *atomic.Int64
+	clientsMemory *atomic.Int64 // see clientsMax
 	bulkBytes     *atomic.Int64
 	inputBytes    *atomic.Int64
 	timeout       *atomic.Int64
@@ -45,6 +46,7 @@ var unauthenticated = resp.UnauthLimits
 func (l *limits) watch(e *Engine) {
 	p := e.Params
 	l.maxMemory = p.Int64("maxmemory")
+	l.clientsMemory = p.Int64("maxmemory-clients")
 	l.bulkBytes = p.Int64("proto-max-bulk-len")
 	l.inputBytes = p.Int64("client-query-buffer-limit")
 	l.timeout = p.Int64("timeout")

@@ -45,6 +45,7 @@ func (s *Session) occupy(r room, bytes int) {
 		if more <= -workBytes {
 			s.engine.clients.released.Add(uint64(-more))
 		}
+		s.limitClients()
 	}
 }
 
@@ -61,6 +62,7 @@ func (s *Session) engage(p *pending, bytes int) {
 		p.room = int64(bytes)
 		s.info.rooms[roomWork].Add(p.room)
 		s.engine.clients.bytes.Add(p.room)
+		s.limitClients()
 	}
 }
 
@@ -70,6 +72,7 @@ func (s *Session) disengage(p *pending) {
 		s.info.rooms[roomWork].Add(-p.room)
 		s.engine.clients.bytes.Add(-p.room)
 		p.room = 0
+		s.limitClients()
 	}
 }
 
@@ -90,8 +93,13 @@ func (i *sessionInfo) held() (n int64) {
 	return n
 }
 
-// memory is what counts towards max_memory: the dataset, clients with what they hold, and the sources
-// of scripts and functions. What RENAME or MOVE copy counts once.
-func (e *Engine) memory() int64 {
-	return e.Shards.Bytes() - e.Shards.Passing() + e.clients.bytes.Load() + e.clients.count.Load()*SessionBytes + e.SourceBytes.Load()
+// memory is what counts towards max_memory: the dataset and otherBytes.
+func (e *Engine) memory() int64 { return e.Shards.Used() }
+
+// otherBytes is shard.Hooks.OtherBytes.
+func (e *Engine) otherBytes() int64 { return e.heldBytes() + e.countedOverhead() }
+
+// heldBytes is what clients occupy with what they hold, and the sources of scripts and functions.
+func (e *Engine) heldBytes() int64 {
+	return e.clients.bytes.Load() + e.clients.count.Load()*SessionBytes + e.SourceBytes.Load()
 }

@@ -45,6 +45,8 @@ func (e *Engine) WriteMetrics(w io.Writer) {
 	m.value("hyperkv_expired_total", `kind="key"`, float64(stats.Expired))
 	m.value("hyperkv_expired_total", `kind="member"`, float64(stats.ExpiredMembers))
 	m.lag(&stats)
+	m.eviction(e, &stats)
+	m.lookups(stats.Databases)
 	m.errors(stats.Errors)
 	m.databases(stats.Databases)
 	m.single("hyperkv_memory_max_bytes", "gauge", "The limit on memory, 0 for none.", float64(e.limits.maxMemory.Load()))
@@ -86,6 +88,29 @@ func (m metricsWriter) lag(stats *shard.Stats) {
 	}
 	m.value(name+"_sum", "", float64(stats.LagSumMillis)/1000)
 	m.value(name+"_count", "", float64(count))
+}
+
+func (m metricsWriter) eviction(e *Engine, stats *shard.Stats) {
+	m.family("hyperkv_eviction_policy_info", "gauge", "The eviction policy in force.")
+	m.value("hyperkv_eviction_policy_info", fmt.Sprintf("policy=%q", e.Shards.Rules().Policy), 1)
+	m.single("hyperkv_evicted_keys_total", "counter", "Keys removed to make room.", float64(stats.Evicted))
+	m.single("hyperkv_evicted_clients_total", "counter", "Clients closed because of maxmemory-clients.", float64(e.Totals.EvictedClients.Load()))
+	m.single("hyperkv_eviction_seconds_total", "counter", "Time spent on evicting keys.", float64(stats.EvictedNanos)/1e9)
+	_, exceeded := e.Shards.Exceeded()
+	m.single("hyperkv_eviction_exceeded_seconds_total", "counter", "Time for which memory has stayed above the limit.", exceeded.Seconds())
+	m.single("hyperkv_evicted_last_idle_seconds", "gauge", "How long the key that was evicted last had not been used.", float64(e.Shards.VictimIdle()))
+	m.single("hyperkv_memory_counted_bytes", "gauge", "Memory that counts towards the limit.", float64(e.memory()))
+}
+
+func (m metricsWriter) lookups(databases []shard.DatabaseStats) {
+	const name = "hyperkv_db_reads_total"
+	m.family(name, "counter", "Reads by database, and by whether they found their key.")
+	for i, db := range databases {
+		if db.Hits+db.Misses > 0 || i == 0 {
+			m.value(name, fmt.Sprintf(`db="%d",result="hit"`, i), float64(db.Hits))
+			m.value(name, fmt.Sprintf(`db="%d",result="miss"`, i), float64(db.Misses))
+		}
+	}
 }
 
 func (m metricsWriter) errors(errors map[string]uint64) {

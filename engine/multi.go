@@ -395,6 +395,7 @@ func (t *execution) run(call *shard.Call, w *resp.Writer, counter *shard.Command
 	start := clock.Monotonic()
 	call.BeginClient(&s.client, w)
 	defer call.EndClient()
+	call.MakeRoom() // first: a watched key may go. The gate has refused what can get none.
 	failed := false
 	if set := s.client.Watch; set != nil {
 		failed = set.Dirty()

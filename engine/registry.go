@@ -21,6 +21,8 @@ type registry struct {
 	subscribers atomic.Int64
 	bytes       atomic.Int64  // what all hold; see memory.go
 	released    atomic.Uint64 // what they have held and given up, as far as it came in large pieces
+	charged     atomic.Int64  // what counts towards maxmemory-clients
+	evicting    sync.Mutex    // held by who disconnects clients for that
 }
 
 func (r *registry) init() { r.sessions = make(map[int64]*Session) }
@@ -44,6 +46,8 @@ func (r *registry) remove(s *Session) {
 	r.mu.Unlock()
 	if listed {
 		r.count.Add(-1)
+		s.info.gone.Store(true)
+		s.charge()
 	}
 }
 

@@ -275,10 +275,9 @@ func (r *ScriptRun) run(t *longTask, call *shard.Call, c *Command, args [][]byte
 	e := s.engine
 	r.Engine, r.Session, r.Command, r.Args, r.Reply, r.Database = e, s, c, args, w, db
 	r.task, r.call = t, call
-	max := e.limits.maxMemory.Load()
 	r.messages = nil
 	r.scriptOutcome = scriptOutcome{}
-	r.Wandered, r.wrote, r.undoes, r.poor = false, false, false, max > 0 && e.memory() > max
+	r.Wandered, r.wrote, r.undoes, r.poor = false, false, false, e.outOfMemory()
 	r.all = len(t.shards) == len(e.Shards.Shards)
 	if r.held == nil {
 		r.held = make([]bool, len(e.Shards.Shards))

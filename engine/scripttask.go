@@ -269,6 +269,7 @@ func (t *scriptTask) performOne(c *scriptCall) error {
 	t.kind = kindOf(c.command)
 	began := t.at
 	r := &t.script
+	call.MakeRoom() // if there is none, the script finds itself poor
 	call.BeginUnit()
 	err := r.run(&t.longTask, call, c.command, t.argsOf(c), &t.writer, s.db)
 	call.EndUnit()

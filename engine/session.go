@@ -136,6 +136,8 @@ type sessionInfo struct {
 	rooms                     [rooms]atomic.Int64
 	bytesIn, bytesOut         atomic.Uint64
 	commands                  atomic.Uint64
+	charged                   atomic.Int64 // see Session.charge
+	gone                      atomic.Bool  // from the registry
 	killed                    atomic.Bool
 	blocking                  atomic.Pointer[blocking] // the wait that Unblock may end
 	watch                     atomic.Pointer[shard.WatchSet]
@@ -306,7 +308,10 @@ func (s *Session) SetNoTouch(on bool) {
 }
 
 // SetNoEvict exempts the client from client eviction.
-func (s *Session) SetNoEvict(on bool) { s.setFlag(flagNoEvict, on) }
+func (s *Session) SetNoEvict(on bool) {
+	s.setFlag(flagNoEvict, on)
+	s.limitClients()
+}
 
 // Shard returns what shards know of the client.
 func (s *Session) Shard() *shard.Client { return &s.client }
@@ -369,6 +374,7 @@ func (s *Session) tick(millis int64) {
 		return
 	}
 	s.checkOutput(millis)
+	s.limitClients()
 	if w := s.info.watch.Load(); w != nil && s.hold != holdExec { // which ends it
 		s.occupy(roomWatch, w.Bytes())
 	}

@@ -89,6 +89,8 @@ type Call struct {
 	wait    *Wait
 	blocked bool
 
+	used uint64 // the hash of the key that the command has used last
+
 	reserved int // of Reserve, until the command is over
 
 	changes int // how many mutations this command made so far
@@ -134,7 +136,7 @@ func (c *Call) EndClient() { c.Reply, c.Client = nil, nil }
 func (c *Call) Begin(database int, args [][]byte) {
 	c.Args = args
 	c.DB = DB{call: c, Number: database}
-	c.changes, c.counted = 0, 0
+	c.changes, c.counted, c.used = 0, 0, 0
 	c.FirstKey, c.Part, c.Page = 0, false, nil
 	c.wait, c.blocked = nil, false
 	c.Keys, c.nextKey, c.Near = nil, 0, 0

@@ -114,12 +114,12 @@ func (d DB) collection(s *Shard, hash uint64, key []byte, e keyspace.Entry) *Col
 func (d DB) Open(key []byte, t object.Type) (*Collection, error) {
 	s, hash, e := d.find(key)
 	if !e.Exists() {
-		s.stats.misses++
+		s.stats.lookupsIn(d.Number).misses++
 		d.call.EventIn(d.Number, EventMiss, "keymiss", key)
 		return nil, nil
 	}
-	s.stats.hits++
-	d.touch(e)
+	s.stats.lookupsIn(d.Number).hits++
+	d.call.touch(s, hash, e, true)
 	if _, err := typed(e, t); err != nil {
 		return nil, err
 	}
@@ -133,7 +133,7 @@ func (d DB) OpenForWrite(key []byte, t object.Type) (*Collection, error) {
 	if !e.Exists() {
 		return nil, nil
 	}
-	d.touch(e)
+	d.call.touch(s, hash, e, false)
 	if _, err := typed(e, t); err != nil {
 		return nil, err
 	}

@@ -36,23 +36,23 @@ func (d DB) find(key []byte) (s *Shard, hash uint64, e keyspace.Entry) {
 
 // Lookup finds a key that is read: it counts a hit or a miss and notes the access.
 func (d DB) Lookup(key []byte) keyspace.Entry {
-	s, _, e := d.find(key)
+	s, hash, e := d.find(key)
 	if !e.Exists() {
-		s.stats.misses++
+		s.stats.lookupsIn(d.Number).misses++
 		d.call.EventIn(d.Number, EventMiss, "keymiss", key)
 		return e
 	}
-	s.stats.hits++
-	d.touch(e)
+	s.stats.lookupsIn(d.Number).hits++
+	d.call.touch(s, hash, e, true)
 	return e
 }
 
 // LookupWrite finds a key that is about to be changed: the access is noted, the
 // hit statistics are left alone.
 func (d DB) LookupWrite(key []byte) keyspace.Entry {
-	_, _, e := d.find(key)
+	s, hash, e := d.find(key)
 	if e.Exists() {
-		d.touch(e)
+		d.call.touch(s, hash, e, false)
 	}
 	return e
 }
@@ -77,9 +77,9 @@ func (d DB) Held(key []byte) keyspace.Entry {
 func (d DB) Look(key []byte) keyspace.Entry {
 	s, _, e := d.find(key)
 	if e.Exists() {
-		s.stats.hits++
+		s.stats.lookupsIn(d.Number).hits++
 	} else {
-		s.stats.misses++
+		s.stats.lookupsIn(d.Number).misses++
 		d.call.EventIn(d.Number, EventMiss, "keymiss", key)
 	}
 	return e
@@ -87,19 +87,6 @@ func (d DB) Look(key []byte) keyspace.Entry {
 
 // Exists says whether key is there; it is Look.
 func (d DB) Exists(key []byte) bool { return d.Look(key).Exists() }
-
-func (d DB) touch(e keyspace.Entry) {
-	if d.call.Client != nil && d.call.Client.NoTouch {
-		return
-	}
-	if now := AccessClock(d.call.Clock); e.Access() != now {
-		e.SetAccess(now)
-	}
-}
-
-// AccessClock is the 24-bit access time kept with every key: seconds, which
-// wrap after 194 days as Redis' LRU clock does.
-func AccessClock(nowMillis int64) uint32 { return uint32(nowMillis/1000) & 0xffffff }
 
 // String is Lookup for a key that must hold a string if it is there.
 func (d DB) String(key []byte) (keyspace.Entry, error) { return typed(d.Lookup(key), object.String) }

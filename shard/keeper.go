@@ -10,7 +10,7 @@ import (
 )
 
 // keeper is the goroutine of one shard. It takes the turn like everyone else,
-// for what no event loop should do: deadlines, long commands, compaction, and
+// for what no event loop should do: deadlines, long commands, eviction, compaction, and
 // whatever a loop left in the mailbox because it had run enough.
 type keeper struct {
 	wake    chan struct{}
@@ -61,6 +61,7 @@ func (s *Shard) keep() {
 		select {
 		case <-s.keeper.wake:
 			s.sweepMailbox()
+			s.eviction.post(s)
 			if s.upkeep.rounds.Load() > 0 {
 				giveWay()
 				s.upkeep.post(s)
@@ -141,6 +142,9 @@ func (u *upkeep) post(s *Shard) {
 
 // RunOn implements Job: one slice.
 func (u *upkeep) RunOn(s *Shard) {
+	if u.rounds.Load() == upkeepRounds {
+		s.reviewEviction()
+	}
 	if s.forgetWatches() || s.compact() {
 		u.rounds.Add(-1)
 	} else {
@@ -207,9 +211,7 @@ func (s *Shard) compact() (more bool) {
 		}
 		for db.Sweeping() || db.Compact(compactRecords) {
 			if db.Sweeping() {
-				pending := db.Unswept()
-				db.Sweep(sweepLeaves)
-				s.stats.lazyFreed += uint64(pending - db.Unswept())
+				s.sweep(db)
 			}
 			if clock.Monotonic()-start > upkeepSliceNanos {
 				s.stats.touch(number)
@@ -219,4 +221,11 @@ func (s *Shard) compact() (more bool) {
 		s.stats.touch(number)
 	}
 	return false
+}
+
+// sweep takes one step in freeing what deleted collections have left.
+func (s *Shard) sweep(db *keyspace.DB) {
+	pending := db.Unswept()
+	db.Sweep(sweepLeaves)
+	s.stats.lazyFreed += uint64(pending - db.Unswept())
 }

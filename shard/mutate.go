@@ -60,13 +60,13 @@ func (d DB) mutateInto(m *mutation) keyspace.Entry {
 		d.call.EventIn(d.Number, EventNew, "new", m.key)
 	}
 	s.by = d.call.Client
-	e := s.apply(d.Number, hash, m, AccessClock(d.call.Clock))
+	e := s.apply(d.Number, hash, m, d.accessAfter(s, hash, m))
 	s.by = nil
 	return e
 }
 
 // apply is the one path on which a key changes, whoever wants it: a command,
-// expiry, replay. Everybody who has to know of changes is told here, see Observer;
+// expiry, eviction, replay. Everybody who has to know of changes is told here, see Observer;
 // then the database changes, the keeper's timer is set, and the size is to be
 // published. Owned by the turn.
 func (s *Shard) apply(database int, hash uint64, m *mutation, access uint32) (e keyspace.Entry) {

@@ -7,6 +7,7 @@ import (
 
 	"hyperkv/internal/clock"
 	"hyperkv/internal/invariant"
+	"hyperkv/shard/evict"
 	"hyperkv/shard/keyspace"
 	"hyperkv/shard/object"
 )
@@ -32,6 +33,8 @@ type Shard struct {
 	watched   watchTable
 	waiting   waitTable
 	expiry    expiry
+	eviction  eviction
+	footprint footprint
 	stats     stats
 	random    uint64 // state of the generator behind Call.Random
 	keeper    keeper
@@ -74,6 +77,11 @@ type Hooks struct {
 	Read func(c *Call)
 	// Slow receives a command that took longer than the slow log allows.
 	Slow func(c *Call, nanos int64)
+	// OtherBytes is what counts towards the Limit beside the dataset. It is also called without a turn.
+	OtherBytes func() int64
+	// MayEvict says whether keys may be evicted now; without it they may unless expiry is held. It is also
+	// called without a turn.
+	MayEvict func() bool
 }
 
 // A Set is all shards of one process. It is immutable apart from what its
@@ -118,6 +126,10 @@ type Set struct {
 
 	// limits are the sizes up to which collections are packed.
 	limits atomic.Pointer[object.Limits]
+
+	limit      atomic.Pointer[Limit] // on memory; never nil
+	exceeded   exceededTime
+	victimIdle atomic.Int64
 
 	inline bool
 
@@ -172,6 +184,7 @@ func newSet(o Options) *Set {
 		set.expiryBatch = expiryBatchDefault
 	}
 	set.SetLimits(object.DefaultLimits)
+	set.limit.Store(&Limit{Rules: evict.NewRules()})
 	set.SlowNanos.Store(-1)
 	set.ActiveExpiry.Store(true)
 	for i := range o.Shards {
@@ -185,12 +198,15 @@ func newSet(o Options) *Set {
 		s.stats.init(o.Commands)
 		s.stats.public.databases = make([]publicDatabase, o.Databases)
 		s.stats.averageTTL = make([]int64, o.Databases)
+		s.stats.lookups = make([]lookups, o.Databases)
+		s.footprint.databases = make([]size, o.Databases)
 		s.keeper.init()
 		s.expiry.init()
 		set.Shards = append(set.Shards, s)
 	}
 	for i, s := range set.Shards {
 		s.call.Bind(set, set.Shards[i:i+1]...)
+		s.newChooser(set.Rules())
 	}
 	return set
 }
@@ -203,6 +219,7 @@ func (set *Set) Close() {
 		<-s.keeper.stopped
 	}
 	for _, s := range set.Shards {
+		s.eviction.chooser.Close()
 		for i, db := range s.databases {
 			if db != nil {
 				db.Close()

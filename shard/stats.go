@@ -174,8 +174,10 @@ type stats struct {
 	commands *CommandCounter
 	errors   map[string]uint64 // by prefix; copied to public when it changes
 
-	hits, misses uint64
-	expiredKeys  uint64
+	lookups               []lookups // by database
+	looked                uint64    // databases whose lookups have changed since the last publish, as bits
+	evicted, evictedNanos uint64
+	expiredKeys           uint64
 	// expiredMembers counts members of collections.
 	expiredMembers uint64
 	lazyFreed      uint64 // large collections that were freed after their keys
@@ -190,17 +192,22 @@ type stats struct {
 	public publicStats
 }
 
+// lookups counts reads that have found their key, and those that have not.
+type lookups struct{ hits, misses int64 }
+
 type publicStats struct {
-	hits, misses, expired, dirty, lagSum atomic.Uint64
-	lazyFreed                            atomic.Uint64
-	waitingKeys, waitingOnDeletion       atomic.Int64
-	expiredMembers                       atomic.Uint64
-	lag                                  [LagBuckets]atomic.Uint64
-	errors                               atomic.Pointer[map[string]uint64]
-	databases                            []publicDatabase
+	evicted, evictedNanos          atomic.Uint64
+	expired, dirty, lagSum         atomic.Uint64
+	lazyFreed                      atomic.Uint64
+	waitingKeys, waitingOnDeletion atomic.Int64
+	expiredMembers                 atomic.Uint64
+	lag                            [LagBuckets]atomic.Uint64
+	errors                         atomic.Pointer[map[string]uint64]
+	databases                      []publicDatabase
 }
 
 type publicDatabase struct {
+	hits, misses                               atomic.Int64
 	keys, volatile, bytes, averageTTL, unswept atomic.Int64
 	withMembers, nodes                         atomic.Int64 // nodes: bytes of what large collections have
 }
@@ -237,6 +244,11 @@ func ErrorPrefix(err error) string {
 
 func (st *stats) touch(database int) { st.touched |= 1 << min(database, databasesTracked) }
 
+func (st *stats) lookupsIn(database int) *lookups {
+	st.looked |= 1 << min(database, databasesTracked)
+	return &st.lookups[database]
+}
+
 func (st *stats) expired(lagMillis int64) {
 	st.expiredKeys++
 	st.lagChanged = true
@@ -259,12 +271,11 @@ func (s *Shard) publish() {
 	if len(st.commands.dirty) != 0 {
 		st.commands.Publish()
 	}
-	if st.hits != st.public.hits.Load() {
-		st.public.hits.Store(st.hits)
-	}
-	if st.misses != st.public.misses.Load() {
-		st.public.misses.Store(st.misses)
-	}
+	s.eachDatabase(st.looked, func(n int) {
+		storeChanged(&st.public.databases[n].hits, st.lookups[n].hits)
+		storeChanged(&st.public.databases[n].misses, st.lookups[n].misses)
+	})
+	st.looked, s.eviction.ceiling = 0, 0
 	if st.errorsChanged {
 		st.errorsChanged = false
 		errors := make(map[string]uint64, len(st.errors))
@@ -282,6 +293,11 @@ func (s *Shard) publish() {
 	if st.touched == 0 {
 		return
 	}
+	s.publishFootprint()
+	if st.evictedNanos != st.public.evictedNanos.Load() {
+		st.public.evicted.Store(st.evicted)
+		st.public.evictedNanos.Store(st.evictedNanos)
+	}
 	st.public.dirty.Store(st.dirty)
 	st.public.lazyFreed.Store(st.lazyFreed)
 	st.public.expiredMembers.Store(st.expiredMembers)
@@ -293,16 +309,7 @@ func (s *Shard) publish() {
 			st.public.lag[i].Store(n)
 		}
 	}
-	for touched := st.touched; touched != 0; touched &= touched - 1 {
-		first := bits.TrailingZeros64(touched)
-		last := first
-		if first == databasesTracked {
-			last = len(s.databases) - 1
-		}
-		for n := first; n <= last; n++ {
-			s.publishDatabase(n)
-		}
-	}
+	s.eachDatabase(st.touched, s.publishDatabase)
 	st.touched = 0
 }
 
@@ -318,18 +325,20 @@ func (s *Shard) publishDatabase(n int) {
 		to.unswept.Store(0)
 		return
 	}
-	to.keys.Store(int64(db.Len()))
-	to.volatile.Store(int64(db.Volatile()))
-	to.withMembers.Store(int64(db.WithMembers()))
-	to.bytes.Store(db.Bytes())
-	to.nodes.Store(db.Nodes().Bytes())
-	to.averageTTL.Store(s.stats.averageTTL[n])
-	to.unswept.Store(int64(db.Unswept()))
+	storeChanged(&to.keys, int64(db.Len()))
+	storeChanged(&to.volatile, int64(db.Volatile()))
+	storeChanged(&to.withMembers, int64(db.WithMembers()))
+	storeChanged(&to.bytes, s.footprint.databases[n].bytes)
+	storeChanged(&to.nodes, db.Nodes().Bytes())
+	storeChanged(&to.averageTTL, s.stats.averageTTL[n])
+	storeChanged(&to.unswept, int64(db.Unswept()))
 }
 
 // Stats is what a shard has counted, as of the end of its last turn.
 type Stats struct {
 	Hits, Misses, Expired, Dirty uint64
+	// Evicted counts keys, and EvictedNanos the time that it took.
+	Evicted, EvictedNanos uint64
 	// ExpiredMembers counts members of collections, as Expired does keys.
 	ExpiredMembers uint64
 	// LazyFreed counts large collections that were freed after their keys were
@@ -347,6 +356,7 @@ type Stats struct {
 // DatabaseStats is the size of one database on one shard.
 type DatabaseStats struct {
 	Keys, Volatile, Bytes int64
+	Hits, Misses          int64
 	// WithMembers is how many collections have members that expire.
 	WithMembers int64
 	// TTLSum is the average time to live in milliseconds times Volatile, so that
@@ -365,8 +375,8 @@ func (d DatabaseStats) AverageTTL() int64 {
 // Stats adds what the shard has published to sum. Safe for concurrent use.
 func (s *Shard) Stats(sum *Stats) {
 	p := &s.stats.public
-	sum.Hits += p.hits.Load()
-	sum.Misses += p.misses.Load()
+	sum.Evicted += p.evicted.Load()
+	sum.EvictedNanos += p.evictedNanos.Load()
 	sum.Expired += p.expired.Load()
 	sum.ExpiredMembers += p.expiredMembers.Load()
 	sum.Dirty += p.dirty.Load()
@@ -389,6 +399,11 @@ func (s *Shard) Stats(sum *Stats) {
 		sum.Databases = make([]DatabaseStats, len(p.databases))
 	}
 	for i := range p.databases {
+		hits, misses := p.databases[i].hits.Load(), p.databases[i].misses.Load()
+		sum.Databases[i].Hits += hits
+		sum.Databases[i].Misses += misses
+		sum.Hits += uint64(hits)
+		sum.Misses += uint64(misses)
 		sum.Databases[i].Keys += p.databases[i].keys.Load()
 		volatile := p.databases[i].volatile.Load()
 		sum.Databases[i].Volatile += volatile
@@ -397,17 +412,6 @@ func (s *Shard) Stats(sum *Stats) {
 		sum.Databases[i].Bytes += p.databases[i].bytes.Load()
 		sum.LazyPending += uint64(p.databases[i].unswept.Load())
 	}
-}
-
-// Bytes is what the data of all shards occupies. Every write asks for it while max_memory is set.
-// Safe for concurrent use.
-func (set *Set) Bytes() (n int64) {
-	for _, s := range set.Shards {
-		for i := range s.stats.public.databases {
-			n += s.stats.public.databases[i].bytes.Load()
-		}
-	}
-	return n
 }
 
 // CommandCounter is what the shard has counted per command; only Read and Calls
@@ -461,13 +465,19 @@ func (s *Shard) ResetStats() {
 	st := &s.stats
 	st.commands.Reset()
 	st.errors, st.errorsChanged = nil, false
-	st.hits, st.misses, st.expiredKeys, st.lagSumMillis, st.lazyFreed = 0, 0, 0, 0, 0
-	st.hits, st.misses, st.expiredKeys, st.lagSumMillis = 0, 0, 0, 0
+	clear(st.lookups)
+	st.evicted, st.evictedNanos, st.expiredKeys, st.lagSumMillis, st.lazyFreed = 0, 0, 0, 0, 0
 	st.expiredMembers = 0
 	st.lag = [LagBuckets]uint64{}
 	p := &st.public
-	p.hits.Store(0)
-	p.misses.Store(0)
+	for i := range p.databases {
+		p.databases[i].hits.Store(0)
+		p.databases[i].misses.Store(0)
+	}
+	p.evicted.Store(0)
+	p.evictedNanos.Store(0)
+	s.set.exceeded.total.Store(0)
+	s.set.victimIdle.Store(0)
 	p.expired.Store(0)
 	p.lazyFreed.Store(0)
 	p.expiredMembers.Store(0)

@@ -54,6 +54,24 @@ func (s *Shard) Enter() bool {
 	return false
 }
 
+// borrow takes the turn if nobody has it, for one who may hold others and so must not run the mailbox.
+// What it does comes before all that waits there. giveBack has to follow.
+func (s *Shard) borrow() bool {
+	invariant.Yield("turn.borrow")
+	return s.turn.CompareAndSwap(turnFree, turnHeld)
+}
+
+// giveBack frees a turn that was borrowed, and leaves the mailbox to the keeper.
+func (s *Shard) giveBack() {
+	waiting := s.mailbox.first != nil
+	s.publish()
+	s.turn.Store(turnFree)
+	invariant.Yield("turn.freed")
+	if waiting || s.mailbox.arrived() {
+		s.wakeKeeper()
+	}
+}
+
 // Exit gives the turn back and runs what arrived meanwhile.
 func (s *Shard) Exit() {
 	var left rechecks

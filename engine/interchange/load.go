@@ -142,6 +142,7 @@ type item struct {
 	name, value, end int
 	hash             uint64
 	deadline, idle   int64
+	frequency        int
 	database         int
 	form             rdb.Type
 	leave            bool
@@ -175,7 +176,7 @@ func newLoader(s *shard.Shard, o *LoadOptions) *loader {
 // add puts a key into the batch, and tells whether that is full.
 func (w *loader) add(k *rdb.Key, hash uint64, raw []byte) bool {
 	b := w.filling
-	it := item{name: len(b.bytes), hash: hash, deadline: k.Deadline, idle: k.Idle, database: k.Database, form: k.Type}
+	it := item{name: len(b.bytes), hash: hash, deadline: k.Deadline, idle: k.Idle, frequency: k.Frequency, database: k.Database, form: k.Type}
 	b.bytes = append(b.bytes, k.Name...)
 	it.value = len(b.bytes)
 	b.bytes = append(b.bytes, raw...)
@@ -278,9 +279,7 @@ func (w *loader) load(b *batch) error {
 		}
 		w.sum.Keys++
 		c.CountChanges(1)
-		if it.idle >= 0 && (it.deadline == 0 || it.deadline > c.Now) {
-			c.DB.Peek(key).SetAccess(shard.AccessClock(c.Clock - 1000*it.idle))
-		}
+		c.DB.SetUsage(key, it.idle, it.frequency)
 	}
 	return nil
 }

@@ -73,13 +73,13 @@ const (
 // restoreOptions are the words behind the payload.
 type restoreOptions struct {
 	replace, absolute bool
-	// idle is for how many seconds the key was not used; hasIdle that it was said,
-	// and hasFrequency that it was said how often, which nobody here wants to know.
-	idle                  int64
-	hasIdle, hasFrequency bool
+	// idle is for how many seconds the key was not used, and frequency its counter; -1 if not said.
+	idle      int64
+	frequency int
 }
 
 func parseRestore(args [][]byte) (o restoreOptions, err error) {
+	o.idle, o.frequency = -1, -1
 	for i := 0; i < len(args); i++ {
 		more := i+1 < len(args)
 		switch {
@@ -87,7 +87,7 @@ func parseRestore(args [][]byte) (o restoreOptions, err error) {
 			o.replace = true
 		case resp.WordIs(args[i], "ABSTTL"):
 			o.absolute = true
-		case resp.WordIs(args[i], "IDLETIME") && more && !o.hasFrequency:
+		case resp.WordIs(args[i], "IDLETIME") && more && o.frequency < 0:
 			i++
 			var ok bool
 			if o.idle, ok = resp.ParseInt(args[i]); !ok {
@@ -96,8 +96,7 @@ func parseRestore(args [][]byte) (o restoreOptions, err error) {
 			if o.idle < 0 {
 				return o, errIdleTime
 			}
-			o.hasIdle = true
-		case resp.WordIs(args[i], "FREQ") && more && !o.hasIdle:
+		case resp.WordIs(args[i], "FREQ") && more && o.idle < 0:
 			i++
 			n, ok := resp.ParseInt(args[i])
 			if !ok {
@@ -106,7 +105,7 @@ func parseRestore(args [][]byte) (o restoreOptions, err error) {
 			if n < 0 || n > frequencyMax {
 				return o, errFrequency
 			}
-			o.hasFrequency = true
+			o.frequency = int(n)
 		default:
 			return o, resp.ErrSyntax
 		}
@@ -210,9 +209,7 @@ func restore(c *shard.Call) error {
 	e := c.DB.Peek(key)
 	switch {
 	case b.Built():
-		if options.hasIdle {
-			e.SetAccess(shard.AccessClock(c.Clock - 1000*options.idle))
-		}
+		c.DB.SetUsage(key, options.idle, options.frequency)
 		if older := inOlderForm(payload); older != nil {
 			c.Effect(wordRestore, key, c.Int(deadline), older, wordReplace, wordAbsTTL)
 		} else if deadline != 0 && !options.absolute {

@@ -10,6 +10,7 @@ import (
 	"hyperkv/internal/rdb"
 	"hyperkv/resp"
 	"hyperkv/shard"
+	"hyperkv/shard/evict"
 	"hyperkv/shard/keyspace"
 )
 
@@ -76,31 +77,40 @@ func objectEncoding(c *shard.Call) error {
 	return c.Reply.BulkString(e.Encoding().String())
 }
 
-const errNoFrequency resp.Error = "ERR An LFU maxmemory policy is not selected, access frequency not tracked. " +
-	"Please note that when switching between policies at runtime LRU and LFU data will take some time to adjust."
+const (
+	errNoFrequency resp.Error = "ERR An LFU maxmemory policy is not selected, access frequency not tracked. " + switchingNote
+	errNoIdleTime  resp.Error = "ERR An LFU maxmemory policy is selected, idle time not tracked. " + switchingNote
+
+	switchingNote = "Please note that when switching between policies at runtime LRU and LFU data will take some time to adjust."
+)
 
 // OBJECT FREQ key
-//
-// The access word of a key holds a time, not a frequency.
 func objectFreq(c *shard.Call) error {
-	if !c.DB.Peek(c.Args[2]).Exists() {
+	e, rules := c.DB.Peek(c.Args[2]), c.Set().Rules()
+	switch {
+	case !e.Exists():
 		return c.Reply.Null()
+	case rules.Order != evict.LFU:
+		return errNoFrequency
 	}
-	return errNoFrequency
+	return c.Reply.Int(int64(rules.Frequency(e.Access(), c.Clock)))
 }
 
 // OBJECT IDLETIME key
 func objectIdleTime(c *shard.Call) error {
 	e := c.DB.Peek(c.Args[2])
-	if !e.Exists() {
+	switch {
+	case !e.Exists():
 		return c.Reply.Null()
+	case c.Set().Rules().Order == evict.LFU:
+		return errNoIdleTime
 	}
 	return c.Reply.Int(idleSeconds(c, e))
 }
 
 // idleSeconds is how long e has not been used. The access clock wraps.
 func idleSeconds(c *shard.Call, e keyspace.Entry) int64 {
-	return int64((shard.AccessClock(c.Clock) - e.Access()) & 0xffffff)
+	return c.Set().Rules().Idle(e.Access(), c.Clock)
 }
 
 // OBJECT REFCOUNT key

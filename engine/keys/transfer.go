@@ -11,6 +11,15 @@ import (
 // removes that one. The keys differ, or the databases do; key is there. The only error is
 // that there is no memory for it.
 func relocate(c *shard.Call, from shard.DB, key []byte, to shard.DB, newKey []byte) error {
+	access := from.Peek(key).Access()
+	err := relocateValue(from, key, to, newKey)
+	if err == nil && c.Set().Rules().Counts() {
+		to.Held(newKey).SetAccess(access)
+	}
+	return err
+}
+
+func relocateValue(from shard.DB, key []byte, to shard.DB, newKey []byte) error {
 	e := from.Peek(key)
 	if e.IsString() && from.MoveText(key, e, to, newKey) {
 		return nil

@@ -71,6 +71,9 @@ func configSet(c *engine.Context) error {
 	if err := c.Engine.Params.SetFrom(config.Caller{Local: c.Session.Local(), Loading: loading}, pairs); err != nil {
 		return resp.Error(err.Error())
 	}
+	if !c.InTransaction {
+		c.Engine.MakeRoom()
+	}
 	return c.Reply.OK()
 }
 

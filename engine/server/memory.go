@@ -111,14 +111,19 @@ const (
 func memoryDoctor(c *engine.Context) error {
 	r := newReport(c.Engine)
 	m := r.memoryNumbers()
-	return c.Reply.Verbatim("txt", diagnosis(&m, c.Engine.ClientCount(), c.Engine.MaxMemory()))
+	e := c.Engine
+	refusedFrom := e.MaxMemory()
+	if e.Shards.Evicts() && !e.Shards.Exhausted() {
+		refusedFrom = 0
+	}
+	return c.Reply.Verbatim("txt", diagnosis(&m, e.ClientCount(), refusedFrom, policyAdvice(e.Shards)...))
 }
 
-func diagnosis(m *memoryNumbers, clients, maxMemory int64) string {
-	if m.data < doctorBytesMin {
+// diagnosis adds what the numbers show to what was found elsewhere.
+func diagnosis(m *memoryNumbers, clients, maxMemory int64, found ...string) string {
+	if m.data < doctorBytesMin && len(found) == 0 {
 		return "There is next to no data here, and so nothing to say about the memory that it takes.\n"
 	}
-	var found []string
 	if ratio(m.peak, m.used) > 1.5 {
 		found = append(found, "Peak: the dataset was once more than half as large again as it is now. Arenas that have emptied were given "+
 			"back; what is left of the difference is in arenas that are partly in use.")
@@ -135,7 +140,8 @@ func diagnosis(m *memoryNumbers, clients, maxMemory int64) string {
 			"very much at a time. CLIENT LIST shows who.")
 	}
 	if maxMemory > 0 && ratio(m.data, maxMemory) > 0.9 {
-		found = append(found, "Limit: more than 90% of maxmemory are in use. At the limit, writes that need more memory are refused.")
+		found = append(found, "Limit: more than 90% of maxmemory are in use. At the limit, writes that need more memory are refused. "+
+			"A cache wants a maxmemory-policy that can evict any key, such as allkeys-lfu.")
 	}
 	if len(found) == 0 {
 		return "Nothing is wrong with the use of memory.\n"

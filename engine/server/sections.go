@@ -14,6 +14,7 @@ import (
 
 	"hyperkv/engine"
 	"hyperkv/shard"
+	"hyperkv/shard/evict"
 )
 
 // build is what the Go tool noted about the program's source.
@@ -65,7 +66,7 @@ func (r *report) server() {
 	r.int("uptime_in_days", int64(uptime/(24*time.Hour)))
 	r.int("hz", e.Params.Int("hz"))
 	r.int("configured_hz", e.Params.Int("hz"))
-	r.int("lru_clock", int64(shard.AccessClock(e.NowMillis())))
+	r.int("lru_clock", int64(e.Shards.Rules().Word(e.NowMillis())))
 	r.text("executable", executable)
 	r.text("config_file", e.Config().File)
 	r.bool("io_threads_active", len(e.Shards.Shards) > 1)
@@ -94,7 +95,8 @@ type memoryNumbers struct {
 	data      int64 // the keyspace, exactly
 	heap      int64 // objects in use on the Go heap
 	heapFree  int64 // what the Go heap keeps for later
-	used      int64 // data and heap
+	used      int64 // data and heap; under a policy that evicts, what counts towards max_memory
+	uncounted int64 // of used, what does not
 	peak      int64
 	startup   int64
 	resident  int64 // of the whole process
@@ -111,13 +113,15 @@ func (r *report) memoryNumbers() (m memoryNumbers) {
 	// What is dead and not yet swept is in reserve, like what is free.
 	m.heap = min(heap.heapLive, heap.heapBytes)
 	m.heapFree = heap.heapIdle + heap.heapBytes - m.heap
-	m.used = m.data + m.heap
-	m.peak = max(m.used, e.Totals.PeakBytes.Load()+m.heap)
-	m.startup = startupHeap
-	m.overhead = m.used - m.data
-	m.allocated = m.used + m.heapFree
-	m.resident = max(residentBytes(), m.data)
 	m.clients = r.clientUsage().Bytes
+	m.used, m.uncounted, m.startup = m.data+m.heap, max(m.heap-m.clients, 0), startupHeap
+	if e.Shards.Rules().Order != evict.None {
+		m.used, m.uncounted, m.startup = max(e.Shards.Used(), m.data), 0, 0
+	}
+	m.overhead = m.used - m.data
+	m.peak = max(m.used, e.Totals.PeakBytes.Load()+m.overhead)
+	m.allocated = max(m.data+m.heap+m.heapFree, m.used)
+	m.resident = max(residentBytes(), m.data)
 	for _, db := range r.statistics().Databases {
 		m.keys += db.Keys
 		m.volatile += db.Volatile
@@ -160,7 +164,7 @@ func (r *report) memory() {
 	r.int("rss_overhead_bytes", 0)
 	r.float("mem_fragmentation_ratio", ratio(m.resident, m.used), 2)
 	r.int("mem_fragmentation_bytes", m.resident-m.used)
-	r.int("mem_not_counted_for_evict", max(m.heap-m.clients, 0))
+	r.int("mem_not_counted_for_evict", m.uncounted)
 	repl := e.ReplicationState()
 	r.int("mem_replication_backlog", repl.BacklogLength)
 	r.int("mem_total_replication_buffers", max(repl.BacklogLength, repl.BufferBytes))
@@ -299,12 +303,22 @@ func (r *report) stats() {
 	r.uint("expired_subkeys", stats.ExpiredMembers)
 	r.uint("expired_keys", stats.Expired)
 	r.text("expired_stale_perc", "0.00")
-	r.zeros("expired_time_cap_reached_count", "expire_cycle_cpu_milliseconds", "evicted_keys")
+	r.zeros("expired_time_cap_reached_count", "expire_cycle_cpu_milliseconds")
+	r.uint("evicted_keys", stats.Evicted)
+	r.uint("evicted_time", stats.EvictedNanos/1e6)
+	r.int("evicted_last_idle_seconds", e.Shards.VictimIdle())
 	r.uint("evicted_clients", t.EvictedClients.Load())
 	r.uint("evicted_scripts", r.scripts().Evicted)
-	r.zeros("total_eviction_exceeded_time", "current_eviction_exceeded_time")
+	exceeded, exceededInAll := e.Shards.Exceeded()
+	r.int("total_eviction_exceeded_time", exceededInAll.Milliseconds())
+	r.int("current_eviction_exceeded_time", exceeded.Milliseconds())
 	r.uint("keyspace_hits", stats.Hits)
 	r.uint("keyspace_misses", stats.Misses)
+	for i, db := range stats.Databases {
+		if reads := db.Hits + db.Misses; reads > 0 {
+			fmt.Fprintf(r, "keyspace_reads_db%d:hits=%d,misses=%d,hit_rate=%.4f\r\n", i, db.Hits, db.Misses, ratio(db.Hits, reads))
+		}
+	}
 	r.int("pubsub_channels", e.ChannelCount(engine.PlainChannel))
 	r.int("pubsub_patterns", e.ChannelCount(engine.Pattern))
 	r.int("pubsubshard_channels", e.ChannelCount(engine.ShardChannel))

@@ -26,12 +26,14 @@ const (
 // moved behind what others have without the turn, so that the memory that is touched under
 // the turn is always the same. Owned by the shard's turn, but for out.
 type large struct {
-	database int
-	name     []byte
-	deadline int64
-	kind     object.Type
-	past     *object.Past
-	text     *keyspace.Text
+	database  int
+	name      []byte
+	deadline  int64
+	idle      int64
+	frequency int
+	kind      object.Type
+	past      *object.Past
+	text      *keyspace.Text
 
 	w     *rdb.Writer // of this slice; of a string, buf
 	buf   []byte
@@ -90,6 +92,7 @@ func (t *taker) begin(l *large, bytes int, database int, e keyspace.Entry) {
 		return
 	}
 	l.database, l.name, l.deadline, l.kind = database, slices.Clone(e.Key()), e.Deadline(), e.Type()
+	l.idle, l.frequency = t.usage(e)
 	t.large = append(t.large, l)
 }
 
@@ -159,6 +162,7 @@ func (t *taker) write(l *large) {
 func (t *taker) head(l *large, w *rdb.Writer) {
 	w.SelectDB(l.database)
 	w.Key(l.name, l.deadline)
+	w.Usage(l.idle, l.frequency)
 }
 
 // Hold implements shard.Taker.

@@ -94,6 +94,8 @@ func (l *Loader) load(block []byte, s *shard.Shard) (keys int, err error) {
 			c.DB.Expect(s, l.expected)
 		}
 		l.build.Key, l.build.Deadline = key.Name, key.Deadline
-		return wrong(key, l.build.Build(body.Reader, key.Type))
+		err := l.build.Build(body.Reader, key.Type)
+		c.DB.SetUsage(key.Name, key.Idle, key.Frequency)
+		return wrong(key, err)
 	})
 }

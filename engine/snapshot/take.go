@@ -154,6 +154,7 @@ type taker struct {
 	shard  *shard.Shard
 	limits *object.Limits
 	now    int64
+	began  int64 // the time of day, also where now is timeless
 	o      *Options
 
 	w        *rdb.Writer
@@ -172,7 +173,7 @@ type taker struct {
 }
 
 func newTaker(s *shard.Shard, limits *object.Limits, now int64, o *Options) *taker {
-	t := &taker{shard: s, limits: limits, now: now, o: o, database: -1}
+	t := &taker{shard: s, limits: limits, now: now, began: s.Set().Now(), o: o, database: -1}
 	t.w = t.writer()
 	return t
 }
@@ -204,6 +205,7 @@ func (t *taker) Take(database int, e keyspace.Entry, v *shard.Collection) {
 		t.w.SelectDB(database)
 	}
 	t.w.Key(e.Key(), e.Deadline())
+	t.w.Usage(t.usage(e))
 	if !values.Write(t.w, e, v, t.limits, t.now, t.o.Native) {
 		t.w.Undo(start)
 		return
@@ -213,6 +215,12 @@ func (t *taker) Take(database int, e keyspace.Entry, v *shard.Collection) {
 	if t.w.Len() >= blockBytes {
 		t.end()
 	}
+}
+
+// usage is what eviction knows of a key, as far as its policy needs it.
+func (t *taker) usage(e keyspace.Entry) (idle int64, frequency int) {
+	u := t.shard.Set().Rules().Usage(e.Access(), t.began)
+	return u.Idle, u.Frequency
 }
 
 // Full implements shard.Taker.

@@ -34,7 +34,7 @@ var allowed = []struct {
 	// Where the engine, the disk, the sockets and other servers meet.
 	{"cmd/hyperkv/server", []string{"engine", "engine/durable", "engine/embedded", "engine/interchange", "engine/snapshot",
 		"persist/datadir", "persist/disk", "netio", "netio/admin", "migrate", "cluster/replication",
-		"shard", "shard/object", "resp", "internal/clock", "internal/config", "internal/processors", "internal/rdb", "internal/tlsconfig"}},
+		"shard", "shard/object", "shard/ds", "resp", "internal/clock", "internal/config", "internal/processors", "internal/rdb", "internal/tlsconfig"}},
 	// The life of a process, which does not know the server that it runs.
 	{"cmd/hyperkv/process", []string{"engine", "netio", "persist/datadir", "shard/ds", "resp", "internal/config", "internal/quantity", "internal/tlsconfig"}},
 	// The tools for data do what a start does, and what a replica asks for.
@@ -45,14 +45,14 @@ var allowed = []struct {
 	{"cmd/hyperkv/remote", []string{"internal/client", "resp"}},
 
 	// The server family shows what the family of keys knows about a key, and that of connections about a client.
-	{"engine/server", []string{"engine/users", "engine/connection", "engine/keys", "engine/snapshot", "engine", "shard", "shard/keyspace", "shard/object", "resp", "internal/..."}},
+	{"engine/server", []string{"engine/users", "engine/connection", "engine/keys", "engine/snapshot", "engine", "shard", "shard/evict", "shard/keyspace", "shard/object", "resp", "internal/..."}},
 	{"engine/embedded", []string{"engine/*", "engine", "resp", "internal/..."}},
 	// Where the engine meets what keeps its data.
 	{"engine/durable", []string{"engine", "engine/snapshot", "persist/journal", "persist/snapshot", "persist/datadir", "persist/disk",
 		"shard", "resp", "internal/..."}},
 	// What keys and snapshots share: values in the format of RDB files.
 	{"engine/values", []string{"shard", "shard/keyspace", "shard/object", "internal/rdb"}},
-	{"engine/keys", []string{"engine", "engine/values", "shard", "shard/keyspace", "shard/object", "resp", "internal/..."}},
+	{"engine/keys", []string{"engine", "engine/values", "shard", "shard/evict", "shard/keyspace", "shard/object", "resp", "internal/..."}},
 	{"engine/snapshot", []string{"engine", "engine/values", "shard", "shard/keyspace", "shard/object", "resp", "internal/..."}},
 	// What comes from Redis and goes there; snapshots are what it writes.
 	{"engine/interchange", []string{"engine", "engine/snapshot", "engine/values", "shard", "resp", "internal/..."}},
@@ -63,8 +63,9 @@ var allowed = []struct {
 	{"engine/users", []string{"resp", "internal/..."}},
 	{"engine/connection", []string{"engine/users", "engine", "shard", "resp", "internal/..."}},
 	{"engine/*", []string{"engine/expiring", "engine/random", "engine", "shard", "shard/keyspace", "shard/object", "resp", "internal/..."}},
-	{"engine", []string{"engine/users", "shard", "resp", "internal/..."}},
-	{"shard", []string{"shard/keyspace", "shard/object", "resp", "internal/..."}},
+	{"engine", []string{"engine/users", "shard", "shard/evict", "resp", "internal/..."}},
+	{"shard", []string{"shard/evict", "shard/keyspace", "shard/object", "resp", "internal/..."}},
+	{"shard/evict", []string{"shard/keyspace", "shard/ds"}},
 	{"shard/keyspace", []string{"shard/object", "shard/ds", "internal/..."}},
 	{"shard/object", []string{"shard/ds", "resp", "internal/..."}},
 	{"shard/ds", []string{"internal/..."}},

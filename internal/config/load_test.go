@@ -88,7 +88,7 @@ prot: 1
 max_memory: 2x
 enable_clustering: true
 storage_backend: "rocksdb"
-eviction_policy: lru
+eviction_policy: mru
 enable-debug-command: maybe
 port: 3
 servers:
@@ -111,7 +111,7 @@ auth_password_file: /nonexistent/secret
 		`hyperkv.yaml:4: max_memory: want a size such as 64mb or 2GiB, or a percentage of the machine's memory, not "2x"`,
 		`hyperkv.yaml:5: enable_clustering: clustering is not available in this version; remove the setting or set it to no`,
 		`hyperkv.yaml:6: storage_backend: only the memory backend is available in this version; remove the setting or set it to memory`,
-		`hyperkv.yaml:7: eviction_policy: eviction is not available in this version: only noeviction is; remove the setting or set it to noeviction`,
+		`hyperkv.yaml:7: eviction_policy: want one of volatile-lru, volatile-lfu, volatile-random, volatile-ttl, allkeys-lru, allkeys-lfu, allkeys-random, noeviction, not "mru"`,
 		`hyperkv.yaml:8: enable-debug-command: want one of no, yes, local, not "maybe"`,
 		`hyperkv.yaml:9: port: given twice, first as hyperkv.yaml:2`,
 		`hyperkv.yaml:10: servers: unknown setting`,
@@ -234,10 +234,22 @@ func TestSecretsFromFiles(t *testing.T) {
 	}
 }
 
+func TestEvictionPolicies(t *testing.T) {
+	for name, want := range map[string]string{
+		"lru": "allkeys-lru", "LFU": "allkeys-lfu", "arc": "allkeys-arc", "random": "allkeys-random", "allkeys-arc": "allkeys-arc",
+		"volatile-lru": "volatile-lru", "volatile-lfu": "volatile-lfu", "volatile-arc": "volatile-arc", "Volatile-TTL": "volatile-ttl",
+	} {
+		c, err := FromMap(map[string]string{"eviction_policy": name, "memory_usage_threshold": "0.5"})
+		if err != nil || c.EvictionPolicy != want || len(c.Warnings) > 0 {
+			t.Errorf("%s: %v, %+v", name, err, c)
+		}
+	}
+}
+
 func TestWhatIsNotAvailable(t *testing.T) {
 	refused := map[string]string{
 		"enable_clustering": "yes", "cluster-enabled": "yes",
-		"storage_backend": "lmdb", "eviction_policy": "allkeys-lfu", "maxmemory-policy": "volatile-ttl", "daemonize": "yes",
+		"storage_backend": "lmdb", "daemonize": "yes",
 		"activedefrag": "yes", "syslog-enabled": "yes",
 	}
 	for name, on := range refused {
@@ -251,13 +263,8 @@ func TestWhatIsNotAvailable(t *testing.T) {
 			t.Errorf("%s off: %v", name, err)
 		}
 	}
-	for _, policy := range []string{"lru", "lfu", "arc", "random", "volatile-lru", "volatile-lfu", "volatile-arc", "allkeys-arc"} {
-		if _, err := FromMap(map[string]string{"eviction_policy": policy}); err == nil || !strings.Contains(err.Error(), "not available") {
-			t.Errorf("%s: %v", policy, err)
-		}
-	}
 	// What only matters to such a feature is taken, with a remark.
-	c, err := FromMap(map[string]string{"cluster_name": "c", "memory_usage_threshold": "0.5"})
+	c, err := FromMap(map[string]string{"cluster_name": "c", "lazyfree_lazy_user_del": "yes"})
 	if err != nil || len(c.Warnings) != 2 {
 		t.Errorf("%v %q", err, c.Warnings)
 	}

@@ -152,8 +152,6 @@ func TestSetErrors(t *testing.T) {
 	f("maxmemory-samples|0", failed("maxmemory-samples", "argument must be between 1 and 2147483647 inclusive"))
 
 	// What this version does not have.
-	f("maxmemory-policy|allkeys-lru", failed("maxmemory-policy", "eviction is not available in this version: only noeviction is"))
-	f("eviction_policy|lru", failed("eviction_policy", "eviction is not available in this version: only noeviction is"))
 	// Listeners change only when somebody can change them.
 	f("port|1", failed("port", Lookup("port").Fixed))
 	f("tls-port|1", failed("tls-port", Lookup("tls-port").Fixed))
@@ -182,6 +180,8 @@ func TestValuesAreNormalised(t *testing.T) {
 	}
 	f("maxmemory", "700mb", "734003200")
 	f("maxmemory", "", "0")
+	f("maxmemory-policy", "allkeys-lfu", "allkeys-lfu")
+	f("eviction_policy", "lru", "allkeys-lru")
 	f("maxmemory-clients", "5%", "5%")
 	f("maxmemory-clients", "1mb", "1048576")
 	f("hz", "0", "1")

@@ -26,6 +26,7 @@ func redisKeys() []Key {
 		types       option = func(k *Key) { k.Section = secTypes }
 		acts        option = func(k *Key) { k.Effect = Acts }
 		tls         option = func(k *Key) { k.Section = secTLS }
+		eviction    option = func(k *Key) { k.Section = secExpiry }
 		replication option = func(k *Key) { k.Section = secCluster }
 	)
 	missing := func(sentence string) option {
@@ -93,11 +94,11 @@ func redisKeys() []Key {
 	add("hz", "10", integer{max: maxInt, clampMin: 1, clampMax: 500}, "Background tasks per second in Redis. Reported by INFO.")
 	flag("dynamic-hz", "yes", "Adapt hz to the number of clients.")
 	num("active-expire-effort", "1", 1, 10, "Effort of Redis' expiry cycle; HyperKV's expiry is exact.")
-	num("maxmemory-samples", "5", 1, maxInt, "Keys that Redis looks at for one eviction.")
-	num("maxmemory-eviction-tenacity", "10", 0, 100, "Effort of Redis' eviction.")
-	add("maxmemory-clients", "0", size{min: -100, max: max64, share: true}, "Memory for the buffers of all clients.")
-	num("lfu-log-factor", "10", 0, maxInt, "How slowly LFU counters grow.")
-	span("lfu-decay-time", "1", time.Minute, 0, maxInt, "Minutes after which LFU counters shrink.")
+	num("maxmemory-samples", "5", 1, maxInt, "How exactly eviction chooses: it looks at twice as many keys for each victim, LFU at four times as many. More than 64 count as 64.", eviction, acts)
+	num("maxmemory-eviction-tenacity", "10", 0, 100, "How long a write evicts after max_memory was lowered, before it leaves the rest to the background: 10 is 0.5 ms, 100 until it is done.", eviction, acts)
+	add("maxmemory-clients", "0", size{min: -100, max: max64, share: true}, "Memory for the buffers of all clients. Beyond it, those that hold most are disconnected. 0 is no limit.", eviction, acts)
+	num("lfu-log-factor", "10", 0, maxInt, "How slowly the counter of OBJECT FREQ grows.", eviction, acts)
+	span("lfu-decay-time", "1", time.Minute, 0, maxInt, "Minutes after which LFU halves the uses of every key. With 0 they only fade while keys are evicted.", eviction, acts)
 	flag("activerehashing", "yes", "Grow Redis' hash tables in the background.")
 	flag("activedefrag", "no", "Defragment memory in the background.",
 		missing("Active defragmentation cannot be enabled: it requires a Redis server compiled with a modified Jemalloc like the one shipped by default with the Redis source distribution"))
@@ -182,7 +183,7 @@ func redisKeys() []Key {
 	flag("replica-serve-stale-data slave-serve-stale-data", "yes", "Answer clients while the link to the primary is down.", acts, replication)
 	flag("replica-read-only slave-read-only", "yes", "Refuse writes on a replica.", acts, replication)
 	flag("replica-lazy-flush slave-lazy-flush", "no", "Free the old dataset of a replica in the background.", replication)
-	flag("replica-ignore-maxmemory slave-ignore-maxmemory", "yes", "Leave eviction to the primary.", replication)
+	flag("replica-ignore-maxmemory slave-ignore-maxmemory", "yes", "Leave eviction to the primary.", replication, acts)
 	flag("replica-ignore-disk-write-errors", "no", "Let a replica go on when it cannot write to disk.", replication)
 	flag("replica-announced", "yes", "List this replica for Sentinel.", acts, replication)
 	add("replica-announce-ip slave-announce-ip", "", address{}, "Address that a replica tells its primary.", acts, replication)

@@ -36,18 +36,6 @@ func (w *FileWriter) ResizeDB(keys, volatile uint64) {
 	w.Length(volatile)
 }
 
-// Usage says of the next key for how many seconds it was not used, or how often it was;
-// -1 for what is not known.
-func (w *FileWriter) Usage(idle int64, frequency int) {
-	switch {
-	case frequency >= 0:
-		w.buf = append(w.buf, opFrequency, byte(frequency))
-	case idle >= 0:
-		w.buf = append(w.buf, opIdle)
-		w.Length(uint64(idle))
-	}
-}
-
 // Block writes a piece of a body as it is: whole keys behind the number of their database,
 // of a version up to the file's.
 func (w *FileWriter) Block(b []byte) error {

@@ -96,6 +96,18 @@ func (w *Writer) Key(name []byte, deadline int64) {
 	w.name, w.named = name, true
 }
 
+// Usage says of the next key for how many seconds it was not used, and how often it was;
+// -1 for what is not known.
+func (w *Writer) Usage(idle int64, frequency int) {
+	if idle >= 0 {
+		w.buf = append(w.buf, opIdle)
+		w.Length(uint64(idle))
+	}
+	if frequency >= 0 {
+		w.buf = append(w.buf, opFrequency, byte(frequency))
+	}
+}
+
 // Byte writes one byte.
 func (w *Writer) Byte(b byte) {
 	w.buf = append(w.buf, b)

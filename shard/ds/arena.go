@@ -29,8 +29,9 @@ type Arena struct {
 	large      []largeObject // by number
 	spareLarge []uint32      // unused numbers
 
-	evacuating uint32 // slab that Compact is emptying, or 0
-	nextClass  int    // where Compact looks next
+	evacuating uint32   // slab that Compact is emptying, or 0
+	nextClass  int      // where Compact looks next
+	vacating   []uint32 // slabs that BeginVacating has chosen
 
 	stats ArenaStats
 	undo  *UndoLog // nil unless what happens may be undone
@@ -51,6 +52,9 @@ func (a *Arena) Stats() ArenaStats { return a.stats }
 
 // Bytes returns what the live objects occupy.
 func (a *Arena) Bytes() int64 { return a.stats.Slots + a.stats.Large }
+
+// FreeBytes returns what slabs occupy besides.
+func (a *Arena) FreeBytes() int64 { return a.stats.Touched - a.stats.Slots }
 
 // Pointer turns an address of arena memory, kept as an integer, back into a
 // pointer. The memory is not the collector's, which therefore ignores it.

@@ -2,6 +2,7 @@ package ds
 
 import (
 	"math/bits"
+	"slices"
 
 	"hyperkv/internal/invariant"
 )
@@ -27,7 +28,7 @@ func (a *Arena) Check() {
 		if bin := int(d.bin); bin >= 0 {
 			invariant.Assert(uint32(d.used) < s.slots && int(uint32(d.used)*bins/s.slots) == bin, "a slab in the wrong bin")
 		} else {
-			invariant.Assert(bin == binEvacuating && a.evacuating == uint32(i) || c.current == uint32(i) || uint32(d.used) == s.slots, "a slab with room that nobody knows of")
+			invariant.Assert(bin == binEvacuating && (a.evacuating == uint32(i) || slices.Contains(a.vacating, uint32(i))) || c.current == uint32(i) || uint32(d.used) == s.slots, "a slab with room that nobody knows of")
 		}
 		used[d.class] += uint64(live)
 		capacity[d.class] += uint64(s.slots)

@@ -12,6 +12,13 @@ import "hyperkv/internal/invariant"
 // A class is compacted while an eighth of its slots is free, and at least as
 // many as its sparsest slab has: then what is in that finds room in the others.
 func (a *Arena) Compact(budget int, move func(Ref)) (more bool) {
+	return a.compact(budget, move, false)
+}
+
+// Tighten is Compact however few of the slots are free. That may cost a move for each of them.
+func (a *Arena) Tighten(budget int, move func(Ref)) (more bool) { return a.compact(budget, move, true) }
+
+func (a *Arena) compact(budget int, move func(Ref), tight bool) (more bool) {
 	if a.classes == nil {
 		return false
 	}
@@ -23,7 +30,7 @@ func (a *Arena) Compact(budget int, move func(Ref)) (more bool) {
 		if budget <= 0 {
 			return true
 		}
-		if a.evacuating == 0 && !a.chooseSparse() {
+		if a.evacuating == 0 && !a.chooseSparse(tight) {
 			a.nextClass = (a.nextClass + 1) % classCount
 			continue
 		}
@@ -35,19 +42,16 @@ func (a *Arena) Compact(budget int, move func(Ref)) (more bool) {
 }
 
 // chooseSparse picks the next slab to empty in the class whose turn it is.
-func (a *Arena) chooseSparse() bool {
+func (a *Arena) chooseSparse(tight bool) bool {
 	c := &a.classes[a.nextClass]
-	if current := c.current; current != 0 && a.details[current].used == 0 {
-		c.current = 0
-		a.releaseSlab(current)
-	}
+	a.releaseUnused(c)
 	free := c.capacity - c.used
-	if free*8 < c.capacity {
+	if !tight && free*8 < c.capacity {
 		return false
 	}
-	for bin := range bins - 1 {
+	for bin := range bins {
 		first := c.partly[bin]
-		if first == 0 {
+		if first == 0 || !tight && bin == bins-1 {
 			continue
 		}
 		if free < uint64(a.slabs[first].slots) {
@@ -88,9 +92,14 @@ func (a *Arena) evacuate(budget int, move func(Ref)) (moved int) {
 // releaseWarm releases the slabs of an arena without objects.
 func (a *Arena) releaseWarm() {
 	for i := range a.classes {
-		if current := a.classes[i].current; current != 0 {
-			a.classes[i].current = 0
-			a.releaseSlab(current)
-		}
+		a.releaseUnused(&a.classes[i])
+	}
+}
+
+// releaseUnused releases the slab that a class keeps warm.
+func (a *Arena) releaseUnused(c *class) {
+	if current := c.current; current != 0 && a.details[current].used == 0 {
+		c.current = 0
+		a.releaseSlab(current)
 	}
 }

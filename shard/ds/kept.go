@@ -31,7 +31,8 @@ type keptRun struct{ addr, bytes, used uintptr }
 // in the first used bytes.
 func (p *pageSource) keep(addr, n, used uintptr) {
 	r := keptRun{addr, runBytes(n), used}
-	if r.bytes <= releaseInlineMax || r.bytes > keptBytesMax {
+	most := uintptr(withinLimit(keptBytesMax, keptPerLimit))
+	if r.bytes <= releaseInlineMax || r.bytes > most {
 		p.release(addr, n)
 		return
 	}
@@ -40,7 +41,7 @@ func (p *pageSource) keep(addr, n, used uintptr) {
 	k.runs = append(k.runs, r)
 	k.bytes += r.bytes
 	surplus := 0
-	for bytes := k.bytes; bytes > keptBytesMax; surplus++ {
+	for bytes := k.bytes; bytes > most; surplus++ {
 		bytes -= k.runs[surplus].bytes
 	}
 	gone := k.first(surplus)

@@ -95,6 +95,7 @@ type region struct {
 	// preparing says that one is becoming it, which keeps the region mapped.
 	prepared  uint32
 	preparing bool
+	advised   bool // the system was asked for huge pages here
 }
 
 // MappedBytes returns the address space that the arenas of the process hold,
@@ -196,6 +197,7 @@ func (p *pageSource) prepare(r *region, at, units int) {
 			ours := min(at+units, first+unitsPerChunk) - max(at, first)
 			if r.prepared>>chunk&1 == 0 && r.freeIn(chunk)+ours == unitsPerChunk {
 				r.prepared |= 1 << chunk
+				r.advised = true
 				adviseHuge(r.base+uintptr(chunk)*chunkBytes, chunkBytes)
 			}
 		}
@@ -234,7 +236,7 @@ func (p *pageSource) makeHuge() {
 			p.mu.Unlock()
 			continue
 		}
-		c.region.preparing = true
+		c.region.preparing, c.region.advised = true, true
 		p.mu.Unlock()
 		makeHuge(c.region.base+uintptr(c.number)*chunkBytes, chunkBytes)
 		p.mu.Lock()
@@ -311,7 +313,11 @@ func (p *pageSource) releaseNow(gone freed) {
 		at--
 	}
 	r := p.regions[at]
-	r.give(int(gone.addr-r.base)/unitBytes, int(gone.bytes/unitBytes))
+	first, units := int(gone.addr-r.base)/unitBytes, int(gone.bytes/unitBytes)
+	r.give(first, units)
+	if residentMax.Load() > 0 {
+		r.keepHoles(first, units)
+	}
 	empty := p.dropIfEmpty(r)
 	p.mu.Unlock()
 	if empty {

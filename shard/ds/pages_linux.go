@@ -26,7 +26,7 @@ func mapMemory(n, align uintptr) (uintptr, error) {
 	// Huge pages by themselves would make a nearly empty slab cost 2 MiB;
 	// makeHuge and adviseHuge ask for them where they pay. Advice: a kernel
 	// without them refuses it.
-	_ = unix.Madvise(unsafe.Slice((*byte)(p), n), unix.MADV_NOHUGEPAGE)
+	adviseSmall(uintptr(p), n)
 	return uintptr(p), nil
 }
 
@@ -59,6 +59,11 @@ func makeHuge(addr, n uintptr) {
 // of it resident.
 func adviseHuge(addr, n uintptr) {
 	_ = unix.Madvise(unsafe.Slice((*byte)(pointer(addr)), n), unix.MADV_HUGEPAGE)
+}
+
+// adviseSmall asks for no more huge pages in n bytes at addr.
+func adviseSmall(addr, n uintptr) {
+	_ = unix.Madvise(unsafe.Slice((*byte)(pointer(addr)), n), unix.MADV_NOHUGEPAGE)
 }
 
 func unmapMemory(addr, n uintptr) {

@@ -45,3 +45,5 @@ func growMapping(_, _, _ uintptr) (uintptr, bool) { return 0, false }
 // makeHuge and adviseHuge have nothing to do where the runtime chooses the pages.
 func makeHuge(_, _ uintptr)   {}
 func adviseHuge(_, _ uintptr) {}
+
+func adviseSmall(addr, n uintptr) {}

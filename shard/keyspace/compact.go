@@ -8,22 +8,30 @@ import "hyperkv/shard/ds"
 // microseconds, most of it cache misses.
 //
 // Nodes of collections stay where they are: what they leave is used again, but goes back to the
-// system only slab by slab.
-func (d *DB) Compact(budget int) (more bool) {
+// system only slab by slab, or by TightenNodes.
+func (d *DB) Compact(budget int) (more bool) { return d.compact(budget, false) }
+
+func (d *DB) compact(budget int, tight bool) (more bool) {
+	step := func(a *ds.Arena, move func(ds.Ref)) bool {
+		if tight {
+			return a.Tighten(budget, move)
+		}
+		return a.Compact(budget, move)
+	}
 	if d.nodes.Stats().Objects == 0 {
 		d.nodes.Compact(1, nil) // gives back what it keeps for the next collection
 	}
 	for range 4 {
 		switch d.cursor {
 		case 0:
-			more = d.records.Compact(budget, d.moveRecord)
+			more = step(&d.records, d.moveRecord)
 		case 1:
-			more = d.index.arena.Compact(budget, d.index.move)
+			more = step(&d.index.arena, d.index.move)
 		case 2:
-			more = d.deadlines.arena.Compact(budget, func(ref ds.Ref) { d.deadlines.move(ref, &d.records) })
+			more = step(&d.deadlines.arena, func(ref ds.Ref) { d.deadlines.move(ref, &d.records) })
 		case 3:
 			if d.crowd != nil {
-				more = d.crowd.arena.Compact(budget, d.crowd.move)
+				more = step(&d.crowd.arena, d.crowd.move)
 			}
 		}
 		if more {

@@ -24,6 +24,9 @@ type DB struct {
 	cursor int   // of Compact: which arena is next
 	cut    uint8 // the flagCut of records that were made since the last BeginCut
 
+	walk nodeWalk // of TightenNodes
+	hand uint64   // of Candidates: the cursor of a scan
+
 	undo *UndoLog // nil unless what happens may be undone
 }
 

@@ -461,6 +461,17 @@ func (t *deadlines) due(now int64, records *ds.Arena) ds.Ref {
 	return ref
 }
 
+// each visits all records.
+func (t *deadlines) each(visit func(ds.Ref)) {
+	for _, top := range t.top {
+		for _, f := range t.node(top.below) {
+			for _, ref := range t.leaf(f.below) {
+				visit(ref)
+			}
+		}
+	}
+}
+
 func (t *deadlines) close() {
 	t.arena.Close()
 	*t = deadlines{members: t.members}

@@ -165,7 +165,7 @@ func (d *DB) either(seed *uint64) *index {
 
 // Sample visits n entries (fewer if there are fewer) that lie together, from a
 // random bucket on. That is cheap and, as neighbours in the index have nothing
-// else in common, as good as a random choice for eviction. visit must not
+// else in common, as good as a random choice. visit must not
 // mutate the DB.
 func (d *DB) Sample(r uint64, n int, visit func(Entry)) {
 	if d.Len() == 0 {

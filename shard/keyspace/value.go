@@ -254,14 +254,7 @@ func (d *DB) NextMemberDue(now int64) Entry {
 
 // EachWithMembers visits the collections that have members that expire. visit must not mutate.
 func (d *DB) EachWithMembers(visit func(Entry)) {
-	t := &d.members
-	for _, top := range t.top {
-		for _, f := range t.node(top.below) {
-			for _, ref := range t.leaf(f.below) {
-				visit(Entry{d, record{d.records.At(ref)}, ref})
-			}
-		}
-	}
+	d.members.each(func(ref ds.Ref) { visit(d.entry(ref)) })
 }
 
 // WithMembers is how many collections have members that expire.

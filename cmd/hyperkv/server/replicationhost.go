@@ -163,11 +163,9 @@ func (h replicationHost) SetReplica(on bool) {
 		return
 	}
 	r.engine.CloseToWrites(on && r.engine.Params.Bool("replica-read-only"))
+	r.engine.SetReplica(on)
 	if on {
-		r.engine.Shards.ExpiryHeld.Add(1)
 		r.engine.ReleaseBlocked()
-	} else {
-		r.engine.Shards.ExpiryHeld.Add(-1)
 	}
 }
 

@@ -115,6 +115,7 @@ func Start(ctx context.Context, cfg *config.Config, params *config.Params, log *
 	e.Shards.OnLong(s.processors.NeedAll)
 	s.stopping = make(chan struct{})
 	go releaseHeapWhenIdle(s.stopping, e.Work, heapCollections, releaseHeap)
+	go measureOverhead(s.stopping, e)
 	s.loading.Go(func() { s.load(loading) })
 	return s, nil
 }

@@ -1,0 +1,134 @@
+package engine
+
+import (
+	"math"
+	"strconv"
+	"sync/atomic"
+	"time"
+
+	"hyperkv/shard"
+	"hyperkv/shard/evict"
+)
+
+// eviction is what the engine knows about the shards' Limit. Safe for concurrent use.
+type eviction struct {
+	replica        atomic.Bool
+	replicaIgnores *atomic.Int64
+	// overhead is what the process occupies that nobody else answers for: see Overhead.
+	overhead atomic.Int64
+}
+
+var evictionSettings = []string{
+	"maxmemory", "maxmemory-policy", "maxmemory-samples", "maxmemory-eviction-tenacity", "lfu-log-factor", "lfu-decay-time",
+	"memory-usage-threshold", "eviction-batch-size", "lazyfree-lazy-eviction",
+}
+
+// followEvictionSettings gives the shards their limit, now and whenever it changes.
+func (e *Engine) followEvictionSettings() {
+	e.eviction.replicaIgnores = e.Params.Int64("replica-ignore-maxmemory")
+	e.setLimit(e.Params.String)
+	e.Params.OnChanges(evictionSettings, func(value func(name string) string) error {
+		e.setLimit(value)
+		return nil
+	})
+}
+
+// setLimit makes the limit of settings that have been checked.
+func (e *Engine) setLimit(value func(name string) string) {
+	number := func(name string) int64 {
+		n, _ := strconv.ParseInt(value(name), 10, 64)
+		return n
+	}
+	l := shard.Limit{
+		Rules: e.Shards.Rules().With(evict.Settings{
+			Policy:      evict.PolicyNamed(value("maxmemory-policy")),
+			Samples:     int(number("maxmemory-samples")),
+			LogFactor:   int(number("lfu-log-factor")),
+			DecayMillis: number("lfu-decay-time") * time.Minute.Milliseconds(),
+		}, e.NowMillis()),
+		Batch: int(number("eviction-batch-size")),
+		Nanos: int64(evictionPatience(number("maxmemory-eviction-tenacity"))),
+		Lazy:  value("lazyfree-lazy-eviction") == "yes",
+	}
+	if l.Rules.Order != evict.None {
+		l.Bytes = min(number("maxmemory"), math.MaxInt64/2) // so that something can be added to it
+		l.Background = l.Bytes
+		if share, _ := strconv.ParseFloat(value("memory-usage-threshold"), 64); share > 0 && share < 1 {
+			l.Background = int64(share * float64(l.Bytes))
+		}
+	}
+	e.Shards.SetLimit(l)
+}
+
+// evictionPatience is how long a command evicts with a maxmemory-eviction-tenacity: Redis' figures.
+func evictionPatience(tenacity int64) time.Duration {
+	switch {
+	case tenacity <= 10:
+		return time.Duration(tenacity) * 50 * time.Microsecond
+	case tenacity < 100:
+		return time.Duration(500*math.Pow(1.15, float64(tenacity-10))) * time.Microsecond
+	}
+	return 24 * time.Hour
+}
+
+// SetReplica says whether the server follows a primary, which decides then when keys expire, and which are
+// evicted unless replica-ignore-maxmemory is off. Calls must alternate.
+func (e *Engine) SetReplica(on bool) {
+	// In between, nothing is evicted.
+	if on {
+		e.Shards.ExpiryHeld.Add(1)
+		e.eviction.replica.Store(true)
+	} else {
+		e.eviction.replica.Store(false)
+		e.Shards.ExpiryHeld.Add(-1)
+	}
+}
+
+// mayEvict is shard.Hooks.MayEvict: whoever holds expiry wants no key to go by itself.
+func (e *Engine) mayEvict() bool {
+	holds := e.Shards.ExpiryHeld.Load()
+	if e.eviction.replica.Load() && e.eviction.replicaIgnores.Load() == 0 {
+		holds--
+	}
+	return holds == 0 && e.closed.load()&closedLoading == 0
+}
+
+// MakeRoom evicts clients and keys for limits that may have been lowered. The caller holds no turn.
+func (e *Engine) MakeRoom() {
+	e.evictClients()
+	e.Shards.MakeRoom()
+}
+
+// outOfMemory says that what needs more memory is refused.
+func (e *Engine) outOfMemory() bool {
+	if e.Shards.Evicts() {
+		return e.Shards.Exhausted()
+	}
+	max := e.limits.maxMemory.Load()
+	return max > 0 && e.memory() > max
+}
+
+// Overhead is what a process of so many resident bytes occupies beside what counts towards max_memory
+// anyway. What waits for replicas is left out, as in Redis: evicting for it would add to it.
+func (e *Engine) Overhead(resident int64) int64 {
+	r := e.ReplicationState()
+	return max(resident-e.Shards.Resident()-e.heldBytes()-max(r.BufferBytes-r.BacklogLength, 0), 0)
+}
+
+// SetOverhead has so many bytes count towards max_memory where keys are evicted. It is for who owns the
+// process: a library does not answer for the memory of its program.
+func (e *Engine) SetOverhead(bytes int64) { e.eviction.overhead.Store(bytes) }
+
+// processBytes is more than an empty server occupies under load.
+const processBytes = 32 << 20
+
+// countedOverhead is what counts of the overhead. A limit below twice processBytes, which would leave
+// little for keys, is let off a part of it. And half of any limit stays for keys, so that one large reply
+// does not empty the cache.
+func (e *Engine) countedOverhead() int64 {
+	if !e.Shards.Evicts() {
+		return 0
+	}
+	half := e.limits.maxMemory.Load() / 2
+	return min(max(e.eviction.overhead.Load()-max(processBytes-half, 0), 0), half)
+}

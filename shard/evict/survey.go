@@ -1,0 +1,156 @@
+package evict
+
+import (
+	"cmp"
+	"slices"
+
+	"hyperkv/shard/keyspace"
+)
+
+// A candidate is a key as a survey has seen it.
+type candidate struct {
+	rank     int64
+	place    keyspace.Place
+	word     uint32
+	database int32
+}
+
+const (
+	// surveyKeys is about how many keys a survey looks at: some microseconds' worth.
+	surveyKeys = 256
+	// samplesMax is where maxmemory-samples ends to make a difference, as in Redis 7.4.
+	samplesMax = 64
+)
+
+// looksPerVictim is among how many keys one victim is chosen. Neighbours in the index are cheap to look
+// at. LFU looks at more, because a new key that is of no use stays until it is seen.
+func (r *Rules) looksPerVictim() int {
+	samples := min(max(r.Samples, 1), samplesMax)
+	if r.Order == LFU {
+		return 4 * samples
+	}
+	return 2 * samples
+}
+
+// evictable is how many keys of a database the policy may evict.
+func (p Policy) evictable(db *keyspace.DB) int {
+	switch {
+	case db == nil:
+		return 0
+	case p.Volatile:
+		return db.Volatile()
+	}
+	return db.Len()
+}
+
+// Survey looks at the next keys, and chooses new victims and a new Threshold.
+func (c *Chooser) Survey(now int64) {
+	all := c.gather(now)
+	if len(all) == 0 {
+		c.victims, c.threshold = nil, NoRank
+		return
+	}
+	looks := c.rules.looksPerVictim()
+	n, last := max(len(all)/looks, 1), min(2*len(all)/looks, len(all)-1)
+	partition(all, last)
+	c.threshold = all[last].rank
+	sortWorst(all[:last+1], n)
+	c.victims = all[:n]
+
+	// Where the order is not that of time, time still says which shard has the worse keys.
+	rank := all[n-1].rank
+	switch c.rules.Order {
+	case ARC:
+		c.balance.choose(all, n)
+	case Random:
+		for i := range n {
+			j := i + c.below(len(all)-i)
+			all[i], all[j] = all[j], all[i]
+		}
+	default:
+		return
+	}
+	for i := range c.victims {
+		c.victims[i].rank = rank
+	}
+}
+
+// below is a random number from 0 up to n.
+func (c *Chooser) below(n int) int { return int(c.chance.Uint64() % uint64(n)) }
+
+// gather ranks keys of all databases, of each by its share.
+func (c *Chooser) gather(now int64) []candidate {
+	c.keys = 0
+	for _, db := range c.databases {
+		c.keys += c.rules.evictable(db)
+	}
+	if c.keys == 0 {
+		return nil
+	}
+	all, tick := c.candidates[:0], c.rules.tick(now)
+	due := int64(c.below(c.keys)) // what rounding has left, so that small databases come up, too
+	for number, db := range c.databases {
+		if due += int64(c.rules.evictable(db)) * surveyKeys; due < int64(c.keys) {
+			continue
+		}
+		n := int(due / int64(c.keys))
+		due %= int64(c.keys)
+		if c.rules.Volatile {
+			c.entries = db.VolatileCandidates(c.entries[:0], n, c.chance.Uint64())
+		} else {
+			c.entries = db.Candidates(c.entries[:0], n)
+		}
+		for _, e := range c.entries {
+			word := e.Access()
+			rank := pointOf(word, tick)
+			if c.rules.Order == TTL {
+				rank = deadlineRank(e)
+			}
+			all = append(all, candidate{rank, e.Place(), word, int32(number)})
+		}
+		clear(c.entries) // the collector must not meet their addresses later
+	}
+	c.candidates = all
+	return all
+}
+
+func deadlineRank(e keyspace.Entry) int64 { return min(e.Deadline(), NoRank-1) }
+
+// sortWorst moves the n of the lowest ranks to the front, in order.
+func sortWorst(all []candidate, n int) {
+	if n > 0 {
+		partition(all, n-1)
+		slices.SortFunc(all[:n], func(a, b candidate) int { return cmp.Compare(a.rank, b.rank) })
+	}
+}
+
+// partition puts the candidate at index n that sorting would, and no higher rank before it.
+func partition(all []candidate, n int) {
+	for len(all) > 1 {
+		pivot := all[len(all)/2].rank
+		below := moveBelow(all, pivot)
+		if n < below {
+			all = all[:below]
+			continue
+		}
+		below += moveBelow(all[below:], pivot+1)
+		if n < below {
+			return
+		}
+		all, n = all[below:], n-below
+	}
+}
+
+// moveBelow moves those below a rank to the front, and counts them. It has no branch on ranks, which no
+// processor could predict.
+func moveBelow(all []candidate, rank int64) (n int) {
+	for i, c := range all {
+		all[i], all[n] = all[n], c
+		step := 0
+		if c.rank < rank {
+			step = 1
+		}
+		n += step
+	}
+	return n
+}

@@ -1,0 +1,235 @@
+package shard
+
+import (
+	"math"
+	"sync/atomic"
+
+	"hyperkv/internal/clock"
+	"hyperkv/shard/evict"
+)
+
+// eviction is a shard's part in keeping the Limit, and the job in which its keeper does it. Owned by the
+// turn but for its atomics.
+type eviction struct {
+	Node
+	chooser *evict.Chooser
+	freed   int64 // bytes, ever
+	paidFor int64 // the bytes of the footprint for which room has been made
+	ceiling int64 // below so many of them, writes of this turn need not look at other shards
+	stuck   int64 // bytes of free slots that the last compaction has left
+	// evictedHere and evictedAll are how many keys were evicted when the keeper last looked.
+	evictedHere, evictedAll uint64
+	effect                  [1]Effect
+	effectArgs              [2][]byte
+
+	// threshold is that of the chooser, or askFirst.
+	threshold atomic.Int64
+	// needed is what the shard adds to Set.Used beside its data, resident what to Set.Resident.
+	needed, resident atomic.Int64
+	trace            atomic.Pointer[evict.Trace] // nil until keys are evicted
+	// wanted says that the keeper is to run a slice, posted that one is in the mailbox or running.
+	wanted, posted atomic.Bool
+}
+
+// askFirst is the threshold of a shard that has not ranked its keys, or can free memory without losing any.
+const askFirst = math.MinInt64
+
+// chooser is the shard's chooser for the rules in force.
+func (s *Shard) chooser(rules *evict.Rules) *evict.Chooser {
+	if s.eviction.chooser.Rules() != rules {
+		s.eviction.chooser.Close()
+		s.newChooser(rules)
+	}
+	return s.eviction.chooser
+}
+
+func (s *Shard) newChooser(rules *evict.Rules) {
+	s.eviction.chooser = evict.NewChooser(rules, s.databases, len(s.set.Shards), s.random)
+	s.eviction.threshold.Store(askFirst)
+}
+
+// evictable is how many keys may be evicted for a limit, as of the last measure.
+func (s *Shard) evictable(l *Limit) int64 {
+	switch {
+	case l.Bytes == 0:
+		return 0
+	case l.Rules.Volatile:
+		return s.footprint.volatile
+	}
+	return s.footprint.keys
+}
+
+// publishEviction shows others what follows from the footprint.
+func (s *Shard) publishEviction() {
+	x, l := &s.eviction, s.set.limit.Load()
+	if l.Bytes == 0 {
+		x.paidFor = s.footprint.bytes
+		if x.needed.Load() == 0 {
+			return
+		}
+	}
+	keys, chooser := s.evictable(l), s.chooser(l.Rules)
+	chooser.Fit(keys, s.footprint.bytes, false)
+	needed, taken := chooser.Bytes(keys, s.footprint.bytes)
+	storeChanged(&x.needed, needed)
+	storeChanged(&x.resident, taken+s.looseBytes())
+	if keys > 0 && x.threshold.Load() == evict.NoRank || s.footprint.sweeping > 0 {
+		storeChanged(&x.threshold, askFirst)
+	}
+}
+
+// evictShare is evictUpTo the threshold of the other shards.
+func (s *Shard) evictShare(l *Limit, excess int64) bool {
+	_, threshold := s.set.commonThreshold(s)
+	return s.evictUpTo(threshold, l, excess)
+}
+
+// evictUpTo takes one step against an excess: it frees some of what deleted collections have left, or
+// else evicts keys that rank no higher than most. It says whether there was anything. It is a unit.
+func (s *Shard) evictUpTo(most int64, l *Limit, excess int64) (done bool) {
+	x, f := &s.eviction, &s.footprint
+	start := clock.Monotonic()
+	s.measure()
+	before := f.bytes
+	if done = f.sweeping > 0; done {
+		s.sweepOnce()
+	} else {
+		done = s.evictKeys(most, l, excess+l.Bytes/aheadParts)
+	}
+	s.publishFootprint()
+	x.freed += before - f.bytes
+	x.paidFor = min(x.paidFor, f.bytes)
+	s.stats.evictedNanos += uint64(clock.Monotonic() - start)
+	s.settleUnit()
+	serveReady(s.set.Shards[s.Index : s.Index+1])
+	return done
+}
+
+// evictKeys evicts one batch at most, and no more once so many bytes are free.
+func (s *Shard) evictKeys(most int64, l *Limit, bytes int64) (done bool) {
+	chooser, now := s.chooser(l.Rules), s.set.Now()
+	chooser.Fit(s.evictable(l), s.footprint.bytes, true)
+	var word uint32
+	for n := 0; n < l.Batch && bytes > 0; n++ {
+		v, ok := chooser.Take(most, now)
+		if !ok {
+			break
+		}
+		db := v.Entry.DB()
+		word, done = v.Entry.Access(), true
+		bytes -= db.Bytes()
+		s.evict(v, l)
+		if bytes += db.Bytes(); db.Sweeping() {
+			break
+		}
+	}
+	storeChanged(&s.eviction.threshold, chooser.Threshold())
+	if done {
+		storeChanged(&s.set.victimIdle, l.Rules.Idle(word, now))
+		if trace := s.eviction.trace.Load(); trace == nil || !trace.Suits(s.footprint.keys) {
+			s.eviction.trace.Store(evict.NewTrace(s.footprint.keys))
+		}
+	}
+	return done
+}
+
+// evict removes a key.
+func (s *Shard) evict(v evict.Victim, l *Limit) {
+	key := v.Entry.Key()
+	if x := &s.eviction; s.set.effects != nil {
+		x.effectArgs = [2][]byte{effectDelete, key}
+		if l.Lazy {
+			x.effectArgs[0] = effectUnlink
+		}
+		x.effect[0] = Effect{Database: v.Database, Args: x.effectArgs[:]}
+		s.set.effects(s.set.Shards[s.Index:s.Index+1], x.effect[:])
+		x.effectArgs[1] = nil
+	}
+	s.event(nil, v.Database, EventEvicted, "evicted", key)
+	s.apply(v.Database, v.Hash, &mutation{op: opDelete, key: key, entry: v.Entry}, 0)
+	s.stats.evicted++
+}
+
+// sweepOnce frees a part of what deleted collections have left.
+func (s *Shard) sweepOnce() {
+	for number, db := range s.databases {
+		if db != nil && db.Sweeping() {
+			s.sweep(db)
+			s.stats.touch(number)
+			return
+		}
+	}
+}
+
+// call has the keeper run a slice. Any goroutine may call it.
+func (x *eviction) call(s *Shard) {
+	if !x.wanted.Load() && !x.wanted.Swap(true) {
+		s.wakeKeeper()
+	}
+}
+
+// post runs a slice now if one is wanted, or leaves it in the mailbox of a busy shard. Called by the
+// keeper.
+func (x *eviction) post(s *Shard) {
+	if x.wanted.Load() && x.posted.CompareAndSwap(false, true) {
+		giveWay()
+		s.Post(&x.Node, x)
+	}
+}
+
+// RunOn implements Job: one slice.
+func (x *eviction) RunOn(s *Shard) {
+	x.wanted.Store(false)
+	if l := s.set.limit.Load(); l.Bytes > 0 && s.set.mayEvict() && s.evictSlice(l) {
+		s.set.LongAhead()
+		x.wanted.Store(true)
+	}
+	x.posted.Store(false)
+	if x.wanted.Load() {
+		s.wakeKeeper()
+	}
+}
+
+// evictSlice evicts down to the Background, then compacts, and says whether there is more to do here.
+func (s *Shard) evictSlice(l *Limit) (more bool) {
+	s.publishFootprint()
+	for end := clock.Monotonic() + upkeepSliceNanos; clock.Monotonic() < end; {
+		used := s.set.Used()
+		s.set.exceeded.note(used > l.Bytes)
+		if used > l.Background {
+			if s.evictShare(l, used-l.Background) {
+				continue
+			}
+			s.set.callPoorest()
+		}
+		return s.tighten(l, s.looseMax(l)/2, end)
+	}
+	return true
+}
+
+// reviewEviction is the keeper's regular look: memory also grows without writes, and the keys of a shard
+// that evicts nothing get other ranks.
+func (s *Shard) reviewEviction() {
+	x, l := &s.eviction, s.set.limit.Load()
+	s.publishFootprint()
+	if l.Bytes == 0 || !s.set.mayEvict() {
+		x.paidFor = s.footprint.bytes
+		s.set.exceeded.note(false)
+		return
+	}
+	var all uint64
+	for _, other := range s.set.Shards {
+		all += other.stats.public.evicted.Load()
+	}
+	if all != x.evictedAll && s.stats.evicted == x.evictedHere {
+		chooser := s.chooser(l.Rules)
+		chooser.Survey(s.set.Now())
+		x.threshold.Store(chooser.Threshold())
+	}
+	x.evictedHere, x.evictedAll = s.stats.evicted, all
+	used := s.set.Used()
+	s.set.exceeded.note(used > l.Bytes)
+	if used > l.Background || s.looseBytes() > s.looseMax(l) {
+		x.call(s)
+	}
+}

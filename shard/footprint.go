@@ -1,0 +1,110 @@
+package shard
+
+import (
+	"math/bits"
+	"sync/atomic"
+
+	"hyperkv/shard/keyspace"
+)
+
+// size is how much there is of a database, or of all of a shard.
+type size struct {
+	keys, volatile int64
+	bytes          int64
+	free           int64 // bytes of free slots
+	sweeping       int64 // databases in which deleted collections are still to be freed
+}
+
+func sizeOf(db *keyspace.DB) size {
+	if db == nil {
+		return size{}
+	}
+	is := size{keys: int64(db.Len()), volatile: int64(db.Volatile()), bytes: db.Bytes(), free: db.Free()}
+	if db.Sweeping() {
+		is.sweeping = 1
+	}
+	return is
+}
+
+// footprint is the size of a shard as of the last measure. Owned by the turn but for publicBytes.
+type footprint struct {
+	size
+	databases   []size
+	publicBytes atomic.Int64
+}
+
+// eachDatabase calls f for the databases of a set of them, as stats.touched is one.
+func (s *Shard) eachDatabase(set uint64, f func(number int)) {
+	for ; set != 0; set &= set - 1 {
+		first := bits.TrailingZeros64(set)
+		last := first
+		if first == databasesTracked {
+			last = len(s.databases) - 1
+		}
+		for n := first; n <= last; n++ {
+			f(n)
+		}
+	}
+}
+
+// measure brings the footprint up to date.
+func (s *Shard) measure() {
+	f := &s.footprint
+	s.eachDatabase(s.stats.touched, func(n int) {
+		was, is := f.databases[n], sizeOf(s.databases[n])
+		f.databases[n] = is
+		f.keys += is.keys - was.keys
+		f.volatile += is.volatile - was.volatile
+		f.bytes += is.bytes - was.bytes
+		f.free += is.free - was.free
+		f.sweeping += is.sweeping - was.sweeping
+	})
+}
+
+// publishFootprint measures, and shows it to others.
+func (s *Shard) publishFootprint() {
+	s.measure()
+	storeChanged(&s.footprint.publicBytes, s.footprint.bytes)
+	s.publishEviction()
+}
+
+// storeChanged stores n unless it is there: a store takes the cache line from those who read it.
+func storeChanged(to *atomic.Int64, n int64) {
+	if to.Load() != n {
+		to.Store(n)
+	}
+}
+
+// Bytes is what the data of all shards occupies. Safe for concurrent use.
+func (set *Set) Bytes() (n int64) {
+	for _, s := range set.Shards {
+		n += s.footprint.publicBytes.Load()
+	}
+	return n
+}
+
+// Used is what counts towards the limit on memory: the data, of which what RENAME or MOVE copy counts
+// once, what eviction needs, and what Hooks.OtherBytes says. Safe for concurrent use.
+func (set *Set) Used() int64 {
+	n := set.otherBytes() - set.Passing()
+	for _, s := range set.Shards {
+		n += s.footprint.publicBytes.Load() + s.eviction.needed.Load()
+	}
+	return n
+}
+
+func (set *Set) otherBytes() int64 {
+	if set.hooks.OtherBytes == nil {
+		return 0
+	}
+	return set.hooks.OtherBytes()
+}
+
+// Resident is the memory that the shards answer for under a limit: the data, what eviction has taken,
+// and free slots that are about to be given back. Safe for concurrent use.
+func (set *Set) Resident() (n int64) {
+	for _, s := range set.Shards {
+		n += s.footprint.publicBytes.Load() + s.eviction.resident.Load()
+	}
+	return n
+}

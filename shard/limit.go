@@ -1,0 +1,174 @@
+package shard
+
+import (
+	"math"
+	"slices"
+
+	"hyperkv/internal/clock"
+	"hyperkv/shard/evict"
+)
+
+// A Limit says how much memory a set may use, and which keys make room. Immutable once it is set.
+//
+// Whoever is about to write makes room first. Each shard publishes a threshold, a rank below which it has
+// many keys; the lowest is common to all. A shard evicts its own keys as long as they rank no higher:
+//
+//	over the limit ──► own victim within the common threshold? ──► evict it
+//	                     no: the shard of that threshold is idle? ──► borrow its turn, evict there
+//	                           no: call its keeper; beyond a little grace evict the own worst
+//
+// So the worst keys of all go, and nobody waits for a turn.
+type Limit struct {
+	Bytes      int64 // that Used may be; 0: nothing is evicted
+	Background int64 // down to which keepers evict
+	Rules      *evict.Rules
+	Batch      int   // keys of one step
+	Nanos      int64 // how long a write works on an excess that no write has caused
+	Lazy       bool  // the effect is UNLINK and not DEL
+}
+
+const (
+	// graceParts is the part of the limit by which it may be exceeded while the worst keys are on a
+	// busy shard, and by which Background is before a keeper is called.
+	graceParts = 256
+	// aheadParts is the part of it that a step may free beyond what is needed.
+	aheadParts = 8192
+	// nanosPerByte is how long a write goes on making room for each byte that those before it have added:
+	// several times what that takes with the smallest keys, so that writers cannot outrun eviction.
+	nanosPerByte = 64
+)
+
+// SetLimit puts a limit into force. Safe for concurrent use.
+func (set *Set) SetLimit(l Limit) {
+	if was := set.limit.Swap(&l); was.Rules != l.Rules || was.Bytes == 0 {
+		for _, s := range set.Shards {
+			s.eviction.threshold.Store(askFirst)
+		}
+	}
+}
+
+// Evicts says that there is a limit for which keys are evicted. Safe for concurrent use.
+func (set *Set) Evicts() bool { return set.limit.Load().Bytes > 0 }
+
+// mayEvict says that keys may be evicted at this moment.
+func (set *Set) mayEvict() bool {
+	if set.hooks.MayEvict != nil {
+		return set.hooks.MayEvict()
+	}
+	return set.ExpiryHeld.Load() == 0
+}
+
+// Exhausted says that the limit is exceeded and that eviction cannot help it. Safe for concurrent use.
+func (set *Set) Exhausted() bool {
+	l := set.limit.Load()
+	if l.Bytes == 0 || set.Used() <= l.Bytes || !set.mayEvict() {
+		return false
+	}
+	poorest, _ := set.commonThreshold(nil)
+	return poorest == nil || set.otherBytes() > l.Bytes
+}
+
+// commonThreshold is the lowest threshold of all shards but one, and whose it is; nil if none of them has
+// anything to evict.
+func (set *Set) commonThreshold(but *Shard) (poorest *Shard, threshold int64) {
+	threshold = evict.NoRank
+	for _, s := range set.Shards {
+		if t := s.eviction.threshold.Load(); t < threshold && s != but {
+			poorest, threshold = s, t
+		}
+	}
+	return poorest, threshold
+}
+
+// MakeRoom evicts until memory is within the limit, before a command or a unit that may need more.
+// Inside a unit it does nothing. False means that the command is to be refused.
+func (c *Call) MakeRoom() bool {
+	l := c.set.limit.Load()
+	return l.Bytes == 0 || c.makeRoom(l)
+}
+
+func (c *Call) makeRoom(l *Limit) bool {
+	if c.effects.units > 0 {
+		return true
+	}
+	roomy := true
+	for _, s := range c.shards {
+		s.measure()
+		s.chooser(l.Rules).Pace(s.footprint.bytes+s.eviction.freed, l.Bytes, c.Clock)
+		roomy = roomy && s.footprint.bytes < s.eviction.ceiling
+	}
+	set := c.set
+	if roomy || !set.mayEvict() {
+		return true
+	}
+	nanos := l.Nanos
+	for _, s := range c.shards {
+		s.publishFootprint()
+		nanos += max(s.footprint.bytes-s.eviction.paidFor, 0) * nanosPerByte
+	}
+	used := set.Used()
+	if used > l.Bytes {
+		used = set.evictFor(c.shards, l, nanos)
+	}
+	if used > l.Background+l.Bytes/graceParts {
+		set.callPoorest()
+	}
+	for _, s := range c.shards {
+		s.tightenForWrite(l, nanos)
+		s.eviction.paidFor = s.footprint.bytes
+		s.eviction.ceiling = s.footprint.bytes + (l.Bytes-used)/int64(len(set.Shards))
+	}
+	return used <= l.Bytes || c.Part || c.Client != nil && c.Client.Primary || !set.Exhausted()
+}
+
+// MakeRoom is that of a Call for one who holds no turn, and has lowered the limit.
+func (set *Set) MakeRoom() {
+	if l := set.limit.Load(); l.Bytes > 0 && set.mayEvict() && set.evictFor(nil, l, l.Nanos) > l.Background {
+		set.callPoorest()
+	}
+}
+
+// evictFor evicts for about so long at most, for one who holds the turns of some shards, and returns
+// what is used then.
+func (set *Set) evictFor(held []*Shard, l *Limit, nanos int64) (used int64) {
+	start := clock.Monotonic()
+	for steps := 0; ; steps++ {
+		used = set.Used()
+		// The first steps may only find out where the worst keys are.
+		if used <= l.Bytes || steps > 2*len(set.Shards) && clock.Monotonic()-start > nanos || !set.evictOnce(held, l, used-l.Bytes) {
+			set.exceeded.note(used > l.Bytes)
+			return used
+		}
+	}
+}
+
+// evictOnce takes one step against an excess, and says whether another is worth trying.
+func (set *Set) evictOnce(held []*Shard, l *Limit, excess int64) bool {
+	for _, s := range held {
+		if s.evictShare(l, excess) {
+			return true
+		}
+	}
+	poorest, _ := set.commonThreshold(nil)
+	switch {
+	case poorest == nil:
+		return false
+	case slices.Contains(held, poorest): // it has become so meanwhile
+		return true
+	case poorest.borrow():
+		poorest.evictShare(l, excess)
+		poorest.tightenForWrite(l, l.Nanos)
+		poorest.giveBack()
+		return true
+	}
+	poorest.eviction.call(poorest)
+	excess -= l.Bytes / graceParts
+	return excess > 0 && slices.ContainsFunc(held, func(s *Shard) bool { return s.evictUpTo(math.MaxInt64, l, excess) })
+}
+
+// callPoorest has the keeper of the worst keys evict.
+func (set *Set) callPoorest() {
+	if s, _ := set.commonThreshold(nil); s != nil {
+		s.eviction.call(s)
+	}
+}

@@ -1,0 +1,61 @@
+package shard
+
+import "hyperkv/internal/clock"
+
+// An evicted key leaves a free slot, which only an object of the same size can use. When sizes change,
+// such slots are loose memory: under a Limit they are given back as fast as they come.
+
+const (
+	// looseParts is the part of the limit that may be loose on all shards together before anybody compacts,
+	// and looseBytesMin what may be on each in any case.
+	looseParts    = 256
+	looseBytesMin = 128 << 10
+	// looseUrgent is how many times that may be loose before writes wait for compaction.
+	looseUrgent = 3
+)
+
+// looseBytes is what free slots occupy beyond those that compaction could not give back, as of the last
+// measure.
+func (s *Shard) looseBytes() int64 {
+	s.eviction.stuck = min(s.eviction.stuck, s.footprint.free)
+	return s.footprint.free - s.eviction.stuck
+}
+
+func (s *Shard) looseMax(l *Limit) int64 {
+	return max(l.Bytes/looseParts/int64(len(s.set.Shards)), looseBytesMin)
+}
+
+// tightenForWrite calls the keeper if much is loose, and compacts for about so long if it does not keep up.
+func (s *Shard) tightenForWrite(l *Limit, nanos int64) {
+	loose, most := s.looseBytes(), s.looseMax(l)
+	if loose > most {
+		s.eviction.call(s)
+	}
+	if loose > looseUrgent*most {
+		s.tighten(l, looseUrgent*most, clock.Monotonic()+nanos)
+	}
+}
+
+// tighten compacts until no more than so many bytes are loose, and says whether it had to stop before, at
+// the given reading of the clock.
+func (s *Shard) tighten(l *Limit, loose, end int64) (more bool) {
+	defer s.publishFootprint()
+	// A snapshot and a Transfer know the leaves of a collection by their places.
+	shared := len(s.transfers) > 0 || s.cut != nil && len(s.cut.large) > 0
+	for number, db := range s.databases {
+		if db == nil {
+			continue
+		}
+		gainMin := int64(float64(s.looseMax(l)) / 2 * float64(db.Bytes()) / float64(s.footprint.bytes+1))
+		s.stats.touch(number)
+		for s.looseBytes() > loose && (db.Tighten(compactRecords) || !shared && db.TightenNodes(compactRecords, gainMin)) {
+			if s.measure(); clock.Monotonic() > end {
+				return true
+			}
+		}
+	}
+	if s.measure(); s.looseBytes() > loose && !shared {
+		s.eviction.stuck = s.footprint.free
+	}
+	return false
+}
