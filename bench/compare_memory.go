@@ -281,15 +281,15 @@ func fillBig(ctx context.Context, plan Plan, s Server) (FillFigure, error) {
 	return figure, nil
 }
 
-// heap is the state of a server's garbage-collected heap.
-type heap struct{ fraction, seconds, objects float64 }
+// heapInfo is the state of a server's garbage-collected heap.
+type heapInfo struct{ fraction, seconds, objects float64 }
 
 // readHeap reads INFO hyperkv. reports is false when the server says nothing
 // about a collector.
-func readHeap(c *client.Conn) (h heap, reports bool) {
+func readHeap(c *client.Conn) (h heapInfo, reports bool) {
 	fields, err := infoFields(c, "hyperkv")
 	if err != nil {
-		return heap{}, false
+		return heapInfo{}, false
 	}
 	number := func(name string) (float64, bool) {
 		v, err := strconv.ParseFloat(strings.TrimSuffix(fields[name], "%"), 64)
