@@ -76,6 +76,7 @@ func judge(r *Comparison) []Bar {
 	bars = append(bars, judgeMemory(r.Memory, subject)...)
 	bars = append(bars, judgeDurability(r.Durability, subject)...)
 	bars = append(bars, judgeFill(r.Fill, subject)...)
+	bars = append(bars, judgeCache(r, subject)...)
 	return append(bars, judgeStartup(r.Startup, subject))
 }
 

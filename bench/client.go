@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"strconv"
 	"strings"
 	"time"
 
@@ -47,4 +48,17 @@ func infoFields(c *client.Conn, section string) (map[string]string, error) {
 		}
 	}
 	return fields, nil
+}
+
+// infoNumber is a field of INFO that has to be there.
+func infoNumber(c *client.Conn, section, name string) (int64, error) {
+	fields, err := infoFields(c, section)
+	if err != nil {
+		return 0, err
+	}
+	n, err := strconv.ParseInt(fields[name], 10, 64)
+	if err != nil {
+		return 0, fmt.Errorf("INFO %s has no number for %s", section, name)
+	}
+	return n, nil
 }

@@ -28,11 +28,17 @@ const (
 	SectionDurability  Section = "durability"
 	SectionStartup     Section = "startup"
 	SectionFill        Section = "fill"
+
+	SectionCacheHits    Section = "cache-hits"
+	SectionCacheWrites  Section = "cache-writes"
+	SectionCacheLatency Section = "cache-latency"
+	SectionCacheMemory  Section = "cache-memory"
 )
 
 // Sections lists all of them in the order they run.
 var Sections = []Section{SectionSpeed, SectionTool, SectionShards, SectionCollections, SectionDeletion,
-	SectionMessages, SectionScripts, SectionTLS, SectionMemory, SectionDurability, SectionStartup, SectionFill}
+	SectionMessages, SectionScripts, SectionTLS, SectionMemory, SectionDurability, SectionStartup, SectionFill,
+	SectionCacheHits, SectionCacheWrites, SectionCacheLatency, SectionCacheMemory}
 
 // Plan says what a comparison does.
 type Plan struct {
@@ -45,9 +51,11 @@ type Plan struct {
 	Connections int
 	Threads     int
 	Keys        uint64
-	BigKeys     uint64 // the fill section; 0 leaves it out
+	BigKeys     uint64 // the sections fill and cache-memory; 0 leaves them out
 	// SnapshotKeys is how many keys the durability section keeps and loads; 0 leaves that out.
 	SnapshotKeys uint64
+	// Traces are played in the section cache-hits, after those that it draws.
+	Traces []Trace
 	// Dir is where the servers' directories are made; empty is os.TempDir.
 	Dir string
 	// Tool is redis-benchmark's executable; empty leaves its section out.
@@ -63,6 +71,8 @@ type Plan struct {
 	crashBytes int64
 	// idle is how many silent connections are weighed.
 	idle int
+	// cacheBytesMin is the least maxmemory of a scaled-down run: a server needs some for itself.
+	cacheBytesMin int64
 }
 
 func (p Plan) withDefaults() Plan {
@@ -98,6 +108,9 @@ func (p Plan) withDefaults() Plan {
 	}
 	if p.idle == 0 {
 		p.idle = 10_000
+	}
+	if p.cacheBytesMin == 0 {
+		p.cacheBytesMin = 32 << 20
 	}
 	if p.Dir != "" {
 		p.Subject.Dir = p.Dir
@@ -148,13 +161,19 @@ type Comparison struct {
 	Durability  *Durability      `json:"durability,omitempty"`
 	Startup     []StartupFigure  `json:"startup,omitempty"`
 	Fill        []FillFigure     `json:"fill,omitempty"`
-	Bars        []Bar            `json:"bars"`
-	Notes       []string         `json:"notes,omitempty"`
+
+	CacheHits    []HitRow          `json:"cache_hits,omitempty"`
+	CacheWrites  []SpeedCase       `json:"cache_writes,omitempty"`
+	CacheLatency []EvictionLatency `json:"cache_latency,omitempty"`
+	CacheMemory  []PeakFigure      `json:"cache_memory,omitempty"`
+
+	Bars  []Bar    `json:"bars"`
+	Notes []string `json:"notes,omitempty"`
 }
 
 // speedCases are all cases whose figure is a speed.
 func (c *Comparison) speedCases() [][]SpeedCase {
-	all := [][]SpeedCase{c.Speed, c.Shards, c.Collections, c.Messages, c.Scripts, c.TLS}
+	all := [][]SpeedCase{c.Speed, c.Shards, c.Collections, c.Messages, c.Scripts, c.TLS, c.CacheWrites}
 	if c.Durability != nil {
 		all = append(all, c.Durability.Log)
 	}
@@ -237,6 +256,14 @@ func Compare(ctx context.Context, plan Plan) (*Comparison, error) {
 			err = compareStartup(ctx, plan, r)
 		case SectionFill:
 			err = compareFill(ctx, plan, r)
+		case SectionCacheHits:
+			err = compareHits(ctx, plan, r)
+		case SectionCacheWrites:
+			err = compareEvictingWrites(ctx, plan, r)
+		case SectionCacheLatency:
+			err = compareEvictionLatency(ctx, plan, r)
+		case SectionCacheMemory:
+			err = comparePeaks(ctx, plan, r)
 		}
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", section, err)

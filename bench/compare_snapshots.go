@@ -220,19 +220,24 @@ func (p *process) snapshot(ctx context.Context) (seconds float64, err error) {
 
 // watchMemory looks at the memory of a process and its children while something is done.
 func watchMemory(pid int, do func()) (peak int64, looks int) {
+	return watchPeak(pid, familyResident, memoryPoll, do)
+}
+
+// watchPeak reads a figure of a process at intervals while something is done.
+func watchPeak(pid int, read func(pid int) (int64, error), interval time.Duration, do func()) (peak int64, looks int) {
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
 		do()
 	}()
 	for {
-		if n, err := familyResident(pid); err == nil {
+		if n, err := read(pid); err == nil {
 			peak, looks = max(peak, n), looks+1
 		}
 		select {
 		case <-done:
 			return peak, looks
-		case <-time.After(memoryPoll):
+		case <-time.After(interval):
 		}
 	}
 }

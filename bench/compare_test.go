@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -112,13 +113,15 @@ func tinyPlan(t *testing.T) Plan {
 	return Plan{
 		Subject: s, Peers: []Server{s}, Rounds: 1, Duration: 60 * time.Millisecond, Warmup: 10 * time.Millisecond,
 		Connections: 8, Keys: 2000, BigKeys: 5000, Tool: ToolOnPath(),
-		settle: 10 * time.Millisecond, starts: 2, idle: 50,
+		settle: 10 * time.Millisecond, starts: 2, idle: 50, cacheBytesMin: 2 << 20,
 	}
 }
 
 func TestCompareRedisWithItself(t *testing.T) {
 	t.Setenv("TMPDIR", t.TempDir())
-	c, err := Compare(t.Context(), tinyPlan(t))
+	plan := tinyPlan(t)
+	plan.Sections = slices.DeleteFunc(slices.Clone(Sections), func(s Section) bool { return slices.Contains(CacheSections, s) }) // see TestProfileCache
+	c, err := Compare(t.Context(), plan)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -31,6 +31,10 @@
 // therefore says how busy the generator's threads were; once they are
 // saturated, the server's CPU time per operation is the figure to read.
 //
+// Hit rates do not come from the generator, because what is sent depends on the
+// replies: lookAside plays a Trace on one connection, while keyLimit holds every
+// server at the same number of keys. See CacheSections in compare_cache.go.
+//
 // Start with Run in generator.go and worker.go, then Compare in compare.go. Most
 // of what is compared is a row in a table of cases, such as messageCases.
 package bench

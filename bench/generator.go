@@ -34,6 +34,8 @@ type Result struct {
 	ServerMicros float64 `json:"server_cpu_us_per_request,omitempty"`
 	// Messages is how many arrived at those who listened.
 	Messages int64 `json:"messages,omitempty"`
+	// Evicted is how many keys the server evicted meanwhile, where that was asked.
+	Evicted int64 `json:"evicted_keys,omitempty"`
 	// Foreign is the share of the machine's cores taken by neither the server
 	// nor the generator, when both are known.
 	Foreign float64 `json:"foreign_cpu_share,omitempty"`

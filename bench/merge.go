@@ -49,6 +49,10 @@ func Merge(earlier, later *Comparison) (*Comparison, error) {
 	}
 	note(SectionStartup, replaceRows(&c.Startup, later.Startup, func(f StartupFigure) string { return f.Server }))
 	note(SectionFill, replaceRows(&c.Fill, later.Fill, func(f FillFigure) string { return f.Server }))
+	note(SectionCacheHits, replaceRows(&c.CacheHits, later.CacheHits, HitRow.name))
+	note(SectionCacheWrites, replaceRows(&c.CacheWrites, later.CacheWrites, caseName))
+	note(SectionCacheLatency, replaceRows(&c.CacheLatency, later.CacheLatency, func(f EvictionLatency) string { return f.Server }))
+	note(SectionCacheMemory, replaceRows(&c.CacheMemory, later.CacheMemory, func(f PeakFigure) string { return f.Server + f.Values }))
 
 	c.Notes = slices.Clone(c.Notes)
 	for _, remark := range later.Notes {

@@ -55,6 +55,11 @@ func processResident(pid int) (int64, error) {
 	return memoryField(fmt.Sprintf("/proc/%d/status", pid), "VmRSS:")
 }
 
+// processAnonymous returns the resident bytes of a process that no file stands behind.
+func processAnonymous(pid int) (int64, error) {
+	return memoryField(fmt.Sprintf("/proc/%d/status", pid), "RssAnon:")
+}
+
 // memoryField reads one of the lines in kilobytes that /proc has.
 func memoryField(path, name string) (int64, error) {
 	text, err := os.ReadFile(path)

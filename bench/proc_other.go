@@ -20,6 +20,7 @@ var (
 )
 
 func processCPU(int) (time.Duration, error) { return 0, errNoProc }
+func processAnonymous(int) (int64, error)   { return 0, errNoProc }
 func processResident(int) (int64, error)    { return 0, errNoProc }
 
 func familyResident(int) (int64, error) { return 0, errNoProc }

@@ -27,8 +27,8 @@ type ratioRow struct {
 
 // ratiosTo compares the subject with a peer. Groups without workloads that both have run are left out.
 func ratiosTo(c *Comparison, peer string) []ratioGroup {
-	groups := []ratioGroup{{title: "Strings"}, {title: "Collections"}, {title: "Messages"}, {title: "Scripts"}, {title: "TLS"}, {title: "With a log"}}
-	cases := [][]SpeedCase{c.Speed, c.Collections, c.Messages, c.Scripts, c.TLS, nil}
+	groups := []ratioGroup{{title: "Strings"}, {title: "Collections"}, {title: "Messages"}, {title: "Scripts"}, {title: "TLS"}, {title: "Cache"}, {title: "With a log"}}
+	cases := [][]SpeedCase{c.Speed, c.Collections, c.Messages, c.Scripts, c.TLS, c.CacheWrites, nil}
 	if c.Durability != nil {
 		cases[len(cases)-1] = c.Durability.Log
 	}
@@ -67,6 +67,9 @@ func targetOf(sc SpeedCase) either {
 		if c.name == sc.Name {
 			return c.either
 		}
+	}
+	if sc.Op == evictingOp {
+		return either{evictingSpeedMin, evictingCPUMax}
 	}
 	if sc.Op == "mset" {
 		return either{cpuMax: msetCPURatioMax}

@@ -4,6 +4,7 @@ import (
 	"encoding/csv"
 	"fmt"
 	"io"
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -175,6 +176,7 @@ func comparisonTables(c *Comparison) []table {
 	if len(c.Fill) > 0 {
 		tables = append(tables, fillTable(c.Fill))
 	}
+	tables = append(tables, cacheTables(c)...)
 	if len(c.Startup) > 0 {
 		t := table{title: "Start to first PONG", header: []string{"server", "median ms", "slowest ms"}}
 		for _, f := range c.Startup {
@@ -305,7 +307,7 @@ func comparisonNotes(c *Comparison) []string {
 // foreignNoted is the foreign share of the cores that a report mentions.
 const foreignNoted = 0.05
 
-// foreignShare is the largest foreign share of any speed case.
+// foreignShare is the largest foreign share of any speed case, or of reads in a cache.
 func foreignShare(c *Comparison) float64 {
 	share := 0.0
 	for _, cases := range c.speedCases() {
@@ -313,6 +315,11 @@ func foreignShare(c *Comparison) float64 {
 			for _, f := range sc.Figures {
 				share = max(share, f.Foreign)
 			}
+		}
+	}
+	for _, f := range c.CacheLatency {
+		for _, round := range slices.Concat(f.Evicting, f.Without) {
+			share = max(share, round.Reader.Foreign)
 		}
 	}
 	return share
