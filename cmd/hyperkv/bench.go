@@ -56,7 +56,7 @@ type benchFlags struct {
 	from                       []string
 	compare, memory, strict    bool
 	profile, subject           string
-	peers, sections            []string
+	peers, sections, traces    []string
 	noPeers                    bool
 	rounds                     int
 	bigKeys                    uint64
@@ -77,14 +77,21 @@ there, so that a stalled server cannot hide its stalls.
 
 Command templates may contain __key__, __data__, __rand_int__ (12 digits),
 __field__ and __int__ (both show the number drawn last), and __rand_data__, as many
-bytes as __data__, but random ones that nobody can compress.`,
+bytes as __data__, but random ones that nobody can compress.
+
+The profile cache compares servers that evict: hit rates at equal numbers of keys
+(over a tenth of --keyspace), writes and reads in a full cache (of 100 bytes times
+--keyspace), and resident memory against the limit (twice --big-keys pass through it).
+A profile fails unless all its promises are kept.`,
 		Example: `  hyperkv bench -t set,get -n 1000000 -P 16 -r 1000000
   hyperkv bench --mix get:70,set:30 --rate 100000 --test-time 30s --html report.html
   hyperkv bench --command 'HSET __key__ __field__ __data__' -r 100000
   hyperkv bench --compare --out bench/RESULTS.md --raw bench/results.json --html bench/report.html
   hyperkv bench --compare --sections messages,scripts,tls --raw again.json
   hyperkv bench --from bench/results.json --from again.json --out bench/RESULTS.md
-  hyperkv bench --profile seed`,
+  hyperkv bench --profile seed
+  hyperkv bench --profile cache --trace requests.txt.gz
+  hyperkv bench --profile cache --sections cache-hits -r 100000`,
 		Args:         cobra.NoArgs,
 		SilenceUsage: true,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -138,13 +145,14 @@ bytes as __data__, but random ones that nobody can compress.`,
 
 	flags.BoolVar(&f.compare, "compare", false, "start HyperKV and the peers found on PATH and compare them")
 	flags.BoolVar(&f.memory, "memory", false, "compare resident memory per key only")
-	flags.StringVar(&f.profile, "profile", "", "check a profile's promises; the one profile is \"seed\"")
+	flags.StringVar(&f.profile, "profile", "", "check a profile's promises: seed or cache")
+	flags.StringArrayVar(&f.traces, "trace", nil, "also measure hit rates on this file: one key per line, plain or gzip; may be repeated")
 	flags.StringVar(&f.subject, "subject", "", "executable to measure as the subject; default: this one")
 	flags.StringSliceVar(&f.peers, "peers", nil, "peers' executables; default: redis-server and valkey-server, if found")
 	flags.BoolVar(&f.noPeers, "no-peers", false, "compare with nobody")
 	flags.StringSliceVar(&f.sections, "sections", nil, "parts of the comparison: "+joinSections())
 	flags.IntVar(&f.rounds, "rounds", 3, "rounds of the comparison")
-	flags.Uint64Var(&f.bigKeys, "big-keys", 10_000_000, "keys of the comparison's fill, and of its snapshots (5 million of them, unless this is given); 0 leaves both out")
+	flags.Uint64Var(&f.bigKeys, "big-keys", 10_000_000, "keys of the comparison's fill, and of its snapshots (5 million of them, unless this is given); 0 leaves out both, and cache-memory")
 	flags.StringVar(&f.dir, "dir", "", "where the compared servers keep their files; default: the system's temporary directory")
 	flags.StringVar(&f.out, "out", "", "write the comparison to this file as Markdown")
 	flags.StringVar(&f.raw, "raw", "", "write the comparison's raw data to this file as JSON")
@@ -162,13 +170,32 @@ func (f *benchFlags) run(ctx context.Context, cmd *cobra.Command) error {
 	if err := writable(f.json, f.html, f.hgrm, f.out, f.raw); err != nil {
 		return err
 	}
+	if len(f.traces) > 0 && !f.measuresHitRates() {
+		return errors.New("--trace needs the section cache-hits of --profile cache or --compare")
+	}
+	if f.profile == cacheProfile && namesServer(cmd) {
+		return errors.New("--profile cache starts its own servers: name executables with --subject and --peers, not an address")
+	}
 	switch {
-	case f.compare || f.memory || len(f.from) > 0:
+	case f.compare || f.profile == cacheProfile || f.memory || len(f.from) > 0:
 		return f.runComparison(ctx, cmd)
 	case f.profile != "":
 		return f.runProfile(ctx, cmd)
 	}
 	return f.runTests(ctx, cmd)
+}
+
+// cacheProfile is the name of a profile, and stands for all its sections in --sections.
+const cacheProfile = "cache"
+
+func (f *benchFlags) measuresHitRates() bool {
+	asked := len(f.sections) == 0 || slices.Contains(f.sections, cacheProfile) || slices.Contains(f.sections, string(bench.SectionCacheHits))
+	return asked && (f.compare || f.profile == cacheProfile)
+}
+
+// namesServer says whether the flags give the address of a running server.
+func namesServer(cmd *cobra.Command) bool {
+	return slices.ContainsFunc([]string{"host", "port", "socket"}, cmd.Flags().Changed)
 }
 
 // target returns the server that the flags name.
@@ -348,6 +375,10 @@ func (f *benchFlags) plan(cmd *cobra.Command) (bench.Plan, error) {
 		p.Subject.Name, p.Subject.Brand = "HyperKV", bench.HyperKV
 	}
 	for _, name := range f.sections {
+		if name == cacheProfile {
+			p.Sections = append(p.Sections, bench.CacheSections...)
+			continue
+		}
 		section := bench.Section(name)
 		if !slices.Contains(bench.Sections, section) {
 			return bench.Plan{}, fmt.Errorf("unknown section %q: %s", name, joinSections())
@@ -378,6 +409,12 @@ func (f *benchFlags) comparison(ctx context.Context, cmd *cobra.Command) (*bench
 	plan, err := f.plan(cmd)
 	if err != nil {
 		return nil, err
+	}
+	if plan.Traces, err = bench.ReadTraces(f.traces); err != nil {
+		return nil, err
+	}
+	if f.profile == cacheProfile {
+		return bench.ProfileCache(ctx, plan)
 	}
 	if f.memory {
 		return bench.MemoryOnly(ctx, plan)
@@ -431,11 +468,16 @@ func (f *benchFlags) runComparison(ctx context.Context, cmd *cobra.Command) erro
 	if err != nil {
 		return err
 	}
-	missed := 0
+	verdicts := map[bench.Verdict]int{}
 	for _, bar := range c.Bars {
-		if bar.Verdict == bench.Fail {
-			missed++
-		}
+		verdicts[bar.Verdict]++
+	}
+	missed := verdicts[bench.Fail]
+	if f.profile != "" && len(c.Bars) == 0 {
+		return errors.New("nothing was measured")
+	}
+	if f.profile != "" && verdicts[bench.Pass] < len(c.Bars) {
+		return fmt.Errorf("%d of %d bars missed, %d not measured", missed, len(c.Bars), verdicts[bench.NotMeasured])
 	}
 	if f.strict && missed > 0 {
 		return fmt.Errorf("%d bars missed", missed)
@@ -445,18 +487,14 @@ func (f *benchFlags) runComparison(ctx context.Context, cmd *cobra.Command) erro
 
 func (f *benchFlags) runProfile(ctx context.Context, cmd *cobra.Command) error {
 	if f.profile != "seed" {
-		return fmt.Errorf("unknown profile %q: the one profile is \"seed\"", f.profile)
+		return fmt.Errorf("unknown profile %q: seed or cache", f.profile)
 	}
 	plan, err := f.plan(cmd)
 	if err != nil {
 		return err
 	}
-	own := true
-	for _, name := range []string{"host", "port", "socket"} {
-		own = own && !cmd.Flags().Changed(name)
-	}
 	var results []bench.ProfileResult
-	if own {
+	if !namesServer(cmd) {
 		results, err = bench.ProfileOwn(ctx, plan)
 	} else {
 		var target bench.Target
@@ -494,7 +532,7 @@ func joinSections() string {
 	for i, s := range bench.Sections {
 		names[i] = string(s)
 	}
-	return strings.Join(names, ", ")
+	return strings.Join(names, ", ") + ", or " + cacheProfile + " for all that begin so"
 }
 
 // writable finds out before a long run whether its result can be saved.

@@ -65,3 +65,25 @@ func TestComparisonHearsItsFlags(t *testing.T) {
 		t.Errorf("a report is no raw data: %v %q", failed, errs)
 	}
 }
+
+// What the cache profile cannot do is said before a server is started.
+func TestCacheProfileChecksItsFlags(t *testing.T) {
+	t.Chdir(t.TempDir())
+	if err := os.WriteFile("keys.txt", []byte("a\na\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	f := func(args, want string) {
+		t.Helper()
+		if _, errs, failed := hyperkv(t, strings.Fields("bench --subject ./absent "+args)...); !failed || !strings.Contains(errs, want) {
+			t.Errorf("%s: %q, want %q", args, errs, want)
+		}
+	}
+	f("--profile cash", "seed or cache")
+	f("--profile cache --socket absent.sock", "starts its own servers")
+	f("--profile cache --sections speed", "no part of the profile")
+	f("--profile cache --sections cache-memory --trace keys.txt", "--trace needs")
+	f("--profile seed --trace keys.txt", "--trace needs")
+	f("--profile cache --trace .", "is a directory")
+	f("--profile cache --trace keys.txt --trace ./keys.txt", "two traces are called keys.txt")
+	f("--compare --sections cache --trace absent.txt", "read trace: open absent.txt")
+}
