@@ -16,6 +16,7 @@ type batch struct {
 	call     shard.Call // of a transaction
 	client   shard.Client
 	proto    int
+	writer   resp.Writer
 	commands []item
 	args     [][]byte
 	bytes    []byte
@@ -112,8 +113,9 @@ func (t *batch) runCrossing() {
 // run runs commands from where it has stopped before, until somebody is to be
 // served first or all have run.
 func (t *batch) run(call *shard.Call) {
-	w := resp.Writer{Buf: t.reply, Proto: t.proto}
-	call.BeginClient(&t.client, &w)
+	w := &t.writer
+	*w = resp.Writer{Buf: t.reply, Proto: t.proto}
+	call.BeginClient(&t.client, w)
 	var sink uint64
 	rest := t.commands[t.ran:]
 	for i := range rest {
@@ -138,7 +140,7 @@ func (t *batch) run(call *shard.Call) {
 		}
 	}
 	call.EndClient()
-	t.reply = w.Buf
+	t.reply, w.Buf = w.Buf, nil
 }
 
 func (l *Loop) takeBatch() *batch {

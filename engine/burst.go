@@ -28,12 +28,13 @@ type burst struct {
 	hashes   []uint64 // of those keys
 	entries  [burstMax]entry
 	count    int
-	groups   []group // by shard
-	touched  []int   // shards with a group
-	crossing group   // the commands over several shards
-	mixed    bool    // some reply was written while parsing, or is to be dropped
-	ranUntil int64   // when the last command that ran while parsing was over; 0 if none has
-	sink     uint64  // keeps prefetches from being optimised away
+	groups   []group     // by shard
+	touched  []int       // shards with a group
+	crossing group       // the commands over several shards
+	mixed    bool        // some reply was written while parsing, or is to be dropped
+	ranUntil int64       // when the last command that ran while parsing was over; 0 if none has
+	writer   resp.Writer // of the group that runs
+	sink     uint64      // keeps prefetches from being optimised away
 }
 
 // item is one command with what the router has found out about it.
@@ -215,8 +216,9 @@ func (s *Session) runCrossing(out *[]byte) (all bool) {
 // waits and is to be served first.
 func (s *Session) runEntries(call *shard.Call, g *group, out *[]byte) (rest bool) {
 	b := &s.loop.burst
-	w := resp.Writer{Buf: *out, Proto: s.proto}
-	call.BeginClient(&s.client, &w)
+	w := &b.writer
+	*w = resp.Writer{Buf: *out, Proto: s.proto}
+	call.BeginClient(&s.client, w)
 	at := clock.Monotonic()
 	s.loop.now = quietMillisAt(at)
 	for i := g.first; i >= 0; i = b.entries[i].next {
@@ -230,7 +232,7 @@ func (s *Session) runEntries(call *shard.Call, g *group, out *[]byte) (rest bool
 		}
 	}
 	call.EndClient()
-	*out = w.Buf
+	*out, w.Buf = w.Buf, nil
 	return rest
 }
 

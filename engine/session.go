@@ -417,17 +417,19 @@ func (s *Session) checkOutput(nowMillis int64) {
 		s.closing = true
 		if s.replica != nil {
 			e.Log.Warn("a replica is too far behind: closing it", "client", s.info.id, "bytes", queued)
-			s.replica.Gone() // closing may take a while
 		}
 		s.hangUp()
 	}
 }
 
-// hangUp ends the connection. Nothing is published to the client any more, even if it takes a
+// hangUp ends the connection. Nothing is published or kept for the client any more, even if it takes a
 // while until it has what it was sent.
 func (s *Session) hangUp() {
 	if s.hold != holdExec { // else the transaction has the subscriptions
 		s.unsubscribeAll()
+	}
+	if s.replica != nil {
+		s.replica.Gone()
 	}
 	s.out.Close()
 }

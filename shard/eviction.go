@@ -94,7 +94,8 @@ func (s *Shard) evictUpTo(most int64, l *Limit, excess int64) (done bool) {
 	if done = f.sweeping > 0; done {
 		s.sweepOnce()
 	} else {
-		done = s.evictKeys(most, l, excess+l.Bytes/aheadParts)
+		// Others may be at the same excess, so a step is small.
+		done = s.evictKeys(most, l, min(excess+l.Bytes/aheadParts, l.Bytes/graceParts+1))
 	}
 	s.publishFootprint()
 	x.freed += before - f.bytes

@@ -108,32 +108,37 @@ func (c *Call) makeRoom(l *Limit) bool {
 	}
 	used := set.Used()
 	if used > l.Bytes {
-		used = set.evictFor(c.shards, l, nanos)
+		used = set.evictFor(c.shards, nanos)
 	}
 	if used > l.Background+l.Bytes/graceParts {
 		set.callPoorest()
 	}
+	// Other shards may write at the same time, and have their shares of what is left.
+	room := max((l.Bytes-used)/int64(len(set.Shards)), min(l.Bytes-used, l.Bytes/aheadParts))
 	for _, s := range c.shards {
 		s.tightenForWrite(l, nanos)
 		s.eviction.paidFor = s.footprint.bytes
-		s.eviction.ceiling = s.footprint.bytes + (l.Bytes-used)/int64(len(set.Shards))
+		s.eviction.ceiling = s.footprint.bytes + room
 	}
 	return used <= l.Bytes || c.Part || c.Client != nil && c.Client.Primary || !set.Exhausted()
 }
 
 // MakeRoom is that of a Call for one who holds no turn, and has lowered the limit.
 func (set *Set) MakeRoom() {
-	if l := set.limit.Load(); l.Bytes > 0 && set.mayEvict() && set.evictFor(nil, l, l.Nanos) > l.Background {
+	if l := set.limit.Load(); l.Bytes > 0 && set.evictFor(nil, l.Nanos) > l.Background {
 		set.callPoorest()
 	}
 }
 
 // evictFor evicts for about so long at most, for one who holds the turns of some shards, and returns
 // what is used then.
-func (set *Set) evictFor(held []*Shard, l *Limit, nanos int64) (used int64) {
+func (set *Set) evictFor(held []*Shard, nanos int64) (used int64) {
 	start := clock.Monotonic()
 	for steps := 0; ; steps++ {
-		used = set.Used()
+		l := set.limit.Load() // anew: the thresholds of others are of the rules in force
+		if used = set.Used(); l.Bytes == 0 || !set.mayEvict() {
+			return used
+		}
 		// The first steps may only find out where the worst keys are.
 		if used <= l.Bytes || steps > 2*len(set.Shards) && clock.Monotonic()-start > nanos || !set.evictOnce(held, l, used-l.Bytes) {
 			set.exceeded.note(used > l.Bytes)

@@ -119,7 +119,7 @@ func objectRefCount(c *shard.Call) error {
 	if !e.Exists() {
 		return c.Reply.Null()
 	}
-	return c.Reply.Int(refCount(e))
+	return c.Reply.Int(refCount(c, e))
 }
 
 const (
@@ -130,7 +130,10 @@ const (
 )
 
 // refCount is what Redis would answer: values are never shared here.
-func refCount(e keyspace.Entry) int64 {
+func refCount(c *shard.Call, e keyspace.Entry) int64 {
+	if rules := c.Set().Rules(); c.Set().Evicts() && (rules.Order == evict.LRU || rules.Counts()) {
+		return 1 // each key needs its own access time there
+	}
 	if n, ok := e.Int(); ok && n >= 0 && n < sharedIntegers {
 		return sharedRefCount
 	}
@@ -176,7 +179,7 @@ func debugObject(c *shard.Call) error {
 	text := append(make([]byte, 0, 160), "Value at:0x"...)
 	text = strconv.AppendUint(text, e.Hash()>>16, 16)
 	text = append(text, " refcount:"...)
-	text = resp.AppendInt(text, refCount(e))
+	text = resp.AppendInt(text, refCount(c, e))
 	text = append(text, " encoding:"...)
 	text = append(text, e.Encoding().String()...)
 	text = append(text, " serializedlength:"...)

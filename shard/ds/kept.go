@@ -31,7 +31,7 @@ type keptRun struct{ addr, bytes, used uintptr }
 // in the first used bytes.
 func (p *pageSource) keep(addr, n, used uintptr) {
 	r := keptRun{addr, runBytes(n), used}
-	most := uintptr(withinLimit(keptBytesMax, keptPerLimit))
+	most := uintptr(WithinLimit(keptBytesMax, keptPerLimit))
 	if r.bytes <= releaseInlineMax || r.bytes > most {
 		p.release(addr, n)
 		return

@@ -16,8 +16,8 @@ const (
 // Nothing is refused for it, but less memory is held that has no object.
 func ExpectLimit(bytes int64) { residentMax.Store(bytes) }
 
-// withinLimit is most, or a part of the limit if that is less.
-func withinLimit(most, parts int64) int64 {
+// WithinLimit is most, or a part of the limit if that is less.
+func WithinLimit(most, parts int64) int64 {
 	if limit := residentMax.Load(); limit > 0 {
 		return min(most, limit/parts)
 	}

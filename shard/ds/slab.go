@@ -64,7 +64,7 @@ func headerBytes(slots uint32) uintptr {
 
 // slotsFor returns how many slots of size bytes the next slab of a class gets.
 func slotsFor(size int, capacity uint64) uint32 {
-	bytes := int(min(capacity*uint64(size)/slabGrowth, uint64(withinLimit(slabBytesMax, slabsPerLimit))))
+	bytes := int(min(capacity*uint64(size)/slabGrowth, uint64(WithinLimit(slabBytesMax, slabsPerLimit))))
 	bytes = max(bytes/unitBytes*unitBytes, slabBytesMin, int(roundUp(uintptr(slotsMin*size)+headerBytes(slotsMin), unitBytes)))
 	slots := uint32(min(slotsMax, bytes/size))
 	for headerBytes(slots)+uintptr(slots)*uintptr(size) > uintptr(bytes) {

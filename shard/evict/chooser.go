@@ -19,7 +19,7 @@ type Chooser struct {
 	threshold int64
 	keys      int // that may be evicted
 
-	entries    []keyspace.Entry // memory for surveys
+	seen       []keyspace.Candidate // memory for surveys
 	candidates []candidate
 
 	ghosts  ghosts
@@ -132,7 +132,7 @@ func (c *Chooser) confirm(was *candidate) (v Victim, ok bool) {
 		return v, false
 	}
 	e, hash := db.At(was.place)
-	if !e.Exists() || e.Access() != was.word || c.rules.Volatile && e.Deadline() == 0 || c.rules.Order == TTL && deadlineRank(e) != was.rank {
+	if !e.Exists() || e.Access() != was.word || c.rules.Volatile && e.Deadline() == 0 || c.rules.Order == TTL && deadlineRank(e.Deadline()) != was.rank {
 		return v, false
 	}
 	return Victim{int(was.database), e, hash}, true

@@ -96,25 +96,23 @@ func (c *Chooser) gather(now int64) []candidate {
 		n := int(due / int64(c.keys))
 		due %= int64(c.keys)
 		if c.rules.Volatile {
-			c.entries = db.VolatileCandidates(c.entries[:0], n, c.chance.Uint64())
+			c.seen = db.VolatileCandidates(c.seen[:0], n, c.chance.Uint64())
 		} else {
-			c.entries = db.Candidates(c.entries[:0], n)
+			c.seen = db.Candidates(c.seen[:0], n)
 		}
-		for _, e := range c.entries {
-			word := e.Access()
-			rank := pointOf(word, tick)
+		for _, k := range c.seen {
+			rank := pointOf(k.Access, tick)
 			if c.rules.Order == TTL {
-				rank = deadlineRank(e)
+				rank = deadlineRank(db.Deadline(k))
 			}
-			all = append(all, candidate{rank, e.Place(), word, int32(number)})
+			all = append(all, candidate{rank, k.Place, k.Access, int32(number)})
 		}
-		clear(c.entries) // the collector must not meet their addresses later
 	}
 	c.candidates = all
 	return all
 }
 
-func deadlineRank(e keyspace.Entry) int64 { return min(e.Deadline(), NoRank-1) }
+func deadlineRank(at int64) int64 { return min(at, NoRank-1) }
 
 // sortWorst moves the n of the lowest ranks to the front, in order.
 func sortWorst(all []candidate, n int) {
@@ -128,14 +126,18 @@ func sortWorst(all []candidate, n int) {
 func partition(all []candidate, n int) {
 	for len(all) > 1 {
 		pivot := all[len(all)/2].rank
+		if 4*n < len(all) { // a low one leaves more behind
+			pivot = min(pivot, all[len(all)-1].rank)
+		}
 		below := moveBelow(all, pivot)
 		if n < below {
 			all = all[:below]
 			continue
 		}
-		below += moveBelow(all[below:], pivot+1)
-		if n < below {
-			return
+		if below == 0 {
+			if below = moveBelow(all, pivot+1); n < below {
+				return
+			}
 		}
 		all, n = all[below:], n-below
 	}

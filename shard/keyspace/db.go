@@ -25,7 +25,7 @@ type DB struct {
 	cut    uint8 // the flagCut of records that were made since the last BeginCut
 
 	walk nodeWalk // of TightenNodes
-	hand uint64   // of Candidates: the cursor of a scan
+	hand hand     // of Candidates
 
 	undo *UndoLog // nil unless what happens may be undone
 }

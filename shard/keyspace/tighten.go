@@ -2,6 +2,7 @@ package keyspace
 
 import (
 	"bytes"
+	"math"
 
 	"hyperkv/shard/object"
 )
@@ -20,7 +21,7 @@ func (d *DB) Tighten(budget int) (more bool) { return d.compact(budget, true) }
 type nodeWalk struct {
 	cursor     uint64
 	scanned    bool     // the scan has come round
-	met        [][]byte // keys that it has met; the last is at work
+	met        [][]byte // keys of large collections that it has met; the last is at work
 	relocation object.Relocation
 	stuck      int64 // bytes of free slots that the last walk could not give back
 }
@@ -46,7 +47,9 @@ func (d *DB) TightenNodes(budget int, gainMin int64) (more bool) {
 			return true // more may have been freed meanwhile
 		default:
 			w.cursor = d.Scan(w.cursor, func(e Entry) {
-				if object.HasTrees(e.Type(), e.Encoding()) {
+				if e.TreeBytes() <= smallTreeBytes {
+					budget -= d.relocateSmall(e)
+				} else {
 					w.met = append(w.met, bytes.Clone(e.Key()))
 				}
 			})
@@ -55,6 +58,20 @@ func (d *DB) TightenNodes(budget int, gainMin int64) (more bool) {
 		}
 	}
 	return true
+}
+
+// smallTreeBytes is up to which size a collection is moved in one step.
+const smallTreeBytes = 32 << 10
+
+// relocateSmall moves all nodes of a key, and returns how many leaves it has looked at. Its record stays
+// where it is.
+func (d *DB) relocateSmall(e Entry) (leaves int) {
+	if !object.HasTrees(e.Type(), e.Encoding()) {
+		return 0
+	}
+	v := d.Value(0, e)
+	left, _ := new(object.Relocation).Step(v.Type(), v.Encoding(), v.Root(), &d.nodes, math.MaxInt32)
+	return math.MaxInt32 - left
 }
 
 // relocateMet goes on with the key that is at work, and returns what is left of the budget.

@@ -4,6 +4,8 @@ import (
 	"runtime"
 	"runtime/debug"
 	"runtime/metrics"
+
+	"hyperkv/shard/ds"
 )
 
 const (
@@ -14,6 +16,10 @@ const (
 	// gcGrowth is how far it may grow in any case: where little is live, scripts would have it
 	// collected a hundred times a second. It is given back when the server comes to rest.
 	gcGrowth = 16 << 20
+	// gcGrowthParts is the part of max_memory that it is at most, where keys are evicted for it.
+	gcGrowthParts = 32
+	// heapMin is what the runtime applies the percentage to, however little is live.
+	heapMin = 4 << 20
 )
 
 // paceCollector sets when the Go heap is collected, anew after each collection.
@@ -30,7 +36,7 @@ type pace struct{ percent int }
 type collected struct{ pace *pace }
 
 func (p *pace) adjust() {
-	if percent := percentFor(liveHeap()); percent != p.percent {
+	if percent := percentFor(max(liveHeap(), heapMin)); percent != p.percent {
 		p.percent = percent
 		debug.SetGCPercent(percent)
 	}
@@ -40,8 +46,8 @@ func (p *pace) adjust() {
 // percentFor is how far a heap may grow of which so many bytes are live. It has few values, because
 // a change stops the program for a moment.
 func percentFor(live uint64) int {
-	percent := gcPercent
-	for uint64(2*percent)*live <= 100*gcGrowth && percent < gcPercent<<5 {
+	percent, growth := gcPercent, uint64(ds.WithinLimit(gcGrowth, gcGrowthParts))
+	for uint64(2*percent)*live <= 100*growth && percent < gcPercent<<5 {
 		percent *= 2
 	}
 	return percent

@@ -28,14 +28,18 @@ const (
 func measureOverhead(stop <-chan struct{}, e *engine.Engine) {
 	tick := time.NewTicker(overheadEvery)
 	defer tick.Stop()
+	defer ds.ExpectLimit(0)
 	var readings [overheadReadings]int64
 	var released time.Time
 	for n := 0; ; n++ {
 		var limit, overhead int64
 		if e.Shards.Evicts() {
 			limit = e.MaxMemory()
+		}
+		if ds.ExpectLimit(limit); limit > 0 {
 			runtime, dead := runtimeMemory()
-			if dead > max(deadHeapBytes, limit/deadHeapParts, runtime/2) && time.Since(released) > heapReleasePause {
+			// After the first collection the heap grows as the limit allows.
+			if released.IsZero() || dead > max(deadHeapBytes, limit/deadHeapParts, runtime/2) && time.Since(released) > heapReleasePause {
 				releaseHeap()
 				released = time.Now()
 			}
@@ -45,7 +49,6 @@ func measureOverhead(stop <-chan struct{}, e *engine.Engine) {
 			}
 			overhead = e.Overhead(resident)
 		}
-		ds.ExpectLimit(limit)
 		readings[n%overheadReadings] = overhead
 		e.SetOverhead(slices.Min(readings[:]))
 		select {

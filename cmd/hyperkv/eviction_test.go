@@ -1,0 +1,150 @@
+package main
+
+import (
+	"fmt"
+	"net"
+	"os"
+	"os/exec"
+	"regexp"
+	"runtime"
+	"strconv"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"hyperkv/internal/testkit"
+)
+
+var kilobyte = strings.Repeat("v", 1000)
+
+// Values that grow leave free slots which nothing fits into.
+func TestResidentMemoryKeepsTheLimit(t *testing.T) {
+	if runtime.GOOS != "linux" {
+		t.Skip("resident memory is read from /proc")
+	}
+	const limit, rounds, writes = 128 << 20, 60, 10_000
+	for name, write := range map[string]func(key int, value string) []string{
+		"strings": func(key int, value string) []string { return []string{"SET", strconv.Itoa(key), value} },
+		"hashes": func(key int, value string) []string {
+			return []string{"HSET", strconv.Itoa(key / 2), strconv.Itoa(key), value}
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			c := testkit.Connect(t, testkit.StartBinary(t, "--maxmemory", strconv.Itoa(limit), "--eviction-policy", "random", "--appendonly", "no", "--worker-threads", "2"))
+			peak := 0
+			for round := range rounds {
+				testkit.Load(t, c, writes, func(i int) []string { return write(round*writes+i, kilobyte[:100+round/10*180]) })
+				status, err := os.ReadFile("/proc/" + info(t, c, "process_id") + "/status")
+				if err != nil {
+					t.Fatal(err)
+				}
+				kilobytes, _ := strconv.Atoi(string(regexp.MustCompile(`RssAnon:\s*(\d+)`).FindSubmatch(status)[1]))
+				peak = max(peak, kilobytes<<10)
+			}
+			data, _ := strconv.Atoi(info(t, c, "used_memory_dataset"))
+			t.Logf("peak %.3f and data %.3f of the limit", float64(peak)/limit, float64(data)/limit)
+			if peak > limit+12<<20 || data < limit*2/3 { // the heap and huge pages grow by megabytes
+				t.Fail()
+			}
+		})
+	}
+}
+
+func TestKilledWhileEvicting(t *testing.T) {
+	dir := t.TempDir()
+	s := startDurable(t, dir, "everysec", 3, "--maxmemory", "4mb", "--eviction-policy", "lru")
+	c, written := testkit.Connect(t, s), 0
+	for ; ; written++ {
+		switch written {
+		case 5000:
+			testkit.Must(t, c, "BGSAVE")
+		case 8000:
+			time.AfterFunc(5*time.Millisecond, func() { _ = s.Signal(syscall.SIGKILL) })
+		}
+		if v, err := c.Do("SET", strconv.Itoa(written), kilobyte); err != nil {
+			break
+		} else if v.Err() != nil {
+			t.Fatal(v)
+		}
+	}
+	kill(t, s)
+	c = testkit.Connect(t, startDurable(t, dir, "everysec", 3)) // without a limit
+	for i := written - 500; i < written; i++ {
+		testkit.Expect(t, c, "(integer) 1000", "STRLEN", strconv.Itoa(i))
+	}
+	if keys := testkit.Must(t, c, "DBSIZE").Int; written < 8000 || keys > 4500 {
+		t.Errorf("%d keys of %d are there", keys, written)
+	}
+}
+
+func TestReplicaLeavesEvictionToItsPrimary(t *testing.T) {
+	flags := []string{"--eviction-policy", "arc", "--enable-debug-command", "yes", "--repl-diskless-sync-delay", "0", "--maxmemory"}
+	s := testkit.StartBinary(t, append(flags, "2mb")...)
+	primary, replica := testkit.Connect(t, s), testkit.Connect(t, testkit.StartBinary(t, append(flags, "1mb")...))
+	redis := testkit.Connect(t, testkit.StartRedis(t))
+	write := func(from int) {
+		testkit.Load(t, primary, 4000, func(i int) []string { return []string{"SET", strconv.Itoa(from + i/2), kilobyte} })
+	}
+	write(0)
+	host, port, _ := net.SplitHostPort(s.Addr)
+	for _, c := range []*testkit.Conn{replica, redis} {
+		testkit.Must(t, c, "REPLICAOF", host, port)
+		eventually(t, "the link is up", func() bool { return info(t, c, "master_link_status") == "up" })
+	}
+	write(2000)
+	eventually(t, "all have the same keys", func() bool {
+		return datasetDigest(t, primary) == datasetDigest(t, replica) && testkit.Ask(t, primary, "DBSIZE") == testkit.Ask(t, redis, "DBSIZE")
+	})
+	if there, here := info(t, primary, "evicted_keys"), info(t, replica, "evicted_keys"); there == "0" || here != "0" {
+		t.Errorf("the primary has evicted %s keys, the replica %s", there, here)
+	}
+	testkit.Must(t, replica, "CONFIG", "SET", "replica-ignore-maxmemory", "no")
+	write(4000)
+	eventually(t, "the replica keeps its own limit, and its place in the stream", func() bool {
+		return testkit.Must(t, replica, "DBSIZE").Int < 1100 && info(t, primary, "master_repl_offset") == info(t, replica, "master_repl_offset")
+	})
+}
+
+func TestHotKeysAfterARestart(t *testing.T) {
+	dir, flags := t.TempDir(), []string{"--eviction-policy", "lfu", "--lfu-decay-time", "0"}
+	s := startDurable(t, dir, "no", 2, flags...)
+	c := testkit.Connect(t, s)
+	testkit.Must(t, c, "SET", "cold", "v")
+	testkit.Load(t, c, 2000, func(int) []string { return []string{"RPUSH", "hot", kilobyte} })
+	counter := testkit.Must(t, c, "OBJECT", "FREQ", "hot").Int
+	testkit.Must(t, c, "SAVE")
+	kill(t, s)
+	host, port, _ := net.SplitHostPort(startDurable(t, dir, "no", 3, flags...).Addr)
+	out, err := exec.Command("redis-cli", "-h", host, "-p", port, "--hotkeys").CombinedOutput()
+	if want := fmt.Sprintf(`counter: %d\s+keyname: "?hot`, counter); err != nil || counter < 20 || !regexp.MustCompile(want).Match(out) {
+		t.Errorf("%v, want %s in\n%s", err, want, out)
+	}
+}
+
+func TestClientsThatHoldMostAreEvicted(t *testing.T) {
+	s := testkit.StartBinary(t, "--maxmemory", "100mb", "--maxmemory-clients", "3%")
+	queue := func(kilobytes int, first ...string) *testkit.Conn {
+		c := testkit.Connect(t, s)
+		testkit.Must(t, c, first...)
+		testkit.Must(t, c, "MULTI")
+		testkit.Load(t, c, kilobytes, func(int) []string { return []string{"ECHO", kilobyte} })
+		return c
+	}
+	exempt, large, small := queue(5000, "CLIENT", "NO-EVICT", "ON"), queue(2000, "PING"), queue(1000, "PING")
+	if v, err := large.Receive(time.Minute); err == nil || os.IsTimeout(err) {
+		t.Errorf("the largest client is still there: %v, %v", v, err)
+	}
+	testkit.Must(t, exempt, "DISCARD")
+	testkit.Must(t, small, "DISCARD")
+
+	// What a client has not read is given up at once.
+	testkit.Must(t, exempt, "SETRANGE", "long", "50000000", "v")
+	if err := small.Write([]byte("GET long\r\n")); err != nil {
+		t.Fatal(err)
+	}
+	eventually(t, "both are counted", func() bool { return info(t, exempt, "evicted_clients") == "2" })
+	if _, err := small.Receive(time.Minute); err == nil {
+		t.Error("the reply was kept")
+	}
+}

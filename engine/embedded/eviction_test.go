@@ -1,0 +1,291 @@
+package embedded_test
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"regexp"
+	"strconv"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"hyperkv/engine/embedded"
+	"hyperkv/internal/familykit"
+	"hyperkv/internal/testkit"
+	"hyperkv/shard"
+)
+
+const (
+	cacheBytes = 1 << 20
+	cacheKeys  = 900 // about as many as fit, with a cacheValue
+)
+
+var cacheValue = strings.Repeat("v", 1000)
+
+// cache is a server of three shards whose time stands still, and a client of it.
+type cache struct {
+	*familykit.Server
+	*testkit.Conn
+	t *testing.T
+}
+
+func newCache(t *testing.T, policy string) *cache {
+	s := familykit.Serve(t, map[string]string{
+		"worker_threads": "3", "max_memory": strconv.Itoa(cacheBytes), "eviction_policy": policy,
+		"maxmemory_eviction_tenacity": "100", "enable_debug_command": "yes",
+	}, embedded.Families()...)
+	s.PassTime(0)
+	return &cache{s, testkit.ConnectTo(t, "tcp", s.Addr), t}
+}
+
+func (c *cache) must(args ...string) string {
+	c.t.Helper()
+	return testkit.Must(c.t, c.Conn, args...).Text()
+}
+
+// each runs a command for n keys, and adds up the replies that are numbers.
+func (c *cache) each(n int, command, prefix string, args ...string) (sum int) {
+	c.t.Helper()
+	for i := range n {
+		sum += int(testkit.Must(c.t, c.Conn, append([]string{command, prefix + strconv.Itoa(i)}, args...)...).Int)
+	}
+	return sum
+}
+
+func (c *cache) info(field string) int {
+	c.t.Helper()
+	found := regexp.MustCompile(`\n` + field + `:(\d+)`).FindStringSubmatch(c.must("INFO"))
+	if found == nil {
+		c.t.Fatalf("INFO has no %s", field)
+	}
+	n, _ := strconv.Atoi(found[1])
+	return n
+}
+
+func (c *cache) await(what string, done func() bool) {
+	c.t.Helper()
+	for end := time.Now().Add(time.Minute); !done(); time.Sleep(5 * time.Millisecond) {
+		if time.Now().After(end) {
+			c.t.Fatalf("still not: %s", what)
+		}
+	}
+}
+
+func TestPoliciesKeepTheRightKeys(t *testing.T) {
+	for _, policy := range strings.Fields("lru lfu arc random volatile-lru volatile-lfu volatile-arc volatile-random volatile-ttl") {
+		t.Run(policy, func(t *testing.T) {
+			c := newCache(t, policy)
+			c.each(100, "SET", "lasting", cacheValue)
+			c.each(50, "SET", "hot", cacheValue, "EX", "9000")
+			const rounds = 20
+			for round := range rounds {
+				c.must("SELECT", "0")
+				c.each(50, "STRLEN", "hot")
+				c.must("SELECT", strconv.Itoa(round%3))
+				c.each(100, "SET", fmt.Sprint("cold", round, ":"), cacheValue, "EX", "1000")
+				if used := c.info("used_memory"); used > cacheBytes*102/100 || round > 10 && used < cacheBytes*95/100 {
+					t.Fatalf("%d bytes are used", used)
+				}
+			}
+			c.must("SELECT", "0")
+			if hot := c.each(50, "EXISTS", "hot"); (hot == 50) == strings.HasSuffix(policy, "random") {
+				t.Errorf("%d hot keys are left", hot)
+			}
+			if lasting := c.each(100, "EXISTS", "lasting"); (lasting == 100) != strings.HasPrefix(policy, "volatile") {
+				t.Errorf("%d keys without a deadline are left", lasting)
+			}
+			c.await("every key is there or counted as evicted", func() bool {
+				dbs := c.Stats().Databases
+				return c.info("evicted_keys")+int(dbs[0].Keys+dbs[1].Keys+dbs[2].Keys) == 150+100*rounds
+			})
+		})
+	}
+}
+
+func TestFewVolatileKeysAreFound(t *testing.T) {
+	c := newCache(t, "volatile-lru")
+	testkit.Load(t, c.Conn, 8000, func(i int) []string {
+		if i%5 == 0 {
+			return []string{"SET", strconv.Itoa(i), "v", "EX", strconv.Itoa(i + 1)}
+		}
+		return []string{"SET", strconv.Itoa(i), "v"}
+	})
+	written := 0
+	for ; testkit.Ask(t, c.Conn, "SET", fmt.Sprint("more", written), cacheValue) == "OK"; written++ {
+		if written > 2*cacheKeys {
+			t.Fatal("no write is refused")
+		}
+	}
+	c.await("only keys without a deadline are left", func() bool { return c.must("DBSIZE") == strconv.Itoa(6400+written) })
+	if stats := c.must("INFO", "commandstats"); !strings.Contains(stats, "rejected_calls=1,failed_calls=0") {
+		t.Error(stats)
+	}
+}
+
+func TestNothingIsEvictedInsideAUnit(t *testing.T) {
+	c := newCache(t, "lru")
+	c.must("MULTI")
+	c.each(30, "SETRANGE", "k", "100000", "v")
+	c.must("DBSIZE")
+	if reply := testkit.Ask(t, c.Conn, "EXEC"); !strings.HasSuffix(reply, "31) (integer) 30") {
+		t.Errorf("EXEC: %s", reply)
+	}
+	c.must("FLUSHALL")
+	testkit.Expect(t, c.Conn, "(integer) 30", "EVAL", "for i = 1, 30 do redis.call('SETRANGE', i, 100000, 'v') end return redis.call('DBSIZE')", "0")
+	// Ten fit. Each shard may have evicted the last one too many.
+	if keys := testkit.Must(t, c.Conn, "EVAL", "return redis.call('DBSIZE')", "0").Int; keys < 8 || keys > 10 {
+		t.Errorf("the next script finds %d keys", keys)
+	}
+}
+
+func TestWhoHearsOfEviction(t *testing.T) {
+	c := newCache(t, "lru")
+	c.must("CONFIG", "SET", "notify-keyspace-events", "Ee")
+	c.must("XGROUP", "CREATE", "victim", "g", "$", "MKSTREAM")
+	subscriber, tracker, waiter := c.Dial(t), c.Dial(t), c.Dial(t)
+	testkit.Must(t, subscriber, "SUBSCRIBE", "__keyevent@0__:evicted")
+	testkit.Must(t, tracker, "HELLO", "3")
+	testkit.Must(t, tracker, "CLIENT", "TRACKING", "ON", "NOLOOP")
+	testkit.Must(t, tracker, "XLEN", "victim")
+	if err := waiter.Send("XREADGROUP", "GROUP", "g", "c", "BLOCK", "0", "STREAMS", "victim", ">"); err != nil {
+		t.Fatal(err)
+	}
+	if v, err := waiter.Receive(10 * time.Millisecond); err == nil {
+		t.Fatal(v)
+	}
+	c.await("it waits", func() bool { return c.info("total_blocking_keys") == 1 })
+	c.PassTime(42 * time.Second)
+	c.must("CONFIG", "SET", "maxmemory", "1")
+	for client, want := range map[testkit.Client]string{subscriber: `3) "victim"`, tracker: `1) "victim"`, waiter: "(error)"} {
+		if v, err := client.Receive(time.Minute); err != nil || !strings.Contains(v.String(), want) {
+			t.Errorf("%v, %v, want %s", v, err, want)
+		}
+	}
+	c.await("INFO tells", func() bool {
+		return c.info("evicted_keys") == 1 && c.info("evicted_last_idle_seconds") == 42 && c.info("current_eviction_exceeded_time") > 0
+	})
+}
+
+func TestBackgroundEvictionWaitsForAPause(t *testing.T) {
+	c := newCache(t, "lfu")
+	c.each(cacheKeys, "SET", "k", cacheValue)
+	c.must("CLIENT", "PAUSE", "100000", "WRITE")
+	c.must("CONFIG", "SET", "memory-usage-threshold", "50%")
+	time.Sleep(250 * time.Millisecond)
+	testkit.Expect(t, c.Conn, fmt.Sprint("(integer) ", cacheKeys), "DBSIZE")
+	c.must("CLIENT", "UNPAUSE")
+	c.await("half is free", func() bool { return c.info("used_memory") <= cacheBytes/2 })
+	if used := c.info("used_memory"); used < cacheBytes*45/100 {
+		t.Errorf("only %d bytes are left", used)
+	}
+}
+
+// The memory of a large collection comes back in steps, for which no other keys have to go.
+func TestLargeVictim(t *testing.T) {
+	c := newCache(t, "lru")
+	c.must("CONFIG", "SET", "maxmemory", "0")
+	testkit.Load(t, c.Conn, 3000, func(i int) []string { return []string{"RPUSH", "{a}large", cacheValue} })
+	c.PassTime(time.Minute)
+	c.each(100, "SET", "{a}", cacheValue)
+	c.must("CONFIG", "SET", "maxmemory", "1mb")
+	c.await("there is room", func() bool { return c.info("used_memory") <= cacheBytes })
+	testkit.Expect(t, c.Conn, "(integer) 100", "DBSIZE")
+}
+
+func TestNodesOfCollectionsAreCompacted(t *testing.T) {
+	c := newCache(t, "noeviction")
+	c.must("CONFIG", "SET", "maxmemory", "0")
+	const keys, members = 200, 20
+	testkit.Load(t, c.Conn, keys*members, func(i int) []string {
+		key, member := fmt.Sprint("{a}", i%keys), strconv.Itoa(i)+strings.Repeat(cacheValue, 1+i%2*2)
+		return [][]string{{"RPUSH", key, member}, {"SADD", key, member}, {"HSET", key, member, "v"}, {"ZADD", key, "1", member}, {"XADD", key, "*", "f", member}}[i%5]
+	})
+	for i := 4; i < keys; i += 5 {
+		c.must("XGROUP", "CREATE", fmt.Sprint("{a}", i), "g", "0")
+		c.must("XREADGROUP", "GROUP", "g", "c", "COUNT", "9", "STREAMS", fmt.Sprint("{a}", i), ">")
+	}
+	c.each(keys/2, "DEL", "{a}")
+	content := func() string {
+		return c.must("DEBUG", "DIGEST") + testkit.Ask(t, c.Conn, "XINFO", "STREAM", "{a}199", "FULL")
+	}
+	mapped := func() (bytes int64) {
+		c.Shards.NewExclusive().Run(false, func(call *shard.Call) { bytes = call.DatabaseUsage(0).Mapped })
+		return bytes
+	}
+	want, before := content(), mapped()
+	c.must("CONFIG", "SET", "maxmemory", "20mb", "maxmemory-policy", "lru")
+	c.await("a third of the slabs is given back", func() bool { return mapped() < before*2/3 })
+	if content() != want {
+		t.Error("the collections are not what they were")
+	}
+}
+
+func TestUsageOutlivesASnapshot(t *testing.T) {
+	f := func(policy, option, subcommand, value string) {
+		t.Helper()
+		c := newCache(t, policy)
+		c.must("SET", "k", "v")
+		c.must("RESTORE", "k", "0", c.must("DUMP", "k"), "REPLACE", option, value)
+		c.must("DEBUG", "RELOAD")
+		testkit.Expect(t, c.Conn, "(integer) "+value, "OBJECT", subcommand, "k")
+	}
+	f("lru", "IDLETIME", "IDLETIME", "1000")
+	f("lfu", "FREQ", "FREQ", "100")
+}
+
+func TestDoctorRecommendsAPolicy(t *testing.T) {
+	c := newCache(t, "lru")
+	// A loop over more keys than fit is what LRU does worst.
+	testkit.Load(t, c.Conn, 12_000, func(i int) []string { return []string{"SETRANGE", fmt.Sprint("{a}", i%300), "5000", "v"} })
+	if advice := c.must("MEMORY", "DOCTOR"); !strings.Contains(advice, "CONFIG SET maxmemory-policy allkeys-lfu") {
+		t.Error(advice)
+	}
+	c.must("CONFIG", "SET", "maxmemory-policy", "lfu")
+	if advice := c.must("MEMORY", "DOCTOR"); strings.Contains(advice, "Policy") {
+		t.Error(advice)
+	}
+}
+
+func TestHitRateByDatabase(t *testing.T) {
+	c := newCache(t, "lru")
+	c.must("SELECT", "2")
+	c.each(3, "SET", "k", "v")
+	c.each(4, "GET", "k")
+	if stats := c.must("INFO", "stats"); !strings.Contains(stats, "keyspace_misses:1\r\nkeyspace_reads_db2:hits=3,misses=1,hit_rate=0.7500\r\n") {
+		t.Error(stats)
+	}
+	c.must("CONFIG", "RESETSTAT")
+	if stats := c.must("INFO", "stats"); strings.Contains(stats, "keyspace_reads") {
+		t.Error(stats)
+	}
+}
+
+// Clients write beside each other while policies and databases change: none is refused or left waiting.
+func TestEvictionBesideEverything(t *testing.T) {
+	c := newCache(t, "lru")
+	var clients sync.WaitGroup
+	for id := range uint64(4) {
+		conn, r := c.Dial(t), rand.New(rand.NewPCG(id, 1))
+		clients.Go(func() {
+			for i := range 1500 {
+				key, value := strconv.Itoa(r.IntN(3000)), strings.Repeat("v", 1+r.IntN(2*i+1))
+				commands := [][]string{
+					{"SET", key, value}, {"MSET", key, value, key + "b", value}, {"GET", key}, {"SET", "{a}" + key, value, "EX", "100"},
+					{"HSET", "h" + key[:1], key, value}, {"COPY", "h" + key[:1], "copy", "REPLACE"},
+					{"EVAL", "redis.call('SET', KEYS[1], ARGV[1]) return #redis.call('GET', KEYS[1])", "1", key, value},
+				}
+				if i%100 == 0 {
+					commands = [][]string{{"SWAPDB", "0", "1"}, {"CONFIG", "SET", "maxmemory-policy", []string{"lru", "lfu", "arc", "random"}[r.IntN(4)]}}
+				}
+				args := commands[r.IntN(len(commands))]
+				if v, err := conn.Do(args...); err != nil || v.Err() != nil {
+					t.Errorf("%.20q: %v, %v", args, v, err)
+					return
+				}
+			}
+		})
+	}
+	clients.Wait()
+	c.await("keys have gone, and memory is within the limit", func() bool { return c.info("evicted_keys") > 0 && c.info("used_memory") <= cacheBytes })
+}

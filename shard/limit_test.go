@@ -1,0 +1,98 @@
+package shard
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"hyperkv/shard/evict"
+)
+
+// writeOn sets n keys that live on one shard, each with that shard's turn only.
+func (s *tester) writeOn(sh *Shard, prefix string, n int) {
+	s.t.Helper()
+	for i := 0; n > 0; i++ {
+		key := fmt.Append(nil, prefix, i)
+		if s.Of(key, Hash(key)) != sh {
+			continue
+		}
+		n--
+		sh.Do(func() {
+			s.execute(sh.Call(), 0, func(c *Call) error {
+				if !c.MakeRoom() {
+					s.t.Error("no room")
+				}
+				c.DB.Set(key, []byte(strings.Repeat("v", 1000)), 0)
+				return c.Reply.OK()
+			})
+		})
+	}
+}
+
+// coldAndWarm is a full set of two shards, of which the first has the older keys.
+func coldAndWarm(t *testing.T) (s *tester, cold, warm *Shard, limit int64) {
+	s = newTester(t, 2, false, Hooks{})
+	cold, warm = s.Shards[0], s.Shards[1]
+	s.writeOn(cold, "cold", 1000)
+	s.clock.Advance(time.Minute)
+	s.writeOn(warm, "warm", 1000)
+	limit = s.Used()
+	rules := s.Rules().With(evict.Settings{Policy: evict.Policy{Order: evict.LRU}, Samples: 5}, s.Now())
+	s.SetLimit(Limit{Bytes: limit, Background: limit, Rules: rules, Batch: 10, Nanos: int64(time.Hour)})
+	return s, cold, warm, limit
+}
+
+func TestWorstKeysOfAnIdleShardGo(t *testing.T) {
+	s, cold, warm, limit := coldAndWarm(t)
+	s.writeOn(warm, "new", 900)
+	if warm.stats.evicted != 0 || cold.stats.evicted < 890 || s.Used() > limit+4096 {
+		t.Errorf("%d warm and %d cold keys went; %d bytes of %d", warm.stats.evicted, cold.stats.evicted, s.Used(), limit)
+	}
+}
+
+func TestNobodyWaitsForABusyShard(t *testing.T) {
+	s, cold, warm, limit := coldAndWarm(t)
+	if !cold.Enter() {
+		t.Fatal("the turn is not free")
+	}
+	s.writeOn(warm, "new", 100)
+	if over := s.Used() - limit; over < 4096 || over > limit/graceParts+4096 || warm.stats.evicted < 80 {
+		t.Errorf("%d bytes too many, and %d of its own keys went", over, warm.stats.evicted)
+	}
+	cold.Exit()
+	for cold.eviction.wanted.Load() {
+		cold.eviction.post(cold) // as its keeper
+	}
+	if s.Used() > limit || cold.stats.evicted == 0 {
+		t.Errorf("the keeper has evicted %d keys, and left %d bytes of %d", cold.stats.evicted, s.Used(), limit)
+	}
+}
+
+func TestLimitChangesWhileAWriteEvicts(t *testing.T) {
+	s, _, _, limit := coldAndWarm(t)
+	l := *s.limit.Load()
+	l.Bytes, l.Nanos = limit/2, int64(10*time.Second)
+	s.SetLimit(l)
+	l.Bytes, l.Rules = limit*3/4, l.Rules.With(evict.Settings{Policy: evict.Policy{Order: evict.Random}}, s.Now())
+	s.run(0, func(c *Call) error {
+		c.SetEffects(func([]*Shard, []Effect) { s.SetLimit(l) })
+		c.MakeRoom()
+		return c.Reply.OK()
+	})
+	if used := s.Used(); used > l.Bytes || used < l.Bytes*9/10 {
+		t.Errorf("%d bytes are used of %d", used, l.Bytes)
+	}
+}
+
+func TestBorrowedTurnStrandsNothing(t *testing.T) {
+	sh := newTester(t, 1, false, Hooks{}).Shards[0]
+	if !sh.borrow() || sh.borrow() {
+		t.Fatal("the turn was not borrowed once")
+	}
+	job := &doJob{f: func() {}, over: make(chan struct{})}
+	sh.Post(&job.Node, job)
+	if sh.giveBack(); len(sh.keeper.wake) == 0 {
+		t.Error("the keeper is not told of what has arrived")
+	}
+}
