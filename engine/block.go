@@ -233,6 +233,8 @@ func (t *blockingStart) done() {
 	t.session.post(func() {
 		if t.session.closed {
 			t.session.abandon(&t.blocking)
+		} else if t.session.inputEnded {
+			t.session.closeIfAnswered()
 		}
 	})
 }
@@ -316,10 +318,16 @@ func (s *Session) abandon(b *blocking) {
 	s.endBlock(b)
 }
 
+// waitsForOthers says that the session waits for keys or in Block, and not for work of its own.
+func (s *Session) waitsForOthers() bool {
+	b := s.blocked
+	return b != nil && (b.waiter.Load() != nil || b.timedOut != nil)
+}
+
 // cancelBlock forgets a wait because the client is gone.
 func (s *Session) cancelBlock() {
-	if b := s.blocked; b != nil && (b.waiter.Load() != nil || b.timedOut != nil) {
-		s.abandon(b)
+	if s.waitsForOthers() {
+		s.abandon(s.blocked)
 	}
 	if s.hold == holdPause {
 		p := &s.engine.pause

@@ -270,6 +270,9 @@ func (s *Session) send() {
 		s.hangUp()
 		return
 	}
+	if s.inputEnded {
+		s.post(s.closeIfAnswered) // the caller may be in the middle of the input
+	}
 	s.holdDeaf()
 }
 

@@ -79,6 +79,7 @@ type Session struct {
 	authenticated bool
 	restricted    bool // see restrict
 	repliesOnly   bool // see RepliesOnly
+	inputEnded    bool // see InputEnded
 	closing       bool // nothing more is read; closes once the replies are out
 	closed        bool
 	blocked       *blocking

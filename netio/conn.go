@@ -21,7 +21,8 @@ import (
 //	                └── moves ──┘
 //
 // Close leaves out what there is nothing to do for. CloseNow and a write that fails lead
-// to ending at once, and a client that leaves, to gone.
+// to ending at once, and a socket that breaks, to gone. The end of the client's input changes
+// no state: see halfclose.go.
 type connState uint8
 
 const (
@@ -64,7 +65,7 @@ var connFollowers = [...][]connState{
 // looked after by the loop's slow list (slow.go), which polls while it is not empty.
 type Conn struct {
 	loop    *loop
-	gc      gnet.Conn // nil while it is arriving or gone
+	gc      gnet.Conn // nil while it is arriving or gone, and after takeOver
 	session Session   // nil until Loop.Open accepted it, and after Session.Closed
 	records *records  // nil without TLS
 
@@ -74,6 +75,7 @@ type Conn struct {
 	unix          bool
 
 	state        connState
+	inputEnded   bool   // the client sends nothing more
 	onSlowList   bool   // it is on loop.slow
 	maybeUnsent  bool   // something was queued, and Unsent may still count it
 	activeWindow uint32 // the loop's window in which it has sent something last
@@ -101,7 +103,8 @@ const (
 	aheadBytes = 512 << 10
 
 	// lingerMax bounds the time that a closed connection waits for its reader to
-	// take the last replies. After that they are dropped.
+	// take the last replies. After that they are dropped. For a client whose input has
+	// ended it counts from when it last took some.
 	lingerMax = 5 * time.Second
 )
 
@@ -172,7 +175,7 @@ func (c *Conn) transmit(p []byte) {
 // queue keeps p behind everything that was queued before.
 func (c *Conn) queue(p []byte) {
 	c.maybeUnsent = true
-	if c.staged.bytes == 0 {
+	if c.staged.bytes == 0 && c.gc != nil {
 		if room := aheadBytes - c.gc.OutboundBuffered(); room > 0 {
 			n := min(room, len(p))
 			if !c.handOver(p[:n]) {
@@ -199,6 +202,9 @@ func (c *Conn) handOver(p []byte) bool {
 // pump moves staged bytes into gnet's buffer as far as there is room, and reports
 // whether any moved.
 func (c *Conn) pump() (moved bool) {
+	if c.gc == nil {
+		return c.sendStaged()
+	}
 	for c.staged.bytes > 0 && c.gc.OutboundBuffered() < aheadBytes {
 		if !c.handOver(c.staged.front()) {
 			return true
@@ -213,7 +219,7 @@ func (c *Conn) pump() (moved bool) {
 // less what waits for the end of the loop's round.
 func (c *Conn) Unsent() int {
 	if c.gc == nil {
-		return 0
+		return c.staged.bytes
 	}
 	return c.staged.bytes + c.gc.OutboundBuffered()
 }
@@ -271,6 +277,15 @@ func (c *Conn) CloseNow() {
 	}
 	c.staged.drop()
 	c.loop.end(c, connEnding)
+}
+
+// closeSocket closes the descriptor, whoever has it.
+func (c *Conn) closeSocket() {
+	if c.gc == nil {
+		_ = unix.Close(c.fd)
+		return
+	}
+	_ = c.loop.el.Close(c.gc) // calls OnClose
 }
 
 // fail ends a connection that can no longer be written to.
@@ -338,10 +353,6 @@ func (c *Conn) closeReason(err error) error {
 	}
 	if c.state != connOpen {
 		return nil
-	}
-	var call *os.SyscallError
-	if errors.As(err, &call) && errors.Is(call.Err, io.EOF) {
-		return io.EOF // gnet wraps the end of the stream as if read had failed
 	}
 	if errors.Is(err, syscall.ECONNRESET) {
 		return io.EOF

@@ -350,6 +350,48 @@ func TestCloseOthers(t *testing.T) {
 
 // What the client asked before it closed its sending side is answered.
 func TestHalfClose(t *testing.T) {
+	runAll(t, named{"at once", testHalfCloseAtOnce}, named{"later", testHalfCloseLater})
+}
+
+// Replies are in the kernel, with gnet and staged when the input ends, and one is not made yet.
+func testHalfCloseLater(t *testing.T) {
+	reply := make([]byte, 6<<20)
+	_, _ = rand.NewChaCha8([32]byte{}).Read(reply)
+	ended := make(chan *toySession, 2)
+	backend := &toy{
+		feed:  func(s *toySession, _ []byte) { s.c.Write(reply) },
+		ended: func(s *toySession) { ended <- s },
+	}
+	s := serve(t, backend, netio.Options{})
+	halfClosed := func() (net.Conn, *toySession) {
+		c := dial(t, s)
+		_, _ = c.Write([]byte("?"))
+		_ = c.(socket).CloseWrite()
+		if secure, ok := c.(tlsClient); ok {
+			_ = secure.tcp.CloseWrite()
+		}
+		eventually(t, "the end of the input", func() bool { return len(ended) == 1 })
+		return c, <-ended
+	}
+	c, session := halfClosed()
+	on(t, s, session.index, func() {
+		session.c.Write([]byte("last"))
+		session.c.Close()
+	})
+	if got, err := io.ReadAll(c); err != nil || string(got) != string(reply)+"last" {
+		t.Fatalf("%d bytes that are not the %d of the replies, %v", len(got), len(reply)+len("last"), err)
+	}
+
+	// One that leaves after all is found out by writing.
+	c, session = halfClosed()
+	c.Close()
+	eventually(t, "both closed", func() bool {
+		on(t, s, session.index, func() { session.c.Write([]byte("more")) })
+		return backend.closed.Load() == 2
+	})
+}
+
+func testHalfCloseAtOnce(t *testing.T) {
 	backend := &toy{feed: func(s *toySession, data []byte) { s.c.Write([]byte("pong")) }}
 	s := serve(t, backend, netio.Options{})
 	c := dial(t, s)

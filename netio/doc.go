@@ -23,7 +23,7 @@
 //
 // A client that speaks TLS is first met by a goroutine, which shakes hands with it (handshake.go);
 // from then on it is like any other, but that its records are opened and sealed on the loop
-// (records.go).
+// (records.go). One that closes its sending side gets its last replies without gnet (halfclose.go).
 //
 // A session is never called from inside its own call to a Conn. A write that fails,
 // a Close, a drained buffer: all of them are noted, and told when the session has

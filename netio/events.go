@@ -1,7 +1,6 @@
 package netio
 
 import (
-	"io"
 	"runtime"
 	"time"
 
@@ -67,31 +66,23 @@ func (*events) OnClose(gc gnet.Conn, err error) gnet.Action {
 		return gnet.None
 	}
 	l := c.loop
+	l.closed = append(l.closed, gc)
 	if c.state == connArriving { // elsewhere
-		l.closed = append(l.closed, gc)
 		return gnet.None
 	}
 	busy := l.busy
 	l.busy = true
-	l.release()
-	if c.outboxReplies > 0 {
-		// The client may still read what it was promised, and this is its last chance.
-		l.backend.Commit(true)
-		l.deliver()
+	if goesOn := isEndOfInput(err) && c.takeOver(); !goesOn {
+		l.release()
+		if c.outboxReplies > 0 {
+			// The client may still read what it was promised, and this is its last chance.
+			l.backend.Commit(true)
+			l.deliver()
+		}
+		c.err = c.closeReason(err)
+		l.end(c, connGone)
 	}
 	l.busy = busy
-	c.err = c.closeReason(err)
-	if c.err == io.EOF {
-		// The client has sent all it had to say and may still read: gnet offers its
-		// buffer to the kernel once more before it closes.
-		c.sealEnd()
-		for c.staged.bytes > 0 {
-			_, _ = gc.Write(c.staged.front())
-			c.staged.pop()
-		}
-	}
-	l.closed = append(l.closed, gc)
-	l.end(c, connGone)
 	l.settle()
 	return gnet.None
 }

@@ -121,7 +121,7 @@ func (l *loop) move(c *Conn, data []byte) bool {
 	s := l.server
 	to := s.idlest()
 	l.give.Add(-1)
-	if to == l || s.stopping.Load() || c.outboxReplies > 0 || c.onSlowList || c.drained != nil || c.maybeUnsent && c.Unsent() > 0 {
+	if to == l || s.stopping.Load() || c.inputEnded || c.outboxReplies > 0 || c.onSlowList || c.drained != nil || c.maybeUnsent && c.Unsent() > 0 {
 		return false
 	}
 	nc, err := s.duplicate(c)

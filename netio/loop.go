@@ -152,6 +152,7 @@ func (l *loop) end(c *Conn, state connState) {
 	}
 	if state == connGone {
 		c.gc = nil
+		c.staged.drop()
 	}
 }
 
@@ -167,7 +168,7 @@ func (l *loop) settle() {
 		for i := 0; i < len(l.ending); i++ {
 			c := l.ending[i]
 			if c.state != connGone {
-				_ = l.el.Close(c.gc) // calls OnClose
+				c.closeSocket()
 				l.end(c, connGone)
 			}
 			l.forget(c)
@@ -187,7 +188,6 @@ func (l *loop) settle() {
 
 // forget takes a closed connection out of the loop and tells its session.
 func (l *loop) forget(c *Conn) {
-	c.staged.drop()
 	c.drained = nil
 	l.unlink(c)
 	if s := c.session; s != nil {

@@ -63,6 +63,11 @@ type Session interface {
 	// valid until Feed returns. Feed is not called any more after Conn.Close.
 	Feed(data []byte)
 
+	// InputEnded says that no Feed follows, because the client has closed its sending
+	// side, or both. The connection stays open for replies until the session closes it
+	// or a write fails.
+	InputEnded()
+
 	// Closed says that the socket is gone, exactly once, as the last call. err is
 	// io.EOF when the client left, nil when the server closed.
 	Closed(err error)

@@ -111,8 +111,7 @@ func (c *Conn) open() (more bool) {
 		return true
 	case err == errNoneLeft, c.state != connOpen:
 	case err == io.EOF: // the client has said that nothing follows, and may still read
-		c.err = io.EOF
-		_ = l.el.Close(c.gc) // calls OnClose
+		c.endInput()
 	default:
 		l.server.log.Debug("TLS connection broken", "remote", c.remote, "err", err)
 		c.fail(err)

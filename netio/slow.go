@@ -81,6 +81,9 @@ func (c *Conn) tend(now time.Time, progress *bool) bool {
 	}
 	if c.pump() {
 		*progress = true
+		if c.inputEnded {
+			c.lingerUntil = now.Add(lingerMax)
+		}
 	}
 	if c.state >= connEnding {
 		return false

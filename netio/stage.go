@@ -52,6 +52,23 @@ func (s *stage) pop() {
 	}
 }
 
+// discard takes away the first n bytes of the oldest chunk.
+func (s *stage) discard(n int) {
+	chunk := s.front()
+	if n == len(chunk) {
+		s.pop()
+		return
+	}
+	s.chunks[s.head] = chunk[:copy(chunk, chunk[n:])] // the pool needs it from its beginning
+	s.bytes -= n
+}
+
+// prepend takes the chunks of front and puts them before its own.
+func (s *stage) prepend(front stage) {
+	s.chunks, s.head = append(front.chunks[front.head:], s.chunks[s.head:]...), 0
+	s.bytes += front.bytes
+}
+
 // drop frees everything.
 func (s *stage) drop() {
 	for s.bytes > 0 {

@@ -22,6 +22,7 @@ import (
 type toy struct {
 	open  func(l *toyLoop, c *netio.Conn) error
 	feed  func(s *toySession, data []byte)
+	ended func(s *toySession) // its input; nil closes the connection
 	woken func(l *toyLoop)
 	// commit is called from inside the others.
 	commit    func(l *toyLoop, wait bool) netio.Ticket
@@ -168,6 +169,19 @@ func (s *toySession) Feed(data []byte) {
 		return
 	}
 	s.feed(s, data)
+}
+
+func (s *toySession) InputEnded() {
+	s.enter()
+	defer s.leave()
+	if s.over {
+		s.twice.Add(1)
+	}
+	if s.ended == nil {
+		s.c.Close()
+		return
+	}
+	s.ended(s)
 }
 
 func (s *toySession) Closed(err error) {

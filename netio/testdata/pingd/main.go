@@ -55,6 +55,7 @@ func (s *session) Feed(data []byte) {
 	s.c.Write(s.out)
 }
 
+func (s *session) InputEnded()  { s.c.Close() }
 func (s *session) Closed(error) {}
 
 func main() {

@@ -1,0 +1,24 @@
+package engine
+
+// InputEnded tells the session that its client sends nothing more. The client may still read, so what
+// it has sent runs and is answered before the connection is closed. It may as well be gone, so the
+// session ends at a command that would wait for others, as in Redis: BLPOP must not pop for nobody.
+func (s *Session) InputEnded() {
+	s.loop.enter()
+	s.inputEnded = true
+	s.closeIfAnswered()
+	s.loop.leave()
+}
+
+// closeIfAnswered closes a session whose input has ended, unless replies are still to come. It is
+// called on the loop, between commands, whenever the session has got further.
+func (s *Session) closeIfAnswered() {
+	switch {
+	case s.closed:
+	case s.waitsForOthers(), s.hold == holdPause && s.pipeline.empty():
+		s.cancelBlock()
+		s.close()
+	case s.hold == holdNone && s.pipeline.empty() && !s.yielded:
+		s.close()
+	}
+}
