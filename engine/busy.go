@@ -62,14 +62,21 @@ func (l *scripts) busy(t *longTask) {
 	}
 }
 
-// EndScripts ends the scripts of one kind that take long, and takes back what they have changed.
-// An error says why none was ended.
-func (e *Engine) EndScripts(functions bool) error {
-	kind, why := scriptEval, errKilled
-	if functions {
+// KillScript ends a script of one kind that takes long, and takes back what it has changed. answer is
+// called once, by any goroutine, and must not wait; an error says why none was ended. The script itself
+// answers, between two commands: the one under way may yet change more than can be taken back.
+func (e *Engine) KillScript(function bool, answer func(error)) {
+	kind := scriptEval
+	if function {
 		kind = scriptFunction
 	}
-	l := &e.scripts
+	if err := e.scripts.askToEnd(kind, answer); err != nil {
+		answer(err)
+	}
+}
+
+// askToEnd leaves answer with the script that is meant, or says why there is none.
+func (l *scripts) askToEnd(kind scriptKind, answer func(error)) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	err := error(resp.ErrNotBusy)
@@ -82,11 +89,24 @@ func (e *Engine) EndScripts(functions bool) error {
 		case t.stays.Load():
 			err = errUnkillable
 		default:
-			t.stop.Store(&why)
+			t.killers = append(t.killers, answer)
+			t.killAsked.Store(true)
 			return nil
 		}
 	}
 	return err
+}
+
+// answerKillers answers those who have asked a task to end its script.
+func (l *scripts) answerKillers(t *longTask, err error) {
+	l.mu.Lock()
+	killers := t.killers
+	t.killers = nil
+	t.killAsked.Store(false)
+	l.mu.Unlock()
+	for _, answer := range killers {
+		answer(err)
+	}
 }
 
 const (

@@ -48,13 +48,14 @@ type longTask struct {
 	// was called for.
 	open atomic.Int32
 
-	// stop is why it has to end, and stays that it cannot be ended any more, because there is too
-	// much to take back.
-	stop  atomic.Pointer[resp.Error]
-	stays atomic.Bool
-	ended bool // because of stop
-	busy  bool // others have been told; written with scripts.mu held
-	kind  scriptKind
+	// killers wait to hear whether the script ends; guarded by scripts.mu. killAsked says that there
+	// are some, and stays that it cannot be ended any more, because there is too much to take back.
+	killers   []func(error)
+	killAsked atomic.Bool
+	stays     atomic.Bool
+	ended     bool // the script was killed
+	busy      bool // others have been told; written with scripts.mu held
+	kind      scriptKind
 	// sent is the command of a script that may take long, for those who ask what is running.
 	sent atomic.Pointer[[][]byte]
 }
@@ -184,6 +185,7 @@ func (t *longTask) goOn() {
 	t.session.engine.scripts.add(t)
 	t.coroutine.goOn()
 	t.session.engine.scripts.remove(t)
+	t.scriptOver() // for who has asked since its last script
 	if txn := t.txn; txn != nil {
 		txn.End()
 		return
@@ -203,9 +205,7 @@ func (t *longTask) done() {
 		t.settled()
 		return
 	}
-	t.away, t.ended = false, false
-	t.stop.Store(nil)
-	t.stays.Store(false)
+	t.away = false
 	go t.submit()
 }
 
@@ -234,14 +234,32 @@ func (t *longTask) Pause() error {
 		t.away = true
 		t.coroutine.pause()
 	}
-	if why := t.stop.Load(); why != nil && !t.stays.Load() {
-		t.ended = true
-		return *why
+	if t.killAsked.Load() {
+		var refusal error
+		if t.stays.Load() {
+			refusal = errUnkillable
+		}
+		t.ended = refusal == nil
+		t.session.engine.scripts.answerKillers(t, refusal)
+	}
+	if t.ended {
+		return errKilled
 	}
 	if !t.busy && now-t.began > t.session.engine.limits.busyAfter.Load()*int64(time.Millisecond) {
 		t.session.engine.scripts.busy(t)
 	}
 	return nil
+}
+
+// scriptOver is called after each script: what was asked or known of it does not hold for the next.
+func (t *longTask) scriptOver() {
+	if t.killAsked.Load() {
+		t.session.engine.scripts.answerKillers(t, resp.ErrNotBusy)
+	}
+	if t.stays.Load() { // a store would cost every script
+		t.stays.Store(false)
+	}
+	t.ended = false
 }
 
 func (l *Loop) takeCoroutine() *coroutine {

@@ -304,6 +304,7 @@ func (r *ScriptRun) run(t *longTask, call *shard.Call, c *Command, args [][]byte
 	default:
 		call.EndUndo()
 	}
+	t.scriptOver()
 	if err == nil {
 		return nil
 	}

@@ -41,7 +41,8 @@ func runToy(r *ScriptRun, wide *atomic.Bool) error {
 		}
 		if string(words[0]) == "SPIN" {
 			millis, _ := parseCount(words[1])
-			for start := clock.Monotonic(); clock.Monotonic()-start < int64(millis)*int64(time.Millisecond); {
+			for start, over := clock.Monotonic(), false; !over; {
+				over = clock.Monotonic()-start >= int64(millis)*int64(time.Millisecond)
 				if err := r.Pause(); err != nil {
 					return err
 				}
@@ -83,6 +84,13 @@ func newScriptEngine(t testing.TB, shards int, settings ...string) *Engine {
 
 func script(keys []string, body string) []string {
 	return append(append([]string{"RUN", strconv.Itoa(len(keys))}, keys...), strings.Fields(body)...)
+}
+
+// killScript is SCRIPT KILL or FUNCTION KILL, and where its answer comes.
+func killScript(e *Engine, function bool) <-chan error {
+	answer := make(chan error, 1)
+	e.KillScript(function, func(err error) { answer <- err })
+	return answer
 }
 
 func TestScripts(t *testing.T) {
@@ -147,7 +155,7 @@ func TestBusyScript(t *testing.T) {
 	e := newScriptEngine(t, 2, "busy_reply_threshold", "20")
 	key := keyOn(e, 0, 1)
 	slow, waiting, exec, after := connect(t, e), connect(t, e), connect(t, e), connect(t, e)
-	if err := e.EndScripts(false); err != resp.ErrNotBusy {
+	if err := <-killScript(e, false); err != resp.ErrNotBusy {
 		t.Errorf("%v", err)
 	}
 	slow.send(script([]string{key}, "SPIN 60000")...)
@@ -166,10 +174,10 @@ func TestBusyScript(t *testing.T) {
 	after.ask(busyReply, "GET", keyOn(e, 1, 1))
 	after.ask("+OK\r\n", "MULTI")
 	after.ask("+OK\r\n", "DISCARD")
-	if err := e.EndScripts(true); err != resp.ErrBusyScript {
+	if err := <-killScript(e, true); err != resp.ErrBusyScript {
 		t.Errorf("a script is no function: %v", err)
 	}
-	if err := e.EndScripts(false); err != nil {
+	if err := <-killScript(e, false); err != nil {
 		t.Error(err)
 	}
 	slow.expect("-" + string(errKilled) + "\r\n")
@@ -204,7 +212,7 @@ func TestUndoneScripts(t *testing.T) {
 		run("$-1\r\n", "RENAME "+a+" "+b+" ; GET "+far)
 		p.ask("$1\r\n1\r\n", "GET", b)
 		go func() {
-			for e.EndScripts(false) != nil {
+			for <-killScript(e, false) != nil {
 				time.Sleep(time.Millisecond)
 			}
 		}()
@@ -218,6 +226,59 @@ func TestUndoneScripts(t *testing.T) {
 			t.Errorf("in MULTI %v: effects %q, want %q", inMulti, effects, want)
 		}
 	}
+}
+
+// SCRIPT KILL says OK only of a script that ends by it, whatever the command under way does.
+func TestKillDuringCommand(t *testing.T) {
+	reached, goOn := make(chan bool), make(chan bool)
+	family := toyScripts()
+	family.Commands = append(family.Commands, Command{Name: "HALT", Arity: 1, Session: func(c *Context) error {
+		reached <- true
+		<-goOn
+		return c.Reply.OK()
+	}})
+	settings := onShards(2)
+	settings["script_undo_limit"] = "1kb"
+	e := newEngine(t, Options{Families: []Family{family}}, settings)
+	key, far, large := keyOn(e, 0, 1), keyOn(e, 1, 1), strings.Repeat("x", 2000)
+	p := connect(t, e)
+	halting := func(body string) []string { return script([]string{key}, "SPIN 2 ; HALT ; "+body) }
+	kill := func(want error) {
+		t.Helper()
+		<-reached
+		answer := killScript(e, false)
+		goOn <- true
+		if got := <-answer; got != want {
+			t.Errorf("SCRIPT KILL: %v, want %v", got, want)
+		}
+	}
+	const undone = "-" + string(errKilled) + " What it had changed was undone.\r\n"
+
+	p.send(halting("SET " + key + " 1 ; SPIN 60000")...)
+	kill(nil)
+	p.expect(undone)
+
+	// It changes too much.
+	p.ask("+OK\r\n", "SET", key, large)
+	p.send(halting("SET " + key + " 2 ; SPIN 2 ; GET " + key)...)
+	kill(errUnkillable)
+	p.expect("$1\r\n2\r\n")
+
+	// It comes to its end.
+	p.send(halting("SET " + key + " " + large)...)
+	kill(resp.ErrNotBusy)
+	p.expect("+OK\r\n")
+
+	// Each script of a transaction counts by itself.
+	p.feed(transaction(script([]string{key}, "SET "+key+" 3"), halting("SET "+key+" 4 ; SPIN 5000"), script([]string{key}, "SPIN 2 ; GET "+key)))
+	kill(nil)
+	p.expect("+OK\r\n" + strings.Repeat("+QUEUED\r\n", 3) + "*3\r\n+OK\r\n" + undone + "$1\r\n3\r\n")
+
+	// It gives up its shard, to begin again with all.
+	p.send(halting("SET " + far + " 1 ; SPIN 60000")...)
+	kill(resp.ErrNotBusy)
+	kill(nil)
+	p.expect(undone)
 }
 
 // Clients may leave while their scripts run.

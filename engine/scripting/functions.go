@@ -125,11 +125,9 @@ func functionDump(c *engine.Context) error {
 const dumpVersion = 10
 
 // FUNCTION KILL
-func functionKill(c *engine.Context) error {
-	if err := c.Engine.EndScripts(true); err != nil {
-		return err
-	}
-	return c.Reply.OK()
+func functionKill(s *engine.Session, c *engine.Command, _ [][]byte) bool {
+	s.Engine().KillScript(true, replyToKill(s, c))
+	return true
 }
 
 // FUNCTION LIST [LIBRARYNAME pattern] [WITHCODE]

@@ -76,7 +76,7 @@ var storedScripts = engine.Command{
 		Syntax:  "flush-type[ASYNC | SYNC]",
 		History: []string{"6.2.0: Added the options ASYNC and SYNC."},
 	}, {
-		Name: "KILL", Arity: 2, Session: scriptKill, Flags: engine.NoScript | engine.AllowBusy,
+		Name: "KILL", Arity: 2, Start: scriptKill, Session: killInside, Flags: engine.NoScript | engine.AllowBusy,
 		Tips:    toWhomItMayConcern,
 		Summary: "Ends the script that is running.",
 		Since:   "2.6.0", Complexity: "O(1)",
@@ -131,7 +131,7 @@ var libraries = engine.Command{
 		Since:   "7.0.0", Complexity: "O(N) with the number of functions",
 		Syntax: "flush-type[ASYNC | SYNC]",
 	}, {
-		Name: "KILL", Arity: 2, Session: functionKill, Flags: engine.NoScript | engine.AllowBusy,
+		Name: "KILL", Arity: 2, Start: functionKill, Session: killInside, Flags: engine.NoScript | engine.AllowBusy,
 		Tips:    toWhomItMayConcern,
 		Summary: "Ends the function that is running.",
 		Since:   "7.0.0", Complexity: "O(1)",

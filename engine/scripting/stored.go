@@ -55,12 +55,27 @@ func isFlush(args [][]byte) bool {
 }
 
 // SCRIPT KILL
-func scriptKill(c *engine.Context) error {
-	if err := c.Engine.EndScripts(false); err != nil {
-		return err
-	}
-	return c.Reply.OK()
+func scriptKill(s *engine.Session, c *engine.Command, _ [][]byte) bool {
+	s.Engine().KillScript(false, replyToKill(s, c))
+	return true
 }
+
+// replyToKill makes the session wait until it is known whether the script ends.
+func replyToKill(s *engine.Session, c *engine.Command) func(error) {
+	answer := s.Later(c)
+	return func(err error) {
+		answer(func(w *resp.Writer) error {
+			if err != nil {
+				return err
+			}
+			return w.OK()
+		})
+	}
+}
+
+// killInside is SCRIPT KILL and FUNCTION KILL inside EXEC, which holds turns and so cannot wait for a
+// script. In Redis it never meets one either.
+func killInside(*engine.Context) error { return resp.ErrNotBusy }
 
 // SCRIPT DEBUG YES | SYNC | NO
 func scriptDebug(c *engine.Context) error {
