@@ -57,7 +57,12 @@ func startRedis(t testing.TB, arguments func(port int) []string) *Server {
 		t.Logf("no redis-server: %v", err)
 		return nil
 	}
-	s, err := launch(func(port int) *exec.Cmd { return exec.Command(path, arguments(port)...) })
+	dir := t.TempDir()
+	s, err := launch(func(port int) *exec.Cmd {
+		cmd := exec.Command(path, arguments(port)...)
+		cmd.Dir = dir // whatever its arguments say, it writes nothing into the tree
+		return cmd
+	})
 	if err != nil {
 		t.Fatal(err)
 	}
