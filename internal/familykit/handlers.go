@@ -77,6 +77,9 @@ func (h *Handlers) PassTime(d time.Duration) {
 	h.Set.ExpireDue()
 }
 
+// MoveClock is PassTime: no command is under way here while time passes.
+func (h *Handlers) MoveClock(d time.Duration) { h.PassTime(d) }
+
 // Record is what handlers have told the outside world.
 type Record struct {
 	// Effects are commands as one would type them, and Events the letter of their

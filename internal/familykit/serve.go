@@ -87,6 +87,9 @@ func (s *Server) PassTime(d time.Duration) {
 	s.Shards.ExpireDue()
 }
 
+// MoveClock is PassTime that does not wait for what expires.
+func (s *Server) MoveClock(d time.Duration) { s.clock.Advance(d) }
+
 // Dial implements testkit.Target. The connection ends with the test if not before.
 func (s *Server) Dial(t testing.TB) testkit.Client {
 	t.Helper()

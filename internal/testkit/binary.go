@@ -40,7 +40,8 @@ func Matrix(t testing.TB, start Starter) []Target {
 			network, addr := start(t, ServerOptions{Shards: shards, Inline: inline})
 			targets = append(targets, Address(name, network, addr))
 			if inline && shards > 2 {
-				targets = append(targets, Burst(targets[len(targets)-1]))
+				network, addr = start(t, ServerOptions{Shards: shards, Inline: inline})
+				targets = append(targets, Burst(Address(name, network, addr)))
 			}
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -91,6 +92,27 @@ func TranscriptCommands(t testing.TB, folders ...string) (commands [][]string) {
 // judge among the targets; see Redis.
 func RunTranscripts(t *testing.T, glob string, targets ...Target) {
 	t.Helper()
+	files := findScripts(t, glob, targets)
+	for _, target := range targets {
+		playAll(t, files, target)
+	}
+}
+
+// RunTranscriptsAtOnce is RunTranscripts on all targets at the same time, so each must be a server of
+// its own. Playing is mostly waiting.
+func RunTranscriptsAtOnce(t *testing.T, glob string, targets ...Target) {
+	t.Helper()
+	files := findScripts(t, glob, targets)
+	var playing sync.WaitGroup
+	for _, target := range targets {
+		playing.Go(func() { playAll(t, files, target) })
+	}
+	playing.Wait()
+}
+
+// findScripts lists the scripts to be played, and with -update rewrites them.
+func findScripts(t *testing.T, glob string, targets []Target) []string {
+	t.Helper()
 	files, err := filepath.Glob(glob)
 	if err != nil {
 		t.Fatal(err)
@@ -101,21 +123,23 @@ func RunTranscripts(t *testing.T, glob string, targets ...Target) {
 	if *update {
 		updateScripts(t, files, targets)
 	}
-	for _, target := range targets {
-		t.Run(target.Name(), func(t *testing.T) {
-			for _, file := range files {
-				t.Run(strings.TrimSuffix(filepath.Base(file), ".txt"), func(t *testing.T) {
-					s, err := readScript(file)
-					if err != nil {
-						t.Fatal(err)
-					}
-					for _, mismatch := range play(t, s, target) {
-						t.Error(mismatch)
-					}
-				})
-			}
-		})
-	}
+	return files
+}
+
+func playAll(t *testing.T, files []string, target Target) {
+	t.Run(target.Name(), func(t *testing.T) {
+		for _, file := range files {
+			t.Run(strings.TrimSuffix(filepath.Base(file), ".txt"), func(t *testing.T) {
+				s, err := readScript(file)
+				if err != nil {
+					t.Fatal(err)
+				}
+				for _, mismatch := range play(t, s, target) {
+					t.Error(mismatch)
+				}
+			})
+		}
+	})
 }
 
 func updateScripts(t *testing.T, files []string, targets []Target) {
@@ -148,6 +172,7 @@ type player struct {
 	proto   int // of clients that connect from now on; 0 says nothing
 	got     []string
 	b       *block
+	delays  delays
 }
 
 // An actor is one client of a script.
@@ -164,6 +189,7 @@ func newPlayer(t *testing.T, target Target, update bool) *player {
 		p.passer.PassTime(0) // it stands still from here on
 	}
 	p.flush()
+	p.delays.last = time.Now()
 	return p
 }
 
@@ -171,12 +197,27 @@ func (p *player) close() {
 	for _, a := range p.clients {
 		a.Close()
 	}
+	clear(p.clients)
 }
 
-// play plays a script and returns what was not as expected.
-func play(t *testing.T, s *script, target Target) (mismatches []string) {
+// play plays a script and returns what was not as expected. It begins again if that may be for a stall.
+func play(t *testing.T, s *script, target Target) []string {
+	t.Helper()
+	for n := 1; ; n++ {
+		mismatches, stall := playOnce(t, s, target)
+		if stall == 0 || n == attemptsMax {
+			return mismatches
+		}
+		t.Logf("playing again, because this came after a stall of %v: %s", stall, mismatches[0])
+	}
+}
+
+// playOnce also returns the stall that may explain the first mismatch, or 0. It plays on after that,
+// because a script puts back the settings that it has changed.
+func playOnce(t *testing.T, s *script, target Target) (mismatches []string, stall time.Duration) {
 	t.Helper()
 	p := newPlayer(t, target, false)
+	defer p.close()
 	judge, isJudge := judgeVersion(target)
 	for i := range s.blocks {
 		b := &s.blocks[i]
@@ -194,13 +235,16 @@ func play(t *testing.T, s *script, target Target) (mismatches []string) {
 		if ok {
 			continue
 		}
+		if len(mismatches) == 0 {
+			stall = p.delays.stall()
+		}
 		mismatches = append(mismatches, fmt.Sprintf("%s:%d: on %s\n%s\nwant:\n%s\ngot:\n%s", s.file, b.line,
 			target.Name(), indent(b.commands()), indent(b.want), indent(p.got)))
 		if len(mismatches) == mismatchesMax {
-			return append(mismatches, "too many mismatches, the rest means nothing")
+			return append(mismatches, "too many mismatches, the rest means nothing"), stall
 		}
 	}
-	return mismatches
+	return mismatches, stall
 }
 
 // learn plays a script on the judge and returns its text with what was seen as
@@ -258,6 +302,7 @@ func (p *player) flush() {
 func (p *player) play(b *block) {
 	p.t.Helper()
 	p.b, p.got = b, nil
+	p.delays.beginBlock()
 	burst := isBurst(p.target)
 	for i, st := range b.steps {
 		switch st.kind {
@@ -383,6 +428,7 @@ func (p *player) differs() bool {
 func (p *player) receive(a *actor, patience time.Duration) (reply, ok bool) {
 	p.t.Helper()
 	v, err := p.wait(a, patience)
+	p.delays.noteWait(patience, err)
 	switch {
 	case err == nil:
 		p.note(v)
@@ -409,6 +455,7 @@ func (p *player) sleep(d time.Duration) {
 		return
 	}
 	time.Sleep(d)
+	p.delays.note(d)
 }
 
 // wait returns the next thing that the client sees. Time passes meanwhile on every target, so
@@ -419,7 +466,7 @@ func (p *player) wait(a *actor, patience time.Duration) (resp.Value, error) {
 		if !errors.Is(err, os.ErrDeadlineExceeded) {
 			return v, err
 		}
-		p.passer.PassTime(passEvery)
+		p.passer.MoveClock(passEvery)
 		patience -= passEvery
 	}
 	return a.Receive(patience)

@@ -83,6 +83,8 @@ func (d dialer) Dial(t testing.TB) Client {
 // expired whose time has come.
 type timePasser interface {
 	PassTime(d time.Duration)
+	// MoveClock does not wait for expiry, which needs shards that a command under way may hold.
+	MoveClock(d time.Duration)
 }
 
 // passerOf returns nil for a target that goes by the machine's clock.

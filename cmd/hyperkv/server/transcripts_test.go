@@ -17,7 +17,7 @@ func TestTranscripts(t *testing.T) {
 		})...)
 	for _, family := range testkit.TranscriptFolders(t, "../../../engine") {
 		t.Run(filepath.Base(filepath.Dir(family)), func(t *testing.T) {
-			testkit.RunTranscripts(t, filepath.Join(family, "*.txt"), targets...)
+			testkit.RunTranscriptsAtOnce(t, filepath.Join(family, "*.txt"), targets...)
 		})
 	}
 }
