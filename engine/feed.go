@@ -23,6 +23,9 @@ func (s *Session) Feed(data []byte) {
 	l.counts.reads.Add(1)
 	l.bytesIn.Add(uint64(len(data)))
 	s.info.bytesIn.Add(uint64(len(data)))
+	if m := s.tracking.Load(); m != nil {
+		s.sendNews(m.news) // of changes before these commands: the loop may not have been woken for them yet
+	}
 	switch {
 	case s.hold != holdNone:
 		s.keep(data)

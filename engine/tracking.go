@@ -63,7 +63,8 @@ type news struct {
 // An invalidation says that a key has changed, or everything if there is none.
 type invalidation struct {
 	key    []byte
-	asked  bool // for all keys with the prefix, not for what was read
+	by     *shard.Client // who has changed it, if a client has
+	asked  bool          // for all keys with the prefix, not for what was read
 	prefix string
 	// behind is the blocked command of the client itself that has changed the key.
 	behind *blocking
@@ -336,10 +337,10 @@ func (t *trackingTable) drop(key string, readers []int64, by *shard.Client) {
 }
 
 func (t *trackingTable) tell(key string, clients []int64, by *shard.Client) {
-	news := invalidation{key: []byte(key)}
+	news := invalidation{key: []byte(key), by: by}
 	for _, id := range clients {
 		if s := t.engine.Client(id); s != nil {
-			s.tell(news, by)
+			s.tell(news)
 		}
 	}
 }
@@ -402,14 +403,19 @@ func (t *trackingTable) settle() {
 		return
 	}
 	if all := t.engine.tracking.prefixes.Load(); all != nil {
+		var list []invalidation
 		for _, p := range *all {
+			list = list[:0]
 			for _, c := range t.changed {
-				if !bytes.HasPrefix(c.key, []byte(p.text)) {
-					continue
+				if bytes.HasPrefix(c.key, []byte(p.text)) {
+					list = append(list, invalidation{key: c.key, by: c.by, asked: true, prefix: p.text})
 				}
-				for _, s := range p.sessions {
-					s.tell(invalidation{key: c.key, asked: true, prefix: p.text}, c.by)
-				}
+			}
+			if len(list) == 0 {
+				continue
+			}
+			for _, s := range p.sessions {
+				s.tell(list...)
 			}
 		}
 	}
@@ -423,7 +429,7 @@ func (t *tracking) tellAll() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for s := range t.clients {
-		s.tell(invalidation{}, nil)
+		s.tell(invalidation{})
 	}
 }
 
@@ -464,24 +470,30 @@ func (j *trackingTrim) RunOn(s *shard.Shard) {
 
 // tell has the client be told of what somebody has changed, unless it has said that it knows what it
 // does itself. It is called under the turn of the change, on any goroutine.
-func (s *Session) tell(i invalidation, by *shard.Client) {
+// The loop finds all of the list or nothing, so that keys with one prefix come in one message.
+func (s *Session) tell(list ...invalidation) {
 	m := s.tracking.Load()
-	if m == nil || i.key != nil && i.asked != m.Broadcast || m.NoLoop && by != nil && by.ID == s.info.id {
+	if m == nil {
 		return
 	}
-	i.asked = m.Broadcast
-	if by == &s.client { // it runs a command of the session, which has nothing else to do meanwhile
-		i.behind = s.blocked
-	}
-	n := m.news
+	n, first := m.news, false
 	n.mu.Lock()
-	first := len(n.list) == 0
-	if n.bytes += newsRoom + len(i.key); n.bytes > newsBytesMax {
-		clear(n.list)
-		n.list, n.bytes = n.list[:0], 0
-		i.key = nil
+	for _, i := range list {
+		if i.key != nil && i.asked != m.Broadcast || m.NoLoop && i.by != nil && i.by.ID == s.info.id {
+			continue
+		}
+		i.asked = m.Broadcast
+		if i.by == &s.client { // it runs a command of the session, which has nothing else to do meanwhile
+			i.behind = s.blocked
+		}
+		first = first || len(n.list) == 0
+		if n.bytes += newsRoom + len(i.key); n.bytes > newsBytesMax {
+			clear(n.list)
+			n.list, n.bytes = n.list[:0], 0
+			i.key = nil
+		}
+		n.list = append(n.list, i)
 	}
-	n.list = append(n.list, i)
 	n.mu.Unlock()
 	if first {
 		s.post(func() { s.sendNews(n) })
@@ -504,7 +516,7 @@ const invalidateChannel = "__redis__:invalidate"
 func (s *Session) sendNews(n *news) {
 	list := n.take()
 	m := s.tracking.Load()
-	if m == nil || s.closed {
+	if len(list) == 0 || m == nil || s.closed {
 		return
 	}
 	if m.Redirect == 0 {

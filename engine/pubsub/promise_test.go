@@ -68,3 +68,32 @@ func TestPushesPromise(t *testing.T) {
 	write("PUBLISH", "news", "hello")
 	f("hello", subscriber, 0, 2)
 }
+
+// A client hears of a change before the reply to what it sends afterwards, also if its loop comes to the
+// socket first.
+func TestNewsComeBeforeLaterReplies(t *testing.T) {
+	e := familykit.NewEngine(t, map[string]string{"worker_threads": "1"}, text.Family, connection.Family)
+	open := func() (*recorder, *engine.Session) {
+		l, c := e.NewLoop(0, func() {}), new(recorder)
+		s, err := l.Open(c, engine.ConnInfo{RemoteAddr: "127.0.0.1:1"})
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { s.Closed(nil); l.Close() })
+		return c, s
+	}
+	heard, reader := open()
+	_, writer := open()
+	run := func(s *engine.Session, line string) {
+		s.Feed([]byte(line + "\n"))
+		e.Shards.Shards[0].Do(func() {}) // it may have gone to the mailbox
+	}
+	run(reader, "HELLO 3")
+	run(reader, "CLIENT TRACKING ON")
+	run(reader, "GET k")
+	run(writer, "SET k 1")
+	run(reader, "CLIENT TRACKING OFF")
+	if !strings.Contains(heard.promised.String(), "invalidate") {
+		t.Error("the client keeps what has changed")
+	}
+}

@@ -241,16 +241,10 @@ func TestNobodyKeepsWhatIsStale(t *testing.T) {
 			}
 			writing.Wait()
 			reading.Wait()
-			time.Sleep(5 * time.Millisecond) // the last keys expire
+			target.PassTime(5 * time.Millisecond) // the last keys expire
 			judge := target.Dial(t)
 			for i, c := range clients {
-				for {
-					v, err := c.Receive(20 * time.Millisecond)
-					if err != nil {
-						break
-					}
-					forget(caches[i])(v)
-				}
+				do(t, c, forget(caches[i]), "PING") // all news come before its reply
 				for key, kept := range caches[i] {
 					if now := do(t, judge, nil, "GET", key).String(); now != kept {
 						t.Errorf("client %d has %s for key %s, which is %s", i, kept, key, now)
