@@ -38,7 +38,7 @@ func startSentinel(t *testing.T, primary string, downAfter time.Duration) *node 
 		}
 	})
 	n := &node{s, dial(t, s.Network, s.Addr)}
-	n.do(t, "SENTINEL", "DEBUG", "info-period", "200", "publish-period", "200") // they are 10 s and 2 s
+	n.do(t, "SENTINEL", "DEBUG", "info-period", "200") // it is 10 s
 	return n
 }
 
@@ -73,7 +73,7 @@ func TestSentinelFailsOver(t *testing.T) {
 		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		s := testkit.StartBinary(t, "--config", file)
+		s := testkit.StartBinary(t, "--config", file, "--repl-diskless-sync-delay", "0")
 		n := &node{s, dial(t, s.Network, s.Addr)}
 		t.Cleanup(func() {
 			if t.Failed() {
@@ -97,6 +97,9 @@ func TestSentinelFailsOver(t *testing.T) {
 
 	// The other one only votes: if both began, neither might win.
 	sentinel, voter := startSentinel(t, first.Addr, time.Second), startSentinel(t, first.Addr, time.Hour)
+	// A Sentinel demotes a primary that it has not been told of within four of its own periods. So the
+	// voter keeps its 2 s: the other may take a second to see that its failover has worked.
+	sentinel.do(t, "SENTINEL", "DEBUG", "publish-period", "200")
 	eventually(t, "the Sentinels know the replica and each other", func() bool {
 		for _, n := range []*node{sentinel, voter} {
 			primary, replica := n.fields(t, "SENTINEL", "MASTERS"), n.fields(t, "SENTINEL", "REPLICAS", "store")
@@ -136,13 +139,19 @@ func TestSentinelFailsOver(t *testing.T) {
 	}
 
 	first = &node{Server: first.Restart(t)}
-	reconnected := func(n *node) bool {
-		n.c = dial(t, n.Network, n.Addr)
-		n.do(t, "AUTH", sentinelPassword)
-		v, err := n.c.Do("GET", "k")
-		return err == nil && v.Text() == "after"
+	askAnew := func(n *node, words ...string) string { // Sentinel may disconnect clients at any moment
+		c := dial(t, n.Network, n.Addr)
+		defer c.Close()
+		if _, err := c.Do("AUTH", sentinelPassword); err != nil {
+			return ""
+		}
+		v, err := c.Do(words...)
+		if err != nil {
+			return ""
+		}
+		return v.Text()
 	}
-	eventually(t, "the old primary has what was written meanwhile", func() bool { return reconnected(first) })
+	eventually(t, "the old primary has what was written meanwhile", func() bool { return askAnew(first, "GET", "k") == "after" })
 	eventually(t, "the old primary would start as a replica", func() bool { return saved(files[0]) == "127.0.0.1 "+portOf(second) })
 
 	// An operator may ask for the same while all is well.
@@ -151,9 +160,8 @@ func TestSentinelFailsOver(t *testing.T) {
 	})
 	eventually(t, "the first is the primary again", primaryIs(first))
 	eventually(t, "the second is its replica", func() bool {
-		second.c = dial(t, second.Network, second.Addr)
-		second.do(t, "AUTH", sentinelPassword)
-		return second.info(t, "master_port") == portOf(first) && second.info(t, "master_link_status") == "up"
+		info := askAnew(second, "INFO", "replication")
+		return strings.Contains(info, "master_port:"+portOf(first)+"\r") && strings.Contains(info, "master_link_status:up")
 	})
 }
 
