@@ -5,10 +5,12 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"hyperkv/internal/testkit"
 )
 
 // publishing is a workload whose messages so many listeners hear.
-func publishing(t *testing.T, listeners int) Workload {
+func publishing(t testing.TB, listeners int) Workload {
 	t.Helper()
 	op, err := Template("PUBLISH channel "+numberedMessage, 1)
 	if err != nil {
@@ -60,6 +62,10 @@ func TestAudienceHearsEveryMessage(t *testing.T) {
 }
 
 func TestMissingMessagesAreAnError(t *testing.T) {
+	testkit.RetryStalled(t, 50*time.Millisecond, testMissingMessagesAreAnError)
+}
+
+func testMissingMessagesAreAnError(t testing.TB) {
 	w := publishing(t, 2)
 	w.Timeout = 100 * time.Millisecond
 	if _, err := Run(t.Context(), newToy(t, ok), w); err == nil || !strings.Contains(err.Error(), "2000 of 2000 messages have not arrived") {

@@ -12,7 +12,7 @@ import (
 )
 
 // sectionPlan runs single sections with the real servers.
-func sectionPlan(t *testing.T, sections ...Section) Plan {
+func sectionPlan(t testing.TB, sections ...Section) Plan {
 	plan := tinyPlan(t)
 	plan.Subject, plan.Sections, plan.Dir = Server{Name: "HyperKV", Brand: HyperKV, Path: testkit.Binary(t)}, sections, t.TempDir()
 	plan.Duration, plan.Warmup, plan.Rounds = 100*time.Millisecond, 20*time.Millisecond, 2
@@ -21,7 +21,7 @@ func sectionPlan(t *testing.T, sections ...Section) Plan {
 
 // compared runs the plan and checks what every section owes: a figure for each server in each round, a
 // verdict for each bar, and an empty directory.
-func compared(t *testing.T, plan Plan) *Comparison {
+func compared(t testing.TB, plan Plan) *Comparison {
 	t.Helper()
 	c, err := Compare(t.Context(), plan)
 	if err != nil {
@@ -57,6 +57,10 @@ func judged(c *Comparison) (measures []string) {
 }
 
 func TestMessagesOfHyperKVAndRedis(t *testing.T) {
+	testkit.RetryStalled(t, 50*time.Millisecond, testMessagesOfHyperKVAndRedis)
+}
+
+func testMessagesOfHyperKVAndRedis(t testing.TB) {
 	c := compared(t, sectionPlan(t, SectionMessages))
 	want := []string{"PUBLISH to 1 subscriber, pipeline 16", "PUBLISH to 50 subscribers, pipeline 16", "PUBLISH to 10 patterns, pipeline 16",
 		"50,000 messages/s to 1 subscriber", "memory of 50 × connection with 3 subscriptions"}
@@ -90,6 +94,10 @@ func TestMessagesOfHyperKVAndRedis(t *testing.T) {
 }
 
 func TestScriptsOfHyperKVAndRedis(t *testing.T) {
+	testkit.RetryStalled(t, 50*time.Millisecond, testScriptsOfHyperKVAndRedis)
+}
+
+func testScriptsOfHyperKVAndRedis(t testing.TB) {
 	c := compared(t, sectionPlan(t, SectionScripts))
 	if got := judged(c); len(got) != 3 || len(c.Scripts) != 3 {
 		t.Errorf("judged %q", got)
@@ -97,6 +105,10 @@ func TestScriptsOfHyperKVAndRedis(t *testing.T) {
 }
 
 func TestTLSOfHyperKVAndRedis(t *testing.T) {
+	testkit.RetryStalled(t, 50*time.Millisecond, testTLSOfHyperKVAndRedis)
+}
+
+func testTLSOfHyperKVAndRedis(t testing.TB) {
 	plan := sectionPlan(t, SectionTLS)
 	c := compared(t, plan)
 	if got := judged(c); len(got) != 2 || len(c.TLS[0].Figures) != 2 || len(c.Notes) != 0 {

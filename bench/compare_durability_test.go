@@ -58,7 +58,7 @@ func TestRandomDataIsRefusedWhereItCannotBe(t *testing.T) {
 }
 
 // durabilityPlan keeps and loads a little data.
-func durabilityPlan(t *testing.T, subject Server) Plan {
+func durabilityPlan(t testing.TB, subject Server) Plan {
 	plan := tinyPlan(t)
 	plan.Subject, plan.Sections, plan.Dir = subject, []Section{SectionDurability}, t.TempDir()
 	plan.Duration, plan.Warmup, plan.Rounds = 150*time.Millisecond, 20*time.Millisecond, 2
@@ -68,6 +68,10 @@ func durabilityPlan(t *testing.T, subject Server) Plan {
 
 // The whole section with the real servers: every figure is there, and nothing else is left.
 func TestDurabilityOfHyperKVAndRedis(t *testing.T) {
+	testkit.RetryStalled(t, 75*time.Millisecond, testDurabilityOfHyperKVAndRedis)
+}
+
+func testDurabilityOfHyperKVAndRedis(t testing.TB) {
 	plan := durabilityPlan(t, Server{Name: "HyperKV", Brand: HyperKV, Path: testkit.Binary(t)})
 	var said strings.Builder
 	plan.Progress = func(format string, args ...any) { fmt.Fprintf(&said, format+"\n", args...) }
@@ -221,6 +225,10 @@ func TestSecondLife(t *testing.T) {
 
 // The first PONG counts, and a server that is loading is not connected to again and again.
 func TestGreetWaitsUntilTheDataIsLoaded(t *testing.T) {
+	testkit.RetryStalled(t, 10*time.Millisecond, testGreetWaitsUntilTheDataIsLoaded)
+}
+
+func testGreetWaitsUntilTheDataIsLoaded(t testing.TB) {
 	var pings, connections atomic.Int64
 	loading := &toy{answer: func(request []byte) (string, bool) {
 		switch {

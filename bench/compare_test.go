@@ -107,7 +107,7 @@ func TestServerThatIgnoresSIGTERMIsKilled(t *testing.T) {
 }
 
 // tinyPlan compares a server with itself in a few seconds.
-func tinyPlan(t *testing.T) Plan {
+func tinyPlan(t testing.TB) Plan {
 	s := redisServer(t)
 	return Plan{
 		Subject: s, Peers: []Server{s}, Rounds: 1, Duration: 60 * time.Millisecond, Warmup: 10 * time.Millisecond,

@@ -13,6 +13,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"hyperkv/internal/testkit"
 )
 
 func ok([]byte) (string, bool) { return "+OK\r\n", false }
@@ -35,6 +37,10 @@ func TestClosedLoopCountsEveryReply(t *testing.T) {
 }
 
 func TestTimeBoundsARun(t *testing.T) {
+	testkit.RetryStalled(t, 50*time.Millisecond, testTimeBoundsARun)
+}
+
+func testTimeBoundsARun(t testing.TB) {
 	target := newToy(t, ok)
 	w := tiny("set")
 	w.Requests, w.Duration, w.Warmup = 0, 300*time.Millisecond, 100*time.Millisecond
@@ -54,6 +60,10 @@ func TestTimeBoundsARun(t *testing.T) {
 // A stall of the server must show in the latency of every request that was due
 // during it, although none of them could be sent.
 func TestOpenLoopDoesNotHideAStall(t *testing.T) {
+	testkit.RetryStalled(t, 5*time.Millisecond, testOpenLoopDoesNotHideAStall)
+}
+
+func testOpenLoopDoesNotHideAStall(t testing.TB) {
 	const stall = 300 * time.Millisecond
 	var once sync.Once
 	var gate sync.RWMutex
@@ -93,6 +103,10 @@ func TestOpenLoopDoesNotHideAStall(t *testing.T) {
 
 // What was due and never got out is said, and its waiting enters the latency.
 func TestOpenLoopReportsWhatItCouldNotSend(t *testing.T) {
+	testkit.RetryStalled(t, 20*time.Millisecond, testOpenLoopReportsWhatItCouldNotSend)
+}
+
+func testOpenLoopReportsWhatItCouldNotSend(t testing.TB) {
 	target := newToy(t, func([]byte) (string, bool) {
 		time.Sleep(10 * time.Millisecond)
 		return "+OK\r\n", false

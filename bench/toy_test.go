@@ -17,7 +17,7 @@ type toy struct {
 	answer func(request []byte) (reply string, close bool)
 }
 
-func newToy(t *testing.T, answer func([]byte) (string, bool)) Target {
+func newToy(t testing.TB, answer func([]byte) (string, bool)) Target {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -85,7 +85,7 @@ func (s *toy) serve(c net.Conn) {
 }
 
 // redisServer skips a test on a machine without redis-server.
-func redisServer(t *testing.T) Server {
+func redisServer(t testing.TB) Server {
 	t.Helper()
 	path, err := exec.LookPath("redis-server")
 	if err != nil {

@@ -11,6 +11,7 @@ import (
 
 	"hyperkv/internal/clock"
 	"hyperkv/internal/config"
+	"hyperkv/internal/testkit"
 	"hyperkv/resp"
 )
 
@@ -140,6 +141,10 @@ func TestInputLimitWhileBlocked(t *testing.T) {
 }
 
 func TestOutputLimits(t *testing.T) {
+	testkit.RetryStalled(t, 50*time.Millisecond, testOutputLimits)
+}
+
+func testOutputLimits(t testing.TB) {
 	e := newEngine(t, Options{}, onShards(1))
 	set(t, e, "client-output-buffer-limit", "normal 2mb 1mb 1")
 	hard := connect(t, e)

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"hyperkv/internal/clock"
+	"hyperkv/internal/testkit"
 	"hyperkv/resp"
 	"hyperkv/shard"
 )
@@ -127,6 +128,10 @@ func TestScripts(t *testing.T) {
 
 // A script that takes long lets the loop go: its other clients, and the other shards, go on.
 func TestLongScript(t *testing.T) {
+	testkit.RetryStalled(t, 50*time.Millisecond, testLongScript)
+}
+
+func testLongScript(t testing.TB) {
 	e := newScriptEngine(t, 2)
 	here, there := keyOn(e, 0, 1), keyOn(e, 1, 1)
 	l, wake := loopOf(e)

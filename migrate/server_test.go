@@ -165,7 +165,7 @@ func (n naming) End() error           { return nil }
 
 // answering is a server that answers bytes as they come with what it was told to, one answer
 // after the other.
-func answering(t *testing.T, answers ...string) string {
+func answering(t testing.TB, answers ...string) string {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -197,6 +197,10 @@ func answering(t *testing.T, answers ...string) string {
 
 // A server that is silent, goes away or talks nonsense ends the work with its reason.
 func TestServerGoesAway(t *testing.T) {
+	testkit.RetryStalled(t, 100*time.Millisecond, testServerGoesAway)
+}
+
+func testServerGoesAway(t testing.TB) {
 	ctx := context.Background()
 	f := func(word string, answers ...string) {
 		t.Helper()

@@ -16,6 +16,7 @@ import (
 
 	"hyperkv/internal/client"
 	"hyperkv/internal/rdb"
+	"hyperkv/internal/testkit"
 )
 
 // Wherever the mark comes in pieces, the stream ends before it.
@@ -46,6 +47,10 @@ func TestUntilMark(t *testing.T) {
 
 // What is not a dataset is an error that says what came.
 func TestSyncRefused(t *testing.T) {
+	testkit.RetryStalled(t, 20*time.Millisecond, testSyncRefused)
+}
+
+func testSyncRefused(t testing.TB) {
 	const file = "REDIS0003\xfe\x00\x00\x01k\x01v\xff"
 	mark := strings.Repeat("m", 40)
 	f := func(word string, answers ...string) {

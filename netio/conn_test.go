@@ -18,7 +18,9 @@ import (
 )
 
 // fill makes p a piece of a stream whose bytes depend on their place in it, so that
-// a lost, doubled or moved byte shows.
+// a lost, doubled or moved byte shows. The race detector would look at every byte.
+//
+//go:norace
 func fill(p []byte, offset int) {
 	for i := range p {
 		p[i] = byte(uint64(offset+i) * 0x9e3779b97f4a7c15 >> 40)
@@ -412,9 +414,10 @@ func TestWriteToLostClient(t *testing.T) {
 	if testing.Short() {
 		megabytes = 8 // still more than sockets take
 	}
+	megabyte := make([]byte, 1<<20)
 	backend := &toy{feed: func(s *toySession, data []byte) {
 		for range megabytes {
-			s.c.Write(make([]byte, 1<<20))
+			s.c.Write(megabyte)
 		}
 	}}
 	s := serve(t, backend, netio.Options{})

@@ -80,7 +80,7 @@ func TestOverTLS(t *testing.T) {
 }
 
 // serveTLS starts a server that echoes, with and without TLS, and returns its log.
-func serveTLS(t *testing.T, server func() *tls.Config, backend *toy, o netio.Options) (s *netio.Server, plain, secure string, log *safeBuffer) {
+func serveTLS(t testing.TB, server func() *tls.Config, backend *toy, o netio.Options) (s *netio.Server, plain, secure string, log *safeBuffer) {
 	t.Helper()
 	log = &safeBuffer{}
 	o.Port, o.TLSPorts, o.TLS, o.Log = -1, []int{-1}, server, slog.New(slog.NewTextHandler(log, nil))
@@ -151,7 +151,9 @@ func TestFailedHandshakes(t *testing.T) {
 	f := func(name, want string, misbehave func(plain, secure string) net.Conn) {
 		t.Run(name, func(t *testing.T) {
 			s, plain, secure, log := serveTLS(t, func() *tls.Config { return ends.server }, &toy{}, netio.Options{})
-			s.SetHandshakeTime(300 * time.Millisecond)
+			if name == "stalled" { // the other client has no more time either
+				s.SetHandshakeTime(2 * time.Second)
+			}
 			c := misbehave(plain, secure)
 			defer c.Close()
 			good, err := tls.Dial("tcp", secure, known)
@@ -342,8 +344,8 @@ func TestAdmission(t *testing.T) {
 	const room = 3
 	s, _, secure, _ := serveTLS(t, func() *tls.Config { return ends.server }, &toy{}, netio.Options{Admit: func(shaking int) bool { return shaking < room }})
 	var silent []net.Conn
-	open := func(c net.Conn) bool {
-		_ = c.SetReadDeadline(time.Now().Add(100 * time.Millisecond))
+	open := func(c net.Conn, patience time.Duration) bool {
+		_ = c.SetReadDeadline(time.Now().Add(patience))
 		_, err := c.Read(make([]byte, 1))
 		return err != nil && strings.Contains(err.Error(), "timeout")
 	}
@@ -356,7 +358,7 @@ func TestAdmission(t *testing.T) {
 		silent = append(silent, c)
 	}
 	for _, c := range silent {
-		if !open(c) {
+		if !open(c, 100*time.Millisecond) {
 			t.Fatal("somebody for whom there is room was not let in")
 		}
 	}
@@ -365,7 +367,7 @@ func TestAdmission(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer c.Close()
-	if open(c) {
+	if open(c, 3*time.Second) {
 		t.Error("somebody was let in for whom there is no room")
 	}
 	silent[0].Close()
@@ -386,6 +388,10 @@ func TestAdmission(t *testing.T) {
 
 // openssl does what crypto/tls does not: its K asks for new keys, and R begins another handshake.
 func TestOpenSSL(t *testing.T) {
+	testkit.RetryStalled(t, 100*time.Millisecond, testOpenSSL)
+}
+
+func testOpenSSL(t testing.TB) {
 	if _, err := exec.LookPath("openssl"); err != nil {
 		t.Skip("there is no openssl")
 	}

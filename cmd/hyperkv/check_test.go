@@ -13,7 +13,7 @@ import (
 )
 
 // checks runs "hyperkv check", wants an exit code, and each of some texts in what it says.
-func checks(t *testing.T, code int, dir string, repair bool, texts ...string) string {
+func checks(t testing.TB, code int, dir string, repair bool, texts ...string) string {
 	t.Helper()
 	args := []string{"check", dir}
 	if repair {

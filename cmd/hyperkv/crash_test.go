@@ -17,7 +17,7 @@ import (
 )
 
 // startDurable starts a server that keeps its data in dir.
-func startDurable(t *testing.T, dir, policy string, shards int, more ...string) *testkit.Server {
+func startDurable(t testing.TB, dir, policy string, shards int, more ...string) *testkit.Server {
 	t.Helper()
 	return testkit.StartBinary(t, append(durableFlags(dir, policy, shards), more...)...)
 }
@@ -41,7 +41,7 @@ func ownDisk(t *testing.T, size string) string {
 }
 
 // kill ends a server at once, if it has not ended.
-func kill(t *testing.T, s *testkit.Server) *os.ProcessState {
+func kill(t testing.TB, s *testkit.Server) *os.ProcessState {
 	t.Helper()
 	if err := s.Signal(syscall.SIGKILL); err != nil && !errors.Is(err, os.ErrProcessDone) {
 		t.Fatal(err)

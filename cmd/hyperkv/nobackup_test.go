@@ -13,7 +13,7 @@ import (
 )
 
 // bulky fills a server with what takes some room in a snapshot, however that is stored.
-func bulky(t *testing.T, c *testkit.Conn, count int) {
+func bulky(t testing.TB, c *testkit.Conn, count int) {
 	t.Helper()
 	r := rand.New(rand.NewPCG(1, 2))
 	value := make([]byte, 10_000)

@@ -214,6 +214,10 @@ func TestWaitAOFSaid(t *testing.T) {
 // A replica does not say that it has synced what its disk has not taken yet.
 func TestWaitAOFSlowDisk(t *testing.T) {
 	t.Parallel()
+	testkit.RetryStalled(t, 200*time.Millisecond, testWaitAOFSlowDisk)
+}
+
+func testWaitAOFSlowDisk(t testing.TB) {
 	testkit.MayTrace(t)
 	primary, replica := startNode(t, "hyperkv2"), startNode(t, "hyperkv2", "--aof-fsync-policy", "no")
 	replica.follow(t, primary.Addr)
@@ -238,6 +242,10 @@ func TestWaitAOFSlowDisk(t *testing.T) {
 // FAILOVER exchanges the parts of two servers, and no acknowledged write is lost.
 func TestFailover(t *testing.T) {
 	t.Parallel()
+	testkit.RetryStalled(t, 100*time.Millisecond, testFailover)
+}
+
+func testFailover(t testing.TB) {
 	a, b := startNode(t, "hyperkv2"), startNode(t, "hyperkv3")
 	b.follow(t, a.Addr)
 	eventually(t, "the link is up", func() bool { return strings.Contains(a.info(t, "slave0"), "state=online") })
@@ -259,7 +267,7 @@ func TestFailover(t *testing.T) {
 			acked = int(v.Int)
 		}
 	})
-	time.Sleep(50 * time.Millisecond)
+	eventually(t, "writes go on", func() bool { n, _ := strconv.Atoi(a.do(t, "GET", "counter")); return n > 10 })
 	if reply := a.do(t, "FAILOVER", "TO", "127.0.0.1", portOf(b), "TIMEOUT", "10000"); reply != "OK" {
 		t.Fatal(reply)
 	}

@@ -16,6 +16,7 @@ import (
 
 // A dataset that changes is saved again and again, and one that does not is not.
 func TestSnapshotInterval(t *testing.T) {
+	t.Parallel()
 	s := startDurable(t, t.TempDir(), "no", 2, "--snapshot-interval", "1")
 	c := dial(t, s.Network, s.Addr)
 	for _, want := range []string{"1", "2"} {
@@ -31,6 +32,10 @@ func TestSnapshotInterval(t *testing.T) {
 // While one client waits for SAVE, others go on, and what they write then is not in the
 // snapshot but in the log.
 func TestSaveStopsNobody(t *testing.T) {
+	testkit.RetryStalled(t, 20*time.Millisecond, testSaveStopsNobody)
+}
+
+func testSaveStopsNobody(t testing.TB) {
 	dir := t.TempDir()
 	s := startDurable(t, dir, "everysec", 2, "--snapshot-compression", "no")
 	c, other := dial(t, s.Network, s.Addr), dial(t, s.Network, s.Addr)
@@ -98,6 +103,7 @@ func TestStopWithLog(t *testing.T) {
 // A snapshot that cannot be written is tried again later, and stops nobody; a server that is
 // told to stop by a signal does so, and its exit code tells.
 func TestFailedSnapshots(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	blocked := filepath.Join(dir, "snapshots")
 	s := startDurable(t, dir, "no", 2, "--disable-aof", "--snapshot-interval", "1", "--stop-writes-on-bgsave-error=no")

@@ -51,7 +51,7 @@ func TestBinaryStops(t *testing.T) {
 			if _, err := busy.Receive(5 * time.Second); err != nil { // the first is in, so the others are on their way
 				t.Fatal(err)
 			}
-			time.Sleep(50 * time.Millisecond)
+			eventually(t, "all have arrived", func() bool { return ask(t, idle, "DBSIZE") == "(integer) "+strconv.Itoa(commands) })
 			stop(t, s)
 			for i := 1; i < commands; i++ {
 				if v, err := busy.Receive(5 * time.Second); err != nil || v.Text() != "OK" {
@@ -95,7 +95,7 @@ func TestBinarySecondSignal(t *testing.T) {
 }
 
 // run starts the binary and waits for it to end by itself.
-func run(t *testing.T, args ...string) (output string, code int) {
+func run(t testing.TB, args ...string) (output string, code int) {
 	t.Helper()
 	binary := testkit.Binary(t) // which may have to be built first
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)

@@ -139,6 +139,7 @@ func TestSnapshotsCutTheLog(t *testing.T) {
 
 // A log that has grown enough begins a snapshot by itself, and so do the points of save.
 func TestSnapshotSchedule(t *testing.T) {
+	t.Parallel()
 	s := startDurable(t, t.TempDir(), "no", 2, "--auto-aof-rewrite-min-size", "1mb")
 	c := dial(t, s.Network, s.Addr)
 	testkit.Load(t, c, 60_000, func(i int) []string { return []string{"SET", "key:" + strconv.Itoa(i%100), strings.Repeat("x", 500)} })
@@ -266,6 +267,7 @@ func TestSnapshotsAlone(t *testing.T) {
 // While only snapshots keep the data and none can be written, writes are refused and reads
 // served; when one can, writes are accepted again.
 func TestWritesWithoutSnapshots(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	s := startDurable(t, dir, "no", 2, "--disable-aof")
 	c := dial(t, s.Network, s.Addr)

@@ -26,6 +26,7 @@ func refusedFor(t *testing.T, s *testkit.Server, what string, patience time.Dura
 // A log that is wanted keeps nothing before it is there: writes are refused as without it, SHUTDOWN
 // does not rely on it, and what was accepted at last is there after the end.
 func TestWantedLogKeepsNothing(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	s := startDurable(t, dir, "everysec", 2, "--disable-aof")
 	c := dial(t, s.Network, s.Addr)

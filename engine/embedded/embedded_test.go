@@ -14,6 +14,7 @@ import (
 
 	"hyperkv/engine"
 	"hyperkv/engine/embedded"
+	"hyperkv/internal/testkit"
 	"hyperkv/resp"
 )
 
@@ -37,6 +38,10 @@ func open(t testing.TB, settings map[string]string) *embedded.KV {
 func shards(n int) map[string]string { return map[string]string{"worker_threads": strconv.Itoa(n)} }
 
 func TestAPI(t *testing.T) {
+	testkit.RetryStalled(t, 200*time.Millisecond, testAPI)
+}
+
+func testAPI(t testing.TB) {
 	kv := open(t, shards(3))
 	must := func(err error) {
 		t.Helper()

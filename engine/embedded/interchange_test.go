@@ -70,7 +70,7 @@ func alike(t *testing.T, what string, have, want doer) {
 }
 
 // dialled is a client of a server that RESP2 is spoken with.
-func dialled(t *testing.T, s *testkit.Server) *testkit.Conn {
+func dialled(t testing.TB, s *testkit.Server) *testkit.Conn {
 	t.Helper()
 	c, err := testkit.Dial(s.Network, s.Addr)
 	if err != nil {

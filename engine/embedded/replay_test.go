@@ -20,7 +20,7 @@ import (
 )
 
 // startLogging starts a redis-server that keeps a log in dir.
-func startLogging(t *testing.T, dir string, flags ...string) *testkit.Server {
+func startLogging(t testing.TB, dir string, flags ...string) *testkit.Server {
 	t.Helper()
 	server := testkit.StartRedis(t, append([]string{"--dir", dir, "--appendonly", "yes", "--appendfsync", "always"}, flags...)...)
 	if server == nil {
@@ -29,7 +29,7 @@ func startLogging(t *testing.T, dir string, flags ...string) *testkit.Server {
 	return server
 }
 
-func killed(t *testing.T, s *testkit.Server) {
+func killed(t testing.TB, s *testkit.Server) {
 	t.Helper()
 	if err := s.Signal(syscall.SIGKILL); err != nil {
 		t.Fatal(err)
@@ -40,7 +40,7 @@ func killed(t *testing.T, s *testkit.Server) {
 }
 
 // rewritten has a server rewrite its log, and waits until it has.
-func rewritten(t *testing.T, c doer) {
+func rewritten(t testing.TB, c doer) {
 	t.Helper()
 	mustDo(t, c, "BGREWRITEAOF")
 	for deadline := time.Now().Add(20 * time.Second); ; time.Sleep(5 * time.Millisecond) {
@@ -54,7 +54,7 @@ func rewritten(t *testing.T, c doer) {
 	}
 }
 
-func openAOF(t *testing.T, path string) *aof.Log {
+func openAOF(t testing.TB, path string) *aof.Log {
 	t.Helper()
 	log, err := aof.Open(path)
 	if err != nil {
@@ -64,7 +64,7 @@ func openAOF(t *testing.T, path string) *aof.Log {
 }
 
 // replayed replays a log into a new engine.
-func replayed(t *testing.T, shards int, path string, o interchange.ReplayOptions) (*lab, interchange.Replayed) {
+func replayed(t testing.TB, shards int, path string, o interchange.ReplayOptions) (*lab, interchange.Replayed) {
 	t.Helper()
 	l := newLab(t, shards, time.Now().UnixMilli())
 	t.Cleanup(l.Close)
@@ -184,6 +184,10 @@ func dumpInto(t *testing.T, l *lab, to doer) {
 // Commands met keys that have expired since: they are gone, and what commands have added to
 // them is gone with them.
 func TestReplayOfWhatExpired(t *testing.T) {
+	testkit.RetryStalled(t, 50*time.Millisecond, testReplayOfWhatExpired)
+}
+
+func testReplayOfWhatExpired(t testing.TB) {
 	dir := t.TempDir()
 	server := startLogging(t, dir)
 	c := dialled(t, server)

@@ -15,7 +15,7 @@ import (
 )
 
 // MayTrace skips a test on machines that do not let a process be traced.
-func MayTrace(t *testing.T) {
+func MayTrace(t testing.TB) {
 	t.Helper()
 	if runtime.GOOS != "linux" {
 		t.Skip("strace is a program for Linux")
@@ -55,7 +55,7 @@ func Straced(file string, options ...string) []string {
 
 // Inject makes calls of a running process fail by a rule of strace's, until end is called
 // or the process ends.
-func Inject(t *testing.T, pid int, rule string) (end func()) {
+func Inject(t testing.TB, pid int, rule string) (end func()) {
 	t.Helper()
 	call, _, _ := strings.Cut(rule, ":")
 	trace := filepath.Join(t.TempDir(), "trace")

@@ -52,7 +52,7 @@ func TestMatrix(t *testing.T) {
 		"1 shards", "1 shards, no inline", "2 shards", "2 shards, no inline",
 		"7 shards", "7 shards, in bursts", "7 shards, no inline",
 	}
-	if !slices.Equal(names, want) || len(started) != 6 || started[5].Shards != 7 || started[5].Inline {
+	if !slices.Equal(names, want) || len(started) != 7 || started[6].Shards != 7 || started[6].Inline {
 		t.Errorf("%q from %+v", names, started)
 	}
 }

@@ -14,6 +14,10 @@ import (
 // A million keys that expire at the same moment are gone soon, and nobody who asks
 // meanwhile waits for them.
 func TestExpiryStampede(t *testing.T) {
+	testkit.RetryStalled(t, 100*time.Millisecond, testExpiryStampede)
+}
+
+func testExpiryStampede(t testing.TB) {
 	keys, stall, gone := 1_000_000, 10*time.Millisecond, 5*time.Second
 	if testing.Short() || testkit.RaceEnabled || invariant.Enabled {
 		keys, stall, gone = 100_000, 250*time.Millisecond, 20*time.Second
@@ -84,7 +88,7 @@ func worstLag(buckets []uint64) time.Duration {
 }
 
 // worstPing asks until the time is over and returns the longest wait.
-func worstPing(t *testing.T, c *testkit.Conn, d time.Duration) (worst time.Duration) {
+func worstPing(t testing.TB, c *testkit.Conn, d time.Duration) (worst time.Duration) {
 	t.Helper()
 	for end := time.Now().Add(d); ; {
 		began := time.Now()

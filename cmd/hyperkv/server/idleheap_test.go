@@ -4,10 +4,16 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"hyperkv/internal/testkit"
 )
 
 // Reserves go back after work, once, and not while there is work.
 func TestReleaseHeapWhenIdle(t *testing.T) {
+	testkit.RetryStalled(t, 100*time.Millisecond, testReleaseHeapWhenIdle)
+}
+
+func testReleaseHeapWhenIdle(t testing.TB) {
 	var work, collections atomic.Uint64
 	released := make(chan time.Time, 10)
 	stop := make(chan struct{})
