@@ -169,18 +169,27 @@ func (r *ScriptRun) Do(c *Command, args [][]byte, proto int, rights ScriptRight)
 		call.Keys, call.Hashes = x.keys, x.hashes
 	}
 	call.Command = c.id
-	if c.Flags&Write != 0 && !r.wrote {
-		r.wrote, r.undoes = true, true
-		call.BeginUndo(int(r.Engine.config.ScriptUndoLimit))
+	if !r.wrote {
+		r.wrote = c.Flags&Write != 0
+		if !r.undoes && (r.wrote || r.mayRepeatMisses()) {
+			r.undoes = true
+			call.BeginUndo(int(r.Engine.config.ScriptUndoLimit))
+		}
 	}
 	r.task.at = call.Execute(c.body(call), r.task.at)
 	if r.undoes {
 		if ok, key := call.CanUndo(); !ok {
 			r.undoes, r.tooLarge = false, bytes.Clone(key)
-			r.task.stays.Store(true)
+			r.task.stays.Store(r.wrote)
 		}
 	}
 	return w.Buf, nil
+}
+
+// mayRepeatMisses says that even a read has something to take back: the event of a missing key, which
+// would be told twice if the script began again.
+func (r *ScriptRun) mayRepeatMisses() bool {
+	return !r.all && r.Engine.Shards.EventClasses.Load()&shard.EventMiss.Bit() != 0
 }
 
 // wander is what becomes of a command that needs another shard, for a key if it is one: the script
@@ -298,7 +307,7 @@ func (r *ScriptRun) run(t *longTask, call *shard.Call, c *Command, args [][]byte
 	case !r.undoes:
 	case err == ErrMoreShards:
 		call.Undo()
-	case err != nil && t.ended:
+	case err != nil && t.ended && r.wrote:
 		call.Undo()
 		err = resp.Error(err.Error() + " What it had changed was undone.")
 	default:

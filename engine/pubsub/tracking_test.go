@@ -254,3 +254,18 @@ func TestNobodyKeepsWhatIsStale(t *testing.T) {
 		})
 	}
 }
+
+// A script that begins again with all shards has missed each key once.
+func TestMissesOfScriptThatBeginsAgain(t *testing.T) {
+	target := serveTracking(t, map[string]string{"worker_threads": "7", "notify_keyspace_events": "Em"})
+	subscriber, c := target.Dial(t), target.Dial(t)
+	testkit.Must(t, subscriber, "SUBSCRIBE", "__keyevent@0__:keymiss")
+	for _, between := range []string{"", "redis.call('SET', '{0}k', 1)"} {
+		testkit.Must(t, c, "EVAL", "for i = 0, 9 do redis.call('GET', i) "+between+" end", "1", "0")
+		for i := range 10 {
+			if v, err := subscriber.Receive(patience); err != nil || v.Elems[2].Text() != strconv.Itoa(i) {
+				t.Fatalf("%q: miss %d is %v, %v", between, i, v, err)
+			}
+		}
+	}
+}
