@@ -95,8 +95,9 @@ func TestSentinelFailsOver(t *testing.T) {
 		return config.NewParams(c).String("replicaof")
 	}
 
-	// The other one only votes: if both began, neither might win.
-	sentinel, voter := startSentinel(t, first.Addr, time.Second), startSentinel(t, first.Addr, time.Hour)
+	// The other one only votes: if both began, neither might win. A Sentinel connects anew only once a
+	// second, so with less patience it takes the new primary for dead.
+	sentinel, voter := startSentinel(t, first.Addr, 3*time.Second), startSentinel(t, first.Addr, time.Hour)
 	// A Sentinel demotes a primary that it has not been told of within four of its own periods. So the
 	// voter keeps its 2 s: the other may take a second to see that its failover has worked.
 	sentinel.do(t, "SENTINEL", "DEBUG", "publish-period", "200")
