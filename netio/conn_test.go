@@ -18,7 +18,9 @@ import (
 )
 
 // fill makes p a piece of a stream whose bytes depend on their place in it, so that
-// a lost, doubled or moved byte shows.
+// a lost, doubled or moved byte shows. The race detector would look at every byte.
+//
+//go:norace
 func fill(p []byte, offset int) {
 	for i := range p {
 		p[i] = byte(uint64(offset+i) * 0x9e3779b97f4a7c15 >> 40)
@@ -350,6 +352,48 @@ func TestCloseOthers(t *testing.T) {
 
 // What the client asked before it closed its sending side is answered.
 func TestHalfClose(t *testing.T) {
+	runAll(t, named{"at once", testHalfCloseAtOnce}, named{"later", testHalfCloseLater})
+}
+
+// Replies are in the kernel, with gnet and staged when the input ends, and one is not made yet.
+func testHalfCloseLater(t *testing.T) {
+	reply := make([]byte, 6<<20)
+	_, _ = rand.NewChaCha8([32]byte{}).Read(reply)
+	ended := make(chan *toySession, 2)
+	backend := &toy{
+		feed:  func(s *toySession, _ []byte) { s.c.Write(reply) },
+		ended: func(s *toySession) { ended <- s },
+	}
+	s := serve(t, backend, netio.Options{})
+	halfClosed := func() (net.Conn, *toySession) {
+		c := dial(t, s)
+		_, _ = c.Write([]byte("?"))
+		_ = c.(socket).CloseWrite()
+		if secure, ok := c.(tlsClient); ok {
+			_ = secure.tcp.CloseWrite()
+		}
+		eventually(t, "the end of the input", func() bool { return len(ended) == 1 })
+		return c, <-ended
+	}
+	c, session := halfClosed()
+	on(t, s, session.index, func() {
+		session.c.Write([]byte("last"))
+		session.c.Close()
+	})
+	if got, err := io.ReadAll(c); err != nil || string(got) != string(reply)+"last" {
+		t.Fatalf("%d bytes that are not the %d of the replies, %v", len(got), len(reply)+len("last"), err)
+	}
+
+	// One that leaves after all is found out by writing.
+	c, session = halfClosed()
+	c.Close()
+	eventually(t, "both closed", func() bool {
+		on(t, s, session.index, func() { session.c.Write([]byte("more")) })
+		return backend.closed.Load() == 2
+	})
+}
+
+func testHalfCloseAtOnce(t *testing.T) {
 	backend := &toy{feed: func(s *toySession, data []byte) { s.c.Write([]byte("pong")) }}
 	s := serve(t, backend, netio.Options{})
 	c := dial(t, s)
@@ -370,9 +414,10 @@ func TestWriteToLostClient(t *testing.T) {
 	if testing.Short() {
 		megabytes = 8 // still more than sockets take
 	}
+	megabyte := make([]byte, 1<<20)
 	backend := &toy{feed: func(s *toySession, data []byte) {
 		for range megabytes {
-			s.c.Write(make([]byte, 1<<20))
+			s.c.Write(megabyte)
 		}
 	}}
 	s := serve(t, backend, netio.Options{})

@@ -241,16 +241,10 @@ func TestNobodyKeepsWhatIsStale(t *testing.T) {
 			}
 			writing.Wait()
 			reading.Wait()
-			time.Sleep(5 * time.Millisecond) // the last keys expire
+			target.PassTime(5 * time.Millisecond) // the last keys expire
 			judge := target.Dial(t)
 			for i, c := range clients {
-				for {
-					v, err := c.Receive(20 * time.Millisecond)
-					if err != nil {
-						break
-					}
-					forget(caches[i])(v)
-				}
+				do(t, c, forget(caches[i]), "PING") // all news come before its reply
 				for key, kept := range caches[i] {
 					if now := do(t, judge, nil, "GET", key).String(); now != kept {
 						t.Errorf("client %d has %s for key %s, which is %s", i, kept, key, now)
@@ -258,5 +252,20 @@ func TestNobodyKeepsWhatIsStale(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+// A script that begins again with all shards has missed each key once.
+func TestMissesOfScriptThatBeginsAgain(t *testing.T) {
+	target := serveTracking(t, map[string]string{"worker_threads": "7", "notify_keyspace_events": "Em"})
+	subscriber, c := target.Dial(t), target.Dial(t)
+	testkit.Must(t, subscriber, "SUBSCRIBE", "__keyevent@0__:keymiss")
+	for _, between := range []string{"", "redis.call('SET', '{0}k', 1)"} {
+		testkit.Must(t, c, "EVAL", "for i = 0, 9 do redis.call('GET', i) "+between+" end", "1", "0")
+		for i := range 10 {
+			if v, err := subscriber.Receive(patience); err != nil || v.Elems[2].Text() != strconv.Itoa(i) {
+				t.Fatalf("%q: miss %d is %v, %v", between, i, v, err)
+			}
+		}
 	}
 }
