@@ -62,6 +62,16 @@ func (l *scripts) busy(t *longTask) {
 	}
 }
 
+// setKind says what the task runs next. Those who would end it read that under the lock.
+func (t *longTask) setKind(kind scriptKind) {
+	if t.kind != kind {
+		l := &t.session.engine.scripts
+		l.mu.Lock()
+		t.kind = kind
+		l.mu.Unlock()
+	}
+}
+
 // KillScript ends a script of one kind that takes long, and takes back what it has changed. answer is
 // called once, by any goroutine, and must not wait; an error says why none was ended. The script itself
 // answers, between two commands: the one under way may yet change more than can be taken back.

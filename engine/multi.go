@@ -455,7 +455,7 @@ func (t *execution) run(call *shard.Call, w *resp.Writer, counter *shard.Command
 
 // runScript runs a script that was queued.
 func (t *execution) runScript(call *shard.Call, q *queued, w *resp.Writer, start int64) (end int64) {
-	t.task.kind = kindOf(q.command)
+	t.task.setKind(kindOf(q.command))
 	r := ScriptRun{time: &t.time}
 	_ = r.run(t.task, call, q.command, q.args, w, t.session.db)
 	t.messages = append(t.messages, r.messages...)

@@ -38,6 +38,7 @@ type ScriptRun struct {
 	undoes   bool   // what it has written can be taken back
 	tooLarge []byte // the key with which it became too much for that
 	poor     bool   // when it began, there was too little memory
+	called   uint64 // commands, which count as those of the client
 	scriptOutcome
 	time *time.Time // that it sees; zero until it asks
 }
@@ -134,6 +135,7 @@ func (r *ScriptRun) Do(c *Command, args [][]byte, proto int, rights ScriptRight)
 		w.Error(refusal)
 		return w.Buf, nil
 	}
+	r.called++
 	if m := &r.Engine.Monitors; m.any() && !c.Is(SkipMonitor) {
 		m.tell("lua", r.Database, c, args)
 	}
@@ -284,7 +286,7 @@ func (r *ScriptRun) run(t *longTask, call *shard.Call, c *Command, args [][]byte
 	e := s.engine
 	r.Engine, r.Session, r.Command, r.Args, r.Reply, r.Database = e, s, c, args, w, db
 	r.task, r.call = t, call
-	r.messages = nil
+	r.messages, r.called = nil, 0
 	r.scriptOutcome = scriptOutcome{}
 	r.Wandered, r.wrote, r.undoes, r.poor = false, false, false, e.outOfMemory()
 	r.all = len(t.shards) == len(e.Shards.Shards)
@@ -313,6 +315,9 @@ func (r *ScriptRun) run(t *longTask, call *shard.Call, c *Command, args [][]byte
 		call.EndUndo()
 	}
 	t.scriptOver()
+	if err != ErrMoreShards {
+		s.info.commands.Add(r.called)
+	}
 	if err == nil {
 		return nil
 	}

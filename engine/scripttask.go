@@ -266,7 +266,7 @@ func (t *scriptTask) performOne(c *scriptCall) error {
 		args := t.argsOf(c)
 		t.longTask.sent.Store(&args)
 	}
-	t.kind = kindOf(c.command)
+	t.setKind(kindOf(c.command))
 	began := t.at
 	r := &t.script
 	call.MakeRoom() // if there is none, the script finds itself poor

@@ -178,11 +178,16 @@ func (x *eviction) post(s *Shard) {
 	}
 }
 
+// longExcessBytes is from which excess on the keeper is worth a processor of its own.
+const longExcessBytes = 8 << 20
+
 // RunOn implements Job: one slice.
 func (x *eviction) RunOn(s *Shard) {
 	x.wanted.Store(false)
 	if l := s.set.limit.Load(); l.Bytes > 0 && s.set.mayEvict() && s.evictSlice(l) {
-		s.set.LongAhead()
+		if s.set.Used()-l.Background > longExcessBytes {
+			s.set.LongAhead()
+		}
 		x.wanted.Store(true)
 	}
 	x.posted.Store(false)

@@ -19,9 +19,13 @@ func (c *Call) Prefetch(database int, key []byte, hash uint64) uint64 {
 
 // PrefetchRecord touches the record that Prefetch has brought near.
 func (c *Call) PrefetchRecord(database int, key []byte, hash uint64) uint64 {
-	if db := c.shardNear(key, hash).databases[database]; db != nil {
-		return db.PrefetchRecord(hash)
+	s := c.shardNear(key, hash)
+	if db := s.databases[database]; db != nil {
+		if head := db.PrefetchRecord(hash); head != 0 {
+			return head
+		}
 	}
+	s.eviction.chooser.PrefetchAdmit(hash)
 	return 0
 }
 

@@ -57,12 +57,27 @@ func (a *Arena) chooseSparse(tight bool) bool {
 		if free < uint64(a.slabs[first].slots) {
 			return false // what is in it would not fit into the others
 		}
+		if tight {
+			first = a.highest(first, free)
+		}
 		a.unlink(first)
 		a.details[first].bin = binEvacuating
 		a.evacuating = first
 		return true
 	}
 	return false
+}
+
+// highest is the slab with the highest address, from the given one of a bin on, that has no more than
+// so many slots. What is given back then lies together, and breaks few huge pages.
+func (a *Arena) highest(first uint32, slots uint64) uint32 {
+	best := first
+	for n, looked := first, 0; n != 0 && looked < slabsPerLimit/2; n, looked = a.details[n].next, looked+1 {
+		if s := &a.slabs[n]; s.base > a.slabs[best].base && uint64(s.slots) <= slots {
+			best = n
+		}
+	}
+	return best
 }
 
 // evacuate moves up to budget objects out of the slab being emptied.

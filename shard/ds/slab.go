@@ -265,3 +265,12 @@ func (a *Arena) Live(ref Ref) bool {
 	_, free := a.slabs[number].header()
 	return free[slot/64]>>(slot%64)&1 == 0
 }
+
+// PrefetchLive asks for the memory that Live and Free need, of any Ref.
+func (a *Arena) PrefetchLive(ref Ref) {
+	if number := int(ref >> slotBits); number < len(a.slabs) && a.slabs[number].slots != 0 {
+		s := &a.slabs[number]
+		Prefetch(pointer(s.base-headerBytes(s.slots)), 1)
+		Prefetch(pointer(s.base-headerBytes(s.slots)+32+uintptr(min(uint32(ref&slotMask), s.slots))/8), 1)
+	}
+}

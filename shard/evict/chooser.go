@@ -78,6 +78,9 @@ func (c *Chooser) Admit(hash uint64, now int64) uint32 {
 	return wordOf(addUse(word, tick, c.chance.Uint64()), 0)
 }
 
+// PrefetchAdmit asks for the memory that Admit needs.
+func (c *Chooser) PrefetchAdmit(hash uint64) { c.ghosts.prefetch(hash) }
+
 // ticksPerFill is how many ticks pass at least while memory is filled once.
 const ticksPerFill = 256
 
@@ -117,7 +120,11 @@ func (c *Chooser) Take(most, now int64) (v Victim, ok bool) {
 		if next.rank > most {
 			return v, false
 		}
-		c.victims = c.victims[1:]
+		if c.victims = c.victims[1:]; len(c.victims) > 1 {
+			if soon := &c.victims[1]; c.databases[soon.database] != nil {
+				c.databases[soon.database].PrefetchAt(soon.place)
+			}
+		}
 		if v, ok = c.confirm(next); ok {
 			c.remember(v.Hash, next.word)
 			return v, true
@@ -153,7 +160,7 @@ func (c *Chooser) Threshold() int64 { return c.threshold }
 
 const (
 	// ghostsPerKeyLFU is how many ghosts LFU has for each key; ARC has one.
-	ghostsPerKeyLFU = 4
+	ghostsPerKeyLFU = 8
 	// dataPerGhostByte bounds them where keys are small: more keys would be worth more.
 	dataPerGhostByte = 32
 )

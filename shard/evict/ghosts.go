@@ -39,6 +39,13 @@ func (g *ghosts) find(hash uint64) (b *ghostBucket, print uint32) {
 	return (*ghostBucket)(unsafe.Pointer(&g.words[at*uint64(bucketBytes/8)])), max(uint32(hash)<<printAt>>printAt, 1)
 }
 
+func (g *ghosts) prefetch(hash uint64) {
+	if len(g.words) > 0 {
+		b, _ := g.find(hash)
+		ds.Prefetch(unsafe.Pointer(b), 1)
+	}
+}
+
 func (g *ghosts) add(hash uint64, word uint32) {
 	if len(g.words) == 0 {
 		return

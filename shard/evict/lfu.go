@@ -87,6 +87,9 @@ const (
 	// fadingDoubt is how many keys of each kind are taken to have come back at the common rate, so that
 	// a few by chance decide nothing.
 	fadingDoubt = 2
+	// fadingMargin is how many times as often new keys have to come back for the rate to rise: to forget
+	// costs more than to remember.
+	fadingMargin = 1.25
 	// fadingTicksMin is the least that the clock goes on by. Keys that came in between rank alike, and
 	// chance chooses among them: a loop over more keys than fit then finds some.
 	fadingTicksMin = halving / 8
@@ -108,7 +111,7 @@ func (f *fading) evicted(word uint32, keys, shards int) (ticks int64) {
 		f.gone[i] *= 1 - 1.0/fadingSteps
 		f.back[i] *= 1 - 1.0/fadingSteps
 	}
-	f.rate = min(max(f.rate*math.Sqrt(returning[0]/returning[1]), fadingMin), fadingMax)
+	f.rate = min(max(f.rate*math.Sqrt(returning[0]/returning[1]/fadingMargin), fadingMin), fadingMax)
 	if f.owed < fadingTicksMin {
 		return 0
 	}

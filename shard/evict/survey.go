@@ -20,6 +20,8 @@ const (
 	surveyKeys = 256
 	// samplesMax is where maxmemory-samples ends to make a difference, as in Redis 7.4.
 	samplesMax = 64
+	// looksMin is among how many keys one goes where all rank the same: the index is to stay evenly filled.
+	looksMin = 8
 )
 
 // looksPerVictim is among how many keys one victim is chosen. Neighbours in the index are cheap to look
@@ -63,15 +65,27 @@ func (c *Chooser) Survey(now int64) {
 	case ARC:
 		c.balance.choose(all, n)
 	case Random:
-		for i := range n {
-			j := i + c.below(len(all)-i)
-			all[i], all[j] = all[j], all[i]
-		}
+		c.draw(all, n)
 	default:
+		if rank == c.threshold {
+			// Many rank the same, so looking further would not find worse keys.
+			worse := moveBelow(all[:n], rank)
+			same := moveBelow(all[worse:], rank+1)
+			c.victims = all[:min(worse+same, max(len(all)/looksMin, n))]
+			c.draw(all[worse:worse+same], len(c.victims)-worse)
+		}
 		return
 	}
 	for i := range c.victims {
 		c.victims[i].rank = rank
+	}
+}
+
+// draw moves n random candidates to the front.
+func (c *Chooser) draw(all []candidate, n int) {
+	for i := range n {
+		j := i + c.below(len(all)-i)
+		all[i], all[j] = all[j], all[i]
 	}
 }
 

@@ -22,6 +22,9 @@ func (d *DB) At(p Place) (Entry, uint64) {
 	return e, hash
 }
 
+// PrefetchAt asks for the memory that At and Delete need.
+func (d *DB) PrefetchAt(p Place) { d.records.PrefetchLive(ds.Ref(p)) }
+
 // A Candidate is a key that eviction looks at.
 type Candidate struct {
 	Place  Place

@@ -140,7 +140,7 @@ func (d *DB) PrefetchBucket(hash uint64) uint64 {
 }
 
 // PrefetchRecord touches the record that Find would most likely look at, the
-// second stage of a burst.
+// second stage of a burst. It returns 0 if there is none.
 func (d *DB) PrefetchRecord(hash uint64) uint64 {
 	x := &d.index
 	if len(x.directory) == 0 {
@@ -156,6 +156,7 @@ func (d *DB) PrefetchRecord(hash uint64) uint64 {
 		ref = k.refs[highSlot(m)]
 	}
 	if ref == 0 {
+		ds.Prefetch(ds.Pointer(s.address()), 1) // the header counts a new key
 		return 0
 	}
 	return record{d.records.At(ref)}.head()

@@ -10,9 +10,10 @@ import (
 // What the server does most. `make profile` has the compiler learn from it.
 func BenchmarkWorkloads(b *testing.B) {
 	target := bench.Target{Network: "tcp", Address: open(b, testkit.ServerOptions{Shards: 2}).Addresses()[0]}
+	keys := uint64(100_000)
 	run := func(name string, op bench.Op, pipeline int) {
 		b.Run(name, func(b *testing.B) {
-			w := bench.Workload{Ops: []bench.Op{op}, Pipeline: pipeline, Requests: int64(b.N), Keys: bench.Keys{Count: 100_000}}
+			w := bench.Workload{Ops: []bench.Op{op}, Pipeline: pipeline, Requests: int64(b.N), Keys: bench.Keys{Count: keys}}
 			result, err := bench.Run(b.Context(), target, w)
 			if err != nil || result.Errors > 0 {
 				b.Fatal(err, result.Errors)
@@ -42,5 +43,16 @@ func BenchmarkWorkloads(b *testing.B) {
 			b.Fatal(err)
 		}
 		run(name, op, 16)
+	}
+	set, err := bench.Builtin("set", 1)
+	if err != nil {
+		b.Fatal(err)
+	}
+	c := testkit.ConnectTo(b, target.Network, target.Address)
+	keys = 1 << 30
+	for _, policy := range []string{"lru", "lfu"} {
+		testkit.Must(b, c, "FLUSHALL")
+		testkit.Must(b, c, "CONFIG", "SET", "maxmemory", "8mb", "maxmemory-policy", policy)
+		run("set-"+policy, set, 16)
 	}
 }
