@@ -90,6 +90,8 @@ type Command struct {
 	Run     shard.Handler
 	Session func(c *Context) error
 	Script  func(r *ScriptRun) error
+	// OnlyReads says of a script that MayReplicate that with these arguments it does not.
+	OnlyReads func(e *Engine, args [][]byte) bool
 	// Merge lets a command over several keys run in parts, one per shard, and
 	// says how the parts' replies become one. Without it such a command runs
 	// once, with the turns of all its shards.

@@ -42,7 +42,7 @@ func (s *Session) dispatch(args [][]byte) bool {
 		}
 	}
 	if err == nil {
-		if e.pause.holds(s, c) {
+		if e.pause.holds(s, c, args) {
 			s.flush()
 			s.hold = holdPause
 			e.pause.enlist(s)

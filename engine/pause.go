@@ -30,7 +30,7 @@ const (
 func (p *pause) any() bool { return p.state.Load() != pauseNone }
 
 // holds says whether a command has to wait for the pause to end.
-func (p *pause) holds(s *Session, c *Command) bool {
+func (p *pause) holds(s *Session, c *Command, args [][]byte) bool {
 	switch p.state.Load() {
 	case pauseNone:
 		return false
@@ -39,13 +39,18 @@ func (p *pause) holds(s *Session, c *Command) bool {
 	}
 	if s.multi != nil && c.aborts {
 		for i := range s.multi.commands {
-			if s.multi.commands[i].command.Flags&(Write|MayReplicate) != 0 {
+			if q := &s.multi.commands[i]; q.command.mayChange(s.engine, q.args) {
 				return true
 			}
 		}
 		return false
 	}
-	return c.Flags&(Write|MayReplicate) != 0
+	return c.mayChange(s.engine, args)
+}
+
+// mayChange says that replicas may have to hear of the command.
+func (c *Command) mayChange(e *Engine, args [][]byte) bool {
+	return c.Flags&(Write|MayReplicate) != 0 && (c.OnlyReads == nil || !c.OnlyReads(e, args))
 }
 
 // enlist notes a session that waits for the end of the pause.

@@ -108,7 +108,7 @@ func (s *Session) takeNext(t *scriptTask, data []byte) (size int) {
 	}
 	args = args[from:len(args):len(args)]
 	c, err := e.Table.Resolve(args)
-	if err != nil || c.Script == nil || e.pause.holds(s, c) || s.gate(c, args) != nil || t.add(s, c, args, size) != nil {
+	if err != nil || c.Script == nil || e.pause.holds(s, c, args) || s.gate(c, args) != nil || t.add(s, c, args, size) != nil {
 		return 0
 	}
 	return size

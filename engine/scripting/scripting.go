@@ -6,13 +6,13 @@ const familyName = "scripting"
 
 // Family is the table of all commands of this package.
 var Family = engine.Family{Name: familyName, Attach: attach, Commands: []engine.Command{{
-	Name: "EVAL", Arity: -3, Script: eval, Keys: scriptKeys("RW access update"), Wide: wide,
+	Name: "EVAL", Arity: -3, Script: eval, OnlyReads: sourceOnlyReads, Keys: scriptKeys("RW access update"), Wide: wide,
 	Flags:   engine.NoScript | engine.Stale | engine.SkipMonitor | engine.MayReplicate,
 	Summary: "Runs a script in Lua.",
 	Since:   "2.6.0", Complexity: scriptComplexity,
 	Syntax: "script numkeys [key [key ...]] [arg [arg ...]]",
 }, {
-	Name: "EVALSHA", Arity: -3, Script: evalSHA, Keys: scriptKeys("RW access update"), Wide: wide,
+	Name: "EVALSHA", Arity: -3, Script: evalSHA, OnlyReads: namedOnlyReads, Keys: scriptKeys("RW access update"), Wide: wide,
 	Flags:   engine.NoScript | engine.Stale | engine.SkipMonitor | engine.MayReplicate,
 	Summary: "Runs a script that the server has, named by its SHA1.",
 	Since:   "2.6.0", Complexity: scriptComplexity,
@@ -30,7 +30,7 @@ var Family = engine.Family{Name: familyName, Attach: attach, Commands: []engine.
 	Since:   "7.0.0", Complexity: scriptComplexity,
 	Syntax: "sha1 numkeys [key [key ...]] [arg [arg ...]]",
 }, {
-	Name: "FCALL", Arity: -3, Script: fcall, Keys: scriptKeys("RW access update"), Wide: wide,
+	Name: "FCALL", Arity: -3, Script: fcall, OnlyReads: functionOnlyReads, Keys: scriptKeys("RW access update"), Wide: wide,
 	Flags:   engine.NoScript | engine.Stale | engine.SkipMonitor | engine.MayReplicate,
 	Summary: "Runs a function of a library.",
 	Since:   "7.0.0", Complexity: "Depends on the function",
