@@ -139,6 +139,7 @@ func (t *batch) run(call *shard.Call) {
 			break
 		}
 	}
+	call.RegainRoom()
 	call.EndClient()
 	t.reply, w.Buf = w.Buf, nil
 }

@@ -231,6 +231,7 @@ func (s *Session) runEntries(call *shard.Call, g *group, out *[]byte) (rest bool
 			break
 		}
 	}
+	call.RegainRoom()
 	call.EndClient()
 	*out, w.Buf = w.Buf, nil
 	return rest

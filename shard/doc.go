@@ -20,4 +20,5 @@
 // Start with Enter and Exit in turn.go, the life of every batch; then
 // transaction.go; then Call in call.go, which is all a command handler sees, and
 // mutate.go, the only way in which a key changes, and observe.go, how others hear of it.
+// limit.go says how room is made when memory is short.
 package shard

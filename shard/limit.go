@@ -123,6 +123,21 @@ func (c *Call) makeRoom(l *Limit) bool {
 	return used <= l.Bytes || c.Part || c.Client != nil && c.Client.Primary || !set.Exhausted()
 }
 
+// RegainRoom is MakeRoom behind the last of several commands, if they have added much: the next write may
+// be long in coming.
+func (c *Call) RegainRoom() {
+	l := c.set.limit.Load()
+	if l.Bytes == 0 {
+		return
+	}
+	for _, s := range c.shards {
+		if s.measure(); s.stats.touched != 0 && s.footprint.bytes-s.eviction.paidFor > l.Bytes/graceParts {
+			c.makeRoom(l)
+			return
+		}
+	}
+}
+
 // MakeRoom is that of a Call for one who holds no turn, and has lowered the limit.
 func (set *Set) MakeRoom() {
 	if l := set.limit.Load(); l.Bytes > 0 && set.evictFor(nil, l.Nanos) > l.Background {

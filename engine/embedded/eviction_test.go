@@ -139,6 +139,15 @@ func TestNothingIsEvictedInsideAUnit(t *testing.T) {
 	}
 }
 
+func TestRoomIsRegainedAfterALargeWrite(t *testing.T) {
+	c := newCache(t, "lru")
+	c.each(cacheKeys, "SET", "{a}", cacheValue)
+	c.must("SETRANGE", "{a}large", "500000", "v")
+	if used := c.Shards.Used(); used > cacheBytes*102/100 {
+		t.Errorf("%d bytes are used", used)
+	}
+}
+
 func TestWhoHearsOfEviction(t *testing.T) {
 	c := newCache(t, "lru")
 	c.must("CONFIG", "SET", "notify-keyspace-events", "Ee")
