@@ -17,7 +17,7 @@ max_connections: 10000
 # Shards and memory
 worker_threads: 0                # number of shards; 0 = one per core
 max_memory: 1GiB                 # 0 = no limit; 80% works too
-eviction_policy: "noeviction"    # writes are refused when max_memory is used up
+eviction_policy: "noeviction"    # writes are refused when max_memory is used up; for a cache: "lfu"
 
 # Persistence: a log of all writes, and snapshots. For a service, set a directory
 # that belongs to its user, such as /var/lib/hyperkv.
