@@ -216,6 +216,9 @@ func (a *Arena) allocLarge(n, room int) Ref {
 		addr = pages.alloc(l.room)
 	}
 	l.addr, l.charged = addr, l.pages(n)
+	if end := l.front + l.charged; residentMax.Load() > 0 && l.room <= runBytesMax {
+		discardMemory(addr+end, l.room-end) // in a huge page, the rest of the run is resident
+	}
 	return a.addLarge(l)
 }
 
