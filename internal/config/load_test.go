@@ -111,7 +111,7 @@ auth_password_file: /nonexistent/secret
 		`hyperkv.yaml:4: max_memory: want a size such as 64mb or 2GiB, or a percentage of the machine's memory, not "2x"`,
 		`hyperkv.yaml:5: enable_clustering: clustering is not available in this version; remove the setting or set it to no`,
 		`hyperkv.yaml:6: storage_backend: only the memory backend is available in this version; remove the setting or set it to memory`,
-		`hyperkv.yaml:7: eviction_policy: want one of volatile-lru, volatile-lfu, volatile-random, volatile-ttl, allkeys-lru, allkeys-lfu, allkeys-random, noeviction, not "mru"`,
+		`hyperkv.yaml:7: eviction_policy: want one of volatile-lru, volatile-lfu, volatile-random, volatile-ttl, allkeys-lru, allkeys-lfu, allkeys-random, noeviction, allkeys-arc, volatile-arc, not "mru"`,
 		`hyperkv.yaml:8: enable-debug-command: want one of no, yes, local, not "maybe"`,
 		`hyperkv.yaml:9: port: given twice, first as hyperkv.yaml:2`,
 		`hyperkv.yaml:10: servers: unknown setting`,
