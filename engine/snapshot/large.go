@@ -112,6 +112,7 @@ func (t *taker) Continue(nanos int64) (more bool) {
 		return true
 	}
 	t.cut(l)
+	t.large[0] = nil // or its bytes would stay as long as the list does
 	t.large = t.large[1:]
 	if l.any {
 		t.add(Block{Keys: 1, large: l})

@@ -1,0 +1,51 @@
+package embedded_test
+
+import (
+	"context"
+	"runtime"
+	"strconv"
+	"strings"
+	"sync"
+	"testing"
+	"weak"
+
+	"hyperkv/engine/snapshot"
+)
+
+// forgetfulSink counts how many of the blocks that it has stored were in memory at once, at most.
+type forgetfulSink struct {
+	stored []weak.Pointer[byte]
+	most   int
+}
+
+func (s *forgetfulSink) Write(_ int, b snapshot.Block) error {
+	runtime.GC()
+	alive := 0
+	for _, p := range s.stored {
+		if p.Value() != nil {
+			alive++
+		}
+	}
+	s.stored, s.most = append(s.stored, weak.Make(&b.Bytes[0])), max(s.most, alive)
+	return nil
+}
+
+func TestSnapshotLetsGoOfStoredValues(t *testing.T) {
+	l := newLab(t, 1, epoch)
+	defer l.Close()
+	const keys = 20
+	c, value := l.client(t), strings.Repeat("x", 300<<10)
+	set := func() {
+		for i := range keys {
+			if _, err := c.Do("SET", strconv.Itoa(i), value); err != nil {
+				t.Error(err)
+			}
+		}
+	}
+	set()
+	var sink forgetfulSink
+	taken, err := snapshot.Take(context.Background(), l.Engine, snapshot.Options{Native: true, Slice: -1, Pause: sync.OnceFunc(set)}, &sink)
+	if err != nil || taken != keys || sink.most > 2 {
+		t.Errorf("of %d values, %d stayed in memory: %v", taken, sink.most, err)
+	}
+}
