@@ -21,6 +21,9 @@ type cut struct {
 	met   [][]byte      // names of large values that the scan of the first has met
 	large []*cutLarge   // values that are being taken, one after the other
 	named map[cutName]*cutLarge
+
+	withheld int64 // about how many bytes of large values it has whose keys were evicted
+	evicted  int64 // bytes of other values that eviction has made it take since the last slice
 }
 
 // cutDatabase is a database as it was called when the cut began. It may be called
@@ -85,6 +88,7 @@ func (s *Shard) TakeSlice(nanos int64) (more bool) {
 		return false
 	}
 	s.set.LongAhead()
+	c.evicted = 0
 	end := clock.Monotonic() + nanos
 	for len(c.left) > 0 {
 		at := &c.left[0]

@@ -1,6 +1,8 @@
 package shard
 
 import (
+	"slices"
+
 	"hyperkv/internal/clock"
 	"hyperkv/shard/keyspace"
 	"hyperkv/shard/object"
@@ -15,12 +17,13 @@ import (
 //	hold    before each change, until the value was taken
 //	free    afterwards, over several slices
 type cutLarge struct {
-	name    cutName // that the key has; a RENAME changes it
-	past    *object.Past
-	text    *keyspace.Text
-	remains object.Remains // of a collection whose key has gone
-	gone    bool
-	taken   bool
+	name     cutName // that the key has; a RENAME changes it
+	past     *object.Past
+	text     *keyspace.Text
+	remains  object.Remains // of a collection whose key has gone
+	gone     bool
+	taken    bool
+	withheld int64 // its part of cut.withheld
 }
 
 // cutName names a key as long as its value is being taken.
@@ -60,6 +63,10 @@ func (s *Shard) takeLarge(at *cutDatabase, end int64) (more bool) {
 			}
 			if l.free(end) {
 				return true
+			}
+			c.withheld -= l.withheld
+			if number := slices.Index(s.databases, l.name.db); number >= 0 {
+				s.stats.touch(number)
 			}
 			c.large[0] = nil
 			c.large = c.large[1:]
@@ -108,6 +115,10 @@ func (c *cut) hold(l *cutLarge, hash uint64, e keyspace.Entry, m *mutation) keys
 		stays = m.size
 	}
 	c.forget(l)
+	if m.evicts {
+		l.withheld = int64(l.bytes())
+		c.withheld += l.withheld
+	}
 	if l.text != nil {
 		now := l.text.Leave(hash, e, stays)
 		l.gone = true
@@ -151,6 +162,14 @@ func (c *cut) past(db *keyspace.DB, name []byte) *object.Past {
 		return l.past
 	}
 	return nil
+}
+
+// bytes is about how long a value is that has not been freed.
+func (l *cutLarge) bytes() int {
+	if l.text != nil {
+		return l.text.Len()
+	}
+	return l.past.Bytes()
 }
 
 // free gives back what the cut has of a value that was taken, until the end of the slice,

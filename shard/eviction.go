@@ -71,7 +71,7 @@ func (s *Shard) publishEviction() {
 	keys, chooser := s.evictable(l), s.chooser(l.Rules)
 	chooser.Fit(keys, s.footprint.bytes, false)
 	needed, taken := chooser.Bytes(keys, s.footprint.bytes)
-	storeChanged(&x.needed, needed)
+	storeChanged(&x.needed, needed-min(s.withheldBytes(), s.footprint.bytes)) // its database may have been flushed
 	storeChanged(&x.resident, taken+s.looseBytes())
 	if keys > 0 && x.threshold.Load() == evict.NoRank || s.footprint.sweeping > 0 {
 		storeChanged(&x.threshold, askFirst)
@@ -112,15 +112,13 @@ func (s *Shard) evictKeys(most int64, l *Limit, bytes int64) (done bool) {
 	chooser.Fit(s.evictable(l), s.footprint.bytes, true)
 	var word uint32
 	for n := 0; n < l.Batch && bytes > 0; n++ {
+		chooser.SparePending(s.cutIsBehind(l))
 		v, ok := chooser.Take(most, now)
 		if !ok {
 			break
 		}
-		db := v.Entry.DB()
 		word, done = v.Entry.Access(), true
-		bytes -= db.Bytes()
-		s.evict(v, l)
-		if bytes += db.Bytes(); db.Sweeping() {
+		if bytes -= s.evict(v, l); v.Entry.DB().Sweeping() {
 			break
 		}
 	}
@@ -134,9 +132,29 @@ func (s *Shard) evictKeys(most int64, l *Limit, bytes int64) (done bool) {
 	return done
 }
 
-// evict removes a key.
-func (s *Shard) evict(v evict.Victim, l *Limit) {
-	key := v.Entry.Key()
+// A key that a cut has not taken stays in memory for it when it is evicted. That is not counted, or eviction
+// would go on until all such keys are gone. It is bounded instead: by this part of the limit, of which each
+// shard has its share, or by so many bytes.
+const (
+	cutBehindParts    = 128
+	cutBehindBytesMin = 1 << 20
+)
+
+func (s *Shard) withheldBytes() int64 {
+	if s.cut == nil {
+		return 0
+	}
+	return s.cut.withheld
+}
+
+func (s *Shard) cutIsBehind(l *Limit) bool {
+	return s.cut != nil && s.cut.withheld+s.cut.evicted > max(l.Bytes/cutBehindParts/int64(len(s.set.Shards)), cutBehindBytesMin)
+}
+
+// evict removes a key, and says by how much that lowers what is used.
+func (s *Shard) evict(v evict.Victim, l *Limit) (bytes int64) {
+	key, db := v.Entry.Key(), v.Entry.DB()
+	had, withheld, pending := db.Bytes(), s.withheldBytes(), s.cut != nil && db.Pending(v.Entry)
 	if x := &s.eviction; s.set.effects != nil {
 		x.effectArgs = [2][]byte{effectDelete, key}
 		if l.Lazy {
@@ -147,8 +165,12 @@ func (s *Shard) evict(v evict.Victim, l *Limit) {
 		x.effectArgs[1] = nil
 	}
 	s.event(nil, v.Database, EventEvicted, "evicted", key)
-	s.apply(v.Database, v.Hash, &mutation{op: opDelete, key: key, entry: v.Entry}, 0)
+	s.apply(v.Database, v.Hash, &mutation{op: opDelete, evicts: true, key: key, entry: v.Entry}, 0)
 	s.stats.evicted++
+	if bytes = had - db.Bytes(); pending {
+		s.cut.evicted += bytes
+	}
+	return bytes + s.withheldBytes() - withheld
 }
 
 // sweepOnce frees a part of what deleted collections have left.
@@ -229,6 +251,7 @@ func (s *Shard) reviewEviction() {
 	}
 	if all != x.evictedAll && s.stats.evicted == x.evictedHere {
 		chooser := s.chooser(l.Rules)
+		chooser.SparePending(s.cutIsBehind(l))
 		chooser.Survey(s.set.Now())
 		x.threshold.Store(chooser.Threshold())
 	}

@@ -26,6 +26,7 @@ const (
 // A mutation is one change of one key.
 type mutation struct {
 	op       op
+	evicts   bool // opDelete, to make room
 	key      []byte
 	entry    keyspace.Entry        // of opResize, opDeadline, opDelete, opExpire
 	value    []byte                // of opPutBytes, opPutValue

@@ -1,9 +1,11 @@
 package embedded_test
 
 import (
+	"context"
 	"fmt"
 	"math/rand/v2"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -11,6 +13,7 @@ import (
 	"time"
 
 	"hyperkv/engine/embedded"
+	"hyperkv/engine/snapshot"
 	"hyperkv/internal/familykit"
 	"hyperkv/internal/testkit"
 	"hyperkv/shard"
@@ -297,4 +300,47 @@ func TestEvictionBesideEverything(t *testing.T) {
 	}
 	clients.Wait()
 	c.await("keys have gone, and memory is within the limit", func() bool { return c.info("evicted_keys") > 0 && c.info("used_memory") <= cacheBytes })
+}
+
+// stalledSink takes nothing of a snapshot until resume is closed.
+type stalledSink struct{ resume chan struct{} }
+
+func (s stalledSink) Write(int, snapshot.Block) error {
+	<-s.resume
+	return nil
+}
+
+// A key that a snapshot has not taken yet stays in memory when it is evicted.
+func TestEvictingBesideAStalledSnapshot(t *testing.T) {
+	for name, write := range map[string][]string{
+		"strings":      {"SET", strings.Repeat("v", 100<<10)},
+		"long strings": {"SET", strings.Repeat("v", 300<<10)},
+		"long lists":   append([]string{"RPUSH"}, slices.Repeat([]string{cacheValue[:250]}, 1100)...),
+	} {
+		t.Run(name, func(t *testing.T) {
+			const limit = 24 << 20
+			writes := limit / len(strings.Join(write, ""))
+			c := newCache(t, "lru")
+			c.must("CONFIG", "SET", "maxmemory", strconv.Itoa(limit))
+			c.each(writes, write[0], "old", write[1:]...)
+			before := c.each(writes, "EXISTS", "old")
+
+			cut, sink := make(chan struct{}), stalledSink{make(chan struct{})}
+			var taking sync.WaitGroup
+			defer taking.Wait()
+			defer close(sink.resume)
+			taking.Go(func() {
+				o := snapshot.Options{Native: true, Slice: -1, AtCut: func(*shard.Call) { close(cut) }}
+				if keys, err := snapshot.Take(context.Background(), c.Engine, o, sink); err != nil || int(keys) < before*9/10 {
+					t.Errorf("the snapshot has %d keys of %d: %v", keys, before, err)
+				}
+			})
+			<-cut
+			c.each(writes, write[0], "new", write[1:]...)
+			old, fresh := c.each(writes, "EXISTS", "old"), c.each(writes, "EXISTS", "new")
+			if old < before/3 || old+fresh < before*8/10 || old+fresh > before*11/10 {
+				t.Errorf("%d keys have become %d old and %d new ones", before, old, fresh)
+			}
+		})
+	}
 }

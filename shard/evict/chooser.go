@@ -13,6 +13,7 @@ type Chooser struct {
 	databases []*keyspace.DB // the shard's own slice
 	shards    int
 	chance    rand.PCG // not that of commands, whose numbers a replay must see again
+	sparing   bool     // see SparePending
 
 	// What the last survey has found.
 	victims   []candidate // the worst first
@@ -99,6 +100,13 @@ func (c *Chooser) Pace(arrived, room, now int64) {
 		tick++
 	}
 	c.pacedTick, c.pacedBytes = tick, arrived
+}
+
+// SparePending says whether keys that a cut has not taken yet are victims only where a survey finds no others.
+func (c *Chooser) SparePending(on bool) {
+	if c.sparing != on {
+		c.sparing, c.victims = on, nil
+	}
 }
 
 // A Victim is a key that is to go.

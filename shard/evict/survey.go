@@ -52,6 +52,29 @@ func (c *Chooser) Survey(now int64) {
 		c.victims, c.threshold = nil, NoRank
 		return
 	}
+	if !c.sparing {
+		c.choose(all)
+	} else if n := c.moveTaken(all); n > 0 {
+		c.choose(all[:n])
+	} else {
+		c.choose(all)
+		c.victims, c.threshold = c.victims[:1], NoRank-1 // any other shard goes first
+	}
+}
+
+// moveTaken moves those that no cut waits for to the front, and counts them.
+func (c *Chooser) moveTaken(all []candidate) (n int) {
+	for i, k := range all {
+		if !c.databases[k.database].PendingAt(k.place) {
+			all[i], all[n] = all[n], k
+			n++
+		}
+	}
+	return n
+}
+
+// choose finds the victims and the threshold among at least one candidate.
+func (c *Chooser) choose(all []candidate) {
 	looks := c.rules.looksPerVictim()
 	n, last := max(len(all)/looks, 1), min(2*len(all)/looks, len(all)-1)
 	partition(all, last)

@@ -34,6 +34,9 @@ type Candidate struct {
 // Deadline is that of a candidate, until the DB changes.
 func (d *DB) Deadline(c Candidate) int64 { return d.entry(ds.Ref(c.Place)).Deadline() }
 
+// PendingAt is Pending for the place of a candidate, until the DB changes.
+func (d *DB) PendingAt(p Place) bool { return d.Pending(d.entry(ds.Ref(p))) }
+
 // Candidates appends about n keys for eviction to choose from, or all if there are no more. Each
 // call goes on where the last has ended, so that all keys are looked at equally often.
 func (d *DB) Candidates(list []Candidate, n int) []Candidate {
