@@ -20,7 +20,7 @@
 //
 // Records carry a group, so that several Raft groups can share a log and its syncs;
 // what index and term are is the business of their payloads, and a suffix is
-// truncated by a record that says so.
+// truncated by a record that says so. They read single records again, by their Place.
 //
 // Start with Log in log.go; the format is in record.go; Open is in open.go.
 package wal

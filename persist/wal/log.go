@@ -39,6 +39,8 @@ type Options struct {
 	// as WriteCopy returns them. Those that follow on what the log holds belong to it: they
 	// are replayed, and Open adds them.
 	Copies []byte
+	// Found, unless it is nil, is told the Place of each record of the segments before that is replayed.
+	Found func(Place)
 }
 
 const (
@@ -92,6 +94,8 @@ type Log struct {
 
 	syncing sync.Mutex // held by who syncs; guards broken
 	broken  error
+
+	reader segmentReader
 
 	spares atomic.Uint64 // how many spare segments were made
 }
@@ -428,6 +432,7 @@ func (l *Log) breakDown(err error) error {
 // DropBefore deletes the segments that hold only records below lsn, because
 // something else holds what they say. The first that stays is durable: see Options.Begun.
 func (l *Log) DropBefore(lsn uint64) error {
+	defer l.reader.release()
 	l.writing.Lock()
 	defer l.writing.Unlock()
 	for len(l.segments) > 1 && l.segments[1].first <= min(lsn, l.durable.Load()) {
@@ -473,6 +478,7 @@ func (l *Log) Close() error {
 
 // Abandon closes the log as it is: what was not written is lost.
 func (l *Log) Abandon() {
+	defer l.reader.release()
 	l.writing.Lock()
 	defer l.writing.Unlock()
 	for _, f := range append(l.waiting, l.file) {

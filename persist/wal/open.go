@@ -30,6 +30,8 @@ type Recovery struct {
 	CutBytes int64
 	// Restored is how many of the records were only in the copies of the options.
 	Restored int
+	// WriteFailed says that Open was told of writing that has failed before it: what was not synced may be missing.
+	WriteFailed bool
 }
 
 // Check reads a log as Open does and changes nothing. If it cannot be read on at a
@@ -202,6 +204,9 @@ func (s *scan) run(replay func(Record) error) error {
 			if v == none {
 				break
 			}
+			if s.o.Found != nil {
+				s.o.Found(Place{LSN: r.LSN, Bytes: uint32(size), offset: uint32(s.offset)})
+			}
 			if err := s.record(r, replay); err != nil {
 				return fmt.Errorf("replay record %d of %s: %w", r.LSN, s.segments[i].path, err)
 			}
@@ -350,7 +355,7 @@ func (s *scan) ends(i int, at int64, rest []byte, reason string, certain bool) e
 func (s *scan) open() (*Log, error) {
 	next := s.expected - uint64(len(s.restored)) // of what the segments hold
 	l := &Log{o: s.o, next: next, marked: s.found.Durable, length: min(segmentBytesFirst, s.o.SegmentBytes)}
-	l.o.Copies = nil
+	l.o.Copies, l.o.Found = nil, nil
 	if err := s.sweep(); err != nil {
 		return nil, err
 	}

@@ -16,6 +16,7 @@ func (s *scan) renew(i int, last uint64) error {
 	from := max(s.found.Durable, s.o.Durable) + 1
 	if s.files[i].Sync() != nil {
 		from = 0 // something was not written before, with nobody who asked: it may be anything
+		s.found.WriteFailed = true
 	}
 	p, begin, err := s.doubtful(i, from, last)
 	if err != nil {
