@@ -19,10 +19,10 @@ const module = "hyperkv"
 //
 //	cmd ─► engine/embedded ─► engine/family ─► engine ─► shard ─► shard/keyspace ─► shard/object ─► shard/ds
 //	cmd ─► netio, netio/admin, migrate, bench   the outside world: sockets
-//	cmd ─► persist/journal ─► persist/wal ─► persist/disk   and the disk
+//	cmd ─► persist/journal, persist/raftlog ─► persist/wal ─► persist/disk   and the disk
 //	cmd ─► persist/snapshot, persist/datadir ─► persist/disk
 //	cmd, engine/embedded ─► engine/durable ─► engine, persist   where the engine meets the disk
-//	cmd ─► cluster/replication                  and other servers
+//	cmd ─► cluster/replication, cluster/group, cluster/peer   and other servers
 //	all of these ─► resp, internal
 var allowed = []struct {
 	pkg string
@@ -75,10 +75,13 @@ var allowed = []struct {
 	{"persist/journal", []string{"persist/wal", "persist/disk", "internal/..."}},
 	{"persist/snapshot", []string{"persist/disk", "internal/..."}},
 	{"persist/datadir", []string{"persist/disk"}},
+	{"persist/raftlog", []string{"persist/wal", "persist/disk"}},
 	{"persist/wal", []string{"persist/disk", "internal/..."}},
 	{"persist/disk/frail", []string{"persist/disk"}},
 	{"persist/disk", nil},
 	{"cluster/replication", []string{"resp", "internal/..."}},
+	{"cluster/group", nil},
+	{"cluster/peer", nil},
 	{"bench", []string{"resp", "internal/..."}},
 	// Datasets on their way between servers and files, without an engine.
 	{"migrate", []string{"resp", "internal/..."}},
@@ -126,6 +129,7 @@ var doors = map[string]string{
 	"github.com/knadh/koanf/providers/env/v2":  "internal/config",
 	"github.com/knadh/koanf/providers/posflag": "internal/config",
 	"golang.org/x/text":                        "internal/config",
+	"github.com/hashicorp/raft":                "cluster/group",
 	"github.com/spf13/cobra":                   "cmd/hyperkv",
 	"github.com/coreos/go-systemd/v22":         "cmd/hyperkv/process",
 	"github.com/KimMachineGun/automemlimit":    "internal/config",

@@ -1,0 +1,14 @@
+// Package raftlog keeps on disk what the Raft groups of a node must remember: for each its entries, its
+// vote and its newest snapshot. All three are bytes that mean nothing here.
+//
+//	Log of group 0 ─┐
+//	Log of group 1 ─┼─► one wal.Log ─► one sync for all who wait
+//	Log of group 2 ─┘
+//
+// Nothing in the files is ever overwritten. Each record says which indexes its group has from then on,
+// and of two records for one index the later counts. So a cut is a record, and a record may be written
+// again at any time: that is how a quiet group lets go of an old segment.
+//
+// Start with Log in log.go. The format is in record.go, and what a start knows about the end before it
+// in boot.go.
+package raftlog

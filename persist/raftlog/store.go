@@ -1,0 +1,220 @@
+package raftlog
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"sync"
+	"time"
+
+	"hyperkv/persist/disk"
+	"hyperkv/persist/wal"
+)
+
+// Options say which store to open.
+type Options struct {
+	Disk     disk.Disk
+	Dir      string
+	Identity uint64 // of the data directory: files of others are refused
+	// Boot is a name that changes whenever the machine starts. Without one, every end but Close counts
+	// as a loss of power.
+	Boot         string
+	SegmentBytes int // default 64 MiB, at most 1 GiB
+}
+
+const (
+	syncEvery = time.Second
+	// syncPatience is for how long changes are taken while a sync does not end.
+	syncPatience = 10 * time.Second
+)
+
+var errClosed = errors.New("the Raft log is closed")
+
+// A Store holds the logs of a node's groups, and syncs them once a second at least. After the first error
+// of the disk it takes no more changes. Safe for concurrent use.
+type Store struct {
+	o       Options
+	wal     *wal.Log
+	closing chan struct{}
+	upkeep  sync.WaitGroup
+
+	reading sync.RWMutex // shared from looking up a place until it is read: no segment goes meanwhile
+
+	mu        sync.Mutex // guards what follows, the logs, and appending
+	logs      map[uint16]*Log
+	liveBytes int64         // of the records of all entries
+	syncOver  chan struct{} // closed at the end of the sync under way; nil if there is none
+	syncBegan time.Time
+	err       error
+}
+
+// Open reads a store, or begins one. All that it has is durable then.
+func Open(o Options) (*Store, error) {
+	o.SegmentBytes = min(cmp.Or(o.SegmentBytes, 64<<20), 1<<30)
+	s := &Store{o: o, logs: map[uint16]*Log{}, closing: make(chan struct{})}
+	if err := s.recover(); err != nil {
+		if s.wal != nil {
+			s.wal.Abandon()
+		}
+		return nil, fmt.Errorf("open the Raft log in %s: %w", o.Dir, err)
+	}
+	s.repeat(s.sync)
+	s.repeat(s.tidy)
+	return s, nil
+}
+
+func (s *Store) recover() error {
+	begun, intact, err := s.readBoot()
+	if err != nil {
+		return err
+	}
+	var at wal.Place
+	groups := map[uint16]*replayed{}
+	var found wal.Recovery
+	s.wal, found, err = wal.Open(wal.Options{
+		Disk: s.o.Disk, Dir: s.o.Dir, Identity: s.o.Identity, SegmentBytes: s.o.SegmentBytes, Begun: begun,
+		Found: func(p wal.Place) { at = p },
+	}, false, func(r wal.Record) error {
+		if groups[r.Group] == nil {
+			groups[r.Group] = &replayed{log: s.Log(r.Group), places: map[uint64]wal.Place{}}
+		}
+		return groups[r.Group].take(r, at)
+	})
+	if found.WriteFailed {
+		intact = false
+		s.forgetBoot()
+	}
+	if err != nil {
+		return err
+	}
+	for _, r := range groups {
+		if err := r.finish(); err != nil {
+			return err
+		}
+		_ = s.o.Disk.Remove(r.log.snapshotPath() + unfinished) // if there is one
+		if !intact {
+			r.log.lapsed = true
+			r.log.recordHead()
+		}
+	}
+	if err := s.sync(); err != nil {
+		return err
+	}
+	return s.writeBoot(bootPrefix + s.o.Boot)
+}
+
+// repeat does a chore until the store is closed. The next change tells of an error.
+func (s *Store) repeat(chore func() error) {
+	s.upkeep.Go(func() {
+		for tick := time.Tick(syncEvery); ; {
+			select {
+			case <-s.closing:
+				return
+			case <-tick:
+				if s.fail(chore()) != nil {
+					return
+				}
+			}
+		}
+	})
+}
+
+// Log is that of a group, empty if nothing is known of it.
+func (s *Store) Log(group uint16) *Log {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.logs[group] == nil {
+		s.logs[group] = &Log{store: s, group: group}
+	}
+	return s.logs[group]
+}
+
+func (s *Store) path(name string) string { return filepath.Join(s.o.Dir, name) }
+
+// change runs f under the lock, and hands what it has recorded to the kernel.
+func (s *Store) change(f func()) error {
+	s.mu.Lock()
+	if s.err == nil && s.syncOver != nil && time.Since(s.syncBegan) > syncPatience {
+		s.err = fmt.Errorf("a sync of the Raft log has not ended in %v", syncPatience)
+	}
+	if err := s.err; err != nil {
+		s.mu.Unlock()
+		return err
+	}
+	f()
+	s.mu.Unlock()
+	return s.fail(s.wal.Write())
+}
+
+func (s *Store) read(at wal.Place) ([]byte, error) {
+	r, err := s.wal.Read(at)
+	if err != nil {
+		return nil, err
+	}
+	return r.Payload[prefixBytes:], nil
+}
+
+// sync makes all records durable. Those who come during one sync share the next.
+func (s *Store) sync() error {
+	lsn := s.wal.Appended()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for s.err == nil && s.wal.Durable() < lsn {
+		if over := s.syncOver; over != nil {
+			s.mu.Unlock()
+			<-over
+			s.mu.Lock()
+			continue
+		}
+		s.syncOver, s.syncBegan = make(chan struct{}), time.Now()
+		s.mu.Unlock()
+		_ = s.fail(s.wal.Sync())
+		s.mu.Lock()
+		close(s.syncOver)
+		s.syncOver = nil
+	}
+	return s.err
+}
+
+// fail ends all changes if err is an error, and returns it.
+func (s *Store) fail(err error) error {
+	if err == nil {
+		return nil
+	}
+	if errors.Is(err, wal.ErrBroken) {
+		s.forgetBoot()
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.err = cmp.Or(s.err, err)
+	return err
+}
+
+// Close makes everything durable, and notes that for the next start. Nobody uses the logs any more.
+func (s *Store) Close() error {
+	if err := s.stop(); err != nil {
+		s.wal.Abandon()
+		return err
+	}
+	if err := s.fail(s.wal.Close()); err != nil {
+		return err
+	}
+	return s.writeBoot(bootClosed)
+}
+
+// Abandon takes the place of Close, and leaves the files as a killed process does.
+func (s *Store) Abandon() {
+	_ = s.stop()
+	s.wal.Abandon()
+}
+
+// stop ends the upkeep and all changes, and returns the error that has ended them before.
+func (s *Store) stop() (err error) {
+	close(s.closing)
+	s.upkeep.Wait()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	err, s.err = s.err, errClosed
+	return err
+}
