@@ -1,0 +1,159 @@
+package peer
+
+import (
+	"crypto/hmac"
+	"crypto/rand"
+	"crypto/sha256"
+	"encoding/binary"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"time"
+)
+
+// A connection begins with four notes, each as magic │ length 2 │ JSON:
+//
+//	caller   versions, cluster, its ID, the ID that it wants, a nonce
+//	callee   the same of its own                                         or a refusal
+//	caller   its proof of the password
+//	callee   its proof                                                   or a refusal
+//
+// The password is never sent, and a stranger who calls gets nothing to guess it from.
+type note struct {
+	Oldest  int    `json:"oldest,omitempty"`
+	Newest  int    `json:"newest,omitempty"`
+	Cluster string `json:"cluster,omitempty"`
+	From    string `json:"from,omitempty"`
+	To      string `json:"to,omitempty"`
+	Nonce   string `json:"nonce,omitempty"`
+	Proof   []byte `json:"proof,omitempty"`
+	Refusal string `json:"refusal,omitempty"`
+}
+
+const (
+	// magic is a line, so that a port for clients answers it at once.
+	magic             = "HKVNODE\r\n"
+	version           = 1 // of frames
+	noteBytesMax      = 4 << 10
+	handshakePatience = 5 * time.Second
+)
+
+var (
+	errStranger = errors.New("the other end is no node of a HyperKV cluster: check the port, and that both or neither use TLS")
+	errPassword = errors.New("the nodes have different passwords")
+)
+
+func (n *Network) greeting(to string) note {
+	return note{Oldest: version, Newest: version, Cluster: n.o.Cluster, From: n.o.ID, To: to, Nonce: rand.Text()}
+}
+
+// check says what is wrong with another node's greeting.
+func (n *Network) check(g note) error {
+	switch {
+	case g.Oldest > version || g.Newest < version:
+		return fmt.Errorf("node %q speaks versions %d to %d of the protocol, and node %q version %d", g.From, g.Oldest, g.Newest, n.o.ID, version)
+	case g.Cluster != n.o.Cluster:
+		return fmt.Errorf("node %q belongs to cluster %q, and node %q to %q", g.From, g.Cluster, n.o.ID, n.o.Cluster)
+	case g.To != n.o.ID:
+		return fmt.Errorf("node %q is at the address of node %q", n.o.ID, g.To)
+	case g.From == n.o.ID:
+		return fmt.Errorf("two nodes have the ID %q", n.o.ID)
+	case g.From == "":
+		return errors.New("a node has no ID")
+	}
+	return nil
+}
+
+// proof is good for one end of one connection.
+func (n *Network) proof(end string, caller, callee note) []byte {
+	mac := hmac.New(sha256.New, []byte(n.o.Password))
+	_, _ = fmt.Fprintf(mac, "%x", []string{end, caller.Cluster, caller.From, caller.To, caller.Nonce, callee.Nonce})
+	return mac.Sum(nil)
+}
+
+// introduce is the caller's part.
+func (n *Network) introduce(conn net.Conn, to string) error {
+	_ = conn.SetDeadline(time.Now().Add(handshakePatience))
+	caller := n.greeting(to)
+	callee, err := exchange(conn, caller)
+	if err == nil {
+		err = n.check(callee)
+	}
+	if err != nil {
+		return err
+	}
+	last, err := exchange(conn, note{Proof: n.proof("caller", caller, callee)})
+	if err != nil {
+		return err
+	}
+	if !hmac.Equal(last.Proof, n.proof("callee", caller, callee)) {
+		return errPassword
+	}
+	return conn.SetDeadline(time.Time{})
+}
+
+// admit is the callee's part, and returns who calls.
+func (n *Network) admit(conn net.Conn) (from string, err error) {
+	_ = conn.SetDeadline(time.Now().Add(handshakePatience))
+	caller, err := readNote(conn)
+	if err != nil {
+		return "", err
+	}
+	if err := n.check(caller); err != nil {
+		return "", refuse(conn, err)
+	}
+	callee := n.greeting(caller.From)
+	last, err := exchange(conn, callee)
+	if err != nil {
+		return "", err
+	}
+	if !hmac.Equal(last.Proof, n.proof("caller", caller, callee)) {
+		return "", refuse(conn, errPassword)
+	}
+	return caller.From, errors.Join(writeNote(conn, note{Proof: n.proof("callee", caller, callee)}), conn.SetDeadline(time.Time{}))
+}
+
+func refuse(conn net.Conn, why error) error {
+	_ = writeNote(conn, note{Refusal: why.Error()}) // it is closed anyway
+	return why
+}
+
+func exchange(conn net.Conn, mine note) (note, error) {
+	if err := writeNote(conn, mine); err != nil {
+		return note{}, err
+	}
+	return readNote(conn)
+}
+
+func writeNote(w io.Writer, mine note) error {
+	text, _ := json.Marshal(mine) // numbers and texts cannot fail
+	if len(text) > noteBytesMax {
+		return fmt.Errorf("the names of cluster and nodes take more than %d bytes", noteBytesMax)
+	}
+	_, err := w.Write(append(binary.LittleEndian.AppendUint16([]byte(magic), uint16(len(text))), text...))
+	return err
+}
+
+func readNote(r io.Reader) (theirs note, err error) {
+	var header [len(magic) + 2]byte
+	if _, err := io.ReadFull(r, header[:]); err != nil {
+		return theirs, fmt.Errorf("no greeting from the other end: %w", err)
+	}
+	length := binary.LittleEndian.Uint16(header[len(magic):])
+	if string(header[:len(magic)]) != magic || length > noteBytesMax {
+		return theirs, errStranger
+	}
+	text := make([]byte, length)
+	if _, err := io.ReadFull(r, text); err != nil {
+		return theirs, err
+	}
+	if json.Unmarshal(text, &theirs) != nil {
+		return theirs, errStranger
+	}
+	if theirs.Refusal != "" {
+		return theirs, errors.New(theirs.Refusal)
+	}
+	return theirs, nil
+}

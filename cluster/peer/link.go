@@ -1,0 +1,95 @@
+package peer
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+)
+
+const (
+	dialPatience = time.Second
+	retryPause   = 20 * time.Millisecond
+	// silenceMax is for how long calls may be given up on a connection that answers none, before another is
+	// made: after a partition TCP would try again only much later.
+	silenceMax = time.Second
+)
+
+var errSilent = fmt.Errorf("no answer for %v", silenceMax)
+
+// A link is the calling end of one connection. Safe for concurrent use.
+type link struct {
+	*wire
+
+	mu          sync.Mutex
+	calls       uint64
+	waiting     map[uint64]chan frame
+	silentSince time.Time // when the first call was given up since the last answer; zero if none was
+}
+
+func (n *Network) pause(d time.Duration) {
+	select {
+	case <-time.After(d):
+	case <-n.ctx.Done():
+	}
+}
+
+// connect serves a link until it fails.
+func (n *Network) connect(l *link, to string) error {
+	ctx, cancel := context.WithTimeout(l.ctx, dialPatience)
+	conn, err := n.o.Dial(ctx, to)
+	if cancel(); err != nil {
+		return err
+	}
+	l.attach(conn)
+	if err := n.introduce(conn, to); err != nil {
+		return err
+	}
+	return l.run(l.deliver)
+}
+
+func (l *link) deliver(f frame) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.silentSince = time.Time{}
+	if answer := l.waiting[f.call]; answer != nil {
+		delete(l.waiting, f.call)
+		answer <- f
+	}
+}
+
+func (l *link) call(ctx context.Context, request []byte) ([]byte, error) {
+	answer := make(chan frame, 1)
+	l.mu.Lock()
+	l.calls++
+	f := frame{call: l.calls, payload: request}
+	l.waiting[f.call] = answer
+	l.mu.Unlock()
+	for queue := l.queue; ; queue = nil {
+		select {
+		case queue <- f:
+		case f := <-answer:
+			if f.failed {
+				return nil, errors.New(string(f.payload))
+			}
+			return f.payload, nil
+		case <-l.ctx.Done():
+			return nil, context.Cause(l.ctx)
+		case <-ctx.Done():
+			l.giveUp(f.call)
+			return nil, context.Cause(ctx)
+		}
+	}
+}
+
+func (l *link) giveUp(call uint64) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	delete(l.waiting, call)
+	if l.silentSince.IsZero() {
+		l.silentSince = time.Now()
+	} else if time.Since(l.silentSince) > silenceMax {
+		l.fail(errSilent)
+	}
+}

@@ -1,0 +1,86 @@
+package peer
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"log/slog"
+	"net"
+	"sync"
+)
+
+// Options describe a node.
+type Options struct {
+	ID, Cluster, Password string
+	// Dial connects to where a node is at present.
+	Dial func(ctx context.Context, id string) (net.Conn, error)
+	// Handle answers a request, whose bytes it may keep. Many run at once; ctx ends with the connection.
+	Handle func(ctx context.Context, from string, request []byte) ([]byte, error)
+	Logger *slog.Logger
+}
+
+// A Network is a node's connections to the others. Safe for concurrent use.
+type Network struct {
+	o      Options
+	ctx    context.Context
+	cancel context.CancelCauseFunc
+
+	mu      sync.Mutex // guards links, and adding to running from outside
+	links   map[lane]*link
+	running sync.WaitGroup
+}
+
+type lane struct {
+	to   string
+	bulk bool
+}
+
+// New makes a network, which connects when it is called.
+func New(o Options) *Network {
+	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
+	n := &Network{o: o, links: map[lane]*link{}}
+	n.ctx, n.cancel = context.WithCancelCause(context.Background())
+	return n
+}
+
+// Call returns a node's answer to a request, which is not to be changed any more. After an error the request may
+// have been handled, or may still be.
+func (n *Network) Call(ctx context.Context, to string, bulk bool, request []byte) (answer []byte, err error) {
+	if len(request) > payloadBytesMax {
+		err = errTooLong
+	} else if l := n.link(lane{to, bulk}); l == nil {
+		err = net.ErrClosed
+	} else {
+		answer, err = l.call(ctx, request)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("call node %s: %w", to, err)
+	}
+	return answer, nil
+}
+
+// link returns nil if the network is closed.
+func (n *Network) link(to lane) *link {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if n.links[to] == nil && n.ctx.Err() == nil {
+		l := &link{wire: newWire(n.ctx), waiting: map[uint64]chan frame{}}
+		n.links[to] = l
+		n.running.Go(func() {
+			l.fail(n.connect(l, to.to))
+			n.pause(retryPause) // calls fail at once meanwhile
+			n.mu.Lock()
+			defer n.mu.Unlock()
+			delete(n.links, to)
+		})
+	}
+	return n.links[to]
+}
+
+// Close ends all connections and listeners, and returns when no handler runs any more.
+func (n *Network) Close() {
+	n.mu.Lock()
+	n.cancel(net.ErrClosed)
+	n.mu.Unlock()
+	n.running.Wait()
+}
