@@ -1,0 +1,201 @@
+package group
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"time"
+
+	"github.com/hashicorp/raft"
+)
+
+// The applier is the one goroutine that calls the State. It reads committed entries from the log.
+type applier struct {
+	*Replica
+	ledger   ledger
+	own      *Leadership // the last one, until it is decided
+	failedAt uint64      // the index of the last batch that could not be applied
+	saving   saving
+}
+
+func (a *applier) run() {
+	err := a.load()
+	for tick := time.Tick(a.timeout); err == nil; {
+		if err = a.catchUp(); err != nil {
+			break
+		}
+		select {
+		case <-a.wakeApplier:
+		case <-tick:
+		case o := <-a.offered:
+			a.beginFetch(o)
+		case <-a.ctx.Done():
+		}
+	}
+	a.stop(err)
+	a.decide()
+	a.saving.abandon()
+}
+
+func (a *applier) catchUp() (err error) {
+	for err == nil {
+		if l := a.own; l != nil && (a.transferring.Load() || !l.contacts.leads()) {
+			a.resign()
+		}
+		a.publish()
+		a.considerSnapshot()
+		var e *raft.Log
+		next, committed := a.ledger.index+1, a.committed.Load()
+		if next <= committed {
+			e = a.storage.entry(next)
+		}
+		switch {
+		case a.ctx.Err() != nil:
+			return a.Err()
+		case next <= a.snapshot.Load().index: // asked after reading: the entry may only stand for the snapshot
+			err = a.rebuild("a snapshot has come from the leader")
+		case next > committed:
+			return nil
+		case e == nil:
+			return fmt.Errorf("entry %d is committed, and not in the log", next)
+		default:
+			err = a.apply(e)
+		}
+	}
+	return err
+}
+
+func (a *applier) publish() {
+	a.applied.Store(a.ledger.index)
+	if a.freshness.reach(a.ledger.index) {
+		a.loading.Store(false)
+	}
+	a.progressed.raise()
+}
+
+func (a *applier) apply(e *raft.Log) error {
+	a.ledger.mark = mark{e.Index, e.Term}
+	a.saving.logBytes += int64(len(e.Data)) + headerBytesMax
+	switch e.Type {
+	case raft.LogConfiguration:
+		a.ledger.members, a.ledger.membersFrom = membersOf(raft.DecodeConfiguration(e.Data)), e.Index
+		a.members.Store(new(a.ledger.members))
+	case raft.LogCommand:
+		c, p, err := decodeRecord(e.Data)
+		if err != nil {
+			return fmt.Errorf("entry %d: %w", e.Index, err)
+		}
+		if c != nil {
+			return a.applyOpening(*c)
+		}
+		return a.applyPiece(&p)
+	}
+	return nil
+}
+
+func (a *applier) applyOpening(c claim) error {
+	if a.resign(); a.own != nil && !a.own.settled() {
+		return a.rebuild("it holds writes that the group has not taken")
+	}
+	a.decide()
+	a.ledger.open()
+	wanted, contacts := a.claim.Load(), a.leaderContacts()
+	if wanted == nil || *wanted != c || contacts == nil || contacts.term != c.term {
+		return nil
+	}
+	a.own = &Leadership{replica: a.Replica, contacts: contacts, claim: c, opening: a.ledger.index, clockMillis: a.ledger.clockMillis}
+	a.leadership.Store(a.own)
+	a.claim.CompareAndSwap(wanted, nil)
+	a.loading.Store(false)
+	if a.transferring.Load() { // asked last, so that a transfer sees the leadership or is seen here
+		a.own.ended.Store(true)
+		return nil
+	}
+	a.logger.Info("leading", "term", c.term)
+	a.o.State.Lead(a.own)
+	return nil
+}
+
+func (a *applier) applyPiece(p *piece) error {
+	b, verdict := a.ledger.judge(p)
+	if b.Own = a.own != nil && a.own.opening == p.opening; b.Own {
+		if a.own.landed(); verdict == void {
+			a.resign() // one before it was refused
+		}
+	}
+	if verdict != taken {
+		return nil
+	}
+	if err := a.o.State.Apply(b); err != nil {
+		if a.failedAt == b.Index {
+			return fmt.Errorf("apply entry %d: %w", b.Index, err)
+		}
+		a.failedAt = b.Index
+		return a.rebuild(fmt.Sprintf("entry %d has failed: %v", b.Index, err))
+	}
+	if b.Own {
+		a.own.taken.Store(p.number)
+		a.changed.raise()
+		a.saving.reach(&a.ledger.position)
+	}
+	return nil
+}
+
+// resign ends the recording of commands. What was recorded may still be taken.
+func (a *applier) resign() {
+	if a.own == nil || a.own.ended.Load() {
+		return
+	}
+	a.o.State.Follow()
+	a.own.ended.Store(true)
+	a.saving.stopWaiting()
+	a.wakeProposer.ring()
+	a.changed.raise()
+	a.progressed.raise()
+}
+
+// decide gives up what has not been taken.
+func (a *applier) decide() {
+	if a.resign(); a.own != nil {
+		a.own.decided.Store(true)
+		a.own = nil
+		a.leadership.Store(nil)
+		a.changed.raise()
+	}
+}
+
+// rebuild goes back, or forward, to the snapshot.
+func (a *applier) rebuild(why string) error {
+	a.logger.Warn("the state is loaded again", "reason", why)
+	a.loading.Store(true)
+	a.rebuilds.Add(1)
+	a.decide()
+	a.saving.abandon()
+	if err := a.node.rebuilding.take(a.ctx); err != nil {
+		return err
+	}
+	defer a.node.rebuilding.giveBack()
+	return a.load()
+}
+
+func (a *applier) load() error {
+	at, body, err := a.openSnapshot()
+	if err != nil {
+		return err
+	}
+	a.ledger, a.saving.logBytes = ledger{position: *at}, 0
+	a.members.Store(&at.members)
+	a.applied.Store(at.index)
+	if body == nil {
+		return a.o.State.Load(nil)
+	}
+	defer body.Close()
+	measured := &meter{ctx: a.ctx, to: io.Discard}
+	err = a.o.State.Load(io.TeeReader(body, measured))
+	_, damage := io.Copy(measured, body) // which only its end tells
+	a.saving.lastBytes.Store(measured.bytes)
+	if err = errors.Join(damage, err); err != nil {
+		return fmt.Errorf("load the snapshot: %w", err)
+	}
+	return nil
+}

@@ -1,0 +1,73 @@
+package group
+
+// A ballot is what a replica has promised beside its entries, and Raft's stable store. It is one record, always
+// synced:
+//
+//	version │ term │ term of the vote │ lax │ candidate
+//
+// Owned by Raft's main loop.
+type ballot struct {
+	storage        *storage
+	term, voteTerm uint64
+	candidate      []byte
+	lax            bool // entries have been acknowledged that may not be on the medium
+}
+
+// keyTerm is Raft's name for the term. Its other number is the term of the vote, and its only text the candidate.
+const keyTerm = "CurrentTerm"
+
+func (b *ballot) load(s *storage) error {
+	if p := s.log.Vote(); len(p) > 0 {
+		d := newDecoder(p)
+		*b = ballot{term: d.number(), voteTerm: d.number(), lax: d.flag(), candidate: d.text()}
+		if err := d.result("the vote"); err != nil {
+			return err
+		}
+	}
+	if b.storage = s; s.log.Lapsed() && !b.lax {
+		return s.log.ClearLapse() // what is lost was promised to nobody
+	}
+	return nil
+}
+
+// save stops the replica if it fails, so that nobody hears of the promise.
+func (b *ballot) save() {
+	_ = b.storage.write(func() error {
+		return b.storage.log.SetVote(appendText(appendNumbers(nil, version, b.term, b.voteTerm, bit(b.lax)), b.candidate))
+	})
+}
+
+// setLax is called before entries are stored.
+func (b *ballot) setLax(lax bool) {
+	if lax != b.lax && (lax || !b.storage.log.Lapsed()) {
+		b.lax = lax
+		b.save()
+	}
+}
+
+// SetUint64 leaves the term of a vote to be saved with its candidate, which follows: after a crash in between,
+// the candidate of an earlier term would have the vote (hashicorp/raft#661).
+func (b *ballot) SetUint64(key []byte, n uint64) error {
+	if string(key) != keyTerm {
+		b.voteTerm = n
+	} else if n != b.term {
+		b.term = n
+		b.save()
+	}
+	return nil
+}
+
+func (b *ballot) GetUint64(key []byte) (uint64, error) {
+	if string(key) == keyTerm {
+		return b.term, nil
+	}
+	return b.voteTerm, nil
+}
+
+func (b *ballot) Set(_, candidate []byte) error {
+	b.candidate = candidate
+	b.save()
+	return nil
+}
+
+func (b *ballot) Get([]byte) ([]byte, error) { return b.candidate, nil }

@@ -1,0 +1,108 @@
+package group
+
+import (
+	"sync"
+	"sync/atomic"
+)
+
+const (
+	// batchBytes is from which size on a batch takes no more commands, and how long a piece is at most.
+	batchBytes = 256 << 10
+	// flyingMax is how many pieces may be proposed and not yet committed. What is recorded meanwhile joins
+	// one batch.
+	flyingMax = 2
+)
+
+// A Leadership is the right of a state to run commands, from one opening until State.Follow. Its tickets are
+// good for longer. Safe for concurrent use.
+type Leadership struct {
+	replica     *Replica
+	contacts    *contacts
+	claim       claim
+	opening     uint64
+	clockMillis int64
+
+	mu     sync.Mutex // guards what follows
+	queue  []piece    // batches that were not proposed to their ends: the next piece of each, with all effects left
+	open   bool       // the last of them takes more commands
+	flying int
+	spare  []byte // for the effects of the next batch
+
+	queuedBytes     atomic.Int64
+	recorded, taken atomic.Uint64 // numbers of batches
+	ended           atomic.Bool   // nothing more is recorded
+	decided         atomic.Bool   // nothing more is taken
+}
+
+// ClockMillis is the newest clock in the log at the opening. Commands must not see an earlier one, or what
+// has expired would be back.
+func (l *Leadership) ClockMillis() int64 { return l.clockMillis }
+
+// Record copies the effects of a command, which are taken whole or not at all. It is called before another
+// command can see them, and never waits. They are proposed with the next Flush at the latest.
+func (l *Leadership) Record(origin uint8, clockMillis int64, effects []byte) Ticket {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if last := len(l.queue) - 1; !l.open || l.queue[last].origin != origin || len(l.queue[last].effects)+len(effects) > batchBytes {
+		l.queue = append(l.queue, piece{opening: l.opening, number: l.recorded.Add(1), origin: origin, effects: l.spare})
+		l.open, l.spare = true, nil
+	}
+	b := &l.queue[len(l.queue)-1]
+	b.effects, b.clockMillis = append(b.effects, effects...), max(b.clockMillis, clockMillis)
+	if l.queuedBytes.Add(int64(len(effects))) >= batchBytes {
+		l.Flush()
+	}
+	return Ticket{number: b.number}
+}
+
+// Flush has all proposed that was recorded.
+func (l *Leadership) Flush() { l.replica.wakeProposer.ring() }
+
+// Full says that the followers are behind: commands that write are to wait.
+func (l *Leadership) Full() bool { return l.queuedBytes.Load() >= 2*batchBytes && !l.ended.Load() }
+
+// closeBatch lets the next command begin a new batch, and returns the number of the last.
+func (l *Leadership) closeBatch() uint64 {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.open = false
+	return l.recorded.Load()
+}
+
+// nextRecord is what is to be proposed now, nil for nothing; more says that something is left for later.
+func (l *Leadership) nextRecord() (record []byte, more bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if len(l.queue) == 0 || l.flying == flyingMax {
+		return nil, len(l.queue) > 0
+	}
+	b := &l.queue[0]
+	if b.piece == 0 {
+		b.pieces = uint64(max((len(b.effects)+batchBytes-1)/batchBytes, 1))
+		l.open = l.open && len(l.queue) > 1
+	}
+	p := *b
+	p.effects = b.effects[:min(len(b.effects), batchBytes)]
+	b.effects = b.effects[len(p.effects):]
+	if b.piece++; b.piece == b.pieces {
+		*b, l.queue = piece{}, l.queue[1:]
+	}
+	if p.pieces == 1 {
+		l.spare = p.effects[:0]
+	}
+	l.flying++
+	l.queuedBytes.Add(-int64(len(p.effects)))
+	return p.encode(), len(l.queue) > 0
+}
+
+// landed says that a piece was committed.
+func (l *Leadership) landed() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.flying--; len(l.queue) > 0 {
+		l.Flush()
+	}
+}
+
+// settled says that the leadership has ended, and that all its batches were taken.
+func (l *Leadership) settled() bool { return l.ended.Load() && l.taken.Load() == l.recorded.Load() }

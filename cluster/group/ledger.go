@@ -1,0 +1,101 @@
+package group
+
+import (
+	"math"
+	"slices"
+)
+
+// A record is what a leader proposes:
+//
+//	opening   version │ 0 │ term │ attempt
+//	piece     version │ 1 │ opening │ number │ clock │ origin │ piece │ pieces │ effects
+//
+// Most batches are one piece.
+const (
+	recordOpening = iota
+	recordPiece
+)
+
+// A claim tells an opening from all others before it has an index.
+type claim struct{ term, attempt uint64 }
+
+func (c claim) encode() []byte { return appendNumbers(nil, version, recordOpening, c.term, c.attempt) }
+
+type piece struct {
+	opening, number uint64 // of its batch
+	clockMillis     int64
+	origin          uint8
+	piece, pieces   uint64
+	effects         []byte
+}
+
+func (p *piece) encode() []byte {
+	header := appendNumbers(make([]byte, 0, headerBytesMax+len(p.effects)),
+		version, recordPiece, p.opening, p.number, uint64(p.clockMillis), uint64(p.origin), p.piece, p.pieces)
+	return append(header, p.effects...)
+}
+
+// decodeRecord returns a claim, or else a piece.
+func decodeRecord(bytes []byte) (c *claim, p piece, err error) {
+	d := newDecoder(bytes)
+	if d.atMost(recordPiece) == recordOpening {
+		c = &claim{d.number(), d.number()}
+	} else {
+		p = piece{d.number(), d.number(), int64(d.number()), uint8(d.atMost(math.MaxUint8)), d.number(), d.number(), nil}
+		p.effects = d.rest
+	}
+	return c, p, d.result("a record")
+}
+
+// A position is all that a replica knows after an entry, beside its state. It is the label of a snapshot.
+type position struct {
+	mark
+	opening     uint64 // the index of the last one
+	number      uint64 // of the last batch that was taken since
+	clockMillis int64
+	members     []Member
+	membersFrom uint64 // the index of their entry
+}
+
+func (p *position) encode() []byte {
+	return appendMembers(appendNumbers(nil, version, p.index, p.term, p.opening, p.number, uint64(p.clockMillis), p.membersFrom), p.members)
+}
+
+func decodePosition(label []byte) (*position, error) {
+	d := newDecoder(label)
+	p := &position{mark: d.mark(), opening: d.number(), number: d.number(), clockMillis: int64(d.number()), membersFrom: d.number(), members: d.members()}
+	return p, d.result("the label of a snapshot")
+}
+
+// A ledger decides which committed batches are taken, from the log alone.
+type ledger struct {
+	position
+	staged [][]byte // the pieces of the next batch that have come
+}
+
+// open begins a leadership at the position.
+func (l *ledger) open() { l.opening, l.number, l.staged = l.index, 0, nil }
+
+type verdict uint8
+
+const (
+	void verdict = iota
+	staged
+	taken
+)
+
+// judge is shown the piece at the position, and returns the batch that it completes.
+func (l *ledger) judge(p *piece) (Batch, verdict) {
+	if p.opening != l.opening || p.number != l.number+1 || p.piece != uint64(len(l.staged)) {
+		return Batch{}, void
+	}
+	effects := p.effects
+	if p.pieces > 1 {
+		if l.staged = append(l.staged, effects); uint64(len(l.staged)) < p.pieces {
+			return Batch{}, staged
+		}
+		effects = slices.Concat(l.staged...)
+	}
+	l.number, l.clockMillis, l.staged = p.number, max(l.clockMillis, p.clockMillis), nil
+	return Batch{Effects: effects, Index: l.index, ClockMillis: l.clockMillis, Origin: p.origin}, taken
+}

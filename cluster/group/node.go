@@ -1,0 +1,60 @@
+package group
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"log/slog"
+	"sync"
+	"time"
+)
+
+// A Network brings a request to the Handle of another node, and its answer back. It may lose, delay and
+// repeat requests, and does not change them. Others do not wait behind those that are bulk. Safe for
+// concurrent use.
+type Network interface {
+	Call(ctx context.Context, to string, bulk bool, request []byte) (answer []byte, err error)
+}
+
+// NodeOptions describe a node.
+type NodeOptions struct {
+	// ID names the node together with its files: one that has lost them must take another.
+	ID      string
+	Network Network
+	// Timeout is how long a leader may be silent before another is elected; default 300 ms. Leases rely on
+	// its being the same on all nodes.
+	Timeout time.Duration
+	Logger  *slog.Logger
+}
+
+// A Node is what the replicas of one process share. Safe for concurrent use.
+type Node struct {
+	o        NodeOptions
+	replicas sync.Map // *Replica by the number of its group
+	// One replica at a time takes a snapshot, and one is rebuilt.
+	snapshotting, rebuilding turn
+}
+
+// NewNode makes a node without replicas.
+func NewNode(o NodeOptions) *Node {
+	o.Timeout = cmp.Or(o.Timeout, 300*time.Millisecond)
+	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
+	return &Node{o: o, snapshotting: newTurn(), rebuilding: newTurn()}
+}
+
+// Handle answers a request of another node, and keeps its bytes.
+func (n *Node) Handle(ctx context.Context, from string, bytes []byte) ([]byte, error) {
+	q, err := decodeRequest(bytes)
+	if err != nil {
+		return nil, err
+	}
+	r, ok := n.replicas.Load(q.group)
+	if !ok {
+		return nil, fmt.Errorf("node %s has no replica of group %d", n.o.ID, q.group)
+	}
+	a, err := r.(*Replica).receive(ctx, from, &q)
+	if err != nil {
+		return nil, err
+	}
+	return a.encode(), nil
+}

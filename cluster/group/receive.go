@@ -1,0 +1,128 @@
+package group
+
+import (
+	"context"
+	"time"
+
+	"github.com/hashicorp/raft"
+)
+
+// receive answers a request.
+func (r *Replica) receive(ctx context.Context, from string, q *request) (a answer, err error) {
+	in := r.instance.Load()
+	if in == nil {
+		return a, errNotRunning
+	}
+	if q.kind == kindFetch {
+		return in.servePart(from, q)
+	}
+	if r.storage.slow() {
+		return a, errSlowDisk // or requests would pile up
+	}
+	select {
+	case in.receiving <- struct{}{}:
+		defer in.receiving.giveBack()
+	case <-ctx.Done():
+		return a, ctx.Err()
+	case <-in.ctx.Done():
+		return a, errNotRunning
+	}
+	header := raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(from), Addr: []byte(from)}
+	switch q.kind {
+	case kindAppend:
+		a, err = in.receiveAppend(header, q)
+	case kindInvite:
+		err = in.receiveInvite(header, q)
+	case kindInquire:
+		a.term, a.yes = in.leading()
+		a.last = r.storage.last()
+	default:
+		a, err = in.receiveVote(header, q)
+	}
+	if !in.current() {
+		return a, errNotRunning // what it would promise may not be stored
+	}
+	a.applied, a.ready = r.applied.Load(), !r.loading.Load() && in.mayVoteFor(mark{})
+	return a, err
+}
+
+// pass hands a request to Raft's main loop, and returns the response.
+func pass[Response any](in *instance, command any) (none Response, err error) {
+	done := make(chan raft.RPCResponse, 1)
+	select {
+	case in.inbox <- raft.RPC{Command: command, RespChan: done}:
+	case <-in.ctx.Done():
+		return none, errNotRunning
+	}
+	result := <-done
+	if result.Error != nil {
+		return none, result.Error
+	}
+	return *result.Response.(*Response), nil
+}
+
+func (in *instance) receiveAppend(header raft.RPCHeader, q *request) (answer, error) {
+	if q.term >= in.raft.CurrentTerm() && !q.skipUpTo(in.snapshot.Load().mark) {
+		in.stop(errDiverged)
+		return answer{}, errDiverged
+	}
+	// Raft would commit up to the end of its log, where entries of a former leader may be left.
+	committed := min(q.committed, q.end())
+	resp, err := pass[raft.AppendEntriesResponse](in, &raft.AppendEntriesRequest{
+		RPCHeader: header, Term: q.term, PrevLogEntry: q.at.index, PrevLogTerm: q.at.term, Entries: q.entries, LeaderCommitIndex: committed,
+	})
+	if resp.Success && q.committed > 0 {
+		in.freshness.hear(q.committed)
+		in.commit(committed) // Raft does not tell of empty entries
+	} else if !resp.Success && q.offers && resp.Term == q.term {
+		select {
+		case in.offered <- offered{string(header.ID), q.at}:
+		default: // it is repeated
+		}
+	}
+	return answer{term: resp.Term, yes: resp.Success, last: mark{index: resp.LastLog}}, err
+}
+
+// skipUpTo leaves out the entries that a snapshot holds: Raft would look for them in the log, and refuse them
+// for ever. False says that the leader has another entry there.
+func (q *request) skipUpTo(snapshot mark) bool {
+	switch {
+	case q.end() < snapshot.index:
+		q.at, q.entries = mark{}, nil
+	case q.at.index < snapshot.index:
+		n := snapshot.index - q.at.index
+		q.at, q.entries = mark{snapshot.index, q.entries[n-1].Term}, q.entries[n:]
+	}
+	return q.at.index != snapshot.index || q.at == snapshot
+}
+
+// mayVoteFor says whether a candidate whose log ends so is considered. A new instance does not know whom the
+// one before it has given a lease.
+func (in *instance) mayVoteFor(last mark) bool {
+	return time.Since(in.started) >= in.timeout && in.admission.allows(last)
+}
+
+func (in *instance) receiveVote(header raft.RPCHeader, q *request) (answer, error) {
+	if !in.mayVoteFor(q.at) {
+		return answer{}, errNoVote
+	}
+	if q.kind == kindPreVote {
+		resp, err := pass[raft.RequestPreVoteResponse](in, &raft.RequestPreVoteRequest{
+			RPCHeader: header, Term: q.term, LastLogIndex: q.at.index, LastLogTerm: q.at.term,
+		})
+		return answer{term: resp.Term, yes: resp.Granted}, err
+	}
+	resp, err := pass[raft.RequestVoteResponse](in, &raft.RequestVoteRequest{
+		RPCHeader: header, Term: q.term, LastLogIndex: q.at.index, LastLogTerm: q.at.term, LeadershipTransfer: q.kind == kindInvitedVote,
+	})
+	return answer{term: resp.Term, yes: resp.Granted}, err
+}
+
+func (in *instance) receiveInvite(header raft.RPCHeader, q *request) error {
+	if q.term != in.raft.CurrentTerm() || !in.mayVoteFor(mark{}) || roleIn(in.latestMembers(), in.id) != Voter {
+		return errNoVote
+	}
+	in.invitedTo.Store(q.term + 1)
+	_, err := pass[raft.TimeoutNowResponse](in, &raft.TimeoutNowRequest{RPCHeader: header})
+	return err
+}

@@ -1,0 +1,126 @@
+package group
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"sync"
+	"sync/atomic"
+	"time"
+)
+
+// Options describe a replica.
+type Options struct {
+	Group uint16
+	Log   Log
+	State State
+	// Founders are the first voters of a new group, the same for each of them. A replica without founders
+	// and with an empty log waits to be added.
+	Founders []string
+	// Lax says whether an entry is acknowledged when the kernel has it; nil for never. Otherwise the medium
+	// has it.
+	Lax func() bool
+	// SnapshotBytes is by how much the log grows between two snapshots, unless the last one was larger;
+	// default 64 MiB. A quarter of it is kept behind a snapshot, for followers.
+	SnapshotBytes int64
+}
+
+var (
+	// ErrClosed is why a replica has stopped that was closed.
+	ErrClosed = errors.New("the replica is closed")
+	// ErrNotLeader says that the replica does not lead, or has ceased to while it was at work.
+	ErrNotLeader = errors.New("the replica does not lead its group")
+)
+
+// A Replica is one node's part in a group. Safe for concurrent use.
+type Replica struct {
+	o       Options
+	node    *Node
+	id      string
+	timeout time.Duration
+	logger  *slog.Logger
+
+	// Once ctx has ended, nothing is sent, answered or applied.
+	ctx     context.Context
+	stop    context.CancelCauseFunc
+	running sync.WaitGroup
+
+	storage   *storage
+	admission admission
+	freshness freshness
+	instance  atomic.Pointer[instance] // nil between two
+	committed atomic.Uint64
+	snapshot  atomic.Pointer[position] // of the newest one
+
+	// What the applier shows.
+	applied    atomic.Uint64
+	members    atomic.Pointer[[]Member] // as of applied
+	leadership atomic.Pointer[Leadership]
+	loading    atomic.Bool // the state has not caught up with a leader since it was loaded
+	rebuilds   atomic.Uint64
+
+	// What it is told.
+	claim          atomic.Pointer[claim] // of the opening that is to make it lead
+	transferring   atomic.Bool
+	snapshotWanted atomic.Pointer[snapshotRequest]
+	offered        chan offered
+
+	wakeApplier, wakeProposer, reopen bell
+	// changed tells of what Changed promises; progressed of roles, indexes and contacts.
+	changed, progressed signal
+}
+
+// Start starts the node's replica of a group. Its state is loaded in the background.
+func (n *Node) Start(o Options) (*Replica, error) {
+	o.SnapshotBytes = cmp.Or(o.SnapshotBytes, 64<<20)
+	r := &Replica{
+		o: o, node: n, id: n.o.ID, timeout: n.o.Timeout, logger: n.o.Logger.With("group", o.Group),
+		offered: make(chan offered, 1), wakeApplier: newBell(), wakeProposer: newBell(), reopen: newBell(),
+	}
+	r.ctx, r.stop = context.WithCancelCause(context.Background())
+	r.loading.Store(true)
+	r.members.Store(new([]Member))
+	if _, has := n.replicas.LoadOrStore(o.Group, r); has {
+		return nil, fmt.Errorf("start group %d: it is running", o.Group)
+	}
+	if err := r.start(); err != nil {
+		r.Close()
+		return nil, fmt.Errorf("start group %d: %w", o.Group, err)
+	}
+	return r, nil
+}
+
+func (r *Replica) start() (err error) {
+	if r.storage, err = openStorage(r); err != nil {
+		return err
+	}
+	r.admission.barred.Store(r.o.Log.Lapsed())
+	in, err := r.openInstance()
+	if err != nil {
+		return err
+	}
+	r.running.Go(func() { r.stop(r.runInstances(in)) })
+	r.running.Go(func() { (&applier{Replica: r}).run() })
+	r.running.Go(r.seekAdmission)
+	return nil
+}
+
+// Close stops the replica, and returns when it uses its log and its state no more. A leader that is to
+// leave without a pause calls Transfer before.
+func (r *Replica) Close() {
+	r.stop(ErrClosed)
+	r.running.Wait()
+	r.node.replicas.CompareAndDelete(r.o.Group, r)
+}
+
+// Stopped is closed when the replica has stopped, which it also does for a log or a state that fails.
+func (r *Replica) Stopped() <-chan struct{} { return r.ctx.Done() }
+
+// Err is why it has stopped, nil while it runs.
+func (r *Replica) Err() error { return context.Cause(r.ctx) }
+
+// Changed returns a channel that is closed when Leader, Leadership.Outcome or Leadership.Full may answer
+// otherwise.
+func (r *Replica) Changed() <-chan struct{} { return r.changed.next() }

@@ -1,0 +1,95 @@
+package group
+
+import (
+	"context"
+	"sync"
+	"time"
+)
+
+// A bell wakes one goroutine, once however often it was rung meanwhile.
+type bell chan struct{}
+
+func newBell() bell { return make(bell, 1) }
+
+func (b bell) ring() {
+	select {
+	case b <- struct{}{}:
+	default:
+	}
+}
+
+// A turn is a lock for which one can stop waiting.
+type turn chan struct{}
+
+func newTurn() turn { return make(turn, 1) }
+
+func (t turn) take(ctx context.Context) error {
+	select {
+	case t <- struct{}{}:
+		return nil
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+}
+
+func (t turn) tryTake() bool {
+	select {
+	case t <- struct{}{}:
+		return true
+	default:
+		return false
+	}
+}
+
+func (t turn) giveBack() { <-t }
+
+// A signal wakes all who wait for it. Safe for concurrent use.
+type signal struct {
+	mu     sync.Mutex
+	raised chan struct{} // nil while nobody waits
+}
+
+func (s *signal) next() <-chan struct{} {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.raised == nil {
+		s.raised = make(chan struct{})
+	}
+	return s.raised
+}
+
+func (s *signal) raise() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.raised != nil {
+		close(s.raised)
+		s.raised = nil
+	}
+}
+
+// await returns when something is so that a signal tells of, or else why ctx or the replica has ended.
+func (r *Replica) await(ctx context.Context, s *signal, done func() bool) error {
+	for {
+		raised := s.next()
+		if done() {
+			return nil
+		}
+		select {
+		case <-raised:
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		case <-r.ctx.Done():
+			return r.Err()
+		}
+	}
+}
+
+// pause says whether d has passed before ctx has ended.
+func pause(ctx context.Context, d time.Duration) bool {
+	select {
+	case <-time.After(d):
+		return true
+	case <-ctx.Done():
+		return false
+	}
+}
