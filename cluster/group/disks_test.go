@@ -43,6 +43,24 @@ func TestPowerLossThenLeaderDies(t *testing.T) {
 	})
 }
 
+func TestDeposedLeaderAdmitsNobody(t *testing.T) {
+	simulateThree(t, setup{lax: true}, func(w *world, a, b, c *machine) {
+		w.isolate(a)
+		w.write(w.leader(b, c), "second")
+		b.losePower(nil)
+		was := a.status()
+		w.follow(func(_, to *machine, q group.Request) fate {
+			if to == a && q.Kind == "inquire" {
+				return fate{answer: group.AnswerOfLeader(was.Term, was.Last)}
+			}
+			return fate{lost: true}
+		})
+		b.start()
+		time.Sleep(5 * time.Second)
+		w.check(b.status().Barred, "it is admitted")
+	})
+}
+
 func TestOperatorGivesUpAVoter(t *testing.T) {
 	simulateThree(t, setup{lax: true}, func(w *world, a, b, c *machine) {
 		w.must(a.replica().Snapshot(w.t.Context()))

@@ -26,6 +26,10 @@ func (r Request) Encode() []byte {
 	return q.encode()
 }
 
+func AnswerOfLeader(term, last uint64) []byte {
+	return (&answer{term: term, yes: true, last: mark{last, term}}).encode()
+}
+
 func IsYes(p []byte) bool {
 	a, _ := decodeAnswer(p)
 	return a.yes

@@ -47,6 +47,7 @@ type fate struct {
 	lost, answerLost   bool
 	delay, answerDelay time.Duration
 	again              time.Duration // after which it arrives once more, unless 0
+	answer             []byte        // in place of the machine's own
 }
 
 type machine struct {
@@ -227,6 +228,9 @@ func (l watchedLog) SaveSnapshot(write func(io.Writer) ([]byte, error)) error {
 func (m *machine) Call(ctx context.Context, id string, _ bool, request []byte) ([]byte, error) {
 	to, done := m.w.machines[id[0]-'a'], make(chan struct{})
 	f := (*m.w.rule.Load())(m, to, group.Peek(request))
+	if f.answer != nil {
+		return f.answer, nil
+	}
 	var answer []byte
 	var err error
 	if f.again > 0 {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"runtime"
 	"sync"
 	"time"
 
@@ -169,6 +170,7 @@ func (s *Store) sync() error {
 		}
 		s.syncOver, s.syncBegan = make(chan struct{}), time.Now()
 		s.mu.Unlock()
+		runtime.Gosched() // on one processor no other group would get to join: BenchmarkWrites of cluster/group
 		_ = s.fail(s.wal.Sync())
 		s.mu.Lock()
 		close(s.syncOver)
