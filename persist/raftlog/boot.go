@@ -2,17 +2,20 @@ package raftlog
 
 import (
 	"errors"
+	"fmt"
 	"io/fs"
+	"strconv"
+	"strings"
 
 	"hyperkv/persist/disk"
 )
 
 // What was written and not synced survives the process, but not the machine, and the log does not show
-// that its end is missing. So a file says how it was left:
+// that its end is missing. So a file says up to which LSN it was durable, and how it was left:
 //
-//	closed        all was synced
-//	open BOOT     nothing is lost if the machine has not started since
-//	(no file)     a sync has failed, or the store is new
+//	LSN closed      all was synced
+//	LSN open BOOT   nothing is lost if Options.Boot is still the same
+//	(no file)       a sync has failed, or the store is new
 const (
 	bootFile     = "boot"
 	bootClosed   = "closed"
@@ -20,18 +23,27 @@ const (
 	bootBytesMax = 1 << 10
 )
 
-// readBoot says whether the store is known to have been opened before, and to have lost nothing since.
-func (s *Store) readBoot() (begun, intact bool, err error) {
+// An ending is what is known of how the store was left.
+type ending struct {
+	begun   bool
+	intact  bool   // nothing that was written is lost
+	durable uint64 // an LSN that the log has reached
+}
+
+func (s *Store) readBoot() (ending, error) {
 	text, err := disk.ReadStart(s.o.Disk, s.path(bootFile), bootBytesMax)
 	if errors.Is(err, fs.ErrNotExist) {
-		return false, false, nil
+		return ending{}, nil
 	}
-	return true, string(text) == bootClosed || s.o.Boot != "" && string(text) == bootPrefix+s.o.Boot, err
+	lsn, how, _ := strings.Cut(string(text), " ")
+	durable, bad := strconv.ParseUint(lsn, 10, 64)
+	return ending{true, bad == nil && (how == bootClosed || s.o.Boot != "" && how == bootPrefix+s.o.Boot), durable}, err
 }
 
-func (s *Store) writeBoot(text string) error {
-	return disk.Replace(s.o.Disk, s.path(bootFile), []byte(text))
+func (s *Store) writeBoot(how string) error {
+	return disk.Replace(s.o.Disk, s.path(bootFile), fmt.Appendf(nil, "%d %s", s.wal.Durable(), how))
 }
 
-// forgetBoot needs no sync: after a loss of power the file would name another boot.
+// forgetBoot needs no sync: after a loss of power the file would name another boot, and so it does where the
+// disk refuses this until it is mounted again.
 func (s *Store) forgetBoot() { _ = s.o.Disk.Remove(s.path(bootFile)) }

@@ -18,8 +18,8 @@ type Options struct {
 	Disk     disk.Disk
 	Dir      string
 	Identity uint64 // of the data directory: files of others are refused
-	// Boot is a name that changes whenever the machine starts. Without one, every end but Close counts
-	// as a loss of power.
+	// Boot is a name that changes whenever the machine starts, and whenever Dir's file system is mounted.
+	// Without one, every end but Close counts as a loss of power.
 	Boot         string
 	SegmentBytes int // default 64 MiB, at most 1 GiB
 }
@@ -66,7 +66,7 @@ func Open(o Options) (*Store, error) {
 }
 
 func (s *Store) recover() error {
-	begun, intact, err := s.readBoot()
+	left, err := s.readBoot()
 	if err != nil {
 		return err
 	}
@@ -74,7 +74,7 @@ func (s *Store) recover() error {
 	groups := map[uint16]*replayed{}
 	var found wal.Recovery
 	s.wal, found, err = wal.Open(wal.Options{
-		Disk: s.o.Disk, Dir: s.o.Dir, Identity: s.o.Identity, SegmentBytes: s.o.SegmentBytes, Begun: begun,
+		Disk: s.o.Disk, Dir: s.o.Dir, Identity: s.o.Identity, SegmentBytes: s.o.SegmentBytes, Begun: left.begun, Durable: left.durable,
 		Found: func(p wal.Place) { at = p },
 	}, false, func(r wal.Record) error {
 		if groups[r.Group] == nil {
@@ -83,7 +83,7 @@ func (s *Store) recover() error {
 		return groups[r.Group].take(r, at)
 	})
 	if found.WriteFailed {
-		intact = false
+		left.intact = false
 		s.forgetBoot()
 	}
 	if err != nil {
@@ -94,7 +94,7 @@ func (s *Store) recover() error {
 			return err
 		}
 		_ = s.o.Disk.Remove(r.log.snapshotPath() + unfinished) // if there is one
-		if !intact {
+		if !left.intact {
 			r.log.lapsed = true
 			r.log.recordHead()
 		}

@@ -281,6 +281,16 @@ func TestDamageIsNamed(t *testing.T) {
 	wantError(t, err, "entry 1 of group 0 is missing")
 }
 
+func TestMissingEndIsRefused(t *testing.T) {
+	d := frail.New()
+	s := open(t, d, "a")
+	must(t, errors.Join(s.Log(0).Append(1, make([]byte, 3000), make([]byte, 3000)), s.Close()))
+	names, _ := d.List("raft")
+	must(t, d.Remove("raft/"+slices.Max(names)))
+	_, err := raftlog.Open(options(d, "a"))
+	wantError(t, err, "was durable")
+}
+
 func save(l *raftlog.Log, label string, body []byte, failure error) error {
 	return l.SaveSnapshot(func(w io.Writer) ([]byte, error) {
 		_, err := w.Write(body)
