@@ -72,6 +72,10 @@ func (n *Network) link(to lane) *link {
 			n.mu.Lock()
 			defer n.mu.Unlock()
 			delete(n.links, to)
+			// Bulk calls are patient, and would find out much later.
+			if bulk := n.links[lane{to.to, true}]; bulk != nil && context.Cause(l.ctx) == errSilent {
+				bulk.fail(errSilent)
+			}
 		})
 	}
 	return n.links[to]

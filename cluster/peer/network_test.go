@@ -185,6 +185,19 @@ func TestSilentConnectionIsReplaced(t *testing.T) {
 	})
 }
 
+func TestSilenceEndsBulkCallsToo(t *testing.T) {
+	withNodes(t, func(t *testing.T, a *peer.Network, _ *pipes) {
+		go func() {
+			for range 3 {
+				expect(t, a, "b", false, "hang", "deadline exceeded")
+			}
+		}()
+		if _, err := a.Call(t.Context(), "b", true, []byte("hang")); !strings.Contains(fmt.Sprint(err), "no answer for 1s") {
+			t.Errorf("it ends with %v", err)
+		}
+	})
+}
+
 func TestGarbledRequestIsNotHandled(t *testing.T) {
 	for at := range 17 + len("hello") {
 		withNodes(t, func(t *testing.T, a *peer.Network, ln *pipes) {
