@@ -38,7 +38,8 @@ func (r *Replica) seekAdmission() {
 	r.logger.Warn("the log may have lost its end; no vote until a leader or all voters have answered")
 	for !a.allows(r.storage.last()) && !a.waived.Load() {
 		if in := r.instance.Load(); in != nil {
-			if floor := in.findFloor(); floor != nil {
+			// Any floor will do, and a busy leader's newest is never reached.
+			if floor, old := in.findFloor(), a.floor.Load(); floor != nil && (old == nil || floor.before(*old)) {
 				a.floor.Store(floor)
 			}
 		}

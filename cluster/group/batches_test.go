@@ -193,3 +193,33 @@ func TestLeaderWithoutStateHandsOver(t *testing.T) {
 		w.agree("first second third", w.leader(c))
 	})
 }
+
+func TestGroupsCatchUpOverOneSlowLink(t *testing.T) {
+	simulateThree(t, setup{groups: 12}, func(w *world, a, b, c *machine) {
+		b.kill()
+		time.Sleep(10 * time.Second)
+		for _, r := range c.process.Load().replicas {
+			_ = r.Transfer(w.t.Context(), a.id) // if it leads
+		}
+		time.Sleep(timeout)
+		for _, l := range a.process.Load().lists {
+			w.expect(l.write(strings.Repeat("x", 250_000)), group.Kept, timeout)
+		}
+		var mu sync.Mutex
+		free, carried := time.Now(), 0
+		w.follow(func(_, to *machine, q group.Request) fate {
+			if to != b || q.Bytes < 250_000 {
+				return fate{}
+			}
+			mu.Lock()
+			defer mu.Unlock()
+			free, carried = time.Now().Add(max(time.Until(free), 0)+200*time.Millisecond), carried+1
+			return fate{delay: time.Until(free)}
+		})
+		b.start()
+		time.Sleep(10 * time.Second)
+		mu.Lock()
+		defer mu.Unlock()
+		w.check(carried == 12, "%d long requests were carried", carried)
+	})
+}

@@ -57,6 +57,9 @@ func (c *contacts) of(id string) follower {
 // append sends entries or a heartbeat, and notes what the answer proves.
 func (c *contacts) append(to string, q *request) (answer, error) {
 	sent, question := time.Now(), c.asked.Load()
+	if c.in.current() && q.end() > 0 {
+		q.committed = c.in.raft.CommitIndex() // of now, also when it is repeated: it tells how stale the follower is
+	}
 	// Raft's senders outlive their term, and would pass on what the next leader has put into the log.
 	if !c.leads() {
 		return answer{}, ErrNotLeader

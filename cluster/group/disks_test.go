@@ -3,7 +3,6 @@ package group_test
 import (
 	"errors"
 	"fmt"
-	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -106,7 +105,7 @@ func TestLearnerAheadOfAllVotersStops(t *testing.T) {
 		for _, m := range w.machines[:3] {
 			m.start()
 		}
-		w.await("it stops", func() bool { return strings.Contains(fmt.Sprint(d.replica().Err()), "has lost entries") })
+		w.awaitStop(d, "has lost entries")
 	})
 }
 
@@ -176,5 +175,39 @@ func TestFollowerWithFullDisk(t *testing.T) {
 		w.check(errors.Is(b.replica().Err(), errDisk), "it has stopped with %v", b.replica().Err())
 		c.start()
 		w.expect(r, group.Kept, 10*time.Second)
+	})
+}
+
+func TestSnapshotAheadOfTheLeaderStops(t *testing.T) {
+	simulate(t, setup{voters: 1, spares: 1, lax: true}, func(w *world) {
+		a, d := w.leader(), w.machines[1]
+		w.must(a.replica().SetRole(w.t.Context(), d.id, group.Learner))
+		justAfterASync()
+		w.write(a, numbered("old", 30)...)
+		w.agree(a.list().String())
+		w.must(d.replica().Snapshot(w.t.Context()))
+		a.losePower(nil)
+		a.start()
+		w.write(w.leader(a), "new")
+		w.awaitStop(d, "has lost entries")
+	})
+}
+
+func TestLaggingFollowerIsAdmitted(t *testing.T) {
+	simulateThree(t, setup{lax: true}, func(w *world, a, b, _ *machine) {
+		b.losePower(nil)
+		w.write(a, "second")
+		w.follow(func(_, to *machine, q group.Request) fate {
+			if to == b && q.Entries > 0 {
+				return fate{delay: 200 * latency}
+			}
+			return fate{}
+		})
+		b.start()
+		for i := range 200 {
+			w.write(a, fmt.Sprint(i))
+			time.Sleep(20 * latency)
+		}
+		w.check(!b.status().Barred, "barred while writes go on")
 	})
 }

@@ -2,19 +2,19 @@ package group
 
 // A Request is what tests see of one, and how they make one.
 type Request struct {
-	Group           uint16
-	Kind            string
-	Term            uint64
-	Index, AtTerm   uint64
-	Committed       uint64
-	Entries, Offset int
+	Group          uint16
+	Kind           string
+	Term           uint64
+	Index, AtTerm  uint64
+	Committed      uint64
+	Entries, Bytes int
 }
 
 var kindNames = []string{"append", "prevote", "vote", "invited vote", "invite", "inquire", "fetch"}
 
 func Peek(p []byte) Request {
 	q, _ := decodeRequest(p)
-	return Request{q.group, kindNames[q.kind], q.term, q.at.index, q.at.term, q.committed, len(q.entries), int(q.offset)}
+	return Request{q.group, kindNames[q.kind], q.term, q.at.index, q.at.term, q.committed, len(q.entries), len(p)}
 }
 
 // Encode leaves out entries.

@@ -24,8 +24,9 @@ type instance struct {
 	started time.Time
 
 	inbox       chan raft.RPC
-	receiving   turn          // held from checking a request until Raft has answered it
-	invitedTo   atomic.Uint64 // the term for which its leader has let it stand
+	receiving   turn                      // held from checking a request until Raft has answered it
+	invitedTo   atomic.Uint64             // the term for which its leader has let it stand
+	followedAt  atomic.Pointer[time.Time] // when it may last have given a lease
 	roleChanged chan raft.Observation
 
 	contacts atomic.Pointer[contacts] // of the last term that it has led

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -22,7 +23,7 @@ type NodeOptions struct {
 	ID      string
 	Network Network
 	// Timeout is how long a leader may be silent before another is elected; default 300 ms. Leases rely on
-	// its being the same on all nodes.
+	// its being the same on all nodes. A vote takes two syncs, so nobody is elected where one takes half of it.
 	Timeout time.Duration
 	Logger  *slog.Logger
 }
@@ -31,6 +32,7 @@ type NodeOptions struct {
 type Node struct {
 	o        NodeOptions
 	replicas sync.Map // *Replica by the number of its group
+	underWay sync.Map // *atomic.Int64 by node: bytes of calls that have not returned
 	// One replica at a time takes a snapshot, and one is rebuilt.
 	snapshotting, rebuilding turn
 }
@@ -40,6 +42,14 @@ func NewNode(o NodeOptions) *Node {
 	o.Timeout = cmp.Or(o.Timeout, 300*time.Millisecond)
 	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
 	return &Node{o: o, snapshotting: newTurn(), rebuilding: newTurn()}
+}
+
+func (n *Node) bytesUnderWay(to string) *atomic.Int64 {
+	bytes, known := n.underWay.Load(to)
+	if !known {
+		bytes, _ = n.underWay.LoadOrStore(to, new(atomic.Int64))
+	}
+	return bytes.(*atomic.Int64)
 }
 
 // Handle answers a request of another node, and keeps its bytes.

@@ -17,6 +17,8 @@ import (
 
 const (
 	partBytes = 1 << 20
+	// partAttempts is how often a part is asked for before the snapshot is given up.
+	partAttempts = 4
 	// offerPatience is for how long the log is kept for a follower that fetches nothing.
 	offerPatience = time.Minute
 )
@@ -30,6 +32,7 @@ type offer struct {
 
 	mu     sync.Mutex // guards what follows, and reading
 	offset uint64
+	last   *answer // with the part before offset, which may be asked for again
 	ends   time.Time
 }
 
@@ -70,6 +73,9 @@ func (in *instance) servePart(to string, q *request) (answer, error) {
 	}
 	o.mu.Lock()
 	defer o.mu.Unlock()
+	if o.last != nil && q.offset+uint64(len(o.last.part)) == o.offset {
+		return *o.last, nil
+	}
 	if o.ends.IsZero() || q.offset != o.offset {
 		o.ends = time.Time{} // it begins again, with the next offer
 		return answer{}, errNotOffered
@@ -77,10 +83,14 @@ func (in *instance) servePart(to string, q *request) (answer, error) {
 	var part bytes.Buffer
 	n, err := io.CopyN(&part, o, partBytes)
 	o.offset, o.ends = o.offset+uint64(n), time.Now().Add(offerPatience)
-	if err == io.EOF {
-		return answer{part: part.Bytes(), label: o.at.encode()}, nil
+	if err != nil && err != io.EOF {
+		o.last = nil
+		return answer{}, in.stopFor(err)
 	}
-	return answer{part: part.Bytes()}, in.stopFor(err)
+	if o.last = (&answer{part: part.Bytes()}); err == io.EOF {
+		o.last.label = o.at.encode()
+	}
+	return *o.last, nil
 }
 
 // offered is an offer as a follower sees it.
@@ -107,7 +117,11 @@ func (a *applier) beginFetch(o offered) {
 
 func (in *instance) fetch(ctx context.Context, o offered, body io.Writer) (label []byte, err error) {
 	for offset := uint64(0); len(label) == 0; {
-		a, err := in.call(ctx, o.by, &request{kind: kindFetch, at: o.at, offset: offset})
+		q := &request{kind: kindFetch, at: o.at, offset: offset}
+		a, err := in.call(ctx, o.by, q)
+		for attempts := 1; err != nil && attempts < partAttempts && pause(ctx, in.timeout/2); attempts++ {
+			a, err = in.call(ctx, o.by, q)
+		}
 		if err == nil {
 			_, err = body.Write(a.part)
 		}

@@ -1,6 +1,7 @@
 package group_test
 
 import (
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -89,5 +90,48 @@ func TestHeartbeatOfNewTermDuringDispatch(t *testing.T) {
 		time.Sleep(timeout / 4)
 		w.check(a.status().Term == term, "the term has changed under an append")
 		w.await("the new term", func() bool { return a.status().Term > term })
+	})
+}
+
+// b is invited, and c wins that term. b accepts c's requests as a candidate, and its timer ends inside c's lease.
+// Raft's timers decide whether it comes to that.
+func TestInvitedCandidateKeepsTheLease(t *testing.T) {
+	for try := 0; try < 100 && !t.Failed(); try++ {
+		simulateThree(t, setup{}, func(w *world, a, b, c *machine) {
+			var invited, again atomic.Bool
+			w.follow(func(from, to *machine, q group.Request) fate {
+				if q.Kind == "invite" {
+					invited.Store(true)
+				}
+				if from == b && q.Kind == "prevote" {
+					again.Store(true)
+				}
+				return fate{lost: invited.Load() && (q.Kind == "invited vote" || from == a && (to == c || q.Kind == "prevote") ||
+					from == c && to == a && q.Kind == "append" || again.Load() && (from == c || to == c))}
+			})
+			_ = a.replica().Transfer(w.t.Context(), b.id)
+			for i := 0; i < 1000 && !b.list().leads(); i++ {
+				time.Sleep(latency)
+			}
+			if !b.list().leads() {
+				return
+			}
+			w.write(b, "second")
+			r := c.list().read(group.ReadLinearizable)
+			w.check(r.leadership == nil || r.within(0) != group.Kept, "try %d: a linearizable read shows %q after second was acknowledged", try, r.words)
+		})
+	}
+}
+
+func TestFollowerIsStaleWhileItCatchesUp(t *testing.T) {
+	simulateThree(t, setup{}, func(w *world, a, b, _ *machine) {
+		w.isolate(b)
+		time.Sleep(time.Second)
+		w.write(a, numbered("w", 1000)...)
+		time.Sleep(time.Minute)
+		w.heal()
+		w.await("it serves", func() bool { return b.replica().ServesStale(time.Second) })
+		words, _ := b.list().readStale(b.replica())
+		w.check(len(words) == 1001, "at most 1 s stale, with %d of 1001 words that are a minute old", len(words))
 	})
 }

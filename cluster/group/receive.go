@@ -62,9 +62,11 @@ func pass[Response any](in *instance, command any) (none Response, err error) {
 }
 
 func (in *instance) receiveAppend(header raft.RPCHeader, q *request) (answer, error) {
-	if q.term >= in.raft.CurrentTerm() && !q.skipUpTo(in.snapshot.Load().mark) {
-		in.stop(errDiverged)
-		return answer{}, errDiverged
+	if q.term >= in.raft.CurrentTerm() {
+		in.followedAt.Store(new(time.Now()))
+		if !q.skipUpTo(in.snapshot.Load().mark) || q.offers && in.contradicts(q.at) {
+			return answer{}, in.stopFor(errDiverged)
+		}
 	}
 	// Raft would commit up to the end of its log, where entries of a former leader may be left.
 	committed := min(q.committed, q.end())
@@ -83,11 +85,20 @@ func (in *instance) receiveAppend(header raft.RPCHeader, q *request) (answer, er
 	return answer{term: resp.Term, yes: resp.Success, last: mark{index: resp.LastLog}}, err
 }
 
+// contradicts says that another entry was committed at the index.
+func (in *instance) contradicts(at mark) bool {
+	e := in.storage.entry(at.index)
+	return e != nil && e.Term != at.term && at.index <= in.committed.Load()
+}
+
 // skipUpTo leaves out the entries that a snapshot holds: Raft would look for them in the log, and refuse them
-// for ever. False says that the leader has another entry there.
+// for ever. False says that the leader has other entries there.
 func (q *request) skipUpTo(snapshot mark) bool {
 	switch {
 	case q.end() < snapshot.index:
+		if n := len(q.entries); q.at.term > snapshot.term || n > 0 && q.entries[n-1].Term > snapshot.term {
+			return false
+		}
 		q.at, q.entries = mark{}, nil
 	case q.at.index < snapshot.index:
 		n := snapshot.index - q.at.index
@@ -105,6 +116,13 @@ func (in *instance) mayVoteFor(last mark) bool {
 func (in *instance) receiveVote(header raft.RPCHeader, q *request) (answer, error) {
 	if !in.mayVoteFor(q.at) {
 		return answer{}, errNoVote
+	}
+	// Raft refuses a candidate whose ID is not among its voters, though it may be the one that is behind: a majority
+	// could then elect nobody. It uses the ID for nothing else, and gives its vote to the address.
+	for _, m := range in.latestMembers() {
+		if m.Voter {
+			header.ID = []byte(m.ID)
+		}
 	}
 	if q.kind == kindPreVote {
 		resp, err := pass[raft.RequestPreVoteResponse](in, &raft.RequestPreVoteRequest{

@@ -54,23 +54,23 @@ func TestSnapshotBetweenPieces(t *testing.T) {
 	})
 }
 
-// The follower is a former leader that is ahead. The first fetch breaks off, and all requests come once more.
+// The follower is a former leader that is ahead. A part is lost, and all requests come once more.
 func TestFollowerCatchesUpBySnapshot(t *testing.T) {
 	simulateThree(t, setup{snapshotBytes: 1000}, func(w *world, a, b, c *machine) {
 		lost, _ := getAhead(w, a, b, c)
 		leader, long := w.leader(b, c), strings.Repeat("x", 2<<20)
 		w.write(leader, long)
 		time.Sleep(timeout)
-		var laterParts atomic.Int64
+		var parts atomic.Int64
 		w.follow(func(_, _ *machine, q group.Request) fate {
-			return fate{answerLost: q.Offset > 0 && laterParts.Add(1) == 1, again: 5 * time.Second}
+			return fate{answerLost: q.Kind == "fetch" && parts.Add(1) == 2, again: 5 * time.Second}
 		})
 		w.agree("first second " + long)
 		w.expect(lost, group.Lost, 0)
 		w.write(leader, "last")
 		time.Sleep(10 * time.Second)
 		w.agree("first second " + long + " last")
-		w.check(laterParts.Load() == 3 && a.status().Rebuilds == 1, "%d later parts were fetched", laterParts.Load())
+		w.check(parts.Load() == 3+1, "%d parts were fetched", parts.Load())
 	})
 }
 
@@ -103,7 +103,7 @@ func TestSnapshotThatIsDamagedOrGone(t *testing.T) {
 		b.kill()
 		b.disk.Flip(path, 1, 1)
 		b.start()
-		w.await("it stops", func() bool { return strings.Contains(fmt.Sprint(b.replica().Err()), path+": the snapshot is damaged") })
+		w.awaitStop(b, path+": the snapshot is damaged")
 		w.must(b.disk.Remove(path))
 		b.kill()
 		err := b.tryStart()

@@ -140,3 +140,18 @@ func TestReplicaMovesToAnotherNode(t *testing.T) {
 		w.agree("first "+strings.Join(numbered("w", 100), " ")+" last", c, d)
 	})
 }
+
+func TestVoteForAMemberThatIsNotKnownYet(t *testing.T) {
+	simulateThree(t, setup{spares: 1}, func(w *world, a, b, c *machine) {
+		d, ctx := w.machines[3], w.t.Context()
+		c.kill()
+		w.must(a.replica().SetRole(ctx, d.id, group.Voter))
+		w.must(a.replica().SetRole(ctx, b.id, group.Absent))
+		b.kill()
+		w.write(a, "second")
+		a.kill()
+		time.Sleep(time.Second)
+		c.start() // c and d are two of a, c, d
+		w.write(w.leader(c, d), "third")
+	})
+}

@@ -12,7 +12,8 @@ import (
 const (
 	// bulkBytes is from which size on a request is bulk.
 	bulkBytes = 16 << 10
-	// A request with data may take so many timeouts, and so long for each byte.
+	// A request with data may take so many timeouts, and so long for each byte that is on its way to the node. If it
+	// were given up while it waits behind others, its repetition would only lengthen the queue.
 	dataTimeouts = 4
 	timePerByte  = time.Microsecond
 	// retriesPerTimeout is how often a follower is tried that does not answer.
@@ -40,7 +41,9 @@ func (in *instance) call(ctx context.Context, to string, q *request) (answer, er
 		size = partBytes
 	}
 	if q.kind == kindFetch || len(q.entries) > 0 {
-		patience = dataTimeouts*in.timeout + time.Duration(size)*timePerByte
+		underWay := in.node.bytesUnderWay(to)
+		defer underWay.Add(-int64(size))
+		patience = dataTimeouts*in.timeout + time.Duration(underWay.Add(int64(size)))*timePerByte
 	}
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
@@ -74,7 +77,7 @@ func (c *contacts) insist(to string, q *request) (answer, error) {
 type transport struct{ *instance }
 
 func (t transport) AppendEntries(id raft.ServerID, _ raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
-	q := &request{kind: kindAppend, term: args.Term, at: mark{args.PrevLogEntry, args.PrevLogTerm}, committed: args.LeaderCommitIndex, entries: args.Entries}
+	q := &request{kind: kindAppend, term: args.Term, at: mark{args.PrevLogEntry, args.PrevLogTerm}, entries: args.Entries}
 	send := (*contacts).insist
 	if q.end() == 0 {
 		send = (*contacts).append
@@ -107,9 +110,11 @@ func (t transport) RequestVote(id raft.ServerID, _ raft.ServerAddress, args *raf
 	return err
 }
 
-// canvass asks for a vote, if the replica may give itself its own.
+// canvass asks for a vote, if the replica may give itself its own. Raft lets an invited candidate accept a leader's
+// requests and stand again all the same, inside the lease that it has given.
 func (t transport) canvass(id raft.ServerID, q *request) (answer, error) {
-	if !t.mayVoteFor(q.at) {
+	followed := t.followedAt.Load()
+	if !t.mayVoteFor(q.at) || q.kind != kindInvitedVote && followed != nil && time.Since(*followed) < t.timeout {
 		return answer{}, errNoVote
 	}
 	return t.call(t.ctx, string(id), q)

@@ -8,6 +8,7 @@ import (
 	"io"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -303,6 +304,11 @@ func (w *world) await(what string, done func() bool) {
 	for start := time.Now(); !done(); time.Sleep(5 * latency) {
 		w.check(time.Since(start) < 30*time.Second, "still not: %s", what)
 	}
+}
+
+func (w *world) awaitStop(m *machine, why string) {
+	w.t.Helper()
+	w.await(m.id+" stops: "+why, func() bool { return strings.Contains(fmt.Sprint(m.replica().Err()), why) })
 }
 
 // leader waits until one of some machines leads, or any.
