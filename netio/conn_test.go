@@ -150,9 +150,12 @@ func TestBigWrite(t *testing.T) {
 // on when the reader does, and the loop's other clients do not notice.
 func TestSlowReaderIsBounded(t *testing.T) {
 	const total, limit, piece = 32 << 20, 2 << 20, 32 << 10
-	var most atomic.Int64
+	var most, framing atomic.Int64
 	backend := &toy{}
 	backend.feed = func(s *toySession, data []byte) {
+		if s.c.TLS() {
+			framing.Store(2 * 22) // a piece is two records
+		}
 		if data[0] == 'p' {
 			s.c.Write([]byte("pong"))
 			return
@@ -197,7 +200,7 @@ func TestSlowReaderIsBounded(t *testing.T) {
 	if fmt.Sprintf("%x", h.Sum(nil)) != streamSum(total) {
 		t.Error("the stream changed on its way")
 	}
-	if m := most.Load(); m > limit+piece {
+	if m := most.Load(); m > limit+piece+framing.Load() {
 		t.Errorf("%d bytes were unsent at a time, limit %d", m, limit)
 	}
 }
