@@ -128,7 +128,7 @@ func (a *applier) applyPiece(p *piece) error {
 	}
 	if err := a.o.State.Apply(b); err != nil {
 		if a.failedAt == b.Index {
-			return fmt.Errorf("apply entry %d: %w", b.Index, err)
+			return fmt.Errorf("%w: entry %d: %w", ErrApply, b.Index, err)
 		}
 		a.failedAt = b.Index
 		return a.rebuild(fmt.Sprintf("entry %d has failed: %v", b.Index, err))

@@ -1,15 +1,18 @@
 package group
 
+import "fmt"
+
 // A ballot is what a replica has promised beside its entries, and Raft's stable store. It is one record, always
 // synced:
 //
-//	version │ term │ term of the vote │ lax │ candidate
+//	version │ term │ term of the vote │ lax │ candidate │ incarnation
 //
 // Owned by Raft's main loop.
 type ballot struct {
 	storage        *storage
 	term, voteTerm uint64
 	candidate      []byte
+	incarnation    uint64
 	lax            bool // entries have been acknowledged that may not be on the medium
 }
 
@@ -19,21 +22,39 @@ const keyTerm = "CurrentTerm"
 func (b *ballot) load(s *storage) error {
 	if p := s.log.Vote(); len(p) > 0 {
 		d := newDecoder(p)
-		*b = ballot{term: d.number(), voteTerm: d.number(), lax: d.flag(), candidate: d.text()}
+		*b = ballot{term: d.number(), voteTerm: d.number(), lax: d.flag(), candidate: d.text(), incarnation: d.number()}
 		if err := d.result("the vote"); err != nil {
 			return err
 		}
 	}
-	if b.storage = s; s.log.Lapsed() && !b.lax {
+	if b.storage = s; b.incarnation != s.replica.o.Incarnation {
+		return b.beginAnew()
+	}
+	if s.log.Lapsed() && !b.lax {
 		return s.log.ClearLapse() // what is lost was promised to nobody
 	}
 	return nil
 }
 
+// beginAnew forgets an earlier incarnation, and its ballot last.
+func (b *ballot) beginAnew() error {
+	r := b.storage.replica
+	if b.incarnation > r.o.Incarnation {
+		return fmt.Errorf("the log is of incarnation %d, which is later than %d", b.incarnation, r.o.Incarnation)
+	}
+	if err := b.storage.log.Erase(); err != nil {
+		return err
+	}
+	*b = ballot{storage: b.storage, incarnation: r.o.Incarnation}
+	b.save()
+	return r.Err()
+}
+
 // save stops the replica if it fails, so that nobody hears of the promise.
 func (b *ballot) save() {
 	_ = b.storage.write(func() error {
-		return b.storage.log.SetVote(appendText(appendNumbers(nil, version, b.term, b.voteTerm, bit(b.lax)), b.candidate))
+		p := appendText(appendNumbers(nil, version, b.term, b.voteTerm, bit(b.lax)), b.candidate)
+		return b.storage.log.SetVote(appendNumbers(p, b.incarnation))
 	})
 }
 

@@ -52,7 +52,7 @@ func (l *Leadership) Record(origin uint8, clockMillis int64, effects []byte) Tic
 	if l.queuedBytes.Add(int64(len(effects))) >= batchBytes {
 		l.Flush()
 	}
-	return Ticket{number: b.number}
+	return Ticket{Number: b.number}
 }
 
 // Flush has all proposed that was recorded.

@@ -5,11 +5,35 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strconv"
+	"strings"
 
 	"github.com/hashicorp/raft"
 )
 
-// A Member is a node that has a replica of a group.
+// MemberID is the ID of a node's replica; see Options.Incarnation. That of a node has no '#'.
+func MemberID(node string, incarnation uint64) string {
+	if incarnation == 0 {
+		return node
+	}
+	return node + "#" + strconv.FormatUint(incarnation, 10)
+}
+
+// NodeOf is the node of a member.
+func NodeOf(member string) string {
+	node, _ := splitMemberID(member)
+	return node
+}
+
+func splitMemberID(member string) (node string, incarnation uint64) {
+	node, number, later := strings.Cut(member, "#")
+	if later {
+		incarnation, _ = strconv.ParseUint(number, 10, 64)
+	}
+	return node, incarnation
+}
+
+// A Member is a replica of a group.
 type Member struct {
 	ID    string
 	Voter bool

@@ -31,6 +31,7 @@ type request struct {
 	committed uint64 // the leader's index
 	offers    bool   // a follower that does not have the entry is to fetch a snapshot of it
 	offset    uint64 // in the snapshot
+	from, to  uint64 // incarnations
 	entries   []*raft.Log
 }
 
@@ -43,7 +44,7 @@ func (q *request) encode() []byte {
 		size += headerBytesMax + len(e.Data)
 	}
 	p := appendNumbers(make([]byte, 0, size), version, uint64(q.group), uint64(q.kind), q.term, q.at.index, q.at.term,
-		q.committed, bit(q.offers), q.offset, uint64(len(q.entries)))
+		q.committed, bit(q.offers), q.offset, q.from, q.to, uint64(len(q.entries)))
 	for _, e := range q.entries {
 		p = appendEntry(p, e)
 	}
@@ -52,7 +53,7 @@ func (q *request) encode() []byte {
 
 func decodeRequest(p []byte) (request, error) {
 	d := newDecoder(p)
-	q := request{uint16(d.atMost(math.MaxUint16)), kind(d.atMost(uint64(kindFetch))), d.number(), d.mark(), d.number(), d.flag(), d.number(), nil}
+	q := request{uint16(d.atMost(math.MaxUint16)), kind(d.atMost(uint64(kindFetch))), d.number(), d.mark(), d.number(), d.flag(), d.number(), d.number(), d.number(), nil}
 	for n := d.atMost(entriesMax); n > 0 && d.err == nil; n-- {
 		d = newDecoder(d.rest)
 		q.entries = append(q.entries, d.entry(q.end()+1))

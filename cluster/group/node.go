@@ -59,10 +59,10 @@ func (n *Node) Handle(ctx context.Context, from string, bytes []byte) ([]byte, e
 		return nil, err
 	}
 	r, ok := n.replicas.Load(q.group)
-	if !ok {
-		return nil, fmt.Errorf("node %s has no replica of group %d", n.o.ID, q.group)
+	if !ok || r.(*Replica).o.Incarnation != q.to {
+		return nil, fmt.Errorf("node %s has no such replica of group %d", n.o.ID, q.group)
 	}
-	a, err := r.(*Replica).receive(ctx, from, &q)
+	a, err := r.(*Replica).receive(ctx, MemberID(from, q.from), &q)
 	if err != nil {
 		return nil, err
 	}

@@ -14,8 +14,11 @@ import (
 // Options describe a replica.
 type Options struct {
 	Group uint16
-	Log   Log
-	State State
+	// Incarnation grows each time that the node gets a replica of the group anew. The log of an earlier one is erased,
+	// and the new one is another member: old entries, and replicas that are behind, may still count the earlier.
+	Incarnation uint64
+	Log         Log
+	State       State
 	// Founders are the first voters of a new group, the same for each of them. A replica without founders
 	// and with an empty log waits to be added.
 	Founders []string
@@ -25,11 +28,15 @@ type Options struct {
 	// SnapshotBytes is by how much the log grows between two snapshots, unless the last one was larger;
 	// default 64 MiB. A quarter of it is kept behind a snapshot, for followers.
 	SnapshotBytes int64
+	// OnChange, if set, is called when Replica.Changed would tell. It must not block, and may only ask for Leader.
+	OnChange func()
 }
 
 var (
 	// ErrClosed is why a replica has stopped that was closed.
 	ErrClosed = errors.New("the replica is closed")
+	// ErrApply is why one has stopped whose state has refused a batch twice.
+	ErrApply = errors.New("the state cannot apply an entry")
 	// ErrNotLeader says that the replica does not lead, or has ceased to while it was at work.
 	ErrNotLeader = errors.New("the replica does not lead its group")
 )
@@ -76,10 +83,11 @@ type Replica struct {
 func (n *Node) Start(o Options) (*Replica, error) {
 	o.SnapshotBytes = cmp.Or(o.SnapshotBytes, 64<<20)
 	r := &Replica{
-		o: o, node: n, id: n.o.ID, timeout: n.o.Timeout, logger: n.o.Logger.With("group", o.Group),
+		o: o, node: n, id: MemberID(n.o.ID, o.Incarnation), timeout: n.o.Timeout, logger: n.o.Logger.With("group", o.Group),
 		offered: make(chan offered, 1), wakeApplier: newBell(), wakeProposer: newBell(), reopen: newBell(),
 	}
 	r.ctx, r.stop = context.WithCancelCause(context.Background())
+	r.changed.also = o.OnChange
 	r.loading.Store(true)
 	r.members.Store(new([]Member))
 	if _, has := n.replicas.LoadOrStore(o.Group, r); has {

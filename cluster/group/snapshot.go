@@ -118,15 +118,20 @@ func (a *applier) considerSnapshot() {
 	if !a.snapshotIsDue() || s.busy() || a.ledger.index < a.snapshot.Load().index || !a.canBeCut() || !a.node.snapshotting.tryTake() {
 		return
 	}
-	q, reached := a.snapshotWanted.Swap(nil), make(chan position, 1)
-	s.awaited, s.logBytes = a.ledger.number, 0
-	s.retryAt.Store(nil)
+	s.awaited = a.ledger.number
 	write := a.o.State.Cut(func() {
 		if a.own != nil {
 			s.awaited = a.own.closeBatch()
 			a.own.Flush()
 		}
 	})
+	if write == nil {
+		a.node.snapshotting.giveBack()
+		return
+	}
+	q, reached := a.snapshotWanted.Swap(nil), make(chan position, 1)
+	s.logBytes = 0
+	s.retryAt.Store(nil)
 	a.beginSaving(func(ctx context.Context) {
 		err := a.saveCut(ctx, write, reached)
 		if a.node.snapshotting.giveBack(); err != nil {

@@ -13,7 +13,8 @@ type State interface {
 	// same batch fails once more, the replica stops.
 	Apply(Batch) error
 	// Cut begins a snapshot, and calls atCut at its moment before it returns. write is called once, on
-	// another goroutine, and has returned before the next Cut or Load.
+	// another goroutine, and has returned before the next Cut or Load. A state that cannot be cut at present returns
+	// nil, and is asked again.
 	Cut(atCut func()) (write func(io.Writer) error)
 	// Load replaces everything by a snapshot, or by nothing if that is nil.
 	Load(snapshot io.Reader) error
@@ -36,6 +37,7 @@ type Log interface {
 	Append(index uint64, entries ...[]byte) error
 	Reset(index uint64, entry []byte) error
 	DropBefore(index uint64, spareBytes int64) error
+	Erase() error
 	Sync() error
 
 	Vote() []byte

@@ -8,6 +8,9 @@ type Status struct {
 	// Indexes in the log.
 	Last, Committed, Applied, Snapshot uint64
 
+	Voter    bool
+	Leading  bool   // its state runs commands
+	Leased   bool   // and may be read without asking
 	Loading  bool   // its state is not ready
 	Barred   bool   // it may have forgotten entries, and has no free vote
 	Rebuilds uint64 // how often its state was loaded again
@@ -19,13 +22,17 @@ func (r *Replica) Status() Status {
 		Leader: r.Leader(), Applied: r.applied.Load(), Committed: r.committed.Load(), Snapshot: r.snapshot.Load().index,
 		Loading: r.loading.Load(), Barred: r.admission.barred.Load(), Rebuilds: r.rebuilds.Load(),
 	}
+	if l := r.leadership.Load(); l != nil && !l.ended.Load() {
+		s.Leading, s.Leased = true, l.contacts.leased()
+	}
 	if in := r.instance.Load(); in != nil {
 		s.Term, s.Last, s.Members = in.raft.CurrentTerm(), in.raft.LastIndex(), in.latestMembers()
+		s.Voter = roleIn(s.Members, r.id) == Voter
 	}
 	return s
 }
 
-// Leader is the node that was elected, "" if none is known. If it is this one, the state has been told to
+// Leader is the member that was elected, "" if none is known. If it is this one, the state has been told to
 // Lead or waits for it.
 func (r *Replica) Leader() string {
 	in := r.instance.Load()

@@ -4,8 +4,8 @@ import "context"
 
 // A Ticket is what a reply waits for.
 type Ticket struct {
-	number   uint64 // of the last batch that its command may have seen
-	question uint64 // to which a majority has to answer that they still follow; 0 for none
+	Number   uint64 // of the last batch that its command may have seen
+	Question uint64 // to which a majority has to answer that they still follow; 0 for none
 }
 
 // A ReadLevel says how sure a leader is that no other has replaced it.
@@ -22,9 +22,9 @@ const (
 
 // Read returns the ticket of commands that have run and recorded nothing. One that has failed needs it too.
 func (l *Leadership) Read(level ReadLevel) Ticket {
-	t := Ticket{number: l.recorded.Load()}
+	t := Ticket{Number: l.recorded.Load()}
 	if level == ReadQuorum || level == ReadLinearizable && !l.contacts.leased() {
-		t.question = l.contacts.ask()
+		t.Question = l.contacts.ask()
 	}
 	return t
 }
@@ -47,11 +47,11 @@ const (
 func (l *Leadership) Outcome(t Ticket) Outcome {
 	decided := l.decided.Load() // first: no batch is taken after it
 	switch {
-	case t.number > l.taken.Load():
+	case t.Number > l.taken.Load():
 		if decided {
 			return Lost
 		}
-	case t.question <= l.contacts.confirmed.Load():
+	case t.Question <= l.contacts.confirmed.Load():
 		return Kept
 	case !l.contacts.leads():
 		return Unconfirmed

@@ -48,7 +48,7 @@ func (r *Replica) transfer(ctx context.Context, c *contacts, to string) error {
 	r.wakeApplier.ring()
 	err := c.await(ctx, 1, func() bool {
 		l := r.leadership.Load()
-		return (l == nil || l.settled()) && c.of(to).matched >= c.in.raft.LastIndex()
+		return (l == nil || l.settled()) && c.confirmed.Load() == c.asked.Load() && c.of(to).matched >= c.in.raft.LastIndex()
 	})
 	if err != nil {
 		return err

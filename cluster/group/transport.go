@@ -34,7 +34,8 @@ func (in *instance) call(ctx context.Context, to string, q *request) (answer, er
 	if in.storage.slow() {
 		return answer{}, errSlowDisk // its heartbeats would keep a leader in office that can do nothing
 	}
-	q.group = in.o.Group
+	q.group, q.from = in.o.Group, in.o.Incarnation
+	to, q.to = splitMemberID(to)
 	p := q.encode()
 	size, patience := len(p), in.timeout
 	if q.kind == kindFetch {

@@ -45,6 +45,8 @@ func (t turn) giveBack() { <-t }
 
 // A signal wakes all who wait for it. Safe for concurrent use.
 type signal struct {
+	also func() // is called as well, if it is set
+
 	mu     sync.Mutex
 	raised chan struct{} // nil while nobody waits
 }
@@ -59,6 +61,9 @@ func (s *signal) next() <-chan struct{} {
 }
 
 func (s *signal) raise() {
+	if s.also != nil {
+		s.also()
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.raised != nil {

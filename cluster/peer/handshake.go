@@ -15,7 +15,7 @@ import (
 
 // A connection begins with four notes, each as magic │ length 2 │ JSON:
 //
-//	caller   versions, cluster, its ID, the ID that it wants, a nonce
+//	caller   versions, cluster, its ID, the ID that it wants if any, a nonce
 //	callee   the same of its own                                         or a refusal
 //	caller   its proof of the password
 //	callee   its proof                                                   or a refusal
@@ -49,19 +49,20 @@ func (n *Network) greeting(to string) note {
 	return note{Oldest: version, Newest: version, Cluster: n.o.Cluster, From: n.o.ID, To: to, Nonce: rand.Text()}
 }
 
-// check says what is wrong with another node's greeting.
-func (n *Network) check(g note) error {
+// check says what is wrong with another node's greeting; anybody says that the caller takes whoever answers.
+func (n *Network) check(g note, anybody bool) error {
 	switch {
 	case g.Oldest > version || g.Newest < version:
 		return fmt.Errorf("node %q speaks versions %d to %d of the protocol, and node %q version %d", g.From, g.Oldest, g.Newest, n.o.ID, version)
 	case g.Cluster != n.o.Cluster:
 		return fmt.Errorf("node %q belongs to cluster %q, and node %q to %q", g.From, g.Cluster, n.o.ID, n.o.Cluster)
+	case g.From == "":
+		return errors.New("a node has no ID")
+	case anybody:
 	case g.To != n.o.ID:
 		return fmt.Errorf("node %q is at the address of node %q", n.o.ID, g.To)
 	case g.From == n.o.ID:
 		return fmt.Errorf("two nodes have the ID %q", n.o.ID)
-	case g.From == "":
-		return errors.New("a node has no ID")
 	}
 	return nil
 }
@@ -79,7 +80,7 @@ func (n *Network) introduce(conn net.Conn, to string) error {
 	caller := n.greeting(to)
 	callee, err := exchange(conn, caller)
 	if err == nil {
-		err = n.check(callee)
+		err = n.check(callee, to == "")
 	}
 	if err != nil {
 		return err
@@ -101,7 +102,7 @@ func (n *Network) admit(conn net.Conn) (from string, err error) {
 	if err != nil {
 		return "", err
 	}
-	if err := n.check(caller); err != nil {
+	if err := n.check(caller, caller.To == ""); err != nil {
 		return "", refuse(conn, err)
 	}
 	callee := n.greeting(caller.From)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"sync"
 	"time"
 )
@@ -92,4 +93,17 @@ func (l *link) giveUp(call uint64) {
 	} else if time.Since(l.silentSince) > silenceMax {
 		l.fail(errSilent)
 	}
+}
+
+// Ask is Call for whichever node of the cluster is at the other end of a connection, which may be this one. It
+// closes the connection.
+func (n *Network) Ask(ctx context.Context, conn net.Conn, request []byte) (answer []byte, err error) {
+	l := &link{wire: newWire(ctx), waiting: map[uint64]chan frame{}}
+	l.attach(conn)
+	defer l.fail(net.ErrClosed)
+	if err := n.introduce(conn, ""); err != nil {
+		return nil, err
+	}
+	go func() { l.fail(l.run(l.deliver)) }()
+	return l.call(ctx, request)
 }

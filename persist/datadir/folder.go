@@ -9,9 +9,10 @@ import (
 const (
 	Journal   = "journal"
 	Snapshots = "snapshots"
+	Cluster   = "cluster"
 )
 
-// HoldsData says whether there is anything in a data directory.
+// HoldsData says whether a data directory has the data of a single server.
 func HoldsData(dir string) bool {
 	for _, name := range []string{Journal, Snapshots} {
 		if _, err := os.Stat(filepath.Join(dir, name)); err == nil {
@@ -19,4 +20,13 @@ func HoldsData(dir string) bool {
 		}
 	}
 	return false
+}
+
+// Topology is the file in the folder Cluster that a node has once it belongs to one.
+const Topology = "topology.json"
+
+// OfNode says whether a data directory is that of a cluster's node.
+func OfNode(dir string) bool {
+	_, err := os.Stat(filepath.Join(dir, Cluster, Topology))
+	return err == nil
 }

@@ -2,6 +2,8 @@ package raftlog
 
 import (
 	"bytes"
+	"errors"
+	"io/fs"
 
 	"hyperkv/persist/wal"
 )
@@ -140,4 +142,19 @@ func (l *Log) changeHead(change func()) error {
 		return err
 	}
 	return l.Sync()
+}
+
+// Erase forgets all but the vote of a group that the node has left, durably.
+func (l *Log) Erase() error {
+	o := &l.store.o
+	if err := o.Disk.Remove(l.snapshotPath()); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	if err := o.Disk.SyncDir(o.Dir); err != nil {
+		return err
+	}
+	return l.changeHead(func() {
+		l.keep(0, 0)
+		l.lapsed = false
+	})
 }

@@ -131,6 +131,13 @@ func (s *Store) Log(group uint16) *Log {
 	return s.logs[group]
 }
 
+// Bytes is how much the entries of all groups occupy.
+func (s *Store) Bytes() int64 {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.liveBytes
+}
+
 func (s *Store) path(name string) string { return filepath.Join(s.o.Dir, name) }
 
 // change runs f under the lock, and hands what it has recorded to the kernel.
