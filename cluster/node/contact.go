@@ -1,0 +1,235 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"net"
+	"sync"
+	"time"
+
+	"hyperkv/internal/topology"
+)
+
+// A hello is what nodes say to each other regularly, and when something has changed. The answer is one too.
+type hello struct {
+	Node        topology.Node   `json:"node"`
+	Cluster     string          `json:"cluster"` // the ID of its topology, "" without one
+	Token       string          `json:"token"`
+	Sequence    uint64          `json:"sequence"` // within the run of that token
+	ClockMillis int64           `json:"clock_ms"`
+	Rules       topology.Rules  `json:"rules"`
+	Report      topology.Report `json:"report"`
+
+	// Of one that belongs to no cluster: for how many shards it has room, and the addresses by ID of all such that
+	// it has met.
+	Room int               `json:"room,omitempty"`
+	Met  map[string]string `json:"met,omitempty"`
+}
+
+const (
+	helloEvery = 500 * time.Millisecond
+	// helloGap is the least time between two to one node, and helloTimeouts how many election timeouts one may take.
+	helloGap      = 5 * time.Millisecond
+	helloTimeouts = 4
+	// ClockOffMax is by how much the clocks of two nodes may differ.
+	ClockOffMax = 5 * time.Second
+	// strangerKept is for how long a node is remembered that is no member.
+	strangerKept = 10 * time.Second
+)
+
+// contacts are what a node has heard of others.
+type contacts struct {
+	mu       sync.Mutex // guards all of it
+	byID     map[string]*contact
+	sequence uint64
+	clockOff bool // this node's
+}
+
+type contact struct {
+	hello        hello // the last
+	heard, since time.Time
+	reachable    bool
+	clockOff     bool          // against this node's
+	pushing      bool          // a topology is on its way there
+	bell         chan struct{} // of keepInTouch; nil unless that runs
+}
+
+// of is called under the lock.
+func (c *contacts) of(id string) *contact {
+	if c.byID[id] == nil {
+		c.byID[id] = &contact{since: time.Now()}
+	}
+	return c.byID[id]
+}
+
+func (n *Node) hello() hello {
+	n.contacts.mu.Lock()
+	defer n.contacts.mu.Unlock()
+	n.contacts.sequence++
+	h := hello{Node: n.o.Self, Token: n.token, Sequence: n.contacts.sequence, ClockMillis: n.o.Now().UnixMilli(), Rules: n.o.Rules, Report: n.report()}
+	if t := n.offered.Load(); t != nil {
+		h.Cluster, h.Rules = t.ID, t.Rules
+	} else if n.host != nil {
+		h.Room, h.Met = n.host.Shards(), n.met()
+	}
+	return h
+}
+
+func (n *Node) answerHello(_ context.Context, theirs hello) (hello, error) {
+	if theirs.Node.ID != "" { // or else it only asks
+		n.hear(theirs)
+	}
+	return n.hello(), nil
+}
+
+// hear takes in a hello.
+func (n *Node) hear(h hello) {
+	t, id := n.Topology(), h.Node.ID
+	if id == n.id || t != nil && h.Cluster != "" && h.Cluster != t.ID {
+		return
+	}
+	defer n.host.Changed()
+	n.contacts.mu.Lock()
+	defer n.contacts.mu.Unlock()
+	c := n.contacts.of(id)
+	if h.Token != c.hello.Token || h.Sequence > c.hello.Sequence {
+		c.hello, c.heard = h, time.Now()
+	}
+	if !c.reachable {
+		ring(c.bell)
+	}
+	if t != nil && h.Report.Epoch < t.Epoch && (h.Cluster != "" || t.Node(id) != nil) && !c.pushing {
+		c.pushing = true
+		go n.push(id, t)
+	}
+}
+
+// push gives a node a newer topology. If that fails, its next hello brings another try.
+func (n *Node) push(to string, t *topology.Topology) {
+	ctx, cancel := context.WithTimeout(n.ctx, changePatience)
+	defer cancel()
+	_, _ = n.Call(ctx, to, "topology", t.Encode())
+	n.contacts.mu.Lock()
+	defer n.contacts.mu.Unlock()
+	c := n.contacts.of(to)
+	if c.pushing = false; n.Topology() != t {
+		ring(c.bell)
+	}
+}
+
+// keepInTouch says hello to a node while it is a member, and once more to tell it that it is none.
+func (n *Node) keepInTouch(id string, bell <-chan struct{}) {
+	for n.Topology().Node(id) != nil && Pause(n.ctx, helloGap, nil) {
+		n.sayHello(id)
+		Pause(n.ctx, helloEvery, bell)
+	}
+	n.sayHello(id)
+}
+
+// sayHello says whether the node has answered.
+func (n *Node) sayHello(id string) bool {
+	ctx, cancel := context.WithTimeout(n.ctx, helloTimeouts*n.Timeout())
+	defer cancel()
+	sent := n.o.Now()
+	h, err := Ask[hello](ctx, n, id, "hello", n.hello())
+	if n.ctx.Err() != nil {
+		return false
+	}
+	n.contacts.mu.Lock()
+	c := n.contacts.of(id)
+	if reachable := err == nil; reachable != c.reachable {
+		if c.reachable, c.since = reachable, time.Now(); reachable {
+			n.log.Info("a node is in reach", "node", topology.Name(id), "address", h.Node.ClusterAddress())
+		} else {
+			n.log.Warn("a node is out of reach", "node", topology.Name(id), "err", err)
+		}
+	}
+	c.clockOff = err == nil && n.clockDifference(h, sent).Abs() > ClockOffMax
+	n.judgeClock()
+	n.contacts.mu.Unlock()
+	if err == nil {
+		n.hear(h)
+	}
+	return err == nil
+}
+
+// clockDifference is by how much the clock of a hello is ahead at least, or behind, given when it was asked for.
+func (n *Node) clockDifference(h hello, asked time.Time) time.Duration {
+	theirs := time.UnixMilli(h.ClockMillis)
+	return max(theirs.Sub(n.o.Now()), 0) + min(theirs.Sub(asked), 0)
+}
+
+// judgeClock is called under the lock.
+func (n *Node) judgeClock() {
+	nodes, differing := n.Topology().Nodes, 0
+	for _, other := range nodes {
+		if c := n.contacts.byID[other.ID]; c != nil && c.clockOff {
+			differing++
+		}
+	}
+	off := 2*differing >= len(nodes)
+	if off && !n.contacts.clockOff {
+		n.log.Error("the clock of this node is off against those of the others: it gives up its leads until it is set", "more_than", ClockOffMax)
+	}
+	n.contacts.clockOff = off
+}
+
+// tellAll has hellos said soon.
+func (n *Node) tellAll() {
+	n.contacts.mu.Lock()
+	defer n.contacts.mu.Unlock()
+	for _, c := range n.contacts.byID {
+		ring(c.bell)
+	}
+}
+
+// meetMembers keeps in touch with those that are new.
+func (n *Node) meetMembers(t *topology.Topology) {
+	n.contacts.mu.Lock()
+	defer n.contacts.mu.Unlock()
+	for _, member := range t.Nodes {
+		if member.ID == n.id {
+			continue
+		}
+		if c := n.contacts.of(member.ID); c.bell == nil {
+			bell := make(chan struct{}, 1)
+			c.bell = bell
+			n.running.Go(func() { n.keepInTouch(member.ID, bell) })
+		}
+	}
+}
+
+func (n *Node) forgetStrangers() {
+	n.contacts.mu.Lock()
+	defer n.contacts.mu.Unlock()
+	t := n.offered.Load()
+	maps.DeleteFunc(n.contacts.byID, func(id string, c *contact) bool {
+		return time.Since(c.heard) > strangerKept && (t == nil || t.Node(id) == nil)
+	})
+}
+
+// Card is what a node has said of itself last, which the topology may not know yet, and the token of its run.
+func (n *Node) Card(id string) (card topology.Card, token string) {
+	if id == n.id {
+		return n.o.Self.Card, n.token
+	}
+	n.contacts.mu.Lock()
+	defer n.contacts.mu.Unlock()
+	if c := n.contacts.byID[id]; c != nil && c.hello.Token != "" {
+		return c.hello.Node.Card, c.hello.Token
+	}
+	if t := n.offered.Load(); t != nil && t.Node(id) != nil {
+		card = t.Node(id).Card
+	}
+	return card, ""
+}
+
+// dial is peer.Options.Dial.
+func (n *Node) dial(ctx context.Context, id string) (net.Conn, error) {
+	card, _ := n.Card(id)
+	if card.Host == "" {
+		return nil, errors.New("its address is not known")
+	}
+	return n.o.Dial(ctx, card.ClusterAddress())
+}

@@ -1,0 +1,220 @@
+package node
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"hyperkv/internal/topology"
+)
+
+// A node that belongs to no cluster greets its seeds, and whomever these have met. If one of them is a member, it
+// joins. Otherwise the one with the least ID founds a cluster, once every seed has answered, they are enough, and all
+// have met the same nodes. So no two clusters are founded with a node in common: the later founder would have met
+// the earlier.
+
+const (
+	// A node looks for others every seekEvery until it has a cluster, and every rediscoverEvery while members are missing.
+	seekEvery       = 100 * time.Millisecond
+	rediscoverEvery = time.Second
+)
+
+// A refusal is a reason why waiting is of no use.
+type refusal struct{ error }
+
+// Probe looks around before Start, and says how many shards the node's cluster has; 0 if that is not known.
+func (n *Node) Probe() (shards int, err error) {
+	if t := n.o.Known; t != nil {
+		return t.Rules.Shards, cmp.Or(n.o.Rules.Agree(t.Rules, "in its cluster"), n.findTwin(t))
+	}
+	addresses, _ := n.resolveSeeds()
+	answers, _ := n.greetAll(addresses, hello{})
+	for _, h := range answers {
+		if h.Cluster != "" {
+			return h.Rules.Shards, n.o.Rules.Agree(h.Rules, "in the cluster")
+		}
+	}
+	return 0, nil
+}
+
+// findTwin refuses a copy of a data directory whose node still runs: both would vote under one name.
+func (n *Node) findTwin(t *topology.Topology) error {
+	if was := t.Node(n.id); was != nil && was.ClusterAddress() != n.o.Self.ClusterAddress() {
+		if h, _ := n.greet(was.ClusterAddress(), hello{}); h.Node.ID == n.id {
+			return fmt.Errorf("data_dir is a copy of that of the node at %s, which runs: a new node begins with an empty one", was.ClusterAddress())
+		}
+	}
+	return nil
+}
+
+// discover finds a cluster, and then the members that have moved.
+func (n *Node) discover() {
+	for n.offered.Load() == nil {
+		if err := n.seekCluster(); errors.As(err, new(refusal)) {
+			n.host.Fail(err)
+			return
+		} else if err != nil && n.ctx.Err() == nil && *n.waiting.Swap(new(err.Error())) != err.Error() {
+			n.log.Warn("the node belongs to no cluster yet", "reason", err)
+		}
+		if n.forgetStrangers(); !Pause(n.ctx, seekEvery, nil) {
+			return
+		}
+	}
+	for complaint := ""; Pause(n.ctx, rediscoverEvery, nil); n.forgetStrangers() {
+		if err := n.seekMembers(); err != nil && n.ctx.Err() == nil && err.Error() != complaint {
+			complaint = err.Error()
+			n.log.Warn("a member of the cluster is missing", "err", err)
+		}
+	}
+}
+
+// seekMembers also greets where they were: one that has lost its data directory may be there, and know nobody.
+func (n *Node) seekMembers() error {
+	t, status := n.offered.Load(), n.Status()
+	var addresses []string
+	for _, member := range t.Nodes {
+		if !status.Reports[member.ID].Reachable {
+			addresses = append(addresses, member.ClusterAddress())
+		}
+	}
+	if addresses == nil {
+		return nil
+	}
+	seeds, _ := n.resolveSeeds()
+	answers, err := n.greetAll(append(addresses, seeds...), n.hello())
+	for _, h := range answers {
+		if n.hear(h); h.Cluster != "" && h.Cluster != t.ID {
+			err = fmt.Errorf("%s belongs to another cluster of the same name", h.Node.ClusterAddress())
+		}
+	}
+	return err
+}
+
+// met are the nodes that this one has heard, and itself. It is called under the lock.
+func (n *Node) met() map[string]string {
+	met := map[string]string{n.id: n.o.Self.ClusterAddress()}
+	for id, c := range n.contacts.byID {
+		met[id] = c.hello.Node.ClusterAddress()
+	}
+	return met
+}
+
+// acquaintances are the addresses of those whom the node has met, and of those whom they have.
+func (n *Node) acquaintances() (addresses []string) {
+	n.contacts.mu.Lock()
+	defer n.contacts.mu.Unlock()
+	for _, c := range n.contacts.byID {
+		addresses = slices.AppendSeq(append(addresses, c.hello.Node.ClusterAddress()), maps.Values(c.hello.Met))
+	}
+	return addresses
+}
+
+// seekCluster makes one attempt, and says what it waits for.
+func (n *Node) seekCluster() error {
+	seeds, unknown := n.resolveSeeds()
+	asked := n.o.Now()
+	answers, silent := n.greetAll(append(seeds, n.acquaintances()...), n.hello())
+	var member *hello
+	var clocks error
+	for _, i := range rand.Perm(len(answers)) {
+		h := &answers[i]
+		n.hear(*h)
+		if off := n.clockDifference(*h, asked).Abs(); off > ClockOffMax {
+			clocks = fmt.Errorf("the clocks of this node and of %q differ by more than %v: set them", topology.Name(h.Node.ID), ClockOffMax)
+		} else if h.Cluster != "" {
+			member = h
+		}
+	}
+	if member != nil {
+		return n.join(member)
+	}
+	if err := cmp.Or(clocks, unknown, silent); err != nil {
+		return fmt.Errorf("a new cluster waits for all that cluster_join names: %w", err)
+	}
+	return n.found(answers)
+}
+
+func (n *Node) found(others []hello) error {
+	nodes, rules := []topology.Node{n.o.Self}, n.o.Rules
+	rules.Shards = n.host.Shards()
+	for _, h := range others {
+		if slices.Contains(nodes, h.Node) { // by two addresses
+			continue
+		}
+		err := n.o.Rules.Agree(h.Rules, fmt.Sprintf("on node %q", topology.Name(h.Node.ID)))
+		for i := range nodes {
+			err = cmp.Or(err, h.Node.Clash(&nodes[i]))
+		}
+		if err != nil {
+			return err
+		}
+		nodes, rules.Shards = append(nodes, h.Node), min(rules.Shards, max(h.Room, 1))
+	}
+	if len(nodes) < rules.Replicas {
+		return fmt.Errorf("replication_factor is %d, and %d of these nodes are there: start more, and name them in cluster_join", rules.Replicas, len(nodes))
+	}
+	slices.SortFunc(nodes, func(a, b topology.Node) int { return cmp.Compare(a.ID, b.ID) })
+	n.contacts.mu.Lock()
+	defer n.contacts.mu.Unlock()
+	met := n.met()
+	if nodes[0].ID == n.id && len(met) == len(nodes) && !slices.ContainsFunc(others, func(h hello) bool { return !maps.Equal(h.Met, met) }) {
+		n.log.Info("founding a cluster", "nodes", len(nodes), "shards", rules.Shards)
+		n.offer(topology.Found(topology.Hex(n.token), rules, nodes))
+	}
+	return nil
+}
+
+// join asks a member to add this node. The topology comes with the next hello.
+func (n *Node) join(member *hello) error {
+	if err := n.fits(member.Rules); err != nil {
+		return refusal{err}
+	}
+	ctx, cancel := context.WithTimeout(n.ctx, 2*changePatience)
+	defer cancel()
+	refused, err := Ask[string](ctx, n, member.Node.ID, "join", n.o.Self)
+	if refused != "" {
+		return refusal{errors.New(refused)}
+	}
+	return err
+}
+
+// fits says why the node cannot be one of a cluster with some rules.
+func (n *Node) fits(rules topology.Rules) error {
+	err := n.o.Rules.Agree(rules, "in the cluster")
+	if err == nil && rules.Shards > n.host.Shards() {
+		err = fmt.Errorf("the cluster has %d shards, and this node has made room for %d before it knew that: start it again", rules.Shards, n.host.Shards())
+	}
+	return err
+}
+
+// answerJoin adds a node, or says why it never will.
+func (n *Node) answerJoin(ctx context.Context, newcomer topology.Node) (refused string, err error) {
+	if t := n.offered.Load(); t != nil && t.Node(newcomer.ID) != nil {
+		return "", nil
+	}
+	err = n.Change(ctx, func(t *topology.Topology) error {
+		if t.Node(newcomer.ID) != nil {
+			return nil
+		}
+		if newcomer.Level < t.Level {
+			return refusal{fmt.Errorf("the cluster is at feature level %d, and this node knows %d: upgrade it", t.Level, newcomer.Level)}
+		}
+		for _, old := range t.Nodes {
+			if clash := newcomer.Clash(&old); clash != nil && (old.ID == n.id || n.sayHello(old.ID)) {
+				return refusal{clash}
+			}
+		}
+		t.Add(newcomer)
+		return nil
+	})
+	if errors.As(err, new(refusal)) {
+		n.log.Warn("a node is refused", "err", err)
+		return err.Error(), nil
+	}
+	return "", err
+}

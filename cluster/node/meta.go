@@ -1,0 +1,180 @@
+package node
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"reflect"
+	"sync"
+	"time"
+
+	"hyperkv/cluster/group"
+	"hyperkv/internal/topology"
+)
+
+const (
+	// changePatience is how long a change of the topology may take, and changePoll how often it is looked after.
+	changePatience = 10 * time.Second
+	changePoll     = 5 * time.Millisecond
+)
+
+// Change has the cluster agree on a change of its newest topology, and returns when this node has adopted it.
+// change is given a copy, any number of times, and may find done what it has asked for before. After an error that is
+// not its own, the change may still come about.
+func (n *Node) Change(ctx context.Context, change func(*topology.Topology) error) error {
+	ctx, cancel := context.WithTimeout(ctx, changePatience)
+	defer cancel()
+	var reached verdict
+	var trouble error
+	for ok := true; ok; ok = Pause(ctx, changePoll, nil) && n.ctx.Err() == nil {
+		t := n.Topology()
+		switch {
+		case t == nil:
+			return n.errWaiting()
+		case t.Epoch < reached.Epoch:
+			continue
+		case reached.Taken:
+			return nil
+		}
+		next := t.Next()
+		refused := change(next)
+		same := refused != nil || reflect.DeepEqual(next, t.Next())
+		if same {
+			next = nil // but is t the newest?
+		}
+		if reached, trouble = n.propose(ctx, t.Meta(), next); trouble == nil && same && reached.Epoch == t.Epoch {
+			return refused
+		}
+	}
+	return fmt.Errorf("the cluster has not confirmed the change: %w", cmp.Or(trouble, ctx.Err(), n.ctx.Err()))
+}
+
+// A verdict is what the leader of the meta group says to a proposal.
+type verdict struct {
+	Epoch uint64 `json:"epoch"` // of the newest topology
+	Taken bool   `json:"taken"`
+}
+
+// propose only asks if next is nil.
+func (n *Node) propose(ctx context.Context, meta int, next *topology.Topology) (verdict, error) {
+	leader := n.leaderOf(meta)
+	if leader == "" {
+		return verdict{}, errors.New("no majority of the nodes that keep the topology is in reach")
+	}
+	ctx, cancel := context.WithTimeout(ctx, changePatience/3)
+	defer cancel()
+	return Ask[verdict](ctx, n, leader, "propose", next)
+}
+
+// offer takes note of a topology that is committed.
+func (n *Node) offer(t *topology.Topology) {
+	for {
+		old := n.offered.Load()
+		if old != nil && (old.ID != t.ID || old.Epoch >= t.Epoch) || old == nil && t.Node(n.id) == nil {
+			return
+		}
+		if n.offered.CompareAndSwap(old, t) {
+			ring(n.wake)
+			return
+		}
+	}
+}
+
+func (n *Node) answerTopology(_ context.Context, _ string, text []byte) ([]byte, error) {
+	t, err := topology.Decode(text)
+	if err == nil {
+		n.offer(t)
+	}
+	return nil, err
+}
+
+// meta is the group.State of the meta group. Its effects are topologies, one in a line. Safe for concurrent use.
+type meta struct {
+	node *Node
+
+	mu    sync.Mutex
+	lead  *group.Leadership
+	text  []byte // of the last; nil for that of the founding
+	epoch uint64
+}
+
+func (m *meta) answerProposal(ctx context.Context, _ string, text []byte) ([]byte, error) {
+	var next *topology.Topology
+	if string(text) != "null" {
+		var err error
+		if next, err = topology.Decode(text); err != nil {
+			return nil, err
+		}
+	}
+	ctx, cancel := context.WithTimeout(ctx, changePatience)
+	defer cancel()
+	lead, v := m.record(next)
+	if lead == nil || lead.Await(ctx, lead.Read(group.ReadQuorum)) != group.Kept {
+		return nil, group.ErrNotLeader
+	}
+	return json.Marshal(v)
+}
+
+func (m *meta) record(next *topology.Topology) (*group.Leadership, verdict) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	taken := m.lead != nil && next != nil && next.Epoch == m.epoch+1 && next.ID == m.node.offered.Load().ID
+	if taken {
+		m.text, m.epoch = append(next.Encode(), '\n'), next.Epoch
+		m.lead.Record(0, 0, m.text)
+	}
+	return m.lead, verdict{m.epoch, taken}
+}
+
+func (m *meta) Lead(l *group.Leadership) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.lead = l
+}
+
+func (m *meta) Follow() { m.Lead(nil) }
+
+func (m *meta) Apply(b group.Batch) error {
+	for text := range bytes.Lines(b.Effects) {
+		t, err := topology.Decode(text)
+		if err != nil {
+			return err
+		}
+		if m.node.offer(t); !b.Own {
+			m.set(text, t.Epoch)
+		}
+	}
+	return nil
+}
+
+func (m *meta) set(text []byte, epoch uint64) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.text, m.epoch = text, epoch
+}
+
+func (m *meta) Cut(atCut func()) func(io.Writer) error {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	atCut()
+	text := m.text
+	return func(w io.Writer) error {
+		_, err := w.Write(text)
+		return err
+	}
+}
+
+func (m *meta) Load(snapshot io.Reader) error {
+	if m.set(nil, 1); snapshot == nil {
+		return nil
+	}
+	text, err := io.ReadAll(snapshot)
+	if err != nil {
+		return err
+	}
+	return m.Apply(group.Batch{Effects: text})
+}

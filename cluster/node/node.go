@@ -1,0 +1,145 @@
+package node
+
+import (
+	"context"
+	"crypto/rand"
+	"log/slog"
+	"net"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"hyperkv/cluster/group"
+	"hyperkv/cluster/peer"
+	"hyperkv/internal/slot"
+	"hyperkv/internal/topology"
+)
+
+// Options describe a node.
+type Options struct {
+	Self              topology.Node
+	Cluster, Password string
+	Rules             topology.Rules
+	// Known is the topology that the Host has kept last, nil if there is none.
+	Known *topology.Topology
+
+	Seeds    []string
+	Resolver Resolver
+	Dial     func(ctx context.Context, address string) (net.Conn, error)
+
+	Log           func(group int) group.Log
+	Lax           func() bool // of the groups with keys: see group.Options
+	SnapshotBytes int64
+	// ReplaceAfter is for how long a node may be out of reach and keep its replicas; 0 is for ever.
+	ReplaceAfter func() time.Duration
+	Now          func() time.Time // as commands see it
+	Logger       *slog.Logger
+}
+
+// A Host is what a node replicates. Safe for concurrent use.
+type Host interface {
+	// Shards is for how many it has room.
+	Shards() int
+	// Adopt makes a topology durable, and acts on it. Calls come one at a time, with growing epochs.
+	Adopt(*topology.Topology) error
+	// State is that of a group with keys.
+	State(group int) group.State
+	// Changed says that leaders, or the outcomes of tickets, may be others. It must not block.
+	Changed()
+	// Fail says that the node cannot go on.
+	Fail(error)
+}
+
+// A Node is one member of a cluster. Safe for concurrent use.
+type Node struct {
+	o        Options
+	id       string
+	token    string // of this run; only nodes know it
+	started  time.Time
+	log      *slog.Logger
+	host     Host
+	network  *peer.Network
+	groups   *group.Node
+	messages messages
+	contacts contacts
+	meta     meta
+	replicas [slot.ShardsMax + 1]replica
+
+	ctx     context.Context
+	cancel  context.CancelFunc
+	running sync.WaitGroup
+
+	// offered is the newest topology that the node has heard of, and topology the one that it has adopted.
+	offered, topology atomic.Pointer[topology.Topology]
+	wake              chan struct{}          // of steer
+	waiting           atomic.Pointer[string] // why there is no topology
+	stopping          atomic.Bool
+}
+
+// New makes a node that does nothing yet. Close has to follow.
+func New(o Options) *Node {
+	n := &Node{o: o, id: o.Self.ID, token: rand.Text(), started: time.Now(), log: o.Logger, wake: make(chan struct{}, 1)}
+	n.ctx, n.cancel = context.WithCancel(context.Background())
+	n.network = peer.New(peer.Options{ID: n.id, Cluster: o.Cluster, Password: o.Password, Dial: n.dial, Handle: n.handle, Logger: o.Logger})
+	n.groups = group.NewNode(group.NodeOptions{ID: n.id, Network: n.network, Timeout: o.Rules.ElectionTimeout(), Logger: o.Logger})
+	n.contacts.byID, n.messages.handlers, n.meta.node = map[string]*contact{}, map[string]Handler{}, n
+	n.offered.Store(o.Known)
+	n.waiting.Store(new("looking for other nodes"))
+	Answer(n, "hello", n.answerHello)
+	Answer(n, "join", n.answerJoin)
+	Answer(n, "transfer", n.answerTransfer)
+	n.Handle("topology", n.answerTopology)
+	n.Handle("propose", n.meta.answerProposal)
+	return n
+}
+
+// Start adopts the topology that is known, and answers other nodes at the listeners from then on.
+func (n *Node) Start(host Host, listeners ...net.Listener) error {
+	n.host = host
+	if err := n.adoptOffered(); err != nil {
+		return err
+	}
+	for _, ln := range listeners {
+		n.network.Serve(ln)
+	}
+	n.running.Go(n.steer)
+	n.running.Go(n.discover)
+	n.running.Go(n.govern)
+	return nil
+}
+
+// Close stops the replicas and ends all connections. HandOver comes before, if clients are to notice nothing.
+func (n *Node) Close() {
+	n.cancel()
+	n.running.Wait()
+	for number := range n.replicas {
+		n.replicas[number].close()
+	}
+	n.network.Close()
+}
+
+// ID is that of the node.
+func (n *Node) ID() string { return n.id }
+
+// Topology is the one that the node has adopted, nil while it belongs to no cluster.
+func (n *Node) Topology() *topology.Topology { return n.topology.Load() }
+
+// Timeout is how long a leader may be silent.
+func (n *Node) Timeout() time.Duration { return n.o.Rules.ElectionTimeout() }
+
+func ring(bell chan<- struct{}) {
+	select {
+	case bell <- struct{}{}:
+	default:
+	}
+}
+
+// Pause waits for some time, or for a bell, which may be nil. False says that ctx has ended.
+func Pause(ctx context.Context, d time.Duration, bell <-chan struct{}) bool {
+	select {
+	case <-time.After(d):
+	case <-bell:
+	case <-ctx.Done():
+	}
+	return ctx.Err() == nil
+}

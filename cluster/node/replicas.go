@@ -1,0 +1,145 @@
+package node
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"hyperkv/cluster/group"
+	"hyperkv/internal/topology"
+)
+
+// metaSnapshotBytes is the group.Options.SnapshotBytes of the meta group at most.
+const metaSnapshotBytes = 1 << 20
+
+// A replica is the place of a group in a node. Safe for concurrent use.
+type replica struct {
+	running      atomic.Pointer[group.Replica] // nil if the node has none
+	leadingSince atomic.Int64                  // in Unix milliseconds; 0 while it follows
+	leaderSeen   atomic.Pointer[time.Time]     // when the group was last known to have one
+	changing     atomic.Bool                   // its members are being changed
+	member       string                        // as which it runs; owned by steer
+}
+
+func (r *replica) close() {
+	if running := r.running.Swap(nil); running != nil {
+		running.Close()
+	}
+}
+
+// Replica is the node's replica of a group, nil if it has none.
+func (n *Node) Replica(group int) *group.Replica { return n.replicas[group].running.Load() }
+
+// memberOf is the name of a node's replica among the members of a group.
+func memberOf(g *topology.Group, id string) string { return group.MemberID(id, g.Added[id]) }
+
+// adoptOffered makes the node what the newest topology says.
+func (n *Node) adoptOffered() error {
+	old, t := n.Topology(), n.offered.Load()
+	if t == old {
+		return nil
+	}
+	if t.Node(n.id) == nil {
+		return ErrRemoved
+	}
+	if err := n.fits(t.Rules); err != nil {
+		return err
+	}
+	if err := n.host.Adopt(t); err != nil {
+		return err
+	}
+	for number := range t.Groups {
+		n.replicas[number].leaderSeen.CompareAndSwap(nil, new(time.Now()))
+		if err := n.place(t, number); err != nil {
+			return err
+		}
+	}
+	n.topology.Store(t)
+	n.logNewcomers(old, t)
+	n.meetMembers(t)
+	n.tellAll()
+	n.host.Changed()
+	return nil
+}
+
+// ErrRemoved is why a node stops that the others have forgotten.
+var ErrRemoved = errors.New("this node was removed from its cluster: to join again, start it with an empty data_dir")
+
+func (n *Node) logNewcomers(old, t *topology.Topology) {
+	for i, member := range t.Nodes {
+		name := topology.Name(member.ID)
+		switch {
+		case old != nil && old.Node(member.ID) != nil:
+		case slices.ContainsFunc(t.Nodes[:i], func(o topology.Node) bool { return topology.Name(o.ID) == name }):
+			n.log.Warn("a node has come back without its data directory: it counts as a new one, and its replicas are made anew", "node", name)
+		default:
+			n.log.Info("member of the cluster", "node", name, "address", member.ClientAddress(false))
+		}
+	}
+}
+
+// place starts or erases the replica of a group.
+func (n *Node) place(t *topology.Topology, number int) error {
+	g, r := &t.Groups[number], &n.replicas[number]
+	o := group.Options{
+		Group: uint16(number), Incarnation: g.Added[n.id], Log: n.o.Log(number), State: &n.meta,
+		SnapshotBytes: min(n.o.SnapshotBytes, metaSnapshotBytes), OnChange: n.host.Changed,
+	}
+	if number != t.Meta() {
+		o.State, o.Lax, o.SnapshotBytes = n.host.State(number), n.o.Lax, n.o.SnapshotBytes
+	}
+	if g.Hosts(n.id) && r.member == memberOf(g, n.id) {
+		return nil
+	}
+	r.close()
+	if r.member = ""; !g.Hosts(n.id) {
+		if _, last := o.Log.Bounds(); last == 0 {
+			return nil
+		}
+		n.log.Info("the replica has moved to another node", "group", number)
+		return errors.Join(o.State.Load(nil), o.Log.Erase())
+	}
+	if o.State = (watched{o.State, n, r}); o.Incarnation == 0 {
+		o.Founders = g.Founders
+	}
+	running, err := n.groups.Start(o)
+	if err == nil {
+		r.member = memberOf(g, n.id)
+		r.running.Store(running)
+		go n.mourn(number, running)
+	}
+	return err
+}
+
+// mourn waits for the end of a replica. What its state cannot apply would fail on the other nodes too, and must not
+// end all their groups; anything else is the matter of this node or its disk.
+func (n *Node) mourn(number int, r *group.Replica) {
+	<-r.Stopped()
+	switch err := r.Err(); {
+	case errors.Is(err, group.ErrApply):
+		n.log.Error("a replica has stopped", "group", number, "err", err)
+	case !errors.Is(err, group.ErrClosed):
+		n.host.Fail(fmt.Errorf("group %d: %w", number, err))
+	}
+}
+
+// watched is a state of whose leads the other nodes hear.
+type watched struct {
+	group.State
+	node    *Node
+	replica *replica
+}
+
+func (w watched) Lead(l *group.Leadership) {
+	w.State.Lead(l)
+	w.replica.leadingSince.Store(time.Now().UnixMilli())
+	w.node.tellAll()
+}
+
+func (w watched) Follow() {
+	w.replica.leadingSince.Store(0)
+	w.node.tellAll()
+	w.State.Follow()
+}

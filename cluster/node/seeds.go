@@ -1,0 +1,99 @@
+package node
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+)
+
+// A Resolver is the DNS, as net.Resolver is.
+type Resolver interface {
+	LookupHost(ctx context.Context, host string) ([]string, error)
+	LookupSRV(ctx context.Context, service, proto, name string) (string, []*net.SRV, error)
+}
+
+// greetPatience is how long looking up the seeds may take, and how long greeting them.
+const greetPatience = 2 * time.Second
+
+// resolveSeeds finds their addresses. The error is about the first that has none.
+func (n *Node) resolveSeeds() (addresses []string, err error) {
+	ctx, cancel := context.WithTimeout(n.ctx, greetPatience)
+	defer cancel()
+	for _, seed := range n.o.Seeds {
+		for _, target := range n.targetsOf(ctx, seed) {
+			host, port, _ := net.SplitHostPort(target)
+			found, failed := n.o.Resolver.LookupHost(ctx, host)
+			err = cmp.Or(err, failed)
+			// A name with both kinds, such as localhost, would count each node twice.
+			if same := slices.DeleteFunc(slices.Clone(found), func(ip string) bool { return isIPv6(ip) != isIPv6(n.o.Self.Host) }); len(same) > 0 {
+				found = same
+			}
+			for _, ip := range found {
+				addresses = append(addresses, net.JoinHostPort(ip, port))
+			}
+		}
+	}
+	return addresses, err
+}
+
+func isIPv6(host string) bool { return strings.Contains(host, ":") }
+
+// targetsOf gives a seed its port. Without one it is the name of SRV records, or else has that of this node.
+func (n *Node) targetsOf(ctx context.Context, seed string) (targets []string) {
+	if _, _, err := net.SplitHostPort(seed); err == nil {
+		return []string{seed}
+	}
+	if strings.HasPrefix(seed, "_") { // a headless service has records for each of its ports under its own name
+		_, records, _ := n.o.Resolver.LookupSRV(ctx, "", "", seed)
+		for _, r := range records {
+			targets = append(targets, net.JoinHostPort(r.Target, strconv.Itoa(int(r.Port))))
+		}
+	}
+	if targets == nil {
+		targets = append(targets, net.JoinHostPort(seed, strconv.Itoa(n.o.Self.ClusterPort)))
+	}
+	return targets
+}
+
+// greetAll says hello to whoever is at some addresses, and returns the answers of the other nodes. The error is
+// about the first address that has given none.
+func (n *Node) greetAll(addresses []string, mine hello) ([]hello, error) {
+	slices.Sort(addresses)
+	addresses = slices.Compact(addresses)
+	answers, errs := make([]hello, len(addresses)), make([]error, len(addresses))
+	var greeting sync.WaitGroup
+	for i, address := range addresses {
+		greeting.Go(func() {
+			if answers[i], errs[i] = n.greet(address, mine); errs[i] != nil {
+				errs[i] = fmt.Errorf("%s: %w", address, errs[i])
+			}
+		})
+	}
+	greeting.Wait()
+	// A refusal says more than silence.
+	var silence *net.OpError
+	refused := slices.IndexFunc(errs, func(err error) bool { return err != nil && !errors.As(err, &silence) })
+	return slices.DeleteFunc(answers, func(h hello) bool { return h.Token == "" || h.Token == n.token }), cmp.Or(errs[max(refused, 0):]...)
+}
+
+func (n *Node) greet(address string, mine hello) (theirs hello, err error) {
+	ctx, cancel := context.WithTimeout(n.ctx, greetPatience)
+	defer cancel()
+	conn, err := n.o.Dial(ctx, address)
+	if err != nil {
+		return theirs, err
+	}
+	text, _ := json.Marshal(mine) // numbers and texts cannot fail
+	if text, err = n.network.Ask(ctx, conn, encodePart("hello", 0, text, 0)); err == nil {
+		err = json.Unmarshal(text, &theirs)
+	}
+	return theirs, err
+}

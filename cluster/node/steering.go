@@ -1,0 +1,181 @@
+package node
+
+import (
+	"context"
+	"math/rand/v2"
+	"reflect"
+	"slices"
+	"sync"
+	"time"
+
+	"hyperkv/cluster/group"
+	"hyperkv/internal/topology"
+)
+
+// steerEvery is how often a node compares what is with what should be.
+const steerEvery = 250 * time.Millisecond
+
+// steer adopts topologies, and has the groups that the node leads follow them.
+func (n *Node) steer() {
+	for Pause(n.ctx, steerEvery, n.wake) {
+		if err := n.adoptOffered(); err != nil {
+			n.host.Fail(err)
+			return
+		}
+		t, now := n.Topology(), time.Now()
+		for number := 0; t != nil && number < len(t.Groups); number++ {
+			r := &n.replicas[number]
+			if n.leaderOf(number) != "" {
+				r.leaderSeen.Store(&now)
+			}
+			if running := r.running.Load(); r.leadingSince.Load() != 0 && !inPlace(running, &t.Groups[number]) && !r.changing.Swap(true) {
+				n.running.Go(func() {
+					defer r.changing.Store(false)
+					if err := n.changeMembers(running, number); err != nil {
+						n.log.Debug("the members of a group are not changed yet", "group", number, "err", err)
+					}
+				})
+			}
+		}
+	}
+}
+
+func inPlace(r *group.Replica, g *topology.Group) bool {
+	members := r.Status().Members
+	return len(g.Retiring) == 0 && len(members) == len(g.Replicas) && !slices.ContainsFunc(g.Replicas, func(id string) bool {
+		return !slices.Contains(members, group.Member{ID: memberOf(g, id), Voter: true})
+	})
+}
+
+// changeMembers lets the new replicas of a group vote before it removes any, and then has the old ones erased.
+func (n *Node) changeMembers(r *group.Replica, number int) error {
+	ctx, cancel := context.WithTimeout(n.ctx, changePatience)
+	defer cancel()
+	var g topology.Group // the newest: an older one would undo what the last leader has done
+	if err := n.Change(ctx, func(t *topology.Topology) error { g = t.Groups[number]; return nil }); err != nil {
+		return err
+	}
+	var wanted []string
+	for _, id := range g.Replicas {
+		wanted = append(wanted, memberOf(&g, id))
+		if err := r.SetRole(ctx, memberOf(&g, id), group.Voter); err != nil {
+			return err
+		}
+	}
+	if !slices.Contains(g.Replicas, n.id) {
+		return r.Transfer(ctx, wanted[rand.N(len(wanted))])
+	}
+	var others []string
+	for _, m := range r.Status().Members {
+		others = append(others, m.ID)
+	}
+	for _, id := range g.Retiring { // whose removal may be in the log, and not committed
+		others = append(others, memberOf(&g, id))
+	}
+	for _, member := range slices.DeleteFunc(others, func(m string) bool { return slices.Contains(wanted, m) }) {
+		if err := r.SetRole(ctx, member, group.Absent); err != nil {
+			return err
+		}
+	}
+	return n.Change(ctx, func(t *topology.Topology) error {
+		if reflect.DeepEqual(t.Groups[number], g) {
+			t.Groups[number].ForgetRetiring()
+		}
+		return nil
+	})
+}
+
+// govern keeps the node's card in the topology. While the node leads the meta group, it places replicas and leads.
+func (n *Node) govern() {
+	for Pause(n.ctx, steerEvery, nil) {
+		t := n.Topology()
+		if t == nil {
+			continue
+		}
+		if t.Node(n.id).Card != n.o.Self.Card {
+			_ = n.Change(n.ctx, func(t *topology.Topology) error { // it is tried again
+				if self := t.Node(n.id); self != nil {
+					self.Card = n.o.Self.Card
+				}
+				return nil
+			})
+		}
+		if n.replicas[t.Meta()].leadingSince.Load() == 0 {
+			continue
+		}
+		if t.Next().Place(n.health) {
+			_ = n.Change(n.ctx, func(t *topology.Topology) error { t.Place(n.health); return nil })
+		}
+		n.transferAll(n.ctx, n.Status().Transfers())
+	}
+}
+
+func (n *Node) health(id string) topology.Health {
+	n.contacts.mu.Lock()
+	defer n.contacts.mu.Unlock()
+	switch c, patience := n.contacts.byID[id], n.o.ReplaceAfter(); {
+	case id == n.id, c != nil && c.reachable && !c.hello.Report.Stopping:
+		return topology.Up
+	case c != nil && !c.reachable && patience > 0 && time.Since(c.since) > patience:
+		return topology.Lost
+	}
+	return topology.Down
+}
+
+func (n *Node) transferAll(ctx context.Context, transfers []topology.Transfer) {
+	ctx, cancel := context.WithTimeout(ctx, leaderlessTimeouts*n.Timeout())
+	defer cancel()
+	var all sync.WaitGroup
+	for _, t := range transfers {
+		all.Go(func() {
+			if _, err := Ask[struct{}](ctx, n, t.From, "transfer", t); err != nil {
+				n.log.Debug("a lead stays where it is", "group", t.Group, "err", err)
+			}
+		})
+	}
+	all.Wait()
+}
+
+func (n *Node) answerTransfer(ctx context.Context, wish topology.Transfer) (none struct{}, err error) {
+	t := n.Topology()
+	if t == nil || wish.Group < 0 || wish.Group > t.Meta() {
+		return none, errMalformed
+	}
+	r := n.Replica(wish.Group)
+	if r == nil || n.health(wish.To) != topology.Up {
+		return none, group.ErrNoSuccessor
+	}
+	return none, r.Transfer(ctx, memberOf(&t.Groups[wish.Group], wish.To))
+}
+
+// HandOver gives all leads to other nodes, as far as these can take them, because this one is about to stop. It says
+// whether there were any.
+func (n *Node) HandOver(ctx context.Context) (led bool) {
+	n.stopping.Store(true)
+	if n.Topology() == nil {
+		return false
+	}
+	n.Refresh() // so that nobody hands any back
+	ctx, cancel := context.WithTimeout(ctx, leaderlessTimeouts*n.Timeout())
+	defer cancel()
+	for ok := true; ok; ok = Pause(ctx, changePoll, nil) {
+		transfers := slices.DeleteFunc(n.Status().Transfers(), func(t topology.Transfer) bool { return t.From != n.id })
+		if len(transfers) == 0 {
+			break
+		}
+		led = true
+		n.transferAll(ctx, transfers)
+	}
+	return led
+}
+
+// Refresh exchanges reports with the nodes that are in reach.
+func (n *Node) Refresh() {
+	var all sync.WaitGroup
+	for id, r := range n.Status().Reports {
+		if id != n.id && r.Reachable {
+			all.Go(func() { n.sayHello(id) })
+		}
+	}
+	all.Wait()
+}

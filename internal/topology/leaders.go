@@ -1,0 +1,79 @@
+package topology
+
+import (
+	"fmt"
+	"slices"
+)
+
+// A Transfer is a lead that is to change hands.
+type Transfer struct {
+	Group int    `json:"group"`
+	From  string `json:"from"`
+	To    string `json:"to"`
+}
+
+// Transfers bring leads off nodes that are not to have any, to those that they are pinned to, and from nodes with
+// many to those with few.
+func (s *Status) Transfers() (transfers []Transfer) {
+	leads := map[string]int{}
+	for _, id := range s.Leaders[:s.Topology.Meta()] {
+		leads[id]++
+	}
+	for number, from := range s.Leaders {
+		if from == "" {
+			continue
+		}
+		if to := s.successor(number, leads); to != from {
+			transfers = append(transfers, Transfer{number, from, to})
+			leads[from]--
+			leads[to]++
+		}
+	}
+	return transfers
+}
+
+// successor is who should lead a group, given how many each node leads.
+func (s *Status) successor(number int, leads map[string]int) string {
+	g, leader := &s.Topology.Groups[number], s.Leaders[number]
+	cost := func(id string) int {
+		r := s.Reports[id]
+		cost := 0
+		for _, bad := range []bool{r.Stopping, r.ClockOff, s.Topology.Node(id).Draining, id != g.Pinned} { // the worst first
+			if cost *= 2; bad {
+				cost += len(s.Leaders)
+			}
+		}
+		switch {
+		case number == s.Topology.Meta():
+			return cost
+		case id == leader:
+			return cost + leads[id] - 1
+		}
+		return cost + leads[id]
+	}
+	best := leader
+	for _, id := range g.Replicas {
+		if s.Ready(id, number) && cost(id) < cost(best) {
+			best = id
+		}
+	}
+	return best
+}
+
+// Pin has a node lead some groups, or all that it has if none are named. Nil is no node in particular.
+func (t *Topology) Pin(n *Node, groups []int) error {
+	for number := range t.Groups {
+		switch g := &t.Groups[number]; {
+		case groups != nil && !slices.Contains(groups, number):
+		case n == nil:
+			g.Pinned = ""
+		case n.Draining:
+			return fmt.Errorf("node %q is drained", Name(n.ID))
+		case slices.Contains(g.Replicas, n.ID):
+			g.Pinned = n.ID
+		case groups != nil:
+			return fmt.Errorf("node %q has no replica of group %s", Name(n.ID), t.GroupName(number))
+		}
+	}
+	return nil
+}

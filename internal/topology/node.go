@@ -1,0 +1,119 @@
+package topology
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"encoding/hex"
+	"fmt"
+	"net"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// A Node is a member of a cluster.
+type Node struct {
+	// ID is its node_id, a slash, and what tells its data directory from all others.
+	ID string `json:"id"`
+	Card
+	// A Draining node hands its groups to others. One that is Leaving is forgotten once it has.
+	Draining bool `json:"draining,omitempty"`
+	Leaving  bool `json:"leaving,omitempty"`
+}
+
+// A Card is what a node says of itself at each start.
+type Card struct {
+	Zone        string `json:"zone,omitempty"`
+	Host        string `json:"host"`
+	Hostname    string `json:"hostname,omitempty"`
+	Port        int    `json:"port,omitempty"`
+	TLSPort     int    `json:"tls_port,omitempty"`
+	ClusterPort int    `json:"cluster_port"`
+	Version     string `json:"version"`
+	Level       int    `json:"level"`
+}
+
+// ClusterAddress is where other nodes reach it.
+func (c *Card) ClusterAddress() string { return net.JoinHostPort(c.Host, strconv.Itoa(c.ClusterPort)) }
+
+// ClientPort is the port for clients that speak TLS, or that do not; the other one if it has only that.
+func (c *Card) ClientPort(tls bool) int {
+	if tls {
+		return cmp.Or(c.TLSPort, c.Port)
+	}
+	return cmp.Or(c.Port, c.TLSPort)
+}
+
+// ClientAddress is the address with ClientPort.
+func (c *Card) ClientAddress(tls bool) string {
+	return net.JoinHostPort(c.Host, strconv.Itoa(c.ClientPort(tls)))
+}
+
+// Name is the node_id in an ID.
+func Name(id string) string { return id[:max(strings.LastIndexByte(id, '/'), 0)] }
+
+// Hex is an ID as Redis Cluster writes them, in 40 digits.
+func Hex(id string) string {
+	sum := sha256.Sum256([]byte(id))
+	return hex.EncodeToString(sum[:20])
+}
+
+// Clash says why two nodes cannot both run.
+func (n *Node) Clash(other *Node) error {
+	switch {
+	case Name(n.ID) == Name(other.ID):
+		return fmt.Errorf("the nodes at %s and %s both have the node_id %q: give each its own", other.ClusterAddress(), n.ClusterAddress(), Name(n.ID))
+	case n.ClusterAddress() == other.ClusterAddress() || n.ClientAddress(false) == other.ClientAddress(false):
+		return fmt.Errorf("nodes %q and %q announce the same address (%s, cluster port %d): check host and cluster_announce_ip",
+			Name(other.ID), Name(n.ID), n.ClientAddress(false), n.ClusterPort)
+	}
+	return nil
+}
+
+// Node finds a node by its ID, nil if there is none.
+func (t *Topology) Node(id string) *Node {
+	for i := range t.Nodes {
+		if t.Nodes[i].ID == id {
+			return &t.Nodes[i]
+		}
+	}
+	return nil
+}
+
+// Find finds a node as an operator names it: by its node_id, its address or an ID. The newest counts.
+func (t *Topology) Find(name string) (*Node, error) {
+	for i, n := range slices.Backward(t.Nodes) {
+		if slices.Contains([]string{Name(n.ID), n.ID, Hex(n.ID), n.ClientAddress(false), n.ClusterAddress()}, name) {
+			return &t.Nodes[i], nil
+		}
+	}
+	return nil, fmt.Errorf("there is no node %.64q", name)
+}
+
+// Add adds a node, in the place of those that had its name.
+func (t *Topology) Add(n Node) {
+	for i := range t.Nodes {
+		if old := &t.Nodes[i]; Name(old.ID) == Name(n.ID) {
+			old.Draining, old.Leaving = true, true
+		}
+	}
+	t.Nodes = append(t.Nodes, n)
+}
+
+// Remove has a node leave, if enough others stay.
+func (t *Topology) Remove(n *Node) error {
+	n.Draining, n.Leaving = true, true
+	if staying := t.staying(); staying < t.Rules.Replicas {
+		return fmt.Errorf("replication_factor is %d, and without %q only %d nodes could take replicas: add one first", t.Rules.Replicas, Name(n.ID), staying)
+	}
+	return nil
+}
+
+func (t *Topology) staying() (count int) {
+	for _, n := range t.Nodes {
+		if !n.Draining {
+			count++
+		}
+	}
+	return count
+}

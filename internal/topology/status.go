@@ -1,0 +1,125 @@
+package topology
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+)
+
+// A Status is a cluster as one node sees it at a moment. What it points to is not to be changed.
+type Status struct {
+	Self Node `json:"self"`
+	// Topology is without what is Shared. It is nil while the node belongs to no cluster, and Waiting says why.
+	Topology *Topology `json:"topology"`
+	Waiting  string    `json:"waiting,omitempty"`
+	// Leaders are by group; "" where none is known and in reach.
+	Leaders []string `json:"leaders"`
+	// Reports are the last of each node, by its ID.
+	Reports map[string]Report `json:"reports"`
+}
+
+// A Report is what a node says of itself, and how it was heard.
+type Report struct {
+	Epoch    uint64    `json:"epoch"`
+	Replicas []Replica `json:"replicas"`
+	Stopping bool      `json:"stopping,omitempty"`
+	ClockOff bool      `json:"clock_off,omitempty"` // against most others
+
+	Reachable bool `json:"reachable,omitempty"`
+	// SinceMillis is from when on it has been reachable, or not, and HeardMillis when it last was; Unix times.
+	SinceMillis int64 `json:"since_ms,omitempty"`
+	HeardMillis int64 `json:"heard_ms,omitempty"`
+}
+
+// A Replica is how a node stands in a group.
+type Replica struct {
+	Group     int    `json:"group"`
+	Term      uint64 `json:"term"`
+	Committed uint64 `json:"committed"`
+	Applied   uint64 `json:"applied"`
+	// LeadingMillis is the Unix time since which it leads, 0 if it does not.
+	LeadingMillis int64 `json:"leading_since_ms,omitempty"`
+	// Unready says why it could not lead: "loading", "learning", "barred", or "failed".
+	Unready string `json:"unready,omitempty"`
+}
+
+// Replica is a node's replica of a group, as it has last reported it.
+func (s *Status) Replica(id string, group int) Replica {
+	for _, r := range s.Reports[id].Replicas {
+		if r.Group == group {
+			return r
+		}
+	}
+	return Replica{Group: group, Unready: "absent"}
+}
+
+// Ready says that a node is in reach, and has a replica of the group that could take over.
+func (s *Status) Ready(id string, group int) bool {
+	r := s.Reports[id]
+	return r.Reachable && !r.Stopping && s.Replica(id, group).Unready == ""
+}
+
+// Lag is by how many entries a node's replica is behind the one that is furthest. Reports are of different moments.
+func (s *Status) Lag(id string, group int) uint64 {
+	applied := s.Replica(id, group).Applied
+	furthest := applied
+	for other := range s.Reports {
+		furthest = max(furthest, s.Replica(other, group).Committed)
+	}
+	return furthest - applied
+}
+
+// Led are the groups with keys that a node leads.
+func (s *Status) Led(id string) (groups []int) {
+	for number, leader := range s.Leaders {
+		if leader == id && number != s.Topology.Meta() {
+			groups = append(groups, number)
+		}
+	}
+	return groups
+}
+
+// Serves says that every slot has a leader.
+func (s *Status) Serves() bool {
+	return s.Topology != nil && !slices.Contains(s.Leaders[:s.Topology.Meta()], "")
+}
+
+// Settled says that all replicas are ready, and that they, their leaders and the slots are where they belong.
+func (s *Status) Settled() bool {
+	t := s.Topology
+	if t == nil || t.Move != nil || slices.Contains(s.Leaders, "") {
+		return false
+	}
+	for number, g := range t.Groups {
+		behind := func(id string) bool { return !s.Ready(id, number) || s.Reports[id].Epoch != t.Epoch }
+		if len(g.Retiring) > 0 || slices.ContainsFunc(g.Replicas, behind) {
+			return false
+		}
+	}
+	return len(s.Transfers()) == 0 && !t.Next().Place(s.Health)
+}
+
+// Health says whether a node is Up or Down.
+func (s *Status) Health(id string) Health {
+	if r := s.Reports[id]; r.Reachable && !r.Stopping {
+		return Up
+	}
+	return Down
+}
+
+// DecodeStatus reads the JSON of a node that belongs to a cluster.
+func DecodeStatus(text []byte) (*Status, error) {
+	s := new(Status)
+	if err := json.Unmarshal(text, s); err != nil {
+		return nil, fmt.Errorf("the status of the node: %w", err)
+	}
+	t := s.Topology
+	switch {
+	case t == nil:
+		return nil, fmt.Errorf("node %s belongs to no cluster yet: %s", Name(s.Self.ID), s.Waiting)
+	case !t.valid() || len(s.Leaders) != len(t.Groups) || slices.ContainsFunc(s.Leaders, func(id string) bool { return id != "" && t.Node(id) == nil }):
+		return nil, errors.New("the parts of the node's status do not fit together")
+	}
+	return s, nil
+}
