@@ -7,10 +7,18 @@ BIN     := bin/hyperkv
 PORT    ?= 6379
 PROFILE := cmd/hyperkv/workloads.pgo
 
-.PHONY: run build profile test check lint bench fuzz docs clean
+.PHONY: run cluster cluster-kill cluster-stop build profile test check lint bench fuzz docs clean
 
 run: build
 	$(BIN) serve --port $(PORT)
+
+# Three nodes on ports 7001 to 7003, in the background. `make cluster-kill NODE=b` kills one, and
+# `make cluster` brings it back.
+cluster: build
+	@deploy/local-cluster start $(NODE)
+
+cluster-kill cluster-stop:
+	@deploy/local-cluster $(@:cluster-%=%) $(NODE)
 
 # The compiler knows from the profile what runs most, which saves a twentieth of the CPU.
 build:

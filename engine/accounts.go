@@ -129,17 +129,39 @@ func (a *Accounts) passwordChanges() func(password string) error {
 // Set applies rules to a user, who begins to exist if there is none of that name. by is who asks
 // for it.
 func (a *Accounts) Set(name string, rules []string, by *Session) error {
-	account, err := a.Change(name, func(u *users.User) (*users.User, error) {
+	return a.change(name, by, func(u *users.User) (*users.User, error) {
 		if u == nil {
 			u = a.Rules().New(name)
 		}
 		return a.Rules().Change(u, rules)
 	})
+}
+
+func (a *Accounts) change(name string, by *Session, change func(*users.User) (*users.User, error)) error {
+	account, err := a.Change(name, change)
 	if err == nil {
 		a.silence(by, account)
 		a.note(a.engine.Params.String("requirepass"))
 	}
 	return err
+}
+
+// Lines are the rules of all users, by name.
+func (a *Accounts) Lines() map[string]string {
+	lines := map[string]string{}
+	for _, u := range a.All() {
+		lines[u.Name()] = strings.TrimPrefix(u.String(), "user "+u.Name()+" ")
+	}
+	return lines
+}
+
+// Define makes a user what one of these says.
+func (a *Accounts) Define(name, line string) error {
+	rules, unmatched, ok := users.Join(strings.Split(line, " "))
+	if !ok {
+		return fmt.Errorf("unmatched parenthesis at %q", unmatched)
+	}
+	return a.change(name, nil, func(*users.User) (*users.User, error) { return a.Rules().Change(a.Rules().New(name), rules) })
 }
 
 // silence ends the connections of clients of a user, or of all users if none is given, that listen

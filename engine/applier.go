@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -21,6 +22,7 @@ type Applier struct {
 	scratch  crossingScratch
 	commands []item
 	relayed  []item // that change nothing
+	sink     uint64 // keeps prefetches from being optimised away
 }
 
 // NewApplier makes one.
@@ -117,7 +119,7 @@ func (a *Applier) resolve(change Change) (*Command, error) {
 		return nil, err
 	case c.Run == nil && c.Relayed == nil:
 		return nil, ErrNotApplied
-	case change.Database < 0 || change.Database >= int(a.e.Params.Int("databases")):
+	case change.Database < 0 || change.Database >= a.e.config.Databases:
 		return nil, resp.ErrDBIndex
 	}
 	return c, nil
@@ -143,3 +145,44 @@ func (a *Applier) run(call *shard.Call) (err error) {
 	}
 	return err
 }
+
+// Repeat does what the leader of a group has done, with a call that has the group's shards, and stops at the first
+// thing that fails. There are no keyspace events of it.
+func (a *Applier) Repeat(call *shard.Call, changes []Change) error {
+	a.commands = a.commands[:0]
+	defer func() { clear(a.commands) }()
+	for _, change := range changes {
+		c, err := a.resolve(change)
+		if err != nil || c.Run == nil {
+			return fmt.Errorf("%.64q: %w", change.Args[:min(1, len(change.Args))], cmp.Or(err, ErrNotApplied))
+		}
+		m := item{command: c, args: change.Args, db: change.Database}
+		if c.simpleKey > 0 {
+			m.hash = shard.Hash(m.args[c.simpleKey])
+		}
+		a.commands = append(a.commands, m)
+	}
+	call.BeginClient(&repeater, &a.w)
+	defer call.EndClient()
+	at := clock.Monotonic()
+	for some := range slices.Chunk(a.commands, repeatedNear) {
+		for i := range some {
+			a.sink += some[i].touchBuckets(call)
+		}
+		for i := range some {
+			a.sink += some[i].touchRecords(call)
+		}
+		for i := range some {
+			a.w.Reset()
+			if at = some[i].run(call, at); a.w.Len() > 0 && a.w.Buf[0] == '-' {
+				return fmt.Errorf("%.64q: %.200q", some[i].args[0], a.w.Buf[1:])
+			}
+		}
+	}
+	return nil
+}
+
+// repeater is the client of Repeat, and repeatedNear of how many commands that brings the memory near at a time.
+var repeater = shard.Client{Primary: true, Loads: true}
+
+const repeatedNear = 32

@@ -314,6 +314,7 @@ func (s *Session) abandon(b *blocking) {
 			})
 			return
 		}
+		s.leaveTenures()
 	}
 	s.endBlock(b)
 }
@@ -328,6 +329,9 @@ func (s *Session) waitsForOthers() bool {
 func (s *Session) cancelBlock() {
 	if s.waitsForOthers() {
 		s.abandon(s.blocked)
+	}
+	if s.blocksElsewhere() {
+		s.handover().cancel()
 	}
 	if s.hold == holdPause {
 		p := &s.engine.pause

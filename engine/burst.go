@@ -142,6 +142,7 @@ func (s *Session) flush() {
 		s.assemble()
 	}
 	b.reset()
+	s.startHandover()
 }
 
 // runGroups runs the groups of single shards, here or, where a shard stays busy,

@@ -176,7 +176,7 @@ func (s *Session) refuseWaiting(err resp.Error) {
 			replies[p] = reply
 		}
 		p.slots--
-		ready := slot{ready: reply}
+		ready := replySlot{ready: reply}
 		if sl.drop {
 			ready.ready = nil
 		}

@@ -50,6 +50,8 @@ const (
 	Transparent
 	// Subscribing marks a command that a RESP2 client may send while it subscribes to something.
 	Subscribing
+	// Solitary marks a command that a node of a cluster refuses.
+	Solitary
 
 	travels // it has a Passage
 )
@@ -110,6 +112,8 @@ type Command struct {
 	Beyond func(args [][]byte) resp.Error
 	// Check, if set, refuses arguments before the command is split over shards.
 	Check func(args [][]byte) error
+	// Shares, if set, says that the command may change settings, users or libraries that are a cluster's.
+	Shares func(args [][]byte) bool
 	// Redact, if set, returns the arguments as MONITOR and the slow log may show
 	// them; it must not change args.
 	Redact func(args [][]byte) [][]byte
@@ -144,6 +148,8 @@ type Command struct {
 
 	// aborts marks EXEC: when it is refused, the transaction is over.
 	aborts bool
+	// watches marks WATCH.
+	watches bool
 
 	// What NewTable derives.
 	id        int

@@ -21,6 +21,8 @@ type crossingScratch struct {
 	// known are hashes of arguments of the command at hand, by their positions, as far
 	// as they were taken before; 0 for one that was not.
 	known []uint64
+	// within are the shards to which a cluster confines the command at hand; nil for all.
+	within []*shard.Shard
 }
 
 func (x *crossingScratch) begin(e *Engine) {
@@ -34,6 +36,16 @@ func (x *crossingScratch) begin(e *Engine) {
 
 // add includes a shard.
 func (x *crossingScratch) add(sh *shard.Shard) { x.taken[sh.Index] = true }
+
+// addAll includes all shards that the command may come to.
+func (x *crossingScratch) addAll() {
+	for i := range x.taken {
+		x.taken[i] = x.within == nil
+	}
+	for _, sh := range x.within {
+		x.add(sh)
+	}
+}
 
 // only returns the index of the shard of a command that needs just one, -1 when
 // it needs several. A command without keys where some belong, say because of a
@@ -73,9 +85,7 @@ func (x *crossingScratch) finish(e *Engine) {
 func (x *crossingScratch) include(e *Engine, c *Command, args [][]byte) error {
 	switch c.Scope {
 	case ScopeAll:
-		for i := range x.taken {
-			x.taken[i] = true
-		}
+		x.addAll()
 		return nil
 	case ScopeCursor:
 		if cursor, ok := shard.ParseCursor(args[1]); ok {
@@ -86,9 +96,7 @@ func (x *crossingScratch) include(e *Engine, c *Command, args [][]byte) error {
 		return nil
 	}
 	if c.Wide != nil && c.Wide(args) {
-		for i := range x.taken {
-			x.taken[i] = true
-		}
+		x.addAll()
 	}
 	from := len(x.keys)
 	if c.Find != nil {

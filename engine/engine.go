@@ -1,9 +1,11 @@
 package engine
 
 import (
+	"cmp"
 	"crypto/rand"
 	"encoding/binary"
 	"encoding/hex"
+	"errors"
 	"log/slog"
 	"runtime"
 	"sync"
@@ -33,6 +35,9 @@ type Options struct {
 	Seed     uint64       // 0: random
 	// Effects, when set, receives every change; see shard.EffectSink.
 	Effects shard.EffectSink
+	// Cluster, when set, makes the engine a node with so many ClusterShards.
+	Cluster       Cluster
+	ClusterShards int
 }
 
 // An Engine is a server without its sockets. Safe for concurrent use.
@@ -71,6 +76,8 @@ type Engine struct {
 	closed closed
 	// loading is how far a dataset is that is being loaded.
 	loading loading
+	// cluster is nil for a single server. Immutable.
+	cluster *clustering
 	// replication copies the dataset; nil where nothing can.
 	replication atomic.Pointer[Replication]
 	// peers is how other servers are reached; nil where there is no network.
@@ -122,12 +129,16 @@ type Totals struct {
 	AuthFailures, CertificatesDenied         atomic.Uint64 // who did not log in as somebody
 	CommandsDenied, KeysDenied               atomic.Uint64 // by the rules of users
 	ChannelsDenied                           atomic.Uint64
+	HandedOn, UndecidedClosed                atomic.Uint64 // commands and connections, in a cluster
 	PeakBytes                                atomic.Int64
 	MaxInput, MaxOutput                      atomic.Int64
 }
 
 // New builds an engine and starts its shards. Close it when done.
 func New(o Options) (*Engine, error) {
+	if o.Config.EnableClustering && o.Cluster == nil {
+		return nil, errors.New("enable_clustering: only a server can be a node of a cluster")
+	}
 	table, err := NewTable(o.Families...)
 	if err != nil {
 		return nil, err
@@ -165,10 +176,14 @@ func New(o Options) (*Engine, error) {
 	if seed == 0 {
 		seed = binary.LittleEndian.Uint64(id[:])
 	}
+	if o.Cluster != nil {
+		e.cluster = &clustering{Cluster: o.Cluster, proxy: e.Params.Int64("cluster_proxy")}
+	}
 	e.channels.init()
 	e.events = events{e, e.Params.Int64("notify-keyspace-events")}
 	e.Shards = shard.NewSet(shard.Options{
-		Shards:    ShardCount(o.Config),
+		Shards:    cmp.Or(o.ClusterShards, ShardCount(o.Config)),
+		Clustered: o.Cluster != nil,
 		Databases: int(e.Params.Int("databases")),
 		Commands:  len(table.all),
 		Seed:      seed,
@@ -349,7 +364,7 @@ func (e *Engine) ResetStats(c *shard.Call) {
 	t.loops.reset()
 	for _, counter := range []*atomic.Uint64{&t.ConnectionsReceived, &t.ConnectionsRejected, &t.bytesIn, &t.bytesOut,
 		&t.EvictedClients, &t.OutputLimitClosed, &t.InputLimitClosed, &t.AuthFailures, &t.CertificatesDenied,
-		&t.CommandsDenied, &t.KeysDenied, &t.ChannelsDenied} {
+		&t.CommandsDenied, &t.KeysDenied, &t.ChannelsDenied, &t.HandedOn, &t.UndecidedClosed} {
 		counter.Store(0)
 	}
 	t.PeakBytes.Store(e.Shards.Bytes())

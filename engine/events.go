@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"bytes"
 	"strconv"
 	"sync/atomic"
 
@@ -20,9 +21,9 @@ type events struct {
 }
 
 // happened implements shard.Hooks.Event.
-func (v *events) happened(_ *shard.Shard, database int, _ shard.EventClass, name string, key []byte) {
+func (v *events) happened(s *shard.Shard, database int, _ shard.EventClass, name string, key []byte) {
 	c := &v.e.channels
-	if c.names.Load() == 0 {
+	if c.names.Load() == 0 && (v.e.cluster == nil || !v.e.showsWholeCluster()) {
 		return
 	}
 	channel := make([]byte, 0, 64)
@@ -32,10 +33,25 @@ func (v *events) happened(_ *shard.Shard, database int, _ shard.EventClass, name
 	}
 	if v.classes.Load()&shard.EventClass('K').Bit() != 0 {
 		begin("space@")
-		v.e.promise(append(channel, key...), []byte(name))
+		v.tell(s, append(channel, key...), []byte(name))
 	}
 	if v.classes.Load()&shard.EventClass('E').Bit() != 0 {
 		begin("event@")
-		v.e.promise(append(channel, name...), key)
+		v.tell(s, append(channel, name...), key)
 	}
+}
+
+// tell publishes an event of a shard. In a cluster it does that when the group has taken the change.
+func (v *events) tell(s *shard.Shard, channel, message []byte) {
+	e := v.e
+	if e.cluster == nil {
+		e.promise(channel, message)
+		return
+	}
+	name, text := bytes.Clone(channel), bytes.Clone(message)
+	e.cluster.WhenTaken(s, func() {
+		if e.Publish(PlainChannel, name, text); e.showsWholeCluster() {
+			e.cluster.Publish(PlainChannel, name, text)
+		}
+	})
 }

@@ -253,6 +253,9 @@ func (s *Session) protocolError(err error) {
 // send hands the replies of this round to the connection.
 func (s *Session) send() {
 	l := s.loop
+	if s.visit != nil {
+		s.leaveIfDone()
+	}
 	if len(l.output) > 0 && s.replica != nil && s.replica.Started() {
 		s.refuseReply()
 		return
@@ -281,6 +284,9 @@ func (s *Session) send() {
 
 // holdDeaf stops a client that leaves too much unread.
 func (s *Session) holdDeaf() {
+	if s.heldBytes() > outputHoldBytes && s.hold == holdNone {
+		s.hold = holdCluster
+	}
 	if s.out.Unsent() > outputHoldBytes && s.hold == holdNone {
 		s.hold = holdOutput
 		s.out.NotifyDrained(outputResumeBytes, s.drained)
@@ -301,12 +307,14 @@ func (s *Session) write(p []byte) {
 	s.loop.counts.writes.Add(1)
 	s.loop.bytesOut.Add(uint64(len(p)))
 	s.info.bytesOut.Add(uint64(len(p)))
-	if s.promises {
+	switch {
+	case s.visit != nil && s.holdBack(p):
+	case s.promises:
 		s.out.Write(p)
-	} else {
+	default:
 		s.out.WriteAnyway(p)
 	}
-	if s.out.Unsent() > 0 {
+	if s.out.Unsent() > 0 || s.heldBytes() > heldKeepBytes {
 		s.checkOutput(quietMillis())
 	}
 }

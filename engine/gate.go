@@ -18,19 +18,21 @@ func (s *Session) dispatch(args [][]byte) bool {
 	if c != nil && c.simpleKey > 0 && s.plain(c) && fits(c, len(args)) {
 		key := args[c.simpleKey]
 		hash := shard.Hash(key)
-		if s.info.command.Load() != c {
-			s.info.command.Store(c)
+		if index, here := s.shardFor(c, key, hash); here {
+			if s.info.command.Load() != c {
+				s.info.command.Store(c)
+			}
+			if l.burst.crossing.count > 0 {
+				args = l.flushKeeping(s, args)
+			}
+			if c.Flags&Write != 0 {
+				s.promises = true
+			}
+			l.burst.add(l.burst.group(index), c, args, s.db, false).hash = hash
+			return true
 		}
-		if l.burst.crossing.count > 0 {
-			args = l.flushKeeping(s, args)
-		}
-		if c.Flags&Write != 0 {
-			s.promises = true
-		}
-		g := l.burst.group(e.Shards.Router.IndexOf(key, hash))
-		l.burst.add(g, c, args, s.db, false).hash = hash
-		return true
 	}
+
 	c, err := resolve(c, args)
 	if c != nil && c.aborts {
 		copy(l.execWord[:], args[0])
@@ -56,6 +58,12 @@ func (s *Session) dispatch(args [][]byte) bool {
 	}
 	if s.info.command.Load() != c {
 		s.info.command.Store(c)
+	}
+	if s.visit != nil {
+		var result admission
+		if args, result = s.admit(c, args); result != admitted {
+			return result != deferred
+		}
 	}
 	if c.Is(Write) {
 		s.promises = true
@@ -307,7 +315,7 @@ func (s *Session) fence() bool {
 // nothingBefore says that every command before the one at hand has run.
 func (s *Session) nothingBefore() bool {
 	b := &s.loop.burst
-	return len(b.touched) == 0 && b.crossing.count == 0 && s.pipeline.empty()
+	return len(b.touched) == 0 && b.crossing.count == 0 && s.pipeline.empty() && s.handover() == nil
 }
 
 // runHere runs a session command on the loop.

@@ -15,7 +15,7 @@ func (s *Session) InputEnded() {
 func (s *Session) closeIfAnswered() {
 	switch {
 	case s.closed:
-	case s.waitsForOthers(), s.hold == holdPause && s.pipeline.empty():
+	case s.waitsForOthers(), s.blocksElsewhere(), s.hold == holdPause && s.pipeline.empty():
 		s.cancelBlock()
 		s.close()
 	case s.hold == holdNone && s.pipeline.empty() && !s.yielded:

@@ -57,6 +57,9 @@ type Loop struct {
 	execWord          [4]byte // how the client has written EXEC, for monitors
 	// yielded are sessions that go on in the next round.
 	yielded []*Session
+	// waiting are sessions that wait for the cluster. awaitsCluster asks anybody to wake the loop when it changes.
+	waiting       []*Session
+	awaitsCluster atomic.Bool
 	// trusted is the sum of the sessions' own.
 	trusted int
 	// sessions are those open on the loop.
@@ -175,6 +178,7 @@ func (l *Loop) settle() {
 // yielded; the network calls it after wake, once per round of its sockets.
 func (l *Loop) Woken() {
 	l.enter()
+	l.reviewWaiting()
 	if sessions := l.yielded; len(sessions) > 0 {
 		l.yielded = nil // they may yield again
 		for _, s := range sessions {
@@ -224,6 +228,7 @@ func (l *Loop) Tick(now time.Time) {
 	for s := range l.sessions {
 		s.tick(l.now)
 	}
+	l.reviewWaiting()
 	l.spareLarge.tick()
 	l.deliveries.trim()
 	if cap(l.output) > outputKeepBytes {

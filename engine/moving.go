@@ -9,7 +9,7 @@ package engine
 func (s *Session) Leave(to *Loop) bool {
 	idle := s.hold == holdNone && s.pipeline.empty() && len(s.input) == 0 && s.large == nil && !s.yielded && !s.closing && !s.closed
 	if !idle || s.multi != nil || s.client.Watch != nil || s.replica != nil || s.isMonitor() || s.isSubscriber() || s.tracking.Load() != nil ||
-		s.subscriber != nil && s.subscriber.listed {
+		s.subscriber != nil && s.subscriber.listed || s.visit != nil && s.visit.listed {
 		return false
 	}
 	s.distrust()

@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"math"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -29,7 +30,7 @@ var Transactions = Family{Name: "transaction", Group: "transactions", Commands: 
 	Summary: "Forgets the queued commands and the watched keys.",
 	Since:   "2.0.0", Complexity: "O(N), when N is the number of queued commands",
 }, {
-	Name: "WATCH", Arity: -2, Keys: KeyRange(1, -1, 1, "RO"), Run: watch, Start: startWatch,
+	Name: "WATCH", Arity: -2, Keys: KeyRange(1, -1, 1, "RO"), Run: watch, Start: startWatch, watches: true,
 	Flags:   NoScript | Loading | Stale | Fast | AllowBusy | Transparent,
 	Summary: "Makes the next EXEC fail if one of the keys has changed until then.",
 	Since:   "2.2.0", Complexity: "O(1) for every key.", Syntax: "key [key ...]",
@@ -67,6 +68,10 @@ func startWait(s *Session, c *Command, args [][]byte) bool {
 		s.Refuse(c, err)
 		return true
 	}
+	answer := func(w *resp.Writer, n counts) { w.Int(int64(n.replicas)) }
+	if s.visit != nil {
+		return s.waitInCluster(c, timeout, false, min(wanted, math.MaxInt32)+1, answer)
+	}
 	r := s.engine.Replication()
 	position := int64(0)
 	if r != nil {
@@ -77,7 +82,7 @@ func startWait(s *Session, c *Command, args [][]byte) bool {
 			n.replicas, _ = r.Reached(position)
 		}
 		return n, int64(n.replicas) >= wanted
-	}, func(w *resp.Writer, n counts) { w.Int(int64(n.replicas)) })
+	}, answer)
 	return true
 }
 
@@ -121,6 +126,9 @@ const errWaitOnReplica = resp.Error("ERR WAIT cannot be used with replica instan
 
 // waitNow is WAIT where it must not block, as inside EXEC.
 func waitNow(c *Context) error {
+	if c.Engine.cluster != nil {
+		return c.Reply.Int(c.Engine.certainCopies(false) - 1)
+	}
 	r := c.Engine.Replication()
 	if r == nil {
 		return c.Reply.Int(0)
@@ -140,6 +148,10 @@ type multi struct {
 	flags    Flags // of all of them, together
 	common   Flags // that all of them have
 	failed   bool  // a command was refused, so EXEC must be, too
+
+	// In a cluster: where they belong, whether that is more than one slot, and whether one Shares.
+	slot                 int
+	crossesSlots, shares bool
 }
 
 type queued struct {
@@ -155,7 +167,7 @@ func multiBegin(c *Context) error {
 		m.failed = true
 		return resp.ErrMultiNested
 	}
-	c.Session.multi = &multi{common: ^Flags(0)}
+	c.Session.multi = &multi{common: ^Flags(0), slot: noSlot}
 	c.Session.info.multi.Store(0)
 	c.Session.setFlag(flagMulti, true)
 	return c.Reply.OK()
@@ -189,6 +201,9 @@ func (s *Session) discard() {
 
 // dropWatch forgets the watched keys.
 func (s *Session) dropWatch() {
+	if s.visit != nil {
+		s.visit.watch.drop()
+	}
 	if s.client.Watch != nil {
 		s.client.Watch.Drop()
 		s.client.Watch = nil
@@ -280,9 +295,7 @@ func multiExec(s *Session, c *Command, _ [][]byte) bool {
 		s.client.Watch.AddShards(x.add)
 	}
 	if scripts { // which may come to any key
-		for i := range x.taken {
-			x.taken[i] = true
-		}
+		x.addAll()
 	}
 	if data && !slices.Contains(x.taken, true) {
 		x.add(e.Shards.Shards[0]) // as for such a command alone: see plan
@@ -445,7 +458,7 @@ func (t *execution) run(call *shard.Call, w *resp.Writer, counter *shard.Command
 		s.show(q.command, q.args)
 	}
 	call.EndUnit()
-	e.deliver(t.messages)
+	s.deliver(call, t.messages)
 	for _, args := range t.published {
 		e.tellReplicas(args)
 	}

@@ -15,10 +15,11 @@ type pending struct {
 	reply   []byte
 	// replies are the parts of reply that belong to different requests, in
 	// order; none means that all of reply is the answer to one.
-	replies []replyRange
-	slots   int   // how many slots of the pipeline wait for it
-	done    bool  // the loop has seen it finished
-	room    int64 // what it occupies, as far as that is counted; see memory.go
+	replies  []replyRange
+	slots    int   // how many slots of the pipeline wait for it
+	done     bool  // the loop has seen it finished
+	handedOn bool  // it is at other nodes
+	room     int64 // what it occupies, as far as that is counted; see memory.go
 	// claim says whether it runs. With refuse it may be answered with an error before it does,
 	// because its shards are busy for long: refuse is called on the loop then, and may put the
 	// error in other words. See busy.go.
@@ -50,7 +51,7 @@ func (p *pending) reset() {
 // pipeline holds the replies that cannot leave yet because one before them is
 // not there, in the order of the requests. Owned by the session's loop.
 type pipeline struct {
-	slots []slot
+	slots []replySlot
 	first int // slots before it have left
 	bytes int // ready bytes that wait
 }
@@ -70,8 +71,8 @@ func (p *pipeline) full(replySize int) bool {
 	return waiting >= pipelineMax || waiting*replySize >= pipelineBytes
 }
 
-// slot is one reply to come, or a run of bytes that are ready.
-type slot struct {
+// A replySlot is one reply to come, or a run of bytes that are ready.
+type replySlot struct {
 	pending *pending
 	part    int // index in pending.replies, -1 for all
 	drop    bool
@@ -90,7 +91,7 @@ func (p *pipeline) wait(work *pending, entry int, drop bool) {
 		}
 	}
 	work.slots++
-	p.slots = append(p.slots, slot{pending: work, part: part, drop: drop})
+	p.slots = append(p.slots, replySlot{pending: work, part: part, drop: drop})
 }
 
 // ready adds bytes behind what waits; they are copied.
@@ -100,7 +101,7 @@ func (p *pipeline) ready(b []byte) {
 		p.slots[last].ready = append(p.slots[last].ready, b...)
 		return
 	}
-	p.slots = append(p.slots, slot{ready: append([]byte(nil), b...)})
+	p.slots = append(p.slots, replySlot{ready: append([]byte(nil), b...)})
 }
 
 // advance appends to out whatever may leave now.
@@ -127,7 +128,7 @@ func (p *pipeline) advance(out []byte) []byte {
 				work.free()
 			}
 		}
-		*sl = slot{}
+		*sl = replySlot{}
 		p.first++
 	}
 	p.slots, p.first = p.slots[:0], 0
@@ -164,6 +165,7 @@ func (s *Session) completed(p *pending) {
 	if s.closed {
 		// Nobody reads any more; what the work holds is still given back.
 		s.pipeline.advance(nil)
+		s.leaveIfDone()
 		if s.hold == holdExec {
 			s.hold = holdNone
 			s.forget()

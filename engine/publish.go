@@ -131,6 +131,10 @@ func (c *Context) Publish(kind ChannelKind, channel, message []byte) (receivers 
 	if c.script != nil {
 		return c.script.publish(kind, c.Args)
 	}
+	if c.InTransaction && c.Engine.cluster != nil { // where the transaction may yet be lost
+		c.transaction.messages = append(c.transaction.messages, scriptMessage{kind, c.Args})
+		return c.Engine.receivers(kind, channel)
+	}
 	if c.InTransaction { // this may not be the session's loop
 		receivers = c.Engine.Publish(kind, channel, message)
 		c.transaction.published = append(c.transaction.published, c.Args)
@@ -145,7 +149,7 @@ func (c *Context) Publish(kind ChannelKind, channel, message []byte) (receivers 
 		l.postParcels()
 		s.awaitLoop(crowded)
 	}
-	c.Engine.tellReplicas(c.Args)
+	c.Engine.passOn(kind, c.Args)
 	return receivers
 }
 
@@ -160,6 +164,15 @@ func (e *Engine) receivers(kind ChannelKind, name []byte) (n int) {
 		})
 	}
 	return n
+}
+
+// passOn gives a PUBLISH or SPUBLISH to the other servers that are to have it.
+func (e *Engine) passOn(kind ChannelKind, args [][]byte) {
+	if e.cluster != nil {
+		e.cluster.Publish(kind, args[1], args[2])
+	} else {
+		e.tellReplicas(args)
+	}
 }
 
 // tellReplicas passes on a command that has changed nothing.

@@ -26,7 +26,8 @@ type ScriptRun struct {
 
 	task    *longTask
 	call    *shard.Call // with the turns of the task's shards
-	all     bool        // they are all that there are
+	all     bool        // they are all that it may come to
+	slot    int         // to which it is kept, or allSlots
 	held    []bool      // by index, which they are
 	answers resp.Writer // what its commands answer
 	keys    crossingScratch
@@ -224,11 +225,22 @@ func (r *ScriptRun) publish(kind ChannelKind, args [][]byte) (receivers int) {
 	return r.Engine.receivers(kind, args[1])
 }
 
-// deliver sends the messages of scripts that are over.
-func (e *Engine) deliver(messages []scriptMessage) {
-	for _, m := range messages {
-		e.Publish(m.kind, m.args[1], m.args[2])
-		e.tellReplicas(m.args)
+// deliver sends the messages of a unit that is over, and whose turns the call still has.
+func (s *Session) deliver(call *shard.Call, messages []scriptMessage) {
+	if len(messages) == 0 {
+		return
+	}
+	e := s.engine
+	send := func() {
+		for _, m := range messages {
+			e.Publish(m.kind, m.args[1], m.args[2])
+			e.passOn(m.kind, m.args)
+		}
+	}
+	if s.visit != nil && s.visit.current != nil {
+		e.cluster.WhenTaken(call.Shards()[0], send)
+	} else {
+		send()
 	}
 }
 
@@ -241,6 +253,11 @@ func (r *ScriptRun) refusal(c *Command, args [][]byte, rights ScriptRight) error
 	}
 	if c.Flags&(Write|MayReplicate) != 0 && rights&MayWrite == 0 {
 		return ErrScriptReadOnly
+	}
+	if e.Shards.Router.Partitioned() {
+		if err := r.beyondGroup(c, args); err != nil {
+			return err
+		}
 	}
 	if r.wrote {
 		return nil
@@ -289,7 +306,7 @@ func (r *ScriptRun) run(t *longTask, call *shard.Call, c *Command, args [][]byte
 	r.messages, r.called = nil, 0
 	r.scriptOutcome = scriptOutcome{}
 	r.Wandered, r.wrote, r.undoes, r.poor = false, false, false, e.outOfMemory()
-	r.all = len(t.shards) == len(e.Shards.Shards)
+	r.all, r.slot = len(t.shards) == len(e.Shards.Shards) || e.Shards.Router.Partitioned(), allSlots
 	if r.held == nil {
 		r.held = make([]bool, len(e.Shards.Shards))
 	}

@@ -17,6 +17,12 @@ type Scripting interface {
 	LibrarySources() [][]byte
 	AddLibrary(source []byte) error
 	ClearLibraries()
+	// Libraries are the sources by name, and RemoveLibrary removes one.
+	Libraries() map[string]string
+	RemoveLibrary(name string)
+	// Source finds a script by its SHA1. Remember keeps one as EVAL does, if it compiles.
+	Source(sha []byte) (source string, known bool)
+	Remember(source []byte)
 }
 
 // ScriptStats is how much there is of scripts and functions.

@@ -108,7 +108,7 @@ func (s *Session) takeNext(t *scriptTask, data []byte) (size int) {
 	}
 	args = args[from:len(args):len(args)]
 	c, err := e.Table.Resolve(args)
-	if err != nil || c.Script == nil || e.pause.holds(s, c, args) || s.gate(c, args) != nil || t.add(s, c, args, size) != nil {
+	if err != nil || c.Script == nil || e.pause.holds(s, c, args) || s.gate(c, args) != nil || !s.admitsNext(c, args) || t.add(s, c, args, size) != nil {
 		return 0
 	}
 	return size
@@ -273,7 +273,7 @@ func (t *scriptTask) performOne(c *scriptCall) error {
 	call.BeginUnit()
 	err := r.run(&t.longTask, call, c.command, t.argsOf(c), &t.writer, s.db)
 	call.EndUnit()
-	s.engine.deliver(r.messages)
+	s.deliver(call, r.messages)
 	if err == ErrMoreShards {
 		return err
 	}

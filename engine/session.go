@@ -31,7 +31,7 @@ type Outlet interface {
 type ConnInfo struct {
 	RemoteAddr, LocalAddr string
 	FD                    int
-	Unix                  bool
+	Unix, TLS             bool
 	// CertificateUsers are the names of users in the certificate of the client: it is the first that
 	// there is.
 	CertificateUsers []string
@@ -93,6 +93,8 @@ type Session struct {
 	tracking atomic.Pointer[trackingMode]
 	// caching says for how long the client's CLIENT CACHING holds.
 	caching caching
+	// visit is nil outside a cluster.
+	visit *visit
 
 	info sessionInfo
 }
@@ -101,12 +103,13 @@ type Session struct {
 type hold uint8
 
 const (
-	holdNone   hold = iota
-	holdFence       // the next command must see the effect of all before it
-	holdExec        // a transaction runs with access to the session
-	holdOutput      // the client does not read its replies
-	holdPause       // CLIENT PAUSE
-	holdBlock       // a blocking command
+	holdNone    hold = iota
+	holdFence        // the next command must see the effect of all before it
+	holdExec         // a transaction runs with access to the session
+	holdOutput       // the client does not read its replies
+	holdPause        // CLIENT PAUSE
+	holdBlock        // a blocking command
+	holdCluster      // a leader is to be found, or a majority to answer
 )
 
 // replyMode is CLIENT REPLY.
@@ -167,7 +170,7 @@ const (
 func (l *Loop) Open(out Outlet, conn ConnInfo) (*Session, error) {
 	e := l.engine
 	e.Totals.ConnectionsReceived.Add(1)
-	s := &Session{engine: e, loop: l, out: out, proto: 2, replySize: replySizeFirst}
+	s := &Session{engine: e, loop: l, out: out, proto: 2, replySize: replySizeFirst, visit: e.newVisit()}
 	s.destination.Store(l)
 	s.info.conn = conn
 	s.info.fd.Store(int64(conn.FD))
@@ -207,6 +210,7 @@ func (s *Session) Closed(error) {
 	s.closed = true
 	s.occupy(roomOutput, 0)
 	s.cancelBlock()
+	s.leaveIfDone()
 	delete(s.loop.sessions, s)
 	s.engine.clients.remove(s)
 	if s.replica != nil {
@@ -335,6 +339,9 @@ func (s *Session) Reset() {
 	s.SetNoEvict(false)
 	s.Untrack()
 	s.reply, s.muted = replyOn, false
+	if s.visit != nil {
+		s.visit.Reading = s.engine.defaultReading()
+	}
 	s.arrive()
 }
 
@@ -370,7 +377,7 @@ func quietMillisAt(monotonic int64) int64 { return monotonic/int64(time.Millisec
 func (s *Session) tick(millis int64) {
 	e := s.engine
 	if timeout := e.limits.timeout.Load(); timeout > 0 && s.hold == holdNone && s.pipeline.empty() && !s.isMonitor() && s.replica == nil && !s.isSubscriber() &&
-		millis-s.info.lastActive.Load() > timeout*1000 {
+		!s.holdsReplies() && !s.Proxied() && millis-s.info.lastActive.Load() > timeout*1000 {
 		s.out.Close()
 		return
 	}
@@ -392,7 +399,7 @@ func (s *Session) checkOutput(nowMillis int64) {
 	if s.isSubscriber() {
 		limit = e.limits.output.Load().PubSub
 	}
-	queued := int64(s.out.Unsent() + s.pipeline.bytes)
+	queued := int64(s.out.Unsent() + s.pipeline.bytes + s.heldBytes())
 	if s.replica != nil {
 		if s.closing {
 			return
@@ -431,6 +438,10 @@ func (s *Session) hangUp() {
 	}
 	if s.replica != nil {
 		s.replica.Gone()
+	}
+	if s.holdsReplies() {
+		s.visit.held.closes = true
+		return
 	}
 	s.out.Close()
 }

@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"math"
 	"sync/atomic"
 	"time"
 
@@ -57,6 +58,9 @@ func startWaitAOF(s *Session, c *Command, args [][]byte) bool {
 	if err != nil {
 		s.Refuse(c, err)
 		return true
+	}
+	if s.visit != nil {
+		return s.waitInCluster(c, words.timeout, true, min(words.replicas, math.MaxInt32)+1, answerWaitAOF)
 	}
 	d, r := e.Durability(), e.Replication()
 	position := int64(0)

@@ -261,9 +261,9 @@ func (c *Call) shardOf(key []byte, hash uint64) *Shard {
 	if c.only != nil {
 		// The command was sent here because of its first key.
 		known := c.FirstKey > 0 && same(c.Args[c.FirstKey], key)
-		invariant.Assert(known || c.set.Of(key, hash) == c.only, "a command touched a key of another shard")
+		invariant.Assert(known || c.repeats() || c.set.Of(key, hash) == c.only, "a command touched a key of another shard")
 		if invariant.Enabled {
-			invariant.Assert(c.set.Of(key, hash) == c.only, "a command was sent to another shard than its key's")
+			invariant.Assert(c.repeats() || c.set.Of(key, hash) == c.only, "a command was sent to another shard than its key's")
 			invariant.Assert(c.only.turn.Load() != turnFree, "a shard was touched without its turn")
 		}
 		return c.only

@@ -1,6 +1,7 @@
 package shard
 
 import (
+	"hyperkv/internal/slot"
 	"hyperkv/shard/keyspace"
 )
 
@@ -98,7 +99,28 @@ func (d DB) ScanAll(s *Shard, cursor uint64, visit func(e keyspace.Entry, expire
 		return 0
 	}
 	return db.Scan(cursor, func(e keyspace.Entry) {
-		at := e.Deadline()
-		visit(e, at != 0 && at <= d.call.Now)
+		if at := e.Deadline(); !s.hides(d.call, e.Key()) {
+			visit(e, at != 0 && at <= d.call.Now)
+		}
 	})
+}
+
+// slotScans is how many groups of keys ScanSlots looks at in one go.
+const slotScans = 128
+
+// ScanSlots visits keys of some slots, also those whose time has come, and returns the cursor to go on with, 0 after
+// the last. The keys are borrowed. Owned by the turn.
+func (s *Shard) ScanSlots(database int, cursor uint64, slots slot.Range, visit func(key []byte)) uint64 {
+	db := s.databases[database]
+	if db == nil {
+		return 0
+	}
+	for scans := 0; scans == 0 || scans < slotScans && cursor != 0; scans++ {
+		cursor = db.Scan(cursor, func(e keyspace.Entry) {
+			if slots.Has(slot.Of(e.Key())) {
+				visit(e.Key())
+			}
+		})
+	}
+	return cursor
 }

@@ -222,7 +222,7 @@ func (d DB) EachOf(s *Shard, visit func(e keyspace.Entry)) {
 		return
 	}
 	live := func(e keyspace.Entry) {
-		if at := e.Deadline(); at == 0 || at > d.call.Now {
+		if at := e.Deadline(); (at == 0 || at > d.call.Now) && !s.hides(d.call, e.Key()) {
 			visit(e)
 		}
 	}
@@ -281,6 +281,9 @@ func (d DB) Random() keyspace.Entry {
 				continue
 			}
 			e := db.Random(d.call.Random())
+			if s.hides(d.call, e.Key()) {
+				break
+			}
 			if at := e.Deadline(); at == 0 || at > d.call.Now {
 				return e
 			}

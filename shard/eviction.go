@@ -93,7 +93,7 @@ func (s *Shard) evictUpTo(most int64, l *Limit, excess int64) (done bool) {
 	before := f.bytes
 	if done = f.sweeping > 0; done {
 		s.sweepOnce()
-	} else {
+	} else if !s.role.follows.Load() {
 		// Others may be at the same excess, so a step is small.
 		done = s.evictKeys(most, l, min(excess+l.Bytes/aheadParts, l.Bytes/graceParts+1))
 	}
@@ -249,7 +249,7 @@ func (s *Shard) reviewEviction() {
 	for _, other := range s.set.Shards {
 		all += other.stats.public.evicted.Load()
 	}
-	if all != x.evictedAll && s.stats.evicted == x.evictedHere {
+	if all != x.evictedAll && s.stats.evicted == x.evictedHere && !s.role.follows.Load() {
 		chooser := s.chooser(l.Rules)
 		chooser.SparePending(s.cutIsBehind(l))
 		chooser.Survey(s.set.Now())

@@ -34,6 +34,8 @@ const (
 	expiryBatchDefault    = 100
 	// expireRetryMillis is when to look again while expiry is switched off.
 	expireRetryMillis = 100
+	// followerRetryMillis is the same for a shard that follows. With never, each new deadline would wake its keeper.
+	followerRetryMillis = 10_000
 )
 
 func (x *expiry) init() { x.armed.Store(never) }
@@ -63,6 +65,9 @@ func (x *expiry) RunOn(s *Shard) {
 // expireSlice removes keys and members whose time has come for about expireSliceNanos and
 // returns when to go on.
 func (s *Shard) expireSlice() (next int64) {
+	if s.role.follows.Load() {
+		return s.set.Now() + followerRetryMillis
+	}
 	now := s.set.Now()
 	if !s.set.ActiveExpiry.Load() || s.set.ExpiryHeld.Load() > 0 {
 		return now + expireRetryMillis
@@ -121,7 +126,7 @@ func (set *Set) ExpireDue() {
 
 // expireFound removes a key that a command has found past its deadline.
 func (s *Shard) expireFound(c *Call, database int, hash uint64, e keyspace.Entry) {
-	if s.set.ExpiryHeld.Load() > 0 {
+	if s.holdsExpiry() {
 		return
 	}
 	s.expire(database, hash, e, s.set.Now(), c)

@@ -86,6 +86,9 @@ func (set *Set) Bytes() (n int64) {
 // Used is what counts towards the limit on memory: the data, of which what RENAME or MOVE copy counts
 // once, what eviction needs, and what Hooks.OtherBytes says. Safe for concurrent use.
 func (set *Set) Used() int64 {
+	if set.Router.Clustered() {
+		return set.otherBytes() + set.usedByShare()
+	}
 	n := set.otherBytes() - set.Passing()
 	for _, s := range set.Shards {
 		n += s.footprint.publicBytes.Load() + s.eviction.needed.Load()

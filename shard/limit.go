@@ -73,7 +73,7 @@ func (set *Set) Exhausted() bool {
 func (set *Set) commonThreshold(but *Shard) (poorest *Shard, threshold int64) {
 	threshold = evict.NoRank
 	for _, s := range set.Shards {
-		if t := s.eviction.threshold.Load(); t < threshold && s != but {
+		if t := s.eviction.threshold.Load(); t < threshold && s != but && !s.role.follows.Load() {
 			poorest, threshold = s, t
 		}
 	}
@@ -88,7 +88,7 @@ func (c *Call) MakeRoom() bool {
 }
 
 func (c *Call) makeRoom(l *Limit) bool {
-	if c.effects.units > 0 {
+	if c.effects.units > 0 || len(c.shards) > 0 && c.shards[0].role.follows.Load() {
 		return true
 	}
 	roomy := true

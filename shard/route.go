@@ -1,8 +1,9 @@
 package shard
 
 import (
-	"bytes"
+	"sync/atomic"
 
+	"hyperkv/internal/slot"
 	"hyperkv/shard/keyspace"
 )
 
@@ -11,29 +12,50 @@ func Hash(key []byte) uint64 { return keyspace.Hash(key) }
 
 // A Router says which of a number of shards has a key: the only place that knows. It is a
 // value; logs and snapshots that were written with another number of shards have their own.
-type Router struct{ shards int }
+type Router struct {
+	shards int
+	layout *atomic.Pointer[Layout] // nil outside a cluster
+}
+
+// A Layout is how a cluster has divided its keys. Immutable once published.
+type Layout struct {
+	Slots slot.Table
+	// Partitioned says that each shard is a group of its own, so that no command spans two. Otherwise all are
+	// group 0.
+	Partitioned bool
+}
+
+// GroupOf is the group that has a slot.
+func (l *Layout) GroupOf(slot int) int {
+	if l.Partitioned {
+		return int(l.Slots[slot])
+	}
+	return 0
+}
 
 // RouterOf is the Router of so many shards.
-func RouterOf(shards int) Router { return Router{shards} }
+func RouterOf(shards int) Router { return Router{shards: shards} }
 
-// IndexOf is the number of the shard that has a key, given its Hash. It goes by the upper
-// bits of the lower word of what is hashed; the index of a database goes by others.
+// IndexOf is the number of the shard that has a key, given its Hash. Outside a cluster it goes by the upper
+// bits of the lower word of the hash, or of that of the key's {tag}; the index of a database goes by others.
 func (r Router) IndexOf(key []byte, hash uint64) int {
-	return int(uint64(uint32(tagHash(key, hash))) * uint64(r.shards) >> 32)
+	if r.layout != nil {
+		return int(r.Layout().Slots[slot.Of(key)])
+	}
+	if tag := slot.Tag(key); tag != nil {
+		hash = keyspace.Hash(tag)
+	}
+	return int(uint64(uint32(hash)) * uint64(r.shards) >> 32)
 }
 
-// tagHash is the hash of the {tag} in a key, or of the key if there is none, so that clients
-// can keep keys together. The rule is that of Redis Cluster: the tag is what stands between the
-// first '{' and the next '}', if it is not empty.
-func tagHash(key []byte, hash uint64) uint64 {
-	open := bytes.IndexByte(key, '{')
-	if open < 0 {
-		return hash
-	}
-	tag := key[open+1:]
-	end := bytes.IndexByte(tag, '}')
-	if end <= 0 {
-		return hash
-	}
-	return keyspace.Hash(tag[:end])
-}
+// Layout is that of a cluster's router.
+func (r Router) Layout() *Layout { return r.layout.Load() }
+
+// SetLayout changes it. No command of a client may be under way on the slots that get another shard.
+func (r Router) SetLayout(l *Layout) { r.layout.Store(l) }
+
+// Clustered says that it is the router of a cluster.
+func (r Router) Clustered() bool { return r.layout != nil }
+
+// Partitioned says that it is that of a cluster whose Layout is.
+func (r Router) Partitioned() bool { return r.layout != nil && r.Layout().Partitioned }

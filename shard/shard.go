@@ -39,6 +39,7 @@ type Shard struct {
 	random    uint64 // state of the generator behind Call.Random
 	keeper    keeper
 	upkeep    upkeep
+	role      role
 	cut       *cut // nil unless a snapshot is taken
 	transfers []*Transfer
 	undo      shardUndo
@@ -56,6 +57,8 @@ type Options struct {
 	// Inline lets any goroutine run an idle shard; without it only the shard's
 	// keeper does, and everyone else posts.
 	Inline bool
+	// Clustered routes keys by slot, and lets each shard follow until it is told to lead.
+	Clustered bool
 	// ExpiryInterval is the longest time between two looks for expired keys, and
 	// ExpiryBatch how many of them are removed between two looks at the clock; 0
 	// for the defaults.
@@ -119,6 +122,8 @@ type Set struct {
 	// ExpiryHeld keeps expired keys in place, absent to readers, while it is
 	// above zero (CLIENT PAUSE WRITE: nothing may change).
 	ExpiryHeld atomic.Int32
+	// Hosted is how many shards the fullest node of a cluster has.
+	Hosted atomic.Int64
 
 	// LazyExpiry and LazyRemoval say that the effect of a key whose time was up, and of one
 	// that a command has removed without having been asked for that, is UNLINK and not DEL.
@@ -207,6 +212,9 @@ func newSet(o Options) *Set {
 	for i, s := range set.Shards {
 		s.call.Bind(set, set.Shards[i:i+1]...)
 		s.newChooser(set.Rules())
+	}
+	if o.Clustered {
+		set.routeBySlot()
 	}
 	return set
 }

@@ -171,7 +171,7 @@ func (t *waitTable) add(at waitedKey, w *Waiter) {
 // remove takes w out of the queues of its keys on s.
 func (t *waitTable) remove(w *Waiter, s *Shard) {
 	for _, key := range w.wait.Keys {
-		if s.set.Of(key, Hash(key)) != s {
+		if len(w.Shards) > 1 && s.set.Of(key, Hash(key)) != s { // a slot may have left an only one
 			continue
 		}
 		at := waitedKey{w.Database, string(key)}

@@ -67,7 +67,7 @@ func newRootCommand() *cobra.Command {
 	root.SetUsageTemplate(usageTemplate)
 
 	root.AddCommand(newServeCommand(), newConfigCommand(), newCheckCommand(), newBackupCommand(), newRestoreCommand(), newHealthCommand(), newVersionCommand(), newBenchCommand())
-	root.AddCommand(newImportCommand(), newExportCommand())
+	root.AddCommand(newImportCommand(), newExportCommand(), newClusterCommand())
 	root.AddCommand(newDocsCommand())
 	return root
 }

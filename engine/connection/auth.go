@@ -127,7 +127,7 @@ func describeServer(c *engine.Context) error {
 	w.BulkString("id")
 	w.Int(c.Session.ID())
 	w.BulkString("mode")
-	w.BulkString("standalone")
+	w.BulkString(c.Engine.Mode())
 	w.BulkString("role")
 	if c.Engine.ReplicationState().Replica {
 		w.BulkString("replica")

@@ -91,6 +91,10 @@ var client = engine.Command{
 		Syntax:  "timeout [mode(WRITE | ALL)]",
 		History: []string{"6.2.0: Added the mode, and with it WRITE."},
 	}, {
+		Name: "READLEVEL", Arity: -2, Session: clientReadLevel, Flags: ofClient | engine.NoMulti,
+		Summary: "Says how current the data is that the connection reads in a cluster, or asks for that.",
+		Since:   "HyperKV 0.1.0", Complexity: "O(1)", Syntax: "level[LINEARIZABLE | QUORUM | LEADER | STALE] [milliseconds:integer]",
+	}, {
 		Name: "REPLY", Arity: 3, Session: clientReply, Flags: ofSelf,
 		Summary: "Says whether commands are answered.",
 		Since:   "3.2.0", Complexity: "O(1)",

@@ -103,6 +103,9 @@ func (d *Data) reportCut(cut *journal.CutLog) {
 
 // Prepare makes the data directory ours, if there is something in it or is to be.
 func (d *Data) Prepare() error {
+	if dir := d.o.Config.DataDir; datadir.OfNode(dir) {
+		return fmt.Errorf("data_dir %s belongs to a node of a cluster: only a server with enable_clustering opens it", dir)
+	}
 	p := d.engine.Params
 	if !p.Bool("appendonly") && !p.Bool("snapshot_enabled") && !datadir.HoldsData(d.o.Config.DataDir) {
 		return nil

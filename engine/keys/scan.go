@@ -154,7 +154,7 @@ func fillPage(c *shard.Call, p *shard.Page, o *scanOptions) (more bool) {
 		s := shards[index]
 		switch {
 		case !slices.Contains(c.Shards(), s):
-			return true
+			return !c.Set().Router.Partitioned() // where the next shard may have another leader
 		case c.DB.EmptyOn(s):
 			inner = 0
 		case isFull(c, p, o):

@@ -131,6 +131,12 @@ func countKeys(args [][]byte, unreadable resp.Error) (int, error) {
 
 // permit refuses a script or function that has said what it does, and may not do that at present.
 func permit(r *engine.ScriptRun, f flags, readOnly bool) error {
+	if f&noCluster != 0 && r.Engine.Cluster() != nil {
+		return resp.Error("ERR Can not run script on cluster, 'no-cluster' flag is set.")
+	}
+	if f&allowCrossSlot == 0 {
+		r.KeepToSlot()
+	}
 	if err := r.Admit(f.rights()); err != nil {
 		return err
 	}

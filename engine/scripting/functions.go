@@ -49,7 +49,7 @@ func functionLoad(c *shard.Call) error {
 // FUNCTION DELETE library
 func functionDelete(c *shard.Call) error {
 	if !shelfOf(c).remove(string(c.Args[2])) {
-		if !hurried(c) {
+		if !hurried(c) || c.Set().Router.Clustered() { // see clashes
 			return c.Reply.OK()
 		}
 		return resp.Error("ERR Library not found")

@@ -115,7 +115,7 @@ var libraries = engine.Command{
 	Summary: "Governs the functions that are stored in the server.",
 	Since:   "7.0.0", Complexity: "Depends on the subcommand",
 	Subcommands: []engine.Command{{
-		Name: "DELETE", Arity: 3, Run: functionDelete, Scope: engine.ScopeAll, Flags: engine.NoScript | engine.Write,
+		Name: "DELETE", Arity: 3, Run: functionDelete, Shares: engine.Always, Scope: engine.ScopeAll, Flags: engine.NoScript | engine.Write,
 		Tips:    onAllShards,
 		Summary: "Deletes a library and its functions.",
 		Since:   "7.0.0", Complexity: "O(1)",
@@ -125,7 +125,7 @@ var libraries = engine.Command{
 		Summary: "Answers all libraries, in the form that RESTORE takes.",
 		Since:   "7.0.0", Complexity: "O(N) with the length of the libraries",
 	}, {
-		Name: "FLUSH", Arity: -2, Run: functionFlush, Scope: engine.ScopeAll, Flags: engine.NoScript | engine.Write,
+		Name: "FLUSH", Arity: -2, Run: functionFlush, Shares: engine.Always, Scope: engine.ScopeAll, Flags: engine.NoScript | engine.Write,
 		Tips:    onAllShards,
 		Summary: "Deletes all functions.",
 		Since:   "7.0.0", Complexity: "O(N) with the number of functions",
@@ -142,13 +142,13 @@ var libraries = engine.Command{
 		Since:   "7.0.0", Complexity: "O(N) with the number of functions",
 		Syntax: "[LIBRARYNAME library-name-pattern] [WITHCODE]",
 	}, {
-		Name: "LOAD", Arity: -3, Run: functionLoad, Scope: engine.ScopeAll, Flags: engine.NoScript | engine.Write | engine.DenyOOM,
+		Name: "LOAD", Arity: -3, Run: functionLoad, Shares: engine.Always, Scope: engine.ScopeAll, Flags: engine.NoScript | engine.Write | engine.DenyOOM,
 		Tips:    onAllShards,
 		Summary: "Stores a library of functions.",
 		Since:   "7.0.0", Complexity: "O(N) with the length of the source, which runs once",
 		Syntax: "[REPLACE] function-code",
 	}, {
-		Name: "RESTORE", Arity: -3, Run: functionRestore, Scope: engine.ScopeAll, Flags: engine.NoScript | engine.Write | engine.DenyOOM,
+		Name: "RESTORE", Arity: -3, Run: functionRestore, Shares: engine.Always, Scope: engine.ScopeAll, Flags: engine.NoScript | engine.Write | engine.DenyOOM,
 		Tips:    onAllShards,
 		Summary: "Stores the libraries that DUMP has answered.",
 		Since:   "7.0.0", Complexity: "O(N) with the length of the libraries, whose sources run once",

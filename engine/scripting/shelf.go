@@ -108,7 +108,7 @@ func (s *shelf) add(source string, replace, hurry bool) (name string, err error)
 	if err != nil {
 		return "", err
 	}
-	if s.now().libraries[l.name] != nil && !replace {
+	if s.clashes(s.now(), l) && !replace {
 		return "", resp.Error("ERR Library '" + l.name + "' already exists")
 	}
 	if err := s.learn(hurry, l); err != nil {
@@ -158,7 +158,7 @@ func (s *shelf) restore(sources []string, flush, replace, hurry bool) error {
 	}
 	if !replace {
 		for _, l := range more {
-			if now.libraries[l.name] != nil {
+			if s.clashes(now, l) {
 				return resp.Error("ERR Library " + l.name + " already exists")
 			}
 		}
@@ -187,3 +187,22 @@ func (k *keeper) AddLibrary(source []byte) error {
 
 // ClearLibraries implements engine.Scripting.
 func (k *keeper) ClearLibraries() { k.shelf.clear() }
+
+// Libraries implements engine.Scripting.
+func (k *keeper) Libraries() map[string]string {
+	sources := map[string]string{}
+	for name, l := range k.shelf.now().libraries {
+		sources[name] = l.source
+	}
+	return sources
+}
+
+// RemoveLibrary implements engine.Scripting.
+func (k *keeper) RemoveLibrary(name string) { k.shelf.remove(name) }
+
+// clashes says that a library is there already. A client of a cluster gives it to each node, and all have it from
+// the first.
+func (s *shelf) clashes(now *stock, l *library) bool {
+	old := now.libraries[l.name]
+	return old != nil && (s.keeper.engine.Cluster() == nil || old.source != l.source)
+}

@@ -87,3 +87,16 @@ func scriptDebug(c *engine.Context) error {
 	}
 	return resp.Error("ERR Use SCRIPT DEBUG YES/SYNC/NO")
 }
+
+// Source implements engine.Scripting.
+func (k *keeper) Source(sha []byte) (source string, known bool) {
+	s := k.cache.named(sha)
+	if s == nil {
+		return "", false
+	}
+	k.cache.touch(s)
+	return s.source, true
+}
+
+// Remember implements engine.Scripting.
+func (k *keeper) Remember(source []byte) { _, _ = k.cache.written(source, false) }

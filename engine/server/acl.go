@@ -21,7 +21,7 @@ var acl = engine.Command{
 		Since:   "6.0.0", Complexity: "O(1)",
 		Syntax: "[category]",
 	}, {
-		Name: "DELUSER", Arity: -3, Session: aclDelUser, Flags: ofOperator, Redact: engine.RedactFrom(2),
+		Name: "DELUSER", Arity: -3, Session: aclDelUser, Shares: engine.Always, Flags: ofOperator, Redact: engine.RedactFrom(2),
 		Summary: "Deletes users, and ends the connections of their clients.",
 		Since:   "6.0.0", Complexity: "O(1) for each user, and O(N) with the number of clients",
 		Syntax: "username [username ...]",
@@ -50,7 +50,7 @@ var acl = engine.Command{
 		Summary: "Lists the users in the form of a configuration file.",
 		Since:   "6.0.0", Complexity: "O(N) with the number of users",
 	}, {
-		Name: "LOAD", Arity: 2, Session: aclLoad, Flags: ofOperator,
+		Name: "LOAD", Arity: 2, Session: aclLoad, Shares: engine.Always, Flags: ofOperator,
 		Summary: "Reads the file of users again.",
 		Since:   "6.0.0", Complexity: "O(N) with the number of users and of clients",
 	}, {
@@ -64,7 +64,7 @@ var acl = engine.Command{
 		Summary: "Writes the users into their file.",
 		Since:   "6.0.0", Complexity: "O(N) with the number of users",
 	}, {
-		Name: "SETUSER", Arity: -3, Session: aclSetUser, Flags: ofOperator, Redact: engine.RedactFrom(2),
+		Name: "SETUSER", Arity: -3, Session: aclSetUser, Shares: engine.Always, Flags: ofOperator, Redact: engine.RedactFrom(2),
 		Summary: "Makes a user, or changes what he may do.",
 		Since:   "6.0.0", Complexity: "O(N) with the number of rules given",
 		Syntax: "username [rule [rule ...]]",

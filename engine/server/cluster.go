@@ -5,65 +5,65 @@ import (
 	"hyperkv/resp"
 )
 
-// This server is no member of a cluster, and says so to whoever asks: clients
-// and tools find out by the error that they talk to a single node.
+// A single server answers all of these with an error, by which clients and tools find out what it is.
 var cluster = []engine.Command{{
 	Name: "CLUSTER", Arity: -2, Group: "cluster",
 	Summary: "Looks at the cluster and governs it.",
 	Since:   "3.0.0", Complexity: "Depends on the subcommand",
 	Subcommands: []engine.Command{
-		changesCluster("ADDSLOTS", -3, "3.0.0", "O(N) with the number of slots", "slot:integer [slot ...]",
+		changesCluster("ADDSLOTS", -3, slotsManaged, "3.0.0", "O(N) with the number of slots", "slot:integer [slot ...]",
 			"Gives slots to the node."),
-		changesCluster("ADDSLOTSRANGE", -4, "7.0.0", "O(N) with the number of slots",
+		changesCluster("ADDSLOTSRANGE", -4, slotsManaged, "7.0.0", "O(N) with the number of slots",
 			"start-slot_end-slot(start-slot:integer end-slot:integer) [start-slot end-slot ...]", "Gives ranges of slots to the node."),
-		unsteady(changesCluster("BUMPEPOCH", 2, "3.0.0", "O(1)", "", "Advances the epoch of the cluster's configuration.")),
-		unsteady(governsCluster("COUNT-FAILURE-REPORTS", 3, "3.0.0", "O(N) with the number of reports", "node-id",
+		unsteady(changesCluster("BUMPEPOCH", 2, epochsManaged, "3.0.0", "O(1)", "", "Advances the epoch of the cluster's configuration.")),
+		unsteady(governsCluster("COUNT-FAILURE-REPORTS", 3, clusterFailureReports, "3.0.0", "O(N) with the number of reports", "node-id",
 			"Answers how many nodes report that a node has failed.")),
-		looksAtCluster("COUNTKEYSINSLOT", 3, "3.0.0", "O(1)", "slot:integer", "Answers how many keys a slot has."),
-		changesCluster("DELSLOTS", -3, "3.0.0", "O(N) with the number of slots", "slot:integer [slot ...]",
+		looksAtCluster("COUNTKEYSINSLOT", 3, clusterCountKeys, "3.0.0", "O(N) with the number of keys in the shard", "slot:integer", "Answers how many keys a slot has."),
+		changesCluster("DELSLOTS", -3, slotsManaged, "3.0.0", "O(N) with the number of slots", "slot:integer [slot ...]",
 			"Makes the node forget who serves slots."),
-		changesCluster("DELSLOTSRANGE", -4, "7.0.0", "O(N) with the number of slots",
+		changesCluster("DELSLOTSRANGE", -4, slotsManaged, "7.0.0", "O(N) with the number of slots",
 			"start-slot_end-slot(start-slot:integer end-slot:integer) [start-slot end-slot ...]",
 			"Makes the node forget who serves ranges of slots."),
-		changesCluster("FAILOVER", -2, "3.0.0", "O(1)", "options[FORCE | TAKEOVER]", "Makes a replica take the place of its primary."),
-		changesCluster("FLUSHSLOTS", 2, "3.0.0", "O(1)", "", "Takes all slots from the node."),
-		changesCluster("FORGET", 3, "3.0.0", "O(1)", "node-id", "Removes a node from those that are known."),
-		unsteady(looksAtCluster("GETKEYSINSLOT", 4, "3.0.0", "O(N) with the number of keys asked for", "slot:integer count:integer",
+		changesCluster("FAILOVER", -2, changing(clusterFailover), "3.0.0", "O(1)", "options[FORCE | TAKEOVER]", "Has the node lead all groups that it has, as CLUSTER TRANSFER does."),
+		changesCluster("FLUSHSLOTS", 2, slotsManaged, "3.0.0", "O(1)", "", "Takes all slots from the node."),
+		changesCluster("FORGET", 3, changing(clusterForget), "3.0.0", "O(1)", "node-id", "Removes a node from the cluster, once others have its replicas."),
+		unsteady(looksAtCluster("GETKEYSINSLOT", 4, clusterGetKeys, "3.0.0", "O(N) with the number of keys in the shard", "slot:integer count:integer",
 			"Lists keys of a slot.")),
-		unsteady(looksAtCluster("INFO", 2, "3.0.0", "O(1)", "", "Describes the state of the cluster.")),
-		looksAtCluster("KEYSLOT", 3, "3.0.0", "O(N) with the length of the key", "key:string", "Answers which slot a key belongs to."),
-		unsteady(looksAtCluster("LINKS", 2, "7.0.0", "O(N) with the number of nodes", "", "Lists the connections between the nodes.")),
+		unsteady(looksAtCluster("INFO", 2, clusterInfo, "3.0.0", "O(1)", "", "Describes the state of the cluster.")),
+		looksAtCluster("KEYSLOT", 3, clusterKeySlot, "3.0.0", "O(N) with the length of the key", "key:string", "Answers which slot a key belongs to."),
+		unsteady(looksAtCluster("LINKS", 2, clusterLinks, "7.0.0", "O(N) with the number of nodes", "", "Lists the connections between the nodes.")),
 		{
-			Name: "MEET", Arity: -4, Session: noCluster, Flags: engine.Admin | engine.Stale | engine.NoAsyncLoading,
+			Name: "MEET", Arity: -4, Session: inCluster(managed("start the new node with cluster_join")), Flags: engine.Admin | engine.Stale | engine.NoAsyncLoading,
 			Summary: "Introduces a node to the cluster.",
 			Since:   "3.0.0", Complexity: "O(1)",
 			Syntax:  "ip port:integer [cluster_bus_port:integer]",
 			History: []string{"4.0.0: Added the port of the cluster bus."},
 		},
-		looksAtCluster("MYID", 2, "3.0.0", "O(1)", "", "Answers the identifier of the node."),
-		unsteady(looksAtCluster("NODES", 2, "3.0.0", "O(N) with the number of nodes", "", "Describes the nodes, one line for each.")),
-		unsteady(governsCluster("REPLICAS", 3, "5.0.0", "O(N) with the number of replicas", "node-id", "Describes the replicas of a primary.")),
-		changesCluster("REPLICATE", 3, "3.0.0", "O(1)", "node-id", "Makes the node a replica of another one."),
+		looksAtCluster("MYID", 2, clusterMyID, "3.0.0", "O(1)", "", "Answers the identifier of the node."),
+		unsteady(looksAtCluster("MYSHARDID", 2, clusterMyShardID, "7.2.0", "O(1)", "", "Answers an identifier that a primary shares with its replicas.")),
+		unsteady(looksAtCluster("NODES", 2, viewing((*view).describeNodes), "3.0.0", "O(N) with the number of nodes", "", "Describes the nodes, one line for each.")),
+		unsteady(governsCluster("REPLICAS", 3, clusterReplicas, "5.0.0", "O(N) with the number of replicas", "node-id", "Describes the replicas of a primary.")),
+		changesCluster("REPLICATE", 3, managed("replicas are placed by replication_factor and node_zone"), "3.0.0", "O(1)", "node-id", "Makes the node a replica of another one."),
 		{
-			Name: "RESET", Arity: -2, Session: noCluster, Flags: engine.Admin | engine.NoScript | engine.Stale,
+			Name: "RESET", Arity: -2, Session: inCluster(managed("CLUSTER FORGET removes a node, and one with an empty data_dir joins anew")), Flags: engine.Admin | engine.NoScript | engine.Stale,
 			Summary: "Makes the node forget the cluster.",
 			Since:   "3.0.0", Complexity: "O(N) with the number of nodes",
 			Syntax: "hard_soft[HARD | SOFT]",
 		},
-		changesCluster("SAVECONFIG", 2, "3.0.0", "O(1)", "", "Writes what the node knows of the cluster to its file."),
-		changesCluster("SET-CONFIG-EPOCH", 3, "3.0.0", "O(1)", "config-epoch:integer", "Sets the epoch of a new node."),
-		changesCluster("SETSLOT", -4, "3.0.0", "O(1)",
+		changesCluster("SAVECONFIG", 2, clusterSaveConfig, "3.0.0", "O(1)", "", "Writes what the node knows of the cluster to its file."),
+		changesCluster("SET-CONFIG-EPOCH", 3, epochsManaged, "3.0.0", "O(1)", "config-epoch:integer", "Sets the epoch of a new node."),
+		changesCluster("SETSLOT", -4, slotsManaged, "3.0.0", "O(1)",
 			"slot:integer subcommand(IMPORTING node-id | MIGRATING node-id | NODE node-id | STABLE)", "Says who serves a slot, or will."),
-		unsteady(looksAtCluster("SHARDS", 2, "7.0.0", "O(N) with the number of nodes", "", "Lists the shards of the cluster, with their slots and nodes.")),
+		unsteady(looksAtCluster("SHARDS", 2, viewing((*view).shards), "7.0.0", "O(N) with the number of nodes", "", "Lists the shards of the cluster, with their slots and nodes.")),
 		{
-			Name: "SLAVES", Arity: 3, Session: noCluster, Flags: engine.Admin | engine.Stale,
+			Name: "SLAVES", Arity: 3, Session: inCluster(clusterReplicas), Flags: engine.Admin | engine.Stale,
 			Tips:    []string{"nondeterministic_output"},
 			Summary: "Describes the replicas of a primary.",
 			Since:   "3.0.0", Complexity: "O(N) with the number of replicas",
 			Syntax:     "node-id",
 			Deprecated: "5.0.0", Replacement: "`CLUSTER REPLICAS`",
 		}, {
-			Name: "SLOTS", Arity: 2, Session: noCluster, Flags: engine.Stale,
+			Name: "SLOTS", Arity: 2, Session: inCluster(viewing((*view).slots)), Flags: engine.Stale,
 			Tips:    []string{"nondeterministic_output"},
 			Summary: "Lists which nodes serve which slots.",
 			Since:   "3.0.0", Complexity: "O(N) with the number of nodes",
@@ -73,43 +73,72 @@ var cluster = []engine.Command{{
 			},
 			Deprecated: "7.0.0", Replacement: "`CLUSTER SHARDS`",
 		}, {
-			Name: "HELP", Arity: 2, Session: noCluster, Flags: engine.Loading | engine.Stale,
+			Name: "HELP", Arity: 2, Session: inCluster(engine.Help), Flags: engine.Loading | engine.Stale,
 			Summary: "Prints the subcommands and what they do.",
 			Since:   "5.0.0", Complexity: "O(1)",
 		},
+		governsCluster("ADMIT", 2, clusterAdmit, "HyperKV 0.1.0", "O(1)", "",
+			"Lets the replicas of the node vote after a loss of power, though a node is missing that may have had more."),
+		governsCluster("DRAIN", -3, changing(clusterDrain), "HyperKV 0.1.0", "O(1)", "node [UNDO]", "Moves the leads and replicas of a node to others."),
+		governsCluster("MOVE", 4, changing(clusterMove), "HyperKV 0.1.0", "O(1)", "slots shard:integer", "Begins to move a range of slots to a shard."),
+		unsteady(looksAtCluster("STATUS", 2, clusterStatus, "HyperKV 0.1.0", "O(N) with the number of replicas", "", "Describes nodes, groups and replicas in JSON.")),
+		governsCluster("TRANSFER", -3, changing(clusterTransfer), "HyperKV 0.1.0", "O(1)", "node [group [group ...]]",
+			"Has a node lead some groups, or all that it has, whenever it can. AUTO leaves that to the cluster again."),
+		{
+			Name: "PROXY", Arity: -4, Session: inCluster(clusterProxy), Redact: engine.RedactFrom(2),
+			Flags:   engine.NoAuth | engine.NoScript | engine.NoMulti | engine.AllowBusy | engine.SkipMonitor | engine.Stale,
+			Summary: "Is how a node introduces the commands that it hands on.",
+			Since:   "HyperKV 0.1.0", Complexity: "O(1)", Syntax: "word arg [arg ...]",
+		},
 	},
 }, {
-	Name: "ASKING", Arity: 1, Session: noCluster, Group: "cluster", Categories: "connection",
+	Name: "ASKING", Arity: 1, Session: inCluster(asking), Group: "cluster", Categories: "connection",
 	Flags:   engine.Fast,
 	Summary: "Announces that the next command follows an ASK redirection.",
 	Since:   "3.0.0", Complexity: "O(1)",
 }, {
-	Name: "READONLY", Arity: 1, Session: noCluster, Group: "cluster", Categories: "connection",
+	Name: "READONLY", Arity: 1, Session: inCluster(readFollowers(true)), Group: "cluster", Categories: "connection",
 	Flags:   engine.Fast | engine.Loading | engine.Stale,
 	Summary: "Allows the connection to read from a replica in a cluster.",
 	Since:   "3.0.0", Complexity: "O(1)",
 }, {
-	Name: "READWRITE", Arity: 1, Session: noCluster, Group: "cluster", Categories: "connection",
+	Name: "READWRITE", Arity: 1, Session: inCluster(readFollowers(false)), Group: "cluster", Categories: "connection",
 	Flags:   engine.Fast | engine.Loading | engine.Stale,
 	Summary: "Ends what READONLY began.",
 	Since:   "3.0.0", Complexity: "O(1)",
 }}
 
-func looksAtCluster(name string, arity int, since, complexity, syntax, summary string) engine.Command {
-	return engine.Command{
-		Name: name, Arity: arity, Session: noCluster, Flags: engine.Stale,
-		Summary: summary, Since: since, Complexity: complexity, Syntax: syntax,
-	}
+// A clusterBody runs on the loop, or, if it takes a request, beside it.
+type clusterBody interface {
+	func(*engine.Context) error | func(*request, *resp.Writer) error
 }
 
-func governsCluster(name string, arity int, since, complexity, syntax, summary string) engine.Command {
-	c := looksAtCluster(name, arity, since, complexity, syntax, summary)
+// A request is a subcommand of CLUSTER that may take long.
+type request struct {
+	engine   *engine.Engine
+	database int
+	words    []string // behind its name
+}
+
+func looksAtCluster[Body clusterBody](name string, arity int, body Body, since, complexity, syntax, summary string) engine.Command {
+	c := engine.Command{Name: name, Arity: arity, Flags: engine.Stale, Summary: summary, Since: since, Complexity: complexity, Syntax: syntax}
+	switch body := any(body).(type) {
+	case func(*engine.Context) error:
+		c.Session = inCluster(body)
+	case func(*request, *resp.Writer) error:
+		c.Start, c.Session = startRequest(body), inCluster(refuseInside)
+	}
+	return c
+}
+
+func governsCluster[Body clusterBody](name string, arity int, body Body, since, complexity, syntax, summary string) engine.Command {
+	c := looksAtCluster(name, arity, body, since, complexity, syntax, summary)
 	c.Flags |= engine.Admin
 	return c
 }
 
-func changesCluster(name string, arity int, since, complexity, syntax, summary string) engine.Command {
-	c := governsCluster(name, arity, since, complexity, syntax, summary)
+func changesCluster[Body clusterBody](name string, arity int, body Body, since, complexity, syntax, summary string) engine.Command {
+	c := governsCluster(name, arity, body, since, complexity, syntax, summary)
 	c.Flags |= engine.NoAsyncLoading
 	return c
 }
@@ -119,4 +148,31 @@ func unsteady(c engine.Command) engine.Command {
 	return c
 }
 
-func noCluster(*engine.Context) error { return resp.ErrNoCluster }
+func inCluster(body func(*engine.Context) error) func(*engine.Context) error {
+	return func(c *engine.Context) error {
+		if c.Engine.Cluster() == nil {
+			return resp.ErrNoCluster
+		}
+		return body(c)
+	}
+}
+
+func startRequest(body func(*request, *resp.Writer) error) func(*engine.Session, *engine.Command, [][]byte) bool {
+	return func(s *engine.Session, c *engine.Command, args [][]byte) bool {
+		r := &request{engine: s.Engine(), database: s.DB()}
+		for _, arg := range args[2:] {
+			r.words = append(r.words, string(arg))
+		}
+		s.Aside(c, func(w *resp.Writer) error {
+			if r.engine.Cluster() == nil {
+				return resp.ErrNoCluster
+			}
+			return body(r, w)
+		})
+		return true
+	}
+}
+
+func refuseInside(c *engine.Context) error {
+	return resp.Error("ERR CLUSTER " + c.Command.Name + " may take long, and cannot run inside MULTI or a script")
+}

@@ -33,7 +33,7 @@ var configure = engine.Command{
 		Summary: "Writes changed settings into the configuration file.",
 		Since:   "2.8.0", Complexity: "O(1)",
 	}, {
-		Name: "SET", Arity: -4, Session: configSet, Flags: ofOperator, Redact: redactConfigSet,
+		Name: "SET", Arity: -4, Session: configSet, Shares: setsShared, Flags: ofOperator, Redact: redactConfigSet,
 		Tips:    everyNode,
 		Summary: "Changes settings, all of the given ones or none.",
 		Since:   "2.0.0", Complexity: "O(N) with the number of settings given",
@@ -75,6 +75,16 @@ func configSet(c *engine.Context) error {
 		c.Engine.MakeRoom()
 	}
 	return c.Reply.OK()
+}
+
+// setsShared says that CONFIG SET names a setting that all nodes of a cluster have alike.
+func setsShared(args [][]byte) bool {
+	for i := 2; i < len(args); i += 2 {
+		if k := config.Lookup(string(args[i])); k != nil && !k.OfNode() {
+			return true
+		}
+	}
+	return false
 }
 
 // redactConfigSet hides the values of settings that are secrets.

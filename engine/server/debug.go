@@ -26,16 +26,17 @@ var debugging = engine.Command{
 	Subcommands: []engine.Command{
 		keys.DebugObject,
 		{
-			Name: "RELOAD", Arity: -2, Start: debugReload, Flags: ofDebug | engine.NoMulti,
+			Name: "RELOAD", Arity: -2, Start: debugReload, Flags: engine.Solitary | ofDebug | engine.NoMulti,
 			Summary: "Writes the dataset as a snapshot does, into memory, empties it and loads it again.",
 			Since:   "1.0.0", Complexity: "O(N) with the size of the dataset", Syntax: "[NOFLUSH] [MERGE]",
 		}, {
-			Name: "LOADAOF", Arity: 2, Start: debugLoadAOF, Flags: ofDebug | engine.NoMulti,
+			Name: "LOADAOF", Arity: 2, Start: debugLoadAOF, Flags: engine.Solitary | ofDebug | engine.NoMulti,
 			Summary: "Empties the dataset and recovers it from what the log and the snapshots on disk hold.",
 			Since:   "1.0.0", Complexity: "O(N) with the size of the dataset and the log",
 		},
 		digestRow,
 		digestValueRow,
+		clockOffsetRow,
 		{
 			Name: "SLEEP", Arity: 3, Run: debugSleep, Scope: engine.ScopeAll, Flags: ofDebug | engine.Long,
 			Summary: "Holds all shards for some time.",
@@ -45,7 +46,7 @@ var debugging = engine.Command{
 			Summary: "Switches the deletion of expired keys that nobody asks for, with 1 or 0.",
 			Since:   "1.0.0", Complexity: "O(1)", Syntax: "enabled:integer",
 		}, {
-			Name: "POPULATE", Arity: -3, Run: debugPopulate, Scope: engine.ScopeAll, Flags: ofDebug | engine.Long,
+			Name: "POPULATE", Arity: -3, Run: debugPopulate, Scope: engine.ScopeAll, Flags: engine.Solitary | ofDebug | engine.Long,
 			Summary: "Makes string keys named prefix:number, as far as they are not there.",
 			Since:   "1.0.0", Complexity: "O(N) with the number of keys", Syntax: "count [prefix [size:integer]]",
 		}, {

@@ -416,6 +416,7 @@ func (r *report) replication() {
 	r.int("repl_backlog_size", r.e.Params.Int("repl-backlog-size"))
 	r.int("repl_backlog_first_byte_offset", s.BacklogFirst)
 	r.int("repl_backlog_histlen", s.BacklogLength)
+	r.groups()
 }
 
 // noReplication is what Redis shows for the history of a dataset that has none.

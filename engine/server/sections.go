@@ -49,7 +49,7 @@ func (r *report) server() {
 	r.text("redis_git_sha1", build().revision[:8])
 	r.text("redis_git_dirty", build().dirty)
 	r.text("redis_build_id", build().revision[8:24])
-	r.text("redis_mode", "standalone")
+	r.text("redis_mode", r.e.Mode())
 	r.text("os", systemName())
 	r.int("arch_bits", strconv.IntSize)
 	r.text("monotonic_clock", "POSIX clock_gettime")
@@ -365,8 +365,6 @@ func (r *report) cpu() {
 }
 
 func (r *report) modules() {}
-
-func (r *report) cluster() { r.int("cluster_enabled", 0) }
 
 // each calls visit for every command and subcommand that was ever asked for. The
 // statistics are borrowed until visit returns.

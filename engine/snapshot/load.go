@@ -80,7 +80,7 @@ func (l *Loader) load(block []byte, s *shard.Shard) (keys int, err error) {
 			return fmt.Errorf("a key in database %d, and there are %d", key.Database, l.databases)
 		}
 		hash := shard.Hash(key.Name)
-		if shard.RouterOf(l.shards).IndexOf(key.Name, hash) != l.index {
+		if !l.belongs(key.Name, hash) {
 			return strange(key, l.index)
 		}
 		if l.owner == nil && l.e.Shards.Of(key.Name, hash) != s {
@@ -98,4 +98,13 @@ func (l *Loader) load(block []byte, s *shard.Shard) (keys int, err error) {
 		c.DB.SetUsage(key.Name, key.Idle, key.Frequency)
 		return wrong(key, err)
 	})
+}
+
+// belongs says that the shard can have taken a key. Where slots move between shards, it can have had any.
+func (l *Loader) belongs(key []byte, hash uint64) bool {
+	router := l.e.Shards.Router
+	if !router.Clustered() {
+		router = shard.RouterOf(l.shards)
+	}
+	return router.Partitioned() || router.IndexOf(key, hash) == l.index
 }

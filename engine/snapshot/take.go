@@ -37,8 +37,11 @@ type Options struct {
 	Fields rdb.Type
 	// Compress compresses texts, which costs time under the turns.
 	Compress bool
-	// AtCut is called at the moment of the cut, under the turns of all shards.
+	// AtCut is called at the moment of the cut, under the turns of all shards. Waits says that it may take long.
 	AtCut func(c *shard.Call)
+	Waits bool
+	// Shards, if set, are the only ones that are taken, and libraries are not.
+	Shards []*shard.Shard
 	// Slice is how long a slice may hold a shard's turn; 0 for the default. Pause is called
 	// between two slices of a shard; nil for one that gives way to clients.
 	Slice time.Duration
@@ -79,35 +82,54 @@ const (
 // Take takes a snapshot and returns when the Sink has all of it. Several wait for each
 // other. It is not called by a goroutine that holds a turn.
 func Take(ctx context.Context, e *engine.Engine, o Options, sink Sink) (keys uint64, err error) {
+	e.Cutting.Lock()
+	defer e.Cutting.Unlock()
+	return Begin(e, o).Store(ctx, sink)
+}
+
+// A Cut is a snapshot whose moment has passed.
+type Cut struct {
+	takers    []*taker
+	pace      *pace
+	libraries Block
+}
+
+// Begin is the first half of Take, and Store has to follow. The caller holds the engine's Cutting for both.
+func Begin(e *engine.Engine, o Options) *Cut {
 	if o.Slice == 0 {
 		o.Slice = sliceDefault
 	}
 	if o.Large == 0 {
 		o.Large = largeDefault
 	}
-	pace := newPace(len(e.Shards.Shards), e.Calls)
-	var libraries Block
-	e.Cutting.Lock()
-	defer e.Cutting.Unlock()
-	shards := e.Shards.Shards
-	takers := make([]*taker, len(shards))
-	e.Shards.NewExclusive().Run(false, func(c *shard.Call) {
+	cut := new(Cut)
+	e.Shards.NewExclusive(o.Shards...).Run(o.Waits, func(c *shard.Call) {
 		now := int64(timeless)
 		if !o.Native {
 			now = e.NowMillis()
 		}
 		c.BeginCut(func(i int) shard.Taker {
-			takers[i] = newTaker(shards[i], c.Limits(), now, &o)
-			return takers[i]
+			t := newTaker(e.Shards.Shards[i], c.Limits(), now, &o)
+			cut.takers = append(cut.takers, t)
+			return t
 		})
 		if o.AtCut != nil {
 			o.AtCut(c)
 		}
-		libraries = librariesOf(e)
+		if o.Shards == nil {
+			cut.libraries = librariesOf(e)
+		}
 	})
+	cut.pace = newPace(len(cut.takers), e.Calls)
+	return cut
+}
+
+// Store returns when the Sink has all of the snapshot.
+func (c *Cut) Store(ctx context.Context, sink Sink) (keys uint64, err error) {
+	takers, pace, libraries := c.takers, c.pace, c.libraries
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
-	errs := make([]error, len(shards))
+	errs := make([]error, len(takers))
 	var wg sync.WaitGroup
 	for i, t := range takers {
 		wg.Add(1)

@@ -1,6 +1,9 @@
 package sorting
 
 import (
+	"slices"
+
+	"hyperkv/internal/slot"
 	"hyperkv/resp"
 )
 
@@ -113,4 +116,18 @@ func (o *options) limits(length int) (first, count int) {
 		count = int(min(o.count, n-start))
 	}
 	return int(start), count
+}
+
+// leavesSlot refuses patterns that may name keys of another slot than that of a key.
+func (o *options) leavesSlot(key []byte) error {
+	leaves := func(p pattern) bool {
+		return p.named && (slot.Tag(p.before) == nil || slot.Of(p.before) != slot.Of(key))
+	}
+	option := "GET"
+	if o.by != nil && leaves(*o.by) {
+		option = "BY"
+	} else if !slices.ContainsFunc(o.get, leaves) {
+		return nil
+	}
+	return resp.Error("ERR " + option + " option of SORT denied in Cluster mode when keys formed by the pattern may be in different slots.")
 }

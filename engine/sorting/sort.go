@@ -59,6 +59,11 @@ func run(c *shard.Call, readOnly bool) error {
 	if err != nil {
 		return err
 	}
+	if c.Set().Router.Partitioned() {
+		if err := o.leavesSlot(c.Key()); err != nil {
+			return err
+		}
+	}
 	s := sorter{c: c, options: &o}
 	if err := s.load(c.Key()); err != nil {
 		return err

@@ -22,7 +22,8 @@ const module = "hyperkv"
 //	cmd ─► persist/journal, persist/raftlog ─► persist/wal ─► persist/disk   and the disk
 //	cmd ─► persist/snapshot, persist/datadir ─► persist/disk
 //	cmd, engine/embedded ─► engine/durable ─► engine, persist   where the engine meets the disk
-//	cmd ─► cluster/replication, cluster/group, cluster/peer   and other servers
+//	cmd ─► cluster/replication   and other servers
+//	cmd ─► engine/replicated ─► engine, persist, cluster/node ─► cluster/group, cluster/peer   or a cluster
 //	all of these ─► resp, internal
 var allowed = []struct {
 	pkg string
@@ -30,9 +31,9 @@ var allowed = []struct {
 }{
 	{"cmd/...", []string{"..."}},
 	// The command line: what it does is in the packages below it.
-	{"cmd/hyperkv", []string{"cmd/hyperkv/*", "bench", "migrate", "engine", "engine/embedded", "engine/server", "internal/config", "internal/tlsconfig"}},
+	{"cmd/hyperkv", []string{"cmd/hyperkv/*", "bench", "migrate", "engine", "engine/embedded", "engine/server", "internal/client", "internal/config", "internal/slot", "internal/tlsconfig"}},
 	// Where the engine, the disk, the sockets and other servers meet.
-	{"cmd/hyperkv/server", []string{"engine", "engine/durable", "engine/embedded", "engine/interchange", "engine/snapshot",
+	{"cmd/hyperkv/server", []string{"engine", "engine/durable", "engine/embedded", "engine/interchange", "engine/replicated", "engine/snapshot",
 		"persist/datadir", "persist/disk", "netio", "netio/admin", "migrate", "cluster/replication",
 		"shard", "shard/object", "shard/ds", "resp", "internal/clock", "internal/config", "internal/processors", "internal/rdb", "internal/tlsconfig"}},
 	// The life of a process, which does not know the server that it runs.
@@ -42,6 +43,7 @@ var allowed = []struct {
 		"persist/journal", "persist/snapshot", "persist/datadir", "persist/disk", "internal/client", "internal/quantity"}},
 	{"cmd/hyperkv/importexport", []string{"cmd/hyperkv/datatools", "engine", "engine/durable", "engine/embedded", "engine/interchange", "engine/snapshot",
 		"migrate", "persist/datadir", "internal/aof", "internal/config", "internal/quantity", "internal/rdb", "internal/replace"}},
+	{"cmd/hyperkv/clustertools", []string{"internal/client", "internal/quantity", "internal/slot", "internal/topology", "resp"}},
 	{"cmd/hyperkv/remote", []string{"internal/client", "resp"}},
 
 	// The server family shows what the family of keys knows about a key, and that of connections about a client.
@@ -50,6 +52,10 @@ var allowed = []struct {
 	// Where the engine meets what keeps its data.
 	{"engine/durable", []string{"engine", "engine/snapshot", "persist/journal", "persist/snapshot", "persist/datadir", "persist/disk",
 		"shard", "resp", "internal/..."}},
+	// Where it meets a cluster.
+	{"engine/replicated", []string{"engine", "engine/proxy", "engine/snapshot", "engine/values", "cluster/node", "cluster/group",
+		"persist/raftlog", "persist/datadir", "persist/disk", "shard", "shard/keyspace", "resp", "internal/..."}},
+	{"engine/proxy", []string{"engine", "shard", "resp", "internal/client"}},
 	// What keys and snapshots share: values in the format of RDB files.
 	{"engine/values", []string{"shard", "shard/keyspace", "shard/object", "internal/rdb"}},
 	{"engine/keys", []string{"engine", "engine/values", "shard", "shard/evict", "shard/keyspace", "shard/object", "resp", "internal/..."}},
@@ -80,6 +86,7 @@ var allowed = []struct {
 	{"persist/disk/frail", []string{"persist/disk"}},
 	{"persist/disk", nil},
 	{"cluster/replication", []string{"resp", "internal/..."}},
+	{"cluster/node", []string{"cluster/group", "cluster/peer", "internal/slot", "internal/topology"}},
 	{"cluster/group", nil},
 	{"cluster/peer", nil},
 	{"bench", []string{"resp", "internal/..."}},
@@ -91,6 +98,8 @@ var allowed = []struct {
 	{"internal/clock", nil},
 	{"internal/invariant", nil},
 	{"internal/glob", nil},
+	{"internal/slot", nil},
+	{"internal/topology", []string{"internal/slot"}},
 	{"internal/quantity", nil},
 	{"internal/replace", nil},
 	{"internal/processors", nil},
@@ -108,7 +117,7 @@ var allowed = []struct {
 	// redis.conf is split into words as a client's line is.
 	{"internal/config", []string{"internal/glob", "internal/replace", "internal/tlsconfig", "resp"}},
 	// The tools of tests know the protocol and nothing of what they test.
-	{"internal/testkit", []string{"resp", "internal/client", "internal/invariant"}},
+	{"internal/testkit", []string{"resp", "internal/client", "internal/invariant", "internal/slot", "internal/topology"}},
 	{"internal/difftest", []string{"internal/testkit", "internal/rdb", "resp", "internal/invariant"}},
 	// But for the one that runs the families, which its user hands in.
 	{"internal/familykit", []string{"engine", "shard", "shard/object", "resp", "internal/..."}},

@@ -116,3 +116,29 @@ func (upstream) parse(in input) (value, error) {
 	}
 	return value{text: fmt.Sprintf("%s %d", host, port)}, nil
 }
+
+// seeds are where the nodes of a cluster are found.
+type seeds struct{}
+
+func (seeds) describe() string { return "hosts, with or without ports" }
+
+func (seeds) parse(in input) (value, error) {
+	in.strict = false
+	list := in.words()
+	for i, word := range list {
+		host, port, err := net.SplitHostPort(word)
+		if err != nil || strings.Contains(word, "://") {
+			host, port = word, ""
+		}
+		if list[i], err = tidyHost(host); err != nil {
+			return value{}, err
+		}
+		if port != "" {
+			if n, err := strconv.ParseUint(port, 10, 16); err != nil || n == 0 {
+				return value{}, plain("want a port from 1 to 65535 in %q", word)
+			}
+			list[i] = net.JoinHostPort(list[i], port)
+		}
+	}
+	return value{text: strings.Join(list, " ")}, nil
+}

@@ -104,7 +104,7 @@ func isFlag(word string) bool {
 // parts says that a value may be several words, which Redis takes as several arguments.
 func (k *Key) parts() bool {
 	switch k.syntax.(type) {
-	case addresses, savePoints, outputLimits, oomScores, percentiles, choices, upstream:
+	case addresses, seeds, savePoints, outputLimits, oomScores, percentiles, choices, upstream:
 		return true
 	}
 	return false

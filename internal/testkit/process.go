@@ -123,7 +123,9 @@ func launch(command func(port int) *exec.Cmd) (*Server, error) {
 	return nil, last
 }
 
-func launchAt(port int, cmd *exec.Cmd) (*Server, error) {
+func launchAt(port int, cmd *exec.Cmd) (*Server, error) { return launchOn("127.0.0.1", port, cmd) }
+
+func launchOn(host string, port int, cmd *exec.Cmd) (*Server, error) {
 	out := &tail{}
 	cmd.Stdout, cmd.Stderr = out, out
 	cmd.SysProcAttr = dieWithParent()
@@ -131,7 +133,7 @@ func launchAt(port int, cmd *exec.Cmd) (*Server, error) {
 		return nil, fmt.Errorf("start %s: %w", cmd.Path, err)
 	}
 	s := &Server{
-		Network: "tcp", Addr: net.JoinHostPort("127.0.0.1", strconv.Itoa(port)),
+		Network: "tcp", Addr: net.JoinHostPort(host, strconv.Itoa(port)),
 		PID: cmd.Process.Pid, cmd: cmd, out: out, gone: make(chan struct{}),
 	}
 	go func() {

@@ -25,6 +25,8 @@ func banner(cfg *config.Config, srv Server) string {
 	fmt.Fprintf(&b, "\n  HyperKV %s   pid %d   %s   %s\n", engine.Version, os.Getpid(), quantity.Of(uint64(srv.Shards()), "shard"), memory)
 	fmt.Fprintf(&b, "  %s\n", strings.Join(srv.Addresses(), "   "))
 	switch {
+	case cfg.EnableClustering:
+		fmt.Fprintf(&b, "  Node %s of %s. Data is kept in %s (Raft log with fsync %s, and snapshots).\n", cfg.NodeID, cfg.ClusterName, dir, cfg.AOFFsyncPolicy)
 	case cfg.AOFEnabled && cfg.SnapshotEnabled:
 		fmt.Fprintf(&b, "  Data is kept in %s (log with fsync %s, and snapshots).\n", dir, cfg.AOFFsyncPolicy)
 	case cfg.AOFEnabled:

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -28,7 +29,7 @@ func (s *Server) Live() error {
 }
 
 // Ready implements admin.Source.
-func (s *Server) Ready() error { return s.Started() }
+func (s *Server) Ready() error { return cmp.Or(s.Started(), s.keeping.Ready()) }
 
 // Started implements admin.Source.
 func (s *Server) Started() error {
@@ -42,7 +43,10 @@ func (s *Server) Started() error {
 }
 
 // WriteMetrics implements admin.Source.
-func (s *Server) WriteMetrics(w io.Writer) { s.engine.WriteMetrics(w) }
+func (s *Server) WriteMetrics(w io.Writer) {
+	s.engine.WriteMetrics(w)
+	s.keeping.WriteMetrics(w)
+}
 
 // Answer asks every event loop and every shard, which is all that clients need, for a sign of
 // life. What it returns is closed when all have given one.

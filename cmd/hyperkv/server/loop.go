@@ -17,7 +17,7 @@ import (
 // goroutine of the loop, but for what is atomic.
 type eventLoop struct {
 	*engine.Loop
-	data *durable.Data
+	data committer
 	wake func()
 	// certificateUser is the field of certificates that names users.
 	certificateUser func() string
@@ -25,9 +25,15 @@ type eventLoop struct {
 	lastTick        atomic.Int64 // on the monotonic clock: proof that the loop is alive
 }
 
+// A committer says when the replies of a loop may leave, as durable.Data does.
+type committer interface {
+	Commit(wait bool) durable.Ticket
+	Committed(durable.Ticket) durable.Ticket
+}
+
 // NewLoop implements netio.Backend.
 func (s *Server) NewLoop(index int, wake func()) netio.Loop {
-	l := &eventLoop{Loop: s.engine.NewLoop(index, wake), data: s.data, wake: wake,
+	l := &eventLoop{Loop: s.engine.NewLoop(index, wake), data: s.keeping, wake: wake,
 		certificateUser: func() string { return s.engine.Params.String("tls-auth-clients-user") }}
 	l.lastTick.Store(clock.Monotonic())
 	loops := append(slices.Clone(s.eventLoops()), l)
@@ -38,7 +44,7 @@ func (s *Server) NewLoop(index int, wake func()) netio.Loop {
 // Open implements netio.Loop.
 func (l *eventLoop) Open(c *netio.Conn) (netio.Session, error) {
 	session, err := l.Loop.Open(c, engine.ConnInfo{
-		RemoteAddr: c.RemoteAddr(), LocalAddr: c.LocalAddr(), FD: c.FD(), Unix: c.Unix(),
+		RemoteAddr: c.RemoteAddr(), LocalAddr: c.LocalAddr(), FD: c.FD(), Unix: c.Unix(), TLS: c.TLS(),
 		CertificateUsers: tlsconfig.UsersOf(c.Certificate(), l.certificateUser()),
 	})
 	if err != nil {

@@ -4,9 +4,9 @@ import (
 	"context"
 	"crypto/tls"
 	"errors"
+	"io"
 	"io/fs"
 	"log/slog"
-	"os"
 	"path/filepath"
 	"strings"
 	"sync"
@@ -14,7 +14,6 @@ import (
 	"time"
 
 	"hyperkv/engine"
-	"hyperkv/engine/durable"
 	"hyperkv/engine/embedded"
 	"hyperkv/internal/config"
 	"hyperkv/internal/processors"
@@ -38,28 +37,45 @@ type Server struct {
 	stopLoading context.CancelFunc
 	loading     sync.WaitGroup
 	// processors fits GOMAXPROCS to the load.
-	processors  *processors.Governor
-	stopping    chan struct{} // closed to end releaseHeapWhenIdle
-	data        *durable.Data
-	replication *replicator
-	peers       migratePeers
+	processors *processors.Governor
+	stopping   chan struct{} // closed to end releaseHeapWhenIdle
+	keeping    keeping
+	peers      migratePeers
 	// certificates are those of TLS.
 	certificates *certificates
+}
+
+// keeping is what stands behind the engine: the files and replicas of a single server, or a cluster.
+type keeping interface {
+	committer
+	Reached([]datadir.Address) error
+	// Ready says why clients are better sent elsewhere, though the data is loaded.
+	Ready() error
+	WriteMetrics(io.Writer)
+	// load opens the server to everybody. leave comes before the sockets are closed, and close after that; it
+	// closes the engine too.
+	load(context.Context) error
+	leave(context.Context)
+	close() error
 }
 
 // Start brings everything up and returns once clients can connect. Until Loaded says that the
 // data is there, they are told to wait for it.
 func Start(ctx context.Context, cfg *config.Config, params *config.Params, log *slog.Logger) (*Server, error) {
-	e, err := engine.New(engine.Options{Config: cfg, Params: params, Families: embedded.Families(), Log: log})
-	if err != nil {
-		return nil, err
-	}
 	certificates, err := readCertificates(cfg, params, log)
 	if err != nil {
-		e.Close()
 		return nil, err
 	}
-	s := &Server{engine: e, loaded: make(chan error, 1), certificates: certificates}
+	s := &Server{loaded: make(chan error, 1), certificates: certificates}
+	open := s.openSingle
+	if cfg.EnableClustering {
+		open = s.openNode
+	}
+	if err := open(engine.Options{Config: cfg, Params: params, Families: embedded.Families(), Log: log}); err != nil {
+		certificates.close()
+		return nil, err
+	}
+	e := s.engine
 	s.peers = migratePeers{migrate.NewPeers(), func() *tls.Config {
 		if !params.Bool("tls-cluster") {
 			return nil
@@ -68,15 +84,6 @@ func Start(ctx context.Context, cfg *config.Config, params *config.Params, log *
 	}}
 	e.SetPeers(s.peers)
 	e.SetCertificates(certificates.shown)
-	s.data = durable.New(e, durable.Options{Config: cfg, Families: embedded.Families(), Log: log, By: "serve",
-		Lost: exitOnLostLog(log), Committed: s.wakeLoops, Rounds: s.awaitLoops})
-	if err := s.data.Prepare(); err != nil {
-		s.certificates.close()
-		e.Close()
-		return nil, err
-	}
-	s.replication = startReplication(e, s.data, cfg, s.certificates, log)
-	e.BeginLoading(s.data.Size())
 	var loading context.Context
 	loading, s.stopLoading = context.WithCancel(context.Background())
 	plain, secure := cfg.Ports()
@@ -96,7 +103,7 @@ func Start(ctx context.Context, cfg *config.Config, params *config.Params, log *
 	if err != nil {
 		return nil, errors.Join(err, s.close())
 	}
-	if err := s.data.Reached(localAddresses(s.net.Listeners())); err != nil {
+	if err := s.keeping.Reached(localAddresses(s.net.Listeners())); err != nil {
 		log.Warn("the data directory does not say where the server is reached", "err", err)
 	}
 	if cfg.EnableMetrics && cfg.MetricsPort > 0 {
@@ -116,31 +123,8 @@ func Start(ctx context.Context, cfg *config.Config, params *config.Params, log *
 	s.stopping = make(chan struct{})
 	go releaseHeapWhenIdle(s.stopping, e.Work, heapCollections, releaseHeap)
 	go measureOverhead(s.stopping, e)
-	s.loading.Go(func() { s.load(loading) })
+	s.loading.Go(func() { s.loaded <- s.keeping.load(loading) })
 	return s, nil
-}
-
-// load recovers the data, and opens the server to everybody.
-func (s *Server) load(ctx context.Context) {
-	// Nothing expires before the history of replication goes on: what expires is a part of
-	// that, or, on a replica, the business of its primary.
-	held := &s.engine.Shards.ExpiryHeld
-	held.Add(1)
-	saved := s.replication.takeSavedState()
-	err := s.data.Start(ctx)
-	connect := func() {}
-	if err == nil {
-		s.replication.continueHistory(saved)
-		connect = s.replication.followConfiguredPrimary() // before clients can ask for another role
-	}
-	held.Add(-1)
-	s.engine.Shards.ClockChanged()
-	if err == nil {
-		s.engine.EndLoading()
-		s.ready.Store(true)
-		connect()
-	}
-	s.loaded <- err
 }
 
 // Loaded is told once the data is there, or why it cannot be; until then clients are told to
@@ -193,7 +177,7 @@ func (s *Server) Shutdown(ctx context.Context) error {
 		s.processors.Stop()
 		close(s.stopping)
 	}
-	s.replication.awaitReplicas(ctx)
+	s.keeping.leave(ctx)
 	err := s.net.Shutdown(ctx)
 	if s.admin != nil {
 		err = errors.Join(err, s.admin.Shutdown(ctx))
@@ -206,18 +190,5 @@ func (s *Server) close() error {
 	s.certificates.close()
 	s.peers.Close()
 	s.engine.EndTransfers()
-	s.replication.close()
-	err := s.data.Settle()
-	s.engine.Close()
-	err = errors.Join(err, s.replication.closeLog())
-	return errors.Join(err, s.data.Close())
-}
-
-// exitOnLostLog ends the process when what was to be kept may be lost: those who wait for a
-// reply learn that there is none, and nobody reads what may not be there after the next start.
-func exitOnLostLog(log *slog.Logger) func(error) {
-	return func(err error) {
-		log.Error("stopping at once: aof_fsync_policy is always, and the log cannot be written", "err", err)
-		os.Exit(1)
-	}
+	return s.keeping.close()
 }

@@ -1,0 +1,126 @@
+package clustertools
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strconv"
+	"strings"
+	"text/tabwriter"
+	"time"
+
+	"hyperkv/internal/quantity"
+	"hyperkv/internal/topology"
+)
+
+// Status describes the cluster in tables, or as JSON. With wait it does that once the cluster has settled. It is an
+// error if some slots have no leader.
+func (t *Tool) Status(ctx context.Context, asJSON, wait bool) error {
+	s, err := t.status()
+	for wait && (err != nil || !s.Settled()) && ctx.Err() == nil {
+		time.Sleep(pollEvery)
+		t.Close()
+		t.conn = nil
+		if next, failed := t.status(); ctx.Err() == nil {
+			s, err = next, failed
+		}
+	}
+	if err != nil {
+		return err
+	}
+	if asJSON {
+		err = json.NewEncoder(t.Out).Encode(s)
+	} else {
+		err = describe(t.Out, s)
+	}
+	switch {
+	case !s.Serves():
+		return errors.New("some slots have no leader")
+	case wait && !s.Settled():
+		return errors.New("the cluster has not settled")
+	}
+	return err
+}
+
+func describe(out io.Writer, s *topology.Status) error {
+	t, w := s.Topology, tabwriter.NewWriter(out, 0, 0, 3, ' ', 0)
+	state := "serving, not settled"
+	if !s.Serves() {
+		state = "DOWN"
+	} else if s.Settled() {
+		state = "ok"
+	}
+	fmt.Fprintf(w, "%s: %s, %s, replication factor %d, epoch %d, as %s sees it\n", state,
+		quantity.Of(uint64(len(t.Nodes)), "node"), quantity.Of(uint64(t.Rules.Shards), "shard"), t.Rules.Replicas, t.Epoch, topology.Name(s.Self.ID))
+	if m := t.Move; m != nil {
+		fmt.Fprintf(w, "slots %v are moving from shard %d to %d\n", m.Slots, m.From, m.To)
+	}
+	fmt.Fprintln(w, "\nNODE\tADDRESS\tZONE\tSTATE\tFOR\tLEADS\tREPLICAS\tVERSION")
+	for _, n := range t.Nodes {
+		r := s.Reports[n.ID]
+		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%d\t%d\t%s\n", topology.Name(n.ID), n.ClientAddress(false), cmp.Or(n.Zone, "-"),
+			nodeState(&n, &r), since(s, r.SinceMillis), len(s.Led(n.ID)), t.Load(n.ID), n.Version)
+	}
+	fmt.Fprintln(w, "\nGROUP\tLEADER\tFOR\tTERM\tCOMMITTED\tFOLLOWERS (LAG)\tSLOTS")
+	for number, id := range s.Leaders {
+		r, leader, slots := s.Replica(id, number), cmp.Or(topology.Name(id), "NONE"), ""
+		if id != "" && t.Groups[number].Pinned == id {
+			leader += " (pinned)"
+		}
+		if number != t.Meta() {
+			slots = strings.Trim(fmt.Sprint(t.SlotsOf(number)), "[]")
+		}
+		fmt.Fprintf(w, "%s\t%s\t%s\t%d\t%d\t%s\t%s\n", t.GroupName(number), leader, since(s, r.LeadingMillis), r.Term, r.Committed,
+			cmp.Or(followers(s, number), "-"), cmp.Or(slots, "-"))
+	}
+	return w.Flush()
+}
+
+func nodeState(n *topology.Node, r *topology.Report) string {
+	state := "up"
+	switch {
+	case !r.Reachable:
+		state = "DOWN"
+	case r.Stopping:
+		state = "stopping"
+	case r.ClockOff:
+		state = "CLOCK OFF"
+	}
+	if n.Leaving {
+		state += ", leaving"
+	} else if n.Draining {
+		state += ", drained"
+	}
+	return state
+}
+
+func followers(s *topology.Status, number int) string {
+	var all []string
+	g := &s.Topology.Groups[number]
+	for _, id := range slices.Concat(g.Replicas, g.Retiring) {
+		how := cmp.Or(s.Replica(id, number).Unready, strconv.FormatUint(s.Lag(id, number), 10))
+		if !s.Reports[id].Reachable {
+			how = "down"
+		}
+		if slices.Contains(g.Retiring, id) {
+			how += ", retiring"
+		}
+		if id != s.Leaders[number] {
+			all = append(all, fmt.Sprintf("%s (%s)", topology.Name(id), how))
+		}
+	}
+	slices.Sort(all)
+	return strings.Join(all, " ")
+}
+
+// since is how long ago a time was, by the clock of the node.
+func since(s *topology.Status, millis int64) string {
+	if millis == 0 {
+		return "-"
+	}
+	return (time.Duration(max(s.Reports[s.Self.ID].HeardMillis-millis, 0)) * time.Millisecond).Round(time.Second).String()
+}

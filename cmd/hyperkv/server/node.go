@@ -1,0 +1,70 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"sync/atomic"
+
+	"hyperkv/engine"
+	"hyperkv/engine/durable"
+	"hyperkv/engine/replicated"
+)
+
+// clusterNode is the keeping of a node of a cluster.
+type clusterNode struct {
+	*replicated.Dataset
+	engine *engine.Engine
+	ready  *atomic.Bool // of the server
+	stop   func() error // closes the dataset, once
+	stuck  bool         // it has not stopped in time
+}
+
+func (s *Server) openNode(o engine.Options) error {
+	data, err := replicated.Open(replicated.Options{
+		Config: o.Config, Params: o.Params, Log: o.Log, ClientTLS: s.certificates.client, ServerTLS: s.certificates.server,
+	})
+	if err != nil {
+		return err
+	}
+	o.Cluster, o.ClusterShards, o.Clock = data, data.Shards(), data.Clock()
+	if s.engine, err = engine.New(o); err != nil {
+		return errors.Join(err, data.Close())
+	}
+	s.keeping = &clusterNode{Dataset: data, engine: s.engine, ready: &s.ready, stop: sync.OnceValue(data.Close)}
+	if err := data.Start(s.engine); err != nil {
+		return errors.Join(err, s.keeping.close())
+	}
+	return nil
+}
+
+// Each session holds its own replies until its groups have taken them.
+func (*clusterNode) Commit(bool) durable.Ticket              { return durable.Now }
+func (*clusterNode) Committed(durable.Ticket) durable.Ticket { return durable.Now }
+
+// load has nothing to wait for: other nodes serve while the replicas of this one are loaded.
+func (n *clusterNode) load(context.Context) error {
+	n.ready.Store(true)
+	return nil
+}
+
+func (n *clusterNode) leave(ctx context.Context) {
+	stopped := make(chan error, 1)
+	go func() {
+		n.HandOver(ctx)
+		stopped <- n.stop()
+	}()
+	select {
+	case <-stopped:
+	case <-ctx.Done():
+		n.stuck = true
+	}
+}
+
+func (n *clusterNode) close() error {
+	if n.stuck {
+		return errors.New("the replicas have not stopped within shutdown_timeout: a script or the disk holds them up")
+	}
+	defer n.engine.Close()
+	return n.stop()
+}

@@ -1,0 +1,107 @@
+package engine
+
+import (
+	"cmp"
+	"context"
+	"sync/atomic"
+	"time"
+
+	"hyperkv/internal/slot"
+	"hyperkv/internal/topology"
+	"hyperkv/shard"
+)
+
+// A Cluster is the other nodes, as the engine of one of them sees them. Safe for concurrent use; only what is
+// given a context may block.
+type Cluster interface {
+	Status() *topology.Status
+	// Leader is the node that leads a group, nil while one is being found. The error is the reply when that has
+	// taken too long.
+	Leader(group int) (leader *topology.Node, self bool, err error)
+	// Hosts says that this node has a replica of the group.
+	Hosts(group int) bool
+	// Proxy has leaders run the commands of a job. After an error nobody knows which have run.
+	Proxy(ctx context.Context, job *Job) error
+	// Token is what other nodes show when they send such commands here.
+	Token() string
+	// Sharing vouches that the cluster has the node's settings, users and libraries, or says why it cannot.
+	Sharing() (Guarantor, error)
+	// Publish delivers a message on the other nodes.
+	Publish(kind ChannelKind, channel, message []byte)
+	// WhenTaken calls f once the group has taken what a shard has done so far, and never if it does not. The
+	// caller has the shard's turn.
+	WhenTaken(s *shard.Shard, f func())
+	// Replicated tells how many copies there are of all that was committed, in memory or synced, whenever it has
+	// found out, until ctx ends.
+	Replicated(ctx context.Context, synced bool, tell func(copies int))
+	// Change changes the topology, and may call change several times.
+	Change(ctx context.Context, change func(*topology.Topology) error) error
+	// Admit lets replicas vote that may have lost the end of their logs.
+	Admit()
+	// ShiftClock sets the node's clock off that of the machine, for tests.
+	ShiftClock(time.Duration)
+}
+
+// clustering is the engine's part in a cluster. Safe for concurrent use.
+type clustering struct {
+	Cluster
+	tenures [slot.ShardsMax]atomic.Pointer[Tenure] // by group; nil between two
+	// changes counts the calls of ClusterChanged. Who has seen it before asking misses none.
+	changes atomic.Uint64
+	proxy   *atomic.Int64 // cluster_proxy
+}
+
+// The values of cluster_proxy.
+const (
+	proxyNothing = iota
+	proxyKeys
+	proxyAll
+)
+
+// Cluster is nil unless the server is a node of one.
+func (e *Engine) Cluster() Cluster {
+	if e.cluster == nil {
+		return nil
+	}
+	return e.cluster.Cluster
+}
+
+// Mode is what INFO and HELLO call the server.
+func (e *Engine) Mode() string {
+	if e.cluster == nil {
+		return "standalone"
+	}
+	return "cluster"
+}
+
+// ClusterChanged says that leaders, or the outcomes of tickets, may be others. Any goroutine may call it.
+func (e *Engine) ClusterChanged() {
+	e.cluster.changes.Add(1)
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	for _, l := range e.loops {
+		if l.awaitsCluster.Load() && l.awaitsCluster.Swap(false) {
+			l.wake()
+		}
+	}
+}
+
+// showsWholeCluster says that clients of a single server see the keys of all nodes as this one's.
+func (e *Engine) showsWholeCluster() bool {
+	proxy := e.cluster.proxy.Load()
+	return proxy == proxyAll || proxy == proxyKeys && !e.Shards.Router.Partitioned()
+}
+
+// Endpoint is where the client of the session is told to find a node.
+func (s *Session) Endpoint(n *topology.Node) (host string, port int) {
+	switch s.engine.Params.String("cluster-preferred-endpoint-type") {
+	case "ip":
+		host = n.Host
+	case "hostname":
+		host = cmp.Or(n.Hostname, "?")
+	}
+	return host, n.ClientPort(s.info.conn.TLS)
+}
+
+// Always is the Command.Shares of what does so whatever its arguments are.
+func Always([][]byte) bool { return true }

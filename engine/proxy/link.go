@@ -1,0 +1,159 @@
+package proxy
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"strconv"
+	"time"
+
+	"hyperkv/engine"
+	"hyperkv/internal/client"
+	"hyperkv/resp"
+)
+
+var (
+	errUndecided  = errors.New("the leader has not answered")
+	errTurnedAway = errors.New("the shard is being loaded, or its slots are being moved")
+)
+
+// lookEvery is how often one who waits for a reply looks whether the node still leads.
+const lookEvery = 100 * time.Millisecond
+
+// A link is a connection to a node. It belongs to one job, one session, or the pool.
+type link struct {
+	proxy     *Proxy
+	to        Target
+	conn      *client.Conn // nil once it is closed
+	elsewhere []byte       // the reply that turns an errand away
+	caller    engine.Caller
+	// clean says that the node has no watch there that is of no use, and turns nothing away because of the past.
+	clean     bool
+	idleSince time.Time
+}
+
+// link takes one from the pool, or makes one.
+func (p *Proxy) link(ctx context.Context, to Target) (*link, error) {
+	for l := p.pool.take(to); l != nil; l = p.pool.take(to) {
+		if l.usable() {
+			return l, nil
+		}
+		l.close()
+	}
+	o := client.Options{Network: "tcp", Address: to.Address, Patience: p.o.Patience}
+	if to.TLS {
+		if o.TLS = p.o.TLS(); o.TLS == nil {
+			return nil, fmt.Errorf("%s speaks only TLS, and this node has no certificates", to.Address)
+		}
+	}
+	conn, err := client.Dial(context.WithoutCancel(ctx), o)
+	if err != nil {
+		return nil, err
+	}
+	conn.SetPatience(lookEvery)
+	return &link{proxy: p, to: to, conn: conn, elsewhere: []byte("-" + engine.Elsewhere(to.Token) + "\r\n")}, nil
+}
+
+// usable keeps a write from becoming undecided on a connection that has ended long ago.
+func (l *link) usable() bool { return l.conn != nil && l.conn.Quiet() }
+
+func (l *link) close() {
+	if l.conn != nil {
+		_ = l.conn.Close()
+		l.conn = nil
+	}
+}
+
+// Release implements engine.Pin.
+func (l *link) Release() {
+	l.clean = false
+	l.proxy.pool.put(l)
+}
+
+func (l *link) leads(e *engine.Errand) bool {
+	leader, _ := l.proxy.o.Leader(groupOf(l.proxy.o.Router.Layout(), e))
+	return leader == l.to
+}
+
+// exchange sends errands and reads their replies. Those that have none afterwards have not run, or only read,
+// unless the error is errUndecided.
+func (l *link) exchange(ctx context.Context, caller engine.Caller, errands []*engine.Errand) error {
+	conn := l.conn
+	watching := context.AfterFunc(ctx, func() { _ = conn.Close() }) // a blocked command must not pop for nobody
+	err := l.converse(caller, errands)
+	if !watching() || err != nil {
+		l.close()
+	}
+	var refused resp.Error
+	if err != nil && !errors.As(err, &refused) && slices.ContainsFunc(errands, func(e *engine.Errand) bool {
+		return e.Reply == nil && (e.Kind == engine.ErrandWrite || e.Kind == engine.ErrandExec)
+	}) {
+		return fmt.Errorf("%w: %w", errUndecided, err)
+	}
+	return err
+}
+
+// converse returns a resp.Error if the node has refused the caller, and so run nothing.
+func (l *link) converse(caller engine.Caller, errands []*engine.Errand) error {
+	request := l.introduction(caller)
+	introduces := request != nil
+	for _, e := range errands {
+		request = append(request, e.Request...)
+	}
+	l.conn.SetPatience(l.proxy.o.Patience)
+	if _, err := l.conn.Write(request); err != nil {
+		return err
+	}
+	l.conn.SetPatience(lookEvery)
+	if introduces {
+		if reply, err := l.receive(errands[0]); err != nil {
+			return err
+		} else if reply[0] == '-' {
+			return resp.Error(bytes.TrimSpace(reply[1:]))
+		}
+	}
+	for _, e := range errands {
+		var reply []byte
+		for range e.Commands {
+			var err error
+			if reply, err = l.receive(e); err != nil {
+				return err
+			}
+		}
+		if !bytes.Equal(reply, l.elsewhere) {
+			e.Reply = bytes.Clone(reply)
+		}
+		l.clean = l.clean && e.Reply != nil && e.Kind != engine.ErrandExec // which may select a database
+	}
+	return nil
+}
+
+// introduction is what the node has to hear first, nil for nothing.
+func (l *link) introduction(c engine.Caller) []byte {
+	if l.clean && l.caller == c {
+		return nil
+	}
+	word := "AS"
+	if !l.clean {
+		word = "ANEW"
+	}
+	l.clean, l.caller = true, c
+	return resp.AppendCommandString(nil, "CLUSTER", "PROXY", word, l.to.Token, c.User,
+		strconv.Itoa(c.Database), strconv.Itoa(c.Proto), engine.ReadLevels[c.Level], strconv.FormatBool(c.NoTouch))
+}
+
+// receive waits for a reply as long as the node leads the errand's group, and for the Patience after that.
+func (l *link) receive(e *engine.Errand) ([]byte, error) {
+	for deposed := time.Duration(0); ; deposed += lookEvery {
+		reply, err := l.conn.ReceiveRaw()
+		if !errors.Is(err, os.ErrDeadlineExceeded) || deposed >= l.proxy.o.Patience {
+			return reply, err
+		}
+		if l.leads(e) {
+			deposed = 0
+		}
+	}
+}

@@ -1,0 +1,104 @@
+package replicated
+
+import (
+	"context"
+	"encoding/binary"
+	"slices"
+
+	"hyperkv/cluster/group"
+	"hyperkv/engine"
+	"hyperkv/internal/slot"
+	"hyperkv/internal/topology"
+	"hyperkv/shard"
+)
+
+// The source of a move tells the leader of the target:
+//
+//	step │ attempt 8 │ effects
+//
+// Each step is committed before it is answered, and none is sent twice.
+const (
+	stepBegin = iota
+	stepKeys
+	stepEnd
+
+	stepHeaderBytes = 9
+)
+
+func (d *Dataset) answerArrival(_ context.Context, _ string, message []byte) ([]byte, error) {
+	if len(message) < stepHeaderBytes {
+		return nil, errMalformed
+	}
+	t := d.topology.Load()
+	if t == nil || t.Move == nil || t.Move.Attempt != binary.LittleEndian.Uint64(message[1:]) {
+		return nil, errSuperseded
+	}
+	return nil, d.states[t.Move.To].arrive(t.Move, message[0], message[stepHeaderBytes:])
+}
+
+func (s *state) arrive(m *topology.Move, step byte, effects []byte) error {
+	s.arriving.Lock()
+	defer s.arriving.Unlock()
+	switch l, f := s.lead.Load(), s.currentFence(); { // the fence is that of the lead, or the lead is over
+	case step == stepBegin && m.Attempt > f.Epoch:
+		if err := s.setFence(l, fence{Epoch: m.Attempt, Sealed: &m.Slots}); err != nil {
+			return err
+		}
+		return s.forget(l, m.Slots)
+	case step == stepBegin || m.Attempt != f.Epoch || f.Sealed == nil:
+		return errSuperseded
+	case step == stepEnd:
+		return s.setFence(l, fence{Epoch: m.Attempt})
+	default:
+		changes, err := new(decoder).decode(effects)
+		if err != nil {
+			return err
+		}
+		return s.write(l, changes)
+	}
+}
+
+// write does something as the leader, in slices, and returns when it is committed.
+func (s *state) write(l *lead, changes []engine.Change) error {
+	if l == nil {
+		return group.ErrNotLeader
+	}
+	applier := s.engine.NewApplier()
+	for some := range slices.Chunk(changes, parcelKeys) {
+		if err := s.asLeader(l, func(c *shard.Call) error { return applier.Repeat(c, some) }); err != nil {
+			return err
+		}
+	}
+	return l.commit(s.ctx)
+}
+
+// forget deletes the keys of slots that the group does not serve.
+func (s *state) forget(l *lead, slots slot.Range) error {
+	return s.eachKeys(l, slots, func(keys []place) error {
+		changes := make([]engine.Change, len(keys))
+		for i, at := range keys {
+			changes[i] = engine.Change{Database: at.database, Args: [][]byte{[]byte("DEL"), []byte(at.key)}}
+		}
+		return s.write(l, changes)
+	})
+}
+
+// eachKeys shows the keys of some slots, a parcel at a time and without the turn.
+func (s *state) eachKeys(l *lead, slots slot.Range, visit func([]place) error) error {
+	var keys []place
+	for database := range s.o.Config.Databases {
+		for cursor, more := uint64(0), true; more; more = cursor != 0 {
+			err := s.asLeader(l, func(*shard.Call) error {
+				cursor = s.shards[0].ScanSlots(database, cursor, slots, func(key []byte) { keys = append(keys, place{database, string(key)}) })
+				return nil
+			})
+			if err == nil && len(keys) >= parcelKeys {
+				err, keys = visit(keys), nil
+			}
+			if err != nil {
+				return err
+			}
+		}
+	}
+	return visit(keys)
+}

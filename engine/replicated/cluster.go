@@ -1,0 +1,91 @@
+package replicated
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"time"
+
+	"hyperkv/cluster/group"
+	"hyperkv/cluster/node"
+	"hyperkv/engine"
+	"hyperkv/engine/proxy"
+	"hyperkv/internal/topology"
+	"hyperkv/resp"
+)
+
+var _ engine.Cluster = (*Dataset)(nil)
+
+// Status implements engine.Cluster.
+func (d *Dataset) Status() *topology.Status { return d.node.Status() }
+
+// Leader implements engine.Cluster.
+func (d *Dataset) Leader(group int) (leader *topology.Node, self bool, err error) {
+	switch leader, err = d.node.Leader(group); {
+	case errors.Is(err, node.ErrNoLeader):
+		return nil, false, resp.ErrClusterDown
+	case err != nil:
+		return nil, false, resp.Error("CLUSTERDOWN " + err.Error())
+	}
+	return leader, leader != nil && leader.ID == d.node.ID(), nil
+}
+
+// Hosts implements engine.Cluster.
+func (d *Dataset) Hosts(group int) bool {
+	t := d.topology.Load()
+	return t != nil && t.Groups[group].Hosts(d.node.ID())
+}
+
+// Proxy implements engine.Cluster.
+func (d *Dataset) Proxy(ctx context.Context, job *engine.Job) error { return d.proxy.Run(ctx, job) }
+
+// target is proxy.Options.Leader.
+func (d *Dataset) target(group int) (proxy.Target, error) {
+	leader, _, err := d.Leader(group)
+	if leader == nil {
+		return proxy.Target{}, err
+	}
+	card, token := d.node.Card(leader.ID)
+	secure := card.Port == 0 || card.TLSPort != 0 && d.secure
+	return proxy.Target{Address: card.ClientAddress(secure), Token: token, TLS: secure}, nil
+}
+
+// Token implements engine.Cluster.
+func (d *Dataset) Token() string {
+	_, token := d.node.Card(d.node.ID())
+	return token
+}
+
+// pollEvery is how often one looks who waits for other nodes.
+const pollEvery = 5 * time.Millisecond
+
+// Change implements engine.Cluster. It also waits a little for the nodes in reach to adopt the result.
+func (d *Dataset) Change(ctx context.Context, change func(*topology.Topology) error) error {
+	if err := d.node.Change(ctx, change); err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, 2*undecidedTimeouts*d.node.Timeout())
+	defer cancel()
+	epoch := d.node.Topology().Epoch
+	behind := func(r topology.Report) bool { return r.Reachable && r.Epoch < epoch }
+	for slices.ContainsFunc(slices.Collect(maps.Values(d.Status().Reports)), behind) && node.Pause(ctx, pollEvery, nil) {
+	}
+	return nil
+}
+
+// replicas are those of the node, by group.
+func (d *Dataset) replicas(yield func(int, *group.Replica) bool) {
+	for number := range d.shards + 1 {
+		if r := d.node.Replica(number); r != nil && !yield(number, r) {
+			return
+		}
+	}
+}
+
+// Admit implements engine.Cluster.
+func (d *Dataset) Admit() {
+	for _, r := range d.replicas {
+		r.Admit()
+	}
+}

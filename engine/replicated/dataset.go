@@ -1,0 +1,165 @@
+package replicated
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"hyperkv/cluster/node"
+	"hyperkv/engine"
+	"hyperkv/engine/proxy"
+	"hyperkv/internal/clock"
+	"hyperkv/internal/config"
+	"hyperkv/internal/topology"
+	"hyperkv/persist/datadir"
+	"hyperkv/shard"
+)
+
+// Options are what a Dataset needs beside its engine.
+type Options struct {
+	Config *config.Config
+	Params *config.Params
+	Log    *slog.Logger
+	// ClientTLS and ServerTLS are how it is spoken at present, where the settings ask for it.
+	ClientTLS, ServerTLS func() *tls.Config
+}
+
+// A Dataset is one node's part of the data of a cluster. Its life is Open, Start, HandOver and Close; in between it
+// is safe for concurrent use.
+type Dataset struct {
+	o         Options
+	log       *slog.Logger
+	files     *files
+	listeners []net.Listener
+	node      *node.Node
+	shards    int
+	secure    bool // tls_cluster, as it was at the start
+	clock     nodeClock
+
+	engine    *engine.Engine
+	proxy     *proxy.Proxy
+	sharing   sharing
+	courier   courier
+	saver     saver
+	topology  atomic.Pointer[topology.Topology]
+	states    []*state   // by group; there once topology is
+	recorders []recorder // by shard
+
+	ctx     context.Context
+	cancel  context.CancelFunc
+	running sync.WaitGroup
+	failure atomic.Pointer[error]
+}
+
+// undecidedTimeouts is for how many election timeouts a reply waits for a lead that has ended.
+const undecidedTimeouts = 4
+
+// Open takes the data directory and the cluster's port, and finds out how many shards the engine needs.
+func Open(o Options) (_ *Dataset, err error) {
+	d := &Dataset{o: o, log: o.Log, secure: o.Params.Bool("tls-cluster")}
+	card, err := cardOf(o)
+	if err != nil {
+		return nil, err
+	}
+	if d.files, err = openFiles(o.Config, o.Params.Int("auto-aof-rewrite-min-size")); err != nil {
+		return nil, err
+	}
+	d.ctx, d.cancel = context.WithCancel(context.Background())
+	d.node = node.New(d.nodeOptions(card))
+	if d.shards, err = d.node.Probe(); err == nil {
+		d.shards = cmp.Or(d.shards, int(o.Params.Int("cluster_shards")), defaultShards(o.Config))
+		err = d.listen()
+	}
+	if err != nil {
+		return nil, errors.Join(err, d.Close())
+	}
+	return d, nil
+}
+
+// Shards is how many the engine is to have.
+func (d *Dataset) Shards() int { return d.shards }
+
+// Clock is the one that the engine is to have.
+func (d *Dataset) Clock() clock.Clock { return &d.clock }
+
+// Start makes the engine a node, before it has clients. Its replicas are loaded in the background.
+func (d *Dataset) Start(e *engine.Engine) error {
+	d.engine, d.recorders = e, make([]recorder, d.shards)
+	d.proxy = proxy.New(proxy.Options{Router: e.Shards.Router, Leader: d.target, TLS: d.o.ClientTLS, Patience: undecidedTimeouts * d.node.Timeout()})
+	e.Shards.NewExclusive().Run(false, func(c *shard.Call) { c.SetEffects(d.record) })
+	d.sharing.start(d)
+	d.courier.start(d)
+	d.saver.start(d)
+	d.node.Handle("arrival", d.answerArrival)
+	node.Answer(d.node, "progress", d.answerProgress)
+	if err := d.node.Start(host{d}, d.listeners...); err != nil {
+		return err
+	}
+	d.running.Go(d.moveSlots)
+	d.running.Go(d.audit)
+	return nil
+}
+
+// Reached says where the engine is reached, for those who find its data directory taken.
+func (d *Dataset) Reached(addresses []datadir.Address) error {
+	return d.files.claim.Reached(d.engine.RunID(), addresses)
+}
+
+// Ready says why the node could not take the place of another at present.
+func (d *Dataset) Ready() error {
+	s := d.Status()
+	if s.Topology == nil {
+		return errors.New(s.Waiting)
+	}
+	for _, r := range s.Reports[s.Self.ID].Replicas {
+		if _, err := d.node.Leader(r.Group); err != nil {
+			return fmt.Errorf("group %d has no leader", r.Group)
+		}
+		if r.Unready != "" && s.Topology.Groups[r.Group].Retiring == nil {
+			return fmt.Errorf("the replica of group %d: %s", r.Group, r.Unready)
+		}
+	}
+	return nil
+}
+
+const (
+	// A node that has handed over its leads tells its clients so for lingerTime. Then it takes no more commands, and
+	// gives those under way drainTime.
+	lingerTime = 300 * time.Millisecond
+	drainTime  = 100 * time.Millisecond
+)
+
+// HandOver lets other nodes lead, and ends the work of this one's clients.
+func (d *Dataset) HandOver(ctx context.Context) {
+	if d.failure.Load() == nil && !d.engine.StopsNow.Load() && d.node.HandOver(ctx) {
+		node.Pause(ctx, lingerTime, nil)
+	}
+	d.engine.Pause(time.Hour, true)
+	node.Pause(ctx, drainTime, nil)
+}
+
+// Close stops the replicas and makes their logs durable, while the event loops still run. It also tells why the
+// node has asked its engine to stop, if it has.
+func (d *Dataset) Close() (err error) {
+	d.cancel()
+	d.node.Close()
+	d.running.Wait()
+	for _, ln := range d.listeners {
+		_ = ln.Close() // the node has, if it was started
+	}
+	if d.proxy != nil {
+		d.proxy.Close()
+	}
+	err = d.files.close()
+	if failure := d.failure.Load(); failure != nil {
+		return *failure
+	}
+	return err
+}

@@ -1,0 +1,225 @@
+package replicated
+
+import (
+	"cmp"
+	"context"
+	"encoding/binary"
+	"errors"
+	"maps"
+	"math"
+	"slices"
+	"time"
+
+	"hyperkv/cluster/node"
+	"hyperkv/engine/values"
+	"hyperkv/internal/rdb"
+	"hyperkv/internal/slot"
+	"hyperkv/internal/topology"
+	"hyperkv/shard"
+)
+
+// Slots are moved by the leader of the shard that has them, while clients go on writing there:
+//
+//	topology   a new attempt ··························································· handed over ······· done
+//	source          all keys ─► those changed meanwhile … ─► seal ─► the last changed ─┘           └► forget them
+//	target     seal, forget the last attempt ···································► unseal
+//
+// After any failure the next attempt begins anew, and from then on no earlier one can hand the slots over.
+
+const (
+	moveEvery = 100 * time.Millisecond
+	moveRetry = time.Second
+	// A parcel is so many keys, or about so many bytes.
+	parcelKeys  = 512
+	parcelBytes = 1 << 20
+	// stepPatience is how long the target may take for one step.
+	stepPatience = 5 * time.Minute
+)
+
+var errSuperseded = errors.New("another attempt has begun")
+
+// moveSlots carries out the moves whose source this node leads.
+func (d *Dataset) moveSlots() {
+	for node.Pause(d.ctx, moveEvery, nil) {
+		t := d.node.Topology()
+		if t == nil || t.Move == nil {
+			continue
+		}
+		x := departure{state: d.states[t.Move.From], move: *t.Move, changed: map[place]struct{}{}}
+		if x.as = x.lead.Load(); x.as == nil {
+			continue
+		}
+		if err := x.run(); err != nil && d.ctx.Err() == nil {
+			d.log.Warn("slots have not moved yet", "slots", x.move.Slots.String(), "err", err)
+			node.Pause(d.ctx, moveRetry, nil)
+		}
+	}
+}
+
+// A departure is one attempt, and the shard.Observer of its source.
+type departure struct {
+	*state
+	as     *lead
+	move   topology.Move
+	parcel []byte // effects that are still to be sent
+
+	// Owned by the turn.
+	changed map[place]struct{}
+	flushed bool
+}
+
+type place struct {
+	database int
+	key      string
+}
+
+func (x *departure) run() error {
+	if !x.move.Handed {
+		if err := x.begin(); err != nil {
+			return err
+		}
+		if err := x.copy(); err != nil {
+			return err
+		}
+		if err := x.advance((*topology.Topology).HandOver); err != nil {
+			return err
+		}
+	}
+	if err := x.forget(x.as, x.move.Slots); err != nil {
+		return err
+	}
+	if err := x.setFence(x.as, fence{Epoch: x.node.Topology().Epoch}); err != nil {
+		return err
+	}
+	x.log.Info("slots have moved", "slots", x.move.Slots.String(), "from", x.move.From, "to", x.move.To)
+	return x.advance(func(t *topology.Topology) { t.Move = nil })
+}
+
+// advance changes the topology, if its move is still as this attempt knows it.
+func (x *departure) advance(change func(*topology.Topology)) error {
+	var next *topology.Move
+	err := x.Change(x.ctx, func(t *topology.Topology) error {
+		if t.Move == nil || *t.Move != x.move {
+			return errSuperseded
+		}
+		change(t)
+		next = t.Move
+		return nil
+	})
+	if err == nil && next != nil {
+		x.move = *next
+	}
+	return err
+}
+
+func (x *departure) begin() error {
+	sealed := x.currentFence().Sealed != nil
+	if _, err := x.node.Leader(x.move.To); err != nil && !sealed {
+		return err
+	}
+	err := x.advance(func(t *topology.Topology) { t.Move.Attempt = t.Epoch })
+	if err == nil && sealed {
+		err = x.setFence(x.as, fence{Epoch: x.move.Attempt})
+	}
+	if err != nil {
+		return err
+	}
+	return x.send(stepBegin)
+}
+
+// copy leaves the slots sealed here, and complete at the target.
+func (x *departure) copy() error {
+	var stop func(*shard.Call)
+	x.exclusive(func(c *shard.Call) { stop = c.Observe(func(*shard.Shard) shard.Observer { return x }) })
+	defer x.exclusive(stop)
+	err := x.eachKeys(x.as, x.move.Slots, x.pack)
+	// As long as that shortens the time for which they are sealed.
+	for count, before := math.MaxInt/2, math.MaxInt; err == nil && count > parcelKeys && count < before-before/8; {
+		before = count
+		count, err = x.sendChanged()
+	}
+	if err == nil {
+		err = x.setFence(x.as, fence{Epoch: x.move.Attempt, Sealed: new(x.move.Slots)})
+	}
+	if err == nil {
+		_, err = x.sendChanged()
+	}
+	if err != nil {
+		return err
+	}
+	return x.send(stepEnd)
+}
+
+func (x *departure) Before(*shard.Change) {}
+
+func (x *departure) After(c *shard.Change) {
+	if c.All {
+		x.flushed = true
+	} else if x.move.Slots.Has(slot.Of(c.Key)) {
+		x.changed[place{c.Database, string(c.Key)}] = struct{}{}
+	}
+}
+
+// sendChanged says how many keys there were.
+func (x *departure) sendChanged() (count int, err error) {
+	var changed map[place]struct{}
+	x.exclusive(func(*shard.Call) {
+		if changed, x.changed = x.changed, map[place]struct{}{}; x.flushed {
+			err = errors.New("the shard was emptied")
+		}
+	})
+	if err == nil {
+		err = x.pack(slices.Collect(maps.Keys(changed)))
+	}
+	if err != nil {
+		return 0, err
+	}
+	return len(changed), x.send(stepKeys)
+}
+
+// pack adds keys to the parcel as they are now, and sends it whenever it is full.
+func (x *departure) pack(keys []place) (err error) {
+	for len(keys) > 0 && err == nil {
+		err = x.asLeader(x.as, func(c *shard.Call) error {
+			for n := 0; n < parcelKeys && len(keys) > 0 && len(x.parcel) < parcelBytes; n, keys = n+1, keys[1:] {
+				x.parcel = appendKey(x.parcel, c, keys[0])
+			}
+			return nil
+		})
+		if err == nil && len(x.parcel) >= parcelBytes {
+			err = x.send(stepKeys)
+		}
+	}
+	return err
+}
+
+// appendKey appends the effect that makes a key what it is here.
+func appendKey(p []byte, c *shard.Call, at place) []byte {
+	db, key, w := c.DBAt(at.database), []byte(at.key), rdb.NewPlainWriter(rdb.Version)
+	e := db.Peek(key)
+	if !e.Exists() || !values.Write(w, e, db.OpenCollection(key, e), c.Limits(), c.Now, true) {
+		return appendChange(p, at.database, []byte("DEL"), key)
+	}
+	return appendChange(p, at.database, []byte("RESTORE"), key, c.Int(e.Deadline()), w.Payload(), []byte("REPLACE"), []byte("ABSTTL"))
+}
+
+// send has the target take a step with the parcel, for as long as both leaders stay.
+func (x *departure) send(step byte) error {
+	target, err := x.node.Leader(x.move.To)
+	if target == nil {
+		return cmp.Or(err, node.ErrNoLeader)
+	}
+	ctx, cancel := context.WithTimeout(x.ctx, stepPatience)
+	defer cancel()
+	go func(to int) {
+		for node.Pause(ctx, moveEvery, nil) {
+			if now, _ := x.node.Leader(to); now == nil || now.ID != target.ID || x.lead.Load() != x.as {
+				cancel()
+			}
+		}
+	}(x.move.To)
+	message := append(binary.LittleEndian.AppendUint64([]byte{step}, x.move.Attempt), x.parcel...)
+	x.parcel = nil
+	_, err = x.node.Call(ctx, target.ID, "arrival", message)
+	return err
+}

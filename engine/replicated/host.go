@@ -1,0 +1,65 @@
+package replicated
+
+import (
+	"slices"
+
+	"hyperkv/cluster/group"
+	"hyperkv/internal/topology"
+	"hyperkv/shard"
+)
+
+// host is a Dataset as its node sees it.
+type host struct{ *Dataset }
+
+func (h host) State(number int) group.State { return h.states[number] }
+
+func (h host) Changed() { h.engine.ClusterChanged() }
+
+func (h host) Fail(err error) {
+	if h.failure.CompareAndSwap(nil, &err) {
+		h.log.Error("the node stops", "err", err)
+		h.engine.RequestShutdown()
+	}
+}
+
+// Adopt ends the tenures of the groups whose slots change, and begins new ones with the new layout.
+func (h host) Adopt(t *topology.Topology) error {
+	if err := h.files.keep(t); err != nil {
+		return err
+	}
+	h.sharing.adopt(t.Shared) // first: it says who may use the data
+	old, shards := h.topology.Load(), h.engine.Shards
+	if old == nil {
+		for group := range slices.Chunk(shards.Shards[:t.Rules.Shards], t.Rules.Shards/t.Meta()) {
+			h.states = append(h.states, newState(h.Dataset, len(h.states), group))
+		}
+	}
+	concerned := slices.DeleteFunc(slices.Clone(h.states), func(s *state) bool {
+		return old != nil && moves(old, s.group) == moves(t, s.group) && slices.Equal(old.SlotsOf(s.group), t.SlotsOf(s.group))
+	})
+	for _, s := range concerned {
+		s.suspend()
+	}
+	if len(concerned) > 0 {
+		shards.Router.SetLayout(&shard.Layout{Slots: *t.Table(), Partitioned: !t.Rules.CrossSlot})
+	}
+	h.topology.Store(t)
+	for _, s := range concerned {
+		s.resume()
+	}
+	most := 0
+	for _, n := range t.Nodes {
+		most = max(most, t.Load(n.ID))
+	}
+	shards.Hosted.Store(int64(most * len(h.states[0].shards)))
+	for _, s := range h.states {
+		s.catchUp()
+	}
+	h.engine.ReviewShardChannels()
+	return nil
+}
+
+// moves says that slots come to a group, or leave it.
+func moves(t *topology.Topology, group int) bool {
+	return t.Move != nil && (t.Move.From == group || t.Move.To == group)
+}

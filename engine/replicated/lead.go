@@ -1,0 +1,128 @@
+package replicated
+
+import (
+	"cmp"
+	"context"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"hyperkv/cluster/group"
+	"hyperkv/engine"
+	"hyperkv/internal/invariant"
+	"hyperkv/resp"
+	"hyperkv/shard"
+)
+
+// A lead is a group.Leadership as the engine sees it. Safe for concurrent use.
+type lead struct {
+	*group.Leadership
+	// givenUp is from when on replies wait for it no longer; nil until it has ended.
+	givenUp atomic.Pointer[time.Time]
+
+	mu    sync.Mutex
+	news  []news // in the order of their batches
+	taken uint64 // batches
+}
+
+// news is what is told once a batch is taken.
+type news struct {
+	batch uint64
+	tell  func()
+}
+
+var readLevels = [...]group.ReadLevel{
+	engine.ReadLinearizable: group.ReadLinearizable, engine.ReadQuorum: group.ReadQuorum,
+	engine.ReadLeader: group.ReadLeader, engine.ReadStale: group.ReadLinearizable, // a lead that is over would be of any age
+}
+
+// Ticket implements engine.Guarantor.
+func (l *lead) Ticket(level engine.ReadLevel) engine.Ticket {
+	return engine.Ticket(l.Read(readLevels[level]))
+}
+
+// Outcome implements engine.Guarantor.
+func (l *lead) Outcome(t engine.Ticket) (decided, kept bool) {
+	if outcome := l.Leadership.Outcome(group.Ticket(t)); outcome != group.Pending {
+		return true, outcome == group.Kept
+	}
+	at := l.givenUp.Load()
+	return at != nil && time.Now().After(*at), false
+}
+
+// commit returns when the group has taken all that was recorded, and had no other leader by then.
+func (l *lead) commit(ctx context.Context) error {
+	for ticket := l.Ticket(engine.ReadQuorum); ctx.Err() == nil; {
+		if decided, kept := l.Outcome(ticket); kept {
+			return nil
+		} else if decided {
+			break
+		}
+		soon, cancel := context.WithTimeout(ctx, time.Second)
+		l.Await(soon, group.Ticket(ticket))
+		cancel()
+	}
+	return cmp.Or(ctx.Err(), group.ErrNotLeader)
+}
+
+// whenTaken is engine.Cluster.WhenTaken. News are told under the lock, which keeps their order.
+func (l *lead) whenTaken(tell func()) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if batch := l.Read(group.ReadLeader).Number; batch > l.taken {
+		l.news = append(l.news, news{batch, tell})
+	} else {
+		tell()
+	}
+}
+
+// took says that the next batch is taken.
+func (l *lead) took() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for l.taken++; len(l.news) > 0 && l.news[0].batch <= l.taken; l.news = l.news[1:] {
+		l.news[0].tell()
+		l.news[0] = news{}
+	}
+}
+
+// A recorder takes the effects of one shard. Owned by its turn.
+type recorder struct {
+	lead   *lead // nil while it follows
+	buffer []byte
+	_      [32]byte // so that two share no cache line
+}
+
+// recorderKeepBytes is the largest buffer that one keeps.
+const recorderKeepBytes = 64 << 10
+
+// record is the shard.EffectSink. Libraries of functions are in no group's log: see sharing.
+func (d *Dataset) record(shards []*shard.Shard, effects []shard.Effect) {
+	r := &d.recorders[shards[0].Index]
+	if r.lead == nil {
+		return
+	}
+	p := r.buffer[:0]
+	for i := range effects {
+		if !resp.WordIs(effects[i].Args[0], "FUNCTION") {
+			p = appendChange(p, effects[i].Database, effects[i].Args...)
+		}
+	}
+	if len(p) > 0 {
+		invariant.Assert(len(shards) == 1 || !d.engine.Shards.Router.Partitioned(), "a unit has changed keys with the turns of several groups")
+		r.lead.Record(originEffects, d.clock.NowMillis(), p)
+		r.lead.Flush()
+	}
+	if cap(p) <= recorderKeepBytes {
+		r.buffer = p
+	}
+}
+
+// WhenTaken implements engine.Cluster.
+func (d *Dataset) WhenTaken(s *shard.Shard, f func()) {
+	if l := d.recorders[s.Index].lead; l != nil {
+		l.whenTaken(f)
+	} else {
+		f()
+	}
+}

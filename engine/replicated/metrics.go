@@ -1,0 +1,96 @@
+package replicated
+
+import (
+	"fmt"
+	"io"
+	"strconv"
+	"strings"
+	"sync/atomic"
+
+	"hyperkv/cluster/group"
+)
+
+// counts are what has happened to a state. Safe for concurrent use.
+type counts struct{ leads, batches, batchBytes, samples, differences atomic.Uint64 }
+
+func (c *counts) batch(bytes int) {
+	c.batches.Add(1)
+	c.batchBytes.Add(uint64(bytes))
+}
+
+// groupFacts are what the metrics of a replica are read from.
+type groupFacts struct {
+	group.Status
+	*counts
+	label string
+	lag   uint64
+}
+
+var groupMetrics = []struct {
+	name, help string
+	value      func(*groupFacts) uint64
+}{
+	{"term", "The Raft term: it grows with each election.", func(g *groupFacts) uint64 { return g.Term }},
+	{"has_leader", "Whether a leader is known.", func(g *groupFacts) uint64 { return count(g.Leader != "") }},
+	{"leader", "Whether this node leads.", func(g *groupFacts) uint64 { return count(g.Leading) }},
+	{"lease", "Whether it may be read without asking a majority.", func(g *groupFacts) uint64 { return count(g.Leased) }},
+	{"commit_index", "The last entry that is known to be committed.", func(g *groupFacts) uint64 { return g.Committed }},
+	{"apply_index", "The last entry that was applied.", func(g *groupFacts) uint64 { return g.Applied }},
+	{"snapshot_index", "The entry of the newest snapshot.", func(g *groupFacts) uint64 { return g.Snapshot }},
+	{"lag_entries", "Committed entries that were not applied here.", func(g *groupFacts) uint64 { return g.lag }},
+	{"elections_won_total", "Times that this node began to lead.", func(g *groupFacts) uint64 { return g.leads.Load() }},
+	{"rebuilds_total", "Times that the replica was loaded again.", func(g *groupFacts) uint64 { return g.Rebuilds }},
+	{"batches_total", "Batches that were taken.", func(g *groupFacts) uint64 { return g.batches.Load() }},
+	{"batch_bytes_total", "Bytes of these batches.", func(g *groupFacts) uint64 { return g.batchBytes.Load() }},
+	{"samples_total", "Samples of the leader's keys that were compared here.", func(g *groupFacts) uint64 { return g.samples.Load() }},
+	{"differences_total", "Samples that differed.", func(g *groupFacts) uint64 { return g.differences.Load() }},
+}
+
+func count(yes bool) uint64 {
+	if yes {
+		return 1
+	}
+	return 0
+}
+
+// WriteMetrics writes those of the node and its replicas in the text format of Prometheus.
+func (d *Dataset) WriteMetrics(w io.Writer) {
+	s := d.Status()
+	own, reachable := s.Reports[s.Self.ID], uint64(0)
+	for _, r := range s.Reports {
+		reachable += count(r.Reachable)
+	}
+	single := func(name, help string, value uint64) { fmt.Fprintln(w, family(w, "cluster_"+name, help), value) }
+	single("serving", "Whether every slot has a leader in reach.", count(s.Serves()))
+	single("epoch", "The epoch of the topology.", own.Epoch)
+	single("nodes", "Members of the cluster.", uint64(len(s.Reports)))
+	single("nodes_reachable", "Members in reach, this one included.", reachable)
+	single("clock_off", "Whether the clock of this node differs from most others.", count(own.ClockOff))
+	single("proxied_commands_total", "Commands that were handed on to leaders.", d.engine.Totals.HandedOn.Load())
+	single("undecided_disconnections_total", "Clients closed because the outcome of a command was not known.", d.engine.Totals.UndecidedClosed.Load())
+	single("dropped_messages_total", "Published messages that another node may not have got.", d.courier.dropped.Load())
+	var groups []groupFacts
+	for number, r := range d.replicas {
+		g := groupFacts{r.Status(), new(counts), "meta", s.Lag(s.Self.ID, number)}
+		if number < len(d.states) {
+			g.counts, g.label = &d.states[number].counts, strconv.Itoa(number)
+		}
+		groups = append(groups, g)
+	}
+	for _, m := range groupMetrics {
+		name := family(w, "group_"+m.name, m.help)
+		for i := range groups {
+			fmt.Fprintf(w, "%s{group=%q} %d\n", name, groups[i].label, m.value(&groups[i]))
+		}
+	}
+}
+
+// family introduces a metric, and returns its whole name.
+func family(w io.Writer, name, help string) string {
+	name, kind := "hyperkv_"+name, "gauge"
+	if strings.HasSuffix(name, "_total") {
+		kind = "counter"
+	}
+	fmt.Fprintf(w, "# HELP %s %s\n# TYPE %s %s\n", name, help, name, kind)
+	return name
+}

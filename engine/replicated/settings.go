@@ -1,0 +1,107 @@
+package replicated
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"math"
+	"math/bits"
+	"net"
+	"strings"
+	"time"
+
+	"hyperkv/cluster/group"
+	"hyperkv/cluster/node"
+	"hyperkv/engine"
+	"hyperkv/internal/config"
+	"hyperkv/internal/slot"
+	"hyperkv/internal/topology"
+)
+
+const (
+	// clusterPortOffset is how far the port for nodes is from that for clients, unless it is set.
+	clusterPortOffset = 10000
+	shardsMin         = 8
+)
+
+func defaultShards(c *config.Config) int {
+	wanted := max(2*engine.ShardCount(c)*c.ReplicationFactor, shardsMin)
+	return min(1<<bits.Len(uint(wanted-1)), slot.ShardsMax)
+}
+
+func (d *Dataset) nodeOptions(card topology.Card) node.Options {
+	c, p := d.o.Config, d.o.Params
+	policy := p.Int64("appendfsync")
+	const always = 1 // its place among the words of the setting
+	return node.Options{
+		Self: topology.Node{ID: d.files.identity.id(), Card: card}, Cluster: c.ClusterName, Password: d.password(),
+		Rules: topology.Rules{
+			Shards: int(p.Int("cluster_shards")), Replicas: c.ReplicationFactor, CrossSlot: p.Bool("cluster_allow_cross_slot"),
+			Databases: c.Databases, ElectionMillis: p.Duration("cluster_election_timeout").Milliseconds(),
+		},
+		Known: d.files.known, Seeds: strings.Fields(p.String("cluster_join")), Resolver: net.DefaultResolver, Dial: d.dial,
+		Log:           func(number int) group.Log { return d.files.store.Log(uint16(number)) },
+		Lax:           func() bool { return policy.Load() != always },
+		SnapshotBytes: max(p.Int("auto-aof-rewrite-min-size"), 1),
+		ReplaceAfter:  func() time.Duration { return p.Duration("cluster_replace_after") },
+		Now:           d.clock.Now, Logger: d.log,
+	}
+}
+
+func (d *Dataset) password() string {
+	return cmp.Or(d.o.Params.String("cluster_password"), d.o.Config.AuthPassword)
+}
+
+func clusterPort(o Options) int {
+	return cmp.Or(int(o.Params.Int("cluster_port")), cmp.Or(o.Config.Port, o.Config.TLSPort)+clusterPortOffset)
+}
+
+// cardOf is what the node announces.
+func cardOf(o Options) (card topology.Card, err error) {
+	p := o.Params
+	plain, secure := o.Config.Ports()
+	switch {
+	case plain == 0 && secure == nil:
+		return card, errors.New("a node of a cluster needs a TCP port: set port or tls_port")
+	case clusterPort(o) > math.MaxUint16:
+		return card, fmt.Errorf("cluster_port would be %d, which is no port: set it", clusterPort(o))
+	}
+	card = topology.Card{
+		Zone: p.String("node_zone"), Host: cmp.Or(p.String("cluster-announce-ip"), ownAddress(o.Config)), Hostname: p.String("cluster-announce-hostname"),
+		ClusterPort: cmp.Or(int(p.Int("cluster-announce-bus-port")), clusterPort(o)), Version: engine.Version, Level: topology.Level,
+	}
+	if plain != 0 {
+		card.Port = cmp.Or(int(p.Int("cluster-announce-port")), plain)
+	}
+	if secure != nil {
+		card.TLSPort = cmp.Or(int(p.Int("cluster-announce-tls-port")), secure[0])
+	}
+	return card, nil
+}
+
+// ownAddress is the first of the server's addresses that other machines can reach, or else the first.
+func ownAddress(c *config.Config) (local string) {
+	for _, h := range c.ListenHosts() {
+		switch ip := net.ParseIP(strings.TrimSuffix(h.Host, "*")); {
+		case h.Host == "" || ip.IsUnspecified():
+			if address := interfaceAddress(ip != nil && ip.To4() == nil); address != "" {
+				return address
+			}
+		case !h.Local():
+			return h.Host
+		default:
+			local = cmp.Or(local, h.Host)
+		}
+	}
+	return cmp.Or(local, "127.0.0.1")
+}
+
+func interfaceAddress(v6 bool) string {
+	all, _ := net.InterfaceAddrs()
+	for _, address := range all {
+		if n, is := address.(*net.IPNet); is && n.IP.IsGlobalUnicast() && (n.IP.To4() == nil) == v6 {
+			return n.IP.String()
+		}
+	}
+	return ""
+}

@@ -1,0 +1,68 @@
+package replicated
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"net"
+	"strconv"
+	"strings"
+
+	"hyperkv/internal/config"
+)
+
+// listen opens the port for other nodes.
+func (d *Dataset) listen() error {
+	for _, h := range d.o.Config.ListenHosts() {
+		if err := d.guard(h); err != nil {
+			return err
+		}
+		network := "tcp4"
+		if strings.Contains(h.Host, ":") {
+			network = "tcp6"
+		}
+		ln, err := net.Listen(network, net.JoinHostPort(strings.TrimSuffix(h.Host, "*"), strconv.Itoa(clusterPort(d.o))))
+		switch {
+		case err != nil && h.Optional:
+		case err != nil:
+			return fmt.Errorf("cluster_port: %w", err)
+		case d.secure:
+			d.listeners = append(d.listeners, tls.NewListener(ln, &tls.Config{GetConfigForClient: d.serverTLS}))
+		default:
+			d.listeners = append(d.listeners, ln)
+		}
+	}
+	return nil
+}
+
+// guard keeps the port for nodes from being a way around what keeps clients out: a node may do everything.
+func (d *Dataset) guard(h config.ListenHost) error {
+	p := d.o.Params
+	_, secure := d.o.Config.Ports()
+	switch {
+	case d.secure && secure == nil:
+		return errors.New("tls_cluster needs enable_tls or tls_port: nodes hand commands on by each other's ports for clients")
+	case d.secure && p.String("tls-ca-cert-file")+p.String("tls-ca-cert-dir") == "":
+		return errors.New("tls_cluster needs tls_ca: nodes show each other certificates of that authority")
+	case d.secure || d.password() != "" || h.Local():
+	case p.String("users") != "" || p.String("aclfile") != "" || p.Bool("protected-mode") || secure != nil:
+		return errors.New("anybody who reaches cluster_port could read and write all data: set cluster_password or tls_cluster")
+	}
+	return nil
+}
+
+// serverTLS asks a node for its certificate, whatever is asked of clients.
+func (d *Dataset) serverTLS(*tls.ClientHelloInfo) (*tls.Config, error) {
+	c := d.o.ServerTLS().Clone()
+	c.ClientAuth, c.SessionTicketsDisabled = tls.RequireAndVerifyClientCert, true
+	return c, nil
+}
+
+// dial is node.Options.Dial.
+func (d *Dataset) dial(ctx context.Context, address string) (net.Conn, error) {
+	if d.secure {
+		return (&tls.Dialer{Config: d.o.ClientTLS()}).DialContext(ctx, "tcp", address)
+	}
+	return new(net.Dialer).DialContext(ctx, "tcp", address)
+}

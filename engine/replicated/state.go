@@ -1,0 +1,200 @@
+package replicated
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"runtime"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"hyperkv/cluster/group"
+	"hyperkv/engine"
+	"hyperkv/internal/slot"
+	"hyperkv/resp"
+	"hyperkv/shard"
+)
+
+// A state is the shards of one group, as a group.State. Safe for concurrent use.
+type state struct {
+	*Dataset
+	group  int
+	shards []*shard.Shard
+
+	// mu is held from suspend to resume. lead and fence change under it and the turns.
+	mu     sync.Mutex
+	tenure *engine.Tenure // nil while the topology is older than the fence
+	lead   atomic.Pointer[lead]
+	fence  fence
+
+	// Of the goroutine that calls the group.State.
+	lastLead *lead // whose batches may still come
+	applier  *engine.Applier
+	decoder  decoder
+
+	arriving sync.Mutex // held during a step of an arrival
+	counts   counts
+}
+
+// A fence is what a group's log says about the slots that it may serve. So no replica serves any that have left,
+// or not arrived, whichever topology its node has.
+type fence struct {
+	Epoch  uint64      `json:"epoch"` // of the oldest topology that may be believed
+	Sealed *slot.Range `json:"sealed,omitempty"`
+}
+
+func newState(d *Dataset, group int, shards []*shard.Shard) *state {
+	return &state{Dataset: d, group: group, shards: shards, applier: d.engine.NewApplier()}
+}
+
+// suspend returns when no command runs in the group, and lets none begin until resume.
+func (s *state) suspend() {
+	s.mu.Lock()
+	if s.tenure != nil {
+		s.tenure.End()
+		s.tenure = nil
+	}
+}
+
+func (s *state) resume() {
+	defer s.mu.Unlock()
+	t := s.topology.Load()
+	if s.tenure != nil || t.Epoch < s.fence.Epoch {
+		return
+	}
+	terms := engine.Terms{Group: s.group, Shards: s.shards, Fresh: s.fresh, Moving: moves(t, s.group), Sealed: s.fence.Sealed}
+	if l := s.lead.Load(); l != nil {
+		terms.Lead = l
+	}
+	s.exclusive(func(*shard.Call) { s.shards[0].HideStrays(terms.Moving) })
+	s.tenure = s.engine.BeginTenure(terms)
+}
+
+// catchUp begins the tenure that has waited for a topology.
+func (s *state) catchUp() {
+	s.mu.Lock()
+	s.resume()
+}
+
+func (s *state) fresh(staleness time.Duration) bool {
+	r := s.node.Replica(s.group)
+	return r != nil && r.ServesStale(staleness)
+}
+
+// exclusive runs f with the turns of the group's shards.
+func (s *state) exclusive(f func(*shard.Call)) {
+	if only := s.shards[0]; len(s.shards) == 1 && only.Enter() {
+		f(only.Call())
+		only.Exit()
+	} else {
+		s.engine.Shards.NewExclusive(s.shards...).Run(false, f)
+	}
+}
+
+// asLeader is exclusive for what may only be done under a lead. For f nothing has expired.
+func (s *state) asLeader(l *lead, f func(*shard.Call) error) error {
+	err := group.ErrNotLeader
+	s.exclusive(func(c *shard.Call) {
+		if l != nil && s.lead.Load() == l {
+			err = timeless(c, f)
+		}
+	})
+	runtime.Gosched() // it is called in loops
+	return err
+}
+
+func timeless(c *shard.Call, f func(*shard.Call) error) error {
+	c.BeginClient(&shard.Client{Primary: true, Loads: true, NoTouch: true}, new(resp.Writer))
+	defer c.EndClient()
+	c.Begin(0, nil)
+	return f(c)
+}
+
+// Lead implements group.State.
+func (s *state) Lead(l *group.Leadership) {
+	s.clock.raise(l.ClockMillis())
+	s.counts.leads.Add(1)
+	s.lastLead = &lead{Leadership: l}
+	s.setLead(s.lastLead)
+}
+
+// Follow implements group.State.
+func (s *state) Follow() {
+	s.setLead(nil)
+	s.lastLead.givenUp.Store(new(time.Now().Add(undecidedTimeouts * s.node.Timeout())))
+}
+
+func (s *state) setLead(l *lead) {
+	s.suspend()
+	defer s.resume()
+	s.exclusive(func(*shard.Call) {
+		s.lead.Store(l)
+		for _, sh := range s.shards {
+			s.recorders[sh.Index].lead = l
+			sh.SetLeading(l != nil)
+		}
+	})
+}
+
+// Apply implements group.State.
+func (s *state) Apply(b group.Batch) (err error) {
+	s.counts.batch(len(b.Effects))
+	switch {
+	case b.Own:
+		s.lastLead.took()
+		return nil
+	case b.Origin == originFences:
+		return s.applyFences(b.Effects)
+	}
+	defer s.decoder.forget()
+	changes, err := s.decoder.decode(b.Effects)
+	switch {
+	case err != nil:
+	case b.Origin == originEffects:
+		s.exclusive(func(c *shard.Call) { err = s.applier.Repeat(c, changes) })
+	case b.Origin == originSamples:
+		s.compare(b.Index, changes)
+	default:
+		err = fmt.Errorf("a batch of kind %d: upgrade this node", b.Origin)
+	}
+	return err
+}
+
+func (s *state) applyFences(lines []byte) error {
+	for line := range bytes.Lines(lines) {
+		var f fence
+		if err := json.Unmarshal(line, &f); err != nil {
+			return err
+		}
+		s.adoptFence(f)
+	}
+	return nil
+}
+
+func (s *state) adoptFence(f fence) {
+	s.suspend()
+	defer s.resume()
+	s.exclusive(func(*shard.Call) { s.fence = f })
+}
+
+// setFence records a fence between two tenures, and returns when it is committed.
+func (s *state) setFence(l *lead, f fence) error {
+	line, _ := json.Marshal(f) // numbers cannot fail
+	s.suspend()
+	err := s.asLeader(l, func(*shard.Call) error {
+		s.fence = f
+		l.Record(originFences, 0, append(line, '\n'))
+		return nil
+	})
+	if s.resume(); err != nil {
+		return err
+	}
+	return l.commit(s.ctx)
+}
+
+func (s *state) currentFence() fence {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.fence
+}

@@ -1,0 +1,132 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+
+	"hyperkv/engine"
+	"hyperkv/internal/slot"
+	"hyperkv/internal/topology"
+	"hyperkv/resp"
+)
+
+// These commands change the topology, and answer when the cluster has agreed on it. Replicas, leads and slots follow
+// in the background.
+
+// changing is the body of such a command.
+func changing(change func(r *request, t *topology.Topology) error) func(*request, *resp.Writer) error {
+	return func(r *request, w *resp.Writer) error {
+		err := r.engine.Cluster().Change(context.Background(), func(t *topology.Topology) error { return change(r, t) })
+		switch {
+		case err == nil:
+			return w.OK()
+		case errors.As(err, new(resp.Error)):
+			return err
+		}
+		return resp.Error("ERR " + err.Error())
+	}
+}
+
+// CLUSTER TRANSFER node | AUTO [group ...]
+func clusterTransfer(r *request, t *topology.Topology) error {
+	var groups []int
+	for _, word := range r.words[1:] {
+		number, err := t.FindGroup(word)
+		if err != nil {
+			return err
+		}
+		groups = append(groups, number)
+	}
+	n, err := t.Find(r.words[0])
+	if err != nil && !strings.EqualFold(r.words[0], "AUTO") {
+		return err
+	}
+	return t.Pin(n, groups)
+}
+
+// CLUSTER FAILOVER [FORCE | TAKEOVER]
+func clusterFailover(r *request, t *topology.Topology) error {
+	if len(r.words) > 0 {
+		return errors.New("only a majority elects leaders, and does so by itself: there is no FORCE or TAKEOVER")
+	}
+	return t.Pin(t.Node(r.engine.Cluster().Status().Self.ID), nil)
+}
+
+// CLUSTER DRAIN node [UNDO]
+func clusterDrain(r *request, t *topology.Topology) error {
+	undo := len(r.words) > 1
+	if undo && (len(r.words) > 2 || !strings.EqualFold(r.words[1], "UNDO")) {
+		return resp.ErrSyntax
+	}
+	n, err := t.Find(r.words[0])
+	if err == nil {
+		n.Draining, n.Leaving = !undo, n.Leaving && !undo
+	}
+	return err
+}
+
+// CLUSTER FORGET node
+func clusterForget(r *request, t *topology.Topology) error {
+	n, err := t.Find(r.words[0])
+	if err != nil {
+		return resp.Error(fmt.Sprintf("ERR Unknown node %.128s", r.words[0]))
+	}
+	return t.Remove(n)
+}
+
+// CLUSTER MOVE slots shard
+func clusterMove(r *request, t *topology.Topology) error {
+	slots, err := slot.ParseRange(r.words[0])
+	if err != nil {
+		return err
+	}
+	to, err := strconv.Atoi(r.words[1])
+	if err != nil {
+		return resp.ErrNotInteger
+	}
+	return t.BeginMove(slots, to)
+}
+
+// CLUSTER ADMIT
+func clusterAdmit(c *engine.Context) error {
+	c.Engine.Log.Warn("CLUSTER ADMIT: replicas vote with what they have", "client", c.Session.ID())
+	c.Engine.Cluster().Admit()
+	return c.Reply.OK()
+}
+
+// managed is the body of what an operator of Redis does by hand, and says what to do here.
+func managed(instead string) func(*engine.Context) error {
+	return func(c *engine.Context) error {
+		return resp.Error("ERR CLUSTER " + c.Command.Name + " is not needed: " + instead)
+	}
+}
+
+var (
+	slotsManaged  = managed("every slot has a shard from the start, and CLUSTER MOVE gives it another")
+	epochsManaged = managed("the nodes agree on the topology by Raft")
+)
+
+var clockOffsetRow = engine.Command{
+	Name: "CLOCK-OFFSET", Arity: 3, Session: inCluster(debugClockOffset), Flags: ofDebug,
+	Summary: "Sets the clock of a node of a cluster off that of the machine.",
+	Since:   "HyperKV 0.1.0", Complexity: "O(1)", Syntax: "milliseconds:integer",
+}
+
+// DEBUG CLOCK-OFFSET milliseconds
+func debugClockOffset(c *engine.Context) error {
+	millis, err := strconv.ParseInt(string(c.Args[2]), 10, 40)
+	if err != nil {
+		return resp.ErrNotInteger
+	}
+	c.Engine.Cluster().ShiftClock(time.Duration(millis) * time.Millisecond)
+	return c.Reply.OK()
+}
+
+// CLUSTER SAVECONFIG
+//
+// A node keeps each topology before it acts on it.
+func clusterSaveConfig(c *engine.Context) error { return c.Reply.OK() }

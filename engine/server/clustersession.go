@@ -1,0 +1,66 @@
+package server
+
+import (
+	"crypto/subtle"
+	"slices"
+	"strconv"
+
+	"hyperkv/engine"
+	"hyperkv/resp"
+)
+
+// ASKING
+//
+// Nobody is sent ASK: slots change hands at one moment.
+func asking(c *engine.Context) error {
+	c.Session.SpeakCluster()
+	return c.Reply.OK()
+}
+
+// READONLY, READWRITE
+func readFollowers(on bool) func(*engine.Context) error {
+	return func(c *engine.Context) error {
+		c.Session.Reading().Followers = on
+		return asking(c)
+	}
+}
+
+// CLUSTER PROXY ANEW | AS token user database protocol level notouch
+// CLUSTER PROXY SCRIPT source
+// CLUSTER PROXY GROUP group
+//
+// After a refusal the connection is closed: what was sent behind it must not run for somebody else.
+func clusterProxy(c *engine.Context) error {
+	s, word, ok := c.Session, string(c.Args[2]), false
+	switch {
+	case word == "ANEW" || word == "AS":
+		ok = actFor(c, word == "ANEW")
+	case !s.Proxied():
+	case word == "SCRIPT":
+		c.Engine.Scripting().Remember(c.Args[3])
+		ok = true
+	case word == "GROUP":
+		group, err := strconv.Atoi(string(c.Args[3]))
+		if ok = err == nil && group >= 0 && group < len(c.Engine.Shards.Shards); ok {
+			s.Confine(group)
+		}
+	}
+	if !ok {
+		s.CloseAfterReply()
+		return resp.Error("NOPERM CLUSTER PROXY is for other nodes, and for users that this one has too")
+	}
+	return c.Reply.OK()
+}
+
+func actFor(c *engine.Context, anew bool) bool {
+	if len(c.Args) != 9 || subtle.ConstantTimeCompare(c.Args[3], []byte(c.Engine.Cluster().Token())) != 1 {
+		return false
+	}
+	database, err := strconv.Atoi(string(c.Args[5]))
+	proto, _ := strconv.Atoi(string(c.Args[6]))
+	level := slices.Index(engine.ReadLevels, string(c.Args[7]))
+	return err == nil && database >= 0 && database < c.Engine.Config().Databases && (proto == 2 || proto == 3) && level >= 0 &&
+		c.Session.ActFor(engine.Caller{
+			User: string(c.Args[4]), Database: database, Proto: proto, Level: engine.ReadLevel(level), NoTouch: string(c.Args[8]) == "true",
+		}, anew)
+}

@@ -1,0 +1,289 @@
+package server
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"hyperkv/engine"
+	"hyperkv/internal/slot"
+	"hyperkv/internal/topology"
+	"hyperkv/resp"
+)
+
+// In Redis Cluster a node is a primary or a replica; here it leads some groups and follows others. Where a reply has
+// one role for a node, one that leads anything is a primary, and any other the replica of one that it follows.
+
+// A view is the cluster as one client is shown it.
+type view struct {
+	*topology.Status
+	session *engine.Session
+	nodes   []topology.Node
+	// shown are the nodes of each group with keys: its leader, or one that will know it, and then its followers.
+	shown [][]*topology.Node
+}
+
+func newView(s *engine.Session) *view {
+	v := &view{Status: s.Engine().Cluster().Status(), session: s}
+	t := v.Topology
+	if t == nil {
+		v.nodes = []topology.Node{v.Self}
+		return v
+	}
+	v.nodes = t.Nodes
+	for number, g := range t.Groups[:t.Meta()] {
+		ready := slices.IndexFunc(g.Replicas, func(id string) bool { return v.Ready(id, number) })
+		nodes := []*topology.Node{t.Node(cmp.Or(v.Leaders[number], g.Replicas[max(ready, 0)]))}
+		for _, id := range g.Replicas {
+			if id != nodes[0].ID {
+				nodes = append(nodes, t.Node(id))
+			}
+		}
+		v.shown = append(v.shown, nodes)
+	}
+	return v
+}
+
+// viewing is the body of a command by which a client finds out where slots are.
+func viewing(reply func(v *view, w *resp.Writer) error) func(*engine.Context) error {
+	return func(c *engine.Context) error {
+		c.Session.SpeakCluster()
+		return reply(newView(c.Session), c.Reply)
+	}
+}
+
+// runs are the ranges of slots in their order, each with its group.
+func (v *view) runs(yield func(slot.Range, int) bool) {
+	switch t := v.Topology; {
+	case t == nil:
+	case t.Rules.CrossSlot:
+		yield(t.SlotsOf(0)[0], 0)
+	default:
+		t.Table().Runs()(yield)
+	}
+}
+
+// CLUSTER SLOTS
+func (v *view) slots(w *resp.Writer) error {
+	at, count := w.Deferred(), 0
+	for run, group := range v.runs {
+		all := v.shown[group]
+		nodes := slices.DeleteFunc(slices.Clone(all), func(n *topology.Node) bool { return n != all[0] && !v.Ready(n.ID, group) })
+		w.Array(2 + len(nodes))
+		w.Int(int64(run.First))
+		w.Int(int64(run.Last))
+		for _, n := range nodes {
+			v.slotsNode(w, n)
+		}
+		count++
+	}
+	w.SetArray(at, count)
+	return nil
+}
+
+func (v *view) slotsNode(w *resp.Writer, n *topology.Node) {
+	host, port := v.session.Endpoint(n)
+	if w.Array(4); host == "" {
+		w.Null()
+	} else {
+		w.BulkString(host)
+	}
+	w.Int(int64(port))
+	w.BulkString(topology.Hex(n.ID))
+	var more []any
+	if host != n.Host {
+		more = append(more, "ip", n.Host)
+	}
+	if n.Hostname != "" && host != n.Hostname {
+		more = append(more, "hostname", n.Hostname)
+	}
+	replyPairs(w, more...)
+}
+
+// replyPairs answers a map of names to texts and numbers.
+func replyPairs(w *resp.Writer, pairs ...any) {
+	w.Map(len(pairs) / 2)
+	for _, x := range pairs {
+		if n, is := x.(int); is {
+			w.Int(int64(n))
+		} else {
+			w.BulkString(x.(string))
+		}
+	}
+}
+
+// CLUSTER SHARDS
+func (v *view) shards(w *resp.Writer) error {
+	w.Array(len(v.shown))
+	for group, nodes := range v.shown {
+		w.Map(2)
+		w.BulkString("slots")
+		w.Array(2 * len(v.Topology.SlotsOf(group)))
+		for _, r := range v.Topology.SlotsOf(group) {
+			w.Int(int64(r.First))
+			w.Int(int64(r.Last))
+		}
+		w.BulkString("nodes")
+		w.Array(len(nodes))
+		for _, n := range nodes {
+			v.shardsNode(w, group, n)
+		}
+	}
+	return nil
+}
+
+func (v *view) shardsNode(w *resp.Writer, group int, n *topology.Node) {
+	role, health := "replica", "online"
+	if n == v.shown[group][0] {
+		role = "master"
+	} else if !v.Ready(n.ID, group) {
+		health = "loading"
+	}
+	if !v.reachable(n) {
+		health = "fail"
+	}
+	host, _ := v.session.Endpoint(n)
+	pairs := []any{"id", topology.Hex(n.ID)}
+	if n.Port != 0 {
+		pairs = append(pairs, "port", n.Port)
+	}
+	if n.TLSPort != 0 {
+		pairs = append(pairs, "tls-port", n.TLSPort)
+	}
+	if pairs = append(pairs, "ip", n.Host, "endpoint", host); n.Hostname != "" {
+		pairs = append(pairs, "hostname", n.Hostname)
+	}
+	replyPairs(w, append(pairs, "role", role, "replication-offset", int(v.Replica(n.ID, group).Applied), "health", health)...)
+}
+
+func (v *view) reachable(n *topology.Node) bool {
+	return n.ID == v.Self.ID || v.Reports[n.ID].Reachable
+}
+
+// primaryOf is the node that leads most of what a node follows; the node itself if it leads anything, or has nothing.
+func (v *view) primaryOf(id string) string {
+	primary, followed := id, map[string]int{}
+	for _, nodes := range v.shown {
+		switch leader := nodes[0].ID; {
+		case leader == id:
+			return id
+		case slices.Contains(nodes, v.Topology.Node(id)):
+			if followed[leader]++; followed[leader] > followed[primary] {
+				primary = leader
+			}
+		}
+	}
+	return primary
+}
+
+// CLUSTER NODES
+func (v *view) describeNodes(w *resp.Writer) error {
+	var text strings.Builder
+	for i := range v.nodes {
+		text.WriteString(v.describe(&v.nodes[i]) + "\n")
+	}
+	return w.Verbatim("txt", text.String())
+}
+
+func (v *view) describe(n *topology.Node) string {
+	flags, primary, link, hostname := "master", "-", "connected", ""
+	if id := v.primaryOf(n.ID); id != n.ID {
+		flags, primary = "slave", topology.Hex(id)
+	}
+	if n.ID == v.Self.ID {
+		flags = "myself," + flags
+	}
+	if !v.reachable(n) {
+		flags, link = flags+",fail", "disconnected"
+	}
+	if n.Hostname != "" {
+		hostname = "," + n.Hostname
+	}
+	_, port := v.session.Endpoint(n)
+	line := fmt.Sprintf("%s %s:%d@%d%s %s %s 0 %d %d %s",
+		topology.Hex(n.ID), n.Host, port, n.ClusterPort, hostname, flags, primary, v.Reports[n.ID].HeardMillis, v.epoch(), link)
+	var led []slot.Range
+	for run, group := range v.runs {
+		switch last := len(led) - 1; {
+		case v.shown[group][0].ID != n.ID:
+		case last >= 0 && led[last].Last+1 == run.First:
+			led[last].Last = run.Last
+		default:
+			led = append(led, run)
+		}
+	}
+	for _, r := range led {
+		line += " " + r.String()
+	}
+	return line
+}
+
+func (v *view) epoch() uint64 { return v.Reports[v.Self.ID].Epoch }
+
+// find finds a node for a command of Redis.
+func (v *view) find(name []byte) (*topology.Node, error) {
+	n, err := (&topology.Topology{Nodes: v.nodes}).Find(string(name))
+	if err != nil {
+		return nil, resp.Error(fmt.Sprintf("ERR Unknown node %.128s", name))
+	}
+	return n, nil
+}
+
+// CLUSTER REPLICAS node-id
+func clusterReplicas(c *engine.Context) error {
+	v := newView(c.Session)
+	primary, err := v.find(c.Args[2])
+	if err != nil {
+		return err
+	}
+	if v.primaryOf(primary.ID) != primary.ID {
+		return resp.Error("ERR The specified node is not a master")
+	}
+	var lines []string
+	for i, n := range v.nodes {
+		if n.ID != primary.ID && v.primaryOf(n.ID) == primary.ID {
+			lines = append(lines, v.describe(&v.nodes[i]))
+		}
+	}
+	return c.Reply.BulkStrings(lines...)
+}
+
+// CLUSTER COUNT-FAILURE-REPORTS node-id
+//
+// Nodes pass on no reports, so only this one's counts.
+func clusterFailureReports(c *engine.Context) error {
+	v := newView(c.Session)
+	switch n, err := v.find(c.Args[2]); {
+	case err != nil:
+		return err
+	case v.reachable(n):
+		return c.Reply.Int(0)
+	}
+	return c.Reply.Int(1)
+}
+
+// CLUSTER MYID
+func clusterMyID(c *engine.Context) error {
+	return c.Reply.BulkString(topology.Hex(c.Engine.Cluster().Status().Self.ID))
+}
+
+// CLUSTER MYSHARDID
+func clusterMyShardID(c *engine.Context) error {
+	v := newView(c.Session)
+	return c.Reply.BulkString(topology.Hex("shard of " + v.primaryOf(v.Self.ID)))
+}
+
+// CLUSTER LINKS
+func clusterLinks(c *engine.Context) error {
+	v := newView(c.Session)
+	others := slices.DeleteFunc(slices.Clone(v.nodes), func(n topology.Node) bool { return n.ID == v.Self.ID || !v.reachable(&n) })
+	c.Reply.Array(2 * len(others))
+	for _, n := range others {
+		for _, direction := range []string{"to", "from"} {
+			replyPairs(c.Reply, "direction", direction, "node", topology.Hex(n.ID), "create-time", int(v.Reports[n.ID].SinceMillis),
+				"events", "r", "send-buffer-allocated", 0, "send-buffer-used", 0)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,149 @@
+package testkit
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"hyperkv/internal/topology"
+)
+
+const (
+	// NodePort is the port for clients of every node. Each has a loopback address of its own, so that nobody takes
+	// its ports while it is down.
+	NodePort = 7411
+	// settlePatience bounds how long a cluster may take to settle.
+	settlePatience = 90 * time.Second
+)
+
+// A Cluster is nodes of HyperKV that a test has started, named a, b, c and so on. They end with the test, whose
+// goroutine owns it.
+type Cluster struct {
+	Nodes []*Server
+
+	network, dir string
+	flags        []string
+}
+
+// NewCluster makes one without nodes, of which the first so many are to be the seeds.
+func NewCluster(t testing.TB, seeds int, flags ...string) *Cluster {
+	c := &Cluster{network: fmt.Sprintf("127.%d.%d.", 1+rand.N(250), rand.N(250)), dir: t.TempDir()}
+	var hosts []string
+	for i := range seeds {
+		hosts = append(hosts, c.Host(i))
+	}
+	c.flags = append([]string{"--enable-clustering", "--join", strings.Join(hosts, ","), "--cluster-shards", "4", "--enable-debug-command", "yes"}, flags...)
+	t.Cleanup(func() {
+		for i := range c.Nodes {
+			c.Kill(t, i)
+			if t.Failed() {
+				t.Logf("node %s:\n%s", NodeName(i), c.Nodes[i].Log())
+			}
+		}
+	})
+	return c
+}
+
+// StartCluster starts so many nodes with 4 shards, and waits until they have settled. Later flags win.
+func StartCluster(t testing.TB, nodes int, flags ...string) *Cluster {
+	t.Helper()
+	c := NewCluster(t, nodes, flags...)
+	for i := range nodes {
+		c.Start(t, i)
+	}
+	c.Settle(t)
+	return c
+}
+
+// NodeName is the node_id of a node.
+func NodeName(i int) string { return string(rune('a' + i)) }
+
+// Host is the address of a node, also of one that is yet to be started.
+func (c *Cluster) Host(i int) string { return c.network + strconv.Itoa(i+1) }
+
+// Dir is its data directory.
+func (c *Cluster) Dir(i int) string { return filepath.Join(c.dir, NodeName(i)) }
+
+// Start starts a node again, or the next one, and waits until it answers PING.
+func (c *Cluster) Start(t testing.TB, i int, flags ...string) {
+	t.Helper()
+	if err := c.Launch(t, i, flags...); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// Launch is Start for a node that may end before it answers.
+func (c *Cluster) Launch(t testing.TB, i int, flags ...string) error {
+	t.Helper()
+	own := []string{"serve", "--node-id", NodeName(i), "--host", c.Host(i), "--port", strconv.Itoa(NodePort), "--metrics-host", c.Host(i),
+		"--metrics-port", strconv.Itoa(NodePort + 1), "--data-dir", c.Dir(i)}
+	s, err := launchOn(c.Host(i), NodePort, exec.Command(Binary(t), slices.Concat(own, c.flags, flags)...))
+	if s == nil {
+		t.Fatal(err)
+	}
+	c.Nodes = slices.Replace(c.Nodes, i, min(i+1, len(c.Nodes)), s)
+	return err
+}
+
+// Kill ends a node with SIGKILL. The test fails if it has panicked, seen a race, or differed from a leader.
+func (c *Cluster) Kill(t testing.TB, i int) {
+	t.Helper()
+	s := c.Nodes[i]
+	_ = s.Signal(syscall.SIGKILL) // fails only when it is gone already
+	<-s.gone
+	for _, alarm := range []string{"panic: ", "DATA RACE", "replica differs", "a replica has stopped"} {
+		if _, after, found := strings.Cut(s.Log(), alarm); found {
+			t.Errorf("node %s: %s%.6000s", NodeName(i), alarm, after)
+		}
+	}
+}
+
+// Dial connects to a node until the test ends, and logs in if the nodes were started with a password.
+func (c *Cluster) Dial(t testing.TB, i int) *Conn {
+	t.Helper()
+	conn, err := Dial("tcp", c.Nodes[i].Addr)
+	if at := slices.Index(c.flags, "--auth-password"); err == nil && at >= 0 {
+		_, err = conn.Do("AUTH", c.flags[at+1])
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = conn.Close() })
+	return conn
+}
+
+// Await returns the status of the last node that runs, once each of them sees something.
+func (c *Cluster) Await(t testing.TB, what string, reached func(*topology.Status) bool) (s *topology.Status) {
+	t.Helper()
+	end := time.Now().Add(settlePatience)
+	for i := 0; i < len(c.Nodes); i++ {
+		if !c.Nodes[i].Running() {
+			continue
+		}
+		conn := c.Dial(t, i)
+		v, _ := conn.Do("CLUSTER", "STATUS")
+		_ = conn.Close()
+		if s, _ = topology.DecodeStatus([]byte(v.Text())); s != nil && reached(s) {
+			continue
+		}
+		if time.Now().After(end) {
+			t.Fatalf("waiting for %s: node %s sees %s", what, NodeName(i), v.Text())
+		}
+		time.Sleep(20 * time.Millisecond)
+		i = -1
+	}
+	return s
+}
+
+// Settle waits until all replicas are ready, and they and the leads are where they belong.
+func (c *Cluster) Settle(t testing.TB) *topology.Status {
+	t.Helper()
+	return c.Await(t, "the cluster to settle", (*topology.Status).Settled)
+}
