@@ -183,6 +183,6 @@ func (a *Applier) Repeat(call *shard.Call, changes []Change) error {
 }
 
 // repeater is the client of Repeat, and repeatedNear of how many commands that brings the memory near at a time.
-var repeater = shard.Client{Primary: true, Loads: true}
+var repeater = shard.Client{Primary: true, Loads: true, Exact: true}
 
 const repeatedNear = 32

@@ -127,9 +127,16 @@ type Replayer struct {
 	w      resp.Writer
 }
 
+// NewForeignReplayer makes a Replayer for a log of Redis.
+func (e *Engine) NewForeignReplayer(index, shards int) *Replayer {
+	r := e.NewReplayer(index, shards)
+	r.caller.Exact = false
+	return r
+}
+
 // NewReplayer makes a Replayer for what a shard has recorded when there were so many.
 func (e *Engine) NewReplayer(index, shards int) *Replayer {
-	r := &Replayer{e: e, caller: shard.Client{Primary: true, Loads: true}, index: index, shards: shards, all: e.Shards.NewExclusive(), w: resp.Writer{Proto: 2}}
+	r := &Replayer{e: e, caller: shard.Client{Primary: true, Loads: true, Exact: true}, index: index, shards: shards, all: e.Shards.NewExclusive(), w: resp.Writer{Proto: 2}}
 	if shards == len(e.Shards.Shards) {
 		r.owner = e.Shards.Shards[index]
 	}

@@ -196,7 +196,7 @@ func New(o Options) (*Engine, error) {
 		EventClasses: e.events.classes,
 		Hooks: shard.Hooks{
 			Effects: o.Effects, Slow: e.slow, Read: e.remember, Event: e.events.happened,
-			OtherBytes: e.otherBytes, MayEvict: e.mayEvict,
+			OtherBytes: e.otherBytes, MayEvict: e.mayEvict, Writes: table.Writes,
 		},
 	})
 	e.foreignOnly = !e.Params.Bool("shard-inline")

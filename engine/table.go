@@ -275,6 +275,9 @@ func (t *Table) Commands() []*Command { return t.commands }
 // All lists all commands and subcommands by identifier.
 func (t *Table) All() []*Command { return t.all }
 
+// Writes is shard.Hooks.Writes.
+func (t *Table) Writes(id int) bool { return t.all[id].Is(Write) }
+
 // Find finds a command by its full name ("get", "config|set"); nil if there is none.
 func (t *Table) Find(fullName string) *Command {
 	name, sub, isSub := strings.Cut(strings.ToLower(fullName), "|")

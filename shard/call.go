@@ -20,6 +20,9 @@ type Client struct {
 	Tracks bool
 	// Loads says that it brings what was there before: there are no keyspace events of it.
 	Loads bool
+	// Exact says that it brings a log or a snapshot of HyperKV's own, which must give the very state that it was
+	// made of: nothing is put right, and no setting has a say in a value.
+	Exact bool
 	// NoTouch leaves the access time of keys alone (CLIENT NO-TOUCH).
 	NoTouch bool
 	// Watch is the current set of watched keys, nil when there is none.
@@ -128,6 +131,9 @@ func (c *Call) BeginClient(client *Client, reply *resp.Writer) {
 
 // beforeDeadlines is a time at which nothing has expired.
 const beforeDeadlines = 1
+
+// Exact says that the call has a Client that is.
+func (c *Call) Exact() bool { return c.Client != nil && c.Client.Exact }
 
 // EndClient forgets the client and where its replies went.
 func (c *Call) EndClient() { c.Reply, c.Client = nil, nil }

@@ -124,9 +124,16 @@ func (set *Set) ExpireDue() {
 	}
 }
 
+// holdsExpiry says that what a call finds past its deadline stays in place. A write that runs though expiry is
+// held removes it: nothing has expired for whoever repeats that write.
+func (s *Shard) holdsExpiry(c *Call) bool {
+	writes := s.set.hooks.Writes
+	return s.role.follows.Load() || s.set.ExpiryHeld.Load() > 0 && (writes == nil || !writes(c.Command))
+}
+
 // expireFound removes a key that a command has found past its deadline.
 func (s *Shard) expireFound(c *Call, database int, hash uint64, e keyspace.Entry) {
-	if s.holdsExpiry() {
+	if s.holdsExpiry(c) {
 		return
 	}
 	s.expire(database, hash, e, s.set.Now(), c)

@@ -124,7 +124,7 @@ func (d DB) ExpireDueMembers(v *Collection) (dropped bool) {
 // asExpiry lets remove change a collection though it is not the command's doing,
 // unless expiry is held.
 func (d DB) asExpiry(v *Collection, remove func(s *Shard) bool) (dropped bool) {
-	if v.shard.holdsExpiry() {
+	if v.shard.holdsExpiry(d.call) {
 		return false
 	}
 	call, changed := v.call, v.changes

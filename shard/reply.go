@@ -13,8 +13,8 @@ func (c *Call) RepeatedBytesMax() int { return c.set.RepeatedBytesMax }
 
 // Repeats says whether so many bytes are more than all data together and RepeatedBytesMax besides,
 // so that most of them must be repetition. It is for replies of which honest clients may want
-// much, too, by many names that differ.
+// much, too, by many names that differ. What a primary has done is not refused, for it may have had more data.
 func (c *Call) Repeats(bytes int) bool {
 	most := c.set.RepeatedBytesMax
-	return bytes > most && int64(bytes) > int64(most)+c.set.Bytes()
+	return bytes > most && int64(bytes) > int64(most)+c.set.Bytes() && (c.Client == nil || !c.Client.Primary)
 }

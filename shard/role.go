@@ -39,9 +39,6 @@ func (c *Call) repeats() bool {
 	return c.Client != nil && c.Client.Primary && c.set.Router.Partitioned()
 }
 
-// holdsExpiry says that keys whose time has come stay in place.
-func (s *Shard) holdsExpiry() bool { return s.set.ExpiryHeld.Load() > 0 || s.role.follows.Load() }
-
 // usedByShare is what the data would occupy if all shards of the fullest node were as large as those that this
 // one leads. So each leader keeps its shards to their share of a limit, and all replicas fit everywhere.
 func (set *Set) usedByShare() int64 {

@@ -80,6 +80,8 @@ type Hooks struct {
 	Read func(c *Call)
 	// Slow receives a command that took longer than the slow log allows.
 	Slow func(c *Call, nanos int64)
+	// Writes says whether the command with that identifier is a write.
+	Writes func(command int) bool
 	// OtherBytes is what counts towards the Limit beside the dataset. It is also called without a turn.
 	OtherBytes func() int64
 	// MayEvict says whether keys may be evicted now; without it they may unless expiry is held. It is also
@@ -120,7 +122,7 @@ type Set struct {
 	// only when somebody asks for them (DEBUG SET-ACTIVE-EXPIRE).
 	ActiveExpiry atomic.Bool
 	// ExpiryHeld keeps expired keys in place, absent to readers, while it is
-	// above zero (CLIENT PAUSE WRITE: nothing may change).
+	// above zero (CLIENT PAUSE WRITE: nothing may change), unless a write meets them.
 	ExpiryHeld atomic.Int32
 	// Hosted is how many shards the fullest node of a cluster has.
 	Hosted atomic.Int64

@@ -54,7 +54,7 @@ func pfadd(c *shard.Call) error {
 		return err
 	}
 	var space [spaceBytes]byte
-	w := writer{sparseBytesMax: c.Limits().HLLSparseBytes}
+	w := newWriter(c, e)
 	changes := 0 // that there is a sketch, and each register raised
 	if !e.Exists() {
 		w.sketch = emptySketch(space[:0])
@@ -82,8 +82,7 @@ func pfadd(c *shard.Call) error {
 		c.DB.MakeRaw(key, e)
 		return c.Reply.Int(0)
 	}
-	w.forget()
-	copy(c.DB.Resize(key, e, len(w.sketch)), w.sketch)
+	w.store(c, key, e)
 	c.CountChanges(changes)
 	c.Event(shard.EventString, "pfadd", key)
 	return c.Reply.Int(1)
@@ -193,7 +192,7 @@ func pfmerge(c *shard.Call) error {
 	key := c.Args[1]
 	e := c.DB.LookupWrite(key)
 	var space [spaceBytes]byte
-	w := writer{sparseBytesMax: c.Limits().HLLSparseBytes}
+	w := newWriter(c, e)
 	if !e.Exists() {
 		w.sketch = emptySketch(space[:0])
 	} else {
@@ -208,8 +207,7 @@ func pfmerge(c *shard.Call) error {
 			}
 		}
 	}
-	w.forget()
-	copy(c.DB.Resize(key, e, len(w.sketch)), w.sketch)
+	w.store(c, key, e)
 	c.Event(shard.EventString, "pfadd", key)
 	return c.Reply.OK()
 }

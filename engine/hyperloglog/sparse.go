@@ -70,6 +70,8 @@ type writer struct {
 	sketch
 	// sparseBytesMax is the size up to which the sketch stays sparse.
 	sparseBytesMax int
+	// replayBytesMax is the same in a replay, and wantedBytes the largest size that it was to grow to.
+	replayBytesMax, wantedBytes int
 
 	// Registers that come in ascending order are found from here on instead of
 	// from the beginning: from is where the run of the register first begins, and
@@ -132,9 +134,10 @@ func (w *writer) raise(register int, value uint8) outcome {
 		runs := appendRun(space[:0], r.value, register-first)
 		runs = appendValues(runs, value, 1)
 		runs = appendRun(runs, r.value, first+r.count-1-register)
-		grows := len(runs) - r.bytes
-		if grows > 0 && len(w.sketch)+grows > w.sparseBytesMax {
-			return w.promote(register, value)
+		if grows := len(runs) - r.bytes; grows > 0 {
+			if w.wantedBytes = max(w.wantedBytes, len(w.sketch)+grows); w.wantedBytes > w.sparseBytesMax {
+				return w.promote(register, value)
+			}
 		}
 		w.sketch = slices.Replace(w.sketch, at, at+r.bytes, runs...)
 	}

@@ -41,9 +41,9 @@ type Replayed struct {
 // To send the commands to a server would be wrong: a counter whose time has come would be
 // begun anew by the next INCR in the file, and stay for good.
 func Replay(ctx context.Context, e *engine.Engine, log *aof.Log, o ReplayOptions) (Replayed, error) {
-	p := &player{ctx: ctx, e: e, o: &o, shared: e.NewReplayer(0, 0)}
+	p := &player{ctx: ctx, e: e, o: &o, shared: e.NewForeignReplayer(0, 0)}
 	for i := range e.Shards.Shards {
-		p.homes = append(p.homes, e.NewReplayer(i, len(e.Shards.Shards)))
+		p.homes = append(p.homes, e.NewForeignReplayer(i, len(e.Shards.Shards)))
 	}
 	e.Shards.ExpiryHeld.Add(1)
 	defer func() {

@@ -2,6 +2,7 @@ package keys
 
 import (
 	"errors"
+	"fmt"
 	"sync"
 
 	"hyperkv/engine"
@@ -212,8 +213,11 @@ func restore(c *shard.Call) error {
 		c.DB.SetUsage(key, options.idle, options.frequency)
 		if older := inOlderForm(payload); older != nil {
 			c.Effect(wordRestore, key, c.Int(deadline), older, wordReplace, wordAbsTTL)
-		} else if deadline != 0 && !options.absolute {
+		} else if deadline != 0 && !options.absolute || len(b.Recounted) > 0 {
 			c.Effect(wordRestore, key, c.Int(deadline), bytes, wordReplace, wordAbsTTL)
+		}
+		for _, g := range b.Recounted { // a replay takes the payload as it is
+			c.Effect([]byte("XGROUP"), []byte("SETID"), key, g.Name, fmt.Appendf(nil, "%d-%d", g.Last.Ms, g.Last.Seq), []byte("ENTRIESREAD"), c.Int(g.Read))
 		}
 		if replaces {
 			c.Event(shard.EventNew, "new", key)

@@ -126,6 +126,7 @@ func TestExpiredMembers(t *testing.T) {
 	k.client.Must("SADD", "k", "a", "b", "c", "d")
 	k.client.Must("SPEXPIRE", "k", "10", "MEMBERS", "2", "a", "c")
 	k.client.Must("SADDEX", "gone", "PX", "10", "MEMBERS", "2", "a", "b")
+	k.client.Must("SADDEX", "popped", "PX", "10", "MEMBERS", "1", "a")
 	k.Set.ExpiryHeld.Add(1)
 	k.clock.Advance(20 * time.Millisecond)
 	for range 50 {
@@ -144,7 +145,7 @@ func TestExpiredMembers(t *testing.T) {
 	f("(integer) 0", "SCARD", "gone")
 	f("(integer) 0", "SISMEMBER", "gone", "a")
 	f("(nil)", "SRANDMEMBER", "gone")
-	f("(nil)", "SPOP", "gone")
+	f("(nil)", "SPOP", "popped")
 	f("(integer) 2", "SUNIONCARD", "2", "gone", "k")
 	f("(integer) 1", "SADD", "k", "a")
 	f("(integer) 3", "SCARD", "k")

@@ -28,7 +28,7 @@ type Loader struct {
 
 // NewLoader makes a Loader for what a shard has taken when there were so many.
 func NewLoader(e *engine.Engine, index, shards int) *Loader {
-	l := &Loader{e: e, client: shard.Client{Primary: true, Loads: true}, index: index, shards: shards, databases: int(e.Params.Int("databases"))}
+	l := &Loader{e: e, client: shard.Client{Primary: true, Loads: true, Exact: true}, index: index, shards: shards, databases: int(e.Params.Int("databases"))}
 	if shards == len(e.Shards.Shards) {
 		l.owner = e.Shards.Shards[index]
 	}

@@ -89,6 +89,8 @@ type sorter struct {
 	// from and count say which of the rows are wanted, as soon as they are in order.
 	from, count int
 	room        []byte // for the names of keys
+	// arbitrary says that rows of equal weights are in the order of a set, which each copy has its own of.
+	arbitrary bool
 }
 
 // A row is an element and, unless it is sorted by a text, what it is sorted by.
@@ -166,6 +168,7 @@ func (s *sorter) load(key []byte) error {
 		s.from, s.count = o.limits(set.Len())
 		expect(0, set.Len())
 		set.Each(add)
+		s.arbitrary = o.alpha && o.by != nil
 	default:
 		return resp.ErrWrongType
 	}
@@ -334,7 +337,21 @@ func (s *sorter) store(to []byte) error {
 	encoding, root := object.EmptyList(limits)
 	list := object.ListOf(c.DB.Create(to, object.List, encoding, root, 0), limits)
 	list.Push(result, false)
+	if s.arbitrary && c.Recorded() {
+		recordList(c, to, result)
+	}
 	c.CountChanges(len(result))
 	c.Event(shard.EventList, "sortstore", to)
 	return c.Reply.Int(int64(len(result)))
+}
+
+// effectElementsMax is how many elements one effect pushes; the rest follows in others.
+const effectElementsMax = 1024
+
+// recordList records a list that was stored in place of the command.
+func recordList(c *shard.Call, key []byte, elements [][]byte) {
+	c.EffectRemoved(key)
+	for some := range slices.Chunk(elements, effectElementsMax) {
+		c.Effect(append([][]byte{[]byte("RPUSH"), key}, some...)...)
+	}
 }

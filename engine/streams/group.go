@@ -221,8 +221,9 @@ func xgroupSetID(c *shard.Call) error {
 		}
 	}
 	g.SetRead(last, o.read)
-	if c.Client.Session == nil {
-		g.Recount() // it comes from a log or a primary, which may have counted wrongly
+	// A log of Redis or a primary may have counted wrongly.
+	if c.Client.Session == nil && !c.Exact() && g.Recount() {
+		c.Effect(wordXGroup, wordSetID, c.Args[2], c.Args[3], idText(c, last), wordEntriesRead, c.Int(g.Read()))
 	}
 	c.Event(shard.EventStream, "xgroup-setid", c.Args[2])
 	return c.Reply.OK()

@@ -281,7 +281,7 @@ func xclaim(c *shard.Call) error {
 				count++
 			}
 		case !o.justID:
-			count++
+			count = p.NextCount()
 		}
 		d.take(&s, id, o.time, count, o.justID)
 		n++
@@ -399,7 +399,7 @@ func xautoclaim(c *shard.Call) error {
 		case d.idle(&p):
 			again := p.Count
 			if !justID {
-				again++
+				again = p.NextCount()
 			}
 			d.take(&s, p.ID, c.Clock, again, justID)
 			n++

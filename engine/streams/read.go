@@ -399,7 +399,7 @@ func (r *reading) history(d *delivery, s *object.StreamView, after object.Stream
 	})
 	w.SetArray(at, int(n))
 	for i := range delivered {
-		d.add(delivered[i].ID, d.c.Clock, delivered[i].Count+1)
+		d.add(delivered[i].ID, d.c.Clock, delivered[i].NextCount())
 	}
 	d.flush()
 }

@@ -1,6 +1,8 @@
 package values
 
 import (
+	"bytes"
+
 	"hyperkv/internal/rdb"
 	"hyperkv/shard"
 	"hyperkv/shard/object"
@@ -16,6 +18,8 @@ type Builder struct {
 	// OldStream says that the groups of a stream do not know how many entries they have
 	// read, as in rdb.TypeStream.
 	OldStream bool
+	// Recounted are the groups of a stream that came with a wrong count of entries read, as they are now.
+	Recounted []rdb.StreamGroup
 
 	// built says that there is something to put into the key. There is not if all fields
 	// of a hash have expired.
@@ -46,7 +50,7 @@ func (b *Builder) Build(r *rdb.Reader, t rdb.Type) error {
 
 // Begin prepares for a value of the given type.
 func (b *Builder) Begin(t rdb.Type) {
-	b.built, b.kind, b.OldStream = false, object.None, t == rdb.TypeStream
+	b.built, b.kind, b.OldStream, b.Recounted = false, object.None, t == rdb.TypeStream, nil
 }
 
 // End gives the key what was shown, unless there is something in it twice.
@@ -203,7 +207,9 @@ func (b *Builder) StreamGroup(g rdb.StreamGroup) error {
 		return rdb.ErrDuplicate
 	}
 	b.group = b.stream.AddGroup(g.Name, last, read)
-	b.group.Recount()
+	if !b.Call.Exact() && b.group.Recount() {
+		b.Recounted = append(b.Recounted, rdb.StreamGroup{Name: bytes.Clone(g.Name), Last: g.Last, Read: b.group.Read()})
+	}
 	b.consumers = b.consumers[:0]
 	return nil
 }

@@ -51,9 +51,9 @@ func NewHandlers(t testing.TB, o Options, families ...engine.Family) *Handlers {
 	if o.Clock != nil {
 		h.clock = o.Clock
 	}
-	var hooks shard.Hooks
+	hooks := shard.Hooks{Writes: table.Writes}
 	if o.Record {
-		hooks = shard.Hooks{Effects: h.effects, Event: h.event}
+		hooks.Effects, hooks.Event = h.effects, h.event
 	}
 	h.Set = shard.NewSet(shard.Options{
 		Shards: shards, Databases: 16, Commands: len(table.All()), Seed: 1, Inline: true,

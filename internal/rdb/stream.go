@@ -297,9 +297,7 @@ func (r *Reader) pending() error {
 		if err != nil {
 			return err
 		}
-		if p.Count = int64(count); p.Count < 0 {
-			return corrupt("an entry that was delivered too often")
-		}
+		p.Count = int64(min(count, math.MaxInt64)) // others count on from the largest RETRYCOUNT
 		all = append(all, p)
 	}
 	slices.SortFunc(all, func(a, b StreamPending) int { return compareIDs(a.ID, b.ID) })

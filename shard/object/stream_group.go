@@ -180,15 +180,16 @@ func (g *StreamGroup) Read() int64 { return int64(binary.LittleEndian.Uint64(g.l
 
 // Recount puts right how many entries the group has read, as far as they can be counted. It is for
 // what somebody has noted who may have counted wrongly, as Redis 7.0 does after trimming.
-func (g *StreamGroup) Recount() {
+func (g *StreamGroup) Recount() (changed bool) {
 	if g.Read() == unknownRead || !g.countable() {
-		return
+		return false
 	}
 	last := g.LastID()
 	read := max(g.stream.Added()-int64(g.stream.EntriesBehind(last)), 0) // files may count too few
-	if read != g.Read() {
+	if changed = read != g.Read(); changed {
 		g.SetRead(last, read)
 	}
+	return changed
 }
 
 // countable tells whether the group has read into the entries that there are, and none was

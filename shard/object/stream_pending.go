@@ -2,6 +2,7 @@ package object
 
 import (
 	"encoding/binary"
+	"math"
 
 	"hyperkv/internal/invariant"
 	"hyperkv/shard/ds"
@@ -14,6 +15,9 @@ type StreamPending struct {
 	Time     int64  // of the delivery, in Unix milliseconds
 	Count    int64  // of deliveries
 }
+
+// NextCount is the count after one more delivery. It stays at the largest, which clients may set.
+func (p *StreamPending) NextCount() int64 { return min(p.Count, math.MaxInt64-1) + 1 }
 
 // What is pending is in two trees: that of the group, in detail, and that of the
 // consumer, with the IDs only. Leaves have records in the order of IDs, relative
