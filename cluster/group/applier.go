@@ -12,7 +12,7 @@ import (
 // The applier is the one goroutine that calls the State. It reads committed entries from the log.
 type applier struct {
 	*Replica
-	ledger   ledger
+	referee  referee
 	own      *Leadership // the last one, until it is decided
 	failedAt uint64      // the index of the last batch that could not be applied
 	saving   saving
@@ -20,13 +20,14 @@ type applier struct {
 
 func (a *applier) run() {
 	err := a.load()
-	for tick := time.Tick(a.timeout); err == nil; {
+	for tick := time.NewTimer(a.timeout); err == nil; {
 		if err = a.catchUp(); err != nil {
 			break
 		}
 		select {
 		case <-a.wakeApplier:
-		case <-tick:
+		case <-tick.C:
+			tick.Reset(a.timeout + a.node.untilTick())
 		case o := <-a.offered:
 			a.beginFetch(o)
 		case <-a.ctx.Done():
@@ -45,7 +46,7 @@ func (a *applier) catchUp() (err error) {
 		a.publish()
 		a.considerSnapshot()
 		var e *raft.Log
-		next, committed := a.ledger.index+1, a.committed.Load()
+		next, committed := a.referee.index+1, a.committed.Load()
 		if next <= committed {
 			e = a.storage.entry(next)
 		}
@@ -66,20 +67,20 @@ func (a *applier) catchUp() (err error) {
 }
 
 func (a *applier) publish() {
-	a.applied.Store(a.ledger.index)
-	if a.freshness.reach(a.ledger.index) {
+	a.applied.Store(a.referee.index)
+	if a.freshness.reach(a.referee.index) {
 		a.loading.Store(false)
 	}
 	a.progressed.raise()
 }
 
 func (a *applier) apply(e *raft.Log) error {
-	a.ledger.mark = mark{e.Index, e.Term}
+	a.referee.mark = mark{e.Index, e.Term}
 	a.saving.logBytes += int64(len(e.Data)) + headerBytesMax
 	switch e.Type {
 	case raft.LogConfiguration:
-		a.ledger.members, a.ledger.membersFrom = membersOf(raft.DecodeConfiguration(e.Data)), e.Index
-		a.members.Store(new(a.ledger.members))
+		a.referee.members, a.referee.membersFrom = membersOf(raft.DecodeConfiguration(e.Data)), e.Index
+		a.members.Store(new(a.referee.members))
 	case raft.LogCommand:
 		c, p, err := decodeRecord(e.Data)
 		if err != nil {
@@ -98,12 +99,12 @@ func (a *applier) applyOpening(c claim) error {
 		return a.rebuild("it holds writes that the group has not taken")
 	}
 	a.decide()
-	a.ledger.open()
+	a.referee.open()
 	wanted, contacts := a.claim.Load(), a.leaderContacts()
 	if wanted == nil || *wanted != c || contacts == nil || contacts.term != c.term {
 		return nil
 	}
-	a.own = &Leadership{replica: a.Replica, contacts: contacts, claim: c, opening: a.ledger.index, clockMillis: a.ledger.clockMillis}
+	a.own = &Leadership{replica: a.Replica, contacts: contacts, claim: c, opening: a.referee.index, clockMillis: a.referee.clockMillis}
 	a.leadership.Store(a.own)
 	a.claim.CompareAndSwap(wanted, nil)
 	a.loading.Store(false)
@@ -117,7 +118,7 @@ func (a *applier) applyOpening(c claim) error {
 }
 
 func (a *applier) applyPiece(p *piece) error {
-	b, verdict := a.ledger.judge(p)
+	b, verdict := a.referee.judge(p)
 	if b.Own = a.own != nil && a.own.opening == p.opening; b.Own {
 		if a.own.landed(); verdict == void {
 			a.resign() // one before it was refused
@@ -136,7 +137,7 @@ func (a *applier) applyPiece(p *piece) error {
 	if b.Own {
 		a.own.taken.Store(p.number)
 		a.changed.raise()
-		a.saving.reach(&a.ledger.position)
+		a.saving.reach(&a.referee.position)
 	}
 	return nil
 }
@@ -183,7 +184,7 @@ func (a *applier) load() error {
 	if err != nil {
 		return err
 	}
-	a.ledger, a.saving.logBytes = ledger{position: *at}, 0
+	a.referee, a.saving.logBytes = referee{position: *at}, 0
 	a.members.Store(&at.members)
 	a.applied.Store(at.index)
 	if body == nil {

@@ -27,11 +27,12 @@ type contacts struct {
 }
 
 type follower struct {
-	sent             time.Time // when the newest request left that it has accepted
-	question         uint64    // the newest that it has answered
-	matched, applied uint64
-	ready            bool // to lead
-	asking           bool // a goroutine brings it the questions
+	sent     time.Time // when the newest request left that it has accepted
+	question uint64    // the newest that it has answered
+	matched  mark
+	applied  uint64
+	ready    bool // to lead
+	asking   bool // a goroutine brings it the questions
 }
 
 func (c *contacts) leads() bool {
@@ -57,7 +58,10 @@ func (c *contacts) of(id string) follower {
 // append sends entries or a heartbeat, and notes what the answer proves.
 func (c *contacts) append(to string, q *request) (answer, error) {
 	sent, question := time.Now(), c.asked.Load()
-	if c.in.current() && q.end() > 0 {
+	if q.end() == 0 {
+		q.matched = c.of(to).matched
+	}
+	if c.in.current() {
 		q.committed = c.in.raft.CommitIndex() // of now, also when it is repeated: it tells how stale the follower is
 	}
 	// Raft's senders outlive their term, and would pass on what the next leader has put into the log.
@@ -74,7 +78,9 @@ func (c *contacts) append(to string, q *request) (answer, error) {
 	if !sent.Before(f.sent) {
 		f.sent, f.applied, f.ready = sent, a.applied, a.ready
 	}
-	f.question, f.matched = max(f.question, question), max(f.matched, q.end())
+	if f.question = max(f.question, question); q.end() > f.matched.index {
+		f.matched = q.last()
+	}
 	c.count()
 	c.in.progressed.raise()
 	return a, nil

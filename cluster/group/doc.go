@@ -13,6 +13,6 @@
 // decided around it, and none of its futures is waited for: they may never end, and their success does not
 // say that a batch was taken.
 //
-// Start with State in state.go and Leadership in leadership.go, which are what a user sees; then ledger.go,
+// Start with State in state.go and Leadership in leadership.go, which are what a user sees; then record.go,
 // applier.go and proposer.go. What leaves is in transport.go, what arrives in receive.go.
 package group

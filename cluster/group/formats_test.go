@@ -9,7 +9,7 @@ import (
 )
 
 func TestBatchWithAGapIsVoid(t *testing.T) {
-	var l ledger
+	var l referee
 	for _, step := range []struct {
 		number, piece uint64
 		want          verdict
@@ -38,7 +38,7 @@ func TestBytesOfVersionOne(t *testing.T) {
 			t.Errorf("%v, want %v", got, want)
 		}
 	}
-	f(someRequest().encode(), 1, 2, 0, 3, 4, 2, 5, 0, 0, 3, 1, 3, 0, 1, 3, 1, 2, 1, 'a', 1, 1, 'b', 0, 1, 3, 2, 1, 'x')
+	f(someRequest().encode(), 1, 2, 0, 3, 4, 2, 5, 0, 0, 0, 0, 0, 0, 3, 1, 3, 0, 1, 3, 1, 2, 1, 'a', 1, 1, 'b', 0, 1, 3, 2, 1, 'x')
 	f((&answer{term: 2, yes: true, last: mark{3, 4}, applied: 5, part: []byte("x")}).encode(), 1, 2, 1, 3, 4, 5, 0, 1, 'x', 0)
 	f(claim{2, 3}.encode(), 1, 0, 2, 3)
 	f((&piece{2, 3, 4, 5, 6, 7, []byte("x")}).encode(), 1, 1, 2, 3, 4, 5, 6, 7, 'x')

@@ -24,7 +24,7 @@ type instance struct {
 	started time.Time
 
 	inbox       chan raft.RPC
-	receiving   turn                      // held from checking a request until Raft has answered it
+	receiving   latch                     // held from checking a request until Raft has answered it
 	invitedTo   atomic.Uint64             // the term for which its leader has let it stand
 	followedAt  atomic.Pointer[time.Time] // when it may last have given a lease
 	roleChanged chan raft.Observation
@@ -49,7 +49,7 @@ func (r *Replica) openInstance() (in *instance, err error) {
 	if err := r.alignWithSnapshot(); err != nil {
 		return nil, err
 	}
-	in = &instance{Replica: r, started: time.Now(), inbox: make(chan raft.RPC), receiving: newTurn(), roleChanged: make(chan raft.Observation, 1)}
+	in = &instance{Replica: r, started: time.Now(), inbox: make(chan raft.RPC), receiving: newLatch(), roleChanged: make(chan raft.Observation, 1)}
 	in.ctx, in.cancel = context.WithCancel(r.ctx)
 	if in.raft, err = raft.NewRaft(r.raftConfig(), commits{r}, r.storage, &r.storage.ballot, snapshotList{r}, transport{in}); err != nil {
 		in.cancel()
@@ -65,7 +65,8 @@ func (r *Replica) openInstance() (in *instance, err error) {
 func (r *Replica) raftConfig() *raft.Config {
 	c := raft.DefaultConfig()
 	c.LocalID = raft.ServerID(r.id)
-	c.HeartbeatTimeout, c.ElectionTimeout, c.LeaderLeaseTimeout, c.CommitTimeout = r.timeout, r.timeout, r.timeout, r.timeout/6
+	c.HeartbeatTimeout, c.ElectionTimeout, c.LeaderLeaseTimeout = r.timeout, r.timeout, r.timeout
+	c.CommitTimeout = 2 * r.timeout // heartbeats tell the applier sooner
 	c.MaxAppendEntries = entriesMax
 	c.SnapshotThreshold, c.SnapshotInterval, c.NoSnapshotRestoreOnStart = math.MaxUint64, 24*time.Hour, true
 	c.ShutdownOnRemove, c.NoLegacyTelemetry = false, true

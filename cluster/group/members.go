@@ -100,7 +100,7 @@ func (c *contacts) stepToward(ctx context.Context, id string, role Role) error {
 		in.raft.DemoteVoter(server, 0, in.timeout)
 	default:
 		last := in.raft.LastIndex()
-		if err := c.await(ctx, 1, func() bool { f := c.of(id); return f.ready && f.matched >= last }); err != nil {
+		if err := c.await(ctx, 1, func() bool { f := c.of(id); return f.ready && f.matched.index >= last }); err != nil {
 			return err
 		}
 		in.raft.AddVoter(server, address, 0, in.timeout)

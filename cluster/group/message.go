@@ -31,6 +31,7 @@ type request struct {
 	committed uint64 // the leader's index
 	offers    bool   // a follower that does not have the entry is to fetch a snapshot of it
 	offset    uint64 // in the snapshot
+	matched   mark   // of a heartbeat: the last entry that the follower has accepted
 	from, to  uint64 // incarnations
 	entries   []*raft.Log
 }
@@ -38,13 +39,21 @@ type request struct {
 // end is up to where a log is the leader's once it has accepted the request; 0 for a heartbeat.
 func (q *request) end() uint64 { return q.at.index + uint64(len(q.entries)) }
 
+// last is the entry at the end.
+func (q *request) last() mark {
+	if n := len(q.entries); n > 0 {
+		return mark{q.end(), q.entries[n-1].Term}
+	}
+	return q.at
+}
+
 func (q *request) encode() []byte {
 	size := headerBytesMax
 	for _, e := range q.entries {
 		size += headerBytesMax + len(e.Data)
 	}
 	p := appendNumbers(make([]byte, 0, size), version, uint64(q.group), uint64(q.kind), q.term, q.at.index, q.at.term,
-		q.committed, bit(q.offers), q.offset, q.from, q.to, uint64(len(q.entries)))
+		q.committed, bit(q.offers), q.offset, q.matched.index, q.matched.term, q.from, q.to, uint64(len(q.entries)))
 	for _, e := range q.entries {
 		p = appendEntry(p, e)
 	}
@@ -53,7 +62,7 @@ func (q *request) encode() []byte {
 
 func decodeRequest(p []byte) (request, error) {
 	d := newDecoder(p)
-	q := request{uint16(d.atMost(math.MaxUint16)), kind(d.atMost(uint64(kindFetch))), d.number(), d.mark(), d.number(), d.flag(), d.number(), d.number(), d.number(), nil}
+	q := request{uint16(d.atMost(math.MaxUint16)), kind(d.atMost(uint64(kindFetch))), d.number(), d.mark(), d.number(), d.flag(), d.number(), d.mark(), d.number(), d.number(), nil}
 	for n := d.atMost(entriesMax); n > 0 && d.err == nil; n-- {
 		d = newDecoder(d.rest)
 		q.entries = append(q.entries, d.entry(q.end()+1))

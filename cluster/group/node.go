@@ -34,14 +34,24 @@ type Node struct {
 	replicas sync.Map // *Replica by the number of its group
 	underWay sync.Map // *atomic.Int64 by node: bytes of calls that have not returned
 	// One replica at a time takes a snapshot, and one is rebuilt.
-	snapshotting, rebuilding turn
+	snapshotting, rebuilding latch
 }
 
 // NewNode makes a node without replicas.
 func NewNode(o NodeOptions) *Node {
 	o.Timeout = cmp.Or(o.Timeout, 300*time.Millisecond)
 	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
-	return &Node{o: o, snapshotting: newTurn(), rebuilding: newTurn()}
+	return &Node{o: o, snapshotting: newLatch(), rebuilding: newLatch()}
+}
+
+// ticksPerTimeout is how often a replica sends heartbeats, and looks at what nobody tells it.
+const ticksPerTimeout = 3
+
+// untilTick is the time to the next. All groups have the same ticks, so that an idle node is woken once for all, and
+// their heartbeats share a write.
+func (n *Node) untilTick() time.Duration {
+	every := n.o.Timeout / ticksPerTimeout
+	return every - time.Duration(time.Now().UnixNano())%every
 }
 
 func (n *Node) bytesUnderWay(to string) *atomic.Int64 {

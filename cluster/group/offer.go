@@ -101,7 +101,7 @@ type offered struct {
 
 func (a *applier) beginFetch(o offered) {
 	in := a.instance.Load()
-	if in == nil || a.saving.busy() || o.at.index <= max(a.ledger.index, a.snapshot.Load().index) {
+	if in == nil || a.saving.busy() || o.at.index <= max(a.referee.index, a.snapshot.Load().index) {
 		return
 	}
 	a.beginSaving(func(ctx context.Context) {

@@ -2,13 +2,9 @@ package group
 
 import "time"
 
-const (
-	// ticksPerTimeout is how often a replica looks at what nobody tells it.
-	ticksPerTimeout = 3
-	// stuckTimeouts is for how many timeouts Raft may refuse a leader's proposals. A transfer that does not
-	// end has it refuse them for ever (hashicorp/raft#696).
-	stuckTimeouts = 2
-)
+// stuckTimeouts is for how many timeouts Raft may refuse a leader's proposals. A transfer that does not
+// end has it refuse them for ever (hashicorp/raft#696).
+const stuckTimeouts = 2
 
 // The proposer is the one goroutine that hands records to an instance, which keeps them in order.
 type proposer struct {
@@ -27,12 +23,13 @@ type proposals struct {
 
 // run returns when the instance is to be closed.
 func (p *proposer) run() {
-	for tick := time.Tick(p.timeout / ticksPerTimeout); p.step(); {
+	for tick := time.NewTimer(p.node.untilTick()); p.step(); {
 		select {
 		case <-p.wakeProposer:
 		case <-p.roleChanged:
 			p.announceRole()
-		case <-tick:
+		case <-tick.C:
+			tick.Reset(p.node.untilTick())
 			p.compact()
 			p.handOverIfLoading()
 		case <-p.reopen:

@@ -74,6 +74,9 @@ func (in *instance) receiveAppend(header raft.RPCHeader, q *request) (answer, er
 		RPCHeader: header, Term: q.term, PrevLogEntry: q.at.index, PrevLogTerm: q.at.term, Entries: q.entries, LeaderCommitIndex: committed,
 	})
 	if resp.Success && q.committed > 0 {
+		if told := min(q.committed, q.matched.index); told > in.committed.Load() && in.has(q.matched) {
+			committed = told
+		}
 		in.freshness.hear(q.committed)
 		in.commit(committed) // Raft does not tell of empty entries
 	} else if !resp.Success && q.offers && resp.Term == q.term {
@@ -83,6 +86,12 @@ func (in *instance) receiveAppend(header raft.RPCHeader, q *request) (answer, er
 		}
 	}
 	return answer{term: resp.Term, yes: resp.Success, last: mark{index: resp.LastLog}}, err
+}
+
+// has says that the log has an entry. One that it has accepted may have been lost with the power.
+func (in *instance) has(at mark) bool {
+	e := in.storage.entry(at.index)
+	return e != nil && e.Term == at.term
 }
 
 // contradicts says that another entry was committed at the index.

@@ -110,15 +110,15 @@ func (a *applier) canBeCut() bool {
 	if a.own != nil {
 		return !a.own.ended.Load() || a.own.settled()
 	}
-	return a.ledger.opening > 0 && len(a.ledger.staged) == 0 && !a.loading.Load()
+	return a.referee.opening > 0 && len(a.referee.staged) == 0 && !a.loading.Load()
 }
 
 func (a *applier) considerSnapshot() {
 	s := &a.saving
-	if !a.snapshotIsDue() || s.busy() || a.ledger.index < a.snapshot.Load().index || !a.canBeCut() || !a.node.snapshotting.tryTake() {
+	if !a.snapshotIsDue() || s.busy() || a.referee.index < a.snapshot.Load().index || !a.canBeCut() || !a.node.snapshotting.tryTake() {
 		return
 	}
-	s.awaited = a.ledger.number
+	s.awaited = a.referee.number
 	write := a.o.State.Cut(func() {
 		if a.own != nil {
 			s.awaited = a.own.closeBatch()
@@ -146,7 +146,7 @@ func (a *applier) considerSnapshot() {
 		}
 	})
 	s.reached = reached
-	s.reach(&a.ledger.position)
+	s.reach(&a.referee.position)
 }
 
 func (a *applier) saveCut(ctx context.Context, write func(io.Writer) error, reached <-chan position) error {

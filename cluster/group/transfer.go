@@ -48,7 +48,7 @@ func (r *Replica) transfer(ctx context.Context, c *contacts, to string) error {
 	r.wakeApplier.ring()
 	err := c.await(ctx, 1, func() bool {
 		l := r.leadership.Load()
-		return (l == nil || l.settled()) && c.confirmed.Load() == c.asked.Load() && c.of(to).matched >= c.in.raft.LastIndex()
+		return (l == nil || l.settled()) && c.confirmed.Load() == c.asked.Load() && c.of(to).matched.index >= c.in.raft.LastIndex()
 	})
 	if err != nil {
 		return err
@@ -76,8 +76,8 @@ func (c *contacts) successor(wanted string) (id string) {
 	var matched uint64
 	for _, m := range c.in.latestMembers() {
 		f := c.of(m.ID)
-		if m.Voter && f.ready && time.Since(f.sent) < c.in.timeout && f.matched >= matched && (wanted == "" || wanted == m.ID) {
-			id, matched = m.ID, f.matched
+		if m.Voter && f.ready && time.Since(f.sent) < c.in.timeout && f.matched.index >= matched && (wanted == "" || wanted == m.ID) {
+			id, matched = m.ID, f.matched.index
 		}
 	}
 	return id

@@ -18,30 +18,30 @@ func (b bell) ring() {
 	}
 }
 
-// A turn is a lock for which one can stop waiting.
-type turn chan struct{}
+// A latch is a lock for which one can stop waiting.
+type latch chan struct{}
 
-func newTurn() turn { return make(turn, 1) }
+func newLatch() latch { return make(latch, 1) }
 
-func (t turn) take(ctx context.Context) error {
+func (l latch) take(ctx context.Context) error {
 	select {
-	case t <- struct{}{}:
+	case l <- struct{}{}:
 		return nil
 	case <-ctx.Done():
 		return context.Cause(ctx)
 	}
 }
 
-func (t turn) tryTake() bool {
+func (l latch) tryTake() bool {
 	select {
-	case t <- struct{}{}:
+	case l <- struct{}{}:
 		return true
 	default:
 		return false
 	}
 }
 
-func (t turn) giveBack() { <-t }
+func (l latch) giveBack() { <-l }
 
 // A signal wakes all who wait for it. Safe for concurrent use.
 type signal struct {

@@ -52,11 +52,12 @@ type fate struct {
 }
 
 type machine struct {
-	w       *world
-	id      string
-	disk    *frail.Disk
-	boots   uint64
-	process atomic.Pointer[process] // the last one
+	w           *world
+	id          string
+	disk        *frail.Disk
+	boots       uint64
+	incarnation uint64
+	process     atomic.Pointer[process] // the last one
 	// before is called ahead of "append", "vote" and "snapshot", and may delay them or make them fail.
 	before atomic.Pointer[func(op string) error]
 	// diskOps is how many more operations the disk carries out.
@@ -144,7 +145,7 @@ func (m *machine) tryStart() error {
 	for number := range uint16(max(w.groups, 1)) {
 		state := &list{}
 		r, err := p.node.Start(group.Options{
-			Group: number, Log: watchedLog{store.Log(number), m}, State: state, Founders: founders,
+			Group: number, Incarnation: m.incarnation, Log: watchedLog{store.Log(number), m}, State: state, Founders: founders,
 			Lax: func() bool { return w.lax }, SnapshotBytes: w.snapshotBytes,
 		})
 		if err != nil {

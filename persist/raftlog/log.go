@@ -108,7 +108,10 @@ func (l *Log) DropBefore(index uint64, spareBytes int64) error {
 }
 
 // Sync returns when all that was done before it survives a loss of power.
-func (l *Log) Sync() error { return l.store.sync() }
+func (l *Log) Sync() error {
+	l.store.awaitedSyncs.Add(1)
+	return l.store.sync()
+}
 
 // Vote is what SetVote was given last.
 func (l *Log) Vote() []byte {

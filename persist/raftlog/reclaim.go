@@ -7,6 +7,9 @@ import (
 	"hyperkv/persist/wal"
 )
 
+// preparingSyncs is from how many syncs a second on it pays to write each segment twice, which makes them quicker.
+const preparingSyncs = 20
+
 // The files may hold so many times what the groups still have, and so many segments more.
 const (
 	wasteFactor   = 2
@@ -21,7 +24,9 @@ func (s *Store) tidy() error {
 		most, logs := wasteFactor*s.liveBytes+wasteSegments*int64(s.o.SegmentBytes), slices.Collect(maps.Values(s.logs))
 		s.mu.Unlock()
 		if end == 0 || end > began || s.wal.Bytes() <= most {
-			_ = s.wal.Prepare() // a full disk is an error when the room is needed
+			if s.awaitedSyncs.Swap(0) >= preparingSyncs {
+				_ = s.wal.Prepare() // a full disk is an error when the room is needed
+			}
 			return nil
 		}
 		for _, l := range logs {

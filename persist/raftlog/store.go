@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"runtime"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"hyperkv/persist/disk"
@@ -40,7 +41,8 @@ type Store struct {
 	closing chan struct{}
 	upkeep  sync.WaitGroup
 
-	reading sync.RWMutex // shared from looking up a place until it is read: no segment goes meanwhile
+	awaitedSyncs atomic.Int64 // since the last tidying
+	reading      sync.RWMutex // shared from looking up a place until it is read: no segment goes meanwhile
 
 	mu        sync.Mutex // guards what follows, the logs, and appending
 	logs      map[uint16]*Log

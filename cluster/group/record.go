@@ -67,14 +67,14 @@ func decodePosition(label []byte) (*position, error) {
 	return p, d.result("the label of a snapshot")
 }
 
-// A ledger decides which committed batches are taken, from the log alone.
-type ledger struct {
+// A referee decides which committed batches are taken, from the log alone.
+type referee struct {
 	position
 	staged [][]byte // the pieces of the next batch that have come
 }
 
 // open begins a leadership at the position.
-func (l *ledger) open() { l.opening, l.number, l.staged = l.index, 0, nil }
+func (r *referee) open() { r.opening, r.number, r.staged = r.index, 0, nil }
 
 type verdict uint8
 
@@ -85,17 +85,17 @@ const (
 )
 
 // judge is shown the piece at the position, and returns the batch that it completes.
-func (l *ledger) judge(p *piece) (Batch, verdict) {
-	if p.opening != l.opening || p.number != l.number+1 || p.piece != uint64(len(l.staged)) {
+func (r *referee) judge(p *piece) (Batch, verdict) {
+	if p.opening != r.opening || p.number != r.number+1 || p.piece != uint64(len(r.staged)) {
 		return Batch{}, void
 	}
 	effects := p.effects
 	if p.pieces > 1 {
-		if l.staged = append(l.staged, effects); uint64(len(l.staged)) < p.pieces {
+		if r.staged = append(r.staged, effects); uint64(len(r.staged)) < p.pieces {
 			return Batch{}, staged
 		}
-		effects = slices.Concat(l.staged...)
+		effects = slices.Concat(r.staged...)
 	}
-	l.number, l.clockMillis, l.staged = p.number, max(l.clockMillis, p.clockMillis), nil
-	return Batch{Effects: effects, Index: l.index, ClockMillis: l.clockMillis, Origin: p.origin}, taken
+	r.number, r.clockMillis, r.staged = p.number, max(r.clockMillis, p.clockMillis), nil
+	return Batch{Effects: effects, Index: r.index, ClockMillis: r.clockMillis, Origin: p.origin}, taken
 }
