@@ -139,6 +139,9 @@ func New(o Options) (*Engine, error) {
 	if o.Config.EnableClustering && o.Cluster == nil {
 		return nil, errors.New("enable_clustering: only a server can be a node of a cluster")
 	}
+	if o.Config.Text("cluster_join") != "" && o.Cluster == nil {
+		return nil, errors.New("cluster_join needs enable_clustering")
+	}
 	table, err := NewTable(o.Families...)
 	if err != nil {
 		return nil, err

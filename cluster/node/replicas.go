@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -42,7 +43,7 @@ func (n *Node) adoptOffered() error {
 		return nil
 	}
 	if t.Node(n.id) == nil {
-		return ErrRemoved
+		return cmp.Or(n.host.Adopt(t), ErrRemoved) // so that the next start knows
 	}
 	if err := n.fits(t.Rules); err != nil {
 		return err

@@ -71,8 +71,8 @@ func TestCommandLineMistakes(t *testing.T) {
 	f("hyperkv: 1 mistake in the configuration\n  "+conf+":2: sentinel: "+config.SentinelRefused+"\n", conf)
 	f("hyperkv: 2 mistakes in the configuration\n"+
 		"  --port: want a whole number from 0 to 65535, not \"x\"\n"+
-		"  --enable-clustering: clustering is not available in this version; remove the setting or set it to no\n",
-		"serve", "-p", "x", "--enable-clustering")
+		"  --storage-backend: only the memory backend is available in this version; remove the setting or set it to memory\n",
+		"serve", "-p", "x", "--storage-backend", "lmdb")
 	if !strings.Contains(config.DaemonRefused, "systemd") {
 		t.Error("the refusal does not name systemd")
 	}
@@ -81,8 +81,8 @@ func TestCommandLineMistakes(t *testing.T) {
 func TestCheck(t *testing.T) {
 	t.Setenv("HYPERKV_PORT", "not looked at")
 	t.Setenv("CHECKED", "7000")
-	good := write(t, "port: ${CHECKED}\ncluster_name: x\n")
-	if out, errs, failed := hyperkv(t, "check", good); failed || errs != "" || !strings.HasSuffix(out, ": ok\n") || !strings.Contains(out, "note: cluster_name") {
+	good := write(t, "port: ${CHECKED}\ncluster_config_file: x\n")
+	if out, errs, failed := hyperkv(t, "check", good); failed || errs != "" || !strings.HasSuffix(out, ": ok\n") || !strings.Contains(out, "note: cluster_config_file") {
 		t.Errorf("%q %q", out, errs)
 	}
 	bad := write(t, "prot: 1\nport: x\n")

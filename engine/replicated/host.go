@@ -1,9 +1,11 @@
 package replicated
 
 import (
+	"errors"
 	"slices"
 
 	"hyperkv/cluster/group"
+	"hyperkv/cluster/node"
 	"hyperkv/internal/topology"
 	"hyperkv/shard"
 )
@@ -16,7 +18,10 @@ func (h host) State(number int) group.State { return h.states[number] }
 func (h host) Changed() { h.engine.ClusterChanged() }
 
 func (h host) Fail(err error) {
-	if h.failure.CompareAndSwap(nil, &err) {
+	if errors.Is(err, node.ErrRemoved) { // as an operator has wished
+		h.log.Warn("the node stops", "reason", err)
+		h.engine.RequestShutdown()
+	} else if h.failure.CompareAndSwap(nil, &err) {
 		h.log.Error("the node stops", "err", err)
 		h.engine.RequestShutdown()
 	}
