@@ -245,11 +245,12 @@ func (s *Session) turnAway(c *Command, err error) admission {
 	return diverted
 }
 
-// park holds the session until the cluster has changed.
+// park holds the session until its earlier commands are over, or else until the cluster has changed.
 func (s *Session) park(seen uint64) admission {
-	s.flush()
-	s.hold = holdCluster
-	s.awaitCluster(seen)
+	if s.fence() {
+		s.hold = holdCluster
+		s.awaitCluster(seen)
+	}
 	return deferred
 }
 

@@ -17,18 +17,25 @@ import (
 	"hyperkv/cluster/group"
 )
 
-var stories = flag.Int("stories", 60, "how many stories TestEverythingAtOnce tells")
+var (
+	stories      = flag.Int("stories", 40, "how many stories TestEverythingAtOnce tells")
+	shortStories = flag.Int("short-stories", 2000, "how many TestShortStories does")
+)
 
 // A seed gives the faults of a story. Raft's timers and the order of goroutines differ from run to run.
-func TestEverythingAtOnce(t *testing.T) {
-	n := *stories
+func TestEverythingAtOnce(t *testing.T) { tellStories(t, *stories, 30) }
+
+// Most of what can go wrong needs only a few faults, in the right order.
+func TestShortStories(t *testing.T) { tellStories(t, *shortStories, 4) }
+
+func tellStories(t *testing.T, n, faults int) {
 	if testing.Short() {
-		n /= 10
+		n = 6
 	}
 	for seed := range n {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			s := setup{voters: 3 + seed%2*2, spares: 1, lax: seed%4 >= 2, snapshotBytes: []int64{500, 5000, 1 << 30}[seed%3]}
-			simulate(t, s, func(w *world) { (&story{world: w, chance: rand.New(rand.NewPCG(uint64(seed), 0))}).tell() })
+			simulate(t, s, func(w *world) { (&story{world: w, chance: rand.New(rand.NewPCG(uint64(seed), 0))}).tell(faults) })
 		})
 	}
 }
@@ -43,7 +50,7 @@ type story struct {
 	seen []string // the longest list that anybody was shown
 }
 
-func (s *story) tell() {
+func (s *story) tell(faults int) {
 	ctx, stop := context.WithCancel(s.t.Context())
 	defer s.operators.Wait()
 	defer stop()
@@ -52,7 +59,7 @@ func (s *story) tell() {
 		s.operators.Go(func() { s.useMachine(ctx, m, 70) })
 	}
 	s.leader()
-	for range 30 {
+	for range faults {
 		time.Sleep(time.Duration(s.chance.ExpFloat64() * float64(2*timeout)))
 		s.strike(ctx)
 	}

@@ -73,15 +73,30 @@ func (n *Node) greetAll(addresses []string, mine hello) ([]hello, error) {
 	for i, address := range addresses {
 		greeting.Go(func() {
 			if answers[i], errs[i] = n.greet(address, mine); errs[i] != nil {
-				errs[i] = fmt.Errorf("%s: %w", address, errs[i])
+				errs[i] = fmt.Errorf("%s: %w", address, steady(errs[i]))
 			}
 		})
 	}
 	greeting.Wait()
 	// A refusal says more than silence.
-	var silence *net.OpError
-	refused := slices.IndexFunc(errs, func(err error) bool { return err != nil && !errors.As(err, &silence) })
+	refused := slices.IndexFunc(errs, func(err error) bool { return err != nil && !errors.Is(err, errSilent) })
 	return slices.DeleteFunc(answers, func(h hello) bool { return h.Token == "" || h.Token == n.token }), cmp.Or(errs[max(refused, 0):]...)
+}
+
+var errSilent = errors.New("no answer")
+
+// steady is an error without the port of one attempt, so that it is logged once.
+func steady(err error) error {
+	var op *net.OpError
+	switch {
+	case errors.Is(err, net.ErrClosed): // for want of patience
+		return errSilent
+	case !errors.As(err, &op):
+		return err
+	case op.Op == "dial":
+		return fmt.Errorf("%w: %w", errSilent, op.Err)
+	}
+	return op.Err
 }
 
 func (n *Node) greet(address string, mine hello) (theirs hello, err error) {

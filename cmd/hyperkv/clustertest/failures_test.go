@@ -46,12 +46,12 @@ func TestReadOfLostWriteClosesConnection(t *testing.T) {
 
 func TestGroupWithoutQuorumLeavesOthersAlone(t *testing.T) {
 	tell(t, 3, "--replication-factor 2 --worker-threads 1"+slowToNotice, func(s story) {
-		s.lead(a, "") // shard 0 with b, and shard 1 with c
+		s.lead(a, "") // shard 0 with b, and shard 2 with c
 		stuck, other := s.client(a), s.client(a)
 		s.signal(syscall.SIGSTOP, b)
 		stuck.send("SET b 1;PING")
 		other.awaits("INFO keyspace", "…keys=1…")
-		other.expect("SET c 1;GET c;INFO cluster", "OK; 1; …cluster_undecided_disconnections:0…")
+		other.expect("SET d 1;GET d;INFO cluster", "OK; 1; …cluster_undecided_disconnections:0…")
 		s.signal(syscall.SIGCONT, b)
 		stuck.hears("OK")
 		stuck.hears("PONG")

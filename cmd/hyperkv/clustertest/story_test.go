@@ -10,7 +10,9 @@ import (
 	"net/url"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -75,8 +77,11 @@ func (s story) signal(sig syscall.Signal, nodes ...int) {
 			s.Fatal(err)
 		}
 		s.eventually("the process to stand still", func() bool { // a thread may run on for a moment
-			states, _ := exec.Command("ps", "-L", "-o", "state=", "-p", strconv.Itoa(s.Nodes[node].PID)).Output()
-			return sig != syscall.SIGSTOP || len(bytes.Trim(states, "T\n")) == 0
+			threads, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/status", s.Nodes[node].PID))
+			return sig != syscall.SIGSTOP || !slices.ContainsFunc(threads, func(file string) bool {
+				status, _ := os.ReadFile(file)
+				return !bytes.Contains(status, []byte("(stopped)"))
+			})
 		})
 	}
 }
