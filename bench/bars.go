@@ -77,6 +77,7 @@ func judge(r *Comparison) []Bar {
 	bars = append(bars, judgeDurability(r.Durability, subject)...)
 	bars = append(bars, judgeFill(r.Fill, subject)...)
 	bars = append(bars, judgeCache(r, subject)...)
+	bars = append(bars, r.Cluster.judge()...)
 	return append(bars, judgeStartup(r.Startup, subject))
 }
 

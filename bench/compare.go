@@ -1,6 +1,7 @@
 package bench
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"os"
@@ -33,12 +34,20 @@ const (
 	SectionCacheWrites  Section = "cache-writes"
 	SectionCacheLatency Section = "cache-latency"
 	SectionCacheMemory  Section = "cache-memory"
+
+	SectionClusterSet     Section = "cluster-set"
+	SectionClusterGet     Section = "cluster-get"
+	SectionClusterSync    Section = "cluster-sync"
+	SectionClusterIdle    Section = "cluster-idle"
+	SectionClusterKill    Section = "cluster-kill"
+	SectionClusterRestart Section = "cluster-restart"
 )
 
 // Sections lists all of them in the order they run.
 var Sections = []Section{SectionSpeed, SectionTool, SectionShards, SectionCollections, SectionDeletion,
 	SectionMessages, SectionScripts, SectionTLS, SectionMemory, SectionDurability, SectionStartup, SectionFill,
-	SectionCacheHits, SectionCacheWrites, SectionCacheLatency, SectionCacheMemory}
+	SectionCacheHits, SectionCacheWrites, SectionCacheLatency, SectionCacheMemory,
+	SectionClusterSet, SectionClusterGet, SectionClusterSync, SectionClusterIdle, SectionClusterKill, SectionClusterRestart}
 
 // Plan says what a comparison does.
 type Plan struct {
@@ -60,6 +69,10 @@ type Plan struct {
 	Dir string
 	// Tool is redis-benchmark's executable; empty leaves its section out.
 	Tool string
+	// Etcd is etcd's executable; empty leaves it out of the section cluster-sync.
+	Etcd string
+	// Kills is how often the section cluster-kill kills a node.
+	Kills int
 	// Progress is told what is happening; nil is silent.
 	Progress func(format string, args ...any)
 
@@ -96,6 +109,9 @@ func (p Plan) withDefaults() Plan {
 	}
 	if p.Keys == 0 {
 		p.Keys = 1_000_000
+	}
+	if p.Kills == 0 {
+		p.Kills = KillsJudged
 	}
 	if p.settle == 0 {
 		p.settle = time.Second
@@ -167,13 +183,15 @@ type Comparison struct {
 	CacheLatency []EvictionLatency `json:"cache_latency,omitempty"`
 	CacheMemory  []PeakFigure      `json:"cache_memory,omitempty"`
 
+	Cluster ClusterFigures `json:"cluster,omitzero"`
+
 	Bars  []Bar    `json:"bars"`
 	Notes []string `json:"notes,omitempty"`
 }
 
 // speedCases are all cases whose figure is a speed.
 func (c *Comparison) speedCases() [][]SpeedCase {
-	all := [][]SpeedCase{c.Speed, c.Shards, c.Collections, c.Messages, c.Scripts, c.TLS, c.CacheWrites}
+	all := [][]SpeedCase{c.Speed, c.Shards, c.Collections, c.Messages, c.Scripts, c.TLS, c.CacheWrites, c.Cluster.Set, c.Cluster.Get, c.Cluster.Sync}
 	if c.Durability != nil {
 		all = append(all, c.Durability.Log)
 	}
@@ -264,6 +282,8 @@ func Compare(ctx context.Context, plan Plan) (*Comparison, error) {
 			err = compareEvictionLatency(ctx, plan, r)
 		case SectionCacheMemory:
 			err = comparePeaks(ctx, plan, r)
+		default:
+			err = compareCluster(ctx, plan, section, r)
 		}
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", section, err)
@@ -452,11 +472,16 @@ func measure(ctx context.Context, p *process, w Workload) (Result, error) {
 	if result.Errors > 0 {
 		return Result{}, fmt.Errorf("%s on %s: %w", w.Name, p.server.Name, resp.Error(result.ErrorTexts[0].Text))
 	}
-	if from.err == nil && to.err == nil && result.Requests > 0 {
-		result.ServerMicros = float64((to.server - from.server).Nanoseconds()) / 1000 / float64(result.Requests)
-		result.Foreign = from.foreign(to)
-	}
+	result.charge(from, to)
 	return result, nil
+}
+
+// charge divides the server's CPU time between two readings among the requests.
+func (r *Result) charge(from, to snapshot) {
+	if from.err == nil && to.err == nil && r.Requests > 0 {
+		r.ServerMicros = float64((to.server - from.server).Nanoseconds()) / 1000 / float64(r.Requests)
+		r.Foreign = from.foreign(to)
+	}
 }
 
 // snapshot is a reading of the CPU clocks at an edge of the measured window.
@@ -467,12 +492,12 @@ type snapshot struct {
 	err         error
 }
 
-func takeSnapshot(pid int) snapshot {
+func takeSnapshot(pids ...int) snapshot {
 	s := snapshot{at: time.Now(), machine: readMachineTimes()}
-	var err error
-	s.server, s.err = processCPU(pid)
-	if s.own, err = processCPU(os.Getpid()); s.err == nil {
-		s.err = err
+	s.own, s.err = processCPU(os.Getpid())
+	for _, pid := range pids {
+		spent, err := processCPU(pid)
+		s.server, s.err = s.server+spent, cmp.Or(s.err, err)
 	}
 	return s
 }

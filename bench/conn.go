@@ -17,7 +17,8 @@ import (
 type conn struct {
 	fd      int
 	index   int
-	records *records // nil without TLS
+	records *records      // nil without TLS
+	keys    *leaderPicker // nil outside a cluster
 
 	out     []byte // rendered requests
 	sent    int    // bytes of what is leaving that the socket took

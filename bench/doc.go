@@ -35,6 +35,10 @@
 // replies: lookAside plays a Trace on one connection, while keyLimit holds every
 // server at the same number of keys. See CacheSections in compare_cache.go.
 //
+// In a cluster each connection goes to one leader and draws from the keys that it
+// leads (routes.go). For whole clusters in comparison, and the client that writes
+// while their nodes die, see ClusterSections in compare_cluster.go.
+//
 // Start with Run in generator.go and worker.go, then Compare in compare.go. Most
 // of what is compared is a row in a table of cases, such as messageCases.
 package bench

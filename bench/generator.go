@@ -87,11 +87,17 @@ func Run(ctx context.Context, target Target, w Workload) (Result, error) {
 	return run(ctx, target, w, probe{})
 }
 
-func run(ctx context.Context, target Target, w Workload, p probe) (result Result, err error) {
+func run(ctx context.Context, target Target, w Workload, p probe) (Result, error) {
 	w = w.withDefaults()
-	if err := w.validate(); err != nil {
+	routes, err := findRoutes(ctx, target, w)
+	if err != nil {
 		return Result{}, err
 	}
+	return runRoutes(ctx, routes, w, p)
+}
+
+// runRoutes runs a valid workload. Each worker's connections take the routes in turn.
+func runRoutes(ctx context.Context, routes []route, w Workload, p probe) (Result, error) {
 	r := &round{workload: w, pool: newDataPool(w.DataMax, w.Seed)}
 	workers := make([]*worker, 0, w.Threads)
 	defer func() {
@@ -105,19 +111,24 @@ func run(ctx context.Context, target Target, w Workload, p probe) (result Result
 			return Result{}, err
 		}
 		workers = append(workers, wk)
+		for _, to := range routes {
+			wk.routeKeys = append(wk.routeKeys, to.picker(w, part))
+		}
 	}
 	for i := range w.Connections {
-		c, err := dialConn(ctx, target, i)
+		wk, to := workers[i%len(workers)], i/len(workers)%len(routes)
+		c, err := dialConn(ctx, routes[to].target, i, routes[to].greeting()...)
 		if err != nil {
 			return Result{}, fmt.Errorf("connection %d: %w", i+1, err)
 		}
-		if err := workers[i%len(workers)].adopt(c); err != nil {
+		c.keys = wk.routeKeys[to]
+		if err := wk.adopt(c); err != nil {
 			c.close()
 			return Result{}, fmt.Errorf("connection %d: %w", i+1, err)
 		}
 	}
 	for i, command := range w.audience {
-		c, err := dialConn(ctx, target, w.Connections+i, command...)
+		c, err := dialConn(ctx, routes[0].target, w.Connections+i, command...)
 		if err != nil {
 			return Result{}, fmt.Errorf("listener %d: %w", i+1, err)
 		}

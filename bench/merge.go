@@ -1,6 +1,7 @@
 package bench
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -53,6 +54,14 @@ func Merge(earlier, later *Comparison) (*Comparison, error) {
 	note(SectionCacheWrites, replaceRows(&c.CacheWrites, later.CacheWrites, caseName))
 	note(SectionCacheLatency, replaceRows(&c.CacheLatency, later.CacheLatency, func(f EvictionLatency) string { return f.Server }))
 	note(SectionCacheMemory, replaceRows(&c.CacheMemory, later.CacheMemory, func(f PeakFigure) string { return f.Server + f.Values }))
+	note(SectionClusterSet, replaceRows(&c.Cluster.Set, later.Cluster.Set, caseName))
+	note(SectionClusterGet, replaceRows(&c.Cluster.Get, later.Cluster.Get, caseName))
+	note(SectionClusterSync, replaceRows(&c.Cluster.Sync, later.Cluster.Sync, caseName))
+	c.Cluster.EtcdVersion = cmp.Or(later.Cluster.EtcdVersion, c.Cluster.EtcdVersion)
+	note(SectionClusterIdle, replaceRows(&c.Cluster.Idle, later.Cluster.Idle, func(f IdleFigure) string { return f.Node }))
+	rowName := func(r PauseRow) string { return r.Name }
+	note(SectionClusterKill, replaceRows(&c.Cluster.Killed, later.Cluster.Killed, rowName))
+	note(SectionClusterRestart, replaceRows(&c.Cluster.Planned, later.Cluster.Planned, rowName))
 
 	c.Notes = slices.Clone(c.Notes)
 	for _, remark := range later.Notes {

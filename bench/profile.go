@@ -93,12 +93,22 @@ func Fill(ctx context.Context, target Target, w Workload) error {
 	w.Keys = w.Keys.withDefaults()
 	w.Keys.Pattern, w.Requests = Sequential, int64(w.Keys.Count)
 	w.Pipeline = max(w.Pipeline, fillPipeline)
-	result, err := Run(ctx, target, w)
+	w = w.withDefaults()
+	routes, err := findRoutes(ctx, target, w)
 	if err != nil {
 		return fmt.Errorf("fill: %w", err)
 	}
-	if result.Errors > 0 {
-		return fmt.Errorf("fill: %w", resp.Error(result.ErrorTexts[0].Text))
+	for _, to := range routes { // one by one, or a fast leader would take the requests of a slow one
+		if target.Cluster {
+			w.Requests = int64(len(to.keys))
+		}
+		result, err := runRoutes(ctx, []route{to}, w, probe{})
+		if err != nil {
+			return fmt.Errorf("fill: %w", err)
+		}
+		if result.Errors > 0 {
+			return fmt.Errorf("fill: %w", resp.Error(result.ErrorTexts[0].Text))
+		}
 	}
 	return nil
 }

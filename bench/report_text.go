@@ -177,6 +177,7 @@ func comparisonTables(c *Comparison) []table {
 		tables = append(tables, fillTable(c.Fill))
 	}
 	tables = append(tables, cacheTables(c)...)
+	tables = append(tables, c.Cluster.tables()...)
 	if len(c.Startup) > 0 {
 		t := table{title: "Start to first PONG", header: []string{"server", "median ms", "slowest ms"}}
 		for _, f := range c.Startup {

@@ -162,7 +162,7 @@ func attempt(ctx context.Context, s Server, once func() (*process, error)) (*pro
 
 func startOnce(ctx context.Context, s Server, dir string, keep bool, timeout time.Duration) (_ *process, err error) {
 	p := &process{
-		server: s, dir: dir, keep: keep, output: &tail{}, exited: make(chan struct{}), patience: stopTimeout,
+		server: s, dir: dir, keep: keep, output: &tail{}, patience: stopTimeout,
 	}
 	port, err := freePort()
 	if err != nil {
@@ -173,27 +173,37 @@ func startOnce(ctx context.Context, s Server, dir string, keep bool, timeout tim
 	if s.certificate != nil {
 		p.target.TLS = s.certificate.client
 	}
-	p.command = exec.Command(s.Path, s.arguments(port, dir)...)
-	p.command.Dir = dir
-	// The caller's own HYPERKV_* settings are not the comparison's.
-	p.command.Env = slices.DeleteFunc(os.Environ(), func(entry string) bool { return strings.HasPrefix(entry, "HYPERKV_") })
-	p.command.Stdout, p.command.Stderr = p.output, p.output
-	dieWithParent(p.command)
 	begin := time.Now()
-	if err := launch(p.command); err != nil {
+	if err := p.spawn(s.arguments(port, dir)); err != nil {
 		p.leave()
 		return nil, err
 	}
-	p.pid = p.command.Process.Pid
-	go func() {
-		p.command.Wait()
-		close(p.exited)
-	}()
 	if err := p.greet(ctx, begin, timeout); err != nil {
 		p.stop()
 		return nil, err
 	}
 	return p, nil
+}
+
+// spawn runs the server's executable, with further variables in its environment, and does not wait for it.
+func (p *process) spawn(args []string, variables ...string) error {
+	command, exited := exec.Command(p.server.Path, args...), make(chan struct{})
+	command.Dir = p.dir
+	// The caller's own settings are not the comparison's.
+	command.Env = append(slices.DeleteFunc(os.Environ(), func(entry string) bool {
+		return strings.HasPrefix(entry, "HYPERKV_") || strings.HasPrefix(entry, "ETCD_")
+	}), variables...)
+	command.Stdout, command.Stderr = p.output, p.output
+	dieWithParent(command)
+	if err := launch(command); err != nil {
+		return err
+	}
+	p.command, p.pid, p.exited = command, command.Process.Pid, exited
+	go func() {
+		command.Wait()
+		close(exited)
+	}()
+	return nil
 }
 
 // greet waits for the first PONG. A server that is loading says so on the connection that

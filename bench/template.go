@@ -245,6 +245,8 @@ type renderer struct {
 	dataMax     int
 	itemsPerKey uint64
 	last        uint64
+	// leaderKeys, in a cluster, draws __key__ for the connection that is being written to.
+	leaderKeys *leaderPicker
 }
 
 func newRenderer(w Workload, pool []byte, part int) (*renderer, error) {
@@ -296,7 +298,11 @@ func (r *renderer) render(dst []byte, op int) []byte {
 			at := dst[base+p.start : base+p.start+p.size]
 			switch p.kind {
 			case patchKey:
-				r.last = r.keys.next()
+				if r.leaderKeys != nil {
+					r.last = r.leaderKeys.next()
+				} else {
+					r.last = r.keys.next()
+				}
 				number := r.last
 				if r.itemsPerKey != 1 {
 					number /= r.itemsPerKey

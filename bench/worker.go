@@ -20,6 +20,8 @@ type worker struct {
 	*renderer
 	poll  *poller
 	conns []*conn
+	// routeKeys are by route, and shared by the connections that take it.
+	routeKeys []*leaderPicker
 	audience
 	buf []byte // replies are read here, behind the rest of an incomplete one
 
@@ -241,6 +243,7 @@ func (w *worker) burst(c *conn, now int64) error {
 	if n == 0 {
 		return nil
 	}
+	w.leaderKeys = c.keys
 	out := c.out[:0]
 	if c.kinds == nil {
 		for range n {
@@ -296,6 +299,7 @@ func (w *worker) sendDue(now int64) error {
 		if c.pending >= limit {
 			continue
 		}
+		w.leaderKeys = c.keys
 		for c.pending < limit && w.owes(now) {
 			at := c.head + c.pending
 			if at >= limit {

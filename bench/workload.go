@@ -28,6 +28,8 @@ type Target struct {
 	DB       int
 	Protocol int         // 2 or 3; 0 sends no HELLO
 	TLS      *tls.Config // nil without
+	// Cluster says that it is a node of a cluster, all of whose leaders are to be loaded.
+	Cluster bool
 }
 
 // Op is one kind of request of a mix: a command template and its weight.

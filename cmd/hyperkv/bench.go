@@ -25,7 +25,7 @@ import (
 type benchFlags struct {
 	host, socket, user, password string
 	port, db                     int
-	resp3                        bool
+	resp3, cluster               bool
 	tls                          tlsFlags
 
 	tests, mix, ratio string
@@ -58,7 +58,7 @@ type benchFlags struct {
 	profile, subject           string
 	peers, sections, traces    []string
 	noPeers                    bool
-	rounds                     int
+	rounds, kills              int
 	bigKeys                    uint64
 	dir                        string
 }
@@ -79,6 +79,13 @@ Command templates may contain __key__, __data__, __rand_int__ (12 digits),
 __field__ and __int__ (both show the number drawn last), and __rand_data__, as many
 bytes as __data__, but random ones that nobody can compress.
 
+With --cluster the connections are divided among the leaders that CLUSTER SLOTS names,
+and each draws from those keys of the keyspace that its node leads. Every command
+needs exactly one __key__. Redirections are not followed: they count as error replies.
+
+The sections cluster-… compare three nodes with a Redis Cluster, a single HyperKV and
+etcd, if that is on PATH, and measure a client's pauses while nodes die and restart.
+
 The profile cache compares servers that evict: hit rates at equal numbers of keys
 (over a tenth of --keyspace), writes and reads in a full cache (of 100 bytes times
 --keyspace), and resident memory against the limit (twice --big-keys pass through it).
@@ -86,6 +93,7 @@ A profile fails unless all its promises are kept.`,
 		Example: `  hyperkv bench -t set,get -n 1000000 -P 16 -r 1000000
   hyperkv bench --mix get:70,set:30 --rate 100000 --test-time 30s --html report.html
   hyperkv bench --command 'HSET __key__ __field__ __data__' -r 100000
+  hyperkv bench --cluster -p 7001 -t set,get -P 16 --fill
   hyperkv bench --compare --out bench/RESULTS.md --raw bench/results.json --html bench/report.html
   hyperkv bench --compare --sections messages,scripts,tls --raw again.json
   hyperkv bench --from bench/results.json --from again.json --out bench/RESULTS.md
@@ -110,6 +118,7 @@ A profile fails unless all its promises are kept.`,
 	flags.StringVar(&f.user, "user", "", "user name for the password")
 	flags.IntVar(&f.db, "dbnum", 0, "database number")
 	flags.BoolVarP(&f.resp3, "resp3", "3", false, "speak RESP3")
+	flags.BoolVar(&f.cluster, "cluster", false, "the server is a node of a cluster: load all its leaders")
 	f.tls.add(flags)
 
 	flags.StringVarP(&f.tests, "tests", "t", "set,get", "tests to run one after the other")
@@ -152,6 +161,7 @@ A profile fails unless all its promises are kept.`,
 	flags.BoolVar(&f.noPeers, "no-peers", false, "compare with nobody")
 	flags.StringSliceVar(&f.sections, "sections", nil, "parts of the comparison: "+joinSections())
 	flags.IntVar(&f.rounds, "rounds", 3, "rounds of the comparison")
+	flags.IntVar(&f.kills, "kills", bench.KillsJudged, "how often the section cluster-kill kills a node")
 	flags.Uint64Var(&f.bigKeys, "big-keys", 10_000_000, "keys of the comparison's fill, and of its snapshots (5 million of them, unless this is given); 0 leaves out both, and cache-memory")
 	flags.StringVar(&f.dir, "dir", "", "where the compared servers keep their files; default: the system's temporary directory")
 	flags.StringVar(&f.out, "out", "", "write the comparison to this file as Markdown")
@@ -170,6 +180,12 @@ func (f *benchFlags) run(ctx context.Context, cmd *cobra.Command) error {
 	if err := writable(f.json, f.html, f.hgrm, f.out, f.raw); err != nil {
 		return err
 	}
+	if f.cluster && (f.compare || f.memory || f.profile != "" || len(f.from) > 0) {
+		return errors.New("--cluster runs tests on a cluster that is there; clusters are compared by --compare --sections cluster")
+	}
+	if f.kills < 1 {
+		return errors.New("--kills must be at least 1")
+	}
 	if len(f.traces) > 0 && !f.measuresHitRates() {
 		return errors.New("--trace needs the section cache-hits of --profile cache or --compare")
 	}
@@ -185,8 +201,11 @@ func (f *benchFlags) run(ctx context.Context, cmd *cobra.Command) error {
 	return f.runTests(ctx, cmd)
 }
 
-// cacheProfile is the name of a profile, and stands for all its sections in --sections.
+// cacheProfile is the name of a profile.
 const cacheProfile = "cache"
+
+// sectionGroups are the words that stand for several sections in --sections.
+var sectionGroups = map[string][]bench.Section{cacheProfile: bench.CacheSections, "cluster": bench.ClusterSections}
 
 func (f *benchFlags) measuresHitRates() bool {
 	asked := len(f.sections) == 0 || slices.Contains(f.sections, cacheProfile) || slices.Contains(f.sections, string(bench.SectionCacheHits))
@@ -202,7 +221,7 @@ func namesServer(cmd *cobra.Command) bool {
 func (f *benchFlags) target() (t bench.Target, err error) {
 	t = bench.Target{
 		Network: "tcp", Address: net.JoinHostPort(f.host, strconv.Itoa(f.port)),
-		Username: f.user, Password: f.password, DB: f.db,
+		Username: f.user, Password: f.password, DB: f.db, Cluster: f.cluster,
 	}
 	if t.Password == "" {
 		t.Password = os.Getenv("REDISCLI_AUTH")
@@ -358,8 +377,8 @@ func (f *benchFlags) plan(cmd *cobra.Command) (bench.Plan, error) {
 	p := bench.Plan{
 		Subject: bench.ServerAt(subject), Rounds: f.rounds, Duration: f.testTime, Warmup: f.warmup,
 		Connections: f.connections, Threads: f.threads, Keys: f.keyspace, BigKeys: f.bigKeys, Tool: bench.ToolOnPath(),
-		SnapshotKeys: snapshotKeys,
-		Progress:     func(format string, args ...any) { fmt.Fprintf(cmd.ErrOrStderr(), format+"\n", args...) },
+		SnapshotKeys: snapshotKeys, Kills: f.kills,
+		Progress: func(format string, args ...any) { fmt.Fprintf(cmd.ErrOrStderr(), format+"\n", args...) },
 	}
 	if f.dir != "" { // the servers work elsewhere
 		dir, err := filepath.Abs(f.dir)
@@ -375,8 +394,8 @@ func (f *benchFlags) plan(cmd *cobra.Command) (bench.Plan, error) {
 		p.Subject.Name, p.Subject.Brand = "HyperKV", bench.HyperKV
 	}
 	for _, name := range f.sections {
-		if name == cacheProfile {
-			p.Sections = append(p.Sections, bench.CacheSections...)
+		if group, ok := sectionGroups[name]; ok {
+			p.Sections = append(p.Sections, group...)
 			continue
 		}
 		section := bench.Section(name)
@@ -384,6 +403,9 @@ func (f *benchFlags) plan(cmd *cobra.Command) (bench.Plan, error) {
 			return bench.Plan{}, fmt.Errorf("unknown section %q: %s", name, joinSections())
 		}
 		p.Sections = append(p.Sections, section)
+	}
+	if !f.noPeers {
+		p.Etcd = bench.EtcdOnPath()
 	}
 	switch {
 	case f.noPeers:
@@ -532,7 +554,7 @@ func joinSections() string {
 	for i, s := range bench.Sections {
 		names[i] = string(s)
 	}
-	return strings.Join(names, ", ") + ", or " + cacheProfile + " for all that begin so"
+	return strings.Join(names, ", ") + ", or cache or cluster for all that begin so"
 }
 
 // writable finds out before a long run whether its result can be saved.

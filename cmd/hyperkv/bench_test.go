@@ -86,4 +86,7 @@ func TestCacheProfileChecksItsFlags(t *testing.T) {
 	f("--profile cache --trace .", "is a directory")
 	f("--profile cache --trace keys.txt --trace ./keys.txt", "two traces are called keys.txt")
 	f("--compare --sections cache --trace absent.txt", "read trace: open absent.txt")
+	f("--profile cache --sections cluster", "cluster-set is no part of the profile")
+	f("--profile cache --cluster", "--compare --sections cluster")
+	f("--compare --kills 0", "at least 1")
 }
