@@ -122,6 +122,7 @@ var allowed = []struct {
 	// But for the one that runs the families, which its user hands in.
 	{"internal/familykit", []string{"engine", "shard", "shard/object", "resp", "internal/..."}},
 	{"internal/arrows", nil},
+	{"cmd/hyperkv/chaos", nil},
 }
 
 // forTests are imported by tests only.

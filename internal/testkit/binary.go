@@ -111,14 +111,15 @@ var builtBinary struct {
 // the name always leads to a whole binary built from this tree.
 func Binary(t testing.TB) string {
 	t.Helper()
-	builtBinary.once.Do(func() { builtBinary.path, builtBinary.err = buildBinary() })
+	builtBinary.once.Do(func() { builtBinary.path, builtBinary.err = BuildBinary() })
 	if builtBinary.err != nil {
 		t.Fatal(builtBinary.err)
 	}
 	return builtBinary.path
 }
 
-func buildBinary() (string, error) {
+// BuildBinary is Binary for a TestMain, and builds at each call.
+func BuildBinary() (string, error) {
 	dir := filepath.Join(os.TempDir(), fmt.Sprintf("hyperkv-testkit-%d", os.Getuid()))
 	if err := os.Mkdir(dir, 0o700); err != nil && !os.IsExist(err) {
 		return "", err
