@@ -92,6 +92,7 @@ func (d *Dataset) Clock() clock.Clock { return &d.clock }
 // Start makes the engine a node, before it has clients. Its replicas are loaded in the background.
 func (d *Dataset) Start(e *engine.Engine) error {
 	d.engine, d.recorders = e, make([]recorder, d.shards)
+	e.Shards.Router.SetLayout(&shard.Layout{Partitioned: !d.o.Params.Bool("cluster_allow_cross_slot")}) // until it has a topology
 	d.proxy = proxy.New(proxy.Options{Router: e.Shards.Router, Leader: d.target, TLS: d.o.ClientTLS, Patience: undecidedTimeouts * d.node.Timeout()})
 	e.Shards.NewExclusive().Run(false, func(c *shard.Call) { c.SetEffects(d.record) })
 	d.sharing.start(d)
