@@ -3,6 +3,7 @@
 //	Source                               Target
 //	  RDB    an RDB file                   Server   RESTORE to a server, pipelined
 //	  Sync   a running server, by SYNC     Spread   the same over several connections
+//	  Survey the same with its cluster     Cluster  the same to the leaders of a cluster
 //	                                       RDBFile  an RDB file
 //	                                       RESP     the commands that make the data
 //	                                       JSON     a line for each key

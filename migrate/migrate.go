@@ -2,7 +2,6 @@ package migrate
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 
@@ -33,7 +32,12 @@ func CopyRDB(ctx context.Context, src io.Reader, t Target, note func(what string
 	if err != nil {
 		return err
 	}
-	f.Function, f.PassedOver = t.Library, note
+	f.PassedOver = note
+	return copyFile(ctx, f, t)
+}
+
+func copyFile(ctx context.Context, f *rdb.File, t Target) error {
+	f.Function = t.Library
 	for ctx.Err() == nil {
 		k, err := f.Next()
 		if err != nil {
@@ -46,7 +50,7 @@ func CopyRDB(ctx context.Context, src io.Reader, t Target, note func(what string
 		if err != nil {
 			return fmt.Errorf("the key %.64q: %w", k.Name, err)
 		}
-		if empty(k.Type, raw) {
+		if rdb.Empty(k.Type, raw) {
 			continue
 		}
 		if err := t.Key(k, raw); err != nil {
@@ -54,15 +58,6 @@ func CopyRDB(ctx context.Context, src io.Reader, t Target, note func(what string
 		}
 	}
 	return context.Cause(ctx)
-}
-
-// emptyBytesMax is how long a value may be that holds nothing.
-const emptyBytesMax = 64
-
-// empty says that a value holds nothing. Some versions of Redis have written such keys, and
-// all pass over them when they load.
-func empty(t rdb.Type, raw []byte) bool {
-	return len(raw) <= emptyBytesMax && t.Kind() != rdb.String && errors.Is(rdb.RawPayload(t, raw).Visit(rdb.Nothing{}), rdb.ErrEmpty)
 }
 
 func nothingBehind(f *rdb.File) error {

@@ -31,6 +31,8 @@ type Server struct {
 	writer  *rdb.Writer
 	command commander
 	options [][]byte
+	// piecemeal says that a key has gone as commands since the last End that has succeeded.
+	piecemeal bool
 
 	database int
 	unsent   []pending    // whose commands are in the connection's buffer
@@ -51,6 +53,7 @@ type Left struct {
 // A pending is a command whose reply has not come.
 type pending struct {
 	library  bool // it is not about a key, but the library that key names
+	absent   bool // it is an EXISTS that has to find nothing
 	database int
 	key      string
 	reply    chan<- resp.Value // who waits for it; nil for nobody
@@ -177,13 +180,15 @@ func (s *Server) receive() {
 		}
 		v, err := s.conn.Receive()
 		if err != nil {
-			s.fail(whatServerDid(err))
+			s.fail(lostError{whatServerDid(err)})
 			continue
 		}
 		if p.reply != nil {
 			p.reply <- v
 		} else if err := v.Err(); err != nil {
 			s.refused(p, err)
+		} else if p.absent && v.Int != 0 {
+			s.refused(p, resp.ErrBusyKey)
 		}
 	}
 }
@@ -191,7 +196,7 @@ func (s *Server) receive() {
 // refused says what a server would not do.
 func (s *Server) refused(p pending, err error) {
 	switch {
-	case p.library && strings.HasSuffix(err.Error(), "already exists"):
+	case p.library && libraryExists(err):
 		s.fail(fmt.Errorf("the library of functions %q is there already: %w", p.key, err))
 	case p.library:
 		s.Left = append(s.Left, Left{p.key, err})
@@ -236,7 +241,7 @@ func (s *Server) broken(err error) error {
 	select {
 	case <-s.failed:
 	case <-time.After(lastWords):
-		s.fail(whatServerDid(err))
+		s.fail(lostError{whatServerDid(err)})
 	}
 	return s.failure()
 }
@@ -266,8 +271,7 @@ var (
 	wordFrequency = []byte("FREQ")
 )
 
-// Key implements Target.
-func (s *Server) Key(k *rdb.Key, raw []byte) error {
+func (s *Server) selectFor(k *rdb.Key) error {
 	if k.Database != s.database {
 		// What follows must not land in the database before.
 		v, err := s.ask([]byte("SELECT"), number(int64(k.Database)))
@@ -278,6 +282,24 @@ func (s *Server) Key(k *rdb.Key, raw []byte) error {
 			return fmt.Errorf("SELECT %d, for the key %.64q: %w", k.Database, k.Name, err)
 		}
 		s.database = k.Database
+	}
+	return nil
+}
+
+// expectAbsent makes it an error that a key is there.
+func (s *Server) expectAbsent(k *rdb.Key) error {
+	if err := s.selectFor(k); err != nil {
+		return err
+	}
+	p := aboutKey(k.Name)
+	p.absent = true
+	return s.send(p, encode([]byte("EXISTS"), k.Name))
+}
+
+// Key implements Target.
+func (s *Server) Key(k *rdb.Key, raw []byte) error {
+	if err := s.selectFor(k); err != nil {
+		return err
 	}
 	if len(raw) > s.longest {
 		return s.byCommands(k, raw)
@@ -305,6 +327,7 @@ func (s *Server) Key(k *rdb.Key, raw []byte) error {
 
 // byCommands makes a key by commands.
 func (s *Server) byCommands(k *rdb.Key, raw []byte) error {
+	s.piecemeal = true
 	if s.replace {
 		if err := s.send(aboutKey(k.Name), encode([]byte("DEL"), k.Name)); err != nil {
 			return err
@@ -332,16 +355,22 @@ func (s *Server) byCommands(k *rdb.Key, raw []byte) error {
 
 // Library implements Target.
 func (s *Server) Library(source []byte) error {
-	args := [][]byte{[]byte("FUNCTION"), []byte("LOAD"), source}
-	if s.replace {
-		args = [][]byte{[]byte("FUNCTION"), []byte("LOAD"), wordReplace, source}
-	}
 	name, _ := rdb.FunctionName(source)
-	return s.send(pending{library: true, key: name}, encode(args...))
+	return s.send(pending{library: true, key: name}, encode(loadingLibrary(source, s.replace)...))
 }
+
+func loadingLibrary(source []byte, replace bool) [][]byte {
+	if replace {
+		return [][]byte{[]byte("FUNCTION"), []byte("LOAD"), wordReplace, source}
+	}
+	return [][]byte{[]byte("FUNCTION"), []byte("LOAD"), source}
+}
+
+func libraryExists(err error) bool { return strings.HasSuffix(err.Error(), "already exists") }
 
 // End implements Target.
 func (s *Server) End() error {
 	_, err := s.ask([]byte("PING"))
+	s.piecemeal = s.piecemeal && err != nil
 	return err
 }

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"hyperkv/internal/client"
+	"hyperkv/internal/rdb"
 	"hyperkv/resp"
 )
 
@@ -54,6 +55,23 @@ func (s Sync) stream(ctx context.Context, read func(src io.Reader) error) error 
 		return fmt.Errorf("%s: %w", s.Address.Host, whatServerDid(err))
 	}
 	return nil
+}
+
+// CopyNative shows t the dataset of the HyperKV at a connection, with what no Redis knows.
+func CopyNative(ctx context.Context, c *client.Conn, t Target) error {
+	if _, err := runCommand(c, "REPLCONF", "capa", "hyperkv"); err != nil {
+		return fmt.Errorf("REPLCONF: %w", err)
+	}
+	src, _, err := requestDataset(c)
+	if err != nil {
+		return whatServerDid(err)
+	}
+	f, err := rdb.OpenFile(src)
+	if err == nil {
+		f.Native = true
+		err = copyFile(ctx, f, t)
+	}
+	return whatServerDid(err)
 }
 
 // markBytes is the length of the mark that ends a stream of unknown length.

@@ -170,7 +170,7 @@ func TestImportMistakes(t *testing.T) {
 		}
 	}
 	nobody := "127.0.0.1:" + strconv.Itoa(testkit.FreePort(t))
-	f("requires at least 1 arg", "import")
+	f("Name a SOURCE or --from", "import")
 	f("--to HOST:PORT is missing", "import", good)
 	f("no such file", "import", filepath.Join(dir, "none.rdb"), "--to", nobody)
 	f(`neither an RDB file nor an append-only file: it begins with "nonsense!"`, "import", file("x", "nonsense! and more"), "--to", nobody)

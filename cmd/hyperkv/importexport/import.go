@@ -13,6 +13,8 @@ import (
 // ImportOptions say what goes where.
 type ImportOptions struct {
 	Paths []string // of files and folders
+	// From is a running server, or any node of a cluster; without a host there is none.
+	From migrate.Address
 	// To is the server that the data goes to. Without a host, only the settings of a redis.conf
 	// are printed.
 	To             migrate.Address
@@ -26,7 +28,7 @@ type ImportOptions struct {
 // as many.
 const importConnections = 4
 
-// Import loads what Redis or HyperKV have left on disk into a running server.
+// Import loads what Redis or HyperKV have left on disk, or have at present, into a running server or cluster.
 func Import(ctx context.Context, o ImportOptions) error {
 	r := newReporter(o.Messages)
 	done := false
@@ -36,13 +38,24 @@ func Import(ctx context.Context, o ImportOptions) error {
 		}
 	}()
 	sources, err := o.open(r)
-	if err != nil || len(sources) == 0 {
+	if err != nil || len(sources) == 0 && o.From.Host == "" {
 		return err
 	}
 	if o.To.Host == "" {
 		return errors.New("--to HOST:PORT is missing: where should the data go?")
 	}
-	server, err := migrate.NewSpread(ctx, o.To, migrate.ServerOptions{Replace: o.Replace, Flush: o.Flush}, importConnections)
+	to, err := migrate.Look(ctx, o.To)
+	if err != nil {
+		return err
+	}
+	if o.From.Host != "" {
+		s, err := o.openServer(ctx, to, r)
+		if err != nil {
+			return err
+		}
+		sources = append(sources, s)
+	}
+	server, err := o.connect(ctx, to)
 	if err != nil {
 		return err
 	}
@@ -61,6 +74,32 @@ func Import(ctx context.Context, o ImportOptions) error {
 	}
 	done = true
 	return nil
+}
+
+// A destination is a server or a cluster.
+type destination interface {
+	migrate.Target
+	Left() []migrate.Left
+	Close()
+}
+
+func (o *ImportOptions) connect(ctx context.Context, to *migrate.Survey) (destination, error) {
+	how := migrate.ServerOptions{Replace: o.Replace, Flush: o.Flush}
+	if to.Clustered() {
+		return migrate.NewCluster(ctx, to, how)
+	}
+	return migrate.NewSpread(ctx, o.To, how, importConnections)
+}
+
+func (o *ImportOptions) openServer(ctx context.Context, to *migrate.Survey, r reporter) (migrate.Source, error) {
+	from, err := migrate.Look(ctx, o.From)
+	if err != nil {
+		return nil, err
+	}
+	if from.Same(to) {
+		return nil, errors.New("--from and --to are the same server or cluster")
+	}
+	return from.Source(ctx, newServerSource(o.From, r).Sync)
 }
 
 // open finds out what the paths are, before anything is done. Of a redis.conf the settings are

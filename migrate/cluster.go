@@ -1,0 +1,139 @@
+package migrate
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"hyperkv/internal/rdb"
+)
+
+// Cluster is a cluster of HyperKV or of Redis as a Target. Leaders may change meanwhile, so keys go in batches, by
+// two steps that can each be repeated: see that none is there, and replace them all.
+type Cluster struct {
+	routes
+	replace bool
+	left    []Left
+
+	batch []entry
+	names map[string]bool // in the batch
+	bytes int
+}
+
+type entry struct {
+	key rdb.Key
+	raw []byte
+}
+
+// A batch has so many keys, or about so many bytes, of one database.
+const (
+	batchKeys  = 8192
+	batchBytes = 4 << 20
+)
+
+// NewCluster writes to the cluster of a server. Close it when done.
+func NewCluster(ctx context.Context, s *Survey, o ServerOptions) (*Cluster, error) {
+	t := &Cluster{routes: routes{ctx: ctx, first: s.address, servers: map[string]*Server{}}, replace: o.Replace, names: map[string]bool{}}
+	if t.adopt(s); !o.Flush {
+		return t, nil
+	}
+	if err := t.tellAll([]byte("FLUSHALL")); err != nil {
+		t.Close()
+		return nil, fmt.Errorf("FLUSHALL: %w", err)
+	}
+	return t, nil
+}
+
+// Key implements Target.
+func (t *Cluster) Key(k *rdb.Key, raw []byte) error {
+	if n := len(t.batch); n > 0 && (n == batchKeys || t.bytes+len(raw) > batchBytes || t.batch[0].key.Database != k.Database || t.names[string(k.Name)]) {
+		if err := t.End(); err != nil {
+			return err
+		}
+	}
+	e := entry{*k, slices.Clone(raw)}
+	e.key.Name = slices.Clone(k.Name)
+	t.batch, t.names[string(k.Name)] = append(t.batch, e), true
+	t.bytes += len(k.Name) + len(raw)
+	return nil
+}
+
+// End implements Target. It sends the batch.
+func (t *Cluster) End() (err error) {
+	if t.replace && t.bytes > batchBytes { // find the leader before a key goes in pieces
+		err = t.step(func(s *Server, e *entry) error {
+			return s.send(aboutKey(e.key.Name), encode([]byte("EXISTS"), e.key.Name))
+		})
+	}
+	if !t.replace {
+		err = t.step(func(s *Server, e *entry) error { return s.expectAbsent(&e.key) })
+	}
+	if err == nil {
+		err = t.step(func(s *Server, e *entry) error { return s.Key(&e.key, e.raw) })
+	}
+	t.batch, t.bytes = nil, 0
+	clear(t.names)
+	return err
+}
+
+// step sends something about each key of the batch, and waits for all replies.
+func (t *Cluster) step(send func(*Server, *entry) error) error {
+	return t.insist(func() error {
+		for i := range t.batch {
+			s, err := t.server(t.hostOf(t.batch[i].key.Name))
+			if err == nil {
+				err = send(s, &t.batch[i])
+			}
+			if err != nil {
+				return err
+			}
+		}
+		for _, s := range t.servers {
+			if err := s.End(); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
+// Library implements Target.
+func (t *Cluster) Library(source []byte) error {
+	name, _ := rdb.FunctionName(source)
+	switch err := t.tellAll(loadingLibrary(source, t.replace)...); {
+	case err == nil || replyCode(err) == "" || passing(err):
+		return err
+	case libraryExists(err):
+		return fmt.Errorf("the library of functions %q is there already: %w", name, err)
+	default:
+		t.left = append(t.left, Left{name, err})
+		return nil
+	}
+}
+
+// Left is Server.Left.
+func (t *Cluster) Left() []Left { return t.left }
+
+// tellAll runs a command on each primary of a Redis Cluster. One node of a HyperKV runs it for all.
+func (t *Cluster) tellAll(args ...[]byte) error {
+	return t.insist(func() error {
+		members := t.survey.primaries()
+		if t.survey.own {
+			members = []member{t.survey.self()}
+		}
+		for _, m := range members {
+			s, err := t.server(m.host)
+			if err != nil {
+				return err
+			}
+			v, err := s.ask(args...)
+			if err == nil {
+				err = v.Err()
+			}
+			if err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
