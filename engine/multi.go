@@ -54,7 +54,7 @@ var wait = Command{
 //
 // What the client wrote is taken to be all that was written so far.
 func startWait(s *Session, c *Command, args [][]byte) bool {
-	if r := s.engine.Replication(); r != nil && r.State().Replica {
+	if r := s.engine.Replication(); r != nil && s.visit == nil && r.State().Replica {
 		s.runHere(c, args) // which says so
 		return true
 	}

@@ -39,7 +39,7 @@ func parseWaitAOF(e *Engine, args [][]byte) (w waitAOFWords, err error) {
 	if w.timeout, err = e.ParseTimeout(args[3]); err != nil {
 		return w, err
 	}
-	if r := e.Replication(); r != nil && r.State().Replica {
+	if r := e.Replication(); r != nil && e.cluster == nil && r.State().Replica {
 		return w, errWaitAOFOnReplica
 	}
 	if state, _ := e.DurabilityState(); w.local > 0 && !state.Log {

@@ -201,6 +201,9 @@ func (n *Node) answerJoin(ctx context.Context, newcomer topology.Node) (refused 
 		if t.Node(newcomer.ID) != nil {
 			return nil
 		}
+		if newcomer.Brings {
+			return refusal{topology.ErrBringsData}
+		}
 		if newcomer.Level < t.Level {
 			return refusal{fmt.Errorf("the cluster is at feature level %d, and this node knows %d: upgrade it", t.Level, newcomer.Level)}
 		}

@@ -189,15 +189,15 @@ func (l *link) once(ctx context.Context, up *bool) (err error) {
 			return err
 		}
 	}
+	l.reach(l.node.feed.end())
 	l.set(linkConnected)
 	*up = true
-	l.applied.Store(l.node.feed.end())
 	stop := l.report()
 	defer func() {
 		conn.Close() // nobody who writes to it is waited for
 		stop()
 	}()
-	return l.follow()
+	return l.follow(ctx)
 }
 
 // dial connects to the primary, from an address of this machine if one is named.

@@ -221,7 +221,7 @@ func feedIn(t *testing.T, l *link, b []byte, step int) {
 		}
 		server.Close()
 	}()
-	if err := next.follow(); err == nil {
+	if err := next.follow(t.Context()); err == nil {
 		t.Error("the link has ended without a reason")
 	}
 }
@@ -485,7 +485,7 @@ func FuzzPrimary(f *testing.F) {
 		}
 		if err == nil {
 			before := n.feed.end()
-			_ = l.follow()
+			_ = l.follow(t.Context())
 			if n.feed.end() < before {
 				t.Error("the stream has become shorter")
 			}

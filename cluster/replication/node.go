@@ -30,6 +30,9 @@ type Node struct {
 	o    Options
 	log  *slog.Logger
 	feed *Feed
+	// deliverer is the Host, if that is one, and delivered up to where it has done the stream.
+	deliverer Deliverer
+	delivered atomic.Int64
 
 	// changes of the role are made one after the other, by a goroutine of their own.
 	tasks  chan func()
@@ -77,6 +80,7 @@ func New(o Options) *Node {
 		alone: time.Now(), lastPing: time.Now(),
 	}
 	n.ctx, n.cancel = context.WithCancel(context.Background())
+	n.deliverer, _ = o.Host.(Deliverer)
 	n.ended.Add(3)
 	go n.work()
 	go n.keepTime()

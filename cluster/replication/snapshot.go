@@ -100,7 +100,7 @@ func (n *Node) sync(k syncKind) {
 		if _, there := r.is(); !there {
 			continue
 		}
-		if errors.Is(err, errFields) {
+		if errors.Is(err, errFields) || errors.Is(err, ErrUnavailable) {
 			n.log.Error("a replica is refused", "replica", r.name(), "err", err)
 			r.refuse(err)
 			continue

@@ -59,6 +59,9 @@ func (n *Node) State() State {
 		s.Backlog, s.BacklogFirst, s.BacklogLength = true, f.first.start+1, f.position-f.first.start
 	}
 	f.mu.Unlock()
+	if n.deliverer != nil {
+		s.Position = min(s.Position, n.delivered.Load())
+	}
 	if p.host != "" && p.state == linkConnected {
 		s.LinkPosition = s.Position
 	}

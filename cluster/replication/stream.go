@@ -2,6 +2,8 @@ package replication
 
 import (
 	"bytes"
+	"cmp"
+	"context"
 	"fmt"
 	"math"
 	"strconv"
@@ -18,40 +20,45 @@ type stream struct {
 	raw      []byte
 	unit     []Effect
 	database int // that it is in
+
+	parser resp.Parser
+	args   [][]byte
+	asked  bool // by GETACK, for what is not delivered yet
 }
 
 // streamLimits are those of a primary's commands: it has checked them.
 var streamLimits = resp.Limits{BulkBytesMax: math.MaxInt32, ArgsMax: math.MaxInt32, InlineBytesMax: 64 << 10}
 
 // follow does what the primary does until the connection breaks.
-func (l *link) follow() error {
-	var (
-		parser resp.Parser
-		args   [][]byte
-		s      stream
-		err    error
-	)
+func (l *link) follow(ctx context.Context) error {
+	var s stream
 	for {
-		for l.at < len(l.buf) {
-			var used int
-			args, used, err = parser.Next(l.buf[l.at:], &streamLimits, args[:0])
-			if err != nil {
-				return err
-			}
-			if used == 0 {
-				break
-			}
-			raw := l.buf[l.at : l.at+used]
-			if err := l.take(&s, args, raw); err != nil {
-				return err
-			}
-			l.at += used
-		}
+		err := l.takeAll(&s)
 		l.node.o.Host.Commit()
-		if err := l.fill(parser.Need()); err != nil {
+		if err = cmp.Or(l.deliver(ctx), err); err != nil {
+			return err
+		}
+		if s.asked {
+			s.asked = false
+			l.acknowledge()
+		}
+		if err := l.fill(s.parser.Need()); err != nil {
 			return err
 		}
 	}
+}
+
+// takeAll does the commands that have arrived.
+func (l *link) takeAll(s *stream) (err error) {
+	for used := 0; l.at < len(l.buf); l.at += used {
+		if s.args, used, err = s.parser.Next(l.buf[l.at:], &streamLimits, s.args[:0]); err != nil || used == 0 {
+			return err
+		}
+		if err := l.take(s, s.args, l.buf[l.at:l.at+used]); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // take does one command of the stream, of which raw are the bytes.
@@ -90,7 +97,9 @@ func (l *link) take(s *stream, args [][]byte, raw []byte) error {
 	case len(args) == 0, resp.WordIs(name, "PING"):
 	case resp.WordIs(name, "REPLCONF"):
 		if len(args) > 1 && resp.WordIs(args[1], "GETACK") {
-			l.acknowledge()
+			if s.asked = l.node.deliverer != nil; !s.asked {
+				l.acknowledge()
+			}
 		}
 	case s.open:
 		clone := make([][]byte, len(args))
@@ -113,7 +122,9 @@ func (l *link) take(s *stream, args [][]byte, raw []byte) error {
 // relay passes bytes on that change nothing.
 func (l *link) relay(raw []byte) {
 	l.node.feed.Relay(raw, l.database)
-	l.applied.Add(int64(len(raw)))
+	if l.node.deliverer == nil {
+		l.applied.Add(int64(len(raw)))
+	}
 }
 
 // apply does something and passes it on.

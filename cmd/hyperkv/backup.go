@@ -23,6 +23,8 @@ that is what is copied. It has to run on this machine, and its password, if it h
 from --password, from HYPERKV_AUTH_PASSWORD, or from the configuration file. Without a server,
 all snapshots and the log are copied.
 
+A node of a cluster has to run. It is asked for what the whole cluster has at one moment.
+
 DEST is a data directory by itself: check reads it, restore copies it back, and a server could
 be started on it. It gets its name when all of it is written, durable, and has been read again.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -43,7 +45,7 @@ be started on it. It gets its name when all of it is written, durable, and has b
 		},
 	}
 	cmd.Flags().StringP("config", "c", "", "Configuration file, for the password. Default: what "+config.EnvFile+" names, or none.")
-	cmd.Flags().StringVar(&who.User, "user", "", "User of the server to log in as, who may run INFO and SAVE. Default: the default user.")
+	cmd.Flags().StringVar(&who.User, "user", "", "User of the server to log in as, who may run INFO and SAVE; in a cluster INFO, REPLCONF and SYNC. Default: the default user.")
 	cmd.Flags().StringVar(&who.Password, "password", "", "Password of the user.")
 	secure.add(cmd.Flags())
 	return cmd

@@ -15,7 +15,9 @@ func newRestoreCommand() *cobra.Command {
 All of it is read before, and again when it was copied. No server may use either.
 
 Run it as the user that runs the server, or as root: what is restored belongs to whom DIR, or else
-the folder it is in, belongs. Any number of shards may be configured then.`,
+the folder it is in, belongs. Any number of shards may be configured then.
+
+For a cluster, restore to one node of a new one, and start the others with empty directories.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			ctx, stop := untilInterrupted(cmd)
 			defer stop()

@@ -22,6 +22,9 @@ func (d *Dataset) Status() *topology.Status { return d.node.Status() }
 
 // Leader implements engine.Cluster.
 func (d *Dataset) Leader(group int) (leader *topology.Node, self bool, err error) {
+	if t := d.topology.Load(); t != nil && t.Heir != "" {
+		return nil, false, resp.Error("CLUSTERDOWN " + t.Inheriting().Error())
+	}
 	switch leader, err = d.node.Leader(group); {
 	case errors.Is(err, node.ErrNoLeader):
 		return nil, false, resp.ErrClusterDown

@@ -27,6 +27,8 @@ type Options struct {
 	Config *config.Config
 	Params *config.Params
 	Log    *slog.Logger
+	// Families are those of the engine.
+	Families []engine.Family
 	// ClientTLS and ServerTLS are how it is spoken at present, where the settings ask for it.
 	ClientTLS, ServerTLS func() *tls.Config
 }
@@ -49,8 +51,11 @@ type Dataset struct {
 	courier   courier
 	saver     saver
 	topology  atomic.Pointer[topology.Topology]
-	states    []*state   // by group; there once topology is
-	recorders []recorder // by shard
+	states    []*state    // by group; there once topology is
+	recorders []recorder  // by shard
+	backups   sync.Map    // *backup by number, while this node takes it
+	takesIn   atomic.Bool // from BeginIntake to EndIntake
+	tookIn    atomic.Bool // likewise, once the cluster has agreed
 
 	ctx     context.Context
 	cancel  context.CancelFunc
@@ -99,12 +104,19 @@ func (d *Dataset) Start(e *engine.Engine) error {
 	d.courier.start(d)
 	d.saver.start(d)
 	d.node.Handle("arrival", d.answerArrival)
+	d.node.Handle("intake", d.answerDeed)
+	d.node.Handle("backup stage", d.answerStage)
+	node.Answer(d.node, "backup", d.answerBackup)
 	node.Answer(d.node, "progress", d.answerProgress)
 	if err := d.node.Start(host{d}, d.listeners...); err != nil {
 		return err
 	}
 	d.running.Go(d.moveSlots)
 	d.running.Go(d.audit)
+	d.running.Go(d.tendIntake)
+	if d.files.brings {
+		d.running.Go(d.inherit)
+	}
 	return nil
 }
 
@@ -127,7 +139,7 @@ func (d *Dataset) Ready() error {
 			return fmt.Errorf("the replica of group %d: %s", r.Group, r.Unready)
 		}
 	}
-	return nil
+	return s.Topology.Inheriting()
 }
 
 const (

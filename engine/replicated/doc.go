@@ -7,5 +7,6 @@
 // begins and ends the tenures in which commands run.
 //
 // Start with Dataset in dataset.go and state in state.go. Slots move in departure.go and arrival.go; settings, users
-// and libraries travel in sharing.go.
+// and libraries travel in sharing.go. Data comes from other servers in intake.go and inheritance.go, and leaves in
+// backup.go.
 package replicated

@@ -14,6 +14,7 @@ const (
 	originEffects = iota // (database │ how many arguments │ (length │ argument) …) …, with varints
 	originFences         // JSON, one in a line
 	originSamples        // as effects: see audit.go
+	originIntake         // effects and receipts: see receipt.go
 )
 
 var errMalformed = errors.New("effects of another node are malformed")

@@ -38,6 +38,7 @@ type files struct {
 	claim    *datadir.Claim
 	identity identity
 	known    *topology.Topology // at the start; nil for none
+	brings   bool               // the data directory has the files of a single server, too
 	store    *raftlog.Store
 }
 
@@ -75,9 +76,7 @@ func (f *files) path(name string) string { return filepath.Join(f.dir, name) }
 
 // identify reads who the node is and what it knows of its cluster, or makes it a new one.
 func (f *files) identify(c *config.Config) error {
-	if datadir.HoldsData(c.DataDir) {
-		return errors.New("it holds the data of a single server: a node begins with an empty one")
-	}
+	f.brings = datadir.HoldsData(c.DataDir)
 	text, err := os.ReadFile(f.path(topologyFile))
 	if errors.Is(err, fs.ErrNotExist) {
 		return f.begin(c)
@@ -109,6 +108,9 @@ func (f *files) readIdentity() error {
 
 // begin is for a node that knows no cluster. One may have counted it already, so it keeps its number.
 func (f *files) begin(c *config.Config) error {
+	if f.brings && datadir.HoldsData(filepath.Join(c.DataDir, datadir.BeforeCluster)) {
+		return fmt.Errorf("its data is to be kept in the folder %s, which has older data: move that away", datadir.BeforeCluster)
+	}
 	if err := f.readIdentity(); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}

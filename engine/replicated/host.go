@@ -29,6 +29,11 @@ func (h host) Fail(err error) {
 
 // Adopt ends the tenures of the groups whose slots change, and begins new ones with the new layout.
 func (h host) Adopt(t *topology.Topology) error {
+	if h.topology.Load() == nil {
+		if err := h.checkInheritance(t); err != nil {
+			return err
+		}
+	}
 	if err := h.files.keep(t); err != nil {
 		return err
 	}
@@ -48,6 +53,7 @@ func (h host) Adopt(t *topology.Topology) error {
 	if len(concerned) > 0 {
 		shards.Router.SetLayout(&shard.Layout{Slots: *t.Table(), Partitioned: !t.Rules.CrossSlot})
 	}
+	h.holdExpiry(old, t)
 	h.topology.Store(t)
 	for _, s := range concerned {
 		s.resume()

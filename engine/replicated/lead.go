@@ -19,6 +19,8 @@ type lead struct {
 	*group.Leadership
 	// givenUp is from when on replies wait for it no longer; nil until it has ended.
 	givenUp atomic.Pointer[time.Time]
+	// receipt is recorded with the next effects. It is nil unless a deed has all turns of the group.
+	receipt []byte
 
 	mu    sync.Mutex
 	news  []news // in the order of their batches
@@ -102,7 +104,10 @@ func (d *Dataset) record(shards []*shard.Shard, effects []shard.Effect) {
 	if r.lead == nil {
 		return
 	}
-	p := r.buffer[:0]
+	p, origin := r.buffer[:0], uint8(originEffects)
+	if r.lead.receipt != nil {
+		p, origin, r.lead.receipt = append(p, r.lead.receipt...), originIntake, nil
+	}
 	for i := range effects {
 		if !resp.WordIs(effects[i].Args[0], "FUNCTION") {
 			p = appendChange(p, effects[i].Database, effects[i].Args...)
@@ -110,7 +115,7 @@ func (d *Dataset) record(shards []*shard.Shard, effects []shard.Effect) {
 	}
 	if len(p) > 0 {
 		invariant.Assert(len(shards) == 1 || !d.engine.Shards.Router.Partitioned(), "a unit has changed keys with the turns of several groups")
-		r.lead.Record(originEffects, d.clock.NowMillis(), p)
+		r.lead.Record(origin, d.clock.NowMillis(), p)
 		r.lead.Flush()
 	}
 	if cap(p) <= recorderKeepBytes {

@@ -34,7 +34,7 @@ func (d *Dataset) nodeOptions(card topology.Card) node.Options {
 	policy := p.Int64("appendfsync")
 	const always = 1 // its place among the words of the setting
 	return node.Options{
-		Self: topology.Node{ID: d.files.identity.id(), Card: card}, Cluster: c.ClusterName, Password: d.password(),
+		Self: topology.Node{ID: d.files.identity.id(), Card: card, Brings: d.files.brings}, Cluster: c.ClusterName, Password: d.password(),
 		Rules: topology.Rules{
 			Shards: int(p.Int("cluster_shards")), Replicas: c.ReplicationFactor, CrossSlot: p.Bool("cluster_allow_cross_slot"),
 			Databases: c.Databases, ElectionMillis: p.Duration("cluster_election_timeout").Milliseconds(),

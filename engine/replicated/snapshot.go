@@ -9,6 +9,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"maps"
 	"net"
 	"runtime"
 	"sync"
@@ -25,6 +26,8 @@ type head struct {
 	Version int   `json:"version"`
 	Fence   fence `json:"fence"`
 	Keys    int   `json:"keys"` // of the fullest database
+
+	Receipts map[string]receipt `json:"receipts,omitempty"`
 }
 
 const snapshotVersion = 1
@@ -37,7 +40,7 @@ func (s *state) Cut(atCut func()) func(io.Writer) error {
 	h := head{Version: snapshotVersion}
 	cut := snapshot.Begin(s.engine, snapshot.Options{Native: true, Reuse: true, Shards: s.shards, AtCut: func(c *shard.Call) {
 		atCut()
-		h.Fence = s.fence
+		h.Fence, h.Receipts = s.fence, maps.Clone(s.receipts)
 		for number := range c.Databases() {
 			h.Keys = max(h.Keys, c.DBAt(number).Len())
 		}
@@ -74,7 +77,7 @@ var flushAll = []engine.Change{{Args: [][]byte{[]byte("FLUSHALL")}}}
 func (s *state) Load(from io.Reader) (err error) {
 	h, r := head{Version: snapshotVersion}, bufio.NewReader(from)
 	if from != nil {
-		line, err := r.ReadSlice('\n')
+		line, err := r.ReadBytes('\n')
 		if err = cmp.Or(err, json.Unmarshal(line, &h)); err != nil {
 			return err
 		}
@@ -83,7 +86,7 @@ func (s *state) Load(from io.Reader) (err error) {
 		return fmt.Errorf("it is of version %d: upgrade this node", h.Version)
 	}
 	s.adoptFence(h.Fence)
-	if s.exclusive(func(c *shard.Call) { err = s.applier.Repeat(c, flushAll) }); err != nil || from == nil {
+	if s.exclusive(func(c *shard.Call) { s.receipts, err = h.Receipts, s.applier.Repeat(c, flushAll) }); err != nil || from == nil {
 		return err
 	}
 	loaders := map[uint64]*snapshot.Loader{}

@@ -24,9 +24,11 @@ type state struct {
 
 	// mu is held from suspend to resume. lead and fence change under it and the turns.
 	mu     sync.Mutex
-	tenure *engine.Tenure // nil while the topology is older than the fence
+	tenure *engine.Tenure // nil while the topology is older than the fence, or has an heir
 	lead   atomic.Pointer[lead]
 	fence  fence
+	// receipts are the last of each node that had an Intake, by its name. Owned by the turns.
+	receipts map[string]receipt
 
 	// Of the goroutine that calls the group.State.
 	lastLead *lead // whose batches may still come
@@ -60,7 +62,7 @@ func (s *state) suspend() {
 func (s *state) resume() {
 	defer s.mu.Unlock()
 	t := s.topology.Load()
-	if s.tenure != nil || t.Epoch < s.fence.Epoch {
+	if s.tenure != nil || t.Epoch < s.fence.Epoch || t.Heir != "" {
 		return
 	}
 	terms := engine.Terms{Group: s.group, Shards: s.shards, Fresh: s.fresh, Moving: moves(t, s.group), Sealed: s.fence.Sealed}
@@ -153,6 +155,8 @@ func (s *state) Apply(b group.Batch) (err error) {
 	case err != nil:
 	case b.Origin == originEffects:
 		s.exclusive(func(c *shard.Call) { err = s.applier.Repeat(c, changes) })
+	case b.Origin == originIntake:
+		s.exclusive(func(c *shard.Call) { err = s.applier.Repeat(c, s.takeReceipts(changes)) })
 	case b.Origin == originSamples:
 		s.compare(b.Index, changes)
 	default:

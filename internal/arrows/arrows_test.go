@@ -35,11 +35,11 @@ var allowed = []struct {
 	// Where the engine, the disk, the sockets and other servers meet.
 	{"cmd/hyperkv/server", []string{"engine", "engine/durable", "engine/embedded", "engine/interchange", "engine/replicated", "engine/snapshot",
 		"persist/datadir", "persist/disk", "netio", "netio/admin", "migrate", "cluster/replication",
-		"shard", "shard/object", "shard/ds", "resp", "internal/clock", "internal/config", "internal/processors", "internal/rdb", "internal/tlsconfig"}},
+		"shard", "shard/object", "shard/ds", "resp", "internal/clock", "internal/config", "internal/processors", "internal/rdb", "internal/tlsconfig", "internal/topology"}},
 	// The life of a process, which does not know the server that it runs.
 	{"cmd/hyperkv/process", []string{"engine", "netio", "persist/datadir", "shard/ds", "resp", "internal/config", "internal/quantity", "internal/tlsconfig"}},
 	// The tools for data do what a start does, and what a replica asks for.
-	{"cmd/hyperkv/datatools", []string{"cmd/hyperkv/remote", "engine", "engine/durable", "engine/snapshot",
+	{"cmd/hyperkv/datatools", []string{"cmd/hyperkv/remote", "engine", "engine/durable", "engine/replicated", "migrate", "internal/rdb", "engine/snapshot",
 		"persist/journal", "persist/snapshot", "persist/datadir", "persist/disk", "internal/client", "internal/quantity"}},
 	{"cmd/hyperkv/importexport", []string{"cmd/hyperkv/datatools", "engine", "engine/durable", "engine/embedded", "engine/interchange", "engine/snapshot",
 		"migrate", "persist/datadir", "internal/aof", "internal/config", "internal/quantity", "internal/rdb", "internal/replace"}},
@@ -53,7 +53,7 @@ var allowed = []struct {
 	{"engine/durable", []string{"engine", "engine/snapshot", "persist/journal", "persist/snapshot", "persist/datadir", "persist/disk",
 		"shard", "resp", "internal/..."}},
 	// Where it meets a cluster.
-	{"engine/replicated", []string{"engine", "engine/proxy", "engine/snapshot", "engine/values", "cluster/node", "cluster/group",
+	{"engine/replicated", []string{"engine", "engine/durable", "engine/proxy", "engine/snapshot", "engine/values", "cluster/node", "cluster/group",
 		"persist/raftlog", "persist/datadir", "persist/disk", "shard", "shard/keyspace", "resp", "internal/..."}},
 	{"engine/proxy", []string{"engine", "shard", "resp", "internal/client"}},
 	// What keys and snapshots share: values in the format of RDB files.

@@ -19,6 +19,8 @@ type Node struct {
 	// A Draining node hands its groups to others. One that is Leaving is forgotten once it has.
 	Draining bool `json:"draining,omitempty"`
 	Leaving  bool `json:"leaving,omitempty"`
+	// Brings says that its data directory was that of a single server when it came.
+	Brings bool `json:"brings,omitempty"`
 }
 
 // A Card is what a node says of itself at each start.
@@ -66,6 +68,9 @@ func (n *Node) Clash(other *Node) error {
 	case n.ClusterAddress() == other.ClusterAddress() || n.ClientAddress(false) == other.ClientAddress(false):
 		return fmt.Errorf("nodes %q and %q announce the same address (%s, cluster port %d): check host and cluster_announce_ip",
 			Name(other.ID), Name(n.ID), n.ClientAddress(false), n.ClusterPort)
+	case n.Brings && other.Brings:
+		return fmt.Errorf("nodes %q and %q both have the data of a single server: give one an empty data_dir, and add its data with \"hyperkv import\"",
+			Name(other.ID), Name(n.ID))
 	}
 	return nil
 }

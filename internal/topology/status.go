@@ -80,15 +80,15 @@ func (s *Status) Led(id string) (groups []int) {
 	return groups
 }
 
-// Serves says that every slot has a leader.
+// Serves says that every slot has a leader, and its keys.
 func (s *Status) Serves() bool {
-	return s.Topology != nil && !slices.Contains(s.Leaders[:s.Topology.Meta()], "")
+	return s.Topology != nil && s.Topology.Heir == "" && !slices.Contains(s.Leaders[:s.Topology.Meta()], "")
 }
 
 // Settled says that all replicas are ready, and that they, their leaders and the slots are where they belong.
 func (s *Status) Settled() bool {
 	t := s.Topology
-	if t == nil || t.Move != nil || slices.Contains(s.Leaders, "") {
+	if t == nil || t.Move != nil || t.Heir != "" || slices.Contains(s.Leaders, "") {
 		return false
 	}
 	for number, g := range t.Groups {

@@ -29,6 +29,9 @@ type Topology struct {
 	Move   *Move          `json:"move,omitempty"`
 	// Shared are settings, users and libraries of functions. Nil stands for one that was deleted.
 	Shared map[string][]byte `json:"shared,omitempty"`
+	// Heir is the founder that Brings data, until the cluster has it. Intakes are by node.
+	Heir    string            `json:"heir,omitempty"`
+	Intakes map[string]Intake `json:"intakes,omitempty"`
 }
 
 // A Group says where the replicas of a Raft group belong, by the IDs of nodes.
@@ -64,6 +67,11 @@ func Found(id string, rules Rules, nodes []Node) *Topology {
 	t := &Topology{ID: id, Epoch: 1, Level: 1, Rules: rules, Nodes: nodes, Groups: make([]Group, rules.groups()+1)}
 	for i := range rules.Shards {
 		t.Slots = append(t.Slots, []slot.Range{{First: i * slot.Count / rules.Shards, Last: (i+1)*slot.Count/rules.Shards - 1}})
+	}
+	for _, n := range nodes {
+		if n.Brings {
+			t.Heir = n.ID
+		}
 	}
 	p := placement{t, func(string) Health { return Up }}
 	for number := range t.Groups {
@@ -123,6 +131,8 @@ func (t *Topology) BeginMove(slots slot.Range, to int) error {
 		return nil
 	case t.Move != nil:
 		return fmt.Errorf("slots %v are still moving", t.Move.Slots)
+	case t.TakesIn() || t.Heir != "":
+		return errTakesIn
 	case to < 0 || to >= t.Rules.Shards:
 		return fmt.Errorf("there is no shard %d: they are 0 to %d", to, t.Rules.Shards-1)
 	}

@@ -10,6 +10,8 @@ const (
 	Journal   = "journal"
 	Snapshots = "snapshots"
 	Cluster   = "cluster"
+	// BeforeCluster has the first two once their data is that of a cluster.
+	BeforeCluster = "before-cluster"
 )
 
 // HoldsData says whether a data directory has the data of a single server.

@@ -76,13 +76,16 @@ const startPatience = 10 * time.Second
 // lockOrServer takes a data directory for a backup, or else returns the server that uses it.
 func lockOrServer(ctx context.Context, dir string) (*datadir.Lock, *datadir.Holder, error) {
 	_, err := os.Stat(filepath.Join(dir, datadir.LockName))
-	if !datadir.HoldsData(dir) && err != nil {
+	if !datadir.HoldsData(dir) && !datadir.OfNode(dir) && err != nil {
 		return nil, nil, fmt.Errorf("there is no data in %s, and no server that would keep any there", dir)
 	}
 	for deadline := time.Now().Add(startPatience); ; {
 		l, err := lock(dir, "backup")
 		var used *datadir.InUseError
 		switch {
+		case err == nil && datadir.OfNode(dir):
+			l.Release()
+			return nil, nil, RefuseNode(dir)
 		case err == nil && !datadir.HoldsData(dir):
 			l.Release()
 			return nil, nil, fmt.Errorf("there is no data in %s, and no server that would keep any there", dir)

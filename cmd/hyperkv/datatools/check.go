@@ -20,6 +20,11 @@ var (
 // Check reads everything in a data directory that no server uses, says what is there
 // and what a start would do, and with repair mends what is damaged.
 func Check(out io.Writer, dir string, repair bool) error {
+	if datadir.OfNode(dir) { // it may also have the data that it is yet to bring
+		if err := checkNode(out, dir); err != nil || !datadir.HoldsData(dir) {
+			return err
+		}
+	}
 	if !datadir.HoldsData(dir) {
 		_, err := fmt.Fprintf(out, "%s: there is no data here, and a start would begin with nothing\n", dir)
 		return err

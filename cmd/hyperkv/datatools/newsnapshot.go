@@ -32,6 +32,13 @@ func (c *copier) newSnapshot(dir, to string, server *datadir.Holder, who remote.
 		return err
 	}
 	defer conn.Close()
+	info, err := remote.Ask(conn, "INFO", "server")
+	if err != nil {
+		return err
+	}
+	if strings.Contains(info.Text(), "redis_mode:cluster") {
+		return saveCluster(c.ctx, conn, filepath.Join(to, datadir.Snapshots))
+	}
 	if err := save(c.ctx, conn); err != nil {
 		return err
 	}

@@ -26,6 +26,9 @@ func Restore(ctx context.Context, out io.Writer, from, dir string, force bool) e
 	if err := requireApart(from, dir); err != nil {
 		return err
 	}
+	if err := RefuseNode(from); err != nil {
+		return err
+	}
 	if !datadir.HoldsData(from) {
 		return fmt.Errorf("there is no backup in %s", from)
 	}

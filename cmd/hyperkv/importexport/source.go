@@ -8,6 +8,7 @@ import (
 	"os"
 	"strings"
 
+	"hyperkv/cmd/hyperkv/datatools"
 	"hyperkv/internal/rdb"
 	"hyperkv/migrate"
 	"hyperkv/persist/datadir"
@@ -24,6 +25,9 @@ type rdbWriter interface {
 func openSource(path string, r reporter) (migrate.Source, error) {
 	info, err := os.Stat(path)
 	if err != nil {
+		return nil, err
+	}
+	if err := datatools.RefuseNode(path); err != nil {
 		return nil, err
 	}
 	if info.IsDir() && datadir.HoldsData(path) {

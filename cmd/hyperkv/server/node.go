@@ -14,15 +14,19 @@ import (
 // clusterNode is the keeping of a node of a cluster.
 type clusterNode struct {
 	*replicated.Dataset
-	engine *engine.Engine
-	ready  *atomic.Bool // of the server
-	stop   func() error // closes the dataset, once
-	stuck  bool         // it has not stopped in time
+	engine   *engine.Engine
+	ready    *atomic.Bool // of the server
+	unfollow func()       // ends the link to a primary, and backups, once
+	stop     func() error // closes the dataset, once
+	stuck    bool         // it has not stopped in time
 }
 
 func (s *Server) openNode(o engine.Options) error {
+	if _, _, follows := configuredPrimary(o.Params); follows {
+		return errors.New("replicaof: each start of this node would replace the data of its cluster: send it REPLICAOF instead")
+	}
 	data, err := replicated.Open(replicated.Options{
-		Config: o.Config, Params: o.Params, Log: o.Log, ClientTLS: s.certificates.client, ServerTLS: s.certificates.server,
+		Config: o.Config, Params: o.Params, Log: o.Log, Families: o.Families, ClientTLS: s.certificates.client, ServerTLS: s.certificates.server,
 	})
 	if err != nil {
 		return err
@@ -31,7 +35,8 @@ func (s *Server) openNode(o engine.Options) error {
 	if s.engine, err = engine.New(o); err != nil {
 		return errors.Join(err, data.Close())
 	}
-	s.keeping = &clusterNode{Dataset: data, engine: s.engine, ready: &s.ready, stop: sync.OnceValue(data.Close)}
+	unfollow := sync.OnceFunc(startNodeReplication(s.engine, data, o, s.certificates).close)
+	s.keeping = &clusterNode{Dataset: data, engine: s.engine, ready: &s.ready, unfollow: unfollow, stop: sync.OnceValue(data.Close)}
 	if err := data.Start(s.engine); err != nil {
 		return errors.Join(err, s.keeping.close())
 	}
@@ -51,6 +56,7 @@ func (n *clusterNode) load(context.Context) error {
 func (n *clusterNode) leave(ctx context.Context) {
 	stopped := make(chan error, 1)
 	go func() {
+		n.unfollow()
 		n.HandOver(ctx)
 		stopped <- n.stop()
 	}()
@@ -66,5 +72,6 @@ func (n *clusterNode) close() error {
 		return errors.New("the replicas have not stopped within shutdown_timeout: a script or the disk holds them up")
 	}
 	defer n.engine.Close()
+	n.unfollow()
 	return n.stop()
 }

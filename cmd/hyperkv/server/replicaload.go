@@ -17,17 +17,22 @@ func (r *replicator) loadDataset(ctx context.Context, file io.Reader) error {
 	if err != nil {
 		return err
 	}
+	r.readAsReplica(f, r.engine.Scripting().AddLibrary)
+	_, err = interchange.Load(ctx, r.engine, f, interchange.LoadOptions{KeepExpired: true, Replace: true})
+	return err
+}
+
+// readAsReplica says what becomes of all that is no key in the file of a primary.
+func (r *replicator) readAsReplica(f *rdb.File, addLibrary func(source []byte) error) {
 	f.Native = true // the primary may be a HyperKV
 	f.Function = func(source []byte) error {
-		if err := r.engine.Scripting().AddLibrary(source); err != nil {
+		if err := addLibrary(source); err != nil {
 			name, _ := rdb.FunctionName(source)
 			r.log.Warn("a library of functions is left out", "library", name, "err", err)
 		}
 		return nil
 	}
 	f.PassedOver = func(what string) { r.log.Warn("something of the primary is left out", "what", what) }
-	_, err = interchange.Load(ctx, r.engine, f, interchange.LoadOptions{KeepExpired: true, Replace: true})
-	return err
 }
 
 // A loadingReader reads a file, and tells the engine how much of it was read.

@@ -25,7 +25,7 @@ import (
 type replicator struct {
 	node   *replication.Node
 	engine *engine.Engine
-	data   *durable.Data
+	data   *durable.Data // nil on a node of a cluster
 	config *config.Config
 	log    *slog.Logger
 
@@ -44,22 +44,7 @@ type replicator struct {
 func startReplication(e *engine.Engine, d *durable.Data, cfg *config.Config, c *certificates, log *slog.Logger) *replicator {
 	r := &replicator{engine: e, data: d, config: cfg, log: log, applier: e.NewApplier()}
 	p := e.Params
-	r.node = replication.New(replication.Options{
-		Host: replicationHost{r}, Settings: p, Log: log, History: e.RunID(),
-		Folder: func() string {
-			if dir := p.String("dir"); isFolder(dir) {
-				return dir
-			}
-			return os.TempDir() // nothing is kept, so the folder need not be there
-		},
-		Port: func() int { return ownPort(cfg, p.Bool("tls-replication")) },
-		TLS: func() *tls.Config {
-			if !p.Bool("tls-replication") {
-				return nil
-			}
-			return c.client()
-		},
-	})
+	r.node = replication.New(r.nodeOptions(c))
 	e.SetReplication(r)
 	d.Mark(func() any {
 		if now, ok := r.node.HistoryPosition(); ok {
@@ -85,6 +70,26 @@ func startReplication(e *engine.Engine, d *durable.Data, cfg *config.Config, c *
 	return r
 }
 
+func (r *replicator) nodeOptions(c *certificates) replication.Options {
+	p := r.engine.Params
+	return replication.Options{
+		Host: replicationHost{r}, Settings: p, Log: r.log, History: r.engine.RunID(),
+		Folder: func() string {
+			if dir := p.String("dir"); isFolder(dir) {
+				return dir
+			}
+			return os.TempDir() // nothing is kept, so the folder need not be there
+		},
+		Port: func() int { return ownPort(r.config, p.Bool("tls-replication")) },
+		TLS: func() *tls.Config {
+			if !p.Bool("tls-replication") {
+				return nil
+			}
+			return c.client()
+		},
+	}
+}
+
 // ownPort is the port that a primary is told: like the link to it, with TLS or without, if there is
 // such a one.
 func ownPort(cfg *config.Config, speaksTLS bool) int {
@@ -101,8 +106,8 @@ func isFolder(path string) bool {
 }
 
 // configuredPrimary is the primary that the settings name; not ok if they name none.
-func (r *replicator) configuredPrimary() (address string, port int, ok bool) {
-	words := strings.Fields(r.engine.Params.String("replicaof"))
+func configuredPrimary(p *config.Params) (address string, port int, ok bool) {
+	words := strings.Fields(p.String("replicaof"))
 	if len(words) != 2 {
 		return "", 0, false
 	}
@@ -113,7 +118,7 @@ func (r *replicator) configuredPrimary() (address string, port int, ok bool) {
 // followConfiguredPrimary makes the server the replica that the settings say it is, if they do.
 // It goes to its primary when connect is called.
 func (r *replicator) followConfiguredPrimary() (connect func()) {
-	address, port, ok := r.configuredPrimary()
+	address, port, ok := configuredPrimary(r.engine.Params)
 	if !ok {
 		return func() {}
 	}

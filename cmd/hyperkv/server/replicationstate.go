@@ -124,7 +124,7 @@ func (r *replicator) continueHistory(s *savedState) {
 		r.log.Warn("the stream of replication is in a database that there is not any more: replicas get a snapshot", "database", s.Database)
 		return
 	}
-	_, _, follows := r.configuredPrimary()
+	_, _, follows := configuredPrimary(r.engine.Params)
 	r.node.ContinueHistory(replication.HistoryPosition{History: s.History, Position: s.Position, Database: s.Database}, !follows)
 	if now, ok := r.node.HistoryPosition(); ok {
 		r.data.SetMarked(now) // what is on disk is what there is

@@ -1,0 +1,109 @@
+package datatools
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"time"
+
+	"hyperkv/engine"
+	"hyperkv/engine/replicated"
+	"hyperkv/internal/client"
+	"hyperkv/internal/rdb"
+	"hyperkv/migrate"
+	"hyperkv/persist/datadir"
+	"hyperkv/persist/disk"
+	snapshots "hyperkv/persist/snapshot"
+)
+
+// RefuseNode is an error for the data directory of a cluster's node, which is no dataset.
+func RefuseNode(dir string) error {
+	if !datadir.OfNode(dir) {
+		return nil
+	}
+	return fmt.Errorf("%s belongs to a node of a cluster, which alone may lack shards and writes: "+
+		"\"hyperkv backup\" and \"hyperkv export --from\" get the whole cluster from a node that runs", dir)
+}
+
+// checkNode is Check for the files of one.
+func checkNode(out io.Writer, dir string) error {
+	l, err := datadir.TakeToRead(dir)
+	if err != nil {
+		return fmt.Errorf("%w: stop it first, or check a backup of it", err)
+	}
+	defer l.Release()
+	if err := replicated.Check(out, dir); err != nil {
+		return fmt.Errorf("%w\nThe files of a node are not repaired: move them away, and it joins as a new one and gets its data from the others", err)
+	}
+	_, err = fmt.Fprintf(out, "%s: the files of the node are ok\n", dir)
+	return err
+}
+
+// clusterPatience is how long a node may be silent during a backup.
+const clusterPatience = time.Minute
+
+// saveCluster asks a node for the dataset of its cluster, and writes it as the snapshot of a single server.
+func saveCluster(ctx context.Context, node *client.Conn, folder string) error {
+	store, err := snapshots.Open(snapshots.Options{Disk: disk.OS{}, Dir: folder, Compress: true, Log: slog.New(slog.DiscardHandler)})
+	if err != nil {
+		return err
+	}
+	t := &snapshotTarget{block: rdb.NewPlainWriter(rdb.Version), began: time.Now()}
+	if t.file, err = store.Begin(1); err != nil {
+		return err
+	}
+	node.SetPatience(clusterPatience)
+	if err = migrate.CopyNative(ctx, node, t); err == nil {
+		err = t.End()
+	}
+	if err != nil {
+		return errors.Join(err, t.file.Abort())
+	}
+	return nil
+}
+
+// A snapshotTarget is a snapshot of one shard as a migrate.Target.
+type snapshotTarget struct {
+	file           *snapshots.Writer
+	began          time.Time
+	block          *rdb.Writer
+	keys, database int // of the block
+}
+
+// blockBytes is how long a block becomes before it is written.
+const blockBytes = 64 << 10
+
+func (t *snapshotTarget) Key(k *rdb.Key, raw []byte) error {
+	if t.keys++; t.keys == 1 || k.Database != t.database {
+		t.database = k.Database
+		t.block.SelectDB(k.Database)
+	}
+	t.block.Key(k.Name, k.Deadline)
+	t.block.Usage(k.Idle, k.Frequency)
+	if t.block.Raw(k.Type, raw); t.block.Len() < blockBytes {
+		return nil
+	}
+	return t.endBlock()
+}
+
+func (t *snapshotTarget) Library(source []byte) error {
+	t.block.Function(source)
+	return t.endBlock()
+}
+
+func (t *snapshotTarget) endBlock() (err error) {
+	if t.block.Len() > 0 {
+		err, t.keys = t.file.Write(0, t.block.Take(nil), t.keys), 0
+	}
+	return err
+}
+
+func (t *snapshotTarget) End() error {
+	if err := t.endBlock(); err != nil {
+		return err
+	}
+	_, err := t.file.Commit("hyperkv "+engine.Version, t.began.UnixMilli(), nil)
+	return err
+}

@@ -1,0 +1,77 @@
+package main
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"hyperkv/internal/testkit"
+	"hyperkv/persist/datadir"
+)
+
+// leaveSingleData leaves a snapshot and a log in a directory, and says what they hold.
+func leaveSingleData(t *testing.T, dir, keys string) string {
+	s := startDurable(t, dir, "everysec", 2, "--enable-debug-command", "yes")
+	defer kill(t, s)
+	c := testkit.Connect(t, s)
+	doLines(t, c, "DEBUG POPULATE "+keys, "SAVE")
+	varied(t, c)
+	testkit.Must(t, c, "FUNCTION", "LOAD", movedLibrary)
+	return keysAndLibraries(t, c)
+}
+
+func TestMoveInWithDataDirectory(t *testing.T) {
+	c := testkit.NewCluster(t, 3)
+	want := leaveSingleData(t, c.Dir(2), "50000")
+	leaveSingleData(t, c.Dir(1), "1")
+	for i := range 3 {
+		c.Start(t, i)
+	}
+	awaitLogLine(t, c.Nodes[0], "both have the data of a single server")
+	c.Kill(t, 1)
+	if err := os.Mkdir(c.Dir(3), 0o750); err != nil {
+		t.Fatal(err)
+	}
+	move := func(from, to string, names ...string) {
+		for _, name := range names {
+			if err := os.Rename(filepath.Join(from, name), filepath.Join(to, name)); err != nil {
+				t.Fatal(err)
+			}
+		}
+	}
+	move(c.Dir(1), c.Dir(3), datadir.Snapshots, datadir.Journal)
+	c.Start(t, 1)
+
+	// The heir dies while its keys arrive. Nobody sees a part of them.
+	a := c.Dial(t, 0)
+	eventually(t, "keys arrive", func() bool { return strings.Contains(ask(t, a, "INFO", "commandstats"), "cmdstat_restore") })
+	c.Kill(t, 2)
+	if got := ask(t, a, "GET", "key:49999"); !strings.Contains(got, "CLUSTERDOWN") && got != `"value:49999"` {
+		t.Errorf("a client is told %s", got)
+	}
+	c.Start(t, 2)
+	c.Settle(t)
+	eventually(t, "the files are set aside", func() bool { return !datadir.HoldsData(c.Dir(2)) })
+	if got := keysAndLibraries(t, gathered(t, c.Nodes[0])); got != want {
+		t.Fatalf("the cluster has %s\nwant %s", got, want)
+	}
+
+	// It dies between the two folders that it sets aside. What clients have done stays.
+	doLines(t, a, "SET key:1 newer")
+	c.Kill(t, 2)
+	aside := filepath.Join(c.Dir(2), datadir.BeforeCluster)
+	move(aside, c.Dir(2), datadir.Journal)
+	c.Start(t, 2)
+	awaitLogLine(t, c.Nodes[2], "the cluster has the data of the single server")
+	c.Settle(t)
+	expect(t, a, `"newer"`, "GET", "key:1")
+	if got := keysAndLibraries(t, restored(t, aside, 1)); got != want {
+		t.Errorf("the old files have %s\nwant %s", got, want)
+	}
+
+	_ = c.Launch(t, 3) // it may answer before it ends
+	awaitLogLine(t, c.Nodes[3], "only a founder of a cluster can bring")
+	exits(t, c.Nodes[3], 1)
+	checks(t, 0, c.Dir(3), false, "a start would load snapshot")
+}

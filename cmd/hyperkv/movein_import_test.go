@@ -1,0 +1,83 @@
+package main
+
+import (
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"hyperkv/internal/testkit"
+)
+
+func TestMoveInByImport(t *testing.T) {
+	redis, file := oldRedis(t), filepath.Join(t.TempDir(), "dump.rdb")
+	fillDatabases(t, redis)
+	r := testkit.Connect(t, redis)
+	testkit.Must(t, r, "FUNCTION", "LOAD", movedLibrary)
+	c := testkit.StartCluster(t, 3)
+	a := c.Nodes[0].Addr
+	succeeds(t, "export", "--from", redis.Addr, "-o", file)
+	succeeds(t, "import", file, "--to", a)
+	holdsSame(t, c.Nodes[1], redis)
+
+	// Nothing is touched unless it is wanted, and can be replaced.
+	doLines(t, c.Dial(t, 0), "CONFIG SET cluster_proxy no")
+	fails(t, "is there already", "import", file, "--to", a)
+	fails(t, "the same server or cluster", "import", "--from", c.Nodes[1].Addr, "--to", a, "--flush")
+	fails(t, "WRONGPASS", "import", "--from", redis.Addr, "--from-user", "nobody", "--from-password", "x", "--to", a, "--flush")
+	fails(t, "no-such.pem", "import", "--from", redis.Addr, "--from-cacert", "no-such.pem", "--to", a, "--flush")
+	holdsSame(t, c.Nodes[1], redis)
+
+	// The node that was named dies in the middle.
+	doLines(t, r, "DEBUG POPULATE 50000")
+	first := c.Dial(t, 0)
+	doLines(t, first, "CONFIG RESETSTAT")
+	var out strings.Builder
+	tool := exec.CommandContext(t.Context(), testkit.Binary(t), "import", "--from", redis.Addr, "--to", a, "--flush")
+	tool.Stderr = &out
+	if err := tool.Start(); err != nil {
+		t.Fatal(err)
+	}
+	eventually(t, "keys arrive", func() bool { return strings.Contains(ask(t, first, "INFO", "commandstats"), "cmdstat_restore") })
+	c.Kill(t, 0)
+	if err := tool.Wait(); err != nil {
+		t.Fatal(err, out.String())
+	}
+	holdsSame(t, c.Nodes[1], redis)
+}
+
+func TestMoveInFromRedisCluster(t *testing.T) {
+	c := testkit.StartCluster(t, 3)
+	primaries, old := oldRedisCluster(t)
+	importing := []string{"import", "--from", primaries[1].Addr, "--to", c.Nodes[0].Addr}
+	doLines(t, old[0], "CLUSTER SETSLOT 1 MIGRATING "+testkit.Must(t, old[1], "CLUSTER", "MYID").Text())
+	fails(t, "finish the resharding", importing...)
+	doLines(t, old[0], "CLUSTER SETSLOT 1 STABLE")
+	succeeds(t, importing...)
+	holdsSame(t, c.Nodes[2], primaries...)
+
+	// And back.
+	doLines(t, c.Dial(t, 0), "DEL 1", "SET new 1")
+	succeeds(t, "import", "--from", c.Nodes[0].Addr, "--to", primaries[0].Addr, "--flush", "--replace")
+	holdsSame(t, c.Nodes[2], primaries...)
+
+	// Two nodes follow a primary each, and replace only the keys of its slots.
+	doLines(t, c.Dial(t, 0), "SET a stale", "SET b stale")
+	for i, primary := range primaries {
+		followFrom(t, c.Dial(t, i), primary.Addr)
+		caughtUpWith(t, c.Dial(t, i), old[i])
+	}
+	holdsSame(t, c.Nodes[2], primaries...)
+	doLines(t, old[0], "INCR b", "FLUSHALL", "INCR b", "FUNCTION DELETE moved")
+	doLines(t, old[1], "INCR a", "FUNCTION DELETE moved")
+
+	// A third finds the slots taken, and does not wait for its turn.
+	third := c.Dial(t, 2)
+	followFrom(t, third, primaries[0].Addr)
+	awaitLogLine(t, c.Nodes[2], "another node follows a primary with the same slots")
+	eventually(t, "it has given up", func() bool { return info(t, third, "role") == "master" })
+	for i := range primaries {
+		caughtUpWith(t, c.Dial(t, i), old[i])
+	}
+	holdsSame(t, c.Nodes[2], primaries...)
+}

@@ -1,0 +1,48 @@
+package server
+
+import (
+	"hyperkv/cluster/replication"
+	"hyperkv/engine"
+	"hyperkv/engine/replicated"
+	"hyperkv/resp"
+)
+
+// A nodeReplicator is the replicator of a cluster's node. It follows a primary for the whole cluster, and sends
+// snapshots of the whole cluster; there is no stream of what all groups do.
+type nodeReplicator struct {
+	*replicator
+	host *clusterHost
+}
+
+const (
+	errNoStream resp.Error = "ERR A cluster cannot be followed: add a node for another replica. " +
+		"For a snapshot use hyperkv export --from, or send REPLCONF rdb-only 1 first, as redis-cli --rdb does"
+	errNoFailover resp.Error = "ERR FAILOVER not allowed in cluster mode. Use CLUSTER TRANSFER instead."
+)
+
+func startNodeReplication(e *engine.Engine, data *replicated.Dataset, o engine.Options, c *certificates) nodeReplicator {
+	r := &replicator{engine: e, config: o.Config, log: o.Log}
+	options := r.nodeOptions(c)
+	n := nodeReplicator{r, &clusterHost{r: r, data: data, tls: options.TLS}}
+	options.Host = n.host
+	r.node = replication.New(options)
+	e.SetReplication(n)
+	return n
+}
+
+func (r nodeReplicator) close() {
+	r.node.Close()
+	r.host.closeIntake()
+}
+
+// Serve implements engine.Replication.
+func (r nodeReplicator) Serve(s *engine.Session, w engine.ReplicaWishes) (engine.Replica, error) {
+	if !w.SnapshotOnly || w.Continue {
+		return nil, errNoStream
+	}
+	return r.replicator.Serve(s, w)
+}
+
+func (nodeReplicator) Failover(engine.FailoverOptions) error { return errNoFailover }
+func (nodeReplicator) AbortFailover() error                  { return errNoFailover }
+func (nodeReplicator) Promote(string, func()) error          { return errNoFailover }

@@ -1,0 +1,193 @@
+package replicated
+
+import (
+	"cmp"
+	"context"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"hyperkv/cluster/node"
+	"hyperkv/internal/rdb"
+	"hyperkv/internal/topology"
+)
+
+// Any node takes a backup. It asks each leader for the part that it leads, and these meet it at three barriers:
+//
+//	may take a snapshot ─► ready ─► holds its shards, and cuts ─► held ─► its groups confirm it ─► confirmed ─► blocks
+//
+// When the last comes to the second, no command runs anywhere: that is the moment of the backup. Leaders tell it
+//
+//	stage │ the number of the backup 8 │ bytes
+const (
+	stageReady = iota
+	stageHeld
+	stageConfirmed // with a byte if there are hashes whose fields expire
+	stageBlock
+
+	stageHeaderBytes = 9
+)
+
+const (
+	// An attempt that has failed before its first block is repeated after backupRetry, for backupPatience.
+	backupRetry    = 250 * time.Millisecond
+	backupPatience = 15 * time.Second
+)
+
+// BackupOptions say how a backup is taken, and where it goes.
+type BackupOptions struct {
+	// Native and Fields are those of snapshot.Options.
+	Native bool
+	Fields rdb.Type
+	// Begin is called before the first Write. fields says that there are hashes whose fields expire.
+	Begin func(fields bool)
+	// Write may keep a piece of the body of an RDB file. Calls come one at a time.
+	Write func(piece []byte) error
+}
+
+// A backup is one attempt. Safe for concurrent use.
+type backup struct {
+	*Dataset
+	BackupOptions
+	number  uint64
+	attempt context.Context
+	arrived chan struct{}             // a leader, at the next barrier
+	open    [stageBlock]chan struct{} // closed when all have
+	fields  atomic.Bool
+	writing sync.Mutex
+}
+
+// Backup writes the keys and libraries that the whole cluster had at one moment during the call.
+func (d *Dataset) Backup(ctx context.Context, o BackupOptions) error {
+	for end := time.Now().Add(backupPatience); ; {
+		b := &backup{Dataset: d, BackupOptions: o, number: rand.Uint64(), arrived: make(chan struct{})}
+		if begun, err := b.take(ctx); begun || time.Now().After(end) || !node.Pause(ctx, backupRetry, nil) {
+			return err
+		}
+	}
+}
+
+// leads are the groups of each node.
+func (b *backup) leads(t *topology.Topology) (map[string][]int, error) {
+	switch {
+	case t == nil:
+		return nil, errors.New("this node belongs to no cluster yet")
+	case t.Move != nil:
+		return nil, fmt.Errorf("slots %v are moving", t.Move.Slots)
+	}
+	leads := map[string][]int{}
+	for group := range t.Meta() {
+		leader, _ := b.node.Leader(group)
+		if leader == nil {
+			return nil, fmt.Errorf("group %d has no leader", group)
+		}
+		leads[leader.ID] = append(leads[leader.ID], group)
+	}
+	return leads, t.Inheriting()
+}
+
+func (b *backup) take(ctx context.Context) (begun bool, err error) {
+	t := b.node.Topology()
+	leads, err := b.leads(t)
+	if err != nil {
+		return false, err
+	}
+	var fail context.CancelCauseFunc
+	b.attempt, fail = context.WithCancelCause(ctx)
+	for stage := range b.open {
+		b.open[stage] = make(chan struct{})
+	}
+	b.backups.Store(b.number, b)
+	var parts sync.WaitGroup
+	// One after the other and in one order, so that two backups cannot wait for each other.
+	for _, id := range slices.Sorted(maps.Keys(leads)) {
+		wish := backupPart{For: b.node.ID(), Number: b.number, Epoch: t.Epoch, Groups: leads[id], Native: b.Native, Fields: b.Fields}
+		parts.Go(func() {
+			if _, err := node.Ask[struct{}](b.attempt, b.node, id, "backup", wish); err != nil {
+				fail(err)
+			}
+		})
+		b.await(1)
+	}
+	if begun = b.pass(stageReady, len(leads)) && b.pass(stageHeld, len(leads)); begun {
+		b.Begin(b.fields.Load())
+		if err := b.write(librariesOf(t)); err != nil {
+			fail(err)
+		}
+		close(b.open[stageConfirmed])
+	}
+	parts.Wait()
+	b.backups.Delete(b.number)
+	b.writing.Lock() // no block comes behind the end
+	defer b.writing.Unlock()
+	defer fail(nil)
+	return begun, context.Cause(b.attempt)
+}
+
+// await waits for so many leaders. False says that the attempt has failed.
+func (b *backup) await(count int) bool {
+	for range count {
+		select {
+		case <-b.arrived:
+		case <-b.attempt.Done():
+		}
+	}
+	return b.attempt.Err() == nil
+}
+
+// pass opens a barrier, and waits for all at the next.
+func (b *backup) pass(stage, count int) bool {
+	close(b.open[stage])
+	return b.await(count)
+}
+
+func librariesOf(t *topology.Topology) []byte {
+	w := rdb.NewPlainWriter(rdb.Version)
+	for _, key := range slices.Sorted(maps.Keys(t.Shared)) {
+		if strings.HasPrefix(key, kindLibrary) && t.Shared[key] != nil {
+			w.Function(t.Shared[key])
+		}
+	}
+	return w.Take(nil)
+}
+
+func (b *backup) write(piece []byte) error {
+	b.writing.Lock()
+	defer b.writing.Unlock()
+	if err := context.Cause(b.attempt); err != nil {
+		return err
+	}
+	return b.Write(piece)
+}
+
+func (d *Dataset) answerStage(ctx context.Context, _ string, message []byte) ([]byte, error) {
+	if len(message) < stageHeaderBytes || message[0] > stageBlock {
+		return nil, errMalformed
+	}
+	found, there := d.backups.Load(binary.LittleEndian.Uint64(message[1:]))
+	if !there {
+		return nil, errors.New("the backup was given up")
+	}
+	b, stage, bytes := found.(*backup), message[0], message[stageHeaderBytes:]
+	if stage == stageBlock {
+		return nil, b.write(bytes)
+	}
+	b.fields.CompareAndSwap(false, len(bytes) > 0)
+	select {
+	case b.arrived <- struct{}{}:
+	case <-b.attempt.Done():
+	}
+	select {
+	case <-b.open[stage]:
+	case <-b.attempt.Done():
+	case <-ctx.Done():
+	}
+	return nil, cmp.Or(context.Cause(b.attempt), ctx.Err())
+}

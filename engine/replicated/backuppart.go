@@ -1,0 +1,114 @@
+package replicated
+
+import (
+	"cmp"
+	"context"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"slices"
+
+	"hyperkv/cluster/group"
+	"hyperkv/cluster/node"
+	"hyperkv/engine/snapshot"
+	"hyperkv/internal/rdb"
+	"hyperkv/shard"
+)
+
+// A backupPart is what a leader is asked for: see backup.go.
+type backupPart struct {
+	For    string   `json:"for"`
+	Number uint64   `json:"number,string"`
+	Epoch  uint64   `json:"epoch"` // of a topology in which no slots move
+	Groups []int    `json:"groups"`
+	Native bool     `json:"native"`
+	Fields rdb.Type `json:"fields"`
+}
+
+// A partTaker takes it, and is its snapshot.Sink. Only Write is safe for concurrent use.
+type partTaker struct {
+	*Dataset
+	backupPart
+	asked  context.Context
+	leads  []*lead // at the cut
+	fields []byte  // see stageConfirmed
+}
+
+func (d *Dataset) answerBackup(ctx context.Context, wish backupPart) (none struct{}, err error) {
+	var shards []*shard.Shard
+	for i, number := range wish.Groups {
+		if d.topology.Load() == nil || number < 0 || number >= len(d.states) || i > 0 && number <= wish.Groups[i-1] {
+			return none, errMalformed
+		}
+		shards = append(shards, d.states[number].shards...)
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	defer context.AfterFunc(d.ctx, cancel)()
+	for !d.engine.Cutting.TryLock() {
+		if !node.Pause(ctx, pollEvery, nil) {
+			return none, ctx.Err()
+		}
+	}
+	defer d.engine.Cutting.Unlock()
+	p := &partTaker{Dataset: d, backupPart: wish, asked: ctx}
+	if err := p.tell(ctx, stageReady, nil); err != nil {
+		return none, err
+	}
+	cut := snapshot.Begin(d.engine, snapshot.Options{
+		Native: wish.Native, Fields: wish.Fields, Reuse: true, Shards: shards, Waits: true, AtCut: func(c *shard.Call) { err = p.hold(c) },
+	})
+	if err == nil {
+		err = p.confirm()
+	}
+	if err != nil {
+		cancel() // so Store only abandons the cut
+	}
+	_, failed := cut.Store(ctx, p)
+	return none, cmp.Or(err, failed)
+}
+
+// hold keeps the shards until all leaders have theirs, for an election timeout at most.
+func (p *partTaker) hold(c *shard.Call) error {
+	for _, number := range p.Groups {
+		s := p.states[number]
+		if s.lead.Load() == nil {
+			return group.ErrNotLeader
+		}
+		if p.topology.Load().Epoch != p.Epoch || s.fence.Epoch > p.Epoch {
+			return errors.New("the topology keeps changing")
+		}
+		p.leads = append(p.leads, s.lead.Load())
+	}
+	for number := range c.Databases() {
+		if c.DBAt(number).WithFields() > 0 {
+			p.fields = []byte{1}
+		}
+	}
+	ctx, cancel := context.WithTimeout(p.asked, p.node.Timeout())
+	defer cancel()
+	if err := p.tell(ctx, stageHeld, nil); err != nil {
+		return fmt.Errorf("not all leaders have held their shards at once: %w", err)
+	}
+	return nil
+}
+
+// confirm returns when all that was cut is committed, and no group had another leader by then.
+func (p *partTaker) confirm() error {
+	for _, l := range p.leads {
+		if err := l.commit(p.asked); err != nil {
+			return err
+		}
+	}
+	return p.tell(p.asked, stageConfirmed, p.fields)
+}
+
+func (p *partTaker) Write(_ int, b snapshot.Block) error { return p.tell(p.asked, stageBlock, b.Bytes) }
+
+func (p *partTaker) tell(ctx context.Context, stage byte, bytes []byte) error {
+	if err := ctx.Err(); err != nil {
+		return err
+	}
+	_, err := p.node.Call(ctx, p.For, "backup stage", slices.Concat(binary.LittleEndian.AppendUint64([]byte{stage}, p.Number), bytes))
+	return err
+}

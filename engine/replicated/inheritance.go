@@ -1,0 +1,145 @@
+package replicated
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strconv"
+	"sync"
+
+	"hyperkv/cluster/node"
+	"hyperkv/engine"
+	"hyperkv/engine/durable"
+	"hyperkv/engine/snapshot"
+	"hyperkv/internal/config"
+	"hyperkv/internal/rdb"
+	"hyperkv/internal/topology"
+	"hyperkv/persist/datadir"
+	"hyperkv/persist/disk"
+)
+
+// A founder whose data directory was that of a single server is the heir of the first topology. No group has a tenure
+// while there is one:
+//
+//	recover in a scratch engine ─► Intake of all slots ─► the topology has no heir ─► set the files aside
+//
+// After a crash the topology says whether all of it is done again, or only the last step.
+
+// checkInheritance says why the data directory does not go with the first topology that the node adopts.
+func (d *Dataset) checkInheritance(t *topology.Topology) error {
+	switch self := t.Node(d.node.ID()); {
+	case d.files.brings && (self == nil || !self.Brings):
+		return topology.ErrBringsData
+	case !d.files.brings && t.Heir == d.node.ID():
+		return fmt.Errorf("%w, and it is gone from data_dir: put it back", t.Inheriting())
+	}
+	return nil
+}
+
+// inherit is for a node that brings data. It stops the node if it fails.
+func (d *Dataset) inherit() {
+	for d.node.Topology() == nil {
+		if !node.Pause(d.ctx, intakeRetry, nil) {
+			return
+		}
+	}
+	var heir string // of the newest topology: the one on disk may be from before clients were served
+	err := d.changeAtLast(func(t *topology.Topology) { heir = t.Heir })
+	if err == nil && heir != "" {
+		err = d.bringData()
+	}
+	if err == nil {
+		err = setAside(d.o.Config.DataDir)
+	}
+	switch {
+	case err == nil:
+		d.log.Info("the cluster has the data of the single server", "old_files", filepath.Join(d.o.Config.DataDir, datadir.BeforeCluster))
+	case d.ctx.Err() == nil:
+		host{d}.Fail(fmt.Errorf("the data of a single server in %s: %w", d.o.Config.DataDir, err))
+	}
+}
+
+// changeAtLast is Change until that is confirmed, or the node stops.
+func (d *Dataset) changeAtLast(change func(*topology.Topology)) error {
+	for d.Change(d.ctx, func(t *topology.Topology) error { change(t); return nil }) != nil && node.Pause(d.ctx, intakeRetry, nil) {
+	}
+	return d.ctx.Err()
+}
+
+func (d *Dataset) bringData() error {
+	d.log.Info("bringing the data of a single server into the cluster")
+	e, settings, err := d.newScratch()
+	if err != nil {
+		return err
+	}
+	defer e.Close()
+	if _, err := durable.New(e, durable.Options{Config: settings, Log: d.log}).Play(d.ctx); err != nil {
+		return fmt.Errorf("%w; \"hyperkv check\" says what is there", err)
+	}
+	in, err := d.beginIntake(d.ctx, AllSlots, true)
+	for err != nil && err != errInherited && node.Pause(d.ctx, intakeRetry, nil) {
+		in, err = d.beginIntake(d.ctx, AllSlots, true)
+	}
+	if err == errInherited {
+		return nil
+	}
+	if err == nil {
+		_, err = snapshot.Take(d.ctx, e, snapshot.Options{Native: true, Reuse: true}, &blockLoader{to: in})
+	}
+	if err == nil {
+		err = in.Loaded(d.ctx)
+	}
+	if err != nil {
+		return err
+	}
+	return d.changeAtLast(func(t *topology.Topology) {
+		if t.Heir != "" {
+			t.Heir = ""
+			t.EndIntake(d.node.ID())
+		}
+	})
+}
+
+// errInherited says that the last change which the node has asked for before a crash has come about after all.
+var errInherited = errors.New("the cluster has the data already")
+
+// newScratch makes an engine of a single server, in which nothing expires.
+func (d *Dataset) newScratch() (*engine.Engine, *config.Config, error) {
+	c, err := config.FromMap(map[string]string{"data_dir": d.o.Config.DataDir, "databases": strconv.Itoa(d.o.Config.Databases)})
+	if err != nil {
+		return nil, nil, err
+	}
+	e, err := engine.New(engine.Options{Config: c, Families: d.o.Families})
+	if err == nil {
+		e.Shards.ExpiryHeld.Add(1)
+	}
+	return e, c, err
+}
+
+// A blockLoader is an Intake as a snapshot.Sink. Safe for concurrent use.
+type blockLoader struct {
+	mu sync.Mutex
+	to *Intake
+}
+
+func (l *blockLoader) Write(_ int, b snapshot.Block) error {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.to.Load(l.to.d.ctx, &rdb.Body{Reader: rdb.NewBytesReader(b.Bytes), Function: l.to.AddLibrary})
+}
+
+// setAside moves the files of a single server to a folder that is a data directory by itself.
+func setAside(dir string) error {
+	aside := filepath.Join(dir, datadir.BeforeCluster)
+	if err := (disk.OS{}).MakeDir(aside); err != nil {
+		return err
+	}
+	for _, name := range []string{datadir.Snapshots, datadir.Journal} {
+		if err := os.Rename(filepath.Join(dir, name), filepath.Join(aside, name)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+	}
+	return errors.Join(disk.OS{}.SyncDir(aside), disk.OS{}.SyncDir(dir))
+}
