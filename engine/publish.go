@@ -557,7 +557,7 @@ func (s *Session) interject(p []byte, promises bool) {
 	s.promises = before || promises
 	switch {
 	case s.closed || s.closing:
-	case s.pipeline.empty(), s.hold == holdBlock:
+	case s.pipeline.empty(), s.hold == holdBlock, s.blocksElsewhere():
 		s.write(p)
 		s.promises = before
 	default:
