@@ -134,8 +134,13 @@ func playAll(t *testing.T, files []string, target Target) {
 				if err != nil {
 					t.Fatal(err)
 				}
+				variant := variantOf(target)
+				variant.skip(t, s)
 				for _, mismatch := range play(t, s, target) {
 					t.Error(mismatch)
+				}
+				if variant.After != nil {
+					variant.After(t)
 				}
 			})
 		}
@@ -416,11 +421,11 @@ func (p *player) collectMore() {
 	}
 }
 
-// differs says that the target is the judge, and that it answers something else than the
+// differs says that the target is the judge or a Variant, and that it answers something else than the
 // script says.
 func (p *player) differs() bool {
 	_, isJudge := judgeVersion(p.target)
-	return isJudge && p.b.differs != ""
+	return isJudge && p.b.differs != "" || variantOf(p.target).differs(p.b)
 }
 
 // receive notes the next thing that the client sees. It reports whether that was

@@ -1,6 +1,7 @@
 package testkit
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -40,11 +41,13 @@ import (
 //	~~expression        the whole line matches; also after an index: 1) ~~"\d+"
 //	...                 any number of lines
 //
-// Comments of two forms are marks, and hold for the block they stand in:
+// Comments of these forms are marks, and but for the last hold for the block they stand in:
 //
 //	# differs: REASON   Redis answers otherwise, on purpose; the judge runs the
 //	                    block, and nobody compares its answer. See Differences.
 //	# redis: >=7.4      an older judge does not know this; it skips the block.
+//	# differs (TRAIT): REASON   as differs, for a Variant with that trait.
+//	# skip (TRAIT): REASON      such a Variant does not play the script.
 //
 // The form stays close to cockroachdb/datadriven's, which could not be used: there
 // the first line of a block is a directive of bare words and key=value pairs, while
@@ -54,17 +57,19 @@ type script struct {
 	file   string
 	lines  []string // the whole file; -update rewrites parts of it
 	blocks []block
+	skips  map[Trait]string // the reasons
 }
 
 // A block is one act of a script and what it must show.
 type block struct {
-	line     int // number of its first line, from 1
-	steps    []step
-	want     []string
-	wantFrom int // index into script.lines of the first expected line
-	order    bool
-	differs  string
-	since    version // of Redis; zero means always
+	line        int // number of its first line, from 1
+	steps       []step
+	want        []string
+	wantFrom    int // index into script.lines of the first expected line
+	order       bool
+	differs     string
+	differsWith []Trait
+	since       version // of Redis; zero means always
 }
 
 // A step is one line that acts.
@@ -99,7 +104,7 @@ func readScript(file string) (*script, error) {
 }
 
 func parseScript(file, text string) (*script, error) {
-	s := &script{file: file, lines: strings.Split(strings.TrimSuffix(text, "\n"), "\n")}
+	s := &script{file: file, skips: map[Trait]string{}, lines: strings.Split(strings.TrimSuffix(text, "\n"), "\n")}
 	b, inWant := block{}, false
 	finish := func() error {
 		switch {
@@ -126,7 +131,7 @@ func parseScript(file, text string) (*script, error) {
 			}
 			inWant, b.wantFrom = true, i+1
 		case strings.HasPrefix(line, "#"):
-			if err := b.mark(line); err != nil {
+			if err := errors.Join(b.mark(line), s.markTrait(&b, line)); err != nil {
 				return nil, fmt.Errorf("%s:%d: %w", file, number, err)
 			}
 		default:
