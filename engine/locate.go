@@ -101,10 +101,10 @@ func (r *ScriptRun) beyondGroup(c *Command, args [][]byte) error {
 	case err != nil:
 		return errScriptCrossSlot
 	case at == noSlot || c.Is(PubSub):
-	case r.Session.visit.current == nil || !r.Session.visit.current.Serves(at):
-		return errScriptNonLocal
-	case r.slot != allSlots && r.slot != at:
+	case r.slot >= 0 && r.slot != at:
 		return errScriptCrossSlot
+	case r.slot == noSlot || r.Session.visit.current == nil || !r.Session.visit.current.Serves(at):
+		return errScriptNonLocal
 	}
 	return nil
 }

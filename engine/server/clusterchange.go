@@ -50,8 +50,11 @@ func clusterTransfer(r *request, t *topology.Topology) error {
 
 // CLUSTER FAILOVER [FORCE | TAKEOVER]
 func clusterFailover(r *request, t *topology.Topology) error {
-	if len(r.words) > 0 {
+	switch option := strings.ToUpper(strings.Join(r.words, " ")); {
+	case option == "FORCE" || option == "TAKEOVER":
 		return errors.New("only a majority elects leaders, and does so by itself: there is no FORCE or TAKEOVER")
+	case len(r.words) > 0:
+		return resp.ErrSyntax
 	}
 	return t.Pin(t.Node(r.engine.Cluster().Status().Self.ID), nil)
 }

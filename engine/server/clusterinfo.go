@@ -56,6 +56,19 @@ func (r *report) cluster() {
 	r.int("cluster_undecided_disconnections", int64(r.e.Totals.UndecidedClosed.Load()))
 }
 
+// offset is master_repl_offset. For a node that copies no other server it counts the entries that it has applied:
+// Lettuce reads from no replica whose offset is 0.
+func (r *report) offset(replication *engine.ReplicationState) (entries int64) {
+	if r.e.Cluster() == nil || replication.Replica {
+		return replication.Position
+	}
+	s := r.e.Cluster().Status()
+	for _, g := range s.Reports[s.Self.ID].Replicas {
+		entries += int64(g.Applied)
+	}
+	return entries
+}
+
 // groups is a line of INFO replication for each replica of a node.
 func (r *report) groups() {
 	if r.e.Cluster() == nil {

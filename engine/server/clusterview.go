@@ -12,8 +12,9 @@ import (
 	"hyperkv/resp"
 )
 
-// In Redis Cluster a node is a primary or a replica; here it leads some groups and follows others. Where a reply has
-// one role for a node, one that leads anything is a primary, and any other the replica of one that it follows.
+// In Redis Cluster a node is a primary or a replica; here it leads some groups and follows others. Clients keep one
+// role for each node, and miss its keys in SCAN if that is the wrong one. So a node that leads anything is shown as a
+// primary and never as a replica, and any other as the replica of one that it follows.
 
 // A view is the cluster as one client is shown it.
 type view struct {
@@ -69,7 +70,9 @@ func (v *view) slots(w *resp.Writer) error {
 	at, count := w.Deferred(), 0
 	for run, group := range v.runs {
 		all := v.shown[group]
-		nodes := slices.DeleteFunc(slices.Clone(all), func(n *topology.Node) bool { return n != all[0] && !v.Ready(n.ID, group) })
+		nodes := slices.DeleteFunc(slices.Clone(all), func(n *topology.Node) bool {
+			return n != all[0] && (!v.Ready(n.ID, group) || v.primaryOf(n.ID) == n.ID)
+		})
 		w.Array(2 + len(nodes))
 		w.Int(int64(run.First))
 		w.Int(int64(run.Last))
@@ -114,31 +117,39 @@ func replyPairs(w *resp.Writer, pairs ...any) {
 }
 
 // CLUSTER SHARDS
+//
+// What Redis calls a shard is a primary with all its slots, and its replicas.
 func (v *view) shards(w *resp.Writer) error {
-	w.Array(len(v.shown))
-	for group, nodes := range v.shown {
+	primaries := slices.DeleteFunc(slices.Clone(v.nodes), func(n topology.Node) bool { return v.primaryOf(n.ID) != n.ID })
+	w.Array(len(primaries))
+	for _, primary := range primaries {
+		led, replicas := v.slotsOf(primary.ID), v.replicasOf(primary.ID)
 		w.Map(2)
 		w.BulkString("slots")
-		w.Array(2 * len(v.Topology.SlotsOf(group)))
-		for _, r := range v.Topology.SlotsOf(group) {
+		w.Array(2 * len(led))
+		for _, r := range led {
 			w.Int(int64(r.First))
 			w.Int(int64(r.Last))
 		}
 		w.BulkString("nodes")
-		w.Array(len(nodes))
-		for _, n := range nodes {
-			v.shardsNode(w, group, n)
+		w.Array(1 + len(replicas))
+		v.shardsNode(w, &primary, "master")
+		for _, n := range replicas {
+			v.shardsNode(w, n, "replica")
 		}
 	}
 	return nil
 }
 
-func (v *view) shardsNode(w *resp.Writer, group int, n *topology.Node) {
-	role, health := "replica", "online"
-	if n == v.shown[group][0] {
-		role = "master"
-	} else if !v.Ready(n.ID, group) {
-		health = "loading"
+func (v *view) shardsNode(w *resp.Writer, n *topology.Node, role string) {
+	health, offset, primary := "online", 0, v.primaryOf(n.ID)
+	for group, nodes := range v.shown {
+		if nodes[0].ID != primary || !slices.Contains(nodes, v.Topology.Node(n.ID)) {
+			continue
+		}
+		if offset += int(v.Replica(n.ID, group).Applied); n.ID != primary && !v.Ready(n.ID, group) {
+			health = "loading"
+		}
 	}
 	if !v.reachable(n) {
 		health = "fail"
@@ -154,7 +165,7 @@ func (v *view) shardsNode(w *resp.Writer, group int, n *topology.Node) {
 	if pairs = append(pairs, "ip", n.Host, "endpoint", host); n.Hostname != "" {
 		pairs = append(pairs, "hostname", n.Hostname)
 	}
-	replyPairs(w, append(pairs, "role", role, "replication-offset", int(v.Replica(n.ID, group).Applied), "health", health)...)
+	replyPairs(w, append(pairs, "role", role, "replication-offset", offset, "health", health)...)
 }
 
 func (v *view) reachable(n *topology.Node) bool {
@@ -175,6 +186,30 @@ func (v *view) primaryOf(id string) string {
 		}
 	}
 	return primary
+}
+
+// replicasOf are the other nodes whose primaryOf a node is.
+func (v *view) replicasOf(id string) (replicas []*topology.Node) {
+	for i, n := range v.nodes {
+		if n.ID != id && v.primaryOf(n.ID) == id {
+			replicas = append(replicas, &v.nodes[i])
+		}
+	}
+	return replicas
+}
+
+// slotsOf are those of which a node is shown as the primary.
+func (v *view) slotsOf(id string) (led []slot.Range) {
+	for run, group := range v.runs {
+		switch last := len(led) - 1; {
+		case v.shown[group][0].ID != id:
+		case last >= 0 && led[last].Last+1 == run.First:
+			led[last].Last = run.Last
+		default:
+			led = append(led, run)
+		}
+	}
+	return led
 }
 
 // CLUSTER NODES
@@ -203,17 +238,7 @@ func (v *view) describe(n *topology.Node) string {
 	_, port := v.session.Endpoint(n)
 	line := fmt.Sprintf("%s %s:%d@%d%s %s %s 0 %d %d %s",
 		topology.Hex(n.ID), n.Host, port, n.ClusterPort, hostname, flags, primary, v.Reports[n.ID].HeardMillis, v.epoch(), link)
-	var led []slot.Range
-	for run, group := range v.runs {
-		switch last := len(led) - 1; {
-		case v.shown[group][0].ID != n.ID:
-		case last >= 0 && led[last].Last+1 == run.First:
-			led[last].Last = run.Last
-		default:
-			led = append(led, run)
-		}
-	}
-	for _, r := range led {
+	for _, r := range v.slotsOf(n.ID) {
 		line += " " + r.String()
 	}
 	return line
@@ -241,10 +266,8 @@ func clusterReplicas(c *engine.Context) error {
 		return resp.Error("ERR The specified node is not a master")
 	}
 	var lines []string
-	for i, n := range v.nodes {
-		if n.ID != primary.ID && v.primaryOf(n.ID) == primary.ID {
-			lines = append(lines, v.describe(&v.nodes[i]))
-		}
+	for _, n := range v.replicasOf(primary.ID) {
+		lines = append(lines, v.describe(n))
 	}
 	return c.Reply.BulkStrings(lines...)
 }

@@ -329,6 +329,9 @@ func serveReplica(s *engine.Session, w engine.ReplicaWishes) error {
 
 // FAILOVER [TO host port [FORCE]] [ABORT] [TIMEOUT milliseconds]
 func failover(c *engine.Context) error {
+	if c.Engine.Cluster() != nil {
+		return resp.Error("ERR FAILOVER not allowed in cluster mode. Use CLUSTER FAILOVER command instead.")
+	}
 	r := c.Engine.Replication()
 	if r == nil {
 		return unavailable("replication is")
@@ -406,7 +409,7 @@ func (r *report) replication() {
 		old = noReplication
 	}
 	r.text("master_replid2", old)
-	r.int("master_repl_offset", s.Position)
+	r.int("master_repl_offset", r.offset(&s))
 	second := int64(-1)
 	if s.OldPosition >= 0 {
 		second = s.OldPosition + 1
