@@ -15,7 +15,8 @@ import (
 )
 
 // These tests bring about what has broken RedisRaft under Jepsen, or users of hashicorp/raft. They bear the numbers
-// of those projects' issues. Clients work all the while, and finish judges what they have seen.
+// of those projects' issues, and follow their patterns, not their steps.
+// Clients work all the while, and finish judges what they have seen.
 
 // startLed starts a run of three nodes, of which the first leads all groups.
 func startLed(t *testing.T, flags ...string) (r *run, leader, second, third *node) {
@@ -64,7 +65,8 @@ func TestRedisRaft18NoEmptyReadAfterRestart(t *testing.T) {
 	r.finish()
 }
 
-// A leader that was deposed while it stood still answered from what it had.
+// A leader that was deposed while it stood still answered from what it had. As a rule Raft steps down before the reads
+// are seen, so the lease itself is tested in cluster/group.
 func TestRedisRaftNoStaleReadAfterPause(t *testing.T) {
 	r, leader, _, _ := startLed(t)
 	leader.server.signal(syscall.SIGSTOP)
@@ -135,9 +137,9 @@ func TestRedisRaft43CrashWhileSnapshotsArrive(t *testing.T) {
 	follower.kill()
 	r.await("a snapshot to arrive", func() bool {
 		for _, tag := range tags {
-			_, _ = leader.ask("APPEND", tag+"ballast", strings.Repeat("x", 16<<10)) // only to hasten it
-			r.awaitWrites()
+			_, _ = leader.ask("SET", tag+"ballast", strings.Repeat("x", 1200<<10)) // more than it keeps of its log
 		}
+		r.awaitWrites()
 		follower.start()
 		r.await("the node to catch up", func() bool {
 			s := follower.status()

@@ -95,10 +95,10 @@ func (r *run) act(c *client) {
 }
 
 // writeBallast makes the log long and leaves the state small: snapshots fall due, segments are dropped, and some
-// batches are cut into pieces.
+// batches are cut into pieces. What is left expires, by clocks that jump, and the nodes compare that among themselves.
 func writeBallast(c *client) {
 	key := pick(c.rand, tags[:]...) + "ballast"
-	c.exec([]string{"SET", key, strings.Repeat("x", pick(c.rand, 8, 8, 8, 30, 30, 300)<<10)}, []string{"DEL", key})
+	c.exec([]string{"SET", key, strings.Repeat("x", pick(c.rand, 8, 8, 8, 30, 30, 300)<<10)}, []string{"SET", key, "x", "PX", "1000"})
 }
 
 // awaitWrites waits until a write that is sent from now on has been acknowledged for each tag.
