@@ -34,6 +34,7 @@ const (
 // NewCluster writes to the cluster of a server. Close it when done.
 func NewCluster(ctx context.Context, s *Survey, o ServerOptions) (*Cluster, error) {
 	t := &Cluster{routes: routes{ctx: ctx, first: s.address, servers: map[string]*Server{}}, replace: o.Replace, names: map[string]bool{}}
+	t.direct = t.reachesAll(s)
 	if t.adopt(s); !o.Flush {
 		return t, nil
 	}

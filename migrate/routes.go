@@ -13,15 +13,15 @@ import (
 	"hyperkv/resp"
 )
 
-// routes are the connections to a cluster. All keys go to one node until that answers MOVED: the addresses that
-// nodes announce may be out of reach from here. They belong to one goroutine.
+// routes are the connections to a cluster. Where the addresses that nodes announce are out of reach, as behind a
+// forwarded port, all keys go to one node unless that answers MOVED. They belong to one goroutine.
 type routes struct {
-	ctx        context.Context
-	first      Address
-	survey     *Survey  // the last
-	hosts      []string // by slot; "" for the node of the survey
-	redirected bool
-	servers    map[string]*Server // by host
+	ctx     context.Context
+	first   Address
+	survey  *Survey            // the last
+	hosts   []string           // by slot; "" for the node of the survey
+	direct  bool               // keys go to their leaders
+	servers map[string]*Server // by host
 }
 
 // retryPause is the time between two attempts.
@@ -48,11 +48,24 @@ func passing(err error) bool {
 	return errors.As(err, new(lostError))
 }
 
+// probePatience is how long a node may be silent and count as in reach.
+const probePatience = 2 * time.Second
+
+// reachesAll says that all primaries of a cluster answer at their addresses.
+func (r *routes) reachesAll(s *Survey) bool {
+	return !slices.ContainsFunc(s.primaries(), func(m member) bool {
+		a := r.first.at(m.host)
+		a.Patience = probePatience
+		other, err := Look(r.ctx, a)
+		return err != nil || !other.Same(s)
+	})
+}
+
 func (r *routes) adopt(s *Survey) {
 	r.survey, r.hosts = s, make([]string, slot.Count)
 	for _, m := range s.members {
 		for _, slots := range m.slots {
-			for at := slots.First; at <= slots.Last && (r.redirected || !s.own); at++ {
+			for at := slots.First; at <= slots.Last && r.direct; at++ {
 				r.hosts[at] = m.host
 			}
 		}
@@ -87,7 +100,7 @@ func (r *routes) insist(attempt func() error) error {
 			}
 		}
 		r.Close()
-		r.redirected = r.redirected || replyCode(err) == "MOVED"
+		r.direct = r.direct || replyCode(err) == "MOVED"
 		time.Sleep(retryPause)
 	}
 }
