@@ -91,8 +91,11 @@ func (r *routes) server(host string) (*Server, error) {
 func (r *routes) insist(attempt func() error) error {
 	for end := time.Now().Add(cmp.Or(max(r.first.Patience, 0), patienceDefault)); ; r.lookAgain() {
 		err := attempt()
-		if err == nil || !passing(err) || time.Now().After(end) || r.ctx.Err() != nil {
+		if err == nil || !passing(err) || r.ctx.Err() != nil {
 			return err
+		}
+		if time.Now().After(end) {
+			return fmt.Errorf("the cluster of %s takes nothing more: %w", r.first.Host, err)
 		}
 		for _, s := range r.servers {
 			if s.piecemeal { // a piece that is still on its way would be there twice

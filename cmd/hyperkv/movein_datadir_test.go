@@ -3,6 +3,7 @@ package main
 import (
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -11,11 +12,11 @@ import (
 )
 
 // leaveSingleData leaves a snapshot and a log in a directory, and says what they hold.
-func leaveSingleData(t *testing.T, dir, keys string) string {
+func leaveSingleData(t *testing.T, dir string, keys int) string {
 	s := startDurable(t, dir, "everysec", 2, "--enable-debug-command", "yes")
 	defer kill(t, s)
 	c := testkit.Connect(t, s)
-	doLines(t, c, "DEBUG POPULATE "+keys, "SAVE")
+	doLines(t, c, "DEBUG POPULATE "+strconv.Itoa(keysToMove(keys)), "SAVE")
 	varied(t, c)
 	testkit.Must(t, c, "FUNCTION", "LOAD", movedLibrary)
 	return keysAndLibraries(t, c)
@@ -23,8 +24,8 @@ func leaveSingleData(t *testing.T, dir, keys string) string {
 
 func TestMoveInWithDataDirectory(t *testing.T) {
 	c := testkit.NewCluster(t, 3)
-	want := leaveSingleData(t, c.Dir(2), "50000")
-	leaveSingleData(t, c.Dir(1), "1")
+	want := leaveSingleData(t, c.Dir(2), 50000)
+	leaveSingleData(t, c.Dir(1), 1)
 	for i := range 3 {
 		c.Start(t, i)
 	}
@@ -47,7 +48,7 @@ func TestMoveInWithDataDirectory(t *testing.T) {
 	a := c.Dial(t, 0)
 	eventually(t, "keys arrive", func() bool { return strings.Contains(ask(t, a, "INFO", "commandstats"), "cmdstat_restore") })
 	c.Kill(t, 2)
-	if got := ask(t, a, "GET", "key:49999"); !strings.Contains(got, "CLUSTERDOWN") && got != `"value:49999"` {
+	if got := ask(t, a, "GET", "key:99"); !strings.Contains(got, "CLUSTERDOWN") && got != `"value:99"` {
 		t.Errorf("a client is told %s", got)
 	}
 	c.Start(t, 2)

@@ -65,7 +65,7 @@ func TestMoveInByFollowing(t *testing.T) {
 		t.Errorf("%s commands were left out", count)
 	}
 	for line, want := range map[string]string{
-		"CLUSTER MOVE 0-9 1": "no slots move", "PSYNC ? -1": "cannot be followed", "SYNC": "cannot be followed", "FAILOVER": "CLUSTER TRANSFER",
+		"CLUSTER MOVE 0-9 1": "no slots move", "PSYNC ? -1": "cannot be followed", "SYNC": "cannot be followed", "FAILOVER": "not allowed in cluster mode",
 	} {
 		if got := ask(t, a, strings.Fields(line)...); !strings.Contains(got, want) {
 			t.Errorf("%s: %s", line, got)

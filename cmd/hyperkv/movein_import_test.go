@@ -3,6 +3,7 @@ package main
 import (
 	"os/exec"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -29,7 +30,7 @@ func TestMoveInByImport(t *testing.T) {
 	holdsSame(t, c.Nodes[1], redis)
 
 	// The node that was named dies in the middle.
-	doLines(t, r, "DEBUG POPULATE 50000")
+	doLines(t, r, "DEBUG POPULATE "+strconv.Itoa(keysToMove(50000)))
 	first := c.Dial(t, 0)
 	doLines(t, first, "CONFIG RESETSTAT")
 	var out strings.Builder

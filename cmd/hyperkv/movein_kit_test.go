@@ -11,11 +11,20 @@ import (
 	"testing"
 	"time"
 
+	"hyperkv/internal/invariant"
 	"hyperkv/internal/slot"
 	"hyperkv/internal/testkit"
 )
 
 const movedLibrary = "#!lua name=moved\nredis.register_function('moved', function() return 7 end)"
+
+// keysToMove is fewer where the server walks through all its keys after each command.
+func keysToMove(count int) int {
+	if invariant.Enabled {
+		return 100
+	}
+	return count
+}
 
 // oldRedis starts one that sends snapshots at once.
 func oldRedis(t *testing.T, flags ...string) *testkit.Server {
@@ -23,7 +32,7 @@ func oldRedis(t *testing.T, flags ...string) *testkit.Server {
 }
 
 // oldRedisCluster starts two primaries, whose slots do not end where those of a shard do. Each has a library and
-// its share of 2000 keys. The first has the key b, and the second a.
+// its share of the keys. The first has the key b, and the second a.
 func oldRedisCluster(t *testing.T) (primaries []*testkit.Server, conns []*testkit.Conn) {
 	const border = 6000
 	for _, slots := range [][2]int{{0, border - 1}, {border, slot.Count - 1}} {
@@ -38,7 +47,7 @@ func oldRedisCluster(t *testing.T) (primaries []*testkit.Server, conns []*testki
 		eventually(t, "the Redis Cluster is up", func() bool { return strings.Contains(ask(t, c, "CLUSTER", "INFO"), "cluster_state:ok") })
 		testkit.Must(t, c, "FUNCTION", "LOAD", movedLibrary)
 	}
-	for i := range 2000 {
+	for i := range keysToMove(2000) {
 		key := strconv.Itoa(i)
 		testkit.Must(t, conns[min(slot.Of([]byte(key))/border, 1)], "SET", key, key)
 	}
