@@ -18,7 +18,7 @@ import (
 
 const movedLibrary = "#!lua name=moved\nredis.register_function('moved', function() return 7 end)"
 
-// keysToMove is fewer where the server walks through all its keys after each command.
+// keysToMove is fewer where the servers check their invariants, and are much slower.
 func keysToMove(count int) int {
 	if invariant.Enabled {
 		return 100
