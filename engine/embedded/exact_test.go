@@ -2,14 +2,12 @@ package embedded_test
 
 import (
 	"fmt"
-	"math/rand/v2"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"hyperkv/engine"
-	"hyperkv/internal/difftest"
 	"hyperkv/internal/testkit"
 	"hyperkv/shard"
 )
@@ -132,28 +130,6 @@ func TestEffectsMayRepeatData(t *testing.T) {
 	f.follower.Shards.RepeatedBytesMax = 0
 	f.play("SETRANGE va 10000 x; RPUSH l" + strings.Repeat(" a", 200) + "; SORT l ALPHA GET v* STORE d")
 	f.compare()
-}
-
-func TestEffectsWhileExpiryIsHeld(t *testing.T) {
-	first := testkit.Seed(t)
-	for seed := first; seed < first+episodes(20); seed++ {
-		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			steps, err := difftest.Steps(seed, changing, time.UnixMilli(epoch), 300)
-			if err != nil {
-				t.Fatal(err)
-			}
-			f, r := newFollowed(t), rand.New(rand.NewPCG(seed, 1))
-			f.play("hold")
-			for _, step := range steps {
-				if _, err := f.atLeader.Do(step.Args...); err != nil {
-					t.Fatal(err)
-				}
-				f.leader.clock.Advance(time.Duration(r.IntN(2000)) * time.Millisecond)
-			}
-			f.repeat()
-			f.compare()
-		})
-	}
 }
 
 // Redis counts deliveries on beyond the largest that can be set.

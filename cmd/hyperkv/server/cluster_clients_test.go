@@ -125,6 +125,7 @@ func testRoles(t *testing.T, c *testkit.Cluster) {
 			slots += r.End - r.Start + 1
 		}
 	}
+	//lint:ignore SA1019 It is what most clients ask.
 	for _, r := range client.ClusterSlots(t.Context()).Val() {
 		if slots += int64(r.End - r.Start + 1); len(r.Nodes) != 1 || !seen[r.Nodes[0].ID] {
 			t.Errorf("a primary is also a replica: %+v", r)
