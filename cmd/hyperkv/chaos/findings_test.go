@@ -80,6 +80,20 @@ func TestRedisRaftNoStaleReadAfterPause(t *testing.T) {
 	r.finish()
 }
 
+// Writes that were handed on went round in circles, and writes that were refused at a change of leaders were read later.
+func TestRedisRaftNoLoopsNoAbortedReads(t *testing.T) {
+	r, leader, second, third := startLed(t)
+	plain, redirected := r.newClient(), r.newClient()
+	redirected.greeting, redirected.leaders = []string{"CLUSTER", "SLOTS"}, map[int]string{}
+	for _, c := range []*client{plain, redirected} {
+		r.employ(c, time.Millisecond, func(c *client) { r.histories.pipeline(c, pipelineMax, false) })
+	}
+	for _, n := range []*node{second, third, leader} {
+		r.leadAll(n)
+	}
+	r.finish()
+}
+
 // Split brain: a leader that is cut off must not make itself a majority by removing others.
 func TestRedisRaft17IsolatedLeaderRemovesNobody(t *testing.T) {
 	needPartitions(t)
