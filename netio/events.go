@@ -48,7 +48,9 @@ func (*events) OnTraffic(gc gnet.Conn) gnet.Action {
 	if len(l.ending) > 0 || len(l.due) > 0 {
 		l.settle()
 	}
-	if l.server.crowded.Load() {
+	l.dozer.reads++
+	l.dozeLater()
+	if l.cooperative || l.server.crowded.Load() {
 		if l.reads++; l.reads%readsPerTurn == 0 {
 			runtime.Gosched()
 		}
@@ -56,7 +58,7 @@ func (*events) OnTraffic(gc gnet.Conn) gnet.Action {
 	return gnet.None
 }
 
-// readsPerTurn is how many connections a loop of a crowded server reads from
+// readsPerTurn is how many connections a loop of a crowded or cooperative server reads from
 // before it gives way to the others.
 const readsPerTurn = 8
 

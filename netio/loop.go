@@ -23,9 +23,11 @@ type loop struct {
 	// conns are the open connections. Invariant: conns[i].slot == i.
 	conns []*Conn
 
-	outbox outbox
-	sealed []byte // records that are about to leave
-	text   []byte // what records have said; made for the first connection that has some
+	outbox      outbox
+	dozer       dozer
+	cooperative bool   // immutable
+	sealed      []byte // records that are about to leave
+	text        []byte // what records have said; made for the first connection that has some
 	gathering
 	reads uint64 // so far; counted while the server is crowded
 
@@ -70,6 +72,7 @@ func (l *loop) post(r gnet.Runnable) error {
 	if l.stopped.Load() {
 		return errStopped
 	}
+	defer l.dozer.rouse()
 	return l.el.Execute(context.Background(), r)
 }
 
@@ -77,6 +80,7 @@ func (l *loop) post(r gnet.Runnable) error {
 func (l *loop) stop() {
 	l.stopped.Store(true)
 	l.slowTimer.Stop()
+	l.dozer.keepAwake()
 	for l.posting.Load() != 0 {
 		time.Sleep(100 * time.Microsecond)
 	}
@@ -109,6 +113,8 @@ func (r *wakeRun) Run(context.Context) error {
 	l.backend.Woken()
 	l.busy = false
 	l.settle()
+	l.dozer.wakes++
+	l.dozeLater()
 	return nil
 }
 
@@ -120,6 +126,7 @@ func (r *tickRun) Run(context.Context) error {
 	l.busy = false
 	l.settle()
 	l.turn()
+	l.reviewDozing()
 	clear(l.closed)
 	l.closed = l.closed[:0]
 	if cap(l.closed) > 1024 {

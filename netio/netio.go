@@ -76,6 +76,8 @@ type Session interface {
 // Options say where and how to serve. The zero value of a field means its default.
 type Options struct {
 	Loops int // event loops; at least 1
+	// Cooperative says that most replies wait for other goroutines, to which an idle loop is to leave its processor at once.
+	Cooperative bool
 
 	Hosts []string // addresses for TCP; "*" is every IPv4 address, "::*" every IPv6 address, "-" before one tolerates its absence
 	Port  int      // TCP port; 0 turns TCP off, below 0 lets the system choose

@@ -101,6 +101,7 @@ func Serve(ctx context.Context, backend Backend, o Options) (*Server, error) {
 	s.loopsWithWork, s.calm = len(s.loops), gatherCalm
 	s.used.Store(int32(len(s.loops)))
 	for _, l := range s.loops {
+		l.cooperative = o.Cooperative
 		l.backend = backend.NewLoop(l.index, l.wake)
 	}
 	s.ticking.Add(1)
@@ -318,6 +319,7 @@ func (s *Server) shutdown(ctx context.Context) error {
 	s.ticking.Wait()
 	for _, l := range s.loops {
 		l.stop()
+		defer l.dozer.close()
 	}
 	return s.client.Stop()
 }

@@ -13,6 +13,7 @@ import (
 // and then whoever waits for the result.
 type transit struct {
 	c       *Conn
+	to      *loop
 	unread  []byte // what a client has sent and its session, which moves, has not seen
 	arrived bool   // written by the loop before there is a result, read after that
 	result  <-chan gnet.RegisteredResult
@@ -20,13 +21,18 @@ type transit struct {
 
 // begin sends the connection on its way. After an error it does not go, and nc is the caller's.
 func (t *transit) begin(nc net.Conn) (err error) {
-	t.result, err = t.c.loop.el.Enroll(gnet.NewContext(context.Background(), t), nc)
+	t.to = t.c.loop
+	t.to.dozer.keepAwake()
+	if t.result, err = t.to.el.Enroll(gnet.NewContext(context.Background(), t), nc); err != nil {
+		t.to.dozer.vigils.Add(-1)
+	}
 	return err
 }
 
 // wait returns when the connection has arrived, or says why it does not.
 func (t *transit) wait() error {
 	r := <-t.result
+	t.to.dozer.vigils.Add(-1)
 	if r.Err == nil && !t.arrived {
 		return errors.New("the event loop could not watch the socket")
 	}

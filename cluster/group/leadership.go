@@ -8,8 +8,8 @@ import (
 const (
 	// batchBytes is from which size on a batch takes no more commands, and how long a piece is at most.
 	batchBytes = 256 << 10
-	// flyingMax is how many pieces may be proposed and not yet committed. What is recorded meanwhile joins
-	// one batch.
+	// flyingMax is how many pieces may be proposed and not yet committed. A batch that still takes commands waits
+	// until none is: entries cost much more than their bytes.
 	flyingMax = 2
 )
 
@@ -73,7 +73,7 @@ func (l *Leadership) closeBatch() uint64 {
 func (l *Leadership) nextRecord() (record []byte, more bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if len(l.queue) == 0 || l.flying == flyingMax {
+	if len(l.queue) == 0 || l.flying == flyingMax || l.flying > 0 && l.open && len(l.queue) == 1 && len(l.queue[0].effects) < batchBytes {
 		return nil, len(l.queue) > 0
 	}
 	b := &l.queue[0]

@@ -28,7 +28,7 @@ type hello struct {
 }
 
 const (
-	helloEvery = 500 * time.Millisecond
+	helloEvery = time.Second
 	// helloGap is the least time between two to one node, and helloTimeouts how many election timeouts one may take.
 	helloGap      = 5 * time.Millisecond
 	helloTimeouts = 4

@@ -65,7 +65,7 @@ func (n *Node) discover() {
 			return
 		}
 	}
-	for complaint := ""; Pause(n.ctx, rediscoverEvery, nil); n.forgetStrangers() {
+	for complaint := ""; Tick(n.ctx, rediscoverEvery, nil); n.forgetStrangers() {
 		if err := n.seekMembers(); err != nil && n.ctx.Err() == nil && err.Error() != complaint {
 			complaint = err.Error()
 			n.log.Warn("a member of the cluster is missing", "err", err)

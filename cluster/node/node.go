@@ -143,3 +143,8 @@ func Pause(ctx context.Context, d time.Duration, bell <-chan struct{}) bool {
 	}
 	return ctx.Err() == nil
 }
+
+// Tick is Pause until the time of day is a multiple of a period: so an idle node is woken once for all its chores.
+func Tick(ctx context.Context, every time.Duration, bell <-chan struct{}) bool {
+	return Pause(ctx, every-time.Duration(time.Now().UnixNano())%every, bell)
+}

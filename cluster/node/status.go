@@ -69,20 +69,27 @@ func (n *Node) report() topology.Report {
 			continue
 		}
 		s := r.Status()
-		told := topology.Replica{Group: number, Term: s.Term, Committed: s.Committed, Applied: s.Applied, LeadingMillis: n.replicas[number].leadingSince.Load()}
-		switch {
-		case r.Err() != nil:
-			told.Unready = "failed"
-		case s.Barred:
-			told.Unready = "barred"
-		case s.Loading:
-			told.Unready = "loading"
-		case !s.Voter:
-			told.Unready = "learning"
-		}
-		report.Replicas = append(report.Replicas, told)
+		report.Replicas = append(report.Replicas, topology.Replica{
+			Group: number, Term: s.Term, Committed: s.Committed, Applied: s.Applied,
+			LeadingMillis: n.replicas[number].leadingSince.Load(), Unready: unready(r, s),
+		})
 	}
 	return report
+}
+
+// unready is topology.Replica.Unready.
+func unready(r *group.Replica, s group.Status) string {
+	switch {
+	case r.Err() != nil:
+		return "failed"
+	case s.Barred:
+		return "barred"
+	case s.Loading:
+		return "loading"
+	case !s.Voter:
+		return "learning"
+	}
+	return ""
 }
 
 // Status is the cluster as the node sees it.

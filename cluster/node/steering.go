@@ -13,22 +13,24 @@ import (
 )
 
 // steerEvery is how often a node compares what is with what should be.
-const steerEvery = 250 * time.Millisecond
+const steerEvery = 200 * time.Millisecond
 
 // steer adopts topologies, and has the groups that the node leads follow them.
 func (n *Node) steer() {
-	for Pause(n.ctx, steerEvery, n.wake) {
+	for wasCalm := true; Tick(n.ctx, steerEvery, n.wake); {
 		if err := n.adoptOffered(); err != nil {
 			n.host.Fail(err)
 			return
 		}
-		t, now := n.Topology(), time.Now()
+		t, now, calm := n.Topology(), time.Now(), true
 		for number := 0; t != nil && number < len(t.Groups); number++ {
 			r := &n.replicas[number]
 			if n.leaderOf(number) != "" {
 				r.leaderSeen.Store(&now)
 			}
-			if running := r.running.Load(); r.leadingSince.Load() != 0 && !inPlace(running, &t.Groups[number]) && !r.changing.Swap(true) {
+			running := r.running.Load()
+			calm = calm && r.leaderSeen.Load() == &now && (running == nil || unready(running, running.Status()) == "")
+			if r.leadingSince.Load() != 0 && !inPlace(running, &t.Groups[number]) && !r.changing.Swap(true) {
 				n.running.Go(func() {
 					defer r.changing.Store(false)
 					if err := n.changeMembers(running, number); err != nil {
@@ -37,6 +39,10 @@ func (n *Node) steer() {
 				})
 			}
 		}
+		if !calm || !wasCalm { // a node may be gone, or a replica about to be ready
+			n.tellAll()
+		}
+		wasCalm = calm
 	}
 }
 
@@ -87,7 +93,7 @@ func (n *Node) changeMembers(r *group.Replica, number int) error {
 
 // govern keeps the node's card in the topology. While the node leads the meta group, it places replicas and leads.
 func (n *Node) govern() {
-	for Pause(n.ctx, steerEvery, nil) {
+	for Tick(n.ctx, steerEvery, nil) {
 		t := n.Topology()
 		if t == nil {
 			continue

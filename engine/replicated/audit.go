@@ -34,7 +34,7 @@ type walk struct {
 
 func (d *Dataset) audit() {
 	walks := make([]walk, d.shards)
-	for node.Pause(d.ctx, auditEvery, nil) {
+	for node.Tick(d.ctx, auditEvery, nil) {
 		if d.topology.Load() == nil {
 			continue
 		}

@@ -40,7 +40,7 @@ var errSuperseded = errors.New("another attempt has begun")
 
 // moveSlots carries out the moves whose source this node leads.
 func (d *Dataset) moveSlots() {
-	for node.Pause(d.ctx, moveEvery, nil) {
+	for node.Tick(d.ctx, moveEvery, nil) {
 		t := d.node.Topology()
 		if t == nil || t.Move == nil {
 			continue

@@ -102,7 +102,7 @@ func (d *Dataset) giveUpIntake() {
 
 // tendIntake also ends one that the node had before it was started.
 func (d *Dataset) tendIntake() {
-	for node.Pause(d.ctx, time.Second, nil) {
+	for node.Tick(d.ctx, time.Second, nil) {
 		d.giveUpIntake()
 	}
 }

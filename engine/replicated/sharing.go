@@ -83,7 +83,7 @@ func (s *sharing) Outcome(t engine.Ticket) (decided, kept bool) {
 }
 
 func (s *sharing) run() {
-	for node.Pause(s.ctx, sharingRetry, s.wake) {
+	for node.Tick(s.ctx, sharingRetry, s.wake) {
 		asked := s.asked.Load()
 		if asked == s.kept.Load() {
 			continue

@@ -154,6 +154,7 @@ func (s *Store) change(f func()) error {
 	}
 	f()
 	s.mu.Unlock()
+	runtime.Gosched() // other groups may be about to write
 	return s.fail(s.wal.Write())
 }
 
