@@ -63,7 +63,7 @@ func (s *Session) enter(group, at int, flags Flags) *Tenure {
 
 func (v *visit) mayUse(t *Tenure, at int, flags Flags) bool {
 	return t != nil && t.Serves(at) &&
-		(t.Lead != nil || onlyReads(flags) && (v.Followers || v.Level == ReadStale) && t.Fresh(v.Staleness))
+		(t.Lead != nil || onlyReads(flags) && !v.proxied.on && (v.Followers || v.Level == ReadStale) && t.Fresh(v.Staleness))
 }
 
 func onlyReads(f Flags) bool { return f&(Read|Write|MayReplicate) == Read }
@@ -152,13 +152,13 @@ func (s *Session) admitAt(c *Command, args [][]byte, at int) ([][]byte, admissio
 	for settled := false; ; settled = true {
 		seen, group := e.cluster.changes.Load(), s.groupOf(at)
 		t := s.enter(group, at, flags)
-		if usesWatch && v.watch.tenure != nil && v.watch.tenure.ended() {
+		usable := t != nil || v.mayUse(e.Tenure(group), at, flags) && !v.barred.has(group)
+		if watched := v.watch.tenure; usesWatch && watched != nil && (!usable || watched.ended()) {
 			return args, s.failWatch(c)
 		}
 		if t != nil {
 			return args, s.runIn(t, c, at)
 		}
-		usable := v.mayUse(e.Tenure(group), at, flags) && !v.barred.has(group)
 		// What was done under a lead that is over is to be decided before the next leader hears of more.
 		last := v.tenures[group]
 		behind := v.entered.has(group) || last != nil && last.Lead != nil && v.held.any() || v.handover != nil && v.handover.started
@@ -216,6 +216,8 @@ func (s *Session) findLeader(c *Command, args [][]byte, at int, seen uint64) adm
 		return s.turnAway(c, resp.Error("TRYAGAIN The shard is being loaded, or its slots are being moved"))
 	case at >= 0 && (s.followsMoved() || c.aborts && !s.multi.portable()):
 		return s.turnAway(c, s.moved(at, leader))
+	case c.Scope == ScopeKeys && s.tracking.Load() != nil: // a script that names no keys
+		return s.turnAway(c, s.moved(0, leader))
 	}
 	return s.handOn(c, args, at)
 }

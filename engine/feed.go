@@ -162,7 +162,7 @@ func (s *Session) process(data []byte) (used int) {
 						b.args = b.args[:mark]
 						break
 					}
-					behind, ran := s.takeScripts(args[mark:], data[used+n:])
+					behind, ran := s.takeScripts(data[used+n:])
 					if !ran {
 						break
 					}

@@ -241,7 +241,8 @@ func (s *Session) run(c *Command, args [][]byte) bool {
 		return c.Start(s, c, args)
 	case c.Script != nil:
 		if !s.given {
-			l.scripts = c // process goes on with it, and with those behind it
+			l.scripts = c
+			s.setAside(args) // process goes on with it, and with those behind it
 			return false
 		}
 		if !s.fence() {

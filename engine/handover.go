@@ -74,10 +74,11 @@ type handover struct {
 
 const errNotPortable resp.Error = "ERR The transaction changes the connection or the server, and another node leads its keys: send it there"
 
-// portable says that the commands do the same on another connection. Those do that a script may call.
+// portable says that the commands do the same on another connection. Nearly all do that a script may call.
 func (m *multi) portable() bool {
 	return !slices.ContainsFunc(m.commands, func(q queued) bool {
-		return q.command.Is(NoScript) && q.command.Script == nil && q.command.fullName != "unwatch"
+		c := q.command
+		return c.Is(NoScript) && c.Script == nil && c.fullName != "unwatch" || c.fullName == "readonly" || c.fullName == "readwrite"
 	})
 }
 
@@ -101,9 +102,10 @@ func (s *Session) handOn(c *Command, args [][]byte, at int) admission {
 		return deferred
 	}
 	if v.handover == nil {
-		v.handover = &handover{pending: pending{session: s, handedOn: true}, job: Job{Caller: s.caller()}, blocks: c.Is(Blocking)}
+		v.handover = &handover{pending: pending{session: s, handedOn: true}, job: Job{Caller: s.caller()}}
 	}
 	h := v.handover
+	h.blocks = c.Is(Blocking) && (c.Waits == nil || c.Waits(args))
 	if c.aborts || c.watches {
 		h.job.Pin, v.watch.pin = v.watch.pin, nil
 	}

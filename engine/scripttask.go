@@ -50,14 +50,13 @@ const (
 	seriesShare = loopShare / 4
 )
 
-// takeScripts sees off the script that dispatch has left, and those behind it, at the beginning of
+// takeScripts sees off the script that dispatch has set aside, and those behind it, at the beginning of
 // data, that run with it. It returns how much of data they took. ran is false if the session has to
 // wait first.
-func (s *Session) takeScripts(args [][]byte, data []byte) (used int, ran bool) {
+func (s *Session) takeScripts(data []byte) (used int, ran bool) {
 	l := s.loop
-	c := l.scripts
+	c, args := l.scripts, l.current
 	l.scripts = nil
-	args = s.setAside(args)
 	if !s.fence() {
 		return 0, false
 	}

@@ -53,7 +53,15 @@ func (x *spreading) run(w *resp.Writer) error {
 	if err != nil {
 		return err
 	}
-	return w.Raw(merge(x.command.Merge, parts))
+	reply := merge(x.command.Merge, parts)
+	if x.command.Is(Write) && slices.ContainsFunc(parts, func(p part) bool { return p.reply[0] != reply[0] }) {
+		return errPartly(string(bytes.TrimSpace(reply[1:])))
+	}
+	return w.Raw(reply)
+}
+
+func errPartly(why string) error {
+	return resp.Error("ERR the command may have run on some shards only: " + why)
 }
 
 // groups are those that the command covers, once all have leaders.
@@ -94,7 +102,7 @@ func (x *spreading) ask(groups ...int) ([]part, error) {
 		job.Errands = append(job.Errands, errand)
 	}
 	if err := x.engine.cluster.Proxy(context.Background(), &job); err != nil {
-		return nil, resp.Error("ERR a leader has not answered, and the command may have run on some shards only: " + err.Error())
+		return nil, errPartly(err.Error())
 	}
 	parts := make([]part, len(groups))
 	for i := range parts {

@@ -50,7 +50,7 @@ func (*events) OnTraffic(gc gnet.Conn) gnet.Action {
 	}
 	l.dozer.reads++
 	l.dozeLater()
-	if l.cooperative || l.server.crowded.Load() {
+	if l.server.crowded.Load() || l.cooperative && l.dozer.poller.Load() == nil {
 		if l.reads++; l.reads%readsPerTurn == 0 {
 			runtime.Gosched()
 		}

@@ -179,6 +179,9 @@ func startMigrate(s *engine.Session, c *engine.Command, args [][]byte) bool {
 		s.Refuse(c, err)
 		return true
 	}
+	if e.Cluster() != nil {
+		m.patience = min(m.patience, clusterPatience)
+	}
 	j := &journey{migration: m, engine: e, peers: peers, from: s.DB()}
 	kept := make([][]byte, len(args))
 	for i, arg := range args {
@@ -199,6 +202,10 @@ func startMigrate(s *engine.Session, c *engine.Command, args [][]byte) bool {
 	}()
 	return true
 }
+
+// clusterPatience is how long a node of a cluster waits for a silent server at most: meanwhile the lead of the
+// keys cannot change hands.
+const clusterPatience = 5 * time.Second
 
 // targetError is how an error of the other server is told.
 func targetError(line []byte) error {

@@ -48,6 +48,8 @@ func (d *Dataset) guard(h config.ListenHost) error {
 	case d.secure || d.password() != "" || h.Local():
 	case p.String("users") != "" || p.String("aclfile") != "" || p.Bool("protected-mode") || secure != nil:
 		return errors.New("anybody who reaches cluster_port could read and write all data: set cluster_password or tls_cluster")
+	default:
+		d.log.Warn("anybody who reaches cluster_port can read and write all data, whatever passwords clients are given later: set cluster_password")
 	}
 	return nil
 }

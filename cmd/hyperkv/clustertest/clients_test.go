@@ -3,6 +3,7 @@ package clustertest
 import (
 	"cmp"
 	"fmt"
+	"net"
 	"net/http"
 	"strings"
 	"testing"
@@ -23,6 +24,7 @@ func TestClientOfASingleServer(t *testing.T) {
 		x.expect("MULTI;INCR a;SELECT 5;INCR a;EXEC;GET a;SELECT 0;GET a", "OK; QUEUED; QUEUED; QUEUED; [4 OK 6]; 6; OK; 4")
 		x.expect("MULTI;INCR a;INCR b;EXEC;GET a", "OK; QUEUED; QUEUED; CROSSSLOT…; 4")
 		x.expect("MULTI;INCR a;CLIENT SETNAME x;EXEC;GET a", "OK; QUEUED; QUEUED; MOVED 15495 …; 4")
+		x.expect("MULTI;READONLY;GET a;EXEC", "OK; QUEUED; QUEUED; MOVED 15495 …")
 		x.expect("MULTI;DBSIZE;EXEC", "OK; CROSSSLOT DBSIZE spans all slots…; EXECABORT…")
 		x.expect("WATCH a;WATCH {a}1;GET a;MULTI;INCR a;EXEC", "OK; OK; 4; OK; QUEUED; [5]")
 		x.expect("WATCH a;SELECT 1", "OK; OK")
@@ -46,6 +48,17 @@ func TestClientOfASingleServer(t *testing.T) {
 		s.client(c).awaits("INFO clients", "…blocked_clients:1…")
 		gone.Close()
 		s.client(c).awaits("INFO clients", "…blocked_clients:0…")
+
+		socket, err := net.Dial("tcp", s.Nodes[b].Addr)
+		if err != nil {
+			s.Fatal(err)
+		}
+		defer socket.Close()
+		half := client{s, testkit.NewConn(socket)}
+		half.send("XADD {a}s 1 f v;XREAD STREAMS {a}s 0")
+		socket.(*net.TCPConn).CloseWrite()
+		half.hears("1-0")
+		half.hears("[[{a}s [[1-0 [f v]]]]]")
 
 		large := strings.Repeat("x", 3<<20)
 		if testkit.Must(s, x, "SET", "a", large); testkit.Must(s, x, "GET", "a").Text() != large {
@@ -161,6 +174,8 @@ func TestAnySlotsAreAtomicInOneGroup(t *testing.T) {
 		x.fill("k", 200, "v")
 		x.expect(`MSET a 1 b 2;WATCH a b;MULTI;RENAME a c;INCR b;DBSIZE;EXEC;EVAL "return redis.call('incr', 'd')" 0;SWAPDB 0 1;SAVE`,
 			"OK; OK; OK; QUEUED; QUEUED; QUEUED; [OK 3 202]; 1; OK; OK")
+		s.client(a).expect(`GET a;EVAL "return 1" 0 "return 42" 0;DEL a b;EVAL "return 2" 0`, "(nil); 1; 0; 2")
+		s.client(b).expect(`CLIENT TRACKING ON;EVAL "return redis.call('get', 'a')" 0`, "OK; MOVED 0 …")
 		x.expect("CLUSTER MOVE 1 2", "ERR with cluster_allow_cross_slot…")
 		for node := range 3 {
 			s.Kill(s, node)
@@ -225,4 +240,15 @@ func metric(page, name string) float64 {
 	_, rest, _ := strings.Cut(page, "\n"+name+" ")
 	_, _ = fmt.Sscan(rest, &value)
 	return value
+}
+
+func TestMigrateKeepsNoLeadForLong(t *testing.T) {
+	tell(t, 1, "--replication-factor 1", func(s story) {
+		silent, err := net.Listen("tcp", s.Host(b)+":0")
+		if err != nil {
+			s.Fatal(err)
+		}
+		defer silent.Close()
+		s.client(a).expect("SET a 1;MIGRATE "+strings.Replace(silent.Addr().String(), ":", " ", 1)+" a 0 3600000;GET a", "OK; IOERR…; 1")
+	})
 }

@@ -1,0 +1,37 @@
+package netio_test
+
+import (
+	"bytes"
+	"runtime"
+	"testing"
+
+	"hyperkv/netio"
+)
+
+// The clock stands still, so no tick makes up for a loop that was not roused.
+func TestDozing(t *testing.T) {
+	clock, woken := newHandClock(), make(chan struct{}, 1)
+	backend := &toy{woken: func(*toyLoop) { woken <- struct{}{} }}
+	s := serve(t, backend, netio.Options{Cooperative: true, Clock: clock})
+	dozes := func() bool {
+		stacks := make([]byte, 1<<20)
+		return bytes.Contains(stacks[:runtime.Stack(stacks, true)], []byte("dozeRun"))
+	}
+	clock.tick(t, s, backend.loops)
+	eventually(t, "an idle loop dozes", dozes)
+	c := dial(t, s)
+	for range 2000 {
+		backend.loops[0].wake()
+		ask(t, c, "x", "x")
+		<-woken
+		on(t, s, 0, func() {})
+	}
+	clock.tick(t, s, backend.loops)
+	eventually(t, "a loop dozes that is woken often", dozes)
+
+	ask(t, c, "x", "x")
+	clock.tick(t, s, backend.loops)
+	eventually(t, "a loop that only reads does not", func() bool { return !dozes() })
+	clock.tick(t, s, backend.loops)
+	eventually(t, "it dozes when the server stops", dozes)
+}
