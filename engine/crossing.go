@@ -156,7 +156,8 @@ func (s *Session) cross(c *Command, args [][]byte, drop bool) {
 	if !c.Is(AllowBusy) {
 		t.refuse = refuseAsIs
 	}
-	if c.Merge != MergeNone && len(t.txn.Shards) > 1 {
+	// In the log of a group, each part of a write would be a unit, and followers would repeat it on all shards.
+	if c.Merge != MergeNone && len(t.txn.Shards) > 1 && (e.cluster == nil || !c.Is(Write)) {
 		t.split(e)
 		t.txn.Part = t.runPart
 		if c.Scope == ScopeAll && c.Is(Write) {

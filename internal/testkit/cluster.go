@@ -92,13 +92,13 @@ func (c *Cluster) Launch(t testing.TB, i int, flags ...string) error {
 	return err
 }
 
-// Kill ends a node with SIGKILL. The test fails if it has panicked, seen a race, or differed from a leader.
+// Kill ends a node with SIGKILL. The test fails if it has panicked, seen a race, or not followed a leader.
 func (c *Cluster) Kill(t testing.TB, i int) {
 	t.Helper()
 	s := c.Nodes[i]
 	_ = s.Signal(syscall.SIGKILL) // fails only when it is gone already
 	<-s.gone
-	for _, alarm := range []string{"panic: ", "DATA RACE", "replica differs", "a replica has stopped"} {
+	for _, alarm := range []string{"panic: ", "DATA RACE", "replica differs", "a replica has stopped", `reason="entry `} {
 		if _, after, found := strings.Cut(s.Log(), alarm); found {
 			t.Errorf("node %s: %s%.6000s", NodeName(i), alarm, after)
 		}

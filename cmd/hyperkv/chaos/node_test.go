@@ -113,7 +113,7 @@ func (n *node) log() string {
 
 func (n *node) checkLog() {
 	text := n.log()
-	for _, alarm := range []string{"panic: ", "fatal error: ", "DATA RACE", "replica differs", "a replica has stopped", "has lost entries"} {
+	for _, alarm := range []string{"panic: ", "fatal error: ", "DATA RACE", "replica differs", "a replica has stopped", "has lost entries", `reason="entry `} {
 		if _, after, found := strings.Cut(text, alarm); found {
 			n.t.Errorf("node %v: %s%.3000s", n, alarm, after)
 		}

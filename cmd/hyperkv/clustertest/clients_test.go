@@ -112,7 +112,7 @@ func TestRedirectionsAndReadLevels(t *testing.T) {
 		s.Kill(s, c)
 		x.awaits("GET a", "CLUSTERDOWN The cluster is down")
 		x.expect("CLIENT READLEVEL STALE;GET a;CLIENT READLEVEL STALE 100;GET a;CLUSTER INFO", "OK; 1; OK; CLUSTERDOWN…; cluster_state:fail…")
-		x.awaits("CONFIG SET maxmemory 1gb;CONFIG SET loglevel notice", "CLUSTERDOWN…; OK")
+		x.expect("CONFIG SET maxmemory 1gb;CONFIG SET loglevel notice", "CLUSTERDOWN…; OK")
 		if status, _ := s.page(b, "/readyz"); status == http.StatusOK {
 			s.Error("a node without a majority is ready")
 		}
@@ -171,6 +171,8 @@ func TestAnySlotsAreAtomicInOneGroup(t *testing.T) {
 	tell(t, 3, "--cluster-allow-cross-slot --auto-aof-rewrite-min-size 1kb", func(s story) {
 		s.lead(a, "")
 		x := s.client(b)
+		// Followers get a write over all shards once, and not in parts.
+		x.expect("CONFIG RESETSTAT;FLUSHALL;WAIT 2 0;INFO commandstats", "OK; OK; 2; …cmdstat_flushall:calls=1,…")
 		x.fill("k", 200, "v")
 		x.expect(`MSET a 1 b 2;WATCH a b;MULTI;RENAME a c;INCR b;DBSIZE;EXEC;EVAL "return redis.call('incr', 'd')" 0;SWAPDB 0 1;SAVE`,
 			"OK; OK; OK; QUEUED; QUEUED; QUEUED; [OK 3 202]; 1; OK; OK")
