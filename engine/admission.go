@@ -98,7 +98,10 @@ func (s *Session) admit(c *Command, args [][]byte) ([][]byte, admission) {
 		s.loop.crossing.within = s.engine.Shards.Shards[:1] // a script without keys must not take them all
 	}
 	if result == admitted && shares {
-		s.visit.sharing, err = s.engine.cluster.Sharing()
+		seen := s.engine.cluster.changes.Load()
+		if s.visit.sharing, err = s.engine.cluster.Sharing(); s.visit.sharing == nil && err == nil {
+			return nil, s.park(seen)
+		}
 		result = s.turnAway(c, err)
 	}
 	return args, result

@@ -46,13 +46,13 @@ func TestNoLocks(t *testing.T) {
 		c := dial(t, s.Network, s.Addr)
 		expect(t, c, "OK", "SET", "a", "1")
 		expect(t, c, "(error) ERR", "SAVE")
-		if !strings.Contains(s.Log(), "another process uses it (hyperkv serve, pid "+strconv.Itoa(owner.PID)) {
-			t.Errorf("%s: while it is used:\n%s", rule, s.Log())
+		logs := func(text string) {
+			t.Helper()
+			eventually(t, rule+": the log says "+text, func() bool { return strings.Contains(s.Log(), text) })
 		}
+		logs("another process uses it (hyperkv serve, pid " + strconv.Itoa(owner.PID))
 		kill(t, owner)
 		expect(t, c, "OK", "SAVE")
-		if !strings.Contains(s.Log(), "the file system has no locks") {
-			t.Errorf("%s: nobody was warned:\n%s", rule, s.Log())
-		}
+		logs("the file system has no locks")
 	}
 }

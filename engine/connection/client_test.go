@@ -318,7 +318,7 @@ func TestHelp(t *testing.T) {
 			names = append(names, strings.Fields(text)[0])
 		}
 	}
-	const want = "CACHING GETNAME GETREDIR ID INFO KILL LIST NO-EVICT NO-TOUCH PAUSE REPLY SETINFO SETNAME " +
+	const want = "CACHING GETNAME GETREDIR ID INFO KILL LIST NO-EVICT NO-TOUCH PAUSE READLEVEL REPLY SETINFO SETNAME " +
 		"TRACKING TRACKINGINFO UNBLOCK UNPAUSE HELP"
 	if got := strings.Join(names, " "); got != want {
 		t.Errorf("got %s", got)

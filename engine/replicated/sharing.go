@@ -60,7 +60,7 @@ func (d *Dataset) Sharing() (engine.Guarantor, error) {
 	if t := d.topology.Load(); t != nil {
 		meta = t.Meta()
 	}
-	if _, _, err := d.Leader(meta); err != nil {
+	if leader, _, err := d.Leader(meta); leader == nil {
 		return nil, err
 	}
 	return &d.sharing, nil

@@ -87,7 +87,7 @@ func TestAllMistakesAtOnce(t *testing.T) {
 port: 99999
 prot: 1
 max_memory: 2x
-daemonize: true
+activedefrag: true
 storage_backend: "rocksdb"
 eviction_policy: mru
 enable-debug-command: maybe
@@ -110,7 +110,7 @@ auth_password_file: /nonexistent/secret
 		`hyperkv.yaml:2: port: want a whole number from 0 to 65535, not "99999"`,
 		`hyperkv.yaml:3: prot: unknown setting; did you mean port?`,
 		`hyperkv.yaml:4: max_memory: want a size such as 64mb or 2GiB, or a percentage of the machine's memory, not "2x"`,
-		`hyperkv.yaml:5: daemonize: ` + DaemonRefused + `; remove the setting or set it to no`,
+		`hyperkv.yaml:5: activedefrag: ` + Lookup("activedefrag").Missing + `; remove the setting or set it to no`,
 		`hyperkv.yaml:6: storage_backend: only the memory backend is available in this version; remove the setting or set it to memory`,
 		`hyperkv.yaml:7: eviction_policy: want one of volatile-lru, volatile-lfu, volatile-random, volatile-ttl, allkeys-lru, allkeys-lfu, allkeys-random, noeviction, allkeys-arc, volatile-arc, not "mru"`,
 		`hyperkv.yaml:8: enable-debug-command: want one of no, yes, local, not "maybe"`,
