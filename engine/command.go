@@ -94,7 +94,7 @@ type Command struct {
 	Script  func(r *ScriptRun) error
 	// OnlyReads says of a script that MayReplicate that with these arguments it does not.
 	OnlyReads func(e *Engine, args [][]byte) bool
-	// Merge lets a command over several keys run in parts, one per shard, and
+	// Merge lets a command that reads several keys, or is about all, run in parts, one per shard, and
 	// says how the parts' replies become one. Without it such a command runs
 	// once, with the turns of all its shards.
 	Merge Merge

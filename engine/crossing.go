@@ -156,8 +156,8 @@ func (s *Session) cross(c *Command, args [][]byte, drop bool) {
 	if !c.Is(AllowBusy) {
 		t.refuse = refuseAsIs
 	}
-	// In the log of a group, each part of a write would be a unit, and followers would repeat it on all shards.
-	if c.Merge != MergeNone && len(t.txn.Shards) > 1 && (e.cluster == nil || !c.Is(Write)) {
+	// Each part of a write is a record of its own. That will only do for emptying shards that have their own logs.
+	if c.Merge != MergeNone && len(t.txn.Shards) > 1 && (!c.Is(Write) || c.Scope == ScopeAll && e.cluster == nil) {
 		t.split(e)
 		t.txn.Part = t.runPart
 		if c.Scope == ScopeAll && c.Is(Write) {

@@ -15,5 +15,6 @@
 // about it anywhere is read from that row.
 //
 // Start with Session.Feed in feed.go, then burst.go, then crossing.go for
-// commands over several shards and multi.go for MULTI and EXEC.
+// commands over several shards and multi.go for MULTI and EXEC. What a cluster
+// adds begins in admission.go.
 package engine
