@@ -14,6 +14,7 @@ func TestReadLevels(t *testing.T) {
 		asking := a.list().read(group.ReadQuorum)
 		w.expect(asking, group.Pending, 0)
 		w.expect(asking, group.Kept, 3*latency)
+		w.write(a, "second") // a leader gives up one timeout after the last answer to Raft, which a question is not
 		w.isolate(a)
 		time.Sleep(timeout * 3 / 4)
 		w.check(b.replica().ServesStale(2*timeout) && !b.replica().ServesStale(timeout/2), "staleness is not that of the last contact")
