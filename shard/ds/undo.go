@@ -156,12 +156,22 @@ func (u *UndoLog) allocated(ref Ref, n int) {
 	}
 }
 
+// findLive is find for an object that is in use. If a fresh one with its Ref is gone, it is another one,
+// allocated while the log was suspended, of which nothing is known yet.
+func (u *UndoLog) findLive(ref Ref) *undoneObject {
+	o := u.find(ref)
+	if o != nil && o.fresh && o.freed {
+		*o = undoneObject{ref: ref, next: o.next}
+	}
+	return o
+}
+
 // frees says whether the log takes over an object that is freed.
 func (u *UndoLog) frees(ref Ref, n int) bool {
 	if u.budget.Exceeded {
 		return false
 	}
-	o := u.find(ref)
+	o := u.findLive(ref)
 	if o == nil {
 		if o = u.add(ref, n); o == nil {
 			return false
@@ -179,7 +189,7 @@ func (u *UndoLog) keep(ref Ref, n int) {
 	if u.budget.Exceeded {
 		return
 	}
-	o := u.find(ref)
+	o := u.findLive(ref)
 	if o != nil && (o.fresh || o.copy > 0) || !u.budget.Take(n) {
 		return
 	}

@@ -69,3 +69,33 @@ func TestUndo(t *testing.T) {
 		a.Check()
 	}
 }
+
+// While the log is suspended, an object gets the Ref of one that the log has seen come and go.
+func TestUndoKeepsWhatWasAllocatedApart(t *testing.T) {
+	for _, freed := range []bool{false, true} {
+		var a Arena
+		var u UndoLog
+		a.Alloc(40) // keeps the slab
+		u.Begin(&a, &UndoBudget{Left: 1 << 20})
+		gone := a.Alloc(40)
+		a.Free(gone, 40)
+		suspended := a.SuspendUndo()
+		ref := a.Alloc(40)
+		if ref != gone {
+			t.Fatal("the Ref is not used again")
+		}
+		first := (*byte)(a.At(ref))
+		*first = 1
+		a.ResumeUndo(suspended)
+		if freed {
+			a.Free(ref, 40)
+		} else {
+			a.Keep(ref, 40)
+			*first = 2
+		}
+		if u.Undo(); *first != 1 || a.Stats().Objects != 2 {
+			t.Errorf("freed %v: it begins with %d, among %d objects; want 1, among 2", freed, *first, a.Stats().Objects)
+		}
+		a.Close()
+	}
+}
