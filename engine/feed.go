@@ -23,9 +23,7 @@ func (s *Session) Feed(data []byte) {
 	l.counts.reads.Add(1)
 	l.bytesIn.Add(uint64(len(data)))
 	s.info.bytesIn.Add(uint64(len(data)))
-	if m := s.tracking.Load(); m != nil {
-		s.sendNews(m.news) // of changes before these commands: the loop may not have been woken for them yet
-	}
+	s.sendPushes()
 	switch {
 	case s.hold != holdNone:
 		s.keep(data)
@@ -41,6 +39,20 @@ func (s *Session) Feed(data []byte) {
 		s.send()
 	}
 	l.leave()
+}
+
+// sendPushes sends what has come for the client before its input: the loop may not have been woken for that yet.
+// Replies would overtake it, and behind QUIT it would be lost.
+func (s *Session) sendPushes() {
+	if m := s.tracking.Load(); m != nil {
+		s.sendNews(m.news)
+	}
+	if s.info.flags.Load()&(flagSubscriber|flagMonitor) != 0 {
+		s.loop.settle()
+	}
+	if s.isSubscriber() {
+		s.sendMessages()
+	}
 }
 
 // keep adds bytes to the input that waits.

@@ -252,8 +252,8 @@ func (s *Session) run(c *Command, args [][]byte) bool {
 		s.startScripts(c, args, nil)
 		return true
 	case c.Session != nil:
-		// When the slow log takes everything, its order matters.
-		if !(c.Is(Immediate) || c.Is(Follows) && s.nothingBefore()) || l.engine.Shards.SlowNanos.Load() == 0 {
+		// When the slow log takes everything, its order matters. A subscriber is owed what it has published itself.
+		if !(c.Is(Immediate) && !s.isSubscriber() || c.Is(Follows) && s.nothingBefore()) || l.engine.Shards.SlowNanos.Load() == 0 {
 			args = s.setAside(args)
 			if !s.fence() {
 				return false

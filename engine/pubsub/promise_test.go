@@ -97,3 +97,37 @@ func TestNewsComeBeforeLaterReplies(t *testing.T) {
 		t.Error("the client keeps what has changed")
 	}
 }
+
+// What has come for a client leaves before the replies to what it sends afterwards, and before its connection ends,
+// also if its loop comes to the socket first.
+func TestNothingOvertakesPushes(t *testing.T) {
+	f := func(first, elsewhere string, last func(*engine.Session), want string) {
+		t.Helper()
+		e := familykit.NewEngine(t, map[string]string{"worker_threads": "1"}, pubsub.Family, server.Family, connection.Family)
+		open := func(out engine.Outlet, line string) *engine.Session {
+			l := e.NewLoop(0, func() {})
+			s, err := l.Open(out, engine.ConnInfo{RemoteAddr: "127.0.0.1:1"})
+			if err != nil {
+				t.Fatal(err)
+			}
+			t.Cleanup(func() { s.Closed(nil); l.Close() })
+			s.Feed([]byte(line + "\n"))
+			return s
+		}
+		var heard transcript
+		s := open(&heard, first)
+		open(new(transcript), elsewhere)
+		if last(s); !strings.Contains(heard.String(), want) {
+			t.Errorf("after %q it has heard %q, want %q in it", first, heard.String(), want)
+		}
+	}
+	send := func(line string) func(*engine.Session) {
+		return func(s *engine.Session) { s.Feed([]byte(line + "\n")) }
+	}
+	message := bulks("message", "news", "hello")
+	f("SUBSCRIBE news", "PUBLISH news hello", send("QUIT"), message+"+OK\r\n")
+	f("SUBSCRIBE news", "PUBLISH news hello", send("PING"), message+bulks("pong", ""))
+	f("SUBSCRIBE news", "PUBLISH news hello", (*engine.Session).InputEnded, message)
+	f("HELLO 3\nSUBSCRIBE news", "PING", send("PUBLISH news hello\nQUIT"), ":1\r\n>"+message[1:]+"+OK\r\n")
+	f("MONITOR", "ECHO hello", send("QUIT"), `"ECHO" "hello"`+"\r\n+OK\r\n")
+}
