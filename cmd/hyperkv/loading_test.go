@@ -72,6 +72,7 @@ func TestLoading(t *testing.T) {
 			t.Errorf("%s is %d, %v", field, n, err)
 		}
 	}
+	eventually(t, "the admin port, which opens after that of clients", func() bool { return page("livez") != 0 })
 	if ready, alive := page("readyz"), page("livez"); ready != http.StatusServiceUnavailable || alive != http.StatusOK {
 		t.Errorf("while loading /readyz answers %d and /livez %d", ready, alive)
 	}
