@@ -13,7 +13,7 @@ import (
 func (s *Session) admitChannel(c *Command, at int) error {
 	cluster, group := s.engine.cluster, s.groupOf(at)
 	subscribes := c.fullName == "ssubscribe"
-	if subscribes && cluster.Hosts(group) || !subscribes && (c.Is(Subscribing) || !s.followsMoved()) {
+	if cluster.Hosts(group) || !subscribes && (c.Is(Subscribing) || !s.followsMoved()) {
 		return nil
 	}
 	switch leader, self, _ := cluster.Leader(group); {
