@@ -66,7 +66,7 @@ func (r *Replica) raftConfig() *raft.Config {
 	c := raft.DefaultConfig()
 	c.LocalID = raft.ServerID(r.id)
 	c.HeartbeatTimeout, c.ElectionTimeout, c.LeaderLeaseTimeout = r.timeout, r.timeout, r.timeout
-	c.CommitTimeout = 2 * r.timeout // heartbeats tell the applier sooner
+	c.CommitTimeout = 6 * r.timeout // an empty append wakes two idle nodes, and heartbeats tell the applier sooner
 	c.MaxAppendEntries = entriesMax
 	c.SnapshotThreshold, c.SnapshotInterval, c.NoSnapshotRestoreOnStart = math.MaxUint64, 24*time.Hour, true
 	c.ShutdownOnRemove, c.NoLegacyTelemetry = false, true

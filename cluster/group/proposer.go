@@ -30,6 +30,7 @@ func (p *proposer) run() {
 			p.announceRole()
 		case <-tick.C:
 			tick.Reset(p.node.untilTick())
+			p.skipHeartbeatPause()
 			p.compact()
 			p.handOverIfLoading()
 		case <-p.reopen:
@@ -112,6 +113,15 @@ func (p *proposer) proposeBatches(l *Leadership) bool {
 func (p *proposer) propose(record []byte) {
 	p.raft.Apply(record, 0)
 	p.last, p.lastAt = &record[0], time.Now()
+}
+
+// skipHeartbeatPause keeps Raft from sleeping for a random time after each heartbeat, only to have the next wait for
+// its tick. Those timers would be most of what wakes an idle node. What Raft verifies is of no interest, and it is
+// not asked while it waits for the disk, or the questions would pile up.
+func (p *proposer) skipHeartbeatPause() {
+	if _, leads := p.leading(); leads && p.storage.writingSince.Load() == nil {
+		p.raft.VerifyLeader()
+	}
 }
 
 // compact drops the log before a new snapshot, once Raft has read it that far. A follower that fetches an
