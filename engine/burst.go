@@ -28,13 +28,15 @@ type burst struct {
 	hashes   []uint64 // of those keys
 	entries  [burstMax]entry
 	count    int
-	groups   []group     // by shard
-	touched  []int       // shards with a group
-	crossing group       // the commands over several shards
-	mixed    bool        // some reply was written while parsing, or is to be dropped
-	ranUntil int64       // when the last command that ran while parsing was over; 0 if none has
-	writer   resp.Writer // of the group that runs
-	sink     uint64      // keeps prefetches from being optimised away
+	groups   []group        // by shard
+	touched  []int          // shards with a group
+	shards   []*shard.Shard // the same, for prefetchGroups
+	crossing group          // the commands over several shards
+	near     bool           // the keys of all groups were brought near together
+	mixed    bool           // some reply was written while parsing, or is to be dropped
+	ranUntil int64          // when the last command that ran while parsing was over; 0 if none has
+	writer   resp.Writer    // of the group that runs
+	sink     uint64         // keeps prefetches from being optimised away
 }
 
 // item is one command with what the router has found out about it.
@@ -79,7 +81,7 @@ func (b *burst) reset() {
 	b.args, b.keys, b.hashes = b.args[:0], b.keys[:0], b.hashes[:0]
 	b.touched = b.touched[:0]
 	b.count = 0
-	b.mixed = false
+	b.near, b.mixed = false, false
 	b.ranUntil = 0
 }
 
@@ -151,7 +153,7 @@ func (s *Session) runGroups(out *[]byte) (all bool) {
 	b := &s.loop.burst
 	var busy [16]int
 	waiting := busy[:0]
-	all = true
+	all, b.near = true, s.prefetchGroups()
 	for _, i := range b.touched {
 		ran, rest := s.runGroup(i, out)
 		if !ran {
@@ -256,18 +258,54 @@ func (s *Session) prefetch(call *shard.Call, g *group) {
 	if g.count == 1 && !b.entries[g.first].several() {
 		return
 	}
-	var sink uint64
-	for i := g.first; i >= 0; i = b.entries[i].next {
-		sink += b.entries[i].touchBuckets(call)
-	}
-	for i := g.first; i >= 0; i = b.entries[i].next {
-		sink += b.entries[i].touchRecords(call)
+	if !b.near {
+		b.touchBuckets(call, g)
+		b.touchRecords(call, g)
 	}
 	for i := g.first; i >= 0; i = b.entries[i].next {
 		b.entries[i].noteMembers(call)
 	}
-	b.sink += sink
 	call.PrefetchMembers()
+}
+
+// prefetchGroups brings the keys of all groups near at once, and says whether it has. Spread over many shards,
+// the keys of one group are too few for their misses to overlap. It takes all their turns for that, so it is only
+// done where no other loop could be using them (hyperkv bench --sections cluster-get).
+func (s *Session) prefetchGroups() bool {
+	e, b := s.engine, &s.loop.burst
+	if len(b.touched) < 2 || b.count >= len(b.touched)*overlappingKeys || e.foreignOnly || !e.OneProcessor.Load() {
+		return false
+	}
+	b.shards = b.shards[:0]
+	for _, i := range b.touched {
+		b.shards = append(b.shards, e.Shards.Shards[i])
+	}
+	if !e.Shards.EnterAll(b.shards) {
+		return false
+	}
+	for _, sh := range b.shards {
+		b.touchBuckets(sh.Call(), &b.groups[sh.Index])
+	}
+	for _, sh := range b.shards {
+		b.touchRecords(sh.Call(), &b.groups[sh.Index])
+	}
+	e.Shards.ExitAll(b.shards)
+	return true
+}
+
+// overlappingKeys is how many keys a group needs for more of them to gain nothing.
+const overlappingKeys = 8
+
+func (b *burst) touchBuckets(call *shard.Call, g *group) {
+	for i := g.first; i >= 0; i = b.entries[i].next {
+		b.sink += b.entries[i].touchBuckets(call)
+	}
+}
+
+func (b *burst) touchRecords(call *shard.Call, g *group) {
+	for i := g.first; i >= 0; i = b.entries[i].next {
+		b.sink += b.entries[i].touchRecords(call)
+	}
 }
 
 // several says that the command has more than one place in memory to go to.

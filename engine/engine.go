@@ -93,6 +93,9 @@ type Engine struct {
 	// Cutting is held by whoever takes a snapshot.
 	Cutting sync.Mutex
 
+	// OneProcessor says that no two loops run at the same time. Whoever decides that sets it.
+	OneProcessor atomic.Bool
+
 	// foreignOnly sends all work to the shards' keepers (shard_inline: no).
 	foreignOnly bool
 

@@ -309,6 +309,7 @@ func TestOrderOfReplies(t *testing.T) {
 			settings["shard_inline"] = "no"
 		}
 		e := newEngine(t, Options{}, settings)
+		e.OneProcessor.Store(seed%2 == 1)
 		p := connect(t, e)
 		s := &scene{e, p, random, make(map[int]func())}
 		m := newModel()

@@ -64,6 +64,7 @@ type CommandCounter struct {
 	active []bool
 	dirty  []int
 	public []publicCommandStats
+	calls  atomic.Uint64 // the sum of those in public, which is asked for many times a second
 }
 
 type publicCommandStats struct {
@@ -112,16 +113,22 @@ func (c *CommandCounter) Rejected(id int) { c.touch(id).Rejected++ }
 // Read goes through them the other way round: who sees a call in the histogram
 // sees its time as well, and who sees it counted sees it in the histogram.
 func (c *CommandCounter) Publish() {
+	var calls uint64
 	for _, id := range c.dirty {
 		from, to := &c.local[id], &c.public[id]
 		to.nanos.Store(from.Nanos)
 		for b := int(c.low[id]); b <= int(c.high[id]); b++ {
 			to.latency[b].Store(from.Latency[b])
 		}
-		to.failed.Store(from.Failed)
-		to.rejected.Store(from.Rejected)
-		to.calls.Store(from.Calls)
+		if from.Failed != to.failed.Load() || from.Rejected != to.rejected.Load() {
+			to.failed.Store(from.Failed)
+			to.rejected.Store(from.Rejected)
+		}
+		calls += from.Calls - to.calls.Swap(from.Calls)
 		c.active[id] = false
+	}
+	if calls != 0 {
+		c.calls.Add(calls)
 	}
 	c.dirty = c.dirty[:0]
 }
@@ -145,6 +152,7 @@ func (c *CommandCounter) Read(id int, sum *CommandStats) {
 // Reset forgets all counts. Owner only.
 func (c *CommandCounter) Reset() {
 	c.Publish()
+	c.calls.Store(0)
 	for id := range c.local {
 		from, to := &c.local[id], &c.public[id]
 		if from.Calls == 0 && from.Failed == 0 && from.Rejected == 0 {
@@ -162,12 +170,7 @@ func (c *CommandCounter) Reset() {
 }
 
 // Calls is the published number of calls over all commands.
-func (c *CommandCounter) Calls() (n uint64) {
-	for i := range c.public {
-		n += c.public[i].calls.Load()
-	}
-	return n
-}
+func (c *CommandCounter) Calls() uint64 { return c.calls.Load() }
 
 // stats is what a shard counts. Owned by the turn but for public.
 type stats struct {

@@ -119,7 +119,10 @@ func Start(ctx context.Context, cfg *config.Config, params *config.Params, log *
 			return nil, errors.Join(err, s.Shutdown(ctx))
 		}
 	}
-	s.processors = processors.Govern(e.Calls, s.net.ShareProcessors)
+	s.processors = processors.Govern(e.Calls, func(procs, loops int) {
+		e.OneProcessor.Store(procs == 1)
+		s.net.ShareProcessors(procs, loops)
+	})
 	e.Shards.OnLong(s.processors.NeedAll)
 	s.stopping = make(chan struct{})
 	go releaseHeapWhenIdle(s.stopping, e.Work, heapCollections, releaseHeap)
