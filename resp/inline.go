@@ -1,5 +1,7 @@
 package resp
 
+import "bytes"
+
 // inline parses a command written as a line of words, the form for people with
 // telnet. A bare LF ends the line as well.
 func (p *Parser) inline(buf []byte, lim *Limits, args [][]byte) ([][]byte, int, error) {
@@ -16,7 +18,11 @@ func (p *Parser) inline(buf []byte, lim *Limits, args [][]byte) ([][]byte, int, 
 	if end > 0 && buf[end-1] == '\r' {
 		end--
 	}
-	out, ok := SplitArgs(buf[:end], args)
+	line := buf[:end]
+	if bytes.ContainsAny(line, `"'`) { // a command that has to wait is parsed again
+		line = bytes.Clone(line)
+	}
+	out, ok := SplitArgs(line, args)
 	if !ok {
 		return args, 0, p.fail(errQuotes)
 	}

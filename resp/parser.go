@@ -74,8 +74,7 @@ func (p *Parser) Counted() bool { return p.left > 0 }
 // connection must be closed after it was answered. A nil lim means
 // DefaultLimits.
 //
-// Quoted arguments of an inline command are unescaped in place: buf is written
-// to, within the bytes consumed.
+// buf is not changed: the arguments of an inline command with quotes lie in a copy.
 func (p *Parser) Next(buf []byte, lim *Limits, args [][]byte) (out [][]byte, n int, err error) {
 	if len(buf) == 0 {
 		return args, 0, nil
