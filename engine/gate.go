@@ -196,6 +196,7 @@ func (s *Session) Refuse(c *Command, err error) {
 	if s.multi != nil {
 		s.multi.failed = true
 	}
+	s.forgetScriptSlot()
 	if c != nil && c.aborts {
 		s.showExec(c, s.loop.execWord)
 	}

@@ -104,6 +104,7 @@ func (s *Session) handOn(c *Command, args [][]byte, at int) admission {
 	if v.handover == nil {
 		v.handover = &handover{pending: pending{session: s, handedOn: true}, job: Job{Caller: s.caller()}}
 	}
+	s.forgetScriptSlot()
 	h := v.handover
 	h.blocks = c.Is(Blocking) && (c.Waits == nil || c.Waits(args))
 	if c.aborts || c.watches {

@@ -26,6 +26,8 @@ func (s *Session) locate(c *Command, args [][]byte) (int, error) {
 		return s.withWatched(s.multi.slot)
 	case c.watches && s.multi != nil:
 		return noSlot, nil
+	case s.visit.scriptSlot != noSlot:
+		return s.visit.scriptSlot, nil
 	}
 	at, err := e.slotOf(c, args)
 	if err == nil && c.watches {
@@ -103,13 +105,19 @@ func (r *ScriptRun) beyondGroup(c *Command, args [][]byte) error {
 	case at == noSlot || c.Is(PubSub):
 	case r.slot >= 0 && r.slot != at:
 		return errScriptCrossSlot
-	case r.slot == noSlot || r.Session.visit.current == nil || !r.Session.visit.current.Serves(at):
+	case r.seeksSlot:
+		r.slot = at
+		return errSeeksSlot
+	case r.Session.visit.current == nil || !r.Session.visit.current.Serves(at):
 		return errScriptNonLocal
+	case r.slot == noSlot:
+		r.slot = at
 	}
 	return nil
 }
 
-// KeepToSlot lets the script use only the slot of the keys that it has named, if it runs in a cluster.
+// KeepToSlot lets the script use only the slot of the keys that it has named, or else that of its first key, if it
+// runs in a cluster.
 func (r *ScriptRun) KeepToSlot() {
 	if r.Engine.Shards.Router.Partitioned() {
 		r.slot, _ = r.Engine.slotOf(r.Command, r.Args)

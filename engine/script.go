@@ -24,13 +24,14 @@ type ScriptRun struct {
 	// Database is the one that the script's commands work on.
 	Database int
 
-	task    *longTask
-	call    *shard.Call // with the turns of the task's shards
-	all     bool        // they are all that it may come to
-	slot    int         // to which it is kept, or allSlots
-	held    []bool      // by index, which they are
-	answers resp.Writer // what its commands answer
-	keys    crossingScratch
+	task      *longTask
+	call      *shard.Call // with the turns of the task's shards
+	all       bool        // they are all that it may come to
+	slot      int         // to which it is kept, or allSlots
+	seeksSlot bool        // it ends at its first key, whose slot that is then: see scriptslot.go
+	held      []bool      // by index, which they are
+	answers   resp.Writer // what its commands answer
+	keys      crossingScratch
 	// Wandered says that it has come to a key of a shard which it does not have.
 	Wandered bool
 	// messages are what it has published: they leave when its unit is over.
@@ -131,7 +132,9 @@ const (
 func (r *ScriptRun) Do(c *Command, args [][]byte, proto int, rights ScriptRight) (reply []byte, err error) {
 	w := &r.answers
 	w.Buf, w.Proto = w.Buf[:0], proto
-	if refusal := r.refusal(c, args, rights); refusal != nil {
+	if refusal := r.refusal(c, args, rights); refusal == errSeeksSlot {
+		return nil, ErrMoreShards
+	} else if refusal != nil {
 		r.reject(c, refusal)
 		w.Error(refusal)
 		return w.Buf, nil

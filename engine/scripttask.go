@@ -78,6 +78,8 @@ func (s *Session) startScripts(c *Command, args [][]byte, data []byte) (used int
 		s.Refuse(c, err)
 		return 0
 	}
+	t.script.seeksSlot = s.seeksSlot()
+	s.forgetScriptSlot()
 	if s.reply == replyOn && s.unlimited() && s.subscriber == nil && s.tracking.Load() == nil && !l.engine.Monitors.any() {
 		for len(t.scripts) < seriesMax && used < len(data) && data[used] == '*' {
 			size := s.takeNext(t, data[used:])
@@ -130,7 +132,7 @@ func (l *Loop) takeScriptTask() *scriptTask {
 	t.script.time = &t.time
 	t.run = t.perform
 	t.keep = t.keepRest
-	t.settle = func(*longTask) { t.count() }
+	t.settle = func(*longTask) { t.finish() }
 	return t
 }
 
@@ -163,8 +165,11 @@ func (t *scriptTask) runAll(s *Session) {
 	e := l.engine
 	x := &l.crossing
 	x.finish(e)
-	if len(x.shards) == 0 {
-		x.shards = append(x.shards, e.Shards.Shards[l.index%len(e.Shards.Shards)])
+	if some := e.Shards.Shards; len(x.shards) == 0 {
+		if s.visit != nil && s.visit.current != nil {
+			some = s.visit.current.Shards
+		}
+		x.shards = append(x.shards, some[l.index%len(some)])
 	}
 	t.next, t.left, t.delivered = 0, 0, 0
 	if t.start(s, x.shards, t.keep) {
@@ -224,7 +229,7 @@ func (t *scriptTask) perform(*longTask) {
 	t.call.BeginClient(&s.client, w)
 	for t.next < len(t.scripts) {
 		c := &t.scripts[t.next]
-		if t.wantsAll = t.performOne(c) == ErrMoreShards; t.wantsAll {
+		if t.wantsAll = t.performOne(c) == ErrMoreShards && !t.script.seeksSlot; t.wantsAll {
 			if !t.sentOn {
 				t.cut(t.next + 1)
 			}
@@ -285,9 +290,14 @@ func (t *scriptTask) performOne(c *scriptCall) error {
 	return err
 }
 
-// count counts the scripts that have run. On the loop.
-func (t *scriptTask) count() {
+// finish counts the scripts that have run. On the loop.
+func (t *scriptTask) finish() {
 	s := t.session
+	if r := &t.script; r.seeksSlot && r.slot >= 0 { // it was alone in its task
+		t.clock, t.now, t.time = 0, 0, time.Time{}
+		s.repeatAt(r.slot, t.argsOf(&t.scripts[0]), t.drop)
+		return
+	}
 	for i := range t.scripts {
 		c := &t.scripts[i]
 		s.countScript(s.loop.counter, c.command, c.outcome, t.argsOf(c), c.took)

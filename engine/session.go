@@ -110,6 +110,7 @@ const (
 	holdPause        // CLIENT PAUSE
 	holdBlock        // a blocking command
 	holdCluster      // a leader is to be found, or a majority to answer
+	holdScript       // a script is to begin again at a slot
 )
 
 // replyMode is CLIENT REPLY.

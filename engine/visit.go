@@ -33,6 +33,7 @@ type visit struct {
 	speaksCluster bool // so it is redirected, and nothing is handed on for it
 	proxied       proxied
 	watch         clusterWatch
+	scriptSlot    int     // to which the script at hand has come that names no keys, or noSlot
 	current       *Tenure // of the script or EXEC under way; nil if it has no keys
 
 	tenures []*Tenure // by group: the last that it has entered
@@ -77,7 +78,7 @@ func (e *Engine) newVisit() *visit {
 	if e.cluster == nil {
 		return nil
 	}
-	return &visit{Reading: e.defaultReading(), tenures: make([]*Tenure, len(e.Shards.Shards))}
+	return &visit{Reading: e.defaultReading(), scriptSlot: noSlot, tenures: make([]*Tenure, len(e.Shards.Shards))}
 }
 
 func (e *Engine) defaultReading() Reading {

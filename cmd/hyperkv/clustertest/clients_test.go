@@ -36,7 +36,13 @@ func TestClientOfASingleServer(t *testing.T) {
 		sha := x.ask(`SCRIPT LOAD "redis.call('incr', KEYS[1]) return {err='MOVED 1 nowhere:1'}"`)
 		x.expect("EVALSHA "+sha+" 1 a;GET a;SCRIPT FLUSH;EVALSHA "+sha+" 1 a", "MOVED 1 nowhere:1; 9; OK; NOSCRIPT…")
 		x.expect(`EVAL "return redis.call('get', '{a}1')" 1 a;EVAL "return redis.call('set', 'b', 1)" 1 a;GET b`, "1; …non local key…; 0")
-		x.expect(`EVAL "return 1" 0;EVAL "return redis.call('set', 'b', 1)" 0`, "1; …non local key…")
+		// One that names no keys belongs to the slot of the first that it comes to, however late.
+		const incr, late = `"return redis.call('incr', ARGV[1])" 0 `, `"for i = 1, 1e6 do end return redis.call('incr', ARGV[1])" 0 `
+		x.expect(`EVAL "return 1" 0;EVAL `+incr+"{d}n;EVAL "+incr+"{a}n;GET {d}n;EVAL "+late+"{a}n;EVAL "+late+"{d}n;GET {a}n", "1; 1; 1; 1; 2; 2; 2")
+		x.send("CLIENT REPLY SKIP;EVAL " + incr + "{d}n;EVAL " + incr + "{d}n")
+		x.hears("4")
+		x.expect(`EVAL "redis.call('get', 'b') return redis.call('get', 'a')" 0`, "…non local key…")
+		s.client(b).expect("ASKING;EVAL "+incr+"a;EVAL "+incr+`{d}n;EVAL "return 1" 0`, "OK; MOVED 15495 …; 5; 1")
 		x.expect("RPUSH {a}l 2 1;SORT {a}l GET {a}*;SORT {a}l BY w*", "2; [1 2]; ERR BY option of SORT denied in Cluster mode…")
 
 		x.send("BLPOP {a}q 0")

@@ -30,7 +30,7 @@ READONLY; GET a; DEL a; MGET a b; EVAL_RO return(redis.call('get',KEYS[1])) 1 a;
 READONLY; MULTI; GET a; EXEC; MULTI; GET a; DEL a; EXEC
 READONLY; TTL a; XREAD STREAMS a 0; SORT_RO a; OBJECT ENCODING a
 MULTI; GET a; GET b; EXEC; EXEC; MULTI; MGET a b; EXEC; MULTI; PING; CLUSTER KEYSLOT a; EXEC
-SPUBLISH a x; MULTI; SPUBLISH a x; EXEC`
+SPUBLISH a x`
 
 	// A replica of Redis runs PFCOUNT itself; a follower answers MOVED.
 	askedOfPrimary = `HELLO; PFCOUNT a
