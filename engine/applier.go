@@ -22,7 +22,6 @@ type Applier struct {
 	scratch  crossingScratch
 	commands []item
 	relayed  []item // that change nothing
-	sink     uint64 // keeps prefetches from being optimised away
 }
 
 // NewApplier makes one.
@@ -167,10 +166,10 @@ func (a *Applier) Repeat(call *shard.Call, changes []Change) error {
 	at := clock.Monotonic()
 	for some := range slices.Chunk(a.commands, repeatedNear) {
 		for i := range some {
-			a.sink += some[i].touchBuckets(call)
+			some[i].touchBuckets(call)
 		}
 		for i := range some {
-			a.sink += some[i].touchRecords(call)
+			some[i].touchRecords(call)
 		}
 		for i := range some {
 			a.w.Reset()

@@ -22,8 +22,7 @@ type batch struct {
 	bytes    []byte
 	keys     []int
 	hashes   []uint64
-	ran      int    // how many commands have run
-	sink     uint64 // keeps prefetches from being optimised away
+	ran      int // how many commands have run
 	nextFree *batch
 }
 
@@ -116,18 +115,16 @@ func (t *batch) run(call *shard.Call) {
 	w := &t.writer
 	*w = resp.Writer{Buf: t.reply, Proto: t.proto}
 	call.BeginClient(&t.client, w)
-	var sink uint64
 	rest := t.commands[t.ran:]
 	for i := range rest {
-		sink += rest[i].touchBuckets(call)
+		rest[i].touchBuckets(call)
 	}
 	for i := range rest {
-		sink += rest[i].touchRecords(call)
+		rest[i].touchRecords(call)
 	}
 	for i := range rest {
 		rest[i].noteMembers(call)
 	}
-	t.sink = sink
 	call.PrefetchMembers()
 	at := clock.Monotonic()
 	for t.ran < len(t.commands) {

@@ -36,7 +36,6 @@ type burst struct {
 	mixed    bool           // some reply was written while parsing, or is to be dropped
 	ranUntil int64          // when the last command that ran while parsing was over; 0 if none has
 	writer   resp.Writer    // of the group that runs
-	sink     uint64         // keeps prefetches from being optimised away
 }
 
 // item is one command with what the router has found out about it.
@@ -298,13 +297,13 @@ const overlappingKeys = 8
 
 func (b *burst) touchBuckets(call *shard.Call, g *group) {
 	for i := g.first; i >= 0; i = b.entries[i].next {
-		b.sink += b.entries[i].touchBuckets(call)
+		b.entries[i].touchBuckets(call)
 	}
 }
 
 func (b *burst) touchRecords(call *shard.Call, g *group) {
 	for i := g.first; i >= 0; i = b.entries[i].next {
-		b.sink += b.entries[i].touchRecords(call)
+		b.entries[i].touchRecords(call)
 	}
 }
 
@@ -327,24 +326,24 @@ func (m *item) noteMembers(call *shard.Call) {
 	}
 }
 
-func (m *item) touchBuckets(call *shard.Call) (sink uint64) {
+func (m *item) touchBuckets(call *shard.Call) {
 	if m.command.simpleKey > 0 {
-		return call.Prefetch(m.db, m.args[m.command.simpleKey], m.hash)
+		call.Prefetch(m.db, m.args[m.command.simpleKey], m.hash)
+		return
 	}
 	for i, at := range m.keys[:min(len(m.keys), shard.KeysNear)] {
-		sink += call.Prefetch(m.db, m.args[at], m.hashes[i])
+		call.Prefetch(m.db, m.args[at], m.hashes[i])
 	}
-	return sink
 }
 
-func (m *item) touchRecords(call *shard.Call) (sink uint64) {
+func (m *item) touchRecords(call *shard.Call) {
 	if m.command.simpleKey > 0 {
-		return call.PrefetchRecord(m.db, m.args[m.command.simpleKey], m.hash)
+		call.PrefetchRecord(m.db, m.args[m.command.simpleKey], m.hash)
+		return
 	}
 	for i, at := range m.keys[:min(len(m.keys), shard.KeysNear)] {
-		sink += call.PrefetchRecord(m.db, m.args[at], m.hashes[i])
+		call.PrefetchRecord(m.db, m.args[at], m.hashes[i])
 	}
-	return sink
 }
 
 // assemble appends the replies of the burst in the order of the requests to the

@@ -82,7 +82,6 @@ type Call struct {
 	set    *Set
 
 	words []byte // backs Int and Word
-	sink  uint64 // keeps prefetches from being optimised away
 
 	collections    [collectionsMax]Collection
 	nextCollection int

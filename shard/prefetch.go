@@ -5,28 +5,22 @@ import (
 )
 
 // A burst of commands waits for memory once and not once per key: before it runs, the
-// buckets of all its keys are touched, then the records, then the members of large
-// collections, level by level. The results of the functions here only keep the
-// compiler honest: use them.
+// buckets of all its keys are asked for, then the records, then the members of large
+// collections, level by level.
 
-// Prefetch touches the bucket in which a key would be.
-func (c *Call) Prefetch(database int, key []byte, hash uint64) uint64 {
+// Prefetch asks for the bucket in which a key would be.
+func (c *Call) Prefetch(database int, key []byte, hash uint64) {
 	if db := c.shardNear(key, hash).databases[database]; db != nil {
-		return db.PrefetchBucket(hash)
+		db.PrefetchBucket(hash)
 	}
-	return 0
 }
 
-// PrefetchRecord touches the record that Prefetch has brought near.
-func (c *Call) PrefetchRecord(database int, key []byte, hash uint64) uint64 {
+// PrefetchRecord asks for the record of a bucket that Prefetch has brought near.
+func (c *Call) PrefetchRecord(database int, key []byte, hash uint64) {
 	s := c.shardNear(key, hash)
-	if db := s.databases[database]; db != nil {
-		if head := db.PrefetchRecord(hash); head != 0 {
-			return head
-		}
+	if db := s.databases[database]; db == nil || !db.PrefetchRecord(hash) {
+		s.eviction.chooser.PrefetchAdmit(hash)
 	}
-	s.eviction.chooser.PrefetchAdmit(hash)
-	return 0
 }
 
 // KeysNear is how many keys of one command are brought near at a time: their memory has to
@@ -38,10 +32,10 @@ func (c *Call) bringNear(i int) {
 	end := min(i+KeysNear, len(c.Keys))
 	if end-i > 1 {
 		for k := i; k < end; k++ {
-			c.sink += c.Prefetch(c.DB.Number, c.Args[c.Keys[k]], c.Hashes[k])
+			c.Prefetch(c.DB.Number, c.Args[c.Keys[k]], c.Hashes[k])
 		}
 		for k := i; k < end; k++ {
-			c.sink += c.PrefetchRecord(c.DB.Number, c.Args[c.Keys[k]], c.Hashes[k])
+			c.PrefetchRecord(c.DB.Number, c.Args[c.Keys[k]], c.Hashes[k])
 		}
 	}
 	c.Near = end

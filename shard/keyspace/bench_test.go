@@ -113,23 +113,22 @@ func BenchmarkFind(b *testing.B) {
 		b.Run(fmt.Sprintf("burst16/%d", keys), func(b *testing.B) {
 			var bufs [burst][16]byte
 			var hashes [burst]uint64
-			var sink uint64
 			sum := 0
 			for i := 0; i < b.N; i += burst {
 				for j := range burst {
 					hashes[j] = Hash(benchKey(&bufs[j], uint64(order[(i+j)&(len(order)-1)])))
 				}
 				for j := range burst {
-					sink += d.PrefetchBucket(hashes[j])
+					d.PrefetchBucket(hashes[j])
 				}
 				for j := range burst {
-					sink += d.PrefetchRecord(hashes[j])
+					d.PrefetchRecord(hashes[j])
 				}
 				for j := range burst {
 					sum += int(d.Find(hashes[j], bufs[j][:]).Bytes()[0])
 				}
 			}
-			sinkInt = sum + int(sink&1)
+			sinkInt = sum
 		})
 		b.Run(fmt.Sprintf("put/%d", keys), func(b *testing.B) {
 			var buf [16]byte

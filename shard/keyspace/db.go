@@ -1,6 +1,8 @@
 package keyspace
 
 import (
+	"unsafe"
+
 	"hyperkv/shard/ds"
 	"hyperkv/shard/object"
 )
@@ -127,24 +129,25 @@ func (d *DB) findAway(s segment, hash uint64, key []byte) Entry {
 	return Entry{}
 }
 
-// PrefetchBucket touches the bucket of a key, the first stage of a burst: the
-// cache misses of a burst overlap when they are started together. Use the
-// result, so that the compiler keeps the read.
-func (d *DB) PrefetchBucket(hash uint64) uint64 {
-	x := &d.index
-	if len(x.directory) == 0 {
-		return 0
+// PrefetchBucket asks for the bucket of a key, the first stage of a burst: the
+// cache misses of a burst overlap when they are started together.
+func (d *DB) PrefetchBucket(hash uint64) {
+	if x := &d.index; len(x.directory) > 0 {
+		s := x.at(hash)
+		ds.Prefetch(unsafe.Pointer(s.bucket(s.home(hash&tagMask))), 1)
 	}
-	s := x.at(hash)
-	return uint64(s.bucket(s.home(hash & tagMask)).meta)
 }
 
-// PrefetchRecord touches the record that Find would most likely look at, the
-// second stage of a burst. It returns 0 if there is none.
-func (d *DB) PrefetchRecord(hash uint64) uint64 {
+// recordNearBytes is how far into a record a burst asks for memory: a small one
+// lies in two cache lines more often than in one.
+const recordNearBytes = 48
+
+// PrefetchRecord asks for the record that Find would most likely look at, the
+// second stage of a burst, and says whether there is one.
+func (d *DB) PrefetchRecord(hash uint64) bool {
 	x := &d.index
 	if len(x.directory) == 0 {
-		return 0
+		return false
 	}
 	s := x.at(hash)
 	k := s.bucket(s.home(hash & tagMask))
@@ -157,7 +160,10 @@ func (d *DB) PrefetchRecord(hash uint64) uint64 {
 	}
 	if ref == 0 {
 		ds.Prefetch(ds.Pointer(s.address()), 1) // the header counts a new key
-		return 0
+		return false
 	}
-	return record{d.records.At(ref)}.head()
+	at := d.records.At(ref)
+	ds.Prefetch(at, 1)
+	ds.Prefetch(unsafe.Add(at, recordNearBytes), 1)
+	return true
 }
