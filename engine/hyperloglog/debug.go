@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"hyperkv/engine"
+	"hyperkv/internal/cardinality"
 	"hyperkv/resp"
 	"hyperkv/shard"
 	"hyperkv/shard/keyspace"
@@ -126,7 +127,7 @@ func pfselftest(c *engine.Context) error {
 }
 
 func selfTest() error {
-	random := rand.New(rand.NewPCG(registers, hashSeed))
+	random := rand.New(rand.NewPCG(registers, 0xadc83b19))
 	dense, _ := emptySketch(nil).densified()
 	// Each register keeps what it is given and leaves the others alone.
 	var t table
@@ -149,7 +150,7 @@ func selfTest() error {
 	for n := 1; n <= selfTestElements; n++ {
 		var element [8]byte
 		binary.LittleEndian.PutUint64(element[:], uint64(n)^salt)
-		register, value := place(element[:])
+		register, value := cardinality.Place(element[:])
 		w.raise(register, value)
 		dense.setRegister(register, max(dense.register(register), value))
 		if n != checkpoint {

@@ -20,7 +20,6 @@
 //	debug.go        PFDEBUG PFSELFTEST
 //	sketch.go       header, encodings, reading of registers
 //	sparse.go       writing of runs
-//	estimate.go     hash of an element, cardinality of the registers
 //
-// Start with sketch in sketch.go.
+// The hash of an element and the estimate are in internal/cardinality. Start with sketch in sketch.go.
 package hyperloglog

@@ -2,6 +2,7 @@ package hyperloglog
 
 import (
 	"hyperkv/engine"
+	"hyperkv/internal/cardinality"
 	"hyperkv/shard"
 	"hyperkv/shard/keyspace"
 )
@@ -70,7 +71,7 @@ func pfadd(c *shard.Call) error {
 		w.sketch = append(space[:0], s...)
 	}
 	for _, element := range elements {
-		switch w.raise(place(element)) {
+		switch w.raise(cardinality.Place(element)) {
 		case changed:
 			changes++
 		case corrupted:
@@ -95,7 +96,7 @@ const spaceBytes = 3072
 func addDense(c *shard.Call, key []byte, e keyspace.Entry, s sketch, elements [][]byte) error {
 	changes := 0
 	for _, element := range elements {
-		at, value := place(element)
+		at, value := cardinality.Place(element)
 		if s.register(at) >= value {
 			continue
 		}
@@ -152,9 +153,9 @@ func countUnion(c *shard.Call) error {
 	if _, err := includeAll(c, &t); err != nil {
 		return err
 	}
-	var h histogram
+	var h cardinality.Histogram
 	t.count(&h)
-	return c.Reply.Int(h.estimate())
+	return c.Reply.Int(h.Estimate())
 }
 
 // includeAll raises the table to all the keys of the command; dense says that one

@@ -3,16 +3,14 @@ package hyperloglog
 import (
 	"encoding/binary"
 
+	"hyperkv/internal/cardinality"
 	"hyperkv/resp"
 	"hyperkv/shard/keyspace"
 )
 
 const (
-	registerBits = 14
-	registers    = 1 << registerBits
-	// valueMax is what six bits hold. No element gives a register more than 51,
-	// but bytes that somebody has made up may.
-	valueMax = 63
+	registers = cardinality.Registers
+	valueMax  = cardinality.ValueMax
 
 	headerBytes = 16
 	denseBytes  = headerBytes + registers*6/8
@@ -117,7 +115,7 @@ func (t *table) include(s sketch) bool {
 }
 
 // count adds the registers to a histogram.
-func (t *table) count(h *histogram) {
+func (t *table) count(h *cardinality.Histogram) {
 	for _, value := range t {
 		h[value&valueMax]++
 	}
@@ -158,7 +156,7 @@ func (s sketch) densified() (sketch, bool) {
 // cardinality computes how many distinct elements the sketch has seen; it is
 // false for a corrupted sketch.
 func (s sketch) cardinality() (n int64, ok bool) {
-	var h histogram
+	var h cardinality.Histogram
 	if s.dense() {
 		for packed := s[headerBytes:]; len(packed) > 0; packed = packed[3:] {
 			four := uint32(packed[0]) | uint32(packed[1])<<8 | uint32(packed[2])<<16
@@ -167,7 +165,7 @@ func (s sketch) cardinality() (n int64, ok bool) {
 			h[four>>12&valueMax]++
 			h[four>>18]++
 		}
-		return h.estimate(), true
+		return h.Estimate(), true
 	}
 	total := 0
 	for ops := s[headerBytes:]; len(ops) > 0; {
@@ -179,5 +177,5 @@ func (s sketch) cardinality() (n int64, ok bool) {
 	if total != registers {
 		return 0, false
 	}
-	return h.estimate(), true
+	return h.Estimate(), true
 }

@@ -6,30 +6,13 @@ import (
 	"math/rand/v2"
 	"slices"
 	"testing"
+
+	"hyperkv/internal/cardinality"
 )
 
 func TestSelfTest(t *testing.T) {
 	if err := selfTest(); err != nil {
 		t.Fatal(err)
-	}
-}
-
-func TestMurmur(t *testing.T) {
-	// What Redis hashes to is in the transcripts of PFDEBUG DECODE.
-	if have := murmur64A(nil, 0); have != 0 {
-		t.Errorf("nothing: %#x", have)
-	}
-	for n := range 20 {
-		// Every byte matters, wherever it stands.
-		b := bytes.Repeat([]byte{'a'}, n+1)
-		was := murmur64A(b, hashSeed)
-		for i := range b {
-			b[i] ^= 0x80
-			if murmur64A(b, hashSeed) == was {
-				t.Errorf("byte %d of %d does not matter", i, n+1)
-			}
-			b[i] ^= 0x80
-		}
 	}
 }
 
@@ -54,7 +37,7 @@ func check(t *testing.T, w *writer, m *slow) {
 	if have != table(*m) {
 		t.Fatal("registers differ")
 	}
-	var h, want histogram
+	var h, want cardinality.Histogram
 	have.count(&h)
 	for _, value := range m {
 		want[value]++
@@ -63,8 +46,8 @@ func check(t *testing.T, w *writer, m *slow) {
 		t.Fatalf("histogram %v, want %v", h, want)
 	}
 	n, ok := w.cardinality()
-	if !ok || n != h.estimate() {
-		t.Fatalf("cardinality %d %v, want %d", n, ok, h.estimate())
+	if !ok || n != h.Estimate() {
+		t.Fatalf("cardinality %d %v, want %d", n, ok, h.Estimate())
 	}
 	d, ok := w.densified()
 	if !ok || len(d) != denseBytes {
@@ -166,7 +149,7 @@ func FuzzSketch(f *testing.F) {
 	w := writer{sketch: emptySketch(nil), sparseBytesMax: 3000}
 	f.Add([]byte(w.sketch[headerBytes:]), "a")
 	for i := range 50 {
-		w.raise(place([]byte{byte(i)}))
+		w.raise(cardinality.Place([]byte{byte(i)}))
 	}
 	f.Add([]byte(w.sketch[headerBytes:]), "b")
 	f.Add([]byte{0x7f}, "c")
@@ -183,7 +166,7 @@ func FuzzSketch(f *testing.F) {
 			t.Fatalf("densifies: %v, merges: %v", ok, whole)
 		}
 		s.describe()
-		register, value := place([]byte(element))
+		register, value := cardinality.Place([]byte(element))
 		for _, limit := range []int{0, 3000} {
 			w := writer{sketch: slices.Clone(s), sparseBytesMax: limit}
 			result := w.raise(register, value)

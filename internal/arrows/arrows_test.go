@@ -95,6 +95,7 @@ var allowed = []struct {
 	{"resp", []string{"internal/invariant"}},
 
 	// What everybody may import imports nothing of ours.
+	{"internal/cardinality", nil},
 	{"internal/clock", nil},
 	{"internal/invariant", nil},
 	{"internal/glob", nil},

@@ -1,4 +1,6 @@
-package hyperloglog
+// Package cardinality is the arithmetic of the HyperLogLog of Redis: which register an element raises, and how many
+// elements the registers stand for. How they are stored is for its users.
+package cardinality
 
 import (
 	"encoding/binary"
@@ -6,16 +8,25 @@ import (
 	"math/bits"
 )
 
+const (
+	registerBits = 14
+	// Registers is how many a sketch has.
+	Registers = 1 << registerBits
+	// ValueMax is what six bits hold. No element gives a register more than 51,
+	// but bytes that somebody has made up may.
+	ValueMax = 63
+)
+
 // hashSeed is the one that Redis hashes elements with.
 const hashSeed = 0xadc83b19
 
-// place returns the register that an element belongs to and the value that it
+// Place returns the register that an element belongs to and the value that it
 // gives it: the place of the lowest bit set, counted from 1, in what the number
 // of the register leaves of the hash.
-func place(element []byte) (register int, value uint8) {
+func Place(element []byte) (register int, value uint8) {
 	hash := murmur64A(element, hashSeed)
 	rest := hash>>registerBits | 1<<(64-registerBits)
-	return int(hash % registers), uint8(1 + bits.TrailingZeros64(rest))
+	return int(hash % Registers), uint8(1 + bits.TrailingZeros64(rest))
 }
 
 // murmur64A is MurmurHash2 in its version for 64-bit machines.
@@ -42,20 +53,20 @@ func murmur64A(b []byte, seed uint64) uint64 {
 	return h ^ h>>r
 }
 
-// A histogram counts the registers that hold each value.
-type histogram [valueMax + 1]int
+// A Histogram counts the registers that hold each value.
+type Histogram [ValueMax + 1]int
 
 // alpha is 1/(2 ln 2), the constant of the estimate for infinitely many registers.
 const alpha = 0.721347520444481703680
 
-// estimate is the cardinality that makes the histogram most plausible: Ertl's
+// Estimate is the cardinality that makes the histogram most plausible: Ertl's
 // improved estimator (arXiv:1702.01284, algorithm 6), which Redis uses since 4.0.
 //
 // Products are converted before they are added, so that no machine fuses the two
 // steps and every replica finds the same number.
-func (h *histogram) estimate() int64 {
+func (h *Histogram) Estimate() int64 {
 	const (
-		m    = registers
+		m    = Registers
 		last = 64 - registerBits // the largest value but one
 	)
 	z := m * tau(float64(m-h[last+1])/m)

@@ -1,0 +1,25 @@
+package cardinality
+
+import (
+	"bytes"
+	"testing"
+)
+
+func TestMurmur(t *testing.T) {
+	// What Redis hashes to is in the transcripts of PFDEBUG DECODE.
+	if have := murmur64A(nil, 0); have != 0 {
+		t.Errorf("nothing: %#x", have)
+	}
+	for n := range 20 {
+		// Every byte matters, wherever it stands.
+		b := bytes.Repeat([]byte{'a'}, n+1)
+		was := murmur64A(b, hashSeed)
+		for i := range b {
+			b[i] ^= 0x80
+			if murmur64A(b, hashSeed) == was {
+				t.Errorf("byte %d of %d does not matter", i, n+1)
+			}
+			b[i] ^= 0x80
+		}
+	}
+}
