@@ -75,6 +75,8 @@ var allowed = []struct {
 	{"shard/keyspace", []string{"shard/object", "shard/ds", "internal/..."}},
 	{"shard/object", []string{"shard/ds", "resp", "internal/..."}},
 	{"shard/ds", []string{"internal/..."}},
+	{"shard/crdt", []string{"internal/cardinality"}},
+	{"shard/crdt/crdttest", []string{"shard/crdt"}},
 
 	{"netio", []string{"internal/..."}},
 	{"netio/admin", []string{"internal/..."}},
@@ -127,7 +129,7 @@ var allowed = []struct {
 }
 
 // forTests are imported by tests only.
-var forTests = []string{"internal/testkit", "internal/difftest", "internal/familykit", "internal/lua/luatest", "persist/disk/frail"}
+var forTests = []string{"internal/testkit", "internal/difftest", "internal/familykit", "internal/lua/luatest", "persist/disk/frail", "shard/crdt/crdttest"}
 
 // doors names for each third-party library the one package that lets it in. Tests
 // may use what they like.
