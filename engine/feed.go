@@ -23,7 +23,7 @@ func (s *Session) Feed(data []byte) {
 	l.counts.reads.Add(1)
 	l.bytesIn.Add(uint64(len(data)))
 	s.info.bytesIn.Add(uint64(len(data)))
-	s.sendPushes()
+	s.catchUp()
 	switch {
 	case s.hold != holdNone:
 		s.keep(data)
@@ -41,13 +41,13 @@ func (s *Session) Feed(data []byte) {
 	l.leave()
 }
 
-// sendPushes sends what has come for the client before its input: the loop may not have been woken for that yet.
-// Replies would overtake it, and behind QUIT it would be lost.
-func (s *Session) sendPushes() {
+// catchUp does what has come for the client before its input: the loop may not have been woken for that yet. Replies
+// would overtake messages, behind QUIT these would be lost, and a client that was killed would go on.
+func (s *Session) catchUp() {
 	if m := s.tracking.Load(); m != nil {
 		s.sendNews(m.news)
 	}
-	if s.info.flags.Load()&(flagSubscriber|flagMonitor) != 0 {
+	if s.info.flags.Load()&(flagSubscriber|flagMonitor) != 0 || s.Killed() {
 		s.loop.settle()
 	}
 	if s.isSubscriber() {

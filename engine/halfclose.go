@@ -5,7 +5,7 @@ package engine
 // session ends at a command that would wait for others, as in Redis: BLPOP must not pop for nobody.
 func (s *Session) InputEnded() {
 	s.loop.enter()
-	s.sendPushes()
+	s.catchUp()
 	s.inputEnded = true
 	s.closeIfAnswered()
 	s.loop.leave()

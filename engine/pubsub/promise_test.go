@@ -131,3 +131,14 @@ func TestNothingOvertakesPushes(t *testing.T) {
 	f("HELLO 3\nSUBSCRIBE news", "PING", send("PUBLISH news hello\nQUIT"), ":1\r\n>"+message[1:]+"+OK\r\n")
 	f("MONITOR", "ECHO hello", send("QUIT"), `"ECHO" "hello"`+"\r\n+OK\r\n")
 }
+
+// The same holds for the end of a client that another has killed: it runs nothing more.
+func TestKilledClientRunsNothing(t *testing.T) {
+	h := newLoops(t, 1)
+	var heard transcript
+	s := h.open(0, &heard)
+	s.Kill(nil)
+	if s.Feed([]byte("PUBLISH news hello\n")); heard.Len() > 0 {
+		t.Errorf("it is answered %q", heard.String())
+	}
+}
