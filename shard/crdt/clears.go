@@ -14,6 +14,8 @@ func (c clears) with(e Event, exists bool) clears {
 	return c
 }
 
+func (c clears) union(other clears) clears { return clears(Vector(c).Union(Vector(other))) }
+
 func (c clears) settle(h Horizon) clears {
 	return slices.DeleteFunc(slices.Clone(c), h.Settled.Has)
 }
@@ -27,5 +29,5 @@ func mergeClears[Content any](c, other clears, m Meeting, mine, theirs *Content)
 	if !m.Theirs.Covers(Vector(c)) {
 		*theirs = none
 	}
-	return clears(Vector(c).Union(Vector(other))).settle(m.Horizon)
+	return c.union(other).settle(m.Horizon)
 }

@@ -27,6 +27,9 @@ const Never int64 = math.MaxInt64
 
 const deadlineBytes = 8
 
+// changed is the record of a change that is for a type.
+func changed(e Event, t Type) siblings { return written(e.Dot, e.Stamp, string([]byte{byte(t)})) }
+
 func deadlineText(millis int64) string {
 	return string(binary.BigEndian.AppendUint64(nil, uint64(max(millis, 0))))
 }
@@ -107,7 +110,7 @@ func (k Key) Expire(e Event, deadline int64) Key {
 
 // changeOf begins a change that is for a type, and clears the others.
 func (k Key) changeOf(e Event, kept Type) Key {
-	c := Key{changes: written(e.Dot, e.Stamp, string([]byte{byte(kept)}))}
+	c := Key{changes: changed(e, kept)}
 	for t := range typeCount {
 		if t != kept && k.has(t) {
 			c.contents[t] = k.contents[t].clear(e)
@@ -165,7 +168,7 @@ func (k Key) Settle(h Horizon) Key {
 // Clear implements Value.
 func (k Key) Clear(e Event) Key {
 	c := k.remains(e)
-	c.changes = written(e.Dot, e.Stamp, string([]byte{byte(TypeNone)}))
+	c.changes = changed(e, TypeNone)
 	return c
 }
 

@@ -21,7 +21,7 @@ func (s Keyspace) All(yield func(string, Key) bool) { s.keys.All(yield) }
 
 // Merge implements Value.
 func (s Keyspace) Merge(other Keyspace, m Meeting) Keyspace {
-	beyond := clears(Vector(s.clears).Union(Vector(other.clears))).settle(m.Horizon)
+	beyond := s.clears.union(other.clears).settle(m.Horizon)
 	m.Horizon.flushing = m.Horizon.flushing || len(beyond) > 0
 	return Keyspace{s.keys.Merge(other.keys, m), beyond}
 }
