@@ -118,7 +118,7 @@ func (a *Applier) resolve(change Change) (*Command, error) {
 		return nil, err
 	case c.Run == nil && c.Relayed == nil:
 		return nil, ErrNotApplied
-	case change.Database < 0 || change.Database >= a.e.config.Databases:
+	case !a.e.Stores(change.Database, c):
 		return nil, resp.ErrDBIndex
 	}
 	return c, nil

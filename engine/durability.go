@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"runtime"
+	"slices"
 	"time"
 
 	"hyperkv/internal/clock"
@@ -120,7 +121,7 @@ type Replayer struct {
 	e      *Engine
 	owner  *shard.Shard // what its own effects concern, if the shards are those of then
 	index  int          // of the shard that recorded it
-	shards int          // how many there were
+	router shard.Router // of then
 
 	all    *shard.Exclusive // for what concerns more than one shard
 	caller shard.Client
@@ -136,8 +137,13 @@ func (e *Engine) NewForeignReplayer(index, shards int) *Replayer {
 
 // NewReplayer makes a Replayer for what a shard has recorded when there were so many.
 func (e *Engine) NewReplayer(index, shards int) *Replayer {
-	r := &Replayer{e: e, caller: shard.Client{Primary: true, Loads: true, Exact: true}, index: index, shards: shards, all: e.Shards.NewExclusive(), w: resp.Writer{Proto: 2}}
-	if shards == len(e.Shards.Shards) {
+	return e.NewReplayerOf(index, shard.RouterOf(shards))
+}
+
+// NewReplayerOf makes one for what a shard has recorded under a router.
+func (e *Engine) NewReplayerOf(index int, router shard.Router) *Replayer {
+	r := &Replayer{e: e, caller: shard.Client{Primary: true, Loads: true, Exact: true}, index: index, router: router, all: e.Shards.NewExclusive(), w: resp.Writer{Proto: 2}}
+	if e.Shards.Router.Like(router) {
 		r.owner = e.Shards.Shards[index]
 	}
 	return r
@@ -156,7 +162,10 @@ func (r *Replayer) Play(database int, args [][]byte, shared bool) error {
 	if c.Flags&DenyOOM != 0 && !shard.Affords(args) {
 		return resp.ErrNoMemory
 	}
-	if c.Run == nil || database >= int(r.e.Params.Int("databases")) {
+	if database >= shard.LedgerFirst && !r.e.Shards.KeepsLedger() {
+		return nil
+	}
+	if c.Run == nil || !r.e.Stores(database, c) {
 		return fmt.Errorf("%.64q in database %d cannot be repeated", args[0], database)
 	}
 	switch {
@@ -166,13 +175,24 @@ func (r *Replayer) Play(database int, args [][]byte, shared bool) error {
 		}
 		defer r.owner.Exit()
 		return r.run(r.owner.Call(), c, database, args)
-	case !shared && c.Scope == ScopeAll && r.shards > 1:
+	case !shared && c.Scope == ScopeAll && r.router.Shards() > 1:
 		return r.clear(c, database)
 	}
 	// The log of an only shard has what concerns all keys as the others share it.
 	r.all.Run(false, func(call *shard.Call) { err = r.run(call, c, database, args) })
 	return err
 }
+
+// Stores says that a record may have a command in a database: one of those that clients have, or one of the ledger.
+func (e *Engine) Stores(database int, c *Command) bool {
+	if database < shard.LedgerFirst {
+		return database >= 0 && database < e.config.Databases
+	}
+	return e.Shards.KeepsLedger() && slices.Contains(ledgerCommands, c.fullName)
+}
+
+// ledgerCommands are those in which the changes of a ledger are recorded.
+var ledgerCommands = []string{"set", "hset", "del", "hdel", "rpush", "lpush", "linsert", "lrem", "ltrim"}
 
 // run runs a command with a call whose shards' turns are held.
 func (r *Replayer) run(call *shard.Call, c *Command, database int, args [][]byte) error {
@@ -205,7 +225,7 @@ func (r *Replayer) clear(c *Command, database int) error {
 			db := call.DBAt(number)
 			var keys [][]byte
 			db.EachKey(func(key []byte) {
-				if shard.RouterOf(r.shards).IndexOf(key, shard.Hash(key)) == r.index {
+				if r.router.IndexOf(key, shard.Hash(key)) == r.index {
 					keys = append(keys, bytes.Clone(key))
 				}
 			})

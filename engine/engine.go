@@ -190,6 +190,7 @@ func New(o Options) (*Engine, error) {
 	e.Shards = shard.NewSet(shard.Options{
 		Shards:    cmp.Or(o.ClusterShards, ShardCount(o.Config)),
 		Clustered: o.Cluster != nil,
+		Site:      e.Params.Int("site_id") != 0,
 		Databases: int(e.Params.Int("databases")),
 		Commands:  len(table.all),
 		Seed:      seed,

@@ -218,6 +218,8 @@ func (c *Call) Execute(h Handler, start int64) (end int64) {
 		if c.effects.named {
 			c.countRest()
 			c.settleEffects()
+		} else if c.set.keepsLedger {
+			c.settleLedgers()
 		}
 		c.tellEvents()
 		c.tellObservers()
@@ -235,9 +237,12 @@ func (c *Call) Execute(h Handler, start int64) (end int64) {
 			counting.stats.failed(c.Command, err, rejected)
 		}
 		c.dropEffects()
-	} else if c.changes > 0 || c.effects.named {
+	}
+	if err == nil && (c.changes > 0 || c.effects.named) {
 		c.countRest()
 		c.settleEffects()
+	} else if c.set.keepsLedger {
+		c.settleLedgers()
 	}
 	if c.Client != nil && c.Client.Tracks {
 		c.set.hooks.Read(c)

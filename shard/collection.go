@@ -105,7 +105,7 @@ func (d DB) collection(s *Shard, hash uint64, key []byte, e keyspace.Entry) *Col
 	c := d.call
 	v := &c.collections[c.nextCollection%collectionsMax]
 	c.nextCollection++
-	*v = Collection{Value: s.databases[d.Number].Value(hash, e), call: c, shard: s, database: d.Number, hash: hash, key: key}
+	*v = Collection{Value: s.database(d.Number).Value(hash, e), call: c, shard: s, database: d.Number, hash: hash, key: key}
 	return v
 }
 

@@ -63,12 +63,17 @@ type Taker interface {
 
 // BeginCut begins a cut on all shards of the call, each with its own Taker. There must
 // be no other. Each shard's TakeSlice is to be called until it has come to its end.
-func (c *Call) BeginCut(taker func(shard int) Taker) {
+func (c *Call) BeginCut(taker func(shard int) Taker) { c.beginCut(taker, false) }
+
+// BeginCutWithLedger is BeginCut for what is to be loaded by the same site.
+func (c *Call) BeginCutWithLedger(taker func(shard int) Taker) { c.beginCut(taker, true) }
+
+func (c *Call) beginCut(taker func(shard int) Taker, withLedger bool) {
 	for _, s := range c.shards {
 		invariant.Assert(s.cut == nil, "a cut begins while another is taken")
 		s.cut = &cut{taker: taker(s.Index), named: make(map[cutName]*cutLarge)}
-		for number, db := range s.databases {
-			if db != nil && db.Len() > 0 {
+		for number, db := range s.allDatabases {
+			if db.Len() > 0 && (withLedger || number < LedgerFirst) {
 				db.BeginCut()
 				s.cut.left = append(s.cut.left, cutDatabase{number: number, db: db})
 			}

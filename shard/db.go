@@ -20,7 +20,7 @@ type DB struct {
 func (d DB) find(key []byte) (s *Shard, hash uint64, e keyspace.Entry) {
 	hash = d.call.hashOf(key)
 	s = d.call.shardOf(key, hash)
-	db := s.databases[d.Number]
+	db := s.database(d.Number)
 	if db == nil {
 		return s, hash, keyspace.Entry{}
 	}
@@ -66,7 +66,7 @@ func (d DB) Peek(key []byte) keyspace.Entry {
 // Held finds what memory has under a key, though it may have expired.
 func (d DB) Held(key []byte) keyspace.Entry {
 	hash := d.call.hashOf(key)
-	if db := d.call.shardOf(key, hash).databases[d.Number]; db != nil {
+	if db := d.call.shardOf(key, hash).database(d.Number); db != nil {
 		return db.Find(hash, key)
 	}
 	return keyspace.Entry{}
@@ -157,7 +157,7 @@ func (d DB) MoveText(key []byte, e keyspace.Entry, to DB, newKey []byte) bool {
 	}
 	s.announceLoss(d.Number, d.call.hashOf(key), key)
 	to.mutate(mutation{op: opMoveText, key: newKey, text: e, deadline: e.Deadline()})
-	d.Delete(key, s.databases[d.Number].Find(d.call.hashOf(key), key))
+	d.Delete(key, s.database(d.Number).Find(d.call.hashOf(key), key))
 	return true
 }
 
@@ -192,7 +192,7 @@ func (d DB) WithFields() int { return d.sum((*keyspace.DB).WithFields) }
 
 func (d DB) sum(count func(*keyspace.DB) int) (n int) {
 	for _, s := range d.call.shards {
-		if db := s.databases[d.Number]; db != nil {
+		if db := s.database(d.Number); db != nil {
 			n += count(db)
 		}
 	}
@@ -217,7 +217,7 @@ func (d DB) EachKey(visit func(key []byte)) {
 
 // EachOf visits every live key of one shard of the call.
 func (d DB) EachOf(s *Shard, visit func(e keyspace.Entry)) {
-	db := s.databases[d.Number]
+	db := s.database(d.Number)
 	if db == nil {
 		return
 	}
@@ -235,7 +235,7 @@ func (d DB) EachOf(s *Shard, visit func(e keyspace.Entry)) {
 // for one who only reads.
 func (d DB) EachWithMembers(visit func(*Collection)) {
 	for _, s := range d.call.shards {
-		if db := s.databases[d.Number]; db != nil {
+		if db := s.database(d.Number); db != nil {
 			db.EachWithMembers(func(e keyspace.Entry) {
 				v := s.collectionOf(d.Number, e)
 				visit(&v)
@@ -247,7 +247,7 @@ func (d DB) EachWithMembers(visit func(*Collection)) {
 // Scan visits the live keys of one small group on shard s and returns the
 // cursor of the next group, 0 after the last. visit must not mutate.
 func (d DB) Scan(s *Shard, cursor uint64, visit func(e keyspace.Entry)) uint64 {
-	db := s.databases[d.Number]
+	db := s.database(d.Number)
 	if db == nil {
 		return 0
 	}
@@ -272,7 +272,7 @@ func (d DB) Random() keyspace.Entry {
 		}
 		pick := int(d.call.Random() % uint64(total))
 		for _, s := range d.call.shards {
-			db := s.databases[d.Number]
+			db := s.database(d.Number)
 			if db == nil {
 				continue
 			}

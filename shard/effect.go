@@ -35,6 +35,7 @@ type effectBuffer struct {
 	// of all commands.
 	units int
 	args  [][]byte // backs the Args of the current command's effects
+	kept  keptArgs // and those of the commands before it
 }
 
 // Effect says that this command's effect is the given one, in place of the
@@ -77,6 +78,9 @@ func (c *Call) EndUnit() {
 	if c.effects.units--; c.effects.units > 0 {
 		return
 	}
+	if c.set.keepsLedger {
+		c.settleLedgers()
+	}
 	c.handOver()
 	c.tellEvents()
 	c.tellObservers()
@@ -86,6 +90,9 @@ func (c *Call) EndUnit() {
 // settleEffects completes the effects of a command that changed something.
 func (c *Call) settleEffects() {
 	b := &c.effects
+	if c.set.keepsLedger {
+		c.closeLedgers()
+	}
 	if c.set.effects == nil {
 		b.named = false
 		return
@@ -100,11 +107,7 @@ func (c *Call) settleEffects() {
 	}
 	// The arguments outlive the command that lent them.
 	for i := b.command; i < len(b.list); i++ {
-		args := make([][]byte, len(b.list[i].Args))
-		for j, arg := range b.list[i].Args {
-			args[j] = bytes.Clone(arg)
-		}
-		b.list[i].Args = args
+		b.list[i].Args = b.kept.copy(b.list[i].Args)
 	}
 	b.command = len(b.list)
 	b.args = b.args[:0]
@@ -133,6 +136,44 @@ func (c *Call) handOver() {
 	}
 	clear(b.list)
 	b.list, b.command, b.args = b.list[:0], 0, b.args[:0]
+	if len(b.kept.args) > 0 {
+		clear(b.kept.args)
+		b.kept.reuse()
+	}
+}
+
+// keptArgs is memory for copies of arguments.
+type keptArgs struct {
+	args  [][]byte
+	bytes []byte
+}
+
+// The memory of keptArgs comes in pieces of up to so many arguments and bytes. It keeps the last of them.
+const (
+	keptArgsMost  = 1 << 11
+	keptBytesMost = 32 << 10
+)
+
+func (k *keptArgs) copy(args [][]byte) [][]byte {
+	if len(k.args)+len(args) > cap(k.args) {
+		k.args = make([][]byte, 0, max(len(args), min(2*cap(k.args), keptArgsMost)))
+	}
+	first := len(k.args)
+	for _, arg := range args {
+		if len(k.bytes)+len(arg) > cap(k.bytes) {
+			k.bytes = make([]byte, 0, max(len(arg), min(2*cap(k.bytes), keptBytesMost)))
+		}
+		k.bytes = append(k.bytes, arg...)
+		k.args = append(k.args, slices.Clip(k.bytes[len(k.bytes)-len(arg):]))
+	}
+	return slices.Clip(k.args[first:])
+}
+
+// reuse lets the next copies overwrite those so far.
+func (k *keptArgs) reuse() {
+	if k.args, k.bytes = k.args[:0], k.bytes[:0]; cap(k.args) > keptArgsMost || cap(k.bytes) > keptBytesMost {
+		*k = keptArgs{}
+	}
 }
 
 var (
@@ -167,6 +208,10 @@ func (s *Shard) emitDelete(c *Call, database int, key []byte) {
 // reason for it, at its place in the transaction's record, between the commands
 // that are done and the current one.
 func (s *Shard) emit(c *Call, database int, args [][]byte) {
+	if s.ledger.scribe != nil { // it must not be recorded without what the scribe makes of it
+		s.Note(database, args...)
+		return
+	}
 	effect := Effect{Database: database, Args: args, stays: !s.undoes()}
 	if c == nil || c.effects.units == 0 {
 		s.set.effects(s.set.Shards[s.Index:s.Index+1], []Effect{effect})

@@ -160,8 +160,11 @@ func (s *Shard) evict(v evict.Victim, l *Limit) (bytes int64) {
 		if l.Lazy {
 			x.effectArgs[0] = effectUnlink
 		}
-		x.effect[0] = Effect{Database: v.Database, Args: x.effectArgs[:]}
-		s.set.effects(s.set.Shards[s.Index:s.Index+1], x.effect[:])
+		if x.effect[0] = (Effect{Database: v.Database, Args: x.effectArgs[:]}); s.ledger.scribe != nil {
+			s.Note(v.Database, x.effectArgs[:]...)
+		} else {
+			s.set.effects(s.set.Shards[s.Index:s.Index+1], x.effect[:])
+		}
 		x.effectArgs[1] = nil
 	}
 	s.event(nil, v.Database, EventEvicted, "evicted", key)
@@ -175,10 +178,10 @@ func (s *Shard) evict(v evict.Victim, l *Limit) (bytes int64) {
 
 // sweepOnce frees a part of what deleted collections have left.
 func (s *Shard) sweepOnce() {
-	for number, db := range s.databases {
-		if db != nil && db.Sweeping() {
+	for number, db := range s.allDatabases {
+		if db.Sweeping() {
 			s.sweep(db)
-			s.stats.touch(number)
+			s.touch(number)
 			return
 		}
 	}

@@ -50,6 +50,9 @@ func (s *Shard) eachDatabase(set uint64, f func(number int)) {
 // measure brings the footprint up to date.
 func (s *Shard) measure() {
 	f := &s.footprint
+	if s.ledger.touched {
+		s.measureLedger()
+	}
 	s.eachDatabase(s.stats.touched, func(n int) {
 		was, is := f.databases[n], sizeOf(s.databases[n])
 		f.databases[n] = is

@@ -205,20 +205,17 @@ func (s *Shard) sampleTTLs() {
 // to do.
 func (s *Shard) compact() (more bool) {
 	start := clock.Monotonic()
-	for number, db := range s.databases {
-		if db == nil {
-			continue
-		}
+	for number, db := range s.allDatabases {
 		for db.Sweeping() || db.Compact(compactRecords) {
 			if db.Sweeping() {
 				s.sweep(db)
 			}
 			if clock.Monotonic()-start > upkeepSliceNanos {
-				s.stats.touch(number)
+				s.touch(number)
 				return true
 			}
 		}
-		s.stats.touch(number)
+		s.touch(number)
 	}
 	return false
 }

@@ -57,6 +57,9 @@ func (d DB) mutateInto(m *mutation) keyspace.Entry {
 	hash := d.call.hashOf(m.key)
 	s := d.call.shardOf(m.key, hash)
 	d.call.changes++
+	if d.Number >= LedgerFirst {
+		return s.apply(d.Number, hash, m, 0)
+	}
 	if s.set.EventClasses.Load()&EventNew.Bit() != 0 && m.creates() && !d.Peek(m.key).Exists() {
 		d.call.EventIn(d.Number, EventNew, "new", m.key)
 	}
@@ -121,7 +124,7 @@ func (s *Shard) apply(database int, hash uint64, m *mutation, access uint32) (e 
 	if m.deadline != 0 {
 		s.expiry.arm(s, m.deadline)
 	}
-	s.stats.touch(database)
+	s.touch(database)
 	return e
 }
 

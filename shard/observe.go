@@ -190,11 +190,13 @@ const (
 	listenSharers audience = 1 << iota
 	// So does a call that may undo what happens.
 	listenUndo
+	// The Scribe, who hears of each as well.
+	listenScribe
 	listenWatchers
 	listenWaiters
 	listenOthers // the first of those that Observe has added
 
-	listenInside = listenSharers | listenUndo // no Observers
+	listenInside = listenSharers | listenUndo | listenScribe // no Observers
 )
 
 // noRound is the round of what nobody may undo.
@@ -209,7 +211,7 @@ func (s *Shard) round() uint32 {
 }
 
 // observersMax is how many observers a shard has at most.
-const observersMax = 64 - 4
+const observersMax = 64 - 5
 
 // listenForSharers has the cut and the Transfers there are listen.
 func (s *Shard) listenForSharers() { s.listen(listenSharers, s.cut != nil || len(s.transfers) > 0) }
@@ -270,7 +272,8 @@ func (s *Shard) announce(db *keyspace.DB, database int, hash uint64, m *mutation
 	if s.undoes() {
 		s.keepKey(db, hash, m.key, m.entry)
 	}
-	if s.audience&^listenInside != 0 && !m.recoded {
+	told := database < LedgerFirst && !m.recoded
+	if s.audience&^listenInside != 0 && told {
 		c := s.begin(db, database, hash, m.key, m.op == opExpire)
 		if c.visible == 0 && !m.unwatched && m.op != opExpire {
 			c.visible = s.round()
@@ -286,6 +289,9 @@ func (s *Shard) announce(db *keyspace.DB, database int, hash uint64, m *mutation
 		if s.audience >= listenOthers {
 			s.announceInside(c, m)
 		}
+	}
+	if s.audience&listenScribe != 0 && told {
+		s.tellScribe(db, database, hash, m)
 	}
 	if s.cut != nil {
 		s.cut.takeBefore(s, db, hash, m)
@@ -386,6 +392,9 @@ func (c *Call) tellObservers() (awaited bool) {
 
 // settleUnit tells the observers that the unit is over, if anything has changed.
 func (s *Shard) settleUnit() {
+	if s.audience&listenScribe != 0 {
+		s.settleLedger()
+	}
 	if len(s.unit.changes) > 0 {
 		s.tellAfter()
 	}

@@ -10,7 +10,7 @@ import (
 
 // Prefetch asks for the bucket in which a key would be.
 func (c *Call) Prefetch(database int, key []byte, hash uint64) {
-	if db := c.shardNear(key, hash).databases[database]; db != nil {
+	if db := c.shardNear(key, hash).database(database); db != nil {
 		db.PrefetchBucket(hash)
 	}
 }
@@ -18,7 +18,7 @@ func (c *Call) Prefetch(database int, key []byte, hash uint64) {
 // PrefetchRecord asks for the record of a bucket that Prefetch has brought near.
 func (c *Call) PrefetchRecord(database int, key []byte, hash uint64) {
 	s := c.shardNear(key, hash)
-	if db := s.databases[database]; db == nil || !db.PrefetchRecord(hash) {
+	if db := s.database(database); db == nil || !db.PrefetchRecord(hash) {
 		s.eviction.chooser.PrefetchAdmit(hash)
 	}
 }
@@ -93,7 +93,7 @@ func (c *Call) PrefetchMember(database int, key []byte, hash uint64, member []by
 
 // pathIn is where the paths to the members of a key's collection begin.
 func (s *Shard) pathIn(database int, key []byte, hash uint64) (p object.Path, ok bool) {
-	db := s.databases[database]
+	db := s.database(database)
 	if db == nil {
 		return p, false
 	}

@@ -14,7 +14,9 @@ func Hash(key []byte) uint64 { return keyspace.Hash(key) }
 // value; logs and snapshots that were written with another number of shards have their own.
 type Router struct {
 	shards int
-	layout *atomic.Pointer[Layout] // nil outside a cluster
+	// byPartition keeps the keys of a partition together, as sites need it.
+	byPartition bool
+	layout      *atomic.Pointer[Layout] // nil outside a cluster
 }
 
 // A Layout is how a cluster has divided its keys. Immutable once published.
@@ -36,11 +38,34 @@ func (l *Layout) GroupOf(slot int) int {
 // RouterOf is the Router of so many shards.
 func RouterOf(shards int) Router { return Router{shards: shards} }
 
-// IndexOf is the number of the shard that has a key, given its Hash. Outside a cluster it goes by the upper
+// RouterByPartition is that of a site with so many shards.
+func RouterByPartition(shards int) Router { return Router{shards: shards, byPartition: true} }
+
+// StoredRouter is that of a log or a snapshot.
+func StoredRouter(shards int, byPartition bool) Router {
+	return Router{shards: shards, byPartition: byPartition}
+}
+
+// Shards is how many there are.
+func (r Router) Shards() int { return r.shards }
+
+// ByPartition says that it is the router of a site.
+func (r Router) ByPartition() bool { return r.byPartition }
+
+// Like says that a shard of another router has the keys that the shard of its number has here, as far as anybody
+// can tell: a cluster's layout is not stored with its data.
+func (r Router) Like(other Router) bool {
+	return r.shards == other.shards && (r.byPartition == other.byPartition || r.Clustered())
+}
+
+// IndexOf is the number of the shard that has a key, given its Hash. Outside clusters and sites it goes by the upper
 // bits of the lower word of the hash, or of that of the key's {tag}; the index of a database goes by others.
 func (r Router) IndexOf(key []byte, hash uint64) int {
 	if r.layout != nil {
 		return int(r.Layout().Slots[slot.Of(key)])
+	}
+	if r.byPartition {
+		return slot.PartitionOf(key) * r.shards / slot.Partitions
 	}
 	if tag := slot.Tag(key); tag != nil {
 		hash = keyspace.Hash(tag)

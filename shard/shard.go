@@ -26,6 +26,7 @@ type Shard struct {
 	mailbox  mailbox
 
 	databases []*keyspace.DB // by number; nil until first written
+	ledger    ledger
 	audience  audience
 	observers []Observer // that Observe has added; nil for who has left
 	unit      unit
@@ -59,6 +60,8 @@ type Options struct {
 	Inline bool
 	// Clustered routes keys by slot, and lets each shard follow until it is told to lead.
 	Clustered bool
+	// Site keeps a ledger, and the keys of a partition on one shard.
+	Site bool
 	// ExpiryInterval is the longest time between two looks for expired keys, and
 	// ExpiryBatch how many of them are removed between two looks at the clock; 0
 	// for the defaults.
@@ -138,7 +141,7 @@ type Set struct {
 	exceeded   exceededTime
 	victimIdle atomic.Int64
 
-	inline bool
+	inline, keepsLedger bool
 
 	expiryInterval time.Duration
 	expiryBatch    int
@@ -215,6 +218,9 @@ func newSet(o Options) *Set {
 		s.call.Bind(set, set.Shards[i:i+1]...)
 		s.newChooser(set.Rules())
 	}
+	if set.keepsLedger = o.Site; o.Site {
+		set.Router = RouterByPartition(o.Shards)
+	}
 	if o.Clustered {
 		set.routeBySlot()
 	}
@@ -230,12 +236,11 @@ func (set *Set) Close() {
 	}
 	for _, s := range set.Shards {
 		s.eviction.chooser.Close()
-		for i, db := range s.databases {
-			if db != nil {
-				db.Close()
-				s.databases[i] = nil
-			}
+		for _, db := range s.allDatabases {
+			db.Close()
 		}
+		clear(s.databases)
+		clear(s.ledger.databases)
 	}
 }
 
@@ -314,6 +319,9 @@ func (set *Set) ExitAll(shards []*Shard) {
 
 // databaseForWrite returns database number n and creates it if need be. Owned by the turn.
 func (s *Shard) databaseForWrite(n int) *keyspace.DB {
+	if n >= len(s.databases) {
+		return s.ledger.databaseForWrite(n)
+	}
 	if s.databases[n] == nil {
 		s.databases[n] = keyspace.New()
 	}

@@ -24,6 +24,9 @@ func (s *Shard) flush(c *Call, database int, async bool) {
 	if db == nil {
 		return
 	}
+	if s.ledger.scribe != nil {
+		s.tellScribeOfFlush(c, database, db)
+	}
 	c.changes += db.Len()
 	c.counted += db.Len()
 	s.stats.dirty += uint64(db.Len())

@@ -280,7 +280,7 @@ func (u *undoing) text(e keyspace.Entry) *keyspace.UndoText {
 // apart lets a key expire, or members of it, by what f does. It returns what f does.
 func (s *Shard) apart(db *keyspace.DB, hash uint64, key []byte, f func() bool) (answer bool) {
 	log := db.Undo()
-	if log != nil && log.Has(hash, key) {
+	if s.ledger.scribe != nil || log != nil && log.Has(hash, key) { // what a scribe makes of it would be undone
 		return f()
 	}
 	s.audience &^= listenUndo

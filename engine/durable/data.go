@@ -189,13 +189,27 @@ func (d *Data) folder(name string) string { return filepath.Join(d.o.Config.Data
 func (d *Data) journalOptions() journal.Options {
 	return journal.Options{
 		Disk: disk.OS{}, Dir: d.folder(datadir.Journal), Shards: len(d.engine.Shards.Shards), Log: d.log,
-		Policy:    journal.Policy(d.policy.Load()),
-		Player:    func(log, shards int) journal.Player { return player{d.engine.NewReplayer(log, shards)} },
+		Policy:      journal.Policy(d.policy.Load()),
+		ByPartition: d.engine.Shards.Router.ByPartition(),
+		Player: func(log, shards int, byPartition bool) journal.Player {
+			if !byPartition {
+				d.dropLedger() // it knows nothing of what was done while the server was no site
+			}
+			return player{d.engine.NewReplayerOf(log, shard.StoredRouter(shards, byPartition))}
+		},
 		Committed: d.o.Committed,
 		Blocks: func() {
 			d.engine.Shards.LongAhead()
 			time.Sleep(governorTakes)
 		},
+	}
+}
+
+func (d *Data) dropLedger() {
+	if set := d.engine.Shards; set.KeepsLedger() {
+		for _, s := range set.Shards {
+			s.Do(func() { s.DropLedger(true) })
+		}
 	}
 }
 

@@ -181,8 +181,8 @@ func (d *Data) loadSnapshot(ctx context.Context) (Basis, error) {
 	dir := d.folder(datadir.Snapshots)
 	b, err := ChooseBasis(disk.OS{}, d.o.Config.DataDir, func(m *snapshots.Manifest) error {
 		began := time.Now()
-		err := ReadSnapshot(disk.OS{}, dir, m, func(shard int) func([]byte, int, int64) error {
-			loader, last := snapshot.NewLoader(d.engine, shard, m.Shards), int64(0)
+		err := ReadSnapshot(disk.OS{}, dir, m, func(index int) func([]byte, int, int64) error {
+			loader, last := snapshot.NewLoader(d.engine, index, shard.StoredRouter(m.Shards, m.ByPartition)), int64(0)
 			loader.Expect(int(m.Keys)/len(d.engine.Shards.Shards) + 1)
 			return func(block []byte, keys int, end int64) error {
 				if err := d.progress(ctx, int(end-last)); err != nil {
@@ -220,6 +220,7 @@ func (d *Data) loadSnapshot(ctx context.Context) (Basis, error) {
 
 // Empty takes everything from the engine.
 func (d *Data) Empty() {
+	d.dropLedger()
 	d.engine.Shards.NewExclusive().Run(true, func(c *shard.Call) {
 		c.FlushAll(false)
 		if s := d.engine.Scripting(); s != nil {

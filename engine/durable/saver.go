@@ -377,6 +377,9 @@ func (s *saver) write(begin bool) (m snapshots.Manifest, dirty uint64, err error
 	if err != nil {
 		return m, 0, err
 	}
+	if e.Shards.Router.ByPartition() {
+		w.SetByPartition()
+	}
 	j := d.journal.Load()
 	if begin {
 		if j, err = journal.Begin(d.journalOptions(), w.Number()); err != nil {
@@ -391,7 +394,7 @@ func (s *saver) write(begin bool) (m snapshots.Manifest, dirty uint64, err error
 	}
 	var created int64
 	var mark any
-	_, err = snapshot.Take(s.ctx, e, snapshot.Options{Native: true, Reuse: true, AtCut: func(c *shard.Call) {
+	_, err = snapshot.Take(s.ctx, e, snapshot.Options{Native: true, Ledger: true, Reuse: true, AtCut: func(c *shard.Call) {
 		created, dirty = e.NowMillis(), c.Dirty()
 		mark = s.mark()
 		s.mu.Lock()

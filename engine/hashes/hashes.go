@@ -338,6 +338,7 @@ func hincrby(c *shard.Call) error {
 		return resp.ErrOverflow
 	}
 	n += by
+	c.Increments(c.Key())
 	h.settle()
 	h.create()
 	var digits [20]byte
@@ -375,6 +376,7 @@ func hincrbyfloat(c *shard.Call) error {
 	} else if err != nil {
 		return err
 	}
+	c.Increments(key)
 	h.settle()
 	h.create()
 	h.Set(field, sum, deadline)

@@ -34,8 +34,7 @@ type sketch []byte
 // sketchOf returns the sketch that a string holds, borrowed.
 func sketchOf(e keyspace.Entry) (sketch, error) {
 	s := sketch(e.Bytes()) // nil for an integer
-	if len(s) < headerBytes || string(s[:4]) != "HYLL" || s[encodingAt] > encodingSparse ||
-		s[encodingAt] == encodingDense && len(s) != denseBytes {
+	if !IsSketch(s) {
 		return nil, errNotSketch
 	}
 	return s, nil

@@ -80,8 +80,9 @@ func flushAll(c *shard.Call) error {
 }
 
 const (
-	errFirstDB  resp.Error = "ERR invalid first DB index"
-	errSecondDB resp.Error = "ERR invalid second DB index"
+	errFirstDB    resp.Error = "ERR invalid first DB index"
+	errSecondDB   resp.Error = "ERR invalid second DB index"
+	errSwapOfSite resp.Error = "ERR SWAPDB cannot be merged between sites"
 )
 
 // SWAPDB index1 index2
@@ -96,6 +97,9 @@ func swapDB(c *shard.Call) error {
 	}
 	if n := c.Databases(); a < 0 || a >= n || b < 0 || b >= n {
 		return resp.ErrDBIndex
+	}
+	if c.Set().KeepsLedger() && !c.Exact() {
+		return errSwapOfSite
 	}
 	c.SwapDB(a, b)
 	return c.Reply.OK()

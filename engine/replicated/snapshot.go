@@ -38,7 +38,7 @@ func (s *state) Cut(atCut func()) func(io.Writer) error {
 		return nil
 	}
 	h := head{Version: snapshotVersion}
-	cut := snapshot.Begin(s.engine, snapshot.Options{Native: true, Reuse: true, Shards: s.shards, AtCut: func(c *shard.Call) {
+	cut := snapshot.Begin(s.engine, snapshot.Options{Native: true, Ledger: true, Reuse: true, Shards: s.shards, AtCut: func(c *shard.Call) {
 		atCut()
 		h.Fence, h.Receipts = s.fence, maps.Clone(s.receipts)
 		for number := range c.Databases() {
@@ -91,7 +91,7 @@ func (s *state) Load(from io.Reader) (err error) {
 	}
 	loaders := map[uint64]*snapshot.Loader{}
 	for _, sh := range s.shards {
-		l := snapshot.NewLoader(s.engine, sh.Index, s.Shards())
+		l := snapshot.NewLoader(s.engine, sh.Index, s.engine.Shards.Router)
 		l.Expect(h.Keys / len(s.shards))
 		loaders[uint64(sh.Index)] = l
 	}

@@ -127,6 +127,8 @@ func sadd(c *shard.Call) error {
 		for _, member := range members {
 			if s.Add(member) {
 				added++
+			} else {
+				c.Again(key, member)
 			}
 		}
 	}

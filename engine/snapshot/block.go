@@ -17,12 +17,12 @@ func (e *BlockError) Error() string { return e.err.Error() }
 // Unwrap returns what is wrong.
 func (e *BlockError) Unwrap() error { return e.err }
 
-// CheckBlock reads a block of so many keys that a shard has taken when there were so many,
+// CheckBlock reads a block of so many keys that a shard has taken under a router,
 // as a Loader does, and keeps nothing of it. It does not look for keys or members that are there
 // twice: with the right checksum, only a forged block has them.
-func CheckBlock(block []byte, keys, index, shards int) error {
+func CheckBlock(block []byte, keys, index int, router shard.Router) error {
 	there, err := each(block, nil, func(body *rdb.Body, key *rdb.Key) error {
-		if shard.RouterOf(shards).IndexOf(key.Name, shard.Hash(key.Name)) != index {
+		if router.IndexOf(key.Name, shard.Hash(key.Name)) != index {
 			return strange(key, index)
 		}
 		return wrong(key, body.Value(key.Type, rdb.Nothing{}))

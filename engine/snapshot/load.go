@@ -16,7 +16,7 @@ type Loader struct {
 	e         *engine.Engine
 	owner     *shard.Shard // whose the keys are; nil if there were other shards then
 	index     int          // of the shard that has taken them
-	shards    int          // how many there were
+	router    shard.Router // of then
 	databases int
 	expected  int // keys of a shard in the end; 0: unknown
 
@@ -26,10 +26,10 @@ type Loader struct {
 	args   [2][]byte
 }
 
-// NewLoader makes a Loader for what a shard has taken when there were so many.
-func NewLoader(e *engine.Engine, index, shards int) *Loader {
-	l := &Loader{e: e, client: shard.Client{Primary: true, Loads: true, Exact: true}, index: index, shards: shards, databases: int(e.Params.Int("databases"))}
-	if shards == len(e.Shards.Shards) {
+// NewLoader makes a Loader for what a shard has taken under a router.
+func NewLoader(e *engine.Engine, index int, router shard.Router) *Loader {
+	l := &Loader{e: e, client: shard.Client{Primary: true, Loads: true, Exact: true}, index: index, router: router, databases: int(e.Params.Int("databases"))}
+	if e.Shards.Router.Like(router) {
 		l.owner = e.Shards.Shards[index]
 	}
 	return l
@@ -76,20 +76,21 @@ func (l *Loader) load(block []byte, s *shard.Shard) (keys int, err error) {
 		library = scripting.AddLibrary
 	}
 	return each(block, library, func(body *rdb.Body, key *rdb.Key) error {
-		if key.Database >= l.databases {
+		ofLedger := key.Database >= shard.LedgerFirst
+		if key.Database >= l.databases && !ofLedger {
 			return fmt.Errorf("a key in database %d, and there are %d", key.Database, l.databases)
 		}
 		hash := shard.Hash(key.Name)
 		if !l.belongs(key.Name, hash) {
 			return strange(key, l.index)
 		}
-		if l.owner == nil && l.e.Shards.Of(key.Name, hash) != s {
+		if l.owner == nil && l.e.Shards.Of(key.Name, hash) != s || ofLedger && !l.e.Shards.KeepsLedger() {
 			return wrong(key, body.Value(key.Type, rdb.Nothing{}))
 		}
 		l.args[1] = key.Name
 		c.Begin(key.Database, l.args[:])
 		c.FirstKey, c.FirstHash = 1, hash
-		if key.Database != database {
+		if key.Database != database && !ofLedger {
 			database = key.Database
 			c.DB.Expect(s, l.expected)
 		}
@@ -104,7 +105,7 @@ func (l *Loader) load(block []byte, s *shard.Shard) (keys int, err error) {
 func (l *Loader) belongs(key []byte, hash uint64) bool {
 	router := l.e.Shards.Router
 	if !router.Clustered() {
-		router = shard.RouterOf(l.shards)
+		router = l.router
 	}
 	return router.Partitioned() || router.IndexOf(key, hash) == l.index
 }

@@ -40,7 +40,7 @@ func Replace(c *shard.Call, e *engine.Engine, all [][]Block) error {
 	c.FlushAll(false)
 	c.EndClient()
 	for i, blocks := range all {
-		l := NewLoader(e, i, len(all))
+		l := NewLoader(e, i, shard.StoredRouter(len(all), e.Shards.Router.ByPartition()))
 		for _, b := range blocks {
 			for _, s := range c.Shards() {
 				if l.owner != nil && s != l.owner {

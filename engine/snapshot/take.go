@@ -33,6 +33,8 @@ type Options struct {
 	// Native keeps what only HyperKV understands; without it the blocks are of the RDB
 	// version that Redis 7.0 reads, and what has expired is left out.
 	Native bool
+	// Ledger takes that of a site too, for what the site itself is to load.
+	Ledger bool
 	// Fields is the form of hashes whose fields expire (rdb.Writer.Fields); 0 for the default.
 	Fields rdb.Type
 	// Compress compresses texts, which costs time under the turns.
@@ -108,7 +110,11 @@ func Begin(e *engine.Engine, o Options) *Cut {
 		if !o.Native {
 			now = e.NowMillis()
 		}
-		c.BeginCut(func(i int) shard.Taker {
+		begin := c.BeginCut
+		if o.Ledger {
+			begin = c.BeginCutWithLedger
+		}
+		begin(func(i int) shard.Taker {
 			t := newTaker(e.Shards.Shards[i], c.Limits(), now, &o)
 			cut.takers = append(cut.takers, t)
 			return t

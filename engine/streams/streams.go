@@ -1,6 +1,8 @@
 package streams
 
 import (
+	"bytes"
+
 	"hyperkv/engine"
 	"hyperkv/resp"
 	"hyperkv/shard"
@@ -127,6 +129,11 @@ func create(c *shard.Call, key []byte) object.StreamView {
 	return object.StreamOf(c.DB.Create(key, object.Stream, object.StreamTree, object.EmptyStream, 0), c.Limits())
 }
 
+const (
+	errIDOfSite    resp.Error = "ERR a site takes no full ID, which another could give to another entry: use *, or the milliseconds alone"
+	errSetIDOfSite resp.Error = "ERR XSETID cannot be merged between sites"
+)
+
 // XADD key [NOMKSTREAM] [trim] id field value [field value ...]
 func xadd(c *shard.Call) error {
 	var a addition
@@ -152,24 +159,39 @@ func xadd(c *shard.Call) error {
 	if found {
 		last = s.LastID()
 	}
-	if last == object.MaxStreamID {
-		return errExhausted
-	}
 	id, ok := a.nextID(last, c.Clock)
-	if !ok {
+	late := false
+	switch site := c.Site(c.Key()); {
+	case site != 0 && a.idGiven && a.seqGiven && bytes.IndexByte(c.Args[at], '-') >= 0:
+		return errIDOfSite
+	case site != 0:
+		id, ok = a.nextIDOfSite(last, c.Clock, uint64(site))
+		a.seqGiven = false
+	case !ok && a.idGiven && a.seqGiven && c.Client != nil && c.Client.Primary: // an entry of another site
+		late = !s.Has(id)
+	}
+	switch {
+	case late:
+	case last == object.MaxStreamID:
+		return errExhausted
+	case !ok:
 		return errIDSmall
 	}
-	bytes := 0
+	size := 0
 	for _, text := range pairs {
-		bytes += len(text)
+		size += len(text)
 	}
-	if bytes > elementsBytesMax {
+	if size > elementsBytesMax {
 		return errTooLarge
 	}
 	if !found {
 		s = create(c, c.Key())
 	}
-	s.Append(id, pairs)
+	if late {
+		s.Insert(id, pairs)
+	} else {
+		s.Append(id, pairs)
+	}
 	c.Event(shard.EventStream, "xadd", c.Key())
 	trimmed := false
 	if a.trims {
@@ -308,6 +330,9 @@ const (
 
 // XSETID key last-id [ENTRIESADDED entries-added] [MAXDELETEDID max-deleted-id]
 func xsetid(c *shard.Call) error {
+	if c.Site(c.Key()) != 0 {
+		return errSetIDOfSite
+	}
 	last, err := parseID(c.Args[2], 0)
 	if err != nil {
 		return err

@@ -183,3 +183,17 @@ func (a *addition) nextID(last object.StreamID, now int64) (id object.StreamID, 
 	}
 	return id, last.Less(id)
 }
+
+// nextIDOfSite is nextID for a site, whose number is the lowest byte of the ID.
+func (a *addition) nextIDOfSite(last object.StreamID, now int64, site uint64) (id object.StreamID, ok bool) {
+	const sites = 256
+	if id.Ms = max(uint64(now), last.Ms); a.idGiven {
+		id.Ms = a.id.Ms
+	}
+	if id.Seq = site; id.Ms == last.Ms {
+		if id.Seq += last.Seq - last.Seq%sites; id.Seq <= last.Seq {
+			id.Seq += sites
+		}
+	}
+	return id, last.Less(id)
+}

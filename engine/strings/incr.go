@@ -57,6 +57,7 @@ func add(c *shard.Call, by int64) error {
 		return resp.ErrOverflow
 	}
 	n += by
+	c.Increments(key)
 	c.DB.SetInt(key, n, expires)
 	c.Event(shard.EventString, "incrby", key)
 	return c.Reply.Int(n)
@@ -82,6 +83,7 @@ func incrbyfloat(c *shard.Call) error {
 	if err != nil {
 		return err
 	}
+	c.Increments(key)
 	c.DB.SetBytes(key, sum, expires)
 	c.Event(shard.EventString, "incrbyfloat", key)
 	c.Effect(wordSet, key, sum, wordKeepTTL)

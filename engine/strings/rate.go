@@ -106,6 +106,7 @@ func increx(c *shard.Call) error {
 	if err := o.parse(c.Args[2:]); err != nil {
 		return err
 	}
+	c.Increments(c.Key())
 	if o.float {
 		return increxFloat(c, &o)
 	}

@@ -199,6 +199,8 @@ func (a *addition) run(c *shard.Call) error {
 			added++
 		case was != score:
 			updated++
+		default:
+			c.Again(c.Key(), member)
 		}
 	}
 	if added+updated > 0 {
@@ -248,6 +250,7 @@ func (a *addition) increment(c *shard.Call, z object.ZSetView, key *shard.Collec
 	if !a.allows(was, score, there) {
 		return c.Reply.Null()
 	}
+	c.Increments(c.Key())
 	if key == nil {
 		z = a.create(c)
 	}

@@ -13,6 +13,7 @@ const (
 	secExpiry  = "Expiry and eviction"
 	secPersist = "Persistence"
 	secCluster = "Cluster and replication"
+	secSites   = "Sites"
 	secTLS     = "TLS"
 	secLogs    = "Logs and process"
 	secAdmin   = "Metrics and profiling"
@@ -21,7 +22,7 @@ const (
 	secRedis   = "Other parameters of Redis"
 )
 
-var sections = []string{secListen, secAccess, secEngine, secExpiry, secPersist, secCluster, secTLS, secLogs, secAdmin, secObserve, secTypes, secRedis}
+var sections = []string{secListen, secAccess, secEngine, secExpiry, secPersist, secCluster, secSites, secTLS, secLogs, secAdmin, secObserve, secTypes, secRedis}
 
 var (
 	seconds      = duration{unit: time.Second, grain: time.Second, max: math.MaxInt32}
@@ -234,6 +235,21 @@ func ownKeys() []Key {
 			Meaning: "Number of nodes that hold each key in a new cluster."},
 		{Name: "replicaof", Section: secCluster, Redis: "replicaof slaveof", Immutable: true, syntax: upstream{},
 			Meaning: "Make this server a replica of a Redis or HyperKV: host and port. REPLICAOF changes it while the server runs."},
+
+		{Name: "site_id", Section: secSites, Default: "0", Immutable: true, syntax: integer{max: math.MaxUint8},
+			Meaning: "Number of this site, from 1, among those that take writes at the same time. 0 is no site."},
+		{Name: "site_peers", Section: secSites, syntax: sitePeers{},
+			Meaning: "All other sites, each as `number=host:site_port`. Of a cluster, name each node."},
+		{Name: "site_port", Section: secSites, Default: "0", Immutable: true, syntax: portNumber,
+			Meaning: "TCP port for the other sites, on the addresses of `host`. 0 is `port` + 100."},
+		{Name: "site_password", Section: secSites, Immutable: true, Secret: true, Sensitive: true, syntax: text{binary: true},
+			Meaning: "Password that sites prove to each other. Empty is the auth_password that the server was started with."},
+		{Name: "site_tls", Section: secSites, Default: "no", Immutable: true, syntax: yesNo{},
+			Meaning: "Speak TLS with the other sites, which show each other certificates of tls_ca."},
+		{Name: "site_backlog", Section: secSites, Default: "16mb", syntax: size{max: math.MaxInt32},
+			Meaning: "How many bytes of names of changed keys may wait for one link. Beyond that it connects again and searches the ledger."},
+		{Name: "peer_max_lag", Section: secSites, Default: "86400", syntax: fineSeconds,
+			Meaning: "How long a silent site keeps the others from forgetting what it has not seen. 0 is for ever."},
 
 		{Name: "enable_tls", Section: secTLS, Default: "no", Immutable: true, syntax: yesNo{},
 			field:   func(c *Config) any { return &c.EnableTLS },

@@ -6,6 +6,16 @@ import "bytes"
 // Count is how many slots there are.
 const Count = 16384
 
+// Sites keep their books by partitions, each of PartitionSlots that follow each other. These are the same at all
+// sites, however many shards they have.
+const (
+	PartitionSlots = 16
+	Partitions     = Count / PartitionSlots
+)
+
+// PartitionOf is the partition of a key.
+func PartitionOf(key []byte) int { return Of(key) / PartitionSlots }
+
 // Tag is what stands in a key between the first '{' and the next '}', nil if that is nothing. Keys with the
 // same tag stay together.
 func Tag(key []byte) []byte {

@@ -27,9 +27,11 @@ const (
 
 // Options say which journal to open.
 type Options struct {
-	Disk         disk.Disk
-	Dir          string
-	Shards       int
+	Disk   disk.Disk
+	Dir    string
+	Shards int
+	// ByPartition says that keys are divided among the shards as sites do it, which is stored with their number.
+	ByPartition  bool
 	Policy       Policy
 	SegmentBytes int // of the logs; 0 for their default
 	Log          *slog.Logger
@@ -39,7 +41,7 @@ type Options struct {
 	// completed; 0 if there was none.
 	Loaded, Newest uint64
 	// Player makes what plays one log: number log of a generation of so many shards.
-	Player func(log, shards int) Player
+	Player func(log, shards int, byPartition bool) Player
 	// Progress is told what has been played, in bytes, by several goroutines; an error of
 	// it ends that. Nil if nobody wants to know.
 	Progress func(bytes int) error

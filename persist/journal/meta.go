@@ -26,6 +26,8 @@ type meta struct {
 type generation struct {
 	Number int `json:"number"`
 	Shards int `json:"shards"`
+	// ByPartition is that of Options.
+	ByPartition bool `json:"by_partition,omitempty"`
 	// Base is the snapshot that it began behind, if that was not where the generation
 	// before it has ended; 0 if there was none.
 	Base uint64 `json:"base,omitempty"`
@@ -41,9 +43,10 @@ type generation struct {
 const MetaName = metaName
 
 const (
-	metaName    = "journal.json"
-	metaVersion = 1
-	metaMax     = 16 << 20
+	metaName = "journal.json"
+	// A journal has siteVersion from its first generation on that is ByPartition.
+	metaVersion, siteVersion = 1, 2
+	metaMax                  = 16 << 20
 )
 
 func (g generation) folder() string { return fmt.Sprintf("%06d", g.Number) }
@@ -114,9 +117,9 @@ func readMeta(d disk.Disk, dir string) (*meta, error) {
 	if err := json.Unmarshal(text, m); err != nil {
 		return nil, fmt.Errorf("%s is damaged: %w", path, err)
 	}
-	if m.Version > metaVersion {
+	if m.Version > siteVersion {
 		return nil, fmt.Errorf("%s has version %d, and this HyperKV knows versions up to %d: start the newer HyperKV that wrote it",
-			path, m.Version, metaVersion)
+			path, m.Version, siteVersion)
 	}
 	if _, err := m.identity(); err != nil {
 		return nil, fmt.Errorf("%s is damaged: %w", path, err)

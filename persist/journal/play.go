@@ -54,7 +54,7 @@ func Open(o Options) (*Journal, Recovery, error) {
 			m = j.ended(m)
 		}
 	}
-	if !whole || m.last().Shards != o.Shards {
+	if !whole || m.last().Shards != o.Shards || m.last().ByPartition != o.ByPartition {
 		// What was cut off or left out stays so for ever if nothing is added to it.
 		j.abandon()
 		if err := j.begin(m, played); err != nil {
@@ -159,7 +159,10 @@ func (j *Journal) begin(m *meta, continues bool) error {
 
 // create creates the logs of the next generation.
 func (j *Journal) create(m *meta) (generation, error) {
-	g := generation{Number: m.next(), Shards: j.o.Shards}
+	g := generation{Number: m.next(), Shards: j.o.Shards, ByPartition: j.o.ByPartition}
+	if g.ByPartition {
+		m.Version = siteVersion
+	}
 	if j.o.From != nil {
 		g.Number = max(g.Number, j.o.From.Generation+1)
 	}
@@ -262,7 +265,7 @@ func (j *Journal) play(g generation, open bool, found *Recovery) (played, whole 
 	cut := len(found.Cut)
 	var mu sync.Mutex
 	err = each(g.Shards, func(i int) error {
-		p := &part{log: i, from: from[i], progress: j.o.Progress, meet: meet, player: j.o.Player(i, g.Shards)}
+		p := &part{log: i, from: from[i], progress: j.o.Progress, meet: meet, player: j.o.Player(i, g.Shards, g.ByPartition)}
 		o := j.begun(g, i)
 		o.Copies = copies[i]
 		var read wal.Recovery

@@ -37,9 +37,11 @@ type Manifest struct {
 	Created int64  `json:"created"` // the moment of the cut, in Unix milliseconds
 	By      string `json:"by"`      // what has written it
 	Shards  int    `json:"shards"`
-	Keys    uint64 `json:"keys"`
-	Bytes   int64  `json:"bytes"` // of all files
-	Files   []File `json:"files"` // by shard
+	// ByPartition says that keys are divided among the shards as sites do it. Then there is a ledger among them.
+	ByPartition bool   `json:"by_partition,omitempty"`
+	Keys        uint64 `json:"keys"`
+	Bytes       int64  `json:"bytes"` // of all files
+	Files       []File `json:"files"` // by shard
 	// Journal is from where on the journal is to be repeated; nil if there was none.
 	Journal *Position `json:"journal,omitempty"`
 
@@ -64,6 +66,7 @@ type Position struct {
 
 const (
 	manifestVersion  = 1
+	siteVersion      = 2 // of manifests that are ByPartition
 	manifestBytesMax = 4 << 20
 	shardsMax        = 1 << 12
 )
@@ -219,8 +222,8 @@ func (s *Store) manifest(number uint64) (*Manifest, error) {
 	if err := json.Unmarshal(text, m); err != nil {
 		return nil, &DamageError{Path: path, Reason: err.Error()}
 	}
-	if m.Version > manifestVersion {
-		return nil, newerError(path, m.Version, manifestVersion)
+	if m.Version > siteVersion {
+		return nil, newerError(path, m.Version, siteVersion)
 	}
 	if reason := m.wrong(number); reason != "" {
 		return nil, &DamageError{Path: path, Reason: reason}

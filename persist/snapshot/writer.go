@@ -36,6 +36,9 @@ func (s *Store) Begin(shards int) (*Writer, error) {
 	return w, nil
 }
 
+// SetByPartition makes it the snapshot of a site.
+func (w *Writer) SetByPartition() { w.m.Version, w.m.ByPartition = siteVersion, true }
+
 // Number is that of the snapshot.
 func (w *Writer) Number() uint64 { return w.m.Number }
 

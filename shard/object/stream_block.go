@@ -216,19 +216,19 @@ func (s *StreamView) Append(id StreamID, pairs [][]byte) {
 	if t.depth > 0 {
 		b := openBlock(t.Leaf(c.Leaf()), c.Key().streamID())
 		if !s.full(&b, c.Count(), bytes) {
-			packed, size := b.pack(packed, id, pairs)
-			at := len(b.bytes)
-			ref, fresh := t.Splice(c.Leaf(), at, 0, len(packed))
-			copy(fresh, packed)
-			b.bytes = t.Leaf(ref)
-			b.setNumber(blockLastAt, at)
-			b.setNumber(blockSizeAt, b.number(blockSizeAt)+size)
-			c.Set(ref, c.Key(), c.Count()+1)
+			s.extend(&c, &b, packed, id, pairs)
 			s.added(id)
 			return
 		}
 		s.close(&c)
 	}
+	t.Append(s.newBlock(packed, id, pairs), id.key(), 1)
+	s.added(id)
+}
+
+// newBlock makes the leaf of a block of one entry, which is put together in packed.
+func (s *StreamView) newBlock(packed []byte, id StreamID, pairs [][]byte) ds.Ref {
+	t := &s.entries
 	b := block{base: id, count: len(pairs) / 2}
 	size := listpackFrame + listpackInt(int64(b.count)) + listpackInt(0)
 	packed = append(packed, make([]byte, blockNamesAt)...)
@@ -247,9 +247,20 @@ func (s *StreamView) Append(id StreamID, pairs [][]byte) {
 	copy(b.bytes, packed)
 	b.setNumber(blockLastAt, first)
 	b.setNumber(blockSizeAt, size+more)
-	t.Append(ref, id.key(), 1)
 	s.addBlocks(1)
-	s.added(id)
+	return ref
+}
+
+// extend adds an entry at the end of a block.
+func (s *StreamView) extend(c *Cursor, b *block, packed []byte, id StreamID, pairs [][]byte) {
+	packed, size := b.pack(packed, id, pairs)
+	at := len(b.bytes)
+	ref, fresh := s.entries.Splice(c.Leaf(), at, 0, len(packed))
+	copy(fresh, packed)
+	b.bytes = s.entries.Leaf(ref)
+	b.setNumber(blockLastAt, at)
+	b.setNumber(blockSizeAt, b.number(blockSizeAt)+size)
+	c.Set(ref, c.Key(), c.Count()+1)
 }
 
 // pack appends an entry as the block writes it, and returns what it adds to the

@@ -94,7 +94,7 @@ func (c *checker) describeDamage(r *journal.LogReport) string {
 
 func (c *checker) journalOptions() journal.Options {
 	return journal.Options{Disk: c.disk, Dir: c.folder(datadir.Journal), Shards: 1,
-		Player: func(int, int) journal.Player { return idlePlayer{} }}
+		Player: func(int, int, bool) journal.Player { return idlePlayer{} }}
 }
 
 // idlePlayer is a journal.Player that does nothing: the journal counts.

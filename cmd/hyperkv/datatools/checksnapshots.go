@@ -13,6 +13,7 @@ import (
 	"hyperkv/persist/datadir"
 	"hyperkv/persist/journal"
 	snapshots "hyperkv/persist/snapshot"
+	"hyperkv/shard"
 )
 
 // readSnapshots reads every byte of every snapshot.
@@ -26,8 +27,10 @@ func (c *checker) readSnapshots() {
 		m := &all[i]
 		c.say("snapshot %d, of %s by %s: %s, %s, %s; %s", m.Number, time.UnixMilli(m.Created).UTC().Format("2006-01-02T15:04:05.000Z"), m.By,
 			quantity.Of(uint64(m.Shards), "shard"), quantity.Of(m.Keys, "key"), quantity.Bytes(m.Bytes), logBehind((*journal.Position)(m.Journal)))
-		err := durable.ReadSnapshot(c.disk, dir, m, func(shard int) func([]byte, int, int64) error {
-			return func(block []byte, keys int, _ int64) error { return snapshot.CheckBlock(block, keys, shard, m.Shards) }
+		err := durable.ReadSnapshot(c.disk, dir, m, func(index int) func([]byte, int, int64) error {
+			return func(block []byte, keys int, _ int64) error {
+				return snapshot.CheckBlock(block, keys, index, shard.StoredRouter(m.Shards, m.ByPartition))
+			}
 		})
 		if err != nil {
 			c.unloadable[m.Number] = err

@@ -43,6 +43,12 @@ func (h replicationHost) Record(on bool) {
 
 // recordEffects implements shard.EffectSink.
 func (r *replicator) recordEffects(_ []*shard.Shard, effects []shard.Effect) {
+	if r.engine.Shards.KeepsLedger() { // which replicas know nothing of
+		effects = slices.DeleteFunc(slices.Clone(effects), func(e shard.Effect) bool { return e.Database >= shard.LedgerFirst })
+		if len(effects) == 0 {
+			return
+		}
+	}
 	r.node.Feed().Record(len(effects), func(i int) (int, [][]byte) { return effects[i].Database, effects[i].Args })
 }
 

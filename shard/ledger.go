@@ -1,0 +1,264 @@
+package shard
+
+import (
+	"iter"
+
+	"hyperkv/shard/keyspace"
+	"hyperkv/shard/object"
+)
+
+// A server that is a site keeps a ledger beside its data: which of its changes other sites have yet to see. The
+// ledger lies in databases whose numbers no client can select, under the names of the keys that it is about. So
+// log, snapshots, Raft and undo carry it with the data, while expiry, eviction, observers and FLUSHALL pass it by.
+// What it holds is the business of a Scribe.
+
+const (
+	// LedgerFirst is the number of the first database of the ledger.
+	LedgerFirst = 1 << 16
+	// LedgerTables is how many of them there are for each database of clients.
+	LedgerTables = 4
+)
+
+// A Scribe writes the ledger of a shard. Its methods are called under the turn.
+type Scribe interface {
+	// Before hears what is about to happen to a key, which has e so far, and must not change anything. Of an
+	// edit, the answer is told of each member; nil is nobody.
+	Before(deed Deed, database int, key []byte, hash uint64, e keyspace.Entry) object.MemberObserver
+	// Increments says that the command adds to the numbers that it changes.
+	Increments()
+	// Again says that the command would have added a member, if that were not there.
+	Again(database int, key, member []byte)
+	// Close writes down what it has heard, once the command is over. What it gives to Shard.Note becomes a part
+	// of the command's record.
+	Close()
+	// Site is the number of the site.
+	Site() int
+}
+
+// A Deed is what happens to a key.
+type Deed uint8
+
+// The deeds.
+const (
+	Replaces   Deed = iota // it gets a value, whatever it had
+	Overwrites             // a string is written into
+	Edits                  // a collection changes inside
+	Times                  // it gets another deadline
+	Removes
+	Expires
+)
+
+var deeds = [...]Deed{opResize: Overwrites, opDeadline: Times, opEdit: Edits, opDelete: Removes, opExpire: Expires}
+
+// ledger is what a shard has of it. Owned by the turn.
+type ledger struct {
+	databases []*keyspace.DB // from LedgerFirst on
+	scribe    Scribe
+	// noted are effects that leave with the next record of the shard; kept backs them.
+	noted   []Effect
+	kept    keptArgs
+	touched bool
+	size    size
+}
+
+// KeepsLedger says that the set is that of a site, which loads and stores a ledger.
+func (set *Set) KeepsLedger() bool { return set.keepsLedger }
+
+// SetScribe says who writes the ledger from now on, nil for nobody. Owned by the turn.
+func (s *Shard) SetScribe(scribe Scribe) {
+	s.ledger.scribe = scribe
+	s.listen(listenScribe, scribe != nil)
+}
+
+// Note records an effect of the Scribe. Owned by the turn.
+func (s *Shard) Note(database int, args ...[]byte) {
+	if l := &s.ledger; s.set.effects != nil {
+		l.noted = append(l.noted, Effect{Database: database, Args: l.kept.copy(args)})
+	}
+}
+
+// Increments says that the command adds to the numbers that it changes in a key, so that what other sites add
+// at the same time counts too.
+func (c *Call) Increments(key []byte) {
+	if scribe := c.scribeOf(key); scribe != nil {
+		scribe.Increments()
+	}
+}
+
+// Again says that the command would have added a member if it were not there, so that it outlives a removal at
+// another site.
+func (c *Call) Again(key, member []byte) {
+	if scribe := c.scribeOf(key); scribe != nil {
+		scribe.Again(c.DB.Number, key, member)
+	}
+}
+
+// Site is the number of the site that makes the command's changes of a key; 0 if there is none, or if they were
+// made elsewhere.
+func (c *Call) Site(key []byte) int {
+	if scribe := c.scribeOf(key); scribe != nil && !c.Exact() {
+		return scribe.Site()
+	}
+	return 0
+}
+
+func (c *Call) scribeOf(key []byte) Scribe {
+	if !c.set.keepsLedger {
+		return nil
+	}
+	return c.shardOf(key, c.hashOf(key)).ledger.scribe
+}
+
+// tellScribe tells of a mutation.
+func (s *Shard) tellScribe(db *keyspace.DB, database int, hash uint64, m *mutation) {
+	e := m.entry
+	if !e.Exists() {
+		e = db.Find(hash, m.key)
+	}
+	switch members := s.ledger.scribe.Before(deeds[m.op], database, m.key, hash, e); {
+	case m.members == nil:
+		m.members = members
+	case members != nil:
+		m.members = both{m.members, members}
+	}
+}
+
+// flushBatch is of how many keys a scribe hears at a time when their database is emptied.
+const flushBatch = 1024
+
+// tellScribeOfFlush tells of each key that it goes. Outside a unit that is recorded in parts, each of which removes
+// its keys, so that the effects of all need not be in memory at once.
+func (s *Shard) tellScribeOfFlush(c *Call, database int, db *keyspace.DB) {
+	inParts := c.effects.units == 0
+	for cursor, more := uint64(0), true; more; {
+		for told := 0; more && told < flushBatch; more = cursor != 0 {
+			cursor = db.Scan(cursor, func(e keyspace.Entry) {
+				told++
+				if s.ledger.scribe.Before(Removes, database, e.Key(), Hash(e.Key()), e); inParts {
+					s.Note(database, effectDelete, e.Key())
+				}
+			})
+		}
+		if inParts {
+			s.settleLedger()
+		} else {
+			s.ledger.scribe.Close()
+		}
+	}
+}
+
+// closeLedgers puts what the scribes of the call's shards have to record before the effects of the current command.
+func (c *Call) closeLedgers() {
+	b := &c.effects
+	for _, s := range c.shards {
+		l := &s.ledger
+		if l.scribe == nil {
+			continue
+		}
+		l.scribe.Close()
+		if n := len(l.noted); n > 0 {
+			b.list = append(b.list, l.noted...)
+			copy(b.list[b.command+n:], b.list[b.command:])
+			copy(b.list[b.command:], l.noted)
+			l.forget() // the arguments stay until the next Note, by when they are handed over or copied
+		}
+	}
+}
+
+// settleLedgers is settleEffects for a command that has none of its own.
+func (c *Call) settleLedgers() {
+	c.effects.named = true
+	c.settleEffects()
+}
+
+// settleLedger records what has happened outside a command.
+func (s *Shard) settleLedger() {
+	l := &s.ledger
+	if l.scribe.Close(); len(l.noted) > 0 {
+		s.set.effects(s.set.Shards[s.Index:s.Index+1], l.noted)
+		l.forget()
+	}
+}
+
+func (l *ledger) forget() {
+	clear(l.noted)
+	if l.noted = l.noted[:0]; cap(l.noted) > keptArgsMost {
+		l.noted = nil
+	}
+	l.kept.reuse()
+}
+
+// database is the one of a number, nil until it is written to.
+func (s *Shard) database(number int) *keyspace.DB {
+	if uint(number) < uint(len(s.databases)) {
+		return s.databases[number]
+	}
+	if number -= LedgerFirst; number < len(s.ledger.databases) {
+		return s.ledger.databases[number]
+	}
+	return nil
+}
+
+func (l *ledger) databaseForWrite(number int) *keyspace.DB {
+	number -= LedgerFirst
+	for number >= len(l.databases) {
+		l.databases = append(l.databases, nil)
+	}
+	if l.databases[number] == nil {
+		l.databases[number] = keyspace.New()
+	}
+	return l.databases[number]
+}
+
+// LedgerDatabases yields those that there are, with their numbers. Owned by the turn.
+func (s *Shard) LedgerDatabases() iter.Seq2[int, *keyspace.DB] {
+	return func(yield func(int, *keyspace.DB) bool) {
+		for i, db := range s.ledger.databases {
+			if db != nil && !yield(LedgerFirst+i, db) {
+				return
+			}
+		}
+	}
+}
+
+// allDatabases yields those of clients that there are, and those of the ledger.
+func (s *Shard) allDatabases(yield func(int, *keyspace.DB) bool) {
+	for number, db := range s.databases {
+		if db != nil && !yield(number, db) {
+			return
+		}
+	}
+	s.LedgerDatabases()(yield)
+}
+
+// touch says that the size of a database is to be published.
+func (s *Shard) touch(database int) {
+	if database >= LedgerFirst {
+		s.ledger.touched, database = true, 0
+	}
+	s.stats.touch(database)
+}
+
+// measureLedger brings the ledger's part of the footprint up to date. Its keys do not count: none can be evicted.
+func (s *Shard) measureLedger() {
+	l, f := &s.ledger, &s.footprint
+	was := l.size
+	l.size, l.touched = size{}, false
+	for _, db := range s.LedgerDatabases() {
+		is := sizeOf(db)
+		l.size.bytes, l.size.free, l.size.sweeping = l.size.bytes+is.bytes, l.size.free+is.free, l.size.sweeping+is.sweeping
+	}
+	f.bytes, f.free, f.sweeping = f.bytes+l.size.bytes-was.bytes, f.free+l.size.free-was.free, f.sweeping+l.size.sweeping-was.sweeping
+}
+
+// DropLedger gives back the memory of those databases of the ledger that are empty, or of all. It is not
+// recorded. Owned by the turn, outside a unit.
+func (s *Shard) DropLedger(all bool) {
+	for number, db := range s.LedgerDatabases() {
+		if all || db.Len() == 0 {
+			s.ledger.databases[number-LedgerFirst] = nil
+			s.discard(db, true)
+			s.touch(number)
+		}
+	}
+}
