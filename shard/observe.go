@@ -366,6 +366,9 @@ func (s *Shard) announceLoss(database int, hash uint64, key []byte) {
 		c := s.begin(s.databases[database], database, hash, key, false)
 		s.announceInside(c, &mutation{op: opDelete})
 	}
+	if s.audience&listenScribe != 0 {
+		s.tellScribe(s.databases[database], database, hash, &mutation{op: opDelete, key: key})
+	}
 }
 
 // announceAll tells the observers that a database is about to be emptied, or exchanged with

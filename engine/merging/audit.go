@@ -1,0 +1,162 @@
+package merging
+
+import (
+	"hyperkv/internal/slot"
+	"hyperkv/shard"
+	"hyperkv/shard/ledger"
+	"hyperkv/shard/object"
+)
+
+// Sites that have seen the same of a partition have the same data, unless one of them has a defect. So each walks its
+// data again and again, and they compare the sums of partitions that have not changed meanwhile. A sum that is kept up
+// to date with each change would miss just those defects by which data changes unnoticed.
+
+// A digest is the sum of a partition's keys, when it had seen a vector.
+type digest struct {
+	seen ledger.Vector
+	sum  uint64
+	// published counts up with each; 0 says that there is none.
+	published uint64
+	// changes is that of the partition at the time.
+	changes uint64
+	// last is what the last walk has found. One may meet a key twice, so it takes two that agree.
+	last struct{ changes, sum uint64 }
+}
+
+// An audit is one walk.
+type audit struct {
+	walk *dataWalk // nil between two
+	// changes are those of the partitions when it began.
+	changes, sums [slot.Partitions]uint64
+}
+
+// Of a large value, only so many members or bytes count, so that no key holds the turn for long: of a collection with
+// more only its length.
+const (
+	auditMembersMax = 4 << 10
+	auditBytesMax   = 64 << 10
+)
+
+// Audited says that there are digests of all partitions as they are.
+func (b *Book) Audited() bool {
+	for _, p := range b.mine {
+		if p.digest.changes != p.changes || p.digest.sum != p.digest.last.sum {
+			return false
+		}
+	}
+	return true
+}
+
+// Audit takes a step of a walk, which it begins if need be, and says whether there is more of that.
+func (b *Book) Audit() (more bool) {
+	a := &b.audit
+	if a.walk == nil {
+		a.walk = new(dataWalk)
+		for _, p := range b.mine {
+			a.changes[p.number], a.sums[p.number] = p.changes, 0
+		}
+	}
+	if a.walk.step(b, func(p *partition, database int, key []byte) {
+		if a.changes[p.number] == p.changes {
+			a.sums[p.number] += b.open(database, key, p).sum()
+		}
+	}) {
+		return true
+	}
+	a.walk = nil
+	for _, p := range b.mine {
+		d, sum := &p.digest, a.sums[p.number]
+		if a.changes[p.number] != p.changes {
+			continue
+		}
+		if d.last.changes == p.changes && d.last.sum == sum && (d.changes != p.changes || d.sum != sum) {
+			d.seen, d.sum, d.changes = append(d.seen[:0], p.seen...), sum, p.changes
+			d.published++
+		}
+		d.last.changes, d.last.sum = p.changes, sum
+	}
+	return false
+}
+
+// Digest is the sum of the keys of some partitions. It walks all keys at once.
+func (b *Book) Digest(partitions PartitionSet) (sum uint64) {
+	for w := new(dataWalk); w.step(b, func(p *partition, database int, key []byte) {
+		if partitions.Has(p.number) {
+			sum += b.open(database, key, p).sum()
+		}
+	}); {
+	}
+	return sum
+}
+
+func mix(a, b uint64) uint64 {
+	x := (a ^ a>>29 ^ b) * 0xbf58476d1ce4e5b9
+	return x ^ x>>32
+}
+
+// sum is of all that sites must agree on.
+func (k *key) sum() uint64 {
+	e := k.entry()
+	if !e.Exists() {
+		return 0
+	}
+	sum := mix(mix(mix(k.reader.FirstHash, uint64(k.database)), uint64(e.Type())), uint64(e.Deadline()))
+	if e.IsString() {
+		text := k.shownText(e).Bytes
+		return mix(mix(sum, uint64(len(text))), shard.Hash(text[:min(len(text), auditBytesMax)]))
+	}
+	members := uint64(k.length(e.Type()))
+	if members <= auditMembersMax {
+		k.eachShown(func(name []byte, v ledger.Value) {
+			if name[0] == kindGroup { // which is ahead where it is read
+				v.Bytes = nil
+			}
+			members += mix(mix(shard.Hash(name), shard.Hash(v.Bytes[:min(len(v.Bytes), auditBytesMax)])), uint64(v.Deadline))
+		})
+	}
+	return mix(sum, members)
+}
+
+func (k *key) length(t object.Type) int {
+	home, limits, now := k.collection(k.database, t), k.reader.Limits(), k.reader.Now
+	switch t {
+	case object.Hash:
+		h := object.HashOf(home, limits, now)
+		return h.Len()
+	case object.Set:
+		s := object.SetOf(home, limits, now)
+		return s.Len()
+	case object.ZSet:
+		z := object.ZSetOf(home, limits)
+		return z.Len()
+	case object.List:
+		l := object.ListOf(home, limits)
+		return l.Len()
+	}
+	s := object.StreamOf(home, limits)
+	return s.Len()
+}
+
+// compare finds partitions that differ from those of the other site. The site with the higher number takes them whole.
+func (in *Inlet) compare() {
+	b := in.book
+	for number, theirs := range &in.digests {
+		if theirs == nil {
+			continue
+		}
+		p := b.partitions[number]
+		mine := &p.digest
+		if mine.changes != p.changes || theirs.published == mine.published || !mine.seen.Covers(theirs.seen) || !theirs.seen.Covers(mine.seen) {
+			continue
+		}
+		if theirs.published = mine.published; theirs.sum == mine.sum { // it is compared again when either is another
+			continue
+		}
+		b.counts.Divergences++
+		b.log.Error("a partition differs from that of another site which has seen the same changes", "partition", number, "site", in.site)
+		if b.site > in.site && p.awaited == nil {
+			in.healing.Add(number)
+			in.miss(p)
+		}
+	}
+}

@@ -1,0 +1,262 @@
+package merging
+
+import (
+	"fmt"
+	"log/slog"
+	"slices"
+	"strconv"
+	"sync"
+
+	"hyperkv/engine"
+	"hyperkv/internal/slot"
+	"hyperkv/resp"
+	"hyperkv/shard"
+	"hyperkv/shard/ledger"
+)
+
+// A Book keeps the ledger of one shard. Owned by its turn.
+type Book struct {
+	engine *engine.Engine
+	shard  *shard.Shard
+	log    *slog.Logger
+	site   uint8
+	token  uint64
+	// partitions are nil for those of other shards, and mine are the others.
+	partitions [slot.Partitions]*partition
+	mine       []*partition
+
+	// reader reads the data and changes the ledger, and runner runs the commands by which merges change the data.
+	reader, runner shard.Call
+	client         shard.Client
+	reply          resp.Writer
+	// merging says that what changes is another site's doing.
+	merging bool
+
+	notes       notes
+	key         key
+	positions   ledger.Positions
+	outlets     []*Outlet
+	inlets      []*Inlet
+	sweep       *ledgerWalk // nil unless one is under way
+	sweepWanted bool
+	audit       audit
+	counts      Counts
+}
+
+// Counts are what has happened since a Book was opened.
+type Counts struct {
+	// Conflicts are writes to one place that had not seen each other, and TypeConflicts those of different types to one key.
+	Conflicts, TypeConflicts uint64
+	// Early are changes whose time was more than skewMillis ahead when they came.
+	Early uint64
+	// Transfers are partitions that were taken whole, and Divergences those that differed though they should not.
+	Transfers, Divergences uint64
+	// Failures are commands of merges that were refused.
+	Failures uint64
+}
+
+// A partition is the keys that share a vector.
+type partition struct {
+	number   int
+	seen     ledger.Vector
+	horizon  ledger.Horizon
+	progress ledger.Progress
+	// reports are the last of each site since the book was opened.
+	reports []ledger.Report
+
+	writer ledger.Writer
+	// closed are the dots behind which no run is continued.
+	closed ledger.Vector
+
+	// These count up: changes with any change of keys or seen, news with all that a report says, risen with the horizon.
+	changes, news, risen uint64
+	// awaited is the inlet that has asked for all of it, if one has.
+	awaited *Inlet
+	digest  digest
+}
+
+// Options say what a Book is for.
+type Options struct {
+	Site int
+	// Has says which partitions are the shard's.
+	Has func(partition int) bool
+	// Random is a number that no Book of the site has had before, as far as chance allows.
+	Random uint64
+	Log    *slog.Logger
+}
+
+// Open makes the Book of a shard, and makes it the shard's Scribe. Data that has no ledger yet becomes changes of
+// this site, which takes long.
+func Open(e *engine.Engine, s *shard.Shard, o Options) (*Book, error) {
+	b := &Book{engine: e, shard: s, log: o.Log, site: uint8(o.Site), token: o.Random, client: shard.Client{Primary: true, Exact: true, NoTouch: true}}
+	b.key.Book = b
+	for _, c := range []*shard.Call{&b.reader, &b.runner} {
+		c.Bind(e.Shards, s)
+		c.BeginClient(&b.client, &b.reply)
+	}
+	var fresh PartitionSet
+	for number := range slot.Partitions {
+		if !o.Has(number) {
+			continue
+		}
+		p := &partition{number: number, changes: 1, news: 1, risen: 1}
+		found, err := b.load(p)
+		if err != nil {
+			return nil, err
+		}
+		if b.partitions[number], b.mine = p, append(b.mine, p); !found {
+			fresh.Add(number)
+		}
+	}
+	if err := b.recall(); err != nil {
+		return nil, err
+	}
+	for _, p := range b.mine {
+		p.begin(ledger.WriterOf(b.site, uint8(1+o.Random%(ledger.Lives-1))))
+	}
+	s.SetScribe(b)
+	b.adopt(&fresh)
+	b.sweepWanted = true
+	return b, nil
+}
+
+// End lets the shard go on without it. Its outlets and inlets are not to be used any more.
+func (b *Book) End() { b.shard.SetScribe(nil) }
+
+// Site implements shard.Scribe.
+func (b *Book) Site() int { return int(b.site) }
+
+// Counts are those so far.
+func (b *Book) Counts() Counts { return b.counts }
+
+// Partitions are those that it has. Any goroutine may call it.
+func (b *Book) Partitions() (set PartitionSet) {
+	for _, p := range b.mine {
+		set.Add(p.number)
+	}
+	return set
+}
+
+// partitionKeys are keys of each partition, under which the ledger has what is known of it.
+var partitionKeys = sync.OnceValue(func() (keys *[slot.Partitions][]byte) {
+	keys = new([slot.Partitions][]byte)
+	for n, left := int64(0), len(keys); left > 0; n++ {
+		if key := strconv.AppendInt(nil, n, 10); keys[slot.PartitionOf(key)] == nil {
+			keys[slot.PartitionOf(key)] = key
+			left--
+		}
+	}
+	return keys
+})
+
+// A partition is stored as version │ seen │ horizon.
+const storedVersion = 1
+
+func (b *Book) load(p *partition) (found bool, err error) {
+	e := b.reader.DBAt(partitionsTable).Held(partitionKeys()[p.number])
+	if !e.Exists() {
+		return false, nil
+	}
+	r := ledger.Reader{Bytes: e.Bytes()}
+	if version := r.Byte(); version != storedVersion {
+		return false, fmt.Errorf("the ledger has version %d, and this HyperKV knows %d: start the HyperKV that wrote it", version, storedVersion)
+	}
+	p.seen = r.Vector(nil)
+	r.Horizon(&p.horizon)
+	return true, r.Err()
+}
+
+// store records what is known of a partition. Dots of this site need not be: see recall.
+func (b *Book) store(p *partition) {
+	k := b.open(0, partitionKeys()[p.number], p)
+	k.put(partitionsTable, p.horizon.Append(p.seen.Append(append(k.buffer[:0], storedVersion))))
+}
+
+// recall finds the dots that this site has given out since its partitions were stored.
+func (b *Book) recall() error {
+	var w ledgerWalk
+	for w.step(b, func(p *partition, n *noted) {
+		for d := range n.dots {
+			if d.Site() == b.site {
+				p.seen.Add(d)
+			}
+		}
+	}) {
+	}
+	return w.err
+}
+
+// adopt makes the keys of partitions changes of this site.
+func (b *Book) adopt(fresh *PartitionSet) {
+	if fresh.IsEmpty() {
+		return
+	}
+	var w dataWalk
+	for more := true; more; b.shard.Publish() {
+		more = w.step(b, func(p *partition, database int, name []byte) {
+			if fresh.Has(p.number) {
+				b.open(database, name, p).rewrite()
+			}
+		})
+	}
+	for number := range fresh.All {
+		b.store(b.partitions[number])
+	}
+	b.shard.Publish()
+}
+
+// begin lets another writer give out the dots.
+func (p *partition) begin(w ledger.Writer) {
+	p.writer = w
+	p.closed = ledger.Vector{ledger.DotOf(w, p.seen.Last(w.Site()))}
+}
+
+// nextDot is that of a change which is made now.
+func (p *partition) nextDot(millis int64) ledger.Dot {
+	dot := ledger.DotOf(p.writer, max(ledger.NumberAt(millis), p.seen.Last(p.writer.Site())+1))
+	p.seen.Add(dot)
+	p.changes++
+	p.news++
+	return dot
+}
+
+func (p *partition) report(site uint8) *ledger.Report {
+	if i := slices.IndexFunc(p.reports, func(r ledger.Report) bool { return r.Site == site }); i >= 0 {
+		return &p.reports[i]
+	}
+	return nil
+}
+
+// A PartitionSet is some partitions.
+type PartitionSet [slot.Partitions / 8]byte
+
+// Add adds one.
+func (s *PartitionSet) Add(number int) { s[number/8] |= 1 << (number % 8) }
+
+// Remove removes one.
+func (s *PartitionSet) Remove(number int) { s[number/8] &^= 1 << (number % 8) }
+
+// Has says whether one is in it.
+func (s *PartitionSet) Has(number int) bool { return s[number/8]&(1<<(number%8)) != 0 }
+
+// IsEmpty says that none is.
+func (s *PartitionSet) IsEmpty() bool { return *s == PartitionSet{} }
+
+// And is those that are in another too.
+func (s PartitionSet) And(other PartitionSet) PartitionSet {
+	for i := range s {
+		s[i] &= other[i]
+	}
+	return s
+}
+
+// All yields them in their order.
+func (s *PartitionSet) All(yield func(int) bool) {
+	for i, bits := range s {
+		for bit := 0; bits>>bit != 0; bit++ {
+			if bits>>bit&1 != 0 && !yield(8*i+bit) {
+				return
+			}
+		}
+	}
+}

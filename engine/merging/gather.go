@@ -1,0 +1,81 @@
+package merging
+
+import (
+	"encoding/binary"
+
+	"hyperkv/shard/ledger"
+)
+
+// appendNews appends what a site that has seen a vector lacks of the head and the members that are named.
+func (k *key) appendNews(dst []byte, names []named, seen ledger.Vector) []byte {
+	h := &k.head
+	if h.Reset(); len(names[0].member) == 0 {
+		k.loadHead()
+		names = names[1:]
+	}
+	if h.Deadline.Within(seen) {
+		h.Deadline.Reset()
+	}
+	if h.Text.Within(seen) {
+		h.Text.Reset()
+	} else {
+		k.fillText()
+	}
+	if !seen.Covers(h.Clears) {
+		return k.appendMembers(k.appendHead(dst, allMembers), sortNames(k.shownNames(k.notedNames(nil))), nil)
+	}
+	h.Clears, k.command = h.Clears[:0], k.command[:0]
+	for _, n := range names {
+		k.command = append(k.command, n.member)
+	}
+	return k.appendMembers(k.appendHead(dst, someMembers), k.command, seen)
+}
+
+// appendWhole appends all that there is of the key.
+func (k *key) appendWhole(dst []byte) []byte {
+	k.fillText()
+	k.fillDeadline()
+	return k.appendMembers(k.appendHead(dst, allMembers), sortNames(k.shownNames(k.notedNames(nil))), nil)
+}
+
+// fillText completes the text of the head, and returns what the data shows.
+func (k *key) fillText() ledger.Value {
+	shown := k.shownText(k.entry())
+	k.loadHead().Text.Fill(shown, k.partition.horizon.Settled, ruleOfStrings)
+	return shown
+}
+
+// fillDeadline gives the head a deadline that is settled, if the data has one.
+func (k *key) fillDeadline() {
+	if at := deadlineOf(k.entry()); at != 0 && k.loadHead().Deadline.IsZero() {
+		k.head.Deadline.Set(ledger.Write{Deadline: at})
+	}
+}
+
+func (k *key) appendHead(dst []byte, what byte) []byte {
+	return k.head.Append(ledger.AppendBytes(binary.AppendUvarint(append(dst, what), uint64(k.database)), k.name))
+}
+
+// appendMembers appends them, but for those that are within a vector if that is not nil.
+func (k *key) appendMembers(dst []byte, names [][]byte, seen ledger.Vector) []byte {
+	if len(names) == 0 {
+		return append(dst, 0)
+	}
+	// How many there are is known in the end, and written as a varint of a fixed length.
+	const countBytes = 5
+	at, n, p := len(dst), 0, &k.place
+	dst = append(dst, make([]byte, countBytes)...)
+	for _, name := range names {
+		if k.loadMember(name, p); seen != nil && p.Within(seen) {
+			continue
+		}
+		if p.Fill(k.shown(name), k.partition.horizon.Settled, ruleOf(name[0])); !p.IsZero() {
+			dst, n = p.Append(ledger.AppendBytes(dst, name)), n+1
+		}
+	}
+	for i := range countBytes {
+		dst[at+i] = byte(n>>(7*i)) | 0x80
+	}
+	dst[at+countBytes-1] &^= 0x80
+	return dst
+}

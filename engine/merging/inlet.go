@@ -1,0 +1,231 @@
+package merging
+
+import (
+	"encoding/binary"
+	"fmt"
+	"slices"
+
+	"hyperkv/internal/slot"
+	"hyperkv/resp"
+	"hyperkv/shard"
+	"hyperkv/shard/ledger"
+)
+
+// An Inlet is the end of a link at which changes arrive.
+type Inlet struct {
+	book       *Book
+	site       uint8
+	partitions PartitionSet
+	// reported is up to which news of each partition it has reported.
+	reported [slot.Partitions]uint64
+	digests  [slot.Partitions]*digest // of the other site
+
+	// Partitions that are to be taken whole are first missed, then searched for the keys that they have here, and
+	// then asked for. healing are those of them that have differed.
+	missed, healing PartitionSet
+	search          *search
+	keys            roll
+
+	message message
+	key     keyMessage
+	before  ledger.Vector // what was seen before the message
+	// checked are those of Check, which needs no turn.
+	checked struct {
+		message message
+		key     keyMessage
+	}
+}
+
+// NewInlet makes one for some of the Book's partitions. Its first Report begins the link.
+func (b *Book) NewInlet(site int, partitions PartitionSet) *Inlet {
+	in := &Inlet{book: b, site: uint8(site), partitions: partitions}
+	b.inlets = append(b.inlets, in)
+	return in
+}
+
+// Close ends it.
+func (in *Inlet) Close() {
+	b := in.book
+	b.inlets = slices.DeleteFunc(b.inlets, func(other *Inlet) bool { return other == in })
+	for _, p := range b.mine {
+		if p.awaited == in {
+			p.awaited = nil
+		}
+	}
+}
+
+// Report appends a frame for the Outlet at the other end, and says whether it is to be called again at once.
+// Otherwise that is done at each tick.
+func (in *Inlet) Report(dst []byte) (frame []byte, more bool) {
+	dst = binary.LittleEndian.AppendUint64(dst, in.book.token)
+	if in.search == nil && !in.missed.IsEmpty() {
+		in.search, in.missed = &search{whole: in.missed}, PartitionSet{}
+	}
+	if in.search != nil && !in.search.step(in.book, &in.keys, nil) {
+		for number := range in.search.whole.All {
+			dst = binary.AppendUvarint(append(dst, kindWant), uint64(number))
+		}
+		in.search = nil
+	}
+	for number := range in.partitions.All {
+		if p := in.book.partitions[number]; in.reported[number] != p.news {
+			dst = binary.AppendUvarint(append(dst, kindReport), uint64(number))
+			dst, in.reported[number] = p.horizon.Floor.Append(p.progress.Closed.Append(p.seen.Append(dst))), p.news
+		}
+	}
+	return dst, in.search != nil
+}
+
+// Check says what is wrong with a frame of the Outlet at the other end. It needs no turn, and belongs to one goroutine.
+func (in *Inlet) Check(frame []byte) error {
+	if !shard.AffordsBytes(2 * len(frame)) {
+		return resp.ErrNoMemory
+	}
+	r, m, key := ledger.Reader{Bytes: frame}, &in.checked.message, &in.checked.key
+	for r.Word(); r.More(); {
+		m.read(&r)
+		r.Require(in.partitions.Has(m.partition))
+		for m.hasKeys() && key.read(&r) {
+			if err := key.check(m, in.book.engine.Config().Databases); err != nil {
+				return err
+			}
+		}
+	}
+	return r.Err()
+}
+
+// Take takes a frame that has passed Check, as one unit. It returns the time of the last change that it has of
+// the other site, 0 if there is none.
+func (in *Inlet) Take(frame []byte) (millis int64, err error) {
+	b := in.book
+	c := &b.runner
+	c.BeginClient(&b.client, &b.reply)
+	c.MakeRoom()
+	c.BeginUnit()
+	b.merging = true
+	r, m := ledger.Reader{Bytes: frame}, &in.message
+	for token := r.Word(); r.More() && err == nil; {
+		m.read(&r)
+		p := b.partitions[m.partition]
+		switch m.kind {
+		case kindChanges:
+			if !p.seen.Covers(m.seen.Of(in.site)) {
+				millis = max(millis, ledger.DotOf(0, m.seen.Last(in.site)).Millis())
+			}
+			err = in.takeChanges(&r, p, token)
+		case kindWhole:
+			err = in.takeWhole(&r, p, token)
+		case kindOffer:
+			in.takeOffer(p)
+		case kindDigest:
+			in.digests[p.number] = &digest{seen: slices.Clone(m.seen), sum: m.sum}
+		}
+	}
+	if millis > c.Clock+skewMillis {
+		b.counts.Early++
+	}
+	b.merging = false
+	c.EndUnit()
+	return millis, err
+}
+
+// skewMillis is how far the clock of another site may be ahead before that is counted.
+const skewMillis = 5000
+
+func (in *Inlet) takeChanges(r *ledger.Reader, p *partition, token uint64) error {
+	m := &in.message
+	if p.seen.Covers(m.seen) {
+		for in.key.read(r) {
+		}
+		in.hear(p, token)
+		return nil
+	}
+	if !m.seen.Covers(p.horizon.Floor) || m.hasHorizon && !p.seen.Covers(m.horizon.Floor) {
+		return ErrStale
+	}
+	in.hear(p, token)
+	x := meeting{Meeting: in.meet(p)}
+	for in.key.read(r) {
+		in.book.open(in.key.database, in.key.key, p).merge(&in.key, x)
+	}
+	in.finish(p)
+	return nil
+}
+
+func (in *Inlet) meet(p *partition) ledger.Meeting {
+	in.before = append(in.before[:0], p.seen...)
+	return ledger.Meeting{Mine: in.before, Theirs: in.message.seen}
+}
+
+// hear takes in what the message says of the other site.
+func (in *Inlet) hear(p *partition, token uint64) {
+	b, m := in.book, &in.message
+	if m.hasHorizon && p.seen.Covers(m.horizon.Floor) && p.horizon.Raise(m.horizon) {
+		b.risen(p)
+	}
+	for _, o := range b.outlets { // so that it is not sent back what it has sent
+		if to := o.peers[p.number]; to != nil && o.site == in.site && o.heard && o.token == token {
+			to.seen.AddAll(m.seen)
+		}
+	}
+}
+
+func (in *Inlet) finish(p *partition) {
+	p.seen.AddAll(in.message.seen)
+	p.changes++
+	p.news++
+	in.book.store(p)
+}
+
+// takeOffer asks for a partition that the other site has settled without this one. If each has done so without the
+// other, that with the higher number asks.
+func (in *Inlet) takeOffer(p *partition) {
+	if m := &in.message; !p.seen.Covers(m.horizon.Floor) && (m.seen.Covers(p.horizon.Floor) || in.book.site > in.site) {
+		in.miss(p)
+	}
+}
+
+func (in *Inlet) miss(p *partition) {
+	if p.awaited == nil {
+		p.awaited = in
+		in.missed.Add(p.number)
+	}
+}
+
+// takeWhole joins all keys of a partition, also those that the other site does not have.
+func (in *Inlet) takeWhole(r *ledger.Reader, p *partition, token uint64) error {
+	b, m := in.book, &in.message
+	if p.awaited != in || in.missed.Has(p.number) || in.search != nil && in.search.whole.Has(p.number) {
+		return fmt.Errorf("it has sent all of partition %d without being asked", p.number)
+	}
+	healing := in.healing.Has(p.number)
+	in.healing.Remove(p.number)
+	p.awaited = nil
+	mine := in.keys.take(nil, p.number, nil)
+	if !m.seen.Covers(p.horizon.Floor) { // then what it does not have need not be gone
+		if healing || b.site < in.site {
+			return ErrStale
+		}
+		for _, n := range mine {
+			b.open(n.database, n.key, p).rewrite()
+		}
+	}
+	x := meeting{Meeting: in.meet(p), whole: true, healing: healing}
+	var lacking keyMessage
+	for more := true; more; {
+		more = in.key.read(r)
+		for ; len(mine) > 0 && (!more || compareKeys(mine[0], in.key.named) <= 0); mine = mine[1:] {
+			if !more || compareKeys(mine[0], in.key.named) < 0 {
+				b.open(mine[0].database, mine[0].key, p).mergeWhole(&lacking, x)
+			}
+		}
+		if more {
+			b.open(in.key.database, in.key.key, p).mergeWhole(&in.key, x)
+		}
+	}
+	b.counts.Transfers++
+	p.seen.AddAll(m.seen)
+	in.hear(p, token)
+	in.finish(p)
+	return nil
+}

@@ -1,0 +1,258 @@
+package merging
+
+import (
+	"bytes"
+	"slices"
+
+	"hyperkv/internal/invariant"
+	"hyperkv/shard"
+	"hyperkv/shard/keyspace"
+	"hyperkv/shard/ledger"
+	"hyperkv/shard/object"
+)
+
+// The ledger has three tables for each database, with entries under the names of its keys:
+//
+//	heads       a string: the ledger.Head, while that is not settled
+//	members     a hash: the ledger.Place of each member that is not settled
+//	positions   a list: the position of each element of a list, for as long as that is there
+const (
+	headsTable = iota
+	membersTable
+	positionsTable
+	// partitionsTable is the database that has the vectors of partitions.
+	partitionsTable = shard.LedgerFirst + shard.LedgerTables - 1
+)
+
+func tableOf(database, table int) int { return shard.LedgerFirst + database*shard.LedgerTables + table }
+
+var (
+	wordSet, wordDel, wordHSet, wordHDel = []byte("SET"), []byte("DEL"), []byte("HSET"), []byte("HDEL")
+)
+
+// A key is the one that a Book works on at the moment: its data, and what the ledger has of it.
+type key struct {
+	*Book
+	database  int
+	name      []byte
+	partition *partition
+	args      [2][]byte // which tell the reader the hash of name
+
+	head       ledger.Head
+	headLoaded bool
+	own        ledger.Dot   // see dot
+	place      ledger.Place // of whoever needs one
+	buffer     []byte       // likewise
+	kept       []byte       // see keep
+	changes    []change     // of a merge
+	command    [][]byte
+	ran        uint64 // commands
+}
+
+// open turns to a key, whose name is borrowed until the next.
+func (b *Book) open(database int, name []byte, p *partition) *key {
+	return b.openHashed(database, name, shard.Hash(name), p)
+}
+
+func (b *Book) openHashed(database int, name []byte, hash uint64, p *partition) *key {
+	k := &b.key
+	k.database, k.name, k.partition, k.args[1] = database, name, p, name
+	k.headLoaded, k.own, k.kept = false, ledger.Settled, k.kept[:0]
+	if cap(k.kept)+cap(k.buffer) > 4*keptBytes || cap(k.changes) > batchMembers {
+		k.kept, k.buffer, k.changes, k.command = nil, nil, nil, nil
+	}
+	b.reader.Args, b.reader.FirstKey, b.reader.FirstHash = k.args[:], 1, hash
+	return k
+}
+
+// keptBytes is the size of the pieces of memory that keep uses.
+const keptBytes = 16 << 10
+
+// room is where up to so many bytes can be appended that stay until the next key.
+func (k *key) room(n int) []byte {
+	if len(k.kept)+n > cap(k.kept) {
+		k.kept = make([]byte, 0, max(n, keptBytes))
+	}
+	at := len(k.kept)
+	k.kept = k.kept[:at+n]
+	return k.kept[at : at : at+n]
+}
+
+// keep copies bytes, which then stay until the next key.
+func (k *key) keep(p []byte) []byte { return append(k.room(len(p)), p...) }
+
+func (k *key) keepElement(e object.Element) []byte { return e.Append(k.room(e.Len())) }
+
+func (k *key) nameOf(kind byte, member object.Element) []byte {
+	return member.Append(append(k.room(1+member.Len()), kind))
+}
+
+// entry is the data, also if its time has come.
+func (k *key) entry() keyspace.Entry { return k.reader.DBAt(k.database).Held(k.name) }
+
+func typeOf(e keyspace.Entry) object.Type {
+	if !e.Exists() {
+		return object.None
+	}
+	return e.Type()
+}
+
+func deadlineOf(e keyspace.Entry) int64 {
+	if !e.Exists() {
+		return 0
+	}
+	return e.Deadline()
+}
+
+// collection is what a database has under the name, nil unless that is of a type. It is valid until the next but two.
+func (k *key) collection(database int, t object.Type) *shard.Collection {
+	db := k.reader.DBAt(database)
+	if e := db.Held(k.name); typeOf(e) == t {
+		return db.OpenEntry(k.name, e)
+	}
+	return nil
+}
+
+// put stores a string of the ledger.
+func (k *key) put(table int, stored []byte) {
+	k.reader.DBAt(table).SetBytes(k.name, stored, 0)
+	k.shard.Note(table, wordSet, k.name, stored)
+	k.buffer = stored
+}
+
+// drop removes what a table has.
+func (k *key) drop(table int) {
+	db := k.reader.DBAt(tableOf(k.database, table))
+	if e := db.Held(k.name); e.Exists() {
+		db.Delete(k.name, e)
+		k.shard.Note(db.Number, wordDel, k.name)
+	}
+}
+
+// loadHead reads the head, once. Its text is as it was stored.
+func (k *key) loadHead() *ledger.Head {
+	h := &k.head
+	if k.headLoaded {
+		return h
+	}
+	k.headLoaded = true
+	e := k.reader.DBAt(tableOf(k.database, headsTable)).Held(k.name)
+	if h.Reset(); !e.Exists() {
+		return h
+	}
+	r := ledger.Reader{Bytes: k.keep(e.Bytes())}
+	r.Head(h)
+	invariant.Assert(r.Err() == nil, "a head in the ledger is malformed")
+	settled := k.partition.horizon.Settled
+	if h.Deadline.Within(settled) {
+		h.Deadline.Reset()
+	}
+	if len(h.Clears) > 0 {
+		h.Clears = slices.DeleteFunc(h.Clears, settled.Has)
+	}
+	return h
+}
+
+// storeHead stores the head, abridged.
+func (k *key) storeHead() {
+	h := &k.head
+	if h.Within(k.partition.horizon.Settled) {
+		k.drop(headsTable)
+		return
+	}
+	if h.Text.Within(k.partition.horizon.Settled) {
+		h.Text.Reset()
+	}
+	h.Text.Abridge()
+	k.put(tableOf(k.database, headsTable), h.Append(k.buffer[:0]))
+}
+
+func (k *key) members() (h object.HashView, ok bool) {
+	if v := k.collection(tableOf(k.database, membersTable), object.Hash); v != nil {
+		return object.HashOf(v, k.reader.Limits(), k.reader.Now), true
+	}
+	return h, false
+}
+
+// loadMember reads a place as it was stored.
+func (k *key) loadMember(name []byte, p *ledger.Place) (found bool) {
+	p.Reset()
+	h, ok := k.members()
+	if !ok {
+		return false
+	}
+	stored, _, found := h.Get(name)
+	if found {
+		r := ledger.Reader{Bytes: k.keepElement(stored)}
+		r.Place(p)
+		invariant.Assert(r.Err() == nil, "a member in the ledger is malformed")
+	}
+	return found
+}
+
+// storeMember stores a place, abridged.
+func (k *key) storeMember(name []byte, p *ledger.Place) {
+	if p.Within(k.partition.horizon.Settled) {
+		k.dropMembers(name)
+		return
+	}
+	if abridges(name[0]) {
+		p.Abridge()
+	}
+	table := tableOf(k.database, membersTable)
+	h, ok := k.members()
+	if !ok {
+		encoding, root := object.EmptyHash(k.reader.Limits())
+		h = object.HashOf(k.reader.DBAt(table).Create(k.name, object.Hash, encoding, root, 0), k.reader.Limits(), k.reader.Now)
+	}
+	k.buffer = p.Append(k.buffer[:0])
+	h.Set(name, k.buffer, 0)
+	k.shard.Note(table, wordHSet, k.name, name, k.buffer)
+}
+
+func (k *key) dropMembers(names ...[]byte) {
+	h, ok := k.members()
+	if !ok {
+		return
+	}
+	dropped := false
+	for _, name := range names {
+		dropped = h.Delete(name) || dropped
+	}
+	if h.Len() == 0 {
+		k.drop(membersTable)
+	} else if dropped {
+		k.command = append(append(k.command[:0], wordHDel, k.name), names...)
+		k.shard.Note(tableOf(k.database, membersTable), k.command...)
+	}
+}
+
+// notedNames appends those of the members that the ledger has.
+func (k *key) notedNames(names [][]byte) [][]byte {
+	if h, ok := k.members(); ok {
+		h.Each(func(name, _ object.Element, _ int64) bool {
+			names = append(names, k.keepElement(name))
+			return true
+		})
+	}
+	return names
+}
+
+// shownNames appends those of the members that the data has.
+func (k *key) shownNames(names [][]byte) [][]byte {
+	k.eachShown(func(name []byte, _ ledger.Value) { names = append(names, k.keep(name)) })
+	return names
+}
+
+func sortNames(names [][]byte) [][]byte {
+	slices.SortFunc(names, bytes.Compare)
+	return slices.CompactFunc(names, bytes.Equal)
+}
+
+// dot is that of what this site does to the key now.
+func (k *key) dot() ledger.Dot {
+	if k.own == ledger.Settled {
+		k.own = k.partition.nextDot(k.engine.NowMillis())
+	}
+	return k.own
+}

@@ -1,0 +1,260 @@
+package merging
+
+import (
+	"bytes"
+	"slices"
+
+	"hyperkv/shard/ledger"
+	"hyperkv/shard/object"
+)
+
+// A meeting is how the keys of a message are merged.
+type meeting struct {
+	ledger.Meeting
+	// whole says that they come with all that is settled at the other site, and healing that this site should have
+	// the same.
+	whole, healing bool
+	// cleared says that this site has removed all members of the key, and the other has not seen that.
+	cleared bool
+	// rescues says that the other site has let the key expire, whose life this one has made longer.
+	rescues bool
+}
+
+// A change is what a merge does to a member, or to the text.
+type change struct {
+	name  []byte
+	place ledger.Place
+	// was is what the data shows, and is what it is to show.
+	was, is ledger.Value
+	// touched says that the place is to be stored.
+	touched bool
+}
+
+// batchMembers is how many members one command of a merge has at most.
+const batchMembers = 1024
+
+// mergeWhole is merge for a key of a partition that is taken whole.
+func (k *key) mergeWhole(in *keyMessage, x meeting) {
+	h := k.loadHead()
+	lacks := in.key == nil
+	switch {
+	case x.healing && lacks && k.entry().Exists() && h.Within(x.Theirs) && len(k.notedNames(nil)) == 0:
+		// Nobody knows whether it is lost there or has stayed here, and to keep it does less harm.
+		k.log.Error("a key that another site lacks is sent to it", "database", k.database, "key", shortName(k.name))
+		k.rewrite()
+		return
+	case !lacks && ledger.Any(h.Deadline.Writes, ledger.Expired) && !h.Deadline.Within(x.Theirs) && !k.entry().Exists():
+		// It has expired here by a deadline that may be long out of date.
+		h.Reset()
+		k.drop(membersTable)
+		x.Mine = nil
+	}
+	if k.merge(in, x) && x.healing && in.within(x.Mine) {
+		k.log.Error("a key has been given what another site has", "database", k.database, "key", shortName(k.name))
+	}
+}
+
+func shortName(key []byte) string { return string(key[:min(len(key), 128)]) }
+
+// merge joins what another site has of the key, and says whether the data has changed.
+func (k *key) merge(in *keyMessage, x meeting) (changed bool) {
+	if !x.whole && in.within(x.Mine) {
+		return false
+	}
+	e := k.entry()
+	was, deadline := typeOf(e), deadlineOf(e)
+	cleared := in.all && !x.Mine.Covers(in.head.Clears)
+	k.changes = k.changes[:0]
+	text := change{}
+	if x.whole || was <= object.String || !in.head.Within(x.Mine) {
+		text.was = k.fillText()
+		x.cleared = !x.Theirs.Covers(k.head.Clears)
+		x.rescues = k.mergeDeadline(in, &x)
+		k.mergeText(&text, in, &x)
+	}
+	for i := range in.members {
+		if m := &in.members[i]; x.whole || cleared || !m.place.Within(x.Mine) {
+			k.mergeMember(k.change(m.name), &m.place, &x)
+		}
+	}
+	// Those that it does not have are gone, unless it has not seen them.
+	complete := was <= object.String || x.whole || cleared && x.rescues
+	if x.whole || cleared {
+		var none ledger.Place
+		k.extend(complete, func(c *change) { k.mergeMember(c, &none, &x) })
+	}
+	wiped := cleared && !complete
+	is := k.decide(&text, was, complete || wiped)
+	if k.headLoaded && !k.head.Deadline.IsZero() || x.whole {
+		deadline = ledger.Longest(k.head.Deadline.Writes).Deadline
+	}
+	for i := range k.changes {
+		if c := &k.changes[i]; c.touched {
+			k.storeMember(c.name, &c.place)
+		}
+	}
+	if text.touched {
+		k.storeHead()
+	}
+	changed = k.show(&text, was, is, wiped, deadline)
+	if was != object.None && deadline != 0 && !k.entry().Exists() && !ledger.Any(k.loadHead().Deadline.Writes, ledger.Expired) {
+		// Sites have emptied it between them. One that has added to it meanwhile must not keep what is lost here.
+		k.head.Deadline.Set(ledger.Write{Dot: k.ownDot(nil), State: ledger.Gone})
+		k.storeHead()
+	}
+	return changed
+}
+
+// ownDot is that of a change which this site makes of a member, or of the head, because of a merge.
+func (k *key) ownDot(member []byte) ledger.Dot {
+	dot := k.dot()
+	k.announce(member, dot, true)
+	return dot
+}
+
+// join joins two places, of a member or the head, and passes on what is new.
+func (k *key) join(member []byte, mine, theirs *ledger.Place, rule ledger.Rule, x *meeting) {
+	theirs.Settle(k.partition.horizon.Settled, rule)
+	if x.whole && (!x.cleared || member == nil) {
+		mine.TakeSettled(theirs, x.Meeting)
+	}
+	for d := range theirs.Dots {
+		if !x.Mine.Has(d) {
+			k.announce(member, d, false)
+		}
+	}
+	before := len(mine.Writes)
+	if mine.Join(theirs, x.Meeting); len(mine.Writes) > max(before, 1) {
+		k.counts.Conflicts++
+	}
+}
+
+// mergeDeadline says whether this site is to rescue the key.
+func (k *key) mergeDeadline(in *keyMessage, x *meeting) (rescues bool) {
+	mine, theirs := &k.head.Deadline, &in.head.Deadline
+	if x.whole {
+		k.fillDeadline()
+	} else if theirs.Within(x.Mine) {
+		return false
+	}
+	conflicts := k.counts.Conflicts // which the text has too
+	k.join(nil, mine, theirs, ledger.Longest, x)
+	k.counts.Conflicts = conflicts
+	expires, extended := false, false
+	for _, w := range mine.Writes {
+		expires = expires || w.State == ledger.Expired && !x.Mine.Has(w.Dot)
+		extended = extended || w.State == ledger.Holds && w.Dot.Site() == k.site && (w.Deadline == 0 || w.Deadline > k.runner.Clock)
+	}
+	return expires && extended
+}
+
+func (k *key) mergeText(text *change, in *keyMessage, x *meeting) {
+	h := &k.head
+	for _, d := range in.head.Clears {
+		if !x.Mine.Has(d) {
+			h.Clears.Add(d)
+			k.announce(nil, d, false)
+		}
+	}
+	text.is, text.touched = text.was, x.whole || !in.head.Within(x.Mine)
+	if x.whole || !in.head.Text.Within(x.Mine) {
+		k.join(nil, &h.Text, &in.head.Text, ruleOfStrings, x)
+		text.is = h.Text.Show(ruleOfStrings)
+		k.rescue(text, &h.Text, &in.head.Text, x)
+	}
+}
+
+// change adds that of a member, as it is here.
+func (k *key) change(name []byte) *change {
+	k.changes = grow(k.changes)
+	c := &k.changes[len(k.changes)-1]
+	c.name, c.was, c.touched = name, k.shown(name), false
+	c.is = c.was
+	k.loadMember(name, &c.place)
+	c.place.Fill(c.was, k.partition.horizon.Settled, ruleOf(name[0]))
+	return c
+}
+
+func (k *key) mergeMember(c *change, theirs *ledger.Place, x *meeting) {
+	k.join(c.name, &c.place, theirs, ruleOf(c.name[0]), x)
+	c.is, c.touched = valueOf(c.name[0], &c.place), true
+	k.rescue(c, &c.place, theirs, x)
+}
+
+// rescue writes again what another site has only removed because it did not know of a longer life.
+func (k *key) rescue(c *change, mine, theirs *ledger.Place, x *meeting) {
+	if x.rescues && c.was.Exists && !c.is.Equal(c.was) && !theirs.Show(ledger.Latest).Exists {
+		mine.Set(ledger.Write{Dot: k.ownDot(c.name), Value: c.was.Bytes, Deadline: c.was.Deadline})
+		c.is = c.was
+	}
+}
+
+// extend adds the changes of all members that the ledger has, or the data too, and calls f with each that is new.
+func (k *key) extend(withData bool, f func(*change)) {
+	names := k.notedNames(nil)
+	if withData {
+		names = k.shownNames(names)
+	}
+	had := len(k.changes)
+	for _, name := range sortNames(names) {
+		if _, found := slices.BinarySearchFunc(k.changes[:had], name, compareChange); !found {
+			f(k.change(name))
+		}
+	}
+	if had > 0 && len(k.changes) > had {
+		slices.SortFunc(k.changes, func(a, b change) int { return bytes.Compare(a.name, b.name) })
+	}
+}
+
+func compareChange(c change, name []byte) int { return bytes.Compare(c.name, name) }
+
+// decide returns the type that the key is to have. If sites have given it several, that is the one with the latest
+// change of which anything is left, and this site removes the rest. complete says that the data has no members but
+// those that there are changes of.
+func (k *key) decide(text *change, was object.Type, complete bool) object.Type {
+	is, conflict := k.latestType(text)
+	if !complete && is != object.None && (conflict || is != was) {
+		k.extend(true, func(*change) {})
+		is, conflict = k.latestType(text)
+	} else if !complete {
+		is = was
+	}
+	if conflict {
+		k.counts.TypeConflicts++
+	}
+	if text.is.Exists && is != object.String {
+		k.head.Text.Set(ledger.Write{Dot: k.ownDot(nil), State: ledger.Gone})
+		text.is, text.touched = ledger.Value{}, true
+	}
+	for i := range k.changes { // also groups of a stream that is gone
+		if c := &k.changes[i]; c.is.Exists && kindTypes[c.name[0]] != is {
+			c.place.Set(ledger.Write{Dot: k.ownDot(c.name), State: ledger.Gone})
+			c.is, c.touched = ledger.Value{}, true
+		}
+	}
+	return is
+}
+
+func (k *key) latestType(text *change) (t object.Type, conflict bool) {
+	var latest ledger.Dot
+	meet := func(other object.Type, p *ledger.Place) {
+		conflict = conflict || t != object.None && t != other
+		if t == object.None {
+			t = other
+		}
+		for d := range p.Dots {
+			if d.Later(latest) {
+				t, latest = other, d
+			}
+		}
+	}
+	if text.is.Exists {
+		meet(object.String, &k.head.Text)
+	}
+	for i := range k.changes {
+		if c := &k.changes[i]; c.is.Exists && c.name[0] != kindGroup {
+			meet(kindTypes[c.name[0]], &c.place)
+		}
+	}
+	return t, conflict
+}

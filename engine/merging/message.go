@@ -1,0 +1,137 @@
+package merging
+
+import (
+	"bytes"
+	"fmt"
+	"math"
+
+	"hyperkv/internal/slot"
+	"hyperkv/shard/ledger"
+)
+
+// Both directions of a link carry frames, which begin with the token of the Book that has made them:
+//
+//	frame     token 8 │ (kind │ partition │ …) …
+//
+// From an Outlet:
+//
+//	changes   seen │ 0, or 1 │ horizon │ key … │ 0      the horizon if it has risen since the last
+//	whole     the same, with all keys of the partition
+//	offer     seen │ horizon                            the receiver lacks what is settled here
+//	digest    seen │ sum 8
+//	key       1, or 2 if it has all members │ database │ name │ head │ how many │ (name │ place) …
+//
+// From an Inlet:
+//
+//	report    seen │ closed │ floor
+//	want      nothing more: send it whole
+const (
+	kindChanges = iota + 1
+	kindWhole
+	kindOffer
+	kindDigest
+	kindReport
+	kindWant
+)
+
+const (
+	endOfKeys = iota
+	someMembers
+	allMembers
+)
+
+// A message is one of a frame, but for its keys. Its memory is used again.
+type message struct {
+	kind       byte
+	partition  int
+	seen       ledger.Vector
+	horizon    ledger.Horizon
+	hasHorizon bool
+	sum        uint64
+}
+
+func (m *message) read(r *ledger.Reader) {
+	m.kind, m.partition, m.seen = r.Byte(), r.Number(slot.Partitions-1), r.Vector(m.seen)
+	switch m.kind {
+	case kindChanges, kindWhole, kindOffer:
+		if m.hasHorizon = m.kind == kindOffer || r.Byte() == 1; m.hasHorizon {
+			r.Horizon(&m.horizon)
+			r.Require(m.seen.Covers(m.horizon.Floor) && m.seen.Covers(m.horizon.Settled))
+		}
+		r.Require(m.hasHorizon || m.kind == kindChanges)
+	case kindDigest:
+		m.sum = r.Word()
+	default:
+		r.Require(false)
+	}
+}
+
+func (m *message) hasKeys() bool { return m.kind == kindChanges || m.kind == kindWhole }
+
+// A keyMessage is what another site has of a key. It borrows from its frame, and its memory is used again.
+type keyMessage struct {
+	named
+	all     bool
+	head    ledger.Head
+	members []member // in the order of their names
+}
+
+type member struct {
+	name  []byte
+	place ledger.Place
+}
+
+// read is false at the end of a message.
+func (m *keyMessage) read(r *ledger.Reader) bool {
+	what := r.Byte()
+	if what == endOfKeys {
+		return false
+	}
+	m.all, m.database, m.key = what == allMembers, r.Number(math.MaxInt32), r.Text()
+	r.Head(&m.head)
+	if m.members = m.members[:0]; cap(m.members) > batchMembers {
+		m.members = nil
+	}
+	for n := r.Number(len(r.Bytes)); n > 0 && r.Err() == nil; n-- {
+		m.members = grow(m.members)
+		last := &m.members[len(m.members)-1]
+		last.name = r.Text()
+		r.Place(&last.place)
+	}
+	return r.Err() == nil
+}
+
+// grow makes a slice one longer, by what was there before if it has the room.
+func grow[T any](s []T) []T {
+	if len(s) < cap(s) {
+		return s[:len(s)+1]
+	}
+	var zero T
+	return append(s, zero)
+}
+
+// within says that a site which has seen a vector learns nothing from it.
+func (m *keyMessage) within(seen ledger.Vector) bool {
+	for i := range m.members {
+		if !m.members[i].place.Within(seen) {
+			return false
+		}
+	}
+	return m.head.Within(seen)
+}
+
+// check says what is wrong with a key of a message.
+func (m *keyMessage) check(of *message, databases int) error {
+	if m.database >= databases {
+		return fmt.Errorf("it has a key in database %d, and there are %d here (databases)", m.database, databases)
+	}
+	ok := slot.PartitionOf(m.key) == of.partition && m.within(of.seen) && len(m.head.Deadline.Runs) == 0 &&
+		!ledger.Any(m.head.Text.Writes, ledger.Shown) && !ledger.Any(m.head.Text.Writes, ledger.Expired)
+	for i := range m.members {
+		ok = ok && fits(m.members[i].name, &m.members[i].place) && (i == 0 || bytes.Compare(m.members[i-1].name, m.members[i].name) < 0)
+	}
+	if !ok {
+		return ledger.ErrMalformed
+	}
+	return nil
+}

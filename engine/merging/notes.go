@@ -1,0 +1,185 @@
+package merging
+
+import (
+	"bytes"
+
+	"hyperkv/shard"
+	"hyperkv/shard/keyspace"
+	"hyperkv/shard/ledger"
+	"hyperkv/shard/object"
+)
+
+// notes are what a Book has heard of the current command. Their memory is used again.
+type notes struct {
+	all        []*note
+	count      int
+	increments bool
+}
+
+// A note is what the command does to one key, and the object.MemberObserver of that.
+type note struct {
+	deed     shard.Deed
+	database int
+	key      []byte
+	hash     uint64
+	// The key was of a type, had a deadline, and, if the command counts, a text.
+	was      object.Type
+	deadline int64
+	text     []byte
+	timed    bool
+
+	members []memberNote
+	bytes   []byte // backs them
+	counts  bool
+	// groups are how far those of a stream were done, by name; lastID is that of the stream.
+	groups map[string]object.StreamID
+	lastID object.StreamID
+}
+
+// A memberNote is a member that has changed: one with a name, or the element of a list at a number.
+type memberNote struct {
+	name []byte
+	at   int
+	fate object.Fate
+	// was is known if the command counts.
+	was ledger.Value
+}
+
+// What notes keep from one command to the next: so many of them, and memory for so many members and bytes of each.
+const (
+	notesKept       = 64
+	noteMembersKept = 256
+	noteBytesKept   = 8 << 10
+)
+
+// Before implements shard.Scribe.
+func (b *Book) Before(deed shard.Deed, database int, key []byte, hash uint64, e keyspace.Entry) object.MemberObserver {
+	if b.merging {
+		return nil
+	}
+	n := b.notes.find(deed, database, key, hash)
+	if n == nil {
+		n = b.notes.add(deed, database, key, hash, e)
+	}
+	switch {
+	case deed >= shard.Removes:
+		n.deed, n.members = deed, n.members[:0]
+	case deed == shard.Times:
+		n.timed = true
+	default:
+		n.deed = min(n.deed, deed)
+	}
+	if deed != shard.Edits || n.deed != shard.Edits {
+		return nil
+	}
+	if n.was == object.Stream && n.groups == nil {
+		b.noteStream(n, e)
+	}
+	return n
+}
+
+func (b *Book) noteStream(n *note, e keyspace.Entry) {
+	b.openHashed(n.database, n.key, n.hash, nil)
+	s := object.StreamOf(b.reader.DBAt(n.database).OpenEntry(n.key, e), b.reader.Limits())
+	n.lastID, n.groups = s.LastID(), noGroups
+	if s.Groups() > 0 {
+		n.groups = make(map[string]object.StreamID, s.Groups())
+		s.EachGroup(func(g *object.StreamGroup) bool {
+			n.groups[string(g.Name())] = doneUpTo(g)
+			return true
+		})
+	}
+}
+
+var noGroups = map[string]object.StreamID{}
+
+// Increments implements shard.Scribe.
+func (b *Book) Increments() { b.notes.increments = !b.merging }
+
+// Again implements shard.Scribe.
+func (b *Book) Again(database int, key, member []byte) {
+	if b.merging {
+		return
+	}
+	k := b.open(database, key, nil)
+	if o := b.Before(shard.Edits, database, key, b.reader.FirstHash, k.entry()); o != nil {
+		o.Member(&object.MemberChange{Fate: object.Changes, Member: object.ElementOf(member)})
+	}
+}
+
+// find is the note that a deed is a part of, nil if it needs one of its own.
+func (ns *notes) find(deed shard.Deed, database int, key []byte, hash uint64) *note {
+	// Two notes do no harm but for an edit, and a command may set very many keys.
+	for i := ns.count - 1; i >= 0 && (deed == shard.Edits || i >= ns.count-2); i-- {
+		if n := ns.all[i]; n.hash == hash && n.database == database && bytes.Equal(n.key, key) {
+			if n.deed == shard.Removes && deed == shard.Removes { // what is left of a key that is renamed
+				return n
+			}
+			if n.deed >= shard.Removes || deed >= shard.Removes && n.deed != shard.Edits {
+				return nil
+			}
+			return n
+		}
+	}
+	return nil
+}
+
+func (ns *notes) add(deed shard.Deed, database int, key []byte, hash uint64, e keyspace.Entry) *note {
+	if ns.count == len(ns.all) {
+		ns.all = append(ns.all, new(note))
+	}
+	n := ns.all[ns.count]
+	ns.count++
+	n.deed, n.database, n.key, n.hash = deed, database, append(n.key[:0], key...), hash
+	n.was, n.deadline, n.timed, n.counts = typeOf(e), deadlineOf(e), false, ns.increments
+	if n.counts && n.was == object.String && deed < shard.Removes {
+		var digits [keyspace.IntTextBytes]byte
+		n.text = append(n.text[:0], e.Text(digits[:])...)
+	}
+	return n
+}
+
+func (ns *notes) forget() {
+	for _, n := range ns.all[:ns.count] {
+		n.members, n.bytes, n.groups = n.members[:0], n.bytes[:0], nil
+		if cap(n.members) > noteMembersKept || cap(n.bytes)+cap(n.key) > noteBytesKept {
+			*n = note{}
+		}
+	}
+	if ns.count = 0; len(ns.all) > notesKept {
+		ns.all = nil
+	}
+}
+
+// keep returns what write appends.
+func (n *note) keep(write func([]byte) []byte) []byte {
+	at := len(n.bytes)
+	n.bytes = write(n.bytes)
+	return n.bytes[at:len(n.bytes):len(n.bytes)]
+}
+
+// Member implements object.MemberObserver.
+func (n *note) Member(m *object.MemberChange) {
+	at := len(n.bytes)
+	n.bytes = m.Member.Append(append(n.bytes, typeKinds[n.was]))
+	noted := memberNote{name: n.bytes[at:], fate: m.Fate}
+	if n.counts && m.Fate == object.Changes {
+		write := m.Value.Append
+		if n.was == object.ZSet {
+			write = func(dst []byte) []byte { return appendScore(dst, m.Score) }
+		}
+		noted.was = ledger.Value{Exists: true, Bytes: n.keep(write), Deadline: m.Deadline}
+	}
+	n.members = append(n.members, noted)
+}
+
+// Element implements object.MemberObserver.
+func (n *note) Element(at int, _ object.Element, fate object.Fate) {
+	n.members = append(n.members, memberNote{at: at, fate: fate})
+}
+
+// Entry implements object.MemberObserver.
+func (n *note) Entry(e *object.StreamEntry, fate object.Fate) {
+	name := n.keep(func(dst []byte) []byte { return appendID(append(dst, kindEntry), e.ID) })
+	n.members = append(n.members, memberNote{name: name, fate: fate})
+}

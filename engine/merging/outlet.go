@@ -1,0 +1,307 @@
+package merging
+
+import (
+	"encoding/binary"
+	"errors"
+	"slices"
+
+	"hyperkv/internal/slot"
+	"hyperkv/shard/ledger"
+)
+
+// An Outlet is the end of a link at which changes leave.
+type Outlet struct {
+	book       *Book
+	site       uint8
+	partitions PartitionSet
+	wake       func()
+	// token is that of the Book at the other end, once heard says that it has reported.
+	token uint64
+	heard bool
+	peers [slot.Partitions]*peer
+
+	// changed has the names of all that the other site may lack, once search is over.
+	changed  roll
+	search   *search
+	searched int // bytes that searches have put on the roll
+	overflow bool
+	due      []int // partitions of which there is something to say
+
+	names []named
+}
+
+// A peer is what an outlet knows of a partition at the other site.
+type peer struct {
+	// seen is what it has, or is going to have when all has arrived.
+	seen, floor ledger.Vector
+	// owed is what this site had seen owedTicks ago.
+	owed      ledger.Vector
+	owedTicks int
+	// risen and digests are as far as the partition had counted when its horizon and its digest were sent.
+	risen, digests uint64
+	due, offer     bool
+	// wanted says that it has asked for all of it, and searched that the roll has all.
+	wanted, searched bool
+}
+
+// A search puts on a roll what the ledger has of some partitions, and of those that are wanted whole also the data.
+type search struct {
+	partitions, whole PartitionSet
+	ledger            ledgerWalk
+	data              dataWalk
+}
+
+// step says whether there is more to do. wanted says for which dots a note is to be on the roll.
+func (s *search) step(b *Book, r *roll, lacks func(partition int, d ledger.Dot) bool) (more bool) {
+	more = s.ledger.step(b, func(p *partition, n *noted) {
+		switch {
+		case s.whole.Has(p.number):
+			r.add(p.number, named{database: n.database, key: n.key})
+		case s.partitions.Has(p.number):
+			for d := range n.dots {
+				if n.dot = d; lacks(p.number, d) {
+					r.add(p.number, n.named)
+				}
+			}
+		}
+	})
+	return more || !s.whole.IsEmpty() && s.data.step(b, func(p *partition, database int, key []byte) {
+		if s.whole.Has(p.number) {
+			r.add(p.number, named{database: database, key: key})
+		}
+	})
+}
+
+// Why a link cannot go on. Another one can.
+var (
+	ErrOverflow = errors.New("more has changed than site_backlog allows to wait")
+	ErrStale    = errors.New("it has sent changes that were made without what is settled here")
+)
+
+// NewOutlet makes one for some of the Book's partitions. wake says that Gather may have something; it is called
+// under the turn, and must not block.
+func (b *Book) NewOutlet(site int, partitions PartitionSet, wake func()) *Outlet {
+	o := &Outlet{book: b, site: uint8(site), partitions: partitions, wake: wake, search: &search{partitions: partitions}}
+	for number := range partitions.All {
+		o.peers[number] = new(peer)
+	}
+	b.outlets = append(b.outlets, o)
+	return o
+}
+
+// Close ends it.
+func (o *Outlet) Close() {
+	o.book.outlets = slices.DeleteFunc(o.book.outlets, func(other *Outlet) bool { return other == o })
+}
+
+// note puts a name on the roll.
+func (o *Outlet) note(k *key, member []byte, dot ledger.Dot, own bool) {
+	number := k.partition.number
+	to := o.peers[number]
+	if to == nil || !o.heard || o.overflow || !own && !to.wanted && to.seen.Has(dot) {
+		return
+	}
+	if o.changed.add(number, named{dot, k.database, k.name, member}); own {
+		o.makeDue(number)
+	}
+}
+
+func (o *Outlet) makeDue(number int) {
+	if to := o.peers[number]; !to.due {
+		if to.due, o.due = true, append(o.due, number); len(o.due) == 1 {
+			o.wake()
+		}
+	}
+}
+
+// Hear takes a frame of the Inlet at the other end.
+func (o *Outlet) Hear(frame []byte) error {
+	r := ledger.Reader{Bytes: frame}
+	o.token = r.Word()
+	reports := 0
+	for r.More() {
+		kind, number := r.Byte(), r.Number(slot.Partitions-1)
+		to := o.peers[number]
+		if r.Require(to != nil && (kind == kindReport || kind == kindWant)); r.Err() != nil {
+			break
+		}
+		if kind == kindWant {
+			to.wanted = true
+			o.wake()
+			continue
+		}
+		p := o.book.partitions[number]
+		report := p.report(o.site)
+		if report == nil {
+			p.reports = append(p.reports, ledger.Report{Site: o.site})
+			report = p.report(o.site)
+		}
+		report.Seen, report.Closed, to.floor = r.Vector(report.Seen), r.Vector(report.Closed), r.Vector(to.floor)
+		if r.Err() != nil {
+			*report = ledger.Report{Site: o.site}
+		}
+		if to.seen.AddAll(report.Seen); !o.heard { // it may have lost what it had reported before
+			p.progress.Withdraw()
+			o.makeDue(number)
+			reports++
+		}
+	}
+	r.Require(o.heard || reports == len(o.due) && reports == count(&o.partitions))
+	o.heard = o.heard || r.Err() == nil
+	return r.Err()
+}
+
+func count(s *PartitionSet) (n int) {
+	for range s.All {
+		n++
+	}
+	return n
+}
+
+// relayTicks is after how many ticks a site is sent what others should have sent it.
+const relayTicks = 3
+
+// tick finds what is to be said without a change of this site.
+func (o *Outlet) tick(backlogBytes int) {
+	if !o.heard {
+		return
+	}
+	if o.search == nil && o.changed.bytes > backlogBytes+o.searched {
+		o.overflow, o.changed = true, roll{}
+		o.wake()
+	}
+	for number := range o.partitions.All {
+		p, to := o.book.partitions[number], o.peers[number]
+		if !to.due && !to.wanted {
+			o.changed.prune(number, to.seen)
+		}
+		if to.owedTicks++; to.seen.Covers(to.owed) {
+			to.owed, to.owedTicks = append(to.owed[:0], p.seen...), 0
+		}
+		to.offer = !to.wanted && to.owedTicks%relayTicks == 1 && !to.seen.Covers(p.horizon.Floor)
+		if to.offer || to.owedTicks >= relayTicks || to.digests != p.digest.published {
+			o.makeDue(number)
+		}
+	}
+}
+
+// frameBytes is from which size on a frame takes no more partitions.
+const frameBytes = 64 << 10
+
+// Gather appends a frame if there is something to send, and says whether it is to be called again without a wake.
+func (o *Outlet) Gather(dst []byte) (frame []byte, more bool, err error) {
+	if o.overflow {
+		return dst, false, ErrOverflow
+	}
+	if !o.heard {
+		return dst, false, nil
+	}
+	if o.searchOn() && !o.search.partitions.IsEmpty() {
+		return dst, true, nil
+	}
+	frame = binary.LittleEndian.AppendUint64(dst, o.book.token)
+	empty, done := len(frame), 0
+	for ; done < len(o.due) && len(frame)-empty < frameBytes; done++ {
+		frame = o.say(frame, o.book.partitions[o.due[done]], o.peers[o.due[done]])
+	}
+	if o.due = o.due[:copy(o.due, o.due[done:])]; len(frame) == empty {
+		frame = dst
+	}
+	o.searched = min(o.searched, o.changed.bytes)
+	return frame, len(o.due) > 0 || o.search != nil, nil
+}
+
+// searchOn takes a step of the search that is needed, and says whether there is more of it.
+func (o *Outlet) searchOn() (more bool) {
+	if o.search == nil {
+		var whole PartitionSet
+		for number, to := range &o.peers {
+			if to != nil && to.wanted && !to.searched {
+				whole.Add(number)
+			}
+		}
+		if whole.IsEmpty() {
+			return false
+		}
+		o.search = &search{whole: whole}
+	}
+	before := o.changed.bytes
+	more = o.search.step(o.book, &o.changed, func(number int, d ledger.Dot) bool { return !o.peers[number].seen.Has(d) })
+	if o.searched += o.changed.bytes - before; !more {
+		for number := range o.search.whole.All {
+			o.peers[number].searched = true
+			o.makeDue(number)
+		}
+		o.search = nil
+	}
+	return more
+}
+
+// say appends what is to be said of a partition.
+func (o *Outlet) say(dst []byte, p *partition, to *peer) []byte {
+	to.due = false
+	begin := func(kind byte, seen ledger.Vector) {
+		dst = seen.Append(binary.AppendUvarint(append(dst, kind), uint64(p.number)))
+	}
+	whole := to.searched
+	switch {
+	case to.wanted && !whole:
+		return dst
+	case !whole && !to.seen.Covers(p.horizon.Floor):
+		if to.offer {
+			begin(kindOffer, p.seen)
+			dst, to.offer = p.horizon.Append(dst), false
+		}
+		return dst
+	case whole:
+		begin(kindWhole, p.seen)
+		dst = o.appendKeys(p.horizon.Append(append(dst, 1)), p, nil)
+		to.wanted, to.searched = false, false
+	case to.seen.Covers(p.seen) || !p.seen.Covers(to.floor): // in the second case this site is offered the partition
+		return o.appendDigest(dst, p, to)
+	default:
+		if begin(kindChanges, p.seen); to.risen == p.risen {
+			dst = append(dst, 0)
+		} else {
+			dst = p.horizon.Append(append(dst, 1))
+		}
+		dst = o.appendKeys(dst, p, to)
+	}
+	to.seen.AddAll(p.seen)
+	to.risen = p.risen
+	return o.appendDigest(dst, p, to)
+}
+
+func (o *Outlet) appendDigest(dst []byte, p *partition, to *peer) []byte {
+	if d := &p.digest; to.digests != d.published {
+		dst = d.seen.Append(binary.AppendUvarint(append(dst, kindDigest), uint64(p.number)))
+		dst, to.digests = binary.LittleEndian.AppendUint64(dst, d.sum), d.published
+	}
+	return dst
+}
+
+// appendKeys appends what a peer lacks of the keys on the roll, or, without one, all of them.
+func (o *Outlet) appendKeys(dst []byte, p *partition, to *peer) []byte {
+	var seen ledger.Vector
+	if to != nil {
+		seen = to.seen
+	}
+	names := o.changed.take(o.names[:0], p.number, seen)
+	if o.names = names; cap(names) > batchMembers {
+		o.names = nil
+	}
+	for len(names) > 0 {
+		n := 1
+		for n < len(names) && compareKeys(names[0], names[n]) == 0 {
+			n++
+		}
+		k := o.book.open(names[0].database, names[0].key, p)
+		if to == nil {
+			dst = k.appendWhole(dst)
+		} else {
+			dst = k.appendNews(dst, names[:n], seen)
+		}
+		names = names[n:]
+	}
+	return append(dst, endOfKeys)
+}

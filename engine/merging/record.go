@@ -1,0 +1,243 @@
+package merging
+
+import (
+	"slices"
+
+	"hyperkv/engine/hyperloglog"
+	"hyperkv/internal/slot"
+	"hyperkv/shard"
+	"hyperkv/shard/keyspace"
+	"hyperkv/shard/ledger"
+	"hyperkv/shard/object"
+)
+
+// Close implements shard.Scribe.
+func (b *Book) Close() {
+	if b.notes.increments = false; b.notes.count == 0 {
+		return
+	}
+	for _, n := range b.notes.all[:b.notes.count] {
+		b.openHashed(n.database, n.key, n.hash, b.partitions[slot.PartitionOf(n.key)]).record(n)
+	}
+	b.notes.forget()
+}
+
+// record writes down what a command of this site has done to the key.
+func (k *key) record(n *note) {
+	var e keyspace.Entry // which is gone, whatever the command has made of the key after that
+	if n.deed < shard.Removes {
+		e = k.entry()
+	}
+	switch n.deed {
+	case shard.Edits:
+		k.recordMembers(n)
+	case shard.Times:
+	default:
+		k.recordValue(n, e)
+	}
+	k.recordDeadline(n, e)
+	if k.headLoaded {
+		k.storeHead()
+		k.announce(nil, k.dot(), true)
+	}
+}
+
+// recordValue is for a key that has another value, or none.
+func (k *key) recordValue(n *note, e keyspace.Entry) {
+	if n.was > object.String {
+		k.clear()
+	}
+	switch t := typeOf(e); {
+	case t == object.String && n.counts:
+		was := ledger.Value{Exists: n.was == object.String, Bytes: n.text}
+		k.add(&k.loadHead().Text, was, k.shownText(e), ruleOfStrings)
+		return
+	case t == object.String:
+		k.set(&k.loadHead().Text, ledger.Write{Dot: k.dot(), State: ledger.Shown})
+		return
+	case n.was == object.String:
+		k.set(&k.loadHead().Text, ledger.Write{Dot: k.dot(), State: ledger.Gone})
+	}
+	if e.Exists() {
+		k.writeMembers(n.counts)
+	}
+}
+
+// recordDeadline writes the deadline only where the command means it, so that an EXPIRE elsewhere is not overruled
+// by an INCR or a SADD.
+func (k *key) recordDeadline(n *note, e keyspace.Entry) {
+	w := ledger.Write{Dot: k.dot(), Deadline: deadlineOf(e)}
+	switch {
+	case n.deed == shard.Expires:
+		w.State, w.Deadline = ledger.Expired, n.deadline
+	case e.Exists() && (n.timed || w.Deadline != 0 && w.Deadline != n.deadline):
+	case w.Deadline != 0 || n.deed > shard.Overwrites && n.deed != shard.Removes:
+		return
+	case n.deed == shard.Replaces && !n.counts && typeOf(e) == object.String && !hyperloglog.IsSketch(e.Bytes()): // as SET does
+	case n.deadline != 0 || (n.was == object.None || !e.Exists()) && ledger.Longest(k.loadHead().Deadline.Writes).Exists:
+		w.State = ledger.Gone
+	default:
+		return
+	}
+	k.loadHead().Deadline.Set(w)
+}
+
+// set replaces what a place has that is as it was stored.
+func (k *key) set(p *ledger.Place, w ledger.Write) {
+	if len(p.Runs) > 0 {
+		p.Runs = slices.DeleteFunc(p.Runs, func(r ledger.Run) bool { return k.partition.horizon.Settled.Has(r.Last) })
+	}
+	p.Set(w)
+}
+
+// add records that the number in such a place has become another by an addition.
+func (k *key) add(p *ledger.Place, was, is ledger.Value, rule ledger.Rule) {
+	p.Fill(was, k.partition.horizon.Settled, rule)
+	if !was.Exists && ledger.Latest(p.Writes).Exists { // what a rule hides must not show now
+		p.Set(ledger.Write{Dot: k.dot(), State: ledger.Gone})
+	}
+	if slices.ContainsFunc(p.Runs, func(r ledger.Run) bool { return r.Cleared == k.dot() }) {
+		k.own = ledger.Settled // or the addition would be cleared too
+	}
+	if !p.AddUpTo(is.Bytes, k.dot(), k.partition.closed) {
+		p.Set(ledger.Write{Dot: k.dot(), State: ledger.Shown})
+	}
+}
+
+// clear records that all members have gone. Only those with additions keep a note, of how much was seen.
+func (k *key) clear() {
+	k.loadHead().Clears.Add(k.dot())
+	k.drop(positionsTable)
+	var counted [][]byte
+	if h, ok := k.members(); ok {
+		var stored []byte
+		h.Each(func(name, value object.Element, _ int64) bool {
+			stored = value.Append(stored[:0])
+			r := ledger.Reader{Bytes: stored}
+			if r.Place(&k.place); len(k.place.Runs) > 0 {
+				counted = append(counted, k.keepElement(name), k.keep(stored))
+			}
+			return true
+		})
+	}
+	k.drop(membersTable)
+	for pair := range slices.Chunk(counted, 2) {
+		r := ledger.Reader{Bytes: pair[1]}
+		r.Place(&k.place)
+		k.set(&k.place, ledger.Write{Dot: k.dot(), State: ledger.Gone})
+		k.storeMember(pair[0], &k.place)
+		k.announce(pair[0], k.dot(), true)
+	}
+}
+
+// rewrite records all that the key has as if it had just been given that.
+func (k *key) rewrite() {
+	e := k.entry()
+	if !e.Exists() {
+		return
+	}
+	h := k.loadHead()
+	if e.Deadline() != 0 {
+		h.Deadline.Set(ledger.Write{Dot: k.dot(), Deadline: e.Deadline()})
+	}
+	if e.IsString() {
+		k.set(&h.Text, ledger.Write{Dot: k.dot(), State: ledger.Shown})
+	} else {
+		k.writeMembers(false)
+	}
+	k.storeHead()
+	k.announce(nil, k.dot(), true)
+}
+
+// writeMembers records all that a collection has.
+func (k *key) writeMembers(counts bool) {
+	if _, length := k.list(k.database); length > 0 {
+		for _, placed := k.positionList(); placed < length; placed++ {
+			k.newPosition(placed)
+		}
+	}
+	for _, name := range k.shownNames(nil) {
+		k.recordMember(memberNote{name: name}, counts)
+	}
+}
+
+func (k *key) recordMembers(n *note) {
+	for _, m := range n.members {
+		if n.was == object.List {
+			m.name = k.followElement(m)
+		}
+		k.recordMember(m, n.counts)
+	}
+	if n.was == object.Stream {
+		k.recordStream(n)
+	}
+}
+
+// followElement does to the positions what was done to the elements, and returns the name of the element.
+func (k *key) followElement(m memberNote) []byte {
+	var position []byte
+	switch m.fate {
+	case object.Comes:
+		position = k.newPosition(m.at)
+	case object.Goes:
+		position = k.removePosition(m.at)
+	default:
+		position = k.position(m.at)
+	}
+	return append(append(k.room(1+len(position)), kindElement), position...)
+}
+
+func (k *key) recordMember(m memberNote, counts bool) {
+	p := &k.place
+	k.loadMember(m.name, p)
+	switch {
+	case m.fate == object.Goes:
+		k.set(p, ledger.Write{Dot: k.dot(), State: ledger.Gone})
+	case counts:
+		k.add(p, m.was, k.shown(m.name), ledger.Latest)
+	case abridges(m.name[0]):
+		k.set(p, ledger.Write{Dot: k.dot(), State: ledger.Shown})
+	default:
+		k.set(p, ledger.Write{Dot: k.dot(), Value: k.shown(m.name).Bytes})
+	}
+	k.storeMember(m.name, p)
+	k.announce(m.name, k.dot(), true)
+}
+
+// recordStream records what no MemberObserver is told: the last ID, and how far groups are done.
+func (k *key) recordStream(n *note) {
+	home := k.collection(k.database, object.Stream)
+	if home == nil {
+		return
+	}
+	s := object.StreamOf(home, k.reader.Limits())
+	var changed []memberNote
+	if s.LastID() != n.lastID {
+		changed = append(changed, memberNote{name: nameLastID})
+	}
+	s.EachGroup(func(g *object.StreamGroup) bool {
+		if done, was := n.groups[string(g.Name())]; !was || done.Less(doneUpTo(g)) {
+			changed = append(changed, memberNote{name: k.nameOf(kindGroup, object.ElementOf(g.Name()))})
+		}
+		return true
+	})
+	for name := range n.groups {
+		if _, stays := s.Group([]byte(name)); !stays {
+			changed = append(changed, memberNote{name: k.nameOf(kindGroup, object.ElementOf([]byte(name))), fate: object.Goes})
+		}
+	}
+	for _, m := range changed {
+		k.recordMember(m, false)
+	}
+}
+
+// announce tells the links that a member, or the head if there is no name, has a dot that others may not have seen.
+// Those of other sites are passed on only if they do not arrive otherwise.
+func (k *key) announce(member []byte, dot ledger.Dot, own bool) {
+	for _, o := range k.outlets {
+		o.note(k, member, dot, own)
+	}
+	if in := k.partition.awaited; in != nil {
+		in.keys.add(k.partition.number, named{database: k.database, key: k.name})
+	}
+}

@@ -1,0 +1,107 @@
+package merging
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/binary"
+	"math"
+	"slices"
+
+	"hyperkv/internal/slot"
+	"hyperkv/shard"
+	"hyperkv/shard/ledger"
+)
+
+// A roll is names by partition, some of which may be there twice.
+type roll struct {
+	// names are (dot │ database │ key │ member) …
+	names [slot.Partitions][]byte
+	// last is where the last of each begins.
+	last  [slot.Partitions]int
+	bytes int
+}
+
+// A named is the head of a key, or a member, and the dot for which it is on a roll.
+type named struct {
+	dot         ledger.Dot
+	database    int
+	key, member []byte
+}
+
+// rollBytesKept is how much memory the names of a partition keep when there are none.
+const rollBytesKept = 512
+
+func (n named) append(dst []byte) []byte {
+	dst = binary.AppendUvarint(ledger.AppendDot(dst, n.dot), uint64(n.database))
+	return ledger.AppendBytes(ledger.AppendBytes(dst, n.key), n.member)
+}
+
+func readNamed(r *ledger.Reader) named {
+	return named{ledger.Dot(r.Word()), r.Number(shard.LedgerFirst), r.Text(), r.Text()}
+}
+
+func (r *roll) add(partition int, n named) {
+	const dotBytes = 8
+	before, last := len(r.names[partition]), r.last[partition]
+	all := n.append(r.names[partition])
+	if last < before && bytes.Equal(all[last+dotBytes:before], all[before+dotBytes:]) {
+		if was := ledger.Dot(binary.LittleEndian.Uint64(all[last:])); was.Writer() == n.dot.Writer() { // a key that changes again and again
+			binary.LittleEndian.PutUint64(all[last:], uint64(max(was, n.dot)))
+			r.names[partition] = all[:before]
+			return
+		}
+	}
+	r.set(partition, all)
+	r.last[partition] = before
+}
+
+func (r *roll) set(partition int, names []byte) {
+	r.bytes += len(names) - len(r.names[partition])
+	if len(names) == 0 && cap(names) > rollBytesKept {
+		names = nil
+	}
+	r.names[partition], r.last[partition] = names, math.MaxInt
+}
+
+// prune removes those whose dots a site has seen.
+func (r *roll) prune(partition int, seen ledger.Vector) {
+	all := r.names[partition]
+	kept := all[:0]
+	for in := (ledger.Reader{Bytes: all}); in.More(); {
+		from := in.Bytes
+		if !seen.Has(readNamed(&in).dot) {
+			kept = append(kept, from[:len(from)-len(in.Bytes)]...)
+		}
+	}
+	r.set(partition, kept)
+}
+
+// take removes those of a partition, and appends them in their order, each once. They are borrowed until the next
+// is added. Those whose dots are in skipped are left out, if that is not nil.
+func (r *roll) take(dst []named, partition int, skipped ledger.Vector) []named {
+	for in := (ledger.Reader{Bytes: r.names[partition]}); in.More(); {
+		if n := readNamed(&in); skipped == nil || !skipped.Has(n.dot) {
+			dst = append(dst, n)
+		}
+	}
+	r.set(partition, r.names[partition][:0])
+	if len(dst) > 1 {
+		slices.SortFunc(dst, compareNamed)
+		dst = slices.CompactFunc(dst, func(a, b named) bool { return compareNamed(a, b) == 0 })
+	}
+	return dst
+}
+
+func compareNamed(a, b named) int {
+	if order := compareKeys(a, b); order != 0 {
+		return order
+	}
+	return bytes.Compare(a.member, b.member)
+}
+
+func compareKeys(a, b named) int {
+	if a.database != b.database {
+		return cmp.Compare(a.database, b.database)
+	}
+	return bytes.Compare(a.key, b.key)
+}

@@ -1,0 +1,79 @@
+package merging
+
+import (
+	"slices"
+
+	"hyperkv/shard/ledger"
+)
+
+// A Peer is another site.
+type Peer struct {
+	Site int
+	// LeftBehind says that it has been silent for so long that changes settle without it.
+	LeftBehind bool
+}
+
+// Tick lets the links find what is to be said without a change of this site. It is called some times a second.
+func (b *Book) Tick(backlogBytes int) {
+	for _, o := range b.outlets {
+		o.tick(backlogBytes)
+	}
+	for _, in := range b.inlets {
+		in.compare()
+	}
+}
+
+// Advance moves the horizons by one step, as far as the reports of all other sites allow. A change is settled three
+// steps after all have it. With a step a second, that is after a log with everysec has made it durable everywhere.
+func (b *Book) Advance(peers []Peer) {
+	reports := make([]ledger.Report, len(peers))
+	for _, p := range b.mine {
+		if p.writer.Life() == 0 && p.horizon.Settled.Covers(p.seen) {
+			continue
+		}
+		sure := true // that no site has a change of this one that is lost here
+		for i, peer := range peers {
+			known := p.report(uint8(peer.Site))
+			if reports[i] = (ledger.Report{Site: uint8(peer.Site)}); known != nil {
+				reports[i] = *known
+			}
+			reports[i].LeftBehind = peer.LeftBehind
+			sure = sure && (peer.LeftBehind || known != nil && p.seen.Covers(known.Seen.Of(b.site)))
+		}
+		if sure && p.writer.Life() != 0 {
+			p.begin(ledger.WriterOf(b.site, 0))
+		}
+		closed := slices.Clone(p.progress.Closed)
+		if p.progress.Advance(&p.horizon, b.site, p.seen, reports) {
+			b.risen(p)
+		}
+		if !slices.Equal(closed, p.progress.Closed) {
+			p.closed.AddAll(p.progress.Closed)
+			p.news++
+		}
+	}
+}
+
+// risen is called when the horizon of a partition has.
+func (b *Book) risen(p *partition) {
+	p.risen++
+	p.news++
+	b.store(p)
+	b.sweepWanted = true
+}
+
+// Sweep removes some of what is settled from the ledger, and says whether there is more.
+func (b *Book) Sweep() (more bool) {
+	if b.sweep == nil && b.sweepWanted {
+		b.sweep, b.sweepWanted = new(ledgerWalk), false
+	}
+	if b.sweep == nil {
+		return false
+	}
+	if b.sweep.step(b, func(p *partition, n *noted) { n.forgotten = n.within(p.horizon.Settled) }) {
+		return true
+	}
+	b.sweep = nil
+	b.shard.DropLedger(false)
+	return false
+}

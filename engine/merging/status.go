@@ -1,0 +1,112 @@
+package merging
+
+import (
+	"fmt"
+	"strconv"
+
+	"hyperkv/internal/slot"
+	"hyperkv/shard"
+	"hyperkv/shard/ledger"
+)
+
+// Status is how a Book is at present.
+type Status struct {
+	Counts
+	// Keys is how many entries of the ledger wait to be settled, and Bytes what all of it occupies.
+	Keys  int
+	Bytes int64
+	// Unsettled is how many partitions have changes that are not, and Awaited how many are being taken whole.
+	Unsettled, Awaited int
+}
+
+// Add adds that of another.
+func (s *Status) Add(other Status) {
+	s.Counts.add(other.Counts)
+	s.Keys, s.Bytes, s.Unsettled, s.Awaited = s.Keys+other.Keys, s.Bytes+other.Bytes, s.Unsettled+other.Unsettled, s.Awaited+other.Awaited
+}
+
+func (c *Counts) add(other Counts) {
+	c.Conflicts, c.TypeConflicts, c.Early = c.Conflicts+other.Conflicts, c.TypeConflicts+other.TypeConflicts, c.Early+other.Early
+	c.Transfers, c.Divergences, c.Failures = c.Transfers+other.Transfers, c.Divergences+other.Divergences, c.Failures+other.Failures
+}
+
+// Status is the present one.
+func (b *Book) Status() Status {
+	s := Status{Counts: b.counts}
+	for number, db := range b.shard.LedgerDatabases() {
+		if s.Bytes += db.Bytes(); (number-shard.LedgerFirst)%shard.LedgerTables <= membersTable {
+			s.Keys += db.Len()
+		}
+	}
+	for _, p := range b.mine {
+		if !p.horizon.Settled.Covers(p.seen) {
+			s.Unsettled++
+		}
+		if p.awaited != nil {
+			s.Awaited++
+		}
+	}
+	return s
+}
+
+// Unconfirmed says of how many partitions another site has not reported to have all that this one has.
+func (b *Book) Unconfirmed(site int) (partitions int) {
+	for _, p := range b.mine {
+		if r := p.report(uint8(site)); len(p.seen) > 0 && (r == nil || !r.Seen.Covers(p.seen)) {
+			partitions++
+		}
+	}
+	return partitions
+}
+
+// IsCounter says that a string has additions which are not settled.
+func (b *Book) IsCounter(database int, name []byte) bool {
+	k := b.open(database, name, b.partitions[slot.PartitionOf(name)])
+	k.fillText()
+	return k.head.Text.Counts()
+}
+
+// describedMembersMax is of how many members Describe tells.
+const describedMembersMax = 100
+
+// Describe tells what the ledger has of a key, in lines for people.
+func (b *Book) Describe(database int, name []byte) []string {
+	p := b.partitions[slot.PartitionOf(name)]
+	k := b.open(database, name, p)
+	lines := []string{fmt.Sprintf("partition %d seen %v settled %v", p.number, p.seen, p.horizon.Settled)}
+	k.fillText()
+	lines = describe(describe(lines, "text", &k.head.Text), "deadline", &k.head.Deadline)
+	for _, d := range k.head.Clears {
+		lines = append(lines, fmt.Sprintf("members cleared by %v", d))
+	}
+	names := sortNames(k.notedNames(nil))
+	for _, member := range names[:min(len(names), describedMembersMax)] {
+		c := k.change(member)
+		lines = describe(lines, fmt.Sprintf("%s %.64q", kindNames[member[0]], member[1:]), &c.place)
+	}
+	if len(names) > describedMembersMax {
+		lines = append(lines, fmt.Sprintf("and %d more members", len(names)-describedMembersMax))
+	}
+	return lines
+}
+
+var kindNames = map[byte]string{
+	kindField: "field", kindMember: "member", kindScore: "score", kindElement: "position", kindEntry: "entry", kindGroup: "group", kindLastID: "last-id",
+}
+
+func describe(lines []string, what string, p *ledger.Place) []string {
+	for _, w := range p.Writes {
+		line := what + [...]string{ledger.Holds: " written", ledger.Gone: " removed", ledger.Expired: " expired"}[w.State] + " by " + w.Dot.String()
+		if len(w.Value) > 0 {
+			line += fmt.Sprintf(" %.64q", w.Value)
+		}
+		if w.Deadline != 0 {
+			line += " until " + strconv.FormatInt(w.Deadline, 10)
+		}
+		lines = append(lines, line)
+	}
+	for _, r := range p.Runs {
+		lines = append(lines, fmt.Sprintf("%s added %v by %v to %v, of which %v is cleared", what, r.Total, r.First, r.Last, r.Gone))
+	}
+	return lines
+}

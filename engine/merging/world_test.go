@@ -1,0 +1,488 @@
+package merging
+
+import (
+	"bytes"
+	"fmt"
+	"log/slog"
+	"math/rand/v2"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"hyperkv/engine"
+	"hyperkv/engine/bitmap"
+	"hyperkv/engine/connection"
+	"hyperkv/engine/hashes"
+	"hyperkv/engine/hyperloglog"
+	"hyperkv/engine/keys"
+	"hyperkv/engine/lists"
+	"hyperkv/engine/scripting"
+	"hyperkv/engine/sets"
+	"hyperkv/engine/streams"
+	texts "hyperkv/engine/strings"
+	"hyperkv/engine/zsets"
+	"hyperkv/internal/clock"
+	"hyperkv/internal/config"
+	"hyperkv/internal/slot"
+	"hyperkv/resp"
+	"hyperkv/shard"
+	"hyperkv/shard/ledger"
+)
+
+var families = []engine.Family{texts.Family, bitmap.Family, lists.Family, hashes.Family, sets.Family, zsets.Family, hyperloglog.Family,
+	keys.Family, scripting.Family, streams.Family, connection.Family, engine.Transactions}
+
+const (
+	beginning = 1_800_000_000_000
+	ms        = time.Millisecond
+)
+
+// A world is sites with real engines, whose links, logs and clocks a test has in its hands.
+type world struct {
+	t      testing.TB
+	random *rand.Rand
+	keys   []string
+	used   PartitionSet // by these keys; the others are left out, which is faster
+	sites  []*site
+	links  map[[2]*site][]*link // from, to
+	// backlog is site_backlog.
+	backlog int
+	grows   bool // sites may come
+	story   []string
+	log     bytes.Buffer
+	counts  Counts // of books that are gone
+}
+
+type site struct {
+	*world
+	number  int
+	clock   *clock.Manual
+	engine  *engine.Engine
+	client  *engine.Client
+	books   []*Book
+	dropped map[*site]bool // whom it has left behind
+	lives   uint64
+
+	mu      sync.Mutex
+	records [][]shard.Effect
+}
+
+// A link has the frames that are on their way.
+type link struct {
+	outlet           *Outlet
+	inlet            *Inlet
+	changes, reports [][]byte
+}
+
+func newWorld(t testing.TB, seed uint64, sites int, keys ...string) *world {
+	w := &world{t: t, random: rand.New(rand.NewPCG(seed, 16)), keys: keys, links: map[[2]*site][]*link{}, backlog: 1 << 20}
+	for _, key := range keys {
+		w.used.Add(slot.PartitionOf([]byte(key)))
+	}
+	for range sites {
+		w.addSite()
+	}
+	return w
+}
+
+// close is not left to a cleanup, which after a panic would wait for a turn that is never given back.
+func (w *world) close() {
+	for _, s := range w.sites {
+		s.stop()
+	}
+	w.sites = nil
+}
+
+func (w *world) tell(format string, args ...any) {
+	w.story = append(w.story, fmt.Sprintf(format, args...))
+}
+
+func (w *world) fail(format string, args ...any) {
+	w.t.Helper()
+	w.t.Fatalf("%s\n%s\n%s", strings.Join(w.story, "\n"), &w.log, fmt.Sprintf(format, args...))
+}
+
+func (w *world) addSite() *site {
+	s := &site{world: w, number: len(w.sites) + 1, clock: clock.NewManual(beginning), dropped: map[*site]bool{}}
+	if len(w.sites) > 0 {
+		s.clock = clock.NewManual(w.sites[0].clock.NowMillis())
+	}
+	w.sites = append(w.sites, s)
+	s.start(nil)
+	return s
+}
+
+// start makes an engine with some number of shards of the records, and lets before change it before it is a site.
+func (s *site) start(before func()) {
+	c, err := config.FromMap(map[string]string{"site_id": strconv.Itoa(s.number), "worker_threads": strconv.Itoa(1 + s.random.IntN(3)), "databases": "2",
+		"hash-max-listpack-entries": strconv.Itoa(s.random.IntN(4)), "stream-node-max-entries": "2"})
+	if err == nil {
+		s.engine, err = engine.New(engine.Options{Config: c, Families: families, Clock: s.clock, Seed: 1 + s.random.Uint64N(1000)})
+	}
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	set := s.engine.Shards
+	set.ActiveExpiry.Store(false)
+	replayer := s.engine.NewReplayer(0, 1000)
+	for _, record := range s.records {
+		for _, e := range record {
+			if err := replayer.Play(e.Database, e.Args, true); err != nil {
+				s.fail("replay %q: %v", e.Args, err)
+			}
+		}
+	}
+	set.NewExclusive().Run(false, func(c *shard.Call) { c.SetEffects(s.record) })
+	set.SetUndivided(true) // since there is one log for all
+	if s.client, _ = s.engine.NewClient(); before != nil {
+		before()
+	}
+	s.books = nil
+	for _, sh := range set.Shards {
+		sh.Do(func() {
+			var b *Book
+			b, err = Open(s.engine, sh, Options{Site: s.number, Random: s.newLife(), Log: slog.New(slog.NewTextHandler(&s.log, nil)),
+				Has: func(p int) bool { return s.used.Has(p) && p*len(set.Shards)/slot.Partitions == sh.Index }})
+			s.books = append(s.books, b)
+		})
+		if err != nil {
+			s.fail("open: %v", err)
+		}
+	}
+}
+
+// newLife is never one that the site has had, as chance has it nearly always.
+func (s *site) newLife() uint64 {
+	s.lives++
+	return s.lives
+}
+
+func (s *site) record(_ []*shard.Shard, effects []shard.Effect) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	effects = slices.Clone(effects)
+	for i := range effects {
+		effects[i].Args = slices.Clone(effects[i].Args)
+		for j, arg := range effects[i].Args {
+			effects[i].Args[j] = bytes.Clone(arg)
+		}
+	}
+	s.records = append(s.records, effects)
+}
+
+func (s *site) stop() {
+	for _, other := range s.sites {
+		s.cut(s, other)
+		s.cut(other, s)
+	}
+	s.counts.add(s.bookCounts())
+	s.books = nil
+	_ = s.client.Close()
+	s.engine.Close()
+}
+
+func (s *site) bookCounts() (sum Counts) {
+	s.each(func(b *Book) { sum.add(b.Counts()) })
+	return sum
+}
+
+// restart loses so many of the last records.
+func (s *site) restart(lost int) {
+	s.tell("site %d starts again without %d records", s.number, lost)
+	s.stop()
+	s.records = s.records[:max(len(s.records)-lost, 0)]
+	s.clock.Advance(ms)
+	s.start(nil)
+}
+
+func (s *site) each(f func(*Book)) {
+	for _, b := range s.books {
+		under(b, func() { f(b) })
+	}
+}
+
+func under(b *Book, f func()) {
+	if !b.shard.Enter() {
+		b.shard.Do(f)
+		return
+	}
+	f()
+	b.shard.Exit()
+}
+
+// do runs a command, and returns the reply in few words.
+func (s *site) do(words ...string) string {
+	reply := s.ask(words...)
+	s.tell("site %d: %q: %s", s.number, words, reply)
+	return reply
+}
+
+func (s *site) ask(words ...string) string {
+	v, err := s.client.Do(words...)
+	if err != nil {
+		return err.Error()
+	}
+	return brief(v)
+}
+
+func brief(v resp.Value) string {
+	switch {
+	case v.Null:
+		return "nil"
+	case v.Kind == resp.KindArray || v.Kind == resp.KindSet || v.Kind == resp.KindMap:
+		var parts []string
+		for _, e := range v.Elems {
+			parts = append(parts, brief(e))
+		}
+		return "[" + strings.Join(parts, " ") + "]"
+	case v.Kind == resp.KindInt:
+		return strconv.FormatInt(v.Int, 10)
+	}
+	return string(v.Str)
+}
+
+// show is all that sites must agree on of a key.
+func (s *site) show(key string) (shown string) {
+	sorted := func(size int, words ...string) string {
+		v, _ := s.client.Do(words...)
+		var parts []string
+		for some := range slices.Chunk(v.Elems, size) {
+			part := brief(some[0])
+			if size == 2 {
+				part += "=" + brief(some[1])
+			}
+			if at := s.ask(words[0][:1]+"PEXPIRETIME", key, [...]string{1: "MEMBERS", 2: "FIELDS"}[size], "1", brief(some[0])); at != "[-1]" {
+				part += "@" + at
+			}
+			parts = append(parts, part)
+		}
+		slices.Sort(parts)
+		return "{" + strings.Join(parts, " ") + "}"
+	}
+	switch s.ask("TYPE", key) {
+	case "none":
+		return "nil"
+	case "string":
+		if shown = s.ask("GET", key); hyperloglog.IsSketch([]byte(shown)) {
+			shown = fmt.Sprintf("sketch %x", shard.Hash([]byte(shown)))
+		}
+	case "set":
+		shown = sorted(1, "SMEMBERS", key)
+	case "hash":
+		shown = sorted(2, "HGETALL", key)
+	case "zset":
+		shown = s.ask("ZRANGE", key, "0", "-1", "WITHSCORES")
+	case "list":
+		shown = s.ask("LRANGE", key, "0", "-1")
+	case "stream":
+		shown = s.ask("XRANGE", key, "-", "+")
+		groups, _ := s.client.Do("XINFO", "GROUPS", key)
+		for _, g := range groups.Elems {
+			shown += " " + brief(g.Elems[1])
+		}
+	}
+	if at, _ := strconv.ParseInt(s.ask("PEXPIRETIME", key), 10, 64); at > 0 {
+		shown += fmt.Sprintf(" until %d", at-beginning)
+	}
+	return shown
+}
+
+// expire lets all go whose time has come.
+func (s *site) expire() {
+	set := s.engine.Shards
+	set.ActiveExpiry.Store(true)
+	set.ClockChanged()
+	set.ExpireDue()
+	set.ActiveExpiry.Store(false)
+}
+
+func (w *world) connect(from, to *site) []*link {
+	if links := w.links[[2]*site{from, to}]; links != nil || from == to {
+		return links
+	}
+	var links []*link
+	for _, a := range from.books {
+		for _, b := range to.books {
+			if shared := a.Partitions().And(b.Partitions()); !shared.IsEmpty() {
+				l := new(link)
+				under(a, func() { l.outlet = a.NewOutlet(to.number, shared, func() {}) })
+				under(b, func() { l.inlet = b.NewInlet(from.number, shared) })
+				links = append(links, l)
+			}
+		}
+	}
+	w.links[[2]*site{from, to}] = links
+	return links
+}
+
+func (w *world) cut(from, to *site) {
+	for _, l := range w.links[[2]*site{from, to}] {
+		under(l.outlet.book, l.outlet.Close)
+		under(l.inlet.book, l.inlet.Close)
+	}
+	delete(w.links, [2]*site{from, to})
+}
+
+// The steps of a link.
+const (
+	stepReport = 1 << iota
+	stepHear
+	stepGather
+	stepTake
+	allSteps = 1<<iota - 1
+)
+
+// carry takes some steps on the links from one site to another, and says whether changes have arrived.
+func (w *world) carry(from, to *site, steps int) (arrived bool) {
+	for _, l := range w.connect(from, to) {
+		took, err := l.carry(steps)
+		if arrived = arrived || took; err == ErrOverflow || err == ErrStale {
+			w.tell("link from %d to %d: %v", from.number, to.number, err)
+			w.cut(from, to)
+			return true
+		} else if err != nil {
+			w.fail("link from %d to %d: %v", from.number, to.number, err)
+		}
+	}
+	if arrived {
+		w.tell("%d → %d", from.number, to.number)
+	}
+	return arrived
+}
+
+func (l *link) carry(steps int) (arrived bool, err error) {
+	for more := steps&stepReport != 0; more; {
+		var frame []byte
+		under(l.inlet.book, func() { frame, more = l.inlet.Report(nil) })
+		l.reports = append(l.reports, frame)
+	}
+	for ; steps&stepHear != 0 && len(l.reports) > 0 && err == nil; l.reports = l.reports[1:] {
+		under(l.outlet.book, func() { err = l.outlet.Hear(l.reports[0]) })
+	}
+	for more := steps&stepGather != 0; more && err == nil; more = more && steps == allSteps {
+		var frame []byte
+		if under(l.outlet.book, func() { frame, more, err = l.outlet.Gather(nil) }); len(frame) > 0 {
+			l.changes = append(l.changes, frame)
+		}
+	}
+	for more := steps&stepTake != 0; more && len(l.changes) > 0 && err == nil; more, l.changes = steps == allSteps, l.changes[1:] {
+		if err, arrived = l.inlet.Check(l.changes[0]), true; err == nil {
+			under(l.inlet.book, func() { _, err = l.inlet.Take(l.changes[0]) })
+		}
+	}
+	return arrived, err
+}
+
+func (s *site) tick() { s.each(func(b *Book) { b.Tick(s.backlog) }) }
+
+func (s *site) advance(sweeps bool) {
+	var peers []Peer
+	for _, other := range s.sites {
+		if other != s {
+			peers = append(peers, Peer{Site: other.number, LeftBehind: s.dropped[other]})
+		}
+	}
+	s.tell("site %d advances", s.number)
+	s.each(func(b *Book) {
+		for b.Advance(peers); sweeps && b.Sweep(); {
+		}
+	})
+}
+
+func (s *site) audit() {
+	s.each(func(b *Book) {
+		for range 2 {
+			for b.Audit() {
+			}
+		}
+	})
+}
+
+// exchange lets some sites tell each other all that they have.
+func (w *world) exchange(sites ...*site) {
+	for quiet, rounds := 0, 0; quiet <= relayTicks+1; quiet, rounds = quiet+1, rounds+1 {
+		for _, from := range sites {
+			from.tick()
+			for _, to := range sites {
+				if w.carry(from, to, allSteps) {
+					quiet = 0
+				}
+			}
+		}
+		if rounds > 100 {
+			w.fail("the sites do not come to rest")
+		}
+	}
+}
+
+// settle is exchange, until all is settled too.
+func (w *world) settle(sites ...*site) {
+	for range 5 {
+		w.exchange(sites...)
+		for _, s := range sites {
+			s.advance(true)
+		}
+	}
+	w.exchange(sites...)
+}
+
+// noted is how many keys of the ledger have something that is not settled.
+func (s *site) noted() (n int) {
+	s.each(func(b *Book) { n += b.Status().Keys })
+	return n
+}
+
+// agree checks that all sites show the same, and returns that of each key.
+func (w *world) agree() map[string]string {
+	w.t.Helper()
+	shown := map[string]string{}
+	for _, key := range w.keys {
+		shown[key] = w.sites[0].show(key)
+		for _, s := range w.sites[1:] {
+			if other := s.show(key); other != shown[key] {
+				w.fail("%s is %s at site 1, and %s at site %d", key, shown[key], other, s.number)
+			}
+		}
+	}
+	return shown
+}
+
+// end lets all settle, and checks that nothing is left, and that nothing has gone wrong on the way.
+func (w *world) end() map[string]string {
+	w.t.Helper()
+	w.exchange(w.sites...)
+	before := w.agree()
+	w.settle(w.sites...)
+	for key, shown := range w.agree() {
+		if shown != before[key] {
+			w.fail("%s was %s before it was settled, and is %s", key, before[key], shown)
+		}
+	}
+	for _, s := range w.sites {
+		s.audit()
+	}
+	w.exchange(w.sites...)
+	counts := w.counts
+	for _, s := range w.sites {
+		if counts.add(s.bookCounts()); s.noted() > 0 {
+			w.fail("site %d still has notes of %d keys", s.number, s.noted())
+		}
+	}
+	if counts.Divergences+counts.Failures > 0 {
+		w.fail("%+v", counts)
+	}
+	return before
+}
+
+// seen is a copy of the vector of a key.
+func (s *site) seen(key string) (v ledger.Vector) {
+	s.each(func(b *Book) {
+		if p := b.partitions[slot.PartitionOf([]byte(key))]; p != nil {
+			v = slices.Clone(p.seen)
+		}
+	})
+	return v
+}
