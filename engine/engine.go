@@ -80,6 +80,8 @@ type Engine struct {
 	cluster *clustering
 	// replication copies the dataset; nil where nothing can.
 	replication atomic.Pointer[Replication]
+	// sites are the others of a server that is one.
+	sites atomic.Pointer[Sites]
 	// peers is how other servers are reached; nil where there is no network.
 	peers atomic.Pointer[Peers]
 	// certificates are those of TLS; nil where it is not spoken.

@@ -70,6 +70,9 @@ func (s *Shard) SetScribe(scribe Scribe) {
 	s.listen(listenScribe, scribe != nil)
 }
 
+// Scribe is who writes it at present. Owned by the turn.
+func (s *Shard) Scribe() Scribe { return s.ledger.scribe }
+
 // Note records an effect of the Scribe. Owned by the turn.
 func (s *Shard) Note(database int, args ...[]byte) {
 	if l := &s.ledger; s.set.effects != nil {

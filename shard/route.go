@@ -65,12 +65,20 @@ func (r Router) IndexOf(key []byte, hash uint64) int {
 		return int(r.Layout().Slots[slot.Of(key)])
 	}
 	if r.byPartition {
-		return slot.PartitionOf(key) * r.shards / slot.Partitions
+		return r.IndexOfPartition(slot.PartitionOf(key))
 	}
 	if tag := slot.Tag(key); tag != nil {
 		hash = keyspace.Hash(tag)
 	}
 	return int(uint64(uint32(hash)) * uint64(r.shards) >> 32)
+}
+
+// IndexOfPartition is the number of the shard of a site that has a partition.
+func (r Router) IndexOfPartition(partition int) int {
+	if r.layout != nil {
+		return int(r.Layout().Slots[partition*slot.PartitionSlots])
+	}
+	return partition * r.shards / slot.Partitions
 }
 
 // Layout is that of a cluster's router.

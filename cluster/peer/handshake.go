@@ -158,3 +158,11 @@ func readNote(r io.Reader) (theirs note, err error) {
 	}
 	return theirs, nil
 }
+
+// Introduce is the caller's part of the handshake, for a connection that is to carry something else than calls.
+func Introduce(conn net.Conn, o Options, to string) error {
+	return (&Network{o: o}).introduce(conn, to)
+}
+
+// Admit is the callee's part of the same, and returns who calls.
+func Admit(conn net.Conn, o Options) (from string, err error) { return (&Network{o: o}).admit(conn) }

@@ -13,6 +13,7 @@ import (
 	"hyperkv/engine/scripting"
 	"hyperkv/engine/server"
 	"hyperkv/engine/sets"
+	"hyperkv/engine/sites"
 	"hyperkv/engine/sorting"
 	"hyperkv/engine/streams"
 	"hyperkv/engine/strings"
@@ -35,6 +36,7 @@ func Families() []engine.Family {
 		scripting.Family,
 		streams.Family,
 		pubsub.Family,
+		sites.Family,
 		server.Family,
 		connection.Family,
 		engine.Transactions,

@@ -226,37 +226,3 @@ func (p *partition) report(site uint8) *ledger.Report {
 	}
 	return nil
 }
-
-// A PartitionSet is some partitions.
-type PartitionSet [slot.Partitions / 8]byte
-
-// Add adds one.
-func (s *PartitionSet) Add(number int) { s[number/8] |= 1 << (number % 8) }
-
-// Remove removes one.
-func (s *PartitionSet) Remove(number int) { s[number/8] &^= 1 << (number % 8) }
-
-// Has says whether one is in it.
-func (s *PartitionSet) Has(number int) bool { return s[number/8]&(1<<(number%8)) != 0 }
-
-// IsEmpty says that none is.
-func (s *PartitionSet) IsEmpty() bool { return *s == PartitionSet{} }
-
-// And is those that are in another too.
-func (s PartitionSet) And(other PartitionSet) PartitionSet {
-	for i := range s {
-		s[i] &= other[i]
-	}
-	return s
-}
-
-// All yields them in their order.
-func (s *PartitionSet) All(yield func(int) bool) {
-	for i, bits := range s {
-		for bit := 0; bits>>bit != 0; bit++ {
-			if bits>>bit&1 != 0 && !yield(8*i+bit) {
-				return
-			}
-		}
-	}
-}

@@ -54,10 +54,12 @@ func (in *Inlet) Close() {
 	}
 }
 
-// Report appends a frame for the Outlet at the other end, and says whether it is to be called again at once.
+// Report appends a frame for the Outlet at the other end if there is something to say, and says whether it is to be called again at once.
 // Otherwise that is done at each tick.
 func (in *Inlet) Report(dst []byte) (frame []byte, more bool) {
+	before := len(dst)
 	dst = binary.LittleEndian.AppendUint64(dst, in.book.token)
+	empty := len(dst)
 	if in.search == nil && !in.missed.IsEmpty() {
 		in.search, in.missed = &search{whole: in.missed}, PartitionSet{}
 	}
@@ -72,6 +74,9 @@ func (in *Inlet) Report(dst []byte) (frame []byte, more bool) {
 			dst = binary.AppendUvarint(append(dst, kindReport), uint64(number))
 			dst, in.reported[number] = p.horizon.Floor.Append(p.progress.Closed.Append(p.seen.Append(dst))), p.news
 		}
+	}
+	if len(dst) == empty {
+		dst = dst[:before]
 	}
 	return dst, in.search != nil
 }

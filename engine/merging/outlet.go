@@ -118,7 +118,6 @@ func (o *Outlet) makeDue(number int) {
 func (o *Outlet) Hear(frame []byte) error {
 	r := ledger.Reader{Bytes: frame}
 	o.token = r.Word()
-	reports := 0
 	for r.More() {
 		kind, number := r.Byte(), r.Number(slot.Partitions-1)
 		to := o.peers[number]
@@ -143,19 +142,11 @@ func (o *Outlet) Hear(frame []byte) error {
 		if to.seen.AddAll(report.Seen); !o.heard { // it may have lost what it had reported before
 			p.progress.Withdraw()
 			o.makeDue(number)
-			reports++
 		}
 	}
-	r.Require(o.heard || reports == len(o.due) && reports == count(&o.partitions))
+	r.Require(o.heard || len(o.due) == o.partitions.Len())
 	o.heard = o.heard || r.Err() == nil
 	return r.Err()
-}
-
-func count(s *PartitionSet) (n int) {
-	for range s.All {
-		n++
-	}
-	return n
 }
 
 // relayTicks is after how many ticks a site is sent what others should have sent it.

@@ -59,13 +59,6 @@ func (b *Book) Unconfirmed(site int) (partitions int) {
 	return partitions
 }
 
-// IsCounter says that a string has additions which are not settled.
-func (b *Book) IsCounter(database int, name []byte) bool {
-	k := b.open(database, name, b.partitions[slot.PartitionOf(name)])
-	k.fillText()
-	return k.head.Text.Counts()
-}
-
 // describedMembersMax is of how many members Describe tells.
 const describedMembersMax = 100
 

@@ -221,9 +221,8 @@ func (w *world) leaveBehind(away *site, work func()) {
 	}
 }
 
-var healedStories int
-
-// endHealed is end for a story in which digests may have had to heal something.
+// endHealed is end for a story in which changes were made without what others had settled. Sites may merge those
+// differently, which digests have to heal.
 func (w *world) endHealed() {
 	for range 4 {
 		w.settle(w.sites...)
@@ -233,19 +232,7 @@ func (w *world) endHealed() {
 	}
 	w.expireAll()
 	for _, s := range w.sites {
-		if s.bookCounts().Divergences > 0 {
-			if !*heals {
-				w.fail("site %d has differed", s.number)
-			}
-			healedStories++
-			w.t.Log("healed", healedStories)
-			break
-		}
-	}
-	for _, s := range w.sites {
 		s.each(func(b *Book) { b.counts.Divergences = 0 })
 	}
 	w.end()
 }
-
-var heals = flag.Bool("heals", true, "")

@@ -356,8 +356,9 @@ func (w *world) carry(from, to *site, steps int) (arrived bool) {
 func (l *link) carry(steps int) (arrived bool, err error) {
 	for more := steps&stepReport != 0; more; {
 		var frame []byte
-		under(l.inlet.book, func() { frame, more = l.inlet.Report(nil) })
-		l.reports = append(l.reports, frame)
+		if under(l.inlet.book, func() { frame, more = l.inlet.Report(nil) }); len(frame) > 0 {
+			l.reports = append(l.reports, frame)
+		}
 	}
 	for ; steps&stepHear != 0 && len(l.reports) > 0 && err == nil; l.reports = l.reports[1:] {
 		under(l.outlet.book, func() { err = l.outlet.Hear(l.reports[0]) })

@@ -14,6 +14,7 @@ import (
 
 	"hyperkv/cluster/node"
 	"hyperkv/engine"
+	"hyperkv/engine/linking"
 	"hyperkv/engine/proxy"
 	"hyperkv/internal/clock"
 	"hyperkv/internal/config"
@@ -47,6 +48,7 @@ type Dataset struct {
 
 	engine    *engine.Engine
 	proxy     *proxy.Proxy
+	site      *linking.Site // nil unless the cluster is one
 	sharing   sharing
 	courier   courier
 	saver     saver
@@ -69,6 +71,9 @@ const undecidedTimeouts = 4
 // Open takes the data directory and the cluster's port, and finds out how many shards the engine needs.
 func Open(o Options) (_ *Dataset, err error) {
 	d := &Dataset{o: o, log: o.Log, secure: o.Params.Bool("tls-cluster")}
+	if shards := o.Params.Int("cluster_shards"); o.Params.Int("site_id") != 0 && shards&(shards-1) != 0 {
+		return nil, errors.New("cluster_shards of a site is a power of two, so that each partition has one shard")
+	}
 	card, err := cardOf(o)
 	if err != nil {
 		return nil, err
@@ -95,7 +100,10 @@ func (d *Dataset) Shards() int { return d.shards }
 func (d *Dataset) Clock() clock.Clock { return &d.clock }
 
 // Start makes the engine a node, before it has clients. Its replicas are loaded in the background.
-func (d *Dataset) Start(e *engine.Engine) error {
+func (d *Dataset) Start(e *engine.Engine) (err error) {
+	if d.site, err = linking.Open(e, linking.Options{ClientTLS: d.o.ClientTLS, ServerTLS: d.o.ServerTLS}); err != nil {
+		return err
+	}
 	d.engine, d.recorders = e, make([]recorder, d.shards)
 	e.Shards.Router.SetLayout(&shard.Layout{Partitioned: !d.o.Params.Bool("cluster_allow_cross_slot")}) // until it has a topology
 	d.proxy = proxy.New(proxy.Options{Router: e.Shards.Router, Leader: d.target, TLS: d.o.ClientTLS, Patience: undecidedTimeouts * d.node.Timeout()})
@@ -162,6 +170,9 @@ func (d *Dataset) HandOver(ctx context.Context) {
 // node has asked its engine to stop, if it has.
 func (d *Dataset) Close() (err error) {
 	d.cancel()
+	if d.site != nil {
+		d.site.Close()
+	}
 	d.node.Close()
 	d.running.Wait()
 	for _, ln := range d.listeners {

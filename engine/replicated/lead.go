@@ -53,8 +53,11 @@ func (l *lead) Outcome(t engine.Ticket) (decided, kept bool) {
 }
 
 // commit returns when the group has taken all that was recorded, and had no other leader by then.
-func (l *lead) commit(ctx context.Context) error {
-	for ticket := l.Ticket(engine.ReadQuorum); ctx.Err() == nil; {
+func (l *lead) commit(ctx context.Context) error { return l.await(ctx, engine.ReadQuorum) }
+
+// await returns when a reply could leave that was read at a level.
+func (l *lead) await(ctx context.Context, level engine.ReadLevel) error {
+	for ticket := l.Ticket(level); ctx.Err() == nil; {
 		if decided, kept := l.Outcome(ticket); kept {
 			return nil
 		} else if decided {

@@ -55,6 +55,9 @@ func count(yes bool) uint64 {
 
 // WriteMetrics writes those of the node and its replicas in the text format of Prometheus.
 func (d *Dataset) WriteMetrics(w io.Writer) {
+	if d.site != nil {
+		d.site.WriteMetrics(w)
+	}
 	s := d.Status()
 	own, reachable := s.Reports[s.Self.ID], uint64(0)
 	for _, r := range s.Reports {

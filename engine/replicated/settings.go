@@ -37,7 +37,7 @@ func (d *Dataset) nodeOptions(card topology.Card) node.Options {
 		Self: topology.Node{ID: d.files.identity.id(), Card: card, Brings: d.files.brings}, Cluster: c.ClusterName, Password: d.password(),
 		Rules: topology.Rules{
 			Shards: int(p.Int("cluster_shards")), Replicas: c.ReplicationFactor, CrossSlot: p.Bool("cluster_allow_cross_slot"),
-			Databases: c.Databases, ElectionMillis: p.Duration("cluster_election_timeout").Milliseconds(),
+			Site: int(p.Int("site_id")), Databases: c.Databases, ElectionMillis: p.Duration("cluster_election_timeout").Milliseconds(),
 		},
 		Known: d.files.known, Seeds: strings.Fields(p.String("cluster_join")), Resolver: net.DefaultResolver, Dial: d.dial,
 		Log:           func(number int) group.Log { return d.files.store.Log(uint16(number)) },

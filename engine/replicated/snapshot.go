@@ -86,7 +86,13 @@ func (s *state) Load(from io.Reader) (err error) {
 		return fmt.Errorf("it is of version %d: upgrade this node", h.Version)
 	}
 	s.adoptFence(h.Fence)
-	if s.exclusive(func(c *shard.Call) { s.receipts, err = h.Receipts, s.applier.Repeat(c, flushAll) }); err != nil || from == nil {
+	s.exclusive(func(c *shard.Call) {
+		for _, sh := range s.shards {
+			sh.DropLedger(true)
+		}
+		s.receipts, err = h.Receipts, s.applier.Repeat(c, flushAll)
+	})
+	if err != nil || from == nil {
 		return err
 	}
 	loaders := map[uint64]*snapshot.Loader{}

@@ -2,6 +2,7 @@ package replicated
 
 import (
 	"bytes"
+	"context"
 	"encoding/json"
 	"fmt"
 	"runtime"
@@ -11,6 +12,7 @@ import (
 
 	"hyperkv/cluster/group"
 	"hyperkv/engine"
+	"hyperkv/engine/linking"
 	"hyperkv/internal/slot"
 	"hyperkv/resp"
 	"hyperkv/shard"
@@ -29,6 +31,8 @@ type state struct {
 	fence  fence
 	// receipts are the last of each node that had an Intake, by its name. Owned by the turns.
 	receipts map[string]receipt
+	// desks are those of the shards while the group is led here, if the cluster is a site. Owned by the turns.
+	desks []*linking.Desk
 
 	// Of the goroutine that calls the group.State.
 	lastLead *lead // whose batches may still come
@@ -136,7 +140,29 @@ func (s *state) setLead(l *lead) {
 			s.recorders[sh.Index].lead = l
 			sh.SetLeading(l != nil)
 		}
+		if s.site != nil {
+			s.leadSite(l)
+		}
 	})
+}
+
+// leadSite lets the shards write their ledgers under a lead, or no longer. Followers get them with the effects.
+func (s *state) leadSite(l *lead) {
+	for _, d := range s.desks {
+		d.End()
+	}
+	if s.desks = nil; l == nil {
+		return
+	}
+	for _, sh := range s.shards {
+		d, err := s.site.Begin(sh, func(ctx context.Context) error { return l.await(ctx, engine.ReadLeader) })
+		if err != nil { // nothing may change that the ledger would not know of
+			s.engine.RefuseWrites(resp.Error("ERR " + err.Error()))
+			host{s.Dataset}.Fail(err)
+			return
+		}
+		s.desks = append(s.desks, d)
+	}
 }
 
 // Apply implements group.State.

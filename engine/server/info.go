@@ -40,6 +40,7 @@ var sections = []section{
 	{"errorstats", "Errorstats", true, (*report).errorStats},
 	{"latencystats", "Latencystats", false, (*report).latencyStats},
 	{"cluster", "Cluster", true, (*report).cluster},
+	{"crdt", "CRDT", false, (*report).site},
 	{"keyspace", "Keyspace", true, (*report).keyspace},
 	{"tls", "TLS", false, (*report).certificates},
 	{"hyperkv", "HyperKV", true, (*report).hyperKV},

@@ -24,6 +24,9 @@ func debugReload(s *engine.Session, c *engine.Command, args [][]byte) bool {
 	}
 	e := s.Engine()
 	s.Aside(c, func(w *resp.Writer) (err error) {
+		if e.Sites() != nil {
+			return notOfSite("DEBUG RELOAD")
+		}
 		e.Shards.NewExclusive().Run(true, func(call *shard.Call) {
 			err = snapshot.Replace(call, e, snapshot.Copy(call))
 		})
@@ -40,6 +43,9 @@ func debugReload(s *engine.Session, c *engine.Command, args [][]byte) bool {
 func debugLoadAOF(s *engine.Session, c *engine.Command, _ [][]byte) bool {
 	e := s.Engine()
 	s.Aside(c, func(w *resp.Writer) error {
+		if e.Sites() != nil {
+			return notOfSite("DEBUG LOADAOF")
+		}
 		d := e.Durability()
 		if d == nil || !e.Params.Bool("appendonly") {
 			return unavailable("DEBUG LOADAOF needs the log, which is")

@@ -86,6 +86,9 @@ const (
 func changePrimary(s *engine.Session, args [][]byte, over func()) (words string, err error) {
 	r := s.Engine().Replication()
 	host, port, none, err := primaryAddress(args)
+	if s.Engine().Sites() != nil && !none {
+		return "", notOfSite("REPLICAOF")
+	}
 	if r == nil {
 		switch {
 		case err != nil:
@@ -329,6 +332,9 @@ func serveReplica(s *engine.Session, w engine.ReplicaWishes) error {
 
 // FAILOVER [TO host port [FORCE]] [ABORT] [TIMEOUT milliseconds]
 func failover(c *engine.Context) error {
+	if c.Engine.Sites() != nil {
+		return notOfSite("FAILOVER")
+	}
 	if c.Engine.Cluster() != nil {
 		return resp.Error("ERR FAILOVER not allowed in cluster mode. Use CLUSTER FAILOVER command instead.")
 	}

@@ -33,14 +33,14 @@ var allowed = []struct {
 	// The command line: what it does is in the packages below it.
 	{"cmd/hyperkv", []string{"cmd/hyperkv/*", "bench", "migrate", "engine", "engine/embedded", "engine/server", "internal/client", "internal/config", "internal/slot", "internal/tlsconfig"}},
 	// Where the engine, the disk, the sockets and other servers meet.
-	{"cmd/hyperkv/server", []string{"engine", "engine/durable", "engine/embedded", "engine/interchange", "engine/replicated", "engine/snapshot",
+	{"cmd/hyperkv/server", []string{"engine", "engine/durable", "engine/embedded", "engine/interchange", "engine/linking", "engine/replicated", "engine/snapshot",
 		"persist/datadir", "persist/disk", "netio", "netio/admin", "migrate", "cluster/replication",
 		"shard", "shard/object", "shard/ds", "resp", "internal/clock", "internal/config", "internal/processors", "internal/rdb", "internal/tlsconfig", "internal/topology"}},
 	// The life of a process, which does not know the server that it runs.
 	{"cmd/hyperkv/process", []string{"engine", "netio", "persist/datadir", "shard/ds", "resp", "internal/config", "internal/quantity", "internal/tlsconfig"}},
 	// The tools for data do what a start does, and what a replica asks for.
 	{"cmd/hyperkv/datatools", []string{"cmd/hyperkv/remote", "engine", "engine/durable", "engine/replicated", "migrate", "internal/rdb", "engine/snapshot",
-		"persist/journal", "persist/snapshot", "persist/datadir", "persist/disk", "internal/client", "internal/quantity"}},
+		"persist/journal", "persist/snapshot", "persist/datadir", "persist/disk", "shard", "internal/client", "internal/quantity"}},
 	{"cmd/hyperkv/importexport", []string{"cmd/hyperkv/datatools", "engine", "engine/durable", "engine/embedded", "engine/interchange", "engine/snapshot",
 		"migrate", "persist/datadir", "internal/aof", "internal/config", "internal/quantity", "internal/rdb", "internal/replace"}},
 	{"cmd/hyperkv/clustertools", []string{"internal/client", "internal/quantity", "internal/slot", "internal/topology", "resp"}},
@@ -53,8 +53,12 @@ var allowed = []struct {
 	{"engine/durable", []string{"engine", "engine/snapshot", "persist/journal", "persist/snapshot", "persist/datadir", "persist/disk",
 		"shard", "resp", "internal/..."}},
 	// Where it meets a cluster.
-	{"engine/replicated", []string{"engine", "engine/durable", "engine/proxy", "engine/snapshot", "engine/values", "cluster/node", "cluster/group",
+	{"engine/replicated", []string{"engine", "engine/durable", "engine/linking", "engine/proxy", "engine/snapshot", "engine/values", "cluster/node", "cluster/group",
 		"persist/raftlog", "persist/datadir", "persist/disk", "shard", "shard/keyspace", "resp", "internal/..."}},
+	// Where it meets other sites.
+	{"engine/linking", []string{"engine", "engine/merging", "cluster/sitelink", "shard", "internal/..."}},
+	{"engine/merging", []string{"engine", "engine/hyperloglog", "shard", "shard/keyspace", "shard/ledger", "shard/object", "resp", "internal/..."}},
+	{"engine/sites", []string{"engine", "engine/hyperloglog", "engine/merging", "shard", "shard/object", "resp", "internal/..."}},
 	{"engine/proxy", []string{"engine", "shard", "resp", "internal/client"}},
 	// What keys and snapshots share: values in the format of RDB files.
 	{"engine/values", []string{"shard", "shard/keyspace", "shard/object", "internal/rdb"}},
@@ -76,6 +80,7 @@ var allowed = []struct {
 	{"shard/object", []string{"shard/ds", "resp", "internal/..."}},
 	{"shard/ds", []string{"internal/..."}},
 	{"shard/crdt", []string{"internal/cardinality"}},
+	{"shard/ledger", []string{"shard/crdt"}},
 	{"shard/crdt/crdttest", []string{"shard/crdt"}},
 
 	{"netio", []string{"internal/..."}},
@@ -90,6 +95,7 @@ var allowed = []struct {
 	{"cluster/replication", []string{"resp", "internal/..."}},
 	{"cluster/node", []string{"cluster/group", "cluster/peer", "internal/slot", "internal/topology"}},
 	{"cluster/group", nil},
+	{"cluster/sitelink", []string{"cluster/peer"}},
 	{"cluster/peer", nil},
 	{"bench", []string{"resp", "internal/..."}},
 	// Datasets on their way between servers and files, without an engine.
@@ -146,7 +152,8 @@ var doors = map[string]string{
 	"github.com/spf13/cobra":                   "cmd/hyperkv",
 	"github.com/coreos/go-systemd/v22":         "cmd/hyperkv/process",
 	"github.com/KimMachineGun/automemlimit":    "internal/config",
-	"github.com/klauspost/compress":            "persist/snapshot",
+	"github.com/klauspost/compress/zstd":       "persist/snapshot",
+	"github.com/klauspost/compress/s2":         "cluster/sitelink",
 	"github.com/HdrHistogram/hdrhistogram-go":  "bench",
 	"github.com/anishathalye/porcupine":        "internal/testkit",
 }

@@ -127,6 +127,8 @@ func (t *Topology) BeginMove(slots slot.Range, to int) error {
 	switch {
 	case t.Rules.CrossSlot:
 		return errors.New("with cluster_allow_cross_slot all slots are in one group, and none can move")
+	case t.Rules.Site != 0:
+		return errors.New("the slots of a site stay in their shards: move replicas and leads instead")
 	case t.Move != nil && t.Move.Slots == slots && t.Move.To == to:
 		return nil
 	case t.Move != nil:

@@ -41,7 +41,7 @@ const errNotUpdated = "Unable to update TLS configuration"
 func readCertificates(cfg *config.Config, p *config.Params, log *slog.Logger) (*certificates, error) {
 	c := &certificates{log: log}
 	_, secure := cfg.Ports()
-	serve := len(secure) > 0 || cfg.EnableMetrics && cfg.MetricsPort > 0 && cfg.MetricsTLS
+	serve := len(secure) > 0 || cfg.EnableMetrics && cfg.MetricsPort > 0 && cfg.MetricsTLS || p.Bool("site_tls")
 	change := func(value func(name string) string) error {
 		return c.change(tlsconfig.Named(value, serve), serve || value("tls-replication") == "yes" || value("tls-cluster") == "yes")
 	}

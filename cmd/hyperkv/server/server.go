@@ -89,7 +89,7 @@ func Start(ctx context.Context, cfg *config.Config, params *config.Params, log *
 	plain, secure := cfg.Ports()
 	s.net, err = netio.Serve(ctx, s, netio.Options{
 		Loops:            engine.ShardCount(cfg),
-		Cooperative:      cfg.EnableClustering,
+		Cooperative:      cfg.EnableClustering || e.Sites() != nil,
 		Hosts:            strings.Fields(cfg.Host),
 		Port:             plain,
 		TLSPorts:         secure,

@@ -6,10 +6,12 @@ import (
 	"io"
 	"log/slog"
 	"os"
+	"sync"
 	"sync/atomic"
 
 	"hyperkv/engine"
 	"hyperkv/engine/durable"
+	"hyperkv/engine/linking"
 )
 
 // single is the keeping of a server that is no node of a cluster.
@@ -17,26 +19,67 @@ type single struct {
 	*durable.Data
 	engine      *engine.Engine
 	replication *replicator
-	ready       *atomic.Bool // of the server
+	ready       *atomic.Bool  // of the server
+	site        *linking.Site // nil unless the server is one
+	// committing is held for reading by the site while it commits.
+	committing sync.RWMutex
 }
 
 func (s *Server) openSingle(o engine.Options) (err error) {
+	if _, _, follows := configuredPrimary(o.Params); follows && o.Params.Int("site_id") != 0 {
+		return errors.New("replicaof: a site copies no other server: give its replicas no site_id")
+	}
 	if s.engine, err = engine.New(o); err != nil {
 		return err
 	}
+	k := &single{engine: s.engine, ready: &s.ready}
+	rounds := func(stop <-chan struct{}) {
+		k.committing.Lock()
+		defer k.committing.Unlock()
+		s.awaitLoops(stop)
+	}
 	data := durable.New(s.engine, durable.Options{Config: o.Config, Families: o.Families, Log: o.Log, By: "serve",
-		Lost: exitOnLostLog(o.Log), Committed: s.wakeLoops, Rounds: s.awaitLoops})
+		Lost: exitOnLostLog(o.Log), Committed: s.wakeLoops, Rounds: rounds})
 	if err := data.Prepare(); err != nil {
 		s.engine.Close()
 		return err
 	}
-	s.keeping = &single{data, s.engine, startReplication(s.engine, data, o.Config, s.certificates, o.Log), &s.ready}
+	k.Data, k.replication, s.keeping = data, startReplication(s.engine, data, o.Config, s.certificates, o.Log), k
+	if k.site, err = linking.Open(s.engine, linking.Options{ClientTLS: s.certificates.client, ServerTLS: s.certificates.server}); err != nil {
+		return errors.Join(err, k.close())
+	}
 	s.engine.BeginLoading(data.Size())
 	return nil
 }
 
-func (*single) Ready() error           { return nil }
-func (*single) WriteMetrics(io.Writer) {}
+func (*single) Ready() error { return nil }
+
+func (s *single) WriteMetrics(w io.Writer) {
+	if s.site != nil {
+		s.site.WriteMetrics(w)
+	}
+}
+
+// beginSite lets all shards write their ledgers, before anything changes.
+func (s *single) beginSite() error {
+	shards := s.engine.Shards.Shards
+	errs := make([]error, len(shards))
+	var all sync.WaitGroup
+	for i, sh := range shards {
+		all.Go(func() { sh.DoLong(func() { _, errs[i] = s.site.Begin(sh, s.commitSite) }) })
+	}
+	all.Wait()
+	return errors.Join(errs...)
+}
+
+func (s *single) commitSite(context.Context) error {
+	s.committing.RLock()
+	defer s.committing.RUnlock()
+	if s.Commit(true) != durable.Now {
+		return errors.New("the log cannot be written")
+	}
+	return nil
+}
 
 func (s *single) load(ctx context.Context) error {
 	// Nothing expires before the history of replication goes on: what expires is a part of
@@ -46,6 +89,9 @@ func (s *single) load(ctx context.Context) error {
 	saved := s.replication.takeSavedState()
 	err := s.Start(ctx)
 	connect := func() {}
+	if err == nil && s.site != nil {
+		err = s.beginSite()
+	}
 	if err == nil {
 		s.replication.continueHistory(saved)
 		connect = s.replication.followConfiguredPrimary() // before clients can ask for another role
@@ -60,9 +106,17 @@ func (s *single) load(ctx context.Context) error {
 	return err
 }
 
-func (s *single) leave(ctx context.Context) { s.replication.awaitReplicas(ctx) }
+func (s *single) leave(ctx context.Context) {
+	if s.site != nil {
+		s.site.Leave(ctx)
+	}
+	s.replication.awaitReplicas(ctx)
+}
 
 func (s *single) close() error {
+	if s.site != nil {
+		s.site.Close()
+	}
 	s.replication.close()
 	err := s.Settle()
 	s.engine.Close()

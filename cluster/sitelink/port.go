@@ -1,0 +1,78 @@
+package sitelink
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"net"
+	"strconv"
+	"strings"
+
+	"hyperkv/cluster/peer"
+)
+
+// Options describe a site.
+type Options struct {
+	Site     int
+	Password string
+	// ClientTLS and ServerTLS are how it is spoken at present; nil for not at all.
+	ClientTLS, ServerTLS func() *tls.Config
+	// Beat is what is said every second. Any goroutine calls it.
+	Beat func() []byte
+}
+
+// protocol stands where nodes have the name of their cluster, so that neither takes the other's port for its own.
+const protocol = "sites, version 1"
+
+const idPrefix = "site "
+
+func (o *Options) peer() peer.Options {
+	return peer.Options{ID: idPrefix + strconv.Itoa(o.Site), Cluster: protocol, Password: o.Password}
+}
+
+// Dial connects to a site at an address.
+func (o *Options) Dial(ctx context.Context, site int, address string) (*Conn, error) {
+	dialing, cancel := context.WithTimeout(ctx, dialPatience)
+	defer cancel()
+	dial := new(net.Dialer).DialContext
+	if o.ClientTLS != nil {
+		dial = (&tls.Dialer{Config: o.ClientTLS()}).DialContext
+	}
+	raw, err := dial(dialing, "tcp", address)
+	if err != nil {
+		return nil, err
+	}
+	defer context.AfterFunc(ctx, func() { _ = raw.Close() })()
+	if err := peer.Introduce(raw, o.peer(), idPrefix+strconv.Itoa(site)); err != nil {
+		_ = raw.Close()
+		return nil, fmt.Errorf("%s: %w", address, inOurWords(err))
+	}
+	return newConn(raw, site, o.Beat), nil
+}
+
+// Admit makes a Conn of a connection that was accepted, or closes that.
+func (o *Options) Admit(ctx context.Context, raw net.Conn) (*Conn, error) {
+	if o.ServerTLS != nil {
+		c := o.ServerTLS().Clone()
+		c.ClientAuth, c.SessionTicketsDisabled = tls.RequireAndVerifyClientCert, true
+		raw = tls.Server(raw, c)
+	}
+	defer context.AfterFunc(ctx, func() { _ = raw.Close() })()
+	from, err := peer.Admit(raw, o.peer())
+	site, _ := strconv.ParseUint(strings.TrimPrefix(from, idPrefix), 10, 8)
+	if err == nil && (site == 0 || int(site) == o.Site) {
+		err = fmt.Errorf("%.64q is no other site", from)
+	}
+	if err != nil {
+		_ = raw.Close()
+		return nil, inOurWords(err)
+	}
+	return newConn(raw, int(site), o.Beat), nil
+}
+
+var ourWords = strings.NewReplacer("no node of a HyperKV cluster", "no site_port of a HyperKV", "the nodes have different passwords", "the sites have different passwords (site_password)",
+	`node "site `, `"site `, "two nodes have the ID", "two servers are")
+
+// inOurWords is an error of the handshake, which speaks of nodes.
+func inOurWords(err error) error { return errors.New(ourWords.Replace(err.Error())) }

@@ -1,0 +1,238 @@
+package linking
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"runtime"
+	"slices"
+	"sync"
+	"time"
+
+	"hyperkv/engine/merging"
+	"hyperkv/internal/slot"
+	"hyperkv/shard"
+)
+
+// A Desk is all that goes on for one shard while that makes changes of this site. Safe for concurrent use.
+type Desk struct {
+	site       *Site
+	shard      *shard.Shard
+	partitions merging.PartitionSet
+	commit     func(context.Context) error
+	ctx        context.Context
+	cancel     context.CancelFunc
+
+	book *merging.Book // nil once it has ended; owned by the turn
+
+	mu     sync.Mutex // guards what follows
+	status merging.Status
+	peers  map[int]*deskPeer
+}
+
+// deskPeer is how a desk stands with another site.
+type deskPeer struct {
+	// linked are the partitions of which it is getting changes.
+	linked      merging.PartitionSet
+	seeking     bool
+	unconfirmed int
+}
+
+// Begin makes a shard write its ledger from now on, and has it linked. The caller holds the turn. commit returns
+// when all that the shard has done so far is as safe as a reply would promise; any goroutine calls it.
+func (s *Site) Begin(sh *shard.Shard, commit func(context.Context) error) (*Desk, error) {
+	d := &Desk{site: s, shard: sh, commit: commit, peers: map[int]*deskPeer{}}
+	router := sh.Set().Router
+	for number := range slot.Partitions {
+		if router.IndexOfPartition(number) == sh.Index {
+			d.partitions.Add(number)
+		}
+	}
+	var err error
+	if d.book, err = merging.Open(s.engine, sh, merging.Options{Site: s.links.Site, Has: d.partitions.Has, Random: rand.Uint64(), Log: s.log}); err != nil {
+		return nil, fmt.Errorf("open the ledger of shard %d: %w", sh.Index, err)
+	}
+	d.ctx, d.cancel = context.WithCancel(s.ctx)
+	d.status = d.book.Status()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.desks = append(s.desks, d); s.ctx.Err() == nil {
+		s.running.Go(d.keep)
+	}
+	return d, nil
+}
+
+// End ends it, and does not wait for its links. The caller holds the turn.
+func (d *Desk) End() {
+	d.cancel()
+	counts := d.book.Counts()
+	d.book.End()
+	d.book = nil
+	s := d.site
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.desks = slices.DeleteFunc(s.desks, func(other *Desk) bool { return other == d })
+	s.past.Add(merging.Status{Counts: counts})
+}
+
+var errEnded = errors.New("the shard is not led here any more")
+
+// do runs f under the turn, unless the desk has ended.
+func (d *Desk) do(f func(*merging.Book)) (err error) {
+	run := func() {
+		if d.book == nil {
+			err = errEnded
+		} else {
+			f(d.book)
+		}
+	}
+	if d.shard.Enter() {
+		run()
+		d.shard.Exit()
+	} else {
+		d.shard.Do(run)
+	}
+	return err
+}
+
+// steps calls step under the turn until that has no more to do, and lets others have the turn in between.
+func (d *Desk) steps(until time.Time, step func(*merging.Book) (more bool)) (more bool) {
+	for more = true; more && d.ctx.Err() == nil && d.do(func(b *merging.Book) { more = step(b) }) == nil; runtime.Gosched() {
+		if time.Now().After(until) {
+			break
+		}
+	}
+	return more
+}
+
+const (
+	tickEvery = 100 * time.Millisecond
+	// A horizon advances every so many ticks.
+	advanceTicks = 10
+	// Of each tick, sweeping takes up to sweepTime, and the audit up to auditTime.
+	sweepTime = tickEvery / 2
+	auditTime = tickEvery / 100
+	// An audit of what has not changed is repeated after auditRestTimes as long as it took, and at most once a second.
+	auditRestTimes = 1000
+)
+
+// keep does what is due by the clock.
+func (d *Desk) keep() {
+	var a auditor
+	for ticks := 0; ; ticks++ {
+		peers := d.site.peers.current()
+		for _, p := range peers {
+			d.seek(p.Site)
+		}
+		if !pause(d.ctx, tickEvery) {
+			return
+		}
+		backlog := int(d.site.engine.Params.Int("site_backlog"))
+		_ = d.do(func(b *merging.Book) {
+			if b.Tick(backlog); ticks%advanceTicks == 0 {
+				b.Advance(peers)
+			}
+			d.publish(b, peers)
+			a.stale = !b.Audited()
+		})
+		d.steps(time.Now().Add(sweepTime), (*merging.Book).Sweep)
+		a.tick(d)
+	}
+}
+
+// An auditor paces the walks of an audit.
+type auditor struct {
+	stale, walking bool
+	began          time.Time
+	took           time.Duration
+}
+
+func (a *auditor) tick(d *Desk) {
+	if since := time.Since(a.began); !a.walking && since > time.Second && (a.stale || since > auditRestTimes*a.took) {
+		a.walking, a.began, a.took = true, time.Now(), 0
+	}
+	if start := time.Now(); a.walking {
+		a.walking = d.steps(start.Add(auditTime), (*merging.Book).Audit)
+		a.took += time.Since(start)
+	}
+}
+
+func (d *Desk) publish(b *merging.Book, peers []merging.Peer) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.status = b.Status()
+	for _, p := range peers {
+		d.peer(p.Site).unconfirmed = b.Unconfirmed(p.Site)
+	}
+}
+
+// peer needs mu.
+func (d *Desk) peer(site int) *deskPeer {
+	if d.peers[site] == nil {
+		d.peers[site] = &deskPeer{unconfirmed: d.partitions.Len()}
+	}
+	return d.peers[site]
+}
+
+// Between two attempts to connect lies retryMin at first, and retryMax in the end.
+const retryMin, retryMax = 50 * time.Millisecond, time.Second
+
+// seek has links made for the partitions of which a site sends no changes, unless that is under way.
+func (d *Desk) seek(site int) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	p := d.peer(site)
+	if _, _, err := d.site.peers.reach(site); err != nil || p.seeking || p.linked == d.partitions {
+		return
+	}
+	p.seeking = true
+	d.site.running.Go(func() {
+		for wait := retryMin; !d.connect(site) && pause(d.ctx, wait); wait = min(2*wait, retryMax) {
+		}
+		d.mu.Lock()
+		defer d.mu.Unlock()
+		p.seeking = false
+	})
+}
+
+// connect asks at each address of a site, and says whether nothing is left to ask for.
+func (d *Desk) connect(site int) (done bool) {
+	addresses, reach, err := d.site.peers.reach(site)
+	if err != nil {
+		return true
+	}
+	err = errNotLed
+	for _, i := range rand.Perm(len(addresses)) { // so that not all wait for the same one that does not answer
+		var failed error
+		for failed == nil {
+			d.mu.Lock()
+			missing := d.partitions.Without(d.peer(site).linked)
+			d.mu.Unlock()
+			if missing.IsEmpty() {
+				d.site.peers.tell(site, nil)
+				return true
+			}
+			failed = d.pull(reach, site, addresses[i], missing)
+		}
+		if failed != errNotLed {
+			err = failed
+		}
+	}
+	if d.ctx.Err() == nil {
+		d.site.peers.tell(site, err)
+	}
+	return false
+}
+
+func (d *Desk) setLinked(site int, partitions merging.PartitionSet, linked bool) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if p := d.peer(site); linked {
+		for number := range partitions.All {
+			p.linked.Add(number)
+		}
+	} else {
+		p.linked = p.linked.Without(partitions)
+	}
+}

@@ -1,0 +1,255 @@
+package linking
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"runtime"
+	"sync"
+	"time"
+
+	"hyperkv/cluster/sitelink"
+	"hyperkv/engine/merging"
+)
+
+// A link is a connection between a desk and one at another site. Who has made it sends a merging.PartitionSet, and is
+// answered with those of them that the link is for, or with none and why. The rest are frames of package merging.
+type link struct {
+	desk *Desk
+	conn *sitelink.Conn
+	peer *peer
+	ctx  context.Context
+	fail context.CancelCauseFunc
+}
+
+var errNotLed = errors.New("none of its addresses has some of the partitions: it is starting or electing, or site_peers lacks a node")
+
+// newLink makes one that ends with its desk and with reach. Its close is to be called.
+func (d *Desk) newLink(reach context.Context, conn *sitelink.Conn) (l *link, close func()) {
+	l = &link{desk: d, conn: conn, peer: &d.site.peers.all[conn.Site]}
+	l.ctx, l.fail = context.WithCancelCause(d.ctx)
+	unreached := context.AfterFunc(reach, func() { l.fail(context.Cause(reach)) })
+	unclosed := context.AfterFunc(l.ctx, conn.Close)
+	return l, func() {
+		unreached()
+		unclosed()
+		l.fail(nil)
+		conn.Close()
+	}
+}
+
+// receive returns the next frame that is no beat.
+func (s *Site) receive(conn *sitelink.Conn, heard bool) ([]byte, error) {
+	for {
+		frame, beat, bytes, err := conn.Receive()
+		s.peers.all[conn.Site].received.Add(int64(bytes))
+		switch {
+		case err == io.EOF:
+			return nil, errors.New("it has closed the connection")
+		case err != nil || !beat:
+			return frame, err
+		case heard:
+			s.peers.hear(conn.Site, frame)
+		}
+	}
+}
+
+// send sends what the shard has said, once that is committed.
+func (l *link) send(frame []byte) error {
+	if err := l.desk.commit(l.ctx); err != nil {
+		return err
+	}
+	bytes, err := l.conn.Send(frame)
+	l.peer.sent.Add(int64(bytes))
+	return err
+}
+
+// run has both directions go on until either fails, and says why.
+func (l *link) run(speak func() error, hear func(frame []byte) error) error {
+	var speaking sync.WaitGroup
+	speaking.Go(func() { l.fail(speak()) })
+	for l.ctx.Err() == nil {
+		frame, err := l.desk.site.receive(l.conn, true)
+		if err == nil {
+			err = hear(frame)
+		}
+		if err != nil {
+			l.fail(err)
+		}
+	}
+	speaking.Wait()
+	return context.Cause(l.ctx)
+}
+
+// pull makes a link by which changes of some of the partitions arrive.
+func (d *Desk) pull(reach context.Context, site int, address string, wanted merging.PartitionSet) error {
+	conn, err := d.site.links.Dial(d.ctx, site, address)
+	if err != nil {
+		return err
+	}
+	l, close := d.newLink(reach, conn)
+	given, err := l.ask(wanted)
+	if err != nil {
+		close()
+		return err
+	}
+	d.setLinked(site, given, true)
+	d.site.running.Go(func() {
+		err := l.takeChanges(given)
+		close()
+		if d.setLinked(site, given, false); d.ctx.Err() == nil {
+			d.site.peers.tell(site, err)
+		}
+	})
+	return nil
+}
+
+func (l *link) ask(wanted merging.PartitionSet) (given merging.PartitionSet, err error) {
+	if _, err := l.conn.Send(wanted[:]); err != nil {
+		return given, err
+	}
+	answer, err := l.desk.site.receive(l.conn, false)
+	switch why := answer[copy(given[:], answer):]; {
+	case err != nil:
+	case len(why) > 0:
+		err = fmt.Errorf("it says of this site: %.200s", why)
+	case given.IsEmpty() || given.And(wanted) != given:
+		err = errNotLed
+	}
+	return given, err
+}
+
+// longFrameBytes is from which size on a frame is not taken by an event loop that has the turn.
+const longFrameBytes = 256 << 10
+
+func (l *link) takeChanges(partitions merging.PartitionSet) error {
+	d := l.desk
+	var in *merging.Inlet
+	if err := d.do(func(b *merging.Book) { in = b.NewInlet(l.conn.Site, partitions) }); err != nil {
+		return err
+	}
+	defer func() { _ = d.do(func(*merging.Book) { in.Close() }) }()
+	return l.run(func() error { return l.report(in) }, func(frame []byte) error {
+		err := in.Check(frame)
+		if err != nil {
+			return err
+		}
+		var millis int64
+		take := func() {
+			if err = errEnded; d.book != nil {
+				millis, err = in.Take(frame)
+			}
+		}
+		if len(frame) > longFrameBytes {
+			d.shard.DoLong(take)
+		} else if ended := d.do(func(*merging.Book) { take() }); ended != nil {
+			return ended
+		}
+		if millis > 0 {
+			l.peer.lagMillis.Store(d.site.engine.NowMillis() - millis)
+		}
+		return err
+	})
+}
+
+func (l *link) report(in *merging.Inlet) error {
+	var frame []byte
+	for more := true; more || pause(l.ctx, tickEvery); runtime.Gosched() {
+		err := l.desk.do(func(*merging.Book) { frame, more = in.Report(frame[:0]) })
+		if err == nil && len(frame) > 0 {
+			err = l.send(frame)
+		}
+		if err != nil || l.ctx.Err() != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// serve answers another site that asks for changes.
+func (s *Site) serve(conn *sitelink.Conn) {
+	stop := context.AfterFunc(s.ctx, conn.Close)
+	var wanted, none merging.PartitionSet
+	request, err := s.receive(conn, false)
+	if stop(); err != nil || copy(wanted[:], request) != len(request) {
+		return
+	}
+	_, reach, err := s.peers.reach(conn.Site)
+	if err != nil {
+		_, _ = conn.Send(append(none[:], err.Error()...))
+		return
+	}
+	for _, d := range s.desksNow() {
+		if given := wanted.And(d.partitions); !given.IsEmpty() {
+			l, close := d.newLink(reach, conn)
+			defer close()
+			if _, err := conn.Send(given[:]); err == nil {
+				l.giveChanges(given)
+			}
+			return
+		}
+	}
+	_, _ = conn.Send(none[:])
+}
+
+func (l *link) giveChanges(partitions merging.PartitionSet) {
+	d, woken := l.desk, make(chan struct{}, 1)
+	wake := func() {
+		select {
+		case woken <- struct{}{}:
+		default:
+		}
+	}
+	var out *merging.Outlet
+	if d.do(func(b *merging.Book) { out = b.NewOutlet(l.conn.Site, partitions, wake) }) != nil {
+		return
+	}
+	defer func() { _ = d.do(func(*merging.Book) { out.Close() }) }()
+	err := l.run(func() error { return l.pump(out, woken) }, func(frame []byte) (err error) {
+		if ended := d.do(func(*merging.Book) { err = out.Hear(frame) }); ended != nil {
+			return ended
+		}
+		return err
+	})
+	if errors.Is(err, merging.ErrOverflow) { // the other site only sees that the link ends
+		d.site.log.Warn("a link begins again", "site", l.conn.Site, "err", err)
+	}
+}
+
+// gatherEvery is the least time between two frames of changes that were not waiting, so that they come in batches.
+const gatherEvery = time.Millisecond
+
+// frameKept is the largest frame whose memory a link keeps.
+const frameKept = 1 << 20
+
+func (l *link) pump(out *merging.Outlet, woken <-chan struct{}) (err error) {
+	var frame []byte
+	for more := false; l.ctx.Err() == nil; {
+		if !more {
+			select {
+			case <-woken:
+			case <-l.ctx.Done():
+			}
+		}
+		began := time.Now()
+		if ended := l.desk.do(func(*merging.Book) { frame, more, err = out.Gather(frame[:0]) }); ended != nil {
+			return ended
+		}
+		if err == nil && len(frame) > 0 {
+			err = l.send(frame)
+		}
+		switch {
+		case err != nil:
+			return err
+		case more:
+			runtime.Gosched()
+		case len(frame) > 0:
+			time.Sleep(gatherEvery - time.Since(began))
+		}
+		if cap(frame) > frameKept {
+			frame = nil
+		}
+	}
+	return nil
+}

@@ -1,0 +1,199 @@
+package linking
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"hyperkv/cluster/sitelink"
+	"hyperkv/engine/merging"
+	"hyperkv/internal/config"
+)
+
+// peers are the other sites. Safe for concurrent use.
+type peers struct {
+	site   int
+	params *config.Params
+	log    *slog.Logger
+
+	mu      sync.Mutex // guards what follows, and the same in each peer
+	setting string     // site_peers, as all has it
+	all     [256]peer
+	// lastRefusal is when somebody was last logged who was not let in.
+	lastRefusal time.Time
+}
+
+// A peer is one of them.
+type peer struct {
+	addresses []string // none unless site_peers names it
+	paused    bool
+	// ctx is that of its links; nil until one asks.
+	ctx    context.Context
+	cancel context.CancelCauseFunc
+	// heard is when something has last come from it, and alive when that was, or it was last said to be heard or to
+	// exist by another site, as named is.
+	heard, alive, named time.Time
+	leftBehind          bool
+	trouble             string
+
+	sent, received atomic.Int64 // bytes
+	// lagMillis is how old its last change was when that arrived.
+	lagMillis atomic.Int64
+}
+
+var (
+	errPaused    = errors.New("it is paused")
+	errNoPeer    = errors.New("site_peers does not name it")
+	errElsewhere = errors.New("its addresses have changed")
+)
+
+func (ps *peers) begin(site int, params *config.Params, log *slog.Logger) {
+	ps.site, ps.params, ps.log = site, params, log
+}
+
+// lock also brings a change of site_peers into force.
+func (ps *peers) lock() (unlock func()) {
+	setting := ps.params.String("site_peers")
+	ps.mu.Lock()
+	if setting != ps.setting {
+		ps.setting = setting
+		addresses := config.SitePeers(setting)
+		for site := range ps.all {
+			if p := &ps.all[site]; !slices.Equal(p.addresses, addresses[site]) {
+				p.addresses, p.alive = addresses[site], time.Now()
+				p.end(errElsewhere)
+			}
+		}
+	}
+	return ps.mu.Unlock
+}
+
+func (p *peer) end(why error) {
+	if p.cancel != nil {
+		p.cancel(why)
+		p.ctx, p.cancel = nil, nil
+	}
+}
+
+// reach returns where a site is, and what ends when there are to be no links with it any more.
+func (ps *peers) reach(site int) (addresses []string, ctx context.Context, err error) {
+	defer ps.lock()()
+	switch p := &ps.all[site]; {
+	case p.addresses == nil:
+		return nil, nil, errNoPeer
+	case p.paused:
+		return nil, nil, errPaused
+	default:
+		if p.ctx == nil {
+			p.ctx, p.cancel = context.WithCancelCause(context.Background())
+		}
+		return p.addresses, p.ctx, nil
+	}
+}
+
+// Pause implements engine.Sites.
+func (s *Site) Pause(site int, paused bool) error {
+	ps := &s.peers
+	defer ps.lock()()
+	if site < 0 || site >= len(ps.all) || ps.all[site].addresses == nil {
+		return fmt.Errorf("site_peers names no site %d", site)
+	}
+	p := &ps.all[site]
+	if p.paused = paused; paused {
+		p.end(errPaused)
+	}
+	return nil
+}
+
+// A beat is two bytes for each site that its sender names: the number, and whether it is heard.
+func (ps *peers) beat() (beat []byte) {
+	defer ps.lock()()
+	for site := range ps.all {
+		if p := &ps.all[site]; p.addresses != nil {
+			if beat = append(beat, byte(site), 0); recent(p.heard) {
+				beat[len(beat)-1] = 1
+			}
+		}
+	}
+	return beat
+}
+
+func recent(t time.Time) bool { return time.Since(t) < sitelink.Silence }
+
+// hear takes a beat.
+func (ps *peers) hear(from int, beat []byte) {
+	defer ps.lock()()
+	now := time.Now()
+	ps.all[from].heard, ps.all[from].alive = now, now
+	for ; len(beat) >= 2; beat = beat[2:] {
+		p := &ps.all[beat[0]]
+		if beat[1] == 1 || p.alive.IsZero() {
+			p.alive = now
+		}
+		p.named = now
+	}
+}
+
+// counts says that changes settle only with a site, or by leaving it behind. One that only others name counts too:
+// it is being added or removed, and they pass on its changes.
+func (ps *peers) counts(site int) bool {
+	return site != 0 && site != ps.site && (ps.all[site].addresses != nil || recent(ps.all[site].named))
+}
+
+// current are the sites that count. Silent ones are left behind only by the greater part of all, or by the half
+// with the lowest number: the smaller part keeps its notes, and so loses nothing when it comes back.
+func (ps *peers) current() (all []merging.Peer) {
+	patience := ps.params.Duration("peer_max_lag")
+	defer ps.lock()()
+	heard, lowest := 1, true
+	for site := range ps.all {
+		if ps.counts(site) {
+			if recent(ps.all[site].heard) {
+				heard++
+			} else if len(all) == 0 && site < ps.site {
+				lowest = false
+			}
+			all = append(all, merging.Peer{Site: site})
+		}
+	}
+	decides := 2*heard > len(all)+1 || 2*heard == len(all)+1 && lowest
+	for i := range all {
+		p := &ps.all[all[i].Site]
+		all[i].LeftBehind = decides && patience > 0 && !recent(p.alive) && time.Since(p.alive) > patience
+		if all[i].LeftBehind && !p.leftBehind {
+			ps.log.Warn("a site has been silent for longer than peer_max_lag: changes settle without it", "site", all[i].Site)
+		}
+		p.leftBehind = all[i].LeftBehind
+	}
+	return all
+}
+
+// tell notes why a link has ended or was not made, or, with nil, that one was. What is new of it is logged.
+func (ps *peers) tell(site int, err error) {
+	defer ps.lock()()
+	switch p := &ps.all[site]; {
+	case err == nil && p.trouble != "":
+		p.trouble = ""
+		ps.log.Info("a site is connected again", "site", site)
+	case err != nil:
+		if p.trouble == "" {
+			ps.log.Warn("a site is not connected", "site", site, "err", err)
+		}
+		p.trouble = err.Error()
+	}
+}
+
+// refused logs who was not let in, now and then.
+func (ps *peers) refused(who net.Addr, err error) {
+	defer ps.lock()()
+	if time.Since(ps.lastRefusal) > time.Minute {
+		ps.lastRefusal = time.Now()
+		ps.log.Warn("a connection to site_port was refused", "from", who.String(), "err", err)
+	}
+}

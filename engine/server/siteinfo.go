@@ -1,0 +1,34 @@
+package server
+
+import (
+	"fmt"
+	"strconv"
+	"strings"
+
+	"hyperkv/resp"
+)
+
+// notOfSite is the error of what would change the data of a site behind the back of its ledger.
+func notOfSite(what string) resp.Error {
+	return resp.Error("ERR " + what + " is not allowed on a site: its changes would not reach the others")
+}
+
+// site is the section of INFO.
+func (r *report) site() {
+	sites := r.e.Sites()
+	if r.bool("crdt_enabled", sites != nil); sites == nil {
+		return
+	}
+	s := sites.Status()
+	r.int("crdt_site_id", int64(s.Site))
+	for _, f := range s.Facts {
+		r.int("crdt_"+f.Name, f.Value)
+	}
+	for _, p := range s.Peers {
+		parts := []string{"state=" + p.State}
+		for _, f := range p.Facts {
+			parts = append(parts, fmt.Sprintf("%s=%d", f.Name, f.Value))
+		}
+		r.text("crdt_peer"+strconv.Itoa(p.Site), strings.Join(parts, ","))
+	}
+}

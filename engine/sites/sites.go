@@ -1,0 +1,205 @@
+package sites
+
+import (
+	"hyperkv/engine"
+	"hyperkv/engine/hyperloglog"
+	"hyperkv/engine/merging"
+	"hyperkv/internal/slot"
+	"hyperkv/resp"
+	"hyperkv/shard"
+	"hyperkv/shard/object"
+)
+
+const since = "HyperKV 0.1.0"
+
+// Family is the table of all commands of this package.
+var Family = engine.Family{Name: "crdt", Commands: []engine.Command{{
+	Name: "CRDT.SET", Arity: -4, Run: set, Keys: engine.OneKey("OW update"),
+	Flags: engine.Write | engine.DenyOOM, Categories: "-crdt keyspace",
+	Summary: "Replaces a key by a value that merges as is named: a string, a set or an integer.",
+	Since:   since, Complexity: "O(N) with the members",
+	Syntax: "key type(LWW value | ORSET member [member ...] | COUNTER number:integer)",
+}, {
+	Name: "CRDT.TYPE", Arity: 2, Run: typeOf, Keys: engine.OneKey("RO"),
+	Flags: engine.Read | engine.Fast, Categories: "-crdt keyspace",
+	Summary: "Answers how a key merges: lww, counter, orset, ormap, scoredset, sequence, stream, hyperloglog or none.",
+	Since:   since, Complexity: "O(1)", Syntax: "key",
+}, {
+	Name: "CRDT.STATUS", Arity: 1, Session: status,
+	Flags: engine.Admin | engine.Loading | engine.Stale, Categories: "-crdt",
+	Summary: "Answers how this site is, and how it stands with each other one.",
+	Since:   since, Complexity: "O(N) with the sites",
+}, {
+	Name: "CRDT.PAUSE", Arity: 2, Session: pause(true),
+	Flags: engine.Admin | engine.NoScript | engine.Loading | engine.Stale, Categories: "-crdt",
+	Summary: "Ends the links of this server with another site, until CRDT.RESUME or the next start.",
+	Since:   since, Complexity: "O(1)", Syntax: "site:integer",
+}, {
+	Name: "CRDT.RESUME", Arity: 2, Session: pause(false),
+	Flags: engine.Admin | engine.NoScript | engine.Loading | engine.Stale, Categories: "-crdt",
+	Summary: "Lets the links with another site be made again.",
+	Since:   since, Complexity: "O(1)", Syntax: "site:integer",
+}, {
+	Name: "CRDT.DIGEST", Arity: -1, Run: digest, Scope: engine.ScopeAll, Merge: engine.MergeSum,
+	Check: func(args [][]byte) error { _, err := partitionsOf(args); return err },
+	Flags: engine.Admin | engine.Read | engine.Long | engine.NoScript, Categories: "-crdt",
+	Summary: "Answers a sum of all keys, or of those of a partition, which is the same at sites that agree.",
+	Since:   since, Complexity: "O(N) with the dataset", Syntax: "[partition:integer]",
+}, {
+	Name: "CRDT.DEBUG", Arity: 2, Run: debug, Keys: engine.OneKey("RO access"),
+	Flags: engine.Admin | engine.Read | engine.NoScript, Categories: "-crdt",
+	Summary: "Answers what the ledger has of a key, in lines for people.",
+	Since:   since, Complexity: "O(N) with the members that are not settled", Syntax: "key",
+}}}
+
+const (
+	errNoSite    resp.Error = "ERR this server is no site: set site_id"
+	errFollows   resp.Error = "ERR only the leader of a shard reads its ledger"
+	errPartition resp.Error = "ERR a partition is a number from 0 to 1023"
+	errType      resp.Error = "ERR the type is LWW with a value, ORSET with members, or COUNTER with an integer"
+)
+
+var wordSet, wordDel, wordSAdd = []byte("SET"), []byte("DEL"), []byte("SADD")
+
+// CRDT.SET key LWW value | ORSET member [member ...] | COUNTER number
+func set(c *shard.Call) error {
+	key, kind, values := c.Key(), c.Args[2], c.Args[3:]
+	switch counter := resp.WordIs(kind, "COUNTER"); {
+	case resp.WordIs(kind, "ORSET"):
+		encoding, root, others := object.NewSet(c.Limits(), values)
+		c.DB.LookupWrite(key) // which may have expired
+		s := object.SetOf(c.DB.Create(key, object.Set, encoding, root, 0), c.Limits(), c.Now)
+		s.Expect(len(values))
+		for _, member := range others {
+			s.Add(member)
+		}
+		c.Effect(wordDel, key)
+		c.Effect(append([][]byte{wordSAdd, key}, values...)...)
+		c.Event(shard.EventSet, "sadd", key)
+	case len(values) > 1 || !counter && !resp.WordIs(kind, "LWW"):
+		return errType
+	default:
+		if _, ok := resp.ParseInt(values[0]); counter && !ok {
+			return resp.ErrNotInteger
+		}
+		c.DB.LookupWrite(key)
+		c.DB.Set(key, values[0], 0)
+		c.Effect(wordSet, key, values[0])
+		c.Event(shard.EventString, "set", key)
+	}
+	return c.Reply.OK()
+}
+
+var typeNames = [...]string{
+	object.String: "lww", object.List: "sequence", object.Set: "orset", object.ZSet: "scoredset", object.Hash: "ormap", object.Stream: "stream",
+}
+
+// CRDT.TYPE key
+func typeOf(c *shard.Call) error {
+	e := c.DB.Look(c.Key())
+	if !e.Exists() {
+		return c.Reply.Simple("none")
+	}
+	if e.IsString() {
+		_, stored := e.Int()
+		if _, written := resp.ParseInt(e.Bytes()); stored || written {
+			return c.Reply.Simple("counter")
+		} else if hyperloglog.IsSketch(e.Bytes()) {
+			return c.Reply.Simple("hyperloglog")
+		}
+	}
+	return c.Reply.Simple(typeNames[e.Type()])
+}
+
+// CRDT.STATUS
+func status(c *engine.Context) error {
+	sites := c.Engine.Sites()
+	if sites == nil {
+		return errNoSite
+	}
+	s, w := sites.Status(), c.Reply
+	begin := func(site int, facts []engine.SiteFact, more int) {
+		w.Map(1 + len(facts) + more)
+		w.BulkString("site")
+		w.Int(int64(site))
+		for _, f := range facts {
+			w.BulkString(f.Name)
+			w.Int(f.Value)
+		}
+	}
+	begin(s.Site, s.Facts, 1)
+	w.BulkString("peers")
+	w.Array(len(s.Peers))
+	for _, p := range s.Peers {
+		begin(p.Site, p.Facts, 2)
+		for _, text := range []string{"state", p.State, "trouble", p.Trouble} {
+			w.BulkString(text)
+		}
+	}
+	return nil
+}
+
+// CRDT.PAUSE site, CRDT.RESUME site
+func pause(paused bool) func(*engine.Context) error {
+	return func(c *engine.Context) error {
+		sites := c.Engine.Sites()
+		site, ok := resp.ParseInt(c.Args[1])
+		switch {
+		case sites == nil:
+			return errNoSite
+		case !ok:
+			return resp.ErrNotInteger
+		}
+		if err := sites.Pause(int(site), paused); err != nil {
+			return resp.Error("ERR " + err.Error())
+		}
+		return c.Reply.OK()
+	}
+}
+
+// CRDT.DIGEST [partition]
+func digest(c *shard.Call) error {
+	partitions, err := partitionsOf(c.Args)
+	if err != nil {
+		return err
+	}
+	if !c.Set().KeepsLedger() {
+		return errNoSite
+	}
+	var sum uint64
+	for _, s := range c.Shards() {
+		if b, leads := s.Scribe().(*merging.Book); leads {
+			sum += b.Digest(partitions)
+		}
+	}
+	return c.Reply.Int(int64(sum))
+}
+
+func partitionsOf(args [][]byte) (set merging.PartitionSet, err error) {
+	first, last := int64(0), int64(slot.Partitions-1)
+	if len(args) > 2 {
+		return set, resp.ErrSyntax
+	} else if len(args) == 2 {
+		var ok bool
+		if first, ok = resp.ParseInt(args[1]); !ok || first < 0 || first > last {
+			return set, errPartition
+		}
+		last = first
+	}
+	for number := first; number <= last; number++ {
+		set.Add(int(number))
+	}
+	return set, nil
+}
+
+// CRDT.DEBUG key
+func debug(c *shard.Call) error {
+	if !c.Set().KeepsLedger() {
+		return errNoSite
+	}
+	b, leads := c.Set().Of(c.Key(), shard.Hash(c.Key())).Scribe().(*merging.Book)
+	if !leads {
+		return errFollows
+	}
+	return c.Reply.BulkStrings(b.Describe(c.DB.Number, c.Key())...)
+}
