@@ -73,6 +73,9 @@ func (s *Shard) SetScribe(scribe Scribe) {
 // Scribe is who writes it at present. Owned by the turn.
 func (s *Shard) Scribe() Scribe { return s.ledger.scribe }
 
+// MayUndo says that what changes now may be undone. Owned by the turn.
+func (s *Shard) MayUndo() bool { return s.undoes() }
+
 // Note records an effect of the Scribe. Owned by the turn.
 func (s *Shard) Note(database int, args ...[]byte) {
 	if l := &s.ledger; s.set.effects != nil {
@@ -198,6 +201,14 @@ func (s *Shard) database(number int) *keyspace.DB {
 	}
 	if number -= LedgerFirst; number < len(s.ledger.databases) {
 		return s.ledger.databases[number]
+	}
+	return nil
+}
+
+// ledgerOf is the first table of the ledger for a database of clients, which most changes of a key go to.
+func (s *Shard) ledgerOf(database int) *keyspace.DB {
+	if at := database * LedgerTables; at < len(s.ledger.databases) {
+		return s.ledger.databases[at]
 	}
 	return nil
 }

@@ -10,7 +10,11 @@ import (
 
 // Prefetch asks for the bucket in which a key would be.
 func (c *Call) Prefetch(database int, key []byte, hash uint64) {
-	if db := c.shardNear(key, hash).database(database); db != nil {
+	s := c.shardNear(key, hash)
+	if db := s.database(database); db != nil {
+		db.PrefetchBucket(hash)
+	}
+	if db := s.ledgerOf(database); db != nil {
 		db.PrefetchBucket(hash)
 	}
 }
@@ -20,6 +24,9 @@ func (c *Call) PrefetchRecord(database int, key []byte, hash uint64) {
 	s := c.shardNear(key, hash)
 	if db := s.database(database); db == nil || !db.PrefetchRecord(hash) {
 		s.eviction.chooser.PrefetchAdmit(hash)
+	}
+	if db := s.ledgerOf(database); db != nil {
+		db.PrefetchRecord(hash)
 	}
 }
 

@@ -217,8 +217,8 @@ func (l *link) giveChanges(partitions merging.PartitionSet) {
 	}
 }
 
-// gatherEvery is the least time between two frames of changes that were not waiting, so that they come in batches.
-const gatherEvery = time.Millisecond
+// Between two frames of changes that were not waiting lies gatherEvery at least, so that they come in batches.
+const gatherEvery = 2 * time.Millisecond
 
 // frameKept is the largest frame whose memory a link keeps.
 const frameKept = 1 << 20

@@ -1,6 +1,8 @@
 package merging
 
 import (
+	"slices"
+
 	"hyperkv/internal/slot"
 	"hyperkv/shard"
 	"hyperkv/shard/ledger"
@@ -56,7 +58,8 @@ func (b *Book) Audit() (more bool) {
 			a.changes[p.number], a.sums[p.number] = p.changes, 0
 		}
 	}
-	if a.walk.step(b, func(p *partition, database int, key []byte) {
+	some := slices.ContainsFunc(b.mine, func(p *partition) bool { return a.changes[p.number] == p.changes })
+	if some && a.walk.step(b, func(p *partition, database int, key []byte) {
 		if a.changes[p.number] == p.changes {
 			a.sums[p.number] += b.open(database, key, p).sum()
 		}

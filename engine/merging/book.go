@@ -32,13 +32,15 @@ type Book struct {
 	// merging says that what changes is another site's doing.
 	merging bool
 
-	notes       notes
-	key         key
-	positions   ledger.Positions
-	outlets     []*Outlet
-	inlets      []*Inlet
-	sweep       *ledgerWalk // nil unless one is under way
+	notes     notes
+	key       key
+	positions ledger.Positions
+	outlets   []*Outlet
+	inlets    []*Inlet
+	sweep     *ledgerWalk // nil unless one is under way
+	// sweepWanted says that a horizon has risen since the last began, sweepSteps ago.
 	sweepWanted bool
+	sweepSteps  int
 	audit       audit
 	counts      Counts
 }
@@ -70,6 +72,7 @@ type partition struct {
 
 	// These count up: changes with any change of keys or seen, news with all that a report says, risen with the horizon.
 	changes, news, risen uint64
+	merges               uint64 // messages that have changed it
 	// awaited is the inlet that has asked for all of it, if one has.
 	awaited *Inlet
 	digest  digest

@@ -31,6 +31,21 @@ func (k *key) appendNews(dst []byte, names []named, seen ledger.Vector) []byte {
 	return k.appendMembers(k.appendHead(dst, someMembers), k.command, seen)
 }
 
+// appendSent is appendNews for names that all say what is to be sent, and need no look at the key.
+func appendSent(dst []byte, names []named) []byte {
+	dst = ledger.AppendBytes(binary.AppendUvarint(append(dst, someMembers), uint64(names[0].database)), names[0].key)
+	if len(names[0].member) == 0 {
+		dst, names = append(dst, names[0].sent...), names[1:]
+	} else {
+		dst = new(ledger.Head).Append(dst)
+	}
+	dst = binary.AppendUvarint(dst, uint64(len(names)))
+	for i := range names {
+		dst = append(ledger.AppendBytes(dst, names[i].member), names[i].sent...)
+	}
+	return dst
+}
+
 // appendWhole appends all that there is of the key.
 func (k *key) appendWhole(dst []byte) []byte {
 	k.fillText()

@@ -33,7 +33,15 @@ type Inlet struct {
 	checked struct {
 		message message
 		key     keyMessage
+		keys    []checkedKey // of the frame
 	}
+	taken int // of these
+}
+
+// A checkedKey is what is needed to bring a key near ahead of its merge.
+type checkedKey struct {
+	database int
+	hash     uint64
 }
 
 // NewInlet makes one for some of the Book's partitions. Its first Report begins the link.
@@ -87,6 +95,9 @@ func (in *Inlet) Check(frame []byte) error {
 		return resp.ErrNoMemory
 	}
 	r, m, key := ledger.Reader{Bytes: frame}, &in.checked.message, &in.checked.key
+	if in.checked.keys = in.checked.keys[:0]; cap(in.checked.keys) > 4*batchMembers {
+		in.checked.keys = nil
+	}
 	for r.Word(); r.More(); {
 		m.read(&r)
 		r.Require(in.partitions.Has(m.partition))
@@ -94,12 +105,13 @@ func (in *Inlet) Check(frame []byte) error {
 			if err := key.check(m, in.book.engine.Config().Databases); err != nil {
 				return err
 			}
+			in.checked.keys = append(in.checked.keys, checkedKey{key.database, shard.Hash(key.key)})
 		}
 	}
 	return r.Err()
 }
 
-// Take takes a frame that has passed Check, as one unit. It returns the time of the last change that it has of
+// Take takes the frame that has passed Check last, as one unit. It returns the time of the last change that it has of
 // the other site, 0 if there is none.
 func (in *Inlet) Take(frame []byte) (millis int64, err error) {
 	b := in.book
@@ -107,7 +119,7 @@ func (in *Inlet) Take(frame []byte) (millis int64, err error) {
 	c.BeginClient(&b.client, &b.reply)
 	c.MakeRoom()
 	c.BeginUnit()
-	b.merging = true
+	b.merging, in.taken = true, 0
 	r, m := ledger.Reader{Bytes: frame}, &in.message
 	for token := r.Word(); r.More() && err == nil; {
 		m.read(&r)
@@ -140,7 +152,7 @@ const skewMillis = 5000
 func (in *Inlet) takeChanges(r *ledger.Reader, p *partition, token uint64) error {
 	m := &in.message
 	if p.seen.Covers(m.seen) {
-		for in.key.read(r) {
+		for in.next(r) {
 		}
 		in.hear(p, token)
 		return nil
@@ -150,11 +162,30 @@ func (in *Inlet) takeChanges(r *ledger.Reader, p *partition, token uint64) error
 	}
 	in.hear(p, token)
 	x := meeting{Meeting: in.meet(p)}
-	for in.key.read(r) {
-		in.book.open(in.key.database, in.key.key, p).merge(&in.key, x)
+	for in.next(r) {
+		in.book.openHashed(in.key.database, in.key.key, in.checked.keys[in.taken-1].hash, p).merge(&in.key, x)
 	}
 	in.finish(p)
 	return nil
+}
+
+// next reads the next key of a message, if it has another, and has the memory of those behind it brought near.
+func (in *Inlet) next(r *ledger.Reader) bool {
+	if !in.key.read(r) {
+		return false
+	}
+	const near = 16
+	if c := &in.book.reader; in.taken%near == 0 {
+		some := in.checked.keys[in.taken:min(in.taken+near, len(in.checked.keys))]
+		for _, k := range some {
+			c.Prefetch(k.database, nil, k.hash)
+		}
+		for _, k := range some {
+			c.PrefetchRecord(k.database, nil, k.hash)
+		}
+	}
+	in.taken++
+	return true
 }
 
 func (in *Inlet) meet(p *partition) ledger.Meeting {
@@ -179,6 +210,7 @@ func (in *Inlet) finish(p *partition) {
 	p.seen.AddAll(in.message.seen)
 	p.changes++
 	p.news++
+	p.merges++
 	in.book.store(p)
 }
 
@@ -218,7 +250,7 @@ func (in *Inlet) takeWhole(r *ledger.Reader, p *partition, token uint64) error {
 	x := meeting{Meeting: in.meet(p), whole: true, healing: healing}
 	var lacking keyMessage
 	for more := true; more; {
-		more = in.key.read(r)
+		more = in.next(r)
 		for ; len(mine) > 0 && (!more || compareKeys(mine[0], in.key.named) <= 0); mine = mine[1:] {
 			if !more || compareKeys(mine[0], in.key.named) < 0 {
 				b.open(mine[0].database, mine[0].key, p).mergeWhole(&lacking, x)

@@ -108,7 +108,7 @@ func (k *key) merge(in *keyMessage, x meeting) (changed bool) {
 // ownDot is that of a change which this site makes of a member, or of the head, because of a merge.
 func (k *key) ownDot(member []byte) ledger.Dot {
 	dot := k.dot()
-	k.announce(member, dot, true)
+	k.announce(member, dot, nil, true)
 	return dot
 }
 
@@ -120,7 +120,7 @@ func (k *key) join(member []byte, mine, theirs *ledger.Place, rule ledger.Rule, 
 	}
 	for d := range theirs.Dots {
 		if !x.Mine.Has(d) {
-			k.announce(member, d, false)
+			k.announce(member, d, nil, false)
 		}
 	}
 	before := len(mine.Writes)
@@ -153,7 +153,7 @@ func (k *key) mergeText(text *change, in *keyMessage, x *meeting) {
 	for _, d := range in.head.Clears {
 		if !x.Mine.Has(d) {
 			h.Clears.Add(d)
-			k.announce(nil, d, false)
+			k.announce(nil, d, nil, false)
 		}
 	}
 	text.is, text.touched = text.was, x.whole || !in.head.Within(x.Mine)

@@ -39,7 +39,9 @@ type peer struct {
 	owedTicks int
 	// risen and digests are as far as the partition had counted when its horizon and its digest were sent.
 	risen, digests uint64
-	due, offer     bool
+	// merges is the same for when its roll was last empty: what a roll has to be sent holds until a merge.
+	merges     uint64
+	due, offer bool
 	// wanted says that it has asked for all of it, and searched that the roll has all.
 	wanted, searched bool
 }
@@ -95,13 +97,12 @@ func (o *Outlet) Close() {
 }
 
 // note puts a name on the roll.
-func (o *Outlet) note(k *key, member []byte, dot ledger.Dot, own bool) {
-	number := k.partition.number
+func (o *Outlet) note(number int, n *named, own bool) {
 	to := o.peers[number]
-	if to == nil || !o.heard || o.overflow || !own && !to.wanted && to.seen.Has(dot) {
+	if to == nil || !o.heard || o.overflow || !own && !to.wanted && to.seen.Has(n.dot) {
 		return
 	}
-	if o.changed.add(number, named{dot, k.database, k.name, member}); own {
+	if o.changed.add(number, *n); own {
 		o.makeDue(number)
 	}
 }
@@ -165,6 +166,9 @@ func (o *Outlet) tick(backlogBytes int) {
 		p, to := o.book.partitions[number], o.peers[number]
 		if !to.due && !to.wanted {
 			o.changed.prune(number, to.seen)
+		}
+		if len(o.changed.names[number]) == 0 {
+			to.merges = p.merges
 		}
 		if to.owedTicks++; to.seen.Covers(to.owed) {
 			to.owed, to.owedTicks = append(to.owed[:0], p.seen...), 0
@@ -274,8 +278,9 @@ func (o *Outlet) appendDigest(dst []byte, p *partition, to *peer) []byte {
 // appendKeys appends what a peer lacks of the keys on the roll, or, without one, all of them.
 func (o *Outlet) appendKeys(dst []byte, p *partition, to *peer) []byte {
 	var seen ledger.Vector
+	fresh := false
 	if to != nil {
-		seen = to.seen
+		seen, fresh, to.merges = to.seen, to.merges == p.merges, p.merges
 	}
 	names := o.changed.take(o.names[:0], p.number, seen)
 	if o.names = names; cap(names) > batchMembers {
@@ -286,11 +291,13 @@ func (o *Outlet) appendKeys(dst []byte, p *partition, to *peer) []byte {
 		for n < len(names) && compareKeys(names[0], names[n]) == 0 {
 			n++
 		}
-		k := o.book.open(names[0].database, names[0].key, p)
-		if to == nil {
-			dst = k.appendWhole(dst)
-		} else {
-			dst = k.appendNews(dst, names[:n], seen)
+		switch first := &names[0]; {
+		case to == nil:
+			dst = o.book.open(first.database, first.key, p).appendWhole(dst)
+		case fresh && !slices.ContainsFunc(names[:n], func(n named) bool { return len(n.sent) == 0 }):
+			dst = appendSent(dst, names[:n])
+		default:
+			dst = o.book.open(first.database, first.key, p).appendNews(dst, names[:n], seen)
 		}
 		names = names[n:]
 	}

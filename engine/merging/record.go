@@ -36,10 +36,17 @@ func (k *key) record(n *note) {
 		k.recordValue(n, e)
 	}
 	k.recordDeadline(n, e)
-	if k.headLoaded {
-		k.storeHead()
-		k.announce(nil, k.dot(), true)
+	if !k.headLoaded {
+		return
 	}
+	k.storeHead()
+	var sent []byte
+	if h, shown := &k.head, k.shownText(e); shown.Exists && len(h.Clears) == 0 && k.sendable(shown) {
+		h.Text.Fill(shown, k.partition.horizon.Settled, ruleOfStrings)
+		k.buffer = h.Append(k.buffer[:0])
+		sent = k.buffer
+	}
+	k.announce(nil, k.dot(), sent, true)
 }
 
 // recordValue is for a key that has another value, or none.
@@ -126,7 +133,7 @@ func (k *key) clear() {
 		r.Place(&k.place)
 		k.set(&k.place, ledger.Write{Dot: k.dot(), State: ledger.Gone})
 		k.storeMember(pair[0], &k.place)
-		k.announce(pair[0], k.dot(), true)
+		k.announce(pair[0], k.dot(), nil, true)
 	}
 }
 
@@ -146,7 +153,7 @@ func (k *key) rewrite() {
 		k.writeMembers(false)
 	}
 	k.storeHead()
-	k.announce(nil, k.dot(), true)
+	k.announce(nil, k.dot(), nil, true)
 }
 
 // writeMembers records all that a collection has.
@@ -201,7 +208,15 @@ func (k *key) recordMember(m memberNote, counts bool) {
 		k.set(p, ledger.Write{Dot: k.dot(), Value: k.shown(m.name).Bytes})
 	}
 	k.storeMember(m.name, p)
-	k.announce(m.name, k.dot(), true)
+	var sent []byte
+	if kind := m.name[0]; len(k.outlets) > 0 && kindTypes[kind] != object.List { // whose elements may not be in their places yet
+		if shown := k.shown(m.name); k.sendable(shown) {
+			p.Fill(shown, k.partition.horizon.Settled, ruleOf(kind))
+			k.buffer = p.Append(k.buffer[:0])
+			sent = k.buffer
+		}
+	}
+	k.announce(m.name, k.dot(), sent, true)
 }
 
 // recordStream records what no MemberObserver is told: the last ID, and how far groups are done.
@@ -231,11 +246,20 @@ func (k *key) recordStream(n *note) {
 	}
 }
 
+// sentBytesMax is how long a value may be that waits on rolls.
+const sentBytesMax = 256
+
+// sendable says that it pays to put together at once what is to be sent of a value, while its memory is near.
+func (k *key) sendable(shown ledger.Value) bool {
+	return len(k.outlets) > 0 && len(shown.Bytes) <= sentBytesMax && !k.shard.MayUndo()
+}
+
 // announce tells the links that a member, or the head if there is no name, has a dot that others may not have seen.
 // Those of other sites are passed on only if they do not arrive otherwise.
-func (k *key) announce(member []byte, dot ledger.Dot, own bool) {
+func (k *key) announce(member []byte, dot ledger.Dot, sent []byte, own bool) {
+	n := named{dot, k.database, k.name, member, sent}
 	for _, o := range k.outlets {
-		o.note(k, member, dot, own)
+		o.note(k.partition.number, &n, own)
 	}
 	if in := k.partition.awaited; in != nil {
 		in.keys.add(k.partition.number, named{database: k.database, key: k.name})

@@ -14,7 +14,7 @@ import (
 
 // A roll is names by partition, some of which may be there twice.
 type roll struct {
-	// names are (dot │ database │ key │ member) …
+	// names are (dot │ database │ key │ member │ sent) …
 	names [slot.Partitions][]byte
 	// last is where the last of each begins.
 	last  [slot.Partitions]int
@@ -26,33 +26,32 @@ type named struct {
 	dot         ledger.Dot
 	database    int
 	key, member []byte
+	// sent is the head or the place as it was to be sent when it got the dot, if that was at hand.
+	sent []byte
 }
 
 // rollBytesKept is how much memory the names of a partition keep when there are none.
-const rollBytesKept = 512
+const rollBytesKept = 1 << 10
 
 func (n named) append(dst []byte) []byte {
 	dst = binary.AppendUvarint(ledger.AppendDot(dst, n.dot), uint64(n.database))
-	return ledger.AppendBytes(ledger.AppendBytes(dst, n.key), n.member)
+	return ledger.AppendBytes(ledger.AppendBytes(ledger.AppendBytes(dst, n.key), n.member), n.sent)
 }
 
 func readNamed(r *ledger.Reader) named {
-	return named{ledger.Dot(r.Word()), r.Number(shard.LedgerFirst), r.Text(), r.Text()}
+	return named{ledger.Dot(r.Word()), r.Number(shard.LedgerFirst), r.Text(), r.Text(), r.Text()}
 }
 
 func (r *roll) add(partition int, n named) {
-	const dotBytes = 8
-	before, last := len(r.names[partition]), r.last[partition]
-	all := n.append(r.names[partition])
-	if last < before && bytes.Equal(all[last+dotBytes:before], all[before+dotBytes:]) {
-		if was := ledger.Dot(binary.LittleEndian.Uint64(all[last:])); was.Writer() == n.dot.Writer() { // a key that changes again and again
-			binary.LittleEndian.PutUint64(all[last:], uint64(max(was, n.dot)))
-			r.names[partition] = all[:before]
-			return
+	all := r.names[partition]
+	if last := r.last[partition]; last < len(all) { // a key may change again and again
+		was := readNamed(&ledger.Reader{Bytes: all[last:]})
+		if was.dot.Writer() == n.dot.Writer() && was.dot <= n.dot && bytes.Equal(was.key, n.key) && compareNamed(was, n) == 0 {
+			all = all[:last]
 		}
 	}
-	r.set(partition, all)
-	r.last[partition] = before
+	r.set(partition, n.append(all))
+	r.last[partition] = len(all)
 }
 
 func (r *roll) set(partition int, names []byte) {
@@ -76,7 +75,7 @@ func (r *roll) prune(partition int, seen ledger.Vector) {
 	r.set(partition, kept)
 }
 
-// take removes those of a partition, and appends them in their order, each once. They are borrowed until the next
+// take removes those of a partition, and appends them in their order, each once with its last dot. They are borrowed until the next
 // is added. Those whose dots are in skipped are left out, if that is not nil.
 func (r *roll) take(dst []named, partition int, skipped ledger.Vector) []named {
 	for in := (ledger.Reader{Bytes: r.names[partition]}); in.More(); {
@@ -86,7 +85,7 @@ func (r *roll) take(dst []named, partition int, skipped ledger.Vector) []named {
 	}
 	r.set(partition, r.names[partition][:0])
 	if len(dst) > 1 {
-		slices.SortFunc(dst, compareNamed)
+		slices.SortFunc(dst, func(a, b named) int { return cmp.Or(compareNamed(a, b), cmp.Compare(b.dot.Number(), a.dot.Number())) })
 		dst = slices.CompactFunc(dst, func(a, b named) bool { return compareNamed(a, b) == 0 })
 	}
 	return dst

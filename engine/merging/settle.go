@@ -26,7 +26,7 @@ func (b *Book) Tick(backlogBytes int) {
 // Advance moves the horizons by one step, as far as the reports of all other sites allow. A change is settled three
 // steps after all have it. With a step a second, that is after a log with everysec has made it durable everywhere.
 func (b *Book) Advance(peers []Peer) {
-	reports := make([]ledger.Report, len(peers))
+	reports, quiet := make([]ledger.Report, len(peers)), true
 	for _, p := range b.mine {
 		if p.writer.Life() == 0 && p.horizon.Settled.Covers(p.seen) {
 			continue
@@ -51,6 +51,11 @@ func (b *Book) Advance(peers []Peer) {
 			p.closed.AddAll(p.progress.Closed)
 			p.news++
 		}
+		quiet = quiet && p.horizon.Settled.Covers(p.seen)
+	}
+	// A sweep meets all that is not settled too, so with one at each step it would meet each note three times.
+	if b.sweepSteps++; b.sweep == nil && b.sweepWanted && (quiet || b.sweepSteps >= 3) {
+		b.sweep, b.sweepWanted, b.sweepSteps = new(ledgerWalk), false, 0
 	}
 }
 
@@ -64,9 +69,6 @@ func (b *Book) risen(p *partition) {
 
 // Sweep removes some of what is settled from the ledger, and says whether there is more.
 func (b *Book) Sweep() (more bool) {
-	if b.sweep == nil && b.sweepWanted {
-		b.sweep, b.sweepWanted = new(ledgerWalk), false
-	}
 	if b.sweep == nil {
 		return false
 	}
