@@ -143,16 +143,14 @@ func (k *key) length(t object.Type) int {
 // compare finds partitions that differ from those of the other site. The site with the higher number takes them whole.
 func (in *Inlet) compare() {
 	b := in.book
-	for number, theirs := range &in.digests {
-		if theirs == nil {
-			continue
-		}
+	for number, theirs := range in.digests {
 		p := b.partitions[number]
 		mine := &p.digest
 		if mine.changes != p.changes || theirs.published == mine.published || !mine.seen.Covers(theirs.seen) || !theirs.seen.Covers(mine.seen) {
 			continue
 		}
-		if theirs.published = mine.published; theirs.sum == mine.sum { // it is compared again when either is another
+		theirs.published = mine.published // it is compared again when either is another
+		if in.digests[number] = theirs; theirs.sum == mine.sum {
 			continue
 		}
 		b.counts.Divergences++

@@ -18,7 +18,7 @@ type Inlet struct {
 	partitions PartitionSet
 	// reported is up to which news of each partition it has reported.
 	reported [slot.Partitions]uint64
-	digests  [slot.Partitions]*digest // of the other site
+	digests  map[int]digest // the last of the other site
 
 	// Partitions that are to be taken whole are first missed, then searched for the keys that they have here, and
 	// then asked for. healing are those of them that have differed.
@@ -46,7 +46,7 @@ type checkedKey struct {
 
 // NewInlet makes one for some of the Book's partitions. Its first Report begins the link.
 func (b *Book) NewInlet(site int, partitions PartitionSet) *Inlet {
-	in := &Inlet{book: b, site: uint8(site), partitions: partitions}
+	in := &Inlet{book: b, site: uint8(site), partitions: partitions, digests: map[int]digest{}}
 	b.inlets = append(b.inlets, in)
 	return in
 }
@@ -135,7 +135,7 @@ func (in *Inlet) Take(frame []byte) (millis int64, err error) {
 		case kindOffer:
 			in.takeOffer(p)
 		case kindDigest:
-			in.digests[p.number] = &digest{seen: slices.Clone(m.seen), sum: m.sum}
+			in.digests[p.number] = digest{seen: slices.Clone(m.seen), sum: m.sum}
 		}
 	}
 	if millis > c.Clock+skewMillis {

@@ -23,7 +23,8 @@ type Outlet struct {
 	// changed has the names of all that the other site may lack, once search is over.
 	changed  roll
 	search   *search
-	searched int // bytes that searches have put on the roll
+	searched int          // bytes that searches have put on the roll
+	asked    PartitionSet // whole, and not searched for yet
 	overflow bool
 	due      []int // partitions of which there is something to say
 
@@ -127,6 +128,7 @@ func (o *Outlet) Hear(frame []byte) error {
 		}
 		if kind == kindWant {
 			to.wanted = true
+			o.asked.Add(number)
 			o.wake()
 			continue
 		}
@@ -203,22 +205,16 @@ func (o *Outlet) Gather(dst []byte) (frame []byte, more bool, err error) {
 		frame = dst
 	}
 	o.searched = min(o.searched, o.changed.bytes)
-	return frame, len(o.due) > 0 || o.search != nil, nil
+	return frame, len(o.due) > 0 || o.search != nil || !o.asked.IsEmpty(), nil
 }
 
 // searchOn takes a step of the search that is needed, and says whether there is more of it.
 func (o *Outlet) searchOn() (more bool) {
 	if o.search == nil {
-		var whole PartitionSet
-		for number, to := range &o.peers {
-			if to != nil && to.wanted && !to.searched {
-				whole.Add(number)
-			}
-		}
-		if whole.IsEmpty() {
+		if o.asked.IsEmpty() {
 			return false
 		}
-		o.search = &search{whole: whole}
+		o.search, o.asked = &search{whole: o.asked}, PartitionSet{}
 	}
 	before := o.changed.bytes
 	more = o.search.step(o.book, &o.changed, func(number int, d ledger.Dot) bool { return !o.peers[number].seen.Has(d) })

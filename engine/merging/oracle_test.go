@@ -1,0 +1,181 @@
+package merging
+
+import (
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+
+	"hyperkv/shard/ledger"
+)
+
+// An oracle keeps all that was ever done, and finds what a site must show from the definitions alone: a write or an
+// addition counts unless a write or a removal has seen it.
+type oracle struct {
+	*world
+	deeds map[string][]deed // by key
+	// order has pairs of elements that some site has shown one before the other.
+	order map[[2]string]bool
+}
+
+type deed struct {
+	dot    ledger.Dot
+	saw    ledger.Vector
+	member string // "*" for all
+	what   byte   // =, + or -
+	number int
+}
+
+// Each key has one type.
+var oracleKeys = []string{"cell", "{cell}set", "hash", "zset", "list"}
+
+// do runs a command, and notes deeds if it has changed anything.
+func (o *oracle) do(s *site, words []string, deeds func(reply string) []deed, keys ...string) {
+	before := map[string]ledger.Vector{}
+	there := map[string]bool{}
+	for _, key := range keys {
+		before[key], there[key] = s.seen(key), s.ask("EXISTS", key) == "1"
+	}
+	reply := s.do(words...)
+	for _, key := range keys {
+		for _, dot := range s.seen(key) {
+			if !before[key].Has(dot) && (len(keys) == 1 || there[key]) {
+				for _, d := range deeds(reply) {
+					d.dot, d.saw = dot, before[key]
+					o.deeds[key] = append(o.deeds[key], d)
+				}
+			}
+		}
+	}
+}
+
+func (o *oracle) work(serial int) {
+	s, member, n := o.anySite(), pick(o.world, "a", "b"), 1+o.random.IntN(9)
+	number, element := strconv.Itoa(n), strconv.Itoa(serial)
+	one := func(member string, what byte, number int, words ...string) {
+		o.do(s, words, func(string) []deed { return []deed{{member: member, what: what, number: number}} }, words[1])
+	}
+	switch choice := o.random.IntN(45); choice / 2 {
+	case 0:
+		one("", '=', n, "SET", "cell", number)
+	case 1, 2, 3:
+		one("", '+', n, "INCRBY", "cell", number)
+	case 4, 5:
+		one(member, '=', 0, "SADD", "{cell}set", member)
+	case 6:
+		one(member, '-', 0, "SREM", "{cell}set", member)
+	case 7:
+		one(member, '=', n, "HSET", "hash", member, number)
+	case 8, 9:
+		one(member, '+', n, "HINCRBY", "hash", member, number)
+	case 10:
+		one(member, '-', 0, "HDEL", "hash", member)
+	case 11:
+		one(member, '=', n, "ZADD", "zset", number, member)
+	case 12, 13:
+		one(member, '+', n, "ZINCRBY", "zset", number, member)
+	case 14:
+		one(member, '-', 0, "ZREM", "zset", member)
+	case 15, 16:
+		one(element, '=', 0, pick(o.world, "LPUSH", "RPUSH"), "list", element)
+	case 17, 18:
+		pivot := s.ask("LINDEX", "list", strconv.Itoa(n%3))
+		one(element, '=', 0, "LINSERT", "list", pick(o.world, "BEFORE", "AFTER"), pivot, element)
+	case 19:
+		o.do(s, []string{pick(o.world, "LPOP", "RPOP"), "list"}, func(popped string) []deed { return []deed{{member: popped, what: '-'}} }, "list")
+	case 20, 21:
+		one("*", '-', 0, "DEL", pick(o.world, oracleKeys...))
+	default:
+		if o.random.IntN(3) == 0 {
+			o.do(s, []string{"FLUSHALL"}, func(string) []deed { return []deed{{member: "*", what: '-'}} }, oracleKeys...)
+		}
+	}
+}
+
+// expect is the number of each member of a key, at a site that has seen a vector.
+func (o *oracle) expect(key string, seen ledger.Vector) map[string]int {
+	deeds := slices.DeleteFunc(slices.Clone(o.deeds[key]), func(d deed) bool { return !seen.Has(d.dot) })
+	written, added := map[string]deed{}, map[string]int{}
+	for _, d := range deeds {
+		replaced := slices.ContainsFunc(deeds, func(later deed) bool {
+			return later.what != '+' && (later.member == d.member || later.member == "*") && later.saw.Has(d.dot)
+		})
+		switch {
+		case replaced || d.what == '-':
+		case d.what == '+':
+			added[d.member] += d.number
+		case d.dot.Later(written[d.member].dot):
+			written[d.member] = d
+		}
+	}
+	for member, d := range written {
+		added[member] += d.number
+	}
+	return added
+}
+
+func (o *oracle) check(s *site) {
+	for _, key := range oracleKeys {
+		got := map[string]int{}
+		read := func(size int, words ...string) (members []string) {
+			for some := range slices.Chunk(strings.Fields(strings.NewReplacer("[", "", "]", "").Replace(s.ask(words...))), size) {
+				got[some[0]], members = 0, append(members, some[0])
+				if size == 2 {
+					got[some[0]], _ = strconv.Atoi(some[1])
+				}
+			}
+			return members
+		}
+		switch key {
+		case "cell":
+			if n, err := strconv.Atoi(s.ask("GET", key)); err == nil {
+				got[""] = n
+			}
+		case "hash":
+			read(2, "HGETALL", key)
+		case "zset":
+			read(2, "ZRANGE", key, "0", "-1", "WITHSCORES")
+		case "list":
+			o.checkOrder(read(1, "LRANGE", key, "0", "-1"))
+		default:
+			read(1, "SMEMBERS", key)
+		}
+		if want := o.expect(key, s.seen(key)); !maps.Equal(got, want) {
+			o.fail("site %d shows %v of %s, and not %v", s.number, got, key, want)
+		}
+	}
+}
+
+func (o *oracle) checkOrder(list []string) {
+	for i, first := range list {
+		for _, second := range list[i+1:] {
+			if o.order[[2]string{first, second}] = true; o.order[[2]string{second, first}] {
+				o.fail("%s and %s have stood in both orders", first, second)
+			}
+		}
+	}
+}
+
+// Sites show at each moment what the definitions say, however much is settled where.
+func TestSitesShowWhatTheOracleSays(t *testing.T) {
+	eachStory(t, oracleKeys, func(w *world) {
+		o := &oracle{w, map[string][]deed{}, map[[2]string]bool{}}
+		w.skew()
+		busy := 1 + w.random.IntN(6)
+		for serial := range 250 {
+			if w.random.IntN(8) >= busy {
+				w.weather()
+			} else if o.work(serial); serial%3 == 0 {
+				w.pass(ms)
+			}
+			if serial%4 == 0 {
+				o.check(w.anySite())
+			}
+		}
+		w.end()
+		for _, s := range w.sites {
+			o.check(s)
+		}
+	})
+}
