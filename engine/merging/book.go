@@ -111,14 +111,18 @@ func Open(e *engine.Engine, s *shard.Shard, o Options) (*Book, error) {
 			fresh.Add(number)
 		}
 	}
-	if err := b.recall(); err != nil {
+	recalled, err := b.recall()
+	if err != nil {
 		return nil, err
 	}
 	for _, p := range b.mine {
 		p.begin(ledger.WriterOf(b.site, uint8(1+o.Random%(ledger.Lives-1))))
 	}
 	s.SetScribe(b)
-	b.adopt(&fresh)
+	for number := range recalled.Without(fresh).All { // since dots of the new life may replace all that tell of the last
+		b.store(b.partitions[number])
+	}
+	b.adopt(fresh)
 	b.sweepWanted = true
 	return b, nil
 }
@@ -176,21 +180,22 @@ func (b *Book) store(p *partition) {
 }
 
 // recall finds the dots that this site has given out since its partitions were stored.
-func (b *Book) recall() error {
+func (b *Book) recall() (recalled PartitionSet, err error) {
 	var w ledgerWalk
 	for w.step(b, func(p *partition, n *noted) {
 		for d := range n.dots {
-			if d.Site() == b.site {
+			if d.Site() == b.site && !p.seen.Has(d) {
 				p.seen.Add(d)
+				recalled.Add(p.number)
 			}
 		}
 	}) {
 	}
-	return w.err
+	return recalled, w.err
 }
 
 // adopt makes the keys of partitions changes of this site.
-func (b *Book) adopt(fresh *PartitionSet) {
+func (b *Book) adopt(fresh PartitionSet) {
 	if fresh.IsEmpty() {
 		return
 	}

@@ -183,7 +183,7 @@ func (k *key) mergeMember(c *change, theirs *ledger.Place, x *meeting) {
 
 // rescue writes again what another site has only removed because it did not know of a longer life.
 func (k *key) rescue(c *change, mine, theirs *ledger.Place, x *meeting) {
-	if x.rescues && c.was.Exists && !c.is.Equal(c.was) && !theirs.Show(ledger.Latest).Exists {
+	if x.rescues && c.was.Exists && !c.is.Equal(c.was) && !theirs.Adds(x.Mine) {
 		mine.Set(ledger.Write{Dot: k.ownDot(c.name), Value: c.was.Bytes, Deadline: c.was.Deadline})
 		c.is = c.was
 	}

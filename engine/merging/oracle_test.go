@@ -17,6 +17,7 @@ type oracle struct {
 	deeds map[string][]deed // by key
 	// order has pairs of elements that some site has shown one before the other.
 	order map[[2]string]bool
+	seen  map[[2]any]ledger.Vector // by site and key, at the last check
 }
 
 type deed struct {
@@ -117,6 +118,10 @@ func (o *oracle) expect(key string, seen ledger.Vector) map[string]int {
 
 func (o *oracle) check(s *site) {
 	for _, key := range oracleKeys {
+		if was := o.seen[[2]any{s, key}]; !s.seen(key).Covers(was) {
+			o.fail("site %d had seen %v of %s, and has seen %v", s.number, was, key, s.seen(key))
+		}
+		o.seen[[2]any{s, key}] = s.seen(key)
 		got := map[string]int{}
 		read := func(size int, words ...string) (members []string) {
 			for some := range slices.Chunk(strings.Fields(strings.NewReplacer("[", "", "]", "").Replace(s.ask(words...))), size) {
@@ -160,7 +165,7 @@ func (o *oracle) checkOrder(list []string) {
 // Sites show at each moment what the definitions say, however much is settled where.
 func TestSitesShowWhatTheOracleSays(t *testing.T) {
 	eachStory(t, oracleKeys, func(w *world) {
-		o := &oracle{w, map[string][]deed{}, map[[2]string]bool{}}
+		o := &oracle{w, map[string][]deed{}, map[[2]string]bool{}, map[[2]any]ledger.Vector{}}
 		w.skew()
 		busy := 1 + w.random.IntN(6)
 		for serial := range 250 {

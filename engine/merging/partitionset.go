@@ -46,7 +46,7 @@ func (s *PartitionSet) Len() (n int) {
 }
 
 // All yields them in their order.
-func (s *PartitionSet) All(yield func(int) bool) {
+func (s PartitionSet) All(yield func(int) bool) {
 	for i, eight := range s {
 		for bit := 0; eight>>bit != 0; bit++ {
 			if eight>>bit&1 != 0 && !yield(8*i+bit) {

@@ -16,7 +16,11 @@ var (
 )
 
 func eachStory(t *testing.T, keys []string, tell func(w *world)) {
-	for seed := *firstStory; seed < *firstStory+*stories && !t.Failed(); seed++ {
+	count := *stories
+	if testing.Short() {
+		count /= 20
+	}
+	for seed := *firstStory; seed < *firstStory+count && !t.Failed(); seed++ {
 		t.Run(strconv.FormatUint(seed, 10), func(t *testing.T) {
 			w := newWorld(t, seed, 2+int(seed%4), keys...)
 			if seed%5 == 0 {

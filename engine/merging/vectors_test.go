@@ -126,6 +126,9 @@ var deliveries = map[string]func(w *world, sites []*site){
 func TestVectors(t *testing.T) {
 	for i, v := range vectors {
 		for name, deliver := range deliveries {
+			if testing.Short() && name != "shuffled" {
+				continue
+			}
 			t.Run(v.name+"/"+name, func(t *testing.T) {
 				w := newWorld(t, uint64(i), 3, "k", "l")
 				w.play(v.steps, deliver)

@@ -175,6 +175,12 @@ func (p *Place) Within(v Vector) bool {
 	return true
 }
 
+// Adds says that it has a value or an addition which a site has not seen.
+func (p *Place) Adds(seen Vector) bool {
+	return slices.ContainsFunc(p.Writes, func(w Write) bool { return w.State != Gone && !seen.Has(w.Dot) }) ||
+		slices.ContainsFunc(p.Runs, func(r Run) bool { return r.counts() && !seen.Has(r.Last) })
+}
+
 // Set replaces all that there is.
 func (p *Place) Set(w Write) {
 	p.Writes = append(p.Writes[:0], w)
