@@ -213,7 +213,7 @@ func compareChange(c change, name []byte) int { return bytes.Compare(c.name, nam
 // those that there are changes of.
 func (k *key) decide(text *change, was object.Type, complete bool) object.Type {
 	is, conflict := k.latestType(text)
-	if !complete && is != object.None && (conflict || is != was) {
+	if !complete && (is != object.None && (conflict || is != was) || was == object.Stream && k.lowersLastID()) {
 		k.extend(true, func(*change) {})
 		is, conflict = k.latestType(text)
 	} else if !complete {

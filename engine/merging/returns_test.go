@@ -5,7 +5,6 @@ import (
 	"strings"
 	"testing"
 
-	"hyperkv/internal/slot"
 	"hyperkv/shard/ledger"
 )
 
@@ -229,11 +228,7 @@ func (w *world) use() {
 			s.show(key)
 			s.ask("LPUSH", key, "a")
 			s.ask("HINCRBY", key, "f", "1")
-			s.each(func(b *Book) {
-				if b.partitions[slot.PartitionOf([]byte(key))] != nil {
-					b.Describe(0, []byte(key))
-				}
-			})
+			s.describe(key)
 		}
 		s.audit()
 		s.advance(true)

@@ -6,7 +6,7 @@ import (
 	"hyperkv/shard/object"
 )
 
-// lowersLastID says that a stream is to end earlier than it does, which only a new one can.
+// lowersLastID says that a stream is to end earlier than it does, which only a new one can, or not to be at all.
 func (k *key) lowersLastID() bool {
 	for i := len(k.changes) - 1; i >= 0 && k.changes[i].name[0] >= kindLastID; i-- {
 		if c := &k.changes[i]; c.name[0] == kindLastID {

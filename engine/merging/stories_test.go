@@ -20,7 +20,7 @@ func eachStory(t *testing.T, keys []string, tell func(w *world)) {
 	if testing.Short() {
 		count /= 20
 	}
-	for seed := *firstStory; seed < *firstStory+count && !t.Failed(); seed++ {
+	for seed := *firstStory; seed < *firstStory+count; seed++ {
 		t.Run(strconv.FormatUint(seed, 10), func(t *testing.T) {
 			w := newWorld(t, seed, 2+int(seed%4), keys...)
 			if seed%5 == 0 {

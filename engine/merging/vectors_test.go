@@ -76,6 +76,7 @@ var vectors = []struct{ name, steps string }{
 	{"FLUSHALL removes what it has seen", "1 SET k a; 1 SADD l a; sync; 1 FLUSHALL; 2 SADD l b; k = nil; l = {b}"},
 	{"FlushAllKeepsOutbox", "1 SET k a; sync 1 2; 1 FLUSHALL; 1 SET l b; k = nil; l = b"},
 	{"the later type wins", "1 SET k v; 2 SADD k m; k = {m}; 1 DEL k; k = nil"},
+	{"a stream goes that has lost to another type", "1 XGROUP CREATE k g 0 MKSTREAM; 2 SET k v; sync 1 3; sync 2 3; 2 DEL k; k = nil"},
 	{"the other type does not come back", "1 RPUSH k a; 2 SADD k m; sync; 3 SREM k m; k = nil"},
 	{"RENAME is a removal and a write", "1 SADD k a; sync; 1 RENAME k l; 2 SADD k b; k = {b}; l = {a}"},
 	{"databases are apart", "1 SET k a; 1 MOVE k 1; sync; 2 SELECT 1; 2 GET k → a; 2 SELECT 0; k = nil; 1 SWAPDB 0 1 → ERR SWAPDB cannot be merged between sites"},

@@ -15,12 +15,14 @@ import (
 	"hyperkv/engine"
 	"hyperkv/engine/bitmap"
 	"hyperkv/engine/connection"
+	"hyperkv/engine/geo"
 	"hyperkv/engine/hashes"
 	"hyperkv/engine/hyperloglog"
 	"hyperkv/engine/keys"
 	"hyperkv/engine/lists"
 	"hyperkv/engine/scripting"
 	"hyperkv/engine/sets"
+	"hyperkv/engine/sorting"
 	"hyperkv/engine/streams"
 	texts "hyperkv/engine/strings"
 	"hyperkv/engine/zsets"
@@ -33,7 +35,7 @@ import (
 )
 
 var families = []engine.Family{texts.Family, bitmap.Family, lists.Family, hashes.Family, sets.Family, zsets.Family, hyperloglog.Family,
-	keys.Family, scripting.Family, streams.Family, connection.Family, engine.Transactions}
+	geo.Family, sorting.Family, keys.Family, scripting.Family, streams.Family, connection.Family, engine.Transactions}
 
 const (
 	beginning = 1_800_000_000_000
@@ -444,7 +446,7 @@ func (w *world) agree() map[string]string {
 		shown[key] = w.sites[0].show(key)
 		for _, s := range w.sites[1:] {
 			if other := s.show(key); other != shown[key] {
-				w.fail("%s is %s at site 1, and %s at site %d", key, shown[key], other, s.number)
+				w.fail("%s is %s at site 1, and %s at site %d\n%s\n%s", key, shown[key], other, s.number, w.sites[0].describe(key), s.describe(key))
 			}
 		}
 	}
@@ -476,6 +478,15 @@ func (w *world) end() map[string]string {
 		w.fail("%+v", counts)
 	}
 	return before
+}
+
+func (s *site) describe(key string) (lines string) {
+	s.each(func(b *Book) {
+		if b.partitions[slot.PartitionOf([]byte(key))] != nil {
+			lines = strings.Join(b.Describe(0, []byte(key)), "\n")
+		}
+	})
+	return lines
 }
 
 // seen is a copy of the vector of a key.

@@ -297,6 +297,15 @@ func (m *streamModel) step(t *testing.T, h *streamHome, l *Limits, r *rand.Rand)
 		for _, text := range pairs {
 			bytes = append(bytes, []byte(text))
 		}
+		if late := (StreamID{m.randomID(r).Ms, 1 + r.Uint64N(9)}); r.IntN(4) == 0 && !m.last.Less(late) && !s.Has(late) {
+			s.Insert(late, bytes)
+			at, _ := slices.BinarySearchFunc(m.entries, late, func(e modelEntry, id StreamID) int {
+				return cmp.Or(cmp.Compare(e.id.Ms, id.Ms), cmp.Compare(e.id.Seq, id.Seq))
+			})
+			m.entries = slices.Insert(m.entries, at, modelEntry{late, pairs})
+			m.added++
+			return
+		}
 		s.Append(id, bytes)
 		m.entries = append(m.entries, modelEntry{id, pairs})
 		m.last = id

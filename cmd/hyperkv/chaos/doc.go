@@ -15,5 +15,5 @@
 // again. One that fails leaves its logs, data directories and histories in a directory under -keep.
 //
 // Start with run_test.go. mixed_test.go chooses faults at random, and findings_test.go those that have broken other
-// systems.
+// systems. sites_test.go does the like to three sites.
 package chaos

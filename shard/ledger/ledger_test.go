@@ -1,0 +1,94 @@
+package ledger
+
+import (
+	"bytes"
+	"math/rand/v2"
+	"slices"
+	"testing"
+)
+
+// How places are joined is tested with the server around them, in package merging.
+
+func TestLifeZeroStandsForEarlierLives(t *testing.T) {
+	dot := func(site, life uint8, number uint64) Dot { return DotOf(WriterOf(site, life), number) }
+	var v Vector
+	for _, d := range []Dot{dot(2, 7, 10), dot(1, 5, 10), dot(1, 6, 30), dot(1, 0, 20), dot(1, 5, 15)} {
+		v.Add(d)
+	}
+	if want := (Vector{dot(1, 0, 20), dot(1, 6, 30), dot(2, 7, 10)}); !slices.Equal(v, want) {
+		t.Errorf("%v, want %v", v, want)
+	}
+	for d, want := range map[Dot]bool{Settled: true, dot(1, 9, 20): true, dot(1, 9, 21): false, dot(1, 0, 25): false, dot(2, 0, 1): false, dot(2, 8, 1): false} {
+		if v.Has(d) != want {
+			t.Errorf("Has(%v) is not %v", d, want)
+		}
+	}
+	both := v.intersection(Vector{dot(1, 5, 12), dot(1, 6, 40), dot(3, 0, 1)})
+	if want := (Vector{dot(1, 5, 12), dot(1, 6, 30)}); !slices.Equal(both, want) {
+		t.Errorf("in both: %v, want %v", both, want)
+	}
+}
+
+func TestOpenRunOfASiteThatIsLeftBehindDoesNotSettle(t *testing.T) {
+	closed, open, mine := DotOf(WriterOf(2, 0), 5), DotOf(WriterOf(2, 0), 9), DotOf(WriterOf(1, 0), 20)
+	var h Horizon
+	var p Progress
+	for range 3 {
+		p.Advance(&h, 1, Vector{mine, open}, []Report{{Site: 2, Closed: Vector{closed}, LeftBehind: true}})
+	}
+	if want := (Vector{mine, closed}); !slices.Equal(h.Settled, want) {
+		t.Errorf("settled: %v, want %v", h.Settled, want)
+	}
+}
+
+func TestPositionsLieBetweenAndAreNeverTheSame(t *testing.T) {
+	r := rand.New(rand.NewPCG(1, 2))
+	var list [][]byte
+	var sites [3]Positions
+	given := map[string]bool{}
+	for range 20000 {
+		at, site := [...]int{0, len(list), r.IntN(len(list) + 1)}[r.IntN(3)], r.IntN(len(sites))
+		if at < len(list) && r.IntN(2) == 0 {
+			list = slices.Delete(list, at, at+1)
+			continue
+		}
+		var left, right []byte
+		if at > 0 {
+			left = list[at-1]
+		}
+		if at < len(list) {
+			right = list[at]
+		}
+		p := sites[site].Between(nil, left, right, WriterOf(uint8(site+1), 0), epochMillis+int64(site)*1000)
+		if !IsPosition(p) || given[string(p)] || bytes.Compare(left, p) >= 0 || right != nil && bytes.Compare(p, right) >= 0 {
+			t.Fatalf("%x between %x and %x", p, left, right)
+		}
+		if (left == nil || right == nil) && len(p) != stepBytes {
+			t.Fatalf("%x at an end", p)
+		}
+		given[string(p)], list = true, slices.Insert(list, at, p)
+	}
+}
+
+// These bytes are in data directories.
+func TestStoredHead(t *testing.T) {
+	const stored = "\x07" + "\x09\x01\x04\x00\x00\x00\x00\x00\x01" +
+		"\x04" + "\x02\x00\x00\x00\x00\x00\x00\x02" + "\x03\x00\x00\x00\x00\x00\x00\x02" + "\x00\x00\x00\x00\x00\x00\x00\x00" + "\x030.5" + "\x00\x00" +
+		"\x30\xe8\x07" + "\x01\x07\x00\x00\x00\x00\x00\x04\x01"
+	var h Head
+	r := Reader{Bytes: []byte(stored)}
+	if r.Head(&h); r.Err() != nil || r.More() || string(h.Append(nil)) != stored {
+		t.Fatalf("%v, %q", r.Err(), h.Append(nil))
+	}
+	h.Text.Fill(Value{Exists: true, Bytes: []byte("2")}, nil, Latest)
+	if text, at := h.Text.Show(Latest), Longest(h.Deadline.Writes); string(text.Bytes) != "2.5" || at.Deadline != 1000 ||
+		h.Text.Writes[0].Dot.String() != "1.0@1735689600001.1" || h.Clears[0].String() != "1.1@1735689600000.7" {
+		t.Errorf("%+v", h)
+	}
+	for end := range len(stored) {
+		r := Reader{Bytes: []byte(stored[:end])}
+		if r.Head(&h); r.Err() == nil {
+			t.Errorf("the first %d bytes are taken for a head", end)
+		}
+	}
+}
