@@ -322,8 +322,8 @@ func TestCheckSparesLogs(t *testing.T) {
 		}
 	}
 	newer := all[0]
-	newer.Version = 2
-	spared(newer, filepath.Join(folder, "snapshot-000002.json")+" has version 2 of the snapshot's format")
+	newer.Version = 3
+	spared(newer, filepath.Join(folder, "snapshot-000002.json")+" has version 3 of the snapshot's format")
 	other := all[0]
 	other.Journal = &snapshots.Position{Identity: "0123456789abcdef", Generation: 1, Next: []uint64{1, 1}}
 	spared(other, "the snapshot belongs to the journal 0123456789abcdef")

@@ -15,7 +15,7 @@ import (
 var groupTitles = []struct{ group, title string }{
 	{"generic", "Keys"}, {"string", "Strings"}, {"bitmap", "Bitmaps"}, {"list", "Lists"}, {"set", "Sets"},
 	{"hash", "Hashes"}, {"sorted-set", "Sorted sets"}, {"stream", "Streams"}, {"hyperloglog", "HyperLogLog"},
-	{"geo", "Geo"}, {"pubsub", "Publish and subscribe"}, {"transactions", "Transactions"},
+	{"geo", "Geo"}, {"pubsub", "Publish and subscribe"}, {"crdt", "Sites"}, {"transactions", "Transactions"},
 	{"scripting", "Scripts and functions"}, {"connection", "Connections"}, {"server", "Server"}, {"cluster", "Cluster"},
 }
 

@@ -19,7 +19,7 @@ import (
 // A site is a server, which may be started again and again.
 type site struct {
 	*testkit.Conn
-	t       *testing.T
+	t       testing.TB
 	number  int
 	address string // of its site_port
 	dir     string
@@ -29,8 +29,10 @@ type site struct {
 
 // newSites makes some that name each other, and starts none. Each has a loopback address of its own, so that nobody
 // takes its port while it is down.
-func newSites(t *testing.T, count int) (all []*site) {
-	t.Parallel()
+func newSites(t testing.TB, count int) (all []*site) {
+	if test, is := t.(*testing.T); is {
+		test.Parallel()
+	}
 	network := fmt.Sprintf("127.%d.%d.", 1+rand.N(250), rand.N(250))
 	for i := range count {
 		all = append(all, &site{t: t, number: i + 1, address: fmt.Sprint(network, i+1, ":", 20000+rand.N(9000)), dir: filepath.Join(t.TempDir(), "data")})
@@ -50,7 +52,7 @@ func peersOf(s *site, all []*site) (peers string) {
 	return peers
 }
 
-func startSites(t *testing.T, count int, flags ...string) []*site {
+func startSites(t testing.TB, count int, flags ...string) []*site {
 	all := newSites(t, count)
 	for _, s := range all {
 		s.start(flags...)
@@ -89,7 +91,7 @@ func (s *site) do(commands ...string) {
 
 const patience = 60 * time.Second
 
-func await(t *testing.T, c testkit.Doer, want string, command ...string) {
+func await(t testing.TB, c testkit.Doer, want string, command ...string) {
 	t.Helper()
 	for end := time.Now().Add(patience); ; time.Sleep(20 * time.Millisecond) {
 		v, err := c.Do(command...)
