@@ -150,10 +150,30 @@ func (k *key) rewrite() {
 	if e.IsString() {
 		k.set(&h.Text, ledger.Write{Dot: k.dot(), State: ledger.Shown})
 	} else {
+		if _, placed := k.positionList(); e.Type() == object.List && placed == 0 {
+			k.adoptList()
+		}
 		k.writeMembers(false)
 	}
 	k.storeHead()
 	k.announce(nil, k.dot(), nil, true)
+}
+
+// adoptList gives positions to a list that has none. It replaces what other sites have settled, or a site that was
+// none for a while would double all lists.
+func (k *key) adoptList() {
+	l, length := k.list(k.database)
+	var sum uint64
+	l.Each(0, length, func(e object.Element) bool {
+		k.buffer = e.Append(k.buffer[:0])
+		sum = mix(sum, shard.Hash(k.buffer))
+		return true
+	})
+	for number := range length {
+		k.buffer = ledger.AppendAdopted(k.buffer[:0], sum, number)
+		k.pushPositions(false, k.buffer)
+	}
+	k.head.Clears.Add(k.dot())
 }
 
 // writeMembers records all that a collection has.

@@ -105,12 +105,12 @@ func TestDataFromBeforeSitesIsAdopted(t *testing.T) {
 		s.stop()
 		s.records = nil
 		s.start(func() {
-			for _, command := range [][]string{{"SADD k a", "RPUSH l a b", "PEXPIREAT l 1800000090000", "XADD x 1-1 f v", "XGROUP CREATE x g 0"}, {"SADD k b", "SET m 5"}}[s.number-1] {
+			for _, command := range [][]string{{"SADD k a", "RPUSH l a b", "PEXPIREAT l 1800000090000", "XADD x 1-1 f v", "XGROUP CREATE x g 0"}, {"SADD k b", "SET m 5", "RPUSH l a b"}}[s.number-1] {
 				s.do(strings.Fields(command)...)
 			}
 		})
 	}
-	w.tells("k = {a b}; l = [a b] until 90000; m = 5; x = [[1-1 [f v]]] g; 2 LPOP l; 1 INCR m; l = [b] until 90000; m = 6")
+	w.tells("k = {a b}; l = [a b] until 90000; m = 5; x = [[1-1 [f v]]] g; 2 LPOP l; 1 INCR m; 2 RPUSH l c; 1 LPUSH l d; l = [d b c] until 90000; m = 6")
 	w.finish()
 }
 

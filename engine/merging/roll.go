@@ -85,7 +85,8 @@ func (r *roll) take(dst []named, partition int, skipped ledger.Vector) []named {
 	}
 	r.set(partition, r.names[partition][:0])
 	if len(dst) > 1 {
-		slices.SortFunc(dst, func(a, b named) int { return cmp.Or(compareNamed(a, b), cmp.Compare(b.dot.Number(), a.dot.Number())) })
+		slices.Reverse(dst) // of two with one dot the later counts
+		slices.SortStableFunc(dst, func(a, b named) int { return cmp.Or(compareNamed(a, b), cmp.Compare(b.dot.Number(), a.dot.Number())) })
 		dst = slices.CompactFunc(dst, func(a, b named) bool { return compareNamed(a, b) == 0 })
 	}
 	return dst

@@ -36,6 +36,7 @@ var vectors = []struct{ name, steps string }{
 	{"fields of both stay", "1 HSET k f a; 2 HSET k g b; 3 HSET k f c; k = {f=c g=b}"},
 	{"fields count", "1 HINCRBY k f 1; 2 HINCRBY k f 2; k = {f=3}; 1 HDEL k f; 2 HINCRBYFLOAT k f 0.5; k = {f=0.5}"},
 	{"the deadline of a field goes with its write", "1 HSET k f a g b; sync; 2 HPEXPIRE k 20 FIELDS 1 f; sync; wait 30; expire 3; k = {g=b}"},
+	{"a member that has expired is added again", "1 SADD k a b; 1 SPEXPIRE k 10 MEMBERS 1 b; sync; wait 20; 1 SADD k c b → 2; k = {a b c}"},
 	{"scores that follow each other", "1 ZADD k 1.1 x; sync; 2 ZADD k 1.2 y; k = [[x 1.1] [y 1.2]]"},
 	{"the later score wins", "1 ZADD k 1.1 x; 2 ZADD k 2.1 x; k = [[x 2.1]]"},
 	{"of scores at one instant that of the lower site", "1 ZADD k 1.1 x; 2! ZADD k 2.1 x; k = [[x 1.1]]"},

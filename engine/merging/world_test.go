@@ -34,8 +34,19 @@ import (
 	"hyperkv/shard/ledger"
 )
 
-var families = []engine.Family{texts.Family, bitmap.Family, lists.Family, hashes.Family, sets.Family, zsets.Family, hyperloglog.Family,
-	geo.Family, sorting.Family, keys.Family, scripting.Family, streams.Family, connection.Family, engine.Transactions}
+var families = withoutSyntax([]engine.Family{texts.Family, bitmap.Family, lists.Family, hashes.Family, sets.Family, zsets.Family, hyperloglog.Family,
+	geo.Family, sorting.Family, keys.Family, scripting.Family, streams.Family, connection.Family, engine.Transactions})
+
+// withoutSyntax saves the time in which each engine would parse that.
+func withoutSyntax(all []engine.Family) []engine.Family {
+	for i := range all {
+		all[i].Commands = slices.Clone(all[i].Commands)
+		for j := range all[i].Commands {
+			all[i].Commands[j].Syntax = ""
+		}
+	}
+	return all
+}
 
 const (
 	beginning = 1_800_000_000_000

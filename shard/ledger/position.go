@@ -46,6 +46,13 @@ func (ps *Positions) Between(dst, left, right []byte, w Writer, nowMillis int64)
 	return binary.BigEndian.AppendUint16(binary.BigEndian.AppendUint64(append(dst, left[:shared]...), digit), uint16(w))
 }
 
+// AppendAdopted appends the position of an element that a list had before there were sites. It follows from the number
+// of the element and a sum of the whole list, so that a list which several sites have had stays one. It lies before
+// all times.
+func AppendAdopted(dst []byte, listSum uint64, number int) []byte {
+	return binary.BigEndian.AppendUint16(binary.BigEndian.AppendUint64(dst, digitMiddle+listSum>>8+uint64(number)), 0)
+}
+
 // IsPosition says that bytes are one.
 func IsPosition(p []byte) bool {
 	for at := 0; at+stepBytes <= len(p); at += stepBytes {

@@ -187,13 +187,14 @@ func TestOnForExistingDataAndOffAndOnAgain(t *testing.T) {
 	b.startWith(alone)
 	testkit.Expect(t, b, "(integer) 1002", "DBSIZE")
 	b.await("crdt_enabled:0", "INFO", "crdt")
-	b.do("DEL l", "RPUSH l x", "SET off v")
+	b.do("RPUSH l x", "SET off v")
 	b.kill()
-	a.do("DEL l")
+	a.do("SET on v")
 	b.start()
+	b.await(`"v"`, "GET", "on")
 	agree(b, a)
-	testkit.Expect(t, a, `1) "x"`, "LRANGE", "l", "0", "-1")
-	testkit.Expect(t, a, "(integer) 1003", "DBSIZE")
+	testkit.Expect(t, a, "(integer) 4", "LLEN", "l")
+	testkit.Expect(t, a, "(integer) 1004", "DBSIZE")
 }
 
 func hyperkv(t *testing.T, args ...string) string {
