@@ -96,11 +96,17 @@ func (d *Desk) do(f func(*merging.Book)) (err error) {
 	return err
 }
 
+// stint is for how long steps follow each other without a pause, which is at least as long.
+const stint = 500 * time.Microsecond
+
 // steps calls step under the turn until that has no more to do, and lets others have the turn in between.
 func (d *Desk) steps(until time.Time, step func(*merging.Book) (more bool)) (more bool) {
-	for more = true; more && d.ctx.Err() == nil && d.do(func(b *merging.Book) { more = step(b) }) == nil; runtime.Gosched() {
-		if time.Now().After(until) {
-			break
+	for began := time.Now(); d.do(func(b *merging.Book) { more = step(b) }) == nil && more && time.Now().Before(until); runtime.Gosched() {
+		if time.Since(began) > stint {
+			if !pause(d.ctx, stint) {
+				break
+			}
+			began = time.Now()
 		}
 	}
 	return more
@@ -111,7 +117,7 @@ const (
 	// A horizon advances every so many ticks.
 	advanceTicks = 10
 	// Of each tick, sweeping takes up to sweepTime, and the audit up to auditTime.
-	sweepTime = tickEvery / 2
+	sweepTime = tickEvery
 	auditTime = tickEvery / 100
 	// An audit of what has not changed is repeated after auditRestTimes as long as it took, and at most once a second.
 	auditRestTimes = 1000

@@ -217,8 +217,12 @@ func (l *link) giveChanges(partitions merging.PartitionSet) {
 	}
 }
 
-// Between two frames of changes that were not waiting lies gatherEvery at least, so that they come in batches.
-const gatherEvery = 2 * time.Millisecond
+// Behind a frame of changes that were not waiting lies a pause, so that they come in batches: gatherEvery, and up to
+// three times that behind long ones, since then CPU time is what is short.
+const (
+	gatherEvery = time.Millisecond
+	gatherBytes = 2 << 10
+)
 
 // frameKept is the largest frame whose memory a link keeps.
 const frameKept = 1 << 20
@@ -245,7 +249,7 @@ func (l *link) pump(out *merging.Outlet, woken <-chan struct{}) (err error) {
 		case more:
 			runtime.Gosched()
 		case len(frame) > 0:
-			time.Sleep(gatherEvery - time.Since(began))
+			time.Sleep(time.Duration(min(1+len(frame)/gatherBytes, 3))*gatherEvery - time.Since(began))
 		}
 		if cap(frame) > frameKept {
 			frame = nil

@@ -140,9 +140,7 @@ func (k *key) loadHead() *ledger.Head {
 	if h.Reset(); !e.Exists() {
 		return h
 	}
-	r := ledger.Reader{Bytes: k.keep(e.Bytes())}
-	r.Head(h)
-	invariant.Assert(r.Err() == nil, "a head in the ledger is malformed")
+	invariant.Assert(h.Load(k.keep(k.shownText(e).Bytes)) == nil, "a head in the ledger is malformed")
 	settled := k.partition.horizon.Settled
 	if h.Deadline.Within(settled) {
 		h.Deadline.Reset()
@@ -164,7 +162,7 @@ func (k *key) storeHead() {
 		h.Text.Reset()
 	}
 	h.Text.Abridge()
-	k.put(tableOf(k.database, headsTable), h.Append(k.buffer[:0]))
+	k.put(tableOf(k.database, headsTable), h.Store(k.buffer[:0]))
 }
 
 func (k *key) members() (h object.HashView, ok bool) {
@@ -183,9 +181,7 @@ func (k *key) loadMember(name []byte, p *ledger.Place) (found bool) {
 	}
 	stored, _, found := h.Get(name)
 	if found {
-		r := ledger.Reader{Bytes: k.keepElement(stored)}
-		r.Place(p)
-		invariant.Assert(r.Err() == nil, "a member in the ledger is malformed")
+		invariant.Assert(p.Load(k.keepElement(stored)) == nil, "a member in the ledger is malformed")
 	}
 	return found
 }
@@ -205,7 +201,7 @@ func (k *key) storeMember(name []byte, p *ledger.Place) {
 		encoding, root := object.EmptyHash(k.reader.Limits())
 		h = object.HashOf(k.reader.DBAt(table).Create(k.name, object.Hash, encoding, root, 0), k.reader.Limits(), k.reader.Now)
 	}
-	k.buffer = p.Append(k.buffer[:0])
+	k.buffer = p.Store(k.buffer[:0])
 	h.Set(name, k.buffer, 0)
 	k.shard.Note(table, wordHSet, k.name, name, k.buffer)
 }

@@ -120,8 +120,7 @@ func (k *key) clear() {
 		var stored []byte
 		h.Each(func(name, value object.Element, _ int64) bool {
 			stored = value.Append(stored[:0])
-			r := ledger.Reader{Bytes: stored}
-			if r.Place(&k.place); len(k.place.Runs) > 0 {
+			if k.place.Load(stored) == nil && len(k.place.Runs) > 0 {
 				counted = append(counted, k.keepElement(name), k.keep(stored))
 			}
 			return true
@@ -129,8 +128,7 @@ func (k *key) clear() {
 	}
 	k.drop(membersTable)
 	for pair := range slices.Chunk(counted, 2) {
-		r := ledger.Reader{Bytes: pair[1]}
-		r.Place(&k.place)
+		_ = k.place.Load(pair[1]) // as above
 		k.set(&k.place, ledger.Write{Dot: k.dot(), State: ledger.Gone})
 		k.storeMember(pair[0], &k.place)
 		k.announce(pair[0], k.dot(), nil, true)

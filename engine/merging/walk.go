@@ -126,11 +126,10 @@ func (w *ledgerWalk) nextTable(b *Book) bool {
 
 func (w *ledgerWalk) stepHeads(b *Book, visit func(*partition, *noted)) {
 	n := &w.noted
+	var digits [keyspace.IntTextBytes]byte // a dot may look like a number
 	w.over = w.next(b, func(e keyspace.Entry) bool {
-		r := ledger.Reader{Bytes: e.Bytes()}
-		r.Head(&n.head)
 		n.key, n.member = e.Key(), nil
-		return w.meet(b.partitions[slot.PartitionOf(n.key)], r.Err(), visit)
+		return w.meet(b.partitions[slot.PartitionOf(n.key)], n.head.Load(e.Text(digits[:0])), visit)
 	})
 	if db := b.reader.DBAt(w.database); len(w.keys) > 0 {
 		for _, key := range w.keys {
@@ -152,10 +151,8 @@ func (w *ledgerWalk) stepMembers(b *Book, visit func(*partition, *noted)) (met i
 	var forgotten [][]byte
 	if h, ok := k.members(); ok {
 		w.memberCursor = h.Scan(w.memberCursor, stepKeys, func(name, stored object.Element) {
-			r := ledger.Reader{Bytes: k.keepElement(stored)}
-			r.Place(&n.place)
 			n.member = k.keepElement(name)
-			if met++; w.meet(k.partition, r.Err(), visit) {
+			if met++; w.meet(k.partition, n.place.Load(k.keepElement(stored)), visit) {
 				forgotten = append(forgotten, n.member)
 			}
 		})

@@ -16,7 +16,12 @@ import (
 //	write    marks │ dot │ deadline │ length │ value       as far as the marks say
 //	run      marks │ first │ last │ cleared │ total │ gone
 //	amount   0 │ integer, or length │ decimal
+//
+// What is stored most is its dot alone: a place with one write that is Shown, and a head with such a text and no
+// deadline, as SET leaves it. Nothing else that is stored has 8 bytes.
 const (
+	dotBytes = 8
+
 	markState    = 3
 	markRun      = 1 << 2
 	markMore     = 1 << 3 // another item follows
@@ -77,6 +82,50 @@ func (h *Head) Append(dst []byte) []byte {
 func (p *Place) Append(dst []byte) []byte {
 	last := Settled
 	return p.append(dst, &last)
+}
+
+func (p *Place) isPlain() bool {
+	return len(p.Writes) == 1 && len(p.Runs) == 0 && p.Writes[0].State == Shown
+}
+
+// Store appends a place that is abridged, and not settled.
+func (p *Place) Store(dst []byte) []byte {
+	if p.isPlain() {
+		return AppendDot(dst, p.Writes[0].Dot)
+	}
+	return p.Append(dst)
+}
+
+// Load is the opposite of Store.
+func (p *Place) Load(stored []byte) error {
+	r := Reader{Bytes: stored}
+	if len(stored) == dotBytes {
+		p.Writes, p.Runs = append(p.Writes[:0], Write{Dot: Dot(r.Word()), State: Shown}), p.Runs[:0]
+	} else {
+		r.Place(p)
+	}
+	return r.Err()
+}
+
+// Store appends a head whose text is abridged, and that is not settled.
+func (h *Head) Store(dst []byte) []byte {
+	if d := h.Deadline.Writes; h.Text.isPlain() && len(h.Clears) == 0 && len(d) == 1 && d[0].Dot == h.Text.Writes[0].Dot && d[0].State == Holds && d[0].Deadline == 0 {
+		return h.Text.Store(dst)
+	}
+	return h.Append(dst)
+}
+
+// Load is the opposite of Store.
+func (h *Head) Load(stored []byte) error {
+	if len(stored) != dotBytes {
+		r := Reader{Bytes: stored}
+		r.Head(h)
+		return r.Err()
+	}
+	h.Reset()
+	err := h.Text.Load(stored)
+	h.Deadline.Set(Write{Dot: h.Text.Writes[0].Dot})
+	return err
 }
 
 func (p *Place) append(dst []byte, last *Dot) []byte {

@@ -85,6 +85,9 @@ func TestStoredHead(t *testing.T) {
 		h.Text.Writes[0].Dot.String() != "1.0@1735689600001.1" || h.Clears[0].String() != "1.1@1735689600000.7" {
 		t.Errorf("%+v", h)
 	}
+	if plain := stored[2:10]; h.Load([]byte(plain)) != nil || string(h.Store(nil)) != plain || string(h.Append(nil)) != "\x03\x01"+plain+"\x10" {
+		t.Errorf("of a SET: %q", h.Append(nil))
+	}
 	for end := range len(stored) {
 		r := Reader{Bytes: []byte(stored[:end])}
 		if r.Head(&h); r.Err() == nil {

@@ -96,12 +96,12 @@ func connected(all ...*site) []*site {
 }
 
 func BenchmarkCPU(b *testing.B) {
-	const requests = 600_000
-	for _, command := range []string{"SET key:__rand_int__ " + value, "INCR key:__rand_int__", "SADD set:__rand_int__ member"} {
+	const requests = 400_000
+	for _, command := range []string{"SET key:__rand_int__ " + value, "INCR key:__rand_int__", "SADD set member:__rand_int__"} {
 		b.Run(strings.Fields(command)[0], func(b *testing.B) {
 			load := func(s *site) {
 				host, port, _ := strings.Cut(s.server.Addr, ":")
-				flags := []string{"-h", host, "-p", port, "-P", "16", "-c", "50", "-r", "100000", "-n", strconv.Itoa(requests)}
+				flags := []string{"-h", host, "-p", port, "-P", "16", "-c", "50", "-r", "1000000", "-n", strconv.Itoa(requests)}
 				if said, err := exec.Command("redis-benchmark", append(flags, strings.Fields(command)...)...).CombinedOutput(); err != nil {
 					b.Fatalf("%v: %s", err, said)
 				}
