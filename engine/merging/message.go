@@ -127,6 +127,9 @@ func (m *keyMessage) check(of *message, databases int) error {
 	}
 	ok := slot.PartitionOf(m.key) == of.partition && m.within(of.seen) && len(m.head.Deadline.Runs) == 0 &&
 		!ledger.Any(m.head.Text.Writes, ledger.Shown) && !ledger.Any(m.head.Text.Writes, ledger.Expired)
+	for _, w := range m.head.Deadline.Writes {
+		ok = ok && w.Deadline != 1 // which has come even for a merge, and is none that a key can have
+	}
 	for i := range m.members {
 		ok = ok && fits(m.members[i].name, &m.members[i].place) && (i == 0 || bytes.Compare(m.members[i-1].name, m.members[i].name) < 0)
 	}

@@ -249,17 +249,32 @@ func TestFramesThatAreCutShortAreRefused(t *testing.T) {
 	}
 }
 
+func TestNoDamagedByteOfAFrameEndsTheServer(t *testing.T) {
+	w, _, changes, _ := frames(t)
+	w.close()
+	for at := range changes[0] {
+		if testing.Short() && at%16 != 0 {
+			continue
+		}
+		damaged := slices.Clone(changes[0])
+		damaged[at] ^= 1 << ((at + int(*firstStory)) % 8)
+		tryFrame(t, damaged)
+	}
+}
+
+func tryFrame(t *testing.T, frame []byte) {
+	w, l, changes, _ := frames(t)
+	l.offer(frame)
+	l.offer(changes[0])
+	w.use()
+	w.close()
+}
+
 func FuzzFrames(f *testing.F) {
 	w, _, changes, reports := frames(f)
 	w.close()
 	for _, frame := range slices.Concat(changes, reports) {
 		f.Add(frame)
 	}
-	f.Fuzz(func(t *testing.T, frame []byte) {
-		w, l, changes, _ := frames(t)
-		l.offer(frame)
-		l.offer(changes[0])
-		w.use()
-		w.close()
-	})
+	f.Fuzz(tryFrame)
 }
