@@ -182,6 +182,7 @@ func TestOnForExistingDataAndOffAndOnAgain(t *testing.T) {
 	agree(b, a)
 	b.do("SAVE", "RPUSH l c")
 	a.await("3", "LLEN", "l")
+	agree(b, a)
 	b.kill()
 
 	b.startWith(alone)
