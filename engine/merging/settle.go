@@ -28,7 +28,7 @@ func (b *Book) Tick(backlogBytes int) {
 func (b *Book) Advance(peers []Peer) {
 	reports, quiet := make([]ledger.Report, len(peers)), true
 	for _, p := range b.mine {
-		if p.writer.Life() == 0 && p.horizon.Settled.Covers(p.seen) {
+		if p.writer.Life() == 0 && p.horizon.Settled.Covers(p.seen) && p.progress.Closed.Covers(p.seen.Of(b.site)) {
 			continue
 		}
 		sure := true // that no site has a change of this one that is lost here

@@ -21,20 +21,24 @@ func eachStory(t *testing.T, keys []string, tell func(w *world)) {
 		count /= 20
 	}
 	for seed := *firstStory; seed < *firstStory+count; seed++ {
-		t.Run(strconv.FormatUint(seed, 10), func(t *testing.T) {
-			w := newWorld(t, seed, 2+int(seed%4), keys...)
-			if seed%5 == 0 {
-				w.backlog = 40
-			}
-			defer func() {
-				if r := recover(); r != nil {
-					w.fail("%v\n%s", r, debug.Stack())
-				}
-			}()
-			tell(w)
-			w.close()
-		})
+		tellStory(t, seed, keys, tell)
 	}
+}
+
+func tellStory(t *testing.T, seed uint64, keys []string, tell func(w *world)) {
+	t.Run(strconv.FormatUint(seed, 10), func(t *testing.T) {
+		w := newWorld(t, seed, 2+int(seed%4), keys...)
+		if seed%5 == 0 {
+			w.backlog = 40
+		}
+		defer func() {
+			if r := recover(); r != nil {
+				w.fail("%v\n%s", r, debug.Stack())
+			}
+		}()
+		tell(w)
+		w.close()
+	})
 }
 
 func (w *world) anySite() *site { return w.sites[w.random.IntN(len(w.sites))] }
@@ -182,27 +186,34 @@ func TestSitesAgreeAfterAnyCommands(t *testing.T) {
 	})
 }
 
+func TestSitesAgreeAfterLosses(t *testing.T) { eachStory(t, storyKeys, storyOfLosses) }
+
+// In these stories one site has settled changes of its own that another has yet to, which waits for its report.
+func TestSiteThatHasSettledAllStillClosesItsRuns(t *testing.T) {
+	for _, seed := range []uint64{13551, 25880, 29557, 31989} {
+		tellStory(t, seed, storyKeys, storyOfLosses)
+	}
+}
+
 // Here sites also come, lose the end of their logs or all of them, and are left behind.
-func TestSitesAgreeAfterLosses(t *testing.T) {
-	eachStory(t, storyKeys, func(w *world) {
-		w.skew()
-		w.grows = true
-		from := w.someCommands()
-		for range 250 {
-			switch s, n := w.anySite(), w.random.IntN(100); {
-			case n < 45:
-				w.work(from)
-			case n < 97:
-				w.weather()
-			case n < 99:
-				s.restart([...]int{1, 3, 10, 1 << 20}[w.random.IntN(4)])
-			default:
-				w.leaveBehind(s, func() { w.work(from) })
-			}
+func storyOfLosses(w *world) {
+	w.skew()
+	w.grows = true
+	from := w.someCommands()
+	for range 250 {
+		switch s, n := w.anySite(), w.random.IntN(100); {
+		case n < 45:
+			w.work(from)
+		case n < 97:
+			w.weather()
+		case n < 99:
+			s.restart([...]int{1, 3, 10, 1 << 20}[w.random.IntN(4)])
+		default:
+			w.leaveBehind(s, func() { w.work(from) })
 		}
-		w.expireAll()
-		w.endHealed()
-	})
+	}
+	w.expireAll()
+	w.endHealed()
 }
 
 // leaveBehind lets the others settle what is done while a site is out of reach.
