@@ -5,6 +5,7 @@ import (
 	"io"
 	"math"
 	"sort"
+	"strings"
 	"time"
 
 	"hyperkv/shard"
@@ -197,4 +198,15 @@ func (m metricsWriter) commands(e *Engine) {
 		m.value(name+"_sum", fmt.Sprintf("cmd=%q", r.name), float64(r.stats.Nanos)/1e9)
 		m.value(name+"_count", fmt.Sprintf("cmd=%q", r.name), float64(count))
 	}
+}
+
+// IntroduceMetric writes what stands before the values of a metric that is kept outside the engine, and returns its
+// whole name. It is a counter if that ends with _total.
+func IntroduceMetric(w io.Writer, name, help string) string {
+	name, kind := "hyperkv_"+name, "gauge"
+	if strings.HasSuffix(name, "_total") {
+		kind = "counter"
+	}
+	fmt.Fprintf(w, "# HELP %s %s\n# TYPE %s %s\n", name, help, name, kind)
+	return name
 }

@@ -38,10 +38,7 @@ func (l *Layout) GroupOf(slot int) int {
 // RouterOf is the Router of so many shards.
 func RouterOf(shards int) Router { return Router{shards: shards} }
 
-// RouterByPartition is that of a site with so many shards.
-func RouterByPartition(shards int) Router { return Router{shards: shards, byPartition: true} }
-
-// StoredRouter is that of a log or a snapshot.
+// StoredRouter is that of so many shards as a log or a snapshot describes them.
 func StoredRouter(shards int, byPartition bool) Router {
 	return Router{shards: shards, byPartition: byPartition}
 }

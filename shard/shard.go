@@ -176,7 +176,7 @@ func NewSet(o Options) *Set {
 // newSet builds the shards without anyone to keep them.
 func newSet(o Options) *Set {
 	invariant.Assert(o.Shards > 0 && o.Databases > 0, "a set needs shards and databases")
-	set := &Set{Router: RouterOf(o.Shards), clock: o.Clock, hooks: o.Hooks, effects: o.Hooks.Effects, inline: o.Inline, closed: make(chan struct{}), RepeatedBytesMax: repeatedBytesMax, TransferBytes: transferBytes}
+	set := &Set{Router: Router{shards: o.Shards, byPartition: o.Site}, keepsLedger: o.Site, clock: o.Clock, hooks: o.Hooks, effects: o.Hooks.Effects, inline: o.Inline, closed: make(chan struct{}), RepeatedBytesMax: repeatedBytesMax, TransferBytes: transferBytes}
 	if set.EventClasses = o.EventClasses; set.EventClasses == nil {
 		set.EventClasses = new(atomic.Int64)
 		if o.Hooks.Event != nil {
@@ -217,9 +217,6 @@ func newSet(o Options) *Set {
 	for i, s := range set.Shards {
 		s.call.Bind(set, set.Shards[i:i+1]...)
 		s.newChooser(set.Rules())
-	}
-	if set.keepsLedger = o.Site; o.Site {
-		set.Router = RouterByPartition(o.Shards)
 	}
 	if o.Clustered {
 		set.routeBySlot()

@@ -10,8 +10,6 @@ import (
 	"math"
 	"net"
 	"slices"
-	"strconv"
-	"strings"
 	"sync"
 	"time"
 
@@ -97,15 +95,11 @@ func (s *Site) listen() error {
 		if err := s.guard(h); err != nil {
 			return err
 		}
-		network := "tcp4"
-		if strings.Contains(h.Host, ":") {
-			network = "tcp6"
-		}
-		switch ln, err := net.Listen(network, net.JoinHostPort(strings.TrimSuffix(h.Host, "*"), strconv.Itoa(port))); {
-		case err == nil:
-			s.listeners = append(s.listeners, ln)
-		case !h.Optional:
+		switch ln, err := h.Listen(port); {
+		case err != nil:
 			return fmt.Errorf("site_port: %w", err)
+		case ln != nil:
+			s.listeners = append(s.listeners, ln)
 		}
 	}
 	return nil
@@ -114,12 +108,11 @@ func (s *Site) listen() error {
 // guard keeps the port from being a way around what keeps clients out: a site is sent all data.
 func (s *Site) guard(h config.ListenHost) error {
 	p := s.engine.Params
-	_, secure := s.engine.Config().Ports()
 	switch tls := s.links.ServerTLS != nil; {
 	case tls && p.String("tls-ca-cert-file")+p.String("tls-ca-cert-dir") == "":
 		return errors.New("site_tls needs tls_ca: sites show each other certificates of that authority")
 	case tls || s.links.Password != "" || h.Local():
-	case p.String("users") != "" || p.String("aclfile") != "" || p.Bool("protected-mode") || secure != nil:
+	case s.engine.Config().KeepsClientsOut(p):
 		return errors.New("anybody who reaches site_port could read all data: set site_password or site_tls")
 	default:
 		s.log.Warn("anybody who reaches site_port can read all data, whatever passwords clients are given later: set site_password")

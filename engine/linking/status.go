@@ -3,7 +3,6 @@ package linking
 import (
 	"fmt"
 	"io"
-	"strings"
 	"time"
 
 	"hyperkv/engine"
@@ -80,25 +79,15 @@ func (s *Site) peerStatus(site int, desks []*Desk, partitions int) engine.PeerSt
 func (s *Site) WriteMetrics(w io.Writer) {
 	status := s.Status()
 	for _, f := range status.Facts {
-		fmt.Fprintln(w, family(w, "hyperkv_crdt_", f), f.Value)
+		fmt.Fprintln(w, engine.IntroduceMetric(w, "crdt_"+f.Name, f.Help), f.Value)
 	}
 	if len(status.Peers) == 0 {
 		return
 	}
 	for i, f := range status.Peers[0].Facts {
-		name := family(w, "hyperkv_crdt_peer_", f)
+		name := engine.IntroduceMetric(w, "crdt_peer_"+f.Name, f.Help)
 		for _, p := range status.Peers {
 			fmt.Fprintf(w, "%s{site=\"%d\"} %d\n", name, p.Site, p.Facts[i].Value)
 		}
 	}
-}
-
-// family introduces a metric, and returns its whole name.
-func family(w io.Writer, prefix string, f engine.SiteFact) string {
-	name, kind := prefix+f.Name, "gauge"
-	if strings.HasSuffix(name, "_total") {
-		kind = "counter"
-	}
-	fmt.Fprintf(w, "# HELP %s %s\n# TYPE %s %s\n", name, f.Help, name, kind)
-	return name
 }

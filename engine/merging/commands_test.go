@@ -13,7 +13,7 @@ import (
 // does not go unnoticed.
 func TestAllCommandsOfTranscriptsMerge(t *testing.T) {
 	if testing.Short() {
-		t.Skip()
+		t.Skip("thousands of commands, which the runs without -short have")
 	}
 	var everything []string
 	for _, key := range partitionKeys() {

@@ -22,7 +22,7 @@ func (k *key) appendNews(dst []byte, names []named, seen ledger.Vector) []byte {
 		k.fillText()
 	}
 	if !seen.Covers(h.Clears) {
-		return k.appendMembers(k.appendHead(dst, allMembers), sortNames(k.shownNames(k.notedNames(nil))), nil)
+		return k.appendAll(dst)
 	}
 	h.Clears, k.command = h.Clears[:0], k.command[:0]
 	for _, n := range names {
@@ -33,7 +33,7 @@ func (k *key) appendNews(dst []byte, names []named, seen ledger.Vector) []byte {
 
 // appendSent is appendNews for names that all say what is to be sent, and need no look at the key.
 func appendSent(dst []byte, names []named) []byte {
-	dst = ledger.AppendBytes(binary.AppendUvarint(append(dst, someMembers), uint64(names[0].database)), names[0].key)
+	dst = beginKey(dst, someMembers, names[0].database, names[0].key)
 	if len(names[0].member) == 0 {
 		dst, names = append(dst, names[0].sent...), names[1:]
 	} else {
@@ -50,6 +50,11 @@ func appendSent(dst []byte, names []named) []byte {
 func (k *key) appendWhole(dst []byte) []byte {
 	k.fillText()
 	k.fillDeadline()
+	return k.appendAll(dst)
+}
+
+// appendAll appends the head as it is, and all members.
+func (k *key) appendAll(dst []byte) []byte {
 	return k.appendMembers(k.appendHead(dst, allMembers), sortNames(k.shownNames(k.notedNames(nil))), nil)
 }
 
@@ -68,7 +73,11 @@ func (k *key) fillDeadline() {
 }
 
 func (k *key) appendHead(dst []byte, what byte) []byte {
-	return k.head.Append(ledger.AppendBytes(binary.AppendUvarint(append(dst, what), uint64(k.database)), k.name))
+	return k.head.Append(beginKey(dst, what, k.database, k.name))
+}
+
+func beginKey(dst []byte, what byte, database int, name []byte) []byte {
+	return ledger.AppendBytes(binary.AppendUvarint(append(dst, what), uint64(database)), name)
 }
 
 // appendMembers appends them, but for those that are within a vector if that is not nil.

@@ -173,17 +173,15 @@ func (k *key) members() (h object.HashView, ok bool) {
 }
 
 // loadMember reads a place as it was stored.
-func (k *key) loadMember(name []byte, p *ledger.Place) (found bool) {
+func (k *key) loadMember(name []byte, p *ledger.Place) {
 	p.Reset()
 	h, ok := k.members()
 	if !ok {
-		return false
+		return
 	}
-	stored, _, found := h.Get(name)
-	if found {
+	if stored, _, found := h.Get(name); found {
 		invariant.Assert(p.Load(k.keepElement(stored)) == nil, "a member in the ledger is malformed")
 	}
-	return found
 }
 
 // storeMember stores a place, abridged.

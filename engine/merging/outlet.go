@@ -54,7 +54,7 @@ type search struct {
 	data              dataWalk
 }
 
-// step says whether there is more to do. wanted says for which dots a note is to be on the roll.
+// step says whether there is more to do. lacks says for which dots a note is to be on the roll.
 func (s *search) step(b *Book, r *roll, lacks func(partition int, d ledger.Dot) bool) (more bool) {
 	more = s.ledger.step(b, func(p *partition, n *noted) {
 		switch {

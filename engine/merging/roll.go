@@ -46,7 +46,7 @@ func (r *roll) add(partition int, n named) {
 	all := r.names[partition]
 	if last := r.last[partition]; last < len(all) { // a key may change again and again
 		was := readNamed(&ledger.Reader{Bytes: all[last:]})
-		if was.dot.Writer() == n.dot.Writer() && was.dot <= n.dot && bytes.Equal(was.key, n.key) && compareNamed(was, n) == 0 {
+		if was.dot.Writer() == n.dot.Writer() && was.dot <= n.dot && compareNamed(was, n) == 0 {
 			all = all[:last]
 		}
 	}

@@ -4,10 +4,10 @@ import (
 	"fmt"
 	"io"
 	"strconv"
-	"strings"
 	"sync/atomic"
 
 	"hyperkv/cluster/group"
+	"hyperkv/engine"
 )
 
 // counts are what has happened to a state. Safe for concurrent use.
@@ -63,7 +63,9 @@ func (d *Dataset) WriteMetrics(w io.Writer) {
 	for _, r := range s.Reports {
 		reachable += count(r.Reachable)
 	}
-	single := func(name, help string, value uint64) { fmt.Fprintln(w, family(w, "cluster_"+name, help), value) }
+	single := func(name, help string, value uint64) {
+		fmt.Fprintln(w, engine.IntroduceMetric(w, "cluster_"+name, help), value)
+	}
 	single("serving", "Whether every slot has a leader in reach.", count(s.Serves()))
 	single("epoch", "The epoch of the topology.", own.Epoch)
 	single("nodes", "Members of the cluster.", uint64(len(s.Reports)))
@@ -81,19 +83,9 @@ func (d *Dataset) WriteMetrics(w io.Writer) {
 		groups = append(groups, g)
 	}
 	for _, m := range groupMetrics {
-		name := family(w, "group_"+m.name, m.help)
+		name := engine.IntroduceMetric(w, "group_"+m.name, m.help)
 		for i := range groups {
 			fmt.Fprintf(w, "%s{group=%q} %d\n", name, groups[i].label, m.value(&groups[i]))
 		}
 	}
-}
-
-// family introduces a metric, and returns its whole name.
-func family(w io.Writer, name, help string) string {
-	name, kind := "hyperkv_"+name, "gauge"
-	if strings.HasSuffix(name, "_total") {
-		kind = "counter"
-	}
-	fmt.Fprintf(w, "# HELP %s %s\n# TYPE %s %s\n", name, help, name, kind)
-	return name
 }

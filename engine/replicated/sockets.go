@@ -6,8 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"strconv"
-	"strings"
 
 	"hyperkv/internal/config"
 )
@@ -18,15 +16,11 @@ func (d *Dataset) listen() error {
 		if err := d.guard(h); err != nil {
 			return err
 		}
-		network := "tcp4"
-		if strings.Contains(h.Host, ":") {
-			network = "tcp6"
-		}
-		ln, err := net.Listen(network, net.JoinHostPort(strings.TrimSuffix(h.Host, "*"), strconv.Itoa(clusterPort(d.o))))
+		ln, err := h.Listen(clusterPort(d.o))
 		switch {
-		case err != nil && h.Optional:
 		case err != nil:
 			return fmt.Errorf("cluster_port: %w", err)
+		case ln == nil:
 		case d.secure:
 			d.listeners = append(d.listeners, tls.NewListener(ln, &tls.Config{GetConfigForClient: d.serverTLS}))
 		default:
@@ -46,7 +40,7 @@ func (d *Dataset) guard(h config.ListenHost) error {
 	case d.secure && p.String("tls-ca-cert-file")+p.String("tls-ca-cert-dir") == "":
 		return errors.New("tls_cluster needs tls_ca: nodes show each other certificates of that authority")
 	case d.secure || d.password() != "" || h.Local():
-	case p.String("users") != "" || p.String("aclfile") != "" || p.Bool("protected-mode") || secure != nil:
+	case d.o.Config.KeepsClientsOut(p):
 		return errors.New("anybody who reaches cluster_port could read and write all data: set cluster_password or tls_cluster")
 	default:
 		d.log.Warn("anybody who reaches cluster_port can read and write all data, whatever passwords clients are given later: set cluster_password")
