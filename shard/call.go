@@ -218,7 +218,7 @@ func (c *Call) Execute(h Handler, start int64) (end int64) {
 		if c.effects.named {
 			c.countRest()
 			c.settleEffects()
-		} else if c.set.keepsLedger {
+		} else if c.set.Scribed() {
 			c.settleLedgers()
 		}
 		c.tellEvents()
@@ -241,7 +241,7 @@ func (c *Call) Execute(h Handler, start int64) (end int64) {
 	if err == nil && (c.changes > 0 || c.effects.named) {
 		c.countRest()
 		c.settleEffects()
-	} else if c.set.keepsLedger {
+	} else if c.set.Scribed() {
 		c.settleLedgers()
 	}
 	if c.Client != nil && c.Client.Tracks {

@@ -111,7 +111,7 @@ const slotScans = 128
 // ScanSlots visits keys of some slots, also those whose time has come, and returns the cursor to go on with, 0 after
 // the last. The keys are borrowed. Owned by the turn.
 func (s *Shard) ScanSlots(database int, cursor uint64, slots slot.Range, visit func(key []byte)) uint64 {
-	db := s.databases[database]
+	db := s.database(database)
 	if db == nil {
 		return 0
 	}

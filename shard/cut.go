@@ -72,7 +72,7 @@ func (c *Call) beginCut(taker func(shard int) Taker, withLedger bool) {
 	for _, s := range c.shards {
 		invariant.Assert(s.cut == nil, "a cut begins while another is taken")
 		s.cut = &cut{taker: taker(s.Index), named: make(map[cutName]*cutLarge)}
-		for number, db := range s.allDatabases {
+		for number, db := range s.AllDatabases {
 			if db.Len() > 0 && (withLedger || number < LedgerFirst) {
 				db.BeginCut()
 				s.cut.left = append(s.cut.left, cutDatabase{number: number, db: db})

@@ -78,7 +78,7 @@ func (c *Call) EndUnit() {
 	if c.effects.units--; c.effects.units > 0 {
 		return
 	}
-	if c.set.keepsLedger {
+	if c.set.Scribed() {
 		c.settleLedgers()
 	}
 	c.handOver()
@@ -90,7 +90,7 @@ func (c *Call) EndUnit() {
 // settleEffects completes the effects of a command that changed something.
 func (c *Call) settleEffects() {
 	b := &c.effects
-	if c.set.keepsLedger {
+	if c.set.Scribed() {
 		c.closeLedgers()
 	}
 	if c.set.effects == nil {

@@ -112,10 +112,13 @@ func (s *Shard) evictKeys(most int64, l *Limit, bytes int64) (done bool) {
 	chooser.Fit(s.evictable(l), s.footprint.bytes, true)
 	var word uint32
 	for n := 0; n < l.Batch && bytes > 0; n++ {
-		chooser.SparePending(s.cutIsBehind(l))
+		s.prepareSurvey(chooser, l)
 		v, ok := chooser.Take(most, now)
 		if !ok {
 			break
+		}
+		if s.spares(v.Entry.Key()) { // since the survey
+			continue
 		}
 		word, done = v.Entry.Access(), true
 		if bytes -= s.evict(v, l); v.Entry.DB().Sweeping() {
@@ -130,6 +133,16 @@ func (s *Shard) evictKeys(most int64, l *Limit, bytes int64) (done bool) {
 		}
 	}
 	return done
+}
+
+// prepareSurvey tells the chooser which keys are not to go.
+func (s *Shard) prepareSurvey(chooser *evict.Chooser, l *Limit) {
+	chooser.SparePending(s.cutIsBehind(l))
+	if !s.role.strays || s.ledger.scribe == nil {
+		chooser.Spared = nil
+	} else if chooser.Spared == nil {
+		chooser.Spared = s.spares
+	}
 }
 
 // A key that a cut has not taken stays in memory for it when it is evicted. That is not counted, or eviction
@@ -178,7 +191,7 @@ func (s *Shard) evict(v evict.Victim, l *Limit) (bytes int64) {
 
 // sweepOnce frees a part of what deleted collections have left.
 func (s *Shard) sweepOnce() {
-	for number, db := range s.allDatabases {
+	for number, db := range s.AllDatabases {
 		if db.Sweeping() {
 			s.sweep(db)
 			s.touch(number)
@@ -254,7 +267,7 @@ func (s *Shard) reviewEviction() {
 	}
 	if all != x.evictedAll && s.stats.evicted == x.evictedHere && !s.role.follows.Load() {
 		chooser := s.chooser(l.Rules)
-		chooser.SparePending(s.cutIsBehind(l))
+		s.prepareSurvey(chooser, l)
 		chooser.Survey(s.set.Now())
 		x.threshold.Store(chooser.Threshold())
 	}

@@ -84,6 +84,9 @@ func (s *Shard) expireSlice() (next int64) {
 			if !e.Exists() {
 				break
 			}
+			if s.spares(e.Key()) {
+				return now + expireRetryMillis
+			}
 			s.expire(number, Hash(e.Key()), e, now, nil)
 			if removed++; removed%s.set.expiryBatch == 0 && clock.Monotonic()-start > expireSliceNanos {
 				s.set.LongAhead()
@@ -96,7 +99,9 @@ func (s *Shard) expireSlice() (next int64) {
 		if db.WithMembers() == 0 {
 			continue
 		}
-		if s.expireDueMembers(number, db, now, start) {
+		if more, spared := s.expireDueMembers(number, db, now, start); spared {
+			return now + expireRetryMillis
+		} else if more {
 			s.set.LongAhead()
 			return now
 		}
@@ -133,7 +138,7 @@ func (s *Shard) holdsExpiry(c *Call) bool {
 
 // expireFound removes a key that a command has found past its deadline.
 func (s *Shard) expireFound(c *Call, database int, hash uint64, e keyspace.Entry) {
-	if s.holdsExpiry(c) {
+	if s.holdsExpiry(c) || s.spares(e.Key()) {
 		return
 	}
 	s.expire(database, hash, e, s.set.Now(), c)

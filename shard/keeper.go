@@ -205,7 +205,7 @@ func (s *Shard) sampleTTLs() {
 // to do.
 func (s *Shard) compact() (more bool) {
 	start := clock.Monotonic()
-	for number, db := range s.allDatabases {
+	for number, db := range s.AllDatabases {
 		for db.Sweeping() || db.Compact(compactRecords) {
 			if db.Sweeping() {
 				s.sweep(db)

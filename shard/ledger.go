@@ -31,6 +31,8 @@ type Scribe interface {
 	// Close writes down what it has heard, once the command is over. What it gives to Shard.Note becomes a part
 	// of the command's record.
 	Close()
+	// Covers says that it writes down what happens to a key, as it does but for slots on their way.
+	Covers(key []byte) bool
 	// Site is the number of the site.
 	Site() int
 }
@@ -61,12 +63,20 @@ type ledger struct {
 	size    size
 }
 
-// KeepsLedger says that the set is that of a site, which loads and stores a ledger.
-func (set *Set) KeepsLedger() bool { return set.keepsLedger }
+// KeepsLedger says that the set loads and stores one: that of a site, or of a cluster, which may become one.
+func (set *Set) KeepsLedger() bool { return set.Router.ByPartition() || set.Router.Clustered() }
+
+// Scribed says that a shard has a Scribe. Whoever has the turn of one that has is told so. Safe for concurrent use.
+func (set *Set) Scribed() bool { return set.scribes.Load() != 0 }
 
 // SetScribe says who writes the ledger from now on, nil for nobody. Owned by the turn.
 func (s *Shard) SetScribe(scribe Scribe) {
-	s.ledger.scribe = scribe
+	if s.ledger.scribe != nil {
+		s.set.scribes.Add(-1)
+	}
+	if s.ledger.scribe = scribe; scribe != nil {
+		s.set.scribes.Add(1)
+	}
 	s.listen(listenScribe, scribe != nil)
 }
 
@@ -109,10 +119,15 @@ func (c *Call) Site(key []byte) int {
 }
 
 func (c *Call) scribeOf(key []byte) Scribe {
-	if !c.set.keepsLedger {
+	if !c.set.Scribed() {
 		return nil
 	}
 	return c.shardOf(key, c.hashOf(key)).ledger.scribe
+}
+
+// spares says that the shard must not remove a key by itself, because the ledger would not know of that.
+func (s *Shard) spares(key []byte) bool {
+	return s.ledger.scribe != nil && !s.ledger.scribe.Covers(key)
 }
 
 // tellScribe tells of a mutation.
@@ -235,8 +250,8 @@ func (s *Shard) LedgerDatabases() iter.Seq2[int, *keyspace.DB] {
 	}
 }
 
-// allDatabases yields those of clients that there are, and those of the ledger.
-func (s *Shard) allDatabases(yield func(int, *keyspace.DB) bool) {
+// AllDatabases yields those of clients that there are, and those of the ledger. Owned by the turn.
+func (s *Shard) AllDatabases(yield func(int, *keyspace.DB) bool) {
 	for number, db := range s.databases {
 		if db != nil && !yield(number, db) {
 			return

@@ -37,19 +37,20 @@ func removalsOf(t object.Type) removals {
 }
 
 // expireDueMembers removes members of a database's collections whose time has
-// come; start is when the slice began. more is true when there was no time for all.
-func (s *Shard) expireDueMembers(number int, db *keyspace.DB, now, start int64) (more bool) {
+// come; start is when the slice began. more is true when there was no time for all, and spared
+// when the next has to stay for now.
+func (s *Shard) expireDueMembers(number int, db *keyspace.DB, now, start int64) (more, spared bool) {
 	for {
 		e := db.NextMemberDue(now)
-		if !e.Exists() {
-			return false
+		if !e.Exists() || s.spares(e.Key()) {
+			return false, e.Exists()
 		}
 		key := bytes.Clone(e.Key())
 		hash := Hash(key)
 		v := Collection{Value: db.Value(hash, e), shard: s, database: number, hash: hash, key: key}
 		s.expireMembers(nil, &v, now, memberBatch)
 		if clock.Monotonic()-start > expireSliceNanos {
-			return db.NextMemberDue(now).Exists()
+			return db.NextMemberDue(now).Exists(), false
 		}
 	}
 }
@@ -124,7 +125,7 @@ func (d DB) ExpireDueMembers(v *Collection) (dropped bool) {
 // asExpiry lets remove change a collection though it is not the command's doing,
 // unless expiry is held.
 func (d DB) asExpiry(v *Collection, remove func(s *Shard) bool) (dropped bool) {
-	if v.shard.holdsExpiry(d.call) {
+	if v.shard.holdsExpiry(d.call) || v.shard.spares(v.key) {
 		return false
 	}
 	call, changed := v.call, v.changes

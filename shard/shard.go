@@ -141,7 +141,8 @@ type Set struct {
 	exceeded   exceededTime
 	victimIdle atomic.Int64
 
-	inline, keepsLedger bool
+	inline  bool
+	scribes atomic.Int32 // shards that have one
 
 	expiryInterval time.Duration
 	expiryBatch    int
@@ -176,7 +177,7 @@ func NewSet(o Options) *Set {
 // newSet builds the shards without anyone to keep them.
 func newSet(o Options) *Set {
 	invariant.Assert(o.Shards > 0 && o.Databases > 0, "a set needs shards and databases")
-	set := &Set{Router: Router{shards: o.Shards, byPartition: o.Site}, keepsLedger: o.Site, clock: o.Clock, hooks: o.Hooks, effects: o.Hooks.Effects, inline: o.Inline, closed: make(chan struct{}), RepeatedBytesMax: repeatedBytesMax, TransferBytes: transferBytes}
+	set := &Set{Router: Router{shards: o.Shards, byPartition: o.Site}, clock: o.Clock, hooks: o.Hooks, effects: o.Hooks.Effects, inline: o.Inline, closed: make(chan struct{}), RepeatedBytesMax: repeatedBytesMax, TransferBytes: transferBytes}
 	if set.EventClasses = o.EventClasses; set.EventClasses == nil {
 		set.EventClasses = new(atomic.Int64)
 		if o.Hooks.Event != nil {
@@ -233,7 +234,7 @@ func (set *Set) Close() {
 	}
 	for _, s := range set.Shards {
 		s.eviction.chooser.Close()
-		for _, db := range s.allDatabases {
+		for _, db := range s.AllDatabases {
 			db.Close()
 		}
 		clear(s.databases)

@@ -42,7 +42,7 @@ func (s *Shard) tighten(l *Limit, loose, end int64) (more bool) {
 	defer s.publishFootprint()
 	// A snapshot and a Transfer know the leaves of a collection by their places.
 	shared := len(s.transfers) > 0 || s.cut != nil && len(s.cut.large) > 0
-	for number, db := range s.allDatabases {
+	for number, db := range s.AllDatabases {
 		gainMin := int64(float64(s.looseMax(l)) / 2 * float64(db.Bytes()) / float64(s.footprint.bytes+1))
 		s.touch(number)
 		for s.looseBytes() > loose && (db.Tighten(compactRecords) || !shared && db.TightenNodes(compactRecords, gainMin)) {

@@ -204,6 +204,9 @@ func (n *Node) answerJoin(ctx context.Context, newcomer topology.Node) (refused 
 		if newcomer.Brings {
 			return refusal{topology.ErrBringsData}
 		}
+		if err := t.AdmitsSite(newcomer.Site); err != nil {
+			return refusal{err}
+		}
 		if newcomer.Level < t.Level {
 			return refusal{fmt.Errorf("the cluster is at feature level %d, and this node knows %d: upgrade it", t.Level, newcomer.Level)}
 		}

@@ -98,7 +98,7 @@ func swapDB(c *shard.Call) error {
 	if n := c.Databases(); a < 0 || a >= n || b < 0 || b >= n {
 		return resp.ErrDBIndex
 	}
-	if c.Set().KeepsLedger() && !c.Exact() {
+	if c.Set().Scribed() && !c.Exact() {
 		return errSwapOfSite
 	}
 	c.SwapDB(a, b)

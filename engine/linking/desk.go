@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"hyperkv/engine/merging"
-	"hyperkv/internal/slot"
 	"hyperkv/shard"
 )
 
@@ -39,16 +38,10 @@ type deskPeer struct {
 	unconfirmed int
 }
 
-// Begin makes a shard write its ledger from now on, and has it linked. The caller holds the turn. commit returns
-// when all that the shard has done so far is as safe as a reply would promise; any goroutine calls it.
-func (s *Site) Begin(sh *shard.Shard, commit func(context.Context) error) (*Desk, error) {
-	d := &Desk{site: s, shard: sh, commit: commit, peers: map[int]*deskPeer{}}
-	router := sh.Set().Router
-	for number := range slot.Partitions {
-		if router.IndexOfPartition(number) == sh.Index {
-			d.partitions.Add(number)
-		}
-	}
+// Begin makes a shard write the ledger of some partitions from now on, and has it linked. The caller holds the turn.
+// commit returns when all that the shard has done so far is as safe as a reply would promise; any goroutine calls it.
+func (s *Site) Begin(sh *shard.Shard, partitions merging.PartitionSet, commit func(context.Context) error) (*Desk, error) {
+	d := &Desk{site: s, shard: sh, partitions: partitions, commit: commit, peers: map[int]*deskPeer{}}
 	var err error
 	if d.book, err = merging.Open(s.engine, sh, merging.Options{Site: s.links.Site, Has: d.partitions.Has, Random: rand.Uint64(), Log: s.log}); err != nil {
 		return nil, fmt.Errorf("open the ledger of shard %d: %w", sh.Index, err)

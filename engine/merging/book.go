@@ -136,13 +136,8 @@ func (b *Book) Site() int { return int(b.site) }
 // Counts are those so far.
 func (b *Book) Counts() Counts { return b.counts }
 
-// Partitions are those that it has. Any goroutine may call it.
-func (b *Book) Partitions() (set PartitionSet) {
-	for _, p := range b.mine {
-		set.Add(p.number)
-	}
-	return set
-}
+// Covers implements shard.Scribe.
+func (b *Book) Covers(key []byte) bool { return b.partitions[slot.PartitionOf(key)] != nil }
 
 // partitionKeys are keys of each partition, under which the ledger has what is known of it.
 var partitionKeys = sync.OnceValue(func() (keys *[slot.Partitions][]byte) {

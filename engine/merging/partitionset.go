@@ -4,10 +4,21 @@ import (
 	"math/bits"
 
 	"hyperkv/internal/slot"
+	"hyperkv/shard"
 )
 
 // A PartitionSet is some partitions.
 type PartitionSet [slot.Partitions / 8]byte
+
+// PartitionsOf are those that the router gives to a shard.
+func PartitionsOf(s *shard.Shard) (set PartitionSet) {
+	for number := range slot.Partitions {
+		if s.Set().Router.IndexOfPartition(number) == s.Index {
+			set.Add(number)
+		}
+	}
+	return set
+}
 
 // Add adds one.
 func (s *PartitionSet) Add(number int) { s[number/8] |= 1 << (number % 8) }

@@ -17,7 +17,9 @@ func (b *Book) Close() {
 		return
 	}
 	for _, n := range b.notes.all[:b.notes.count] {
-		b.openHashed(n.database, n.key, n.hash, b.partitions[slot.PartitionOf(n.key)]).record(n)
+		if p := b.partitions[slot.PartitionOf(n.key)]; p != nil { // or it is on its way, with its notes
+			b.openHashed(n.database, n.key, n.hash, p).record(n)
+		}
 	}
 	b.notes.forget()
 }

@@ -217,6 +217,13 @@ func (s *site) each(f func(*Book)) {
 	}
 }
 
+func (b *Book) has() (set PartitionSet) {
+	for _, p := range b.mine {
+		set.Add(p.number)
+	}
+	return set
+}
+
 func under(b *Book, f func()) {
 	if !b.shard.Enter() {
 		b.shard.Do(f)
@@ -319,7 +326,7 @@ func (w *world) connect(from, to *site) []*link {
 	var links []*link
 	for _, a := range from.books {
 		for _, b := range to.books {
-			if shared := a.Partitions().And(b.Partitions()); !shared.IsEmpty() {
+			if shared := a.has().And(b.has()); !shared.IsEmpty() {
 				l := new(link)
 				under(a, func() { l.outlet = a.NewOutlet(to.number, shared, func() {}) })
 				under(b, func() { l.inlet = b.NewInlet(from.number, shared) })

@@ -83,10 +83,16 @@ func (s *state) forget(l *lead, slots slot.Range) error {
 	})
 }
 
-// eachKeys shows the keys of some slots, a parcel at a time and without the turn.
+// eachKeys shows the keys of some slots, those of the ledger too, a parcel at a time and without the turn.
 func (s *state) eachKeys(l *lead, slots slot.Range, visit func([]place) error) error {
+	var databases []int
+	s.exclusive(func(*shard.Call) {
+		for number := range s.shards[0].AllDatabases {
+			databases = append(databases, number)
+		}
+	})
 	var keys []place
-	for database := range s.o.Config.Databases {
+	for _, database := range databases {
 		for cursor, more := uint64(0), true; more; more = cursor != 0 {
 			err := s.asLeader(l, func(*shard.Call) error {
 				cursor = s.shards[0].ScanSlots(database, cursor, slots, func(key []byte) { keys = append(keys, place{database, string(key)}) })

@@ -48,7 +48,7 @@ type Dataset struct {
 
 	engine    *engine.Engine
 	proxy     *proxy.Proxy
-	site      *linking.Site // nil unless the cluster is one
+	site      *linking.Site // nil unless the node has a site_id
 	sharing   sharing
 	courier   courier
 	saver     saver
@@ -71,9 +71,6 @@ const undecidedTimeouts = 4
 // Open takes the data directory and the cluster's port, and finds out how many shards the engine needs.
 func Open(o Options) (_ *Dataset, err error) {
 	d := &Dataset{o: o, log: o.Log, secure: o.Params.Bool("tls-cluster")}
-	if shards := o.Params.Int("cluster_shards"); o.Params.Int("site_id") != 0 && shards&(shards-1) != 0 {
-		return nil, errors.New("cluster_shards of a site is a power of two, so that each partition has one shard")
-	}
 	card, err := cardOf(o)
 	if err != nil {
 		return nil, err

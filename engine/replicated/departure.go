@@ -15,6 +15,7 @@ import (
 	"hyperkv/internal/rdb"
 	"hyperkv/internal/slot"
 	"hyperkv/internal/topology"
+	"hyperkv/resp"
 	"hyperkv/shard"
 )
 
@@ -24,7 +25,8 @@ import (
 //	source          all keys ─► those changed meanwhile … ─► seal ─► the last changed ─┘           └► forget them
 //	target     seal, forget the last attempt ···································► unseal
 //
-// After any failure the next attempt begins anew, and from then on no earlier one can hand the slots over.
+// After any failure the next attempt begins anew, and from then on no earlier one can hand the slots over. The ledger
+// of a site moves as the keys do, and is written by whoever serves the slots: by nobody from the seal to the hand-over.
 
 const (
 	moveEvery = 100 * time.Millisecond
@@ -130,8 +132,12 @@ func (x *departure) begin() error {
 // copy leaves the slots sealed here, and complete at the target.
 func (x *departure) copy() error {
 	var stop func(*shard.Call)
-	x.exclusive(func(c *shard.Call) { stop = c.Observe(func(*shard.Shard) shard.Observer { return x }) })
-	defer x.exclusive(stop)
+	r := &x.recorders[x.shards[0].Index]
+	x.exclusive(func(c *shard.Call) { stop, r.departure = c.Observe(func(*shard.Shard) shard.Observer { return x }), x })
+	defer x.exclusive(func(c *shard.Call) {
+		r.departure = nil
+		stop(c)
+	})
 	err := x.eachKeys(x.as, x.move.Slots, x.pack)
 	// As long as that shortens the time for which they are sealed.
 	for count, before := math.MaxInt/2, math.MaxInt; err == nil && count > parcelKeys && count < before-before/8; {
@@ -155,8 +161,25 @@ func (x *departure) Before(*shard.Change) {}
 func (x *departure) After(c *shard.Change) {
 	if c.All {
 		x.flushed = true
-	} else if x.move.Slots.Has(slot.Of(c.Key)) {
-		x.changed[place{c.Database, string(c.Key)}] = struct{}{}
+	} else {
+		x.keyChanged(c.Database, c.Key)
+	}
+}
+
+// ledgerChanged is After for the ledger, of which observers hear nothing.
+func (x *departure) ledgerChanged(e *shard.Effect) {
+	keys := e.Args[1:2]
+	if resp.WordIs(e.Args[0], "DEL") {
+		keys = e.Args[1:]
+	}
+	for _, key := range keys {
+		x.keyChanged(e.Database, key)
+	}
+}
+
+func (x *departure) keyChanged(database int, key []byte) {
+	if x.move.Slots.Has(slot.Of(key)) {
+		x.changed[place{database, string(key)}] = struct{}{}
 	}
 }
 

@@ -15,6 +15,7 @@ const (
 	originFences         // JSON, one in a line
 	originSamples        // as effects: see audit.go
 	originIntake         // effects and receipts: see receipt.go
+	originSites          // JSON, one in a line: see site.go
 )
 
 var errMalformed = errors.New("effects of another node are malformed")

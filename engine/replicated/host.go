@@ -34,6 +34,9 @@ func (h host) Adopt(t *topology.Topology) error {
 			return err
 		}
 	}
+	if err := t.AdmitsSite(int(h.o.Params.Int("site_id"))); err != nil {
+		return err
+	}
 	if err := h.files.keep(t); err != nil {
 		return err
 	}
@@ -54,6 +57,7 @@ func (h host) Adopt(t *topology.Topology) error {
 		shards.Router.SetLayout(&shard.Layout{Slots: *t.Table(), Partitioned: !t.Rules.CrossSlot})
 	}
 	h.holdExpiry(old, t)
+	h.tellOfSite(old, t)
 	h.topology.Store(t)
 	for _, s := range concerned {
 		s.resume()

@@ -93,9 +93,10 @@ func (l *lead) took() {
 
 // A recorder takes the effects of one shard. Owned by its turn.
 type recorder struct {
-	lead   *lead // nil while it follows
-	buffer []byte
-	_      [32]byte // so that two share no cache line
+	lead      *lead      // nil while it follows
+	departure *departure // nil unless slots are being copied from it
+	buffer    []byte
+	_         [24]byte // so that two share no cache line
 }
 
 // recorderKeepBytes is the largest buffer that one keeps.
@@ -114,6 +115,9 @@ func (d *Dataset) record(shards []*shard.Shard, effects []shard.Effect) {
 	for i := range effects {
 		if !resp.WordIs(effects[i].Args[0], "FUNCTION") {
 			p = appendChange(p, effects[i].Database, effects[i].Args...)
+		}
+		if r.departure != nil && effects[i].Database >= shard.LedgerFirst {
+			r.departure.ledgerChanged(&effects[i])
 		}
 	}
 	if len(p) > 0 {

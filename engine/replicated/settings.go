@@ -37,7 +37,7 @@ func (d *Dataset) nodeOptions(card topology.Card) node.Options {
 		Self: topology.Node{ID: d.files.identity.id(), Card: card, Brings: d.files.brings}, Cluster: c.ClusterName, Password: d.password(),
 		Rules: topology.Rules{
 			Shards: int(p.Int("cluster_shards")), Replicas: c.ReplicationFactor, CrossSlot: p.Bool("cluster_allow_cross_slot"),
-			Site: int(p.Int("site_id")), Databases: c.Databases, ElectionMillis: p.Duration("cluster_election_timeout").Milliseconds(),
+			Databases: c.Databases, ElectionMillis: p.Duration("cluster_election_timeout").Milliseconds(),
 		},
 		Known: d.files.known, Seeds: strings.Fields(p.String("cluster_join")), Resolver: net.DefaultResolver, Dial: d.dial,
 		Log:           func(number int) group.Log { return d.files.store.Log(uint16(number)) },
@@ -69,6 +69,7 @@ func cardOf(o Options) (card topology.Card, err error) {
 	card = topology.Card{
 		Zone: p.String("node_zone"), Host: cmp.Or(p.String("cluster-announce-ip"), ownAddress(o.Config)), Hostname: p.String("cluster-announce-hostname"),
 		ClusterPort: cmp.Or(int(p.Int("cluster-announce-bus-port")), clusterPort(o)), Version: engine.Version, Level: topology.Level,
+		Site: int(p.Int("site_id")),
 	}
 	if plain != 0 {
 		card.Port = cmp.Or(int(p.Int("cluster-announce-port")), plain)

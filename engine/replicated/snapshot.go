@@ -16,6 +16,7 @@ import (
 
 	"hyperkv/engine"
 	"hyperkv/engine/snapshot"
+	"hyperkv/internal/topology"
 	"hyperkv/shard"
 )
 
@@ -27,6 +28,7 @@ type head struct {
 	Fence   fence `json:"fence"`
 	Keys    int   `json:"keys"` // of the fullest database
 
+	Site     topology.Site      `json:"site,omitzero"`
 	Receipts map[string]receipt `json:"receipts,omitempty"`
 }
 
@@ -40,7 +42,7 @@ func (s *state) Cut(atCut func()) func(io.Writer) error {
 	h := head{Version: snapshotVersion}
 	cut := snapshot.Begin(s.engine, snapshot.Options{Native: true, Ledger: true, Reuse: true, Shards: s.shards, AtCut: func(c *shard.Call) {
 		atCut()
-		h.Fence, h.Receipts = s.fence, maps.Clone(s.receipts)
+		h.Fence, h.Site, h.Receipts = s.fence, s.siteOfLog, maps.Clone(s.receipts)
 		for number := range c.Databases() {
 			h.Keys = max(h.Keys, c.DBAt(number).Len())
 		}
@@ -86,12 +88,8 @@ func (s *state) Load(from io.Reader) (err error) {
 		return fmt.Errorf("it is of version %d: upgrade this node", h.Version)
 	}
 	s.adoptFence(h.Fence)
-	s.exclusive(func(c *shard.Call) {
-		for _, sh := range s.shards {
-			sh.DropLedger(true)
-		}
-		s.receipts, err = h.Receipts, s.applier.Repeat(c, flushAll)
-	})
+	s.adoptSite(h.Site)
+	s.exclusive(func(c *shard.Call) { s.receipts, err = h.Receipts, s.applier.Repeat(c, flushAll) })
 	if err != nil || from == nil {
 		return err
 	}

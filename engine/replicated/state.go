@@ -2,7 +2,6 @@ package replicated
 
 import (
 	"bytes"
-	"context"
 	"encoding/json"
 	"fmt"
 	"runtime"
@@ -12,8 +11,8 @@ import (
 
 	"hyperkv/cluster/group"
 	"hyperkv/engine"
-	"hyperkv/engine/linking"
 	"hyperkv/internal/slot"
+	"hyperkv/internal/topology"
 	"hyperkv/resp"
 	"hyperkv/shard"
 )
@@ -24,15 +23,15 @@ type state struct {
 	group  int
 	shards []*shard.Shard
 
-	// mu is held from suspend to resume. lead and fence change under it and the turns.
-	mu     sync.Mutex
-	tenure *engine.Tenure // nil while the topology is older than the fence, or has an heir
-	lead   atomic.Pointer[lead]
-	fence  fence
+	// mu is held from suspend to resume. lead, fence, siteOfLog and scribes change under it and the turns.
+	mu        sync.Mutex
+	tenure    *engine.Tenure // nil while the topology is older than the fence, or has an heir
+	lead      atomic.Pointer[lead]
+	fence     fence
+	siteOfLog topology.Site
+	scribes   scribes
 	// receipts are the last of each node that had an Intake, by its name. Owned by the turns.
 	receipts map[string]receipt
-	// desks are those of the shards while the group is led here, if the cluster is a site. Owned by the turns.
-	desks []*linking.Desk
 
 	// Of the goroutine that calls the group.State.
 	lastLead *lead // whose batches may still come
@@ -65,6 +64,9 @@ func (s *state) suspend() {
 
 func (s *state) resume() {
 	defer s.mu.Unlock()
+	if s.scribesAreOutdated() {
+		s.engine.Shards.NewExclusive(s.shards...).Run(true, func(*shard.Call) { s.renewScribes() })
+	}
 	t := s.topology.Load()
 	if s.tenure != nil || t.Epoch < s.fence.Epoch || t.Heir != "" {
 		return
@@ -77,7 +79,7 @@ func (s *state) resume() {
 	s.tenure = s.engine.BeginTenure(terms)
 }
 
-// catchUp begins the tenure that has waited for a topology.
+// catchUp begins the tenure that has waited for a topology, and follows its Site.
 func (s *state) catchUp() {
 	s.mu.Lock()
 	s.resume()
@@ -140,29 +142,8 @@ func (s *state) setLead(l *lead) {
 			s.recorders[sh.Index].lead = l
 			sh.SetLeading(l != nil)
 		}
-		if s.site != nil {
-			s.leadSite(l)
-		}
+		s.renewScribes()
 	})
-}
-
-// leadSite lets the shards write their ledgers under a lead, or no longer. Followers get them with the effects.
-func (s *state) leadSite(l *lead) {
-	for _, d := range s.desks {
-		d.End()
-	}
-	if s.desks = nil; l == nil {
-		return
-	}
-	for _, sh := range s.shards {
-		d, err := s.site.Begin(sh, func(ctx context.Context) error { return l.await(ctx, engine.ReadLeader) })
-		if err != nil { // nothing may change that the ledger would not know of
-			s.engine.RefuseWrites(resp.Error("ERR " + err.Error()))
-			host{s.Dataset}.Fail(err)
-			return
-		}
-		s.desks = append(s.desks, d)
-	}
 }
 
 // Apply implements group.State.
@@ -173,7 +154,9 @@ func (s *state) Apply(b group.Batch) (err error) {
 		s.lastLead.took()
 		return nil
 	case b.Origin == originFences:
-		return s.applyFences(b.Effects)
+		return eachLine(b.Effects, s.adoptFence)
+	case b.Origin == originSites:
+		return eachLine(b.Effects, s.adoptSite)
 	}
 	defer s.decoder.forget()
 	changes, err := s.decoder.decode(b.Effects)
@@ -191,13 +174,13 @@ func (s *state) Apply(b group.Batch) (err error) {
 	return err
 }
 
-func (s *state) applyFences(lines []byte) error {
+func eachLine[T any](lines []byte, adopt func(T)) error {
 	for line := range bytes.Lines(lines) {
-		var f fence
-		if err := json.Unmarshal(line, &f); err != nil {
+		var value T
+		if err := json.Unmarshal(line, &value); err != nil {
 			return err
 		}
-		s.adoptFence(f)
+		adopt(value)
 	}
 	return nil
 }

@@ -163,7 +163,7 @@ func digest(c *shard.Call) error {
 	if err != nil {
 		return err
 	}
-	if !c.Set().KeepsLedger() {
+	if !isSite(c) {
 		return errNoSite
 	}
 	var sum uint64
@@ -174,6 +174,9 @@ func digest(c *shard.Call) error {
 	}
 	return c.Reply.Int(int64(sum))
 }
+
+// isSite says that the server has a site_id, or leads for a cluster that is a site all the same.
+func isSite(c *shard.Call) bool { return c.Set().Router.ByPartition() || c.Set().Scribed() }
 
 func partitionsOf(args [][]byte) (set merging.PartitionSet, err error) {
 	first, last := int64(0), int64(slot.Partitions-1)
@@ -194,11 +197,11 @@ func partitionsOf(args [][]byte) (set merging.PartitionSet, err error) {
 
 // CRDT.DEBUG key
 func debug(c *shard.Call) error {
-	if !c.Set().KeepsLedger() {
+	if !isSite(c) {
 		return errNoSite
 	}
 	b, leads := c.Set().Of(c.Key(), shard.Hash(c.Key())).Scribe().(*merging.Book)
-	if !leads {
+	if !leads || !b.Covers(c.Key()) {
 		return errFollows
 	}
 	return c.Reply.BulkStrings(b.Describe(c.DB.Number, c.Key())...)

@@ -70,3 +70,8 @@ func (t *Table) Runs() iter.Seq2[Range, int] {
 		}
 	}
 }
+
+// WholePartitions is the range with all slots of the partitions that it touches.
+func (r Range) WholePartitions() Range {
+	return Range{First: r.First / PartitionSlots * PartitionSlots, Last: r.Last/PartitionSlots*PartitionSlots + PartitionSlots - 1}
+}

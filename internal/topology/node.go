@@ -33,6 +33,7 @@ type Card struct {
 	ClusterPort int    `json:"cluster_port"`
 	Version     string `json:"version"`
 	Level       int    `json:"level"`
+	Site        int    `json:"site,omitempty"`
 }
 
 // ClusterAddress is where other nodes reach it.

@@ -27,8 +27,8 @@ const (
 )
 
 // Place takes the next steps towards replicas that are on wanted nodes, in different zones, and equally many
-// everywhere, in that order. It also forgets nodes that have left, and raises the Level. It says whether anything
-// has changed.
+// everywhere, in that order. It also forgets nodes that have left, and lets Level and Site follow the cards. It says
+// whether anything has changed.
 func (t *Topology) Place(health func(id string) Health) (changed bool) {
 	p := placement{t, health}
 	for number := range t.Groups {
@@ -43,7 +43,7 @@ func (t *Topology) Place(health func(id string) Health) (changed bool) {
 	}
 	changed = changed || len(t.Nodes) < before || level > t.Level
 	t.Level = max(t.Level, level)
-	return changed
+	return t.followCards() || changed
 }
 
 // Load is of how many groups with keys a node is to have replicas.

@@ -14,7 +14,6 @@ type Rules struct {
 	CrossSlot      bool  `json:"cross_slot"`
 	Databases      int   `json:"databases"`
 	ElectionMillis int64 `json:"election_timeout_ms"`
-	Site           int   `json:"site,omitempty"`
 }
 
 // ElectionTimeout is how long a leader may be silent.
@@ -46,7 +45,6 @@ func (r Rules) Agree(other Rules, where string) error {
 		{"replication_factor", r.Replicas, other.Replicas},
 		{"cluster_allow_cross_slot", r.CrossSlot, other.CrossSlot},
 		{"databases", r.Databases, other.Databases},
-		{"site_id", r.Site, other.Site},
 		{"cluster_election_timeout", r.ElectionMillis, other.ElectionMillis},
 	} {
 		if s.here != s.there {

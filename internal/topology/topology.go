@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 	"strconv"
 	"strings"
@@ -22,6 +23,7 @@ type Topology struct {
 	Epoch uint64 `json:"epoch"` // counts its changes
 	Level int    `json:"level"` // that all its nodes have reached
 	Rules Rules  `json:"rules"`
+	Site  Site   `json:"site,omitzero"`
 	Nodes []Node `json:"nodes"`
 	// Groups are by number. The last is the meta group, which replicates the topology itself.
 	Groups []Group        `json:"groups"`
@@ -65,8 +67,13 @@ type Move struct {
 // Found makes the first topology of at least as many nodes as the rules want replicas.
 func Found(id string, rules Rules, nodes []Node) *Topology {
 	t := &Topology{ID: id, Epoch: 1, Level: 1, Rules: rules, Nodes: nodes, Groups: make([]Group, rules.groups()+1)}
+	step := 1
+	if id, _ := t.WantedSite(); id != 0 {
+		t.Site, step = Site{id, t.Epoch}, slot.PartitionSlots
+	}
+	first := func(shard int) int { return shard * slot.Count / rules.Shards / step * step }
 	for i := range rules.Shards {
-		t.Slots = append(t.Slots, []slot.Range{{First: i * slot.Count / rules.Shards, Last: (i+1)*slot.Count/rules.Shards - 1}})
+		t.Slots = append(t.Slots, []slot.Range{{First: first(i), Last: first(i+1) - 1}})
 	}
 	for _, n := range nodes {
 		if n.Brings {
@@ -127,8 +134,8 @@ func (t *Topology) BeginMove(slots slot.Range, to int) error {
 	switch {
 	case t.Rules.CrossSlot:
 		return errors.New("with cluster_allow_cross_slot all slots are in one group, and none can move")
-	case t.Rules.Site != 0:
-		return errors.New("the slots of a site stay in their shards: move replicas and leads instead")
+	case t.Site.ID != 0 && slots != slots.WholePartitions():
+		return fmt.Errorf("the slots of a site move in whole partitions of %d, such as %v", slot.PartitionSlots, slots.WholePartitions())
 	case t.Move != nil && t.Move.Slots == slots && t.Move.To == to:
 		return nil
 	case t.Move != nil:
@@ -197,7 +204,15 @@ func Decode(text []byte) (*Topology, error) {
 }
 
 func (t *Topology) valid() bool {
-	return t.ID != "" && t.Rules.valid() && t.validGroups() && t.validSlots()
+	return t.ID != "" && t.Rules.valid() && t.validGroups() && t.validSlots() && t.validSite()
+}
+
+func (t *Topology) validSite() bool {
+	if t.Site.ID == 0 {
+		return true
+	}
+	_, split := t.firstSplit()
+	return t.Site.ID > 0 && t.Site.ID <= math.MaxUint8 && !split && (t.Move == nil || t.Move.Slots == t.Move.Slots.WholePartitions())
 }
 
 func (t *Topology) validGroups() bool {

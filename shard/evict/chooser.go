@@ -15,6 +15,9 @@ type Chooser struct {
 	chance    rand.PCG // not that of commands, whose numbers a replay must see again
 	sparing   bool     // see SparePending
 
+	// Spared, unless it is nil, says which keys surveys leave out.
+	Spared func(key []byte) bool
+
 	// What the last survey has found.
 	victims   []candidate // the worst first
 	threshold int64

@@ -49,7 +49,9 @@ func (p Policy) evictable(db *keyspace.DB) int {
 func (c *Chooser) Survey(now int64) {
 	all := c.gather(now)
 	if len(all) == 0 {
-		c.victims, c.threshold = nil, NoRank
+		if c.victims, c.threshold = nil, NoRank; c.keys > 0 && c.Spared != nil {
+			c.threshold-- // it has keys, and any other shard goes first
+		}
 		return
 	}
 	if !c.sparing {
@@ -138,6 +140,11 @@ func (c *Chooser) gather(now int64) []candidate {
 			c.seen = db.Candidates(c.seen[:0], n)
 		}
 		for _, k := range c.seen {
+			if c.Spared != nil {
+				if e, _ := db.At(k.Place); e.Exists() && c.Spared(e.Key()) {
+					continue
+				}
+			}
 			rank := pointOf(k.Access, tick)
 			if c.rules.Order == TTL {
 				rank = deadlineRank(db.Deadline(k))

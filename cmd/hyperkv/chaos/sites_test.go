@@ -20,7 +20,7 @@ var siteRuns = flag.Int("site-runs", 1, "how many runs TestSites makes of each s
 
 const sitePort = "7511"
 
-// Three sites take writes while lines are cut and nodes are killed. In the end each has all that was acknowledged
+// Three sites take writes while lines are cut, nodes are killed and slots move. In the end each has all that was acknowledged
 // anywhere, once.
 func TestSites(t *testing.T) {
 	needPartitions(t)
@@ -95,6 +95,10 @@ func (w *sites) strike(r *rand.Rand) {
 	for end := time.Now().Add(*length); time.Now().Before(end); time.Sleep(time.Duration(200+r.IntN(1200)) * time.Millisecond) {
 		site := r.IntN(len(w.nodes))
 		here, there := w.nodes[site], w.others(site)
+		if last := w.nodes[len(w.nodes)-1]; len(last) > 1 { // which has 4 groups; it refuses while slots still move
+			first := 2048 * r.IntN(8)
+			_, _ = pick(r, last...).ask("CLUSTER", "MOVE", fmt.Sprint(first, "-", first+2047), strconv.Itoa(r.IntN(4)))
+		}
 		switch n := pick(r, here...); r.IntN(6) {
 		case 0:
 			w.network.drop(allPackets, here, there)

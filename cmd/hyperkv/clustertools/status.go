@@ -56,6 +56,15 @@ func describe(out io.Writer, s *topology.Status) error {
 	}
 	fmt.Fprintf(w, "%s: %s, %s, replication factor %d, epoch %d, as %s sees it\n", state,
 		quantity.Of(uint64(len(t.Nodes)), "node"), quantity.Of(uint64(t.Rules.Shards), "shard"), t.Rules.Replicas, t.Epoch, topology.Name(s.Self.ID))
+	site := "no site"
+	if t.Site.ID != 0 {
+		site = fmt.Sprint("site ", t.Site.ID)
+	}
+	if _, agreed := t.WantedSite(); !agreed {
+		fmt.Fprintf(w, "site_id differs between the nodes: the cluster stays %s\n", site)
+	} else if t.Site.ID != 0 {
+		fmt.Fprintf(w, "the cluster is %s\n", site)
+	}
 	if m := t.Move; m != nil {
 		fmt.Fprintf(w, "slots %v are moving from shard %d to %d\n", m.Slots, m.From, m.To)
 	}

@@ -12,6 +12,7 @@ import (
 	"hyperkv/engine"
 	"hyperkv/engine/durable"
 	"hyperkv/engine/linking"
+	"hyperkv/engine/merging"
 )
 
 // single is the keeping of a server that is no node of a cluster.
@@ -66,7 +67,7 @@ func (s *single) beginSite() error {
 	errs := make([]error, len(shards))
 	var all sync.WaitGroup
 	for i, sh := range shards {
-		all.Go(func() { sh.DoLong(func() { _, errs[i] = s.site.Begin(sh, s.commitSite) }) })
+		all.Go(func() { sh.DoLong(func() { _, errs[i] = s.site.Begin(sh, merging.PartitionsOf(sh), s.commitSite) }) })
 	}
 	all.Wait()
 	return errors.Join(errs...)

@@ -51,14 +51,6 @@ func (s *site) cpu() (micros float64) {
 	return micros
 }
 
-func (s *site) fact(section, name string) (n float64) {
-	_, after, _ := strings.Cut(testkit.Must(s.t, s, "INFO", section).Text(), "\n"+name+":")
-	if _, err := fmt.Sscan(after, &n); err != nil {
-		s.t.Fatal(name, err)
-	}
-	return n
-}
-
 // pour sends so many commands, a thousand at a time.
 func (s *site) pour(count int, command func(i int) []string) {
 	for from := 0; from < count; from += 1000 {

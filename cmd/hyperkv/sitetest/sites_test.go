@@ -122,6 +122,14 @@ func agree(all ...*site) {
 	}
 }
 
+func (s *site) fact(section, name string) (n float64) {
+	_, after, _ := strings.Cut(testkit.Must(s.t, s, "INFO", section).Text(), "\n"+name+":")
+	if _, err := fmt.Sscan(after, &n); err != nil {
+		s.t.Fatal(name, err)
+	}
+	return n
+}
+
 func (s *site) fill(prefix string, keys int) {
 	testkit.Load(s.t, s.Conn, keys, func(i int) []string { return []string{"SET", prefix + strconv.Itoa(i), strings.Repeat("v", i%400)} })
 }
@@ -318,7 +326,6 @@ func TestWhatASiteRefuses(t *testing.T) {
 		"1 is the number of this site":        a.flags("--site-peers", "1=localhost:7100"),
 		"this server is no site: set site_id": a.flags("--site-id", "0"),
 		"a site copies no other server":       a.flags("--replicaof", "127.0.0.1 1"),
-		"is a power of two":                   a.flags("--enable-clustering", "--cluster-shards", "3", "--cluster-port", "1"),
 	} {
 		if _, err := testkit.LaunchBinary(t, nil, flags...); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("want %q, and not %v", want, err)

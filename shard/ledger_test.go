@@ -1,0 +1,72 @@
+package shard
+
+import (
+	"bytes"
+	"testing"
+	"time"
+
+	"hyperkv/shard/keyspace"
+	"hyperkv/shard/object"
+)
+
+// A partialScribe covers all keys but those with a prefix.
+type partialScribe struct{ uncovered string }
+
+func (partialScribe) Before(Deed, int, []byte, uint64, keyspace.Entry) object.MemberObserver {
+	return nil
+}
+func (partialScribe) Increments()               {}
+func (partialScribe) Again(int, []byte, []byte) {}
+func (partialScribe) Close()                    {}
+func (partialScribe) Site() int                 { return 1 }
+func (p partialScribe) Covers(key []byte) bool  { return !bytes.HasPrefix(key, []byte(p.uncovered)) }
+
+func TestKeysThatNoScribeCoversAreNotEvicted(t *testing.T) {
+	s, cold, warm, _ := coldAndWarm(t)
+	cold.Do(func() {
+		cold.HideStrays(true)
+		cold.SetScribe(partialScribe{"cold1"})
+	})
+	count := func() (n int) {
+		cold.Do(func() {
+			for cursor, more := uint64(0), true; more; more = cursor != 0 {
+				cursor = cold.databases[0].Scan(cursor, func(e keyspace.Entry) {
+					if cold.spares(e.Key()) {
+						n++
+					}
+				})
+			}
+		})
+		return n
+	}
+	before := count()
+	s.writeOn(warm, "new", 900)
+	if after := count(); after != before || before == 0 || cold.stats.evicted == 0 {
+		t.Errorf("%d of %d such keys are left, and %d were evicted", after, before, cold.stats.evicted)
+	}
+}
+
+func TestKeysThatNoScribeCoversDoNotExpire(t *testing.T) {
+	s := newTester(t, 1, false, Hooks{})
+	only, key := s.Shards[0], []byte("stray")
+	left := func(scribe Scribe) (keys int) {
+		only.Do(func() {
+			only.SetScribe(scribe)
+			s.execute(only.Call(), 0, func(c *Call) error { return c.Reply.Bool(c.DB.Peek(key).Exists()) })
+			only.expireSlice()
+			keys = only.databases[0].Len()
+		})
+		return keys
+	}
+	only.Do(func() {
+		only.SetScribe(partialScribe{"stray"})
+		s.execute(only.Call(), 0, func(c *Call) error {
+			c.DB.Set(key, key, c.Now+1000)
+			return c.Reply.OK()
+		})
+	})
+	s.clock.Advance(time.Minute)
+	if uncovered, covered := left(partialScribe{"stray"}), left(partialScribe{"other"}); uncovered != 1 || covered != 0 {
+		t.Errorf("%d keys are left while it is not covered, and %d once it is", uncovered, covered)
+	}
+}
