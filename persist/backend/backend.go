@@ -1,0 +1,89 @@
+package backend
+
+import (
+	"errors"
+	"log/slog"
+)
+
+// A Table is one of the three that a backend has. Each is ordered by Key, and stored apart from the others.
+type Table uint8
+
+// The tables.
+const (
+	// State has the one record that says which checkpoint the rest is of.
+	State Table = iota
+	// Directory has a short record for each key of the dataset. A start reads all of it.
+	Directory
+	// Values has the segments of values, which are read one value at a time.
+	Values
+
+	// Tables is how many there are.
+	Tables = 3
+)
+
+// A Key names a record. Keys are ordered by Number, and then by Segment. New numbers are higher than all before
+// as a rule.
+type Key struct {
+	Number  uint64
+	Segment uint32
+}
+
+// A Reader reads records. Safe for concurrent use.
+type Reader interface {
+	// Get appends a record to dst.
+	Get(t Table, k Key, dst []byte) (record []byte, found bool, err error)
+	// Iterate shows the records from a key on, in their order and as of one moment, for as long as visit wants more.
+	// They are borrowed until visit returns.
+	Iterate(t Table, from Key, visit func(k Key, record []byte) (more bool)) error
+}
+
+// A View is the records as they were when it was made. Room that they take is not used again until Close.
+type View interface {
+	Reader
+	Close()
+}
+
+// A Backend stores records. Safe for concurrent use, but one goroutine at a time calls Apply and Flush.
+type Backend interface {
+	Reader
+	// Apply does all of a batch or, with an error, nothing, and keeps none of its memory. Readers see it from then on.
+	// After a kill or a loss of power the batches up to some one are there, each as a whole.
+	Apply(*Batch) error
+	// Flushed is the Sequence of the last batch since Open that is there after a loss of power; 0 if there is none.
+	// It follows Apply by itself, at the latest when some tens of megabytes have come.
+	Flushed() uint64
+	// Flush returns when that is the last batch.
+	Flush() error
+	// View does not wait for the disk, or for Apply. It has all batches for which that has returned.
+	View() (View, error)
+	Stats() Stats
+	// Close flushes, and waits for reads that are under way. Later ones, also of views, fail with ErrClosed.
+	Close() error
+}
+
+// Stats are what a backend tells of itself.
+type Stats struct {
+	// DiskBytes is what its files take, and MemoryBytes what it holds beside the page cache.
+	DiskBytes, MemoryBytes int64
+}
+
+// Options say what to open.
+type Options struct {
+	// Dir is the backend's own, and exists.
+	Dir string
+	// ReadOnly changes nothing there.
+	ReadOnly bool
+	// DiskBytes is how large the files may become; 0 for what the disk has.
+	DiskBytes int64
+	// MemoryBytes is about what it may use for buffers and caches; 0 for its default.
+	MemoryBytes int64
+	Log         *slog.Logger // nil: discard
+}
+
+var (
+	// ErrFull is in the error of Apply or Flush when the disk is full, or Options.DiskBytes are reached. The same call
+	// succeeds once there is room, and a batch that only deletes is taken beyond DiskBytes.
+	ErrFull = errors.New("there is no room")
+	// ErrClosed says that the backend or the view is.
+	ErrClosed = errors.New("the backend is closed")
+)

@@ -1,0 +1,78 @@
+package backend
+
+import "slices"
+
+// A Batch is changes that are made together, in the order in which they were added. The zero Batch is empty.
+type Batch struct {
+	// Sequence is higher than that of all batches before it.
+	Sequence uint64
+
+	changes []Change
+	piece   []byte // backs the records that were added last
+	bytes   int
+}
+
+// A Change is one of a Batch.
+type Change struct {
+	Op     Op
+	Table  Table
+	Key    Key
+	Record []byte // of Put
+}
+
+// An Op is what a Change does. To delete what is not there is no error.
+type Op uint8
+
+// The ops.
+const (
+	Put Op = iota
+	Delete
+	// DeleteSegments deletes all records that have the Number of the key.
+	DeleteSegments
+)
+
+// pieceBytes is how much memory a batch takes at a time, so that it copies nothing as it grows.
+const pieceBytes = 256 << 10
+
+// Put adds a record, which is a copy of its parts in a row.
+func (b *Batch) Put(t Table, k Key, parts ...[]byte) {
+	n := 0
+	for _, p := range parts {
+		n += len(p)
+	}
+	if len(b.piece)+n > cap(b.piece) {
+		b.piece = make([]byte, 0, max(n, min(b.bytes, pieceBytes)))
+	}
+	at := len(b.piece)
+	for _, p := range parts {
+		b.piece = append(b.piece, p...)
+	}
+	b.changes, b.bytes = append(b.changes, Change{Put, t, k, b.piece[at:len(b.piece):len(b.piece)]}), b.bytes+n
+}
+
+// Delete adds the removal of a record.
+func (b *Batch) Delete(t Table, k Key) {
+	b.changes = append(b.changes, Change{Op: Delete, Table: t, Key: k})
+}
+
+// DeleteSegments adds the removal of all records of a number.
+func (b *Batch) DeleteSegments(t Table, number uint64) {
+	b.changes = append(b.changes, Change{Op: DeleteSegments, Table: t, Key: Key{Number: number}})
+}
+
+// Append adds the changes of another, whose memory it shares from then on.
+func (b *Batch) Append(other *Batch) {
+	b.changes, b.bytes = append(b.changes, other.changes...), b.bytes+other.bytes
+}
+
+// Changes are those so far. They are not to be changed.
+func (b *Batch) Changes() []Change { return b.changes }
+
+// Bytes is how long all records are.
+func (b *Batch) Bytes() int { return b.bytes }
+
+// Adds says whether the batch puts a record into Directory or Values. One that does not is taken beyond
+// Options.DiskBytes: it only deletes, and says in State that it did.
+func (b *Batch) Adds() bool {
+	return slices.ContainsFunc(b.changes, func(c Change) bool { return c.Op == Put && c.Table != State })
+}

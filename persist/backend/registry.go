@@ -1,0 +1,58 @@
+package backend
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+)
+
+// An Opener opens a backend, and makes it if its folder is empty.
+type Opener func(Options) (Backend, error)
+
+// registry has the openers by the value of storage_backend.
+var registry = struct {
+	sync.Mutex
+	openers map[string]Opener
+}{openers: map[string]Opener{}}
+
+// Register makes a name a value of storage_backend. It is called in init, and panics if the name is taken.
+func Register(name string, open Opener) {
+	registry.Lock()
+	defer registry.Unlock()
+	if registry.openers[name] != nil || name == Memory {
+		panic("backend: " + name + " is registered twice")
+	}
+	registry.openers[name] = open
+}
+
+// Memory is the value of storage_backend that asks for none.
+const Memory = "memory"
+
+// Names are those of the backends that this program has, Memory first.
+func Names() []string {
+	registry.Lock()
+	defer registry.Unlock()
+	return append([]string{Memory}, slices.Sorted(maps.Keys(registry.openers))...)
+}
+
+// recipes say how a program gets a backend of ours.
+var recipes = map[string]string{
+	"lmdb":    `install a C compiler and run "make build"`,
+	"rocksdb": `run "apt-get install librocksdb-dev && make build"`,
+}
+
+// Find returns the Opener of a name, or says how to get it.
+func Find(name string) (Opener, error) {
+	registry.Lock()
+	open := registry.openers[name]
+	registry.Unlock()
+	switch {
+	case open != nil:
+		return open, nil
+	case recipes[name] != "":
+		return nil, fmt.Errorf("this program was built without %s: %s; a program of your own imports hyperkv/persist/backend/%[1]s", name, recipes[name])
+	}
+	return nil, fmt.Errorf("there is no backend %q: this program has %s", name, strings.Join(Names(), ", "))
+}
