@@ -20,7 +20,7 @@ const leafHeader = 4
 func (t *Tree) Leaf(ref ds.Ref) []byte { return leafBytes(t.arena, t.hold, ref) }
 
 func leafBytes(arena *ds.Arena, hold *audience, ref ds.Ref) []byte {
-	if hold != nil && (hold.past != nil || hold.twin != nil || hold.undo) {
+	if hold != nil && (hold.past != nil || hold.followed || hold.undo) {
 		ref = hold.leaf(arena, ref)
 	}
 	var at unsafe.Pointer

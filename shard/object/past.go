@@ -39,8 +39,8 @@ type Past struct {
 	closed bool
 }
 
-// A Hold tells the trees of a collection that somebody reads it as it was, copies it, or may want
-// it back. A home has one, which holds nothing most of the time.
+// A Hold tells the trees of a collection that somebody reads it as it was, copies it, has stored
+// it, or may want it back. A home has one, which holds nothing most of the time.
 type Hold struct {
 	audience
 	index audience // of the trees that a Past does not read
@@ -48,10 +48,39 @@ type Hold struct {
 
 // An audience is who wants to know of the changes of a tree.
 type audience struct {
-	past   *Past
-	reader bool
-	twin   *Twin
-	undo   bool // the arena may be undone
+	past     *Past
+	twin     *Twin
+	marks    *Marks
+	followed bool // there is a twin, or there are marks: one question for the paths that have neither
+	reader   bool
+	undo     bool // the arena may be undone
+}
+
+// tell says who follows the changes of all trees.
+func (h *Hold) tell(w *Twin, m *Marks) {
+	for _, a := range [...]*audience{&h.audience, &h.index} {
+		a.twin, a.marks, a.followed = w, m, w != nil || m != nil
+	}
+}
+
+// touch tells those who follow that a node or leaf is about to change.
+func (h *audience) touch(ref ds.Ref) {
+	if h.twin != nil {
+		h.twin.touch(ref)
+	}
+	if h.marks != nil {
+		h.marks.touch(ref)
+	}
+}
+
+// drop tells those who follow that there is something new at a place, or nothing any more.
+func (h *audience) drop(ref ds.Ref) {
+	if h.twin != nil {
+		h.twin.drop(ref)
+	}
+	if h.marks != nil {
+		h.marks.drop(ref)
+	}
 }
 
 // Keep makes the collection of this Hold keep what a Past shares with it; nil ends that.
@@ -64,8 +93,8 @@ func (h *audience) leaf(arena *ds.Arena, ref ds.Ref) ds.Ref {
 		if h.undo {
 			keepLeaf(arena, ref)
 		}
-		if h.twin != nil {
-			h.twin.touch(ref)
+		if h.followed {
+			h.touch(ref)
 		}
 		if p != nil {
 			p.keep(ref)
@@ -85,6 +114,9 @@ func (h *audience) leaf(arena *ds.Arena, ref ds.Ref) ds.Ref {
 func (h *Hold) leave(r Remains) bool {
 	if h.twin != nil {
 		h.twin.lose(&r)
+	}
+	if h.marks != nil {
+		h.marks.lose(&r)
 	}
 	if h.past == nil || h.past.closed {
 		return false

@@ -6,22 +6,30 @@ import "hyperkv/shard/ds"
 // vacates, step by step. The collection may change between two steps; what is missed then stays
 // where it is. It must have no Past and no Twin, which know leaves by their places.
 type Relocation struct {
-	tree int // which one is at work
-	rank int // of the element to go on with
+	tree  int    // which one is at work
+	rank  int    // of the element to go on with
+	marks *Marks // for the next step
 }
 
+// Mark makes the next Step tell Marks what it moves; nil is none. It has to come before each Step for
+// a collection that has some.
+func (r *Relocation) Mark(m *Marks) { r.marks = m }
+
 // groupsBytesMax is up to which size the groups of a stream are moved. Their leaves refer to each
-// other, so they are copied in one step.
+// other, so they are moved in one step.
 const groupsBytesMax = 256 << 10
 
 // Step looks at about budget leaves, and returns what is left of the budget. When the collection
 // is done, the Relocation is ready for the next.
 func (r *Relocation) Step(t Type, e Encoding, root []byte, nodes *ds.Arena, budget int) (left int, done bool) {
+	marks := r.marks
+	r.marks = nil
 	for ; r.tree < treesOf(t, e); r.tree, r.rank = r.tree+1, 0 {
 		state := root[r.tree*TreeStateBytes:]
 		tree := LoadTree(nodes, state)
 		if t == Stream && r.tree == streamTrees-1 {
-			budget -= relocateGroups(&tree, root)
+			budget -= relocateGroups(&tree, marks)
+			tree.Save(state)
 			continue
 		}
 		for r.rank < tree.count {
@@ -29,7 +37,7 @@ func (r *Relocation) Step(t Type, e Encoding, root []byte, nodes *ds.Arena, budg
 				return 0, false
 			}
 			c, offset := tree.AtRank(r.rank)
-			leaves, elements := c.relocate()
+			leaves, elements := c.relocate(marks)
 			tree.Save(state)
 			budget, r.rank = budget-leaves, r.rank-offset+elements
 		}
@@ -40,11 +48,11 @@ func (r *Relocation) Step(t Type, e Encoding, root []byte, nodes *ds.Arena, budg
 
 // relocate moves the nodes on the cursor's path, and the leaves from the cursor's to the end of
 // their node. It returns how many leaves those are, and how many elements they have.
-func (c *Cursor) relocate() (leaves, elements int) {
+func (c *Cursor) relocate(m *Marks) (leaves, elements int) {
 	t := c.tree
 	for level := range t.depth {
 		if ref := c.path[level].node; t.arena.Leaving(ref) {
-			c.replace(level, t.arena.Relocate(ref, nodeBytes(t.node(ref).room())))
+			c.replace(level, t.relocated(ref, nodeBytes(t.node(ref).room()), m))
 		}
 	}
 	last := c.path[t.depth-1]
@@ -52,18 +60,52 @@ func (c *Cursor) relocate() (leaves, elements int) {
 	for i := range branches {
 		b := &branches[i]
 		if t.arena.Leaving(b.child) {
-			b.child = t.arena.Relocate(b.child, t.arena.Room(b.child))
+			b.child = t.relocated(b.child, t.arena.Room(b.child), m)
 		}
 		elements += int(b.count)
 	}
 	return len(branches), elements
 }
 
-// relocateGroups replaces the groups of a stream by a copy, and returns about how many leaves that were.
-func relocateGroups(groups *Tree, root []byte) (leaves int) {
-	if groups.depth == 0 || groups.bytes+groupsBytes(groups) > groupsBytesMax {
+// relocated is where a node or leaf of so many bytes is moved to.
+func (t *Tree) relocated(ref ds.Ref, bytes int, m *Marks) ds.Ref {
+	to := t.arena.Relocate(ref, bytes)
+	if m != nil {
+		m.move(ref, to)
+	}
+	return to
+}
+
+// relocate moves all of a tree, and returns how many leaves it has.
+func (t *Tree) relocate(m *Marks) (leaves int) {
+	for rank := 0; rank < t.count; {
+		c, _ := t.AtRank(rank)
+		n, elements := c.relocate(m)
+		leaves, rank = leaves+n, rank+elements
+	}
+	return leaves
+}
+
+// relocateGroups moves the groups of a stream with all that they have, and returns about how many
+// leaves that were.
+func relocateGroups(groups *Tree, m *Marks) (leaves int) {
+	if groups.bytes+groupsBytes(groups) > groupsBytesMax {
 		return groups.count
 	}
-	copyTree(Stream, streamTrees-1, root, groups.arena, groups.arena)
-	return groupsBytesMax - freeGroups(groups, groupsBytesMax) // a leaf has more than one byte
+	leaves = groups.relocate(m)
+	eachLeaf(groups, func(ref ds.Ref) {
+		g := loadGroup(groups, ref)
+		leaves += g.pending.relocate(m) + g.consumers.relocate(m)
+		eachLeaf(&g.consumers, func(ref ds.Ref) {
+			leaf := g.consumers.Leaf(ref)
+			own := LoadTree(groups.arena, leaf[consumerPendingAt:])
+			leaves += own.relocate(m)
+			own.Save(leaf[consumerPendingAt:])
+			c := g.numbers.Seek(numberKey(leaf), nil)
+			c.branch().child = ref
+		})
+		g.numbers.relocate(nil) // its leaves have moved, and its nodes are not stored
+		saveGroup(groups, &g)
+	})
+	return leaves
 }

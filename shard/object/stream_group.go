@@ -375,6 +375,11 @@ func (c StreamConsumer) SetActive(at int64) { c.setTime(consumerActiveAt, at) }
 func (c StreamConsumer) time(at int) int64 { return int64(binary.LittleEndian.Uint64(c.leaf()[at:])) }
 
 func (c StreamConsumer) setTime(at int, t int64) {
+	if h, ok := c.group.stream.home.(StoredHome); ok {
+		if m := h.Outdate(); m != nil {
+			m.touch(c.ref)
+		}
+	}
 	binary.LittleEndian.PutUint64(c.leaf()[at:], uint64(t))
 }
 
@@ -450,6 +455,11 @@ func copyGroups(fresh, old *Tree) {
 		})
 		saveGroup(fresh, &g)
 	})
+}
+
+// numberKey is the key of a consumer's leaf in the tree by number.
+func numberKey(leaf []byte) Key {
+	return Key{Hi: uint64(binary.LittleEndian.Uint32(leaf[consumerNumberAt:]))}
 }
 
 // insertNumber puts the leaf of a consumer into the tree by number.

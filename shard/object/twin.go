@@ -300,14 +300,14 @@ func (w *Twin) dropBelow(t *Tree, ref ds.Ref, height int) {
 }
 
 // Follow makes the collection of this Hold tell a Twin what it changes.
-func (h *Hold) Follow(w *Twin) { h.twin, h.index.twin = w, w }
+func (h *Hold) Follow(w *Twin) { h.tell(w, h.marks) }
 
-// followed says that a Twin wants to know what happens to the tree.
-func (t *Tree) followed() bool { return t.hold != nil && t.hold.twin != nil }
+// followed says that a Twin or Marks want to know what happens to the tree.
+func (t *Tree) followed() bool { return t.hold != nil && t.hold.followed }
 
 // touch says that a node is about to change.
 func (t *Tree) touch(ref ds.Ref) {
-	if t.hold != nil && t.hold.twin != nil || t.arena.Undoing() {
+	if t.hold != nil && t.hold.followed || t.arena.Undoing() {
 		t.touchNode(ref)
 	}
 }
@@ -318,14 +318,14 @@ func (t *Tree) touch(ref ds.Ref) {
 func (t *Tree) touchNode(ref ds.Ref) {
 	t.arena.Keep(ref, nodeBytes(t.node(ref).count()))
 	if t.followed() {
-		t.hold.twin.touch(ref)
+		t.hold.touch(ref)
 	}
 }
 
 // drop says that there is something new at a place in the arena, or nothing any more.
 func (t *Tree) drop(ref ds.Ref) {
 	if t.followed() {
-		t.hold.twin.drop(ref)
+		t.hold.drop(ref)
 	}
 }
 

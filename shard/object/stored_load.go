@@ -1,0 +1,267 @@
+package object
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+
+	"hyperkv/shard/ds"
+)
+
+// LoadWhole builds the trees of a record of AppendWhole in an arena, and returns the root that leads
+// to them. After an error nothing of it is left in the arena.
+func LoadWhole(t Type, e Encoding, record []byte, to *ds.Arena) (root []byte, err error) {
+	l := loader{arena: to, left: make(map[uint32][]byte)}
+	for len(record) > 0 {
+		if len(record) < segmentHeader {
+			return nil, errors.New("the record ends within the header of a segment")
+		}
+		length, number := int(binary.LittleEndian.Uint32(record)), binary.LittleEndian.Uint32(record[segmentNumberAt:])
+		if length < segmentHeader || length > len(record) {
+			return nil, damaged(number, "does not fit the record")
+		}
+		if l.left[number] != nil {
+			return nil, damaged(number, "is in the record twice")
+		}
+		l.left[number], record = record[:length], record[length:]
+	}
+	return l.load(t, e)
+}
+
+// Load is LoadWhole for all segments that Marks.Store has left, which it only reads. It also returns
+// their Marks, with nothing changed.
+func Load(t Type, e Encoding, segments map[uint32][]byte, to *ds.Arena) (root []byte, m *Marks, err error) {
+	l := loader{arena: to, left: maps.Clone(segments), made: make([]loaded, 0, len(segments))}
+	if root, err = l.load(t, e); err != nil {
+		return nil, nil, err
+	}
+	return root, marksOf(l.made), nil
+}
+
+// A loader builds trees from segments. It checks all that holds them together, but not the elements
+// in their leaves.
+type loader struct {
+	arena *ds.Arena
+	// left has the segments that nothing has referred to yet. Each is taken once, so neither a cycle nor
+	// a leaf with two nodes is loaded.
+	left map[uint32][]byte
+	made []loaded
+}
+
+// A loaded is a node or leaf that a loader has made.
+type loaded struct {
+	ref ds.Ref
+	mark
+}
+
+func damaged(segment uint32, how string) error { return fmt.Errorf("segment %d %s", segment, how) }
+
+func (l *loader) load(t Type, e Encoding) (root []byte, err error) {
+	root, err = l.head(t, e)
+	if err == nil && len(l.left) > 0 {
+		err = damaged(slices.Min(slices.Collect(maps.Keys(l.left))), "belongs to no tree")
+	}
+	if err != nil {
+		l.free()
+		return nil, err
+	}
+	if t == Stream {
+		groups := LoadTree(l.arena, root[streamGroupsAt:])
+		numberConsumers(&groups)
+	}
+	return root, nil
+}
+
+// free frees all that was made.
+func (l *loader) free() {
+	t := Tree{arena: l.arena}
+	for _, made := range l.made {
+		if made.height > 0 {
+			t.freeNode(made.ref)
+		} else {
+			t.FreeLeaf(made.ref)
+		}
+	}
+}
+
+// take finds a segment, which has to be of a kind.
+func (l *loader) take(number uint32, kind byte) (room int, body []byte, err error) {
+	segment, ok := l.left[number]
+	switch {
+	case !ok:
+		return 0, nil, damaged(number, "is missing, or referred to twice")
+	case len(segment) < segmentHeader || int(binary.LittleEndian.Uint32(segment)) != len(segment):
+		return 0, nil, damaged(number, "has another length than it says")
+	case binary.LittleEndian.Uint32(segment[segmentNumberAt:]) != number || segment[segmentKindAt] != kind:
+		return 0, nil, damaged(number, "belongs elsewhere")
+	}
+	delete(l.left, number)
+	return int(binary.LittleEndian.Uint16(segment[segmentRoomAt:])), segment[segmentHeader:], nil
+}
+
+// head loads the root and all that it leads to.
+func (l *loader) head(t Type, e Encoding) (root []byte, err error) {
+	_, body, err := l.take(headNumber, headKind)
+	if err != nil {
+		return nil, err
+	}
+	if len(body) > 0 && body[0] != storedVersion {
+		return nil, fmt.Errorf("the collection is stored in version %d of the format, not in %d", body[0], storedVersion)
+	}
+	count := treesOf(t, e)
+	size := count * TreeStateBytes
+	if t == Stream {
+		size = streamRootBytes
+	}
+	root, ok := bytes.CutPrefix(body, []byte{storedVersion, byte(t), byte(e)})
+	if !ok || count == 0 || len(root) != size {
+		return nil, damaged(headNumber, fmt.Sprintf("is not the head of a %v with the encoding %v", t, e))
+	}
+	root = bytes.Clone(root)
+	for i := range count {
+		if err := l.tree(headNumber, root[i*TreeStateBytes:], leavesOf(t, i)); err != nil {
+			return nil, err
+		}
+	}
+	return root, nil
+}
+
+// tree loads the tree of a stored state, which is from a segment, and makes the state lead to it.
+func (l *loader) tree(segment uint32, state []byte, leaves leafKind) error {
+	t := LoadTree(l.arena, state)
+	if t.depth > levelsMax || t.bytes != 0 || t.depth == 0 && (t.root != 0 || t.count != 0) {
+		return damaged(segment, "has an impossible tree")
+	}
+	if t.depth == 0 {
+		return nil
+	}
+	top, err := l.node(&t, uint32(t.root), part{leaves, uint8(t.depth)}, t.count)
+	if err != nil {
+		return err
+	}
+	t.root = top
+	t.Save(state)
+	return nil
+}
+
+// node loads a node of a tree with all that is below it, which are so many elements.
+func (l *loader) node(t *Tree, number uint32, p part, elements int) (ds.Ref, error) {
+	room, body, err := l.take(number, p.kind())
+	if err != nil {
+		return 0, err
+	}
+	if room > fanMax || len(body) == 0 {
+		return 0, damaged(number, "is a node of an impossible size")
+	}
+	ref := t.newNode(room)
+	l.made = append(l.made, loaded{ref, mark{segment: number, part: p}})
+	n := t.node(ref)
+	for i := 0; len(body) > 0; i++ {
+		b, child, size := readBranch(body)
+		if size == 0 || i == room || i > 0 && b.key.Less(n.entry(i-1).key) {
+			return 0, damaged(number, "has an impossible entry")
+		}
+		if b.child, err = l.child(t, child, p.below(), &b); err != nil {
+			return 0, err
+		}
+		n.setCount(i + 1)
+		*n.entry(i) = b
+		body, elements = body[size:], elements-int(b.count)
+	}
+	if elements != 0 {
+		return 0, damaged(number, "has another number of elements than is counted above it")
+	}
+	return ref, nil
+}
+
+// readBranch reads the stored entry of a node that p begins with; its size is 0 if there is none.
+func readBranch(p []byte) (b branch, child uint32, size int) {
+	var hi, lo, number, count uint64
+	for _, field := range [...]*uint64{&hi, &lo, &number, &count} {
+		value, n := binary.Uvarint(p[size:])
+		if n <= 0 {
+			return b, 0, 0
+		}
+		*field, size = value, size+n
+	}
+	if number > math.MaxUint32 || count == 0 || count > math.MaxUint32 {
+		return b, 0, 0
+	}
+	return branch{key: Key{hi, lo}, count: uint32(count)}, uint32(number), size
+}
+
+// child loads what an entry of a node leads to.
+func (l *loader) child(t *Tree, number uint32, p part, b *branch) (ds.Ref, error) {
+	if p.height == 0 {
+		return l.leaf(t, number, p, int(b.count))
+	}
+	ref, err := l.node(t, number, p, int(b.count))
+	if err == nil && t.node(ref).entry(0).key != b.key {
+		err = damaged(number, "begins with another key than is noted above it")
+	}
+	return ref, err
+}
+
+// leaf loads a leaf of so many elements, and the trees that it has.
+func (l *loader) leaf(t *Tree, number uint32, p part, elements int) (ds.Ref, error) {
+	room, body, err := l.take(number, p.kind())
+	if err != nil {
+		return 0, err
+	}
+	spare := 0
+	if room > 0 {
+		spare = room - leafHeader - len(body)
+	}
+	if spare < 0 || room > ds.SlotBytesMax || !p.leaves.allows(body, elements) {
+		return 0, damaged(number, "is a leaf of an impossible size")
+	}
+	ref := t.NewLeaf(len(body), spare)
+	l.made = append(l.made, loaded{ref, mark{segment: number, part: p}})
+	leaf := t.Leaf(ref)
+	copy(leaf, body)
+	for i, leaves := range p.leaves.inner() {
+		if err := l.tree(number, leaf[i*TreeStateBytes:], leaves); err != nil {
+			return 0, err
+		}
+	}
+	return ref, nil
+}
+
+// allows tells whether a leaf of this kind is long enough for its header and so many elements.
+func (k leafKind) allows(leaf []byte, elements int) bool {
+	switch k {
+	case listLeaves:
+		if len(leaf) < listLeafHeader+elements {
+			return false
+		}
+		return plainSize(leaf) > 0 || listFirst(leaf) >= listLeafHeader && listFirst(leaf)+elements <= len(leaf)
+	case groupLeaves:
+		return elements == 1 && len(leaf) >= groupNameAt
+	case consumerLeaves:
+		return elements == 1 && len(leaf) >= consumerNameAt
+	}
+	return len(leaf) >= elements
+}
+
+// numberConsumers gives each of the groups that were loaded its tree of consumers by number.
+func numberConsumers(groups *Tree) {
+	var all []branch
+	eachLeaf(groups, func(ref ds.Ref) {
+		g := loadGroup(groups, ref)
+		all = all[:0]
+		eachLeaf(&g.consumers, func(ref ds.Ref) {
+			all = append(all, branch{key: numberKey(g.consumers.Leaf(ref)), child: ref})
+		})
+		slices.SortFunc(all, func(a, b branch) int { return cmp.Compare(a.key.Hi, b.key.Hi) })
+		g.numbers = Tree{arena: groups.arena}
+		for _, b := range all {
+			g.numbers.Append(b.child, b.key, 1)
+		}
+		saveGroup(groups, &g)
+	})
+}
