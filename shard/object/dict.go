@@ -27,6 +27,8 @@ import (
 // a fixed order of all possible members, which is what cursors of HSCAN and SSCAN,
 // and the merging of sets, rest on.
 //
+// This layout, and the hash, are on disk as well: see stored.go before changing them.
+//
 // A dict is what the root says, loaded; save writes it back after changes. None
 // of its methods tells the home that it changes. Owned by the shard's turn.
 type dict struct {

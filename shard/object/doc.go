@@ -53,6 +53,12 @@
 // score 1, as an integer that has the order of scores. stream_block.go tells what a stream has
 // before its entries.
 //
+// # On disk
+//
+// A collection that leaves memory is stored as it is there: its root, and each of its nodes and
+// leaves as a segment. So all layouts above are formats on disk, too. stored.go tells what that
+// means for who changes one.
+//
 // # While others read it
 //
 // A large collection is read, copied and freed in slices, and commands change it between
@@ -60,6 +66,7 @@
 //
 //	Past       the collection as it was at one moment, for a snapshot
 //	Twin       a copy that is being made, for RENAME, MOVE and COPY
+//	Marks      what has to be stored again, at the next checkpoint
 //	Remains    trees that no collection has any more, until they are freed
 //
 // Commands can be undone in the same way: see undo.go.

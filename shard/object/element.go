@@ -116,6 +116,8 @@ func compareBytes(a, b []byte) int {
 //	1110xxxx xxxxxxxx text        up to 4095 bytes
 //	11110000 4 bytes text         longer texts
 //	111100LL 2, 3, 4 or 8 bytes   signed integers, LL from 1; little endian
+//
+// These forms are on disk as well: see stored.go before changing them.
 const (
 	pack6BitText  = 0x80
 	pack13BitInt  = 0xc0

@@ -14,6 +14,8 @@ import (
 //
 // What the bytes are is up to the collection. A leaf that grows gets a little
 // more room than it needs, so that not every element moves it.
+//
+// The bytes of all leaves are written to disk as they are: see stored.go before changing a layout.
 const leafHeader = 4
 
 // Leaf returns the bytes of a leaf, borrowed until the next change of the tree.

@@ -23,6 +23,8 @@ import (
 // that is full and whose elements are texts of one length becomes a plain one, which
 // has nothing but them; before it is changed it becomes an ordinary one again.
 //
+// The layout of leaves is on disk as well: see stored.go before changing it.
+//
 // It is a view: it is made for a command and forgotten with it. Owned by the
 // shard's turn.
 type ListView struct {

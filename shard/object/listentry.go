@@ -6,7 +6,7 @@ package object
 //	packed element │ its length: 7 bits a byte, all but the first with the top bit set
 //
 // It is as long as an entry of Redis' listpack, which is what the sizes in
-// list-max-listpack-size are about.
+// list-max-listpack-size are about. It is on disk in this form: see stored.go.
 
 // lengthBytes is how many bytes the length of a packed element takes.
 func lengthBytes(packed int) int {

@@ -97,7 +97,8 @@ func (m *Marks) Store(t Type, h reading, put func(segment uint32, bytes []byte),
 }
 
 // Spoil makes the next Store write everything, and drop what it does not write again. It is for a
-// collection that has changed without telling, as by the undoing of what was stored already.
+// collection that has changed without telling, as by the undoing of what was stored already. Changes
+// that are undone before they were stored do not need it: all that they touched is noted.
 func (m *Marks) Spoil() {
 	for _, known := range m.stored {
 		m.gone = append(m.gone, known.segment)

@@ -73,7 +73,10 @@ func (h *audience) touch(ref ds.Ref) {
 	}
 }
 
-// drop tells those who follow that there is something new at a place, or nothing any more.
+// drop tells those who follow that there is something new at a place, or nothing any more. It is kept
+// apart so that Tree.drop is inlined.
+//
+//go:noinline
 func (h *audience) drop(ref ds.Ref) {
 	if h.twin != nil {
 		h.twin.drop(ref)

@@ -14,6 +14,8 @@ import (
 //	           │          └──► one leaf per group, by name: see stream_group.go
 //	           └──► blocks of entries, by ID: see stream_block.go
 //
+// This layout is on disk as well: see stored.go before changing it.
+//
 // A view holds the states of its trees; there is one at a time for a key.
 // Owned by the shard's turn.
 type StreamView struct {

@@ -23,6 +23,8 @@ import (
 // would measure in Redis, where they stay until all of them are gone: by both,
 // Redis decides when a block is full, and trimming with ~ shows whole blocks to
 // clients. last is where the last entry begins.
+//
+// This layout is on disk as well: see stored.go before changing it.
 type block struct {
 	bytes []byte
 	base  StreamID

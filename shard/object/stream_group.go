@@ -20,6 +20,8 @@ import (
 //
 //	pending 24 │ number 4 │ seen 8 │ active 8 │ name
 //
+// This layout is on disk as well: see stored.go before changing it.
+//
 // A StreamGroup holds the states of its trees; there is one at a time for a group.
 type StreamGroup struct {
 	stream    *StreamView
@@ -360,7 +362,7 @@ func (c StreamConsumer) Name() []byte { return c.leaf()[consumerNameAt:] }
 
 // Seen is when the consumer last tried something, in Unix milliseconds. As little as
 // the access time of a key is it part of what the stream holds: to set it, or when
-// the consumer was active, is no change.
+// the consumer was active, is no change. Only a StoredHome hears of it.
 func (c StreamConsumer) Seen() int64 { return c.time(consumerSeenAt) }
 
 // Active is when it last got something, below 0 for never.

@@ -32,6 +32,8 @@ func (p *StreamPending) NextCount() int64 { return min(p.Count, math.MaxInt64-1)
 // but last, where the last one begins, tells at once what is to come behind it, as
 // nearly everything does that is delivered. Leaves are split and merged when ordered
 // leaves are, but by writing them again, because their records depend on the key.
+//
+// This layout is on disk as well: see stored.go before changing it.
 const (
 	pendingFirst = 2
 

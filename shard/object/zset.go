@@ -26,6 +26,8 @@ import (
 // Members with equal hashes and different scores are looked for one after the other. The hash has
 // no secret, because every replica has to list members in the same order.
 //
+// The two trees are on disk as they are here: see stored.go before changing them.
+//
 // Every range, whether by rank, by score or by text, is one of ranks here, because
 // the tree by score counts. Zero has one sign.
 //
