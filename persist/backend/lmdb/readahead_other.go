@@ -1,0 +1,8 @@
+//go:build cgo && unix && !linux
+
+package lmdb
+
+import "os"
+
+// requestRange does nothing where there is no posix_fadvise.
+func requestRange(*os.File, int64, int64) {}

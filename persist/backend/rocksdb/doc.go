@@ -1,0 +1,13 @@
+// Package rocksdb registers the backend "rocksdb" in programs that are built with cgo and the tag rocksdb.
+//
+// RocksDB's own log is off, as HyperKV has one. All tables are ranges of one column family: a batch then lies in one
+// memtable, and memtables reach the disk whole and in order, so a crash leaves a prefix of the batches. (The C
+// interface cannot flush several families together.) Each batch writes its Sequence, and Flushed reads that past the
+// memtables. Long records go to blob files, which compactions do not copy; collect.go says when they are rewritten.
+//
+//	table    number  segment   ──► record
+//	divided  table   number    ──► nothing: the number has had a segment other than 0
+//	progress                   ──► which opening wrote the last batch, and its Sequence
+//
+// Start with Apply in write.go; options.go has the settings and their reasons.
+package rocksdb

@@ -1,0 +1,61 @@
+//go:build cgo && unix && rocksdb
+
+package rocksdb
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/linxGnu/grocksdb"
+)
+
+const (
+	memoryBytesDefault = 128 << 20
+	memoryBytesMin     = 4 << 20
+	// memtableBytesMax bounds how far Flushed is behind, which is two memtables at most.
+	memtableBytesMax = 32 << 20
+)
+
+// A budget divides Options.MemoryBytes: two memtables, the cache, and a quarter for the buffers of compactions and for
+// the files that are open.
+type budget struct{ memtableBytes, cacheBytes int64 }
+
+func divide(memoryBytes int64) budget {
+	if memoryBytes == 0 {
+		memoryBytes = memoryBytesDefault
+	}
+	memoryBytes = max(memoryBytes, memoryBytesMin)
+	memtableBytes := min(memoryBytes/4, memtableBytesMax)
+	return budget{memtableBytes, memoryBytes*3/4 - 2*memtableBytes}
+}
+
+// newOptions returns the settings, as text because the binding lacks calls for some. BenchmarkBackend weighs them.
+func newOptions(b budget, create bool) (*grocksdb.Options, error) {
+	settings := []string{
+		fmt.Sprint("create_if_missing=", create),
+		fmt.Sprint("write_buffer_size=", b.memtableBytes), "max_write_buffer_number=2",
+		"max_background_jobs=2", "max_open_files=512", "bytes_per_sync=1048576",
+
+		// Values of a usual size are in blob files, and records of the directory are not.
+		"enable_blob_files=true", "min_blob_size=256", "blob_file_size=67108864",
+		"enable_blob_garbage_collection=true", blobAgeSetting + "=0", "blob_compaction_readahead_size=0",
+		"compression=kLZ4Compression", "blob_compression_type=kLZ4Compression",
+
+		// Without its values a memtable makes a small file, so many are merged at a time, into a small first level.
+		"level_compaction_dynamic_level_bytes=true", "level0_file_num_compaction_trigger=8",
+		fmt.Sprint("max_bytes_for_level_base=", 2*b.memtableBytes), "target_file_size_base=16777216",
+
+		// Indexes and filters are in the cache, in small parts, so memory does not grow with the data. What is asked for
+		// is nearly always there, so the last level needs no filter.
+		"optimize_filters_for_hits=true",
+		fmt.Sprintf("block_based_table_factory={block_cache={capacity=%d;num_shard_bits=3};", b.cacheBytes) +
+			"cache_index_and_filter_blocks=true;index_type=kTwoLevelIndexSearch;partition_filters=true;" +
+			"filter_policy=bloomfilter:10:false}",
+
+		"info_log_level=WARN_LEVEL", "max_log_file_size=1048576", "keep_log_file_num=3",
+		"stats_dump_period_sec=0", "stats_persist_period_sec=0", "max_manifest_file_size=16777216",
+	}
+	base := grocksdb.NewDefaultOptions()
+	defer base.Destroy()
+	return grocksdb.GetOptionsFromString(base, strings.Join(settings, ";"))
+}

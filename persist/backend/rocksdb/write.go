@@ -1,0 +1,183 @@
+//go:build cgo && unix && rocksdb
+
+package rocksdb
+
+import (
+	"bytes"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"math"
+
+	"github.com/linxGnu/grocksdb"
+
+	"hyperkv/persist/backend"
+)
+
+const (
+	// changeBytes is about what a change takes beside its record.
+	changeBytes = 48
+	// spareBytes is what a batch that adds leaves free on the disk, for deletes and the compactions that follow them.
+	spareBytes = 4 << 20
+)
+
+var progressKey = []byte{progressPrefix}
+
+func (s *store) Apply(b *backend.Batch) error {
+	return s.guard.Do(func() error { return s.failure("write to", s.apply(b)) })
+}
+
+func (s *store) apply(b *backend.Batch) error {
+	if s.options.ReadOnly {
+		return errors.New("it is open for reading only")
+	}
+	batchBytes := int64(b.Bytes() + len(b.Changes())*changeBytes)
+	if err := s.checkRoom(b, batchBytes); err != nil {
+		s.collector.needRoom()
+		return err
+	}
+	w := writer{store: s, batch: grocksdb.NewWriteBatch(), divided: map[number]bool{}}
+	defer w.batch.Destroy()
+	for _, c := range b.Changes() {
+		if err := w.add(c); err != nil {
+			return err
+		}
+	}
+	w.batch.Put(progressKey, binary.BigEndian.AppendUint64([]byte(s.opening), b.Sequence))
+	if err := s.db.Write(s.unlogged, w.batch); err != nil {
+		return err
+	}
+	s.applied.Store(b.Sequence)
+	s.collector.wrote(w.deletes)
+	if batchBytes >= s.budget.memtableBytes {
+		// RocksDB would notice the full memtable only at the next batch, which is also the one to hear of a failure.
+		_ = s.flushMemtables(false)
+	}
+	return nil
+}
+
+// checkRoom refuses a batch that adds more than could be flushed. RocksDB gets over a full disk by itself, but takes
+// nothing until then, not even deletes.
+func (s *store) checkRoom(b *backend.Batch, batchBytes int64) error {
+	if !b.Adds() {
+		return nil
+	}
+	needBytes := s.property("cur-size-all-mem-tables") + batchBytes
+	if limit := s.options.DiskBytes; limit > 0 && s.fileBytes()+needBytes > limit {
+		return fmt.Errorf("%w: the limit of %d bytes is reached", backend.ErrFull, limit)
+	}
+	if freeBytes := s.freeBytes(); needBytes+spareBytes > freeBytes {
+		return fmt.Errorf("%w: the disk has %d bytes left", backend.ErrFull, freeBytes)
+	}
+	return nil
+}
+
+// A writer turns changes into a batch of RocksDB. Owned by the caller of Apply.
+//
+// To delete a range slows all reads until it is compacted, and to look for the segments of a number would read their
+// blobs. So a number that is divided into segments is marked, and only such a one is deleted as a range.
+type writer struct {
+	store   *store
+	batch   *grocksdb.WriteBatch
+	divided map[number]bool // the marks that this batch has set or taken away
+	deletes int64
+	key     []byte // borrowed by each change in turn
+}
+
+// A number is one of a table.
+type number struct {
+	table  backend.Table
+	number uint64
+}
+
+// markKey is the key that says that the number is divided.
+func (n number) markKey() []byte {
+	return binary.BigEndian.AppendUint64([]byte{dividedPrefix, byte(n.table)}, n.number)
+}
+
+func (w *writer) add(c backend.Change) error {
+	n := number{c.Table, c.Key.Number}
+	w.key = appendKey(w.key[:0], c.Table, c.Key)
+	if c.Op == backend.Put {
+		w.batch.Put(w.key, c.Record)
+		if c.Key.Segment > 0 && !w.divided[n] {
+			w.batch.Put(n.markKey(), nil)
+			w.divided[n] = true
+		}
+		return nil
+	}
+	w.deletes++
+	if c.Op == backend.DeleteSegments {
+		divided, err := w.isDivided(n)
+		if err != nil {
+			return err
+		}
+		if divided {
+			last := appendKey(nil, c.Table, backend.Key{Number: n.number, Segment: math.MaxUint32})
+			w.batch.DeleteRange(w.key, append(last, 0))
+			w.batch.Delete(n.markKey())
+			w.divided[n] = false
+			return nil
+		}
+	}
+	w.batch.Delete(w.key)
+	return nil
+}
+
+func (w *writer) isDivided(n number) (divided bool, err error) {
+	divided, known := w.divided[n]
+	if !known {
+		_, divided, err = w.store.get(w.store.live.cached, n.markKey(), nil)
+	}
+	return divided, err
+}
+
+func (s *store) Flushed() (sequence uint64) {
+	_ = s.guard.Do(s.readFlushed) // what was flushed before a failure still is
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.flushed
+}
+
+// readFlushed brings flushed up to what the files say.
+func (s *store) readFlushed() error {
+	if s.allFlushed() {
+		return nil
+	}
+	progress, _, err := s.get(s.onDisk, progressKey, nil)
+	if sequence, ours := bytes.CutPrefix(progress, []byte(s.opening)); ours {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		s.flushed = max(s.flushed, binary.BigEndian.Uint64(sequence))
+	}
+	return err
+}
+
+func (s *store) allFlushed() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.flushed >= s.applied.Load()
+}
+
+func (s *store) Flush() error { return s.guard.Do(s.flush) }
+
+func (s *store) flush() error {
+	if s.options.ReadOnly {
+		return nil
+	}
+	err := s.flushMemtables(true)
+	if err == nil {
+		err = s.readFlushed()
+	}
+	if err == nil && !s.allFlushed() {
+		err = errors.New("the last batch has not reached the disk")
+	}
+	return s.failure("flush", err)
+}
+
+func (s *store) flushMemtables(wait bool) error {
+	options := grocksdb.NewDefaultFlushOptions()
+	defer options.Destroy()
+	options.SetWait(wait)
+	return s.db.Flush(options)
+}
