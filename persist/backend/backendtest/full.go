@@ -60,7 +60,7 @@ func testDiskBytes(s *subject) {
 	s.must(hasKeys(s, first, next-first))
 }
 
-// testFullDisk has another file take the disk's room, first most of it and then all, and give it back.
+// testFullDisk has another file take the disk's room and give it back.
 func testFullDisk(s *subject) {
 	const diskBytes = 40 << 20
 	disk := s.options.Dir
@@ -70,26 +70,27 @@ func testFullDisk(s *subject) {
 	s.options.Dir = filepath.Join(disk, "backend")
 	s.must(os.Mkdir(s.options.Dir, 0o700))
 	s.open()
-	most, rest := filepath.Join(disk, "most"), filepath.Join(disk, "rest")
-	s.must(os.WriteFile(most, make([]byte, diskBytes*4/5), 0o600))
-	refused, next := s.fill(0, diskBytes)
-	s.must(hasKeys(s, 0, next))
+	var next uint64
+	// First the backend uses up the last of the room itself. Then all goes at once, with a batch yet to be flushed.
+	for _, takenBytes := range []int{diskBytes * 2 / 3, diskBytes} {
+		s.apply(putKeys(new(backend.Batch), next, keysPerFill))
+		other := filepath.Join(disk, "other")
+		_ = os.WriteFile(other, make([]byte, takenBytes), 0o600) // writes what fits
+		if err := s.Flush(); !errors.Is(err, backend.ErrFull) {
+			s.must(err)
+		}
+		var refused *backend.Batch
+		refused, next = s.fill(next+keysPerFill, diskBytes)
+		s.must(hasKeys(s, 0, next))
+		v := s.view()
+		s.must(hasKeys(v, 0, next))
+		v.Close()
 
-	_ = os.WriteFile(rest, make([]byte, diskBytes/4), 0o600) // writes what fits
-	if err := s.Flush(); !errors.Is(err, backend.ErrFull) {
-		s.must(err)
+		s.must(os.Remove(other))
+		s.whenRoom(func() error { return s.try(refused) })
+		s.whenRoom(s.Flush)
+		next += keysPerFill
 	}
-	if err := s.try(refused); !errors.Is(err, backend.ErrFull) {
-		s.Fatalf("Apply on a full disk: got %v, want ErrFull", err)
-	}
-	s.must(hasKeys(s, 0, next))
-	v := s.view()
-	s.must(hasKeys(v, 0, next))
-	v.Close()
-
-	s.must(errors.Join(os.Remove(most), os.Remove(rest)))
-	s.whenRoom(func() error { return s.try(refused) })
-	s.whenRoom(s.Flush)
 	s.reopen()
-	s.must(hasKeys(s, 0, next+keysPerFill))
+	s.must(hasKeys(s, 0, next))
 }

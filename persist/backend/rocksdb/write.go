@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"time"
 
 	"github.com/linxGnu/grocksdb"
 
@@ -19,6 +20,9 @@ const (
 	changeBytes = 48
 	// spareBytes is what a batch that adds leaves free on the disk, for deletes and the compactions that follow them.
 	spareBytes = 4 << 20
+
+	// A flush that RocksDB does not wait for is looked at so often, and fails after so long.
+	flushPollInterval, flushTimeMax = 5 * time.Millisecond, time.Minute
 )
 
 var progressKey = []byte{progressPrefix}
@@ -165,14 +169,17 @@ func (s *store) flush() error {
 	if s.options.ReadOnly {
 		return nil
 	}
-	err := s.flushMemtables(true)
-	if err == nil {
-		err = s.readFlushed()
+	// Once RocksDB has got over a full disk, its Flush may return before the files are written. So they are asked.
+	for began := time.Now(); time.Since(began) < flushTimeMax; time.Sleep(flushPollInterval) {
+		err := s.flushMemtables(true)
+		if err == nil {
+			err = s.readFlushed()
+		}
+		if err != nil || s.allFlushed() {
+			return s.failure("flush", err)
+		}
 	}
-	if err == nil && !s.allFlushed() {
-		err = errors.New("the last batch has not reached the disk")
-	}
-	return s.failure("flush", err)
+	return s.failure("flush", fmt.Errorf("the last batch is not on the disk after %v", flushTimeMax))
 }
 
 func (s *store) flushMemtables(wait bool) error {
