@@ -7,6 +7,15 @@ BIN     := bin/hyperkv
 PORT    ?= 6379
 PROFILE := cmd/hyperkv/workloads.pgo
 
+# The storage backends need cgo, which Go turns on where there is a C compiler. That is enough for LMDB.
+LMDB    := $(if $(filter 1,$(shell $(GO) env CGO_ENABLED)),lmdb)
+# The tag rocksdb is set if a program that uses the library links. `make build ROCKSDB=` leaves it out.
+ROCKSDB ?= $(if $(LMDB),$(shell echo 'int main(void) { return rocksdb_options_get_prepopulate_blob_cache(0); }' | \
+	$$($(GO) env CC) $$($(GO) env CGO_CFLAGS) -include rocksdb/c.h -x c - -o /dev/null $$($(GO) env CGO_LDFLAGS) \
+	-lrocksdb -lstdc++ -lzstd -llz4 -lz -lsnappy 2>/dev/null && echo rocksdb))
+# With these tags the files of persist/backend are built that are not by default.
+OTHER_BACKENDS = lmdb_bmatsuo $(ROCKSDB)
+
 .PHONY: run cluster cluster-kill cluster-stop build profile test check lint bench fuzz docs clean
 
 run: build
@@ -22,7 +31,8 @@ cluster-kill cluster-stop:
 
 # The compiler knows from the profile what runs most, which saves a twentieth of the CPU.
 build:
-	$(GO) build -tags "$(TAGS)" -pgo=$(PROFILE) -o $(BIN) ./cmd/hyperkv
+	$(GO) build -tags "$(strip $(TAGS) $(ROCKSDB))" -pgo=$(PROFILE) -o $(BIN) ./cmd/hyperkv
+	@echo "$(BIN) has the storage backends:" memory $(LMDB) $(ROCKSDB)
 
 # Takes the profile anew; wait for a quiet machine.
 profile:
@@ -31,21 +41,23 @@ profile:
 
 # Everything: the tests of all packages, those of the concurrent ones under the
 # race detector (random stories, which one goroutine tells, are fewer there), and
-# the structures and schedules with their invariants walked.
+# the structures and schedules with their invariants walked, and the backends that need a tag.
 # check has run vet, which each of them would do again.
 test: check
 	$(GO) test -vet=off ./...
 	$(GO) test -vet=off -race -short ./engine/... ./shard/... ./netio/... ./persist/... ./cluster/... ./internal/...
 	$(GO) test -vet=off -tags invariants ./shard/... ./engine/...
+	$(GO) test -vet=off -tags "$(OTHER_BACKENDS)" ./persist/backend/lmdb ./persist/backend/rocksdb
 
 check: lint
 	@unformatted=$$(gofmt -l .); if [ -n "$$unformatted" ]; then echo "not gofmt-clean:"; echo "$$unformatted"; exit 1; fi
 	$(GO) vet ./...
 	$(GO) vet -tags invariants ./...
+	$(GO) vet -tags "$(OTHER_BACKENDS)" ./persist/backend/...
 
 # staticcheck, of all files but those that are older than this check.
 lint:
-	GO="$(GO)" .ci/lint
+	GO="$(GO)" OTHER_BACKENDS="$(OTHER_BACKENDS)" .ci/lint
 
 # Compares with every peer on PATH and writes the figures down.
 bench: build
