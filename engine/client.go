@@ -67,7 +67,7 @@ func (c *Client) Close() error {
 		c.session.Closed(nil)
 	}
 	if c.loop != nil {
-		for c.session.hold == holdExec { // a transaction still has the session
+		for c.session.hold == holdExec || c.session.hold == holdFetch { // a transaction or a fetch still has the session
 			<-c.wake
 			c.loop.Woken()
 		}

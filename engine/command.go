@@ -52,6 +52,8 @@ const (
 	Subscribing
 	// Solitary marks a command that a node of a cluster refuses.
 	Solitary
+	// Shallow marks a command that needs no value of its keys, unless Deep says so: its handler uses shard.DB.Shallow.
+	Shallow
 
 	travels // it has a Passage
 )
@@ -82,6 +84,8 @@ type Command struct {
 	// more of them are. 0 where there is none: it is a hint, by which the memory of
 	// many is brought near at once.
 	Member, MemberStep int
+	// Deep, if set, says that a Shallow command needs values with these arguments.
+	Deep func(args [][]byte) bool
 	// Wide, if set, says that arguments lead to keys that they do not name, so that
 	// the command needs all shards.
 	Wide func(args [][]byte) bool

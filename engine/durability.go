@@ -93,7 +93,7 @@ func (e *Engine) SavesAtEnd() bool {
 		return true
 	}
 	d := e.durability.Load()
-	return (e.Params.Bool("snapshot_enabled") || e.Params.Bool("appendonly")) && (d == nil || !d.Logged())
+	return e.Storage() == nil && (e.Params.Bool("snapshot_enabled") || e.Params.Bool("appendonly")) && (d == nil || !d.Logged())
 }
 
 // LogFails is what writes are answered while the log cannot be written.
@@ -231,7 +231,7 @@ func (r *Replayer) clear(c *Command, database int) error {
 			})
 			call.Begin(number, nil)
 			for _, key := range keys {
-				db.Delete(key, db.Peek(key))
+				db.Delete(key, db.Shallow().Peek(key))
 			}
 		}
 	})

@@ -63,6 +63,7 @@ type Engine struct {
 	sampler  sampler
 
 	transfers transfers
+	fetches   sync.WaitGroup // for sessions
 	tracking  tracking
 	scripts   scripts
 	// SourceBytes is what the sources of scripts and functions occupy.
@@ -235,6 +236,7 @@ func (e *Engine) Close() {
 	e.RequestShutdown()
 	<-e.stopped
 	e.EndTransfers()
+	e.fetches.Wait()
 	e.Shards.Close()
 }
 

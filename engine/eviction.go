@@ -39,9 +39,15 @@ func (e *Engine) setLimit(value func(name string) string) {
 		n, _ := strconv.ParseInt(value(name), 10, 64)
 		return n
 	}
+	policy := evict.PolicyNamed(value("maxmemory-policy"))
+	if e.Shards.Backend() != nil { // any value may be demoted
+		if policy.Volatile = false; policy.Order == evict.None || policy.Order == evict.TTL {
+			policy.Order = evict.LRU
+		}
+	}
 	l := shard.Limit{
 		Rules: e.Shards.Rules().With(evict.Settings{
-			Policy:      evict.PolicyNamed(value("maxmemory-policy")),
+			Policy:      policy,
 			Samples:     int(number("maxmemory-samples")),
 			LogFactor:   int(number("lfu-log-factor")),
 			DecayMillis: number("lfu-decay-time") * time.Minute.Milliseconds(),

@@ -139,6 +139,10 @@ func (s *Session) yield() {
 func (s *Session) process(data []byte) (used int) {
 	l := s.loop
 	b := &l.burst
+	fetches := s.engine.Shards.Backend() != nil
+	if fetches {
+		defer s.endFetch()
+	}
 	for s.hold == holdNone && !s.closing {
 		if s.pipeline.full(s.replySize) {
 			s.hold = holdFence
@@ -168,7 +172,8 @@ func (s *Session) process(data []byte) (used int) {
 			}
 			if len(args) > mark {
 				b.args = args
-				if !s.dispatch(args[mark:len(args):len(args)]) {
+				args = args[mark:len(args):len(args)]
+				if fetches && !s.dispatchFetched(args, n, data[used+n:]) || !fetches && !s.dispatch(args) {
 					if l.scripts == nil {
 						// It must wait; it will be parsed again.
 						b.args = b.args[:mark]
@@ -179,6 +184,7 @@ func (s *Session) process(data []byte) (used int) {
 						break
 					}
 					n += behind
+					s.fetching.passed(n)
 				}
 			}
 			used += n

@@ -52,7 +52,11 @@ func (s *Session) takeLarge(data []byte) (used int, ran bool) {
 	// It is alone in its burst, so that whoever wants its arguments can have them.
 	x := &s.loop.crossing
 	s.given, x.known = true, c.hashes
-	ran = s.dispatch(c.Args())
+	if s.engine.Shards.Backend() != nil {
+		ran = s.dispatchFetched(c.Args(), 1, nil)
+	} else {
+		ran = s.dispatch(c.Args())
+	}
 	s.flush()
 	kept := !s.given
 	s.given, x.known = false, nil

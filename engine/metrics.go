@@ -16,6 +16,7 @@ import (
 // concurrent use.
 func (e *Engine) WriteMetrics(w io.Writer) {
 	m := metricsWriter{w: w}
+	defer e.writeStorageMetrics(w)
 	m.family("hyperkv_up", "gauge", "Whether the server is up.")
 	m.value("hyperkv_up", "", 1)
 	m.family("hyperkv_build_info", "gauge", "The version of the server.")

@@ -31,7 +31,7 @@ var Transactions = Family{Name: "transaction", Group: "transactions", Commands: 
 	Since:   "2.0.0", Complexity: "O(N), when N is the number of queued commands",
 }, {
 	Name: "WATCH", Arity: -2, Keys: KeyRange(1, -1, 1, "RO"), Run: watch, Start: startWatch, watches: true,
-	Flags:   NoScript | Loading | Stale | Fast | AllowBusy | Transparent,
+	Flags:   NoScript | Loading | Stale | Fast | AllowBusy | Transparent | Shallow,
 	Summary: "Makes the next EXEC fail if one of the keys has changed until then.",
 	Since:   "2.2.0", Complexity: "O(1) for every key.", Syntax: "key [key ...]",
 }, {

@@ -173,6 +173,9 @@ func (s *Session) completed(p *pending) {
 		return
 	}
 	l.output = s.pipeline.advance(l.output)
+	if s.pipeline.empty() {
+		s.fetching.end()
+	}
 	s.send()
 	if s.pipeline.empty() && (s.hold == holdFence || s.hold == holdExec) {
 		s.release()

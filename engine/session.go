@@ -40,8 +40,9 @@ type ConnInfo struct {
 // A Session is one client. Owned by its loop, or by the goroutine that runs a
 // transaction for it while the loop waits; the fields of info are for everyone.
 type Session struct {
-	engine *Engine
-	loop   *Loop // nil on the way from one to another
+	fetching fetching
+	engine   *Engine
+	loop     *Loop // nil on the way from one to another
 	// destination is the loop, or that which the session is on its way to, for everybody else.
 	destination atomic.Pointer[Loop]
 	// arriving is what is to be done when it has come there; owned by that loop.
@@ -111,6 +112,7 @@ const (
 	holdBlock        // a blocking command
 	holdCluster      // a leader is to be found, or a majority to answer
 	holdScript       // a script is to begin again at a slot
+	holdFetch        // values are read from the disk, or room is made there
 )
 
 // replyMode is CLIENT REPLY.
@@ -211,6 +213,7 @@ func (s *Session) Closed(error) {
 	s.closed = true
 	s.occupy(roomOutput, 0)
 	s.cancelBlock()
+	s.fetching.end()
 	s.leaveIfDone()
 	delete(s.loop.sessions, s)
 	s.engine.clients.remove(s)

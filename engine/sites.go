@@ -10,12 +10,12 @@ type Sites interface {
 // SiteStatus is how a site was a moment ago, as far as this server has its shards.
 type SiteStatus struct {
 	Site  int
-	Facts []SiteFact
+	Facts []Fact
 	Peers []PeerStatus
 }
 
-// A SiteFact is a number for INFO and metrics. It only grows if its name ends with _total.
-type SiteFact struct {
+// A Fact is a number for INFO and metrics. It only grows if its name ends with _total.
+type Fact struct {
 	Name, Help string
 	Value      int64
 }
@@ -26,7 +26,7 @@ type PeerStatus struct {
 	// State is connected, connecting, paused, left-behind or unknown, and Trouble why the last link has ended or
 	// could not be made.
 	State, Trouble string
-	Facts          []SiteFact
+	Facts          []Fact
 }
 
 // SetSites says which there are.

@@ -57,7 +57,7 @@ func (d DB) accessAfter(s *Shard, hash uint64, m *mutation) uint32 {
 		return rules.Word(c.Clock)
 	}
 	if rules.Counts() {
-		if e := d.Held(m.key); e.Exists() {
+		if e := d.Shallow().Held(m.key); e.Exists() {
 			c.touch(s, hash, e, false)
 			return e.Access()
 		}
@@ -73,7 +73,7 @@ func (d DB) SetUsage(key []byte, idle int64, frequency int) {
 		return
 	}
 	if word, ok := d.call.set.Rules().WordFor(evict.Usage{Idle: idle, Frequency: frequency}, d.call.Clock); ok {
-		if e := d.Held(key); e.Exists() {
+		if e := d.Shallow().Held(key); e.Exists() {
 			e.SetAccess(word)
 		}
 	}

@@ -203,7 +203,12 @@ func (r Rejected) Error() string { return string(r.Reply) }
 // next command of a burst.
 func (c *Call) Execute(h Handler, start int64) (end int64) {
 	mark := len(c.Reply.Buf)
-	err := h(c)
+	var err error
+	if c.set.disk.Load() == nil {
+		err = h(c)
+	} else {
+		err = c.runReading(h)
+	}
 	if c.reserved > 0 {
 		c.unreserve()
 	}

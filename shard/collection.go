@@ -85,6 +85,9 @@ func (v *Collection) announce(whom announced) {
 	if cut := v.shard.cut; cut != nil {
 		v.Hold().Keep(cut.past(v.Entry().DB(), v.key))
 	}
+	if v.shard.disk != nil {
+		v.Hold().Mark(diskOf(v.Entry().DB()).Marks(v.Entry()))
+	}
 	if len(v.shard.transfers) > 0 {
 		if t := v.shard.transferOf(v.Entry().DB(), v.key); t != nil {
 			v.Hold().Follow(t.twin)

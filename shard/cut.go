@@ -42,6 +42,8 @@ type Taker interface {
 	// Take takes a key, which is borrowed as everything of a database; v is its value if
 	// it is a collection. Keys and members whose time has come may be among what is taken.
 	Take(database int, e keyspace.Entry, v *Collection)
+	// TakeStub takes a key whose value is on disk, and was when the cut began.
+	TakeStub(database int, stub Stub)
 	// Large says that a collection is better taken in parts. Begin puts one behind the values
 	// that have been begun, and BeginText a string. Continue goes on with the first of them for
 	// about so many nanoseconds, and tells whether there is more of it. Halt is called where it
@@ -149,6 +151,7 @@ func (s *Shard) AbandonCut() {
 type nobody struct{}
 
 func (nobody) Take(int, keyspace.Entry, *Collection)         {}
+func (nobody) TakeStub(int, Stub)                            {}
 func (nobody) Large(*Collection) bool                        { return false }
 func (nobody) Begin(int, keyspace.Entry, *object.Past)       {}
 func (nobody) BeginText(int, keyspace.Entry, *keyspace.Text) {}
@@ -163,12 +166,31 @@ func (s *Shard) take(number int, e keyspace.Entry) {
 	if !e.DB().Take(e) {
 		return
 	}
+	if e.IsStub() {
+		s.cut.taker.TakeStub(number, StubOf(e))
+		return
+	}
 	if e.IsString() {
 		s.cut.taker.Take(number, e, nil)
 		return
 	}
 	v := s.collectionOf(number, e)
 	s.cut.taker.Take(number, e, &v)
+}
+
+// takeForCut takes a key that is about to be loaded or demoted, and is not large in memory.
+func (s *Shard) takeForCut(e keyspace.Entry) {
+	if s.cut == nil {
+		return
+	}
+	if place, ours := s.cut.place(e.DB()); ours {
+		s.take(s.cut.left[place].number, e)
+	}
+}
+
+// needs says that a large value is being taken, or has yet to be.
+func (c *cut) needs(s *Shard, number int, e keyspace.Entry) bool {
+	return e.DB().Pending(e) && s.isLarge(number, e) || len(c.named) > 0 && c.named[cutName{e.DB(), string(e.Key())}] != nil
 }
 
 // collectionOf is the collection of an entry, for one who only reads.

@@ -37,6 +37,9 @@ const cutFrees = 64
 
 // isLarge says that a value is to be taken over several slices.
 func (s *Shard) isLarge(number int, e keyspace.Entry) bool {
+	if e.IsStub() {
+		return false
+	}
 	if e.IsString() {
 		return e.IsLong()
 	}

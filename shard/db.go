@@ -12,11 +12,16 @@ import (
 // An Entry is a handle to a live record; it is valid until the next mutation of
 // a key, and its bytes are borrowed from the arena for as long.
 type DB struct {
-	call   *Call
-	Number int
+	call    *Call
+	Number  int
+	shallow bool
 }
 
-// find returns the live entry of key without any side effect but expiry.
+// Shallow is the same database for one who needs no values, but for the length of a string. What it finds may be a stub,
+// where the others would load the value from the Backend.
+func (d DB) Shallow() DB { return DB{d.call, d.Number, true} }
+
+// find returns the live entry of key without any side effect but expiry and loading.
 func (d DB) find(key []byte) (s *Shard, hash uint64, e keyspace.Entry) {
 	hash = d.call.hashOf(key)
 	s = d.call.shardOf(key, hash)
@@ -29,6 +34,8 @@ func (d DB) find(key []byte) (s *Shard, hash uint64, e keyspace.Entry) {
 		if at := e.Deadline(); at != 0 && at <= d.call.Now {
 			s.expireFound(d.call, d.Number, hash, e)
 			e = keyspace.Entry{}
+		} else if e.IsStub() && !d.shallow {
+			e = s.loadNow(d.Number, hash, e)
 		}
 	}
 	return s, hash, e
@@ -66,16 +73,22 @@ func (d DB) Peek(key []byte) keyspace.Entry {
 // Held finds what memory has under a key, though it may have expired.
 func (d DB) Held(key []byte) keyspace.Entry {
 	hash := d.call.hashOf(key)
-	if db := d.call.shardOf(key, hash).database(d.Number); db != nil {
-		return db.Find(hash, key)
+	s := d.call.shardOf(key, hash)
+	db := s.database(d.Number)
+	if db == nil {
+		return keyspace.Entry{}
 	}
-	return keyspace.Entry{}
+	e := db.Find(hash, key)
+	if e.Exists() && e.IsStub() && !d.shallow {
+		return s.loadNow(d.Number, hash, e)
+	}
+	return e
 }
 
 // Look finds a key that is asked about (EXISTS, TTL, TYPE): it counts a hit or a
-// miss and leaves the access time alone.
+// miss and leaves the access time alone. It is Shallow.
 func (d DB) Look(key []byte) keyspace.Entry {
-	s, _, e := d.find(key)
+	s, _, e := d.Shallow().find(key)
 	if e.Exists() {
 		s.stats.lookupsIn(d.Number).hits++
 	} else {
@@ -202,7 +215,7 @@ func (d DB) sum(count func(*keyspace.DB) int) (n int) {
 // Expect says that shard s will have so many keys, in whatever order they come.
 func (d DB) Expect(s *Shard, keys int) { s.databaseForWrite(d.Number).Expect(keys) }
 
-// Each visits every live key of the call's shards. visit must not mutate.
+// Each visits every live key of the call's shards, stubs as they are, as all walks do. visit must not mutate.
 func (d DB) Each(visit func(e keyspace.Entry)) {
 	for _, s := range d.call.shards {
 		d.EachOf(s, visit)

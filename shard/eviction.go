@@ -6,6 +6,7 @@ import (
 
 	"hyperkv/internal/clock"
 	"hyperkv/shard/evict"
+	"hyperkv/shard/keyspace"
 )
 
 // eviction is a shard's part in keeping the Limit, and the job in which its keeper does it. Owned by the
@@ -53,6 +54,10 @@ func (s *Shard) evictable(l *Limit) int64 {
 	switch {
 	case l.Bytes == 0:
 		return 0
+	case s.disk != nil && s.isBarren():
+		return 0
+	case s.disk != nil:
+		return s.footprint.keys - s.footprint.stubs
 	case l.Rules.Volatile:
 		return s.footprint.volatile
 	}
@@ -91,11 +96,13 @@ func (s *Shard) evictUpTo(most int64, l *Limit, excess int64) (done bool) {
 	start := clock.Monotonic()
 	s.measure()
 	before := f.bytes
+	step := min(excess+l.Bytes/aheadParts, l.Bytes/graceParts+1) // small: others may be at the same excess
 	if done = f.sweeping > 0; done {
 		s.sweepOnce()
-	} else if !s.role.follows.Load() {
-		// Others may be at the same excess, so a step is small.
-		done = s.evictKeys(most, l, min(excess+l.Bytes/aheadParts, l.Bytes/graceParts+1))
+	} else if s.disk != nil {
+		done = s.demoteKeys(most, l, step)
+	} else if s.evicts() {
+		done = s.evictKeys(most, l, step)
 	}
 	s.publishFootprint()
 	x.freed += before - f.bytes
@@ -138,10 +145,14 @@ func (s *Shard) evictKeys(most int64, l *Limit, bytes int64) (done bool) {
 // prepareSurvey tells the chooser which keys are not to go.
 func (s *Shard) prepareSurvey(chooser *evict.Chooser, l *Limit) {
 	chooser.SparePending(s.cutIsBehind(l))
-	if !s.role.strays || s.ledger.scribe == nil {
+	switch {
+	case s.disk == nil && (!s.role.strays || s.ledger.scribe == nil):
 		chooser.Spared = nil
-	} else if chooser.Spared == nil {
-		chooser.Spared = s.spares
+	case chooser.Spared != nil:
+	case s.disk != nil:
+		chooser.Spared = func(database int, e keyspace.Entry) bool { return !s.mayDemote(database, e) }
+	default:
+		chooser.Spared = func(_ int, e keyspace.Entry) bool { return s.spares(e.Key()) }
 	}
 }
 
@@ -263,15 +274,16 @@ func (s *Shard) reviewEviction() {
 	}
 	var all uint64
 	for _, other := range s.set.Shards {
-		all += other.stats.public.evicted.Load()
+		all += other.stats.public.evicted.Load() + other.demoted()
 	}
-	if all != x.evictedAll && s.stats.evicted == x.evictedHere && !s.role.follows.Load() {
+	here := s.stats.evicted + s.demoted()
+	if all != x.evictedAll && here == x.evictedHere && s.evicts() && s.evictable(l) > 0 {
 		chooser := s.chooser(l.Rules)
 		s.prepareSurvey(chooser, l)
 		chooser.Survey(s.set.Now())
 		x.threshold.Store(chooser.Threshold())
 	}
-	x.evictedHere, x.evictedAll = s.stats.evicted, all
+	x.evictedHere, x.evictedAll = here, all
 	used := s.set.Used()
 	s.set.exceeded.note(used > l.Bytes)
 	if used > l.Background || s.looseBytes() > s.looseMax(l) {

@@ -9,17 +9,17 @@ import (
 
 // size is how much there is of a database, or of all of a shard.
 type size struct {
-	keys, volatile int64
-	bytes          int64
-	free           int64 // bytes of free slots
-	sweeping       int64 // databases in which deleted collections are still to be freed
+	keys, volatile, stubs int64
+	bytes                 int64
+	free                  int64 // bytes of free slots
+	sweeping              int64 // databases in which deleted collections are still to be freed
 }
 
 func sizeOf(db *keyspace.DB) size {
 	if db == nil {
 		return size{}
 	}
-	is := size{keys: int64(db.Len()), volatile: int64(db.Volatile()), bytes: db.Bytes(), free: db.Free()}
+	is := size{keys: int64(db.Len()), volatile: int64(db.Volatile()), stubs: int64(db.Stubs()), bytes: db.Bytes(), free: db.Free()}
 	if db.Sweeping() {
 		is.sweeping = 1
 	}
@@ -50,6 +50,7 @@ func (s *Shard) eachDatabase(set uint64, f func(number int)) {
 // measure brings the footprint up to date.
 func (s *Shard) measure() {
 	f := &s.footprint
+	before := f.bytes
 	if s.ledger.touched {
 		s.measureLedger()
 	}
@@ -58,17 +59,23 @@ func (s *Shard) measure() {
 		f.databases[n] = is
 		f.keys += is.keys - was.keys
 		f.volatile += is.volatile - was.volatile
+		f.stubs += is.stubs - was.stubs
 		f.bytes += is.bytes - was.bytes
 		f.free += is.free - was.free
 		f.sweeping += is.sweeping - was.sweeping
 	})
+	if s.disk != nil {
+		s.disk.grown(f.bytes - before)
+	}
 }
 
 // publishFootprint measures, and shows it to others.
 func (s *Shard) publishFootprint() {
 	s.measure()
 	storeChanged(&s.footprint.publicBytes, s.footprint.bytes)
-	s.publishEviction()
+	if s.publishEviction(); s.disk != nil {
+		s.publishDisk()
+	}
 }
 
 // storeChanged stores n unless it is there: a store takes the cache line from those who read it.
@@ -89,7 +96,7 @@ func (set *Set) Bytes() (n int64) {
 // Used is what counts towards the limit on memory: the data, of which what RENAME or MOVE copy counts
 // once, what eviction needs, and what Hooks.OtherBytes says. Safe for concurrent use.
 func (set *Set) Used() int64 {
-	if set.Router.Clustered() {
+	if set.Router.Clustered() && set.disk.Load() == nil {
 		return set.otherBytes() + set.usedByShare()
 	}
 	n := set.otherBytes() - set.Passing()

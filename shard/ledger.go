@@ -228,13 +228,14 @@ func (s *Shard) ledgerOf(database int) *keyspace.DB {
 	return nil
 }
 
-func (l *ledger) databaseForWrite(number int) *keyspace.DB {
+func (s *Shard) ledgerForWrite(number int) *keyspace.DB {
+	l := &s.ledger
 	number -= LedgerFirst
 	for number >= len(l.databases) {
 		l.databases = append(l.databases, nil)
 	}
 	if l.databases[number] == nil {
-		l.databases[number] = keyspace.New()
+		l.databases[number] = s.newDatabase()
 	}
 	return l.databases[number]
 }
@@ -284,7 +285,8 @@ func (s *Shard) measureLedger() {
 // recorded. Owned by the turn, outside a unit.
 func (s *Shard) DropLedger(all bool) {
 	for number, db := range s.LedgerDatabases() {
-		if all || db.Len() == 0 {
+		if all || db.Len() == 0 && s.disk == nil { // a backend is searched for what a database leaves behind
+			s.beforeEmptying(db)
 			s.ledger.databases[number-LedgerFirst] = nil
 			s.discard(db, true)
 			s.touch(number)

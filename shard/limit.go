@@ -52,16 +52,25 @@ func (set *Set) Evicts() bool { return set.limit.Load().Bytes > 0 }
 
 // mayEvict says that keys may be evicted at this moment.
 func (set *Set) mayEvict() bool {
+	if set.disk.Load() != nil { // which loses nothing
+		return true
+	}
 	if set.hooks.MayEvict != nil {
 		return set.hooks.MayEvict()
 	}
 	return set.ExpiryHeld.Load() == 0
 }
 
+// evicts says that the shard makes room by itself. Safe for concurrent use.
+func (s *Shard) evicts() bool { return !s.role.follows.Load() || s.set.disk.Load() != nil }
+
 // Exhausted says that the limit is exceeded and that eviction cannot help it. Safe for concurrent use.
 func (set *Set) Exhausted() bool {
 	l := set.limit.Load()
 	if l.Bytes == 0 || set.Used() <= l.Bytes || !set.mayEvict() {
+		return false
+	}
+	if d := set.disk.Load(); d != nil && set.Used()-set.unwrittenBytes()-d.leasedBytes.Load() <= l.Bytes {
 		return false
 	}
 	poorest, _ := set.commonThreshold(nil)
@@ -73,7 +82,7 @@ func (set *Set) Exhausted() bool {
 func (set *Set) commonThreshold(but *Shard) (poorest *Shard, threshold int64) {
 	threshold = evict.NoRank
 	for _, s := range set.Shards {
-		if t := s.eviction.threshold.Load(); t < threshold && s != but && !s.role.follows.Load() {
+		if t := s.eviction.threshold.Load(); t < threshold && s != but && s.evicts() {
 			poorest, threshold = s, t
 		}
 	}
@@ -88,7 +97,7 @@ func (c *Call) MakeRoom() bool {
 }
 
 func (c *Call) makeRoom(l *Limit) bool {
-	if c.effects.units > 0 || len(c.shards) > 0 && c.shards[0].role.follows.Load() {
+	if c.effects.units > 0 || len(c.shards) > 0 && !c.shards[0].evicts() {
 		return true
 	}
 	roomy := true

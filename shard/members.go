@@ -140,6 +140,7 @@ func (d DB) asExpiry(v *Collection, remove func(s *Shard) bool) (dropped bool) {
 		// Until the command changes something: reading is not to copy every leaf.
 		v.Hold().Keep(nil)
 		v.Hold().Follow(nil)
+		v.Hold().Mark(nil)
 		v.Hold().MayUndo(false)
 	}
 	return dropped

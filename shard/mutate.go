@@ -60,7 +60,7 @@ func (d DB) mutateInto(m *mutation) keyspace.Entry {
 	if d.Number >= LedgerFirst {
 		return s.apply(d.Number, hash, m, 0)
 	}
-	if s.set.EventClasses.Load()&EventNew.Bit() != 0 && m.creates() && !d.Peek(m.key).Exists() {
+	if s.set.EventClasses.Load()&EventNew.Bit() != 0 && m.creates() && !d.Shallow().Peek(m.key).Exists() {
 		d.call.EventIn(d.Number, EventNew, "new", m.key)
 	}
 	s.by = d.call.Client
@@ -120,6 +120,9 @@ func (s *Shard) apply(database int, hash uint64, m *mutation, access uint32) (e 
 		}
 	case opDelete, opExpire:
 		db.Delete(hash, m.entry)
+	}
+	if s.disk != nil && e.Exists() {
+		s.afterOnDisk(e, m)
 	}
 	if m.deadline != 0 {
 		s.expiry.arm(s, m.deadline)

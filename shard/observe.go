@@ -68,7 +68,7 @@ type Change struct {
 	next   int32 // the change behind this one with a hash that ends alike, or -1
 }
 
-// Entry is what the key has now.
+// Entry is what the key has now, which may be a stub.
 func (c *Change) Entry() keyspace.Entry {
 	for _, db := range c.shard.databases {
 		if db != nil && db == c.in {
@@ -79,10 +79,10 @@ func (c *Change) Entry() keyspace.Entry {
 }
 
 // Collection is the list, set, sorted set, hash or stream that the key has now, for who only
-// reads; nil if it has none.
+// reads; nil if it has none in memory.
 func (c *Change) Collection() *Collection {
 	e := c.Entry()
-	if !e.Exists() || e.IsString() {
+	if !e.Exists() || e.IsString() || e.IsStub() {
 		return nil
 	}
 	v := c.shard.collectionOf(c.Database, e)
@@ -192,11 +192,13 @@ const (
 	listenUndo
 	// The Scribe, who hears of each as well.
 	listenScribe
+	// What lists keys for the next checkpoint.
+	listenDisk
 	listenWatchers
 	listenWaiters
 	listenOthers // the first of those that Observe has added
 
-	listenInside = listenSharers | listenUndo | listenScribe // no Observers
+	listenInside = listenSharers | listenUndo | listenScribe | listenDisk // no Observers
 )
 
 // noRound is the round of what nobody may undo.
@@ -211,7 +213,7 @@ func (s *Shard) round() uint32 {
 }
 
 // observersMax is how many observers a shard has at most.
-const observersMax = 64 - 5
+const observersMax = 64 - 6
 
 // listenForSharers has the cut and the Transfers there are listen.
 func (s *Shard) listenForSharers() { s.listen(listenSharers, s.cut != nil || len(s.transfers) > 0) }
@@ -269,6 +271,9 @@ func (s *Shard) eachObserver(f func(Observer)) {
 
 // announce tells those who listen that a key is about to change.
 func (s *Shard) announce(db *keyspace.DB, database int, hash uint64, m *mutation) {
+	if s.disk != nil {
+		s.beforeOnDisk(db, hash, m)
+	}
 	if s.undoes() {
 		s.keepKey(db, hash, m.key, m.entry)
 	}
@@ -359,6 +364,9 @@ func (s *Shard) begin(in *keyspace.DB, database int, hash uint64, key []byte, ex
 // announceLoss tells the observers that the value of a key is about to be given to another
 // one, after which the key is deleted.
 func (s *Shard) announceLoss(database int, hash uint64, key []byte) {
+	if s.disk != nil {
+		s.takeIfDue(s.databases[database].Find(hash, key))
+	}
 	if s.undoes() {
 		s.keepKey(s.databases[database], hash, key, keyspace.Entry{})
 	}

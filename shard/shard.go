@@ -27,6 +27,7 @@ type Shard struct {
 
 	databases []*keyspace.DB // by number; nil until first written
 	ledger    ledger
+	disk      *shardDisk // nil without a Backend
 	audience  audience
 	observers []Observer // that Observe has added; nil for who has left
 	unit      unit
@@ -142,7 +143,8 @@ type Set struct {
 	victimIdle atomic.Int64
 
 	inline  bool
-	scribes atomic.Int32 // shards that have one
+	disk    atomic.Pointer[setDisk] // nil without a Backend
+	scribes atomic.Int32            // shards that have one
 
 	expiryInterval time.Duration
 	expiryBatch    int
@@ -318,10 +320,10 @@ func (set *Set) ExitAll(shards []*Shard) {
 // databaseForWrite returns database number n and creates it if need be. Owned by the turn.
 func (s *Shard) databaseForWrite(n int) *keyspace.DB {
 	if n >= len(s.databases) {
-		return s.ledger.databaseForWrite(n)
+		return s.ledgerForWrite(n)
 	}
 	if s.databases[n] == nil {
-		s.databases[n] = keyspace.New()
+		s.databases[n] = s.newDatabase()
 	}
 	return s.databases[n]
 }

@@ -27,6 +27,7 @@ func (s *Shard) flush(c *Call, database int, async bool) {
 	if s.ledger.scribe != nil {
 		s.tellScribeOfFlush(c, database, db)
 	}
+	s.beforeEmptying(db)
 	c.changes += db.Len()
 	c.counted += db.Len()
 	s.stats.dirty += uint64(db.Len())

@@ -44,6 +44,7 @@ type shardUndo struct {
 	watches   []keptWatch
 	large     []keptLarge
 	dirty     uint64
+	dropped   int // how many the disk had
 	random    uint64
 	// changes is how many the unit had.
 	changes int
@@ -69,7 +70,9 @@ func (c *Call) BeginUndo(limit int) {
 		if s.undo.round++; s.undo.round <= noRound {
 			s.undo.round = noRound + 1
 		}
-		s.audience |= listenUndo
+		if s.audience |= listenUndo; s.disk != nil {
+			s.undo.dropped = len(s.disk.dropped)
+		}
 	}
 }
 
@@ -181,9 +184,17 @@ func (s *Shard) undoChanges() {
 // undoDatabases gives the databases back what they had.
 func (s *Shard) undoDatabases() {
 	u := &s.undo
+	var revived map[uint64]bool
+	if s.disk != nil {
+		revived = map[uint64]bool{}
+		defer s.disk.undrop(u.dropped, revived)
+	}
 	for _, log := range u.logs {
 		db := log.DB()
 		log.Undo(func(hash uint64, e keyspace.Entry) {
+			if s.disk != nil {
+				revived[s.undoOnDisk(e)] = true
+			}
 			s.noteLong(hash, e)
 			if at := e.Deadline(); at != 0 {
 				s.expiry.arm(s, at)

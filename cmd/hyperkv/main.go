@@ -66,7 +66,7 @@ func newRootCommand() *cobra.Command {
 	root.SetFlagErrorFunc(explainFlag)
 	root.SetUsageTemplate(usageTemplate)
 
-	root.AddCommand(newServeCommand(), newConfigCommand(), newCheckCommand(), newBackupCommand(), newRestoreCommand(), newHealthCommand(), newVersionCommand(), newBenchCommand())
+	root.AddCommand(newServeCommand(), newConfigCommand(), newCheckCommand(), newConvertCommand(), newBackupCommand(), newRestoreCommand(), newHealthCommand(), newVersionCommand(), newBenchCommand())
 	root.AddCommand(newImportCommand(), newExportCommand(), newClusterCommand())
 	root.AddCommand(newDocsCommand())
 	return root

@@ -9,6 +9,7 @@ import (
 	"sync"
 
 	"hyperkv/engine/snapshot"
+	"hyperkv/engine/tiering"
 	"hyperkv/persist/datadir"
 	"hyperkv/persist/disk"
 	"hyperkv/persist/journal"
@@ -16,11 +17,12 @@ import (
 )
 
 // A Basis is what a start builds on, and a check takes for that: the newest snapshot that
-// can be read, and the journal since then.
+// can be read, or the last checkpoint of a backend, and the journal since then.
 type Basis struct {
-	Loaded  *snapshots.Manifest // nil if there is none
-	Newest  uint64              // number of the newest that there ever was
-	Damaged []error             // of those that are newer
+	Checkpoint *tiering.State      // nil without a backend; with one the rest is empty
+	Loaded     *snapshots.Manifest // nil if there is none
+	Newest     uint64              // number of the newest that there ever was
+	Damaged    []error             // of those that are newer
 }
 
 // ChooseBasis finds the newest snapshot of a data directory that read can read. One that is
@@ -56,6 +58,9 @@ func (b *Basis) Journal(o *journal.Options) (there bool, err error) {
 	if b.Loaded != nil {
 		o.Loaded, o.From = b.Loaded.Number, (*journal.Position)(b.Loaded.Journal)
 	}
+	if c := b.Checkpoint; c != nil {
+		o.Loaded, o.Newest, o.From = c.Base, c.Base, c.Position
+	}
 	behind, err := journal.After(o.Disk, o.Dir)
 	if err != nil {
 		return false, err
@@ -64,6 +69,9 @@ func (b *Basis) Journal(o *journal.Options) (there bool, err error) {
 		lost := o.Dir
 		if _, err := os.Stat(o.Dir); err == nil {
 			lost = filepath.Join(o.Dir, journal.MetaName)
+		}
+		if b.Checkpoint != nil {
+			return false, fmt.Errorf("%s is missing, and the backend's checkpoint says that there is more in it", lost)
 		}
 		return false, &LostJournalError{lost, b.Loaded.Number}
 	}
@@ -74,7 +82,7 @@ func (b *Basis) Journal(o *journal.Options) (there bool, err error) {
 // it does not have.
 func (b *Basis) Explain(dataDir string, err error) error {
 	var missing *journal.MissingError
-	if b.Loaded != nil || !errors.As(err, &missing) {
+	if b.Loaded != nil || b.Checkpoint != nil || !errors.As(err, &missing) {
 		return err
 	}
 	dir := filepath.Join(dataDir, datadir.Snapshots)

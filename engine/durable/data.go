@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"hyperkv/engine"
+	"hyperkv/engine/tiering"
 	"hyperkv/internal/config"
 	"hyperkv/persist/datadir"
 	"hyperkv/persist/disk"
@@ -45,6 +46,14 @@ type Data struct {
 	unkept atomic.Bool
 	claim  *datadir.Claim
 	read   atomic.Int64 // bytes that were recovered
+
+	// store is nil without a storage_backend, and backendHas its name if it had the dataset at the start.
+	store      *tiering.Store
+	backendHas string
+	// base is the tiering.Place.Base of the next checkpoint, and unanchoring how many keep checkpoints from the log.
+	// The saver's; base changes only while that is so.
+	base        uint64
+	unanchoring int
 
 	changed chan struct{} // the journal has failed
 	stop    chan struct{}
@@ -121,6 +130,9 @@ func (d *Data) Start(ctx context.Context) error {
 	e := d.engine
 	e.Shards.ExpiryHeld.Add(1) // what has expired is removed by the log, or afterwards
 	err := d.recover(ctx)
+	if err == nil && d.store != nil {
+		err = d.anchorBackend()
+	}
 	e.Shards.ExpiryHeld.Add(-1)
 	if err != nil {
 		return err
@@ -189,13 +201,14 @@ func (d *Data) folder(name string) string { return filepath.Join(d.o.Config.Data
 func (d *Data) journalOptions() journal.Options {
 	return journal.Options{
 		Disk: disk.OS{}, Dir: d.folder(datadir.Journal), Shards: len(d.engine.Shards.Shards), Log: d.log,
-		Policy:      journal.Policy(d.policy.Load()),
-		ByPartition: d.engine.Shards.Router.ByPartition(),
+		Policy:       journal.Policy(d.policy.Load()),
+		Checkpointed: d.store != nil,
+		ByPartition:  d.engine.Shards.Router.ByPartition(),
 		Player: func(log, shards int, byPartition bool) journal.Player {
 			if !byPartition {
 				d.dropLedger() // it knows nothing of what was done while the server was no site
 			}
-			return player{d.engine.NewReplayerOf(log, shard.StoredRouter(shards, byPartition))}
+			return player{d.engine.NewReplayerOf(log, shard.StoredRouter(shards, byPartition)), d.engine.Shards}
 		},
 		Committed: d.o.Committed,
 		Blocks: func() {
@@ -310,6 +323,9 @@ func (d *Data) refusal() resp.Error {
 			return engine.LogFails(err)
 		}
 	}
+	if d.store != nil && d.store.Failed() != nil {
+		return engine.BackendFails(d.store.Failed())
+	}
 	e := d.engine
 	if err := d.saver.state().LastError; err != nil && d.unkept.Load() {
 		return engine.LogFails(err)
@@ -356,10 +372,16 @@ func (d *Data) Keeps() bool { return d.claim.Taken() }
 // Settle ends everything but the journal, while the engine still has its data: it takes the
 // last snapshot, if one is wanted. If the start has failed it does nothing.
 func (d *Data) Settle() error {
+	if d.store != nil {
+		defer d.store.Stop()
+	}
 	if d.engine.Durability() == nil {
 		return nil
 	}
 	err := d.saver.end()
+	if d.store != nil {
+		err = errors.Join(err, d.settleBackend())
+	}
 	close(d.stop)
 	<-d.done
 	return err
@@ -380,16 +402,22 @@ func (d *Data) CloseLog() (logged, whole bool, err error) {
 // Close makes everything durable, and lets go of the data directory. The engine does nothing
 // any more.
 func (d *Data) Close() error {
-	_, _, err := d.CloseLog()
+	err := d.closeBackend()
+	_, _, failed := d.CloseLog()
+	err = errors.Join(err, failed)
 	d.claim.Release()
 	return err
 }
 
 // player repeats the log of a shard.
-type player struct{ *engine.Replayer }
+type player struct {
+	*engine.Replayer
+	shards *shard.Set
+}
 
 // Play implements journal.Player.
 func (p player) Play(effects []journal.Effect, shared bool) error {
+	p.shards.AwaitRoom()
 	for i := range effects {
 		if err := p.Replayer.Play(effects[i].Database, effects[i].Args, shared); err != nil {
 			return err

@@ -10,6 +10,8 @@ import (
 
 	"hyperkv/engine"
 	"hyperkv/engine/snapshot"
+	"hyperkv/engine/tiering"
+	"hyperkv/persist/backend"
 	"hyperkv/persist/datadir"
 	"hyperkv/persist/disk"
 	"hyperkv/persist/journal"
@@ -29,7 +31,7 @@ func (d *Data) recover(ctx context.Context) error {
 	began := time.Now()
 	over := d.report(began)
 	defer over()
-	b, err := d.loadSnapshot(ctx)
+	b, err := d.loadBasis(ctx, true)
 	if err != nil {
 		return d.refused(err)
 	}
@@ -107,10 +109,17 @@ func (d *Data) Prepare() error {
 		return fmt.Errorf("data_dir %s belongs to a node of a cluster: only a server with enable_clustering opens it", dir)
 	}
 	p := d.engine.Params
-	if !p.Bool("appendonly") && !p.Bool("snapshot_enabled") && !datadir.HoldsData(d.o.Config.DataDir) {
+	if !p.Bool("appendonly") && !p.Bool("snapshot_enabled") && d.o.Config.StorageBackend == backend.Memory && !datadir.HoldsData(d.o.Config.DataDir) {
 		return nil
 	}
-	return d.take()
+	if err := d.take(); err != nil {
+		return err
+	}
+	err := d.openBackend()
+	if err != nil {
+		d.claim.Release()
+	}
+	return err
 }
 
 // take makes the data directory ours.
@@ -130,7 +139,7 @@ func (d *Data) take() error {
 // Size is how many bytes there are to be recovered, about: segments of the log have room
 // to spare, and of the snapshots one is loaded.
 func (d *Data) Size() (n int64) {
-	if all, _, err := snapshots.List(disk.OS{}, d.folder(datadir.Snapshots)); err == nil && len(all) > 0 {
+	if all, _, err := snapshots.List(disk.OS{}, d.folder(datadir.Snapshots)); err == nil && len(all) > 0 && d.backendHas == "" {
 		n = all[0].Bytes
 	}
 	logs, _ := filepath.Glob(filepath.Join(d.folder(datadir.Journal), "*", "wal-*.log"))
@@ -232,6 +241,9 @@ func (d *Data) Empty() {
 // reload implements engine.Durability: another engine recovers what is on disk, and this one
 // gets what that has found. Nobody changes anything meanwhile.
 func (d *Data) reload() (err error) {
+	if d.store != nil {
+		return errors.New("a storage_backend cannot be opened twice")
+	}
 	if _, err = d.logged(); err != nil {
 		return err
 	}
@@ -270,9 +282,15 @@ func (d *Data) replay() (all [][]snapshot.Block, err error) {
 }
 
 // Play gives the engine what a data directory holds, and neither opens nor changes anything
-// there. It takes the place of Start, and needs no Prepare.
+// there. It takes the place of Start, and needs no Prepare. Close is called when the engine has been read.
 func (d *Data) Play(ctx context.Context) (b Basis, err error) {
-	if b, err = d.loadSnapshot(ctx); err != nil {
+	if d.backendHas, err = datadir.BackendOf(d.o.Config.DataDir); err == nil && d.backendHas != "" {
+		d.store, err = tiering.Open(d.engine, tiering.Options{Name: d.backendHas, Dir: d.folder(datadir.Backend), ReadOnly: true, Log: d.log})
+	}
+	if err != nil {
+		return b, err
+	}
+	if b, err = d.loadBasis(ctx, false); err != nil {
 		return b, err
 	}
 	options := d.journalOptions()

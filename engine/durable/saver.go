@@ -193,6 +193,7 @@ var errStopping = fmt.Errorf("the server is stopping: %w", context.Canceled)
 // exchange is Replace, on the saver's goroutine.
 func (s *saver) exchange(load func() error) error {
 	d := s.d
+	defer d.unanchored()()
 	if j := d.journal.Load(); j != nil {
 		s.kept.Store(nil)
 		d.dropLog(j)
@@ -203,6 +204,8 @@ func (s *saver) exchange(load func() error) error {
 			d.unkept.Store(true) // until setLog succeeds
 			err = errors.Join(err, failed)
 		}
+	} else if d.store != nil {
+		err = errors.Join(err, s.checkpoint(false))
 	}
 	return err
 }
@@ -304,7 +307,7 @@ func (s *saver) due(now time.Time) (engine.SnapshotReason, bool) {
 			return engine.SnapshotSave, true
 		}
 	}
-	if !params.Bool("snapshot_enabled") {
+	if !params.Bool("snapshot_enabled") || s.d.store != nil {
 		return 0, false
 	}
 	if every := params.Duration("snapshot_interval"); every > 0 && since >= every {
@@ -323,7 +326,15 @@ func (s *saver) due(now time.Time) (engine.SnapshotReason, bool) {
 func (s *saver) take(why engine.SnapshotReason, begin bool) error {
 	began := time.Now()
 	s.keys.Store(0)
-	m, dirty, err := s.write(begin)
+	var m snapshots.Manifest
+	var dirty uint64
+	var err error
+	checkpoints := s.d.store != nil && why == engine.SnapshotRewrite
+	if checkpoints {
+		err = s.checkpoint(begin)
+	} else {
+		m, dirty, err = s.write(begin)
+	}
 	took := time.Since(began)
 	s.mu.Lock()
 	s.now.Running = false
@@ -334,7 +345,9 @@ func (s *saver) take(why engine.SnapshotReason, begin bool) error {
 	} else {
 		s.now.LastTook = took
 	}
-	if err == nil {
+	if err == nil && checkpoints {
+		s.now.Rewrites++
+	} else if err == nil {
 		s.now.Last, s.now.LastBytes, s.now.Dirty = time.UnixMilli(m.Created), m.Bytes, dirty
 		s.now.Count++
 		if why == engine.SnapshotRewrite {
@@ -346,6 +359,7 @@ func (s *saver) take(why engine.SnapshotReason, begin bool) error {
 	}
 	s.mu.Unlock()
 	switch {
+	case checkpoints: // which tell of themselves
 	case err == nil:
 		s.d.log.Info("snapshot written", "number", m.Number, "keys", m.Keys, "bytes", m.Bytes, "seconds", took.Seconds())
 	case s.ctx.Err() == nil:
@@ -436,14 +450,8 @@ func (s *saver) write(begin bool) (m snapshots.Manifest, dirty uint64, err error
 // removed is only room that is taken.
 func (s *saver) tidy(store *snapshots.Store, j *journal.Journal) {
 	kept, err := store.Keep(int(s.d.engine.Params.Int("snapshot_keep")))
-	if err == nil && len(kept) > 0 {
-		switch oldest := (*journal.Position)(kept[len(kept)-1].Journal); {
-		case oldest == nil:
-		case j != nil:
-			err = j.DropBefore(*oldest)
-		default:
-			err = journal.DropClosed(disk.OS{}, s.d.folder(datadir.Journal), *oldest)
-		}
+	if err == nil && len(kept) > 0 && s.d.store == nil {
+		err = s.d.dropLogBefore((*journal.Position)(kept[len(kept)-1].Journal), j)
 	}
 	if err != nil {
 		s.d.log.Warn("what a snapshot has made superfluous could not be removed", "err", err)
@@ -501,6 +509,7 @@ func (s *saver) setLog(on bool) (err error) {
 
 // dropLog ends a journal while the engine goes on without.
 func (d *Data) dropLog(j *journal.Journal) {
+	defer d.unanchored()()
 	d.engine.Shards.NewExclusive().Run(false, func(c *shard.Call) {
 		if d.recording == j {
 			d.record(c, nil)

@@ -97,6 +97,9 @@ func OpenContext(ctx context.Context, o Options) (*KV, error) {
 	if !keep && (cfg.AOFEnabled || cfg.SnapshotEnabled) {
 		return nil, errors.New("aof_enabled, snapshot_enabled: there is no data_dir to keep anything in")
 	}
+	if !keep && cfg.StorageBackend != "memory" {
+		return nil, errors.New("storage_backend: there is no data_dir to keep anything in")
+	}
 	if cfg.Text("site_id") != "0" {
 		return nil, errors.New("site_id: only a server can be a site")
 	}

@@ -28,7 +28,7 @@ func (kv *KV) keep(ctx context.Context, cfg *config.Config, log *slog.Logger) er
 	}
 	e.BeginLoading(d.Size())
 	if err := d.Start(ctx); err != nil {
-		return errors.Join(err, d.Close())
+		return errors.Join(err, d.Settle(), d.Close())
 	}
 	e.EndLoading()
 	kv.data = d

@@ -207,6 +207,7 @@ func (w *loader) run(stop func(error)) {
 		if !failed {
 			err := w.inspect(b)
 			if err == nil {
+				w.shard.Set().AwaitRoom()
 				w.shard.Do(func() { err = w.load(b) })
 			}
 			if err != nil {
@@ -261,7 +262,7 @@ func (w *loader) load(b *batch) error {
 		w.args[1] = key
 		c.Begin(it.database, w.args[:])
 		c.FirstKey, c.FirstHash = 1, it.hash
-		if !w.o.Replace && c.DB.Peek(key).Exists() {
+		if !w.o.Replace && c.DB.Shallow().Peek(key).Exists() {
 			return fmt.Errorf("the key %.64q is there already, in database %d", key, it.database)
 		}
 		w.build.Key, w.build.Deadline = key, it.deadline
@@ -271,7 +272,7 @@ func (w *loader) load(b *batch) error {
 		}
 		if !w.build.Built() { // every field had expired
 			w.sum.Expired++
-			if old := c.DB.Peek(key); old.Exists() {
+			if old := c.DB.Shallow().Peek(key); old.Exists() {
 				c.DB.Delete(key, old)
 				c.CountChanges(1)
 			}

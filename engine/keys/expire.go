@@ -12,55 +12,55 @@ var conditionsSince = []string{"7.0.0: The conditions NX, XX, GT and LT."}
 
 var expiry = []engine.Command{{
 	Name: "EXPIRE", Arity: -3, Run: expire,
-	Keys: engine.OneKey("RW update"), Flags: engine.Write | engine.Fast,
+	Keys: engine.OneKey("RW update"), Flags: engine.Write | engine.Fast | engine.Shallow,
 	Summary: "Lets a key expire in a number of seconds.",
 	Since:   "1.0.0", Complexity: "O(1)",
 	Syntax: "key seconds condition[NX | XX | GT | LT]", History: conditionsSince,
 }, {
 	Name: "PEXPIRE", Arity: -3, Run: pExpire,
-	Keys: engine.OneKey("RW update"), Flags: engine.Write | engine.Fast,
+	Keys: engine.OneKey("RW update"), Flags: engine.Write | engine.Fast | engine.Shallow,
 	Summary: "Lets a key expire in a number of milliseconds.",
 	Since:   "2.6.0", Complexity: "O(1)",
 	Syntax: "key milliseconds condition[NX | XX | GT | LT]", History: conditionsSince,
 }, {
 	Name: "EXPIREAT", Arity: -3, Run: expireAt,
-	Keys: engine.OneKey("RW update"), Flags: engine.Write | engine.Fast,
+	Keys: engine.OneKey("RW update"), Flags: engine.Write | engine.Fast | engine.Shallow,
 	Summary: "Lets a key expire at a Unix time in seconds.",
 	Since:   "1.2.0", Complexity: "O(1)",
 	Syntax: "key unix-time-seconds condition[NX | XX | GT | LT]", History: conditionsSince,
 }, {
 	Name: "PEXPIREAT", Arity: -3, Run: pExpireAt,
-	Keys: engine.OneKey("RW update"), Flags: engine.Write | engine.Fast,
+	Keys: engine.OneKey("RW update"), Flags: engine.Write | engine.Fast | engine.Shallow,
 	Summary: "Lets a key expire at a Unix time in milliseconds.",
 	Since:   "2.6.0", Complexity: "O(1)",
 	Syntax: "key unix-time-milliseconds condition[NX | XX | GT | LT]", History: conditionsSince,
 }, {
 	Name: "TTL", Arity: 2, Run: ttl,
-	Keys: engine.OneKey("RO access"), Flags: engine.Read | engine.Fast,
+	Keys: engine.OneKey("RO access"), Flags: engine.Read | engine.Fast | engine.Shallow,
 	Summary: "Answers in how many seconds a key expires; -1 is never, -2 is no key.",
 	Since:   "1.0.0", Complexity: "O(1)",
 	Syntax: "key", History: []string{"2.8.0: The answer -2."}, Tips: []string{"nondeterministic_output"},
 }, {
 	Name: "PTTL", Arity: 2, Run: pTTL,
-	Keys: engine.OneKey("RO access"), Flags: engine.Read | engine.Fast,
+	Keys: engine.OneKey("RO access"), Flags: engine.Read | engine.Fast | engine.Shallow,
 	Summary: "Answers in how many milliseconds a key expires; -1 is never, -2 is no key.",
 	Since:   "2.6.0", Complexity: "O(1)",
 	Syntax: "key", History: []string{"2.8.0: The answer -2."}, Tips: []string{"nondeterministic_output"},
 }, {
 	Name: "EXPIRETIME", Arity: 2, Run: expireTime,
-	Keys: engine.OneKey("RO access"), Flags: engine.Read | engine.Fast,
+	Keys: engine.OneKey("RO access"), Flags: engine.Read | engine.Fast | engine.Shallow,
 	Summary: "Answers the Unix time in seconds at which a key expires; -1 is never, -2 is no key.",
 	Since:   "7.0.0", Complexity: "O(1)",
 	Syntax: "key",
 }, {
 	Name: "PEXPIRETIME", Arity: 2, Run: pExpireTime,
-	Keys: engine.OneKey("RO access"), Flags: engine.Read | engine.Fast,
+	Keys: engine.OneKey("RO access"), Flags: engine.Read | engine.Fast | engine.Shallow,
 	Summary: "Answers the Unix time in milliseconds at which a key expires; -1 is never, -2 is no key.",
 	Since:   "7.0.0", Complexity: "O(1)",
 	Syntax: "key",
 }, {
 	Name: "PERSIST", Arity: 2, Run: persist,
-	Keys: engine.OneKey("RW update"), Flags: engine.Write | engine.Fast,
+	Keys: engine.OneKey("RW update"), Flags: engine.Write | engine.Fast | engine.Shallow,
 	Summary: "Lets a key stay for good.",
 	Since:   "2.2.0", Complexity: "O(1)",
 	Syntax: "key",
@@ -119,7 +119,7 @@ func setDeadline(c *shard.Call, form shard.DeadlineOption, command string) error
 	if !ok {
 		return resp.InvalidExpire(command)
 	}
-	e := c.DB.LookupWrite(key)
+	e := c.DB.Shallow().LookupWrite(key)
 	if !e.Exists() || conditions != 0 && !conditions.Allow(e.Deadline(), at) {
 		return c.Reply.Int(0)
 	}
@@ -177,7 +177,7 @@ func replyDeadline(c *shard.Call, form shard.DeadlineOption) error {
 // PERSIST key
 func persist(c *shard.Call) error {
 	key := c.Key()
-	e := c.DB.LookupWrite(key)
+	e := c.DB.Shallow().LookupWrite(key)
 	if !e.Exists() || e.Deadline() == 0 {
 		return c.Reply.Int(0)
 	}

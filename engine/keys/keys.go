@@ -26,35 +26,35 @@ var sumPerShard = []string{"request_policy:multi_shard", "response_policy:agg_su
 var named = []engine.Command{{
 	Name: "DEL", Arity: -2, Run: del,
 	Keys: engine.KeyRange(1, -1, 1, "RM delete"), Merge: engine.MergeSum,
-	Flags: engine.Write, Tips: sumPerShard,
+	Flags: engine.Write | engine.Shallow, Tips: sumPerShard,
 	Summary: "Deletes keys and answers how many there were.",
 	Since:   "1.0.0", Complexity: "O(N) with the number of keys, plus O(M) for a collection of M elements among them",
 	Syntax: "key [key ...]",
 }, {
 	Name: "UNLINK", Arity: -2, Run: del,
 	Keys: engine.KeyRange(1, -1, 1, "RM delete"), Merge: engine.MergeSum,
-	Flags: engine.Write | engine.Fast, Tips: sumPerShard,
+	Flags: engine.Write | engine.Fast | engine.Shallow, Tips: sumPerShard,
 	Summary: "Deletes keys and gives their memory back in the background.",
 	Since:   "4.0.0", Complexity: "O(1) per key; freeing large values happens elsewhere",
 	Syntax: "key [key ...]",
 }, {
 	Name: "EXISTS", Arity: -2, Run: exists,
 	Keys: engine.KeyRange(1, -1, 1, "RO"), Merge: engine.MergeSum,
-	Flags: engine.Read | engine.Fast, Tips: sumPerShard,
+	Flags: engine.Read | engine.Fast | engine.Shallow, Tips: sumPerShard,
 	Summary: "Counts how many of the given keys are there; a key named twice counts twice.",
 	Since:   "1.0.0", Complexity: "O(N) with the number of keys",
 	Syntax:  "key [key ...]",
 	History: []string{"3.0.3: Several keys are accepted."},
 }, {
 	Name: "TYPE", Arity: 2, Run: typeOf,
-	Keys: engine.OneKey("RO"), Flags: engine.Read | engine.Fast,
+	Keys: engine.OneKey("RO"), Flags: engine.Read | engine.Fast | engine.Shallow,
 	Summary: "Names the type of the value under a key.",
 	Since:   "1.0.0", Complexity: "O(1)",
 	Syntax: "key",
 }, {
 	Name: "TOUCH", Arity: -2, Run: touch,
 	Keys: engine.KeyRange(1, -1, 1, "RO"), Merge: engine.MergeSum,
-	Flags: engine.Read | engine.Fast, Tips: sumPerShard,
+	Flags: engine.Read | engine.Fast | engine.Shallow, Tips: sumPerShard,
 	Summary: "Marks keys as used just now and counts those that are there.",
 	Since:   "3.2.1", Complexity: "O(N) with the number of keys",
 	Syntax: "key [key ...]",
@@ -96,7 +96,7 @@ var named = []engine.Command{{
 func del(c *shard.Call) error {
 	n := int64(0)
 	for _, key := range c.Args[1:] {
-		e := c.DB.Peek(key)
+		e := c.DB.Shallow().Peek(key)
 		if !e.Exists() {
 			continue
 		}
@@ -133,7 +133,7 @@ func typeOf(c *shard.Call) error {
 func touch(c *shard.Call) error {
 	n := int64(0)
 	for _, key := range c.Args[1:] {
-		if e := c.DB.Lookup(key); e.Exists() {
+		if e := c.DB.Shallow().Lookup(key); e.Exists() {
 			c.DB.Touch(key, e)
 			n++
 		}

@@ -69,7 +69,7 @@ func keys(c *shard.Call) error {
 // The call may be the part of a shard that does not own the key.
 func keyIfThere(c *shard.Call, key []byte) error {
 	owner := c.Set().Of(key, shard.Hash(key))
-	if !slices.Contains(c.Shards(), owner) || !c.DB.Peek(key).Exists() {
+	if !slices.Contains(c.Shards(), owner) || !c.DB.Shallow().Peek(key).Exists() {
 		return c.Reply.Array(0)
 	}
 	return c.Reply.Bulks(key)
@@ -198,7 +198,7 @@ func scanShard(c *shard.Call, s *shard.Shard, inner uint64, p *shard.Page, o *sc
 		}
 	}
 	for _, key := range expired {
-		c.DB.Peek(key) // removes it
+		c.DB.Shallow().Peek(key) // removes it
 	}
 	return next
 }

@@ -21,7 +21,7 @@ func (s *Site) Status() engine.SiteStatus {
 		d.mu.Unlock()
 		partitions += d.partitions.Len()
 	}
-	status := engine.SiteStatus{Site: s.links.Site, Facts: []engine.SiteFact{
+	status := engine.SiteStatus{Site: s.links.Site, Facts: []engine.Fact{
 		fact("partitions", "Partitions that this server leads.", partitions),
 		fact("partitions_unsettled", "Those of them with changes that are not settled.", sum.Unsettled),
 		fact("partitions_awaited", "Those that are being taken whole from another site.", sum.Awaited),
@@ -40,8 +40,8 @@ func (s *Site) Status() engine.SiteStatus {
 	return status
 }
 
-func fact[N int | int64 | uint64](name, help string, value N) engine.SiteFact {
-	return engine.SiteFact{Name: name, Help: help, Value: int64(value)}
+func fact[N int | int64 | uint64](name, help string, value N) engine.Fact {
+	return engine.Fact{Name: name, Help: help, Value: int64(value)}
 }
 
 func (s *Site) peerStatus(site int, desks []*Desk, partitions int) engine.PeerStatus {
@@ -64,7 +64,7 @@ func (s *Site) peerStatus(site int, desks []*Desk, partitions int) engine.PeerSt
 	case p.leftBehind:
 		status.State = "left-behind"
 	}
-	status.Facts = []engine.SiteFact{
+	status.Facts = []engine.Fact{
 		fact("connected", "Whether changes of all partitions can arrive from a site.", connected),
 		fact("unconfirmed_partitions", "Partitions of which it has not reported to have all that this site has.", unconfirmed),
 		fact("lag_milliseconds", "How old its last change was when that arrived, by the two clocks.", p.lagMillis.Load()),

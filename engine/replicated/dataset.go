@@ -16,6 +16,7 @@ import (
 	"hyperkv/engine"
 	"hyperkv/engine/linking"
 	"hyperkv/engine/proxy"
+	"hyperkv/engine/tiering"
 	"hyperkv/internal/clock"
 	"hyperkv/internal/config"
 	"hyperkv/internal/topology"
@@ -48,7 +49,8 @@ type Dataset struct {
 
 	engine    *engine.Engine
 	proxy     *proxy.Proxy
-	site      *linking.Site // nil unless the node has a site_id
+	site      *linking.Site  // nil unless the node has a site_id
+	store     *tiering.Store // nil without a storage_backend
 	sharing   sharing
 	courier   courier
 	saver     saver
@@ -98,6 +100,9 @@ func (d *Dataset) Clock() clock.Clock { return &d.clock }
 
 // Start makes the engine a node, before it has clients. Its replicas are loaded in the background.
 func (d *Dataset) Start(e *engine.Engine) (err error) {
+	if err := d.openBackend(e); err != nil {
+		return err
+	}
 	if d.site, err = linking.Open(e, linking.Options{ClientTLS: d.o.ClientTLS, ServerTLS: d.o.ServerTLS}); err != nil {
 		return err
 	}
@@ -170,6 +175,9 @@ func (d *Dataset) Close() (err error) {
 	if d.site != nil {
 		d.site.Close()
 	}
+	if d.store != nil {
+		d.store.Stop() // first: a replica may be waiting for room
+	}
 	d.node.Close()
 	d.running.Wait()
 	for _, ln := range d.listeners {
@@ -178,7 +186,10 @@ func (d *Dataset) Close() (err error) {
 	if d.proxy != nil {
 		d.proxy.Close()
 	}
-	err = d.files.close()
+	if d.store != nil {
+		err = d.store.Close()
+	}
+	err = errors.Join(err, d.files.close())
 	if failure := d.failure.Load(); failure != nil {
 		return *failure
 	}

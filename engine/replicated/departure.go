@@ -34,6 +34,8 @@ const (
 	// A parcel is so many keys, or about so many bytes.
 	parcelKeys  = 512
 	parcelBytes = 1 << 20
+	// fetchedKeys are packed at a time.
+	fetchedKeys = 64
 	// stepPatience is how long the target may take for one step.
 	stepPatience = 5 * time.Minute
 )
@@ -203,17 +205,31 @@ func (x *departure) sendChanged() (count int, err error) {
 // pack adds keys to the parcel as they are now, and sends it whenever it is full.
 func (x *departure) pack(keys []place) (err error) {
 	for len(keys) > 0 && err == nil {
+		lease := x.fetch(keys[:min(len(keys), fetchedKeys)])
 		err = x.asLeader(x.as, func(c *shard.Call) error {
-			for n := 0; n < parcelKeys && len(keys) > 0 && len(x.parcel) < parcelBytes; n, keys = n+1, keys[1:] {
+			for n := 0; n < fetchedKeys && len(keys) > 0 && len(x.parcel) < parcelBytes; n, keys = n+1, keys[1:] {
 				x.parcel = appendKey(x.parcel, c, keys[0])
 			}
 			return nil
 		})
-		if err == nil && len(x.parcel) >= parcelBytes {
+		if lease.End(); err == nil && len(x.parcel) >= parcelBytes {
 			err = x.send(stepKeys)
 		}
 	}
 	return err
+}
+
+// fetch brings values from the storage backend, if there is one.
+func (x *departure) fetch(keys []place) *shard.Lease {
+	set := x.engine.Shards
+	if set.Backend() == nil {
+		return nil
+	}
+	var needs shard.Needs
+	for _, at := range keys {
+		needs.Add(set, at.database, []byte(at.key))
+	}
+	return set.Lease(needs)
 }
 
 // appendKey appends the effect that makes a key what it is here.

@@ -75,7 +75,9 @@ func (d *Dataset) bringData() error {
 		return err
 	}
 	defer e.Close()
-	if _, err := durable.New(e, durable.Options{Config: settings, Log: d.log}).Play(d.ctx); err != nil {
+	data := durable.New(e, durable.Options{Config: settings, Log: d.log})
+	defer data.Close()
+	if _, err := data.Play(d.ctx); err != nil {
 		return fmt.Errorf("%w; \"hyperkv check\" says what is there", err)
 	}
 	in, err := d.beginIntake(d.ctx, AllSlots, true)
@@ -136,7 +138,7 @@ func setAside(dir string) error {
 	if err := (disk.OS{}).MakeDir(aside); err != nil {
 		return err
 	}
-	for _, name := range []string{datadir.Snapshots, datadir.Journal} {
+	for _, name := range []string{datadir.Backend, datadir.Snapshots, datadir.Journal, datadir.BackendName} {
 		if err := os.Rename(filepath.Join(dir, name), filepath.Join(aside, name)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}

@@ -160,6 +160,7 @@ func (s *state) Apply(b group.Batch) (err error) {
 	}
 	defer s.decoder.forget()
 	changes, err := s.decoder.decode(b.Effects)
+	defer s.engine.Fetch(changes).End()
 	switch {
 	case err != nil:
 	case b.Origin == originEffects:

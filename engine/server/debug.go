@@ -34,6 +34,7 @@ var debugging = engine.Command{
 			Summary: "Empties the dataset and recovers it from what the log and the snapshots on disk hold.",
 			Since:   "1.0.0", Complexity: "O(N) with the size of the dataset and the log",
 		},
+		demoteRow,
 		digestRow,
 		digestValueRow,
 		clockOffsetRow,
@@ -175,7 +176,7 @@ func debugPopulate(c *shard.Call) error {
 	value := append(make([]byte, 0, max(size, 32)), "value:"...)
 	for n := range count {
 		key = strconv.AppendInt(key[:stem], n, 10)
-		if c.DB.Peek(key).Exists() {
+		if c.DB.Shallow().Peek(key).Exists() {
 			continue
 		}
 		value = strconv.AppendInt(value[:len("value:")], n, 10)

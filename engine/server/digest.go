@@ -76,7 +76,7 @@ func debugDigestValue(c *shard.Call) error {
 	for _, key := range c.Args[2:] {
 		var sum digest
 		if e := c.DB.Peek(key); e.Exists() {
-			comparing(func() { sum = valueDigest(c, c.DB, key, e) })
+			comparing(func() { sum = valueDigest(c, e, c.DB.OpenCollection(key, e)) })
 		}
 		sum.reply(c)
 	}
@@ -116,15 +116,16 @@ func datasetDigest(c *shard.Call) (sum digest) {
 	for number := range c.Databases() {
 		db, any := c.DBAt(number), false
 		var entries digest
-		db.Each(func(e keyspace.Entry) {
-			key := e.Key()
-			entry := digest{}
-			entry.chain(key)
-			if entry.value(c, db, key, e) {
-				entries.add(entry[:])
-				any = true
-			}
-		})
+		for _, s := range c.Shards() {
+			db.EachValue(s, func(e keyspace.Entry, v *shard.Collection) {
+				entry := digest{}
+				entry.chain(e.Key())
+				if entry.value(c, e, v) {
+					entries.add(entry[:])
+					any = true
+				}
+			})
+		}
 		if any {
 			sum.chainNumber(uint32(number))
 			sum.merge(entries)
@@ -133,8 +134,8 @@ func datasetDigest(c *shard.Call) (sum digest) {
 	return sum
 }
 
-func valueDigest(c *shard.Call, db shard.DB, key []byte, e keyspace.Entry) (sum digest) {
-	if !sum.value(c, db, key, e) {
+func valueDigest(c *shard.Call, e keyspace.Entry, v *shard.Collection) (sum digest) {
+	if !sum.value(c, e, v) {
 		return digest{}
 	}
 	return sum
@@ -142,9 +143,9 @@ func valueDigest(c *shard.Call, db shard.DB, key []byte, e keyspace.Entry) (sum 
 
 // value takes in the value of a key. It says whether there is one: of a collection
 // all elements may have expired, and then the digest is not of anything.
-func (d *digest) value(c *shard.Call, db shard.DB, key []byte, e keyspace.Entry) bool {
+func (d *digest) value(c *shard.Call, e keyspace.Entry, v *shard.Collection) bool {
 	d.chainNumber(typeNumbers[e.Type()])
-	if !d.content(c, db, key, e) {
+	if !d.content(c, e, v) {
 		return false
 	}
 	if e.Deadline() != 0 {
@@ -153,12 +154,11 @@ func (d *digest) value(c *shard.Call, db shard.DB, key []byte, e keyspace.Entry)
 	return true
 }
 
-func (d *digest) content(c *shard.Call, db shard.DB, key []byte, e keyspace.Entry) bool {
+func (d *digest) content(c *shard.Call, e keyspace.Entry, v *shard.Collection) bool {
 	if e.Type() == object.String {
 		d.text(e)
 		return true
 	}
-	v := db.OpenEntry(key, e)
 	switch e.Type() {
 	case object.List:
 		list := object.ListOf(v, c.Limits())

@@ -41,6 +41,7 @@ var sections = []section{
 	{"latencystats", "Latencystats", false, (*report).latencyStats},
 	{"cluster", "Cluster", true, (*report).cluster},
 	{"crdt", "CRDT", false, (*report).site},
+	{"storage", "Storage", false, (*report).storage},
 	{"keyspace", "Keyspace", true, (*report).keyspace},
 	{"tls", "TLS", false, (*report).certificates},
 	{"hyperkv", "HyperKV", true, (*report).hyperKV},

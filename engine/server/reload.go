@@ -46,6 +46,9 @@ func debugLoadAOF(s *engine.Session, c *engine.Command, _ [][]byte) bool {
 		if e.Sites() != nil {
 			return notOfSite("DEBUG LOADAOF")
 		}
+		if e.Storage() != nil {
+			return resp.Error("ERR DEBUG LOADAOF is not available with a storage_backend: restart the server")
+		}
 		d := e.Durability()
 		if d == nil || !e.Params.Bool("appendonly") {
 			return unavailable("DEBUG LOADAOF needs the log, which is")

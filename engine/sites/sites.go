@@ -96,7 +96,7 @@ var typeNames = [...]string{
 
 // CRDT.TYPE key
 func typeOf(c *shard.Call) error {
-	e := c.DB.Look(c.Key())
+	e := c.DB.Peek(c.Key())
 	if !e.Exists() {
 		return c.Reply.Simple("none")
 	}
@@ -118,7 +118,7 @@ func status(c *engine.Context) error {
 		return errNoSite
 	}
 	s, w := sites.Status(), c.Reply
-	begin := func(site int, facts []engine.SiteFact, more int) {
+	begin := func(site int, facts []engine.Fact, more int) {
 		w.Map(1 + len(facts) + more)
 		w.BulkString("site")
 		w.Int(int64(site))

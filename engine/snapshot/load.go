@@ -43,6 +43,7 @@ func (l *Loader) Expect(keys int) { l.expected = keys }
 // Load loads a block of so many keys. After an error some of it may be there. A *BlockError
 // says that it is not a block that was taken.
 func (l *Loader) Load(block []byte, keys int) (err error) {
+	l.e.Shards.AwaitRoom()
 	there := 0
 	if l.owner != nil {
 		l.owner.Do(func() { there, err = l.load(block, l.owner) })

@@ -20,9 +20,7 @@ func Copy(c *shard.Call) [][]Block {
 		t.unbounded = true
 		for number := range c.Databases() {
 			call.Begin(number, nil)
-			call.DB.EachOf(s, func(e keyspace.Entry) {
-				t.Take(number, e, call.DB.OpenCollection(e.Key(), e))
-			})
+			call.DB.EachValue(s, func(e keyspace.Entry, v *shard.Collection) { t.Take(number, e, v) })
 		}
 		call.EndClient()
 		t.end()

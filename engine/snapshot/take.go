@@ -1,6 +1,7 @@
 package snapshot
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"sync"
@@ -94,6 +95,8 @@ type Cut struct {
 	takers    []*taker
 	pace      *pace
 	libraries Block
+	view      shard.View // nil without a backend
+	failed    error      // why there is none
 }
 
 // Begin is the first half of Take, and Store has to follow. The caller holds the engine's Cutting for both.
@@ -119,6 +122,9 @@ func Begin(e *engine.Engine, o Options) *Cut {
 			cut.takers = append(cut.takers, t)
 			return t
 		})
+		if b := e.Shards.Backend(); b != nil {
+			cut.view, cut.failed = b.View()
+		}
 		if o.AtCut != nil {
 			o.AtCut(c)
 		}
@@ -135,6 +141,11 @@ func (c *Cut) Store(ctx context.Context, sink Sink) (keys uint64, err error) {
 	takers, pace, libraries := c.takers, c.pace, c.libraries
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
+	if c.failed != nil {
+		stop()
+	} else if c.view != nil {
+		defer c.view.Close()
+	}
 	errs := make([]error, len(takers))
 	var wg sync.WaitGroup
 	for i, t := range takers {
@@ -147,7 +158,7 @@ func (c *Cut) Store(ctx context.Context, sink Sink) (keys uint64, err error) {
 					stop()
 				}
 			}
-			if errs[i] = t.run(ctx, pace, sink); errs[i] != nil {
+			if errs[i] = t.run(ctx, pace, c.view, sink); errs[i] != nil {
 				stop()
 			}
 			if failed != nil {
@@ -162,7 +173,7 @@ func (c *Cut) Store(ctx context.Context, sink Sink) (keys uint64, err error) {
 			err = errs[i]
 		}
 	}
-	return keys, err
+	return keys, cmp.Or(c.failed, err)
 }
 
 // librariesOf is a block with the libraries of functions, empty if there are none.
@@ -185,17 +196,19 @@ type taker struct {
 	began  int64 // the time of day, also where now is timeless
 	o      *Options
 
-	w        *rdb.Writer
-	database int // that the writer is in, -1 at the beginning of a block
-	keys     int // in the writer
-	ready    []Block
-	spare    [][]byte // memory for blocks
-	behind   int      // bytes of ready
-	held     int      // bytes of strings that no key has any more
-	failed   error    // why what was taken is of no use
-	total    uint64   // keys; of run
-	large    []*large // that have been begun; the first is being written
-	parts    []part   // of them, that were written
+	w         *rdb.Writer
+	database  int // that the writer is in, -1 at the beginning of a block
+	keys      int // in the writer
+	ready     []Block
+	spare     [][]byte // memory for blocks
+	behind    int      // bytes of ready
+	held      int      // bytes of strings that no key has any more
+	failed    error    // why what was taken is of no use
+	total     uint64   // keys; of run
+	large     []*large // that have been begun; the first is being written
+	parts     []part   // of them, that were written
+	stubs     []stub
+	stubBytes int // of their values
 	// unbounded says that all of it is to stay in memory.
 	unbounded bool
 }
@@ -252,7 +265,9 @@ func (t *taker) usage(e keyspace.Entry) (idle int64, frequency int) {
 }
 
 // Full implements shard.Taker.
-func (t *taker) Full() bool { return len(t.ready) > 0 }
+func (t *taker) Full() bool {
+	return len(t.ready) > 0 || len(t.stubs) >= stubsMax || t.stubBytes >= stubBytesMax
+}
 
 // end ends a block.
 func (t *taker) end() {
@@ -301,7 +316,15 @@ func (t *taker) recycle(blocks []Block, parts []part) {
 }
 
 // run takes slice after slice, and stores what was taken in between.
-func (t *taker) run(ctx context.Context, p *pace, sink Sink) (err error) {
+func (t *taker) run(ctx context.Context, p *pace, view shard.ValueReader, sink Sink) (err error) {
+	store := func(b Block) error {
+		t.total += uint64(b.Keys)
+		return sink.Write(t.shard.Index, b)
+	}
+	fromDisk := stubWriter{view: view, taker: newTaker(t.shard, t.limits, t.now, t.o)}
+	fromDisk.taker.unbounded = true
+	defer fromDisk.bench.Close()
+	var stubs []stub
 	var blocks []Block
 	var parts []part
 	for more := true; more; {
@@ -319,6 +342,7 @@ func (t *taker) run(ctx context.Context, p *pace, sink Sink) (err error) {
 			}
 			blocks, t.ready, t.behind = t.ready, blocks[:0], 0
 			parts, t.parts = t.parts, parts[:0]
+			stubs, t.stubs, t.stubBytes = t.stubs, stubs[:0], 0
 			if t.failed != nil {
 				err = t.failed
 			}
@@ -331,11 +355,12 @@ func (t *taker) run(ctx context.Context, p *pace, sink Sink) (err error) {
 				blocks[i].Bytes, blocks[i].large = t.bytes(l), nil
 			}
 			if err == nil {
-				err = sink.Write(t.shard.Index, blocks[i])
-				t.total += uint64(blocks[i].Keys)
+				err = store(blocks[i])
 			}
 		}
-		p.end(start, turn)
+		if p.end(start, turn); err == nil && ctx.Err() == nil {
+			err = fromDisk.write(stubs, store)
+		}
 		if more && t.o.Pause != nil {
 			t.o.Pause()
 		}

@@ -1,6 +1,8 @@
 package strings
 
 import (
+	"slices"
+
 	"math"
 
 	"hyperkv/resp"
@@ -29,6 +31,8 @@ func setWith(c *shard.Call) error {
 		if err != nil {
 			return err
 		}
+	} else if o.when == always || o.when == ifPresent || o.when == ifAbsent {
+		e = c.DB.Shallow().LookupWrite(key)
 	} else {
 		e = c.DB.LookupWrite(key)
 	}
@@ -68,6 +72,11 @@ func setWith(c *shard.Call) error {
 		}
 	}
 	return nil
+}
+
+// setReads says that SET may have an option that needs the old value.
+func setReads(args [][]byte) bool {
+	return slices.ContainsFunc(args[3:], func(word []byte) bool { return resp.WordIs(word, "GET") || comparisonNamed(word) != always })
 }
 
 // remove deletes a key on behalf of a client.
@@ -146,7 +155,7 @@ func msetex(c *shard.Call) error {
 	}
 	if o.when != always {
 		for i := 0; i < len(pairs); i += 2 {
-			if c.DB.LookupWrite(pairs[i]).Exists() != (o.when == ifPresent) {
+			if c.DB.Shallow().LookupWrite(pairs[i]).Exists() != (o.when == ifPresent) {
 				return c.Reply.Int(0)
 			}
 		}
@@ -154,7 +163,7 @@ func msetex(c *shard.Call) error {
 	switch {
 	case o.expiry.IsTime() && at <= c.Now:
 		for i := 0; i < len(pairs); i += 2 {
-			if e := c.DB.LookupWrite(pairs[i]); e.Exists() {
+			if e := c.DB.Shallow().LookupWrite(pairs[i]); e.Exists() {
 				expire(c, pairs[i], e)
 			}
 		}
@@ -169,7 +178,7 @@ func msetex(c *shard.Call) error {
 			key, value := pairs[i], pairs[i+1]
 			at = 0
 			if o.expiry == shard.KeepDeadline {
-				if e := c.DB.LookupWrite(key); e.Exists() {
+				if e := c.DB.Shallow().LookupWrite(key); e.Exists() {
 					at = e.Deadline()
 				}
 			}

@@ -20,7 +20,7 @@ var Family = engine.Family{Name: "string", Commands: []engine.Command{{
 	Since:   "1.0.0", Complexity: "O(1)", Syntax: "key",
 }, {
 	Name: "SET", Arity: -3, Run: set,
-	Flags: engine.Write | engine.DenyOOM, Keys: engine.OneKey("RW access update variable_flags"), Access: setAccess,
+	Flags: engine.Write | engine.DenyOOM | engine.Shallow, Deep: setReads, Keys: engine.OneKey("RW access update variable_flags"), Access: setAccess,
 	Summary: "Makes a key hold a string, whatever it held before, if a condition allows it.",
 	Since:   "1.0.0", Complexity: "O(1)",
 	Syntax: "key value condition[NX | XX | IFEQ ifeq-value | IFNE ifne-value | IFDEQ ifdeq-digest | IFDNE ifdne-digest] [GET] " +
@@ -34,19 +34,19 @@ var Family = engine.Family{Name: "string", Commands: []engine.Command{{
 	},
 }, {
 	Name: "SETNX", Arity: 3, Run: setnx,
-	Flags: engine.Write | engine.DenyOOM | engine.Fast, Keys: engine.OneKey("OW insert"),
+	Flags: engine.Write | engine.DenyOOM | engine.Fast | engine.Shallow, Keys: engine.OneKey("OW insert"),
 	Summary: "Makes a key hold a string if it does not exist.",
 	Since:   "1.0.0", Complexity: "O(1)", Syntax: "key value",
 	Deprecated: "2.6.12", Replacement: "`SET` with the `NX` argument",
 }, {
 	Name: "SETEX", Arity: 4, Run: setex,
-	Flags: engine.Write | engine.DenyOOM, Keys: engine.OneKey("OW update"),
+	Flags: engine.Write | engine.DenyOOM | engine.Shallow, Keys: engine.OneKey("OW update"),
 	Summary: "Makes a key hold a string for a number of seconds.",
 	Since:   "2.0.0", Complexity: "O(1)", Syntax: "key seconds value",
 	Deprecated: "2.6.12", Replacement: "`SET` with the `EX` argument",
 }, {
 	Name: "PSETEX", Arity: 4, Run: psetex,
-	Flags: engine.Write | engine.DenyOOM, Keys: engine.OneKey("OW update"),
+	Flags: engine.Write | engine.DenyOOM | engine.Shallow, Keys: engine.OneKey("OW update"),
 	Summary: "Makes a key hold a string for a number of milliseconds.",
 	Since:   "2.6.0", Complexity: "O(1)", Syntax: "key milliseconds value",
 	Deprecated: "2.6.12", Replacement: "`SET` with the `PX` argument",
@@ -75,20 +75,20 @@ var Family = engine.Family{Name: "string", Commands: []engine.Command{{
 	Syntax: "key [key ...]", Tips: []string{"request_policy:multi_shard"},
 }, {
 	Name: "MSET", Arity: -3, Run: mset, Merge: engine.MergeFirst, Check: pairsComplete,
-	Flags: engine.Write | engine.DenyOOM, Keys: engine.KeyRange(1, -1, 2, "OW update"),
+	Flags: engine.Write | engine.DenyOOM | engine.Shallow, Keys: engine.KeyRange(1, -1, 2, "OW update"),
 	Summary: "Makes several keys hold strings, all at one moment.",
 	Since:   "1.0.1", Complexity: "O(N) where N is the number of keys to set.",
 	Syntax: "data(key value) [(key value) ...]",
 	Tips:   []string{"request_policy:multi_shard", "response_policy:all_succeeded"},
 }, {
 	Name: "MSETNX", Arity: -3, Run: msetnx,
-	Flags: engine.Write | engine.DenyOOM, Keys: engine.KeyRange(1, -1, 2, "OW insert"),
+	Flags: engine.Write | engine.DenyOOM | engine.Shallow, Keys: engine.KeyRange(1, -1, 2, "OW insert"),
 	Summary: "Makes several keys hold strings if none of them exists.",
 	Since:   "1.0.1", Complexity: "O(N) where N is the number of keys to set.",
 	Syntax: "data(key value) [(key value) ...]",
 }, {
 	Name: "MSETEX", Arity: -4, Run: msetex,
-	Flags:   engine.Write | engine.DenyOOM,
+	Flags:   engine.Write | engine.DenyOOM | engine.Shallow,
 	Keys:    []engine.KeySpec{{Access: "OW update", First: 1, Counted: true, KeyNum: 0, FirstKey: 1, Step: 2}},
 	Summary: "Makes several keys hold strings with one time to live, if a condition allows it.",
 	Since:   "8.4.0", Complexity: "O(N) where N is the number of keys to set.",
@@ -105,7 +105,7 @@ var Family = engine.Family{Name: "string", Commands: []engine.Command{{
 	Syntax: "key value",
 }, {
 	Name: "STRLEN", Arity: 2, Run: strlen,
-	Flags: engine.Read | engine.Fast, Keys: engine.OneKey("RO"),
+	Flags: engine.Read | engine.Fast | engine.Shallow, Keys: engine.OneKey("RO"),
 	Summary: "Returns the length of a string.",
 	Since:   "2.2.0", Complexity: "O(1)", Syntax: "key",
 }, {
@@ -244,7 +244,7 @@ func set(c *shard.Call) error {
 // SETNX key value
 func setnx(c *shard.Call) error {
 	key, value := c.Args[1], c.Args[2]
-	if c.DB.LookupWrite(key).Exists() {
+	if c.DB.Shallow().LookupWrite(key).Exists() {
 		return c.Reply.Int(0)
 	}
 	c.DB.Set(key, value, 0)
@@ -354,7 +354,7 @@ func msetnx(c *shard.Call) error {
 	}
 	pairs := c.Args[1:]
 	for i := 0; i < len(pairs); i += 2 {
-		if c.DB.LookupWrite(pairs[i]).Exists() {
+		if c.DB.Shallow().LookupWrite(pairs[i]).Exists() {
 			return c.Reply.Int(0)
 		}
 	}
@@ -401,7 +401,7 @@ func appendTo(c *shard.Call) error {
 
 // STRLEN key
 func strlen(c *shard.Call) error {
-	e, err := c.DB.String(c.Args[1])
+	e, err := c.DB.Shallow().String(c.Args[1])
 	if err != nil {
 		return err
 	}

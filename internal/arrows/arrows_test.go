@@ -31,18 +31,18 @@ var allowed = []struct {
 }{
 	{"cmd/...", []string{"..."}},
 	// The command line: what it does is in the packages below it.
-	{"cmd/hyperkv", []string{"cmd/hyperkv/*", "bench", "migrate", "engine", "engine/embedded", "engine/server", "internal/client", "internal/config", "internal/slot", "internal/tlsconfig"}},
+	{"cmd/hyperkv", []string{"cmd/hyperkv/*", "bench", "migrate", "engine", "engine/embedded", "engine/server", "persist/backend", "persist/backend/*", "internal/client", "internal/config", "internal/slot", "internal/tlsconfig"}},
 	// Where the engine, the disk, the sockets and other servers meet.
 	{"cmd/hyperkv/server", []string{"engine", "engine/durable", "engine/embedded", "engine/interchange", "engine/linking", "engine/merging", "engine/replicated", "engine/snapshot",
 		"persist/datadir", "persist/disk", "netio", "netio/admin", "migrate", "cluster/replication",
 		"shard", "shard/object", "shard/ds", "resp", "internal/clock", "internal/config", "internal/processors", "internal/rdb", "internal/tlsconfig", "internal/topology"}},
 	// The life of a process, which does not know the server that it runs.
-	{"cmd/hyperkv/process", []string{"engine", "netio", "persist/datadir", "shard/ds", "resp", "internal/config", "internal/quantity", "internal/tlsconfig"}},
+	{"cmd/hyperkv/process", []string{"engine", "netio", "persist/backend", "persist/datadir", "shard/ds", "resp", "internal/config", "internal/quantity", "internal/tlsconfig"}},
 	// The tools for data do what a start does, and what a replica asks for.
-	{"cmd/hyperkv/datatools", []string{"cmd/hyperkv/remote", "engine", "engine/durable", "engine/replicated", "migrate", "internal/rdb", "engine/snapshot",
+	{"cmd/hyperkv/datatools", []string{"cmd/hyperkv/remote", "engine", "engine/durable", "engine/replicated", "migrate", "internal/rdb", "engine/snapshot", "engine/tiering",
 		"persist/journal", "persist/snapshot", "persist/datadir", "persist/disk", "shard", "internal/client", "internal/quantity"}},
 	{"cmd/hyperkv/importexport", []string{"cmd/hyperkv/datatools", "engine", "engine/durable", "engine/embedded", "engine/interchange", "engine/snapshot",
-		"migrate", "persist/datadir", "internal/aof", "internal/config", "internal/quantity", "internal/rdb", "internal/replace"}},
+		"migrate", "persist/backend", "persist/datadir", "internal/aof", "internal/config", "internal/quantity", "internal/rdb", "internal/replace"}},
 	{"cmd/hyperkv/clustertools", []string{"internal/client", "internal/quantity", "internal/slot", "internal/topology", "resp"}},
 	{"cmd/hyperkv/remote", []string{"internal/client", "resp"}},
 
@@ -50,11 +50,12 @@ var allowed = []struct {
 	{"engine/server", []string{"engine/users", "engine/connection", "engine/keys", "engine/snapshot", "engine", "shard", "shard/evict", "shard/keyspace", "shard/object", "resp", "internal/..."}},
 	{"engine/embedded", []string{"engine/*", "engine", "resp", "internal/..."}},
 	// Where the engine meets what keeps its data.
-	{"engine/durable", []string{"engine", "engine/snapshot", "persist/journal", "persist/snapshot", "persist/datadir", "persist/disk",
+	{"engine/tiering", []string{"engine", "persist/backend", "persist/journal", "shard", "shard/keyspace", "shard/object"}},
+	{"engine/durable", []string{"engine", "engine/snapshot", "engine/tiering", "persist/backend", "persist/journal", "persist/snapshot", "persist/datadir", "persist/disk",
 		"shard", "resp", "internal/..."}},
 	// Where it meets a cluster.
 	{"engine/replicated", []string{"engine", "engine/durable", "engine/linking", "engine/merging", "engine/proxy", "engine/snapshot", "engine/values", "cluster/node", "cluster/group",
-		"persist/raftlog", "persist/datadir", "persist/disk", "shard", "shard/keyspace", "resp", "internal/..."}},
+		"engine/tiering", "persist/backend", "persist/raftlog", "persist/datadir", "persist/disk", "shard", "shard/keyspace", "resp", "internal/..."}},
 	// Where it meets other sites.
 	{"engine/linking", []string{"engine", "engine/merging", "cluster/sitelink", "shard", "internal/..."}},
 	{"engine/merging", []string{"engine", "engine/hyperloglog", "shard", "shard/keyspace", "shard/ledger", "shard/object", "resp", "internal/..."}},
@@ -87,6 +88,8 @@ var allowed = []struct {
 	{"netio/admin", []string{"internal/..."}},
 	{"persist/journal", []string{"persist/wal", "persist/disk", "internal/..."}},
 	{"persist/snapshot", []string{"persist/disk", "internal/..."}},
+	{"persist/backend", nil},
+	{"persist/backend/*", []string{"persist/backend", "internal/..."}},
 	{"persist/datadir", []string{"persist/disk"}},
 	{"persist/raftlog", []string{"persist/wal", "persist/disk"}},
 	{"persist/wal", []string{"persist/disk", "internal/..."}},

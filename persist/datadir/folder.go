@@ -10,13 +10,13 @@ const (
 	Journal   = "journal"
 	Snapshots = "snapshots"
 	Cluster   = "cluster"
-	// BeforeCluster has the first two once their data is that of a cluster.
+	// BeforeCluster has the others once their data is that of a cluster.
 	BeforeCluster = "before-cluster"
 )
 
 // HoldsData says whether a data directory has the data of a single server.
 func HoldsData(dir string) bool {
-	for _, name := range []string{Journal, Snapshots} {
+	for _, name := range []string{Journal, Snapshots, BackendName} {
 		if _, err := os.Stat(filepath.Join(dir, name)); err == nil {
 			return true
 		}

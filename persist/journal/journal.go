@@ -31,7 +31,9 @@ type Options struct {
 	Dir    string
 	Shards int
 	// ByPartition says that keys are divided among the shards as sites do it, which is stored with their number.
-	ByPartition  bool
+	ByPartition bool
+	// Checkpointed says that it is dropped behind the checkpoints of a backend, of which older versions know nothing.
+	Checkpointed bool
 	Policy       Policy
 	SegmentBytes int // of the logs; 0 for their default
 	Log          *slog.Logger

@@ -44,9 +44,10 @@ const MetaName = metaName
 
 const (
 	metaName = "journal.json"
-	// A journal has siteVersion from its first generation on that is ByPartition.
-	metaVersion, siteVersion = 1, 2
-	metaMax                  = 16 << 20
+	// A journal has siteVersion from its first generation on that is ByPartition, and backendVersion once it
+	// was Checkpointed.
+	metaVersion, siteVersion, backendVersion = 1, 2, 3
+	metaMax                                  = 16 << 20
 )
 
 func (g generation) folder() string { return fmt.Sprintf("%06d", g.Number) }
@@ -117,9 +118,9 @@ func readMeta(d disk.Disk, dir string) (*meta, error) {
 	if err := json.Unmarshal(text, m); err != nil {
 		return nil, fmt.Errorf("%s is damaged: %w", path, err)
 	}
-	if m.Version > siteVersion {
+	if m.Version > backendVersion {
 		return nil, fmt.Errorf("%s has version %d, and this HyperKV knows versions up to %d: start the newer HyperKV that wrote it",
-			path, m.Version, siteVersion)
+			path, m.Version, backendVersion)
 	}
 	if _, err := m.identity(); err != nil {
 		return nil, fmt.Errorf("%s is damaged: %w", path, err)
@@ -130,6 +131,12 @@ func readMeta(d disk.Disk, dir string) (*meta, error) {
 		}
 	}
 	return m, nil
+}
+
+// ByPartition says that the last generation of a journal is, as far as that can be read.
+func ByPartition(d disk.Disk, dir string) bool {
+	m, err := readMeta(d, dir)
+	return err == nil && len(m.Generations) > 0 && m.last().ByPartition
 }
 
 // newMeta makes a journal of nothing. Logs without their meta are not adopted.

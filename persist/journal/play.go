@@ -113,7 +113,11 @@ func prepare(o Options, begin bool) (j *Journal, m *meta, err error) {
 	}
 	// Logs without it would be nobody's. So it is written before them, and once more if the medium
 	// may not have what was read.
-	if begin && (len(m.Generations) == 0 || disk.Secure(o.Disk, o.Dir, metaName) != nil) {
+	outdated := o.Checkpointed && m.Version < backendVersion
+	if outdated {
+		m.Version = backendVersion
+	}
+	if begin && (outdated || len(m.Generations) == 0 || disk.Secure(o.Disk, o.Dir, metaName) != nil) {
 		if err := m.write(o.Disk, o.Dir); err != nil {
 			return nil, nil, err
 		}
@@ -161,7 +165,7 @@ func (j *Journal) begin(m *meta, continues bool) error {
 func (j *Journal) create(m *meta) (generation, error) {
 	g := generation{Number: m.next(), Shards: j.o.Shards, ByPartition: j.o.ByPartition}
 	if g.ByPartition {
-		m.Version = siteVersion
+		m.Version = max(m.Version, siteVersion)
 	}
 	if j.o.From != nil {
 		g.Number = max(g.Number, j.o.From.Generation+1)

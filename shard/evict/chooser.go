@@ -16,7 +16,8 @@ type Chooser struct {
 	sparing   bool     // see SparePending
 
 	// Spared, unless it is nil, says which keys surveys leave out.
-	Spared func(key []byte) bool
+	Spared    func(database int, e keyspace.Entry) bool
+	fruitless int // keys that were spared in a row
 
 	// What the last survey has found.
 	victims   []candidate // the worst first

@@ -64,6 +64,15 @@ func (c *Chooser) Survey(now int64) {
 	}
 }
 
+// Barren says, once, that surveys have gone round all keys and found each Spared.
+func (c *Chooser) Barren() bool {
+	if c.fruitless < c.keys {
+		return false
+	}
+	c.fruitless = 0
+	return true
+}
+
 // moveTaken moves those that no cut waits for to the front, and counts them.
 func (c *Chooser) moveTaken(all []candidate) (n int) {
 	for i, k := range all {
@@ -140,11 +149,11 @@ func (c *Chooser) gather(now int64) []candidate {
 			c.seen = db.Candidates(c.seen[:0], n)
 		}
 		for _, k := range c.seen {
-			if c.Spared != nil {
-				if e, _ := db.At(k.Place); e.Exists() && c.Spared(e.Key()) {
-					continue
-				}
+			if c.Spared != nil && c.Spared(number, db.EntryAt(k.Place)) {
+				c.fruitless++
+				continue
 			}
+			c.fruitless = 0
 			rank := pointOf(k.Access, tick)
 			if c.rules.Order == TTL {
 				rank = deadlineRank(db.Deadline(k))

@@ -34,6 +34,9 @@ type Candidate struct {
 // Deadline is that of a candidate, until the DB changes.
 func (d *DB) Deadline(c Candidate) int64 { return d.entry(ds.Ref(c.Place)).Deadline() }
 
+// EntryAt is the entry of a candidate, until the DB changes.
+func (d *DB) EntryAt(p Place) Entry { return d.entry(ds.Ref(p)) }
+
 // PendingAt is Pending for the place of a candidate, until the DB changes.
 func (d *DB) PendingAt(p Place) bool { return d.Pending(d.entry(ds.Ref(p))) }
 

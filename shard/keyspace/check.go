@@ -24,7 +24,7 @@ func (d *DB) checkNodes() {
 	}
 	for cursor, first := uint64(0), true; first || cursor != 0; first = false {
 		cursor = d.Scan(cursor, func(e Entry) {
-			if e.r.typ() != object.String {
+			if e.r.typ() != object.String && !e.r.isStub() {
 				d.release(e)
 			}
 		})
@@ -43,6 +43,15 @@ func (d *DB) checkAlways() {
 			entries += x.count
 		}
 	}
+	stubs := 0
+	for cursor, more := uint64(0), d.tagged; more; more = cursor != 0 {
+		cursor = d.Scan(cursor, func(e Entry) {
+			if e.IsStub() {
+				stubs++
+			}
+		})
+	}
+	invariant.Assert(stubs == d.stubs, "stubs are counted wrongly")
 	records := d.records.Stats()
 	invariant.Assert(records.Objects == int64(entries+d.withheld), "records that no entry refers to")
 	invariant.Assert(records.Requested == requested, "the arena's count of record bytes is wrong")

@@ -29,6 +29,10 @@ type DB struct {
 	walk nodeWalk // of TightenNodes
 	hand hand     // of Candidates
 
+	tagged bool
+	owner  Owner
+	stubs  int
+
 	undo *UndoLog // nil unless what happens may be undone
 }
 

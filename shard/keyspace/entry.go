@@ -89,6 +89,9 @@ func (e Entry) StringLen() int {
 	if e.r.isInt() {
 		return object.IntElement(e.r.integer()).Len()
 	}
+	if e.r.isStub() {
+		return int(e.r.integer())
+	}
 	_, length := e.r.valueAt()
 	return length
 }
@@ -107,10 +110,12 @@ func (e Entry) Grow(n int) (grown Entry, can, ok bool) {
 	return e, true, ok
 }
 
+func (e Entry) hasTrees() bool { return object.HasTrees(e.r.typ(), e.r.encoding()) && !e.r.isStub() }
+
 // TreeBytes is what most of a large collection occupies: the tree that has its elements. It is 0 for
 // all that is in the record.
 func (e Entry) TreeBytes() int {
-	if !object.HasTrees(e.r.typ(), e.r.encoding()) {
+	if !e.hasTrees() {
 		return 0
 	}
 	offset, _ := e.r.valueAt()
@@ -125,7 +130,7 @@ func (e Entry) MemoryBytes() int {
 	if e.r.deadline() != 0 {
 		n += int(d.deadlines.bytes() / int64(d.deadlines.count))
 	}
-	if e.r.typ() != object.String {
+	if e.hasTrees() {
 		v := d.Value(0, e)
 		n += object.NodeBytes(v.Type(), v.Encoding(), v.Root(), v.Nodes())
 	}

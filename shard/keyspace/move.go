@@ -12,7 +12,7 @@ func (e Entry) CanMove(key []byte) bool {
 // shift is how much later the record begins with another key, so that the string stays.
 func (e Entry) shift(key []byte) int {
 	offset, length := e.r.keyAt()
-	return offset + length - (fixedBytes + varintBytes(len(key)) + deadlineBytes + len(key))
+	return offset + length - shape{key: len(key), field: true, tagged: e.db.tagged}.size()
 }
 
 // MoveText sets key to the long string that from holds, of this database or another, without
@@ -29,16 +29,16 @@ func (d *DB) MoveText(hash uint64, key []byte, from Entry, access uint32) Entry 
 		ref = d.records.Adopt(&f.records, ref)
 	}
 	e := d.entry(ref)
-	*e.r.byteAt(0), *e.r.byteAt(1) = kind, flagDeadline|d.cut
+	*e.r.byteAt(0), *e.r.byteAt(1) = kind, shape{field: true, tagged: d.tagged}.flags()|d.cut
 	e.r.setAccess(access)
-	at := e.r.putVarint(fixedBytes, len(key))
+	e.r.putVarint(fixedBytes, len(key))
 	e.r.setDeadline(deadline)
-	copy(e.r.bytes(at+deadlineBytes, len(key)), key)
+	if copy(e.Key(), key); d.tagged {
+		e.SetTag(0)
+	}
 
 	if old := d.Find(hash, key); old.Exists() {
-		if !old.IsString() {
-			d.release(old)
-		}
+		d.vacate(old)
 		d.succeed(hash, old, e, old.Deadline(), deadline)
 		return e
 	}

@@ -70,7 +70,7 @@ func (d *DB) PutInt(hash uint64, key []byte, n int64, deadline int64, access uin
 }
 
 func (d *DB) put(hash uint64, key []byte, c *content, deadline int64, access uint32) Entry {
-	form := shape{key: len(key), tail: c.tail()}.withField(deadline)
+	form := shape{key: len(key), tail: c.tail(), tagged: d.tagged}.withField(deadline)
 	size := form.size()
 	e := d.Find(hash, key)
 	if !e.Exists() {
@@ -81,9 +81,7 @@ func (d *DB) put(hash uint64, key []byte, c *content, deadline int64, access uin
 		}
 		return e
 	}
-	if e.r.typ() != object.String {
-		d.release(e)
-	}
+	d.vacate(e)
 	r, before := e.r, e.r.deadline()
 	if r.flags()&flagsOptions == form.flags() && d.fits(e.ref, size) {
 		was := r.size()
@@ -109,11 +107,23 @@ func (d *DB) put(hash uint64, key []byte, c *content, deadline int64, access uin
 	return fresh
 }
 
-func (s shape) flags() uint8 {
-	if s.field {
-		return flagDeadline
+// vacate is called before the record of a key loses its value.
+func (d *DB) vacate(e Entry) {
+	if e.r.isStub() {
+		d.stubs--
+	} else if e.r.typ() != object.String {
+		d.release(e)
 	}
-	return 0
+}
+
+func (s shape) flags() (flags uint8) {
+	if s.field {
+		flags = flagDeadline
+	}
+	if s.tagged {
+		flags |= flagTag
+	}
+	return flags
 }
 
 // newRecord makes a record that nothing refers to yet.
@@ -127,6 +137,10 @@ func (d *DB) newRecord(key []byte, c *content, form shape, deadline int64, acces
 	if form.field {
 		r.setDeadline(deadline)
 		offset += deadlineBytes
+	}
+	if form.tagged {
+		*r.tag() = [tagBytes]byte{}
+		offset += tagBytes
 	}
 	copy(r.bytes(offset, len(key)), key)
 	c.write(r, offset+len(key))
@@ -142,6 +156,9 @@ func (d *DB) succeed(hash uint64, old, fresh Entry, before, deadline int64) {
 // replaceRecord puts a new record into the place of an old one, which nothing refers to then.
 func (d *DB) replaceRecord(hash uint64, old, fresh Entry, before, deadline int64) {
 	d.substitute(hash, old, fresh)
+	if d.tagged {
+		fresh.SetTag(old.Tag())
+	}
 	if before != 0 {
 		d.deadlines.remove(before, old.ref)
 	}
@@ -201,7 +218,7 @@ func (d *DB) resize(hash uint64, e Entry, n int) (Entry, []byte) {
 		members = r.flags() & flagMembers
 	}
 	field := r.flags()&flagDeadline != 0
-	form := shape{key: keyLength, tail: varintBytes(n) + n, field: field}
+	form := shape{key: keyLength, tail: varintBytes(n) + n, field: field, tagged: d.tagged}
 	size := form.size()
 	if !field && size > ds.SlotBytesMax {
 		form = form.withField(at)
@@ -221,6 +238,9 @@ func (d *DB) resize(hash uint64, e Entry, n int) (Entry, []byte) {
 		if form.field {
 			fr.setDeadline(at)
 			offset += deadlineBytes
+		}
+		if form.tagged {
+			offset += tagBytes
 		}
 		copy(fr.bytes(offset, keyLength), r.key())
 		offset = fr.putVarint(offset+keyLength, n)
@@ -300,9 +320,7 @@ func (d *DB) SetDeadline(hash uint64, e Entry, at int64) Entry {
 
 // Delete removes a key.
 func (d *DB) Delete(hash uint64, e Entry) {
-	if e.r.typ() != object.String {
-		d.release(e)
-	}
+	d.vacate(e)
 	if at := e.r.deadline(); at != 0 {
 		d.deadlines.remove(at, e.ref)
 	}

@@ -5,6 +5,7 @@ import (
 	"math/bits"
 	"unsafe"
 
+	"hyperkv/internal/invariant"
 	"hyperkv/shard/ds"
 	"hyperkv/shard/object"
 )
@@ -13,7 +14,7 @@ import (
 //
 //	 0        1       2        5             6
 //	┌────────┬───────┬────────┬─────────────┬────────────┬──────────┬─────┬──────────────┬───────┐
-//	│type:4  │ flags │ access │ key length  │ deadline 8 │ dot 16   │ key │ value length │ value │
+//	│type:4  │ flags │ access │ key length  │ deadline 8 │ tag 8    │ key │ value length │ value │
 //	│encode:4│       │ 3 bytes│ varint      │ if flagged │ if fl.   │     │ varint       │       │
 //	└────────┴───────┴────────┴─────────────┴────────────┴──────────┴─────┴──────────────┴───────┘
 //
@@ -21,22 +22,22 @@ import (
 // endian, are counted in the flags. A deadline of 0 in a record that has the
 // field means none; large records always have the field, so that EXPIRE never
 // moves megabytes. A collection keeps its root where a string has its
-// value (value.go). The dot is the place of the CRDT's write stamp; nothing sets it yet.
+// value (value.go). The tag is for values that are also on a disk (stub.go).
 //
 // A 16-byte key with a 32-byte value takes 55 bytes, a slot of 56.
 type record struct{ at unsafe.Pointer }
 
 const (
 	flagDeadline = 1 << 0
-	flagDot      = 1 << 1
-	flagsOptions = flagDeadline | flagDot
+	flagTag      = 1 << 1
+	flagsOptions = flagDeadline | flagTag
 	intWidthAt   = 2      // three bits: bytes of the integer, less one
 	flagMembers  = 1 << 5 // of a collection: its value begins with the earliest deadline of a member
 	flagCut      = 1 << 6 // equal to DB.cut: the record is not of the cut that is being taken (cut.go)
 
 	fixedBytes    = 5 // before the key length
 	deadlineBytes = 8
-	dotBytes      = 16
+	tagBytes      = 8
 )
 
 // head returns the first eight bytes; every slot has them.
@@ -66,7 +67,7 @@ func (r record) setAccess(v uint32) {
 }
 
 // optionBytes returns the length of the optional fields.
-func optionBytes(flags uint64) int { return int(flags&flagsOptions) << 3 }
+func optionBytes(flags uint64) int { return int((flags&flagsOptions+1)&6) << 2 }
 
 // keyAt returns where the key starts and how long it is.
 func (r record) keyAt() (offset, length int) {
@@ -169,6 +170,9 @@ func intBytes(n int64) int { return bits.Len64(uint64(n^n>>63))/8 + 1 }
 
 // valueAt returns where the value of a non-integer record starts and ends.
 func (r record) valueAt() (offset, length int) {
+	if invariant.Enabled {
+		invariant.Assert(!r.isStub(), "a value is read that is on disk")
+	}
 	offset, length = r.keyAt()
 	length, offset = r.varint(offset + length)
 	return offset, length
@@ -177,7 +181,7 @@ func (r record) valueAt() (offset, length int) {
 // size returns how many bytes the record takes.
 func (r record) size() int {
 	offset, length := r.keyAt()
-	if r.isInt() {
+	if r.isInt() || r.isStub() {
 		return offset + length + r.intWidth()
 	}
 	length, offset = r.varint(offset + length)
@@ -186,15 +190,19 @@ func (r record) size() int {
 
 // A shape says how long the parts of a record are.
 type shape struct {
-	key   int
-	tail  int  // value with its length, or the integer
-	field bool // has a deadline field
+	key    int
+	tail   int  // value with its length, or the integer
+	field  bool // has a deadline field
+	tagged bool
 }
 
 func (s shape) size() int {
 	n := fixedBytes + varintBytes(s.key) + s.key + s.tail
 	if s.field {
 		n += deadlineBytes
+	}
+	if s.tagged {
+		n += tagBytes
 	}
 	return n
 }

@@ -83,7 +83,7 @@ func (t *Text) missing(from, to int) (n int) {
 // which those from one place up to another will be written. It is false if the string becomes
 // too short to keep its record: then Leave has to be called.
 func (t *Text) Resize(e Entry, n, from, to int) (stays bool) {
-	if (shape{key: len(e.Key()), tail: n}).size() <= ds.SlotBytesMax {
+	if (shape{key: len(e.Key()), tail: n, tagged: t.db.tagged}).size() <= ds.SlotBytesMax {
 		return false
 	}
 	t.keep(from, to)
@@ -105,7 +105,7 @@ func (t *Text) Leave(hash uint64, e Entry, n int) Entry {
 func (d *DB) detach(hash uint64, e Entry, n int) Entry {
 	at := e.Deadline()
 	c := content{bytes: e.Bytes()[:n], typ: object.String, encoding: object.Raw}
-	fresh := d.newRecord(e.Key(), &c, shape{key: len(e.Key()), tail: c.tail()}.withField(at), at, e.Access())
+	fresh := d.newRecord(e.Key(), &c, shape{key: len(e.Key()), tail: c.tail(), tagged: d.tagged}.withField(at), at, e.Access())
 	d.replaceRecord(hash, e, fresh, at, at)
 	return fresh
 }

@@ -66,20 +66,30 @@ const smallTreeBytes = 32 << 10
 // relocateSmall moves all nodes of a key, and returns how many leaves it has looked at. Its record stays
 // where it is.
 func (d *DB) relocateSmall(e Entry) (leaves int) {
-	if !object.HasTrees(e.Type(), e.Encoding()) {
+	if !e.hasTrees() {
 		return 0
 	}
 	v := d.Value(0, e)
-	left, _ := new(object.Relocation).Step(v.Type(), v.Encoding(), v.Root(), &d.nodes, math.MaxInt32)
+	var r object.Relocation
+	r.Mark(d.marksOf(e))
+	left, _ := r.Step(v.Type(), v.Encoding(), v.Root(), &d.nodes, math.MaxInt32)
 	return math.MaxInt32 - left
+}
+
+func (d *DB) marksOf(e Entry) *object.Marks {
+	if d.owner == nil {
+		return nil
+	}
+	return d.owner.Marks(e)
 }
 
 // relocateMet goes on with the key that is at work, and returns what is left of the budget.
 func (d *DB) relocateMet(budget int) int {
 	w := &d.walk
 	last := len(w.met) - 1
-	if e := d.Find(Hash(w.met[last]), w.met[last]); e.Exists() && !e.IsString() {
+	if e := d.Find(Hash(w.met[last]), w.met[last]); e.Exists() && e.hasTrees() {
 		v, done := d.Value(0, e), false
+		w.relocation.Mark(d.marksOf(e))
 		if budget, done = w.relocation.Step(v.Type(), v.Encoding(), v.Root(), &d.nodes, max(budget, 1)); !done {
 			return 0
 		}

@@ -219,6 +219,9 @@ func (d *DB) strip(hash uint64, e Entry) {
 	if at := e.r.memberDeadline(); at != 0 {
 		d.removeMembers(at, e)
 	}
+	if e.r.isStub() {
+		d.stubs--
+	}
 	d.unfile(hash, e)
 	d.records.Free(e.ref, e.r.size())
 }
@@ -245,7 +248,9 @@ func (d *DB) file(hash uint64, e Entry) {
 func (d *DB) revive(hash uint64, record []byte) Entry {
 	e := d.entry(d.records.Alloc(len(record)))
 	copy(e.r.bytes(0, len(record)), record)
-	d.file(hash, e)
+	if d.file(hash, e); e.r.isStub() {
+		d.stubs++
+	}
 	if at := e.r.memberDeadline(); at != 0 {
 		d.insertMembers(at, e)
 	}

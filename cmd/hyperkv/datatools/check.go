@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 
 	"hyperkv/engine/durable"
+	"hyperkv/engine/tiering"
 	"hyperkv/persist/datadir"
 	"hyperkv/persist/disk"
 	snapshots "hyperkv/persist/snapshot"
@@ -63,6 +64,9 @@ type checker struct {
 	unrepaired int
 	// newest is the newest snapshot that can be read, nil if there is none.
 	newest *snapshots.Manifest
+	// checkpoint is the last of the backend that has the dataset, and backendErr why that cannot be loaded.
+	checkpoint *tiering.State
+	backendErr error
 }
 
 func (c *checker) say(format string, args ...any) { fmt.Fprintf(c.out, format+"\n", args...) }
@@ -73,7 +77,8 @@ func (c *checker) folder(name string) string { return filepath.Join(c.dir, name)
 func (c *checker) run() expectedStart {
 	c.unloadable = map[uint64]error{}
 	c.readSnapshots()
-	b, err := durable.ChooseBasis(c.disk, c.dir, c.snapshotError)
+	c.readBackend()
+	b, err := c.basis()
 	c.newest = b.Loaded
 	o := c.journalOptions()
 	if err == nil {

@@ -72,7 +72,7 @@ func (c *copier) snapshot(m *snapshots.Manifest, from, to string) error {
 	return m.Write(disk.OS{}, to)
 }
 
-// directory copies all snapshots, and the journal, of a data directory that nobody uses.
+// directory copies all snapshots, the backend and the journal, of a data directory that nobody uses.
 func (c *copier) directory(from, to string) error {
 	source, target := filepath.Join(from, datadir.Snapshots), filepath.Join(to, datadir.Snapshots)
 	all, damaged, err := snapshots.List(disk.Reading{}, source)
@@ -84,6 +84,9 @@ func (c *copier) directory(from, to string) error {
 	}
 	for i := len(all) - 1; i >= 0 && err == nil; i-- {
 		err = c.snapshot(&all[i], source, target)
+	}
+	if err == nil {
+		err = c.backend(from, to)
 	}
 	if err != nil {
 		return err

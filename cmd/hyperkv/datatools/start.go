@@ -18,7 +18,7 @@ type expectedStart struct {
 
 // expectStart finds out what a start would do.
 func (c *checker) expectStart() (start expectedStart) {
-	if start.basis, start.err = durable.ChooseBasis(c.disk, c.dir, c.snapshotError); start.err != nil {
+	if start.basis, start.err = c.basis(); start.err != nil {
 		return start
 	}
 	o := c.journalOptions()
@@ -36,20 +36,25 @@ func (s expectedStart) String() string {
 	}
 	text := "a start would "
 	from := "its beginning"
-	loaded := s.basis.Loaded
-	if loaded != nil {
-		text += fmt.Sprintf("load snapshot %d (%s)", loaded.Number, quantity.Of(loaded.Keys, "key"))
-		if loaded.Journal != nil {
-			from = positionText((*journal.Position)(loaded.Journal))
-		}
+	var position *journal.Position
+	loads := true
+	if c := s.basis.Checkpoint; c != nil {
+		text, position = text+fmt.Sprintf("load the backend's checkpoint (%s)", quantity.Of(c.Keys, "key")), c.Position
+	} else if m := s.basis.Loaded; m != nil {
+		text, position = text+fmt.Sprintf("load snapshot %d (%s)", m.Number, quantity.Of(m.Keys, "key")), (*journal.Position)(m.Journal)
+	} else {
+		loads = false
+	}
+	if position != nil {
+		from = positionText(position)
 	}
 	switch {
 	case s.repeated.Generations > 0:
-		if loaded != nil {
+		if loads {
 			text += ", and "
 		}
 		text += fmt.Sprintf("repeat %s of the log, from %s on", quantity.Of(s.repeated.Effects, "effect"), from)
-	case loaded != nil:
+	case loads:
 		text += "; there is no log to repeat"
 	default:
 		text += "begin with nothing"

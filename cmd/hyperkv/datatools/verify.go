@@ -45,6 +45,8 @@ func contents(dir string, start expectedStart) string {
 	keys := "no snapshot"
 	if m := start.basis.Loaded; m != nil {
 		keys = fmt.Sprintf("%s in snapshot %d", quantity.Of(m.Keys, "key"), m.Number)
+	} else if c := start.basis.Checkpoint; c != nil {
+		keys = quantity.Of(c.Keys, "key") + " in the backend"
 	}
 	if start.repeated.Generations > 0 {
 		keys += ", " + quantity.Of(start.repeated.Effects, "effect") + " of the log"

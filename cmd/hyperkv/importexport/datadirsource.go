@@ -50,6 +50,7 @@ func (s *datadirSource) recover(ctx context.Context, then func(*engine.Engine) e
 	defer e.Close()
 	e.Shards.ExpiryHeld.Add(1)
 	d := durable.New(e, durable.Options{Config: cfg})
+	defer d.Close()
 	s.r.progress.total.Add(d.Size())
 	b, err := d.Play(ctx)
 	if err != nil {

@@ -17,6 +17,7 @@ import (
 	"hyperkv/internal/config"
 	"hyperkv/internal/tlsconfig"
 	"hyperkv/netio"
+	"hyperkv/persist/backend"
 	"hyperkv/persist/datadir"
 )
 
@@ -34,7 +35,11 @@ func CheckStart(ctx context.Context, c *config.Config, log *slog.Logger) {
 	if c.PIDFile != "" {
 		fails("pid_file", canWrite(c.PIDFile))
 	}
-	if c.AOFEnabled || c.SnapshotEnabled || datadir.HoldsData(c.DataDir) {
+	if c.StorageBackend != backend.Memory {
+		_, err := backend.Find(c.StorageBackend)
+		fails("storage_backend", err)
+	}
+	if c.AOFEnabled || c.SnapshotEnabled || c.StorageBackend != backend.Memory || datadir.HoldsData(c.DataDir) {
 		fails("data_dir", canKeepData(c.DataDir))
 	}
 	if c.UnixSocket != "" {

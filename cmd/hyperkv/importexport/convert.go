@@ -1,0 +1,74 @@
+package importexport
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+
+	"hyperkv/cmd/hyperkv/datatools"
+	"hyperkv/engine/durable"
+	"hyperkv/persist/backend"
+	"hyperkv/persist/datadir"
+)
+
+// convertMemory is how much of it a conversion uses for values, and beyond which keys have theirs.
+const convertMemory = "1gb"
+
+// Convert moves the data of a directory that no server uses to another storage_backend, by way of a snapshot. Wherever
+// it ends, the directory has all data: in the old backend, the snapshot, or the new one.
+func Convert(ctx context.Context, out io.Writer, dir, to string) error {
+	if err := datatools.RefuseNode(dir); err != nil {
+		return err
+	}
+	if !datadir.HoldsData(dir) {
+		return fmt.Errorf("there is no data in %s", dir)
+	}
+	if to != backend.Memory {
+		if _, err := backend.Find(to); err != nil {
+			return err
+		}
+	}
+	from, err := datadir.BackendOf(dir)
+	if from = cmp.Or(from, backend.Memory); err == nil && from != to && from != backend.Memory {
+		fmt.Fprintf(out, "writing a snapshot of what %s has\n", from)
+		err = converting(dir, nil, func(d *durable.Data) error { return d.Unload(ctx) })
+	}
+	if err == nil && from != to && to != backend.Memory {
+		fmt.Fprintf(out, "loading the snapshot into %s\n", to)
+		err = converting(dir, map[string]string{"storage_backend": to, "max_memory": convertMemory}, func(d *durable.Data) error {
+			if err := d.Prepare(); err != nil {
+				return err
+			}
+			err := d.Start(ctx)
+			return errors.Join(err, d.Settle())
+		})
+	}
+	if err != nil {
+		return fmt.Errorf("convert: %w", err)
+	}
+	_, err = fmt.Fprintf(out, "start it with: hyperkv serve --data-dir %s --storage-backend %s\n", dir, to)
+	return err
+}
+
+// converting calls f with an engine for a data directory, in which nothing expires.
+func converting(dir string, more map[string]string, f func(*durable.Data) error) error {
+	settings := map[string]string{"data_dir": dir, "aof_enabled": "no", "snapshot_enabled": "no"}
+	maps.Copy(settings, more)
+	if site, err := durable.OfSite(dir); err != nil {
+		return err
+	} else if site { // any number keeps its ledger
+		settings["site_id"] = "1"
+	}
+	e, cfg, err := newScratchEngine(settings)
+	if err != nil {
+		return err
+	}
+	e.Shards.ExpiryHeld.Add(1)
+	d := durable.New(e, durable.Options{Config: cfg, By: "convert"})
+	err = f(d)
+	e.Close()
+	return errors.Join(err, d.Close())
+}

@@ -1,0 +1,48 @@
+package engine
+
+import (
+	"fmt"
+	"io"
+
+	"hyperkv/resp"
+	"hyperkv/shard"
+)
+
+// Storage is a backend as the engine knows it. Safe for concurrent use.
+type Storage interface {
+	shard.Backend
+	Status() StorageStatus
+	// DemoteAll takes a checkpoint, and leaves on disk all that can be.
+	DemoteAll() error
+}
+
+// StorageStatus is how a backend is.
+type StorageStatus struct {
+	Name  string
+	Facts []Fact
+}
+
+// BackendFails is the reply to writes while a backend cannot be written.
+func BackendFails(err error) resp.Error {
+	return resp.Error("MISCONF The storage backend cannot be written: " + err.Error())
+}
+
+// SetStorage gives an engine without keys a backend.
+func (e *Engine) SetStorage(s Storage) {
+	e.Shards.NewExclusive().Run(false, func(c *shard.Call) { c.SetBackend(s) })
+	e.setLimit(e.Params.String)
+}
+
+// Storage is nil if all values are in memory.
+func (e *Engine) Storage() Storage {
+	s, _ := e.Shards.Backend().(Storage)
+	return s
+}
+
+func (e *Engine) writeStorageMetrics(w io.Writer) {
+	if s := e.Storage(); s != nil {
+		for _, f := range s.Status().Facts {
+			fmt.Fprintln(w, IntroduceMetric(w, "storage_"+f.Name, f.Help), f.Value)
+		}
+	}
+}

@@ -1,0 +1,154 @@
+package tiering
+
+import (
+	"bytes"
+	"errors"
+	"runtime"
+	"slices"
+	"time"
+
+	"hyperkv/persist/backend"
+	"hyperkv/shard"
+)
+
+// An Anchor ties checkpoints to a log. Its methods are called in this order, one at a time.
+type Anchor interface {
+	// Prepare comes before a cut, and Cut at it, under all turns.
+	Prepare() error
+	Cut(*shard.Call) Place
+	// Secure makes the log durable up to there: it must not end before the place from where it is to be repeated.
+	Secure() error
+	// Flushed says, some time later, that nothing before a place is needed any more.
+	Flushed(Place)
+}
+
+// writer is what is on its way to the backend.
+type writer struct {
+	began time.Time // the last checkpoint
+	dirty uint64    // how many changes there had been then
+	// pending is what the cuts have taken, until the backend has it. anchored says that some of it changes what a start
+	// builds on, and so can only be written with a State.
+	pending  backend.Batch
+	cuts     []shard.Checkpoint
+	anchored bool
+
+	sequence  uint64
+	libraries [][]byte // as the backend has them
+	unflushed []unflushed
+}
+
+// An unflushed is a checkpoint that a loss of power may take.
+type unflushed struct {
+	sequence uint64
+	place    Place
+	since    time.Time
+}
+
+const (
+	// sliceNanos is how long a checkpoint holds a turn at a time.
+	sliceNanos = 100_000
+	// flushAfter is when a backend is told to flush that has not by itself.
+	flushAfter = 30 * time.Second
+)
+
+func (s *Store) hasNews() bool {
+	return s.engine.Shards.DiskStats().UnwrittenBytes > 0 || s.engine.Stats().Dirty != s.writer.dirty
+}
+
+var errUnanchored = errors.New("what it could not take before has to wait until the dataset is complete")
+
+// checkpoint takes one. What cannot be written stays for the next.
+func (s *Store) checkpoint(a Anchor, flush bool) (err error) {
+	defer func() { s.report(err) }()
+	w := &s.writer
+	w.began = time.Now()
+	if a != nil {
+		if err := a.Prepare(); err != nil {
+			return err
+		}
+	}
+	state, libraries := s.take(a)
+	var last sink
+	last.batch.Append(&w.pending)
+	switch {
+	case a != nil:
+		if err := a.Secure(); err != nil {
+			return err
+		}
+		if last.putJSON(stateKey, state); !slices.EqualFunc(libraries, w.libraries, bytes.Equal) {
+			last.putJSON(librariesKey, libraries)
+		}
+	case w.anchored:
+		return errUnanchored
+	}
+	if err := s.apply(&last.batch); err != nil {
+		return err
+	}
+	s.counts.checkpoints.Add(1)
+	s.engine.Shards.CheckpointWritten(w.cuts...)
+	s.sweeper.learn(w.cuts, a != nil)
+	if w.pending, w.cuts, w.anchored = (backend.Batch{}), nil, false; a != nil {
+		w.libraries, w.unflushed = libraries, append(w.unflushed, unflushed{w.sequence, state.Place, time.Now()})
+	}
+	return s.flush(flush)
+}
+
+// take cuts, and adds to what is pending.
+func (s *Store) take(a Anchor) (state State, libraries [][]byte) {
+	e, w := s.engine, &s.writer
+	sinks := make([]sink, len(e.Shards.Shards))
+	e.Shards.NewExclusive().Run(false, func(c *shard.Call) {
+		cut := c.BeginCheckpoint(a != nil, func(i int) shard.CheckpointSink { return &sinks[i] })
+		state = State{Version: stateVersion, Created: e.NowMillis(), Keys: cut.Keys, Databases: cut.Databases, LastNumber: cut.LastNumber}
+		if w.cuts, w.dirty = append(w.cuts, cut), c.Dirty(); a == nil {
+			return
+		}
+		state.Place, w.anchored = a.Cut(c), true
+		if scripting := e.Scripting(); scripting != nil {
+			libraries = scripting.LibrarySources()
+		}
+	})
+	for left := slices.Clone(e.Shards.Shards); len(left) > 0; runtime.Gosched() {
+		left = slices.DeleteFunc(left, func(sh *shard.Shard) bool {
+			more := false
+			sh.Do(func() { more = sh.CheckpointSlice(sliceNanos) })
+			return !more
+		})
+	}
+	for i := range sinks {
+		w.pending.Append(&sinks[i].batch)
+	}
+	return state, libraries
+}
+
+func (s *Store) apply(b *backend.Batch) error {
+	s.writer.sequence++
+	b.Sequence = s.writer.sequence
+	err := s.withRoom(func() error { return s.backend.Apply(b) })
+	if err == nil {
+		s.counts.writtenBytes.Add(int64(b.Bytes()))
+	}
+	return err
+}
+
+// flush tells the anchor what the backend has flushed, and has it flush all now or if that is long in coming.
+func (s *Store) flush(now bool) error {
+	w := &s.writer
+	if len(w.unflushed) == 0 {
+		return nil
+	}
+	if now || time.Since(w.unflushed[0].since) > flushAfter {
+		if err := s.withRoom(s.backend.Flush); err != nil {
+			return err
+		}
+	}
+	flushed, n := s.backend.Flushed(), 0
+	for n < len(w.unflushed) && w.unflushed[n].sequence <= flushed {
+		n++
+	}
+	if n > 0 && s.anchor != nil {
+		s.anchor.Flushed(w.unflushed[n-1].place)
+		w.unflushed = w.unflushed[n:]
+	}
+	return nil
+}

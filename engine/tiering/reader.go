@@ -1,0 +1,96 @@
+package tiering
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"fmt"
+
+	"hyperkv/persist/backend"
+	"hyperkv/shard"
+)
+
+var errMissing = errors.New("it is missing")
+
+func readValue(r backend.Reader, at shard.Address) (value shard.Segments, err error) {
+	head := backend.Key{Number: at.Number}
+	if at.Parted {
+		value, err = readParted(r, head)
+	} else if record, found, failed := r.Get(backend.Values, head, nil); found {
+		value.Head, err = unseal(head, record)
+	} else {
+		err = failed
+	}
+	if err == nil && value.Head == nil {
+		err = errMissing
+	}
+	if err != nil {
+		return shard.Segments{}, fmt.Errorf("value %d: %w", at.Number, err)
+	}
+	return value, nil
+}
+
+func readParted(r backend.Reader, head backend.Key) (value shard.Segments, damage error) {
+	value.Rest = map[uint32][]byte{}
+	err := r.Iterate(backend.Values, head, func(k backend.Key, record []byte) bool {
+		if k.Number != head.Number {
+			return false
+		}
+		if record, damage = unseal(k, record); k == head {
+			value.Head = bytes.Clone(record)
+		} else {
+			value.Rest[k.Segment] = bytes.Clone(record)
+		}
+		return damage == nil
+	})
+	return value, cmp.Or(err, damage)
+}
+
+// ReadValue implements shard.Backend.
+func (s *Store) ReadValue(at shard.Address) (shard.Segments, error) {
+	value, err := readValue(s.backend, at)
+	if err != nil && !errors.Is(err, errMissing) && s.counts.readFailures.Add(1) == 1 { // a key may go while it is read
+		s.log.Error("a value cannot be read from the storage backend: \"hyperkv check\" finds all that cannot", "err", err)
+	}
+	return value, err
+}
+
+// A view is a shard.View that its Store may give up.
+type view struct {
+	store *Store
+	of    backend.View
+}
+
+// View implements shard.Backend.
+func (s *Store) View() (shard.View, error) {
+	of, err := s.backend.View()
+	if err != nil {
+		return nil, fmt.Errorf("open a view of the storage backend: %w", err)
+	}
+	v := &view{s, of}
+	s.views.Store(v, nil)
+	return v, nil
+}
+
+func (v *view) ReadValue(at shard.Address) (shard.Segments, error) {
+	value, err := readValue(v.of, at)
+	if errors.Is(err, backend.ErrClosed) {
+		err = errors.New("the snapshot was given up, because the storage backend needs its room")
+	}
+	return value, err
+}
+
+func (v *view) Close() {
+	if _, open := v.store.views.LoadAndDelete(v); open {
+		v.of.Close()
+	}
+}
+
+// giveUpViews says whether there were any.
+func (s *Store) giveUpViews() (some bool) {
+	for v := range s.views.Range {
+		v.(*view).Close()
+		some = true
+	}
+	return some
+}

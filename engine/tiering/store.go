@@ -1,0 +1,254 @@
+package tiering
+
+import (
+	"errors"
+	"fmt"
+	"log/slog"
+	"os"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"hyperkv/engine"
+	"hyperkv/persist/backend"
+	"hyperkv/shard"
+)
+
+// A Store is the backend of an engine. Its life is Open, Load if there is a checkpoint, Start, Stop and Close; in
+// between it is safe for concurrent use.
+type Store struct {
+	engine  *engine.Engine
+	name    string
+	backend backend.Backend
+	log     *slog.Logger
+	views   sync.Map // the *view that are open
+	counts  counts
+	failure atomic.Pointer[error] // of the last checkpoint
+
+	// roundOver is closed and replaced when a round has ended.
+	roundOver atomic.Pointer[chan struct{}]
+	hurry     chan struct{}
+	stop      func()
+
+	mu      sync.Mutex // held during a checkpoint; guards what follows
+	anchor  Anchor
+	writer  writer
+	sweeper sweeper
+}
+
+// counts are safe for concurrent use.
+type counts struct {
+	checkpoints, writtenBytes, readFailures atomic.Int64
+}
+
+// Options say which backend to open.
+type Options struct {
+	Name, Dir string
+	// ReadOnly is for one who takes no checkpoints.
+	ReadOnly bool
+	Log      *slog.Logger
+}
+
+// A backend gets this part of max_memory for its buffers, within bounds.
+const (
+	bufferParts                    = 8
+	bufferBytesMin, bufferBytesMax = 16 << 20, 512 << 20
+)
+
+// Open gives an engine without keys a backend.
+func Open(e *engine.Engine, o Options) (*Store, error) {
+	open, err := backend.Find(o.Name)
+	if err == nil && !o.ReadOnly {
+		err = os.MkdirAll(o.Dir, 0o750)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("storage_backend: %w", err)
+	}
+	options := backend.Options{Dir: o.Dir, ReadOnly: o.ReadOnly, DiskBytes: e.Params.Int("storage_max_disk"), Log: o.Log}
+	if limit := e.Params.Int("maxmemory"); limit > 0 {
+		options.MemoryBytes = min(max(limit/bufferParts, bufferBytesMin), bufferBytesMax)
+	}
+	s := &Store{engine: e, name: o.Name, log: o.Log, hurry: make(chan struct{}, 1), stop: func() {}}
+	if s.backend, err = open(options); err != nil {
+		return nil, fmt.Errorf("open the %s backend in %s: %w", o.Name, o.Dir, err)
+	}
+	s.roundOver.Store(&noRound)
+	e.SetStorage(s)
+	return s, nil
+}
+
+// noRound is what those wait for who hurry a Store that does not run.
+var noRound = func() chan struct{} {
+	c := make(chan struct{})
+	close(c)
+	return c
+}()
+
+// Hurry implements shard.Backend.
+func (s *Store) Hurry() <-chan struct{} {
+	over := *s.roundOver.Load()
+	select {
+	case s.hurry <- struct{}{}:
+	default:
+	}
+	return over
+}
+
+// Start has checkpoints taken from now on.
+func (s *Store) Start() {
+	s.roundOver.Store(new(make(chan struct{})))
+	stop, stopped := make(chan struct{}), make(chan struct{})
+	s.stop = sync.OnceFunc(func() {
+		close(stop)
+		<-stopped
+	})
+	go func() {
+		s.run(stop)
+		close(*s.roundOver.Swap(&noRound))
+		close(stopped)
+	}()
+}
+
+// Stop ends that. The engine may be closed afterwards.
+func (s *Store) Stop() { s.stop() }
+
+// Close closes the backend. Nobody reads values any more.
+func (s *Store) Close() error {
+	if err := s.backend.Close(); err != nil {
+		return fmt.Errorf("close the %s backend: %w", s.name, err)
+	}
+	return nil
+}
+
+const (
+	// tickEvery is how often it is looked whether a checkpoint is due, and retryEvery how often one that fails is tried.
+	tickEvery  = 100 * time.Millisecond
+	retryEvery = time.Second
+)
+
+func (s *Store) run(stop <-chan struct{}) {
+	tick := time.NewTicker(tickEvery)
+	defer tick.Stop()
+	for {
+		hurry, hurried := s.hurry, false
+		if s.Failed() != nil {
+			hurry = nil
+		}
+		select {
+		case <-stop:
+			return
+		case <-hurry:
+			hurried = true
+		case <-tick.C:
+		}
+		if s.round(hurried) {
+			close(*s.roundOver.Swap(new(make(chan struct{}))))
+		}
+	}
+}
+
+// round does what is due, and says whether that was a checkpoint.
+func (s *Store) round(hurried bool) (taken bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	switch since := time.Since(s.writer.began); {
+	case s.Failed() != nil:
+		taken = since >= retryEvery
+	case hurried:
+		taken = true
+	default:
+		taken = since >= s.engine.Params.Duration("storage_checkpoint_interval") && s.hasNews() || s.engine.Shards.Crowded()
+	}
+	if taken {
+		_ = s.checkpoint(s.anchor, false) // see Failed
+	}
+	if s.Failed() == nil {
+		err := s.flush(false)
+		if err == nil {
+			err = s.sweep(time.Now().Add(tickEvery / 4))
+		}
+		s.report(err)
+	}
+	return taken
+}
+
+// SetAnchor says who anchors the checkpoints from now on, nil for nobody. It waits for one that is being taken.
+func (s *Store) SetAnchor(a Anchor) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.anchor = a
+}
+
+// Checkpoint takes one with an anchor, and returns when it is flushed.
+func (s *Store) Checkpoint(a Anchor) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.checkpoint(a, true)
+}
+
+// DemoteAll implements engine.Storage.
+func (s *Store) DemoteAll() (err error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.hasNews() {
+		err = s.checkpoint(s.anchor, false)
+	}
+	s.engine.Shards.NewExclusive().Run(true, func(c *shard.Call) {
+		for _, sh := range c.Shards() {
+			sh.DemoteAll()
+		}
+	})
+	return err
+}
+
+// Failed is why the last checkpoint has, nil as a rule. Writes are to be refused meanwhile.
+func (s *Store) Failed() error {
+	if err := s.failure.Load(); err != nil {
+		return *err
+	}
+	return nil
+}
+
+// report says how writing to the backend has ended.
+func (s *Store) report(err error) {
+	switch {
+	case err == nil && s.failure.Swap(nil) != nil:
+		s.log.Info("the storage backend is written again")
+	case err != nil && s.failure.Swap(&err) == nil:
+		s.log.Error("the storage backend cannot be written: writes are refused until it can", "err", err)
+	}
+}
+
+// withRoom calls write, and again if giving up snapshots may have made room.
+func (s *Store) withRoom(write func() error) error {
+	s.engine.Shards.LongAhead()
+	err := write()
+	if errors.Is(err, backend.ErrFull) && s.giveUpViews() {
+		err = write()
+	}
+	return err
+}
+
+// Status implements engine.Storage.
+func (s *Store) Status() engine.StorageStatus {
+	disk, values, failed := s.backend.Stats(), s.engine.Shards.DiskStats(), int64(0)
+	if s.Failed() != nil {
+		failed = 1
+	}
+	fact := func(name, help string, value int64) engine.Fact {
+		return engine.Fact{Name: name, Help: help, Value: value}
+	}
+	return engine.StorageStatus{Name: s.name, Facts: []engine.Fact{
+		fact("failing", "Whether writes are refused because the backend cannot be written.", failed),
+		fact("values_on_disk", "Keys whose values are not in memory.", values.Stubs),
+		fact("unwritten_bytes", "About how much has changed that the backend does not have yet.", values.UnwrittenBytes),
+		fact("disk_bytes", "What the files of the backend take.", disk.DiskBytes),
+		fact("memory_bytes", "What its buffers and caches take.", disk.MemoryBytes),
+		fact("checkpoints_total", "Checkpoints that it has taken.", s.counts.checkpoints.Load()),
+		fact("written_bytes_total", "Bytes of the records in them.", s.counts.writtenBytes.Load()),
+		fact("demotions_total", "Values that have left memory.", int64(values.Demoted)),
+		fact("loads_total", "Values that have come into it.", int64(values.Loaded)),
+		fact("blocking_reads_total", "Values that were read while their shard had to wait.", int64(values.ReadUnderTurn)),
+		fact("read_failures_total", "Reads that have failed.", s.counts.readFailures.Load()),
+	}}
+}

@@ -1,0 +1,74 @@
+package datadir
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+
+	"hyperkv/persist/disk"
+)
+
+// The dataset is in the folder Backend from when on the file BackendName is there, and for as long. Otherwise it is in the
+// snapshots, and what that folder has is nobody's.
+const (
+	Backend     = "backend"
+	BackendName = "backend.json"
+)
+
+type backendFile struct {
+	Name string `json:"storage_backend"`
+}
+
+// BackendOf is the storage_backend that has the dataset of a data directory, "" if none has.
+func BackendOf(dir string) (string, error) {
+	path := filepath.Join(dir, BackendName)
+	text, err := disk.ReadStart(disk.Reading{}, path, 4<<10)
+	if errors.Is(err, fs.ErrNotExist) {
+		return "", nil
+	} else if err != nil {
+		return "", err
+	}
+	var f backendFile
+	if err := json.Unmarshal(text, &f); err != nil || f.Name == "" {
+		return "", fmt.Errorf(`%s is damaged: it should be like {"storage_backend":"lmdb"}`, path)
+	}
+	return f.Name, nil
+}
+
+// SetBackend makes durable that a backend has it.
+func SetBackend(dir, name string) error {
+	text, _ := json.Marshal(backendFile{name}) // a text cannot fail
+	if err := (disk.OS{}).SyncDir(filepath.Join(dir, Backend)); err != nil {
+		return err
+	}
+	return disk.Replace(disk.OS{}, filepath.Join(dir, BackendName), append(text, '\n'))
+}
+
+// DropBackend makes durable that none has, and removes its files.
+func DropBackend(dir string) error {
+	if err := os.Remove(filepath.Join(dir, BackendName)); err == nil {
+		if err := (disk.OS{}).SyncDir(dir); err != nil {
+			return err
+		}
+	} else if !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	return EmptyFolder(filepath.Join(dir, Backend))
+}
+
+// EmptyFolder removes all that is in a folder, which may be a link or a mount point, or not there.
+func EmptyFolder(folder string) error {
+	entries, err := os.ReadDir(folder)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	for _, e := range entries {
+		if e.Name() != "lost+found" {
+			err = errors.Join(err, os.RemoveAll(filepath.Join(folder, e.Name())))
+		}
+	}
+	return err
+}

@@ -1,0 +1,240 @@
+package shard
+
+import (
+	"encoding/binary"
+	"slices"
+
+	"hyperkv/internal/clock"
+	"hyperkv/internal/invariant"
+	"hyperkv/shard/keyspace"
+	"hyperkv/shard/object"
+)
+
+// A checkpoint is a cut of the keys that have changed since the last one. As for a snapshot, each shard takes its part
+// in slices, and a key that is about to change is taken before. Owned by the turn.
+type checkpoint struct {
+	sink CheckpointSink
+	left []dueDatabase
+	// The numbers from next up to last are the shard's to give.
+	next, last uint64
+}
+
+// A dueDatabase has names as diskDatabase.listed has them.
+type dueDatabase struct {
+	db    *keyspace.DB
+	names []byte
+	count uint64 // of them, at first
+	list  tag    // of the keys that are still to be taken
+}
+
+// A CheckpointSink takes what a shard has for the backend, under its turn. What it is shown is borrowed.
+type CheckpointSink interface {
+	// Key is the record of a key in the directory.
+	Key(*StoredKey)
+	// Segment is one of a value, in parts; 0 is its head.
+	Segment(number uint64, segment uint32, parts ...[]byte)
+	DropSegment(number uint64, segment uint32)
+	// Drop removes a key and its value.
+	Drop(Address)
+}
+
+// A StoredKey is what the directory of a backend has of a key.
+type StoredKey struct {
+	Address
+	// Identity is that of its database.
+	Identity uint64
+	Name     []byte
+	Type     object.Type
+	Deadline int64
+	// Size is keyspace.Entry.ValueBytes. Of a string that IsInt it is the value, which has no segments.
+	Size  int64
+	IsInt bool
+	// Stays says that its value cannot be left on disk.
+	Stays bool
+}
+
+// A Checkpoint is what is known of one at its cut.
+type Checkpoint struct {
+	// Databases are their numbers by their identities. What the backend has under others belongs to none.
+	Databases map[uint64]int
+	// LastNumber is the last that was given.
+	LastNumber uint64
+	// Keys counts those of the ledger too.
+	Keys uint64
+
+	bytes int64
+}
+
+// BeginCheckpoint begins one on all shards, each with its own sink. Each shard's CheckpointSlice is to be called
+// until it has come to its end. One that does not commit is for room only: it leaves alone what the last that did has
+// stored, so that a start finds that.
+func (c *Call) BeginCheckpoint(commits bool, sink func(shard int) CheckpointSink) Checkpoint {
+	d, cut := c.set.disk.Load(), Checkpoint{Databases: map[uint64]int{}}
+	mayChange := func(number uint64) bool { return commits || number > d.committed }
+	var begun []*checkpoint
+	for _, s := range c.shards {
+		invariant.Assert(s.disk.checkpoint == nil, "a checkpoint begins while another is taken")
+		p := &checkpoint{sink: sink(s.Index)}
+		s.disk.dropped = slices.DeleteFunc(s.disk.dropped, func(a Address) bool {
+			if mayChange(a.Number) {
+				p.sink.Drop(a)
+			}
+			return mayChange(a.Number)
+		})
+		if len(s.disk.dropped) == 0 {
+			s.disk.dropped = nil
+		}
+		for number, db := range s.AllDatabases {
+			stored := diskOf(db)
+			if len(stored.identities) == 0 {
+				d.lastNumber++
+				stored.identities = []uint64{d.lastNumber}
+			}
+			cut.Keys += uint64(db.Len())
+			for _, identity := range stored.identities {
+				cut.Databases[identity] = number
+			}
+			if mayChange(stored.identities[0]) {
+				p.left = append(p.left, dueDatabase{db, stored.listed, stored.listedCount, stored.list})
+				stored.listed, stored.listedCount, stored.list = nil, 0, stored.list^tagLists
+			}
+		}
+		s.measure()
+		cut.bytes, s.disk.changedBytes = cut.bytes+s.disk.changedBytes, 0
+		s.publishDisk()
+		s.disk.checkpoint, begun = p, append(begun, p)
+	}
+	for _, p := range begun {
+		p.next = d.lastNumber + 1
+		for _, due := range p.left {
+			d.lastNumber += due.count
+		}
+		d.lastNumber++
+		p.last = d.lastNumber
+	}
+	if cut.LastNumber = d.lastNumber; commits {
+		d.committed = d.lastNumber
+	}
+	d.takenBytes.Add(cut.bytes)
+	return cut
+}
+
+// CheckpointWritten says that the backend has all of some checkpoints, in their order. The caller holds no turn.
+func (set *Set) CheckpointWritten(cuts ...Checkpoint) {
+	d := set.disk.Load()
+	d.written.Store(cuts[len(cuts)-1].LastNumber)
+	for _, s := range set.Shards {
+		s.Do(s.publishFootprint) // there is more to demote
+	}
+	for _, cut := range cuts {
+		d.takenBytes.Add(-cut.bytes)
+	}
+}
+
+// CheckpointSlice takes keys for about so many nanoseconds, and tells whether there are more. Owned by the turn.
+func (s *Shard) CheckpointSlice(nanos int64) (more bool) {
+	p := s.disk.checkpoint
+	for end, taken := clock.Monotonic()+nanos, 0; len(p.left) > 0; p.left = p.left[1:] {
+		for due := &p.left[0]; len(due.names) > 0; s.takeNext(due) {
+			if taken++; taken%cutScans == 0 && clock.Monotonic() > end {
+				return true
+			}
+		}
+	}
+	s.disk.checkpoint = nil
+	return false
+}
+
+func (s *Shard) takeNext(due *dueDatabase) {
+	length, at := binary.Uvarint(due.names)
+	name := due.names[at : at+int(length)]
+	if e := due.db.Find(Hash(name), name); e.Exists() {
+		s.takeIfDue(e)
+	}
+	due.names = due.names[at+int(length):]
+}
+
+// takeAllOf takes at once what is due of a database.
+func (s *Shard) takeAllOf(db *keyspace.DB) {
+	if due := s.disk.checkpoint.find(db); due != nil {
+		for len(due.names) > 0 {
+			s.takeNext(due)
+		}
+	}
+}
+
+// find is nil if the checkpoint is, or has nothing to take of a database.
+func (p *checkpoint) find(db *keyspace.DB) *dueDatabase {
+	for i := 0; p != nil && i < len(p.left); i++ {
+		if p.left[i].db == db {
+			return &p.left[i]
+		}
+	}
+	return nil
+}
+
+// takeIfDue takes a key if the checkpoint waits for it. Entries stay valid.
+func (s *Shard) takeIfDue(e keyspace.Entry) {
+	p := s.disk.checkpoint
+	if due := p.find(e.DB()); due == nil || tagOf(e)&due.list == 0 {
+		return
+	}
+	t, stored := tagOf(e), diskOf(e.DB())
+	if t&tagChanged != 0 {
+		t = t.at(s.storeValue(e, p))
+	}
+	e.SetTag(uint64(t &^ (tagLists | tagChanged)))
+	key := StoredKey{Address: t.address(), Identity: stored.identities[0], Name: e.Key(), Type: e.Type(), Deadline: e.Deadline(), Stays: mustStay(e)}
+	if key.Size, key.IsInt = e.Int(); !key.IsInt {
+		key.Size = int64(e.ValueBytes())
+	}
+	p.sink.Key(&key)
+}
+
+// mustStay says that there can be no stub of a key: when its members expire is only known in memory.
+func mustStay(e keyspace.Entry) bool {
+	if e.IsString() || e.IsStub() {
+		return len(e.Key()) > keyspace.StubKeyBytesMax
+	}
+	v := e.DB().Value(0, e)
+	return v.MemberDeadline() != 0 || len(e.Key()) > keyspace.StubKeyBytesMax
+}
+
+// ResumeCheckpoints tells a set without keys which is the last checkpoint that its backend has, and the highest number
+// there. The call has all shards.
+func (c *Call) ResumeCheckpoints(last Checkpoint, highest uint64) {
+	d := c.set.disk.Load()
+	d.committed, d.lastNumber = last.LastNumber, max(last.LastNumber, highest)
+	d.written.Store(d.lastNumber)
+	for identity, number := range last.Databases {
+		for _, s := range c.shards {
+			stored := diskOf(s.databaseForWrite(number))
+			stored.identities = append(stored.identities, identity)
+		}
+	}
+}
+
+// EnterStored makes a key of the directory one of a database. One that Stays, or is the ledger's, has to be given its
+// value. Nobody hears of it. Owned by the turn.
+func (s *Shard) EnterStored(database int, hash uint64, k *StoredKey, value Segments) (err error) {
+	db, access := s.databaseForWrite(database), s.set.Rules().Word(s.set.Now())
+	var e keyspace.Entry
+	had, before := db.Len(), db.Bytes()
+	if k.IsInt {
+		e = db.PutInt(hash, k.Name, k.Size, k.Deadline, access)
+	} else {
+		e = db.PutStub(hash, k.Name, k.Type, int(k.Size), k.Deadline, access)
+	}
+	if db.Len() == had {
+		return errTwice
+	}
+	e.SetTag(uint64(tag(0).at(k.Address)))
+	s.disk.moved += db.Bytes() - before
+	if k.Deadline != 0 {
+		s.expiry.arm(s, k.Deadline)
+	}
+	if s.touch(database); value.Head != nil {
+		_, err = s.load(database, hash, e, value)
+	}
+	return err
+}

@@ -1,0 +1,188 @@
+package shard
+
+import (
+	"bytes"
+
+	"hyperkv/shard/evict"
+	"hyperkv/shard/keyspace"
+)
+
+// With a Backend nothing is evicted. The same policies choose values that the backend has, and those are demoted: their
+// records become stubs. What has changed has to wait for a checkpoint, and writers do if that is much.
+
+const (
+	// A value of more than this part of the limit stays in memory: it is loaded whole.
+	stayingParts = 16
+	// A checkpoint is asked for when this part of the limit has changed, or changedBytesMax. Writers wait at twice that.
+	changedParts    = 16
+	changedBytesMin = 256 << 10
+	changedBytesMax = 64 << 20
+)
+
+// isStored says that the backend has the value of a key as it is, and that nobody needs it here.
+func (s *Shard) isStored(database int, e keyspace.Entry) bool {
+	t, written := tagOf(e), s.set.disk.Load().written.Load()
+	if _, isInt := e.Int(); isInt || e.IsStub() || t&tagChanged != 0 || t.address().Number > written || mustStay(e) {
+		return false
+	}
+	if p := diskOf(e.DB()).partsOf(t); p != nil && p.takenBy > written {
+		return false
+	}
+	if len(s.disk.pinned) > 0 && s.disk.pinned[e.Hash()] > 0 || s.waiting.queues[waitedKey{database, string(e.Key())}] != nil {
+		return false
+	}
+	if len(s.transfers) > 0 && s.transferOf(e.DB(), e.Key()) != nil {
+		return false
+	}
+	return s.cut == nil || !s.cut.needs(s, database, e)
+}
+
+// mayDemote says that it is worth while too.
+func (s *Shard) mayDemote(database int, e keyspace.Entry) bool {
+	if e.IsStub() || !s.isStored(database, e) || !e.StubSaves() {
+		return false
+	}
+	limit := s.set.limit.Load().Bytes
+	return tagOf(e)&tagParted == 0 || limit == 0 || int64(e.ValueBytes()) <= limit/stayingParts
+}
+
+// demote makes a stub of a key that isStored, and says how many bytes that has freed.
+func (s *Shard) demote(database int, hash uint64, e keyspace.Entry) (freed int64) {
+	s.takeForCut(e)
+	db := e.DB()
+	before := db.Bytes()
+	diskOf(db).forgetParts(tagOf(e))
+	db.PutStub(hash, e.Key(), e.Type(), e.ValueBytes(), e.Deadline(), e.Access())
+	freed = before - db.Bytes()
+	s.disk.moved -= freed
+	s.disk.counts.demoted.Add(1)
+	s.touch(database)
+	return freed
+}
+
+// DemoteAll demotes whatever can be, however little that frees. Owned by the turn.
+func (s *Shard) DemoteAll() {
+	for number, db := range s.databases {
+		for cursor, more := uint64(0), db != nil && db.Stubs() < db.Len(); more; more = cursor != 0 {
+			var keys [][]byte
+			cursor = db.Scan(cursor, func(e keyspace.Entry) {
+				if s.isStored(number, e) {
+					keys = append(keys, bytes.Clone(e.Key()))
+				}
+			})
+			for _, key := range keys {
+				s.demote(number, Hash(key), db.Find(Hash(key), key))
+			}
+		}
+	}
+}
+
+// demoteKeys is evictKeys with a Backend.
+func (s *Shard) demoteKeys(most int64, l *Limit, bytes int64) (done bool) {
+	if s.isBarren() {
+		return false
+	}
+	written := s.set.disk.Load().written.Load()
+	chooser, now := s.chooser(l.Rules), s.set.Now()
+	chooser.Fit(s.evictable(l), s.footprint.bytes, true)
+	s.prepareSurvey(chooser, l)
+	for n := 0; n < l.Batch && bytes > 0; n++ {
+		v, ok := chooser.Take(most, now)
+		if !ok {
+			break
+		}
+		if s.mayDemote(v.Database, v.Entry) { // as it was at the survey
+			db := v.Entry.DB()
+			if done, bytes = true, bytes-s.demote(v.Database, v.Hash, v.Entry); db.Sweeping() {
+				break
+			}
+		}
+	}
+	threshold := chooser.Threshold()
+	if chooser.Barren() {
+		s.disk.barrenAt, threshold = written+1, evict.NoRank
+	}
+	storeChanged(&s.eviction.threshold, threshold)
+	return done
+}
+
+// isBarren says that nothing could be demoted, and that nothing has happened since that could change it.
+func (s *Shard) isBarren() bool { return s.disk.barrenAt == s.set.disk.Load().written.Load()+1 }
+
+const (
+	// The time of loads counts up each time this part of the limit was loaded, and begins again at loadedTimes.
+	loadedParts = 8
+	loadedTimes = 1<<(64-loadedShift) - 1
+	// recentTimes is how long ago a load makes the next one a second.
+	recentTimes = 4
+)
+
+// admit says whether a value that was just loaded is to stay: if there is room, or if it was loaded a short while ago
+// too. So a scan pushes nothing out.
+func (s *Shard) admit(e keyspace.Entry) bool {
+	limit := s.set.limit.Load().Bytes
+	if limit == 0 || s.set.Used() < limit-limit/loadedParts {
+		return true
+	}
+	t := tagOf(e)
+	was, now := int64(t>>loadedShift), 1+s.disk.loadedBytes/(limit/loadedParts/int64(len(s.set.Shards))+1)%loadedTimes
+	e.SetTag(uint64(t&(1<<loadedShift-1) | tag(now)<<loadedShift))
+	return was != 0 && (now-was+loadedTimes)%loadedTimes <= recentTimes
+}
+
+func (set *Set) changedMax() int64 {
+	if limit := set.limit.Load().Bytes; limit > 0 {
+		return min(max(limit/changedParts, changedBytesMin), changedBytesMax)
+	}
+	return changedBytesMax
+}
+
+// publishDisk shows others what follows from the footprint.
+func (s *Shard) publishDisk() {
+	d, most := s.disk, s.set.changedMax()/int64(len(s.set.Shards))
+	storeChanged(&d.counts.stubs, s.footprint.stubs)
+	if was := d.publicChanged.Load(); was != d.changedBytes {
+		if d.publicChanged.Store(d.changedBytes); was < most && d.changedBytes >= most {
+			s.set.Backend().Hurry()
+		}
+	}
+}
+
+// unwrittenBytes is about how much memory has what the backend has not.
+func (set *Set) unwrittenBytes() int64 {
+	n := set.disk.Load().takenBytes.Load()
+	for _, s := range set.Shards {
+		n += s.disk.publicChanged.Load()
+	}
+	return n
+}
+
+// Crowded says that who is about to write should AwaitRoom. Safe for concurrent use.
+func (set *Set) Crowded() bool {
+	if set.disk.Load() == nil {
+		return false
+	}
+	unwritten, most, limit := set.unwrittenBytes(), set.changedMax(), set.limit.Load().Bytes
+	return unwritten > 2*most || limit > 0 && unwritten > most/4 && set.Used() > limit+most/2
+}
+
+// AwaitRoom lets the Backend catch up with one who writes, if there is one. The caller holds no turn.
+func (set *Set) AwaitRoom() {
+	d := set.disk.Load()
+	if d == nil {
+		return
+	}
+	set.MakeRoom()
+	for rounds := 0; rounds < 2 && set.Crowded(); rounds++ { // the first may have begun before
+		<-d.Hurry()
+		set.MakeRoom()
+	}
+}
+
+// demoted is how many values ever were. Safe for concurrent use.
+func (s *Shard) demoted() uint64 {
+	if s.set.disk.Load() == nil {
+		return 0
+	}
+	return s.disk.counts.demoted.Load()
+}

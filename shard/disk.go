@@ -1,0 +1,332 @@
+package shard
+
+import (
+	"encoding/binary"
+	"slices"
+	"sync/atomic"
+
+	"hyperkv/internal/invariant"
+	"hyperkv/shard/keyspace"
+	"hyperkv/shard/object"
+)
+
+// With a Backend, memory has all keys and some values, and a disk has all values as of the last checkpoint:
+//
+//	          change             checkpoint                 the backend has the batch
+//	stored ──────────► listed ───────────────► taken ────────────────────────────────► stored
+//	 │  ▲                        checkpoint.go
+//	 ▼  │  demotion.go, fetch.go
+//	 stub
+//
+// A value that changes gets a new number, and its old one is dropped. Only a large one keeps its number, and is stored
+// in the segments that have changed. This file lists what changes.
+
+// A Backend has the values that checkpoints have taken. Safe for concurrent use.
+type Backend interface {
+	ValueReader
+	// View returns the values as they are now. It does not wait.
+	View() (View, error)
+	// Hurry asks for a checkpoint, and does not wait. The channel is closed when the next has ended, in whatever way.
+	Hurry() <-chan struct{}
+}
+
+// A ValueReader reads values. Safe for concurrent use.
+type ValueReader interface {
+	ReadValue(Address) (Segments, error)
+}
+
+// A View is values of one moment, until Close.
+type View interface {
+	ValueReader
+	Close()
+}
+
+// An Address says where a value is.
+type Address struct {
+	Number uint64
+	// Parted says that it has more segments than its head.
+	Parted bool
+}
+
+// Segments are what a backend has of a value.
+type Segments struct {
+	Head []byte
+	Rest map[uint32][]byte
+}
+
+// A tag is what a record knows of the disk:
+//
+//	loaded 10 │ list 2 │ changed 1 │ parted 1 │ number 50
+type tag uint64
+
+// NumberMax is the highest number that a value can have.
+const NumberMax = 1<<50 - 1
+
+const (
+	tagNumber  tag = NumberMax // 0 until a checkpoint has taken the key
+	tagParted  tag = 1 << 50
+	tagChanged tag = 1 << 51 // the value, and not only the deadline
+	// Checkpoints take turns with the two lists: a key is on one of them, or on none.
+	tagFirstList tag = 1 << 52
+	tagLists         = 3 * tagFirstList
+	// loadedShift is where the time is at which it was last loaded: see admit.
+	loadedShift = 54
+)
+
+func tagOf(e keyspace.Entry) tag { return tag(e.Tag()) }
+
+func (t tag) address() Address { return Address{uint64(t & tagNumber), t&tagParted != 0} }
+
+func (t tag) at(a Address) tag {
+	if t = t&^(tagNumber|tagParted) | tag(a.Number); a.Parted {
+		t |= tagParted
+	}
+	return t
+}
+
+// setDisk is what all shards share. Safe for concurrent use.
+type setDisk struct {
+	Backend
+	// lastNumber is the last that was given to a value or a database, and committed the last that the checkpoint
+	// knows on which a start would build. Written under all turns.
+	lastNumber, committed uint64
+	// written is up to which number the backend has all.
+	written atomic.Uint64
+	// takenBytes is what checkpoints have taken and the backend has not, and leasedBytes what was loaded for leases.
+	takenBytes, leasedBytes atomic.Int64
+	// recovering says that a log is being repeated.
+	recovering atomic.Bool
+	// reads go to the goroutines that do them.
+	reads chan readJob
+}
+
+// shardDisk is a shard's part. Owned by the turn but for its atomics.
+type shardDisk struct {
+	dropped []Address // of keys that have gone since the last checkpoint
+	// changedBytes is about how much memory has changed since then. moved is by how much loading and demotion have
+	// changed the footprint since it was measured.
+	changedBytes, moved int64
+	publicChanged       atomic.Int64
+	checkpoint          *checkpoint // nil unless one is being taken
+	buffer              []byte
+
+	reads  map[uint64]*read // under way, by number
+	pinned map[uint64]int   // how many leases have a key, by its hash
+	// loadedBytes is how much was ever loaded.
+	loadedBytes int64
+	// barrenAt is one more than setDisk.written was when nothing could be demoted, 0 if something may have become so.
+	barrenAt uint64
+	counts   diskCounts
+}
+
+// A diskDatabase is the keyspace.Owner of a database. Owned by the turn.
+type diskDatabase struct {
+	// identities are those under which the backend has its keys; new ones get the first. There is none until a
+	// checkpoint has met it. After a start all shards have the same.
+	identities []uint64
+	// listed are the names of keys that have changed, each behind its length; some may be gone, or there twice.
+	listed      []byte
+	listedCount uint64
+	list        tag // that they are on
+	// parts are those of large values in memory, by number. One that has none is stored whole when it changes.
+	parts map[uint64]*parts
+}
+
+// parts says what has changed of a large value since a checkpoint took it.
+type parts struct {
+	marks  *object.Marks // of a collection
+	pieces []bool        // of a string
+	// takenBy is the last number of that checkpoint.
+	takenBy uint64
+}
+
+func diskOf(db *keyspace.DB) *diskDatabase { return db.Owner().(*diskDatabase) }
+
+// Marks implements keyspace.Owner.
+func (d *diskDatabase) Marks(e keyspace.Entry) *object.Marks {
+	if p := d.partsOf(tagOf(e)); p != nil {
+		return p.marks
+	}
+	return nil
+}
+
+func (d *diskDatabase) partsOf(t tag) *parts {
+	if t&tagParted == 0 {
+		return nil
+	}
+	return d.parts[t.address().Number]
+}
+
+func (d *diskDatabase) setParts(number uint64, p *parts) {
+	if d.parts == nil {
+		d.parts = map[uint64]*parts{}
+	}
+	d.parts[number] = p
+}
+
+func (d *diskDatabase) forgetParts(t tag) {
+	if t&tagParted != 0 {
+		delete(d.parts, t.address().Number)
+	}
+}
+
+// readsMax is how many values are read at a time.
+const readsMax = 32
+
+// SetBackend gives the set one, before it has any key. The call has all shards.
+func (c *Call) SetBackend(b Backend) {
+	d := &setDisk{Backend: b, reads: make(chan readJob)}
+	for range readsMax {
+		go d.read(c.set.closed)
+	}
+	d.recovering.Store(true)
+	for _, s := range c.shards {
+		for number, db := range s.AllDatabases {
+			invariant.Assert(db.Len() == 0, "a backend comes to a set that has keys")
+			s.databases[number] = nil
+			db.Close()
+		}
+		s.disk = &shardDisk{reads: map[uint64]*read{}, pinned: map[uint64]int{}}
+		s.listen(listenDisk, true)
+	}
+	c.set.disk.Store(d)
+}
+
+// Backend is nil if all values are in memory. Safe for concurrent use.
+func (set *Set) Backend() Backend {
+	if d := set.disk.Load(); d != nil {
+		return d.Backend
+	}
+	return nil
+}
+
+// Recovered says that no log is repeated any more. Safe for concurrent use.
+func (set *Set) Recovered() { set.disk.Load().recovering.Store(false) }
+
+func (s *Shard) newDatabase() *keyspace.DB {
+	if s.disk == nil {
+		return keyspace.New()
+	}
+	return keyspace.NewTagged(&diskDatabase{list: tagFirstList})
+}
+
+// beforeOnDisk is called before a key changes, and before anybody keeps a copy of its record.
+func (s *Shard) beforeOnDisk(db *keyspace.DB, hash uint64, m *mutation) {
+	d := s.disk
+	e := m.entry
+	if !e.Exists() {
+		if e = db.Find(hash, m.key); !e.Exists() {
+			return
+		}
+	}
+	s.takeIfDue(e)
+	t, stored := tagOf(e), diskOf(db)
+	switch p := stored.partsOf(t); {
+	case m.op == opDelete || m.op == opExpire:
+		if stored.forgetParts(t); t&tagNumber != 0 {
+			d.dropped = append(d.dropped, t.address())
+			d.changedBytes += listedBytes
+		}
+		return
+	case m.creates():
+		stored.forgetParts(t)
+	case m.op == opResize && p != nil:
+		d.changedBytes += p.markPieces(m.begin, m.end)
+		d.changedBytes += p.markPieces(min(m.size, e.StringLen()), max(m.size, e.StringLen()))
+	}
+	if t&tagChanged == 0 && m.op != opDeadline && !e.IsStub() {
+		d.changedBytes += int64(min(e.ValueBytes(), wholeBytesMax))
+	}
+}
+
+// listedBytes is about what it costs to remember a key, beside its name.
+const listedBytes = 32
+
+// afterOnDisk lists a key that has changed, and is still there.
+func (s *Shard) afterOnDisk(e keyspace.Entry, m *mutation) {
+	d, t := s.disk, tagOf(e)
+	if t&tagLists == 0 {
+		stored := diskOf(e.DB())
+		stored.listed = append(binary.AppendUvarint(stored.listed, uint64(len(e.Key()))), e.Key()...)
+		stored.listedCount++
+		d.changedBytes += listedBytes + int64(len(e.Key()))
+		t |= stored.list
+	}
+	if m.op != opDeadline {
+		t |= tagChanged
+	}
+	e.SetTag(uint64(t))
+}
+
+// Outdate implements object.StoredHome.
+func (v *Collection) Outdate() *object.Marks {
+	if v.shard == nil || v.shard.disk == nil {
+		return nil
+	}
+	v.shard.takeIfDue(v.Entry())
+	v.shard.afterOnDisk(v.Entry(), &mutation{op: opEdit})
+	v.shard.touch(v.database)
+	return diskOf(v.Entry().DB()).Marks(v.Entry())
+}
+
+// undoOnDisk is called for each key that has got back what it had. It returns the number that the key has.
+func (s *Shard) undoOnDisk(e keyspace.Entry) (number uint64) {
+	if e.IsStub() {
+		diskOf(e.DB()).forgetParts(tagOf(e))
+	}
+	return tagOf(e).address().Number
+}
+
+// undrop keeps the values of keys that are there again, of those that were dropped from some point on.
+func (d *shardDisk) undrop(from int, numbers map[uint64]bool) {
+	left := slices.DeleteFunc(d.dropped[from:], func(a Address) bool { return numbers[a.Number] })
+	d.dropped = d.dropped[:from+len(left)]
+}
+
+// beforeEmptying is called before a database is taken away. The backend learns of that by its identities, which no
+// checkpoint names any more. But a log may have lost what other shards did at the same time.
+func (s *Shard) beforeEmptying(db *keyspace.DB) {
+	if s.disk == nil {
+		return
+	}
+	s.takeAllOf(db)
+	s.disk.changedBytes += listedBytes
+	for cursor, more := uint64(0), s.set.disk.Load().recovering.Load(); more; more = cursor != 0 {
+		cursor = db.Scan(cursor, func(e keyspace.Entry) {
+			if a := tagOf(e).address(); a.Number != 0 {
+				s.disk.dropped = append(s.disk.dropped, a)
+			}
+		})
+	}
+}
+
+// grown is told by how much the footprint has changed. What has not come from the disk has yet to go there.
+func (d *shardDisk) grown(bytes int64) {
+	d.changedBytes += max(bytes-d.moved, 0)
+	d.moved = 0
+}
+
+// diskCounts are written under the turn, and read by anybody.
+type diskCounts struct {
+	stubs                          atomic.Int64
+	demoted, loaded, readUnderTurn atomic.Uint64
+}
+
+// DiskStats say how values come and go.
+type DiskStats struct {
+	// Stubs is how many values are only on disk, and UnwrittenBytes about how much is only in memory.
+	Stubs, UnwrittenBytes int64
+	// ReadUnderTurn are those of the Loaded for which a shard has waited.
+	Demoted, Loaded, ReadUnderTurn uint64
+}
+
+// DiskStats are those of a set with a Backend. Safe for concurrent use.
+func (set *Set) DiskStats() DiskStats {
+	sum := DiskStats{UnwrittenBytes: set.unwrittenBytes()}
+	for _, s := range set.Shards {
+		c := &s.disk.counts
+		sum.Stubs += c.stubs.Load()
+		sum.Demoted, sum.Loaded, sum.ReadUnderTurn = sum.Demoted+c.demoted.Load(), sum.Loaded+c.loaded.Load(), sum.ReadUnderTurn+c.readUnderTurn.Load()
+	}
+	return sum
+}

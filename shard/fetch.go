@@ -1,0 +1,391 @@
+package shard
+
+import (
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"hyperkv/resp"
+	"hyperkv/shard/keyspace"
+)
+
+// Whoever knows which keys it is going to need fetches their values before it takes a turn. One who meets a stub all
+// the same reads under the turn: so to fetch saves time, and nothing is wrong without it.
+
+// A Need is a key whose value is going to be needed.
+type Need struct {
+	Database int
+	Key      []byte
+	Hash     uint64
+}
+
+// Needs are some, by the numbers of their shards.
+type Needs [][]Need
+
+// Add adds one, whose key is borrowed.
+func (n *Needs) Add(set *Set, database int, key []byte) {
+	if *n == nil {
+		*n = make(Needs, len(set.Shards))
+	}
+	hash := Hash(key)
+	at := &(*n)[set.Router.IndexOf(key, hash)]
+	*at = append(*at, Need{database, key, hash})
+}
+
+// Reset forgets all, and keeps the memory.
+func (n Needs) Reset() {
+	for i := range n {
+		clear(n[i])
+		n[i] = n[i][:0]
+	}
+}
+
+// Clone borrows nothing.
+func (n Needs) Clone() Needs {
+	all := make(Needs, len(n))
+	var keys []byte
+	for i := range n {
+		for _, need := range n[i] {
+			keys = append(keys, need.Key...)
+			need.Key = keys[len(keys)-len(need.Key):]
+			all[i] = append(all[i], need)
+		}
+	}
+	return all
+}
+
+// InMemory says that no value has to be fetched. It does not wait: a shard that stays busy makes it false. The caller
+// holds no turn.
+func (set *Set) InMemory(needs Needs) bool {
+	for i, some := range needs {
+		s := set.Shards[i]
+		if len(some) == 0 || s.disk.counts.stubs.Load() == 0 {
+			continue
+		}
+		if !set.EnterSoon(set.Shards[i : i+1]) {
+			return false
+		}
+		found := false
+		s.eachStub(some, func(Need, keyspace.Entry) { found = true })
+		if s.Exit(); found {
+			return false
+		}
+	}
+	return true
+}
+
+// eachStub visits the needs whose values are on disk, and have not expired for everybody.
+func (s *Shard) eachStub(needs []Need, visit func(Need, keyspace.Entry)) {
+	for i := 0; i < len(needs); i += KeysNear {
+		some := needs[i:min(i+KeysNear, len(needs))]
+		for _, n := range some {
+			if db := s.database(n.Database); db != nil && len(some) > 1 {
+				db.PrefetchBucket(n.Hash)
+			}
+		}
+		for _, n := range some {
+			if db := s.database(n.Database); db != nil && len(some) > 1 {
+				db.PrefetchRecord(n.Hash)
+			}
+		}
+		for _, n := range some {
+			if db := s.database(n.Database); db != nil {
+				if e := db.Find(n.Hash, n.Key); e.Exists() && e.IsStub() {
+					visit(n, e)
+				}
+			}
+		}
+	}
+}
+
+// A read is that of one value, for all who want it at the same time. Safe for concurrent use.
+type read struct {
+	Address
+	once  sync.Once
+	value Segments
+	err   error
+}
+
+// A readJob is a read that somebody waits for.
+type readJob struct {
+	*read
+	waiting *sync.WaitGroup
+}
+
+// read is the life of one who does reads. A new goroutine for each would spend a tenth of the time on its stack.
+func (d *setDisk) read(closed <-chan struct{}) {
+	for {
+		select {
+		case j := <-d.reads:
+			j.once.Do(func() { j.value, j.err = d.ReadValue(j.Address) })
+			j.waiting.Done()
+		case <-closed:
+			return
+		}
+	}
+}
+
+// A Lease keeps values in memory until End.
+type Lease struct {
+	disk  *setDisk
+	parts []*leasePart
+	bytes int64
+}
+
+// A leasePart is that of one shard, and the job that ends it.
+type leasePart struct {
+	Node
+	shard *Shard
+	needs []Need
+	reads []*read
+	// guests go back to disk in the end.
+	guests []Need
+}
+
+// ErrTooMuch says that the values do not fit into memory together.
+var ErrTooMuch = errors.New("the values that are needed do not fit into memory")
+
+const (
+	// All leases together have no more than this part of the limit, unless one alone does or has waited leasePatience.
+	leasedParts   = 4
+	leasePatience = time.Second
+)
+
+// Fetch returns when the values are in memory, but for those that cannot be read: the command finds that out. With
+// mustFit, several that are more than half of the limit together are ErrTooMuch. The keys stay as they are until End.
+// The caller holds no turn.
+func (set *Set) Fetch(needs Needs, mustFit bool) (*Lease, error) {
+	l, values := &Lease{disk: set.disk.Load()}, 0
+	var bytes int64
+	for i, some := range needs {
+		if len(some) > 0 {
+			p := &leasePart{shard: set.Shards[i], needs: some}
+			p.shard.visit(func() { bytes += p.begin() })
+			l.parts, values = append(l.parts, p), values+len(p.reads)
+		}
+	}
+	limit := set.limit.Load().Bytes
+	if mustFit && values > 1 && limit > 0 && bytes > limit/2 {
+		l.End()
+		return nil, ErrTooMuch
+	}
+	if values == 0 {
+		return l, nil
+	}
+	leased := &l.disk.leasedBytes
+	for waited := time.Duration(0); limit > 0 && waited < leasePatience && leased.Load() > max(limit/leasedParts-bytes, 0); waited += time.Millisecond {
+		time.Sleep(time.Millisecond)
+	}
+	l.bytes = bytes
+	leased.Add(bytes)
+	set.LongAhead() // a read may keep its processor for a while
+	l.readAll()
+	for _, p := range l.parts {
+		if len(p.reads) > 0 {
+			p.shard.visit(p.load)
+		}
+	}
+	return l, nil
+}
+
+// Lease is Fetch for what cannot be refused. It is nil if all values are InMemory.
+func (set *Set) Lease(needs Needs) *Lease {
+	if set.disk.Load() == nil || set.InMemory(needs) {
+		return nil
+	}
+	l, _ := set.Fetch(needs.Clone(), false)
+	return l
+}
+
+// visit is Do, without a job if the turn is free.
+func (s *Shard) visit(f func()) {
+	if !s.set.inline || !s.Enter() {
+		s.Do(f)
+		return
+	}
+	f()
+	s.Exit()
+}
+
+// begin pins the keys, finds what is to be read, and says how much that is.
+func (p *leasePart) begin() (bytes int64) {
+	d := p.shard.disk
+	for _, n := range p.needs {
+		d.pinned[n.Hash]++
+	}
+	mine := map[*read]bool{}
+	p.shard.eachStub(p.needs, func(_ Need, e keyspace.Entry) {
+		at := tagOf(e).address()
+		r := d.reads[at.Number]
+		if r == nil {
+			r = &read{Address: at}
+			d.reads[at.Number] = r
+		}
+		if !mine[r] {
+			mine[r], p.reads, bytes = true, append(p.reads, r), bytes+int64(e.ValueBytes())
+		}
+	})
+	return bytes
+}
+
+func (l *Lease) readAll() {
+	var waiting sync.WaitGroup
+	for _, p := range l.parts {
+		for _, r := range p.reads {
+			waiting.Add(1)
+			l.disk.reads <- readJob{r, &waiting}
+		}
+	}
+	waiting.Wait()
+}
+
+// load gives the stubs what was read. A read counts only while its key has that number, and none can get old
+// otherwise: the key has been pinned since before it began.
+func (p *leasePart) load() {
+	s := p.shard
+	s.call.MakeRoom()
+	values := make(map[uint64]Segments, len(p.reads))
+	for _, r := range p.reads {
+		if r.err == nil {
+			values[r.Number] = r.value
+		}
+	}
+	s.eachStub(p.needs, func(n Need, e keyspace.Entry) {
+		if value, was := values[tagOf(e).address().Number]; was {
+			if e, err := s.load(n.Database, n.Hash, e, value); err == nil && !s.admit(e) {
+				p.guests = append(p.guests, n)
+			}
+		}
+	})
+	p.forgetReads()
+}
+
+func (p *leasePart) forgetReads() {
+	for _, r := range p.reads {
+		if reads := p.shard.disk.reads; reads[r.Number] == r {
+			delete(reads, r.Number)
+		}
+	}
+	p.reads = nil
+}
+
+// End lets the values go. It does not wait, and does nothing for nil. The caller holds no turn.
+func (l *Lease) End() {
+	if l == nil {
+		return
+	}
+	for _, p := range l.parts {
+		p.shard.Post(&p.Node, p)
+	}
+	l.disk.leasedBytes.Add(-l.bytes)
+}
+
+// RunOn implements Job.
+func (p *leasePart) RunOn(s *Shard) {
+	d := s.disk
+	p.forgetReads()
+	for _, n := range p.needs {
+		if d.pinned[n.Hash]--; d.pinned[n.Hash] == 0 {
+			delete(d.pinned, n.Hash)
+		}
+	}
+	for _, n := range p.guests {
+		if db := s.database(n.Database); db != nil {
+			if e := db.Find(n.Hash, n.Key); e.Exists() && s.mayDemote(n.Database, e) {
+				s.demote(n.Database, n.Hash, e)
+			}
+		}
+	}
+	d.barrenAt = 0
+}
+
+// load gives a stub its value. For all who hear of changes there is none.
+func (s *Shard) load(database int, hash uint64, stub keyspace.Entry, value Segments) (keyspace.Entry, error) {
+	db, at := stub.DB(), tagOf(stub).address()
+	if s.undoes() {
+		s.takeIfDue(stub)
+		s.keepKey(db, hash, stub.Key(), stub)
+	}
+	s.takeForCut(stub)
+	before := db.Bytes()
+	e, p, err := fill(hash, stub, value, at.Parted)
+	if err != nil {
+		return e, err
+	}
+	if p != nil {
+		diskOf(db).setParts(at.Number, p)
+	}
+	if !e.IsString() {
+		v := db.Value(hash, e)
+		s.armMembers(&v)
+		s.noteLong(hash, e)
+	}
+	d := s.disk
+	d.moved, d.loadedBytes, d.barrenAt = d.moved+db.Bytes()-before, d.loadedBytes+int64(e.ValueBytes()), 0
+	d.counts.loaded.Add(1)
+	s.touch(database)
+	return e, nil
+}
+
+// A readFailure is the panic of one who needs a value under the turn, and cannot get it. It ends a command that has
+// changed nothing, and otherwise the process, whose log has all that was acknowledged.
+type readFailure struct {
+	key []byte
+	err error
+}
+
+func (f readFailure) Error() string {
+	return fmt.Sprintf("the value of %.64q cannot be read from the storage backend: %v", f.key, f.err)
+}
+
+// readNow reads the value of a stub while the shard waits.
+func (s *Shard) readNow(stub keyspace.Entry) Segments {
+	s.disk.counts.readUnderTurn.Add(1)
+	value, err := s.set.disk.Load().ReadValue(tagOf(stub).address())
+	if err != nil {
+		panic(readFailure{stub.Key(), err})
+	}
+	return value
+}
+
+func (s *Shard) loadNow(database int, hash uint64, stub keyspace.Entry) keyspace.Entry {
+	e, err := s.load(database, hash, stub, s.readNow(stub))
+	if err != nil {
+		panic(readFailure{stub.Key(), err})
+	}
+	return e
+}
+
+// runReading runs a handler that may meet a readFailure.
+func (c *Call) runReading(h Handler) (err error) {
+	returned := false
+	defer func() {
+		if returned || c.changes > 0 {
+			return
+		}
+		switch thrown := recover().(type) {
+		case nil: // the goroutine ends
+		case readFailure:
+			err = resp.Error("IOERR " + thrown.Error())
+		default:
+			panic(thrown)
+		}
+	}()
+	err = h(c)
+	returned = true
+	return err
+}
+
+// EachValue is EachOf for one who needs the values, and leaves on disk those that are there. v is nil for a string.
+func (d DB) EachValue(s *Shard, visit func(e keyspace.Entry, v *Collection)) {
+	var bench Bench
+	defer bench.Close()
+	d.EachOf(s, func(e keyspace.Entry) {
+		if !e.IsStub() {
+			visit(e, d.OpenCollection(e.Key(), e))
+		} else if err := bench.Show(new(StubOf(e)), s.readNow(e), visit); err != nil {
+			panic(readFailure{e.Key(), err})
+		}
+	})
+}

@@ -1,0 +1,95 @@
+package keyspace
+
+import (
+	"encoding/binary"
+	"unsafe"
+
+	"hyperkv/shard/ds"
+	"hyperkv/shard/object"
+)
+
+// Where values are also on a disk, each record has a tag: eight bytes that mean nothing here, and stay with the key for
+// as long as that is there. And a record may be a stub, which has key, type and deadline, and in the place of
+// the value its size, as an integer has its number.
+
+// onDisk is the encoding of a stub.
+const onDisk object.Encoding = 15
+
+// An Owner is what knows the meaning of the tags of a database.
+type Owner interface {
+	// Marks are those of a collection, nil if it has none.
+	Marks(Entry) *object.Marks
+}
+
+// NewTagged returns an empty database whose records have tags.
+func NewTagged(owner Owner) *DB {
+	d := New()
+	d.owner, d.tagged = owner, true
+	return d
+}
+
+// Owner is that of NewTagged, or nil.
+func (d *DB) Owner() Owner { return d.owner }
+
+// Stubs is how many records are.
+func (d *DB) Stubs() int { return d.stubs }
+
+// tag is the field, which must be present.
+func (r record) tag() *[tagBytes]byte {
+	offset, _ := r.keyAt()
+	return (*[tagBytes]byte)(unsafe.Add(r.at, offset-tagBytes))
+}
+
+// Tag is that of an entry of a tagged database. A new key has 0.
+func (e Entry) Tag() uint64 { return binary.LittleEndian.Uint64(e.r.tag()[:]) }
+
+// SetTag changes it. Entries and borrowed slices stay valid.
+func (e Entry) SetTag(tag uint64) { binary.LittleEndian.PutUint64(e.r.tag()[:], tag) }
+
+func (r record) isStub() bool { return r.encoding() == onDisk }
+
+// IsStub says that the value is not here. Then nothing may be asked of it but its type, StringLen and ValueBytes.
+func (e Entry) IsStub() bool { return e.r.isStub() }
+
+// ValueBytes is about how much memory the value takes, or would if it were here; of a string, its length.
+func (e Entry) ValueBytes() int {
+	switch {
+	case e.r.isStub():
+		return int(e.r.integer())
+	case e.r.isInt():
+		return e.r.intWidth()
+	}
+	_, length := e.r.valueAt()
+	if e.IsString() {
+		return length
+	}
+	v := e.db.Value(0, e)
+	return length + object.NodeBytes(v.Type(), v.Encoding(), v.Root(), v.Nodes())
+}
+
+// StubKeyBytesMax is how long the key of a stub may be: it has to lie in a slot.
+const StubKeyBytesMax = ds.SlotBytesMax / 2
+
+// PutStub sets key to the stub of a value of so many bytes. Otherwise it is like PutBytes.
+func (d *DB) PutStub(hash uint64, key []byte, t object.Type, bytes int, deadline int64, access uint32) Entry {
+	c := content{n: int64(bytes), width: intBytes(int64(bytes)), typ: t, encoding: onDisk}
+	d.stubs++
+	return d.put(hash, key, &c, deadline, access)
+}
+
+// StubSaves says that the stub of e would take less memory than e does.
+func (e Entry) StubSaves() bool {
+	if e.hasTrees() {
+		return true
+	}
+	offset, length := e.r.keyAt()
+	size := e.r.size()
+	return size > ds.SlotBytesMax || ds.SlotBytes(offset+length+2) < ds.SlotBytes(size)
+}
+
+// Fill gives a stub its value: the bytes of a string that is no integer, or the root of a collection whose nodes
+// are in this database.
+func (d *DB) Fill(hash uint64, stub Entry, encoding object.Encoding, value []byte) Entry {
+	c := content{bytes: value, typ: stub.r.typ(), encoding: encoding}
+	return d.put(hash, stub.Key(), &c, stub.Deadline(), stub.Access())
+}

@@ -1,0 +1,217 @@
+package shard
+
+import (
+	"encoding/binary"
+	"errors"
+	"maps"
+	"slices"
+
+	"hyperkv/shard/keyspace"
+	"hyperkv/shard/object"
+)
+
+// A value is stored as it lies in memory, so that it comes back with its encoding and its order:
+//
+//	head                encoding │ first deadline of a member, a varint │ body
+//	body of a string    its bytes; if it is parted its length, and segment n has its piece n-1
+//	of a collection     its root; if it has trees, what package object makes of them
+//
+// This is a format of files: see docs/storage.md before it changes.
+
+const (
+	// wholeBytesMax is up to which size a value is one segment.
+	wholeBytesMax = 64 << 10
+	// pieceBytes is how long those of a longer string are.
+	pieceBytes = 16 << 10
+)
+
+// storedEncodings are those that a value of each type can have.
+var storedEncodings = map[object.Type][]object.Encoding{
+	object.String: {object.Embstr, object.Raw}, object.List: {object.Listpack, object.Quicklist},
+	object.Set: {object.Intset, object.Listpack, object.Hashtable}, object.Hash: {object.Listpack, object.ListpackEx, object.Hashtable},
+	object.ZSet: {object.Listpack, object.Skiplist}, object.Stream: {object.StreamTree},
+}
+
+var (
+	errMalformed = errors.New("its segments do not fit together")
+	errTwice     = errors.New("the key is there twice")
+)
+
+// markPieces notes that some bytes of a string change, and says how many more are to be stored for that.
+func (p *parts) markPieces(from, to int) (bytes int64) {
+	for i := from / pieceBytes; from < to && i*pieceBytes < to && i < len(p.pieces); i++ {
+		if !p.pieces[i] {
+			p.pieces[i], bytes = true, bytes+pieceBytes
+		}
+	}
+	return bytes
+}
+
+// storeValue gives a checkpoint the value of a key, or what has changed of it, and says where that is then.
+func (s *Shard) storeValue(e keyspace.Entry, to *checkpoint) Address {
+	stored, t := diskOf(e.DB()), tagOf(e)
+	at, p := t.address(), stored.partsOf(t)
+	_, isInt := e.Int()
+	divisible := e.IsString() && !isInt || object.HasTrees(e.Type(), e.Encoding())
+	if p == nil || !divisible {
+		if stored.forgetParts(t); at.Number != 0 {
+			to.sink.Drop(at)
+		}
+		at = Address{Number: to.next, Parted: divisible && e.ValueBytes() > wholeBytesMax}
+		if to.next++; at.Parted {
+			p = new(parts)
+			stored.setParts(at.Number, p)
+		}
+	}
+	if at.Parted {
+		p.takenBy = to.last
+	}
+	var room [1 + 2*binary.MaxVarintLen64]byte
+	head := append(room[:0], byte(e.Encoding()))
+	switch {
+	case isInt:
+	case !e.IsString():
+		s.storeCollection(e, at, p, head, to.sink)
+	case at.Parted:
+		to.sink.Segment(at.Number, 0, binary.AppendUvarint(append(head, 0), uint64(e.StringLen())))
+		p.storePieces(e.Bytes(), at.Number, to.sink)
+	default:
+		to.sink.Segment(at.Number, 0, append(head, 0), e.Bytes())
+	}
+	return at
+}
+
+func (p *parts) storePieces(text []byte, number uint64, sink CheckpointSink) {
+	count := piecesOf(len(text))
+	for i := range max(count, len(p.pieces)) {
+		switch {
+		case i >= count:
+			sink.DropSegment(number, uint32(i+1))
+		case i >= len(p.pieces) || p.pieces[i]:
+			sink.Segment(number, uint32(i+1), text[i*pieceBytes:min((i+1)*pieceBytes, len(text))])
+		}
+	}
+	p.pieces = make([]bool, count)
+}
+
+func piecesOf(length int) int { return (length + pieceBytes - 1) / pieceBytes }
+
+func (s *Shard) storeCollection(e keyspace.Entry, at Address, p *parts, head []byte, sink CheckpointSink) {
+	v := e.DB().Value(0, e)
+	head = binary.AppendUvarint(head, uint64(v.MemberDeadline()))
+	switch {
+	case at.Parted:
+		if p.marks == nil {
+			p.marks = object.NewMarks()
+		}
+		p.marks.Store(v.Type(), &v, func(segment uint32, bytes []byte) {
+			if segment == 0 {
+				sink.Segment(at.Number, 0, head, bytes)
+			} else {
+				sink.Segment(at.Number, segment, bytes)
+			}
+		}, func(segment uint32) { sink.DropSegment(at.Number, segment) })
+	case object.HasTrees(v.Type(), v.Encoding()):
+		s.disk.buffer = object.AppendWhole(s.disk.buffer[:0], v.Type(), &v)
+		sink.Segment(at.Number, 0, head, s.disk.buffer)
+	default:
+		sink.Segment(at.Number, 0, head, v.Root())
+	}
+}
+
+// fill gives a stub the value that some segments have. p is nil unless that is parted. After an error the stub is
+// as it was.
+func fill(hash uint64, stub keyspace.Entry, from Segments, parted bool) (e keyspace.Entry, p *parts, err error) {
+	if len(from.Head) == 0 {
+		return stub, nil, errMalformed
+	}
+	db, t, encoding := stub.DB(), stub.Type(), object.Encoding(from.Head[0])
+	deadline, n := binary.Uvarint(from.Head[1:])
+	if n <= 0 || !slices.Contains(storedEncodings[t], encoding) {
+		return stub, nil, errMalformed
+	}
+	body := from.Head[1+n:]
+	switch {
+	case t == object.String && parted:
+		return fillPieces(hash, stub, body, from.Rest)
+	case !object.HasTrees(t, encoding):
+	case parted:
+		all := map[uint32][]byte{0: body} // others may read the same segments
+		maps.Copy(all, from.Rest)
+		p = new(parts)
+		body, p.marks, err = object.Load(t, encoding, all, db.Nodes())
+	default:
+		body, err = object.LoadWhole(t, encoding, body, db.Nodes())
+	}
+	if err != nil {
+		return stub, nil, err
+	}
+	if e = db.Fill(hash, stub, encoding, body); t != object.String {
+		v := db.Value(hash, e)
+		v.SetMemberDeadline(int64(deadline))
+		e = v.Entry()
+	}
+	return e, p, nil
+}
+
+func fillPieces(hash uint64, stub keyspace.Entry, body []byte, pieces map[uint32][]byte) (keyspace.Entry, *parts, error) {
+	length, _ := binary.Uvarint(body)
+	if length > keyspace.StringBytesMax || len(pieces) != piecesOf(int(length)) {
+		return stub, nil, errMalformed
+	}
+	for i := range len(pieces) {
+		if len(pieces[uint32(i+1)]) != min(pieceBytes, int(length)-i*pieceBytes) {
+			return stub, nil, errMalformed
+		}
+	}
+	db := stub.DB()
+	e, text := db.Resize(hash, db.Fill(hash, stub, object.Raw, nil), int(length))
+	for segment, piece := range pieces {
+		copy(text[(segment-1)*pieceBytes:], piece)
+	}
+	return e, &parts{pieces: make([]bool, len(pieces))}, nil
+}
+
+// A Stub is a key whose value is on disk, for one who does not hold the turn.
+type Stub struct {
+	Address
+	Name     []byte
+	Type     object.Type
+	Deadline int64
+	Access   uint32
+	Bytes    int
+}
+
+// StubOf is that of an entry which IsStub. Its Name is borrowed.
+func StubOf(e keyspace.Entry) Stub {
+	return Stub{tagOf(e).address(), e.Key(), e.Type(), e.Deadline(), e.Access(), e.ValueBytes()}
+}
+
+// A Bench is where values are looked at that stay on disk. It belongs to one goroutine, which closes it.
+type Bench struct{ db *keyspace.DB }
+
+// Show shows a key with its value, borrowed; v is nil for a string.
+func (b *Bench) Show(stub *Stub, value Segments, visit func(e keyspace.Entry, v *Collection)) error {
+	if b.db == nil {
+		b.db = keyspace.New()
+	}
+	hash := Hash(stub.Name)
+	e, _, err := fill(hash, b.db.PutStub(hash, stub.Name, stub.Type, stub.Bytes, stub.Deadline, stub.Access), value, stub.Parted)
+	switch {
+	case err != nil:
+	case e.IsString():
+		visit(e, nil)
+	default:
+		visit(e, &Collection{Value: b.db.Value(hash, e), hash: hash, key: stub.Name})
+	}
+	for b.db.Delete(hash, e); b.db.Sweep(sweepLeaves); {
+	}
+	return err
+}
+
+// Close gives its memory back.
+func (b *Bench) Close() {
+	if b.db != nil {
+		b.db.Close()
+	}
+}
