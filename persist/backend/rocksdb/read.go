@@ -8,6 +8,9 @@ import (
 	"hyperkv/persist/backend"
 )
 
+// directoryReadaheadBytes is how much of each file an iteration of the directory reads at a time.
+const directoryReadaheadBytes = 512 << 10
+
 // tableEnds has the first key after each table. RocksDB keeps pointers to them.
 var tableEnds = [backend.Tables][1]byte{{1}, {2}, {3}}
 
@@ -61,7 +64,9 @@ func (s *store) newView(snapshot *grocksdb.Snapshot) *view {
 		v.bounded[t] = options()
 		v.bounded[t].SetIterateUpperBound(tableEnds[t][:])
 	}
-	v.bounded[backend.Directory].SetFillCache(false) // it is read once, and whole
+	// The directory is read once, and whole.
+	v.bounded[backend.Directory].SetFillCache(false)
+	v.bounded[backend.Directory].SetReadaheadSize(directoryReadaheadBytes)
 	return v
 }
 
