@@ -15,6 +15,8 @@ ROCKSDB ?= $(if $(LMDB),$(shell echo 'int main(void) { return rocksdb_options_ge
 	-lrocksdb -lstdc++ -lzstd -llz4 -lz -lsnappy 2>/dev/null && echo rocksdb))
 # With these tags the files of persist/backend are built that are not by default.
 OTHER_BACKENDS = lmdb_bmatsuo $(ROCKSDB)
+# These tests of cmd/hyperkv/storagetest depend on the backend.
+OF_EACH_BACKEND = 'Transcripts|Random|FourTimes|Killed|Convert|ItsSize|VersionThree'
 
 .PHONY: run cluster cluster-kill cluster-stop build profile test check lint bench fuzz docs clean
 
@@ -48,6 +50,7 @@ test: check
 	$(GO) test -vet=off -race -short ./engine/... ./shard/... ./netio/... ./persist/... ./cluster/... ./internal/...
 	$(GO) test -vet=off -tags invariants ./shard/... ./engine/...
 	$(GO) test -vet=off -tags "$(OTHER_BACKENDS)" ./persist/backend/lmdb ./persist/backend/rocksdb
+	$(if $(ROCKSDB),$(GO) test -vet=off -tags rocksdb ./cmd/hyperkv/storagetest -only rocksdb -run $(OF_EACH_BACKEND))
 
 check: lint
 	@unformatted=$$(gofmt -l .); if [ -n "$$unformatted" ]; then echo "not gofmt-clean:"; echo "$$unformatted"; exit 1; fi

@@ -62,6 +62,9 @@ func (l *scripts) busy(t *longTask) {
 	}
 }
 
+// Busy says that a script takes so long that other clients are told so.
+func (e *Engine) Busy() bool { return e.closed.load()&closedBusy != 0 }
+
 // setKind says what the task runs next. Those who would end it read that under the lock.
 func (t *longTask) setKind(kind scriptKind) {
 	if t.kind != kind {
@@ -158,6 +161,10 @@ func (l *Loop) refuseWaiting() {
 
 // refuseWaiting answers the commands that have not begun to run elsewhere.
 func (s *Session) refuseWaiting(err resp.Error) {
+	if s.hold == holdFetch { // none has
+		s.release()
+		return
+	}
 	replies := make(map[*pending][]byte)
 	for i := s.pipeline.first; i < len(s.pipeline.slots); i++ {
 		sl := &s.pipeline.slots[i]

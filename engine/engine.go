@@ -90,6 +90,8 @@ type Engine struct {
 
 	// writesRefused is why no command may change anything, nil as a rule.
 	writesRefused atomic.Pointer[resp.Error]
+	// growthRefused is the same for commands that may need more room.
+	growthRefused atomic.Pointer[resp.Error]
 	// durability is what keeps the data beyond the process; nil when nothing does.
 	durability atomic.Pointer[Durability]
 
@@ -236,7 +238,9 @@ func (e *Engine) Close() {
 	e.RequestShutdown()
 	<-e.stopped
 	e.EndTransfers()
-	e.fetches.Wait()
+	if !e.Busy() { // or they wait for a script that nobody ends
+		e.fetches.Wait()
+	}
 	e.Shards.Close()
 }
 

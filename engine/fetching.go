@@ -18,6 +18,8 @@ type fetching struct {
 	// refused says that the next command does by itself.
 	refused bool
 	lease   *shard.Lease
+	// number counts its fetches: one that was given up may end behind the next.
+	number int
 }
 
 // lookahead is the memory of a loop for it.
@@ -65,8 +67,8 @@ func (s *Session) fetch(args [][]byte, bytes int, behind []byte) bool {
 		ahead = l.scan(s, args, behind)
 	}
 	defer l.needs.Reset()
-	crowded := l.grows && set.Crowded() && s.engine.writesRefused.Load() == nil
-	if !crowded && (s.engine.closed.load()&closedLoading != 0 || set.InMemory(l.needs)) {
+	crowded := l.grows && set.Crowded() && s.engine.writeRefusal(true) == nil
+	if s.engine.closed.load()&(closedLoading|closedBusy) != 0 || !crowded && set.InMemory(l.needs) { // the gate refuses the first
 		f.ready = bytes + ahead
 		return true
 	}
@@ -76,12 +78,20 @@ func (s *Session) fetch(args [][]byte, bytes int, behind []byte) bool {
 	}
 	f.end()
 	s.hold = holdFetch
+	f.number++
+	number := f.number
 	s.engine.fetches.Go(func() {
 		if crowded {
 			set.AwaitRoom()
 		}
 		lease, err := set.Fetch(needs, true)
-		s.post(func() { s.fetched(lease, err, bytes, ahead) })
+		s.post(func() {
+			if s.hold == holdFetch && f.number == number {
+				s.fetched(lease, err, bytes, ahead)
+			} else {
+				lease.End()
+			}
+		})
 	})
 	return false
 }

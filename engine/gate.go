@@ -84,7 +84,7 @@ func (s *Session) plain(c *Command) bool {
 	e := s.engine
 	return s.multi == nil && s.reply == replyOn && s.unlimited() && !s.restricted && s.caching == cachingAsUsual && c.Flags&(Long|Protected|Blocking|travels) == 0 && c.Start == nil &&
 		e.closed.load()&^closedTo(c.Flags) == 0 && !e.pause.any() && !e.Monitors.any() && (c.Flags&DenyOOM == 0 || e.limits.maxMemory.Load() == 0 || e.Shards.Evicts()) &&
-		(c.Flags&Write == 0 || !e.limits.replicasMissing() && e.writesRefused.Load() == nil)
+		(c.Flags&Write == 0 || !e.limits.replicasMissing() && e.writeRefusal(c.Flags&DenyOOM != 0) == nil)
 }
 
 // fits says whether a command may have n arguments, its name included.
@@ -126,7 +126,7 @@ func (s *Session) gate(c *Command, args [][]byte) error {
 		return resp.ErrOOM
 	}
 	if flags&Write != 0 {
-		if refusal := e.writesRefused.Load(); refusal != nil {
+		if refusal := e.writeRefusal(flags&DenyOOM != 0); refusal != nil {
 			return *refusal
 		}
 		if e.limits.replicasMissing() {

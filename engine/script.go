@@ -266,7 +266,7 @@ func (r *ScriptRun) refusal(c *Command, args [][]byte, rights ScriptRight) error
 		return nil
 	}
 	if c.Flags&Write != 0 {
-		if refused := e.writesRefused.Load(); refused != nil {
+		if refused := e.writeRefusal(c.Is(DenyOOM)); refused != nil {
 			return *refused
 		}
 		if e.limits.replicasMissing() {

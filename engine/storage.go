@@ -27,6 +27,21 @@ func BackendFails(err error) resp.Error {
 	return resp.Error("MISCONF The storage backend cannot be written: " + err.Error())
 }
 
+// SetStorageFull says whether the backend has reached its size. Then only what needs no more room may be written.
+func (e *Engine) SetStorageFull(full bool) {
+	if e.growthRefused.Store(nil); full {
+		e.growthRefused.Store(new(resp.Error("OOM The storage backend has reached storage_max_disk: delete keys, or raise it")))
+	}
+}
+
+// writeRefusal is why a write is refused, nil as a rule. grows says that it may need more room.
+func (e *Engine) writeRefusal(grows bool) *resp.Error {
+	if refusal := e.writesRefused.Load(); refusal != nil || !grows {
+		return refusal
+	}
+	return e.growthRefused.Load()
+}
+
 // SetStorage gives an engine without keys a backend.
 func (e *Engine) SetStorage(s Storage) {
 	e.Shards.NewExclusive().Run(false, func(c *shard.Call) { c.SetBackend(s) })

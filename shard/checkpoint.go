@@ -62,7 +62,7 @@ type Checkpoint struct {
 	// Keys counts those of the ledger too.
 	Keys uint64
 
-	bytes int64
+	bytes, held int64
 }
 
 // BeginCheckpoint begins one on all shards, each with its own sink. Each shard's CheckpointSlice is to be called
@@ -101,6 +101,7 @@ func (c *Call) BeginCheckpoint(commits bool, sink func(shard int) CheckpointSink
 		}
 		s.measure()
 		cut.bytes, s.disk.changedBytes = cut.bytes+s.disk.changedBytes, 0
+		cut.held, s.disk.heldBytes = cut.held+s.disk.heldBytes, 0
 		s.publishDisk()
 		s.disk.checkpoint, begun = p, append(begun, p)
 	}
@@ -116,6 +117,7 @@ func (c *Call) BeginCheckpoint(commits bool, sink func(shard int) CheckpointSink
 		d.committed = d.lastNumber
 	}
 	d.takenBytes.Add(cut.bytes)
+	d.takenHeld.Add(cut.held)
 	return cut
 }
 
@@ -128,6 +130,7 @@ func (set *Set) CheckpointWritten(cuts ...Checkpoint) {
 	}
 	for _, cut := range cuts {
 		d.takenBytes.Add(-cut.bytes)
+		d.takenHeld.Add(-cut.held)
 	}
 }
 

@@ -42,8 +42,12 @@ func (s *Shard) mayDemote(database int, e keyspace.Entry) bool {
 	if e.IsStub() || !s.isStored(database, e) || !e.StubSaves() {
 		return false
 	}
-	limit := s.set.limit.Load().Bytes
-	return tagOf(e)&tagParted == 0 || limit == 0 || int64(e.ValueBytes()) <= limit/stayingParts
+	return tagOf(e)&tagParted == 0 || !s.set.staysInMemory(int64(e.ValueBytes()))
+}
+
+func (set *Set) staysInMemory(valueBytes int64) bool {
+	limit := set.limit.Load().Bytes
+	return limit > 0 && valueBytes > limit/stayingParts
 }
 
 // demote makes a stub of a key that isStored, and says how many bytes that has freed.
@@ -109,6 +113,16 @@ func (s *Shard) demoteKeys(most int64, l *Limit, bytes int64) (done bool) {
 // isBarren says that nothing could be demoted, and that nothing has happened since that could change it.
 func (s *Shard) isBarren() bool { return s.disk.barrenAt == s.set.disk.Load().written.Load()+1 }
 
+// barrenReviews is after how many of its reviews the keeper looks again all the same: a snapshot may be over, a client
+// have stopped waiting, or the limit be another.
+const barrenReviews = 10
+
+func (d *shardDisk) review() {
+	if d.reviews++; d.reviews%barrenReviews == 0 {
+		d.barrenAt = 0
+	}
+}
+
 const (
 	// The time of loads counts up each time this part of the limit was loaded, and begins again at loadedTimes.
 	loadedParts = 8
@@ -141,6 +155,7 @@ func (set *Set) changedMax() int64 {
 func (s *Shard) publishDisk() {
 	d, most := s.disk, s.set.changedMax()/int64(len(s.set.Shards))
 	storeChanged(&d.counts.stubs, s.footprint.stubs)
+	storeChanged(&d.publicHeld, d.heldBytes)
 	if was := d.publicChanged.Load(); was != d.changedBytes {
 		if d.publicChanged.Store(d.changedBytes); was < most && d.changedBytes >= most {
 			s.set.Backend().Hurry()
@@ -157,13 +172,22 @@ func (set *Set) unwrittenBytes() int64 {
 	return n
 }
 
+// heldBytes is about how much more can be demoted once it has.
+func (set *Set) heldBytes() int64 {
+	n := set.disk.Load().takenHeld.Load()
+	for _, s := range set.Shards {
+		n += s.disk.publicHeld.Load()
+	}
+	return n
+}
+
 // Crowded says that who is about to write should AwaitRoom. Safe for concurrent use.
 func (set *Set) Crowded() bool {
 	if set.disk.Load() == nil {
 		return false
 	}
 	unwritten, most, limit := set.unwrittenBytes(), set.changedMax(), set.limit.Load().Bytes
-	return unwritten > 2*most || limit > 0 && unwritten > most/4 && set.Used() > limit+most/2
+	return unwritten > 2*most || limit > 0 && unwritten+set.heldBytes() > most/4 && set.Used() > limit+most/2
 }
 
 // AwaitRoom lets the Backend catch up with one who writes, if there is one. The caller holds no turn.

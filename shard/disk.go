@@ -92,8 +92,9 @@ type setDisk struct {
 	lastNumber, committed uint64
 	// written is up to which number the backend has all.
 	written atomic.Uint64
-	// takenBytes is what checkpoints have taken and the backend has not, and leasedBytes what was loaded for leases.
-	takenBytes, leasedBytes atomic.Int64
+	// takenBytes is what checkpoints have taken and the backend has not, takenHeld the same of shardDisk.heldBytes, and
+	// leasedBytes what was loaded for leases.
+	takenBytes, takenHeld, leasedBytes atomic.Int64
 	// recovering says that a log is being repeated.
 	recovering atomic.Bool
 	// reads go to the goroutines that do them.
@@ -106,9 +107,11 @@ type shardDisk struct {
 	// changedBytes is about how much memory has changed since then. moved is by how much loading and demotion have
 	// changed the footprint since it was measured.
 	changedBytes, moved int64
-	publicChanged       atomic.Int64
-	checkpoint          *checkpoint // nil unless one is being taken
-	buffer              []byte
+	// heldBytes is what has not changed of large values, which cannot be demoted until then either.
+	heldBytes                 int64
+	publicChanged, publicHeld atomic.Int64
+	checkpoint                *checkpoint // nil unless one is being taken
+	buffer                    []byte
 
 	reads  map[uint64]*read // under way, by number
 	pinned map[uint64]int   // how many leases have a key, by its hash
@@ -116,6 +119,7 @@ type shardDisk struct {
 	loadedBytes int64
 	// barrenAt is one more than setDisk.written was when nothing could be demoted, 0 if something may have become so.
 	barrenAt uint64
+	reviews  int // of the keeper
 	counts   diskCounts
 }
 
@@ -235,7 +239,10 @@ func (s *Shard) beforeOnDisk(db *keyspace.DB, hash uint64, m *mutation) {
 		d.changedBytes += p.markPieces(min(m.size, e.StringLen()), max(m.size, e.StringLen()))
 	}
 	if t&tagChanged == 0 && m.op != opDeadline && !e.IsStub() {
-		d.changedBytes += int64(min(e.ValueBytes(), wholeBytesMax))
+		bytes := int64(e.ValueBytes())
+		if d.changedBytes += min(bytes, wholeBytesMax); bytes > wholeBytesMax && !s.set.staysInMemory(bytes) {
+			d.heldBytes += bytes - wholeBytesMax
+		}
 	}
 }
 
@@ -271,8 +278,11 @@ func (v *Collection) Outdate() *object.Marks {
 
 // undoOnDisk is called for each key that has got back what it had. It returns the number that the key has.
 func (s *Shard) undoOnDisk(e keyspace.Entry) (number uint64) {
-	if e.IsStub() {
-		diskOf(e.DB()).forgetParts(tagOf(e))
+	switch t, stored := tagOf(e), diskOf(e.DB()); {
+	case e.IsStub():
+		stored.forgetParts(t)
+	case t&tagParted != 0 && stored.partsOf(t) == nil: // nobody knows any more whether the backend has its last segments
+		s.afterOnDisk(e, &mutation{op: opEdit})
 	}
 	return tagOf(e).address().Number
 }

@@ -266,6 +266,9 @@ func (s *Shard) evictSlice(l *Limit) (more bool) {
 // that evicts nothing get other ranks.
 func (s *Shard) reviewEviction() {
 	x, l := &s.eviction, s.set.limit.Load()
+	if s.disk != nil {
+		s.disk.review()
+	}
 	s.publishFootprint()
 	if l.Bytes == 0 || !s.set.mayEvict() {
 		x.paidFor = s.footprint.bytes

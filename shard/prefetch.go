@@ -105,7 +105,7 @@ func (s *Shard) pathIn(database int, key []byte, hash uint64) (p object.Path, ok
 		return p, false
 	}
 	e := db.Find(hash, key)
-	if !e.Exists() || e.Type() == object.String {
+	if !e.Exists() || e.Type() == object.String || e.IsStub() {
 		return p, false
 	}
 	v := db.Value(hash, e)

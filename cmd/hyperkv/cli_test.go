@@ -71,8 +71,8 @@ func TestCommandLineMistakes(t *testing.T) {
 	f("hyperkv: 1 mistake in the configuration\n  "+conf+":2: sentinel: "+config.SentinelRefused+"\n", conf)
 	f("hyperkv: 2 mistakes in the configuration\n"+
 		"  --port: want a whole number from 0 to 65535, not \"x\"\n"+
-		"  --storage-backend: only the memory backend is available in this version; remove the setting or set it to memory\n",
-		"serve", "-p", "x", "--storage-backend", "lmdb")
+		"  --storage-backend: want memory, lmdb, rocksdb, or the name of a backend of your own\n",
+		"serve", "-p", "x", "--storage-backend", "lm db")
 	if !strings.Contains(config.DaemonRefused, "systemd") {
 		t.Error("the refusal does not name systemd")
 	}

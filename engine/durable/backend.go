@@ -103,9 +103,7 @@ func (s *saver) checkpoint(begin bool) (err error) {
 			return err
 		}
 	}
-	if err = d.store.Checkpoint(a); err == nil {
-		s.marked.Store(&a.mark)
-	} else if begin {
+	if err = d.store.Checkpoint(a); err != nil && begin {
 		d.dropLog(a.begins)
 	}
 	return err
@@ -119,7 +117,6 @@ type anchor struct {
 	// Of the checkpoint that is being taken.
 	journal  *journal.Journal
 	position *journal.Position
-	mark     any
 }
 
 func (a *anchor) Prepare() (err error) {
@@ -139,7 +136,7 @@ func (a *anchor) Cut(c *shard.Call) tiering.Place {
 		d.setPolicy(a.begins)
 		d.record(c, a.begins)
 	}
-	if a.mark = d.saver.mark(); a.journal != nil {
+	if a.journal != nil {
 		a.position = new(a.journal.Position())
 	}
 	return tiering.Place{Position: a.position, Base: d.base}
@@ -172,9 +169,24 @@ func (d *Data) dropLogBefore(p *journal.Position, j *journal.Journal) error {
 	return journal.DropClosed(disk.OS{}, d.folder(datadir.Journal), *p)
 }
 
-// settleBackend takes the last checkpoint, so that a start has no log to repeat.
-func (d *Data) settleBackend() error {
-	err := d.saver.checkpoint(false)
+// settleBackend takes the last checkpoint, so that a start has no log to repeat. Beside a script that does not end there
+// can be none, and the backend is left as after a kill.
+func (d *Data) settleBackend() (err error) {
+	over := make(chan error, 1)
+	go func() {
+		d.store.Stop()
+		over <- d.store.Checkpoint(&anchor{data: d})
+	}()
+	for waiting := true; waiting; {
+		select {
+		case err = <-over:
+			waiting = false
+		case <-time.After(failurePoll):
+			if d.engine.Busy() {
+				d.abandoned, waiting, err = true, false, errors.New("a script has kept the last checkpoint from being taken")
+			}
+		}
+	}
 	if logged, _ := d.Kept(); logged { // which has everything
 		return nil
 	}
@@ -209,7 +221,7 @@ func (d *Data) Unload(ctx context.Context) error {
 }
 
 func (d *Data) closeBackend() (err error) {
-	if d.store != nil {
+	if d.store != nil && !d.abandoned {
 		d.store.Stop()
 		err, d.store = d.store.Close(), nil
 	}

@@ -50,6 +50,7 @@ type Data struct {
 	// store is nil without a storage_backend, and backendHas its name if it had the dataset at the start.
 	store      *tiering.Store
 	backendHas string
+	abandoned  bool // it waits for a script, and is not closed
 	// base is the tiering.Place.Base of the next checkpoint, and unanchoring how many keep checkpoints from the log.
 	// The saver's; base changes only while that is so.
 	base        uint64
@@ -208,7 +209,7 @@ func (d *Data) journalOptions() journal.Options {
 			if !byPartition {
 				d.dropLedger() // it knows nothing of what was done while the server was no site
 			}
-			return player{d.engine.NewReplayerOf(log, shard.StoredRouter(shards, byPartition)), d.engine.Shards}
+			return &player{replayer: d.engine.NewReplayerOf(log, shard.StoredRouter(shards, byPartition)), engine: d.engine}
 		},
 		Committed: d.o.Committed,
 		Blocks: func() {
@@ -372,10 +373,10 @@ func (d *Data) Keeps() bool { return d.claim.Taken() }
 // Settle ends everything but the journal, while the engine still has its data: it takes the
 // last snapshot, if one is wanted. If the start has failed it does nothing.
 func (d *Data) Settle() error {
-	if d.store != nil {
-		defer d.store.Stop()
-	}
 	if d.engine.Durability() == nil {
+		if d.store != nil {
+			d.store.Stop()
+		}
 		return nil
 	}
 	err := d.saver.end()
@@ -407,21 +408,4 @@ func (d *Data) Close() error {
 	err = errors.Join(err, failed)
 	d.claim.Release()
 	return err
-}
-
-// player repeats the log of a shard.
-type player struct {
-	*engine.Replayer
-	shards *shard.Set
-}
-
-// Play implements journal.Player.
-func (p player) Play(effects []journal.Effect, shared bool) error {
-	p.shards.AwaitRoom()
-	for i := range effects {
-		if err := p.Replayer.Play(effects[i].Database, effects[i].Args, shared); err != nil {
-			return err
-		}
-	}
-	return nil
 }

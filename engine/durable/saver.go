@@ -194,6 +194,9 @@ var errStopping = fmt.Errorf("the server is stopping: %w", context.Canceled)
 func (s *saver) exchange(load func() error) error {
 	d := s.d
 	defer d.unanchored()()
+	if d.store != nil && d.store.Failed() != nil { // nothing would make room for the new dataset
+		return fmt.Errorf("the storage backend cannot be written: %w", d.store.Failed())
+	}
 	if j := d.journal.Load(); j != nil {
 		s.kept.Store(nil)
 		d.dropLog(j)

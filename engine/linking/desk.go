@@ -145,16 +145,30 @@ type auditor struct {
 	stale, walking bool
 	began          time.Time
 	took           time.Duration
+	// debt is by how much its steps have taken longer than they may, as those do that read from a disk.
+	debt time.Duration
 }
 
 func (a *auditor) tick(d *Desk) {
 	if since := time.Since(a.began); !a.walking && since > time.Second && (a.stale || since > auditRestTimes*a.took) {
 		a.walking, a.began, a.took = true, time.Now(), 0
 	}
-	if start := time.Now(); a.walking {
-		a.walking = d.steps(start.Add(auditTime), (*merging.Book).Audit)
-		a.took += time.Since(start)
+	if a.debt = max(a.debt-auditTime, 0); a.debt > 0 || !a.walking {
+		return
 	}
+	start := time.Now()
+	var needs shard.Needs
+	step := func(b *merging.Book) (more bool) {
+		a.walking = b.Audit(&needs)
+		return a.walking && needs == nil
+	}
+	if d.steps(start.Add(auditTime), step); needs != nil {
+		lease := d.shard.Set().Lease(needs)
+		_ = d.do(func(b *merging.Book) { a.walking = b.Audit(nil) })
+		lease.End()
+		a.debt = time.Since(start)
+	}
+	a.took += time.Since(start)
 }
 
 func (d *Desk) publish(b *merging.Book, peers []merging.Peer) {

@@ -135,6 +135,9 @@ func (l *link) takeChanges(partitions merging.PartitionSet) error {
 		if err != nil {
 			return err
 		}
+		set := d.shard.Set()
+		set.AwaitRoom()
+		defer set.Lease(in.Needs()).End()
 		var millis int64
 		take := func() {
 			if err = errEnded; d.book != nil {

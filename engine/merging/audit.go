@@ -49,8 +49,9 @@ func (b *Book) Audited() bool {
 	return true
 }
 
-// Audit takes a step of a walk, which it begins if need be, and says whether there is more of that.
-func (b *Book) Audit() (more bool) {
+// Audit takes a step of a walk, which it begins if need be, and says whether there is more of that. It adds to needs
+// the values that the next step is going to read.
+func (b *Book) Audit(needs *shard.Needs) (more bool) {
 	a := &b.audit
 	if a.walk == nil {
 		a.walk = new(dataWalk)
@@ -58,6 +59,7 @@ func (b *Book) Audit() (more bool) {
 			a.changes[p.number], a.sums[p.number] = p.changes, 0
 		}
 	}
+	a.walk.needs = needs
 	some := slices.ContainsFunc(b.mine, func(p *partition) bool { return a.changes[p.number] == p.changes })
 	if some && a.walk.step(b, func(p *partition, database int, key []byte) {
 		if a.changes[p.number] == p.changes {

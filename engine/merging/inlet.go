@@ -34,6 +34,7 @@ type Inlet struct {
 		message message
 		key     keyMessage
 		keys    []checkedKey // of the frame
+		needs   shard.Needs
 	}
 	taken int // of these
 }
@@ -98,6 +99,8 @@ func (in *Inlet) Check(frame []byte) error {
 	if in.checked.keys = in.checked.keys[:0]; cap(in.checked.keys) > 4*batchMembers {
 		in.checked.keys = nil
 	}
+	set := in.book.engine.Shards
+	in.checked.needs.Reset()
 	for r.Word(); r.More(); {
 		m.read(&r)
 		r.Require(in.partitions.Has(m.partition))
@@ -106,10 +109,16 @@ func (in *Inlet) Check(frame []byte) error {
 				return err
 			}
 			in.checked.keys = append(in.checked.keys, checkedKey{key.database, shard.Hash(key.key)})
+			if set.Backend() != nil {
+				in.checked.needs.Add(set, key.database, key.key)
+			}
 		}
 	}
 	return r.Err()
 }
+
+// Needs are the keys of the frame that has passed Check last, where values may be on disk.
+func (in *Inlet) Needs() shard.Needs { return in.checked.needs }
 
 // Take takes the frame that has passed Check last, as one unit. It returns the time of the last change that it has of
 // the other site, 0 if there is none.

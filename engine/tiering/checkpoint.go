@@ -24,8 +24,8 @@ type Anchor interface {
 
 // writer is what is on its way to the backend.
 type writer struct {
-	began time.Time // the last checkpoint
-	dirty uint64    // how many changes there had been then
+	began, probed time.Time // the last checkpoint, and the last probe
+	dirty         uint64    // how many changes there had been then
 	// pending is what the cuts have taken, until the backend has it. anchored says that some of it changes what a start
 	// builds on, and so can only be written with a State.
 	pending  backend.Batch
@@ -124,11 +124,41 @@ func (s *Store) take(a Anchor) (state State, libraries [][]byte) {
 func (s *Store) apply(b *backend.Batch) error {
 	s.writer.sequence++
 	b.Sequence = s.writer.sequence
+	b.Beyond = s.full.Load()
 	err := s.withRoom(func() error { return s.backend.Apply(b) })
+	if errors.Is(err, backend.ErrFull) && !b.Beyond { // or deletions could never follow, which make room
+		b.Beyond = true
+		if err = s.backend.Apply(b); err == nil {
+			s.setFull(true)
+		}
+	}
 	if err == nil {
 		s.counts.writtenBytes.Add(int64(b.Bytes()))
 	}
 	return err
+}
+
+// probeBytes is how much room there has to be for a backend not to count as full.
+const probeBytes = 256 << 10
+
+// probe finds out whether a backend that was full has room again.
+func (s *Store) probe() {
+	var b backend.Batch
+	b.Put(backend.Values, backend.Key{}, make([]byte, probeBytes)) // no value has that number
+	b.Delete(backend.Values, backend.Key{})
+	s.writer.sequence++
+	if b.Sequence, s.writer.probed = s.writer.sequence, time.Now(); s.withRoom(func() error { return s.backend.Apply(&b) }) == nil {
+		s.setFull(false)
+	}
+}
+
+func (s *Store) setFull(full bool) {
+	s.full.Store(full)
+	if s.engine.SetStorageFull(full); full {
+		s.log.Error("the storage backend has reached storage_max_disk: writes that need more room are refused")
+	} else {
+		s.log.Info("the storage backend has room again")
+	}
 }
 
 // flush tells the anchor what the backend has flushed, and has it flush all now or if that is long in coming.

@@ -1,6 +1,7 @@
 package tiering
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -24,6 +25,7 @@ type Store struct {
 	views   sync.Map // the *view that are open
 	counts  counts
 	failure atomic.Pointer[error] // of the last checkpoint
+	full    atomic.Bool           // it has reached its size
 
 	// roundOver is closed and replaced when a round has ended.
 	roundOver atomic.Pointer[chan struct{}]
@@ -157,17 +159,19 @@ func (s *Store) round(hurried bool) (taken bool) {
 	case hurried:
 		taken = true
 	default:
-		taken = since >= s.engine.Params.Duration("storage_checkpoint_interval") && s.hasNews() || s.engine.Shards.Crowded()
+		taken = (since >= s.engine.Params.Duration("storage_checkpoint_interval") || s.full.Load()) && s.hasNews() || s.engine.Shards.Crowded()
 	}
 	if taken {
 		_ = s.checkpoint(s.anchor, false) // see Failed
 	}
-	if s.Failed() == nil {
-		err := s.flush(false)
-		if err == nil {
-			err = s.sweep(time.Now().Add(tickEvery / 4))
-		}
-		s.report(err)
+	switch until := time.Now().Add(tickEvery / 4); {
+	case s.Failed() == nil:
+		s.report(cmp.Or(s.flush(false), s.sweep(until)))
+	case taken:
+		_ = s.sweep(until) // which may make room; why it does not is known
+	}
+	if s.full.Load() && time.Since(s.writer.probed) >= retryEvery {
+		s.probe()
 	}
 	return taken
 }
@@ -232,14 +236,14 @@ func (s *Store) withRoom(write func() error) error {
 // Status implements engine.Storage.
 func (s *Store) Status() engine.StorageStatus {
 	disk, values, failed := s.backend.Stats(), s.engine.Shards.DiskStats(), int64(0)
-	if s.Failed() != nil {
+	if s.Failed() != nil || s.full.Load() {
 		failed = 1
 	}
 	fact := func(name, help string, value int64) engine.Fact {
 		return engine.Fact{Name: name, Help: help, Value: value}
 	}
 	return engine.StorageStatus{Name: s.name, Facts: []engine.Fact{
-		fact("failing", "Whether writes are refused because the backend cannot be written.", failed),
+		fact("failing", "Whether writes are refused because the backend is full, or cannot be written.", failed),
 		fact("values_on_disk", "Keys whose values are not in memory.", values.Stubs),
 		fact("unwritten_bytes", "About how much has changed that the backend does not have yet.", values.UnwrittenBytes),
 		fact("disk_bytes", "What the files of the backend take.", disk.DiskBytes),

@@ -88,7 +88,7 @@ port: 99999
 prot: 1
 max_memory: 2x
 activedefrag: true
-storage_backend: "rocksdb"
+storage_backend: "rocks db"
 eviction_policy: mru
 enable-debug-command: maybe
 port: 3
@@ -111,7 +111,7 @@ auth_password_file: /nonexistent/secret
 		`hyperkv.yaml:3: prot: unknown setting; did you mean port?`,
 		`hyperkv.yaml:4: max_memory: want a size such as 64mb or 2GiB, or a percentage of the machine's memory, not "2x"`,
 		`hyperkv.yaml:5: activedefrag: ` + Lookup("activedefrag").Missing + `; remove the setting or set it to no`,
-		`hyperkv.yaml:6: storage_backend: only the memory backend is available in this version; remove the setting or set it to memory`,
+		`hyperkv.yaml:6: storage_backend: want memory, lmdb, rocksdb, or the name of a backend of your own`,
 		`hyperkv.yaml:7: eviction_policy: want one of volatile-lru, volatile-lfu, volatile-random, volatile-ttl, allkeys-lru, allkeys-lfu, allkeys-random, noeviction, allkeys-arc, volatile-arc, not "mru"`,
 		`hyperkv.yaml:8: enable-debug-command: want one of no, yes, local, not "maybe"`,
 		`hyperkv.yaml:9: port: given twice, first as hyperkv.yaml:2`,
@@ -249,7 +249,7 @@ func TestEvictionPolicies(t *testing.T) {
 
 func TestWhatIsNotAvailable(t *testing.T) {
 	refused := map[string]string{
-		"storage_backend": "lmdb", "daemonize": "yes",
+		"daemonize": "yes",
 		"activedefrag": "yes", "syslog-enabled": "yes",
 	}
 	for name, on := range refused {

@@ -156,6 +156,9 @@ func BuildBinary() (string, error) {
 	if invariant.Enabled {
 		tags, name = tags+",invariants", name+"-invariants"
 	}
+	if hasRocksDB {
+		tags, name = tags+",rocksdb", name+"-rocksdb"
+	}
 	args = append(args, "-tags", tags)
 	out, err := exec.Command("go", append(args, "hyperkv/cmd/hyperkv")...).CombinedOutput()
 	if err != nil {

@@ -82,7 +82,7 @@ type Options struct {
 
 var (
 	// ErrFull is in the error of Apply or Flush when the disk is full, or Options.DiskBytes are reached. The same call
-	// succeeds once there is room, and a batch that only deletes is taken beyond DiskBytes.
+	// succeeds once there is room, and a batch that only deletes, or is Beyond, is taken beyond DiskBytes.
 	ErrFull = errors.New("there is no room")
 	// ErrClosed says that the backend or the view is.
 	ErrClosed = errors.New("the backend is closed")

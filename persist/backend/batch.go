@@ -6,6 +6,9 @@ import "slices"
 type Batch struct {
 	// Sequence is higher than that of all batches before it.
 	Sequence uint64
+	// Beyond says that it is taken also beyond Options.DiskBytes, if the disk has room: it is how what was acknowledged
+	// gets there, and the last that adds until there is room again.
+	Beyond bool
 
 	changes []Change
 	piece   []byte // backs the records that were added last

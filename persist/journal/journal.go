@@ -59,6 +59,12 @@ type Options struct {
 
 const shardsMax = 1 << 12
 
+// A Finisher is a Player that may put off units of its own log. Finish repeats them: it is called before the log meets
+// others, and at its end.
+type Finisher interface {
+	Finish() error
+}
+
 // A Player repeats what was recorded. It is used by one goroutine.
 type Player interface {
 	// Play repeats a unit. shared says that it is one of several shards, and not only

@@ -285,7 +285,9 @@ func (j *Journal) play(g generation, open bool, found *Recovery) (played, whole 
 		var damage *wal.DamageError
 		switch {
 		case err == nil:
-			err = covers(g, i, from[i], &read)
+			if err = p.finish(); err == nil {
+				err = covers(g, i, from[i], &read)
+			}
 		case errors.As(err, &damage) && read.Segments == 0 && damage.LSN == 1 && from[i] > 1:
 			// The log did not begin there any more, and which file was its first is not known.
 			damage.Path, damage.LSN = filepath.Join(o.Dir, wal.FilePrefix(i)+"*.log"), from[i]
@@ -369,9 +371,19 @@ func (p *part) replay(r wal.Record) (err error) {
 		if !slices.ContainsFunc(p.places, func(at place) bool { return at.log == p.log }) {
 			return errFormat
 		}
+		if err := p.finish(); err != nil {
+			return err
+		}
 		return p.meet.arrive(p.log, number, p.places, func() error { return p.play(&d, true) })
 	}
 	return fmt.Errorf("%w: kind %d", errFormat, r.Kind)
+}
+
+func (p *part) finish() error {
+	if f, is := p.player.(Finisher); is {
+		return f.Finish()
+	}
+	return nil
 }
 
 func (p *part) play(d *decoder, shared bool) (err error) {

@@ -9,6 +9,7 @@ import (
 	"hyperkv/engine"
 	"hyperkv/internal/config"
 	"hyperkv/internal/quantity"
+	"hyperkv/persist/backend"
 )
 
 // banner is what whoever starts a server by hand wants to know of it.
@@ -27,6 +28,10 @@ func banner(cfg *config.Config, srv Server) string {
 	switch {
 	case cfg.EnableClustering:
 		fmt.Fprintf(&b, "  Node %s of %s. Data is kept in %s (Raft log with fsync %s, and snapshots).\n", cfg.NodeID, cfg.ClusterName, dir, cfg.AOFFsyncPolicy)
+	case cfg.StorageBackend != backend.Memory && cfg.AOFEnabled:
+		fmt.Fprintf(&b, "  Data is kept in %s (%s, and a log with fsync %s).\n", dir, cfg.StorageBackend, cfg.AOFFsyncPolicy)
+	case cfg.StorageBackend != backend.Memory:
+		fmt.Fprintf(&b, "  Data is kept in %s, by %s only: what changed since its last checkpoint is gone after a crash.\n", dir, cfg.StorageBackend)
 	case cfg.AOFEnabled && cfg.SnapshotEnabled:
 		fmt.Fprintf(&b, "  Data is kept in %s (log with fsync %s, and snapshots).\n", dir, cfg.AOFFsyncPolicy)
 	case cfg.AOFEnabled:

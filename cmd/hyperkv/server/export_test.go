@@ -1,10 +1,5 @@
 package server
 
-import "hyperkv/engine"
-
-// Engine is the one behind the sockets.
-func (s *Server) Engine() *engine.Engine { return s.engine }
-
 // ClosePeers ends the connections of MIGRATE, as Shutdown does first.
 func (s *Server) ClosePeers() { s.peers.Close() }
 

@@ -196,3 +196,6 @@ func (s *Server) close() error {
 	s.engine.EndTransfers()
 	return s.keeping.close()
 }
+
+// Engine is the one that it serves.
+func (s *Server) Engine() *engine.Engine { return s.engine }

@@ -56,8 +56,11 @@ func testDiskBytes(s *subject) {
 		s.whenRoom(func() error { return s.try(refused) })
 		first, next = first+count, next+keysPerFill
 	}
+	refused, next := s.fill(next, limit)
+	refused.Beyond = true
+	s.apply(refused)
 	s.reopen()
-	s.must(hasKeys(s, first, next-first))
+	s.must(hasKeys(s, first, next+keysPerFill-first))
 }
 
 // testFullDisk has another file take the disk's room and give it back.

@@ -111,7 +111,7 @@ func (b *memoryBackend) Apply(batch *backend.Batch) error {
 	for _, c := range batch.Changes() {
 		next.change(c)
 	}
-	if limit := b.options.DiskBytes; limit > 0 && next.bytes > limit && batch.Adds() {
+	if limit := b.options.DiskBytes; limit > 0 && next.bytes > limit && !batch.Beyond && batch.Adds() {
 		return backend.ErrFull
 	}
 	m.latest, b.applied = next, batch.Sequence

@@ -188,7 +188,7 @@ func (s *store) explain(err error) error {
 // deletes, which copy pages too, still get through.
 func (s *store) checkLimit(b *backend.Batch) error {
 	limit := s.options.DiskBytes
-	if limit == 0 || !b.Adds() {
+	if limit == 0 || b.Beyond || !b.Adds() {
 		return nil
 	}
 	needBytes := int64(b.Bytes()+len(b.Changes())*nodeBytes) * 4 / 3 // pages are not full

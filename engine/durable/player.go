@@ -1,0 +1,59 @@
+package durable
+
+import (
+	"bytes"
+
+	"hyperkv/engine"
+	"hyperkv/persist/journal"
+)
+
+// A player repeats the log of a shard. With a backend it gathers effects, so that their values are read side by side.
+type player struct {
+	replayer *engine.Replayer
+	engine   *engine.Engine
+	gathered []engine.Change
+	bytes    int
+}
+
+// It gathers up to so many effects, or bytes.
+const gatheredMax, gatheredBytesMax = 128, 1 << 20
+
+// Play implements journal.Player.
+func (p *player) Play(effects []journal.Effect, shared bool) error {
+	if p.engine.Shards.Backend() == nil {
+		for i := range effects {
+			if err := p.replayer.Play(effects[i].Database, effects[i].Args, shared); err != nil {
+				return err
+			}
+		}
+		return nil
+	}
+	for _, effect := range effects {
+		args := make([][]byte, len(effect.Args))
+		for i, arg := range effect.Args {
+			args[i], p.bytes = bytes.Clone(arg), p.bytes+len(arg)
+		}
+		p.gathered = append(p.gathered, engine.Change{Database: effect.Database, Args: args})
+	}
+	if shared || len(p.gathered) >= gatheredMax || p.bytes >= gatheredBytesMax {
+		return p.play(shared)
+	}
+	return nil
+}
+
+// Finish implements journal.Finisher.
+func (p *player) Finish() error { return p.play(false) }
+
+func (p *player) play(shared bool) error {
+	changes := p.gathered
+	if p.gathered, p.bytes = nil, 0; len(changes) == 0 {
+		return nil
+	}
+	defer p.engine.Fetch(changes).End()
+	for _, c := range changes {
+		if err := p.replayer.Play(c.Database, c.Args, shared); err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,5 @@
+//go:build !rocksdb
+
+package testkit
+
+const hasRocksDB = false
