@@ -14,7 +14,7 @@ const (
 	// A value of more than this part of the limit stays in memory: it is loaded whole.
 	stayingParts = 16
 	// A checkpoint is asked for when this part of the limit has changed, or changedBytesMax. Writers wait at twice that.
-	changedParts    = 16
+	changedParts    = 32
 	changedBytesMin = 256 << 10
 	changedBytesMax = 64 << 20
 )

@@ -56,6 +56,7 @@ func Open(o backend.Options) (backend.Backend, error) {
 	if o.Log == nil {
 		o.Log = slog.New(slog.DiscardHandler)
 	}
+	boundMalloc()
 	s := &store{options: o, budget: divide(o.MemoryBytes), opening: rand.Text()}
 	if err := s.openDB(); err != nil {
 		return nil, s.failure("open", err)
