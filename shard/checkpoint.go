@@ -219,8 +219,8 @@ func (c *Call) ResumeCheckpoints(last Checkpoint, highest uint64) {
 
 // EnterStored makes a key of the directory one of a database. One that Stays, or is the ledger's, has to be given its
 // value. Nobody hears of it. Owned by the turn.
-func (s *Shard) EnterStored(database int, hash uint64, k *StoredKey, value Segments) (err error) {
-	db, access := s.databaseForWrite(database), s.set.Rules().Word(s.set.Now())
+func (s *Shard) EnterStored(database int, hash uint64, k *StoredKey, value Segments, now int64) (err error) {
+	db, access := s.databaseForWrite(database), s.set.Rules().Word(now)
 	var e keyspace.Entry
 	had, before := db.Len(), db.Bytes()
 	if k.IsInt {

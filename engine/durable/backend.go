@@ -61,11 +61,11 @@ func (d *Data) loadBasis(ctx context.Context, running bool) (b Basis, err error)
 	return b, err
 }
 
-// anchorBackend makes the backend what a start builds on, once all is recovered. One that is full refuses writes.
+// anchorBackend makes the backend what a start builds on, once all is recovered.
 func (d *Data) anchorBackend() error {
 	d.engine.Shards.Recovered()
-	err := d.store.Checkpoint(&anchor{data: d})
 	if d.backendHas == "" {
+		err := d.store.Checkpoint(&anchor{data: d})
 		if err == nil {
 			err = datadir.SetBackend(d.o.Config.DataDir, d.o.Config.StorageBackend)
 		}

@@ -139,7 +139,9 @@ func (d *Data) take() error {
 // Size is how many bytes there are to be recovered, about: segments of the log have room
 // to spare, and of the snapshots one is loaded.
 func (d *Data) Size() (n int64) {
-	if all, _, err := snapshots.List(disk.OS{}, d.folder(datadir.Snapshots)); err == nil && len(all) > 0 && d.backendHas == "" {
+	if d.backendHas != "" {
+		n = d.store.Size()
+	} else if all, _, err := snapshots.List(disk.OS{}, d.folder(datadir.Snapshots)); err == nil && len(all) > 0 {
 		n = all[0].Bytes
 	}
 	logs, _ := filepath.Glob(filepath.Join(d.folder(datadir.Journal), "*", "wal-*.log"))

@@ -34,30 +34,41 @@ func Check(name, dir string) (r Report, err error) {
 	if _, err = readJSON(b, librariesKey, new([][]byte)); err != nil {
 		return r, err
 	}
-	var bench shard.Bench
-	defer bench.Close()
 	r.DiskBytes = b.Stats().DiskBytes
-	_, err = eachKey(b, r.State, func(k *shard.StoredKey, database, _ int) error {
-		if k.IsInt {
-			return nil
-		}
-		value, err := readValue(b, k.Address)
-		if err == nil {
-			err = bench.Show(&shard.Stub{Address: k.Address, Type: k.Type}, value, func(keyspace.Entry, *shard.Collection) {})
-		}
-		if err == nil {
-			return nil
-		}
-		if err = fmt.Errorf("the key %.64q of database %d: %w", k.Name, database, err); k.Stays || database >= shard.LedgerFirst {
-			return err
-		}
-		if r.Unreadable++; len(r.Examples) < examplesMax {
-			r.Examples = append(r.Examples, err)
-		}
-		return nil
-	})
+	c := &checker{backend: b, report: &r}
+	defer c.bench.Close()
+	_, err = walkDirectory(b, r.State, 1, func() visitor { return c })
 	return r, err
 }
+
+// A checker reads the value of each key.
+type checker struct {
+	backend backend.Reader
+	report  *Report
+	bench   shard.Bench
+}
+
+func (c *checker) visit(k *shard.StoredKey, database int) error {
+	if k.IsInt {
+		return nil
+	}
+	value, err := readValue(c.backend, k.Address)
+	if err == nil {
+		err = c.bench.Show(&shard.Stub{Address: k.Address, Type: k.Type}, value, func(keyspace.Entry, *shard.Collection) {})
+	}
+	if err == nil {
+		return nil
+	}
+	if err = fmt.Errorf("the key %.64q of database %d: %w", k.Name, database, err); k.Stays || database >= shard.LedgerFirst {
+		return err // a start reads it
+	}
+	if c.report.Unreadable++; len(c.report.Examples) < examplesMax {
+		c.report.Examples = append(c.report.Examples, err)
+	}
+	return nil
+}
+
+func (*checker) end() error { return nil }
 
 // HasLedger says that the last checkpoint of a backend which nobody uses is that of a site.
 func HasLedger(name, dir string) (bool, error) {

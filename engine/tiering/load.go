@@ -2,12 +2,10 @@ package tiering
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"maps"
-	"sync"
+	"runtime"
 
-	"hyperkv/persist/backend"
 	"hyperkv/shard"
 )
 
@@ -19,11 +17,25 @@ type arrival struct {
 	value    shard.Segments
 }
 
-// arrivalsMax is how many a shard takes at a time.
-const arrivalsMax = 512
+const (
+	// arrivalsMax is how many a shard takes at a time.
+	arrivalsMax = 256
+	// loadersMin go through the directory side by side, so that some go on while others wait for the disk.
+	loadersMin = 4
+	// keyBytes is what a key counts for in the progress of a load.
+	keyBytes = 32
+)
 
-// Load gives the engine the keys of the last checkpoint, and few of their values. progress is told of bytes that were
-// read; its error ends the load.
+// Size is the sum of what Load is going to tell progress, 0 if that cannot be found out.
+func (s *Store) Size() int64 {
+	if state, err := ReadState(s.backend); err == nil {
+		return int64(state.Keys) * keyBytes
+	}
+	return 0
+}
+
+// Load gives the engine the keys of the last checkpoint, and few of their values. progress is told how far that
+// has come, by several goroutines; its error ends the load.
 func (s *Store) Load(progress func(bytes int) error) (*State, error) {
 	state, err := ReadState(s.backend)
 	if err == nil {
@@ -57,16 +69,10 @@ func (s *Store) loadDirectory(state *State, progress func(bytes int) error) erro
 		}
 		return number < 0 || number >= databases
 	})
-	l := s.beginLoading()
-	found, err := eachKey(s.backend, state, func(k *shard.StoredKey, database, bytes int) error {
-		if _, wanted := kept[k.Identity]; wanted {
-			return l.add(k, database, bytes, progress)
-		} else if database < shard.LedgerFirst {
-			return fmt.Errorf("it has a key in database %d, and there are %d (databases)", database, databases)
-		}
-		return nil
+	found, err := walkDirectory(s.backend, state, max(loadersMin, runtime.NumCPU()), func() visitor {
+		return &loader{store: s, kept: kept, progress: progress, filling: make([][]arrival, len(set.Shards))}
 	})
-	if err = cmp.Or(l.end(), err); err != nil {
+	if err != nil {
 		return err
 	}
 	s.sweeper = sweeper{anchored: state.Databases, live: state.Databases, wanted: found.strays}
@@ -76,87 +82,49 @@ func (s *Store) loadDirectory(state *State, progress func(bytes int) error) erro
 	return nil
 }
 
-// directory is what a walk through it has found.
-type directory struct {
-	highest uint64 // number
-	strays  bool   // there are keys of no database
-}
-
-// eachKey visits the keys of a checkpoint, borrowed, and makes sure that they are all there.
-func eachKey(r backend.Reader, state *State, visit func(k *shard.StoredKey, database, bytes int) error) (found directory, failed error) {
-	var keys uint64
-	var k shard.StoredKey
-	err := r.Iterate(backend.Directory, backend.Key{}, func(at backend.Key, record []byte) bool {
-		if k, failed = readKey(at, record); failed != nil {
-			return false
-		}
-		database, lives := state.Databases[k.Identity]
-		if found.highest, found.strays = at.Number, found.strays || !lives; lives {
-			keys, failed = keys+1, visit(&k, database, len(record))
-		}
-		return failed == nil
-	})
-	if err = cmp.Or(err, failed); err == nil && keys != state.Keys {
-		err = fmt.Errorf("its directory has %d keys, and should have %d: %w", keys, state.Keys, ErrDamaged)
-	}
-	return found, err
-}
-
-// A loading hands keys to a goroutine for each shard.
-type loading struct {
-	store   *Store
-	filling [][]arrival
-	queues  []chan []arrival
-	names   []byte
-	bytes   int // that progress has not heard of
-	errs    []error
-	running sync.WaitGroup
-}
-
-func (s *Store) beginLoading() *loading {
-	shards := s.engine.Shards.Shards
-	l := &loading{store: s, filling: make([][]arrival, len(shards)), errs: make([]error, len(shards))}
-	for i, sh := range shards {
-		queue := make(chan []arrival, 4)
-		l.queues = append(l.queues, queue)
-		l.running.Go(func() {
-			for some := range queue {
-				if l.errs[i] == nil {
-					l.errs[i] = s.enter(sh, some)
-				}
-			}
-		})
-	}
-	return l
+// A loader hands keys to their shards.
+type loader struct {
+	store    *Store
+	kept     map[uint64]int // identities
+	progress func(bytes int) error
+	filling  [][]arrival
+	names    []byte
 }
 
 // namesBytes is how much memory for names is taken at a time.
 const namesBytes = 64 << 10
 
-func (l *loading) add(k *shard.StoredKey, database, bytes int, progress func(int) error) error {
+func (l *loader) visit(k *shard.StoredKey, database int) error {
+	if _, wanted := l.kept[k.Identity]; !wanted && database < shard.LedgerFirst {
+		return fmt.Errorf("it has a key in database %d, and there are %d (databases)", database, l.store.engine.Config().Databases)
+	} else if !wanted {
+		return nil
+	}
 	if len(l.names)+len(k.Name) > cap(l.names) {
 		l.names = make([]byte, 0, max(namesBytes, len(k.Name)))
 	}
-	l.names, l.bytes = append(l.names, k.Name...), l.bytes+bytes
+	l.names = append(l.names, k.Name...)
 	a := arrival{StoredKey: *k, database: database, hash: shard.Hash(k.Name)}
 	a.Name = l.names[len(l.names)-len(k.Name):]
 	i := l.store.engine.Shards.Router.IndexOf(a.Name, a.hash)
 	if l.filling[i] = append(l.filling[i], a); len(l.filling[i]) < arrivalsMax {
 		return nil
 	}
-	l.queues[i] <- l.filling[i]
-	l.filling[i], bytes, l.bytes = make([]arrival, 0, arrivalsMax), l.bytes, 0
-	l.store.engine.Shards.LongAhead()
-	return progress(bytes)
+	return l.hand(i)
 }
 
-func (l *loading) end() error {
-	for i, queue := range l.queues {
-		queue <- l.filling[i]
-		close(queue)
+func (l *loader) hand(i int) error {
+	set, some := l.store.engine.Shards, l.filling[i]
+	set.LongAhead()
+	l.filling[i] = some[:0]
+	return cmp.Or(l.store.enter(set.Shards[i], some), l.progress(len(some)*keyBytes))
+}
+
+func (l *loader) end() (err error) {
+	for i := range l.filling {
+		err = cmp.Or(err, l.hand(i))
 	}
-	l.running.Wait()
-	return errors.Join(l.errs...)
+	return err
 }
 
 func (s *Store) enter(sh *shard.Shard, some []arrival) (err error) {
@@ -167,6 +135,7 @@ func (s *Store) enter(sh *shard.Shard, some []arrival) (err error) {
 			}
 		}
 	}
+	now := s.engine.NowMillis()
 	sh.Do(func() {
 		for i := range some {
 			const near = 8
@@ -174,7 +143,7 @@ func (s *Store) enter(sh *shard.Shard, some []arrival) (err error) {
 				sh.Call().Prefetch(some[i+near].database, nil, some[i+near].hash)
 			}
 			a := &some[i]
-			if err = sh.EnterStored(a.database, a.hash, &a.StoredKey, a.value); err != nil {
+			if err = sh.EnterStored(a.database, a.hash, &a.StoredKey, a.value, now); err != nil {
 				err = fmt.Errorf("the key %.64q: %w", a.Name, err)
 				return
 			}

@@ -249,7 +249,7 @@ func TestEvictionPolicies(t *testing.T) {
 
 func TestWhatIsNotAvailable(t *testing.T) {
 	refused := map[string]string{
-		"daemonize": "yes",
+		"daemonize":    "yes",
 		"activedefrag": "yes", "syslog-enabled": "yes",
 	}
 	for name, on := range refused {

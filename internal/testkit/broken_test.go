@@ -68,7 +68,7 @@ func (b *broken) serve(conn net.Conn) {
 	answer := b.open()
 	client := NewConn(conn) // a command reads like a reply that is an array
 	for {
-		v, err := client.Receive(10 * startPatience)
+		v, err := client.Receive(10 * StartPatience)
 		if err != nil {
 			return
 		}

@@ -15,10 +15,10 @@ import (
 	"time"
 )
 
-const (
-	// startPatience bounds how long a server may take until it answers PING.
-	startPatience = 15 * time.Second
+// StartPatience bounds how long a server may take until it answers PING.
+var StartPatience = 15 * time.Second
 
+const (
 	// stopPatience bounds how long a server may take to drain after SIGTERM.
 	stopPatience = 5 * time.Second
 
@@ -87,7 +87,7 @@ func (s *Server) Stop() {
 // Restart starts a server again that has ended, with the same words on the same port.
 func (s *Server) Restart(t testing.TB) *Server {
 	t.Helper()
-	if _, err := s.Wait(startPatience); err != nil {
+	if _, err := s.Wait(StartPatience); err != nil {
 		t.Fatal(err)
 	}
 	_, port, _ := net.SplitHostPort(s.Addr)
@@ -140,7 +140,7 @@ func launchOn(host string, port int, cmd *exec.Cmd) (*Server, error) {
 		_ = cmd.Wait() // the state says how; see Wait
 		close(s.gone)
 	}()
-	if err := s.awaitPong(startPatience); err != nil {
+	if err := s.awaitPong(StartPatience); err != nil {
 		s.Stop()
 		return s, fmt.Errorf("%s on port %d: %w\n%s", cmd.Path, port, err, s.Log())
 	}

@@ -239,11 +239,18 @@ func BenchmarkStart(b *testing.B) {
 			p.kill()
 			forgetPages(b, dir)
 			began := time.Now()
-			p = launch(b, name, dir, flags...)
+			p = launchPatiently(b, name, dir, flags...)
 			seconds = append(seconds, time.Since(began).Seconds())
 		}
 		b.ReportMetric(median(seconds), "s")
 	})
+}
+
+// launchPatiently is launch for a server that may load for longer than those of tests.
+func launchPatiently(b *testing.B, name, dir string, flags ...string) process {
+	defer func(was time.Duration) { testkit.StartPatience = was }(testkit.StartPatience)
+	testkit.StartPatience = 2 * patience
+	return launch(b, name, dir, flags...)
 }
 
 // forgetPages takes the files of a directory out of the page cache.

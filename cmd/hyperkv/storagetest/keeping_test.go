@@ -84,6 +84,7 @@ func TestLogIsDroppedOnlyBehindWhatIsFlushed(t *testing.T) {
 	before := logBytes(dir)
 	s = start(t, name, "data_dir="+dir, "worker_threads=1")
 	s.read("k", 0, 15_000)
+	s.do("BGREWRITEAOF")
 	eventually(t, "the log to be dropped", func() bool { return logBytes(dir) < before })
 }
 
