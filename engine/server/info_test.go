@@ -37,7 +37,7 @@ func TestInfoSections(t *testing.T) {
 		}
 	}
 	preset := strings.Fields("Server Clients Memory Persistence Stats Replication CPU Modules Errorstats Cluster Keyspace HyperKV")
-	all := strings.Fields("Server Clients Memory Persistence Threads Stats Replication CPU Modules Commandstats Errorstats Latencystats Cluster CRDT Keyspace TLS HyperKV")
+	all := strings.Fields("Server Clients Memory Persistence Threads Stats Replication CPU Modules Commandstats Errorstats Latencystats Cluster CRDT Storage Keyspace TLS HyperKV")
 	f("INFO", preset...)
 	f("INFO default", preset...)
 	f("INFO all", all...)
