@@ -15,8 +15,8 @@ ROCKSDB ?= $(if $(LMDB),$(shell echo 'int main(void) { return rocksdb_options_ge
 	-lrocksdb -lstdc++ -lzstd -llz4 -lz -lsnappy 2>/dev/null && echo rocksdb))
 # With these tags the files of persist/backend are built that are not by default.
 OTHER_BACKENDS = lmdb_bmatsuo $(ROCKSDB)
-# These tests of cmd/hyperkv/storagetest depend on the backend.
-OF_EACH_BACKEND = 'Transcripts|Random|FourTimes|Killed|Convert|ItsSize|VersionThree'
+# These packages and their tests have no second goroutine, so the race detector has nothing to find there.
+SERIAL := ^hyperkv/shard/(object|crdt|ledger)
 
 .PHONY: run cluster cluster-kill cluster-stop build profile test check lint bench fuzz docs clean
 
@@ -44,13 +44,14 @@ profile:
 # Everything: the tests of all packages, those of the concurrent ones under the
 # race detector (random stories, which one goroutine tells, are fewer there), and
 # the structures and schedules with their invariants walked, and the backends that need a tag.
+# A package whose tests all run with invariants or with a backend's tag does not run them without.
 # check has run vet, which each of them would do again.
 test: check
-	$(GO) test -vet=off ./...
-	$(GO) test -vet=off -race -short ./engine/... ./shard/... ./netio/... ./persist/... ./cluster/... ./internal/...
+	$(GO) test -vet=off ./shard ./engine/embedded $$($(GO) list ./... | grep -Ev '^hyperkv/(shard|engine|cmd/hyperkv/storagetest)')
+	$(GO) test -vet=off -race -short $$($(GO) list ./engine/... ./shard/... ./netio/... ./persist/... ./cluster/... ./internal/... | grep -Ev '$(SERIAL)')
 	$(GO) test -vet=off -tags invariants ./shard/... ./engine/...
 	$(GO) test -vet=off -tags "$(OTHER_BACKENDS)" ./persist/backend/lmdb ./persist/backend/rocksdb
-	$(if $(ROCKSDB),$(GO) test -vet=off -tags rocksdb ./cmd/hyperkv/storagetest -only rocksdb -run $(OF_EACH_BACKEND))
+	$(GO) test -vet=off -tags "$(ROCKSDB)" ./cmd/hyperkv/storagetest
 
 check: lint
 	@unformatted=$$(gofmt -l .); if [ -n "$$unformatted" ]; then echo "not gofmt-clean:"; echo "$$unformatted"; exit 1; fi

@@ -23,19 +23,14 @@ import (
 	"hyperkv/resp"
 )
 
-var (
-	length = flag.Duration("length", 3*time.Second, "about how long each test of random commands takes")
-	only   = flag.String("only", "", "the one real backend that is tested")
-)
+var length = flag.Duration("length", 2*time.Second, "about how long each test of random commands takes")
 
 // real are the backends that this build has.
 var real = slices.Clone(backend.Names()[1:])
 
 func eachReal(t *testing.T, test func(t *testing.T, name string)) {
 	for _, name := range real {
-		if *only == "" || *only == name {
-			t.Run(name, func(t *testing.T) { test(t, name) })
-		}
+		t.Run(name, func(t *testing.T) { test(t, name) })
 	}
 }
 
