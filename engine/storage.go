@@ -29,9 +29,11 @@ func BackendFails(err error) resp.Error {
 
 // SetStorageFull says whether the backend has reached its size. Then only what needs no more room may be written.
 func (e *Engine) SetStorageFull(full bool) {
-	if e.growthRefused.Store(nil); full {
-		e.growthRefused.Store(new(resp.Error("OOM The storage backend has reached storage_max_disk: delete keys, or raise it")))
+	var refusal *resp.Error
+	if full {
+		refusal = new(resp.Error("OOM The storage backend has reached storage_max_disk: delete keys, or raise it"))
 	}
+	e.growthRefused.Store(refusal)
 }
 
 // writeRefusal is why a write is refused, nil as a rule. grows says that it may need more room.
