@@ -57,6 +57,8 @@ type StoredKey struct {
 type Checkpoint struct {
 	// Databases are their numbers by their identities. What the backend has under others belongs to none.
 	Databases map[uint64]int
+	// Shards says in a cluster to which shard each belongs, because the name of a key does not while slots move.
+	Shards map[uint64]int
 	// LastNumber is the last that was given.
 	LastNumber uint64
 	// Keys counts those of the ledger too.
@@ -70,6 +72,9 @@ type Checkpoint struct {
 // stored, so that a start finds that.
 func (c *Call) BeginCheckpoint(commits bool, sink func(shard int) CheckpointSink) Checkpoint {
 	d, cut := c.set.disk.Load(), Checkpoint{Databases: map[uint64]int{}}
+	if c.set.Router.Clustered() {
+		cut.Shards = map[uint64]int{}
+	}
 	mayChange := func(number uint64) bool { return commits || number > d.committed }
 	var begun []*checkpoint
 	for _, s := range c.shards {
@@ -92,7 +97,9 @@ func (c *Call) BeginCheckpoint(commits bool, sink func(shard int) CheckpointSink
 			}
 			cut.Keys += uint64(db.Len())
 			for _, identity := range stored.identities {
-				cut.Databases[identity] = number
+				if cut.Databases[identity] = number; cut.Shards != nil {
+					cut.Shards[identity] = s.Index
+				}
 			}
 			if mayChange(stored.identities[0]) {
 				p.left = append(p.left, dueDatabase{db, stored.listed, stored.listedCount, stored.list})
@@ -211,8 +218,10 @@ func (c *Call) ResumeCheckpoints(last Checkpoint, highest uint64) {
 	d.written.Store(d.lastNumber)
 	for identity, number := range last.Databases {
 		for _, s := range c.shards {
-			stored := diskOf(s.databaseForWrite(number))
-			stored.identities = append(stored.identities, identity)
+			if last.Shards == nil || last.Shards[identity] == s.Index {
+				stored := diskOf(s.databaseForWrite(number))
+				stored.identities = append(stored.identities, identity)
+			}
 		}
 	}
 }

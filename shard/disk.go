@@ -126,7 +126,7 @@ type shardDisk struct {
 // A diskDatabase is the keyspace.Owner of a database. Owned by the turn.
 type diskDatabase struct {
 	// identities are those under which the backend has its keys; new ones get the first. There is none until a
-	// checkpoint has met it. After a start all shards have the same.
+	// checkpoint has met it. After a start all shards of a single server have the same.
 	identities []uint64
 	// listed are the names of keys that have changed, each behind its length; some may be gone, or there twice.
 	listed      []byte

@@ -15,11 +15,15 @@ type applier struct {
 	referee  referee
 	own      *Leadership // the last one, until it is decided
 	failedAt uint64      // the index of the last batch that could not be applied
+	ahead    uint64      // the number of the last batch that a resumed state had, until the next opening or load
 	saving   saving
 }
 
 func (a *applier) run() {
-	err := a.load()
+	var err error
+	if !a.resume() {
+		err = a.load()
+	}
 	for tick := time.NewTimer(a.timeout); err == nil; {
 		if err = a.catchUp(); err != nil {
 			break
@@ -68,7 +72,7 @@ func (a *applier) catchUp() (err error) {
 
 func (a *applier) publish() {
 	a.applied.Store(a.referee.index)
-	if a.freshness.reach(a.referee.index) {
+	if !a.isAhead() && a.freshness.reach(a.referee.index) {
 		a.loading.Store(false)
 	}
 	a.progressed.raise()
@@ -95,11 +99,13 @@ func (a *applier) apply(e *raft.Log) error {
 }
 
 func (a *applier) applyOpening(c claim) error {
-	if a.resign(); a.own != nil && !a.own.settled() {
+	if a.resign(); a.own != nil && !a.own.settled() || a.isAhead() {
 		return a.rebuild("it holds writes that the group has not taken")
 	}
 	a.decide()
 	a.referee.open()
+	a.ahead = 0
+	a.mark()
 	wanted, contacts := a.claim.Load(), a.leaderContacts()
 	if wanted == nil || *wanted != c || contacts == nil || contacts.term != c.term {
 		return nil
@@ -113,6 +119,7 @@ func (a *applier) applyOpening(c claim) error {
 		return nil
 	}
 	a.logger.Info("leading", "term", c.term)
+	a.mark()
 	a.o.State.Lead(a.own)
 	return nil
 }
@@ -124,9 +131,10 @@ func (a *applier) applyPiece(p *piece) error {
 			a.resign() // one before it was refused
 		}
 	}
-	if verdict != taken {
+	if verdict != taken || p.number <= a.ahead {
 		return nil
 	}
+	b.Bookmark = a.bookmark()
 	if err := a.o.State.Apply(b); err != nil {
 		if a.failedAt == b.Index {
 			return fmt.Errorf("%w: entry %d: %w", ErrApply, b.Index, err)
@@ -184,15 +192,28 @@ func (a *applier) load() error {
 	if err != nil {
 		return err
 	}
-	a.referee, a.saving.logBytes = referee{position: *at}, 0
+	a.standAt(at)
+	if body == nil {
+		err = a.o.State.Load(nil)
+	} else {
+		err = a.loadSnapshot(body)
+	}
+	if err == nil {
+		a.mark()
+	}
+	return err
+}
+
+func (a *applier) standAt(at *position) {
+	a.referee, a.ahead, a.saving.logBytes = referee{position: *at}, 0, 0
 	a.members.Store(&at.members)
 	a.applied.Store(at.index)
-	if body == nil {
-		return a.o.State.Load(nil)
-	}
+}
+
+func (a *applier) loadSnapshot(body io.ReadCloser) error {
 	defer body.Close()
 	measured := &meter{ctx: a.ctx, to: io.Discard}
-	err = a.o.State.Load(io.TeeReader(body, measured))
+	err := a.o.State.Load(io.TeeReader(body, measured))
 	_, damage := io.Copy(measured, body) // which only its end tells
 	a.saving.lastBytes.Store(measured.bytes)
 	if err = errors.Join(damage, err); err != nil {

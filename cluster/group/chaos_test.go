@@ -35,7 +35,9 @@ func tellStories(t *testing.T, n, faults int) {
 	for seed := range n {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			s := setup{voters: 3 + seed%2*2, spares: 1, lax: seed%4 >= 2, snapshotBytes: []int64{500, 5000, 1 << 30}[seed%3]}
-			simulate(t, s, func(w *world) { (&story{world: w, chance: rand.New(rand.NewPCG(uint64(seed), 0))}).tell(faults) })
+			simulate(t, s, func(w *world) {
+				(&story{world: w, chance: rand.New(rand.NewPCG(uint64(seed), 0)), lasting: seed%5 >= 2}).tell(faults)
+			})
 		})
 	}
 }
@@ -43,6 +45,7 @@ func tellStories(t *testing.T, n, faults int) {
 type story struct {
 	*world
 	chance    *rand.Rand
+	lasting   bool // the machines take checkpoints
 	operators sync.WaitGroup
 	words     atomic.Int64
 
@@ -61,6 +64,11 @@ func (s *story) tell(faults int) {
 	s.leader()
 	for range faults {
 		time.Sleep(time.Duration(s.chance.ExpFloat64() * float64(2*timeout)))
+		for _, m := range s.machines {
+			if s.lasting && rand.IntN(3) > 0 {
+				m.checkpoint()
+			}
+		}
 		s.strike(ctx)
 	}
 	stop()

@@ -17,6 +17,9 @@ type list struct {
 	mu         sync.Mutex
 	words      []string
 	leadership *group.Leadership
+	bookmark   *group.Bookmark // nil while it is loaded
+	kept       []byte          // the bookmark with which the words came from an earlier process
+	loads      int
 	feed       []string // all words that Apply was given
 
 	failures  atomic.Int64 // how many more times Apply fails
@@ -38,10 +41,40 @@ func (s *list) Apply(b group.Batch) error {
 	if s.feed = append(s.feed, words...); !b.Own {
 		s.words = append(s.words, words...)
 	}
-	if s.failures.Add(-1) >= 0 {
+	if s.bookmark, s.kept = nil, nil; s.failures.Add(-1) >= 0 {
 		return errors.New("a bad effect")
 	}
+	s.bookmark = &b.Bookmark
 	return nil
+}
+
+func (s *list) Resume() []byte { return s.kept }
+
+func (s *list) Mark(b group.Bookmark) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.bookmark = &b
+}
+
+// A checkpoint is what a list leaves to the next process.
+type checkpoint struct {
+	words    []string
+	bookmark []byte
+}
+
+func (s *list) checkpoint() checkpoint {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.bookmark == nil {
+		return checkpoint{slices.Clip(s.words), s.kept}
+	}
+	return checkpoint{slices.Clip(s.words), s.bookmark.Encode()}
+}
+
+func (s *list) loaded() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.loads > 0
 }
 
 func (s *list) Cut(atCut func()) func(io.Writer) error {
@@ -63,7 +96,7 @@ func (s *list) Load(snapshot io.Reader) (err error) {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.words = strings.Fields(string(text))
+	s.words, s.bookmark, s.kept, s.loads = strings.Fields(string(text)), nil, nil, s.loads+1
 	return err
 }
 

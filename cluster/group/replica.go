@@ -19,6 +19,7 @@ type Options struct {
 	Incarnation uint64
 	Log         Log
 	State       State
+	Lasting     Lasting // the same state, if it is one
 	// Founders are the first voters of a new group, the same for each of them. A replica without founders
 	// and with an empty log waits to be added.
 	Founders []string

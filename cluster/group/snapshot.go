@@ -219,7 +219,7 @@ func (r *Replica) alignWithSnapshot() error {
 	if first, _ := r.o.Log.Bounds(); first > max(at.index, 1) {
 		return fmt.Errorf("the log begins with entry %d, and the snapshot of those before it is missing", first)
 	}
-	if e := r.storage.entry(at.index); body != nil && (e == nil || e.Term != at.term) {
+	if body != nil && !r.storage.has(at.mark) {
 		return r.storage.reset(at.mark)
 	}
 	return r.Err()

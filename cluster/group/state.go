@@ -27,6 +27,7 @@ type Batch struct {
 	ClockMillis int64  // of the leader; it never goes back
 	Origin      uint8  // as it was recorded
 	Own         bool   // this state has run the commands itself, and has their effects
+	Bookmark    Bookmark
 }
 
 // A Log keeps what a replica must remember; raftlog.Log is one, and says what the methods promise. Safe for

@@ -92,6 +92,11 @@ func (s *storage) entry(index uint64) *raft.Log {
 	return e
 }
 
+func (s *storage) has(at mark) bool {
+	e := s.entry(at.index)
+	return e != nil && e.Term == at.term
+}
+
 // last is the mark of the last entry; zero if there is none, or if the replica has stopped.
 func (s *storage) last() mark {
 	for {

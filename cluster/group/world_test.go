@@ -57,6 +57,7 @@ type machine struct {
 	disk        *frail.Disk
 	boots       uint64
 	incarnation uint64
+	kept        checkpoint              // of the first group
 	process     atomic.Pointer[process] // the last one
 	// before is called ahead of "append", "vote" and "snapshot", and may delay them or make them fail.
 	before atomic.Pointer[func(op string) error]
@@ -144,8 +145,11 @@ func (m *machine) tryStart() error {
 	}
 	for number := range uint16(max(w.groups, 1)) {
 		state := &list{}
+		if number == 0 {
+			state.words, state.kept = m.kept.words, m.kept.bookmark
+		}
 		r, err := p.node.Start(group.Options{
-			Group: number, Incarnation: m.incarnation, Log: watchedLog{store.Log(number), m}, State: state, Founders: founders,
+			Group: number, Incarnation: m.incarnation, Log: watchedLog{store.Log(number), m}, State: state, Lasting: state, Founders: founders,
 			Lax: func() bool { return w.lax }, SnapshotBytes: w.snapshotBytes,
 		})
 		if err != nil {
@@ -163,6 +167,14 @@ func (m *machine) kill() {
 			r.Close()
 		}
 		p.store.Abandon()
+	}
+}
+
+// checkpoint has the next process begin with what this one has now.
+func (m *machine) checkpoint() {
+	p := m.process.Load()
+	if c := p.lists[0].checkpoint(); !p.killed.Load() && p.store.Log(0).Sync() == nil {
+		m.kept = c
 	}
 }
 

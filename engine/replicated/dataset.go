@@ -16,7 +16,6 @@ import (
 	"hyperkv/engine"
 	"hyperkv/engine/linking"
 	"hyperkv/engine/proxy"
-	"hyperkv/engine/tiering"
 	"hyperkv/internal/clock"
 	"hyperkv/internal/config"
 	"hyperkv/internal/topology"
@@ -49,8 +48,8 @@ type Dataset struct {
 
 	engine    *engine.Engine
 	proxy     *proxy.Proxy
-	site      *linking.Site  // nil unless the node has a site_id
-	store     *tiering.Store // nil without a storage_backend
+	site      *linking.Site // nil unless the node has a site_id
+	backend   *nodeBackend  // nil without a storage_backend
 	sharing   sharing
 	courier   courier
 	saver     saver
@@ -175,8 +174,8 @@ func (d *Dataset) Close() (err error) {
 	if d.site != nil {
 		d.site.Close()
 	}
-	if d.store != nil {
-		d.store.Stop() // first: a replica may be waiting for room
+	if d.backend != nil && d.backend.load() == nil {
+		d.backend.Stop() // first: a replica may be waiting for room
 	}
 	d.node.Close()
 	d.running.Wait()
@@ -186,8 +185,11 @@ func (d *Dataset) Close() (err error) {
 	if d.proxy != nil {
 		d.proxy.Close()
 	}
-	if d.store != nil {
-		err = d.store.Close()
+	if d.backend != nil {
+		if d.failure.Load() == nil {
+			d.settleBackend()
+		}
+		err = d.backend.Close()
 	}
 	err = errors.Join(err, d.files.close())
 	if failure := d.failure.Load(); failure != nil {

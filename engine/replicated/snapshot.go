@@ -34,24 +34,32 @@ type head struct {
 
 const snapshotVersion = 1
 
+// head is that of this moment, without Keys. It needs the turns.
+func (s *state) head() head {
+	return head{Version: snapshotVersion, Fence: s.fence, Site: s.siteOfLog, Receipts: maps.Clone(s.receipts)}
+}
+
 // Cut implements group.State.
 func (s *state) Cut(atCut func()) func(io.Writer) error {
 	if !s.engine.Cutting.TryLock() {
 		return nil
 	}
-	h := head{Version: snapshotVersion}
+	var h head
 	cut := snapshot.Begin(s.engine, snapshot.Options{Native: true, Ledger: true, Reuse: true, Shards: s.shards, AtCut: func(c *shard.Call) {
 		atCut()
-		h.Fence, h.Site, h.Receipts = s.fence, s.siteOfLog, maps.Clone(s.receipts)
+		h = s.head()
 		for number := range c.Databases() {
 			h.Keys = max(h.Keys, c.DBAt(number).Len())
 		}
 	}})
 	return func(w io.Writer) error {
-		defer s.engine.Cutting.Unlock()
 		failed := json.NewEncoder(w).Encode(h)
 		_, err := cut.Store(context.Background(), &blockWriter{to: w})
-		return cmp.Or(failed, err)
+		s.engine.Cutting.Unlock()
+		if err = cmp.Or(failed, err); err == nil {
+			s.settleBackend() // a checkpoint that is older than the snapshot is of no use
+		}
+		return err
 	}
 }
 
@@ -87,6 +95,10 @@ func (s *state) Load(from io.Reader) (err error) {
 	if h.Version != snapshotVersion {
 		return fmt.Errorf("it is of version %d: upgrade this node", h.Version)
 	}
+	if err := s.awaitBackend(); err != nil {
+		return err
+	}
+	s.exclusive(func(*shard.Call) { s.unmark() })
 	s.adoptFence(h.Fence)
 	s.adoptSite(h.Site)
 	s.exclusive(func(c *shard.Call) { s.receipts, err = h.Receipts, s.applier.Repeat(c, flushAll) })

@@ -32,6 +32,10 @@ type state struct {
 	scribes   scribes
 	// receipts are the last of each node that had an Intake, by its name. Owned by the turns.
 	receipts map[string]receipt
+	// With a backend, bookmark says what the shards have; nil while they are loaded. It changes under the turns if they
+	// do. Until there is one, kept is that of the checkpoint which they came from. Owned by the turns.
+	bookmark atomic.Pointer[group.Bookmark]
+	kept     []byte
 
 	// Of the goroutine that calls the group.State.
 	lastLead *lead // whose batches may still come
@@ -148,6 +152,13 @@ func (s *state) setLead(l *lead) {
 
 // Apply implements group.State.
 func (s *state) Apply(b group.Batch) (err error) {
+	if err = s.apply(&b); err == nil {
+		s.Mark(b.Bookmark) // which may be late for batches without changes: they can be repeated
+	}
+	return err
+}
+
+func (s *state) apply(b *group.Batch) error {
 	s.counts.batch(len(b.Effects))
 	switch {
 	case b.Own:
@@ -164,15 +175,25 @@ func (s *state) Apply(b group.Batch) (err error) {
 	switch {
 	case err != nil:
 	case b.Origin == originEffects:
-		s.exclusive(func(c *shard.Call) { err = s.applier.Repeat(c, changes) })
+		s.exclusive(func(c *shard.Call) { err = s.repeat(c, changes, b) })
 	case b.Origin == originIntake:
-		s.exclusive(func(c *shard.Call) { err = s.applier.Repeat(c, s.takeReceipts(changes)) })
+		s.exclusive(func(c *shard.Call) { err = s.repeat(c, s.takeReceipts(changes), b) })
 	case b.Origin == originSamples:
 		s.compare(b.Index, changes)
 	default:
 		err = fmt.Errorf("a batch of kind %d: upgrade this node", b.Origin)
 	}
 	return err
+}
+
+// repeat needs the turns.
+func (s *state) repeat(c *shard.Call, changes []engine.Change, of *group.Batch) error {
+	if err := s.applier.Repeat(c, changes); err != nil {
+		s.unmark()
+		return err
+	}
+	s.Mark(of.Bookmark)
+	return nil
 }
 
 func eachLine[T any](lines []byte, adopt func(T)) error {

@@ -99,7 +99,7 @@ func (s *Store) take(a Anchor) (state State, libraries [][]byte) {
 	sinks := make([]sink, len(e.Shards.Shards))
 	e.Shards.NewExclusive().Run(false, func(c *shard.Call) {
 		cut := c.BeginCheckpoint(a != nil, func(i int) shard.CheckpointSink { return &sinks[i] })
-		state = State{Version: stateVersion, Created: e.NowMillis(), Keys: cut.Keys, Databases: cut.Databases, LastNumber: cut.LastNumber}
+		state = State{Version: stateVersion, Created: e.NowMillis(), Keys: cut.Keys, Databases: cut.Databases, Shards: cut.Shards, LastNumber: cut.LastNumber}
 		if w.cuts, w.dirty = append(w.cuts, cut), c.Dirty(); a == nil {
 			return
 		}

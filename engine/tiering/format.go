@@ -26,8 +26,10 @@ type State struct {
 	Version int   `json:"version"`
 	Created int64 `json:"created_ms"`
 	// Keys counts those of the ledger too.
-	Keys       uint64         `json:"keys"`
-	Databases  map[uint64]int `json:"databases"`
+	Keys      uint64         `json:"keys"`
+	Databases map[uint64]int `json:"databases"`
+	// Shards is shard.Checkpoint.Shards.
+	Shards     map[uint64]int `json:"shards,omitempty"`
 	LastNumber uint64         `json:"last_number"`
 	Place
 }
@@ -38,6 +40,8 @@ type Place struct {
 	Position *journal.Position `json:"position,omitempty"`
 	// Base is the number by which the log knows it, as it knows snapshots.
 	Base uint64 `json:"base"`
+	// Groups is, on a node of a cluster, where it stands in the log of each group.
+	Groups json.RawMessage `json:"groups,omitempty"`
 }
 
 const stateVersion = 1

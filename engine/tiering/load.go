@@ -42,12 +42,29 @@ func (s *Store) Load(progress func(bytes int) error) (*State, error) {
 		err = s.loadLibraries()
 	}
 	if err == nil {
-		err = s.loadDirectory(state, progress)
+		err = s.loadDirectory(state, nil, progress)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("the %s backend: %w", s.name, err)
 	}
 	return state, nil
+}
+
+// Last says what the last checkpoint is.
+func (s *Store) Last() (*State, error) {
+	state, err := ReadState(s.backend)
+	if err != nil {
+		return nil, fmt.Errorf("the %s backend: %w", s.name, err)
+	}
+	return state, nil
+}
+
+// LoadShards is Load for a node of a cluster, which wants some shards, and has its libraries from elsewhere.
+func (s *Store) LoadShards(last *State, wanted map[int]bool, progress func(bytes int) error) error {
+	if err := s.loadDirectory(last, wanted, progress); err != nil {
+		return fmt.Errorf("the %s backend: %w", s.name, err)
+	}
+	return nil
 }
 
 func (s *Store) loadLibraries() error {
@@ -60,24 +77,27 @@ func (s *Store) loadLibraries() error {
 	return err
 }
 
-func (s *Store) loadDirectory(state *State, progress func(bytes int) error) error {
+func (s *Store) loadDirectory(state *State, shards map[int]bool, progress func(bytes int) error) error {
 	set, databases := s.engine.Shards, s.engine.Config().Databases
 	kept := maps.Clone(state.Databases)
-	maps.DeleteFunc(kept, func(_ uint64, number int) bool {
+	maps.DeleteFunc(kept, func(identity uint64, number int) bool {
+		if state.Shards != nil && !shards[state.Shards[identity]] {
+			return true
+		}
 		if number >= shard.LedgerFirst {
 			return !set.KeepsLedger() || number >= shard.LedgerFirst+databases*shard.LedgerTables
 		}
 		return number < 0 || number >= databases
 	})
 	found, err := walkDirectory(s.backend, state, max(loadersMin, runtime.NumCPU()), func() visitor {
-		return &loader{store: s, kept: kept, progress: progress, filling: make([][]arrival, len(set.Shards))}
+		return &loader{store: s, kept: kept, shards: state.Shards, progress: progress, filling: make([][]arrival, len(set.Shards))}
 	})
 	if err != nil {
 		return err
 	}
 	s.sweeper = sweeper{anchored: state.Databases, live: state.Databases, wanted: found.strays}
 	set.NewExclusive().Run(false, func(c *shard.Call) {
-		c.ResumeCheckpoints(shard.Checkpoint{Databases: kept, LastNumber: state.LastNumber}, found.highest)
+		c.ResumeCheckpoints(shard.Checkpoint{Databases: kept, Shards: state.Shards, LastNumber: state.LastNumber}, found.highest)
 	})
 	return nil
 }
@@ -86,6 +106,7 @@ func (s *Store) loadDirectory(state *State, progress func(bytes int) error) erro
 type loader struct {
 	store    *Store
 	kept     map[uint64]int // identities
+	shards   map[uint64]int // nil if the name of a key tells
 	progress func(bytes int) error
 	filling  [][]arrival
 	names    []byte
@@ -95,9 +116,10 @@ type loader struct {
 const namesBytes = 64 << 10
 
 func (l *loader) visit(k *shard.StoredKey, database int) error {
-	if _, wanted := l.kept[k.Identity]; !wanted && database < shard.LedgerFirst {
-		return fmt.Errorf("it has a key in database %d, and there are %d (databases)", database, l.store.engine.Config().Databases)
-	} else if !wanted {
+	if _, wanted := l.kept[k.Identity]; !wanted {
+		if databases := l.store.engine.Config().Databases; database < 0 || database >= databases && database < shard.LedgerFirst {
+			return fmt.Errorf("it has a key in database %d, and there are %d (databases)", database, databases)
+		}
 		return nil
 	}
 	if len(l.names)+len(k.Name) > cap(l.names) {
@@ -106,7 +128,10 @@ func (l *loader) visit(k *shard.StoredKey, database int) error {
 	l.names = append(l.names, k.Name...)
 	a := arrival{StoredKey: *k, database: database, hash: shard.Hash(k.Name)}
 	a.Name = l.names[len(l.names)-len(k.Name):]
-	i := l.store.engine.Shards.Router.IndexOf(a.Name, a.hash)
+	i, placed := l.shards[k.Identity]
+	if !placed {
+		i = l.store.engine.Shards.Router.IndexOf(a.Name, a.hash)
+	}
 	if l.filling[i] = append(l.filling[i], a); len(l.filling[i]) < arrivalsMax {
 		return nil
 	}

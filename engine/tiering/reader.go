@@ -51,6 +51,9 @@ func (s *Store) ReadValue(at shard.Address) (shard.Segments, error) {
 	value, err := readValue(s.backend, at)
 	if err != nil && !errors.Is(err, errMissing) && s.counts.readFailures.Add(1) == 1 { // a key may go while it is read
 		s.log.Error("a value cannot be read from the storage backend: \"hyperkv check\" finds all that cannot", "err", err)
+		if s.onDamage != nil {
+			s.onDamage()
+		}
 	}
 	return value, err
 }

@@ -18,14 +18,15 @@ import (
 // A Store is the backend of an engine. Its life is Open, Load if there is a checkpoint, Start, Stop and Close; in
 // between it is safe for concurrent use.
 type Store struct {
-	engine  *engine.Engine
-	name    string
-	backend backend.Backend
-	log     *slog.Logger
-	views   sync.Map // the *view that are open
-	counts  counts
-	failure atomic.Pointer[error] // of the last checkpoint
-	full    atomic.Bool           // it has reached its size
+	engine   *engine.Engine
+	name     string
+	backend  backend.Backend
+	log      *slog.Logger
+	onDamage func()
+	views    sync.Map // the *view that are open
+	counts   counts
+	failure  atomic.Pointer[error] // of the last checkpoint
+	full     atomic.Bool           // it has reached its size
 
 	// roundOver is closed and replaced when a round has ended.
 	roundOver atomic.Pointer[chan struct{}]
@@ -49,6 +50,8 @@ type Options struct {
 	// ReadOnly is for one who takes no checkpoints.
 	ReadOnly bool
 	Log      *slog.Logger
+	// OnDamage, if set, is called when the first value cannot be read.
+	OnDamage func()
 }
 
 // A backend gets this part of max_memory for its buffers, within bounds.
@@ -70,7 +73,7 @@ func Open(e *engine.Engine, o Options) (*Store, error) {
 	if limit := e.Params.Int("maxmemory"); limit > 0 {
 		options.MemoryBytes = min(max(limit/bufferParts, bufferBytesMin), bufferBytesMax)
 	}
-	s := &Store{engine: e, name: o.Name, log: o.Log, hurry: make(chan struct{}, 1), stop: func() {}}
+	s := &Store{engine: e, name: o.Name, log: o.Log, onDamage: o.OnDamage, hurry: make(chan struct{}, 1), stop: func() {}}
 	if s.backend, err = open(options); err != nil {
 		return nil, fmt.Errorf("open the %s backend in %s: %w", o.Name, o.Dir, err)
 	}
@@ -194,6 +197,9 @@ func (s *Store) Checkpoint(a Anchor) error {
 func (s *Store) DemoteAll() (err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if s.roundOver.Load() == &noRound {
+		return errors.New("the storage backend is not ready")
+	}
 	if s.hasNews() {
 		err = s.checkpoint(s.anchor, false)
 	}

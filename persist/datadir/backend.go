@@ -47,13 +47,20 @@ func SetBackend(dir, name string) error {
 	return disk.Replace(disk.OS{}, filepath.Join(dir, BackendName), append(text, '\n'))
 }
 
-// DropBackend makes durable that none has, and removes its files.
+// ForgetBackend makes durable that none has.
+func ForgetBackend(dir string) error {
+	err := os.Remove(filepath.Join(dir, BackendName))
+	if err == nil {
+		return disk.OS{}.SyncDir(dir)
+	} else if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	return err
+}
+
+// DropBackend also removes its files.
 func DropBackend(dir string) error {
-	if err := os.Remove(filepath.Join(dir, BackendName)); err == nil {
-		if err := (disk.OS{}).SyncDir(dir); err != nil {
-			return err
-		}
-	} else if !errors.Is(err, fs.ErrNotExist) {
+	if err := ForgetBackend(dir); err != nil {
 		return err
 	}
 	return EmptyFolder(filepath.Join(dir, Backend))
