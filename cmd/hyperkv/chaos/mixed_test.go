@@ -38,6 +38,9 @@ func setupOf(seed uint64) setup {
 	s := setup{nodes: 3 + 2*int(seed%2), crossSlot: seed%3 == 0, fsync: []string{"always", "everysec"}[seed/2%2], smallDisks: r.IntN(3) > 0}
 	s.replicas = pick(r, 3, s.nodes)
 	s.flags = []string{"--cluster-replace-after", pick(r, "2", "300"), "--read-level", pick(r, "linearizable", "linearizable", "quorum")}
+	if !s.smallDisks && r.IntN(3) > 0 {
+		s.flags = append(s.flags, "--storage-backend", "lmdb", "--storage-checkpoint-interval", "0.3")
+	}
 	return s
 }
 

@@ -14,7 +14,9 @@ import (
 
 func TestANodeStartsFromItsCheckpoint(t *testing.T) {
 	const keys, last = 6000, 2
+	t.Parallel()
 	eachReal(t, func(t *testing.T, name string) {
+		t.Parallel()
 		c := testkit.StartCluster(t, 3, "--storage-backend", name, "--max-memory", "32mb", "--auto-aof-rewrite-min-size", "1mb",
 			"--cluster-election-timeout", "1000", "--site-id", "1")
 		first := client{c.Dial(t, 0), t}
