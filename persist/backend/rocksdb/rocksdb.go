@@ -72,7 +72,14 @@ func Open(o backend.Options) (backend.Backend, error) {
 	return s, nil
 }
 
+// openBytes is how much room the files are given that each opening writes. A RocksDB that was built with assertions, as
+// Debian's is, aborts the process if it cannot write them.
+const openBytes = 1 << 20
+
 func (s *store) openDB() error {
+	if freeBytes := s.freeBytes(); freeBytes < openBytes && !s.options.ReadOnly {
+		return fmt.Errorf("%w: the disk has %d bytes left, and %d are needed", backend.ErrFull, freeBytes, openBytes)
+	}
 	files, err := os.ReadDir(s.options.Dir)
 	if err != nil {
 		return err
