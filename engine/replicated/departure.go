@@ -66,6 +66,7 @@ type departure struct {
 	as     *lead
 	move   topology.Move
 	parcel []byte // effects that are still to be sent
+	again  bool   // the keys that are packed may have been sent before
 
 	// Owned by the turn.
 	changed map[place]struct{}
@@ -141,6 +142,7 @@ func (x *departure) copy() error {
 		stop(c)
 	})
 	err := x.eachKeys(x.as, x.move.Slots, x.pack)
+	x.again = true
 	// As long as that shortens the time for which they are sealed.
 	for count, before := math.MaxInt/2, math.MaxInt; err == nil && count > parcelKeys && count < before-before/8; {
 		before = count
@@ -205,9 +207,12 @@ func (x *departure) sendChanged() (count int, err error) {
 // pack adds keys to the parcel as they are now, and sends it whenever it is full.
 func (x *departure) pack(keys []place) (err error) {
 	for len(keys) > 0 && err == nil {
-		lease := x.fetch(keys[:min(len(keys), fetchedKeys)])
+		lease, count := x.fetch(keys[:min(len(keys), fetchedKeys)])
 		err = x.asLeader(x.as, func(c *shard.Call) error {
-			for n := 0; n < fetchedKeys && len(keys) > 0 && len(x.parcel) < parcelBytes; n, keys = n+1, keys[1:] {
+			for n := 0; n < count && len(x.parcel) < parcelBytes; n, keys = n+1, keys[1:] {
+				if x.again { // the target may have the old value on disk, which RESTORE would read under the turn
+					x.parcel = appendChange(x.parcel, keys[0].database, []byte("DEL"), []byte(keys[0].key))
+				}
 				x.parcel = appendKey(x.parcel, c, keys[0])
 			}
 			return nil
@@ -219,17 +224,25 @@ func (x *departure) pack(keys []place) (err error) {
 	return err
 }
 
-// fetch brings values from the storage backend, if there is one.
-func (x *departure) fetch(keys []place) *shard.Lease {
+// fetch brings the values of the first keys from the storage backend, if there is one, and says how many keys these
+// are: no more than the parcel has room for, since the others would take memory only to be read again.
+func (x *departure) fetch(keys []place) (lease *shard.Lease, count int) {
 	set := x.engine.Shards
 	if set.Backend() == nil {
-		return nil
+		return nil, len(keys)
 	}
 	var needs shard.Needs
-	for _, at := range keys {
-		needs.Add(set, at.database, []byte(at.key))
-	}
-	return set.Lease(needs)
+	_ = x.asLeader(x.as, func(c *shard.Call) error { // one who leads no more finds that out when it packs
+		for room := parcelBytes - len(x.parcel); count < len(keys) && (count == 0 || room > 0); count++ {
+			database, key := keys[count].database, []byte(keys[count].key)
+			if e := c.DBAt(database).Shallow().Held(key); e.Exists() {
+				needs.Add(set, database, key)
+				room -= e.ValueBytes()
+			}
+		}
+		return nil
+	})
+	return set.Lease(needs), count
 }
 
 // appendKey appends the effect that makes a key what it is here.
