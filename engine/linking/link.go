@@ -137,6 +137,11 @@ func (l *link) takeChanges(partitions merging.PartitionSet) error {
 		}
 		set := d.shard.Set()
 		set.AwaitRoom()
+		if in.NeedsOwn() {
+			if ended := d.do(func(*merging.Book) { in.AddOwnNeeds() }); ended != nil {
+				return ended
+			}
+		}
 		defer set.Lease(in.Needs()).End()
 		var millis int64
 		take := func() {
@@ -240,7 +245,9 @@ func (l *link) pump(out *merging.Outlet, woken <-chan struct{}) (err error) {
 			}
 		}
 		began := time.Now()
-		if ended := l.desk.do(func(*merging.Book) { frame, more, err = out.Gather(frame[:0]) }); ended != nil {
+		lease := l.desk.shard.Set().Lease(out.Needs())
+		ended := l.desk.do(func(*merging.Book) { frame, more, err = out.Gather(frame[:0]) })
+		if lease.End(); ended != nil {
 			return ended
 		}
 		if err == nil && len(frame) > 0 {

@@ -8,6 +8,7 @@
 //	                     join with the ledger ─► ordinary commands            merge.go, show.go
 //	Outlet.Hear ◄═══ Inlet.Report: what it has seen ─► Book.Advance ─► Sweep  settle.go
 //	Book.Audit ─► digests ─► a difference at equal vectors is healed          audit.go
+//	Needs of both ends ─► values are read from disk without the turn          fetch.go
 //
 // A message has, of one partition, all that its receiver lacks, so it never waits for another. Nothing of a link is
 // stored: a new one searches the ledger for what the other site has not seen. A site that lacks what is settled, as

@@ -35,6 +35,7 @@ type Inlet struct {
 		key     keyMessage
 		keys    []checkedKey // of the frame
 		needs   shard.Needs
+		whole   []int // its partitions that come whole, if there is a storage backend
 	}
 	taken int // of these
 }
@@ -101,9 +102,13 @@ func (in *Inlet) Check(frame []byte) error {
 	}
 	set := in.book.engine.Shards
 	in.checked.needs.Reset()
+	in.checked.whole = in.checked.whole[:0]
 	for r.Word(); r.More(); {
 		m.read(&r)
 		r.Require(in.partitions.Has(m.partition))
+		if m.kind == kindWhole && set.Backend() != nil && !slices.Contains(in.checked.whole, m.partition) {
+			in.checked.whole = append(in.checked.whole, m.partition)
+		}
 		for m.hasKeys() && key.read(&r) {
 			if err := key.check(m, in.book.engine.Config().Databases); err != nil {
 				return err
@@ -116,9 +121,6 @@ func (in *Inlet) Check(frame []byte) error {
 	}
 	return r.Err()
 }
-
-// Needs are the keys of the frame that has passed Check last, where values may be on disk.
-func (in *Inlet) Needs() shard.Needs { return in.checked.needs }
 
 // Take takes the frame that has passed Check last, as one unit. It returns the time of the last change that it has of
 // the other site, 0 if there is none.

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"hyperkv/internal/slot"
+	"hyperkv/shard"
 	"hyperkv/shard/ledger"
 )
 
@@ -27,6 +28,9 @@ type Outlet struct {
 	asked    PartitionSet // whole, and not searched for yet
 	overflow bool
 	due      []int // partitions of which there is something to say
+	// needs are the keys of the first fetched of those, where values are on disk.
+	needs   shard.Needs
+	fetched int
 
 	names []named
 }
@@ -186,7 +190,10 @@ func (o *Outlet) tick(backlogBytes int) {
 const frameBytes = 64 << 10
 
 // Gather appends a frame if there is something to send, and says whether it is to be called again without a wake.
+// It stops before a partition whose values are on disk, and sends that the next time: see Needs.
 func (o *Outlet) Gather(dst []byte) (frame []byte, more bool, err error) {
+	fetched := o.fetched
+	o.needs, o.fetched = nil, 0
 	if o.overflow {
 		return dst, false, ErrOverflow
 	}
@@ -199,6 +206,9 @@ func (o *Outlet) Gather(dst []byte) (frame []byte, more bool, err error) {
 	frame = binary.LittleEndian.AppendUint64(dst, o.book.token)
 	empty, done := len(frame), 0
 	for ; done < len(o.due) && len(frame)-empty < frameBytes; done++ {
+		if done >= fetched && o.lookAhead(o.due[done:]) {
+			break
+		}
 		frame = o.say(frame, o.book.partitions[o.due[done]], o.peers[o.due[done]])
 	}
 	if o.due = o.due[:copy(o.due, o.due[done:])]; len(frame) == empty {
@@ -228,29 +238,44 @@ func (o *Outlet) searchOn() (more bool) {
 	return more
 }
 
+// nextKind is that of the message which is due of a partition, 0 for none. A digest may follow one with keys.
+func (to *peer) nextKind(p *partition) byte {
+	switch {
+	case to.searched:
+		return kindWhole
+	case to.wanted:
+		return 0
+	case !to.seen.Covers(p.horizon.Floor):
+		if to.offer {
+			return kindOffer
+		}
+		return 0
+	case to.seen.Covers(p.seen) || !p.seen.Covers(to.floor): // in the second case this site is offered the partition
+		return kindDigest
+	}
+	return kindChanges
+}
+
 // say appends what is to be said of a partition.
 func (o *Outlet) say(dst []byte, p *partition, to *peer) []byte {
 	to.due = false
 	begin := func(kind byte, seen ledger.Vector) {
 		dst = seen.Append(binary.AppendUvarint(append(dst, kind), uint64(p.number)))
 	}
-	whole := to.searched
-	switch {
-	case to.wanted && !whole:
+	switch to.nextKind(p) {
+	case 0:
 		return dst
-	case !whole && !to.seen.Covers(p.horizon.Floor):
-		if to.offer {
-			begin(kindOffer, p.seen)
-			dst, to.offer = p.horizon.Append(dst), false
-		}
-		return dst
-	case whole:
+	case kindOffer:
+		begin(kindOffer, p.seen)
+		to.offer = false
+		return p.horizon.Append(dst)
+	case kindWhole:
 		begin(kindWhole, p.seen)
 		dst = o.appendKeys(p.horizon.Append(append(dst, 1)), p, nil)
 		to.wanted, to.searched = false, false
-	case to.seen.Covers(p.seen) || !p.seen.Covers(to.floor): // in the second case this site is offered the partition
+	case kindDigest:
 		return o.appendDigest(dst, p, to)
-	default:
+	case kindChanges:
 		if begin(kindChanges, p.seen); to.risen == p.risen {
 			dst = append(dst, 0)
 		} else {

@@ -41,8 +41,8 @@ func (s *scan) next(b *Book, also func(e keyspace.Entry) (wanted bool)) (last bo
 // A dataWalk visits the keys of a shard while commands go on: at least once those that are there all the time.
 type dataWalk struct {
 	scan
-	// needs, unless it is nil, gets the keys whose values are on disk, a step before they are visited. last says that
-	// the keys that wait for that are the last of their database.
+	// needs, unless it is nil, gets the keys of a step before they are visited, if some values are on disk. last says
+	// that the keys that wait for that are the last of their database.
 	needs       *shard.Needs
 	waits, last bool
 }
@@ -72,12 +72,14 @@ func (w *dataWalk) step(b *Book, visit func(p *partition, database int, key []by
 // gather has the next keys, and says whether it has added to the needs.
 func (w *dataWalk) gather(b *Book) (needs bool) {
 	w.last = w.next(b, func(e keyspace.Entry) bool {
-		if w.needs != nil && e.IsStub() {
-			w.needs.Add(b.shard.Set(), w.database, bytes.Clone(e.Key()))
-			needs = true
-		}
+		needs = needs || w.needs != nil && e.IsStub()
 		return true
 	})
+	if needs {
+		for _, key := range w.keys {
+			w.needs.Add(b.shard.Set(), w.database, bytes.Clone(key))
+		}
+	}
 	return needs
 }
 

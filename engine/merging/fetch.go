@@ -1,0 +1,79 @@
+package merging
+
+import (
+	"bytes"
+
+	"hyperkv/shard"
+	"hyperkv/shard/keyspace"
+	"hyperkv/shard/ledger"
+)
+
+// With a storage backend, each end of a link names the keys that it is about to read, and whoever carries its frames
+// fetches their values without the turn. Keys that are in memory are named with the others, or they might be demoted to
+// make room for those. The ledger is never on disk.
+
+// Needs are the keys that the next Gather is going to read, nil if none of their values is on disk. It needs no turn,
+// and belongs to the goroutine that calls Gather.
+func (o *Outlet) Needs() shard.Needs { return o.needs }
+
+// lookAhead says whether the first of some partitions that are due needs values from disk. If so, it notes the needs of
+// about as many as a frame takes.
+func (o *Outlet) lookAhead(due []int) (waits bool) {
+	b := o.book
+	if b.shard.Set().Backend() == nil {
+		return false
+	}
+	o.eachRead(due[0], func(n named) { waits = waits || b.isOnDisk(n) })
+	for valueBytes := 0; waits && o.fetched < len(due) && valueBytes < frameBytes; o.fetched++ {
+		o.eachRead(due[o.fetched], func(n named) {
+			if e := b.shallowEntry(n); e.Exists() {
+				o.needs.Add(b.shard.Set(), n.database, bytes.Clone(n.key))
+				valueBytes += e.ValueBytes()
+			}
+		})
+	}
+	return waits
+}
+
+// eachRead visits the names for which say would look at the data of a partition now.
+func (o *Outlet) eachRead(number int, visit func(named)) {
+	p, to := o.book.partitions[number], o.peers[number]
+	kind := to.nextKind(p)
+	if kind != kindWhole && kind != kindChanges {
+		return
+	}
+	for r := (ledger.Reader{Bytes: o.changed.names[number]}); r.More(); {
+		n := readNamed(&r)
+		if kind == kindWhole || !to.seen.Has(n.dot) && (len(n.sent) == 0 || to.merges != p.merges) {
+			visit(n)
+		}
+	}
+}
+
+// Needs are the keys of the frame that has passed Check last, where values may be on disk.
+func (in *Inlet) Needs() shard.Needs { return in.checked.needs }
+
+// NeedsOwn says that those are not all yet: a partition that comes whole is joined with all keys that it has here.
+// It needs no turn.
+func (in *Inlet) NeedsOwn() bool { return len(in.checked.whole) > 0 }
+
+// AddOwnNeeds adds these keys to Needs.
+func (in *Inlet) AddOwnNeeds() {
+	for _, number := range in.checked.whole {
+		for r := (ledger.Reader{Bytes: in.keys.names[number]}); r.More(); {
+			n := readNamed(&r)
+			in.checked.needs.Add(in.book.shard.Set(), n.database, bytes.Clone(n.key))
+		}
+	}
+}
+
+// shallowEntry is the data under a name, or its stub.
+func (b *Book) shallowEntry(n named) keyspace.Entry {
+	b.open(n.database, n.key, nil) // which tells the reader its hash
+	return b.reader.DBAt(n.database).Shallow().Held(n.key)
+}
+
+func (b *Book) isOnDisk(n named) bool {
+	e := b.shallowEntry(n)
+	return e.Exists() && e.IsStub()
+}
