@@ -146,6 +146,8 @@ func (r *replicator) closeLog() error {
 	if !logged { // the last snapshot must be of this moment
 		last, marked := r.data.Marked().(replication.HistoryPosition)
 		whole = marked && last.History == now.History && last.Changed == now.Changed
+		// A start with a storage backend loads no snapshot, and the fingerprint does not stand for the backend's files.
+		whole = whole && r.engine.Storage() == nil
 	}
 	if !ok || !whole {
 		return nil

@@ -1,0 +1,76 @@
+package storagetest
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"hyperkv/internal/testkit"
+	"hyperkv/persist/datadir"
+)
+
+func (s inside) follow(primary inside) {
+	s.do("REPLICAOF " + strings.Replace(primary.server.Addresses()[0], ":", " ", 1))
+}
+
+// Nothing would make room for the primary's dataset, so the replica keeps its own until checkpoints succeed again.
+func TestFullSyncWaitsForABackendThatFails(t *testing.T) {
+	t.Parallel()
+	primary := start(t, "memory", "repl-diskless-sync-delay=0")
+	primary.fill("k", 10)
+	disk, name := pretend()
+	replica := start(t, name)
+	replica.do("SET own v")
+	disk.FailApply(errors.New("not yet"))
+	replica.expect("DEBUG DEMOTE", "not yet")
+	replica.follow(primary)
+	eventually(t, "the attempt to end", func() bool { return primary.fact("sync_full") > 0 && primary.fact("connected_slaves") == 0 })
+	if n := replica.ask("INFO keyspace"); !strings.Contains(n, "keys=1,") {
+		t.Errorf("the replica has given up its dataset: %s", n)
+	}
+	disk.FailApply(nil)
+	replica.await("INFO storage", "storage_failing:0")
+	replica.do("REPLICAOF NO ONE") // so as not to wait for its next attempt
+	replica.follow(primary)
+	replica.await("INFO replication", "master_link_status:up")
+	replica.expect("DEBUG DIGEST", primary.ask("DEBUG DIGEST"))
+}
+
+// The fingerprint of a saved place in the history of replication stands for log and snapshots. Without a log it says
+// nothing of what a start finds in the backend, which here is put back to an earlier state.
+func TestHistoryDoesNotGoOnFromABackendWithoutALog(t *testing.T) {
+	t.Parallel()
+	for _, last := range []string{"PING", "SAVE"} {
+		t.Run(last, func(t *testing.T) {
+			t.Parallel()
+			dir, earlier := quickDir(t), filepath.Join(quickDir(t), "earlier")
+			folder := filepath.Join(dir, datadir.Backend)
+			settings := []string{"data_dir=" + dir, "aof_enabled=no", "repl-diskless-sync-delay=0", fmt.Sprint("port=", testkit.FreePort(t))}
+			primary := start(t, "lmdb", settings...)
+			primary.do("SET k earlier")
+			if err := errors.Join(primary.stop(), os.CopyFS(earlier, os.DirFS(folder))); err != nil {
+				t.Fatal(err)
+			}
+
+			primary = start(t, "lmdb", settings...)
+			replica := start(t, "memory")
+			replica.follow(primary)
+			replica.await("GET k", "earlier")
+			primary.do("SET k later", "WAIT 1 0", last)
+			if err := errors.Join(primary.stop(), os.RemoveAll(folder), os.Rename(earlier, folder)); err != nil {
+				t.Fatal(err)
+			}
+
+			primary = start(t, "lmdb", settings...)
+			primary.expect("GET k", "earlier")
+			eventually(t, "the replica", func() bool { return primary.fact("sync_full")+primary.fact("sync_partial_ok") > 0 })
+			if primary.fact("sync_full") == 0 {
+				t.Fatal("the replica goes on with a write that the primary does not have")
+			}
+			replica.await("GET k", "earlier")
+		})
+	}
+}
