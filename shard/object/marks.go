@@ -3,7 +3,6 @@ package object
 import (
 	"cmp"
 	"slices"
-	"unsafe"
 
 	"hyperkv/shard/ds"
 )
@@ -94,25 +93,6 @@ func (m *Marks) Store(t Type, h reading, put func(segment uint32, bytes []byte),
 		m.release(segment)
 	}
 	m.changed, m.gone = nil, nil
-}
-
-// Spoil makes the next Store write everything, and drop what it does not write again. It is for a
-// collection that has changed without telling, as by the undoing of what was stored already. Changes
-// that are undone before they were stored do not need it: all that they touched is noted.
-func (m *Marks) Spoil() {
-	for _, known := range m.stored {
-		m.gone = append(m.gone, known.segment)
-	}
-	slices.Sort(m.gone) // the order of a map is not to decide which segment becomes what
-	m.stored, m.changed = nil, nil
-}
-
-// markBytes is about what an entry of Marks.stored takes, in a map that is two thirds full.
-const markBytes = 20
-
-// Bytes is about how much of the Go heap the Marks take.
-func (m *Marks) Bytes() int {
-	return int(unsafe.Sizeof(*m)) + markBytes*len(m.stored) + 4*(cap(m.changed)+cap(m.gone)) + 8*cap(m.unused)
 }
 
 // add gives a node or leaf a segment, which is about to be written.

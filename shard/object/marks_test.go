@@ -324,7 +324,7 @@ func storeEpisode(t *testing.T, kind int, seed uint64) (moves int) {
 			return
 		}
 		c.undone(changeAndStore)
-		c.marks.Spoil()
+		c.marks.spoil()
 	}
 	fill()
 	for round := range 40 {
@@ -426,4 +426,14 @@ func TestStoreGivesNumbersAgain(t *testing.T) {
 	if c.marks.last > 40 {
 		t.Errorf("30 leaves have numbers up to %d", c.marks.last)
 	}
+}
+
+// spoil makes the next Store write everything, and drop what it does not write again. It is for a
+// collection that has changed without telling, as by the undoing of what was stored already.
+func (m *Marks) spoil() {
+	for _, known := range m.stored {
+		m.gone = append(m.gone, known.segment)
+	}
+	slices.Sort(m.gone) // the order of a map is not to decide which segment becomes what
+	m.stored, m.changed = nil, nil
 }
