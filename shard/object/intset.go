@@ -12,9 +12,6 @@ type intset []byte
 
 const intsetHeader = 1
 
-// emptyIntset is the root of an intset without integers.
-var emptyIntset = []byte{2}
-
 func (s intset) width() int { return int(s[0]) }
 
 func (s intset) len() int { return (len(s) - intsetHeader) / s.width() }
