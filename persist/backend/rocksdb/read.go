@@ -78,13 +78,20 @@ func (v *view) Get(t backend.Table, k backend.Key, dst []byte) ([]byte, bool, er
 func (v *view) Iterate(t backend.Table, from backend.Key, visit func(backend.Key, []byte) bool) error {
 	records := v.store.db.NewIterator(v.bounded[t])
 	defer records.Close()
-	for records.Seek(appendKey(nil, t, from)); records.Valid(); records.Next() {
-		k, err := backend.ParseKey(records.Key().Data()[1:])
-		if err != nil || !visit(k, records.Value().Data()) {
-			return v.store.failure("read", err)
-		}
+	each := eachRecord
+	if t == backend.Directory {
+		each = eachShortRecord
 	}
-	return v.store.failure("read", records.Err())
+	var err error
+	records.Seek(appendKey(nil, t, from))
+	if each(records, func(key, record []byte) bool {
+		var k backend.Key
+		k, err = backend.ParseKey(key[1:])
+		return err == nil && visit(k, record)
+	}) {
+		err = records.Err()
+	}
+	return v.store.failure("read", err)
 }
 
 func (v *view) Close() {

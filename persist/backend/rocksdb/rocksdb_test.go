@@ -3,6 +3,7 @@
 package rocksdb
 
 import (
+	"bytes"
 	"crypto/rand"
 	"os"
 	"path/filepath"
@@ -86,5 +87,34 @@ func TestFolderWithoutCurrentIsNotNew(t *testing.T) {
 	must(t, os.Remove(filepath.Join(o.Dir, "CURRENT")))
 	if _, err := Open(o); err == nil {
 		t.Error("it is opened")
+	}
+}
+
+// Records of the directory come in lots, which end anywhere, and one may be longer than a lot.
+func TestDirectoryInLots(t *testing.T) {
+	t.Parallel()
+	s, b := filled(t, 1, 1), &backend.Batch{Sequence: 2}
+	var want [][]byte
+	for _, length := range []int{0, takenBytesMax, 1, takenBytesMax - 22, takenBytesMax - 21, takenBytesMax - 20, 100, 3 * takenBytesMax} {
+		for range 1 + takenBytesMax/(length+20) {
+			record := make([]byte, length)
+			rand.Read(record)
+			b.Put(backend.Directory, backend.Key{Number: uint64(len(want))}, record)
+			want = append(want, record)
+		}
+	}
+	must(t, s.Apply(b))
+	for _, wanted := range []int{1, 2000, len(want) + 1} {
+		seen := 0
+		must(t, s.Iterate(backend.Directory, backend.Key{}, func(k backend.Key, record []byte) bool {
+			if k.Number != uint64(seen) || !bytes.Equal(record, want[seen]) {
+				t.Fatalf("in the place of record %d comes %d, with %d bytes", seen, k.Number, len(record))
+			}
+			seen++
+			return seen < wanted
+		}))
+		if seen != min(wanted, len(want)) {
+			t.Errorf("%d records of %d were shown to one who wants %d", seen, len(want), wanted)
+		}
 	}
 }
