@@ -226,6 +226,31 @@ func (c *Call) ResumeCheckpoints(last Checkpoint, highest uint64) {
 	}
 }
 
+// PresizeStored says that EnterStored is going to bring about so many keys of a database, and TrimStored that no more
+// will come. Owned by the turn.
+func (s *Shard) PresizeStored(database, keys int) {
+	s.resizeIndex(database, func(db *keyspace.DB) { db.Presize(keys) })
+}
+
+// TrimStored has to follow PresizeStored. Owned by the turn.
+func (s *Shard) TrimStored(database int) { s.resizeIndex(database, (*keyspace.DB).Trim) }
+
+func (s *Shard) resizeIndex(database int, resize func(*keyspace.DB)) {
+	db := s.databaseForWrite(database)
+	before := db.Bytes()
+	resize(db)
+	s.disk.moved += db.Bytes() - before
+	s.touch(database)
+}
+
+// PrefetchStored asks for what EnterStored will touch for a key that comes soon, and for one that comes later, as a
+// rule in the same database. Owned by the turn.
+func (s *Shard) PrefetchStored(database int, soonHash, laterHash uint64) {
+	db := s.databaseForWrite(database)
+	db.PrefetchDirectory(laterHash)
+	db.PrefetchInsert(soonHash)
+}
+
 // EnterStored makes a key of the directory one of a database. One that Stays, or is the ledger's, has to be given its
 // value. Nobody hears of it. Owned by the turn.
 func (s *Shard) EnterStored(database int, hash uint64, k *StoredKey, value Segments, now int64) (err error) {

@@ -19,7 +19,7 @@ type arrival struct {
 
 const (
 	// arrivalsMax is how many a shard takes at a time.
-	arrivalsMax = 256
+	arrivalsMax = 1024
 	// loadersMin go through the directory side by side, so that some go on while others wait for the disk.
 	loadersMin = 4
 	// keyBytes is what a key counts for in the progress of a load.
@@ -89,6 +89,7 @@ func (s *Store) loadDirectory(state *State, shards map[int]bool, progress func(b
 		}
 		return number < 0 || number >= databases
 	})
+	defer s.presize(state.Keys, kept)()
 	found, err := walkDirectory(s.backend, state, max(loadersMin, runtime.NumCPU()), func() visitor {
 		return &loader{store: s, kept: kept, shards: state.Shards, progress: progress, filling: make([][]arrival, len(set.Shards))}
 	})
@@ -165,7 +166,7 @@ func (s *Store) enter(sh *shard.Shard, some []arrival) (err error) {
 		for i := range some {
 			const near = 8
 			if i+near < len(some) {
-				sh.Call().Prefetch(some[i+near].database, nil, some[i+near].hash)
+				sh.PrefetchStored(some[i+near].database, some[i+near].hash, some[min(i+2*near, len(some)-1)].hash)
 			}
 			a := &some[i]
 			if err = sh.EnterStored(a.database, a.hash, &a.StoredKey, a.value, now); err != nil {
