@@ -35,6 +35,14 @@ type ValueReader interface {
 	ReadValue(Address) (Segments, error)
 }
 
+// A Requester is a Backend that may be able to have the disk work on many values without waiting for any.
+type Requester interface {
+	// RequestedBytesMax is how large those may be; 0 if it cannot. It does not change.
+	RequestedBytesMax() int
+	// Request says that such values are about to be read.
+	Request([]Address)
+}
+
 // A View is values of one moment, until Close.
 type View interface {
 	ValueReader
@@ -99,6 +107,8 @@ type setDisk struct {
 	recovering atomic.Bool
 	// reads go to the goroutines that do them.
 	reads chan readJob
+	// requestedBytesMax is that of a Requester, or 0.
+	requestedBytesMax int
 }
 
 // shardDisk is a shard's part. Owned by the turn but for its atomics.
@@ -174,12 +184,15 @@ func (d *diskDatabase) forgetParts(t tag) {
 	}
 }
 
-// readsMax is how many values are read at a time.
+// readsMax is how many readJobs are done at a time.
 const readsMax = 32
 
 // SetBackend gives the set one, before it has any key. The call has all shards.
 func (c *Call) SetBackend(b Backend) {
 	d := &setDisk{Backend: b, reads: make(chan readJob)}
+	if r, can := b.(Requester); can {
+		d.requestedBytesMax = r.RequestedBytesMax()
+	}
 	for range readsMax {
 		go d.read(c.set.closed)
 	}

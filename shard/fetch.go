@@ -3,6 +3,7 @@ package shard
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
@@ -102,23 +103,38 @@ func (s *Shard) eachStub(needs []Need, visit func(Need, keyspace.Entry)) {
 // A read is that of one value, for all who want it at the same time. Safe for concurrent use.
 type read struct {
 	Address
+	short bool // enough to be requested
 	once  sync.Once
 	value Segments
 	err   error
 }
 
-// A readJob is a read that somebody waits for.
+// A readJob is a read that somebody waits for, or up to requestedMax short ones. Those are requested together, and then
+// read in a row: the disk has them side by side all the same, and one thread sleeps for all (BenchmarkReads in
+// cmd/hyperkv/storagetest).
 type readJob struct {
-	*read
+	reads   []*read
 	waiting *sync.WaitGroup
 }
 
+const requestedMax = 32
+
 // read is the life of one who does reads. A new goroutine for each would spend a tenth of the time on its stack.
 func (d *setDisk) read(closed <-chan struct{}) {
+	var addresses []Address
 	for {
 		select {
 		case j := <-d.reads:
-			j.once.Do(func() { j.value, j.err = d.ReadValue(j.Address) })
+			if len(j.reads) > 1 {
+				addresses = addresses[:0]
+				for _, r := range j.reads {
+					addresses = append(addresses, r.Address)
+				}
+				d.Backend.(Requester).Request(addresses)
+			}
+			for _, r := range j.reads {
+				r.once.Do(func() { r.value, r.err = d.ReadValue(r.Address) })
+			}
 			j.waiting.Done()
 		case <-closed:
 			return
@@ -210,7 +226,7 @@ func (s *Shard) visit(f func()) {
 
 // begin pins the keys, finds what is to be read, and says how much that is.
 func (p *leasePart) begin() (bytes int64) {
-	d := p.shard.disk
+	d, shortBytesMax := p.shard.disk, p.shard.set.disk.Load().requestedBytesMax
 	for _, n := range p.needs {
 		d.pinned[n.Hash]++
 	}
@@ -219,7 +235,7 @@ func (p *leasePart) begin() (bytes int64) {
 		at := tagOf(e).address()
 		r := d.reads[at.Number]
 		if r == nil {
-			r = &read{Address: at}
+			r = &read{Address: at, short: !at.Parted && e.ValueBytes() < shortBytesMax}
 			d.reads[at.Number] = r
 		}
 		if !mine[r] {
@@ -231,11 +247,22 @@ func (p *leasePart) begin() (bytes int64) {
 
 func (l *Lease) readAll() {
 	var waiting sync.WaitGroup
+	start := func(reads []*read) {
+		waiting.Add(1)
+		l.disk.reads <- readJob{reads, &waiting}
+	}
+	var short []*read
 	for _, p := range l.parts {
-		for _, r := range p.reads {
-			waiting.Add(1)
-			l.disk.reads <- readJob{r, &waiting}
+		for i, r := range p.reads {
+			if r.short {
+				short = append(short, r)
+			} else {
+				start(p.reads[i : i+1])
+			}
 		}
+	}
+	for some := range slices.Chunk(short, requestedMax) {
+		start(some)
 	}
 	waiting.Wait()
 }

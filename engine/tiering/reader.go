@@ -58,6 +58,23 @@ func (s *Store) ReadValue(at shard.Address) (shard.Segments, error) {
 	return value, err
 }
 
+// RequestedBytesMax implements shard.Requester.
+func (s *Store) RequestedBytesMax() int {
+	if _, can := s.backend.(backend.Requester); can {
+		return backend.RequestedBytesMax
+	}
+	return 0
+}
+
+// Request implements shard.Requester.
+func (s *Store) Request(values []shard.Address) {
+	keys := make([]backend.Key, len(values))
+	for i, at := range values {
+		keys[i].Number = at.Number
+	}
+	s.backend.(backend.Requester).Request(backend.Values, keys)
+}
+
 // A view is a shard.View that its Store may give up.
 type view struct {
 	store *Store

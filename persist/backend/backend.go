@@ -37,6 +37,16 @@ type Reader interface {
 	Iterate(t Table, from Key, visit func(k Key, record []byte) (more bool)) error
 }
 
+// A Requester is a Backend that can have the disk work on many records without waiting for any. It is optional.
+type Requester interface {
+	// Request says that records of up to RequestedBytesMax are about to be read, and may reorder the keys. It is a
+	// hint, which cannot fail. Safe for concurrent use.
+	Request(t Table, keys []Key)
+}
+
+// RequestedBytesMax is how long a record may be for Request to be of use.
+const RequestedBytesMax = 1536
+
 // A View is the records as they were when it was made. Room that they take is not used again until Close.
 type View interface {
 	Reader

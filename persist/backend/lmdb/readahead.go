@@ -109,14 +109,19 @@ type child struct {
 // leaves yields the leaves of a table from a key on, a branch at a time.
 func (v *view) leaves(t backend.Table, from backend.Key) iter.Seq[[]child] {
 	return func(yield func([]child) bool) {
-		root, err := v.get(mainTree, []byte(treeNames[t]))
-		if err != nil || len(root) != treeBytes || bits.UintSize != 64 {
-			return
-		}
-		if depth := int(binary.NativeEndian.Uint16(root[treeDepthAt:])); depth > 1 {
-			v.store.descend(int64(binary.NativeEndian.Uint64(root[treeRootAt:])), depth-1, from, yield)
+		if page, height := v.root(t); height > 0 {
+			v.store.descend(page, height, from, yield)
 		}
 	}
+}
+
+// root is the first page of a table, and how many levels that is above the leaves: none if that cannot be told.
+func (v *view) root(t backend.Table) (page int64, height int) {
+	root, err := v.get(mainTree, []byte(treeNames[t]))
+	if err != nil || len(root) != treeBytes || bits.UintSize != 64 {
+		return 0, 0
+	}
+	return int64(binary.NativeEndian.Uint64(root[treeRootAt:])), int(binary.NativeEndian.Uint16(root[treeDepthAt:])) - 1
 }
 
 // descend does that for the branch page that is so many levels above the leaves, and says whether to go on.
@@ -142,21 +147,38 @@ func (s *store) descend(page int64, height int, from backend.Key, yield func([]c
 
 // children reads a branch page; nil if it does not look like one.
 func (s *store) children(page int64) (children []child) {
-	branch, order := make([]byte, s.pageBytes), binary.NativeEndian
-	if _, err := s.file.ReadAt(branch, page*s.pageBytes); err != nil {
-		return nil
-	}
-	end := min(int(order.Uint16(branch[offsetsEndAt:])), len(branch))
-	for at := offsetsAt; at < end; at += 2 {
-		node := branch[min(int(order.Uint16(branch[at:])), len(branch)):]
-		if len(node) < nodeKeyAt {
+	b := make(branch, s.pageBytes)
+	for i := range s.readBranch(page, b) {
+		c, ok := b.child(i)
+		if !ok {
 			return nil
-		}
-		c := child{page: int64(order.Uint32(node)) | int64(order.Uint16(node[nodeHighAt:]))<<32}
-		if at > offsetsAt {
-			c.first, _ = backend.ParseKey(node[nodeKeyAt:min(nodeKeyAt+backend.KeyBytes, len(node))])
 		}
 		children = append(children, c)
 	}
 	return children
+}
+
+// A branch is the copy of such a page.
+type branch []byte
+
+// readBranch fills b, and says how many children it has: none if it cannot be read.
+func (s *store) readBranch(page int64, b branch) (count int) {
+	if _, err := s.file.ReadAt(b, page*s.pageBytes); err != nil {
+		return 0
+	}
+	return max(min(int(binary.NativeEndian.Uint16(b[offsetsEndAt:])), len(b))-offsetsAt, 0) / 2
+}
+
+// child returns one of them, unless it lies outside the page.
+func (b branch) child(i int) (c child, ok bool) {
+	order := binary.NativeEndian
+	node := b[min(int(order.Uint16(b[offsetsAt+2*i:])), len(b)):]
+	if len(node) < nodeKeyAt {
+		return c, false
+	}
+	c.page = int64(order.Uint32(node)) | int64(order.Uint16(node[nodeHighAt:]))<<32
+	if i > 0 {
+		c.first, _ = backend.ParseKey(node[nodeKeyAt:min(nodeKeyAt+backend.KeyBytes, len(node))])
+	}
+	return c, true
 }
