@@ -203,6 +203,7 @@ func (d *Data) journalOptions() journal.Options {
 	return journal.Options{
 		Disk: disk.OS{}, Dir: d.folder(datadir.Journal), Shards: len(d.engine.Shards.Shards), Log: d.log,
 		Policy:       journal.Policy(d.policy.Load()),
+		SegmentBytes: d.segmentBytes(),
 		Checkpointed: d.store != nil,
 		ByPartition:  d.engine.Shards.Router.ByPartition(),
 		Player: func(log, shards int, byPartition bool) journal.Player {
@@ -217,6 +218,20 @@ func (d *Data) journalOptions() journal.Options {
 			time.Sleep(governorTakes)
 		},
 	}
+}
+
+// A start holds one segment of each shard's log in memory. Together they are to be this part of max_memory, within bounds.
+const (
+	segmentParts                     = 8
+	segmentBytesMin, segmentBytesMax = 4 << 20, 64 << 20
+)
+
+func (d *Data) segmentBytes() int {
+	limit := d.engine.Params.Int("maxmemory")
+	if limit == 0 {
+		return segmentBytesMax
+	}
+	return int(min(max(limit/segmentParts/int64(len(d.engine.Shards.Shards)), segmentBytesMin), segmentBytesMax)) &^ (1<<20 - 1)
 }
 
 func (d *Data) dropLedger() {

@@ -253,3 +253,20 @@ func TestDataOfVersionThreeOpens(t *testing.T) {
 		}
 	})
 }
+
+// A start holds a segment of each shard's log in memory.
+func TestSegmentsOfTheLogFitIntoMemory(t *testing.T) {
+	dir := t.TempDir()
+	p := launch(t, "lmdb", dir, "--max-memory", "32mb", "--worker-threads", "1")
+	p.fill("k", 30_000)
+	p.kill()
+	segments, _ := filepath.Glob(filepath.Join(dir, datadir.Journal, "*", "wal-*.log"))
+	if len(segments) == 0 {
+		t.Fatal("there is no log")
+	}
+	for _, segment := range segments {
+		if info, err := os.Stat(segment); err != nil || info.Size() > 4<<20 {
+			t.Errorf("%+v, %v", info, err)
+		}
+	}
+}
