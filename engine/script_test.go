@@ -142,7 +142,7 @@ func testLongScript(t testing.TB) {
 	start := time.Now()
 	slow.send(script([]string{here}, "SET "+here+" 1 ; SPIN 200 ; GET "+here)...)
 	other.ask("+OK\r\n", "SET", there, "x")
-	if took := time.Since(start); took > 150*time.Millisecond {
+	if took := time.Since(start); took > 150*time.Millisecond && !testkit.RaceEnabled {
 		t.Errorf("another client of the loop had to wait %s", took)
 	}
 	if len(slow.out) > 0 {

@@ -188,7 +188,7 @@ func TestSlowReaderIsBounded(t *testing.T) {
 	for range 200 {
 		began := time.Now()
 		ask(t, other, "ping", "pong")
-		if d := time.Since(began); d > time.Second {
+		if d := time.Since(began); d > time.Second && !raceEnabled {
 			t.Errorf("a neighbour of the slow reader waited %v", d)
 		}
 		time.Sleep(time.Millisecond)

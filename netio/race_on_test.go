@@ -2,4 +2,4 @@
 
 package netio_test
 
-const raceEnabled = true // memory figures mean nothing
+const raceEnabled = true // figures of memory and time mean nothing

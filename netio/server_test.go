@@ -541,7 +541,7 @@ func testOutOfDescriptors(t *testing.T, ch *child) {
 	}
 	before := ch.cpu(t)
 	time.Sleep(1500 * time.Millisecond)
-	if used := ch.cpu(t) - before; used > 300*time.Millisecond {
+	if used := ch.cpu(t) - before; used > 300*time.Millisecond && !raceEnabled {
 		t.Errorf("%v of processor time in 1.5 s of waiting", used)
 	}
 	if !served(conns[0], 5*time.Second) {

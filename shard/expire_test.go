@@ -12,6 +12,7 @@ import (
 
 	"hyperkv/internal/clock"
 	"hyperkv/internal/invariant"
+	"hyperkv/internal/testkit"
 )
 
 // A million keys with the same deadline go in slices that hold the shard for less
@@ -51,8 +52,9 @@ func TestExpirySlicesAreShort(t *testing.T) {
 	if n := s.databases[0].Len(); n != 0 {
 		t.Errorf("%d keys are left", n)
 	}
-	// The machine below this one may take time that is counted as ours.
-	if (long > slices/200 || longest > 10*time.Millisecond) && !invariant.Enabled {
+	// The machine below this one may take time that is counted as ours. With invariants or the race
+	// detector, the time is mostly theirs.
+	if (long > slices/200 || longest > 10*time.Millisecond) && !invariant.Enabled && !testkit.RaceEnabled {
 		t.Errorf("%d slices took more than 1 ms, the longest %v", long, longest)
 	}
 	s.databases[0].Close()

@@ -10,6 +10,7 @@ import (
 
 	"hyperkv/internal/lua"
 	"hyperkv/internal/lua/stdlib"
+	"hyperkv/internal/testkit"
 )
 
 func compile(t testing.TB, source string) *lua.Program {
@@ -39,7 +40,7 @@ func TestInterruptEndsEverything(t *testing.T) {
 		if _, err := m.Run(m.Load(compile(t, source))); err != enough {
 			t.Errorf("%s\nended with %v", source, err)
 		}
-		if d := time.Since(start); d > 2*time.Second {
+		if d := time.Since(start); d > 2*time.Second && !testkit.RaceEnabled {
 			t.Errorf("%s\ntook %v", source, d)
 		}
 		left = 20

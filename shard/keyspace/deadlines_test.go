@@ -99,7 +99,7 @@ func TestManyKeysWithOneDeadline(t *testing.T) {
 			slow++
 		}
 	}
-	if slow > keys/1000 { // the scheduler of a busy machine accounts for some
+	if slow > keys/1000 && !underRace { // the scheduler of a busy machine accounts for some
 		t.Errorf("%d of %d steps took more than a millisecond", slow, keys)
 	}
 	if d.Len() != 0 || d.Volatile() != 0 || d.Bytes() != 0 {
