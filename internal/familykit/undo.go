@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 	"testing"
 
 	"hyperkv/shard"
@@ -148,11 +149,13 @@ func (c *content) is(other *content) bool {
 func text(e object.Element) string { return string(e.Append(nil)) }
 
 func state(value object.Element, score float64, deadline int64) string {
-	return fmt.Sprintf("%s %v until %d", text(value), score, deadline)
+	return text(value) + " " + strconv.FormatFloat(score, 'g', -1, 64) + " until " + strconv.FormatInt(deadline, 10)
 }
 
 func fields(e *object.StreamEntry) (all string) {
-	e.Each(func(field, value object.Element) { all += fmt.Sprintf("%q %q ", text(field), text(value)) })
+	// Lengths keep the texts apart; quoting them would take longer than most commands.
+	counted := func(s string) string { return strconv.Itoa(len(s)) + ":" + s + " " }
+	e.Each(func(field, value object.Element) { all += counted(text(field)) + counted(text(value)) })
 	return all
 }
 
@@ -164,8 +167,10 @@ func contentOf(c *shard.Change) (has *content, long bool) {
 	}
 	has = &content{members: map[string]string{}}
 	if e.IsString() {
-		has.members[""] = string(e.Text(nil))
-		return has, e.StringLen() > undoMembersMost
+		if long = e.StringLen() > undoMembersMost; !long {
+			has.members[""] = string(e.Text(nil))
+		}
+		return has, long
 	}
 	v, limits := c.Collection(), c.Shard().Set().Limits()
 	switch e.Type() {
