@@ -7,6 +7,9 @@ import (
 )
 
 func TestAbuse(t *testing.T) {
+	if testing.Short() {
+		t.Skip("TestHyperKVAbuse has the same clients")
+	}
 	// Redis keeps what nobody reads unless it is told how much is too much.
 	s := StartRedis(t, "--client-output-buffer-limit", "normal 8mb 4mb 5")
 	if s == nil {

@@ -22,6 +22,9 @@ var kinds = []struct {
 
 // TestHistories: a server that runs one command at a time passes.
 func TestHistories(t *testing.T) {
+	if testing.Short() {
+		t.Skip("TestHyperKVHistories has the same clients")
+	}
 	s := StartRedis(t)
 	if s == nil {
 		t.Skip("no redis-server")
