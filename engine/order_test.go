@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"hyperkv/internal/testkit"
 	"hyperkv/resp"
 )
 
@@ -302,7 +303,7 @@ func (s *scene) inPieces(request []byte) {
 }
 
 func TestOrderOfReplies(t *testing.T) {
-	for seed := range uint64(120) {
+	for seed := range testkit.Size[uint64](120, 28) {
 		random := rand.New(rand.NewPCG(seed, 1))
 		settings := onShards(1 + int(seed%7))
 		if seed%9 == 8 {
@@ -347,7 +348,7 @@ func TestOrderOfReplies(t *testing.T) {
 // A client may be gone at any moment: whatever is under way for it must come to an
 // end, and leave nothing behind.
 func TestClosedAnywhere(t *testing.T) {
-	for seed := range uint64(150) {
+	for seed := range testkit.Size[uint64](150, 35) {
 		random := rand.New(rand.NewPCG(seed, 2))
 		e := newEngine(t, Options{}, onShards(1+int(seed%7)))
 		l, wake := loopOf(e)

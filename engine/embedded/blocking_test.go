@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"hyperkv/engine/embedded"
+	"hyperkv/internal/testkit"
 	"hyperkv/resp"
 )
 
@@ -17,7 +18,8 @@ import (
 // and CLIENT UNBLOCK: every element is delivered once or still there, and those of
 // one producer arrive from one key in their order.
 func TestBlockingCommandsUnderLoad(t *testing.T) {
-	const producers, consumers, each = 3, 6, 400
+	const producers, consumers = 3, 6
+	each := testkit.Size(400, 150)
 	for _, settings := range []map[string]string{
 		{"worker_threads": "1"}, {"worker_threads": "3"}, {"worker_threads": "7"}, {"worker_threads": "3", "shard_inline": "no"},
 	} {

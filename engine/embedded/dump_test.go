@@ -309,6 +309,7 @@ func TestDumpFieldDeadlines(t *testing.T) {
 // Broken payloads are refused, and leave nothing; or they are some other value,
 // which is a whole one.
 func TestDumpMutants(t *testing.T) {
+	testkit.SkipSerial(t)
 	l := newLab(t, 2, epoch)
 	defer l.Close()
 	c := l.client(t)

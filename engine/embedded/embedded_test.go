@@ -175,7 +175,7 @@ func TestClose(t *testing.T) {
 
 // Closing while others work is an error for them and nothing worse.
 func TestCloseUnderLoad(t *testing.T) {
-	for round := range 20 {
+	for round := range testkit.Size(20, 10) {
 		kv := open(t, map[string]string{"worker_threads": "3", "shard_inline": strconv.FormatBool(round%2 == 0)})
 		var workers sync.WaitGroup
 		for w := range 4 {

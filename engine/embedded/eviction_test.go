@@ -76,7 +76,8 @@ func (c *cache) await(what string, done func() bool) {
 }
 
 func TestPoliciesKeepTheRightKeys(t *testing.T) {
-	for _, policy := range strings.Fields("lru lfu arc random volatile-lru volatile-lfu volatile-arc volatile-random volatile-ttl") {
+	const all = "lru lfu arc random volatile-lru volatile-lfu volatile-arc volatile-random volatile-ttl"
+	for _, policy := range strings.Fields(testkit.Size(all, "arc volatile-ttl")) {
 		t.Run(policy, func(t *testing.T) {
 			c := newCache(t, policy)
 			c.each(100, "SET", "lasting", cacheValue)
@@ -247,6 +248,7 @@ func TestUsageOutlivesASnapshot(t *testing.T) {
 }
 
 func TestDoctorRecommendsAPolicy(t *testing.T) {
+	testkit.SkipSerial(t)
 	c := newCache(t, "lru")
 	// A loop over more keys than fit is what LRU does worst.
 	testkit.Load(t, c.Conn, 12_000, func(i int) []string { return []string{"SETRANGE", fmt.Sprint("{a}", i%300), "5000", "v"} })

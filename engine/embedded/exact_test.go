@@ -86,6 +86,7 @@ func wordsFrom(first, count int) string {
 }
 
 func TestEffectsAreExact(t *testing.T) {
+	testkit.SkipSerial(t)
 	const (
 		stream     = "XADD s 1 f v; XADD s 2 f v; XADD s 3 f v; XGROUP CREATE s g 0;"
 		claimed    = stream + "XCLAIM s g c 0 1 FORCE RETRYCOUNT 9223372036854775807;"

@@ -111,7 +111,7 @@ func TestLoadOfRedis(t *testing.T) {
 			t.Skip("there is no redis-server to save something")
 		}
 		redis := dialled(t, server)
-		fill(t, redis, rand.New(rand.NewPCG(uint64(i), 31)), 3)
+		fill(t, redis, rand.New(rand.NewPCG(uint64(i), 31)), testkit.Size(3, 1))
 		mustDo(t, redis, "DEBUG", "POPULATE", strconv.Itoa(less(50_000)), "many")
 		mustDo(t, redis, "FUNCTION", "LOAD", "#!lua name=lib\nredis.register_function('f', function() return 1 end)")
 		mustDo(t, redis, "SAVE")
@@ -189,7 +189,7 @@ func TestWriteForRedis(t *testing.T) {
 		for _, compress := range []bool{false, true} {
 			l := newLab(t, shards, epoch)
 			c := l.resp2(t)
-			fill(t, c, rand.New(rand.NewPCG(uint64(shards), 32)), 3)
+			fill(t, c, rand.New(rand.NewPCG(uint64(shards), 32)), testkit.Size(3, 1))
 			mustDo(t, c, "DEBUG", "POPULATE", strconv.Itoa(less(50_000)), "many")
 			// Members of sets become such that stay, and those that have expired are left out;
 			// of keys that is up to who loads them.

@@ -87,6 +87,7 @@ func TestLargeArgumentsAreKept(t *testing.T) {
 
 // HSET brings its fields near in groups, also while the hash grows under it.
 func TestManyFieldsAtOnce(t *testing.T) {
+	testkit.SkipSerial(t)
 	c := familykit.Serve(t, nil, embedded.Families()...).Dial(t)
 	f := func(want string, args ...string) {
 		t.Helper()

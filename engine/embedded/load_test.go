@@ -13,6 +13,7 @@ import (
 	"hyperkv/engine"
 	"hyperkv/engine/interchange"
 	"hyperkv/internal/rdb"
+	"hyperkv/internal/testkit"
 )
 
 // rdbText makes a file of strings.
@@ -157,6 +158,7 @@ func TestLoadIdle(t *testing.T) {
 // Files that are broken, and say that they have no checksum, are refused, or hold other data,
 // which is whole: nothing of what a file says is believed.
 func TestLoadMutants(t *testing.T) {
+	testkit.SkipSerial(t)
 	r := rand.New(rand.NewPCG(5, 6))
 	refused, taken := 0, 0
 	labs := []*lab{newLab(t, 2, epoch), newLab(t, 2, epoch), newLab(t, 1, epoch)}

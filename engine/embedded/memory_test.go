@@ -12,9 +12,9 @@ import (
 	"hyperkv/internal/invariant"
 )
 
-// less is n, or a tenth of it where every step checks its invariants.
+// less is n, or a tenth of it where every step checks its invariants or is watched for races.
 func less(n int) int {
-	if invariant.Enabled {
+	if invariant.Enabled || testing.Short() {
 		return n / 10
 	}
 	return n
@@ -22,9 +22,6 @@ func less(n int) int {
 
 // episodes is how many of n random stories a test tells.
 func episodes(n int) uint64 {
-	if testing.Short() {
-		n /= 4
-	}
 	return uint64(max(less(n), 1))
 }
 

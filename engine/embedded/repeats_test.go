@@ -6,12 +6,14 @@ import (
 	"testing"
 
 	"hyperkv/engine/embedded"
+	"hyperkv/internal/testkit"
 	"hyperkv/resp"
 )
 
 // A few bytes of request cannot make a reply that is longer than there is memory, by naming
 // the same data again and again.
 func TestRepliesThatRepeat(t *testing.T) {
+	testkit.SkipSerial(t)
 	kv, err := embedded.Open(map[string]string{"worker_threads": "2"})
 	if err != nil {
 		t.Fatal(err)

@@ -60,7 +60,7 @@ func amidAnything(t *testing.T, seed uint64) {
 	}
 	m.c = m.client(t)
 	defer m.c.Close()
-	for range messSnapshots {
+	for range testkit.Size(messSnapshots, 2) {
 		must(t, m.c, "SET", "short", "abc")
 		for range messKeys {
 			m.fill(m.key())

@@ -92,6 +92,7 @@ func largeEpisode(t *testing.T, seed uint64) {
 // The first change of a large value that a snapshot has still to take costs as little as any
 // other: what it does not touch is not copied.
 func TestFirstChangeOfLargeValues(t *testing.T) {
+	testkit.SkipSerial(t)
 	l := newLab(t, 1, epoch)
 	defer l.Close()
 	c := l.client(t)
@@ -210,7 +211,8 @@ func TestSnapshotOfShortenedStrings(t *testing.T) {
 
 // Sets lose members that had a deadline while a snapshot has still to take them.
 func TestSnapshotOfSetsWithDeadlines(t *testing.T) {
-	const sets, members, expired, left = 6, 2000, 500, 20
+	const members, expired, left = 2000, 500, 20
+	sets := testkit.Size(6, 2)
 	for _, native := range []bool{true, false} {
 		t.Run(fmt.Sprint("native=", native), func(t *testing.T) {
 			l := newLab(t, 1, epoch)

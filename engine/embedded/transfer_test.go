@@ -63,7 +63,7 @@ func transferEpisode(t *testing.T, seed uint64) {
 			return err
 		})
 	}
-	for range 50 {
+	for range testkit.Size(50, 20) {
 		i := r.IntN(largeKeys)
 		key, away := largeKey(i), "away"+strconv.Itoa(r.IntN(9))
 		must(t, c, "SELECT", "2")

@@ -143,6 +143,7 @@ func (m *mess) doAsOne(commands int) {
 // which they were not run has the same data, gives the same replies from then on, and has the same
 // to record. What is not undone is what it is everywhere.
 func TestUndoAnything(t *testing.T) {
+	testkit.SkipSerial(t)
 	first, count := testkit.Seed(t), episodes(4)
 	if os.Getenv("HYPERKV_TEST_LONG") != "" {
 		count = 5000
@@ -250,7 +251,7 @@ func TestUndoAmidTransfers(t *testing.T) {
 		units++
 		return nil
 	})
-	for range 20 {
+	for range testkit.Size(20, 8) {
 		key := largeKey(r.IntN(largeKeys))
 		must(t, c, "COPY", key, away)
 		if have := must(t, c, "DEBUG", "DIGEST-VALUE", away); have != digests[key] {

@@ -11,6 +11,7 @@ import (
 
 	"hyperkv/internal/clock"
 	"hyperkv/internal/familykit"
+	"hyperkv/internal/testkit"
 	"hyperkv/resp"
 	"hyperkv/shard"
 )
@@ -216,7 +217,7 @@ func TestTransfers(t *testing.T) {
 	model := [2]map[string]value{{}, {}}
 	key := func() string { return "k" + strconv.Itoa(random.IntN(12)) }
 	big := string(make([]byte, 300_000))
-	for step := range 20_000 {
+	for step := range testkit.Size(20_000, 2000) {
 		from := random.IntN(2)
 		c.Must("SELECT", strconv.Itoa(from))
 		a, b := key(), key()

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"hyperkv/internal/testkit"
 	"hyperkv/shard/ledger"
 )
 
@@ -190,6 +191,7 @@ func TestTransactionArrivesAsOneInItsPartition(t *testing.T) {
 }
 
 func TestLargeCollectionsMergeInTheMiddle(t *testing.T) {
+	testkit.SkipSerial(t)
 	w := newWorld(t, 12, 2, "l", "x")
 	for i := range 6000 {
 		s := w.sites[i%2]
