@@ -14,6 +14,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"hyperkv/internal/testkit"
 	"hyperkv/netio"
 )
 
@@ -64,7 +65,7 @@ func readSlowly(t *testing.T, c net.Conn, n int, h hash.Hash) {
 // Replies arrive whole and in order, whatever the kernel takes at a time, however
 // they are cut into Writes, and whichever of the three places they wait in.
 func TestOrderUnderPartialWrites(t *testing.T) {
-	const total = 12 << 20
+	total := testkit.Size(12<<20, 6<<20) // still more than sockets take
 	want := streamSum(total)
 	for _, sndbuf := range []int{1, 16 << 10, 0} {
 		t.Run(fmt.Sprint("sndbuf=", sndbuf), func(t *testing.T) {
@@ -125,7 +126,7 @@ func TestOrderUnderPartialWrites(t *testing.T) {
 func TestBigWrite(t *testing.T) {
 	total := 100 << 20
 	if raceEnabled {
-		total = 20 << 20 // the detector looks at every byte
+		total = 10 << 20 // the detector looks at every byte
 	}
 	backend := &toy{feed: func(s *toySession, data []byte) {
 		p := make([]byte, total)
@@ -330,7 +331,7 @@ func TestCloseOthers(t *testing.T) {
 		s.c.Write([]byte("done"))
 	}
 	s := serve(t, backend, netio.Options{})
-	for range 20 {
+	for range testkit.Size(20, 5) {
 		var victims []net.Conn
 		for range 10 {
 			c := dial(t, s)
@@ -413,10 +414,7 @@ func testHalfCloseAtOnce(t *testing.T) {
 
 // A write to a client that is gone ends the session and nothing else.
 func TestWriteToLostClient(t *testing.T) {
-	megabytes := 64
-	if testing.Short() {
-		megabytes = 8 // still more than sockets take
-	}
+	clients, megabytes := testkit.Size[int64](20, 5), testkit.Size(64, 8) // still more than sockets take
 	megabyte := make([]byte, 1<<20)
 	backend := &toy{feed: func(s *toySession, data []byte) {
 		for range megabytes {
@@ -424,14 +422,14 @@ func TestWriteToLostClient(t *testing.T) {
 		}
 	}}
 	s := serve(t, backend, netio.Options{})
-	for range 20 {
+	for range clients {
 		c := dial(t, s)
 		_, _ = c.Write([]byte("x"))
 		_, _ = io.ReadFull(c, make([]byte, 100))
 		_ = c.(socket).SetLinger(0)
 		c.Close() // a reset
 	}
-	eventually(t, "all closed", func() bool { return s.Connections() == 0 && backend.closed.Load() == 20 })
+	eventually(t, "all closed", func() bool { return s.Connections() == 0 && backend.closed.Load() == clients })
 }
 
 func TestRefusedByOpen(t *testing.T) {

@@ -16,6 +16,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"hyperkv/internal/testkit"
 	"hyperkv/netio"
 )
 
@@ -56,7 +57,7 @@ func testEcho(t *testing.T) {
 			_ = c.SetDeadline(time.Now().Add(30 * time.Second))
 			r := rand.New(rand.NewPCG(uint64(i), 9))
 			sent, read := rand.NewChaCha8([32]byte{byte(i)}), rand.NewChaCha8([32]byte{byte(i)})
-			for range 200 {
+			for range testkit.Size(200, 100) {
 				p := make([]byte, 1+r.IntN(2000))
 				_, _ = sent.Read(p)
 				for rest := p; len(rest) > 0; {

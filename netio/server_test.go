@@ -26,6 +26,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"hyperkv/internal/testkit"
 	"hyperkv/netio"
 )
 
@@ -68,7 +69,8 @@ func TestBalance(t *testing.T) {
 // Every piece of work that was published before wake is seen by a Woken, whoever
 // wakes whom, while connections come and go.
 func TestWakeIsNeverLost(t *testing.T) {
-	const producers, each = 8, 5000
+	const producers = 8
+	each := testkit.Size(5000, 1000)
 	type mailbox struct {
 		mu   sync.Mutex
 		work []chan struct{}
@@ -210,7 +212,7 @@ func TestConnectionsAtRandom(t *testing.T) {
 		}
 	})
 	gate := make(chan struct{}, 200)
-	for i := range 1000 {
+	for i := range testkit.Size(1000, 300) {
 		clients.Go(func() {
 			gate <- struct{}{}
 			defer func() { <-gate }()
@@ -576,7 +578,9 @@ func testIdleMemory(t *testing.T, ch *child, bytesMax int) {
 	if err := unix.Getrlimit(unix.RLIMIT_NOFILE, &lim); err != nil {
 		t.Fatal(err)
 	}
-	if testing.Short() {
+	if raceEnabled {
+		n = 100 // the figure is not judged then
+	} else if testing.Short() {
 		n = 2000
 	}
 	n = min(n, int(lim.Cur)-100)
