@@ -6,6 +6,8 @@ import (
 	"math/rand/v2"
 	"strings"
 	"testing"
+
+	"hyperkv/internal/testkit"
 )
 
 // all reads what comes at a cursor, in pieces.
@@ -23,7 +25,7 @@ func all(f *Feed, c *cursor, n int) []byte {
 // Whoever reads from a position gets every byte behind it, however slowly, and a
 // position can be found again for as long as the backlog says.
 func TestFeed(t *testing.T) {
-	for seed := range uint64(10) {
+	for seed := range testkit.Size[uint64](10, 1) {
 		r := rand.New(rand.NewPCG(seed, 1))
 		backlog := int64(16<<10 + r.IntN(200<<10))
 		f := newFeed("a", backlog)

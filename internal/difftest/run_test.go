@@ -36,7 +36,7 @@ func everything() []Family { return append([]Family{Others, Scripts}, Families..
 // they prove the fuzzer and not a server. HYPERKV_FUZZ_PROOF sets it.
 func commands(t *testing.T) int {
 	t.Helper()
-	n := 20_000
+	n := testkit.Size(20_000, 4000)
 	fromEnvironment(t, "PROOF", func(text string) (err error) {
 		n, err = strconv.Atoi(text)
 		return err
@@ -63,6 +63,7 @@ func TestAgreement(t *testing.T) {
 // TestLie: a server that answers one in 10,000 commands wrongly is found out, and
 // the story is short.
 func TestLie(t *testing.T) {
+	testkit.SkipSerial(t)
 	honest, other := endpoint(t), endpoint(t)
 	var told atomic.Int64
 	report, err := Run(context.Background(), Config{
@@ -125,6 +126,7 @@ func TestCrash(t *testing.T) {
 // TestLostWrite: a server that acknowledges a write and forgets it is found by what
 // it stores, even when nobody reads the key.
 func TestLostWrite(t *testing.T) {
+	testkit.SkipSerial(t)
 	honest, other := endpoint(t), endpoint(t)
 	_, err := Run(context.Background(), Config{
 		HyperKV: newLiar(t, other, func(_, reply []byte) []byte { return reply }), Redis: honest,

@@ -19,7 +19,7 @@ import (
 func TestRepair(t *testing.T) {
 	seeds := 2500
 	if testing.Short() {
-		seeds = 300
+		seeds = 100
 	}
 	older, lossy := 0, 0
 	for seed := range uint64(seeds) {

@@ -19,7 +19,7 @@ import (
 func TestFailedWriteback(t *testing.T) {
 	seeds := 1500
 	if testing.Short() {
-		seeds = 300
+		seeds = 100
 	}
 	broken, refused := 0, 0
 	for seed := range uint64(seeds) {

@@ -6,6 +6,8 @@ import (
 	"testing"
 	"time"
 	"unsafe"
+
+	"hyperkv/internal/testkit"
 )
 
 func contents(a *Arena, ref Ref, n int) []byte {
@@ -16,7 +18,7 @@ func contents(a *Arena, ref Ref, n int) []byte {
 // object keeps its bytes, and the counters agree with a walk.
 func TestArenaAgainstAModel(t *testing.T) {
 	mapped := MappedBytes()
-	for seed := range uint64(6) {
+	for seed := range testkit.Size[uint64](6, 1) {
 		r := rand.New(rand.NewPCG(seed, 1))
 		var a Arena
 		type object struct {

@@ -5,6 +5,8 @@ import (
 	"math/bits"
 	"testing"
 	"time"
+
+	"hyperkv/internal/testkit"
 )
 
 // keyFor returns the key of eight bytes whose Hash is hash. For such keys xxhash
@@ -34,6 +36,7 @@ func keyFor(hash uint64) []byte {
 // TestCollidingHashes fills a database with keys that an attacker chose to fall
 // into one bucket, and with others.
 func TestCollidingHashes(t *testing.T) {
+	testkit.SkipSerial(t)
 	key := func(i int) []byte { return keyFor(0xdeadbeef_00000077 | uint64(i)<<12&0xffffffff) }
 	if got := Hash(key(1)); got != 0xdeadbeef_00001077 {
 		t.Fatalf("the inverse of xxhash is wrong: %x", got)

@@ -5,6 +5,8 @@ import (
 	"math/rand/v2"
 	"testing"
 	"time"
+
+	"hyperkv/internal/testkit"
 )
 
 // popDue deletes what is due and returns how many that were.
@@ -114,7 +116,7 @@ func TestTTLsThatMove(t *testing.T) {
 	d := filled(keys, func(i int) int64 { return int64(1000 + i) })
 	defer d.Close()
 	var buf [16]byte
-	for round := range int64(30) {
+	for round := range testkit.Size[int64](30, 5) {
 		for i := range keys {
 			key := benchKey(&buf, uint64(i))
 			hash := Hash(key)

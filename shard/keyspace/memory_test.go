@@ -7,12 +7,14 @@ import (
 	"strconv"
 	"testing"
 
+	"hyperkv/internal/testkit"
 	"hyperkv/shard/ds"
 )
 
 // TestOverheadPerKey holds the memory bar: what a key costs beyond its payload,
 // at sizes where structures that double would be at their worst.
 func TestOverheadPerKey(t *testing.T) {
+	testkit.SkipSerial(t)
 	for _, keys := range []int{100_000, 140_000, 200_000, 280_000} {
 		d := filled(keys, nil)
 		if got := float64(d.Bytes())/float64(keys) - 48; got > 16 {

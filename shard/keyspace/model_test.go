@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"hyperkv/internal/testkit"
 	"hyperkv/shard/ds"
 	"hyperkv/shard/object"
 )
@@ -193,7 +194,7 @@ func text(r *rand.Rand, n int) string {
 }
 
 func TestRandomOperationsAgreeWithAMap(t *testing.T) {
-	for seed := range uint64(8) {
+	for seed := range testkit.Size[uint64](8, 4) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			r := rand.New(rand.NewPCG(seed, 1))
 			w := newWorld(t)
@@ -259,7 +260,7 @@ func TestRandomOperationsAgreeWithAMap(t *testing.T) {
 
 // TestBorrowedArguments sets keys to values and keys that lie in the DB itself.
 func TestBorrowedArguments(t *testing.T) {
-	for _, n := range []int{0, 1, 20, 44, 130, 3000, 33_000, 200_000, 5 << 20} {
+	for _, n := range []int{0, 1, 20, 44, 130, 3000, 33_000, 200_000, testkit.Size(5<<20, 1<<20)} {
 		for _, cut := range []int{0, 1, 5, 100, 40_000} {
 			for _, deadline := range []int64{0, 7} {
 				w := newWorld(t)

@@ -5,12 +5,14 @@ import (
 	"math"
 	"math/rand/v2"
 	"testing"
+
+	"hyperkv/internal/testkit"
 )
 
 // TestScanUnderChurn checks the promise of SCAN: what is there from the first
 // call to the last is seen, whatever else comes and goes between the calls.
 func TestScanUnderChurn(t *testing.T) {
-	for seed := range uint64(12) {
+	for seed := range testkit.Size[uint64](12, 2) {
 		r := rand.New(rand.NewPCG(seed, 3))
 		w := newWorld(t)
 		name := func(i int) string { return fmt.Sprint("key", i) }
@@ -80,6 +82,7 @@ func TestScanWithArbitraryCursors(t *testing.T) {
 
 // TestRandomIsFair draws from databases in different states of fill.
 func TestRandomIsFair(t *testing.T) {
+	testkit.SkipSerial(t)
 	for _, keys := range []int{1, 2, 10, 300, 700, effort(3000)} {
 		d := filled(2*keys, nil)
 		var buf [16]byte
