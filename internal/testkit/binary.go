@@ -1,6 +1,7 @@
 package testkit
 
 import (
+	"errors"
 	"fmt"
 	"hash/fnv"
 	"os"
@@ -160,10 +161,16 @@ func BuildBinary() (string, error) {
 		tags, name = tags+",rocksdb", name+"-rocksdb"
 	}
 	args = append(args, "-tags", tags)
+	// go build does not link again if what it is to write over is up to date.
+	path := filepath.Join(dir, name)
+	if last, err := os.ReadFile(path); err == nil {
+		if err := errors.Join(os.WriteFile(fresh.Name(), last, 0), os.Chmod(fresh.Name(), 0o755)); err != nil {
+			return "", err
+		}
+	}
 	out, err := exec.Command("go", append(args, "hyperkv/cmd/hyperkv")...).CombinedOutput()
 	if err != nil {
 		return "", fmt.Errorf("build hyperkv: %w\n%s", err, out)
 	}
-	path := filepath.Join(dir, name)
 	return path, os.Rename(fresh.Name(), path)
 }
