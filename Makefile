@@ -16,9 +16,18 @@ ROCKSDB ?= $(if $(LMDB),$(shell echo 'int main(void) { return rocksdb_options_ge
 # With these tags the files of persist/backend are built that are not by default.
 OTHER_BACKENDS = lmdb_bmatsuo $(ROCKSDB)
 # These packages and their tests have no second goroutine, so the race detector has nothing to find there.
-SERIAL := ^hyperkv/shard/(object|crdt|ledger)
+SERIAL := shard/object shard/crdt shard/ledger persist/snapshot \
+	$(addprefix internal/,aof arrows cardinality glob lua/serial lua/stdlib quantity rdb replace slot topology)
 
-.PHONY: run cluster cluster-kill cluster-stop build profile test check lint bench fuzz docs clean
+# The stages of `make test`, each as its flags and packages.
+# A package whose tests all run with invariants or with a backend's tag does not run them without.
+PLAIN      = ./shard ./engine/embedded $(filter-out hyperkv/shard% hyperkv/engine% %/storagetest,$(shell $(GO) list ./...))
+RACE       = -race $(filter-out $(SERIAL:%=hyperkv/%),$(shell $(GO) list ./engine/... ./shard/... ./netio/... ./persist/... ./cluster/... ./internal/...))
+INVARIANTS = -tags invariants ./shard/... ./engine/...
+BACKENDS   = -tags "$(OTHER_BACKENDS)" ./persist/backend/lmdb ./persist/backend/rocksdb
+STORAGE    = -tags "$(ROCKSDB)" ./cmd/hyperkv/storagetest
+
+.PHONY: run cluster cluster-kill cluster-stop build profile test test-plain test-others compile-others check lint bench fuzz docs clean
 
 run: build
 	$(BIN) serve --port $(PORT)
@@ -42,21 +51,35 @@ profile:
 	rm -f $(BIN).test
 
 # Everything: the tests of all packages, those of the concurrent ones under the
-# race detector (random stories, which one goroutine tells, are fewer there), and
+# race detector (with fewer stories and smaller sizes), and
 # the structures and schedules with their invariants walked, and the backends that need a tag.
-# A package whose tests all run with invariants or with a backend's tag does not run them without.
-# check has run vet, which each of them would do again.
-test: check
-	$(GO) test -vet=off ./shard ./engine/embedded $$($(GO) list ./... | grep -Ev '^hyperkv/(shard|engine|cmd/hyperkv/storagetest)')
-	$(GO) test -vet=off -race -short $$($(GO) list ./engine/... ./shard/... ./netio/... ./persist/... ./cluster/... ./internal/... | grep -Ev '$(SERIAL)')
-	$(GO) test -vet=off -tags invariants ./shard/... ./engine/...
-	$(GO) test -vet=off -tags "$(OTHER_BACKENDS)" ./persist/backend/lmdb ./persist/backend/rocksdb
-	$(GO) test -vet=off -tags "$(ROCKSDB)" ./cmd/hyperkv/storagetest
+# check runs vet, which each of them would do again.
+test: check test-plain test-others
+
+test-plain:
+	$(GO) test -vet=off $(PLAIN)
+
+# Left to itself, each process with the race detector sleeps for a second before it ends.
+test-others:
+	GORACE="atexit_sleep_ms=20 $$GORACE" $(GO) test -vet=off -short $(RACE)
+	$(GO) test -vet=off $(INVARIANTS)
+	$(GO) test -vet=off $(BACKENDS)
+	$(GO) test -vet=off $(STORAGE)
+
+# Fills the build cache with what test-others needs, the servers that its tests build included.
+COMPILE = $(GO) list -export -test -f '{{if false}}{{end}}'
+compile-others:
+	$(COMPILE) $(RACE)
+	$(COMPILE) -test=false -race ./cmd/hyperkv
+	$(COMPILE) $(INVARIANTS)
+	$(COMPILE) $(BACKENDS)
+	$(COMPILE) $(STORAGE)
+	$(COMPILE) -test=false -tags "poll_opt $(ROCKSDB)" ./cmd/hyperkv
 
 check: lint
 	@unformatted=$$(gofmt -l .); if [ -n "$$unformatted" ]; then echo "not gofmt-clean:"; echo "$$unformatted"; exit 1; fi
 	$(GO) vet ./...
-	$(GO) vet -tags invariants ./...
+	$(GO) vet -tags invariants $$(grep -rl --include='*.go' '^//go:build.*invariants' . | sed 's,/[^/]*$$,,' | sort -u)
 	$(GO) vet -tags "$(OTHER_BACKENDS)" ./persist/backend/...
 
 # staticcheck, of all files but those that are older than this check.
