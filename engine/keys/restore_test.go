@@ -14,6 +14,7 @@ import (
 	"hyperkv/engine/zsets"
 	"hyperkv/internal/familykit"
 	"hyperkv/internal/rdb"
+	"hyperkv/internal/testkit"
 )
 
 // A payload that turns out to be wrong after thousands of members leaves the key as it is.
@@ -70,6 +71,7 @@ func TestRestoreRefusesLateErrors(t *testing.T) {
 
 // What DUMP says of a large value makes the same value again, which says the same.
 func TestLargeValuesComeBack(t *testing.T) {
+	testkit.SkipSerial(t)
 	h := familykit.NewHandlers(t, familykit.Options{},
 		[]engine.Family{keys.Family, hashes.Family, lists.Family, sets.Family, zsets.Family, streams.Family}...)
 	c := h.Client(t)

@@ -29,7 +29,7 @@ func TestPipelinesOfScripts(t *testing.T) {
 		server := serve(t, map[string]string{"worker_threads": shards})
 		c := testkit.ConnectTo(t, "tcp", server.Addr)
 		defer occupy(t, server.Addr)()
-		for round := range 60 {
+		for round := range testkit.Size(60, 15) {
 			var sent [][]string
 			var bytes []byte
 			for range 1 + r.IntN(80) {
