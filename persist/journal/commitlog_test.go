@@ -10,6 +10,7 @@ import (
 	"syscall"
 	"testing"
 
+	"hyperkv/internal/testkit"
 	"hyperkv/persist/disk/frail"
 	"hyperkv/persist/wal"
 )
@@ -52,8 +53,8 @@ func commitUnits(t *testing.T, j *Journal, shards, from, to int) (units []unit) 
 // that leaves of the logs themselves; then the commit log goes.
 func TestOneSyncForAllLogs(t *testing.T) {
 	const shards, commits = 7, 30
-	restored := 0
-	for seed := range uint64(100) {
+	seeds, restored := testkit.Size(100, 15), 0
+	for seed := range uint64(seeds) {
 		r := rand.New(rand.NewPCG(seed, 11))
 		d := frail.New()
 		j, _, _ := open(t, d, shards)
@@ -88,7 +89,7 @@ func TestOneSyncForAllLogs(t *testing.T) {
 			d.Crash(r)
 		}
 	}
-	if restored < 1000 {
+	if restored < 10*seeds {
 		t.Errorf("%d records were restored", restored)
 	}
 }
@@ -184,8 +185,8 @@ func TestNoRoomForTheCommitLog(t *testing.T) {
 // nothing, too.
 func TestDamagedCommitLog(t *testing.T) {
 	const shards = 3
-	refused := 0
-	for seed := range uint64(300) {
+	seeds, refused := testkit.Size(300, 45), 0
+	for seed := range uint64(seeds) {
 		r := rand.New(rand.NewPCG(seed, 12))
 		d := frail.New()
 		j, _, _ := open(t, d, shards)
@@ -221,7 +222,7 @@ func TestDamagedCommitLog(t *testing.T) {
 		check(t, "after the repair", maybeAll(units), w)
 		j.halt()
 	}
-	if refused < 100 {
+	if refused < seeds/3 {
 		t.Errorf("%d were refused", refused)
 	}
 }

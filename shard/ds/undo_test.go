@@ -4,11 +4,14 @@ import (
 	"bytes"
 	"math/rand/v2"
 	"testing"
+
+	"hyperkv/internal/testkit"
 )
 
 // Whatever happens to the objects of an arena: undone, all are where they were, as they were. What
 // stays is what it would be without a log.
 func TestUndo(t *testing.T) {
+	testkit.SkipSerial(t)
 	r := rand.New(rand.NewPCG(1, 1))
 	var a Arena
 	defer a.Close()

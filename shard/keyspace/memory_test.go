@@ -129,6 +129,7 @@ func TestSmallDatabasesAreCheap(t *testing.T) {
 // TestAppendIsAmortised grows a value byte by byte and block by block; the time
 // would show quadratic copying.
 func TestAppendIsAmortised(t *testing.T) {
+	testkit.SkipSerial(t)
 	w := newWorld(t)
 	defer w.db.Close()
 	key := []byte("k")
