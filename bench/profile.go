@@ -9,7 +9,7 @@ import (
 )
 
 // Promise is one line of a profile: at this rate the server must answer this
-// fast.
+// fast. A scenario has 0 for both.
 type Promise struct {
 	Name      string  `json:"name"`
 	Rate      float64 `json:"required_rate"`
@@ -30,7 +30,8 @@ func seedProfile() []Promise {
 type ProfileResult struct {
 	Promise
 	// Offered is the open-loop run at the required rate: it decides. Fastest
-	// is a closed-loop run that shows how much more there is.
+	// is a closed-loop run that shows how much more there is. A scenario has
+	// one closed-loop run, which is both.
 	Offered Result  `json:"offered"`
 	Fastest Result  `json:"fastest"`
 	Verdict Verdict `json:"verdict"`
@@ -47,8 +48,12 @@ const (
 
 // Profile runs the seed profile. The rate is offered in an open loop, so a p99
 // that is met is met by every request that was due and not only by those a
-// slow server let through.
+// slow server let through. The scenarios follow the promises.
 func Profile(ctx context.Context, target Target, plan Plan) ([]ProfileResult, error) {
+	return profile(ctx, target, plan, false)
+}
+
+func profile(ctx context.Context, target Target, plan Plan, own bool) ([]ProfileResult, error) {
 	plan = plan.withDefaults()
 	filling := plan.workload("fill", mustOp("set", 1), fillPipeline)
 	filling.Requests, filling.Duration, filling.Warmup, filling.Keys.Pattern = int64(plan.Keys), 0, 0, Sequential
@@ -72,6 +77,14 @@ func Profile(ctx context.Context, target Target, plan Plan) ([]ProfileResult, er
 		results = append(results, ProfileResult{promise, offered, fastest, verdict(kept)})
 		plan.Progress("%-20s %.0f/s offered: p99 %.3f ms; fastest %.0f/s", promise.Name, w.Rate, offered.Latency.P99/1000, fastest.Rate)
 	}
+	for _, s := range seedScenarios() {
+		r, err := s.run(ctx, target, plan, own)
+		if err != nil {
+			return nil, err
+		}
+		results = append(results, r)
+		plan.Progress("%-26s %.0f/s: %s", s.name, r.Fastest.Rate, r.Verdict)
+	}
 	return results, nil
 }
 
@@ -82,7 +95,7 @@ func ProfileOwn(ctx context.Context, plan Plan) ([]ProfileResult, error) {
 		return nil, err
 	}
 	defer p.stop()
-	return Profile(ctx, p.target, plan)
+	return profile(ctx, p.target, plan, true)
 }
 
 // Fill writes every key of the workload's keyspace once, so that reads find

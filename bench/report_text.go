@@ -120,16 +120,30 @@ func WritePercentiles(w io.Writer, results []Result) error {
 // WriteProfile writes the verdicts of a profile under the hardware line.
 func WriteProfile(w io.Writer, e Environment, results []ProfileResult) error {
 	t := table{header: []string{"promise", "required/s", "reached/s", "p99 below", "p99", "fastest/s", "verdict"}}
+	scenarios := table{
+		title: "Scenarios", header: []string{"scenario", "reached/s", "p50", "p99", "evicted", "verdict"},
+		note: "Each client waits for its reply; a scenario passes without error replies. " +
+			"Those that evict need a server that the profile starts itself.",
+	}
 	var runs []Result
 	for _, r := range results {
+		runs = append(runs, r.Offered)
+		if run := r.Offered; r.Promise.Rate == 0 {
+			if run.Requests == 0 {
+				scenarios.add(r.Promise.Name, "", "", "", "", string(r.Verdict))
+			} else {
+				scenarios.add(r.Promise.Name, thousands(run.Rate), millis(run.Latency.P50)+" ms", millis(run.Latency.P99)+" ms",
+					thousands(float64(run.Evicted)), string(r.Verdict))
+			}
+			continue
+		}
 		t.add(r.Promise.Name, thousands(r.Promise.Rate), thousands(r.Offered.Rate), millis(r.P99Micros)+" ms", millis(r.Offered.Latency.P99)+" ms",
 			thousands(r.Fastest.Rate), string(r.Verdict))
-		runs = append(runs, r.Offered)
 	}
 	t.title = "Profile seed on " + e.Line()
 	t.note = fmt.Sprintf("The required rate is offered in an open loop over %d connections, at most %d requests in flight on each; "+
 		"latency counts from the moment a request was due.", results[0].Offered.Connections, profilePipeline)
-	return writeTables(w, []table{t}, runNotes(runs))
+	return writeTables(w, []table{t, scenarios}, runNotes(runs))
 }
 
 // comparisonTables are the tables of a comparison, bars first.

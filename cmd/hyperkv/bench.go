@@ -86,6 +86,10 @@ needs exactly one __key__. Redirections are not followed: they count as error re
 The sections cluster-… compare three nodes with a Redis Cluster, a single HyperKV and
 etcd, if that is on PATH, and measure a client's pauses while nodes die and restart.
 
+The profile seed offers SET, GET and a mix of them at promised rates, and then runs
+eight scenarios: expiry, 10 and 50 clients, large values, eviction and memory pressure.
+The last two are left out on a server that is named by its address.
+
 The profile cache compares servers that evict: hit rates at equal numbers of keys
 (over a tenth of --keyspace), writes and reads in a full cache (of 100 bytes times
 --keyspace), and resident memory against the limit (twice --big-keys pass through it).
@@ -528,11 +532,13 @@ func (f *benchFlags) runProfile(ctx context.Context, cmd *cobra.Command) error {
 		return err
 	}
 	environment := bench.ReadEnvironment()
-	runs := make([]bench.Result, len(results))
+	var runs []bench.Result
 	missed := 0
-	for i, r := range results {
-		runs[i] = r.Offered
-		if r.Verdict != bench.Pass {
+	for _, r := range results {
+		if r.Verdict != bench.NotMeasured {
+			runs = append(runs, r.Offered)
+		}
+		if r.Verdict == bench.Fail {
 			missed++
 		}
 	}
