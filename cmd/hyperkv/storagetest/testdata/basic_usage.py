@@ -1,0 +1,10 @@
+config = HyperKVConfig(host="127.0.0.1", port=6379, data_dir="./data", storage_backend="rocksdb", max_memory=1024*1024*1024, eviction_policy="lru")
+server = HyperKVServer(config)
+await server.start()
+await server.set("user:1001", "{'name': 'Alice', 'age': 30}"); value = await server.get("user:1001")
+await server.set("temp_key", "expires_soon", ttl=60.0); ttl = await server.ttl("temp_key")
+await server.set("crdt_key", "value1", crdt_type="lww")
+async def message_handler(channel, message): print(f"Received: {channel} -> {message}")
+await server.subscribe("client1", ["news"], message_handler); await server.publish("news", "Hello, World!")
+info = server.get_info(); info['server']['uptime_seconds']; info['memory']['used_memory']; info['cache']['hit_rate']
+await server.stop()

@@ -1,0 +1,52 @@
+package testkit
+
+import (
+	"context"
+	"io/fs"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+)
+
+// pythonPatience is how long a Python program of a test may take on a loaded machine.
+const pythonPatience = 5 * time.Minute
+
+// Python returns a command that runs a Python with redis-py, and with further modules, in a temporary
+// folder. It imports the package kvstore of this tree, which starts Binary. Without such a Python the
+// test is skipped, or fails in CI. KVSTORE_PYTHON names the one to take.
+func Python(t testing.TB, modules []string, args ...string) *exec.Cmd {
+	t.Helper()
+	candidates := []string{"/usr/bin/python3", "python3"}
+	if named := os.Getenv("KVSTORE_PYTHON"); named != "" {
+		candidates = []string{named}
+	}
+	imports := "import " + strings.Join(append([]string{"redis.asyncio", "tomllib"}, modules...), ", ") // tomllib came with 3.11
+	found := slices.IndexFunc(candidates, func(python string) bool { return exec.Command(python, "-c", imports).Run() == nil })
+	if found < 0 {
+		if os.Getenv("CI") == "true" {
+			t.Fatal("no Python here can " + imports)
+		}
+		t.Skip("no Python here can " + imports)
+	}
+	module, err := exec.Command("go", "env", "GOMOD").Output()
+	if err != nil {
+		t.Fatalf("go env GOMOD: %v", err)
+	}
+	sources := filepath.Join(filepath.Dir(strings.TrimSpace(string(module))), "python")
+	// go test keeps a result until a file changes that the test itself has looked at.
+	if err := filepath.WalkDir(sources, func(_ string, _ fs.DirEntry, err error) error { return err }); err != nil {
+		t.Fatal(err)
+	}
+	binary := Binary(t)
+	ctx, cancel := context.WithTimeout(t.Context(), pythonPatience)
+	t.Cleanup(cancel)
+	cmd := exec.CommandContext(ctx, candidates[found], args...)
+	cmd.Dir, cmd.SysProcAttr, cmd.WaitDelay = t.TempDir(), dieWithParent(), time.Second
+	cmd.Env = append(slices.DeleteFunc(os.Environ(), func(entry string) bool { return strings.HasPrefix(entry, "HYPERKV_") }),
+		"PYTHONPATH="+sources, "PYTHONDONTWRITEBYTECODE=1", "KVSTORE_BINARY="+binary)
+	return cmd
+}

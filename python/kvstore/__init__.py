@@ -1,0 +1,15 @@
+"""HyperKV for Python programs: starts a server or attaches to one, and talks to it through redis-py.
+
+    HyperKVServer (asyncio) ─┬─► _commands   what each method sends, written once
+    SyncHyperKVServer ───────┴─► _link ─► _process      the server as a child process
+                                       ─► _subscribers  a connection and a thread for each
+                                       ─► stats         INFO as dictionaries
+
+Start with server.py.
+"""
+
+from ._process import ServerError
+from .config import EvictionPolicy, HyperKVConfig
+from .server import HyperKVServer, SyncHyperKVServer
+
+__all__ = ["EvictionPolicy", "HyperKVConfig", "HyperKVServer", "ServerError", "SyncHyperKVServer"]

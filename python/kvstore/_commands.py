@@ -1,0 +1,143 @@
+"""What the methods of both servers send, and what they make of the replies.
+
+Each function yields a command and is resumed with its reply, or with the error. A list of commands
+is a transaction. Whether the waiting in between blocks or awaits is up to server.py.
+"""
+
+import builtins
+import math
+from collections.abc import Generator, Iterable
+from typing import Any, Literal, TypeVar
+
+import redis
+
+T = TypeVar("T")
+Key = str | bytes
+Value = str | bytes | int | float
+Command = tuple[Value, ...]
+Steps = Generator[Command | list[Command], Any, T]
+
+
+def set(
+    key: Key, value: Value | Iterable[Value], ttl: float | None = None,
+    crdt_type: Literal["lww", "orset", "counter"] = "lww",
+) -> Steps[bool]:
+    """Replaces a key, which then lives for ttl seconds, or for ever.
+
+    crdt_type says what it becomes, and so how sites merge it: "lww" a string, "orset" a set of the
+    items of value, "counter" an integer for crdt_increment.
+    """
+    millis = None if ttl is None else _millis(ttl)
+    if millis is not None and millis <= 0:
+        raise ValueError(f"ttl must be above 0 seconds, or None, not {ttl!r}")
+    command: Command
+    if crdt_type == "lww":
+        command = ("SET", key, _value(value))
+        yield command if millis is None else (*command, "PX", millis)
+        return True
+    if crdt_type == "orset":
+        if isinstance(value, (str, bytes, dict)) or not isinstance(value, Iterable):
+            raise TypeError(f"an orset is made of a list or a set, not of {type(value).__name__}")
+        members = [_value(member) for member in value]
+        command = ("CRDT.SET", key, "ORSET", *members) if members else ("DEL", key)
+    elif crdt_type == "counter":
+        command = ("CRDT.SET", key, "COUNTER", _integer(value))
+    else:
+        raise ValueError(f'crdt_type must be "lww", "orset" or "counter", not {crdt_type!r}')
+    yield command if millis is None else [command, ("PEXPIRE", key, millis)]
+    return True
+
+
+def get(key: Key) -> Steps[str | builtins.set[str] | None]:
+    """The text of a string or a counter, the members of a set, or None if there is no such key."""
+    try:
+        text: str | None = yield ("GET", key)
+        return text
+    except redis.ResponseError as error:
+        if not str(error).startswith("WRONGTYPE"):
+            raise
+    return builtins.set((yield ("SMEMBERS", key))) or None
+
+
+def delete(key: Key) -> Steps[bool]:
+    """Removes a key, and says whether it was there."""
+    return bool((yield ("DEL", key)))
+
+
+def exists(key: Key) -> Steps[bool]:
+    """Says whether a key is there."""
+    return bool((yield ("EXISTS", key)))
+
+
+def scan(cursor: int = 0, pattern: Key = "*", count: int = 10) -> Steps[tuple[int, list[str]]]:
+    """The next cursor, which is 0 at the end, and those of about count keys that match."""
+    cursor, keys = yield ("SCAN", cursor, "MATCH", pattern, "COUNT", count)
+    return int(cursor), keys
+
+
+def expire(key: Key, ttl: float) -> Steps[bool]:
+    """Lets a key live for ttl seconds from now, and says whether it was there. 0 or less removes it."""
+    return bool((yield ("PEXPIRE", key, _millis(ttl))))
+
+
+def ttl(key: Key) -> Steps[float | None]:
+    """The seconds that a key has left; None if it does not expire, or is not there."""
+    millis: int = yield ("PTTL", key)
+    return millis / 1000 if millis >= 0 else None
+
+
+def persist(key: Key) -> Steps[bool]:
+    """Lets a key live for ever, and says whether it had a time to live."""
+    return bool((yield ("PERSIST", key)))
+
+
+def publish(channel: Key, message: Value) -> Steps[int]:
+    """Sends a message, and says to how many subscribers."""
+    return int((yield ("PUBLISH", channel, _value(message))))
+
+
+def crdt_add(key: Key, item: Value) -> Steps[bool]:
+    """Adds to a set, and says whether the item is new."""
+    return bool((yield ("SADD", key, _value(item))))
+
+
+def crdt_contains(key: Key, item: Value) -> Steps[bool]:
+    """Says whether a set has an item."""
+    return bool((yield ("SISMEMBER", key, _value(item))))
+
+
+def crdt_increment(key: Key, amount: int = 1) -> Steps[int]:
+    """Adds to a counter, and returns it. What several sites add at the same time is summed."""
+    return int((yield ("INCRBY", key, _integer(amount))))
+
+
+def crdt_decrement(key: Key, amount: int = 1) -> Steps[int]:
+    """Subtracts from a counter, and returns it."""
+    return int((yield ("DECRBY", key, _integer(amount))))
+
+
+# The server adds the time of day and needs the sum in 64 bits. It would refuse more only after a
+# transaction has written the key.
+_SECONDS_MAX = 10**15
+
+
+def _millis(seconds: float) -> int:
+    if isinstance(seconds, bool) or not isinstance(seconds, (int, float)):
+        raise TypeError(f"ttl is a number of seconds, not {type(seconds).__name__}")
+    if not abs(seconds) <= _SECONDS_MAX:
+        raise ValueError(f"a ttl of {seconds!r} seconds is out of range")
+    return math.ceil(seconds * 1000)
+
+
+def _value(value: object) -> Value:
+    if isinstance(value, bool) or not isinstance(value, (str, bytes, int, float)):
+        raise TypeError(f"a value is str, bytes, int or float, not {type(value).__name__}: encode it, for example as JSON")
+    return value
+
+
+def _integer(value: object) -> int:
+    if isinstance(value, bool) or not isinstance(value, int):
+        raise TypeError(f"a counter takes int, not {type(value).__name__}")
+    if not -(2**63) <= value < 2**63:
+        raise ValueError(f"a counter has 64 bits, too few for {value}")
+    return value

@@ -1,0 +1,1 @@
+"""Measurements of HyperKV as a Python program sees it."""

@@ -1,0 +1,65 @@
+package python
+
+import (
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"hyperkv/internal/testkit"
+)
+
+func absolute(t *testing.T, path string) string {
+	t.Helper()
+	path, err := filepath.Abs(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return path
+}
+
+func TestPackage(t *testing.T) {
+	files, _ := filepath.Glob("tests/test_*.py")
+	if len(files) == 0 {
+		t.Fatal("there are no tests")
+	}
+	for _, file := range files {
+		t.Run(filepath.Base(file), func(t *testing.T) {
+			t.Parallel()
+			out, err := testkit.Python(t, nil, absolute(t, file)).CombinedOutput()
+			if err != nil || !regexp.MustCompile(`(?m)^Ran [1-9]`).Match(out) {
+				t.Errorf("%v\n%s", err, out)
+			}
+		})
+	}
+}
+
+func TestTypes(t *testing.T) {
+	t.Parallel()
+	cmd := testkit.Python(t, []string{"mypy"}, "-m", "mypy", "--strict", "--cache-dir", os.DevNull,
+		"--config-file", absolute(t, "pyproject.toml"), absolute(t, "kvstore"), absolute(t, "tests/typed.py"))
+	cmd.Env = append(cmd.Env, "PYTHONPATH=") // or mypy takes the package for an installed one
+	if out, err := cmd.CombinedOutput(); err != nil {
+		t.Errorf("%v\n%s", err, out)
+	}
+}
+
+// Each program of the manual prints what its comments say.
+func TestManual(t *testing.T) {
+	t.Parallel()
+	page, err := os.ReadFile("../docs/python.md")
+	programs := regexp.MustCompile("(?ms)^```python\n(.*?)^```$").FindAllStringSubmatch(string(page), -1)
+	if len(programs) == 0 {
+		t.Fatalf("no programs: %v", err)
+	}
+	for _, program := range programs {
+		var want strings.Builder
+		for _, comment := range regexp.MustCompile(`print\(.*\) +# (.*\n)`).FindAllStringSubmatch(program[1], -1) {
+			want.WriteString(comment[1])
+		}
+		if out, err := testkit.Python(t, nil, "-c", program[1]).CombinedOutput(); err != nil || string(out) != want.String() {
+			t.Errorf("%s%v, and it printed\n%s", program[1], err, out)
+		}
+	}
+}
