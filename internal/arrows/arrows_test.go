@@ -135,6 +135,8 @@ var allowed = []struct {
 	{"internal/familykit", []string{"engine", "shard", "shard/object", "resp", "internal/..."}},
 	{"internal/arrows", nil},
 	{"cmd/hyperkv/chaos", nil},
+	{"examples", []string{"cmd/hyperkv/server", "internal/config"}},
+	{"python", nil},
 }
 
 // forTests are imported by tests only.
@@ -161,6 +163,7 @@ var doors = map[string]string{
 	"github.com/klauspost/compress/zstd":       "persist/snapshot",
 	"github.com/klauspost/compress/s2":         "cluster/sitelink",
 	"github.com/HdrHistogram/hdrhistogram-go":  "bench",
+	"github.com/redis/go-redis/v9":             "examples",
 	"github.com/anishathalye/porcupine":        "internal/testkit",
 }
 
