@@ -25,6 +25,7 @@ func (e *Engine) WriteMetrics(w io.Writer) {
 	m.value("hyperkv_uptime_seconds", "", time.Since(e.started).Seconds())
 
 	m.single("hyperkv_connected_clients", "gauge", "Clients that are connected.", float64(e.ClientCount()))
+	m.single("hyperkv_max_connections", "gauge", "The limit on clients.", float64(e.Params.Int("maxclients")))
 	m.single("hyperkv_subscribed_clients", "gauge", "Clients that subscribe to channels or patterns.", float64(e.SubscriberCount()))
 	m.family("hyperkv_pubsub_channels", "gauge", "Names that have subscribers, by kind.")
 	for kind, name := range [channelKinds]string{PlainChannel: "channel", Pattern: "pattern", ShardChannel: "shard_channel"} {
@@ -53,6 +54,9 @@ func (e *Engine) WriteMetrics(w io.Writer) {
 	m.databases(stats.Databases)
 	m.single("hyperkv_memory_max_bytes", "gauge", "The limit on memory, 0 for none.", float64(e.limits.maxMemory.Load()))
 	m.single("hyperkv_slowlog_length", "gauge", "Entries in the slow log.", float64(e.Slowlog.Len()))
+	m.keeping(e, &stats)
+	m.replication(e)
+	m.certificates(e)
 	m.shards(e)
 	m.commands(e)
 }
