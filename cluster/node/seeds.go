@@ -28,7 +28,7 @@ func (n *Node) resolveSeeds() (addresses []string, err error) {
 	ctx, cancel := context.WithTimeout(n.ctx, greetPatience)
 	defer cancel()
 	for _, seed := range n.o.Seeds {
-		for _, target := range n.targetsOf(ctx, seed) {
+		for _, target := range SeedTargets(ctx, n.o.Resolver, seed, n.o.Self.ClusterPort) {
 			host, port, _ := net.SplitHostPort(target)
 			found, failed := n.o.Resolver.LookupHost(ctx, host)
 			err = cmp.Or(err, failed)
@@ -46,19 +46,19 @@ func (n *Node) resolveSeeds() (addresses []string, err error) {
 
 func isIPv6(host string) bool { return strings.Contains(host, ":") }
 
-// targetsOf gives a seed its port. Without one it is the name of SRV records, or else has that of this node.
-func (n *Node) targetsOf(ctx context.Context, seed string) (targets []string) {
+// SeedTargets gives a seed its port. Without one it is the name of SRV records, or else has that of this node.
+func SeedTargets(ctx context.Context, resolver Resolver, seed string, ownPort int) (targets []string) {
 	if _, _, err := net.SplitHostPort(seed); err == nil {
 		return []string{seed}
 	}
 	if strings.HasPrefix(seed, "_") { // a headless service has records for each of its ports under its own name
-		_, records, _ := n.o.Resolver.LookupSRV(ctx, "", "", seed)
+		_, records, _ := resolver.LookupSRV(ctx, "", "", seed)
 		for _, r := range records {
 			targets = append(targets, net.JoinHostPort(r.Target, strconv.Itoa(int(r.Port))))
 		}
 	}
 	if targets == nil {
-		targets = append(targets, net.JoinHostPort(seed, strconv.Itoa(n.o.Self.ClusterPort)))
+		targets = append(targets, net.JoinHostPort(seed, strconv.Itoa(ownPort)))
 	}
 	return targets
 }

@@ -7,6 +7,7 @@ import (
 	"math"
 	"math/bits"
 	"net"
+	"strconv"
 	"strings"
 	"time"
 
@@ -52,8 +53,12 @@ func (d *Dataset) password() string {
 	return cmp.Or(d.o.Params.String("cluster_password"), d.o.Config.AuthPassword)
 }
 
-func clusterPort(o Options) int {
-	return cmp.Or(int(o.Params.Int("cluster_port")), cmp.Or(o.Config.Port, o.Config.TLSPort)+clusterPortOffset)
+func clusterPort(o Options) int { return ClusterPort(o.Config) }
+
+// ClusterPort is where a node with a configuration takes the connections of others.
+func ClusterPort(c *config.Config) int {
+	port, _ := strconv.Atoi(c.Text("cluster_port"))
+	return cmp.Or(port, cmp.Or(c.Port, c.TLSPort)+clusterPortOffset)
 }
 
 // cardOf is what the node announces.

@@ -12,6 +12,9 @@ import (
 // filesReserved is how many open files the server needs beside its clients.
 const filesReserved = 128
 
+// FilesFor is how many open files a server needs that has so many clients.
+func FilesFor(connections int64) int64 { return connections + filesReserved }
+
 // fitConnections raises the limit of open files for max_connections, or else
 // lowers max_connections to what fits.
 func fitConnections(cfg *config.Config, log *slog.Logger) error {

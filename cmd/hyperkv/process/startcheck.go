@@ -29,6 +29,15 @@ func CheckStart(ctx context.Context, c *config.Config, log *slog.Logger) {
 			log.Warn(fmt.Sprintf("a start here would fail now: %s: %v", setting, err))
 		}
 	}
+	TryPlaces(ctx, c, log, fails)
+	fails("max_connections", fitConnections(c, log))
+	warnOpen(c, log)
+	warnRedisData(c, log)
+}
+
+// TryPlaces tries the files, folders and ports that a start needs, and tells fails what has come of each setting: nil
+// if nothing is in the way.
+func TryPlaces(ctx context.Context, c *config.Config, log *slog.Logger, fails func(setting string, err error)) {
 	if c.LogFile != "" {
 		fails("log_file", canWrite(c.LogFile))
 	}
@@ -64,9 +73,6 @@ func CheckStart(ctx context.Context, c *config.Config, log *slog.Logger) {
 			fails("metrics_port", err)
 		}
 	}
-	fails("max_connections", fitConnections(c, log))
-	warnOpen(c, log)
-	warnRedisData(c, log)
 }
 
 // canWrite says why a file cannot be written, or made.

@@ -9,30 +9,53 @@ import (
 	"hyperkv/persist/datadir"
 )
 
+// What is said of a server that IsOpen, and of RedisData.
+const (
+	OpenWarning = "everybody who reaches this address can use the server"
+	OpenRemedy  = "set auth_password, or listen on 127.0.0.1"
+
+	RedisDataWarning = "here is the data of a Redis, which is not loaded"
+	RedisDataRemedy  = `use "hyperkv import"`
+)
+
 // warnOpen speaks up when everybody on the network can use the server.
 func warnOpen(cfg *config.Config, log *slog.Logger) {
+	if IsOpen(cfg) {
+		log.Warn(OpenWarning+": "+OpenRemedy, "host", cfg.Host)
+	}
+}
+
+// IsOpen says that other machines reach the server, and that it asks for neither auth_password nor a certificate.
+func IsOpen(cfg *config.Config) bool {
 	plain, secure := cfg.Ports()
 	if cfg.AuthPassword != "" || plain == 0 && (len(secure) == 0 || cfg.Text("tls-auth-clients") == "yes") {
-		return
+		return false
 	}
 	for _, h := range cfg.ListenHosts() {
 		if !h.Local() {
-			log.Warn("everybody who reaches this address can use the server: set auth_password, or listen on 127.0.0.1", "host", cfg.Host)
-			return
+			return true
 		}
 	}
+	return false
 }
 
 // warnRedisData speaks up when a Redis has kept its data where this server begins with nothing.
 func warnRedisData(cfg *config.Config, log *slog.Logger) {
+	if path := RedisData(cfg); path != "" {
+		log.Warn(RedisDataWarning+": "+RedisDataRemedy, "path", path)
+	}
+}
+
+// RedisData is the path of such data, or empty.
+func RedisData(cfg *config.Config) string {
 	if datadir.HoldsData(cfg.DataDir) {
-		return
+		return ""
 	}
 	for _, name := range []string{"appenddirname", "appendfilename", "dbfilename"} {
 		path := filepath.Join(cfg.DataDir, cfg.Text(name))
 		if _, err := os.Stat(path); err == nil {
-			log.Warn("here is the data of a Redis, which is not loaded: use \"hyperkv import\"", "path", path)
-			return
+			return path
 		}
 	}
+	return ""
 }
