@@ -7,6 +7,7 @@
 //	check, backup, restore   datatools
 //	import, export           importexport
 //	health                   remote
+//	doctor                   doctor
 //	bench                    hyperkv/bench
 //
 // "hyperkv" alone means "hyperkv serve". Start with newRootCommand in main.go.

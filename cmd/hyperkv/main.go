@@ -24,6 +24,9 @@ func main() {
 	}
 	root.SetArgs(arguments(root, args))
 	if err := root.ExecuteContext(context.Background()); err != nil {
+		if code, ok := errors.AsType[exitCode](err); ok {
+			os.Exit(int(code))
+		}
 		report(os.Stderr, err)
 		os.Exit(1)
 	}
@@ -68,6 +71,7 @@ func newRootCommand() *cobra.Command {
 
 	root.AddCommand(newServeCommand(), newConfigCommand(), newCheckCommand(), newConvertCommand(), newBackupCommand(), newRestoreCommand(), newHealthCommand(), newVersionCommand(), newBenchCommand())
 	root.AddCommand(newImportCommand(), newExportCommand(), newClusterCommand())
+	root.AddCommand(newDoctorCommand())
 	root.AddCommand(newDocsCommand())
 	return root
 }

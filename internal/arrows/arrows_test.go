@@ -44,6 +44,8 @@ var allowed = []struct {
 	{"cmd/hyperkv/importexport", []string{"cmd/hyperkv/datatools", "engine", "engine/durable", "engine/embedded", "engine/interchange", "engine/snapshot",
 		"migrate", "persist/backend", "persist/datadir", "internal/aof", "internal/config", "internal/quantity", "internal/rdb", "internal/replace"}},
 	{"cmd/hyperkv/clustertools", []string{"internal/client", "internal/quantity", "internal/slot", "internal/topology", "resp"}},
+	{"cmd/hyperkv/doctor", []string{"cmd/hyperkv/process", "cmd/hyperkv/remote", "cluster/node", "engine", "engine/replicated", "persist/backend", "persist/datadir", "persist/disk",
+		"resp", "internal/client", "internal/config", "internal/quantity", "internal/topology"}},
 	{"cmd/hyperkv/remote", []string{"internal/client", "resp"}},
 
 	// The server family shows what the family of keys knows about a key, and that of connections about a client.
@@ -137,6 +139,7 @@ var allowed = []struct {
 	{"cmd/hyperkv/chaos", nil},
 	{"examples", []string{"cmd/hyperkv/server", "internal/config"}},
 	{"python", nil},
+	{"deploy/monitoring", nil},
 }
 
 // forTests are imported by tests only.

@@ -1,0 +1,85 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"net"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"hyperkv/cmd/hyperkv/doctor"
+	"hyperkv/internal/config"
+)
+
+// An exitCode ends a command that has said all there is to say.
+type exitCode int
+
+func (c exitCode) Error() string { return fmt.Sprint("exit code ", int(c)) }
+
+func newDoctorCommand() *cobra.Command {
+	var (
+		flags      reachFlags
+		asJSON     bool
+		reportFile string
+		o          = doctor.Options{Resolver: net.DefaultResolver, Machine: doctor.ThisMachine()}
+	)
+	cmd := &cobra.Command{
+		Use: "doctor", Short: "Find what is wrong with this machine, a server and its peers", Args: cobra.NoArgs,
+		Long: `Looks at limits, huge pages, swap, overcommit, the disk, clocks, DNS, peers, versions, the memory
+policy, big keys and clients that do not read, and says what to do about each finding. It asks the
+server that the flags or the configuration name, and the peers of that server. If none runs, it
+looks at this machine and the configuration. It changes no setting and no key.
+
+The exit code is 0 if all is well, 2 after warnings, 3 after problems, and 1 if it could not look.`,
+		Example: "  hyperkv doctor -c /etc/hyperkv/hyperkv.yaml\n  hyperkv doctor --host 10.0.0.1 --report report.json",
+		RunE: func(cmd *cobra.Command, _ []string) (err error) {
+			given := cmd.Flags().Changed
+			o.Named = given("host") || given("port") || given("unixsocket")
+			switch {
+			case o.Timeout <= 0:
+				return errors.New("--timeout must be more than 0")
+			case o.KeysMax < 0:
+				return errors.New("--keys must be 0 or more")
+			case o.Named && o.NoServer:
+				return errors.New("--no-server asks no server: leave out --host, --port and --unixsocket")
+			}
+			if o.Config, err = config.Load(configOptions(cmd.Flags(), false)); err != nil {
+				return err
+			}
+			if !o.NoServer {
+				if o.Server, o.Login, err = flags.find(); err != nil {
+					return err
+				}
+			}
+			if flags.secure.given() {
+				o.PeerTLS = flags.secure.config
+			}
+			ctx, stop := untilInterrupted(cmd)
+			defer stop()
+			result := doctor.Examine(ctx, o)
+			if ctx.Err() != nil {
+				return errors.New("interrupted")
+			}
+			write := result.WriteText
+			if asJSON {
+				write = result.WriteJSON
+			}
+			if err = write(cmd.OutOrStdout()); err == nil && reportFile != "" {
+				err = result.WriteReport(reportFile)
+			}
+			if code := result.ExitCode(); err == nil && code != 0 {
+				return exitCode(code)
+			}
+			return err
+		},
+	}
+	fs := cmd.Flags()
+	flags.add(fs)
+	fs.BoolVar(&o.NoServer, "no-server", false, "Ask no server: look at this machine and the configuration.")
+	fs.BoolVar(&asJSON, "json", false, "Print JSON.")
+	fs.StringVar(&reportFile, "report", "", "Also write this file to hand on: findings, settings and statistics, without secrets, keys, values or clients.")
+	fs.IntVar(&o.KeysMax, "keys", 1_000_000, "How many keys of each server are measured at most. 0 is none.")
+	fs.DurationVar(&o.Timeout, "timeout", 20*time.Second, "How long all of it may take.")
+	return cmd
+}

@@ -1,0 +1,57 @@
+package doctor
+
+import (
+	"context"
+	"time"
+
+	"hyperkv/cmd/hyperkv/process"
+	"hyperkv/cmd/hyperkv/remote"
+	"hyperkv/internal/client"
+)
+
+// certificateDaysMin is how long a certificate should still be valid.
+const certificateDaysMin = 14
+
+// checkAccess looks at who gets in, and for how long the certificates are valid.
+func checkAccess(ctx context.Context, e *exam, f *findings) {
+	if e.settings == nil {
+		skipWithoutSettings(e, f)
+		return
+	}
+	if process.IsOpen(e.settings) && e.settings.Text("protected-mode") != "yes" && !e.usersGuard(ctx) {
+		f.add(Warning, "%s: %s.", e.settings.Host, process.OpenWarning).advise("%s", sentence(process.OpenRemedy))
+	}
+	for _, s := range e.nodes {
+		of := "the server"
+		if s.node != "" {
+			of = "node " + s.node
+		}
+		for _, c := range []struct{ kind, setting string }{{"server", "tls_cert"}, {"client", "tls_client_cert_file"}, {"ca", "tls_ca"}} {
+			serial := s.info["tls_"+c.kind+"_cert_serial"]
+			if serial == "" || serial == "none" || c.kind == "client" && serial == s.info["tls_server_cert_serial"] {
+				continue
+			}
+			const advice = "Replace its file: the server reads it again by itself."
+			const hour, day = int64(time.Hour / time.Second), int64(24 * time.Hour / time.Second)
+			if left := s.info.number("tls_" + c.kind + "_cert_expires_in_seconds"); left <= 0 {
+				f.add(Problem, "The certificate in %s of %s has expired.", c.setting, of).advise(advice)
+			} else if left < certificateDaysMin*day {
+				f.add(Warning, "The certificate in %s of %s expires in %s.", c.setting, of, count(left/hour, "hour")).advise(advice)
+			}
+		}
+	}
+	f.otherwise("The server is not open to the network, and no certificate in use is about to expire.")
+}
+
+// usersGuard says that the rules of users keep out who has no password. A server is simply asked without one.
+func (e *exam) usersGuard(ctx context.Context) bool {
+	if e.server == nil {
+		return e.Config.Text("users")+e.Config.Text("aclfile") != ""
+	}
+	stranger := *e.server
+	stranger.login = remote.Login{}
+	return e.talk(ctx, &stranger, func(c *client.Conn) error {
+		_, err := c.Do("PING")
+		return err
+	}) != nil
+}

@@ -1,0 +1,81 @@
+package doctor
+
+import (
+	"context"
+	"errors"
+	"io"
+	"log/slog"
+	"strings"
+	"syscall"
+	"time"
+
+	"hyperkv/cmd/hyperkv/process"
+	"hyperkv/resp"
+)
+
+// checkServer says what is examined, and why that is less than all.
+func checkServer(ctx context.Context, e *exam, f *findings) {
+	switch {
+	case e.beforeStart():
+		checkStart(ctx, e, f)
+		return
+	case e.server == nil:
+		explainFailure(e, f)
+		return
+	}
+	s, where := e.server, "elsewhere, or in a container"
+	if e.process != nil {
+		where = "as process " + s.info["process_id"] + " of this machine"
+	}
+	f.add(OK, "%s answers at %s, and has run for %v %s.", s.version(), e.Server.Address, time.Duration(s.info.number("uptime_in_seconds"))*time.Second, where)
+	if s.settings == nil {
+		f.add(Note, "The server does not tell its settings, so some checks are skipped.").because(s.untold).advise(permissionsAdvice)
+	}
+	if s.info.is("loading") {
+		f.add(Note, "The server is loading its data, and has %s %% of it.", s.info["loading_loaded_perc"]).
+			advise("Wait: clients are answered LOADING until it has all. INFO persistence says how long that takes.")
+	}
+}
+
+const permissionsAdvice = "Log in with --user and --password as a user who may do what docs/doctor.md lists."
+
+// explainFailure is about a server that was expected to answer.
+func explainFailure(e *exam, f *findings) {
+	address, err := e.Server.Address, e.failure
+	refusal, refused := errors.AsType[resp.Error](err)
+	switch {
+	case errors.Is(err, errOtherProduct):
+		f.add(Problem, "The server at %s is no HyperKV.", address).advise("Name a HyperKV with --host and --port: the advice here does not hold for other servers.")
+	case refused && strings.Contains(string(refusal), "max number of clients"):
+		f.add(Problem, "The server at %s takes no more clients.", address).because(err).
+			advise("Close connections that are not needed, or raise max_connections.")
+	case refused:
+		f.add(Problem, "The server at %s refuses to answer.", address).because(err).advise(permissionsAdvice)
+	case notConnected(err):
+		f.add(Problem, "No server can be reached at %s.", address).because(err).
+			advise("Start it, or check the address and what is between. With --no-server, only this machine and the configuration are looked at.")
+	case e.Server.TLS == nil && (errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET)):
+		f.add(Problem, "The server at %s closes the connection.", address).because(err).advise("If clients speak TLS there, use --tls. Otherwise see its log.")
+	default:
+		f.add(Problem, "The server at %s takes connections, and gives no answer that can be used.", address).because(err).
+			advise("See its log, and /livez of its metrics_port. Check that this is the port for clients, and the flags for TLS.")
+	}
+}
+
+// checkStart says what a start would stumble over.
+func checkStart(ctx context.Context, e *exam, f *findings) {
+	if !e.NoServer {
+		f.add(Note, "No server runs at %s, so this machine and the configuration are looked at.", e.Server.Address).
+			advise("If one runs, name it with --config, or with --host and --port.")
+	}
+	process.TryPlaces(ctx, e.Config, slog.New(slog.DiscardHandler), func(setting string, err error) {
+		if err != nil {
+			f.add(Problem, "A start by this user would fail now, because of %s.", setting).because(err).
+				advise("Remove the cause, or change %s. If the server runs as another user, run the doctor as that one.", setting)
+		}
+	})
+	if path := process.RedisData(e.Config); path != "" {
+		f.add(Warning, "%s: %s.", path, process.RedisDataWarning).advise("%s", sentence(process.RedisDataRemedy))
+	}
+	f.otherwise("The files, folders and ports of the configuration can be used.")
+}
