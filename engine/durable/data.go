@@ -248,6 +248,9 @@ const governorTakes = time.Millisecond
 // record lets a journal record what shards do from now on, or none. The call has all
 // shards.
 func (d *Data) record(c *shard.Call, j *journal.Journal) {
+	if d.recording != nil {
+		d.recording.End()
+	}
 	d.recording = j
 	d.sinks.journal = nil
 	if j != nil {

@@ -20,6 +20,9 @@
 // Under Always, several logs are made durable by one sync of the commit log, which has copies
 // of their ends; playing them begins by giving each log back what it has lost of that.
 //
+// Another process may follow a journal, as backups do: its Hold keeps the log from being dropped, and
+// has a Time noted each second. Tail reads up to one, and a Rebuilder makes a journal of that again.
+//
 // The journal knows nothing about commands, and shards are numbers to it. Start with
 // Journal in journal.go; playing is in play.go.
 package journal

@@ -95,6 +95,9 @@ type Journal struct {
 	rounds  rounds
 	commits commitLog
 
+	times       timekeeper
+	endedMillis atomic.Int64 // see End
+
 	stop chan struct{}
 	done chan struct{}
 }
@@ -397,6 +400,7 @@ func (j *Journal) halt() {
 // Close makes everything durable and closes the logs. Nothing is recorded any more.
 func (j *Journal) Close() error {
 	j.halt()
+	defer j.times.close()
 	var errs []error
 	for _, l := range j.logs {
 		errs = append(errs, l.Close())
@@ -411,6 +415,7 @@ func (j *Journal) Close() error {
 	if err != nil {
 		return fmt.Errorf("close the journal: %w", err)
 	}
+	j.noteTime(new(j.now()))
 	if !j.unlisted.Load() {
 		j.dropping.Lock()
 		defer j.dropping.Unlock()

@@ -132,6 +132,8 @@ func (j *Journal) run(m *meta) {
 	j.rounds.asked = make(chan struct{}, 1)
 	j.rounds.changed = sync.NewCond(&j.rounds.mu)
 	var running sync.WaitGroup
+	j.beginTimes()
+	running.Go(j.keepTimes)
 	running.Add(2)
 	go func() { defer running.Done(); j.keep() }()
 	go func() { defer running.Done(); j.sync() }()

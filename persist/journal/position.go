@@ -55,12 +55,13 @@ func (j *Journal) Synced() bool {
 	return true
 }
 
-// DropBefore deletes what lies before a position, as far as whole files do. Snapshots that
-// need it must be gone.
+// DropBefore deletes what lies before a position, as far as whole files do and no Hold keeps it.
+// Snapshots that need it must be gone.
 func (j *Journal) DropBefore(p Position) error {
 	j.dropping.Lock()
 	defer j.dropping.Unlock()
 	m := j.meta.Load()
+	p = j.held(m, p)
 	m, err := m.dropBefore(j.o.Disk, j.o.Dir, min(p.Generation, m.last().Number))
 	j.meta.Store(m)
 	if err != nil {
