@@ -2,6 +2,7 @@ package main
 
 import (
 	"crypto/tls"
+	"errors"
 
 	"github.com/spf13/cobra"
 
@@ -13,8 +14,10 @@ import (
 func newBackupCommand() *cobra.Command {
 	var who remote.Login
 	var secure tlsFlags
+	var archived archivingFlags
+	forArchives := archived.set()
 	cmd := &cobra.Command{
-		Use: "backup DIR DEST", Args: cobra.ExactArgs(2),
+		Use: "backup DIR {DEST | --to ARCHIVE}", Args: cobra.RangeArgs(1, 2),
 		Short: "Copy the data of a data directory, also while a server uses it",
 		Long: `Copy the data in the data directory DIR to DEST, which is not there, or empty.
 
@@ -26,8 +29,22 @@ all snapshots and the log are copied.
 A node of a cluster has to run. It is asked for what the whole cluster has at one moment.
 
 DEST is a data directory by itself: check reads it, restore copies it back, and a server could
-be started on it. It gets its name when all of it is written, durable, and has been read again.`,
+be started on it. It gets its name when all of it is written, durable, and has been read again.
+
+With --to the data goes into an archive of many backups, in a directory or an S3 bucket. After
+the first, only the log since the last backup is copied, and each second can be restored.
+
+A data directory that is named as one of the commands below is taken for DIR; ./list always is.`,
+		Example: `  hyperkv backup /data/hyperkv /backup/monday
+  hyperkv backup /data/hyperkv --to /backup/archive --every 1m --keep 7d
+  hyperkv backup /data/hyperkv --to s3://bucket/hyperkv --s3-region eu-west-1 --encryption-key-file backup.key`,
 		RunE: func(cmd *cobra.Command, args []string) error {
+			if (len(args) == 2) == cmd.Flags().Changed("to") {
+				return errors.New("say where the backup goes: either DEST for a single one, or --to ARCHIVE")
+			}
+			if len(args) == 2 && isArchive(args[1]) {
+				archived.to, args = args[1], args[:1]
+			}
 			speak := secure.config
 			if !cmd.Flags().Changed("password") {
 				c, err := config.Load(configOptions(cmd.Flags(), false))
@@ -39,14 +56,28 @@ be started on it. It gets its name when all of it is written, durable, and has b
 					speak = func(string) (*tls.Config, error) { return ownServer(c) }
 				}
 			}
+			if len(args) == 1 {
+				return archived.run(cmd, datatools.Source{Dir: args[0], Who: who, Secure: speak})
+			}
+			if err := refuseFlags(cmd, forArchives, "name one with --to in the place of DEST"); err != nil {
+				return err
+			}
 			ctx, stop := untilInterrupted(cmd)
 			defer stop()
-			return datatools.Backup(ctx, cmd.OutOrStdout(), args[0], args[1], who, speak)
+			meter, out := showProgress(cmd)
+			defer meter.Stop()
+			return datatools.Backup(ctx, out, meter, args[0], args[1], who, speak)
 		},
 	}
 	cmd.Flags().StringP("config", "c", "", "Configuration file, for the password. Default: what "+config.EnvFile+" names, or none.")
 	cmd.Flags().StringVar(&who.User, "user", "", "User of the server to log in as, who may run INFO and SAVE; in a cluster INFO, REPLCONF and SYNC. Default: the default user.")
 	cmd.Flags().StringVar(&who.Password, "password", "", "Password of the user.")
 	secure.add(cmd.Flags())
+	cmd.Flags().AddFlagSet(forArchives)
+	for _, sub := range []*cobra.Command{newBackupListCommand(), newBackupVerifyCommand(), newBackupPruneCommand(), newBackupKeygenCommand()} {
+		if !datatools.IsDataDir(sub.Name()) {
+			cmd.AddCommand(sub)
+		}
+	}
 	return cmd
 }

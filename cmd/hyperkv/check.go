@@ -17,6 +17,7 @@ import (
 	"hyperkv/engine"
 	"hyperkv/engine/embedded"
 	"hyperkv/internal/config"
+	"hyperkv/persist/archive"
 )
 
 func newCheckCommand() *cobra.Command {
@@ -34,20 +35,24 @@ what would be left out.
 The exit code is 1 when a start would be refused, or when something is damaged and was not
 repaired. Keep a copy of the directory before you use --repair.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
+			meter, out := showProgress(cmd)
+			defer meter.Stop()
 			info, err := os.Stat(args[0])
 			switch {
 			case errors.Is(err, fs.ErrNotExist):
 				return fmt.Errorf("there is no file or directory %s", args[0])
 			case err != nil:
 				return err
+			case archive.Folder(args[0]).Holds():
+				return fmt.Errorf("%s is an archive of backups: \"hyperkv backup verify\" reads those", args[0])
 			case info.IsDir():
-				return datatools.Check(cmd.OutOrStdout(), args[0], repair)
+				return datatools.Check(out, meter, args[0], repair)
 			}
 			if repair {
 				return errors.New("--repair is for a data directory")
 			}
 			if importexport.IsDataset(args[0]) {
-				return importexport.Check(cmd.Context(), cmd.OutOrStdout(), args[0])
+				return importexport.Check(cmd.Context(), out, meter, args[0])
 			}
 			return checkConfig(cmd, args[0])
 		},

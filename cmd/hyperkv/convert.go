@@ -18,7 +18,9 @@ or rocksdb. It goes by way of a snapshot, which stays and for which the disk nee
 memory it needs what the keys take, and up to a gigabyte for values. If it is stopped, run it
 again: nothing is lost.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return importexport.Convert(cmd.Context(), cmd.OutOrStdout(), args[0], strings.ToLower(to))
+			meter, out := showProgress(cmd)
+			defer meter.Stop()
+			return importexport.Convert(cmd.Context(), out, meter, args[0], strings.ToLower(to))
 		},
 	}
 	cmd.Flags().StringVar(&to, "to", "", "The storage_backend that is to have the data.")

@@ -4,7 +4,7 @@
 // Each command has the file of its name, and calls what does the work:
 //
 //	serve                    process, which runs a server
-//	check, backup, restore   datatools
+//	check, backup, restore   datatools, and archiving for archives
 //	import, export           importexport
 //	health                   remote
 //	doctor                   doctor

@@ -140,10 +140,10 @@ func TestArchitectureNamesPackages(t *testing.T) {
 	}
 }
 
-// Each section of docs/durability.md has tests that hold what it says.
+// Each section of docs/durability.md and docs/backup.md has tests that hold what it says.
 func TestDurabilityIsTested(t *testing.T) {
 	rows := section(t, read(t, "../../docs/ARCHITECTURE.md"), "How it is tested")
-	for _, heading := range regexp.MustCompile(`(?m)^## (.+)$`).FindAllStringSubmatch(read(t, "../../docs/durability.md"), -1) {
+	for _, heading := range regexp.MustCompile(`(?m)^## (.+)$`).FindAllStringSubmatch(read(t, "../../docs/durability.md")+read(t, "../../docs/backup.md"), -1) {
 		_, row, found := strings.Cut(rows, "\n| "+heading[1]+" | ")
 		if line, _, _ := strings.Cut(row, "\n"); !found || !strings.Contains(line, "_test.go`") {
 			t.Errorf("no tests are named for %q", heading[1])

@@ -79,7 +79,8 @@ func newRootCommand() *cobra.Command {
 // usageTemplate is cobra's without the flags of the root command, which are
 // those of serve and would bury the commands.
 const usageTemplate = `Usage:
-  {{if .HasAvailableSubCommands}}{{.CommandPath}} [command]{{else}}{{.UseLine}}{{end}}
+  {{if and .HasAvailableSubCommands .HasParent .Runnable}}{{.UseLine}}
+  {{end}}{{if .HasAvailableSubCommands}}{{.CommandPath}} [command]{{else}}{{.UseLine}}{{end}}
 {{- if .HasExample}}
 
 Examples:

@@ -23,6 +23,11 @@ const examplesMax = 20
 
 // Check reads all that a backend has which nobody uses, as a start and commands would. With an error a start is refused.
 func Check(name, dir string) (r Report, err error) {
+	return CheckShowing(name, dir, func(int64, int64) {})
+}
+
+// CheckShowing is Check that tells now and then about how many of its bytes on disk have been read.
+func CheckShowing(name, dir string, progress func(bytes, total int64)) (r Report, err error) {
 	b, err := openToRead(name, dir)
 	if err != nil {
 		return r, err
@@ -35,7 +40,7 @@ func Check(name, dir string) (r Report, err error) {
 		return r, err
 	}
 	r.DiskBytes = b.Stats().DiskBytes
-	c := &checker{backend: b, report: &r}
+	c := &checker{backend: b, report: &r, progress: progress}
 	defer c.bench.Close()
 	_, err = walkDirectory(b, r.State, 1, func() visitor { return c })
 	return r, err
@@ -46,9 +51,19 @@ type checker struct {
 	backend backend.Reader
 	report  *Report
 	bench   shard.Bench
+
+	keys     uint64
+	progress func(bytes, total int64)
 }
 
+// progressKeys are read between two reports.
+const progressKeys = 1024
+
 func (c *checker) visit(k *shard.StoredKey, database int) error {
+	if c.keys++; c.keys%progressKeys == 0 {
+		total := c.report.DiskBytes
+		c.progress(int64(float64(total)*float64(c.keys)/float64(max(c.report.State.Keys, c.keys))), total)
+	}
 	if k.IsInt {
 		return nil
 	}

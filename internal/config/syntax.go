@@ -187,6 +187,9 @@ func (s size) describe() string {
 	return text + ", or a percentage of the machine's memory"
 }
 
+// ParseBytes reads a size as a setting has it, for the flags of tools.
+func ParseBytes(text string) (n int64, ok bool) { return input{}.bytes(text) }
+
 func (s size) parse(in input) (value, error) {
 	failed := errMemory
 	if s.share {

@@ -20,7 +20,12 @@ func (c *checker) readBackend() {
 	if c.backendErr = err; name == "" {
 		return
 	}
-	r, err := tiering.Check(name, c.folder(datadir.Backend))
+	var read, expected int64
+	r, err := tiering.CheckShowing(name, c.folder(datadir.Backend), func(bytes, total int64) {
+		c.meter.Add(bytes - read)
+		c.meter.Expect(total - expected)
+		read, expected = bytes, total
+	})
 	if err != nil {
 		c.backendErr = fmt.Errorf("the %s backend: %w; restore a backup", name, err)
 		return

@@ -11,13 +11,14 @@ import (
 	"time"
 
 	"hyperkv/cmd/hyperkv/remote"
+	"hyperkv/internal/progress"
 	"hyperkv/persist/datadir"
 )
 
 // Backup copies the data in a data directory to dest, and says what that is. A server that uses
 // the directory is asked for a snapshot, by the given user. After an error there is
 // no dest. secure is how TLS is spoken with it at an address, nil without.
-func Backup(ctx context.Context, out io.Writer, dir, dest string, who remote.Login, secure func(address string) (*tls.Config, error)) (err error) {
+func Backup(ctx context.Context, out io.Writer, meter *progress.Meter, dir, dest string, who remote.Login, secure func(address string) (*tls.Config, error)) (err error) {
 	if info, err := os.Stat(dir); err != nil {
 		return fmt.Errorf("backup: %w", err)
 	} else if !info.IsDir() {
@@ -26,7 +27,7 @@ func Backup(ctx context.Context, out io.Writer, dir, dest string, who remote.Log
 	if dest, err = freeFolder(dest); err != nil {
 		return err
 	}
-	if err := requireApart(dir, dest); err != nil {
+	if err := RequireApart(dir, dest); err != nil {
 		return err
 	}
 	l, server, err := lockOrServer(ctx, dir)
@@ -46,7 +47,7 @@ func Backup(ctx context.Context, out io.Writer, dir, dest string, who remote.Log
 			err = fmt.Errorf("backup: %w; there is no %s", err, dest)
 		}
 	}()
-	c := copier{ctx: ctx, link: true}
+	c := copier{ctx: ctx, meter: meter, link: true}
 	if server != nil {
 		err = c.newSnapshot(dir, partial.path, server, who, secure)
 	} else {
@@ -55,7 +56,7 @@ func Backup(ctx context.Context, out io.Writer, dir, dest string, who remote.Log
 	if err != nil {
 		return err
 	}
-	start, err := verify(out, partial.path)
+	start, err := verify(out, meter, partial.path)
 	if err != nil {
 		return err
 	}

@@ -8,6 +8,7 @@ import (
 
 	"hyperkv/engine/durable"
 	"hyperkv/engine/tiering"
+	"hyperkv/internal/progress"
 	"hyperkv/persist/datadir"
 	"hyperkv/persist/disk"
 	snapshots "hyperkv/persist/snapshot"
@@ -20,7 +21,7 @@ var (
 
 // Check reads everything in a data directory that no server uses, says what is there
 // and what a start would do, and with repair mends what is damaged.
-func Check(out io.Writer, dir string, repair bool) error {
+func Check(out io.Writer, meter *progress.Meter, dir string, repair bool) error {
 	if datadir.OfNode(dir) { // it may also have the data that it is yet to bring
 		if err := checkNode(out, dir); err != nil || !datadir.HoldsData(dir) {
 			return err
@@ -35,7 +36,7 @@ func Check(out io.Writer, dir string, repair bool) error {
 		return err
 	}
 	defer l.Release()
-	c := checker{out: out, dir: dir, disk: disk.Reading{}, repair: repair}
+	c := checker{out: out, meter: meter, dir: dir, disk: disk.Reading{}, repair: repair}
 	if repair {
 		c.disk = disk.OS{}
 	}
@@ -53,6 +54,7 @@ func Check(out io.Writer, dir string, repair bool) error {
 // what a start would make of it, with the code of a start.
 type checker struct {
 	out    io.Writer
+	meter  *progress.Meter
 	dir    string
 	disk   disk.Disk
 	repair bool
@@ -75,6 +77,8 @@ func (c *checker) folder(name string) string { return filepath.Join(c.dir, name)
 
 // run reads, and repairs if that is wanted.
 func (c *checker) run() expectedStart {
+	c.meter.Begin("checking", BytesIn(c.folder(datadir.Snapshots))+2*BytesIn(c.folder(datadir.Journal)))
+	c.disk = meteredDisk{c.disk, c.meter}
 	c.unloadable = map[uint64]error{}
 	c.readSnapshots()
 	c.readBackend()

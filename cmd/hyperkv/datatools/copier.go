@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 
+	"hyperkv/internal/progress"
 	"hyperkv/persist/datadir"
 	"hyperkv/persist/disk"
 	"hyperkv/persist/journal"
@@ -17,7 +18,8 @@ import (
 
 // A copier copies the files of data directories, until ctx ends.
 type copier struct {
-	ctx context.Context
+	ctx   context.Context
+	meter *progress.Meter
 	// link makes hard links of the files of snapshots, where that is possible: nobody ever
 	// changes those.
 	link   bool
@@ -40,7 +42,9 @@ func (c *copier) file(from, to string) (err error) {
 	}
 	for err == nil {
 		if err = c.ctx.Err(); err == nil {
-			_, err = io.CopyN(out, in, copyChunkBytes)
+			var n int64
+			n, err = io.CopyN(out, in, copyChunkBytes)
+			c.meter.Add(n)
 		}
 	}
 	if err == io.EOF {
@@ -57,6 +61,7 @@ func (c *copier) snapshot(m *snapshots.Manifest, from, to string) error {
 		if c.link {
 			if err = os.Link(source, target); err == nil {
 				c.linked++
+				c.meter.Add(f.Bytes)
 			}
 		}
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -74,6 +79,7 @@ func (c *copier) snapshot(m *snapshots.Manifest, from, to string) error {
 
 // directory copies all snapshots, the backend and the journal, of a data directory that nobody uses.
 func (c *copier) directory(from, to string) error {
+	c.meter.Begin("copying", BytesIn(filepath.Join(from, datadir.Snapshots))+BytesIn(filepath.Join(from, datadir.Journal))+BytesIn(filepath.Join(from, datadir.Backend)))
 	source, target := filepath.Join(from, datadir.Snapshots), filepath.Join(to, datadir.Snapshots)
 	all, damaged, err := snapshots.List(disk.Reading{}, source)
 	if err == nil && len(damaged) > 0 {

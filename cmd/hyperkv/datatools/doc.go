@@ -6,6 +6,8 @@
 //	Restore   a backup that was checked ─► partialDir
 //	partialDir ─► checked ─► gets its name
 //
+// A Source and RestoreWith lend the same steps to those who keep backups elsewhere.
+//
 // What is written gets its name when it is complete, durable and was read again, so that whoever
 // finds a directory can rely on it. A directory is locked for as long as it is worked on.
 //

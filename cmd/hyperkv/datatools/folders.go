@@ -32,8 +32,8 @@ func freeFolder(dest string) (string, error) {
 	return dest, nil
 }
 
-// requireApart is an error if one of two folders is in the other, or is the other.
-func requireApart(a, b string) error {
+// RequireApart is an error if one of two folders is in the other, or is the other.
+func RequireApart(a, b string) error {
 	real := func(path string) (string, error) {
 		path, err := filepath.Abs(path)
 		if err != nil {

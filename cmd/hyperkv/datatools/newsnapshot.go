@@ -37,8 +37,9 @@ func (c *copier) newSnapshot(dir, to string, server *datadir.Holder, who remote.
 		return err
 	}
 	if strings.Contains(info.Text(), "redis_mode:cluster") {
-		return saveCluster(c.ctx, conn, filepath.Join(to, datadir.Snapshots))
+		return saveCluster(c.ctx, c.meter, conn, filepath.Join(to, datadir.Snapshots))
 	}
+	watchSave(c.meter, source, all)
 	if err := save(c.ctx, conn); err != nil {
 		return err
 	}
@@ -139,6 +140,7 @@ func (c *copier) newestSnapshot(from, to string, before uint64) (err error) {
 			m := all[0]
 			m.Journal = nil
 			c.linked = 0
+			c.meter.Begin("copying", m.Bytes)
 			err = c.snapshot(&m, from, to)
 		}
 		if !errors.Is(err, fs.ErrNotExist) {

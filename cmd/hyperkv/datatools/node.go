@@ -11,6 +11,7 @@ import (
 	"hyperkv/engine"
 	"hyperkv/engine/replicated"
 	"hyperkv/internal/client"
+	"hyperkv/internal/progress"
 	"hyperkv/internal/rdb"
 	"hyperkv/migrate"
 	"hyperkv/persist/datadir"
@@ -45,12 +46,13 @@ func checkNode(out io.Writer, dir string) error {
 const clusterPatience = time.Minute
 
 // saveCluster asks a node for the dataset of its cluster, and writes it as the snapshot of a single server.
-func saveCluster(ctx context.Context, node *client.Conn, folder string) error {
+func saveCluster(ctx context.Context, meter *progress.Meter, node *client.Conn, folder string) error {
 	store, err := snapshots.Open(snapshots.Options{Disk: disk.OS{}, Dir: folder, Compress: true, Log: slog.New(slog.DiscardHandler)})
 	if err != nil {
 		return err
 	}
-	t := &snapshotTarget{block: rdb.NewPlainWriter(rdb.Version), began: time.Now()}
+	meter.Begin("receiving the cluster's data", 0)
+	t := &snapshotTarget{meter: meter, block: rdb.NewPlainWriter(rdb.Version), began: time.Now()}
 	if t.file, err = store.Begin(1); err != nil {
 		return err
 	}
@@ -67,6 +69,7 @@ func saveCluster(ctx context.Context, node *client.Conn, folder string) error {
 // A snapshotTarget is a snapshot of one shard as a migrate.Target.
 type snapshotTarget struct {
 	file           *snapshots.Writer
+	meter          *progress.Meter
 	began          time.Time
 	block          *rdb.Writer
 	keys, database int // of the block
@@ -76,6 +79,8 @@ type snapshotTarget struct {
 const blockBytes = 64 << 10
 
 func (t *snapshotTarget) Key(k *rdb.Key, raw []byte) error {
+	t.meter.AddKeys(1)
+	t.meter.Add(int64(len(k.Name) + len(raw)))
 	if t.keys++; t.keys == 1 || k.Database != t.database {
 		t.database = k.Database
 		t.block.SelectDB(k.Database)

@@ -20,6 +20,9 @@ type partialDir struct {
 	lock        *datadir.Lock
 }
 
+// dataNames are all that holds data in a data directory, in the order of publishInside.
+var dataNames = []string{datadir.BackendName, datadir.Backend, datadir.Snapshots, datadir.Journal}
+
 // partialSuffix comes behind the final name.
 const partialSuffix = ".partial"
 
@@ -46,7 +49,7 @@ func openPartialDir(path, final, command string) (*partialDir, error) {
 		return nil, err
 	}
 	for _, e := range entries {
-		if !slices.Contains([]string{datadir.LockName, datadir.Journal, datadir.Snapshots}, e.Name()) {
+		if e.Name() != datadir.LockName && !slices.Contains(dataNames, e.Name()) {
 			return nil, fmt.Errorf("%s is in the way, and is nothing that an interrupted %s has left: %s is in it", path, command, e.Name())
 		}
 	}
@@ -54,7 +57,7 @@ func openPartialDir(path, final, command string) (*partialDir, error) {
 	if d.lock, err = lock(path, command); err != nil {
 		return nil, err
 	}
-	for _, name := range []string{datadir.Journal, datadir.Snapshots} {
+	for _, name := range dataNames {
 		if err := os.RemoveAll(filepath.Join(path, name)); err != nil {
 			d.lock.Release()
 			return nil, err
@@ -99,7 +102,7 @@ func (d *partialDir) publish() error {
 // log that they name nobody starts on them.
 func (d *partialDir) publishInside() (err error) {
 	var moved []string
-	for _, name := range []string{datadir.Snapshots, datadir.Journal} {
+	for _, name := range dataNames {
 		err = os.Rename(filepath.Join(d.path, name), filepath.Join(d.final, name))
 		if errors.Is(err, fs.ErrNotExist) {
 			err = nil

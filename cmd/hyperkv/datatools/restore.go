@@ -12,18 +12,19 @@ import (
 	"strings"
 	"time"
 
+	"hyperkv/internal/progress"
 	"hyperkv/persist/datadir"
 	"hyperkv/persist/disk"
 )
 
 // Restore makes a data directory of a backup, and says what is in it. With force, what is in the
 // directory is moved aside. After an error the directory is as it was.
-func Restore(ctx context.Context, out io.Writer, from, dir string, force bool) error {
+func Restore(ctx context.Context, out io.Writer, meter *progress.Meter, from, dir string, force bool) error {
 	from = filepath.Clean(from)
 	if strings.HasSuffix(from, partialSuffix) {
 		return fmt.Errorf("%s is a backup that was not completed", from)
 	}
-	if err := requireApart(from, dir); err != nil {
+	if err := RequireApart(from, dir); err != nil {
 		return err
 	}
 	if err := RefuseNode(from); err != nil {
@@ -37,14 +38,20 @@ func Restore(ctx context.Context, out io.Writer, from, dir string, force bool) e
 		return err
 	}
 	defer l.Release()
-	if _, err := verify(out, from); err != nil {
+	if _, err := verify(out, meter, from); err != nil {
 		return err
 	}
+	c := copier{ctx: ctx, meter: meter}
+	return RestoreWith(out, meter, dir, force, func(to string) error { return c.directory(from, to) })
+}
+
+// RestoreWith is Restore of what write puts durably into an empty folder.
+func RestoreWith(out io.Writer, meter *progress.Meter, dir string, force bool, write func(to string) error) error {
 	t, err := newRestoreTarget(dir, force)
 	if err != nil {
 		return fmt.Errorf("restore: %w", err)
 	}
-	what, err := t.fill(ctx, out, from)
+	what, err := t.fill(out, meter, write)
 	if err != nil {
 		t.partial.discard()
 		err = fmt.Errorf("restore: %w; %s is as it was", err, t.dir)
@@ -133,12 +140,11 @@ func (t *restoreTarget) giveAway() error {
 }
 
 // fill copies the backup, reads it again, and puts it where it belongs.
-func (t *restoreTarget) fill(ctx context.Context, out io.Writer, from string) (what string, err error) {
-	c := copier{ctx: ctx}
-	if err := c.directory(from, t.partial.path); err != nil {
+func (t *restoreTarget) fill(out io.Writer, meter *progress.Meter, write func(to string) error) (what string, err error) {
+	if err := write(t.partial.path); err != nil {
 		return "", err
 	}
-	start, err := verify(out, t.partial.path)
+	start, err := verify(out, meter, t.partial.path)
 	if err != nil {
 		return "", err
 	}

@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"hyperkv/internal/progress"
 	"hyperkv/internal/quantity"
 	"hyperkv/persist/datadir"
 	"hyperkv/persist/disk"
@@ -14,9 +15,9 @@ import (
 
 // verify reads everything in a data directory, as check does; what check says is shown if
 // anything is wrong.
-func verify(out io.Writer, dir string) (expectedStart, error) {
+func verify(out io.Writer, meter *progress.Meter, dir string) (expectedStart, error) {
 	var report strings.Builder
-	c := checker{out: &report, dir: dir, disk: disk.Reading{}}
+	c := checker{out: &report, meter: meter, dir: dir, disk: disk.Reading{}}
 	start := c.run()
 	if c.unrepaired == 0 && start.err == nil {
 		return start, nil
@@ -25,6 +26,15 @@ func verify(out io.Writer, dir string) (expectedStart, error) {
 		return start, err
 	}
 	return start, fmt.Errorf("%s is damaged: see above", dir)
+}
+
+// Verify reads everything in a data directory that is the caller's, and says what is in it.
+func Verify(out io.Writer, meter *progress.Meter, dir string) (string, error) {
+	start, err := verify(out, meter, dir)
+	if err != nil {
+		return "", err
+	}
+	return contents(dir, start), nil
 }
 
 // contents says what is in a data directory that was verified.

@@ -7,8 +7,8 @@ import (
 	"fmt"
 	"io"
 	"strings"
-	"time"
 
+	"hyperkv/internal/progress"
 	"hyperkv/internal/rdb"
 )
 
@@ -19,17 +19,17 @@ func IsDataset(path string) bool {
 }
 
 // Check reads a file of a Redis as an import does, and says what that would leave out.
-func Check(ctx context.Context, out io.Writer, path string) error {
-	r := reporter{progress: startProgress(io.Discard, time.Hour), note: func(format string, args ...any) {
+func Check(ctx context.Context, out io.Writer, meter *progress.Meter, path string) error {
+	meter.Begin("checking", 0)
+	r := reporter{progress: meter, note: func(format string, args ...any) {
 		fmt.Fprintf(out, path+": note: "+format+"\n", args...)
 	}}
-	defer r.progress.stop()
 	source, err := openSource(path, r)
 	if err != nil {
 		return err
 	}
 	s := &datasetCheck{check: rdb.NewChecker()}
-	if err := source.Copy(ctx, s); err != nil {
+	if err := source.Copy(ctx, r.count(s)); err != nil {
 		return err
 	}
 	_, err = fmt.Fprintf(out, "%s: ok, %d keys\n", path, s.keys)

@@ -7,9 +7,11 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"path/filepath"
 
 	"hyperkv/cmd/hyperkv/datatools"
 	"hyperkv/engine/durable"
+	"hyperkv/internal/progress"
 	"hyperkv/persist/backend"
 	"hyperkv/persist/datadir"
 )
@@ -19,7 +21,7 @@ const convertMemory = "1gb"
 
 // Convert moves the data of a directory that no server uses to another storage_backend, by way of a snapshot. Wherever
 // it ends, the directory has all data: in the old backend, the snapshot, or the new one.
-func Convert(ctx context.Context, out io.Writer, dir, to string) error {
+func Convert(ctx context.Context, out io.Writer, meter *progress.Meter, dir, to string) error {
 	if err := datatools.RefuseNode(dir); err != nil {
 		return err
 	}
@@ -34,7 +36,9 @@ func Convert(ctx context.Context, out io.Writer, dir, to string) error {
 	from, err := datadir.BackendOf(dir)
 	if from = cmp.Or(from, backend.Memory); err == nil && from != to && from != backend.Memory {
 		fmt.Fprintf(out, "writing a snapshot of what %s has\n", from)
-		err = converting(dir, nil, func(d *durable.Data) error { return d.Unload(ctx) })
+		err = converting(dir, nil, func(d *durable.Data) error {
+			return unload(ctx, meter, d, dir)
+		})
 	}
 	if err == nil && from != to && to != backend.Memory {
 		fmt.Fprintf(out, "loading the snapshot into %s\n", to)
@@ -42,6 +46,8 @@ func Convert(ctx context.Context, out io.Writer, dir, to string) error {
 			if err := d.Prepare(); err != nil {
 				return err
 			}
+			meter.Begin("loading", d.Size())
+			meter.Watch(d.Read)
 			err := d.Start(ctx)
 			return errors.Join(err, d.Settle())
 		})
@@ -51,6 +57,15 @@ func Convert(ctx context.Context, out io.Writer, dir, to string) error {
 	}
 	_, err = fmt.Fprintf(out, "start it with: hyperkv serve --data-dir %s --storage-backend %s\n", dir, to)
 	return err
+}
+
+// unload writes the snapshot. Nobody knows before how long that will be: the backend's files stand for it.
+func unload(ctx context.Context, meter *progress.Meter, d *durable.Data, dir string) error {
+	snapshots := filepath.Join(dir, datadir.Snapshots)
+	before := datatools.BytesIn(snapshots)
+	meter.Begin("writing", datatools.BytesIn(filepath.Join(dir, datadir.Backend)))
+	meter.Watch(func() int64 { return max(0, datatools.BytesIn(snapshots)-before) })
+	return d.Unload(ctx)
 }
 
 // converting calls f with an engine for a data directory, in which nothing expires.

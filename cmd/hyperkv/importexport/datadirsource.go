@@ -31,7 +31,7 @@ func (s *datadirSource) Copy(ctx context.Context, t migrate.Target) error {
 func (s *datadirSource) writeRDB(ctx context.Context, out io.Writer) error {
 	return s.recover(ctx, func(e *engine.Engine) error {
 		w, err := interchange.Write(ctx, e, out, interchange.WriteOptions{Compress: true})
-		s.r.progress.keys.Add(int64(w.Keys))
+		s.r.progress.AddKeys(int64(w.Keys))
 		return err
 	})
 }
@@ -51,14 +51,16 @@ func (s *datadirSource) recover(ctx context.Context, then func(*engine.Engine) e
 	e.Shards.ExpiryHeld.Add(1)
 	d := durable.New(e, durable.Options{Config: cfg})
 	defer d.Close()
-	s.r.progress.total.Add(d.Size())
+	s.r.progress.Expect(d.Size())
+	s.r.progress.Watch(d.Read)
 	b, err := d.Play(ctx)
+	s.r.progress.Watch(nil)
+	s.r.progress.Add(d.Read())
 	if err != nil {
 		return err
 	}
 	for _, damage := range b.Damaged {
 		s.r.note("a snapshot is passed over: %v", damage)
 	}
-	s.r.progress.bytes.Add(d.Read())
 	return then(e)
 }

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 
+	"hyperkv/internal/progress"
 	"hyperkv/internal/replace"
 	"hyperkv/migrate"
 )
@@ -24,13 +25,13 @@ type ExportOptions struct {
 
 // Export writes the dataset of a file, a data directory or a running server.
 func Export(ctx context.Context, o ExportOptions) error {
-	if o.Output == "" && o.Format == "rdb" && isTerminal(o.Stdout) {
+	if o.Output == "" && o.Format == "rdb" && progress.IsTerminal(o.Stdout) {
 		return errors.New("an RDB file is nothing for a terminal: name a file with -o")
 	}
-	r := newReporter(o.Messages)
+	r := newReporter(o.Messages, "exporting")
 	done := false
 	defer func() {
-		if summary := r.progress.stop(); done {
+		if summary := r.stop(); done {
 			fmt.Fprintln(o.Messages, "exported "+summary)
 		}
 	}()
@@ -61,7 +62,7 @@ func export(ctx context.Context, source migrate.Source, format string, out io.Wr
 	default:
 		return errors.New("this source cannot be written as an RDB file")
 	}
-	if err := source.Copy(ctx, r.progress.count(t)); err != nil {
+	if err := source.Copy(ctx, r.count(t)); err != nil {
 		return err
 	}
 	return t.End()

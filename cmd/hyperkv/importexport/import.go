@@ -30,10 +30,10 @@ const importConnections = 4
 
 // Import loads what Redis or HyperKV have left on disk, or have at present, into a running server or cluster.
 func Import(ctx context.Context, o ImportOptions) error {
-	r := newReporter(o.Messages)
+	r := newReporter(o.Messages, "importing")
 	done := false
 	defer func() {
-		if summary := r.progress.stop(); done {
+		if summary := r.stop(); done {
 			fmt.Fprintln(o.Messages, "imported "+summary)
 		}
 	}()
@@ -60,7 +60,7 @@ func Import(ctx context.Context, o ImportOptions) error {
 		return err
 	}
 	defer server.Close()
-	target := r.progress.count(server)
+	target := r.count(server)
 	for _, s := range sources {
 		if err := s.Copy(ctx, target); err != nil {
 			return err

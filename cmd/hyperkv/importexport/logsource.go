@@ -30,7 +30,7 @@ func openLog(path string, truncated bool, r reporter) (migrate.Source, error) {
 // Copy implements migrate.Source. What no command concerns is handed over while the files
 // are read, and the rest when that is over.
 func (s *logSource) Copy(ctx context.Context, t migrate.Target) error {
-	s.r.progress.total.Add(2 * s.log.Size())
+	s.r.progress.Expect(2 * s.log.Size())
 	return s.replay(ctx, t.Key, func(e *engine.Engine, done interchange.Replayed) error {
 		for _, library := range done.Libraries {
 			if err := t.Library(library); err != nil {
@@ -44,10 +44,10 @@ func (s *logSource) Copy(ctx context.Context, t migrate.Target) error {
 
 // writeRDB implements rdbWriter.
 func (s *logSource) writeRDB(ctx context.Context, out io.Writer) error {
-	s.r.progress.total.Add(s.log.Size())
+	s.r.progress.Expect(s.log.Size())
 	return s.replay(ctx, nil, func(e *engine.Engine, done interchange.Replayed) error {
 		w, err := interchange.Write(ctx, e, out, interchange.WriteOptions{Compress: true, Functions: done.Libraries})
-		s.r.progress.keys.Add(int64(w.Keys))
+		s.r.progress.AddKeys(int64(w.Keys))
 		return err
 	})
 }
@@ -63,7 +63,7 @@ func (s *logSource) replay(ctx context.Context, untouched func(*rdb.Key, []byte)
 	}
 	defer e.Close()
 	done, err := interchange.Replay(ctx, e, s.log, interchange.ReplayOptions{
-		Truncated: s.truncated, Wrap: s.r.progress.wrap, Untouched: untouched,
+		Truncated: s.truncated, Wrap: s.r.progress.Reader, Untouched: untouched,
 	})
 	if err != nil {
 		return err

@@ -34,7 +34,7 @@ func TestSourceOfConf(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		s, err := sourceOfConf(c, reporter{progress: &progress{}})
+		s, err := sourceOfConf(c, reporter{})
 		have := ""
 		switch s := s.(type) {
 		case *rdbFileSource:

@@ -3,20 +3,48 @@ package importexport
 import (
 	"fmt"
 	"io"
+	"time"
+
+	"hyperkv/internal/progress"
+	"hyperkv/internal/quantity"
+	"hyperkv/internal/rdb"
+	"hyperkv/migrate"
 )
 
 // A reporter tells the user what happens while a source is read.
 type reporter struct {
-	progress *progress
+	progress *progress.Meter
 	note     func(format string, args ...any) // what the user should know
 }
 
-// newReporter shows progress and notes on messages, until its progress is stopped.
-func newReporter(messages io.Writer) reporter {
-	return reporter{progress: startProgress(messages, lineEvery), note: func(format string, args ...any) {
-		fmt.Fprintf(messages, "note: "+format+"\n", args...)
+// newReporter shows the progress of a step and notes on messages, until it is stopped.
+func newReporter(messages io.Writer, step string) reporter {
+	meter := progress.Start(messages)
+	meter.Begin(step, 0)
+	return reporter{progress: meter, note: func(format string, args ...any) {
+		fmt.Fprintf(meter.Beside(messages), "note: "+format+"\n", args...)
 	}}
 }
 
 // leftOut says that something cannot be read by anybody here, and does not come along.
 func (r reporter) leftOut(what string) { r.note("left out: %s", what) }
+
+// stop ends the showing, and says what there was in all.
+func (r reporter) stop() string {
+	r.progress.Stop()
+	keys, bytes, took := r.progress.Counted()
+	return fmt.Sprintf("%d keys (%.0f a second), %s read, in %s", keys, float64(keys)/took.Seconds(), quantity.Bytes(bytes), took.Round(time.Millisecond))
+}
+
+// count counts the keys that t takes.
+func (r reporter) count(t migrate.Target) migrate.Target { return &countedTarget{t, r.progress} }
+
+type countedTarget struct {
+	migrate.Target
+	meter *progress.Meter
+}
+
+func (c *countedTarget) Key(k *rdb.Key, raw []byte) error {
+	c.meter.AddKeys(1)
+	return c.Target.Key(k, raw)
+}

@@ -15,12 +15,12 @@ type serverSource struct {
 
 func newServerSource(a migrate.Address, r reporter) *serverSource {
 	return &serverSource{migrate.Sync{Address: a, Wrap: func(src io.Reader, size int64) io.Reader {
-		r.progress.total.Add(size)
-		return r.progress.wrap(src)
+		r.progress.Expect(size)
+		return r.progress.Reader(src)
 	}, Note: r.leftOut}, r}
 }
 
 // writeRDB implements rdbWriter: what the server sends is written as it is.
 func (s *serverSource) writeRDB(ctx context.Context, out io.Writer) error {
-	return s.Save(ctx, out, s.r.progress.count(migrate.Nowhere{}))
+	return s.Save(ctx, out, s.r.count(migrate.Nowhere{}))
 }

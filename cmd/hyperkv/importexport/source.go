@@ -49,7 +49,7 @@ func openSource(path string, r reporter) (migrate.Source, error) {
 		if log {
 			return openLog(path, true, r)
 		}
-		return &rdbFileSource{migrate.RDB{Path: path, Wrap: r.progress.wrap, Note: r.leftOut}, info.Size(), r}, nil
+		return &rdbFileSource{migrate.RDB{Path: path, Wrap: r.progress.Reader, Note: r.leftOut}, info.Size(), r}, nil
 	case bytes.HasPrefix(start, []byte("*")) || bytes.HasPrefix(start, []byte("#TS:")) || strings.HasSuffix(path, ".aof"):
 		return openLog(path, true, r)
 	}

@@ -1,0 +1,118 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"hyperkv/cmd/hyperkv/archiving"
+	"hyperkv/persist/archive"
+	"hyperkv/persist/archive/s3"
+)
+
+// archiveFlags say how an archive of backups is reached and read.
+type archiveFlags struct {
+	keyFile string
+	bucket  s3.Options
+}
+
+func (f *archiveFlags) add(fs *pflag.FlagSet) {
+	fs.StringVar(&f.keyFile, "encryption-key-file", "", `File with the key of an encrypted archive: see "hyperkv backup keygen".`)
+	fs.StringVar(&f.bucket.Endpoint, "s3-endpoint", "", "URL of the server that has the bucket. Default: AWS_ENDPOINT_URL, or else Amazon's for the region.")
+	fs.StringVar(&f.bucket.Region, "s3-region", "", "Region of the bucket. Default: AWS_REGION.")
+	fs.StringVar(&f.bucket.AccessKey, "s3-access-key", "", "ID of the access key. Default: AWS_ACCESS_KEY_ID with AWS_SECRET_ACCESS_KEY, or else ~/.aws/credentials.")
+	fs.StringVar(&f.bucket.SecretKeyFile, "s3-secret-key-file", "", "File with the secret of that key.")
+	fs.StringVar(&f.bucket.Profile, "s3-profile", "", "Profile in ~/.aws/credentials. Default: AWS_PROFILE, or default.")
+	fs.BoolVar(&f.bucket.InstanceRole, "s3-instance-role", false, "Ask the machine's metadata service, or that of its container or pod, for credentials.")
+}
+
+// isArchive tells the place of one from a single backup.
+func isArchive(place string) bool {
+	return strings.HasPrefix(place, s3.Scheme) || archive.Folder(place).Holds()
+}
+
+// with calls do for the archive in a place, shows its progress, and ends its context at a signal.
+func (f *archiveFlags) with(cmd *cobra.Command, place string, do func(context.Context, *archiving.Place) error) (err error) {
+	p := &archiving.Place{Store: archive.Folder(place)}
+	switch {
+	case strings.HasPrefix(place, s3.Scheme):
+		p.Store, err = s3.Open(place, f.bucket)
+	case place == "" || strings.Contains(place, "://"):
+		err = errors.New("an archive is a directory or s3://BUCKET/PREFIX; the address of a server goes into --s3-endpoint")
+	}
+	if err == nil && cmd.Flags().Changed("encryption-key-file") { // an empty variable must not mean plain text
+		if p.Key, err = archive.ReadKey(f.keyFile); err != nil {
+			err = fmt.Errorf("--encryption-key-file: %w", err)
+		}
+	}
+	if err != nil {
+		return err
+	}
+	ctx, stop := untilInterrupted(cmd)
+	defer stop()
+	p.Meter, p.Out = showProgress(cmd)
+	defer p.Meter.Stop()
+	return do(ctx, p)
+}
+
+// refuseFlags is an error if one of some flags was given where it would do nothing.
+func refuseFlags(cmd *cobra.Command, forArchives *pflag.FlagSet, why string) (err error) {
+	forArchives.VisitAll(func(f *pflag.Flag) {
+		if cmd.Flags().Changed(f.Name) {
+			err = fmt.Errorf("--%s is for an archive of backups: %s", f.Name, why)
+		}
+	})
+	return err
+}
+
+func addRetentionFlags(fs *pflag.FlagSet, keep *archive.Retention) {
+	fs.Var((*span)(&keep.For), "keep", "Keep each second of so long a time, such as 36h or 7d, and remove older backups. Default: all are kept.")
+	fs.Var((*count)(&keep.Last), "keep-last", "Keep so many full backups with their increments. With --keep, what either keeps stays.")
+}
+
+// A span is a flag with a duration that may be in days.
+type span time.Duration
+
+func (s *span) Type() string { return "duration" }
+
+func (s *span) String() string {
+	if *s == 0 {
+		return "0"
+	}
+	return time.Duration(*s).String()
+}
+
+func (s *span) Set(text string) error {
+	d, err := time.ParseDuration(text)
+	if number, inDays := strings.CutSuffix(text, "d"); inDays {
+		var days uint64
+		days, err = strconv.ParseUint(number, 10, 16)
+		d = time.Duration(days) * 24 * time.Hour
+	}
+	if err != nil || d < time.Second {
+		return errors.New("want a second or more, such as 30s, 5m, 12h or 7d")
+	}
+	*s = span(d)
+	return nil
+}
+
+// A count is a flag with a number from 1 on.
+type count int
+
+func (c *count) Type() string   { return "int" }
+func (c *count) String() string { return strconv.Itoa(int(*c)) }
+
+func (c *count) Set(text string) error {
+	n, err := strconv.Atoi(text)
+	if err != nil || n < 1 {
+		return errors.New("want a number from 1 on")
+	}
+	*c = count(n)
+	return nil
+}

@@ -1,0 +1,156 @@
+package archiving
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"time"
+
+	"hyperkv/cmd/hyperkv/datatools"
+	"hyperkv/internal/progress"
+	"hyperkv/internal/quantity"
+	"hyperkv/persist/archive"
+	"hyperkv/persist/datadir"
+	"hyperkv/persist/disk"
+	"hyperkv/persist/journal"
+)
+
+// A Place is an archive, with where a command says what it does to it.
+type Place struct {
+	Store archive.Store
+	Key   *archive.Key
+	Out   io.Writer
+	Meter *progress.Meter
+}
+
+func (p *Place) say(format string, args ...any) { fmt.Fprintf(p.Out, format+"\n", args...) }
+
+// requireApart is an error if the archive and a data directory are in each other.
+func (p *Place) requireApart(dir string) error {
+	if folder, is := p.Store.(archive.Folder); is {
+		return datatools.RequireApart(dir, string(folder))
+	}
+	return nil
+}
+
+// Options say what is backed up, and how.
+type Options struct {
+	Source datatools.Source
+	// Full begins a new chain in any case, and FullEvery when the last is so old; 0 for never.
+	Full      bool
+	FullEvery time.Duration
+	// HoldBytes is how much of its log the server keeps for the next backup.
+	HoldBytes int64
+	Keep      archive.Retention
+	// scheduled says that the directory is never taken, because its server may be about to start.
+	scheduled bool
+}
+
+// incrementsMax bounds a chain, all of whose entries a restore reads one after the other.
+const incrementsMax = 10_000
+
+// A run is one backup. It belongs to one goroutine.
+type run struct {
+	*Place
+	Options
+	editor *archive.Editor
+	// resume is that of the last chain. The chain goes on unless broken says why not.
+	resume resume
+	broken string
+}
+
+// Backup adds to an archive all that was done before the call, and removes the chains that need
+// not be kept. Wherever it ends, the archive has all that it had.
+func (p *Place) Backup(ctx context.Context, o Options) (err error) {
+	if err := p.checkSource(o.Source.Dir); err != nil {
+		return err
+	}
+	r := &run{Place: p, Options: o}
+	if r.editor, err = archive.Edit(ctx, p.Store, p.Key, true); err != nil {
+		return err
+	}
+	defer func() {
+		if failed := r.editor.Close(ctx); err == nil {
+			err = failed
+		}
+	}()
+	if err := r.editor.Sweep(ctx); err != nil { // not worth a backup that is missed
+		r.say("note: %v", err)
+	}
+	if err := r.add(ctx); err != nil {
+		return err
+	}
+	return p.prune(ctx, r.editor, o.Keep)
+}
+
+func (p *Place) checkSource(dir string) error {
+	if info, err := os.Stat(dir); err != nil {
+		return err
+	} else if !info.IsDir() {
+		return fmt.Errorf("%s is not a directory", dir)
+	}
+	return p.requireApart(dir)
+}
+
+func (r *run) add(ctx context.Context) (err error) {
+	if text := r.editor.Catalog().Resume; text != nil {
+		if err := json.Unmarshal(text, &r.resume); err != nil {
+			return fmt.Errorf("the catalog is not in a format that this HyperKV knows: %w", err)
+		}
+	}
+	var lock *datadir.Lock
+	var server *datatools.Server
+	if r.scheduled {
+		server, err = r.Source.Server(ctx)
+	} else {
+		lock, server, err = r.Source.Take(ctx)
+	}
+	if lock != nil {
+		defer lock.Release()
+	}
+	var now journal.Time
+	if err == nil && server != nil && server.Logged {
+		now, err = r.awaitTime(ctx)
+	}
+	// Also after an error: a server that is gone has left its last seconds.
+	if err := errors.Join(err, r.follow(ctx)); err != nil {
+		return err
+	}
+	switch {
+	case server == nil:
+		return r.copyDirectory(ctx)
+	case now.Millis == 0 || r.broken != "" || !r.follows() || r.fullIsDue():
+		return r.copySnapshot(ctx, server, now)
+	}
+	return nil
+}
+
+// last is the last chain, nil if there is none.
+func (r *run) last() *archive.Chain {
+	if chains := r.editor.Catalog().Chains; len(chains) > 0 {
+		return &chains[len(chains)-1]
+	}
+	return nil
+}
+
+func (r *run) fullIsDue() bool {
+	c := r.last()
+	return r.Full || c.Increments >= incrementsMax ||
+		r.FullEvery > 0 && c.Increments > 0 && time.Since(time.UnixMilli(c.FromMillis())) >= r.FullEvery
+}
+
+func (r *run) journalDir() string { return filepath.Join(r.Source.Dir, datadir.Journal) }
+
+func (r *run) removeHold() error {
+	return journal.RemoveHold(disk.OS{}, r.journalDir(), r.editor.Catalog().ID)
+}
+
+// sayDone says what a chain has got.
+func (r *run) sayDone(what string, bytes int64) {
+	c := r.last()
+	r.say("backup %d: %s, %s stored; it restores up to %s", c.Number, what, quantity.Bytes(bytes), second(c.ToMillis()))
+}

@@ -1,0 +1,133 @@
+package archiving
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"math"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+
+	"hyperkv/cmd/hyperkv/datatools"
+	"hyperkv/persist/archive"
+	"hyperkv/persist/datadir"
+	"hyperkv/persist/disk"
+	"hyperkv/persist/journal"
+	snapshots "hyperkv/persist/snapshot"
+)
+
+// Restore makes a data directory of what an archive has of a second, as datatools.Restore does of a
+// backup. It is an error if the archive does not have that second.
+func (p *Place) Restore(ctx context.Context, choice Choice, dir string, force bool) error {
+	if err := p.requireApart(dir); err != nil {
+		return err
+	}
+	a, err := archive.Open(ctx, p.Store, p.Key)
+	if err != nil {
+		return err
+	}
+	chains, err := choice.chainsOf(a)
+	if err != nil {
+		return err
+	}
+	chain := &chains[len(chains)-1]
+	millis, shown := int64(math.MaxInt64), chain.ToMillis()
+	if !choice.At.IsZero() {
+		millis, shown = choice.At.UnixMilli(), choice.At.UnixMilli()
+		if chain, err = chainAt(chains, millis); err != nil {
+			return err
+		}
+	}
+	return datatools.RestoreWith(p.Out, p.Meter, dir, force, func(to string) error {
+		if err := p.unpack(ctx, a, chain, millis, to); err != nil {
+			return fmt.Errorf("backup %d: %w", chain.Number, err)
+		}
+		p.say("backup %d, as of %s; keys whose deadline has passed since then expire when a server starts", chain.Number, second(shown))
+		return nil
+	})
+}
+
+// unpack writes what a chain has of the second that begins at a time into an empty folder, durably.
+func (p *Place) unpack(ctx context.Context, a *archive.Archive, chain *archive.Chain, millis int64, to string) error {
+	entries, err := a.Entries(ctx, chain)
+	if err != nil {
+		return err
+	}
+	full, err := aboutOf(&entries[0])
+	if err != nil {
+		return err
+	}
+	next, count, err := positionAt(entries, millis)
+	if err != nil {
+		return err
+	}
+	entries = entries[:count]
+	m := full.Snapshot
+	var logs *journal.Rebuilder
+	if next != nil || count > 1 {
+		if m == nil || m.Journal == nil {
+			return errors.New("it has increments, and no snapshot that they follow")
+		}
+		if logs, err = journal.Rebuild(disk.OS{}, filepath.Join(to, datadir.Journal), m.ByPartition, m.Journal.Next, next); err != nil {
+			return err
+		}
+		defer logs.Close()
+	}
+	p.Meter.Begin("reading backup "+strconv.Itoa(chain.Number), bytesOf(entries))
+	err = a.Read(ctx, entries, func(entry int, part archive.Part, content io.Reader) error {
+		if content = p.Meter.Reader(content); entry == 0 {
+			return writeFile(to, part.Name, content)
+		}
+		log, err := strconv.ParseUint(part.Name, 10, 16)
+		if err != nil {
+			return fmt.Errorf("%q is no log", part.Name)
+		}
+		return logs.Add(int(log), content)
+	})
+	if err != nil || m == nil {
+		return err
+	}
+	if m.Journal = nil; logs != nil {
+		at, err := logs.Commit()
+		if err != nil {
+			return err
+		}
+		m.Journal = (*snapshots.Position)(&at)
+	}
+	return m.Write(disk.OS{}, filepath.Join(to, datadir.Snapshots))
+}
+
+func bytesOf(entries []archive.Entry) (n int64) {
+	for i := range entries {
+		n += entries[i].Bytes()
+	}
+	return n
+}
+
+// writeFile writes a part of a full backup into a data directory.
+func writeFile(dir, name string, content io.Reader) error {
+	top, _, _ := strings.Cut(name, "/")
+	if !fs.ValidPath(name) || !filepath.IsLocal(name) || !slices.Contains([]string{datadir.Snapshots, datadir.Journal, datadir.Backend, datadir.BackendName}, top) {
+		return fmt.Errorf("%q is no file of a data directory", name)
+	}
+	path := filepath.Join(dir, name)
+	if err := (disk.OS{}).MakeDir(filepath.Dir(path)); err != nil {
+		return err
+	}
+	f, err := os.OpenFile(path, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o640)
+	if err != nil {
+		return err
+	}
+	if _, err = io.Copy(f, content); err == nil {
+		err = f.Sync()
+	}
+	if err = errors.Join(err, f.Close()); err != nil {
+		return err
+	}
+	return disk.OS{}.SyncDir(filepath.Dir(path))
+}

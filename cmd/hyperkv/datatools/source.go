@@ -1,0 +1,219 @@
+package datatools
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"hyperkv/cmd/hyperkv/remote"
+	"hyperkv/internal/progress"
+	"hyperkv/persist/datadir"
+	"hyperkv/persist/disk"
+	"hyperkv/persist/journal"
+	snapshots "hyperkv/persist/snapshot"
+)
+
+// A Source is a data directory of which backups are made, with what Backup needs to ask its server.
+type Source struct {
+	Dir    string
+	Who    remote.Login
+	Secure func(address string) (*tls.Config, error)
+	Meter  *progress.Meter
+}
+
+// IsDataDir says whether there is data in a directory, or a server has said that it uses it.
+func IsDataDir(dir string) bool {
+	holder := datadir.ReadHolder(dir)
+	return datadir.HoldsData(dir) || datadir.OfNode(dir) || holder != nil && holder.Command == "serve"
+}
+
+// A Server is that of a Source, as it was when it was asked.
+type Server struct {
+	holder *datadir.Holder
+	// Cluster says that it is a node, and Logged that it is not and has a log.
+	Cluster, Logged bool
+}
+
+// Take takes the directory, or else returns the server that uses it.
+func (s *Source) Take(ctx context.Context) (*datadir.Lock, *Server, error) {
+	l, holder, err := lockOrServer(ctx, s.Dir)
+	if holder == nil {
+		return l, nil, err
+	}
+	server, err := s.ask(ctx, holder)
+	return nil, server, err
+}
+
+// Server returns the server, and never keeps one from starting.
+func (s *Source) Server(ctx context.Context) (*Server, error) {
+	holder := datadir.ReadHolder(s.Dir)
+	if holder == nil || len(holder.Addresses) == 0 {
+		return nil, fmt.Errorf("no server uses %s", s.Dir)
+	}
+	return s.ask(ctx, holder)
+}
+
+// ask waits while the server is loading.
+func (s *Source) ask(ctx context.Context, holder *datadir.Holder) (*Server, error) {
+	conn, err := connect(ctx, holder, s.Who, s.Secure)
+	if err != nil {
+		return nil, err
+	}
+	defer conn.Close()
+	for {
+		info, err := remote.Ask(conn, "INFO", "server", "persistence")
+		if err != nil {
+			return nil, err
+		}
+		has := func(field string) bool { return strings.Contains(info.Text(), "\r\n"+field+"\r\n") }
+		if cluster := has("redis_mode:cluster"); cluster || !has("loading:1") {
+			return &Server{holder: holder, Cluster: cluster, Logged: !cluster && has("aof_enabled:1")}, nil
+		}
+		select {
+		case <-ctx.Done():
+			return nil, ctx.Err()
+		case <-time.After(50 * time.Millisecond):
+		}
+	}
+}
+
+// A Snapshot is one whose files are open, so that it stays when its server deletes it.
+type Snapshot struct {
+	snapshots.Manifest
+	Open []disk.File // by shard
+}
+
+// Close lets go of it.
+func (s *Snapshot) Close() {
+	for _, f := range s.Open {
+		_ = f.Close() // it was only read
+	}
+}
+
+// Snapshot asks the server for a new one. That of a cluster is written to the folder scratch, and
+// removed from there as soon as it is open.
+func (s *Source) Snapshot(ctx context.Context, server *Server, scratch string) (*Snapshot, error) {
+	conn, err := connect(ctx, server.holder, s.Who, s.Secure)
+	if err != nil {
+		return nil, err
+	}
+	defer conn.Close()
+	if server.Cluster {
+		defer os.RemoveAll(scratch)
+		if err := os.RemoveAll(scratch); err != nil {
+			return nil, err
+		}
+		if err := saveCluster(ctx, s.Meter, conn, scratch); err != nil {
+			return nil, err
+		}
+		return openNewest(scratch, 0)
+	}
+	folder := filepath.Join(s.Dir, datadir.Snapshots)
+	all, damaged, err := snapshots.List(disk.Reading{}, folder)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) { // one may go while it is read
+		return nil, err
+	}
+	watchSave(s.Meter, folder, all)
+	if err := save(ctx, conn); err != nil {
+		return nil, err
+	}
+	for attempt := 1; ; attempt++ {
+		newest, err := openNewest(folder, snapshots.NewestNumber(all, damaged))
+		if !errors.Is(err, fs.ErrNotExist) || attempt == newestAttempts {
+			return newest, err
+		}
+	}
+}
+
+// openNewest opens the newest snapshot, which has to be newer than the one with the number before.
+func openNewest(folder string, before uint64) (*Snapshot, error) {
+	all, _, err := snapshots.List(disk.Reading{}, folder)
+	if err != nil {
+		return nil, err
+	}
+	if len(all) == 0 || all[0].Number <= before {
+		return nil, fmt.Errorf("the server has written a snapshot, and not to %s", folder)
+	}
+	s := &Snapshot{Manifest: all[0]}
+	for _, file := range s.Files {
+		f, err := disk.Reading{}.Open(filepath.Join(folder, file.Name))
+		if err != nil {
+			s.Close()
+			return nil, err
+		}
+		s.Open = append(s.Open, f)
+	}
+	return s, nil
+}
+
+// Check reads all of it, and compares its checksums.
+func (s *Snapshot) Check(ctx context.Context, meter *progress.Meter) error {
+	meter.Begin("checking the snapshot", s.Bytes)
+	for shard, f := range s.Open {
+		d := meteredDisk{oneFile{file: f}, meter}
+		if err := snapshots.Read(d, datadir.Snapshots, &s.Manifest, shard, func([]byte, int, int64) error { return ctx.Err() }); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// oneFile is a disk on which each name leads to a file that stays open.
+type oneFile struct {
+	disk.Reading
+	file disk.File
+}
+
+func (d oneFile) Open(string) (disk.File, error) { return staysOpen{d.file}, nil }
+
+type staysOpen struct{ disk.File }
+
+func (staysOpen) Close() error { return nil }
+
+// Files are the names of all that holds data in a directory that was taken, with slashes.
+func (s *Source) Files() (names []string, err error) {
+	all, damaged, err := snapshots.List(disk.Reading{}, filepath.Join(s.Dir, datadir.Snapshots))
+	if err = errors.Join(err, errors.Join(damaged...)); err != nil {
+		return nil, err
+	}
+	inBackend, err := datadir.BackendOf(s.Dir)
+	if err != nil {
+		return nil, err
+	}
+	add := func(folder string, wanted func(name string) bool) error {
+		return fs.WalkDir(os.DirFS(filepath.Join(s.Dir, folder)), ".", func(name string, e fs.DirEntry, err error) error {
+			if name == "lost+found" {
+				return fs.SkipDir
+			}
+			if err == nil && !e.IsDir() && wanted(name) {
+				names = append(names, folder+"/"+name)
+			}
+			return err
+		})
+	}
+	for _, m := range all {
+		err = errors.Join(err, add(datadir.Snapshots, func(name string) bool { return snapshots.NumberOf(name) == m.Number }))
+	}
+	if inBackend != "" {
+		names = append(names, datadir.BackendName)
+		err = errors.Join(err, add(datadir.Backend, func(string) bool { return true }))
+	}
+	_, logs, failed := journal.Files(disk.Reading{}, filepath.Join(s.Dir, datadir.Journal))
+	for _, name := range logs {
+		names = append(names, datadir.Journal+"/"+filepath.ToSlash(name))
+	}
+	return names, errors.Join(err, failed)
+}
+
+// Verify reads everything in a directory that was taken; what is wrong with it is shown on out.
+func (s *Source) Verify(out io.Writer) error {
+	_, err := verify(out, s.Meter, s.Dir)
+	return err
+}
