@@ -72,23 +72,23 @@ func refuseFlags(cmd *cobra.Command, forArchives *pflag.FlagSet, why string) (er
 }
 
 func addRetentionFlags(fs *pflag.FlagSet, keep *archive.Retention) {
-	fs.Var((*span)(&keep.For), "keep", "Keep each second of so long a time, such as 36h or 7d, and remove older backups. Default: all are kept.")
-	fs.Var((*count)(&keep.Last), "keep-last", "Keep so many full backups with their increments. With --keep, what either keeps stays.")
+	fs.Var((*spanFlag)(&keep.For), "keep", "Keep each second of so long a time, such as 36h or 7d, and remove older backups. Default: all are kept.")
+	fs.Var((*countFlag)(&keep.Last), "keep-last", "Keep so many full backups with their increments. With --keep, what either keeps stays.")
 }
 
-// A span is a flag with a duration that may be in days.
-type span time.Duration
+// A spanFlag is a flag with a duration that may be in days.
+type spanFlag time.Duration
 
-func (s *span) Type() string { return "duration" }
+func (s *spanFlag) Type() string { return "duration" }
 
-func (s *span) String() string {
+func (s *spanFlag) String() string {
 	if *s == 0 {
 		return "0"
 	}
 	return time.Duration(*s).String()
 }
 
-func (s *span) Set(text string) error {
+func (s *spanFlag) Set(text string) error {
 	d, err := time.ParseDuration(text)
 	if number, inDays := strings.CutSuffix(text, "d"); inDays {
 		var days uint64
@@ -98,21 +98,21 @@ func (s *span) Set(text string) error {
 	if err != nil || d < time.Second {
 		return errors.New("want a second or more, such as 30s, 5m, 12h or 7d")
 	}
-	*s = span(d)
+	*s = spanFlag(d)
 	return nil
 }
 
-// A count is a flag with a number from 1 on.
-type count int
+// A countFlag is a flag with a number from 1 on.
+type countFlag int
 
-func (c *count) Type() string   { return "int" }
-func (c *count) String() string { return strconv.Itoa(int(*c)) }
+func (c *countFlag) Type() string   { return "int" }
+func (c *countFlag) String() string { return strconv.Itoa(int(*c)) }
 
-func (c *count) Set(text string) error {
+func (c *countFlag) Set(text string) error {
 	n, err := strconv.Atoi(text)
 	if err != nil || n < 1 {
 		return errors.New("want a number from 1 on")
 	}
-	*c = count(n)
+	*c = countFlag(n)
 	return nil
 }

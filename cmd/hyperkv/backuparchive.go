@@ -27,10 +27,10 @@ func (f *archivingFlags) set() *pflag.FlagSet {
 	fs := pflag.NewFlagSet("", pflag.ContinueOnError)
 	f.options.FullEvery = 24 * time.Hour
 	fs.StringVar(&f.to, "to", "", "The archive: a directory, or s3://BUCKET/PREFIX.")
-	fs.Var((*span)(&f.every), "every", "Go on until a signal comes: a backup now, and then one after each such time, such as 1m.")
+	fs.Var((*spanFlag)(&f.every), "every", "Go on until a signal comes: a backup now, and then one after each such time, such as 1m.")
 	fs.StringVar(&f.cron, "cron", "", `Go on until a signal comes: a backup at the times of a crontab, such as "0 3 * * *".`)
 	fs.BoolVar(&f.options.Full, "full", false, "Make a full backup, although an increment would do.")
-	fs.Var((*span)(&f.options.FullEvery), "full-every", "Make a full backup when the last is so old and something has changed.")
+	fs.Var((*spanFlag)(&f.options.FullEvery), "full-every", "Make a full backup when the last is so old and something has changed.")
 	fs.StringVar(&f.hold, "hold-log", "1GiB", "How much of its log the server keeps for the next backup, beyond what it needs itself.")
 	addRetentionFlags(fs, &f.options.Keep)
 	f.add(fs)
@@ -99,7 +99,7 @@ A single backup is read where it is.`,
 			return datatools.Check(out, meter, args[0], false)
 		},
 	}
-	forArchives.Var((*count)(&o.Backup), "backup", "Only the backup with this number.")
+	forArchives.Var((*countFlag)(&o.Backup), "backup", "Only the backup with this number.")
 	forArchives.StringVar(&o.Scratch, "scratch", "", "Folder with room for one backup, which is not encrypted there. Default: TMPDIR, or /tmp.")
 	forArchives.BoolVar(&o.ChecksumsOnly, "checksums-only", false, "Read and decrypt everything, and write nothing.")
 	f.add(forArchives)

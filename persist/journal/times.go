@@ -86,7 +86,11 @@ func (j *Journal) now() Time {
 	for i, l := range j.logs {
 		logs[i] = l.Log
 	}
-	t := Time{Position: Position{Identity: m.Identity, Generation: m.last().Number, Next: wal.Moment(logs)}, Millis: time.Now().UnixMilli()}
+	t := Time{Position: Position{Identity: m.Identity, Generation: m.last().Number}}
+	for t.Next == nil || time.Now().Unix() != t.Millis/1000 { // until it is known to be of that second
+		t.Millis = time.Now().UnixMilli()
+		t.Next = wal.Moment(logs)
+	}
 	for i := range t.Next {
 		t.Next[i]++
 	}
