@@ -14,6 +14,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"hyperkv/internal/testkit"
 )
 
 func must(t *testing.T, err error) {
@@ -88,7 +90,7 @@ func all(ctx context.Context, store Store, key *Key) (texts []string, err error)
 func TestPartOfManyObjects(t *testing.T) {
 	store, key := Folder(t.TempDir()), newKey(t)
 	var text strings.Builder
-	for i := 0; text.Len() < (objectsAtOnce+1)*objectBytes+100; i++ {
+	for i := 0; text.Len() < testkit.Size(objectsAtOnce+1, 1)*objectBytes+100; i++ {
 		fmt.Fprint(&text, i, strings.Repeat(" ", 4000))
 	}
 	want := []string{text.String(), "", "last"}

@@ -44,7 +44,9 @@ type Chain struct {
 	Increments int     `json:"increments"`
 	Bytes      int64   `json:"bytes"`  // as stored
 	Ranges     []Range `json:"ranges"` // in order; there is at least one
-	Last       Ref     `json:"last"`   // entry
+	// First and Last are entries. Those between are found from the last.
+	First Ref `json:"first"`
+	Last  Ref `json:"last"`
 }
 
 // A Range is a time of which each second can be restored.

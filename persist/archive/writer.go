@@ -133,6 +133,8 @@ func (w *Writer) sendEntry(about any) (err error) {
 	s := <-w.send(text)
 	if w.entry.Previous != nil {
 		w.chain.Increments++
+	} else {
+		w.chain.First = s.ref
 	}
 	w.chain.Last, w.chain.Bytes = s.ref, w.chain.Bytes+s.ref.Bytes
 	return s.err

@@ -116,6 +116,10 @@ func (r *run) add(ctx context.Context) (err error) {
 	if err == nil && server != nil && server.Logged {
 		now, err = r.awaitTime(ctx)
 	}
+	increments := 0
+	if c := r.last(); c != nil {
+		increments = c.Increments
+	}
 	// Also after an error: a server that is gone has left its last seconds.
 	if err := errors.Join(err, r.follow(ctx)); err != nil {
 		return err
@@ -125,6 +129,8 @@ func (r *run) add(ctx context.Context) (err error) {
 		return r.copyDirectory(ctx)
 	case now.Millis == 0 || r.broken != "" || !r.follows() || r.fullIsDue():
 		return r.copySnapshot(ctx, server, now)
+	case r.last().Increments == increments:
+		r.sayDone("no change", 0)
 	}
 	return nil
 }

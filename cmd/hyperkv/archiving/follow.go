@@ -128,8 +128,6 @@ func (r *run) copyIncrements(ctx context.Context) error {
 	}
 	if c := r.last(); c.Increments > before.Increments {
 		r.sayDone("increment "+strconv.Itoa(c.Increments), c.Bytes-before.Bytes)
-	} else if c.ToMillis() > before.ToMillis() {
-		r.sayDone("no change", 0)
 	}
 	return nil
 }

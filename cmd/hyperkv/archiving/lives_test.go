@@ -138,6 +138,22 @@ func TestSite(t *testing.T) {
 	testkit.Expect(t, s.Conn, "(integer) 43", "INCR", "k")
 }
 
+// What is lost of an increment is noticed, and leaves the full copy.
+func TestLostIncrement(t *testing.T) {
+	s := newStory(t)
+	s.start()
+	s.do("SET k full")
+	s.backup("backup 1: full")
+	s.do("SET k increment")
+	s.increment()
+	s.backup("it restores up to")
+	objects, _ := filepath.Glob(filepath.Join(s.archive, "chains", "*", "*"))
+	s.must(os.Remove(objects[len(objects)-1]))
+	s.fails("is missing", "backup", "verify", s.archive)
+	s.fails("is missing", "restore", s.archive, t.TempDir())
+	s.expect("full", "--at", s.list()[0].Restores[0].From)
+}
+
 // A cluster gives single moments, and no other is taken for the one that is asked for.
 func TestCluster(t *testing.T) {
 	s := newStory(t)

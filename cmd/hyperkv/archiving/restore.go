@@ -54,7 +54,11 @@ func (p *Place) Restore(ctx context.Context, choice Choice, dir string, force bo
 
 // unpack writes what a chain has of the second that begins at a time into an empty folder, durably.
 func (p *Place) unpack(ctx context.Context, a *archive.Archive, chain *archive.Chain, millis int64, to string) error {
-	entries, err := a.Entries(ctx, chain)
+	needed := *chain
+	if millis <= chain.FromMillis() { // so that no damage of an increment is in its way
+		needed.Last = chain.First
+	}
+	entries, err := a.Entries(ctx, &needed)
 	if err != nil {
 		return err
 	}
