@@ -22,3 +22,13 @@ func (s *Session) Aside(c *Command, work func(w *resp.Writer) error) {
 		loop.complete(&b.pending)
 	}()
 }
+
+// AsideWithShards is Aside for short work that takes turns of shards: the engine is not closed under it.
+func (s *Session) AsideWithShards(c *Command, work func(w *resp.Writer) error) {
+	fetches := &s.engine.fetches
+	fetches.Add(1)
+	s.Aside(c, func(w *resp.Writer) error {
+		defer fetches.Done()
+		return work(w)
+	})
+}

@@ -10,11 +10,20 @@ import (
 	"hyperkv/resp"
 )
 
-// monitors are the clients that see every command (MONITOR). Safe for concurrent use.
+// monitors are the clients that see every command (MONITOR), and the tallies of keys that are being
+// taken. Safe for concurrent use.
 type monitors struct {
-	count atomic.Int32
-	mu    sync.Mutex
-	all   map[*Session]struct{}
+	count   atomic.Int32 // of both
+	clients atomic.Int32
+	mu      sync.Mutex
+	all     map[*Session]struct{}
+	tallies atomic.Pointer[[]*tallying] // replaced under mu
+}
+
+// recount publishes how many there are. mu is held.
+func (m *monitors) recount() {
+	m.clients.Store(int32(len(m.all)))
+	m.count.Store(int32(len(m.all) + len(m.tallyings())))
 }
 
 func (m *monitors) any() bool { return m.count.Load() > 0 }
@@ -27,7 +36,7 @@ func (m *monitors) Add(s *Session) {
 		m.all = make(map[*Session]struct{})
 	}
 	m.all[s] = struct{}{}
-	m.count.Store(int32(len(m.all)))
+	m.recount()
 	s.setFlag(flagMonitor, true)
 }
 
@@ -38,7 +47,7 @@ func (m *monitors) remove(s *Session) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	delete(m.all, s)
-	m.count.Store(int32(len(m.all)))
+	m.recount()
 	s.setFlag(flagMonitor, false)
 }
 
@@ -57,6 +66,12 @@ func (m *monitors) feed(by *Session, db int, c *Command, args [][]byte) {
 // the server. It renders the line once; each monitor gets it on its own loop.
 func (m *monitors) tell(from string, db int, c *Command, args [][]byte) {
 	if c.Is(Admin) {
+		return
+	}
+	for _, t := range m.tallyings() {
+		t.note(db, c, args)
+	}
+	if m.clients.Load() == 0 {
 		return
 	}
 	now := time.Now()

@@ -97,6 +97,9 @@ func (s *Session) Killed() bool { return s.info.killed.Load() }
 
 // local says whether the client is on the same machine.
 func (s *Session) local() bool {
+	if s.info.conn.Relayed {
+		return false
+	}
 	if s.info.conn.Unix || s.info.conn.RemoteAddr == "" {
 		return true
 	}

@@ -32,6 +32,10 @@ type ConnInfo struct {
 	RemoteAddr, LocalAddr string
 	FD                    int
 	Unix, TLS             bool
+	// Relayed says that the server holds the connection for a client that has come another way, which is never
+	// local, whatever its address. Near says that this client is known to be on this machine, so that protected
+	// mode lets it in.
+	Relayed, Near bool
 	// CertificateUsers are the names of users in the certificate of the client: it is the first that
 	// there is.
 	CertificateUsers []string

@@ -132,10 +132,10 @@ func (s *Server) fewAbove(number int) bool {
 	return number+margin >= int(s.filesMax.Load())
 }
 
-// place gives nc to the loop with the fewest connections of those in use, the next one
-// in turn among equals. r is for who speaks TLS.
-func (s *Server) place(nc net.Conn, ln listener, r *records) (*transit, bool) {
+// leastBusy counts a connection for the loop with the fewest of those in use, the next one in turn among equals.
+func (s *Server) leastBusy() *loop {
 	s.placing.Lock()
+	defer s.placing.Unlock()
 	used := s.loops[:s.used.Load()]
 	best := used[s.nextLoop%len(used)]
 	for i := range used {
@@ -145,8 +145,12 @@ func (s *Server) place(nc net.Conn, ln listener, r *records) (*transit, bool) {
 	}
 	s.nextLoop = best.index + 1
 	best.count.Add(1)
-	s.placing.Unlock()
+	return best
+}
 
+// place gives nc to the least busy loop. r is for who speaks TLS.
+func (s *Server) place(nc net.Conn, ln listener, r *records) (*transit, bool) {
+	best := s.leastBusy()
 	c := &Conn{loop: best, records: r}
 	if r != nil {
 		r.conn = c

@@ -73,6 +73,7 @@ type Conn struct {
 	slot          int // index in loop.conns
 	remote, local string
 	unix          bool
+	relay         *Relay
 
 	state        connState
 	inputEnded   bool   // the client sends nothing more

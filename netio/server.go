@@ -41,6 +41,7 @@ type Server struct {
 	stopping      atomic.Bool  // no connection moves any more
 
 	accepting     sync.WaitGroup // the acceptors
+	relaying      sync.RWMutex   // held for reading by Connect, and for writing to close stopAccepting
 	stopAccepting chan struct{}
 	stopOnce      sync.Once
 	openings      chan *transit // accepted, and not yet known to have arrived
@@ -259,7 +260,9 @@ func (s *Server) Execute(index int, f func()) error {
 // Connections that were accepted before are served on.
 func (s *Server) StopAccepting() {
 	s.stopOnce.Do(func() {
+		s.relaying.Lock()
 		close(s.stopAccepting)
+		s.relaying.Unlock()
 		for _, ln := range s.listeners {
 			if err := ln.Close(); err != nil {
 				s.log.Warn("closing the listener on "+ln.Addr().String(), "err", err)

@@ -8,6 +8,7 @@
 //	import, export           importexport
 //	health                   remote
 //	doctor                   doctor
+//	top                      top, which draws what watch sees
 //	bench                    hyperkv/bench
 //
 // "hyperkv" alone means "hyperkv serve". Start with newRootCommand in main.go.

@@ -72,6 +72,7 @@ func newRootCommand() *cobra.Command {
 	root.AddCommand(newServeCommand(), newConfigCommand(), newCheckCommand(), newConvertCommand(), newBackupCommand(), newRestoreCommand(), newHealthCommand(), newVersionCommand(), newBenchCommand())
 	root.AddCommand(newImportCommand(), newExportCommand(), newClusterCommand())
 	root.AddCommand(newDoctorCommand())
+	root.AddCommand(newTopCommand())
 	root.AddCommand(newDocsCommand())
 	return root
 }

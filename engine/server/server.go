@@ -14,7 +14,7 @@ var Family = engine.Family{
 	Group:  "server",
 	Attach: attach,
 	Commands: slices.Concat(
-		[]engine.Command{info, configure, command, memory, slowlog, latency, debugging, acl, lolwut},
+		[]engine.Command{info, configure, command, memory, slowlog, latency, debugging, acl, lolwut, sample},
 		lifecycle, persisting, replicationCommands, modules, cluster,
 	),
 }

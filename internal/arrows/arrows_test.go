@@ -33,7 +33,7 @@ var allowed = []struct {
 	// The command line: what it does is in the packages below it.
 	{"cmd/hyperkv", []string{"cmd/hyperkv/*", "bench", "migrate", "engine", "engine/embedded", "engine/server", "persist/backend", "persist/backend/*", "persist/archive", "persist/archive/s3", "internal/progress", "internal/client", "internal/config", "internal/slot", "internal/tlsconfig"}},
 	// Where the engine, the disk, the sockets and other servers meet.
-	{"cmd/hyperkv/server", []string{"engine", "engine/durable", "engine/embedded", "engine/interchange", "engine/linking", "engine/merging", "engine/replicated", "engine/snapshot",
+	{"cmd/hyperkv/server", []string{"cmd/hyperkv/console", "engine", "engine/durable", "engine/embedded", "engine/interchange", "engine/linking", "engine/merging", "engine/replicated", "engine/snapshot",
 		"persist/datadir", "persist/disk", "netio", "netio/admin", "migrate", "cluster/replication",
 		"shard", "shard/object", "shard/ds", "resp", "internal/clock", "internal/config", "internal/processors", "internal/rdb", "internal/tlsconfig", "internal/topology"}},
 	// The life of a process, which does not know the server that it runs.
@@ -48,6 +48,10 @@ var allowed = []struct {
 	{"cmd/hyperkv/clustertools", []string{"internal/client", "internal/quantity", "internal/slot", "internal/topology", "resp"}},
 	{"cmd/hyperkv/doctor", []string{"cmd/hyperkv/process", "cmd/hyperkv/remote", "cluster/node", "engine", "engine/replicated", "persist/backend", "persist/datadir", "persist/disk",
 		"resp", "internal/client", "internal/config", "internal/quantity", "internal/topology"}},
+	// The console and top are clients: they know no engine.
+	{"cmd/hyperkv/watch", []string{"internal/client", "internal/quantity", "internal/topology", "resp"}},
+	{"cmd/hyperkv/console", []string{"cmd/hyperkv/watch", "internal/client", "resp"}},
+	{"cmd/hyperkv/top", []string{"cmd/hyperkv/watch"}},
 	{"cmd/hyperkv/remote", []string{"internal/client", "resp"}},
 
 	// The server family shows what the family of keys knows about a key, and that of connections about a client.
@@ -165,6 +169,7 @@ var doors = map[string]string{
 	"github.com/PowerDNS/lmdb-go":              "persist/backend/lmdb",
 	"github.com/bmatsuo/lmdb-go":               "persist/backend/lmdb",
 	"github.com/linxGnu/grocksdb":              "persist/backend/rocksdb",
+	"golang.org/x/term":                        "cmd/hyperkv/top",
 	"github.com/spf13/cobra":                   "cmd/hyperkv",
 	"github.com/coreos/go-systemd/v22":         "cmd/hyperkv/process",
 	"github.com/KimMachineGun/automemlimit":    "internal/config",

@@ -61,6 +61,9 @@ func (c *Conn) Release() net.Conn {
 // sending or reading.
 func (c *Conn) SetPatience(patience time.Duration) { c.patience = patience }
 
+// SetReplyBytesMax changes the bound of a reply, as Options.ReplyBytesMax. Nobody may be reading.
+func (c *Conn) SetReplyBytesMax(n int) { c.replyBytesMax = n }
+
 // waitAgain starts the time for which the server may be silent; setDeadline is that of the socket.
 func (c *Conn) waitAgain(setDeadline func(time.Time) error) error {
 	var end time.Time

@@ -75,6 +75,8 @@ type Config struct {
 	MetricsPort     int
 	MetricsTLS      bool
 	EnableProfiling bool
+	EnableConsole   bool
+	ConsoleHosts    string
 
 	SlowlogLogSlowerThan           time.Duration // negative: nothing is logged
 	SlowlogMaxLen                  int64

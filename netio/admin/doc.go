@@ -3,6 +3,7 @@
 // It answers from what a Source tells it and never touches the data port's loops,
 // so a busy server still says that it is busy, and a scrape costs no client a reply.
 //
+//	/                the console, if one is handed in; else a list of the pages
 //	/metrics         everything, in Prometheus' text format
 //	/metrics/redis   the same facts under redis_exporter's names, if the Source has them
 //	/livez           every event loop turns; failing it asks for a restart
@@ -10,7 +11,7 @@
 //	/startupz        has finished loading
 //	/debug/pprof/    Go profiles, only when profiling is enabled
 //
-// The three health pages answer 200 "ok" or 503 and the reason. There is no password
-// on this port: it listens on loopback unless told otherwise, only reads, and shows
-// no keys, values or command-line arguments. Start with Serve in server.go.
+// The three health pages answer 200 "ok" or 503 and the reason. The port listens on
+// loopback unless told otherwise. Its own pages have no password, only read, and show
+// no keys, values or command-line arguments; the console guards itself. Start with Serve in server.go.
 package admin

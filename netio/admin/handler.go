@@ -21,8 +21,8 @@ const (
 	promText  = "text/plain; version=0.0.4; charset=utf-8"
 )
 
-// newHandler builds the pages. Only GET and HEAD are answered.
-func newHandler(src Source, profiling bool) http.Handler {
+// newHandler builds the pages. Only GET and HEAD are answered, except by the console.
+func newHandler(src Source, profiling bool, console http.Handler) http.Handler {
 	mux := http.NewServeMux()
 	pages := []string{"/metrics", "/livez", "/readyz", "/startupz"}
 
@@ -47,7 +47,12 @@ func newHandler(src Source, profiling bool) http.Handler {
 		mux.HandleFunc("GET /debug/pprof/trace", pprof.Trace)
 		pages = append(pages, "/debug/pprof/")
 	}
-	mux.Handle("GET /{$}", index(pages))
+	if console == nil {
+		mux.Handle("GET /{$}", index(pages))
+		return mux
+	}
+	mux.Handle("GET /{$}", console)
+	mux.Handle("POST /console/", console)
 	return mux
 }
 

@@ -38,6 +38,8 @@ type Options struct {
 	Host      string // default 127.0.0.1
 	Port      int    // below 0 lets the system choose
 	Profiling bool   // serve /debug/pprof/
+	// Console answers GET / in the place of the list of pages, and POST under /console/; nil without.
+	Console http.Handler
 	// TLS is how it is spoken with who comes now; nil without.
 	TLS func() *tls.Config
 	Log *slog.Logger
@@ -90,7 +92,7 @@ func Serve(ctx context.Context, src Source, o Options) (*Server, error) {
 		scheme:   scheme,
 		served:   make(chan struct{}),
 		http: &http.Server{
-			Handler:           newHandler(src, o.Profiling),
+			Handler:           newHandler(src, o.Profiling, o.Console),
 			MaxHeaderBytes:    headerBytesMax,
 			ReadHeaderTimeout: readHeaderTimeout,
 			ReadTimeout:       readTimeout,

@@ -43,8 +43,10 @@ func (s *Server) NewLoop(index int, wake func()) netio.Loop {
 
 // Open implements netio.Loop.
 func (l *eventLoop) Open(c *netio.Conn) (netio.Session, error) {
+	relay := c.Relay()
 	session, err := l.Loop.Open(c, engine.ConnInfo{
 		RemoteAddr: c.RemoteAddr(), LocalAddr: c.LocalAddr(), FD: c.FD(), Unix: c.Unix(), TLS: c.TLS(),
+		Relayed: relay != nil, Near: relay != nil && relay.Near,
 		CertificateUsers: tlsconfig.UsersOf(c.Certificate(), l.certificateUser()),
 	})
 	if err != nil {

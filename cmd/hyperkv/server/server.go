@@ -13,6 +13,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"hyperkv/cmd/hyperkv/console"
 	"hyperkv/engine"
 	"hyperkv/engine/embedded"
 	"hyperkv/internal/config"
@@ -26,11 +27,12 @@ import (
 // A Server serves clients from Start to Shutdown. Its methods may be called by any goroutine,
 // Shutdown once.
 type Server struct {
-	engine *engine.Engine
-	net    *netio.Server
-	admin  *admin.Server                // nil when there is no admin port
-	loops  atomic.Pointer[[]*eventLoop] // see eventLoops
-	ready  atomic.Bool
+	engine  *engine.Engine
+	net     *netio.Server
+	admin   *admin.Server                // nil when there is no admin port
+	console *console.Console             // nil without
+	loops   atomic.Pointer[[]*eventLoop] // see eventLoops
+	ready   atomic.Bool
 	// loaded is told when the data has been recovered, or why it could not be;
 	// stopLoading ends that, and loading waits for its end.
 	loaded      chan error
@@ -112,9 +114,12 @@ func Start(ctx context.Context, cfg *config.Config, params *config.Params, log *
 		if cfg.MetricsTLS {
 			secure = s.certificates.web
 		}
-		s.admin, err = admin.Serve(ctx, s, admin.Options{
-			Host: cfg.MetricsHost, Port: cfg.MetricsPort, Profiling: cfg.EnableProfiling, TLS: secure, Log: log,
-		})
+		options := admin.Options{Host: cfg.MetricsHost, Port: cfg.MetricsPort, Profiling: cfg.EnableProfiling, TLS: secure, Log: log}
+		if cfg.EnableConsole {
+			s.console = console.New(consoleHost{s}, strings.Fields(cfg.ConsoleHosts))
+			options.Console = s.console
+		}
+		s.admin, err = admin.Serve(ctx, s, options)
 		if err != nil {
 			return nil, errors.Join(err, s.Shutdown(ctx))
 		}
@@ -180,6 +185,9 @@ func (s *Server) Shutdown(ctx context.Context) error {
 	if s.processors != nil {
 		s.processors.Stop()
 		close(s.stopping)
+	}
+	if s.console != nil {
+		s.console.Close()
 	}
 	s.keeping.leave(ctx)
 	err := s.net.Shutdown(ctx)

@@ -1,0 +1,204 @@
+package console_test
+
+import (
+	"bufio"
+	"encoding/base64"
+	"encoding/json"
+	"flag"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+)
+
+var screenshots = flag.String("screenshots", "", "write what the browser shows into this folder")
+
+// patience is how long anything is waited for.
+const patience = 60 * time.Second
+
+// A browser is a tab of Chromium, driven by the DevTools protocol over a pipe.
+type browser struct {
+	t        *testing.T
+	commands *os.File
+	pipe     *os.File
+	replies  *bufio.Reader
+	id       int
+	session  string
+	// requests are the URLs that the page has asked for, and complaints its exceptions and breaches of its policy.
+	requests, complaints []string
+}
+
+func startBrowser(t *testing.T) *browser {
+	t.Helper()
+	program, err := exec.LookPath("chromium")
+	if err != nil && os.Getenv("CI") == "true" {
+		t.Fatal(err)
+	} else if err != nil {
+		t.Skip(err)
+	}
+	theirIn, commands, err1 := os.Pipe()
+	replies, theirOut, err2 := os.Pipe()
+	if err1 != nil || err2 != nil {
+		t.Fatal(err1, err2)
+	}
+	home := t.TempDir()
+	cmd := exec.Command(program, "--headless", "--remote-debugging-pipe", "--user-data-dir="+home, "--disable-gpu", "--disable-quic", "--no-first-run",
+		"--disable-background-networking", "--disable-component-update", "--disable-sync", "--disable-dev-shm-usage", "--no-proxy-server",
+		"--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.*", "--hide-scrollbars")
+	if os.Geteuid() == 0 {
+		cmd.Args = append(cmd.Args, "--no-sandbox")
+	}
+	cmd.Env = append(os.Environ(), "HOME="+home, "XDG_CONFIG_HOME="+home, "XDG_CACHE_HOME="+home)
+	cmd.ExtraFiles, cmd.SysProcAttr = []*os.File{theirIn, theirOut}, &syscall.SysProcAttr{Setpgid: true}
+	if err := cmd.Start(); err != nil {
+		t.Fatal(err)
+	}
+	theirIn.Close()
+	theirOut.Close()
+	b := &browser{t: t, commands: commands, pipe: replies, replies: bufio.NewReader(replies)}
+	t.Cleanup(func() {
+		kill := func() { _ = syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
+		commands.Close() // which ends it
+		late := time.AfterFunc(5*time.Second, kill)
+		_ = cmd.Wait()
+		late.Stop()
+		kill()
+		replies.Close()
+		for _, complaint := range b.complaints {
+			t.Errorf("the browser says: %s", complaint)
+		}
+	})
+	var made struct{ TargetID, SessionID string }
+	b.call("Target.createTarget", object{"url": "about:blank"}, &made)
+	b.call("Target.attachToTarget", object{"targetId": made.TargetID, "flatten": true}, &made)
+	b.session = made.SessionID
+	for _, domain := range []string{"Runtime", "Log", "Network"} {
+		b.call(domain+".enable", nil, nil)
+	}
+	b.call("Emulation.setFocusEmulationEnabled", object{"enabled": true}, nil)
+	b.resize(1360, 900)
+	return b
+}
+
+type object = map[string]any
+
+func (b *browser) call(method string, params object, result any) {
+	b.t.Helper()
+	if err := b.try(method, params, result); err != nil {
+		b.t.Fatalf("%s: %v", method, err)
+	}
+}
+
+func (b *browser) try(method string, params object, result any) error {
+	b.id++
+	message, _ := json.Marshal(struct {
+		ID      int    `json:"id"`
+		Session string `json:"sessionId,omitempty"`
+		Method  string `json:"method"`
+		Params  object `json:"params,omitempty"`
+	}{b.id, b.session, method, params})
+	if _, err := b.commands.Write(append(message, 0)); err != nil {
+		return err
+	}
+	_ = b.pipe.SetReadDeadline(time.Now().Add(patience))
+	for {
+		text, err := b.replies.ReadBytes(0)
+		if err != nil {
+			return err
+		}
+		var m struct {
+			ID            int
+			Method        string
+			Result, Error json.RawMessage
+			Params        struct {
+				Request struct{ URL string }
+				Entry   struct{ Source, Level string }
+			}
+		}
+		_ = json.Unmarshal(text[:len(text)-1], &m) // other events have other types under these names
+		switch entry := m.Params.Entry; {
+		case m.Method == "Network.requestWillBeSent":
+			b.requests = append(b.requests, m.Params.Request.URL)
+		case m.Method == "Runtime.exceptionThrown", entry.Level == "error" && entry.Source != "network":
+			b.complaints = append(b.complaints, string(text))
+		case m.ID != b.id:
+		case m.Error != nil:
+			return fmt.Errorf("%s", m.Error)
+		case result == nil:
+			return nil
+		default:
+			return json.Unmarshal(m.Result, result)
+		}
+	}
+}
+
+func (b *browser) open(url string) { b.call("Page.navigate", object{"url": url}, nil) }
+
+func (b *browser) resize(width, height int) {
+	b.call("Emulation.setDeviceMetricsOverride", object{"width": width, "height": height, "deviceScaleFactor": 1, "mobile": false}, nil)
+}
+
+func (b *browser) prefer(scheme string) {
+	b.call("Emulation.setEmulatedMedia", object{"features": []object{{"name": "prefers-color-scheme", "value": scheme}}}, nil)
+}
+
+// value is that of an expression as text; "" while a page is being loaded.
+func (b *browser) value(expression string) string {
+	var r struct{ Result struct{ Value string } }
+	_ = b.try("Runtime.evaluate", object{"expression": "String(" + expression + ")"}, &r)
+	return r.Result.Value
+}
+
+// await waits until the value of an expression has a text in it.
+func (b *browser) await(expression, want string) {
+	b.t.Helper()
+	for end := time.Now().Add(patience); !strings.Contains(b.value(expression), want); time.Sleep(20 * time.Millisecond) {
+		if time.Now().After(end) {
+			b.t.Fatalf("%s is %q, want %q in it. The page says:\n%s", expression, b.value(expression), want, b.value("document.body.innerText"))
+		}
+	}
+}
+
+// sees waits until an element is visible, with a text.
+func (b *browser) sees(selector, want string) {
+	b.t.Helper()
+	b.await("(e => e?.checkVisibility() ? e.innerText : '')(document.querySelector("+strconv.Quote(selector)+"))", want)
+}
+
+// press presses keys, as they are named in events.
+func (b *browser) press(keys ...string) {
+	for _, key := range keys {
+		down := object{"type": "keyDown", "key": key, "windowsVirtualKeyCode": map[string]int{"Enter": 13, "Tab": 9}[key]}
+		if len(key) == 1 {
+			down["text"] = key
+		} else if key == "Enter" {
+			down["text"] = "\r"
+		}
+		b.call("Input.dispatchKeyEvent", down, nil)
+		b.call("Input.dispatchKeyEvent", object{"type": "keyUp", "key": key}, nil)
+	}
+}
+
+// enter types a line into what has the focus.
+func (b *browser) enter(line string) {
+	b.call("Input.insertText", object{"text": line}, nil)
+	b.press("Enter")
+}
+
+// photograph keeps the whole page, if that is asked for.
+func (b *browser) photograph(name string) {
+	if *screenshots == "" {
+		return
+	}
+	var shot struct{ Data string }
+	b.call("Page.captureScreenshot", object{"captureBeyondViewport": true}, &shot)
+	png, _ := base64.StdEncoding.DecodeString(shot.Data)
+	if err := os.WriteFile(filepath.Join(*screenshots, name+".png"), png, 0o644); err != nil {
+		b.t.Fatal(err)
+	}
+}
