@@ -19,7 +19,7 @@ import (
 var screenshots = flag.String("screenshots", "", "write what the browser shows into this folder")
 
 // patience is how long anything is waited for.
-const patience = 60 * time.Second
+const patience = 45 * time.Second
 
 // A browser is a tab of Chromium, driven by the DevTools protocol over a pipe.
 type browser struct {

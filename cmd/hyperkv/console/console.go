@@ -36,7 +36,7 @@ type Access struct {
 // A Console is an http.Handler. Safe for concurrent use.
 type Console struct {
 	server   Server
-	hosts    []string
+	hosts    []string // as hostName has them
 	sessions sessions
 	failures failures
 	backDoor backDoor
@@ -45,7 +45,7 @@ type Console struct {
 // New returns the console of a server, for browsers that know it by an IP address, as localhost, or by one of
 // these names.
 func New(server Server, hosts []string) *Console {
-	c := &Console{server: server, hosts: []string{"localhost"}}
+	c := &Console{server: server}
 	for _, host := range hosts {
 		c.hosts = append(c.hosts, hostName(host))
 	}

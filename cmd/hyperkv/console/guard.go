@@ -47,7 +47,7 @@ func (c *Console) admit(i *identity) error {
 // has pointed here.
 func (c *Console) checkSender(r *http.Request) error {
 	host := hostName(r.Host)
-	if _, err := netip.ParseAddr(host); err != nil && !slices.Contains(c.hosts, host) {
+	if _, err := netip.ParseAddr(host); err != nil && host != "localhost" && !slices.Contains(c.hosts, host) {
 		return refusal{http.StatusForbidden, "The console does not know itself as " + host + ". Add that name to console_hosts, or use an IP address."}
 	}
 	origin, err := url.Parse(r.Header.Get("Origin"))
@@ -55,7 +55,7 @@ func (c *Console) checkSender(r *http.Request) error {
 		return errForeign
 	}
 	// A proxy may have put its own idea into Host. Browsers that can say so still have to call it the same origin.
-	proxied := slices.Contains(c.hosts[1:], hostName(origin.Host))
+	proxied := slices.Contains(c.hosts, hostName(origin.Host))
 	if site := r.Header.Get("Sec-Fetch-Site"); site != "" && site != "same-origin" || !proxied && !strings.EqualFold(origin.Host, r.Host) {
 		return errForeign
 	}

@@ -17,7 +17,7 @@ import (
 // A server without a password has never shown keys on its admin port, and shows none to who reaches only that.
 func TestNoPasswordIsForThisMachine(t *testing.T) {
 	t.Parallel()
-	s := start(t)
+	s := start(t, "--protected-mode", "yes")
 	c := testkit.Connect(t, s.Server)
 	testkit.Must(t, c, "ACL", "SETUSER", "ada", "on", ">lovelace", "+@all", "~*")
 	near := s.visitNear(t)
@@ -56,6 +56,7 @@ func TestNoPasswordIsForThisMachine(t *testing.T) {
 func TestBehindProxy(t *testing.T) {
 	t.Parallel()
 	s := start(t, "--auth-password", "secret", "--console-hosts", "kv.example.test")
+	s.admin(t)
 	target, _ := url.Parse(s.url)
 	proxy := httptest.NewServer(&httputil.ReverseProxy{Rewrite: func(r *httputil.ProxyRequest) { r.SetURL(target) }})
 	defer proxy.Close()
@@ -141,6 +142,7 @@ func TestUsersOfTheServer(t *testing.T) {
 func TestForeignPages(t *testing.T) {
 	t.Parallel()
 	s := start(t, "--auth-password", "secret")
+	s.admin(t)
 	v := s.visit(t)
 	response, _ := v.send(http.MethodPost, s.url+"/console/login", []byte(`{"password":"secret"}`))
 	has(t, response.Header.Get("Set-Cookie"), "HttpOnly", "SameSite=Strict")

@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"hyperkv/cmd/hyperkv/watch"
 	"hyperkv/internal/testkit"
@@ -26,10 +27,13 @@ func start(t *testing.T, flags ...string) server {
 	return server{testkit.StartBinary(t, append([]string{"--enable-metrics=true", "--metrics-port", port}, flags...)...), "http://127.0.0.1:" + port}
 }
 
-// admin is a client of a server whose password is secret.
+// admin is a client of a server whose password is secret, once that has loaded its data.
 func (s server) admin(t *testing.T) *testkit.Conn {
 	c := testkit.Connect(t, s.Server)
 	testkit.Must(t, c, "AUTH", "secret")
+	for end := time.Now().Add(patience); testkit.Ask(t, c, "PING") != "PONG" && time.Now().Before(end); {
+		time.Sleep(5 * time.Millisecond)
+	}
 	return c
 }
 

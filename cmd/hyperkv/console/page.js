@@ -179,27 +179,26 @@ function drawPanel(card, panel) {
 }
 
 function table({columns, rows}) {
-  const classes = c => ['number', 'data', 'minor'].filter(name => c[name]).join(' ');
-  const bars = columns.map((_, i) => rows.some(row => row[i].bar));
+  const classes = c => ['number', 'bars', 'data', 'minor'].filter(name => c[name]).join(' ');
   const cell = ({text, bar, tone}, i) => {
     const td = element('td', classes(columns[i]), tone && !columns[i].number ? element('span', 'state', text) : text);
+    if (columns[i].data) td.title = text;
     if (tone) td.dataset.tone = tone;
-    if (bars[i]) {
-      td.classList.add('bar');
+    if (columns[i].bars) {
       td.style.setProperty('--bar', bar || 0);
-      td.replaceChildren(element('span', '', element('i'), text));
+      td.replaceChildren(element('span', '', text, element('i')));
     }
     return td;
   };
   return element('table', '',
-    element('thead', '', element('tr', '', ...columns.map(c => element('th', classes(c), c.name)))),
+    element('thead', '', element('tr', '', ...columns.map(c => element('th', classes(c), element('span', '', c.name))))),
     element('tbody', '', ...rows.map(row => element('tr', '', ...row.map(cell)))));
 }
 
 // ---- Figures
 
 // A chart shows at least spanMinMillis and at most spanMaxMillis; its line breaks where nobody has looked for gapMillis.
-const spanMinMillis = 15000, spanMaxMillis = 300000, gapMillis = 8000;
+const spanMinMillis = 2000, spanMaxMillis = 300000, gapMillis = 8000;
 
 // pointed is the time at which all charts are read, 0 for now.
 let pointed = 0;
@@ -260,7 +259,7 @@ function drawFigure(card, index) {
   value.textContent = at < 0 ? figure.text : written(figure.lines[0]);
   note.textContent = at < 0 ? figure.problem || figure.note :
     [new Date(pointed).toLocaleTimeString(), ...figure.lines.slice(1).map(line => `${line.name} ${written(line)}`)].join(', ');
-  chart.lastChild.textContent = peak > 0 ? `peak ${amount(peak, figure.unit)} in ${seconds < 120 ? seconds + ' s' : Math.round(seconds / 60) + ' min'}` : '';
+  chart.lastChild.textContent = peak > 0 && times.length > 1 ? `peak ${amount(peak, figure.unit)} in ${seconds < 120 ? seconds + ' s' : Math.round(seconds / 60) + ' min'}` : '';
 }
 
 const units = {

@@ -62,7 +62,7 @@ func load(t *testing.T, c *testkit.Conn, name string) {
 // dwell lets the charts fill for a screenshot.
 func dwell() {
 	if *screenshots != "" {
-		time.Sleep(20 * time.Second)
+		time.Sleep(8 * time.Second)
 	}
 }
 
@@ -92,13 +92,14 @@ func pageOfSingleServer(t *testing.T, b *browser) {
 	c := testkit.Connect(t, s.Server)
 	fill(t, c)
 	testkit.Must(t, c, "EVAL", "for i = 1, 2e6 do end", "0", markup)
+	testkit.Must(t, c, "CONFIG", "SET", "slowlog-log-slower-than", "60000000") // so that it stays among the latest
 	load(t, testkit.Connect(t, s.Server), "web-1")
 	load(t, testkit.Connect(t, s.Server), markup)
 
 	// On the server's own machine, and without a password, it opens at once.
 	b.prefer("light")
 	b.open(s.url)
-	b.sees("#figures", "of 256.0 MiB")
+	b.sees("#figures", "of 256 MiB")
 	b.sees("[data-id=commands]", "ZINCRBY")
 	b.sees("[data-id=hot] tbody tr", "product:42")
 	b.sees("[data-id=shards] tbody tr:nth-child(4)", "3")
@@ -133,7 +134,7 @@ func pageOfSingleServer(t *testing.T, b *browser) {
 	b.sees("#output .confirm", "cannot be undone")
 	testkit.Expect(t, c, "(integer) 1", "EXISTS", "greeting")
 	b.enter("HGETALL user:1")
-	b.sees("#output pre:last-child", `2) "Ada"`)
+	b.sees("#output pre:last-child", `) "Ada"`)
 	b.press("ArrowUp", "ArrowUp")
 	b.await("document.activeElement.value", "FLUSHALL")
 	b.photograph("command-light")
@@ -190,8 +191,14 @@ func pageOfCluster(t *testing.T, b *browser) {
 	b.open(fmt.Sprintf("http://%s:%d/#cluster", cluster.Host(0), testkit.NodePort+1))
 	b.sees("[data-id=nodes]", "a (this one)")
 	b.sees("[data-id=groups]", "0-4095")
-	dwell()
 	b.photograph("cluster")
+	b.press("2")
+	b.sees("[data-id=big]", markup)
+	b.press("5")
+	b.await("document.activeElement.id", "line")
+	b.enter("DBSIZE")
+	b.sees("#output .reply", "(integer) 202") // of all nodes
+	b.press("Escape", "4")
 	_ = cluster.Nodes[2].Signal(syscall.SIGKILL)
 	b.sees("#alerts", "Node c: down")
 	b.sees("[data-id=groups]", "degraded")

@@ -21,7 +21,7 @@ var tones = map[watch.Tone]string{watch.Good: green, watch.Warn: yellow, watch.B
 
 const (
 	gap = "  "
-	// columnWidthMin is how much a figure or a panel needs to stand beside another.
+	// A figure or a panel needs so much to stand beside another.
 	figureWidthMin, panelWidthMin = 36, 68
 	barWidth                      = 10
 	// dataWidthMin is how far a column of data is narrowed before minor ones are left out.
@@ -146,7 +146,6 @@ func sparkline(values []float64, width int) string {
 type column struct {
 	watch.Column
 	index, width int
-	bars         bool
 }
 
 func (p pen) panel(panel watch.Panel, width int) []string {
@@ -174,14 +173,14 @@ func layOut(panel watch.Panel, width int) (columns []column) {
 	for i, of := range panel.Columns {
 		c := column{Column: of, index: i, width: cells(of.Name)}
 		for _, row := range panel.Rows {
-			c.width, c.bars = max(c.width, cells(row[i].Text)), c.bars || row[i].Bar > 0
+			c.width = max(c.width, cells(row[i].Text))
 		}
 		columns = append(columns, c)
 	}
 	excess := func() int {
 		n := -width - len(gap)
 		for _, c := range columns {
-			if n += c.width + len(gap); c.bars {
+			if n += c.width + len(gap); c.Bars {
 				n += barWidth + 1
 			}
 		}
@@ -201,7 +200,7 @@ func layOut(panel watch.Panel, width int) (columns []column) {
 		}
 	}
 	for i := range columns {
-		columns[i].bars = columns[i].bars && excess() <= 0
+		columns[i].Bars = columns[i].Bars && excess() <= 0
 	}
 	narrow(dataWidthMin / 3)
 	return columns
@@ -222,7 +221,7 @@ func (p pen) row(columns []column, width int, cellOf func(column) (cell watch.Ce
 		} else {
 			add(style, fit(cell.Text, c.width))
 		}
-		if c.bars {
+		if c.Bars {
 			add(cyan, " "+fit(strings.Repeat("■", int(cell.Bar*barWidth+0.5)), barWidth))
 		}
 	}

@@ -34,7 +34,7 @@ func (w *Watcher) clientPanel(info fields) Panel {
 		return last.panel
 	}
 	p := Panel{ID: "clients", Title: "Clients", Columns: []Column{data("Client"), minor(data("Name")), minor(words("User")), minor(words("State")),
-		words("Last command"), numbers("Commands/s"), minor(numbers("Memory")), minor(numbers("Unread")), minor(numbers("Idle")), minor(numbers("Age"))}}
+		words("Last command"), bars("Calls/s"), minor(numbers("Memory")), minor(numbers("Unread")), minor(numbers("Idle")), minor(numbers("Age"))}}
 	if info.number("connected_clients") > clientsListedMax {
 		p.Problem = fmt.Sprintf("More than %d clients are too many to list again and again.", clientsListedMax)
 		return p
@@ -86,7 +86,7 @@ func clientState(flags string) string {
 func (w *Watcher) slow(info fields) Panel {
 	v, problem := w.ask("SLOWLOG GET", strconv.Itoa(slowRowsMax))
 	p := Panel{ID: "slow", Title: "Slow commands", Note: "the latest first", Problem: problem, Empty: "None has taken longer than slowlog_log_slower_than.",
-		Columns: []Column{data("Command"), numbers("Took"), numbers("Ago"), minor(words("Client"))}}
+		Columns: []Column{data("Command"), bars("Took"), numbers("Ago"), minor(words("Client"))}}
 	now := cmp.Or(info.number("server_time_usec")/1e6, float64(time.Now().Unix()))
 	for _, entry := range v.Elems {
 		command := ""

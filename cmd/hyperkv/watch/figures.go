@@ -92,7 +92,7 @@ const rowsMax = 10
 
 func (c *change) commands() Panel {
 	p := Panel{ID: "commands", Title: "Commands", Note: "the busiest now", Problem: c.now.problem, Empty: "No commands at the moment.",
-		Columns: []Column{words("Command"), numbers("Calls/s"), minor(numbers("Mean")), numbers("p99"), minor(numbers("Errors/s"))}}
+		Columns: []Column{words("Command"), bars("Calls/s"), minor(numbers("Mean")), numbers("p99"), minor(numbers("Errors/s"))}}
 	slices.SortFunc(c.calls, func(a, b commandChange) int {
 		return cmp.Or(cmp.Compare(b.calls+b.errors, a.calls+a.errors), cmp.Compare(a.name, b.name))
 	})
@@ -115,7 +115,7 @@ func commandName(name string) string { return strings.ToUpper(strings.ReplaceAll
 
 func (c *change) shards() Panel {
 	p := Panel{ID: "shards", Title: "Shards", Note: "of this server", Problem: c.now.problem, Empty: "This server tells of no shards.",
-		Columns: []Column{words("Shard"), numbers("Commands/s"), numbers("Keys"), minor(numbers("Memory")), minor(numbers("Hit rate"))}}
+		Columns: []Column{words("Shard"), bars("Calls/s"), numbers("Keys"), minor(bars("Memory")), minor(numbers("Hit rate"))}}
 	for i, s := range c.now.info.numbered("shard_") {
 		was := c.before.info.line(fmt.Sprint("shard_", i))
 		ops := c.rateOf(was, s, "ops")
@@ -131,7 +131,7 @@ func facts(info fields) []string {
 	if len(info) == 0 {
 		return nil
 	}
-	all := []string{"HyperKV " + info["hyperkv_version"], "single server", "up " + span(info.number("uptime_in_seconds"))}
+	all := []string{"version " + info["hyperkv_version"], "single server", "up " + span(info.number("uptime_in_seconds"))}
 	if info["hyperkv_version"] == "" {
 		all[0] = "Redis " + info["redis_version"]
 	}

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
-	"math"
 	"slices"
 	"strconv"
 	"strings"
@@ -50,7 +49,7 @@ func fullest(info fields) []database {
 
 func databases(r *reading) Panel {
 	p := Panel{ID: "databases", Title: "Databases", Problem: r.problem, Empty: "No keys.",
-		Columns: []Column{words("DB"), numbers("Keys"), numbers("Expiring"), minor(numbers("Mean time to live"))}}
+		Columns: []Column{words("DB"), bars("Keys"), numbers("Expiring"), minor(numbers("Mean time to live"))}}
 	for _, db := range fullest(r.info) {
 		ttl := none
 		if db.expiring > 0 {
@@ -187,9 +186,9 @@ func (w *Watcher) walkOn(r *reading) (all *census, note, problem string) {
 
 func (w *Watcher) keys(r *reading) (types, sizes, big Panel) {
 	all, note, problem := w.walkOn(r)
-	types = Panel{ID: "types", Title: "Keys by type", Columns: []Column{words("Type"), numbers("Keys"), numbers("Memory"), minor(numbers("Mean"))}}
-	sizes = Panel{ID: "sizes", Title: "Keys by size", Columns: []Column{words("Memory of a key"), numbers("Keys"), minor(numbers("Share"))}}
-	big = Panel{ID: "big", Title: "Big keys", Columns: []Column{data("Key"), minor(numbers("DB")), minor(words("Type")), numbers("Memory")}}
+	types = Panel{ID: "types", Title: "Keys by type", Columns: []Column{words("Type"), bars("Keys"), bars("Memory"), minor(numbers("Mean"))}}
+	sizes = Panel{ID: "sizes", Title: "Keys by size", Columns: []Column{words("Memory of a key"), bars("Keys"), minor(numbers("Share"))}}
+	big = Panel{ID: "big", Title: "Big keys", Columns: []Column{data("Key"), minor(numbers("DB")), minor(words("Type")), bars("Memory")}}
 	for _, kind := range slices.SortedFunc(maps.Keys(all.types), func(a, b string) int {
 		return cmp.Or(cmp.Compare(all.types[b].bytes, all.types[a].bytes), cmp.Compare(a, b))
 	}) {
@@ -205,7 +204,7 @@ func (w *Watcher) keys(r *reading) (types, sizes, big Panel) {
 			}
 		}
 		if keys > 0 {
-			sizes.add(plain(name), bar(count(math.Max(keys, 1)), keys), plain(percent(100*share(keys, all.keys))))
+			sizes.add(plain(name), bar(count(max(keys, 1)), keys), plain(percent(100*share(keys, all.keys))))
 		}
 	}
 	for _, k := range all.largest[:min(len(all.largest), rowsMax)] {

@@ -31,7 +31,7 @@ func (w *Watcher) others(r *reading, p *Picture) (panels []Panel) {
 
 func (w *Watcher) cluster(p *Picture) []Panel {
 	nodes := Panel{ID: "nodes", Title: "Nodes", Columns: []Column{words("Node"), words("State"), minor(words("Address")), minor(words("Zone")),
-		numbers("Leads"), numbers("Replicas"), minor(words("Version"))}}
+		bars("Leads"), numbers("Replicas"), minor(words("Version"))}}
 	v, problem := w.ask("CLUSTER STATUS")
 	s, err := topology.DecodeStatus(v.Str)
 	if err != nil {
@@ -95,13 +95,13 @@ func groups(s *topology.Status) Panel {
 			}
 		}
 		slices.Sort(followers)
+		r := s.Replica(leader, number)
 		if leader == "" {
-			state = toned("no leader", Bad)
+			state, r = toned("no leader", Bad), s.Replica(s.Self.ID, number)
 		}
 		if number != t.Meta() {
 			slots = strings.Trim(fmt.Sprint(t.SlotsOf(number)), "[]")
 		}
-		r := s.Replica(leader, number)
 		p.add(plain(t.GroupName(number)), state, plain(cmp.Or(topology.Name(leader), none)), plain(cmp.Or(strings.Join(followers, ", "), none)),
 			plain(slots), plain(fmt.Sprint(r.Term)), plain(fmt.Sprint(r.Committed)))
 	}

@@ -56,11 +56,12 @@ type Panel struct {
 type Column struct {
 	Name   string `json:"name"`
 	Number bool   `json:"number,omitempty"`
+	Bars   bool   `json:"bars,omitempty"`  // beside the numbers
 	Data   bool   `json:"data,omitempty"`  // what clients have written, of any length
 	Minor  bool   `json:"minor,omitempty"` // left out where there is no room
 }
 
-// A Cell is a text, with a bar if Bar is above 0. The longest is 1.
+// A Cell is a text. In a column of bars, the longest Bar is 1.
 type Cell struct {
 	Text string  `json:"text"`
 	Bar  float64 `json:"bar,omitempty"`
@@ -79,6 +80,7 @@ const (
 
 func words(name string) Column   { return Column{Name: name} }
 func numbers(name string) Column { return Column{Name: name, Number: true} }
+func bars(name string) Column    { return Column{Name: name, Number: true, Bars: true} }
 func data(name string) Column    { return Column{Name: name, Data: true} }
 
 func minor(c Column) Column {

@@ -117,10 +117,14 @@ func (p *Prompt) run(line string, confirmed bool) Answer {
 	}
 	var out output
 	until := time.Now().Add(p.Wait)
-	v, err := p.conn.Do(args...)
-	if _, answered := errors.AsType[resp.Error](err); err != nil && !answered {
+	if err := p.conn.Send(args...); err != nil {
 		return p.giveUp(err)
 	}
+	v, err := p.receive()
+	if err != nil {
+		return p.giveUp(err)
+	}
+	err = v.Err()
 	if v.Kind == resp.KindBulk && among(reporting) {
 		out.report(v.Text())
 	} else {
@@ -158,6 +162,20 @@ func (p *Prompt) connect() error {
 	return nil
 }
 
+var errLongReply = errors.New("the reply is too long")
+
+// receive waits for a reply of up to promptReplyBytesMax.
+func (p *Prompt) receive() (v resp.Value, err error) {
+	raw, err := p.conn.ReceiveRaw()
+	if _, unreadable := errors.AsType[*client.UnreadableError](err); unreadable || len(raw) > promptReplyBytesMax {
+		return v, errLongReply
+	}
+	if err == nil {
+		v, _, err = resp.ReadValue(raw)
+	}
+	return v, err
+}
+
 // follow notes what a command has done to the connection, whose reply was err or no error.
 func (p *Prompt) follow(name string, args []string, err error) {
 	switch {
@@ -176,7 +194,7 @@ func (p *Prompt) follow(name string, args []string, err error) {
 // giveUp ends a command that has no reply within the bounds.
 func (p *Prompt) giveUp(err error) Answer {
 	p.Close()
-	if _, unreadable := errors.AsType[*client.UnreadableError](err); unreadable {
+	if err == errLongReply {
 		return failure("The command has run, but its reply is longer than %s. Ask for a part, as SCAN, LRANGE and GETRANGE do.", bytes(promptReplyBytesMax))
 	}
 	if errors.Is(err, os.ErrDeadlineExceeded) {
@@ -190,8 +208,8 @@ func (p *Prompt) listen(out *output, until time.Time) {
 	defer p.Close()
 	for range messagesMax {
 		p.conn.SetPatience(max(time.Until(until), 1))
-		v, err := p.conn.Receive()
-		if _, unreadable := errors.AsType[*client.UnreadableError](err); unreadable {
+		v, err := p.receive()
+		if err == errLongReply {
 			out.add("(stopped listening at a message of more than " + bytes(promptReplyBytesMax) + ")")
 			return
 		} else if err != nil {
