@@ -35,11 +35,11 @@ type Access struct {
 
 // A Console is an http.Handler. Safe for concurrent use.
 type Console struct {
-	server   Server
-	hosts    []string // as hostName has them
-	sessions sessions
-	failures failures
-	backDoor backDoor
+	server    Server
+	hosts     []string // as hostName has them
+	sessions  sessions
+	failures  failures
+	proofPort proofPort
 }
 
 // New returns the console of a server, for browsers that know it by an IP address, as localhost, or by one of
@@ -55,7 +55,7 @@ func New(server Server, hosts []string) *Console {
 // Close ends all sessions.
 func (c *Console) Close() {
 	c.sessions.close()
-	c.backDoor.close()
+	c.proofPort.close()
 }
 
 // A refusal is an answer other than 200, with what the page is to show.
@@ -72,7 +72,7 @@ const requestBytesMax = 256 << 10
 // A request has the fields of all of them.
 type request struct {
 	User, Password string
-	Pass           string // from the back door
+	Pass           string // from the proof port
 	Line           string
 	Confirmed      bool
 }

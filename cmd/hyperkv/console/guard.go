@@ -83,7 +83,7 @@ func localAddr(r *http.Request) string {
 }
 
 // seemsNear says that a request looks like one of a browser on this machine. So may one that a proxy on this
-// machine hands on: the back door tells them apart.
+// machine hands on: the proof port tells them apart.
 func seemsNear(r *http.Request) bool {
 	return isLoopback(r.RemoteAddr) && isLoopback(r.Host) && port(r.Host) == port(localAddr(r))
 }

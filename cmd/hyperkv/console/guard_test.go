@@ -44,10 +44,10 @@ func TestNoPasswordIsForThisMachine(t *testing.T) {
 	has(t, far.run("PING"), "401 ")
 
 	// The pass is for the console's own page.
-	door := far.backDoor()
+	proof := far.proofPort()
 	for _, origin := range []string{"", "http://example.test", "http://127.0.0.1:1"} {
 		far.header.Set("Origin", origin)
-		if response, text := far.send(http.MethodPost, door, nil); response.StatusCode != http.StatusForbidden {
+		if response, text := far.send(http.MethodPost, proof, nil); response.StatusCode != http.StatusForbidden {
 			t.Errorf("a page of %q gets %q", origin, text)
 		}
 	}

@@ -58,16 +58,16 @@ func (s server) visit(t *testing.T) *visitor {
 // visitNear is somebody on the server's machine.
 func (s server) visitNear(t *testing.T) *visitor {
 	v := s.visit(t)
-	if door := v.backDoor(); door != "" {
-		_, v.pass = v.send(http.MethodPost, door, nil)
+	if proof := v.proofPort(); proof != "" {
+		_, v.pass = v.send(http.MethodPost, proof, nil)
 	}
 	return v
 }
 
-func (v *visitor) backDoor() string {
-	var hello struct{ BackDoor string }
+func (v *visitor) proofPort() string {
+	var hello struct{ ProofPort string }
 	v.post("hello", object{}, &hello)
-	return hello.BackDoor
+	return hello.ProofPort
 }
 
 func (v *visitor) send(method, url string, body []byte) (*http.Response, string) {

@@ -17,20 +17,20 @@ import (
 
 // A greeting is what the page needs to know before a login.
 type greeting struct {
-	// BackDoor is where a browser on this machine gets its pass, and Free says that it needs no password then.
-	BackDoor string `json:"backDoor,omitempty"`
-	Free     bool   `json:"free,omitempty"`
+	// ProofPort is where a browser on this machine gets its pass, and Free says that it needs no password then.
+	ProofPort string `json:"proofPort,omitempty"`
+	Free      bool   `json:"free,omitempty"`
 }
 
 func (c *Console) hello(r *http.Request) greeting {
 	if access := c.server.Access(); access.Loopback && seemsNear(r) {
-		return greeting{c.backDoor.open(port(r.Host)), access.Free}
+		return greeting{c.proofPort.open(port(r.Host)), access.Free}
 	}
 	return greeting{}
 }
 
 func (c *Console) login(w http.ResponseWriter, r *http.Request, q *request) (any, error) {
-	who := &identity{Visitor{r.RemoteAddr, localAddr(r), seemsNear(r) && c.backDoor.gave(q.Pass)}, cmp.Or(q.User, "default"), q.Password}
+	who := &identity{Visitor{r.RemoteAddr, localAddr(r), seemsNear(r) && c.proofPort.gave(q.Pass)}, cmp.Or(q.User, "default"), q.Password}
 	access, from := c.server.Access(), hostName(r.RemoteAddr)
 	if who.Near = who.near(access); access.Certificates && !who.Near {
 		return nil, errCertificates // before a password is looked at

@@ -30,7 +30,7 @@ var page = sync.OnceValues(func() (html, policy string) {
 		"form-action 'none'; frame-ancestors 'none'; require-trusted-types-for 'script'; trusted-types 'none'; connect-src 'self'"
 })
 
-// servePage lets a browser that may be on this machine go to the back door.
+// servePage lets a browser that may be on this machine go to the proof port.
 func servePage(w http.ResponseWriter, near bool) {
 	html, policy := page()
 	if near {

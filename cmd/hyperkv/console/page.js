@@ -62,8 +62,8 @@ async function logIn(credentials) {
   const hello = await post('hello');
   if (!credentials && !hello.free) return false;
   let pass = '';
-  if (hello.backDoor) {
-    pass = await fetch(hello.backDoor, {method: 'POST', signal: AbortSignal.timeout(5000)}).then(r => r.text(), () => '');
+  if (hello.proofPort) {
+    pass = await fetch(hello.proofPort, {method: 'POST', signal: AbortSignal.timeout(5000)}).then(r => r.text(), () => '');
   }
   const session = await post('login', {...credentials, pass});
   kept.set('token', session.token);

@@ -196,8 +196,12 @@ func pageOfCluster(t *testing.T, b *browser) {
 	b.sees("[data-id=big]", markup)
 	b.press("5")
 	b.await("document.activeElement.id", "line")
-	b.enter("DBSIZE")
-	b.sees("#output .reply", "(integer) 202") // of all nodes
+	b.enter("CLUSTER NODES")
+	b.sees("#output .reply", "myself")
+	for i, key := range []string{"a", "b", "c", "d"} { // one of each shard
+		b.enter(fmt.Sprint("INCRBY ", key, " ", i))
+		b.sees("#output pre:last-child", fmt.Sprint("(integer) ", i))
+	}
 	b.press("Escape", "4")
 	_ = cluster.Nodes[2].Signal(syscall.SIGKILL)
 	b.sees("#alerts", "Node c: down")

@@ -54,6 +54,8 @@ var (
 	unruly = []string{"CLIENT REPLY", "SYNC", "PSYNC", "REPLCONF", "UNSUBSCRIBE", "PUNSUBSCRIBE", "SUNSUBSCRIBE", "QUIT"}
 	// reporting commands answer with lines of text.
 	reporting = []string{"INFO", "CLIENT LIST", "CLIENT INFO", "CLUSTER INFO", "CLUSTER NODES", "MEMORY DOCTOR", "LATENCY DOCTOR", "LOLWUT"}
+	// mapping commands make a cluster answer MOVED from then on, where it would have handed commands on.
+	mapping = []string{"CLUSTER NODES", "CLUSTER SLOTS", "CLUSTER SHARDS"}
 	// drastic commands are confirmed first.
 	drastic = []string{"FLUSHALL", "FLUSHDB", "SHUTDOWN", "REPLICAOF", "SLAVEOF"}
 )
@@ -134,6 +136,9 @@ func (p *Prompt) run(line string, confirmed bool) Answer {
 		p.listen(&out, until)
 	}
 	p.follow(name, args, err)
+	if among(mapping) && !p.inMulti && !p.watching {
+		p.Close()
+	}
 	return Answer{Lines: out.finish(), Failed: err != nil}
 }
 
