@@ -1,4 +1,4 @@
-package server_test
+package watch
 
 import (
 	"fmt"
@@ -8,14 +8,16 @@ import (
 	"hyperkv/internal/testkit"
 )
 
+// The command on which the panels of keys rest.
 func TestSample(t *testing.T) {
-	network, addr := inProcess(t, testkit.ServerOptions{Shards: 3})
-	c, other := dial(t, network, addr), dial(t, network, addr)
+	t.Parallel()
+	s := testkit.StartBinary(t, "--worker-threads", "3")
+	c := testkit.Connect(t, s)
 	for line, want := range map[string]string{
 		"HOT 0 1": "from 1 to 10000", "HOT 1 100001": "from 1 to 100000", "KEYS 16 0 1": "out of range", "KEYS 0 x 1": "invalid cursor",
 		"KEYS 0 0 0": "from 1 to 100000", "KEYS 0 18446744073709551615 10": `"cursor"`,
 	} {
-		if got := ask(t, c, strings.Fields("SAMPLE "+line)...); !strings.Contains(got, want) {
+		if got := testkit.Ask(t, c, strings.Fields("SAMPLE "+line)...); !strings.Contains(got, want) {
 			t.Errorf("SAMPLE %s: %s", line, got)
 		}
 	}
@@ -43,21 +45,8 @@ func TestSample(t *testing.T) {
 	}
 
 	// A tally ends at its count, also inside a command.
-	stop, stopped := make(chan struct{}), make(chan struct{})
-	go func() {
-		defer close(stopped)
-		for {
-			select {
-			case <-stop:
-				return
-			default:
-				_, _ = other.Do("MGET", "a", "a", "b") // the tally misses it
-			}
-		}
-	}()
+	repeat(t, s, "MGET", "a", "a", "b")
 	v := testkit.Must(t, c, "SAMPLE", "HOT", "10000", "7")
-	close(stop)
-	<-stopped
 	got := fmt.Sprint(v.Elems[1].Int)
 	for _, k := range v.Elems[5].Elems {
 		got += fmt.Sprint(" ", k.Elems[1].Text(), k.Elems[3].Int)
