@@ -59,6 +59,7 @@ type Dataset struct {
 	backups   sync.Map    // *backup by number, while this node takes it
 	takesIn   atomic.Bool // from BeginIntake to EndIntake
 	tookIn    atomic.Bool // likewise, once the cluster has agreed
+	caughtUp  atomic.Bool // at some time since the start: an election does not make all nodes unready at once
 
 	ctx     context.Context
 	cancel  context.CancelFunc
@@ -140,6 +141,12 @@ func (d *Dataset) Ready() error {
 	if s.Topology == nil {
 		return errors.New(s.Waiting)
 	}
+	if !d.caughtUp.Load() {
+		if err := s.CaughtUp(); err != nil {
+			return err
+		}
+		d.caughtUp.Store(true)
+	}
 	for _, r := range s.Reports[s.Self.ID].Replicas {
 		if _, err := d.node.Leader(r.Group); err != nil {
 			return fmt.Errorf("group %d has no leader", r.Group)
@@ -157,6 +164,9 @@ const (
 	lingerTime = 300 * time.Millisecond
 	drainTime  = 100 * time.Millisecond
 )
+
+// Withdraw lets other nodes lead for the rest of this one's life. Its clients go on.
+func (d *Dataset) Withdraw(ctx context.Context) { d.node.HandOver(ctx) }
 
 // HandOver lets other nodes lead, and ends the work of this one's clients.
 func (d *Dataset) HandOver(ctx context.Context) {

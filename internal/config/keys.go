@@ -286,6 +286,8 @@ func ownKeys() []Key {
 		{Name: "shutdown_timeout", Section: secLogs, Redis: "shutdown-timeout", Default: "10", syntax: seconds,
 			field:   func(c *Config) any { return &c.ShutdownTimeout },
 			Meaning: "How long a server that stops waits for replicas and for running commands."},
+		{Name: "shutdown_delay", Section: secLogs, Default: "0", syntax: fineSeconds,
+			Meaning: "How long the server goes on serving after SIGTERM, while /readyz fails and other nodes take its leads, so that load balancers and clients turn elsewhere."},
 		{Name: "daemonize", Section: secLogs, Redis: "daemonize", Also: "daemon", Default: "no", Immutable: true, syntax: yesNo{}, Effect: Unavailable,
 			Missing: DaemonRefused,
 			Meaning: "Not supported: the server stays in the foreground, for systemd or another supervisor to run."},

@@ -70,6 +70,35 @@ func (s *Status) Lag(id string, group int) uint64 {
 	return furthest - applied
 }
 
+// CaughtUp says what a node that has just started still lacks before another may stop. Leaders have reported a moment
+// ago, so a replica that keeps up has applied what they name.
+func (s *Status) CaughtUp() error {
+	t, self := s.Topology, s.Self.ID
+	for _, n := range t.Nodes {
+		switch {
+		case n.ID == self && n.Card != s.Self.Card:
+			return errors.New("the cluster has not yet noted this node's address and version")
+		case n.ID != self && Name(n.ID) == Name(self):
+			return errors.New("this node does not yet have the replicas of the one that it replaces")
+		}
+	}
+	for number, g := range t.Groups {
+		if !slices.Contains(g.Replicas, self) || len(g.Retiring) > 0 {
+			continue
+		}
+		leader, own := s.Leaders[number], s.Replica(self, number)
+		switch committed := s.Replica(leader, number).Committed; {
+		case leader == "":
+			return fmt.Errorf("group %d has no leader", number)
+		case own.Unready != "":
+			return fmt.Errorf("the replica of group %d: %s", number, own.Unready)
+		case leader != self && own.Applied < committed:
+			return fmt.Errorf("the replica of group %d is at entry %d of %d", number, own.Applied, committed)
+		}
+	}
+	return nil
+}
+
 // Led are the groups with keys that a node leads.
 func (s *Status) Led(id string) (groups []int) {
 	for number, leader := range s.Leaders {

@@ -73,6 +73,44 @@ func TestRollingRestartFailsNoCommand(t *testing.T) {
 	})
 }
 
+// Whoever restarts nodes by /readyz alone stops the next one at once, so a node must have all that it has missed by then.
+func TestReadyNodeHasCaughtUp(t *testing.T) {
+	tell(t, 3, "", func(s story) {
+		for _, prefix := range []string{"restarted", "replaced"} {
+			s.signal(syscall.SIGTERM, c)
+			s.ends(c, 0, "stopped")
+			if prefix == "replaced" {
+				if err := os.RemoveAll(s.Dir(c)); err != nil {
+					s.Fatal(err)
+				}
+			}
+			x := s.client(a)
+			x.fill(prefix, 1000, "value")
+			s.agree(a, b)
+			want := x.ask("DEBUG DIGEST")
+			s.Start(s, c)
+			s.eventually("readiness", func() bool { status, _ := s.page(c, "/readyz"); return status == http.StatusOK })
+			s.client(c).expect("DEBUG DIGEST", want)
+		}
+	})
+}
+
+func TestNodeServesWithoutLeadsDuringShutdownDelay(t *testing.T) {
+	tell(t, 3, "--shutdown-delay 1h", func(s story) {
+		s.lead(a, "")
+		stop := s.count(a)
+		s.signal(syscall.SIGTERM, a)
+		s.client(a).awaits("INFO cluster", "…cluster_groups_led:0…")
+		if status, text := s.page(a, "/readyz"); status != http.StatusServiceUnavailable || !strings.Contains(text, "about to stop") {
+			s.Errorf("/readyz: %d %s", status, text)
+		}
+		s.client(a).expect("SET a 1;GET a;CLUSTER SLOTS;GET a", "OK; 1; …; MOVED…")
+		stop()
+		s.client(a).send("SHUTDOWN")
+		s.ends(a, 0, "stopped")
+	})
+}
+
 func TestNodeWithAWrongClockLeadsNothing(t *testing.T) {
 	tell(t, 3, "", func(s story) {
 		s.lead(a, "")

@@ -30,6 +30,8 @@ type Server interface {
 	Answer() <-chan struct{}
 	// Done is closed when a client has sent SHUTDOWN.
 	Done() <-chan struct{}
+	// Withdraw has clients sent elsewhere, and goes on serving those that come.
+	Withdraw(ctx context.Context)
 	// Shutdown stops accepting, lets what runs finish, and releases everything.
 	// When ctx ends first it stops hard.
 	Shutdown(ctx context.Context) error
@@ -117,6 +119,10 @@ func (p Process) Run(ctx context.Context, o config.Options) error {
 	stopped := make(chan struct{})
 	defer close(stopped)
 	go p.exitOnSignal(stopped, log)
+	if delay := params.Duration("shutdown_delay"); delay > 0 && reason == syscall.SIGTERM.String() {
+		log.Info("serving on while clients are sent elsewhere", "shutdown_delay", delay)
+		withdraw(ctx, srv, delay)
+	}
 	// The deadline is the server's, so that it outlives ctx.
 	limit, cancel := context.WithTimeout(context.WithoutCancel(ctx), max(params.Duration("shutdown-timeout"), time.Second))
 	defer cancel()
@@ -166,6 +172,17 @@ func (p Process) wait(ctx context.Context, srv Server, log *logs, systemd *super
 		case <-ctx.Done():
 			return "asked by the program", nil
 		}
+	}
+}
+
+// withdraw gives load balancers and clients time to learn that the server is about to stop. SHUTDOWN ends it early.
+func withdraw(ctx context.Context, srv Server, delay time.Duration) {
+	ctx, cancel := context.WithTimeout(ctx, delay)
+	defer cancel()
+	srv.Withdraw(ctx)
+	select {
+	case <-ctx.Done():
+	case <-srv.Done():
 	}
 }
 

@@ -36,6 +36,7 @@ func (*fakeServer) Shards() int               { return 3 }
 func (f *fakeServer) Done() <-chan struct{}   { return f.done }
 func (f *fakeServer) Loaded() <-chan error    { return f.loaded }
 func (f *fakeServer) Answer() <-chan struct{} { return f.answers }
+func (*fakeServer) Withdraw(context.Context)  {}
 func (f *fakeServer) Shutdown(context.Context) error {
 	close(f.stopping)
 	<-f.release
@@ -120,6 +121,32 @@ func TestSignalsStop(t *testing.T) {
 			!strings.Contains(out, "Data is kept in "+filepath.Join(here, "data")+" (log with fsync everysec, and snapshots).") || !strings.Contains(out, "Ctrl-C") {
 			t.Errorf("banner: %s", out)
 		}
+	}
+}
+
+// Only SIGTERM waits for shutdown_delay, and whoever insists need not.
+func TestShutdownDelay(t *testing.T) {
+	settings := map[string]string{"shutdown_delay": "1h"}
+	interrupted := begin(t, settings)
+	interrupted.signals <- syscall.SIGINT
+	close(interrupted.release)
+	if err := receive(t, interrupted.ended); err != nil {
+		t.Error(err)
+	}
+
+	l := begin(t, settings)
+	l.signals <- syscall.SIGTERM
+	l.signals <- syscall.SIGTERM
+	receive(t, l.exits)
+	select {
+	case <-l.stopping:
+		t.Error("the server was stopped before the delay was over")
+	case <-time.After(50 * time.Millisecond):
+	}
+	close(l.done)
+	close(l.release)
+	if err := receive(t, l.ended); err != nil {
+		t.Error(err)
 	}
 }
 
@@ -254,6 +281,7 @@ func TestOpenServerIsNoticed(t *testing.T) {
 	f(map[string]string{"host": "*"}, true)
 	f(map[string]string{"host": "0.0.0.0", "auth_password": "x"}, false)
 	f(map[string]string{"host": "0.0.0.0", "port": "0"}, false)
+	f(map[string]string{"host": "*", "protected_mode": "yes"}, false)
 }
 
 // Whoever starts HyperKV in the directory of a Redis learns that it begins with nothing.

@@ -18,10 +18,14 @@ const (
 	RedisDataRemedy  = `use "hyperkv import"`
 )
 
-// warnOpen speaks up when everybody on the network can use the server.
+// warnOpen speaks up when everybody on the network can use the server, or is refused for want of a password.
 func warnOpen(cfg *config.Config, log *slog.Logger) {
-	if IsOpen(cfg) {
+	switch {
+	case !IsOpen(cfg):
+	case cfg.Text("protected-mode") != "yes":
 		log.Warn(OpenWarning+": "+OpenRemedy, "host", cfg.Host)
+	case cfg.Text("users")+cfg.Text("aclfile") == "":
+		log.Warn("there is no password, so clients outside this machine or container are refused: set HYPERKV_AUTH_PASSWORD, or HYPERKV_PROTECTED_MODE=no to let all in")
 	}
 }
 

@@ -29,7 +29,12 @@ func (s *Server) Live() error {
 }
 
 // Ready implements admin.Source.
-func (s *Server) Ready() error { return cmp.Or(s.Started(), s.keeping.Ready()) }
+func (s *Server) Ready() error {
+	if s.withdrawn.Load() {
+		return errors.New("about to stop")
+	}
+	return cmp.Or(s.Started(), s.keeping.Ready())
+}
 
 // Started implements admin.Source.
 func (s *Server) Started() error {

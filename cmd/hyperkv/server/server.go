@@ -33,6 +33,8 @@ type Server struct {
 	console *console.Console             // nil without
 	loops   atomic.Pointer[[]*eventLoop] // see eventLoops
 	ready   atomic.Bool
+	// withdrawn says that it is about to stop, and serves all the same.
+	withdrawn atomic.Bool
 	// loaded is told when the data has been recovered, or why it could not be;
 	// stopLoading ends that, and loading waits for its end.
 	loaded      chan error
@@ -53,6 +55,8 @@ type keeping interface {
 	Reached([]datadir.Address) error
 	// Ready says why clients are better sent elsewhere, though the data is loaded.
 	Ready() error
+	// Withdraw gives to other servers what they can take over, while clients are still served.
+	Withdraw(context.Context)
 	WriteMetrics(io.Writer)
 	// load opens the server to everybody. leave comes before the sockets are closed, and close after that; it
 	// closes the engine too.
@@ -173,6 +177,12 @@ func (s *Server) Shards() int { return len(s.engine.Shards.Shards) }
 
 // Done is closed when a client has sent SHUTDOWN.
 func (s *Server) Done() <-chan struct{} { return s.engine.ShutdownRequested() }
+
+// Withdraw has clients sent elsewhere, and goes on serving those that come.
+func (s *Server) Withdraw(ctx context.Context) {
+	s.withdrawn.Store(true)
+	s.keeping.Withdraw(ctx)
+}
 
 // Shutdown stops accepting, lets what runs finish, and releases everything. When ctx ends
 // first it stops hard.

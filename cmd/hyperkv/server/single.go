@@ -55,6 +55,8 @@ func (s *Server) openSingle(o engine.Options) (err error) {
 
 func (*single) Ready() error { return nil }
 
+func (*single) Withdraw(context.Context) {}
+
 func (s *single) WriteMetrics(w io.Writer) {
 	if s.site != nil {
 		s.site.WriteMetrics(w)
