@@ -1,0 +1,29 @@
+# docker build -t hyperkv .
+# docker run -p 6379:6379 -e HYPERKV_AUTH_PASSWORD=... -v hyperkv:/data hyperkv
+#
+# docs/kubernetes.md describes the image.
+
+FROM golang:1.26-bookworm AS build
+RUN apt-get update && apt-get install -y --no-install-recommends librocksdb-dev
+WORKDIR /src
+COPY go.mod go.sum ./
+RUN go mod download
+COPY . .
+# RocksDB is named, so that a library that does not link fails the build and is not left out.
+RUN GOFLAGS=-trimpath make build ROCKSDB=rocksdb
+RUN deploy/image/make-root bin/hyperkv out/root && mkdir out/data
+
+FROM scratch
+COPY --from=build /src/out/root /
+COPY --from=build --chown=10001:10001 /src/out/data /data
+ENV PATH=/usr/bin HYPERKV_CONFIG=/etc/hyperkv/hyperkv.yaml
+# By number, so that Kubernetes can tell that it is not root.
+USER 10001:10001
+# A configuration that names no data_dir gets ./data, which is the volume.
+WORKDIR /
+VOLUME /data
+# Clients, metrics and health pages, other nodes of a cluster.
+EXPOSE 6379 8080 7000
+HEALTHCHECK --interval=10s --timeout=5s --start-period=5m CMD ["hyperkv", "health"]
+ENTRYPOINT ["hyperkv"]
+CMD ["serve"]

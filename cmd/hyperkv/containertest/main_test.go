@@ -1,0 +1,197 @@
+//go:build linux
+
+package containertest
+
+import (
+	"flag"
+	"fmt"
+	"log"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"hyperkv/internal/testkit"
+)
+
+var (
+	server  = flag.String("server", "", "the hyperkv to put into the image, instead of one built from this tree")
+	compile = flag.Bool("compile", false, "build the image's binary as the Dockerfile does, which needs librocksdb-dev")
+)
+
+const (
+	repository = "../../.."
+	patience   = 90 * time.Second
+
+	scratchVariable = "CONTAINERTEST_SCRATCH"
+)
+
+// scratch is a folder for all tests. It is set when the process has a network, mounts and process IDs of its own: so
+// no port is taken, nothing that it sends leaves the machine, and all that it starts ends with it.
+var scratch = os.Getenv(scratchVariable)
+
+// notIsolated says why it is not.
+var notIsolated string
+
+func TestMain(m *testing.M) {
+	flag.Parse()
+	if scratch == "" {
+		said, err := isolate("ip", "netns", "add", "probe").CombinedOutput()
+		if err == nil {
+			if err := runIsolated(); err != nil {
+				log.Fatal(err)
+			}
+			return
+		}
+		notIsolated = fmt.Sprintf("%v %s", err, said)
+	}
+	m.Run()
+}
+
+func isolate(words ...string) *exec.Cmd {
+	const script = `mount -n -t tmpfs tmpfs /run; mount -n -t proc proc /proc; ip link set lo up; exec "$@"`
+	cmd := exec.Command("sh", append([]string{"-ec", script, "sh"}, words...)...)
+	cmd.SysProcAttr = &syscall.SysProcAttr{
+		Cloneflags: syscall.CLONE_NEWPID, Unshareflags: syscall.CLONE_NEWNET | syscall.CLONE_NEWNS, Pdeathsig: syscall.SIGKILL,
+	}
+	return cmd
+}
+
+func runIsolated() (err error) {
+	if *server == "" {
+		if *server, err = testkit.BuildBinary(); err != nil {
+			return err
+		}
+	}
+	dir, err := os.MkdirTemp("", "containertest")
+	if err != nil {
+		return err
+	}
+	defer os.RemoveAll(dir)
+	cmd := isolate(append(os.Args, "-server", *server)...)
+	cmd.Env, cmd.Stdout, cmd.Stderr = append(os.Environ(), scratchVariable+"="+dir), os.Stdout, os.Stderr
+	return cmd.Run()
+}
+
+func lacks(t testing.TB, what string) {
+	t.Helper()
+	if os.Getenv("CI") == "true" {
+		t.Fatal("the test needs", what)
+	}
+	t.Skip("the test needs", what)
+}
+
+func needTools(t testing.TB, tools ...string) {
+	t.Helper()
+	for _, tool := range tools {
+		if _, err := exec.LookPath(tool); err != nil {
+			lacks(t, tool)
+		}
+	}
+}
+
+func needNamespaces(t testing.TB) {
+	t.Helper()
+	if scratch == "" {
+		lacks(t, "namespaces: "+notIsolated)
+	}
+}
+
+func must(t testing.TB, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func read(t testing.TB, path ...string) string {
+	t.Helper()
+	text, err := os.ReadFile(filepath.Join(path...))
+	must(t, err)
+	return string(text)
+}
+
+func shell(t testing.TB, script string, args ...string) {
+	t.Helper()
+	if said, err := exec.Command("sh", append([]string{"-ec", script, "sh"}, args...)...).CombinedOutput(); err != nil {
+		t.Fatalf("%s %q: %v\n%s", script, args, err, said)
+	}
+}
+
+func eventually(t testing.TB, what string, done func() bool) {
+	t.Helper()
+	for end := time.Now().Add(patience); !done(); time.Sleep(20 * time.Millisecond) {
+		if time.Now().After(end) {
+			t.Fatal("waiting in vain for", what)
+		}
+	}
+}
+
+func contains(t testing.TB, text string, parts ...string) {
+	t.Helper()
+	for _, part := range parts {
+		if !strings.Contains(text, part) {
+			t.Errorf("%q is not in:\n%s", part, text)
+		}
+	}
+}
+
+// A process runs until its test ends, and its last words are shown if that has failed. Safe for concurrent use.
+type process struct {
+	*exec.Cmd
+	logPath string
+	gone    chan struct{}
+}
+
+func start(t testing.TB, name string, cmd *exec.Cmd) *process {
+	t.Helper()
+	p := &process{cmd, filepath.Join(t.TempDir(), "log"), make(chan struct{})}
+	out, err := os.Create(p.logPath)
+	must(t, err)
+	defer out.Close()
+	p.Stdout, p.Stderr = out, out
+	must(t, p.Start())
+	go func() {
+		_ = p.Wait() // ProcessState says how
+		close(p.gone)
+	}()
+	t.Cleanup(func() {
+		p.signal(syscall.SIGKILL)
+		<-p.gone
+		if text := p.log(); t.Failed() {
+			t.Logf("%s, %v:\n%s", name, p.ProcessState, text[max(0, len(text)-4000):])
+		}
+	})
+	return p
+}
+
+func (p *process) signal(s syscall.Signal) {
+	_ = p.Process.Signal(s) // fails only when it is gone already
+}
+
+func (p *process) log() string {
+	text, _ := os.ReadFile(p.logPath) // start has made it
+	return string(text)
+}
+
+func (p *process) ended() bool {
+	select {
+	case <-p.gone:
+		return true
+	default:
+		return false
+	}
+}
+
+func (p *process) exitCode(t testing.TB, within time.Duration) int {
+	t.Helper()
+	select {
+	case <-p.gone:
+	case <-time.After(within):
+		t.Fatal("the process still runs after", within)
+	}
+	return p.ProcessState.ExitCode()
+}

@@ -1,0 +1,117 @@
+{{- $name := include "hyperkv.name" . }}
+{{- $replicas := int .Values.replicas }}
+{{- $factor := int (.Values.config.replication_factor | default 3) }}
+{{- if and .Values.cluster (gt $replicas 0) (lt $replicas $factor) }}
+{{- fail (printf "replicas is %d, and a cluster needs replication_factor (%d) nodes: raise it, or set cluster to false for a single server" $replicas $factor) }}
+{{- end }}
+{{- if and (not .Values.cluster) (gt $replicas 1) }}
+{{- fail "without a cluster each pod would have other data: set replicas to 1" }}
+{{- end }}
+{{- range $label, $_ := .Values.podLabels }}
+{{- if hasKey (include "hyperkv.labels" $ | fromYaml) $label }}{{ fail (printf "podLabels.%s: the chart sets this itself" $label) }}{{ end }}
+{{- end -}}
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: {{ $name }}
+  labels:
+    {{- include "hyperkv.labels" . | nindent 4 }}
+spec:
+  serviceName: {{ $name }}-headless
+  replicas: {{ $replicas }}
+  podManagementPolicy: Parallel
+  minReadySeconds: 5
+  updateStrategy:
+    type: RollingUpdate
+  selector:
+    matchLabels:
+      app: {{ $name }}
+  template:
+    metadata:
+      labels:
+        {{- include "hyperkv.labels" . | nindent 8 }}
+        {{- with .Values.podLabels }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}
+      annotations:
+        checksum/config: {{ include "hyperkv.config" . | sha256sum | quote }}
+        {{- with .Values.podAnnotations }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}
+    spec:
+      {{- include "hyperkv.pod" . | nindent 6 }}
+      terminationGracePeriodSeconds: {{ int .Values.terminationGracePeriodSeconds }}
+      {{- with .Values.priorityClassName }}
+      priorityClassName: {{ quote . }}
+      {{- end }}
+      {{- with .Values.affinity }}
+      affinity:
+        {{- toYaml . | nindent 8 }}
+      {{- end }}
+      topologySpreadConstraints:
+        - topologyKey: topology.kubernetes.io/zone
+          maxSkew: 1
+          whenUnsatisfiable: {{ .Values.spread.zones }}
+          labelSelector:
+            matchLabels:
+              app: {{ $name }}
+        - topologyKey: kubernetes.io/hostname
+          maxSkew: 1
+          whenUnsatisfiable: {{ .Values.spread.hosts }}
+          labelSelector:
+            matchLabels:
+              app: {{ $name }}
+      containers:
+        - name: hyperkv
+          {{- include "hyperkv.container" . | nindent 10 }}
+            - {name: data, mountPath: /data}
+          args: [serve, --config, /etc/hyperkv/hyperkv.yaml]
+          env:
+            - name: HYPERKV_NODE_ID
+              valueFrom: {fieldRef: {fieldPath: metadata.name}}
+            {{- if .Values.cluster }}
+            - name: HYPERKV_NODE_ZONE
+              valueFrom: {fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}}
+            - name: HYPERKV_CLUSTER_ANNOUNCE_IP
+              valueFrom: {fieldRef: {fieldPath: status.podIP}}
+            - name: POD_NAMESPACE
+              valueFrom: {fieldRef: {fieldPath: metadata.namespace}}
+            - name: HYPERKV_CLUSTER_ANNOUNCE_HOSTNAME
+              value: $(HYPERKV_NODE_ID).{{ $name }}-headless.$(POD_NAMESPACE).svc
+            {{- end }}
+            {{- with .Values.extraEnv }}
+            {{- toYaml . | nindent 12 }}
+            {{- end }}
+          ports:
+            - {name: redis, containerPort: 6379}
+            - {name: metrics, containerPort: 8080}
+            - {name: raft, containerPort: 7000}
+          startupProbe:
+            httpGet: {path: /startupz, port: metrics}
+            periodSeconds: 2
+            timeoutSeconds: 5
+            failureThreshold: 900
+          readinessProbe:
+            httpGet: {path: /readyz, port: metrics}
+            periodSeconds: 2
+            timeoutSeconds: 5
+            failureThreshold: 3
+          livenessProbe:
+            httpGet: {path: /livez, port: metrics}
+            periodSeconds: 10
+            timeoutSeconds: 5
+            failureThreshold: 6
+          terminationMessagePolicy: FallbackToLogsOnError
+          resources:
+            {{- toYaml .Values.resources | nindent 12 }}
+  volumeClaimTemplates:
+    - metadata:
+        name: data
+      spec:
+        accessModes: [ReadWriteOnce]
+        {{- with .Values.persistence.storageClass }}
+        storageClassName: {{ quote . }}
+        {{- end }}
+        resources:
+          requests:
+            storage: {{ .Values.persistence.size | quote }}

@@ -1,0 +1,39 @@
+# docs/configuration.md explains every setting. After a change: kubectl rollout restart statefulset/hyperkv
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: hyperkv-config
+  labels:
+    app: hyperkv
+    app.kubernetes.io/name: hyperkv
+    app.kubernetes.io/instance: hyperkv
+data:
+  hyperkv.yaml: |
+    # The StatefulSet and the services rely on these.
+    host: "* -::*"
+    port: 6379
+    enable_metrics: true
+    metrics_host: "0.0.0.0"
+    metrics_port: 8080
+    metrics_tls: false
+    data_dir: /data
+    auth_password_file: /etc/hyperkv-secret/auth-password
+    enable_clustering: true
+    cluster_name: hyperkv
+    cluster_join: hyperkv-headless
+    cluster_port: 7000
+    cluster_password_file: /etc/hyperkv-secret/cluster-password
+
+    # Of the container's memory limit. The rest is for the buffers of replication and snapshots.
+    max_memory: 60%
+    eviction_policy: noeviction
+    storage_backend: memory
+    aof_fsync_policy: everysec
+    # Clients of the service see the whole keyspace on any pod. "no" if all are clients of Redis Cluster.
+    cluster_proxy: all
+    # Longer than the server's default, for volumes on a network and throttled processors. Fixed at the founding.
+    cluster_election_timeout: 500ms
+    # How long a pod that is deleted serves on, while the service and clients turn to the others.
+    shutdown_delay: 5s
+    shutdown_timeout: 30s
+    log_format: json
