@@ -101,23 +101,30 @@ func (k *kubernetes) roll() {
 }
 
 // replace is "kubectl delete pod".
-func (k *kubernetes) replace(name string) {
+func (k *kubernetes) replace(names ...string) {
 	k.t.Helper()
-	k.delete(name)
-	k.create(name, k.network.newAddress())
+	k.delete(names...)
+	for _, name := range names {
+		k.create(name, k.network.newAddress())
+	}
 	k.awaitReady()
 }
 
-func (k *kubernetes) delete(name string) {
+func (k *kubernetes) delete(names ...string) {
 	k.t.Helper()
-	p := k.pods[name]
-	p.signal(syscall.SIGTERM)
-	time.Sleep(endpointsLag)
-	k.update(func() { delete(k.pods, name) })
-	if code := p.exitCode(k.t, time.Duration(p.template.Spec.TerminationGracePeriodSeconds)*time.Second-endpointsLag); code != 0 {
-		k.t.Errorf("%s ends with %d", name, code)
+	for _, name := range names {
+		k.pods[name].signal(syscall.SIGTERM)
 	}
-	k.network.removeHost(p.address)
+	began := time.Now()
+	time.Sleep(endpointsLag)
+	for _, name := range names {
+		p := k.pods[name]
+		k.update(func() { delete(k.pods, name) })
+		if code := p.exitCode(k.t, time.Duration(p.template.Spec.TerminationGracePeriodSeconds)*time.Second-time.Since(began)); code != 0 {
+			k.t.Errorf("%s ends with %d", name, code)
+		}
+		k.network.removeHost(p.address)
+	}
 }
 
 // lose ends a pod without warning.

@@ -97,6 +97,10 @@ func TestClusterWithTLSGrowsAndShrinks(t *testing.T) {
 		k.exec("hyperkv-0", "hyperkv cluster remove hyperkv-3 --timeout 90s")
 		k.roll()
 		stop()
+
+		passwords["cluster-password"] = "another for nodes"
+		k.objects["Secret/mine"] = secretOf(passwords)
+		k.replace("hyperkv-0", "hyperkv-1", "hyperkv-2")
 		contains(t, k.exec("hyperkv-0", "hyperkv cluster status --wait --timeout 90s"), "ok: 3 nodes")
 		contains(t, k.exec("hyperkv-0", "hyperkv backup /data /tmp/backup"), fmt.Sprint(keysEach, " keys"))
 	})
