@@ -33,7 +33,7 @@ config:
   # Clients of the service see the whole keyspace on any pod. "no" if all are clients of Redis Cluster.
   cluster_proxy: all
   # Longer than the server's default, for volumes on a network and throttled processors. Fixed at the founding.
-  cluster_election_timeout: 500ms
+  cluster_election_timeout: 1s
   # How long a pod that is deleted serves on, while the service and clients turn to the others.
   shutdown_delay: 5s
   shutdown_timeout: 30s

@@ -116,7 +116,7 @@ func TestImageStaysWithinItsCgroup(t *testing.T) {
 
 func TestImageHasItsStorageBackends(t *testing.T) {
 	backends := []string{"lmdb"}
-	if *compile {
+	if libraries, _ := filepath.Glob(theImage(t).root + "/lib/*/librocksdb*"); libraries != nil || *compile {
 		backends = append(backends, "rocksdb")
 	}
 	for _, backend := range backends {

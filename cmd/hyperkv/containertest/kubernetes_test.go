@@ -30,6 +30,8 @@ const (
 	// probeEvery is more often than manifests can ask for, and minReadySeconds is not waited for: so an update goes on
 	// at the first moment at which a pod says that it may.
 	probeEvery = 50 * time.Millisecond
+	// podNiceness stands for the request of processor time, without which a busy machine would depose leaders.
+	podNiceness = -10
 )
 
 // kubernetes does with some objects what controllers, kubelets, services and the DNS of a cluster would. It limits
@@ -158,7 +160,7 @@ func (k *kubernetes) run(name, address string, template podTemplate) *container 
 	k.t.Helper()
 	c, user := template.Spec.Containers[0], template.Spec.SecurityContext
 	spec := containerSpec{
-		address: k.network.addHost(address), user: fmt.Sprint(user.RunAsUser, ":", user.RunAsGroup), args: c.Args,
+		address: k.network.addHost(address), user: fmt.Sprint(user.RunAsUser, ":", user.RunAsGroup), args: c.Args, niceness: podNiceness,
 		readOnly: c.SecurityContext.ReadOnlyRootFilesystem, mounts: []mount{{k.dir + "/resolv.conf", "/etc/resolv.conf", true}},
 	}
 	fields := map[string]string{

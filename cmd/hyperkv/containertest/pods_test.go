@@ -16,7 +16,7 @@ func tell(t *testing.T, story func(t testing.TB, k *kubernetes)) {
 	t.Parallel()
 	theImage(t)
 	needTools(t, "dnsmasq", "helm")
-	testkit.RetryStalled(t, 250*time.Millisecond, func(t testing.TB) { story(t, newKubernetes(t)) })
+	testkit.RetryStalled(t, 500*time.Millisecond, func(t testing.TB) { story(t, newKubernetes(t)) })
 }
 
 // The defaults of the chart, which are the manifests. Each pod that is made anew has another address.

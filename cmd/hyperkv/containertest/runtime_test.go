@@ -23,6 +23,7 @@ type containerSpec struct {
 	mounts        []mount
 	readOnly      bool
 	cgroup        *cgroup
+	niceness      int
 }
 
 type mount struct {
@@ -69,7 +70,7 @@ func (i *image) start(t testing.TB, spec containerSpec) *container {
 	must(t, err)
 	cmd := exec.Command("nsenter", slices.Concat(
 		[]string{"--net=/run/netns/" + spec.address, "sh", "-ec", strings.Join(append(script, `exec "$@"`), "\n"), root},
-		[]string{"setpriv", "--no-new-privs", "env", "-i"}, c.env,
+		[]string{"nice", "-n", strconv.Itoa(spec.niceness), "setpriv", "--no-new-privs", "env", "-i"}, c.env,
 		[]string{unshare, "--root", root, "--wd", i.workDir, "--setuid", c.uid, "--setgid", c.gid}, i.entrypoint, c.args)...)
 	cmd.SysProcAttr = &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWPID, Unshareflags: syscall.CLONE_NEWNS}
 	c.process = start(t, "the container at "+spec.address, cmd)
