@@ -70,9 +70,7 @@ func newRootCommand() *cobra.Command {
 	root.SetUsageTemplate(usageTemplate)
 
 	root.AddCommand(newServeCommand(), newConfigCommand(), newCheckCommand(), newConvertCommand(), newBackupCommand(), newRestoreCommand(), newHealthCommand(), newVersionCommand(), newBenchCommand())
-	root.AddCommand(newImportCommand(), newExportCommand(), newClusterCommand())
-	root.AddCommand(newDoctorCommand())
-	root.AddCommand(newTopCommand())
+	root.AddCommand(newImportCommand(), newExportCommand(), newClusterCommand(), newDoctorCommand(), newTopCommand())
 	root.AddCommand(newDocsCommand())
 	return root
 }
