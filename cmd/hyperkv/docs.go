@@ -22,6 +22,6 @@ func newDocsCommand() *cobra.Command {
 			return serverfamily.WriteReference(cmd.OutOrStdout(), table)
 		},
 	}
-	cmd.AddCommand(commands)
+	cmd.AddCommand(commands, newManCommand())
 	return cmd
 }
