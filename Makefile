@@ -8,7 +8,7 @@ PORT    ?= 6379
 PROFILE := cmd/hyperkv/workloads.pgo
 
 # The storage backends need cgo, which Go turns on where there is a C compiler. That is enough for LMDB.
-LMDB    := $(if $(filter 1,$(shell $(GO) env CGO_ENABLED)),lmdb)
+LMDB     = $(if $(filter 1,$(shell $(GO) env CGO_ENABLED)),lmdb)
 # The tag rocksdb is set if a program that uses the library links. `make build ROCKSDB=` leaves it out.
 ROCKSDB ?= $(if $(LMDB),$(shell echo 'int main(void) { return rocksdb_options_get_prepopulate_blob_cache(0); }' | \
 	$$($(GO) env CC) $$($(GO) env CGO_CFLAGS) -include rocksdb/c.h -x c - -o /dev/null $$($(GO) env CGO_LDFLAGS) \
@@ -44,6 +44,19 @@ cluster-kill cluster-stop:
 build:
 	$(GO) build -tags "$(strip $(TAGS) $(ROCKSDB))" -pgo=$(PROFILE) -o $(BIN) ./cmd/hyperkv
 	@echo "$(BIN) has the storage backends:" memory $(LMDB) $(ROCKSDB)
+
+# Packages for Linux in dist/, and the same files without a package: see docs/install.md.
+.PHONY: package install uninstall
+package:
+	@GO="$(GO)" TAGS="$(TAGS)" PROFILE="$(PROFILE)" deploy/package/build
+
+# It builds only if there is no binary, because root often has no Go.
+install:
+	@[ -e "$(BIN)" ] || $(MAKE) build
+	@BIN="$(BIN)" deploy/install
+
+uninstall:
+	@deploy/install --remove
 
 # Takes the profile anew; wait for a quiet machine.
 profile:
@@ -101,4 +114,4 @@ docs: build
 	$(GO) test ./cmd/hyperkv -run '^TestCompatibilityPage$$' -count=1 -write
 
 clean:
-	rm -rf bin
+	rm -rf bin dist

@@ -1,14 +1,15 @@
 # A configuration of HyperKV. Start with: hyperkv --config hyperkv.yaml
 #
-# As it is, only this machine can connect, and the data is in the directory
-# "data" below the one where the server is started. docs/configuration.md
-# explains every setting. "hyperkv check FILE" finds mistakes.
+# As it is, only this machine can connect. "man hyperkv.yaml" and
+# docs/configuration.md explain every setting. "hyperkv check FILE" finds mistakes.
 
 # Listening. To let other machines in, set a password below, and then host to an
 # address of this machine, or to "*" for all of them.
 host: "127.0.0.1"
 port: 6379
 max_connections: 10000
+# unixsocket: "/run/hyperkv/hyperkv.sock"
+# unixsocketperm: 770
 
 # Access
 # auth_password_file: "/run/secrets/hyperkv-password"
@@ -19,8 +20,8 @@ worker_threads: 0                # number of shards; 0 = one per core
 max_memory: 1GiB                 # 0 = no limit; 80% works too
 eviction_policy: "noeviction"    # writes are refused when max_memory is used up; for a cache: "lfu"
 
-# Persistence: a log of all writes, and snapshots. For a service, set a directory
-# that belongs to its user, such as /var/lib/hyperkv.
+# Persistence: a log of all writes, and snapshots. The directory must belong to
+# the server's user. A relative one is below where the server is started.
 data_dir: "./data"
 aof_enabled: true
 aof_fsync_policy: "everysec"     # always, everysec, no

@@ -102,6 +102,18 @@ func (s *Server) Restart(t testing.TB) *Server {
 	return again
 }
 
+// StartInstalled starts a server that is not built from this tree, by a command that is made
+// for a free loopback port, and waits until it answers PING.
+func StartInstalled(t testing.TB, command func(port int) *exec.Cmd) *Server {
+	t.Helper()
+	s, err := launch(command)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(s.Stop)
+	return s
+}
+
 // launch starts a server on a free loopback port and waits until it answers
 // PING. command builds the command for a port. The caller stops the server.
 func launch(command func(port int) *exec.Cmd) (*Server, error) {
@@ -128,7 +140,9 @@ func launchAt(port int, cmd *exec.Cmd) (*Server, error) { return launchOn("127.0
 func launchOn(host string, port int, cmd *exec.Cmd) (*Server, error) {
 	out := &tail{}
 	cmd.Stdout, cmd.Stderr = out, out
-	cmd.SysProcAttr = dieWithParent()
+	if cmd.SysProcAttr == nil {
+		cmd.SysProcAttr = dieWithParent()
+	}
 	if err := cmd.Start(); err != nil {
 		return nil, fmt.Errorf("start %s: %w", cmd.Path, err)
 	}

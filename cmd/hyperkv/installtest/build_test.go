@@ -1,0 +1,95 @@
+//go:build linux
+
+package installtest
+
+import (
+	"flag"
+	"runtime"
+	"strings"
+	"syscall"
+	"testing"
+)
+
+var release = flag.Bool("release", false, "run TestRelease, which compiles the server three times")
+
+// elsewhere is what differs between two people who build the same commit.
+const elsewhere = `umask 077; chmod -R go= .; find . -exec touch -d 2001-02-03 {} +
+mkdir ../"tmp$$"; export TMPDIR="$PWD/../tmp$$" TZ=Asia/Tokyo`
+
+func sameBytes(t *testing.T, a, b build) {
+	t.Helper()
+	run(t, b.dir+"/dist", "sha256sum", "--check", "SHA256SUMS")
+	if one, other := read(t, a.dir, "dist/SHA256SUMS"), read(t, b.dir, "dist/SHA256SUMS"); one != other {
+		t.Errorf("two builds differ:\n%s\n%s", one, other)
+	}
+}
+
+// The build cache spares the second compile; TestRelease does without it.
+func TestReproducible(t *testing.T) {
+	t.Parallel()
+	first := current(t)
+	second, err := makePackages("another clone", elsewhere)
+	must(t, err)
+	sameBytes(t, first, second)
+	if changes := run(t, first.dir, "git", "status", "--porcelain"); changes != "" {
+		t.Errorf("the clone is not clean any more:\n%s", changes)
+	}
+}
+
+func TestRelease(t *testing.T) {
+	if !*release {
+		t.Skip("needs -release")
+	}
+	repository(t)
+	all := []string{"ARCHS=amd64 arm64", "FORMATS=tar deb rpm", "PROFILE=cmd/hyperkv/workloads.pgo"}
+	first, err := makePackages("release", "", all...)
+	must(t, err)
+	t.Log("\n" + read(t, first.dir, "dist/SHA256SUMS"))
+	for arch, machine := range map[string]string{"amd64": "x86_64", "arm64": "aarch64"} {
+		contains(t, run(t, "", "rpm", "--dbpath", t.TempDir(), "-qp", "--queryformat", "%{ARCH}", first.file(t, machine+".rpm")), machine)
+		dir := t.TempDir()
+		run(t, "", "dpkg-deb", "--extract", first.file(t, arch+".deb"), dir)
+		words := []string{dir + "/usr/bin/hyperkv"}
+		if arch != runtime.GOARCH {
+			words = append([]string{"qemu-" + machine}, words...)
+		}
+		contains(t, run(t, "", append(words, "version")...), "linux/"+arch)
+		for _, backend := range []string{"memory", "lmdb"} {
+			s, c := serve(t, t.TempDir(), syscall.SysProcAttr{}, append(words, "--storage-backend", backend)...)
+			setAndGet(t, c)
+			s.Stop()
+		}
+	}
+	second, err := makePackages("release again", elsewhere, all...)
+	must(t, err)
+	sameBytes(t, first, second)
+	anew, err := makePackages("release anew", elsewhere, append(all, "ARCHS="+runtime.GOARCH, "GOCACHE="+t.TempDir())...)
+	must(t, err)
+	contains(t, read(t, first.dir, "dist/SHA256SUMS"), strings.SplitAfter(read(t, anew.dir, "dist/SHA256SUMS"), "\n")...)
+}
+
+// What cannot be done is said before anything is compiled or written.
+func TestBadRequests(t *testing.T) {
+	t.Parallel()
+	dir, to := t.TempDir(), t.TempDir()
+	run(t, "", "git", "clone", "-q", repository(t), dir)
+	f := func(want string, words ...string) {
+		t.Helper()
+		if out, err := try(dir, words...); err == nil || !strings.Contains(out, want) {
+			t.Errorf("%q: %v, want %q:\n%s", words, err, want, out)
+		}
+	}
+	here := "ARCHS=" + runtime.GOARCH
+	f("ARCHS can have amd64 and arm64, not mips", "make", "package", "ARCHS=mips")
+	f("FORMATS can have tar, deb and rpm, not apk", "make", "package", here, "FORMATS=apk")
+	f("VERSION must be like 1.2.3", "make", "package", here, "FORMATS=tar", "VERSION=v1 beta")
+	f("set SOURCE_DATE_EPOCH", "make", "package", here, "FORMATS=tar", "GIT_DIR="+to)
+	f("PREFIX must be an absolute path", "env", "DESTDIR="+to, "PREFIX=here", "deploy/install")
+	f("PREFIX cannot have", "env", "DESTDIR="+to, `PREFIX=/a"b`, "deploy/install")
+	f(`run "make build" first`, "env", "DESTDIR="+to, "deploy/install")
+	f("name the PREFIX", "make", "uninstall", "DESTDIR="+to)
+	f("usage: ", "env", "DESTDIR="+to, "deploy/install", "--help")
+	if left := run(t, to, "ls"); left != "" || exists(dir+"/dist") {
+		t.Errorf("something was written: %s", left)
+	}
+}
