@@ -94,7 +94,7 @@ func describeFlag(p *manPage, f *pflag.Flag) {
 		term = "-" + f.Shorthand + ", " + term
 	}
 	if !slices.Contains([]string{"", "0", "0s", "false", "[]"}, f.DefValue) {
-		usage += " Default: " + f.DefValue + "."
+		usage += " (default " + f.DefValue + ")"
 	}
 	p.entry(term, usage)
 }

@@ -52,7 +52,7 @@ func TestManual(t *testing.T) {
 		}
 	}
 	f("hyperkv.1", "hyperkv-outer(1)", "hyperkv-serve(1)", "hyperkv-commands(7)", engine.Version)
-	f("hyperkv-outer-inner.1", "hyperkv outer inner FILE", odd+" 'br", "a   b\n", "-d, --depth int", "How deep. Default: 7.")
+	f("hyperkv-outer-inner.1", "hyperkv outer inner FILE", odd+" 'br", "a   b\n", "-d, --depth int", "How deep. (default 7)")
 	f("hyperkv-serve.1", "--max-memory size")
 	f("hyperkv-cluster-drain.1", "--undo")
 	f("hyperkv.yaml.5", "max_connections", "Default: 10000.")

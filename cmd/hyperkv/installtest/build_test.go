@@ -5,12 +5,17 @@ package installtest
 import (
 	"flag"
 	"runtime"
+	"slices"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
 )
 
-var release = flag.Bool("release", false, "run TestRelease, which compiles the server three times")
+var (
+	release = flag.Bool("release", false, "run TestRelease, which compiles the server three times")
+	profile = flag.String("profile", "cmd/hyperkv/workloads.pgo", "the profile that it compiles with; off takes less time")
+)
 
 // elsewhere is what differs between two people who build the same commit.
 const elsewhere = `umask 077; chmod -R go= .; find . -exec touch -d 2001-02-03 {} +
@@ -41,31 +46,50 @@ func TestRelease(t *testing.T) {
 		t.Skip("needs -release")
 	}
 	repository(t)
-	all := []string{"ARCHS=amd64 arm64", "FORMATS=tar deb rpm", "PROFILE=cmd/hyperkv/workloads.pgo"}
-	first, err := makePackages("release", "", all...)
-	must(t, err)
-	t.Log("\n" + read(t, first.dir, "dist/SHA256SUMS"))
-	for arch, machine := range map[string]string{"amd64": "x86_64", "arm64": "aarch64"} {
-		contains(t, run(t, "", "rpm", "--dbpath", t.TempDir(), "-qp", "--queryformat", "%{ARCH}", first.file(t, machine+".rpm")), machine)
-		dir := t.TempDir()
-		run(t, "", "dpkg-deb", "--extract", first.file(t, arch+".deb"), dir)
-		words := []string{dir + "/usr/bin/hyperkv"}
-		if arch != runtime.GOARCH {
-			words = append([]string{"qemu-" + machine}, words...)
-		}
-		contains(t, run(t, "", append(words, "version")...), "linux/"+arch)
-		for _, backend := range []string{"memory", "lmdb"} {
-			s, c := serve(t, t.TempDir(), syscall.SysProcAttr{}, append(words, "--storage-backend", backend)...)
-			setAndGet(t, c)
-			s.Stop()
-		}
+	all := []string{"ARCHS=amd64 arm64", "FORMATS=tar deb rpm", "PROFILE=" + *profile}
+	makeFirst := sync.OnceValues(func() (build, error) { return makePackages("release", "", all...) })
+	t.Run("starts", func(t *testing.T) {
+		t.Parallel()
+		first, err := makeFirst()
+		must(t, err)
+		t.Log("\n" + read(t, first.dir, "dist/SHA256SUMS"))
+		startsOn(t, first, "amd64", "x86_64")
+		startsOn(t, first, "arm64", "aarch64")
+	})
+	t.Run("another clone", func(t *testing.T) {
+		t.Parallel()
+		first, err := makeFirst()
+		must(t, err)
+		second, err := makePackages("release again", elsewhere, all...)
+		must(t, err)
+		sameBytes(t, first, second)
+	})
+	t.Run("empty build cache", func(t *testing.T) {
+		t.Parallel()
+		anew, err := makePackages("release anew", elsewhere, append(slices.Clone(all), "ARCHS="+runtime.GOARCH, "GOCACHE="+t.TempDir())...)
+		must(t, err)
+		first, err := makeFirst()
+		must(t, err)
+		contains(t, read(t, first.dir, "dist/SHA256SUMS"), strings.SplitAfter(read(t, anew.dir, "dist/SHA256SUMS"), "\n")...)
+	})
+}
+
+// startsOn runs the binary for an architecture, which Go and rpm have different names for.
+func startsOn(t *testing.T, b build, arch, machine string) {
+	t.Helper()
+	contains(t, run(t, "", "rpm", "--dbpath", t.TempDir(), "-qp", "--queryformat", "%{ARCH}", b.file(t, machine+".rpm")), machine)
+	dir := t.TempDir()
+	run(t, "", "dpkg-deb", "--extract", b.file(t, arch+".deb"), dir)
+	words := []string{dir + "/usr/bin/hyperkv"}
+	if arch != runtime.GOARCH {
+		words = append([]string{"qemu-" + machine}, words...)
 	}
-	second, err := makePackages("release again", elsewhere, all...)
-	must(t, err)
-	sameBytes(t, first, second)
-	anew, err := makePackages("release anew", elsewhere, append(all, "ARCHS="+runtime.GOARCH, "GOCACHE="+t.TempDir())...)
-	must(t, err)
-	contains(t, read(t, first.dir, "dist/SHA256SUMS"), strings.SplitAfter(read(t, anew.dir, "dist/SHA256SUMS"), "\n")...)
+	contains(t, run(t, "", append(words, "version")...), "linux/"+arch)
+	for _, backend := range []string{"memory", "lmdb"} {
+		s, c := serve(t, t.TempDir(), syscall.SysProcAttr{}, append(words, "--storage-backend", backend)...)
+		setAndGet(t, c)
+		s.Stop()
+	}
 }
 
 // What cannot be done is said before anything is compiled or written.

@@ -31,6 +31,7 @@ func TestMain(m *testing.M) {
 		log.Fatal(err)
 	}
 	defer os.RemoveAll(shared)
+	testkit.StartPatience = time.Minute // servers start under strace and qemu, and beside a compiler
 	// Neither a make that runs these tests nor its user has a say in what they make, and where.
 	for _, name := range strings.Fields("MAKEFLAGS MAKELEVEL ARCHS BIN DESTDIR DIST FORMATS PREFIX SOURCE_DATE_EPOCH VERSION GIT_DIR GIT_INDEX_FILE GIT_WORK_TREE") {
 		os.Unsetenv(name)
