@@ -86,7 +86,8 @@ func startsOn(t *testing.T, b build, arch, machine string) {
 	}
 	contains(t, run(t, "", append(words, "version")...), "linux/"+arch)
 	for _, backend := range []string{"memory", "lmdb"} {
-		s, c := serve(t, t.TempDir(), syscall.SysProcAttr{}, append(words, "--storage-backend", backend)...)
+		// qemu keeps a record for each page that is mapped, and LMDB would map a terabyte.
+		s, c := serve(t, t.TempDir(), syscall.SysProcAttr{}, append(words, "--storage-backend", backend, "--storage-max-disk", "1gb")...)
 		setAndGet(t, c)
 		s.Stop()
 	}
