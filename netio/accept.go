@@ -87,9 +87,13 @@ func (a *acceptor) rest(err error) bool {
 	}
 }
 
+// takeSpare also works in a root without devices.
 func (a *acceptor) takeSpare() (err error) {
 	if a.spare < 0 {
 		if a.spare, err = unix.Open(os.DevNull, unix.O_RDONLY|unix.O_CLOEXEC, 0); err != nil {
+			a.spare, err = unix.Open("/", unix.O_RDONLY|unix.O_CLOEXEC, 0)
+		}
+		if err != nil {
 			a.spare = -1
 		}
 	}

@@ -35,7 +35,6 @@ func emptyRoot(t *testing.T) root {
 	must(t, os.Chmod(dir, 0o755))
 	write(t, dir+"/etc/passwd", "root:x:0:0::/root:/bin/sh\n")
 	write(t, dir+"/etc/group", "root:x:0:\n")
-	write(t, dir+"/dev/null", "") // the server keeps it open, to have a descriptor in reserve
 	return root(dir)
 }
 
