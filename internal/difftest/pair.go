@@ -41,8 +41,8 @@ type pair struct {
 	listeners [2]*listener
 	failed    bool // the last reply was an error, or had one in it, on either side
 	expires   bool // something has expired that Redis may not have noticed
-	// sorted are the keys that SORT was about: Redis never packs a sorted set again that it
-	// has sorted.
+	// sorted are the keys that SORT or SORT_RO was about: Redis never packs a sorted set again
+	// that it has sorted.
 	sorted map[string]bool
 
 	replies []string // with record: what Redis answered to each step
@@ -196,7 +196,7 @@ func (p *pair) burst(steps []Step, from, to int) (*mismatch, error) {
 			commands = [][]string{st.Args}
 		}
 		for _, args := range commands {
-			if len(args) > 1 && strings.EqualFold(args[0], "SORT") {
+			if len(args) > 1 && strings.HasPrefix(strings.ToUpper(args[0]), "SORT") {
 				p.sorted[args[1]] = true
 			}
 		}
