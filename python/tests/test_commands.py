@@ -150,14 +150,19 @@ class Both:
             if message == "bad":
                 raise KeyError(message)
 
+        async def subscribers():
+            return {client["id"] for client in await done(s.client.client_list()) if client["sub"] == "1"}
+
         await done(s.subscribe("c", ["a"], handler))
         with self.assertLogs("kvstore") as logs:
             await done(s.publish("a", "bad"))
             await asyncio.to_thread(eventually, lambda: heard)
+            killed = await subscribers()
             await done(s.client.execute_command("CLIENT", "KILL", "TYPE", "pubsub"))
             async with asyncio.timeout(PATIENCE):
-                while not await done(s.publish("a", "again")):
+                while await subscribers() <= killed:
                     await asyncio.sleep(0.02)
+            await self.expect(s.publish("a", "again"), 1)
 
             await done(s.client.config_set("pubsub-max-channels", 1))
             with self.assertRaises(redis.ResponseError):

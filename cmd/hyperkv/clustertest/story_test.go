@@ -112,8 +112,13 @@ func (s story) ends(node, code int, text string) {
 // page is one of the admin port.
 func (s story) page(node int, path string) (status int, text string) {
 	s.Helper()
-	r, err := new(http.Transport).RoundTrip(&http.Request{
-		URL: &url.URL{Scheme: "http", Host: fmt.Sprintf("%s:%d", s.Host(node), testkit.NodePort+1), Path: path}, Header: http.Header{}, Close: true,
+	var r *http.Response
+	var err error
+	s.eventually("the HTTP port, which opens after that of clients", func() bool {
+		r, err = new(http.Transport).RoundTrip(&http.Request{
+			URL: &url.URL{Scheme: "http", Host: fmt.Sprintf("%s:%d", s.Host(node), testkit.NodePort+1), Path: path}, Header: http.Header{}, Close: true,
+		})
+		return !errors.Is(err, syscall.ECONNREFUSED)
 	})
 	if err != nil {
 		s.Fatal(err)

@@ -24,7 +24,13 @@ type server struct {
 func start(t *testing.T, flags ...string) server {
 	t.Helper()
 	port := strconv.Itoa(testkit.FreePort(t))
-	return server{testkit.StartBinary(t, append([]string{"--enable-metrics=true", "--metrics-port", port}, flags...)...), "http://127.0.0.1:" + port}
+	s := testkit.StartBinary(t, append([]string{"--enable-metrics=true", "--metrics-port", port}, flags...)...)
+	for end := time.Now().Add(patience); !strings.Contains(s.Log(), "msg=ready"); time.Sleep(5 * time.Millisecond) {
+		if time.Now().After(end) { // the admin port opens after that of clients
+			t.Fatal(s.Log())
+		}
+	}
+	return server{s, "http://127.0.0.1:" + port}
 }
 
 // admin is a client of a server whose password is secret, once that has loaded its data.
