@@ -106,8 +106,9 @@ func TestBackend(t *testing.T) {
 	}
 	s.backup("backup 1: full")
 	write("held")
-	s.increment("--hold-log", "1mb")
+	s.increment()
 	s.expect("held")
+	s.backup("backup 1: no change", "--hold-log", "1mb") // only now, or a checkpoint might end the hold while those writes are copied
 	write("dropped")
 	s.await("the log is dropped", func() bool { return segments() == 1 && strings.Contains(s.server.Log(), "no longer kept for a backup") })
 	s.backup("backup 2: full")
