@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"hash/crc32"
 	"maps"
 	"slices"
 	"strconv"
@@ -29,10 +28,7 @@ const (
 // A keyScan measures keys of one server, until it has seen its share or its time is over.
 type keyScan struct {
 	conn *client.Conn
-	// stringsOnly is for a storage backend: MEMORY USAGE would load each value, and only the length of a string is
-	// known without.
-	stringsOnly bool
-	end         time.Time
+	end  time.Time
 
 	measured int
 	largest  int64
@@ -40,41 +36,41 @@ type keyScan struct {
 	partial  bool
 }
 
-// A keyName tells keys apart, which SCAN may show twice, without keeping all of a long name.
+// A keyName tells keys apart, which a walk may show twice.
 type keyName struct {
-	db   int
-	name string // cut short and quoted
-	sum  uint32 // of all of it
+	db        int
+	name      string // as far as SAMPLE tells it
+	nameBytes int64
 }
 
-// checkBigKeys looks at the keys that a server has, or as a node leads.
+// checkBigKeys looks at the keys that a server has; those of a node include the shards that it follows.
 func checkBigKeys(ctx context.Context, e *exam, s *server, f *findings) {
-	switch {
-	case e.KeysMax == 0:
+	if e.KeysMax == 0 {
 		f.add(Skipped, "--keys is 0.")
 		return
-	case s.node != "" && s.info.number("cluster_groups_led") == 0:
-		f.add(Skipped, "The node leads no keys.")
-		return
 	}
-	scan := keyScan{stringsOnly: s.memoryPolicy().backend, end: time.Now().Add(e.patience()), big: map[keyName]int64{}}
+	scan := keyScan{end: time.Now().Add(e.patience()), big: map[keyName]int64{}}
 	err := e.talk(ctx, s, func(c *client.Conn) error {
 		scan.conn = c
 		return scan.run(s, e.KeysMax)
 	})
 	measured := count(scan.measured, "key")
-	if scan.stringsOnly {
-		measured = count(scan.measured, "string") + " (collections would have to be loaded from the backend)"
-	}
 	if scan.partial {
 		measured = "a sample of " + measured
 	}
-	if len(scan.big) > 0 {
+	has := len(scan.big)
+	maps.DeleteFunc(scan.big, func(k keyName, _ int64) bool {
+		_, named := e.bigKeys.LoadOrStore(k, nil)
+		return named
+	})
+	if has > 0 && len(scan.big) == 0 {
+		f.add(Skipped, "Its big keys are named for another node that has them too.")
+	} else if has > 0 {
 		var details []string
 		for _, k := range slices.SortedFunc(maps.Keys(scan.big), func(a, b keyName) int {
 			return cmp.Or(cmp.Compare(scan.big[b], scan.big[a]), cmp.Compare(a.name, b.name))
 		}) {
-			details = append(details, fmt.Sprintf("%s in database %d: %s", k.name, k.db, quantity.Bytes(scan.big[k])))
+			details = append(details, fmt.Sprintf("%.*q in database %d: %s", nameRunesMax, k.name, k.db, quantity.Bytes(scan.big[k])))
 		}
 		f.add(Warning, "Found %s of %s or more in %s; the largest has %s. A command on a whole key holds up its shard.",
 			count(len(scan.big), "key"), quantity.Bytes(bigKeyBytes), measured, quantity.Bytes(scan.largest)).show(details...).
@@ -105,16 +101,6 @@ func explainUnasked(f *findings, what string, err error) {
 
 // run gives each database the same share of the keys, and what the small ones leave to the others.
 func (k *keyScan) run(s *server, keysMax int) error {
-	if k.stringsOnly { // STRLEN would count as a use
-		if _, err := k.conn.Do("CLIENT", "NO-TOUCH", "ON"); err != nil {
-			return err
-		}
-	}
-	if s.node != "" { // so that the node hands nothing on, and shows its own keys
-		if _, err := k.conn.Do("ASKING"); err != nil {
-			return err
-		}
-	}
 	databases := s.info.numbered("db")
 	bySize := slices.SortedFunc(maps.Keys(databases), func(a, b int) int {
 		return cmp.Or(cmp.Compare(databases[a].number("keys"), databases[b].number("keys")), a-b)
@@ -128,28 +114,12 @@ func (k *keyScan) run(s *server, keysMax int) error {
 }
 
 func (k *keyScan) database(db, share int) error {
-	if _, err := k.conn.Do("SELECT", strconv.Itoa(db)); err != nil {
-		return err
-	}
-	for cursor := "0"; share > 0 && time.Now().Before(k.end); {
-		command := []string{"SCAN", cursor, "COUNT", strconv.Itoa(pageKeys)}
-		if k.stringsOnly {
-			command = append(command, "TYPE", "string")
-		}
-		page, err := k.conn.Do(command...)
+	for cursor, until := "0", k.measured+share; k.measured < until && time.Now().Before(k.end); {
+		page, err := k.conn.Do("SAMPLE", "KEYS", strconv.Itoa(db), cursor, strconv.Itoa(min(pageKeys, until-k.measured)))
 		if err != nil {
 			return err
 		}
-		if len(page.Elems) != 2 {
-			return errors.New("the reply to SCAN is no page")
-		}
-		cursor = page.Elems[0].Text()
-		found := page.Elems[1].Elems
-		taken := found[:min(len(found), share)]
-		if err := k.measure(db, taken); err != nil {
-			return err
-		}
-		if share -= len(taken); cursor == "0" && len(taken) == len(found) {
+		if cursor = k.add(db, page); cursor == "0" {
 			return nil
 		}
 	}
@@ -157,33 +127,29 @@ func (k *keyScan) database(db, share int) error {
 	return nil
 }
 
-// measure asks for the sizes in one pipeline. The keys are borrowed from the last reply.
-func (k *keyScan) measure(db int, keys []resp.Value) error {
-	var pipeline []byte
-	names := make([]string, len(keys))
-	for i, key := range keys {
-		if names[i] = key.Text(); k.stringsOnly {
-			pipeline = resp.AppendCommandString(pipeline, "STRLEN", names[i])
-		} else {
-			pipeline = resp.AppendCommandString(pipeline, "MEMORY", "USAGE", names[i])
+// add takes in a reply of SAMPLE KEYS, and returns its cursor.
+func (k *keyScan) add(db int, page resp.Value) (cursor string) {
+	for field := range slices.Chunk(page.Elems, 2) {
+		switch value := field[len(field)-1]; field[0].Text() {
+		case "cursor":
+			cursor = value.Text()
+		case "sizes":
+			for _, keys := range value.Elems {
+				k.measured += int(keys.Int)
+			}
+		case "largest":
+			for _, key := range value.Elems {
+				if len(key.Elems) == 4 {
+					k.note(keyName{db, key.Elems[0].Text(), key.Elems[1].Int}, key.Elems[3].Int)
+				}
+			}
 		}
 	}
-	if _, err := k.conn.Write(pipeline); err != nil {
-		return err
+	return cursor
+}
+
+func (k *keyScan) note(name keyName, bytes int64) {
+	if k.largest = max(k.largest, bytes); bytes >= bigKeyBytes {
+		k.big[name] = bytes
 	}
-	for _, name := range names {
-		size, err := k.conn.Receive()
-		if err != nil {
-			return err
-		}
-		// Since the page, the key may have got another type or another leader.
-		if err := size.Err(); err != nil && !strings.HasPrefix(err.Error(), "WRONGTYPE") && !strings.HasPrefix(err.Error(), "MOVED") {
-			return err
-		}
-		k.measured, k.largest = k.measured+1, max(k.largest, size.Int)
-		if size.Int >= bigKeyBytes {
-			k.big[keyName{db, fmt.Sprintf("%.*q", nameRunesMax, name), crc32.ChecksumIEEE([]byte(name))}] = size.Int
-		}
-	}
-	return nil
 }

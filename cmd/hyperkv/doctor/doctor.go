@@ -5,6 +5,7 @@ import (
 	"crypto/tls"
 	"errors"
 	"slices"
+	"sync"
 	"syscall"
 	"time"
 
@@ -47,6 +48,8 @@ type exam struct {
 	// process is that of the server, or this one in its place. It is nil if the server is elsewhere.
 	process *processFiles
 	peers
+	// bigKeys are those that a node's check has named. It alone changes, and is safe for concurrent use.
+	bigKeys sync.Map
 }
 
 // A check has one of two forms: it looks at the exam as a whole, or at each node that has answered.

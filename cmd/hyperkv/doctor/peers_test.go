@@ -130,17 +130,20 @@ func TestCluster(t *testing.T) {
 	expect(t, r, "versions", OK, "2 peers")
 	expect(t, r, "slow-readers", OK, "a All", "b All", "c All")
 
-	// Each key is measured once, by its leader.
+	// A key is named once, though all nodes have it.
 	conn := c.Dial(t, 0)
 	for i := range 40 {
 		do(t, conn, fmt.Sprintf("SET key%d v", i))
 	}
 	do(t, conn, "SETRANGE large 9000000 x")
+	for node := range 3 {
+		await(t, c.Dial(t, node), "2) (integer) 41\n", "SAMPLE KEYS 0 0 100000") // strings
+	}
 	c.Settle(t)
 	r = examine(t, o)
 	expect(t, r, "big-keys", Warning, `"large"`)
-	if n := calls(t, conn, "memory|usage") + calls(t, c.Dial(t, 1), "memory|usage") + calls(t, c.Dial(t, 2), "memory|usage"); n != 41 || strings.Count(shown(r), `"large"`) != 1 {
-		t.Errorf("%d keys were measured:\n%s", n, shown(r))
+	if strings.Count(shown(r), `"large"`) != 1 || !strings.Contains(shown(r), " 41 keys") {
+		t.Error(shown(r))
 	}
 
 	f := func(check string, level Level, text string, change func(e *exam, b *topology.Node, report *topology.Report)) {

@@ -213,11 +213,11 @@ func TestBigKeys(t *testing.T) {
 	}
 
 	// The bound holds, and the small database gets its share.
-	do(t, c, "CONFIG RESETSTAT")
 	o.KeysMax = 250
-	expect(t, examine(t, o), "big-keys", Warning, "a sample of 250 keys", "hash")
-	if n := calls(t, c, "memory|usage"); n != 250 {
-		t.Errorf("%d keys were measured", n)
+	r = examine(t, o)
+	expect(t, r, "big-keys", Warning, "hash")
+	if text := strings.Join(strings.Fields(shown(r)), " "); !regexp.MustCompile(`a sample of 2[5-9]\d keys`).MatchString(text) { // up to the end of a bucket
+		t.Error(text)
 	}
 	o.KeysMax = 0
 	expect(t, examine(t, o), "big-keys", Skipped)
@@ -226,11 +226,11 @@ func TestBigKeys(t *testing.T) {
 func TestBigKeysLoadNoValues(t *testing.T) {
 	t.Parallel()
 	s, c := start(t, "--storage-backend", "lmdb", "--enable-debug-command", "yes")
-	do(t, c, "DEBUG POPULATE 500 key 200", "SETRANGE large 9000000 x", "HSET hash field "+strings.Repeat("v", 5000), "DEBUG DEMOTE")
+	do(t, c, "DEBUG POPULATE 500 key 200", "SETRANGE large 9000000 x", "EVAL redis.call('HSET','hash','field',string.rep('v',9e6)) 0", "DEBUG DEMOTE")
 	await(t, c, "storage_values_on_disk:502", "INFO storage")
 	o := against(t, s, nil)
 	r := examine(t, o)
-	expect(t, r, "big-keys", Warning, "501 strings", `"large"`)
+	expect(t, r, "big-keys", Warning, "2 keys of 8 MiB or more in 502 keys", `"large"`, `"hash"`)
 	expect(t, r, "persistence", OK)
 	if info := testkit.Must(t, c, "INFO", "storage").Text(); !strings.Contains(info, "storage_values_on_disk:502\r") || !strings.Contains(info, "storage_loads_total:0\r") {
 		t.Error(info)
