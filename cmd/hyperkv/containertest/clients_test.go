@@ -5,6 +5,7 @@ package containertest
 import (
 	"context"
 	"crypto/tls"
+	"errors"
 	"fmt"
 	"net"
 	"strconv"
@@ -78,9 +79,25 @@ func (c clients) pooled() step {
 	return c.library(redis.NewClient(&redis.Options{Addr: serviceAddress, Password: c.password, Dialer: c.dial}))
 }
 
-// clustered is its client for Redis Cluster, which goes to the addresses of the pods.
+// clustered is its client for Redis Cluster, which goes to the addresses of the pods. It may still have that of a pod
+// that is gone, and does then what docs/kubernetes.md says. No other error is allowed.
 func (c clients) clustered() step {
-	return c.library(redis.NewClusterClient(&redis.ClusterOptions{Addrs: []string{serviceAddress}, Password: c.password, Dialer: c.dial}))
+	r := redis.NewClusterClient(&redis.ClusterOptions{
+		Addrs: []string{serviceAddress}, Password: c.password, Dialer: c.dial, DialTimeout: 500 * time.Millisecond, DialerRetries: 1,
+	})
+	take := c.library(r)
+	return func(key string, number int) error {
+		for end := time.Now().Add(patience); ; time.Sleep(50 * time.Millisecond) {
+			err := take(key, number)
+			if failed, is := errors.AsType[*net.OpError](err); !is || failed.Op != "dial" || time.Now().After(end) {
+				return err
+			}
+			r.ReloadState(context.Background())
+			if got, _ := r.Get(context.Background(), key).Result(); got == strconv.Itoa(number) { // only its reply was lost
+				return nil
+			}
+		}
+	}
 }
 
 func (c clients) library(r redis.UniversalClient) step {
