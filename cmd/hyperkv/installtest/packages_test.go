@@ -112,6 +112,7 @@ func rpm(t *testing.T) manager {
 	t.Helper()
 	need(t, "rpm", "rpmbuild", "systemd-sysusers", "ldd")
 	r := emptyRoot(t)
+	write(t, r.at("/dev/null"), "") // for its scripts, which run inside; the server needs none
 	r.lend(t, "sh", "/bin/sh")
 	r.lend(t, "systemd-sysusers", "/usr/bin/systemd-sysusers")
 	do := func(words ...string) {
