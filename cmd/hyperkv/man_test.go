@@ -1,7 +1,6 @@
 package main
 
 import (
-	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
@@ -11,14 +10,14 @@ import (
 
 	"hyperkv/engine"
 	"hyperkv/engine/embedded"
+
+	"hyperkv/internal/testkit"
 )
 
 // A command gets its page by being there, and whatever its help says is what the reader sees.
 func TestManual(t *testing.T) {
 	t.Parallel()
-	if _, err := exec.LookPath("groff"); err != nil && os.Getenv("CI") != "true" {
-		t.Skip(err)
-	}
+	testkit.Program(t, "groff")
 	const odd = `.so /nosuch \fB "a" 'b' ~/x ^y --z 5 µs`
 	root, dir := newRootCommand(), t.TempDir()
 	inner := &cobra.Command{Use: "inner FILE", Short: "Is new", Long: odd + "\n'br\n\n  a   b\n  c   d", Run: func(*cobra.Command, []string) {}}

@@ -11,6 +11,8 @@ import (
 	"testing"
 
 	"go.yaml.in/yaml/v3"
+
+	"hyperkv/internal/testkit"
 )
 
 type rule struct {
@@ -95,20 +97,9 @@ func boardQueries(t *testing.T) (all []query) {
 	return all
 }
 
-func program(t *testing.T, name string) string {
-	t.Helper()
-	path, err := exec.LookPath(name)
-	if err != nil && os.Getenv("CI") == "true" {
-		t.Fatal(err)
-	} else if err != nil {
-		t.Skip(err)
-	}
-	return path
-}
-
 func promtool(t *testing.T, args ...string) {
 	t.Helper()
-	if out, err := exec.Command(program(t, "promtool"), args...).CombinedOutput(); err != nil {
+	if out, err := exec.Command(testkit.Program(t, "promtool"), args...).CombinedOutput(); err != nil {
 		t.Errorf("promtool %s: %v\n%s", strings.Join(args, " "), err, out)
 	}
 }

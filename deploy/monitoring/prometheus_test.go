@@ -69,7 +69,7 @@ func startPrometheus(t *testing.T, fleet []watched) string {
 	if err := os.WriteFile(filepath.Join(dir, "prometheus.yml"), []byte(settings), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	cmd := exec.CommandContext(t.Context(), program(t, "prometheus"), "--config.file", filepath.Join(dir, "prometheus.yml"),
+	cmd := exec.CommandContext(t.Context(), testkit.Program(t, "prometheus"), "--config.file", filepath.Join(dir, "prometheus.yml"),
 		"--storage.tsdb.path", filepath.Join(dir, "data"), "--web.listen-address", address)
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)

@@ -27,10 +27,7 @@ func Python(t testing.TB, modules []string, args ...string) *exec.Cmd {
 	imports := "import " + strings.Join(append([]string{"redis.asyncio", "tomllib"}, modules...), ", ") // tomllib came with 3.11
 	found := slices.IndexFunc(candidates, func(python string) bool { return exec.Command(python, "-c", imports).Run() == nil })
 	if found < 0 {
-		if os.Getenv("CI") == "true" {
-			t.Fatal("no Python here can " + imports)
-		}
-		t.Skip("no Python here can " + imports)
+		Lacking(t, "no Python here can "+imports)
 	}
 	module, err := exec.Command("go", "env", "GOMOD").Output()
 	if err != nil {

@@ -71,5 +71,5 @@ func startRedis(t testing.TB, arguments func(port int) []string) *Server {
 }
 
 func redisRequired() bool {
-	return os.Getenv("CI") == "true" || os.Getenv("HYPERKV_REQUIRE_REDIS") != ""
+	return inCI() || os.Getenv("HYPERKV_REQUIRE_REDIS") != ""
 }

@@ -14,6 +14,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"hyperkv/internal/testkit"
 )
 
 var screenshots = flag.String("screenshots", "", "write what the browser shows into this folder")
@@ -35,12 +37,7 @@ type browser struct {
 
 func startBrowser(t *testing.T) *browser {
 	t.Helper()
-	program, err := exec.LookPath("chromium")
-	if err != nil && os.Getenv("CI") == "true" {
-		t.Fatal(err)
-	} else if err != nil {
-		t.Skip(err)
-	}
+	program := testkit.Program(t, "chromium")
 	theirIn, commands, err1 := os.Pipe()
 	replies, theirOut, err2 := os.Pipe()
 	if err1 != nil || err2 != nil {

@@ -76,19 +76,11 @@ func runIsolated() (err error) {
 	return cmd.Run()
 }
 
-func lacks(t testing.TB, what string) {
-	t.Helper()
-	if os.Getenv("CI") == "true" {
-		t.Fatal("the test needs", what)
-	}
-	t.Skip("the test needs", what)
-}
-
 func needTools(t testing.TB, tools ...string) {
 	t.Helper()
 	for _, tool := range tools {
 		if _, err := exec.LookPath(tool); err != nil {
-			lacks(t, tool)
+			testkit.Lacking(t, "the test needs", tool)
 		}
 	}
 }
@@ -96,7 +88,7 @@ func needTools(t testing.TB, tools ...string) {
 func needNamespaces(t testing.TB) {
 	t.Helper()
 	if scratch == "" {
-		lacks(t, "namespaces: "+notIsolated)
+		testkit.Lacking(t, "the test needs", "namespaces: "+notIsolated)
 	}
 }
 

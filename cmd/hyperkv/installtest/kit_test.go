@@ -40,21 +40,10 @@ func TestMain(m *testing.M) {
 	m.Run()
 }
 
-// lacking skips a test, but not in CI.
-func lacking(t *testing.T, what any) {
-	t.Helper()
-	if os.Getenv("CI") == "true" {
-		t.Fatal(what)
-	}
-	t.Skip(what)
-}
-
 func need(t *testing.T, programs ...string) {
 	t.Helper()
 	for _, program := range programs {
-		if _, err := exec.LookPath(program); err != nil {
-			lacking(t, err)
-		}
+		testkit.Program(t, program)
 	}
 }
 
@@ -125,7 +114,7 @@ func repository(t *testing.T) string {
 	t.Helper()
 	need(t, "git", "make")
 	if !exists(tree + "/.git") {
-		lacking(t, "this tree is no git checkout")
+		testkit.Lacking(t, "this tree is no git checkout")
 	}
 	dir, err := makeRepository()
 	must(t, err)

@@ -29,7 +29,7 @@ type root string
 func emptyRoot(t *testing.T) root {
 	t.Helper()
 	if os.Getuid() != 0 {
-		lacking(t, "only root can install a package")
+		testkit.Lacking(t, "only root can install a package")
 	}
 	dir := t.TempDir()
 	must(t, os.Chmod(dir, 0o755))

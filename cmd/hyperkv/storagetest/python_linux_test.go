@@ -43,10 +43,8 @@ func TestPythonBasicUsage(t *testing.T) {
 		isolated = slices.Insert(isolated, 1, "--map-root-user")
 	}
 	probe := exec.Command(isolated[0], append(isolated[1:], "true")...)
-	if said, err := probe.CombinedOutput(); err != nil && os.Getenv("CI") == "true" {
-		t.Fatalf("no network namespace: %v %s", err, said)
-	} else if err != nil {
-		t.Skipf("no network namespace: %v %s", err, said)
+	if said, err := probe.CombinedOutput(); err != nil {
+		testkit.Lacking(t, "no network namespace:", err, string(said))
 	}
 	cmd := testkit.Python(t, nil, "-c", aroundProgram)
 	cmd.Path, cmd.Args, cmd.Stdin = probe.Path, slices.Concat(isolated, cmd.Args), strings.NewReader(program)

@@ -67,11 +67,7 @@ func TestPrinted(t *testing.T) {
 
 func TestInTerminal(t *testing.T) {
 	t.Parallel()
-	if _, err := exec.LookPath("tmux"); err != nil && os.Getenv("CI") == "true" {
-		t.Fatal(err)
-	} else if err != nil {
-		t.Skip(err)
-	}
+	testkit.Program(t, "tmux")
 	s, top := watched(t)
 	socket := filepath.Join(t.TempDir(), "s")
 	tmux := func(args ...string) string {
