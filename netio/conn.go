@@ -82,6 +82,8 @@ type Conn struct {
 	activeWindow uint32 // the loop's window in which it has sent something last
 	err          error  // why it ended, for Session.Closed
 
+	membership membership // in the loop's ring
+
 	outboxReplies int // replies in the outbox
 	outboxBytes   int // of them
 	staged        stage
@@ -194,6 +196,7 @@ func (c *Conn) queue(p []byte) {
 // handOver gives p to gnet, which tries the kernel first if it holds nothing, and
 // reports whether the connection survived that.
 func (c *Conn) handOver(p []byte) bool {
+	c.leaveRing()
 	if _, err := c.gc.Write(p); err != nil {
 		c.fail(err) // gnet has closed the socket and called OnClose already
 	}

@@ -3,12 +3,10 @@ package netio
 import (
 	"context"
 	"os"
-	"reflect"
 	"sync/atomic"
 	"syscall"
 	"time"
 
-	"github.com/panjf2000/gnet/v2"
 	"golang.org/x/sys/unix"
 )
 
@@ -37,20 +35,14 @@ const dozeReadsPerWake = 32
 // reviewDozing is called with each tick.
 func (l *loop) reviewDozing() {
 	d := &l.dozer
-	switch worth := l.cooperative && d.reads <= d.wakes*dozeReadsPerWake; {
+	switch worth := l.cooperative && !l.ring.open && d.reads <= d.wakes*dozeReadsPerWake; {
 	case !worth:
 		d.close()
 	case d.poller.Load() == nil:
-		d.open(pollerOf(l.el))
+		d.open(uintptr(l.poller.fd))
 	}
 	d.reads, d.wakes = 0, 0
 	l.dozeLater()
-}
-
-// pollerOf is the descriptor on which a loop waits. gnet offers no way to ask for it: TestDozing fails with one
-// that keeps it elsewhere.
-func pollerOf(el gnet.EventLoop) uintptr {
-	return uintptr(reflect.ValueOf(el).Elem().FieldByName("poller").Elem().FieldByName("fd").Int())
 }
 
 // open does nothing where the system does not allow it.

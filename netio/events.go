@@ -7,13 +7,11 @@ import (
 	"github.com/panjf2000/gnet/v2"
 )
 
-// events receives gnet's callbacks, all of them on the loop of their connection.
+// events receives gnet's callbacks, all of them on the loop of their connection. Its context is a
+// transit, then a Conn; that of a bell is its loop.
 type events struct {
 	gnet.BuiltinEventEngine
 }
-
-// heart is the context of the connections that only serve to learn the loops.
-type heart struct{}
 
 func (*events) OnOpen(gc gnet.Conn) ([]byte, gnet.Action) {
 	if t, ok := gc.Context().(*transit); ok {
@@ -25,13 +23,35 @@ func (*events) OnOpen(gc gnet.Conn) ([]byte, gnet.Action) {
 func (*events) OnTraffic(gc gnet.Conn) gnet.Action {
 	c, ok := gc.Context().(*Conn)
 	data, _ := gc.Next(-1)
-	if !ok || c.state != connOpen || len(data) == 0 {
+	if !ok {
+		if l, ok := gc.Context().(*loop); ok {
+			l.runRing()
+		}
+		return gnet.None
+	}
+	if c.state != connOpen || len(data) == 0 {
 		return gnet.None
 	}
 	l := c.loop
 	if l.noteActivity(c) && l.give.Load() > 0 && l.move(c, data) {
 		return gnet.None
 	}
+	l.read(c, data)
+	if l.ring.open {
+		l.noteRead(c, len(data))
+	}
+	l.dozer.reads++
+	l.dozeLater()
+	if l.server.crowded.Load() || l.cooperative && l.dozer.poller.Load() == nil {
+		if l.reads++; l.reads%readsPerTurn == 0 {
+			runtime.Gosched()
+		}
+	}
+	return gnet.None
+}
+
+// read hands over what has come on an open connection.
+func (l *loop) read(c *Conn, data []byte) {
 	l.busy = true
 	if c.records != nil {
 		c.feed(data)
@@ -48,14 +68,6 @@ func (*events) OnTraffic(gc gnet.Conn) gnet.Action {
 	if len(l.ending) > 0 || len(l.due) > 0 {
 		l.settle()
 	}
-	l.dozer.reads++
-	l.dozeLater()
-	if l.server.crowded.Load() || l.cooperative && l.dozer.poller.Load() == nil {
-		if l.reads++; l.reads%readsPerTurn == 0 {
-			runtime.Gosched()
-		}
-	}
-	return gnet.None
 }
 
 // readsPerTurn is how many connections a loop of a crowded or cooperative server reads from
@@ -65,6 +77,9 @@ const readsPerTurn = 8
 func (*events) OnClose(gc gnet.Conn, err error) gnet.Action {
 	c, ok := gc.Context().(*Conn)
 	if !ok {
+		if l, ok := gc.Context().(*loop); ok { // its bell is gone
+			l.closeRing()
+		}
 		return gnet.None
 	}
 	l := c.loop
@@ -72,6 +87,7 @@ func (*events) OnClose(gc gnet.Conn, err error) gnet.Action {
 	if c.state == connArriving { // elsewhere
 		return gnet.None
 	}
+	c.cancelRequest()
 	busy := l.busy
 	l.busy = true
 	if goesOn := isEndOfInput(err) && c.takeOver(); !goesOn {

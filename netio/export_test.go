@@ -16,7 +16,21 @@ const (
 	GatherPatience   = gatherPatience
 	LingerMax        = lingerMax
 	DescriptorsSpare = 4 * openingMax
+	JoinReads        = joinReads
+	SilentTicks      = silentTicks
+	BusyReads        = busyReads
+	BusyTicks        = busyTicks
 )
+
+// RingMembers is how many connections are in the rings of all loops.
+func (s *Server) RingMembers() (n int) {
+	counts := make(chan int)
+	for _, l := range s.loops {
+		_ = s.Execute(l.index, func() { counts <- l.ring.memberCount() })
+		n += <-counts
+	}
+	return n
+}
 
 // HoldReplies makes the loops hold all replies that may be held, whatever the rounds are like.
 func (s *Server) HoldReplies() {

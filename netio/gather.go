@@ -42,9 +42,11 @@ const (
 type gathering struct {
 	window    uint32 // number of the time between two ticks
 	activeNow int32  // connections that have sent something in it
+	readsNow  int32  // how often they have
 	waited    bool   // replies had to wait in it
 
 	active           atomic.Int32 // of the window before, with those that have moved since
+	readsBefore      atomic.Int32 // readsNow, of the window before
 	coming           atomic.Int32 // connections on their way here, which have sent something elsewhere
 	waitedBefore     atomic.Bool  // waited, of the window before
 	give             atomic.Int32 // how many may go
@@ -53,6 +55,7 @@ type gathering struct {
 
 // noteActivity notes that a connection has sent something, and says whether it does so often.
 func (l *loop) noteActivity(c *Conn) bool {
+	l.readsNow++
 	before := c.activeWindow
 	if before != l.window {
 		c.activeWindow = l.window
@@ -65,8 +68,9 @@ func (l *loop) noteActivity(c *Conn) bool {
 func (g *gathering) turn() {
 	g.active.Store(g.activeNow + g.coming.Load())
 	g.waitedBefore.Store(g.waited)
+	g.readsBefore.Store(g.readsNow)
 	g.window++
-	g.activeNow, g.waited = 0, false
+	g.activeNow, g.readsNow, g.waited = 0, 0, false
 }
 
 // gather decides how many loops are used, and how many connections each is to give away.
@@ -79,7 +83,8 @@ func (s *Server) gather() {
 			s.calm = 0
 		}
 	}
-	if s.calm < gatherCalm {
+	s.useRings.Store(s.wantsRings() && (s.roomy.Load() || s.engine == Uring))
+	if s.calm < gatherCalm || s.useRings.Load() {
 		used = s.loopsWithWork
 	}
 	if changed := int(s.used.Swap(int32(used))) != used; changed {
@@ -119,6 +124,9 @@ func (s *Server) idlest() *loop {
 // move gives a connection, which has sent data, to another loop, and says whether it did.
 func (l *loop) move(c *Conn, data []byte) bool {
 	s := l.server
+	if c.membership.tag != 0 {
+		return false
+	}
 	to := s.idlest()
 	l.give.Add(-1)
 	if to == l || s.stopping.Load() || c.inputEnded || c.outboxReplies > 0 || c.onSlowList || c.drained != nil || c.maybeUnsent && c.Unsent() > 0 {

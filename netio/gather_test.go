@@ -41,14 +41,22 @@ func testEcho(t *testing.T) {
 	backend := &toy{}
 	path := filepath.Join(t.TempDir(), "socket")
 	s := serve(t, backend, netio.Options{Loops: 5, Port: -1, UnixSocket: path})
+	echoTexts(t, 40, func(client int) (network, addr string) {
+		if client%4 == 0 {
+			return "unix", path
+		}
+		return "tcp", s.Addr()[0]
+	})
+	if moved := backend.moved.Load(); scatterConns && moved < 100 {
+		t.Errorf("only %d connections moved, which proves little", moved)
+	}
+}
+
+func echoTexts(t *testing.T, count int, address func(client int) (network, addr string)) {
 	var clients sync.WaitGroup
-	for i := range 40 {
+	for i := range count {
 		clients.Go(func() {
-			network, addr := "tcp", s.Addr()[0]
-			if i%4 == 0 {
-				network, addr = "unix", path
-			}
-			c, err := connect(network, addr)
+			c, err := connect(address(i))
 			if err != nil {
 				t.Error(err)
 				return
@@ -78,9 +86,6 @@ func testEcho(t *testing.T) {
 		})
 	}
 	clients.Wait()
-	if moved := backend.moved.Load(); scatterConns && moved < 100 {
-		t.Errorf("only %d connections moved, which proves little", moved)
-	}
 }
 
 // talkers are clients that keep asking until they are stopped.

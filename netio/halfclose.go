@@ -4,10 +4,7 @@ import (
 	"errors"
 	"io"
 	"os"
-	"reflect"
 
-	"github.com/panjf2000/gnet/v2"
-	"github.com/panjf2000/gnet/v2/pkg/buffer/elastic"
 	"golang.org/x/sys/unix"
 )
 
@@ -71,13 +68,6 @@ func (c *Conn) takeBackOutput() {
 	}
 	buffer.Release()
 	c.staged.prepend(front)
-}
-
-// outboundBuffer is where gnet keeps what it has not sent. It offers no way to read that, and a copy
-// of our own would cost every large reply. TestHalfClose fails with a gnet that keeps it elsewhere.
-func outboundBuffer(gc gnet.Conn) *elastic.Buffer {
-	field := reflect.ValueOf(gc).Elem().FieldByName("outboundBuffer")
-	return reflect.NewAt(field.Type(), field.Addr().UnsafePointer()).Interface().(*elastic.Buffer)
 }
 
 // sendStaged gives the kernel as much as it takes, and reports whether that was anything.

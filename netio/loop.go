@@ -18,12 +18,14 @@ type loop struct {
 	server  *Server
 	index   int
 	el      gnet.EventLoop // safe for concurrent use
+	poller  poller         // of el
 	backend Loop
 
 	// conns are the open connections. Invariant: conns[i].slot == i.
 	conns []*Conn
 
 	outbox      outbox
+	ring        ring
 	dozer       dozer
 	cooperative bool   // immutable
 	sealed      []byte // records that are about to leave
@@ -56,6 +58,7 @@ type loop struct {
 
 func newLoop(s *Server, index int) *loop {
 	l := &loop{server: s, index: index}
+	l.ring.open = s.engine == Uring
 	l.slowTimer = time.AfterFunc(time.Hour, func() { _ = l.post(slowRun{l}) })
 	l.slowTimer.Stop()
 	return l
@@ -122,10 +125,12 @@ func (r *tickRun) Run(context.Context) error {
 	l := (*loop)(r)
 	l.tickPending.Store(false)
 	l.busy = true
-	l.backend.Tick(l.server.clock.Now())
+	now := l.server.clock.Now()
+	l.backend.Tick(now)
 	l.busy = false
 	l.settle()
 	l.turn()
+	l.reviewRing(now)
 	l.reviewDozing()
 	clear(l.closed)
 	l.closed = l.closed[:0]

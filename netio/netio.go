@@ -75,7 +75,8 @@ type Session interface {
 
 // Options say where and how to serve. The zero value of a field means its default.
 type Options struct {
-	Loops int // event loops; at least 1
+	Loops  int    // event loops; at least 1
+	Engine Engine // default Auto
 	// Cooperative says that most replies wait for other goroutines, to which an idle loop is to leave its processor at once.
 	Cooperative bool
 
@@ -126,6 +127,9 @@ const (
 
 func (o Options) withDefaults() Options {
 	o.Loops = max(o.Loops, 1)
+	if o.Engine == "" {
+		o.Engine = Auto
+	}
 	if len(o.Hosts) == 0 {
 		o.Hosts = []string{"127.0.0.1"}
 	}

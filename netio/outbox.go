@@ -25,7 +25,8 @@ type outbox struct {
 	held  []outboxReply // until the end of the round
 	since time.Time     // when the first was held
 
-	promised []promise // in their order
+	promised   []promise // in their order
+	delivering bool
 
 	posted bool // the end of the round is
 	round  int  // replies held in the round
@@ -39,6 +40,8 @@ type outboxReply struct {
 	c        *Conn
 	end      int
 	promises bool
+	together bool // it is in a batch of the ring
+	sent     int  // how much of it has left with that
 }
 
 // promise is replies that may leave when the time of a ticket has come.
@@ -70,7 +73,7 @@ const (
 func (l *loop) hold(c *Conn, p []byte, promises bool) bool {
 	o := &l.outbox
 	if len(o.promised) == 0 {
-		if !o.on && len(o.held) == 0 { // what is held may be of c
+		if !o.on && !l.ring.inRound && len(o.held) == 0 { // what is held may be of c
 			if o.direct++; o.direct < outboxRetry {
 				return false
 			}
@@ -90,7 +93,7 @@ func (l *loop) hold(c *Conn, p []byte, promises bool) bool {
 // add puts p into the outbox, and sees to it that the round ends.
 func (l *loop) add(c *Conn, p []byte, promises bool) bool {
 	o := &l.outbox
-	if !o.posted {
+	if !o.posted && !l.ring.inRound {
 		if l.post((*releaseRun)(l)) != nil {
 			return false
 		}
@@ -106,7 +109,7 @@ func (l *loop) add(c *Conn, p []byte, promises bool) bool {
 		o.held[last].end = len(o.bytes)
 		o.held[last].promises = o.held[last].promises || promises
 	} else {
-		o.held = append(o.held, outboxReply{c, len(o.bytes), promises})
+		o.held = append(o.held, outboxReply{c: c, end: len(o.bytes), promises: promises})
 		c.outboxReplies++
 	}
 	return true
@@ -127,7 +130,7 @@ func (l *loop) release() {
 	}
 	held, bytes := o.held, o.bytes
 	o.held, o.bytes = nil, nil // a write that fails may lead back here
-	writeOut(held, bytes, ticket == Now)
+	l.writeOut(held, bytes, ticket == Now)
 	if o.held == nil {
 		o.held, o.bytes = held[:0], bytes[:0]
 	}
@@ -138,12 +141,17 @@ func (l *loop) promise(c *Conn, p []byte, promises bool, t Ticket) {
 	c.outboxReplies++
 	c.outboxBytes += len(p)
 	l.waited = true
-	l.outbox.promised = append(l.outbox.promised, promise{[]outboxReply{{c, len(p), promises}}, slices.Clone(p), t})
+	l.outbox.promised = append(l.outbox.promised, promise{[]outboxReply{{c: c, end: len(p), promises: promises}}, slices.Clone(p), t})
 }
 
 // deliver writes what was promised, as far as the times have come.
 func (l *loop) deliver() {
 	o := &l.outbox
+	if o.delivering { // a write has failed: the replies behind it come first
+		return
+	}
+	o.delivering = true
+	defer func() { o.delivering = false }()
 	for len(o.promised) > 0 {
 		p := o.promised[0]
 		if p.ticket != Now && p.ticket != Never {
@@ -153,21 +161,26 @@ func (l *loop) deliver() {
 		}
 		o.promised[0] = promise{}
 		o.promised = o.promised[1:]
-		writeOut(p.replies, p.bytes, p.ticket == Now)
+		l.writeOut(p.replies, p.bytes, p.ticket == Now)
 	}
 	o.promised = nil
 }
 
 // writeOut writes replies; if promises are not kept, it ends the connections of those
 // that make any.
-func writeOut(replies []outboxReply, bytes []byte, kept bool) {
+func (l *loop) writeOut(replies []outboxReply, bytes []byte, kept bool) {
+	if r := &l.ring; kept && len(replies) > 1 && r.queues != nil && r.broken == nil {
+		r.sendTogether(replies, bytes)
+	}
 	from := 0
 	for i, r := range replies {
 		c := r.c
 		c.outboxBytes -= r.end - from
-		if kept || !r.promises {
-			c.write(bytes[from:r.end])
-		} else if c.state < connEnding {
+		switch {
+		case from+r.sent == r.end:
+		case kept || !r.promises:
+			c.write(bytes[from+r.sent : r.end])
+		case c.state < connEnding:
 			c.fail(errNotCommitted)
 		}
 		if c.outboxReplies--; c.outboxReplies == 0 && c.state == connAnswering {
@@ -189,10 +202,16 @@ func (r *releaseRun) Run(context.Context) error {
 	} else if o.poor++; o.poor >= outboxPatience {
 		o.on = false
 	}
-	o.posted, o.round = false, 0
+	o.posted = false
+	l.endRound()
+	return nil
+}
+
+// endRound lets go of the replies of a round.
+func (l *loop) endRound() {
+	l.outbox.round = 0
 	l.busy = true
 	l.release()
 	l.busy = false
 	l.settle()
-	return nil
 }

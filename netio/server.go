@@ -24,19 +24,24 @@ type Server struct {
 	client    *gnet.Client // gnet's loops without gnet's listeners
 	loops     []*loop      // immutable once Serve returned
 	listeners []listener
+	engine    Engine
 	tls       func() *tls.Config
 	admit     func(shaking int) bool
 	readBytes int // the most that one read takes
 	acceptLog onceASecond
+	ringLog   onceASecond
 	filesMax  atomic.Int64 // RLIMIT_NOFILE as last seen
 	crowded   atomic.Bool  // there are fewer processors than loops
+	roomy     atomic.Bool  // there are more
 
 	placing  sync.Mutex // guards nextLoop, and the choice of a loop
 	nextLoop int
 
-	gathering     sync.Mutex   // locked while gather runs; guards the next two
-	loopsWithWork int          // how many loops have work for a processor
-	calm          int          // ticks since replies had to wait
+	gathering     sync.Mutex // locked while gather runs; guards the next three
+	loopsWithWork int        // how many loops have work for a processor
+	calm          int        // ticks since replies had to wait
+	busyFor       int        // ticks for which rings are still wanted
+	useRings      atomic.Bool
 	used          atomic.Int32 // how many loops are in use: the first ones
 	stopping      atomic.Bool  // no connection moves any more
 
@@ -60,7 +65,12 @@ type Server struct {
 // start only; the server runs until Shutdown.
 func Serve(ctx context.Context, backend Backend, o Options) (*Server, error) {
 	o = o.withDefaults()
+	engine, err := chooseEngine(o)
+	if err != nil {
+		return nil, err
+	}
 	s := &Server{
+		engine:        engine,
 		log:           o.Log,
 		clock:         o.Clock,
 		tls:           o.TLS,
@@ -96,12 +106,16 @@ func Serve(ctx context.Context, backend Backend, o Options) (*Server, error) {
 		return fail(fmt.Errorf("event loops: %w", err))
 	}
 	if err := s.learnLoops(o.Loops); err != nil {
-		_ = s.client.Stop()
+		_ = s.stopLoops()
 		return fail(fmt.Errorf("event loops: %w", err))
 	}
 	s.loopsWithWork, s.calm = len(s.loops), gatherCalm
 	s.used.Store(int32(len(s.loops)))
+	s.useRings.Store(engine == Uring)
 	for _, l := range s.loops {
+		if engine == Epoll {
+			l.ring.bell.close()
+		}
 		l.cooperative = o.Cooperative
 		l.backend = backend.NewLoop(l.index, l.wake)
 	}
@@ -116,34 +130,26 @@ func Serve(ctx context.Context, backend Backend, o Options) (*Server, error) {
 }
 
 // learnLoops finds the n event loops. gnet tells a loop only to those who have a
-// connection on it, so each gets one end of a socket pair, one after the other:
+// connection on it, so each gets one end of its bell, one after the other:
 // gnet gives a connection to the loop with the fewest, so no loop gets two.
 func (s *Server) learnLoops(n int) error {
 	seen := make(map[gnet.EventLoop]bool, n)
-	var hearts []gnet.Conn
-	defer func() {
-		for _, h := range hearts {
-			_ = h.Close()
-		}
-	}()
 	for i := range n {
-		ours, theirs, err := socketPair()
-		if err != nil {
-			return err
-		}
-		defer ours.Close()
-		gc, err := s.client.EnrollContext(theirs, heart{})
-		if err != nil {
-			return err
-		}
-		hearts = append(hearts, gc)
 		l := newLoop(s, i)
-		l.el = gc.EventLoop()
+		theirs, err := l.ring.bell.open()
+		if err != nil {
+			return err
+		}
+		s.loops = append(s.loops, l)
+		gc, err := s.client.EnrollContext(theirs, l)
+		if err != nil {
+			return err
+		}
+		l.el, l.poller = gc.EventLoop(), pollerOf(gc.EventLoop())
 		if seen[l.el] {
 			return errors.New("gnet put two connections on one of the idle loops")
 		}
 		seen[l.el] = true
-		s.loops = append(s.loops, l)
 	}
 	return nil
 }
@@ -188,6 +194,7 @@ func (s *Server) tick() {
 		case <-ticks:
 			s.gathering.Lock()
 			s.calm++
+			s.reviewLoad()
 			s.gather()
 			s.gathering.Unlock()
 			for _, l := range s.loops {
@@ -229,6 +236,7 @@ func (s *Server) Listeners() []Address {
 // milliseconds. While replies have to wait, busy connections move to that many loops.
 func (s *Server) ShareProcessors(procs, loops int) {
 	s.crowded.Store(procs < len(s.loops))
+	s.roomy.Store(procs > len(s.loops))
 	s.gathering.Lock()
 	defer s.gathering.Unlock()
 	s.loopsWithWork = min(max(loops, 1), len(s.loops))
@@ -237,6 +245,9 @@ func (s *Server) ShareProcessors(procs, loops int) {
 
 // Loops is the number of event loops.
 func (s *Server) Loops() int { return len(s.loops) }
+
+// LoopsInUse is how many of them get busy connections at present.
+func (s *Server) LoopsInUse() int { return int(s.used.Load()) }
 
 // Connections is the number of connections open or being opened.
 func (s *Server) Connections() int {
@@ -324,5 +335,14 @@ func (s *Server) shutdown(ctx context.Context) error {
 		l.stop()
 		defer l.dozer.close()
 	}
-	return s.client.Stop()
+	return s.stopLoops()
+}
+
+// stopLoops ends gnet's loops, and closes what is ours of their bells.
+func (s *Server) stopLoops() error {
+	err := s.client.Stop()
+	for _, l := range s.loops {
+		l.ring.bell.close()
+	}
+	return err
 }

@@ -224,6 +224,9 @@ func serve(t testing.TB, backend *toy, o netio.Options) *netio.Server {
 	if overTLS != nil && o.Port < 0 {
 		o.Port, o.TLSPorts, o.TLS = 0, []int{-1}, func() *tls.Config { return overTLS.server }
 	}
+	if onRings && o.Engine == "" {
+		o.Engine = netio.Uring
+	}
 	var p *promiser
 	if promiseReplies {
 		p = &promiser{stop: make(chan struct{}), stopped: make(chan struct{})}

@@ -165,7 +165,7 @@ func TestKilled(t *testing.T) {
 			limit := lives(t)
 			shards := 2
 			for life := range limit {
-				s := startDurable(t, dir, policy, shards)
+				s := startDurable(t, dir, policy, shards, "--netio-engine", testkit.ServerOptions{Uring: life%2 == 0}.Engine())
 				all.check(t, s)
 				if t.Failed() {
 					t.Fatalf("life %d of %d\n%s", life, limit, s.Log())

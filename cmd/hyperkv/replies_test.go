@@ -197,7 +197,8 @@ func TestRepliesWait(t *testing.T) {
 			file := filepath.Join(t.TempDir(), "trace")
 			s, err := testkit.LaunchBinary(t, testkit.Straced(file, "--seccomp-bpf", "-s", "1000000",
 				"-e", "trace=write,writev,sendto,sendmsg,pwrite64,fdatasync,fsync,renameat,mkdirat"),
-				durableFlags(filepath.Join(t.TempDir(), "new", "data"), c.policy, c.shards)...)
+				// strace does not see what a ring sends.
+				append(durableFlags(filepath.Join(t.TempDir(), "new", "data"), c.policy, c.shards), "--netio-engine", "epoll")...)
 			if err != nil {
 				t.Fatal(err)
 			}

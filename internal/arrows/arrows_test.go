@@ -126,6 +126,7 @@ var allowed = []struct {
 	{"internal/progress", []string{"internal/quantity"}},
 	{"internal/replace", nil},
 	{"internal/processors", nil},
+	{"internal/uring", nil},
 	{"internal/lua", nil},
 	// The libraries of scripts know the language, which does not know them.
 	{"internal/lua/printf", nil},
@@ -140,7 +141,7 @@ var allowed = []struct {
 	// redis.conf is split into words as a client's line is.
 	{"internal/config", []string{"internal/glob", "internal/replace", "internal/tlsconfig", "resp"}},
 	// The tools of tests know the protocol and nothing of what they test.
-	{"internal/testkit", []string{"resp", "internal/client", "internal/invariant", "internal/slot", "internal/topology"}},
+	{"internal/testkit", []string{"resp", "internal/client", "internal/invariant", "internal/slot", "internal/topology", "internal/uring"}},
 	{"internal/difftest", []string{"internal/testkit", "internal/rdb", "resp", "internal/invariant"}},
 	// But for the one that runs the families, which its user hands in.
 	{"internal/familykit", []string{"engine", "shard", "shard/object", "resp", "internal/..."}},

@@ -41,6 +41,7 @@ type Config struct {
 
 	WorkerThreads int
 	ShardInline   bool
+	NetioEngine   string
 	Databases     int
 
 	MaxMemory            int64

@@ -190,7 +190,7 @@ func fuzz(t *testing.T, events bool) {
 		opts testkit.ServerOptions
 	}{
 		{"1shard", testkit.ServerOptions{Shards: 1, Inline: true}},
-		{"3shards", testkit.ServerOptions{Shards: 3, Inline: true}},
+		{"3shards,uring", testkit.ServerOptions{Shards: 3, Inline: true, Uring: true}},
 		{"7shards,noinline", testkit.ServerOptions{Shards: 7}},
 	}
 	cfg.Duration /= time.Duration(len(arrangements))
@@ -199,7 +199,7 @@ func fuzz(t *testing.T, events bool) {
 			cfg := cfg
 			cfg.Logf = t.Logf
 			s := testkit.StartBinary(t, "--worker-threads", strconv.Itoa(a.opts.Shards),
-				"--shard-inline="+strconv.FormatBool(a.opts.Inline))
+				"--shard-inline="+strconv.FormatBool(a.opts.Inline), "--netio-engine", a.opts.Engine())
 			cfg.HyperKV = Endpoint{s.Network, s.Addr}
 			t.Logf("HYPERKV_FUZZ_SEED=%d", cfg.Seed)
 			report, err := Run(context.Background(), cfg)

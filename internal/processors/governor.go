@@ -12,10 +12,12 @@ import (
 // There is one GOMAXPROCS in a process, so there should be one Governor. It is
 // for a server that has the process to itself; an embedded one leaves it alone.
 type Governor struct {
-	most     int                    // how many processors there are
-	cpuTime  func() time.Duration   // processor time of this process so far
-	workDone func() uint64          // what the process has done so far, say in commands
-	share    func(procs, loops int) // tells those who share the processors
+	most     int                  // how many processors there are
+	cpuTime  func() time.Duration // processor time of this process so far
+	workDone func() uint64        // what the process has done so far, say in commands
+	sharers  Sharers
+	// decided says that somebody has set GOMAXPROCS, which is then the most.
+	decided bool
 	// available is how many processors there are, looked up every lookEvery; nil if that
 	// does not change.
 	available func() int
@@ -37,14 +39,23 @@ const (
 	lookEvery = 10 * time.Second
 )
 
+// Sharers are the event loops, which share the processors. Its methods are called by the Governor's goroutine.
+type Sharers interface {
+	// ShareProcessors is told each number of processors before it comes into force, and how many event
+	// loops have work for one: no more of them for the sake of something long.
+	ShareProcessors(procs, loops int)
+	// ProcessorsWanted is the least that there should be, also if the machine has fewer: loops that keep
+	// a processor while they wait do not load it.
+	ProcessorsWanted() int
+}
+
 // Govern starts following the load with between 1 processor and all that the process
 // may use, also when that changes: a container may get another limit while it runs.
 // workDone tells how much the process has done since its start; only its growth
-// matters. share is told each number of processors before it comes into force, and how many
-// event loops have work for one: no more of them for the sake of something long.
-func Govern(workDone func() uint64, share func(procs, loops int)) *Governor {
-	g := &Governor{most: runtime.GOMAXPROCS(0), cpuTime: cpuTime, workDone: workDone, share: share}
-	if os.Getenv("GOMAXPROCS") == "" { // or else somebody has decided
+// matters.
+func Govern(workDone func() uint64, sharers Sharers) *Governor {
+	g := &Governor{most: runtime.GOMAXPROCS(0), cpuTime: cpuTime, workDone: workDone, sharers: sharers}
+	if g.decided = os.Getenv("GOMAXPROCS") != ""; !g.decided {
 		g.available = availableProcessors
 	}
 	g.begin()
@@ -64,7 +75,7 @@ func (g *Governor) Stop() {
 }
 
 func (g *Governor) use(procs, loops int) {
-	g.share(procs, loops)
+	g.sharers.ShareProcessors(procs, loops)
 	if procs != runtime.GOMAXPROCS(0) { // which stops the world
 		runtime.GOMAXPROCS(procs)
 	}
@@ -81,10 +92,18 @@ func (g *Governor) NeedAll() {
 	}
 }
 
+func (g *Governor) atLeastWanted(procs int) int {
+	if procs = max(procs, g.sharers.ProcessorsWanted()); g.decided {
+		return min(procs, g.most)
+	}
+	return procs
+}
+
 func (g *Governor) run() {
 	defer close(g.done)
 	a := allotment{most: g.most, procs: 1, loops: 1}
-	g.use(a.procs, a.loops)
+	procs, loops := g.atLeastWanted(a.procs), a.loops
+	g.use(procs, loops)
 	timer := time.NewTimer(sampleIdle)
 	defer timer.Stop()
 	lastTime, lastWork, lastAt := g.cpuTime(), g.workDone(), time.Now()
@@ -96,7 +115,6 @@ func (g *Governor) run() {
 		case <-g.wake:
 		case <-timer.C:
 		}
-		procs, loops := a.procs, a.loops
 		if g.allNeeded.Swap(false) {
 			a.needAll()
 		}
@@ -104,6 +122,7 @@ func (g *Governor) run() {
 		if g.available != nil && now.Sub(lastLook) >= lookEvery {
 			g.most, lastLook = g.available(), now
 			a.resize(g.most)
+			procs = runtime.GOMAXPROCS(0) // no more than there are, now
 		}
 		took := now.Sub(lastAt)
 		load := float64(cpuTime-lastTime) / float64(took)
@@ -111,8 +130,9 @@ func (g *Governor) run() {
 			a.sample(load, float64(work-lastWork)/took.Seconds(), took)
 			lastTime, lastWork, lastAt = cpuTime, work, now
 		}
-		if a.procs != procs || a.loops != loops {
-			g.use(a.procs, a.loops)
+		if due := g.atLeastWanted(a.procs); due != procs || a.loops != loops {
+			procs, loops = due, a.loops
+			g.use(procs, loops)
 		}
 		if load < idleLoad {
 			timer.Reset(sampleIdle)

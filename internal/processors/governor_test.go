@@ -15,7 +15,9 @@ func TestGovernor(t *testing.T) {
 	defer runtime.GOMAXPROCS(before)
 	synctest.Test(t, func(t *testing.T) {
 		var busy atomic.Bool
-		var told, available atomic.Int32
+		var available atomic.Int32
+		loops := new(toldLoops)
+		told := &loops.procs
 		began := time.Now()
 		available.Store(3)
 		g := &Governor{
@@ -33,7 +35,7 @@ func TestGovernor(t *testing.T) {
 				}
 				return 0
 			},
-			share: func(procs, _ int) { told.Store(int32(procs)) },
+			sharers: loops,
 		}
 		g.begin()
 		after := func(d time.Duration, what string, want int) {
@@ -58,9 +60,28 @@ func TestGovernor(t *testing.T) {
 		g.NeedAll()
 		after(0, "something long is ahead", 3)
 		after(5*time.Second, "it is over", 1)
+		loops.wanted.Store(4)
+		after(time.Second, "the loops want more than the machine has", 4)
+		after(lookEvery, "also after it was asked again", 4)
+		loops.wanted.Store(0)
+		after(time.Second, "no longer", 1)
 		g.Stop()
 		after(0, "the end", 3)
 	})
+}
+
+type toldLoops struct{ procs, wanted atomic.Int32 }
+
+func (l *toldLoops) ShareProcessors(procs, _ int) { l.procs.Store(int32(procs)) }
+func (l *toldLoops) ProcessorsWanted() int        { return int(l.wanted.Load()) }
+
+func TestGOMAXPROCSIsTheMost(t *testing.T) {
+	loops := new(toldLoops)
+	loops.wanted.Store(5)
+	g := &Governor{most: 3, decided: true, sharers: loops}
+	if got := g.atLeastWanted(1); got != 3 {
+		t.Errorf("%d processors, want 3", got)
+	}
 }
 
 func TestCPUTime(t *testing.T) {

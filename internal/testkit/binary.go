@@ -19,7 +19,16 @@ import (
 type ServerOptions struct {
 	Shards int
 	Inline bool              // whether a loop may run another shard's batch itself
+	Uring  bool              // netio_engine is uring, where the machine has it, and not auto
 	Flags  map[string]string // more settings by flag name, without dashes
+}
+
+// Engine is the netio_engine.
+func (o ServerOptions) Engine() string {
+	if o.Uring && uringRefusal() == nil {
+		return "uring"
+	}
+	return "auto"
 }
 
 // A Starter starts a HyperKV for a test and returns where it listens. The server
@@ -28,21 +37,26 @@ type Starter func(t testing.TB, opts ServerOptions) (network, addr string)
 
 // Matrix starts a HyperKV for every arrangement in which transcripts must agree:
 // 1, 2 and 7 shards, each with and without inline runs, and 7 once more with every
-// block sent as one burst.
+// block sent as one burst. That one and those of 2 shards read and answer by io_uring.
 func Matrix(t testing.TB, start Starter) []Target {
 	t.Helper()
 	var targets []Target
+	next := func(name string, opts ServerOptions) Target {
+		if opts.Uring {
+			name += ", uring"
+		}
+		network, addr := start(t, opts)
+		return Address(name, network, addr)
+	}
 	for _, shards := range []int{1, 2, 7} {
 		for _, inline := range []bool{true, false} {
 			name := fmt.Sprintf("%d shards", shards)
 			if !inline {
 				name += ", no inline"
 			}
-			network, addr := start(t, ServerOptions{Shards: shards, Inline: inline})
-			targets = append(targets, Address(name, network, addr))
+			targets = append(targets, next(name, ServerOptions{Shards: shards, Inline: inline, Uring: shards == 2}))
 			if inline && shards > 2 {
-				network, addr = start(t, ServerOptions{Shards: shards, Inline: inline})
-				targets = append(targets, Burst(Address(name, network, addr)))
+				targets = append(targets, Burst(next(name, ServerOptions{Shards: shards, Inline: inline, Uring: true})))
 			}
 		}
 	}
@@ -55,6 +69,7 @@ func BinaryStarter(t testing.TB, opts ServerOptions) (network, addr string) {
 	flags := []string{
 		"--worker-threads", strconv.Itoa(opts.Shards),
 		"--shard-inline=" + strconv.FormatBool(opts.Inline),
+		"--netio-engine", opts.Engine(),
 	}
 	for name, value := range opts.Flags {
 		flags = append(flags, "--"+name+"="+value)

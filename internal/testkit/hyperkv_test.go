@@ -29,7 +29,15 @@ func TestHyperKVHistories(t *testing.T) {
 
 // TestHyperKVAbuse: the real binary survives what clients can do to it.
 func TestHyperKVAbuse(t *testing.T) {
-	s := StartBinary(t, "--worker-threads", "3")
+	t.Run("epoll", func(t *testing.T) { abuseHyperKV(t, "epoll") })
+	t.Run("uring", func(t *testing.T) {
+		NeedUring(t)
+		abuseHyperKV(t, "uring")
+	})
+}
+
+func abuseHyperKV(t *testing.T, engine string) {
+	s := StartBinary(t, "--worker-threads", "3", "--netio-engine", engine)
 	a := Abuse{Network: s.Network, Addr: s.Addr, PID: s.PID, Duration: time.Second / 2, Connections: 1000, Seed: 1}
 	if RaceEnabled {
 		a.MemoryMax = 512 << 20 // the race detector keeps a shadow of all memory

@@ -3,7 +3,10 @@ package testkit
 import (
 	"os"
 	"os/exec"
+	"sync"
 	"testing"
+
+	"hyperkv/internal/uring"
 )
 
 func inCI() bool { return os.Getenv("CI") == "true" }
@@ -15,6 +18,16 @@ func Lacking(t testing.TB, what ...any) {
 		t.Fatal(what...)
 	}
 	t.Skip(what...)
+}
+
+var uringRefusal = sync.OnceValue(uring.Probe)
+
+// NeedUring skips a test on a machine without io_uring, which CI cannot install.
+func NeedUring(t testing.TB) {
+	t.Helper()
+	if err := uringRefusal(); err != nil {
+		t.Skip(err)
+	}
 }
 
 // Program is the path of one that a test is Lacking otherwise.

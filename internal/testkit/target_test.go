@@ -49,8 +49,8 @@ func TestMatrix(t *testing.T) {
 		names = append(names, target.Name())
 	}
 	want := []string{
-		"1 shards", "1 shards, no inline", "2 shards", "2 shards, no inline",
-		"7 shards", "7 shards, in bursts", "7 shards, no inline",
+		"1 shards", "1 shards, no inline", "2 shards, uring", "2 shards, no inline, uring",
+		"7 shards", "7 shards, uring, in bursts", "7 shards, no inline",
 	}
 	if !slices.Equal(names, want) || len(started) != 7 || started[6].Shards != 7 || started[6].Inline {
 		t.Errorf("%q from %+v", names, started)

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"hyperkv/engine"
 	"hyperkv/internal/clock"
 	"hyperkv/netio/admin"
 )
@@ -50,6 +51,9 @@ func (s *Server) Started() error {
 // WriteMetrics implements admin.Source.
 func (s *Server) WriteMetrics(w io.Writer) {
 	s.engine.WriteMetrics(w)
+	rings := s.net.RingCounts()
+	fmt.Fprintln(w, engine.IntroduceMetric(w, "uring_reads_total", "Reads from clients by io_uring."), rings.Reads)
+	fmt.Fprintln(w, engine.IntroduceMetric(w, "uring_rings_lost_total", "Rings that had to be given up."), rings.Lost)
 	s.keeping.WriteMetrics(w)
 }
 

@@ -27,6 +27,7 @@ func open(t testing.TB, opts testkit.ServerOptions) *server.Server {
 		"port":           strconv.Itoa(testkit.FreePort(t)),
 		"worker_threads": strconv.Itoa(opts.Shards),
 		"shard_inline":   strconv.FormatBool(opts.Inline),
+		"netio_engine":   opts.Engine(),
 	}
 	for name, value := range opts.Flags {
 		settings[name] = value

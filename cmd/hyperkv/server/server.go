@@ -95,6 +95,7 @@ func Start(ctx context.Context, cfg *config.Config, params *config.Params, log *
 	plain, secure := cfg.Ports()
 	s.net, err = netio.Serve(ctx, s, netio.Options{
 		Loops:            engine.ShardCount(cfg),
+		Engine:           netio.Engine(cfg.NetioEngine),
 		Cooperative:      cfg.EnableClustering || e.Sites() != nil,
 		Hosts:            strings.Fields(cfg.Host),
 		Port:             plain,
@@ -128,16 +129,24 @@ func Start(ctx context.Context, cfg *config.Config, params *config.Params, log *
 			return nil, errors.Join(err, s.Shutdown(ctx))
 		}
 	}
-	s.processors = processors.Govern(e.Calls, func(procs, loops int) {
-		e.OneProcessor.Store(procs == 1)
-		s.net.ShareProcessors(procs, loops)
-	})
+	s.processors = processors.Govern(e.Calls, sharers{s.net, e})
 	e.Shards.OnLong(s.processors.NeedAll)
 	s.stopping = make(chan struct{})
 	go releaseHeapWhenIdle(s.stopping, e.Work, heapCollections, releaseHeap)
 	go measureOverhead(s.stopping, e)
 	s.loading.Go(func() { s.loaded <- s.keeping.load(loading) })
 	return s, nil
+}
+
+// sharers tell the engine too what the event loops are told of processors.
+type sharers struct {
+	*netio.Server
+	engine *engine.Engine
+}
+
+func (s sharers) ShareProcessors(procs, loops int) {
+	s.Server.ShareProcessors(procs, loops)
+	s.engine.OneProcessor.Store(procs == 1 || s.LoopsInUse() == 1)
 }
 
 // Loaded is told once the data is there, or why it cannot be; until then clients are told to

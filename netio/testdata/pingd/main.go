@@ -69,9 +69,6 @@ func main() {
 	if *procs > 0 {
 		runtime.GOMAXPROCS(*procs)
 	}
-	if *govern {
-		defer processors.Govern(pings.Load, func(int, int) {}).Stop()
-	}
 	if *profile != "" {
 		f, err := os.Create(*profile)
 		if err != nil {
@@ -86,6 +83,9 @@ func main() {
 	if err != nil {
 		slog.Error("serve", "err", err)
 		os.Exit(1)
+	}
+	if *govern {
+		defer processors.Govern(pings.Load, s).Stop()
 	}
 	stop := make(chan os.Signal, 1)
 	signal.Notify(stop, os.Interrupt)

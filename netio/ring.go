@@ -1,0 +1,353 @@
+package netio
+
+import (
+	"errors"
+	"os"
+	"runtime"
+	"sync/atomic"
+	"syscall"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"hyperkv/internal/uring"
+)
+
+// A ring is how a busy loop reads and sends: by io_uring, with one system call for the requests of a round and one
+// for their replies. It is only a faster way for connections that gnet keeps. One that speaks often joins the ring,
+// and gnet's poller no longer watches it. It leaves for anything unusual: a client that reads slowly, sends much, or
+// closes; a move; a long silence.
+//
+//	gnet's round: other connections, tasks ──► the bell ──► wait ──► feed ──► send ─┐
+//	      ▲                                                  ▲──────────────────────┤
+//	      └────────────── gnet's poller has events: the bell is rung ───────────────┘
+//
+// The bell is a socket by which gnet is made to come back. All that a wait has brought is fed before gnet goes on,
+// and the kernel receives only during a wait. So bytes keep their order, whoever reads the next ones.
+//
+// The kernel serves a ring for one thread only. The loop is locked to it while it waits, but not while the backend
+// runs: Go ends the process when a coroutine that began on a locked thread goes on elsewhere, as long scripts do.
+// When the scheduler has moved the loop meanwhile, the ring is lost: all connections leave it, and join a new one.
+//
+// Owned by the loop, but for what is atomic.
+type ring struct {
+	queues *uring.Ring // nil while there is none
+	broken error       // why it is to be closed once its round is over
+
+	// members are the connections for which the kernel has a request, or is to get one, by their tags; nil where a
+	// tag is free.
+	members  []*Conn
+	freeTags []uint32
+	joining  []*Conn // members without a request
+
+	bell    bell
+	polling bool // the kernel has a request about gnet's poller
+	inRound bool // replies are held until its end
+
+	arrivals []arrival
+	sends    []uring.Send
+	batch    uint64 // number of the last batch of sends
+
+	open      bool          // connections may join
+	reads     int           // since it was opened
+	rest      time.Duration // how long there is none after one that was not worth its price
+	restUntil time.Time
+	yielded   time.Time
+
+	counts struct{ reads, lost atomic.Uint64 }
+}
+
+// membership is a connection's part in it.
+type membership struct {
+	tag       uint32 // 0 if it is no member
+	requested bool   // the kernel has a request for it
+	joined    bool   // gnet's poller does not watch it; a member that has not is leaving
+	reads     uint8  // short ones by gnet, in a row
+	batch     uint64 // of sends, in which it has had a reply last
+}
+
+// arrival is what a wait has brought for a connection.
+type arrival struct {
+	c    *Conn
+	data []byte
+	last uring.Completion
+}
+
+// Tags of requests that are not a member's.
+const (
+	tagCancel = iota
+	tagPoller
+	tagFirstMember
+)
+
+const (
+	// A connection joins after joinReads reads of less than bulkBytes, so that one which is opened for a few
+	// commands does not pay for it. It leaves when it has sent bulkBytes at once, which gnet reads with fewer calls,
+	// and after silentTicks.
+	joinReads   = 4
+	bulkBytes   = 32 << 10
+	silentTicks = 100
+	// membersMax bounds how long it takes all members to leave. Others stay with gnet.
+	membersMax = 4096
+
+	// A ring was worth its price if it has had ringReadsLeast reads, and ringReadsPerMember more for each member.
+	// After one that was not there is none for ringRestFirst, and then twice as long each time, up to ringRestMax.
+	ringReadsLeast     = 1000
+	ringReadsPerMember = 20
+	ringRestFirst      = 100 * time.Millisecond
+	ringRestMax        = 10 * time.Second
+
+	// yieldEvery is less than the 10 ms after which the scheduler would interrupt the loop, perhaps while it is
+	// not locked.
+	yieldEvery = 8 * time.Millisecond
+)
+
+// noteRead is called when gnet has read from a connection, which may join then.
+func (l *loop) noteRead(c *Conn, bytes int) {
+	r, m := &l.ring, &c.membership
+	if bytes >= bulkBytes {
+		m.reads = 0
+		return
+	}
+	if m.reads = min(m.reads+1, joinReads); m.reads < joinReads && l.server.engine != Uring {
+		return
+	}
+	if m.tag != 0 || c.state != connOpen || c.inputEnded || c.maybeUnsent && c.Unsent() > 0 || l.give.Load() > 0 ||
+		r.memberCount() >= membersMax || l.poller.Delete(c.fd) != nil {
+		return
+	}
+	if last := len(r.freeTags) - 1; last >= 0 {
+		m.tag, r.freeTags = r.freeTags[last], r.freeTags[:last]
+	} else {
+		m.tag = uint32(tagFirstMember + len(r.members))
+		r.members = append(r.members, nil)
+	}
+	r.members[m.tag-tagFirstMember] = c
+	m.joined = true
+	r.joining = append(r.joining, c)
+	r.bell.strike()
+}
+
+func (r *ring) memberCount() int { return len(r.members) - len(r.freeTags) }
+
+// leaveRing lets gnet watch a connection again.
+func (c *Conn) leaveRing() {
+	if !c.membership.joined {
+		return
+	}
+	c.cancelRequest()
+	if err := c.loop.poller.AddRead(attachmentOf(c.gc), false); err != nil {
+		c.fail(err)
+	}
+}
+
+// cancelRequest is leaveRing for a connection that gnet is closing.
+func (c *Conn) cancelRequest() {
+	m := &c.membership
+	if m.joined && m.requested {
+		c.loop.ring.queues.Cancel(uint64(m.tag), tagCancel)
+	}
+	m.joined, m.reads = false, 0
+}
+
+// dismiss frees the tag of a connection that has left, and for which the kernel has no request.
+func (r *ring) dismiss(c *Conn) {
+	m := &c.membership
+	r.members[m.tag-tagFirstMember] = nil
+	r.freeTags = append(r.freeTags, m.tag)
+	m.tag = 0
+}
+
+// runRing is called for the bell. It runs rounds until gnet has something to do.
+func (l *loop) runRing() {
+	r := &l.ring
+	r.bell.rung = false
+	if r.queues == nil && len(r.joining) > 0 && r.broken == nil {
+		r.queues, r.broken = uring.Open()
+	}
+	// Of a task that was posted before the bell was read, the poller may have told gnet already.
+	for due := l.poller.tasksDue.Load() != 0; r.queues != nil && r.broken == nil; {
+		completions := l.await(due)
+		if due = l.sortCompletions(completions) || due; len(r.arrivals) > 0 {
+			l.runRound()
+		}
+		r.queues.Recycle()
+		if due {
+			break
+		}
+	}
+	if r.broken != nil {
+		l.loseRing()
+	} else if r.queues != nil {
+		r.bell.strike()
+	}
+}
+
+// await hands the kernel what it is to do, and returns when something has come, or at once if gnet is due.
+func (l *loop) await(due bool) (completions []uring.Completion) {
+	r := &l.ring
+	for i, c := range r.joining {
+		if m := &c.membership; m.joined {
+			m.requested = true
+			r.queues.Receive(c.fd, uint64(m.tag))
+		} else {
+			r.dismiss(c)
+		}
+		r.joining[i] = nil
+	}
+	r.joining = r.joining[:0]
+	least := 0
+	if !due {
+		if least = 1; !r.polling {
+			r.polling = true
+			r.queues.Poll(l.poller.fd, tagPoller)
+		}
+	}
+	runtime.LockOSThread()
+	if now := time.Now(); now.Sub(r.yielded) > yieldEvery || !l.server.roomy.Load() {
+		r.yielded = now
+		runtime.Gosched()
+	}
+	completions, r.broken = r.queues.Wait(least, 0)
+	runtime.UnlockOSThread()
+	return completions
+}
+
+// sortCompletions makes arrivals of those that are about connections, and says whether gnet's poller has events.
+func (l *loop) sortCompletions(completions []uring.Completion) (due bool) {
+	r := &l.ring
+	for len(completions) > 0 {
+		data, n := r.queues.Received(completions, l.server.readBytes)
+		switch last := completions[n-1]; last.Tag {
+		case tagCancel:
+		case tagPoller:
+			r.polling, due = false, true
+		default:
+			r.arrivals = append(r.arrivals, arrival{r.members[last.Tag-tagFirstMember], data, last})
+		}
+		completions = completions[n:]
+	}
+	return due
+}
+
+// runRound feeds the arrivals, and lets their replies go.
+func (l *loop) runRound() {
+	r := &l.ring
+	r.inRound = true
+	for _, a := range r.arrivals {
+		c := a.c
+		if len(a.data) > 0 && c.state == connOpen {
+			l.noteActivity(c)
+			l.read(c, a.data)
+		}
+		if a.last.Last() {
+			l.requestEnded(c, a.last.Result)
+		}
+		if len(a.data) >= bulkBytes || l.give.Load() > 0 {
+			c.leaveRing()
+		}
+	}
+	r.reads += len(r.arrivals)
+	r.counts.reads.Add(uint64(len(r.arrivals)))
+	clear(r.arrivals)
+	r.arrivals = r.arrivals[:0]
+	r.inRound = false
+	l.endRound()
+}
+
+// requestEnded goes on with a connection for which the kernel receives no more.
+func (l *loop) requestEnded(c *Conn, result int32) {
+	r := &l.ring
+	c.membership.requested = false
+	switch errno := syscall.Errno(-result); {
+	case c.membership.joined && (result > 0 || errno == unix.ENOBUFS):
+		r.joining = append(r.joining, c)
+		return
+	case result >= 0, errno == unix.ENOBUFS, errno == unix.ECANCELED, c.state >= connEnding:
+		c.leaveRing() // the end of the input is there for gnet to read
+	default:
+		c.cancelRequest()
+		c.fail(c.closeReason(os.NewSyscallError("read", errno)))
+	}
+	r.dismiss(c)
+}
+
+// sendTogether gives the kernel with one call what it takes at once of some replies, and notes that in them. A reply
+// that has to go behind other bytes, or be sealed, is left to Conn.write like the rest of one.
+func (r *ring) sendTogether(replies []outboxReply, bytes []byte) {
+	r.batch++
+	from := 0
+	for i := range replies {
+		reply := &replies[i]
+		if c := reply.c; c.membership.batch != r.batch {
+			c.membership.batch = r.batch
+			if reply.together = c.state == connOpen && c.records == nil && !c.maybeUnsent && reply.end-from <= rawSendMax; reply.together {
+				r.sends = append(r.sends, uring.Send{FD: c.fd, Bytes: bytes[from:reply.end]})
+			}
+		}
+		from = reply.end
+	}
+	r.broken = r.queues.Send(r.sends)
+	sends := r.sends
+	for i := range replies {
+		if replies[i].together {
+			replies[i].sent, sends = sends[0].Taken, sends[1:]
+		}
+	}
+	clear(r.sends)
+	r.sends = r.sends[:0]
+}
+
+// loseRing closes a ring that is broken, and decides when there may be another.
+func (l *loop) loseRing() {
+	r := &l.ring
+	r.counts.lost.Add(1)
+	failed := !errors.Is(r.broken, uring.ErrOtherThread)
+	if failed {
+		l.server.ringLog.warn(l.server.log, "io_uring has failed; epoll is used for a while", r.broken)
+	}
+	if failed || l.server.engine != Uring && r.reads < ringReadsLeast+ringReadsPerMember*r.memberCount() {
+		r.rest = min(max(2*r.rest, ringRestFirst), ringRestMax)
+		r.open, r.restUntil = false, l.server.clock.Now().Add(r.rest)
+	} else {
+		r.rest = 0
+	}
+	l.closeRing()
+}
+
+// closeRing lets all connections leave. No round is under way.
+func (l *loop) closeRing() {
+	r := &l.ring
+	if r.queues != nil {
+		r.queues.Close()
+	}
+	for _, c := range r.members {
+		if c != nil {
+			c.membership.requested = false
+			c.leaveRing()
+			c.membership.tag = 0
+		}
+	}
+	r.queues, r.broken, r.polling, r.reads = nil, nil, false, 0
+	r.members, r.freeTags, r.joining, r.arrivals, r.sends = nil, nil, nil, nil, nil
+	l.settle()
+}
+
+// reviewRing is called with each tick.
+func (l *loop) reviewRing(now time.Time) {
+	r := &l.ring
+	r.open = l.server.useRings.Load() && !now.Before(r.restUntil)
+	if !r.open || r.memberCount() == 0 {
+		l.closeRing()
+		return
+	}
+	if l.window%silentTicks != 0 {
+		return
+	}
+	for _, c := range r.members {
+		if c != nil && l.window-c.activeWindow > silentTicks {
+			c.leaveRing()
+		}
+	}
+	l.settle()
+}
