@@ -61,3 +61,12 @@ func (s *Server) ScatterConnections() (end func()) {
 	}()
 	return func() { close(stop); <-done }
 }
+
+// Unwatch makes gnet's next Write fail that cannot send all, as a reset between two calls would.
+func (c *Conn) Unwatch() {
+	c.leaveRing()
+	_ = c.loop.poller.Delete(c.fd)
+}
+
+// Deliver is what a wake-up begins with.
+func (c *Conn) Deliver() { c.loop.deliver() }

@@ -122,7 +122,7 @@ func (l *loop) release() {
 		return
 	}
 	ticket := l.backend.Commit(false)
-	if len(o.promised) > 0 || ticket != Now && ticket != Never {
+	if o.delivering || len(o.promised) > 0 || ticket != Now && ticket != Never {
 		l.waited = true
 		o.promised = append(o.promised, promise{o.held, o.bytes, ticket})
 		o.held, o.bytes = nil, nil

@@ -105,7 +105,8 @@ const (
 // noteRead is called when gnet has read from a connection, which may join then.
 func (l *loop) noteRead(c *Conn, bytes int) {
 	r, m := &l.ring, &c.membership
-	if bytes >= bulkBytes {
+	// Of a unix socket many kernels do not tell an end that comes together with data.
+	if bytes >= bulkBytes || c.unix || c.relay != nil {
 		m.reads = 0
 		return
 	}
@@ -242,6 +243,7 @@ func (l *loop) runRound() {
 		}
 		if a.last.Last() {
 			l.requestEnded(c, a.last.Result)
+			l.settle()
 		}
 		if len(a.data) >= bulkBytes || l.give.Load() > 0 {
 			c.leaveRing()
@@ -263,8 +265,13 @@ func (l *loop) requestEnded(c *Conn, result int32) {
 	case c.membership.joined && (result > 0 || errno == unix.ENOBUFS):
 		r.joining = append(r.joining, c)
 		return
+	case result == 0 && c.state == connOpen:
+		l.busy = true
+		c.endInput() // before what others have sent since
+		l.busy = false
+		c.leaveRing()
 	case result >= 0, errno == unix.ENOBUFS, errno == unix.ECANCELED, c.state >= connEnding:
-		c.leaveRing() // the end of the input is there for gnet to read
+		c.leaveRing()
 	default:
 		c.cancelRequest()
 		c.fail(c.closeReason(os.NewSyscallError("read", errno)))

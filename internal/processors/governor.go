@@ -93,8 +93,8 @@ func (g *Governor) NeedAll() {
 }
 
 func (g *Governor) atLeastWanted(procs int) int {
-	if procs = max(procs, g.sharers.ProcessorsWanted()); g.decided {
-		return min(procs, g.most)
+	if wanted := g.sharers.ProcessorsWanted(); !g.decided || wanted <= g.most {
+		return max(procs, wanted)
 	}
 	return procs
 }

@@ -77,10 +77,12 @@ func (l *toldLoops) ProcessorsWanted() int        { return int(l.wanted.Load()) 
 
 func TestGOMAXPROCSIsTheMost(t *testing.T) {
 	loops := new(toldLoops)
-	loops.wanted.Store(5)
 	g := &Governor{most: 3, decided: true, sharers: loops}
-	if got := g.atLeastWanted(1); got != 3 {
-		t.Errorf("%d processors, want 3", got)
+	for wanted, want := range map[int32]int{3: 3, 4: 1} {
+		loops.wanted.Store(wanted)
+		if got := g.atLeastWanted(1); got != want {
+			t.Errorf("the loops want %d processors and get %d, want %d", wanted, got, want)
+		}
 	}
 }
 

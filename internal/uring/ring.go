@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"runtime"
 	"sync/atomic"
 	"time"
 	"unsafe"
@@ -43,6 +44,9 @@ const (
 	// completionCount is enough as a rule. The kernel keeps those that do not fit.
 	completionCount = 1024
 
+	// workPerCall is after how many completions newer kernels may leave the rest to the next call.
+	workPerCall = 20
+
 	bufferCount = 256
 	// bufferBytes is no power of two, so that the beginnings of the buffers do not compete for a few
 	// places in the processor's caches.
@@ -54,6 +58,8 @@ var ErrOtherThread = errors.New("io_uring: the ring belongs to another thread")
 
 // Open makes a ring for the calling thread.
 func Open() (*Ring, error) {
+	runtime.LockOSThread()
+	defer runtime.UnlockOSThread()
 	p := parameters{completions: completionCount, flags: setupCompletions | setupSubmitAll | setupSingleIssuer | setupDeferWork}
 	fd, err := setup(submissionCount, &p)
 	if err != nil {
@@ -163,7 +169,8 @@ func (r *Ring) Wait(least int, timeout time.Duration) ([]Completion, error) {
 		least = 0
 	}
 	err := r.submit(requests, least, timeout)
-	for err == nil && r.queueFlags.Load()&queueOverflowed != 0 {
+	for before := 0; err == nil && (r.queueFlags.Load()&queueOverflowed != 0 || len(r.done)-before >= workPerCall && r.taken < bufferCount); {
+		before = len(r.done)
 		err = r.submit(nil, 0, 0)
 	}
 	return r.done, err
