@@ -135,7 +135,7 @@ func (a *Applier) run(call *shard.Call) (err error) {
 		call.BeginUnit()
 		defer call.EndUnit()
 	}
-	at := clock.Monotonic()
+	at := clock.TakeStamp()
 	for i := range a.commands {
 		a.w.Buf = a.w.Buf[:0]
 		at = a.commands[i].run(call, at)
@@ -164,7 +164,7 @@ func (a *Applier) Repeat(call *shard.Call, changes []Change) error {
 	}
 	call.BeginClient(&repeater, &a.w)
 	defer call.EndClient()
-	at := clock.Monotonic()
+	at := clock.TakeStamp()
 	for some := range slices.Chunk(a.commands, repeatedNear) {
 		for i := range some {
 			some[i].touchBuckets(call)

@@ -123,10 +123,10 @@ func (t *batch) run(call *shard.Call) {
 		rest[i].touchRecords(call)
 	}
 	for i := range rest {
-		rest[i].noteMembers(call)
+		rest[i].notePaths(call)
 	}
-	call.PrefetchMembers()
-	at := clock.Monotonic()
+	call.FollowPaths()
+	at := clock.TakeStamp()
 	for t.ran < len(t.commands) {
 		i := t.ran
 		t.replies[i].start = len(w.Buf)

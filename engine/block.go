@@ -170,7 +170,7 @@ func (s *Session) tryBlocking(call *shard.Call, c *Command, args [][]byte, w *re
 	call.Begin(s.db, args)
 	call.Command = c.id
 	call.LetBlock(&wait)
-	call.Execute(c.body(call), clock.Monotonic())
+	call.Execute(c.body(call), clock.TakeStamp())
 	call.EndClient()
 	return wait, call.Blocked()
 }

@@ -32,10 +32,13 @@ type burst struct {
 	touched  []int          // shards with a group
 	shards   []*shard.Shard // the same, for prefetchGroups
 	crossing group          // the commands over several shards
-	near     bool           // the keys of all groups were brought near together
+	near     bool           // what all groups need was brought near together
 	mixed    bool           // some reply was written while parsing, or is to be dropped
-	ranUntil int64          // when the last command that ran while parsing was over; 0 if none has
-	writer   resp.Writer    // of the group that runs
+	ranUntil clock.Stamp    // when the last command that ran while parsing was over; 0 if none has
+	// millis is the time of day for its groups, 0 before the first, and millisRead when that was read.
+	millis     int64
+	millisRead clock.Stamp
+	writer     resp.Writer // of the group that runs
 }
 
 // item is one command with what the router has found out about it.
@@ -81,14 +84,17 @@ func (b *burst) reset() {
 	b.touched = b.touched[:0]
 	b.count = 0
 	b.near, b.mixed = false, false
-	b.ranUntil = 0
+	b.ranUntil, b.millis = 0, 0
 }
 
 // add appends a command to a group.
 func (b *burst) add(g *group, c *Command, args [][]byte, db int, drop bool) *entry {
 	i := b.count
 	b.count++
-	b.entries[i] = entry{item: item{command: c, args: args, db: db}, next: -1, drop: drop}
+	// Field by field: a whole one would be made elsewhere and copied (BenchmarkBursts).
+	en := &b.entries[i]
+	en.command, en.args, en.db, en.hash, en.keys, en.hashes = c, args, db, 0, nil, nil
+	en.next, en.start, en.end, en.remote, en.drop = -1, 0, 0, nil, drop
 	if drop {
 		b.mixed = true
 	}
@@ -99,7 +105,7 @@ func (b *burst) add(g *group, c *Command, args [][]byte, db int, drop bool) *ent
 	}
 	g.last = i
 	g.count++
-	return &b.entries[i]
+	return en
 }
 
 // group is the group of a shard.
@@ -152,7 +158,7 @@ func (s *Session) runGroups(out *[]byte) (all bool) {
 	b := &s.loop.burst
 	var busy [16]int
 	waiting := busy[:0]
-	all, b.near = true, s.prefetchGroups()
+	all, b.near = true, b.spreadThinly() && s.loop.prefetchGroups()
 	for _, i := range b.touched {
 		ran, rest := s.runGroup(i, out)
 		if !ran {
@@ -220,9 +226,8 @@ func (s *Session) runEntries(call *shard.Call, g *group, out *[]byte) (rest bool
 	b := &s.loop.burst
 	w := &b.writer
 	*w = resp.Writer{Buf: *out, Proto: s.proto}
-	call.BeginClient(&s.client, w)
-	at := clock.Monotonic()
-	s.loop.now = quietMillisAt(at)
+	at := clock.TakeStamp()
+	call.BeginClientAt(&s.client, w, s.loop.timeOfBurst(at))
 	for i := g.first; i >= 0; i = b.entries[i].next {
 		en := &b.entries[i]
 		en.start = len(w.Buf)
@@ -239,111 +244,29 @@ func (s *Session) runEntries(call *shard.Call, g *group, out *[]byte) (rest bool
 	return rest
 }
 
-// run executes the command with a call that is bound to its shards. start and
-// end are readings of the monotonic clock.
-func (m *item) run(call *shard.Call, start int64) (end int64) {
+// timeOfBurst is the time of day for a group that begins now: that of the group before, unless it has taken long.
+func (l *Loop) timeOfBurst(now clock.Stamp) (millis int64) {
+	b := &l.burst
+	if b.millis != 0 && now.Since(b.millisRead) < sameTimeNanos {
+		return b.millis
+	}
+	if now < l.nowRead || now.Since(l.nowRead) >= sameTimeNanos {
+		l.now, l.nowRead = quietMillis(), now
+	}
+	b.millis, b.millisRead = l.engine.Shards.Now(), now
+	return b.millis
+}
+
+// sameTimeNanos is for how long groups share a reading of a clock.
+const sameTimeNanos = 100_000
+
+// run executes the command with a call that is bound to its shards.
+func (m *item) run(call *shard.Call, start clock.Stamp) (end clock.Stamp) {
 	call.Begin(m.db, m.args)
 	call.Command = m.command.id
 	call.FirstKey, call.FirstHash = m.command.simpleKey, m.hash
 	call.Keys, call.Hashes, call.Near = m.keys, m.hashes, shard.KeysNear
 	return call.Execute(m.command.body(call), start)
-}
-
-// prefetch brings the memory of a group's keys near: first all buckets, then all
-// records, then the members of large collections, so that the misses overlap instead
-// of adding up.
-func (s *Session) prefetch(call *shard.Call, g *group) {
-	b := &s.loop.burst
-	if g.count == 1 && !b.entries[g.first].several() {
-		return
-	}
-	if !b.near {
-		b.touchBuckets(call, g)
-		b.touchRecords(call, g)
-	}
-	for i := g.first; i >= 0; i = b.entries[i].next {
-		b.entries[i].noteMembers(call)
-	}
-	call.PrefetchMembers()
-}
-
-// prefetchGroups brings the keys of all groups near at once, and says whether it has. Spread over many shards,
-// the keys of one group are too few for their misses to overlap. It takes all their turns for that, so it is only
-// done where no other loop could be using them (hyperkv bench --sections cluster-get).
-func (s *Session) prefetchGroups() bool {
-	e, b := s.engine, &s.loop.burst
-	if len(b.touched) < 2 || b.count >= len(b.touched)*overlappingKeys || e.foreignOnly || !e.OneProcessor.Load() {
-		return false
-	}
-	b.shards = b.shards[:0]
-	for _, i := range b.touched {
-		b.shards = append(b.shards, e.Shards.Shards[i])
-	}
-	if !e.Shards.EnterAll(b.shards) {
-		return false
-	}
-	for _, sh := range b.shards {
-		b.touchBuckets(sh.Call(), &b.groups[sh.Index])
-	}
-	for _, sh := range b.shards {
-		b.touchRecords(sh.Call(), &b.groups[sh.Index])
-	}
-	e.Shards.ExitAll(b.shards)
-	return true
-}
-
-// overlappingKeys is how many keys a group needs for more of them to gain nothing.
-const overlappingKeys = 8
-
-func (b *burst) touchBuckets(call *shard.Call, g *group) {
-	for i := g.first; i >= 0; i = b.entries[i].next {
-		b.entries[i].touchBuckets(call)
-	}
-}
-
-func (b *burst) touchRecords(call *shard.Call, g *group) {
-	for i := g.first; i >= 0; i = b.entries[i].next {
-		b.entries[i].touchRecords(call)
-	}
-}
-
-// several says that the command has more than one place in memory to go to.
-func (m *item) several() bool {
-	c := m.command
-	return len(m.keys) > 1 || c.MemberStep > 0 && len(m.args) > c.Member+c.MemberStep
-}
-
-// noteMembers tells the call which members the command is about.
-func (m *item) noteMembers(call *shard.Call) {
-	c := m.command
-	if c.Member == 0 || c.simpleKey == 0 {
-		return
-	}
-	for at := c.Member; at < len(m.args); at += c.MemberStep {
-		if !call.PrefetchMember(m.db, m.args[c.simpleKey], m.hash, m.args[at]) || c.MemberStep == 0 {
-			return
-		}
-	}
-}
-
-func (m *item) touchBuckets(call *shard.Call) {
-	if m.command.simpleKey > 0 {
-		call.Prefetch(m.db, m.args[m.command.simpleKey], m.hash)
-		return
-	}
-	for i, at := range m.keys[:min(len(m.keys), shard.KeysNear)] {
-		call.Prefetch(m.db, m.args[at], m.hashes[i])
-	}
-}
-
-func (m *item) touchRecords(call *shard.Call) {
-	if m.command.simpleKey > 0 {
-		call.PrefetchRecord(m.db, m.args[m.command.simpleKey], m.hash)
-		return
-	}
-	for i, at := range m.keys[:min(len(m.keys), shard.KeysNear)] {
-		call.PrefetchRecord(m.db, m.args[at], m.hashes[i])
-	}
 }
 
 // assemble appends the replies of the burst in the order of the requests to the

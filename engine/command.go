@@ -84,6 +84,8 @@ type Command struct {
 	// more of them are. 0 where there is none: it is a hint, by which the memory of
 	// many is brought near at once.
 	Member, MemberStep int
+	// End is the same hint for a command that works at one end of a list.
+	End shard.End
 	// Deep, if set, says that a Shallow command needs values with these arguments.
 	Deep func(args [][]byte) bool
 	// Wide, if set, says that arguments lead to keys that they do not name, so that

@@ -198,8 +198,8 @@ func runOn(call *shard.Call, c *Command, p part, db int, client *shard.Client, w
 	call.Begin(db, p.args)
 	call.Command, call.Part = c.id, divided
 	call.Keys, call.Hashes = p.keys, p.hashes
-	start := clock.Monotonic()
-	nanos = call.Execute(c.body(call), start) - start
+	start := clock.TakeStamp()
+	nanos = call.Execute(c.body(call), start).Since(start)
 	call.EndClient()
 	return nanos
 }

@@ -200,7 +200,7 @@ func (r *Replayer) run(call *shard.Call, c *Command, database int, args [][]byte
 	call.BeginClient(&r.caller, &r.w)
 	call.Begin(database, args)
 	call.Command = c.id
-	call.Execute(c.Run, clock.Monotonic())
+	call.Execute(c.Run, clock.TakeStamp())
 	call.EndClient()
 	if reply := r.w.Buf; len(reply) > 0 && reply[0] == '-' {
 		return fmt.Errorf("%.64q: %.200q", args[0], reply[1:])

@@ -333,7 +333,7 @@ func (s *Session) runHere(c *Command, args [][]byte) {
 	s.muted = s.takeDrop()
 	start := l.burst.ranUntil
 	if start == 0 {
-		start = clock.Monotonic()
+		start = clock.TakeStamp()
 	}
 	l.burst.ranUntil = ctx.run(l.counter, &l.errors, start)
 	s.keepHere(&ctx.reply, s.muted)
@@ -347,7 +347,7 @@ type contextWithReply struct {
 
 // run executes the body of a session command and counts it, from the given start to the end that it
 // returns.
-func (c *Context) run(counter *shard.CommandCounter, errors *errorCounts, start int64) (end int64) {
+func (c *Context) run(counter *shard.CommandCounter, errors *errorCounts, start clock.Stamp) (end clock.Stamp) {
 	mark := len(c.Reply.Buf)
 	if err := c.Command.Session(c); err != nil {
 		c.Reply.Buf = c.Reply.Buf[:mark]
@@ -355,8 +355,8 @@ func (c *Context) run(counter *shard.CommandCounter, errors *errorCounts, start 
 		counter.Failed(c.Command.id)
 		errors.count(err)
 	}
-	end = clock.Monotonic()
-	took := end - start
+	end = clock.TakeStamp()
+	took := end.Since(start)
 	counter.Ran(c.Command.id, took)
 	if slow := c.Engine.Shards.SlowNanos.Load(); slow >= 0 && took >= slow {
 		c.Engine.Slowlog.add(c.Engine, c.Session, c.Command, c.Args, took)

@@ -36,12 +36,12 @@ type longTask struct {
 
 	coroutine  *coroutine
 	performing func()
-	began      int64 // on the monotonic clock
-	at         int64 // the last reading of that clock, some microseconds ago at most while it runs
-	away       bool  // from event loops
-	wantsAll   bool  // shards, for another beginning
-	again      bool  // there is more of the work, for when others have had the shards
-	drop       bool  // the reply is unwanted
+	began      clock.Stamp
+	at         clock.Stamp // the last one that was taken, some microseconds ago at most while it runs
+	away       bool        // from event loops
+	wantsAll   bool        // shards, for another beginning
+	again      bool        // there is more of the work, for when others have had the shards
+	drop       bool        // the reply is unwanted
 	txn        *shard.Transaction
 
 	// open counts what must be over before the reply leaves: the work itself, and what unsettled
@@ -75,7 +75,7 @@ func (t *longTask) start(s *Session, shards []*shard.Shard, keep func()) (over b
 	t.shards = append(t.shards[:0], shards...)
 	t.coroutine = s.loop.takeCoroutine()
 	t.drop = s.takeDrop()
-	t.began = clock.Monotonic()
+	t.began = clock.TakeStamp()
 	t.at = t.began
 	t.open.Store(1)
 	e := s.engine
@@ -170,7 +170,7 @@ func (t *longTask) submit() {
 		if t.pending.refused() {
 			return true
 		}
-		t.began = clock.Monotonic()
+		t.began = clock.TakeStamp()
 		t.at = t.began
 		if over = t.coroutine.start(t.body()); !over {
 			go t.goOn()
@@ -225,10 +225,10 @@ func (t *longTask) settled() {
 // Pause is called by the work now and then, about every few microseconds, while it is in the
 // middle of no command. It may go on on another goroutine. An error is why it has to end.
 func (t *longTask) Pause() error {
-	now := clock.Monotonic()
+	now := clock.TakeStamp()
 	t.at = now
 	if !t.away {
-		if now-t.began < loopShare {
+		if now.Since(t.began) < loopShare {
 			return nil
 		}
 		t.away = true
@@ -245,7 +245,7 @@ func (t *longTask) Pause() error {
 	if t.ended {
 		return errKilled
 	}
-	if !t.busy && now-t.began > t.session.engine.limits.busyAfter.Load()*int64(time.Millisecond) {
+	if !t.busy && now.Since(t.began) > t.session.engine.limits.busyAfter.Load()*int64(time.Millisecond) {
 		t.session.engine.scripts.busy(t)
 	}
 	return nil

@@ -49,6 +49,8 @@ type Loop struct {
 
 	// now is about the time, as quietMillis counts: that of the last group or tick.
 	now int64
+	// nowRead is when a group has read it.
+	nowRead clock.Stamp
 
 	counter *shard.CommandCounter // of session commands
 	// bytesIn and bytesOut count the traffic; written by the loop only.

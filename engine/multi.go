@@ -405,7 +405,7 @@ func (t *execution) runExclusive() {
 func (t *execution) run(call *shard.Call, w *resp.Writer, counter *shard.CommandCounter, errors *errorCounts) {
 	s := t.session
 	e := s.engine
-	start := clock.Monotonic()
+	start := clock.TakeStamp()
 	call.BeginClient(&s.client, w)
 	defer call.EndClient()
 	call.MakeRoom() // first: a watched key may go. The gate has refused what can get none.
@@ -419,7 +419,7 @@ func (t *execution) run(call *shard.Call, w *resp.Writer, counter *shard.Command
 	s.discard()
 	if failed {
 		w.NullArray()
-		counter.Ran(t.exec.id, clock.Monotonic()-start)
+		counter.Ran(t.exec.id, clock.TakeStamp().Since(start))
 		s.showExec(t.exec, t.word)
 		return
 	}
@@ -443,9 +443,9 @@ func (t *execution) run(call *shard.Call, w *resp.Writer, counter *shard.Command
 		}
 		if q.command.Run == nil {
 			ctx := Context{Engine: e, Session: s, Args: q.args, Reply: w, Command: q.command, InTransaction: true, transaction: t}
-			ctx.run(counter, errors, clock.Monotonic())
+			ctx.run(counter, errors, clock.TakeStamp())
 			s.show(q.command, q.args)
-			at = clock.Monotonic()
+			at = clock.TakeStamp()
 			continue
 		}
 		call.Begin(s.db, q.args)
@@ -462,19 +462,19 @@ func (t *execution) run(call *shard.Call, w *resp.Writer, counter *shard.Command
 	for _, args := range t.published {
 		e.tellReplicas(args)
 	}
-	counter.Ran(t.exec.id, clock.Monotonic()-start)
+	counter.Ran(t.exec.id, clock.TakeStamp().Since(start))
 	s.showExec(t.exec, t.word)
 }
 
 // runScript runs a script that was queued.
-func (t *execution) runScript(call *shard.Call, q *queued, w *resp.Writer, start int64) (end int64) {
+func (t *execution) runScript(call *shard.Call, q *queued, w *resp.Writer, start clock.Stamp) (end clock.Stamp) {
 	t.task.setKind(kindOf(q.command))
 	r := ScriptRun{time: &t.time}
 	_ = r.run(t.task, call, q.command, q.args, w, t.session.db)
 	t.messages = append(t.messages, r.messages...)
 	call.Reply = w
-	end = clock.Monotonic()
-	t.session.countScript(call.Shards()[0].CommandCounter(), q.command, r.scriptOutcome, q.args, end-start)
+	end = clock.TakeStamp()
+	t.session.countScript(call.Shards()[0].CommandCounter(), q.command, r.scriptOutcome, q.args, end.Since(start))
 	return end
 }
 

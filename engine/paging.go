@@ -50,8 +50,8 @@ func runPage(call *shard.Call, c *Command, args [][]byte, db int, client *shard.
 	call.BeginClient(client, w)
 	call.Begin(db, args)
 	call.Command, call.Part, call.Page = c.id, true, page
-	start := clock.Monotonic()
-	nanos = call.Execute(c.Run, start) - start
+	start := clock.TakeStamp()
+	nanos = call.Execute(c.Run, start).Since(start)
 	call.EndClient()
 	return nanos
 }

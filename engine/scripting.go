@@ -82,7 +82,7 @@ func (e *Engine) LongScript() (running *RunningScript, isFunction bool) {
 	defer l.mu.Unlock()
 	for t := range l.away {
 		if sent := t.sent.Load(); t.busy && sent != nil {
-			return &RunningScript{Args: *sent, Took: time.Duration(clock.Monotonic() - t.began)}, t.kind == scriptFunction
+			return &RunningScript{Args: *sent, Took: time.Duration(clock.TakeStamp().Since(t.began))}, t.kind == scriptFunction
 		}
 	}
 	return nil, false

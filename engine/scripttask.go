@@ -244,7 +244,7 @@ func (t *scriptTask) perform(*longTask) {
 		}
 		t.next++
 		switch {
-		case t.open.Load() == 1 && !t.away && !t.call.Overtaken() && t.at-t.began <= seriesShare && len(w.Buf) <= seriesBytes:
+		case t.open.Load() == 1 && !t.away && !t.call.Overtaken() && t.at.Since(t.began) <= seriesShare && len(w.Buf) <= seriesBytes:
 		case t.sentOn:
 			t.again = t.next < len(t.scripts)
 		default:
@@ -282,9 +282,9 @@ func (t *scriptTask) performOne(c *scriptCall) error {
 		return err
 	}
 	if t.at == began {
-		t.at = clock.Monotonic()
+		t.at = clock.TakeStamp()
 	}
-	c.took = t.at - began
+	c.took = t.at.Since(began)
 	c.outcome = r.scriptOutcome
 	t.clock, t.now, t.time = 0, 0, time.Time{}
 	return err

@@ -24,6 +24,10 @@ type Loop interface {
 	// client as it stands, so it is a complete reply, and the connection is closed.
 	Open(c *Conn) (Session, error)
 
+	// Expect says what sessions are about to be fed, so that the memory which they need can be fetched
+	// together. It is a hint, and borrowed.
+	Expect(inputs []Input)
+
 	// Commit is called before replies leave, once for all that leave together, and says
 	// when they may: Now, if whatever they promise is true; Never, and those that
 	// promise anything are dropped with their connections; or a ticket, to be asked
@@ -45,6 +49,12 @@ type Loop interface {
 
 	// Tick is called about every 100 ms.
 	Tick(now time.Time)
+}
+
+// An Input is bytes for a session, at least one.
+type Input struct {
+	Session Session
+	Data    []byte
 }
 
 // A Ticket stands for when replies may leave.

@@ -45,6 +45,7 @@ type ring struct {
 	inRound bool // replies are held until its end
 
 	arrivals []arrival
+	inputs   []Input
 	sends    []uring.Send
 	batch    uint64 // number of the last batch of sends
 
@@ -234,6 +235,7 @@ func (l *loop) sortCompletions(completions []uring.Completion) (due bool) {
 // runRound feeds the arrivals, and lets their replies go.
 func (l *loop) runRound() {
 	r := &l.ring
+	l.expectArrivals()
 	r.inRound = true
 	for _, a := range r.arrivals {
 		c := a.c
@@ -255,6 +257,21 @@ func (l *loop) runRound() {
 	r.arrivals = r.arrivals[:0]
 	r.inRound = false
 	l.endRound()
+}
+
+// expectArrivals tells the backend of them, if there are several.
+func (l *loop) expectArrivals() {
+	r := &l.ring
+	for _, a := range r.arrivals {
+		if len(a.data) > 0 && a.c.state == connOpen && a.c.records == nil {
+			r.inputs = append(r.inputs, Input{a.c.session, a.data})
+		}
+	}
+	if len(r.inputs) > 1 {
+		l.backend.Expect(r.inputs)
+	}
+	clear(r.inputs)
+	r.inputs = r.inputs[:0]
 }
 
 // requestEnded goes on with a connection for which the kernel receives no more.
@@ -336,7 +353,7 @@ func (l *loop) closeRing() {
 		}
 	}
 	r.queues, r.broken, r.polling, r.reads = nil, nil, false, 0
-	r.members, r.freeTags, r.joining, r.arrivals, r.sends = nil, nil, nil, nil, nil
+	r.members, r.freeTags, r.joining, r.arrivals, r.inputs, r.sends = nil, nil, nil, nil, nil, nil
 	l.settle()
 }
 

@@ -89,6 +89,16 @@ func (l *toyLoop) Open(c *netio.Conn) (netio.Session, error) {
 	return &toySession{toyLoop: l, c: c}, nil
 }
 
+func (l *toyLoop) Expect(inputs []netio.Input) {
+	l.enter()
+	defer l.leave()
+	for _, in := range inputs {
+		if s := in.Session.(*toySession); s.toyLoop != l || s.over || len(in.Data) == 0 {
+			panic("nothing is expected, or of a session that is not the loop's")
+		}
+	}
+}
+
 func (l *toyLoop) Commit(wait bool) netio.Ticket {
 	if l.commit == nil {
 		return netio.Now

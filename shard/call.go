@@ -120,9 +120,13 @@ func (s *Shard) Call() *Call { return &s.call }
 // BeginClient prepares the call for commands of one client, whose replies go to
 // reply. Time stands still for them.
 func (c *Call) BeginClient(client *Client, reply *resp.Writer) {
+	c.BeginClientAt(client, reply, c.set.Now())
+}
+
+// BeginClientAt is BeginClient at a Set.Now that was read after the commands had come.
+func (c *Call) BeginClientAt(client *Client, reply *resp.Writer, now int64) {
 	c.Reply, c.Client = reply, client
-	c.Clock = c.set.Now()
-	c.Now = c.Clock
+	c.Clock, c.Now = now, now
 	if client != nil && client.Primary {
 		c.Now = beforeDeadlines
 	}
@@ -198,10 +202,9 @@ type Rejected struct{ Reply resp.Error }
 func (r Rejected) Error() string { return string(r.Reply) }
 
 // Execute runs a handler and settles what surrounds every command: the error
-// reply, the effect record, the statistics and the slow log. start is a reading
-// of clock.Monotonic; the reading at the end is returned, to be the start of the
-// next command of a burst.
-func (c *Call) Execute(h Handler, start int64) (end int64) {
+// reply, the effect record, the statistics and the slow log. The stamp of its end
+// is returned, to be the start of the next command of a burst.
+func (c *Call) Execute(h Handler, start clock.Stamp) (end clock.Stamp) {
 	mark := len(c.Reply.Buf)
 	var err error
 	if c.set.disk.Load() == nil {
@@ -228,7 +231,7 @@ func (c *Call) Execute(h Handler, start int64) (end int64) {
 		}
 		c.tellEvents()
 		c.tellObservers()
-		return clock.Monotonic()
+		return clock.TakeStamp()
 	}
 	var rejected bool
 	if err != nil {
@@ -252,8 +255,8 @@ func (c *Call) Execute(h Handler, start int64) (end int64) {
 	if c.Client != nil && c.Client.Tracks {
 		c.set.hooks.Read(c)
 	}
-	end = clock.Monotonic()
-	took := end - start
+	end = clock.TakeStamp()
+	took := end.Since(start)
 	if len(c.events) > 0 {
 		c.tellEvents()
 	}

@@ -108,7 +108,9 @@ func (d DB) collection(s *Shard, hash uint64, key []byte, e keyspace.Entry) *Col
 	c := d.call
 	v := &c.collections[c.nextCollection%collectionsMax]
 	c.nextCollection++
-	*v = Collection{Value: s.database(d.Number).Value(hash, e), call: c, shard: s, database: d.Number, hash: hash, key: key}
+	// Field by field: a whole one would be made elsewhere and copied (BenchmarkBursts).
+	v.Open(s.database(d.Number), hash, e)
+	v.call, v.shard, v.database, v.hash, v.key, v.changes, v.members = c, s, d.Number, hash, key, 0, nil
 	return v
 }
 

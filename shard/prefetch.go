@@ -5,8 +5,8 @@ import (
 )
 
 // A burst of commands waits for memory once and not once per key: before it runs, the
-// buckets of all its keys are asked for, then the records, then the members of large
-// collections, level by level.
+// buckets of all its keys are asked for, then the records, then what it needs
+// of collections, level by level.
 
 // Prefetch asks for the bucket in which a key would be.
 func (c *Call) Prefetch(database int, key []byte, hash uint64) {
@@ -55,11 +55,37 @@ func (c *Call) shardNear(key []byte, hash uint64) *Shard {
 	return c.set.Of(key, hash)
 }
 
-// paths are the ways to the members that a burst is going to ask for. Owned by the turn.
+// Glance calls look with the turns of all given shards, if they are free, and says whether it has. look changes
+// nothing. Unlike EnterAll it leaves nothing for the caller to do.
+func Glance(shards []*Shard, look func()) bool {
+	had := 0
+	for had < len(shards) && shards[had].borrow() {
+		had++
+	}
+	if had == len(shards) {
+		look()
+	}
+	for _, s := range shards[:had] {
+		s.giveBackUnchanged()
+	}
+	return had == len(shards)
+}
+
+// An End is one of a list's.
+type End = object.End
+
+const (
+	NoEnd = object.NoEnd
+	Front = object.Front
+	Back  = object.Back
+)
+
+// paths are the ways into the collections that a burst is going to use. Owned by the turn.
 type paths struct {
 	list []object.Path
-	// What was asked for last: bursts mostly stay with one key.
-	key      []byte
+	// What was asked for last: commands on one key share its look-up.
+	noted    bool
+	hash     uint64
 	database int
 	root     object.Path
 	large    bool
@@ -73,14 +99,14 @@ const MembersNear = 64
 // step behind the one before.
 func (c *Call) BringMembersNear(key []byte, members [][]byte, step int) {
 	hash := Hash(key)
-	for at := 0; at < len(members) && c.PrefetchMember(c.DB.Number, key, hash, members[at]); at += step {
+	for at := 0; at < len(members) && c.PathToMember(c.DB.Number, key, hash, members[at]); at += step {
 	}
-	c.PrefetchMembers()
+	c.FollowPaths()
 }
 
-// PrefetchMember notes a member of the collection under a key for PrefetchMembers. It
-// says whether there is room for more. A call over several shards notes nothing.
-func (c *Call) PrefetchMember(database int, key []byte, hash uint64, member []byte) bool {
+// PathToMember notes a member of the collection under a key for FollowPaths. It
+// says whether another one would be of use. A call over several shards notes nothing.
+func (c *Call) PathToMember(database int, key []byte, hash uint64, member []byte) bool {
 	if c.only == nil {
 		return false
 	}
@@ -88,54 +114,67 @@ func (c *Call) PrefetchMember(database int, key []byte, hash uint64, member []by
 	if len(p.list) == MembersNear {
 		return false
 	}
-	if p.key == nil || p.database != database || string(p.key) != string(key) {
-		p.key, p.database = key, database
-		p.root, p.large = c.only.pathIn(database, key, hash)
+	if !p.isAbout(database, hash) {
+		c.only.openPaths(database, key, hash, NoEnd)
 	}
 	if p.large {
 		p.list = append(p.list, p.root.To(member))
 	}
-	return true
+	return p.large
 }
 
-// pathIn is where the paths to the members of a key's collection begin.
-func (s *Shard) pathIn(database int, key []byte, hash uint64) (p object.Path, ok bool) {
-	db := s.database(database)
-	if db == nil {
-		return p, false
-	}
-	e := db.Find(hash, key)
-	if !e.Exists() || e.Type() == object.String || e.IsStub() {
-		return p, false
-	}
-	v := db.Value(hash, e)
-	return object.PathIn(v.Type(), v.Encoding(), v.Root(), v.Nodes())
-}
-
-// PrefetchMembers brings near the members noted since the last time.
-func (c *Call) PrefetchMembers() {
+// PathToEnd is PathToMember for an end of a list.
+func (c *Call) PathToEnd(database int, key []byte, hash uint64, end End) {
 	if c.only == nil {
 		return
 	}
-	p := &c.only.paths
-	depth := 0
+	if p := &c.only.paths; len(p.list) < MembersNear && !p.isAbout(database, hash) {
+		if c.only.openPaths(database, key, hash, end); p.large {
+			p.list = append(p.list, p.root)
+		}
+	}
+}
+
+func (p *paths) isAbout(database int, hash uint64) bool {
+	return p.noted && p.hash == hash && p.database == database
+}
+
+// openPaths finds where the paths into a key's collection begin, and asks for that memory.
+func (s *Shard) openPaths(database int, key []byte, hash uint64, end End) {
+	p := &s.paths
+	p.noted, p.database, p.hash, p.large = true, database, hash, false
+	db := s.database(database)
+	if db == nil {
+		return
+	}
+	if e := db.Find(hash, key); e.Exists() && !e.IsString() && !e.IsStub() {
+		p.root, p.large = object.PathIn(e.Type(), e.Encoding(), e.Root(), db.Nodes(), end)
+	}
+}
+
+// FollowPaths brings near all that was noted since the last time.
+func (c *Call) FollowPaths() {
+	for c.only != nil && c.only.paths.advance() {
+	}
+}
+
+// FollowPaths is Call.FollowPaths for several shards at once, whose turns are held.
+func FollowPaths(shards []*Shard) {
+	for more := true; more; {
+		more = false
+		for _, s := range shards {
+			more = s.paths.advance() || more
+		}
+	}
+}
+
+// advance asks for the next memory on each path, and says whether there is more to come.
+func (p *paths) advance() (more bool) {
 	for i := range p.list {
-		depth = max(depth, p.list[i].Depth())
+		more = p.list[i].Advance() || more
 	}
-	for ; len(p.list) > 0; depth-- {
-		for i := range p.list {
-			if p.list[i].Depth() == depth {
-				p.list[i].Touch()
-			}
-		}
-		if depth == 0 {
-			break
-		}
-		for i := range p.list {
-			if p.list[i].Depth() == depth {
-				p.list[i].Step()
-			}
-		}
+	if !more {
+		p.list, p.noted = p.list[:0], false
 	}
-	p.list, p.key = p.list[:0], nil
+	return more
 }

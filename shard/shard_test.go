@@ -67,7 +67,7 @@ func (s *tester) execute(call *Call, database int, h Handler) string {
 	w := resp.Writer{Proto: 2}
 	call.BeginClient(&s.client, &w)
 	call.Begin(database, [][]byte{[]byte("TOY"), []byte("arg")})
-	call.Execute(h, clock.Monotonic())
+	call.Execute(h, clock.TakeStamp())
 	return string(w.Buf)
 }
 

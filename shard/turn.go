@@ -63,8 +63,13 @@ func (s *Shard) borrow() bool {
 
 // giveBack frees a turn that was borrowed, and leaves the mailbox to the keeper.
 func (s *Shard) giveBack() {
-	waiting := s.mailbox.first != nil
 	s.publish()
+	s.giveBackUnchanged()
+}
+
+// giveBackUnchanged is giveBack for one who has nothing to publish.
+func (s *Shard) giveBackUnchanged() {
+	waiting := s.mailbox.first != nil
 	s.turn.Store(turnFree)
 	invariant.Yield("turn.freed")
 	if waiting || s.mailbox.arrived() {

@@ -22,7 +22,7 @@ func (s *tester) script(limit int, end func(*Call), bodies ...Handler) {
 		for _, body := range bodies {
 			c.BeginClient(&s.client, &w)
 			c.Begin(0, [][]byte{[]byte("TOY"), []byte("arg")})
-			c.Execute(body, clock.Monotonic())
+			c.Execute(body, clock.TakeStamp())
 		}
 		end(c)
 		c.EndUnit()

@@ -335,7 +335,7 @@ func (w *Waiter) attempt(s *Shard) (served bool) {
 	c.Begin(w.Database, w.Args)
 	c.Command = w.Command
 	c.LetBlock(&again)
-	c.Execute(w.Run, clock.Monotonic())
+	c.Execute(w.Run, clock.TakeStamp())
 	served = !c.Blocked()
 	c.EndClient()
 	c.Args = nil

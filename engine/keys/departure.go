@@ -249,7 +249,7 @@ func (j *journey) onShard(key []byte, long bool, client *shard.Client, f shard.H
 		c.BeginClient(client, &w)
 		c.Begin(j.from, [][]byte{wordDel, key})
 		c.Part = true // MIGRATE is what is counted
-		c.Execute(f, clock.Monotonic())
+		c.Execute(f, clock.TakeStamp())
 		c.EndClient()
 		s.Publish()
 	})

@@ -11,24 +11,28 @@ import (
 var Family = engine.Family{Name: "list", Commands: []engine.Command{{
 	Name: "LPUSH", Arity: -3, Run: lpush,
 	Flags: engine.Write | engine.DenyOOM | engine.Fast, Keys: engine.OneKey("RW insert"),
+	End:     shard.Front,
 	Summary: "Adds elements in front of a list, each before the last; an absent key counts as empty.",
 	Since:   "1.0.0", Complexity: perPush, Syntax: "key element [element ...]",
 	History: []string{"2.4.0: Accepts multiple `element` arguments."},
 }, {
 	Name: "RPUSH", Arity: -3, Run: rpush,
 	Flags: engine.Write | engine.DenyOOM | engine.Fast, Keys: engine.OneKey("RW insert"),
+	End:     shard.Back,
 	Summary: "Adds elements at the end of a list; an absent key counts as empty.",
 	Since:   "1.0.0", Complexity: perPush, Syntax: "key element [element ...]",
 	History: []string{"2.4.0: Accepts multiple `element` arguments."},
 }, {
 	Name: "LPUSHX", Arity: -3, Run: lpushx,
 	Flags: engine.Write | engine.DenyOOM | engine.Fast, Keys: engine.OneKey("RW insert"),
+	End:     shard.Front,
 	Summary: "Adds elements in front of a list if it exists.",
 	Since:   "2.2.0", Complexity: perPush, Syntax: "key element [element ...]",
 	History: []string{"4.0.0: Accepts multiple `element` arguments."},
 }, {
 	Name: "RPUSHX", Arity: -3, Run: rpushx,
 	Flags: engine.Write | engine.DenyOOM | engine.Fast, Keys: engine.OneKey("RW insert"),
+	End:     shard.Back,
 	Summary: "Adds elements at the end of a list if it exists.",
 	Since:   "2.2.0", Complexity: perPush, Syntax: "key element [element ...]",
 	History: []string{"4.0.0: Accepts multiple `element` arguments."},
@@ -88,12 +92,14 @@ var Family = engine.Family{Name: "list", Commands: []engine.Command{{
 }, {
 	Name: "LPOP", Arity: -2, Run: lpop,
 	Flags: engine.Write | engine.Fast, Keys: engine.OneKey("RW access delete"),
+	End:     shard.Front,
 	Summary: "Removes and returns the first elements of a list.",
 	Since:   "1.0.0", Complexity: "O(N) where N is the number of elements returned", Syntax: "key [count]",
 	History: []string{"6.2.0: Added the `count` argument."},
 }, {
 	Name: "RPOP", Arity: -2, Run: rpop,
 	Flags: engine.Write | engine.Fast, Keys: engine.OneKey("RW access delete"),
+	End:     shard.Back,
 	Summary: "Removes and returns the last elements of a list, the last one first.",
 	Since:   "1.0.0", Complexity: "O(N) where N is the number of elements returned", Syntax: "key [count]",
 	History: []string{"6.2.0: Added the `count` argument."},

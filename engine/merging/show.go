@@ -42,7 +42,7 @@ func (k *key) execute(keyAt int) {
 	k.reply.Buf = k.reply.Buf[:0]
 	c.Begin(k.database, k.command)
 	c.Command, c.FirstKey, c.FirstHash = command.ID(), keyAt, k.reader.FirstHash
-	c.Execute(command.Run, clock.Monotonic())
+	c.Execute(command.Run, clock.TakeStamp())
 	if k.ran++; len(k.reply.Buf) > 0 && k.reply.Buf[0] == '-' {
 		k.counts.Failures++
 		k.log.Error("a change of another site was refused", "command", command.FullName(), "key", shortName(k.name), "reply", string(k.reply.Buf[1:]))

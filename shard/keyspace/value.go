@@ -19,6 +19,7 @@ type Value struct {
 	db    *DB
 	hash  uint64
 	entry Entry
+	root  []byte // nil until it is asked for, and when the record has changed its shape
 	hold  object.Hold
 }
 
@@ -27,6 +28,11 @@ const memberBytes = 8
 
 // Value returns the collection of e, which must be one; hash is that of its key.
 func (d *DB) Value(hash uint64, e Entry) Value { return Value{db: d, hash: hash, entry: e} }
+
+// Open makes v what Value returns, in its place.
+func (v *Value) Open(d *DB, hash uint64, e Entry) {
+	v.db, v.hash, v.entry, v.root, v.hold = d, hash, e, nil, object.Hold{}
+}
 
 // Entry is the key's entry.
 func (v *Value) Entry() Entry { return v.entry }
@@ -48,9 +54,18 @@ func (v *Value) Hold() *object.Hold { return &v.hold }
 
 // Root returns the bytes of the root, borrowed until Resize.
 func (v *Value) Root() []byte {
-	offset, length := v.entry.r.valueAt()
-	return v.entry.r.bytes(offset, length)[v.entry.r.memberRoom():]
+	if v.root == nil {
+		v.root = v.entry.Root()
+	}
+	if invariant.Enabled {
+		now := v.entry.Root()
+		invariant.Assert(len(now) == len(v.root) && (len(now) == 0 || &now[0] == &v.root[0]), "a root has changed behind its value")
+	}
+	return v.root
 }
+
+// Root is that of the collection which e is, borrowed.
+func (e Entry) Root() []byte { return e.r.bytes(e.r.valueAt())[e.r.memberRoom():] }
 
 // memberRoom is how many bytes of a collection's value stand before its root.
 func (r record) memberRoom() int {
@@ -64,9 +79,26 @@ func (r record) memberRoom() int {
 // far as it fits, what is new is zero.
 func (v *Value) Resize(n int) []byte {
 	prefix := v.entry.r.memberRoom()
-	var value []byte
-	v.entry, value = v.db.resize(v.hash, v.entry, prefix+n)
-	return value[prefix:]
+	value, ok := v.db.resizeInSlot(v.entry, prefix+n)
+	if !ok {
+		v.entry, value = v.db.resize(v.hash, v.entry, prefix+n)
+	}
+	v.root = value[prefix:]
+	return v.root
+}
+
+// resizeInSlot is resize for a collection of which only the end changes, as most do that get or lose an element.
+// It says whether that is so.
+func (d *DB) resizeInSlot(e Entry, n int) (value []byte, ok bool) {
+	offset, had := e.r.valueAt()
+	if ds.IsLarge(e.ref) || varintBytes(n) != varintBytes(had) || !d.fits(e.ref, offset+n) || e.r.flags()&flagCut != d.cut {
+		return nil, false
+	}
+	d.records.Resize(e.ref, offset+had, offset+n)
+	e.r.putVarint(offset-varintBytes(n), n)
+	value = e.r.bytes(offset, n)
+	clear(value[min(had, n):])
+	return value, true
 }
 
 // MemberDeadline is when the first member expires, in Unix milliseconds, or 0.
@@ -80,6 +112,7 @@ func (v *Value) SetMemberDeadline(at int64) {
 		return
 	}
 	d, r := v.db, v.entry.r
+	v.root = nil
 	if before != 0 {
 		d.removeMembers(before, v.entry)
 	}

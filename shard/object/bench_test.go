@@ -33,20 +33,15 @@ func BenchmarkInsert(b *testing.B) {
 					}
 					if near && i%16 == 0 {
 						kinds := map[string]Type{"hash": Hash, "set": Set, "zset": ZSet}
-						if root, ok := PathIn(kinds[kind], h.encoding, h.root, h.Nodes()); ok {
+						if root, ok := PathIn(kinds[kind], h.encoding, h.root, h.Nodes(), NoEnd); ok {
 							var paths [16]Path
 							for j := range paths {
 								paths[j] = root.To(names[(i+j)%total])
 							}
-							for depth := paths[0].Depth(); ; depth-- {
+							for more := true; more; {
+								more = false
 								for j := range paths {
-									paths[j].Touch()
-								}
-								if depth == 0 {
-									break
-								}
-								for j := range paths {
-									paths[j].Step()
+									more = paths[j].Advance() || more
 								}
 							}
 						}

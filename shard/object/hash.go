@@ -391,6 +391,9 @@ func (h *HashView) packed() packedHash {
 
 // find returns where the entry of a field is, or the end.
 func (p packedHash) find(field Element) (at int, ok bool) {
+	if n := new(needle); !p.deadlines && n.set(field) {
+		return n.find(p.root, p.first, true)
+	}
 	for at = p.first; at < len(p.root); {
 		n := at
 		if p.deadlines {

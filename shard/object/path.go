@@ -6,35 +6,71 @@ import (
 	"hyperkv/shard/ds"
 )
 
-// A Path leads to where a member is in a large hash, set or sorted set, and brings
-// the memory on the way near, one level at a time. A member costs a cache miss or two
-// at each of the lower levels; when many are looked for, the misses of all of them
-// overlap if each level is touched for all before the next: see shard.Paths.
+// A Path leads to where a member is in a large hash, set or sorted set, or to an end of a
+// large list, and brings the memory on the way near, one piece at a time. That costs a cache
+// miss or two at each of the lower levels; when many paths are followed, the misses of all
+// of them overlap if each is advanced before any is again: see shard.FollowPaths.
 //
 // It is valid until the next change of the arena. Owned by the shard's turn.
 type Path struct {
-	nodes  *ds.Arena
-	ref    ds.Ref // a node, or at depth 0 the leaf
-	depth  int    // levels of nodes still to go
-	target uint64
-	span   span
+	nodes   *ds.Arena
+	ref     ds.Ref // a node, or at depth 0 the leaf; its beginning was asked for
+	depth   int8   // levels of nodes still to go
+	touched bool   // so was the part of it that is needed
+	end     End
+	target  uint64
+	span    span
 }
 
-// pathWorth is how many bytes a tree must have for its members not to be near anyway.
-const pathWorth = 128 << 10
+// An End is one of a list's.
+type End uint8
 
-// PathIn is where the paths to all members of a value begin; ok is false if there
-// are none, or the value is so small that nobody needs one.
-func PathIn(t Type, e Encoding, root []byte, nodes *ds.Arena) (p Path, ok bool) {
+const (
+	NoEnd End = iota
+	Front
+	Back
+)
+
+const (
+	// pathWorth is how many bytes an arena must have for its trees not to be near anyway.
+	pathWorth = 128 << 10
+	// packedNearBytes is how much of a packed value is asked for. The processor goes on by itself from there.
+	packedNearBytes = 1 << 10
+	lineBytes       = 64
+)
+
+// PathIn is the path to an end of a list, or with NoEnd where the paths to all members of a value begin. ok is
+// false if there are none, or nobody needs one. Of a packed value it asks for the memory at once.
+func PathIn(t Type, e Encoding, root []byte, nodes *ds.Arena, end End) (p Path, ok bool) {
 	switch {
-	case e == Hashtable && (t == Hash || t == Set):
-	case e == Skiplist && t == ZSet:
-		root = root[TreeStateBytes:]
-	default:
+	case !HasTrees(t, e):
+		if len(root) > packedNearBytes && end != NoEnd && t == List {
+			prefetchEnd(root, listFirst(root[2:]), end)
+		} else if len(root) > 0 {
+			ds.Prefetch(unsafe.Pointer(&root[0]), min(len(root), packedNearBytes))
+		}
 		return p, false
+	case t == Stream, (t == List) != (end != NoEnd), nodes.Bytes() < pathWorth:
+		return p, false
+	case t == ZSet:
+		root = root[TreeStateBytes:]
 	}
 	tree := LoadTree(nodes, root)
-	return Path{nodes: nodes, ref: tree.root, depth: tree.depth, span: everyHash}, tree.bytes >= pathWorth
+	if tree.depth == 0 {
+		return p, false
+	}
+	ds.Prefetch(nodes.Slot(tree.root), 1)
+	return Path{nodes: nodes, ref: tree.root, depth: int8(tree.depth), end: end, span: everyHash}, true
+}
+
+// prefetchEnd asks for the memory on both sides of one end of a run of entries, which begins at first.
+func prefetchEnd(run []byte, first int, end End) {
+	at := len(run)
+	if end == Front {
+		at = first
+	}
+	at = max(min(at, len(run))-lineBytes, 0)
+	ds.Prefetch(unsafe.Pointer(&run[at]), 2*lineBytes)
 }
 
 // To is the path to a member that begins where p does.
@@ -43,29 +79,50 @@ func (p Path) To(member []byte) Path {
 	return p
 }
 
-// Depth is how many steps there are to go.
-func (p *Path) Depth() int { return p.depth }
-
-// Touch brings near what the next Step will look at, or at the end of the path the
-// leaf. The beginning of it has to be near already.
-func (p *Path) Touch() {
-	if p.depth > 0 {
+// Advance asks for the next memory on the way, and says whether more is to come.
+func (p *Path) Advance() (more bool) {
+	switch {
+	case p.depth > 0 && !p.touched:
 		all := node{p.nodes.Slot(p.ref)}.all()
-		ds.Prefetch(unsafe.Pointer(&all[p.span.guess(p.target, len(all))]), branchBytes)
-		return
+		i := p.span.guess(p.target, len(all))
+		if p.end == Back {
+			i = len(all) - 1
+		}
+		if i > 1 { // those before lie with its beginning
+			ds.Prefetch(unsafe.Pointer(&all[i-1]), 3*branchBytes)
+			p.touched = true
+			return true
+		}
+		return p.step()
+	case p.depth > 0:
+		return p.step()
+	case !p.touched:
+		leaf := leafBytes(p.nodes, nil, p.ref)
+		prefetchEnd(leaf, listFirst(leaf), p.end)
+		p.touched = true
 	}
-	leaf := leafBytes(p.nodes, nil, p.ref)
-	ds.Prefetch(unsafe.Pointer(unsafe.SliceData(leaf)), min(len(leaf), orderedLeafMax))
+	return false
 }
 
-// Step goes one level down, and asks for the beginning of what is there.
-func (p *Path) Step() {
+// step goes one level down, and asks for the beginning of what is there: for all of an ordered leaf.
+func (p *Path) step() (more bool) {
 	all := node{p.nodes.Slot(p.ref)}.all()
-	i := p.span.place(all, p.target)
-	p.span.narrow(all, i)
+	i := 0
+	switch p.end {
+	case NoEnd:
+		i = p.span.place(all, p.target)
+		p.span.narrow(all, i)
+	case Back:
+		i = len(all) - 1
+	}
 	p.ref = all[i].child
 	p.depth--
+	if p.touched = p.depth == 0 && p.end == NoEnd; p.touched {
+		ds.Prefetch(p.nodes.At(p.ref), min(p.nodes.Room(p.ref), leafHeader+orderedLeafMax))
+		return false
+	}
 	ds.Prefetch(p.nodes.At(p.ref), 1)
+	return true
 }
 
 // A span is the hashes below a node: from low to before high. They are spread

@@ -11,14 +11,13 @@ func TestPaths(t *testing.T) {
 	name := func(i int) []byte { return fmt.Appendf(nil, "member:%d", i) }
 	check := func(h *memberHome, typ Type, tree func() *Tree, has func(leaf []byte, member []byte) bool) {
 		t.Helper()
-		p, ok := PathIn(typ, h.encoding, h.root, h.Nodes())
+		p, ok := PathIn(typ, h.encoding, h.root, h.Nodes(), NoEnd)
 		if !ok {
 			t.Fatal("no paths in a large ", typ)
 		}
 		for i := range members {
 			to := p.To(name(i))
-			for to.Touch(); to.Depth() > 0; to.Touch() {
-				to.Step()
+			for to.Advance() {
 			}
 			if leaf := tree().Leaf(to.ref); !has(leaf, name(i)) {
 				t.Fatalf("the path to %q of a %v leads elsewhere", name(i), typ)
@@ -55,8 +54,39 @@ func TestPaths(t *testing.T) {
 		return at < len(leaf) && memberKey(leaf[at:]).Hi == key.Hi
 	})
 	for _, small := range []*memberHome{{encoding: Listpack, root: []byte{0}}, {encoding: Hashtable, root: make([]byte, 2*TreeStateBytes)}} {
-		if _, ok := PathIn(Set, small.encoding, small.root, small.Nodes()); ok {
+		if _, ok := PathIn(Set, small.encoding, small.root, small.Nodes(), NoEnd); ok {
 			t.Error("paths in a small set")
+		}
+	}
+}
+
+// A path to an end of a list ends at its first or last leaf, plain or not. Other types have no ends, and lists no members.
+func TestPathsToEnds(t *testing.T) {
+	for _, format := range []string{"%d and more", "text%020d"} {
+		h := &memberHome{encoding: Listpack, root: append([]byte(nil), emptyListRoot...)}
+		l := ListOf(h, &DefaultLimits)
+		for i := range 40_000 {
+			l.Push([][]byte{fmt.Appendf(nil, format, i)}, i%3 == 0)
+			if i%97 != 0 {
+				continue
+			}
+			for _, end := range []End{Front, Back} {
+				p, ok := PathIn(List, h.encoding, h.root, h.Nodes(), end)
+				if ok != (h.Nodes().Bytes() >= pathWorth) {
+					t.Fatalf("%d elements: a path: %v", i, ok)
+				}
+				for ok && p.Advance() {
+				}
+				if ok && p.ref != new(edge).find(&l.tree, end == Front) {
+					t.Fatalf("%d elements: the path to end %d leads elsewhere", i, end)
+				}
+			}
+		}
+		if _, ok := PathIn(List, h.encoding, h.root, h.Nodes(), NoEnd); ok {
+			t.Error("a path to a member of a list")
+		}
+		if _, ok := PathIn(Set, Hashtable, h.root, h.Nodes(), Front); ok {
+			t.Error("a path to an end of a set")
 		}
 	}
 }

@@ -519,6 +519,9 @@ func packedMembers(root []byte) []byte {
 // findPacked returns where in a root a member is.
 func findPacked(root []byte, e Element) (at int, ok bool) {
 	_, at = binary.Uvarint(root)
+	if n := new(needle); n.set(e) {
+		return n.find(root, at, false)
+	}
 	for at < len(root) {
 		if e.PackedIs(root[at:]) {
 			return at, true

@@ -72,6 +72,14 @@ type refusal struct{ reason error }
 
 func (r refusal) Error() string { return "-" + r.reason.Error() + "\r\n" }
 
+// Expect implements netio.Loop.
+func (l *eventLoop) Expect(inputs []netio.Input) {
+	for _, in := range inputs {
+		l.Loop.Expect(in.Session.(*engine.Session), in.Data)
+	}
+	l.PrefetchExpected()
+}
+
 // Leave implements netio.Loop.
 func (l *eventLoop) Leave(s netio.Session, to netio.Loop) bool {
 	return s.(*engine.Session).Leave(to.(*eventLoop).Loop)

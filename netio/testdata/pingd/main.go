@@ -31,6 +31,7 @@ type loop struct{}
 func (loop) Open(c *netio.Conn) (netio.Session, error) { return &session{c: c}, nil }
 func (loop) Commit(bool) netio.Ticket                  { return netio.Now }
 func (loop) Committed(t netio.Ticket) netio.Ticket     { return t }
+func (loop) Expect([]netio.Input)                      {}
 func (loop) Woken()                                    {}
 func (loop) Leave(netio.Session, netio.Loop) bool      { return true }
 func (loop) Arrive(netio.Session, *netio.Conn)         {}
