@@ -15,6 +15,9 @@ import (
 // server dozes at the end of its round: it waits in Go's own poller until gnet's has events. That costs
 // something for each event, so it only does while it is woken often (hyperkv bench --sections cluster).
 //
+// Beside loops with rings an idle one dozes too: each time the monitor takes a processor from a system call, it
+// looks very often for a while.
+//
 // Meanwhile gnet takes the loop to be awake, and wakes it for no task: whoever gives it one rouses it.
 //
 // Owned by the loop, but for its atomics.
@@ -35,7 +38,7 @@ const dozeReadsPerWake = 32
 // reviewDozing is called with each tick.
 func (l *loop) reviewDozing() {
 	d := &l.dozer
-	switch worth := l.cooperative && !l.ring.open && d.reads <= d.wakes*dozeReadsPerWake; {
+	switch worth := (l.cooperative || l.server.useRings.Load()) && l.ring.queues == nil && d.reads <= d.wakes*dozeReadsPerWake; {
 	case !worth:
 		d.close()
 	case d.poller.Load() == nil:

@@ -18,7 +18,7 @@ const (
 const (
 	// Rings are wanted from busyReads between two ticks on, until there have been less than half as many for busyTicks.
 	busyReads = 1000
-	busyTicks = 20
+	busyTicks = 100
 )
 
 // chooseEngine is the engine that is asked for, or Epoll for an Auto that would never use a ring.
@@ -40,10 +40,12 @@ func chooseEngine(o Options) (Engine, error) {
 
 // reviewLoad is called with each tick. Server.gathering is locked.
 func (s *Server) reviewLoad() {
-	reads := 0
+	var total uint64
 	for _, l := range s.loops {
-		reads += int(l.readsBefore.Load())
+		total += l.readsShown.Load()
 	}
+	reads := total - s.readsSeen
+	s.readsSeen = total
 	if reads >= busyReads || s.busyFor > 0 && reads >= busyReads/2 {
 		s.busyFor = busyTicks
 	} else {

@@ -42,11 +42,9 @@ const (
 type gathering struct {
 	window    uint32 // number of the time between two ticks
 	activeNow int32  // connections that have sent something in it
-	readsNow  int32  // how often they have
 	waited    bool   // replies had to wait in it
 
 	active           atomic.Int32 // of the window before, with those that have moved since
-	readsBefore      atomic.Int32 // readsNow, of the window before
 	coming           atomic.Int32 // connections on their way here, which have sent something elsewhere
 	waitedBefore     atomic.Bool  // waited, of the window before
 	give             atomic.Int32 // how many may go
@@ -55,7 +53,9 @@ type gathering struct {
 
 // noteActivity notes that a connection has sent something, and says whether it does so often.
 func (l *loop) noteActivity(c *Conn) bool {
-	l.readsNow++
+	if l.reads++; l.reads%readsPerTurn == 0 {
+		l.readsShown.Store(l.reads)
+	}
 	before := c.activeWindow
 	if before != l.window {
 		c.activeWindow = l.window
@@ -68,9 +68,8 @@ func (l *loop) noteActivity(c *Conn) bool {
 func (g *gathering) turn() {
 	g.active.Store(g.activeNow + g.coming.Load())
 	g.waitedBefore.Store(g.waited)
-	g.readsBefore.Store(g.readsNow)
 	g.window++
-	g.activeNow, g.readsNow, g.waited = 0, 0, false
+	g.activeNow, g.waited = 0, false
 }
 
 // gather decides how many loops are used, and how many connections each is to give away.

@@ -31,7 +31,8 @@ type loop struct {
 	sealed      []byte // records that are about to leave
 	text        []byte // what records have said; made for the first connection that has some
 	gathering
-	reads uint64 // so far; counted while the server is crowded
+	reads      uint64        // so far
+	readsShown atomic.Uint64 // the same, a little behind
 
 	// busy is set while the backend is running: it must not be called again until
 	// it returns. What it has to hear about waits in ending and due.
@@ -58,7 +59,6 @@ type loop struct {
 
 func newLoop(s *Server, index int) *loop {
 	l := &loop{server: s, index: index}
-	l.ring.open = s.engine == Uring
 	l.slowTimer = time.AfterFunc(time.Hour, func() { _ = l.post(slowRun{l}) })
 	l.slowTimer.Stop()
 	return l

@@ -49,7 +49,7 @@ type ring struct {
 	sends    []uring.Send
 	batch    uint64 // number of the last batch of sends
 
-	open      bool          // connections may join
+	resting   bool          // there is to be none until restUntil
 	reads     int           // since it was opened
 	rest      time.Duration // how long there is none after one that was not worth its price
 	restUntil time.Time
@@ -102,6 +102,9 @@ const (
 	// not locked.
 	yieldEvery = 8 * time.Millisecond
 )
+
+// usesRing says whether connections may join.
+func (l *loop) usesRing() bool { return l.server.useRings.Load() && !l.ring.resting }
 
 // noteRead is called when gnet has read from a connection, which may join then.
 func (l *loop) noteRead(c *Conn, bytes int) {
@@ -332,7 +335,7 @@ func (l *loop) loseRing() {
 	}
 	if failed || l.server.engine != Uring && r.reads < ringReadsLeast+ringReadsPerMember*r.memberCount() {
 		r.rest = min(max(2*r.rest, ringRestFirst), ringRestMax)
-		r.open, r.restUntil = false, l.server.clock.Now().Add(r.rest)
+		r.resting, r.restUntil = true, l.server.clock.Now().Add(r.rest)
 	} else {
 		r.rest = 0
 	}
@@ -360,8 +363,8 @@ func (l *loop) closeRing() {
 // reviewRing is called with each tick.
 func (l *loop) reviewRing(now time.Time) {
 	r := &l.ring
-	r.open = l.server.useRings.Load() && !now.Before(r.restUntil)
-	if !r.open || r.memberCount() == 0 {
+	r.resting = now.Before(r.restUntil)
+	if !l.usesRing() || r.memberCount() == 0 {
 		l.closeRing()
 		return
 	}

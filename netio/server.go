@@ -37,9 +37,10 @@ type Server struct {
 	placing  sync.Mutex // guards nextLoop, and the choice of a loop
 	nextLoop int
 
-	gathering     sync.Mutex // locked while gather runs; guards the next three
+	gathering     sync.Mutex // locked while gather runs; guards the next four
 	loopsWithWork int        // how many loops have work for a processor
 	calm          int        // ticks since replies had to wait
+	readsSeen     uint64     // of all loops, at the last tick
 	busyFor       int        // ticks for which rings are still wanted
 	useRings      atomic.Bool
 	used          atomic.Int32 // how many loops are in use: the first ones
