@@ -28,6 +28,9 @@ type Loop interface {
 	// together. It is a hint, and borrowed.
 	Expect(inputs []Input)
 
+	// PrepareCommit may come before a Commit for all that was ready to be read. The backend may
+	// then take a moment for what it would otherwise give a ticket for.
+	PrepareCommit()
 	// Commit is called before replies leave, once for all that leave together, and says
 	// when they may: Now, if whatever they promise is true; Never, and those that
 	// promise anything are dropped with their connections; or a ticket, to be asked

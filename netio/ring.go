@@ -259,6 +259,12 @@ func (l *loop) runRound() {
 	clear(r.arrivals)
 	r.arrivals = r.arrivals[:0]
 	r.inRound = false
+	if len(l.outbox.held) > 0 {
+		l.backend.PrepareCommit()
+		l.busy = true
+		l.deliver() // what has waited for the same
+		l.busy = false
+	}
 	l.endRound()
 }
 

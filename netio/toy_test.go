@@ -99,6 +99,8 @@ func (l *toyLoop) Expect(inputs []netio.Input) {
 	}
 }
 
+func (l *toyLoop) PrepareCommit() {}
+
 func (l *toyLoop) Commit(wait bool) netio.Ticket {
 	if l.commit == nil {
 		return netio.Now

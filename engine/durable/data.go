@@ -284,6 +284,14 @@ func (d *Data) Commit(wait bool) Ticket {
 	return Ticket(t)
 }
 
+// PrepareCommit is for one who can wait a moment: it does what the next Commit would give a ticket for, if that is
+// likely to be quick. Any goroutine may call it.
+func (d *Data) PrepareCommit() {
+	if j := d.journal.Load(); j != nil {
+		j.SyncIfQuick()
+	}
+}
+
 // Committed says what has become of a ticket: Now, Never, or the ticket itself. Any goroutine
 // may call it.
 func (d *Data) Committed(t Ticket) Ticket {

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"math"
+	"math/bits"
 
 	"hyperkv/persist/wal"
 )
@@ -31,6 +32,17 @@ type Effect struct {
 	Args     [][]byte
 }
 
+// effectBytes is how much appendEffect appends.
+func effectBytes(database int, args [][]byte) int {
+	n := varintBytes(database) + varintBytes(len(args))
+	for _, arg := range args {
+		n += varintBytes(len(arg)) + len(arg)
+	}
+	return n
+}
+
+func varintBytes(n int) int { return (bits.Len(uint(n)|1) + 6) / 7 }
+
 func appendEffect(dst []byte, database int, args [][]byte) []byte {
 	dst = binary.AppendUvarint(dst, uint64(database))
 	dst = binary.AppendUvarint(dst, uint64(len(args)))
@@ -46,6 +58,9 @@ type place struct {
 	log int
 	lsn uint64
 }
+
+// sharedBytesMax is more than appendShared appends.
+const sharedBytesMax = 16 * shardsMax
 
 func appendShared(dst []byte, number uint64, places []place) []byte {
 	dst = binary.LittleEndian.AppendUint64(dst, number)

@@ -33,7 +33,7 @@ const (
 	copyMax = 64 << 10
 )
 
-// commit makes durable what was recorded before it. Owned by the goroutine of the rounds.
+// commit makes durable what was recorded before it. It is for who runs a round.
 func (j *Journal) commit() error {
 	var few [8]*shardLog
 	due := few[:0]

@@ -10,6 +10,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"golang.org/x/sys/cpu"
+
 	"hyperkv/persist/disk"
 	"hyperkv/persist/wal"
 )
@@ -47,7 +49,7 @@ type Options struct {
 	// Progress is told what has been played, in bytes, by several goroutines; an error of
 	// it ends that. Nil if nobody wants to know.
 	Progress func(bytes int) error
-	// Committed is called after the time of a ticket has come, on another goroutine. It
+	// Committed is called after the time of a ticket has come, on any goroutine. It
 	// must not block. Nil if nobody wants to know.
 	Committed func()
 	// Blocks is called before a goroutine of the journal waits for the medium for longer
@@ -79,7 +81,9 @@ type Journal struct {
 	logs     []*shardLog
 	identity uint64
 	policy   atomic.Int32
+	_        cpu.CacheLinePad
 	units    atomic.Uint64 // number of the last unit of several shards
+	_        cpu.CacheLinePad
 
 	meta     atomic.Pointer[meta] // immutable; that of an open journal has a generation
 	dropping sync.Mutex           // held by who replaces meta
@@ -102,22 +106,12 @@ type Journal struct {
 	done chan struct{}
 }
 
-// rounds are the syncs of Always: one at a time over all logs, each for everybody who
-// has asked since the one before began (group commit).
-type rounds struct {
-	asked chan struct{}
-	ended atomic.Uint64 // number of the last round that has ended
-
-	mu      sync.Mutex
-	changed *sync.Cond // ended has
-	begun   uint64     // number of the last round that has begun
-}
-
 // shardLog is the log of one shard; the rest is owned by the shard's turn.
 type shardLog struct {
 	*wal.Log
 	number  uint16
 	copied  atomic.Uint64 // LSN up to which the commit log has it, and that is durable
+	_       cpu.CacheLinePad
 	scratch []byte
 	places  []place
 }
@@ -161,32 +155,35 @@ const unitBytesMax = 1 << 30
 
 // record writes the effects from one number up to another.
 func (j *Journal) record(shards []int, from, to int, effect func(i int) (database int, args [][]byte)) {
-	home := j.logs[shards[0]]
-	p := home.scratch[:0]
-	if len(shards) > 1 {
-		home.places = home.places[:0]
-		for _, s := range shards {
-			home.places = append(home.places, place{s, j.logs[s].Next()})
-		}
-		p = appendShared(p, j.units.Add(1), home.places)
-	}
-	head := len(p)
-	p = binary.AppendUvarint(p, uint64(to-from))
+	size := varintBytes(to - from)
 	for i := from; i < to; i++ {
-		database, args := effect(i)
-		p = appendEffect(p, database, args)
+		size += effectBytes(effect(i))
 	}
-	if len(p) > wal.PayloadMax {
+	if size > wal.PayloadMax-sharedBytesMax {
 		// What cannot be written must not be acknowledged, nor anything behind it.
-		_ = j.fail(fmt.Errorf("%w: an effect of %d bytes", wal.ErrBroken, len(p)))
-		p = append(p[:head], 0)
+		_ = j.fail(fmt.Errorf("%w: an effect of %d bytes", wal.ErrBroken, size))
+		to, size = from, varintBytes(0)
 	}
-	if len(shards) == 1 {
-		home.Append(kindUnit, 0, p)
-	} else {
-		for _, s := range shards {
-			j.logs[s].AppendNext(kindShared, 0, p)
+	encode := func(p []byte) []byte {
+		p = binary.AppendUvarint(p, uint64(to-from))
+		for i := from; i < to; i++ {
+			database, args := effect(i)
+			p = appendEffect(p, database, args)
 		}
+		return p
+	}
+	home := j.logs[shards[0]]
+	if len(shards) == 1 {
+		home.AppendEncoded(kindUnit, size, encode)
+		return
+	}
+	home.places = home.places[:0]
+	for _, s := range shards {
+		home.places = append(home.places, place{s, j.logs[s].Next()})
+	}
+	p := encode(appendShared(home.scratch[:0], j.units.Add(1), home.places))
+	for _, s := range shards {
+		j.logs[s].AppendNext(kindShared, 0, p)
 	}
 	if home.scratch = p; cap(p) > scratchKeepBytes {
 		home.scratch = nil
@@ -208,35 +205,56 @@ func (j *Journal) Commit(wait bool) (Ticket, error) {
 		return 0, err
 	}
 	if j.Policy() == Always {
-		for _, l := range j.logs {
-			if l.safe() < l.Appended() {
-				t := j.ask()
-				if !wait {
-					return t, nil
-				}
-				j.await(t)
-				_, err := j.Committed(t)
-				return 0, err
-			}
+		if !j.lacksSync() {
+			return 0, nil
 		}
-		return 0, nil
+		t := j.ask()
+		if !wait {
+			return t, nil
+		}
+		j.await(t)
+		_, err := j.Committed(t)
+		return 0, err
 	}
-	for _, l := range j.logs {
-		if l.Written() >= l.Appended() {
+	if err := j.write(); err != nil {
+		return 0, j.fail(err)
+	}
+	return 0, nil
+}
+
+// write hands the kernel what was recorded before it. Logs that others are writing come last, so that
+// those who commit together share the work and do not queue.
+func (j *Journal) write() error {
+	var few [8]place
+	later := few[:0]
+	for i, l := range j.logs {
+		lsn := l.Appended()
+		if l.Written() >= lsn {
 			continue
 		}
 		var err error
+		tried := true
 		if began := j.syncStarted.Load(); began != 0 && since()-began > int64(syncLate) {
 			j.delayed.Add(1)
 			err = l.Sync()
 		} else {
-			err = l.Write()
+			tried, err = l.TryWriteUpTo(lsn)
 		}
 		if err != nil {
-			return 0, j.fail(err)
+			return err
+		}
+		if !tried {
+			later = append(later, place{i, lsn})
 		}
 	}
-	return 0, nil
+	for _, p := range later {
+		if l := j.logs[p.log]; l.Written() < p.lsn {
+			if err := l.WriteUpTo(p.lsn); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
 }
 
 // Committed tells whether the time of a ticket has come, or why it never will.
@@ -245,56 +263,6 @@ func (j *Journal) Committed(t Ticket) (bool, error) {
 		return true, nil
 	}
 	return false, j.Failed()
-}
-
-// ask asks for a sync that begins from now on.
-func (j *Journal) ask() Ticket {
-	r := &j.rounds
-	r.mu.Lock()
-	t := Ticket(r.begun + 1)
-	r.mu.Unlock()
-	select {
-	case r.asked <- struct{}{}:
-	default:
-	}
-	return t
-}
-
-// await returns when the time of a ticket has come, or the journal has failed.
-func (j *Journal) await(t Ticket) {
-	r := &j.rounds
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	for r.ended.Load() < uint64(t) && j.Failed() == nil {
-		r.changed.Wait()
-	}
-}
-
-// sync runs the rounds.
-func (j *Journal) sync() {
-	r := &j.rounds
-	for {
-		select {
-		case <-j.stop:
-			return
-		case <-r.asked:
-		}
-		r.mu.Lock()
-		r.begun++
-		round := r.begun
-		r.mu.Unlock()
-		if err := j.commit(); err != nil {
-			_ = j.fail(err)
-		} else {
-			r.ended.Store(round)
-		}
-		r.mu.Lock()
-		r.changed.Broadcast()
-		r.mu.Unlock()
-		if j.o.Committed != nil {
-			j.o.Committed()
-		}
-	}
 }
 
 // fail notes that nothing can be promised for now, or for good, and returns why.

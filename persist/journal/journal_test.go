@@ -556,8 +556,15 @@ func TestConcurrent(t *testing.T) {
 					for _, h := range held {
 						turns[h].Unlock()
 					}
+					recorded := j.logs[s].Appended()
+					if i%3 == 0 {
+						j.SyncIfQuick()
+					}
 					if _, err := j.Commit(true); err != nil {
 						t.Error(err)
+					}
+					if l := j.logs[s]; l.Written() < recorded || o.Policy == Always && l.safe() < recorded {
+						t.Errorf("record %d is committed, and %d written, %d safe", recorded, l.Written(), l.safe())
 					}
 				}
 			}()

@@ -129,7 +129,7 @@ func prepare(o Options, begin bool) (j *Journal, m *meta, err error) {
 // run starts what a journal does by itself.
 func (j *Journal) run(m *meta) {
 	j.meta.Store(m)
-	j.rounds.asked = make(chan struct{}, 1)
+	j.rounds.asked, j.rounds.slow = make(chan struct{}, 1), quickRounds
 	j.rounds.changed = sync.NewCond(&j.rounds.mu)
 	var running sync.WaitGroup
 	j.beginTimes()

@@ -5,10 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"math"
 	"path/filepath"
 	"slices"
 	"sync"
 	"sync/atomic"
+
+	"golang.org/x/sys/cpu"
 
 	"hyperkv/internal/invariant"
 	"hyperkv/persist/disk"
@@ -78,9 +81,12 @@ type Log struct {
 	length   int        // of that segment
 	marked   uint64     // what the last mark says
 
+	_ cpu.CacheLinePad
+	// Every commit reads these, of all logs.
 	appended atomic.Uint64 // LSN of the last record
 	written  atomic.Uint64 // LSN of the last record in the kernel's hands
 	durable  atomic.Uint64 // LSN of the last record on the medium
+	_        cpu.CacheLinePad
 
 	writing sync.Mutex // held by who writes; guards what follows
 	batch   batch
@@ -167,24 +173,45 @@ func (l *Log) AppendNext(kind Kind, group uint16, parts ...[]byte) (lsn uint64) 
 	return l.append(kind, group, parts...)
 }
 
+// AppendEncoded is Append for a payload of so many bytes that encode appends to the log's own buffer.
+func (l *Log) AppendEncoded(kind Kind, size int, encode func(dst []byte) []byte) (lsn uint64) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.markNews()
+	from := l.beginRecord(kind, 0, size)
+	l.buffer = encode(slices.Grow(l.buffer, size+recordAlign))
+	invariant.Assert(len(l.buffer)-from == recordHeader+size, "a payload is not as long as was said")
+	return l.endRecord(from)
+}
+
 func (l *Log) append(kind Kind, group uint16, parts ...[]byte) (lsn uint64) {
 	size := 0
 	for _, p := range parts {
 		size += len(p)
 	}
+	from := l.beginRecord(kind, group, size)
+	for _, p := range parts {
+		l.buffer = append(l.buffer, p...)
+	}
+	return l.endRecord(from)
+}
+
+// beginRecord appends the header for a payload of a size, and returns where that begins.
+func (l *Log) beginRecord(kind Kind, group uint16, size int) (from int) {
 	invariant.Assert(size > 0 && size <= PayloadMax, "a record of the log without a payload, or with too long a one")
 	if l.position+recordBytes(size) > l.length && l.position > segmentHeader {
 		l.length = min(2*l.length, l.o.SegmentBytes)
 		l.cuts = append(l.cuts, cut{len(l.buffer), l.next, l.length})
 		l.position = segmentHeader
 	}
+	from = len(l.buffer)
+	l.buffer = appendHeader(l.buffer, l.next, kind, group)
+	return from
+}
+
+func (l *Log) endRecord(from int) (lsn uint64) {
 	lsn = l.next
 	l.next++
-	from := len(l.buffer)
-	l.buffer = appendHeader(l.buffer, lsn, kind, group)
-	for _, p := range parts {
-		l.buffer = append(l.buffer, p...)
-	}
 	l.buffer = finish(l.buffer, from)
 	l.position += len(l.buffer) - from
 	l.appended.Store(lsn)
@@ -210,14 +237,29 @@ func (l *Log) mark(durable uint64) {
 // such as a full disk, nothing is lost: the next Write goes on where this one has
 // stopped.
 func (l *Log) Write() error {
+	return l.WriteUpTo(math.MaxUint64)
+}
+
+// WriteUpTo is Write for one who needs no more than a record: nothing, if somebody else has written that meanwhile.
+func (l *Log) WriteUpTo(lsn uint64) error {
 	l.writing.Lock()
 	defer l.writing.Unlock()
+	return l.writeUpTo(lsn)
+}
+
+// TryWriteUpTo is WriteUpTo unless somebody else is writing. It says whether it has tried.
+func (l *Log) TryWriteUpTo(lsn uint64) (tried bool, err error) {
+	if !l.writing.TryLock() {
+		return false, nil
+	}
+	defer l.writing.Unlock()
+	return true, l.writeUpTo(lsn)
+}
+
+func (l *Log) writeUpTo(lsn uint64) error {
 	for {
-		if err := l.writeBatch(); err != nil {
+		if err := l.writeBatch(); err != nil || l.written.Load() >= lsn || !l.take() {
 			return err
-		}
-		if !l.take() {
-			return nil
 		}
 	}
 }

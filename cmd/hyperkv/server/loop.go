@@ -27,6 +27,7 @@ type eventLoop struct {
 
 // A committer says when the replies of a loop may leave, as durable.Data does.
 type committer interface {
+	PrepareCommit()
 	Commit(wait bool) durable.Ticket
 	Committed(durable.Ticket) durable.Ticket
 }
@@ -96,6 +97,9 @@ func (l *eventLoop) Tick(now time.Time) {
 	l.Loop.Tick(now)
 }
 
+// PrepareCommit implements netio.Loop.
+func (l *eventLoop) PrepareCommit() { l.data.PrepareCommit() }
+
 // Commit implements netio.Loop.
 func (l *eventLoop) Commit(wait bool) netio.Ticket {
 	t := netio.Ticket(l.data.Commit(wait))
@@ -138,7 +142,7 @@ func (s *Server) eventLoops() []*eventLoop {
 // wakeLoops wakes the loops that hold tickets. Any goroutine may call it.
 func (s *Server) wakeLoops() {
 	for _, l := range s.eventLoops() {
-		if l.holdsTicket.Swap(false) {
+		if l.holdsTicket.Load() && l.holdsTicket.Swap(false) {
 			l.wake()
 		}
 	}

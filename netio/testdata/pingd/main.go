@@ -32,6 +32,7 @@ func (loop) Open(c *netio.Conn) (netio.Session, error) { return &session{c: c}, 
 func (loop) Commit(bool) netio.Ticket                  { return netio.Now }
 func (loop) Committed(t netio.Ticket) netio.Ticket     { return t }
 func (loop) Expect([]netio.Input)                      {}
+func (loop) PrepareCommit()                            {}
 func (loop) Woken()                                    {}
 func (loop) Leave(netio.Session, netio.Loop) bool      { return true }
 func (loop) Arrive(netio.Session, *netio.Conn)         {}
