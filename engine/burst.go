@@ -38,7 +38,9 @@ type burst struct {
 	// millis is the time of day for its groups, 0 before the first, and millisRead when that was read.
 	millis     int64
 	millisRead clock.Stamp
-	writer     resp.Writer // of the group that runs
+	// call runs the groups of single shards. Those of the shards would move from core to core.
+	call   shard.Call
+	writer resp.Writer // of the group that runs
 }
 
 // item is one command with what the router has found out about it.
@@ -149,6 +151,7 @@ func (s *Session) flush() {
 		s.assemble()
 	}
 	b.reset()
+	l.counter.Publish() // before a client has its reply
 	s.startHandover()
 }
 
@@ -189,9 +192,9 @@ func (s *Session) runGroup(index int, out *[]byte) (ran, rest bool) {
 	if e.foreignOnly || !sh.Enter() {
 		return false, false
 	}
-	g := &s.loop.burst.groups[index]
-	s.prefetch(sh.Call(), g)
-	if rest = s.runEntries(sh.Call(), g, out); rest {
+	g, call := &s.loop.burst.groups[index], s.loop.burst.call.BindTo(sh)
+	s.prefetch(call, g)
+	if rest = s.runEntries(call, g, out); rest {
 		s.postGroup(index)
 	}
 	sh.Exit()
@@ -230,6 +233,11 @@ func (s *Session) runEntries(call *shard.Call, g *group, out *[]byte) (rest bool
 	call.BeginClientAt(&s.client, w, s.loop.timeOfBurst(at))
 	for i := g.first; i >= 0; i = b.entries[i].next {
 		en := &b.entries[i]
+		// The loop's counter stays on its core, unlike the shard's. A command without a key may read or reset both.
+		if call.Counter = s.loop.counter; en.command.simpleKey == 0 {
+			call.Counter = nil
+			s.loop.counter.Publish()
+		}
 		en.start = len(w.Buf)
 		at = en.run(call, at)
 		en.end = len(w.Buf)
@@ -238,6 +246,7 @@ func (s *Session) runEntries(call *shard.Call, g *group, out *[]byte) (rest bool
 			break
 		}
 	}
+	call.Counter = nil
 	call.RegainRoom()
 	call.EndClient()
 	*out, w.Buf = w.Buf, nil

@@ -12,6 +12,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"golang.org/x/sys/cpu"
+
 	"hyperkv/internal/clock"
 	"hyperkv/internal/config"
 	"hyperkv/resp"
@@ -52,7 +54,9 @@ type Engine struct {
 	started time.Time
 	runID   string
 
-	clients  registry
+	_        cpu.CacheLinePad
+	clients  registry // which all loops write
+	_        cpu.CacheLinePad
 	pause    pause
 	Slowlog  Slowlog
 	Monitors monitors

@@ -111,7 +111,13 @@ func (e *Engine) outOfMemory() bool {
 		return e.Shards.Exhausted()
 	}
 	max := e.limits.maxMemory.Load()
-	return max > 0 && e.memory() > max
+	return max > 0 && e.Shards.UsedAtMost() > max && e.memory() > max
+}
+
+// surelyHasMemory says cheaply that max_memory is not exceeded. Near it the answer may be false all the same.
+func (e *Engine) surelyHasMemory() bool {
+	max := e.limits.maxMemory.Load()
+	return max == 0 || e.Shards.UsedAtMost() <= max
 }
 
 // Overhead is what a process of so many resident bytes occupies beside what counts towards max_memory

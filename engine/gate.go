@@ -83,7 +83,7 @@ func (s *Session) dispatch(args [][]byte) bool {
 func (s *Session) plain(c *Command) bool {
 	e := s.engine
 	return s.multi == nil && s.reply == replyOn && s.unlimited() && !s.restricted && s.caching == cachingAsUsual && c.Flags&(Long|Protected|Blocking|travels) == 0 && c.Start == nil &&
-		e.closed.load()&^closedTo(c.Flags) == 0 && !e.pause.any() && !e.Monitors.any() && (c.Flags&DenyOOM == 0 || e.limits.maxMemory.Load() == 0 || e.Shards.Evicts()) &&
+		e.closed.load()&^closedTo(c.Flags) == 0 && !e.pause.any() && !e.Monitors.any() && (c.Flags&DenyOOM == 0 || e.Shards.Evicts() || e.surelyHasMemory()) &&
 		(c.Flags&Write == 0 || !e.limits.replicasMissing() && e.writeRefusal(c.Flags&DenyOOM != 0) == nil)
 }
 

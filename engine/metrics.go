@@ -153,7 +153,7 @@ func (m metricsWriter) databases(databases []shard.DatabaseStats) {
 func (m metricsWriter) shards(e *Engine) {
 	m.family("hyperkv_shard_commands_total", "counter", "Commands run by shard.")
 	for _, s := range e.Shards.Shards {
-		m.value("hyperkv_shard_commands_total", fmt.Sprintf(`shard="%d"`, s.Index), float64(s.CommandCounter().Calls()))
+		m.value("hyperkv_shard_commands_total", fmt.Sprintf(`shard="%d"`, s.Index), float64(s.Calls()))
 	}
 	m.family("hyperkv_shard_keys", "gauge", "Keys by shard.")
 	for _, s := range e.Shards.Shards {

@@ -34,15 +34,15 @@ func (l *Loop) prefetchGroups() bool {
 	}
 	return shard.Glance(b.shards, func() {
 		for _, sh := range b.shards {
-			b.touchBuckets(sh.Call(), &b.groups[sh.Index])
+			b.touchBuckets(b.call.BindTo(sh), &b.groups[sh.Index])
 		}
 		for _, sh := range b.shards {
-			b.touchRecords(sh.Call(), &b.groups[sh.Index])
+			b.touchRecords(b.call.BindTo(sh), &b.groups[sh.Index])
 		}
 		for _, sh := range b.shards {
-			b.notePaths(sh.Call(), &b.groups[sh.Index])
+			b.notePaths(b.call.BindTo(sh), &b.groups[sh.Index])
 		}
-		shard.FollowPaths(b.shards)
+		b.call.FollowPaths()
 	})
 }
 

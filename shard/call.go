@@ -72,6 +72,8 @@ type Call struct {
 	Part bool
 	// InScript says that a script has called the command.
 	InScript bool
+	// Counter, if set, counts the commands that run in place of their shard's: one that its owner keeps near.
+	Counter *CommandCounter
 	// Page is set for a command that goes from shard to shard, when this is the call of one
 	// of them; nil when all that it needs are here.
 	Page *Page
@@ -99,6 +101,7 @@ type Call struct {
 	counted int // how many of them the statistics need not count any more
 	effects effectBuffer
 	undo    undoing
+	paths   paths   // of the burst that is about to run
 	events  []event // of the unit
 	// eventsLeft is how many there were when there were too many, and some could be told.
 	eventsLeft int
@@ -112,6 +115,12 @@ func (c *Call) Bind(set *Set, shards ...*Shard) {
 	if len(shards) == 1 {
 		c.only = shards[0]
 	}
+}
+
+// BindTo is Bind for one shard.
+func (c *Call) BindTo(s *Shard) *Call {
+	c.set, c.shards, c.only = s.set, s.set.Shards[s.Index:s.Index+1], s
+	return c
 }
 
 // Call returns the shard's own Call, bound to it. Owned by the turn.
@@ -266,7 +275,7 @@ func (c *Call) Execute(h Handler, start clock.Stamp) (end clock.Stamp) {
 	if c.Part || rejected {
 		return end
 	}
-	counting.stats.ran(c.Command, took)
+	counting.stats.ran(c.Counter, c.Command, took)
 	if slow := c.set.SlowNanos.Load(); slow >= 0 && took >= slow && c.set.hooks.Slow != nil {
 		c.set.hooks.Slow(c, took)
 	}

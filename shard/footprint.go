@@ -31,7 +31,11 @@ type footprint struct {
 	size
 	databases   []size
 	publicBytes atomic.Int64
+	rough       int64 // the shard's part of Used, less than roughStep ago
 }
+
+// roughStep is by how much a shard may grow before it tells all others.
+const roughStep = 16 << 10
 
 // eachDatabase calls f for the databases of a set of them, as stats.touched is one.
 func (s *Shard) eachDatabase(set uint64, f func(number int)) {
@@ -76,6 +80,11 @@ func (s *Shard) publishFootprint() {
 	if s.publishEviction(); s.disk != nil {
 		s.publishDisk()
 	}
+	f := &s.footprint
+	if more := f.bytes + s.eviction.needed.Load() - f.rough; more >= roughStep || more <= -roughStep {
+		f.rough += more
+		s.set.roughBytes.Add(more)
+	}
 }
 
 // storeChanged stores n unless it is there: a store takes the cache line from those who read it.
@@ -104,6 +113,15 @@ func (set *Set) Used() int64 {
 		n += s.footprint.publicBytes.Load() + s.eviction.needed.Load()
 	}
 	return n
+}
+
+// UsedAtMost is Used or more. It reads one word that seldom changes, where Used reads two of each shard, which change
+// with each write. Safe for concurrent use.
+func (set *Set) UsedAtMost() int64 {
+	if set.Router.Clustered() {
+		return set.Used()
+	}
+	return set.otherBytes() + set.roughBytes.Load() + int64(len(set.Shards))*roughStep
 }
 
 func (set *Set) otherBytes() int64 {

@@ -115,7 +115,10 @@ func (c *Call) makeRoom(l *Limit) bool {
 		s.publishFootprint()
 		nanos += max(s.footprint.bytes-s.eviction.paidFor, 0) * nanosPerByte
 	}
-	used := set.Used()
+	used := set.UsedAtMost()
+	if used > min(l.Bytes, l.Background) {
+		used = set.Used()
+	}
 	if used > l.Bytes {
 		used = set.evictFor(c.shards, nanos)
 	}

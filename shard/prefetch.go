@@ -80,7 +80,7 @@ const (
 	Back  = object.Back
 )
 
-// paths are the ways into the collections that a burst is going to use. Owned by the turn.
+// paths are the ways into the collections that a burst is going to use.
 type paths struct {
 	list []object.Path
 	// What was asked for last: commands on one key share its look-up.
@@ -110,12 +110,12 @@ func (c *Call) PathToMember(database int, key []byte, hash uint64, member []byte
 	if c.only == nil {
 		return false
 	}
-	p := &c.only.paths
+	p := &c.paths
 	if len(p.list) == MembersNear {
 		return false
 	}
 	if !p.isAbout(database, hash) {
-		c.only.openPaths(database, key, hash, NoEnd)
+		c.openPaths(database, key, hash, NoEnd)
 	}
 	if p.large {
 		p.list = append(p.list, p.root.To(member))
@@ -128,8 +128,8 @@ func (c *Call) PathToEnd(database int, key []byte, hash uint64, end End) {
 	if c.only == nil {
 		return
 	}
-	if p := &c.only.paths; len(p.list) < MembersNear && !p.isAbout(database, hash) {
-		if c.only.openPaths(database, key, hash, end); p.large {
+	if p := &c.paths; len(p.list) < MembersNear && !p.isAbout(database, hash) {
+		if c.openPaths(database, key, hash, end); p.large {
 			p.list = append(p.list, p.root)
 		}
 	}
@@ -140,10 +140,10 @@ func (p *paths) isAbout(database int, hash uint64) bool {
 }
 
 // openPaths finds where the paths into a key's collection begin, and asks for that memory.
-func (s *Shard) openPaths(database int, key []byte, hash uint64, end End) {
-	p := &s.paths
+func (c *Call) openPaths(database int, key []byte, hash uint64, end End) {
+	p := &c.paths
 	p.noted, p.database, p.hash, p.large = true, database, hash, false
-	db := s.database(database)
+	db := c.only.database(database)
 	if db == nil {
 		return
 	}
@@ -152,29 +152,15 @@ func (s *Shard) openPaths(database int, key []byte, hash uint64, end End) {
 	}
 }
 
-// FollowPaths brings near all that was noted since the last time.
+// FollowPaths brings near all that was noted since the last time, on whichever shards: their turns are held still.
 func (c *Call) FollowPaths() {
-	for c.only != nil && c.only.paths.advance() {
-	}
-}
-
-// FollowPaths is Call.FollowPaths for several shards at once, whose turns are held.
-func FollowPaths(shards []*Shard) {
+	p := &c.paths
 	for more := true; more; {
 		more = false
-		for _, s := range shards {
-			more = s.paths.advance() || more
+		for i := range p.list {
+			more = p.list[i].Advance() || more
 		}
 	}
-}
-
-// advance asks for the next memory on each path, and says whether there is more to come.
-func (p *paths) advance() (more bool) {
-	for i := range p.list {
-		more = p.list[i].Advance() || more
-	}
-	if !more {
-		p.list, p.noted = p.list[:0], false
-	}
-	return more
+	clear(p.list)
+	p.list, p.noted, p.root = p.list[:0], false, object.Path{}
 }

@@ -5,6 +5,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"golang.org/x/sys/cpu"
+
 	"hyperkv/internal/clock"
 	"hyperkv/internal/invariant"
 	"hyperkv/shard/evict"
@@ -18,6 +20,7 @@ type Shard struct {
 	// Index is the shard's number, from 0. Immutable.
 	Index int
 	set   *Set
+	_     cpu.CacheLinePad
 
 	// turn is one of the turn states; it guards everything below it.
 	turn atomic.Uint32
@@ -47,7 +50,6 @@ type Shard struct {
 	undo      shardUndo
 	longKeys  longKeys
 	call      Call
-	paths     paths // of the burst that is about to run
 }
 
 // Options says how a Set is built.
@@ -102,9 +104,16 @@ type Set struct {
 	hooks  Hooks
 	// effects is nil when nobody listens. It is read under some turn and written under all.
 	effects EffectSink
+	_       cpu.CacheLinePad
 	order   sequencer
 	// arrivals numbers those who wait, in the order in which they began to.
 	arrivals atomic.Uint64
+	// roughBytes is the sum of the shards' footprint.rough.
+	roughBytes atomic.Int64
+	exceeded   exceededTime
+	victimIdle atomic.Int64
+	// What all cores write lies above, apart from what every command reads.
+	_ cpu.CacheLinePad
 
 	// EventClasses are those that Hooks.Event is told of, as their Bits. Others may change it.
 	EventClasses *atomic.Int64
@@ -138,9 +147,7 @@ type Set struct {
 	// limits are the sizes up to which collections are packed.
 	limits atomic.Pointer[object.Limits]
 
-	limit      atomic.Pointer[Limit] // on memory; never nil
-	exceeded   exceededTime
-	victimIdle atomic.Int64
+	limit atomic.Pointer[Limit] // on memory; never nil
 
 	inline  bool
 	disk    atomic.Pointer[setDisk] // nil without a Backend

@@ -4,6 +4,8 @@ import (
 	"math/bits"
 	"strings"
 	"sync/atomic"
+
+	"golang.org/x/sys/cpu"
 )
 
 // LatencyBuckets is how many buckets a latency histogram has: four per octave
@@ -65,6 +67,7 @@ type CommandCounter struct {
 	dirty  []int
 	public []publicCommandStats
 	calls  atomic.Uint64 // the sum of those in public, which is asked for many times a second
+	_      cpu.CacheLinePad
 }
 
 type publicCommandStats struct {
@@ -79,6 +82,7 @@ func NewCommandCounter(n int) *CommandCounter {
 		low:    make([]uint8, n),
 		high:   make([]uint8, n),
 		active: make([]bool, n),
+		dirty:  make([]int, 0, 8), // a cache line of its own
 		public: make([]publicCommandStats, n),
 	}
 }
@@ -174,8 +178,9 @@ func (c *CommandCounter) Calls() uint64 { return c.calls.Load() }
 
 // stats is what a shard counts. Owned by the turn but for public.
 type stats struct {
-	commands *CommandCounter
-	errors   map[string]uint64 // by prefix; copied to public when it changes
+	commands   *CommandCounter
+	otherCalls int64             // that a Call.Counter has counted
+	errors     map[string]uint64 // by prefix; copied to public when it changes
 
 	lookups               []lookups // by database
 	looked                uint64    // databases whose lookups have changed since the last publish, as bits
@@ -199,6 +204,7 @@ type stats struct {
 type lookups struct{ hits, misses int64 }
 
 type publicStats struct {
+	otherCalls                     atomic.Int64
 	evicted, evictedNanos          atomic.Uint64
 	expired, dirty, lagSum         atomic.Uint64
 	lazyFreed                      atomic.Uint64
@@ -221,7 +227,15 @@ const databasesTracked = 63
 
 func (st *stats) init(commands int) { st.commands = NewCommandCounter(commands) }
 
-func (st *stats) ran(id int, nanos int64) { st.commands.Ran(id, nanos) }
+// ran counts a call, in another counter if that is not nil.
+func (st *stats) ran(other *CommandCounter, id int, nanos int64) {
+	if other == nil {
+		st.commands.Ran(id, nanos)
+		return
+	}
+	other.Ran(id, nanos)
+	st.otherCalls++
+}
 
 func (st *stats) failed(id int, err error, rejected bool) {
 	if rejected {
@@ -274,6 +288,7 @@ func (s *Shard) publish() {
 	if len(st.commands.dirty) != 0 {
 		st.commands.Publish()
 	}
+	storeChanged(&st.public.otherCalls, st.otherCalls)
 	s.eachDatabase(st.looked, func(n int) {
 		storeChanged(&st.public.databases[n].hits, st.lookups[n].hits)
 		storeChanged(&st.public.databases[n].misses, st.lookups[n].misses)
@@ -302,8 +317,10 @@ func (s *Shard) publish() {
 		st.public.evictedNanos.Store(st.evictedNanos)
 	}
 	st.public.dirty.Store(st.dirty)
-	st.public.lazyFreed.Store(st.lazyFreed)
-	st.public.expiredMembers.Store(st.expiredMembers)
+	if st.lazyFreed != st.public.lazyFreed.Load() || st.expiredMembers != st.public.expiredMembers.Load() {
+		st.public.lazyFreed.Store(st.lazyFreed)
+		st.public.expiredMembers.Store(st.expiredMembers)
+	}
 	if st.lagChanged {
 		st.lagChanged = false
 		st.public.expired.Store(st.expiredKeys)
@@ -421,6 +438,11 @@ func (s *Shard) Stats(sum *Stats) {
 // may be used by others than the holder of the turn.
 func (s *Shard) CommandCounter() *CommandCounter { return s.stats.commands }
 
+// Calls is how many commands have run on the shard, whoever has counted them. Safe for concurrent use.
+func (s *Shard) Calls() uint64 {
+	return s.stats.commands.Calls() + uint64(s.stats.public.otherCalls.Load())
+}
+
 // CountChanges says that what the command has changed since it began, or since the last
 // such call, counts as n changes, and not as one for each mutation. Commands call it of
 // which Redis counts the elements, or two keys as one, and so does whoever changes keys
@@ -470,13 +492,14 @@ func (s *Shard) ResetStats() {
 	st.errors, st.errorsChanged = nil, false
 	clear(st.lookups)
 	st.evicted, st.evictedNanos, st.expiredKeys, st.lagSumMillis, st.lazyFreed = 0, 0, 0, 0, 0
-	st.expiredMembers = 0
+	st.expiredMembers, st.otherCalls = 0, 0
 	st.lag = [LagBuckets]uint64{}
 	p := &st.public
 	for i := range p.databases {
 		p.databases[i].hits.Store(0)
 		p.databases[i].misses.Store(0)
 	}
+	p.otherCalls.Store(0)
 	p.evicted.Store(0)
 	p.evictedNanos.Store(0)
 	s.set.exceeded.total.Store(0)

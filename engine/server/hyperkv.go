@@ -20,7 +20,7 @@ func (r *report) hyperKV() {
 			bytes += db.Bytes
 		}
 		fmt.Fprintf(r, "shard_%d:keys=%d,bytes=%d,ops=%d,hits=%d,misses=%d,expired=%d\r\n",
-			s.Index, keys, bytes, s.CommandCounter().Calls(), stats.Hits, stats.Misses, stats.Expired)
+			s.Index, keys, bytes, s.Calls(), stats.Hits, stats.Misses, stats.Expired)
 	}
 	heap := r.runtime()
 	r.float("gc_cpu_fraction", heap.gcFraction, 6)

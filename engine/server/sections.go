@@ -272,7 +272,7 @@ func wholeSeconds(d time.Duration) int64 {
 // threads lists the event loops, as Redis 8 lists its I/O threads.
 func (r *report) threads() {
 	for i, s := range r.e.Shards.Shards {
-		r.text("io_thread_"+strconv.Itoa(i), "commands="+strconv.FormatUint(s.CommandCounter().Calls(), 10))
+		r.text("io_thread_"+strconv.Itoa(i), "commands="+strconv.FormatUint(s.Calls(), 10))
 	}
 }
 

@@ -9,7 +9,7 @@ import (
 // A Path leads to where a member is in a large hash, set or sorted set, or to an end of a
 // large list, and brings the memory on the way near, one piece at a time. That costs a cache
 // miss or two at each of the lower levels; when many paths are followed, the misses of all
-// of them overlap if each is advanced before any is again: see shard.FollowPaths.
+// of them overlap if each is advanced before any is again: see shard.Call.FollowPaths.
 //
 // It is valid until the next change of the arena. Owned by the shard's turn.
 type Path struct {
