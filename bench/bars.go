@@ -39,14 +39,18 @@ const (
 )
 
 var speedBars = []struct {
+	op               string
 	pipeline         int
 	speedMin, cpuMax float64
 	// saturationCounts: a saturated generator fulfils the speed.
 	saturationCounts bool
 }{
-	{100, 2.0, 0.5, false},
-	{16, 1.3, 0.75, true},
-	{1, 1.0, 1.05, false},
+	{"get", 100, 2.0, 0.4, false},
+	{"set", 100, 2.0, 0.4, false},
+	{"get", 16, 1.3, 0.55, true},
+	{"set", 16, 1.3, 0.75, true},
+	{"get", 1, 1.1, 0.75, false},
+	{"set", 1, 1.1, 0.75, false},
 }
 
 // judge holds the figures against the bars.
@@ -57,10 +61,8 @@ func judge(r *Comparison) []Bar {
 		subject = r.Servers[0].Name
 	}
 	for _, b := range speedBars {
-		for _, op := range []string{"get", "set"} {
-			speed, cpu := judgeSpeed(r.Speed, op, b.pipeline, subject, b.speedMin, b.cpuMax, b.saturationCounts)
-			bars = append(bars, speed, cpu)
-		}
+		speed, cpu := judgeSpeed(r.Speed, b.op, b.pipeline, subject, b.speedMin, b.cpuMax, b.saturationCounts)
+		bars = append(bars, speed, cpu)
 	}
 	for _, op := range []string{"get", "set"} {
 		bars = append(bars, judgeShards(r.Shards, op))
@@ -98,33 +100,38 @@ const (
 )
 
 func judgeSpeed(cases []SpeedCase, op string, pipeline int, subject string, speedMin, cpuMax float64, saturationCounts bool) (speed, cpu Bar) {
-	name := named([]SpeedCase{{Op: op, Pipeline: pipeline}})[0].Name
-	speed = Bar{Measure: name + speedMeasure, Target: fmt.Sprintf("≥ %.1f × Redis", speedMin), Measured: "–", Verdict: NotMeasured}
+	row := named([]SpeedCase{{Op: op, Pipeline: pipeline}})[0]
+	for _, c := range cases {
+		if c.Op == op && c.Pipeline == pipeline {
+			row.Figures = c.Figures
+		}
+	}
+	return judgeRatios(row, subject, speedMin, cpuMax, saturationCounts)
+}
+
+// judgeRatios holds a row against a bar on speed, and one on CPU.
+func judgeRatios(row SpeedCase, subject string, speedMin, cpuMax float64, saturationCounts bool) (speed, cpu Bar) {
+	speed = Bar{Measure: row.Name + speedMeasure, Target: fmt.Sprintf("≥ %.1f × Redis", speedMin), Measured: "–", Verdict: NotMeasured}
 	if saturationCounts {
 		speed.Target += ", or the generator saturated"
 	}
-	cpu = Bar{Measure: name + cpuMeasure, Target: fmt.Sprintf("≤ %.2f × Redis", cpuMax), Measured: "–", Verdict: NotMeasured}
-	for _, c := range cases {
-		if c.Op != op || c.Pipeline != pipeline {
-			continue
+	cpu = Bar{Measure: row.Name + cpuMeasure, Target: fmt.Sprintf("≤ %.2f × Redis", cpuMax), Measured: "–", Verdict: NotMeasured}
+	own, peer := row.figure(subject), row.figure(reference)
+	if own == nil || peer == nil || own == peer {
+		return speed, cpu
+	}
+	if peer.Rate > 0 {
+		ratio := own.Rate / peer.Rate
+		speed.Measured = fmt.Sprintf("%.2f ×", ratio)
+		speed.Verdict = verdict(ratio >= speedMin || saturationCounts && own.Saturated)
+		if own.Saturated {
+			speed.Measured += " (generator saturated)"
 		}
-		own, peer := c.figure(subject), c.figure(reference)
-		if own == nil || peer == nil || own == peer {
-			continue
-		}
-		if peer.Rate > 0 {
-			ratio := own.Rate / peer.Rate
-			speed.Measured = fmt.Sprintf("%.2f ×", ratio)
-			speed.Verdict = verdict(ratio >= speedMin || saturationCounts && own.Saturated)
-			if own.Saturated {
-				speed.Measured += " (generator saturated)"
-			}
-		}
-		if peer.ServerMicros > 0 && own.ServerMicros > 0 {
-			ratio := own.ServerMicros / peer.ServerMicros
-			cpu.Measured = fmt.Sprintf("%.2f ×", ratio)
-			cpu.Verdict = verdict(ratio <= cpuMax)
-		}
+	}
+	if peer.ServerMicros > 0 && own.ServerMicros > 0 {
+		ratio := own.ServerMicros / peer.ServerMicros
+		cpu.Measured = fmt.Sprintf("%.2f ×", ratio)
+		cpu.Verdict = verdict(ratio <= cpuMax)
 	}
 	return speed, cpu
 }

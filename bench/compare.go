@@ -368,11 +368,11 @@ func compareSpeed(ctx context.Context, plan Plan, r *Comparison) error {
 // instead of one.
 func compareShards(ctx context.Context, plan Plan, r *Comparison) error {
 	if plan.Subject.Brand != HyperKV {
-		r.Notes = append(r.Notes, "CPU at 1 and 8 shards needs HyperKV as the subject.")
+		r.Notes = append(r.Notes, "CPU at 1 to 16 shards needs HyperKV as the subject.")
 		return nil
 	}
 	var variants []Server
-	for _, shards := range []string{"1", "8"} {
+	for _, shards := range []string{"1", "2", "4", "8", "16"} {
 		s := plan.Subject
 		s.Name = shardVariant(shards)
 		s.Args = append(slices.Clone(s.Args), "--worker-threads", shards)

@@ -1,6 +1,7 @@
 package bench
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strconv"
@@ -27,6 +28,8 @@ type commandCase struct {
 	// setup are commands sent once before, each as often as its number says.
 	setup []setupStep
 	either
+	// both says that one of the two bars is not enough.
+	both bool
 }
 
 // either is a bar on speed and one on CPU, as ratios to Redis; reaching one is enough,
@@ -111,7 +114,7 @@ func (plan Plan) loadOf(c commandCase) (Workload, error) {
 	}
 	if c.requests > 0 {
 		w.Requests, w.Duration, w.Warmup = c.requests, 0, 0
-		w.Keys.Count = uint64(c.requests)
+		w.Keys.Count = cmp.Or(c.drawn, uint64(c.requests))
 	}
 	if len(c.audience) > 0 {
 		w.Threads, w.audience = 1, c.audience
@@ -147,6 +150,9 @@ func judgeCases(cases []commandCase, rows []SpeedCase, subject string) (bars []B
 			case row.Name != c.name:
 			case c.rate > 0:
 				bars = append(bars, c.judgeLatency(row, subject))
+			case c.both:
+				speed, cpu := judgeRatios(row, subject, c.speedMin, c.cpuMax, false)
+				bars = append(bars, speed, cpu)
 			default:
 				bars = append(bars, c.judge(row, subject))
 			}

@@ -21,6 +21,10 @@ func collectionCases(keys uint64) []commandCase {
 		return commandCase{name: name, command: command, pipeline: 1, connections: 1, requests: min(pops, 60), setup: setup, either: either{speedMin: 1}}
 	}
 	flush := setupStep{"FLUSHALL", 1}
+	spread := func(name, command string, over uint64) commandCase {
+		return commandCase{name: name + " over " + thousands(float64(over)) + " keys, pipeline 16", command: command, pipeline: 16,
+			requests: pops, drawn: over, setup: []setupStep{flush}, either: either{1.3, 0.7}, both: true}
+	}
 	return []commandCase{
 		changes("LPUSH", "LPUSH list __data__", flush),
 		changes("RPOP", "RPOP list"), // what LPUSH has left
@@ -29,6 +33,12 @@ func collectionCases(keys uint64) []commandCase {
 		changes("HSET", "HSET hash __field__ __data__", flush),
 		changes("ZADD", "ZADD zset __int__ __key__", flush),
 		changes("ZPOPMIN", "ZPOPMIN zset"),
+		spread("LPUSH", "LPUSH __key__ __data__", 1_000),
+		spread("LPUSH", "LPUSH __key__ __data__", 100_000),
+		spread("HSET", "HSET __key__ f:__rand_int__ __data__", 1_000),
+		spread("HSET", "HSET __key__ f:__rand_int__ __data__", 100_000),
+		spread("SADD", "SADD __key__ m:__rand_int__", 1_000),
+		spread("SADD", "SADD __key__ m:__rand_int__", 100_000),
 		reads("LRANGE of 100", "LRANGE list 0 99", flush, setupStep{"RPUSH list __data__", collectionRows}),
 		reads("LRANGE of 300", "LRANGE list 0 299"),
 		reads("LRANGE of 600", "LRANGE list 0 599"),

@@ -218,9 +218,9 @@ func TestBars(t *testing.T) {
 	c := &Comparison{
 		Servers: []ServerInfo{{"HyperKV", ""}, {"Redis", ""}},
 		Speed: []SpeedCase{
-			{Op: "get", Pipeline: 100, Figures: figures(2000, 0.5, 1000, 1, false)},
-			{Op: "set", Pipeline: 100, Figures: figures(1990, 0.51, 1000, 1, true)},
-			{Op: "get", Pipeline: 16, Figures: figures(1100, 0.7, 1000, 1, true)},
+			{Op: "get", Pipeline: 100, Figures: figures(2000, 0.4, 1000, 1, false)},
+			{Op: "set", Pipeline: 100, Figures: figures(1990, 0.41, 1000, 1, true)},
+			{Op: "get", Pipeline: 16, Figures: figures(1100, 0.55, 1000, 1, true)},
 			{Op: "set", Pipeline: 16, Figures: figures(1100, 0.8, 1000, 1, false)},
 			{Op: "mset", Pipeline: 16, Figures: figures(1100, 0.8, 1000, 1, false)},
 		},
@@ -229,6 +229,7 @@ func TestBars(t *testing.T) {
 		Collections: []SpeedCase{
 			{Name: "LPUSH, pipeline 16", Figures: figures(1500, 0.9, 1000, 1, false)},
 			{Name: "RPOP, pipeline 16", Figures: figures(1300, 0.8, 1000, 1, false)},
+			{Name: "HSET over 1,000 keys, pipeline 16", Figures: figures(1300, 0.8, 1000, 1, false)},
 			{Name: "LRANGE of 100, pipeline 1", Figures: figures(900, 0.9, 1000, 1, false)},
 		},
 		Deletion: []DeletionFigure{
@@ -264,11 +265,11 @@ func TestBars(t *testing.T) {
 		got = append(got, fmt.Sprintf("%s: %s: %s", b.Measure, b.Measured, b.Verdict))
 	}
 	want := `GET, pipeline 100: speed: 2.00 ×: pass
-GET, pipeline 100: server CPU per operation: 0.50 ×: pass
+GET, pipeline 100: server CPU per operation: 0.40 ×: pass
 SET, pipeline 100: speed: 1.99 × (generator saturated): fail
-SET, pipeline 100: server CPU per operation: 0.51 ×: fail
+SET, pipeline 100: server CPU per operation: 0.41 ×: fail
 GET, pipeline 16: speed: 1.10 × (generator saturated): pass
-GET, pipeline 16: server CPU per operation: 0.70 ×: pass
+GET, pipeline 16: server CPU per operation: 0.55 ×: pass
 SET, pipeline 16: speed: 1.10 ×: fail
 SET, pipeline 16: server CPU per operation: 0.80 ×: fail
 GET, pipeline 1: speed: –: not measured
@@ -280,6 +281,8 @@ SET, pipeline 16: CPU per operation at 8 shards ÷ at 1 shard: –: not measured
 MSET of 10 keys, pipeline 16: server CPU per operation: 0.80 ×: pass
 LPUSH, pipeline 16: 1.50 × speed, 0.90 × CPU: pass
 RPOP, pipeline 16: 1.30 × speed, 0.80 × CPU: fail
+HSET over 1,000 keys, pipeline 16: speed: 1.30 ×: pass
+HSET over 1,000 keys, pipeline 16: server CPU per operation: 0.80 ×: fail
 LRANGE of 100, pipeline 1: 0.90 × speed, 0.90 × CPU: pass
 deleting a set of 5 M: slowest reply to others: 4.0 ms (without: 1.0 ms): pass
 deleting a list of 5 M: slowest reply to others: 6.0 ms (without: 5.9 ms): fail

@@ -75,7 +75,7 @@ func targetOf(sc SpeedCase) either {
 		return either{cpuMax: msetCPURatioMax}
 	}
 	for _, b := range speedBars {
-		if b.pipeline == sc.Pipeline {
+		if b.op == sc.Op && b.pipeline == sc.Pipeline {
 			return either{b.speedMin, b.cpuMax}
 		}
 	}

@@ -41,7 +41,7 @@ func peerNames(c *Comparison) []string { return serverNames(c)[1:] }
 func ratioNote(peer, colours string) string {
 	note := "Much speed and little CPU time is good."
 	if peer == reference {
-		note += " A thick upright line is a target" + colours + ". Where a collection or a log has two, one is enough."
+		note += " A thick upright line is a target" + colours + ". Where a single collection or a log has two, one is enough."
 	}
 	return note
 }

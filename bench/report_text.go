@@ -161,7 +161,7 @@ func comparisonTables(c *Comparison) []table {
 		tables = append(tables, toolTable(c.Tool))
 	}
 	if len(c.Shards) > 0 {
-		tables = append(tables, speedTable("One shard and eight", shardVariant("1"), c.Shards))
+		tables = append(tables, speedTable("One shard and more", shardVariant("1"), c.Shards))
 	}
 	if len(c.Collections) > 0 {
 		tables = append(tables, speedTable("Collections", reference, c.Collections))

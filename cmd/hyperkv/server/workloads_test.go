@@ -34,6 +34,9 @@ func BenchmarkWorkloads(b *testing.B) {
 	}
 	for name, command := range map[string]string{
 		"script":    `EVAL "local n = redis.call('incr', KEYS[1]) if n % 2 == 0 then return {n, ARGV[1]} end return redis.call('get', KEYS[1])" 1 n:__rand_int__ x`,
+		"hashes":    "HSET h:__rand_int__ f:__rand_int__ __data__",
+		"sets":      "SADD s:__rand_int__ m:__rand_int__",
+		"lists":     "LPUSH l:__rand_int__ __data__",
 		"publish":   "PUBLISH news __data__",
 		"json":      `EVAL "local t = cjson.decode(ARGV[1]) t.n = (t.n or 0) + 1 redis.call('hset', KEYS[1], 'v', cjson.encode(t)) return #t.list" 1 job:__rand_int__ "{\"list\":[1,2,3],\"name\":\"x\"}"`,
 		"two-lists": `LMOVE a{t} b{t} LEFT RIGHT`,
