@@ -72,10 +72,9 @@ func (v *Collection) announce(whom announced) {
 		v.call.changes++
 		v.shard.by = v.call.Client
 	}
-	m := mutation{
-		op: opEdit, key: v.key, entry: v.Entry(),
-		unwatched: fresh&toWatchers == 0, unawaited: fresh&toWaiters == 0,
-	}
+	var m mutation // a literal would be copied (BenchmarkBursts)
+	m.op, m.key, m.entry = opEdit, v.key, v.Entry()
+	m.unwatched, m.unawaited = fresh&toWatchers == 0, fresh&toWaiters == 0
 	v.shard.apply(v.database, v.hash, &m, 0)
 	v.shard.by = nil
 	v.members = m.members

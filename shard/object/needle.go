@@ -1,5 +1,11 @@
 package object
 
+import (
+	"unsafe"
+
+	"hyperkv/shard/ds"
+)
+
 // A needle is a short element that is looked for in a packed hash or set.
 //
 // Each entry says where the next begins, so a search that reads it waits for memory at each step. But neighbours mostly
@@ -29,7 +35,13 @@ func (n *needle) find(run []byte, at int, pairs bool) (int, bool) {
 	// Names mostly differ at their ends.
 	last, before := n.size-1, max(n.size-2, 0)
 	lastByte, byteBefore := packed[last], packed[before]
-	for at < len(run) {
+	for until := min(packedNearBytes/2, len(run)); at < len(run); {
+		if at >= until { // ask for what comes behind the next stretch
+			until = min(at+packedNearBytes, len(run))
+			if until < len(run) {
+				ds.Prefetch(unsafe.Pointer(&run[until]), min(packedNearBytes, len(run)-until))
+			}
+		}
 		head, step := run[at], packedLen(run[at:])
 		secondAt := 0
 		if pairs {
@@ -43,7 +55,7 @@ func (n *needle) find(run []byte, at int, pairs bool) (int, bool) {
 				return at, true
 			}
 			at += step
-			if !even || at >= len(run) || run[at] != head || run[at+secondAt] != secondHead {
+			if !even || at >= until || run[at] != head || run[at+secondAt] != secondHead {
 				break
 			}
 		}

@@ -32,7 +32,7 @@ func TestNeedles(t *testing.T) {
 		var run []byte
 		pairs, sought, want := r.IntN(2) == 0, draw(r.IntN(8)), -1
 		shapes := [2]int{r.IntN(8), r.IntN(8)}
-		for range r.IntN(12) {
+		for range r.IntN(1 << r.IntN(8)) {
 			if r.IntN(3) == 0 {
 				shapes[r.IntN(2)] = r.IntN(8)
 			}
