@@ -21,6 +21,9 @@
 // number never slows the loop down. The outbox is for busy loops: replies leave when
 // all connections that were ready have been read (outbox.go).
 //
+// While the server is busy, connections that speak often are read and answered by io_uring, between
+// gnet's rounds (ring.go); engine.go decides when.
+//
 // A client that speaks TLS is first met by a goroutine, which shakes hands with it (handshake.go);
 // from then on it is like any other, but that its records are opened and sealed on the loop
 // (records.go). One that closes its sending side gets its last replies without gnet (halfclose.go).

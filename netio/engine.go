@@ -16,7 +16,7 @@ const (
 )
 
 const (
-	// Rings are wanted from busyReads between two ticks on, until there have been less than half as many for busyTicks.
+	// Rings are wanted from busyReads between two ticks on that they could do, until there have been less than half as many for busyTicks.
 	busyReads = 1000
 	busyTicks = 100
 )
@@ -42,7 +42,7 @@ func chooseEngine(o Options) (Engine, error) {
 func (s *Server) reviewLoad() {
 	var total uint64
 	for _, l := range s.loops {
-		total += l.readsShown.Load()
+		total += l.ring.counts.reads.Load() + l.ring.counts.forgone.Load()
 	}
 	reads := total - s.readsSeen
 	s.readsSeen = total

@@ -37,13 +37,13 @@ func (*events) OnTraffic(gc gnet.Conn) gnet.Action {
 		return gnet.None
 	}
 	l.read(c, data)
-	if l.usesRing() {
+	if l.server.engine != Epoll {
 		l.noteRead(c, len(data))
 	}
 	l.dozer.reads++
 	l.dozeLater()
 	if l.server.crowded.Load() || l.cooperative && l.dozer.poller.Load() == nil {
-		if l.reads%readsPerTurn == 0 {
+		if l.reads++; l.reads%readsPerTurn == 0 {
 			runtime.Gosched()
 		}
 	}

@@ -15,7 +15,8 @@ import (
 // sync of a log wakes every loop, and on many loops each finds little to do then. Half as
 // many find twice as much, sync half as often, and leave the same replies. While replies
 // wait for nothing it is better to have more loops than processors: those who read what
-// one loop has answered are busy while the next one works.
+// one loop has answered are busy while the next one works. That is not so with rings, whose loops
+// have a thread each: they are gathered too, and so sleep less often.
 //
 // So what comes is placed on the loops in use, and what speaks often on another loop moves,
 // as does what speaks on a loop that has much more to do than the rest.
@@ -53,9 +54,6 @@ type gathering struct {
 
 // noteActivity notes that a connection has sent something, and says whether it does so often.
 func (l *loop) noteActivity(c *Conn) bool {
-	if l.reads++; l.reads%readsPerTurn == 0 {
-		l.readsShown.Store(l.reads)
-	}
 	before := c.activeWindow
 	if before != l.window {
 		c.activeWindow = l.window

@@ -31,8 +31,7 @@ type loop struct {
 	sealed      []byte // records that are about to leave
 	text        []byte // what records have said; made for the first connection that has some
 	gathering
-	reads      uint64        // so far
-	readsShown atomic.Uint64 // the same, a little behind
+	reads uint64 // so far; counted while the server is crowded
 
 	// busy is set while the backend is running: it must not be called again until
 	// it returns. What it has to hear about waits in ending and due.

@@ -55,7 +55,8 @@ type ring struct {
 	restUntil time.Time
 	yielded   time.Time
 
-	counts struct{ reads, lost atomic.Uint64 }
+	// forgone are reads by gnet from connections that would join if they might.
+	counts struct{ reads, forgone, lost atomic.Uint64 }
 }
 
 // membership is a connection's part in it.
@@ -117,7 +118,8 @@ func (l *loop) noteRead(c *Conn, bytes int) {
 	if m.reads = min(m.reads+1, joinReads); m.reads < joinReads && l.server.engine != Uring {
 		return
 	}
-	if m.tag != 0 || c.state != connOpen || c.inputEnded || c.maybeUnsent && c.Unsent() > 0 || l.give.Load() > 0 ||
+	r.counts.forgone.Add(1)
+	if !l.usesRing() || m.tag != 0 || c.state != connOpen || c.inputEnded || c.maybeUnsent && c.Unsent() > 0 || l.give.Load() > 0 ||
 		r.memberCount() >= membersMax || l.poller.Delete(c.fd) != nil {
 		return
 	}

@@ -220,9 +220,9 @@ func TestAutoFollowsTheLoad(t *testing.T) {
 		}
 	}
 	f(netio.BusyReads/2, 3, 0, 0)
-	f(netio.BusyReads+netio.ReadsPerTurn, 1, 2, 0)
+	f(netio.BusyReads, 1, 2, 0)
 	s.ShareProcessors(2, 1)
-	f(netio.BusyReads/2+netio.ReadsPerTurn, 2, 2, 1)
+	f(netio.BusyReads/2, 2, 2, 1)
 	f(0, netio.BusyTicks+1, 0, 0)
 }
 

@@ -14,11 +14,14 @@
 // handed out on trial, and stay only if the work grows in proportion; and fewer
 // are tried when the work might be done with them.
 //
+// Loops that wait in io_uring do not yield, and keep their processor. They ask for one each and one to
+// spare, and the load then only decides how many of them get connections.
+//
 //	processor time, work done ──► Governor ──► GOMAXPROCS
 //	something long is ahead   ──►          ──► the event loops, which share the processors
 //
 // Neither side knows this package: the server hands its Governor's NeedAll to those who
-// begin something long, and the Governor the function by which the loops are told.
+// begin something long, and the loops to the Governor, as its Sharers.
 //
 // Start with Governor in governor.go; what it decides is in allotment.go, which knows
 // samples and no clock.
