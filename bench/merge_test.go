@@ -37,7 +37,7 @@ func TestMerge(t *testing.T) {
 		}
 	}
 	want := []string{
-		"GET, pipeline 100: speed: 2.40 × (generator saturated): pass", "GET, pipeline 100: server CPU per operation: 0.45 ×: pass",
+		"GET, pipeline 100: speed: 2.40 × (generator saturated): pass", "GET, pipeline 100: server CPU per operation: 0.45 ×: fail",
 		"ZUNIONSTORE of two sorted sets of 100,000: 0.50 × speed, 1.51 × CPU: fail",
 		names[0].name + ": 1.00 × speed, 0.60 × CPU: pass", names[1].name + ": 1.00 × speed, 0.50 × CPU: pass", names[2].name + ": 1.00 × speed, 0.80 × CPU: fail",
 		"memory of 10 K × connection with 3 subscriptions: 10.0 KiB: fail",
