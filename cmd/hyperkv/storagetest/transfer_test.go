@@ -25,9 +25,9 @@ func TestSitesReadAhead(t *testing.T) {
 		_, name := pretend()
 		sites[i] = start(t, name, "data_dir="+quickDir(t), fmt.Sprint("site_id=", 1+i), fmt.Sprint("site_port=", ports[i]))
 		sites[i].fill(fmt.Sprint("of", i, "-"), keys)
+		eventually(t, "the changes to be reported", func() bool { return sites[i].fact("crdt_partitions_unsettled") > 0 })
 	}
 	for _, s := range sites {
-		eventually(t, "the ledger to be reported", func() bool { return s.fact("crdt_ledger_bytes") > 0 })
 		eventually(t, "all to be settled", func() bool { return s.fact("crdt_ledger_keys")+s.fact("crdt_partitions_unsettled") == 0 })
 	}
 	for i, s := range sites {
