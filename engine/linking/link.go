@@ -1,6 +1,7 @@
 package linking
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -19,15 +20,17 @@ type link struct {
 	desk *Desk
 	conn *sitelink.Conn
 	peer *peer
-	ctx  context.Context
-	fail context.CancelCauseFunc
+	// reach ends when there is to be no link with the site; ctx does a moment later.
+	reach context.Context
+	ctx   context.Context
+	fail  context.CancelCauseFunc
 }
 
 var errNotLed = errors.New("none of its addresses has some of the partitions: it is starting or electing, or site_peers lacks a node")
 
 // newLink makes one that ends with its desk and with reach. Its close is to be called.
 func (d *Desk) newLink(reach context.Context, conn *sitelink.Conn) (l *link, close func()) {
-	l = &link{desk: d, conn: conn, peer: &d.site.peers.all[conn.Site]}
+	l = &link{desk: d, conn: conn, reach: reach, peer: &d.site.peers.all[conn.Site]}
 	l.ctx, l.fail = context.WithCancelCause(d.ctx)
 	unreached := context.AfterFunc(reach, func() { l.fail(context.Cause(reach)) })
 	unclosed := context.AfterFunc(l.ctx, conn.Close)
@@ -57,7 +60,7 @@ func (s *Site) receive(conn *sitelink.Conn, heard bool) ([]byte, error) {
 
 // send sends what the shard has said, once that is committed.
 func (l *link) send(frame []byte) error {
-	if err := l.desk.commit(l.ctx); err != nil {
+	if err := cmp.Or(context.Cause(l.reach), l.desk.commit(l.ctx)); err != nil {
 		return err
 	}
 	bytes, err := l.conn.Send(frame)
@@ -145,7 +148,9 @@ func (l *link) takeChanges(partitions merging.PartitionSet) error {
 		defer set.Lease(in.Needs()).End()
 		var millis int64
 		take := func() {
-			if err = errEnded; d.book != nil {
+			if d.book == nil {
+				err = errEnded
+			} else if err = context.Cause(l.reach); err == nil {
 				millis, err = in.Take(frame)
 			}
 		}

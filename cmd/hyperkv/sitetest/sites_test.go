@@ -153,6 +153,28 @@ func TestPauseAndResume(t *testing.T) {
 	testkit.Expect(t, a, `1) "x"`, "SMEMBERS", "s")
 }
 
+func TestNothingLeavesBehindAPause(t *testing.T) {
+	all := startSites(t, 2, "--disable-aof")
+	a, b := all[0], all[1]
+	for round := range 12 {
+		n := strconv.Itoa(round)
+		a.do("SET k before" + n)
+		b.await("before"+n, "GET", "k")
+		time.Sleep(10 * time.Millisecond) // so that the link is waiting
+		if err := a.Write([]byte("CRDT.PAUSE 2\r\nSET k behind\r\n")); err != nil {
+			t.Fatal(err)
+		}
+		for range 2 {
+			if v, err := a.Receive(patience); err != nil || v.Err() != nil {
+				t.Fatal(v, err)
+			}
+		}
+		time.Sleep(10 * time.Millisecond)
+		testkit.Expect(t, b, `"before`+n+`"`, "GET", "k")
+		a.do("CRDT.RESUME 2")
+	}
+}
+
 func TestThirtyThousandIncrementsWithAKill(t *testing.T) {
 	all := startSites(t, 3)
 	for half := range 2 {
