@@ -119,7 +119,7 @@ func (c *Call) Bind(set *Set, shards ...*Shard) {
 
 // BindTo is Bind for one shard.
 func (c *Call) BindTo(s *Shard) *Call {
-	c.set, c.shards, c.only = s.set, s.set.Shards[s.Index:s.Index+1], s
+	c.Bind(s.set, s.set.Shards[s.Index:s.Index+1]...)
 	return c
 }
 

@@ -1,7 +1,6 @@
 package linking
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -60,7 +59,10 @@ func (s *Site) receive(conn *sitelink.Conn, heard bool) ([]byte, error) {
 
 // send sends what the shard has said, once that is committed.
 func (l *link) send(frame []byte) error {
-	if err := cmp.Or(context.Cause(l.reach), l.desk.commit(l.ctx)); err != nil {
+	if err := context.Cause(l.reach); err != nil {
+		return err
+	}
+	if err := l.desk.commit(l.ctx); err != nil {
 		return err
 	}
 	bytes, err := l.conn.Send(frame)

@@ -118,8 +118,7 @@ func (e Entry) TreeBytes() int {
 	if !e.hasTrees() {
 		return 0
 	}
-	offset, _ := e.r.valueAt()
-	return object.TreeBytes(e.r.bytes(offset+e.r.memberRoom(), object.TreeStateBytes))
+	return object.TreeBytes(e.Root())
 }
 
 // MemoryBytes returns what the key costs: its record and its share of the index

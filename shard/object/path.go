@@ -34,7 +34,7 @@ const (
 const (
 	// pathWorth is how many bytes an arena must have for its trees not to be near anyway.
 	pathWorth = 128 << 10
-	// packedNearBytes is how much of a packed value is asked for. The processor goes on by itself from there.
+	// packedNearBytes is how much of a packed value is asked for at a time.
 	packedNearBytes = 1 << 10
 	lineBytes       = 64
 )
