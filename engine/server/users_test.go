@@ -1,8 +1,6 @@
 package server_test
 
 import (
-	"errors"
-	"io"
 	"os"
 	"path/filepath"
 	"strings"
@@ -61,7 +59,7 @@ func TestUserFile(t *testing.T) {
 	write(t, path, "user app on >other +@all ~*\n# the newest\nuser new on >hidden\n")
 	testkit.Expect(t, admin, "OK", "ACL", "LOAD")
 	testkit.Expect(t, app, "(nil)", "GET", "other")
-	if _, err := old.Do("PING"); !errors.Is(err, io.EOF) {
+	if _, err := old.Do("PING"); !testkit.IsClosed(err) {
 		t.Errorf("a client whose user is gone: %v", err)
 	}
 	testkit.Expect(t, stranger, "(error) WRONGPASS invalid username-password pair or user is disabled.", "AUTH", "app", "secret")
@@ -162,7 +160,7 @@ func TestPasswordsAreNotShown(t *testing.T) {
 		}
 	}
 	testkit.Expect(t, admin, "(integer) 1", "ACL", "DELUSER", "u")
-	if v, err := c.Receive(5 * time.Second); !errors.Is(err, io.EOF) {
+	if v, err := c.Receive(5 * time.Second); !testkit.IsClosed(err) {
 		t.Errorf("got %v, %v", v, err)
 	}
 }
@@ -184,7 +182,7 @@ func TestListenersOfLostChannels(t *testing.T) {
 	f := func(c testkit.Client, stays bool) {
 		t.Helper()
 		if !stays {
-			if v, err := c.Receive(5 * time.Second); !errors.Is(err, io.EOF) {
+			if v, err := c.Receive(5 * time.Second); !testkit.IsClosed(err) {
 				t.Errorf("stays: %v, %v", v, err)
 			}
 			return

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"slices"
 	"strings"
@@ -414,7 +413,7 @@ func render(v resp.Value, err error) string {
 		return v.String()
 	case errors.Is(err, os.ErrDeadlineExceeded):
 		return "(waiting)"
-	case errors.Is(err, io.EOF):
+	case testkit.IsClosed(err):
 		return "(closed)"
 	default:
 		return "(" + err.Error() + ")"

@@ -5,17 +5,21 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
+	"net"
 	"os"
 	"slices"
 	"strconv"
 	"strings"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"time"
 
 	"go.uber.org/goleak"
 
 	"hyperkv/internal/testkit"
+	"hyperkv/resp"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -220,6 +224,15 @@ func fromEnvironment(t *testing.T, name string, set func(text string) error) {
 	if text := os.Getenv(name); text != "" {
 		if err := set(text); err != nil {
 			t.Fatalf("%s: %v", name, err)
+		}
+	}
+}
+
+// A server that ends before it has read everything resets its connections.
+func TestResetIsClosed(t *testing.T) {
+	for _, end := range []error{io.EOF, io.ErrUnexpectedEOF, syscall.ECONNRESET, syscall.EPIPE} {
+		if got := render(resp.Value{}, &net.OpError{Op: "read", Err: end}); got != "(closed)" {
+			t.Errorf("%v is shown as %s", end, got)
 		}
 	}
 }

@@ -323,7 +323,7 @@ func (p *player) play(b *block) {
 			p.sleep(st.wait)
 		case stepCommand:
 			a := p.actor()
-			if err := a.Send(st.args...); err != nil && !isClosed(err) {
+			if err := a.Send(st.args...); err != nil && !IsClosed(err) {
 				p.t.Fatalf("line %d: %v", st.line, err)
 			}
 			a.due++
@@ -440,7 +440,7 @@ func (p *player) receive(a *actor, patience time.Duration) (reply, ok bool) {
 		return answersCommand(v), true
 	case errors.Is(err, os.ErrDeadlineExceeded):
 		return false, false
-	case isClosed(err):
+	case IsClosed(err):
 		// The next command of this client connects anew, as redis-cli does.
 		p.got = append(p.got, closedLine)
 		a.due = 0
@@ -514,7 +514,8 @@ func (p *player) wantsAnyLines() bool {
 	return false
 }
 
-// isClosed reports whether an error says that the server ended the connection.
-func isClosed(err error) bool {
+// IsClosed reports whether an error says that the server ended the connection. It is reset, and has no
+// end of file, if the server had not read everything.
+func IsClosed(err error) bool {
 	return errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || isReset(err)
 }

@@ -3,7 +3,6 @@ package server_test
 import (
 	"errors"
 	"fmt"
-	"io"
 	"math/rand/v2"
 	"os"
 	"strconv"
@@ -379,7 +378,7 @@ func TestSubscribersThatVanish(t *testing.T) {
 				}
 				c.Write(resp.AppendCommandString(resp.AppendCommandString(nil, "SUBSCRIBE", "ch", "other"), "PSUBSCRIBE", "c*"))
 				for range rand.IntN(50) {
-					if _, err := c.Receive(5 * time.Second); err != nil && !errors.Is(err, io.EOF) {
+					if _, err := c.Receive(5 * time.Second); err != nil && !testkit.IsClosed(err) {
 						t.Error(err)
 					}
 				}
