@@ -121,7 +121,11 @@ func (c *Conn) Write(p []byte) { c.reply(p, true) }
 func (c *Conn) WriteAnyway(p []byte) { c.reply(p, false) }
 
 func (c *Conn) reply(p []byte, promises bool) {
-	if c.state != connOpen || len(p) == 0 || c.loop.hold(c, p, promises) {
+	if c.state != connOpen || len(p) == 0 {
+		return
+	}
+	c.loop.noteWrite(c)
+	if c.loop.hold(c, p, promises) {
 		return
 	}
 	switch t := c.loop.backend.Commit(false); {

@@ -19,6 +19,13 @@ const (
 	// Rings are wanted from busyReads between two ticks on that they could do, until there have been less than half as many for busyTicks.
 	busyReads = 1000
 	busyTicks = 100
+
+	// Who only listens stays on his loop, and to wake a loop that has a thread of its own costs about what rings save
+	// in readsPerPush reads. Rings are given up after pushTicks with fewer than that for each push. Without rings rounds
+	// are longer and pushes rarer, so they are not wanted again below readsPerPushAnew.
+	readsPerPush     = 32
+	readsPerPushAnew = 256
+	pushTicks        = 5
 )
 
 // chooseEngine is the engine that is asked for, or Epoll for an Auto that would never use a ring.
@@ -38,6 +45,13 @@ func chooseEngine(o Options) (Engine, error) {
 	}
 }
 
+// noteWrite counts a push: a write to a connection that has sent nothing lately.
+func (l *loop) noteWrite(c *Conn) {
+	if l.window-c.activeWindow > 1 {
+		l.pushes.Add(1)
+	}
+}
+
 // reviewLoad is called with each tick. Server.gathering is locked.
 func (s *Server) reviewLoad() {
 	var total uint64
@@ -46,9 +60,18 @@ func (s *Server) reviewLoad() {
 	}
 	reads := total - s.readsSeen
 	s.readsSeen = total
-	if reads >= busyReads || s.busyFor > 0 && reads >= busyReads/2 {
+	var pushes uint64
+	for i, l := range s.loops {
+		if n := l.pushes.Swap(0); i >= s.loopsWithWork {
+			pushes += n
+		}
+	}
+	switch {
+	case reads < pushes*readsPerPush, s.busyFor == 0 && reads < pushes*readsPerPushAnew:
+		s.busyFor = max(s.busyFor-busyTicks/pushTicks, 0)
+	case reads >= busyReads, s.busyFor > 0 && reads >= busyReads/2:
 		s.busyFor = busyTicks
-	} else {
+	default:
 		s.busyFor = max(s.busyFor-1, 0)
 	}
 }

@@ -20,6 +20,7 @@ const (
 	SilentTicks      = silentTicks
 	BusyReads        = busyReads
 	BusyTicks        = busyTicks
+	PushTicks        = pushTicks
 )
 
 // RingMembers is how many connections are in the rings of all loops.

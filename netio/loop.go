@@ -49,11 +49,12 @@ type loop struct {
 	// the same round, and must not find freed memory. A tick ends the round.
 	closed []gnet.Conn
 
-	count       atomic.Int32 // connections given to this loop; counted up by acceptors
-	wakePending atomic.Bool  // a wakeRun is on its way
-	tickPending atomic.Bool  // a tickRun is on its way
-	posting     atomic.Int32 // calls to post under way
-	stopped     atomic.Bool  // post must not reach gnet any more
+	count       atomic.Int32  // connections given to this loop; counted up by acceptors
+	pushes      atomic.Uint64 // since the server's last tick
+	wakePending atomic.Bool   // a wakeRun is on its way
+	tickPending atomic.Bool   // a tickRun is on its way
+	posting     atomic.Int32  // calls to post under way
+	stopped     atomic.Bool   // post must not reach gnet any more
 }
 
 func newLoop(s *Server, index int) *loop {

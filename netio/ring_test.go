@@ -8,6 +8,7 @@ import (
 	"net"
 	"os"
 	"runtime"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -224,6 +225,43 @@ func TestAutoFollowsTheLoad(t *testing.T) {
 	s.ShareProcessors(2, 1)
 	f(netio.BusyReads/2, 2, 2, 1)
 	f(0, netio.BusyTicks+1, 0, 0)
+}
+
+// Auto does without rings while much is pushed to a listener on a loop that would otherwise sleep.
+func TestAutoMindsListeners(t *testing.T) {
+	testkit.NeedUring(t)
+	var conns [2]*netio.Conn // by their loops
+	clock := newHandClock()
+	backend := &toy{open: func(l *toyLoop, c *netio.Conn) error { conns[l.index] = c; return nil }}
+	s := serve(t, backend, netio.Options{Loops: 2, Clock: clock})
+	speaker := dial(t, s)
+	ask(t, speaker, "x", "x")
+	listener := dial(t, s)
+	ask(t, listener, "x", "x")
+	f := func(loopsWithWork, pushes, wanted int) {
+		t.Helper()
+		s.ShareProcessors(3, loopsWithWork)
+		for range netio.PushTicks + 2 { // the listener is silent after two
+			for range netio.BusyReads + netio.JoinReads {
+				ask(t, speaker, "x", "x")
+			}
+			on(t, s, 1, func() {
+				for range pushes {
+					conns[1].Write([]byte("m"))
+				}
+			})
+			ask(t, listener, "", strings.Repeat("m", pushes))
+			clock.tick(t, s, backend.loops)
+		}
+		if got := s.ProcessorsWanted(); got != wanted {
+			t.Fatalf("with %d pushes and %d loops at work %d processors are wanted, not %d", pushes, loopsWithWork, got, wanted)
+		}
+	}
+	f(1, 1, 3)
+	f(1, netio.BusyReads/100, 3)
+	f(1, netio.BusyReads/4, 0)
+	f(1, netio.BusyReads/100, 0)
+	f(2, netio.BusyReads/4, 3)
 }
 
 // Who is silent for long, or sends much at once, is left to gnet.
