@@ -21,8 +21,9 @@ const (
 	busyTicks = 100
 
 	// Who only listens stays on his loop, and to wake a loop that has a thread of its own costs about what rings save
-	// in readsPerPush reads. Rings are given up after pushTicks with fewer than that for each push. Without rings rounds
-	// are longer and pushes rarer, so they are not wanted again below readsPerPushAnew.
+	// in readsPerPush reads. With fewer than that for each push, rings are given up within pushTicks, and not wanted for
+	// so long: that outlasts a trial of all processors, in which no loop is idle. Without rings rounds are longer and
+	// pushes rarer, so they are not wanted again below readsPerPushAnew.
 	readsPerPush     = 32
 	readsPerPushAnew = 256
 	pushTicks        = 5
@@ -66,8 +67,12 @@ func (s *Server) reviewLoad() {
 			pushes += n
 		}
 	}
+	if reads < pushes*readsPerPush || s.busyFor == 0 && reads < pushes*readsPerPushAnew {
+		s.pushedFor = pushTicks
+	}
 	switch {
-	case reads < pushes*readsPerPush, s.busyFor == 0 && reads < pushes*readsPerPushAnew:
+	case s.pushedFor > 0:
+		s.pushedFor--
 		s.busyFor = max(s.busyFor-busyTicks/pushTicks, 0)
 	case reads >= busyReads, s.busyFor > 0 && reads >= busyReads/2:
 		s.busyFor = busyTicks

@@ -238,10 +238,10 @@ func TestAutoMindsListeners(t *testing.T) {
 	ask(t, speaker, "x", "x")
 	listener := dial(t, s)
 	ask(t, listener, "x", "x")
-	f := func(loopsWithWork, pushes, wanted int) {
+	f := func(ticks, loopsWithWork, pushes, wanted int) {
 		t.Helper()
 		s.ShareProcessors(3, loopsWithWork)
-		for range netio.PushTicks + 2 { // the listener is silent after two
+		for range ticks {
 			for range netio.BusyReads + netio.JoinReads {
 				ask(t, speaker, "x", "x")
 			}
@@ -257,11 +257,13 @@ func TestAutoMindsListeners(t *testing.T) {
 			t.Fatalf("with %d pushes and %d loops at work %d processors are wanted, not %d", pushes, loopsWithWork, got, wanted)
 		}
 	}
-	f(1, 1, 3)
-	f(1, netio.BusyReads/100, 3)
-	f(1, netio.BusyReads/4, 0)
-	f(1, netio.BusyReads/100, 0)
-	f(2, netio.BusyReads/4, 3)
+	const some, many = netio.BusyReads / 100, netio.BusyReads / 4
+	f(3, 1, 1, 3) // after which the listener counts as silent
+	f(netio.PushTicks, 1, some, 3)
+	f(netio.PushTicks, 1, many, 0)
+	f(netio.PushTicks+1, 1, some, 0)
+	f(2, 2, many, 0) // a trial of all processors
+	f(netio.PushTicks, 2, many, 3)
 }
 
 // Who is silent for long, or sends much at once, is left to gnet.
