@@ -17,6 +17,12 @@ const (
 	// overheadReadings is of how many readings the lowest counts: no key is evicted for memory that is on
 	// its way back to the system.
 	overheadReadings = 3
+	// A process grows in steps, such as a huge page or a ring, and to evict for one at once keeps writers busy for
+	// 10 ms and more. So what counts rises by overheadRise with each reading, unless it would lag by more than one of
+	// these: bytes, and a part of the limit.
+	overheadRise     = 64 << 10
+	overheadLagBytes = 4 << 20
+	overheadLagParts = 40
 	// The heap is released when what is dead or free in it exceeds both of these: bytes, and a part of
 	// the limit.
 	deadHeapBytes = 24 << 20
@@ -30,6 +36,7 @@ func measureOverhead(stop <-chan struct{}, e *engine.Engine) {
 	defer tick.Stop()
 	defer ds.ExpectLimit(0)
 	var readings [overheadReadings]int64
+	var counted int64
 	var released time.Time
 	for n := 0; ; n++ {
 		var limit, overhead int64
@@ -50,13 +57,22 @@ func measureOverhead(stop <-chan struct{}, e *engine.Engine) {
 			overhead = e.Overhead(resident)
 		}
 		readings[n%overheadReadings] = overhead
-		e.SetOverhead(slices.Min(readings[:]))
+		counted = followOverhead(counted, slices.Min(readings[:]), limit)
+		e.SetOverhead(counted)
 		select {
 		case <-stop:
 			return
 		case <-tick.C:
 		}
 	}
+}
+
+// followOverhead is what counts after another reading.
+func followOverhead(counted, measured, limit int64) int64 {
+	if measured-counted > min(overheadLagBytes, limit/overheadLagParts) {
+		return measured
+	}
+	return min(measured, counted+overheadRise)
 }
 
 // anonymousMemory is what the process occupies that the system cannot drop, where it tells.
