@@ -18,11 +18,11 @@ const (
 	// its way back to the system.
 	overheadReadings = 3
 	// A process grows in steps, such as a huge page or a ring, and to evict for one at once keeps writers busy for
-	// 10 ms and more. So what counts rises by overheadRise with each reading, unless it would lag by more than one of
-	// these: bytes, and a part of the limit.
-	overheadRise     = 64 << 10
-	overheadLagBytes = 4 << 20
-	overheadLagParts = 40
+	// 10 ms and more. So a reserve counts too, the smaller of these: bytes, and a part of the limit. A step uses it
+	// up, and it is regained by reserveRise with each reading.
+	reserveBytes = 2 << 20
+	reserveParts = 48
+	reserveRise  = 64 << 10
 	// The heap is released when what is dead or free in it exceeds both of these: bytes, and a part of
 	// the limit.
 	deadHeapBytes = 24 << 20
@@ -69,10 +69,8 @@ func measureOverhead(stop <-chan struct{}, e *engine.Engine) {
 
 // followOverhead is what counts after another reading.
 func followOverhead(counted, measured, limit int64) int64 {
-	if measured-counted > min(overheadLagBytes, limit/overheadLagParts) {
-		return measured
-	}
-	return min(measured, counted+overheadRise)
+	reserve := min(reserveBytes, limit/reserveParts)
+	return min(max(counted+reserveRise, measured), measured+reserve)
 }
 
 // anonymousMemory is what the process occupies that the system cannot drop, where it tells.

@@ -10,10 +10,11 @@ func TestFollowOverhead(t *testing.T) {
 			t.Errorf("%s: %d bytes count, want %d", what, got, want)
 		}
 	}
-	f("a huge page more", 10*mib, 12*mib, 100*mib, 10*mib+64*kib)
-	f("the end of a rise", 12*mib-kib, 12*mib, 100*mib, 12*mib)
-	f("a rise that is much for the limit", 10*mib, 12*mib, 64*mib, 12*mib)
-	f("a rise that is much for any limit", 10*mib, 15*mib, 8000*mib, 15*mib)
-	f("a fall", 12*mib, 10*mib, 100*mib, 10*mib)
+	f("nothing changes", 12*mib, 10*mib, 100*mib, 12*mib)
+	f("a huge page more", 12*mib, 12*mib, 100*mib, 12*mib+64*kib)
+	f("the reserve is whole again", 14*mib-kib, 12*mib, 100*mib, 14*mib)
+	f("a rise beyond the reserve", 12*mib, 15*mib, 100*mib, 15*mib)
+	f("a fall", 17*mib, 10*mib, 100*mib, 12*mib)
+	f("a small limit", 12*mib, 10*mib, 48*mib, 11*mib)
 	f("no limit any more", 12*mib, 0, 0, 0)
 }
