@@ -20,10 +20,9 @@ const (
 	busyReads = 1000
 	busyTicks = 100
 
-	// Who only listens stays on his loop, and to wake a loop that has a thread of its own costs about what rings save
-	// in readsPerPush reads. With fewer than that for each push, rings are given up within pushTicks, and not wanted for
-	// so long: that outlasts a trial of all processors, in which no loop is idle. Without rings rounds are longer and
-	// pushes rarer, so they are not wanted again below readsPerPushAnew.
+	// What is pushed to a listener mostly comes from another loop, and to wake one that has a thread of its own costs
+	// about what rings save in readsPerPush reads. Rings are given up after pushTicks with fewer than that for each push.
+	// Without rings rounds are longer and pushes rarer, so they are not wanted again below readsPerPushAnew.
 	readsPerPush     = 32
 	readsPerPushAnew = 256
 	pushTicks        = 5
@@ -55,24 +54,18 @@ func (l *loop) noteWrite(c *Conn) {
 
 // reviewLoad is called with each tick. Server.gathering is locked.
 func (s *Server) reviewLoad() {
-	var total uint64
+	var total, pushes uint64
 	for _, l := range s.loops {
+		pushes += l.pushes.Swap(0)
 		total += l.ring.counts.reads.Load() + l.ring.counts.forgone.Load()
 	}
 	reads := total - s.readsSeen
 	s.readsSeen = total
-	var pushes uint64
-	for i, l := range s.loops {
-		if n := l.pushes.Swap(0); i >= s.loopsWithWork {
-			pushes += n
-		}
-	}
-	if reads < pushes*readsPerPush || s.busyFor == 0 && reads < pushes*readsPerPushAnew {
-		s.pushedFor = pushTicks
+	if len(s.loops) == 1 { // nobody is woken
+		pushes = 0
 	}
 	switch {
-	case s.pushedFor > 0:
-		s.pushedFor--
+	case reads < pushes*readsPerPush, s.busyFor == 0 && reads < pushes*readsPerPushAnew:
 		s.busyFor = max(s.busyFor-busyTicks/pushTicks, 0)
 	case reads >= busyReads, s.busyFor > 0 && reads >= busyReads/2:
 		s.busyFor = busyTicks

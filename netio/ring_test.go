@@ -227,7 +227,7 @@ func TestAutoFollowsTheLoad(t *testing.T) {
 	f(0, netio.BusyTicks+1, 0, 0)
 }
 
-// Auto does without rings while much is pushed to a listener on a loop that would otherwise sleep.
+// Auto does without rings while much is pushed to a listener.
 func TestAutoMindsListeners(t *testing.T) {
 	testkit.NeedUring(t)
 	var conns [2]*netio.Conn // by their loops
@@ -238,9 +238,8 @@ func TestAutoMindsListeners(t *testing.T) {
 	ask(t, speaker, "x", "x")
 	listener := dial(t, s)
 	ask(t, listener, "x", "x")
-	f := func(ticks, loopsWithWork, pushes, wanted int) {
+	f := func(ticks, pushes, wanted int) {
 		t.Helper()
-		s.ShareProcessors(3, loopsWithWork)
 		for range ticks {
 			for range netio.BusyReads + netio.JoinReads {
 				ask(t, speaker, "x", "x")
@@ -254,16 +253,16 @@ func TestAutoMindsListeners(t *testing.T) {
 			clock.tick(t, s, backend.loops)
 		}
 		if got := s.ProcessorsWanted(); got != wanted {
-			t.Fatalf("with %d pushes and %d loops at work %d processors are wanted, not %d", pushes, loopsWithWork, got, wanted)
+			t.Fatalf("with %d pushes %d processors are wanted, not %d", pushes, got, wanted)
 		}
 	}
 	const some, many = netio.BusyReads / 100, netio.BusyReads / 4
-	f(3, 1, 1, 3) // after which the listener counts as silent
-	f(netio.PushTicks, 1, some, 3)
-	f(netio.PushTicks, 1, many, 0)
-	f(netio.PushTicks+1, 1, some, 0)
-	f(2, 2, many, 0) // a trial of all processors
-	f(netio.PushTicks, 2, many, 3)
+	f(3, 1, 3) // after which the listener counts as silent
+	f(netio.PushTicks, some, 3)
+	f(netio.PushTicks-1, many, 3)
+	f(1, many, 0)
+	f(2, some, 0)
+	f(1, 1, 3)
 }
 
 // Who is silent for long, or sends much at once, is left to gnet.

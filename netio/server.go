@@ -42,7 +42,6 @@ type Server struct {
 	calm          int        // ticks since replies had to wait
 	readsSeen     uint64     // of all loops, at the last tick
 	busyFor       int        // ticks for which rings are still wanted
-	pushedFor     int        // for how many more ticks pushes speak against rings
 	useRings      atomic.Bool
 	used          atomic.Int32 // how many loops are in use: the first ones
 	stopping      atomic.Bool  // no connection moves any more
