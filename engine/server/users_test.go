@@ -1,6 +1,8 @@
 package server_test
 
 import (
+	"errors"
+	"io"
 	"os"
 	"path/filepath"
 	"strings"
@@ -160,7 +162,7 @@ func TestPasswordsAreNotShown(t *testing.T) {
 		}
 	}
 	testkit.Expect(t, admin, "(integer) 1", "ACL", "DELUSER", "u")
-	if v, err := c.Receive(5 * time.Second); !testkit.IsClosed(err) {
+	if v, err := c.Receive(5 * time.Second); !errors.Is(err, io.EOF) {
 		t.Errorf("got %v, %v", v, err)
 	}
 }
@@ -182,7 +184,7 @@ func TestListenersOfLostChannels(t *testing.T) {
 	f := func(c testkit.Client, stays bool) {
 		t.Helper()
 		if !stays {
-			if v, err := c.Receive(5 * time.Second); !testkit.IsClosed(err) {
+			if v, err := c.Receive(5 * time.Second); !errors.Is(err, io.EOF) {
 				t.Errorf("stays: %v, %v", v, err)
 			}
 			return
