@@ -28,14 +28,30 @@ func Redis(t testing.TB, flags ...string) Target {
 // is installed and none is required; see Redis.
 func StartRedis(t testing.TB, flags ...string) *Server {
 	t.Helper()
+	return startRedis(t, withoutPersistence(t, flags))
+}
+
+// StartRedis8 starts Redis 8.8 without persistence. The variable REDIS8 names its redis-server; a test is
+// Lacking without it.
+func StartRedis8(t testing.TB, flags ...string) *Server {
+	t.Helper()
+	Slow(t)
+	path := os.Getenv("REDIS8")
+	if path == "" {
+		Lacking(t, "REDIS8 does not name the redis-server of Redis 8.8")
+	}
+	return startProgram(t, path, withoutPersistence(t, flags))
+}
+
+func withoutPersistence(t testing.TB, flags []string) func(port int) []string {
 	dir := t.TempDir()
-	return startRedis(t, func(port int) []string {
+	return func(port int) []string {
 		return append([]string{
 			"--port", strconv.Itoa(port), "--bind", "127.0.0.1", "--dir", dir,
 			"--save", "", "--appendonly", "no", "--daemonize", "no",
 			"--enable-debug-command", "local",
 		}, flags...)
-	})
+	}
 }
 
 // StartSentinel starts redis-server as a Sentinel, which keeps what it knows in its configuration
@@ -57,17 +73,17 @@ func startRedis(t testing.TB, arguments func(port int) []string) *Server {
 		t.Logf("no redis-server: %v", err)
 		return nil
 	}
+	return startProgram(t, path, arguments)
+}
+
+func startProgram(t testing.TB, path string, arguments func(port int) []string) *Server {
+	t.Helper()
 	dir := t.TempDir()
-	s, err := launch(func(port int) *exec.Cmd {
+	return StartInstalled(t, func(port int) *exec.Cmd {
 		cmd := exec.Command(path, arguments(port)...)
 		cmd.Dir = dir // whatever its arguments say, it writes nothing into the tree
 		return cmd
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(s.Stop)
-	return s
 }
 
 func redisRequired() bool {

@@ -1,0 +1,44 @@
+package testkit
+
+import (
+	"testing"
+	"time"
+)
+
+// Patience bounds a wait for something that must happen. Only a failing test waits that long, so it
+// is far more than a busy machine needs.
+const Patience = time.Minute
+
+// pollMax is the longest pause between two looks at a condition.
+const pollMax = 20 * time.Millisecond
+
+// Eventually waits until the condition holds, and fails the test if it does not within Patience. The
+// failure prints what with %v, so a fmt.Stringer can tell the state at that moment: see Last.
+func Eventually(t testing.TB, what any, holds func() bool) {
+	t.Helper()
+	if !Poll(Patience, holds) {
+		t.Fatalf("after %v, still waiting for: %v", Patience, what)
+	}
+}
+
+// Last describes a wait by a function, which Eventually calls only when the wait has failed.
+type Last func() string
+
+func (l Last) String() string { return l() }
+
+// Poll reports whether the condition came to hold within patience. It is Eventually for callers that
+// have no test at hand, or that go on after a time-out. The condition is always tried after the last
+// pause, so a stall of the machine alone cannot fail the wait.
+func Poll(patience time.Duration, holds func() bool) bool {
+	deadline := time.Now().Add(patience)
+	for pause := 100 * time.Microsecond; ; pause = min(2*pause, pollMax) {
+		late := time.Now().After(deadline)
+		if holds() {
+			return true
+		}
+		if late {
+			return false
+		}
+		time.Sleep(pause)
+	}
+}

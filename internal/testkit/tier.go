@@ -1,0 +1,19 @@
+package testkit
+
+import (
+	"os"
+	"testing"
+)
+
+// Quick reports whether this run is the first tier of tests, `make test`, which sets HYPERKV_TESTS=quick.
+// A plain `go test` runs both tiers.
+func Quick() bool { return os.Getenv("HYPERKV_TESTS") == "quick" }
+
+// Slow leaves a test to the second tier, `make test-all`. Everything here that starts a process or needs
+// a program calls Slow, so a test calls it itself only if it takes seconds inside its own process.
+func Slow(t testing.TB) {
+	t.Helper()
+	if Quick() {
+		t.Skip("runs in make test-all")
+	}
+}
