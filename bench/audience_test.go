@@ -5,8 +5,6 @@ import (
 	"strings"
 	"testing"
 	"time"
-
-	"hyperkv/internal/testkit"
 )
 
 // publishing is a workload whose messages so many listeners hear.
@@ -62,12 +60,8 @@ func TestAudienceHearsEveryMessage(t *testing.T) {
 }
 
 func TestMissingMessagesAreAnError(t *testing.T) {
-	testkit.RetryStalled(t, 50*time.Millisecond, testMissingMessagesAreAnError)
-}
-
-func testMissingMessagesAreAnError(t testing.TB) {
 	w := publishing(t, 2)
-	w.Timeout = 100 * time.Millisecond
+	w.Timeout = time.Second
 	if _, err := Run(t.Context(), newToy(t, ok), w); err == nil || !strings.Contains(err.Error(), "2000 of 2000 messages have not arrived") {
 		t.Errorf("%v", err)
 	}

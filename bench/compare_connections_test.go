@@ -1,6 +1,7 @@
 package bench
 
 import (
+	"math"
 	"os"
 	"path/filepath"
 	"slices"
@@ -19,14 +20,39 @@ func sectionPlan(t testing.TB, sections ...Section) Plan {
 	return plan
 }
 
+// compareInTime runs the plan, with longer rounds if they were too short for a busy machine to measure anything.
+func compareInTime(t testing.TB, plan Plan, measured func(*Comparison) bool) (c *Comparison) {
+	t.Helper()
+	testkit.InTime(t, "every round measures something", plan.Duration, func(round time.Duration) bool {
+		var err error
+		plan.Duration = round
+		if c, err = Compare(t.Context(), plan); err != nil {
+			t.Fatal(err)
+		}
+		return measured(c)
+	})
+	return c
+}
+
+// spoilt reports whether a round of a case had no request, or whether so many messages fell outside the
+// round's window that their number per request is no whole number.
+func spoilt(sc SpeedCase) bool {
+	for _, f := range sc.Figures {
+		for _, r := range f.Rounds {
+			perRequest := float64(r.Messages) / float64(r.Requests)
+			if r.Requests == 0 || math.Abs(perRequest-math.Round(perRequest)) > 0.2*perRequest {
+				return true
+			}
+		}
+	}
+	return false
+}
+
 // compared runs the plan and checks what every section owes: a figure for each server in each round, a
 // verdict for each bar, and an empty directory.
 func compared(t testing.TB, plan Plan) *Comparison {
 	t.Helper()
-	c, err := Compare(t.Context(), plan)
-	if err != nil {
-		t.Fatal(err)
-	}
+	c := compareInTime(t, plan, func(c *Comparison) bool { return !slices.ContainsFunc(slices.Concat(c.speedCases()...), spoilt) })
 	for _, sc := range slices.Concat(c.speedCases()...) {
 		for _, f := range sc.Figures {
 			if f.Rate == 0 || f.ServerMicros == 0 || f.P99 == 0 || len(f.Rounds) != plan.Rounds {
@@ -57,10 +83,6 @@ func judged(c *Comparison) (measures []string) {
 }
 
 func TestMessagesOfHyperKVAndRedis(t *testing.T) {
-	testkit.RetryStalled(t, 50*time.Millisecond, testMessagesOfHyperKVAndRedis)
-}
-
-func testMessagesOfHyperKVAndRedis(t testing.TB) {
 	c := compared(t, sectionPlan(t, SectionMessages))
 	want := []string{"PUBLISH to 1 subscriber, pipeline 16", "PUBLISH to 50 subscribers, pipeline 16", "PUBLISH to 10 patterns, pipeline 16",
 		"50,000 messages/s to 1 subscriber", "memory of 50 × connection with 3 subscriptions"}
@@ -94,10 +116,6 @@ func testMessagesOfHyperKVAndRedis(t testing.TB) {
 }
 
 func TestScriptsOfHyperKVAndRedis(t *testing.T) {
-	testkit.RetryStalled(t, 50*time.Millisecond, testScriptsOfHyperKVAndRedis)
-}
-
-func testScriptsOfHyperKVAndRedis(t testing.TB) {
 	c := compared(t, sectionPlan(t, SectionScripts))
 	if got := judged(c); len(got) != 3 || len(c.Scripts) != 3 {
 		t.Errorf("judged %q", got)
@@ -105,10 +123,6 @@ func testScriptsOfHyperKVAndRedis(t testing.TB) {
 }
 
 func TestTLSOfHyperKVAndRedis(t *testing.T) {
-	testkit.RetryStalled(t, 50*time.Millisecond, testTLSOfHyperKVAndRedis)
-}
-
-func testTLSOfHyperKVAndRedis(t testing.TB) {
 	plan := sectionPlan(t, SectionTLS)
 	c := compared(t, plan)
 	if got := judged(c); len(got) != 2 || len(c.TLS[0].Figures) != 2 || len(c.Notes) != 0 {

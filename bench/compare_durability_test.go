@@ -9,6 +9,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -68,17 +69,17 @@ func durabilityPlan(t testing.TB, subject Server) Plan {
 
 // The whole section with the real servers: every figure is there, and nothing else is left.
 func TestDurabilityOfHyperKVAndRedis(t *testing.T) {
-	testkit.RetryStalled(t, 75*time.Millisecond, testDurabilityOfHyperKVAndRedis)
-}
-
-func testDurabilityOfHyperKVAndRedis(t testing.TB) {
 	plan := durabilityPlan(t, Server{Name: "HyperKV", Brand: HyperKV, Path: testkit.Binary(t)})
 	var said strings.Builder
 	plan.Progress = func(format string, args ...any) { fmt.Fprintf(&said, format+"\n", args...) }
-	c, err := Compare(t.Context(), plan)
-	if err != nil {
-		t.Fatal(err)
-	}
+	var progress string
+	c := compareInTime(t, plan, func(c *Comparison) bool {
+		progress = said.String()
+		said.Reset()
+		return !slices.ContainsFunc(c.Durability.Log, spoilt) && !slices.ContainsFunc(c.Durability.Snapshots, func(f SnapshotFigure) bool {
+			return f.Offered == 0 || f.Beside == 0 || f.Quiet == 0 || !slices.ContainsFunc(f.Rounds, func(r SnapshotRound) bool { return r.Looks > 0 })
+		})
+	})
 	d := c.Durability
 	if len(d.Log) != len(logCases) || len(d.Snapshots) != 2 || len(d.Recovery) != 2 || d.Keys != plan.SnapshotKeys {
 		t.Fatalf("%d log cases, %d snapshots, %d recoveries of %d keys", len(d.Log), len(d.Snapshots), len(d.Recovery), d.Keys)
@@ -128,8 +129,8 @@ func testDurabilityOfHyperKVAndRedis(t testing.TB) {
 	if measured != 8 {
 		t.Errorf("%d bars were measured: %+v", measured, c.Bars)
 	}
-	if lines := strings.Count(said.String(), "\n"); lines != 2*(2*2+2+2)+2 {
-		t.Errorf("%d lines of progress:\n%s", lines, said.String())
+	if lines := strings.Count(progress, "\n"); lines != 2*(2*2+2+2)+2 {
+		t.Errorf("%d lines of progress:\n%s", lines, progress)
 	}
 	if left, _ := filepath.Glob(filepath.Join(plan.Dir, "*")); len(left) > 0 {
 		t.Errorf("left behind: %v", left)
@@ -225,10 +226,6 @@ func TestSecondLife(t *testing.T) {
 
 // The first PONG counts, and a server that is loading is not connected to again and again.
 func TestGreetWaitsUntilTheDataIsLoaded(t *testing.T) {
-	testkit.RetryStalled(t, 10*time.Millisecond, testGreetWaitsUntilTheDataIsLoaded)
-}
-
-func testGreetWaitsUntilTheDataIsLoaded(t testing.TB) {
 	var pings, connections atomic.Int64
 	loading := &toy{answer: func(request []byte) (string, bool) {
 		switch {
@@ -265,7 +262,7 @@ func testGreetWaitsUntilTheDataIsLoaded(t testing.TB) {
 		t.Errorf("started in %v", p.startup)
 	}
 	pings.Store(-1 << 40)
-	if err := p.greet(t.Context(), time.Now(), 20*time.Millisecond); err == nil || !strings.Contains(err.Error(), "LOADING") {
+	if err := p.greet(t.Context(), time.Now(), 500*time.Millisecond); err == nil || !strings.Contains(err.Error(), "LOADING") {
 		t.Errorf("error %v", err)
 	}
 }

@@ -37,22 +37,18 @@ func TestClosedLoopCountsEveryReply(t *testing.T) {
 }
 
 func TestTimeBoundsARun(t *testing.T) {
-	testkit.RetryStalled(t, 50*time.Millisecond, testTimeBoundsARun)
-}
-
-func testTimeBoundsARun(t testing.TB) {
 	target := newToy(t, ok)
 	w := tiny("set")
-	w.Requests, w.Duration, w.Warmup = 0, 300*time.Millisecond, 100*time.Millisecond
+	w.Requests, w.Duration, w.Warmup = 0, time.Second, 100*time.Millisecond
 	begin := time.Now()
 	r, err := Run(t.Context(), target, w)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if took := time.Since(begin); took < 400*time.Millisecond || took > 3*time.Second {
+	if took := time.Since(begin); took < w.Duration+w.Warmup {
 		t.Errorf("took %v", took)
 	}
-	if r.Requests == 0 || r.Seconds < 0.3 || len(r.Series) < 2 {
+	if r.Requests == 0 || r.Seconds < 1 || len(r.Series) < 2 {
 		t.Errorf("%d requests in %.3f s, %d samples", r.Requests, r.Seconds, len(r.Series))
 	}
 }
@@ -60,33 +56,29 @@ func testTimeBoundsARun(t testing.TB) {
 // A stall of the server must show in the latency of every request that was due
 // during it, although none of them could be sent.
 func TestOpenLoopDoesNotHideAStall(t *testing.T) {
-	testkit.RetryStalled(t, 5*time.Millisecond, testOpenLoopDoesNotHideAStall)
-}
-
-func testOpenLoopDoesNotHideAStall(t testing.TB) {
 	const stall = 300 * time.Millisecond
-	var once sync.Once
-	var gate sync.RWMutex
-	begin := time.Now()
-	target := newToy(t, func([]byte) (string, bool) {
-		if time.Since(begin) > 300*time.Millisecond {
-			once.Do(func() {
+	var r Result
+	testkit.InTime(t, "the generator keeps its rate", time.Second, func(time.Duration) bool {
+		var gate sync.RWMutex
+		var requests atomic.Int64
+		target := newToy(t, func([]byte) (string, bool) {
+			if requests.Add(1) == 100 {
 				gate.Lock()
 				time.Sleep(stall)
 				gate.Unlock()
-			})
+			}
+			gate.RLock()
+			defer gate.RUnlock()
+			return "+OK\r\n", false
+		})
+		var err error
+		if r, err = Run(t.Context(), target, Workload{Ops: []Op{mustOp("set", 1)}, Connections: 2, Pipeline: 1, Rate: 1000, Duration: time.Second}); err != nil {
+			t.Fatal(err)
 		}
-		gate.RLock()
-		defer gate.RUnlock()
-		return "+OK\r\n", false
+		return r.Unsent == 0 && math.Abs(r.Rate-1000) <= 50
 	})
-	w := Workload{Ops: []Op{mustOp("set", 1)}, Connections: 2, Pipeline: 1, Rate: 1000, Duration: time.Second}
-	r, err := Run(t.Context(), target, w)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if r.Unsent != 0 || math.Abs(float64(r.Latency.Count)-1000) > 5 {
-		t.Errorf("%d latencies, %d unsent, want 1000 and 0", r.Latency.Count, r.Unsent)
+	if math.Abs(float64(r.Latency.Count)-1000) > 5 {
+		t.Errorf("%d latencies, want 1000", r.Latency.Count)
 	}
 	if low := float64(stall.Microseconds()) * 0.9; r.Latency.Max < low {
 		t.Errorf("slowest reply %.0f µs, want at least %.0f", r.Latency.Max, low)
@@ -96,17 +88,10 @@ func testOpenLoopDoesNotHideAStall(t testing.TB) {
 	if r.Latency.P90 < 120_000 {
 		t.Errorf("p90 %.0f µs: the stall is hidden", r.Latency.P90)
 	}
-	if math.Abs(r.Rate-1000) > 50 {
-		t.Errorf("rate %.0f", r.Rate)
-	}
 }
 
 // What was due and never got out is said, and its waiting enters the latency.
 func TestOpenLoopReportsWhatItCouldNotSend(t *testing.T) {
-	testkit.RetryStalled(t, 20*time.Millisecond, testOpenLoopReportsWhatItCouldNotSend)
-}
-
-func testOpenLoopReportsWhatItCouldNotSend(t testing.TB) {
 	target := newToy(t, func([]byte) (string, bool) {
 		time.Sleep(10 * time.Millisecond)
 		return "+OK\r\n", false

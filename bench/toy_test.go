@@ -2,11 +2,11 @@ package bench
 
 import (
 	"net"
-	"os/exec"
 	"sync"
 	"testing"
 	"time"
 
+	"hyperkv/internal/testkit"
 	"hyperkv/resp"
 )
 
@@ -87,10 +87,7 @@ func (s *toy) serve(c net.Conn) {
 // redisServer skips a test on a machine without redis-server.
 func redisServer(t testing.TB) Server {
 	t.Helper()
-	path, err := exec.LookPath("redis-server")
-	if err != nil {
-		t.Skip("no redis-server on PATH")
-	}
+	path := testkit.Program(t, "redis-server")
 	return ServerAt(path)
 }
 

@@ -11,7 +11,6 @@ import (
 
 	"hyperkv/internal/clock"
 	"hyperkv/internal/config"
-	"hyperkv/internal/testkit"
 	"hyperkv/resp"
 )
 
@@ -141,10 +140,6 @@ func TestInputLimitWhileBlocked(t *testing.T) {
 }
 
 func TestOutputLimits(t *testing.T) {
-	testkit.RetryStalled(t, 50*time.Millisecond, testOutputLimits)
-}
-
-func testOutputLimits(t testing.TB) {
 	e := newEngine(t, Options{}, onShards(1))
 	set(t, e, "client-output-buffer-limit", "normal 2mb 1mb 1")
 	hard := connect(t, e)
@@ -153,14 +148,14 @@ func testOutputLimits(t testing.TB) {
 	hard.wait("the hard limit to close", func() bool { return hard.closed })
 	soft := connect(t, e)
 	soft.deaf = true
-	soft.feed(repeat(12, "BIG", "100000"))
 	now := time.Now()
+	soft.feed(repeat(12, "BIG", "100000"))
 	soft.session.loop.Tick(now)
 	soft.session.loop.Tick(now.Add(900 * time.Millisecond))
 	if soft.closed {
 		t.Error("the soft limit closes too early")
 	}
-	soft.session.loop.Tick(now.Add(2 * time.Second))
+	soft.session.loop.Tick(time.Now().Add(2 * time.Second))
 	if !soft.closed {
 		t.Error("the soft limit does not close")
 	}

@@ -12,13 +12,13 @@ import (
 	"time"
 
 	"hyperkv/internal/clock"
-	"hyperkv/internal/testkit"
 	"hyperkv/resp"
 	"hyperkv/shard"
 )
 
 // toyScripts are scripts that are written on one line: RUN numkeys [key ...] command ; command …
-// They answer what their last command does. SPIN millis keeps running for so long, if nobody ends it.
+// They answer what their last command does. SPIN millis keeps running for so long, if nobody ends it,
+// and HOLD keeps running while scriptsHeld is set.
 func toyScripts() Family {
 	wide := new(atomic.Bool)
 	return Family{Name: "scripts", Commands: []Command{{
@@ -28,6 +28,8 @@ func toyScripts() Family {
 		Script: func(r *ScriptRun) error { return runToy(r, wide) },
 	}}}
 }
+
+var scriptsHeld atomic.Bool
 
 func runToy(r *ScriptRun, wide *atomic.Bool) error {
 	keys, _ := parseCount(r.Args[1])
@@ -39,6 +41,14 @@ func runToy(r *ScriptRun, wide *atomic.Bool) error {
 			words, args = args[:i], args[i+1:]
 		} else {
 			args = nil
+		}
+		if string(words[0]) == "HOLD" {
+			for scriptsHeld.Load() {
+				if err := r.Pause(); err != nil {
+					return err
+				}
+			}
+			continue
 		}
 		if string(words[0]) == "SPIN" {
 			millis, _ := parseCount(words[1])
@@ -128,10 +138,6 @@ func TestScripts(t *testing.T) {
 
 // A script that takes long lets the loop go: its other clients, and the other shards, go on.
 func TestLongScript(t *testing.T) {
-	testkit.RetryStalled(t, 50*time.Millisecond, testLongScript)
-}
-
-func testLongScript(t testing.TB) {
 	e := newScriptEngine(t, 2)
 	here, there := keyOn(e, 0, 1), keyOn(e, 1, 1)
 	l, wake := loopOf(e)
@@ -139,16 +145,16 @@ func testLongScript(t testing.TB) {
 	slow, other := connectTo(t, l, wake), connectTo(t, l, wake)
 	defer slow.session.Closed(nil)
 	defer other.session.Closed(nil)
-	start := time.Now()
-	slow.send(script([]string{here}, "SET "+here+" 1 ; SPIN 200 ; GET "+here)...)
+	set(t, e, "busy-reply-threshold", "3600000")
+	scriptsHeld.Store(true)
+	defer scriptsHeld.Store(false)
+	slow.send(script([]string{here}, "SET "+here+" 1 ; HOLD ; GET "+here)...)
 	other.ask("+OK\r\n", "SET", there, "x")
-	if took := time.Since(start); took > 150*time.Millisecond && !testkit.RaceEnabled {
-		t.Errorf("another client of the loop had to wait %s", took)
-	}
 	if len(slow.out) > 0 {
 		t.Fatalf("the script is over: %q", slow.out)
 	}
 	other.send("GET", here) // which waits
+	scriptsHeld.Store(false)
 	slow.expect("$1\r\n1\r\n")
 	other.expect("$1\r\n1\r\n")
 }

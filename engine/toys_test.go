@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"hyperkv/internal/config"
+	"hyperkv/internal/testkit"
 	"hyperkv/resp"
 	"hyperkv/shard"
 	"hyperkv/shard/keyspace"
@@ -335,7 +336,7 @@ func (p *peer) settle() { p.session.loop.Woken() }
 // wait runs the loop until the condition holds.
 func (p *peer) wait(what string, done func() bool) {
 	p.t.Helper()
-	deadline := time.After(5 * time.Second)
+	deadline := time.After(testkit.Patience)
 	for {
 		p.settle()
 		if done() {
@@ -377,11 +378,7 @@ func clip(b []byte) string {
 func busy(t testing.TB, e *Engine, index int) (release func()) {
 	t.Helper()
 	sh := e.Shards.Shards[index]
-	for deadline := time.Now().Add(5 * time.Second); !sh.Enter(); {
-		if time.Now().After(deadline) {
-			t.Fatalf("shard %d does not become free", index)
-		}
-	}
+	testkit.Eventually(t, fmt.Sprintf("shard %d becomes free", index), sh.Enter)
 	return sh.Exit
 }
 

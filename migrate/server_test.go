@@ -197,14 +197,14 @@ func answering(t testing.TB, answers ...string) string {
 
 // A server that is silent, goes away or talks nonsense ends the work with its reason.
 func TestServerGoesAway(t *testing.T) {
-	testkit.RetryStalled(t, 100*time.Millisecond, testServerGoesAway)
-}
-
-func testServerGoesAway(t testing.TB) {
 	ctx := context.Background()
 	f := func(word string, answers ...string) {
 		t.Helper()
-		target, err := NewServer(ctx, Address{Host: answering(t, answers...), Patience: 300 * time.Millisecond}, ServerOptions{})
+		patience := testkit.Patience
+		if word == "silent" {
+			patience = 300 * time.Millisecond
+		}
+		target, err := NewServer(ctx, Address{Host: answering(t, answers...), Patience: patience}, ServerOptions{})
 		if err == nil {
 			defer target.Close()
 			if err = (keys{names: []string{"a"}}).Copy(ctx, target); err == nil {

@@ -47,16 +47,12 @@ func TestUntilMark(t *testing.T) {
 
 // What is not a dataset is an error that says what came.
 func TestSyncRefused(t *testing.T) {
-	testkit.RetryStalled(t, 20*time.Millisecond, testSyncRefused)
-}
-
-func testSyncRefused(t testing.TB) {
 	const file = "REDIS0003\xfe\x00\x00\x01k\x01v\xff"
 	mark := strings.Repeat("m", 40)
 	f := func(word string, answers ...string) {
 		t.Helper()
 		keys := 0
-		s := Sync{Address: Address{Host: answering(t, append([]string{"-NOPERM no INFO\r\n", "+OK\r\n", "-ERR Unrecognized REPLCONF option: rdb-only\r\n"}, answers...)...), Patience: 300 * time.Millisecond}}
+		s := Sync{Address: Address{Host: answering(t, append([]string{"-NOPERM no INFO\r\n", "+OK\r\n", "-ERR Unrecognized REPLCONF option: rdb-only\r\n"}, answers...)...), Patience: testkit.Patience}}
 		err := s.Copy(context.Background(), counting{&keys})
 		if word == "" {
 			if err != nil || keys != 1 {

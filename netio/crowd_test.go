@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"hyperkv/internal/testkit"
 	"hyperkv/netio"
 )
 
@@ -29,7 +30,7 @@ func TestCrowdedLoopsTakeTurns(t *testing.T) {
 	for range 8 {
 		conns = append(conns, dial(t, s))
 	}
-	eventually(t, "all connections open", func() bool { return backend.opened.Load() == 8 })
+	testkit.Eventually(t, "all connections open", func() bool { return backend.opened.Load() == 8 })
 	release := make(chan struct{})
 	for i := range 2 {
 		if err := s.Execute(i, func() { <-release }); err != nil {
@@ -45,7 +46,7 @@ func TestCrowdedLoopsTakeTurns(t *testing.T) {
 	defer runtime.GOMAXPROCS(before)
 	s.ShareProcessors(1, 2)
 	close(release)
-	eventually(t, "half of the reads", func() bool {
+	testkit.Eventually(t, "half of the reads", func() bool {
 		mu.Lock()
 		defer mu.Unlock()
 		return len(order) >= len(conns)*perConn/readBytes/2

@@ -5,6 +5,7 @@ import (
 	"runtime"
 	"testing"
 
+	"hyperkv/internal/testkit"
 	"hyperkv/netio"
 )
 
@@ -18,7 +19,7 @@ func TestDozing(t *testing.T) {
 		return bytes.Contains(stacks[:runtime.Stack(stacks, true)], []byte("dozeRun"))
 	}
 	clock.tick(t, s, backend.loops)
-	eventually(t, "an idle loop dozes", dozes)
+	testkit.Eventually(t, "an idle loop dozes", dozes)
 	c := dial(t, s)
 	for range 2000 {
 		backend.loops[0].wake()
@@ -27,11 +28,11 @@ func TestDozing(t *testing.T) {
 		on(t, s, 0, func() {})
 	}
 	clock.tick(t, s, backend.loops)
-	eventually(t, "a loop dozes that is woken often", dozes)
+	testkit.Eventually(t, "a loop dozes that is woken often", dozes)
 
 	ask(t, c, "x", "x")
 	clock.tick(t, s, backend.loops)
-	eventually(t, "a loop that only reads does not", func() bool { return !dozes() })
+	testkit.Eventually(t, "a loop that only reads does not", func() bool { return !dozes() })
 	clock.tick(t, s, backend.loops)
-	eventually(t, "it dozes when the server stops", dozes)
+	testkit.Eventually(t, "it dozes when the server stops", dozes)
 }

@@ -59,7 +59,7 @@ func TestEndIsNotOvertaken(t *testing.T) {
 			})
 			ask(t, conns[1], "", "p")
 			conns[1].Close()
-			eventually(t, "closed", func() bool { return backend.closed.Load() == int64(2*i+2) })
+			testkit.Eventually(t, "closed", func() bool { return backend.closed.Load() == int64(2*i+2) })
 		}
 		if n := overtaken.Load(); n > 0 {
 			t.Errorf("the end was overtaken in %d of %d rounds", n, rounds)
@@ -150,7 +150,7 @@ func TestEndWithData(t *testing.T) {
 					t.Fatal(err)
 				}
 				defer c.Close()
-				eventually(t, "it has joined, if it may", func() bool {
+				testkit.Eventually(t, "it has joined, if it may", func() bool {
 					ask(t, c, "a", "a")
 					ask(t, c, "a", "a")
 					return network == "unix" || s.RingMembers() == 1

@@ -121,7 +121,7 @@ func (k *talkers) round(t *testing.T) {
 	t.Helper()
 	for i := range k.asked {
 		before := k.asked[i].Load()
-		eventually(t, "a question", func() bool { return k.asked[i].Load() >= before+2 }) // one may be under way
+		testkit.Eventually(t, "a question", func() bool { return k.asked[i].Load() >= before+2 }) // one may be under way
 	}
 }
 
@@ -226,7 +226,7 @@ func TestUnevenLoops(t *testing.T) {
 			conns = append(conns, c)
 		}
 	}
-	eventually(t, "all connections open", func() bool { return backend.opened.Load() == 20 })
+	testkit.Eventually(t, "all connections open", func() bool { return backend.opened.Load() == 20 })
 	talking := talk(t, conns)
 	for i := range 10 * netio.GatherPatience {
 		talking.round(t)
@@ -334,7 +334,7 @@ func TestLostOnTheWay(t *testing.T) {
 	}
 	s = serve(t, backend, netio.Options{Loops: 2})
 	c := dial(t, s)
-	eventually(t, "the end of the session", func() bool {
+	testkit.Eventually(t, "the end of the session", func() bool {
 		_, _ = io.WriteString(c, "hello")
 		return backend.closed.Load() == 1
 	})
@@ -377,8 +377,8 @@ func TestResetWhileMoving(t *testing.T) {
 		_ = c.(socket).SetLinger(0)
 		c.Close()
 	}
-	eventually(t, "all closed", func() bool { return backend.closed.Load() == 300 })
-	eventually(t, "as many descriptors as before", func() bool { return descriptors() <= before })
+	testkit.Eventually(t, "all closed", func() bool { return backend.closed.Load() == 300 })
+	testkit.Eventually(t, "as many descriptors as before", func() bool { return descriptors() <= before })
 }
 
 // What a client had sent when its connection moved is not kept.
@@ -407,7 +407,7 @@ func TestMemoryOfMoving(t *testing.T) {
 	}
 	before, moved := heap(), backend.moved.Load()
 	long := strings.Repeat("x", bytes-1) + "."
-	eventually(t, "enough connections that move", func() bool {
+	testkit.Eventually(t, "enough connections that move", func() bool {
 		for _, c := range conns {
 			ask(t, c, long, "x")
 		}

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"hyperkv/internal/testkit"
 	"hyperkv/netio"
 )
 
@@ -45,7 +46,7 @@ func TestHoldingFollowsTheRounds(t *testing.T) {
 	for range clients {
 		conns = append(conns, dial(t, s))
 	}
-	eventually(t, "all connections open", func() bool { return backend.opened.Load() == clients })
+	testkit.Eventually(t, "all connections open", func() bool { return backend.opened.Load() == clients })
 
 	// round has n clients ask while the loop is held up, reads all replies, and returns how
 	// many of them left together.
@@ -245,13 +246,13 @@ func TestBrokenPromise(t *testing.T) {
 	if _, err := c.Write([]byte("hello")); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "the promise", given.Load)
+	testkit.Eventually(t, "the promise", given.Load)
 	broken.Store(true)
 	backend.loops[0].wake()
 	if got, err := io.ReadAll(c); len(got) > 0 || err != nil {
 		t.Errorf("read %q, %v", got, err)
 	}
-	eventually(t, "closed", func() bool { return s.Connections() == 0 })
+	testkit.Eventually(t, "closed", func() bool { return s.Connections() == 0 })
 }
 
 // Replies that came behind a promise keep their place when its time has come and they have

@@ -56,7 +56,7 @@ func dialMembers(t *testing.T, s *netio.Server, n int) []net.Conn {
 	for i := range conns {
 		conns[i] = dial(t, s)
 	}
-	eventually(t, "all have joined", func() bool { // again, if the ring is lost meanwhile
+	testkit.Eventually(t, "all have joined", func() bool { // again, if the ring is lost meanwhile
 		for _, c := range conns {
 			ask(t, c, "a", "a")
 		}
@@ -145,14 +145,14 @@ func TestClosingMembers(t *testing.T) {
 		c.Close()
 		ask(t, stays, "b", "b")
 	}
-	eventually(t, "one member is left", func() bool {
+	testkit.Eventually(t, "one member is left", func() bool {
 		ask(t, stays, "b", "b")
 		return s.RingMembers() == 1
 	})
 
 	_ = stays.(socket).SetLinger(0)
 	stays.Close()
-	eventually(t, "a reset is noticed", func() bool { return backend.closed.Load() == 201 })
+	testkit.Eventually(t, "a reset is noticed", func() bool { return backend.closed.Load() == 201 })
 	if err := backend.reason.Load().(closeReason).err; !errors.Is(err, io.EOF) {
 		t.Errorf("closed with %v, want EOF", err)
 	}
@@ -276,7 +276,7 @@ func TestMembersLeave(t *testing.T) {
 		ask(t, conns[1], "x", "x")
 		clock.tick(t, s, backend.loops)
 	}
-	eventually(t, "the silent one has left", func() bool {
+	testkit.Eventually(t, "the silent one has left", func() bool {
 		ask(t, conns[0], "x", "x")
 		ask(t, conns[1], "x", "x")
 		return s.RingMembers() == 2
@@ -284,7 +284,7 @@ func TestMembersLeave(t *testing.T) {
 	much := string(make([]byte, 40<<10))
 	holdLoop(t, s, func() { ask(t, conns[1], much, "") })
 	ask(t, conns[1], "", much)
-	eventually(t, "the one that sends much has left", func() bool {
+	testkit.Eventually(t, "the one that sends much has left", func() bool {
 		ask(t, conns[0], "x", "x")
 		return s.RingMembers() == 1
 	})

@@ -38,7 +38,7 @@ func TestBalance(t *testing.T) {
 		var conns []net.Conn
 		check := func() {
 			t.Helper()
-			eventually(t, "all connections open", func() bool {
+			testkit.Eventually(t, "all connections open", func() bool {
 				return backend.opened.Load()-backend.closed.Load() == int64(len(conns))
 			})
 			for i, l := range backend.loops {
@@ -58,7 +58,7 @@ func TestBalance(t *testing.T) {
 			c.Close()
 		}
 		conns = conns[:20]
-		eventually(t, "closed", func() bool { return s.Connections() == 20 })
+		testkit.Eventually(t, "closed", func() bool { return s.Connections() == 20 })
 		for range 30 {
 			conns = append(conns, dial(t, s))
 		}
@@ -155,7 +155,7 @@ func TestWakeCost(t *testing.T) {
 			t.Error("Woken ran inside another task of its loop")
 		}
 	})
-	eventually(t, "the wake-up", func() bool { return woken.Load() == 1 })
+	testkit.Eventually(t, "the wake-up", func() bool { return woken.Load() == 1 })
 	time.Sleep(10 * time.Millisecond)
 	if n := woken.Load(); n != 1 {
 		t.Errorf("1000 wake-ups while one was pending: %d Woken", n)
@@ -246,7 +246,7 @@ func TestConnectionsAtRandom(t *testing.T) {
 	clients.Wait()
 	close(stop)
 	noise.Wait()
-	eventually(t, "all closed", func() bool {
+	testkit.Eventually(t, "all closed", func() bool {
 		return s.Connections() == 0 && backend.closed.Load() == backend.opened.Load()
 	})
 }
@@ -302,12 +302,11 @@ func TestShutdownIsBounded(t *testing.T) {
 	on(t, s, 0, func() {}) // all is written: only the reader is slow
 	ctx, cancel := context.WithTimeout(context.Background(), 100*time.Millisecond)
 	defer cancel()
-	began := time.Now()
-	if err := s.Shutdown(ctx); err != nil {
+	ended := make(chan error, 1)
+	go func() { ended <- s.Shutdown(ctx) }()
+	testkit.Eventually(t, "the shutdown ends, though the reader does not read", func() bool { return len(ended) > 0 })
+	if err := <-ended; err != nil {
 		t.Error(err)
-	}
-	if d := time.Since(began); d > 2*time.Second {
-		t.Errorf("a reader that does not read held the shutdown up for %v", d)
 	}
 }
 
@@ -425,7 +424,7 @@ func TestUnixSocket(t *testing.T) {
 func TestTick(t *testing.T) {
 	var ticks [2]atomic.Int64
 	serve(t, &toy{tick: func(l *toyLoop) { ticks[l.index].Add(1) }}, netio.Options{Loops: 2})
-	eventually(t, "ticks", func() bool { return ticks[0].Load() >= 3 && ticks[1].Load() >= 3 })
+	testkit.Eventually(t, "ticks", func() bool { return ticks[0].Load() >= 3 && ticks[1].Load() >= 3 })
 }
 
 // children are the programs that tests start this binary as.

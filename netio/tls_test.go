@@ -2,6 +2,7 @@ package netio_test
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -162,7 +163,7 @@ func TestFailedHandshakes(t *testing.T) {
 			}
 			defer good.Close()
 			ask(t, good, "hello", "hello")
-			eventually(t, "a line in the log that says "+want, func() bool { return strings.Contains(log.String(), want) })
+			testkit.Eventually(t, "a line in the log that says "+want, func() bool { return strings.Contains(log.String(), want) })
 			if plain == "" || c.RemoteAddr().String() == plain {
 				return
 			}
@@ -170,7 +171,7 @@ func TestFailedHandshakes(t *testing.T) {
 			if _, err := io.Copy(io.Discard, c); err != nil && strings.Contains(err.Error(), "timeout") {
 				t.Errorf("the connection is still there: %v", err)
 			}
-			eventually(t, "only the other is left", func() bool { return s.Connections() == 1 })
+			testkit.Eventually(t, "only the other is left", func() bool { return s.Connections() == 1 })
 		})
 	}
 	raw := func(address, text string) net.Conn {
@@ -282,7 +283,7 @@ func TestCloseNotify(t *testing.T) {
 	})
 	f("shutdown", closes(func(*netio.Conn) {}), func(s *netio.Server, c net.Conn) {
 		ask(t, c, "hello", "")
-		eventually(t, "the answer", func() bool { return true })
+		testkit.Eventually(t, "the answer", func() bool { return true })
 		time.Sleep(50 * time.Millisecond)
 		if err := s.Shutdown(context.Background()); err != nil {
 			t.Error(err)
@@ -342,7 +343,7 @@ func TestOtherCertificates(t *testing.T) {
 func TestAdmission(t *testing.T) {
 	ends, _ := newEnds(t)
 	const room = 3
-	s, _, secure, _ := serveTLS(t, func() *tls.Config { return ends.server }, &toy{}, netio.Options{Admit: func(shaking int) bool { return shaking < room }})
+	s, _, secure, log := serveTLS(t, func() *tls.Config { return ends.server }, &toy{}, netio.Options{Admit: func(shaking int) bool { return shaking < room }})
 	var silent []net.Conn
 	open := func(c net.Conn, patience time.Duration) bool {
 		_ = c.SetReadDeadline(time.Now().Add(patience))
@@ -371,7 +372,7 @@ func TestAdmission(t *testing.T) {
 		t.Error("somebody was let in for whom there is no room")
 	}
 	silent[0].Close()
-	eventually(t, "room for another", func() bool {
+	testkit.Eventually(t, "room for another", func() bool {
 		c, err := tls.Dial("tcp", secure, ends.client)
 		if err != nil {
 			return false
@@ -380,21 +381,17 @@ func TestAdmission(t *testing.T) {
 		ask(t, c, "hello", "hello")
 		return true
 	})
-	began := time.Now()
-	if err := s.Shutdown(context.Background()); err != nil || time.Since(began) > 5*time.Second {
-		t.Errorf("the shutdown waits for handshakes: %v, %v", time.Since(began), err)
+	if err := s.Shutdown(context.Background()); err != nil {
+		t.Error(err)
+	}
+	if strings.Contains(log.String(), "did not finish the handshake in time") {
+		t.Error("the shutdown waits until handshakes time out")
 	}
 }
 
 // openssl does what crypto/tls does not: its K asks for new keys, and R begins another handshake.
 func TestOpenSSL(t *testing.T) {
-	testkit.RetryStalled(t, 100*time.Millisecond, testOpenSSL)
-}
-
-func testOpenSSL(t testing.TB) {
-	if _, err := exec.LookPath("openssl"); err != nil {
-		t.Skip("there is no openssl")
-	}
+	testkit.Program(t, "openssl")
 	ends, authority := newEnds(t)
 	_, _, secure, _ := serveTLS(t, func() *tls.Config { return ends.server }, &toy{}, netio.Options{})
 	run := func(version string, lines ...string) string {
@@ -408,13 +405,16 @@ func testOpenSSL(t testing.TB) {
 		if err := cmd.Start(); err != nil {
 			t.Fatal(err)
 		}
-		for _, line := range lines {
-			time.Sleep(200 * time.Millisecond) // a command has to come alone
+		ended := make(chan error, 1)
+		go func() { ended <- cmd.Wait() }()
+		for _, line := range lines { // a command has to come alone
+			answer := cmp.Or(map[string]string{"K": "KEYUPDATE", "R": "RENEGOTIATING"}[line], "\n"+line+"\n")
+			before := strings.Count(out.String(), answer)
 			_, _ = io.WriteString(in, line+"\n")
+			testkit.Eventually(t, testkit.Last(out.String), func() bool { return len(ended) > 0 || strings.Count(out.String(), answer) > before })
 		}
-		time.Sleep(200 * time.Millisecond)
 		in.Close()
-		_ = cmd.Wait()
+		<-ended
 		return out.String()
 	}
 	if out := run("-tls1_3", "one", "K", "two", "K", "three"); strings.Count(out, "KEYUPDATE") != 2 || !strings.Contains(out, "\nthree\n") {

@@ -15,6 +15,7 @@ import (
 
 	"go.uber.org/goleak"
 
+	"hyperkv/internal/testkit"
 	"hyperkv/netio"
 )
 
@@ -304,7 +305,7 @@ func (c *handClock) tick(t testing.TB, s *netio.Server, loops []*toyLoop) {
 	c.advance(100 * time.Millisecond)
 	c.ticks <- c.Now()
 	for i, l := range loops {
-		eventually(t, "a tick", func() bool { return l.ticks.Load() > before[i] })
+		testkit.Eventually(t, "a tick", func() bool { return l.ticks.Load() > before[i] })
 		on(t, s, i, func() {}) // what comes after it is done as well
 	}
 }
@@ -345,16 +346,6 @@ func ask(t testing.TB, c net.Conn, request, want string) {
 	got := make([]byte, len(want))
 	if _, err := io.ReadFull(c, got); err != nil || !bytes.Equal(got, []byte(want)) {
 		t.Fatalf("asked %q: got %q, %v; want %q", request, got, err, want)
-	}
-}
-
-// eventually waits for ok.
-func eventually(t testing.TB, what string, ok func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(20 * time.Second); !ok(); time.Sleep(time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("waited 20 s for: %s", what)
-		}
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"hyperkv/internal/clock"
+	"hyperkv/internal/testkit"
 	"hyperkv/resp"
 )
 
@@ -48,7 +49,7 @@ func newTester(t testing.TB, shards int, keepers bool, hooks Hooks) *tester {
 // run runs a body with all shards and returns the reply.
 func (s *tester) run(database int, h Handler) string {
 	s.t.Helper()
-	for deadline := time.Now().Add(5 * time.Second); !s.EnterAll(s.Shards); {
+	for deadline := time.Now().Add(testkit.Patience); !s.EnterAll(s.Shards); {
 		if time.Now().After(deadline) {
 			s.t.Fatal("the shards do not become free")
 		}
@@ -99,15 +100,6 @@ func (s *tester) stats() (sum Stats) {
 		sh.Stats(&sum)
 	}
 	return sum
-}
-
-func eventually(t testing.TB, what string, done func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(5 * time.Second); !done(); time.Sleep(time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("%s: did not happen", what)
-		}
-	}
 }
 
 // Keys go when their time has come: not before, and in the order of their times.
@@ -236,7 +228,7 @@ func TestKeeperExpires(t *testing.T) {
 		}
 	}
 	s.clock.Set(start + 1000)
-	eventually(t, "expiry", func() bool {
+	testkit.Eventually(t, "expiry", func() bool {
 		st := s.stats()
 		return st.Expired == 500
 	})
@@ -323,7 +315,7 @@ func TestWithoutInline(t *testing.T) {
 			set.Submit(&Transaction{Shards: set.Shards, Body: func() { ran.Add(1) }, Done: func() { ran.Add(1) }})
 		}
 	}
-	eventually(t, "all jobs", func() bool { return ran.Load() == 3060 })
+	testkit.Eventually(t, "all jobs", func() bool { return ran.Load() == 3060 })
 }
 
 func TestFlushAndSwap(t *testing.T) {

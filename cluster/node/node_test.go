@@ -19,6 +19,7 @@ import (
 
 	"hyperkv/cluster/group"
 	"hyperkv/cluster/node"
+	"hyperkv/internal/testkit"
 	"hyperkv/internal/topology"
 	"hyperkv/persist/disk/frail"
 	"hyperkv/persist/raftlog"
@@ -147,11 +148,8 @@ func (m *machine) start(ip string, seeds ...string) {
 func settle(t *testing.T, machines []*machine) {
 	t.Helper()
 	for _, m := range machines {
-		for end := time.Now().Add(time.Minute); !m.Status().Settled() || len(m.Topology().Nodes) != len(machines); time.Sleep(100 * time.Millisecond) {
-			if time.Now().After(end) {
-				t.Fatalf("%+v %+v", m.Status(), m.Topology())
-			}
-		}
+		testkit.Eventually(t, testkit.Last(func() string { return fmt.Sprintf("one cluster: %+v %+v", m.Status(), m.Topology()) }),
+			func() bool { return m.Status().Settled() && len(m.Topology().Nodes) == len(machines) })
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"testing"
 
+	"hyperkv/internal/testkit"
 	"hyperkv/resp"
 )
 
@@ -35,10 +36,10 @@ func TestDialects(t *testing.T) {
 			if err := l.serve(n, Wishes{EOF: true, Port: 1, Reads: test.reads}); err != nil {
 				t.Fatal(err)
 			}
-			soon(t, "it has its snapshot", func() bool { return reached(n, -1) == 1 })
-			soon(t, "nothing waits that it could have read", func() bool { return l.replica.Behind() == 0 })
+			testkit.Eventually(t, "it has its snapshot", func() bool { return reached(n, -1) == 1 })
+			testkit.Eventually(t, "nothing waits that it could have read", func() bool { return l.replica.Behind() == 0 })
 			l.replica.Acknowledged(0, NotDurable)
-			soon(t, "all has come", func() bool { return strings.HasSuffix(l.text(), behind) })
+			testkit.Eventually(t, "all has come", func() bool { return strings.HasSuffix(l.text(), behind) })
 			file, rest := payload(t, l.text())
 			checked(t, file)
 			if !strings.HasPrefix(file, begin) || rest != behind {
@@ -62,11 +63,11 @@ func TestDialectRefused(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	soon(t, "it is refused", l.atEnd)
+	testkit.Eventually(t, "it is refused", l.atEnd)
 	if text := l.text(); !strings.HasPrefix(text, "-NOMASTERLINK Fields of hashes expire") || strings.Count(text, "\r\n") != 1 {
 		t.Errorf("it was told %q", text)
 	}
-	soon(t, "the other has its snapshot", func() bool { return reached(n, -1) == 1 })
+	testkit.Eventually(t, "the other has its snapshot", func() bool { return reached(n, -1) == 1 })
 }
 
 // Effects are said in the oldest words that there are for them. A Redis that does not know one
@@ -137,7 +138,7 @@ func TestUnknownTypeKeepsDataset(t *testing.T) {
 	})
 	t.Cleanup(n.Close)
 	n.Follow("127.0.0.1", p.port(), func() {})
-	soon(t, "the type is named", func() bool {
+	testkit.Eventually(t, "the type is named", func() bool {
 		return strings.Contains(log.String(), "cannot be loaded") && strings.Contains(log.String(), "an array of Redis 8.8 (type 28)")
 	})
 	if h.file() != nil {

@@ -8,7 +8,6 @@ import (
 	"log/slog"
 	"sync"
 	"testing"
-	"time"
 )
 
 // toyHost is a dataset that is a list of what was done. Safe for concurrent use.
@@ -206,15 +205,6 @@ func (l *toyLink) atEnd() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.ended
-}
-
-func soon(t testing.TB, what string, f func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(10 * time.Second); !f(); time.Sleep(time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("it is not so: %s", what)
-		}
-	}
 }
 
 var errToy = errors.New("toy")

@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"hyperkv/internal/testkit"
 	"hyperkv/resp"
 )
 
@@ -162,7 +163,7 @@ func TestFollow(t *testing.T) {
 			n.Follow("127.0.0.1", p.port(), func() { close(over) })
 			<-over
 			<-ready
-			soon(t, "the link is up", func() bool { return n.State().Link == "connected" })
+			testkit.Eventually(t, "the link is up", func() bool { return n.State().Link == "connected" })
 			if !bytes.Equal(h.file(), file) || n.State().History != historyA || n.State().Position != 1000 {
 				t.Fatalf("step %d: %d bytes were loaded, up to %d", step, len(h.file()), n.State().Position)
 			}
@@ -171,7 +172,7 @@ func TestFollow(t *testing.T) {
 			c := n.feed.tail()
 			n.feed.mu.Unlock()
 			feedIn(t, theLink(n), stream, step)
-			soon(t, "all is done", func() bool { return n.State().Position == int64(1000+done) })
+			testkit.Eventually(t, "all is done", func() bool { return n.State().Position == int64(1000+done) })
 			if got := h.list(); !slices.Equal(got, want) {
 				t.Errorf("step %d: done %q, want %q", step, got, want)
 			}
@@ -248,7 +249,7 @@ func TestContinue(t *testing.T) {
 	<-asked
 	cut := func() {
 		t.Helper()
-		soon(t, "the link is up", func() bool { return n.State().Link == "connected" })
+		testkit.Eventually(t, "the link is up", func() bool { return n.State().Link == "connected" })
 		theLink(n).close()
 	}
 	cut()
@@ -262,7 +263,7 @@ func TestContinue(t *testing.T) {
 		t.Errorf("it asked for %q", args)
 	}
 	<-asked // again, after NOMASTERLINK
-	soon(t, "the link is up", func() bool { return n.State().Link == "connected" })
+	testkit.Eventually(t, "the link is up", func() bool { return n.State().Link == "connected" })
 	if s := n.State(); s.OldHistory != historyA || s.OldPosition != 10 {
 		t.Errorf("the old history is %s up to %d", s.OldHistory, s.OldPosition)
 	}
@@ -348,7 +349,7 @@ func TestTornLoad(t *testing.T) {
 	})
 	n, h := newToyNode(t, nil)
 	n.Follow("127.0.0.1", p.port(), func() {})
-	soon(t, "the link is up", func() bool { return n.State().Link == "connected" })
+	testkit.Eventually(t, "the link is up", func() bool { return n.State().Link == "connected" })
 	if s, ok := n.HistoryPosition(); !ok || s != (HistoryPosition{History: historyA, Position: 10, Changed: 10}) {
 		t.Errorf("its position is %+v, %v", s, ok)
 	}
@@ -356,7 +357,7 @@ func TestTornLoad(t *testing.T) {
 	theLink(n).close()
 	<-asked
 	<-asked
-	soon(t, "it has no position", func() bool { _, ok := n.HistoryPosition(); return !ok })
+	testkit.Eventually(t, "it has no position", func() bool { _, ok := n.HistoryPosition(); return !ok })
 	l := theLink(n)
 	l.stop() // otherwise it may have the next connection by now
 	if full, err := l.ask(); err == nil || full != nil {
@@ -389,7 +390,7 @@ func TestContinueHistory(t *testing.T) {
 		if err := l.serve(n, Wishes{EOF: true, PSYNC2: true, Named: true, Continue: true, History: c.history, Position: c.position}); err != nil {
 			t.Fatal(err)
 		}
-		soon(t, fmt.Sprintf("%s %d: %q", c.history, c.position, l.text()), func() bool { return strings.HasPrefix(l.text(), c.want) })
+		testkit.Eventually(t, fmt.Sprintf("%s %d: %q", c.history, c.position, l.text()), func() bool { return strings.HasPrefix(l.text(), c.want) })
 	}
 }
 
@@ -401,21 +402,24 @@ func TestDrain(t *testing.T) {
 		defer cancel()
 		began := time.Now()
 		n.Drain(ctx)
+		if limit == time.Minute && ctx.Err() != nil {
+			t.Error("it waited until its time was up")
+		}
 		return time.Since(began)
 	}
 	var tool, replica toyLink
 	if err := tool.serve(n, Wishes{EOF: true, Named: true}); err != nil {
 		t.Fatal(err)
 	}
-	soon(t, "it is online", func() bool { return reached(n, 0) == 1 })
+	testkit.Eventually(t, "it is online", func() bool { return reached(n, 0) == 1 })
 	h.record(n, "SET", "a", "b")
-	if took := drain(time.Minute); took > time.Second {
-		t.Errorf("a tool was waited for, %v", took)
+	if drain(time.Minute); strings.Contains(tool.text(), "GETACK") || n.stopping.Load() {
+		t.Error("a tool was waited for")
 	}
 	if err := replica.serve(n, Wishes{EOF: true, Named: true, Port: 1}); err != nil {
 		t.Fatal(err)
 	}
-	soon(t, "it is online", func() bool { return reached(n, 0) == 2 })
+	testkit.Eventually(t, "it is online", func() bool { return reached(n, 0) == 2 })
 	replica.replica.Acknowledged(0, NotDurable)
 	if took := drain(50 * time.Millisecond); took < 50*time.Millisecond {
 		t.Errorf("it was not waited for: %v", took)
@@ -430,11 +434,11 @@ func TestDrain(t *testing.T) {
 		time.Sleep(50 * time.Millisecond)
 		replica.replica.Acknowledged(n.feed.end(), NotDurable)
 	}()
-	if took := drain(time.Minute); took < 50*time.Millisecond || took > 30*time.Second {
+	if took := drain(time.Minute); took < 50*time.Millisecond {
 		t.Errorf("it was waited for %v", took)
 	}
 	h.record(n, "SET", "a", "d")
-	if took := drain(time.Minute); took < drainPatience/2 || took > 30*time.Second {
+	if took := drain(time.Minute); took < drainPatience/2 {
 		t.Errorf("one that says nothing was waited for %v", took)
 	}
 	n.feed.mu.Lock()

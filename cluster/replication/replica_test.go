@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"hyperkv/internal/testkit"
 )
 
 // set records a change at the host of a primary.
@@ -67,14 +69,14 @@ func TestServe(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		soon(t, "all have their snapshot", func() bool { return tool.atEnd() && reached(n, -1) == 2 })
+		testkit.Eventually(t, "all have their snapshot", func() bool { return tool.atEnd() && reached(n, -1) == 2 })
 		if !h.isRecorded() || !n.feed.on.Load() {
 			t.Error("nobody records what happens")
 		}
 		modern.replica.Acknowledged(0, NotDurable)
 		h.record(n, "SET", "a", "b")
 		const stream = "*2\r\n$6\r\nSELECT\r\n$1\r\n0\r\n*3\r\n$3\r\nSET\r\n$1\r\na\r\n$1\r\nb\r\n"
-		soon(t, "the stream comes", func() bool {
+		testkit.Eventually(t, "the stream comes", func() bool {
 			return strings.HasSuffix(modern.text(), stream) && strings.HasSuffix(old.text(), stream)
 		})
 		head, text, _ := strings.Cut(modern.text(), "\r\n")
@@ -104,8 +106,8 @@ func TestServe(t *testing.T) {
 			}
 		}
 		want := fmt.Sprintf("+CONTINUE %s\r\n*2\r\n$3\r\nDEL\r\n$1\r\na\r\n", n.feed.history)
-		soon(t, "it goes on", func() bool { return back.text() == want })
-		soon(t, "the other begins anew", func() bool { return strings.HasPrefix(wrong.text(), "+FULLRESYNC") })
+		testkit.Eventually(t, "it goes on", func() bool { return back.text() == want })
+		testkit.Eventually(t, "the other begins anew", func() bool { return strings.HasPrefix(wrong.text(), "+FULLRESYNC") })
 		s := n.State()
 		if s.PartialSyncs != 1 || s.RefusedPartial != 1 || s.FullSyncs != 4 {
 			t.Errorf("%d, %d and %d syncs", s.PartialSyncs, s.RefusedPartial, s.FullSyncs)
@@ -121,14 +123,14 @@ func TestReturningReplicaWaitsForNoSnapshot(t *testing.T) {
 	if err := first.serve(n, Wishes{EOF: true, PSYNC2: true, Named: true}); err != nil {
 		t.Fatal(err)
 	}
-	soon(t, "there is a history", func() bool { return reached(n, -1) == 1 })
+	testkit.Eventually(t, "there is a history", func() bool { return reached(n, -1) == 1 })
 	h.record(n, "SET", "a", "b")
 	n.feed.mu.Lock() // nothing is decided
 	served := make(chan error)
 	go func() {
 		served <- back.serve(n, Wishes{EOF: true, PSYNC2: true, Named: true, Continue: true, History: n.feed.history})
 	}()
-	soon(t, "it is known", func() bool { return len(n.all()) == 2 })
+	testkit.Eventually(t, "it is known", func() bool { return len(n.all()) == 2 })
 	if n.next() != nil {
 		t.Error("the next snapshot is for it, too")
 	}
@@ -136,7 +138,7 @@ func TestReturningReplicaWaitsForNoSnapshot(t *testing.T) {
 	if err := <-served; err != nil {
 		t.Fatal(err)
 	}
-	soon(t, "it goes on", func() bool {
+	testkit.Eventually(t, "it goes on", func() bool {
 		return strings.HasPrefix(back.text(), "+CONTINUE") && strings.HasSuffix(back.text(), "b\r\n")
 	})
 }
@@ -148,7 +150,7 @@ func TestSnapshotOnly(t *testing.T) {
 	if err := l.serve(n, Wishes{EOF: true, SnapshotOnly: true}); err != nil {
 		t.Fatal(err)
 	}
-	soon(t, "it has its snapshot", l.atEnd)
+	testkit.Eventually(t, "it has its snapshot", l.atEnd)
 	if h.isRecorded() || n.feed.on.Load() || n.State().Backlog {
 		t.Error("what happens is recorded for nobody")
 	}
@@ -167,7 +169,7 @@ func TestSharedSnapshot(t *testing.T) {
 		}
 		time.Sleep(30 * time.Millisecond)
 	}
-	soon(t, "all have it", func() bool { return reached(n, -1) == 3 })
+	testkit.Eventually(t, "all have it", func() bool { return reached(n, -1) == 3 })
 	if a, b := links[0].text(), links[2].text(); a == "" || a != b {
 		t.Errorf("%q and %q", a, b)
 	}
@@ -244,7 +246,7 @@ func TestResume(t *testing.T) {
 			t.Errorf("a replica starts as that of %s", name)
 		}
 	}
-	soon(t, "it is a replica", func() bool { return h.isReplica() })
+	testkit.Eventually(t, "it is a replica", func() bool { return h.isReplica() })
 }
 
 // A replica of a replica has to wait for the link to the primary.
@@ -255,7 +257,7 @@ func TestServeWithoutLink(t *testing.T) {
 	if err := new(toyLink).serve(n, Wishes{}); !errors.Is(err, ErrNoPrimary) {
 		t.Errorf("it was answered %v", err)
 	}
-	soon(t, "it is a replica", func() bool { return h.isReplica() })
+	testkit.Eventually(t, "it is a replica", func() bool { return h.isReplica() })
 	over := make(chan bool)
 	n.Lead(func() { close(over) })
 	<-over
@@ -277,10 +279,10 @@ func TestBacklogTTL(t *testing.T) {
 	if err := l.serve(n, Wishes{}); err != nil {
 		t.Fatal(err)
 	}
-	soon(t, "it has its snapshot", func() bool { return reached(n, -1) == 1 })
+	testkit.Eventually(t, "it has its snapshot", func() bool { return reached(n, -1) == 1 })
 	history := n.State().History
 	l.replica.Gone()
-	soon(t, "the backlog is gone", func() bool { return !n.State().Backlog })
+	testkit.Eventually(t, "the backlog is gone", func() bool { return !n.State().Backlog })
 	if n.State().History == history || h.isRecorded() || n.feed.on.Load() {
 		t.Error("the history goes on without a backlog")
 	}
@@ -293,7 +295,7 @@ func TestJumpOfTheClock(t *testing.T) {
 	if err := l.serve(n, Wishes{EOF: true, Named: true, Port: 1}); err != nil {
 		t.Fatal(err)
 	}
-	soon(t, "it is online", func() bool { return reached(n, 0) == 1 })
+	testkit.Eventually(t, "it is online", func() bool { return reached(n, 0) == 1 })
 	n.cancel()
 	n.ended.Wait() // its own clock has stopped
 	n.second(time.Now().Round(0).Add(time.Hour))
@@ -311,7 +313,7 @@ func TestAwait(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	soon(t, "they are online", func() bool { return reached(n, 0) == 2 })
+	testkit.Eventually(t, "they are online", func() bool { return reached(n, 0) == 2 })
 	h.record(n, "SET", "a", "b")
 	position := n.Changed()
 	looked := make(chan [2]int, 10)
@@ -327,7 +329,7 @@ func TestAwait(t *testing.T) {
 	}
 	forget := n.Await(look)
 	expect("nobody has said anything", 0, 0)
-	soon(t, "they are asked", func() bool { return strings.Contains(links[1].text(), "GETACK") })
+	testkit.Eventually(t, "they are asked", func() bool { return strings.Contains(links[1].text(), "GETACK") })
 	links[0].replica.Acknowledged(position, NotDurable)
 	expect("one without a log", 1, 0)
 	links[1].replica.Acknowledged(position, position-1)

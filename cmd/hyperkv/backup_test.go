@@ -197,7 +197,7 @@ func TestBackupWhileLoading(t *testing.T) {
 	}
 	defer func() { _ = cmd.Process.Kill(); _ = cmd.Wait() }()
 	var c *testkit.Conn
-	eventually(t, "it listens", func() (listens bool) {
+	testkit.Eventually(t, "it listens", func() (listens bool) {
 		var err error
 		c, err = testkit.Dial("tcp", "127.0.0.1:"+port)
 		return err == nil
@@ -215,7 +215,7 @@ func TestBackupPassword(t *testing.T) {
 	s := startDurable(t, dir, "everysec", 2, "--auth-password", "hunter2")
 	c := dial(t, s.Network, s.Addr)
 	expect(t, c, "OK", "AUTH", "hunter2") // which a server that is still loading answers as well
-	eventually(t, "it has loaded", func() bool { return ask(t, c, "PING") == "PONG" })
+	testkit.Eventually(t, "it has loaded", func() bool { return ask(t, c, "PING") == "PONG" })
 	rewrite(t, c, 100, "a")
 	fails(t, "the server wants a password: use --password or HYPERKV_AUTH_PASSWORD", "backup", dir, dest)
 	fails(t, `AUTH was answered with "-WRONGPASS`, "backup", dir, dest, "--password", "hunter3")
@@ -264,7 +264,7 @@ func TestBackupUnixSocket(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer func() { stop(); _ = cmd.Wait() }()
-	eventually(t, "the socket", func() bool { return testkit.Ping("unix", filepath.Join(home, "s"), time.Second) == nil })
+	testkit.Eventually(t, "the socket", func() bool { return testkit.Ping("unix", filepath.Join(home, "s"), time.Second) == nil })
 	c := dial(t, "unix", filepath.Join(home, "s"))
 	rewrite(t, c, 100, "a")
 	dest := filepath.Join(home, "backup")

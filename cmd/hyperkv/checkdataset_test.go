@@ -5,6 +5,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"hyperkv/internal/testkit"
 )
 
 // A file with what does not exist here is imported all the same: it is said what is left out, by
@@ -47,7 +49,7 @@ func TestLeftOut(t *testing.T) {
 	primary.do(t, "FUNCTION", "LOAD", library)
 	primary.do(t, "SET", "k", "v")
 	replica.follow(t, primary.Addr)
-	eventually(t, "the key has come", func() bool { return replica.do(t, "GET", "k") == "v" })
+	testkit.Eventually(t, "the key has come", func() bool { return replica.do(t, "GET", "k") == "v" })
 	// It is there, and might write.
 	if v := replica.do(t, "FCALL_RO", "f", "0"); !strings.HasPrefix(v, "READONLY ") {
 		t.Errorf("the function of the primary answers %q", v)

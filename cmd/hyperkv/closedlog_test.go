@@ -41,7 +41,7 @@ func TestServerOutlivesReaderOfLog(t *testing.T) {
 		}
 		r.Close()
 		var c *testkit.Conn
-		eventually(t, "the server answers", func() bool {
+		testkit.Eventually(t, "the server answers", func() bool {
 			if c, err = testkit.Dial("tcp", net.JoinHostPort("127.0.0.1", port)); err != nil {
 				return false
 			}

@@ -124,6 +124,7 @@ func TestArchitectureNamesPackages(t *testing.T) {
 			}
 		}
 	}
+	testkit.DependOnTree(t)
 	list, err := exec.Command("go", "list", "-f", "{{.ImportPath}}", "hyperkv/...").Output()
 	if err != nil {
 		t.Fatal(err)

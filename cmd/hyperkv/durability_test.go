@@ -163,7 +163,7 @@ func TestFullDisk(t *testing.T) {
 		case err != nil: // the reply was not given, because it could not be kept
 			c = dial(t, s.Network, s.Addr)
 			acked = i
-			deadline := time.Now().Add(10 * time.Second)
+			deadline := time.Now().Add(testkit.Patience)
 			for !refused {
 				v, err := c.Do("SET", "other", "x")
 				if err == nil && strings.HasPrefix(v.Text(), "MISCONF Errors writing to the AOF file") {
@@ -186,14 +186,7 @@ func TestFullDisk(t *testing.T) {
 	if err := os.Remove(ballast); err != nil {
 		t.Fatal(err)
 	}
-	for deadline := time.Now().Add(15 * time.Second); ; time.Sleep(50 * time.Millisecond) {
-		if v, err := c.Do("SET", "again", "x"); err == nil && v.Text() == "OK" {
-			break
-		}
-		if time.Now().After(deadline) {
-			t.Fatalf("there is room, and writes are refused\n%s", s.Log())
-		}
-	}
+	testkit.AwaitReply(t, c, "OK", "SET", "again", "x")
 	kill(t, s)
 	s = startDurable(t, dir, "everysec", 1)
 	c = dial(t, s.Network, s.Addr)

@@ -90,10 +90,10 @@ func TestReplicaLeavesEvictionToItsPrimary(t *testing.T) {
 	host, port, _ := net.SplitHostPort(s.Addr)
 	for _, c := range []*testkit.Conn{replica, redis} {
 		testkit.Must(t, c, "REPLICAOF", host, port)
-		eventually(t, "the link is up", func() bool { return info(t, c, "master_link_status") == "up" })
+		testkit.Eventually(t, "the link is up", func() bool { return info(t, c, "master_link_status") == "up" })
 	}
 	write(2000)
-	eventually(t, "all have the same keys", func() bool {
+	testkit.Eventually(t, "all have the same keys", func() bool {
 		return datasetDigest(t, primary) == datasetDigest(t, replica) && testkit.Ask(t, primary, "DBSIZE") == testkit.Ask(t, redis, "DBSIZE")
 	})
 	if there, here := info(t, primary, "evicted_keys"), info(t, replica, "evicted_keys"); there == "0" || here != "0" {
@@ -101,7 +101,7 @@ func TestReplicaLeavesEvictionToItsPrimary(t *testing.T) {
 	}
 	testkit.Must(t, replica, "CONFIG", "SET", "replica-ignore-maxmemory", "no")
 	write(4000)
-	eventually(t, "the replica keeps its own limit, and its place in the stream", func() bool {
+	testkit.Eventually(t, "the replica keeps its own limit, and its place in the stream", func() bool {
 		return testkit.Must(t, replica, "DBSIZE").Int < 1100 && info(t, primary, "master_repl_offset") == info(t, replica, "master_repl_offset")
 	})
 }
@@ -143,7 +143,7 @@ func TestClientsThatHoldMostAreEvicted(t *testing.T) {
 	if err := small.Write([]byte("GET long\r\n")); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "both are counted", func() bool { return info(t, exempt, "evicted_clients") == "2" })
+	testkit.Eventually(t, "both are counted", func() bool { return info(t, exempt, "evicted_clients") == "2" })
 	if _, err := small.Receive(time.Minute); err == nil {
 		t.Error("the reply was kept")
 	}

@@ -17,10 +17,7 @@ import (
 // What is exported makes the same data, in servers of both kinds and from both kinds.
 func TestExport(t *testing.T) {
 	redis := redisIn(t, t.TempDir(), "--repl-diskless-sync-delay", "0")
-	cli, err := exec.LookPath("redis-cli")
-	if err != nil {
-		t.Skip(err)
-	}
+	cli := testkit.Program(t, "redis-cli")
 	fillDatabases(t, redis)
 	want := digest(t, redis)
 	mine := ours(t, 3)

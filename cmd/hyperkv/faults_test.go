@@ -1,6 +1,7 @@
 package main
 
 import (
+	"fmt"
 	"strconv"
 	"strings"
 	"syscall"
@@ -25,17 +26,16 @@ func fill(c *testkit.Conn) {
 func answers(t *testing.T, s *testkit.Server, want string, line ...string) {
 	t.Helper()
 	said := ""
-	for deadline := time.Now().Add(10 * time.Second); time.Now().Before(deadline); time.Sleep(5 * time.Millisecond) {
+	testkit.Eventually(t, testkit.Last(func() string { return fmt.Sprintf("%q answers %s, not %s\n%s", line, want, said, s.Log()) }), func() bool {
 		c, err := testkit.Dial(s.Network, s.Addr)
-		if err == nil {
-			v, err := c.Do(line...)
-			c.Close()
-			if said = v.Text(); err == nil && strings.HasPrefix(said, want) {
-				return
-			}
+		if err != nil {
+			return false
 		}
-	}
-	t.Fatalf("%q: %s, want %s\n%s", line, said, want, s.Log())
+		defer c.Close()
+		v, err := c.Do(line...)
+		said = v.Text()
+		return err == nil && strings.HasPrefix(said, want)
+	})
 }
 
 const misconf = "MISCONF Errors writing to the AOF file"

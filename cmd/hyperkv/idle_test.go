@@ -77,7 +77,7 @@ func TestIdleConnections(t *testing.T) {
 	}
 	each := int64(0)
 	// A collection that is due gives back what opening took.
-	for start := time.Now(); time.Since(start) < 3*time.Second; time.Sleep(100 * time.Millisecond) {
+	for start := time.Now(); time.Since(start) < testkit.Patience; time.Sleep(100 * time.Millisecond) {
 		now, err := testkit.ResidentBytes(s.PID)
 		if err != nil {
 			t.Fatal(err)

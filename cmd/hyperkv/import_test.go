@@ -8,7 +8,6 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-	"time"
 
 	"hyperkv/internal/testkit"
 )
@@ -70,12 +69,7 @@ func TestImport(t *testing.T) {
 	done(t, c, "SAVE")
 	saved := digest(t, redis)
 	done(t, c, "BGREWRITEAOF")
-	for deadline := time.Now().Add(20 * time.Second); strings.Contains(done(t, c, "INFO", "persistence"), "aof_rewrite_in_progress:1"); {
-		if time.Now().After(deadline) {
-			t.Fatal("the log is not rewritten")
-		}
-		time.Sleep(5 * time.Millisecond)
-	}
+	testkit.AwaitReply(t, c, "aof_rewrite_in_progress:0", "INFO", "persistence")
 	done(t, c, "SELECT", "7")
 	done(t, c, "RPUSH", "list:1", "behind the base")
 	done(t, c, "MULTI")

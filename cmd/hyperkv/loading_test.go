@@ -72,13 +72,13 @@ func TestLoading(t *testing.T) {
 			t.Errorf("%s is %d, %v", field, n, err)
 		}
 	}
-	eventually(t, "the admin port, which opens after that of clients", func() bool { return page("livez") != 0 })
+	testkit.Eventually(t, "the admin port, which opens after that of clients", func() bool { return page("livez") != 0 })
 	if ready, alive := page("readyz"), page("livez"); ready != http.StatusServiceUnavailable || alive != http.StatusOK {
 		t.Errorf("while loading /readyz answers %d and /livez %d", ready, alive)
 	}
-	eventually(t, "the data is there", func() bool { return ask(t, c, "PING") == "PONG" })
+	testkit.Eventually(t, "the data is there", func() bool { return ask(t, c, "PING") == "PONG" })
 	expect(t, c, "(integer) "+strconv.Itoa(keys), "DBSIZE")
-	eventually(t, "/readyz", func() bool { return page("readyz") == http.StatusOK })
+	testkit.Eventually(t, "/readyz", func() bool { return page("readyz") == http.StatusOK })
 	end(t, nil, c, "SHUTDOWN", "NOSAVE")
 	if err := first.Wait(); err != nil {
 		t.Errorf("after SHUTDOWN: %v", err)

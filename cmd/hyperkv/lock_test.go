@@ -23,7 +23,7 @@ func TestLockSaysWhere(t *testing.T) {
 	expect(t, c, "OK", "SAVE")
 	check := func(s *testkit.Server, dir string) {
 		t.Helper()
-		eventually(t, "LOCK", func() bool { h := datadir.ReadHolder(dir); return h != nil && len(h.Addresses) > 0 })
+		testkit.Eventually(t, "LOCK", func() bool { h := datadir.ReadHolder(dir); return h != nil && len(h.Addresses) > 0 })
 		if h := datadir.ReadHolder(dir); h.PID != s.PID || h.Command != "serve" || h.Version == "" || len(h.RunID) != 40 ||
 			h.Addresses[0] != (datadir.Address{Network: "tcp", Address: s.Addr}) {
 			t.Errorf("%+v", h)
@@ -48,7 +48,7 @@ func TestNoLocks(t *testing.T) {
 		expect(t, c, "(error) ERR", "SAVE")
 		logs := func(text string) {
 			t.Helper()
-			eventually(t, rule+": the log says "+text, func() bool { return strings.Contains(s.Log(), text) })
+			testkit.Eventually(t, rule+": the log says "+text, func() bool { return strings.Contains(s.Log(), text) })
 		}
 		logs("another process uses it (hyperkv serve, pid " + strconv.Itoa(owner.PID))
 		kill(t, owner)

@@ -7,7 +7,6 @@ import (
 	"regexp"
 	"strings"
 	"testing"
-	"time"
 
 	"hyperkv/internal/testkit"
 )
@@ -26,9 +25,7 @@ func blocks(page, language string) (all []string) {
 func TestMigrationPage(t *testing.T) {
 	dir := t.TempDir()
 	redis := redisIn(t, dir, "--appendonly", "yes", "--repl-diskless-sync-delay", "0", "--save", "3600 1")
-	if _, err := exec.LookPath("redis-cli"); err != nil {
-		t.Skip(err)
-	}
+	testkit.Program(t, "redis-cli")
 	mine := ours(t, 2)
 	fillDatabases(t, redis)
 	port := func(s *testkit.Server) string { _, port, _ := strings.Cut(s.Addr, ":"); return port }
@@ -61,15 +58,11 @@ func TestMigrationPage(t *testing.T) {
 		if out, err := cmd.CombinedOutput(); err != nil {
 			t.Fatalf("%v\n%s\n%s", err, block, out)
 		}
-		for deadline := time.Now().Add(20 * time.Second); ; time.Sleep(10 * time.Millisecond) {
-			info := done(t, dial(t, redis.Network, redis.Addr), "INFO", "persistence")
-			if !strings.Contains(info, "aof_rewrite_in_progress:1") && !strings.Contains(info, "aof_rewrite_scheduled:1") {
-				break
-			}
-			if time.Now().After(deadline) {
-				t.Fatal("the log is not rewritten")
-			}
-		}
+		asking := dial(t, redis.Network, redis.Addr)
+		testkit.Eventually(t, "the AOF is rewritten", func() bool {
+			info := done(t, asking, "INFO", "persistence")
+			return !strings.Contains(info, "aof_rewrite_in_progress:1") && !strings.Contains(info, "aof_rewrite_scheduled:1")
+		})
 		if fills || empties {
 			compared++
 			if have, want := digest(t, mine), digest(t, redis); have != want {

@@ -46,14 +46,14 @@ func TestMoveInWithDataDirectory(t *testing.T) {
 
 	// The heir dies while its keys arrive. Nobody sees a part of them.
 	a := c.Dial(t, 0)
-	eventually(t, "keys arrive", func() bool { return strings.Contains(ask(t, a, "INFO", "commandstats"), "cmdstat_restore") })
+	testkit.Eventually(t, "keys arrive", func() bool { return strings.Contains(ask(t, a, "INFO", "commandstats"), "cmdstat_restore") })
 	c.Kill(t, 2)
 	if got := ask(t, a, "GET", "key:99"); !strings.Contains(got, "CLUSTERDOWN") && got != `"value:99"` {
 		t.Errorf("a client is told %s", got)
 	}
 	c.Start(t, 2)
 	c.Settle(t)
-	eventually(t, "the files are set aside", func() bool { return !datadir.HoldsData(c.Dir(2)) })
+	testkit.Eventually(t, "the files are set aside", func() bool { return !datadir.HoldsData(c.Dir(2)) })
 	if got := keysAndLibraries(t, gathered(t, c.Nodes[0])); got != want {
 		t.Fatalf("the cluster has %s\nwant %s", got, want)
 	}

@@ -41,7 +41,7 @@ func TestMoveInByFollowing(t *testing.T) {
 	// Only the primary says what has expired.
 	doLines(t, r, "SET prolonged 1 EX 1000", "WAIT 1 0")
 	doLines(t, a, "PEXPIRE prolonged 1")
-	eventually(t, "the key is overdue", func() bool { return ask(t, a, "GET", "prolonged") == "(nil)" })
+	testkit.Eventually(t, "the key is overdue", func() bool { return ask(t, a, "GET", "prolonged") == "(nil)" })
 	doLines(t, r, "PERSIST prolonged")
 
 	// No increment is lost or done twice when the leader of all groups dies, or the link breaks.
@@ -94,5 +94,5 @@ func TestMoveInToOneGroupEndsWithRestart(t *testing.T) {
 	holdsSame(t, c.Nodes[0], primary)
 	a = c.Dial(t, 0)
 	doLines(t, a, "SET brief 1 PX 1")
-	eventually(t, "keys expire again", func() bool { return info(t, a, "expired_keys") == "1" })
+	testkit.Eventually(t, "keys expire again", func() bool { return info(t, a, "expired_keys") == "1" })
 }

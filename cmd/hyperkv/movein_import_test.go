@@ -39,7 +39,7 @@ func TestMoveInByImport(t *testing.T) {
 	if err := tool.Start(); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "keys arrive", func() bool { return strings.Contains(ask(t, first, "INFO", "commandstats"), "cmdstat_restore") })
+	testkit.Eventually(t, "keys arrive", func() bool { return strings.Contains(ask(t, first, "INFO", "commandstats"), "cmdstat_restore") })
 	c.Kill(t, 0)
 	if err := tool.Wait(); err != nil {
 		t.Fatal(err, out.String())
@@ -76,7 +76,7 @@ func TestMoveInFromRedisCluster(t *testing.T) {
 	third := c.Dial(t, 2)
 	followFrom(t, third, primaries[0].Addr)
 	awaitLogLine(t, c.Nodes[2], "another node follows a primary with the same slots")
-	eventually(t, "it has given up", func() bool { return info(t, third, "role") == "master" })
+	testkit.Eventually(t, "it has given up", func() bool { return info(t, third, "role") == "master" })
 	for i := range primaries {
 		caughtUpWith(t, c.Dial(t, i), old[i])
 	}

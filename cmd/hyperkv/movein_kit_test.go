@@ -44,7 +44,7 @@ func oldRedisCluster(t *testing.T) (primaries []*testkit.Server, conns []*testki
 		doLines(t, conns[0], "CLUSTER MEET 127.0.0.1 "+port+" "+bus)
 	}
 	for _, c := range conns {
-		eventually(t, "the Redis Cluster is up", func() bool { return strings.Contains(ask(t, c, "CLUSTER", "INFO"), "cluster_state:ok") })
+		testkit.Eventually(t, "the Redis Cluster is up", func() bool { return strings.Contains(ask(t, c, "CLUSTER", "INFO"), "cluster_state:ok") })
 		testkit.Must(t, c, "FUNCTION", "LOAD", movedLibrary)
 	}
 	for i := range keysToMove(2000) {
@@ -91,14 +91,14 @@ func followFrom(t *testing.T, node *testkit.Conn, primary string) {
 
 func caughtUpWith(t *testing.T, node, primary *testkit.Conn) {
 	t.Helper()
-	eventually(t, "the node has all of its primary", func() bool {
+	testkit.Eventually(t, "the node has all of its primary", func() bool {
 		return info(t, node, "master_link_status") == "up" && info(t, node, "slave_repl_offset") == info(t, primary, "master_repl_offset")
 	})
 }
 
 func awaitLogLine(t *testing.T, s *testkit.Server, text string) {
 	t.Helper()
-	eventually(t, "the log says "+text, func() bool { return strings.Contains(s.Log(), text) })
+	testkit.Eventually(t, "the log says "+text, func() bool { return strings.Contains(s.Log(), text) })
 }
 
 // chainKeys are in the four shards of a test's cluster.
@@ -128,6 +128,6 @@ func writeChain(t *testing.T, addr, command string) (awaitRounds func(int64), st
 	t.Cleanup(stop)
 	return func(more int64) {
 		more += rounds.Load()
-		eventually(t, "the writer goes on", func() bool { return rounds.Load() >= more })
+		testkit.Eventually(t, "the writer goes on", func() bool { return rounds.Load() >= more })
 	}, stop
 }

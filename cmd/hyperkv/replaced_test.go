@@ -31,9 +31,9 @@ func TestReplacedDatasetIsKept(t *testing.T) {
 			primary.do(t, "SADDEX", "with members", "1000", "c") // in a form of our own
 			host, port, _ := strings.Cut(primary.Addr, ":")
 			expect(t, c, "OK", "REPLICAOF", host, port)
-			eventually(t, "the link", func() bool { return info(t, c, "master_link_status") == "up" })
+			testkit.Eventually(t, "the link", func() bool { return info(t, c, "master_link_status") == "up" })
 			primary.do(t, "SET", "later", "1")
-			eventually(t, "what came later", func() bool { return ask(t, c, "GET", "later") == `"1"` })
+			testkit.Eventually(t, "what came later", func() bool { return ask(t, c, "GET", "later") == `"1"` })
 			digest := ask(t, c, "DEBUG", "DIGEST")
 			kill(t, s)
 			s = startDurable(t, dir, "everysec", 2, flags...)
@@ -62,7 +62,7 @@ func TestReplacedDatasetWithoutRoom(t *testing.T) {
 		_, _ = noise.Read(value)
 		primary.do(t, "SET", "key:"+strconv.Itoa(i), string(value))
 	}
-	eventually(t, "the log has the room that it takes ahead", func() bool {
+	testkit.Eventually(t, "the log has the room that it takes ahead", func() bool {
 		spares, _ := filepath.Glob(filepath.Join(dir, "journal", "*", "*-spare-*"))
 		if len(spares) == 0 {
 			return false
@@ -81,7 +81,7 @@ func TestReplacedDatasetWithoutRoom(t *testing.T) {
 	}
 	host, port, _ := strings.Cut(primary.Addr, ":")
 	expect(t, c, "OK", "REPLICAOF", host, port)
-	eventually(t, "the end of the room", func() bool { return strings.Contains(s.Log(), "cannot be loaded") })
+	testkit.Eventually(t, "the end of the room", func() bool { return strings.Contains(s.Log(), "cannot be loaded") })
 	expect(t, c, "OK", "REPLICAOF", "NO", "ONE")
 	refused := func() bool {
 		v, err := c.Do("SET", "a", "b")
@@ -94,11 +94,11 @@ func TestReplacedDatasetWithoutRoom(t *testing.T) {
 		}
 		return strings.HasPrefix(v.Err().Error(), "MISCONF Errors writing to the AOF file: ")
 	}
-	eventually(t, "refusal", refused)
+	testkit.Eventually(t, "refusal", refused)
 	if err := os.Remove(filler); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "writes", func() bool {
+	testkit.Eventually(t, "writes", func() bool {
 		v, err := c.Do("SET", "a", "c")
 		if err != nil {
 			c = dial(t, s.Network, s.Addr)
@@ -130,7 +130,7 @@ func TestKilledWhileReplaced(t *testing.T) {
 	old, whole := ask(t, c, "DEBUG", "DIGEST"), ask(t, primary.c, "DEBUG", "DIGEST")
 	began := time.Now()
 	expect(t, c, "OK", "REPLICAOF", host, port)
-	eventually(t, "the link", func() bool { return info(t, c, "master_link_status") == "up" })
+	testkit.Eventually(t, "the link", func() bool { return info(t, c, "master_link_status") == "up" })
 	took := time.Since(began)
 	kill(t, s)
 	found := map[string]int{}

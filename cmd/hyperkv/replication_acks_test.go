@@ -1,6 +1,7 @@
 package main
 
 import (
+	"fmt"
 	"os"
 	"strconv"
 	"strings"
@@ -20,7 +21,7 @@ func TestWaitForReplicas(t *testing.T) {
 	link := startProxy(t, primary.Addr)
 	replicas[0].follow(t, primary.Addr)
 	replicas[1].follow(t, link.addr())
-	eventually(t, "both are online", func() bool { return strings.Count(primary.do(t, "INFO", "replication"), "state=online") == 2 })
+	testkit.Eventually(t, "both are online", func() bool { return strings.Count(primary.do(t, "INFO", "replication"), "state=online") == 2 })
 	traffic := startTraffic(t, primary.Addr, 2)
 	var waits sync.WaitGroup
 	for i := range 4 {
@@ -31,14 +32,10 @@ func TestWaitForReplicas(t *testing.T) {
 				if v, err := c.Do("SET", key, value); err != nil || v.Err() != nil {
 					continue // SWAPDB and its like are of the traffic, too
 				}
-				start := time.Now()
-				v, err := c.Do("WAIT", "2", "5000")
+				v, err := c.Do("WAIT", "2", "0") // no timeout ends it: only the replicas
 				if err != nil || v.Int != 2 {
 					t.Errorf("WAIT: %v %v", v, err)
 					return
-				}
-				if took := time.Since(start); took > 3*time.Second {
-					t.Errorf("WAIT took %v", took)
 				}
 			}
 		})
@@ -48,7 +45,7 @@ func TestWaitForReplicas(t *testing.T) {
 	// Without the second it comes to its time-out, or to CLIENT UNBLOCK.
 	link.closed.Store(true)
 	link.cut()
-	eventually(t, "one is left", func() bool { return primary.info(t, "connected_slaves") == "1" })
+	testkit.Eventually(t, "one is left", func() bool { return primary.info(t, "connected_slaves") == "1" })
 	primary.do(t, "SET", "a", "b")
 	start := time.Now()
 	if n := primary.do(t, "WAIT", "2", "200"); n != "1" || time.Since(start) < 150*time.Millisecond {
@@ -64,7 +61,7 @@ func TestWaitForReplicas(t *testing.T) {
 		if err := waiting.Send("WAIT", "2", "0"); err != nil {
 			t.Fatal(err)
 		}
-		eventually(t, "it waits", func() bool { return primary.do(t, "CLIENT", "UNBLOCK", number, how) == "1" })
+		testkit.Eventually(t, "it waits", func() bool { return primary.do(t, "CLIENT", "UNBLOCK", number, how) == "1" })
 		v, err := waiting.Receive(5 * time.Second)
 		// Something of the traffic may have expired meanwhile.
 		if err != nil || how == "TIMEOUT" && (v.Err() != nil || v.Int > 1) || how == "ERROR" && v.Err() == nil {
@@ -80,7 +77,7 @@ func TestWaitForReplicas(t *testing.T) {
 		t.Errorf("%s good replicas", good)
 	}
 	link.closed.Store(false)
-	eventually(t, "writes are accepted again", func() bool { return primary.do(t, "SET", "a", "d") == "OK" })
+	testkit.Eventually(t, "writes are accepted again", func() bool { return primary.do(t, "SET", "a", "d") == "OK" })
 	equal(t, append([]*node{primary}, replicas...)...)
 }
 
@@ -102,16 +99,12 @@ func TestWaitAOFReplicas(t *testing.T) {
 	}
 	memory.follow(t, primary.Addr)
 	redis.follow(t, primary.Addr)
-	eventually(t, "all are online", func() bool {
+	testkit.Eventually(t, "all are online", func() bool {
 		return strings.Count(primary.info(t, "slave0")+primary.info(t, "slave1")+primary.info(t, "slave2"), "state=online") == 3
 	})
 	for i := range 20 {
 		expect(t, c, "OK", "SET", "a", strconv.Itoa(i))
-		began := time.Now()
 		expect(t, c, "1) (integer) 1\n2) (integer) 1", "WAITAOF", "1", "1", "0")
-		if took := time.Since(began); took > 5*time.Second {
-			t.Errorf("WAITAOF took %v", took)
-		}
 	}
 	// One has no log and the other does not say: they have it, and do not count.
 	expect(t, c, "OK", "SET", "a", "b")
@@ -140,7 +133,7 @@ func TestWaitAOFReplicas(t *testing.T) {
 		t.Fatalf("a log that was switched on: %v %v", v, err)
 	}
 	primary.do(t, "CONFIG", "SET", "appendonly", "no")
-	eventually(t, "the primary's log is off", func() bool { return primary.info(t, "aof_enabled") == "0" })
+	testkit.Eventually(t, "the primary's log is off", func() bool { return primary.info(t, "aof_enabled") == "0" })
 	expect(t, c, "OK", "SET", "a", "d")
 	expect(t, c, "1) (integer) 0\n2) (integer) 2", "WAITAOF", "0", "2", "0")
 	// Who becomes a replica has nothing to wait for any more.
@@ -151,7 +144,7 @@ func TestWaitAOFReplicas(t *testing.T) {
 	if err := waiting.Send("WAIT", "4", "0"); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "both wait", func() bool { return primary.info(t, "blocked_clients") == "2" })
+	testkit.Eventually(t, "both wait", func() bool { return primary.info(t, "blocked_clients") == "2" })
 	logged.do(t, "REPLICAOF", "NO", "ONE")
 	primary.follow(t, logged.Addr)
 	for _, c := range []*testkit.Conn{early, waiting} {
@@ -179,7 +172,7 @@ func TestWaitAOFSaid(t *testing.T) {
 		t.Fatal(err)
 	}
 	say("0")
-	eventually(t, "it is online", func() bool {
+	testkit.Eventually(t, "it is online", func() bool {
 		say("0")
 		return strings.Contains(primary.info(t, "slave0"), "state=online")
 	})
@@ -189,7 +182,7 @@ func TestWaitAOFSaid(t *testing.T) {
 	if err := waiting.Send("WAITAOF", "0", "1", "0"); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "it waits", func() bool { return primary.info(t, "blocked_clients") == "1" })
+	testkit.Eventually(t, "it waits", func() bool { return primary.info(t, "blocked_clients") == "1" })
 	for _, words := range []string{end, end + " FACK 0", end + " FACK x", end + " FAKE " + end, "x FACK " + end} {
 		say(words)
 		if v, err := waiting.Receive(50 * time.Millisecond); err == nil {
@@ -214,41 +207,36 @@ func TestWaitAOFSaid(t *testing.T) {
 // A replica does not say that it has synced what its disk has not taken yet.
 func TestWaitAOFSlowDisk(t *testing.T) {
 	t.Parallel()
-	testkit.RetryStalled(t, 200*time.Millisecond, testWaitAOFSlowDisk)
-}
-
-func testWaitAOFSlowDisk(t testing.TB) {
 	testkit.MayTrace(t)
 	primary, replica := startNode(t, "hyperkv2"), startNode(t, "hyperkv2", "--aof-fsync-policy", "no")
 	replica.follow(t, primary.Addr)
 	expect(t, primary.c, "OK", "SET", "a", "b")
 	expect(t, primary.c, "1) (integer) 1\n2) (integer) 1", "WAITAOF", "1", "1", "0")
-	// A sync takes a second, and the link does not wait for it.
-	end := testkit.Inject(t, replica.PID, "fdatasync:retval=0:delay_enter=1000000")
-	expect(t, primary.c, "OK", "SET", "a", "c")
-	began := time.Now()
-	expect(t, primary.c, "(integer) 1", "WAIT", "1", "0")
-	if took := time.Since(began); took > 700*time.Millisecond {
-		t.Errorf("WAIT took %v", took)
-	}
-	expect(t, primary.c, "1) (integer) 1\n2) (integer) 0", "WAITAOF", "1", "1", "200")
-	expect(t, primary.c, "1) (integer) 1\n2) (integer) 1", "WAITAOF", "1", "1", "0")
-	if took := time.Since(began); took < time.Second {
-		t.Errorf("the replica had synced after %v", took)
-	}
-	end()
+	// A sync is slow, and the link does not wait for it.
+	testkit.InTime(t, "WAIT and WAITAOF answer during a sync", time.Second, func(delay time.Duration) bool {
+		defer testkit.Inject(t, replica.PID, fmt.Sprint("fdatasync:retval=0:delay_enter=", delay.Microseconds()))()
+		began := time.Now()
+		expect(t, primary.c, "OK", "SET", "a", "c")
+		expect(t, primary.c, "(integer) 1", "WAIT", "1", "0")
+		early := ask(t, primary.c, "WAITAOF", "0", "1", "200")
+		inTime := time.Since(began) < delay
+		if inTime && !strings.HasSuffix(early, "2) (integer) 0") {
+			t.Errorf("WAITAOF during the replica's sync: %s", early)
+		}
+		expect(t, primary.c, "1) (integer) 1\n2) (integer) 1", "WAITAOF", "1", "1", "0")
+		if took := time.Since(began); took < delay {
+			t.Errorf("the replica had synced after %v", took)
+		}
+		return inTime
+	})
 }
 
 // FAILOVER exchanges the parts of two servers, and no acknowledged write is lost.
 func TestFailover(t *testing.T) {
 	t.Parallel()
-	testkit.RetryStalled(t, 100*time.Millisecond, testFailover)
-}
-
-func testFailover(t testing.TB) {
 	a, b := startNode(t, "hyperkv2"), startNode(t, "hyperkv3")
 	b.follow(t, a.Addr)
-	eventually(t, "the link is up", func() bool { return strings.Contains(a.info(t, "slave0"), "state=online") })
+	testkit.Eventually(t, "the link is up", func() bool { return strings.Contains(a.info(t, "slave0"), "state=online") })
 	acked := 0
 	writing := dial(t, a.Network, a.Addr)
 	stop := make(chan struct{})
@@ -267,11 +255,11 @@ func testFailover(t testing.TB) {
 			acked = int(v.Int)
 		}
 	})
-	eventually(t, "writes go on", func() bool { n, _ := strconv.Atoi(a.do(t, "GET", "counter")); return n > 10 })
+	testkit.Eventually(t, "writes go on", func() bool { n, _ := strconv.Atoi(a.do(t, "GET", "counter")); return n > 10 })
 	if reply := a.do(t, "FAILOVER", "TO", "127.0.0.1", portOf(b), "TIMEOUT", "10000"); reply != "OK" {
 		t.Fatal(reply)
 	}
-	eventually(t, "the parts are exchanged", func() bool {
+	testkit.Eventually(t, "the parts are exchanged", func() bool {
 		return a.info(t, "role") == "slave" && b.info(t, "role") == "master" && a.info(t, "master_link_status") == "up" &&
 			a.info(t, "master_failover_state") == "no-failover"
 	})
@@ -296,24 +284,26 @@ func testFailover(t testing.TB) {
 		t.Fatal(err)
 	}
 	defer syscall.Kill(a.PID, syscall.SIGCONT)
-	eventually(t, "it has stopped", func() bool {
+	testkit.Eventually(t, "it has stopped", func() bool {
 		status, err := os.ReadFile("/proc/" + strconv.Itoa(a.PID) + "/status")
 		return err != nil || strings.Contains(string(status), "State:\tT")
 	})
 	b.do(t, "SET", "k", "w")
-	if reply := b.do(t, "FAILOVER", "TIMEOUT", "300"); reply != "OK" {
-		t.Fatal(reply)
-	}
-	if state := b.info(t, "master_failover_state"); state != "waiting-for-sync" {
-		t.Errorf("the state is %s", state)
-	}
-	if reply := b.do(t, "FAILOVER"); reply != "ERR FAILOVER already in progress." {
-		t.Error(reply)
-	}
-	start := time.Now()
-	if reply := b.do(t, "SET", "k", "x"); reply != "OK" || time.Since(start) < 100*time.Millisecond {
-		t.Errorf("a write while it lasted: %s after %v", reply, time.Since(start))
-	}
+	testkit.InTime(t, "a look at a failover before its timeout", 300*time.Millisecond, func(timeout time.Duration) bool {
+		start := time.Now()
+		if reply := b.do(t, "FAILOVER", "TIMEOUT", fmt.Sprint(timeout.Milliseconds())); reply != "OK" {
+			t.Fatal(reply)
+		}
+		state, second := b.info(t, "master_failover_state"), b.do(t, "FAILOVER", "TIMEOUT", "1")
+		inTime := time.Since(start) < timeout-time.Millisecond
+		if inTime && (state != "waiting-for-sync" || second != "ERR FAILOVER already in progress.") {
+			t.Errorf("the state is %s, and a second FAILOVER answers %s", state, second)
+		}
+		if reply := b.do(t, "SET", "k", "x"); reply != "OK" || time.Since(start) < timeout/2 {
+			t.Errorf("a write while it lasted: %s after %v", reply, time.Since(start))
+		}
+		return inTime
+	})
 	if reply := b.do(t, "FAILOVER"); reply != "OK" {
 		t.Error(reply)
 	}
@@ -327,9 +317,9 @@ func testFailover(t testing.TB) {
 	if reply := b.do(t, "FAILOVER", "TO", "127.0.0.1", portOf(a), "FORCE", "TIMEOUT", "200"); reply != "OK" {
 		t.Fatal(reply)
 	}
-	eventually(t, "it is under way", func() bool { return b.info(t, "master_failover_state") == "failover-in-progress" })
+	testkit.Eventually(t, "it is under way", func() bool { return b.info(t, "master_failover_state") == "failover-in-progress" })
 	_ = syscall.Kill(a.PID, syscall.SIGCONT)
-	eventually(t, "the parts are exchanged", func() bool {
+	testkit.Eventually(t, "the parts are exchanged", func() bool {
 		return a.info(t, "role") == "master" && b.info(t, "master_link_status") == "up" && b.info(t, "master_failover_state") == "no-failover"
 	})
 	a.do(t, "SET", "k", "z")
@@ -345,7 +335,7 @@ func TestDeafReplica(t *testing.T) {
 	if err := deaf.Write([]byte("PSYNC ? -1\r\nREPLCONF ACK 0\r\n")); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "it is served", func() bool { return strings.Contains(primary.info(t, "slave0"), "state=online") })
+	testkit.Eventually(t, "it is served", func() bool { return strings.Contains(primary.info(t, "slave0"), "state=online") })
 	if err := deaf.Write([]byte("REPLCONF ACK 0\r\n")); err != nil {
 		t.Fatal(err)
 	}

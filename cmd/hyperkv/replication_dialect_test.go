@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"hyperkv/internal/rdb"
+	"hyperkv/internal/testkit"
 )
 
 // A Redis that does not know that fields expire becomes a replica all the same: it has them
@@ -20,7 +21,7 @@ func TestReplicaWithoutFields(t *testing.T) {
 	primary.do(t, "HPEXPIRE", "h", "100000000", "FIELDS", "1", "for-long")
 	primary.do(t, "HPEXPIRE", "h", "1500", "FIELDS", "1", "soon")
 	redis.follow(t, primary.Addr)
-	eventually(t, "the link is up", func() bool { return redis.info(t, "master_link_status") == "up" })
+	testkit.Eventually(t, "the link is up", func() bool { return redis.info(t, "master_link_status") == "up" })
 	if n := redis.do(t, "HLEN", "h"); n != "3" && n != "2" {
 		t.Errorf("%s fields have come", n)
 	}
@@ -29,7 +30,7 @@ func TestReplicaWithoutFields(t *testing.T) {
 	for _, command := range []string{"MULTI", "SET k v", "HEXPIRE h 1000 FIELDS 1 for-good", "EXEC"} {
 		primary.do(t, strings.Fields(command)...)
 	}
-	eventually(t, "the rest has come, and what expired is gone", func() bool {
+	testkit.Eventually(t, "the rest has come, and what expired is gone", func() bool {
 		return redis.do(t, "HGET", "h", "later") == "4.5" && redis.do(t, "GET", "k") == "v" && redis.do(t, "HEXISTS", "h", "soon") == "0"
 	})
 	if n := redis.do(t, "HLEN", "h"); n != "3" {
@@ -42,7 +43,7 @@ func TestReplicaWithoutFields(t *testing.T) {
 	// A HyperKV that follows has the deadlines, whoever else does.
 	ours := startNode(t, "hyperkv1")
 	ours.follow(t, primary.Addr)
-	eventually(t, "it has the deadlines", func() bool {
+	testkit.Eventually(t, "it has the deadlines", func() bool {
 		v, err := ours.c.Do("HTTL", "h", "FIELDS", "1", "for-long")
 		return err == nil && len(v.Elems) == 1 && v.Elems[0].Int > int64(time.Hour/time.Second)
 	})

@@ -20,7 +20,7 @@ func TestEventsOfReplicas(t *testing.T) {
 		subscribers[i] = dial(t, replica.Network, replica.Addr)
 		subscribers[i].Do("PSUBSCRIBE", "*")
 		replica.follow(t, primary.Addr)
-		eventually(t, "the replica has all", func() bool { return replica.do(t, "DBSIZE") == "1" })
+		testkit.Eventually(t, "the replica has all", func() bool { return replica.do(t, "DBSIZE") == "1" })
 	}
 	for _, command := range [][]string{
 		{"SET", "a", "1", "EX", "100"}, {"INCRBYFLOAT", "a", "1.5"}, {"SET", "b", "1", "PX", "20"}, {"LPUSH", "l{t}", "1", "2"},
@@ -29,7 +29,7 @@ func TestEventsOfReplicas(t *testing.T) {
 	} {
 		primary.do(t, command...)
 	}
-	eventually(t, "b has expired", func() bool { return primary.do(t, "EXISTS", "b") == "0" })
+	testkit.Eventually(t, "b has expired", func() bool { return primary.do(t, "EXISTS", "b") == "0" })
 	primary.do(t, "PUBLISH", "end", "")
 	for i, c := range subscribers {
 		for {

@@ -1,6 +1,10 @@
 package main
 
-import "testing"
+import (
+	"testing"
+
+	"hyperkv/internal/testkit"
+)
 
 // Libraries of functions go to replicas, those that were there before and those that come later:
 // from a Redis to HyperKV, and from there to another Redis.
@@ -16,7 +20,7 @@ func TestFunctionsGoToReplicas(t *testing.T) {
 	third.follow(t, second.Addr)
 	first.do(t, "FUNCTION", "LOAD", library("late"))
 	for _, n := range []*node{second, third} {
-		eventually(t, "the last library is there", func() bool { return n.do(t, "FCALL_RO", "late", "0") == "late" })
+		testkit.Eventually(t, "the last library is there", func() bool { return n.do(t, "FCALL_RO", "late", "0") == "late" })
 		if got := n.do(t, "FCALL_RO", "early", "0"); got != "early" {
 			t.Errorf("early: %s", got)
 		}
@@ -25,5 +29,5 @@ func TestFunctionsGoToReplicas(t *testing.T) {
 		}
 	}
 	first.do(t, "FUNCTION", "FLUSH")
-	eventually(t, "all are gone", func() bool { return third.do(t, "FCALL_RO", "late", "0") == "ERR Function not found" })
+	testkit.Eventually(t, "all are gone", func() bool { return third.do(t, "FCALL_RO", "late", "0") == "ERR Function not found" })
 }

@@ -167,21 +167,11 @@ func (n *node) follow(t testing.TB, addr string) {
 	}
 }
 
-// eventually waits until f says that it is so.
-func eventually(t testing.TB, what string, f func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(20 * time.Second); !f(); time.Sleep(10 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("after 20 s it is not so: %s", what)
-		}
-	}
-}
-
 // equal waits until all nodes have all that the first has, and the same dataset.
 func equal(t testing.TB, nodes ...*node) {
 	t.Helper()
 	var now string
-	for deadline := time.Now().Add(20 * time.Second); ; time.Sleep(20 * time.Millisecond) {
+	for began := time.Now(); ; time.Sleep(20 * time.Millisecond) {
 		now = ""
 		same := true
 		offset, digest := nodes[0].info(t, "master_repl_offset"), nodes[0].do(t, "DEBUG", "DIGEST")
@@ -193,10 +183,10 @@ func equal(t testing.TB, nodes ...*node) {
 		if same && nodes[0].info(t, "master_repl_offset") == offset {
 			return
 		}
-		if time.Now().After(deadline.Add(-18*time.Second)) && zeros(t, nodes) {
+		if time.Since(began) > 2*time.Second && zeros(t, nodes) {
 			return
 		}
-		if time.Now().After(deadline) {
+		if time.Since(began) > testkit.Patience {
 			for _, n := range nodes {
 				now += "\n" + n.Addr + "\n" + n.do(t, "INFO", "replication")
 				if n != nodes[0] {

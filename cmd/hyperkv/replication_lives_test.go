@@ -10,15 +10,14 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"hyperkv/internal/testkit"
 )
 
 // The tools of Redis that act as replicas work.
 func TestRedisCLIAsReplica(t *testing.T) {
 	t.Parallel()
-	cli, err := exec.LookPath("redis-cli")
-	if err != nil {
-		t.Skip("there is no redis-cli")
-	}
+	cli := testkit.Program(t, "redis-cli")
 	primary := startNode(t, "hyperkv3")
 	traffic := startTraffic(t, primary.Addr, 2)
 	time.Sleep(200 * time.Millisecond)
@@ -52,7 +51,7 @@ func TestRedisCLIAsReplica(t *testing.T) {
 		_ = follow.Process.Kill()
 		_ = follow.Wait()
 	}()
-	eventually(t, "it shows what happens", func() bool {
+	testkit.Eventually(t, "it shows what happens", func() bool {
 		primary.do(t, "SET", "shown", "yes")
 		return strings.Contains(out.String(), `"SET","shown","yes"`)
 	})
@@ -153,20 +152,20 @@ func TestReplicationKilled(t *testing.T) {
 		time.Sleep(150 * time.Millisecond)
 		kill(t, replica.Server)
 		replica = start()
-		eventually(t, "the link is up", func() bool { return replica.info(t, "master_link_status") == "up" })
+		testkit.Eventually(t, "the link is up", func() bool { return replica.info(t, "master_link_status") == "up" })
 	}
 	traffic.end()
 	equal(t, primary, replica)
 	digest := primary.do(t, "DEBUG", "DIGEST")
 	kill(t, primary.Server)
-	eventually(t, "the link is down", func() bool { return replica.info(t, "master_link_status") == "down" })
+	testkit.Eventually(t, "the link is down", func() bool { return replica.info(t, "master_link_status") == "down" })
 	if got := replica.do(t, "DEBUG", "DIGEST"); got != digest {
 		t.Error("the replica has lost something with its primary")
 	}
 	again := startNode(t, "hyperkv2", "--data-dir", dirs[0])
 	link.target.Store(&again.Addr)
 	again.do(t, "SET", "back", "yes")
-	eventually(t, "the link is up", func() bool { return replica.info(t, "master_link_status") == "up" })
+	testkit.Eventually(t, "the link is up", func() bool { return replica.info(t, "master_link_status") == "up" })
 	equal(t, again, replica)
 	// What a replica has, it keeps, all of it.
 	persistAll(t, again)

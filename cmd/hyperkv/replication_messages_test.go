@@ -4,6 +4,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"hyperkv/internal/testkit"
 )
 
 // What is published on a primary reaches the subscribers of its replicas, whoever of the two is a
@@ -13,7 +15,7 @@ func TestMessagesReachReplicas(t *testing.T) {
 		t.Run(from+" to "+to, func(t *testing.T) {
 			primary, replica := startNode(t, from), startNode(t, to)
 			replica.follow(t, primary.Addr)
-			eventually(t, "the link is up", func() bool { return replica.info(t, "master_link_status") == "up" })
+			testkit.Eventually(t, "the link is up", func() bool { return replica.info(t, "master_link_status") == "up" })
 			subscriber := dial(t, replica.Network, replica.Addr)
 			subscriber.Do("HELLO", "3")
 			subscriber.Do("SUBSCRIBE", "news")

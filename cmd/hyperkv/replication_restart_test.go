@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"hyperkv/internal/testkit"
 	"hyperkv/persist/datadir"
 )
 
@@ -56,7 +57,7 @@ func TestRestartedPrimary(t *testing.T) {
 		kind string
 		end  []string
 	}{{"hyperkv3", nil}, {"hyperkv3", []string{"SHUTDOWN"}}, {"hyperkv1", []string{"SHUTDOWN", "SAVE"}}, {"hyperkv2", nil}} {
-		eventually(t, "both are online", func() bool { return strings.Count(primary.do(t, "INFO", "replication"), "state=online") == 2 })
+		testkit.Eventually(t, "both are online", func() bool { return strings.Count(primary.do(t, "INFO", "replication"), "state=online") == 2 })
 		primary.do(t, "SET", "soon", "gone", "PX", "400")
 		primary.do(t, "SELECT", "7")
 		primary.do(t, "SET", "life", strconv.Itoa(i), "PX", "100000000")
@@ -77,7 +78,7 @@ func TestRestartedPrimary(t *testing.T) {
 		}
 		link.target.Store(&primary.Addr)
 		for _, replica := range replicas {
-			eventually(t, "the link is up", func() bool { return replica.info(t, "master_link_status") == "up" })
+			testkit.Eventually(t, "the link is up", func() bool { return replica.info(t, "master_link_status") == "up" })
 		}
 		primary.do(t, "SET", "again", strconv.Itoa(i))
 		equal(t, append([]*node{primary}, replicas...)...)
@@ -106,7 +107,7 @@ func TestRestartedReplica(t *testing.T) {
 		for i, words := range [][]string{nil, {"SHUTDOWN"}, {"SHUTDOWN", "NOW"}} {
 			up := func(n *node) {
 				t.Helper()
-				eventually(t, "the link is up", func() bool { return n.info(t, "master_link_status") == "up" })
+				testkit.Eventually(t, "the link is up", func() bool { return n.info(t, "master_link_status") == "up" })
 			}
 			up(replica)
 			up(sub)
@@ -134,7 +135,7 @@ func TestRestartedReplica(t *testing.T) {
 		replica.stop(t)
 		alone := startNode(t, "hyperkv2", "--data-dir", dir)
 		primary.follow(t, alone.Addr)
-		eventually(t, "the link is up", func() bool { return primary.info(t, "master_link_status") == "up" })
+		testkit.Eventually(t, "the link is up", func() bool { return primary.info(t, "master_link_status") == "up" })
 		alone.do(t, "SET", "again", "alone")
 		equal(t, alone, primary)
 	}
@@ -164,7 +165,7 @@ func TestRestartedExpiry(t *testing.T) {
 	}
 	up := func() {
 		t.Helper()
-		eventually(t, "the link is up", func() bool { return replica.info(t, "master_link_status") == "up" })
+		testkit.Eventually(t, "the link is up", func() bool { return replica.info(t, "master_link_status") == "up" })
 	}
 	up()
 	soon := func() (deadline time.Time, millis string) {
@@ -191,7 +192,7 @@ func TestRestartedExpiry(t *testing.T) {
 	link.target.Store(&primary.Addr)
 	up()
 	equal(t, primary, replica)
-	eventually(t, "all are gone", func() bool { return primary.do(t, "DBSIZE") == "0" && replica.do(t, "DBSIZE") == "0" })
+	testkit.Eventually(t, "all are gone", func() bool { return primary.do(t, "DBSIZE") == "0" && replica.do(t, "DBSIZE") == "0" })
 	if n := primary.number(t, "sync_full"); n != 0 {
 		t.Errorf("%d full syncs", n)
 	}
@@ -200,23 +201,27 @@ func TestRestartedExpiry(t *testing.T) {
 // A replica that does not answer keeps nobody from stopping, and SHUTDOWN NOW waits for none.
 func TestStopWithoutReplica(t *testing.T) {
 	t.Parallel()
-	for _, words := range [][]string{nil, {"SHUTDOWN", "NOW"}} {
+	stop := func(words ...string) time.Duration {
 		primary := startNode(t, "hyperkv2")
 		replica := startReplica(t, "hyperkv1", startProxy(t, primary.Addr))
-		eventually(t, "it is online", func() bool { return strings.Contains(primary.info(t, "slave0"), "state=online") })
+		testkit.Eventually(t, "it is online", func() bool { return strings.Contains(primary.info(t, "slave0"), "state=online") })
 		if err := syscall.Kill(replica.PID, syscall.SIGSTOP); err != nil {
 			t.Fatal(err)
 		}
+		defer syscall.Kill(replica.PID, syscall.SIGCONT)
 		primary.do(t, "SET", "a", "b")
 		began := time.Now()
 		primary.stop(t, words...)
-		if took := time.Since(began); took > 10*time.Second || words != nil && took > 2*time.Second {
-			t.Errorf("%q: it took %v", words, took)
+		if strings.Contains(primary.Log(), "not waited for any longer") {
+			t.Errorf("%q: it waited until its time was up", words)
 		}
-		if err := syscall.Kill(replica.PID, syscall.SIGCONT); err != nil {
-			t.Fatal(err)
-		}
+		return time.Since(began)
 	}
+	stop()
+	// A silent replica is waited for during three seconds, less the one since it last spoke.
+	testkit.InTime(t, "SHUTDOWN NOW ends sooner than any wait for a replica", 0, func(time.Duration) bool {
+		return stop("SHUTDOWN", "NOW") < 2*time.Second
+	})
 }
 
 // Without a log, lives in which nothing is written need no snapshot at their end.
@@ -226,13 +231,13 @@ func TestRestartedUnchanged(t *testing.T) {
 	primary := startNode(t, "hyperkv2", "--data-dir", dir, "--aof-enabled=false")
 	link := startProxy(t, primary.Addr)
 	replica := startReplica(t, "hyperkv1", link)
-	eventually(t, "it is online", func() bool { return strings.Contains(primary.info(t, "slave0"), "state=online") })
+	testkit.Eventually(t, "it is online", func() bool { return strings.Contains(primary.info(t, "slave0"), "state=online") })
 	primary.do(t, "SET", "a", "b")
 	for life := range 3 {
 		primary.stop(t)
 		primary = startNode(t, "hyperkv2", "--data-dir", dir, "--aof-enabled=false")
 		link.target.Store(&primary.Addr)
-		eventually(t, "it is online", func() bool { return strings.Contains(primary.info(t, "slave0"), "state=online") })
+		testkit.Eventually(t, "it is online", func() bool { return strings.Contains(primary.info(t, "slave0"), "state=online") })
 		equal(t, primary, replica)
 		if full := primary.number(t, "sync_full"); full != 0 {
 			t.Errorf("life %d: %d full syncs\n%s", life, full, primary.Log())
@@ -327,7 +332,7 @@ func TestRestartedOtherwise(t *testing.T) {
 			primary := startNode(t, "hyperkv2", append([]string{"--data-dir", dir}, c.flags...)...)
 			link := startProxy(t, primary.Addr)
 			replica := startReplica(t, "hyperkv1", link)
-			eventually(t, "it is online", func() bool { return strings.Contains(primary.info(t, "slave0"), "state=online") })
+			testkit.Eventually(t, "it is online", func() bool { return strings.Contains(primary.info(t, "slave0"), "state=online") })
 			primary.do(t, "SET", "a", "b")
 			primary.do(t, "WAIT", "1", "0")
 			c.end(t, primary)
@@ -338,7 +343,7 @@ func TestRestartedOtherwise(t *testing.T) {
 			primary = startNode(t, "hyperkv2", append([]string{"--data-dir", dir}, c.flags...)...)
 			link.target.Store(&primary.Addr)
 			link.closed.Store(false)
-			eventually(t, "the link is up", func() bool { return replica.info(t, "master_link_status") == "up" })
+			testkit.Eventually(t, "the link is up", func() bool { return replica.info(t, "master_link_status") == "up" })
 			primary.do(t, "SET", "c", "d")
 			equal(t, primary, replica)
 			if full := primary.number(t, "sync_full"); (full == 0) != c.partial {

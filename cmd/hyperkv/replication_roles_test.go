@@ -106,11 +106,11 @@ func TestReplicationChain(t *testing.T) {
 	links := []*proxy{startProxy(t, old.Addr), startProxy(t, ours.Addr), startProxy(t, ours.Addr)}
 	traffic := startTraffic(t, old.Addr, 2)
 	ours.follow(t, links[0].addr())
-	eventually(t, "the first link is up", func() bool { return ours.info(t, "master_link_status") == "up" })
+	testkit.Eventually(t, "the first link is up", func() bool { return ours.info(t, "master_link_status") == "up" })
 	redis.follow(t, links[1].addr())
 	further.follow(t, links[2].addr())
 	for _, n := range []*node{redis, further} {
-		eventually(t, "the links are up", func() bool { return n.info(t, "master_link_status") == "up" })
+		testkit.Eventually(t, "the links are up", func() bool { return n.info(t, "master_link_status") == "up" })
 	}
 	for i := range 6 {
 		time.Sleep(40 * time.Millisecond)
@@ -134,11 +134,11 @@ func TestReplicationChain(t *testing.T) {
 	equal(t, old, ours, redis, further)
 	partial := old.number(t, "sync_partial_ok")
 	further.follow(t, old.Addr)
-	eventually(t, "it goes on with the first", func() bool { return old.number(t, "sync_partial_ok") == partial+1 })
+	testkit.Eventually(t, "it goes on with the first", func() bool { return old.number(t, "sync_partial_ok") == partial+1 })
 	old.do(t, "SET", "second", "2") // the stream says no more that it is in database 7
 	equal(t, old, ours, redis, further)
 	further.follow(t, links[2].addr())
-	eventually(t, "it is back", func() bool { return further.info(t, "master_link_status") == "up" })
+	testkit.Eventually(t, "it is back", func() bool { return further.info(t, "master_link_status") == "up" })
 	old.do(t, "SET", "third", "3")
 	equal(t, old, ours, redis, further)
 	full := ours.number(t, "sync_full")
@@ -170,7 +170,7 @@ func TestReplicationClients(t *testing.T) {
 	up := func() bool {
 		return replica.info(t, "master_link_status") == "up" && strings.Contains(primary.info(t, "slave0"), "state=online")
 	}
-	eventually(t, "the link is up", up)
+	testkit.Eventually(t, "the link is up", up)
 	if list := primary.do(t, "CLIENT", "LIST", "TYPE", "replica"); !strings.Contains(list, "flags=S ") || strings.Count(list, "\n") != 1 {
 		t.Errorf("replicas: %q", list)
 	}
@@ -184,11 +184,11 @@ func TestReplicationClients(t *testing.T) {
 	if n := primary.do(t, "CLIENT", "KILL", "TYPE", "slave"); n != "1" {
 		t.Errorf("killed %s replicas", n)
 	}
-	eventually(t, "the replica is back", func() bool { return primary.number(t, "sync_partial_ok") == partial+1 && up() })
+	testkit.Eventually(t, "the replica is back", func() bool { return primary.number(t, "sync_partial_ok") == partial+1 && up() })
 	if n := replica.do(t, "CLIENT", "KILL", "TYPE", "master"); n != "1" {
 		t.Errorf("killed %s primaries", n)
 	}
-	eventually(t, "the replica is back again", func() bool { return primary.number(t, "sync_partial_ok") == partial+2 && up() })
+	testkit.Eventually(t, "the replica is back again", func() bool { return primary.number(t, "sync_partial_ok") == partial+2 && up() })
 	if role := primary.do(t, "INFO", "replication"); !strings.Contains(role, "slave0:ip=127.0.0.1,port="+portOf(replica)+",state=online,offset=") {
 		t.Errorf("INFO: %s", role)
 	}
@@ -199,7 +199,7 @@ func TestReplicationClients(t *testing.T) {
 	full := primary.number(t, "sync_full")
 	primary.do(t, "DEBUG", "CHANGE-REPL-ID")
 	primary.do(t, "CLIENT", "KILL", "TYPE", "replica")
-	eventually(t, "the replica has a new history", func() bool {
+	testkit.Eventually(t, "the replica has a new history", func() bool {
 		return primary.number(t, "sync_full") == full+1 && replica.info(t, "master_replid") == primary.info(t, "master_replid") && up()
 	})
 	// A client that waits in a command that writes is let go when the server becomes a
@@ -208,7 +208,7 @@ func TestReplicationClients(t *testing.T) {
 	if err := waiting.Send("BLPOP", "nothing", "0"); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "it waits", func() bool { return primary.number(t, "blocked_clients") == 1 })
+	testkit.Eventually(t, "it waits", func() bool { return primary.number(t, "blocked_clients") == 1 })
 	replica.do(t, "REPLICAOF", "NO", "ONE")
 	primary.follow(t, replica.Addr)
 	v, err := waiting.Receive(5 * time.Second)
@@ -230,11 +230,11 @@ func TestReplicationExpiry(t *testing.T) {
 		primary, replica := startNode(t, kind), startNode(t, "hyperkv2")
 		primary.do(t, "DEBUG", "SET-ACTIVE-EXPIRE", "0")
 		replica.follow(t, primary.Addr)
-		eventually(t, "the link is up", func() bool { return replica.info(t, "master_link_status") == "up" })
+		testkit.Eventually(t, "the link is up", func() bool { return replica.info(t, "master_link_status") == "up" })
 		primary.do(t, "SET", "k", "v", "PX", "30")
 		primary.do(t, "RPUSH", "l", "a")
 		primary.do(t, "PEXPIRE", "l", "30")
-		eventually(t, "the key has come", func() bool { return replica.do(t, "DBSIZE") == "2" })
+		testkit.Eventually(t, "the key has come", func() bool { return replica.do(t, "DBSIZE") == "2" })
 		time.Sleep(60 * time.Millisecond)
 		if v := replica.do(t, "EXISTS", "k"); v != "0" {
 			t.Errorf("%s: an expired key is there: %s", kind, v)
@@ -243,7 +243,7 @@ func TestReplicationExpiry(t *testing.T) {
 			t.Errorf("%s: the replica has removed it by itself: %s", kind, n)
 		}
 		primary.do(t, "GET", "k") // which removes it
-		eventually(t, "it has gone", func() bool { return replica.do(t, "DBSIZE") == "1" })
+		testkit.Eventually(t, "it has gone", func() bool { return replica.do(t, "DBSIZE") == "1" })
 		primary.do(t, "RPUSH", "l", "b")
 		equal(t, primary, replica)
 		if n := primary.do(t, "LLEN", "l"); n != "1" {
@@ -251,8 +251,8 @@ func TestReplicationExpiry(t *testing.T) {
 		}
 		// On its own, it looks after its keys itself.
 		primary.do(t, "SET", "k", "v", "PX", "30")
-		eventually(t, "the key has come", func() bool { return replica.do(t, "DBSIZE") == "2" })
+		testkit.Eventually(t, "the key has come", func() bool { return replica.do(t, "DBSIZE") == "2" })
 		replica.do(t, "REPLICAOF", "NO", "ONE")
-		eventually(t, "it has gone", func() bool { return replica.do(t, "DBSIZE") == "1" })
+		testkit.Eventually(t, "it has gone", func() bool { return replica.do(t, "DBSIZE") == "1" })
 	}
 }

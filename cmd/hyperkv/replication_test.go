@@ -4,6 +4,8 @@ import (
 	"math/rand/v2"
 	"testing"
 	"time"
+
+	"hyperkv/internal/testkit"
 )
 
 // A replica has what its primary has, whoever of the two is a Redis, while clients
@@ -23,7 +25,7 @@ func TestReplication(t *testing.T) {
 			}
 			l := startTraffic(t, primary.Addr, 3, forms...)
 			replica.follow(t, link.addr())
-			eventually(t, "the link is up", func() bool { return replica.info(t, "master_link_status") == "up" })
+			testkit.Eventually(t, "the link is up", func() bool { return replica.info(t, "master_link_status") == "up" })
 			// FLUSHALL ends a snapshot of Redis, so that there may have been several.
 			before := primary.number(t, "sync_full")
 			r := rand.New(rand.NewPCG(uint64(time.Now().UnixNano()), 1))

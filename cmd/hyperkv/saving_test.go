@@ -1,6 +1,7 @@
 package main
 
 import (
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -21,7 +22,7 @@ func TestSnapshotInterval(t *testing.T) {
 	c := dial(t, s.Network, s.Addr)
 	for _, want := range []string{"1", "2"} {
 		rewrite(t, c, 10, want)
-		eventually(t, "the interval", func() bool { return info(t, c, "rdb_saves") == want })
+		testkit.Eventually(t, "the interval", func() bool { return info(t, c, "rdb_saves") == want })
 	}
 	time.Sleep(2500 * time.Millisecond)
 	if n := info(t, c, "rdb_saves"); n != "2" {
@@ -32,42 +33,36 @@ func TestSnapshotInterval(t *testing.T) {
 // While one client waits for SAVE, others go on, and what they write then is not in the
 // snapshot but in the log.
 func TestSaveStopsNobody(t *testing.T) {
-	testkit.RetryStalled(t, 20*time.Millisecond, testSaveStopsNobody)
-}
-
-func testSaveStopsNobody(t testing.TB) {
 	dir := t.TempDir()
 	s := startDurable(t, dir, "everysec", 2, "--snapshot-compression", "no")
 	c, other := dial(t, s.Network, s.Addr), dial(t, s.Network, s.Addr)
 	bulky(t, c, 5000)
-	saved := make(chan error)
-	go func() {
-		_, err := c.Do("SAVE")
-		saved <- err
-	}()
-	eventually(t, "the snapshot's cut", func() bool { return info(t, other, "current_save_keys_total") == "5000" })
-	writes, longest := 0, time.Duration(0)
-	for open := true; open; {
-		began := time.Now()
-		expect(t, other, "OK", "SET", "meanwhile", "x")
-		longest = max(longest, time.Since(began))
-		writes++
-		select {
-		case err := <-saved:
-			if err != nil {
-				t.Fatal(err)
-			}
-			open = false
-		default:
+	// Each attempt adds a key behind its cut, so the last snapshot lacks just one.
+	saves := 0
+	testkit.InTime(t, "20 writes during a SAVE", 0, func(time.Duration) bool {
+		keys := strconv.Itoa(5000 + saves)
+		saves++
+		saved := make(chan error, 1)
+		go func() {
+			_, err := c.Do("SAVE")
+			saved <- err
+		}()
+		saving := func() bool { return info(t, other, "current_save_keys_total") == keys }
+		testkit.Eventually(t, "the snapshot's cut", func() bool { return len(saved) > 0 || saving() })
+		writes := 0
+		for open := true; open; open = writes < 20 && saving() {
+			expect(t, other, "OK", "SET", fmt.Sprint("meanwhile:", saves), "x")
+			writes++
 		}
-	}
-	if writes < 20 {
-		t.Errorf("only %d writes while the snapshot was taken, the longest of %v", writes, longest)
-	}
+		if err := <-saved; err != nil {
+			t.Fatal(err)
+		}
+		return writes == 20
+	})
 	kill(t, s)
-	checks(t, 0, dir, false, "a start would load snapshot 1 (5000 keys)")
+	checks(t, 0, dir, false, fmt.Sprintf("a start would load snapshot %d (%d keys)", saves, 5000+saves-1))
 	s = startDurable(t, dir, "everysec", 2)
-	expect(t, dial(t, s.Network, s.Addr), "(integer) 5001", "DBSIZE")
+	expect(t, dial(t, s.Network, s.Addr), fmt.Sprint("(integer) ", 5000+saves), "DBSIZE")
 }
 
 // With a log a server that stops takes no snapshot, unless there are points of save: the log
@@ -112,14 +107,14 @@ func TestFailedSnapshots(t *testing.T) {
 		t.Fatal(err)
 	}
 	rewrite(t, c, 100, "a")
-	eventually(t, "the failure", func() bool { return info(t, c, "rdb_last_bgsave_status") == "err" })
+	testkit.Eventually(t, "the failure", func() bool { return info(t, c, "rdb_last_bgsave_status") == "err" })
 	began := time.Now()
 	expect(t, c, "(error) ERR", "SAVE")
 	rewrite(t, c, 100, "b")
 	if err := os.Remove(blocked); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "another try", func() bool { return info(t, c, "rdb_saves") == "1" })
+	testkit.Eventually(t, "another try", func() bool { return info(t, c, "rdb_saves") == "1" })
 	if took := time.Since(began); took < 4*time.Second {
 		t.Errorf("it was tried again after %v", took)
 	}
@@ -143,7 +138,7 @@ func TestReservedRoom(t *testing.T) {
 	dir := t.TempDir()
 	startDurable(t, dir, "everysec", 2)
 	var room int64
-	eventually(t, "the segments ahead", func() bool {
+	testkit.Eventually(t, "the segments ahead", func() bool {
 		room = 0
 		for _, name := range files(t, dir, "*/*/*") {
 			if info, err := os.Stat(name); err == nil {

@@ -205,13 +205,11 @@ func killTransfers(t *testing.T, s *testkit.Server) {
 // killScript kills the script that runs, as soon as it does.
 func killScript(t *testing.T, killer *testkit.Conn) {
 	t.Helper()
-	for deadline := time.Now().Add(10 * time.Second); ; time.Sleep(time.Millisecond) {
+	testkit.Eventually(t, "the script runs and is killed", func() bool {
 		v, err := killer.Do("SCRIPT", "KILL")
-		if err == nil && v.Err() == nil {
-			return
-		}
-		if err != nil || !strings.HasPrefix(v.Err().Error(), "NOTBUSY") || time.Now().After(deadline) {
+		if err != nil || v.Err() != nil && !strings.HasPrefix(v.Err().Error(), "NOTBUSY") {
 			t.Fatalf("%v, %v", v, err)
 		}
-	}
+		return v.Err() == nil
+	})
 }

@@ -101,7 +101,7 @@ func TestSentinelFailsOver(t *testing.T) {
 	// A Sentinel demotes a primary that it has not been told of within four of its own periods. So the
 	// voter keeps its 2 s: the other may take a second to see that its failover has worked.
 	sentinel.do(t, "SENTINEL", "DEBUG", "publish-period", "200")
-	eventually(t, "the Sentinels know the replica and each other", func() bool {
+	testkit.Eventually(t, "the Sentinels know the replica and each other", func() bool {
 		for _, n := range []*node{sentinel, voter} {
 			primary, replica := n.fields(t, "SENTINEL", "MASTERS"), n.fields(t, "SENTINEL", "REPLICAS", "store")
 			if primary["flags"] != "master" || primary["num-other-sentinels"] != "1" || replica["flags"] != "slave" ||
@@ -125,7 +125,7 @@ func TestSentinelFailsOver(t *testing.T) {
 			return err == nil && len(v.Elems) == 2 && v.Elems[1].Text() == portOf(n)
 		}
 	}
-	eventually(t, "the replica is the primary", primaryIs(second))
+	testkit.Eventually(t, "the replica is the primary", primaryIs(second))
 	// Sentinel has disconnected all clients.
 	second.c = dial(t, second.Network, second.Addr)
 	second.do(t, "AUTH", sentinelPassword)
@@ -152,15 +152,15 @@ func TestSentinelFailsOver(t *testing.T) {
 		}
 		return v.Text()
 	}
-	eventually(t, "the old primary has what was written meanwhile", func() bool { return askAnew(first, "GET", "k") == "after" })
-	eventually(t, "the old primary would start as a replica", func() bool { return saved(files[0]) == "127.0.0.1 "+portOf(second) })
+	testkit.Eventually(t, "the old primary has what was written meanwhile", func() bool { return askAnew(first, "GET", "k") == "after" })
+	testkit.Eventually(t, "the old primary would start as a replica", func() bool { return saved(files[0]) == "127.0.0.1 "+portOf(second) })
 
 	// An operator may ask for the same while all is well.
-	eventually(t, "Sentinel takes the order", func() bool {
+	testkit.Eventually(t, "Sentinel takes the order", func() bool {
 		return !strings.HasPrefix(sentinel.do(t, "SENTINEL", "FAILOVER", "store"), "NOGOODSLAVE")
 	})
-	eventually(t, "the first is the primary again", primaryIs(first))
-	eventually(t, "the second is its replica", func() bool {
+	testkit.Eventually(t, "the first is the primary again", primaryIs(first))
+	testkit.Eventually(t, "the second is its replica", func() bool {
 		info := askAnew(second, "INFO", "replication")
 		return strings.Contains(info, "master_port:"+portOf(first)+"\r") && strings.Contains(info, "master_link_status:up")
 	})

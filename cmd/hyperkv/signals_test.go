@@ -51,7 +51,7 @@ func TestBinaryStops(t *testing.T) {
 			if _, err := busy.Receive(5 * time.Second); err != nil { // the first is in, so the others are on their way
 				t.Fatal(err)
 			}
-			eventually(t, "all have arrived", func() bool { return ask(t, idle, "DBSIZE") == "(integer) "+strconv.Itoa(commands) })
+			testkit.Eventually(t, "all have arrived", func() bool { return ask(t, idle, "DBSIZE") == "(integer) "+strconv.Itoa(commands) })
 			stop(t, s)
 			for i := 1; i < commands; i++ {
 				if v, err := busy.Receive(5 * time.Second); err != nil || v.Text() != "OK" {
@@ -85,7 +85,7 @@ func TestBinarySecondSignal(t *testing.T) {
 		t.Skip("the kernel took everything: nothing was left to wait for")
 	}
 	s.Signal(syscall.SIGINT)
-	state, err := s.Wait(2 * time.Second)
+	state, err := s.Wait(testkit.Patience)
 	if err != nil || state.ExitCode() != 1 {
 		t.Fatalf("after %v: %v, %v\n%s", time.Since(began), state, err, s.Log())
 	}

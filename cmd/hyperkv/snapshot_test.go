@@ -84,9 +84,9 @@ func TestSnapshotCommands(t *testing.T) {
 		t.Errorf("LASTSAVE was %d and is %d", before, after)
 	}
 	expect(t, c, "Background saving started", "BGSAVE")
-	eventually(t, "BGSAVE", func() bool { return info(t, c, "rdb_saves") == "2" })
+	testkit.Eventually(t, "BGSAVE", func() bool { return info(t, c, "rdb_saves") == "2" })
 	expect(t, c, "Background append only file rewriting started", "BGREWRITEAOF")
-	eventually(t, "BGREWRITEAOF", func() bool { return info(t, c, "aof_rewrites") == "1" })
+	testkit.Eventually(t, "BGREWRITEAOF", func() bool { return info(t, c, "aof_rewrites") == "1" })
 	if got := info(t, c, "aof_rewrite_in_progress"); got != "0" {
 		t.Errorf("a rewrite is still in progress")
 	}
@@ -101,7 +101,7 @@ func TestSnapshotCommands(t *testing.T) {
 	expect(t, c, "(error) ERR Background save already in progress", "BGSAVE")
 	expect(t, c, "(error) ERR Background save already in progress", "SAVE")
 	expect(t, c, "Background append only file rewriting scheduled", "BGREWRITEAOF")
-	eventually(t, "what was scheduled", func() bool { return info(t, c, "aof_rewrites") == "2" })
+	testkit.Eventually(t, "what was scheduled", func() bool { return info(t, c, "aof_rewrites") == "2" })
 }
 
 // The log before the snapshots that are kept goes, and old snapshots with it.
@@ -143,7 +143,7 @@ func TestSnapshotSchedule(t *testing.T) {
 	s := startDurable(t, t.TempDir(), "no", 2, "--auto-aof-rewrite-min-size", "1mb")
 	c := dial(t, s.Network, s.Addr)
 	testkit.Load(t, c, 60_000, func(i int) []string { return []string{"SET", "key:" + strconv.Itoa(i%100), strings.Repeat("x", 500)} })
-	eventually(t, "the log", func() bool { return info(t, c, "aof_rewrites") != "0" })
+	testkit.Eventually(t, "the log", func() bool { return info(t, c, "aof_rewrites") != "0" })
 	s.Stop()
 
 	s = startDurable(t, t.TempDir(), "no", 2)
@@ -155,7 +155,7 @@ func TestSnapshotSchedule(t *testing.T) {
 		t.Errorf("%s snapshots after four changes", n)
 	}
 	rewrite(t, c, 4, "b")
-	eventually(t, "the save point", func() bool { return info(t, c, "rdb_saves") == "1" })
+	testkit.Eventually(t, "the save point", func() bool { return info(t, c, "rdb_saves") == "1" })
 }
 
 // When the newest snapshot is damaged, the one before and the log since then have it all.
@@ -280,16 +280,16 @@ func TestWritesWithoutSnapshots(t *testing.T) {
 	refused := func() bool {
 		return strings.HasPrefix(ask(t, c, "SET", "a", "b"), "(error) MISCONF Redis is configured to save RDB snapshots")
 	}
-	eventually(t, "writes are refused", refused)
+	testkit.Eventually(t, "writes are refused", refused)
 	expect(t, c, `"a"`, "GET", "key:1")
 	expect(t, c, "OK", "CONFIG", "SET", "stop-writes-on-bgsave-error", "no")
-	eventually(t, "writes are accepted by the setting", func() bool { return !refused() })
+	testkit.Eventually(t, "writes are accepted by the setting", func() bool { return !refused() })
 	expect(t, c, "OK", "CONFIG", "SET", "stop-writes-on-bgsave-error", "yes")
-	eventually(t, "writes are refused again", refused)
+	testkit.Eventually(t, "writes are refused again", refused)
 	if err := os.Remove(blocked); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "writes are accepted", func() bool { return !refused() })
+	testkit.Eventually(t, "writes are accepted", func() bool { return !refused() })
 	if n := len(files(t, dir, "snapshots/*.json")); n != 1 {
 		t.Errorf("%d snapshots", n)
 	}
@@ -319,12 +319,12 @@ func TestSwitchTheLog(t *testing.T) {
 		t.Helper()
 		rewrites := info(t, c, "aof_rewrites")
 		expect(t, c, "OK", "CONFIG", "SET", "appendonly", "yes")
-		eventually(t, "the log", func() bool { return info(t, c, "aof_rewrites") != rewrites && info(t, c, "aof_enabled") == "1" })
+		testkit.Eventually(t, "the log", func() bool { return info(t, c, "aof_rewrites") != rewrites && info(t, c, "aof_enabled") == "1" })
 	}
 	off := func() {
 		t.Helper()
 		expect(t, c, "OK", "CONFIG", "SET", "appendonly", "no")
-		eventually(t, "the end of the log", func() bool { return info(t, c, "aof_enabled") == "0" })
+		testkit.Eventually(t, "the end of the log", func() bool { return info(t, c, "aof_enabled") == "0" })
 	}
 	restart := func(want string, more ...string) {
 		t.Helper()
@@ -525,7 +525,7 @@ func TestWaitAOF(t *testing.T) {
 	expect(t, c, "QUEUED", "WAITAOF", "1", "0", "0")
 	expect(t, c, "1) OK\n2) 1) (integer) 1\n   2) (integer) 0", "EXEC") // what was written before it is synced
 	expect(t, c, "OK", "CONFIG", "SET", "appendonly", "no")
-	eventually(t, "the end of the log", func() bool { return info(t, c, "aof_enabled") == "0" })
+	testkit.Eventually(t, "the end of the log", func() bool { return info(t, c, "aof_enabled") == "0" })
 	expect(t, c, "(error) ERR WAITAOF cannot be used when numlocal is set but appendonly is disabled.", "WAITAOF", "1", "0", "0")
 	expect(t, c, "1) (integer) 0\n2) (integer) 0", "WAITAOF", "0", "0", "0")
 }

@@ -7,7 +7,6 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-	"time"
 
 	"hyperkv/internal/testkit"
 )
@@ -48,11 +47,7 @@ func TestReplicationOverTLS(t *testing.T) {
 			replica.do(t, "REPLICAOF", "127.0.0.1", port)
 			has := func(key, want string) {
 				t.Helper()
-				for deadline := time.Now().Add(20 * time.Second); replica.do(t, "GET", key) != want; time.Sleep(10 * time.Millisecond) {
-					if time.Now().After(deadline) {
-						t.Fatalf("the replica has %q in %s, not %q", replica.do(t, "GET", key), key, want)
-					}
-				}
+				testkit.Eventually(t, "the replica has "+key, func() bool { return replica.do(t, "GET", key) == want })
 			}
 			has("before", "1")
 			large := strings.Repeat("x", 1<<20)

@@ -36,7 +36,7 @@ func TestWantedLogKeepsNothing(t *testing.T) {
 		t.Fatal(err)
 	}
 	expect(t, c, "(error) ERR", "SAVE")
-	eventually(t, "writes are refused", func() bool { return strings.HasPrefix(ask(t, c, "SET", "key:1", "a"), "(error) MISCONF") })
+	testkit.Eventually(t, "writes are refused", func() bool { return strings.HasPrefix(ask(t, c, "SET", "key:1", "a"), "(error) MISCONF") })
 	expect(t, c, "OK", "CONFIG", "SET", "appendonly", "yes")
 	refusedFor(t, s, "the log is wanted", time.Second)
 	expect(t, c, "OK", "CONFIG", "SET", "appendonly", "no")
@@ -46,7 +46,7 @@ func TestWantedLogKeepsNothing(t *testing.T) {
 	if err := os.Remove(blocked); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "the log", func() bool { return ask(t, c, "SET", "key:1", "b") == "OK" })
+	testkit.Eventually(t, "the log", func() bool { return ask(t, c, "SET", "key:1", "b") == "OK" })
 	kill(t, s)
 	s = startDurable(t, dir, "everysec", 2)
 	expect(t, dial(t, s.Network, s.Addr), `"b"`, "GET", "key:1")
@@ -68,7 +68,7 @@ func TestSwitchTheLogOnFullDisk(t *testing.T) {
 	}
 	expect(t, c, "OK", "CONFIG", "SET", "appendonly", "yes")
 	room()
-	eventually(t, "there is room", func() bool { return ask(t, c, "SET", "key:1", "b") == "OK" })
+	testkit.Eventually(t, "there is room", func() bool { return ask(t, c, "SET", "key:1", "b") == "OK" })
 	kill(t, s)
 	s = startDurable(t, dir, "everysec", 1)
 	c = dial(t, s.Network, s.Addr)

@@ -44,16 +44,13 @@ func get(url string) (string, error) {
 // await returns the metrics once they have a line that fits a pattern.
 func (w watched) await(t *testing.T, line string) string {
 	t.Helper()
-	pattern := regexp.MustCompile("(?m)^" + line + "$")
-	for end := time.Now().Add(30 * time.Second); ; time.Sleep(10 * time.Millisecond) {
-		page, err := get("http://" + w.admin + "/metrics")
-		if pattern.MatchString(page) {
-			return page
-		}
-		if time.Now().After(end) {
-			t.Fatalf("no line %s (%v) in\n%s", line, err, page)
-		}
-	}
+	pattern, page := regexp.MustCompile("(?m)^"+line+"$"), ""
+	var err error
+	testkit.Eventually(t, testkit.Last(func() string { return fmt.Sprintf("a line %s (%v) in\n%s", line, err, page) }), func() bool {
+		page, err = get("http://" + w.admin + "/metrics")
+		return pattern.MatchString(page)
+	})
+	return page
 }
 
 func replicaOf(t *testing.T, primary watched) watched {

@@ -92,16 +92,7 @@ func TestFlags(t *testing.T) {
 	if err := c.Send("WAIT", "1", "0"); err != nil {
 		t.Fatal(err)
 	}
-	waitFor(t, func() bool { return field(ask(t, observer, "CLIENT", "LIST", "ID", id), "flags") == "b" })
-}
-
-func waitFor(t testing.TB, condition func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(5 * time.Second); !condition(); time.Sleep(2 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatal("it never happened")
-		}
-	}
+	testkit.Eventually(t, "the client blocks", func() bool { return field(ask(t, observer, "CLIENT", "LIST", "ID", id), "flags") == "b" })
 }
 
 func TestReply(t *testing.T) {
@@ -293,7 +284,7 @@ func TestUnblock(t *testing.T) {
 				if err := waiter.Send("WAIT", "1", "0"); err != nil {
 					t.Fatal(err)
 				}
-				waitFor(t, func() bool { return ask(t, c, append([]string{"CLIENT", "UNBLOCK", id}, args...)...) == "1" })
+				testkit.Eventually(t, "CLIENT UNBLOCK finds the client blocked", func() bool { return ask(t, c, append([]string{"CLIENT", "UNBLOCK", id}, args...)...) == "1" })
 				if v, err := waiter.Receive(5 * time.Second); err != nil || v.Text() != want {
 					t.Fatalf("%v: got %q, %v; want %q", args, v.Text(), err, want)
 				}

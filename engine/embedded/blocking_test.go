@@ -141,15 +141,13 @@ func TestBlockingCommandsUnderLoad(t *testing.T) {
 				})
 			}
 			making.Wait()
-			for deadline := time.Now().Add(20 * time.Second); ; time.Sleep(5 * time.Millisecond) {
-				left, err := kv.Exists(append(append([]string(nil), lists...), zsets...)...)
-				if err != nil || left == 0 {
-					break
-				}
-				if time.Now().After(deadline) {
-					t.Errorf("%d keys are not taken from", left)
-					break
-				}
+			var left int
+			if !testkit.Poll(testkit.Patience, func() bool {
+				n, err := kv.Exists(append(append([]string(nil), lists...), zsets...)...)
+				left = int(n)
+				return err != nil || left == 0
+			}) {
+				t.Errorf("%d keys are not taken from", left)
 			}
 			close(stop)
 			taking.Wait()

@@ -38,10 +38,6 @@ func open(t testing.TB, settings map[string]string) *embedded.KV {
 func shards(n int) map[string]string { return map[string]string{"worker_threads": strconv.Itoa(n)} }
 
 func TestAPI(t *testing.T) {
-	testkit.RetryStalled(t, 200*time.Millisecond, testAPI)
-}
-
-func testAPI(t testing.TB) {
 	kv := open(t, shards(3))
 	must := func(err error) {
 		t.Helper()
@@ -51,7 +47,9 @@ func testAPI(t testing.TB) {
 	}
 	must(kv.Set("a", []byte("1")))
 	must(kv.Set("binary\x00\xff", []byte{0, 0xff, '\r', '\n'}))
-	must(kv.SetFor("b", []byte("2"), 1500*time.Microsecond*1000))
+	const life = time.Hour + 500*time.Millisecond
+	born := time.Now()
+	must(kv.SetFor("b", []byte("2"), life))
 	value, found, err := kv.Get("binary\x00\xff")
 	if string(value) != "\x00\xff\r\n" || !found || err != nil {
 		t.Errorf("%q %v %v", value, found, err)
@@ -62,7 +60,7 @@ func testAPI(t testing.TB) {
 	if n, err := kv.Exists("a", "b", "nothing", "a"); n != 3 || err != nil {
 		t.Errorf("%d %v", n, err)
 	}
-	if ttl, found, err := kv.TTL("b"); ttl <= time.Second || ttl > 1500*time.Millisecond || !found || err != nil {
+	if ttl, found, err := kv.TTL("b"); ttl < life-time.Since(born)-100*time.Millisecond || ttl > life || !found || err != nil {
 		t.Errorf("%v %v %v", ttl, found, err)
 	}
 	if ok, err := kv.Persist("b"); !ok || err != nil {
@@ -84,14 +82,7 @@ func testAPI(t testing.TB) {
 	if ok, err := kv.Expire("b", time.Nanosecond); !ok || err != nil {
 		t.Errorf("%v %v", ok, err)
 	}
-	for start := time.Now(); ; time.Sleep(time.Millisecond) {
-		if n, _ := kv.Exists("b"); n == 0 {
-			break
-		}
-		if time.Since(start) > 5*time.Second {
-			t.Fatal("it did not expire")
-		}
-	}
+	testkit.Eventually(t, "b expires", func() bool { n, _ := kv.Exists("b"); return n == 0 })
 	if n, err := kv.Delete("a", "binary\x00\xff", "nothing"); n != 2 || err != nil {
 		t.Errorf("%d %v", n, err)
 	}
@@ -220,14 +211,7 @@ func TestKilled(t *testing.T) {
 	if v, err := kv.Do("CLIENT", "KILL", "ID", strconv.FormatInt(id.Int, 10)); err != nil || v.Int != 1 {
 		t.Fatalf("%v %v", v, err)
 	}
-	for start := time.Now(); ; time.Sleep(time.Millisecond) {
-		if _, err := c.Do("PING"); err == engine.ErrClosed {
-			break
-		}
-		if time.Since(start) > 5*time.Second {
-			t.Fatal("it still answers")
-		}
-	}
+	testkit.Eventually(t, "the killed client is closed", func() bool { _, err := c.Do("PING"); return err == engine.ErrClosed })
 	if _, err := kv.Do("QUIT"); err != nil && err != embedded.ErrClosed {
 		t.Errorf("%v", err)
 	}

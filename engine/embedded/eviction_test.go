@@ -66,15 +66,6 @@ func (c *cache) info(field string) int {
 	return n
 }
 
-func (c *cache) await(what string, done func() bool) {
-	c.t.Helper()
-	for end := time.Now().Add(time.Minute); !done(); time.Sleep(5 * time.Millisecond) {
-		if time.Now().After(end) {
-			c.t.Fatalf("still not: %s", what)
-		}
-	}
-}
-
 func TestPoliciesKeepTheRightKeys(t *testing.T) {
 	const all = "lru lfu arc random volatile-lru volatile-lfu volatile-arc volatile-random volatile-ttl"
 	for _, policy := range strings.Fields(testkit.Size(all, "arc volatile-ttl")) {
@@ -99,7 +90,7 @@ func TestPoliciesKeepTheRightKeys(t *testing.T) {
 			if lasting := c.each(100, "EXISTS", "lasting"); (lasting == 100) != strings.HasPrefix(policy, "volatile") {
 				t.Errorf("%d keys without a deadline are left", lasting)
 			}
-			c.await("every key is there or counted as evicted", func() bool {
+			testkit.Eventually(c.t, "every key is there or counted as evicted", func() bool {
 				dbs := c.Stats().Databases
 				return c.info("evicted_keys")+int(dbs[0].Keys+dbs[1].Keys+dbs[2].Keys) == 150+100*rounds
 			})
@@ -121,7 +112,7 @@ func TestFewVolatileKeysAreFound(t *testing.T) {
 			t.Fatal("no write is refused")
 		}
 	}
-	c.await("only keys without a deadline are left", func() bool { return c.must("DBSIZE") == strconv.Itoa(6400+written) })
+	testkit.Eventually(c.t, "only keys without a deadline are left", func() bool { return c.must("DBSIZE") == strconv.Itoa(6400+written) })
 	if stats := c.must("INFO", "commandstats"); !strings.Contains(stats, "rejected_calls=1,failed_calls=0") {
 		t.Error(stats)
 	}
@@ -167,7 +158,7 @@ func TestWhoHearsOfEviction(t *testing.T) {
 	if v, err := waiter.Receive(10 * time.Millisecond); err == nil {
 		t.Fatal(v)
 	}
-	c.await("it waits", func() bool { return c.info("total_blocking_keys") == 1 })
+	testkit.Eventually(c.t, "it waits", func() bool { return c.info("total_blocking_keys") == 1 })
 	c.PassTime(42 * time.Second)
 	c.must("CONFIG", "SET", "maxmemory", "1")
 	for client, want := range map[testkit.Client]string{subscriber: `3) "victim"`, tracker: `1) "victim"`, waiter: "(error)"} {
@@ -175,7 +166,7 @@ func TestWhoHearsOfEviction(t *testing.T) {
 			t.Errorf("%v, %v, want %s", v, err, want)
 		}
 	}
-	c.await("INFO tells", func() bool {
+	testkit.Eventually(c.t, "INFO tells", func() bool {
 		return c.info("evicted_keys") == 1 && c.info("evicted_last_idle_seconds") == 42 && c.info("current_eviction_exceeded_time") > 0
 	})
 }
@@ -188,7 +179,7 @@ func TestBackgroundEvictionWaitsForAPause(t *testing.T) {
 	time.Sleep(250 * time.Millisecond)
 	testkit.Expect(t, c.Conn, fmt.Sprint("(integer) ", cacheKeys), "DBSIZE")
 	c.must("CLIENT", "UNPAUSE")
-	c.await("half is free", func() bool { return c.info("used_memory") <= cacheBytes/2 })
+	testkit.Eventually(c.t, "half is free", func() bool { return c.info("used_memory") <= cacheBytes/2 })
 	if used := c.info("used_memory"); used < cacheBytes*45/100 {
 		t.Errorf("only %d bytes are left", used)
 	}
@@ -202,7 +193,7 @@ func TestLargeVictim(t *testing.T) {
 	c.PassTime(time.Minute)
 	c.each(100, "SET", "{a}", cacheValue)
 	c.must("CONFIG", "SET", "maxmemory", "1mb")
-	c.await("there is room", func() bool { return c.info("used_memory") <= cacheBytes })
+	testkit.Eventually(c.t, "there is room", func() bool { return c.info("used_memory") <= cacheBytes })
 	testkit.Expect(t, c.Conn, "(integer) 100", "DBSIZE")
 }
 
@@ -228,7 +219,7 @@ func TestNodesOfCollectionsAreCompacted(t *testing.T) {
 	}
 	want, before := content(), mapped()
 	c.must("CONFIG", "SET", "maxmemory", "20mb", "maxmemory-policy", "lru")
-	c.await("a third of the slabs is given back", func() bool { return mapped() < before*2/3 })
+	testkit.Eventually(c.t, "a third of the slabs is given back", func() bool { return mapped() < before*2/3 })
 	if content() != want {
 		t.Error("the collections are not what they were")
 	}
@@ -301,7 +292,7 @@ func TestEvictionBesideEverything(t *testing.T) {
 		})
 	}
 	clients.Wait()
-	c.await("keys have gone, and memory is within the limit", func() bool { return c.info("evicted_keys") > 0 && c.info("used_memory") <= cacheBytes })
+	testkit.Eventually(c.t, "keys have gone, and memory is within the limit", func() bool { return c.info("evicted_keys") > 0 && c.info("used_memory") <= cacheBytes })
 }
 
 // stalledSink takes nothing of a snapshot until resume is closed.

@@ -10,6 +10,7 @@ import (
 
 	"hyperkv/engine/embedded"
 	"hyperkv/internal/invariant"
+	"hyperkv/internal/testkit"
 )
 
 // less is n, or a tenth of it where every step checks its invariants or is watched for races.
@@ -29,15 +30,8 @@ func episodes(n int) uint64 {
 // flushing may go on behind the reply, and so may giving memory back.
 func settles(t *testing.T, kv *embedded.KV, what string, ok func(bytes int64) bool) {
 	t.Helper()
-	for start := time.Now(); ; time.Sleep(time.Millisecond) {
-		bytes := kv.Engine().Shards.Bytes()
-		if ok(bytes) {
-			return
-		}
-		if time.Since(start) > 10*time.Second {
-			t.Fatalf("%s: %d bytes", what, bytes)
-		}
-	}
+	testkit.Eventually(t, testkit.Last(func() string { return fmt.Sprintf("%s, with %d bytes", what, kv.Engine().Shards.Bytes()) }),
+		func() bool { return ok(kv.Engine().Shards.Bytes()) })
 }
 
 func isZero(bytes int64) bool { return bytes == 0 }

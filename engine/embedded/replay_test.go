@@ -43,15 +43,10 @@ func killed(t testing.TB, s *testkit.Server) {
 func rewritten(t testing.TB, c doer) {
 	t.Helper()
 	mustDo(t, c, "BGREWRITEAOF")
-	for deadline := time.Now().Add(20 * time.Second); ; time.Sleep(5 * time.Millisecond) {
+	testkit.Eventually(t, "the AOF is rewritten", func() bool {
 		info := mustDo(t, c, "INFO", "persistence").Text()
-		if strings.Contains(info, "aof_rewrite_in_progress:0") && strings.Contains(info, "aof_rewrite_scheduled:0") {
-			return
-		}
-		if time.Now().After(deadline) {
-			t.Fatal(info)
-		}
-	}
+		return strings.Contains(info, "aof_rewrite_in_progress:0") && strings.Contains(info, "aof_rewrite_scheduled:0")
+	})
 }
 
 func openAOF(t testing.TB, path string) *aof.Log {
@@ -80,13 +75,11 @@ func replayed(t testing.TB, shards int, path string, o interchange.ReplayOptions
 func alikeSoon(t *testing.T, what string, l *lab, have, want doer) {
 	t.Helper()
 	h, w := "", ""
-	for deadline := time.Now().Add(5 * time.Second); time.Now().Before(deadline); time.Sleep(20 * time.Millisecond) {
+	testkit.Eventually(t, testkit.Last(func() string { return fmt.Sprintf("%s: the digest %s, not %s", what, w, h) }), func() bool {
 		l.clock.Set(time.Now().UnixMilli())
-		if h, w = datasetDigest(t, have), datasetDigest(t, want); h == w {
-			return
-		}
-	}
-	t.Errorf("%s: the digest is %s, want %s", what, h, w)
+		h, w = datasetDigest(t, have), datasetDigest(t, want)
+		return h == w
+	})
 }
 
 // passTo hands untouched keys to a server.
@@ -184,23 +177,26 @@ func dumpInto(t *testing.T, l *lab, to doer) {
 // Commands met keys that have expired since: they are gone, and what commands have added to
 // them is gone with them.
 func TestReplayOfWhatExpired(t *testing.T) {
-	testkit.RetryStalled(t, 50*time.Millisecond, testReplayOfWhatExpired)
-}
-
-func testReplayOfWhatExpired(t testing.TB) {
-	dir := t.TempDir()
-	server := startLogging(t, dir)
-	c := dialled(t, server)
-	mustDo(t, c, "SET", "counter", "5", "PX", "400")
-	mustDo(t, c, "SET", "bystander", "x", "PX", "400")
-	mustDo(t, c, "SET", "another", "x")
-	mustDo(t, c, "RPUSH", "list", "a")
-	rewritten(t, c)
-	mustDo(t, c, "INCR", "counter")
-	mustDo(t, c, "PEXPIRE", "list", "400")
-	mustDo(t, c, "RPUSH", "list", "b")
-	killed(t, server)
-	time.Sleep(500 * time.Millisecond)
+	var dir string
+	var expiry time.Time
+	testkit.InTime(t, "Redis is killed before its keys expire", 400*time.Millisecond, func(ttl time.Duration) bool {
+		dir = t.TempDir()
+		server := startLogging(t, dir)
+		c := dialled(t, server)
+		expiry = time.Now().Add(ttl).Truncate(time.Millisecond)
+		at := strconv.FormatInt(expiry.UnixMilli(), 10)
+		mustDo(t, c, "SET", "counter", "5", "PXAT", at)
+		mustDo(t, c, "SET", "bystander", "x", "PXAT", at)
+		mustDo(t, c, "SET", "another", "x")
+		mustDo(t, c, "RPUSH", "list", "a")
+		rewritten(t, c)
+		mustDo(t, c, "INCR", "counter")
+		mustDo(t, c, "PEXPIREAT", "list", at)
+		mustDo(t, c, "RPUSH", "list", "b")
+		killed(t, server)
+		return time.Now().Before(expiry)
+	})
+	time.Sleep(time.Until(expiry) + 2*time.Millisecond)
 	path := filepath.Join(dir, "appendonlydir")
 	passed := 0
 	for _, o := range []interchange.ReplayOptions{{}, {Untouched: func(k *rdb.Key, _ []byte) error {

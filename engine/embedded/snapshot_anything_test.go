@@ -177,11 +177,8 @@ func (m *mess) empty() {
 		}
 	}
 	const most = 100 << 10
-	for start := time.Now(); m.Shards.Bytes() > most; time.Sleep(time.Millisecond) {
-		if time.Since(start) > 20*time.Second {
-			m.t.Errorf("%d bytes are left of nothing", m.Shards.Bytes())
-			return
-		}
+	if !testkit.Poll(testkit.Patience, func() bool { return m.Shards.Bytes() <= most }) {
+		m.t.Errorf("%d bytes are left of nothing", m.Shards.Bytes())
 	}
 }
 

@@ -172,11 +172,7 @@ func TestTransferEnds(t *testing.T) {
 				t.Errorf("EXISTS away: %s", have)
 			}
 			must(t, other, "DEL", "list", "away")
-			for start := time.Now(); l.Shards.Bytes() > 0; time.Sleep(time.Millisecond) {
-				if time.Since(start) > 10*time.Second {
-					t.Fatalf("%d bytes are left", l.Shards.Bytes())
-				}
-			}
+			testkit.Eventually(t, "all memory is free", func() bool { return l.Shards.Bytes() == 0 })
 		})
 	}
 }

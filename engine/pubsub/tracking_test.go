@@ -26,7 +26,7 @@ func serveTracking(t testing.TB, settings map[string]string) *familykit.Server {
 }
 
 // patience is how long a message may take.
-const patience = 5 * time.Second
+const patience = testkit.Patience
 
 // do sends a command and returns the reply as text; what was pushed before it goes to pushed.
 func do(t testing.TB, c testkit.Client, pushed func(resp.Value), args ...string) resp.Value {

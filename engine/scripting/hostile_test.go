@@ -48,16 +48,13 @@ func TestKill(t *testing.T) {
 		if err := victim.Send("EVAL", source, "0"); err != nil {
 			t.Fatal(err)
 		}
-		for deadline := time.Now().Add(10 * time.Second); ; {
+		testkit.Eventually(t, "the script runs and is killed", func() bool {
 			v, err := killer.Do("SCRIPT", "KILL")
-			if err == nil && v.Err() == nil {
-				break
-			}
-			if err != nil || !strings.HasPrefix(v.Err().Error(), "NOTBUSY") || time.Now().After(deadline) {
+			if err != nil || v.Err() != nil && !strings.HasPrefix(v.Err().Error(), "NOTBUSY") {
 				t.Fatalf("%s: %v, %v", source, v, err)
 			}
-			time.Sleep(time.Millisecond)
-		}
+			return v.Err() == nil
+		})
 		v, err := victim.Receive(10 * time.Second)
 		if err != nil || v.Err() == nil || !strings.HasPrefix(v.Err().Error(), "ERR Script killed by user with SCRIPT KILL...") {
 			t.Errorf("%s: %v, %v", source, v, err)

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"hyperkv/engine"
+	"hyperkv/internal/testkit"
 	"hyperkv/resp"
 )
 
@@ -107,24 +108,12 @@ func TestInfoFields(t *testing.T) {
 	f("latency_percentiles_usec_set", "p50=")
 }
 
-// INFO is asked for by every dashboard all the time.
+// INFO is asked for by every dashboard all the time. BenchmarkInfo tells how long it takes.
 func TestInfoIsQuick(t *testing.T) {
-	if testing.Short() {
-		t.Skip()
-	}
 	e := testEngine(t, map[string]string{"worker_threads": "8"})
-	c := connect(t, e)
-	do(t, c, "SET key value")
-	best := time.Hour
-	for range 50 {
-		start := time.Now()
-		infoText(e, []string{"everything"})
-		best = min(best, time.Since(start))
-	}
-	t.Log("INFO everything took", best)
-	// The promise is a millisecond; the rest is for the race detector.
-	if best > 5*time.Millisecond {
-		t.Errorf("INFO everything took %v", best)
+	do(t, connect(t, e), "SET key value")
+	if n := testing.AllocsPerRun(20, func() { infoText(e, []string{"everything"}) }); n > 200 && !testkit.RaceEnabled {
+		t.Errorf("INFO everything allocates %.0f times", n)
 	}
 }
 

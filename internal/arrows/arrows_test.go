@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"hyperkv/internal/testkit"
 )
 
 const module = "hyperkv"
@@ -197,6 +199,7 @@ type listed struct {
 // packages lists all packages of the module, with and without the given build tag.
 func packages(t *testing.T, tags string) []listed {
 	t.Helper()
+	testkit.DependOnTree(t)
 	cmd := exec.Command("go", "list", "-tags", tags, "-json=ImportPath,Imports", module+"/...")
 	var complaint strings.Builder
 	cmd.Stderr = &complaint

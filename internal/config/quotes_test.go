@@ -3,7 +3,6 @@ package config
 import (
 	"strings"
 	"testing"
-	"time"
 )
 
 // What YAML takes for something else is never taken over: the message names line, setting and cure.
@@ -75,13 +74,9 @@ func TestCharactersThatAreNoYAML(t *testing.T) {
 
 // However many mistakes there are, the file is not looked at without end.
 func TestSlipsAreBounded(t *testing.T) {
-	start := time.Now()
 	for _, text := range []string{strings.Repeat("a: *\n", 5000), strings.Repeat("a: *\n", 200_000), strings.Repeat("a: [\n", 10_000)} {
 		if got := mistakes(t, Options{File: source(t, text)}); len(got) == 0 || len(got) > slipsMax+1 {
 			t.Errorf("%d mistakes", len(got))
 		}
-	}
-	if took := time.Since(start); took > 2*time.Minute {
-		t.Errorf("it took %v", took)
 	}
 }

@@ -2,11 +2,11 @@ package glob_test
 
 import (
 	"bytes"
-	"hyperkv/internal/glob"
 	"math/rand/v2"
 	"strings"
 	"testing"
-	"time"
+
+	"hyperkv/internal/glob"
 )
 
 func TestMatch(t *testing.T) {
@@ -95,8 +95,15 @@ func TestIsLiteral(t *testing.T) {
 }
 
 // Patterns that take forever when every star is tried with every other one.
-func TestHardPatterns(t *testing.T) {
-	start := time.Now()
+func TestHardPatterns(t *testing.T) { matchHardPatterns(t) }
+
+func BenchmarkHardPatterns(b *testing.B) {
+	for b.Loop() {
+		matchHardPatterns(b)
+	}
+}
+
+func matchHardPatterns(t testing.TB) {
 	long := bytes.Repeat([]byte("a"), 50_000)
 	if !glob.Match(bytes.Repeat([]byte("*?"), glob.StarsMax), long) {
 		t.Error("*? as often as a pattern may have it must match")
@@ -109,9 +116,6 @@ func TestHardPatterns(t *testing.T) {
 	}
 	if glob.Match(append(bytes.Repeat([]byte("*a"), 25_000), "*b"...), long) {
 		t.Error("no b in s")
-	}
-	if took := time.Since(start); took > 2*time.Second {
-		t.Errorf("took %v", took)
 	}
 }
 

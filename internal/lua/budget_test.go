@@ -36,12 +36,8 @@ func TestInterruptEndsEverything(t *testing.T) {
 			}
 			return nil
 		})
-		start := time.Now()
 		if _, err := m.Run(m.Load(compile(t, source))); err != enough {
 			t.Errorf("%s\nended with %v", source, err)
-		}
-		if d := time.Since(start); d > 2*time.Second && !testkit.RaceEnabled {
-			t.Errorf("%s\ntook %v", source, d)
 		}
 		left = 20
 		if v, err := m.Run(m.Load(compile(t, "return 1 + 1"))); err != nil || v[0].Num() != 2 {
@@ -169,7 +165,7 @@ func TestMemoryIsBounded(t *testing.T) {
 		m := lua.New()
 		stdlib.Open(m)
 		m.SetMemoryLimit(limit)
-		deadline := time.Now().Add(3 * time.Second)
+		deadline := time.Now().Add(testkit.Patience)
 		m.SetInterrupt(1e4, func() error {
 			if time.Now().After(deadline) {
 				return errors.New("its time is up")

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"hyperkv/internal/lua"
+	"hyperkv/internal/testkit"
 )
 
 // author writes random programs, most of which make sense for a while. They always end:
@@ -365,10 +366,7 @@ end
 
 // Random programs do the same here and with the C implementation.
 func TestRandomPrograms(t *testing.T) {
-	reference, err := exec.LookPath("lua5.1")
-	if err != nil {
-		t.Skip("lua5.1 is not installed")
-	}
+	reference := testkit.Program(t, "lua5.1")
 	first, count := uint64(1), uint64(300)
 	if s := os.Getenv("LUA_SEED"); s != "" { // with LUA_COUNT, for long searches
 		first, _ = strconv.ParseUint(s, 10, 64)

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"hyperkv/internal/lua"
+	"hyperkv/internal/testkit"
 )
 
 // A table agrees with a Go map after every change, whatever the keys are.
@@ -83,10 +84,7 @@ func TestTableAgainstMap(t *testing.T) {
 // keys, that also depends on how C hashes, so these tables lose none or have no hash part
 // of their own.
 func TestBorders(t *testing.T) {
-	reference, err := exec.LookPath("lua5.1")
-	if err != nil {
-		t.Skip("lua5.1 is not installed")
-	}
+	reference := testkit.Program(t, "lua5.1")
 	var b strings.Builder
 	r := rand.New(rand.NewPCG(1, 1))
 	for i := range 1000 {

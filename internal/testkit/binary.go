@@ -127,6 +127,8 @@ var builtBinary struct {
 // the name always leads to a whole binary built from this tree.
 func Binary(t testing.TB) string {
 	t.Helper()
+	Slow(t)
+	DependOnTree(t)
 	builtBinary.once.Do(func() { builtBinary.path, builtBinary.err = BuildBinary() })
 	if builtBinary.err != nil {
 		t.Fatal(builtBinary.err)
@@ -134,7 +136,7 @@ func Binary(t testing.TB) string {
 	return builtBinary.path
 }
 
-// BuildBinary is Binary for a TestMain, and builds at each call.
+// BuildBinary is Binary for a TestMain, and builds at each call. The tests must call DependOnTree.
 func BuildBinary() (string, error) {
 	dir := filepath.Join(os.TempDir(), fmt.Sprintf("hyperkv-testkit-%d", os.Getuid()))
 	if err := os.Mkdir(dir, 0o700); err != nil && !os.IsExist(err) {
@@ -155,12 +157,12 @@ func BuildBinary() (string, error) {
 		return "", err
 	}
 	// Several working trees may be tested at the same time.
-	tree, err := exec.Command("go", "env", "GOMOD").Output()
+	tree, err := moduleRoot()
 	if err != nil {
-		return "", fmt.Errorf("go env GOMOD: %w", err)
+		return "", err
 	}
 	id := fnv.New32a()
-	id.Write(tree)
+	id.Write([]byte(tree))
 	args, tags := []string{"build", "-o", fresh.Name()}, "poll_opt" // as the Makefile builds it
 	if RaceEnabled {
 		tags = "" // gnet's poller would fail the checks of pointers that come with it

@@ -10,7 +10,6 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"hyperkv/internal/topology"
 )
@@ -19,8 +18,6 @@ const (
 	// NodePort is the port for clients of every node. Each has a loopback address of its own, so that nobody takes
 	// its ports while it is down.
 	NodePort = 7411
-	// settlePatience bounds how long a cluster may take to settle.
-	settlePatience = 90 * time.Second
 )
 
 // A Cluster is nodes of HyperKV that a test has started, named a, b, c and so on. They end with the test, whose
@@ -122,23 +119,22 @@ func (c *Cluster) Dial(t testing.TB, i int) *Conn {
 // Await returns the status of the last node that runs, once each of them sees something.
 func (c *Cluster) Await(t testing.TB, what string, reached func(*topology.Status) bool) (s *topology.Status) {
 	t.Helper()
-	end := time.Now().Add(settlePatience)
-	for i := 0; i < len(c.Nodes); i++ {
-		if !c.Nodes[i].Running() {
-			continue
+	var seen string
+	Eventually(t, Last(func() string { return what + ": " + seen }), func() bool {
+		for i, node := range c.Nodes {
+			if !node.Running() {
+				continue
+			}
+			conn := c.Dial(t, i)
+			v, _ := conn.Do("CLUSTER", "STATUS")
+			_ = conn.Close()
+			if s, _ = topology.DecodeStatus([]byte(v.Text())); s == nil || !reached(s) {
+				seen = "node " + NodeName(i) + " sees " + v.Text()
+				return false
+			}
 		}
-		conn := c.Dial(t, i)
-		v, _ := conn.Do("CLUSTER", "STATUS")
-		_ = conn.Close()
-		if s, _ = topology.DecodeStatus([]byte(v.Text())); s != nil && reached(s) {
-			continue
-		}
-		if time.Now().After(end) {
-			t.Fatalf("waiting for %s: node %s sees %s", what, NodeName(i), v.Text())
-		}
-		time.Sleep(20 * time.Millisecond)
-		i = -1
-	}
+		return true
+	})
 	return s
 }
 

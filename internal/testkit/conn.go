@@ -12,7 +12,7 @@ import (
 )
 
 // dialPatience bounds connecting; the backlog of a busy server may be full.
-const dialPatience = 5 * time.Second
+const dialPatience = Patience
 
 // A Conn is a client over a connection, which also shows the bytes of a reply.
 // Owned by one goroutine.

@@ -19,7 +19,8 @@
 // proved itself: against redis-server it must pass, and against a server that is
 // broken on purpose it must fail.
 //
-// What depends on real time is tried again when the machine has stalled (stall.go).
+// Tests wait with Eventually. Only a step that depends on real time is ever retried, and each retry is
+// reported (retry.go, timing.go). What starts a process belongs to the second tier of tests (tier.go).
 //
 // Servers started here listen on loopback only and end with the test that started
 // them. Start reading at Target in target.go and at script.go.

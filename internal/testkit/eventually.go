@@ -1,6 +1,8 @@
 package testkit
 
 import (
+	"fmt"
+	"strings"
 	"testing"
 	"time"
 )
@@ -25,6 +27,21 @@ func Eventually(t testing.TB, what any, holds func() bool) {
 type Last func() string
 
 func (l Last) String() string { return l() }
+
+// AwaitReply sends a command until its reply has a text in it, as it is or as redis-cli shows it.
+func AwaitReply(t testing.TB, c Doer, text string, command ...string) {
+	t.Helper()
+	var reply string
+	Eventually(t, Last(func() string { return fmt.Sprintf("%q in the reply to %q, which is %s", text, command, reply) }), func() bool {
+		v, err := c.Do(command...)
+		if err != nil {
+			reply = err.Error()
+			return false
+		}
+		reply = v.String()
+		return strings.Contains(reply, text) || strings.Contains(v.Text(), text)
+	})
+}
 
 // Poll reports whether the condition came to hold within patience. It is Eventually for callers that
 // have no test at hand, or that go on after a time-out. The condition is always tried after the last

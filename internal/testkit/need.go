@@ -11,9 +11,11 @@ import (
 
 func inCI() bool { return os.Getenv("CI") == "true" }
 
-// Lacking skips a test for something that this machine has not. In CI, which installs all, it fails.
+// Lacking skips a test for something that this machine has not. In CI, which installs all, it fails,
+// but not in the first tier, which needs only Go and a C compiler.
 func Lacking(t testing.TB, what ...any) {
 	t.Helper()
+	Slow(t)
 	if inCI() {
 		t.Fatal(what...)
 	}
@@ -33,6 +35,7 @@ func NeedUring(t testing.TB) {
 // Program is the path of one that a test is Lacking otherwise.
 func Program(t testing.TB, name string) string {
 	t.Helper()
+	Slow(t)
 	path, err := exec.LookPath(name)
 	if err != nil {
 		Lacking(t, err)

@@ -16,7 +16,7 @@ import (
 )
 
 // StartPatience bounds how long a server may take until it answers PING.
-var StartPatience = 15 * time.Second
+var StartPatience = Patience
 
 const (
 	// stopPatience bounds how long a server may take to drain after SIGTERM.

@@ -2,7 +2,6 @@ package testkit
 
 import (
 	"context"
-	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -20,6 +19,7 @@ const pythonPatience = 5 * time.Minute
 // test is skipped, or fails in CI. KVSTORE_PYTHON names the one to take.
 func Python(t testing.TB, modules []string, args ...string) *exec.Cmd {
 	t.Helper()
+	Slow(t)
 	candidates := []string{"/usr/bin/python3", "python3"}
 	if named := os.Getenv("KVSTORE_PYTHON"); named != "" {
 		candidates = []string{named}
@@ -29,15 +29,11 @@ func Python(t testing.TB, modules []string, args ...string) *exec.Cmd {
 	if found < 0 {
 		Lacking(t, "no Python here can "+imports)
 	}
-	module, err := exec.Command("go", "env", "GOMOD").Output()
+	root, err := moduleRoot()
 	if err != nil {
-		t.Fatalf("go env GOMOD: %v", err)
-	}
-	sources := filepath.Join(filepath.Dir(strings.TrimSpace(string(module))), "python")
-	// go test keeps a result until a file changes that the test itself has looked at.
-	if err := filepath.WalkDir(sources, func(_ string, _ fs.DirEntry, err error) error { return err }); err != nil {
 		t.Fatal(err)
 	}
+	sources := filepath.Join(root, "python")
 	binary := Binary(t)
 	ctx, cancel := context.WithTimeout(t.Context(), pythonPatience)
 	t.Cleanup(cancel)

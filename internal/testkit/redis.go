@@ -10,11 +10,14 @@ import (
 // Redis starts the reference redis-server for this test and returns it as the
 // judge: transcripts with -update take their expectations from it.
 //
-// Without an installed redis-server the target skips with a line in the log. In
+// In the first tier of tests, or without an installed redis-server, the target skips with a line in the log. In
 // CI, or with HYPERKV_REQUIRE_REDIS set, a missing judge fails the test, so that a
 // broken installation does not pass for agreement.
 func Redis(t testing.TB, flags ...string) Target {
 	t.Helper()
+	if Quick() {
+		return missing{name: "redis", reason: slowReason}
+	}
 	s := StartRedis(t, flags...)
 	if s == nil {
 		return missing{name: "redis", reason: "redis-server is not installed"}
@@ -65,6 +68,7 @@ func StartSentinel(t testing.TB, file string) *Server {
 
 func startRedis(t testing.TB, arguments func(port int) []string) *Server {
 	t.Helper()
+	Slow(t)
 	path, err := exec.LookPath("redis-server")
 	if err != nil {
 		if redisRequired() {

@@ -21,7 +21,7 @@ var update = flag.Bool("update", false, "rewrite what transcripts expect from th
 
 const (
 	// replyPatience bounds the wait for a reply that the script expects.
-	replyPatience = 5 * time.Second
+	replyPatience = 20 * time.Second
 
 	// waitingPatience is how long a client must be silent to count as waiting.
 	waitingPatience = 60 * time.Millisecond
@@ -177,7 +177,7 @@ type player struct {
 	proto   int // of clients that connect from now on; 0 says nothing
 	got     []string
 	b       *block
-	delays  delays
+	timing  timing
 }
 
 // An actor is one client of a script.
@@ -194,7 +194,7 @@ func newPlayer(t *testing.T, target Target, update bool) *player {
 		p.passer.PassTime(0) // it stands still from here on
 	}
 	p.flush()
-	p.delays.last = time.Now()
+	p.timing.last = time.Now()
 	return p
 }
 
@@ -205,21 +205,24 @@ func (p *player) close() {
 	clear(p.clients)
 }
 
-// play plays a script and returns what was not as expected. It begins again if that may be for a stall.
+// play plays a script and returns what was not as expected. It begins again if time explains
+// the first mismatch: see timing.go.
 func play(t *testing.T, s *script, target Target) []string {
 	t.Helper()
 	for n := 1; ; n++ {
-		mismatches, stall := playOnce(t, s, target)
-		if stall == 0 || n == attemptsMax {
+		mismatches, excuse := playOnce(t, s, target)
+		if excuse == "" || n == attemptsMax {
 			return mismatches
 		}
-		t.Logf("playing again, because this came after a stall of %v: %s", stall, mismatches[0])
+		t.Log(mismatches[0])
+		where, _, _ := strings.Cut(mismatches[0], ": on ")
+		reportRetry(t, where+": "+excuse)
 	}
 }
 
-// playOnce also returns the stall that may explain the first mismatch, or 0. It plays on after that,
+// playOnce also returns how time explains the first mismatch, if it does. It plays on after that,
 // because a script puts back the settings that it has changed.
-func playOnce(t *testing.T, s *script, target Target) (mismatches []string, stall time.Duration) {
+func playOnce(t *testing.T, s *script, target Target) (mismatches []string, excuse string) {
 	t.Helper()
 	p := newPlayer(t, target, false)
 	defer p.close()
@@ -241,15 +244,15 @@ func playOnce(t *testing.T, s *script, target Target) (mismatches []string, stal
 			continue
 		}
 		if len(mismatches) == 0 {
-			stall = p.delays.stall()
+			excuse = p.timing.excuse()
 		}
 		mismatches = append(mismatches, fmt.Sprintf("%s:%d: on %s\n%s\nwant:\n%s\ngot:\n%s", s.file, b.line,
 			target.Name(), indent(b.commands()), indent(b.want), indent(p.got)))
 		if len(mismatches) == mismatchesMax {
-			return append(mismatches, "too many mismatches, the rest means nothing"), stall
+			return append(mismatches, "too many mismatches, the rest means nothing"), excuse
 		}
 	}
-	return mismatches, stall
+	return mismatches, excuse
 }
 
 // learn plays a script on the judge and returns its text with what was seen as
@@ -307,7 +310,7 @@ func (p *player) flush() {
 func (p *player) play(b *block) {
 	p.t.Helper()
 	p.b, p.got = b, nil
-	p.delays.beginBlock()
+	p.timing.beginBlock()
 	burst := isBurst(p.target)
 	for i, st := range b.steps {
 		switch st.kind {
@@ -323,6 +326,7 @@ func (p *player) play(b *block) {
 			p.sleep(st.wait)
 		case stepCommand:
 			a := p.actor()
+			p.timing.noteCommand(st.args)
 			if err := a.Send(st.args...); err != nil && !IsClosed(err) {
 				p.t.Fatalf("line %d: %v", st.line, err)
 			}
@@ -433,7 +437,7 @@ func (p *player) differs() bool {
 func (p *player) receive(a *actor, patience time.Duration) (reply, ok bool) {
 	p.t.Helper()
 	v, err := p.wait(a, patience)
-	p.delays.noteWait(patience, err)
+	p.timing.noteWait(patience, err)
 	switch {
 	case err == nil:
 		p.note(v)
@@ -457,10 +461,11 @@ func (p *player) receive(a *actor, patience time.Duration) (reply, ok bool) {
 func (p *player) sleep(d time.Duration) {
 	if p.passer != nil {
 		p.passer.PassTime(d)
+		p.timing.notePassed(d)
 		return
 	}
 	time.Sleep(d)
-	p.delays.note(d)
+	p.timing.noteStep(d)
 }
 
 // wait returns the next thing that the client sees. Time passes meanwhile on every target, so

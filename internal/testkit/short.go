@@ -2,10 +2,10 @@ package testkit
 
 import "testing"
 
-// Size is full, or short under -short. That is how the race detector runs the tests: it needs
-// each kind of concurrency, but not often, and another stage runs them in full.
+// Size is full, or short in the first tier of tests and under -short. That is how the race detector runs
+// the tests: it needs each kind of concurrency, but not often, and another stage runs them in full.
 func Size[T any](full, short T) T {
-	if testing.Short() {
+	if testing.Short() || Quick() {
 		return short
 	}
 	return full

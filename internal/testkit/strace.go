@@ -20,6 +20,7 @@ func MayTrace(t testing.TB) {
 	if runtime.GOOS != "linux" {
 		t.Skip("strace is a program for Linux")
 	}
+	Program(t, "strace")
 	if err := traceable(); errors.Is(err, errMayNotTrace) {
 		t.Skip(err)
 	} else if err != nil {
@@ -67,7 +68,7 @@ func Inject(t testing.TB, pid int, rule string) (end func()) {
 	}
 	gone := make(chan error, 1)
 	go func() { gone <- cmd.Wait() }()
-	for deadline := time.Now().Add(10 * time.Second); !strings.Contains(said.String(), " attached"); time.Sleep(time.Millisecond) {
+	for deadline := time.Now().Add(Patience); !strings.Contains(said.String(), " attached"); time.Sleep(time.Millisecond) {
 		select {
 		case err := <-gone:
 			if err = straceError([]byte(said.String()), err); errors.Is(err, errMayNotTrace) {

@@ -5,6 +5,8 @@ import (
 	"testing"
 )
 
+const slowReason = "runs in make test-all"
+
 // Quick reports whether this run is the first tier of tests, `make test`, which sets HYPERKV_TESTS=quick.
 // A plain `go test` runs both tiers.
 func Quick() bool { return os.Getenv("HYPERKV_TESTS") == "quick" }
@@ -14,6 +16,6 @@ func Quick() bool { return os.Getenv("HYPERKV_TESTS") == "quick" }
 func Slow(t testing.TB) {
 	t.Helper()
 	if Quick() {
-		t.Skip("runs in make test-all")
+		t.Skip(slowReason)
 	}
 }

@@ -88,9 +88,7 @@ func TestLoad(t *testing.T) {
 
 // Keys may be encrypted in all ways that openssl has had as its default.
 func TestEncryptedKeys(t *testing.T) {
-	if _, err := exec.LookPath("openssl"); err != nil {
-		t.Skip("there is no openssl")
-	}
+	testkit.Program(t, "openssl")
 	id := testkit.NewAuthority(t, "authority").Sign("server")
 	f := func(args ...string) {
 		t.Helper()

@@ -12,8 +12,8 @@ import (
 	"sync"
 	"syscall"
 	"testing"
-	"time"
 
+	"hyperkv/internal/testkit"
 	"hyperkv/persist/disk"
 	"hyperkv/persist/disk/frail"
 	"hyperkv/persist/wal"
@@ -337,11 +337,7 @@ func TestFullDisk(t *testing.T) {
 		t.Errorf("Commit of something new: %v", err)
 	}
 	set(false)
-	for deadline := time.Now().Add(10 * time.Second); j.Failed() != nil; time.Sleep(10 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatal("still failed, and there is room")
-		}
-	}
+	testkit.Eventually(t, "the failure ends, since there is room", func() bool { return j.Failed() == nil })
 	if _, err := j.Commit(true); err != nil {
 		t.Fatal(err)
 	}

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"math/rand/v2"
 	"testing"
-	"time"
 	"unsafe"
 
 	"hyperkv/internal/testkit"
@@ -120,11 +119,8 @@ func TestArenaAgainstAModel(t *testing.T) {
 		}
 		a.Close()
 	}
-	for deadline := time.Now().Add(10 * time.Second); MappedBytes() != mapped; time.Sleep(time.Millisecond) {
-		if time.Now().After(deadline) { // long runs go back on another goroutine
-			t.Fatalf("%d bytes of address space were lost", MappedBytes()-mapped)
-		}
-	}
+	// Long runs go back on another goroutine.
+	testkit.Eventually(t, "all address space is given back", func() bool { return MappedBytes() == mapped })
 }
 
 // A wrong reference must stop the process, not read what is not the arena's.

@@ -4,7 +4,6 @@ import (
 	"encoding/binary"
 	"math/bits"
 	"testing"
-	"time"
 
 	"hyperkv/internal/testkit"
 )
@@ -81,14 +80,14 @@ func TestCollidingHashes(t *testing.T) {
 	}
 	w.empty()
 
-	// A great many of them must not take longer than others.
-	start := time.Now()
-	for i := range effort(200_000) {
+	// A great many of them spread over the buckets of the crowd, so no search walks them all.
+	keys := effort(200_000)
+	for i := range keys {
 		k := key(i)
 		w.db.PutBytes(Hash(k), k, nil, 0, 0)
 	}
-	if took := time.Since(start); took > 5*time.Second {
-		t.Errorf("the attack succeeded: %v", took)
+	if first, crowd := w.db.index.count, w.db.crowd.count; first > 1000 || first+crowd != keys {
+		t.Errorf("of %d keys, %d are in the first index and %d in the crowd", keys, first, crowd)
 	}
 }
 

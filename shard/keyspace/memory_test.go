@@ -87,7 +87,7 @@ func TestMemoryComesBack(t *testing.T) {
 	}
 	d.Close()
 	// What an earlier test left may have gone back meanwhile as well.
-	eventually(t, func() bool { return ds.MappedBytes() <= mapped })
+	testkit.Eventually(t, "the memory is unmapped", func() bool { return ds.MappedBytes() <= mapped })
 }
 
 // TestCloseLeavesNothing drops full databases, also from other goroutines.
@@ -107,7 +107,7 @@ func TestCloseLeavesNothing(t *testing.T) {
 	for range 4 {
 		<-done
 	}
-	eventually(t, func() bool { return ds.MappedBytes() <= mapped })
+	testkit.Eventually(t, "the memory is unmapped", func() bool { return ds.MappedBytes() <= mapped })
 	debug.FreeOSMemory()
 	if now := residentBytes(); !underRace && now > resident+8<<20 {
 		t.Errorf("%d bytes more are resident than before", now-resident)

@@ -287,5 +287,5 @@ func TestBorrowedArguments(t *testing.T) {
 
 func waitUnmapped(t *testing.T) {
 	t.Helper()
-	eventually(t, func() bool { return ds.MappedBytes() == 0 })
+	testkit.Eventually(t, "the memory is unmapped", func() bool { return ds.MappedBytes() == 0 })
 }

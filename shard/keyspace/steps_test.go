@@ -45,3 +45,20 @@ func BenchmarkSteps(b *testing.B) {
 		})
 	}
 }
+
+// BenchmarkOneDeadline reports the slow steps of expiring keys that all have the same deadline.
+func BenchmarkOneDeadline(b *testing.B) {
+	took := make([]time.Duration, 300_000)
+	for b.Loop() {
+		d := filled(len(took), func(int) int64 { return 1000 })
+		for i := range took {
+			start := time.Now()
+			e := d.NextDue(1000)
+			d.Delete(e.Hash(), e)
+			took[i] = time.Since(start)
+		}
+		d.Close()
+	}
+	slices.Sort(took)
+	b.ReportMetric(float64(took[len(took)-1-len(took)/1000])/1000, "p999-µs")
+}

@@ -55,15 +55,6 @@ func (s *story) must(err error) {
 	}
 }
 
-func (s *story) await(what string, reached func() bool) {
-	s.Helper()
-	for deadline := time.Now().Add(patience); !reached(); time.Sleep(20 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			s.Fatalf("in vain: %s", what)
-		}
-	}
-}
-
 func (s *story) serve(dir string, flags ...string) (*testkit.Server, *testkit.Conn) {
 	s.Helper()
 	server := testkit.StartBinary(s, append([]string{"--data-dir", dir, "--worker-threads", "2"}, flags...)...)
@@ -74,7 +65,7 @@ func (s *story) serve(dir string, flags ...string) (*testkit.Server, *testkit.Co
 
 func (s *story) awaitInfo(c *testkit.Conn, field string) {
 	s.Helper()
-	s.await(field, func() bool { return strings.Contains(testkit.Must(s, c, "INFO").Text(), field) })
+	testkit.Eventually(s, field, func() bool { return strings.Contains(testkit.Must(s, c, "INFO").Text(), field) })
 }
 
 func (s *story) start(flags ...string) { s.server, s.Conn = s.serve(s.dir, flags...) }
@@ -175,7 +166,7 @@ func (s *story) awaitNoted() string {
 	s.Helper()
 	var noted journal.Time
 	next := time.Now().Unix() + 1
-	s.await("a time", func() bool {
+	testkit.Eventually(s, "a time", func() bool {
 		noted, _ = journal.LastTime(disk.Reading{}, filepath.Join(s.dir, "journal"))
 		return noted.Millis/1000 >= next
 	})

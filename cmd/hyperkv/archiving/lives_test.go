@@ -110,7 +110,7 @@ func TestBackend(t *testing.T) {
 	s.expect("held")
 	s.backup("backup 1: no change", "--hold-log", "1mb") // only now, or a checkpoint might end the hold while those writes are copied
 	write("dropped")
-	s.await("the log is dropped", func() bool { return segments() == 1 && strings.Contains(s.server.Log(), "no longer kept for a backup") })
+	testkit.Eventually(s, "the log is dropped", func() bool { return segments() == 1 && strings.Contains(s.server.Log(), "no longer kept for a backup") })
 	s.backup("backup 2: full")
 	s.expect("dropped")
 

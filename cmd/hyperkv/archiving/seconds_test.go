@@ -58,7 +58,7 @@ func TestEachSecond(t *testing.T) {
 	defer writer.Wait()
 	defer stop.Store(true)
 	schedule, said := s.background("backup", s.dir, "--to", s.archive, "--every", "1s", "--full-every", "2s")
-	s.await("two chains with increments", func() bool {
+	testkit.Eventually(s, "two chains with increments", func() bool {
 		return strings.Contains(said(), "backup 2: increment") || strings.Contains(said(), "backup 3")
 	})
 	s.must(schedule.Process.Signal(syscall.SIGTERM))

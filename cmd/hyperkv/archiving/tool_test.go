@@ -15,6 +15,7 @@ import (
 	"time"
 	_ "time/tzdata"
 
+	"hyperkv/internal/testkit"
 	"hyperkv/persist/archive"
 	"hyperkv/persist/disk"
 	"hyperkv/persist/journal"
@@ -70,16 +71,16 @@ func TestScheduleWithoutServer(t *testing.T) {
 	s := newStory(t)
 	s.start()
 	_, said := s.background("backup", s.dir, "--to", s.archive, "--cron", "@every 1s")
-	s.await("a backup", func() bool { return strings.Contains(said(), "backup 1: full") })
+	testkit.Eventually(s, "a backup", func() bool { return strings.Contains(said(), "backup 1: full") })
 	s.do("SET k last")
 	s.server.Stop()
 	stopped := len(said())
-	s.await("a run that began afterwards", func() bool { return strings.Count(said()[stopped:], "was not reached") >= 2 })
+	testkit.Eventually(s, "a run that began afterwards", func() bool { return strings.Count(said()[stopped:], "was not reached") >= 2 })
 	s.expect("last")
 	s.start()
 	before := len(said())
 	s.do("SET k again")
-	s.await("the next increment", func() bool { return strings.Contains(said()[before:], "backup 1: increment") })
+	testkit.Eventually(s, "the next increment", func() bool { return strings.Contains(said()[before:], "backup 1: increment") })
 }
 
 func TestCommandLine(t *testing.T) {

@@ -52,6 +52,12 @@ func TestMain(m *testing.M) {
 	m.Run()
 }
 
+// serverPath is the hyperkv under test.
+func serverPath(t testing.TB) string {
+	testkit.DependOnTree(t)
+	return *server
+}
+
 const namespacesProbe = `ip netns add probe; ip link add probe type bridge; ip link add near type veth peer name far netns probe
 ip netns exec probe nft 'add table ip probe; add chain ip probe in { type filter hook input priority 0; }'`
 

@@ -65,7 +65,7 @@ func TestRollingRestartFailsNoCommand(t *testing.T) {
 			s.signal(syscall.SIGTERM, node)
 			s.ends(node, 0, "stopped")
 			s.Start(s, node)
-			s.eventually("readiness", func() bool { status, _ := s.page(node, "/readyz"); return status == http.StatusOK })
+			testkit.Eventually(s, "readiness", func() bool { status, _ := s.page(node, "/readyz"); return status == http.StatusOK })
 			s.Settle(s)
 			stop()
 		}
@@ -89,7 +89,7 @@ func TestReadyNodeHasCaughtUp(t *testing.T) {
 			s.agree(a, b)
 			want := x.ask("DEBUG DIGEST")
 			s.Start(s, c)
-			s.eventually("readiness", func() bool { status, _ := s.page(c, "/readyz"); return status == http.StatusOK })
+			testkit.Eventually(s, "readiness", func() bool { status, _ := s.page(c, "/readyz"); return status == http.StatusOK })
 			s.client(c).expect("DEBUG DIGEST", want)
 		}
 	})

@@ -96,7 +96,7 @@ func TestMoveOutlivesItsLeaders(t *testing.T) {
 		// Killed are the source while it copies, the target while it takes, and the source while it forgets.
 		for i, step := range []string{"attempt", "attempt", "handed"} {
 			x.expect(fmt.Sprint("CLUSTER MOVE 3300 ", 1-i%2), "OK")
-			s.eventually(step, func() bool {
+			testkit.Eventually(s, step, func() bool {
 				status := x.ask("CLUSTER STATUS")
 				return strings.Contains(status, step) || !strings.Contains(status, "move")
 			})

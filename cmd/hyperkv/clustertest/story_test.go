@@ -39,12 +39,10 @@ type story struct {
 	*testkit.Cluster
 }
 
-// tell runs a story on nodes that have settled. A stall may depose leaders, and then it is told again.
+// tell runs a story on nodes that have settled. Their election timeout is longer than the stalls of a busy machine.
 func tell(t *testing.T, nodes int, flags string, test func(s story)) {
 	t.Parallel()
-	testkit.RetryStalled(t, 250*time.Millisecond, func(t testing.TB) {
-		test(story{t, testkit.StartCluster(t, nodes, strings.Fields("--cluster-election-timeout 600 "+flags)...)})
-	})
+	test(story{t, testkit.StartCluster(t, nodes, strings.Fields("--cluster-election-timeout 1500 "+flags)...)})
 }
 
 // tool runs hyperkv cluster against a node.
@@ -76,7 +74,7 @@ func (s story) signal(sig syscall.Signal, nodes ...int) {
 		if err := s.Nodes[node].Signal(sig); err != nil {
 			s.Fatal(err)
 		}
-		s.eventually("the process to stand still", func() bool { // a thread may run on for a moment
+		testkit.Eventually(s, "the process to stand still", func() bool { // a thread may run on for a moment
 			threads, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/status", s.Nodes[node].PID))
 			return sig != syscall.SIGSTOP || !slices.ContainsFunc(threads, func(file string) bool {
 				status, _ := os.ReadFile(file)
@@ -86,18 +84,9 @@ func (s story) signal(sig syscall.Signal, nodes ...int) {
 	}
 }
 
-func (s story) eventually(what string, done func() bool) {
-	s.Helper()
-	for end := time.Now().Add(patience); !done(); time.Sleep(10 * time.Millisecond) {
-		if time.Now().After(end) {
-			s.Fatalf("waiting in vain for %s", what)
-		}
-	}
-}
-
 func (s story) logs(node int, text string) {
 	s.Helper()
-	s.eventually("the log to say "+text, func() bool { return strings.Contains(s.Nodes[node].Log(), text) })
+	testkit.Eventually(s, "the log to say "+text, func() bool { return strings.Contains(s.Nodes[node].Log(), text) })
 }
 
 // ends waits for a node to end by itself, with a message.
@@ -114,7 +103,7 @@ func (s story) page(node int, path string) (status int, text string) {
 	s.Helper()
 	var r *http.Response
 	var err error
-	s.eventually("the HTTP port, which opens after that of clients", func() bool {
+	testkit.Eventually(s, "the HTTP port, which opens after that of clients", func() bool {
 		r, err = new(http.Transport).RoundTrip(&http.Request{
 			URL: &url.URL{Scheme: "http", Host: fmt.Sprintf("%s:%d", s.Host(node), testkit.NodePort+1), Path: path}, Header: http.Header{}, Close: true,
 		})
@@ -134,7 +123,7 @@ func (s story) agree(nodes ...int) {
 	first := s.client(nodes[0])
 	for _, node := range nodes[1:] {
 		other := s.client(node)
-		s.eventually("equal digests", func() bool { return first.ask("DEBUG DIGEST") == other.ask("DEBUG DIGEST") })
+		testkit.Eventually(s, "equal digests", func() bool { return first.ask("DEBUG DIGEST") == other.ask("DEBUG DIGEST") })
 	}
 }
 
@@ -201,7 +190,7 @@ func (c client) hears(want string) {
 
 func (c client) awaits(commands, want string) {
 	c.Helper()
-	c.eventually(commands+" to answer "+want, func() bool { return matches(c.ask(commands), want) })
+	testkit.Eventually(c, commands+" to answer "+want, func() bool { return matches(c.ask(commands), want) })
 }
 
 func matches(text, pattern string) bool {

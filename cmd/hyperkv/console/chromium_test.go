@@ -154,11 +154,9 @@ func (b *browser) value(expression string) string {
 // await waits until the value of an expression has a text in it.
 func (b *browser) await(expression, want string) {
 	b.t.Helper()
-	for end := time.Now().Add(patience); !strings.Contains(b.value(expression), want); time.Sleep(20 * time.Millisecond) {
-		if time.Now().After(end) {
-			b.t.Fatalf("%s is %q, want %q in it. The page says:\n%s", expression, b.value(expression), want, b.value("document.body.innerText"))
-		}
-	}
+	testkit.Eventually(b.t, testkit.Last(func() string {
+		return fmt.Sprintf("%q in %s, which is %q. The page says:\n%s", want, expression, b.value(expression), b.value("document.body.innerText"))
+	}), func() bool { return strings.Contains(b.value(expression), want) })
 }
 
 // sees waits until an element is visible, with a text.

@@ -9,7 +9,6 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-	"time"
 
 	"hyperkv/internal/testkit"
 )
@@ -118,11 +117,9 @@ func TestUsersOfTheServer(t *testing.T) {
 	has(t, v.run("CLIENT INFO"), "name=console")
 	has(t, v.post("logout", nil, nil), "200 ")
 	has(t, v.run("PING"), "401 ")
-	for end := time.Now().Add(patience); strings.Contains(testkit.Ask(t, c, "CLIENT", "LIST"), "name=console"); time.Sleep(10 * time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatal("connections outlive their sessions")
-		}
-	}
+	testkit.Eventually(t, "connections end with their sessions", func() bool {
+		return !strings.Contains(testkit.Ask(t, c, "CLIENT", "LIST"), "name=console")
+	})
 
 	// Sessions are bounded, and so is guessing.
 	has(t, v.login("", "secret"), "200 ")

@@ -9,7 +9,6 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-	"time"
 
 	"hyperkv/cmd/hyperkv/watch"
 	"hyperkv/internal/testkit"
@@ -25,11 +24,8 @@ func start(t *testing.T, flags ...string) server {
 	t.Helper()
 	port := strconv.Itoa(testkit.FreePort(t))
 	s := testkit.StartBinary(t, append([]string{"--enable-metrics=true", "--metrics-port", port}, flags...)...)
-	for end := time.Now().Add(patience); !strings.Contains(s.Log(), "msg=ready"); time.Sleep(5 * time.Millisecond) {
-		if time.Now().After(end) { // the admin port opens after that of clients
-			t.Fatal(s.Log())
-		}
-	}
+	// The admin port opens after that of clients.
+	testkit.Eventually(t, testkit.Last(s.Log), func() bool { return strings.Contains(s.Log(), "msg=ready") })
 	return server{s, "http://127.0.0.1:" + port}
 }
 
@@ -37,9 +33,7 @@ func start(t *testing.T, flags ...string) server {
 func (s server) admin(t *testing.T) *testkit.Conn {
 	c := testkit.Connect(t, s.Server)
 	testkit.Must(t, c, "AUTH", "secret")
-	for end := time.Now().Add(patience); testkit.Ask(t, c, "PING") != "PONG" && time.Now().Before(end); {
-		time.Sleep(5 * time.Millisecond)
-	}
+	testkit.AwaitReply(t, c, "PONG", "PING")
 	return c
 }
 

@@ -47,7 +47,7 @@ func startAPIServer(t testing.TB) apiServer {
 		"--tls-cert-file", own.CertFile, "--tls-private-key-file", own.KeyFile, "--token-auth-file", dir+"/tokens",
 		"--service-account-issuer", "https://localhost", "--service-account-key-file", own.CertFile, "--service-account-signing-key-file", own.KeyFile,
 		"--disable-admission-plugins", "ServiceAccount"))
-	eventually(t, "the API server", func() bool {
+	testkit.Eventually(t, "the API server", func() bool {
 		if server.ended() {
 			t.Fatal("the API server has ended")
 		}

@@ -95,7 +95,7 @@ func (i *image) run(t testing.TB, script string) {
 	case strings.Contains(script, "make build") && !*compile:
 		// It would find all that it needs, embedded files too.
 		shell(t, `cd "$1"; make -n build ROCKSDB=; go list -deps -tags poll_opt,rocksdb -pgo cmd/hyperkv/workloads.pgo ./cmd/hyperkv
-			install -D "$2" bin/hyperkv`, dir, *server)
+			install -D "$2" bin/hyperkv`, dir, serverPath(t))
 	default:
 		shell(t, `cd "$1"; `+script, dir)
 	}

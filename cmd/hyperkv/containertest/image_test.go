@@ -31,7 +31,7 @@ func dockerRun(t testing.TB, spec containerSpec) (*container, *testkit.Conn) {
 	i, w := theImage(t), newNetwork(t)
 	spec.address = w.addHost(w.newAddress())
 	c := i.start(t, spec)
-	eventually(t, "the HEALTHCHECK", func() bool {
+	testkit.Eventually(t, "the HEALTHCHECK", func() bool {
 		if c.ended() {
 			t.Fatal("the container has ended")
 		}
@@ -110,7 +110,7 @@ func TestImageStaysWithinItsCgroup(t *testing.T) {
 			break
 		}
 	}
-	eventually(t, "a snapshot of all that", func() bool { return testkit.Ask(t, conn, "SAVE") == "OK" }) // another may be under way
+	testkit.Eventually(t, "a snapshot of all that", func() bool { return testkit.Ask(t, conn, "SAVE") == "OK" }) // another may be under way
 	testkit.Expect(t, conn, "(integer) 10000", "STRLEN", "0")
 }
 

@@ -21,6 +21,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"hyperkv/internal/testkit"
 )
 
 const (
@@ -65,7 +67,7 @@ func newKubernetes(t testing.TB) *kubernetes {
 		"nameserver %s\nsearch %s svc.cluster.local cluster.local\noptions ndots:5\n", k.network.gateway(), domain), 0o644))
 	k.dns = start(t, "dnsmasq", exec.Command("dnsmasq", "--no-daemon", "--conf-file=/dev/null", "--no-resolv", "--no-hosts", "--local=/cluster.local/",
 		"--bind-interfaces", "--except-interface=lo", "--listen-address="+k.network.gateway(), "--addn-hosts="+k.dir+"/hosts"))
-	eventually(t, "dnsmasq", func() bool { return strings.Contains(k.dns.log(), k.dir+"/hosts") })
+	testkit.Eventually(t, "dnsmasq", func() bool { return strings.Contains(k.dns.log(), k.dir+"/hosts") })
 	return k
 }
 
@@ -264,7 +266,7 @@ func (k *kubernetes) probe(p *pod) {
 
 func (k *kubernetes) awaitReady() {
 	k.t.Helper()
-	eventually(k.t, "all pods to be ready", func() bool {
+	testkit.Eventually(k.t, "all pods to be ready", func() bool {
 		k.mu.Lock()
 		defer k.mu.Unlock()
 		ready := true

@@ -51,6 +51,12 @@ func TestMain(m *testing.M) {
 	m.Run()
 }
 
+// serverPath is the hyperkv under test.
+func serverPath(t testing.TB) string {
+	testkit.DependOnTree(t)
+	return *server
+}
+
 func isolate(words ...string) *exec.Cmd {
 	const script = `mount -n -t tmpfs tmpfs /run; mount -n -t proc proc /proc; ip link set lo up; exec "$@"`
 	cmd := exec.Command("sh", append([]string{"-ec", script, "sh"}, words...)...)
@@ -78,6 +84,7 @@ func runIsolated() (err error) {
 
 func needTools(t testing.TB, tools ...string) {
 	t.Helper()
+	testkit.DependOnTree(t) // helm reads the chart
 	for _, tool := range tools {
 		if _, err := exec.LookPath(tool); err != nil {
 			testkit.Lacking(t, "the test needs", tool)
@@ -110,15 +117,6 @@ func shell(t testing.TB, script string, args ...string) {
 	t.Helper()
 	if said, err := exec.Command("sh", append([]string{"-ec", script, "sh"}, args...)...).CombinedOutput(); err != nil {
 		t.Fatalf("%s %q: %v\n%s", script, args, err, said)
-	}
-}
-
-func eventually(t testing.TB, what string, done func() bool) {
-	t.Helper()
-	for end := time.Now().Add(patience); !done(); time.Sleep(20 * time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatal("waiting in vain for", what)
-		}
 	}
 }
 

@@ -6,17 +6,16 @@ import (
 	"crypto/tls"
 	"fmt"
 	"testing"
-	"time"
 
 	"hyperkv/internal/testkit"
 )
 
-// tell runs a story. A stall of the machine may depose leaders, and then it is told again.
+// tell runs a story.
 func tell(t *testing.T, story func(t testing.TB, k *kubernetes)) {
 	t.Parallel()
 	theImage(t)
 	needTools(t, "dnsmasq", "helm")
-	testkit.RetryStalled(t, 500*time.Millisecond, func(t testing.TB) { story(t, newKubernetes(t)) })
+	story(t, newKubernetes(t))
 }
 
 // The defaults of the chart, which are the manifests. Each pod that is made anew has another address.

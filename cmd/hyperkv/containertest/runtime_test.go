@@ -14,6 +14,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"hyperkv/internal/testkit"
 )
 
 // A containerSpec is what "docker run" is told. What is empty is as the image says.
@@ -102,7 +104,7 @@ func newCgroup(t testing.TB, memoryBytes int) *cgroup {
 	}
 	dir, err := os.MkdirTemp(g.hierarchy+own, "hyperkv-containertest")
 	if g.dir = dir; err == nil {
-		t.Cleanup(func() { eventually(t, "the cgroup to be empty", func() bool { return os.Remove(dir) == nil }) })
+		t.Cleanup(func() { testkit.Eventually(t, "the cgroup to be empty", func() bool { return os.Remove(dir) == nil }) })
 		err = errors.Join(os.Chmod(dir, 0o755), os.WriteFile(filepath.Join(dir, limit), []byte(strconv.Itoa(memoryBytes)), 0))
 	}
 	if err != nil {

@@ -175,19 +175,7 @@ func do(t *testing.T, c *testkit.Conn, commands ...string) {
 // await asks until the reply has a text.
 func await(t *testing.T, c *testkit.Conn, text, command string) {
 	t.Helper()
-	for end := time.Now().Add(30 * time.Second); ; time.Sleep(10 * time.Millisecond) {
-		v, err := c.Do(strings.Fields(command)...)
-		if err != nil {
-			t.Fatal(err)
-		}
-		reply := v.Text() + v.String()
-		if strings.Contains(reply, text) {
-			return
-		}
-		if time.Now().After(end) {
-			t.Fatalf("%s has no %q: %s", command, text, reply)
-		}
-	}
+	testkit.AwaitReply(t, c, text, strings.Fields(command)...)
 }
 
 func examine(t *testing.T, o Options) *Result { return Examine(t.Context(), o) }

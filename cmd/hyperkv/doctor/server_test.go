@@ -262,22 +262,25 @@ func TestClientsThatDoNotRead(t *testing.T) {
 	expect(t, examine(t, o), "slow-readers", Warning, "1 client", `name "deaf"`, "CLIENT KILL")
 
 	// One that reads between the two looks is only slow, though much still waits for it.
-	testkit.RetryStalled(t, readPatience/4, func(tb testing.TB) {
+	var r *Result
+	testkit.InTime(t, "the client reads between two looks", readPatience, func(time.Duration) bool {
 		looks := calls(t, c, "client|list")
 		result := make(chan *Result)
 		go func() { result <- examine(t, o) }()
-		for end := time.Now().Add(time.Minute); calls(t, c, "client|list") == looks && time.Now().Before(end); {
-			time.Sleep(time.Millisecond)
-		}
+		testkit.Eventually(t, "the first look", func() bool { return calls(t, c, "client|list") != looks })
+		seen := time.Now()
 		for range 8 {
 			if _, err := deaf.Receive(time.Minute); err != nil {
-				tb.Fatal(err)
+				t.Fatal(err)
 			}
 		}
-		if r := <-result; r.Level > OK {
-			tb.Error(shown(r))
-		}
+		inTime := time.Since(seen) < readPatience/2
+		r = <-result
+		return inTime
 	})
+	if r.Level > OK {
+		t.Error(shown(r))
+	}
 
 	do(t, c, "CONFIG SET maxmemory-clients 1mb")
 	await(t, c, "evicted_clients:1", "INFO stats")

@@ -15,7 +15,6 @@ import (
 	"sync"
 	"syscall"
 	"testing"
-	"time"
 
 	"hyperkv/internal/testkit"
 )
@@ -31,7 +30,6 @@ func TestMain(m *testing.M) {
 		log.Fatal(err)
 	}
 	defer os.RemoveAll(shared)
-	testkit.StartPatience = time.Minute // servers start under strace and qemu, and beside a compiler
 	// Neither a make that runs these tests nor its user has a say in what they make, and where.
 	for _, name := range strings.Fields("MAKEFLAGS MAKELEVEL ARCHS BIN DESTDIR DIST FORMATS PREFIX SOURCE_DATE_EPOCH VERSION GIT_DIR GIT_INDEX_FILE GIT_WORK_TREE") {
 		os.Unsetenv(name)
@@ -42,6 +40,7 @@ func TestMain(m *testing.M) {
 
 func need(t *testing.T, programs ...string) {
 	t.Helper()
+	testkit.DependOnTree(t)
 	for _, program := range programs {
 		testkit.Program(t, program)
 	}
@@ -219,17 +218,8 @@ func serve(t *testing.T, dir string, how syscall.SysProcAttr, words ...string) (
 		return cmd
 	})
 	c := testkit.Connect(t, s)
-	await(t, "the data is loaded", func() bool { return !strings.Contains(testkit.Ask(t, c, "DBSIZE"), "LOADING") })
+	testkit.Eventually(t, "the data is loaded", func() bool { return !strings.Contains(testkit.Ask(t, c, "DBSIZE"), "LOADING") })
 	return s, c
-}
-
-func await(t *testing.T, what string, done func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(time.Minute); !done(); time.Sleep(5 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("waited in vain until %s", what)
-		}
-	}
 }
 
 func setAndGet(t *testing.T, c *testkit.Conn) {

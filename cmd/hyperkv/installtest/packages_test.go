@@ -220,7 +220,7 @@ func TestBinaryNeedsNoLibrary(t *testing.T) {
 
 	_, port, _ := strings.Cut(primary.Addr, ":")
 	_, replica := m.serve(t, "--data-dir", "/var/lib/hyperkv/replica", "--replicaof", "primary.test "+port)
-	await(t, "the replica has the key", func() bool { return testkit.Ask(t, replica, "GET", "greeting") == `"hello"` })
+	testkit.Eventually(t, "the replica has the key", func() bool { return testkit.Ask(t, replica, "GET", "greeting") == `"hello"` })
 }
 
 // A machine without systemd gets the same user.

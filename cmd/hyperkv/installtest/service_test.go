@@ -86,7 +86,7 @@ func TestUnitAllowsWhatTheServerDoes(t *testing.T) {
 		return s, c
 	}
 	work := func(s *testkit.Server, c *testkit.Conn) {
-		await(t, "it takes writes", func() bool { return testkit.Ask(t, c, "SET", "k", "v") == "OK" })
+		testkit.Eventually(t, "it takes writes", func() bool { return testkit.Ask(t, c, "SET", "k", "v") == "OK" })
 		for i := range 40 {
 			testkit.Must(t, c, "SETRANGE", fmt.Sprint("large", i), "500000", "x")
 		}
@@ -105,7 +105,7 @@ func TestUnitAllowsWhatTheServerDoes(t *testing.T) {
 	work(primary, c)
 	testkit.Must(t, c, "SAVE")
 	_, replica := start("--replicaof", strings.Replace(primary.Addr, "127.0.0.1:", "localhost ", 1))
-	await(t, "the replica has the key", func() bool { return testkit.Ask(t, replica, "GET", "k") == `"v"` })
+	testkit.Eventually(t, "the replica has the key", func() bool { return testkit.Ask(t, replica, "GET", "k") == `"v"` })
 	work(start("--storage-backend", "lmdb", "--max-memory", "16mb"))
 	peers := strconv.Itoa(testkit.FreePort(t))
 	work(start("--enable-clustering", "--replication-factor", "1", "--cluster-shards", "1", "--cluster-port", peers, "--join", "127.0.0.1:"+peers))
@@ -113,7 +113,7 @@ func TestUnitAllowsWhatTheServerDoes(t *testing.T) {
 	seen := map[string]bool{}
 	for i, s := range servers {
 		s.Stop()
-		await(t, "strace has ended", func() bool {
+		testkit.Eventually(t, "strace has ended", func() bool {
 			return regexp.MustCompile(`(?m)^` + strconv.Itoa(s.PID) + ` +\+\+\+ `).MatchString(read(t, traces[i]))
 		})
 		for _, m := range regexp.MustCompile(`(?m)^\d+ +(\w+)\((.*)`).FindAllStringSubmatch(read(t, traces[i]), -1) {
@@ -146,10 +146,10 @@ func TestLogrotate(t *testing.T) {
 		s.PID, unitSetting(t, read(t, r.at(unitFile)), "ExecReload")))
 	rules := strings.NewReplacer("/var/log/hyperkv", dir, "su hyperkv hyperkv", "").Replace(read(t, r.at("/etc/logrotate.d/hyperkv")))
 	must(t, os.WriteFile(dir+"/rules", []byte(rules), 0o644))
-	await(t, "the server has logged", func() bool { return strings.Contains(read(t, dir, "hyperkv.log"), "msg=ready") })
+	testkit.Eventually(t, "the server has logged", func() bool { return strings.Contains(read(t, dir, "hyperkv.log"), "msg=ready") })
 	run(t, dir, "env", "PATH="+dir+":"+os.Getenv("PATH"), "logrotate", "--force", "--state", "state", "rules")
 	contains(t, read(t, dir, "hyperkv.log.1"), "msg=ready")
-	await(t, "the new file is written", func() bool {
+	testkit.Eventually(t, "the new file is written", func() bool {
 		return exists(dir+"/hyperkv.log") && strings.Contains(read(t, dir, "hyperkv.log"), "log file reopened")
 	})
 }

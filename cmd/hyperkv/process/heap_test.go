@@ -1,10 +1,12 @@
 package process
 
 import (
+	"fmt"
 	"runtime"
 	"runtime/debug"
 	"testing"
-	"time"
+
+	"hyperkv/internal/testkit"
 )
 
 func TestCollectorPace(t *testing.T) {
@@ -22,15 +24,11 @@ func TestCollectorPace(t *testing.T) {
 	paceCollector()
 	large := make([]byte, 100<<20)
 	for _, want := range []int{gcPercent, 0} { // with much that is live, and without
-		for wait := time.Now().Add(10 * time.Second); ; time.Sleep(time.Millisecond) {
+		testkit.Eventually(t, testkit.Last(func() string { return fmt.Sprintf("another pace than %d %% with %d bytes", percent(), len(large)) }), func() bool {
 			runtime.GC()
-			if now := percent(); now == want || want == 0 && now > gcPercent {
-				break
-			}
-			if time.Now().After(wait) {
-				t.Fatalf("%d %% after collections with %d bytes", percent(), len(large))
-			}
-		}
+			now := percent()
+			return now == want || want == 0 && now > gcPercent
+		})
 		runtime.KeepAlive(large)
 		large = nil
 	}

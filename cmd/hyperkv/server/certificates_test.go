@@ -146,11 +146,7 @@ func TestNewCertificates(t *testing.T) {
 	}
 	replace(next.CertFile, last.CertFile)
 	replace(next.KeyFile, last.KeyFile)
-	for deadline := time.Now().Add(20 * time.Second); s.serial(t) != serialOf(last); time.Sleep(100 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatal("the changed files are not in force after 20 s")
-		}
-	}
+	testkit.Eventually(t, "the changed files are in force", func() bool { return s.serial(t) == serialOf(last) })
 	expect(t, c, "PONG", "PING")
 }
 
@@ -271,11 +267,7 @@ func TestMaxClientsOverTLS(t *testing.T) {
 		_, err = third.Read(make([]byte, 1))
 		return err == io.EOF || err != nil && strings.Contains(err.Error(), "reset")
 	}
-	for deadline := time.Now().Add(20 * time.Second); !refused(); {
-		if time.Now().After(deadline) {
-			t.Fatal("a third client is let in")
-		}
-	}
+	testkit.Eventually(t, "a third client is refused", refused)
 	if got := ask(t, c, "INFO", "stats"); strings.Contains(got, "rejected_connections:0") {
 		t.Error("nobody counts who was refused")
 	}

@@ -6,7 +6,6 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-	"time"
 
 	"hyperkv/internal/testkit"
 )
@@ -151,7 +150,7 @@ func (s *counted) run(c *change) {
 	}
 }
 
-const patience = 10 * time.Second
+const patience = testkit.Patience
 
 func (s *counted) client(name string) testkit.Client {
 	c := s.clients[name]
@@ -184,9 +183,6 @@ func (s *counted) number(section, field string) int {
 
 // settled is number, once it is what it should be, or does not become that.
 func (s *counted) settled(section, field string, want int) (n int) {
-	for deadline := time.Now().Add(time.Second); ; time.Sleep(time.Millisecond) {
-		if n = s.number(section, field); n == want || time.Now().After(deadline) {
-			return n
-		}
-	}
+	testkit.Poll(testkit.Patience, func() bool { n = s.number(section, field); return n == want })
+	return n
 }

@@ -295,10 +295,7 @@ func TestBareHands(t *testing.T) {
 }
 
 func TestRedisCLI(t *testing.T) {
-	cli, err := exec.LookPath("redis-cli")
-	if err != nil {
-		t.Skip("redis-cli is not installed")
-	}
+	cli := testkit.Program(t, "redis-cli")
 	_, addr := inProcess(t, testkit.ServerOptions{Shards: 3, Inline: true})
 	_, port, _ := net.SplitHostPort(addr)
 	run := func(stdin string, args ...string) string {

@@ -137,9 +137,7 @@ func testRoles(t *testing.T, c *testkit.Cluster) {
 }
 
 func testCLICluster(t *testing.T, c *testkit.Cluster) {
-	if _, err := exec.LookPath("redis-cli"); err != nil {
-		t.Skip(err)
-	}
+	testkit.Program(t, "redis-cli")
 	f := func(line string, wants ...string) {
 		t.Helper()
 		c.Settle(t)
@@ -180,11 +178,8 @@ func writeThrough(t *testing.T, c *testkit.Cluster, happen func(progress func())
 		}
 	})
 	progress := func() {
-		for goal, end := acknowledged.Load()+clusterKeys, time.Now().Add(clusterPatience); acknowledged.Load() <= goal; time.Sleep(5 * time.Millisecond) {
-			if time.Now().After(end) {
-				t.Fatal("the client does not write again")
-			}
-		}
+		goal := acknowledged.Load() + clusterKeys
+		testkit.Eventually(t, "the client writes again", func() bool { return acknowledged.Load() > goal })
 	}
 	progress()
 	happen(progress)

@@ -1,13 +1,13 @@
 package server_test
 
 import (
+	"fmt"
 	"net"
 	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"testing"
-	"time"
 
 	"hyperkv/internal/testkit"
 )
@@ -101,11 +101,9 @@ func startRedisCluster(t *testing.T) pair {
 // awaitReply sends a command until its reply matches an expression.
 func awaitReply(t *testing.T, c *testkit.Conn, text string, args ...string) {
 	t.Helper()
-	for end := time.Now().Add(clusterPatience); !regexp.MustCompile(text).MatchString(testkit.Ask(t, c, args...)); time.Sleep(20 * time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatalf("%q does not answer %s", args, text)
-		}
-	}
+	testkit.Eventually(t, fmt.Sprintf("%q answers %s", args, text), func() bool {
+		return regexp.MustCompile(text).MatchString(testkit.Ask(t, c, args...))
+	})
 }
 
 // incidental is what differs between any two clusters. The first group of each expression stays.

@@ -1,6 +1,7 @@
 package server_test
 
 import (
+	"fmt"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -85,22 +86,21 @@ const clusterPatience = 30 * time.Second
 // awaitEqualDigests waits until all nodes have the same data.
 func awaitEqualDigests(t *testing.T, c *testkit.Cluster) {
 	t.Helper()
-	for end := time.Now().Add(clusterPatience); ; time.Sleep(2 * time.Millisecond) {
-		var digests []string
+	var digests []string
+	testkit.Eventually(t, testkit.Last(func() string { return fmt.Sprintf("equal digests, not %q", digests) }), func() bool {
+		digests = nil
 		for i := range c.Nodes {
 			conn := c.Dial(t, i)
 			digests = append(digests, testkit.Ask(t, conn, "DEBUG", "DIGEST"))
 			conn.Close()
 		}
 		if slices.Min(digests) == slices.Max(digests) && len(digests[0]) == 40 {
-			return
-		}
-		if time.Now().After(end) {
-			t.Fatalf("the digests of the nodes stay %q", digests)
+			return true
 		}
 		// Followers hear of a commit with the next entry, and without one much later.
 		conn := c.Dial(t, 0)
+		defer conn.Close()
 		testkit.Must(t, conn, "EVAL", "redis.call('set', KEYS[1], '') redis.call('del', KEYS[1])", "1", slotTag+"next entry")
-		conn.Close()
-	}
+		return false
+	})
 }

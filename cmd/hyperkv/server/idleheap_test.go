@@ -3,17 +3,16 @@ package server
 import (
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"hyperkv/internal/testkit"
 )
 
 // Reserves go back after work, once, and not while there is work.
 func TestReleaseHeapWhenIdle(t *testing.T) {
-	testkit.RetryStalled(t, 100*time.Millisecond, testReleaseHeapWhenIdle)
+	synctest.Test(t, testReleaseHeapWhenIdle)
 }
 
-func testReleaseHeapWhenIdle(t testing.TB) {
+func testReleaseHeapWhenIdle(t *testing.T) {
 	var work, collections atomic.Uint64
 	released := make(chan time.Time, 10)
 	stop := make(chan struct{})

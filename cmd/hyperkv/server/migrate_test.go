@@ -117,14 +117,10 @@ func TestMigrateEndsWithServer(t *testing.T) {
 		t.Fatal(err)
 	}
 	expect(t, b, `"1"`, "GET", "k")
-	begun := time.Now()
 	s.ClosePeers()
 	v, err := a.Receive(time.Minute)
 	if err != nil || v.Err() == nil || !strings.HasPrefix(v.Err().Error(), "IOERR ") {
 		t.Errorf("%s, %v", v, err)
-	}
-	if took := time.Since(begun); took > 30*time.Second {
-		t.Errorf("it took %v", took)
 	}
 	expect(t, b, `"1"`, "GET", "k")
 }

@@ -314,11 +314,7 @@ func TestManySubscriptions(t *testing.T) {
 	}
 	expect(t, other, "(integer) 1", "PUBLISH", "ch7777", "hello")
 	c.Close()
-	for deadline := time.Now().Add(time.Minute); infoField(t, other, "pubsub_clients") != "0"; time.Sleep(5 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatal("the client still subscribes to something")
-		}
-	}
+	testkit.Eventually(t, "the client subscribes to nothing", func() bool { return infoField(t, other, "pubsub_clients") == "0" })
 	expect(t, other, "(empty array)", "PUBSUB", "CHANNELS")
 	expect(t, other, "(empty array)", "PUBSUB", "SHARDCHANNELS")
 }
@@ -390,11 +386,7 @@ func TestSubscribersThatVanish(t *testing.T) {
 	close(stop)
 	publishing.Wait()
 	c := dial(t, "tcp", addr)
-	for deadline := time.Now().Add(10 * time.Second); ask(t, c, "PUBSUB", "NUMSUB", "ch") != "1) \"ch\"\n2) (integer) 0"; time.Sleep(time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatal(ask(t, c, "PUBSUB", "NUMSUB", "ch"))
-		}
-	}
+	testkit.AwaitReply(t, c, "1) \"ch\"\n2) (integer) 0", "PUBSUB", "NUMSUB", "ch")
 	expect(t, c, "(empty array)", "PUBSUB", "CHANNELS")
 	expect(t, c, "(integer) 0", "PUBSUB", "NUMPAT")
 }

@@ -91,22 +91,10 @@ func (s *site) do(commands ...string) {
 
 const patience = 60 * time.Second
 
-func await(t testing.TB, c testkit.Doer, want string, command ...string) {
-	t.Helper()
-	for end := time.Now().Add(patience); ; time.Sleep(20 * time.Millisecond) {
-		v, err := c.Do(command...)
-		if got := v.String() + v.Text(); err == nil && strings.Contains(got, want) {
-			return
-		} else if time.Now().After(end) {
-			t.Fatalf("%q: %s %v\nwant %s in it", command, got, err, want)
-		}
-	}
-}
-
 // await waits for a reply that has something in it.
 func (s *site) await(want string, command ...string) {
 	s.t.Helper()
-	await(s.t, s, want, command...)
+	testkit.AwaitReply(s.t, s, want, command...)
 }
 
 // agree waits until all have what the first has, and have settled that.
@@ -303,13 +291,13 @@ func TestRedisReplicaOfASite(t *testing.T) {
 	a.do("CRDT.PAUSE 2", "RPUSH l a", "INCR n", "HSET h f v")
 	host, port, _ := strings.Cut(a.server.Addr, ":")
 	testkit.Must(t, replica, "REPLICAOF", host, port)
-	await(t, replica, "master_link_status:up", "INFO", "replication")
+	testkit.AwaitReply(t, replica, "master_link_status:up", "INFO", "replication")
 	b.do("RPUSH l b", "INCRBY n 10", "ZINCRBY z 1.5 m", "XADD x 5 f v", "CRDT.SET s ORSET a b", "SET t v EX 1000")
 	a.do("RPUSH l c", "CRDT.RESUME 2")
 	agree(all...)
-	await(t, replica, "7", "DBSIZE")
+	testkit.AwaitReply(t, replica, "7", "DBSIZE")
 	for _, command := range []string{"LRANGE l 0 -1", "GET n", "ZSCORE z m", "XRANGE x - +", "SCARD s", "PEXPIRETIME t"} {
-		await(t, replica, testkit.Ask(t, b, strings.Fields(command)...), strings.Fields(command)...)
+		testkit.AwaitReply(t, replica, testkit.Ask(t, b, strings.Fields(command)...), strings.Fields(command)...)
 	}
 	if info := testkit.Must(t, replica, "INFO", "keyspace").Text(); strings.Count(info, "db") != 1 {
 		t.Errorf("the replica has got some of the ledger: %s", info)

@@ -3,6 +3,8 @@ package storagetest
 import (
 	"fmt"
 	"testing"
+
+	"hyperkv/internal/testkit"
 )
 
 // Shards that have found nothing to demote look again by themselves: here no checkpoint and no load tells them to.
@@ -13,11 +15,11 @@ func TestValuesAreDemotedOnceTheLimitAllowsIt(t *testing.T) {
 	for i := range 24 {
 		s.do(fmt.Sprint("SETRANGE k", i, " 900000 x"))
 	}
-	eventually(t, "the checkpoint", func() bool { return s.fact("storage_unwritten_bytes") == 0 })
+	testkit.Eventually(t, "the checkpoint", func() bool { return s.fact("storage_unwritten_bytes") == 0 })
 	const probe = "SET none v XX"    // which needs room, and changes nothing
 	s.do("CONFIG SET maxmemory 8mb") // each value is over a sixteenth of that, and stays
 	s.await(probe, "OOM")
 	s.do("CONFIG SET maxmemory 16mb")
 	s.await(probe, "(nil)")
-	eventually(t, "values to be demoted", func() bool { return s.fact("storage_values_on_disk") > 0 })
+	testkit.Eventually(t, "values to be demoted", func() bool { return s.fact("storage_values_on_disk") > 0 })
 }

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"hyperkv/internal/testkit"
 )
 
 const (
@@ -22,7 +24,7 @@ func TestOthersGoOnWhileOneWaitsForTheDisk(t *testing.T) {
 	defer release()
 	a, b := s.dial(t), s.dial(t)
 	a.send("GET cold", "SET warm overtaken")
-	eventually(t, "the read", func() bool { return disk.Reads() > reads })
+	testkit.Eventually(t, "the read", func() bool { return disk.Reads() > reads })
 	b.send("APPEND cold !")
 	time.Sleep(50 * time.Millisecond)
 	s.expect("GET warm", `"w"`)
@@ -43,7 +45,7 @@ func TestReadCountsOnlyWhileTheKeyHasThatValue(t *testing.T) {
 		defer release()
 		a := s.dial(t)
 		a.send("GET k")
-		eventually(t, "the read", func() bool { return disk.Reads() > reads })
+		testkit.Eventually(t, "the read", func() bool { return disk.Reads() > reads })
 		s.do(change, "DEBUG DEMOTE")
 		release()
 		a.hears(want)

@@ -85,7 +85,7 @@ func TestLogIsDroppedOnlyBehindWhatIsFlushed(t *testing.T) {
 	s = start(t, name, "data_dir="+dir, "worker_threads=1")
 	s.read("k", 0, 15_000)
 	s.do("BGREWRITEAOF")
-	eventually(t, "the log to be dropped", func() bool { return logBytes(dir) < before })
+	testkit.Eventually(t, "the log to be dropped", func() bool { return logBytes(dir) < before })
 }
 
 func TestFullBackend(t *testing.T) {
@@ -98,7 +98,7 @@ func TestFullBackend(t *testing.T) {
 	defer release()
 	reads := disk.Reads()
 	s.do("BGSAVE")
-	eventually(t, "the snapshot to read", func() bool { return disk.Reads() > reads })
+	testkit.Eventually(t, "the snapshot to read", func() bool { return disk.Reads() > reads })
 	disk.FailApply(backend.ErrFull)
 	s.do("INCR n", "DEL k0")
 	s.await("INFO storage", "storage_failing:1")
@@ -157,7 +157,7 @@ func TestSnapshotIsOfItsCut(t *testing.T) {
 	release := disk.HoldReads()
 	defer release()
 	s.do("BGSAVE")
-	eventually(t, "the snapshot to read", func() bool { return disk.Reads() > reads })
+	testkit.Eventually(t, "the snapshot to read", func() bool { return disk.Reads() > reads })
 	disk.BeforeRead(nil)
 	s.fill("k", 1500)
 	s.read("k", 1500, 2000)
@@ -192,7 +192,7 @@ func TestNothingIsLeftOfWhatIsGone(t *testing.T) {
 		t.Errorf("%d bytes were written for SWAPDB", n)
 	}
 	s.do("SELECT 1", "SET long short", "DEL list6000", "LTRIM list600 0 0", "DEBUG DEMOTE", "FLUSHALL", "SET one left", "DEBUG DEMOTE")
-	eventually(t, "the sweep", func() bool { return records(t, disk) == 2 })
+	testkit.Eventually(t, "the sweep", func() bool { return records(t, disk) == 2 })
 }
 
 func TestLogIsSwitchedOffAndOn(t *testing.T) {

@@ -168,16 +168,7 @@ func (c client) hears(wants ...string) {
 
 func (c client) await(command, want string) {
 	c.t.Helper()
-	eventually(c.t, command+": "+want, func() bool { return strings.Contains(c.ask(command), want) })
-}
-
-func eventually(t testing.TB, what string, done func() bool) {
-	t.Helper()
-	for end := time.Now().Add(patience); !done(); time.Sleep(5 * time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatalf("waiting in vain for %s", what)
-		}
-	}
+	testkit.Eventually(c.t, command+": "+want, func() bool { return strings.Contains(c.ask(command), want) })
 }
 
 // fact is a number of INFO.

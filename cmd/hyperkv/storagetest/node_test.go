@@ -29,11 +29,11 @@ func TestANodeStartsFromItsCheckpoint(t *testing.T) {
 		again := func(flags ...string) (reloaded bool) {
 			t.Helper()
 			c.Kill(t, last)
-			eventually(t, "a write without the node", func() bool { return strings.Contains(first.ask("INCR n"), "integer") })
+			testkit.Eventually(t, "a write without the node", func() bool { return strings.Contains(first.ask("INCR n"), "integer") })
 			c.Start(t, last, flags...)
 			c.Settle(t)
 			node := client{c.Dial(t, last), t}
-			eventually(t, "equal digests", func() bool { return node.ask("DEBUG DIGEST") == first.ask("DEBUG DIGEST") })
+			testkit.Eventually(t, "equal digests", func() bool { return node.ask("DEBUG DIGEST") == first.ask("DEBUG DIGEST") })
 			if len(flags) > 0 {
 				return true
 			}

@@ -27,7 +27,7 @@ func TestFullSyncWaitsForABackendThatFails(t *testing.T) {
 	disk.FailApply(errors.New("not yet"))
 	replica.expect("DEBUG DEMOTE", "not yet")
 	replica.follow(primary)
-	eventually(t, "the attempt to end", func() bool { return primary.fact("sync_full") > 0 && primary.fact("connected_slaves") == 0 })
+	testkit.Eventually(t, "the attempt to end", func() bool { return primary.fact("sync_full") > 0 && primary.fact("connected_slaves") == 0 })
 	if n := replica.ask("INFO keyspace"); !strings.Contains(n, "keys=1,") {
 		t.Errorf("the replica has given up its dataset: %s", n)
 	}
@@ -66,7 +66,7 @@ func TestHistoryDoesNotGoOnFromABackendWithoutALog(t *testing.T) {
 
 			primary = start(t, "lmdb", settings...)
 			primary.expect("GET k", "earlier")
-			eventually(t, "the replica", func() bool { return primary.fact("sync_full")+primary.fact("sync_partial_ok") > 0 })
+			testkit.Eventually(t, "the replica", func() bool { return primary.fact("sync_full")+primary.fact("sync_partial_ok") > 0 })
 			if primary.fact("sync_full") == 0 {
 				t.Fatal("the replica goes on with a write that the primary does not have")
 			}

@@ -25,10 +25,10 @@ func TestSitesReadAhead(t *testing.T) {
 		_, name := pretend()
 		sites[i] = start(t, name, "data_dir="+quickDir(t), fmt.Sprint("site_id=", 1+i), fmt.Sprint("site_port=", ports[i]))
 		sites[i].fill(fmt.Sprint("of", i, "-"), keys)
-		eventually(t, "the changes to be reported", func() bool { return sites[i].fact("crdt_partitions_unsettled") > 0 })
+		testkit.Eventually(t, "the changes to be reported", func() bool { return sites[i].fact("crdt_partitions_unsettled") > 0 })
 	}
 	for _, s := range sites {
-		eventually(t, "all to be settled", func() bool { return s.fact("crdt_ledger_keys")+s.fact("crdt_partitions_unsettled") == 0 })
+		testkit.Eventually(t, "all to be settled", func() bool { return s.fact("crdt_ledger_keys")+s.fact("crdt_partitions_unsettled") == 0 })
 	}
 	for i, s := range sites {
 		s.do("DEBUG DEMOTE", fmt.Sprint("CONFIG SET site_peers ", 2-i, "=127.0.0.1:", ports[1-i]))
@@ -39,7 +39,7 @@ func TestSitesReadAhead(t *testing.T) {
 			t.Errorf("site %d: %d loads, %d of them under the turn", 1+i, s.fact(loads), s.fact(blocking))
 		}
 	}
-	eventually(t, "a partition that was taken whole", func() bool { return sites[1].fact("crdt_transfers_total") > 0 })
+	testkit.Eventually(t, "a partition that was taken whole", func() bool { return sites[1].fact("crdt_transfers_total") > 0 })
 	sites[0].expect("DEBUG DIGEST", sites[1].ask("DEBUG DIGEST"))
 }
 
@@ -57,7 +57,7 @@ func startNode(t *testing.T) (inside, *backendtest.Memory) {
 func (s inside) beginMove() { s.await("CLUSTER MOVE 15495 0", "OK") }
 
 func (s inside) awaitMove() {
-	eventually(s.t, "the move to end", func() bool {
+	testkit.Eventually(s.t, "the move to end", func() bool {
 		status, err := topology.DecodeStatus([]byte(testkit.Must(s.t, s, "CLUSTER", "STATUS").Text()))
 		return err == nil && status.Topology.Move == nil && status.Topology.Table()[15495] == 0
 	})
@@ -80,7 +80,7 @@ func TestSlotsThatMoveAreReadAhead(t *testing.T) {
 		}
 	})
 	s.beginMove()
-	eventually(t, "a parcel to have arrived", func() bool { return reads.Load() > keys/2 })
+	testkit.Eventually(t, "a parcel to have arrived", func() bool { return reads.Load() > keys/2 })
 	s.fill("{a}", keys)
 	s.do("DEBUG DEMOTE")
 	release()

@@ -9,7 +9,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"hyperkv/cmd/hyperkv/watch"
 	"hyperkv/internal/testkit"
@@ -76,11 +75,8 @@ func TestInTerminal(t *testing.T) {
 	}
 	sees := func(want string) {
 		t.Helper()
-		for end := time.Now().Add(time.Minute); !strings.Contains(tmux("capture-pane", "-p"), want); time.Sleep(20 * time.Millisecond) {
-			if time.Now().After(end) {
-				t.Fatalf("want %q in\n%s", want, tmux("capture-pane", "-p"))
-			}
-		}
+		testkit.Eventually(t, testkit.Last(func() string { return want + " in\n" + tmux("capture-pane", "-p") }),
+			func() bool { return strings.Contains(tmux("capture-pane", "-p"), want) })
 	}
 	tmux("new-session", "-d", "-x", "150", "-y", "40", "sh", "-c", fmt.Sprintf(`echo before; %s; echo "ended with $?"; cat`, strings.Join(top, " ")))
 	defer tmux("kill-server")

@@ -43,9 +43,7 @@ func TestPrompt(t *testing.T) {
 	id := strings.TrimPrefix(p.Run("CLIENT ID", false).Lines[0], "(integer) ")
 	f("MULTI", "OK")
 	testkit.Must(t, c, "CLIENT", "KILL", "ID", id)
-	for end := time.Now().Add(patience); p.conn.Quiet() && time.Now().Before(end); {
-		time.Sleep(time.Millisecond)
-	}
+	testkit.Eventually(t, "the connection ends", func() bool { return !p.conn.Quiet() })
 	f("DEL k", "Not sent")
 
 	// What does not end.

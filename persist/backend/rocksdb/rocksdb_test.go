@@ -8,8 +8,8 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
-	"time"
 
+	"hyperkv/internal/testkit"
 	"hyperkv/persist/backend"
 	"hyperkv/persist/backend/backendtest"
 )
@@ -43,15 +43,6 @@ func filled(t *testing.T, count uint64, length int) backend.Backend {
 	return s
 }
 
-func eventually(t *testing.T, what string, holds func() bool) {
-	t.Helper()
-	for began := time.Now(); !holds(); time.Sleep(10 * time.Millisecond) {
-		if time.Since(began) > 30*time.Second {
-			t.Fatal("it never comes about that", what)
-		}
-	}
-}
-
 func TestBatchInMemtableIsNotFlushed(t *testing.T) {
 	if got := filled(t, 10, 1000).Flushed(); got != 0 {
 		t.Errorf("Flushed is %d", got)
@@ -60,7 +51,7 @@ func TestBatchInMemtableIsNotFlushed(t *testing.T) {
 
 func TestLargeBatchIsFlushedWithoutAnother(t *testing.T) {
 	s := filled(t, 5000, 1000)
-	eventually(t, "the batch is flushed", func() bool { return s.Flushed() == 1 })
+	testkit.Eventually(t, "the batch is flushed", func() bool { return s.Flushed() == 1 })
 }
 
 // No blob file is all garbage, so room comes back only if the values that are left are moved.
@@ -74,7 +65,7 @@ func TestScatteredGarbageIsCollected(t *testing.T) {
 	must(t, s.Flush())
 	must(t, s.Apply(deletes))
 	s.(*store).collector.needRoom()
-	eventually(t, "the files shrink", func() bool { return s.Stats().DiskBytes < count*length*6/10 })
+	testkit.Eventually(t, "the files shrink", func() bool { return s.Stats().DiskBytes < count*length*6/10 })
 	if record, _, err := s.Get(backend.Values, backend.Key{Number: 1}, nil); len(record) != length {
 		t.Errorf("a value that was moved has %d bytes: %v", len(record), err)
 	}
