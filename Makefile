@@ -1,4 +1,4 @@
-# HyperKV. `make run` builds and starts a server, `make test` runs all tests.
+# HyperKV. `make run` builds and starts a server, `make test` runs the quick tests, `make test-all` all.
 
 GO      ?= go
 # poll_opt lets the event loops find a connection without a map look-up.
@@ -19,7 +19,11 @@ OTHER_BACKENDS = lmdb_bmatsuo $(ROCKSDB)
 SERIAL := shard/object shard/crdt shard/ledger persist/snapshot \
 	$(addprefix internal/,aof arrows cardinality glob lua/serial lua/stdlib quantity rdb replace slot topology)
 
-# The stages of `make test`, each as its flags and packages.
+# All tests of these packages need processes, namespaces or other programs, so `make test` does not link them.
+SYSTEM := $(addprefix cmd/hyperkv/,chaos clustertest containertest installtest sitetest) deploy/monitoring examples python
+
+# The stages of the tests, each as its flags and packages. QUICK is `make test`; `make test-all` adds the others.
+QUICK      = $(filter-out $(SYSTEM:%=hyperkv/%),$(shell $(GO) list ./...))
 # A package whose tests all run with invariants or with a backend's tag does not run them without.
 PLAIN      = ./shard ./engine/embedded $(filter-out hyperkv/shard% hyperkv/engine% %/storagetest,$(shell $(GO) list ./...))
 RACE       = -race $(filter-out $(SERIAL:%=hyperkv/%),$(shell $(GO) list ./engine/... ./shard/... ./netio/... ./persist/... ./cluster/... ./internal/...))
@@ -27,7 +31,7 @@ INVARIANTS = -tags invariants ./shard/... ./engine/...
 BACKENDS   = -tags "$(OTHER_BACKENDS)" ./persist/backend/lmdb ./persist/backend/rocksdb
 STORAGE    = -tags "$(ROCKSDB)" ./cmd/hyperkv/storagetest
 
-.PHONY: run cluster cluster-kill cluster-stop build profile test test-plain test-others compile-others check lint bench fuzz docs clean
+.PHONY: run cluster cluster-kill cluster-stop build profile test test-all test-plain test-others compile-others check lint api bench fuzz docs clean
 
 run: build
 	$(BIN) serve --port $(PORT)
@@ -63,21 +67,27 @@ profile:
 	$(GO) test -trimpath ./cmd/hyperkv/server -tags "$(TAGS)" -run '^$$' -bench Workloads -cpuprofile $(CURDIR)/$(PROFILE) -o $(BIN).test
 	rm -f $(BIN).test
 
-# Everything: the tests of all packages, those of the concurrent ones under the
-# race detector (with fewer stories and smaller sizes), and
-# the structures and schedules with their invariants walked, and the backends that need a tag.
-# check runs vet, which each of them would do again.
-test: check test-plain test-others
+# .ci/go-test is `go test`, and then prints the steps that were retried.
+TEST = GO="$(GO)" .ci/go-test
+
+# Each package's own tests and all transcripts, with nothing but Go and a C compiler: see testkit.Slow.
+test:
+	HYPERKV_TESTS=quick $(TEST) $(QUICK)
+
+# Everything: the checks; all tests in full, with processes and other servers; those of the concurrent
+# packages under the race detector (with fewer stories and smaller sizes); the structures and schedules
+# with their invariants walked; and the backends that need a tag. .ci/run lists the programs that it needs.
+test-all: check api test test-plain test-others
 
 test-plain:
-	$(GO) test -vet=off $(PLAIN)
+	$(TEST) $(PLAIN)
 
 # Left to itself, each process with the race detector sleeps for a second before it ends.
 test-others:
-	GORACE="atexit_sleep_ms=20 $$GORACE" $(GO) test -vet=off -short $(RACE)
-	$(GO) test -vet=off $(INVARIANTS)
-	$(GO) test -vet=off $(BACKENDS)
-	$(GO) test -vet=off $(STORAGE)
+	GORACE="atexit_sleep_ms=20 $$GORACE" $(TEST) -short $(RACE)
+	$(TEST) $(INVARIANTS)
+	$(TEST) $(BACKENDS)
+	$(TEST) $(STORAGE)
 
 # Fills the build cache with what test-others needs, the servers that its tests build included.
 COMPILE = $(GO) list -export -test -f '{{if false}}{{end}}'
@@ -95,9 +105,13 @@ check: lint
 	$(GO) vet -tags invariants $$(grep -rl --include='*.go' '^//go:build.*invariants' . | sed 's,/[^/]*$$,,' | sort -u)
 	$(GO) vet -tags "$(OTHER_BACKENDS)" ./persist/backend/...
 
-# staticcheck, of all files but those that are older than this check.
+# staticcheck, ruff, mypy and Biome, of all files but those that are older than these checks.
 lint:
 	GO="$(GO)" OTHER_BACKENDS="$(OTHER_BACKENDS)" .ci/lint
+
+# Fails if a program that imports the last release would no longer compile.
+api:
+	GO="$(GO)" .ci/api
 
 # Compares with every peer on PATH and writes the figures down.
 bench: build
