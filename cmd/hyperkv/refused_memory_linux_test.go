@@ -21,6 +21,11 @@ func TestRefusedMemory(t *testing.T) {
 	dir := t.TempDir()
 	s := startDurable(t, dir, "everysec", 2)
 	c := dial(t, "tcp", s.Addr)
+	defer func() {
+		if t.Failed() {
+			t.Logf("the server runs: %v\n%s", s.Running(), s.Log())
+		}
+	}()
 	f := func(want string, args ...string) {
 		t.Helper()
 		got := ask(t, c, args...)
