@@ -203,10 +203,18 @@ func (r *Replayer) run(call *shard.Call, c *Command, database int, args [][]byte
 	call.Execute(c.Run, clock.TakeStamp())
 	call.EndClient()
 	if reply := r.w.Buf; len(reply) > 0 && reply[0] == '-' {
-		return fmt.Errorf("%.64q: %.200q", args[0], reply[1:])
+		err := fmt.Errorf("%.64q: %.200q", args[0], reply[1:])
+		if bytes.HasPrefix(reply, []byte("-OOM")) || bytes.HasPrefix(reply, []byte("-IOERR")) {
+			return err
+		}
+		return &RejectedError{err}
 	}
 	return nil
 }
+
+// A RejectedError says that a replayed effect does not fit the dataset, as LSET of a key that does not exist.
+// The effect has changed nothing. A lack of memory or a failed read is no RejectedError.
+type RejectedError struct{ error }
 
 // clear repeats FLUSHDB or FLUSHALL of a shard when there were other shards than now:
 // it removes the keys that the shard had.

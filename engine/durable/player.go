@@ -2,6 +2,7 @@ package durable
 
 import (
 	"bytes"
+	"errors"
 
 	"hyperkv/engine"
 	"hyperkv/persist/journal"
@@ -13,6 +14,7 @@ type player struct {
 	engine   *engine.Engine
 	gathered []engine.Change
 	bytes    int
+	skipped  func() // nil unless rejected effects are skipped
 }
 
 // It gathers up to so many effects, or bytes.
@@ -22,7 +24,7 @@ const gatheredMax, gatheredBytesMax = 128, 1 << 20
 func (p *player) Play(effects []journal.Effect, shared bool) error {
 	if p.engine.Shards.Backend() == nil {
 		for i := range effects {
-			if err := p.replayer.Play(effects[i].Database, effects[i].Args, shared); err != nil {
+			if err := p.replay(effects[i].Database, effects[i].Args, shared); err != nil {
 				return err
 			}
 		}
@@ -41,6 +43,18 @@ func (p *player) Play(effects []journal.Effect, shared bool) error {
 	return nil
 }
 
+// SkipRejected implements journal.GapPlayer.
+func (p *player) SkipRejected(skipped func()) { p.skipped = skipped }
+
+func (p *player) replay(database int, args [][]byte, shared bool) error {
+	err := p.replayer.Play(database, args, shared)
+	if _, rejected := errors.AsType[*engine.RejectedError](err); rejected && p.skipped != nil {
+		p.skipped()
+		return nil
+	}
+	return err
+}
+
 // Finish implements journal.Finisher.
 func (p *player) Finish() error { return p.play(false) }
 
@@ -51,7 +65,7 @@ func (p *player) play(shared bool) error {
 	}
 	defer p.engine.Fetch(changes).End()
 	for _, c := range changes {
-		if err := p.replayer.Play(c.Database, c.Args, shared); err != nil {
+		if err := p.replay(c.Database, c.Args, shared); err != nil {
 			return err
 		}
 	}

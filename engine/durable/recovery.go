@@ -64,7 +64,14 @@ func (d *Data) recover(ctx context.Context) error {
 	if found.Completed+found.LeftOut > 0 {
 		d.log.Warn("some logs had lost parts of commands over several shards", "completed", found.Completed, "left_out", found.LeftOut)
 	}
-	d.saver.intact = d.saver.intact && len(found.Cut) == 0 && found.Restored+found.Completed+found.LeftOut == 0
+	for _, tail := range found.Dropped {
+		d.log.Warn("a log is replayed only up to a multi-shard command that another log has lost", "generation", tail.Generation, "log", tail.Log,
+			"first_dropped_record", tail.From, "units_dropped", tail.Units)
+	}
+	if found.Skipped > 0 {
+		d.log.Warn("writes were skipped that depend on records which a repair has removed", "effects", found.Skipped)
+	}
+	d.saver.intact = d.saver.intact && found.Skipped == 0 && len(found.Cut) == 0 && found.Restored+found.Completed+found.LeftOut == 0
 	took := time.Since(began)
 	d.log.Info("recovered", "effects", found.Effects, "bytes", found.Bytes, "seconds", took.Seconds(),
 		"effects_per_second", int(float64(found.Effects)/max(took.Seconds(), 1e-9)))

@@ -56,7 +56,15 @@ func Check(o Options, repair bool) (reports []LogReport, err error) {
 		return nil, err
 	}
 	shorter := false
-	for _, g := range m.Generations {
+	for index, g := range m.Generations {
+		// The gap is stored before the repair makes it, so that an interrupted repair cannot leave it unmarked.
+		markGap := func() error {
+			if g := &m.Generations[index]; index < len(m.Generations)-1 && !g.Gap {
+				g.Gap = true
+				return m.write(o.Disk, o.Dir)
+			}
+			return nil
+		}
 		from, err := o.from(g)
 		refused := err != nil || o.belongs(m) != nil
 		if refused {
@@ -72,7 +80,7 @@ func Check(o Options, repair bool) (reports []LogReport, err error) {
 			if from != nil {
 				r.From = 1
 			}
-			if err := r.check(j.options(g, commitShard), repair); err != nil {
+			if err := r.check(j.options(g, commitShard), repair, markGap); err != nil {
 				return reports, err
 			}
 			reports = append(reports, r)
@@ -84,7 +92,7 @@ func Check(o Options, repair bool) (reports []LogReport, err error) {
 			}
 			options := j.begun(g, i)
 			options.Copies = copies[i]
-			if err := r.check(options, repair); err != nil {
+			if err := r.check(options, repair, markGap); err != nil {
 				return reports, err
 			}
 			reports = append(reports, r)
@@ -99,11 +107,13 @@ func Check(o Options, repair bool) (reports []LogReport, err error) {
 	return reports, nil
 }
 
-// check reads the log and repairs it, if that is asked for, needed and of use.
-func (r *LogReport) check(o wal.Options, repair bool) error {
+// check reads the log and repairs it, if that is asked for, needed and of use. It calls beforeRepair first.
+func (r *LogReport) check(o wal.Options, repair bool, beforeRepair func() error) error {
 	err := r.read(o)
 	if err == nil && repair && !r.Refused && (r.Damage != nil || r.Anew) {
-		err = r.repair(o)
+		if err = beforeRepair(); err == nil {
+			err = r.repair(o)
+		}
 	}
 	return err
 }

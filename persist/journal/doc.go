@@ -10,7 +10,8 @@
 // played once, after all that came before it and before all that came behind. A log
 // that has lost it has lost everything behind it as well, because logs lose only their
 // ends. If it has lost nothing before it either, the unit is played all the same;
-// otherwise it is left out. It was acknowledged only if all had it.
+// otherwise it is left out, and each of its logs ends there (rules.go). It was
+// acknowledged only if all had it.
 //
 // Logs lie in generations, each with its number of shards, and are played one
 // generation after the other. A new one begins when the number changes, and when

@@ -37,6 +37,10 @@ type generation struct {
 	// Ends are the records up to which its logs are durable for certain: where they ended when
 	// they were opened or closed last. There are none if that could not be written down.
 	Ends []uint64 `json:"ends,omitempty"`
+	// Cut says that a start has ended logs at a unit that was left out, and that later generations build on that result.
+	Cut bool `json:"cut,omitempty"`
+	// Gap says that a repair has taken records from this generation on which later generations had built.
+	Gap bool `json:"gap,omitempty"`
 }
 
 // MetaName is the file in a journal's folder that says what there is.
@@ -47,7 +51,9 @@ const (
 	// A journal has siteVersion from its first generation on that is ByPartition, and backendVersion once it
 	// was Checkpointed.
 	metaVersion, siteVersion, backendVersion = 1, 2, 3
-	metaMax                                  = 16 << 20
+	// A journal has cutVersion once a generation is Cut: older versions would replay what the cut has dropped.
+	cutVersion = 4
+	metaMax    = 16 << 20
 )
 
 func (g generation) folder() string { return fmt.Sprintf("%06d", g.Number) }
@@ -118,9 +124,9 @@ func readMeta(d disk.Disk, dir string) (*meta, error) {
 	if err := json.Unmarshal(text, m); err != nil {
 		return nil, fmt.Errorf("%s is damaged: %w", path, err)
 	}
-	if m.Version > backendVersion {
+	if m.Version > cutVersion {
 		return nil, fmt.Errorf("%s has version %d, and this HyperKV knows versions up to %d: start the newer HyperKV that wrote it",
-			path, m.Version, backendVersion)
+			path, m.Version, cutVersion)
 	}
 	if _, err := m.identity(); err != nil {
 		return nil, fmt.Errorf("%s is damaged: %w", path, err)

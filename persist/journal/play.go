@@ -26,6 +26,17 @@ type Recovery struct {
 	Completed, LeftOut int
 	// Restored is how many records logs had lost and the commit log had kept.
 	Restored int
+	// Dropped lists the logs that were replayed only up to a unit that was left out.
+	Dropped []DroppedTail
+	// Skipped counts the effects that did not fit the dataset behind a gap: see GapPlayer.
+	Skipped uint64
+}
+
+// A DroppedTail is the part of a log that is not replayed: a multi-shard unit that another log has lost, and all later units.
+type DroppedTail struct {
+	Generation, Log int
+	From            uint64 // LSN of the first unit
+	Units           uint64
 }
 
 // A CutLog is what was read of a log that ended too early.
@@ -44,10 +55,13 @@ func Open(o Options) (*Journal, Recovery, error) {
 	}
 	played, whole := false, false // the last generation
 	for i, g := range m.Generations {
-		last := i == len(m.Generations)-1
-		if played, whole, err = j.play(g, last, &found); err != nil {
+		last, dropped := i == len(m.Generations)-1, len(found.Dropped)
+		if played, whole, err = j.play(g, o.rules(m, i), last, &found); err != nil {
 			j.abandon()
 			return nil, found, err
+		}
+		if len(found.Dropped) > dropped { // stored no later than the generation that builds on the cut
+			m.Generations[i].Cut, m.Version = true, max(m.Version, cutVersion)
 		}
 		found.Generations++
 		if last && played {
@@ -68,7 +82,12 @@ func Open(o Options) (*Journal, Recovery, error) {
 
 // Replay plays what a journal holds as Open does, and neither opens nor changes anything:
 // somebody else may be using it.
-func Replay(o Options) (found Recovery, err error) {
+func Replay(o Options) (found Recovery, err error) { return replay(o, false) }
+
+// ReplayAsRepaired is Replay of what would be left if Check cut each damaged log off at its damage.
+func ReplayAsRepaired(o Options) (Recovery, error) { return replay(o, true) }
+
+func replay(o Options, asRepaired bool) (found Recovery, err error) {
 	j, m, err := prepare(o, false)
 	if err != nil {
 		return found, err
@@ -76,8 +95,10 @@ func Replay(o Options) (found Recovery, err error) {
 	if err := o.belongs(m); err != nil {
 		return found, err
 	}
-	for _, g := range m.Generations {
-		if _, _, err := j.play(g, false, &found); err != nil {
+	for i, g := range m.Generations {
+		rules := o.rules(m, i)
+		rules.endsAtDamage = asRepaired
+		if _, _, err := j.play(g, rules, false, &found); err != nil {
 			return found, err
 		}
 		found.Generations++
@@ -173,8 +194,10 @@ func (j *Journal) create(m *meta) (generation, error) {
 		g.Number = max(g.Number, j.o.From.Generation+1)
 	}
 	// What an unfinished beginning has left is nobody's.
-	if err := removeFolder(j.o.Disk, j.folder(g)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	if removed, err := removeLogs(j.o.Disk, j.folder(g)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return g, err
+	} else if removed > 0 {
+		j.o.Log.Info("removed the logs of a generation that was begun and never listed in "+metaName, "folder", j.folder(g), "files", removed)
 	}
 	j.logs = make([]*shardLog, g.Shards)
 	err := each(g.Shards, func(i int) error {
@@ -257,7 +280,7 @@ func (j *Journal) ended(m *meta) *meta {
 
 // play plays a generation, and opens its logs if that is asked for. It says whether it was
 // not left out, and whether all logs were whole.
-func (j *Journal) play(g generation, open bool, found *Recovery) (played, whole bool, err error) {
+func (j *Journal) play(g generation, rules replayRules, open bool, found *Recovery) (played, whole bool, err error) {
 	from, err := j.o.from(g)
 	if err != nil || from == nil {
 		return false, false, err
@@ -266,12 +289,16 @@ func (j *Journal) play(g generation, open bool, found *Recovery) (played, whole 
 	if err != nil {
 		return true, false, err
 	}
-	meet := newMeeting(g.Shards)
+	meet := newMeeting(g.Shards, rules.cuts)
+	tails := make([]DroppedTail, g.Shards)
 	logs := make([]*shardLog, g.Shards)
 	cut := len(found.Cut)
 	var mu sync.Mutex
 	err = each(g.Shards, func(i int) error {
 		p := &part{log: i, from: from[i], progress: j.o.Progress, meet: meet, player: j.o.Player(i, g.Shards, g.ByPartition)}
+		if player, can := p.player.(GapPlayer); can && rules.behindGap {
+			player.SkipRejected(func() { p.skipped++ })
+		}
 		o := j.begun(g, i)
 		o.Copies = copies[i]
 		var read wal.Recovery
@@ -290,6 +317,8 @@ func (j *Journal) play(g generation, open bool, found *Recovery) (played, whole 
 			if err = p.finish(); err == nil {
 				err = covers(g, i, from[i], &read)
 			}
+		case errors.As(err, &damage) && rules.endsAtDamage:
+			err = p.finish()
 		case errors.As(err, &damage) && read.Segments == 0 && damage.LSN == 1 && from[i] > 1:
 			// The log did not begin there any more, and which file was its first is not known.
 			damage.Path, damage.LSN = filepath.Join(o.Dir, wal.FilePrefix(i)+"*.log"), from[i]
@@ -299,6 +328,8 @@ func (j *Journal) play(g generation, open bool, found *Recovery) (played, whole 
 		defer mu.Unlock()
 		found.Units += p.units
 		found.Effects += p.effects
+		found.Skipped += p.skipped
+		tails[i] = DroppedTail{g.Number, i, p.droppedFrom, p.dropped}
 		found.Bytes += read.Bytes
 		found.Restored += read.Restored
 		if read.CutPath != "" {
@@ -320,6 +351,7 @@ func (j *Journal) play(g generation, open bool, found *Recovery) (played, whole 
 	j.units.Store(max(j.units.Load(), meet.last))
 	found.Completed += meet.completed
 	found.LeftOut += meet.leftOut
+	found.Dropped = append(found.Dropped, slices.DeleteFunc(tails, func(t DroppedTail) bool { return t.Units == 0 })...)
 	return true, len(found.Cut) == cut && meet.completed == 0 && meet.leftOut == 0, nil
 }
 
@@ -335,6 +367,9 @@ type part struct {
 	places   []place
 	units    uint64
 	effects  uint64
+	skipped  uint64 // effects: see GapPlayer
+	// dropped counts the units from the LSN droppedFrom on, where the log was cut.
+	dropped, droppedFrom uint64
 }
 
 // progressBytes is how much is played between two reports.
@@ -346,6 +381,10 @@ func (p *part) replay(r wal.Record) (err error) {
 			return err
 		}
 		p.read = 0
+	}
+	if p.dropped > 0 {
+		p.dropped++
+		return nil
 	}
 	d := decoder{p: r.Payload}
 	if r.LSN < p.from {
@@ -376,7 +415,11 @@ func (p *part) replay(r wal.Record) (err error) {
 		if err := p.finish(); err != nil {
 			return err
 		}
-		return p.meet.arrive(p.log, number, p.places, func() error { return p.play(&d, true) })
+		cut, err := p.meet.arrive(p.log, r.LSN, number, p.places, func() error { return p.play(&d, true) })
+		if cut {
+			p.dropped, p.droppedFrom = 1, r.LSN
+		}
+		return err
 	}
 	return fmt.Errorf("%w: kind %d", errFormat, r.Kind)
 }
@@ -400,6 +443,7 @@ func (p *part) play(d *decoder, shared bool) (err error) {
 // A meeting is where the logs of a generation wait for each other. Safe for
 // concurrent use.
 type meeting struct {
+	cuts    bool // see replayRules
 	mu      sync.Mutex
 	changed *sync.Cond
 	running int      // logs that neither wait nor have ended
@@ -417,12 +461,13 @@ type sharedUnit struct {
 	places        []place
 	here          []int // logs
 	playing, done bool
+	leftOut       bool
 }
 
 var errStopped = errors.New("another log could not be played")
 
-func newMeeting(logs int) *meeting {
-	m := &meeting{running: logs, over: make([]bool, logs), end: make([]uint64, logs), units: map[uint64]*sharedUnit{}}
+func newMeeting(logs int, cuts bool) *meeting {
+	m := &meeting{cuts: cuts, running: logs, over: make([]bool, logs), end: make([]uint64, logs), units: map[uint64]*sharedUnit{}}
 	m.changed = sync.NewCond(&m.mu)
 	return m
 }
@@ -433,7 +478,10 @@ func newMeeting(logs int) *meeting {
 // units in the same order, so as long as nothing is lost they never wait in vain. When all
 // wait, something is: the first of the units is left out. None of this depends on
 // who is faster, so it ends in the same way each time.
-func (m *meeting) arrive(log int, number uint64, places []place, play func() error) error {
+//
+// cut reports that the log ends before this unit, which has the given LSN in it. Other logs then see
+// the log's later units as lost, so the cut spreads until every replayed unit has all its predecessors.
+func (m *meeting) arrive(log int, lsn, number uint64, places []place, play func() error) (cut bool, err error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.last = max(m.last, number)
@@ -467,6 +515,7 @@ func (m *meeting) arrive(log int, number uint64, places []place, play func() err
 			}
 		case !u.playing && m.stuck() == number:
 			m.leftOut++
+			u.leftOut = true
 		default:
 			m.changed.Wait()
 			continue
@@ -474,14 +523,19 @@ func (m *meeting) arrive(log int, number uint64, places []place, play func() err
 		u.done = true
 		m.changed.Broadcast()
 	}
-	m.running++
+	if cut = m.err == nil && u.leftOut && m.cuts; cut {
+		m.over[log], m.end[log] = true, lsn-1
+		m.changed.Broadcast()
+	} else {
+		m.running++
+	}
 	if m.err != nil {
-		return errStopped
+		return false, errStopped
 	}
 	if u.here = slices.DeleteFunc(u.here, func(l int) bool { return l == log }); len(u.here) == 0 {
 		delete(m.units, number)
 	}
-	return nil
+	return cut, nil
 }
 
 // note takes notice of the number of a unit that is left out.
@@ -522,8 +576,10 @@ func (m *meeting) stuck() (first uint64) {
 func (m *meeting) leave(log int, last uint64, err error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.over[log], m.end[log] = true, last
-	m.running--
+	if !m.over[log] { // a log that was cut has ended there
+		m.over[log], m.end[log] = true, last
+		m.running--
+	}
 	if err != nil && m.err == nil {
 		m.err = err
 	}

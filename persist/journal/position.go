@@ -61,18 +61,29 @@ func (j *Journal) DropBefore(p Position) error {
 	j.dropping.Lock()
 	defer j.dropping.Unlock()
 	m := j.meta.Load()
+	if p.Identity != m.Identity { // an old snapshot names a journal that was lost, and replaces nothing of this one
+		return nil
+	}
 	p = j.held(m, p)
+	first := m.first()
 	m, err := m.dropBefore(j.o.Disk, j.o.Dir, min(p.Generation, m.last().Number))
 	j.meta.Store(m)
 	if err != nil {
 		return err
 	}
+	if m.first() > first {
+		j.o.Log.Info("removed generations of the log that a snapshot or checkpoint has replaced", "folder", j.o.Dir, "from", first, "to", m.first()-1)
+	}
 	if m.last().Number != p.Generation {
 		return nil
 	}
 	for i, lsn := range p.Next {
+		second := j.logs[i].SecondSegment()
 		if err := j.logs[i].DropBefore(lsn); err != nil {
 			return err
+		}
+		if second != 0 && second <= lsn {
+			j.o.Log.Debug("removed segments of the log that a snapshot or checkpoint has replaced", "log", i, "before_record", lsn)
 		}
 	}
 	return nil
@@ -114,26 +125,38 @@ func (m *meta) removeOld(d disk.Disk, dir string) error {
 	var errs []error
 	for _, name := range names {
 		if n, err := strconv.Atoi(name); err == nil && n < m.first() && name == (generation{Number: n}).folder() {
-			errs = append(errs, removeFolder(d, filepath.Join(dir, name)))
+			_, err := removeLogs(d, filepath.Join(dir, name))
+			errs = append(errs, err)
 		}
 	}
 	return errors.Join(errs...)
 }
 
-// removeFolder removes the folder of a generation.
-func removeFolder(d disk.Disk, dir string) error {
+// removeLogs removes the files of the logs in the folder of a generation, and the folder unless it has other files.
+func removeLogs(d disk.Disk, dir string) (removed int, err error) {
 	names, err := d.List(dir)
 	if err != nil {
-		return fmt.Errorf("drop a generation of the journal: %w", err)
+		return 0, fmt.Errorf("drop a generation of the journal: %w", err)
 	}
-	var errs []error
 	for _, name := range names {
-		errs = append(errs, d.Remove(filepath.Join(dir, name)))
+		if wal.IsSegment(name) || wal.IsSpare(name) {
+			err = errors.Join(err, d.Remove(filepath.Join(dir, name)))
+			removed++
+		}
 	}
-	if err := errors.Join(errs...); err != nil {
-		return fmt.Errorf("drop a generation of the journal: %w", err)
+	switch {
+	case err != nil:
+		return 0, fmt.Errorf("drop a generation of the journal: %w", err)
+	case removed < len(names):
+		return removed, nil
 	}
-	return d.RemoveDir(dir)
+	return removed, d.RemoveDir(dir)
+}
+
+// Owns reports whether an entry of a journal's folder has one of the names that a journal uses.
+func Owns(name string) bool {
+	number, err := strconv.Atoi(name)
+	return err == nil && name == (generation{Number: number}).folder() || name == metaName || name == metaName+".tmp" || name == followersFolder
 }
 
 // After is the position behind everything that there is of a journal which is not

@@ -55,6 +55,13 @@ func isSpare(name string, shard int) bool {
 	return strings.HasPrefix(name, FilePrefix(shard)+"spare-") && strings.HasSuffix(name, ".tmp")
 }
 
+// IsSpare reports whether a name is that of a reserved, unused segment of any log.
+func IsSpare(name string) bool {
+	var shard int
+	_, err := fmt.Sscanf(name, "wal-%04d-", &shard)
+	return err == nil && isSpare(name, shard)
+}
+
 func segmentStart(shard int, first, identity uint64) []byte {
 	h := make([]byte, segmentHeader)
 	copy(h, magic)

@@ -2,6 +2,7 @@ package datatools
 
 import (
 	"fmt"
+	"slices"
 
 	"hyperkv/internal/quantity"
 	"hyperkv/persist/datadir"
@@ -36,7 +37,26 @@ func (c *checker) readLogs(o journal.Options, refused bool) {
 	if err != nil {
 		c.unrepaired++
 		c.say("%s cannot be read on: %v", o.Dir, err)
+	} else if !c.repair && !refused {
+		c.predictDropped(o, reports)
 	}
+}
+
+// predictDropped says what intact logs would lose if --repair cut the damaged logs off.
+func (c *checker) predictDropped(o journal.Options, reports []journal.LogReport) {
+	if !slices.ContainsFunc(reports, func(r journal.LogReport) bool { return !r.Refused && r.From > 0 && r.Damage != nil && !r.Anew }) {
+		return
+	}
+	// A log that is begun anew does not end at its damage, so the replay would overstate the loss.
+	if !slices.ContainsFunc(reports, func(r journal.LogReport) bool { return r.Anew }) {
+		if found, err := journal.ReplayAsRepaired(o); err == nil {
+			for _, tail := range found.Dropped {
+				c.say("after --repair, %s", describeDropped(tail))
+			}
+			return
+		}
+	}
+	c.say("after --repair, each log would end at its first command over several shards that another log has lost")
 }
 
 // describeEnd says what stood behind the end of a log that is as it may be, if anything did.

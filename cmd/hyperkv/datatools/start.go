@@ -63,7 +63,16 @@ func (s expectedStart) String() string {
 		text += fmt.Sprintf("; of %s over several shards that some logs have lost, %d would be repeated and %d left out",
 			quantity.Of(uint64(lost), "command"), s.repeated.Completed, s.repeated.LeftOut)
 	}
+	for _, tail := range s.repeated.Dropped {
+		text += "\n  " + describeDropped(tail)
+	}
 	return text
+}
+
+// describeDropped says what a log loses because another log has lost a multi-shard command.
+func describeDropped(tail journal.DroppedTail) string {
+	return fmt.Sprintf("log %d of generation %d would end before record %d, a command over several shards that another log has lost, which drops %s",
+		tail.Log, tail.Generation, tail.From, quantity.Of(tail.Units, "unit"))
 }
 
 // positionText is where in the log the repetition begins.
