@@ -90,17 +90,26 @@ func (p Process) Run(ctx context.Context, o config.Options) error {
 	}
 	params.OnChange("loglevel", log.setLevel)
 	params.OnChange("maxclients", connectionsFit)
+	pidFileInUse := false
 	if cfg.PIDFile != "" {
 		remove, err := writePIDFile(cfg.PIDFile)
-		if err != nil {
+		if pidFileInUse = errors.Is(err, errPIDFileInUse); err == nil {
+			defer remove()
+		} else if !pidFileInUse {
 			return err
 		}
-		defer remove()
 	}
 
 	srv, err := p.Start(ctx, cfg, params, log.Logger)
 	if err != nil {
 		return err
+	}
+	if pidFileInUse { // by a server that was still ending, or by one with another port and data directory
+		if remove, err := writePIDFile(cfg.PIDFile); err != nil {
+			log.Warn("this server has no PID file", "path", cfg.PIDFile, "err", err)
+		} else {
+			defer remove()
+		}
 	}
 	level := slog.LevelInfo
 	if cfg.LogFormat != "json" {

@@ -1,6 +1,7 @@
 package process
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -42,7 +43,7 @@ func TryPlaces(ctx context.Context, c *config.Config, log *slog.Logger, fails fu
 		fails("log_file", canWrite(c.LogFile))
 	}
 	if c.PIDFile != "" {
-		fails("pid_file", canWrite(c.PIDFile))
+		fails("pid_file", cmp.Or(canWrite(c.PIDFile), requirePIDFile(c.PIDFile)))
 	}
 	if c.StorageBackend != backend.Memory {
 		_, err := backend.Find(c.StorageBackend)
