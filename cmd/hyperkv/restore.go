@@ -50,7 +50,7 @@ For a cluster, restore to one node of a new one, and start the others with empty
 			return datatools.Restore(ctx, out, meter, args[0], args[1], force)
 		},
 	}
-	cmd.Flags().BoolVar(&force, "force", false, "Move what is in DIR aside, to DIR.before-restore-<time>. Nothing is deleted.")
+	cmd.Flags().BoolVar(&force, "force", false, "Move what is in DIR aside, to DIR.before-restore-<time>, or to DIR/before-restore-<time> if DIR has to stay. Nothing is deleted.")
 	forArchives.StringVar(&at, "at", "", `The second to restore: 2026-03-02T09:00:00Z, "2026-03-02 10:00:00" in this machine's zone, or @SECONDS since 1970.`)
 	forArchives.Var((*countFlag)(&choice.Backup), "backup", `Take it from the backup with this number, as "hyperkv backup list" shows it.`)
 	archived.add(forArchives)

@@ -4,10 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"path/filepath"
 	"time"
 
+	"hyperkv/engine"
 	"hyperkv/engine/tiering"
+	"hyperkv/internal/shell"
 	"hyperkv/persist/backend"
 	"hyperkv/persist/datadir"
 	"hyperkv/persist/disk"
@@ -26,18 +29,43 @@ func (d *Data) openBackend() (err error) {
 	if d.backendHas, err = datadir.BackendOf(dir); err != nil {
 		return err
 	}
+	user := d.backendUser()
 	switch {
 	case d.backendHas != "" && d.backendHas != wanted:
-		return fmt.Errorf("storage_backend is %s, and the data in %s is in %s: set that, or move it with \"hyperkv convert %[2]s --to %[1]s\"", wanted, dir, d.backendHas)
+		return fmt.Errorf("storage_backend is %s, and the data in %s is in %s: set that, or move it with \"hyperkv convert %s --to %[1]s\"",
+			wanted, dir, d.backendHas, shell.QuoteAbs(dir))
 	case wanted == backend.Memory:
-		return nil
-	case d.backendHas == "":
-		if err := datadir.DropBackend(dir); err != nil {
-			return err
-		}
+		return RequireWhole(dir)
 	}
-	d.store, err = tiering.Open(d.engine, tiering.Options{Name: wanted, Dir: d.folder(datadir.Backend), Log: d.log})
+	if _, err := backend.Find(wanted); err != nil {
+		return fmt.Errorf("storage_backend: %w", err)
+	}
+	if d.backendHas == "" {
+		d.backendFolder, err = user.Clear()
+	} else if d.backendFolder, err = user.Lock(); err == nil {
+		err = d.backendFolder.Unmark() // a crash may have come between datadir.SetBackend and Unmark
+	}
+	if err == nil {
+		d.store, err = tiering.Open(d.engine, tiering.Options{Name: wanted, Dir: d.folder(datadir.Backend), Log: d.log})
+	}
+	if err != nil {
+		d.releaseBackend()
+	}
 	return err
+}
+
+func (d *Data) backendUser() BackendUser {
+	return BackendUser{Dir: d.o.Config.DataDir, Backend: d.o.Config.StorageBackend, Log: d.log,
+		By: datadir.Holder{PID: os.Getpid(), Version: engine.Version, Command: d.o.By}}
+}
+
+// releaseBackend lets other processes use the folder of the backend, which is closed.
+func (d *Data) releaseBackend() {
+	if d.backendReading != nil {
+		d.backendReading.Release()
+	}
+	d.backendFolder.Release()
+	d.backendFolder, d.backendReading = nil, nil
 }
 
 // loadBasis loads the last checkpoint, or else the newest snapshot. running says that checkpoints may make room from then on.
@@ -69,6 +97,9 @@ func (d *Data) anchorBackend() error {
 		if err == nil {
 			err = datadir.SetBackend(d.o.Config.DataDir, d.o.Config.StorageBackend)
 		}
+		if err == nil { // before the backend has anything that the snapshots and the log lack
+			err = d.backendFolder.Unmark()
+		}
 		if err != nil {
 			return fmt.Errorf("move the data into the %s backend: %w", d.o.Config.StorageBackend, err)
 		}
@@ -99,7 +130,7 @@ func (s *saver) checkpoint(begin bool) (err error) {
 	a := &anchor{data: d}
 	if begin {
 		d.base++
-		if a.begins, err = journal.Begin(d.journalOptions(), d.base); err != nil {
+		if a.begins, err = d.beginJournal(d.base); err != nil {
 			return err
 		}
 	}
@@ -209,14 +240,24 @@ func (d *Data) Unload(ctx context.Context) error {
 	if err := d.take(); err != nil {
 		return err
 	}
-	if _, err := d.Play(ctx); err != nil {
+	name, err := datadir.BackendOf(d.o.Config.DataDir)
+	if user := d.backendUser(); name != "" {
+		user.Backend = name
+		d.backendFolder, err = user.Lock()
+	}
+	if err == nil {
+		_, err = d.Play(ctx)
+	}
+	if err != nil {
 		return err
 	}
 	d.saver.ctx = ctx
-	_, _, err := d.saver.write(false)
-	if err = errors.Join(err, d.closeBackend()); err == nil {
-		err = datadir.DropBackend(d.o.Config.DataDir)
+	_, _, err = d.saver.write(false)
+	if err = errors.Join(err, d.closeBackend()); err != nil || name == "" {
+		return err
 	}
+	removed, err := d.backendFolder.Drop(d.o.Config.DataDir, name)
+	logRemoval(d.log, d.backendFolder, name, removed)
 	return err
 }
 

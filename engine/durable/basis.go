@@ -71,7 +71,7 @@ func (b *Basis) Journal(o *journal.Options) (there bool, err error) {
 			lost = filepath.Join(o.Dir, journal.MetaName)
 		}
 		if b.Checkpoint != nil {
-			return false, fmt.Errorf("%s is missing, and the backend's checkpoint says that there is more in it", lost)
+			return false, &LostJournalError{what: lost}
 		}
 		return false, &LostJournalError{lost, b.Loaded.Number}
 	}
@@ -92,13 +92,16 @@ func (b *Basis) Explain(dataDir string, err error) error {
 	return fmt.Errorf("%w; a snapshot would have what was before, and there is none in %s that can be read", err, dir)
 }
 
-// A LostJournalError says that there is no journal, although a snapshot names one.
+// A LostJournalError says that there is no journal, although a snapshot or a checkpoint names one.
 type LostJournalError struct {
 	what     string // the folder, or the file in it that says what there is
-	snapshot uint64
+	snapshot uint64 // 0 for the checkpoint of a backend
 }
 
 func (e *LostJournalError) Error() string {
+	if e.snapshot == 0 {
+		return e.what + " is missing, and the backend's checkpoint says that there is more in it"
+	}
 	return fmt.Sprintf("%s is missing, and snapshot %d says that there is more in it", e.what, e.snapshot)
 }
 

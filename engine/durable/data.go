@@ -51,6 +51,9 @@ type Data struct {
 	store      *tiering.Store
 	backendHas string
 	abandoned  bool // it waits for a script, and is not closed
+	// backendFolder is locked while the backend may be changed, and backendReading while Play only reads it.
+	backendFolder  *datadir.BackendFolder
+	backendReading *datadir.Lock
 	// base is the tiering.Place.Base of the next checkpoint, and unanchoring how many keep checkpoints from the log.
 	// The saver's; base changes only while that is so.
 	base        uint64
@@ -218,6 +221,14 @@ func (d *Data) journalOptions() journal.Options {
 			time.Sleep(governorTakes)
 		},
 	}
+}
+
+// beginJournal is journal.Begin in the locked folder.
+func (d *Data) beginJournal(base uint64) (*journal.Journal, error) {
+	if err := d.guardFolder(datadir.Journal); err != nil {
+		return nil, err
+	}
+	return journal.Begin(d.journalOptions(), base)
 }
 
 // A start holds one segment of each shard's log in memory. Together they are to be this part of max_memory, within bounds.
@@ -432,6 +443,9 @@ func (d *Data) Close() error {
 	err := d.closeBackend()
 	_, _, failed := d.CloseLog()
 	err = errors.Join(err, failed)
+	if !d.abandoned {
+		d.releaseBackend()
+	}
 	d.claim.Release()
 	return err
 }

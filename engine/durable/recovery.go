@@ -11,6 +11,7 @@ import (
 	"hyperkv/engine"
 	"hyperkv/engine/snapshot"
 	"hyperkv/engine/tiering"
+	"hyperkv/internal/shell"
 	"hyperkv/persist/backend"
 	"hyperkv/persist/datadir"
 	"hyperkv/persist/disk"
@@ -51,6 +52,9 @@ func (d *Data) recover(ctx context.Context) error {
 	if !logged && !there {
 		return nil
 	}
+	if err := d.guardFolder(datadir.Journal); err != nil {
+		return err
+	}
 	j, found, err := journal.Open(options)
 	if err != nil {
 		return d.refused(b.Explain(d.o.Config.DataDir, err))
@@ -89,11 +93,7 @@ func (d *Data) refused(err error) error {
 	if errors.Is(err, context.Canceled) {
 		return fmt.Errorf("recovery: %w", err)
 	}
-	dir, failed := filepath.Abs(d.o.Config.DataDir)
-	if failed != nil {
-		dir = d.o.Config.DataDir
-	}
-	return fmt.Errorf("recovery: %w\n\"hyperkv check %s\" says what is there, and what --repair would save and lose", err, dir)
+	return fmt.Errorf("recovery: %w\n\"hyperkv check %s\" says what is there, and what --repair would save and lose", err, shell.QuoteAbs(d.o.Config.DataDir))
 }
 
 // reportCut says where a log has ended too early, and how much that has cost.
@@ -114,6 +114,9 @@ func (d *Data) reportCut(cut *journal.CutLog) {
 func (d *Data) Prepare() error {
 	if dir := d.o.Config.DataDir; datadir.OfNode(dir) {
 		return fmt.Errorf("data_dir %s belongs to a node of a cluster: only a server with enable_clustering opens it", dir)
+	}
+	if err := datadir.RequireComplete(d.o.Config.DataDir); err != nil {
+		return err
 	}
 	p := d.engine.Params
 	if !p.Bool("appendonly") && !p.Bool("snapshot_enabled") && d.o.Config.StorageBackend == backend.Memory && !datadir.HoldsData(d.o.Config.DataDir) {
@@ -141,6 +144,14 @@ func (d *Data) take() error {
 		d.log.Warn("the file system has no locks: see to it that no other server uses this data directory", "data_dir", d.o.Config.DataDir, "err", why)
 	}
 	return nil
+}
+
+// guardFolder creates a folder of the data directory if needed, and locks it before files are removed there.
+func (d *Data) guardFolder(name string) error {
+	if os.Mkdir(d.folder(name), 0o750) == nil { // the user of the folder syncs its name, or reports why it cannot be made
+		_ = disk.GiveLike(d.folder(name), d.o.Config.DataDir)
+	}
+	return d.claim.GuardFolders(d.o.Config.DataDir)
 }
 
 // Size is how many bytes there are to be recovered, about: segments of the log have room
@@ -223,6 +234,10 @@ func (d *Data) loadSnapshot(ctx context.Context) (Basis, error) {
 		d.saver.loaded(m)
 		return nil
 	})
+	for _, number := range snapshots.WithoutManifest(disk.OS{}, dir) {
+		d.log.Warn("a snapshot is complete but for its manifest, and is not loaded: if the manifest was lost, stop the server and put it back",
+			"number", number, "folder", dir)
+	}
 	for _, damage := range b.Damaged {
 		if b.Loaded != nil {
 			d.log.Error("a snapshot is damaged: an older one was loaded, and more of the log is repeated", "err", damage, "loaded", b.Loaded.Number)
@@ -293,7 +308,13 @@ func (d *Data) replay() (all [][]snapshot.Block, err error) {
 // Play gives the engine what a data directory holds, and neither opens nor changes anything
 // there. It takes the place of Start, and needs no Prepare. Close is called when the engine has been read.
 func (d *Data) Play(ctx context.Context) (b Basis, err error) {
-	if d.backendHas, err = datadir.BackendOf(d.o.Config.DataDir); err == nil && d.backendHas != "" {
+	if err := RequireWhole(d.o.Config.DataDir); err != nil {
+		return b, err
+	}
+	if d.backendHas, err = datadir.BackendOf(d.o.Config.DataDir); d.backendHas != "" && d.backendFolder == nil {
+		d.backendReading, err = datadir.LockBackendToRead(d.folder(datadir.Backend))
+	}
+	if err == nil && d.backendHas != "" {
 		d.store, err = tiering.Open(d.engine, tiering.Options{Name: d.backendHas, Dir: d.folder(datadir.Backend), ReadOnly: true, Log: d.log})
 	}
 	if err != nil {

@@ -399,7 +399,7 @@ func (s *saver) write(begin bool) (m snapshots.Manifest, dirty uint64, err error
 	}
 	j := d.journal.Load()
 	if begin {
-		if j, err = journal.Begin(d.journalOptions(), w.Number()); err != nil {
+		if j, err = d.beginJournal(w.Number()); err != nil {
 			return m, 0, errors.Join(err, w.Abort())
 		}
 	}
@@ -467,6 +467,9 @@ func (s *saver) open() (*snapshots.Store, error) {
 		return s.store, nil
 	}
 	if err := s.d.take(); err != nil {
+		return nil, err
+	}
+	if err := s.d.guardFolder(datadir.Snapshots); err != nil {
 		return nil, err
 	}
 	store, err := snapshots.Open(snapshots.Options{Disk: disk.OS{}, Dir: s.d.folder(datadir.Snapshots), Log: s.d.log})

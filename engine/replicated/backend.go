@@ -3,12 +3,14 @@ package replicated
 import (
 	"encoding/json"
 	"fmt"
+	"os"
 	"sync"
 	"time"
 
 	"hyperkv/cluster/group"
 	"hyperkv/cluster/node"
 	"hyperkv/engine"
+	"hyperkv/engine/durable"
 	"hyperkv/engine/tiering"
 	"hyperkv/persist/backend"
 	"hyperkv/persist/datadir"
@@ -29,16 +31,60 @@ type keptGroup struct {
 // nodeBackend is that of a Dataset. Safe for concurrent use.
 type nodeBackend struct {
 	*tiering.Store
+	folder *datadir.BackendFolder
 	// load reads the keys of the last checkpoint, once, and has checkpoints taken from then on.
 	load func() error
+}
+
+// Close closes the backend and unlocks its folder.
+func (b *nodeBackend) Close() error {
+	defer b.folder.Release()
+	return b.Store.Close()
+}
+
+func (d *Dataset) backendUser() durable.BackendUser {
+	return durable.BackendUser{Dir: d.files.dir, Backend: d.o.Config.StorageBackend, Node: d.files.identity.Cluster + "/" + d.files.identity.Node,
+		Member: d.files.known != nil, By: datadir.Holder{PID: os.Getpid(), Version: engine.Version, Command: "serve"}, Log: d.log}
+}
+
+// dropBackend removes the backend that a node without one has had before. Files that are not provably its own stay.
+func (d *Dataset) dropBackend(user durable.BackendUser) error {
+	if _, err := os.Stat(d.files.path(datadir.Backend)); err == nil {
+		folder, err := user.Clear()
+		if folder.Release(); err != nil {
+			d.log.Warn("the folder of the storage backend is not needed, and is left as it is", "reason", err)
+		}
+	}
+	return datadir.ForgetBackend(d.files.dir)
+}
+
+// markBackend marks the folder as this node's, which older versions have not done.
+func (d *Dataset) markBackend() {
+	user, folder := d.backendUser(), d.backend.folder
+	if mark, _ := datadir.ReadRebuildable(folder.Path); mark == nil {
+		if err := folder.Mark(datadir.Rebuildable{Backend: user.Backend, Node: user.Node}); err != nil {
+			d.log.Warn("the folder of the storage backend cannot be marked as this node's", "err", err)
+		}
+	}
 }
 
 func (d *Dataset) openBackend(e *engine.Engine) error {
 	name := d.o.Config.StorageBackend
 	options := tiering.Options{Name: name, Dir: d.files.path(datadir.Backend), Log: d.log, OnDamage: d.distrustBackend}
+	user := d.backendUser()
+	if name == backend.Memory {
+		return d.dropBackend(user)
+	}
+	if _, err := backend.Find(name); err != nil {
+		return fmt.Errorf("storage_backend: %w", err)
+	}
 	var store *tiering.Store
+	var folder *datadir.BackendFolder
 	had, err := datadir.BackendOf(d.files.dir)
-	if had == name && d.files.known != nil {
+	if had == name && user.Member {
+		if folder, err = user.Lock(); err != nil {
+			return err
+		}
 		store, err = tiering.Open(e, options)
 	}
 	if err != nil {
@@ -46,14 +92,16 @@ func (d *Dataset) openBackend(e *engine.Engine) error {
 	}
 	resumes := store != nil
 	if !resumes {
-		if err := datadir.DropBackend(d.files.dir); err != nil || name == backend.Memory {
+		folder.Release()
+		if folder, err = user.Clear(); err != nil {
 			return err
 		}
 		if store, err = tiering.Open(e, options); err != nil {
+			folder.Release()
 			return err
 		}
 	}
-	d.backend = &nodeBackend{Store: store, load: sync.OnceValue(func() error { return d.loadBackend(resumes) })}
+	d.backend = &nodeBackend{Store: store, folder: folder, load: sync.OnceValue(func() error { return d.loadBackend(resumes) })}
 	e.Shards.Recovered()
 	d.running.Go(func() { d.watchBackend(e) })
 	return nil
@@ -88,6 +136,7 @@ func (d *Dataset) loadCheckpoint() error {
 	if err != nil {
 		return err
 	}
+	d.markBackend()
 	for _, s := range d.states {
 		if k, has := kept[s.group]; !has || k.Version != snapshotVersion || !t.Groups[s.group].Hosts(d.files.identity.id()) {
 			delete(kept, s.group)
@@ -116,6 +165,8 @@ func (d *Dataset) loadCheckpoint() error {
 func (d *Dataset) distrustBackend() {
 	if err := datadir.ForgetBackend(d.files.dir); err != nil {
 		d.log.Error("the storage backend is damaged, and the next start would use it", "err", err)
+	} else {
+		d.log.Warn("the storage backend is damaged: the next start rebuilds it", "removed", d.files.path(datadir.BackendName))
 	}
 }
 

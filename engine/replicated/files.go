@@ -22,7 +22,7 @@ import (
 // What a node keeps in its folder of the data directory, in the order in which they are made.
 const (
 	identityFile = "node.json"
-	logFolder    = "raft"
+	logFolder    = datadir.RaftLog
 	topologyFile = datadir.Topology
 )
 
@@ -59,7 +59,13 @@ func openFiles(c *config.Config, snapshotBytes int64) (f *files, err error) {
 	if err := f.claim.Take(c.DataDir); err != nil {
 		return nil, err
 	}
-	if err = f.identify(c); err == nil {
+	if err = datadir.RequireComplete(c.DataDir); err == nil {
+		err = f.identify(c)
+	}
+	if err == nil {
+		err = f.claim.GuardFolders(c.DataDir)
+	}
+	if err == nil {
 		f.store, err = raftlog.Open(raftlog.Options{
 			Disk: disk.OS{}, Dir: f.path(logFolder), Identity: f.identity.Number, Boot: disk.Boot(f.dir),
 			SegmentBytes: int(min(max(snapshotBytes, segmentBytesMin), segmentBytesMax)),

@@ -3,8 +3,6 @@ package replicated
 import (
 	"errors"
 	"fmt"
-	"io/fs"
-	"os"
 	"path/filepath"
 	"strconv"
 	"sync"
@@ -15,6 +13,7 @@ import (
 	"hyperkv/engine/snapshot"
 	"hyperkv/internal/config"
 	"hyperkv/internal/rdb"
+	"hyperkv/internal/shell"
 	"hyperkv/internal/topology"
 	"hyperkv/persist/datadir"
 	"hyperkv/persist/disk"
@@ -78,7 +77,7 @@ func (d *Dataset) bringData() error {
 	data := durable.New(e, durable.Options{Config: settings, Log: d.log})
 	defer data.Close()
 	if _, err := data.Play(d.ctx); err != nil {
-		return fmt.Errorf("%w; \"hyperkv check\" says what is there", err)
+		return fmt.Errorf("%w; \"hyperkv check %s\" says what is there", err, shell.QuoteAbs(d.o.Config.DataDir))
 	}
 	in, err := d.beginIntake(d.ctx, AllSlots, true)
 	for err != nil && err != errInherited && node.Pause(d.ctx, intakeRetry, nil) {
@@ -139,7 +138,7 @@ func setAside(dir string) error {
 		return err
 	}
 	for _, name := range []string{datadir.Backend, datadir.Snapshots, datadir.Journal, datadir.BackendName} {
-		if err := os.Rename(filepath.Join(dir, name), filepath.Join(aside, name)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		if err := datadir.MoveInto(dir, name, aside); err != nil {
 			return err
 		}
 	}

@@ -164,6 +164,8 @@ func readJSON(r backend.Reader, k backend.Key, value any) (found bool, err error
 	return found, nil
 }
 
+var errNoCheckpoint = errors.New("it has no checkpoint: its files are lost")
+
 // ReadState reads that of the last checkpoint that a backend has.
 func ReadState(r backend.Reader) (*State, error) {
 	state := new(State)
@@ -171,7 +173,7 @@ func ReadState(r backend.Reader) (*State, error) {
 	case err != nil:
 		return nil, err
 	case !found:
-		return nil, errors.New("it has no checkpoint: its files are lost")
+		return nil, errNoCheckpoint
 	case state.Version != stateVersion:
 		return nil, fmt.Errorf("its checkpoint has version %d, and this HyperKV knows %d: start the HyperKV that wrote it", state.Version, stateVersion)
 	}

@@ -5,7 +5,9 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"path/filepath"
 
+	"hyperkv/internal/shell"
 	"hyperkv/persist/backend"
 	"hyperkv/shard"
 )
@@ -50,9 +52,12 @@ func readParted(r backend.Reader, head backend.Key) (value shard.Segments, damag
 func (s *Store) ReadValue(at shard.Address) (shard.Segments, error) {
 	value, err := readValue(s.backend, at)
 	if err != nil && !errors.Is(err, errMissing) && s.counts.readFailures.Add(1) == 1 { // a key may go while it is read
-		s.log.Error("a value cannot be read from the storage backend: \"hyperkv check\" finds all that cannot", "err", err)
 		if s.onDamage != nil {
+			s.log.Error("a value cannot be read from the storage backend", "err", err)
 			s.onDamage()
+		} else {
+			s.log.Error("a value cannot be read from the storage backend; to find all that cannot, stop the server and run: hyperkv check "+
+				shell.QuoteAbs(filepath.Dir(s.dir)), "err", err)
 		}
 	}
 	return value, err

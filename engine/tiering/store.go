@@ -20,6 +20,7 @@ import (
 type Store struct {
 	engine   *engine.Engine
 	name     string
+	dir      string
 	backend  backend.Backend
 	log      *slog.Logger
 	onDamage func()
@@ -73,7 +74,7 @@ func Open(e *engine.Engine, o Options) (*Store, error) {
 	if limit := e.Params.Int("maxmemory"); limit > 0 {
 		options.MemoryBytes = min(max(limit/bufferParts, bufferBytesMin), bufferBytesMax)
 	}
-	s := &Store{engine: e, name: o.Name, log: o.Log, onDamage: o.OnDamage, hurry: make(chan struct{}, 1), stop: func() {}}
+	s := &Store{engine: e, name: o.Name, dir: o.Dir, log: o.Log, onDamage: o.OnDamage, hurry: make(chan struct{}, 1), stop: func() {}}
 	if s.backend, err = open(options); err != nil {
 		return nil, fmt.Errorf("open the %s backend in %s: %w", o.Name, o.Dir, err)
 	}

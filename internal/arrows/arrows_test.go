@@ -42,11 +42,11 @@ var allowed = []struct {
 	{"cmd/hyperkv/process", []string{"engine", "netio", "persist/backend", "persist/datadir", "shard/ds", "resp", "internal/config", "internal/quantity", "internal/tlsconfig"}},
 	// The tools for data do what a start does, and what a replica asks for.
 	{"cmd/hyperkv/datatools", []string{"cmd/hyperkv/remote", "engine", "engine/durable", "engine/replicated", "migrate", "internal/rdb", "engine/snapshot", "engine/tiering",
-		"persist/journal", "persist/snapshot", "persist/datadir", "persist/disk", "shard", "internal/client", "internal/progress", "internal/quantity"}},
+		"persist/backend", "persist/journal", "persist/snapshot", "persist/datadir", "persist/disk", "shard", "internal/shell", "internal/client", "internal/progress", "internal/quantity"}},
 	{"cmd/hyperkv/archiving", []string{"cmd/hyperkv/datatools", "persist/archive", "persist/journal", "persist/wal", "persist/snapshot", "persist/datadir", "persist/disk",
 		"internal/progress", "internal/quantity"}},
 	{"cmd/hyperkv/importexport", []string{"cmd/hyperkv/datatools", "engine", "engine/durable", "engine/embedded", "engine/interchange", "engine/snapshot",
-		"migrate", "persist/backend", "persist/datadir", "internal/aof", "internal/config", "internal/progress", "internal/quantity", "internal/rdb", "internal/replace"}},
+		"migrate", "persist/backend", "persist/datadir", "internal/shell", "internal/aof", "internal/config", "internal/progress", "internal/quantity", "internal/rdb", "internal/replace"}},
 	{"cmd/hyperkv/clustertools", []string{"internal/client", "internal/quantity", "internal/slot", "internal/topology", "resp"}},
 	{"cmd/hyperkv/doctor", []string{"cmd/hyperkv/process", "cmd/hyperkv/remote", "cluster/node", "engine", "engine/replicated", "persist/backend", "persist/datadir", "persist/disk",
 		"resp", "internal/client", "internal/config", "internal/quantity", "internal/topology"}},
@@ -60,7 +60,7 @@ var allowed = []struct {
 	{"engine/server", []string{"engine/users", "engine/connection", "engine/keys", "engine/snapshot", "engine", "shard", "shard/evict", "shard/keyspace", "shard/object", "resp", "internal/..."}},
 	{"engine/embedded", []string{"engine/*", "engine", "resp", "internal/..."}},
 	// Where the engine meets what keeps its data.
-	{"engine/tiering", []string{"engine", "persist/backend", "persist/journal", "shard", "shard/keyspace", "shard/object"}},
+	{"engine/tiering", []string{"engine", "persist/backend", "persist/journal", "internal/shell", "shard", "shard/keyspace", "shard/object"}},
 	{"engine/durable", []string{"engine", "engine/snapshot", "engine/tiering", "persist/backend", "persist/journal", "persist/snapshot", "persist/datadir", "persist/disk",
 		"shard", "resp", "internal/..."}},
 	// Where it meets a cluster.
@@ -127,6 +127,7 @@ var allowed = []struct {
 	{"internal/quantity", nil},
 	{"internal/progress", []string{"internal/quantity"}},
 	{"internal/replace", nil},
+	{"internal/shell", nil},
 	{"internal/processors", nil},
 	{"internal/uring", nil},
 	{"internal/lua", nil},

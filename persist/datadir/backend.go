@@ -12,7 +12,7 @@ import (
 )
 
 // The dataset is in the folder Backend from when on the file BackendName is there, and for as long. Otherwise it is in the
-// snapshots, and what that folder has is nobody's.
+// snapshots. The file may also have been lost, so its absence never allows removing anything: see Rebuildable.
 const (
 	Backend     = "backend"
 	BackendName = "backend.json"
@@ -48,8 +48,10 @@ func SetBackend(dir, name string) error {
 }
 
 // ForgetBackend makes durable that none has.
-func ForgetBackend(dir string) error {
-	err := os.Remove(filepath.Join(dir, BackendName))
+func ForgetBackend(dir string) error { return removeDurably(dir, BackendName) }
+
+func removeDurably(dir, name string) error {
+	err := os.Remove(filepath.Join(dir, name))
 	if err == nil {
 		return disk.OS{}.SyncDir(dir)
 	} else if errors.Is(err, fs.ErrNotExist) {
@@ -58,15 +60,24 @@ func ForgetBackend(dir string) error {
 	return err
 }
 
-// DropBackend also removes its files.
+// DropBackend also removes the files of the backend that had it: see BackendFolder.Drop. If none had, it removes nothing.
 func DropBackend(dir string) error {
-	if err := ForgetBackend(dir); err != nil {
+	name, err := BackendOf(dir)
+	if name == "" {
 		return err
 	}
-	return EmptyFolder(filepath.Join(dir, Backend))
+	f, err := LockBackend(filepath.Join(dir, Backend), Holder{PID: os.Getpid(), Command: "embedded"})
+	if err != nil {
+		return err
+	}
+	defer f.Release()
+	_, err = f.Drop(dir, name)
+	return err
 }
 
 // EmptyFolder removes all that is in a folder, which may be a link or a mount point, or not there.
+//
+// Deprecated: It takes no lock, and removes foreign files too. Use BackendFolder.RemoveFiles.
 func EmptyFolder(folder string) error {
 	entries, err := os.ReadDir(folder)
 	if errors.Is(err, fs.ErrNotExist) {

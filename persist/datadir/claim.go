@@ -36,6 +36,16 @@ func (c *Claim) Take(dir string) error {
 	return nil
 }
 
+// GuardFolders locks the folders that were created in the directory since Take.
+func (c *Claim) GuardFolders(dir string) error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.lock == nil {
+		return nil
+	}
+	return c.lock.guardFolders(dir)
+}
+
 // Unguarded is why nothing keeps others from using the directory that is ours: see Lock.
 func (c *Claim) Unguarded() error {
 	c.mu.Lock()

@@ -4,6 +4,7 @@
 //	LOCK         held by who uses it, with its name in it
 //	journal      persist/journal
 //	snapshots    persist/snapshot
+//	backend      persist/backend; its lock, and which files may be removed: backendfolder.go
 //
 // Start with Take in lock.go.
 package datadir

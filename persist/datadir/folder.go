@@ -10,6 +10,8 @@ const (
 	Journal   = "journal"
 	Snapshots = "snapshots"
 	Cluster   = "cluster"
+	// RaftLog is a folder in Cluster.
+	RaftLog = "raft"
 	// BeforeCluster has the others once their data is that of a cluster.
 	BeforeCluster = "before-cluster"
 )

@@ -50,7 +50,8 @@ func (h *Holder) String() string {
 // A Lock keeps other processes from using a data directory until it is released, or this
 // process ends.
 type Lock struct {
-	file *os.File
+	file    *os.File
+	folders []*Lock // see guardFolders
 	// Unguarded is why the file system has no locks, nil as a rule: then only a process that is
 	// seen to use the directory, on this machine, keeps others out.
 	Unguarded error
@@ -59,16 +60,21 @@ type Lock struct {
 // errTaken is what flock returns when somebody else has the lock.
 var errTaken = errors.New("somebody else has the lock")
 
+// A lockMode says whether others may hold the same lock.
+type lockMode bool
+
+const exclusive, shared lockMode = false, true
+
 // lock takes the directory whose LOCK is open, which it closes if it cannot.
-func lock(dir string, f *os.File) (*Lock, error) {
-	err := flock(f)
-	holder := ReadHolder(dir)
+func lock(dir string, f *os.File, mode lockMode) (*Lock, error) {
+	err := flock(f, mode)
+	holder := readHolder(f.Name())
 	taken := errors.Is(err, errTaken) || err != nil && holder != nil && uses(holder.PID, f)
 	if taken {
 		f.Close()
 		return nil, &InUseError{dir, holder}
 	}
-	return &Lock{f, err}, nil
+	return &Lock{file: f, Unguarded: err}, nil
 }
 
 // uses says whether a process has the same file open, apart from f itself, as far as the system
@@ -99,11 +105,16 @@ func Take(dir string, by Holder) (*Lock, error) {
 		return nil, fmt.Errorf("data_dir: %w", err)
 	}
 	_ = disk.GiveLike(f.Name(), dir)
-	l, err := lock(dir, f)
-	if err == nil {
-		_ = l.Say(by) // there may be no room, and it is ours all the same
+	l, err := lock(dir, f, exclusive)
+	if err != nil {
+		return nil, err
 	}
-	return l, err
+	if err := l.guardFolders(dir); err != nil {
+		l.Release()
+		return nil, err
+	}
+	_ = l.Say(by) // there may be no room, and it is ours all the same
+	return l, nil
 }
 
 // TakeToRead keeps others from taking a directory that is only read, and may belong to
@@ -113,7 +124,7 @@ func TakeToRead(dir string) (*Lock, error) {
 	if err != nil {
 		return &Lock{}, nil // nobody ever used it
 	}
-	return lock(dir, f)
+	return lock(dir, f, exclusive)
 }
 
 // Say writes who holds the lock. It stays the same file, because that is what is locked; so
@@ -132,14 +143,20 @@ func (l *Lock) Say(h Holder) error {
 
 // Release lets others take the directory.
 func (l *Lock) Release() {
+	for _, folder := range l.folders {
+		folder.Release()
+	}
 	if l.file != nil {
+		unlock(l.file) // closing alone would leave the lock with a child process that is just being started
 		_ = l.file.Close()
 	}
 }
 
 // ReadHolder reads who uses a data directory; nil if that cannot be read, at least not now.
-func ReadHolder(dir string) *Holder {
-	text, err := os.ReadFile(filepath.Join(dir, LockName))
+func ReadHolder(dir string) *Holder { return readHolder(filepath.Join(dir, LockName)) }
+
+func readHolder(path string) *Holder {
+	text, err := os.ReadFile(path)
 	h := &Holder{}
 	if err != nil || json.Unmarshal(text, h) != nil {
 		return nil

@@ -45,3 +45,38 @@ func Unfinished(d disk.Disk, dir string) (files []string, err error) {
 	slices.Sort(files)
 	return files, err
 }
+
+// WithoutManifest returns the snapshots whose files are complete, which have no manifest, and which no newer snapshot has
+// replaced. The manifest may have been lost, so Open keeps their files.
+func WithoutManifest(d disk.Disk, dir string) []uint64 {
+	s := &Store{o: Options{Disk: d, Dir: dir}}
+	whole, parts, _ := s.names() // List reports the error
+	return s.withoutManifest(whole, parts)
+}
+
+func (s *Store) withoutManifest(whole []uint64, parts map[uint64][]string) (numbers []uint64) {
+	for number, names := range parts {
+		if (len(whole) == 0 || number > whole[0]) && !slices.ContainsFunc(names, func(name string) bool { return !s.hasEnd(name) }) {
+			numbers = append(numbers, number)
+		}
+	}
+	slices.Sort(numbers)
+	return numbers
+}
+
+// hasEnd reports whether a file ends with the block that its writer adds last.
+func (s *Store) hasEnd(name string) bool {
+	f, err := s.o.Disk.Open(s.path(name))
+	if err != nil {
+		return false
+	}
+	defer f.Close()
+	size, err := f.Size()
+	if err != nil || size < headerBytes+blockHeader+endBytes {
+		return false
+	}
+	r := &reader{file: f, size: size, at: size - blockHeader - endBytes}
+	defer r.close()
+	_, _, end, _ := r.block()
+	return end
+}

@@ -7,6 +7,7 @@ import (
 	"hash/crc32"
 	"io/fs"
 	"log/slog"
+	"maps"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -102,13 +103,17 @@ func Open(o Options) (*Store, error) {
 	if err != nil {
 		return nil, err
 	}
+	kept := append(s.withoutManifest(whole, parts), whole...)
 	for number, names := range parts {
 		s.last = max(s.last, number)
-		if slices.Contains(whole, number) {
+		if slices.Contains(kept, number) {
 			names = slices.DeleteFunc(names, func(name string) bool { return !strings.HasSuffix(name, ".tmp") })
 		}
 		if err := s.remove(names); err != nil {
 			return nil, err
+		}
+		if len(names) > 0 {
+			o.Log.Info("removed the files of an unfinished snapshot", "number", number, "folder", o.Dir, "files", len(names))
 		}
 	}
 	return s, nil
@@ -270,24 +275,25 @@ func (s *Store) Keep(count int) ([]Manifest, error) {
 		return all, nil
 	}
 	oldest := all[count-1].Number
-	whole, parts, err := s.names()
+	_, parts, err := s.names()
 	if err != nil {
 		return all, err
 	}
-	for _, number := range slices.Backward(whole) { // those that are damaged go as well
+	for _, number := range slices.Sorted(maps.Keys(parts)) { // those that are damaged, or have no manifest, go as well
 		if number >= oldest {
 			continue
 		}
 		if err := s.drop(number, parts[number]); err != nil {
 			return all, err
 		}
+		s.o.Log.Info("removed a snapshot that newer ones have replaced", "number", number, "folder", s.o.Dir)
 	}
 	return all[:count], nil
 }
 
 // drop removes a snapshot and its files.
 func (s *Store) drop(number uint64, files []string) error {
-	if err := s.remove([]string{manifestName(number)}); err != nil {
+	if err := s.remove([]string{manifestName(number)}); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
 	// Without its manifest it is not there, and files without one go at the next start.

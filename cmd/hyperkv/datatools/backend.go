@@ -1,6 +1,7 @@
 package datatools
 
 import (
+	"cmp"
 	"fmt"
 	"io/fs"
 	"os"
@@ -12,13 +13,23 @@ import (
 	"hyperkv/internal/quantity"
 	"hyperkv/persist/datadir"
 	"hyperkv/persist/disk"
+	"hyperkv/persist/journal"
 )
 
 // readBackend reads all of the backend, if one has the dataset.
 func (c *checker) readBackend() {
 	name, err := datadir.BackendOf(c.dir)
-	if c.backendErr = err; name == "" {
+	if c.backend, c.backendErr = name, cmp.Or(err, durable.RequireWhole(c.dir)); name == "" {
 		return
+	}
+	l, err := datadir.LockBackendToRead(c.folder(datadir.Backend))
+	if err != nil {
+		c.backendErr = err
+		return
+	}
+	defer l.Release()
+	if mark, err := datadir.ReadRebuildable(c.folder(datadir.Backend)); err != nil || mark != nil {
+		c.backendErr = cmp.Or(c.backendErr, err, durable.BackendUser{Dir: c.dir}.RequireOwn(mark))
 	}
 	var read, expected int64
 	r, err := tiering.CheckShowing(name, c.folder(datadir.Backend), func(bytes, total int64) {
@@ -49,26 +60,77 @@ func (c *checker) basis() (durable.Basis, error) {
 	return durable.ChooseBasis(c.disk, c.dir, c.snapshotError)
 }
 
+// detachCheckpoint is detachSnapshot for the checkpoint of a backend.
+func (c *checker) detachCheckpoint() {
+	dir := c.folder(datadir.Journal)
+	if _, err := journal.Replay(c.journalOptions()); err != nil {
+		c.say("%s is incomplete: %v", dir, err)
+		return
+	}
+	if !c.repair {
+		c.say("%s is gone, and the backend's checkpoint says that there was more in it: --repair would detach the checkpoint, and lose what was there", dir)
+		return
+	}
+	f, err := datadir.LockBackend(c.folder(datadir.Backend), holder("check"))
+	if err != nil {
+		c.say("the backend's checkpoint cannot be detached: %v", err)
+		return
+	}
+	defer f.Release()
+	detached, err := tiering.Detach(c.backend, f.Path)
+	names, _, _ := datadir.BackendFiles(f.Path, c.backend)
+	for _, name := range names { // the backend has created files, and root may be running the repair
+		_ = disk.GiveLike(filepath.Join(f.Path, name), f.Path)
+	}
+	if err != nil {
+		c.say("the backend's checkpoint cannot be detached: %v", err)
+		return
+	}
+	c.checkpoint = detached
+	c.say("%s is gone: the backend's checkpoint was detached from it, and what was recorded behind it is lost", dir)
+}
+
+// walkBackend visits the files and folders of a backend, with paths below its folder. Foreign entries are left out.
+func walkBackend(folder, name string, visit func(path string, isDir bool) error) error {
+	if _, err := os.Stat(folder); err != nil {
+		return err
+	}
+	own, _, err := datadir.BackendFiles(folder, name)
+	for _, top := range own {
+		if err == nil {
+			err = fs.WalkDir(os.DirFS(folder), top, func(path string, e fs.DirEntry, err error) error {
+				if err != nil {
+					return err
+				}
+				return visit(path, e.IsDir())
+			})
+		}
+	}
+	return err
+}
+
 // backend copies that of a data directory that nobody uses, if it has one.
 func (c *copier) backend(from, to string) error {
 	name, err := datadir.BackendOf(from)
 	if name == "" {
 		return err
 	}
-	var folders []string
-	source := filepath.Join(from, datadir.Backend)
-	err = fs.WalkDir(os.DirFS(source), ".", func(path string, e fs.DirEntry, err error) error {
-		switch target := filepath.Join(to, datadir.Backend, path); {
-		case path == "lost+found":
-			return fs.SkipDir
-		case err != nil:
-			return err
-		case e.IsDir():
-			folders = append(folders, target)
-			return os.Mkdir(target, 0o750)
-		default:
-			return c.file(filepath.Join(source, path), target)
+	source, target := filepath.Join(from, datadir.Backend), filepath.Join(to, datadir.Backend)
+	l, err := datadir.LockBackendToRead(source)
+	if err != nil {
+		return err
+	}
+	defer l.Release()
+	if err := os.MkdirAll(target, 0o750); err != nil {
+		return err
+	}
+	folders := []string{target}
+	err = walkBackend(source, name, func(path string, isDir bool) error {
+		if !isDir {
+			return c.file(filepath.Join(source, path), filepath.Join(target, path))
 		}
+		folders = append(folders, filepath.Join(target, path))
+		return os.Mkdir(filepath.Join(target, path), 0o750)
 	})
 	for _, folder := range slices.Backward(folders) {
 		if err == nil {

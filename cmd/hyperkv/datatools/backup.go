@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"hyperkv/cmd/hyperkv/remote"
+	"hyperkv/engine/durable"
 	"hyperkv/internal/progress"
 	"hyperkv/persist/datadir"
 )
@@ -37,14 +38,17 @@ func Backup(ctx context.Context, out io.Writer, meter *progress.Meter, dir, dest
 	if l != nil {
 		defer l.Release()
 	}
-	partial, err := beginPartialDir(dest, "backup")
+	partial, err := beginBackup(out, dest)
 	if err != nil {
 		return fmt.Errorf("backup: %w", err)
 	}
 	defer func() {
 		if err != nil {
-			partial.discard()
-			err = fmt.Errorf("backup: %w; there is no %s", err, dest)
+			if partial.discard(); partial.isInside() {
+				err = fmt.Errorf("backup: %w; there is no backup in %s", err, dest)
+			} else {
+				err = fmt.Errorf("backup: %w; there is no %s", err, dest)
+			}
 		}
 	}()
 	c := copier{ctx: ctx, meter: meter, link: true}
@@ -71,11 +75,29 @@ func Backup(ctx context.Context, out io.Writer, meter *progress.Meter, dir, dest
 	return nil
 }
 
+// beginBackup begins a backup beside dest, or inside it if dest is an empty folder that cannot be replaced.
+func beginBackup(out io.Writer, dest string) (*partialDir, error) {
+	entries, missing := os.ReadDir(dest)
+	if missing == nil && (len(entries) > 0 || mustStay(dest)) {
+		return beginPartialDirIn(out, dest, "backup")
+	}
+	partial, err := beginPartialDir(out, dest, "backup")
+	if missing == nil && isReadOnly(err) {
+		return beginPartialDirIn(out, dest, "backup")
+	}
+	return partial, err
+}
+
 // startPatience is how long a backup waits for a server that is starting.
 const startPatience = 10 * time.Second
 
 // lockOrServer takes a data directory for a backup, or else returns the server that uses it.
 func lockOrServer(ctx context.Context, dir string) (*datadir.Lock, *datadir.Holder, error) {
+	if !datadir.HoldsData(dir) && !datadir.OfNode(dir) {
+		if err := durable.RequireWhole(dir); err != nil {
+			return nil, nil, err
+		}
+	}
 	_, err := os.Stat(filepath.Join(dir, datadir.LockName))
 	if !datadir.HoldsData(dir) && !datadir.OfNode(dir) && err != nil {
 		return nil, nil, fmt.Errorf("there is no data in %s, and no server that would keep any there", dir)

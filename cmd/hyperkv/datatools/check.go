@@ -22,12 +22,15 @@ var (
 // Check reads everything in a data directory that no server uses, says what is there
 // and what a start would do, and with repair mends what is damaged.
 func Check(out io.Writer, meter *progress.Meter, dir string, repair bool) error {
+	if err := datadir.RequireComplete(dir); err != nil {
+		return err
+	}
 	if datadir.OfNode(dir) { // it may also have the data that it is yet to bring
 		if err := checkNode(out, dir); err != nil || !datadir.HoldsData(dir) {
 			return err
 		}
 	}
-	if !datadir.HoldsData(dir) {
+	if !datadir.HoldsData(dir) && !hasLeftovers(dir) {
 		_, err := fmt.Fprintf(out, "%s: there is no data here, and a start would begin with nothing\n", dir)
 		return err
 	}
@@ -40,6 +43,7 @@ func Check(out io.Writer, meter *progress.Meter, dir string, repair bool) error 
 	if repair {
 		c.disk = disk.OS{}
 	}
+	c.checkLeftovers()
 	switch start := c.run(); {
 	case c.unrepaired > 0:
 		return errDamaged
@@ -68,6 +72,7 @@ type checker struct {
 	newest *snapshots.Manifest
 	// checkpoint is the last of the backend that has the dataset, and backendErr why that cannot be loaded.
 	checkpoint *tiering.State
+	backend    string // its name
 	backendErr error
 }
 
@@ -89,7 +94,9 @@ func (c *checker) run() expectedStart {
 		_, err = b.Journal(&o)
 	}
 	var lost *durable.LostJournalError
-	if errors.As(err, &lost) {
+	if errors.As(err, &lost) && b.Checkpoint != nil {
+		c.detachCheckpoint()
+	} else if lost != nil {
 		c.detachSnapshot(b.Loaded)
 	}
 	c.readLogs(o, err != nil)

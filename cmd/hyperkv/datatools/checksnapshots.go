@@ -47,6 +47,10 @@ func (c *checker) readSnapshots() {
 		}
 	}
 	unfinished, err := snapshots.Unfinished(c.disk, dir)
+	for _, number := range snapshots.WithoutManifest(c.disk, dir) {
+		c.say("snapshot %d is complete but for its manifest, and a start does not load it: if the manifest was lost, put it back", number)
+		unfinished = slices.DeleteFunc(unfinished, func(name string) bool { return snapshots.NumberOf(name) == number })
+	}
 	if err == nil && len(unfinished) > 0 {
 		c.say("%s of a snapshot that was not completed: the next one removes what it has left", quantity.Of(uint64(len(unfinished)), "file"))
 	}

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 
+	"hyperkv/engine/durable"
 	"hyperkv/internal/progress"
 	"hyperkv/persist/datadir"
 	"hyperkv/persist/disk"
@@ -79,6 +80,9 @@ func (c *copier) snapshot(m *snapshots.Manifest, from, to string) error {
 
 // directory copies all snapshots, the backend and the journal, of a data directory that nobody uses.
 func (c *copier) directory(from, to string) error {
+	if err := durable.RequireWhole(from); err != nil {
+		return err
+	}
 	c.meter.Begin("copying", BytesIn(filepath.Join(from, datadir.Snapshots))+BytesIn(filepath.Join(from, datadir.Journal))+BytesIn(filepath.Join(from, datadir.Backend)))
 	source, target := filepath.Join(from, datadir.Snapshots), filepath.Join(to, datadir.Snapshots)
 	all, damaged, err := snapshots.List(disk.Reading{}, source)
@@ -86,7 +90,7 @@ func (c *copier) directory(from, to string) error {
 		err = damaged[0]
 	}
 	if err == nil && len(all) > 0 {
-		err = os.Mkdir(target, 0o750)
+		err = os.MkdirAll(target, 0o750)
 	}
 	for i := len(all) - 1; i >= 0 && err == nil; i-- {
 		err = c.snapshot(&all[i], source, target)
@@ -104,7 +108,7 @@ func (c *copier) directory(from, to string) error {
 	}
 	folders = append([]string{""}, folders...)
 	for _, name := range folders {
-		if err := os.Mkdir(filepath.Join(target, name), 0o750); err != nil {
+		if err := os.MkdirAll(filepath.Join(target, name), 0o750); err != nil {
 			return err
 		}
 	}

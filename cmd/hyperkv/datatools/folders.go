@@ -6,10 +6,14 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
+	"syscall"
+
+	"hyperkv/persist/datadir"
 )
 
-// freeFolder returns the path of a folder that is not there, or is empty and can be replaced.
+// freeFolder returns the path of a folder that is not there, or is empty.
 func freeFolder(dest string) (string, error) {
 	dest, err := filepath.Abs(dest)
 	if err != nil {
@@ -24,12 +28,21 @@ func freeFolder(dest string) (string, error) {
 		return dest, nil
 	case err != nil:
 		return "", err
-	case len(entries) > 0:
+	case slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return !datadir.OfFileSystem(e.Name()) && e.Name() != "backup"+partialSuffix }):
 		return "", fmt.Errorf("%s is not empty", dest)
-	case isMountPoint(dest):
-		return "", fmt.Errorf("%s is where a file system begins: name a folder in it", dest)
 	}
 	return dest, nil
+}
+
+// mustStay reports whether a folder cannot be replaced by another one: it is a volume, or has entries of one.
+func mustStay(dir string) bool {
+	entries, _ := os.ReadDir(dir) // the caller has read it
+	return datadir.IsMountPoint(dir) || slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return datadir.OfFileSystem(e.Name()) })
+}
+
+// isReadOnly reports whether an error says that a folder may not be written.
+func isReadOnly(err error) bool {
+	return errors.Is(err, fs.ErrPermission) || errors.Is(err, syscall.EROFS)
 }
 
 // RequireApart is an error if one of two folders is in the other, or is the other.

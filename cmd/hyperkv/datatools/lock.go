@@ -11,7 +11,11 @@ import (
 
 // lock takes a data directory for a command.
 func lock(dir, command string) (*datadir.Lock, error) {
-	return datadir.Take(dir, datadir.Holder{PID: os.Getpid(), Version: engine.Version, Command: command})
+	return datadir.Take(dir, holder(command))
+}
+
+func holder(command string) datadir.Holder {
+	return datadir.Holder{PID: os.Getpid(), Version: engine.Version, Command: command}
 }
 
 // LockUnused takes a data directory that no server uses for a command. One that only reads needs

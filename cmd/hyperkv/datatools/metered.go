@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"hyperkv/internal/progress"
+	"hyperkv/persist/datadir"
 	"hyperkv/persist/disk"
 	snapshots "hyperkv/persist/snapshot"
 )
@@ -18,6 +19,9 @@ func BytesIn(folder string) int64 {
 
 func bytesOf(folder string, counts func(name string) bool) (n int64) {
 	_ = fs.WalkDir(os.DirFS(folder), ".", func(name string, e fs.DirEntry, err error) error {
+		if err == nil && e.IsDir() && datadir.OfRestore(name) {
+			return fs.SkipDir
+		}
 		if err == nil && e.Type().IsRegular() && counts(name) {
 			if info, err := e.Info(); err == nil {
 				n += info.Size()

@@ -13,6 +13,7 @@ import (
 	"hyperkv/internal/client"
 	"hyperkv/internal/progress"
 	"hyperkv/internal/rdb"
+	"hyperkv/internal/shell"
 	"hyperkv/migrate"
 	"hyperkv/persist/datadir"
 	"hyperkv/persist/disk"
@@ -25,7 +26,7 @@ func RefuseNode(dir string) error {
 		return nil
 	}
 	return fmt.Errorf("%s belongs to a node of a cluster, which alone may lack shards and writes: "+
-		"\"hyperkv backup\" and \"hyperkv export --from\" get the whole cluster from a node that runs", dir)
+		"while the node runs, \"hyperkv backup %s DEST\" and \"hyperkv export --from HOST:PORT -o FILE\" get the whole cluster", dir, shell.QuoteAbs(dir))
 }
 
 // checkNode is Check for the files of one.

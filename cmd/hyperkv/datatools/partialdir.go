@@ -3,10 +3,12 @@ package datatools
 import (
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"hyperkv/persist/datadir"
 	"hyperkv/persist/disk"
@@ -18,29 +20,29 @@ import (
 type partialDir struct {
 	path, final string
 	lock        *datadir.Lock
+	// A directory that is written inside the final one may have volumes, and a folder to which the earlier content is moved.
+	volumes []*volume
+	aside   string
 }
 
-// dataNames are all that holds data in a data directory, in the order of publishInside.
+// dataNames are all that holds data in a data directory.
 var dataNames = []string{datadir.BackendName, datadir.Backend, datadir.Snapshots, datadir.Journal}
 
 // partialSuffix comes behind the final name.
 const partialSuffix = ".partial"
 
-// partialName is the name in a folder that is there already, and stays.
-const partialName = "restore" + partialSuffix
-
 // beginPartialDir begins a folder that is not there, or is empty and is replaced.
-func beginPartialDir(final, command string) (*partialDir, error) {
-	return openPartialDir(final+partialSuffix, final, command)
+func beginPartialDir(out io.Writer, final, command string) (*partialDir, error) {
+	return openPartialDir(out, final+partialSuffix, final, command)
 }
 
-// beginPartialDirIn begins what is to be in an empty folder, which is kept: it may have an owner,
+// beginPartialDirIn begins what is to be in a folder which is kept: it may have an owner,
 // or be where another disk begins.
-func beginPartialDirIn(dir, command string) (*partialDir, error) {
-	return openPartialDir(filepath.Join(dir, partialName), dir, command)
+func beginPartialDirIn(out io.Writer, dir, command string) (*partialDir, error) {
+	return openPartialDir(out, filepath.Join(dir, command+partialSuffix), dir, command)
 }
 
-func openPartialDir(path, final, command string) (*partialDir, error) {
+func openPartialDir(out io.Writer, path, final, command string) (*partialDir, error) {
 	if err := os.Mkdir(path, 0o750); err != nil && !errors.Is(err, fs.ErrExist) {
 		return nil, err
 	}
@@ -48,8 +50,14 @@ func openPartialDir(path, final, command string) (*partialDir, error) {
 	if err != nil {
 		return nil, err
 	}
+	// A data directory may have this name too. The LOCK of an interrupted writer names the writer's command.
+	writer := datadir.ReadHolder(path)
+	interrupted := writer != nil && (writer.Command == "backup" || writer.Command == "restore")
+	if datadir.OnOwnVolume(path) {
+		return nil, fmt.Errorf("%s is in the way, and is a link or a mount point", path)
+	}
 	for _, e := range entries {
-		if e.Name() != datadir.LockName && !slices.Contains(dataNames, e.Name()) {
+		if name := e.Name(); name != datadir.LockName && (!interrupted || !slices.Contains(dataNames, strings.TrimSuffix(name, ".tmp"))) {
 			return nil, fmt.Errorf("%s is in the way, and is nothing that an interrupted %s has left: %s is in it", path, command, e.Name())
 		}
 	}
@@ -57,7 +65,10 @@ func openPartialDir(path, final, command string) (*partialDir, error) {
 	if d.lock, err = lock(path, command); err != nil {
 		return nil, err
 	}
-	for _, name := range dataNames {
+	if len(entries) > 1 {
+		fmt.Fprintf(out, "removing what an interrupted %s has left in %s\n", writer.Command, path)
+	}
+	for _, name := range append([]string{datadir.BackendName + ".tmp"}, dataNames...) {
 		if err := os.RemoveAll(filepath.Join(path, name)); err != nil {
 			d.lock.Release()
 			return nil, err
@@ -66,8 +77,16 @@ func openPartialDir(path, final, command string) (*partialDir, error) {
 	return d, nil
 }
 
+func (d *partialDir) isInside() bool { return filepath.Dir(d.path) == d.final }
+
 // discard removes the directory.
 func (d *partialDir) discard() {
+	for _, v := range d.volumes {
+		_ = os.RemoveAll(v.staging())
+	}
+	for _, name := range dataNames { // before the LOCK, which shows whose they are
+		_ = os.RemoveAll(filepath.Join(d.path, name))
+	}
 	_ = os.RemoveAll(d.path)
 	d.lock.Release()
 }
@@ -75,7 +94,7 @@ func (d *partialDir) discard() {
 // publish gives the directory its final name. Its files are durable by then. After an error it
 // has the other name still.
 func (d *partialDir) publish() error {
-	if filepath.Dir(d.path) == d.final {
+	if d.isInside() {
 		return d.publishInside()
 	}
 	if err := (disk.OS{}).SyncDir(d.path); err != nil {
@@ -95,30 +114,5 @@ func (d *partialDir) publish() error {
 	// Only now may somebody else take it.
 	_ = os.Remove(filepath.Join(d.final, datadir.LockName))
 	d.lock.Release()
-	return nil
-}
-
-// publishInside moves the folders to where they belong: the snapshots first, because without the
-// log that they name nobody starts on them.
-func (d *partialDir) publishInside() (err error) {
-	var moved []string
-	for _, name := range dataNames {
-		err = os.Rename(filepath.Join(d.path, name), filepath.Join(d.final, name))
-		if errors.Is(err, fs.ErrNotExist) {
-			err = nil
-			continue
-		}
-		if err == nil {
-			moved = append(moved, name)
-			err = disk.OS{}.SyncDir(d.final)
-		}
-		if err != nil {
-			for _, name := range moved {
-				err = errors.Join(err, os.Rename(filepath.Join(d.final, name), filepath.Join(d.path, name)))
-			}
-			return err
-		}
-	}
-	d.discard()
 	return nil
 }

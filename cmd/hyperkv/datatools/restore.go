@@ -1,6 +1,7 @@
 package datatools
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -12,7 +13,10 @@ import (
 	"strings"
 	"time"
 
+	"hyperkv/engine/durable"
 	"hyperkv/internal/progress"
+	"hyperkv/internal/shell"
+	"hyperkv/persist/backend"
 	"hyperkv/persist/datadir"
 	"hyperkv/persist/disk"
 )
@@ -24,10 +28,13 @@ func Restore(ctx context.Context, out io.Writer, meter *progress.Meter, from, di
 	if strings.HasSuffix(from, partialSuffix) {
 		return fmt.Errorf("%s is a backup that was not completed", from)
 	}
-	if err := RequireApart(from, dir); err != nil {
+	if err := RequireApart(from, dir); err != nil && !wasMovedAside(from, dir) {
 		return err
 	}
 	if err := RefuseNode(from); err != nil {
+		return err
+	}
+	if err := durable.RequireWhole(from); err != nil {
 		return err
 	}
 	if !datadir.HoldsData(from) {
@@ -45,16 +52,27 @@ func Restore(ctx context.Context, out io.Writer, meter *progress.Meter, from, di
 	return RestoreWith(out, meter, dir, force, func(to string) error { return c.directory(from, to) })
 }
 
+// wasMovedAside reports whether from is what an earlier restore has moved aside inside dir. A restore leaves that folder alone.
+func wasMovedAside(from, dir string) bool {
+	parent, err := os.Stat(filepath.Dir(from))
+	target, missing := os.Stat(dir)
+	return err == nil && missing == nil && os.SameFile(parent, target) && strings.HasPrefix(filepath.Base(from), datadir.AsidePrefix)
+}
+
 // RestoreWith is Restore of what write puts durably into an empty folder.
 func RestoreWith(out io.Writer, meter *progress.Meter, dir string, force bool, write func(to string) error) error {
-	t, err := newRestoreTarget(dir, force)
+	t, err := newRestoreTarget(out, dir, force)
 	if err != nil {
 		return fmt.Errorf("restore: %w", err)
 	}
 	what, err := t.fill(out, meter, write)
 	if err != nil {
 		t.partial.discard()
-		err = fmt.Errorf("restore: %w; %s is as it was", err, t.dir)
+		if incomplete := datadir.RequireComplete(t.dir); incomplete != nil {
+			err = fmt.Errorf("restore: %w; %w", err, incomplete)
+		} else {
+			err = fmt.Errorf("restore: %w; %s is as it was", err, t.dir)
+		}
 	}
 	t.release()
 	if err != nil {
@@ -63,7 +81,13 @@ func RestoreWith(out io.Writer, meter *progress.Meter, dir string, force bool, w
 	if t.aside != "" {
 		what += "\nwhat was there before is in " + t.aside
 	}
-	fmt.Fprintf(out, "%s: %s\nstart it with: hyperkv serve --data-dir %s\n", t.dir, what, t.dir)
+	what += describeVolumes(t.dir, t.volumes) + t.nodeBackendNote
+	command := "hyperkv serve --data-dir " + shell.Quote(t.dir)
+	restored, _ := datadir.BackendOf(t.dir) // it has been verified
+	if name := cmp.Or(restored, t.backend); name != "" {
+		command += " --storage-backend " + shell.Quote(name)
+	}
+	fmt.Fprintf(out, "%s: %s\nstart it with: %s\n", t.dir, what, command)
 	return nil
 }
 
@@ -73,10 +97,17 @@ type restoreTarget struct {
 	partial *partialDir
 	lock    *datadir.Lock // of what is there; nil if nothing is
 	aside   string        // where that is moved, empty if it is not
+	volumes []*volume
+	backend string // that had the dataset before, if this program has it
+	// nodeBackendNote says that the folder of a node's backend loses its link or mount.
+	nodeBackendNote string
 }
 
-func newRestoreTarget(dir string, force bool) (*restoreTarget, error) {
+func newRestoreTarget(out io.Writer, dir string, force bool) (*restoreTarget, error) {
 	dir, err := filepath.Abs(dir)
+	if err == nil {
+		err = datadir.RequireReachable(dir)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -84,41 +115,98 @@ func newRestoreTarget(dir string, force bool) (*restoreTarget, error) {
 		dir = real
 	}
 	t := &restoreTarget{dir: dir}
-	entries, err := os.ReadDir(dir)
-	if errors.Is(err, fs.ErrNotExist) {
-		if err := os.MkdirAll(filepath.Dir(dir), 0o750); err != nil {
-			return nil, err
+	if _, err = os.Lstat(dir); !errors.Is(err, fs.ErrNotExist) {
+		err = t.beginOverExisting(out, force)
+	} else if err = os.MkdirAll(filepath.Dir(dir), 0o750); err == nil {
+		t.partial, err = beginPartialDir(out, dir, "restore")
+	}
+	if err == nil {
+		return t, nil
+	}
+	if t.partial != nil {
+		t.partial.discard()
+	}
+	t.release()
+	if errors.Is(err, fs.ErrPermission) {
+		err = fmt.Errorf("%w: run it as root, or restore to a directory that this user owns", err)
+	}
+	return nil, err
+}
+
+// occupied reports whether anything has to be moved aside, and returns an error if that is not allowed.
+func (t *restoreTarget) occupied(force bool) (bool, error) {
+	names, err := occupants(t.dir, t.volumes)
+	occupied := len(names) > 0 || slices.ContainsFunc(t.volumes, func(v *volume) bool { return len(v.files) > 0 })
+	if err == nil && occupied && !force {
+		err = fmt.Errorf("%s is not empty: --force moves what is there aside", t.dir)
+	}
+	return occupied, err
+}
+
+// beginOverExisting begins the copy for a directory that exists. A directory with content is replaced as a whole where
+// that is possible; otherwise the directory stays, and its content is exchanged.
+func (t *restoreTarget) beginOverExisting(out io.Writer, force bool) (err error) {
+	if t.volumes, err = findVolumes(t.dir); err != nil {
+		return err
+	}
+	if _, err := t.occupied(force); err != nil { // before a LOCK is created there
+		return err
+	}
+	if t.lock, err = lock(t.dir, "restore"); err != nil {
+		return err
+	}
+	for _, v := range t.volumes {
+		if err := v.take(t.dir); err != nil {
+			return err
 		}
-		t.partial, err = beginPartialDir(dir, "restore")
-		return t, err
 	}
+	occupied, err := t.occupied(force)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	occupied := slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return e.Name() != datadir.LockName && e.Name() != partialName })
-	if occupied && !force {
-		return nil, fmt.Errorf("%s is not empty: --force moves what is there aside", dir)
+	if name, _ := datadir.BackendOf(t.dir); slices.Contains(backend.Names(), name) {
+		t.backend = name
 	}
-	if occupied && isMountPoint(dir) {
-		return nil, fmt.Errorf("%s is where a file system begins and cannot be moved aside: empty it, or restore to a folder in it", dir)
+	if folder := filepath.Join(t.dir, datadir.Cluster, datadir.Backend); datadir.OnOwnVolume(folder) {
+		t.nodeBackendNote = fmt.Sprintf("\n%s was a link or a mount point, and is none now: set it up again before the node starts", folder)
 	}
-	if t.lock, err = lock(dir, "restore"); err != nil {
-		return nil, err
+	asideName := datadir.AsidePrefix + time.Now().UTC().Format("20060102-150405")
+	if occupied && len(t.volumes) == 0 && !mustStay(t.dir) {
+		t.aside = freeName(t.dir + "." + asideName)
+		if t.partial, err = beginPartialDir(out, t.dir, "restore"); !isReadOnly(err) {
+			return err
+		}
+	}
+	if t.partial, err = beginPartialDirIn(out, t.dir, "restore"); err != nil {
+		return err
 	}
 	if occupied {
-		t.aside = dir + ".before-restore-" + time.Now().UTC().Format("20060102-150405")
-		t.partial, err = beginPartialDir(dir, "restore")
-	} else {
-		t.partial, err = beginPartialDirIn(dir, "restore")
+		t.aside = freeName(filepath.Join(t.dir, asideName))
 	}
-	if err != nil {
-		t.release()
-		return nil, err
+	t.partial.aside, t.partial.volumes = t.aside, t.volumes
+	for _, v := range t.volumes {
+		if err := v.stage(out, t.partial.path); err != nil {
+			return err
+		}
 	}
-	return t, nil
+	return nil
+}
+
+// freeName returns path, with a number behind it if it exists.
+func freeName(path string) string {
+	name := path
+	for n := 2; ; n++ {
+		if _, err := os.Lstat(name); err != nil {
+			return name
+		}
+		name = fmt.Sprintf("%s-%d", path, n)
+	}
 }
 
 func (t *restoreTarget) release() {
+	for _, v := range t.volumes {
+		v.lock.Release()
+	}
 	if t.lock != nil {
 		t.lock.Release()
 	}
@@ -131,12 +219,7 @@ func (t *restoreTarget) giveAway() error {
 	if t.lock == nil { // it is not there yet
 		like = filepath.Dir(t.dir)
 	}
-	return filepath.WalkDir(t.partial.path, func(path string, _ fs.DirEntry, err error) error {
-		if err != nil {
-			return err
-		}
-		return disk.GiveLike(path, like)
-	})
+	return walkData(t.partial.path, func(path string, _ fs.FileInfo) error { return disk.GiveLike(path, like) })
 }
 
 // fill copies the backup, reads it again, and puts it where it belongs.
@@ -152,7 +235,7 @@ func (t *restoreTarget) fill(out io.Writer, meter *progress.Meter, write func(to
 	if err := t.giveAway(); err != nil {
 		return "", err
 	}
-	if t.aside == "" {
+	if t.aside == "" || t.partial.isInside() {
 		return what, t.partial.publish()
 	}
 	if _, err := os.Lstat(t.aside); err == nil {

@@ -189,7 +189,7 @@ func (s *Source) Files() (names []string, err error) {
 	}
 	add := func(folder string, wanted func(name string) bool) error {
 		return fs.WalkDir(os.DirFS(filepath.Join(s.Dir, folder)), ".", func(name string, e fs.DirEntry, err error) error {
-			if name == "lost+found" {
+			if name != "." && e != nil && e.IsDir() { // such as lost+found, or what a restore has moved aside
 				return fs.SkipDir
 			}
 			if err == nil && !e.IsDir() && wanted(name) {
@@ -203,7 +203,12 @@ func (s *Source) Files() (names []string, err error) {
 	}
 	if inBackend != "" {
 		names = append(names, datadir.BackendName)
-		err = errors.Join(err, add(datadir.Backend, func(string) bool { return true }))
+		err = errors.Join(err, walkBackend(filepath.Join(s.Dir, datadir.Backend), inBackend, func(path string, isDir bool) error {
+			if !isDir {
+				names = append(names, datadir.Backend+"/"+path)
+			}
+			return nil
+		}))
 	}
 	_, logs, failed := journal.Files(disk.Reading{}, filepath.Join(s.Dir, datadir.Journal))
 	for _, name := range logs {

@@ -5,6 +5,7 @@ import (
 	"io"
 	"io/fs"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"hyperkv/internal/progress"
@@ -41,16 +42,12 @@ func Verify(out io.Writer, meter *progress.Meter, dir string) (string, error) {
 func contents(dir string, start expectedStart) string {
 	var bytes int64
 	files := 0
-	_ = filepath.WalkDir(dir, func(path string, e fs.DirEntry, err error) error {
-		if err != nil || !e.Type().IsRegular() || e.Name() == datadir.LockName {
-			return err
-		}
-		info, err := e.Info()
-		if err == nil {
+	_ = walkData(dir, func(_ string, info fs.FileInfo) error {
+		if info.Mode().IsRegular() && info.Name() != datadir.LockName {
 			files++
 			bytes += info.Size()
 		}
-		return err
+		return nil
 	})
 	keys := "no snapshot"
 	if m := start.basis.Loaded; m != nil {
@@ -62,4 +59,26 @@ func contents(dir string, start expectedStart) string {
 		keys += ", " + quantity.Of(start.repeated.Effects, "effect") + " of the log"
 	}
 	return fmt.Sprintf("%s, %s in %s; all checksums and contents are right", keys, quantity.Bytes(bytes), quantity.Of(uint64(files), "file"))
+}
+
+// walkData visits a data directory and everything in it. It follows the links of the directory's own folders.
+func walkData(dir string, visit func(path string, info fs.FileInfo) error) error {
+	return filepath.Walk(dir, func(path string, info fs.FileInfo, err error) error {
+		if err != nil {
+			return err
+		}
+		if info.Mode()&fs.ModeSymlink == 0 || filepath.Dir(path) != filepath.Clean(dir) || !slices.Contains(dataNames, info.Name()) {
+			return visit(path, info)
+		}
+		target, err := filepath.EvalSymlinks(path)
+		if err != nil {
+			return err
+		}
+		return filepath.Walk(target, func(path string, info fs.FileInfo, err error) error {
+			if err != nil {
+				return err
+			}
+			return visit(path, info)
+		})
+	})
 }

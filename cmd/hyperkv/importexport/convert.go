@@ -12,6 +12,7 @@ import (
 	"hyperkv/cmd/hyperkv/datatools"
 	"hyperkv/engine/durable"
 	"hyperkv/internal/progress"
+	"hyperkv/internal/shell"
 	"hyperkv/persist/backend"
 	"hyperkv/persist/datadir"
 )
@@ -23,6 +24,9 @@ const convertMemory = "1gb"
 // it ends, the directory has all data: in the old backend, the snapshot, or the new one.
 func Convert(ctx context.Context, out io.Writer, meter *progress.Meter, dir, to string) error {
 	if err := datatools.RefuseNode(dir); err != nil {
+		return err
+	}
+	if err := durable.RequireWhole(dir); err != nil {
 		return err
 	}
 	if !datadir.HoldsData(dir) {
@@ -39,6 +43,9 @@ func Convert(ctx context.Context, out io.Writer, meter *progress.Meter, dir, to 
 		err = converting(dir, nil, func(d *durable.Data) error {
 			return unload(ctx, meter, d, dir)
 		})
+		if err == nil {
+			fmt.Fprintf(out, "removed the files of %s from %s: the snapshot has replaced them\n", from, filepath.Join(dir, datadir.Backend))
+		}
 	}
 	if err == nil && from != to && to != backend.Memory {
 		fmt.Fprintf(out, "loading the snapshot into %s\n", to)
@@ -55,7 +62,7 @@ func Convert(ctx context.Context, out io.Writer, meter *progress.Meter, dir, to 
 	if err != nil {
 		return fmt.Errorf("convert: %w", err)
 	}
-	_, err = fmt.Fprintf(out, "start it with: hyperkv serve --data-dir %s --storage-backend %s\n", dir, to)
+	_, err = fmt.Fprintf(out, "start it with: hyperkv serve --data-dir %s --storage-backend %s\n", shell.Quote(shell.Path(dir)), to)
 	return err
 }
 

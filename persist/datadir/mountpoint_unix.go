@@ -1,6 +1,6 @@
 //go:build unix
 
-package datatools
+package datadir
 
 import (
 	"os"
@@ -8,9 +8,12 @@ import (
 	"syscall"
 )
 
-// isMountPoint says whether another file system begins at a folder that is there: nothing
+// IsMountPoint says whether another file system begins at a folder that is there: nothing
 // can be given its name.
-func isMountPoint(dir string) bool {
+func IsMountPoint(dir string) bool {
+	if isMountRoot(dir) {
+		return true
+	}
 	here, err := os.Stat(dir)
 	if err != nil {
 		return false

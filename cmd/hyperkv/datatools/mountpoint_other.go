@@ -1,6 +1,0 @@
-//go:build !unix
-
-package datatools
-
-// isMountPoint does not know.
-func isMountPoint(string) bool { return false }

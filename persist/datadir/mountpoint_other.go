@@ -1,0 +1,6 @@
+//go:build !unix
+
+package datadir
+
+// IsMountPoint does not know.
+func IsMountPoint(string) bool { return false }

@@ -1,0 +1,5 @@
+//go:build unix && !linux
+
+package datadir
+
+func isMountRoot(string) bool { return false }
