@@ -33,23 +33,23 @@ var allowed = []struct {
 }{
 	{"cmd/...", []string{"..."}},
 	// The command line: what it does is in the packages below it.
-	{"cmd/hyperkv", []string{"cmd/hyperkv/*", "bench", "migrate", "engine", "engine/embedded", "engine/server", "persist/backend", "persist/backend/*", "persist/archive", "persist/archive/s3", "internal/progress", "internal/client", "internal/config", "internal/slot", "internal/tlsconfig"}},
+	{"cmd/hyperkv", []string{"cmd/hyperkv/*", "bench", "migrate", "engine", "engine/embedded", "engine/server", "persist/backend", "persist/backend/*", "persist/archive", "persist/archive/s3", "internal/progress", "internal/client", "internal/config", "internal/shell", "internal/slot", "internal/tlsconfig"}},
 	// Where the engine, the disk, the sockets and other servers meet.
 	{"cmd/hyperkv/server", []string{"cmd/hyperkv/console", "engine", "engine/durable", "engine/embedded", "engine/interchange", "engine/linking", "engine/merging", "engine/replicated", "engine/snapshot",
 		"persist/datadir", "persist/disk", "netio", "netio/admin", "migrate", "cluster/replication",
 		"shard", "shard/object", "shard/ds", "resp", "internal/clock", "internal/config", "internal/processors", "internal/rdb", "internal/tlsconfig", "internal/topology"}},
 	// The life of a process, which does not know the server that it runs.
-	{"cmd/hyperkv/process", []string{"engine", "netio", "persist/backend", "persist/datadir", "shard/ds", "resp", "internal/config", "internal/quantity", "internal/tlsconfig"}},
+	{"cmd/hyperkv/process", []string{"engine", "netio", "persist/backend", "persist/datadir", "shard/ds", "resp", "internal/config", "internal/quantity", "internal/shell", "internal/tlsconfig"}},
 	// The tools for data do what a start does, and what a replica asks for.
 	{"cmd/hyperkv/datatools", []string{"cmd/hyperkv/remote", "engine", "engine/durable", "engine/replicated", "migrate", "internal/rdb", "engine/snapshot", "engine/tiering",
 		"persist/backend", "persist/journal", "persist/snapshot", "persist/datadir", "persist/disk", "shard", "internal/shell", "internal/client", "internal/progress", "internal/quantity"}},
 	{"cmd/hyperkv/archiving", []string{"cmd/hyperkv/datatools", "persist/archive", "persist/journal", "persist/wal", "persist/snapshot", "persist/datadir", "persist/disk",
-		"internal/progress", "internal/quantity"}},
+		"internal/progress", "internal/quantity", "internal/shell"}},
 	{"cmd/hyperkv/importexport", []string{"cmd/hyperkv/datatools", "engine", "engine/durable", "engine/embedded", "engine/interchange", "engine/snapshot",
 		"migrate", "persist/backend", "persist/datadir", "internal/shell", "internal/aof", "internal/config", "internal/progress", "internal/quantity", "internal/rdb", "internal/replace"}},
-	{"cmd/hyperkv/clustertools", []string{"internal/client", "internal/quantity", "internal/slot", "internal/topology", "resp"}},
+	{"cmd/hyperkv/clustertools", []string{"internal/client", "internal/quantity", "internal/shell", "internal/slot", "internal/topology", "resp"}},
 	{"cmd/hyperkv/doctor", []string{"cmd/hyperkv/process", "cmd/hyperkv/remote", "cluster/node", "engine", "engine/replicated", "persist/backend", "persist/datadir", "persist/disk",
-		"resp", "internal/client", "internal/config", "internal/quantity", "internal/topology"}},
+		"resp", "internal/client", "internal/config", "internal/quantity", "internal/shell", "internal/topology"}},
 	// The console and top are clients: they know no engine.
 	{"cmd/hyperkv/watch", []string{"internal/client", "internal/quantity", "internal/topology", "resp"}},
 	{"cmd/hyperkv/console", []string{"cmd/hyperkv/watch", "internal/client", "resp"}},
@@ -102,7 +102,7 @@ var allowed = []struct {
 	{"persist/backend/*", []string{"persist/backend", "internal/..."}},
 	{"persist/datadir", []string{"persist/disk"}},
 	{"persist/archive", []string{"persist/datadir", "persist/disk"}},
-	{"persist/archive/s3", []string{"persist/archive"}},
+	{"persist/archive/s3", []string{"persist/archive", "internal/tlsconfig"}},
 	{"persist/raftlog", []string{"persist/wal", "persist/disk"}},
 	{"persist/wal", []string{"persist/disk", "internal/..."}},
 	{"persist/disk/frail", []string{"persist/disk"}},
