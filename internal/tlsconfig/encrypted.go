@@ -94,14 +94,14 @@ func decryptPKCS8(der []byte, password string) ([]byte, error) {
 		return nil, fmt.Errorf("the encrypted key is damaged: %w", err)
 	}
 	if !key.Algorithm.Algorithm.Equal(oidPBES2) {
-		return nil, fmt.Errorf("the key is encrypted in a way that is not known here (%s): openssl pkcs8 -topk8 -v2 aes256 writes one that is", key.Algorithm.Algorithm)
+		return nil, fmt.Errorf("the key is encrypted in a way that is not known here (%s): openssl pkcs8 -topk8 -v2 aes256 -in OLD.key -out NEW.key writes one that is", key.Algorithm.Algorithm)
 	}
 	if _, err := asn1.Unmarshal(key.Algorithm.Parameters.FullBytes, &scheme); err != nil {
 		return nil, fmt.Errorf("the encrypted key is damaged: %w", err)
 	}
 	block, known := blockCiphers[scheme.Encryption.Algorithm.String()]
 	if !known || !scheme.KeyDerivation.Algorithm.Equal(oidPBKDF2) {
-		return nil, errors.New("the key is encrypted in a way that is not known here: openssl pkcs8 -topk8 -v2 aes256 writes one that is")
+		return nil, errors.New("the key is encrypted in a way that is not known here: openssl pkcs8 -topk8 -v2 aes256 -in OLD.key -out NEW.key writes one that is")
 	}
 	if _, err := asn1.Unmarshal(scheme.KeyDerivation.Parameters.FullBytes, &derive); err != nil {
 		return nil, fmt.Errorf("the encrypted key is damaged: %w", err)

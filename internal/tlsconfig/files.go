@@ -144,46 +144,65 @@ func parseKey(der []byte) (crypto.Signer, error) {
 // readAuthorities reads the certificates that sign others, in a file and in those of a folder. It
 // returns the first of them, too. Without either there is no pool.
 func readAuthorities(file, dir string) (pool *x509.CertPool, first *x509.Certificate, err error) {
-	add := func(path string) error {
-		chain, leaf, err := readChain(path)
-		if err != nil {
-			return err
-		}
-		if first == nil {
-			first = leaf
-		}
-		for _, der := range chain {
-			if c, err := x509.ParseCertificate(der); err == nil {
-				pool.AddCert(c)
-			}
-		}
-		return nil
-	}
 	if file == "" && dir == "" {
 		return nil, nil, nil
 	}
 	pool = x509.NewCertPool()
-	if file != "" {
-		if err := add(file); err != nil {
-			return nil, nil, fmt.Errorf("tls-ca-cert-file: %w", err)
-		}
+	if first, err = addCAFile(pool, file); err != nil {
+		return nil, nil, fmt.Errorf("tls-ca-cert-file: %w", err)
 	}
-	if dir != "" {
-		entries, err := os.ReadDir(dir)
-		if err != nil {
-			return nil, nil, fmt.Errorf("tls-ca-cert-dir: %w", unreadable(dir, err))
-		}
-		found := false
-		for _, e := range entries {
-			if !e.IsDir() && add(filepath.Join(dir, e.Name())) == nil { // others may have files there
-				found = true
-			}
-		}
-		if !found {
-			return nil, nil, fmt.Errorf("tls-ca-cert-dir: no file in %s has a certificate", dir)
-		}
+	firstInDir, err := addCADir(pool, dir)
+	if err != nil {
+		return nil, nil, fmt.Errorf("tls-ca-cert-dir: %w", err)
+	}
+	if first == nil {
+		first = firstInDir
 	}
 	return pool, first, nil
+}
+
+// AddCAs adds the certificates of a PEM file and of a folder of such files to a pool. Either may be empty.
+func AddCAs(pool *x509.CertPool, file, dir string) error {
+	_, err := addCAFile(pool, file)
+	if err == nil {
+		_, err = addCADir(pool, dir)
+	}
+	return err
+}
+
+func addCAFile(pool *x509.CertPool, path string) (first *x509.Certificate, err error) {
+	if path == "" {
+		return nil, nil
+	}
+	chain, first, err := readChain(path)
+	for _, der := range chain {
+		if c, err := x509.ParseCertificate(der); err == nil {
+			pool.AddCert(c)
+		}
+	}
+	return first, err
+}
+
+func addCADir(pool *x509.CertPool, dir string) (first *x509.Certificate, err error) {
+	if dir == "" {
+		return nil, nil
+	}
+	entries, err := os.ReadDir(dir)
+	if err != nil {
+		return nil, unreadable(dir, err)
+	}
+	for _, e := range entries {
+		if e.IsDir() {
+			continue
+		}
+		if leaf, _ := addCAFile(pool, filepath.Join(dir, e.Name())); first == nil { // others may have files there
+			first = leaf
+		}
+	}
+	if first == nil {
+		return nil, fmt.Errorf("no file in %s has a certificate", dir)
+	}
+	return first, nil
 }
 
 // Fingerprint changes when one of the files does. It does not read them.

@@ -6,7 +6,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"net/http"
 	"net/url"
@@ -30,6 +29,7 @@ type Options struct {
 	AccessKey, SecretKeyFile string
 	Profile                  string // in the file of credentials; then the environment's keys do not count
 	InstanceRole             bool
+	CAFile, CADir            string // CAs of the endpoint, beside the system's and AWS_CA_BUNDLE
 }
 
 // requestPatience is how long one object may take, with all attempts.
@@ -41,7 +41,9 @@ type bucket struct {
 }
 
 // Open makes the store of a place, and contacts no bucket yet.
-func Open(place string, o Options) (archive.Store, error) {
+func Open(place string, o Options) (archive.Store, error) { return open(place, o, silenceMax) }
+
+func open(place string, o Options, silence time.Duration) (archive.Store, error) {
 	name, prefix, _ := strings.Cut(strings.TrimPrefix(place, Scheme), "/")
 	if prefix = strings.Trim(prefix, "/"); name == "" || strings.Contains(name, ":") || strings.Contains(place, "@") || prefix != "" && !fs.ValidPath(prefix) {
 		return nil, errors.New("a place in a bucket is written s3://BUCKET/PREFIX, without a host or keys: see --s3-endpoint and --s3-access-key")
@@ -62,7 +64,11 @@ func Open(place string, o Options) (archive.Store, error) {
 	if err != nil {
 		return nil, err
 	}
-	client, err := minio.New(u.Host, &minio.Options{Creds: keys, Secure: u.Scheme == "https", Region: region})
+	transport, err := o.transport(u.Scheme == "https", silence)
+	if err != nil {
+		return nil, err
+	}
+	client, err := minio.New(u.Host, &minio.Options{Creds: keys, Secure: u.Scheme == "https", Region: region, Transport: transport})
 	if err != nil {
 		return nil, fmt.Errorf("the endpoint of S3: %w", err)
 	}
@@ -104,15 +110,17 @@ func (b *bucket) key(name string) string { return path.Join(b.prefix, name) }
 func (b *bucket) Get(ctx context.Context, name string, bytesMax int64) ([]byte, string, error) {
 	ctx, cancel := context.WithTimeout(ctx, requestPatience)
 	defer cancel()
-	body, info, _, err := minio.Core{Client: b.client}.GetObject(ctx, b.name, b.key(name), minio.GetObjectOptions{})
+	d := &download{bucket: b, key: b.key(name), bytesMax: bytesMax}
+	err := retry(ctx, func() (int, error) {
+		err := d.resume(ctx)
+		return d.data.Len(), err
+	})
 	if minio.ToErrorResponse(err).Code == minio.NoSuchKey {
 		return nil, "", fs.ErrNotExist
 	} else if err != nil {
 		return nil, "", err
 	}
-	defer body.Close()
-	data, err := io.ReadAll(io.LimitReader(body, bytesMax))
-	return data, info.ETag, err
+	return d.data.Bytes(), d.version, nil
 }
 
 func (b *bucket) Put(ctx context.Context, name string, data []byte) error {
@@ -124,8 +132,12 @@ func (b *bucket) put(ctx context.Context, name string, data []byte, o minio.PutO
 	ctx, cancel := context.WithTimeout(ctx, requestPatience)
 	defer cancel()
 	o.DisableMultipart, o.SendContentMd5 = true, true
-	info, err := b.client.PutObject(ctx, b.name, b.key(name), bytes.NewReader(data), int64(len(data)), o)
-	return info.ETag, err
+	err = retry(ctx, func() (int, error) {
+		info, err := b.client.PutObject(ctx, b.name, b.key(name), bytes.NewReader(data), int64(len(data)), o)
+		version = info.ETag
+		return 0, err
+	})
+	return version, err
 }
 
 func (b *bucket) Swap(ctx context.Context, name string, data []byte, version string) (string, error) {
@@ -142,35 +154,37 @@ func (b *bucket) Swap(ctx context.Context, name string, data []byte, version str
 	return version, err
 }
 
-// each shows the keys in a folder, without the folder's own name.
-func (b *bucket) each(ctx context.Context, folder string, recursive bool, visit func(name string) error) error {
+// list returns the keys in a folder, without the folder's own name. A listing that breaks off is begun anew.
+func (b *bucket) list(ctx context.Context, folder string, recursive bool) (names []string, err error) {
 	prefix := b.key(folder)
 	if prefix != "" {
 		prefix += "/"
 	}
-	for object := range b.client.ListObjectsIter(ctx, b.name, minio.ListObjectsOptions{Prefix: prefix, Recursive: recursive}) {
-		if object.Err != nil {
-			return fmt.Errorf("list %s: %w", b, object.Err)
-		}
-		if name := strings.TrimSuffix(strings.TrimPrefix(object.Key, prefix), "/"); name != "" {
-			if err := visit(name); err != nil {
-				return err
+	err = retry(ctx, func() (int, error) {
+		names = nil
+		for object := range b.client.ListObjectsIter(ctx, b.name, minio.ListObjectsOptions{Prefix: prefix, Recursive: recursive}) {
+			if object.Err != nil {
+				return len(names), fmt.Errorf("list %s: %w", b, object.Err)
+			}
+			if name := strings.TrimSuffix(strings.TrimPrefix(object.Key, prefix), "/"); name != "" {
+				names = append(names, name)
 			}
 		}
-	}
-	return ctx.Err()
-}
-
-func (b *bucket) List(ctx context.Context, folder string) (names []string, err error) {
-	err = b.each(ctx, folder, false, func(name string) error {
-		names = append(names, name)
-		return nil
+		return len(names), ctx.Err()
 	})
 	return names, err
 }
 
+func (b *bucket) List(ctx context.Context, folder string) ([]string, error) {
+	return b.list(ctx, folder, false)
+}
+
 func (b *bucket) RemoveFolder(ctx context.Context, folder string) error {
-	return b.each(ctx, folder, true, func(name string) error {
-		return b.client.RemoveObject(ctx, b.name, b.key(folder)+"/"+name, minio.RemoveObjectOptions{})
-	})
+	names, err := b.list(ctx, folder, true)
+	for i := 0; i < len(names) && err == nil; i++ {
+		err = retry(ctx, func() (int, error) {
+			return 0, b.client.RemoveObject(ctx, b.name, b.key(folder)+"/"+names[i], minio.RemoveObjectOptions{})
+		})
+	}
+	return err
 }
