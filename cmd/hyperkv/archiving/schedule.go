@@ -4,10 +4,9 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"math"
 	"strings"
 	"time"
-
-	"github.com/robfig/cron/v3"
 
 	"hyperkv/persist/archive"
 )
@@ -28,10 +27,13 @@ func Every(interval time.Duration) Schedule {
 
 // Cron is a backup at the times of a line of a crontab, in this machine's zone.
 func Cron(line string) (Schedule, error) {
-	if strings.Contains(line, "=") { // the library's zones, on some of which it panics
+	if strings.Contains(line, "=") {
 		return nil, fmt.Errorf("--cron %q: set the zone by the variable TZ", line)
 	}
-	times, err := cron.ParseStandard(line)
+	if strings.EqualFold(strings.TrimSpace(line), "@reboot") { // once, when the command starts
+		return Every(math.MaxInt64), nil
+	}
+	times, err := parseCron(line)
 	if err != nil {
 		return nil, fmt.Errorf("--cron %q: %w", line, err)
 	}
