@@ -23,6 +23,8 @@ type Address struct {
 	TLS            *tls.Config // nil without
 	// Patience is how long the server may be silent; 0 for the default.
 	Patience time.Duration
+	// PasswordOptional says that a server without a password is used all the same.
+	PasswordOptional bool
 }
 
 // patienceDefault is how long a server may be silent.
@@ -39,7 +41,9 @@ func dial(ctx context.Context, a Address) (*client.Conn, error) {
 	if a.Patience <= 0 {
 		a.Patience = patienceDefault
 	}
-	c, err := client.Dial(ctx, client.Options{Network: network, Address: a.Host, TLS: a.TLS, User: a.User, Password: a.Password, Patience: a.Patience})
+	c, err := client.Dial(ctx, client.Options{
+		Network: network, Address: a.Host, TLS: a.TLS, User: a.User, Password: a.Password, PasswordOptional: a.PasswordOptional, Patience: a.Patience,
+	})
 	var failed *client.IntroductionError
 	if errors.As(err, &failed) {
 		err = fmt.Errorf("%s: %s: %w", a.Host, failed.Command, whatServerDid(failed.Err))

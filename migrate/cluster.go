@@ -14,6 +14,9 @@ type Cluster struct {
 	routes
 	replace bool
 	left    []Left
+	// flushed and unflushed are as in a Server.
+	flushed   bool
+	unflushed error
 
 	batch []entry
 	names map[string]bool // in the batch
@@ -38,9 +41,14 @@ func NewCluster(ctx context.Context, s *Survey, o ServerOptions) (*Cluster, erro
 	if t.adopt(s); !o.Flush {
 		return t, nil
 	}
-	if err := t.tellAll([]byte("FLUSHALL")); err != nil {
+	t.flushed = true
+	err := t.tellAll([]byte("PING")) // no primary is emptied while another cannot be reached
+	if err == nil {
+		t.unflushed, err = flushAll(t.tellAll)
+	}
+	if err != nil {
 		t.Close()
-		return nil, fmt.Errorf("FLUSHALL: %w", err)
+		return nil, err
 	}
 	return t, nil
 }
@@ -101,7 +109,7 @@ func (t *Cluster) step(send func(*Server, *entry) error) error {
 // Library implements Target.
 func (t *Cluster) Library(source []byte) error {
 	name, _ := rdb.FunctionName(source)
-	switch err := t.tellAll(loadingLibrary(source, t.replace)...); {
+	switch err := t.tellAll(loadingLibrary(source, t.replace || t.flushed)...); {
 	case err == nil || replyCode(err) == "" || passing(err):
 		return err
 	case libraryExists(err):
@@ -114,6 +122,9 @@ func (t *Cluster) Library(source []byte) error {
 
 // Left is Server.Left.
 func (t *Cluster) Left() []Left { return t.left }
+
+// Unflushed is Server.Unflushed.
+func (t *Cluster) Unflushed() error { return t.unflushed }
 
 // tellAll runs a command on each primary of a Redis Cluster. One node of a HyperKV runs it for all.
 func (t *Cluster) tellAll(args ...[]byte) error {

@@ -21,11 +21,14 @@ type Server struct {
 	// Left are the libraries of functions that the server would not have, each with its
 	// reason. It is there after End.
 	Left []Left
+	// Unflushed is why the server has kept its libraries in spite of Flush; nil as a rule.
+	Unflushed error
 
 	conn    *client.Conn
 	out     *bufio.Writer // to conn
 	longest int           // value for RESTORE
 	replace bool
+	flushed bool // libraries that have stayed all the same are replaced
 	own     bool // it is a HyperKV
 	newest  int  // RDB version that it reads
 	writer  *rdb.Writer
@@ -81,7 +84,7 @@ const (
 // ServerOptions say how a server is written to.
 type ServerOptions struct {
 	Replace bool // keys that are there already
-	Flush   bool // empty it before
+	Flush   bool // delete its keys and libraries before
 }
 
 // NewServer connects to a server. Close it when done.
@@ -92,7 +95,7 @@ func NewServer(ctx context.Context, a Address, o ServerOptions) (*Server, error)
 	}
 	s := &Server{conn: conn, longest: restoreBytesMax, replace: o.Replace, newest: versionUsual, pending: make(chan pending, pendingMax), failed: make(chan struct{})}
 	s.out = bufio.NewWriterSize(conn, writeBytes)
-	if err := s.begin(o); err != nil {
+	if err := s.begin(); err != nil {
 		conn.Close()
 		return nil, fmt.Errorf("%s: %w", a.Host, err)
 	}
@@ -102,11 +105,17 @@ func NewServer(ctx context.Context, a Address, o ServerOptions) (*Server, error)
 	}
 	s.command.emit = func(command []byte) error { return s.send(aboutKey(s.command.key), command) }
 	s.over.Go(s.receive)
+	if o.Flush {
+		if err := s.empty(); err != nil {
+			s.Close()
+			return nil, fmt.Errorf("%s: %w", a.Host, err)
+		}
+	}
 	return s, nil
 }
 
 // begin finds out whether the server is there for us, and which.
-func (s *Server) begin(o ServerOptions) error {
+func (s *Server) begin() error {
 	if _, err := runCommand(s.conn, "PING"); err != nil {
 		return fmt.Errorf("PING: %w", err)
 	}
@@ -118,12 +127,36 @@ func (s *Server) begin(o ServerOptions) error {
 	case !errors.As(err, &refused): // who may not ask is content with the usual version
 		return fmt.Errorf("INFO: %w", err)
 	}
-	if o.Flush {
-		if _, err := runCommand(s.conn, "FLUSHALL"); err != nil {
-			return fmt.Errorf("FLUSHALL: %w", err)
-		}
-	}
 	return nil
+}
+
+// empty deletes all keys and libraries of the server.
+func (s *Server) empty() (err error) {
+	s.flushed = true
+	s.Unflushed, err = flushAll(func(args ...[]byte) error {
+		v, err := s.ask(args...)
+		if err == nil {
+			err = v.Err()
+		}
+		return err
+	})
+	return err
+}
+
+// flushAll deletes keys and libraries by run. A server that knows no libraries has none. If it only refuses
+// to delete them, the keys are gone already and the import has to go on: that refusal is unflushed.
+func flushAll(run func(args ...[]byte) error) (unflushed, err error) {
+	if err := run([]byte("FLUSHALL")); err != nil {
+		return nil, fmt.Errorf("FLUSHALL: %w", err)
+	}
+	switch err := run([]byte("FUNCTION"), []byte("FLUSH")); {
+	case err == nil || strings.HasPrefix(err.Error(), "ERR unknown command"):
+		return nil, nil
+	case replyCode(err) != "" && !passing(err):
+		return err, nil
+	default:
+		return nil, fmt.Errorf("FUNCTION FLUSH: %w", err)
+	}
 }
 
 // meet learns from INFO who the server is.
@@ -356,7 +389,7 @@ func (s *Server) byCommands(k *rdb.Key, raw []byte) error {
 // Library implements Target.
 func (s *Server) Library(source []byte) error {
 	name, _ := rdb.FunctionName(source)
-	return s.send(pending{library: true, key: name}, encode(loadingLibrary(source, s.replace)...))
+	return s.send(pending{library: true, key: name}, encode(loadingLibrary(source, s.replace || s.flushed)...))
 }
 
 func loadingLibrary(source []byte, replace bool) [][]byte {

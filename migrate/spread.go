@@ -3,6 +3,7 @@ package migrate
 import (
 	"context"
 	"hash/maphash"
+	"slices"
 
 	"hyperkv/internal/rdb"
 )
@@ -17,14 +18,15 @@ type Spread struct {
 // NewSpread makes so many connections to a server. Close it when done.
 func NewSpread(ctx context.Context, a Address, o ServerOptions, connections int) (*Spread, error) {
 	t := &Spread{seed: maphash.MakeSeed()}
-	for range connections {
+	flush := o.Flush
+	for i := range connections {
+		o.Flush = flush && i == connections-1 // once, and only when the server has taken all connections
 		s, err := NewServer(ctx, a, o)
 		if err != nil {
 			t.Close()
 			return nil, err
 		}
-		t.servers = append(t.servers, s)
-		o.Flush = false // once is enough
+		t.servers = slices.Insert(t.servers, 0, s) // the one that has flushed takes the libraries
 	}
 	return t, nil
 }
@@ -56,3 +58,6 @@ func (t *Spread) End() error {
 
 // Left is Server.Left.
 func (t *Spread) Left() []Left { return t.servers[0].Left }
+
+// Unflushed is Server.Unflushed.
+func (t *Spread) Unflushed() error { return t.servers[0].Unflushed }

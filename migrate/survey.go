@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net"
 	"slices"
+	"strconv"
 	"strings"
 
 	"hyperkv/internal/client"
@@ -151,6 +152,22 @@ func SlotsOf(ctx context.Context, a Address) ([]slot.Range, error) {
 		}
 	}
 	return nil, fmt.Errorf("%s has no slots in its cluster", a.Host)
+}
+
+// HasDatabase returns an error if a server or cluster has no database of that number.
+func HasDatabase(ctx context.Context, a Address, number int) error {
+	if number == 0 {
+		return nil
+	}
+	c, err := dial(ctx, a)
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	if _, err := runCommand(c, "SELECT", strconv.Itoa(number)); err != nil {
+		return fmt.Errorf("%s: SELECT %d: %w", a.Host, number, err)
+	}
+	return nil
 }
 
 func errResharding(host string) error {

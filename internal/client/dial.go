@@ -5,6 +5,7 @@ import (
 	"crypto/tls"
 	"net"
 	"strconv"
+	"strings"
 	"time"
 
 	"hyperkv/internal/tlsconfig"
@@ -19,6 +20,8 @@ type Options struct {
 
 	// User and Password log in if there is a password; without a user it is the default one.
 	User, Password string
+	// PasswordOptional goes on without a login if the server says that it has no password.
+	PasswordOptional bool
 	// Protocol is the version of RESP that is asked for; 0 leaves it at what the server begins with.
 	Protocol int
 	Database int
@@ -80,13 +83,18 @@ type IntroductionError struct {
 func (e *IntroductionError) Error() string { return e.Command + ": " + e.Err.Error() }
 func (e *IntroductionError) Unwrap() error { return e.Err }
 
+// hasNoPassword reports whether AUTH was refused because the server needs none, in the words of Redis 6 or before.
+func hasNoPassword(err error) bool {
+	return strings.Contains(err.Error(), "without any password configured") || strings.Contains(err.Error(), "no password is set")
+}
+
 func (c *Conn) introduce(o Options) error {
 	if o.Password != "" {
 		login := []string{"AUTH", o.Password}
 		if o.User != "" {
 			login = []string{"AUTH", o.User, o.Password}
 		}
-		if _, err := c.Do(login...); err != nil {
+		if _, err := c.Do(login...); err != nil && !(o.PasswordOptional && hasNoPassword(err)) {
 			return &IntroductionError{"AUTH", err}
 		}
 	}

@@ -17,7 +17,8 @@ type ImportOptions struct {
 	From migrate.Address
 	// To is the server that the data goes to. Without a host, only the settings of a redis.conf
 	// are printed.
-	To             migrate.Address
+	To migrate.Address
+	// Flush deletes the keys and libraries of To, once all sources have been read to their ends.
 	Replace, Flush bool
 
 	Settings io.Writer // gets the settings of a redis.conf
@@ -55,11 +56,21 @@ func Import(ctx context.Context, o ImportOptions) error {
 		}
 		sources = append(sources, s)
 	}
+	if o.Flush {
+		var release func()
+		if sources, release, err = o.preflight(ctx, sources, r); err != nil {
+			return err
+		}
+		defer release()
+	}
 	server, err := o.connect(ctx, to)
 	if err != nil {
 		return err
 	}
 	defer server.Close()
+	if why := server.Unflushed(); why != nil {
+		r.note("the libraries of functions were not deleted: %s answers FUNCTION FLUSH with %q", o.To.Host, why)
+	}
 	target := r.count(server)
 	for _, s := range sources {
 		if err := s.Copy(ctx, target); err != nil {
@@ -80,6 +91,7 @@ func Import(ctx context.Context, o ImportOptions) error {
 type destination interface {
 	migrate.Target
 	Left() []migrate.Left
+	Unflushed() error
 	Close()
 }
 

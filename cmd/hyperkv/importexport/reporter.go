@@ -3,6 +3,7 @@ package importexport
 import (
 	"fmt"
 	"io"
+	"sync"
 	"time"
 
 	"hyperkv/internal/progress"
@@ -21,8 +22,12 @@ type reporter struct {
 func newReporter(messages io.Writer, step string) reporter {
 	meter := progress.Start(messages)
 	meter.Begin(step, 0)
+	var said sync.Map // a source that is read twice has the same notes twice
 	return reporter{progress: meter, note: func(format string, args ...any) {
-		fmt.Fprintf(meter.Beside(messages), "note: "+format+"\n", args...)
+		text := fmt.Sprintf(format, args...)
+		if _, again := said.LoadOrStore(text, true); !again {
+			fmt.Fprintln(meter.Beside(messages), "note: "+text)
+		}
 	}}
 }
 

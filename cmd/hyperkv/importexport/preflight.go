@@ -1,0 +1,56 @@
+package importexport
+
+import (
+	"context"
+	"fmt"
+
+	"hyperkv/internal/rdb"
+	"hyperkv/migrate"
+)
+
+// preflight reads all sources to their ends and checks each value, before --flush deletes anything. It
+// returns the sources to import in their place, and done, which frees them.
+//
+// Files are read a second time. The dataset of a server is kept in a spool, since a second SYNC can fail
+// where the first did not, and since that server may be a replica of the one that is flushed.
+func (o *ImportOptions) preflight(ctx context.Context, sources []migrate.Source, r reporter) (checked []migrate.Source, done func(), err error) {
+	r.progress.Begin("reading the source before anything is deleted", 0)
+	check := &databaseCheck{Target: r.count(&datasetCheck{check: rdb.NewChecker()})}
+	checked, done = append(checked, sources...), func() {}
+	for i, s := range sources {
+		var t migrate.Target = check
+		if o.From.Host != "" && i == len(sources)-1 {
+			kept, failed := newSpool(check, r)
+			if err = failed; err != nil {
+				break
+			}
+			t, checked[i], done = kept, kept, kept.close
+		}
+		if err = s.Copy(ctx, t); err == nil {
+			err = t.End()
+		}
+		if err != nil {
+			break
+		}
+	}
+	if err == nil {
+		err = migrate.HasDatabase(ctx, o.To, check.highest)
+	}
+	if err != nil {
+		done()
+		return nil, nil, fmt.Errorf("%w; nothing was deleted", err)
+	}
+	r.progress.Begin("importing", 0)
+	return checked, done, nil
+}
+
+// A databaseCheck notes the highest database that has a key.
+type databaseCheck struct {
+	migrate.Target
+	highest int
+}
+
+func (c *databaseCheck) Key(k *rdb.Key, raw []byte) error {
+	c.highest = max(c.highest, k.Database)
+	return c.Target.Key(k, raw)
+}
