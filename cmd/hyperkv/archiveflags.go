@@ -32,6 +32,12 @@ func (f *archiveFlags) add(fs *pflag.FlagSet) {
 	fs.BoolVar(&f.bucket.InstanceRole, "s3-instance-role", false, "Ask the machine's metadata service, or that of its container or pod, for credentials.")
 }
 
+// addCA adds the flags for the CA of the endpoint, to a command that has no tlsFlags.
+func (f *archiveFlags) addCA(fs *pflag.FlagSet) {
+	fs.StringVar(&f.bucket.CAFile, "cacert", "", "File of the CAs that sign the certificate of the S3 endpoint, PEM. AWS_CA_BUNDLE and the system's CAs count too.")
+	fs.StringVar(&f.bucket.CADir, "cacertdir", "", "Folder with such files.")
+}
+
 // isArchive tells the place of one from a single backup.
 func isArchive(place string) bool {
 	return strings.HasPrefix(place, s3.Scheme) || archive.Folder(place).Holds()
@@ -39,9 +45,10 @@ func isArchive(place string) bool {
 
 // with calls do for the archive in a place, shows its progress, and ends its context at a signal.
 func (f *archiveFlags) with(cmd *cobra.Command, place string, do func(context.Context, *archiving.Place) error) (err error) {
-	p := &archiving.Place{Store: archive.Folder(place)}
+	p := &archiving.Place{Store: archive.Folder(place), Flags: givenFlags(cmd.Flags(), "encryption-key-file")}
 	switch {
 	case strings.HasPrefix(place, s3.Scheme):
+		p.Flags = append(p.Flags, givenFlags(cmd.Flags(), "s3-endpoint", "s3-region", "s3-access-key", "s3-secret-key-file", "s3-profile", "s3-instance-role", "cacert", "cacertdir")...)
 		p.Store, err = s3.Open(place, f.bucket)
 	case place == "" || strings.Contains(place, "://"):
 		err = errors.New("an archive is a directory or s3://BUCKET/PREFIX; the address of a server goes into --s3-endpoint")
@@ -61,6 +68,20 @@ func (f *archiveFlags) with(cmd *cobra.Command, place string, do func(context.Co
 	return do(ctx, p)
 }
 
+// givenFlags returns the words that set some flags as they were set, for a command that a message suggests.
+func givenFlags(fs *pflag.FlagSet, names ...string) (words []string) {
+	for _, name := range names {
+		switch f := fs.Lookup(name); {
+		case f == nil || !f.Changed:
+		case f.NoOptDefVal == "":
+			words = append(words, "--"+name, f.Value.String())
+		case f.Value.String() == f.NoOptDefVal:
+			words = append(words, "--"+name)
+		}
+	}
+	return words
+}
+
 // refuseFlags is an error if one of some flags was given where it would do nothing.
 func refuseFlags(cmd *cobra.Command, forArchives *pflag.FlagSet, why string) (err error) {
 	forArchives.VisitAll(func(f *pflag.Flag) {
@@ -74,6 +95,8 @@ func refuseFlags(cmd *cobra.Command, forArchives *pflag.FlagSet, why string) (er
 func addRetentionFlags(fs *pflag.FlagSet, keep *archive.Retention) {
 	fs.Var((*spanFlag)(&keep.For), "keep", "Keep each second of so long a time, such as 36h or 7d, and remove older backups. Default: all are kept.")
 	fs.Var((*countFlag)(&keep.Last), "keep-last", "Keep so many full backups with their increments. With --keep, what either keeps stays.")
+	fs.BoolVar(&keep.PruneProtected, "prune-protected", false, "Let --keep and --keep-last also remove backups of other datasets, such as those from before "+
+		"a server was wiped, and the last backup with keys.")
 }
 
 // A spanFlag is a flag with a duration that may be in days.

@@ -42,6 +42,9 @@ func (f *archivingFlags) run(cmd *cobra.Command, source datatools.Source) (err e
 	if o.HoldBytes, ok = config.ParseBytes(f.hold); !ok || o.HoldBytes < 0 {
 		return fmt.Errorf("--hold-log: want a size such as 512MiB, not %q", f.hold)
 	}
+	if o.Keep.PruneProtected && o.Keep.KeepsAll() {
+		return errors.New("--prune-protected needs --keep or --keep-last, which say what stays")
+	}
 	var schedule archiving.Schedule
 	switch byCron := cmd.Flags().Changed("cron"); {
 	case byCron && f.every != 0:
@@ -74,6 +77,7 @@ func newBackupListCommand() *cobra.Command {
 	}
 	cmd.Flags().BoolVar(&asJSON, "json", false, "Print JSON.")
 	f.add(cmd.Flags())
+	f.addCA(cmd.Flags())
 	return cmd
 }
 
@@ -103,6 +107,7 @@ A single backup is read where it is.`,
 	forArchives.StringVar(&o.Scratch, "scratch", "", "Folder with room for one backup, which is not encrypted there. Default: TMPDIR, or /tmp.")
 	forArchives.BoolVar(&o.ChecksumsOnly, "checksums-only", false, "Read and decrypt everything, and write nothing.")
 	f.add(forArchives)
+	f.addCA(forArchives)
 	cmd.Flags().AddFlagSet(forArchives)
 	return cmd
 }
@@ -115,7 +120,7 @@ func newBackupPruneCommand() *cobra.Command {
 		Use: "prune ARCHIVE", Args: cobra.ExactArgs(1),
 		Short: "Remove the backups of an archive that need not be kept",
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if keep == (archive.Retention{}) {
+			if keep.KeepsAll() {
 				return errors.New("say what stays, with --keep or --keep-last")
 			}
 			return f.with(cmd, args[0], func(ctx context.Context, p *archiving.Place) error { return p.Prune(ctx, keep, dryRun) })
@@ -124,6 +129,7 @@ func newBackupPruneCommand() *cobra.Command {
 	addRetentionFlags(cmd.Flags(), &keep)
 	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "Only say what would be removed.")
 	f.add(cmd.Flags())
+	f.addCA(cmd.Flags())
 	return cmd
 }
 

@@ -54,6 +54,7 @@ For a cluster, restore to one node of a new one, and start the others with empty
 	forArchives.StringVar(&at, "at", "", `The second to restore: 2026-03-02T09:00:00Z, "2026-03-02 10:00:00" in this machine's zone, or @SECONDS since 1970.`)
 	forArchives.Var((*countFlag)(&choice.Backup), "backup", `Take it from the backup with this number, as "hyperkv backup list" shows it.`)
 	archived.add(forArchives)
+	archived.addCA(forArchives)
 	cmd.Flags().AddFlagSet(forArchives)
 	return cmd
 }

@@ -44,6 +44,10 @@ type Chain struct {
 	Increments int     `json:"increments"`
 	Bytes      int64   `json:"bytes"`  // as stored
 	Ranges     []Range `json:"ranges"` // in order; there is at least one
+	// Dataset is the same for all chains of one server's data, across restarts and restores; empty if that is not known.
+	Dataset string `json:"dataset,omitempty"`
+	// Empty says that the full backup has no keys.
+	Empty bool `json:"empty,omitempty"`
 	// First and Last are entries. Those between are found from the last.
 	First Ref `json:"first"`
 	Last  Ref `json:"last"`

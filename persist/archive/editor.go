@@ -124,6 +124,11 @@ func (e *Editor) Catalog() Catalog {
 	return e.archive.Catalog
 }
 
+// Archive returns the archive as it is now, for reading.
+func (e *Editor) Archive() *Archive {
+	return &Archive{Catalog: e.Catalog(), store: e.archive.store, key: e.archive.key}
+}
+
 // Update changes the catalog, whole or not at all.
 func (e *Editor) Update(ctx context.Context, change func(*Catalog)) error {
 	e.mu.Lock()

@@ -119,6 +119,22 @@ func (a *Archive) Read(ctx context.Context, entries []Entry, visit func(entry in
 	return nil
 }
 
+// ReadPart returns one part of an entry, and fetches only the objects that hold it.
+func (a *Archive) ReadPart(ctx context.Context, e *Entry, index int) (content []byte, err error) {
+	offset := (&Entry{Parts: e.Parts[:index]}).Bytes()
+	size := e.Parts[index].Bytes
+	first, last := offset/objectBytes, (offset+size+objectBytes-1)/objectBytes
+	if first < 0 || last < first || last > int64(len(e.Objects)) {
+		return nil, errors.New("an entry has fewer bytes than it says")
+	}
+	needed := Entry{Parts: []Part{{Bytes: offset % objectBytes}, e.Parts[index]}, Objects: e.Objects[first:last]}
+	err = a.Read(ctx, []Entry{needed}, func(_ int, _ Part, r io.Reader) (err error) {
+		content, err = io.ReadAll(r) // the last part stays
+		return err
+	})
+	return content, err
+}
+
 // An objectReader reads objects as one stream, and fetches ahead.
 type objectReader struct {
 	ctx     context.Context

@@ -64,7 +64,7 @@ func ReadKey(path string) (*Key, error) {
 			return &Key{identity, mac}, err
 		}
 	}
-	return nil, fmt.Errorf(`%s does not have one key that begins with AGE-SECRET-KEY-1: "hyperkv backup keygen" and age-keygen make such a file`, path)
+	return nil, fmt.Errorf(`%s does not have one key that begins with AGE-SECRET-KEY-1: "hyperkv backup keygen FILE" and age-keygen make such a file`, path)
 }
 
 // sum is what authenticates a catalog; without a key it only shows damage.

@@ -7,19 +7,43 @@ import (
 
 // A Retention says which chains stay: those that either rule keeps, and always the last. The zero
 // Retention keeps all.
+//
+// Two kinds of chains are protected, so that a server that has lost its data cannot displace the backups
+// of that data: those of other datasets than the last chain's, and the dataset's last chain with keys.
 type Retention struct {
 	// For keeps each second of so long a time, and the last one before it: so there is always
 	// something of that age.
 	For time.Duration
 	// Last keeps so many chains.
 	Last int
+	// PruneProtected applies the rules to all chains alike.
+	PruneProtected bool
 }
+
+// KeepsAll reports whether no rule is set.
+func (r Retention) KeepsAll() bool { return r.For == 0 && r.Last == 0 }
 
 // Expired are the chains that go.
 func (r Retention) Expired(chains []Chain, now time.Time) (expired []Chain) {
-	if r == (Retention{}) {
+	if r.KeepsAll() || len(chains) == 0 {
 		return nil
 	}
+	if r.PruneProtected {
+		return r.beyondRules(chains, now)
+	}
+	dataset := chains[len(chains)-1].Dataset
+	own := slices.DeleteFunc(slices.Clone(chains), func(c Chain) bool { return c.Dataset != dataset })
+	expired = r.beyondRules(own, now)
+	for _, c := range slices.Backward(own) {
+		if !c.Empty || c.Increments > 0 {
+			return slices.DeleteFunc(expired, func(other Chain) bool { return other.Number == c.Number })
+		}
+	}
+	return expired
+}
+
+// beyondRules returns the chains that neither rule keeps.
+func (r Retention) beyondRules(chains []Chain, now time.Time) (expired []Chain) {
 	begins := now.Add(-r.For).UnixMilli()
 	reached := r.For == 0 // a chain stays that has the beginning of the time, or something before it
 	for i, c := range slices.Backward(chains) {

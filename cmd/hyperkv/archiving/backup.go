@@ -8,11 +8,13 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"hyperkv/cmd/hyperkv/datatools"
 	"hyperkv/internal/progress"
 	"hyperkv/internal/quantity"
+	"hyperkv/internal/shell"
 	"hyperkv/persist/archive"
 	"hyperkv/persist/datadir"
 	"hyperkv/persist/disk"
@@ -25,6 +27,13 @@ type Place struct {
 	Key   *archive.Key
 	Out   io.Writer
 	Meter *progress.Meter
+	// Flags reach and decrypt the archive. The commands that messages suggest repeat them.
+	Flags []string
+}
+
+// command returns the line that runs a subcommand of "hyperkv backup" on the archive.
+func (p *Place) command(subcommand string, flags ...string) string {
+	return shell.Join(slices.Concat([]string{"hyperkv", "backup", subcommand, shell.Path(p.Store.String())}, flags, p.Flags)...)
 }
 
 func (p *Place) say(format string, args ...any) { fmt.Fprintf(p.Out, format+"\n", args...) }
@@ -61,6 +70,8 @@ type run struct {
 	// resume is that of the last chain. The chain goes on unless broken says why not.
 	resume resume
 	broken string
+	// dataset is the ID of the source's data.
+	dataset string
 }
 
 // Backup adds to an archive all that was done before the call, and removes the chains that need
@@ -80,6 +91,9 @@ func (p *Place) Backup(ctx context.Context, o Options) (err error) {
 	}()
 	if err := r.editor.Sweep(ctx); err != nil { // not worth a backup that is missed
 		r.say("note: %v", err)
+	}
+	if err := label(ctx, r.editor); err != nil {
+		return err
 	}
 	if err := r.add(ctx); err != nil {
 		return err
@@ -124,15 +138,21 @@ func (r *run) add(ctx context.Context) (err error) {
 	if err := errors.Join(err, r.follow(ctx)); err != nil {
 		return err
 	}
+	if r.dataset, err = r.identify(ctx, server != nil); err != nil {
+		return err
+	}
 	switch {
 	case server == nil:
-		return r.copyDirectory(ctx)
+		err = r.copyDirectory(ctx)
 	case now.Millis == 0 || r.broken != "" || !r.follows() || r.fullIsDue():
-		return r.copySnapshot(ctx, server, now)
+		err = r.copySnapshot(ctx, server, now)
 	case r.last().Increments == increments:
 		r.sayDone("no change", 0)
 	}
-	return nil
+	if err == nil {
+		r.markSource()
+	}
+	return err
 }
 
 // last is the last chain, nil if there is none.

@@ -12,5 +12,7 @@
 // lost, a directory that was restored, a clock that went back) begins a new chain, after the old one
 // has got what can still be read.
 //
+// Each chain names its dataset (dataset.go), and retention keeps to the dataset of the last chain.
+//
 // Start with Backup in backup.go, then follow.go; what an entry says is in about.go.
 package archiving

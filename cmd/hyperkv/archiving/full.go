@@ -1,6 +1,7 @@
 package archiving
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"fmt"
@@ -15,6 +16,9 @@ import (
 	"hyperkv/persist/datadir"
 	"hyperkv/persist/journal"
 )
+
+// Two values of Chain.Source.
+const sourceCluster, sourceDirectory = "cluster", "directory"
 
 // copySnapshot begins a chain with a new snapshot. before is a time of the journal from before that
 // is asked for, the zero Time if the server notes none.
@@ -39,12 +43,13 @@ func (r *run) copySnapshot(ctx context.Context, server *datatools.Server, before
 	source, next := "snapshot", any(nil)
 	switch {
 	case server.Cluster:
-		source = "cluster"
+		source = sourceCluster
 	case logged:
 		source, next = "snapshot and log", resume{Seen: before, At: *at}
 	}
-	w := r.editor.Full(ctx, source, s.Created)
+	w := r.beginChain(ctx, source, s.Created)
 	defer w.Close()
+	w.Chain().Empty = s.Keys == 0
 	if logged && r.follows() && r.broken == "" {
 		w.Chain().History = r.last().History
 	}
@@ -90,6 +95,7 @@ func (r *run) copyDirectory(ctx context.Context) error {
 	}
 	next := resume{Files: fmt.Sprintf("%x", sum.Sum(nil))}
 	if next.Files == r.resume.Files && !r.Full && r.last() != nil && now >= r.last().ToMillis() {
+		r.dataset = cmp.Or(r.last().Dataset, r.dataset)
 		w := r.editor.Increment(ctx)
 		w.Chain().Reach(now, true)
 		if err = w.Commit(nil, next); err == nil {
@@ -100,7 +106,7 @@ func (r *run) copyDirectory(ctx context.Context) error {
 	if err := r.Source.Verify(r.Out); err != nil {
 		return err
 	}
-	w := r.editor.Full(ctx, "directory", now)
+	w := r.beginChain(ctx, sourceDirectory, now)
 	defer w.Close()
 	r.Meter.Begin("copying the directory", total)
 	for _, name := range names {

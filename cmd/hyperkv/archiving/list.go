@@ -4,10 +4,10 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"strings"
 	"text/tabwriter"
 
 	"hyperkv/internal/quantity"
-	"hyperkv/persist/archive"
 )
 
 // A Listed is a chain as List shows it.
@@ -17,6 +17,7 @@ type Listed struct {
 	Increments int           `json:"increments"`
 	Bytes      int64         `json:"bytes"`
 	Restores   []ListedRange `json:"restores"`
+	Dataset    string        `json:"dataset"`
 }
 
 // A ListedRange is a time of which each second can be restored.
@@ -27,13 +28,13 @@ type ListedRange struct {
 
 // List says which seconds can be restored.
 func (p *Place) List(ctx context.Context, asJSON bool) error {
-	a, err := archive.Open(ctx, p.Store, p.Key)
+	a, err := p.open(ctx)
 	if err != nil {
 		return err
 	}
 	all := []Listed{}
 	for _, c := range a.Chains {
-		l := Listed{Backup: c.Number, Source: c.Source, Increments: c.Increments, Bytes: c.Bytes}
+		l := Listed{Backup: c.Number, Source: c.Source, Increments: c.Increments, Bytes: c.Bytes, Dataset: c.Dataset}
 		for _, r := range c.Ranges {
 			l.Restores = append(l.Restores, ListedRange{second(r.FromMillis), second(r.ToMillis)})
 		}
@@ -43,16 +44,24 @@ func (p *Place) List(ctx context.Context, asJSON bool) error {
 		return json.NewEncoder(p.Out).Encode(all)
 	}
 	table := tabwriter.NewWriter(p.Out, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(table, "BACKUP\tOF\tINCREMENTS\tSTORED\tRESTORES")
+	head := "BACKUP\tOF\tINCREMENTS\tSTORED"
+	several := len(all) > 0 && lastOfOtherDataset(a.Chains, all[0].Dataset) != nil
+	if several {
+		head += "\tDATASET"
+	}
+	fmt.Fprintln(table, head+"\tRESTORES")
 	for _, l := range all {
 		row := fmt.Sprintf("%d\t%s\t%d\t%s", l.Backup, l.Source, l.Increments, quantity.Bytes(l.Bytes))
+		if several {
+			row += "\t" + shortID(l.Dataset)
+		}
 		for _, r := range l.Restores {
 			if r.From == r.To {
 				fmt.Fprintf(table, "%s\t%s\n", row, r.From)
 			} else {
 				fmt.Fprintf(table, "%s\teach second from %s to %s\n", row, r.From, r.To)
 			}
-			row = "\t\t\t"
+			row = strings.Repeat("\t", strings.Count(head, "\t"))
 		}
 	}
 	return table.Flush()

@@ -55,7 +55,7 @@ type Choice struct {
 }
 
 // chainsOf are the chains that it allows; there is at least one.
-func (c Choice) chainsOf(a *archive.Archive) ([]archive.Chain, error) {
+func (c Choice) chainsOf(a *archive.Archive, listCommand string) ([]archive.Chain, error) {
 	if len(a.Chains) == 0 {
 		return nil, fmt.Errorf("no backup has been completed in %s", a)
 	}
@@ -64,7 +64,7 @@ func (c Choice) chainsOf(a *archive.Archive) ([]archive.Chain, error) {
 	}
 	i := slices.IndexFunc(a.Chains, func(chain archive.Chain) bool { return chain.Number == c.Backup })
 	if i < 0 {
-		return nil, fmt.Errorf(`there is no backup %d in %s: "hyperkv backup list" shows those there are`, c.Backup, a)
+		return nil, fmt.Errorf(`there is no backup %d in %s: "%s" shows those there are`, c.Backup, a, listCommand)
 	}
 	return a.Chains[i : i+1], nil
 }
@@ -102,7 +102,7 @@ func chainAt(chains []archive.Chain, millis int64) (*archive.Chain, error) {
 	if behind != 0 {
 		text += "; the first second after it is " + second(behind)
 	}
-	return nil, errors.New(text + `. "hyperkv backup list" shows all`)
+	return nil, errors.New(text)
 }
 
 // positionAt is where the logs were at the first moment that a chain has of the second that begins at

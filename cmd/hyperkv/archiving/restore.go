@@ -27,11 +27,11 @@ func (p *Place) Restore(ctx context.Context, choice Choice, dir string, force bo
 	if err := p.requireApart(dir); err != nil {
 		return err
 	}
-	a, err := archive.Open(ctx, p.Store, p.Key)
+	a, err := p.open(ctx)
 	if err != nil {
 		return err
 	}
-	chains, err := choice.chainsOf(a)
+	chains, err := choice.chainsOf(a, p.command("list"))
 	if err != nil {
 		return err
 	}
@@ -40,12 +40,19 @@ func (p *Place) Restore(ctx context.Context, choice Choice, dir string, force bo
 	if !choice.At.IsZero() {
 		millis, shown = choice.At.UnixMilli(), choice.At.UnixMilli()
 		if chain, err = chainAt(chains, millis); err != nil {
-			return err
+			return fmt.Errorf(`%w. "%s" shows all`, err, p.command("list"))
 		}
+	}
+	if other := lastOfOtherDataset(chains, chain.Dataset); other != nil {
+		p.say("warning: the archive has several datasets. Backup %d, of dataset %s, is restored; --backup %d restores dataset %s",
+			chain.Number, shortID(chain.Dataset), other.Number, shortID(other.Dataset))
 	}
 	return datatools.RestoreWith(p.Out, p.Meter, dir, force, func(to string) error {
 		if err := p.unpack(ctx, a, chain, millis, to); err != nil {
 			return fmt.Errorf("backup %d: %w", chain.Number, err)
+		}
+		if err := datatools.MarkDataset(to, chain.Dataset); err != nil {
+			return err
 		}
 		p.say("backup %d, as of %s; keys whose deadline has passed since then expire when a server starts", chain.Number, second(shown))
 		return nil

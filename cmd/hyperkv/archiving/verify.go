@@ -28,7 +28,7 @@ func (p *Place) Verify(ctx context.Context, o VerifyOptions) error {
 	if err != nil {
 		return err
 	}
-	chains, err := Choice{Backup: o.Backup}.chainsOf(a)
+	chains, err := Choice{Backup: o.Backup}.chainsOf(a, p.command("list"))
 	if err != nil {
 		return err
 	}
@@ -49,7 +49,7 @@ func (p *Place) Verify(ctx context.Context, o VerifyOptions) error {
 		p.say("backup %d: %s", chains[i].Number, what)
 	}
 	if failed > 0 {
-		return fmt.Errorf(`%d of %s in %s could not be verified: see above. If that is damage, "hyperkv backup --full" begins anew`,
+		return fmt.Errorf(`%d of %s in %s could not be verified: see above. If that is damage, add --full to the next backup, which then begins anew`,
 			failed, quantity.Of(uint64(len(chains)), "backup"), a)
 	}
 	if err := a.CheckCopy(ctx); err != nil {

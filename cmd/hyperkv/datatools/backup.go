@@ -19,7 +19,13 @@ import (
 // Backup copies the data in a data directory to dest, and says what that is. A server that uses
 // the directory is asked for a snapshot, by the given user. After an error there is
 // no dest. secure is how TLS is spoken with it at an address, nil without.
-func Backup(ctx context.Context, out io.Writer, meter *progress.Meter, dir, dest string, who remote.Login, secure func(address string) (*tls.Config, error)) (err error) {
+func Backup(ctx context.Context, out io.Writer, meter *progress.Meter, dir, dest string, who remote.Login, secure func(address string) (*tls.Config, error)) error {
+	return (&Source{Dir: dir, Who: who, Secure: secure, Meter: meter}).Backup(ctx, out, dest)
+}
+
+// Backup is the function Backup for a Source.
+func (s *Source) Backup(ctx context.Context, out io.Writer, dest string) (err error) {
+	dir, meter := s.Dir, s.Meter
 	if info, err := os.Stat(dir); err != nil {
 		return fmt.Errorf("backup: %w", err)
 	} else if !info.IsDir() {
@@ -31,7 +37,7 @@ func Backup(ctx context.Context, out io.Writer, meter *progress.Meter, dir, dest
 	if err := RequireApart(dir, dest); err != nil {
 		return err
 	}
-	l, server, err := lockOrServer(ctx, dir)
+	l, server, err := s.lockOrServer(ctx)
 	if err != nil {
 		return err
 	}
@@ -53,9 +59,12 @@ func Backup(ctx context.Context, out io.Writer, meter *progress.Meter, dir, dest
 	}()
 	c := copier{ctx: ctx, meter: meter, link: true}
 	if server != nil {
-		err = c.newSnapshot(dir, partial.path, server, who, secure)
+		err = c.newSnapshot(dir, partial.path, server, s.Who, s.Secure)
 	} else {
 		err = c.directory(dir, partial.path)
+	}
+	if err == nil {
+		err = copyDatasetMark(dir, partial.path)
 	}
 	if err != nil {
 		return err

@@ -49,7 +49,12 @@ func Restore(ctx context.Context, out io.Writer, meter *progress.Meter, from, di
 		return err
 	}
 	c := copier{ctx: ctx, meter: meter}
-	return RestoreWith(out, meter, dir, force, func(to string) error { return c.directory(from, to) })
+	return RestoreWith(out, meter, dir, force, func(to string) error {
+		if err := c.directory(from, to); err != nil {
+			return err
+		}
+		return copyDatasetMark(from, to)
+	})
 }
 
 // wasMovedAside reports whether from is what an earlier restore has moved aside inside dir. A restore leaves that folder alone.

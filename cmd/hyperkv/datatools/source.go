@@ -26,6 +26,7 @@ type Source struct {
 	Who    remote.Login
 	Secure func(address string) (*tls.Config, error)
 	Meter  *progress.Meter
+	At     Endpoint
 }
 
 // IsDataDir says whether there is data in a directory, or a server has said that it uses it.
@@ -43,7 +44,7 @@ type Server struct {
 
 // Take takes the directory, or else returns the server that uses it.
 func (s *Source) Take(ctx context.Context) (*datadir.Lock, *Server, error) {
-	l, holder, err := lockOrServer(ctx, s.Dir)
+	l, holder, err := s.lockOrServer(ctx)
 	if holder == nil {
 		return l, nil, err
 	}
@@ -57,7 +58,24 @@ func (s *Source) Server(ctx context.Context) (*Server, error) {
 	if holder == nil || len(holder.Addresses) == 0 {
 		return nil, fmt.Errorf("no server uses %s", s.Dir)
 	}
+	holder, err := s.At.reach(s.Dir, holder)
+	if err != nil {
+		return nil, err
+	}
 	return s.ask(ctx, holder)
+}
+
+// lockOrServer takes the directory, or else returns the server that uses it, as it is reached.
+func (s *Source) lockOrServer(ctx context.Context) (*datadir.Lock, *datadir.Holder, error) {
+	l, holder, err := lockOrServer(ctx, s.Dir)
+	if err != nil {
+		return nil, nil, err
+	}
+	if holder, err = s.At.reach(s.Dir, holder); err != nil {
+		l.Release()
+		return nil, nil, err
+	}
+	return l, holder, nil
 }
 
 // ask waits while the server is loading.
