@@ -24,7 +24,7 @@ func dialTarget(ctx context.Context, t Target, patience time.Duration) (*client.
 func dialThrough(ctx context.Context, t Target, patience time.Duration, through func(net.Conn) net.Conn) (*client.Conn, error) {
 	c, err := client.Dial(ctx, client.Options{
 		TLS: t.TLS, Through: through,
-		Network: t.Network, Address: t.Address, User: t.Username, Password: t.Password, Protocol: t.Protocol, Database: t.DB,
+		Network: t.Network, Address: t.Address, User: t.Username, Password: t.Password, PasswordOptional: t.PasswordOptional, Protocol: t.Protocol, Database: t.DB,
 		Patience: patience, ReplyBytesMax: replyBytesMax,
 	})
 	var failed *client.IntroductionError

@@ -30,6 +30,8 @@ type Target struct {
 	TLS      *tls.Config // nil without
 	// Cluster says that it is a node of a cluster, all of whose leaders are to be loaded.
 	Cluster bool
+	// PasswordOptional says that a server without a password is used all the same.
+	PasswordOptional bool
 }
 
 // Op is one kind of request of a mix: a command template and its weight.

@@ -7,13 +7,11 @@ import (
 	"github.com/spf13/cobra"
 
 	"hyperkv/cmd/hyperkv/datatools"
-	"hyperkv/cmd/hyperkv/remote"
 	"hyperkv/internal/config"
 )
 
 func newBackupCommand() *cobra.Command {
-	var who remote.Login
-	var secure tlsFlags
+	var server connectFlags
 	var archived archivingFlags
 	forArchives := archived.set()
 	cmd := &cobra.Command{
@@ -23,8 +21,10 @@ func newBackupCommand() *cobra.Command {
 
 A server that uses DIR is asked for a snapshot (SAVE), which other clients need not wait for;
 that is what is copied. It has to run on this machine, and its password, if it has one, comes
-from --password, from HYPERKV_AUTH_PASSWORD, or from the configuration file. Without a server,
-all snapshots and the log are copied.
+from -a, the configuration, or REDISCLI_AUTH. The directory tells where it is reached; -h, -p, -s
+and -u override that. Without a server, all snapshots and the log are copied.
+
+The user needs INFO and SAVE; in a cluster INFO, REPLCONF and SYNC.
 
 A node of a cluster has to run. It is asked for what the whole cluster has at one moment.
 
@@ -45,19 +45,13 @@ A data directory that is named as one of the commands below is taken for DIR; ./
 			if len(args) == 2 && isArchive(args[1]) {
 				archived.to, args = args[1], args[:1]
 			}
-			speak := secure.config
-			if !cmd.Flags().Changed("password") {
-				c, err := config.Load(configOptions(cmd.Flags(), false))
-				if err != nil {
-					return err
-				}
-				who.Password = c.AuthPassword
-				if c.TLSCert != "" && !secure.given() {
-					speak = func(string) (*tls.Config, error) { return ownServer(c) }
-				}
+			source, err := backupSource(cmd, &server, args[0])
+			if err != nil {
+				return err
 			}
 			if len(args) == 1 {
-				return archived.run(cmd, datatools.Source{Dir: args[0], Who: who, Secure: speak})
+				archived.bucket.CAFile, archived.bucket.CADir = server.tls.client.CAFile, server.tls.client.CADir
+				return archived.run(cmd, source)
 			}
 			if err := refuseFlags(cmd, forArchives, "name one with --to in the place of DEST"); err != nil {
 				return err
@@ -66,13 +60,13 @@ A data directory that is named as one of the commands below is taken for DIR; ./
 			defer stop()
 			meter, out := showProgress(cmd)
 			defer meter.Stop()
-			return datatools.Backup(ctx, out, meter, args[0], args[1], who, speak)
+			source.Meter = meter
+			return source.Backup(ctx, out, args[1])
 		},
 	}
 	cmd.Flags().StringP("config", "c", "", "Configuration file, for the password. Default: what "+config.EnvFile+" names, or none.")
-	cmd.Flags().StringVar(&who.User, "user", "", "User of the server to log in as, who may run INFO and SAVE; in a cluster INFO, REPLCONF and SYNC. Default: the default user.")
-	cmd.Flags().StringVar(&who.Password, "password", "", "Password of the user.")
-	secure.add(cmd.Flags())
+	server.add(cmd.Flags(), usualNames)
+	cmd.Flags().Lookup("cacert").Usage += "; they hold for an S3 endpoint too"
 	cmd.Flags().AddFlagSet(forArchives)
 	for _, sub := range []*cobra.Command{newBackupListCommand(), newBackupVerifyCommand(), newBackupPruneCommand(), newBackupKeygenCommand()} {
 		if !datatools.IsDataDir(sub.Name()) {
@@ -80,4 +74,23 @@ A data directory that is named as one of the commands below is taken for DIR; ./
 		}
 	}
 	return cmd
+}
+
+// backupSource returns a data directory with the way to its server.
+func backupSource(cmd *cobra.Command, f *connectFlags, dir string) (datatools.Source, error) {
+	s := datatools.Source{
+		Dir: dir, Who: f.login(""), Secure: f.tls.config,
+		At: datatools.Endpoint{Host: f.host.text, Port: f.port.text, Socket: f.socket.text, TLS: f.tls.on},
+	}
+	if err := f.check(); err != nil || f.password.given {
+		return s, err
+	}
+	c, err := config.Load(configOptions(cmd.Flags(), false))
+	if err != nil {
+		return s, err
+	}
+	if s.Who = f.login(c.AuthPassword); c.TLSCert != "" && !f.tls.given() {
+		s.Secure = func(string) (*tls.Config, error) { return ownServer(c) }
+	}
+	return s, nil
 }

@@ -6,12 +6,10 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -23,10 +21,8 @@ import (
 // benchFlags are the flags of "hyperkv bench". Where redis-benchmark or
 // memtier_benchmark has a flag of the same meaning, it has the same name here.
 type benchFlags struct {
-	host, socket, user, password string
-	port, db                     int
-	resp3, cluster               bool
-	tls                          tlsFlags
+	connectFlags
+	resp3, cluster bool
 
 	tests, mix, ratio string
 	commands          []string
@@ -114,16 +110,11 @@ A profile fails unless all its promises are kept.`,
 	}
 	flags := cmd.Flags()
 	flags.SortFlags = false
-	flags.Bool("help", false, "show this help") // without a short name: -h is the host, as in redis-benchmark
-	flags.StringVarP(&f.host, "host", "h", "127.0.0.1", "server host")
-	flags.IntVarP(&f.port, "port", "p", 6379, "server port")
-	flags.StringVarP(&f.socket, "socket", "s", "", "server's unix socket; overrides host and port")
-	flags.StringVarP(&f.password, "auth", "a", "", "password; REDISCLI_AUTH keeps it off the command line")
-	flags.StringVar(&f.user, "user", "", "user name for the password")
-	flags.IntVar(&f.db, "dbnum", 0, "database number")
+	f.add(flags, benchmarkNames)
+	flags.Lookup("host").DefValue, flags.Lookup("port").DefValue = defaultHost, defaultPort
+	flags.IntVar(&f.database, "dbnum", 0, "database number")
 	flags.BoolVarP(&f.resp3, "resp3", "3", false, "speak RESP3")
 	flags.BoolVar(&f.cluster, "cluster", false, "the server is a node of a cluster: load all its leaders")
-	f.tls.add(flags)
 
 	flags.StringVarP(&f.tests, "tests", "t", "set,get", "tests to run one after the other")
 	flags.StringVar(&f.mix, "mix", "", "one test that mixes commands, such as get:70,set:30")
@@ -181,6 +172,9 @@ A profile fails unless all its promises are kept.`,
 }
 
 func (f *benchFlags) run(ctx context.Context, cmd *cobra.Command) error {
+	if err := f.check(); err != nil {
+		return err
+	}
 	if err := writable(f.json, f.html, f.hgrm, f.out, f.raw); err != nil {
 		return err
 	}
@@ -193,7 +187,7 @@ func (f *benchFlags) run(ctx context.Context, cmd *cobra.Command) error {
 	if len(f.traces) > 0 && !f.measuresHitRates() {
 		return errors.New("--trace needs the section cache-hits of --profile cache or --compare")
 	}
-	if f.profile == cacheProfile && namesServer(cmd) {
+	if f.profile == cacheProfile && f.named() {
 		return errors.New("--profile cache starts its own servers: name executables with --subject and --peers, not an address")
 	}
 	switch {
@@ -216,23 +210,11 @@ func (f *benchFlags) measuresHitRates() bool {
 	return asked && (f.compare || f.profile == cacheProfile)
 }
 
-// namesServer says whether the flags give the address of a running server.
-func namesServer(cmd *cobra.Command) bool {
-	return slices.ContainsFunc([]string{"host", "port", "socket"}, cmd.Flags().Changed)
-}
-
 // target returns the server that the flags name.
 func (f *benchFlags) target() (t bench.Target, err error) {
-	t = bench.Target{
-		Network: "tcp", Address: net.JoinHostPort(f.host, strconv.Itoa(f.port)),
-		Username: f.user, Password: f.password, DB: f.db, Cluster: f.cluster,
-	}
-	if t.Password == "" {
-		t.Password = os.Getenv("REDISCLI_AUTH")
-	}
-	if f.socket != "" {
-		t.Network, t.Address = "unix", f.socket
-	}
+	who := f.login("")
+	t = bench.Target{Username: who.User, Password: who.Password, PasswordOptional: who.Optional, DB: f.database, Cluster: f.cluster}
+	t.Network, t.Address = f.address(defaultHost, defaultPort)
 	if f.resp3 {
 		t.Protocol = 3
 	}
@@ -520,7 +502,7 @@ func (f *benchFlags) runProfile(ctx context.Context, cmd *cobra.Command) error {
 		return err
 	}
 	var results []bench.ProfileResult
-	if !namesServer(cmd) {
+	if !f.named() {
 		results, err = bench.ProfileOwn(ctx, plan)
 	} else {
 		var target bench.Target

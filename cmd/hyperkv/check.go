@@ -17,6 +17,7 @@ import (
 	"hyperkv/engine"
 	"hyperkv/engine/embedded"
 	"hyperkv/internal/config"
+	"hyperkv/internal/shell"
 	"hyperkv/persist/archive"
 )
 
@@ -44,7 +45,7 @@ repaired. Keep a copy of the directory before you use --repair.`,
 			case err != nil:
 				return err
 			case archive.Folder(args[0]).Holds():
-				return fmt.Errorf("%s is an archive of backups: \"hyperkv backup verify\" reads those", args[0])
+				return fmt.Errorf("%s is an archive of backups: \"hyperkv backup verify %s\" reads it", args[0], shell.Quote(shell.Path(args[0])))
 			case info.IsDir():
 				return datatools.Check(out, meter, args[0], repair)
 			}

@@ -34,8 +34,7 @@ looks at this machine and the configuration. It changes no setting and no key.
 The exit code is 0 if all is well, 2 after warnings, 3 after problems, and 1 if it could not look.`,
 		Example: "  hyperkv doctor -c /etc/hyperkv/hyperkv.yaml\n  hyperkv doctor --host 10.0.0.1 --report report.json",
 		RunE: func(cmd *cobra.Command, _ []string) (err error) {
-			given := cmd.Flags().Changed
-			o.Named = given("host") || given("port") || given("unixsocket")
+			o.Named, o.Flags = flags.named(), flags.words()
 			switch {
 			case o.Timeout <= 0:
 				return errors.New("--timeout must be more than 0")
@@ -52,8 +51,8 @@ The exit code is 0 if all is well, 2 after warnings, 3 after problems, and 1 if 
 					return err
 				}
 			}
-			if flags.secure.given() {
-				o.PeerTLS = flags.secure.config
+			if flags.tls.given() {
+				o.PeerTLS = flags.tls.config
 			}
 			ctx, stop := untilInterrupted(cmd)
 			defer stop()

@@ -41,7 +41,7 @@ The formats are
 	}
 	flags := cmd.Flags()
 	flags.SortFlags = false
-	flags.StringVar(&f.from, "from", "", "HOST:PORT of a running server, or the path of its Unix socket")
+	flags.StringVar(&f.from, "from", "", "a running server: HOST:PORT, a URL, or the path of its Unix socket; or use -h and -p")
 	f.add(cmd)
 	flags.StringVar(&f.format, "format", "rdb", "rdb, resp or jsonl")
 	flags.StringVarP(&f.out, "output", "o", "", "file to write, once all of it is there; default: standard output")
@@ -50,16 +50,16 @@ The formats are
 
 func (f *exportFlags) run(ctx context.Context, cmd *cobra.Command, args []string) error {
 	o := importexport.ExportOptions{Format: f.format, Output: f.out, Stdout: cmd.OutOrStdout(), Messages: cmd.ErrOrStderr()}
-	switch {
-	case len(args) == 0 && f.from == "":
+	switch server := f.from != "" || f.named() || f.check() != nil; {
+	case len(args) == 0 && !server:
 		return errors.New("export what? Name a SOURCE or --from HOST:PORT")
-	case len(args) > 0 && f.from != "":
-		return errors.New("a SOURCE and --from exclude each other")
+	case len(args) > 0 && server:
+		return errors.New("a SOURCE and --from exclude each other, as do a SOURCE and -h, -p, -s or -u")
 	case f.format != "rdb" && f.format != "resp" && f.format != "jsonl":
 		return fmt.Errorf("the format %q is none of rdb, resp, jsonl", f.format)
-	case f.from != "":
+	case server:
 		var err error
-		if o.From, err = f.address(f.from); err != nil {
+		if o.From, err = f.server("--from", f.from, authVariable); err != nil {
 			return err
 		}
 	default:

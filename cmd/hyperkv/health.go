@@ -16,7 +16,7 @@ func newHealthCommand() *cobra.Command {
 	)
 	cmd := &cobra.Command{
 		Use: "health", Short: "Ask a running server for PONG; the exit code tells", Args: cobra.NoArgs,
-		Long: "Sends PING to the address that the configuration names and exits with 0 when PONG comes back in time.",
+		Long: "Sends PING to the address that the flags or the configuration name, and exits with 0 when PONG comes back in time.",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			server, who, err := flags.find()
 			if err != nil {

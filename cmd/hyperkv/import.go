@@ -1,10 +1,10 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"errors"
-	"os"
+	"fmt"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -14,27 +14,45 @@ import (
 	"hyperkv/migrate"
 )
 
-// serverFlags say where a server is and who asks it.
+// serverFlags say where a server is and who asks it, for import and export.
 type serverFlags struct {
-	user, password string
-	timeout        time.Duration
-	tls            tlsFlags
+	connectFlags
+	timeout time.Duration
 }
 
 func (f *serverFlags) add(cmd *cobra.Command) {
-	flags := cmd.Flags()
-	flags.StringVar(&f.user, "user", "", "user name for the password")
-	flags.StringVarP(&f.password, "password", "a", "", "password; REDISCLI_AUTH keeps it off the command line")
-	flags.DurationVar(&f.timeout, "timeout", time.Minute, "give up when the server is silent for so long")
-	f.tls.add(flags)
+	f.connectFlags.add(cmd.Flags(), usualNames)
+	cmd.Flags().DurationVar(&f.timeout, "timeout", time.Minute, "give up when the server is silent for so long")
 }
 
-func (f *serverFlags) address(host string) (a migrate.Address, err error) {
-	a = migrate.Address{Host: host, User: f.user, Password: f.password, Patience: f.timeout}
-	if a.Password == "" {
-		a.Password = os.Getenv("REDISCLI_AUTH")
+// server returns the server that the flags name, or that place does: the HOST:PORT, socket or URL behind
+// the flag placeFlag. It has no host if neither does. variable may have the password.
+func (f *serverFlags) server(placeFlag, place, variable string) (a migrate.Address, err error) {
+	if place != "" && f.named() {
+		return a, fmt.Errorf("%s and -h, -p, -s or -u name the same server: give one of them", placeFlag)
 	}
-	a.TLS, err = f.tls.config(host)
+	if strings.Contains(place, "://") {
+		user, password := f.user, f.password
+		if err := f.setURL(place); err != nil {
+			return a, fmt.Errorf("%s: %w", placeFlag, err)
+		}
+		f.user.text, f.password.text = user.or(f.user.text), password.or(f.password.text)
+	}
+	if err := f.check(); err != nil {
+		return a, err
+	}
+	if f.database != 0 {
+		return a, errors.New("the URL names a database, but all databases are copied, each to its own number: leave it out")
+	}
+	if f.named() {
+		var network string
+		if network, place = f.address(defaultHost, defaultPort); network == "unix" && !strings.Contains(place, "/") {
+			place = "./" + place
+		}
+	}
+	who := f.loginBy(variable, "")
+	a = migrate.Address{Host: place, User: who.User, Password: who.Password, PasswordOptional: who.Optional, Patience: f.timeout}
+	a.TLS, err = f.tls.config(place)
 	return a, err
 }
 
@@ -73,13 +91,14 @@ so that it needs memory for the keys that they concern.`,
 			if len(args) == 0 && f.from == "" {
 				return errors.New("import what? Name a SOURCE or --from HOST:PORT")
 			}
-			from, err := f.fromAddress()
+			f.source.timeout = f.timeout
+			from, err := f.source.server("--from", f.from, "REDISCLI_FROM_AUTH")
 			if err != nil {
 				return err
 			}
 			ctx, stop := untilInterrupted(cmd)
 			defer stop()
-			to, err := f.address(f.to)
+			to, err := f.server("--to", f.to, authVariable)
 			if err != nil {
 				return err
 			}
@@ -91,31 +110,26 @@ so that it needs memory for the keys that they concern.`,
 	}
 	flags := cmd.Flags()
 	flags.SortFlags = false
-	flags.StringVar(&f.to, "to", "", "HOST:PORT of the server, or the path of its Unix socket")
+	flags.StringVar(&f.to, "to", "", "the server: HOST:PORT, a URL, or the path of its Unix socket; or use -h and -p")
 	f.add(cmd)
 	flags.BoolVar(&f.replace, "replace", false, "replace keys that are there already")
-	flags.BoolVar(&f.flush, "flush", false, "delete everything on the server before")
+	flags.BoolVar(&f.flush, "flush", false, "delete all keys and libraries on the server first, once all of the source has been read")
 	f.addFrom(flags)
 	return cmd
 }
 
 // addFrom adds the flags of the server that has the data, which are named as those of the other with "from-".
 func (f *importFlags) addFrom(flags *pflag.FlagSet) {
-	flags.StringVar(&f.from, "from", "", "HOST:PORT of a running server to take the data from")
-	flags.StringVar(&f.source.user, "from-user", "", "as --user, for that server")
-	flags.StringVar(&f.source.password, "from-password", "", "its password; REDISCLI_FROM_AUTH keeps it off the command line")
+	flags.StringVar(&f.from, "from", "", "HOST:PORT or URL of a running server to take the data from")
+	flags.Var(&f.source.user, "from-user", "as --user, for that server")
+	flags.Var(&f.source.password, "from-password", "its password; REDISCLI_FROM_AUTH keeps it off the command line")
+	markSecret(flags, "from-password")
 	secure := pflag.NewFlagSet("", pflag.ContinueOnError)
 	f.source.tls.add(secure)
 	secure.VisitAll(func(flag *pflag.Flag) {
 		flag.Name, flag.Usage = "from-"+flag.Name, "as --"+flag.Name+", for that server"
 		flags.AddFlag(flag)
 	})
-}
-
-func (f *importFlags) fromAddress() (a migrate.Address, err error) {
-	a = migrate.Address{Host: f.from, User: f.source.user, Password: cmp.Or(f.source.password, os.Getenv("REDISCLI_FROM_AUTH")), Patience: f.timeout}
-	a.TLS, err = f.source.tls.config(f.from)
-	return a, err
 }
 
 // interrupted says of an error that somebody wanted it.

@@ -18,6 +18,7 @@ import (
 
 func main() {
 	root := newRootCommand()
+	hideSecrets(root)
 	args := os.Args[1:]
 	if strings.HasSuffix(filepath.Base(os.Args[0]), "-sentinel") { // a link, as those to redis-server
 		args = []string{"--sentinel"}

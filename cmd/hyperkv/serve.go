@@ -55,6 +55,9 @@ func configOptions(fs *pflag.FlagSet, withFlags bool) config.Options {
 
 // explainFlag says what to do instead of an unknown flag: the nearest one as a rule.
 func explainFlag(cmd *cobra.Command, err error) error {
+	if isBareHelp(err) {
+		return pflag.ErrHelp
+	}
 	var unknown *pflag.NotExistError
 	if !errors.As(err, &unknown) {
 		return err

@@ -23,7 +23,7 @@ func newTopCommand() *cobra.Command {
 		Long: "Shows in the terminal what the console shows in a browser, of the server that the configuration or the flags name.\n\n" +
 			"Keys: 1 to 5 or Tab choose a view, the arrows scroll, p pauses, : opens the command line, q ends.\n" +
 			"When the output is no terminal, all views are printed once.",
-		Example: "  hyperkv top\n  hyperkv top --host db1 --port 6379 --user ops --password secret\n  hyperkv top --json",
+		Example: "  hyperkv top\n  REDISCLI_AUTH=secret hyperkv top -h db1 -p 6379 --user ops\n  hyperkv top --json",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if o.Interval < top.IntervalMin {
 				return fmt.Errorf("--interval is at least %v", top.IntervalMin)

@@ -73,4 +73,4 @@ func (t *Topology) Inheriting() error {
 
 // ErrBringsData refuses a node that Brings data to a cluster which is founded.
 var ErrBringsData = errors.New("data_dir holds the data of a single server, which only a founder of a cluster can bring: " +
-	"give this node an empty one, and add the data with \"hyperkv import\"")
+	"give this node an empty one, and add the data with \"hyperkv import OLD_DATA_DIR --to HOST:PORT\"")

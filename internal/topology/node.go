@@ -70,7 +70,7 @@ func (n *Node) Clash(other *Node) error {
 		return fmt.Errorf("nodes %q and %q announce the same address (%s, cluster port %d): check host and cluster_announce_ip",
 			Name(other.ID), Name(n.ID), n.ClientAddress(false), n.ClusterPort)
 	case n.Brings && other.Brings:
-		return fmt.Errorf("nodes %q and %q both have the data of a single server: give one an empty data_dir, and add its data with \"hyperkv import\"",
+		return fmt.Errorf("nodes %q and %q both have the data of a single server: give one an empty data_dir, and add its data with \"hyperkv import OLD_DATA_DIR --to HOST:PORT\"",
 			Name(other.ID), Name(n.ID))
 	}
 	return nil

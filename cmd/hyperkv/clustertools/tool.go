@@ -13,6 +13,7 @@ import (
 
 	"hyperkv/internal/client"
 	"hyperkv/internal/quantity"
+	"hyperkv/internal/shell"
 	"hyperkv/internal/slot"
 	"hyperkv/internal/topology"
 	"hyperkv/resp"
@@ -27,6 +28,8 @@ type Tool struct {
 	Dial func(address string) (*client.Conn, error)
 	TLS  bool // is spoken there
 	Out  io.Writer
+	// Flags reach the node. The commands that messages suggest repeat them.
+	Flags []string
 
 	conn *client.Conn
 }
@@ -100,7 +103,7 @@ func (t *Tool) Transfer(ctx context.Context, node string, groups []string) error
 	if strings.EqualFold(node, "auto") {
 		return t.done(err, "The cluster balances these leads itself.")
 	}
-	return t.done(err, "%s leads whenever it can, until: hyperkv cluster transfer auto", node)
+	return t.done(err, "%s leads whenever it can, until: hyperkv cluster transfer auto%s", node, shell.More(slices.Concat(groups, t.Flags)...))
 }
 
 // Drain takes the leads of a node, and its replicas as far as other nodes can have them.

@@ -120,7 +120,7 @@ func (e *exam) connectFirst(ctx context.Context, s *server) (c *client.Conn, err
 
 func (e *exam) connect(ctx context.Context, s *server) (*client.Conn, error) {
 	return client.Dial(ctx, client.Options{Network: s.at.Network, Address: s.at.Address, TLS: s.at.TLS,
-		User: s.login.User, Password: s.login.Password, Patience: e.patience(), ReplyBytesMax: replyBytesMax})
+		User: s.login.User, Password: s.login.Password, PasswordOptional: s.login.Optional, Patience: e.patience(), ReplyBytesMax: replyBytesMax})
 }
 
 // notConnected says that an error is from before there was a connection.

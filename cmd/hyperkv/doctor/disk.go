@@ -13,6 +13,7 @@ import (
 
 	"hyperkv/internal/config"
 	"hyperkv/internal/quantity"
+	"hyperkv/internal/shell"
 	"hyperkv/persist/backend"
 	"hyperkv/persist/datadir"
 )
@@ -150,6 +151,14 @@ func judgeSyncs(c *config.Config, took []time.Duration, f *findings) {
 	}
 }
 
+// dataDirOf is the server's data directory as a word of a command, or DIR if the server does not tell it.
+func dataDirOf(s *server) string {
+	if s.settings == nil {
+		return "DIR"
+	}
+	return shell.Quote(s.settings.DataDir)
+}
+
 // checkPersistence looks at what a server says about its own files.
 func checkPersistence(_ context.Context, _ *exam, s *server, f *findings) {
 	const mend = "Make room on the disk of data_dir, or mend it; the server's log has the error. "
@@ -163,7 +172,7 @@ func checkPersistence(_ context.Context, _ *exam, s *server, f *findings) {
 		f.add(Problem, "The storage backend is full or cannot be written, so writes are refused.").advise(mend + "If storage_max_disk is reached, raise it or delete keys.")
 	}
 	if n := s.info.number("storage_read_failures_total"); n > 0 {
-		f.add(Problem, "%s of the storage backend failed.", count(n, "read")).advise("Check the disk. With the server stopped, \"hyperkv check DIR\" names the keys that are damaged.")
+		f.add(Problem, "%s of the storage backend failed.", count(n, "read")).advise("Check the disk. With the server stopped, \"hyperkv check %s\" names the keys that are damaged.", dataDirOf(s))
 	}
 	if n := s.info.number("aof_delayed_fsync"); n > 0 {
 		f.add(Warning, "Writes have waited %s because the disk was two seconds behind.", count(n, "time")).advise("Put data_dir on a faster disk, or one that it has to itself.")

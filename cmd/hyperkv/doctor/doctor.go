@@ -12,6 +12,7 @@ import (
 	"hyperkv/cluster/node"
 	"hyperkv/cmd/hyperkv/remote"
 	"hyperkv/internal/config"
+	"hyperkv/internal/shell"
 )
 
 // Options say what is examined.
@@ -21,6 +22,8 @@ type Options struct {
 
 	Server remote.Server
 	Login  remote.Login
+	// Flags reach the server. The commands that advice suggests repeat them.
+	Flags []string
 	// Named says that the user has named the server, and so expects it to run. NoServer asks none.
 	Named, NoServer bool
 	// PeerTLS is how TLS is spoken with the peer at an address; if it is nil, as with the server.
@@ -36,6 +39,11 @@ type Options struct {
 }
 
 func (o *Options) patience() time.Duration { return o.Timeout / 5 }
+
+// clusterCommand returns the line that runs "hyperkv cluster" against the server.
+func (o *Options) clusterCommand(words ...string) string {
+	return "hyperkv cluster " + shell.Join(words...) + shell.More(o.Flags...)
+}
 
 // An exam is what is known before the checks begin. Immutable once they do.
 type exam struct {

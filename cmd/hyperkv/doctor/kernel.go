@@ -23,7 +23,7 @@ func checkHugePages(e *exam, f *findings) {
 	case e.settings != nil && e.settings.Text("disable-thp") == "yes":
 		f.add(Note, "disable_thp keeps the data out of huge pages. "+slower).advise("Remove the setting, unless you have measured a gain: HyperKV does not fork, as Redis does.")
 	case mode == "never":
-		f.add(Note, "Transparent huge pages are off. "+slower).advise("Run echo madvise > /%s. Only programs that ask for them get them then.", hugePagesFile)
+		f.add(Note, "Transparent huge pages are off. "+slower).advise("As root, run \"echo madvise > /%s\". Only programs that ask for them get them then.", hugePagesFile)
 	case p.status()["THP_enabled"] == "0":
 		f.add(Note, "Whatever has started the process has turned its transparent huge pages off. "+slower).advise("Start the server without that (PR_SET_THP_DISABLE).")
 	}
@@ -94,5 +94,5 @@ func checkOvercommit(e *exam, f *findings) {
 	}
 	f.add(level, "vm.overcommit_memory is 2, and the kernel promises %s more, also for addresses that are only reserved. "+
 		"Beyond that commands answer OOM, nothing is evicted for it, and a replica exits.", quantity.Bytes(left)).
-		advise("Run sysctl -w vm.overcommit_memory=0, or keep max_memory well within what is promised (vm.overcommit_ratio).")
+		advise("As root, run \"sysctl -w vm.overcommit_memory=0\", or keep max_memory well within what is promised (vm.overcommit_ratio).")
 }

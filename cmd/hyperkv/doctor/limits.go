@@ -30,7 +30,7 @@ func checkLimits(e *exam, f *findings) {
 	}
 	if most, ok := p.number("proc/sys/net/core/somaxconn"); ok && e.settings != nil && most < int64(e.settings.TCPBacklog) {
 		f.add(Warning, "The kernel holds back %d new connections, and tcp_backlog is %d. Of a burst of clients, the others have to try again.", most, e.settings.TCPBacklog).
-			advise("Run sysctl -w net.core.somaxconn=%d, and restart the server.", e.settings.TCPBacklog)
+			advise("As root, run \"sysctl -w net.core.somaxconn=%d\", and restart the server.", e.settings.TCPBacklog)
 	}
 	for _, dir := range p.cgroups("cpu") {
 		stat := parseFields(p.text(dir+"/cpu.stat"), "\n", " ")
@@ -54,7 +54,7 @@ func checkOpenFiles(e *exam, f *findings) string {
 	}
 	if need := process.FilesFor(wanted); have > 0 && have < need {
 		f.add(Warning, "Only %d open files are allowed, which is enough for %d clients and not for %d.", have, max(have-process.FilesFor(0), 0), wanted).
-			advise("Raise the limit to %d (ulimit -n, LimitNOFILE=) and restart the server, or lower max_connections.", need)
+			advise("Raise the limit to %d (ulimit -n %[1]d, LimitNOFILE=%[1]d) and restart the server, or lower max_connections.", need)
 	}
 	return fmt.Sprintf("%d open files are allowed", have)
 }

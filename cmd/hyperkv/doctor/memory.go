@@ -84,7 +84,7 @@ func checkMemoryLimit(_ context.Context, e *exam, f *findings) {
 		if other := n.memoryPolicy().limit; other != m.limit {
 			f.add(Warning, "Node %s has a max_memory of %s, and node %s of %s. A follower evicts nothing, and has to hold what its leader does.",
 				e.server.node, quantity.Bytes(m.limit), n.node, quantity.Bytes(other)).
-				advise("Give all nodes the same: CONFIG SET maxmemory on one of them does.")
+				advise("Give all nodes the same: CONFIG SET maxmemory %d on one of them does.", m.limit)
 			break
 		}
 	}

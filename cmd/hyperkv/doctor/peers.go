@@ -11,6 +11,7 @@ import (
 	"sync"
 
 	"hyperkv/internal/client"
+	"hyperkv/internal/topology"
 	"hyperkv/resp"
 )
 
@@ -97,13 +98,13 @@ func checkCluster(e *exam, f *findings) (seen []string) {
 	t := s.Topology
 	if !s.Serves() {
 		f.add(Problem, "Some slots have no leader, so their commands answer CLUSTERDOWN.").
-			advise("Bring a majority of each group's nodes back in touch. \"hyperkv cluster status\" shows the groups, and docs/cluster.md how to repair them.")
+			advise("Bring a majority of each group's nodes back in touch. \"%s\" shows the groups, and docs/cluster.md how to repair them.", e.clusterCommand("status"))
 	}
 	for _, n := range t.Nodes {
 		report := s.Reports[n.ID]
 		if !report.Reachable {
 			f.add(Warning, "The cluster cannot reach %s at %s.", nodeName(n.ID), n.ClusterAddress()).
-				advise("Start it, or check the network. If it is gone for good, add another node, and run \"hyperkv cluster remove\".")
+				advise("Start it, or check the network. If it is gone for good, add another node, and run \"%s\".", e.clusterCommand("remove", exactName(t, n.ID)))
 			continue
 		}
 		unready := map[string]int{}
@@ -162,10 +163,18 @@ func checkReplication(s *server, f *findings) (seen []string) {
 	return seen
 }
 
+// exactName is what commands call a node: its name, or its ID if another node has that name too.
+func exactName(t *topology.Topology, id string) string {
+	if slices.ContainsFunc(t.Nodes, func(n topology.Node) bool { return n.ID != id && topology.Name(n.ID) == topology.Name(id) }) {
+		return id
+	}
+	return topology.Name(id)
+}
+
 // siteAdvice is for the states in which a site is not connected.
 var siteAdvice = map[string]string{
 	"connecting":  "Check that it runs, its address in site_peers, and that site_password and site_tls are the same there.",
-	"paused":      "CRDT.RESUME mends the line.",
+	"paused":      "CRDT.RESUME SITE mends the line.",
 	"unknown":     "Add it to site_peers here, or take it out at the other sites.",
 	"left-behind": "Bring it back, and it takes whole partitions; or take it out of site_peers everywhere.",
 }
@@ -191,7 +200,8 @@ func checkSites(ctx context.Context, e *exam, f *findings) (seen []string) {
 			if troubles == nil {
 				troubles = e.askTroubles(ctx, s)
 			}
-			found := f.add(Warning, "Site %d is not connected%s (%s). Its changes arrive only if another site passes them on.", site, of, state).advise("%s", advice)
+			found := f.add(Warning, "Site %d is not connected%s (%s). Its changes arrive only if another site passes them on.", site, of, state).
+				advise("%s", strings.Replace(advice, "SITE", strconv.Itoa(site), 1))
 			if trouble := troubles[site]; trouble != "" {
 				found.because(errors.New(trouble))
 			}

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"hyperkv/internal/config"
+	"hyperkv/internal/shell"
 )
 
 // A report is a result for strangers: without details, and with what they would ask for next.
@@ -34,6 +35,7 @@ func (r *Result) WriteReport(path string) error {
 	out.Findings = slices.Clone(r.Findings)
 	for i := range out.Findings {
 		out.Findings[i].Details = nil
+		out.Findings[i].Advice = strings.ReplaceAll(out.Findings[i].Advice, shell.More(e.Flags...), "") // they may name a user
 	}
 	if e.server == nil {
 		out.Settings = reportedSettings(e.settings)

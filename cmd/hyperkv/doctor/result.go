@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"regexp"
 	"strings"
 	"time"
 	"unicode"
@@ -92,10 +93,13 @@ func (r *Result) WriteText(w io.Writer) error {
 	return err
 }
 
+// unbroken matches a word of a text. A command in double quotes counts as one, so that it can be pasted.
+var unbroken = regexp.MustCompile(`(?:"[^"]*"|\S)+`)
+
 // wrap breaks a text into lines, of which the first begins with a mark.
 func wrap(mark, text string) (lines []string) {
 	line := ""
-	for word := range strings.FieldsSeq(printable(text)) {
+	for _, word := range unbroken.FindAllString(printable(text), -1) {
 		switch {
 		case line == "":
 			line = mark + word

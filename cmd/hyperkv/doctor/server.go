@@ -75,7 +75,7 @@ func checkStart(ctx context.Context, e *exam, f *findings) {
 		}
 	})
 	if path := process.RedisData(e.Config); path != "" {
-		f.add(Warning, "%s: %s.", path, process.RedisDataWarning).advise("%s", sentence(process.RedisDataRemedy))
+		f.add(Warning, "%s: %s.", path, process.RedisDataWarning).advise("Start the server, and run \"%s\".", process.ImportCommand(e.Config, path))
 	}
 	f.otherwise("The files, folders and ports of the configuration can be used.")
 }

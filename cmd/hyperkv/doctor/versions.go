@@ -29,7 +29,7 @@ func checkVersions(_ context.Context, e *exam, f *findings) {
 		}
 		if compared = len(e.cluster.Topology.Nodes) - 1; len(different) > 0 {
 			f.add(Warning, "The server is %s, and %s.", version, strings.Join(different, ", ")).
-				advise("Finish the upgrade, one node after the other: stop it, start the new version, and run \"hyperkv cluster status --wait\".")
+				advise("Finish the upgrade, one node after the other: stop it, start the new version, and run \"%s\".", e.clusterCommand("status", "--wait"))
 		}
 	}
 	for _, p := range e.others {

@@ -2,10 +2,13 @@ package process
 
 import (
 	"log/slog"
+	"net"
 	"os"
 	"path/filepath"
+	"strconv"
 
 	"hyperkv/internal/config"
+	"hyperkv/internal/shell"
 	"hyperkv/persist/datadir"
 )
 
@@ -46,8 +49,33 @@ func IsOpen(cfg *config.Config) bool {
 // warnRedisData speaks up when a Redis has kept its data where this server begins with nothing.
 func warnRedisData(cfg *config.Config, log *slog.Logger) {
 	if path := RedisData(cfg); path != "" {
-		log.Warn(RedisDataWarning+": "+RedisDataRemedy, "path", path)
+		log.Warn(RedisDataWarning+": once the server runs, load it with: "+ImportCommand(cfg, path), "path", path)
 	}
+}
+
+// ImportCommand returns the command that loads the data at a path into the server of a configuration.
+// A password has to come from REDISCLI_AUTH.
+func ImportCommand(cfg *config.Config, path string) string {
+	if absolute, err := filepath.Abs(path); err == nil {
+		path = absolute
+	}
+	words := []string{"hyperkv", "import", path, "--to"}
+	switch plain, secure := cfg.Ports(); {
+	case plain != 0:
+		words = append(words, net.JoinHostPort(LocalHost(cfg), strconv.Itoa(plain)))
+	case cfg.UnixSocket != "" || len(secure) == 0:
+		socket, _ := filepath.Abs(cfg.UnixSocket) // which Listen has resolved in the same way
+		words = append(words, socket)
+	default:
+		words = append(words, net.JoinHostPort(LocalHost(cfg), strconv.Itoa(secure[0])), "--tls")
+		if ca := cfg.Text("tls-ca-cert-file"); ca != "" {
+			words = append(words, "--cacert", ca)
+		}
+		if cfg.Text("tls-auth-clients") == "yes" {
+			words = append(words, "--cert", cfg.TLSCert, "--key", cfg.TLSKey)
+		}
+	}
+	return shell.Join(words...)
 }
 
 // RedisData is the path of such data, or empty.
@@ -62,4 +90,21 @@ func RedisData(cfg *config.Config) string {
 		}
 	}
 	return ""
+}
+
+// LocalHost is an address at which this machine reaches a server with the
+// configuration.
+func LocalHost(c *config.Config) string {
+	hosts := c.ListenHosts()
+	if len(hosts) == 0 {
+		return "127.0.0.1"
+	}
+	switch host := hosts[0].Host; host {
+	case "", "0.0.0.0":
+		return "127.0.0.1"
+	case "::", "::*":
+		return "::1"
+	default:
+		return host
+	}
 }

@@ -18,7 +18,11 @@ const replyBytesMax = 1 << 20
 
 // A Login is who a command is for the server. Without a name it is the default user, and without a
 // password nobody logs in.
-type Login struct{ User, Password string }
+type Login struct {
+	User, Password string
+	// Optional says that a server without a password is used all the same, as for a password from the environment.
+	Optional bool
+}
 
 // A Server is where one is reached, as net.Dial takes it, and how TLS is spoken there, if it is.
 type Server struct {
@@ -29,7 +33,8 @@ type Server struct {
 // Dial connects to a running server, and logs in if there is a password.
 func Dial(ctx context.Context, s Server, who Login, patience time.Duration) (*client.Conn, error) {
 	c, err := client.Dial(ctx, client.Options{
-		Network: s.Network, Address: s.Address, TLS: s.TLS, User: who.User, Password: who.Password, Patience: patience, ReplyBytesMax: replyBytesMax,
+		Network: s.Network, Address: s.Address, TLS: s.TLS, User: who.User, Password: who.Password, PasswordOptional: who.Optional,
+		Patience: patience, ReplyBytesMax: replyBytesMax,
 	})
 	var failed *client.IntroductionError
 	if !errors.As(err, &failed) {

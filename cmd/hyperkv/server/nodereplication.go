@@ -16,7 +16,7 @@ type nodeReplicator struct {
 
 const (
 	errNoStream resp.Error = "ERR A cluster cannot be followed: add a node for another replica. " +
-		"For a snapshot use hyperkv export --from, or send REPLCONF rdb-only 1 first, as redis-cli --rdb does"
+		"For a snapshot use hyperkv export --from HOST:PORT -o FILE, or send REPLCONF rdb-only 1 first, as redis-cli --rdb does"
 	errNoFailover resp.Error = "ERR FAILOVER not allowed in cluster mode. Use CLUSTER FAILOVER command instead."
 )
 
