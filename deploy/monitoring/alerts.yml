@@ -229,7 +229,7 @@ groups:
           summary: "{{ $labels.instance }} cannot reach {{ $value }} of the other nodes"
           description: >-
             "hyperkv cluster status" shows which. Start it, or check the network to its cluster_port. If it is gone for good,
-            add another node, and run "hyperkv cluster remove".
+            add another node, and run "hyperkv cluster remove NODE".
 
       - alert: HyperKVClusterClockOff
         expr: hyperkv_cluster_clock_off == 1

@@ -8,7 +8,6 @@ import (
 	"os"
 	"path/filepath"
 
-	"hyperkv/internal/topology"
 	"hyperkv/persist/datadir"
 	"hyperkv/persist/disk"
 	"hyperkv/persist/journal"
@@ -49,16 +48,14 @@ func ReadLineage(dir string) (l Lineage, err error) {
 		if err != nil {
 			return l, err
 		}
-		t, err := topology.Decode(text)
-		if err != nil {
+		var t struct{ ID string } // which a node of any version has
+		if err := json.Unmarshal(text, &t); err != nil {
 			return l, fmt.Errorf("%s: %w", path, err)
 		}
 		return Lineage{Dataset: t.ID}, nil
 	}
-	end, err := journal.After(disk.Reading{}, filepath.Join(dir, datadir.Journal))
-	if err != nil {
-		return l, err
-	} else if end != nil {
+	// A damaged journal counts as none: that is when the backup of a running server is needed most.
+	if end, _ := journal.After(disk.Reading{}, filepath.Join(dir, datadir.Journal)); end != nil {
 		l.Journal = end.Identity
 	}
 	folder := filepath.Join(dir, datadir.Snapshots)
