@@ -62,6 +62,9 @@ func Convert(ctx context.Context, out io.Writer, meter *progress.Meter, dir, to 
 	if err != nil {
 		return fmt.Errorf("convert: %w", err)
 	}
+	if site, _ := durable.OfSite(dir); site {
+		fmt.Fprintln(out, "this is the data of a site: keep its site_id and site_peers in the configuration")
+	}
 	_, err = fmt.Fprintf(out, "start it with: hyperkv serve --data-dir %s --storage-backend %s\n", shell.Quote(shell.Path(dir)), to)
 	return err
 }
