@@ -12,7 +12,7 @@ import (
 func TestAdviceHasWholeCommands(t *testing.T) {
 	nodes := []topology.Node{{ID: "a/1"}, {ID: "b/1"}, {ID: "b/2"}, {ID: "c/1"}}
 	e := &exam{Options: Options{Flags: []string{"--host", "db1", "--cacert", "/etc/the  CAs/of the cluster, and a name longer than a line of the report.pem"}}}
-	e.cluster = &topology.Status{Leaders: []string{"a/1"}, Topology: &topology.Topology{Nodes: nodes}, Reports: map[string]topology.Report{"a/1": {Reachable: true}, "b/2": {Reachable: true}}}
+	e.cluster = &topology.Status{Leaders: []string{"a/1"}, Topology: &topology.Topology{Nodes: nodes, Groups: make([]topology.Group, 1)}, Reports: map[string]topology.Report{"a/1": {Reachable: true}, "b/2": {Reachable: true}}}
 	var f findings
 	checkCluster(e, &f)
 	var lines []string
