@@ -128,6 +128,25 @@ func TestDatasetOutlivesRestartsAndRestores(t *testing.T) {
 	s.sameDataset("[5]")
 }
 
+// A restore onto a volume replaces the mark that the volume's earlier data had.
+func TestRestoreReplacesTheMarkOnAVolume(t *testing.T) {
+	s := newStory(t)
+	s.start("--aof-enabled", "no")
+	s.do("SET k good")
+	s.backup("backup 1: full")
+	s.wipe()
+	s.must(os.Mkdir(s.dir, 0o700))
+	s.must(os.Symlink(t.TempDir(), filepath.Join(s.dir, "snapshots")))
+	s.start("--aof-enabled", "no")
+	s.do("SET k other")
+	s.backup(anotherDataset)
+	s.server.Stop()
+	s.succeeds("", "restore", s.archive, s.dir, "--backup", "1", "--force")
+	s.start("--aof-enabled", "no")
+	s.backup("backup 1 is removed", "--keep-last", "1")
+	s.holds("[2 3]")
+}
+
 // Each of the sources that share an archive has its own retention.
 func TestServerAndClusterInOneArchive(t *testing.T) {
 	s := newStory(t)
