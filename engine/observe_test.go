@@ -10,6 +10,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"hyperkv/internal/testkit"
 )
 
 func TestMonitors(t *testing.T) {
@@ -260,7 +262,7 @@ func TestClient(t *testing.T) {
 		if !errors.Is(err, ErrClosed) {
 			t.Errorf("got %v", err)
 		}
-	case <-time.After(5 * time.Second):
+	case <-time.After(testkit.Patience):
 		t.Fatal("Close does not end a command that waits")
 	}
 	if _, err := c.Do("GET", "a"); !errors.Is(err, ErrClosed) {

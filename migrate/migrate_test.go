@@ -263,7 +263,7 @@ func send(t *testing.T, c *testkit.Conn, commands []byte) {
 			t.Fatal(err)
 		}
 		for range count {
-			v, err := c.Receive(10 * time.Second)
+			v, err := c.Receive(testkit.Patience)
 			if err == nil {
 				err = v.Err()
 			}

@@ -125,7 +125,7 @@ func TestWakeIsNeverLost(t *testing.T) {
 				for range n {
 					select {
 					case <-done:
-					case <-time.After(10 * time.Second):
+					case <-time.After(testkit.Patience):
 						t.Error("a wake-up was lost")
 						return
 					}

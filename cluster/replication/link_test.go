@@ -293,7 +293,7 @@ func TestReport(t *testing.T) {
 	n.Follow("127.0.0.1", p.port(), func() {})
 	said := func(what string, words ...string) {
 		t.Helper()
-		deadline := time.After(10 * time.Second)
+		deadline := time.After(testkit.Patience)
 		for {
 			select {
 			case args := <-p.seen:

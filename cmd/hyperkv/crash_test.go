@@ -46,7 +46,7 @@ func kill(t testing.TB, s *testkit.Server) *os.ProcessState {
 	if err := s.Signal(syscall.SIGKILL); err != nil && !errors.Is(err, os.ErrProcessDone) {
 		t.Fatal(err)
 	}
-	state, err := s.Wait(10 * time.Second)
+	state, err := s.Wait(testkit.Patience)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -105,7 +105,7 @@ func dialMortal(t *testing.T, s *testkit.Server) *testkit.Conn {
 	t.Helper()
 	c, err := testkit.Dial(s.Network, s.Addr)
 	if err != nil {
-		if _, alive := s.Wait(10 * time.Second); alive != nil {
+		if _, alive := s.Wait(testkit.Patience); alive != nil {
 			t.Fatalf("the server is there, and cannot be reached: %v", err)
 		}
 		return nil

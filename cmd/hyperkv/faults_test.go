@@ -152,7 +152,7 @@ const upkeepPatience = 1200 * time.Millisecond
 // exits waits for the process to end by itself.
 func exits(t *testing.T, s *testkit.Server, code int) {
 	t.Helper()
-	if state, err := s.Wait(10 * time.Second); err != nil || state.ExitCode() != code {
+	if state, err := s.Wait(testkit.Patience); err != nil || state.ExitCode() != code {
 		t.Fatalf("%v %v, want exit code %d\n%s", state, err, code, s.Log())
 	}
 }

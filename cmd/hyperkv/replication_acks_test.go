@@ -62,7 +62,7 @@ func TestWaitForReplicas(t *testing.T) {
 			t.Fatal(err)
 		}
 		testkit.Eventually(t, "it waits", func() bool { return primary.do(t, "CLIENT", "UNBLOCK", number, how) == "1" })
-		v, err := waiting.Receive(5 * time.Second)
+		v, err := waiting.Receive(testkit.Patience)
 		// Something of the traffic may have expired meanwhile.
 		if err != nil || how == "TIMEOUT" && (v.Err() != nil || v.Int > 1) || how == "ERROR" && v.Err() == nil {
 			t.Errorf("CLIENT UNBLOCK %s: %v %v", how, v, err)
@@ -94,7 +94,7 @@ func TestWaitAOFReplicas(t *testing.T) {
 		t.Fatal(err)
 	}
 	logged.follow(t, primary.Addr)
-	if v, err := early.Receive(20 * time.Second); err != nil || len(v.Elems) != 2 || v.Elems[0].Int != 1 || v.Elems[1].Int != 1 {
+	if v, err := early.Receive(testkit.Patience); err != nil || len(v.Elems) != 2 || v.Elems[0].Int != 1 || v.Elems[1].Int != 1 {
 		t.Fatalf("the first replica: %v %v", v, err)
 	}
 	memory.follow(t, primary.Addr)
@@ -129,7 +129,7 @@ func TestWaitAOFReplicas(t *testing.T) {
 		t.Fatal(err)
 	}
 	memory.do(t, "CONFIG", "SET", "appendonly", "yes")
-	if v, err := early.Receive(20 * time.Second); err != nil || len(v.Elems) != 2 || v.Elems[1].Int != 2 {
+	if v, err := early.Receive(testkit.Patience); err != nil || len(v.Elems) != 2 || v.Elems[1].Int != 2 {
 		t.Fatalf("a log that was switched on: %v %v", v, err)
 	}
 	primary.do(t, "CONFIG", "SET", "appendonly", "no")
@@ -148,7 +148,7 @@ func TestWaitAOFReplicas(t *testing.T) {
 	logged.do(t, "REPLICAOF", "NO", "ONE")
 	primary.follow(t, logged.Addr)
 	for _, c := range []*testkit.Conn{early, waiting} {
-		if v, err := c.Receive(20 * time.Second); err != nil || v.Err() == nil || !strings.HasPrefix(v.Err().Error(), "UNBLOCKED ") {
+		if v, err := c.Receive(testkit.Patience); err != nil || v.Err() == nil || !strings.HasPrefix(v.Err().Error(), "UNBLOCKED ") {
 			t.Errorf("the primary has become a replica: %v %v", v, err)
 		}
 	}
@@ -191,7 +191,7 @@ func TestWaitAOFSaid(t *testing.T) {
 	}
 	expect(t, c, "1) (integer) 1\n2) (integer) 0", "WAITAOF", "1", "1", "50")
 	say(end + " FACK " + end)
-	if v, err := waiting.Receive(10 * time.Second); err != nil || len(v.Elems) != 2 || v.Elems[1].Int != 1 {
+	if v, err := waiting.Receive(testkit.Patience); err != nil || len(v.Elems) != 2 || v.Elems[1].Int != 1 {
 		t.Errorf("it has synced it: %v %v", v, err)
 	}
 	say("0 FACK 0") // late

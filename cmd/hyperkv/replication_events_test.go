@@ -3,7 +3,6 @@ package main
 import (
 	"slices"
 	"testing"
-	"time"
 
 	"hyperkv/internal/testkit"
 )
@@ -33,7 +32,7 @@ func TestEventsOfReplicas(t *testing.T) {
 	primary.do(t, "PUBLISH", "end", "")
 	for i, c := range subscribers {
 		for {
-			v, err := c.Receive(10 * time.Second)
+			v, err := c.Receive(testkit.Patience)
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -3,7 +3,6 @@ package main
 import (
 	"strings"
 	"testing"
-	"time"
 
 	"hyperkv/internal/testkit"
 )
@@ -22,7 +21,7 @@ func TestMessagesReachReplicas(t *testing.T) {
 			subscriber.Do("SSUBSCRIBE", "shard")
 			next := func(want string) {
 				t.Helper()
-				v, err := subscriber.Receive(10 * time.Second)
+				v, err := subscriber.Receive(testkit.Patience)
 				if err != nil || strings.ReplaceAll(v.String(), "\n", " ") != want {
 					t.Fatalf("%v, %v; want %s", v, err, want)
 				}

@@ -23,7 +23,7 @@ func (n *node) stop(t *testing.T, words ...string) {
 	} else if err := n.Signal(syscall.SIGTERM); err != nil {
 		t.Fatal(err)
 	}
-	if state, err := n.Wait(20 * time.Second); err != nil || state.ExitCode() != 0 {
+	if state, err := n.Wait(testkit.Patience); err != nil || state.ExitCode() != 0 {
 		t.Fatalf("%v %v\n%s", state, err, lastLines(n.Log(), 20))
 	}
 }
@@ -158,7 +158,7 @@ func TestRestartedExpiry(t *testing.T) {
 			}
 		}
 		for range keys {
-			if _, err := primary.c.Receive(20 * time.Second); err != nil {
+			if _, err := primary.c.Receive(testkit.Patience); err != nil {
 				t.Fatal(err)
 			}
 		}

@@ -211,7 +211,7 @@ func TestReplicationClients(t *testing.T) {
 	testkit.Eventually(t, "it waits", func() bool { return primary.number(t, "blocked_clients") == 1 })
 	replica.do(t, "REPLICAOF", "NO", "ONE")
 	primary.follow(t, replica.Addr)
-	v, err := waiting.Receive(5 * time.Second)
+	v, err := waiting.Receive(testkit.Patience)
 	if err != nil || v.Err() == nil || !strings.HasPrefix(v.Err().Error(), "UNBLOCKED force unblock from blocking operation") {
 		t.Errorf("the client was told %v %v", v, err)
 	}

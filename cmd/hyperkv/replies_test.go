@@ -41,7 +41,7 @@ func (a *asker) ask(requests ...request) error {
 		return err
 	}
 	for _, r := range requests {
-		v, err := a.conn.Receive(10 * time.Second)
+		v, err := a.conn.Receive(testkit.Patience)
 		if err == nil {
 			err = v.Err()
 		}

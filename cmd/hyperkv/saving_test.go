@@ -75,7 +75,7 @@ func TestStopWithLog(t *testing.T) {
 		c := dial(t, s.Network, s.Addr)
 		rewrite(t, c, 100, round)
 		how(s, c)
-		if _, err := s.Wait(10 * time.Second); err != nil {
+		if _, err := s.Wait(testkit.Patience); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -128,7 +128,7 @@ func TestFailedSnapshots(t *testing.T) {
 	if err := s.Signal(syscall.SIGTERM); err != nil {
 		t.Fatal(err)
 	}
-	if state, err := s.Wait(10 * time.Second); err != nil || state.ExitCode() != 1 {
+	if state, err := s.Wait(testkit.Patience); err != nil || state.ExitCode() != 1 {
 		t.Errorf("%v %v\n%s", state, err, s.Log())
 	}
 }
@@ -164,7 +164,7 @@ func TestAlwaysStops(t *testing.T) {
 			break
 		}
 	}
-	if state, err := s.Wait(10 * time.Second); err != nil || state.ExitCode() != 1 {
+	if state, err := s.Wait(testkit.Patience); err != nil || state.ExitCode() != 1 {
 		t.Fatalf("after %d writes: %v %v\n%s", acked, state, err, s.Log())
 	}
 	if !strings.Contains(s.Log(), "stopping at once: aof_fsync_policy is always") {

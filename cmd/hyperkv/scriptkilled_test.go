@@ -111,7 +111,7 @@ func TestKilledScripts(t *testing.T) {
 					t.Fatal(err)
 				}
 				if last == transferSteps {
-					if v, err := c.Receive(10 * time.Second); err != nil || v.Int != transferSteps {
+					if v, err := c.Receive(testkit.Patience); err != nil || v.Int != transferSteps {
 						t.Fatalf("%v, %v", v, err)
 					}
 					want = testkit.Ask(t, c, "DEBUG", "DIGEST")
@@ -176,7 +176,7 @@ func killTransfers(t *testing.T, s *testkit.Server) {
 			if last < transferSteps {
 				killScript(t, killer)
 			}
-			v, err := victim.Receive(10 * time.Second)
+			v, err := victim.Receive(testkit.Patience)
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -20,7 +20,7 @@ import (
 // endsWell waits for the process and wants exit code 0.
 func endsWell(t *testing.T, s *testkit.Server) {
 	t.Helper()
-	state, err := s.Wait(10 * time.Second)
+	state, err := s.Wait(testkit.Patience)
 	if err != nil || state.ExitCode() != 0 {
 		t.Fatalf("%v, %v\n%s", state, err, s.Log())
 	}
@@ -48,13 +48,13 @@ func TestBinaryStops(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			if _, err := busy.Receive(5 * time.Second); err != nil { // the first is in, so the others are on their way
+			if _, err := busy.Receive(testkit.Patience); err != nil { // the first is in, so the others are on their way
 				t.Fatal(err)
 			}
 			testkit.Eventually(t, "all have arrived", func() bool { return ask(t, idle, "DBSIZE") == "(integer) "+strconv.Itoa(commands) })
 			stop(t, s)
 			for i := 1; i < commands; i++ {
-				if v, err := busy.Receive(5 * time.Second); err != nil || v.Text() != "OK" {
+				if v, err := busy.Receive(testkit.Patience); err != nil || v.Text() != "OK" {
 					t.Fatalf("reply %d: %v %v", i, v, err)
 				}
 			}
@@ -161,7 +161,7 @@ func TestBinaryUnixSocket(t *testing.T) {
 
 	s = testkit.StartBinary(t, "--unixsocket", path)
 	s.Signal(syscall.SIGKILL)
-	if _, err := s.Wait(5 * time.Second); err != nil {
+	if _, err := s.Wait(testkit.Patience); err != nil {
 		t.Fatal(err)
 	}
 	testkit.StartBinary(t, "--unixsocket", path)

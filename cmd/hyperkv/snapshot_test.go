@@ -226,7 +226,7 @@ func TestSnapshotsAlone(t *testing.T) {
 	if err := s.Signal(syscall.SIGTERM); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := s.Wait(10 * time.Second); err != nil {
+	if _, err := s.Wait(testkit.Patience); err != nil {
 		t.Fatal(err)
 	}
 
@@ -304,7 +304,7 @@ func end(t testing.TB, s *testkit.Server, c *testkit.Conn, command ...string) {
 	if s == nil {
 		return
 	}
-	if _, err := s.Wait(10 * time.Second); err != nil {
+	if _, err := s.Wait(testkit.Patience); err != nil {
 		t.Fatal(err)
 	}
 }

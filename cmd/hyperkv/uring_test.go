@@ -52,7 +52,7 @@ func TestRingsUnderLoad(t *testing.T) {
 				}
 			}
 			for _, c := range conns {
-				if v, err := c.Receive(10 * time.Second); err != nil || v.Int != int64(rounds) {
+				if v, err := c.Receive(testkit.Patience); err != nil || v.Int != int64(rounds) {
 					t.Fatalf("INCR: %v, %v; want %d", v, err, rounds)
 				}
 			}

@@ -113,7 +113,7 @@ func (w *writer) write(c *testkit.Conn, seed uint64) {
 			}
 			for range replies {
 				var err error
-				if v, err = c.Receive(10 * time.Second); err != nil || v.Err() != nil {
+				if v, err = c.Receive(testkit.Patience); err != nil || v.Err() != nil {
 					return
 				}
 			}

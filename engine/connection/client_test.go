@@ -113,7 +113,7 @@ func testReply(t *testing.T, c testkit.Client) {
 	}
 	receive := func(want string) {
 		t.Helper()
-		v, err := c.Receive(5 * time.Second)
+		v, err := c.Receive(testkit.Patience)
 		if err != nil || v.Text() != want {
 			t.Fatalf("got %q, %v; want %q", v.Text(), err, want)
 		}
@@ -285,7 +285,7 @@ func TestUnblock(t *testing.T) {
 					t.Fatal(err)
 				}
 				testkit.Eventually(t, "CLIENT UNBLOCK finds the client blocked", func() bool { return ask(t, c, append([]string{"CLIENT", "UNBLOCK", id}, args...)...) == "1" })
-				if v, err := waiter.Receive(5 * time.Second); err != nil || v.Text() != want {
+				if v, err := waiter.Receive(testkit.Patience); err != nil || v.Text() != want {
 					t.Fatalf("%v: got %q, %v; want %q", args, v.Text(), err, want)
 				}
 				expect(t, "PONG", waiter, "PING")

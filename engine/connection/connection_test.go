@@ -4,7 +4,6 @@ import (
 	"errors"
 	"net"
 	"testing"
-	"time"
 
 	"hyperkv/engine"
 	"hyperkv/engine/keys"
@@ -46,7 +45,7 @@ func expect(t testing.TB, want string, c testkit.Client, args ...string) {
 // gone waits until the server has closed the connection.
 func gone(t testing.TB, c testkit.Client) {
 	t.Helper()
-	if v, err := c.Receive(5 * time.Second); err == nil {
+	if v, err := c.Receive(testkit.Patience); err == nil {
 		t.Fatalf("got %q from a connection that should be closed", v.Text())
 	} else if ne := net.Error(nil); errors.As(err, &ne) && ne.Timeout() {
 		t.Fatal("the connection is still open")

@@ -305,7 +305,7 @@ func TestCloseWhileBlocked(t *testing.T) {
 		if err != embedded.ErrClosed {
 			t.Errorf("%v", err)
 		}
-	case <-time.After(5 * time.Second):
+	case <-time.After(testkit.Patience):
 		t.Fatal("it still waits")
 	}
 }

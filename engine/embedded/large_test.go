@@ -80,7 +80,7 @@ func TestLargeArgumentsAreKept(t *testing.T) {
 		time.Sleep(time.Millisecond)
 	}
 	do(other, "RPUSH", long("n"), "element")
-	if reply, err := c.Receive(10 * time.Second); err != nil || len(reply.Elems) != 2 || reply.Elems[0].Text() != long("n") {
+	if reply, err := c.Receive(testkit.Patience); err != nil || len(reply.Elems) != 2 || reply.Elems[0].Text() != long("n") {
 		t.Errorf("BLPOP answers %.100q, %v", reply.Text(), err)
 	}
 }

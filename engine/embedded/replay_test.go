@@ -34,7 +34,7 @@ func killed(t testing.TB, s *testkit.Server) {
 	if err := s.Signal(syscall.SIGKILL); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := s.Wait(10 * time.Second); err != nil {
+	if _, err := s.Wait(testkit.Patience); err != nil {
 		t.Fatal(err)
 	}
 }

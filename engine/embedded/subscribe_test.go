@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"hyperkv/engine/embedded"
+	"hyperkv/internal/testkit"
 )
 
 func TestSubscribe(t *testing.T) {
@@ -74,7 +75,7 @@ func TestSubscribe(t *testing.T) {
 		if more || !errors.Is(some.Err(), embedded.ErrClosed) {
 			t.Errorf("%v %v", more, some.Err())
 		}
-	case <-time.After(5 * time.Second):
+	case <-time.After(testkit.Patience):
 		t.Error("a subscription outlives its store")
 	}
 }

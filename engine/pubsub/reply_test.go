@@ -22,7 +22,7 @@ func TestSubscribedWithoutReplies(t *testing.T) {
 				a, b := target.Dial(t), target.Dial(t)
 				next := func(want string) {
 					t.Helper()
-					if v, err := a.Receive(5 * time.Second); err != nil || v.String() != want {
+					if v, err := a.Receive(testkit.Patience); err != nil || v.String() != want {
 						t.Errorf("%s: %v %v, want %s", mode, v, err, want)
 					}
 				}

@@ -4,7 +4,6 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-	"time"
 
 	"hyperkv/engine/embedded"
 	"hyperkv/internal/familykit"
@@ -55,7 +54,7 @@ func TestKill(t *testing.T) {
 			}
 			return v.Err() == nil
 		})
-		v, err := victim.Receive(10 * time.Second)
+		v, err := victim.Receive(testkit.Patience)
 		if err != nil || v.Err() == nil || !strings.HasPrefix(v.Err().Error(), "ERR Script killed by user with SCRIPT KILL...") {
 			t.Errorf("%s: %v, %v", source, v, err)
 		}

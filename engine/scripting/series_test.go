@@ -8,7 +8,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"hyperkv/internal/testkit"
 	"hyperkv/resp"
@@ -76,7 +75,7 @@ func answers(t *testing.T, c *testkit.Conn, commands []byte, n int) (all []strin
 		t.Fatal(err)
 	}
 	for range n {
-		v, err := c.Receive(20 * time.Second)
+		v, err := c.Receive(testkit.Patience)
 		if err != nil {
 			t.Fatal(err)
 		}

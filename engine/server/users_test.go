@@ -7,7 +7,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"hyperkv/engine"
 	"hyperkv/engine/embedded"
@@ -162,7 +161,7 @@ func TestPasswordsAreNotShown(t *testing.T) {
 		}
 	}
 	testkit.Expect(t, admin, "(integer) 1", "ACL", "DELUSER", "u")
-	if v, err := c.Receive(5 * time.Second); !errors.Is(err, io.EOF) {
+	if v, err := c.Receive(testkit.Patience); !errors.Is(err, io.EOF) {
 		t.Errorf("got %v, %v", v, err)
 	}
 }
@@ -184,7 +183,7 @@ func TestListenersOfLostChannels(t *testing.T) {
 	f := func(c testkit.Client, stays bool) {
 		t.Helper()
 		if !stays {
-			if v, err := c.Receive(5 * time.Second); !errors.Is(err, io.EOF) {
+			if v, err := c.Receive(testkit.Patience); !errors.Is(err, io.EOF) {
 				t.Errorf("stays: %v, %v", v, err)
 			}
 			return
@@ -201,7 +200,7 @@ func TestListenersOfLostChannels(t *testing.T) {
 	testkit.Expect(t, refused, "(error) NOPERM No permissions to access a channel", "PSUBSCRIBE", "news.1*")
 	testkit.Expect(t, refused, "(error) NOPERM No permissions to access a channel", "PUBLISH", "y", "hello")
 	testkit.Expect(t, refused, "(integer) 1", "SPUBLISH", "x", "hello")
-	if _, err := x.Receive(5 * time.Second); err != nil {
+	if _, err := x.Receive(testkit.Patience); err != nil {
 		t.Fatal(err)
 	}
 	testkit.Expect(t, admin, "OK", "ACL", "SETUSER", "a", "resetchannels", "&news.?", "&x")

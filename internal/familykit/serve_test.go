@@ -8,6 +8,7 @@ import (
 	"hyperkv/engine/lists"
 	"hyperkv/engine/strings"
 	"hyperkv/internal/familykit"
+	"hyperkv/internal/testkit"
 )
 
 // An hour passes at once: what was to expire is gone, and who waited has waited enough.
@@ -32,7 +33,7 @@ func TestPassTime(t *testing.T) {
 	s.PassTime(time.Hour - time.Millisecond)
 	f("(integer) 1", "PTTL", "a")
 	s.PassTime(time.Millisecond)
-	if v, err := waiting.Receive(5 * time.Second); err != nil || !v.Null {
+	if v, err := waiting.Receive(testkit.Patience); err != nil || !v.Null {
 		t.Errorf("BLPOP: got %s, %v", v, err)
 	}
 	if gone := s.Stats().Expired; gone != 1 {

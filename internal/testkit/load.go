@@ -2,7 +2,6 @@ package testkit
 
 import (
 	"testing"
-	"time"
 
 	"hyperkv/resp"
 )
@@ -22,7 +21,7 @@ func Load(t testing.TB, c *Conn, n int, command func(i int) []string) {
 			t.Fatal(err)
 		}
 		for range count {
-			if v, err := c.Receive(10 * time.Second); err != nil || v.Err() != nil {
+			if v, err := c.Receive(Patience); err != nil || v.Err() != nil {
 				t.Fatalf("%v, %v", v, err)
 			}
 		}

@@ -16,6 +16,7 @@ import (
 	"hyperkv/cmd/hyperkv/process"
 	"hyperkv/engine"
 	"hyperkv/internal/config"
+	"hyperkv/internal/testkit"
 )
 
 // fakeServer does nothing but note that it was stopped.
@@ -97,7 +98,7 @@ func receive[T any](t *testing.T, c <-chan T) T {
 	select {
 	case v := <-c:
 		return v
-	case <-time.After(10 * time.Second):
+	case <-time.After(testkit.Patience):
 		t.Fatal("nothing happened")
 		panic("unreachable")
 	}

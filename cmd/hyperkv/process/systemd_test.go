@@ -51,7 +51,7 @@ func startManager(t testing.TB) *manager {
 // next is the next message that has a line which begins like this; those before it are returned, too.
 func (m *manager) next(t testing.TB, start string) (message string, before []string) {
 	t.Helper()
-	for deadline := time.After(20 * time.Second); ; {
+	for deadline := time.After(testkit.Patience); ; {
 		select {
 		case message := <-m.told:
 			if strings.HasPrefix(message, start) || strings.Contains(message, "\n"+start) {
@@ -142,12 +142,12 @@ func TestWatchdogOfShards(t *testing.T) {
 	if longest < 500*time.Millisecond {
 		t.Errorf("it was alive all the time, with pauses of %v", longest)
 	}
-	if v, err := c.Receive(5 * time.Second); err != nil || v.Text() != "OK" {
+	if v, err := c.Receive(testkit.Patience); err != nil || v.Text() != "OK" {
 		t.Errorf("%v %v", v, err)
 	}
 	s.Signal(syscall.SIGTERM)
 	m.next(t, "STOPPING=1")
-	if state, err := s.Wait(10 * time.Second); err != nil || state.ExitCode() != 0 {
+	if state, err := s.Wait(testkit.Patience); err != nil || state.ExitCode() != 0 {
 		t.Errorf("%v %v\n%s", state, err, s.Log())
 	}
 }

@@ -87,7 +87,7 @@ func hunt(t *testing.T, s *server.Server, over chan bool) {
 			}
 		}
 		expect(t, killer, "(integer) 1", "CLIENT", "KILL", "ID", id)
-		if _, err := victim.Receive(5 * time.Second); err == nil {
+		if _, err := victim.Receive(testkit.Patience); err == nil {
 			t.Error("a client that was killed got a reply")
 		}
 		victim.Close()

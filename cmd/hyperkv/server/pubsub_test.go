@@ -19,7 +19,7 @@ import (
 // next is what a subscriber hears next, as words: "message news hello".
 func next(t *testing.T, c *testkit.Conn) string {
 	t.Helper()
-	v, err := c.Receive(10 * time.Second)
+	v, err := c.Receive(testkit.Patience)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -84,7 +84,7 @@ func TestMessagesInOrder(t *testing.T) {
 					}
 					left = -1
 				}
-				v, err := c.Receive(20 * time.Second)
+				v, err := c.Receive(testkit.Patience)
 				if err != nil {
 					t.Errorf("subscriber %d: %v", i, err)
 					return
@@ -153,7 +153,7 @@ func TestMessagesInOrder(t *testing.T) {
 					return
 				}
 				for _, counts := range replies {
-					v, err := c.Receive(20 * time.Second)
+					v, err := c.Receive(testkit.Patience)
 					if err == nil {
 						err = v.Err()
 					}
@@ -235,7 +235,7 @@ func TestSlowSubscriber(t *testing.T) {
 		for _, c := range quick {
 			hearing.Go(func() {
 				for i := range count {
-					v, err := c.Receive(10 * time.Second)
+					v, err := c.Receive(testkit.Patience)
 					if err != nil || len(v.Elems) != 3 || len(v.Elems[2].Str) != size {
 						t.Errorf("message %d: %v", i, err)
 						return
@@ -250,7 +250,7 @@ func TestSlowSubscriber(t *testing.T) {
 		expect(t, publisher, "(integer) 3", "PUBLISH", "ch", "end")
 		for _, c := range slow {
 			for {
-				_, err := c.Receive(10 * time.Second)
+				_, err := c.Receive(testkit.Patience)
 				if errors.Is(err, os.ErrDeadlineExceeded) {
 					t.Fatal("a subscriber that did not read is still there")
 				}
@@ -328,7 +328,7 @@ func TestLimitsOfChannels(t *testing.T) {
 		t.Helper()
 		c.Send(args...)
 		for line := range strings.SplitSeq(want, ", ") {
-			v, err := c.Receive(5 * time.Second)
+			v, err := c.Receive(testkit.Patience)
 			if have := words(v); err != nil || have != line && !strings.Contains(v.String(), line) {
 				t.Errorf("%q: %v %v, want %s", args, v, err, line)
 			}
@@ -374,7 +374,7 @@ func TestSubscribersThatVanish(t *testing.T) {
 				}
 				c.Write(resp.AppendCommandString(resp.AppendCommandString(nil, "SUBSCRIBE", "ch", "other"), "PSUBSCRIBE", "c*"))
 				for range rand.IntN(50) {
-					if _, err := c.Receive(5 * time.Second); err != nil && !testkit.IsClosed(err) {
+					if _, err := c.Receive(testkit.Patience); err != nil && !testkit.IsClosed(err) {
 						t.Error(err)
 					}
 				}
