@@ -70,9 +70,9 @@ profile:
 # .ci/go-test is `go test`, and then prints the steps that were retried.
 TEST = GO="$(GO)" .ci/go-test
 
-# Each package's own tests and all transcripts, with nothing but Go and a C compiler: see testkit.Slow.
+# Each package's own tests, in their smaller sizes, and all transcripts, with nothing but Go and a C compiler: see testkit.Slow.
 test:
-	HYPERKV_TESTS=quick $(TEST) $(QUICK)
+	HYPERKV_TEST_TIER=quick $(TEST) -short $(QUICK)
 
 # Everything: the checks; all tests in full, with processes and other servers; those of the concurrent
 # packages under the race detector (with fewer stories and smaller sizes); the structures and schedules

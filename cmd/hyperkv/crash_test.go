@@ -163,8 +163,8 @@ func TestKilled(t *testing.T) {
 			t.Parallel()
 			dir, all, acked := t.TempDir(), newWriters(), 0
 			limit := lives(t)
-			shards := 2
-			for life := range limit {
+			shards, life := 2, 0
+			for ; life < limit || acked < 100*limit && life < 10*limit; life++ { // a busy machine writes less in each
 				s := startDurable(t, dir, policy, shards, "--netio-engine", testkit.ServerOptions{Uring: life%2 == 0}.Engine())
 				all.check(t, s)
 				if t.Failed() {
@@ -183,7 +183,7 @@ func TestKilled(t *testing.T) {
 			all.check(t, s)
 			s.Stop()
 			endsWell(t, s)
-			t.Logf("%d lives, %d writes acknowledged", limit, acked)
+			t.Logf("%d lives, %d writes acknowledged", life, acked)
 			if acked < 100*limit {
 				t.Error("that proves little")
 			}
