@@ -81,16 +81,31 @@ func (u BackendUser) readLeftovers() (l Leftovers, err error) {
 	var ours bool
 	if l.Checkpoint, ours, l.unreadable = tiering.Inspect(l.Backend, folder); l.unreadable == nil && l.Checkpoint == nil {
 		// LMDB opens only a file with HyperKV's tables. RocksDB opens the database of any program.
-		l.unfinished = ours || l.Backend == "lmdb" || l.Backend == "rocksdb" && !slices.ContainsFunc(l.Files, func(name string) bool {
-			return holdsRocksDBRecords(filepath.Join(folder, name))
-		})
+		l.unfinished = ours || l.Backend == "lmdb" || l.Backend == "rocksdb" && isOwnOrEmptyRocksDB(folder, l.Files)
 	}
 	return l, nil
 }
 
-func holdsRocksDBRecords(path string) bool {
-	info, err := os.Stat(path)
-	return slices.Contains([]string{".sst", ".blob", ".log"}, filepath.Ext(path)) && (err != nil || info.Size() > 0)
+// unmarkedRocksDBOptions are lines of the OPTIONS file of every RocksDB that a version without marks has created.
+var unmarkedRocksDBOptions = []string{"min_blob_size=256", "blob_file_size=67108864", "max_manifest_file_size=16777216",
+	"max_log_file_size=1048576", "keep_log_file_num=3"}
+
+// isOwnOrEmptyRocksDB is for a database that shows no record of HyperKV. A kill during the first flush leaves such a one, with tables.
+func isOwnOrEmptyRocksDB(folder string, files []string) bool {
+	empty := true
+	for _, name := range files {
+		path := filepath.Join(folder, name)
+		if strings.HasPrefix(name, "OPTIONS-") {
+			text, _ := os.ReadFile(path) // a file that cannot be read proves nothing
+			lines := strings.Fields(string(text))
+			if !slices.ContainsFunc(unmarkedRocksDBOptions, func(option string) bool { return !slices.Contains(lines, option) }) {
+				return true
+			}
+		} else if info, err := os.Stat(path); slices.Contains([]string{".sst", ".blob", ".log"}, filepath.Ext(name)) && (err != nil || info.Size() > 0) {
+			empty = false
+		}
+	}
+	return empty
 }
 
 // Refusal is why the user may not begin a backend in a folder with these leftovers, nil if it may.
@@ -110,7 +125,7 @@ func (u BackendUser) Refusal(l Leftovers) error {
 		return fmt.Errorf("%s has a dataset in %s (%d keys), and %s is missing. If it is this server's dataset, put that file back, or run "+
 			"\"hyperkv check --repair %s\". If not, %s", folder, l.Backend, l.Checkpoint.Keys, filepath.Join(u.Dir, datadir.BackendName), shell.QuoteAbs(u.Dir), remedy)
 	case l.unreadable != nil && len(l.Foreign) == 0:
-		return fmt.Errorf("%s has files of %s that %s does not name, and that cannot be read (%w): %s", folder, l.Backend, datadir.BackendName, l.unreadable, remedy)
+		return fmt.Errorf("%s has files of %s that %s does not name, and that cannot be read (%w): if no other server uses them, %s", folder, l.Backend, datadir.BackendName, l.unreadable, remedy)
 	case len(l.Files)+len(l.Foreign) > 0:
 		return u.foreignFiles(slices.Concat(l.Foreign, l.Files))
 	}

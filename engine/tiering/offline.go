@@ -7,7 +7,7 @@ import (
 )
 
 // Inspect reads the last checkpoint of a backend that nobody uses. Without a checkpoint the State is nil, and ours
-// reports whether the backend has a key that HyperKV has written.
+// reports whether the backend begins with a record that has HyperKV's checksum.
 func Inspect(name, dir string) (state *State, ours bool, err error) {
 	b, err := openToRead(name, dir)
 	if err != nil {
@@ -17,12 +17,17 @@ func Inspect(name, dir string) (state *State, ours bool, err error) {
 	if state, err = ReadState(b); !errors.Is(err, errNoCheckpoint) {
 		return state, err == nil, err
 	}
-	err = b.Iterate(backend.Directory, backend.Key{}, func(at backend.Key, record []byte) bool {
-		_, damage := readKey(at, record)
-		ours = damage == nil
-		return false
-	})
-	return nil, ours, err
+	for _, table := range []backend.Table{backend.Directory, backend.Values} {
+		err := b.Iterate(table, backend.Key{}, func(at backend.Key, record []byte) bool {
+			_, damage := unseal(at, record)
+			ours = damage == nil && len(record) > sumBytes
+			return false
+		})
+		if err != nil || ours {
+			return nil, ours, err
+		}
+	}
+	return nil, false, nil
 }
 
 // Detach makes the last checkpoint of a backend that nobody uses stand without the log that it names.

@@ -26,7 +26,7 @@ func RefuseNode(dir string) error {
 		return nil
 	}
 	return fmt.Errorf("%s belongs to a node of a cluster, which alone may lack shards and writes: "+
-		"while the node runs, \"hyperkv backup %s DEST\" and \"hyperkv export --from HOST:PORT -o FILE\" get the whole cluster", dir, shell.QuoteAbs(dir))
+		"\"hyperkv backup %s DEST\" and \"hyperkv export --from HOST:PORT -o FILE\" get the whole cluster from a node that runs", dir, shell.QuoteAbs(dir))
 }
 
 // checkNode is Check for the files of one.

@@ -1,6 +1,7 @@
 package storagetest
 
 import (
+	"archive/zip"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -187,7 +188,21 @@ func TestAnUnfinishedBackendIsRebuilt(t *testing.T) {
 			foreign.Put(backend.Directory, backend.Key{Number: 1}, []byte("another program's record"))
 			folder := quickDir(t)
 			makeUnfinished(t, name, folder, &foreign)
-			refusedUntouched(t, folder, "not HyperKV's", name, "data_dir="+linkedTo(t, datadir.Backend, folder))
+			options, _ := filepath.Glob(filepath.Join(folder, "OPTIONS-*"))
+			for _, path := range options {
+				must(t, os.Remove(path))
+			}
+			dir := linkedTo(t, datadir.Backend, folder)
+			refusedUntouched(t, folder, "not HyperKV's", name, "data_dir="+dir)
+
+			// The options of an older HyperKV show whose it is, as after a kill during the first flush.
+			fixture, err := zip.OpenReader("testdata/rocksdb.zip")
+			must(t, err)
+			defer fixture.Close()
+			options, _ = fs.Glob(fixture, "backend/OPTIONS-*")
+			text, err := fs.ReadFile(fixture, options[0])
+			must(t, errors.Join(err, os.WriteFile(filepath.Join(dir, options[0]), text, 0o600)))
+			storeKey(t, name, dir, "v")
 		}
 	})
 }
