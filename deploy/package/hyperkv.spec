@@ -53,11 +53,13 @@ fi
 /usr/lib/sysusers.d/hyperkv.conf
 /usr/share/bash-completion/completions/hyperkv
 /usr/share/fish/vendor_completions.d/hyperkv.fish
+/usr/share/hyperkv
 /usr/share/zsh/site-functions/_hyperkv
 %doc /usr/share/man/man*/*
 %dir /usr/share/doc/hyperkv
 %doc /usr/share/doc/hyperkv/*.md
 %doc /usr/share/doc/hyperkv/docs
+%doc /usr/share/doc/hyperkv/deploy
 %license /usr/share/doc/hyperkv/copyright
 %dir /etc/hyperkv
 %config(noreplace) %attr(0660,root,hyperkv) /etc/hyperkv/hyperkv.yaml
