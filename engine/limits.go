@@ -29,14 +29,20 @@ type limits struct {
 	// replicasMin replicas, with a lag of at most replicasLag seconds, must be
 	// there for a write to be accepted.
 	replicasMin, replicasLag *atomic.Int64
+	isReplica                *atomic.Bool
 	// replicasGood is how many there are.
 	replicasGood atomic.Int64
 }
 
-// replicasMissing says that writes are refused for want of replicas.
+// replicasMissing says that writes are refused for want of replicas. A replica asks for none, as in Redis: its
+// clients are to hear READONLY, and look for the primary.
 func (l *limits) replicasMissing() bool {
 	min := l.replicasMin.Load()
-	return min > 0 && l.replicasLag.Load() > 0 && l.replicasGood.Load() < min
+	if min == 0 || l.isReplica.Load() {
+		return false
+	}
+
+	return l.replicasLag.Load() > 0 && l.replicasGood.Load() < min
 }
 
 // unauthenticated are the limits before a client has proved who it is, as Redis has them.
@@ -55,6 +61,7 @@ func (l *limits) watch(e *Engine) {
 	l.busyAfter = p.Int64("busy-reply-threshold")
 	l.channelsMax = p.Int64("pubsub-max-channels")
 	l.subscribersMax = p.Int64("pubsub-max-subscribers-per-channel")
+	l.isReplica = &e.eviction.replica
 	l.replicasMin = p.Int64("min-replicas-to-write")
 	l.replicasLag = p.Int64("min-replicas-max-lag")
 	follow := func(name string, set func(value string) error) {

@@ -29,6 +29,8 @@ type Options struct {
 	// SnapshotBytes is by how much the log grows between two snapshots, unless the last one was larger;
 	// default 64 MiB. A quarter of it is kept behind a snapshot, for followers.
 	SnapshotBytes int64
+	// SnapshotAfter, if set, says in place of that by how much the log grows after a snapshot of lastBytes.
+	SnapshotAfter func(lastBytes int64) int64
 	// OnChange, if set, is called when Replica.Changed would tell. It must not block, and may only ask for Leader.
 	OnChange func()
 }

@@ -102,6 +102,9 @@ func (a *applier) snapshotIsDue() bool {
 	if at := a.saving.retryAt.Load(); at != nil {
 		return time.Now().After(*at)
 	}
+	if a.o.SnapshotAfter != nil {
+		return a.saving.logBytes >= a.o.SnapshotAfter(a.saving.lastBytes.Load())
+	}
 	return a.saving.logBytes >= max(a.o.SnapshotBytes, a.saving.lastBytes.Load())
 }
 

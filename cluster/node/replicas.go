@@ -90,6 +90,7 @@ func (n *Node) place(t *topology.Topology, number int) error {
 	}
 	if number != t.Meta() {
 		o.State, o.Lax, o.SnapshotBytes = n.host.State(number), n.o.Lax, n.o.SnapshotBytes
+		o.SnapshotAfter = n.o.SnapshotAfter
 		o.Lasting, _ = o.State.(group.Lasting)
 	}
 	if g.Hosts(n.id) && r.member == memberOf(g, n.id) {

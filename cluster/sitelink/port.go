@@ -18,6 +18,8 @@ type Options struct {
 	Password string
 	// ClientTLS and ServerTLS are how it is spoken at present; nil for not at all.
 	ClientTLS, ServerTLS func() *tls.Config
+	// Source, if set, is the local address of new connections.
+	Source func() net.Addr
 	// Beat is what is said every second. Any goroutine calls it.
 	Beat func() []byte
 }
@@ -35,9 +37,13 @@ func (o *Options) peer() peer.Options {
 func (o *Options) Dial(ctx context.Context, site int, address string) (*Conn, error) {
 	dialing, cancel := context.WithTimeout(ctx, dialPatience)
 	defer cancel()
-	dial := new(net.Dialer).DialContext
+	dialer := new(net.Dialer)
+	if o.Source != nil {
+		dialer.LocalAddr = o.Source()
+	}
+	dial := dialer.DialContext
 	if o.ClientTLS != nil {
-		dial = (&tls.Dialer{Config: o.ClientTLS()}).DialContext
+		dial = (&tls.Dialer{NetDialer: dialer, Config: o.ClientTLS()}).DialContext
 	}
 	raw, err := dial(dialing, "tcp", address)
 	if err != nil {

@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strconv"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -302,13 +300,8 @@ func (s *saver) due(now time.Time) (engine.SnapshotReason, bool) {
 	case changes == 0:
 		return 0, false
 	}
-	points := strings.Fields(params.String("save"))
-	for i := 0; i+1 < len(points); i += 2 {
-		seconds, _ := strconv.ParseInt(points[i], 10, 64)
-		count, _ := strconv.ParseUint(points[i+1], 10, 64)
-		if changes >= count && since >= time.Duration(seconds)*time.Second {
-			return engine.SnapshotSave, true
-		}
+	if params.SavePointReached(changes, since) {
+		return engine.SnapshotSave, true
 	}
 	if !params.Bool("snapshot_enabled") || s.d.store != nil {
 		return 0, false

@@ -59,6 +59,7 @@ func Open(e *engine.Engine, o Options) (*Site, error) {
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.peers.begin(id, p, e.Log)
 	s.links = sitelink.Options{Site: id, Password: cmp.Or(p.String("site_password"), e.Config().AuthPassword), Beat: s.peers.beat}
+	s.links.Source = p.SourceAddress
 	if p.Bool("site_tls") {
 		s.links.ClientTLS, s.links.ServerTLS = o.ClientTLS, o.ServerTLS
 	}

@@ -44,6 +44,9 @@ func (p *Proxy) link(ctx context.Context, to Target) (*link, error) {
 		l.close()
 	}
 	o := client.Options{Network: "tcp", Address: to.Address, Patience: p.o.Patience}
+	if p.o.Source != nil {
+		o.Source = p.o.Source()
+	}
 	if to.TLS {
 		if o.TLS = p.o.TLS(); o.TLS == nil {
 			return nil, fmt.Errorf("%s speaks only TLS, and this node has no certificates", to.Address)

@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/tls"
 	"errors"
+	"net"
 	"slices"
 	"sync"
 	"time"
@@ -26,6 +27,8 @@ type Options struct {
 	// Leader is the zero Target while there is none. Its error is the reply when there has been none for long.
 	Leader func(group int) (Target, error)
 	TLS    func() *tls.Config
+	// Source, if set, is the local address of new connections.
+	Source func() net.Addr
 	// Patience is how long a reply may be in coming from a node that no longer leads.
 	Patience time.Duration
 }

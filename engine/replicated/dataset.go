@@ -108,7 +108,8 @@ func (d *Dataset) Start(e *engine.Engine) (err error) {
 	}
 	d.engine, d.recorders = e, make([]recorder, d.shards)
 	e.Shards.Router.SetLayout(&shard.Layout{Partitioned: !d.o.Params.Bool("cluster_allow_cross_slot")}) // until it has a topology
-	d.proxy = proxy.New(proxy.Options{Router: e.Shards.Router, Leader: d.target, TLS: d.o.ClientTLS, Patience: undecidedTimeouts * d.node.Timeout()})
+	d.proxy = proxy.New(proxy.Options{Router: e.Shards.Router, Leader: d.target, TLS: d.o.ClientTLS, Source: d.o.Params.SourceAddress,
+		Patience: undecidedTimeouts * d.node.Timeout()})
 	e.Shards.NewExclusive().Run(false, func(c *shard.Call) { c.SetEffects(d.record) })
 	d.sharing.start(d)
 	d.courier.start(d)
@@ -123,6 +124,7 @@ func (d *Dataset) Start(e *engine.Engine) (err error) {
 	}
 	d.running.Go(d.moveSlots)
 	d.running.Go(d.audit)
+	d.running.Go(d.saver.schedule)
 	d.running.Go(d.tendIntake)
 	if d.files.brings {
 		d.running.Go(d.inherit)

@@ -44,6 +44,7 @@ func (d *Dataset) nodeOptions(card topology.Card) node.Options {
 		Log:           func(number int) group.Log { return d.files.store.Log(uint16(number)) },
 		Lax:           func() bool { return policy.Load() != always },
 		SnapshotBytes: max(p.Int("auto-aof-rewrite-min-size"), 1),
+		SnapshotAfter: d.snapshotAfter(),
 		ReplaceAfter:  func() time.Duration { return p.Duration("cluster_replace_after") },
 		Now:           d.clock.Now, Logger: d.log,
 	}

@@ -157,6 +157,7 @@ func (s *sharing) follow() {
 		for key, value := range s.shared {
 			switch {
 			case !strings.HasPrefix(key, kind) || !before.agree(s.known, key):
+			case kind == kindSetting && s.o.Params.Declines(key[len(kind):], string(value)):
 			case local.agree(s.shared, key) || s.put(key, value) == nil:
 				s.known[key] = value
 			default:

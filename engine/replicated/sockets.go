@@ -57,8 +57,9 @@ func (d *Dataset) serverTLS(*tls.ClientHelloInfo) (*tls.Config, error) {
 
 // dial is node.Options.Dial.
 func (d *Dataset) dial(ctx context.Context, address string) (net.Conn, error) {
+	dialer := &net.Dialer{LocalAddr: d.o.Params.SourceAddress()}
 	if d.secure {
-		return (&tls.Dialer{Config: d.o.ClientTLS()}).DialContext(ctx, "tcp", address)
+		return (&tls.Dialer{NetDialer: dialer, Config: d.o.ClientTLS()}).DialContext(ctx, "tcp", address)
 	}
-	return new(net.Dialer).DialContext(ctx, "tcp", address)
+	return dialer.DialContext(ctx, "tcp", address)
 }

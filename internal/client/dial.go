@@ -15,6 +15,7 @@ import (
 type Options struct {
 	Network, Address string      // as net.Dial takes them
 	TLS              *tls.Config // nil without
+	Source           net.Addr    // the local address; nil for any
 	// Through puts something between TLS and the socket, if both are there.
 	Through func(socket net.Conn) net.Conn
 
@@ -36,7 +37,7 @@ type Options struct {
 // Dial connects to a server and introduces itself. When ctx is over, now or later, whoever waits
 // for the server gets an error, as if it had been silent for too long.
 func Dial(ctx context.Context, o Options) (*Conn, error) {
-	dialer := net.Dialer{Timeout: o.Patience}
+	dialer := net.Dialer{Timeout: o.Patience, LocalAddr: o.Source}
 	socket, err := dialer.DialContext(ctx, o.Network, o.Address)
 	if err != nil {
 		return nil, err

@@ -70,6 +70,7 @@ func Load(o Options) (*Config, error) {
 		l.mistakes.sort()
 		return nil, l.mistakes
 	}
+	c.warnOfIgnored()
 	return c, nil
 }
 
@@ -180,6 +181,9 @@ func (l *loader) decide(c *Config) {
 		}
 		o, given := l.origins[k]
 		if !given {
+			if k.syntax == syntax(directory{}) {
+				preset.text = inImage(preset.text, l.lookup)
+			}
 			c.set(k, setting{preset, Origin{}})
 			continue
 		}
@@ -190,6 +194,9 @@ func (l *loader) decide(c *Config) {
 		}
 		if strings.HasPrefix(v.text, "./~") && strings.HasPrefix(l.merged.String(k.Name), "~") {
 			c.Warnings = append(c.Warnings, fmt.Sprintf("%s (%s) is %s, because that is there: write it so, or move it to where you want it", k.Name, o, v.text))
+		}
+		if warning := smallLimitWarning(k, v, o); warning != "" {
+			c.Warnings = append(c.Warnings, warning)
 		}
 		if v.text != preset.text {
 			switch k.Effect {
@@ -267,7 +274,7 @@ var testVariable = regexp.MustCompile(`^HYPERKV_(FUZZ|REQUIRE|TEST)_`)
 
 // variable is the environment's way into take.
 func (l *loader) variable(name, text string) (string, any) {
-	if name == EnvFile || testVariable.MatchString(name) || isLink(strings.TrimPrefix(name, EnvPrefix), text) {
+	if name == EnvFile || name == EnvImageVolume || testVariable.MatchString(name) || isLink(strings.TrimPrefix(name, EnvPrefix), text) {
 		return "", nil
 	}
 	setting, at := strings.TrimPrefix(name, EnvPrefix), Origin{Layer: LayerEnvironment, Where: name}

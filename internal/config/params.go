@@ -223,6 +223,9 @@ func (p *Params) permitted(k *Key, old, next value) error {
 			return errors.New(k.Missing)
 		}
 	}
+	if why := p.config.cannotChange(k, old, next); why != "" {
+		return errors.New(why)
+	}
 	return nil
 }
 

@@ -225,7 +225,7 @@ func TestProtectedParameters(t *testing.T) {
 	dir := t.TempDir()
 	f := func(mode string, caller Caller, ok bool) {
 		t.Helper()
-		p := newParams(t, map[string]string{"enable_protected_configs": mode})
+		p := newParams(t, map[string]string{"enable_protected_configs": mode, "dir": dir})
 		if err := p.SetFrom(caller, []Pair{{"dir", dir}, {"dbfilename", "x.rdb"}}); (err == nil) != ok {
 			t.Errorf("%s %v: %v", mode, caller, err)
 		} else if ok && get(t, p, "dir") != dir {

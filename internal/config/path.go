@@ -48,7 +48,7 @@ func (directory) parse(in input) (value, error) {
 // really called so is found; its path then begins with "./".
 func fullPath(path string, variable func(string) (string, bool)) (string, error) {
 	if !strings.HasPrefix(path, "~") && !strings.HasPrefix(path, "$") {
-		return path, nil
+		return inImage(path, variable), nil
 	}
 	if _, err := os.Lstat(path); err == nil {
 		return "." + string(filepath.Separator) + path, nil

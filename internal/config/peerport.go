@@ -20,6 +20,14 @@ func (h ListenHost) Listen(port int) (net.Listener, error) {
 	return ln, err
 }
 
+// SourceAddress is bind_source_addr as net.Dialer takes it: nil leaves the choice to the system.
+func (p *Params) SourceAddress() net.Addr {
+	if ip := net.ParseIP(p.String("bind-source-addr")); ip != nil {
+		return &net.TCPAddr{IP: ip}
+	}
+	return nil
+}
+
 // KeepsClientsOut says that something else than auth_password does, which such a port must be no way around.
 func (c *Config) KeepsClientsOut(p *Params) bool {
 	_, secure := c.Ports()

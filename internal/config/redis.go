@@ -148,7 +148,7 @@ func redisKeys() []Key {
 		word(name+" "+snake(name), "", "CPUs for Redis' "+thread+" threads or processes.", immutable)
 	}
 	word("unixsocketgroup", "", "Group of the Unix socket.", immutable)
-	add("bind-source-addr", "", address{}, "Address for outgoing connections.", acts)
+	add("bind-source-addr", "", address{}, "Address from which the server connects to its primary, to other nodes and to other sites.", acts)
 	num("socket-mark-id", "0", 0, maxUint, "Mark on sockets, for packet filters.", immutable)
 	span("watchdog-period", "0", time.Millisecond, 0, maxInt, "Interval of Redis' software watchdog.", hidden)
 	flag("extended-redis-compatibility", "no", "Make Valkey name itself Redis.")
@@ -157,7 +157,39 @@ func redisKeys() []Key {
 	word("debug-context", "", "Note for crash reports.", hidden)
 	flag("lua-enable-deprecated-api", "no", "Old functions for scripts.", hidden, immutable)
 
-	// Access and events.
+	// What Redis 8 and Valkey 9 have added, so that their configuration files are taken.
+	num("array-slice-size", "4096", 0, max64, "Elements of one slice of Redis' arrays.")
+	num("array-sparse-kmax", "10", 0, max64, "Elements up to which a slice of Redis' arrays is sparse.")
+	num("array-sparse-kmin", "5", 0, max64, "Elements from which a dense slice of Redis' arrays stays dense.")
+	span("stream-idmp-duration", "100", time.Second, 1, maxInt, "Seconds for which Redis remembers the IDs of XADD IDMP.")
+	num("stream-idmp-maxsize", "100", 1, maxInt, "IDs of XADD IDMP that Redis remembers for each producer.")
+	flag("vset-force-single-threaded-execution", "no", "Keep Redis' vector sets on one thread.")
+	flag("key-memory-histograms", "no", "Keep histograms of the memory of keys.")
+	num("lookahead", "16", 1, maxInt, "Commands that Redis parses ahead.")
+	num("slowlog-entry-max-argc", "32", 1, maxInt, "Arguments that an entry of SLOWLOG keeps.")
+	mem("slowlog-entry-max-string-len", "128", 1, max64, "Bytes of an argument that an entry of SLOWLOG keeps.")
+	mem("aof-load-corrupt-tail-max-size", "0", 0, max64, "Damaged bytes at the end of Redis' log that a start cuts off.")
+	mem("replica-full-sync-buffer-limit", "0", 0, max64, "Bytes of the stream that a replica of Redis buffers while it loads.")
+	percent("cluster-compatibility-sample-ratio", "0", 0, 100, "Share of commands that Redis checks for their fitness for a cluster.")
+	mem("cluster-slot-migration-handoff-max-lag-bytes", "1048576", 0, max64, "Lag below which Redis ends a slot migration.")
+	span("cluster-slot-migration-write-pause-timeout", "10000", time.Millisecond, 0, max64, "Milliseconds for which a slot migration of Redis may pause writes.")
+	num("cluster-slot-migration-log-max-len", "1000", 0, max64, "Slot migrations that Valkey remembers.")
+	mem("slot-migration-max-failover-repl-bytes", "0", -1, max64, "Lag below which Valkey ends a slot migration.")
+	span("cluster-manual-failover-timeout", "5000", time.Millisecond, 1, maxInt, "Milliseconds that a manual failover of Valkey may take.")
+	num("cluster-databases", "1", 1, maxInt, "Databases of a Valkey cluster; see databases.", immutable)
+	word("cluster-config-save-behavior", "sync", "How Valkey writes the file of the cluster's state.")
+	num("cluster-announce-client-port", "0", 0, 65535, "Port that Valkey tells clients; see cluster_announce_port.")
+	num("cluster-announce-client-tls-port", "0", 0, 65535, "The same for TLS.")
+	mem("commandlog-request-larger-than", "1048576", -1, max64, "Size from which Valkey logs a request.")
+	mem("commandlog-reply-larger-than", "1048576", -1, max64, "Size from which Valkey logs a reply.")
+	num("commandlog-large-request-max-len", "128", 0, max64, "Large requests that Valkey keeps.")
+	num("commandlog-large-reply-max-len", "128", 0, max64, "Large replies that Valkey keeps.")
+	span("active-defrag-cycle-us", "500", time.Microsecond, 0, maxInt, "Microseconds of one step of Valkey's defragmentation.")
+	oneOf("rdb-version-check", "strict", []string{"strict", "relaxed"}, "Whether Valkey loads snapshots of versions that it does not know.")
+	word("hash-seed", "", "Seed of Valkey's hash tables.", immutable)
+	flag("import-mode", "no", "Keep keys from expiring while a tool imports them.")
+	flag("mptcp", "no", "Accept Multipath TCP.", immutable)
+	flag("repl-mptcp", "no", "Use Multipath TCP for the link to the primary.", immutable)
 
 	// Snapshots and the log.
 	checked("dbfilename", "dump.rdb", baseName("dbfilename", "filename"), "Name of the snapshot file.", protected)
@@ -228,7 +260,7 @@ func redisKeys() []Key {
 	num("cluster-announce-bus-port", "0", 0, 65535, "The same for cluster_port.", replication, acts)
 
 	// TLS.
-	flag("tls-cluster", "no", "Use TLS for MIGRATE, as Redis does, and between the nodes of a cluster.", tls, acts)
+	flag("tls-cluster", "no", "Use TLS for MIGRATE, as Redis does, and between the nodes of a cluster, which need a restart for a change.", tls, acts)
 	flag("tls-replication", "no", "Use TLS for the link to the primary.", tls, acts)
 	oneOf("tls-auth-clients", "yes", []string{"no", "yes", "optional"}, "Whether clients have to show a certificate that tls_ca has signed; optional takes those that show none as well.", tls, acts)
 	add("tls-auth-clients-user", "off", choice{words: []string{"CN", "URI", "off"}, same: map[string]string{"cn": "CN", "uri": "URI"}}, "Field of a client's certificate that names its user: CN, or URI, of which there may be several. Who it names need not send AUTH.", tls, acts)

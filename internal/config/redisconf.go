@@ -241,6 +241,13 @@ func (l *loader) takeRedisConf(text []byte) map[string]any {
 	return out
 }
 
+// PIDFileIsOptional reports whether pid_file was given in Redis' way, by a redis.conf or by --pidfile. Redis starts
+// when it cannot write the file, and its stock configuration names one in a folder that only root can write to.
+func (c *Config) PIDFileIsOptional() bool {
+	from := c.Origin("pid_file")
+	return c.redis && from.Layer == LayerFile || from.Layer == LayerFlag && from.Where == "--pidfile"
+}
+
 // redisHosts are the addresses at which a Redis serves clients. Without bind it listens on all. In
 // protected mode, its default, it serves only its own machine while there is no password: then it is
 // enough to listen there. why says what is not in the file, if anything.

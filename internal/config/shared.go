@@ -16,8 +16,15 @@ func (p *Params) Shared() map[string]string {
 	return shared
 }
 
+// Declines reports whether this node leaves a shared setting as it is: an older version may have shared one that is
+// each node's own, or a value that this node's mode ignores.
+func (p *Params) Declines(name, text string) bool {
+	k := Lookup(name)
+	return k != nil && (k.OfNode() || p.config.ignored(k, value{text: text}) != "")
+}
+
 // OfNode says that a setting is about a node's own files, addresses or process.
 func (k *Key) OfNode() bool {
 	return k.Immutable || k.Protected || k.Unlisted || k.Fixed != "" || k.Section == secTLS || k.Section == secLogs ||
-		strings.Contains(k.Name, "_announce_")
+		strings.Contains(k.Name, "_announce_") || k.Name == "bind_source_addr"
 }

@@ -84,13 +84,13 @@ func Reference() string {
 		}
 		set := "yes"
 		switch {
-		case k.Immutable, k.Unlisted, k.Fixed != "", k.Effect == Unavailable:
+		case k.Immutable, k.Unlisted, k.Fixed != "", k.Effect == Unavailable, k.Name == "data_dir":
 			set = "no"
 		case k.Protected:
 			set = "protected"
 		}
 		fmt.Fprintf(&out, "| %s | %s | %s | %s | %s | %s Values: %s. |\n", setting,
-			names, preset, set, k.Effect, cell(k.Meaning), cell(k.Type()))
+			names, preset, set, k.Effect, cell(k.Meaning+exceptionsOf(k)), cell(k.Type()))
 	}
 	return out.String()
 }

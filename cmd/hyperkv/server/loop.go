@@ -21,8 +21,11 @@ type eventLoop struct {
 	wake func()
 	// certificateUser is the field of certificates that names users.
 	certificateUser func() string
-	holdsTicket     atomic.Bool  // of the data's, and is woken when its time may have come
-	lastTick        atomic.Int64 // on the monotonic clock: proof that the loop is alive
+	// keepAlive is tcp_keepalive now, and listenersKeepAlive what new connections inherit, both in seconds.
+	keepAlive          *atomic.Int64
+	listenersKeepAlive int64
+	holdsTicket        atomic.Bool  // of the data's, and is woken when its time may have come
+	lastTick           atomic.Int64 // on the monotonic clock: proof that the loop is alive
 }
 
 // A committer says when the replies of a loop may leave, as durable.Data does.
@@ -36,6 +39,7 @@ type committer interface {
 func (s *Server) NewLoop(index int, wake func()) netio.Loop {
 	l := &eventLoop{Loop: s.engine.NewLoop(index, wake), data: s.keeping, wake: wake,
 		certificateUser: func() string { return s.engine.Params.String("tls-auth-clients-user") }}
+	l.keepAlive, l.listenersKeepAlive = s.engine.Params.Int64("tcp-keepalive"), int64(s.engine.Config().TCPKeepalive/time.Second)
 	l.lastTick.Store(clock.Monotonic())
 	loops := append(slices.Clone(s.eventLoops()), l)
 	s.loops.Store(&loops)
@@ -45,6 +49,9 @@ func (s *Server) NewLoop(index int, wake func()) netio.Loop {
 // Open implements netio.Loop.
 func (l *eventLoop) Open(c *netio.Conn) (netio.Session, error) {
 	relay := c.Relay()
+	if seconds := l.keepAlive.Load(); seconds != l.listenersKeepAlive && relay == nil {
+		c.SetKeepAlive(int(seconds))
+	}
 	session, err := l.Loop.Open(c, engine.ConnInfo{
 		RemoteAddr: c.RemoteAddr(), LocalAddr: c.LocalAddr(), FD: c.FD(), Unix: c.Unix(), TLS: c.TLS(),
 		Relayed: relay != nil, Near: relay != nil && relay.Near,
