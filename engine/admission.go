@@ -242,7 +242,9 @@ func (s *Session) turnAway(c *Command, err error) admission {
 		return admitted
 	}
 	if c.aborts { // clients look for the error itself, not for EXECABORT
-		s.loop.counter.Rejected(c.id)
+		if !s.sendsBack() {
+			s.loop.counter.Rejected(c.id)
+		}
 		s.discard()
 		c = nil
 	}

@@ -322,7 +322,9 @@ func (s *Session) countParts(c *Command, args [][]byte, reply []byte, took int64
 
 // countRun counts that a command has run, and notes it if it was slow.
 func (s *Session) countRun(counter *shard.CommandCounter, c *Command, args [][]byte, took int64) {
-	counter.Ran(c.id, took)
+	if !s.countedElsewhere(c) {
+		counter.Ran(c.id, took)
+	}
 	if slow := s.engine.Shards.SlowNanos.Load(); slow >= 0 && took >= slow {
 		s.engine.Slowlog.add(s.engine, s, c, args, took)
 	}

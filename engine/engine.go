@@ -212,7 +212,7 @@ func New(o Options) (*Engine, error) {
 		EventClasses: e.events.classes,
 		Hooks: shard.Hooks{
 			Effects: o.Effects, Slow: e.slow, Read: e.remember, Event: e.events.happened,
-			OtherBytes: e.otherBytes, MayEvict: e.mayEvict, Writes: table.Writes,
+			OtherBytes: e.otherBytes, MayEvict: e.mayEvict, Writes: table.Writes, Scattered: e.scattered,
 		},
 	})
 	e.foreignOnly = !e.Params.Bool("shard-inline")
@@ -296,6 +296,17 @@ func (e *Engine) upkeep() {
 
 // CommandStats adds up what all shards and loops have counted for a command.
 func (e *Engine) CommandStats(id int) (sum shard.CommandStats) {
+	sum = e.clientCommandStats(id)
+	for _, s := range e.Shards.Shards {
+		if counter := s.FromPrimary(); counter != nil {
+			counter.Read(id, &sum)
+		}
+	}
+	return sum
+}
+
+// clientCommandStats is CommandStats without the writes that a replica has applied.
+func (e *Engine) clientCommandStats(id int) (sum shard.CommandStats) {
 	for _, s := range e.Shards.Shards {
 		s.CommandCounter().Read(id, &sum)
 	}
@@ -329,7 +340,7 @@ func (e *Engine) Calls() (n uint64) {
 	for i := range e.forgotten {
 		n -= e.forgotten[i].Calls
 	}
-	return n + e.retired.Calls()
+	return n + e.retired.Calls() + e.callsFromPrimary()
 }
 
 // Traffic is how many bytes have come from clients and gone to them.

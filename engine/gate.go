@@ -208,10 +208,12 @@ func (s *Session) Refuse(c *Command, err error) {
 		s.discard()
 	}
 	l := s.loop
-	if c != nil {
-		l.counter.Rejected(c.id)
+	if !s.sendsBack() {
+		if c != nil {
+			l.counter.Rejected(c.id)
+		}
+		l.errors.count(err)
 	}
-	l.errors.count(err)
 	w := s.here()
 	w.Error(err)
 	s.keepHere(&w, s.takeDrop())
@@ -357,7 +359,9 @@ func (c *Context) run(counter *shard.CommandCounter, errors *errorCounts, start 
 	}
 	end = clock.TakeStamp()
 	took := end.Since(start)
-	counter.Ran(c.Command.id, took)
+	if !c.Session.countedElsewhere(c.Command) {
+		counter.Ran(c.Command.id, took)
+	}
 	if slow := c.Engine.Shards.SlowNanos.Load(); slow >= 0 && took >= slow {
 		c.Engine.Slowlog.add(c.Engine, c.Session, c.Command, c.Args, took)
 	}

@@ -54,7 +54,7 @@ const workBytes = 64 << 10
 
 // Work is how much the server has done, for whoever wants to know when it has come to rest:
 // commands that have run, and memory that clients have left to the collector.
-func (e *Engine) Work() uint64 { return e.Calls() + e.clients.released.Load()/workBytes }
+func (e *Engine) Work() uint64 { return e.Activity() + e.clients.released.Load()/workBytes }
 
 // engage counts work that leaves the loop, until completed sees it again.
 func (s *Session) engage(p *pending, bytes int) {

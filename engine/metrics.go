@@ -175,11 +175,12 @@ func (m metricsWriter) commands(e *Engine) {
 	}
 	var rows []row
 	for _, c := range e.Table.all {
-		if st := e.CommandStats(c.id); st.Calls > 0 || st.Rejected > 0 || st.Failed > 0 {
+		if st := e.clientCommandStats(c.id); st.Calls > 0 || st.Rejected > 0 || st.Failed > 0 {
 			rows = append(rows, row{c.fullName, st})
 		}
 	}
-	m.family("hyperkv_commands_total", "counter", "Commands run.")
+	m.single("hyperkv_applied_writes_total", "counter", "Writes applied for a leader, a primary or another site.", float64(e.applied()+e.callsFromPrimary()))
+	m.family("hyperkv_commands_total", "counter", "Commands of clients that have run.")
 	for _, r := range rows {
 		m.value("hyperkv_commands_total", fmt.Sprintf("cmd=%q", r.name), float64(r.stats.Calls))
 	}

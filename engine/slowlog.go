@@ -2,9 +2,11 @@ package engine
 
 import (
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
+	"hyperkv/internal/client"
 	"hyperkv/shard"
 )
 
@@ -45,7 +47,7 @@ func (e *Engine) slow(c *shard.Call, nanos int64) {
 }
 
 func (l *Slowlog) add(e *Engine, s *Session, c *Command, args [][]byte, nanos int64) {
-	if c.Is(SkipSlowlog) {
+	if c.Is(SkipSlowlog) || isWatching(s, c) {
 		return
 	}
 	length := int(e.limits.slowlogLength.Load())
@@ -59,6 +61,12 @@ func (l *Slowlog) add(e *Engine, s *Session, c *Command, args [][]byte, nanos in
 	l.nextID++
 	l.entries = append(l.entries, entry)
 	l.trim(length)
+}
+
+// isWatching reports whether a command is one by which the console or top look at the server. Their entries would
+// push out those that the user is looking for.
+func isWatching(s *Session, c *Command) bool {
+	return s.Name() == client.WatcherName && (c.fullName == "hello" || slices.Contains(client.WatcherCommands, c.fullName))
 }
 
 func (l *Slowlog) trim(length int) {

@@ -27,7 +27,18 @@ func (s *Session) spread(c *Command, args [][]byte) admission {
 	}
 	x := spreading{engine: e, caller: s.caller(), command: c, args: s.keepArgs(args)}
 	x.whole = c.Is(Write) || e.showsWholeCluster() && !s.visit.speaksCluster
-	s.Aside(c, x.run)
+	answer := s.Later(c) // which counts the command
+	go func() {
+		gathered := resp.Writer{Proto: x.caller.Proto}
+		err := x.run(&gathered)
+		answer(func(w *resp.Writer) error {
+			if err != nil {
+				return err
+			}
+			w.Buf = gathered.Buf
+			return nil
+		})
+	}()
 	return diverted
 }
 

@@ -72,14 +72,14 @@ const (
 
 // giveWay returns what a copy is to call between two slices.
 func (e *Engine) giveWay() (rest func()) {
-	begun, calls := clock.Monotonic(), e.Calls()
+	begun, calls := clock.Monotonic(), e.Activity()
 	return func() {
 		worked := time.Duration(clock.Monotonic() - begun)
 		if worked < wayAfter {
 			runtime.Gosched()
 			return
 		}
-		if now := e.Calls(); now != calls {
+		if now := e.Activity(); now != calls {
 			calls = now
 			time.Sleep(min(worked, wayMax))
 		}

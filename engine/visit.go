@@ -102,6 +102,7 @@ func (s *Session) ActFor(c Caller, anew bool) bool {
 	s.Select(c.Database)
 	s.SetProto(c.Proto)
 	s.SetNoTouch(c.NoTouch)
+	s.client.Forwards = true
 	v := s.visit
 	if v.Reading, v.proxied.on = (Reading{Level: c.Level}), true; anew {
 		s.discard()

@@ -23,6 +23,8 @@ type Client struct {
 	// Exact says that it brings a log or a snapshot of HyperKV's own, which must give the very state that it was
 	// made of: nothing is put right, and no setting has a say in a value.
 	Exact bool
+	// Forwards says that it brings the commands of another node's clients: see Hooks.Scattered.
+	Forwards bool
 	// NoTouch leaves the access time of keys alone (CLIENT NO-TOUCH).
 	NoTouch bool
 	// Watch is the current set of watched keys, nil when there is none.
@@ -275,7 +277,11 @@ func (c *Call) Execute(h Handler, start clock.Stamp) (end clock.Stamp) {
 	if c.Part || rejected {
 		return end
 	}
-	counting.stats.ran(c.Counter, c.Command, took)
+	if from := c.Client; from != nil && (from.Primary || from.Forwards) {
+		counting.countIndirect(c, took)
+	} else {
+		counting.stats.ran(c.Counter, c.Command, took)
+	}
 	if slow := c.set.SlowNanos.Load(); slow >= 0 && took >= slow && c.set.hooks.Slow != nil {
 		c.set.hooks.Slow(c, took)
 	}

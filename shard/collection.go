@@ -118,11 +118,11 @@ func (d DB) collection(s *Shard, hash uint64, key []byte, e keyspace.Entry) *Col
 func (d DB) Open(key []byte, t object.Type) (*Collection, error) {
 	s, hash, e := d.find(key)
 	if !e.Exists() {
-		s.stats.lookupsIn(d.Number).misses++
+		d.lookupsOn(s).misses++
 		d.call.EventIn(d.Number, EventMiss, "keymiss", key)
 		return nil, nil
 	}
-	s.stats.lookupsIn(d.Number).hits++
+	d.lookupsOn(s).hits++
 	d.call.touch(s, hash, e, true)
 	if _, err := typed(e, t); err != nil {
 		return nil, err

@@ -45,11 +45,11 @@ func (d DB) find(key []byte) (s *Shard, hash uint64, e keyspace.Entry) {
 func (d DB) Lookup(key []byte) keyspace.Entry {
 	s, hash, e := d.find(key)
 	if !e.Exists() {
-		s.stats.lookupsIn(d.Number).misses++
+		d.lookupsOn(s).misses++
 		d.call.EventIn(d.Number, EventMiss, "keymiss", key)
 		return e
 	}
-	s.stats.lookupsIn(d.Number).hits++
+	d.lookupsOn(s).hits++
 	d.call.touch(s, hash, e, true)
 	return e
 }
@@ -90,9 +90,9 @@ func (d DB) Held(key []byte) keyspace.Entry {
 func (d DB) Look(key []byte) keyspace.Entry {
 	s, _, e := d.Shallow().find(key)
 	if e.Exists() {
-		s.stats.lookupsIn(d.Number).hits++
+		d.lookupsOn(s).hits++
 	} else {
-		s.stats.lookupsIn(d.Number).misses++
+		d.lookupsOn(s).misses++
 		d.call.EventIn(d.Number, EventMiss, "keymiss", key)
 	}
 	return e

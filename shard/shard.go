@@ -88,6 +88,8 @@ type Hooks struct {
 	Slow func(c *Call, nanos int64)
 	// Writes says whether the command with that identifier is a write.
 	Writes func(command int) bool
+	// Scattered says whether a node sends the command with that identifier to each group, and counts it itself.
+	Scattered func(command int) bool
 	// OtherBytes is what counts towards the Limit beside the dataset. It is also called without a turn.
 	OtherBytes func() int64
 	// MayEvict says whether keys may be evicted now; without it they may unless expiry is held. It is also

@@ -179,10 +179,12 @@ func (c *CommandCounter) Calls() uint64 { return c.calls.Load() }
 // stats is what a shard counts. Owned by the turn but for public.
 type stats struct {
 	commands   *CommandCounter
-	otherCalls int64             // that a Call.Counter has counted
+	otherCalls int64 // that a Call.Counter has counted, or another server
+	applied    applied
 	errors     map[string]uint64 // by prefix; copied to public when it changes
 
 	lookups               []lookups // by database
+	uncounted             lookups   // see lookupsOn
 	looked                uint64    // databases whose lookups have changed since the last publish, as bits
 	evicted, evictedNanos uint64
 	expiredKeys           uint64
@@ -288,7 +290,10 @@ func (s *Shard) publish() {
 	if len(st.commands.dirty) != 0 {
 		st.commands.Publish()
 	}
-	storeChanged(&st.public.otherCalls, st.otherCalls)
+	if st.otherCalls != st.public.otherCalls.Load() {
+		st.public.otherCalls.Store(st.otherCalls)
+		st.applied.publish()
+	}
 	s.eachDatabase(st.looked, func(n int) {
 		storeChanged(&st.public.databases[n].hits, st.lookups[n].hits)
 		storeChanged(&st.public.databases[n].misses, st.lookups[n].misses)
@@ -489,6 +494,7 @@ func (c *Call) KeyCount() (n uint64) {
 func (s *Shard) ResetStats() {
 	st := &s.stats
 	st.commands.Reset()
+	st.applied.reset()
 	st.errors, st.errorsChanged = nil, false
 	clear(st.lookups)
 	st.evicted, st.evictedNanos, st.expiredKeys, st.lagSumMillis, st.lazyFreed = 0, 0, 0, 0, 0

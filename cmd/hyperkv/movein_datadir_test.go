@@ -46,7 +46,7 @@ func TestMoveInWithDataDirectory(t *testing.T) {
 
 	// The heir dies while its keys arrive. Nobody sees a part of them.
 	a := c.Dial(t, 0)
-	testkit.Eventually(t, "keys arrive", func() bool { return strings.Contains(ask(t, a, "INFO", "commandstats"), "cmdstat_restore") })
+	testkit.Eventually(t, "keys arrive", func() bool { return strings.Contains(ask(t, a, "INFO", "keyspace"), "keys=") })
 	c.Kill(t, 2)
 	if got := ask(t, a, "GET", "key:99"); !strings.Contains(got, "CLUSTERDOWN") && got != `"value:99"` {
 		t.Errorf("a client is told %s", got)

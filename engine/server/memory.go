@@ -139,7 +139,7 @@ func diagnosis(m *memoryNumbers, clients, maxMemory int64, found ...string) stri
 		found = append(found, "Clients: they hold more than 200K of buffers on average. Somebody reads slowly, or sends or asks for "+
 			"very much at a time. CLIENT LIST shows who.")
 	}
-	if maxMemory > 0 && ratio(m.data, maxMemory) > 0.9 {
+	if maxMemory > 0 && ratio(m.counted, maxMemory) > 0.9 {
 		found = append(found, "Limit: more than 90% of maxmemory are in use. At the limit, writes that need more memory are refused. "+
 			"A cache wants a maxmemory-policy that can evict any key, such as allkeys-lfu.")
 	}

@@ -96,7 +96,7 @@ type memoryNumbers struct {
 	heap      int64 // objects in use on the Go heap
 	heapFree  int64 // what the Go heap keeps for later
 	used      int64 // data and heap; under a policy that evicts, what counts towards max_memory
-	uncounted int64 // of used, what does not
+	counted   int64 // towards max_memory. A node scales the shards that it leads to all that it holds, so it may exceed used
 	peak      int64
 	startup   int64
 	resident  int64 // of the whole process
@@ -114,9 +114,10 @@ func (r *report) memoryNumbers() (m memoryNumbers) {
 	m.heap = min(heap.heapLive, heap.heapBytes)
 	m.heapFree = heap.heapIdle + heap.heapBytes - m.heap
 	m.clients = r.clientUsage().Bytes
-	m.used, m.uncounted, m.startup = m.data+m.heap, max(m.heap-m.clients, 0), startupHeap
+	m.counted = e.Shards.Used()
+	m.used, m.startup = m.data+m.heap, startupHeap
 	if e.Shards.Rules().Order != evict.None {
-		m.used, m.uncounted, m.startup = max(e.Shards.Used(), m.data), 0, 0
+		m.used, m.startup = max(m.counted, m.data), 0
 	}
 	m.overhead = m.used - m.data
 	m.peak = max(m.used, e.Totals.PeakBytes.Load()+m.overhead)
@@ -154,6 +155,7 @@ func (r *report) memory() {
 	r.bytes("used_memory_vm_total", 0)
 	r.int("used_memory_functions", int64(scripts.FunctionBytes))
 	r.bytes("used_memory_scripts", int64(scripts.ScriptBytes+scripts.FunctionBytes))
+	r.bytes("used_memory_counted", m.counted)
 	r.bytes("maxmemory", e.MaxMemory())
 	r.text("maxmemory_policy", e.Params.String("maxmemory-policy"))
 	r.float("allocator_frag_ratio", ratio(m.allocated, m.used), 2)
@@ -164,7 +166,7 @@ func (r *report) memory() {
 	r.int("rss_overhead_bytes", 0)
 	r.float("mem_fragmentation_ratio", ratio(m.resident, m.used), 2)
 	r.int("mem_fragmentation_bytes", m.resident-m.used)
-	r.int("mem_not_counted_for_evict", m.uncounted)
+	r.int("mem_not_counted_for_evict", max(m.used-m.counted, 0))
 	repl := e.ReplicationState()
 	r.int("mem_replication_backlog", repl.BacklogLength)
 	r.int("mem_total_replication_buffers", max(repl.BacklogLength, repl.BufferBytes))

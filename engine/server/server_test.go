@@ -101,7 +101,7 @@ func TestDiagnosis(t *testing.T) {
 	f(memoryNumbers{data: 100 * mb, used: 101 * mb, resident: 200 * mb}, 1, 0, "Resident size:")
 	f(memoryNumbers{data: 10 * mb, used: 110 * mb, heap: 100 * mb}, 1, 0, "Heap:")
 	f(memoryNumbers{data: 100 * mb, used: 101 * mb, clients: mb}, 2, 0, "Clients:")
-	f(memoryNumbers{data: 100 * mb, used: 101 * mb}, 1, 105*mb, "Limit:")
+	f(memoryNumbers{data: 100 * mb, used: 101 * mb, counted: 100 * mb}, 1, 105*mb, "Limit:")
 }
 
 func TestMemoryStats(t *testing.T) {

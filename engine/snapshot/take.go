@@ -132,7 +132,7 @@ func Begin(e *engine.Engine, o Options) *Cut {
 			cut.libraries = librariesOf(e)
 		}
 	})
-	cut.pace = newPace(len(cut.takers), e.Calls)
+	cut.pace = newPace(len(cut.takers), e.Activity)
 	return cut
 }
 

@@ -178,7 +178,11 @@ func TestAnySlotsAreAtomicInOneGroup(t *testing.T) {
 		s.lead(a, "")
 		x := s.client(b)
 		// Followers get a write over all shards once, and not in parts.
-		x.expect("CONFIG RESETSTAT;FLUSHALL;WAIT 2 0;INFO commandstats", "OK; OK; 2; …cmdstat_flushall:calls=1,…")
+		x.expect("CONFIG RESETSTAT;FLUSHALL;WAIT 2 0", "OK; OK; 2")
+		testkit.Eventually(s, "one applied write", func() bool {
+			_, page := s.page(b, "/metrics")
+			return strings.Contains(page, "\nhyperkv_applied_writes_total 1\n")
+		})
 		x.fill("k", 200, "v")
 		x.expect(`MSET a 1 b 2;WATCH a b;MULTI;RENAME a c;INCR b;DBSIZE;EXEC;EVAL "return redis.call('incr', 'd')" 0;SWAPDB 0 1;SAVE`,
 			"OK; OK; OK; QUEUED; QUEUED; QUEUED; [OK 3 202]; 1; OK; OK")

@@ -103,7 +103,10 @@ func checkEviction(_ context.Context, _ *exam, s *server, f *findings) {
 	for _, db := range s.info.numbered("db") {
 		keys, volatile = keys+db.number("keys"), volatile+db.number("expires")
 	}
-	counted := s.info.number("used_memory") - s.info.number("mem_not_counted_for_evict")
+	counted := s.info.number("used_memory_counted")
+	if s.info["used_memory_counted"] == "" { // an older server
+		counted = s.info.number("used_memory") - s.info.number("mem_not_counted_for_evict")
+	}
 	stuck := !m.backend && strings.HasPrefix(m.policy, "volatile-") && keys > 0 && volatile == 0
 	if stuck {
 		f.add(Warning, "eviction_policy is %s, and no key has an expiry: at the limit, writes are refused.", m.policy).

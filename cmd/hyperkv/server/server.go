@@ -79,7 +79,7 @@ func Start(ctx context.Context, cfg *config.Config, params *config.Params, log *
 	}
 	if err := open(engine.Options{Config: cfg, Params: params, Families: embedded.Families(), Log: log}); err != nil {
 		certificates.close()
-		return nil, err
+		return nil, explainDataDir(err, cfg.DataDir)
 	}
 	e := s.engine
 	s.peers = migratePeers{migrate.NewPeers(), func() *tls.Config {
@@ -109,7 +109,7 @@ func Start(ctx context.Context, cfg *config.Config, params *config.Params, log *
 		Log:              log,
 	})
 	if err != nil {
-		return nil, errors.Join(err, s.close())
+		return nil, errors.Join(explainClientPort(err), s.close())
 	}
 	if err := s.keeping.Reached(localAddresses(s.net.Listeners())); err != nil {
 		log.Warn("the data directory does not say where the server is reached", "err", err)
@@ -126,10 +126,10 @@ func Start(ctx context.Context, cfg *config.Config, params *config.Params, log *
 		}
 		s.admin, err = admin.Serve(ctx, s, options)
 		if err != nil {
-			return nil, errors.Join(err, s.Shutdown(ctx))
+			return nil, errors.Join(explainAdminPort(err), s.Shutdown(ctx))
 		}
 	}
-	s.processors = processors.Govern(e.Calls, sharers{s.net, e})
+	s.processors = processors.Govern(e.Activity, sharers{s.net, e})
 	e.Shards.OnLong(s.processors.NeedAll)
 	s.stopping = make(chan struct{})
 	go releaseHeapWhenIdle(s.stopping, e.Work, heapCollections, releaseHeap)

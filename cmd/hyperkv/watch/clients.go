@@ -7,6 +7,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"hyperkv/internal/client"
 )
 
 const (
@@ -16,6 +18,8 @@ const (
 	clientsListedMax = 20_000
 	clientRowsMax    = 50
 	slowRowsMax      = 10
+	// slowEntriesRead is more than are shown, because a Redis or an older HyperKV logs the watchers' own commands.
+	slowEntriesRead = 64
 	// slowBytesMax is where the words of a slow command are cut.
 	slowBytesMax = 400
 )
@@ -84,11 +88,14 @@ func clientState(flags string) string {
 }
 
 func (w *Watcher) slow(info fields) Panel {
-	v, problem := w.ask("SLOWLOG GET", strconv.Itoa(slowRowsMax))
+	v, problem := w.ask("SLOWLOG GET", strconv.Itoa(slowEntriesRead))
 	p := Panel{ID: "slow", Title: "Slow commands", Note: "the latest first", Problem: problem, Empty: "None has taken longer than slowlog_log_slower_than.",
 		Columns: []Column{data("Command"), bars("Took"), numbers("Ago"), minor(words("Client"))}}
 	now := cmp.Or(info.number("server_time_usec")/1e6, float64(time.Now().Unix()))
 	for _, entry := range v.Elems {
+		if element(entry, 5).Text() == client.WatcherName || len(p.Rows) == slowRowsMax {
+			continue
+		}
 		command := ""
 		for _, arg := range element(entry, 3).Elems {
 			if len(command) > slowBytesMax {

@@ -52,6 +52,7 @@ func (c *change) figures() []Figure {
 		limit, keys  = "no limit", 0.0
 	)
 	if most := info.number("maxmemory"); most > 0 {
+		used = countedMemory(info)
 		limit = fmt.Sprintf("%.0f%% of %s", 100*used/most, bytes(most))
 	}
 	for _, db := range databasesOf(info) {
@@ -85,6 +86,14 @@ func (c *change) figures() []Figure {
 		}
 	}
 	return figures
+}
+
+// countedMemory is the memory that the server holds against max_memory, for eviction and for OOM.
+func countedMemory(info fields) float64 {
+	if _, told := info["used_memory_counted"]; told {
+		return info.number("used_memory_counted")
+	}
+	return info.number("used_memory") - info.number("mem_not_counted_for_evict") // a Redis, or an older HyperKV
 }
 
 // rowsMax bounds the rows of a ranking.
@@ -171,7 +180,7 @@ func alerts(info fields) (all []string) {
 	when(info["storage_failing"] == "1", "The storage backend is full or cannot be written: writes are refused.")
 	when(info["master_link_status"] == "down", "The link to the primary is down.")
 	when(info["cluster_state"] == "fail", "Some slots of the cluster have no leader.")
-	when(share(info.number("used_memory"), info.number("maxmemory")) >= nearlyFull && info["maxmemory_policy"] == "noeviction" &&
+	when(share(countedMemory(info), info.number("maxmemory")) >= nearlyFull && info["maxmemory_policy"] == "noeviction" &&
 		cmp.Or(info["storage_backend"], "memory") == "memory", "Memory is nearly full, and no key is evicted: at max_memory writes are refused.")
 	when(share(info.number("connected_clients"), info.number("maxclients")) >= nearlyFull, "Nearly all of max_connections are in use.")
 	return all

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"hyperkv/internal/client"
 )
 
 // A reading is the counters of a server at a moment.
@@ -18,9 +20,6 @@ type reading struct {
 
 // A histogram says how many calls took up to so many microseconds, and more than half as long.
 type histogram map[int64]float64
-
-// ownCommands are what watchers send. They do not count as load.
-var ownCommands = []string{"info", "latency|histogram", "sample|hot", "sample|keys", "slowlog|get", "client|list", "cluster|status", "crdt.status"}
 
 func (w *Watcher) read() *reading {
 	r := &reading{latencies: map[string]histogram{}}
@@ -78,7 +77,7 @@ func newChange(before, now *reading) *change {
 	c := &change{before: before, now: now, seconds: now.at.Sub(before.at).Seconds()}
 	for field := range now.info {
 		name, is := strings.CutPrefix(field, "cmdstat_")
-		if !is || slices.Contains(ownCommands, name) {
+		if !is || slices.Contains(client.WatcherCommands, name) { // which are no load of the user's
 			continue
 		}
 		was, stats := before.info.line(field), now.info.line(field)

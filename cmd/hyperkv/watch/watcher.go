@@ -110,6 +110,8 @@ func (w *Watcher) connect() (err error) {
 	clear(w.refused)
 	w.conn.SetPatience(Patience)
 	w.conn.SetReplyBytesMax(lookReplyBytesMax)
+	// HELLO needs no permission, unlike CLIENT SETNAME. Without the name, only the slow log is worse.
+	w.ask("HELLO", "2", "SETNAME", client.WatcherName)
 	return nil
 }
 
