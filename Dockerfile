@@ -11,19 +11,20 @@ RUN go mod download
 COPY . .
 # RocksDB is named, so that a library that does not link fails the build and is not left out.
 RUN GOFLAGS=-trimpath make build ROCKSDB=rocksdb
-RUN deploy/image/make-root bin/hyperkv out/root && mkdir out/data
+RUN deploy/image/make-root bin/hyperkv out/root && install -d -m 1777 out/volume/data
 
 FROM scratch
+# COPY keeps the mode only of folders inside its source. Any uid can write to a new volume.
+COPY --from=build --chown=10001:10001 /src/out/volume /
 COPY --from=build /src/out/root /
-COPY --from=build --chown=10001:10001 /src/out/data /data
-ENV PATH=/usr/bin HYPERKV_CONFIG=/etc/hyperkv/hyperkv.yaml
+ENV PATH=/usr/bin HYPERKV_CONFIG=/etc/hyperkv/hyperkv.yaml HYPERKV_IMAGE_VOLUME=/data
 # By number, so that Kubernetes can tell that it is not root.
 USER 10001:10001
-# A configuration that names no data_dir gets ./data, which is the volume.
-WORKDIR /
+# "dir ./" of a redis.conf is the volume. HYPERKV_IMAGE_VOLUME makes the default, ./data, the volume too.
+WORKDIR /data
 VOLUME /data
 # Clients, metrics and health pages, other nodes of a cluster.
 EXPOSE 6379 8080 7000
-HEALTHCHECK --interval=10s --timeout=5s --start-period=5m CMD ["hyperkv", "health"]
+HEALTHCHECK --interval=10s --timeout=5s --start-period=5m CMD ["hyperkv", "health", "--or-readyz"]
 ENTRYPOINT ["hyperkv"]
 CMD ["serve"]

@@ -29,6 +29,8 @@ func arguments(root *cobra.Command, args []string) []string {
 		before, args = args[:1:1], args[1:]
 	case first == "config" && len(args) > 1 && args[1] == "show":
 		before, args = args[:2:2], args[2:]
+	case first == cliCommand:
+		return args
 	case isCommand(first):
 		return config.JoinSwitches(args)
 	}

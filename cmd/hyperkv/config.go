@@ -43,6 +43,6 @@ func newConfigCommand() *cobra.Command {
 // withoutSettings leaves the variables that are settings out of an environment.
 func withoutSettings(environ []string) []string {
 	return slices.DeleteFunc(slices.Clone(environ), func(variable string) bool {
-		return strings.HasPrefix(variable, config.EnvPrefix)
+		return strings.HasPrefix(variable, config.EnvPrefix) && !strings.HasPrefix(variable, config.EnvImageVolume+"=")
 	})
 }

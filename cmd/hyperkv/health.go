@@ -11,8 +11,9 @@ import (
 
 func newHealthCommand() *cobra.Command {
 	var (
-		flags   reachFlags
-		timeout time.Duration
+		flags    reachFlags
+		timeout  time.Duration
+		orReadyz bool
 	)
 	cmd := &cobra.Command{
 		Use: "health", Short: "Ask a running server for PONG; the exit code tells", Args: cobra.NoArgs,
@@ -23,6 +24,12 @@ func newHealthCommand() *cobra.Command {
 				return err
 			}
 			took, err := remote.Ping(cmd.Context(), server, who, timeout)
+			if err != nil && orReadyz && isLockedOut(err) {
+				if page, failed := askReadyz(cmd.Context(), configOptions(cmd.Flags(), false), timeout); failed == nil {
+					_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s: ready\n", page)
+					return err
+				}
+			}
 			if err != nil {
 				return fmt.Errorf("%s: %w", server.Address, err)
 			}
@@ -33,5 +40,6 @@ func newHealthCommand() *cobra.Command {
 	fs := cmd.Flags()
 	flags.add(fs)
 	fs.DurationVar(&timeout, "timeout", 2*time.Second, "How long to wait.")
+	fs.BoolVar(&orReadyz, "or-readyz", false, "If port, password or TLS are not as the configuration says, ask /readyz on its metrics_port instead.")
 	return cmd
 }

@@ -7,8 +7,6 @@ import (
 	"io"
 	"os"
 	"os/signal"
-	"path/filepath"
-	"strings"
 	"syscall"
 
 	"github.com/spf13/cobra"
@@ -19,11 +17,7 @@ import (
 func main() {
 	root := newRootCommand()
 	hideSecrets(root)
-	args := os.Args[1:]
-	if strings.HasSuffix(filepath.Base(os.Args[0]), "-sentinel") { // a link, as those to redis-server
-		args = []string{"--sentinel"}
-	}
-	root.SetArgs(arguments(root, args))
+	root.SetArgs(arguments(root, programArguments(os.Args)))
 	if err := root.ExecuteContext(context.Background()); err != nil {
 		if code, ok := errors.AsType[exitCode](err); ok {
 			os.Exit(int(code))
@@ -72,7 +66,7 @@ func newRootCommand() *cobra.Command {
 
 	root.AddCommand(newServeCommand(), newConfigCommand(), newCheckCommand(), newConvertCommand(), newBackupCommand(), newRestoreCommand(), newHealthCommand(), newVersionCommand(), newBenchCommand())
 	root.AddCommand(newImportCommand(), newExportCommand(), newClusterCommand(), newDoctorCommand(), newTopCommand())
-	root.AddCommand(newDocsCommand())
+	root.AddCommand(newDocsCommand(), newCLICommand())
 	return root
 }
 

@@ -40,7 +40,8 @@ func hideSecrets(root *cobra.Command) {
 
 // withoutSecrets returns a command line with a star for each byte of its passwords.
 func withoutSecrets(root *cobra.Command, args []string) []string {
-	cmd, _, _ := root.Find(arguments(root, args)) // after an error it is the nearest command, whose process ends at once
+	own := programArguments(append(os.Args[:1:1], args...))
+	cmd, _, _ := root.Find(arguments(root, own)) // after an error it is the nearest command, whose process ends at once
 	fs := cmd.Flags()
 	takesSettings := fs.Lookup("requirepass") != nil
 	masked := make([]string, len(args))

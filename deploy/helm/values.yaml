@@ -1,5 +1,8 @@
 # docs/kubernetes.md says how these are used.
 
+# The name with which all objects begin. Empty is hyperkv-RELEASE. A parent chart that has this one twice gives each a name.
+fullnameOverride: ""
+
 image:
   # Where you have pushed the image of the Dockerfile.
   repository: hyperkv
@@ -16,6 +19,8 @@ replicas: 3
 auth:
   # The password of clients. Empty makes one up at the installation, and keeps it at upgrades.
   password: ""
+  # The password of nodes. Empty makes one up and keeps it too; "helm template" derives it from password, if that is set.
+  clusterPassword: ""
   # A Secret of your own, with the keys auth-password and, for a cluster, cluster-password.
   existingSecret: ""
 
@@ -24,6 +29,7 @@ tls:
   existingSecret: ""
 
 # Settings of the server: see docs/configuration.md. Addresses, ports, paths and passwords are the chart's.
+# Redis' names work too, and win over the names below: maxmemory, maxmemory-policy, appendfsync.
 config:
   # Of resources.limits.memory. The rest is for the buffers of replication and snapshots.
   max_memory: 60%

@@ -1,7 +1,8 @@
 # The configuration of the image. Variables such as HYPERKV_MAX_MEMORY win over it, and a file
 # that is mounted at /etc/hyperkv/hyperkv.yaml takes its place.
 
-host: "*"
+# IPv4, and IPv6 where the container has it.
+host: "* -::*"
 # Until there is a password, clients outside the container are refused, and told why.
 protected_mode: yes
 metrics_host: "0.0.0.0"

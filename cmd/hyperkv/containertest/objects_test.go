@@ -67,7 +67,7 @@ func helm(t testing.TB, values string, words ...string) (said string, err error)
 	t.Helper()
 	needTools(t, "helm")
 	files, _ := filepath.Glob(chart + "/templates/*")
-	for _, file := range append(files, chart+"/Chart.yaml", chart+"/values.yaml", chart+"/values.schema.json") {
+	for _, file := range append(files, chart+"/Chart.yaml", chart+"/values.yaml", chart+"/settings.yaml", chart+"/values.schema.json") {
 		read(t, file) // so that go test keeps no result beyond a change
 	}
 	cmd := exec.Command("helm", append(words, chart, "--namespace", namespace, "--values", "-")...)

@@ -95,6 +95,8 @@ func (p Process) Run(ctx context.Context, o config.Options) error {
 		remove, err := writePIDFile(cfg.PIDFile)
 		if pidFileInUse = errors.Is(err, errPIDFileInUse); err == nil {
 			defer remove()
+		} else if !pidFileInUse && cfg.PIDFileIsOptional() {
+			log.Warn("the server runs without its PID file", "err", err)
 		} else if !pidFileInUse {
 			return err
 		}

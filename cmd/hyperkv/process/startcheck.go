@@ -42,7 +42,7 @@ func TryPlaces(ctx context.Context, c *config.Config, log *slog.Logger, fails fu
 	if c.LogFile != "" {
 		fails("log_file", canWrite(c.LogFile))
 	}
-	if c.PIDFile != "" {
+	if c.PIDFile != "" && !c.PIDFileIsOptional() {
 		fails("pid_file", cmp.Or(canWrite(c.PIDFile), requirePIDFile(c.PIDFile)))
 	}
 	if c.StorageBackend != backend.Memory {

@@ -1,6 +1,6 @@
 {{/* The name of the StatefulSet, with which all others begin. Kubernetes adds 11 characters to it for a label of 63. */}}
 {{- define "hyperkv.name" -}}
-{{- ternary .Release.Name (printf "hyperkv-%s" .Release.Name) (hasPrefix "hyperkv" .Release.Name) | replace "." "-" | trunc 52 | trimSuffix "-" -}}
+{{- .Values.fullnameOverride | default (ternary .Release.Name (printf "hyperkv-%s" .Release.Name) (hasPrefix "hyperkv" .Release.Name)) | replace "." "-" | trunc 52 | trimSuffix "-" -}}
 {{- end }}
 
 {{- define "hyperkv.labels" -}}
@@ -10,7 +10,32 @@ app.kubernetes.io/instance: {{ .Release.Name | quote }}
 {{- end }}
 
 {{- define "hyperkv.secret" -}}
-{{- .Values.auth.existingSecret | default (printf "%s-secret" (include "hyperkv.name" .)) -}}
+{{- (.Values.auth).existingSecret | default (printf "%s-secret" (include "hyperkv.name" .)) -}}
+{{- end }}
+
+{{/* The user's settings as YAML, each under its one name in HyperKV: the server refuses a setting that a file has twice. */}}
+{{- define "hyperkv.settings" -}}
+{{- $known := .Files.Get "settings.yaml" | fromYaml }}
+{{- $settings := dict }}
+{{- $spelled := dict }}
+{{- range $given, $value := .Values.config }}
+  {{- if not (kindIs "invalid" $value) }}
+    {{- $name := $given | lower | replace "-" "_" }}
+    {{- $name = get $known.aliases $name | default $name }}
+    {{- /* Helm reads "no" without quotes as false, which is not among the words of cluster_proxy. */}}
+    {{- if kindIs "bool" $value }}{{ $value = ternary "yes" "no" $value }}{{ end }}
+    {{- if and (has $name $known.unavailable) (ne (toString $value) "no") }}
+      {{- fail (printf "config.%s is not available in HyperKV: remove it" $given) }}
+    {{- end }}
+    {{- /* HyperKV's own name may be a default of values.yaml, so another spelling wins over it. */}}
+    {{- if ne $name $given }}
+      {{- with get $spelled $name }}{{ fail (printf "config.%s and config.%s are the same setting: keep one" . $given) }}{{ end }}
+      {{- $_ := set $spelled $name $given }}
+    {{- end }}
+    {{- if or (ne $name $given) (not (hasKey $spelled $name)) }}{{ $_ := set $settings $name $value }}{{ end }}
+  {{- end }}
+{{- end }}
+{{- toYaml $settings }}
 {{- end }}
 
 {{/* The configuration file: the settings on which the other templates rely, and then the user's. */}}
@@ -21,17 +46,19 @@ app.kubernetes.io/instance: {{ .Release.Name | quote }}
   {{- $own = merge $own (dict "cluster_name" (include "hyperkv.name" .) "cluster_port" 7000
         "cluster_join" (printf "%s-headless" (include "hyperkv.name" .)) "cluster_password_file" "/etc/hyperkv-secret/cluster-password") }}
 {{- end }}
-{{- $config := deepCopy .Values.config }}
-{{- if .Values.tls.existingSecret }}
+{{- $config := include "hyperkv.settings" . | fromYaml }}
+{{- if (.Values.tls).existingSecret }}
   {{- $own = merge $own (dict "enable_tls" true "tls_cluster" .Values.cluster
         "tls_cert" "/etc/hyperkv-tls/tls.crt" "tls_key" "/etc/hyperkv-tls/tls.key" "tls_ca" "/etc/hyperkv-tls/ca.crt") }}
   {{- if not (hasKey $config "tls_auth_clients") }}{{ $_ := set $config "tls_auth_clients" "no" }}{{ end }}
 {{- end }}
 {{- range $name, $value := $config }}
-  {{- /* Helm reads "no" without quotes as false, which is not among the words of cluster_proxy. */}}
-  {{- if kindIs "bool" $value }}{{ $_ := set $config $name (ternary "yes" "no" $value) }}{{ end }}
-  {{- if or (hasKey $own $name) (hasKey $own (printf "%s_file" $name)) (eq $name "node_id") }}
-    {{- fail (printf "config.%s: the chart sets this itself" $name) }}
+  {{- if eq $name "auth_password" }}
+    {{- fail "config.auth_password: the chart sets this itself, also as requirepass: use auth.password" }}
+  {{- else if or (hasKey $own $name) (hasKey $own (printf "%s_file" $name)) (eq $name "node_id") }}
+    {{- fail (printf "config.%s: the chart sets this itself, under any of its names" $name) }}
+  {{- else if and $.Values.cluster (eq $name "replicaof") $value }}
+    {{- fail "config.replicaof: a node of a cluster does not start with it: set cluster to false, or send REPLICAOF" }}
   {{- end }}
 {{- end -}}
 {{ toYaml $own }}
@@ -66,7 +93,7 @@ volumes:
         {{- end }}
   - name: tmp
     emptyDir: {}
-  {{- with .Values.tls.existingSecret }}
+  {{- with (.Values.tls).existingSecret }}
   - name: tls
     secret:
       secretName: {{ quote . }}
@@ -90,7 +117,7 @@ volumeMounts:
   - {name: config, mountPath: /etc/hyperkv, readOnly: true}
   - {name: secret, mountPath: /etc/hyperkv-secret, readOnly: true}
   - {name: tmp, mountPath: /tmp}
-  {{- if .Values.tls.existingSecret }}
+  {{- if (.Values.tls).existingSecret }}
   - {name: tls, mountPath: /etc/hyperkv-tls, readOnly: true}
   {{- end }}
   {{- with .Values.extraVolumeMounts }}

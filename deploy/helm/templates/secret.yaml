@@ -1,8 +1,17 @@
-{{- if and .Values.auth.existingSecret .Values.auth.password }}
-{{- fail "auth.password and auth.existingSecret exclude each other" }}
+{{- $auth := .Values.auth | default dict }}
+{{- if and $auth.existingSecret (or $auth.password $auth.clusterPassword) }}
+{{- fail "auth.existingSecret and a password in auth exclude each other" }}
 {{- end }}
-{{- if not .Values.auth.existingSecret }}
+{{- if not $auth.existingSecret }}
 {{- $kept := (lookup "v1" "Secret" .Release.Namespace (include "hyperkv.secret" .)).data | default dict }}
+{{- $clients := $auth.password | default "" | b64enc | default (get $kept "auth-password") }}
+{{- $nodes := $auth.clusterPassword | default "" | b64enc | default (get $kept "cluster-password") }}
+{{- /* Without an API server, where even the list of Secrets is empty, nothing is kept: each render must give the same password. */}}
+{{- if and (not $nodes) $auth.password }}
+  {{- if not (lookup "v1" "Secret" .Release.Namespace "") }}
+    {{- $nodes = printf "cluster-password %s %s" (include "hyperkv.name" .) $auth.password | sha256sum | trunc 32 | b64enc }}
+  {{- end }}
+{{- end }}
 apiVersion: v1
 kind: Secret
 metadata:
@@ -11,6 +20,6 @@ metadata:
     {{- include "hyperkv.labels" . | nindent 4 }}
 type: Opaque
 data:
-  auth-password: {{ .Values.auth.password | b64enc | default (get $kept "auth-password") | default (randAlphaNum 32 | b64enc) | quote }}
-  cluster-password: {{ get $kept "cluster-password" | default (randAlphaNum 32 | b64enc) | quote }}
+  auth-password: {{ $clients | default (randAlphaNum 32 | b64enc) | quote }}
+  cluster-password: {{ $nodes | default (randAlphaNum 32 | b64enc) | quote }}
 {{- end }}

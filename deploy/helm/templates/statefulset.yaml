@@ -1,6 +1,6 @@
 {{- $name := include "hyperkv.name" . }}
 {{- $replicas := int .Values.replicas }}
-{{- $factor := int (.Values.config.replication_factor | default 3) }}
+{{- $factor := int ((include "hyperkv.settings" . | fromYaml).replication_factor | default 3) }}
 {{- if and .Values.cluster (gt $replicas 0) (lt $replicas $factor) }}
 {{- fail (printf "replicas is %d, and a cluster needs replication_factor (%d) nodes: raise it, or set cluster to false for a single server" $replicas $factor) }}
 {{- end }}
