@@ -72,7 +72,7 @@ func TestCheckForeseesTheStart(t *testing.T) {
 		lines, want   string
 	}{
 		{free, 0, "", ""},
-		{free, 0, "log_file: " + none + "/log\n", "log_file: there is no folder " + none + "\n"},
+		{free, 0, "log_file: " + none + "/log\n", ""},
 		{free, 0, "log_file: " + dir + "\n", "log_file: open " + dir + ": is a directory\n"},
 		{free, 0, "pid_file: " + file + "/pid\n", "pid_file: open " + file + "/pid: not a directory\n"},
 		{free, 0, "unixsocket: " + file + "\n", "unixsocket: " + file + " is there, and is no socket\n"},

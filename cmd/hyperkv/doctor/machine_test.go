@@ -103,7 +103,7 @@ func TestClockThatIsNotKept(t *testing.T) {
 
 func TestWhatStandsInTheWayOfAStart(t *testing.T) {
 	host, port, _ := net.SplitHostPort(listen(t).Addr().String())
-	r := examine(t, before(t, nil, "host="+host, "port="+port, "log_file="+filepath.Join(t.TempDir(), "none", "log")))
+	r := examine(t, before(t, nil, "host="+host, "port="+port, "log_file="+filepath.Join(os.DevNull, "log")))
 	expect(t, r, "server", Problem, "because of port", "address already in use", "because of log_file")
 
 	dir := t.TempDir()

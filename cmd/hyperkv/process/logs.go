@@ -5,6 +5,7 @@ import (
 	"io"
 	"log/slog"
 	"os"
+	"path/filepath"
 	"sync"
 
 	"hyperkv/internal/config"
@@ -91,8 +92,11 @@ func (f *logFile) Write(line []byte) (int, error) {
 	return f.file.Write(line)
 }
 
-// reopen keeps the old file when the new one cannot be opened.
+// reopen makes the file's folder if need be. It keeps the old file when the new one cannot be opened.
 func (f *logFile) reopen() error {
+	if err := os.MkdirAll(filepath.Dir(f.path), 0o750); err != nil {
+		return err
+	}
 	file, err := os.OpenFile(f.path, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o640)
 	if err != nil {
 		return err

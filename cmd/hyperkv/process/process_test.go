@@ -240,7 +240,7 @@ func TestStartFailures(t *testing.T) {
 	if err := p.Run(t.Context(), config.Options{}); err == nil || err.Error() != "address in use" {
 		t.Errorf("got %v", err)
 	}
-	if err := p.Run(t.Context(), config.Options{Settings: map[string]string{"log_file": filepath.Join(t.TempDir(), "no", "log")}}); err == nil ||
+	if err := p.Run(t.Context(), config.Options{Settings: map[string]string{"log_file": filepath.Join(os.DevNull, "log")}}); err == nil ||
 		!strings.HasPrefix(err.Error(), "log_file: ") {
 		t.Errorf("got %v", err)
 	}

@@ -40,7 +40,7 @@ func CheckStart(ctx context.Context, c *config.Config, log *slog.Logger) {
 // if nothing is in the way.
 func TryPlaces(ctx context.Context, c *config.Config, log *slog.Logger, fails func(setting string, err error)) {
 	if c.LogFile != "" {
-		fails("log_file", canWrite(c.LogFile))
+		fails("log_file", canLog(c.LogFile))
 	}
 	if c.PIDFile != "" && !c.PIDFileIsOptional() {
 		fails("pid_file", cmp.Or(canWrite(c.PIDFile), requirePIDFile(c.PIDFile)))
@@ -74,6 +74,14 @@ func TryPlaces(ctx context.Context, c *config.Config, log *slog.Logger, fails fu
 			fails("metrics_port", err)
 		}
 	}
+}
+
+// canLog says why a log file cannot be written, or made together with its folder.
+func canLog(path string) error {
+	if _, err := os.Stat(filepath.Dir(path)); errors.Is(err, fs.ErrNotExist) {
+		return canMakeFolder(filepath.Dir(path))
+	}
+	return canWrite(path)
 }
 
 // canWrite says why a file cannot be written, or made.
@@ -114,6 +122,11 @@ func canKeepData(dir string) error {
 		}
 		lock.Release()
 	}
+	return canMakeFolder(dir)
+}
+
+// canMakeFolder is canMakeIn for a folder that is made if need be, with the folders above it.
+func canMakeFolder(dir string) error {
 	for {
 		_, err := os.Stat(dir)
 		if above := filepath.Dir(dir); errors.Is(err, fs.ErrNotExist) && above != dir {
