@@ -27,6 +27,8 @@ type Accounts struct {
 	saving sync.Mutex
 	// noting is held while the configuration is told, so that it hears the latest last.
 	noting sync.Mutex
+	// warned says that warnOfPeerPorts has.
+	warned atomic.Bool
 }
 
 // newAccounts makes the users that the configuration names.
@@ -69,6 +71,7 @@ func newAccounts(e *Engine) (*Accounts, error) {
 			e.Log.Info("a user is disabled: there is no 'on' in its rules", "user", u.Name())
 		}
 	}
+	a.warnOfPeerPorts()
 	return a, nil
 }
 
@@ -251,6 +254,7 @@ func (a *Accounts) disconnect(deleted []*users.Account, by *Session) {
 // note has CONFIG REWRITE write the users as they are now, unless they have a file of their own.
 // The default user is left out as long as requirepass says all of him.
 func (a *Accounts) note(password string) {
+	a.warnOfPeerPorts()
 	if a.file != "" {
 		return
 	}
@@ -297,6 +301,7 @@ func (a *Accounts) Load(by *Session) error {
 	}
 	a.disconnect(a.Replace(all), by)
 	a.silence(by, nil)
+	a.warnOfPeerPorts()
 	return nil
 }
 
@@ -331,11 +336,13 @@ func (s *Session) UserName() string {
 func (s *Session) Login(account *users.Account) {
 	s.info.account.Store(account)
 	s.authenticated = true
+	s.noteLogin(account, true)
 }
 
 // arrive makes the client the default user, as which it begins.
 func (s *Session) arrive() {
 	s.info.account.Store(s.engine.Accounts.Default())
+	s.noteLogin(s.Account(), false)
 	s.authenticated = s.engine.Accounts.Free()
 }
 
@@ -356,5 +363,5 @@ func (s *Session) identify(names []string) {
 // unlimited says that nobody need look at what the client does.
 func (s *Session) unlimited() bool {
 	a := s.info.account.Load()
-	return s.authenticated && (a == nil || a.User().Everything())
+	return s.authenticated && (a == nil || a.User().Everything()) && !s.hasProvisionalLogin()
 }

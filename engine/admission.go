@@ -38,7 +38,7 @@ func (s *Session) shardFor(c *Command, key []byte, hash uint64) (index int, ok b
 	}
 	at, layout := slot.Of(key), router.Layout()
 	t := s.enter(layout.GroupOf(at), at, c.Flags)
-	if t == nil {
+	if t == nil || c.Is(Write) && t.lacksReplicas() {
 		return 0, false
 	}
 	return int(t.layout.Slots[at]), true
@@ -80,7 +80,7 @@ func (s *Session) admit(c *Command, args [][]byte) ([][]byte, admission) {
 	if s.multi != nil && !c.Is(Transparent) {
 		return args, s.turnAway(c, s.admitQueued(c, args, at))
 	}
-	shares := c.Shares != nil && c.Shares(args) || c.aborts && s.multi != nil && s.multi.shares
+	shares := s.shares(c, args)
 	if c.standsAlone() || at == allSlots || shares || c.Session != nil && c.Flags&(Immediate|Follows) == 0 {
 		// It may take long or change how the session reads: those before it are to have their tickets.
 		if args = s.settle(args); args == nil {
@@ -105,6 +105,11 @@ func (s *Session) admit(c *Command, args [][]byte) ([][]byte, admission) {
 		result = s.turnAway(c, err)
 	}
 	return args, result
+}
+
+// shares reports whether the command changes settings, users or libraries of the whole cluster.
+func (s *Session) shares(c *Command, args [][]byte) bool {
+	return c.Shares != nil && c.Shares(args) || c.aborts && s.multi != nil && s.multi.shares
 }
 
 // standsAlone says that a session does nothing else while the command is under way.
@@ -158,6 +163,10 @@ func (s *Session) admitAt(c *Command, args [][]byte, at int) ([][]byte, admissio
 		usable := t != nil || v.mayUse(e.Tenure(group), at, flags) && !v.barred.has(group)
 		if watched := v.watch.tenure; usesWatch && watched != nil && (!usable || watched.ended()) {
 			return args, s.failWatch(c)
+		}
+		if t != nil && flags&Write != 0 && t.lacksReplicas() {
+			s.Refuse(c, resp.ErrNoReplicas)
+			return args, diverted
 		}
 		if t != nil {
 			return args, s.runIn(t, c, at)

@@ -3,11 +3,13 @@ package engine
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"sync/atomic"
 	"time"
 
 	"hyperkv/internal/slot"
 	"hyperkv/internal/topology"
+	"hyperkv/resp"
 	"hyperkv/shard"
 )
 
@@ -48,8 +50,11 @@ type clustering struct {
 	Cluster
 	tenures [slot.ShardsMax]atomic.Pointer[Tenure] // by group; nil between two
 	// changes counts the calls of ClusterChanged. Who has seen it before asking misses none.
-	changes atomic.Uint64
-	proxy   *atomic.Int64 // cluster_proxy
+	changes   atomic.Uint64
+	proxy     *atomic.Int64             // cluster_proxy
+	freshness func() topology.Freshness // see Options.ClusterFreshness
+	// hadAllCopies says that every group was seen with replication_factor voters, below which it never shrinks again.
+	hadAllCopies atomic.Bool
 }
 
 // The values of cluster_proxy.
@@ -91,6 +96,18 @@ func (e *Engine) ClusterChanged() {
 func (e *Engine) showsWholeCluster() bool {
 	proxy := e.cluster.proxy.Load()
 	return proxy == proxyAll || proxy == proxyKeys && !e.Shards.Router.Partitioned()
+}
+
+// NeedsFullCoverage reports whether the cluster counts as down as soon as one group has no leader.
+func (e *Engine) NeedsFullCoverage() bool { return e.Params.Bool("cluster-require-full-coverage") }
+
+// explainToNode replaces the error of an unknown command, if that is the greeting of a node which was given this
+// port in cluster_join. The node finds the port that it needs in the text.
+func (e *Engine) explainToNode(command []byte, unknown error) error {
+	if e.cluster == nil || string(command) != "HKVNODE" {
+		return unknown
+	}
+	return resp.Error(fmt.Sprint("ERR this port is for clients: cluster_port is ", e.cluster.Status().Self.ClusterPort))
 }
 
 // Endpoint is where the client of the session is told to find a node.

@@ -16,6 +16,7 @@ import (
 
 	"hyperkv/internal/clock"
 	"hyperkv/internal/config"
+	"hyperkv/internal/topology"
 	"hyperkv/resp"
 	"hyperkv/shard"
 )
@@ -40,6 +41,8 @@ type Options struct {
 	// Cluster, when set, makes the engine a node with so many ClusterShards.
 	Cluster       Cluster
 	ClusterShards int
+	// ClusterFreshness says whether the node knows the users of its Cluster. Nil is for a node that always does.
+	ClusterFreshness func() topology.Freshness
 }
 
 // An Engine is a server without its sockets. Safe for concurrent use.
@@ -192,7 +195,11 @@ func New(o Options) (*Engine, error) {
 		seed = binary.LittleEndian.Uint64(id[:])
 	}
 	if o.Cluster != nil {
-		e.cluster = &clustering{Cluster: o.Cluster, proxy: e.Params.Int64("cluster_proxy")}
+		e.cluster = &clustering{Cluster: o.Cluster, proxy: e.Params.Int64("cluster_proxy"), freshness: o.ClusterFreshness}
+		if o.ClusterFreshness == nil {
+			e.cluster.freshness = func() topology.Freshness { return topology.Current }
+		}
+		e.limits.replicasByGroup = true
 	}
 	e.channels.init()
 	e.events = events{e, e.Params.Int64("notify-keyspace-events")}

@@ -34,6 +34,13 @@ func (s *Session) dispatch(args [][]byte) bool {
 	}
 
 	c, err := resolve(c, args)
+	if c == nil {
+		err = e.explainToNode(args[0], err)
+	} else if err == nil && s.hasProvisionalLogin() {
+		if result := s.checkLogin(c, args); result != admitted {
+			return result != deferred
+		}
+	}
 	if c != nil && c.aborts {
 		copy(l.execWord[:], args[0])
 	}

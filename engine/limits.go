@@ -32,13 +32,15 @@ type limits struct {
 	isReplica                *atomic.Bool
 	// replicasGood is how many there are.
 	replicasGood atomic.Int64
+	// replicasByGroup says that the leader of each group counts its own: see minreplicas.go.
+	replicasByGroup bool
 }
 
 // replicasMissing says that writes are refused for want of replicas. A replica asks for none, as in Redis: its
 // clients are to hear READONLY, and look for the primary.
 func (l *limits) replicasMissing() bool {
 	min := l.replicasMin.Load()
-	if min == 0 || l.isReplica.Load() {
+	if min == 0 || l.replicasByGroup || l.isReplica.Load() {
 		return false
 	}
 

@@ -11,9 +11,11 @@ import (
 // pause is CLIENT PAUSE: commands wait until it ends. Safe for concurrent use.
 type pause struct {
 	state atomic.Uint32 // pauseNone, pauseWrite, pauseAll
-	mu    sync.Mutex
-	until time.Time
-	timer clock.Timer
+	// sparesForwarded lets the commands pass that nodes forward: see FinishCommands.
+	sparesForwarded atomic.Bool
+	mu              sync.Mutex
+	until           time.Time
+	timer           clock.Timer
 	// pinned keeps commands that may write waiting for as long as it is set, whatever
 	// becomes of the pause otherwise.
 	pinned bool
@@ -35,7 +37,7 @@ func (p *pause) holds(s *Session, c *Command, args [][]byte) bool {
 	case pauseNone:
 		return false
 	case pauseAll:
-		return true
+		return !p.sparesForwarded.Load() || !s.Proxied() && c.fullName != "cluster|proxy"
 	}
 	if s.multi != nil && c.aborts {
 		for i := range s.multi.commands {

@@ -152,7 +152,12 @@ func (e *Engine) CloseToWrites(on bool) { e.closed.set(closedWrites, on) }
 func (e *Engine) CloseStale(on bool) { e.closed.set(closedStale, on) }
 
 // GoodReplicas is how many replicas are there, and not too far behind.
-func (e *Engine) GoodReplicas() int64 { return e.limits.replicasGood.Load() }
+func (e *Engine) GoodReplicas() int64 {
+	if e.cluster != nil {
+		return e.fewestGoodFollowers()
+	}
+	return e.limits.replicasGood.Load()
+}
 
 // SetGoodReplicas says how many replicas are there, and not too far behind.
 func (e *Engine) SetGoodReplicas(n int) { e.limits.replicasGood.Store(int64(n)) }

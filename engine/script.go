@@ -269,7 +269,7 @@ func (r *ScriptRun) refusal(c *Command, args [][]byte, rights ScriptRight) error
 		if refused := e.writeRefusal(c.Is(DenyOOM)); refused != nil {
 			return *refused
 		}
-		if e.limits.replicasMissing() {
+		if r.lacksReplicas() {
 			return resp.ErrNoReplicas
 		}
 	}

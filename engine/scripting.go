@@ -56,7 +56,7 @@ func (r *ScriptRun) admit(needs ScriptRight) error {
 		if refused := e.writesRefused.Load(); refused != nil {
 			return *refused
 		}
-		if e.limits.replicasMissing() {
+		if r.lacksReplicas() {
 			return resp.ErrNoReplicas
 		}
 		if closed&closedWrites != 0 {

@@ -75,7 +75,7 @@ func errPartly(why string) error {
 	return resp.Error("ERR the command may have run on some shards only: " + why)
 }
 
-// groups are those that the command covers, once all have leaders.
+// groups are those that the command covers, once their elections are over.
 func (x *spreading) groups() (groups []int, err error) {
 	cluster := x.engine.cluster
 	t := cluster.Status().Topology
@@ -85,19 +85,32 @@ func (x *spreading) groups() (groups []int, err error) {
 	case t.Move != nil && x.command.Is(Write):
 		return nil, errMovingSlots
 	}
+	var lost error
 	for group := range t.Meta() {
 		leader, self, err := cluster.Leader(group)
 		for ; leader == nil && err == nil; leader, self, err = cluster.Leader(group) {
 			time.Sleep(spreadPoll)
 		}
-		if err != nil {
+		switch {
+		case err != nil && x.needs(group):
 			return nil, err
-		}
-		if self || x.whole {
+		case err != nil:
+			lost = err
+		case self || x.whole:
 			groups = append(groups, group)
 		}
 	}
+	if lost != nil && !cluster.Status().ServesSome() {
+		return nil, lost
+	}
 	return groups, nil
+}
+
+// needs reports whether the command fails for want of a leader in a group. With cluster-require-full-coverage a read
+// fails on the node that clients ask for the keys of that group; without, it leaves the group out.
+func (x *spreading) needs(group int) bool {
+	s := x.engine.cluster.Status()
+	return x.command.Is(Write) || x.engine.NeedsFullCoverage() && (x.whole || s.Primary(group) == s.Self.ID)
 }
 
 // ask runs the command in some groups.

@@ -34,6 +34,8 @@ type Terms struct {
 	// Lead is nil on a follower, where Fresh says whether what it has is at most so old.
 	Lead  Lead
 	Fresh func(staleness time.Duration) bool
+	// GoodFollowers is how many count for min-replicas-to-write. It is nil on a follower.
+	GoodFollowers func() int
 	// Moving says that slots come or go, and Sealed which of them are not served; nil for none.
 	Moving bool
 	Sealed *slot.Range

@@ -32,6 +32,7 @@ type visit struct {
 	Reading
 	speaksCluster bool // so it is redirected, and nothing is handed on for it
 	proxied       proxied
+	login         provisionalLogin
 	watch         clusterWatch
 	scriptSlot    int     // to which the script at hand has come that names no keys, or noSlot
 	current       *Tenure // of the script or EXEC under way; nil if it has no keys
@@ -43,6 +44,9 @@ type visit struct {
 
 	handover *handover // that gathers or is under way
 	barred   groupSet  // whose commands must not run here, since earlier ones have not
+
+	// mappedSlots are the slots of its shard channels for which CLUSTER SLOTS has listed this node.
+	mappedSlots map[int]struct{}
 
 	listed                  bool  // in Loop.waiting
 	stalledSince, stalledAt int64 // when it has first and last waited for this node to serve, as quietMillis counts
@@ -104,6 +108,7 @@ func (s *Session) ActFor(c Caller, anew bool) bool {
 	s.SetNoTouch(c.NoTouch)
 	s.client.Forwards = true
 	v := s.visit
+	v.login = provisionalLogin{}
 	if v.Reading, v.proxied.on = (Reading{Level: c.Level}), true; anew {
 		s.discard()
 		v.barred = 0

@@ -38,7 +38,14 @@ func (e *Engine) certainCopies(synced bool) int64 {
 	if synced { // each node syncs as its own settings say
 		return 0
 	}
-	return int64(e.config.ReplicationFactor/2 + 1)
+	copies := e.config.ReplicationFactor
+	if !e.cluster.hadAllCopies.Load() { // a cluster that began with one node may still have fewer voters
+		copies = e.cluster.Status().ReadyCopies()
+		if copies == e.config.ReplicationFactor {
+			e.cluster.hadAllCopies.Store(true)
+		}
+	}
+	return int64(copies/2 + 1)
 }
 
 func countsOf(copies int64) counts { return counts{local: copies > 0, replicas: int(max(copies-1, 0))} }

@@ -3,6 +3,7 @@ package group
 import (
 	"sync"
 	"sync/atomic"
+	"time"
 )
 
 const (
@@ -60,6 +61,21 @@ func (l *Leadership) Flush() { l.replica.wakeProposer.ring() }
 
 // Full says that the followers are behind: commands that write are to wait.
 func (l *Leadership) Full() bool { return l.queuedBytes.Load() >= 2*batchBytes && !l.ended.Load() }
+
+// Acknowledged tells, for each other voter, when the newest request left that the voter has accepted. The time is zero
+// for a voter that has not answered in this term. Voters that say they are not ready are left out.
+func (l *Leadership) Acknowledged() map[string]time.Time {
+	c, times := l.contacts, map[string]time.Time{}
+	for _, m := range c.in.latestMembers() {
+		if !m.Voter || m.ID == c.in.id {
+			continue
+		}
+		if f := c.of(m.ID); f.ready || f.sent.IsZero() {
+			times[m.ID] = f.sent
+		}
+	}
+	return times
+}
 
 // closeBatch lets the next command begin a new batch, and returns the number of the last.
 func (l *Leadership) closeBatch() uint64 {

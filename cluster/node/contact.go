@@ -6,6 +6,7 @@ import (
 	"maps"
 	"net"
 	"sync"
+	"syscall"
 	"time"
 
 	"hyperkv/internal/topology"
@@ -44,12 +45,15 @@ type contacts struct {
 	byID     map[string]*contact
 	sequence uint64
 	clockOff bool // this node's
+	// company says that the node, before it had a cluster, has heard a member of one, or enough nodes to bootstrap one.
+	company bool
 }
 
 type contact struct {
 	hello        hello // the last
 	heard, since time.Time
 	reachable    bool
+	refused      bool          // the last hello found its port closed: the process has ended
 	clockOff     bool          // against this node's
 	pushing      bool          // a topology is on its way there
 	bell         chan struct{} // of keepInTouch; nil unless that runs
@@ -86,7 +90,12 @@ func (n *Node) answerHello(_ context.Context, theirs hello) (hello, error) {
 // hear takes in a hello.
 func (n *Node) hear(h hello) {
 	t, id := n.Topology(), h.Node.ID
-	if id == n.id || t != nil && h.Cluster != "" && h.Cluster != t.ID {
+	rival := t != nil && h.Cluster != "" && h.Cluster != t.ID
+	if rival && !n.sawRival.Swap(true) {
+		n.log.Warn("a node belongs to another cluster of the same name: a node that has lost its data_dir must start with cluster_join, or it bootstraps its own",
+			"node", topology.Name(id), "address", h.Node.ClusterAddress())
+	}
+	if id == n.id || rival {
 		return
 	}
 	defer n.host.Changed()
@@ -95,6 +104,9 @@ func (n *Node) hear(h hello) {
 	c := n.contacts.of(id)
 	if h.Token != c.hello.Token || h.Sequence > c.hello.Sequence {
 		c.hello, c.heard = h, time.Now()
+	}
+	if t == nil && (h.Cluster != "" || len(n.met()) >= n.o.Rules.Replicas) {
+		n.contacts.company = true
 	}
 	if !c.reachable {
 		ring(c.bell)
@@ -136,8 +148,14 @@ func (n *Node) sayHello(id string) bool {
 	if n.ctx.Err() != nil {
 		return false
 	}
+	if err == nil {
+		n.hear(h) // before the node counts as reachable: see isBehind
+	}
+	defer n.host.Changed()
 	n.contacts.mu.Lock()
+	defer n.contacts.mu.Unlock()
 	c := n.contacts.of(id)
+	c.refused = errors.Is(err, syscall.ECONNREFUSED)
 	if reachable := err == nil; reachable != c.reachable {
 		if c.reachable, c.since = reachable, time.Now(); reachable {
 			n.log.Info("a node is in reach", "node", topology.Name(id), "address", h.Node.ClusterAddress())
@@ -147,11 +165,15 @@ func (n *Node) sayHello(id string) bool {
 	}
 	c.clockOff = err == nil && n.clockDifference(h, sent).Abs() > ClockOffMax
 	n.judgeClock()
-	n.contacts.mu.Unlock()
-	if err == nil {
-		n.hear(h)
-	}
 	return err == nil
+}
+
+// Reaches reports how the last hello to another node has gone: whether it was answered, or found the port closed.
+func (n *Node) Reaches(id string) (reachable, refused bool) {
+	n.contacts.mu.Lock()
+	defer n.contacts.mu.Unlock()
+	c := n.contacts.byID[id]
+	return c != nil && c.reachable, c != nil && c.refused
 }
 
 // clockDifference is by how much the clock of a hello is ahead at least, or behind, given when it was asked for.

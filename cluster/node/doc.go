@@ -9,5 +9,5 @@
 // where replicas and leads belong, and the leader of each group brings its members there.
 //
 // Start with Node in node.go; then joining.go, meta.go and steering.go. What nodes say to each other beside Raft
-// is in message.go and contact.go.
+// is in message.go and contact.go; whether the node's topology is the newest, in freshness.go.
 package node

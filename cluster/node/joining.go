@@ -17,11 +17,20 @@ import (
 // joins. Otherwise the one with the least ID founds a cluster, once every seed has answered, they are enough, and all
 // have met the same nodes. So no two clusters are founded with a node in common: the later founder would have met
 // the earlier.
+//
+// A node without seeds bootstraps a cluster by itself, with one replica of each group, and Place adds replicas as nodes
+// join. But the node may be a member that has lost its data directory, so it first listens for loneRounds:
+//
+//	a member greets it ─────────────────► it joins, as above
+//	it meets replication_factor nodes ──► they bootstrap together, as above: another may have counted it already
+//	a call for another node arrives ────► it listens anew, since the caller is about to greet this address
 
 const (
 	// A node looks for others every seekEvery until it has a cluster, and every rediscoverEvery while members are missing.
 	seekEvery       = 100 * time.Millisecond
 	rediscoverEvery = time.Second
+	// loneRounds is for how many times seekEvery a node without seeds listens. Members call a missing node each helloEvery.
+	loneRounds = 30
 )
 
 // A refusal is a reason why waiting is of no use.
@@ -36,6 +45,7 @@ func (n *Node) Probe() (shards int, err error) {
 	answers, _ := n.greetAll(addresses, hello{})
 	for _, h := range answers {
 		if h.Cluster != "" {
+			n.freshness.joining.Store(true)
 			return h.Rules.Shards, n.o.Rules.Agree(h.Rules, "in the cluster")
 		}
 	}
@@ -65,6 +75,9 @@ func (n *Node) discover() {
 			return
 		}
 	}
+	_ = n.seekMembers() // they may be starting too: the next round complains
+	n.freshness.greeted.Store(true)
+	n.host.Changed()
 	for complaint := ""; Tick(n.ctx, rediscoverEvery, nil); n.forgetStrangers() {
 		if err := n.seekMembers(); err != nil && n.ctx.Err() == nil && err.Error() != complaint {
 			complaint = err.Error()
@@ -120,23 +133,65 @@ func (n *Node) seekCluster() error {
 	asked := n.o.Now()
 	answers, silent := n.greetAll(append(seeds, n.acquaintances()...), n.hello())
 	var member *hello
-	var clocks error
+	var clocks, rivals error
 	for _, i := range rand.Perm(len(answers)) {
 		h := &answers[i]
 		n.hear(*h)
 		if off := n.clockDifference(*h, asked).Abs(); off > ClockOffMax {
 			clocks = fmt.Errorf("the clocks of this node and of %q differ by more than %v: set them", topology.Name(h.Node.ID), ClockOffMax)
 		} else if h.Cluster != "" {
+			if member != nil && member.Cluster != h.Cluster {
+				rivals = errRivalClusters
+			}
 			member = h
 		}
 	}
-	if member != nil {
-		return n.join(member)
+	if member != nil && rivals == nil {
+		err := n.join(member)
+		n.freshness.joining.Store(err == nil)
+		return err
+	}
+	if n.freshness.joining.Store(false); rivals != nil {
+		return rivals
+	}
+	if alone, err := n.bootstrapAlone(); alone {
+		return err
 	}
 	if err := cmp.Or(clocks, unknown, silent); err != nil {
 		return fmt.Errorf("a new cluster waits for all that cluster_join names: %w", err)
 	}
 	return n.found(answers)
+}
+
+var (
+	errRivalClusters = errors.New("cluster_join names nodes of two clusters of the same name: " +
+		"a node that starts without cluster_join bootstraps its own cluster, so stop the extra one, or take it out of cluster_join")
+	errListening = fmt.Errorf("cluster_join is empty, so the node bootstraps a cluster by itself once no other cluster has called it for %v", loneRounds*seekEvery)
+)
+
+// isAlone reports whether the node is to bootstrap a cluster by itself. It is called under the lock of the contacts.
+func (n *Node) isAlone() bool { return len(n.o.Seeds) == 0 && !n.contacts.company }
+
+// bootstrapAlone is one round of a node that isAlone, and does nothing for any other node.
+func (n *Node) bootstrapAlone() (alone bool, waiting error) {
+	n.contacts.mu.Lock()
+	defer n.contacts.mu.Unlock()
+	rules := n.o.Rules
+	if !n.isAlone() {
+		return false, nil
+	}
+	if n.quietRounds.Add(1) <= loneRounds && rules.Replicas > 1 {
+		return true, errListening
+	}
+	rules.Shards = n.host.Shards()
+	for _, c := range n.contacts.byID { // which are about to join
+		if n.o.Rules.Shards == 0 && n.o.Rules.Agree(c.hello.Rules, "") == nil {
+			rules.Shards = min(rules.Shards, max(c.hello.Room, 1))
+		}
+	}
+	n.log.Info("founding a cluster", "nodes", 1, "shards", rules.Shards)
+	n.offer(topology.Found(topology.Hex(n.token), rules, []topology.Node{n.o.Self}))
+	return true, nil
 }
 
 func (n *Node) found(others []hello) error {
@@ -156,7 +211,8 @@ func (n *Node) found(others []hello) error {
 		nodes, rules.Shards = append(nodes, h.Node), min(rules.Shards, max(h.Room, 1))
 	}
 	if len(nodes) < rules.Replicas {
-		return fmt.Errorf("replication_factor is %d, and %d of these nodes are there: start more, and name them in cluster_join", rules.Replicas, len(nodes))
+		return fmt.Errorf("replication_factor is %d, and %d of these nodes are there: start more, and name them in cluster_join; "+
+			"or start the first node without cluster_join, and it serves by itself until the others join", rules.Replicas, len(nodes))
 	}
 	slices.SortFunc(nodes, func(a, b topology.Node) int { return cmp.Compare(a.ID, b.ID) })
 	n.contacts.mu.Lock()

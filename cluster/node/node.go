@@ -35,6 +35,8 @@ type Options struct {
 	ReplaceAfter func() time.Duration
 	Now          func() time.Time // as commands see it
 	Logger       *slog.Logger
+	// Confirmed, if set, is called when Freshness has become Current. It must not block.
+	Confirmed func()
 }
 
 // A Host is what a node replicates. Safe for concurrent use.
@@ -53,18 +55,19 @@ type Host interface {
 
 // A Node is one member of a cluster. Safe for concurrent use.
 type Node struct {
-	o        Options
-	id       string
-	token    string // of this run; only nodes know it
-	started  time.Time
-	log      *slog.Logger
-	host     Host
-	network  *peer.Network
-	groups   *group.Node
-	messages messages
-	contacts contacts
-	meta     meta
-	replicas [slot.ShardsMax + 1]replica
+	o         Options
+	id        string
+	token     string // of this run; only nodes know it
+	started   time.Time
+	log       *slog.Logger
+	host      Host
+	network   *peer.Network
+	groups    *group.Node
+	messages  messages
+	contacts  contacts
+	meta      meta
+	freshness freshness
+	replicas  [slot.ShardsMax + 1]replica
 
 	ctx     context.Context
 	cancel  context.CancelFunc
@@ -75,13 +78,18 @@ type Node struct {
 	wake              chan struct{}          // of steer
 	waiting           atomic.Pointer[string] // why there is no topology
 	stopping          atomic.Bool
+	quietRounds       atomic.Int64 // of bootstrapAlone, since the last call that was meant for another node
+	sawRival          atomic.Bool  // a node of another cluster of the same name has said hello
 }
 
 // New makes a node that does nothing yet. Close has to follow.
 func New(o Options) *Node {
 	n := &Node{o: o, id: o.Self.ID, token: rand.Text(), started: time.Now(), log: o.Logger, wake: make(chan struct{}, 1)}
 	n.ctx, n.cancel = context.WithCancel(context.Background())
-	n.network = peer.New(peer.Options{ID: n.id, Cluster: o.Cluster, Password: o.Password, Dial: n.dial, Handle: n.handle, Logger: o.Logger})
+	n.network = peer.New(peer.Options{
+		ID: n.id, Cluster: o.Cluster, Password: o.Password, Dial: n.dial, Handle: n.handle, Logger: o.Logger,
+		Misdirected: func() { n.quietRounds.Store(0) },
+	})
 	n.groups = group.NewNode(group.NodeOptions{ID: n.id, Network: n.network, Timeout: o.Rules.ElectionTimeout(), Logger: o.Logger})
 	n.contacts.byID, n.messages.handlers, n.meta.node = map[string]*contact{}, map[string]Handler{}, n
 	n.offered.Store(o.Known)
@@ -106,6 +114,7 @@ func (n *Node) Start(host Host, listeners ...net.Listener) error {
 	n.running.Go(n.steer)
 	n.running.Go(n.discover)
 	n.running.Go(n.govern)
+	n.running.Go(n.confirm)
 	return nil
 }
 

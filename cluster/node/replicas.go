@@ -59,6 +59,9 @@ func (n *Node) adoptOffered() error {
 	}
 	n.topology.Store(t)
 	n.logNewcomers(old, t)
+	if copies := t.Copies(); copies < t.Rules.Replicas && (old == nil || old.Copies() != copies) {
+		n.log.Warn(t.Shortage() + ": " + t.ShortageRemedy())
+	}
 	n.meetMembers(t)
 	n.tellAll()
 	n.host.Changed()

@@ -28,6 +28,9 @@ func (n *Node) Leader(group int) (*topology.Node, error) {
 	if leader == nil && time.Since(*n.replicas[group].leaderSeen.Load()) > leaderlessTimeouts*n.Timeout() {
 		return nil, ErrNoLeader
 	}
+	if n.isBehind() {
+		return nil, nil
+	}
 	return leader, nil
 }
 

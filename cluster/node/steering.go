@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"math/rand/v2"
 	"reflect"
@@ -62,7 +63,9 @@ func (n *Node) changeMembers(r *group.Replica, number int) error {
 		return err
 	}
 	var wanted []string
-	for _, id := range g.Replicas {
+	replicas := slices.Clone(g.Replicas) // those that are up first: a new one that is down must not hold up the others
+	slices.SortStableFunc(replicas, func(a, b string) int { return cmp.Compare(n.health(a), n.health(b)) })
+	for _, id := range replicas {
 		wanted = append(wanted, memberOf(&g, id))
 		if err := r.SetRole(ctx, memberOf(&g, id), group.Voter); err != nil {
 			return err

@@ -102,6 +102,9 @@ func (n *Network) admit(conn net.Conn) (from string, err error) {
 	if err != nil {
 		return "", err
 	}
+	if caller.Cluster == n.o.Cluster && caller.To != "" && caller.To != n.o.ID && n.o.Misdirected != nil {
+		n.o.Misdirected()
+	}
 	if err := n.check(caller, caller.To == ""); err != nil {
 		return "", refuse(conn, err)
 	}
@@ -141,6 +144,9 @@ func readNote(r io.Reader) (theirs note, err error) {
 	var header [len(magic) + 2]byte
 	if _, err := io.ReadFull(r, header[:]); err != nil {
 		return theirs, fmt.Errorf("no greeting from the other end: %w", err)
+	}
+	if header[0] == '-' {
+		return theirs, readClientPortError(r)
 	}
 	length := binary.LittleEndian.Uint16(header[len(magic):])
 	if string(header[:len(magic)]) != magic || length > noteBytesMax {

@@ -17,6 +17,8 @@ type Options struct {
 	// Handle answers a request, whose bytes it may keep. Many run at once; ctx ends with the connection.
 	Handle func(ctx context.Context, from string, request []byte) ([]byte, error)
 	Logger *slog.Logger
+	// Misdirected, if set, is called when a node of a cluster of this name asks for another node at this address.
+	Misdirected func()
 }
 
 // A Network is a node's connections to the others. Safe for concurrent use.

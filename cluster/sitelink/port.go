@@ -81,4 +81,9 @@ var ourWords = strings.NewReplacer("no node of a HyperKV cluster", "no site_port
 	`node "site `, `"site `, "two nodes have the ID", "two servers are")
 
 // inOurWords is an error of the handshake, which speaks of nodes.
-func inOurWords(err error) error { return errors.New(ourWords.Replace(err.Error())) }
+func inOurWords(err error) error {
+	if errors.As(err, new(peer.ClientPortError)) {
+		return errors.New("the other end is no site_port of a HyperKV: check the port: this one is for clients, and site_port is port + 100 unless it is set")
+	}
+	return errors.New(ourWords.Replace(err.Error()))
+}

@@ -20,6 +20,9 @@ var _ engine.Cluster = (*Dataset)(nil)
 // Status implements engine.Cluster.
 func (d *Dataset) Status() *topology.Status { return d.node.Status() }
 
+// Freshness is engine.Options.ClusterFreshness.
+func (d *Dataset) Freshness() topology.Freshness { return d.node.Freshness() }
+
 // Leader implements engine.Cluster.
 func (d *Dataset) Leader(group int) (leader *topology.Node, self bool, err error) {
 	if t := d.topology.Load(); t != nil && t.Heir != "" {

@@ -4,11 +4,14 @@ import (
 	"context"
 	"time"
 
+	"hyperkv/cluster/group"
 	"hyperkv/cluster/node"
+	"hyperkv/internal/clock"
 	"hyperkv/internal/topology"
 )
 
-// copiesEvery is how often the nodes are asked how far they are, while somebody waits for that.
+// copiesEvery is how often the nodes are asked how far they are, while somebody waits for that, and how often
+// a leader counts its good followers.
 const copiesEvery = 20 * time.Millisecond
 
 // answerProgress tells how far the node's replicas are, and with synced makes that durable.
@@ -56,4 +59,26 @@ func (d *Dataset) progress(ctx context.Context, synced bool) *topology.Status {
 		}
 	}
 	return s
+}
+
+// goodFollowers is engine.Terms.GoodFollowers: the voters that have answered the leader within min-replicas-max-lag.
+// As in Redis, one whose process has ended stops counting before that.
+func (d *Dataset) goodFollowers(l *lead) int {
+	now := clock.Monotonic()
+	if now < l.recountAt.Load() {
+		return int(l.goodFollowers.Load())
+	}
+	good, lag := 0, max(time.Duration(d.o.Params.Int("min-replicas-max-lag"))*time.Second, d.node.Timeout()) // heartbeats go by the timeout
+	for member, answered := range l.Acknowledged() {
+		reachable, refused := d.node.Reaches(group.NodeOf(member))
+		if answered.IsZero() && reachable { // a new leader serves before it has heard all followers
+			answered = l.began
+		}
+		if !refused && time.Since(answered) <= lag {
+			good++
+		}
+	}
+	l.goodFollowers.Store(int64(good))
+	l.recountAt.Store(now + int64(copiesEvery))
+	return good
 }

@@ -61,6 +61,8 @@ type Dataset struct {
 	tookIn    atomic.Bool // likewise, once the cluster has agreed
 	caughtUp  atomic.Bool // at some time since the start: an election does not make all nodes unready at once
 
+	changed chan struct{} // wakes watchListing
+
 	ctx     context.Context
 	cancel  context.CancelFunc
 	running sync.WaitGroup
@@ -72,7 +74,7 @@ const undecidedTimeouts = 4
 
 // Open takes the data directory and the cluster's port, and finds out how many shards the engine needs.
 func Open(o Options) (_ *Dataset, err error) {
-	d := &Dataset{o: o, log: o.Log, secure: o.Params.Bool("tls-cluster")}
+	d := &Dataset{o: o, log: o.Log, secure: o.Params.Bool("tls-cluster"), changed: make(chan struct{}, 1)}
 	card, err := cardOf(o)
 	if err != nil {
 		return nil, err
@@ -125,6 +127,7 @@ func (d *Dataset) Start(e *engine.Engine) (err error) {
 	d.running.Go(d.moveSlots)
 	d.running.Go(d.audit)
 	d.running.Go(d.saver.schedule)
+	d.running.Go(d.watchListing)
 	d.running.Go(d.tendIntake)
 	if d.files.brings {
 		d.running.Go(d.inherit)
@@ -143,14 +146,23 @@ func (d *Dataset) Ready() error {
 	if s.Topology == nil {
 		return errors.New(s.Waiting)
 	}
+	if d.Freshness() == topology.Awaited && !d.caughtUp.Load() {
+		return errors.New("the node has yet to learn the users of its cluster")
+	}
+	// Without cluster-require-full-coverage, a lost group must not take the nodes of the other groups out of service.
+	partly := !d.engine.NeedsFullCoverage() && s.ServesSome()
+	lost := func(group int) bool { _, err := d.node.Leader(group); return err != nil }
 	if !d.caughtUp.Load() {
-		if err := s.CaughtUp(); err != nil {
+		if err := s.CaughtUpWithout(func(group int) bool { return partly && lost(group) }); err != nil {
 			return err
 		}
 		d.caughtUp.Store(true)
 	}
 	for _, r := range s.Reports[s.Self.ID].Replicas {
-		if _, err := d.node.Leader(r.Group); err != nil {
+		if lost(r.Group) {
+			if partly {
+				continue
+			}
 			return fmt.Errorf("group %d has no leader", r.Group)
 		}
 		if r.Unready != "" && s.Topology.Groups[r.Group].Retiring == nil {
@@ -162,7 +174,9 @@ func (d *Dataset) Ready() error {
 
 const (
 	// A node that has handed over its leads tells its clients so for lingerTime. Then it takes no more commands, and
-	// gives those under way drainTime.
+	// waits for those under way, but leaves closeTime of shutdown_timeout for its files. Even a node that has failed,
+	// or was told SHUTDOWN NOW, gives them drainTime.
+	closeTime  = time.Second
 	lingerTime = 300 * time.Millisecond
 	drainTime  = 100 * time.Millisecond
 )
@@ -172,11 +186,25 @@ func (d *Dataset) Withdraw(ctx context.Context) { d.node.HandOver(ctx) }
 
 // HandOver lets other nodes lead, and ends the work of this one's clients.
 func (d *Dataset) HandOver(ctx context.Context) {
-	if d.failure.Load() == nil && !d.engine.StopsNow.Load() && d.node.HandOver(ctx) {
-		node.Pause(ctx, lingerTime, nil)
+	if d.failure.Load() == nil && !d.engine.StopsNow.Load() {
+		if d.node.HandOver(ctx) {
+			node.Pause(ctx, lingerTime, nil)
+		}
+		d.finishCommands(ctx)
 	}
 	d.engine.Pause(time.Hour, true)
 	node.Pause(ctx, drainTime, nil)
+}
+
+func (d *Dataset) finishCommands(ctx context.Context) {
+	if deadline, bounded := ctx.Deadline(); bounded {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithDeadline(ctx, deadline.Add(-min(closeTime, time.Until(deadline)/2)))
+		defer cancel()
+	}
+	if !d.engine.FinishCommands(ctx) {
+		d.log.Warn("commands are still under way near the end of shutdown_timeout: their clients get no reply")
+	}
 }
 
 // Close stops the replicas and makes their logs durable, while the event loops still run. It also tells why the

@@ -6,6 +6,7 @@ import (
 
 	"hyperkv/cluster/group"
 	"hyperkv/cluster/node"
+	"hyperkv/engine"
 	"hyperkv/internal/topology"
 	"hyperkv/shard"
 )
@@ -15,7 +16,15 @@ type host struct{ *Dataset }
 
 func (h host) State(number int) group.State { return h.states[number] }
 
-func (h host) Changed() { h.engine.ClusterChanged() }
+func (h host) Changed() {
+	h.engine.ClusterChanged()
+	if h.engine.ChannelCount(engine.ShardChannel) > 0 {
+		select {
+		case h.changed <- struct{}{}:
+		default:
+		}
+	}
+}
 
 func (h host) Fail(err error) {
 	if errors.Is(err, node.ErrRemoved) { // as an operator has wished
@@ -41,6 +50,9 @@ func (h host) Adopt(t *topology.Topology) error {
 		return err
 	}
 	h.sharing.adopt(t.Shared) // first: it says who may use the data
+	if h.Freshness() != topology.Current {
+		h.engine.ReviewLogins()
+	}
 	old, shards := h.topology.Load(), h.engine.Shards
 	if old == nil {
 		for group := range slices.Chunk(shards.Shards[:t.Rules.Shards], t.Rules.Shards/t.Meta()) {

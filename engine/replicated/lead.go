@@ -21,6 +21,9 @@ type lead struct {
 	givenUp atomic.Pointer[time.Time]
 	// receipt is recorded with the next effects. It is nil unless a deed has all turns of the group.
 	receipt []byte
+	began   time.Time
+	// goodFollowers is what Dataset.goodFollowers has counted, and holds until recountAt on the monotonic clock.
+	goodFollowers, recountAt atomic.Int64
 
 	mu    sync.Mutex
 	news  []news // in the order of their batches

@@ -70,6 +70,8 @@ func (d *Dataset) WriteMetrics(w io.Writer) {
 	single("epoch", "The epoch of the topology.", own.Epoch)
 	single("nodes", "Members of the cluster.", uint64(len(s.Reports)))
 	single("nodes_reachable", "Members in reach, this one included.", reachable)
+	single("copies", "Ready replicas of the shard that has the fewest.", uint64(s.ReadyCopies()))
+	single("replication_factor", "Replicas that each shard is to have.", uint64(d.o.Config.ReplicationFactor))
 	single("clock_off", "Whether the clock of this node differs from most others.", count(own.ClockOff))
 	single("proxied_commands_total", "Commands that were handed on to leaders.", d.engine.Totals.HandedOn.Load())
 	single("undecided_disconnections_total", "Clients closed because the outcome of a command was not known.", d.engine.Totals.UndecidedClosed.Load())

@@ -47,6 +47,7 @@ func (d *Dataset) nodeOptions(card topology.Card) node.Options {
 		SnapshotAfter: d.snapshotAfter(),
 		ReplaceAfter:  func() time.Duration { return p.Duration("cluster_replace_after") },
 		Now:           d.clock.Now, Logger: d.log,
+		Confirmed: func() { d.engine.ReviewLogins() },
 	}
 }
 

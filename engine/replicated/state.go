@@ -77,7 +77,7 @@ func (s *state) resume() {
 	}
 	terms := engine.Terms{Group: s.group, Shards: s.shards, Fresh: s.fresh, Moving: moves(t, s.group), Sealed: s.fence.Sealed}
 	if l := s.lead.Load(); l != nil {
-		terms.Lead = l
+		terms.Lead, terms.GoodFollowers = l, func() int { return s.goodFollowers(l) }
 	}
 	s.exclusive(func(*shard.Call) { s.shards[0].HideStrays(terms.Moving) })
 	s.tenure = s.engine.BeginTenure(terms)
@@ -127,7 +127,7 @@ func timeless(c *shard.Call, f func(*shard.Call) error) error {
 func (s *state) Lead(l *group.Leadership) {
 	s.clock.raise(l.ClockMillis())
 	s.counts.leads.Add(1)
-	s.lastLead = &lead{Leadership: l}
+	s.lastLead = &lead{Leadership: l, began: time.Now()}
 	s.setLead(s.lastLead)
 }
 

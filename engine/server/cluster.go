@@ -26,7 +26,7 @@ var cluster = []engine.Command{{
 			"Makes the node forget who serves ranges of slots."),
 		changesCluster("FAILOVER", -2, changing(clusterFailover), "3.0.0", "O(1)", "options[FORCE | TAKEOVER]", "Has the node lead all groups that it has, as CLUSTER TRANSFER does."),
 		changesCluster("FLUSHSLOTS", 2, slotsManaged, "3.0.0", "O(1)", "", "Takes all slots from the node."),
-		changesCluster("FORGET", 3, changing(clusterForget), "3.0.0", "O(1)", "node-id", "Removes a node from the cluster, once others have its replicas."),
+		changesCluster("FORGET", 3, clusterForget, "3.0.0", "O(1)", "node-id", "Removes a node from the cluster, once others have its replicas."),
 		unsteady(looksAtCluster("GETKEYSINSLOT", 4, clusterGetKeys, "3.0.0", "O(N) with the number of keys in the shard", "slot:integer count:integer",
 			"Lists keys of a slot.")),
 		unsteady(looksAtCluster("INFO", 2, clusterInfo, "3.0.0", "O(1)", "", "Describes the state of the cluster.")),

@@ -73,12 +73,25 @@ func clusterDrain(r *request, t *topology.Topology) error {
 }
 
 // CLUSTER FORGET node
-func clusterForget(r *request, t *topology.Topology) error {
-	n, err := t.Find(r.words[0])
-	if err != nil {
-		return resp.Error(fmt.Sprintf("ERR Unknown node %.128s", r.words[0]))
+//
+// The name is resolved once: a later attempt of the change would find the node that has replaced the one that is meant.
+func clusterForget(r *request, w *resp.Writer) error {
+	var id string
+	if s := r.engine.Cluster().Status(); s.Topology != nil {
+		n, err := s.FindToRemove(r.words[0])
+		if errors.Is(err, topology.ErrAmbiguous) {
+			return resp.Error("ERR " + err.Error())
+		} else if err != nil {
+			return resp.Error(fmt.Sprintf("ERR Unknown node %.128s", r.words[0]))
+		}
+		id = n.ID
 	}
-	return t.Remove(n)
+	return changing(func(_ *request, t *topology.Topology) error {
+		if n := t.Node(id); n != nil {
+			return t.Remove(n)
+		}
+		return nil
+	})(r, w)
 }
 
 // CLUSTER MOVE slots shard

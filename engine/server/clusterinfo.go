@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"hyperkv/engine"
+	"hyperkv/internal/config"
 	"hyperkv/internal/topology"
 )
 
@@ -31,15 +32,21 @@ func clusterInfo(c *engine.Context) error {
 	r.int("cluster_my_epoch", int64(v.epoch()))
 	r.zeros("cluster_stats_messages_sent", "cluster_stats_messages_received", "total_cluster_links_buffer_limit_exceeded")
 	r.bool("cluster_settled", v.Settled())
+	r.copies(v.Status)
 	return c.Reply.Verbatim("txt", r.String())
 }
 
 func (r *report) clusterState(s *topology.Status) {
-	if s.Serves() {
+	if s.Serves() || !r.e.NeedsFullCoverage() && s.ServesSome() {
 		r.text("cluster_state", "ok")
 	} else {
 		r.text("cluster_state", "fail")
 	}
+}
+
+func (r *report) copies(s *topology.Status) {
+	r.int("cluster_copies", int64(s.ReadyCopies()))
+	r.int("cluster_replication_factor", int64(r.e.Config().ReplicationFactor))
 }
 
 // cluster is the section of INFO.
@@ -54,6 +61,8 @@ func (r *report) cluster() {
 	r.int("cluster_groups_led", int64(len(s.Led(s.Self.ID))))
 	r.int("cluster_proxied_commands", int64(r.e.Totals.HandedOn.Load()))
 	r.int("cluster_undecided_disconnections", int64(r.e.Totals.UndecidedClosed.Load()))
+	r.copies(s)
+	r.bool("cluster_port_bypasses_users", r.e.Accounts.BypassedBy(config.NodePort))
 }
 
 // offset is master_repl_offset. For a node that copies no other server it counts the entries that it has applied:

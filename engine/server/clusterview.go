@@ -1,7 +1,6 @@
 package server
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -34,8 +33,7 @@ func newView(s *engine.Session) *view {
 	}
 	v.nodes = t.Nodes
 	for number, g := range t.Groups[:t.Meta()] {
-		ready := slices.IndexFunc(g.Replicas, func(id string) bool { return v.Ready(id, number) })
-		nodes := []*topology.Node{t.Node(cmp.Or(v.Leaders[number], g.Replicas[max(ready, 0)]))}
+		nodes := []*topology.Node{t.Node(v.Primary(number))}
 		for _, id := range g.Replicas {
 			if id != nodes[0].ID {
 				nodes = append(nodes, t.Node(id))

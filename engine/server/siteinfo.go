@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"strings"
 
+	"hyperkv/internal/config"
 	"hyperkv/resp"
 )
 
@@ -21,6 +22,7 @@ func (r *report) site() {
 	}
 	s := sites.Status()
 	r.int("crdt_site_id", int64(s.Site))
+	r.bool("crdt_port_bypasses_users", r.e.Accounts.BypassedBy(config.SitePort))
 	for _, f := range s.Facts {
 		r.int("crdt_"+f.Name, f.Value)
 	}

@@ -212,7 +212,7 @@ func ownKeys() []Key {
 			field:   func(c *Config) any { return &c.EnableClustering },
 			Meaning: "Be a node of a cluster."},
 		{Name: "cluster_join", Also: "join", Section: secCluster, Immutable: true, syntax: seeds{},
-			Meaning: "Where other nodes are found: `host:cluster_port`, a name with several addresses, or the name of SRV records. Without a port, it is this node's cluster_port."},
+			Meaning: "Where other nodes are found: `host:cluster_port`, a name with several addresses, or the name of SRV records. Without a port, it is this node's cluster_port. A new node without any bootstraps a cluster by itself."},
 		{Name: "cluster_port", Redis: "cluster-port", Section: secCluster, Default: "0", Immutable: true, syntax: portNumber,
 			Meaning: "TCP port for the other nodes, on the addresses of `host`. 0 is `port` + 10000."},
 		{Name: "cluster_password", Section: secCluster, Immutable: true, Secret: true, Sensitive: true, syntax: text{binary: true},
@@ -238,7 +238,7 @@ func ownKeys() []Key {
 			Meaning: "Nothing has to be enabled: every server accepts replicas, and becomes one with replicaof."},
 		{Name: "replication_factor", Section: secCluster, Default: "3", Immutable: true, syntax: integer{min: 1, max: 99},
 			field:   func(c *Config) any { return &c.ReplicationFactor },
-			Meaning: "Number of nodes that hold each key in a new cluster."},
+			Meaning: "Number of nodes that hold each key in a new cluster, once it has so many."},
 		{Name: "replicaof", Section: secCluster, Redis: "replicaof slaveof", Immutable: true, syntax: upstream{},
 			Meaning: "Make this server a replica of a Redis or HyperKV: host and port. REPLICAOF changes it while the server runs."},
 
@@ -279,7 +279,7 @@ func ownKeys() []Key {
 			Meaning: "Log messages of this level and above. `info` and `warn` work too, in any case."},
 		{Name: "log_file", Section: secLogs, Redis: "logfile", Immutable: true, syntax: filePath{},
 			field:   func(c *Config) any { return &c.LogFile },
-			Meaning: "File to log to, reopened on SIGHUP. Empty is standard error."},
+			Meaning: "File to log to, reopened on SIGHUP. Its folder is made if it is missing. Empty is standard error."},
 		{Name: "log_format", Section: secLogs, Default: "text", Immutable: true,
 			syntax:  choice{words: []string{"text", "json"}, loose: map[string]string{"legacy": "text", "logfmt": "text"}}, // Valkey's words
 			field:   func(c *Config) any { return &c.LogFormat },

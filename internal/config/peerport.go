@@ -33,3 +33,30 @@ func (c *Config) KeepsClientsOut(p *Params) bool {
 	_, secure := c.Ports()
 	return p.String("users") != "" || p.String("aclfile") != "" || p.Bool("protected-mode") || secure != nil
 }
+
+// A PeerPort is the port for other nodes or that for other sites, by the names of its settings.
+type PeerPort struct{ port, password, tls string }
+
+// The two ports.
+var (
+	NodePort = PeerPort{"cluster_port", "cluster_password", "tls_cluster"}
+	SitePort = PeerPort{"site_port", "site_password", "site_tls"}
+)
+
+// TakesAnybody reports whether a server with the configuration opens the port, and asks for neither a password nor a
+// certificate there.
+func (p PeerPort) TakesAnybody(c *Config) bool {
+	opened := c.EnableClustering
+	if p == SitePort {
+		opened = c.Text("site_id") != "0"
+	}
+	return opened && c.AuthPassword == "" && c.Text(p.password) == "" && c.Text(p.tls) != "yes"
+}
+
+// Warning is what is said of a port that TakesAnybody on a server with users.
+func (p PeerPort) Warning() string {
+	return p.port + " is a way around the users: anybody who reaches it, also on loopback, can read and write all data"
+}
+
+// Remedy goes with the Warning.
+func (p PeerPort) Remedy() string { return "set " + p.password + " or " + p.tls }

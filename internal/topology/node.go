@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
+	"errors"
 	"fmt"
 	"net"
 	"slices"
@@ -89,11 +90,47 @@ func (t *Topology) Node(id string) *Node {
 // Find finds a node as an operator names it: by its node_id, its address or an ID. The newest counts.
 func (t *Topology) Find(name string) (*Node, error) {
 	for i, n := range slices.Backward(t.Nodes) {
-		if slices.Contains([]string{Name(n.ID), n.ID, Hex(n.ID), n.ClientAddress(false), n.ClusterAddress()}, name) {
+		if n.isCalled(name) {
 			return &t.Nodes[i], nil
 		}
 	}
 	return nil, fmt.Errorf("there is no node %.64q", name)
+}
+
+func (n *Node) isCalled(name string) bool {
+	return slices.Contains([]string{Name(n.ID), n.ID, Hex(n.ID), n.ClientAddress(false), n.ClusterAddress()}, name)
+}
+
+// ErrAmbiguous says that a name or an address is that of several nodes.
+var ErrAmbiguous = errors.New("name one by its ID")
+
+// FindToRemove is Find for a node that is to be removed. A node shares its name, and often its address, with the node
+// that it replaces. Of such nodes it finds the only one that is down, or with none down the only one that is leaving.
+func (s *Status) FindToRemove(name string) (*Node, error) {
+	var down, leaving []*Node
+	var described []string
+	for i := range s.Topology.Nodes {
+		n, state := &s.Topology.Nodes[i], "up"
+		if !n.isCalled(name) {
+			continue
+		}
+		if !s.Reports[n.ID].Reachable {
+			down, state = append(down, n), "down"
+		}
+		if n.Leaving {
+			leaving, state = append(leaving, n), state+", leaving"
+		}
+		described = append(described, fmt.Sprintf("%s (%s)", n.ID, state))
+	}
+	switch {
+	case len(described) <= 1:
+		return s.Topology.Find(name)
+	case len(down) == 1:
+		return down[0], nil
+	case len(down) == 0 && len(leaving) == 1:
+		return leaving[0], nil
+	}
+	return nil, fmt.Errorf("%.64q is %s: %w", name, strings.Join(described, " and "), ErrAmbiguous)
 }
 
 // Add adds a node, in the place of those that had its name.
@@ -106,10 +143,14 @@ func (t *Topology) Add(n Node) {
 	t.Nodes = append(t.Nodes, n)
 }
 
-// Remove has a node leave, if enough others stay.
+// Remove has a node leave, if enough others stay. A cluster that is still short of nodes may go back to one.
 func (t *Topology) Remove(n *Node) error {
+	needed := t.Rules.Replicas
+	if t.Copies() < needed {
+		needed = 1
+	}
 	n.Draining, n.Leaving = true, true
-	if staying := t.staying(); staying < t.Rules.Replicas {
+	if staying := t.staying(); staying < needed {
 		return fmt.Errorf("replication_factor is %d, and without %q only %d nodes could take replicas: add one first", t.Rules.Replicas, Name(n.ID), staying)
 	}
 	return nil

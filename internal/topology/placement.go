@@ -65,11 +65,11 @@ type placement struct {
 func (p placement) size(number int) int {
 	switch staying := p.staying(); {
 	case number != p.Meta():
-		return p.Rules.Replicas
+		return p.Copies()
 	case staying >= 5:
-		return max(5, p.Rules.Replicas)
+		return max(5, p.Copies())
 	default:
-		return max(min(staying, 3), p.Rules.Replicas)
+		return max(min(staying, 3), p.Copies())
 	}
 }
 

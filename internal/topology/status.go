@@ -1,6 +1,7 @@
 package topology
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -72,7 +73,10 @@ func (s *Status) Lag(id string, group int) uint64 {
 
 // CaughtUp says what a node that has just started still lacks before another may stop. Leaders have reported a moment
 // ago, so a replica that keeps up has applied what they name.
-func (s *Status) CaughtUp() error {
+func (s *Status) CaughtUp() error { return s.CaughtUpWithout(func(int) bool { return false }) }
+
+// CaughtUpWithout is CaughtUp for all groups but the skipped ones.
+func (s *Status) CaughtUpWithout(skipped func(group int) bool) error {
 	t, self := s.Topology, s.Self.ID
 	for _, n := range t.Nodes {
 		switch {
@@ -83,7 +87,7 @@ func (s *Status) CaughtUp() error {
 		}
 	}
 	for number, g := range t.Groups {
-		if !slices.Contains(g.Replicas, self) || len(g.Retiring) > 0 {
+		if !slices.Contains(g.Replicas, self) || len(g.Retiring) > 0 || skipped(number) {
 			continue
 		}
 		leader, own := s.Leaders[number], s.Replica(self, number)
@@ -112,6 +116,38 @@ func (s *Status) Led(id string) (groups []int) {
 // Serves says that every slot has a leader, and its keys.
 func (s *Status) Serves() bool {
 	return s.Topology != nil && s.Topology.Heir == "" && !slices.Contains(s.Leaders[:s.Topology.Meta()], "")
+}
+
+// ServesSome says that at least one group with keys has a leader, and its keys.
+func (s *Status) ServesSome() bool {
+	return s.Topology != nil && s.Topology.Heir == "" && slices.ContainsFunc(s.Leaders[:s.Topology.Meta()], func(id string) bool { return id != "" })
+}
+
+// Primary is the node that clients are sent to for a group: its leader, or else a node that will know the next one.
+func (s *Status) Primary(group int) string {
+	replicas := s.Topology.Groups[group].Replicas
+	ready := slices.IndexFunc(replicas, func(id string) bool { return s.Ready(id, group) })
+	return cmp.Or(s.Leaders[group], replicas[max(ready, 0)])
+}
+
+// Listed is the set of groups, as bits, for whose slots CLUSTER SLOTS lists this node: those that it leads, or if it
+// leads none, those of which it has a ready replica. A group without a leader is left to the outcome of its election,
+// and is in the second set.
+func (s *Status) Listed() (listed, undecided uint64) {
+	if s.Topology == nil {
+		return 0, 0
+	}
+	self := s.Self.ID
+	leadsAny := len(s.Led(self)) > 0
+	for number, leader := range s.Leaders[:s.Topology.Meta()] {
+		switch {
+		case leader == "":
+			undecided |= 1 << number
+		case leader == self, !leadsAny && s.Ready(self, number) && slices.Contains(s.Topology.Groups[number].Replicas, self):
+			listed |= 1 << number
+		}
+	}
+	return listed, undecided
 }
 
 // Settled says that all replicas are ready, and that they, their leaders and the slots are where they belong.

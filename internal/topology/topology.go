@@ -64,7 +64,7 @@ type Move struct {
 	Handed bool `json:"handed,omitempty"`
 }
 
-// Found makes the first topology of at least as many nodes as the rules want replicas.
+// Found makes the first topology. With fewer nodes than the rules want replicas, each node has a replica of every group.
 func Found(id string, rules Rules, nodes []Node) *Topology {
 	t := &Topology{ID: id, Epoch: 1, Level: 1, Rules: rules, Nodes: nodes, Groups: make([]Group, rules.groups()+1)}
 	step := 1

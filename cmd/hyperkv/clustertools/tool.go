@@ -140,10 +140,11 @@ func (t *Tool) Remove(ctx context.Context, node string) error {
 	if err != nil {
 		return err
 	}
-	n, err := s.Topology.Find(node)
+	n, err := s.FindToRemove(node)
 	if err != nil {
 		return err
 	}
+	namesake := slices.ContainsFunc(s.Topology.Nodes, func(o topology.Node) bool { return o.ID != n.ID && topology.Name(o.ID) == topology.Name(n.ID) })
 	other := slices.IndexFunc(s.Topology.Nodes, func(o topology.Node) bool { return o.ID != n.ID && s.Reports[o.ID].Reachable })
 	if n.ID == s.Self.ID && other >= 0 { // it will not live to tell
 		t.Close()
@@ -157,6 +158,9 @@ func (t *Tool) Remove(ctx context.Context, node string) error {
 		}
 		return cmp.Or(toGo(countGroups(s, func(g *topology.Group, _ string) bool { return g.Hosts(n.ID) }), "replica"), "all replicas have moved")
 	}, "FORGET", n.ID)
+	if namesake {
+		return t.done(err, "%s is removed. The other node of that name stays.", n.ID)
+	}
 	return t.done(err, "%s is removed. It stops by itself, and its data directory is of no more use.", node)
 }
 

@@ -31,6 +31,8 @@ type Access struct {
 	Free         bool // the default user has no password
 	Loopback     bool // anybody on this machine can connect
 	Certificates bool // there is a port at which clients have to show one
+	// Closed says why nobody can log in at present, as on a node that has yet to learn the users of its cluster.
+	Closed string
 }
 
 // A Console is an http.Handler. Safe for concurrent use.

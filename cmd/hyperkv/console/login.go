@@ -24,7 +24,7 @@ type greeting struct {
 
 func (c *Console) hello(r *http.Request) greeting {
 	if access := c.server.Access(); access.Loopback && seemsNear(r) {
-		return greeting{c.proofPort.open(port(r.Host)), access.Free}
+		return greeting{c.proofPort.open(port(r.Host)), access.Free && access.Closed == ""}
 	}
 	return greeting{}
 }
@@ -34,6 +34,9 @@ func (c *Console) login(w http.ResponseWriter, r *http.Request, q *request) (any
 	access, from := c.server.Access(), hostName(r.RemoteAddr)
 	if who.Near = who.near(access); access.Certificates && !who.Near {
 		return nil, errCertificates // before a password is looked at
+	}
+	if access.Closed != "" {
+		return nil, refusal{http.StatusServiceUnavailable, "Nobody can log in yet: " + access.Closed + "."}
 	}
 	if !c.failures.try(from) {
 		return nil, refusal{http.StatusTooManyRequests, "Too many logins from this address have failed. Try again in a minute."}

@@ -7,10 +7,18 @@ import (
 	"hyperkv/cmd/hyperkv/process"
 	"hyperkv/cmd/hyperkv/remote"
 	"hyperkv/internal/client"
+	"hyperkv/internal/config"
 )
 
 // certificateDaysMin is how long a certificate should still be valid.
 const certificateDaysMin = 14
+
+// peerPorts are the ports for nodes and sites. A running server says in INFO whether they are a way around its users,
+// because only the auth_password of its start guards them.
+var peerPorts = []struct {
+	config.PeerPort
+	infoField string
+}{{config.NodePort, "cluster_port_bypasses_users"}, {config.SitePort, "crdt_port_bypasses_users"}}
 
 // checkAccess looks at who gets in, and for how long the certificates are valid.
 func checkAccess(ctx context.Context, e *exam, f *findings) {
@@ -21,10 +29,20 @@ func checkAccess(ctx context.Context, e *exam, f *findings) {
 	if process.IsOpen(e.settings) && e.settings.Text("protected-mode") != "yes" && !e.usersGuard(ctx) {
 		f.add(Warning, "%s: %s.", e.settings.Host, process.OpenWarning).advise("%s", sentence(process.OpenRemedy))
 	}
+	for _, p := range peerPorts {
+		if e.server == nil && p.TakesAnybody(e.settings) && e.usersGuard(ctx) {
+			f.add(Warning, "%s.", p.Warning()).advise("%s", sentence(p.Remedy()))
+		}
+	}
 	for _, s := range e.nodes {
 		of := "the server"
 		if s.node != "" {
 			of = "node " + s.node
+		}
+		for _, p := range peerPorts {
+			if s.info.is(p.infoField) {
+				f.add(Warning, "On %s, %s.", of, p.Warning()).advise("%s", sentence(p.Remedy()))
+			}
 		}
 		for _, c := range []struct{ kind, setting string }{{"server", "tls_cert"}, {"client", "tls_client_cert_file"}, {"ca", "tls_ca"}} {
 			serial := s.info["tls_"+c.kind+"_cert_serial"]

@@ -123,6 +123,9 @@ func checkCluster(e *exam, f *findings) (seen []string) {
 	if _, agreed := t.WantedSite(); !agreed {
 		f.add(Warning, "The nodes have different values of site_id, so the cluster stays what it was.").advise("Restart them one after the other with the same.")
 	}
+	if shortage := t.Shortage(); shortage != "" {
+		f.add(Warning, "The cluster has too few nodes: %s.", shortage).advise("%s", sentence(t.ShortageRemedy()))
+	}
 	if t.Rules.Replicas < 3 {
 		f.add(Note, "replication_factor is %d: a group stops when one of its nodes does.", t.Rules.Replicas).advise("To outlive a node, found a cluster with 3, and load a backup.")
 	}

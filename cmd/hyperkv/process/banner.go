@@ -10,6 +10,7 @@ import (
 	"hyperkv/internal/config"
 	"hyperkv/internal/quantity"
 	"hyperkv/persist/backend"
+	"hyperkv/persist/datadir"
 )
 
 // banner is what whoever starts a server by hand wants to know of it.
@@ -40,6 +41,9 @@ func banner(cfg *config.Config, srv Server) string {
 		fmt.Fprintf(&b, "  Data is kept in %s, by snapshots only: what changed since the last is gone after a crash.\n", dir)
 	default:
 		b.WriteString("  Data lives in memory only: it is gone when the server stops.\n")
+	}
+	if cfg.EnableClustering && cfg.ReplicationFactor > 1 && cfg.Text("cluster_join") == "" && !datadir.OfNode(cfg.DataDir) {
+		fmt.Fprintf(&b, "  cluster_join is empty: the node serves by itself, with 1 copy of %d until other nodes join.\n", cfg.ReplicationFactor)
 	}
 	b.WriteString("  Stop with Ctrl-C or SIGTERM; a second one stops at once.\n\n")
 	return b.String()

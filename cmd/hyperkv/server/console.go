@@ -2,6 +2,7 @@ package server
 
 import (
 	"net"
+	"strings"
 
 	"hyperkv/cmd/hyperkv/console"
 	"hyperkv/netio"
@@ -28,6 +29,9 @@ func (h consoleHost) Verify(name, password string) (accepted, needsPassword bool
 // Access implements console.Server.
 func (h consoleHost) Access() console.Access {
 	access := console.Access{Free: h.engine.Accounts.Free()}
+	if err := h.engine.UsersUnknown(); err != nil {
+		access.Closed = strings.TrimPrefix(err.Error(), "CLUSTERDOWN ")
+	}
 	for _, l := range h.net.Listeners() {
 		switch tcp, isTCP := l.Addr.(*net.TCPAddr); {
 		case l.TLS && h.engine.Params.String("tls-auth-clients") == "yes":

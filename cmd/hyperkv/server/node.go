@@ -31,7 +31,7 @@ func (s *Server) openNode(o engine.Options) error {
 	if err != nil {
 		return err
 	}
-	o.Cluster, o.ClusterShards, o.Clock = data, data.Shards(), data.Clock()
+	o.Cluster, o.ClusterShards, o.ClusterFreshness, o.Clock = data, data.Shards(), data.Freshness, data.Clock()
 	if s.engine, err = engine.New(o); err != nil {
 		return errors.Join(err, data.Close())
 	}

@@ -40,6 +40,9 @@ func (w *Watcher) cluster(p *Picture) []Panel {
 	}
 	t := s.Topology
 	nodes.Note = fmt.Sprintf("replication factor %d, epoch %d", t.Rules.Replicas, t.Epoch)
+	if shortage := t.Shortage(); shortage != "" {
+		p.Alerts = append(p.Alerts, "Too few nodes: "+shortage+".")
+	}
 	for _, n := range t.Nodes {
 		name, leads := topology.Name(n.ID), len(s.Led(n.ID))
 		state := nodeState(&n, s.Reports[n.ID])
