@@ -27,7 +27,7 @@ func newClusterCommand() *cobra.Command {
 	status := clusterCommand(cmd, "status", "Show nodes and groups: who leads, since when, and who lags", cobra.NoArgs,
 		func(ctx context.Context, t *clustertools.Tool, _ []string) error { return t.Status(ctx, asJSON, wait) })
 	status.Flags().BoolVar(&asJSON, "json", false, "Print JSON.")
-	status.Flags().BoolVar(&wait, "wait", false, "Wait until all replicas are ready, and they and the leads are balanced.")
+	status.Flags().BoolVar(&wait, "wait", false, "Wait until all nodes answer, all replicas are ready, and they and the leads are balanced.")
 	clusterCommand(cmd, "transfer NODE|auto [GROUP...]", "Have a node lead some groups or all, or leave that to the cluster again", cobra.MinimumNArgs(1),
 		func(ctx context.Context, t *clustertools.Tool, args []string) error {
 			return t.Transfer(ctx, args[0], args[1:])

@@ -21,7 +21,8 @@ import (
 // error if some slots have no leader.
 func (t *Tool) Status(ctx context.Context, asJSON, wait bool) error {
 	s, err := t.status()
-	for wait && (err != nil || !s.Settled()) && ctx.Err() == nil {
+	var w waiting
+	for wait && (err != nil || w.unsettled(s) != nil) && ctx.Err() == nil {
 		time.Sleep(pollEvery)
 		t.Close()
 		t.conn = nil
@@ -40,8 +41,8 @@ func (t *Tool) Status(ctx context.Context, asJSON, wait bool) error {
 	switch {
 	case !s.Serves():
 		return errors.New("some slots have no leader")
-	case wait && !s.Settled():
-		return errors.New("the cluster has not settled")
+	case wait && err == nil:
+		return w.unsettled(s)
 	}
 	return err
 }
@@ -51,11 +52,14 @@ func describe(out io.Writer, s *topology.Status) error {
 	state := "serving, not settled"
 	if !s.Serves() {
 		state = "DOWN"
-	} else if s.Settled() {
+	} else if s.Settled() && downNode(s) == nil {
 		state = "ok"
 	}
 	fmt.Fprintf(w, "%s: %s, %s, replication factor %d, epoch %d, as %s sees it\n", state,
 		quantity.Of(uint64(len(t.Nodes)), "node"), quantity.Of(uint64(t.Rules.Shards), "shard"), t.Rules.Replicas, t.Epoch, topology.Name(s.Self.ID))
+	if shortage := t.Shortage(); shortage != "" {
+		fmt.Fprintf(w, "%s: %s\n", shortage, t.ShortageRemedy())
+	}
 	site := "no site"
 	if t.Site.ID != 0 {
 		site = fmt.Sprint("site ", t.Site.ID)
