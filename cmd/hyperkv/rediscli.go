@@ -3,14 +3,11 @@ package main
 import (
 	"errors"
 	"fmt"
-	"io"
-	"strconv"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"hyperkv/cmd/hyperkv/remote"
-	"hyperkv/resp"
 )
 
 // cliCommand is the hidden command that stands in for redis-cli in the image, whose health checks and probes name it.
@@ -36,14 +33,14 @@ func newCLICommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			reply, err := sendOne(cmd, server, who, database, words)
+			reply, err := remote.AskOnce(cmd.Context(), server, who, cliPatience, database, words)
 			if err != nil {
 				return fmt.Errorf("%s: %w", server.Address, err)
 			}
 			if noRaw {
 				fmt.Fprintln(cmd.OutOrStdout(), reply)
 			} else {
-				printRaw(cmd.OutOrStdout(), reply)
+				remote.PrintRaw(cmd.OutOrStdout(), reply)
 			}
 			if reply.Err() != nil {
 				return exitCode(1)
@@ -59,28 +56,4 @@ func newCLICommand() *cobra.Command {
 	fs.Bool("raw", true, "Print replies as they are. This is the default.")
 	fs.BoolP("exit-on-error", "e", true, "End with exit code 1 after an error reply. This is the default.")
 	return cmd
-}
-
-func sendOne(cmd *cobra.Command, server remote.Server, who remote.Login, database int, words []string) (resp.Value, error) {
-	c, err := remote.Dial(cmd.Context(), server, who, cliPatience)
-	if err != nil {
-		return resp.Value{}, err
-	}
-	defer c.Close()
-	if database != 0 {
-		if reply, err := remote.Ask(c, "SELECT", strconv.Itoa(database)); err != nil || reply.Err() != nil {
-			return reply, err
-		}
-	}
-	return remote.Ask(c, words...)
-}
-
-// printRaw prints each element of a reply on a line of its own, without quotes or types.
-func printRaw(w io.Writer, v resp.Value) {
-	if len(v.Elems) == 0 {
-		fmt.Fprintln(w, v.Text())
-	}
-	for _, element := range v.Elems {
-		printRaw(w, element)
-	}
 }
