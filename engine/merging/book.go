@@ -31,6 +31,8 @@ type Book struct {
 	reply          resp.Writer
 	// merging says that what changes is another site's doing.
 	merging bool
+	// ignoresLateWrites makes merges those of the first release, without expiry.go. Only tests set it, to mix releases.
+	ignoresLateWrites bool
 
 	notes     notes
 	key       key

@@ -6,6 +6,7 @@
 //	                └─► names of what has changed ─► Outlet                   roll.go
 //	Outlet.Gather ─► those places as they are now ═══► Inlet.Take             outlet.go, inlet.go
 //	                     join with the ledger ─► ordinary commands            merge.go, show.go
+//	                     deadlines that meet later writes are lifted          expiry.go
 //	Outlet.Hear ◄═══ Inlet.Report: what it has seen ─► Book.Advance ─► Sweep  settle.go
 //	Book.Audit ─► digests ─► a difference at equal vectors is healed          audit.go
 //	Needs of both ends ─► values are read from disk without the turn          fetch.go

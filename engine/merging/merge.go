@@ -35,6 +35,7 @@ const batchMembers = 1024
 
 // mergeWhole is merge for a key of a partition that is taken whole.
 func (k *key) mergeWhole(in *keyMessage, x meeting) {
+	k.expireOverdue(in, &x)
 	h := k.loadHead()
 	lacks := in.key == nil
 	switch {
@@ -58,8 +59,11 @@ func shortName(key []byte) string { return string(key[:min(len(key), 128)]) }
 
 // merge joins what another site has of the key, and says whether the data has changed.
 func (k *key) merge(in *keyMessage, x meeting) (changed bool) {
-	if !x.whole && in.within(x.Mine) {
-		return false
+	if !x.whole {
+		if in.within(x.Mine) {
+			return false
+		}
+		k.expireOverdue(in, &x)
 	}
 	e := k.entry()
 	was, deadline := typeOf(e), deadlineOf(e)
@@ -71,6 +75,7 @@ func (k *key) merge(in *keyMessage, x meeting) (changed bool) {
 		x.cleared = !x.Theirs.Covers(k.head.Clears)
 		x.rescues = k.mergeDeadline(in, &x)
 		k.mergeText(&text, in, &x)
+		k.liftSketchExpiry(&text)
 	}
 	for i := range in.members {
 		if m := &in.members[i]; x.whole || cleared || !m.place.Within(x.Mine) {
@@ -92,6 +97,9 @@ func (k *key) merge(in *keyMessage, x meeting) (changed bool) {
 		if c := &k.changes[i]; c.touched {
 			k.storeMember(c.name, &c.place)
 		}
+	}
+	if k.liftDeadlines(is, &x) {
+		deadline, text.touched = ledger.Longest(k.head.Deadline.Writes).Deadline, true
 	}
 	if text.touched {
 		k.storeHead()
@@ -143,7 +151,7 @@ func (k *key) mergeDeadline(in *keyMessage, x *meeting) (rescues bool) {
 	expires, extended := false, false
 	for _, w := range mine.Writes {
 		expires = expires || w.State == ledger.Expired && !x.Mine.Has(w.Dot)
-		extended = extended || w.State == ledger.Holds && w.Dot.Site() == k.site && (w.Deadline == 0 || w.Deadline > k.runner.Clock)
+		extended = extended || w.Dot.Site() == k.site && outlives(w, k.runner.Clock)
 	}
 	return expires && extended
 }
@@ -178,6 +186,7 @@ func (k *key) change(name []byte) *change {
 func (k *key) mergeMember(c *change, theirs *ledger.Place, x *meeting) {
 	k.join(c.name, &c.place, theirs, ruleOf(c.name[0]), x)
 	c.is, c.touched = valueOf(c.name[0], &c.place), true
+	k.liftMemberDeadline(c, x)
 	k.rescue(c, &c.place, theirs, x)
 }
 

@@ -78,6 +78,8 @@ type site struct {
 	books   []*Book
 	dropped map[*site]bool // whom it has left behind
 	lives   uint64
+	// firstRelease makes the site merge as the first release did, from its next start on.
+	firstRelease bool
 
 	mu      sync.Mutex
 	records [][]shard.Effect
@@ -164,6 +166,7 @@ func (s *site) start(before func()) {
 		if err != nil {
 			s.fail("open: %v", err)
 		}
+		s.books[sh.Index].ignoresLateWrites = s.firstRelease
 	}
 }
 

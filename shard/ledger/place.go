@@ -165,6 +165,20 @@ func (p *Place) Dots(yield func(Dot) bool) {
 	}
 }
 
+// Survivors yields the dots of the values and additions that nothing has removed. A run has the dot of its last addition.
+func (p *Place) Survivors(yield func(Dot) bool) {
+	for i := range p.Writes {
+		if w := &p.Writes[i]; w.State != Gone && w.Dot != Settled && !yield(w.Dot) {
+			return
+		}
+	}
+	for i := range p.Runs {
+		if r := &p.Runs[i]; r.counts() && r.Last != Settled && !yield(r.Last) {
+			return
+		}
+	}
+}
+
 // Within says that a vector has all its dots.
 func (p *Place) Within(v Vector) bool {
 	for d := range p.Dots {
@@ -188,6 +202,22 @@ func (p *Place) Set(w Write) {
 	for i := range p.Runs {
 		p.Runs[i].Cleared, p.Runs[i].Gone = p.Runs[i].Last, p.Runs[i].Total
 	}
+}
+
+// RemoveBefore is a removal that spares the runs with an addition at or after a time.
+func (p *Place) RemoveBefore(dot Dot, millis int64) {
+	spared := slices.DeleteFunc(slices.Clone(p.Runs), func(r Run) bool { return r.Last == Settled || r.Last.Millis() < millis })
+	p.Set(Write{Dot: dot, State: Gone})
+	for _, r := range spared {
+		*p.run(r.First) = r
+	}
+}
+
+// Withdraw removes some writes and adds none, which could win over a write elsewhere. An empty run carries the dot
+// of the change, so that other sites are sent the place.
+func (p *Place) Withdraw(dot Dot, which func(Write) bool) {
+	p.Writes = slices.DeleteFunc(p.Writes, which)
+	p.Runs = append(p.Runs, Run{First: dot, Last: dot, Cleared: dot})
 }
 
 // AddUpTo adds what is missing to a number, by the rule Latest; false if that or the place is none. It continues a

@@ -1,0 +1,167 @@
+package merging
+
+import (
+	"slices"
+
+	"hyperkv/shard/ledger"
+	"hyperkv/shard/object"
+)
+
+// A deadline removes only what was written before it.
+//
+// A site that has not heard of a deadline may write to the key after that deadline has passed. Such a late write
+// begins a new life of the key, without a deadline:
+//
+//  1. A site that holds an overdue key expires it before it merges, which removes all that the site had seen.
+//  2. After the join, the merge looks for a surviving write that is dated at or after a deadline, and that meets the
+//     deadline for the first time: see firstMeeting.
+//  3. The merge lifts that deadline by a change of its own site. Every site that finds the pair does so, or the first
+//     one that did not would expire the late write everywhere.
+//
+// A lift is made of writes and runs like any other change, so a site of an earlier release follows it.
+
+// expireOverdue expires the key if its deadline has passed, unless the message gives the key a longer life.
+func (k *key) expireOverdue(in *keyMessage, x *meeting) {
+	c := &k.runner
+	if at := deadlineOf(k.entry()); at == 0 || at > c.Clock || k.ignoresLateWrites {
+		return
+	}
+	if slices.ContainsFunc(in.head.Deadline.Writes, func(w ledger.Write) bool { return outlives(w, c.Clock) }) {
+		return
+	}
+	// Any write command expires the overdue key that it finds, and the Book records the expiry as this site's change.
+	database, name, hash, now := k.database, k.name, k.reader.FirstHash, c.Now
+	c.Now, k.merging = c.Clock, false
+	k.run(wordPersist)
+	c.Now, k.merging = now, true
+	k.openHashed(database, name, hash, k.partition)
+	x.Mine = slices.Clone(k.partition.seen)
+}
+
+// outlives reports whether a write of the deadline lets the key live beyond a time.
+func outlives(w ledger.Write, millis int64) bool {
+	return w.State == ledger.Holds && (w.Deadline == 0 || w.Deadline > millis)
+}
+
+// A firstMeeting tells which writes meet the writes of a deadline for the first time in this merge. Dates alone would
+// not do: where clocks differ, a deadline that has seen a write may lie before the date of that write.
+type firstMeeting struct {
+	ledger.Meeting
+	// newHere and newThere report whether this site, and the sender, lack one of the deadline's writes.
+	newHere, newThere bool
+}
+
+func (x *meeting) firstMeeting(deadline []ledger.Write) firstMeeting {
+	m := firstMeeting{Meeting: x.Meeting}
+	for _, w := range deadline {
+		m.newHere = m.newHere || !x.Mine.Has(w.Dot) || x.whole && w.Dot == ledger.Settled
+		m.newThere = m.newThere || !x.Theirs.Has(w.Dot)
+	}
+	return m
+}
+
+func (m *firstMeeting) includes(write ledger.Dot) bool {
+	return m.newHere && !m.Theirs.Has(write) || m.newThere && !m.Mine.Has(write)
+}
+
+// liftDeadlines takes from the head each deadline that meets a late write, and reports whether there was one. The
+// changes of members must be stored. Deadlines that lose to a longer one are lifted too, since they may win later.
+func (k *key) liftDeadlines(is object.Type, x *meeting) (lifted bool) {
+	if is == object.None || k.ignoresLateWrites {
+		return false
+	}
+	place := &k.loadHead().Deadline
+	if !slices.ContainsFunc(place.Writes, func(w ledger.Write) bool { return w.Deadline != 0 && x.hasChangeSince(w.Deadline) }) {
+		return false
+	}
+	latest := k.latestWriteMillis(is, x.firstMeeting(place.Writes))
+	passed := func(w ledger.Write) bool { return w.State == ledger.Holds && !outlives(w, latest) }
+	if winner := ledger.Longest(place.Writes).Deadline; (winner == 0 || winner > latest) && !slices.ContainsFunc(place.Writes, passed) {
+		return false
+	}
+	// An expiry stays noted, so that a third site which has given the key a longer life still rescues it.
+	place.Writes = slices.DeleteFunc(place.Writes, func(w ledger.Write) bool { return w.State == ledger.Gone || passed(w) })
+	place.Writes = append(place.Writes, ledger.Write{Dot: k.ownDot(nil), State: ledger.Gone})
+	return true
+}
+
+// hasChangeSince reports whether either site has a change of the partition that is dated at or after a time.
+func (x *meeting) hasChangeSince(millis int64) bool {
+	since := func(d ledger.Dot) bool { return d.Millis() >= millis }
+	return slices.ContainsFunc(x.Mine, since) || slices.ContainsFunc(x.Theirs, since)
+}
+
+// latestWriteMillis is the date of the key's latest surviving write that the meeting includes, 0 if there is none.
+func (k *key) latestWriteMillis(is object.Type, m firstMeeting) (latest int64) {
+	look := func(p *ledger.Place) {
+		for d := range p.Survivors {
+			if d.Millis() > latest && m.includes(d) && !k.isOverdueRewrite(d) {
+				latest = d.Millis()
+			}
+		}
+	}
+	if is == object.String {
+		look(&k.head.Text)
+		return latest
+	}
+	for i := range k.changes {
+		look(&k.changes[i].place)
+	}
+	if h, ok := k.members(); ok && m.newHere { // an arriving deadline meets members that the message does not name
+		var stored []byte
+		h.Each(func(_, value object.Element, _ int64) bool {
+			if stored = value.Append(stored[:0]); k.place.Load(stored) == nil {
+				look(&k.place)
+			}
+			return true
+		})
+	}
+	return latest
+}
+
+// isOverdueRewrite reports whether a change has given the key a deadline that had already passed, as rewrite does.
+// The content that such a change writes is old, whatever its date.
+func (k *key) isOverdueRewrite(d ledger.Dot) bool {
+	return slices.ContainsFunc(k.head.Deadline.Writes, func(w ledger.Write) bool {
+		return w.Dot == d && w.State == ledger.Holds && !outlives(w, d.Millis())
+	})
+}
+
+// liftSketchExpiry keeps a HyperLogLog that was written after the key had expired elsewhere. By ruleOfStrings the
+// removal that the expiry has left would hide it.
+func (k *key) liftSketchExpiry(text *change) {
+	place := &k.head.Text
+	if text.is.Exists || k.ignoresLateWrites {
+		return
+	}
+	var latest int64
+	for d := range place.Survivors {
+		latest = max(latest, d.Millis())
+	}
+	earlierExpiry := func(removal ledger.Write) bool {
+		return slices.ContainsFunc(k.head.Deadline.Writes, func(w ledger.Write) bool {
+			return w.State == ledger.Expired && w.Dot == removal.Dot && w.Deadline <= latest
+		})
+	}
+	if slices.ContainsFunc(place.Writes, earlierExpiry) {
+		place.Withdraw(k.ownDot(nil), earlierExpiry)
+		text.is, text.touched = place.Show(ruleOfStrings), true
+	}
+}
+
+// liftMemberDeadline applies the rule to a field whose own deadline meets a late increment: the field's value expires
+// at once, and the late increments begin a new life. Other late writes replace the deadline together with the value.
+func (k *key) liftMemberDeadline(c *change, x *meeting) {
+	deadline := c.is.Deadline
+	if deadline == 0 || k.ignoresLateWrites {
+		return
+	}
+	m := x.firstMeeting(c.place.Writes)
+	for d := range (&ledger.Place{Runs: c.place.Runs}).Survivors {
+		if d.Millis() >= deadline && m.includes(d) {
+			c.place.RemoveBefore(k.ownDot(c.name), deadline)
+			c.is = valueOf(c.name[0], &c.place)
+			return
+		}
+	}
+}
