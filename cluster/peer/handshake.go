@@ -28,8 +28,10 @@ type note struct {
 	From    string `json:"from,omitempty"`
 	To      string `json:"to,omitempty"`
 	Nonce   string `json:"nonce,omitempty"`
-	Proof   []byte `json:"proof,omitempty"`
-	Refusal string `json:"refusal,omitempty"`
+	// Instance is that of Options. The first release neither sends nor reads it, so the proofs do not cover it.
+	Instance string `json:"instance,omitempty"`
+	Proof    []byte `json:"proof,omitempty"`
+	Refusal  string `json:"refusal,omitempty"`
 }
 
 const (
@@ -46,7 +48,7 @@ var (
 )
 
 func (n *Network) greeting(to string) note {
-	return note{Oldest: version, Newest: version, Cluster: n.o.Cluster, From: n.o.ID, To: to, Nonce: rand.Text()}
+	return note{Oldest: version, Newest: version, Cluster: n.o.Cluster, From: n.o.ID, To: to, Nonce: rand.Text(), Instance: n.o.Instance}
 }
 
 // check says what is wrong with another node's greeting; anybody says that the caller takes whoever answers.
@@ -75,7 +77,7 @@ func (n *Network) proof(end string, caller, callee note) []byte {
 }
 
 // introduce is the caller's part.
-func (n *Network) introduce(conn net.Conn, to string) error {
+func (n *Network) introduce(conn net.Conn, to string) (Identity, error) {
 	_ = conn.SetDeadline(time.Now().Add(handshakePatience))
 	caller := n.greeting(to)
 	callee, err := exchange(conn, caller)
@@ -83,40 +85,40 @@ func (n *Network) introduce(conn net.Conn, to string) error {
 		err = n.check(callee, to == "")
 	}
 	if err != nil {
-		return err
+		return Identity{}, err
 	}
 	last, err := exchange(conn, note{Proof: n.proof("caller", caller, callee)})
 	if err != nil {
-		return err
+		return Identity{}, err
 	}
 	if !hmac.Equal(last.Proof, n.proof("callee", caller, callee)) {
-		return errPassword
+		return Identity{}, errPassword
 	}
-	return conn.SetDeadline(time.Time{})
+	return Identity{callee.From, callee.Instance}, conn.SetDeadline(time.Time{})
 }
 
 // admit is the callee's part, and returns who calls.
-func (n *Network) admit(conn net.Conn) (from string, err error) {
+func (n *Network) admit(conn net.Conn) (Identity, error) {
 	_ = conn.SetDeadline(time.Now().Add(handshakePatience))
 	caller, err := readNote(conn)
 	if err != nil {
-		return "", err
+		return Identity{}, err
 	}
 	if caller.Cluster == n.o.Cluster && caller.To != "" && caller.To != n.o.ID && n.o.Misdirected != nil {
 		n.o.Misdirected()
 	}
 	if err := n.check(caller, caller.To == ""); err != nil {
-		return "", refuse(conn, err)
+		return Identity{}, refuse(conn, err)
 	}
 	callee := n.greeting(caller.From)
 	last, err := exchange(conn, callee)
 	if err != nil {
-		return "", err
+		return Identity{}, err
 	}
 	if !hmac.Equal(last.Proof, n.proof("caller", caller, callee)) {
-		return "", refuse(conn, errPassword)
+		return Identity{}, refuse(conn, errPassword)
 	}
-	return caller.From, errors.Join(writeNote(conn, note{Proof: n.proof("callee", caller, callee)}), conn.SetDeadline(time.Time{}))
+	return Identity{caller.From, caller.Instance}, errors.Join(writeNote(conn, note{Proof: n.proof("callee", caller, callee)}), conn.SetDeadline(time.Time{}))
 }
 
 func refuse(conn net.Conn, why error) error {
@@ -165,10 +167,25 @@ func readNote(r io.Reader) (theirs note, err error) {
 	return theirs, nil
 }
 
+// An Identity is the ID and the Instance of the other end of a connection, as in its Options.
+type Identity struct{ ID, Instance string }
+
 // Introduce is the caller's part of the handshake, for a connection that is to carry something else than calls.
 func Introduce(conn net.Conn, o Options, to string) error {
-	return (&Network{o: o}).introduce(conn, to)
+	_, err := IdentifyCallee(conn, o, to)
+	return err
 }
 
 // Admit is the callee's part of the same, and returns who calls.
-func Admit(conn net.Conn, o Options) (from string, err error) { return (&Network{o: o}).admit(conn) }
+func Admit(conn net.Conn, o Options) (from string, err error) {
+	caller, err := IdentifyCaller(conn, o)
+	return caller.ID, err
+}
+
+// IdentifyCallee is Introduce, and returns who answers.
+func IdentifyCallee(conn net.Conn, o Options, to string) (Identity, error) {
+	return (&Network{o: o}).introduce(conn, to)
+}
+
+// IdentifyCaller is Admit, and also returns the caller's instance.
+func IdentifyCaller(conn net.Conn, o Options) (Identity, error) { return (&Network{o: o}).admit(conn) }

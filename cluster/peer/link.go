@@ -44,7 +44,7 @@ func (n *Network) connect(l *link, to string) error {
 		return err
 	}
 	l.attach(conn)
-	if err := n.introduce(conn, to); err != nil {
+	if _, err := n.introduce(conn, to); err != nil {
 		return err
 	}
 	return l.run(l.deliver)
@@ -101,7 +101,7 @@ func (n *Network) Ask(ctx context.Context, conn net.Conn, request []byte) (answe
 	l := &link{wire: newWire(ctx), waiting: map[uint64]chan frame{}}
 	l.attach(conn)
 	defer l.fail(net.ErrClosed)
-	if err := n.introduce(conn, ""); err != nil {
+	if _, err := n.introduce(conn, ""); err != nil {
 		return nil, err
 	}
 	go func() { l.fail(l.run(l.deliver)) }()

@@ -19,6 +19,8 @@ type Options struct {
 	Logger *slog.Logger
 	// Misdirected, if set, is called when a node of a cluster of this name asks for another node at this address.
 	Misdirected func()
+	// Instance, if set, tells apart two that have the same ID. The handshake only carries it.
+	Instance string
 }
 
 // A Network is a node's connections to the others. Safe for concurrent use.

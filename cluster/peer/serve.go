@@ -61,7 +61,8 @@ func (d *door) logRefusal(address net.Addr, err error) {
 func (d *door) serve(conn net.Conn) {
 	w := newWire(d.ctx)
 	w.attach(conn)
-	from, err := d.admit(conn)
+	caller, err := d.admit(conn)
+	from := caller.ID
 	if d.strangers.Add(-1); err != nil {
 		d.logRefusal(conn.RemoteAddr(), err)
 		w.fail(err)

@@ -18,9 +18,10 @@ import (
 //
 //	frame   kind │ length, as a varint │ bytes
 type Conn struct {
-	// Site is the one at the other end.
-	Site int
-	raw  net.Conn
+	// Site is the one at the other end, and Instance that of its Options.
+	Site     int
+	Instance string
+	raw      net.Conn
 
 	in              *bufio.Reader
 	received, plain bytes.Buffer
@@ -53,8 +54,8 @@ const (
 
 var errSilent = fmt.Errorf("nothing has arrived for %v", Silence)
 
-func newConn(raw net.Conn, site int, beat func() []byte) *Conn {
-	c := &Conn{Site: site, raw: raw, in: bufio.NewReaderSize(patient{raw}, 16<<10), closed: make(chan struct{})}
+func newConn(raw net.Conn, site int, instance string, beat func() []byte) *Conn {
+	c := &Conn{Site: site, Instance: instance, raw: raw, in: bufio.NewReaderSize(patient{raw}, 16<<10), closed: make(chan struct{})}
 	c.beating.Go(func() {
 		tick := time.NewTicker(beatEvery)
 		defer tick.Stop()
@@ -147,6 +148,9 @@ func (c *Conn) expand(compressed []byte) ([]byte, error) {
 	c.plain.Grow(length)
 	return s2.Decode(c.plain.AvailableBuffer()[:length], compressed)
 }
+
+// RemoteAddr is that of the other end.
+func (c *Conn) RemoteAddr() net.Addr { return c.raw.RemoteAddr() }
 
 // Close ends it, and with it what waits in Send and Receive.
 func (c *Conn) Close() {

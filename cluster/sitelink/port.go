@@ -22,6 +22,8 @@ type Options struct {
 	Source func() net.Addr
 	// Beat is what is said every second. Any goroutine calls it.
 	Beat func() []byte
+	// Instance, if set, tells this server from another with the same Site. Any goroutine calls it.
+	Instance func() string
 }
 
 // protocol stands where nodes have the name of their cluster, so that neither takes the other's port for its own.
@@ -30,7 +32,11 @@ const protocol = "sites, version 1"
 const idPrefix = "site "
 
 func (o *Options) peer() peer.Options {
-	return peer.Options{ID: idPrefix + strconv.Itoa(o.Site), Cluster: protocol, Password: o.Password}
+	options := peer.Options{ID: idPrefix + strconv.Itoa(o.Site), Cluster: protocol, Password: o.Password}
+	if o.Instance != nil {
+		options.Instance = o.Instance()
+	}
+	return options
 }
 
 // Dial connects to a site at an address.
@@ -50,11 +56,12 @@ func (o *Options) Dial(ctx context.Context, site int, address string) (*Conn, er
 		return nil, err
 	}
 	defer context.AfterFunc(ctx, func() { _ = raw.Close() })()
-	if err := peer.Introduce(raw, o.peer(), idPrefix+strconv.Itoa(site)); err != nil {
+	callee, err := peer.IdentifyCallee(raw, o.peer(), idPrefix+strconv.Itoa(site))
+	if err != nil {
 		_ = raw.Close()
 		return nil, fmt.Errorf("%s: %w", address, inOurWords(err))
 	}
-	return newConn(raw, site, o.Beat), nil
+	return newConn(raw, site, callee.Instance, o.Beat), nil
 }
 
 // Admit makes a Conn of a connection that was accepted, or closes that.
@@ -65,16 +72,16 @@ func (o *Options) Admit(ctx context.Context, raw net.Conn) (*Conn, error) {
 		raw = tls.Server(raw, c)
 	}
 	defer context.AfterFunc(ctx, func() { _ = raw.Close() })()
-	from, err := peer.Admit(raw, o.peer())
-	site, _ := strconv.ParseUint(strings.TrimPrefix(from, idPrefix), 10, 8)
+	caller, err := peer.IdentifyCaller(raw, o.peer())
+	site, _ := strconv.ParseUint(strings.TrimPrefix(caller.ID, idPrefix), 10, 8)
 	if err == nil && (site == 0 || int(site) == o.Site) {
-		err = fmt.Errorf("%.64q is no other site", from)
+		err = fmt.Errorf("%.64q is no other site", caller.ID)
 	}
 	if err != nil {
 		_ = raw.Close()
 		return nil, inOurWords(err)
 	}
-	return newConn(raw, int(site), o.Beat), nil
+	return newConn(raw, int(site), caller.Instance, o.Beat), nil
 }
 
 var ourWords = strings.NewReplacer("no node of a HyperKV cluster", "no site_port of a HyperKV", "the nodes have different passwords", "the sites have different passwords (site_password)",

@@ -8,5 +8,6 @@
 // has, and is asked again for the rest, at all its addresses. So sites need not have the same shards or nodes.
 // Nothing leaves before what the shard has done is committed.
 //
-// Start with Site in site.go. desk.go is what goes on for a shard, link.go a connection, and peers.go who counts.
+// Start with Site in site.go. desk.go is what goes on for a shard, link.go a connection, peers.go who counts,
+// and duplicate.go who is refused because another server has its site_id.
 package linking

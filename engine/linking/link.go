@@ -93,6 +93,7 @@ func (d *Desk) pull(reach context.Context, site int, address string, wanted merg
 	if err != nil {
 		return err
 	}
+	d.site.peers.noteAnswer(conn)
 	l, close := d.newLink(reach, conn)
 	given, err := l.ask(wanted)
 	if err != nil {
@@ -190,11 +191,18 @@ func (s *Site) serve(conn *sitelink.Conn) {
 	if stop(); err != nil || copy(wanted[:], request) != len(request) {
 		return
 	}
-	_, reach, err := s.peers.reach(conn.Site)
+	addresses, reach, err := s.peers.reach(conn.Site)
 	if err != nil {
 		_, _ = conn.Send(append(none[:], err.Error()...))
 		return
 	}
+	leave, err := s.admitCaller(conn, addresses)
+	if err != nil {
+		s.peers.warnOfDuplicate(conn.Site, conn.RemoteAddr())
+		_, _ = conn.Send(append(none[:], err.Error()...))
+		return
+	}
+	defer leave()
 	for _, d := range s.desksNow() {
 		if given := wanted.And(d.partitions); !given.IsEmpty() {
 			l, close := d.newLink(reach, conn)

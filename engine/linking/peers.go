@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"net"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -41,6 +42,7 @@ type peer struct {
 	heard, alive, named time.Time
 	leftBehind          bool
 	trouble             string
+	identity            identity
 
 	sent, received atomic.Int64 // bytes
 	// lagMillis is how old its last change was when that arrived.
@@ -182,7 +184,7 @@ func (ps *peers) tell(site int, err error) {
 		p.trouble = ""
 		ps.log.Info("a site is connected again", "site", site)
 	case err != nil:
-		if p.trouble == "" {
+		if p.trouble == "" || strings.Contains(err.Error(), duplicateCause) && !strings.Contains(p.trouble, duplicateCause) {
 			ps.log.Warn("a site is not connected", "site", site, "err", err)
 		}
 		p.trouble = err.Error()

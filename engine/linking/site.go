@@ -40,6 +40,8 @@ type Site struct {
 type Options struct {
 	// ClientTLS and ServerTLS are how it is spoken at present, where the settings ask for it.
 	ClientTLS, ServerTLS func() *tls.Config
+	// ClusterID is set on a node of a cluster. It returns "" until the node has joined.
+	ClusterID func() string
 }
 
 const portOffset = 100
@@ -60,6 +62,7 @@ func Open(e *engine.Engine, o Options) (*Site, error) {
 	s.peers.begin(id, p, e.Log)
 	s.links = sitelink.Options{Site: id, Password: cmp.Or(p.String("site_password"), e.Config().AuthPassword), Beat: s.peers.beat}
 	s.links.Source = p.SourceAddress
+	s.links.Instance = func() string { return s.instance(o) }
 	if p.Bool("site_tls") {
 		s.links.ClientTLS, s.links.ServerTLS = o.ClientTLS, o.ServerTLS
 	}

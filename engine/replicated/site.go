@@ -124,3 +124,11 @@ func (d *Dataset) tellOfSite(old, t *topology.Topology) {
 		d.log.Info("the cluster is no site any more")
 	}
 }
+
+// clusterID implements linking.Options.ClusterID.
+func (d *Dataset) clusterID() string {
+	if t := d.topology.Load(); t != nil {
+		return t.ID
+	}
+	return ""
+}

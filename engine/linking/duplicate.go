@@ -1,0 +1,148 @@
+package linking
+
+import (
+	"fmt"
+	"net"
+	"strings"
+	"sync"
+	"time"
+
+	"hyperkv/cluster/sitelink"
+)
+
+// Two servers with one site_id would both be sent changes, and the reports of either would count as the site's
+// acknowledgements. But changes are fetched only from the address in site_peers, so the writes of the other server
+// would reach nobody. Therefore each end of a connection names its instance in the handshake:
+//
+//	a single server   "server " and its run ID, which is new at each start
+//	a cluster         "cluster " and its ID, the same on all nodes
+//	""                the first release, or a node that has not joined its cluster yet
+//
+// A caller is a duplicate if another instance answers now at the site's addresses. While nobody answers there, the
+// caller is let in, since a link may work in one direction only; it is disconnected when another instance answers.
+
+const (
+	serverInstance  = "server "
+	clusterInstance = "cluster "
+)
+
+// instancesDiffer reports whether two instances cannot be one site. A cluster may have nodes that name none.
+func instancesDiffer(a, b string) bool {
+	return a != b && (a != "" && b != "" || strings.HasPrefix(a+b, serverInstance))
+}
+
+func (s *Site) instance(o Options) string {
+	if o.ClusterID == nil {
+		return serverInstance + s.engine.RunID()
+	}
+	if id := o.ClusterID(); id != "" {
+		return clusterInstance + id
+	}
+	return ""
+}
+
+// identity is what is known of the server behind a peer's site_id.
+type identity struct {
+	// These are guarded by peers.mu.
+	answered   bool
+	instance   string // that has answered last
+	callers    map[*sitelink.Conn]struct{}
+	warnedLast time.Time
+
+	probing sync.Mutex // lets the callers of all shards share a probe; guards what follows
+	probed  time.Time  // when the last probe began
+	answers []probeAnswer
+}
+
+type probeAnswer struct{ address, instance string }
+
+// duplicateCause is how the refusal of a duplicate begins. The whole must fit the 200 bytes that a site shows.
+const duplicateCause = "duplicate site_id"
+
+// admitCaller returns why a caller is a duplicate. Otherwise leave is to be called when the connection ends.
+func (s *Site) admitCaller(conn *sitelink.Conn, addresses []string) (leave func(), err error) {
+	id := &s.peers.all[conn.Site].identity
+	unlock := s.peers.lock()
+	if id.callers == nil {
+		id.callers = map[*sitelink.Conn]struct{}{}
+	}
+	id.callers[conn] = struct{}{} // before the probe, so that no later answer misses it
+	known := id.answered && !instancesDiffer(id.instance, conn.Instance)
+	unlock()
+	leave = func() {
+		defer s.peers.lock()()
+		delete(id.callers, conn)
+	}
+	if known {
+		return leave, nil
+	}
+	if address := s.rivalOf(conn, addresses); address != "" {
+		leave()
+		return nil, fmt.Errorf("%s %d: another server with it answers at %s. The writes of this server reach no other site", duplicateCause, conn.Site, address)
+	}
+	return leave, nil
+}
+
+// rivalOf returns an address of the caller's site at which another instance answers now, "" if there is none or if
+// the caller's own instance answers too.
+func (s *Site) rivalOf(caller *sitelink.Conn, addresses []string) (address string) {
+	id, called := &s.peers.all[caller.Site].identity, time.Now()
+	id.probing.Lock()
+	defer id.probing.Unlock()
+	if !id.probed.After(called) {
+		id.probed = time.Now()
+		id.answers = s.probe(caller.Site, addresses)
+	}
+	for _, a := range id.answers {
+		if !instancesDiffer(a.instance, caller.Instance) {
+			return ""
+		}
+		address = a.address
+	}
+	return address
+}
+
+// probe asks all addresses of a site at once who is there.
+func (s *Site) probe(site int, addresses []string) (answers []probeAnswer) {
+	var all sync.WaitGroup
+	var mu sync.Mutex
+	for _, address := range addresses {
+		all.Go(func() {
+			if conn, err := s.links.Dial(s.ctx, site, address); err == nil {
+				conn.Close()
+				mu.Lock()
+				defer mu.Unlock()
+				answers = append(answers, probeAnswer{address, conn.Instance})
+			}
+		})
+	}
+	all.Wait()
+	return answers
+}
+
+// noteAnswer notes the instance that has answered at an address of its site, and disconnects the callers that differ.
+func (ps *peers) noteAnswer(conn *sitelink.Conn) {
+	var duplicates []*sitelink.Conn
+	unlock := ps.lock()
+	id := &ps.all[conn.Site].identity
+	id.answered, id.instance = true, conn.Instance
+	for caller := range id.callers {
+		if instancesDiffer(caller.Instance, conn.Instance) {
+			duplicates = append(duplicates, caller)
+		}
+	}
+	unlock()
+	for _, caller := range duplicates { // without the lock, which the connection's beat needs
+		caller.Close()
+	}
+}
+
+// warnOfDuplicate logs a refused duplicate, at most once a minute for a site.
+func (ps *peers) warnOfDuplicate(site int, from net.Addr) {
+	defer ps.lock()()
+	if p := &ps.all[site]; time.Since(p.identity.warnedLast) > time.Minute {
+		p.identity.warnedLast = time.Now()
+		ps.log.Warn("a second server with the same site_id was refused: stop it, or give it a site_id of its own",
+			"site", site, "from", from.String(), "site_peers", strings.Join(p.addresses, ","))
+	}
+}
