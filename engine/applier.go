@@ -29,8 +29,8 @@ func (e *Engine) NewApplier() *Applier {
 	return &Applier{e: e, all: e.Shards.NewExclusive(), client: shard.Client{Primary: true}, w: resp.Writer{Proto: 2}}
 }
 
-// ErrNotApplied says that the primary has sent what means nothing here.
-var ErrNotApplied = errors.New("it means nothing here")
+// ErrNotApplied says that the primary has sent a command that only clients can run.
+var ErrNotApplied = errors.New("a replica cannot run this command")
 
 // A Change is a command of the primary in one of the databases.
 type Change struct {

@@ -38,6 +38,11 @@ func (m metricsWriter) replication(e *Engine) {
 	if s.Replica {
 		m.value("hyperkv_primary_link_up", "", oneIf(s.Link == "connected"))
 	}
+	m.family("hyperkv_replica_diverged", "gauge", "Whether a replica lacks writes of its primary that it could not apply. Only replicas have it.")
+	if s.Replica {
+		m.value("hyperkv_replica_diverged", "", oneIf(s.FailedWrites > 0))
+	}
+	m.single("hyperkv_replica_failed_writes_total", "counter", "Writes of a primary that could not be applied.", float64(s.LeftOut))
 	var silent time.Duration
 	var behind int64
 	for _, r := range s.Replicas {

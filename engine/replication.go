@@ -79,6 +79,9 @@ type Replica interface {
 	Gone()
 }
 
+// A DivergingReplica is a Replica that is told whether an acknowledgement says DIVERGED, before Acknowledged.
+type DivergingReplica interface{ SetDiverged(bool) }
+
 // FailoverOptions are those of FAILOVER.
 type FailoverOptions struct {
 	Host    string // "": whichever replica has all first
@@ -114,6 +117,10 @@ type ReplicationState struct {
 	BytesOut       uint64
 	BufferBytes    int64  // that wait for replicas
 	LeftOut        uint64 // commands of the primary that could not be done
+	// FailedWrites counts the primary's writes that the dataset lacks, until a full resynchronization: with any, the
+	// replica has diverged. FailedCause is why the first has failed.
+	FailedWrites uint64
+	FailedCause  string
 }
 
 // ReplicaState is one of the server's replicas.
@@ -123,6 +130,7 @@ type ReplicaState struct {
 	State    string // "wait_bgsave", "send_bulk", "online"
 	Position int64
 	Lag      time.Duration
+	Diverged bool // it has said that it could not apply some writes
 }
 
 // SetReplication says what copies the dataset.

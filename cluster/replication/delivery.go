@@ -30,7 +30,7 @@ func (l *link) deliver(ctx context.Context) error {
 	defer context.AfterFunc(ctx, func() { time.AfterFunc(deliveryGrace, cancel) })()
 	leftOut, err := n.deliverer.Deliver(patient)
 	for _, why := range leftOut {
-		n.complain(why)
+		n.failedToApply(why)
 	}
 	if err != nil {
 		n.feed.abandon()

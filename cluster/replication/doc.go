@@ -19,6 +19,6 @@
 //
 // Start with Node in node.go; then feed.go, replica.go and snapshot.go for what a
 // primary does; link.go, stream.go and report.go for what a
-// replica does; historyposition.go for how a history outlives a restart, and drain.go for
+// replica does; divergence.go for a replica that cannot apply a write; historyposition.go for how a history outlives a restart, and drain.go for
 // how a primary stops.
 package replication

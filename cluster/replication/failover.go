@@ -2,6 +2,8 @@ package replication
 
 import (
 	"errors"
+	"slices"
+	"strings"
 	"time"
 )
 
@@ -74,6 +76,9 @@ func (n *Node) Failover(o FailoverOptions) error {
 			return ErrFailoverNotOnline
 		}
 	}
+	if allDiverged(replicas, o.Host, o.Port) {
+		return ErrFailoverDiverged
+	}
 	n.failover = failover{state: failoverWaits, host: o.Host, port: o.Port, force: o.Force}
 	if o.Timeout > 0 {
 		n.failover.limit = time.Now().Add(o.Timeout)
@@ -96,6 +101,15 @@ func find(replicas []*Replica, host string, port int) *Replica {
 		}
 	}
 	return nil
+}
+
+// allDiverged reports whether a failover to the named replica, or to any if host is "", has only diverged targets.
+func allDiverged(replicas []*Replica, host string, port int) bool {
+	if host != "" {
+		r := find(replicas, host, port)
+		return r != nil && r.diverged.Load()
+	}
+	return len(replicas) > 0 && !slices.ContainsFunc(replicas, func(r *Replica) bool { return !r.diverged.Load() })
 }
 
 func (n *Node) failingOver() bool {
@@ -151,10 +165,14 @@ func (n *Node) failoverStep() {
 		}
 		return
 	}
-	position := n.feed.Changed()
-	for _, r := range n.all() {
+	position, replicas := n.feed.Changed(), n.all()
+	if allDiverged(replicas, f.host, f.port) {
+		n.endFailover("the replica has diverged")
+		return
+	}
+	for _, r := range replicas {
 		s, there := r.is()
-		if !there || s != online || f.host != "" && (r.wishes.Host != f.host || r.wishes.Port != f.port) {
+		if !there || s != online || r.diverged.Load() || f.host != "" && (r.wishes.Host != f.host || r.wishes.Port != f.port) {
 			continue
 		}
 		if r.acked.Load() >= position || late && f.force {
@@ -195,7 +213,7 @@ func (l *link) refusedFailover(err error) bool {
 		l.failover = false
 		return false
 	}
-	if force {
+	if force && (err == nil || !strings.Contains(err.Error(), ErrPromoteDiverged.Error())) {
 		return false // it goes on until it succeeds or is aborted
 	}
 	why := "the replica refused"
@@ -230,6 +248,9 @@ func (n *Node) Promote(history string, over func()) error {
 		return ErrPromotePrimary
 	case !same:
 		return ErrPromoteHistory
+	case n.Divergence().Diverged():
+		n.log.Warn("the primary asks this replica to take over, which is refused: it has diverged")
+		return ErrPromoteDiverged
 	}
 	n.log.Warn("this server becomes the primary, because its own asks for it")
 	n.Lead(over)

@@ -106,16 +106,30 @@ func summed(f *os.File, bytes int64) error {
 // streamDatabase is the database that the stream is in behind a file, as its beginning
 // says.
 func streamDatabase(f *os.File) int {
-	database := 0
+	if n, err := strconv.Atoi(auxField(f, "repl-stream-db")); err == nil && n >= 0 {
+		return n
+	}
+	return 0
+}
+
+// auxField is the value of a field at the beginning of a file, "" if there is none.
+func auxField(f *os.File, field string) (found string) {
 	body := rdb.Body{Reader: rdb.NewReader(io.NewSectionReader(f, int64(fileMagicBytes), 1<<40))}
 	body.Aux = func(name, value string) error {
-		if name == "repl-stream-db" {
-			if n, err := strconv.Atoi(value); err == nil && n >= 0 {
-				database = n
-			}
+		if name == field {
+			found = value
 		}
 		return nil
 	}
 	_, _ = body.Next() // whoever loads it will say what is wrong
-	return database
+	return found
+}
+
+// divergedField follows fileBegin in a snapshot of a replica that has diverged.
+func divergedField(version int, d Divergence) []byte {
+	w := rdb.NewPlainWriter(version)
+	w.Byte(opAux)
+	w.Text([]byte(rdb.AuxDiverged))
+	w.Text([]byte(d.Cause))
+	return w.Take(nil)
 }

@@ -23,6 +23,10 @@ type Options struct {
 	Port func() int
 	// TLS is how it is spoken with a primary: nil without, as is nil that it returns.
 	TLS func() *tls.Config
+	// KeepDivergence, if set, is told when a Divergence begins, before the failed write is acknowledged, and when it ends.
+	KeepDivergence func(Divergence)
+	// Panic, if set, ends the process because a write has failed and propagation-error-behavior asks for that.
+	Panic func(error)
 }
 
 // A Node is a server's part in replication. Safe for concurrent use.
@@ -53,8 +57,10 @@ type Node struct {
 	alone    time.Time // since when there are no replicas
 	primary  primary
 	failover failover
-	link     *link // of the goroutine of tasks
-	copies   bool  // whether the host has been made a replica; of the goroutine of tasks
+	// divergence is that of the dataset, and loading that of the snapshot which is being loaded.
+	divergence, loading Divergence
+	link                *link // of the goroutine of tasks
+	copies              bool  // whether the host has been made a replica; of the goroutine of tasks
 
 	lastPing, lastSecond time.Time // of the clock's goroutine
 }
@@ -226,11 +232,13 @@ func (n *Node) lead() {
 		return // another change is on its way
 	}
 	n.copies = false
-	f := n.feed
+	f, diverged := n.feed, n.endDivergenceByPromotion()
 	n.o.Host.Undivided(true)
 	n.o.Host.Exclusive(func() {
 		f.mu.Lock()
-		f.rename(newHistory())
+		if f.rename(newHistory()); diverged { // other servers have other data at the same offsets
+			f.old, f.oldEnd = noHistory, -1
+		}
 		f.relayed = false
 		on := f.last != nil
 		f.mu.Unlock()

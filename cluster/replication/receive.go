@@ -9,6 +9,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"hyperkv/internal/rdb"
 )
 
 // copy receives a snapshot and loads it. Until all of it has come, and is right, what is
@@ -44,6 +46,7 @@ func (l *link) copy(ctx context.Context, full *fullSync) error {
 	}
 	n.disconnect("the dataset is replaced")
 	n.feed.abandon()
+	n.beginLoad(auxField(file, rdb.AuxDiverged))
 	began := time.Now()
 	stop := l.every(time.Second, func() { _ = l.write([]byte("\n")) })
 	_, err = file.Seek(0, io.SeekStart)
@@ -54,6 +57,7 @@ func (l *link) copy(ctx context.Context, full *fullSync) error {
 	if err != nil {
 		return fmt.Errorf("%w: %w", errNotLoaded, err)
 	}
+	n.endLoad()
 	l.database = streamDatabase(file)
 	n.feed.begin(full.history, full.position, l.database)
 	n.o.Host.Commit()

@@ -59,11 +59,12 @@ type Replica struct {
 	wishes Wishes
 	since  time.Time
 
-	roused  atomic.Bool  // Next will be called
-	heard   atomic.Int64 // when it last said something, by the monotonic clock
-	moved   atomic.Int64 // when it was last sent something, likewise
-	acked   atomic.Int64 // up to where it has applied the stream
-	durable atomic.Int64 // up to where that survives a loss of power there, NotDurable at first
+	roused   atomic.Bool  // Next will be called
+	heard    atomic.Int64 // when it last said something, by the monotonic clock
+	moved    atomic.Int64 // when it was last sent something, likewise
+	acked    atomic.Int64 // up to where it has applied the stream
+	durable  atomic.Int64 // up to where that survives a loss of power there, NotDurable at first
+	diverged atomic.Bool  // it has said that it could not apply some writes
 
 	cursor cursor // guarded by the feed's mu
 

@@ -84,6 +84,9 @@ func (r *report) say() {
 	if durable := r.durable.Load(); logged && durable != NotDurable {
 		words = append(words, "FACK", strconv.FormatInt(durable, 10))
 	}
+	if r.link.node.Divergence().Diverged() { // Redis and Valkey ignore further pairs
+		words = append(words, "DIVERGED", "1")
+	}
 	// An error will be found by whoever reads.
 	_ = r.link.write(resp.AppendCommandString(nil, words...))
 }

@@ -232,7 +232,11 @@ func (s *snapshot) write(piece []byte) error {
 		if s.mark != "" {
 			s.each([]byte("$EOF:" + s.mark + "\r\n"))
 		}
-		s.put(fileBegin(s.kind.dialect.version(s.fields), s.history, s.position, s.database))
+		version := s.kind.dialect.version(s.fields)
+		s.put(fileBegin(version, s.history, s.position, s.database))
+		if d := s.node.Divergence(); d.Diverged() {
+			s.put(divergedField(version, d))
+		}
 	}
 	s.put(piece)
 	return s.err

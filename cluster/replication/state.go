@@ -28,6 +28,7 @@ type State struct {
 	BytesOut       uint64
 	BufferBytes    int64
 	LeftOut        uint64 // commands of the primary
+	Divergence     Divergence
 }
 
 // ReplicaState is one of the server's replicas.
@@ -37,6 +38,7 @@ type ReplicaState struct {
 	State    string
 	Position int64
 	Lag      time.Duration
+	Diverged bool
 }
 
 // State is how things are.
@@ -47,6 +49,7 @@ func (n *Node) State() State {
 	s := State{
 		Host: p.host, Port: p.port, Link: p.state.name(), LastHeard: now.Sub(p.heard), DownSince: p.down,
 		SyncTotal: p.sync.total, SyncRead: p.sync.read, Failover: n.failover.state.name(), LinkPosition: -1,
+		Divergence: n.divergence,
 	}
 	n.mu.Unlock()
 	if p.heard.IsZero() {
@@ -73,6 +76,7 @@ func (n *Node) State() State {
 		s.BufferBytes += r.Behind()
 		s.Replicas = append(s.Replicas, ReplicaState{
 			Host: r.wishes.Host, Port: r.wishes.Port, State: state.name(), Position: r.acked.Load(), Lag: r.lag(),
+			Diverged: r.diverged.Load(),
 		})
 	}
 	s.FullSyncs, s.PartialSyncs, s.RefusedPartial = n.fullSyncs.Load(), n.partialSyncs.Load(), n.refusedPartial.Load()

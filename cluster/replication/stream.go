@@ -7,9 +7,7 @@ import (
 	"fmt"
 	"math"
 	"strconv"
-	"time"
 
-	"hyperkv/internal/clock"
 	"hyperkv/resp"
 )
 
@@ -95,6 +93,7 @@ func (l *link) take(s *stream, args [][]byte, raw []byte) error {
 		clear(s.unit)
 		return nil
 	case len(args) == 0, resp.WordIs(name, "PING"):
+	case resp.WordIs(name, "SCRIPT"), resp.WordIs(name, "CLUSTER"): // the primary's script cache and slots are no data
 	case resp.WordIs(name, "REPLCONF"):
 		if len(args) > 1 && resp.WordIs(args[1], "GETACK") {
 			if s.asked = l.node.deliverer != nil; !s.asked {
@@ -122,25 +121,19 @@ func (l *link) take(s *stream, args [][]byte, raw []byte) error {
 // relay passes bytes on that change nothing.
 func (l *link) relay(raw []byte) {
 	l.node.feed.Relay(raw, l.database)
+	l.advance(raw)
+}
+
+// apply does something and passes it on. A failure is noted before the bytes can be acknowledged.
+func (l *link) apply(unit []Effect, raw []byte) {
+	if err := l.node.o.Host.Apply(unit, func() { l.node.feed.Relay(raw, l.database) }); err != nil {
+		l.node.failedToApply(err)
+	}
+	l.advance(raw)
+}
+
+func (l *link) advance(raw []byte) {
 	if l.node.deliverer == nil {
 		l.applied.Add(int64(len(raw)))
-	}
-}
-
-// apply does something and passes it on.
-func (l *link) apply(unit []Effect, raw []byte) {
-	if err := l.node.o.Host.Apply(unit, func() { l.relay(raw) }); err != nil {
-		l.node.complain(err)
-	}
-}
-
-// complainEvery is how often it is said that something of the stream could not be done.
-const complainEvery = time.Second
-
-func (n *Node) complain(err error) {
-	n.leftOut.Add(1)
-	if last := n.complained.Load(); last == 0 || since(&n.complained) > complainEvery {
-		n.complained.Store(clock.Monotonic())
-		n.log.Error("a command of the primary was left out", "err", err, "so_far", n.leftOut.Load())
 	}
 }

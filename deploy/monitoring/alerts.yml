@@ -199,6 +199,15 @@ groups:
             Its data gets old, and its log has the cause. Check that the primary runs and is reached, and masteruser,
             masterauth and tls_replication. INFO replication shows whether a snapshot is on its way.
 
+      - alert: HyperKVReplicaDiverged
+        expr: hyperkv_replica_diverged == 1
+        labels: {severity: critical}
+        annotations:
+          summary: "The replica {{ $labels.instance }} lacks writes of its primary"
+          description: >-
+            It could not apply them, and INFO replication has the cause. Do not switch over to it. Stop such writes on the
+            primary, then send the replica REPLICAOF NO ONE and REPLICAOF with its primary, for a full resynchronization.
+
       - alert: HyperKVReplicaBehind
         expr: hyperkv_replica_lag_bytes > 64 * 1024 * 1024 or hyperkv_replica_silent_seconds > 10
         for: 5m

@@ -198,6 +198,9 @@ tests:
       - {series: 'hyperkv_loading{job="hyperkv",instance="good"}', values: 0x60}
       - {series: 'hyperkv_primary_link_up{job="hyperkv",instance="loading"}', values: 0x60}
       - {series: 'hyperkv_loading{job="hyperkv",instance="loading"}', values: 1x60}
+      # HyperKVReplicaDiverged
+      - {series: 'hyperkv_replica_diverged{job="hyperkv",instance="bad"}', values: 0x58 1x1}
+      - {series: 'hyperkv_replica_diverged{job="hyperkv",instance="good"}', values: 1x50 0x9}
       # HyperKVReplicaBehind
       - {series: 'hyperkv_replica_lag_bytes{job="hyperkv",instance="bad"}', values: 70000000x60}
       - {series: 'hyperkv_replica_silent_seconds{job="hyperkv",instance="bad"}', values: 1x60}
@@ -207,6 +210,10 @@ tests:
       - {series: 'hyperkv_replica_silent_seconds{job="hyperkv",instance="bad-silent"}', values: 11x60}
     promql_expr_test:
       - expr: count by (instance) (ALERTS{alertname="HyperKVPrimaryLinkDown",alertstate="firing"})
+        eval_time: 1h
+        exp_samples:
+          - {labels: '{instance="bad"}', value: 1}
+      - expr: count by (instance) (ALERTS{alertname="HyperKVReplicaDiverged",alertstate="firing"})
         eval_time: 1h
         exp_samples:
           - {labels: '{instance="bad"}', value: 1}

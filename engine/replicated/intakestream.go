@@ -32,7 +32,7 @@ func (in *Intake) route(ctx context.Context, change engine.Change) error {
 	c := e.Table.Lookup(args[0])
 	switch {
 	case c == nil:
-		return unfit{engine.ErrNotApplied}
+		return unfit{errors.New("unknown command")}
 	case c.Name == "FUNCTION":
 		in.shares = true
 		// Each primary of a Redis Cluster deletes the same library.

@@ -244,7 +244,8 @@ func replConf(c *engine.Context) error {
 }
 
 // acknowledged notes what a replica says of how far it has come: REPLCONF ACK position, and
-// behind it, if it has a log, FACK and up to where that is durable.
+// behind it, if it has a log, FACK and up to where that is durable. A HyperKV that could not apply some
+// writes ends with DIVERGED 1.
 func acknowledged(c *engine.Context, value []byte, more [][]byte) {
 	r := c.Session.Replica()
 	if r == nil {
@@ -259,6 +260,9 @@ func acknowledged(c *engine.Context, value []byte, more [][]byte) {
 		if n, ok := resp.ParseInt(more[1]); ok {
 			durable = n
 		}
+	}
+	if d, ok := r.(engine.DivergingReplica); ok {
+		d.SetDiverged(len(more) >= 2 && resp.WordIs(more[len(more)-2], "DIVERGED"))
 	}
 	r.Acknowledged(position, durable)
 }
@@ -406,7 +410,11 @@ func (r *report) replication() {
 		if x.State == "online" {
 			lag = int64(x.Lag / time.Second)
 		}
-		r.text("slave"+strconv.Itoa(i), fmt.Sprintf("ip=%s,port=%d,state=%s,offset=%d,lag=%d", x.Host, x.Port, x.State, x.Position, lag))
+		line := fmt.Sprintf("ip=%s,port=%d,state=%s,offset=%d,lag=%d", x.Host, x.Port, x.State, x.Position, lag)
+		if x.Diverged {
+			line += ",diverged=1"
+		}
+		r.text("slave"+strconv.Itoa(i), line)
 	}
 	r.text("master_failover_state", s.Failover)
 	r.text("master_replid", s.History)
@@ -471,7 +479,16 @@ func (r *report) replicaOf(s *engine.ReplicationState) {
 		r.int("master_link_down_since_seconds", down)
 	}
 	p := r.e.Params
-	r.int("slave_priority", p.Int("replica-priority"))
+	priority := p.Int("replica-priority")
+	if s.FailedWrites > 0 {
+		priority = 0 // which Sentinel never promotes
+	}
+	r.int("slave_priority", priority)
 	r.bool("slave_read_only", p.Bool("replica-read-only"))
 	r.bool("replica_announced", p.Bool("replica-announced"))
+	if s.FailedWrites > 0 { // a sound replica has exactly the fields of Redis
+		r.bool("replica_diverged", true)
+		r.uint("replica_failed_writes", s.FailedWrites)
+		r.text("replica_diverged_cause", s.FailedCause)
+	}
 }

@@ -233,7 +233,7 @@ func redisKeys() []Key {
 	num("repl-diskless-sync-max-replicas", "0", 0, maxInt, "Start before repl-diskless-sync-delay is over when this many replicas wait. 0 is never.", acts, replication)
 	oneOf("repl-diskless-load", "disabled", []string{"disabled", "on-empty-db", "swapdb"}, "Load snapshots without a file.", denyLoading, replication)
 	flag("dual-channel-replication-enabled", "no", "Valkey's replication over two connections.", replication)
-	oneOf("propagation-error-behavior", "ignore", []string{"ignore", "panic", "panic-on-replicas"}, "What a replica does about an error in its stream.", replication)
+	oneOf("propagation-error-behavior", "ignore", []string{"ignore", "panic", "panic-on-replicas"}, "What a read-only replica does when it cannot apply a write of its primary: with ignore it goes on and reports that it has diverged, otherwise it exits.", acts, replication)
 
 	// Cluster.
 	checked("cluster-config-file", "nodes.conf", notEmpty("cluster-config-file"), "File of the cluster's state.", immutable)

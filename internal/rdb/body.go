@@ -156,6 +156,9 @@ func (b *Body) beside(op byte) error {
 			return err
 		}
 		value, err := b.Text()
+		if err == nil && string(name) == AuxDiverged {
+			b.pass(fmt.Sprintf("writes that the source, a diverged replica, could not apply (%.300q)", value))
+		}
 		if err != nil || b.Aux == nil {
 			return err
 		}
@@ -201,6 +204,10 @@ func (b *Body) beside(op byte) error {
 	}
 	return unsupported("opcode %d at %d", op, b.Offset())
 }
+
+// AuxDiverged names the field by which a snapshot says that it is of a replica that lacks writes of its primary. The
+// value is the cause.
+const AuxDiverged = "hyperkv-diverged"
 
 // pass tells what is passed over.
 func (b *Body) pass(what string) {

@@ -143,11 +143,21 @@ func checkReplication(s *server, f *findings) (seen []string) {
 				advise("Check that the primary runs and is reached, and masteruser, masterauth and tls_replication. The replica's log has the cause.")
 		}
 	}
-	if n := s.info.number("unexpected_error_replies"); n > 0 {
+	if s.info.is("replica_diverged") {
+		f.add(Problem, "The replica has diverged: it could not apply %s of its primary %s.", count(s.info.number("replica_failed_writes"), "write"), primaryOf(s)).
+			because(errors.New(s.info["replica_diverged_cause"])).
+			advise("Do not move clients here. Stop such writes on the primary. Then send this replica REPLICAOF NO ONE and REPLICAOF %s %s, for a full resynchronization.",
+				s.info["master_host"], s.info["master_port"])
+	} else if n := s.info.number("unexpected_error_replies"); n > 0 && s.info["role"] == "slave" {
+		f.add(Note, "It has left out %s of a primary since its start.", count(n, "command")).advise("Check in its log that a full resynchronization has followed.")
+	} else if n > 0 {
 		f.add(Warning, "It has left out %s of a primary, so their data differs.", count(n, "command")).advise("See in its log which, and why, before clients move here.")
 	}
 	replicas := replicasOf(s)
 	for _, r := range replicas {
+		if r.is("diverged") {
+			f.add(Problem, "The replica %s has diverged: it could not apply some writes.", r["address"]).advise("Do not fail over to it. INFO replication there has the cause.")
+		}
 		if r["state"] == "online" && r.number("lag") > silentSecondsMax {
 			f.add(Warning, "The replica %s has been silent for %d s.", r["address"], r.number("lag")).
 				advise("Check that it runs, and the network. After repl_timeout it is disconnected.")
@@ -205,6 +215,10 @@ func checkSites(ctx context.Context, e *exam, f *findings) (seen []string) {
 			}
 			found := f.add(Warning, "Site %d is not connected%s (%s). Its changes arrive only if another site passes them on.", site, of, state).
 				advise("%s", strings.Replace(advice, "SITE", strconv.Itoa(site), 1))
+			if strings.Contains(troubles[site], "duplicate site_id") {
+				found.Level = Problem
+				found.advise("Two servers have this site_id. Stop this one, or give it a site_id of its own and name it in site_peers everywhere.")
+			}
 			if trouble := troubles[site]; trouble != "" {
 				found.because(errors.New(trouble))
 			}

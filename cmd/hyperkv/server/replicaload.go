@@ -2,6 +2,7 @@ package server
 
 import (
 	"context"
+	"fmt"
 	"io"
 
 	"hyperkv/engine"
@@ -29,6 +30,7 @@ func (r *replicator) readAsReplica(f *rdb.File, addLibrary func(source []byte) e
 		if err := addLibrary(source); err != nil {
 			name, _ := rdb.FunctionName(source)
 			r.log.Warn("a library of functions is left out", "library", name, "err", err)
+			r.node.LeftOutOfSnapshot(fmt.Errorf("library %.64q: %w", name, err))
 		}
 		return nil
 	}

@@ -74,6 +74,7 @@ func (r *replicator) nodeOptions(c *certificates) replication.Options {
 	p := r.engine.Params
 	return replication.Options{
 		Host: replicationHost{r}, Settings: p, Log: r.log, History: r.engine.RunID(),
+		KeepDivergence: r.keepDivergence, Panic: r.exitOnFailedWrite,
 		Folder: func() string {
 			if dir := p.String("dir"); isFolder(dir) {
 				return dir
@@ -203,6 +204,7 @@ func (r *replicator) State() engine.ReplicationState {
 		Backlog: s.Backlog, BacklogFirst: s.BacklogFirst, BacklogLength: s.BacklogLength,
 		FullSyncs: s.FullSyncs, PartialSyncs: s.PartialSyncs, RefusedPartial: s.RefusedPartial,
 		BytesIn: s.BytesIn, BytesOut: s.BytesOut, BufferBytes: s.BufferBytes, LeftOut: s.LeftOut,
+		FailedWrites: s.Divergence.Writes, FailedCause: s.Divergence.Cause,
 	}
 	for _, replica := range s.Replicas {
 		state.Replicas = append(state.Replicas, engine.ReplicaState(replica))
@@ -211,8 +213,9 @@ func (r *replicator) State() engine.ReplicationState {
 }
 
 var (
-	_ engine.Replication   = (*replicator)(nil)
-	_ replication.Settings = (*config.Params)(nil)
-	_ replication.Link     = (*engine.Session)(nil)
-	_ engine.Replica       = (*replication.Replica)(nil)
+	_ engine.Replication      = (*replicator)(nil)
+	_ replication.Settings    = (*config.Params)(nil)
+	_ replication.Link        = (*engine.Session)(nil)
+	_ engine.DivergingReplica = (*replication.Replica)(nil)
+	_ engine.Replica          = (*replication.Replica)(nil)
 )

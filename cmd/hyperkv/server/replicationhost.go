@@ -3,7 +3,6 @@ package server
 import (
 	"cmp"
 	"context"
-	"errors"
 	"io"
 	"slices"
 	"strconv"
@@ -131,10 +130,6 @@ func (h replicationHost) Apply(unit []replication.Effect, settled func()) error 
 	}
 	err := r.applier.Apply(r.changes, settled)
 	clear(r.changes)
-	if errors.Is(err, engine.ErrNotApplied) {
-		r.log.Debug("not for a replica", "err", err)
-		return nil
-	}
 	return err
 }
 

@@ -139,6 +139,9 @@ func (r *replicator) closeLog() error {
 		return nil // it was still loading, or keeps nothing
 	}
 	now, ok := r.node.HistoryPosition()
+	if d := r.node.Divergence(); d.Diverged() { // without its file, a partial resynchronization would hide it
+		ok = r.saveDivergence(d) == nil && ok
+	}
 	logged, whole, err := r.data.CloseLog()
 	if err != nil {
 		return err

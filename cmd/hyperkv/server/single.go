@@ -96,7 +96,9 @@ func (s *single) load(ctx context.Context) error {
 		err = s.beginSite()
 	}
 	if err == nil {
-		s.replication.continueHistory(saved)
+		if s.replication.resumeDivergence() {
+			s.replication.continueHistory(saved)
+		}
 		connect = s.replication.followConfiguredPrimary() // before clients can ask for another role
 	}
 	held.Add(-1)

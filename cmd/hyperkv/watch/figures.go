@@ -179,6 +179,7 @@ func alerts(info fields) (all []string) {
 	when(info["rdb_last_bgsave_status"] == "err", "The last snapshot has failed. The server's own log says why.")
 	when(info["storage_failing"] == "1", "The storage backend is full or cannot be written: writes are refused.")
 	when(info["master_link_status"] == "down", "The link to the primary is down.")
+	when(info["replica_diverged"] == "1", "This replica has diverged: it could not apply some writes of its primary.")
 	when(info["cluster_state"] == "fail", "Some slots of the cluster have no leader.")
 	when(share(countedMemory(info), info.number("maxmemory")) >= nearlyFull && info["maxmemory_policy"] == "noeviction" &&
 		cmp.Or(info["storage_backend"], "memory") == "memory", "Memory is nearly full, and no key is evicted: at max_memory writes are refused.")
