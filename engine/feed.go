@@ -179,13 +179,19 @@ func (s *Session) process(data []byte) (used int) {
 						b.args = b.args[:mark]
 						break
 					}
-					behind, ran := s.takeScripts(data[used+n:])
+					following := data[used+n:]
+					if fetches { // only scripts whose values have been fetched may join this one
+						following = following[:min(len(following), max(s.fetching.ready-n, 0))]
+					}
+					behind, ran := s.takeScripts(following)
 					if !ran {
 						break
 					}
 					n += behind
 					s.fetching.passed(n)
 				}
+			} else if fetches { // an empty command
+				s.fetching.passed(n)
 			}
 			used += n
 			if used == len(data) {

@@ -99,12 +99,11 @@ func (s *Session) startScripts(c *Command, args [][]byte, data []byte) (used int
 func (s *Session) takeNext(t *scriptTask, data []byte) (size int) {
 	e := s.engine
 	from := len(t.args)
-	args, size, err := s.parser.Next(data, s.limits(), t.args)
-	if err != nil {
-		s.parser.Reset() // process comes to the same error
-		return 0
-	}
-	if size == 0 || len(args) == from {
+	// Not the session's parser: that one remembers how far an incomplete command has come, and process may
+	// have to go on with an earlier command of the task.
+	var parser resp.Parser
+	args, size, err := parser.Next(data, s.limits(), t.args)
+	if err != nil || size == 0 || len(args) == from { // process comes to the same error
 		return 0
 	}
 	args = args[from:len(args):len(args)]
