@@ -73,6 +73,10 @@ type Engine struct {
 	fetches   sync.WaitGroup // for sessions
 	tracking  tracking
 	scripts   scripts
+	// errorKinds bounds the kinds of errors that scripts make up.
+	errorKinds scriptErrorKinds
+	// httpWarned is when the server log last told of an HTTP request, as quietMillis counts; 0 for never.
+	httpWarned atomic.Int64
 	// SourceBytes is what the sources of scripts and functions occupy.
 	SourceBytes atomic.Int64
 	// OperatorScripts says that scripts may call what is for operators. Only tests switch it on.
@@ -396,6 +400,7 @@ func (e *Engine) ResetStats(c *shard.Call) {
 		l.counts.reset()
 	}
 	e.retiredErrors.reset()
+	e.errorKinds.reset()
 	e.mu.Unlock()
 	t := &e.Totals
 	t.loops.reset()

@@ -34,6 +34,9 @@ func (s *Session) dispatch(args [][]byte) bool {
 	}
 
 	c, err := resolve(c, args)
+	if err != nil && s.refuseHTTP(c, args, err) {
+		return true
+	}
 	if c == nil {
 		err = e.explainToNode(args[0], err)
 	} else if err == nil && s.hasProvisionalLogin() {
