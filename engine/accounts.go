@@ -78,7 +78,7 @@ func newAccounts(e *Engine) (*Accounts, error) {
 // configured makes the users that are in the configuration. The error names all rules that are wrong.
 func (a *Accounts) configured(lines string) (all []*users.User, err error) {
 	for line := range strings.SplitSeq(lines, "\n") {
-		words := strings.Fields(line)
+		words := strings.Split(line, " ") // other white space, such as U+00A0, is part of a word
 		name := words[1]
 		rules, unmatched, ok := users.Join(words[2:])
 		if !ok {
@@ -313,7 +313,11 @@ func (a *Accounts) Save() error {
 	a.saving.Lock()
 	defer a.saving.Unlock()
 	before, _ := config.ReadText(a.file, userFileBytesMax) // for its comments
-	if err := replace.Text(a.file, []byte(users.Rewrite(a.All(), string(before)))); err != nil {
+	text := users.Rewrite(a.All(), string(before))
+	if len(text) > userFileBytesMax {
+		return resp.Error(fmt.Sprintf("ERR The users take more than %d bytes, which is the most that an ACL file may have", userFileBytesMax))
+	}
+	if err := replace.Text(a.file, []byte(text)); err != nil {
 		a.engine.Log.Error("the users were not saved", "file", a.file, "err", err)
 		return errUserSave
 	}

@@ -1,6 +1,9 @@
 package users
 
-import "strings"
+import (
+	"slices"
+	"strings"
+)
 
 // Description is what ACL GETUSER tells of a selector.
 type Description struct{ Commands, Keys, Channels string }
@@ -39,44 +42,66 @@ func (u *User) Selectors() []Description {
 	return all
 }
 
-func (s *selector) describe() (d Description) {
-	d.Commands = "-@all"
-	if s.future {
-		d.Commands = "+@all"
+func (s *selector) describe() Description {
+	return Description{
+		Commands: strings.Join(s.commandRules(), " "), Keys: strings.Join(s.keyRules("~*"), " "), Channels: strings.Join(s.channelRules(), " "),
 	}
-	d.Commands = strings.Join(append([]string{d.Commands}, s.rules...), " ")
-	d.Keys, d.Channels = "~*", "&*"
-	if !s.everyKey {
-		var patterns []string
-		for _, k := range s.keys {
-			mark := map[Access]string{Read: "%R~", Write: "%W~", Read | Write: "~"}[k.access]
-			patterns = append(patterns, mark+string(k.pattern))
-		}
-		d.Keys = strings.Join(patterns, " ")
-	}
-	if !s.everyChannel {
-		var patterns []string
-		for _, pattern := range s.channels {
-			patterns = append(patterns, "&"+string(pattern))
-		}
-		d.Channels = strings.Join(patterns, " ")
-	}
-	return d
 }
 
-// line is the selector as rules that make it.
-func (d Description) line() string {
-	var rules []string
-	if d.Keys != "" {
-		rules = append(rules, d.Keys)
+func (s *selector) commandRules() []string {
+	if s.future {
+		return append([]string{"+@all"}, s.rules...)
 	}
-	if d.Channels != "&*" {
+	return append([]string{"-@all"}, s.rules...)
+}
+
+// keyRules are the rules about keys. star is the rule for the pattern * with both permissions.
+func (s *selector) keyRules(star string) (rules []string) {
+	if s.everyKey {
+		return []string{"~*"}
+	}
+	for _, k := range s.keys {
+		rule := map[Access]string{Read: "%R~", Write: "%W~", Read | Write: "~"}[k.access] + string(k.pattern)
+		if rule == "~*" {
+			rule = star
+		}
+		rules = append(rules, rule)
+	}
+	return rules
+}
+
+func (s *selector) channelRules() (rules []string) {
+	if s.everyChannel {
+		return []string{"&*"}
+	}
+	for _, pattern := range s.channels {
+		rules = append(rules, "&"+string(pattern))
+	}
+	return rules
+}
+
+// allRules are rules that make the same selector again.
+func (s *selector) allRules() []string {
+	// The rule ~* means allkeys, which drops the patterns before it and refuses those behind it.
+	rules := s.keyRules("%RW~*")
+	if !s.everyChannel {
 		rules = append(rules, "resetchannels")
 	}
-	if d.Channels != "" {
-		rules = append(rules, d.Channels)
+	return slices.Concat(rules, s.channelRules(), s.commandRules())
+}
+
+// quoting escapes a rule for double quotes.
+var quoting = strings.NewReplacer(`\`, `\\`, `"`, `\"`)
+
+// inParentheses writes rules as one selector. Quotes have a meaning there, and a word that ends in a parenthesis
+// would end the selector and leave the other rules to the user itself. So such rules are quoted.
+func inParentheses(rules []string) string {
+	for i, rule := range rules {
+		if strings.ContainsAny(rule, `"'`) || i < len(rules)-1 && strings.HasSuffix(rule, ")") {
+			rules[i] = `"` + quoting.Replace(rule) + `"`
+		}
 	}
-	return strings.Join(append(rules, d.Commands), " ")
+	return "(" + strings.Join(rules, " ") + ")"
 }
 
 // String is the user as a line of a file, which makes the same user again.
@@ -85,12 +110,9 @@ func (u *User) String() string {
 	for _, hash := range u.Passwords() {
 		words = append(words, "#"+hash)
 	}
-	for i, d := range u.Selectors() {
-		if i == 0 {
-			words = append(words, d.line())
-		} else {
-			words = append(words, "("+d.line()+")")
-		}
+	words = append(words, u.selectors[0].allRules()...)
+	for _, s := range u.selectors[1:] {
+		words = append(words, inParentheses(s.allRules()))
 	}
 	return strings.Join(words, " ")
 }

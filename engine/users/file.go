@@ -21,10 +21,7 @@ func (r Rules) Read(name, text string) ([]*User, error) {
 		mistake := func(format string, args ...any) {
 			fmt.Fprintf(&mistakes, "%s:%d"+format, append([]any{name, i + 1}, args...)...)
 		}
-		words := strings.Split(line, " ")
-		for i := range words {
-			words[i] = strings.Trim(words[i], "\t")
-		}
+		words := wordsOf(line)
 		if words[0] != "user" || len(words) < 2 {
 			mistake(" should start with user keyword followed by the username. ")
 			continue
@@ -63,6 +60,15 @@ func (r Rules) Read(name, text string) ([]*User, error) {
 	return all, nil
 }
 
+// wordsOf divides a line of a file at each space. Other white space, such as U+00A0, is part of a word.
+func wordsOf(line string) []string {
+	words := strings.Split(strings.Trim(line, " \t\r\n"), " ")
+	for i := range words {
+		words[i] = strings.Trim(words[i], "\t")
+	}
+	return words
+}
+
 // Rewrite is the text of a file with these users. Of what was in the file before, comments stay, and
 // each user stays where he was.
 func Rewrite(all []*User, before string) string {
@@ -72,9 +78,9 @@ func Rewrite(all []*User, before string) string {
 	}
 	var out strings.Builder
 	for line := range strings.Lines(before) {
-		words := strings.Fields(line)
+		words := wordsOf(line)
 		switch {
-		case len(words) > 0 && strings.HasPrefix(words[0], "#"):
+		case strings.HasPrefix(words[0], "#"):
 			out.WriteString(strings.TrimRight(line, "\r\n") + "\n")
 		case len(words) > 1 && words[0] == "user" && lines[words[1]] != "":
 			out.WriteString(lines[words[1]] + "\n")

@@ -327,7 +327,7 @@ func (s *selector) allowNamed(c *Catalogue, name string, allow bool) error {
 			return ErrUnknown
 		case c.parents[at] >= 0:
 			return errWordsOfPart
-		case word == "":
+		case word == "" || hasSpaces(word):
 			return errSyntax
 		case len(c.parts[at]) == 0:
 			s.allowWords(at, word)

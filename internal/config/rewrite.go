@@ -2,6 +2,7 @@ package config
 
 import (
 	"bytes"
+	"encoding/base64"
 	"errors"
 	"fmt"
 	"os"
@@ -75,6 +76,9 @@ func (p *Params) rewrite() error {
 	if n := bytes.Count(raw, []byte("\r\n")); n > 0 && n == bytes.Count(raw, []byte("\n")) {
 		data = bytes.ReplaceAll(data, []byte("\n"), []byte("\r\n"))
 	}
+	if len(data) > fileBytesMax { // the next start would refuse it
+		return fmt.Errorf("it would be larger than %d bytes: keep many users in an aclfile", fileBytesMax)
+	}
 	return replace.Text(p.config.File, data)
 }
 
@@ -125,7 +129,7 @@ func editYAML(data []byte, changes map[*Key]string) ([]byte, error) {
 			continue
 		}
 		written[k] = true
-		quoted, err := yamlScalar(text)
+		quoted, err := k.yamlValue(text)
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", k.Name, err)
 		}
@@ -172,7 +176,7 @@ func appendSettings(data []byte, root *yaml.Node, changes map[*Key]string, writt
 		if root != nil && root.Style&yaml.FlowStyle != 0 {
 			return nil, fmt.Errorf("%s cannot be added to a file of this form: set it by hand", k.Name)
 		}
-		quoted, err := yamlScalar(text)
+		quoted, err := k.yamlValue(text)
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", k.Name, err)
 		}
@@ -270,6 +274,15 @@ func entryLength(data []byte) int {
 
 // plainScalar matches what YAML takes as it is, in any place.
 var plainScalar = regexp.MustCompile(`^[A-Za-z0-9./][A-Za-z0-9._/%-]*( [A-Za-z0-9._/%-]+)*$`)
+
+// yamlValue is yamlScalar for the value of a setting. Names and patterns of users may have any bytes, which YAML
+// takes only in base64.
+func (k *Key) yamlValue(text string) (string, error) {
+	if k.takesBinary() && !utf8.ValidString(text) {
+		return binaryTag + " " + base64.StdEncoding.EncodeToString([]byte(strings.ReplaceAll(text, "${", "$${"))), nil
+	}
+	return yamlScalar(text)
+}
 
 // yamlScalar writes a value so that Load reads the same text again.
 func yamlScalar(text string) (string, error) {

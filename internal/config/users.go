@@ -3,6 +3,7 @@ package config
 import (
 	"crypto/sha256"
 	"encoding/hex"
+	"slices"
 	"strings"
 )
 
@@ -21,6 +22,9 @@ func (userLines) parse(in input) (value, error) {
 	for line := range strings.Lines(in.text) {
 		number++
 		words := strings.FieldsFunc(line, func(r rune) bool { return r == ' ' || r == '\t' || r == '\r' || r == '\n' })
+		if nameless(line) {
+			words = slices.Insert(words, 1, "")
+		}
 		switch {
 		case len(words) == 0 || words[0][0] == '#':
 			continue
@@ -37,8 +41,18 @@ func (userLines) parse(in input) (value, error) {
 	return value{text: strings.Join(lines, "\n")}, nil
 }
 
+// nameless reports whether a line is that of the user with the empty name, as ACL LIST shows it. In any other
+// line, several spaces count as one.
+func nameless(line string) bool {
+	line = strings.TrimRight(line, "\r\n") + " "
+	return strings.HasPrefix(line, "user  on ") || strings.HasPrefix(line, "user  off ")
+}
+
 // userLine is the line of a user, given the name and the rules.
 func userLine(words []string) string {
+	if len(words) > 1 && words[0] == "" && words[1] != "on" && words[1] != "off" {
+		words = slices.Concat([]string{"", "off"}, words[1:]) // as each user begins; see nameless
+	}
 	line := "user"
 	for i, word := range words {
 		if i > 0 && len(word) > 0 {
@@ -65,8 +79,11 @@ func quotedUsers(text string) string {
 	for i, line := range lines {
 		words := strings.Split(line, " ")
 		for j, word := range words {
-			if strings.ContainsAny(word, `"'\`) {
+			switch {
+			case strings.ContainsAny(word, `"'\`):
 				words[j] = redisWord(word)
+			case j == 1 && (word == "" || strings.HasPrefix(strings.TrimSpace(word), ":")): // isRedisConf would take it for YAML
+				words[j] = `"` + word + `"`
 			}
 		}
 		lines[i] = strings.Join(words, " ")

@@ -37,7 +37,9 @@ func (f yamlFile) Unmarshal(data []byte) (map[string]any, error) {
 			continue
 		}
 		text, err := yamlText(node)
-		if k, _ := lookupSource(key.Value); k != nil && key.Line <= len(lines) {
+		if k, _ := lookupSource(key.Value); k != nil && k.takesBinary() && node.Tag == binaryTag {
+			err = node.Decode(&text)
+		} else if k != nil && key.Line <= len(lines) {
 			if wrong := misread(k, node, string(lines[key.Line-1])); wrong != nil {
 				err = wrong
 			}
@@ -58,6 +60,12 @@ func (f yamlFile) Unmarshal(data []byte) (map[string]any, error) {
 	}
 	return out, nil
 }
+
+// binaryTag marks a value in base64.
+const binaryTag = "!!binary"
+
+// takesBinary reports whether the value of a setting may have that tag.
+func (k *Key) takesBinary() bool { return k.syntax == userLines{} }
 
 // root is yamlRoot for a file that people have written: the lines that the parser stumbles over are
 // named, and the others read.
