@@ -21,6 +21,7 @@ type limits struct {
 	output        atomic.Pointer[config.OutputLimits]
 	slowlogLength *atomic.Int64
 	busyAfter     *atomic.Int64 // milliseconds that a script may run before others are told
+	scriptMemory  *atomic.Int64
 	// channelsMax is how many channels and patterns may have subscribers, subscribersMax how
 	// many subscribers each; 0 is no limit.
 	channelsMax, subscribersMax *atomic.Int64
@@ -61,6 +62,7 @@ func (l *limits) watch(e *Engine) {
 	l.slowlogLength = p.Int64("slowlog-max-len")
 	l.backlogBytes = p.Int64("repl-backlog-size")
 	l.busyAfter = p.Int64("busy-reply-threshold")
+	l.scriptMemory = p.Int64("script_memory_max")
 	l.channelsMax = p.Int64("pubsub-max-channels")
 	l.subscribersMax = p.Int64("pubsub-max-subscribers-per-channel")
 	l.isReplica = &e.eviction.replica

@@ -19,6 +19,8 @@ const (
 	roomOutput                    // replies that are not read
 	roomWatch                     // watched keys
 	roomSubscriptions             // channels and patterns
+	roomNames                     // the client's name and library, if they are long
+	roomTracking                  // the prefixes of CLIENT TRACKING
 	rooms
 )
 
@@ -47,6 +49,15 @@ func (s *Session) occupy(r room, bytes int) {
 		}
 		s.limitClients()
 	}
+}
+
+// namesFreeBytes is how long the names of a client may be together before they count.
+const namesFreeBytes = 1 << 10
+
+// countNames publishes what the names of the client occupy.
+func (s *Session) countNames() {
+	i := &s.info
+	s.occupy(roomNames, max(len(*i.name.Load())+len(*i.libName.Load())+len(*i.libVersion.Load())-namesFreeBytes, 0))
 }
 
 // workBytes is how much memory that clients have given up counts as one command's work.

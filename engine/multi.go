@@ -437,7 +437,13 @@ func (t *execution) run(call *shard.Call, w *resp.Writer, counter *shard.Command
 			continue
 		}
 		if q.command.Script != nil {
+			mark := w.Len()
 			at = t.runScript(call, q, w, at)
+			if w.Len()-mark > len(shard.ErrRepeats) && call.Repeats(mark-begin) { // the script has run, since it may write
+				w.Buf = w.Buf[:mark]
+				w.Error(shard.ErrRepeats)
+				errors.count(shard.ErrRepeats)
+			}
 			s.show(q.command, q.args)
 			continue
 		}

@@ -217,6 +217,13 @@ func (l *Refusals) Add(s *Session, r *Refusal, where Place) {
 		Count: 1, Why: r.Why, Where: where, Object: clipped(r.Object), User: clipped(r.User),
 		Client: s.Info(), Killed: s.Killed(), Created: now, Updated: now,
 	}
+	client := &entry.Client // which the entry outlives
+	client.Name, client.LibName, client.LibVersion = clipped(client.Name), clipped(client.LibName), clipped(client.LibVersion)
+	if client.Tracking != nil {
+		options := *client.Tracking
+		options.Prefixes = nil
+		client.Tracking = &options
+	}
 	max := e.Params.Int("acllog-max-len")
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -36,11 +36,13 @@ type ScriptRun struct {
 	Wandered bool
 	// messages are what it has published: they leave when its unit is over.
 	messages []scriptMessage
-	wrote    bool   // it has called a command that writes
-	undoes   bool   // what it has written can be taken back
-	tooLarge []byte // the key with which it became too much for that
-	poor     bool   // when it began, there was too little memory
-	called   uint64 // commands, which count as those of the client
+	// messageBytes is what they occupy.
+	messageBytes int
+	wrote        bool   // it has called a command that writes
+	undoes       bool   // what it has written can be taken back
+	tooLarge     []byte // the key with which it became too much for that
+	poor         bool   // when it began, there was too little memory
+	called       uint64 // commands, which count as those of the client
 	scriptOutcome
 	time *time.Time // that it sees; zero until it asks
 }
@@ -79,7 +81,7 @@ func (r *ScriptRun) Now() int64 { return r.call.Clock }
 func (r *ScriptRun) Fail(err error, counted bool) {
 	r.failed = true
 	if !counted {
-		r.Session.loop.errors.count(err)
+		r.Session.loop.errors.count(r.Engine.errorKinds.countedAs(err))
 	}
 }
 
@@ -222,9 +224,12 @@ type scriptMessage struct {
 	args [][]byte
 }
 
+const errScriptMessages resp.Error = "ERR not enough memory: the messages that the script has published wait for its end, and would take more than script_memory_max"
+
 // publish keeps a message until the script is over, and says how many will get it.
 func (r *ScriptRun) publish(kind ChannelKind, args [][]byte) (receivers int) {
 	r.messages = append(r.messages, scriptMessage{kind, cloneArgs(args)})
+	r.messageBytes += commandRoom + argsRoom(args)
 	return r.Engine.receivers(kind, args[1])
 }
 
@@ -261,6 +266,9 @@ func (r *ScriptRun) refusal(c *Command, args [][]byte, rights ScriptRight) error
 		if err := r.beyondGroup(c, args); err != nil {
 			return err
 		}
+	}
+	if r.messageBytes > 0 && c.Is(PubSub) && int64(r.messageBytes+argsRoom(args)) > e.limits.scriptMemory.Load() {
+		return errScriptMessages
 	}
 	if r.wrote {
 		return nil
@@ -306,7 +314,7 @@ func (r *ScriptRun) run(t *longTask, call *shard.Call, c *Command, args [][]byte
 	e := s.engine
 	r.Engine, r.Session, r.Command, r.Args, r.Reply, r.Database = e, s, c, args, w, db
 	r.task, r.call = t, call
-	r.messages, r.called = nil, 0
+	r.messages, r.messageBytes, r.called = nil, 0, 0
 	r.scriptOutcome = scriptOutcome{}
 	r.Wandered, r.wrote, r.undoes, r.poor = false, false, false, e.outOfMemory()
 	r.all, r.slot = len(t.shards) == len(e.Shards.Shards) || e.Shards.Router.Partitioned(), allSlots
@@ -344,7 +352,8 @@ func (r *ScriptRun) run(t *longTask, call *shard.Call, c *Command, args [][]byte
 	w.Buf = w.Buf[:mark]
 	if err != ErrMoreShards {
 		if !r.failed {
-			r.Fail(err, false)
+			r.failed = true
+			s.loop.errors.count(err)
 		}
 		w.Line('-', err.Error())
 	}

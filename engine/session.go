@@ -53,8 +53,8 @@ type Session struct {
 	arriving []func()
 	out      Outlet
 	client   shard.Client
-	parser   resp.Parser
-	input    []byte // bytes that wait to be parsed; see input.go
+	parser   resp.Parser // only for the next command of the input: a look-ahead needs a parser of its own
+	input    []byte      // bytes that wait to be parsed; see input.go
 	// large is a large command that is arriving, or waits to run; nil as a rule.
 	large *largeCommand
 	// given says that the arguments of the command at hand are its own, and that nobody
@@ -244,6 +244,7 @@ func (s *Session) forget() {
 	s.distrust()
 	s.multi = nil
 	s.occupy(roomMulti, 0)
+	s.occupy(roomNames, 0)
 }
 
 // close ends the connection without waiting for the replies under way, which may
@@ -275,7 +276,10 @@ func (s *Session) ID() int64 { return s.info.id }
 func (s *Session) Name() string { return *s.info.name.Load() }
 
 // SetName names the client.
-func (s *Session) SetName(name string) { s.info.name.Store(&name) }
+func (s *Session) SetName(name string) {
+	s.info.name.Store(&name)
+	s.countNames()
+}
 
 // SetLibrary notes the name and version of the client's library, as far as they are given.
 func (s *Session) SetLibrary(name, version *string) {
@@ -285,6 +289,7 @@ func (s *Session) SetLibrary(name, version *string) {
 	if version != nil {
 		s.info.libVersion.Store(version)
 	}
+	s.countNames()
 }
 
 // Addresses are the two ends of the connection. Safe for concurrent use.

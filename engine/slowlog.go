@@ -53,7 +53,7 @@ func (l *Slowlog) add(e *Engine, s *Session, c *Command, args [][]byte, nanos in
 	length := int(e.limits.slowlogLength.Load())
 	entry := SlowEntry{
 		Time: time.Now(), Took: time.Duration(nanos), Args: slowArgs(Redact(c, args)),
-		Addr: s.info.conn.RemoteAddr, Name: s.Name(),
+		Addr: s.info.conn.RemoteAddr, Name: clipped(s.Name()),
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()

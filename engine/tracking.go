@@ -88,6 +88,7 @@ func (s *Session) Track(o TrackingOptions) {
 	s.caching, s.client.Tracks = cachingAsUsual, m.tracks()
 	s.setFlag(flagTracking, true)
 	s.engine.tracking.add(s, m)
+	s.occupy(roomTracking, 2*argsRoom(m.Prefixes)) // the session has them, and so has the engine
 }
 
 // tracks says whether what the client reads is noted, unless CLIENT CACHING says otherwise.
@@ -101,6 +102,7 @@ func (s *Session) Untrack() {
 	s.caching, s.client.Tracks = cachingAsUsual, false
 	s.setFlag(flagTracking, false)
 	s.engine.tracking.remove(s)
+	s.occupy(roomTracking, 0)
 }
 
 // Tracking is how the session is told of changes, nil if it is not. broken says that the client

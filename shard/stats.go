@@ -2,8 +2,10 @@ package shard
 
 import (
 	"math/bits"
+	"strconv"
 	"strings"
 	"sync/atomic"
+	"unicode/utf8"
 
 	"golang.org/x/sys/cpu"
 )
@@ -252,14 +254,19 @@ func (st *stats) failed(id int, err error, rejected bool) {
 	st.errorsChanged = true
 }
 
-// ErrorPrefix is the first word of an error reply, by which INFO counts errors.
+// ErrorPrefix is the first word of an error reply, by which INFO counts errors. It is ERR for a word that
+// could not be the name of a field of INFO, or the value of a label of a metric, as it is.
 func ErrorPrefix(err error) string {
 	prefix, _, _ := strings.Cut(err.Error(), " ")
-	if prefix == "" || strings.ToUpper(prefix) != prefix {
+	if prefix == "ERR" || prefix == "" || len(prefix) > errorPrefixBytesMax || strings.ToUpper(prefix) != prefix ||
+		!utf8.ValidString(prefix) || strings.ContainsFunc(prefix, func(r rune) bool { return !strconv.IsPrint(r) }) {
 		return "ERR"
 	}
-	return prefix
+	return strings.Clone(prefix) // a counter must not keep the whole reply alive
 }
+
+// errorPrefixBytesMax is the length of the longest word by which errors are counted.
+const errorPrefixBytesMax = 64
 
 func (st *stats) touch(database int) { st.touched |= 1 << min(database, databasesTracked) }
 

@@ -195,10 +195,14 @@ func (m *machine) log(c *lua.Call) error {
 		return nil
 	}
 	var words []string
+	bytes := 0
 	for i := 2; i <= c.N(); i++ {
 		if s, ok := c.Arg(i).ToString(); ok {
-			words = append(words, s)
+			words, bytes = append(words, s), bytes+len(s)
 		}
+	}
+	if err := c.Reserve(bytes); err != nil { // one string may be among them many times
+		return err
 	}
 	log.Log(context.Background(), logLevels[int(level)], "a script says", "text", strings.Join(words, " "))
 	return nil

@@ -1,21 +1,27 @@
 package scripting
 
 import (
+	"math"
 	"strings"
 	"sync"
 	"sync/atomic"
+
+	"hyperkv/resp"
 )
 
-// cache keeps scripts. Those that only EVAL has brought go when there are too many, the longest
+// cache keeps scripts. Those that only EVAL has brought go when they are too many or too large, the longest
 // unused first. Safe for concurrent use; machines look here only for what they have not met.
 type cache struct {
 	mu       sync.RWMutex
 	bySource map[string]*script
 	bySHA    map[string]*script
-	bytes    int                  // of sources
+	bytes    int                  // of sources and programs
 	total    *atomic.Int64        // what they occupy, here and elsewhere
 	passing  map[*script]struct{} // those that SCRIPT LOAD has not brought
 	evicted  uint64
+	// passingBytes is the part of bytes that the passing scripts have.
+	passingBytes int
+	maxMemory    *atomic.Int64 // of the server
 
 	// clock goes on with each new script. To note when one was used costs nothing while no new
 	// ones come.
@@ -25,14 +31,29 @@ type cache struct {
 const (
 	// passingMax is how many scripts are kept that only EVAL has brought, as in Redis 7.4.
 	passingMax = 500
-	// scriptRoom is about what a script takes up beside its source.
+	// passingBytesMax is how much they may occupy together.
+	passingBytesMax = 256 << 20
+	// shareBytesMin is the least share of a small max_memory.
+	shareBytesMin = 8 << 20
+	// scriptRoom is about what a script takes up beside its source and its program.
 	scriptRoom = 256
 )
 
-func newCache(total *atomic.Int64) *cache {
-	c := &cache{total: total}
+const errCacheFull resp.Error = "OOM the scripts of SCRIPT LOAD would take more than a quarter of max_memory: remove them with SCRIPT FLUSH"
+
+func newCache(total, maxMemory *atomic.Int64) *cache {
+	c := &cache{total: total, maxMemory: maxMemory}
 	c.flush()
 	return c
+}
+
+// share is how much the loaded scripts may occupy, and the passing ones too. They count towards max_memory, so
+// without a bound they would have all keys evicted.
+func (c *cache) share() int {
+	if limit := c.maxMemory.Load(); limit > 0 {
+		return max(int(limit/4), shareBytesMin)
+	}
+	return math.MaxInt
 }
 
 // named finds a script by its SHA1, nil if it is not there.
@@ -49,7 +70,8 @@ func (c *cache) named(sha []byte) *script {
 }
 
 // written finds a script by its source, and compiles it if it is not there. With load it stays.
-func (c *cache) written(source []byte, load bool) (*script, error) {
+// source is not used after the first pause of bounds.
+func (c *cache) written(source []byte, load bool, bounds compileBounds) (*script, error) {
 	c.mu.RLock()
 	s := c.bySource[string(source)]
 	known := s != nil && (s.loaded || !load)
@@ -59,35 +81,46 @@ func (c *cache) written(source []byte, load bool) (*script, error) {
 	}
 	if s == nil {
 		var err error
-		if s, err = compile(string(source)); err != nil {
+		if s, err = compile(string(source), bounds); err != nil {
 			return nil, err
 		}
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if there := c.bySource[s.source]; there != nil {
+	there := c.bySource[s.source]
+	if load && (there == nil || !there.loaded) && c.loadedBytes()+s.bytes > c.share() {
+		return nil, errCacheFull
+	}
+	if there != nil {
 		s = there
 	} else {
 		if s.gone.Load() { // it was forgotten meanwhile
-			s = &script{source: s.source, sha: s.sha, program: s.program, flags: s.flags, declared: s.declared}
+			s = &script{source: s.source, sha: s.sha, program: s.program, bytes: s.bytes, flags: s.flags, declared: s.declared}
 		}
 		c.add(s)
 	}
 	if load && !s.loaded {
 		s.loaded = true
 		delete(c.passing, s)
+		c.passingBytes -= s.bytes
+	}
+	for len(c.passing) > passingMax || len(c.passing) > 1 && c.passingBytes > min(c.share(), passingBytesMax) {
+		c.evict(s)
 	}
 	return s, nil
+}
+
+// loadedBytes is what the scripts of SCRIPT LOAD occupy.
+func (c *cache) loadedBytes() int {
+	return c.bytes - c.passingBytes + (len(c.bySHA)-len(c.passing))*scriptRoom
 }
 
 func (c *cache) add(s *script) {
 	s.used.Store(c.clock.Add(1))
 	c.bySource[s.source], c.bySHA[s.sha] = s, s
-	c.occupy(len(s.source), 1)
+	c.occupy(s.bytes, 1)
 	c.passing[s] = struct{}{}
-	if len(c.passing) > passingMax {
-		c.evict()
-	}
+	c.passingBytes += s.bytes
 }
 
 // occupy counts scripts that come or go.
@@ -96,18 +129,19 @@ func (c *cache) occupy(bytes, scripts int) {
 	c.total.Add(int64(bytes + scripts*scriptRoom))
 }
 
-// evict lets go of the script that was not used for longest.
-func (c *cache) evict() {
+// evict lets go of the script that was not used for longest, other than the one to keep.
+func (c *cache) evict(keep *script) {
 	var oldest *script
 	for s := range c.passing {
-		if oldest == nil || s.used.Load() < oldest.used.Load() {
+		if s != keep && (oldest == nil || s.used.Load() < oldest.used.Load()) {
 			oldest = s
 		}
 	}
 	delete(c.bySource, oldest.source)
 	delete(c.bySHA, oldest.sha)
 	delete(c.passing, oldest)
-	c.occupy(-len(oldest.source), -1)
+	c.passingBytes -= oldest.bytes
+	c.occupy(-oldest.bytes, -1)
 	c.evicted++
 	oldest.gone.Store(true)
 }
@@ -127,5 +161,6 @@ func (c *cache) flush() {
 		s.gone.Store(true)
 	}
 	c.occupy(-c.bytes, -len(c.bySHA))
+	c.passingBytes = 0
 	c.bySource, c.bySHA, c.passing = map[string]*script{}, map[string]*script{}, map[*script]struct{}{}
 }

@@ -2,6 +2,7 @@ package scripting
 
 import (
 	"errors"
+	"maps"
 
 	"hyperkv/engine"
 	"hyperkv/internal/lua"
@@ -27,7 +28,7 @@ func run(r *engine.ScriptRun, named bool) error {
 	}
 	k := keeperOf(r.Engine)
 	m := k.evals.take()
-	p, err := m.find(r.Args[1], named)
+	p, err := m.find(r, named)
 	if err == nil {
 		k.cache.touch(p.script)
 		err = m.eval(r, p, keys)
@@ -40,7 +41,8 @@ func run(r *engine.ScriptRun, named bool) error {
 }
 
 // find returns the function of a script, which the client has named or sent.
-func (m *machine) find(name []byte, named bool) (prepared, error) {
+func (m *machine) find(r *engine.ScriptRun, named bool) (prepared, error) {
+	name := r.Args[1]
 	p, ok := m.scripts[string(name)]
 	if ok && !p.script.gone.Load() {
 		return p, nil
@@ -51,13 +53,11 @@ func (m *machine) find(name []byte, named bool) (prepared, error) {
 		}
 	} else {
 		var err error
-		if p.script, err = m.keeper.cache.written(name, false); err != nil {
+		if p.script, err = m.keeper.cache.written(name, false, m.keeper.bounds(r.Pause)); err != nil {
 			return p, err
 		}
 	}
-	if len(m.scripts) >= preparedMax {
-		clear(m.scripts)
-	}
+	m.makeRoomFor(p.script)
 	p.function = m.lua.Load(p.script.program)
 	if named {
 		m.scripts[p.script.sha] = p
@@ -65,6 +65,18 @@ func (m *machine) find(name []byte, named bool) (prepared, error) {
 		m.scripts[p.script.source] = p
 	}
 	return p, nil
+}
+
+// makeRoomFor forgets functions before that of another script is added: all if they are too many, and now and then
+// those of scripts that the cache has let go of, which are counted nowhere.
+func (m *machine) makeRoomFor(s *script) {
+	if len(m.scripts) >= preparedMax {
+		clear(m.scripts)
+	}
+	if m.preparedBytes += s.bytes; m.preparedBytes > sweepBytes {
+		maps.DeleteFunc(m.scripts, func(_ string, p prepared) bool { return p.script.gone.Load() })
+		m.preparedBytes = 0
+	}
 }
 
 // eval runs a script with the first so many arguments as keys.
@@ -107,11 +119,11 @@ func (m *machine) perform(name string, function lua.Value, args ...lua.Value) er
 		}
 		return err
 	}
-	a := answer{m: m, w: m.run.Reply, proto: m.proto, from: m.run.Reply.Len()}
 	result := lua.Nil
 	if len(results) > 0 {
 		result = results[0]
 	}
+	a := answer{m: m, w: m.run.Reply, proto: m.proto, from: m.run.Reply.Len(), result: result}
 	return a.write(result, 0)
 }
 

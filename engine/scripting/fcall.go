@@ -27,7 +27,7 @@ func fcall(r *engine.ScriptRun) error {
 		rights &^= engine.MayWrite
 	}
 	m := k.callers.take()
-	callback, err := m.callback(f)
+	callback, err := m.callback(r, f)
 	if err == nil {
 		m.begin(r, rights)
 		err = m.perform(f.name, callback, m.list(r.Args[3:3+keys]), m.list(r.Args[3+keys:]))
@@ -41,10 +41,11 @@ func fcall(r *engine.ScriptRun) error {
 
 // callback is what a function is in the machine, into which its library is loaded if it was not
 // before.
-func (m *machine) callback(f *function) (lua.Value, error) {
+func (m *machine) callback(r *engine.ScriptRun, f *function) (lua.Value, error) {
 	callbacks := m.libraries[f.library]
 	if callbacks == nil {
-		load, err := m.runLibrary(f.library, false)
+		m.limitMemory(m.keeper.memoryMax.Load())
+		load, err := m.runLibrary(f.library, r.Pause)
 		if err != nil {
 			return lua.Nil, err
 		}

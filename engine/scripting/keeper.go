@@ -18,7 +18,7 @@ type keeper struct {
 }
 
 func attach(e *engine.Engine) any {
-	k := &keeper{engine: e, cache: newCache(&e.SourceBytes), memoryMax: e.Params.Int64("script_memory_max")}
+	k := &keeper{engine: e, cache: newCache(&e.SourceBytes, e.Params.Int64("maxmemory")), memoryMax: e.Params.Int64("script_memory_max")}
 	k.evals.new = func() *machine { return newMachine(k) }
 	k.callers.new = func() *machine { return newCaller(k) }
 	k.shelf.keeper = k

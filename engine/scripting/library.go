@@ -13,6 +13,7 @@ import (
 type library struct {
 	name, source string
 	program      *lua.Program
+	bytes        int         // of source and program
 	functions    []*function // by name
 }
 
@@ -27,8 +28,10 @@ type function struct {
 const (
 	// libraryChunk is what messages call the source.
 	libraryChunk = "@user_function"
-	// libraryRoom is about what a library takes up beside its source.
+	// libraryRoom is about what a library takes up beside its source and its program.
 	libraryRoom = 512
+	// functionRoom is about what a function takes up beside its name and its description.
+	functionRoom = 256
 	// loadMax is how long the source of a library may run, as in Redis: it only registers.
 	loadMax = 500 * time.Millisecond
 )
@@ -70,11 +73,12 @@ func compileLibrary(source string) (*library, error) {
 }
 
 // compile compiles the source behind the first line.
-func (l *library) compile() (err error) {
+func (l *library) compile(bounds compileBounds) (err error) {
 	body := l.source[strings.IndexByte(l.source, '\n'):]
-	if l.program, err = lua.Compile(body, libraryChunk); err != nil {
-		return resp.Error("ERR Error compiling function: " + err.Error())
+	if l.program, err = bounds.compile(body, libraryChunk, "ERR Error compiling function: "); err != nil {
+		return err
 	}
+	l.bytes = len(l.source) + l.program.Bytes()
 	return nil
 }
 
@@ -96,17 +100,12 @@ func isName(s string) bool {
 type loader struct {
 	functions []*function
 	callbacks map[string]lua.Value
-	until     time.Time // it has to be over; zero if there is no hurry
-	late      bool
+	bytes     int          // of the functions, where the machine does not see them
+	pause     func() error // its error ends the source
 }
 
-func (l *loader) pause() error {
-	if l.until.IsZero() || time.Now().Before(l.until) {
-		return nil
-	}
-	l.late = true
-	return resp.Error("ERR FUNCTION LOAD timeout")
-}
+// errLoadTimeout ends the source of a library that has run for loadMax.
+const errLoadTimeout resp.Error = "ERR FUNCTION LOAD timeout"
 
 // register adds a function.
 func (l *loader) register(f *function, callback lua.Value) string {
@@ -120,9 +119,27 @@ func (l *loader) register(f *function, callback lua.Value) string {
 	return ""
 }
 
-// learn runs the source of a library in a machine, and notes which functions it has.
+// learn runs the source of a library in a machine, and notes which functions it has. Without hurry
+// there is no bound on time or memory: a library that is stored, or that a primary has taken, must load.
 func (m *machine) learn(l *library, hurry bool) error {
-	load, err := m.runLibrary(l, hurry)
+	var bounds compileBounds
+	if hurry {
+		bounds = m.keeper.bounds(nil)
+	}
+	if err := l.compile(bounds); err != nil {
+		return err
+	}
+	until := time.Now().Add(loadMax)
+	m.limitMemory(bounds.memoryMax)
+	load, err := m.runLibrary(l, func() error {
+		if hurry && time.Now().After(until) {
+			return errLoadTimeout
+		}
+		return nil
+	})
+	if err != nil && err == m.fatal {
+		return errRegistering + resp.Error(err.Error())
+	}
 	if err != nil {
 		return err
 	}
@@ -132,7 +149,7 @@ func (m *machine) learn(l *library, hurry bool) error {
 	for _, f := range load.functions {
 		f.library = l
 	}
-	l.functions = load.functions
+	l.functions, l.bytes = load.functions, l.bytes+load.bytes
 	slices.SortFunc(l.functions, func(a, b *function) int { return strings.Compare(a.name, b.name) })
 	return nil
 }
@@ -150,29 +167,29 @@ func (m *machine) tidy() {
 	}
 }
 
-// runLibrary loads a library into the machine.
-func (m *machine) runLibrary(l *library, hurry bool) (*loader, error) {
+// errRegistering begins the reply about a library whose source has not run to its end.
+const errRegistering resp.Error = "ERR Error registering functions: "
+
+// runLibrary loads a library into the machine. An error of pause is returned as it is.
+func (m *machine) runLibrary(l *library, pause func() error) (*loader, error) {
 	m.tidy()
-	load := &loader{callbacks: map[string]lua.Value{}}
-	if hurry {
-		load.until = time.Now().Add(loadMax)
-	}
+	load := &loader{callbacks: map[string]lua.Value{}, pause: pause}
 	m.load = load
 	m.surface.loads(true)
 	_, err := m.lua.Run(m.lua.Load(l.program))
 	m.surface.loads(false)
 	m.load = nil
 	if err != nil {
+		for _, callback := range load.callbacks {
+			m.lua.Forget(callback)
+		}
 		thrown, ok := err.(*lua.Error)
 		if !ok {
 			m.fatal = err
-			return nil, resp.Error("ERR Error registering functions: " + err.Error())
+			return nil, err
 		}
-		return nil, resp.Error("ERR Error registering functions: " + messageOf(thrown))
+		return nil, errRegistering + resp.Error(messageOf(thrown))
 	}
 	m.libraries[l] = load.callbacks
-	for _, callback := range load.callbacks {
-		m.lua.Keep(callback)
-	}
 	return load, nil
 }

@@ -27,6 +27,8 @@ type machine struct {
 	chance uint64
 	// scripts are functions of this machine, by what clients call their scripts.
 	scripts map[string]prepared
+	// preparedBytes is the size of the scripts that were added since the last sweep.
+	preparedBytes int
 	// libraries are those that were loaded into this machine, and for each function what it is here.
 	libraries map[*library]map[string]lua.Value
 	surface   *surface // of a machine for functions
@@ -62,6 +64,8 @@ const (
 	chanceIncrement = 1442695040888963407
 	// preparedMax is how many functions a machine keeps.
 	preparedMax = 1000
+	// sweepBytes is after how many bytes of new scripts a machine drops the functions of evicted ones.
+	sweepBytes = 1 << 20
 )
 
 func newMachine(k *keeper) *machine {
@@ -104,9 +108,14 @@ func (m *machine) begin(r *engine.ScriptRun, rights engine.ScriptRight) {
 	m.run, m.rights, m.proto = r, rights, 2
 	m.chance = m.chance*chanceFactor + chanceIncrement
 	m.random.Seed(int32(m.chance >> 32))
-	if max := m.keeper.memoryMax.Load(); max != m.memoryMax {
-		m.memoryMax = max
-		m.lua.SetMemoryLimit(int(max))
+	m.limitMemory(m.keeper.memoryMax.Load())
+}
+
+// limitMemory bounds what the machine may use; 0 is no limit.
+func (m *machine) limitMemory(bytes int64) {
+	if bytes != m.memoryMax {
+		m.memoryMax = bytes
+		m.lua.SetMemoryLimit(int(bytes))
 	}
 }
 

@@ -23,11 +23,15 @@ func (m *machine) registerFunction(c *lua.Call) error {
 		wrong = "wrong number of arguments to redis.register_function"
 	}
 	if wrong == "" {
+		if m.load.bytes += functionRoom + len(f.name) + len(f.description); m.memoryMax > 0 && int64(m.load.bytes) > m.memoryMax {
+			return m.throw("not enough memory")
+		}
 		wrong = m.load.register(f, callback)
 	}
 	if wrong != "" {
 		return m.throw(wrong)
 	}
+	m.lua.Keep(callback) // with what it captures, it counts from now on
 	return nil
 }
 

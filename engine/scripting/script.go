@@ -15,6 +15,7 @@ import (
 type script struct {
 	source, sha string // the SHA1 in hexadecimal digits
 	program     *lua.Program
+	bytes       int // of source and program
 	flags       flags
 	declared    bool // it has said which flags it has
 
@@ -73,7 +74,7 @@ func (f flags) rights() (r engine.ScriptRight) {
 const scriptChunk = "@user_script"
 
 // compile makes a script of its source.
-func compile(source string) (*script, error) {
+func compile(source string, bounds compileBounds) (*script, error) {
 	s := &script{source: source, sha: shaOf(source)}
 	body := source
 	if strings.HasPrefix(source, "#!") {
@@ -86,11 +87,11 @@ func compile(source string) (*script, error) {
 		}
 		body = source[end:] // the line end stays, so that lines keep their numbers
 	}
-	program, err := lua.Compile(body, scriptChunk)
+	program, err := bounds.compile(body, scriptChunk, "ERR Error compiling script (new function): ")
 	if err != nil {
-		return nil, resp.Error("ERR Error compiling script (new function): " + err.Error())
+		return nil, err
 	}
-	s.program = program
+	s.program, s.bytes = program, len(source)+program.Bytes()
 	return s, nil
 }
 

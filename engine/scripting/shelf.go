@@ -38,7 +38,7 @@ func (s *shelf) put(next *stock) {
 // bytes is what the libraries occupy.
 func (s *stock) bytes() (n int) {
 	for _, l := range s.libraries {
-		n += len(l.source) + libraryRoom
+		n += l.bytes + libraryRoom
 	}
 	return n
 }
@@ -90,9 +90,6 @@ func (s *shelf) learn(hurry bool, libraries ...*library) error {
 	m := pool.take()
 	defer func() { pool.give(m) }()
 	for _, l := range libraries {
-		if err := l.compile(); err != nil {
-			return err
-		}
 		if err := m.learn(l, hurry); err != nil {
 			return err
 		}

@@ -7,7 +7,8 @@ import (
 
 // SCRIPT LOAD script
 func scriptLoad(c *engine.Context) error {
-	s, err := keeperOf(c.Engine).cache.written(c.Args[2], true)
+	k := keeperOf(c.Engine)
+	s, err := k.cache.written(c.Args[2], true, k.bounds(nil))
 	if err != nil {
 		return err
 	}
@@ -99,4 +100,4 @@ func (k *keeper) Source(sha []byte) (source string, known bool) {
 }
 
 // Remember implements engine.Scripting.
-func (k *keeper) Remember(source []byte) { _, _ = k.cache.written(source, false) }
+func (k *keeper) Remember(source []byte) { _, _ = k.cache.written(source, false, k.bounds(nil)) }

@@ -410,7 +410,7 @@ func (r *report) errorStats() {
 	}
 	sort.Strings(prefixes)
 	for _, prefix := range prefixes {
-		r.text("errorstat_"+prefix, "count="+strconv.FormatUint(errors[prefix], 10))
+		r.text("errorstat_"+strings.ReplaceAll(prefix, ":", "_"), "count="+strconv.FormatUint(errors[prefix], 10))
 	}
 }
 

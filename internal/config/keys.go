@@ -133,7 +133,7 @@ func ownKeys() []Key {
 			Meaning: "Memory for the dataset, for clients and what they have sent or not read yet, and for the sources of scripts and functions; with a policy that evicts, for the whole process. When it is used up, eviction_policy applies. 0 is no limit."},
 		{Name: "script_memory_max", Section: secEngine, Default: "268435456", syntax: size{min: 1 << 20, max: math.MaxInt64},
 			field:   func(c *Config) any { return &c.ScriptMemoryMax },
-			Meaning: "Memory for what one script makes while it runs. One that needs more gets an error. It does not count towards max_memory."},
+			Meaning: "Memory for compiling one script or library, for what it makes while it runs, and for its reply. One that needs more gets an error. It does not count towards max_memory."},
 		{Name: "script_undo_limit", Section: secEngine, Default: "67108864", syntax: size{max: 1 << 30},
 			field:   func(c *Config) any { return &c.ScriptUndoLimit },
 			Meaning: "Memory for what one script changes, so that it can be taken back. A script that has changed more cannot be ended, and cannot go on to keys of other shards that it has not named. What it deletes does not count."},

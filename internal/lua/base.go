@@ -616,19 +616,19 @@ func baseLoad(c *Call) error {
 
 // load returns a chunk as a function, or nil and what is wrong with it.
 func (c *Call) load(source, name string) error {
-	// A chunk takes some twenty times its source while it is compiled.
-	err := c.Reserve(20 * len(source))
-	if err == nil {
-		err = c.Steps(len(source) / 8)
-	}
+	m := c.Machine()
+	err := c.Steps(len(source) / 8)
 	var p *Program
 	if err == nil {
-		p, err = Compile(source, name)
+		p, err = CompileWithin(source, name, m.compileCheck())
+	}
+	if err == nil {
+		err = m.charge(0) // earlier chunks were counted when they were loaded, where nothing can be refused
 	}
 	if err != nil {
 		return c.refused(err)
 	}
-	c.Push(c.Machine().load(p, c.thread.globals))
+	c.Push(m.load(p, c.thread.globals))
 	return nil
 }
 

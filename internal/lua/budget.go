@@ -107,6 +107,24 @@ func (m *Machine) measure(bytes int) error {
 	return nil
 }
 
+// compileCheck returns the check for one chunk that a script compiles. No walk finds the chunk's tree, so the tree
+// has to fit beside all that is in use.
+func (m *Machine) compileCheck() func(bytes int) error {
+	measured := false
+	return func(bytes int) error {
+		if m.limit > 0 && !measured && bytes > m.limit-m.allocated {
+			measured = true
+			if err := m.measure(0); err != nil {
+				return err
+			}
+		}
+		if m.limit > 0 && bytes > m.limit-m.allocated {
+			return errMemory
+		}
+		return m.spend(meterStepBytes / statementBytes)
+	}
+}
+
 const (
 	stringBytes = 32   // strings up to this length are counted wherever they are
 	walkPause   = 1024 // values between two looks at the interrupt

@@ -11,7 +11,7 @@
 //
 // A Machine is created once and runs many scripts; a script that ran before allocates next
 // to nothing. It can always be stopped: calls, loops and library functions spend steps, and
-// memory is counted (budget.go). Source that nests deep, recursion and chains of metatables
+// memory is counted (budget.go), also that of the compiler (meter.go). Source that nests deep, recursion and chains of metatables
 // end in an error of Lua, never in a panic or a full stack of Go.
 //
 // The language is that of the reference manual, and where the manual leaves something open,

@@ -123,7 +123,7 @@ func (g *generator) value(e *expression, to int) {
 		g.line = e.line
 		g.emit(opVararg, to, 2, 0, 0)
 	case exprFunction:
-		g.out.inner = append(g.out.inner, generate(e.function, g.out.chunk, g.texts))
+		g.out.inner = append(g.out.inner, generate(e.function, g.out.chunk, g.texts, g.meter))
 		g.line = e.line
 		g.emit(opClosure, to, 0, 0, len(g.out.inner)-1)
 	case exprLocal:

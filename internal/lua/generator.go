@@ -3,6 +3,8 @@ package lua
 import (
 	"fmt"
 	"math"
+	"strings"
+	"unsafe"
 )
 
 const registersMax = 250
@@ -15,6 +17,7 @@ const registersMax = 250
 type generator struct {
 	function *functionNode
 	out      *prototype
+	meter    *meter
 	line     int32 // of the next instruction
 	free     int   // the first free register
 	owned    int   // registers below this one belong to variables
@@ -25,6 +28,8 @@ type generator struct {
 	texts   map[string]Value // all strings of the chunk, so that equal ones have one address
 	strings map[string]int
 	numbers map[uint64]int
+	// simple are the constants for nil, true and false, by the kinds of their expressions, counted from 1.
+	simple [exprFalse + 1]int
 }
 
 type loop struct {
@@ -37,11 +42,16 @@ type loop struct {
 // counted from 1; until the place is known, each holds the one before in its x.
 type jumps int
 
-func generate(f *functionNode, chunk string, texts map[string]Value) *prototype {
-	g := &generator{function: f, texts: texts, line: int32(f.line), out: &prototype{
+func generate(f *functionNode, chunk string, texts map[string]Value, meter *meter) *prototype {
+	const room = 32 // instructions
+	meter.take(int(unsafe.Sizeof(prototype{})) + room*(instructionBytes+lineBytes))
+	g := &generator{function: f, texts: texts, meter: meter, line: int32(f.line), out: &prototype{
 		chunk: chunk, line: f.line, params: len(f.params), vararg: f.vararg, captures: f.captures, size: 2,
-		code: make([]instruction, 0, 32), lines: make([]int32, 0, 32),
+		code: make([]instruction, 0, room), lines: make([]int32, 0, room),
 	}}
+	for _, c := range f.captures {
+		g.out.textBytes += len(c.variable.name)
+	}
 	for _, v := range f.params {
 		g.push()
 		g.declare(v)
@@ -65,6 +75,7 @@ func generate(f *functionNode, chunk string, texts map[string]Value) *prototype 
 // Instructions
 
 func (g *generator) emit(op opcode, a, b, c, x int) int {
+	g.meter.take(growth * (instructionBytes + lineBytes))
 	g.out.code = append(g.out.code, encode(op, a, b, c, int32(x)))
 	g.out.lines = append(g.out.lines, g.line)
 	return len(g.out.code) - 1
@@ -139,6 +150,7 @@ func (g *generator) constant(v Value) int {
 	if len(g.out.constants) > constantsMax {
 		g.fail("constant table overflow")
 	}
+	g.meter.take(growth*valueBytes + indexBytes)
 	g.out.constants = append(g.out.constants, v)
 	return len(g.out.constants) - 1
 }
@@ -149,9 +161,11 @@ func (g *generator) text(s string) int {
 	}
 	v, ok := g.texts[s]
 	if !ok {
-		v = String(s)
+		g.meter.take(len(s) + indexBytes)
+		v = String(strings.Clone(s)) // a program must not keep its source alive
 		g.texts[s] = v
 	}
+	g.out.textBytes += len(s)
 	if g.strings == nil {
 		g.strings = map[string]int{}
 	}
@@ -179,16 +193,14 @@ func (g *generator) known(e *expression) (int, bool) {
 	case exprString:
 		return g.text(e.text), true
 	case exprNil, exprTrue, exprFalse:
-		v := Nil
-		if e.kind != exprNil {
-			v = Bool(e.kind == exprTrue)
-		}
-		for i, c := range g.out.constants {
-			if c == v {
-				return i, true
+		if g.simple[e.kind] == 0 {
+			v := Nil
+			if e.kind != exprNil {
+				v = Bool(e.kind == exprTrue)
 			}
+			g.simple[e.kind] = g.constant(v) + 1
 		}
-		return g.constant(v), true
+		return g.simple[e.kind] - 1, true
 	}
 	return 0, false
 }
@@ -211,6 +223,7 @@ func (g *generator) leave(scope int, reachable bool) {
 	}
 	for i := scope; i < len(g.scope); i++ {
 		v := g.scope[i]
+		g.out.textBytes += len(v.name)
 		g.out.locals = append(g.out.locals, local{v.name, v.register, g.starts[i], len(g.out.code)})
 	}
 	if scope < len(g.scope) {

@@ -106,14 +106,11 @@ func (m *Machine) load(p *Program, globals *Table) Value {
 	return Value{unsafe.Pointer(f), wordFunction}
 }
 
-// instructionBytes is for an instruction, its copy, and its line.
-const instructionBytes = 20
-
 func (m *Machine) instantiate(p *prototype) *body {
 	b := &body{code: make([]instruction, len(p.code)), constants: p.constants, params: p.params, size: p.size,
 		vararg: p.vararg, prototype: p}
 	copy(b.code, p.code)
-	b.bytes = int(unsafe.Sizeof(*b)+unsafe.Sizeof(*p)) + len(p.code)*instructionBytes + len(p.constants)*valueBytes
+	b.bytes = int(unsafe.Sizeof(*b)) + len(p.code)*instructionBytes + p.bytes()
 	m.allocated += b.bytes
 	if len(p.inner) > 0 {
 		b.inner = make([]*body, len(p.inner))

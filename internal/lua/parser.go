@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"unsafe"
 )
 
 const (
@@ -21,6 +22,7 @@ const (
 // parser reads a chunk by recursive descent. Errors are thrown as *Error.
 type parser struct {
 	lexer
+	meter    *meter
 	function *functionNode
 	visible  map[string]*variable // by name, of all functions that are open
 	levels   int
@@ -59,10 +61,11 @@ func chunkID(name string) string {
 }
 
 // parse returns the tree of a chunk.
-func parse(source, chunk string) *functionNode {
+func parse(source, chunk string, meter *meter) *functionNode {
 	main := &functionNode{vararg: true}
 	p := &parser{
 		lexer:    lexer{source: source, chunk: chunk, line: 1},
+		meter:    meter,
 		function: main,
 		visible:  make(map[string]*variable, 16),
 		open:     make([]statement, 0, 16),
@@ -137,7 +140,8 @@ func (p *parser) limit(n, max int, what string) {
 // declare makes a variable that is in scope after activate.
 func (p *parser) declare(name string, pending int) *variable {
 	p.limit(len(p.function.active)+pending+1, localsMax, "local variables")
-	return &variable{name: name}
+	p.meter.take(variableBytes + growth*(pointerBytes+localBytes) + len(name))
+	return &variable{name: strings.Clone(name)} // a program must not keep its source alive
 }
 
 func (p *parser) activate(variables ...*variable) {
@@ -197,6 +201,7 @@ func (p *parser) capture(f *functionNode, v *variable) int {
 		p.function = f
 		p.limit(capturesMax+1, capturesMax, "upvalues")
 	}
+	p.meter.take(captureBytes)
 	f.captures = append(f.captures, c)
 	return len(f.captures) - 1
 }
@@ -223,6 +228,7 @@ func (p *parser) statements() []statement {
 	p.enter()
 	first := len(p.open)
 	for !p.atBlockEnd() {
+		p.meter.take(growth * statementBytes)
 		s := p.statement()
 		p.open = append(p.open, s)
 		p.accept(';')
@@ -312,6 +318,7 @@ func (p *parser) ifStatement(line int) statement {
 	var arms []arm
 	var last []statement
 	for {
+		p.meter.take(growth * statementBytes)
 		at := p.line
 		p.next()
 		condition := p.expr()
@@ -444,7 +451,9 @@ func (p *parser) assign(target *expression) {
 
 func (p *parser) expression(kind expressionKind) *expression {
 	if len(p.room) == 0 {
-		p.room = make([]expression, 16)
+		const many = 16
+		p.meter.take(many * (expressionBytes + growth*pointerBytes)) // each may be in a list
+		p.room = make([]expression, many)
 	}
 	e := &p.room[0]
 	p.room = p.room[1:]
@@ -710,6 +719,7 @@ func (p *parser) constructor() *expression {
 
 // functionBody reads parameters and body of a function.
 func (p *parser) functionBody(method bool, line int) *expression {
+	p.meter.take(int(unsafe.Sizeof(functionNode{})))
 	f := &functionNode{parent: p.function, line: line}
 	p.function = f
 	parameter := func(name string) {
