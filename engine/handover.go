@@ -92,6 +92,9 @@ func (s *Session) caller() Caller {
 
 // handOn adds a command to the handover of the burst.
 func (s *Session) handOn(c *Command, args [][]byte, at int) admission {
+	if seen := s.engine.cluster.changes.Load(); s.visit.stillShares() { // the command must not overtake that change
+		return s.park(seen)
+	}
 	errand, err := s.errandOf(c, args, at)
 	if err != nil {
 		return s.turnAway(c, err)

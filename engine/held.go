@@ -17,7 +17,8 @@ type heldReplies struct {
 type claim struct {
 	by     Guarantor
 	ticket Ticket
-	at     int // in the bytes
+	at     int  // in the bytes
+	shared bool // it is for settings, users or libraries, and not for keys
 }
 
 // heldKeepBytes is the largest buffer that a session keeps for its next replies.
@@ -26,11 +27,16 @@ const heldKeepBytes = 4 << 10
 func (h *heldReplies) any() bool { return len(h.claims) > 0 }
 
 // claim has the next replies wait for all that has run so far.
-func (h *heldReplies) claim(by Guarantor, level ReadLevel) {
+func (h *heldReplies) claim(by Guarantor, level ReadLevel, shared bool) {
 	ticket := by.Ticket(level)
 	if _, kept := by.Outcome(ticket); !kept {
-		h.claims = append(h.claims, claim{by, ticket, len(h.bytes)})
+		h.claims = append(h.claims, claim{by, ticket, len(h.bytes), shared})
 	}
+}
+
+// stillShares reports whether the session has changed settings, users or libraries that other nodes may not have yet.
+func (v *visit) stillShares() bool {
+	return v.sharing != nil || slices.ContainsFunc(v.held.claims, func(c claim) bool { return c.shared })
 }
 
 // claimEntered takes the tickets of the tenures that the session is in.
@@ -39,11 +45,11 @@ func (s *Session) claimEntered() {
 	seen := s.engine.cluster.changes.Load()
 	for rest := uint64(v.entered); rest != 0; rest &= rest - 1 {
 		if lead := v.tenures[bits.TrailingZeros64(rest)].Lead; lead != nil {
-			v.held.claim(lead, v.Level)
+			v.held.claim(lead, v.Level, false)
 		}
 	}
 	if v.sharing != nil {
-		v.held.claim(v.sharing, v.Level)
+		v.held.claim(v.sharing, v.Level, true)
 	}
 	if v.held.any() {
 		s.awaitCluster(seen)
