@@ -36,13 +36,13 @@ type ScriptRun struct {
 	Wandered bool
 	// messages are what it has published: they leave when its unit is over.
 	messages []scriptMessage
-	// messageBytes is what they occupy.
-	messageBytes int
-	wrote        bool   // it has called a command that writes
-	undoes       bool   // what it has written can be taken back
-	tooLarge     []byte // the key with which it became too much for that
-	poor         bool   // when it began, there was too little memory
-	called       uint64 // commands, which count as those of the client
+	// messageBytes is what they occupy, and recordBytes the length of the arguments of its writes that store data.
+	messageBytes, recordBytes int
+	wrote                     bool   // it has called a command that writes
+	undoes                    bool   // what it has written can be taken back
+	tooLarge                  []byte // the key with which it became too much for that
+	poor                      bool   // when it began, there was too little memory
+	called                    uint64 // commands, which count as those of the client
 	scriptOutcome
 	time *time.Time // that it sees; zero until it asks
 }
@@ -270,6 +270,9 @@ func (r *ScriptRun) refusal(c *Command, args [][]byte, rights ScriptRight) error
 	if r.messageBytes > 0 && c.Is(PubSub) && int64(r.messageBytes+argsRoom(args)) > e.limits.scriptMemory.Load() {
 		return errScriptMessages
 	}
+	if c.Flags&DenyOOM != 0 && r.call.Recorded() && !r.mayRecord(args) {
+		return errScriptRecord
+	}
 	if r.wrote {
 		return nil
 	}
@@ -293,6 +296,22 @@ func (r *ScriptRun) refusal(c *Command, args [][]byte, rights ScriptRight) error
 	return nil
 }
 
+const errScriptRecord resp.Error = "ERR not enough memory: the script has written far more than the dataset holds, and the record of that for the AOF and replicas would pass script_memory_max"
+
+// mayRecord counts the arguments of a write, of which a copy stays until the script is over. It refuses only a
+// script that overwrites the same data again and again: one may fill the dataset, whatever its size.
+func (r *ScriptRun) mayRecord(args [][]byte) bool {
+	bytes := r.recordBytes
+	for _, arg := range args {
+		bytes += len(arg)
+	}
+	if int64(bytes) > r.Engine.limits.scriptMemory.Load() && r.call.RepeatsWrites(r.recordBytes) {
+		return false
+	}
+	r.recordBytes = bytes
+	return true
+}
+
 // doSession runs a command that belongs to the session or the server.
 func (r *ScriptRun) doSession(c *Command, args [][]byte) ([]byte, error) {
 	s := r.Session
@@ -314,7 +333,7 @@ func (r *ScriptRun) run(t *longTask, call *shard.Call, c *Command, args [][]byte
 	e := s.engine
 	r.Engine, r.Session, r.Command, r.Args, r.Reply, r.Database = e, s, c, args, w, db
 	r.task, r.call = t, call
-	r.messages, r.messageBytes, r.called = nil, 0, 0
+	r.messages, r.messageBytes, r.recordBytes, r.called = nil, 0, 0, 0
 	r.scriptOutcome = scriptOutcome{}
 	r.Wandered, r.wrote, r.undoes, r.poor = false, false, false, e.outOfMemory()
 	r.all, r.slot = len(t.shards) == len(e.Shards.Shards) || e.Shards.Router.Partitioned(), allSlots

@@ -18,3 +18,16 @@ func (c *Call) Repeats(bytes int) bool {
 	most := c.set.RepeatedBytesMax
 	return bytes > most && int64(bytes) > int64(most)+c.set.Bytes() && (c.Client == nil || !c.Client.Primary)
 }
+
+// RepeatsWrites is Repeats for the bytes that the unit under way has written. What the unit has added to the
+// call's shards is not published yet, and counts as data too.
+func (c *Call) RepeatsWrites(bytes int) bool {
+	if bytes <= c.set.RepeatedBytesMax {
+		return false
+	}
+	for _, s := range c.shards {
+		s.measure()
+		bytes -= int(s.footprint.bytes - s.footprint.publicBytes.Load())
+	}
+	return c.Repeats(bytes)
+}

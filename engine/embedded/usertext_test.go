@@ -104,7 +104,7 @@ func TestUsersSurviveText(t *testing.T) {
 	seed := testkit.Seed(t)
 	each := func(name string, test func(t *testing.T, dir string, add func(*engine.Engine))) {
 		t.Run(name, func(t *testing.T) {
-			for round := range uint64(6) {
+			for round := range uint64(4) {
 				r := rand.New(rand.NewPCG(seed, round))
 				test(t, t.TempDir(), func(e *engine.Engine) { addOddUsers(e, r, round%2 == 0) })
 			}

@@ -7,7 +7,11 @@ import (
 	"strings"
 	"testing"
 
+	"hyperkv/engine"
+	"hyperkv/engine/embedded"
+	"hyperkv/internal/config"
 	"hyperkv/internal/testkit"
+	"hyperkv/shard"
 )
 
 const scriptMemory = 2 << 20
@@ -18,7 +22,7 @@ func dialLimited(t *testing.T) testkit.Client {
 }
 
 // expectRefused sends a command that must fail, without the process allocating much more than the limit for it.
-func expectRefused(t *testing.T, c testkit.Client, want string, args ...string) {
+func expectRefused(t *testing.T, c testkit.Doer, want string, args ...string) {
 	t.Helper()
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
@@ -207,4 +211,47 @@ func TestCachedScriptsAreBounded(t *testing.T) {
 	testkit.Expect(t, c, `"v"`, "GET", "k")
 	testkit.Must(t, c, "SCRIPT", "FLUSH")
 	testkit.Must(t, c, "SCRIPT", "LOAD", source(200))
+}
+
+// repeatsAt starts a server for which so many bytes beyond the dataset are repetition.
+func repeatsAt(t *testing.T, bytes int) testkit.Doer {
+	t.Helper()
+	cfg, err := config.FromMap(map[string]string{"script_memory_max": strconv.Itoa(scriptMemory), "worker_threads": "1"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	e, err := engine.New(engine.Options{Config: cfg, Families: embedded.Families(), Effects: func([]*shard.Shard, []shard.Effect) {}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(e.Close)
+	e.Shards.RepeatedBytesMax = bytes
+	c, err := e.NewClient()
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = c.Close() })
+	return c
+}
+
+// What a script writes is kept for the AOF until the script is over.
+func TestRecordOfScriptIsBounded(t *testing.T) {
+	c := repeatsAt(t, 1<<20)
+	const text = "local s = string.rep('x', 1e5) "
+	expectRefused(t, c, "not enough memory", "EVAL", text+"for i = 1, 2000 do redis.call('set', 'k', s) end", "0")
+	testkit.Expect(t, c, "(integer) 100", "EVAL", text+"for i = 1, 100 do redis.call('set', i, s) end return 100", "0")
+}
+
+// The replies of a transaction leave as one, so those of its scripts are bounded together.
+func TestRepliesOfScriptsInTransaction(t *testing.T) {
+	c := repeatsAt(t, 1<<20)
+	testkit.Must(t, c, "MULTI")
+	for range 20 {
+		testkit.Must(t, c, "EVAL", "redis.call('incr', 'n') return string.rep('x', 1e6)", "0")
+	}
+	replies := testkit.Must(t, c, "EXEC").Elems
+	if len(replies[0].Text()) != 1e6 || replies[19].Err() == nil {
+		t.Errorf("%.50v ... %.50v", replies[0], replies[19])
+	}
+	testkit.Expect(t, c, `"20"`, "GET", "n")
 }
