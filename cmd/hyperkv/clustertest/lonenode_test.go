@@ -18,6 +18,7 @@ func TestLoneNodeServesAndGainsCopies(t *testing.T) {
 	s.Start(t, a, "--log-file", logFile)
 	x := s.client(a)
 	x.awaits("SET a 1", "OK")
+	s.Settle(t)
 	x.expect("WAIT 1 50;CLUSTER INFO", "0; cluster_state:ok…cluster_copies:1…cluster_replication_factor:3…")
 	shortage := "each key has 1 copy of 3 (replication_factor): start 2 more nodes with --join " + s.Host(a) + ":17411"
 	logged, _ := os.ReadFile(logFile)
