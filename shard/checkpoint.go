@@ -17,6 +17,8 @@ type checkpoint struct {
 	left []dueDatabase
 	// The numbers from next up to last are the shard's to give.
 	next, last uint64
+	// freedBytes is about how much of the backend's values the checkpoint drops.
+	freedBytes int64
 }
 
 // A dueDatabase has names as diskDatabase.listed has them.
@@ -36,6 +38,12 @@ type CheckpointSink interface {
 	DropSegment(number uint64, segment uint32)
 	// Drop removes a key and its value.
 	Drop(Address)
+}
+
+// A FreedCounter is a CheckpointSink that is told, at the end, about how large the values and segments were that it
+// had to drop.
+type FreedCounter interface {
+	Freed(bytes int64)
 }
 
 // A StoredKey is what the directory of a backend has of a key.
@@ -79,7 +87,8 @@ func (c *Call) BeginCheckpoint(commits bool, sink func(shard int) CheckpointSink
 	var begun []*checkpoint
 	for _, s := range c.shards {
 		invariant.Assert(s.disk.checkpoint == nil, "a checkpoint begins while another is taken")
-		p := &checkpoint{sink: sink(s.Index)}
+		p := &checkpoint{sink: sink(s.Index), freedBytes: s.disk.freedBytes}
+		s.disk.freedBytes = 0
 		s.disk.dropped = slices.DeleteFunc(s.disk.dropped, func(a Address) bool {
 			if mayChange(a.Number) {
 				p.sink.Drop(a)
@@ -150,6 +159,9 @@ func (s *Shard) CheckpointSlice(nanos int64) (more bool) {
 				return true
 			}
 		}
+	}
+	if counter, counts := p.sink.(FreedCounter); counts {
+		counter.Freed(p.freedBytes)
 	}
 	s.disk.checkpoint = nil
 	return false

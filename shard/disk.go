@@ -114,6 +114,8 @@ type setDisk struct {
 // shardDisk is a shard's part. Owned by the turn but for its atomics.
 type shardDisk struct {
 	dropped []Address // of keys that have gone since the last checkpoint
+	// freedBytes is about how much the backend has of those, and of values that were replaced.
+	freedBytes int64
 	// changedBytes is about how much memory has changed since then. moved is by how much loading and demotion have
 	// changed the footprint since it was measured.
 	changedBytes, moved int64
@@ -152,6 +154,8 @@ type parts struct {
 	pieces []bool        // of a string
 	// takenBy is the last number of that checkpoint.
 	takenBy uint64
+	// storedBytes is how large the value was then.
+	storedBytes int64
 }
 
 func diskOf(db *keyspace.DB) *diskDatabase { return db.Owner().(*diskDatabase) }
@@ -238,7 +242,11 @@ func (s *Shard) beforeOnDisk(db *keyspace.DB, hash uint64, m *mutation) {
 	}
 	s.takeIfDue(e)
 	t, stored := tagOf(e), diskOf(db)
-	switch p := stored.partsOf(t); {
+	p := stored.partsOf(t)
+	if m.op != opDeadline && (p == nil || m.op == opDelete || m.op == opExpire || m.creates()) {
+		d.noteFreed(e, p)
+	}
+	switch {
 	case m.op == opDelete || m.op == opExpire:
 		if stored.forgetParts(t); t&tagNumber != 0 {
 			d.dropped = append(d.dropped, t.address())
@@ -256,6 +264,15 @@ func (s *Shard) beforeOnDisk(db *keyspace.DB, hash uint64, m *mutation) {
 		if d.changedBytes += min(bytes, wholeBytesMax); bytes > wholeBytesMax && !s.set.staysInMemory(bytes) {
 			d.heldBytes += bytes - wholeBytesMax
 		}
+	}
+}
+
+// noteFreed counts the stored value of a key that is about to lose its number. p may be nil.
+func (d *shardDisk) noteFreed(e keyspace.Entry, p *parts) {
+	if t := tagOf(e); p != nil {
+		d.freedBytes += p.storedBytes
+	} else if t&tagNumber != 0 && t&tagChanged == 0 { // an earlier change has counted it
+		d.freedBytes += int64(e.ValueBytes())
 	}
 }
 
@@ -318,6 +335,7 @@ func (s *Shard) beforeEmptying(db *keyspace.DB) {
 		cursor = db.Scan(cursor, func(e keyspace.Entry) {
 			if a := tagOf(e).address(); a.Number != 0 {
 				s.disk.dropped = append(s.disk.dropped, a)
+				s.disk.noteFreed(e, diskOf(db).partsOf(tagOf(e)))
 			}
 		})
 	}

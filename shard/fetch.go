@@ -341,6 +341,7 @@ func (s *Shard) load(database int, hash uint64, stub keyspace.Entry, value Segme
 		return e, err
 	}
 	if p != nil {
+		p.storedBytes = int64(e.ValueBytes())
 		diskOf(db).setParts(at.Number, p)
 	}
 	if !e.IsString() {

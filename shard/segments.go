@@ -64,7 +64,9 @@ func (s *Shard) storeValue(e keyspace.Entry, to *checkpoint) Address {
 		}
 	}
 	if at.Parted {
-		p.takenBy = to.last
+		bytes := int64(e.ValueBytes())
+		to.freedBytes += max(p.storedBytes-bytes, 0)
+		p.takenBy, p.storedBytes = to.last, bytes
 	}
 	var room [1 + 2*binary.MaxVarintLen64]byte
 	head := append(room[:0], byte(e.Encoding()))

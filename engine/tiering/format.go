@@ -126,6 +126,9 @@ func (s *sink) Drop(at shard.Address) {
 	}
 }
 
+// Freed implements shard.FreedCounter.
+func (s *sink) Freed(bytes int64) { s.batch.AddFreed(bytes) }
+
 // readKey reads a record of the directory, from which the name borrows.
 func readKey(at backend.Key, record []byte) (k shard.StoredKey, err error) {
 	p, err := unseal(at, record)

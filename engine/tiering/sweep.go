@@ -51,6 +51,9 @@ func (s *Store) sweep(until time.Time) error {
 			if k, err := readKey(at, record); err == nil { // what is damaged may be anybody's
 				if _, lives := w.live[k.Identity]; !lives {
 					drops.Drop(k.Address)
+					if drops.Freed(int64(len(record))); !k.IsInt {
+						drops.Freed(k.Size)
+					}
 					dropped++
 				}
 			}

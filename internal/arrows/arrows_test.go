@@ -39,7 +39,7 @@ var allowed = []struct {
 		"persist/datadir", "persist/disk", "netio", "netio/admin", "migrate", "cluster/replication",
 		"shard", "shard/object", "shard/ds", "resp", "internal/clock", "internal/config", "internal/processors", "internal/rdb", "internal/tlsconfig", "internal/topology"}},
 	// The life of a process, which does not know the server that it runs.
-	{"cmd/hyperkv/process", []string{"engine", "netio", "persist/backend", "persist/datadir", "shard/ds", "resp", "internal/config", "internal/quantity", "internal/shell", "internal/tlsconfig"}},
+	{"cmd/hyperkv/process", []string{"engine", "netio", "persist/backend", "persist/datadir", "shard/ds", "resp", "internal/config", "internal/openfiles", "internal/quantity", "internal/shell", "internal/tlsconfig"}},
 	// The tools for data do what a start does, and what a replica asks for.
 	{"cmd/hyperkv/datatools", []string{"cmd/hyperkv/remote", "engine", "engine/durable", "engine/replicated", "migrate", "internal/rdb", "engine/snapshot", "engine/tiering",
 		"persist/backend", "persist/journal", "persist/snapshot", "persist/datadir", "persist/disk", "shard", "internal/shell", "internal/client", "internal/progress", "internal/quantity"}},
@@ -49,7 +49,7 @@ var allowed = []struct {
 		"migrate", "persist/backend", "persist/datadir", "internal/shell", "internal/aof", "internal/config", "internal/progress", "internal/quantity", "internal/rdb", "internal/replace"}},
 	{"cmd/hyperkv/clustertools", []string{"internal/client", "internal/quantity", "internal/shell", "internal/slot", "internal/topology", "resp"}},
 	{"cmd/hyperkv/doctor", []string{"cmd/hyperkv/process", "cmd/hyperkv/remote", "cluster/node", "engine", "engine/replicated", "persist/backend", "persist/datadir", "persist/disk",
-		"resp", "internal/client", "internal/config", "internal/quantity", "internal/shell", "internal/topology"}},
+		"resp", "internal/client", "internal/config", "internal/openfiles", "internal/quantity", "internal/shell", "internal/topology"}},
 	// The console and top are clients: they know no engine.
 	{"cmd/hyperkv/watch", []string{"internal/client", "internal/quantity", "internal/topology", "resp"}},
 	{"cmd/hyperkv/console", []string{"cmd/hyperkv/watch", "internal/client", "resp"}},
@@ -129,6 +129,7 @@ var allowed = []struct {
 	{"internal/replace", nil},
 	{"internal/shell", nil},
 	{"internal/processors", nil},
+	{"internal/openfiles", nil},
 	{"internal/uring", nil},
 	{"internal/lua", nil},
 	// The libraries of scripts know the language, which does not know them.

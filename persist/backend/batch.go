@@ -13,6 +13,8 @@ type Batch struct {
 	changes []Change
 	piece   []byte // backs the records that were added last
 	bytes   int
+
+	freedBytes int64
 }
 
 // A Change is one of a Batch.
@@ -66,7 +68,15 @@ func (b *Batch) DeleteSegments(t Table, number uint64) {
 // Append adds the changes of another, whose memory it shares from then on.
 func (b *Batch) Append(other *Batch) {
 	b.changes, b.bytes = append(b.changes, other.changes...), b.bytes+other.bytes
+	b.freedBytes += other.freedBytes
 }
+
+// AddFreed notes about how long the records are that some of the batch's deletes remove. It is a hint for a backend
+// that has to decide when to collect its garbage.
+func (b *Batch) AddFreed(bytes int64) { b.freedBytes += bytes }
+
+// FreedBytes is the sum of AddFreed.
+func (b *Batch) FreedBytes() int64 { return b.freedBytes }
 
 // Changes are those so far. They are not to be changed.
 func (b *Batch) Changes() []Change { return b.changes }

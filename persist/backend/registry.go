@@ -40,7 +40,7 @@ func Names() []string {
 // recipes say how a program gets a backend of ours.
 var recipes = map[string]string{
 	"lmdb":    `install a C compiler and run "make build"`,
-	"rocksdb": `run "apt-get install librocksdb-dev && make build"`,
+	"rocksdb": `run "apt-get install librocksdb-dev g++ && make build"`,
 }
 
 // Find returns the Opener of a name, or says how to get it.

@@ -1,10 +1,12 @@
 package doctor
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 
-	"hyperkv/cmd/hyperkv/process"
+	"hyperkv/engine"
+	"hyperkv/internal/openfiles"
 	"hyperkv/internal/quantity"
 )
 
@@ -47,13 +49,15 @@ func checkLimits(e *exam, f *findings) {
 func checkOpenFiles(e *exam, f *findings) string {
 	have, hard := e.process.limit("open files")
 	wanted := int64(e.Config.MaxConnections)
+	settings := cmp.Or(e.settings, e.Config)
+	files := openfiles.Server{Shards: engine.ShardCount(settings), Backend: settings.StorageBackend}
 	if e.server == nil {
 		have = hard // to which a start raises it
-	} else if running := e.server.info.number("maxclients"); process.FilesFor(running) != have {
+	} else if running := e.server.info.number("maxclients"); files.Clients(have) != running {
 		wanted = running // and was not lowered to fit
 	}
-	if need := process.FilesFor(wanted); have > 0 && have < need {
-		f.add(Warning, "Only %d open files are allowed, which is enough for %d clients and not for %d.", have, max(have-process.FilesFor(0), 0), wanted).
+	if need := files.LimitFor(wanted); have > 0 && have < need {
+		f.add(Warning, "Only %d open files are allowed, which is enough for %d clients and not for %d.", have, files.Clients(have), wanted).
 			advise("Raise the limit to %d (ulimit -n %[1]d, LimitNOFILE=%[1]d) and restart the server, or lower max_connections.", need)
 	}
 	return fmt.Sprintf("%d open files are allowed", have)

@@ -3,42 +3,55 @@ package process
 import (
 	"fmt"
 	"log/slog"
+	"math"
 	"strconv"
 
+	"hyperkv/engine"
 	"hyperkv/internal/config"
+	"hyperkv/internal/openfiles"
 	"hyperkv/resp"
 )
 
-// filesReserved is how many open files the server needs beside its clients.
-const filesReserved = 128
+// FilesFor is how many open files a server needs that has so many clients, few shards and no storage backend.
+func FilesFor(connections int64) int64 { return openfiles.Server{}.LimitFor(connections) }
 
-// FilesFor is how many open files a server needs that has so many clients.
-func FilesFor(connections int64) int64 { return connections + filesReserved }
+func filesOf(cfg *config.Config) openfiles.Server {
+	return openfiles.Server{Shards: engine.ShardCount(cfg), Backend: cfg.StorageBackend}
+}
+
+// raiseLimitFor tries to raise the limit of open files for so many clients, and returns the limit in force.
+func raiseLimitFor(files openfiles.Server, clients int64) int64 {
+	return int64(min(raiseFileLimit(uint64(files.LimitFor(clients))), math.MaxInt64))
+}
 
 // fitConnections raises the limit of open files for max_connections, or else
 // lowers max_connections to what fits.
 func fitConnections(cfg *config.Config, log *slog.Logger) error {
-	have := raiseFileLimit(uint64(cfg.MaxConnections) + filesReserved)
-	if have >= uint64(cfg.MaxConnections)+filesReserved {
+	files := filesOf(cfg)
+	have := raiseLimitFor(files, int64(cfg.MaxConnections))
+	fits := files.Clients(have)
+	if fits >= int64(cfg.MaxConnections) {
 		return nil
 	}
-	if have <= filesReserved {
-		return fmt.Errorf("only %d open files are allowed, and the server needs %d before the first client: raise the limit (ulimit -n, LimitNOFILE=)", have, filesReserved+1)
+	if fits == 0 {
+		return fmt.Errorf("only %d open files are allowed, and the server needs %d before the first client: raise the limit (ulimit -n, LimitNOFILE=)", have, files.LimitFor(1))
 	}
-	fits := have - filesReserved
 	log.Warn(fmt.Sprintf("max_connections lowered from %d to %d, because only %d open files are allowed: raise the limit (ulimit -n, LimitNOFILE=)",
 		cfg.MaxConnections, fits, have))
-	return cfg.Adjust("max_connections", strconv.FormatUint(fits, 10), fmt.Sprintf("limit of %d open files", have))
+	return cfg.Adjust("max_connections", strconv.FormatInt(fits, 10), fmt.Sprintf("limit of %d open files", have))
 }
 
-// connectionsFit is asked before CONFIG SET maxclients. The text is Redis'.
-func connectionsFit(value string) error {
-	n, err := strconv.ParseUint(value, 10, 32)
-	if err != nil {
-		return err
+// connectionsFit returns the check of CONFIG SET maxclients. The text is Redis'.
+func connectionsFit(cfg *config.Config) func(value string) error {
+	files := filesOf(cfg)
+	return func(value string) error {
+		n, err := strconv.ParseUint(value, 10, 32)
+		if err != nil {
+			return err
+		}
+		if fits := files.Clients(raiseLimitFor(files, int64(n))); fits < int64(n) {
+			return resp.Error(fmt.Sprintf("The operating system is not able to handle the specified number of clients, try with %d", fits))
+		}
+		return nil
 	}
-	if have := raiseFileLimit(n + filesReserved); have < n+filesReserved {
-		return resp.Error(fmt.Sprintf("The operating system is not able to handle the specified number of clients, try with %d", max(have, filesReserved)-filesReserved))
-	}
-	return nil
 }

@@ -89,7 +89,7 @@ func (p Process) Run(ctx context.Context, o config.Options) error {
 		ds.DeclineHugePages()
 	}
 	params.OnChange("loglevel", log.setLevel)
-	params.OnChange("maxclients", connectionsFit)
+	params.OnChange("maxclients", connectionsFit(cfg))
 	pidFileInUse := false
 	if cfg.PIDFile != "" {
 		remove, err := writePIDFile(cfg.PIDFile)

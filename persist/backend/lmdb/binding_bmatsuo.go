@@ -24,6 +24,7 @@ const (
 	cursorSeek     = lmdb.SetRange
 	errMapFull     = lmdb.MapFull
 	errNotFound    = lmdb.NotFound
+	errPanic       = lmdb.Panic
 )
 
 var newEnvironment = lmdb.NewEnv

@@ -64,6 +64,11 @@ func (s *store) open() (err error) {
 	if s.file, err = os.OpenFile(path, access, 0); err != nil {
 		return err
 	}
+	return s.openTrees(flags)
+}
+
+// openTrees opens env and the tables in it.
+func (s *store) openTrees(flags uint) error {
 	stat, err := s.file.Stat()
 	if err != nil {
 		return err

@@ -39,10 +39,13 @@ type store struct {
 	options   backend.Options
 	folder    *os.File // locked for as long as the store is open
 	file      *os.File // the one that env maps
-	env       *environment
 	trees     [backend.Tables]tree
 	pageBytes int64
 	guard     backend.Guard
+
+	// Each read and each view holds envMu for reading. reopen holds it to replace env, which is nil if that has failed.
+	envMu sync.RWMutex
+	env   *environment
 
 	flushed   atomic.Uint64 // written by Apply
 	fileBytes atomic.Int64  // written by Apply

@@ -25,6 +25,10 @@ func (s *store) Iterate(t backend.Table, from backend.Key, visit func(backend.Ke
 // read gives one call a transaction of its own.
 func (s *store) read(call func(*view) error) error {
 	return s.guard.Do(func() error {
+		if err := s.holdEnv(); err != nil {
+			return err
+		}
+		defer s.envMu.RUnlock()
 		return s.env.View(func(txn *transaction) error {
 			txn.RawRead = true
 			return call(&view{store: s, txn: txn})
@@ -34,8 +38,12 @@ func (s *store) read(call func(*view) error) error {
 
 func (s *store) View() (backend.View, error) {
 	return s.guard.View(func() (backend.View, error) {
+		if err := s.holdEnv(); err != nil {
+			return nil, err
+		}
 		txn, err := s.env.BeginTxn(nil, txnReadOnly)
 		if err != nil {
+			s.envMu.RUnlock()
 			return nil, s.readError(err)
 		}
 		txn.RawRead = true
@@ -124,6 +132,7 @@ func (v *view) Iterate(t backend.Table, from backend.Key, visit func(backend.Key
 
 func (v *view) Close() {
 	v.txn.Abort()
+	v.store.envMu.RUnlock()
 	v.store.mu.Lock()
 	defer v.store.mu.Unlock()
 	delete(v.store.views, v)

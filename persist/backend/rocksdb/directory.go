@@ -34,7 +34,6 @@ import "C"
 
 import (
 	"encoding/binary"
-	"reflect"
 	"unsafe"
 
 	"github.com/linxGnu/grocksdb"
@@ -56,8 +55,7 @@ func eachRecord(records *grocksdb.Iterator, visit func(key, record []byte) (more
 // eachShortRecord is eachRecord for the directory, whose records cost less to read than the four calls into C that the
 // binding needs for each (BenchmarkBackend/ColdDirectory). It reads further than visit may want.
 func eachShortRecord(records *grocksdb.Iterator, visit func(key, record []byte) (more bool)) bool {
-	// The binding has no call that tells its handle.
-	handle := (*C.rocksdb_iterator_t)(reflect.ValueOf(records).Elem().FieldByName("c").UnsafePointer())
+	handle := (*C.rocksdb_iterator_t)(handleOf(records))
 	buffer := make([]byte, takenBytesMax)
 	for records.Valid() {
 		taken := buffer[:C.take_records(handle, (*C.char)(unsafe.Pointer(&buffer[0])), takenBytesMax)]

@@ -9,5 +9,7 @@
 //	divided  table   number    ──► nothing: the number has had a segment other than 0
 //	progress                   ──► which opening wrote the last batch, and its Sequence
 //
-// Start with Apply in write.go; options.go has the settings and their reasons.
+// A flush or compaction that fails stops all writes. The next Apply or Flush resumes them if the cause has passed.
+//
+// Start with Apply in write.go; options.go has the settings and their reasons, native.go the calls that need C++.
 package rocksdb

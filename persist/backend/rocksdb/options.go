@@ -4,9 +4,14 @@ package rocksdb
 
 import (
 	"fmt"
+	"log/slog"
+	"math"
 	"strings"
 
 	"github.com/linxGnu/grocksdb"
+	"golang.org/x/sys/unix"
+
+	"hyperkv/internal/openfiles"
 )
 
 const (
@@ -29,16 +34,29 @@ func divide(memoryBytes int64) budget {
 	return budget{memtableBytes, memoryBytes*3/4 - 2*memtableBytes}
 }
 
+// uncachedFiles is how many files may be open beyond max_open_files: those that the reads under way keep open after
+// the cache has dropped them. RocksDB itself deducts its lock, its manifest and the output of compactions.
+const uncachedFiles = 40
+
+// cachedFilesMax is max_open_files, which bounds tables and blob files together.
+func cachedFilesMax() int64 {
+	limit := unix.Rlimit{Cur: math.MaxInt32}
+	_ = unix.Getrlimit(unix.RLIMIT_NOFILE, &limit) // a limit that is not known counts as none
+	return openfiles.RocksDB(int64(min(limit.Cur, math.MaxInt32))) - uncachedFiles
+}
+
 // newOptions returns the settings, as text because the binding lacks calls for some. BenchmarkBackend weighs them.
-func newOptions(b budget, create bool) (*grocksdb.Options, error) {
+func newOptions(b budget, create bool, log *slog.Logger) (*grocksdb.Options, error) {
 	settings := []string{
 		fmt.Sprint("create_if_missing=", create),
 		fmt.Sprint("write_buffer_size=", b.memtableBytes), "max_write_buffer_number=2",
-		"max_background_jobs=2", "max_open_files=512", "bytes_per_sync=1048576",
+		"max_background_jobs=2", "bytes_per_sync=1048576",
+		// Each shard of the cache of open files rounds its capacity up, so there are few.
+		fmt.Sprint("max_open_files=", cachedFilesMax()), "table_cache_numshardbits=2",
 
 		// Values of a usual size are in blob files, and records of the directory are not.
 		"enable_blob_files=true", "min_blob_size=256", "blob_file_size=67108864",
-		"enable_blob_garbage_collection=true", blobAgeSetting + "=0", "blob_compaction_readahead_size=0",
+		"enable_blob_garbage_collection=true", "blob_garbage_collection_age_cutoff=0", "blob_compaction_readahead_size=0",
 		"compression=kLZ4Compression", "blob_compression_type=kLZ4Compression",
 
 		// Without its values a memtable makes a small file, so many are merged at a time, into a small first level.
@@ -52,10 +70,14 @@ func newOptions(b budget, create bool) (*grocksdb.Options, error) {
 			"cache_index_and_filter_blocks=true;index_type=kTwoLevelIndexSearch;partition_filters=true;" +
 			"filter_policy=bloomfilter:10:false}",
 
-		"info_log_level=WARN_LEVEL", "max_log_file_size=1048576", "keep_log_file_num=3",
 		"stats_dump_period_sec=0", "stats_persist_period_sec=0", "max_manifest_file_size=16777216",
 	}
 	base := grocksdb.NewDefaultOptions()
 	defer base.Destroy()
-	return grocksdb.GetOptionsFromString(base, strings.Join(settings, ";"))
+	options, err := grocksdb.GetOptionsFromString(base, strings.Join(settings, ";"))
+	if err == nil {
+		makeErrorsResumable(options)
+		logTo(options, log)
+	}
+	return options, err
 }

@@ -102,7 +102,7 @@ func (v *view) Close() {
 	if v.snapshot != nil {
 		v.store.db.ReleaseSnapshot(v.snapshot)
 		if c := v.store.collector; c != nil {
-			c.viewClosed()
+			c.noteChange()
 		}
 	}
 }

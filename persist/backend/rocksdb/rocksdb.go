@@ -86,7 +86,7 @@ func (s *store) openDB() error {
 	}
 	// RocksDB would take a folder that has lost its file CURRENT for a new one, and delete the data in it.
 	hasData := slices.ContainsFunc(files, func(f os.DirEntry) bool { return filepath.Ext(f.Name()) == ".sst" })
-	if s.dbOptions, err = newOptions(s.budget, !hasData && !s.options.ReadOnly); err != nil {
+	if s.dbOptions, err = newOptions(s.budget, !hasData && !s.options.ReadOnly, s.options.Log); err != nil {
 		return err
 	}
 	if s.options.ReadOnly {

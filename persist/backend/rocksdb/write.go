@@ -48,11 +48,11 @@ func (s *store) apply(b *backend.Batch) error {
 		}
 	}
 	w.batch.Put(progressKey, binary.BigEndian.AppendUint64([]byte(s.opening), b.Sequence))
-	if err := s.db.Write(s.unlogged, w.batch); err != nil {
+	if err := s.resuming(func() error { return s.db.Write(s.unlogged, w.batch) }); err != nil {
 		return err
 	}
 	s.applied.Store(b.Sequence)
-	s.collector.wrote(w.deletes)
+	s.collector.wrote(b.FreedBytes() + w.deletes*changeBytes)
 	if batchBytes >= s.budget.memtableBytes {
 		// RocksDB would notice the full memtable only at the next batch, which is also the one to hear of a failure.
 		_ = s.flushMemtables(false)
@@ -60,8 +60,21 @@ func (s *store) apply(b *backend.Batch) error {
 	return nil
 }
 
-// checkRoom refuses a batch that adds more than could be flushed. RocksDB gets over a full disk by itself, but takes
-// nothing until then, not even deletes.
+// resuming runs a write or a flush. RocksDB refuses those, without doing any part, after a background error: then
+// resuming tries to end the error, and runs the call again.
+func (s *store) resuming(call func() error) error {
+	err := call()
+	if err == nil || s.freeBytes() < s.property("cur-size-all-mem-tables") { // to resume is to flush
+		return err
+	}
+	if err := resumeDB(s.db); err != nil {
+		return err
+	}
+	return call()
+}
+
+// checkRoom refuses a batch that adds more than could be flushed. After a flush that has met a full disk, RocksDB takes
+// nothing until there is room, not even deletes.
 func (s *store) checkRoom(b *backend.Batch, batchBytes int64) error {
 	if !b.Adds() {
 		return nil
@@ -163,15 +176,22 @@ func (s *store) allFlushed() bool {
 	return s.flushed >= s.applied.Load()
 }
 
-func (s *store) Flush() error { return s.guard.Do(s.flush) }
+func (s *store) Flush() error {
+	return s.guard.Do(func() error {
+		if s.collector != nil {
+			defer s.collector.look() // there is a blob file more
+		}
+		return s.flush()
+	})
+}
 
 func (s *store) flush() error {
 	if s.options.ReadOnly {
 		return nil
 	}
-	// Once RocksDB has got over a full disk, its Flush may return before the files are written. So they are asked.
+	// Once RocksDB has resumed, its Flush may return before the files are written. So they are asked.
 	for began := time.Now(); time.Since(began) < flushTimeMax; time.Sleep(flushPollInterval) {
-		err := s.flushMemtables(true)
+		err := s.resuming(func() error { return s.flushMemtables(true) })
 		if err == nil {
 			err = s.readFlushed()
 		}

@@ -1,0 +1,87 @@
+//go:build cgo && unix && rocksdb
+
+// The calls that the C interface of RocksDB lacks. native.go says what each is for.
+
+#include "native.h"
+
+#include <cstdio>
+#include <cstring>
+#include <memory>
+
+#include <rocksdb/db.h>
+#include <rocksdb/env.h>
+#include <rocksdb/listener.h>
+
+using rocksdb::BackgroundErrorReason;
+using rocksdb::Status;
+
+// These are in native.go.
+extern "C" void hyperkvRocksDBLog(uintptr_t log, char *message);
+extern "C" void hyperkvRocksDBCloseLog(uintptr_t log);
+
+// The handles of the C interface, as RocksDB defines them in db/c.cc.
+struct rocksdb_t {
+	rocksdb::DB *rep;
+};
+struct rocksdb_options_t {
+	rocksdb::Options rep;
+};
+
+namespace {
+
+// ResumableErrors lowers background errors from "fatal", which only a restart ends, to "hard", which DB::Resume ends.
+// That is safe for a failed compaction, and for a flush or manifest that could not be written: RocksDB abandons the
+// unfinished files, keeps the memtables, and starts a new manifest.
+class ResumableErrors : public rocksdb::EventListener {
+public:
+	void OnBackgroundError(BackgroundErrorReason reason, Status *error) override {
+		bool memtableFailed = reason == BackgroundErrorReason::kMemTable || reason == BackgroundErrorReason::kWriteCallback;
+		bool resumable = reason == BackgroundErrorReason::kCompaction || (error->IsIOError() && !memtableFailed);
+		if (resumable && error->severity() > Status::kHardError) {
+			*error = Status(*error, Status::kHardError);
+		}
+	}
+
+	// RocksDB's own recovery from a full disk is off: DB::Resume is refused while that runs, and it never ends if it
+	// meets an error of another kind.
+	void OnErrorRecoveryBegin(BackgroundErrorReason, Status, bool *automatic) override { *automatic = false; }
+};
+
+// ServerLog passes warnings and errors to a logger in Go.
+class ServerLog : public rocksdb::Logger {
+public:
+	explicit ServerLog(uintptr_t log) : Logger(rocksdb::WARN_LEVEL), log(log) {}
+	~ServerLog() override { hyperkvRocksDBCloseLog(log); }
+
+	using Logger::Logv;
+	void LogHeader(const char *, va_list) override {}
+	void Logv(const char *format, va_list arguments) override {
+		char message[1024]; // a longer one is cut
+		vsnprintf(message, sizeof message, format, arguments);
+		hyperkvRocksDBLog(log, message);
+	}
+
+private:
+	const uintptr_t log;
+};
+
+char *errorText(const Status &status) { return status.ok() ? nullptr : strdup(status.ToString().c_str()); }
+
+} // namespace
+
+void hyperkv_make_errors_resumable(rocksdb_options_t *options) {
+	options->rep.listeners.push_back(std::make_shared<ResumableErrors>());
+}
+
+void hyperkv_log_to(rocksdb_options_t *options, uintptr_t log) { options->rep.info_log = std::make_shared<ServerLog>(log); }
+
+char *hyperkv_resume(rocksdb_t *db) { return errorText(db->rep->Resume()); }
+
+char *hyperkv_compact(rocksdb_t *db, double blob_share) {
+	rocksdb::CompactRangeOptions options;
+	options.exclusive_manual_compaction = false;
+	options.bottommost_level_compaction = rocksdb::BottommostLevelCompaction::kForceOptimized;
+	options.blob_garbage_collection_policy = rocksdb::BlobGarbageCollectionPolicy::kForce;
+	options.blob_garbage_collection_age_cutoff = blob_share;
+	return errorText(db->rep->CompactRange(options, nullptr, nullptr));
+}
