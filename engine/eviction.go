@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"cmp"
 	"math"
 	"strconv"
 	"sync/atomic"
@@ -120,11 +121,14 @@ func (e *Engine) surelyHasMemory() bool {
 	return max == 0 || e.Shards.UsedAtMost() <= max
 }
 
-// Overhead is what a process of so many resident bytes occupies beside what counts towards max_memory
-// anyway. What waits for replicas is left out, as in Redis: evicting for it would add to it.
-func (e *Engine) Overhead(resident int64) int64 {
+// Overhead is what a process of so many resident bytes occupies beside AccountedBytes.
+func (e *Engine) Overhead(resident int64) int64 { return max(resident-e.AccountedBytes(), 0) }
+
+// AccountedBytes is the memory that counts towards max_memory anyway, and what waits for replicas. The latter is exempt,
+// as in Redis: evicting for it would add to it.
+func (e *Engine) AccountedBytes() int64 {
 	r := e.ReplicationState()
-	return max(resident-e.Shards.Resident()-e.heldBytes()-max(r.BufferBytes-r.BacklogLength, 0), 0)
+	return e.Shards.Resident() + e.heldBytes() + max(cmp.Or(r.LongestBufferBytes, r.BufferBytes)-r.BacklogLength, 0)
 }
 
 // SetOverhead has so many bytes count towards max_memory where keys are evicted. It is for who owns the

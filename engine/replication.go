@@ -121,6 +121,8 @@ type ReplicationState struct {
 	// replica has diverged. FailedCause is why the first has failed.
 	FailedWrites uint64
 	FailedCause  string
+	// LongestBufferBytes wait for the replica that is furthest behind. Replicas share their buffers.
+	LongestBufferBytes int64
 }
 
 // ReplicaState is one of the server's replicas.

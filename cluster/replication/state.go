@@ -29,6 +29,8 @@ type State struct {
 	BufferBytes    int64
 	LeftOut        uint64 // commands of the primary
 	Divergence     Divergence
+	// LongestBufferBytes is the largest of the buffers that BufferBytes sums. The replicas share the blocks of the stream.
+	LongestBufferBytes int64
 }
 
 // ReplicaState is one of the server's replicas.
@@ -73,7 +75,8 @@ func (n *Node) State() State {
 		if !there || state == finished {
 			continue
 		}
-		s.BufferBytes += r.Behind()
+		behind := r.Behind()
+		s.BufferBytes, s.LongestBufferBytes = s.BufferBytes+behind, max(s.LongestBufferBytes, behind)
 		s.Replicas = append(s.Replicas, ReplicaState{
 			Host: r.wishes.Host, Port: r.wishes.Port, State: state.name(), Position: r.acked.Load(), Lag: r.lag(),
 			Diverged: r.diverged.Load(),

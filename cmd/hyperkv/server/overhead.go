@@ -2,6 +2,7 @@ package server
 
 import (
 	"os"
+	"runtime"
 	"runtime/metrics"
 	"slices"
 	"strconv"
@@ -23,11 +24,70 @@ const (
 	reserveBytes = 2 << 20
 	reserveParts = 48
 	reserveRise  = 64 << 10
-	// The heap is released when what is dead or free in it exceeds both of these: bytes, and a part of
-	// the limit.
-	deadHeapBytes = 24 << 20
-	deadHeapParts = 32
+	// Overhead that no collection has confirmed may be garbage. It comes to count by reserveRise with each reading, up
+	// to about what the heap grows by between two collections. That is the largest of these: bytes, a part of the limit,
+	// and a percentage of the confirmed overhead.
+	garbageBytes   = 2 << 20
+	garbageParts   = 32
+	garbagePercent = 40
+	// After a collection the next one waits collectionPauseTimes as long as that took, within bounds.
+	collectionPauseTimes = 10
+	collectionPauseMin   = 2 * overheadEvery
 )
+
+// An overheadMeter decides how much of the process's memory beside the data counts towards max_memory.
+//
+// A buffer that is freed, such as what has waited for a replica or a subscriber, stays resident until the heap is
+// collected, and would count as overhead meanwhile. So a sudden rise counts only once a collection has confirmed it: no
+// key is evicted for garbage. Owned by one goroutine.
+type overheadMeter struct {
+	// resident is the memory of the process, and accounted the part of it that is no overhead.
+	resident, accounted func() int64
+	// collect gives all garbage back to the system.
+	collect func()
+	now     func() time.Time
+
+	readings       [overheadReadings]int64
+	next           int   // of readings
+	confirmed      int64 // the lowest reading since the last collection
+	counted        int64
+	nextCollection time.Time
+}
+
+// measure takes a reading under a limit, and returns the overhead that counts. Without a limit that is 0.
+func (m *overheadMeter) measure(limit int64) int64 {
+	var reading int64
+	if limit > 0 {
+		reading = m.read()
+	}
+	if m.confirmed = min(m.confirmed, reading); reading > m.unconfirmedMax(limit) && !m.now().Before(m.nextCollection) {
+		reading = m.confirm()
+	}
+	m.readings[m.next], m.next = reading, (m.next+1)%overheadReadings
+	measured := min(slices.Min(m.readings[:]), m.unconfirmedMax(limit))
+	m.counted = followOverhead(m.counted, min(measured, max(m.confirmed, m.counted+reserveRise)), limit)
+	return m.counted
+}
+
+func (m *overheadMeter) read() int64 {
+	before := m.accounted() // a buffer may be freed in between
+	return max(m.resident()-max(before, m.accounted()), 0)
+}
+
+func (m *overheadMeter) unconfirmedMax(limit int64) int64 {
+	return m.confirmed + max(garbageBytes, limit/garbageParts, m.confirmed*garbagePercent/100)
+}
+
+// confirm collects the heap, and returns the overhead that is left.
+func (m *overheadMeter) confirm() int64 {
+	began, before := m.now(), m.accounted()
+	m.collect()
+	// What was freed during the collection is garbage that it has not found.
+	m.confirmed = max(m.resident()-max(before, m.accounted()), 0)
+	ended := m.now()
+	m.nextCollection = ended.Add(min(max(collectionPauseTimes*ended.Sub(began), collectionPauseMin), heapReleasePause))
+	return m.confirmed
+}
 
 // measureOverhead makes max_memory a limit on the whole process, where keys are evicted. It ends when stop
 // is closed.
@@ -35,30 +95,24 @@ func measureOverhead(stop <-chan struct{}, e *engine.Engine) {
 	tick := time.NewTicker(overheadEvery)
 	defer tick.Stop()
 	defer ds.ExpectLimit(0)
-	var readings [overheadReadings]int64
-	var counted int64
-	var released time.Time
-	for n := 0; ; n++ {
-		var limit, overhead int64
+	meter := overheadMeter{accounted: e.AccountedBytes, now: time.Now}
+	meter.resident = func() int64 {
+		if bytes, ok := anonymousMemory(); ok {
+			return bytes
+		}
+		return runtimeMemory() + e.Shards.Resident()
+	}
+	meter.collect = func() {
+		runtime.GC() // a buffer in a sync.Pool survives one collection
+		releaseHeap()
+	}
+	for {
+		var limit int64
 		if e.Shards.Evicts() {
 			limit = e.MaxMemory()
 		}
-		if ds.ExpectLimit(limit); limit > 0 {
-			runtime, dead := runtimeMemory()
-			// After the first collection the heap grows as the limit allows.
-			if released.IsZero() || dead > max(deadHeapBytes, limit/deadHeapParts, runtime/2) && time.Since(released) > heapReleasePause {
-				releaseHeap()
-				released = time.Now()
-			}
-			resident, ok := anonymousMemory()
-			if !ok {
-				resident = runtime + e.Shards.Resident()
-			}
-			overhead = e.Overhead(resident)
-		}
-		readings[n%overheadReadings] = overhead
-		counted = followOverhead(counted, slices.Min(readings[:]), limit)
-		e.SetOverhead(counted)
+		ds.ExpectLimit(limit)
+		e.SetOverhead(meter.measure(limit))
 		select {
 		case <-stop:
 			return
@@ -85,12 +139,9 @@ func anonymousMemory() (bytes int64, ok bool) {
 	return (resident - ofFiles) * int64(os.Getpagesize()), resident > 0
 }
 
-// runtimeMemory is what the Go runtime holds, and how much of that its last collection has not found in use.
-func runtimeMemory() (held, dead int64) {
-	samples := [...]metrics.Sample{
-		{Name: "/memory/classes/total:bytes"}, {Name: "/memory/classes/heap/released:bytes"},
-		{Name: "/memory/classes/heap/objects:bytes"}, {Name: "/memory/classes/heap/free:bytes"}, {Name: "/gc/heap/live:bytes"},
-	}
+// runtimeMemory is what the Go runtime holds.
+func runtimeMemory() int64 {
+	samples := [...]metrics.Sample{{Name: "/memory/classes/total:bytes"}, {Name: "/memory/classes/heap/released:bytes"}}
 	metrics.Read(samples[:])
 	var n [len(samples)]int64
 	for i := range samples {
@@ -98,5 +149,5 @@ func runtimeMemory() (held, dead int64) {
 			n[i] = int64(samples[i].Value.Uint64())
 		}
 	}
-	return n[0] - n[1], n[2] + n[3] - n[4]
+	return n[0] - n[1]
 }

@@ -201,7 +201,7 @@ func (r *replicator) State() engine.ReplicationState {
 		Replica: s.Host != "", Host: s.Host, Port: s.Port, Link: s.Link, LastHeard: s.LastHeard, DownSince: s.DownSince,
 		LinkPosition: s.LinkPosition, SyncTotal: s.SyncTotal, SyncRead: s.SyncRead, Failover: s.Failover,
 		History: s.History, OldHistory: s.OldHistory, Position: s.Position, OldPosition: s.OldPosition,
-		Backlog: s.Backlog, BacklogFirst: s.BacklogFirst, BacklogLength: s.BacklogLength,
+		Backlog: s.Backlog, BacklogFirst: s.BacklogFirst, BacklogLength: s.BacklogLength, LongestBufferBytes: s.LongestBufferBytes,
 		FullSyncs: s.FullSyncs, PartialSyncs: s.PartialSyncs, RefusedPartial: s.RefusedPartial,
 		BytesIn: s.BytesIn, BytesOut: s.BytesOut, BufferBytes: s.BufferBytes, LeftOut: s.LeftOut,
 		FailedWrites: s.Divergence.Writes, FailedCause: s.Divergence.Cause,
