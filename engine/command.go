@@ -163,6 +163,8 @@ type Command struct {
 	parent    *Command
 	family    string
 	simpleKey int // position of the only key of a command with exactly one, else 0
+	// grownKey is the position of the key whose value the command adds to, 0 if there is none.
+	grownKey int
 	// permission is what a user needs for that key.
 	permission users.Access
 	byName     map[string]*Command

@@ -253,6 +253,7 @@ func (e *Engine) Close() {
 	e.RequestShutdown()
 	<-e.stopped
 	e.EndTransfers()
+	e.Shards.EndFetches()
 	if !e.Busy() { // or they wait for a script that nobody ends
 		e.fetches.Wait()
 	}

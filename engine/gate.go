@@ -170,6 +170,10 @@ func (c *Command) body(call *shard.Call) shard.Handler {
 		return refuseOverLimit
 	case call.ReserveArgs() != nil:
 		return refuseMemory
+	case c.grownKey > 0 && call.Set().Backend() != nil:
+		if err := call.CheckGrowth(call.Args[c.grownKey]); err != nil {
+			return func(*shard.Call) error { return err }
+		}
 	}
 	return c.Run
 }

@@ -3,6 +3,7 @@ package engine
 import (
 	"fmt"
 	"io"
+	"strings"
 
 	"hyperkv/resp"
 	"hyperkv/shard"
@@ -62,4 +63,18 @@ func (e *Engine) writeStorageMetrics(w io.Writer) {
 			fmt.Fprintln(w, IntroduceMetric(w, "storage_"+f.Name, f.Help), f.Value)
 		}
 	}
+}
+
+// grownKeyOf finds Command.grownKey in the specifications of a command's keys.
+func grownKeyOf(c *Command) int {
+	if !c.Is(DenyOOM) || c.Is(Shallow) || c.Run == nil {
+		return 0
+	}
+	for _, k := range c.Keys {
+		adds := strings.HasPrefix(k.Access, "RW") && (strings.Contains(k.Access, "insert") || strings.Contains(k.Access, "update"))
+		if adds && k.Keyword == "" && !k.Counted && !k.Unknown && k.First < max(c.Arity, -c.Arity) {
+			return k.First
+		}
+	}
+	return 0
 }

@@ -75,6 +75,7 @@ func (t *Table) add(family *Family, c, parent *Command) error {
 	if c.Passage != nil {
 		c.Flags |= travels
 	}
+	c.grownKey = grownKeyOf(c)
 	if len(c.Keys) == 1 && c.Find == nil && c.Run != nil {
 		k := c.Keys[0]
 		if k.Keyword == "" && !k.Counted && k.Last == 0 {

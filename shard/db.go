@@ -34,8 +34,8 @@ func (d DB) find(key []byte) (s *Shard, hash uint64, e keyspace.Entry) {
 		if at := e.Deadline(); at != 0 && at <= d.call.Now {
 			s.expireFound(d.call, d.Number, hash, e)
 			e = keyspace.Entry{}
-		} else if e.IsStub() && !d.shallow {
-			e = s.loadNow(d.Number, hash, e)
+		} else if s.disk != nil && !d.shallow {
+			e = s.use(d.Number, hash, e)
 		}
 	}
 	return s, hash, e
@@ -149,8 +149,11 @@ func (d DB) Resize(key []byte, e keyspace.Entry, n int) []byte {
 
 // Write is Resize for a string of any length, of which the caller is going to write the bytes
 // from one place up to another, and no others. Nothing has changed if the system has no
-// memory for it, which is the only error.
+// memory for it, or the string would grow too large for a Backend, which are the only errors.
 func (d DB) Write(key []byte, e keyspace.Entry, n, from, to int) ([]byte, error) {
+	if !d.call.mayGrowTo(n) && (!e.Exists() || n > e.StringLen()) {
+		return nil, errOversize
+	}
 	e, err := d.reserveString(key, e, n)
 	if err != nil {
 		return nil, err

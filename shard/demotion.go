@@ -11,8 +11,6 @@ import (
 // records become stubs. What has changed has to wait for a checkpoint, and writers do if that is much.
 
 const (
-	// A value of more than this part of the limit stays in memory: it is loaded whole.
-	stayingParts = 16
 	// A checkpoint is asked for when this part of the limit has changed, or changedBytesMax. Writers wait at twice that.
 	changedParts    = 32
 	changedBytesMin = 256 << 10
@@ -28,7 +26,11 @@ func (s *Shard) isStored(database int, e keyspace.Entry) bool {
 	if p := diskOf(e.DB()).partsOf(t); p != nil && p.takenBy > written {
 		return false
 	}
-	if len(s.disk.pinned) > 0 && s.disk.pinned[e.Hash()] > 0 || s.waiting.queues[waitedKey{database, string(e.Key())}] != nil {
+	if len(s.disk.pinned) > 0 && s.disk.pinned[e.Hash()] > 0 {
+		return false
+	}
+	// Clients may wait on any number of long streams, for ever. Whoever adds to one fetches it.
+	if t&tagParted == 0 && s.waiting.queues[waitedKey{database, string(e.Key())}] != nil {
 		return false
 	}
 	if len(s.transfers) > 0 && s.transferOf(e.DB(), e.Key()) != nil {
@@ -39,20 +41,15 @@ func (s *Shard) isStored(database int, e keyspace.Entry) bool {
 
 // mayDemote says that it is worth while too.
 func (s *Shard) mayDemote(database int, e keyspace.Entry) bool {
-	if e.IsStub() || !s.isStored(database, e) || !e.StubSaves() {
-		return false
-	}
-	return tagOf(e)&tagParted == 0 || !s.set.staysInMemory(int64(e.ValueBytes()))
-}
-
-func (set *Set) staysInMemory(valueBytes int64) bool {
-	limit := set.limit.Load().Bytes
-	return limit > 0 && valueBytes > limit/stayingParts
+	return !e.IsStub() && s.isStored(database, e) && e.StubSaves() && !s.isInUse(e)
 }
 
 // demote makes a stub of a key that isStored, and says how many bytes that has freed.
 func (s *Shard) demote(database int, hash uint64, e keyspace.Entry) (freed int64) {
 	s.takeForCut(e)
+	if s.isInUse(e) {
+		s.set.disk.Load().endUse(s)
+	}
 	db := e.DB()
 	before := db.Bytes()
 	diskOf(db).forgetParts(tagOf(e))
@@ -83,11 +80,17 @@ func (s *Shard) DemoteAll() {
 
 // demoteKeys is evictKeys with a Backend.
 func (s *Shard) demoteKeys(most int64, l *Limit, bytes int64) (done bool) {
+	chooser, now := s.chooser(l.Rules), s.set.Now()
+	if s.disk.surveyOutdated.Load() {
+		s.disk.surveyOutdated.Store(false)
+		s.disk.barrenAt = 0
+		chooser.Recount()
+	}
 	if s.isBarren() {
+		storeChanged(&s.eviction.threshold, evict.NoRank)
 		return false
 	}
 	written := s.set.disk.Load().written.Load()
-	chooser, now := s.chooser(l.Rules), s.set.Now()
 	chooser.Fit(s.evictable(l), s.footprint.bytes, true)
 	s.prepareSurvey(chooser, l)
 	for n := 0; n < l.Batch && bytes > 0; n++ {
@@ -111,15 +114,21 @@ func (s *Shard) demoteKeys(most int64, l *Limit, bytes int64) (done bool) {
 }
 
 // isBarren says that nothing could be demoted, and that nothing has happened since that could change it.
-func (s *Shard) isBarren() bool { return s.disk.barrenAt == s.set.disk.Load().written.Load()+1 }
+func (s *Shard) isBarren() bool {
+	return s.disk.barrenAt == s.set.disk.Load().written.Load()+1 && !s.disk.surveyOutdated.Load()
+}
 
 // barrenReviews is after how many of its reviews the keeper looks again all the same: a snapshot may be over, a client
 // have stopped waiting, or the limit be another.
 const barrenReviews = 10
 
-func (d *shardDisk) review() {
+func (s *Shard) reviewDisk() {
+	d := s.disk
 	if d.reviews++; d.reviews%barrenReviews == 0 {
 		d.barrenAt = 0
+	}
+	if d.inUse.idleReviews++; d.inUse.idleReviews > idleReviews {
+		s.set.disk.Load().endUse(s)
 	}
 }
 
@@ -131,6 +140,9 @@ const (
 	recentTimes = 4
 )
 
+// loadedStep is how many bytes a shard loads until its time of loads counts up.
+func (set *Set) loadedStep(limit int64) int64 { return limit/loadedParts/int64(len(set.Shards)) + 1 }
+
 // admit says whether a value that was just loaded is to stay: if there is room, or if it was loaded a short while ago
 // too. So a scan pushes nothing out.
 func (s *Shard) admit(e keyspace.Entry) bool {
@@ -139,7 +151,7 @@ func (s *Shard) admit(e keyspace.Entry) bool {
 		return true
 	}
 	t := tagOf(e)
-	was, now := int64(t>>loadedShift), 1+s.disk.loadedBytes/(limit/loadedParts/int64(len(s.set.Shards))+1)%loadedTimes
+	was, now := int64(t>>loadedShift), 1+s.disk.loadedBytes/s.set.loadedStep(limit)%loadedTimes
 	e.SetTag(uint64(t&(1<<loadedShift-1) | tag(now)<<loadedShift))
 	return was != 0 && (now-was+loadedTimes)%loadedTimes <= recentTimes
 }
@@ -187,6 +199,9 @@ func (set *Set) Crowded() bool {
 		return false
 	}
 	unwritten, most, limit := set.unwrittenBytes(), set.changedMax(), set.limit.Load().Bytes
+	if limit > 0 { // no checkpoint makes room for a value in use that fills the limit alone
+		limit = max(limit, set.disk.Load().bytesInUse()+2*most)
+	}
 	return unwritten > 2*most || limit > 0 && unwritten+set.heldBytes() > most/4 && set.Used() > limit+most/2
 }
 

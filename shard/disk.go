@@ -103,6 +103,11 @@ type setDisk struct {
 	// takenBytes is what checkpoints have taken and the backend has not, takenHeld the same of shardDisk.heldBytes, and
 	// leasedBytes what was loaded for leases.
 	takenBytes, takenHeld, leasedBytes atomic.Int64
+	// Leases with a bulky value pass bulkyGate, and all others gate.
+	gate, bulkyGate leaseGate
+	// inUseShard has the bulky value that is in use, of inUseBytes; it is nil if there is none. See oversize.go.
+	inUseShard atomic.Pointer[Shard]
+	inUseBytes atomic.Int64
 	// recovering says that a log is being repeated.
 	recovering atomic.Bool
 	// reads go to the goroutines that do them.
@@ -127,12 +132,16 @@ type shardDisk struct {
 
 	reads  map[uint64]*read // under way, by number
 	pinned map[uint64]int   // how many leases have a key, by its hash
-	// loadedBytes is how much was ever loaded.
+	inUse  valueInUse
+	// loadedBytes is how much was ever loaded. A value counts for one loadedStep at most, or a large one would never
+	// have been loaded a short while ago.
 	loadedBytes int64
 	// barrenAt is one more than setDisk.written was when nothing could be demoted, 0 if something may have become so.
 	barrenAt uint64
-	reviews  int // of the keeper
-	counts   diskCounts
+	// surveyOutdated says the same as a barrenAt of 0, for those who do not hold the turn.
+	surveyOutdated atomic.Bool
+	reviews        int // of the keeper
+	counts         diskCounts
 }
 
 // A diskDatabase is the keyspace.Owner of a database. Owned by the turn.
@@ -261,7 +270,7 @@ func (s *Shard) beforeOnDisk(db *keyspace.DB, hash uint64, m *mutation) {
 	}
 	if t&tagChanged == 0 && m.op != opDeadline && !e.IsStub() {
 		bytes := int64(e.ValueBytes())
-		if d.changedBytes += min(bytes, wholeBytesMax); bytes > wholeBytesMax && !s.set.staysInMemory(bytes) {
+		if d.changedBytes += min(bytes, wholeBytesMax); bytes > wholeBytesMax {
 			d.heldBytes += bytes - wholeBytesMax
 		}
 	}

@@ -267,7 +267,7 @@ func (s *Shard) evictSlice(l *Limit) (more bool) {
 func (s *Shard) reviewEviction() {
 	x, l := &s.eviction, s.set.limit.Load()
 	if s.disk != nil {
-		s.disk.review()
+		s.reviewDisk()
 	}
 	s.publishFootprint()
 	if l.Bytes == 0 || !s.set.mayEvict() {

@@ -146,7 +146,10 @@ func (d *setDisk) read(closed <-chan struct{}) {
 type Lease struct {
 	disk  *setDisk
 	parts []*leasePart
-	bytes int64
+	pass  *gatePass // nil unless it has passed a gate
+	// values is how many are on disk, with valueBytes in all. bytes is its part of setDisk.leasedBytes.
+	values                          int
+	valueBytes, largestBytes, bytes int64
 }
 
 // A leasePart is that of one shard, and the job that ends it.
@@ -155,6 +158,8 @@ type leasePart struct {
 	shard *Shard
 	needs []Need
 	reads []*read
+	// valueBytes is the size of all the values that are read, and largestBytes that of the largest.
+	valueBytes, largestBytes int64
 	// guests go back to disk in the end.
 	guests []Need
 }
@@ -162,47 +167,90 @@ type leasePart struct {
 // ErrTooMuch says that the values do not fit into memory together.
 var ErrTooMuch = errors.New("the values that are needed do not fit into memory")
 
-const (
-	// All leases together have no more than this part of the limit, unless one alone does or has waited leasePatience.
-	leasedParts   = 4
-	leasePatience = time.Second
-)
+// leasedParts is the part of the limit that all leases without a bulky value have together, unless one alone has more.
+const leasedParts = 4
 
 // Fetch returns when the values are in memory, but for those that cannot be read: the command finds that out. With
 // mustFit, several that are more than half of the limit together are ErrTooMuch. The keys stay as they are until End.
 // The caller holds no turn.
 func (set *Set) Fetch(needs Needs, mustFit bool) (*Lease, error) {
-	l, values := &Lease{disk: set.disk.Load()}, 0
-	var bytes int64
-	for i, some := range needs {
-		if len(some) > 0 {
-			p := &leasePart{shard: set.Shards[i], needs: some}
-			p.shard.visit(func() { bytes += p.begin() })
-			l.parts, values = append(l.parts, p), values+len(p.reads)
-		}
-	}
-	limit := set.limit.Load().Bytes
-	if mustFit && values > 1 && limit > 0 && bytes > limit/2 {
+	l, limit := set.beginLease(needs), set.limit.Load().Bytes
+	if mustFit && l.values > 1 && limit > 0 && l.valueBytes > limit/2 {
 		l.End()
 		return nil, ErrTooMuch
 	}
-	if values == 0 {
-		return l, nil
+	if l.values > 0 && limit > 0 {
+		pass, granted := l.requestPass(limit)
+		if !granted {
+			// Who waits pins nothing, or the queue would keep in memory all that those before have loaded.
+			if l.End(); !pass.await(time.Tick(leasePatience)) {
+				return nil, nil
+			}
+			l = set.beginLease(needs)
+		}
+		l.pass = pass
+		defer pass.finishReading()
 	}
-	leased := &l.disk.leasedBytes
-	for waited := time.Duration(0); limit > 0 && waited < leasePatience && leased.Load() > max(limit/leasedParts-bytes, 0); waited += time.Millisecond {
-		time.Sleep(time.Millisecond)
+	if l.values > 0 {
+		set.loadLease(l, limit, mustFit)
 	}
-	l.bytes = bytes
-	leased.Add(bytes)
+	return l, nil
+}
+
+// EndFetches has Fetch load nothing that it would have to wait for, from now on. Safe for concurrent use.
+func (set *Set) EndFetches() {
+	if d := set.disk.Load(); d != nil {
+		d.gate.close()
+		d.bulkyGate.close()
+	}
+}
+
+// beginLease pins the keys, and finds what is to be read.
+func (set *Set) beginLease(needs Needs) *Lease {
+	l := &Lease{disk: set.disk.Load()}
+	for i, some := range needs {
+		if len(some) > 0 {
+			p := &leasePart{shard: set.Shards[i], needs: some}
+			p.shard.visit(p.begin)
+			l.parts, l.values = append(l.parts, p), l.values+len(p.reads)
+			l.valueBytes, l.largestBytes = l.valueBytes+p.valueBytes, max(l.largestBytes, p.largestBytes)
+		}
+	}
+	return l
+}
+
+func (l *Lease) requestPass(limit int64) (pass *gatePass, granted bool) {
+	if isBulky(l.largestBytes, limit) {
+		return l.disk.bulkyGate.request(l.valueBytes, 0)
+	}
+	return l.disk.gate.request(l.valueBytes, limit/leasedParts)
+}
+
+// loadLease makes room for the values of a lease, reads them, and gives them to their keys. mayWait is that of
+// makeRoomToLoad.
+func (set *Set) loadLease(l *Lease, limit int64, mayWait bool) {
+	l.bytes = l.valueBytes
+	l.disk.leasedBytes.Add(l.bytes)
 	set.LongAhead() // a read may keep its processor for a while
+	if isBulky(l.largestBytes, limit) {
+		l.disk.endUse(l.disk.inUseShard.Load())
+	}
+	ahead := limit > 0 && l.bytes > limit/graceParts // for less, each part makes room as a write does
+	if ahead {
+		set.incomingBytes.Add(l.bytes)
+		set.makeRoomToLoad(l.bytes, mayWait)
+	}
 	l.readAll()
 	for _, p := range l.parts {
 		if len(p.reads) > 0 {
-			p.shard.visit(p.load)
+			p.shard.visit(func() {
+				if p.load(); ahead {
+					set.incomingBytes.Add(-p.valueBytes)
+					p.shard.publishFootprint()
+				}
+			})
 		}
 	}
-	return l, nil
 }
 
 // Lease is Fetch for what cannot be refused. It is nil if all values are InMemory.
@@ -224,8 +272,8 @@ func (s *Shard) visit(f func()) {
 	s.Exit()
 }
 
-// begin pins the keys, finds what is to be read, and says how much that is.
-func (p *leasePart) begin() (bytes int64) {
+// begin is beginLease for one shard.
+func (p *leasePart) begin() {
 	d, shortBytesMax := p.shard.disk, p.shard.set.disk.Load().requestedBytesMax
 	for _, n := range p.needs {
 		d.pinned[n.Hash]++
@@ -239,10 +287,11 @@ func (p *leasePart) begin() (bytes int64) {
 			d.reads[at.Number] = r
 		}
 		if !mine[r] {
-			mine[r], p.reads, bytes = true, append(p.reads, r), bytes+int64(e.ValueBytes())
+			bytes := int64(e.ValueBytes())
+			mine[r], p.reads = true, append(p.reads, r)
+			p.valueBytes, p.largestBytes = p.valueBytes+bytes, max(p.largestBytes, bytes)
 		}
 	})
-	return bytes
 }
 
 func (l *Lease) readAll() {
@@ -305,7 +354,9 @@ func (l *Lease) End() {
 	for _, p := range l.parts {
 		p.shard.Post(&p.Node, p)
 	}
-	l.disk.leasedBytes.Add(-l.bytes)
+	if l.disk.leasedBytes.Add(-l.bytes); l.pass != nil {
+		l.pass.release()
+	}
 }
 
 // RunOn implements Job.
@@ -319,12 +370,14 @@ func (p *leasePart) RunOn(s *Shard) {
 	}
 	for _, n := range p.guests {
 		if db := s.database(n.Database); db != nil {
-			if e := db.Find(n.Hash, n.Key); e.Exists() && s.mayDemote(n.Database, e) {
+			if e := db.Find(n.Hash, n.Key); e.Exists() && s.isStored(n.Database, e) && e.StubSaves() {
 				s.demote(n.Database, n.Hash, e)
 			}
 		}
 	}
-	d.barrenAt = 0
+	if d.barrenAt = 0; p.largestBytes > wholeBytesMax {
+		s.lookAgain()
+	}
 }
 
 // load gives a stub its value. For all who hear of changes there is none.
@@ -350,7 +403,8 @@ func (s *Shard) load(database int, hash uint64, stub keyspace.Entry, value Segme
 		s.noteLong(hash, e)
 	}
 	d := s.disk
-	d.moved, d.loadedBytes, d.barrenAt = d.moved+db.Bytes()-before, d.loadedBytes+int64(e.ValueBytes()), 0
+	d.moved, d.barrenAt = d.moved+db.Bytes()-before, 0
+	d.loadedBytes += min(int64(e.ValueBytes()), s.set.loadedStep(s.set.limit.Load().Bytes))
 	d.counts.loaded.Add(1)
 	s.touch(database)
 	return e, nil

@@ -103,12 +103,12 @@ func (set *Set) Bytes() (n int64) {
 }
 
 // Used is what counts towards the limit on memory: the data, of which what RENAME or MOVE copy counts
-// once, what eviction needs, and what Hooks.OtherBytes says. Safe for concurrent use.
+// once, what eviction needs, values that are being loaded, and what Hooks.OtherBytes says. Safe for concurrent use.
 func (set *Set) Used() int64 {
 	if set.Router.Clustered() && set.disk.Load() == nil {
 		return set.otherBytes() + set.usedByShare()
 	}
-	n := set.otherBytes() - set.Passing()
+	n := set.otherBytes() - set.Passing() + set.incomingBytes.Load()
 	for _, s := range set.Shards {
 		n += s.footprint.publicBytes.Load() + s.eviction.needed.Load()
 	}
@@ -121,7 +121,7 @@ func (set *Set) UsedAtMost() int64 {
 	if set.Router.Clustered() {
 		return set.Used()
 	}
-	return set.otherBytes() + set.roughBytes.Load() + int64(len(set.Shards))*roughStep
+	return set.otherBytes() + set.incomingBytes.Load() + set.roughBytes.Load() + int64(len(set.Shards))*roughStep
 }
 
 func (set *Set) otherBytes() int64 {

@@ -70,7 +70,7 @@ func (set *Set) Exhausted() bool {
 	if l.Bytes == 0 || set.Used() <= l.Bytes || !set.mayEvict() {
 		return false
 	}
-	if d := set.disk.Load(); d != nil && set.Used()-set.unwrittenBytes()-set.heldBytes()-d.leasedBytes.Load() <= l.Bytes {
+	if d := set.disk.Load(); d != nil && set.Used()-set.unwrittenBytes()-set.heldBytes()-d.leasedBytes.Load()-d.bytesInUse() <= l.Bytes {
 		return false
 	}
 	poorest, _ := set.commonThreshold(nil)

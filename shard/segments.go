@@ -121,19 +121,26 @@ func (s *Shard) storeCollection(e keyspace.Entry, at Address, p *parts, head []b
 	}
 }
 
+// parseHead takes the head of a value apart.
+func parseHead(t object.Type, head []byte) (encoding object.Encoding, memberDeadline uint64, body []byte, err error) {
+	if len(head) == 0 {
+		return 0, 0, nil, errMalformed
+	}
+	encoding = object.Encoding(head[0])
+	memberDeadline, n := binary.Uvarint(head[1:])
+	if n <= 0 || !slices.Contains(storedEncodings[t], encoding) {
+		return 0, 0, nil, errMalformed
+	}
+	return encoding, memberDeadline, head[1+n:], nil
+}
+
 // fill gives a stub the value that some segments have. p is nil unless that is parted. After an error the stub is
 // as it was.
 func fill(hash uint64, stub keyspace.Entry, from Segments, parted bool) (e keyspace.Entry, p *parts, err error) {
-	if len(from.Head) == 0 {
-		return stub, nil, errMalformed
-	}
-	db, t, encoding := stub.DB(), stub.Type(), object.Encoding(from.Head[0])
-	deadline, n := binary.Uvarint(from.Head[1:])
-	if n <= 0 || !slices.Contains(storedEncodings[t], encoding) {
-		return stub, nil, errMalformed
-	}
-	body := from.Head[1+n:]
+	db, t := stub.DB(), stub.Type()
+	encoding, deadline, body, err := parseHead(t, from.Head)
 	switch {
+	case err != nil:
 	case t == object.String && parted:
 		return fillPieces(hash, stub, body, from.Rest)
 	case !object.HasTrees(t, encoding):

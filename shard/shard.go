@@ -133,6 +133,8 @@ type Set struct {
 	// The set only holds them for these commands. They are changed before the set is used, if at all.
 	Libraries any
 	passing   atomic.Int64 // see Passing
+	// incomingBytes is the size of the values that are about to be loaded from a Backend, and for which room is made.
+	incomingBytes atomic.Int64
 	// ActiveExpiry says whether keys are deleted when their time has come, or
 	// only when somebody asks for them (DEBUG SET-ACTIVE-EXPIRE).
 	ActiveExpiry atomic.Bool

@@ -158,14 +158,14 @@ func (a *auditor) tick(d *Desk) {
 	}
 	start := time.Now()
 	var needs shard.Needs
+	var book *merging.Book
 	step := func(b *merging.Book) (more bool) {
-		a.walking = b.Audit(&needs)
+		book, a.walking = b, b.Audit(&needs)
 		return a.walking && needs == nil
 	}
 	if d.steps(start.Add(auditTime), step); needs != nil {
-		lease := d.shard.Set().Lease(needs)
+		book.ReadAudited()
 		_ = d.do(func(b *merging.Book) { a.walking = b.Audit(nil) })
-		lease.End()
 		a.debt = time.Since(start)
 	}
 	a.took += time.Since(start)

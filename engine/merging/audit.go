@@ -5,6 +5,7 @@ import (
 
 	"hyperkv/internal/slot"
 	"hyperkv/shard"
+	"hyperkv/shard/keyspace"
 	"hyperkv/shard/ledger"
 	"hyperkv/shard/object"
 )
@@ -30,6 +31,9 @@ type audit struct {
 	walk *dataWalk // nil between two
 	// changes are those of the partitions when it began.
 	changes, sums [slot.Partitions]uint64
+	// cold are the keys that it has met on disk, of which ReadAudited has read the first so many.
+	cold []coldKey
+	read int
 }
 
 // Of a large value, only so many members or bytes count, so that no key holds the turn for long: of a collection with
@@ -50,7 +54,7 @@ func (b *Book) Audited() bool {
 }
 
 // Audit takes a step of a walk, which it begins if need be, and says whether there is more of that. It adds to needs
-// the values that the next step is going to read.
+// the values on disk that the next steps are going to read: see ReadAudited.
 func (b *Book) Audit(needs *shard.Needs) (more bool) {
 	a := &b.audit
 	if a.walk == nil {
@@ -59,11 +63,20 @@ func (b *Book) Audit(needs *shard.Needs) (more bool) {
 			a.changes[p.number], a.sums[p.number] = p.changes, 0
 		}
 	}
-	a.walk.needs = needs
+	if len(a.cold) > 0 {
+		b.auditCold(needs)
+		return true
+	}
 	some := slices.ContainsFunc(b.mine, func(p *partition) bool { return a.changes[p.number] == p.changes })
 	if some && a.walk.step(b, func(p *partition, database int, key []byte) {
-		if a.changes[p.number] == p.changes {
-			a.sums[p.number] += b.open(database, key, p).sum()
+		if a.changes[p.number] != p.changes {
+			return
+		}
+		k := b.open(database, key, p)
+		if e := k.shallowEntry(); e.Exists() && e.IsStub() {
+			a.postpone(k, e)
+		} else {
+			a.sums[p.number] += k.sumOf(e, nil)
 		}
 	}) {
 		return true
@@ -85,9 +98,12 @@ func (b *Book) Audit(needs *shard.Needs) (more bool) {
 
 // Digest is the sum of the keys of some partitions. It walks all keys at once.
 func (b *Book) Digest(partitions PartitionSet) (sum uint64) {
+	var bench shard.Bench
+	defer bench.Close()
 	for w := new(dataWalk); w.step(b, func(p *partition, database int, key []byte) {
 		if partitions.Has(p.number) {
-			sum += b.open(database, key, p).sum()
+			k := b.open(database, key, p)
+			sum += k.sumOf(k.shallowEntry(), &bench)
 		}
 	}); {
 	}
@@ -99,18 +115,36 @@ func mix(a, b uint64) uint64 {
 	return x ^ x>>32
 }
 
-// sum is of all that sites must agree on.
-func (k *key) sum() uint64 {
-	e := k.entry()
-	if !e.Exists() {
-		return 0
-	}
-	sum := mix(mix(mix(k.reader.FirstHash, uint64(k.database)), uint64(e.Type())), uint64(e.Deadline()))
-	if e.IsString() {
+// sumOf is the sum of all that sites must agree on, for the key's entry. The bench is needed only for a stub.
+func (k *key) sumOf(e keyspace.Entry, bench *shard.Bench) (sum uint64) {
+	switch {
+	case !e.Exists():
+	case e.IsStub():
+		k.shard.PreviewNow(e, auditBytesMax, auditMembersMax, func(p *shard.Preview) (err error) {
+			sum, err = k.sumPreview(e, p, bench)
+			return err
+		})
+	case e.IsString():
 		text := k.shownText(e).Bytes
-		return mix(mix(sum, uint64(len(text))), shard.Hash(text[:min(len(text), auditBytesMax)]))
+		sum = sumText(k.sumOfRecord(e), len(text), text)
+	default:
+		sum = k.sumMembers(k.sumOfRecord(e), e.Type())
 	}
-	members := uint64(k.length(e.Type()))
+	return sum
+}
+
+func (k *key) sumOfRecord(e keyspace.Entry) uint64 {
+	return mix(mix(mix(k.reader.FirstHash, uint64(k.database)), uint64(e.Type())), uint64(e.Deadline()))
+}
+
+// sumText adds a string of a length to a sum. The text has at least its first auditBytesMax bytes.
+func sumText(sum uint64, length int, text []byte) uint64 {
+	return mix(mix(sum, uint64(length)), shard.Hash(text[:min(len(text), auditBytesMax)]))
+}
+
+// sumMembers adds the key's collection to a sum.
+func (k *key) sumMembers(sum uint64, t object.Type) uint64 {
+	members := uint64(k.length(t))
 	if members <= auditMembersMax {
 		k.eachShown(func(name []byte, v ledger.Value) {
 			if name[0] == kindGroup { // which is ahead where it is read

@@ -202,6 +202,9 @@ func (b *Book) adopt(fresh PartitionSet) {
 			if fresh.Has(p.number) {
 				b.open(database, name, p).rewrite()
 			}
+			if b.shard.Set().Backend() != nil { // the value may have been loaded
+				b.reader.MakeRoom()
+			}
 		})
 	}
 	for number := range fresh.All {

@@ -69,9 +69,10 @@ func (in *Inlet) AddOwnNeeds() {
 
 // shallowEntry is the data under a name, or its stub.
 func (b *Book) shallowEntry(n named) keyspace.Entry {
-	b.open(n.database, n.key, nil) // which tells the reader its hash
-	return b.reader.DBAt(n.database).Shallow().Held(n.key)
+	return b.open(n.database, n.key, nil).shallowEntry()
 }
+
+func (k *key) shallowEntry() keyspace.Entry { return k.reader.DBAt(k.database).Shallow().Held(k.name) }
 
 func (b *Book) isOnDisk(n named) bool {
 	e := b.shallowEntry(n)

@@ -47,6 +47,8 @@ type key struct {
 	changes    []change     // of a merge
 	command    [][]byte
 	ran        uint64 // commands
+	// benched stands in for the data while that is on disk: see sumPreview.
+	benched *shard.Collection
 }
 
 // open turns to a key, whose name is borrowed until the next.
@@ -88,7 +90,12 @@ func (k *key) nameOf(kind byte, member object.Element) []byte {
 }
 
 // entry is the data, also if its time has come.
-func (k *key) entry() keyspace.Entry { return k.reader.DBAt(k.database).Held(k.name) }
+func (k *key) entry() keyspace.Entry {
+	if k.benched != nil {
+		return k.benched.Entry()
+	}
+	return k.reader.DBAt(k.database).Held(k.name)
+}
 
 func typeOf(e keyspace.Entry) object.Type {
 	if !e.Exists() {
@@ -106,6 +113,9 @@ func deadlineOf(e keyspace.Entry) int64 {
 
 // collection is what a database has under the name, nil unless that is of a type. It is valid until the next but two.
 func (k *key) collection(database int, t object.Type) *shard.Collection {
+	if k.benched != nil && database == k.database && k.benched.Type() == t {
+		return k.benched
+	}
 	db := k.reader.DBAt(database)
 	if e := db.Held(k.name); typeOf(e) == t {
 		return db.OpenEntry(k.name, e)

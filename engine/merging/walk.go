@@ -1,7 +1,6 @@
 package merging
 
 import (
-	"bytes"
 	"cmp"
 	"slices"
 
@@ -39,48 +38,26 @@ func (s *scan) next(b *Book, also func(e keyspace.Entry) (wanted bool)) (last bo
 }
 
 // A dataWalk visits the keys of a shard while commands go on: at least once those that are there all the time.
-type dataWalk struct {
-	scan
-	// needs, unless it is nil, gets the keys of a step before they are visited, if some values are on disk. last says
-	// that the keys that wait for that are the last of their database.
-	needs       *shard.Needs
-	waits, last bool
-}
+type dataWalk struct{ scan }
 
 // step visits some, and says whether there are more.
 func (w *dataWalk) step(b *Book, visit func(p *partition, database int, key []byte)) (more bool) {
 	for ; w.database < b.reader.Databases(); w.database, w.cursor = w.database+1, 0 {
-		if !w.waits && b.reader.DBAt(w.database).Len() == 0 {
+		if b.reader.DBAt(w.database).Len() == 0 {
 			continue
 		}
-		if w.waits = !w.waits && w.gather(b); w.waits {
-			return true
-		}
+		last := w.next(b, nil)
 		for _, key := range w.keys {
 			if p := b.partitions[slot.PartitionOf(key)]; p != nil {
 				visit(p, w.database, key)
 			}
 		}
-		if w.last {
+		if last {
 			w.database++
 		}
 		return true
 	}
 	return false
-}
-
-// gather has the next keys, and says whether it has added to the needs.
-func (w *dataWalk) gather(b *Book) (needs bool) {
-	w.last = w.next(b, func(e keyspace.Entry) bool {
-		needs = needs || w.needs != nil && e.IsStub()
-		return true
-	})
-	if needs {
-		for _, key := range w.keys {
-			w.needs.Add(b.shard.Set(), w.database, bytes.Clone(key))
-		}
-	}
-	return needs
 }
 
 // A ledgerWalk does the same for heads and members.

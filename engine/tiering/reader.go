@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"math"
 	"path/filepath"
 
 	"hyperkv/internal/shell"
@@ -14,10 +15,15 @@ import (
 
 var errMissing = errors.New("it is missing")
 
-func readValue(r backend.Reader, at shard.Address) (value shard.Segments, err error) {
+func readValue(r backend.Reader, at shard.Address) (shard.Segments, error) {
+	return readPrefix(r, at, math.MaxUint32)
+}
+
+// readPrefix reads the segments of a value up to a number.
+func readPrefix(r backend.Reader, at shard.Address, lastSegment uint32) (value shard.Segments, err error) {
 	head := backend.Key{Number: at.Number}
-	if at.Parted {
-		value, err = readParted(r, head)
+	if at.Parted && lastSegment > 0 {
+		value, err = readParted(r, head, lastSegment)
 	} else if record, found, failed := r.Get(backend.Values, head, nil); found {
 		value.Head, err = unseal(head, record)
 	} else {
@@ -32,10 +38,10 @@ func readValue(r backend.Reader, at shard.Address) (value shard.Segments, err er
 	return value, nil
 }
 
-func readParted(r backend.Reader, head backend.Key) (value shard.Segments, damage error) {
+func readParted(r backend.Reader, head backend.Key, lastSegment uint32) (value shard.Segments, damage error) {
 	value.Rest = map[uint32][]byte{}
 	err := r.Iterate(backend.Values, head, func(k backend.Key, record []byte) bool {
-		if k.Number != head.Number {
+		if k.Number != head.Number || k.Segment > lastSegment {
 			return false
 		}
 		if record, damage = unseal(k, record); k == head {
@@ -50,7 +56,12 @@ func readParted(r backend.Reader, head backend.Key) (value shard.Segments, damag
 
 // ReadValue implements shard.Backend.
 func (s *Store) ReadValue(at shard.Address) (shard.Segments, error) {
-	value, err := readValue(s.backend, at)
+	return s.ReadPrefix(at, math.MaxUint32)
+}
+
+// ReadPrefix implements shard.PrefixReader.
+func (s *Store) ReadPrefix(at shard.Address, lastSegment uint32) (shard.Segments, error) {
+	value, err := readPrefix(s.backend, at, lastSegment)
 	if err != nil && !errors.Is(err, errMissing) && s.counts.readFailures.Add(1) == 1 { // a key may go while it is read
 		if s.onDamage != nil {
 			s.log.Error("a value cannot be read from the storage backend", "err", err)

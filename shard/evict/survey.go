@@ -73,6 +73,9 @@ func (c *Chooser) Barren() bool {
 	return true
 }
 
+// Recount makes Barren wait for another round: a key that was Spared may no longer be.
+func (c *Chooser) Recount() { c.fruitless = 0 }
+
 // moveTaken moves those that no cut waits for to the front, and counts them.
 func (c *Chooser) moveTaken(all []candidate) (n int) {
 	for i, k := range all {

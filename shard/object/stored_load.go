@@ -106,6 +106,31 @@ func (l *loader) take(number uint32, kind byte) (room int, body []byte, err erro
 
 // head loads the root and all that it leads to.
 func (l *loader) head(t Type, e Encoding) (root []byte, err error) {
+	if root, err = l.storedRoot(t, e); err != nil {
+		return nil, err
+	}
+	root = bytes.Clone(root)
+	for i := range treesOf(t, e) {
+		if err := l.tree(headNumber, root[i*TreeStateBytes:], leavesOf(t, i)); err != nil {
+			return nil, err
+		}
+	}
+	return root, nil
+}
+
+// StoredLen is how many members a collection with trees has, according to its head segment. Members that have expired
+// are included.
+func StoredLen(t Type, e Encoding, head []byte) (int, error) {
+	l := loader{left: map[uint32][]byte{headNumber: head}}
+	root, err := l.storedRoot(t, e)
+	if err != nil {
+		return 0, err
+	}
+	return LoadTree(nil, root).count, nil // the first tree of each type has all members
+}
+
+// storedRoot is the root as the head has it, borrowed.
+func (l *loader) storedRoot(t Type, e Encoding) (root []byte, err error) {
 	_, body, err := l.take(headNumber, headKind)
 	if err != nil {
 		return nil, err
@@ -121,12 +146,6 @@ func (l *loader) head(t Type, e Encoding) (root []byte, err error) {
 	root, ok := bytes.CutPrefix(body, []byte{storedVersion, byte(t), byte(e)})
 	if !ok || count == 0 || len(root) != size {
 		return nil, damaged(headNumber, fmt.Sprintf("is not the head of a %v with the encoding %v", t, e))
-	}
-	root = bytes.Clone(root)
-	for i := range count {
-		if err := l.tree(headNumber, root[i*TreeStateBytes:], leavesOf(t, i)); err != nil {
-			return nil, err
-		}
 	}
 	return root, nil
 }

@@ -17,9 +17,7 @@ func TestValuesAreDemotedOnceTheLimitAllowsIt(t *testing.T) {
 	}
 	testkit.Eventually(t, "the checkpoint", func() bool { return s.fact("storage_unwritten_bytes") == 0 })
 	const probe = "SET none v XX"    // which needs room, and changes nothing
-	s.do("CONFIG SET maxmemory 8mb") // each value is over a sixteenth of that, and stays
-	s.await(probe, "OOM")
-	s.do("CONFIG SET maxmemory 16mb")
+	s.do("CONFIG SET maxmemory 8mb") // each value is over a sixteenth of that
 	s.await(probe, "(nil)")
 	testkit.Eventually(t, "values to be demoted", func() bool { return s.fact("storage_values_on_disk") > 0 })
 }

@@ -1,0 +1,113 @@
+package merging
+
+import (
+	"bytes"
+	"sync"
+
+	"hyperkv/shard"
+	"hyperkv/shard/keyspace"
+	"hyperkv/shard/object"
+)
+
+// An audit loads no value into the keyspace, where it would push out those that clients use. A key whose value is on
+// disk waits in audit.cold until ReadAudited has read what its sum needs, without the turn.
+
+// A coldKey is such a key.
+type coldKey struct {
+	database  int
+	partition *partition
+	stub      shard.Stub
+	preview   shard.Preview
+	err       error // of reading the preview
+}
+
+const (
+	// ReadAudited ends when it has read auditReadBytes, and reads up to auditReadersMax short values at a time.
+	auditReadBytes  = 1 << 20
+	auditReadersMax = 16
+)
+
+func (a *audit) postpone(k *key, stub keyspace.Entry) {
+	c := coldKey{database: k.database, partition: k.partition, stub: shard.StubOf(stub)}
+	c.stub.Name = bytes.Clone(k.name)
+	a.cold = append(a.cold, c)
+}
+
+// ReadAudited reads some of the values that Audit has added to its needs, for the next call of Audit. It needs no turn,
+// and belongs to the goroutine that calls Audit.
+func (b *Book) ReadAudited() {
+	a, set := &b.audit, b.shard.Set()
+	set.LongAhead()
+	var reading sync.WaitGroup
+	defer reading.Wait()
+	readers := make(chan struct{}, auditReadersMax)
+	for readBytes := 0; a.read < len(a.cold) && readBytes < auditReadBytes; a.read++ {
+		c := &a.cold[a.read]
+		read := func() { c.preview, c.err = set.ReadPreview(c.stub, auditBytesMax, auditMembersMax) }
+		if c.stub.Parted { // how much it takes is known only afterwards
+			read()
+			readBytes += c.preview.ReadBytes
+			continue
+		}
+		readBytes += c.stub.Bytes
+		readers <- struct{}{}
+		reading.Go(func() {
+			read()
+			<-readers
+		})
+	}
+}
+
+// auditCold is the step of an audit that has cold keys. It sums those that were read. If there are none it asks for
+// them in needs, or without needs reads them under the turn.
+func (b *Book) auditCold(needs *shard.Needs) {
+	a := &b.audit
+	switch {
+	case a.read > 0:
+	case needs == nil:
+		b.ReadAudited()
+	default:
+		for _, c := range a.cold {
+			needs.Add(b.shard.Set(), c.database, c.stub.Name)
+		}
+		return
+	}
+	var bench shard.Bench
+	defer bench.Close()
+	for i := range a.cold[:a.read] {
+		c := &a.cold[i]
+		number := c.partition.number
+		if a.changes[number] != c.partition.changes {
+			continue
+		}
+		k := b.open(c.database, c.stub.Name, c.partition)
+		var sum uint64
+		switch e := k.shallowEntry(); {
+		case !e.Exists() || !e.IsStub():
+			sum, c.err = k.sumOf(e, nil), nil
+		case c.err == nil:
+			sum, c.err = k.sumPreview(e, &c.preview, &bench)
+		}
+		if a.sums[number] += sum; c.err != nil {
+			a.changes[number] = 0 // no partition has that, so this walk gives it no digest
+		}
+	}
+	clear(a.cold[:a.read])
+	a.cold, a.read = a.cold[a.read:], 0
+}
+
+// sumPreview is sumOf for a stub whose preview was read.
+func (k *key) sumPreview(stub keyspace.Entry, p *shard.Preview, bench *shard.Bench) (sum uint64, err error) {
+	switch sum = k.sumOfRecord(stub); {
+	case p.Type == object.String:
+		return sumText(sum, stub.StringLen(), p.Text), nil
+	case p.Members > 0:
+		return mix(sum, uint64(p.Members)), nil
+	}
+	err = p.Show(bench, func(v *shard.Collection) {
+		k.benched = v
+		defer func() { k.benched = nil }()
+		sum = k.sumMembers(sum, p.Type)
+	})
+	return sum, err
+}

@@ -1,0 +1,152 @@
+package shard
+
+import (
+	"hyperkv/resp"
+	"hyperkv/shard/keyspace"
+)
+
+// With a Backend a value is loaded whole, so one that is a large part of the limit needs rules of its own:
+//
+//  1. Such values are fetched one at a time, and room is made before each is read.
+//  2. The one that was used last is "in use", and is not demoted until it has been idle for a second or another is
+//     fetched. So a client that pages through a value larger than the limit does not load it for each page.
+//  3. No write is refused for the memory that the value in use takes.
+//  4. Any value can be loaded, or it could never be trimmed. But clients cannot grow one beyond half of the limit.
+
+const (
+	// A value of more than this part of the limit is bulky.
+	bulkyParts = 16
+	// idleReviews is after how many reviews of the keeper without a use a value is no longer in use.
+	idleReviews = 10
+	// surveyedKeysMin is fewer keys than one step of demotion looks at.
+	surveyedKeysMin = 128
+)
+
+func isBulky(valueBytes, limit int64) bool { return limit > 0 && valueBytes > limit/bulkyParts }
+
+// valueInUse is the bulky value that a shard has used last. It counts while setDisk.inUseShard is that shard.
+type valueInUse struct {
+	hash        uint64 // of its key
+	idleReviews int
+}
+
+// use returns the entry of a key whose value a command needs, with the value in memory.
+func (s *Shard) use(database int, hash uint64, e keyspace.Entry) keyspace.Entry {
+	if e.IsStub() {
+		e = s.loadNow(database, hash, e)
+	}
+	if tagOf(e)&tagParted == 0 {
+		return e
+	}
+	if bytes := int64(e.ValueBytes()); isBulky(bytes, s.set.limit.Load().Bytes) {
+		d := s.set.disk.Load()
+		if d.inUseShard.Load() != s || s.disk.inUse.hash != hash {
+			d.inUseShard.Swap(s).lookAgain()
+		}
+		s.disk.inUse = valueInUse{hash: hash}
+		storeChanged(&d.inUseBytes, bytes)
+	}
+	return e
+}
+
+func (s *Shard) isInUse(e keyspace.Entry) bool {
+	return tagOf(e)&tagParted != 0 && s.set.disk.Load().inUseShard.Load() == s && e.Hash() == s.disk.inUse.hash
+}
+
+// endUse lets the shard's value in use be demoted, if it has one. The shard may be nil. Safe for concurrent use.
+func (d *setDisk) endUse(s *Shard) {
+	if s != nil && d.inUseShard.Load() == s {
+		s.lookAgain() // first, so that Exhausted sees either the value in use or something to demote
+		if d.inUseShard.CompareAndSwap(s, nil) {
+			s.lookAgain()
+		}
+	}
+}
+
+// bytesInUse is the size of the value in use, 0 if there is none. Safe for concurrent use.
+func (d *setDisk) bytesInUse() int64 {
+	if d.inUseShard.Load() == nil {
+		return 0
+	}
+	return d.inUseBytes.Load()
+}
+
+// lookAgain tells a shard that may have found nothing to demote that there is something now. The shard may be nil. Safe
+// for concurrent use.
+func (s *Shard) lookAgain() {
+	if s != nil {
+		s.disk.surveyOutdated.Store(true)
+		s.eviction.threshold.Store(askFirst)
+	}
+}
+
+// makeRoomToLoad demotes values to make room for Set.incomingBytes, of which the caller has added so many. With
+// mayWait it also waits for a checkpoint if much has changed. The caller holds no turn.
+func (set *Set) makeRoomToLoad(bytes int64, mayWait bool) {
+	for rounds := 0; ; rounds++ { // the first checkpoint may have begun before
+		bytes -= set.demoteFor(bytes)
+		limit := set.limit.Load().Bytes
+		gain := min(bytes, set.Used()-limit, set.unwrittenBytes()+set.heldBytes())
+		if !mayWait || rounds == 2 || limit == 0 || gain <= set.changedMax() {
+			return
+		}
+		<-set.Backend().Hurry()
+	}
+}
+
+// demoteFor demotes until memory is within the limit, or so many bytes are freed, or nothing more is found. Unlike
+// evictFor it waits for busy shards. The caller holds no turn.
+func (set *Set) demoteFor(bytes int64) (freed int64) {
+	// To find the last value among the stubs, surveys may have to go round all of them.
+	fruitlessMax := set.DiskStats().Stubs/surveyedKeysMin + 4*int64(len(set.Shards))
+	for fruitless := int64(0); freed < bytes && fruitless < fruitlessMax; {
+		l := set.limit.Load()
+		excess := set.Used() - l.Bytes
+		poorest, _ := set.commonThreshold(nil)
+		if l.Bytes == 0 || excess <= 0 || poorest == nil {
+			break
+		}
+		poorest.visit(func() {
+			before := poorest.eviction.freed
+			if fruitless++; poorest.evictShare(l, excess) {
+				fruitless = 0
+			}
+			freed += poorest.eviction.freed - before
+			poorest.tightenForWrite(l, l.Nanos)
+		})
+	}
+	return freed
+}
+
+const errOversize resp.Error = "OOM the value would grow beyond half of max_memory, and a storage backend has to load each value whole"
+
+// mayGrowTo reports whether the call may make a value so large. What a primary or a log brings cannot be refused.
+func (c *Call) mayGrowTo(valueBytes int) bool {
+	if c.set.disk.Load() == nil || c.Client == nil || c.Client.Primary || c.Client.Exact || c.Client.Loads {
+		return true
+	}
+	limit := c.set.limit.Load().Bytes
+	return limit == 0 || int64(valueBytes) <= limit/2
+}
+
+// CheckGrowth returns the error of a command that would make the collection under a key too large for a Backend by
+// adding its arguments. It is nil for any other key: DB.Write checks strings.
+func (c *Call) CheckGrowth(key []byte) error {
+	hash := c.hashOf(key)
+	db := c.shardOf(key, hash).database(c.DB.Number)
+	if db == nil {
+		return nil
+	}
+	e := db.Find(hash, key)
+	if !e.Exists() || e.IsString() || e.Deadline() != 0 && e.Deadline() <= c.Now {
+		return nil
+	}
+	bytes := e.ValueBytes()
+	for _, arg := range c.Args {
+		bytes += len(arg)
+	}
+	if !c.mayGrowTo(bytes) {
+		return errOversize
+	}
+	return nil
+}
