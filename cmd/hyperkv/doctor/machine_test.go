@@ -32,6 +32,7 @@ func TestMachineAndConfiguration(t *testing.T) {
 	const limits = "proc/self/limits"
 	f("limits", Warning, "enough for 896 clients and not for 10000. Raise the limit to 10128", files{limits: limitsFile(1024, "")})
 	f("limits", OK, "1024 open files", files{limits: limitsFile(1024, "")}, "max_connections=896")
+	f("limits", Warning, "enough for 640 clients and not for 896", files{limits: limitsFile(1024, "")}, "max_connections=896", "storage_backend=rocksdb")
 	f("limits", OK, "524288 open files", files{limits: "Max open files  1024  524288  files"})
 	f("limits", Warning, "LimitAS", files{limits: limitsFile(65536, "Max address space  4294967296  unlimited  bytes")})
 	f("limits", Warning, "LimitDATA", files{limits: limitsFile(65536, "Max data size  4294967296  unlimited  bytes")})
