@@ -185,6 +185,7 @@ func loadDir(t *testing.T, l *lab, dir string, o interchange.LoadOptions) interc
 
 // What we write is what Redis loads, and what we load again.
 func TestWriteForRedis(t *testing.T) {
+	testkit.Slow(t)
 	for _, shards := range []int{1, 3} {
 		for _, compress := range []bool{false, true} {
 			l := newLab(t, shards, epoch)
