@@ -9,8 +9,9 @@ PROFILE := cmd/hyperkv/workloads.pgo
 
 # The storage backends need cgo, which Go turns on where there is a C compiler. That is enough for LMDB.
 LMDB     = $(if $(filter 1,$(shell $(GO) env CGO_ENABLED)),lmdb)
-# The tag rocksdb is set if a program that uses the library links. `make build ROCKSDB=` leaves it out.
-ROCKSDB ?= $(if $(LMDB),$(shell echo 'int main(void) { return rocksdb_options_get_prepopulate_blob_cache(0); }' | \
+# The tag rocksdb is set if there is a C++ compiler, and a program that uses the library links. `make build ROCKSDB=` leaves it out.
+ROCKSDB ?= $(if $(LMDB),$(shell command -v $$($(GO) env CXX | cut -d' ' -f1) >/dev/null && \
+	echo 'int main(void) { return rocksdb_options_get_prepopulate_blob_cache(0); }' | \
 	$$($(GO) env CC) $$($(GO) env CGO_CFLAGS) -include rocksdb/c.h -x c - -o /dev/null $$($(GO) env CGO_LDFLAGS) \
 	-lrocksdb -lstdc++ -lzstd -llz4 -lz -lsnappy 2>/dev/null && echo rocksdb))
 # With these tags the files of persist/backend are built that are not by default.

@@ -230,26 +230,6 @@ func Ping(network, addr string, patience time.Duration) error {
 	return nil
 }
 
-// freePort returns a loopback port that nobody listens on at the moment.
-func freePort() (int, error) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		return 0, err
-	}
-	defer l.Close()
-	return l.Addr().(*net.TCPAddr).Port, nil
-}
-
-// FreePort returns a loopback port that nobody listens on at the moment.
-func FreePort(t testing.TB) int {
-	t.Helper()
-	port, err := freePort()
-	if err != nil {
-		t.Fatal(err)
-	}
-	return port
-}
-
 // tail keeps the newest logBytesMax bytes written to it.
 type tail struct {
 	mu    sync.Mutex // the process's output arrives on a goroutine of os/exec
