@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"log/slog"
 	"net"
 	"os"
 	"strconv"
@@ -122,7 +123,7 @@ func listenTCP(ctx context.Context, host string, port int, o Options) (net.Liste
 
 func listenUnix(ctx context.Context, o Options) (net.Listener, error) {
 	path := o.UnixSocket
-	if err := removeStale(ctx, path); err != nil {
+	if err := removeStale(ctx, path, o.Log); err != nil {
 		return nil, fmt.Errorf("listen on %s: %w", path, err)
 	}
 	lc := net.ListenConfig{Control: func(_, _ string, rc syscall.RawConn) error {
@@ -153,7 +154,7 @@ func listenUnix(ctx context.Context, o Options) (net.Listener, error) {
 
 // removeStale removes a socket file that nobody listens on. Anything else at that
 // path is left alone.
-func removeStale(ctx context.Context, path string) error {
+func removeStale(ctx context.Context, path string, log *slog.Logger) error {
 	st, err := os.Lstat(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
@@ -171,7 +172,9 @@ func removeStale(ctx context.Context, path string) error {
 		return unix.EADDRINUSE
 	}
 	if errors.Is(err, unix.ECONNREFUSED) {
-		return os.Remove(path)
+		if err = os.Remove(path); err == nil {
+			log.Info("removed a stale unix socket, on which no process listened", "path", path)
+		}
 	}
 	return err
 }

@@ -150,14 +150,21 @@ func (l *Log) changeHead(change func()) error {
 // Erase forgets all but the vote of a group that the node has left, durably.
 func (l *Log) Erase() error {
 	o := &l.store.o
-	if err := o.Disk.Remove(l.snapshotPath()); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	if err := o.Disk.Remove(l.snapshotPath()); err == nil {
+		o.Log.Info("removed the Raft snapshot of a former replica", "group", l.group, "file", l.snapshotPath())
+	} else if !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
 	if err := o.Disk.SyncDir(o.Dir); err != nil {
 		return err
 	}
-	return l.changeHead(func() {
+	first, last := l.Bounds()
+	err := l.changeHead(func() {
 		l.keep(0, 0)
 		l.lapsed = false
 	})
+	if err == nil && last > 0 {
+		o.Log.Info("removed the Raft log of a former replica", "group", l.group, "first_entry", first, "last_entry", last)
+	}
+	return err
 }

@@ -50,6 +50,7 @@ func (s *Store) dropBefore(lsn uint64) error {
 	if err != nil {
 		return err
 	}
+	s.o.Log.Debug("removed segments of the Raft log whose entries are replaced or were moved", "folder", s.o.Dir, "before_record", lsn)
 	return s.o.Disk.SyncDir(s.o.Dir) // or a later segment might go for good, and this one come back
 }
 

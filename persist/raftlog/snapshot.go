@@ -41,8 +41,8 @@ func (l *Log) snapshotPath() string { return l.store.path(fmt.Sprintf("group-%05
 // SaveSnapshot replaces the group's snapshot by what write writes, durably or not at all. A group saves one
 // at a time.
 func (l *Log) SaveSnapshot(write func(body io.Writer) (label []byte, err error)) error {
-	d, path := l.store.o.Disk, l.snapshotPath()
-	_ = d.Remove(path + unfinished) // if there is one
+	d, path, replaces := l.store.o.Disk, l.snapshotPath(), l.hasSnapshot()
+	l.removeUnfinished()
 	f, err := d.Create(path + unfinished)
 	if err == nil {
 		err = errors.Join(l.writeSnapshot(f, write), f.Close())
@@ -54,10 +54,28 @@ func (l *Log) SaveSnapshot(write func(body io.Writer) (label []byte, err error))
 		err = l.store.fail(d.SyncDir(l.store.o.Dir)) // nobody knows then which snapshot counts
 	}
 	if err != nil {
-		_ = d.Remove(path + unfinished)
+		l.removeUnfinished()
 		return fmt.Errorf("save %s: %w", path, err)
 	}
+	if replaces {
+		l.store.o.Log.Info("replaced a Raft snapshot by a newer one", "group", l.group, "file", path)
+	}
 	return nil
+}
+
+// removeUnfinished removes the file of a snapshot that was not completed, if there is one.
+func (l *Log) removeUnfinished() {
+	if path := l.snapshotPath() + unfinished; l.store.o.Disk.Remove(path) == nil {
+		l.store.o.Log.Info("removed a Raft snapshot that was not completed", "group", l.group, "file", path)
+	}
+}
+
+func (l *Log) hasSnapshot() bool {
+	f, err := l.store.o.Disk.Open(l.snapshotPath())
+	if err == nil {
+		_ = f.Close() // nothing was written
+	}
+	return err == nil
 }
 
 func (l *Log) writeSnapshot(f disk.File, write func(io.Writer) ([]byte, error)) error {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"log/slog"
 	"path/filepath"
 	"runtime"
 	"sync"
@@ -22,7 +23,8 @@ type Options struct {
 	// Boot is a name that changes whenever the machine starts, and whenever Dir's file system is mounted.
 	// Without one, every end but Close counts as a loss of power.
 	Boot         string
-	SegmentBytes int // default 64 MiB, at most 1 GiB
+	SegmentBytes int          // default 64 MiB, at most 1 GiB
+	Log          *slog.Logger // is told which files are removed; nil: discard
 }
 
 const (
@@ -55,6 +57,7 @@ type Store struct {
 // Open reads a store, or begins one. All that it has is durable then.
 func Open(o Options) (*Store, error) {
 	o.SegmentBytes = min(cmp.Or(o.SegmentBytes, 64<<20), 1<<30)
+	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
 	s := &Store{o: o, logs: map[uint16]*Log{}, closing: make(chan struct{})}
 	if err := s.recover(); err != nil {
 		if s.wal != nil {
@@ -95,7 +98,7 @@ func (s *Store) recover() error {
 		if err := r.finish(); err != nil {
 			return err
 		}
-		_ = s.o.Disk.Remove(r.log.snapshotPath() + unfinished) // if there is one
+		r.log.removeUnfinished()
 		if !left.intact {
 			r.log.lapsed = true
 			r.log.recordHead()
