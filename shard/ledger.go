@@ -19,6 +19,14 @@ const (
 	LedgerTables = 4
 )
 
+// DatabasesFor returns the lowest setting of databases that has room for a database of clients, or of the ledger.
+func DatabasesFor(database int) int {
+	if database >= LedgerFirst {
+		database = (database - LedgerFirst) / LedgerTables
+	}
+	return database + 1
+}
+
 // A Scribe writes the ledger of a shard. Its methods are called under the turn.
 type Scribe interface {
 	// Before hears what is about to happen to a key, which has e so far, and must not change anything. Of an

@@ -22,7 +22,7 @@ import (
 )
 
 func newCheckCommand() *cobra.Command {
-	var repair bool
+	var o datatools.CheckOptions
 	cmd := &cobra.Command{
 		Use: "check PATH", Args: cobra.ExactArgs(1),
 		Short: "Check a configuration file, a data directory, or a file of a Redis",
@@ -30,6 +30,7 @@ func newCheckCommand() *cobra.Command {
 here and now, such as a folder that is missing or a port in use. Or read everything in a data
 directory that no server uses: every snapshot and every log, contents included. It says what
 is there, what is damaged, and what a start would load and repeat, or why it would be refused.
+It runs the commands of the log on the data, which takes as much memory as a start.
 Of an RDB file or an append-only file of a Redis it says whether all of it can be imported, and
 what would be left out.
 
@@ -47,10 +48,13 @@ repaired. Keep a copy of the directory before you use --repair.`,
 			case archive.Folder(args[0]).Holds():
 				return fmt.Errorf("%s is an archive of backups: \"hyperkv backup verify %s\" reads it", args[0], shell.Quote(shell.Path(args[0])))
 			case info.IsDir():
-				return datatools.Check(out, meter, args[0], repair)
+				return datatools.CheckWith(out, meter, args[0], o)
 			}
-			if repair {
+			if o.Repair {
 				return errors.New("--repair is for a data directory")
+			}
+			if o.NoReplay {
+				return errors.New("--no-replay is for a data directory")
 			}
 			if importexport.IsDataset(args[0]) {
 				return importexport.Check(cmd.Context(), out, meter, args[0])
@@ -58,8 +62,9 @@ repaired. Keep a copy of the directory before you use --repair.`,
 			return checkConfig(cmd, args[0])
 		},
 	}
-	cmd.Flags().BoolVar(&repair, "repair", false, "Cut logs off where they are damaged, unless a snapshot holds what is damaged; remove snapshots that "+
+	cmd.Flags().BoolVar(&o.Repair, "repair", false, "Cut logs off where they are damaged, unless a snapshot holds what is damaged; remove snapshots that "+
 		"cannot be read and that a start can do without; detach the newest from a log that is gone. It says what is lost.")
+	cmd.Flags().BoolVar(&o.NoReplay, "no-replay", false, "Read the log without running its commands. This needs little memory, and misses a command that a start would reject.")
 	return cmd
 }
 

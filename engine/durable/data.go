@@ -46,6 +46,8 @@ type Data struct {
 	unkept atomic.Bool
 	claim  *datadir.Claim
 	read   atomic.Int64 // bytes that were recovered
+	// onRejected is nil but in a TrialReplay: see player.refused.
+	onRejected func(err error)
 
 	// store is nil without a storage_backend, and backendHas its name if it had the dataset at the start.
 	store      *tiering.Store
@@ -213,7 +215,7 @@ func (d *Data) journalOptions() journal.Options {
 			if !byPartition {
 				d.dropLedger() // it knows nothing of what was done while the server was no site
 			}
-			return &player{replayer: d.engine.NewReplayerOf(log, shard.StoredRouter(shards, byPartition)), engine: d.engine}
+			return &player{replayer: d.engine.NewReplayerOf(log, shard.StoredRouter(shards, byPartition)), engine: d.engine, refused: d.onRejected}
 		},
 		Committed: d.o.Committed,
 		Blocks: func() {

@@ -162,14 +162,22 @@ func (u BackendUser) foreignFiles(names []string) error {
 		"or move the files away", u.folder(), shown)
 }
 
-// Lock locks the folder for a user whose backend is in it already.
-func (u BackendUser) Lock() (*datadir.BackendFolder, error) {
-	// A backend would create an empty database there: below a mount point, or among somebody else's files.
+// RequirePresent returns an error if opening the user's backend would create an empty database below a mount point, or
+// among somebody else's files.
+func (u BackendUser) RequirePresent() error {
 	if foreign, lost := datadir.LacksBackend(u.folder(), u.Backend); lost && u.Node == "" {
-		return nil, fmt.Errorf("%s names %s, and %s has none of its files: mount its disk, or restore a backup if its files are lost",
+		return fmt.Errorf("%s names %s, and %s has none of its files: mount its disk, or restore a backup if its files are lost",
 			filepath.Join(u.Dir, datadir.BackendName), u.Backend, u.folder())
 	} else if lost && len(foreign) > 0 {
-		return nil, u.foreignFiles(foreign)
+		return u.foreignFiles(foreign)
+	}
+	return nil
+}
+
+// Lock locks the folder for a user whose backend is in it already.
+func (u BackendUser) Lock() (*datadir.BackendFolder, error) {
+	if err := u.RequirePresent(); err != nil {
+		return nil, err
 	}
 	f, err := datadir.LockBackend(u.folder(), u.By)
 	if err != nil {

@@ -15,6 +15,8 @@ type player struct {
 	gathered []engine.Change
 	bytes    int
 	skipped  func() // nil unless rejected effects are skipped
+	// refused, if set, is told of each rejected effect that would refuse a start, and the replay goes on.
+	refused func(err error)
 }
 
 // It gathers up to so many effects, or bytes.
@@ -48,11 +50,15 @@ func (p *player) SkipRejected(skipped func()) { p.skipped = skipped }
 
 func (p *player) replay(database int, args [][]byte, shared bool) error {
 	err := p.replayer.Play(database, args, shared)
-	if _, rejected := errors.AsType[*engine.RejectedError](err); rejected && p.skipped != nil {
+	switch _, rejected := errors.AsType[*engine.RejectedError](err); {
+	case rejected && p.skipped != nil:
 		p.skipped()
-		return nil
+	case rejected && p.refused != nil:
+		p.refused(err)
+	default:
+		return err
 	}
-	return err
+	return nil
 }
 
 // Finish implements journal.Finisher.

@@ -308,8 +308,13 @@ func (d *Data) replay() (all [][]snapshot.Block, err error) {
 // Play gives the engine what a data directory holds, and neither opens nor changes anything
 // there. It takes the place of Start, and needs no Prepare. Close is called when the engine has been read.
 func (d *Data) Play(ctx context.Context) (b Basis, err error) {
+	b, _, err = d.play(ctx)
+	return b, err
+}
+
+func (d *Data) play(ctx context.Context) (b Basis, found journal.Recovery, err error) {
 	if err := RequireWhole(d.o.Config.DataDir); err != nil {
-		return b, err
+		return b, found, err
 	}
 	if d.backendHas, err = datadir.BackendOf(d.o.Config.DataDir); d.backendHas != "" && d.backendFolder == nil {
 		d.backendReading, err = datadir.LockBackendToRead(d.folder(datadir.Backend))
@@ -318,16 +323,16 @@ func (d *Data) Play(ctx context.Context) (b Basis, err error) {
 		d.store, err = tiering.Open(d.engine, tiering.Options{Name: d.backendHas, Dir: d.folder(datadir.Backend), ReadOnly: true, Log: d.log})
 	}
 	if err != nil {
-		return b, err
+		return b, found, err
 	}
 	if b, err = d.loadBasis(ctx, false); err != nil {
-		return b, err
+		return b, found, err
 	}
 	options := d.journalOptions()
 	options.Progress = func(bytes int) error { return d.progress(ctx, bytes) }
 	if _, err := b.Journal(&options); err != nil {
-		return b, err
+		return b, found, err
 	}
-	_, err = journal.Replay(options)
-	return b, err
+	found, err = journal.Replay(options)
+	return b, found, err
 }

@@ -43,7 +43,7 @@ func (b *nodeBackend) Close() error {
 }
 
 func (d *Dataset) backendUser() durable.BackendUser {
-	return durable.BackendUser{Dir: d.files.dir, Backend: d.o.Config.StorageBackend, Node: d.files.identity.Cluster + "/" + d.files.identity.Node,
+	return durable.BackendUser{Dir: d.files.dir, Backend: d.o.Config.StorageBackend, Node: d.files.identity.owner(),
 		Member: d.files.known != nil, By: datadir.Holder{PID: os.Getpid(), Version: engine.Version, Command: "serve"}, Log: d.log}
 }
 

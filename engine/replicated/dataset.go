@@ -79,7 +79,7 @@ func Open(o Options) (_ *Dataset, err error) {
 	if err != nil {
 		return nil, err
 	}
-	if d.files, err = openFiles(o.Config, o.Params.Int("auto-aof-rewrite-min-size")); err != nil {
+	if d.files, err = openFiles(o.Config, o.Params.Int("auto-aof-rewrite-min-size"), o.Log); err != nil {
 		return nil, err
 	}
 	d.ctx, d.cancel = context.WithCancel(context.Background())

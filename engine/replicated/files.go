@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"log/slog"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
@@ -51,7 +52,10 @@ type identity struct {
 
 func (i identity) id() string { return fmt.Sprintf("%s/%016x", i.Node, i.Number) }
 
-func openFiles(c *config.Config, snapshotBytes int64) (f *files, err error) {
+// owner is the node's name in the mark of its backend: see datadir.Rebuildable.
+func (i identity) owner() string { return i.Cluster + "/" + i.Node }
+
+func openFiles(c *config.Config, snapshotBytes int64, log *slog.Logger) (f *files, err error) {
 	f = &files{dir: filepath.Join(c.DataDir, datadir.Cluster), claim: datadir.NewClaim(datadir.Holder{PID: os.Getpid(), Version: engine.Version, Command: "serve"})}
 	if len(c.NodeID) > nodeNameBytesMax || !utf8.ValidString(c.NodeID) || strings.ContainsFunc(c.NodeID, func(r rune) bool { return r <= ' ' || strings.ContainsRune("#,=", r) }) {
 		return nil, fmt.Errorf("node_id: in a cluster it has at most %d bytes, and no spaces, commas, # or =", nodeNameBytesMax)
@@ -67,7 +71,7 @@ func openFiles(c *config.Config, snapshotBytes int64) (f *files, err error) {
 	}
 	if err == nil {
 		f.store, err = raftlog.Open(raftlog.Options{
-			Disk: disk.OS{}, Dir: f.path(logFolder), Identity: f.identity.Number, Boot: disk.Boot(f.dir),
+			Disk: disk.OS{}, Dir: f.path(logFolder), Identity: f.identity.Number, Boot: disk.Boot(f.dir), Log: log,
 			SegmentBytes: int(min(max(snapshotBytes, segmentBytesMin), segmentBytesMax)),
 		})
 	}

@@ -21,16 +21,23 @@ func (e *BlockError) Unwrap() error { return e.err }
 // as a Loader does, and keeps nothing of it. It does not look for keys or members that are there
 // twice: with the right checksum, only a forged block has them.
 func CheckBlock(block []byte, keys, index int, router shard.Router) error {
+	_, err := InspectBlock(block, keys, index, router)
+	return err
+}
+
+// InspectBlock is CheckBlock that also returns the lowest setting of databases that the keys of the block need.
+func InspectBlock(block []byte, keys, index int, router shard.Router) (databases int, err error) {
 	there, err := each(block, nil, func(body *rdb.Body, key *rdb.Key) error {
+		databases = max(databases, shard.DatabasesFor(key.Database))
 		if router.IndexOf(key.Name, shard.Hash(key.Name)) != index {
 			return strange(key, index)
 		}
 		return wrong(key, body.Value(key.Type, rdb.Nothing{}))
 	})
 	if err != nil {
-		return err
+		return 0, err
 	}
-	return counted(there, keys)
+	return databases, counted(there, keys)
 }
 
 // each calls visit for each key of a block, which reads the key's value, and says how many

@@ -14,6 +14,8 @@ import (
 type Report struct {
 	State     *State
 	DiskBytes int64
+	// Databases is the lowest setting of databases that the keys need.
+	Databases int
 	// Unreadable counts values, and Examples says what is wrong with the first of them.
 	Unreadable int
 	Examples   []error
@@ -60,6 +62,7 @@ type checker struct {
 const progressKeys = 1024
 
 func (c *checker) visit(k *shard.StoredKey, database int) error {
+	c.report.Databases = max(c.report.Databases, shard.DatabasesFor(database))
 	if c.keys++; c.keys%progressKeys == 0 {
 		total := c.report.DiskBytes
 		c.progress(int64(float64(total)*float64(c.keys)/float64(max(c.report.State.Keys, c.keys))), total)

@@ -25,12 +25,14 @@ type GapPlayer interface {
 
 // rules returns the rules for the generation at an index of m.
 func (o *Options) rules(m *meta, index int) replayRules {
-	replayed := func(g generation) bool {
-		from, _ := o.from(g) // the replay of g reports the error
-		return from != nil
-	}
 	return replayRules{
-		cuts:      m.Generations[index].Cut || !slices.ContainsFunc(m.Generations[index+1:], replayed),
-		behindGap: slices.ContainsFunc(m.Generations[:index+1], func(g generation) bool { return g.Gap && replayed(g) }),
+		cuts:      m.Generations[index].Cut || !slices.ContainsFunc(m.Generations[index+1:], o.replays),
+		behindGap: slices.ContainsFunc(m.Generations[:index+1], func(g generation) bool { return g.Gap && o.replays(g) }),
 	}
+}
+
+// replays reports whether any of a generation is replayed behind the snapshot of the options.
+func (o *Options) replays(g generation) bool {
+	from, _ := o.from(g) // the replay of g reports the error
+	return from != nil
 }

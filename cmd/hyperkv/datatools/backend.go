@@ -41,7 +41,7 @@ func (c *checker) readBackend() {
 		c.backendErr = fmt.Errorf("the %s backend: %w; restore a backup", name, err)
 		return
 	}
-	c.checkpoint = r.State
+	c.checkpoint, c.backendDatabases = r.State, r.Databases
 	c.say("the %s backend: %s in %s", name, quantity.Of(r.State.Keys, "key"), quantity.Bytes(r.DiskBytes))
 	for _, err := range r.Examples {
 		c.say("  %v", err)

@@ -22,11 +22,24 @@ var (
 // Check reads everything in a data directory that no server uses, says what is there
 // and what a start would do, and with repair mends what is damaged.
 func Check(out io.Writer, meter *progress.Meter, dir string, repair bool) error {
+	return CheckWith(out, meter, dir, CheckOptions{Repair: repair})
+}
+
+// CheckOptions say how a data directory is checked.
+type CheckOptions struct {
+	Repair bool
+	// NoReplay reads the log without running its commands, which needs no memory for the dataset.
+	NoReplay bool
+}
+
+// CheckWith is Check with options.
+func CheckWith(out io.Writer, meter *progress.Meter, dir string, o CheckOptions) error {
+	repair := o.Repair
 	if err := datadir.RequireComplete(dir); err != nil {
 		return err
 	}
 	if datadir.OfNode(dir) { // it may also have the data that it is yet to bring
-		if err := checkNode(out, dir); err != nil || !datadir.HoldsData(dir) {
+		if err := checkNode(out, dir, repair); err != nil || !datadir.HoldsData(dir) {
 			return err
 		}
 	}
@@ -39,7 +52,7 @@ func Check(out io.Writer, meter *progress.Meter, dir string, repair bool) error 
 		return err
 	}
 	defer l.Release()
-	c := checker{out: out, meter: meter, dir: dir, disk: disk.Reading{}, repair: repair}
+	c := checker{out: out, meter: meter, dir: dir, disk: disk.Reading{}, repair: repair, replay: !o.NoReplay}
 	if repair {
 		c.disk = disk.OS{}
 	}
@@ -49,6 +62,9 @@ func Check(out io.Writer, meter *progress.Meter, dir string, repair bool) error 
 		return errDamaged
 	case start.err != nil:
 		return errRefused
+	}
+	if o.NoReplay {
+		c.say("the commands in the log were not run: a start may still reject one")
 	}
 	_, err = fmt.Fprintf(out, "%s: ok\n", dir)
 	return err
@@ -62,6 +78,7 @@ type checker struct {
 	dir    string
 	disk   disk.Disk
 	repair bool
+	replay bool // see tryReplay
 
 	// unloadable is what keeps a snapshot from being loaded, by number. Those whose manifests are
 	// damaged are among them.
@@ -74,6 +91,9 @@ type checker struct {
 	checkpoint *tiering.State
 	backend    string // its name
 	backendErr error
+	// The lowest setting of databases that each snapshot, by number, and the backend need.
+	snapshotDatabases map[uint64]int
+	backendDatabases  int
 }
 
 func (c *checker) say(format string, args ...any) { fmt.Fprintf(c.out, format+"\n", args...) }
@@ -84,7 +104,7 @@ func (c *checker) folder(name string) string { return filepath.Join(c.dir, name)
 func (c *checker) run() expectedStart {
 	c.meter.Begin("checking", BytesIn(c.folder(datadir.Snapshots))+2*BytesIn(c.folder(datadir.Journal)))
 	c.disk = meteredDisk{c.disk, c.meter}
-	c.unloadable = map[uint64]error{}
+	c.unloadable, c.snapshotDatabases = map[uint64]error{}, map[uint64]int{}
 	c.readSnapshots()
 	c.readBackend()
 	b, err := c.basis()
@@ -101,8 +121,12 @@ func (c *checker) run() expectedStart {
 	}
 	c.readLogs(o, err != nil)
 	start := c.expectStart()
-	if c.repair && start.err == nil && c.removeDamagedSnapshots() {
+	if c.replay {
+		c.tryReplay(&start)
+	}
+	if skipped := start.repeated.Skipped; c.repair && start.err == nil && c.removeDamagedSnapshots() {
 		start = c.expectStart()
+		start.repeated.Skipped = skipped
 	}
 	c.say("%s", start)
 	return start

@@ -27,11 +27,15 @@ func (c *checker) readSnapshots() {
 		m := &all[i]
 		c.say("snapshot %d, of %s by %s: %s, %s, %s; %s", m.Number, time.UnixMilli(m.Created).UTC().Format("2006-01-02T15:04:05.000Z"), m.By,
 			quantity.Of(uint64(m.Shards), "shard"), quantity.Of(m.Keys, "key"), quantity.Bytes(m.Bytes), logBehind((*journal.Position)(m.Journal)))
+		var databases databaseCounter
 		err := durable.ReadSnapshot(c.disk, dir, m, func(index int) func([]byte, int, int64) error {
 			return func(block []byte, keys int, _ int64) error {
-				return snapshot.CheckBlock(block, keys, index, shard.StoredRouter(m.Shards, m.ByPartition))
+				needed, err := snapshot.InspectBlock(block, keys, index, shard.StoredRouter(m.Shards, m.ByPartition))
+				databases.need(needed)
+				return err
 			}
 		})
+		c.snapshotDatabases[m.Number] = databases.needed
 		if err != nil {
 			c.unloadable[m.Number] = err
 			c.unrepaired++

@@ -30,14 +30,21 @@ func RefuseNode(dir string) error {
 }
 
 // checkNode is Check for the files of one.
-func checkNode(out io.Writer, dir string) error {
-	l, err := datadir.TakeToRead(dir)
+func checkNode(out io.Writer, dir string, repair bool) error {
+	take := datadir.TakeToRead
+	if repair {
+		take = func(dir string) (*datadir.Lock, error) { return lock(dir, "check") }
+	}
+	l, err := take(dir)
 	if err != nil {
 		return fmt.Errorf("%w: stop it first, or check a backup of it", err)
 	}
 	defer l.Release()
 	if err := replicated.Check(out, dir); err != nil {
 		return fmt.Errorf("%w\nThe files of a node are not repaired: move them away, and it joins as a new one and gets its data from the others", err)
+	}
+	if err := replicated.CheckBackend(out, dir, repair); err != nil {
+		return err
 	}
 	_, err = fmt.Fprintf(out, "%s: the files of the node are ok\n", dir)
 	return err

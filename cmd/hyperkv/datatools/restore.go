@@ -15,7 +15,6 @@ import (
 
 	"hyperkv/engine/durable"
 	"hyperkv/internal/progress"
-	"hyperkv/internal/shell"
 	"hyperkv/persist/backend"
 	"hyperkv/persist/datadir"
 	"hyperkv/persist/disk"
@@ -87,12 +86,8 @@ func RestoreWith(out io.Writer, meter *progress.Meter, dir string, force bool, w
 		what += "\nwhat was there before is in " + t.aside
 	}
 	what += describeVolumes(t.dir, t.volumes) + t.nodeBackendNote
-	command := "hyperkv serve --data-dir " + shell.Quote(t.dir)
-	restored, _ := datadir.BackendOf(t.dir) // it has been verified
-	if name := cmp.Or(restored, t.backend); name != "" {
-		command += " --storage-backend " + shell.Quote(name)
-	}
-	fmt.Fprintf(out, "%s: %s\nstart it with: %s\n", t.dir, what, command)
+	t.settings.Backend = cmp.Or(t.settings.Backend, t.backend)
+	fmt.Fprintf(out, "%s: %s\n%s\n", t.dir, what, t.settings.Advice(t.dir))
 	return nil
 }
 
@@ -106,6 +101,7 @@ type restoreTarget struct {
 	backend string // that had the dataset before, if this program has it
 	// nodeBackendNote says that the folder of a node's backend loses its link or mount.
 	nodeBackendNote string
+	settings        StartSettings // that the restored data needs
 }
 
 func newRestoreTarget(out io.Writer, dir string, force bool) (*restoreTarget, error) {
@@ -236,7 +232,7 @@ func (t *restoreTarget) fill(out io.Writer, meter *progress.Meter, write func(to
 	if err != nil {
 		return "", err
 	}
-	what = contents(t.partial.path, start)
+	what, t.settings = contents(t.partial.path, start), start.settings
 	if err := t.giveAway(); err != nil {
 		return "", err
 	}

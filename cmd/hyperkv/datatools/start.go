@@ -13,6 +13,7 @@ import (
 type expectedStart struct {
 	basis    durable.Basis
 	repeated journal.Recovery
+	settings StartSettings
 	err      error // why it would be refused
 }
 
@@ -21,11 +22,18 @@ func (c *checker) expectStart() (start expectedStart) {
 	if start.basis, start.err = c.basis(); start.err != nil {
 		return start
 	}
+	databases := &databaseCounter{needed: c.backendDatabases}
+	if m := start.basis.Loaded; m != nil {
+		databases.needed = c.snapshotDatabases[m.Number]
+	}
 	o := c.journalOptions()
+	o.Player = func(int, int, bool) journal.Player { return databases }
 	if _, start.err = start.basis.Journal(&o); start.err == nil {
 		start.repeated, start.err = journal.Replay(o)
 		start.err = start.basis.Explain(c.dir, start.err)
 	}
+	site, _ := durable.OfSite(c.dir) // readBackend has reported the error
+	start.settings = StartSettings{Backend: c.backend, Databases: databases.needed, Site: site}
 	return start
 }
 
@@ -65,6 +73,12 @@ func (s expectedStart) String() string {
 	}
 	for _, tail := range s.repeated.Dropped {
 		text += "\n  " + describeDropped(tail)
+	}
+	if s.repeated.Skipped > 0 {
+		text += fmt.Sprintf("\n  it would skip %s whose keys are lost", quantity.Of(s.repeated.Skipped, "write"))
+	}
+	if needs := s.settings.needs(); needs != "" {
+		text += "\na start needs these settings: " + needs
 	}
 	return text
 }

@@ -12,7 +12,6 @@ import (
 	"hyperkv/cmd/hyperkv/datatools"
 	"hyperkv/engine/durable"
 	"hyperkv/internal/progress"
-	"hyperkv/internal/shell"
 	"hyperkv/persist/backend"
 	"hyperkv/persist/datadir"
 )
@@ -37,11 +36,14 @@ func Convert(ctx context.Context, out io.Writer, meter *progress.Meter, dir, to 
 			return err
 		}
 	}
+	settings := datatools.StartSettings{Backend: to}
 	from, err := datadir.BackendOf(dir)
 	if from = cmp.Or(from, backend.Memory); err == nil && from != to && from != backend.Memory {
 		fmt.Fprintf(out, "writing a snapshot of what %s has\n", from)
 		err = converting(dir, nil, func(d *durable.Data) error {
-			return unload(ctx, meter, d, dir)
+			err := unload(ctx, meter, d, dir)
+			settings.Databases = d.DatabasesUsed()
+			return err
 		})
 		if err == nil {
 			fmt.Fprintf(out, "removed the files of %s from %s: the snapshot has replaced them\n", from, filepath.Join(dir, datadir.Backend))
@@ -56,16 +58,15 @@ func Convert(ctx context.Context, out io.Writer, meter *progress.Meter, dir, to 
 			meter.Begin("loading", d.Size())
 			meter.Watch(d.Read)
 			err := d.Start(ctx)
+			settings.Databases = d.DatabasesUsed()
 			return errors.Join(err, d.Settle())
 		})
 	}
 	if err != nil {
 		return fmt.Errorf("convert: %w", err)
 	}
-	if site, _ := durable.OfSite(dir); site {
-		fmt.Fprintln(out, "this is the data of a site: keep its site_id and site_peers in the configuration")
-	}
-	_, err = fmt.Fprintf(out, "start it with: hyperkv serve --data-dir %s --storage-backend %s\n", shell.Quote(shell.Path(dir)), to)
+	settings.Site, _ = durable.OfSite(dir)
+	_, err = fmt.Fprintln(out, settings.Advice(dir))
 	return err
 }
 

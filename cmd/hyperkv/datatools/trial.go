@@ -1,0 +1,64 @@
+package datatools
+
+import (
+	"context"
+	"fmt"
+	"strconv"
+
+	"hyperkv/engine"
+	"hyperkv/engine/durable"
+	"hyperkv/engine/embedded"
+	"hyperkv/internal/config"
+	"hyperkv/internal/quantity"
+	"hyperkv/persist/journal"
+)
+
+// tryReplay runs the effects that a start would replay, and updates the expected start. Intact records can still need
+// keys that are lost: older versions have repaired logs without marking the gap, and a repair now marks it.
+func (c *checker) tryReplay(start *expectedStart) {
+	if start.err != nil || start.repeated.Effects == 0 {
+		return
+	}
+	trial, err := c.replayInMemory(start.settings)
+	start.repeated.Skipped = trial.Skipped
+	switch {
+	case err != nil || trial.Rejected == 0:
+		start.err = err
+	case !c.repair:
+		start.err = fmt.Errorf("the log has writes that depend on lost records, such as %w: --repair would let a start skip %s",
+			trial.FirstRejection, quantity.Of(trial.Rejected, "write"))
+	default:
+		o := c.journalOptions()
+		if _, start.err = start.basis.Journal(&o); start.err == nil {
+			start.err = journal.MarkGap(o)
+		}
+		if start.err == nil {
+			start.repeated.Skipped += trial.Rejected
+			c.say("%s had lost records on which later writes depend, such as %v: that was noted in %s", o.Dir, trial.FirstRejection, journal.MetaName)
+		}
+	}
+}
+
+// replayInMemory recovers the directory in an engine of this process, which takes as much memory as a start.
+func (c *checker) replayInMemory(needed StartSettings) (durable.Trial, error) {
+	settings := map[string]string{"data_dir": c.dir, "databases": strconv.Itoa(max(needed.Databases, 1))}
+	if needed.Site { // any number replays the CRDT metadata
+		settings["site_id"] = "1"
+	}
+	cfg, err := config.FromMap(settings)
+	if err != nil {
+		return durable.Trial{}, err
+	}
+	e, err := engine.New(engine.Options{Config: cfg, Families: embedded.Families()})
+	if err != nil {
+		return durable.Trial{}, err
+	}
+	defer e.Close()
+	e.Shards.ExpiryHeld.Add(1)
+	d := durable.New(e, durable.Options{Config: cfg})
+	defer d.Close()
+	c.meter.Begin("replaying", d.Size())
+	c.meter.Watch(d.Read)
+	defer c.meter.Watch(nil)
+	return d.TrialReplay(context.Background())
+}
