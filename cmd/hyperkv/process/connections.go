@@ -33,11 +33,11 @@ func fitConnections(cfg *config.Config, log *slog.Logger) error {
 	if fits >= int64(cfg.MaxConnections) {
 		return nil
 	}
+	advice := fmt.Sprintf("raise the limit (ulimit -n %d, LimitNOFILE=%[1]d)", files.LimitFor(int64(cfg.MaxConnections)))
 	if fits == 0 {
-		return fmt.Errorf("only %d open files are allowed, and the server needs %d before the first client: raise the limit (ulimit -n, LimitNOFILE=)", have, files.LimitFor(1))
+		return fmt.Errorf("only %d open files are allowed, and the server needs %d before the first client: %s", have, files.LimitFor(1), advice)
 	}
-	log.Warn(fmt.Sprintf("max_connections lowered from %d to %d, because only %d open files are allowed: raise the limit (ulimit -n, LimitNOFILE=)",
-		cfg.MaxConnections, fits, have))
+	log.Warn(fmt.Sprintf("max_connections lowered from %d to %d, because only %d open files are allowed: %s", cfg.MaxConnections, fits, have, advice))
 	return cfg.Adjust("max_connections", strconv.FormatInt(fits, 10), fmt.Sprintf("limit of %d open files", have))
 }
 
