@@ -43,8 +43,8 @@ func (d *Divergence) add(cause string) {
 
 // What FAILOVER and PSYNC FAILOVER are answered because of a divergence.
 var (
-	ErrFailoverDiverged = errors.New("ERR FAILOVER target replica has diverged: it could not apply some writes. See INFO replication there.")
-	ErrPromoteDiverged  = errors.New("ERR PSYNC FAILOVER refused: this replica has diverged, it could not apply some writes of its primary.")
+	ErrFailoverDiverged = errors.New("ERR FAILOVER target replica has diverged: it could not apply some writes. See INFO replication there")
+	ErrPromoteDiverged  = errors.New("ERR PSYNC FAILOVER refused: this replica has diverged, it could not apply some writes of its primary")
 )
 
 // Divergence is that of this server.

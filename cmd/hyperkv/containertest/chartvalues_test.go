@@ -47,7 +47,7 @@ func TestChartTakesTheNamesOfRedis(t *testing.T) {
 
 func TestChartRendersTheSameTwice(t *testing.T) {
 	for _, values := range []string{"auth: {password: a}", "auth: {password: a, clusterPassword: b}", "auth: {existingSecret: mine}"} {
-		if renderText(t, "hyperkv", values) != renderText(t, "hyperkv", values) {
+		if first, second := renderText(t, "hyperkv", values), renderText(t, "hyperkv", values); first != second {
 			t.Errorf("%s gives other objects each time", values)
 		}
 	}
