@@ -49,8 +49,10 @@ func releaseHeapWhenIdle(stop <-chan struct{}, work, collections func() uint64, 
 }
 
 // heapCollections is how often the heap was collected.
-func heapCollections() uint64 {
-	sample := [1]metrics.Sample{{Name: "/gc/cycles/total:gc-cycles"}}
+func heapCollections() uint64 { return runtimeMetric("/gc/cycles/total:gc-cycles") }
+
+func runtimeMetric(name string) uint64 {
+	sample := [1]metrics.Sample{{Name: name}}
 	metrics.Read(sample[:])
 	if sample[0].Value.Kind() != metrics.KindUint64 {
 		return 0 // a name that this runtime does not know

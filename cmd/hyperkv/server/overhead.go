@@ -3,7 +3,6 @@ package server
 import (
 	"os"
 	"runtime"
-	"runtime/metrics"
 	"slices"
 	"strconv"
 	"strings"
@@ -43,8 +42,8 @@ const (
 type overheadMeter struct {
 	// resident is the memory of the process, and accounted the part of it that is no overhead.
 	resident, accounted func() int64
-	// collect gives all garbage back to the system.
-	collect func()
+	// collect gives all garbage back to the system, and returns how many bytes were allocated meanwhile.
+	collect func() (allocated int64)
 	now     func() time.Time
 
 	readings       [overheadReadings]int64
@@ -81,9 +80,10 @@ func (m *overheadMeter) unconfirmedMax(limit int64) int64 {
 // confirm collects the heap, and returns the overhead that is left.
 func (m *overheadMeter) confirm() int64 {
 	began, before := m.now(), m.accounted()
-	m.collect()
-	// What was freed during the collection is garbage that it has not found.
-	m.confirmed = max(m.resident()-max(before, m.accounted()), 0)
+	allocated := m.collect()
+	// What was freed during the collection is garbage that it has not found. A buffer may even have grown and
+	// been freed in between, unseen by both readings of accounted: so new allocations are not confirmed either.
+	m.confirmed = max(m.resident()-max(before, m.accounted())-allocated, 0)
 	ended := m.now()
 	m.nextCollection = ended.Add(min(max(collectionPauseTimes*ended.Sub(began), collectionPauseMin), heapReleasePause))
 	return m.confirmed
@@ -102,9 +102,11 @@ func measureOverhead(stop <-chan struct{}, e *engine.Engine) {
 		}
 		return runtimeMemory() + e.Shards.Resident()
 	}
-	meter.collect = func() {
+	meter.collect = func() int64 {
+		before := runtimeMetric("/gc/heap/allocs:bytes")
 		runtime.GC() // a buffer in a sync.Pool survives one collection
 		releaseHeap()
+		return int64(runtimeMetric("/gc/heap/allocs:bytes") - before)
 	}
 	for {
 		var limit int64
@@ -141,13 +143,5 @@ func anonymousMemory() (bytes int64, ok bool) {
 
 // runtimeMemory is what the Go runtime holds.
 func runtimeMemory() int64 {
-	samples := [...]metrics.Sample{{Name: "/memory/classes/total:bytes"}, {Name: "/memory/classes/heap/released:bytes"}}
-	metrics.Read(samples[:])
-	var n [len(samples)]int64
-	for i := range samples {
-		if samples[i].Value.Kind() == metrics.KindUint64 {
-			n[i] = int64(samples[i].Value.Uint64())
-		}
-	}
-	return n[0] - n[1]
+	return int64(runtimeMetric("/memory/classes/total:bytes")) - int64(runtimeMetric("/memory/classes/heap/released:bytes"))
 }

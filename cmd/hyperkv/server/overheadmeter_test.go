@@ -10,9 +10,11 @@ type pretendedProcess struct {
 	accounted, live, garbage int64
 	// freedWhileCollecting moves from accounted to garbage during each collection.
 	freedWhileCollecting int64
-	now                  time.Time
-	collections          int
-	meter                overheadMeter
+	// passingThrough is allocated and freed again during each collection.
+	passingThrough int64
+	now            time.Time
+	collections    int
+	meter          overheadMeter
 }
 
 const mib, pretendedLimit = 1 << 20, 64 << 20
@@ -23,9 +25,10 @@ func newPretendedProcess() *pretendedProcess {
 		resident:  func() int64 { return p.accounted + p.live + p.garbage },
 		accounted: func() int64 { return p.accounted },
 		now:       func() time.Time { return p.now },
-		collect: func() {
+		collect: func() int64 {
 			p.collections++
-			p.accounted, p.garbage = p.accounted-p.freedWhileCollecting, p.freedWhileCollecting
+			p.accounted, p.garbage = p.accounted-p.freedWhileCollecting, p.freedWhileCollecting+p.passingThrough
+			return p.passingThrough
 		},
 	}
 	p.highest(100, func() {})
@@ -57,6 +60,16 @@ func TestFreedBuffersDoNotCountAsOverhead(t *testing.T) {
 	f("at once", 1, 70*mib, 0)
 	f("over a second", 20, 3*mib, 0)
 	f("also during collections", 6, 5*mib, 10*mib)
+}
+
+// On a busy machine a collection can last while a replica's buffer fills and drains.
+func TestBufferThatComesAndGoesDuringACollectionDoesNotCount(t *testing.T) {
+	p := newPretendedProcess()
+	before := p.meter.counted
+	p.garbage, p.passingThrough = 10*mib, 40*mib
+	if most := p.highest(2*overheadReadings, func() {}); most > before+mib || p.collections < 2 {
+		t.Errorf("%d bytes count after %d collections, and %d did before", most, p.collections, before)
+	}
 }
 
 func TestLiveMemoryCountsAsOverhead(t *testing.T) {
