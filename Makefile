@@ -72,8 +72,9 @@ profile:
 TEST = GO="$(GO)" .ci/go-test
 
 # Each package's own tests, in their smaller sizes, and all transcripts, with nothing but Go and a C compiler: see testkit.Slow.
+# Tests wait much, so one package more runs than there are cores.
 test:
-	HYPERKV_TEST_TIER=quick $(TEST) -short $(QUICK)
+	@HYPERKV_TEST_TIER=quick $(TEST) -short -p $$(($$(getconf _NPROCESSORS_ONLN) + 1)) $(QUICK)
 
 # Everything: the checks; all tests in full, with processes and other servers; those of the concurrent
 # packages under the race detector (with fewer stories and smaller sizes); the structures and schedules

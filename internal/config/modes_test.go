@@ -61,7 +61,7 @@ var declared = []struct {
 	{idle, idle, acts, idle, `storage_checkpoint_interval storage_max_disk`},
 
 	{refused, refused, acts, acts, `replicaof`},
-	{acts, idle, idle, acts, `masterauth masteruser replica_announce_ip replica_announce_port`}, // a node after REPLICAOF
+	{acts, idle, idle, acts, `masterauth masteruser replica_announce_ip replica_announce_port propagation_error_behavior`}, // a node after REPLICAOF
 	{ignored, idle, idle, acts, `
 		replica_read_only=no replica_serve_stale_data=no replica_ignore_maxmemory=no replica_priority=0 replica_announced=no`},
 
@@ -71,7 +71,7 @@ var declared = []struct {
 		node_zone cluster_name cluster_port cluster_password cluster_shards cluster_allow_cross_slot cluster_proxy
 		cluster_election_timeout cluster_replace_after read_level max_staleness replication_factor
 		cluster_preferred_endpoint_type cluster_announce_ip cluster_announce_hostname cluster_announce_port
-		cluster_announce_tls_port cluster_announce_bus_port`},
+		cluster_announce_tls_port cluster_announce_bus_port cluster_require_full_coverage`},
 
 	{refused, acts, refused, refused, `site_peers`},
 	{idle, acts, idle, idle, `site_port site_password site_tls site_backlog peer_max_lag`},
