@@ -106,6 +106,7 @@ func TestRestoreFromReadOnlyDisk(t *testing.T) {
 	}
 	checks(t, 0, dest, false, "a start would load snapshot 2 (1000 keys), and repeat 500 effects")
 	checks(t, 1, dest, true, "read-only file system")
+	succeeds(t, "export", dest, "-o", filepath.Join(t.TempDir(), "dump.rdb"))
 	target := filepath.Join(t.TempDir(), "deep", "data")
 	succeeds(t, "restore", dest, target)
 	serves(t, target, map[string]int{"b": 500, "c": 500})

@@ -69,7 +69,7 @@ func (d *Data) releaseBackend() {
 }
 
 // loadBasis loads the last checkpoint, or else the newest snapshot. running says that checkpoints may make room from then on.
-func (d *Data) loadBasis(ctx context.Context, running bool) (b Basis, err error) {
+func (d *Data) loadBasis(ctx context.Context, files disk.Disk, running bool) (b Basis, err error) {
 	if d.backendHas != "" {
 		began := time.Now()
 		if b.Checkpoint, err = d.store.Load(func(bytes int) error { return d.progress(ctx, bytes) }); err != nil {
@@ -84,7 +84,7 @@ func (d *Data) loadBasis(ctx context.Context, running bool) (b Basis, err error)
 		d.base = b.Checkpoint.Base
 		return b, nil
 	}
-	b, err = d.loadSnapshot(ctx)
+	b, err = d.loadSnapshot(ctx, files)
 	d.base = b.Newest
 	return b, err
 }

@@ -32,7 +32,7 @@ func (d *Data) recover(ctx context.Context) error {
 	began := time.Now()
 	over := d.report(began)
 	defer over()
-	b, err := d.loadBasis(ctx, true)
+	b, err := d.loadBasis(ctx, disk.OS{}, true)
 	if err != nil {
 		return d.refused(err)
 	}
@@ -206,11 +206,11 @@ func (d *Data) progress(ctx context.Context, bytes int) error {
 }
 
 // loadSnapshot loads the newest snapshot that can be read, if there is one.
-func (d *Data) loadSnapshot(ctx context.Context) (Basis, error) {
+func (d *Data) loadSnapshot(ctx context.Context, files disk.Disk) (Basis, error) {
 	dir := d.folder(datadir.Snapshots)
-	b, err := ChooseBasis(disk.OS{}, d.o.Config.DataDir, func(m *snapshots.Manifest) error {
+	b, err := ChooseBasis(files, d.o.Config.DataDir, func(m *snapshots.Manifest) error {
 		began := time.Now()
-		err := ReadSnapshot(disk.OS{}, dir, m, func(index int) func([]byte, int, int64) error {
+		err := ReadSnapshot(files, dir, m, func(index int) func([]byte, int, int64) error {
 			loader, last := snapshot.NewLoader(d.engine, index, shard.StoredRouter(m.Shards, m.ByPartition)), int64(0)
 			loader.Expect(int(m.Keys)/len(d.engine.Shards.Shards) + 1)
 			return func(block []byte, keys int, end int64) error {
@@ -234,7 +234,7 @@ func (d *Data) loadSnapshot(ctx context.Context) (Basis, error) {
 		d.saver.loaded(m)
 		return nil
 	})
-	for _, number := range snapshots.WithoutManifest(disk.OS{}, dir) {
+	for _, number := range snapshots.WithoutManifest(files, dir) {
 		d.log.Warn("a snapshot is complete but for its manifest, and is not loaded: if the manifest was lost, stop the server and put it back",
 			"number", number, "folder", dir)
 	}
@@ -325,10 +325,11 @@ func (d *Data) play(ctx context.Context) (b Basis, found journal.Recovery, err e
 	if err != nil {
 		return b, found, err
 	}
-	if b, err = d.loadBasis(ctx, false); err != nil {
+	if b, err = d.loadBasis(ctx, disk.Reading{}, false); err != nil {
 		return b, found, err
 	}
 	options := d.journalOptions()
+	options.Disk = disk.Reading{} // the medium may be read-only
 	options.Progress = func(bytes int) error { return d.progress(ctx, bytes) }
 	if _, err := b.Journal(&options); err != nil {
 		return b, found, err
