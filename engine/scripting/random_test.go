@@ -19,12 +19,13 @@ func TestRandomScripts(t *testing.T) {
 		targets = append(targets, serve(t, map[string]string{"worker_threads": shards, "enable_debug_command": "yes"}).Dial(t))
 	}
 	testkit.Must(t, judge, "FLUSHALL")
-	failed := 0
-	for i := range 400 {
+	const scriptsMin, succeededMin, scriptsMax = 400, 100, 2000
+	succeeded := 0
+	for i := 0; i < scriptsMin || succeeded < succeededMin && i < scriptsMax; i++ {
 		args := []string{"EVAL", g.script(), "2", g.key(), g.key(), g.word(), g.word()}
 		want := testkit.Ask(t, judge, args...)
-		if strings.HasPrefix(want, "(error)") {
-			failed++
+		if !strings.HasPrefix(want, "(error)") {
+			succeeded++
 		}
 		for n, c := range targets {
 			if got := testkit.Ask(t, c, args...); got != want {
@@ -32,8 +33,8 @@ func TestRandomScripts(t *testing.T) {
 			}
 		}
 	}
-	if failed > 300 {
-		t.Errorf("seed %d: %d of 400 scripts fail, which says little", seed, failed)
+	if succeeded < succeededMin {
+		t.Errorf("seed %d: only %d of %d scripts succeed, which says little", seed, succeeded, scriptsMax)
 	}
 	want := testkit.Ask(t, judge, "DEBUG", "DIGEST")
 	for n, c := range targets {
