@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
 )
 
 // guardedFolders hold files that a server removes. Each may be a link or a mount point that a second data directory
@@ -21,8 +20,12 @@ func (l *Lock) guardFolders(dir string) error {
 			continue
 		}
 		same := func(other os.FileInfo, err error) bool { return err == nil && os.SameFile(info, other) }
+		locked := false
+		for held := l.next; held != nil && !locked; held = held.next {
+			locked = same(held.file.Stat())
+		}
 		// Several links may lead to one folder, and LMDB locks the folder of the backend in the same way.
-		if slices.ContainsFunc(l.folders, func(held *Lock) bool { return same(held.file.Stat()) }) || same(os.Stat(filepath.Join(dir, Backend))) {
+		if locked || same(os.Stat(filepath.Join(dir, Backend))) {
 			continue
 		}
 		f, err := os.Open(path)
@@ -33,7 +36,7 @@ func (l *Lock) guardFolders(dir string) error {
 		if err != nil {
 			return err
 		}
-		l.folders = append(l.folders, held)
+		held.next, l.next = l.next, held
 	}
 	return nil
 }

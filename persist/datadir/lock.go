@@ -50,8 +50,8 @@ func (h *Holder) String() string {
 // A Lock keeps other processes from using a data directory until it is released, or this
 // process ends.
 type Lock struct {
-	file    *os.File
-	folders []*Lock // see guardFolders
+	file *os.File
+	next *Lock // begins the list of the locked folders: see guardFolders
 	// Unguarded is why the file system has no locks, nil as a rule: then only a process that is
 	// seen to use the directory, on this machine, keeps others out.
 	Unguarded error
@@ -143,8 +143,8 @@ func (l *Lock) Say(h Holder) error {
 
 // Release lets others take the directory.
 func (l *Lock) Release() {
-	for _, folder := range l.folders {
-		folder.Release()
+	if l.next != nil {
+		l.next.Release()
 	}
 	if l.file != nil {
 		unlock(l.file) // closing alone would leave the lock with a child process that is just being started
