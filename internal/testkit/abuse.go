@@ -30,7 +30,7 @@ type Abuse struct {
 	PID int
 
 	MemoryMax   int64         // growth of the resident size; 0 means 256 MiB
-	LatencyMax  time.Duration // of the bystander's commands; 0 means 2 seconds
+	LatencyMax  time.Duration // of the bystander's commands; 0 means Patience
 	Connections int           // 0 means 200
 	Duration    time.Duration // of kinds that could go on for ever; 0 means one second
 	Seed        uint64
@@ -55,7 +55,7 @@ func (a Abuse) withDefaults() Abuse {
 		a.MemoryMax = 256 << 20
 	}
 	if a.LatencyMax == 0 {
-		a.LatencyMax = 2 * time.Second
+		a.LatencyMax = Patience
 	}
 	if a.Connections == 0 {
 		a.Connections = 200
