@@ -4,13 +4,13 @@
 # docs/kubernetes.md describes the image.
 
 FROM golang:1.26-bookworm AS build
-RUN apt-get update && apt-get install -y --no-install-recommends librocksdb-dev
+RUN apt-get update && apt-get install -y --no-install-recommends liblmdb-dev librocksdb-dev
 WORKDIR /src
 COPY go.mod go.sum ./
 RUN go mod download
 COPY . .
-# RocksDB is named, so that a library that does not link fails the build and is not left out.
-RUN GOFLAGS=-trimpath make build ROCKSDB=rocksdb
+# The backends are named, so that a library that does not link fails the build and is not left out.
+RUN GOFLAGS=-trimpath make build LMDB=lmdb_static ROCKSDB=rocksdb STATIC=yes
 RUN deploy/image/make-root bin/hyperkv out/root && install -d -m 1777 out/volume/data
 
 FROM scratch

@@ -17,6 +17,7 @@ max_connections: 10000
 
 # Shards and memory
 worker_threads: 0                # number of shards; 0 = one per core
+# cpu_affinity: "yes"            # on bare metal that is the server's alone: a CPU for each event loop
 max_memory: 1GiB                 # 0 = no limit; 80% works too
 eviction_policy: "noeviction"    # writes are refused when max_memory is used up; for a cache: "lfu"
 

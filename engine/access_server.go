@@ -5,9 +5,6 @@ package engine
 // Engine is the server that the session belongs to.
 func (s *Session) Engine() *Engine { return s.engine }
 
-// Local says whether the client is on the same machine. Safe for concurrent use.
-func (s *Session) Local() bool { return s.local() }
-
 // ClientUsage is what all clients together occupy and wait for.
 type ClientUsage struct {
 	Watching    int   // clients that watch keys
@@ -18,7 +15,7 @@ type ClientUsage struct {
 // ClientUsage adds up what the clients have published. It costs a few loads for
 // each of them.
 func (e *Engine) ClientUsage() (u ClientUsage) {
-	u.Bytes = e.clients.bytes.Load()
+	u.Bytes = e.exactClientBytes()
 	e.clients.mu.Lock()
 	defer e.clients.mu.Unlock()
 	for _, s := range e.clients.sessions {

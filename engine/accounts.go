@@ -7,7 +7,6 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"hyperkv/engine/users"
 	"hyperkv/internal/config"
@@ -25,8 +24,6 @@ type Accounts struct {
 	file        string // of the users, "" if they are in the configuration
 	// saving is held by whoever writes or reads the file.
 	saving sync.Mutex
-	// noting is held while the configuration is told, so that it hears the latest last.
-	noting sync.Mutex
 	// warned says that warnOfPeerPorts has.
 	warned atomic.Bool
 }
@@ -88,6 +85,8 @@ func (a *Accounts) configured(lines string) (all []*users.User, err error) {
 		u, wrong := a.Rules().Change(a.Rules().New(name), rules)
 		if mistake := new(users.Mistake); errors.As(wrong, &mistake) {
 			err = errors.Join(err, fmt.Errorf("user %s: %s: %w", name, mistake.Rule, mistake.Why))
+		} else {
+			err = errors.Join(err, a.engine.checkUser(u, nil))
 		}
 		all = append(all, u)
 	}
@@ -124,7 +123,7 @@ func (a *Accounts) passwordChanges() func(password string) error {
 			before = a.Default().User()
 			a.setPassword(password)
 		}
-		a.note(password)
+		a.note()
 		return nil
 	}
 }
@@ -136,17 +135,40 @@ func (a *Accounts) Set(name string, rules []string, by *Session) error {
 		if u == nil {
 			u = a.Rules().New(name)
 		}
-		return a.Rules().Change(u, rules)
+		u, err := a.Rules().Change(u, rules)
+		if err != nil {
+			return nil, err
+		}
+		return u, a.engine.checkUser(u, by)
 	})
 }
 
 func (a *Accounts) change(name string, by *Session, change func(*users.User) (*users.User, error)) error {
-	account, err := a.Change(name, change)
-	if err == nil {
-		a.silence(by, account)
-		a.note(a.engine.Params.String("requirepass"))
+	losesChannels := false
+	account, err := a.Change(name, func(old *users.User) (*users.User, error) {
+		u, err := change(old)
+		losesChannels = err == nil && old != nil && !u.KeepsChannelsOf(old)
+		return u, err
+	})
+	if err != nil {
+		return err
 	}
-	return err
+	a.engine.reviewUsers(account)
+	if losesChannels {
+		a.silence(by, account)
+	}
+	a.note()
+	return nil
+}
+
+// accounts returns the accounts of all users.
+func (a *Accounts) accounts() (all []*users.Account) {
+	for _, u := range a.All() {
+		if account := a.Find(u.Name()); account != nil {
+			all = append(all, account)
+		}
+	}
+	return all
 }
 
 // Lines are the rules of all users, by name.
@@ -170,16 +192,22 @@ func (a *Accounts) Define(name, line string) error {
 // silence ends the connections of clients of a user, or of all users if none is given, that listen
 // to what their users may not hear any more.
 func (a *Accounts) silence(by *Session, of *users.Account) {
+	var clients []*Session
+	if of == nil {
+		clients = a.engine.Clients()
+	} else {
+		clients = a.engine.clients.of(of)
+	}
 	some := false
-	for _, s := range a.engine.Clients() {
-		if account := s.info.account.Load(); account == nil || of != nil && account != of || !s.isSubscriber() {
+	for _, s := range clients {
+		if s.info.account.Load() == nil || !s.isSubscriber() {
 			continue
 		}
 		some = true
 		if s == by {
-			s.silence(by)
+			killIfForbidden(s, by)
 		} else {
-			s.post(func() { s.silence(nil) })
+			s.post(func() { killIfForbidden(s, nil) })
 		}
 	}
 	if some {
@@ -209,66 +237,45 @@ func (c *channels) dismiss(but *Session, of *users.Account) {
 	}
 }
 
-// silence ends the connection if the client listens to what it may not hear. By whoever may call
-// Subscribe.
-func (s *Session) silence(by *Session) {
-	if s.hold == holdExec && by == nil { // a transaction has the subscriptions
-		time.AfterFunc(unblockRetry, func() { s.post(func() { s.silence(nil) }) })
-		return
-	}
-	account := s.info.account.Load()
-	if s.closed || account == nil {
-		return
-	}
-	for kind := range channelKinds {
-		for _, name := range s.Subscriptions(ChannelKind(kind)) {
-			if !account.User().MayHear([]byte(name), ChannelKind(kind) == Pattern) {
-				s.Kill(by)
-				return
-			}
-		}
-	}
-}
-
 // Remove deletes users, ends the connections of their clients, and returns how many users there
 // were.
 func (a *Accounts) Remove(names []string, by *Session) int {
 	deleted := a.Delete(names...)
 	a.disconnect(deleted, by)
-	a.note(a.engine.Params.String("requirepass"))
+	a.engine.reviewUsers(deleted...)
+	a.note()
 	return len(deleted)
 }
 
 // disconnect ends the connections of clients whose users are gone.
 func (a *Accounts) disconnect(deleted []*users.Account, by *Session) {
-	if len(deleted) == 0 {
-		return
-	}
-	for _, s := range a.engine.Clients() {
-		if slices.Contains(deleted, s.info.account.Load()) {
+	for _, account := range deleted {
+		for _, s := range a.engine.clients.of(account) {
 			s.Kill(by)
 		}
 	}
 }
 
-// note has CONFIG REWRITE write the users as they are now, unless they have a file of their own.
-// The default user is left out as long as requirepass says all of him.
-func (a *Accounts) note(password string) {
+// note has CONFIG REWRITE write the users as they are then, unless they have a file of their own.
+func (a *Accounts) note() {
 	a.warnOfPeerPorts()
-	if a.file != "" {
-		return
+	if a.file == "" {
+		a.engine.Params.NoteLater("users", a.setting)
 	}
-	a.noting.Lock()
-	defer a.noting.Unlock()
+}
+
+// setting is the value of the setting users. The default user is left out as long as requirepass says
+// all of him.
+func (a *Accounts) setting() string {
 	r := a.Rules()
-	plain := r.SetPassword(r.Default(), password).String()
+	plain := r.SetPassword(r.Default(), a.engine.Params.String("requirepass")).String()
 	var lines []string
 	for _, u := range a.All() {
 		if line := u.String(); line != plain {
 			lines = append(lines, line)
 		}
 	}
-	a.engine.Params.Note("users", strings.Join(lines, "\n"))
+	return strings.Join(lines, "\n")
 }
 
 const (
@@ -299,7 +306,14 @@ func (a *Accounts) Load(by *Session) error {
 		// Redis lets everybody in then, whatever requirepass says.
 		all = append(all, a.Rules().SetPassword(a.Rules().Default(), a.engine.Params.String("requirepass")))
 	}
-	a.disconnect(a.Replace(all), by)
+	for _, u := range all {
+		if err := a.engine.checkUser(u, by); err != nil {
+			return err
+		}
+	}
+	deleted := a.Replace(all)
+	a.disconnect(deleted, by)
+	a.engine.reviewUsers(append(a.accounts(), deleted...)...)
 	a.silence(by, nil)
 	a.warnOfPeerPorts()
 	return nil
@@ -338,34 +352,34 @@ func (s *Session) UserName() string {
 
 // Login makes the client somebody who has proved who he is.
 func (s *Session) Login(account *users.Account) {
-	s.info.account.Store(account)
+	s.engine.clients.setAccount(s, account)
 	s.authenticated = true
-	s.noteLogin(account, true)
+	s.cluster.noteLogin(true)
 }
 
 // arrive makes the client the default user, as which it begins.
 func (s *Session) arrive() {
-	s.info.account.Store(s.engine.Accounts.Default())
-	s.noteLogin(s.Account(), false)
+	s.engine.clients.setAccount(s, s.engine.Accounts.Default())
+	s.cluster.noteLogin(false)
 	s.authenticated = s.engine.Accounts.Free()
 }
 
 // identify makes the client the first of these users who is there and may log in. If nobody is, it
-// stays the default user.
-func (s *Session) identify(names []string) {
+// stays the default user. An error means that the user has too many connections.
+func (s *Session) identify(names []string) error {
 	for _, name := range names {
 		if account := s.engine.Accounts.Find(name); account != nil && account.User().Enabled() {
-			s.Login(account)
-			return
+			return s.TryLogin(account)
 		}
 	}
 	if len(names) > 0 {
 		s.engine.Refusals.Add(s, &Refusal{Why: users.NoCertificateUser, User: names[len(names)-1]}, AtTop)
 	}
+	return nil
 }
 
 // unlimited says that nobody need look at what the client does.
 func (s *Session) unlimited() bool {
 	a := s.info.account.Load()
-	return s.authenticated && (a == nil || a.User().Everything()) && !s.hasProvisionalLogin()
+	return s.authenticated && (a == nil || a.User().Everything()) && !s.cluster.hasProvisionalLogin()
 }

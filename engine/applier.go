@@ -16,32 +16,29 @@ import (
 // belongs to one goroutine, which holds no turn.
 type Applier struct {
 	e        *Engine
-	all      *shard.Exclusive
+	holder   *shard.Holder
 	client   shard.Client
 	w        resp.Writer
 	scratch  crossingScratch
 	commands []item
 	relayed  []item // that change nothing
+	parallel parallelApply
 }
 
 // NewApplier makes one.
 func (e *Engine) NewApplier() *Applier {
-	return &Applier{e: e, all: e.Shards.NewExclusive(), client: shard.Client{Primary: true}, w: resp.Writer{Proto: 2}}
+	return &Applier{e: e, holder: e.Shards.NewHolder(), client: shard.Client{Primary: true}, w: resp.Writer{Proto: 2}}
 }
 
 // ErrNotApplied says that the primary has sent a command that only clients can run.
 var ErrNotApplied = errors.New("a replica cannot run this command")
 
-// A Change is a command of the primary in one of the databases.
-type Change struct {
-	Database int
-	Args     [][]byte // the name first
-}
+// A Change is an effect of the primary: the command Args, the name first, in the numbered Database.
+type Change = shard.Effect
 
-// Apply does several things as one, or one thing. settled is called when all of it is
-// done and before anything else can happen on the shards where it was. What could not be
-// done is left out, and the first such thing is the error; settled is called all
-// the same.
+// Apply does several things as one, or one thing, and holds only the shards that they name. settled is
+// called when all of it is done and before anything else can happen on the shards where it was. What could not be
+// done is left out, and the first such thing is the error; settled is called all the same.
 func (a *Applier) Apply(changes []Change, settled func()) (err error) {
 	defer a.e.Fetch(changes).End()
 	x := &a.scratch
@@ -97,7 +94,14 @@ func (a *Applier) Apply(changes []Change, settled func()) (err error) {
 		}
 		return err
 	}
-	a.all.Run(long, run)
+	if long {
+		a.e.Shards.LongAhead()
+	}
+	x.join()
+	if x.finish(a.e); len(x.shards) == 0 {
+		x.shards = append(x.shards, a.e.Shards.Shards[0])
+	}
+	a.holder.Run(x.shards, run)
 	return err
 }
 
@@ -113,7 +117,7 @@ func (a *Applier) resolve(change Change) (*Command, error) {
 	if len(change.Args) == 0 {
 		return nil, ErrNotApplied
 	}
-	c, err := resolve(a.e.Table.Lookup(change.Args[0]), change.Args)
+	c, err := resolveApplied(a.e.Table, change.Args)
 	switch {
 	case err != nil:
 		return nil, err
@@ -123,6 +127,17 @@ func (a *Applier) resolve(change Change) (*Command, error) {
 		return nil, resp.ErrDBIndex
 	}
 	return c, nil
+}
+
+// resolveApplied is resolve for a command of a primary or of an AOF. A row with Applied is returned with that body.
+func resolveApplied(t *Table, args [][]byte) (*Command, error) {
+	c, err := resolve(t.Lookup(args[0]), args)
+	if err != nil || c.Applied == nil {
+		return c, err
+	}
+	applied := *c
+	applied.Run, applied.Session, applied.Scope, applied.Flags = c.Applied, nil, ScopeAll, c.Flags|Long
+	return &applied, nil
 }
 
 // run runs the commands with a call whose shards' turns are held.
@@ -139,11 +154,19 @@ func (a *Applier) run(call *shard.Call) (err error) {
 	for i := range a.commands {
 		a.w.Buf = a.w.Buf[:0]
 		at = a.commands[i].run(call, at)
-		if reply := a.w.Buf; len(reply) > 0 && reply[0] == '-' && err == nil {
-			err = fmt.Errorf("%.64q: %.200q", a.commands[i].args[0], reply[1:])
+		if err == nil {
+			err = replyFailure(a.commands[i].args, a.w.Buf)
 		}
 	}
 	return err
+}
+
+// replyFailure is the error that a command has replied, nil for any other reply.
+func replyFailure(args [][]byte, reply []byte) error {
+	if len(reply) == 0 || reply[0] != '-' {
+		return nil
+	}
+	return fmt.Errorf("%.64q: %.200q", args[0], reply[1:])
 }
 
 // Repeat does what the leader of a group has done, with a call that has the group's shards, and stops at the first

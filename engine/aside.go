@@ -1,12 +1,15 @@
 package engine
 
-import "hyperkv/resp"
+import (
+	"hyperkv/resp"
+	"hyperkv/shard"
+)
 
 // Aside runs work on a goroutine of its own, while the session waits for what it replies;
 // other sessions go on. An error of it is the reply. It is called from a command's Start.
 func (s *Session) Aside(c *Command, work func(w *resp.Writer) error) {
 	b := &blocking{command: c}
-	s.holdFor(b)
+	b.suspend(s)
 	loop, proto := s.loop, s.proto
 	go func() {
 		w := resp.Writer{Proto: proto}
@@ -21,6 +24,37 @@ func (s *Session) Aside(c *Command, work func(w *resp.Writer) error) {
 		b.pending.reply = w.Buf
 		loop.complete(&b.pending)
 	}()
+}
+
+// DoOnShard is shard.Shard.Do for a goroutine that may outlive the engine, and for an f that changes no key. It reports
+// false once the server stops. f may then still run, so the caller must leave alone what f touches.
+func (e *Engine) DoOnShard(s *shard.Shard, f func()) bool {
+	job := &shardJob{f: f, over: make(chan struct{})}
+	e.posting.RLock()
+	select {
+	case <-e.shutdown:
+	default:
+		s.Post(&job.Node, job)
+	}
+	e.posting.RUnlock()
+	select {
+	case <-job.over:
+		return true
+	case <-e.shutdown:
+		return false
+	}
+}
+
+type shardJob struct {
+	shard.Node
+	f    func()
+	over chan struct{}
+}
+
+// RunOn implements shard.Job.
+func (j *shardJob) RunOn(*shard.Shard) {
+	j.f()
+	close(j.over)
 }
 
 // AsideWithShards is Aside for short work that takes turns of shards: the engine is not closed under it.

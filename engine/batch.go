@@ -26,24 +26,30 @@ type batch struct {
 	nextFree *batch
 }
 
-// postGroup puts a group of one shard into the shard's mailbox.
-func (s *Session) postGroup(index int) {
-	t := s.copyGroup(&s.loop.burst.groups[index])
-	s.engine.Shards.Shards[index].Post(&t.Node, t)
+// postGroup puts a group of one shard into the shard's mailbox, as one batch per session.
+func (l *Loop) postGroup(index int) {
+	b := &l.burst
+	for next := b.groups[index].first; next >= 0; {
+		owner := b.entries[next].owner
+		var g group
+		g, next = b.cut(next, func(i int) bool { return b.entries[i].owner == owner })
+		t := l.copyGroup(b.sessions[owner], &g)
+		l.engine.Shards.Shards[index].Post(&t.Node, t)
+	}
 }
 
-// postCrossing submits the group over several shards as one transaction.
-func (s *Session) postCrossing() {
-	x := &s.loop.crossing
-	t := s.copyGroup(&s.loop.burst.crossing)
-	t.txn.Shards = append(t.txn.Shards[:0], x.shards...)
+// postCrossing submits a group over several shards as one transaction.
+func (l *Loop) postCrossing(s *Session, g *group, shards []*shard.Shard) {
+	t := l.copyGroup(s, g)
+	t.txn.Shards = append(t.txn.Shards[:0], shards...)
 	s.engine.Shards.Submit(&t.txn)
 }
 
 // copyGroup makes a batch of a group, whose entries wait for it from now on.
-func (s *Session) copyGroup(g *group) *batch {
-	b := &s.loop.burst
-	t := s.loop.takeBatch()
+func (l *Loop) copyGroup(s *Session, g *group) *batch {
+	b := &l.burst
+	b.notePosted()
+	t := l.takeBatch()
 	t.refuse = refuseAsIs
 	t.session, t.client, t.proto = s, s.client, s.proto
 	size, count := 0, 0
@@ -53,8 +59,8 @@ func (s *Session) copyGroup(g *group) *batch {
 			size += len(arg)
 		}
 	}
-	s.engage(&t.pending, size+count*argRoom)
-	if cap(t.bytes) < size && !s.given {
+	s.memory.engage(&t.pending, size+count*argRoom)
+	if cap(t.bytes) < size && !s.input.ownsArgs {
 		t.bytes = make([]byte, 0, size)
 	}
 	for i := g.first; i >= 0; i = b.entries[i].next {
@@ -64,7 +70,7 @@ func (s *Session) copyGroup(g *group) *batch {
 		}
 		from, keysFrom := len(t.args), len(t.keys)
 		for _, arg := range en.args {
-			if !s.given {
+			if !s.input.ownsArgs {
 				at := len(t.bytes)
 				t.bytes = append(t.bytes, arg...)
 				arg = t.bytes[at:len(t.bytes):len(t.bytes)]
@@ -79,7 +85,7 @@ func (s *Session) copyGroup(g *group) *batch {
 		en.remote = &t.pending
 		t.replies = append(t.replies, replyRange{entry: i})
 	}
-	s.given = false
+	s.input.ownsArgs = false
 	return t
 }
 

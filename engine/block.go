@@ -10,7 +10,7 @@ import (
 	"hyperkv/shard"
 )
 
-// blocking is a command that keeps its session waiting. Owned by the loop, but
+// blocking is a command that has begun, and keeps its session suspended for waitBlockedCommand. Owned by the loop, but
 // for what the transaction that begins the wait does with it meanwhile.
 type blocking struct {
 	pending pending
@@ -25,6 +25,12 @@ type blocking struct {
 	waiter atomic.Pointer[shard.Waiter]
 	// begun says that it waits: until then it may still find something at once.
 	begun atomic.Bool
+
+	// In a cluster the command may go on in another wait; see resume.go. resumption is nil until it does.
+	resumption *resumption
+	deadline   time.Time // of the timer, zero for none
+	rewritten  bool      // the waiter's arguments differ from those that the command began with
+	unanswered bool      // the client wants no reply
 }
 
 // Block makes the session wait: the reply comes from timedOut after the
@@ -35,14 +41,14 @@ type blocking struct {
 // the loop when it has ended, for whatever reason.
 func (s *Session) Block(timeout time.Duration, timedOut func(w *resp.Writer), over func()) (wake func()) {
 	b := &blocking{timedOut: timedOut, over: over}
-	s.holdFor(b)
-	s.beginBlock(b)
+	b.suspend(s)
+	b.begin()
 	if timeout > 0 {
 		b.timer = s.engine.clock.AfterFunc(timeout, func() {
-			s.post(func() { s.unblock(b, nil) })
+			s.post(func() { b.unblock(nil) })
 		})
 	}
-	return func() { s.post(func() { s.unblock(b, nil) }) }
+	return func() { s.post(func() { b.unblock(nil) }) }
 }
 
 // ParseTimeout reads a time-out in milliseconds for Block, 0 for none. One that is longer
@@ -68,12 +74,12 @@ func duration(millis int64) time.Duration {
 // as they are.
 func (s *Session) Later(c *Command, args ...[]byte) (answer func(reply func(w *resp.Writer) error)) {
 	b := &blocking{command: c}
-	s.holdFor(b)
+	b.suspend(s)
 	start := clock.Monotonic()
 	return func(reply func(w *resp.Writer) error) {
 		s.post(func() {
 			if s.closed {
-				s.completed(&b.pending)
+				b.pending.completed()
 				return
 			}
 			w := resp.Writer{Proto: s.proto}
@@ -87,47 +93,48 @@ func (s *Session) Later(c *Command, args ...[]byte) (answer func(reply func(w *r
 			if slow := s.engine.Shards.SlowNanos.Load(); len(args) > 0 && slow >= 0 && took >= slow {
 				s.engine.Slowlog.add(s.engine, s, c, args, took)
 			}
+			s.measure(c, args, 0, len(w.Buf)) // the time was spent waiting
 			b.pending.reply = w.Buf
-			s.completed(&b.pending)
+			b.pending.completed()
 		})
 	}
 }
 
-// holdFor makes the session wait for the reply of b. On the loop.
-func (s *Session) holdFor(b *blocking) {
+// suspend suspends a session until the reply of the command is there. On the loop.
+func (b *blocking) suspend(s *Session) {
 	b.pending.session = s
 	b.pending.finished = func() {
 		if b.command != nil {
 			s.info.commands.Add(1) // it counts when it is over
 		}
-		s.endBlock(b)
+		b.end()
 	}
 	s.blocked = b
-	s.hold = holdBlock
-	s.pipeline.wait(&b.pending, 0, s.takeDrop())
+	s.suspend(waitBlockedCommand)
+	b.unanswered = s.takeDrop()
+	s.pipeline.wait(&b.pending, 0, b.unanswered)
 }
 
-// beginBlock shows the session as blocked. On the loop, or while it waits for the
+// begin shows the session as blocked. On the loop, or while it waits for the
 // transaction that calls this.
-func (s *Session) beginBlock(b *blocking) {
+func (b *blocking) begin() {
+	s := b.pending.session
 	b.begun.Store(true)
 	s.info.blocking.Store(b)
 	s.setFlag(flagBlocked, true)
 	s.engine.clients.blocked.Add(1)
 }
 
-// startBlocking runs a command that may have to wait for its keys.
-func (s *Session) startBlocking(c *Command, args [][]byte) bool {
+// startBlocking runs a command that may have to wait for its keys. The pipeline is fenced. resumed is nil unless the command
+// has waited before.
+func startBlocking(s *Session, c *Command, args [][]byte, resumed *resumption) {
 	l := s.loop
 	e := l.engine
-	if !s.fence() {
-		return false
-	}
 	x := &l.crossing
 	x.begin(e)
 	if err := x.include(e, c, args); err != nil {
 		s.Refuse(c, err)
-		return true
+		return
 	}
 	x.join()
 	x.finish(e)
@@ -138,62 +145,74 @@ func (s *Session) startBlocking(c *Command, args [][]byte) bool {
 		w := s.answer()
 		mark := len(w.Buf)
 		x.call.Bind(e.Shards, x.shards...)
-		if wait, blocked := s.tryBlocking(&x.call, c, args, &w); blocked {
-			b := &blocking{command: c}
-			s.holdFor(b)
-			s.register(b, wait, s.keepArgs(args), append([]*shard.Shard(nil), x.shards...))
+		if wait, blocked := tryBlocking(s, &x.call, c, args, &w, resumed != nil); blocked {
+			b := &blocking{command: c, resumption: resumed}
+			b.suspend(s)
+			b.register(wait, s.input.keepArgs(args), append([]*shard.Shard(nil), x.shards...))
 			e.Shards.ExitAll(x.shards)
-			return true
+			return
 		}
 		e.Shards.ExitAll(x.shards)
 		s.info.commands.Add(1)
 		s.answered(&w, mark, s.takeDrop())
-		return true
+		return
 	}
-	t := &blockingStart{blocking: blocking{command: c}, session: s, args: s.keepArgs(args)}
+	t := &blockingStart{blocking: blocking{command: c, resumption: resumed}, session: s, args: s.input.keepArgs(args)}
 	t.txn.Shards = append([]*shard.Shard(nil), x.shards...)
 	t.txn.Body = t.run
 	t.txn.Done = t.done
 	t.pending.refuse = func(err resp.Error) resp.Error {
-		s.endBlock(&t.blocking)
+		t.end()
 		return err
 	}
-	s.holdFor(&t.blocking)
+	t.suspend(s)
 	e.Shards.Submit(&t.txn)
-	return true
 }
 
 // tryBlocking runs the command with a call that is bound to its shards, and says
 // whether it has to wait.
-func (s *Session) tryBlocking(call *shard.Call, c *Command, args [][]byte, w *resp.Writer) (wait shard.Wait, blocked bool) {
+func tryBlocking(s *Session, call *shard.Call, c *Command, args [][]byte, w *resp.Writer, resumed bool) (wait shard.Wait, blocked bool) {
 	call.BeginClient(&s.client, w)
 	call.Begin(s.db, args)
 	call.Command = c.id
 	call.LetBlock(&wait)
-	call.Execute(c.body(call), clock.TakeStamp())
+	if resumed { // as when a waiter is served
+		call.Execute(whilePermitted(s, c), clock.TakeStamp())
+	} else {
+		call.Execute(c.body(call), clock.TakeStamp())
+	}
 	call.EndClient()
 	return wait, call.Blocked()
 }
 
 // register makes the session wait for keys. The turns of the shards, under which
 // the command has found nothing, are still held.
-func (s *Session) register(b *blocking, wait shard.Wait, args [][]byte, shards []*shard.Shard) {
+func (b *blocking) register(wait shard.Wait, args [][]byte, shards []*shard.Shard) {
+	s := b.pending.session
 	e := s.engine
-	s.engage(&b.pending, argsRoom(args))
+	s.memory.engage(&b.pending, argsRoom(args))
 	waiter := &shard.Waiter{
-		Run: s.whilePermitted(b.command), Command: b.command.id, Args: args, Database: s.db,
+		Run: whilePermitted(s, b.command), Command: b.command.id, Args: args, Database: s.db,
 		Client: &s.client, Proto: s.proto, Shards: shards,
 		Served: func(reply []byte) {
 			b.pending.reply = reply
 			s.loop.complete(&b.pending)
 		},
 	}
+	if wait.RetryMillis > 0 {
+		waiter.Retrier = blockRetrier{s, b}
+	}
+	timeout, timed := duration(wait.Until-e.Shards.Now()), wait.Until > 0
+	if r := b.resumption; r != nil {
+		waiter.Order, timeout, timed = r.order, time.Until(r.deadline), !r.deadline.IsZero()
+	}
+	b.rewritten = wait.Args != nil
 	waiter.Register(e.Shards, wait)
-	s.beginBlock(b)
-	if wait.Until > 0 {
-		timeout := duration(wait.Until - e.Shards.Now())
+	b.begin()
+	if timed {
+		b.deadline = time.Now().Add(timeout)
 		b.timer = e.clock.AfterFunc(max(timeout, 0), func() {
-			s.post(func() { s.unblock(b, nil) })
+			s.post(func() { b.unblock(nil) })
 		})
 	}
 	b.waiter.Store(waiter)
@@ -216,12 +235,12 @@ func (t *blockingStart) run() {
 	w := resp.Writer{Proto: s.proto}
 	var call shard.Call
 	call.Bind(s.engine.Shards, t.txn.Shards...)
-	wait, blocked := s.tryBlocking(&call, t.command, t.args, &w)
+	wait, blocked := tryBlocking(s, &call, t.command, t.args, &w, t.resumption != nil)
 	if !blocked {
 		t.pending.reply = w.Buf
 		return
 	}
-	s.register(&t.blocking, wait, t.args, t.txn.Shards)
+	t.register(wait, t.args, t.txn.Shards)
 }
 
 func (t *blockingStart) done() {
@@ -232,7 +251,7 @@ func (t *blockingStart) done() {
 	// Its client may have gone while nobody knew yet that it would wait.
 	t.session.post(func() {
 		if t.session.closed {
-			t.session.abandon(&t.blocking)
+			t.abandon()
 		} else if t.session.inputEnded {
 			t.session.closeIfAnswered()
 		}
@@ -243,7 +262,11 @@ func (t *blockingStart) done() {
 const unblockRetry = time.Millisecond
 
 // unblock ends a wait with an error, or as its time-out would. On the loop.
-func (s *Session) unblock(b *blocking, err error) {
+func (b *blocking) unblock(err error) {
+	s := b.pending.session
+	if s.blocked != b && b.resumption != nil {
+		b.resumption.interrupt(err)
+	}
 	if s.blocked != b || s.closed {
 		return
 	}
@@ -258,13 +281,14 @@ func (s *Session) unblock(b *blocking, err error) {
 		}
 		if !cancelled {
 			time.AfterFunc(unblockRetry, func() {
-				s.post(func() { s.unblock(b, err) })
+				s.post(func() { b.unblock(err) })
 			})
 			return
 		}
 	}
 	w := resp.Writer{Proto: s.proto}
 	switch {
+	case s.cluster.dismissInsteadOf(b.command, err):
 	case err != nil:
 		w.Error(err)
 	case waiter != nil:
@@ -280,11 +304,12 @@ func (s *Session) unblock(b *blocking, err error) {
 		}
 	}
 	b.pending.reply = w.Buf
-	s.completed(&b.pending)
+	b.pending.completed()
 }
 
-// endBlock is called on the loop when the reply of b is there.
-func (s *Session) endBlock(b *blocking) {
+// end is called on the loop when the reply of the command is there.
+func (b *blocking) end() {
+	s := b.pending.session
 	if b.timer != nil {
 		b.timer.Stop()
 	}
@@ -294,8 +319,8 @@ func (s *Session) endBlock(b *blocking) {
 	}
 	if s.blocked == b {
 		s.blocked = nil
-		if s.hold == holdBlock {
-			s.hold = holdFence // which completed ends
+		if s.suspended == waitBlockedCommand {
+			s.suspend(waitPipeline)
 		}
 	}
 	if b.begun.Swap(false) {
@@ -306,42 +331,33 @@ func (s *Session) endBlock(b *blocking) {
 }
 
 // abandon ends a wait whose client is gone.
-func (s *Session) abandon(b *blocking) {
+func (b *blocking) abandon() {
+	s := b.pending.session
 	if waiter := b.waiter.Load(); waiter != nil {
 		if cancelled, done := waiter.Cancel(); !cancelled && !done {
 			time.AfterFunc(unblockRetry, func() {
-				s.post(func() { s.abandon(b) })
+				s.post(func() { b.abandon() })
 			})
 			return
 		}
-		s.leaveTenures()
+		s.cluster.abandonBlocked()
 	}
-	s.endBlock(b)
+	b.end()
 }
 
-// waitsForOthers says that the session waits for keys or in Block, and not for work of its own.
-func (s *Session) waitsForOthers() bool {
-	b := s.blocked
+// cancel keeps a command that waitsForOthers from being served. It reports false if a reply may be on its way.
+func (b *blocking) cancel() bool {
+	waiter := b.waiter.Load()
+	if waiter == nil {
+		return true
+	}
+	cancelled, _ := waiter.Cancel()
+	return cancelled
+}
+
+// waitsForOthers reports whether the command waits for keys or in Block, and not for work of its own. b may be nil.
+func (b *blocking) waitsForOthers() bool {
 	return b != nil && (b.waiter.Load() != nil || b.timedOut != nil)
-}
-
-// cancelBlock forgets a wait because the client is gone.
-func (s *Session) cancelBlock() {
-	if s.waitsForOthers() {
-		s.abandon(s.blocked)
-	}
-	if s.blocksElsewhere() {
-		s.handover().cancel()
-	}
-	if s.hold == holdPause {
-		p := &s.engine.pause
-		p.mu.Lock()
-		if _, waits := p.waiting[s]; waits {
-			delete(p.waiting, s)
-			s.engine.clients.blocked.Add(-1)
-		}
-		p.mu.Unlock()
-	}
 }
 
 // Unblock ends the wait of a client as its time-out would, or with an error
@@ -359,6 +375,6 @@ func (s *Session) unblockWith(err error) bool {
 	if b == nil {
 		return false
 	}
-	s.post(func() { s.unblock(b, err) }) // not a later wait, should this one be over by now
+	s.post(func() { b.unblock(err) }) // not a later wait, should this one be over by now
 	return true
 }

@@ -183,6 +183,31 @@ func TestBlockingChain(t *testing.T) {
 	})
 }
 
+// An answeredPeer must be sent a reply before its connection is closed.
+type answeredPeer struct{ *peer }
+
+func (p answeredPeer) Close() {
+	if !p.closed && len(p.out) == 0 {
+		p.t.Error("the connection is closed before the reply")
+	}
+	p.peer.Close()
+}
+
+// The command is served, and the input ends before the reply has come back to the session's loop.
+func TestServedCommandIsAnsweredAfterInputEnds(t *testing.T) {
+	eachArrangement(t, func(t *testing.T, e *Engine) {
+		p, writer := connect(t, e), connect(t, e)
+		p.send("PASS", "a", "b", "0")
+		waitBlocked(t, e, p, 1)
+		writer.ask(":1\r\n", "PUT", "a", "v")
+		writer.ask("$1\r\nv\r\n", "GET", "b")
+		p.session.out = answeredPeer{p}
+		p.session.InputEnded()
+		p.wait("the end of the connection", func() bool { return p.closed })
+		p.expect("$1\r\nv\r\n")
+	})
+}
+
 func TestBlockingEnds(t *testing.T) {
 	eachArrangement(t, func(t *testing.T, e *Engine) {
 		p := connect(t, e)

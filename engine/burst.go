@@ -2,6 +2,7 @@ package engine
 
 import (
 	"hyperkv/internal/clock"
+	"hyperkv/internal/longcopy"
 	"hyperkv/resp"
 	"hyperkv/shard"
 )
@@ -11,7 +12,7 @@ const burstMax = 128
 
 // A burst is what one client has sent at once, as far as it can run together:
 // commands on single shards, grouped by shard, and session commands that need
-// not wait for them. One per loop.
+// not wait for them. One per loop. The burst of a round has the commands of several clients.
 //
 //	entries   0:GET a   1:SET b   2:PING   3:GET c   4:GET d
 //	shard 0   0 ──────────────────────────► 3
@@ -19,22 +20,29 @@ const burstMax = 128
 //	here                          2 (has run)
 //
 // Each group runs under one turn. The replies come out group by group and are
-// put back into the order of the entries. Commands over several shards form a
-// group as well, which runs under the turns of all of them; it is never in one
-// burst with groups of single shards, because those have to run before or after.
+// put back into the order of the entries.
+//
+// Multi-shard commands are never in one burst with groups of single shards, because those
+// have to run before or after. They run in their order, each with the turns of its own shards
+// only: a command shares the turns of the command before it if it adds no shard.
 type burst struct {
-	args     [][]byte // of all entries; slices of the input
-	keys     []int    // positions of keys within the args of an entry
-	hashes   []uint64 // of those keys
-	entries  [burstMax]entry
-	count    int
-	groups   []group        // by shard
-	touched  []int          // shards with a group
-	shards   []*shard.Shard // the same, for prefetchGroups
-	crossing group          // the commands over several shards
-	near     bool           // what all groups need was brought near together
-	mixed    bool           // some reply was written while parsing, or is to be dropped
-	ranUntil clock.Stamp    // when the last command that ran while parsing was over; 0 if none has
+	args      [][]byte   // of all entries; slices of the input
+	keys      []int      // positions of keys within the args of an entry
+	hashes    []uint64   // of those keys
+	entries   []entry    // at least burstMax
+	sessions  []*Session // whose entries they are; each is appended behind its last entry
+	count     int
+	groups    []group  // by shard
+	touched   []int    // shards with a group
+	crossing  group    // the commands over several shards
+	shardSets []uint64 // see shardsOf
+	visits    []int    // a copy of touched, which shard.Set.VisitEach uses up
+	// output is the loop's output while replies go straight there, and nil while they go to the scratch buffer.
+	output   *[]byte
+	posted   bool        // a group waits in a mailbox
+	mixed    bool        // some reply was written while parsing, or is to be dropped
+	hasPaths bool        // some command goes to an end or a member of a collection
+	ranUntil clock.Stamp // when the last command that ran while parsing was over; 0 if none has
 	// millis is the time of day for its groups, 0 before the first, and millisRead when that was read.
 	millis     int64
 	millisRead clock.Stamp
@@ -61,32 +69,53 @@ type entry struct {
 	// start and end are where its reply is in the loop's scratch buffer.
 	start, end int
 	remote     *pending // where it runs, if not here
+	owner      int32    // its session in burst.sessions
 	drop       bool     // the client wants no reply
 }
 
-type group struct{ first, last, count int }
+type group struct {
+	first, last, count int
+	prefetched         bool // prefetchGroups has asked for its buckets and records
+}
 
 var noGroup = group{first: -1}
 
 func (b *burst) init(shards int) {
+	b.entries = make([]entry, burstMax)
 	b.groups = make([]group, shards)
 	for i := range b.groups {
 		b.groups[i] = noGroup
 	}
 	b.crossing = noGroup
+	b.shardSets = make([]uint64, burstMax*shardSetWords(shards))
 }
 
+// shardsOf is the shards of an entry in the crossing group.
+func (b *burst) shardsOf(entry int) shardSet {
+	words := len(b.shardSets) / burstMax
+	return b.shardSets[entry*words:][:words]
+}
+
+// reset forgets the entries. The arguments stay, since those of the command at hand are among them.
 func (b *burst) reset() {
 	for _, i := range b.touched {
 		b.groups[i] = noGroup
 	}
 	b.crossing = noGroup
-	clear(b.args)
-	b.args, b.keys, b.hashes = b.args[:0], b.keys[:0], b.hashes[:0]
-	b.touched = b.touched[:0]
+	b.keys, b.hashes = b.keys[:0], b.hashes[:0]
+	clear(b.sessions)
+	b.touched, b.sessions = b.touched[:0], b.sessions[:0]
 	b.count = 0
-	b.near, b.mixed = false, false
+	b.output, b.posted, b.mixed, b.hasPaths = nil, false, false, false
 	b.ranUntil, b.millis = 0, 0
+}
+
+// dropArgs forgets the arguments of a burst without entries.
+func (b *burst) dropArgs() {
+	if len(b.args) > 0 {
+		clear(b.args)
+		b.args = b.args[:0]
+	}
 }
 
 // add appends a command to a group.
@@ -96,9 +125,12 @@ func (b *burst) add(g *group, c *Command, args [][]byte, db int, drop bool) *ent
 	// Field by field: a whole one would be made elsewhere and copied (BenchmarkBursts).
 	en := &b.entries[i]
 	en.command, en.args, en.db, en.hash, en.keys, en.hashes = c, args, db, 0, nil, nil
-	en.next, en.start, en.end, en.remote, en.drop = -1, 0, 0, nil, drop
+	en.next, en.start, en.end, en.remote, en.owner, en.drop = -1, 0, 0, nil, int32(len(b.sessions)), drop
 	if drop {
 		b.mixed = true
+	}
+	if c.End != shard.NoEnd || c.Member > 0 {
+		b.hasPaths = true
 	}
 	if g.first < 0 {
 		g.first = i
@@ -125,118 +157,161 @@ func (s *Session) flush() {
 	b := &l.burst
 	l.postParcels() // before anything else takes effect
 	if b.count == 0 {
-		b.args = b.args[:0]
 		return
 	}
 	s.info.commands.Add(uint64(b.count))
-	// Replies that need no reordering go straight to the output.
-	direct := len(b.touched) <= 1 && !b.mixed && s.pipeline.empty()
-	out := &l.scratch
-	if direct {
-		out = &l.output
+	if len(b.touched) <= 1 && !b.mixed && s.pipeline.empty() {
+		b.output = &l.output // the replies need no reordering
 	}
-	all := false
-	if b.crossing.count > 0 {
-		all = s.runCrossing(out)
-	} else {
-		all = s.runGroups(out)
+	b.sessions = append(b.sessions, s)
+	switch {
+	case b.crossing.count > 0:
+		l.runCrossing(s)
+	case l.waitsForMailbox(s):
+		l.runGroups(shard.NoPatience)
+	default:
+		l.runGroups(shard.ShortPatience)
 	}
-	if direct && !all {
-		// What has run is in the output already, ahead of what has not.
-		for i := range b.count {
-			b.entries[i].start, b.entries[i].end = 0, 0
-		}
+	if b.output == nil {
+		l.assemble(s, 0, b.count)
 	}
-	if !direct || !all {
-		s.assemble()
-	}
-	b.reset()
+	l.endBurst()
 	l.counter.Publish() // before a client has its reply
-	s.startHandover()
+	s.cluster.startForward()
 }
 
-// runGroups runs the groups of single shards, here or, where a shard stays busy,
-// by its mailbox. It says whether all have run here.
-func (s *Session) runGroups(out *[]byte) (all bool) {
-	b := &s.loop.burst
-	var busy [16]int
-	waiting := busy[:0]
-	all, b.near = true, b.spreadThinly() && s.loop.prefetchGroups()
-	for _, i := range b.touched {
-		ran, rest := s.runGroup(i, out)
-		if !ran {
-			waiting = append(waiting, i)
+// endBurst forgets a burst whose replies have been assembled.
+func (l *Loop) endBurst() {
+	l.burst.reset()
+	if cap(l.scratch) > outputRoundBytes {
+		l.scratch = nil
+	}
+	l.scratch = l.scratch[:0]
+}
+
+// replies is the buffer to which the commands of the burst append their replies.
+func (l *Loop) replies() *[]byte {
+	if l.burst.output != nil {
+		return l.burst.output
+	}
+	return &l.scratch
+}
+
+// notePosted is called before a group is posted. Later replies have to wait for those of that group.
+func (b *burst) notePosted() {
+	b.posted = true
+	if b.output == nil {
+		return
+	}
+	// The replies so far are in the output already, ahead of all others.
+	for i := range b.count {
+		b.entries[i].start, b.entries[i].end = 0, 0
+	}
+	b.output = nil
+}
+
+// waitsForMailbox reports whether an earlier command of the session has been posted and has not come back. Its next
+// commands gain nothing by spinning for a turn, and may well be behind that command.
+func (l *Loop) waitsForMailbox(s *Session) bool { return l.burst.posted || !s.pipeline.empty() }
+
+// runGroups runs the groups of single shards, here or, where a shard stays busy, by its mailbox.
+func (l *Loop) runGroups(patience shard.Patience) {
+	e, b := l.engine, &l.burst
+	if b.spreadThinly() {
+		l.prefetchGroups()
+	}
+	busy := b.touched
+	if !e.foreignOnly {
+		b.visits = append(b.visits[:0], b.touched...)
+		busy = e.Shards.VisitEach(b.visits, patience, l.runGroup)
+	}
+	for _, i := range busy {
+		l.postGroup(i)
+	}
+}
+
+// runGroup runs the entries of a shard whose turn is held. It posts those that have to come behind a blocked client.
+func (l *Loop) runGroup(sh *shard.Shard) {
+	b := &l.burst
+	g, call := &b.groups[sh.Index], b.call.BindTo(sh)
+	b.prefetch(call, g)
+	if l.runEntries(call, g) {
+		l.postGroup(sh.Index)
+	}
+}
+
+// runCrossing runs the multi-shard commands.
+func (l *Loop) runCrossing(s *Session) {
+	b := &l.burst
+	for next := b.crossing.first; next >= 0; {
+		if l.readsValidated(s, b.entries[next].command) {
+			next = l.runReads(s, next)
+		} else {
+			next = l.runExclusively(s, next)
 		}
-		all = all && !rest
 	}
-	for _, i := range waiting {
-		// Others had the turn a moment ago; our other groups have run since.
-		if len(b.touched) > 1 {
-			if ran, rest := s.runGroup(i, out); ran {
-				all = all && !rest
-				continue
-			}
-		}
-		s.postGroup(i)
-		all = false
-	}
-	return all
 }
 
-// runGroup runs the entries of one shard here, if the shard is free, and
-// appends their replies to out. rest says that some of them had to be posted,
-// because somebody is to be served between them.
-func (s *Session) runGroup(index int, out *[]byte) (ran, rest bool) {
-	e := s.engine
-	sh := e.Shards.Shards[index]
-	if e.foreignOnly || !sh.Enter() {
-		return false, false
+// cut makes a group of an entry and of the following entries that join it. It returns the first entry that is left, -1
+// for none.
+func (b *burst) cut(first int, joins func(entry int) bool) (g group, next int) {
+	g = group{first: first, last: first, count: 1}
+	for next = b.entries[first].next; next >= 0 && joins(next); next = b.entries[next].next {
+		g.last = next
+		g.count++
 	}
-	g, call := &s.loop.burst.groups[index], s.loop.burst.call.BindTo(sh)
-	s.prefetch(call, g)
-	if rest = s.runEntries(call, g, out); rest {
-		s.postGroup(index)
-	}
-	sh.Exit()
-	return true, rest
+	b.entries[g.last].next = -1
+	return g, next
 }
 
-// runCrossing runs the commands over several shards, here or, where a shard is busy,
-// by a transaction. It says whether all have run here.
-func (s *Session) runCrossing(out *[]byte) (all bool) {
-	e := s.engine
-	x := &s.loop.crossing
-	x.finish(e)
-	if e.foreignOnly || !e.Shards.EnterAll(x.shards) {
-		s.postCrossing()
-		return false
+// runExclusively runs an entry, and the following entries that add no shard, with the turns of its shards: here or, if
+// a shard stays busy, as a transaction. It returns the first entry that is left.
+func (l *Loop) runExclusively(s *Session, first int) (next int) {
+	e, b, x := s.engine, &l.burst, &l.crossing
+	shards := b.shardsOf(first)
+	g, next := b.cut(first, func(i int) bool { return shards.covers(b.shardsOf(i)) })
+	x.shards = shards.appendTo(x.shards[:0], e.Shards)
+	entered := false
+	switch {
+	case e.foreignOnly:
+	case l.waitsForMailbox(s):
+		entered = e.Shards.EnterAll(x.shards)
+	default:
+		entered = e.Shards.EnterSoon(x.shards)
 	}
-	g := &s.loop.burst.crossing
+	if !entered {
+		l.postCrossing(s, &g, x.shards)
+		return next
+	}
 	x.call.Bind(e.Shards, x.shards...)
-	s.prefetch(&x.call, g)
-	rest := s.runEntries(&x.call, g, out)
-	if rest {
-		s.postCrossing()
+	b.prefetch(&x.call, &g)
+	if l.runEntries(&x.call, &g) {
+		l.postCrossing(s, &g, x.shards)
 	}
 	e.Shards.ExitAll(x.shards)
-	return !rest
+	return next
 }
 
 // runEntries runs a group with a call that is bound to its shards, whose turns
 // are held. rest says that the group is now what must come behind somebody who
 // waits and is to be served first.
-func (s *Session) runEntries(call *shard.Call, g *group, out *[]byte) (rest bool) {
-	b := &s.loop.burst
+func (l *Loop) runEntries(call *shard.Call, g *group) (rest bool) {
+	b, out := &l.burst, l.replies()
 	w := &b.writer
-	*w = resp.Writer{Buf: *out, Proto: s.proto}
+	*w = resp.Writer{Buf: *out}
 	at := clock.TakeStamp()
-	call.BeginClientAt(&s.client, w, s.loop.timeOfBurst(at))
+	now, owner := l.timeOfBurst(at), int32(-1)
 	for i := g.first; i >= 0; i = b.entries[i].next {
 		en := &b.entries[i]
+		if en.owner != owner {
+			s := b.sessions[en.owner]
+			owner, w.Proto = en.owner, s.proto
+			call.BeginClientAt(&s.client, w, now)
+		}
 		// The loop's counter stays on its core, unlike the shard's. A command without a key may read or reset both.
-		if call.Counter = s.loop.counter; en.command.simpleKey == 0 {
+		if call.Counter = l.counter; en.command.simpleKey == 0 {
 			call.Counter = nil
-			s.loop.counter.Publish()
+			l.counter.Publish()
 		}
 		en.start = len(w.Buf)
 		at = en.run(call, at)
@@ -278,28 +353,34 @@ func (m *item) run(call *shard.Call, start clock.Stamp) (end clock.Stamp) {
 	return call.Execute(m.command.body(call), start)
 }
 
-// assemble appends the replies of the burst in the order of the requests to the
+// assemble appends the replies of the session's entries, from first up to end, in the order of the requests to the
 // loop's output, or to the session's pipeline when some of them are not there yet.
-func (s *Session) assemble() {
-	l := s.loop
+func (l *Loop) assemble(s *Session, first, end int) {
 	b := &l.burst
-	for i := range b.count {
+	// All replies are there, wanted and short (BenchmarkBursts).
+	if !b.posted && !b.mixed && s.pipeline.empty() && len(l.scratch) <= outputRoundBytes {
+		output, scratch, entries := l.output, l.scratch, b.entries[first:end]
+		for i := range entries {
+			output = append(output, scratch[entries[i].start:entries[i].end]...)
+		}
+		l.output = output
+		return
+	}
+	for i := first; i < end; i++ {
 		en := &b.entries[i]
 		switch {
 		case en.remote != nil:
 			s.pipeline.wait(en.remote, i, en.drop)
 		case en.drop:
+		case s.pipeline.empty() && len(l.output) == 0 && en.end-en.start > outputRoundBytes:
+			l.output = l.scratch[en.start:en.end:en.end] // no copy: neither buffer is used again at this size
 		case s.pipeline.empty():
-			l.output = append(l.output, l.scratch[en.start:en.end]...)
+			l.output = longcopy.Append(l.output, l.scratch[en.start:en.end])
 		default:
 			s.pipeline.ready(l.scratch[en.start:en.end])
 		}
 		en.remote = nil
 	}
-	if cap(l.scratch) > outputRoundBytes {
-		l.scratch = nil
-	}
-	l.scratch = l.scratch[:0]
 }
 
 // here returns a writer for the reply of a command that runs while the burst is

@@ -52,7 +52,7 @@ func (l *scripts) busy(t *longTask) {
 	t.busy = true
 	l.blocked++
 	e.closed.set(closedBusy, true)
-	e.closed.set(closedBusyFunction, t.kind == scriptFunction)
+	e.closed.set(closedBusyFunction, t.runs(scriptFunction))
 	l.mu.Unlock()
 	e.Log.Warn("a script takes long: other clients are told BUSY", "client", t.session.info.id, "after_ms", e.limits.busyAfter.Load())
 	e.mu.Lock()
@@ -65,40 +65,46 @@ func (l *scripts) busy(t *longTask) {
 // Busy says that a script takes so long that other clients are told so.
 func (e *Engine) Busy() bool { return e.closed.load()&closedBusy != 0 }
 
-// setKind says what the task runs next. Those who would end it read that under the lock.
+// setKind says what the task runs next.
 func (t *longTask) setKind(kind scriptKind) {
-	if t.kind != kind {
-		l := &t.session.engine.scripts
-		l.mu.Lock()
-		t.kind = kind
-		l.mu.Unlock()
+	if !t.runs(kind) { // a store would cost every script
+		t.kind.Store(uint32(kind))
 	}
 }
+
+func (t *longTask) runs(kind scriptKind) bool { return t.kind.Load() == uint32(kind) }
 
 // KillScript ends a script of one kind that takes long, and takes back what it has changed. answer is
 // called once, by any goroutine, and must not wait; an error says why none was ended. The script itself
 // answers, between two commands: the one under way may yet change more than can be taken back.
-func (e *Engine) KillScript(function bool, answer func(error)) {
+func (e *Engine) KillScript(function bool, answer func(error)) { e.killScript(function, false, answer) }
+
+// KillBusyScript is KillScript for a script that makes the server BUSY, and leaves all others alone.
+func (e *Engine) KillBusyScript(function bool, answer func(error)) {
+	e.killScript(function, true, answer)
+}
+
+func (e *Engine) killScript(function, onlyBusy bool, answer func(error)) {
 	kind := scriptEval
 	if function {
 		kind = scriptFunction
 	}
-	if err := e.scripts.askToEnd(kind, answer); err != nil {
+	if err := e.scripts.askToEnd(kind, onlyBusy, answer); err != nil {
 		answer(err)
 	}
 }
 
 // askToEnd leaves answer with the script that is meant, or says why there is none.
-func (l *scripts) askToEnd(kind scriptKind, answer func(error)) error {
+func (l *scripts) askToEnd(kind scriptKind, onlyBusy bool, answer func(error)) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	err := error(resp.ErrNotBusy)
 	for t := range l.away {
 		switch {
-		case l.blocked > 0 && !t.busy: // it is not the one that is meant
-		case t.kind != kind && err == resp.ErrNotBusy:
-			err = busyError(t.kind == scriptFunction)
-		case t.kind != kind:
+		case (onlyBusy || l.blocked > 0) && !t.busy: // it is not the one that is meant
+		case !t.runs(kind) && err == resp.ErrNotBusy:
+			err = busyError(t.runs(scriptFunction))
+		case !t.runs(kind):
 		case t.stays.Load():
 			err = errUnkillable
 		default:
@@ -161,8 +167,8 @@ func (l *Loop) refuseWaiting() {
 
 // refuseWaiting answers the commands that have not begun to run elsewhere.
 func (s *Session) refuseWaiting(err resp.Error) {
-	if s.hold == holdFetch { // none has
-		s.release()
+	if s.suspended == waitDisk { // none has
+		s.resume()
 		return
 	}
 	replies := make(map[*pending][]byte)
@@ -190,13 +196,8 @@ func (s *Session) refuseWaiting(err resp.Error) {
 		*sl = ready
 		s.pipeline.bytes += len(ready.ready)
 	}
-	if len(replies) == 0 {
-		return
-	}
-	s.loop.output = s.pipeline.advance(s.loop.output)
-	s.send()
-	if s.pipeline.empty() && (s.hold == holdFence || s.hold == holdExec) {
-		s.release()
+	if len(replies) > 0 {
+		s.advance()
 	}
 }
 

@@ -4,6 +4,8 @@ import (
 	"hash/maphash"
 	"sync"
 	"sync/atomic"
+
+	"hyperkv/internal/glob"
 )
 
 // A ChannelKind is one of the three spaces of names that clients subscribe to.
@@ -27,11 +29,14 @@ const (
 type channels struct {
 	tables [channelKinds]channelTable
 	names  atomic.Int64 // in all of them
+	// patterns has the patterns again, by their literal prefix, so that a message is compared only with those
+	// that begin as its channel does. The lock of the patterns' stripe guards changes.
+	patterns prefixTree[channelStripe]
 }
 
 // channelStripes is how many parts a table of channels has, so that clients that subscribe seldom
-// wait for each other, and none for long while a part grows. Patterns are one part: each message
-// is compared with all of them.
+// wait for each other, and none for long while a part grows. Patterns are one part: a new one may
+// concern any message.
 const channelStripes = 64
 
 func (c *channels) init() {
@@ -127,15 +132,44 @@ func (s *channelStripe) find(hash uint64, name []byte) *channel {
 // each visits all channels. One that comes or goes meanwhile may be missed.
 func (t *channelTable) each(visit func(*channel)) {
 	for i := range t.stripes {
-		slots := t.stripes[i].slots.Load()
-		if slots == nil {
-			continue
+		t.stripes[i].each(visit)
+	}
+}
+
+func (s *channelStripe) each(visit func(*channel)) {
+	slots := s.slots.Load()
+	if slots == nil {
+		return
+	}
+	for i := range *slots {
+		if c := (*slots)[i].Load(); c != nil && c != removedChannel {
+			visit(c)
 		}
-		for j := range *slots {
-			if c := (*slots)[j].Load(); c != nil && c != removedChannel {
-				visit(c)
-			}
-		}
+	}
+}
+
+// eachCandidate visits the patterns that may fit a name.
+func (c *channels) eachCandidate(name []byte, visit func(*channel)) {
+	c.patterns.eachPrefixOf(name, func(s *channelStripe) { s.each(visit) })
+}
+
+// indexPattern files a new pattern under its literal prefix. The lock of the patterns' stripe is held.
+func (c *channels) indexPattern(ch *channel) {
+	prefix := glob.LiteralPrefix(ch.name)
+	s := c.patterns.get(prefix)
+	if s == nil {
+		s = new(channelStripe)
+		c.patterns.set(prefix, s)
+	}
+	s.add(ch)
+}
+
+// unindexPattern undoes indexPattern.
+func (c *channels) unindexPattern(ch *channel) {
+	prefix := glob.LiteralPrefix(ch.name)
+	s := c.patterns.get(prefix)
+	if s.remove(ch); s.live == 0 {
+		c.patterns.set(prefix, nil)
 	}
 }
 
@@ -236,6 +270,9 @@ func (c *channels) add(kind ChannelKind, s *Session, name []byte) (*subscription
 		ch = &channel{name: string(name), hash: hash}
 		t.count.Add(1)
 		stripe.add(ch)
+		if kind == Pattern {
+			c.indexPattern(ch)
+		}
 	} else if max := limits.subscribersMax.Load(); max > 0 && int64(ch.subscribers()) >= max {
 		return nil, errSubscribersMax
 	}
@@ -272,6 +309,9 @@ func (c *channels) remove(kind ChannelKind, place *subscription) {
 	}
 	if ch.first.Load() == nil {
 		stripe.remove(ch)
+		if kind == Pattern {
+			c.unindexPattern(ch)
+		}
 		t.count.Add(-1)
 		c.names.Add(-1)
 	}

@@ -67,7 +67,7 @@ func (c *Client) Close() error {
 		c.session.Closed(nil)
 	}
 	if c.loop != nil {
-		for c.session.hold == holdExec || c.session.hold == holdFetch { // a transaction or a fetch still has the session
+		for c.session.suspended == waitTransaction || c.session.suspended == waitDisk { // a transaction or a fetch still has the session
 			<-c.wake
 			c.loop.Woken()
 		}
@@ -133,7 +133,7 @@ func (c *Client) roundTrip() (resp.Value, error) {
 		if c.closed {
 			return resp.Value{}, ErrClosed
 		}
-		if c.session.hold == holdNone && c.session.pipeline.empty() {
+		if c.session.suspended == notSuspended && c.session.pipeline.empty() {
 			return resp.Value{}, ErrNoReply
 		}
 		<-c.wake

@@ -24,13 +24,14 @@ func (l *limits) clientsMax() int64 {
 }
 
 // charge counts what the session holds now towards the limit. Safe for concurrent use.
-func (s *Session) charge() {
+func (m *sessionMemory) charge() {
+	s := m.session
 	for {
 		var due int64
 		if s.info.flags.Load()&(flagNoEvict|flagReplica|flagPrimary) == 0 && !s.info.gone.Load() {
-			due = s.info.held()
+			due = m.held()
 		}
-		was := s.info.charged.Swap(due)
+		was := m.charged.Swap(due)
 		if was == due { // otherwise somebody may have charged what is newer
 			return
 		}
@@ -39,10 +40,11 @@ func (s *Session) charge() {
 }
 
 // limitClients is called when what the session holds has changed.
-func (s *Session) limitClients() {
-	if limit := s.engine.limits.clientsMax(); limit > 0 {
-		if s.charge(); s.engine.clients.charged.Load() > limit {
-			s.engine.evictClients()
+func (m *sessionMemory) limitClients() {
+	e := m.session.engine
+	if limit := e.limits.clientsMax(); limit > 0 {
+		if m.charge(); e.clients.charged.Load() > limit {
+			e.evictClients()
 		}
 	}
 }
@@ -61,8 +63,8 @@ func (e *Engine) evictClients() {
 	}
 	var holders []holder
 	for _, s := range e.Clients() {
-		if s.charge(); s.info.charged.Load() > 0 {
-			holders = append(holders, holder{s, s.info.charged.Load()})
+		if s.memory.charge(); s.memory.charged.Load() > 0 {
+			holders = append(holders, holder{s, s.memory.charged.Load()})
 		}
 	}
 	slices.SortFunc(holders, func(a, b holder) int { return cmp.Compare(b.bytes, a.bytes) })
@@ -73,13 +75,6 @@ func (e *Engine) evictClients() {
 		e.Log.Warn("clients hold more than maxmemory-clients: closing the one that holds most", "client", h.session.ID(), "bytes", h.bytes)
 		e.Totals.EvictedClients.Add(1)
 		h.session.Kill(nil)
-		h.session.post(h.session.dropOutput)
-	}
-}
-
-// dropOutput does not wait for the client to read what its outlet has queued, if that is one that waits.
-func (s *Session) dropOutput() {
-	if out, waits := s.out.(interface{ CloseNow() }); waits && !s.closed {
-		out.CloseNow()
+		h.session.post(h.session.replies.drop)
 	}
 }

@@ -30,6 +30,13 @@ type ClientInfo struct {
 	Tracking                  *TrackingOptions // nil if it does not
 	TrackingBroken            bool             // the client is gone that is told instead
 	DirtyWatch, InMulti       bool
+
+	ReadOnly         bool // it has sent READONLY
+	AcceptsRedirects bool // it has sent CLIENT CAPA redirect
+	ImportSource     bool // it has sent CLIENT IMPORT-SOURCE ON
+	EventLoop        int  // the index of the loop that serves it; 0 inside the process
+	// Reads is how often input has arrived. Batches is how often that input had complete commands, and BatchedCommands how many.
+	Reads, Batches, BatchedCommands uint64
 }
 
 // Info describes the client. Safe for concurrent use.
@@ -44,7 +51,7 @@ func (s *Session) Info() ClientInfo {
 		Age:  now.Sub(i.created), Idle: max(0, time.Duration(quietMillis()-i.lastActive.Load())*time.Millisecond),
 		DB: int(i.db.Load()), Proto: int(i.proto.Load()), Multi: int(i.multi.Load()),
 		InputBytes: i.inputBytes.Load(), InputFree: i.inputFree.Load(), OutputBytes: i.outputBytes.Load(),
-		ArgvBytes: i.rooms[roomLarge].Load(), MultiBytes: i.multiBytes.Load(), HeldBytes: i.held(),
+		ArgvBytes: s.memory.rooms[roomLarge].Load(), MultiBytes: i.multiBytes.Load(), HeldBytes: s.memory.held(),
 		BytesIn: i.bytesIn.Load(), BytesOut: i.bytesOut.Load(), Commands: i.commands.Load(),
 		Blocked: flags&flagBlocked != 0, Monitor: flags&flagMonitor != 0, Closing: flags&flagCloseAfterReply != 0,
 		NoEvict: flags&flagNoEvict != 0, NoTouch: flags&flagNoTouch != 0, Unix: flags&flagUnix != 0,
@@ -52,6 +59,9 @@ func (s *Session) Info() ClientInfo {
 		Channels: int(i.subscriptions[PlainChannel].Load()), Patterns: int(i.subscriptions[Pattern].Load()),
 		ShardChannels: int(i.subscriptions[ShardChannel].Load()),
 		Replica:       flags&flagReplica != 0, Primary: flags&flagPrimary != 0,
+		ReadOnly: flags&flagReadOnly != 0, AcceptsRedirects: flags&flagRedirect != 0, ImportSource: flags&flagImportSource != 0,
+		EventLoop: max(s.destination.Load().index, 0),
+		Reads:     i.reads.Load(), Batches: i.batches.Load(), BatchedCommands: i.batchedCommands.Load(),
 	}
 	info.Tracking, info.TrackingBroken = s.Tracking()
 	if w := i.watch.Load(); w != nil {

@@ -53,8 +53,10 @@ type clustering struct {
 	changes   atomic.Uint64
 	proxy     *atomic.Int64             // cluster_proxy
 	freshness func() topology.Freshness // see Options.ClusterFreshness
-	// hadAllCopies says that every group was seen with replication_factor voters, below which it never shrinks again.
-	hadAllCopies atomic.Bool
+	sentinel  *sentinelMode             // nil without sentinel_port
+	// allCopies is the last topology under which every group was seen with all its replicas: see certainCopies.
+	allCopies atomic.Pointer[copiesAtEpoch]
+	levels    levels
 }
 
 // The values of cluster_proxy.
@@ -74,7 +76,7 @@ func (e *Engine) Cluster() Cluster {
 
 // Mode is what INFO and HELLO call the server.
 func (e *Engine) Mode() string {
-	if e.cluster == nil {
+	if e.cluster == nil || e.servesSentinelClients() {
 		return "standalone"
 	}
 	return "cluster"
@@ -83,6 +85,7 @@ func (e *Engine) Mode() string {
 // ClusterChanged says that leaders, or the outcomes of tickets, may be others. Any goroutine may call it.
 func (e *Engine) ClusterChanged() {
 	e.cluster.changes.Add(1)
+	e.cluster.sentinel.wake()
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	for _, l := range e.loops {
@@ -95,7 +98,7 @@ func (e *Engine) ClusterChanged() {
 // showsWholeCluster says that clients of a single server see the keys of all nodes as this one's.
 func (e *Engine) showsWholeCluster() bool {
 	proxy := e.cluster.proxy.Load()
-	return proxy == proxyAll || proxy == proxyKeys && !e.Shards.Router.Partitioned()
+	return proxy == proxyAll || proxy == proxyKeys && !e.shardsAreGroups()
 }
 
 // NeedsFullCoverage reports whether the cluster counts as down as soon as one group has no leader.
@@ -110,16 +113,34 @@ func (e *Engine) explainToNode(command []byte, unknown error) error {
 	return resp.Error(fmt.Sprint("ERR this port is for clients: cluster_port is ", e.cluster.Status().Self.ClusterPort))
 }
 
+// An announcer is a Cluster whose nodes may announce other addresses to clients than to each other.
+type announcer interface {
+	ClientCard(id string) topology.ClientCard
+}
+
 // Endpoint is where the client of the session is told to find a node.
 func (s *Session) Endpoint(n *topology.Node) (host string, port int) {
+	var forClients topology.ClientCard
+	if a, ok := s.engine.cluster.Cluster.(announcer); ok {
+		forClients = a.ClientCard(n.ID)
+	}
 	switch s.engine.Params.String("cluster-preferred-endpoint-type") {
 	case "ip":
-		host = n.Host
+		host = cmp.Or(forClients.Host(s.info.conn.RemoteAddr), n.Host)
 	case "hostname":
 		host = cmp.Or(n.Hostname, "?")
 	}
-	return host, n.ClientPort(s.info.conn.TLS)
+	card := forClients.Over(n.Card)
+	return host, card.ClientPort(s.info.conn.TLS)
 }
 
 // Always is the Command.Shares of what does so whatever its arguments are.
 func Always([][]byte) bool { return true }
+
+// UsersUnknown says why a node lets nobody in at present. It is nil on a single server.
+func (e *Engine) UsersUnknown() error {
+	if e.cluster == nil || e.cluster.freshness() <= topology.Unconfirmed {
+		return nil
+	}
+	return e.whyUsersAreUnknown()
+}

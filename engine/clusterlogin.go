@@ -21,7 +21,7 @@ import (
 //
 // If the user turns out to be different, a session that has relied on its login is closed. One that has not is as new.
 
-// A provisionalLogin is such a login. Owned as the visit is.
+// A provisionalLogin is such a login. Owned as the clusterSession is.
 type provisionalLogin struct {
 	user *users.User // as the user was at the login; nil if the login is not provisional
 	used bool        // the client has logged in by name, or has run more than introductory commands
@@ -43,73 +43,62 @@ func (c *Command) introductory() bool {
 	return strings.HasPrefix(c.fullName, "command|")
 }
 
-// UsersUnknown says why a node lets nobody in at present. It is nil on a single server.
-func (e *Engine) UsersUnknown() error {
-	if e.cluster == nil || e.cluster.freshness() <= topology.Unconfirmed {
-		return nil
-	}
-	return e.whyUsersAreUnknown()
-}
-
 func (e *Engine) whyUsersAreUnknown() error {
 	_, _, waiting := e.cluster.Leader(0)
 	return cmp.Or(waiting, error(errUsersUnknown))
 }
 
-func (s *Session) hasProvisionalLogin() bool { return s.visit != nil && s.visit.login.user != nil }
-
-// noteLogin is called when the session has become the user of an account, nil for one that may do everything.
-func (s *Session) noteLogin(account *users.Account, byName bool) {
-	switch v := s.visit; {
-	case v == nil:
-	case account == nil || s.engine.cluster.freshness() == topology.Current:
-		v.login = provisionalLogin{}
-	default:
-		v.login = provisionalLogin{user: account.User(), used: byName || v.login.used}
+// loginNow is the state of a login that has just been made.
+func (cs *clusterSession) loginNow(byName bool) provisionalLogin {
+	account := cs.session.Account() // nil for a client that may do everything
+	if account == nil || cs.engine.cluster.freshness() == topology.Current {
+		return provisionalLogin{}
 	}
+	return provisionalLogin{user: account.User(), used: byName || cs.login.used}
 }
 
-// checkLogin decides about a command of a session with a provisional login, before the gate does.
-func (s *Session) checkLogin(c *Command, args [][]byte) admission {
+// checkProvisionalLogin decides about a command of a session with a provisional login, before the gate does.
+func (cs *clusterSession) checkProvisionalLogin(c *Command, args [][]byte) outcome {
 	if c.fullName == "cluster|proxy" { // another node vouches for its own clients
-		return admitted
+		return commandProceeds
 	}
-	cluster := s.engine.cluster
+	s, cluster := cs.session, cs.engine.cluster
 	seen := cluster.changes.Load()
 	freshness := cluster.freshness()
 	switch {
-	case (freshness == topology.Awaited || freshness == topology.Bootstrapping && !c.introductory()) && !s.stalled():
-		return s.park(seen)
-	case !s.reviewLogin(freshness):
+	case (freshness == topology.Awaited || freshness == topology.Bootstrapping && !c.introductory()) && !cs.stalled():
+		return cs.retryLater(seen)
+	case !cs.reviewLogin(freshness):
 		s.CloseAfterReply()
-		return s.turnAway(c, errUserChanged)
-	case c.introductory(), !s.hasProvisionalLogin():
-	case !s.authenticated && !s.engine.Accounts.Free():
-		return s.turnAway(c, resp.ErrNoAuth)
+		return cs.reject(c, errUserChanged)
+	case c.introductory(), !cs.hasProvisionalLogin():
+	case !s.authenticated && !cs.engine.Accounts.Free():
+		return cs.reject(c, resp.ErrNoAuth)
 	case freshness != topology.Unconfirmed:
-		return s.turnAway(c, s.engine.whyUsersAreUnknown())
-	case s.shares(c, args):
+		return cs.reject(c, cs.engine.whyUsersAreUnknown())
+	case cs.shares(c, args):
 		_, err := cluster.Sharing()
-		if err == nil && !s.stalled() {
-			return s.park(seen)
+		if err == nil && !cs.stalled() {
+			return cs.retryLater(seen)
 		}
-		return s.turnAway(c, cmp.Or(err, error(errUsersUnknown)))
+		return cs.reject(c, cmp.Or(err, error(errUsersUnknown)))
 	default:
-		s.visit.login.used = true
+		cs.login.used = true
 	}
-	return admitted
+	return commandProceeds
 }
 
 // reviewLogin holds a provisional login against the users of now, and reports whether the session may stay.
-func (s *Session) reviewLogin(freshness topology.Freshness) (stays bool) {
-	login, user := &s.visit.login, s.info.account.Load().User()
+func (cs *clusterSession) reviewLogin(freshness topology.Freshness) (stays bool) {
+	s := cs.session
+	login, user := &cs.login, s.info.account.Load().User()
 	changed := user != login.user && user.String() != login.user.String()
 	switch {
 	case changed && login.used, s.refuseStranger() != nil:
 		return false
 	case !login.used && (changed || freshness == topology.Current):
 		s.arrive()
-		s.identify(s.info.conn.CertificateUsers)
+		return s.identify(s.info.conn.CertificateUsers) == nil
 	case freshness == topology.Current:
 		*login = provisionalLogin{}
 	}
@@ -118,14 +107,16 @@ func (s *Session) reviewLogin(freshness topology.Freshness) (stays bool) {
 
 // ReviewLogins closes the clients whose provisional logins no longer hold, also those that only listen. A node calls it
 // when it has adopted a topology, and when that has become Current.
-func (e *Engine) ReviewLogins() { e.eachSession((*Session).reviewIdleLogin) }
+func (e *Engine) ReviewLogins() {
+	e.eachSession(func(s *Session) { s.cluster.reviewIdleLogin() })
+}
 
-func (s *Session) reviewIdleLogin() {
-	switch {
+func (cs *clusterSession) reviewIdleLogin() {
+	switch s := cs.session; {
 	case s.closed:
-	case s.hold == holdExec: // a transaction has the login
-		time.AfterFunc(unblockRetry, func() { s.post(s.reviewIdleLogin) })
-	case s.hasProvisionalLogin() && !s.reviewLogin(s.engine.cluster.freshness()):
+	case s.suspended == waitTransaction: // which owns the login
+		time.AfterFunc(unblockRetry, func() { s.post(cs.reviewIdleLogin) })
+	case cs.hasProvisionalLogin() && !cs.reviewLogin(cs.engine.cluster.freshness()):
 		s.Kill(nil)
 	}
 }

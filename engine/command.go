@@ -56,6 +56,11 @@ const (
 	Shallow
 
 	travels // it has a Passage
+
+	// Compiles marks a command that compiles Lua source from its arguments: see CompilePause.
+	Compiles
+
+	checksArgs // it has a Check
 )
 
 // A Command is declared once, as a row of its family's table. What the
@@ -77,8 +82,12 @@ type Command struct {
 	Keys []KeySpec
 	// Find returns the positions of the keys when Keys cannot say it all.
 	Find func(args [][]byte) ([]int, error)
+	// Databases says which databases the command names, or that it uses all.
+	Databases DatabaseSpec
 	// Scope of a command without keys that works on data.
 	Scope Scope
+	// Slot, if set, returns the one slot that a command with ScopeAll is about. A cluster runs the command in that slot's group.
+	Slot func(args [][]byte) (int, error)
 	// Member is the position of the first member, field or the like that the command
 	// looks for in the collection under its only key, and MemberStep how far apart
 	// more of them are. 0 where there is none: it is a hint, by which the memory of
@@ -88,6 +97,9 @@ type Command struct {
 	End shard.End
 	// Deep, if set, says that a Shallow command needs values with these arguments.
 	Deep func(args [][]byte) bool
+	// ValueBytes, if set, returns about how large the value of the command's only key may become with these arguments.
+	// It is for commands that can store far more than they bring; see growth.go.
+	ValueBytes func(args [][]byte) int64
 	// Wide, if set, says that arguments lead to keys that they do not name, so that
 	// the command needs all shards.
 	Wide func(args [][]byte) bool
@@ -104,6 +116,9 @@ type Command struct {
 	// says how the parts' replies become one. Without it such a command runs
 	// once, with the turns of all its shards.
 	Merge Merge
+	// EachKey, if set, describes what Run does with each key. The command then holds one shard at a time: see
+	// validated.go. It is for a Read command whose arguments are all keys.
+	EachKey *shard.KeyRead
 	// Waits, if set, says whether a Blocking command with these arguments may have to
 	// wait; one that may not runs like any other.
 	Waits func(args [][]byte) bool
@@ -120,6 +135,9 @@ type Command struct {
 	Check func(args [][]byte) error
 	// Shares, if set, says that the command may change settings, users or libraries that are a cluster's.
 	Shares func(args [][]byte) bool
+	// Level, if set, returns the feature level that a cluster needs before the command runs with these arguments, because older
+	// nodes would misread what the command stores or shares: see level.go.
+	Level func(e *Engine, args [][]byte) int
 	// Redact, if set, returns the arguments as MONITOR and the slow log may show
 	// them; it must not change args.
 	Redact func(args [][]byte) [][]byte
@@ -147,15 +165,20 @@ type Command struct {
 	// Relayed, if set, does on a replica what the command does that its primary has sent on
 	// though it has changed nothing.
 	Relayed func(e *Engine, args [][]byte)
+	// Applied, if set, is the body of the command in the replication stream or the AOF of a Redis, where the command
+	// does something else than for a client. Applied runs with the turns of all shards.
+	Applied shard.Handler
 
-	// Start, if set, sees a command off that manages its own reply; false means
-	// that it has to be parsed again later.
+	// Start, if set, starts a command that manages its own reply, when all commands before it are answered. False means that
+	// the command has done nothing, and is dispatched again.
 	Start func(s *Session, c *Command, args [][]byte) bool
 
 	// aborts marks EXEC: when it is refused, the transaction is over.
 	aborts bool
 	// watches marks WATCH.
 	watches bool
+	// countsCopies marks WAIT and WAITAOF.
+	countsCopies bool
 
 	// What NewTable derives.
 	id        int
@@ -163,8 +186,15 @@ type Command struct {
 	parent    *Command
 	family    string
 	simpleKey int // position of the only key of a command with exactly one, else 0
+	// plain is what isPlain reports, and rules are the rules of the gate that apply.
+	plain bool
+	rules commandRules
 	// grownKey is the position of the key whose value the command adds to, 0 if there is none.
 	grownKey int
+	// storesFromKeys is what the function of that name reports.
+	storesFromKeys bool
+	// usesDatabase is what usesSelectedDatabase reports, and metered what isMetered reports.
+	usesDatabase, metered bool
 	// permission is what a user needs for that key.
 	permission users.Access
 	byName     map[string]*Command
@@ -315,11 +345,14 @@ func parseCount(b []byte) (n int, ok bool) {
 }
 
 // KeyPositions returns where the keys of a command stand in args, the name first.
-func (c *Command) KeyPositions(args [][]byte) ([]int, error) {
+func (c *Command) KeyPositions(args [][]byte) ([]int, error) { return c.appendKeyPositions(nil, args) }
+
+// appendKeyPositions is KeyPositions that appends to a slice.
+func (c *Command) appendKeyPositions(to []int, args [][]byte) ([]int, error) {
 	if c.Find != nil {
-		return c.Find(args)
+		found, err := c.Find(args)
+		return append(to, found...), err
 	}
-	var to []int
 	for i := range c.Keys {
 		to = c.Keys[i].positions(args, to)
 	}

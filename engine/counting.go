@@ -10,18 +10,8 @@ package engine
 // scattered is shard.Hooks.Scattered.
 func (e *Engine) scattered(command int) bool {
 	c := e.Table.all[command]
-	return c.Scope != ScopeKeys && c.Flags&(Read|Write) != 0 && c.Shares == nil && e.Shards.Router.Partitioned()
+	return c.Scope != ScopeKeys && c.Flags&(Read|Write) != 0 && c.Shares == nil && c.Slot == nil && e.shardsAreGroups()
 }
-
-// countedElsewhere reports whether a command that the session has run is only a part of forwarding, or has been
-// counted by the node of the client.
-func (s *Session) countedElsewhere(c *Command) bool {
-	return s.Proxied() && (c.fullName == "multi" || c.fullName == "cluster|proxy" || s.engine.scattered(c.id))
-}
-
-// sendsBack reports whether the session refuses forwarded commands, which their node then sends to another leader.
-// No client sees these errors.
-func (s *Session) sendsBack() bool { return s.Proxied() && s.visit.barred == ^groupSet(0) }
 
 func (e *Engine) callsFromPrimary() (n uint64) {
 	for _, s := range e.Shards.Shards {

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"hyperkv/internal/clock"
+	"hyperkv/internal/longcopy"
 	"hyperkv/resp"
 	"hyperkv/shard"
 )
@@ -13,34 +14,36 @@ import (
 type crossingScratch struct {
 	call   shard.Call
 	shards []*shard.Shard // of the group or command that runs, in ascending order
-	// taken marks the shards of the command at hand, all of them those of the
-	// whole group, both by shard index.
-	taken, all []bool
+	// taken are the shards of the command at hand, and all those of the commands that have joined.
+	taken, all shardSet
 	keys       []int // positions of the keys in the arguments
 	hashes     []uint64
 	// known are hashes of arguments of the command at hand, by their positions, as far
 	// as they were taken before; 0 for one that was not.
 	known []uint64
 	// within are the shards to which a cluster confines the command at hand; nil for all.
-	within []*shard.Shard
+	within     []*shard.Shard
+	shardCount int // of the engine
 }
 
 func (x *crossingScratch) begin(e *Engine) {
 	if x.taken == nil {
-		x.taken = make([]bool, len(e.Shards.Shards))
-		x.all = make([]bool, len(e.Shards.Shards))
+		x.shardCount = len(e.Shards.Shards)
+		x.taken = make(shardSet, shardSetWords(x.shardCount))
+		x.all = make(shardSet, len(x.taken))
 	}
 	clear(x.taken)
 	x.keys, x.hashes = x.keys[:0], x.hashes[:0]
 }
 
 // add includes a shard.
-func (x *crossingScratch) add(sh *shard.Shard) { x.taken[sh.Index] = true }
+func (x *crossingScratch) add(sh *shard.Shard) { x.taken.add(sh.Index) }
 
 // addAll includes all shards that the command may come to.
 func (x *crossingScratch) addAll() {
-	for i := range x.taken {
-		x.taken[i] = x.within == nil
+	clear(x.taken)
+	for i := 0; x.within == nil && i < x.shardCount; i++ {
+		x.taken.add(i)
 	}
 	for _, sh := range x.within {
 		x.add(sh)
@@ -51,33 +54,21 @@ func (x *crossingScratch) addAll() {
 // it needs several. A command without keys where some belong, say because of a
 // count that does not fit, runs on any shard: its body finds the right words.
 func (x *crossingScratch) only(e *Engine) int {
-	only := -1
-	for i, in := range x.taken {
-		if in {
-			if only >= 0 {
-				return -1
-			}
-			only = i
-		}
+	if x.taken.count() > 1 {
+		return -1
 	}
-	return max(only, 0)
+	for index := range x.taken.each {
+		return index
+	}
+	return 0
 }
 
 // join adds the shards of the command at hand to those of the group.
-func (x *crossingScratch) join() {
-	for i, in := range x.taken {
-		x.all[i] = x.all[i] || in
-	}
-}
+func (x *crossingScratch) join() { x.all.addAll(x.taken) }
 
 // finish lists the shards of the group in ascending order and forgets the group.
 func (x *crossingScratch) finish(e *Engine) {
-	x.shards = x.shards[:0]
-	for i, in := range x.all {
-		if in {
-			x.shards = append(x.shards, e.Shards.Shards[i])
-		}
-	}
+	x.shards = x.all.appendTo(x.shards[:0], e.Shards)
 	clear(x.all)
 }
 
@@ -89,8 +80,8 @@ func (x *crossingScratch) include(e *Engine, c *Command, args [][]byte) error {
 		return nil
 	case ScopeCursor:
 		if cursor, ok := shard.ParseCursor(args[1]); ok {
-			for i := shard.CursorShard(cursor, len(e.Shards.Shards)); i < len(x.taken); i++ {
-				x.taken[i] = true
+			for i := shard.CursorShard(cursor, len(e.Shards.Shards)); i < x.shardCount; i++ {
+				x.taken.add(i)
 			}
 		}
 		return nil
@@ -127,8 +118,7 @@ func (x *crossingScratch) include(e *Engine, c *Command, args [][]byte) error {
 
 // cross runs a command by itself that needs all shards, or many keys on several,
 // or long: at once if its shards are all free, as a transaction if not.
-func (s *Session) cross(c *Command, args [][]byte, drop bool) {
-	l := s.loop
+func (l *Loop) cross(s *Session, c *Command, args [][]byte, drop bool) {
 	e := l.engine
 	x := &l.crossing
 	x.join()
@@ -137,6 +127,9 @@ func (s *Session) cross(c *Command, args [][]byte, drop bool) {
 		x.shards = append(x.shards, e.Shards.Shards[0])
 	}
 	s.info.commands.Add(1)
+	if l.readAlone(s, c, args, drop) {
+		return
+	}
 	if !c.Is(Long) && !e.foreignOnly && e.Shards.EnterAll(x.shards) {
 		w := s.answer()
 		mark := len(w.Buf)
@@ -147,9 +140,9 @@ func (s *Session) cross(c *Command, args [][]byte, drop bool) {
 		return
 	}
 	t := &crossing{command: c, db: s.db, client: s.client, proto: s.proto}
-	t.whole = part{args: s.keepArgs(args), keys: slices.Clone(x.keys), hashes: slices.Clone(x.hashes)}
+	t.whole = part{args: s.input.keepArgs(args), keys: slices.Clone(x.keys), hashes: slices.Clone(x.hashes)}
 	t.session = s
-	s.engage(&t.pending, argsRoom(args))
+	s.memory.engage(&t.pending, argsRoom(args))
 	t.txn.Shards = append([]*shard.Shard(nil), x.shards...)
 	t.txn.Long = c.Is(Long)
 	t.txn.Done = t.finish
@@ -157,7 +150,7 @@ func (s *Session) cross(c *Command, args [][]byte, drop bool) {
 		t.refuse = refuseAsIs
 	}
 	// Each part of a write is a record of its own. That will only do for emptying shards that have their own logs.
-	if c.Merge != MergeNone && len(t.txn.Shards) > 1 && (!c.Is(Write) || c.Scope == ScopeAll && e.cluster == nil) {
+	if c.Merge != MergeNone && len(t.txn.Shards) > 1 && (!c.Is(Write) || c.Scope == ScopeAll && e.logsPerShard()) {
 		t.split(e)
 		t.txn.Part = t.runPart
 		if c.Scope == ScopeAll && c.Is(Write) {
@@ -167,7 +160,7 @@ func (s *Session) cross(c *Command, args [][]byte, drop bool) {
 		t.txn.Body = t.runUndivided
 	}
 	s.pipeline.wait(&t.pending, 0, drop)
-	s.learnReply(replySizeFirst) // such commands may answer much: few at a time
+	s.replies.learnSize(replySizeFirst) // such commands may answer much: few at a time
 	e.Shards.Submit(&t.txn)
 }
 
@@ -231,11 +224,11 @@ func cloneArgs(args [][]byte) [][]byte {
 	for _, arg := range args {
 		size += len(arg)
 	}
-	all := make([]byte, 0, size)
+	all := longcopy.Make(size)
 	clone := make([][]byte, len(args))
 	for i, arg := range args {
 		at := len(all)
-		all = append(all, arg...)
+		all = longcopy.Append(all, arg)
 		clone[i] = all[at:len(all):len(all)]
 	}
 	return clone
@@ -317,17 +310,18 @@ func (s *Session) countParts(c *Command, args [][]byte, reply []byte, took int64
 		s.loop.counter.Failed(c.id)
 		s.loop.errors.count(resp.Error(reply[1:]))
 	}
-	s.countRun(s.loop.counter, c, args, took)
+	s.countRun(s.loop.counter, c, args, took, len(reply))
 }
 
-// countRun counts that a command has run, and notes it if it was slow.
-func (s *Session) countRun(counter *shard.CommandCounter, c *Command, args [][]byte, took int64) {
-	if !s.countedElsewhere(c) {
+// countRun counts that a command has run, and notes it if it was slow or large.
+func (s *Session) countRun(counter *shard.CommandCounter, c *Command, args [][]byte, took int64, replyBytes int) {
+	if !s.cluster.countedElsewhere(c) {
 		counter.Ran(c.id, took)
 	}
 	if slow := s.engine.Shards.SlowNanos.Load(); slow >= 0 && took >= slow {
 		s.engine.Slowlog.add(s.engine, s, c, args, took)
 	}
+	s.measure(c, args, took, replyBytes)
 }
 
 // merge makes one reply of the replies of the parts. An error in any part is

@@ -20,15 +20,22 @@ type Durability struct {
 	// Snapshot asks for a snapshot, and returns what its end will be told to. While one is
 	// taken it returns ErrSnapshotBusy, or, with queue, asks for another one behind it.
 	Snapshot func(why SnapshotReason, queue bool) (over <-chan error, err error)
+	// CancelSave, unless it is nil, cancels the snapshots for SnapshotSave. It reports whether one was running, and whether one
+	// was waiting behind another snapshot.
+	CancelSave func() (running, scheduled bool)
 	// Sync makes durable what was recorded before it; Synced says that all of it is. Both
 	// are of the log, if there is one.
 	Sync   func() error
 	Synced func() bool
+	// Commit, unless it is nil, returns when all that was recorded before it is as durable as a reply to a write promises.
+	Commit func() error
 	// Logged says that there is a log which, with the snapshots there are, holds all that was
 	// done: that takes longer than the setting.
 	Logged func() bool
 	// Reload empties the dataset and recovers it from what is on disk, for DEBUG LOADAOF.
 	Reload func() error
+	// StagingBytes, unless it is nil, is how much memory the mapped staging files of the log occupy.
+	StagingBytes func() int64
 }
 
 // A SnapshotReason says for whom a snapshot is taken.
@@ -42,6 +49,9 @@ const (
 
 // ErrSnapshotBusy says that a snapshot is being taken.
 var ErrSnapshotBusy = errors.New("a snapshot is being taken")
+
+// ErrSnapshotCancelled is the end of a snapshot after Durability.CancelSave. It does not count as a failure.
+var ErrSnapshotCancelled = errors.New("the snapshot was cancelled")
 
 // DurabilityState is how that is at the moment.
 type DurabilityState struct {
@@ -63,6 +73,7 @@ type SnapshotState struct {
 
 	Last        time.Time // the moment of the last that succeeded; zero if there was none
 	LastError   error     // of the last that was tried
+	Failures    uint64    // in a row, since the last that succeeded
 	LastTook    time.Duration
 	LastBytes   int64
 	Count       uint64 // that succeeded
@@ -93,7 +104,7 @@ func (e *Engine) SavesAtEnd() bool {
 		return true
 	}
 	d := e.durability.Load()
-	return e.Storage() == nil && (e.Params.Bool("snapshot_enabled") || e.Params.Bool("appendonly")) && (d == nil || !d.Logged())
+	return !e.hasBackend() && (e.Params.Bool("snapshot_enabled") || e.Params.Bool("appendonly")) && (d == nil || !d.Logged())
 }
 
 // LogFails is what writes are answered while the log cannot be written.
@@ -155,7 +166,7 @@ func (r *Replayer) Play(database int, args [][]byte, shared bool) error {
 	if len(args) == 0 {
 		return errors.New("an effect without a command")
 	}
-	c, err := resolve(r.e.Table.Lookup(args[0]), args)
+	c, err := resolveApplied(r.e.Table, args)
 	if err != nil {
 		return fmt.Errorf("%.64q: %w", args[0], err)
 	}
@@ -179,6 +190,11 @@ func (r *Replayer) Play(database int, args [][]byte, shared bool) error {
 		return r.clear(c, database)
 	}
 	// The log of an only shard has what concerns all keys as the others share it.
+	return r.runOnAll(c, database, args)
+}
+
+// runOnAll runs a command with the turns of all shards. Inside Play, its closure would cost every effect an allocation.
+func (r *Replayer) runOnAll(c *Command, database int, args [][]byte) (err error) {
 	r.all.Run(false, func(call *shard.Call) { err = r.run(call, c, database, args) })
 	return err
 }
@@ -202,14 +218,11 @@ func (r *Replayer) run(call *shard.Call, c *Command, database int, args [][]byte
 	call.Command = c.id
 	call.Execute(c.Run, clock.TakeStamp())
 	call.EndClient()
-	if reply := r.w.Buf; len(reply) > 0 && reply[0] == '-' {
-		err := fmt.Errorf("%.64q: %.200q", args[0], reply[1:])
-		if bytes.HasPrefix(reply, []byte("-OOM")) || bytes.HasPrefix(reply, []byte("-IOERR")) {
-			return err
-		}
-		return &RejectedError{err}
+	err := replyFailure(args, r.w.Buf)
+	if err == nil || bytes.HasPrefix(r.w.Buf, []byte("-OOM")) || bytes.HasPrefix(r.w.Buf, []byte("-IOERR")) {
+		return err
 	}
-	return nil
+	return &RejectedError{err}
 }
 
 // A RejectedError says that a replayed effect does not fit the dataset, as LSET of a key that does not exist.

@@ -7,7 +7,6 @@ import (
 	"encoding/hex"
 	"errors"
 	"log/slog"
-	"runtime"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -16,6 +15,7 @@ import (
 
 	"hyperkv/internal/clock"
 	"hyperkv/internal/config"
+	"hyperkv/internal/processors"
 	"hyperkv/internal/topology"
 	"hyperkv/resp"
 	"hyperkv/shard"
@@ -25,8 +25,8 @@ import (
 var Version = "0.1.0-dev"
 
 // RedisVersion is the level of Redis whose commands HyperKV answers, which is
-// what clients look for.
-const RedisVersion = "7.4.0"
+// what clients look for. The setting redis_version makes a server report another one.
+const RedisVersion = config.DefaultRedisVersion
 
 // Options says how an Engine is built.
 type Options struct {
@@ -67,7 +67,14 @@ type Engine struct {
 	Refusals Refusals
 	limits   limits
 	eviction eviction
+	tenants  tenants
 	sampler  sampler
+
+	// LargeRequests and LargeReplies are the logs of COMMANDLOG beside the Slowlog.
+	LargeRequests, LargeReplies Slowlog
+	measuring                   measuring
+	// posting is read-locked while DoOnShard posts a job, and locked by Close before the shards go.
+	posting sync.RWMutex
 
 	transfers transfers
 	fetches   sync.WaitGroup // for sessions
@@ -103,13 +110,15 @@ type Engine struct {
 	writesRefused atomic.Pointer[resp.Error]
 	// growthRefused is the same for commands that may need more room.
 	growthRefused atomic.Pointer[resp.Error]
+	// storageOutage is why no command may change anything while the process of the storage backend is unavailable.
+	storageOutage atomic.Pointer[resp.Error]
 	// durability is what keeps the data beyond the process; nil when nothing does.
 	durability atomic.Pointer[Durability]
 
 	// Cutting is held by whoever takes a snapshot.
 	Cutting sync.Mutex
 
-	// OneProcessor says that no two loops run at the same time. Whoever decides that sets it.
+	// Deprecated: OneProcessor has no effect. Loops prefetch on any number of processors.
 	OneProcessor atomic.Bool
 
 	// foreignOnly sends all work to the shards' keepers (shard_inline: no).
@@ -130,6 +139,8 @@ type Engine struct {
 	// SaveDecided says that SHUTDOWN has decided whether there is a snapshot at the end, and
 	// has taken it; without that, the settings decide.
 	SaveDecided atomic.Bool
+	// saveRequested is ShutdownOptions.Save.
+	saveRequested atomic.Bool
 	// StopsNow says that SHUTDOWN NOW was said: replicas are not waited for.
 	StopsNow     atomic.Bool
 	shutdown     chan struct{}
@@ -147,9 +158,9 @@ type Totals struct {
 	InputLimitClosed                         atomic.Uint64
 	AuthFailures, CertificatesDenied         atomic.Uint64 // who did not log in as somebody
 	CommandsDenied, KeysDenied               atomic.Uint64 // by the rules of users
-	ChannelsDenied                           atomic.Uint64
+	ChannelsDenied, DatabasesDenied          atomic.Uint64
 	HandedOn, UndecidedClosed                atomic.Uint64 // commands and connections, in a cluster
-	PeakBytes                                atomic.Int64
+	PeakBytes, PeakUnixSeconds               atomic.Int64
 	MaxInput, MaxOutput                      atomic.Int64
 }
 
@@ -160,6 +171,9 @@ func New(o Options) (*Engine, error) {
 	}
 	if o.Config.Text("cluster_join") != "" && o.Cluster == nil {
 		return nil, errors.New("cluster_join needs enable_clustering")
+	}
+	if err := o.Config.CheckSentinel(); err != nil {
+		return nil, err
 	}
 	table, err := NewTable(o.Families...)
 	if err != nil {
@@ -199,7 +213,7 @@ func New(o Options) (*Engine, error) {
 		seed = binary.LittleEndian.Uint64(id[:])
 	}
 	if o.Cluster != nil {
-		e.cluster = &clustering{Cluster: o.Cluster, proxy: e.Params.Int64("cluster_proxy"), freshness: o.ClusterFreshness}
+		e.cluster = &clustering{Cluster: o.Cluster, proxy: e.Params.Int64("cluster_proxy"), freshness: o.ClusterFreshness, sentinel: newSentinelMode(o.Cluster, e.Params)}
 		if o.ClusterFreshness == nil {
 			e.cluster.freshness = func() topology.Freshness { return topology.Current }
 		}
@@ -222,14 +236,20 @@ func New(o Options) (*Engine, error) {
 
 		EventClasses: e.events.classes,
 		Hooks: shard.Hooks{
-			Effects: o.Effects, Slow: e.slow, Read: e.remember, Event: e.events.happened,
+			Effects: o.Effects, Slow: e.slow, Measured: e.measured, Read: e.remember, Event: e.events.happened, FieldEvent: e.events.fieldsChanged,
 			OtherBytes: e.otherBytes, MayEvict: e.mayEvict, Writes: table.Writes, Scattered: e.scattered,
 		},
 	})
 	e.foreignOnly = !e.Params.Bool("shard-inline")
+	e.followImportMode()
 	e.limits.watch(e)
+	e.measuring.watch(e)
 	e.followEvictionSettings()
 	e.clients.init()
+	if err := e.followTenants(); err != nil {
+		e.Shards.Close()
+		return nil, err
+	}
 	e.states = make(map[string]any)
 	for i := range o.Families {
 		if attach := o.Families[i].Attach; attach != nil {
@@ -240,12 +260,27 @@ func New(o Options) (*Engine, error) {
 	return e, nil
 }
 
-// ShardCount is how many shards, and event loops, a configuration asks for.
+// ShardCount is how many shards a configuration asks for.
 func ShardCount(c *config.Config) int {
 	if c.WorkerThreads > 0 {
 		return c.WorkerThreads
 	}
-	return runtime.GOMAXPROCS(0)
+	return processors.Count()
+}
+
+// LoopCount is how many event loops a configuration asks for.
+func LoopCount(c *config.Config) int {
+	if c.EventLoops > 0 {
+		return c.EventLoops
+	}
+	listed, _ := c.PinnedCPUs()
+	return min(ShardCount(c), cmp.Or(len(listed), processors.Count()))
+}
+
+// Governed reports whether a server with this configuration lets its number of processors follow the load.
+func Governed(c *config.Config) bool {
+	_, pinned := c.PinnedCPUs()
+	return c.ProcessorGovernor && !pinned && processors.Governable()
 }
 
 // Close stops the engine and gives its memory back. All loops must be gone.
@@ -257,6 +292,8 @@ func (e *Engine) Close() {
 	if !e.Busy() { // or they wait for a script that nobody ends
 		e.fetches.Wait()
 	}
+	e.posting.Lock()
+	defer e.posting.Unlock()
 	e.Shards.Close()
 }
 
@@ -299,6 +336,7 @@ func (e *Engine) upkeep() {
 			e.sampler.sample(e, now)
 			if bytes := e.Shards.Bytes(); bytes > e.Totals.PeakBytes.Load() {
 				e.Totals.PeakBytes.Store(bytes)
+				e.Totals.PeakUnixSeconds.Store(now.Unix())
 			}
 		case <-e.shutdown:
 			return
@@ -407,11 +445,14 @@ func (e *Engine) ResetStats(c *shard.Call) {
 	t.loops.reset()
 	for _, counter := range []*atomic.Uint64{&t.ConnectionsReceived, &t.ConnectionsRejected, &t.bytesIn, &t.bytesOut,
 		&t.EvictedClients, &t.OutputLimitClosed, &t.InputLimitClosed, &t.AuthFailures, &t.CertificatesDenied,
-		&t.CommandsDenied, &t.KeysDenied, &t.ChannelsDenied, &t.HandedOn, &t.UndecidedClosed} {
+		&t.CommandsDenied, &t.KeysDenied, &t.ChannelsDenied, &t.DatabasesDenied, &t.HandedOn, &t.UndecidedClosed} {
 		counter.Store(0)
 	}
 	t.PeakBytes.Store(e.Shards.Bytes())
+	t.PeakUnixSeconds.Store(time.Now().Unix())
 	e.sampler.reset()
+	e.Slowlog.resetTotals()
+	e.tenants.resetStats()
 	if r := e.Replication(); r != nil {
 		r.ResetStats()
 	}

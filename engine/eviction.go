@@ -21,7 +21,7 @@ type eviction struct {
 
 var evictionSettings = []string{
 	"maxmemory", "maxmemory-policy", "maxmemory-samples", "maxmemory-eviction-tenacity", "lfu-log-factor", "lfu-decay-time",
-	"memory-usage-threshold", "eviction-batch-size", "lazyfree-lazy-eviction",
+	"memory-usage-threshold", "eviction-batch-size", "lazyfree-lazy-eviction", "import-mode",
 }
 
 // followEvictionSettings gives the shards their limit, now and whenever it changes.
@@ -41,8 +41,9 @@ func (e *Engine) setLimit(value func(name string) string) {
 		return n
 	}
 	policy := evict.PolicyNamed(value("maxmemory-policy"))
-	if e.Shards.Backend() != nil { // any value may be demoted
-		if policy.Volatile = false; policy.Order == evict.None || policy.Order == evict.TTL {
+	if e.hasBackend() {
+		// Any value may be demoted. LRM would demote a value that is read often again after each load.
+		if policy.Volatile = false; policy.Order == evict.None || policy.Order == evict.TTL || policy.Order == evict.LRM {
 			policy.Order = evict.LRU
 		}
 	}
@@ -57,7 +58,8 @@ func (e *Engine) setLimit(value func(name string) string) {
 		Nanos: int64(evictionPatience(number("maxmemory-eviction-tenacity"))),
 		Lazy:  value("lazyfree-lazy-eviction") == "yes",
 	}
-	if l.Rules.Order != evict.None {
+	keepsAllKeys := e.meansImportMode(value("import-mode")) && !e.hasBackend() // a backend loses no key
+	if l.Rules.Order != evict.None && !keepsAllKeys {
 		l.Bytes = min(number("maxmemory"), math.MaxInt64/2) // so that something can be added to it
 		l.Background = l.Bytes
 		if share, _ := strconv.ParseFloat(value("memory-usage-threshold"), 64); share > 0 && share < 1 {

@@ -151,12 +151,12 @@ func TestClosedDuringExec(t *testing.T) {
 	p.ask("+OK\r\n", "WATCH", keyOn(e, 0, 0))
 	p.feed(transaction([]string{"SET", keyOn(e, 0, 1), "v"}, []string{"SET", keyOn(e, 1, 1), "v"}, []string{"NAME", "x"}))
 	p.take()
-	if p.session.hold != holdExec {
-		t.Fatalf("hold %d", p.session.hold)
+	if p.session.suspended != waitTransaction {
+		t.Fatalf("hold %d", p.session.suspended)
 	}
 	p.session.Closed(nil)
 	release()
-	p.wait("the end of the transaction", func() bool { return p.session.hold == holdNone })
+	p.wait("the end of the transaction", func() bool { return p.session.suspended == notSuspended })
 	if len(p.out) != 0 || p.session.client.Watch != nil {
 		t.Errorf("output %q, watch %v", p.out, p.session.client.Watch)
 	}
@@ -202,7 +202,7 @@ func TestLoopDuringExec(t *testing.T) {
 		p.session.Kill(nil)
 		p.session.Closed(nil)
 		<-done
-		p.wait("the end", func() bool { return p.session.hold == holdNone })
+		p.wait("the end", func() bool { return p.session.suspended == notSuspended })
 		if e.Monitors.any() {
 			t.Fatal("a monitor is left")
 		}

@@ -9,13 +9,19 @@ import (
 const finishPoll = 5 * time.Millisecond
 
 // FinishCommands lets no more commands begin on a node that is about to stop, and waits until those under way are
-// answered: here, or by the leader that they were forwarded to. It does not wait for blocked commands, which have done
-// nothing yet. False says that ctx has ended first.
+// answered: here, or by the leader that they were forwarded to. It does not wait for commands that are blocked here, which
+// have done nothing yet. Those that are blocked at another node are withdrawn, since that node may be serving them just now.
+// False says that ctx has ended first.
 //
 // Forwarded commands are taken until the node's own clients are done, because a node also forwards to itself.
 func (e *Engine) FinishCommands(ctx context.Context) bool {
 	e.pause.sparesForwarded.Store(true)
 	e.Pause(time.Hour, true)
+	e.eachSession(func(s *Session) {
+		if s.cluster.blocksElsewhere() {
+			s.cluster.forward.resumption.interrupt(errStopping)
+		}
+	})
 	done := e.awaitNone(ctx, func(s *Session) bool { return !s.Proxied() && s.owesReply() })
 	e.pause.sparesForwarded.Store(false)
 	return done && e.awaitNone(ctx, (*Session).owesReply)
@@ -23,10 +29,10 @@ func (e *Engine) FinishCommands(ctx context.Context) bool {
 
 // owesReply reports whether a command of the session has begun, and will be answered without the help of other clients.
 func (s *Session) owesReply() bool {
-	if s.hold == holdExec || s.holdsReplies() {
+	if s.suspended == waitTransaction || s.cluster.holdsReplies() {
 		return true
 	}
-	return !s.pipeline.empty() && s.replica == nil && !s.waitsForOthers() && !s.blocksElsewhere()
+	return !s.pipeline.empty() && s.info.flags.Load()&flagReplica == 0 && !s.blocked.waitsForOthers()
 }
 
 // awaitNone returns true when no session of an event loop is busy, and false when ctx ends first.

@@ -1,201 +1,327 @@
 package engine
 
 import (
-	"strings"
+	"math/bits"
 
-	"hyperkv/internal/clock"
+	"hyperkv/engine/users"
 	"hyperkv/resp"
-	"hyperkv/shard"
 )
 
-// dispatch sees one command off: into the burst, to its shards, or to its body
-// if it belongs to the session. False means that it has to wait: the session is
-// held and the command will be parsed again.
-func (s *Session) dispatch(args [][]byte) bool {
-	l := s.loop
-	e := l.engine
-	c := e.Table.Lookup(args[0])
-	if c != nil && c.simpleKey > 0 && s.plain(c) && fits(c, len(args)) {
-		key := args[c.simpleKey]
-		hash := shard.Hash(key)
-		if index, here := s.shardFor(c, key, hash); here {
-			if s.info.command.Load() != c {
-				s.info.command.Store(c)
-			}
-			if l.burst.crossing.count > 0 {
-				args = l.flushKeeping(s, args)
-			}
-			if c.Flags&Write != 0 {
-				s.promises = true
-			}
-			l.burst.add(l.burst.group(index), c, args, s.db, false).hash = hash
-			return true
-		}
-	}
+// The gate refuses what a client, a script or the server may not do at the moment. Each refusal is one row of gateRules,
+// and the first rule that refuses gives the reply. A rule is consulted only if all three of these hold:
+//
+//   - it is for the caller: a client, a script, and so on;
+//   - it applies to the flags of the command;
+//   - it is active: the state of the server or the session is such that it might refuse. As a rule, none is.
+//
+// The fast path asks whether any rule is both applicable and active, and leaves the command to the gate if one is. So the fast
+// path cannot skip a refusal that the gate would make.
 
-	c, err := resolve(c, args)
-	if err != nil && s.refuseHTTP(c, args, err) {
-		return true
-	}
-	if c == nil {
-		err = e.explainToNode(args[0], err)
-	} else if err == nil && s.hasProvisionalLogin() {
-		if result := s.checkLogin(c, args); result != admitted {
-			return result != deferred
-		}
-	}
-	if c != nil && c.aborts {
-		copy(l.execWord[:], args[0])
-	}
-	if err != nil && c != nil && c.Words && len(args) > 1 {
-		// Which words there are is only told to who may use them.
-		if refusal := s.permitted(c, args); refusal != nil {
-			err = refusal
-		}
-	}
-	if err == nil {
-		if e.pause.holds(s, c, args) {
-			s.flush()
-			s.hold = holdPause
-			e.pause.enlist(s)
-			return false
-		}
-		err = s.gate(c, args)
-	}
-	if err != nil {
-		s.Refuse(c, err)
-		return true
-	}
-	if s.info.command.Load() != c {
-		s.info.command.Store(c)
-	}
-	if s.visit != nil {
-		var result admission
-		if args, result = s.admit(c, args); result != admitted {
-			return result != deferred
-		}
-	}
-	if c.Is(Write) {
-		s.promises = true
-	}
-	if s.multi != nil && !c.Is(Transparent) {
-		s.queue(c, args)
-		return true
-	}
-	seenOff := s.run(c, args)
-	if seenOff && s.caching == cachingNext {
-		s.uncache(c)
-	}
-	return seenOff
+// A ruleSet has one bit for each row of gateRules, in the order of the rows.
+type ruleSet uint32
+
+const (
+	ruleProtected ruleSet = 1 << iota
+	ruleLogin
+	ruleNoMulti
+	rulePermission
+	ruleScriptPermission
+	ruleReadOnlyScript
+	ruleScriptSlot
+	ruleScriptMessages
+	ruleScriptRecord
+	ruleRedirectWrite
+	ruleRedirectRead
+	ruleTenant
+	ruleScriptTenant
+	ruleScriptQuota
+	ruleMemory
+	ruleNothingToEvict
+	ruleMemoryToQueue
+	ruleMemoryToStart
+	ruleStorage
+	ruleReplicas
+	ruleFollowers
+	ruleScriptMemory
+	ruleSubscribed
+	ruleScriptStale
+	ruleBusy
+	ruleReadOnly
+	ruleStale
+	ruleLoading
+	ruleArguments
+	rulesEnd
+)
+
+// A gateCaller is who wants to run a command.
+type gateCaller uint8
+
+const (
+	// byClient is a command that a client has sent.
+	byClient gateCaller = 1 << iota
+	// byScriptStart is a script that declares with flags what it will do, before it begins.
+	byScriptStart
+	// byScript is a command that a script calls before its first write.
+	byScript
+	// byWritingScript is a command that a script calls afterwards. What the server is short of is no reason any more: the
+	// script would be left half done.
+	byWritingScript
+	// byLateWrite is the write of a command that has passed the gate, and has waited since, such as MIGRATE.
+	byLateWrite
+
+	byAnyScript = byScript | byWritingScript
+)
+
+// An attempt is a command at the gate.
+type attempt struct {
+	engine  *Engine
+	session *Session   // nil for byLateWrite
+	script  *ScriptRun // nil for byClient and byLateWrite
+	command *Command   // nil for byScriptStart and byLateWrite
+	args    [][]byte
+	flags   Flags
 }
 
-// plain says that nothing about the session or the server wants a closer look at c.
-func (s *Session) plain(c *Command) bool {
-	e := s.engine
-	return s.multi == nil && s.reply == replyOn && s.unlimited() && !s.restricted && s.caching == cachingAsUsual && c.Flags&(Long|Protected|Blocking|travels) == 0 && c.Start == nil &&
-		e.closed.load()&^closedTo(c.Flags) == 0 && !e.pause.any() && !e.Monitors.any() && (c.Flags&DenyOOM == 0 || e.Shards.Evicts() || e.surelyHasMemory()) &&
-		(c.Flags&Write == 0 || !e.limits.replicasMissing() && e.writeRefusal(c.Flags&DenyOOM != 0) == nil)
+// A gateRule is one reason to refuse a command.
+type gateRule struct {
+	rule    ruleSet
+	callers gateCaller
+	// The rule applies to a command that has one of the flags in only, if there are any, and none of those in except.
+	only, except Flags
+	// repeatedOnShard lets the fast path skip the rule, because Command.body gives the same reply on the shard.
+	repeatedOnShard bool
+	// refuse is called only while the rule is active, and may still let the command pass.
+	refuse func(attempt) error
 }
 
-// fits says whether a command may have n arguments, its name included.
-func fits(c *Command, n int) bool {
-	if c.Arity >= 0 {
-		return n == c.Arity
+// gateRules is in the order in which Redis makes its checks. Redis orders some of them differently for scripts, so these
+// have a row for each order.
+var gateRules = [...]gateRule{
+	{rule: ruleProtected, callers: byClient, only: Protected, refuse: attempt.checkProtected},
+	{rule: ruleLogin, callers: byClient, except: NoAuth, refuse: attempt.checkLogin},
+	{rule: ruleNoMulti, callers: byClient, only: NoMulti, refuse: refuseWith(errNoMulti)},
+	{rule: rulePermission, callers: byClient, refuse: attempt.checkPermission},
+	{rule: ruleScriptPermission, callers: byAnyScript, refuse: attempt.checkScriptPermission},
+	{rule: ruleReadOnlyScript, callers: byAnyScript, only: Write | MayReplicate, refuse: refuseWith(ErrScriptReadOnly)},
+	{rule: ruleScriptSlot, callers: byAnyScript, refuse: attempt.checkScriptSlot},
+	{rule: ruleScriptMessages, callers: byAnyScript, only: PubSub, refuse: attempt.checkScriptMessages},
+	{rule: ruleScriptRecord, callers: byAnyScript, only: DenyOOM, refuse: attempt.checkScriptRecord},
+	{rule: ruleRedirectWrite, callers: byClient, only: Write, refuse: attempt.checkRedirect},
+	{rule: ruleRedirectRead, callers: byClient, only: Read, refuse: attempt.checkRedirect},
+	{rule: ruleTenant, callers: byClient, refuse: attempt.checkTenant},
+	{rule: ruleScriptTenant, callers: byAnyScript, refuse: attempt.countScriptCall},
+	{rule: ruleScriptQuota, callers: byScript, only: DenyOOM, refuse: attempt.checkScriptQuota},
+	{rule: ruleMemory, callers: byClient, only: DenyOOM, refuse: attempt.checkMemory},
+	{rule: ruleNothingToEvict, callers: byClient, only: DenyOOM, repeatedOnShard: true, refuse: attempt.checkMemory},
+	{rule: ruleMemoryToQueue, callers: byClient, except: Transparent | DenyOOM, refuse: attempt.checkMemory},
+	{rule: ruleMemoryToStart, callers: byScriptStart, only: Write, refuse: refuseWith(resp.ErrOOM)},
+	{rule: ruleStorage, callers: byClient | byScriptStart | byScript | byLateWrite, only: Write, refuse: attempt.checkStorage},
+	{rule: ruleReplicas, callers: byClient | byScriptStart | byScript, only: Write, refuse: refuseWith(resp.ErrNoReplicas)},
+	{rule: ruleFollowers, callers: byScriptStart | byScript, only: Write, refuse: attempt.checkFollowers}, // a client's: admission.go
+	{rule: ruleScriptMemory, callers: byScript, only: DenyOOM, refuse: refuseWith(resp.ErrOOM)},
+	{rule: ruleSubscribed, callers: byClient, except: Subscribing, refuse: attempt.refuseSubscriber},
+	{rule: ruleScriptStale, callers: byScript, except: Stale, refuse: refuseWith(ErrScriptStale)},
+	{rule: ruleBusy, callers: byClient | byLateWrite, except: AllowBusy, refuse: attempt.refuseBusy},
+	{rule: ruleReadOnly, callers: byClient | byScriptStart | byScript | byLateWrite, only: Write, refuse: refuseWith(resp.ErrReadOnly)},
+	{rule: ruleStale, callers: byClient | byScriptStart | byLateWrite, except: Stale, refuse: refuseWith(resp.ErrMasterDown)},
+	{rule: ruleLoading, callers: byClient | byScript | byLateWrite, except: Loading, refuse: refuseWith(resp.ErrLoading)},
+	{rule: ruleArguments, callers: byClient, only: checksArgs, refuse: attempt.checkArguments},
+}
+
+// rulesFor is the rules that are for a caller, and apply to a command with these flags.
+func rulesFor(caller gateCaller, flags Flags) (rules ruleSet) {
+	for i := range gateRules {
+		if r := &gateRules[i]; r.callers&caller != 0 && (r.only == 0 || flags&r.only != 0) && flags&r.except == 0 {
+			rules |= r.rule
+		}
 	}
-	return n >= -c.Arity
+	return rules
 }
 
-// gate refuses what the client or the server may not do now.
-func (s *Session) gate(c *Command, args [][]byte) error {
-	e := s.engine
-	if c.Is(Protected) {
-		if err := e.protected(s, c); err != nil {
+// commandRules are the rules that apply to one command, by caller. NewTable derives them.
+type commandRules struct {
+	client, script, writingScript ruleSet
+	// fastPath are the rules of a client that keep the command from the fast path while they are active.
+	fastPath ruleSet
+}
+
+func rulesOf(c *Command) commandRules {
+	rules := commandRules{client: rulesFor(byClient, c.Flags), script: rulesFor(byScript, c.Flags), writingScript: rulesFor(byWritingScript, c.Flags)}
+	if c.aborts { // whatever may be queued
+		rules.client = rulesFor(byClient, (&multi{flags: ^Flags(0)}).execFlags(c))
+	}
+	rules.fastPath = rules.client
+	for i := range gateRules {
+		if gateRules[i].repeatedOnShard {
+			rules.fastPath &^= gateRules[i].rule
+		}
+	}
+	return rules
+}
+
+// activeRules is those of the wanted rules that the state of the server makes active.
+func (e *Engine) activeRules(wanted ruleSet) ruleSet {
+	active := e.closed.load()
+	if wanted&(ruleMemory|ruleNothingToEvict) != 0 {
+		if e.Shards.Evicts() {
+			active |= ruleNothingToEvict
+		} else if !e.surelyHasMemory() {
+			active |= ruleMemory
+		}
+	}
+	if wanted&ruleStorage != 0 && e.writeRefusal(true) != nil {
+		active |= ruleStorage
+	}
+	if wanted&(ruleReplicas|ruleFollowers) != 0 && e.limits.replicasMin.Load() > 0 {
+		if active |= ruleFollowers; e.limits.replicasMissing() {
+			active |= ruleReplicas
+		}
+	}
+	return active & wanted
+}
+
+// activeRules is those of the wanted rules that are active for the session's next command.
+func (s *Session) activeRules(wanted ruleSet) ruleSet {
+	active := ruleProtected | s.engine.activeRules(wanted)
+	if !s.unlimited() {
+		active |= ruleLogin | rulePermission
+	}
+	if s.isTenant() {
+		active |= ruleTenant
+	}
+	if s.multi != nil {
+		active |= ruleNoMulti | ruleMemoryToQueue
+	} else {
+		active |= ruleArguments // EXEC does not split a command, so there its body finds what is wrong
+	}
+	if s.Restricted() {
+		active |= ruleSubscribed
+	}
+	if s.redirectRules != 0 && s.engine.eviction.replica.Load() {
+		active |= s.redirectRules
+	}
+	return active & wanted
+}
+
+// activeRules is those of the wanted rules that are active for a script with these rights.
+func (r *ScriptRun) activeRules(wanted ruleSet, rights ScriptRight) ruleSet {
+	active := r.Engine.activeRules(wanted)
+	if !r.Session.unlimited() {
+		active |= ruleScriptPermission
+	}
+	if rights&MayWrite == 0 {
+		active |= ruleReadOnlyScript
+	}
+	if r.Engine.tenants.table.Load() != nil {
+		if active |= ruleScriptTenant; rights&MayGrow == 0 {
+			active |= ruleScriptQuota
+		}
+	}
+	if r.oneGroup {
+		active |= ruleScriptSlot
+	}
+	if r.messageBytes > 0 {
+		active |= ruleScriptMessages
+	}
+	if wanted&ruleScriptRecord != 0 && r.call.Recorded() {
+		active |= ruleScriptRecord
+	}
+	if r.poor && rights&MayGrow == 0 {
+		active |= ruleMemoryToStart | ruleScriptMemory
+	}
+	return active & wanted
+}
+
+// firstRefusal consults the given rules in their order. It is nil if all of them let the command pass.
+func (a attempt) firstRefusal(rules ruleSet) error {
+	for ; rules != 0; rules &= rules - 1 {
+		if err := gateRules[bits.TrailingZeros32(uint32(rules))].refuse(a); err != nil {
 			return err
 		}
-	}
-	if !s.authenticated && !c.Is(NoAuth) {
-		if !e.Accounts.Free() {
-			return resp.ErrNoAuth
-		}
-		s.authenticated = true // the password was taken away meanwhile
-	}
-	if s.multi != nil && c.Is(NoMulti) {
-		return resp.Error("ERR Command not allowed inside a transaction")
-	}
-	if err := s.permitted(c, args); err != nil {
-		return err
-	}
-	flags, queued := c.Flags, false
-	if m := s.multi; m != nil {
-		queued = !c.Is(Transparent)
-		if c.aborts {
-			flags |= m.flags // EXEC does what is queued
-		}
-	}
-	if (flags&DenyOOM != 0 || queued) && e.outOfMemory() {
-		return resp.ErrOOM
-	}
-	if flags&Write != 0 {
-		if refusal := e.writeRefusal(flags&DenyOOM != 0); refusal != nil {
-			return *refusal
-		}
-		if e.limits.replicasMissing() {
-			return resp.ErrNoReplicas
-		}
-	}
-	if s.restricted && !c.Is(Subscribing) {
-		return resp.NotInSubscribe(c.fullName)
-	}
-	if closed := e.closed.load(); closed != 0 {
-		exempt := c.Flags
-		if s.multi != nil && c.aborts {
-			exempt &= s.multi.common
-		}
-		if err := closed.refuse(flags, exempt); err != nil {
-			return err
-		}
-	}
-	if c.Check != nil && s.multi == nil {
-		return c.Check(args) // EXEC does not split it, so there its body will say so
 	}
 	return nil
 }
 
-// body is the handler of a command that is about to run with a call. It makes room for what the
-// command may store; if there is none, the handler is one that says so.
-func (c *Command) body(call *shard.Call) shard.Handler {
-	switch {
-	case c.Flags&DenyOOM == 0:
-	case !call.MakeRoom():
-		return refuseOverLimit
-	case call.ReserveArgs() != nil:
-		return refuseMemory
-	case c.grownKey > 0 && call.Set().Backend() != nil:
-		if err := call.CheckGrowth(call.Args[c.grownKey]); err != nil {
-			return func(*shard.Call) error { return err }
-		}
+// gate is why the client may not run a command now, nil if it may.
+func (s *Session) gate(c *Command, args [][]byte) error {
+	flags, rules := c.Flags, s.activeRules(c.rules.client)
+	if rules == 0 {
+		return nil
 	}
-	return c.Run
+	if c.aborts {
+		flags = s.multi.execFlags(c)
+		rules &= rulesFor(byClient, flags)
+	}
+	return attempt{engine: s.engine, session: s, command: c, args: args, flags: flags}.firstRefusal(rules)
 }
 
-func refuseOverLimit(*shard.Call) error { return shard.Rejected{Reply: resp.ErrOOM} }
+// execFlags are the flags by which the gate judges EXEC: it reads or writes if a queued command does, and is exempt only from
+// what all of them are exempt from. m is nil outside MULTI.
+func (m *multi) execFlags(exec *Command) Flags {
+	if m == nil {
+		return exec.Flags
+	}
+	return (exec.Flags | m.flags&(Read|Write|DenyOOM)) &^ (^m.common & (AllowBusy | Stale | Loading))
+}
 
-func refuseMemory(*shard.Call) error { return resp.ErrNoMemory }
+// gate is why the script may not call a command now, nil if it may.
+func (r *ScriptRun) gate(c *Command, args [][]byte, rights ScriptRight) error {
+	rules := c.rules.script
+	if r.wrote {
+		rules = c.rules.writingScript
+	}
+	if rules = r.activeRules(rules, rights); rules == 0 {
+		return nil
+	}
+	return attempt{engine: r.Engine, session: r.Session, script: r, command: c, args: args, flags: c.Flags}.firstRefusal(rules)
+}
 
-// protected refuses the commands that an operator has to allow first.
-func (e *Engine) protected(s *Session, c *Command) error {
-	root := c
-	if c.parent != nil {
-		root = c.parent
+// scriptStartRules are all that can apply to a script before it begins.
+var scriptStartRules = rulesFor(byScriptStart, Write)
+
+// Admit refuses a script that needs these rights, as the gate refuses a command: before it has begun.
+func (r *ScriptRun) Admit(needs ScriptRight) error {
+	rules := r.activeRules(scriptStartRules, needs)
+	if rules == 0 {
+		return nil
+	}
+	var flags Flags
+	if needs&MayWrite != 0 {
+		flags |= Write
+	}
+	if needs&MayBeStale != 0 {
+		flags |= Stale
+	}
+	rules &= rulesFor(byScriptStart, flags)
+	err := attempt{engine: r.Engine, session: r.Session, script: r, flags: flags}.firstRefusal(rules)
+	r.refused = err != nil
+	return err
+}
+
+// RefusesChange says why nothing may be changed now on behalf of a client whose command has
+// begun earlier; paused that it has to wait.
+func (e *Engine) RefusesChange() (paused bool, err error) {
+	a, rules := attempt{engine: e, flags: Write}, e.activeRules(rulesFor(byLateWrite, Write))
+	if err := a.firstRefusal(rules & ruleStorage); err != nil { // no pause is waited out for a disk that fails
+		return false, err
+	}
+	return e.pause.any(), a.firstRefusal(rules &^ ruleStorage)
+}
+
+const errNoMulti resp.Error = "ERR Command not allowed inside a transaction"
+
+// refuseWith is the refuse of a rule that refuses whenever it is active.
+func refuseWith(err error) func(attempt) error { return func(attempt) error { return err } }
+
+// checkProtected refuses the commands that an operator has to allow first.
+func (a attempt) checkProtected() error {
+	root := a.command
+	if root.parent != nil {
+		root = root.parent
 	}
 	setting := "enable-" + root.fullName + "-command"
-	switch e.Params.String(setting) {
-	case "yes":
+	if allowed := a.engine.Params.String(setting); allowed == "yes" || allowed == "local" && a.session.Local() {
 		return nil
-	case "local":
-		if s.local() {
-			return nil
-		}
 	}
 	name := "DEBUG"
 	if root.fullName != "debug" {
@@ -205,244 +331,83 @@ func (e *Engine) protected(s *Session, c *Command) error {
 		" option is set to \"local\", you can run it from a local connection, otherwise you need to set this option in the configuration file, and then restart the server.")
 }
 
-// Refuse answers a command that does not run.
-func (s *Session) Refuse(c *Command, err error) {
+func (a attempt) checkLogin() error {
+	if s := a.session; !s.authenticated {
+		if !a.engine.Accounts.Free() {
+			return resp.ErrNoAuth
+		}
+		s.authenticated = true // the password was taken away meanwhile
+	}
+	return nil
+}
+
+// checkPermission asks the rules of the client's user. A queued command that leads to keys which it does not name is left
+// to EXEC: in Redis that check is up to the command itself.
+func (a attempt) checkPermission() error {
+	s := a.session
+	if s.unlimited() {
+		return nil
+	}
+	s.info.command.Store(a.command) // also when it is refused
+	where := AtTop
 	if s.multi != nil {
-		s.multi.failed = true
+		where = InMulti
 	}
-	s.forgetScriptSlot()
-	if c != nil && c.aborts {
-		s.showExec(c, s.loop.execWord)
+	r := s.permits(s.commandDatabase(), a.command, a.args, where)
+	if r == nil || r.Why == users.Allowed && where == InMulti {
+		return nil
 	}
-	if c != nil && c.aborts && err != resp.ErrExecNoMulti {
-		// A refused EXEC ends the transaction, and the watch even without one.
-		if err != resp.ErrExecAbort {
-			err = resp.ExecAborted(resp.Error(strings.TrimPrefix(err.Error(), "ERR ")))
-		}
-		s.discard()
-	}
-	l := s.loop
-	if !s.sendsBack() {
-		if c != nil {
-			l.counter.Rejected(c.id)
-		}
-		l.errors.count(err)
-	}
-	w := s.here()
-	w.Error(err)
-	s.keepHere(&w, s.takeDrop())
+	return r.reply
 }
 
-// takeDrop says whether the reply of the command at hand is unwanted.
-func (s *Session) takeDrop() bool {
-	switch s.reply {
-	case replySkipNext:
-		s.reply = replyOn
-		return true
-	case replyOff:
-		return true
+func (a attempt) checkScriptPermission() error {
+	if refused := a.session.permits(a.script.Database, a.command, a.args, InScript); refused != nil {
+		return resp.Error("ERR ACL failure in script: " + refused.Verbose())
 	}
-	return false
+	return nil
 }
 
-// run sees off a command that has passed the gate, outside MULTI.
-func (s *Session) run(c *Command, args [][]byte) bool {
-	l := s.loop
-	switch {
-	case c.Start != nil:
-		args = s.setAside(args)
-		if !s.fence() {
-			return false
-		}
-		s.show(c, args)
-		return c.Start(s, c, args)
-	case c.Script != nil:
-		if !s.given {
-			l.scripts = c
-			s.setAside(args) // process goes on with it, and with those behind it
-			return false
-		}
-		if !s.fence() {
-			return false
-		}
-		s.show(c, args)
-		s.startScripts(c, args, nil)
-		return true
-	case c.Session != nil:
-		// When the slow log takes everything, its order matters. A subscriber is owed what it has published itself.
-		if !(c.Is(Immediate) && !s.isSubscriber() || c.Is(Follows) && s.nothingBefore()) || l.engine.Shards.SlowNanos.Load() == 0 {
-			args = s.setAside(args)
-			if !s.fence() {
-				return false
-			}
-			l.counter.Publish() // it may ask what has run so far
-		}
-		s.runHere(c, args)
-		s.show(c, args) // SELECT is shown in the database that it has chosen
-		return true
-	case c.Is(Blocking) && (c.Waits == nil || c.Waits(args)):
-		args = s.setAside(args)
-		if !s.fence() {
-			return false
-		}
-		s.show(c, args)
-		return s.startBlocking(c, args)
-	case c.Is(travels) && s.engine.goesFar(c, s.db, args):
-		args = s.setAside(args)
-		if !s.fence() {
-			return false
-		}
-		s.show(c, args)
-		return s.startTransfer(c, args)
+func (a attempt) checkScriptSlot() error { return a.script.beyondGroup(a.command, a.args) }
+
+func (a attempt) checkScriptMessages() error {
+	if int64(a.script.messageBytes+argsRoom(a.args)) > a.engine.limits.scriptMemory.Load() {
+		return errScriptMessages
 	}
-	s.show(c, args)
-	return s.route(c, args)
+	return nil
 }
 
-// show shows a command to monitors, if there are any. They see a script before what it calls, which
-// is what SkipMonitor says of it in Redis.
-func (s *Session) show(c *Command, args [][]byte) {
-	if m := &s.engine.Monitors; m.any() && (!c.Is(SkipMonitor) || c.Script != nil) {
-		m.feed(s, s.db, c, args)
+func (a attempt) checkScriptRecord() error {
+	if !a.script.mayRecord(a.args) {
+		return errScriptRecord
 	}
+	return nil
 }
 
-// setAside moves the arguments of the command at hand out of the burst, whose
-// own are forgotten when it is flushed.
-func (s *Session) setAside(args [][]byte) [][]byte {
-	if s.given {
-		return args
+func (a attempt) checkMemory() error {
+	if a.engine.outOfMemory() {
+		return resp.ErrOOM
 	}
-	l := s.loop
-	l.current = append(l.current[:0], args...)
-	return l.current
+	return nil
 }
 
-// fence runs everything before the command at hand, and says whether all of it
-// has been answered. If not, the session is held until it is.
-func (s *Session) fence() bool {
-	s.flush()
-	if s.pipeline.empty() {
-		s.listen()
-		return true
+// checkStorage refuses writes while the AOF, snapshots or the storage backend fail.
+func (a attempt) checkStorage() error {
+	if refusal := a.engine.writeRefusal(a.flags&DenyOOM != 0); refusal != nil {
+		return *refusal
 	}
-	s.hold = holdFence
-	return false
+	return nil
 }
 
-// nothingBefore says that every command before the one at hand has run.
-func (s *Session) nothingBefore() bool {
-	b := &s.loop.burst
-	return len(b.touched) == 0 && b.crossing.count == 0 && s.pipeline.empty() && s.handover() == nil
+// checkFollowers is min-replicas-to-write for a script in a cluster.
+func (a attempt) checkFollowers() error {
+	if t := a.session.cluster.currentTenure(); t != nil && t.lacksReplicas() {
+		return resp.ErrNoReplicas
+	}
+	return nil
 }
 
-// runHere runs a session command on the loop.
-func (s *Session) runHere(c *Command, args [][]byte) {
-	l := s.loop
-	ctx := &l.deliveries.context // bodies that publish do not keep it
-	if !c.Is(Follows) {
-		ctx = new(contextWithReply)
-	}
-	ctx.reply = s.here()
-	ctx.Engine, ctx.Session, ctx.Args, ctx.Reply, ctx.Command = s.engine, s, args, &ctx.reply, c
-	// The command may be CLIENT REPLY, which decides about its own reply, too.
-	s.muted = s.takeDrop()
-	start := l.burst.ranUntil
-	if start == 0 {
-		start = clock.TakeStamp()
-	}
-	l.burst.ranUntil = ctx.run(l.counter, &l.errors, start)
-	s.keepHere(&ctx.reply, s.muted)
-}
+func (a attempt) refuseSubscriber() error { return resp.NotInSubscribe(a.command.fullName) }
 
-// contextWithReply is a Context with what its Reply points to.
-type contextWithReply struct {
-	Context
-	reply resp.Writer
-}
+func (a attempt) refuseBusy() error { return busyError(a.engine.closed.load()&closedBusyFunction != 0) }
 
-// run executes the body of a session command and counts it, from the given start to the end that it
-// returns.
-func (c *Context) run(counter *shard.CommandCounter, errors *errorCounts, start clock.Stamp) (end clock.Stamp) {
-	mark := len(c.Reply.Buf)
-	if err := c.Command.Session(c); err != nil {
-		c.Reply.Buf = c.Reply.Buf[:mark]
-		c.Reply.Error(err)
-		counter.Failed(c.Command.id)
-		errors.count(err)
-	}
-	end = clock.TakeStamp()
-	took := end.Since(start)
-	if !c.Session.countedElsewhere(c.Command) {
-		counter.Ran(c.Command.id, took)
-	}
-	if slow := c.Engine.Shards.SlowNanos.Load(); slow >= 0 && took >= slow {
-		c.Engine.Slowlog.add(c.Engine, c.Session, c.Command, c.Args, took)
-	}
-	c.Reply.Proto = c.Session.proto
-	return end
-}
-
-// flushKeeping runs the burst so far and puts the arguments of the command at
-// hand at the beginning of the next.
-func (l *Loop) flushKeeping(s *Session, args [][]byte) [][]byte {
-	aside := s.setAside(args)
-	s.flush()
-	b := &l.burst
-	b.args = append(b.args[:0], aside...)
-	return b.args[:len(b.args):len(b.args)]
-}
-
-// crossKeysMax is up to how many keys a command over several shards joins a
-// group that runs as a whole; from there on it pays to let each shard do its part.
-const crossKeysMax = 64
-
-// route sends a command on keys to the shards that they live on.
-func (s *Session) route(c *Command, args [][]byte) bool {
-	l := s.loop
-	e := l.engine
-	b, x := &l.burst, &l.crossing
-	if c.Is(Admin) {
-		l.counter.Publish() // CONFIG RESETSTAT forgets what is published
-	}
-	if c.Scope == ScopeCursor {
-		args = s.setAside(args)
-		s.flush()
-		s.turnPage(c, args, s.takeDrop())
-		return true
-	}
-	x.begin(e)
-	if err := x.include(e, c, args); err != nil {
-		s.Refuse(c, err)
-		return true
-	}
-	only := x.only(e)
-	switch {
-	case c.Is(Long) || only < 0 && c.Merge != MergeNone && (c.Scope == ScopeAll || len(x.keys) > crossKeysMax):
-		if c.Flags&DenyOOM != 0 && !shard.Affords(args) {
-			s.Refuse(c, resp.ErrNoMemory)
-			return true
-		}
-		args = s.setAside(args)
-		s.flush()
-		s.cross(c, args, s.takeDrop())
-		return true
-	case only >= 0 && b.crossing.count > 0, only < 0 && len(b.touched) > 0:
-		args = l.flushKeeping(s, args)
-	}
-	g := &b.crossing
-	if only >= 0 {
-		g = b.group(only)
-	} else {
-		x.join()
-	}
-	en := b.add(g, c, args, s.db, s.takeDrop())
-	if c.simpleKey > 0 {
-		en.hash = x.hashes[0]
-		return true
-	}
-	from := len(b.keys)
-	b.keys, b.hashes = append(b.keys, x.keys...), append(b.hashes, x.hashes...)
-	en.keys, en.hashes = b.keys[from:], b.hashes[from:]
-	return true
-}
+func (a attempt) checkArguments() error { return a.command.Check(a.args) }

@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
@@ -124,5 +125,49 @@ func TestReplyModes(t *testing.T) {
 			repeat(1, "REPLY", "on") + repeat(1, "ECHO", "2"))
 		release()
 		p.expect("$1\r\n1\r\n+OK\r\n$1\r\n2\r\n")
+	}
+}
+
+func TestRulesAreInTheOrderOfTheirBits(t *testing.T) {
+	for i, r := range gateRules {
+		if r.rule != 1<<i || r.callers == 0 || r.refuse == nil {
+			t.Errorf("row %d has the bit %#x, the callers %#x, and a function: %v", i, r.rule, r.callers, r.refuse != nil)
+		}
+	}
+	if rulesEnd != 1<<len(gateRules) {
+		t.Error("a rule has no row")
+	}
+}
+
+// In each combination of states a write gets the refusal that comes first, on the fast path and through the gate alike.
+func TestFastPathRefusesAsTheGate(t *testing.T) {
+	const errDisk resp.Error = "MISCONF the disk fails"
+	states := []struct {
+		enter func(e *Engine)
+		reply resp.Error
+	}{
+		{func(e *Engine) { set(t, e, "maxmemory", "1") }, resp.ErrOOM},
+		{func(e *Engine) { e.writesRefused.Store(new(errDisk)) }, errDisk},
+		{func(e *Engine) { set(t, e, "min-replicas-to-write", "1") }, resp.ErrNoReplicas},
+		{func(e *Engine) { e.closed.set(closedBusy, true) }, resp.ErrBusyScript},
+		{func(e *Engine) { e.CloseToWrites(true) }, resp.ErrReadOnly},
+		{func(e *Engine) { e.CloseStale(true) }, resp.ErrMasterDown},
+		{func(e *Engine) { e.BeginLoading(1) }, resp.ErrLoading},
+	}
+	for combination := range 1 << len(states) {
+		e := newEngine(t, Options{}, map[string]string{"worker_threads": "1", "maxmemory-policy": "noeviction"})
+		p := connect(t, e)
+		want := "+OK\r\n"
+		for i, state := range slices.Backward(states) {
+			if combination>>i&1 != 0 {
+				state.enter(e)
+				want = "-" + string(state.reply) + "\r\n"
+			}
+		}
+		if fast := p.session.takesFastPath(e.Table.Find("set")); fast != (combination == 0) {
+			t.Errorf("states %07b: SET takes the fast path: %v", combination, fast)
+		}
+		p.ask(want, "SET", "k", "v")
+		p.ask(want, "MSET", "k", "v")
 	}
 }

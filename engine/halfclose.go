@@ -1,9 +1,12 @@
 package engine
 
+import "time"
+
 // InputEnded tells the session that its client sends nothing more. The client may still read, so what
 // it has sent runs and is answered before the connection is closed. It may as well be gone, so the
 // session ends at a command that would wait for others, as in Redis: BLPOP must not pop for nobody.
 func (s *Session) InputEnded() {
+	s.loop.runCollected(s)
 	s.loop.enter()
 	s.catchUp()
 	s.inputEnded = true
@@ -16,10 +19,13 @@ func (s *Session) InputEnded() {
 func (s *Session) closeIfAnswered() {
 	switch {
 	case s.closed:
-	case s.waitsForOthers(), s.blocksElsewhere(), s.hold == holdPause && s.pipeline.empty():
-		s.cancelBlock()
+	case s.cluster.endWithdrawnWait():
+	case s.blocked.waitsForOthers() && !s.blocked.cancel(): // an element that was popped must reach the client
+		time.AfterFunc(unblockRetry, func() { s.post(s.closeIfAnswered) })
+	case s.blocked.waitsForOthers(), s.cluster.blocksElsewhere(), s.cluster.betweenWaits(), s.suspended == waitPause && s.pipeline.empty():
+		s.cancelWait()
 		s.close()
-	case s.hold == holdNone && s.pipeline.empty() && !s.yielded:
+	case s.suspended == notSuspended && s.pipeline.empty() && !s.yielded:
 		s.close()
 	}
 }

@@ -69,16 +69,16 @@ func TestDeafClient(t *testing.T) {
 			for _, f := range release {
 				f()
 			}
-			p.wait(name+": a hold", func() bool { return p.session.hold == holdOutput })
+			p.wait(name+": a hold", func() bool { return p.session.suspended == waitOutput })
 			if over := p.unread - outputHoldBytes; over > 10*most[name]*size+4<<20 {
 				t.Errorf("%s, held %v: %d bytes are unread", name, held, p.unread)
 			}
-			input := len(p.session.input)
+			input := len(p.session.input.buffer)
 			if input == 0 {
 				t.Errorf("%s, held %v: everything ran", name, held)
 			}
 			p.read()
-			p.wait(name+": going on", func() bool { return len(p.session.input) < input })
+			p.wait(name+": going on", func() bool { return len(p.session.input.buffer) < input })
 		}
 	}
 }
@@ -110,7 +110,7 @@ func TestHeldInputIsBounded(t *testing.T) {
 	p := connect(t, e)
 	p.deaf = true
 	p.feed(repeat(200, "BIG", "100000"))
-	p.wait("a hold", func() bool { return p.session.hold == holdOutput })
+	p.wait("a hold", func() bool { return p.session.suspended == waitOutput })
 	chunk := strings.Repeat("x", 1<<20)
 	for range inputHeldBytes/len(chunk) + 1 {
 		p.feed(chunk)
@@ -307,7 +307,7 @@ func TestLateUnblock(t *testing.T) {
 	p := connect(t, e)
 	p.feed(repeat(2, "WAIT", "1", "0"))
 	first := p.session.blocked
-	p.session.loop.post(func() { p.session.unblock(first, nil) }) // its time is up
+	p.session.loop.post(func() { first.unblock(nil) }) // its time is up
 	p.session.Unblock(true)
 	p.expect(":0\r\n")
 	if p.session.blocked == nil || p.session.blocked == first {

@@ -16,7 +16,7 @@ const httpWarningMillis = 60_000
 
 // refuseHTTP closes the connection if a command that cannot be resolved is a line of an HTTP request, and
 // reports whether it has. As in Redis, POST and Host: get no reply. Earlier commands are answered.
-func (s *Session) refuseHTTP(c *Command, args [][]byte, unresolved error) bool {
+func refuseHTTP(s *Session, c *Command, args [][]byte, unresolved error) bool {
 	switch {
 	case resp.WordIs(args[0], "POST"), isHostHeader(args[0]):
 	case isRequestLine(args): // HTTP/1.0 needs no Host header

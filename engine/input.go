@@ -1,12 +1,40 @@
 package engine
 
-import "time"
+import (
+	"slices"
+	"time"
 
-// A client's input buffer exists only while it is of use. Most bursts are read
-// from the network's buffer and leave nothing behind; the buffer is made when a
-// command arrives in pieces, and has the size of that command as soon as enough
-// is known about it. It outlives the command a little, because the next one will
-// often be like it, and goes when the client has been quiet for a while.
+	"hyperkv/internal/longcopy"
+	"hyperkv/resp"
+)
+
+// sessionInput is what a client has sent and what has not been dispatched: first the parsed commands, then a large command,
+// then the buffer. Owned by the session's loop.
+//
+// The buffer exists only while it is of use. Most bursts are read from the network's buffer and leave nothing behind; the
+// buffer is made when a command arrives in pieces, and has the size of that command as soon as enough is known about it. It
+// outlives the command a little, because the next one will often be like it, and goes when the client has been quiet for a
+// while.
+type sessionInput struct {
+	session *Session
+
+	// parsed are commands that had to wait. They own their arguments.
+	parsed []request
+	// parsedBytes is their size as they were sent, and parsedRoom the memory that they occupy.
+	parsedBytes, parsedRoom int
+
+	// large is a large command that is arriving, or waits to run; nil as a rule.
+	large *largeCommand
+	// ownsArgs reports whether the command at hand owns its arguments, and nobody has taken them yet; see keepArgs.
+	ownsArgs bool
+
+	buffer []byte
+	// parser knows how much has arrived of an incomplete command at the start of the buffer.
+	parser resp.Parser
+	// peak is the most that the buffer has held since the last tick, and trusted the room that was made for bytes that have
+	// only been announced.
+	peak, trusted int
+}
 
 const (
 	// inputBytes is the least that a buffer is made with.
@@ -24,49 +52,169 @@ const (
 	loopTrustBytes = 64 << 20
 	// inputIdle is how long a client must be quiet to lose its buffer.
 	inputIdle = 2 * time.Second
+
+	// inputHeldBytes bounds what a client may send while it reads no replies; one that sends more is closed.
+	inputHeldBytes = 64 << 20
+	// inputStrangerBytes is what a client may have sent and not yet run before it has logged in, as in Redis.
+	inputStrangerBytes = 1 << 20
 )
+
+func (in *sessionInput) empty() bool {
+	return len(in.buffer) == 0 && len(in.parsed) == 0 && in.large == nil
+}
+
+// limits are the protocol limits that hold for the client now.
+func (in *sessionInput) limits() *resp.Limits {
+	if !in.session.authenticated {
+		return &unauthenticated
+	}
+	return in.session.engine.limits.trusted.Load()
+}
+
+// keep appends bytes to the buffer.
+func (in *sessionInput) keep(data []byte) {
+	if in.exceeds(len(in.buffer) + len(data)) {
+		return
+	}
+	in.makeRoom(len(data))
+	in.buffer = longcopy.Append(in.buffer, data)
+	in.publish()
+}
+
+// consume removes the bytes that have been parsed from the front of the buffer.
+func (in *sessionInput) consume(used int) {
+	switch {
+	case used == 0:
+		return
+	case len(in.buffer)-used <= used: // moving the rest costs no more than what was read
+		in.buffer = in.buffer[:longcopy.Copy(in.buffer, in.buffer[used:])]
+	default:
+		in.buffer = in.buffer[used:]
+	}
+	in.distrust()
+}
+
+// keepParsed appends copies of commands whose arguments are borrowed.
+func (in *sessionInput) keepParsed(requests []request) {
+	var borrowed [][]byte
+	for _, r := range requests {
+		borrowed = append(borrowed, r.args...)
+	}
+	owned := cloneArgs(borrowed)
+	for i, r := range requests {
+		requests[i].args, owned = owned[:len(r.args):len(r.args)], owned[len(r.args):]
+	}
+	in.insert(len(in.parsed), requests)
+}
+
+// requeue puts commands that own their arguments in front of all other input.
+func (in *sessionInput) requeue(requests ...request) { in.insert(0, requests) }
+
+func (in *sessionInput) insert(at int, requests []request) {
+	if in.session.closing || in.session.closed {
+		return
+	}
+	for _, r := range requests {
+		in.parsedBytes += r.size
+		in.parsedRoom += argsRoom(r.args)
+	}
+	in.parsed = slices.Insert(in.parsed, at, requests...)
+	in.publish()
+}
+
+// dropParsed removes the first parsed commands, at most count of them, and returns how many it has removed.
+func (in *sessionInput) dropParsed(count int) int {
+	count = min(count, len(in.parsed))
+	for _, r := range in.parsed[:count] {
+		in.parsedBytes -= r.size
+		in.parsedRoom -= argsRoom(r.args)
+	}
+	clear(in.parsed[:count])
+	if in.parsed = in.parsed[count:]; count > 0 && len(in.parsed) == 0 {
+		in.parsed = nil
+		in.publish()
+	}
+	return count
+}
+
+// discard drops all input of a session that ends.
+func (in *sessionInput) discard() {
+	in.buffer = nil
+	in.dropParsed(len(in.parsed))
+	in.dropLarge()
+}
+
+// exceeds closes a client that has sent more than it may, and reports whether it has. bytes is what waits besides the parsed
+// commands and the queue of MULTI.
+func (in *sessionInput) exceeds(bytes int) bool {
+	s := in.session
+	limit := s.engine.limits.inputBytes.Load()
+	if s.suspended == waitOutput && (limit == 0 || limit > inputHeldBytes) {
+		limit = inputHeldBytes
+	}
+	if !s.authenticated && (limit == 0 || limit > inputStrangerBytes) {
+		limit = inputStrangerBytes
+	}
+	if limit == 0 || int64(bytes+in.parsedBytes)+s.memory.rooms[roomMulti].Load() <= limit {
+		return false
+	}
+	s.engine.Totals.InputLimitClosed.Add(1)
+	s.engine.Log.Warn("closing client that reached the query buffer limit", "client", s.info.id)
+	s.close()
+	return true
+}
+
+// publish tells INFO, CLIENT LIST and max_memory how much input waits.
+func (in *sessionInput) publish() {
+	s := in.session
+	waiting := int64(len(in.buffer) + in.parsedBytes)
+	s.wantTick()
+	s.info.inputBytes.Store(waiting)
+	s.info.inputFree.Store(int64(cap(in.buffer) - len(in.buffer)))
+	s.memory.occupy(roomInput, cap(in.buffer)+in.parsedRoom)
+	if waiting > s.engine.Totals.MaxInput.Load() {
+		s.engine.Totals.MaxInput.Store(waiting)
+	}
+}
 
 // makeRoom prepares the buffer for n more bytes, and for the rest of the command
 // that they belong to. Before it, the parser must have seen what is there.
-func (s *Session) makeRoom(n int) {
-	have := len(s.input) + n
-	s.inputPeak = max(s.inputPeak, have)
+func (in *sessionInput) makeRoom(n int) {
+	have := len(in.buffer) + n
+	in.peak = max(in.peak, have)
 	size := inputBytes
 	if have < inputTinyBytes {
 		size = inputTinyRoom
 	}
-	if need := s.parser.Need(); need > 0 && s.hold == holdNone {
+	if need := in.parser.Need(); need > 0 && in.session.suspended == notSuspended {
 		size = max(size, need+inputSlackBytes)
 	}
-	if size <= cap(s.input) || size <= have {
+	if size <= cap(in.buffer) || size <= have {
 		return
 	}
 	if size > 4*have {
 		// Little of it is here yet.
-		l := s.loop
-		if size > inputTrustBytes || l.trusted-s.trusted+size > loopTrustBytes {
+		l := in.session.loop
+		if size > inputTrustBytes || l.trusted-in.trusted+size > loopTrustBytes {
 			return
 		}
-		l.trusted += size - s.trusted
-		s.trusted = size
+		l.trusted += size - in.trusted
+		in.trusted = size
 	}
-	grown := make([]byte, len(s.input), size)
-	copy(grown, s.input)
-	s.input = grown
+	in.buffer = longcopy.WithCapacity(in.buffer, size)
 }
 
-// distrust settles the room that was made for what had been announced: it has
-// come, or the room is gone.
-func (s *Session) distrust() {
-	s.loop.trusted -= s.trusted
-	s.trusted = 0
+// distrust stops counting the room that was made for announced bytes: the bytes have come, or the room is gone.
+func (in *sessionInput) distrust() {
+	in.session.loop.trusted -= in.trusted
+	in.trusted = 0
 }
 
-// trimInput fits the buffer to what the client has needed of late.
-func (s *Session) trimInput(idle time.Duration) {
-	peak := s.inputPeak
-	s.inputPeak = 0
-	keep := len(s.input)
+// trim fits the buffer to what the client has needed of late.
+func (in *sessionInput) trim(idle time.Duration) {
+	peak := in.peak
+	in.peak = 0
+	keep := len(in.buffer)
 	if idle < inputIdle {
 		// The room for a command that is still arriving stays.
 		if keep > 0 || peak > inputBytes {
@@ -74,14 +222,14 @@ func (s *Session) trimInput(idle time.Duration) {
 		}
 		keep = inputBytes
 	}
-	if keep >= cap(s.input) {
+	if keep >= cap(in.buffer) {
 		return
 	}
 	var trimmed []byte
 	if keep > 0 {
-		trimmed = append(make([]byte, 0, keep), s.input...)
+		trimmed = longcopy.WithCapacity(in.buffer, keep)
 	}
-	s.input = trimmed
-	s.distrust()
-	s.publishBuffers()
+	in.buffer = trimmed
+	in.distrust()
+	in.publish()
 }

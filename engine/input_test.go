@@ -9,7 +9,7 @@ import (
 	"hyperkv/resp"
 )
 
-func (p *peer) room() int { return cap(p.session.input) }
+func (p *peer) room() int { return cap(p.session.input.buffer) }
 
 // tick is a tick of the loop, ahead of now.
 func (p *peer) tick(ahead time.Duration) { p.session.loop.Tick(time.Now().Add(ahead)) }
@@ -29,8 +29,8 @@ func TestInputBuffer(t *testing.T) {
 	p.feed("\r\n$1\r\n2\r\n")
 	p.expect("+OK\r\n")
 	p.tick(0)
-	if p.room() != inputBytes || p.session.trusted != 0 {
-		t.Errorf("%d bytes after the rest, %d trusted", p.room(), p.session.trusted)
+	if p.room() != inputBytes || p.session.input.trusted != 0 {
+		t.Errorf("%d bytes after the rest, %d trusted", p.room(), p.session.input.trusted)
 	}
 	p.tick(3 * time.Second)
 	if p.room() != 0 {
@@ -48,8 +48,8 @@ func TestInputBuffer(t *testing.T) {
 	if p.room() < len(value) {
 		t.Errorf("%d bytes for what was announced", p.room())
 	}
-	if p.session.trusted != p.room() || p.session.loop.trusted != p.room() {
-		t.Errorf("%d and %d trusted, %d made", p.session.trusted, p.session.loop.trusted, p.room())
+	if p.session.input.trusted != p.room() || p.session.loop.trusted != p.room() {
+		t.Errorf("%d and %d trusted, %d made", p.session.input.trusted, p.session.loop.trusted, p.room())
 	}
 	p.tick(3 * time.Second)
 	if p.room() != 41 || p.session.loop.trusted != 0 {

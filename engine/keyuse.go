@@ -38,6 +38,11 @@ func (c *Command) KeyUses(args [][]byte) (uses []KeyUse, err error) {
 	return uses, nil
 }
 
+// routesByOtherThanKeys reports whether what stands in the place of the command's keys is a channel or a cursor.
+func (c *Command) routesByOtherThanKeys() bool {
+	return c.Is(PubSub) || len(c.Keys) == 1 && c.Keys[0].Access == "not_key"
+}
+
 // accessAt is the access of the specification that covers a position; that of the last one if
 // none does.
 func (c *Command) accessAt(args [][]byte, at int) string {

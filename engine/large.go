@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"hyperkv/internal/invariant"
+	"hyperkv/internal/longcopy"
 	"hyperkv/resp"
 	"hyperkv/shard"
 )
@@ -24,45 +25,49 @@ type largeCommand struct {
 // largeBytes is from which size on a command is large.
 const largeBytes = inputTrustBytes
 
-// isLarge says that the command under way, of which n bytes wait, is large.
-func (s *Session) isLarge(n int) bool {
-	return n >= largeBytes && s.parser.Counted() || n >= inputBytes && s.parser.Need() > largeBytes
+// beginLarge makes the incomplete command at hand, of which so many bytes have arrived, a large command if it is one. It
+// reports whether it has.
+func (in *sessionInput) beginLarge(arrived int) bool {
+	if !(arrived >= largeBytes && in.parser.Counted() || arrived >= inputBytes && in.parser.Need() > largeBytes) {
+		return false
+	}
+	in.parser.Reset()
+	in.large = in.session.loop.spareLarge.take()
+	return true
 }
 
-// takeLarge goes on with a large command, and runs it when all of it is there. It says
-// how much of data it took, and whether the command has been seen off.
-func (s *Session) takeLarge(data []byte) (used int, ran bool) {
-	c := s.large
+// continueLarge moves the reader's data into the large command, and dispatches the command when it is complete. It reports
+// whether the command is done. A large command that has to wait stays where it is.
+func (in *sessionInput) continueLarge(r *requestReader) (done bool) {
+	s, c := in.session, in.large
 	if !c.Complete() {
-		n, err := c.Take(data, s.limits())
+		n, err := c.Take(r.data[r.used:], in.limits())
 		if err != nil {
-			s.dropLarge()
-			s.protocolError(err)
-			return len(data), false
+			in.dropLarge()
+			s.replies.protocolError(err)
+			return false
 		}
-		s.occupy(roomLarge, c.Bytes())
-		if s.exceeds(c.Bytes()) {
-			return len(data), false
+		r.used += n
+		s.memory.occupy(roomLarge, c.Bytes())
+		if in.exceeds(c.Bytes()) {
+			return false
 		}
-		c.hashKeys(s.engine.Table)
-		if used = n; !c.Complete() {
-			return used, false
+		if c.hashKeys(s.engine.Table); !c.Complete() {
+			return false
 		}
 	}
 	// It is alone in its burst, so that whoever wants its arguments can have them.
-	x := &s.loop.crossing
-	s.given, x.known = true, c.hashes
-	if s.engine.Shards.Backend() != nil {
-		ran = s.dispatchFetched(c.Args(), 1, nil)
-	} else {
-		ran = s.dispatch(c.Args())
-	}
+	x, frozen := &s.loop.crossing, s.engine.cluster != nil && c.freeze()
+	in.ownsArgs, x.known, r.size = true, c.hashes, c.Bytes()
+	done = s.execute(c.Args())
 	s.flush()
-	kept := !s.given
-	s.given, x.known = false, nil
-	if ran {
-		s.dropLarge()
-		if !kept {
+	taken := !in.ownsArgs
+	in.ownsArgs, x.known = false, nil
+	if done {
+		in.dropLarge()
+		if frozen && !taken {
+			clear(c.Args()) // the shard's Call still refers to the slice
+		} else if !taken {
 			if invariant.Enabled {
 				c.spoil()
 			}
@@ -71,7 +76,16 @@ func (s *Session) takeLarge(data []byte) (used int, ran bool) {
 			s.loop.spareLarge.put(c)
 		}
 	}
-	return used, ran
+	return done
+}
+
+// freeze lets the Raft log share the command's huge arguments instead of copying them, and reports whether there are any.
+// The memory of such a command serves no other command.
+func (c *largeCommand) freeze() (frozen bool) {
+	for _, arg := range c.Args() {
+		frozen = longcopy.Freeze(arg) || frozen
+	}
+	return frozen
 }
 
 // spoil overwrites the arguments that nobody should use any more, so that tests see who does.
@@ -83,15 +97,9 @@ func (c *largeCommand) spoil() {
 	}
 }
 
-// beginLarge says that the command under way is a large one.
-func (s *Session) beginLarge() {
-	s.parser.Reset()
-	s.large = s.loop.spareLarge.take()
-}
-
-func (s *Session) dropLarge() {
-	s.large = nil
-	s.occupy(roomLarge, 0)
+func (in *sessionInput) dropLarge() {
+	in.large = nil
+	in.session.memory.occupy(roomLarge, 0)
 }
 
 // largeCommands are those of a loop that nobody uses any more. They are kept for their memory:
@@ -169,10 +177,11 @@ func (c *largeCommand) hashKeys(t *Table) {
 	}
 }
 
-// keepArgs returns the arguments of the command at hand for whoever needs them beyond it.
-func (s *Session) keepArgs(args [][]byte) [][]byte {
-	if s.given {
-		s.given = false
+// keepArgs returns the arguments of the command at hand for whoever needs them beyond its dispatch. It copies them, unless
+// the command owns them.
+func (in *sessionInput) keepArgs(args [][]byte) [][]byte {
+	if in.ownsArgs {
+		in.ownsArgs = false
 		return args
 	}
 	return cloneArgs(args)

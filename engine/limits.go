@@ -20,8 +20,11 @@ type limits struct {
 	trusted       atomic.Pointer[resp.Limits]
 	output        atomic.Pointer[config.OutputLimits]
 	slowlogLength *atomic.Int64
+	slowlogArgs   *atomic.Int64 // that an entry keeps
+	slowlogBytes  *atomic.Int64 // that an entry keeps of each argument
 	busyAfter     *atomic.Int64 // milliseconds that a script may run before others are told
 	scriptMemory  *atomic.Int64
+	scriptUndo    *atomic.Int64
 	// channelsMax is how many channels and patterns may have subscribers, subscribersMax how
 	// many subscribers each; 0 is no limit.
 	channelsMax, subscribersMax *atomic.Int64
@@ -60,9 +63,12 @@ func (l *limits) watch(e *Engine) {
 	l.inputBytes = p.Int64("client-query-buffer-limit")
 	l.timeout = p.Int64("timeout")
 	l.slowlogLength = p.Int64("slowlog-max-len")
+	l.slowlogArgs = p.Int64("slowlog-entry-max-argc")
+	l.slowlogBytes = p.Int64("slowlog-entry-max-string-len")
 	l.backlogBytes = p.Int64("repl-backlog-size")
 	l.busyAfter = p.Int64("busy-reply-threshold")
 	l.scriptMemory = p.Int64("script_memory_max")
+	l.scriptUndo = p.Int64("script_undo_limit")
 	l.channelsMax = p.Int64("pubsub-max-channels")
 	l.subscribersMax = p.Int64("pubsub-max-subscribers-per-channel")
 	l.isReplica = &e.eviction.replica
@@ -145,6 +151,8 @@ func (l *limits) watchEncodings(e *Engine) {
 	f("list-max-listpack-size", func(o *shard.CollectionLimits, n int) { o.ListListpackSize = n })
 	f("stream-node-max-bytes", func(o *shard.CollectionLimits, n int) { o.StreamNodeBytes = n })
 	f("stream-node-max-entries", func(o *shard.CollectionLimits, n int) { o.StreamNodeEntries = n })
+	f("stream-idmp-duration", func(o *shard.CollectionLimits, n int) { o.StreamIDMPSeconds = n })
+	f("stream-idmp-maxsize", func(o *shard.CollectionLimits, n int) { o.StreamIDMPSize = n })
 	f("hll-sparse-max-bytes", func(o *shard.CollectionLimits, n int) { o.HLLSparseBytes = n })
 }
 

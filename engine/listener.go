@@ -30,7 +30,7 @@ func (e *Engine) NewListener(kind ChannelKind, names ...string) (*Listener, erro
 		return nil, err
 	}
 	s.authenticated = true
-	s.noteLogin(nil, false)
+	s.cluster.confirmLogin()
 	s.SetProto(3)
 	n.session = s
 	for _, name := range names {

@@ -3,61 +3,33 @@ package engine
 import (
 	"sync/atomic"
 	"time"
-
-	"hyperkv/resp"
 )
 
 // closed says to which commands the server is closed at present: one word, so that
 // the way of a command that nobody stops asks for it once. Safe for concurrent use.
 type closed struct{ word atomic.Uint32 }
 
-// A closure is one reason, or several.
-type closure uint32
-
+// The reasons are the rules of the gate that they make active.
 const (
 	// closedLoading: the dataset is being loaded.
-	closedLoading closure = 1 << iota
+	closedLoading = ruleLoading
 	// closedWrites: the server is a replica, and nobody else may write.
-	closedWrites
+	closedWrites = ruleReadOnly
 	// closedStale: the link to the primary is down, and what is known is not to be shown.
-	closedStale
-	// closedBusy: a script takes long. With closedBusyFunction it is a function.
-	closedBusy
-	closedBusyFunction
+	closedStale = ruleStale | ruleScriptStale
+	// closedBusy: a script takes long. With closedBusyFunction, which is no rule, it is a function.
+	closedBusy         = ruleBusy
+	closedBusyFunction = rulesEnd
 )
 
-func (c *closed) load() closure { return closure(c.word.Load()) }
+func (c *closed) load() ruleSet { return ruleSet(c.word.Load()) }
 
-func (c *closed) set(why closure, on bool) {
+func (c *closed) set(why ruleSet, on bool) {
 	if on {
 		c.word.Or(uint32(why))
 	} else {
 		c.word.And(^uint32(why))
 	}
-}
-
-// closedTo is what a command with these flags may pass.
-func closedTo(f Flags) (passes closure) {
-	if f&Write == 0 {
-		passes |= closedWrites
-	}
-	return passes
-}
-
-// refuse says why a command may not run. Those that have Stale or Loading among the
-// exemptions may run in spite of it.
-func (c closure) refuse(flags, exempt Flags) error {
-	switch {
-	case c&closedBusy != 0 && exempt&AllowBusy == 0:
-		return busyError(c&closedBusyFunction != 0)
-	case c&closedWrites != 0 && flags&Write != 0:
-		return resp.ErrReadOnly
-	case c&closedStale != 0 && exempt&Stale == 0:
-		return resp.ErrMasterDown
-	case c&closedLoading != 0 && exempt&Loading == 0:
-		return resp.ErrLoading
-	}
-	return nil
 }
 
 // loading is the progress of loading a dataset. Safe for concurrent use.

@@ -14,8 +14,8 @@ const (
 )
 
 // locate finds the slot of a command. Where keys may be of several, it is that of the first.
-func (s *Session) locate(c *Command, args [][]byte) (int, error) {
-	e := s.engine
+func (cs *clusterSession) locate(c *Command, args [][]byte) (int, error) {
+	s, e := cs.session, cs.engine
 	switch {
 	case c.Is(Solitary):
 		return noSlot, notInCluster(c)
@@ -23,15 +23,15 @@ func (s *Session) locate(c *Command, args [][]byte) (int, error) {
 		if s.multi.crossesSlots {
 			return noSlot, resp.ErrCrossSlot
 		}
-		return s.withWatched(s.multi.slot)
+		return cs.withWatched(s.multi.slot)
 	case c.watches && s.multi != nil:
 		return noSlot, nil
-	case s.visit.scriptSlot != noSlot:
-		return s.visit.scriptSlot, nil
+	case cs.scriptSlot != noSlot:
+		return cs.scriptSlot, nil
 	}
 	at, err := e.slotOf(c, args)
 	if err == nil && c.watches {
-		return s.withWatched(at)
+		return cs.withWatched(at)
 	}
 	return at, err
 }
@@ -53,11 +53,14 @@ func (e *Engine) slotOf(c *Command, args [][]byte) (at int, err error) {
 	if c.simpleKey > 0 {
 		return slot.Of(args[c.simpleKey]), nil
 	}
+	if c.Slot != nil {
+		return c.Slot(args)
+	}
 	if c.Scope != ScopeKeys && c.Flags&(Read|Write) != 0 && c.Shares == nil {
 		return allSlots, nil
 	}
 	keys, _ := c.KeyPositions(args) // what is wrong with them, the body will say
-	if at = noSlot; c.Script != nil && !e.Shards.Router.Partitioned() {
+	if at = noSlot; c.Script != nil && !e.shardsAreGroups() {
 		at = allSlots
 	}
 	for _, key := range keys {
@@ -73,25 +76,25 @@ func (e *Engine) joinSlots(a, b int) (int, error) {
 	switch {
 	case a < 0 || b < 0:
 		return max(a, b), nil
-	case a != b && e.Shards.Router.Partitioned():
+	case a != b && e.shardsAreGroups():
 		return a, resp.ErrCrossSlot
 	}
 	return a, nil
 }
 
-func (s *Session) withWatched(at int) (int, error) {
-	if w := &s.visit.watch; w.any() {
-		return s.engine.joinSlots(at, w.slot)
+func (cs *clusterSession) withWatched(at int) (int, error) {
+	if w := &cs.watch; w.any() {
+		return cs.engine.joinSlots(at, w.slot)
 	}
 	return at, nil
 }
 
 // groupOf is the group in which a command runs.
-func (s *Session) groupOf(at int) int {
+func (cs *clusterSession) groupOf(at int) int {
 	if at == allSlots {
-		return s.visit.proxied.group
+		return cs.proxy.group
 	}
-	return s.engine.Shards.Router.Layout().GroupOf(at)
+	return cs.engine.Shards.Router.Layout().GroupOf(at)
 }
 
 // beyondGroup says why a script cannot run a command where each shard is a group.
@@ -108,7 +111,7 @@ func (r *ScriptRun) beyondGroup(c *Command, args [][]byte) error {
 	case r.seeksSlot:
 		r.slot = at
 		return errSeeksSlot
-	case r.Session.visit.current == nil || !r.Session.visit.current.Serves(at):
+	case r.Session.cluster.current == nil || !r.Session.cluster.current.Serves(at):
 		return errScriptNonLocal
 	case r.slot == noSlot:
 		r.slot = at
@@ -119,7 +122,7 @@ func (r *ScriptRun) beyondGroup(c *Command, args [][]byte) error {
 // KeepToSlot lets the script use only the slot of the keys that it has named, or else that of its first key, if it
 // runs in a cluster.
 func (r *ScriptRun) KeepToSlot() {
-	if r.Engine.Shards.Router.Partitioned() {
+	if r.oneGroup {
 		r.slot, _ = r.Engine.slotOf(r.Command, r.Args)
 	}
 }

@@ -6,13 +6,14 @@ import (
 	"time"
 
 	"hyperkv/internal/clock"
+	"hyperkv/internal/longcopy"
 	"hyperkv/resp"
 	"hyperkv/shard"
 )
 
 // A longTask is work of a session, with the turns of some shards, of which nobody knows ahead
-// how long it takes: a script, or an EXEC with scripts in it. It begins like any other command,
-// and lets its event loop go when it has had enough of it:
+// how long it takes: a script, a command that compiles one, or an EXEC with such in it. It begins like any
+// other command, and lets its event loop go when it has had enough of it:
 //
 //	loop, or whoever has the last of the turns:  start ──► run … Pause ─┐ after loopShare
 //	a goroutine of its own, with the turns:                             └─► … over ──► the reply
@@ -53,9 +54,9 @@ type longTask struct {
 	killers   []func(error)
 	killAsked atomic.Bool
 	stays     atomic.Bool
-	ended     bool // the script was killed
-	busy      bool // others have been told; written with scripts.mu held
-	kind      scriptKind
+	ended     bool          // the script was killed
+	busy      bool          // others have been told; written with scripts.mu held
+	kind      atomic.Uint32 // a scriptKind
 	// sent is the command of a script that may take long, for those who ask what is running.
 	sent atomic.Pointer[[][]byte]
 }
@@ -79,7 +80,7 @@ func (t *longTask) start(s *Session, shards []*shard.Shard, keep func()) (over b
 	t.at = t.began
 	t.open.Store(1)
 	e := s.engine
-	for !e.foreignOnly && e.Shards.EnterSoon(t.shards) {
+	for (!e.foreignOnly || len(t.shards) == 0) && e.Shards.EnterSoon(t.shards) {
 		t.claim.Store(claimTaken)
 		if !t.coroutine.start(t.body()) {
 			keep()
@@ -97,7 +98,7 @@ func (t *longTask) start(s *Session, shards []*shard.Shard, keep func()) (over b
 		if !t.wantsAll {
 			t.end()
 			if !t.drop {
-				s.loop.output = append(s.loop.output, t.reply...)
+				s.loop.output = longcopy.Append(s.loop.output, t.reply)
 			}
 			return true
 		}
@@ -145,7 +146,7 @@ func (t *longTask) wait() {
 		}
 		return err
 	}
-	s.hold = holdExec
+	s.suspend(waitTransaction)
 	for i := range max(len(t.replies), 1) {
 		s.pipeline.wait(&t.pending, i, t.drop)
 	}
@@ -245,7 +246,7 @@ func (t *longTask) Pause() error {
 	if t.ended {
 		return errKilled
 	}
-	if !t.busy && now.Since(t.began) > t.session.engine.limits.busyAfter.Load()*int64(time.Millisecond) {
+	if !t.busy && len(t.shards) > 0 && now.Since(t.began) > t.session.engine.limits.busyAfter.Load()*int64(time.Millisecond) {
 		t.session.engine.scripts.busy(t)
 	}
 	return nil

@@ -33,18 +33,19 @@ type Loop struct {
 	depth int
 
 	burst    burst
+	round    round
 	crossing crossingScratch
-	current  [][]byte // the arguments of a command that runs behind a flush
-	output   []byte   // what the current Feed has to send
-	room     int      // how large output was when that was counted last
-	scratch  []byte   // replies that are not yet in order
-	batches  *batch   // free list
+	reader   shard.Reader
+	requests requestReader
+	output   []byte // what the current Feed has to send
+	room     int    // how large output was when that was counted last
+	scratch  []byte // replies that are not yet in order
+	batches  *batch // free list
 	// batchesFree is how long the list is.
 	batchesFree int
 	spareLarge  largeCommands
 	coroutines  []*coroutine // free ones
 	script      *scriptTask  // for the next script, if there is one to be used again
-	scripts     *Command     // the script that dispatch has left to process
 	deliveries  deliveries
 
 	// now is about the time, as quietMillis counts: that of the last group or tick.
@@ -55,18 +56,21 @@ type Loop struct {
 	counter *shard.CommandCounter // of session commands
 	// bytesIn and bytesOut count the traffic; written by the loop only.
 	bytesIn, bytesOut atomic.Uint64
+	unpublishedBytes  atomic.Int64 // of clients; see sessionMemory.count
 	counts            loopCounts
 	errors            errorCounts
 	execWord          [4]byte // how the client has written EXEC, for monitors
 	// yielded are sessions that go on in the next round.
 	yielded []*Session
-	// waiting are sessions that wait for the cluster. awaitsCluster asks anybody to wake the loop when it changes.
-	waiting       []*Session
-	awaitsCluster atomic.Bool
+	// awaitingCluster are sessions that wait for the cluster. awaitsCluster asks anybody to wake the loop when it changes.
+	awaitingCluster []*clusterSession
+	awaitsCluster   atomic.Bool
+	spareForwards   []*forwardBatch // see newForwardBatch
 	// trusted is the sum of the sessions' own.
 	trusted int
 	// sessions are those open on the loop.
 	sessions map[*Session]struct{}
+	ticks    tickList
 }
 
 type task struct {
@@ -95,6 +99,7 @@ func (e *Engine) NewLoop(index int, wake func()) *Loop {
 func (l *Loop) Close() {
 	e := l.engine
 	l.counter.Publish()
+	l.publishClientBytes()
 	for _, c := range l.coroutines {
 		c.end()
 	}
@@ -173,7 +178,7 @@ func (l *Loop) settle() {
 	for finished != nil {
 		p := finished
 		finished, p.next = p.next, nil
-		p.session.completed(p)
+		p.completed()
 	}
 }
 
@@ -181,12 +186,12 @@ func (l *Loop) settle() {
 // yielded; the network calls it after wake, once per round of its sockets.
 func (l *Loop) Woken() {
 	l.enter()
-	l.reviewWaiting()
+	l.reviewClusterWaits()
 	if sessions := l.yielded; len(sessions) > 0 {
 		l.yielded = nil // they may yield again
 		for _, s := range sessions {
 			s.yielded = false
-			s.resume()
+			s.continueInput()
 		}
 	}
 	l.leaveAt(true)
@@ -228,12 +233,12 @@ func (l *Loop) post(run func()) {
 func (l *Loop) Tick(now time.Time) {
 	l.enter()
 	l.now = quietMillisAt(clock.MonotonicAt(now))
-	for s := range l.sessions {
-		s.tick(l.now)
-	}
-	l.reviewWaiting()
+	l.ticks.visit(&l.engine.limits, l.now)
+	l.reviewClusterWaits()
+	l.publishClientBytes()
 	l.spareLarge.tick()
 	l.deliveries.trim()
+	l.reader.Trim()
 	if cap(l.output) > outputKeepBytes {
 		l.output = nil
 		l.noteRoom()

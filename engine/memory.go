@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"sync/atomic"
 	"unsafe"
 
 	"hyperkv/shard"
@@ -8,7 +9,7 @@ import (
 
 // What clients have sent and what has not run yet, or is not read yet, is memory like the
 // dataset: it counts towards max_memory, and INFO and CLIENT LIST tell it. Each client
-// publishes what it holds, by kind, and the sum over all is kept.
+// publishes what it holds, by kind, and the sum over all is kept; see sessionMemory.count.
 type room uint8
 
 const (
@@ -37,27 +38,65 @@ const (
 	SessionBytes = int64(unsafe.Sizeof(Session{}))
 )
 
+// sessionMemory is the memory that one client holds. Safe for concurrent use.
+type sessionMemory struct {
+	session *Session
+	rooms   [rooms]atomic.Int64
+	// charged is how much of it counts towards maxmemory-clients; see charge.
+	charged atomic.Int64
+}
+
 // occupy publishes how much of a kind the session holds now. By its loop, or by the
 // transaction that it waits for.
-func (s *Session) occupy(r room, bytes int) {
-	held := &s.info.rooms[r]
+func (m *sessionMemory) occupy(r room, bytes int) {
+	held := &m.rooms[r]
 	if now := int64(bytes); held.Load() != now {
 		more := now - held.Swap(now)
-		s.engine.clients.bytes.Add(more)
+		m.count(more)
 		if more <= -workBytes {
-			s.engine.clients.released.Add(uint64(-more))
+			m.session.engine.clients.released.Add(uint64(-more))
 		}
-		s.limitClients()
+		m.limitClients()
 	}
+}
+
+// clientBytesStep is by how much the clients of an event loop must grow or shrink before the sum over all loops changes.
+const clientBytesStep = 64 << 10
+
+// count adds to the memory of all clients. The change stays with the session's loop until that has collected
+// clientBytesStep, or ticks. So the sum is behind by less than a step per loop, and may be negative for a moment after a
+// session has moved. Clients inside the process have a loop each, which never ticks: their changes count at once.
+func (m *sessionMemory) count(more int64) {
+	l := m.session.destination.Load()
+	if n := l.unpublishedBytes.Add(more); n >= clientBytesStep || n <= -clientBytesStep || l.index < 0 {
+		l.publishClientBytes()
+	}
+}
+
+// publishClientBytes adds what the loop has collected to the sum. Any goroutine may call it.
+func (l *Loop) publishClientBytes() {
+	if n := l.unpublishedBytes.Swap(0); n != 0 {
+		l.engine.clients.bytes.Add(n)
+	}
+}
+
+// exactClientBytes brings the sum up to date, and returns it.
+func (e *Engine) exactClientBytes() int64 {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	for _, l := range e.loops {
+		l.publishClientBytes()
+	}
+	return max(e.clients.bytes.Load(), 0)
 }
 
 // namesFreeBytes is how long the names of a client may be together before they count.
 const namesFreeBytes = 1 << 10
 
 // countNames publishes what the names of the client occupy.
-func (s *Session) countNames() {
-	i := &s.info
-	s.occupy(roomNames, max(len(*i.name.Load())+len(*i.libName.Load())+len(*i.libVersion.Load())-namesFreeBytes, 0))
+func (m *sessionMemory) countNames() {
+	i := &m.session.info
+	m.occupy(roomNames, max(len(*i.name.Load())+len(*i.libName.Load())+len(*i.libVersion.Load())-namesFreeBytes, 0))
 }
 
 // workBytes is how much memory that clients have given up counts as one command's work.
@@ -68,22 +107,22 @@ const workBytes = 64 << 10
 func (e *Engine) Work() uint64 { return e.Activity() + e.clients.released.Load()/workBytes }
 
 // engage counts work that leaves the loop, until completed sees it again.
-func (s *Session) engage(p *pending, bytes int) {
+func (m *sessionMemory) engage(p *pending, bytes int) {
 	if bytes >= workRoomMin {
 		p.room = int64(bytes)
-		s.info.rooms[roomWork].Add(p.room)
-		s.engine.clients.bytes.Add(p.room)
-		s.limitClients()
+		m.rooms[roomWork].Add(p.room)
+		m.count(p.room)
+		m.limitClients()
 	}
 }
 
 // disengage says that the work is back.
-func (s *Session) disengage(p *pending) {
+func (m *sessionMemory) disengage(p *pending) {
 	if p.room != 0 {
-		s.info.rooms[roomWork].Add(-p.room)
-		s.engine.clients.bytes.Add(-p.room)
+		m.rooms[roomWork].Add(-p.room)
+		m.count(-p.room)
 		p.room = 0
-		s.limitClients()
+		m.limitClients()
 	}
 }
 
@@ -97,9 +136,9 @@ func argsRoom(args [][]byte) int {
 }
 
 // held is what the client occupies, all in all.
-func (i *sessionInfo) held() (n int64) {
-	for r := range i.rooms {
-		n += i.rooms[r].Load()
+func (m *sessionMemory) held() (n int64) {
+	for r := range m.rooms {
+		n += m.rooms[r].Load()
 	}
 	return n
 }
@@ -112,5 +151,5 @@ func (e *Engine) otherBytes() int64 { return e.heldBytes() + e.countedOverhead()
 
 // heldBytes is what clients occupy with what they hold, and the sources of scripts and functions.
 func (e *Engine) heldBytes() int64 {
-	return e.clients.bytes.Load() + e.clients.count.Load()*SessionBytes + e.SourceBytes.Load()
+	return max(e.clients.bytes.Load(), 0) + e.clients.count.Load()*SessionBytes + e.SourceBytes.Load()
 }

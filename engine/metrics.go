@@ -20,7 +20,7 @@ func (e *Engine) WriteMetrics(w io.Writer) {
 	m.family("hyperkv_up", "gauge", "Whether the server is up.")
 	m.value("hyperkv_up", "", 1)
 	m.family("hyperkv_build_info", "gauge", "The version of the server.")
-	m.value("hyperkv_build_info", fmt.Sprintf("version=%q,redis_version=%q,node=%q", Version, RedisVersion, e.config.NodeID), 1)
+	m.value("hyperkv_build_info", fmt.Sprintf("version=%q,redis_version=%q,node=%q", Version, e.config.RedisVersion, e.config.NodeID), 1)
 	m.family("hyperkv_uptime_seconds", "gauge", "How long the server has been running.")
 	m.value("hyperkv_uptime_seconds", "", time.Since(e.started).Seconds())
 
@@ -52,6 +52,7 @@ func (e *Engine) WriteMetrics(w io.Writer) {
 	m.lookups(stats.Databases)
 	m.errors(stats.Errors)
 	m.databases(stats.Databases)
+	m.tenants(e.Tenants())
 	m.single("hyperkv_memory_max_bytes", "gauge", "The limit on memory, 0 for none.", float64(e.limits.maxMemory.Load()))
 	m.single("hyperkv_slowlog_length", "gauge", "Entries in the slow log.", float64(e.Slowlog.Len()))
 	m.keeping(e, &stats)

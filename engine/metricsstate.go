@@ -24,7 +24,7 @@ func (m metricsWriter) keeping(e *Engine, stats *shard.Stats) {
 	}
 	m.single("hyperkv_snapshot_age_seconds", "gauge", "Time since the last snapshot, or since the start.", time.Since(last).Seconds())
 	var interval time.Duration
-	if e.Params.Bool("snapshot_enabled") && e.Storage() == nil {
+	if e.SnapshotsEnabled() {
 		interval = e.Params.Duration("snapshot_interval")
 	}
 	m.single("hyperkv_snapshot_interval_seconds", "gauge", "How often a dataset that changes gets a snapshot, 0 if not by the clock.", interval.Seconds())

@@ -10,15 +10,6 @@ func (t *Tenure) lacksReplicas() bool {
 	return min > 0 && limits.replicasLag.Load() > 0 && t.GoodFollowers != nil && int64(t.GoodFollowers()) < min
 }
 
-// lacksReplicas reports whether the script's writes are refused for want of replicas.
-func (r *ScriptRun) lacksReplicas() bool {
-	if r.Engine.cluster == nil {
-		return r.Engine.limits.replicasMissing()
-	}
-	t := r.Session.visit.current
-	return t != nil && t.lacksReplicas()
-}
-
 // fewestGoodFollowers is GoodReplicas in a cluster: the count of the worst group that the node leads. A node that
 // leads none goes by what the other nodes have reported.
 func (e *Engine) fewestGoodFollowers() int64 {

@@ -99,7 +99,7 @@ func (m *monitors) tell(from string, db int, c *Command, args [][]byte) {
 				return
 			}
 			if s.pipeline.empty() {
-				s.write(w.Buf)
+				s.replies.write(w.Buf)
 			} else {
 				s.pipeline.ready(w.Buf)
 			}

@@ -7,13 +7,13 @@ package engine
 // Leave lets go of a session that is to go on on another loop, if it can: nothing of what it
 // has sent may be under way or left over. On its loop.
 func (s *Session) Leave(to *Loop) bool {
-	idle := s.hold == holdNone && s.pipeline.empty() && len(s.input) == 0 && s.large == nil && !s.yielded && !s.closing && !s.closed
-	if !idle || s.multi != nil || s.client.Watch != nil || s.replica != nil || s.isMonitor() || s.isSubscriber() || s.tracking.Load() != nil ||
-		s.subscriber != nil && s.subscriber.listed || s.visit != nil && s.visit.listed {
+	if !s.idle() || s.yielded || s.collected || s.multi != nil || s.client.Watch != nil || s.info.flags.Load()&flagsOfPushes != 0 ||
+		s.subscriber != nil && s.subscriber.listed || s.cluster.isListed() {
 		return false
 	}
-	s.distrust()
+	s.input.distrust()
 	delete(s.loop.sessions, s)
+	s.loop.ticks.remove(s)
 	s.loop = nil
 	s.destination.Store(to)
 	return true
@@ -26,6 +26,7 @@ func (l *Loop) Arrive(s *Session, fd int) {
 	s.loop = l
 	s.info.fd.Store(int64(fd))
 	l.sessions[s] = struct{}{}
+	l.ticks.add(s)
 	due := s.arriving
 	s.arriving = nil
 	for _, run := range due {

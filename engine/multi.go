@@ -1,12 +1,11 @@
 package engine
 
 import (
-	"math"
-	"slices"
 	"sync/atomic"
 	"time"
 
 	"hyperkv/internal/clock"
+	"hyperkv/internal/longcopy"
 	"hyperkv/resp"
 	"hyperkv/shard"
 )
@@ -41,105 +40,6 @@ var Transactions = Family{Name: "transaction", Group: "transactions", Commands: 
 	Since:   "2.2.0", Complexity: "O(1)",
 }, wait, waitAOF}}
 
-// wait asks how many replicas have what the client wrote.
-var wait = Command{
-	Name: "WAIT", Group: "generic", Categories: "-transaction connection", Arity: 3, Start: startWait, Session: waitNow,
-	Flags:   Blocking,
-	Summary: "Waits until the client's writes have reached enough replicas, or for the given time.",
-	Since:   "3.0.0", Complexity: "O(1)", Syntax: "numreplicas timeout",
-	Tips: []string{"request_policy:all_shards", "response_policy:agg_min"},
-}
-
-// WAIT numreplicas timeout
-//
-// What the client wrote is taken to be all that was written so far.
-func startWait(s *Session, c *Command, args [][]byte) bool {
-	if r := s.engine.Replication(); r != nil && s.visit == nil && r.State().Replica {
-		s.runHere(c, args) // which says so
-		return true
-	}
-	wanted, ok := resp.ParseInt(args[1])
-	if !ok {
-		s.Refuse(c, resp.ErrNotInteger)
-		return true
-	}
-	timeout, err := s.engine.ParseTimeout(args[2])
-	if err != nil {
-		s.Refuse(c, err)
-		return true
-	}
-	answer := func(w *resp.Writer, n counts) { w.Int(int64(n.replicas)) }
-	if s.visit != nil {
-		return s.waitInCluster(c, timeout, false, min(wanted, math.MaxInt32)+1, answer)
-	}
-	r := s.engine.Replication()
-	position := int64(0)
-	if r != nil {
-		position = r.Changed()
-	}
-	s.waitFor(c, timeout, func() (n counts, enough bool) {
-		if r != nil {
-			n.replicas, _ = r.Reached(position)
-		}
-		return n, int64(n.replicas) >= wanted
-	}, answer)
-	return true
-}
-
-// counts are who has what somebody waits for: the local log, and so many replicas.
-type counts struct {
-	local    bool
-	replicas int
-}
-
-// waitFor answers once measure says that it is enough, and when time is up. It is measured
-// again whenever a replica has said how far it has come, and whenever look is called, by
-// any goroutine; look is nil if it was enough at once.
-func (s *Session) waitFor(c *Command, timeout time.Duration, measure func() (n counts, enough bool), answer func(w *resp.Writer, n counts)) (look func()) {
-	if n, enough := measure(); enough {
-		s.Later(c)(func(w *resp.Writer) error { answer(w, n); return nil })
-		return nil
-	}
-	// found is what was enough: who had it may be gone when the loop comes to the answer.
-	var found atomic.Pointer[counts]
-	forget := func() {}
-	wake := s.Block(timeout, func(w *resp.Writer) {
-		n := found.Load()
-		if n == nil {
-			now, _ := measure()
-			n = &now
-		}
-		answer(w, *n)
-	}, func() { forget() })
-	look = func() {
-		if n, enough := measure(); enough && found.CompareAndSwap(nil, &n) {
-			wake()
-		}
-	}
-	if r := s.engine.Replication(); r != nil {
-		forget = r.Await(look)
-	}
-	return look
-}
-
-const errWaitOnReplica = resp.Error("ERR WAIT cannot be used with replica instances. Please also note that since Redis 4.0 if a replica is configured to be writable (which is not the default) writes to replicas are just local and are not propagated.")
-
-// waitNow is WAIT where it must not block, as inside EXEC.
-func waitNow(c *Context) error {
-	if c.Engine.cluster != nil {
-		return c.Reply.Int(c.Engine.certainCopies(false) - 1)
-	}
-	r := c.Engine.Replication()
-	if r == nil {
-		return c.Reply.Int(0)
-	}
-	if r.State().Replica {
-		return errWaitOnReplica
-	}
-	applied, _ := r.Reached(r.Changed())
-	return c.Reply.Int(int64(applied))
-}
-
 // multi is the state of a session between MULTI and EXEC. Owned by the session.
 type multi struct {
 	commands []queued
@@ -148,10 +48,15 @@ type multi struct {
 	flags    Flags // of all of them, together
 	common   Flags // that all of them have
 	failed   bool  // a command was refused, so EXEC must be, too
+	db       int   // that is selected after the last of them
 
 	// In a cluster: where they belong, whether that is more than one slot, and whether one Shares.
 	slot                 int
 	crossesSlots, shares bool
+	// changesScripts reports whether one of the commands is SCRIPT LOAD or SCRIPT FLUSH.
+	changesScripts bool
+	// level is the highest Engine.LevelOf of the commands.
+	level int
 }
 
 type queued struct {
@@ -167,7 +72,7 @@ func multiBegin(c *Context) error {
 		m.failed = true
 		return resp.ErrMultiNested
 	}
-	c.Session.multi = &multi{common: ^Flags(0), slot: noSlot}
+	c.Session.multi = &multi{common: ^Flags(0), slot: noSlot, db: c.Session.db}
 	c.Session.info.multi.Store(0)
 	c.Session.setFlag(flagMulti, true)
 	return c.Reply.OK()
@@ -194,21 +99,19 @@ func (s *Session) discard() {
 	s.multi = nil
 	s.info.multi.Store(-1)
 	s.info.multiBytes.Store(0)
-	s.occupy(roomMulti, 0)
+	s.memory.occupy(roomMulti, 0)
 	s.setFlag(flagMulti, false)
 	s.dropWatch()
 }
 
 // dropWatch forgets the watched keys.
 func (s *Session) dropWatch() {
-	if s.visit != nil {
-		s.visit.watch.drop()
-	}
+	s.cluster.dropWatch()
 	if s.client.Watch != nil {
 		s.client.Watch.Drop()
 		s.client.Watch = nil
 		s.info.watch.Store(nil)
-		s.occupy(roomWatch, 0)
+		s.memory.occupy(roomWatch, 0)
 	}
 }
 
@@ -225,15 +128,13 @@ func startWatch(s *Session, c *Command, args [][]byte) bool {
 		s.client.Watch = new(shard.WatchSet)
 		s.info.watch.Store(s.client.Watch)
 	}
-	done := s.route(c, args)
-	for i, in := range s.loop.crossing.taken {
-		if in {
-			s.client.Watch.Ask(s.engine.Shards.Shards[i])
-		}
+	s.loop.route(s, c, args)
+	for i := range s.loop.crossing.taken.each {
+		s.client.Watch.Ask(s.engine.Shards.Shards[i])
 	}
-	s.flush() // args are the loop's, and the next command's will be there
-	s.occupy(roomWatch, s.client.Watch.Bytes())
-	return done
+	s.flush()
+	s.memory.occupy(roomWatch, s.client.Watch.Bytes())
+	return true
 }
 
 // WATCH key [key ...]
@@ -245,18 +146,22 @@ func watch(c *shard.Call) error {
 }
 
 // queue keeps a command for EXEC.
-func (s *Session) queue(c *Command, args [][]byte) {
-	m := s.multi
-	m.commands = append(m.commands, queued{command: c, args: s.keepArgs(args)})
+func (m *multi) queue(s *Session, c *Command, args [][]byte) {
+	m.commands = append(m.commands, queued{command: c, args: s.input.keepArgs(args)})
 	m.flags |= c.Flags
 	m.common &= c.Flags
+	if c.fullName == "select" {
+		if n, ok := resp.ParseInt(args[1]); ok && n >= 0 && n < int64(s.engine.config.Databases) {
+			m.db = int(n)
+		}
+	}
 	for _, arg := range args {
 		m.bytes += len(arg)
 	}
 	s.info.multi.Store(int32(len(m.commands)))
 	s.info.multiBytes.Store(int64(m.bytes))
 	m.room += commandRoom + argsRoom(args)
-	s.occupy(roomMulti, m.room)
+	s.memory.occupy(roomMulti, m.room)
 	w := s.here()
 	w.Simple("QUEUED")
 	s.keepHere(&w, s.takeDrop())
@@ -276,14 +181,15 @@ func multiExec(s *Session, c *Command, _ [][]byte) bool {
 		return true
 	}
 	s.info.commands.Add(1)
-	s.promises = s.promises || m.flags&(Write|MayReplicate) != 0
+	s.replies.promises = s.replies.promises || m.flags&(Write|MayReplicate) != 0
 	x := &l.crossing
 	x.begin(e)
-	long, data, scripts := false, false, false
+	long, data, scripts, compiles := false, false, false, false
 	for i := range m.commands {
 		q := &m.commands[i]
 		long = long || q.command.Is(Long)
 		scripts = scripts || q.command.Script != nil
+		compiles = compiles || q.command.Is(Compiles)
 		if q.command.Run == nil {
 			continue
 		}
@@ -297,18 +203,18 @@ func multiExec(s *Session, c *Command, _ [][]byte) bool {
 	if scripts { // which may come to any key
 		x.addAll()
 	}
-	if data && !slices.Contains(x.taken, true) {
+	if (data || compiles) && x.taken.count() == 0 {
 		x.add(e.Shards.Shards[0]) // as for such a command alone: see plan
 	}
 	x.join()
 	x.finish(e)
 	t := &execution{session: s, commands: m.commands, drop: s.takeDrop(), exec: c, word: l.execWord}
 	t.unsettled.Store(1)
-	if scripts {
+	if scripts || compiles {
 		t.runLong(x.shards)
 		return true
 	}
-	if len(x.shards) == 0 || !long && !e.foreignOnly && e.Shards.EnterAll(x.shards) {
+	if len(x.shards) == 0 || !long && !e.foreignOnly && e.Shards.EnterSoon(x.shards) {
 		w := s.answer()
 		mark := len(w.Buf)
 		x.call.Bind(e.Shards, x.shards...)
@@ -318,7 +224,7 @@ func multiExec(s *Session, c *Command, _ [][]byte) bool {
 			s.answered(&w, mark, t.drop)
 			return true
 		}
-		t.reply = append([]byte(nil), w.Buf[mark:]...)
+		t.reply = longcopy.Append(nil, w.Buf[mark:])
 		t.waitHere()
 		t.settle()
 		return true
@@ -333,7 +239,7 @@ func multiExec(s *Session, c *Command, _ [][]byte) bool {
 	return true
 }
 
-// runLong runs a transaction with scripts in it.
+// runLong runs a transaction with scripts in it, or with commands that compile them.
 func (t *execution) runLong(shards []*shard.Shard) {
 	s := t.session
 	t.task = &longTask{refuseWork: s.refuseExec, run: func(task *longTask) {
@@ -355,7 +261,7 @@ func (t *execution) waitHere() {
 			s.CloseAfterReply() // maybe it has killed itself
 		}
 	}
-	s.hold = holdExec
+	s.suspend(waitTransaction)
 	s.pipeline.wait(&t.pending, 0, t.drop)
 }
 
@@ -409,6 +315,7 @@ func (t *execution) run(call *shard.Call, w *resp.Writer, counter *shard.Command
 	call.BeginClient(&s.client, w)
 	defer call.EndClient()
 	call.MakeRoom() // first: a watched key may go. The gate has refused what can get none.
+	call.MakeRoomIn(s.commandDatabase())
 	failed := false
 	if set := s.client.Watch; set != nil {
 		failed = set.Dirty()
@@ -430,7 +337,7 @@ func (t *execution) run(call *shard.Call, w *resp.Writer, counter *shard.Command
 	for i := range t.commands {
 		q := &t.commands[i]
 		w.Proto = s.proto
-		if err := s.stillPermitted(q.command, q.args); err != nil {
+		if err := stillPermitted(s, q.command, q.args); err != nil {
 			w.Error(err)
 			counter.Rejected(q.command.id)
 			errors.count(err)
@@ -449,7 +356,11 @@ func (t *execution) run(call *shard.Call, w *resp.Writer, counter *shard.Command
 		}
 		if q.command.Run == nil {
 			ctx := Context{Engine: e, Session: s, Args: q.args, Reply: w, Command: q.command, InTransaction: true, transaction: t}
-			ctx.run(counter, errors, clock.TakeStamp())
+			if q.command.Is(Compiles) {
+				t.task.compile(q.command, func() { ctx.run(counter, errors, clock.TakeStamp()) })
+			} else {
+				ctx.run(counter, errors, clock.TakeStamp())
+			}
 			s.show(q.command, q.args)
 			at = clock.TakeStamp()
 			continue
@@ -460,13 +371,17 @@ func (t *execution) run(call *shard.Call, w *resp.Writer, counter *shard.Command
 		if q.command.Is(Read) && call.Repeats(w.Len()-begin) {
 			run = refuseRepetition
 		}
-		at = call.Execute(run, at)
+		if q.command.Is(Compiles) {
+			t.task.compile(q.command, func() { at = call.Execute(run, at) })
+		} else {
+			at = call.Execute(run, at)
+		}
 		s.show(q.command, q.args)
 	}
 	call.EndUnit()
-	s.deliver(call, t.messages)
+	publishMessages(s, call, t.messages)
 	for _, args := range t.published {
-		e.tellReplicas(args)
+		e.tellReplicas(s, args)
 	}
 	counter.Ran(t.exec.id, clock.TakeStamp().Since(start))
 	s.showExec(t.exec, t.word)
@@ -480,7 +395,7 @@ func (t *execution) runScript(call *shard.Call, q *queued, w *resp.Writer, start
 	t.messages = append(t.messages, r.messages...)
 	call.Reply = w
 	end = clock.TakeStamp()
-	t.session.countScript(call.Shards()[0].CommandCounter(), q.command, r.scriptOutcome, q.args, end.Since(start))
+	countScript(t.session, call.Shards()[0].CommandCounter(), q.command, r.scriptOutcome, q.args, end.Since(start))
 	return end
 }
 

@@ -30,6 +30,7 @@ func TestNamesOfClientsAreCounted(t *testing.T) {
 		t.Error("ACL LOG keeps the prefixes")
 	}
 	s.Closed(nil)
+	e.exactClientBytes()
 	if held := e.clients.bytes.Load(); held != 0 {
 		t.Errorf("%d bytes stay", held)
 	}

@@ -77,7 +77,7 @@ func TestSlowlog(t *testing.T) {
 	args := append([]string{"MGET", strings.Repeat("x", 200)}, strings.Split(strings.Repeat("a ", 99)+"a", " ")...)
 	p.send(args...)
 	kept := e.Slowlog.Get(1)[0].Args
-	if len(kept) != slowArgsMax || string(kept[31]) != "... (71 more arguments)" || string(kept[1][slowArgBytesMax:]) != "... (72 more bytes)" {
+	if len(kept) != 32 || string(kept[31]) != "... (71 more arguments)" || string(kept[1][128:]) != "... (72 more bytes)" {
 		t.Errorf("%d arguments: %q", len(kept), kept)
 	}
 	// A command that ran in parts is one entry, with all its arguments.
@@ -128,7 +128,7 @@ func TestCommandsAreCountedOnce(t *testing.T) {
 		p.send("GET")
 		p.send("HEREFAIL")
 		release()
-		p.wait("the replies", func() bool { return p.session.pipeline.empty() && p.session.hold == holdNone })
+		p.wait("the replies", func() bool { return p.session.pipeline.empty() && p.session.suspended == notSuspended })
 	}
 	f := func(name string, calls, failed, rejected uint64) {
 		t.Helper()

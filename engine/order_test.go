@@ -310,7 +310,6 @@ func TestOrderOfReplies(t *testing.T) {
 			settings["shard_inline"] = "no"
 		}
 		e := newEngine(t, Options{}, settings)
-		e.OneProcessor.Store(seed%2 == 1)
 		p := connect(t, e)
 		s := &scene{e, p, random, make(map[int]func())}
 		m := newModel()
@@ -331,7 +330,7 @@ func TestOrderOfReplies(t *testing.T) {
 		s.release()
 		want := string(m.w.Buf)
 		p.wait(fmt.Sprintf("seed %d: replies", seed), func() bool {
-			return p.session.hold == holdNone && p.session.pipeline.empty() && len(p.session.input) == 0
+			return p.session.suspended == notSuspended && p.session.pipeline.empty() && p.session.input.empty()
 		})
 		if got := p.take(); got != want {
 			at := 0
@@ -392,7 +391,7 @@ func TestClosedAnywhere(t *testing.T) {
 			t.Fatalf("seed %d: %q was sent to a client that is gone", seed, p.out)
 		}
 		other.session.Closed(nil)
-		other.wait("end", func() bool { return l.done.Load() == nil && gone.hold != holdExec })
+		other.wait("end", func() bool { return l.done.Load() == nil && gone.suspended != waitTransaction })
 		quiet(t, e)
 		l.Close()
 	}

@@ -13,7 +13,7 @@ const pageGroups = 256
 // turnPage runs a command that goes from shard to shard until it has enough (SCAN): here as
 // long as the shards are free, and from the first that is busy on wherever they are run. It
 // never has two of them at a time.
-func (s *Session) turnPage(c *Command, args [][]byte, drop bool) {
+func turnPage(s *Session, c *Command, args [][]byte, drop bool) {
 	e := s.engine
 	s.info.commands.Add(1)
 	w := s.answer()
@@ -40,7 +40,7 @@ func (s *Session) turnPage(c *Command, args [][]byte, drop bool) {
 	t.session = s
 	t.finished = func() { s.countParts(c, t.args, t.reply, t.took) }
 	s.pipeline.wait(&t.pending, 0, drop)
-	s.hold = holdFence // what comes next may change what it has not seen yet
+	s.suspend(waitPipeline) // what comes next may change what it has not seen yet
 	t.post(e.Shards)
 }
 

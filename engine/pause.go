@@ -71,6 +71,16 @@ func (p *pause) enlist(s *Session) {
 	}
 }
 
+// withdraw undoes enlist, for a session whose client is gone.
+func (p *pause) withdraw(s *Session) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if _, waits := p.waiting[s]; waits {
+		delete(p.waiting, s)
+		s.engine.clients.blocked.Add(-1)
+	}
+}
+
 // Pause makes commands wait, all of them or those that may write. A pause that
 // is under way is only ever extended and made stricter.
 func (e *Engine) Pause(d time.Duration, all bool) {
@@ -154,11 +164,25 @@ func (p *pause) release(e *Engine) {
 		e.clients.blocked.Add(-1)
 		s.post(func() {
 			s.setFlag(flagBlocked, false)
-			if s.hold == holdPause && !s.closed {
-				s.release()
+			if s.suspended == waitPause && !s.closed {
+				s.resume()
 			}
 		})
 	}
+}
+
+// PauseReason says why clients are paused, in the words of Valkey's INFO.
+func (e *Engine) PauseReason() string {
+	p := &e.pause
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	switch {
+	case !p.any():
+		return "none"
+	case p.pinned:
+		return "failover_in_progress"
+	}
+	return "client_pause"
 }
 
 // PauseInfo says what CLIENT PAUSE is doing: "none", "write" or "all", and for

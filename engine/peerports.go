@@ -4,7 +4,7 @@ import "hyperkv/internal/config"
 
 // BypassedBy reports whether users limit what clients may do, while the port for nodes or for sites takes anybody.
 func (a *Accounts) BypassedBy(port config.PeerPort) bool {
-	return port.TakesAnybody(a.engine.config) && (!a.Free() || !a.Default().User().Everything() || len(a.All()) > 1)
+	return port.TakesAnybody(a.engine.config) && (!a.Free() || !a.Default().User().Everything() || a.Count() > 1)
 }
 
 // warnOfPeerPorts warns once: at the start, or when users arrive from a command or from the cluster.

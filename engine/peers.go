@@ -36,12 +36,3 @@ func (e *Engine) Peers() Peers {
 	}
 	return nil
 }
-
-// RefusesChange says why nothing may be changed now on behalf of a client whose command has
-// begun earlier; paused that it has to wait.
-func (e *Engine) RefusesChange() (paused bool, err error) {
-	if refusal := e.writesRefused.Load(); refusal != nil {
-		return false, *refusal
-	}
-	return e.pause.any(), e.closed.load().refuse(Write, 0)
-}

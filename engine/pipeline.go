@@ -1,8 +1,10 @@
 package engine
 
 import (
+	"slices"
 	"sync/atomic"
 
+	"hyperkv/internal/longcopy"
 	"hyperkv/resp"
 )
 
@@ -15,11 +17,11 @@ type pending struct {
 	reply   []byte
 	// replies are the parts of reply that belong to different requests, in
 	// order; none means that all of reply is the answer to one.
-	replies  []replyRange
-	slots    int   // how many slots of the pipeline wait for it
-	done     bool  // the loop has seen it finished
-	handedOn bool  // it is at other nodes
-	room     int64 // what it occupies, as far as that is counted; see memory.go
+	replies   []replyRange
+	slots     int   // how many slots of the pipeline wait for it
+	done      bool  // the loop has seen it finished
+	forwarded bool  // it is at other nodes
+	room      int64 // what it occupies, as far as that is counted; see memory.go
 	// claim says whether it runs. With refuse it may be answered with an error before it does,
 	// because its shards are busy for long: refuse is called on the loop then, and may put the
 	// error in other words. See busy.go.
@@ -84,7 +86,7 @@ func (p *pipeline) empty() bool { return p.first == len(p.slots) }
 // wait adds a slot for the reply of the given request of a burst.
 func (p *pipeline) wait(work *pending, entry int, drop bool) {
 	part := -1
-	for i := range work.replies {
+	for i := work.slots; i < len(work.replies); i++ { // its parts get their slots in order
 		if work.replies[i].entry == entry {
 			part = i
 			break
@@ -98,10 +100,10 @@ func (p *pipeline) wait(work *pending, entry int, drop bool) {
 func (p *pipeline) ready(b []byte) {
 	p.bytes += len(b)
 	if last := len(p.slots) - 1; last >= p.first && p.slots[last].pending == nil {
-		p.slots[last].ready = append(p.slots[last].ready, b...)
+		p.slots[last].ready = longcopy.Append(p.slots[last].ready, b)
 		return
 	}
-	p.slots = append(p.slots, replySlot{ready: append([]byte(nil), b...)})
+	p.slots = append(p.slots, replySlot{ready: longcopy.Append(nil, b)})
 }
 
 // advance appends to out whatever may leave now.
@@ -111,7 +113,7 @@ func (p *pipeline) advance(out []byte) []byte {
 		switch work := sl.pending; {
 		case work == nil:
 			p.bytes -= len(sl.ready)
-			out = append(out, sl.ready...)
+			out = longcopy.Append(out, sl.ready)
 		case !work.done:
 			p.compact()
 			return out
@@ -121,8 +123,8 @@ func (p *pipeline) advance(out []byte) []byte {
 				if sl.part >= 0 {
 					reply = reply[work.replies[sl.part].start:work.replies[sl.part].end]
 				}
-				out = append(out, reply...)
-				work.session.learnReply(len(reply))
+				out = longcopy.AppendOrKeep(out, reply)
+				work.session.replies.learnSize(len(reply))
 			}
 			if work.slots--; work.slots == 0 && work.free != nil {
 				work.free()
@@ -148,10 +150,18 @@ func (p *pipeline) compact() {
 	p.slots, p.first = p.slots[:kept], 0
 }
 
-// completed is called on the loop when work for the session has finished.
-func (s *Session) completed(p *pending) {
+// awaitsLocalWork reports whether a reply is outstanding that this node still has to produce.
+func (p *pipeline) awaitsLocalWork() bool {
+	return slices.ContainsFunc(p.slots[p.first:], func(sl replySlot) bool {
+		return sl.pending != nil && !sl.pending.done && !sl.pending.forwarded
+	})
+}
+
+// completed is called on the session's loop when the work has finished.
+func (p *pending) completed() {
+	s := p.session
 	p.done = true
-	s.disengage(p)
+	s.memory.disengage(p)
 	if p.claim.Load() == claimRefused { // it was answered before it came to its shards
 		if p.free != nil {
 			p.free()
@@ -161,23 +171,14 @@ func (s *Session) completed(p *pending) {
 	if p.finished != nil {
 		p.finished()
 	}
-	l := s.loop
-	if s.closed {
-		// Nobody reads any more; what the work holds is still given back.
-		s.pipeline.advance(nil)
-		s.leaveIfDone()
-		if s.hold == holdExec {
-			s.hold = holdNone
-			s.forget()
-		}
+	if !s.closed {
+		s.advance()
 		return
 	}
-	l.output = s.pipeline.advance(l.output)
-	if s.pipeline.empty() {
-		s.fetching.end()
-	}
-	s.send()
-	if s.pipeline.empty() && (s.hold == holdFence || s.hold == holdExec) {
-		s.release()
+	// Nobody reads any more; what the work holds is still given back.
+	s.pipeline.advance(nil)
+	s.cluster.leaveIfDone()
+	if s.suspended == waitTransaction {
+		s.resume()
 	}
 }

@@ -216,7 +216,7 @@ func FuzzFeed(f *testing.F) {
 		s.release()
 		if p.session.blocked == nil && !p.closed {
 			p.wait("an end", func() bool {
-				return p.session.hold == holdNone && p.session.pipeline.empty() || p.session.blocked != nil
+				return p.session.suspended == notSuspended && p.session.pipeline.empty() || p.session.blocked != nil
 			})
 		}
 		p.session.Closed(nil)
@@ -239,7 +239,9 @@ func TestRandomCommands(t *testing.T) {
 			args = append(args, values[random.IntN(len(values))])
 		}
 		p.send(args...)
-		p.wait("an answer", func() bool { return p.session.hold == holdNone && p.session.pipeline.empty() && len(p.out) > 0 })
+		p.wait("an answer", func() bool {
+			return p.session.suspended == notSuspended && p.session.pipeline.empty() && len(p.out) > 0
+		})
 		out := p.take()
 		if n, err := resp.SkipValue([]byte(out)); err != nil || n != len(out) {
 			t.Fatalf("%q: %q", args, out)

@@ -1,49 +1,41 @@
 package engine
 
-import (
-	"hyperkv/resp"
-	"hyperkv/shard"
-)
+import "hyperkv/shard"
 
 // Commands that run together wait for memory once: first all their buckets are asked for, then all
 // records, then what they need of collections, so that the misses overlap instead of adding up.
 
-// prefetch brings near what a group needs, whose turns are held.
-func (s *Session) prefetch(call *shard.Call, g *group) {
-	b := &s.loop.burst
-	if b.near || g.count == 1 && !b.entries[g.first].several() {
+// prefetch prefetches what a group needs, whose turns are held.
+func (b *burst) prefetch(call *shard.Call, g *group) {
+	if g.count == 1 && !b.entries[g.first].several() {
 		return
 	}
-	b.touchBuckets(call, g)
-	b.touchRecords(call, g)
-	b.notePaths(call, g)
-	call.FollowPaths()
+	if !g.prefetched {
+		b.touchBuckets(call, g)
+		b.touchRecords(call, g)
+	}
+	if b.hasPaths {
+		b.notePaths(call, g)
+		call.FollowPaths()
+	}
 }
 
-// prefetchGroups brings near what all groups need at once, and says whether it has. Spread over many shards,
-// the keys of one group are too few for their misses to overlap. It takes all their turns for that, so it is only
-// done where no other loop could be using them (hyperkv bench --sections cluster-get).
-func (l *Loop) prefetchGroups() bool {
-	e, b := l.engine, &l.burst
-	if e.foreignOnly || !e.OneProcessor.Load() {
-		return false
+// prefetchGroups prefetches the buckets of all groups, and then their records. Spread over many shards, the keys of
+// one group are too few for their cache misses to overlap. It holds one turn at a time and skips busy shards. Paths
+// into collections are valid for one turn only, so each group follows its own when it runs.
+func (l *Loop) prefetchGroups() {
+	b, shards := &l.burst, l.engine.Shards.Shards
+	if l.engine.foreignOnly {
+		return
 	}
-	b.shards = b.shards[:0]
 	for _, i := range b.touched {
-		b.shards = append(b.shards, e.Shards.Shards[i])
+		g := &b.groups[i]
+		g.prefetched = shard.Glance(shards[i:i+1], func() { b.touchBuckets(b.call.BindTo(shards[i]), g) })
 	}
-	return shard.Glance(b.shards, func() {
-		for _, sh := range b.shards {
-			b.touchBuckets(b.call.BindTo(sh), &b.groups[sh.Index])
-		}
-		for _, sh := range b.shards {
-			b.touchRecords(b.call.BindTo(sh), &b.groups[sh.Index])
-		}
-		for _, sh := range b.shards {
-			b.notePaths(b.call.BindTo(sh), &b.groups[sh.Index])
-		}
-		b.call.FollowPaths()
-	})
+	for _, i := range b.touched {
+		g := &b.groups[i]
+		g.prefetched = g.prefetched && shard.Glance(shards[i:i+1], func() { b.touchRecords(b.call.BindTo(shards[i]), g) })
+	}
 }
 
 // spreadThinly says that the groups are too small for one of them to keep the memory busy.
@@ -58,13 +50,14 @@ const overlappingKeys = 12
 // done on the loop. data is borrowed until then. So clients that send one command at a time wait for memory together.
 func (l *Loop) Expect(s *Session, data []byte) {
 	e, b := l.engine, &l.burst
-	if b.count == shard.KeysNear || data[0] != '*' || len(s.input) > 0 || s.large != nil || s.visit != nil || !e.OneProcessor.Load() {
+	if b.count == shard.KeysNear || data[0] != '*' || !s.input.empty() || !e.routesByKey() {
 		return
 	}
-	var parser resp.Parser
-	all, n, _ := parser.Next(data, s.limits(), b.args)
-	args := all[len(b.args):]
-	if n != len(data) || len(args) == 0 { // a pipeline sees to itself
+	l.requests.begin(s, data)
+	all, _ := l.requests.parse(b.args)
+	args, alone := all[len(b.args):], l.requests.exhausted()
+	l.requests.abandon()
+	if !alone || len(args) == 0 { // a pipeline sees to itself
 		clear(args)
 		return
 	}
@@ -81,20 +74,30 @@ func (l *Loop) PrefetchExpected() {
 		l.prefetchGroups()
 	}
 	l.burst.reset()
+	l.burst.dropArgs()
 }
 
+// touchBuckets and touchRecords go straight to the shard for a single key of a single shard (BenchmarkBursts).
 func (b *burst) touchBuckets(call *shard.Call, g *group) {
+	held := call.Shards()
 	for i := g.first; i >= 0; i = b.entries[i].next {
-		if en := &b.entries[i]; !b.sameKeyFollows(en) {
+		switch en := &b.entries[i]; {
+		case en.hash == 0 || len(held) != 1:
 			en.touchBuckets(call)
+		case !b.sameKeyFollows(en):
+			held[0].PrefetchBucket(en.db, en.hash)
 		}
 	}
 }
 
 func (b *burst) touchRecords(call *shard.Call, g *group) {
+	held := call.Shards()
 	for i := g.first; i >= 0; i = b.entries[i].next {
-		if en := &b.entries[i]; !b.sameKeyFollows(en) {
+		switch en := &b.entries[i]; {
+		case en.hash == 0 || len(held) != 1:
 			en.touchRecords(call)
+		case !b.sameKeyFollows(en):
+			held[0].PrefetchRecord(en.db, en.hash)
 		}
 	}
 }
@@ -105,9 +108,9 @@ func (b *burst) notePaths(call *shard.Call, g *group) {
 	}
 }
 
-// sameKeyFollows says that the next entry of the group has the same only key, as far as hashes tell.
+// sameKeyFollows says that the next entry of the group has the same only key, as far as hashes tell. en has one key.
 func (b *burst) sameKeyFollows(en *entry) bool {
-	return en.next >= 0 && en.hash != 0 && b.entries[en.next].hash == en.hash
+	return en.next >= 0 && b.entries[en.next].hash == en.hash
 }
 
 // several says that the command has more than one place in memory to go to.

@@ -16,7 +16,7 @@ const errProtectedMode = resp.Error("DENIED Redis is running in protected mode b
 // protected_mode is on.
 func (s *Session) refuseStranger() error {
 	e := s.engine
-	if e.Params.Bool("protected-mode") && e.Accounts.Default().User().NoPassword() && !s.local() && !s.info.conn.Near {
+	if e.Params.Bool("protected-mode") && e.Accounts.Default().User().NoPassword() && !s.Local() && !s.info.conn.Near {
 		return errProtectedMode
 	}
 	return nil

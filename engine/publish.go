@@ -131,7 +131,7 @@ func (c *Context) Publish(kind ChannelKind, channel, message []byte) (receivers 
 	if c.script != nil {
 		return c.script.publish(kind, c.Args)
 	}
-	if c.InTransaction && c.Engine.cluster != nil { // where the transaction may yet be lost
+	if c.InTransaction && c.Engine.mayLoseUnits() {
 		c.transaction.messages = append(c.transaction.messages, scriptMessage{kind, c.Args})
 		return c.Engine.receivers(kind, channel)
 	}
@@ -147,17 +147,17 @@ func (c *Context) Publish(kind ChannelKind, channel, message []byte) (receivers 
 	l.deliveries.publisher = nil
 	if crowded != nil {
 		l.postParcels()
-		s.awaitLoop(crowded)
+		crowded.awaitTasks(s)
 	}
-	c.Engine.passOn(kind, c.Args)
+	c.Engine.propagateMessage(s, kind, c.Args)
 	return receivers
 }
 
 // receivers is how many subscribers a message to a channel would reach.
 func (e *Engine) receivers(kind ChannelKind, name []byte) (n int) {
 	n = e.Subscribers(kind, name)
-	if patterns := &e.channels.tables[Pattern]; kind == PlainChannel && patterns.count.Load() > 0 {
-		patterns.each(func(c *channel) {
+	if kind == PlainChannel {
+		e.channels.eachCandidate(name, func(c *channel) {
 			if c.fits(name) {
 				n += c.subscribers()
 			}
@@ -166,18 +166,12 @@ func (e *Engine) receivers(kind ChannelKind, name []byte) (n int) {
 	return n
 }
 
-// passOn gives a PUBLISH or SPUBLISH to the other servers that are to have it.
-func (e *Engine) passOn(kind ChannelKind, args [][]byte) {
-	if e.cluster != nil {
-		e.cluster.Publish(kind, args[1], args[2])
-	} else {
-		e.tellReplicas(args)
-	}
-}
-
-// tellReplicas passes on a command that has changed nothing.
-func (e *Engine) tellReplicas(args [][]byte) {
-	if r := e.Replication(); r != nil {
+// tellReplicas passes on a command that has changed nothing. Any goroutine may call it.
+func (e *Engine) tellReplicas(from *Session, args [][]byte) {
+	switch r := e.Replication().(type) {
+	case ClientTeller:
+		r.TellFrom(from.info.id, args)
+	case Replication:
 		r.Tell(args)
 	}
 }
@@ -293,8 +287,8 @@ func (p *posting) publish(e *Engine, kind ChannelKind, name, message []byte) {
 		p.text = appendHead(p.text[:0], kind, c, name)
 		p.to(c, message)
 	}
-	if patterns := &e.channels.tables[Pattern]; kind == PlainChannel && patterns.count.Load() > 0 {
-		patterns.each(func(c *channel) {
+	if kind == PlainChannel {
+		e.channels.eachCandidate(name, func(c *channel) {
 			if c.fits(name) {
 				p.text = appendHead(p.text[:0], Pattern, c, name)
 				p.to(c, message)
@@ -412,11 +406,11 @@ func (l *Loop) takeMail() {
 	}
 }
 
-// awaitLoop has the session go on when another loop has come to all that waits for it.
-func (s *Session) awaitLoop(l *Loop) {
+// awaitTasks suspends a session of another loop until this loop has come to all that waits for it. On the session's loop.
+func (l *Loop) awaitTasks(s *Session) {
 	p := &pending{session: s}
 	s.pipeline.wait(p, 0, false)
-	s.hold = holdFence
+	s.suspend(waitPipeline)
 	home := s.loop
 	l.post(func() { home.complete(p) })
 }
@@ -431,7 +425,7 @@ func (l *Loop) deliver(to []stop, text []byte, promises bool) {
 		}
 		a.mu.Lock()
 		for _, s := range a.sessions {
-			s.hear(head, text, promises)
+			s.subscriber.enqueue(head, text, promises)
 		}
 		a.mu.Unlock()
 	}
@@ -449,39 +443,14 @@ func (l *Loop) deliverLarge(a *audience, head string, text []byte, promises bool
 		switch {
 		case s.closed || s.closing:
 		case s == d.publisher:
-			s.hear(head, text, promises)
+			s.subscriber.enqueue(head, text, promises)
 		default:
-			s.sendMessages()
-			d.large[0] = s.messageKind()
-			s.interject(d.large, promises)
+			s.subscriber.flush()
+			d.large[0] = s.subscriber.messageKind()
+			s.replies.push(d.large, promises)
 		}
 	}
 	clear(d.hearers)
-}
-
-// messageKind is the first byte of a message to the session.
-func (s *Session) messageKind() byte {
-	if s.info.proto.Load() == 3 {
-		return push
-	}
-	return '*'
-}
-
-// hear adds a message to what the session is about to be sent.
-func (s *Session) hear(head string, text []byte, promises bool) {
-	if s.closed || s.closing || s.Killed() {
-		return
-	}
-	d, out := &s.loop.deliveries, &s.subscriber.outgoing
-	at := len(out.bytes)
-	out.bytes = append(append(out.bytes, head...), text...)
-	out.bytes[at] = s.messageKind()
-	out.promises = out.promises || promises
-	d.bytes += len(head) + len(text)
-	if !out.listed {
-		out.listed = true
-		d.sessions = append(d.sessions, s)
-	}
 }
 
 // settleDeliveries is called when the loop has done what it was woken for; roundOver says that
@@ -530,56 +499,24 @@ func (l *Loop) sendOutgoing() {
 			continue
 		}
 		s.subscriber.listed = false
-		s.sendMessages()
+		s.subscriber.flush()
 	}
 	clear(d.sessions[kept:])
 	d.sessions = d.sessions[:kept]
 }
 
-// sendMessages sends what has gathered for the session. Not while a command of it runs.
-func (s *Session) sendMessages() {
-	out := &s.subscriber.outgoing
-	if p := out.bytes; len(p) > 0 {
-		out.bytes, out.used = p[:0], true
-		if cap(p) > outgoingKeepBytes {
-			out.bytes = nil
-		}
-		promises := out.promises
-		out.promises = false
-		s.interject(p, promises)
-	}
-}
-
-// interject sends what is no reply: behind the replies under way, but not behind that of a
-// command which blocks.
-func (s *Session) interject(p []byte, promises bool) {
-	before := s.promises
-	s.promises = before || promises
-	switch {
-	case s.closed || s.closing:
-	case s.pipeline.empty(), s.hold == holdBlock, s.blocksElsewhere():
-		s.write(p)
-		s.promises = before
-	default:
-		s.pipeline.ready(p)
-		s.checkOutput(quietMillis())
-	}
-}
-
-// listen puts what was published so far between the replies before the command at hand and its
-// own. All before it has been answered.
-func (s *Session) listen() {
-	l := s.loop
+// deliverBeforeReply puts the messages that were published so far between the replies before the session's command at hand
+// and the reply of that command. All earlier commands have been answered.
+func (l *Loop) deliverBeforeReply(s *Session) {
 	if l.mail.Load() != nil {
 		l.deliveries.publisher = s
 		l.takeMail()
 		l.deliveries.publisher = nil
 	}
-	if s.subscriber != nil && len(s.subscriber.bytes) > 0 {
-		l.output = append(l.output, s.subscriber.bytes...)
-		s.promises = s.promises || s.subscriber.promises
-		s.subscriber.promises = false
-		s.subscriber.bytes = s.subscriber.bytes[:0]
+	if sub := s.subscriber; sub != nil && len(sub.bytes) > 0 {
+		l.output = append(l.output, sub.bytes...)
+		s.replies.promises = s.replies.promises || sub.promises
+		sub.promises, sub.bytes = false, sub.bytes[:0]
 	}
 }
 

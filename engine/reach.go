@@ -32,8 +32,7 @@ type stop struct {
 
 // find makes it the reach of the given channel.
 func (r *reach) find(c *channels, kind ChannelKind, name []byte) {
-	patterns := &c.tables[Pattern]
-	patternStripe := &patterns.stripes[0]
+	patternStripe := &c.tables[Pattern].stripes[0]
 	if r.stripe != nil && r.kind == kind && string(r.name) == string(name) &&
 		r.stripe.changes.Load() == r.changes && patternStripe.changes.Load() == r.patternChanges {
 		return
@@ -47,8 +46,8 @@ func (r *reach) find(c *channels, kind ChannelKind, name []byte) {
 	if ch := r.stripe.find(hash, name); ch != nil {
 		r.add(kind, ch)
 	}
-	if kind == PlainChannel && patterns.count.Load() > 0 {
-		patterns.each(func(ch *channel) {
+	if kind == PlainChannel {
+		c.eachCandidate(name, func(ch *channel) {
 			if ch.fits(name) {
 				r.add(Pattern, ch)
 			}

@@ -31,14 +31,21 @@ func (r *Refusal) Verbose() string {
 		return "User " + r.User + " has no permissions to access the '" + r.Object + "' key"
 	case users.NoChannel:
 		return "User " + r.User + " has no permissions to access the '" + r.Object + "' channel"
+	case users.NoDatabase:
+		return "User " + r.User + " has no permissions to access database " + r.Object
 	}
 	return strings.TrimPrefix(string(r.reply), "NOPERM ")
 }
 
-// MayRun says whether a user may run a command with these arguments, the name first; nil if so. It
+// MayRun is MayRunIn without a selected database: only the databases that the arguments name are checked.
+func (e *Engine) MayRun(account *users.Account, c *Command, args [][]byte) *Refusal {
+	return e.MayRunIn(account, noDatabase, c, args)
+}
+
+// MayRunIn says whether a user who has selected a database may run a command with these arguments, the name first; nil if so. It
 // is what every command has to be asked about that runs for a client, whoever runs it; one that is
 // refused is told to Refusals.Add as well. A user of nil may do everything.
-func (e *Engine) MayRun(account *users.Account, c *Command, args [][]byte) *Refusal {
+func (e *Engine) MayRunIn(account *users.Account, db int, c *Command, args [][]byte) *Refusal {
 	if account == nil {
 		return nil
 	}
@@ -51,6 +58,10 @@ func (e *Engine) MayRun(account *users.Account, c *Command, args [][]byte) *Refu
 	q := users.Request{Command: ruled.id, Free: c.Is(NoAuth), Args: args, Channels: c.channels(args)}
 	if u.NeedsKeys() {
 		q.Keys = c.keysFor(args, room[:0])
+	}
+	var databases [3]users.Database
+	if u.HasDatabaseRules() {
+		q.Databases, q.EveryDatabase = e.databasesFor(c, db, args, databases[:0]), ruled.Databases.Every
 	}
 	why, at := u.Judge(&q)
 	r := &Refusal{Why: why, User: account.Name()}
@@ -70,6 +81,11 @@ func (e *Engine) MayRun(account *users.Account, c *Command, args [][]byte) *Refu
 	case users.NoKey:
 		r.Object = string(args[at])
 		r.reply = "NOPERM No permissions to access a key"
+	case users.NoDatabase:
+		if r.Object, _, _ = strings.Cut(c.fullName, "|"); at > 0 {
+			r.Object = string(args[at])
+		}
+		r.reply = "NOPERM No permissions to access database"
 	default:
 		r.Object = string(args[at])
 		r.reply = "NOPERM No permissions to access a channel"
@@ -80,8 +96,8 @@ func (e *Engine) MayRun(account *users.Account, c *Command, args [][]byte) *Refu
 // keysFor appends the keys among args, and what a user needs to be allowed to do with them. What
 // has no keys because it is wrong, the body of the command will refuse.
 func (c *Command) keysFor(args [][]byte, to []users.Key) []users.Key {
-	if c.Is(PubSub) {
-		return to // what stands where a key would is a channel
+	if c.routesByOtherThanKeys() {
+		return to
 	}
 	if c.simpleKey > 0 && c.Access == nil && c.simpleKey < len(args) {
 		return append(to, users.Key{At: c.simpleKey, Access: c.permission})
@@ -93,9 +109,9 @@ func (c *Command) keysFor(args [][]byte, to []users.Key) []users.Key {
 	return to
 }
 
-// permits is MayRun for a command that the client of the session has sent, in a place.
-func (s *Session) permits(c *Command, args [][]byte, where Place) *Refusal {
-	r := s.engine.MayRun(s.info.account.Load(), c, args)
+// permits is MayRunIn for a command that the client of the session has sent, in a place.
+func (s *Session) permits(db int, c *Command, args [][]byte, where Place) *Refusal {
+	r := s.engine.MayRunIn(s.info.account.Load(), db, c, args)
 	if r != nil {
 		s.engine.Refusals.Add(s, r, where)
 	}
@@ -111,32 +127,10 @@ const (
 	InScript Place = "lua"
 )
 
-// place is where the client's commands are at the moment.
-func (s *Session) place() Place {
-	if s.multi != nil {
-		return InMulti
-	}
-	return AtTop
-}
-
-// permitted refuses a command at the gate. What leads to keys that it does not name is refused by
-// EXEC if it is queued: in Redis that is up to the command itself.
-func (s *Session) permitted(c *Command, args [][]byte) error {
-	if s.unlimited() {
-		return nil
-	}
-	s.info.command.Store(c) // also when it is refused
-	r := s.permits(c, args, s.place())
-	if r == nil || r.Why == users.Allowed && s.multi != nil {
-		return nil
-	}
-	return r.reply
-}
-
 // stillPermitted is the reply of EXEC to a command that was queued, and that the user may not run
 // any more; nil if he may.
-func (s *Session) stillPermitted(c *Command, args [][]byte) error {
-	r := s.permits(c, args, InMulti)
+func stillPermitted(s *Session, c *Command, args [][]byte) error {
+	r := s.permits(s.db, c, args, InMulti)
 	if r == nil {
 		return nil
 	}
@@ -148,6 +142,8 @@ func (s *Session) stillPermitted(c *Command, args [][]byte) error {
 		why = "no permission to execute the command or subcommand"
 	case users.NoKey:
 		why = "no permission to touch the specified keys"
+	case users.NoDatabase:
+		why = "no permission to access the database"
 	}
 	return resp.Error("NOPERM ACLs rules changed between the moment the transaction was accumulated and the EXEC call. " +
 		"This command is no longer allowed for the following reason: " + why)
@@ -155,9 +151,9 @@ func (s *Session) stillPermitted(c *Command, args [][]byte) error {
 
 // whilePermitted is the body of a command that has waited: meanwhile the user may have lost the
 // permission for it. It may run on any goroutine.
-func (s *Session) whilePermitted(c *Command) shard.Handler {
+func whilePermitted(s *Session, c *Command) shard.Handler {
 	return func(call *shard.Call) error {
-		if r := s.permits(c, call.Args, AtTop); r != nil {
+		if r := s.permits(call.DB.Number, c, call.Args, AtTop); r != nil {
 			return shard.Rejected{Reply: r.reply}
 		}
 		return c.Run(call)
@@ -211,6 +207,8 @@ func (l *Refusals) Add(s *Session, r *Refusal, where Place) {
 		e.Totals.KeysDenied.Add(1)
 	case users.NoChannel:
 		e.Totals.ChannelsDenied.Add(1)
+	case users.NoDatabase:
+		e.Totals.DatabasesDenied.Add(1)
 	}
 	now := e.clock.Now()
 	entry := &RefusalEntry{

@@ -1,18 +1,23 @@
 package engine
 
 import (
+	"maps"
 	"net"
+	"slices"
 	"sort"
 	"sync"
 	"sync/atomic"
 
+	"hyperkv/engine/users"
 	"hyperkv/resp"
 )
 
 // registry knows all clients. Safe for concurrent use.
 type registry struct {
-	mu       sync.Mutex
-	sessions map[int64]*Session
+	mu        sync.Mutex // guards the two maps, and changes of a listed session's account
+	sessions  map[int64]*Session
+	byAccount map[*users.Account]map[*Session]struct{}
+
 	nextID   atomic.Int64
 	count    atomic.Int64
 	blocked  atomic.Int64
@@ -25,7 +30,9 @@ type registry struct {
 	evicting    sync.Mutex    // held by who disconnects clients for that
 }
 
-func (r *registry) init() { r.sessions = make(map[int64]*Session) }
+func (r *registry) init() {
+	r.sessions, r.byAccount = make(map[int64]*Session), make(map[*users.Account]map[*Session]struct{})
+}
 
 func (r *registry) add(s *Session, max int64) error {
 	if r.count.Add(1) > max && max > 0 {
@@ -35,6 +42,7 @@ func (r *registry) add(s *Session, max int64) error {
 	s.info.id = r.nextID.Add(1)
 	r.mu.Lock()
 	r.sessions[s.info.id] = s
+	r.index(s)
 	r.mu.Unlock()
 	return nil
 }
@@ -43,12 +51,63 @@ func (r *registry) remove(s *Session) {
 	r.mu.Lock()
 	_, listed := r.sessions[s.info.id]
 	delete(r.sessions, s.info.id)
+	r.unindex(s)
 	r.mu.Unlock()
 	if listed {
 		r.count.Add(-1)
 		s.info.gone.Store(true)
-		s.charge()
+		s.memory.charge()
 	}
+}
+
+// index files a session under its account. mu is held.
+func (r *registry) index(s *Session) {
+	account := s.info.account.Load()
+	if r.byAccount[account] == nil {
+		r.byAccount[account] = make(map[*Session]struct{})
+	}
+	r.byAccount[account][s] = struct{}{}
+}
+
+// unindex undoes index. mu is held.
+func (r *registry) unindex(s *Session) {
+	account := s.info.account.Load()
+	if delete(r.byAccount[account], s); len(r.byAccount[account]) == 0 {
+		delete(r.byAccount, account)
+	}
+}
+
+// setAccount gives a session another account. It is called by the session's owner.
+func (r *registry) setAccount(s *Session, account *users.Account) {
+	if s.info.account.Load() == account {
+		return
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.move(s, account)
+}
+
+// move is setAccount while mu is held.
+func (r *registry) move(s *Session, account *users.Account) {
+	r.unindex(s)
+	s.info.account.Store(account)
+	if r.sessions[s.info.id] == s {
+		r.index(s)
+	}
+}
+
+// of lists the clients that are logged in to an account.
+func (r *registry) of(account *users.Account) []*Session {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return slices.Collect(maps.Keys(r.byAccount[account]))
+}
+
+// dropGone removes the identifiers of clients that are gone from a list, in place.
+func (r *registry) dropGone(ids []int64) []int64 {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return slices.DeleteFunc(ids, func(id int64) bool { return r.sessions[id] == nil })
 }
 
 // Clients lists all clients by identifier; of a Session that is not the
@@ -84,7 +143,7 @@ func (s *Session) Kill(by *Session) {
 	s.info.killed.Store(true)
 	s.engine.clients.remove(s)
 	if s == by {
-		if s.hold != holdExec { // else the loop has the rest of the session; see finished
+		if s.suspended != waitTransaction { // else the loop has the rest of the session; see finished
 			s.CloseAfterReply()
 		}
 		return
@@ -95,8 +154,8 @@ func (s *Session) Kill(by *Session) {
 // Killed says whether Kill was called. Safe for concurrent use.
 func (s *Session) Killed() bool { return s.info.killed.Load() }
 
-// local says whether the client is on the same machine.
-func (s *Session) local() bool {
+// Local says whether the client is on the same machine. Safe for concurrent use.
+func (s *Session) Local() bool {
 	if s.info.conn.Relayed {
 		return false
 	}

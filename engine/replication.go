@@ -39,6 +39,11 @@ type Replication interface {
 	NewHistory()
 }
 
+// A ClientTeller is a Replication that is told which client a command of Tell is from, so that clients need not share a lock.
+type ClientTeller interface {
+	TellFrom(client int64, args [][]byte)
+}
+
 // ReplicaWishes are what a replica has said of itself before it asks for the dataset.
 type ReplicaWishes struct {
 	Host string // "": where it connects from
@@ -52,6 +57,12 @@ type ReplicaWishes struct {
 	Modern  bool
 	// SnapshotOnly: it wants nothing of what comes after. WithoutKeys: not even keys.
 	SnapshotOnly, WithoutKeys bool
+	// Partial: it takes a cluster's snapshot even if some groups have no leader.
+	Partial bool
+	// ShownAsPrimary: CLUSTER NODES has shown this node to the session as a primary. ShownSlots are the node's slots in
+	// the first such reply, as in "0-99 200-299".
+	ShownAsPrimary bool
+	ShownSlots     string
 
 	// Continue: it has what History had up to Position; without it, it wants all.
 	// Named: it understands a reply that names the history.
@@ -161,23 +172,22 @@ func (e *Engine) CloseToWrites(on bool) { e.closed.set(closedWrites, on) }
 // CloseStale refuses commands on data that may be out of date.
 func (e *Engine) CloseStale(on bool) { e.closed.set(closedStale, on) }
 
-// GoodReplicas is how many replicas are there, and not too far behind.
-func (e *Engine) GoodReplicas() int64 {
-	if e.cluster != nil {
-		return e.fewestGoodFollowers()
-	}
-	return e.limits.replicasGood.Load()
-}
-
 // SetGoodReplicas says how many replicas are there, and not too far behind.
 func (e *Engine) SetGoodReplicas(n int) { e.limits.replicasGood.Store(int64(n)) }
 
 // ReleaseBlocked ends the waits of clients in commands that may write, and those for
 // replicas, whose positions are of another stream from now on: the server is a replica.
+// A client that understands REDIRECT is sent to the primary, also from a blocking read unless it has sent READONLY.
 func (e *Engine) ReleaseBlocked() {
+	redirect := e.redirectToPrimary()
 	for _, s := range e.Clients() {
-		b := s.info.blocking.Load()
-		if c := s.info.command.Load(); c != nil && c.Is(Write) || b != nil && b.timedOut != nil {
+		b, c, flags := s.info.blocking.Load(), s.info.command.Load(), s.info.flags.Load()
+		writes := c != nil && c.Is(Write)
+		readsPrimary := c != nil && c.Is(Read) && flags&flagReadOnly == 0
+		switch {
+		case redirect != nil && flags&flagRedirect != 0 && (writes || readsPrimary):
+			s.unblockWith(redirect)
+		case writes || b != nil && b.timedOut != nil:
 			s.unblockWith(resp.ErrUnblockedRole)
 		}
 	}

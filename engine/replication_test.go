@@ -116,7 +116,7 @@ func TestApplier(t *testing.T) {
 	apply("", "RENAME "+x+" "+y) // there it was still there
 	p.ask("$1\r\n6\r\n", "GET", y)
 	want := []string{
-		"1 0SET x 1", "3 0MSET x 2 y 2", "3 0SET x 3 0SET y 3", "1 0SET x 4 0DEL x 0SET x 5", "3 0SET x 6 0SET y 6", "1 0PEXPIREAT x 500", "3 0RENAME x y",
+		"1 0SET x 1", "2 0MSET x 2 y 2", "2 0SET x 3 0SET y 3", "1 0SET x 4 0DEL x 0SET x 5", "2 0SET x 6 0SET y 6", "1 0PEXPIREAT x 500", "2 0RENAME x y",
 	}
 	for i := range want {
 		want[i] = strings.ReplaceAll(strings.ReplaceAll(want[i], "x", x), "y", y)

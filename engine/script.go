@@ -27,6 +27,7 @@ type ScriptRun struct {
 	task      *longTask
 	call      *shard.Call // with the turns of the task's shards
 	all       bool        // they are all that it may come to
+	oneGroup  bool        // it may use only the keys of one Raft group
 	slot      int         // to which it is kept, or allSlots
 	seeksSlot bool        // it ends at its first key, whose slot that is then: see scriptslot.go
 	held      []bool      // by index, which they are
@@ -49,8 +50,9 @@ type ScriptRun struct {
 
 // scriptOutcome is what has become of a script.
 type scriptOutcome struct {
-	refused bool // it has not begun
-	failed  bool // there is an error in its reply
+	replyBytes int
+	refused    bool // it has not begun
+	failed     bool // there is an error in its reply
 }
 
 // ErrMoreShards ends a script that has come to a key of a shard which it does not have. The
@@ -73,6 +75,15 @@ const (
 // Pause is called by the script every few microseconds. It may go on on another goroutine. An
 // error ends it, whatever it says to that.
 func (r *ScriptRun) Pause() error { return r.task.Pause() }
+
+// LoopNumber is the same for the scripts of all clients of one event loop, and is not negative. The script may run
+// on another goroutine all the same.
+func (r *ScriptRun) LoopNumber() int {
+	if index := r.task.loop.index; index >= 0 {
+		return index
+	}
+	return int(r.Session.info.id) // an embedded client is a loop of its own
+}
 
 // Now is the time, in milliseconds since the epoch, at which the script has begun.
 func (r *ScriptRun) Now() int64 { return r.call.Clock }
@@ -134,12 +145,21 @@ const (
 func (r *ScriptRun) Do(c *Command, args [][]byte, proto int, rights ScriptRight) (reply []byte, err error) {
 	w := &r.answers
 	w.Buf, w.Proto = w.Buf[:0], proto
-	if refusal := r.refusal(c, args, rights); refusal == errSeeksSlot {
+	if refusal := r.gate(c, args, rights); refusal == errSeeksSlot {
 		return nil, ErrMoreShards
 	} else if refusal != nil {
 		r.reject(c, refusal)
 		w.Error(refusal)
 		return w.Buf, nil
+	}
+	if c.Level != nil {
+		if refusal, err := r.awaitLevel(c, args); err != nil {
+			return nil, err
+		} else if refusal != nil {
+			r.reject(c, refusal)
+			w.Error(refusal)
+			return w.Buf, nil
+		}
 	}
 	r.called++
 	if m := &r.Engine.Monitors; m.any() && !c.Is(SkipMonitor) {
@@ -167,8 +187,8 @@ func (r *ScriptRun) Do(c *Command, args [][]byte, proto int, rights ScriptRight)
 			return w.Buf, nil
 		}
 		if !r.all {
-			for i, needed := range x.taken {
-				if needed && !r.held[i] {
+			for i := range x.taken.each {
+				if !r.held[i] {
 					return r.wander(nil)
 				}
 			}
@@ -181,7 +201,7 @@ func (r *ScriptRun) Do(c *Command, args [][]byte, proto int, rights ScriptRight)
 		r.wrote = c.Flags&Write != 0
 		if !r.undoes && (r.wrote || r.mayRepeatMisses()) {
 			r.undoes = true
-			call.BeginUndo(int(r.Engine.config.ScriptUndoLimit))
+			call.BeginUndo(int(r.Engine.limits.scriptUndo.Load()))
 		}
 	}
 	r.task.at = call.Execute(c.body(call), r.task.at)
@@ -233,8 +253,9 @@ func (r *ScriptRun) publish(kind ChannelKind, args [][]byte) (receivers int) {
 	return r.Engine.receivers(kind, args[1])
 }
 
-// deliver sends the messages of a unit that is over, and whose turns the call still has.
-func (s *Session) deliver(call *shard.Call, messages []scriptMessage) {
+// publishMessages sends the messages of a unit that is over, and whose turns the call still has. In a cluster they wait until
+// the group has committed the unit.
+func publishMessages(s *Session, call *shard.Call, messages []scriptMessage) {
 	if len(messages) == 0 {
 		return
 	}
@@ -242,58 +263,14 @@ func (s *Session) deliver(call *shard.Call, messages []scriptMessage) {
 	send := func() {
 		for _, m := range messages {
 			e.Publish(m.kind, m.args[1], m.args[2])
-			e.passOn(m.kind, m.args)
+			e.propagateMessage(s, m.kind, m.args)
 		}
 	}
-	if s.visit != nil && s.visit.current != nil {
+	if s.cluster.currentTenure() != nil {
 		e.cluster.WhenTaken(call.Shards()[0], send)
 	} else {
 		send()
 	}
-}
-
-// refusal is why a command may not run now. What the server is short of is no reason any more
-// once the script has written: it would be left half done.
-func (r *ScriptRun) refusal(c *Command, args [][]byte, rights ScriptRight) error {
-	e := r.Engine
-	if refused := r.Session.permits(c, args, InScript); refused != nil {
-		return resp.Error("ERR ACL failure in script: " + refused.Verbose())
-	}
-	if c.Flags&(Write|MayReplicate) != 0 && rights&MayWrite == 0 {
-		return ErrScriptReadOnly
-	}
-	if e.Shards.Router.Partitioned() {
-		if err := r.beyondGroup(c, args); err != nil {
-			return err
-		}
-	}
-	if r.messageBytes > 0 && c.Is(PubSub) && int64(r.messageBytes+argsRoom(args)) > e.limits.scriptMemory.Load() {
-		return errScriptMessages
-	}
-	if c.Flags&DenyOOM != 0 && r.call.Recorded() && !r.mayRecord(args) {
-		return errScriptRecord
-	}
-	if r.wrote {
-		return nil
-	}
-	if c.Flags&Write != 0 {
-		if refused := e.writeRefusal(c.Is(DenyOOM)); refused != nil {
-			return *refused
-		}
-		if r.lacksReplicas() {
-			return resp.ErrNoReplicas
-		}
-	}
-	if c.Flags&DenyOOM != 0 && rights&MayGrow == 0 && r.poor {
-		return resp.ErrOOM
-	}
-	if closed := e.closed.load() &^ (closedBusy | closedBusyFunction); closed != 0 {
-		if closed&closedStale != 0 && !c.Is(Stale) {
-			return ErrScriptStale
-		}
-		return closed.refuse(c.Flags, c.Flags)
-	}
-	return nil
 }
 
 const errScriptRecord resp.Error = "ERR not enough memory: the script has written far more than the dataset holds, and the record of that for the AOF and replicas would pass script_memory_max"
@@ -336,7 +313,8 @@ func (r *ScriptRun) run(t *longTask, call *shard.Call, c *Command, args [][]byte
 	r.messages, r.messageBytes, r.recordBytes, r.called = nil, 0, 0, 0
 	r.scriptOutcome = scriptOutcome{}
 	r.Wandered, r.wrote, r.undoes, r.poor = false, false, false, e.outOfMemory()
-	r.all, r.slot = len(t.shards) == len(e.Shards.Shards) || e.Shards.Router.Partitioned(), allSlots
+	r.oneGroup = e.shardsAreGroups()
+	r.all, r.slot = len(t.shards) == len(e.Shards.Shards) || r.oneGroup, allSlots
 	if r.held == nil {
 		r.held = make([]bool, len(e.Shards.Shards))
 	}
@@ -366,6 +344,7 @@ func (r *ScriptRun) run(t *longTask, call *shard.Call, c *Command, args [][]byte
 		s.info.commands.Add(r.called)
 	}
 	if err == nil {
+		r.replyBytes = w.Len() - mark
 		return nil
 	}
 	w.Buf = w.Buf[:mark]
@@ -375,12 +354,13 @@ func (r *ScriptRun) run(t *longTask, call *shard.Call, c *Command, args [][]byte
 			s.loop.errors.count(err)
 		}
 		w.Line('-', err.Error())
+		r.replyBytes = w.Len() - mark
 	}
 	return err
 }
 
 // countScript counts a script that is over.
-func (s *Session) countScript(counter *shard.CommandCounter, c *Command, o scriptOutcome, args [][]byte, took int64) {
+func countScript(s *Session, counter *shard.CommandCounter, c *Command, o scriptOutcome, args [][]byte, took int64) {
 	if o.refused {
 		counter.Rejected(c.id)
 		return
@@ -388,5 +368,5 @@ func (s *Session) countScript(counter *shard.CommandCounter, c *Command, o scrip
 	if o.failed {
 		counter.Failed(c.id)
 	}
-	s.countRun(counter, c, args, took)
+	s.countRun(counter, c, args, took, o.replyBytes)
 }

@@ -169,6 +169,8 @@ func TestBusyScript(t *testing.T) {
 	if err := <-killScript(e, false); err != resp.ErrNotBusy {
 		t.Errorf("%v", err)
 	}
+	exec.ask("+OK\r\n", "MULTI") // before the script: once that is busy, nothing is queued
+	exec.ask("+QUEUED\r\n", "GET", key)
 	slow.send(script([]string{key}, "SPIN 60000")...)
 	shown := make(chan bool)
 	go func() { // somebody asks all the time
@@ -178,10 +180,10 @@ func TestBusyScript(t *testing.T) {
 		close(shown)
 	}()
 	waiting.send("GET", key)
-	exec.feed(transaction([]string{"GET", key}))
+	exec.send("EXEC")
 	waiting.expect(busyReply)
 	<-shown
-	exec.expect("+OK\r\n+QUEUED\r\n-" + string(resp.ExecAborted(resp.ErrBusyScript)) + "\r\n")
+	exec.expect("-" + string(resp.ExecAborted(resp.ErrBusyScript)) + "\r\n")
 	after.ask(busyReply, "GET", keyOn(e, 1, 1))
 	after.ask("+OK\r\n", "MULTI")
 	after.ask("+OK\r\n", "DISCARD")
@@ -300,7 +302,7 @@ func TestScriptOfNobody(t *testing.T) {
 	p.session.Closed(nil)
 	other := connect(t, e)
 	other.ask("$1\r\n1\r\n", "GET", "a")
-	p.wait("end", func() bool { return p.session.input == nil && p.session.hold == holdNone })
+	p.wait("end", func() bool { return p.session.input.buffer == nil && p.session.suspended == notSuspended })
 }
 
 func TestCoroutine(t *testing.T) {

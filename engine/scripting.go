@@ -4,7 +4,6 @@ import (
 	"time"
 
 	"hyperkv/internal/clock"
-	"hyperkv/resp"
 )
 
 // Scripting is what the family of scripts and functions keeps, for those who show it or
@@ -20,7 +19,8 @@ type Scripting interface {
 	// Libraries are the sources by name, and RemoveLibrary removes one.
 	Libraries() map[string]string
 	RemoveLibrary(name string)
-	// Source finds a script by its SHA1. Remember keeps one as EVAL does, if it compiles.
+	// Source finds a script by its SHA1. Remember keeps one as EVAL does, unless it is known not to compile. It
+	// never takes long.
 	Source(sha []byte) (source string, known bool)
 	Remember(source []byte)
 }
@@ -38,52 +38,30 @@ func (e *Engine) Scripting() Scripting {
 	return s
 }
 
-// Admit refuses a script that needs these rights, as the gate refuses a command: before it has begun.
-func (r *ScriptRun) Admit(needs ScriptRight) error {
-	err := r.admit(needs)
-	r.refused = err != nil
-	return err
-}
-
-func (r *ScriptRun) admit(needs ScriptRight) error {
-	e := r.Engine
-	writes := needs&MayWrite != 0
-	if writes && needs&MayGrow == 0 && r.poor {
-		return resp.ErrOOM
-	}
-	closed := e.closed.load()
-	if writes {
-		if refused := e.writesRefused.Load(); refused != nil {
-			return *refused
-		}
-		if r.lacksReplicas() {
-			return resp.ErrNoReplicas
-		}
-		if closed&closedWrites != 0 {
-			return resp.ErrReadOnly
-		}
-	}
-	if closed&closedStale != 0 && needs&MayBeStale == 0 {
-		return resp.ErrMasterDown
-	}
-	return nil
-}
-
 // RunningScript is a script that takes long.
 type RunningScript struct {
 	Args [][]byte
 	Took time.Duration
 }
 
-// LongScript is the script that others wait for, nil if there is none.
+// LongScript is the script that others wait for, or else the function that has run longest off its event loop; nil if there is
+// neither.
 func (e *Engine) LongScript() (running *RunningScript, isFunction bool) {
 	l := &e.scripts
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for t := range l.away {
-		if sent := t.sent.Load(); t.busy && sent != nil {
-			return &RunningScript{Args: *sent, Took: time.Duration(clock.TakeStamp().Since(t.began))}, t.kind == scriptFunction
+		sent, function := t.sent.Load(), t.runs(scriptFunction)
+		if sent == nil || !t.busy && !function {
+			continue
+		}
+		script := &RunningScript{Args: *sent, Took: time.Duration(clock.TakeStamp().Since(t.began))}
+		if t.busy {
+			return script, function
+		}
+		if running == nil || script.Took > running.Took {
+			running = script
 		}
 	}
-	return nil, false
+	return running, running != nil
 }

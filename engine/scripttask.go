@@ -5,23 +5,25 @@ import (
 	"time"
 
 	"hyperkv/internal/clock"
+	"hyperkv/internal/longcopy"
 	"hyperkv/resp"
 )
 
 // A scriptTask is a script that is no part of EXEC, or several that a client has sent one after the
 // other. They need the same shards, so that small ones do not pay for turns and coroutines one by one:
 //
-//	process ──► EVALSHA EVALSHA EVALSHA GET …      as many as there are scripts
-//	            └── one task, run in order ──┘     until one takes long, or others are to be served
+//	requestReader ──► EVALSHA EVALSHA EVALSHA GET …      as many as there are scripts
+//	                  └── one task, run in order ──┘     until one takes long, or others are to be served
 //
-// What a task has not come to then is left to process, which begins another one with it. If the shards are
-// busy, all of the task waits for them.
+// The task only peeks at the scripts behind the first. Those that it does not come to stay in the reader, and begin another
+// task. If the shards are busy, the whole task waits for them. Its replies then leave together, so it stops when they are
+// long, or when it has stored much, and requeues its other scripts.
 type scriptTask struct {
 	longTask
 	scripts []scriptCall
 	args    [][]byte // of all of them
 	next    int      // the script that runs, or is to run
-	left    int      // bytes of the commands that are left to process
+	retried bool     // the only script was requeued; see scriptslot.go
 	sentOn  bool     // none has run on the loop: all of them run wherever their shards are had
 	script  ScriptRun
 	writer  resp.Writer
@@ -29,14 +31,16 @@ type scriptTask struct {
 	delivered  int
 	clock, now int64     // of the first beginning of the script that begins again
 	time       time.Time // as it has asked for it
-	keep       func()    // what is needed for longer
+	// grownBytes is what its scripts have added to the dataset, if that counts: see growth.go.
+	grownBytes int64
+	keep       func() // what is needed for longer
 }
 
 // scriptCall is one script of a task.
 type scriptCall struct {
 	command  *Command
 	from, to int // its arguments, among those of the task
-	size     int // of the command as it was sent, if it is not the first
+	size     int // of the command as it was sent
 	replied  int // where its reply ends
 	outcome  scriptOutcome
 	took     int64 // nanoseconds
@@ -50,68 +54,40 @@ const (
 	seriesShare = loopShare / 4
 )
 
-// takeScripts sees off the script that dispatch has set aside, and those behind it, at the beginning of
-// data, that run with it. It returns how much of data they took. ran is false if the session has to
-// wait first.
-func (s *Session) takeScripts(data []byte) (used int, ran bool) {
-	l := s.loop
-	c, args := l.scripts, l.current
-	l.scripts = nil
-	if !s.fence() {
-		return 0, false
-	}
-	s.show(c, args)
-	used = s.startScripts(c, args, data)
-	if s.caching == cachingNext {
-		s.uncache(c)
-	}
-	return used, true
-}
-
-// startScripts sees off a script, with those at the beginning of data that can run with it, and returns
-// how much of data they took. The pipeline is fenced.
-func (s *Session) startScripts(c *Command, args [][]byte, data []byte) (used int) {
-	l := s.loop
+// runScripts runs the script at hand, and the scripts behind it that can share its task. The pipeline is fenced.
+func (l *Loop) runScripts(s *Session, c *Command, args [][]byte) {
 	t := l.takeScriptTask()
-	if err := t.add(s, c, args, 0); err != nil {
+	if err := t.add(s, c, request{args: args, size: l.requests.size}); err != nil {
 		l.script = t
 		s.Refuse(c, err)
-		return 0
+		s.disk.passed(1)
+		s.tracking.dispatched(c)
+		return
 	}
-	t.script.seeksSlot = s.seeksSlot()
-	s.forgetScriptSlot()
-	if s.reply == replyOn && s.unlimited() && s.subscriber == nil && s.tracking.Load() == nil && !l.engine.Monitors.any() {
-		for len(t.scripts) < seriesMax && used < len(data) && data[used] == '*' {
-			size := s.takeNext(t, data[used:])
-			if size == 0 {
-				break
-			}
-			used += size
+	t.script.seeksSlot = l.engine.shardsAreGroups() && s.cluster.currentTenure() == nil
+	s.cluster.forgetScriptSlot()
+	if s.reply == replyOn && s.unlimited() && !s.isTenant() && s.subscriber == nil && !s.tracking.on() && !l.engine.Monitors.any() {
+		for len(t.scripts) < seriesMax && s.disk.covers(len(t.scripts)+1) && t.addNext(s) {
 		}
 	}
-	t.runAll(s)
-	return used - t.left
+	taken := t.runAll(s)
+	l.requests.skip(taken - 1)
+	s.disk.passed(taken)
+	if !t.retried {
+		s.tracking.dispatched(c)
+	}
 }
 
-// takeNext adds the command at the beginning of data to a task, if it is a script that can run with
-// the others, and returns its size, or 0. One that is refused comes to the gate once more: for clients
-// who may do everything that leaves no trace.
-func (s *Session) takeNext(t *scriptTask, data []byte) (size int) {
-	e := s.engine
-	from := len(t.args)
-	// Not the session's parser: that one remembers how far an incomplete command has come, and process may
-	// have to go on with an earlier command of the task.
-	var parser resp.Parser
-	args, size, err := parser.Next(data, s.limits(), t.args)
-	if err != nil || size == 0 || len(args) == from { // process comes to the same error
-		return 0
+// addNext adds the command behind the task's scripts, if that is a script that can run with them. A script that is refused
+// here comes to the gate once more, which leaves no trace for a client that may do everything.
+func (t *scriptTask) addNext(s *Session) (added bool) {
+	next, found := s.loop.requests.peek(len(t.scripts) - 1)
+	if !found {
+		return false
 	}
-	args = args[from:len(args):len(args)]
-	c, err := e.Table.Resolve(args)
-	if err != nil || c.Script == nil || e.pause.holds(s, c, args) || s.gate(c, args) != nil || !s.admitsNext(c, args) || t.add(s, c, args, size) != nil {
-		return 0
-	}
-	return size
+	c, err := s.engine.Table.Resolve(next.args)
+	return err == nil && c.Script != nil && !s.engine.pause.holds(s, c, next.args) && s.gate(c, next.args) == nil &&
+		s.cluster.admitsNextScript(c, next.args) && t.add(s, c, next) == nil
 }
 
 // takeScriptTask returns a task for scripts: the last one, if it never left the loop.
@@ -139,11 +115,11 @@ func (l *Loop) takeScriptTask() *scriptTask {
 const errOtherShards resp.Error = "ERR the script needs other shards"
 
 // add appends a script. The first one decides which shards the task has.
-func (t *scriptTask) add(s *Session, c *Command, args [][]byte, size int) error {
+func (t *scriptTask) add(s *Session, c *Command, r request) error {
 	e := s.engine
 	x := &s.loop.crossing
 	x.begin(e)
-	if err := x.include(e, c, args); err != nil {
+	if err := x.include(e, c, r.args); err != nil {
 		return err
 	}
 	if len(t.scripts) == 0 {
@@ -152,42 +128,40 @@ func (t *scriptTask) add(s *Session, c *Command, args [][]byte, size int) error 
 		return errOtherShards
 	}
 	from := len(t.args)
-	t.args = append(t.args, args...)
-	t.scripts = append(t.scripts, scriptCall{command: c, from: from, to: len(t.args), size: size})
-	s.promises = s.promises || !c.Is(Read)
+	t.args = append(t.args, r.args...)
+	t.scripts = append(t.scripts, scriptCall{command: c, from: from, to: len(t.args), size: r.size})
+	s.replies.promises = s.replies.promises || !c.Is(Read)
 	return nil
 }
 
-// runAll runs the task as soon as its shards can be had.
-func (t *scriptTask) runAll(s *Session) {
+// runAll runs the task as soon as its shards can be had, and returns how many of its scripts it has taken on.
+func (t *scriptTask) runAll(s *Session) (taken int) {
 	l := s.loop
 	e := l.engine
 	x := &l.crossing
 	x.finish(e)
 	if some := e.Shards.Shards; len(x.shards) == 0 {
-		if s.visit != nil && s.visit.current != nil {
-			some = s.visit.current.Shards
+		if tenure := s.cluster.currentTenure(); tenure != nil {
+			some = tenure.Shards
 		}
 		x.shards = append(x.shards, some[l.index%len(some)])
 	}
-	t.next, t.left, t.delivered = 0, 0, 0
-	if t.start(s, x.shards, t.keep) {
+	t.next, t.retried, t.delivered, t.grownBytes = 0, false, 0, 0
+	over := t.start(s, x.shards, t.keep)
+	if taken = len(t.scripts); over {
 		clear(t.args)
 		t.args, t.scripts = t.args[:0], t.scripts[:0]
 		l.script = t
 	}
+	return taken
 }
 
-// cut leaves all but the first n scripts to process. It changes nothing once the task has left the
-// loop, because there is only one then that has not run.
+// cut leaves all but the first n scripts in the requestReader. It changes nothing once the task has left the
+// loop, because there is only one script then that has not run.
 func (t *scriptTask) cut(n int) {
-	if n >= len(t.scripts) {
-		return
+	if n < len(t.scripts) {
+		t.scripts = t.scripts[:n]
 	}
-	for i := range t.scripts[n:] {
-		t.left += t.scripts[n+i].size
-	}
-	t.scripts = t.scripts[:n]
 }
 
 // keepRest prepares the task to go on elsewhere, with the script that is under way.
@@ -200,13 +174,13 @@ func (t *scriptTask) keepRest() {
 	} else {
 		t.cut(t.next + 1)
 	}
-	t.args = t.session.keepArgs(t.args)
+	t.args = t.session.input.keepArgs(t.args)
 	if t.next == len(t.scripts) { // all have run, and something goes on behind them
 		return
 	}
 	if t.next > 0 { // who waits for a reply need not wait for the next script
 		l, replied := t.loop, t.scripts[t.next-1].replied
-		l.output = append(l.output, t.writer.Buf[t.delivered:replied]...)
+		l.output = longcopy.Append(l.output, t.writer.Buf[t.delivered:replied])
 		t.delivered = replied
 	}
 	args := t.argsOf(&t.scripts[t.next])
@@ -226,7 +200,7 @@ func (t *scriptTask) perform(*longTask) {
 		w.Buf = w.Buf[:t.scripts[t.next-1].replied]
 	}
 	t.call.BeginClient(&s.client, w)
-	for t.next < len(t.scripts) {
+	for stops := false; !stops && t.next < len(t.scripts); {
 		c := &t.scripts[t.next]
 		if t.wantsAll = t.performOne(c) == ErrMoreShards && !t.script.seeksSlot; t.wantsAll {
 			if !t.sentOn {
@@ -242,15 +216,13 @@ func (t *scriptTask) perform(*longTask) {
 			}
 		}
 		t.next++
+		grewMuch := t.grownBytes > s.engine.Shards.UncheckedBytesMax()
 		switch {
-		case t.open.Load() == 1 && !t.away && !t.call.Overtaken() && t.at.Since(t.began) <= seriesShare && len(w.Buf) <= seriesBytes:
+		case t.open.Load() == 1 && !t.away && !t.call.Overtaken() && t.at.Since(t.began) <= seriesShare && len(w.Buf) <= seriesBytes && !grewMuch:
 		case t.sentOn:
-			t.again = t.next < len(t.scripts)
+			t.again, stops = t.next < len(t.scripts) && len(w.Buf) <= outputBurstBytes && !grewMuch, true
 		default:
 			t.cut(t.next)
-		}
-		if t.again {
-			break
 		}
 	}
 	t.call.EndClient()
@@ -273,10 +245,18 @@ func (t *scriptTask) performOne(c *scriptCall) error {
 	began := t.at
 	r := &t.script
 	call.MakeRoom() // if there is none, the script finds itself poor
+	call.MakeRoomIn(s.db)
+	measures, bytesBefore := s.engine.Shards.UncheckedBytesMax() > 0, int64(0)
+	if measures {
+		bytesBefore = call.DataBytes()
+	}
 	call.BeginUnit()
 	err := r.run(&t.longTask, call, c.command, t.argsOf(c), &t.writer, s.db)
 	call.EndUnit()
-	s.deliver(call, r.messages)
+	if measures {
+		t.grownBytes += max(call.DataBytes()-bytesBefore, 0)
+	}
+	publishMessages(s, call, r.messages)
 	if err == ErrMoreShards {
 		return err
 	}
@@ -294,17 +274,34 @@ func (t *scriptTask) finish() {
 	s := t.session
 	if r := &t.script; r.seeksSlot && r.slot >= 0 { // it was alone in its task
 		t.clock, t.now, t.time = 0, 0, time.Time{}
-		s.repeatAt(r.slot, t.argsOf(&t.scripts[0]), t.drop)
+		t.retried = true
+		s.cluster.retryScriptAt(r.slot, request{args: cloneArgs(t.argsOf(&t.scripts[0])), size: t.scripts[0].size}, t.drop)
 		return
 	}
-	for i := range t.scripts {
+	s.disk.growth.add(s.engine.Shards, t.grownBytes)
+	for i := range t.scripts[:t.next] {
 		c := &t.scripts[i]
-		s.countScript(s.loop.counter, c.command, c.outcome, t.argsOf(c), c.took)
+		countScript(s, s.loop.counter, c.command, c.outcome, t.argsOf(c), c.took)
+	}
+	if t.next < len(t.scripts) {
+		t.requeueRest()
 	}
 }
 
+// requeueRest puts the scripts that have not run back at the front of the session's input, where they wait like any
+// other command until the client has read enough. Their slots in the pipeline stay empty. On the loop, while the
+// session is suspended.
+func (t *scriptTask) requeueRest() {
+	var rest []request
+	for i := t.next; i < len(t.scripts); i++ {
+		t.replies[i].start, t.replies[i].end = 0, 0
+		rest = append(rest, request{args: t.argsOf(&t.scripts[i]), size: t.scripts[i].size})
+	}
+	t.session.input.requeue(rest...)
+}
+
 func kindOf(c *Command) scriptKind {
-	if c.fullName == "fcall" || c.fullName == "fcall_ro" {
+	if c.fullName == "fcall" || c.fullName == "fcall_ro" || c.parent != nil && c.parent.fullName == "function" {
 		return scriptFunction
 	}
 	return scriptEval

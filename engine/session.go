@@ -6,8 +6,6 @@ import (
 
 	"hyperkv/engine/users"
 	"hyperkv/internal/clock"
-	"hyperkv/internal/config"
-	"hyperkv/resp"
 	"hyperkv/shard"
 )
 
@@ -36,88 +34,59 @@ type ConnInfo struct {
 	// local, whatever its address. Near says that this client is known to be on this machine, so that protected
 	// mode lets it in.
 	Relayed, Near bool
-	// CertificateUsers are the names of users in the certificate of the client: it is the first that
-	// there is.
+	// CertificateUsers are the user names in the client's certificate. The client logs in as the first one that exists.
 	CertificateUsers []string
 }
 
-// A Session is one client. Owned by its loop, or by the goroutine that runs a
-// transaction for it while the loop waits; the fields of info are for everyone.
+// A Session is one client. Owned by its loop, or by the goroutine that runs a transaction for it while it is suspended for
+// waitTransaction; info and memory are for everyone.
 type Session struct {
-	fetching fetching
-	engine   *Engine
-	loop     *Loop // nil on the way from one to another
-	// destination is the loop, or that which the session is on its way to, for everybody else.
+	engine *Engine
+	loop   *Loop // nil on the way from one loop to another
+	// destination is the loop, or the loop that the session is on its way to, for other goroutines.
 	destination atomic.Pointer[Loop]
-	// arriving is what is to be done when it has come there; owned by that loop.
+	// arriving are tasks that wait until the session has arrived there; owned by that loop.
 	arriving []func()
 	out      Outlet
 	client   shard.Client
-	parser   resp.Parser // only for the next command of the input: a look-ahead needs a parser of its own
-	input    []byte      // bytes that wait to be parsed; see input.go
-	// large is a large command that is arriving, or waits to run; nil as a rule.
-	large *largeCommand
-	// given says that the arguments of the command at hand are its own, and that nobody
-	// has taken them yet.
-	given bool
-	// yielded says that the loop will come back to input by itself.
-	yielded bool
-	// inputPeak is the most that has waited since the last tick, trusted the room
-	// that was made for what has only been announced.
-	inputPeak, trusted int
 
-	db    int
-	proto int
-	// hold says why the session does not read on at present.
-	hold  hold
-	multi *multi // nil outside MULTI
-	reply replyMode
-	muted bool // the reply of the session command under way is unwanted
-	// replies that cannot leave yet, in the order of the requests.
-	pipeline pipeline
-	// promises says that one of the commands whose replies have not left may have
-	// changed something.
-	promises bool
-	// replySize is about how large the larger replies of late were.
-	replySize int
+	// suspended is why the session runs no commands at present. Only suspend.go changes it.
+	suspended  waitReason
+	yielded    bool // the loop will continue the input by itself
+	collected  bool // the session has input in the loop's round
+	inputEnded bool // see InputEnded
+	closing    bool // nothing more is read; closes once the replies are out
+	closed     bool
 
 	authenticated bool
-	restricted    bool // see restrict
-	repliesOnly   bool // see RepliesOnly
-	inputEnded    bool // see InputEnded
-	closing       bool // nothing more is read; closes once the replies are out
-	closed        bool
-	blocked       *blocking
-	replica       Replica // what the session sends from, once it is a replica's
-	// wishes are what it has said of itself as one.
-	wishes ReplicaWishes
-	// subscriber is there once it has subscribed to something.
-	subscriber *subscriber
+	redirectRules ruleSet // the rules of the gate that are active for the client on a replica; see redirect.go
+	repliesOnly   bool    // see RepliesOnly
+	reply         replyMode
+	muted         bool // the reply of the session command under way is unwanted
+	db            int
+	proto         int
+	multi         *multi    // nil outside MULTI
+	blocked       *blocking // nil unless a command that has begun keeps the session suspended
+	compiling     *longTask // that runs a command with the flag Compiles, while its body does
 
-	// tracking is how the client hears of changes of what it has read, nil if it does not.
-	tracking atomic.Pointer[trackingMode]
-	// caching says for how long the client's CLIENT CACHING holds.
-	caching caching
-	// visit is nil outside a cluster.
-	visit *visit
+	// The way of a command: input, disk prefetch, dispatch, the order of the replies, the connection.
+	input    sessionInput
+	disk     diskPrefetch
+	pipeline pipeline
+	replies  replyWriter
 
-	info sessionInfo
+	// What only some clients are.
+	cluster    *clusterSession // nil on a single server
+	replica    *replicaSession // nil unless the client is a replica
+	wishes     ReplicaWishes
+	subscriber *subscriber // nil until the client subscribes
+	tracking   trackingClient
+	tenancy    tenancy
+
+	ticks  tickEntry
+	memory sessionMemory
+	info   sessionInfo
 }
-
-// hold is why a session leaves its input alone.
-type hold uint8
-
-const (
-	holdNone    hold = iota
-	holdFence        // the next command must see the effect of all before it
-	holdExec         // a transaction runs with access to the session
-	holdOutput       // the client does not read its replies
-	holdPause        // CLIENT PAUSE
-	holdBlock        // a blocking command
-	holdCluster      // a leader is to be found, or a majority to answer
-	holdScript       // a script is to begin again at a slot
-	holdFetch        // values are read from the disk, or room is made there
-)
 
 // replyMode is CLIENT REPLY.
 type replyMode uint8
@@ -144,17 +113,17 @@ type sessionInfo struct {
 	flags                     atomic.Uint32
 	inputBytes, inputFree     atomic.Int64
 	outputBytes, multiBytes   atomic.Int64
-	rooms                     [rooms]atomic.Int64
 	bytesIn, bytesOut         atomic.Uint64
 	commands                  atomic.Uint64
-	charged                   atomic.Int64 // see Session.charge
-	gone                      atomic.Bool  // from the registry
+	reads                     atomic.Uint64 // from the connection
+	batches, batchedCommands  atomic.Uint64 // see countBatch
+	gone                      atomic.Bool   // from the registry
 	killed                    atomic.Bool
+	deputy                    atomic.Bool              // runs the commands of a job, or of another node's clients
 	blocking                  atomic.Pointer[blocking] // the wait that Unblock may end
 	watch                     atomic.Pointer[shard.WatchSet]
 	subscriptions             subscriptionCounts
 	account                   atomic.Pointer[users.Account] // see Session.Account
-	softSince                 int64                         // owned by the loop: since when the soft limit is exceeded
 }
 
 // Client flags, as CLIENT LIST shows them.
@@ -170,26 +139,40 @@ const (
 	flagPrimary
 	flagSubscriber
 	flagTracking
+	flagReadOnly
+	flagRedirect
+	flagImportSource
+
+	// flagsOfPushes are those of clients that are sent more than replies.
+	flagsOfPushes = flagMonitor | flagReplica | flagSubscriber | flagTracking
 )
+
+// newSession returns a session that no list has yet.
+func newSession(l *Loop, out Outlet, conn ConnInfo) *Session {
+	s := &Session{engine: l.engine, loop: l, out: out, proto: 2}
+	s.input.session, s.disk.session, s.tracking.session, s.memory.session = s, s, s, s
+	s.replies = replyWriter{session: s, usualBytes: replySizeFirst}
+	s.destination.Store(l)
+	i, empty := &s.info, ""
+	i.conn, i.created = conn, time.Now()
+	i.fd.Store(int64(conn.FD))
+	i.multi.Store(-1)
+	i.proto.Store(2)
+	i.lastActive.Store(quietMillis())
+	i.name.Store(&empty)
+	i.libName.Store(&empty)
+	i.libVersion.Store(&empty)
+	return s
+}
 
 // Open adds a client. An error means that it cannot be served; its text is the
 // reply to send before the connection is closed.
 func (l *Loop) Open(out Outlet, conn ConnInfo) (*Session, error) {
 	e := l.engine
 	e.Totals.ConnectionsReceived.Add(1)
-	s := &Session{engine: e, loop: l, out: out, proto: 2, replySize: replySizeFirst, visit: e.newVisit()}
-	s.destination.Store(l)
-	s.info.conn = conn
-	s.info.fd.Store(int64(conn.FD))
-	s.info.created = time.Now()
-	s.info.multi.Store(-1)
-	s.info.proto.Store(2)
-	l.now = quietMillis()
-	s.info.lastActive.Store(l.now)
-	empty := ""
-	s.info.name.Store(&empty)
-	s.info.libName.Store(&empty)
-	s.info.libVersion.Store(&empty)
+	s := newSession(l, out, conn)
+	s.cluster = newClusterSession(s)
+	l.now = s.info.lastActive.Load()
 	if conn.Unix {
 		s.setFlag(flagUnix, true)
 	}
@@ -203,8 +186,13 @@ func (l *Loop) Open(out Outlet, conn ConnInfo) (*Session, error) {
 		return nil, err
 	}
 	s.client = shard.Client{ID: s.info.id, Session: s}
+	if err := s.identify(conn.CertificateUsers); err != nil {
+		e.clients.remove(s)
+		e.Totals.ConnectionsRejected.Add(1)
+		return nil, err
+	}
 	l.sessions[s] = struct{}{}
-	s.identify(conn.CertificateUsers)
+	l.ticks.add(s)
 	return s, nil
 }
 
@@ -213,19 +201,18 @@ func (s *Session) Closed(error) {
 	if s.closed {
 		return
 	}
+	s.loop.runCollected(s)
 	s.loop.enter()
 	s.closed = true
-	s.occupy(roomOutput, 0)
-	s.cancelBlock()
-	s.fetching.end()
-	s.leaveIfDone()
+	s.memory.occupy(roomOutput, 0)
+	s.cancelWait()
+	s.disk.endLease()
+	s.cluster.leaveIfDone()
 	delete(s.loop.sessions, s)
+	s.loop.ticks.remove(s)
 	s.engine.clients.remove(s)
-	if s.replica != nil {
-		s.engine.clients.replicas.Add(-1)
-		s.replica.Gone()
-	}
-	if s.hold != holdExec {
+	s.replica.closed()
+	if s.suspended != waitTransaction {
 		s.forget()
 	}
 	s.loop.leave()
@@ -235,16 +222,16 @@ func (s *Session) Closed(error) {
 // runs with the session it has to wait for it.
 func (s *Session) forget() {
 	s.Untrack()
+	s.tenancy.leaveSeat()
 	s.dropWatch()
 	s.engine.Monitors.remove(s)
-	s.unsubscribeAll()
-	s.input = nil
-	s.occupy(roomInput, 0)
-	s.dropLarge()
-	s.distrust()
+	s.subscriber.unsubscribeAll()
+	s.input.discard()
+	s.input.distrust()
+	s.memory.occupy(roomInput, 0)
 	s.multi = nil
-	s.occupy(roomMulti, 0)
-	s.occupy(roomNames, 0)
+	s.memory.occupy(roomMulti, 0)
+	s.memory.occupy(roomNames, 0)
 }
 
 // close ends the connection without waiting for the replies under way, which may
@@ -252,8 +239,7 @@ func (s *Session) forget() {
 func (s *Session) close() {
 	s.closing = true
 	s.setFlag(flagCloseAfterReply, true)
-	s.input = nil
-	s.dropLarge()
+	s.input.discard()
 	if !s.closed {
 		s.hangUp()
 	}
@@ -278,7 +264,7 @@ func (s *Session) Name() string { return *s.info.name.Load() }
 // SetName names the client.
 func (s *Session) SetName(name string) {
 	s.info.name.Store(&name)
-	s.countNames()
+	s.memory.countNames()
 }
 
 // SetLibrary notes the name and version of the client's library, as far as they are given.
@@ -289,7 +275,7 @@ func (s *Session) SetLibrary(name, version *string) {
 	if version != nil {
 		s.info.libVersion.Store(version)
 	}
-	s.countNames()
+	s.memory.countNames()
 }
 
 // Addresses are the two ends of the connection. Safe for concurrent use.
@@ -313,7 +299,6 @@ func (s *Session) Proto() int { return s.proto }
 func (s *Session) SetProto(proto int) {
 	s.proto = proto
 	s.info.proto.Store(int32(proto))
-	s.restrict()
 }
 
 // Authenticated says whether the client has proved who it is, if it must.
@@ -328,7 +313,7 @@ func (s *Session) SetNoTouch(on bool) {
 // SetNoEvict exempts the client from client eviction.
 func (s *Session) SetNoEvict(on bool) {
 	s.setFlag(flagNoEvict, on)
-	s.limitClients()
+	s.memory.limitClients()
 }
 
 // Shard returns what shards know of the client.
@@ -344,17 +329,16 @@ func (s *Session) CloseAfterReply() {
 func (s *Session) Reset() {
 	s.discard()
 	s.engine.Monitors.remove(s)
-	s.unsubscribeAll()
+	s.subscriber.unsubscribeAll()
 	s.Select(0)
 	s.SetProto(2)
 	s.SetName("")
 	s.SetNoTouch(false)
 	s.SetNoEvict(false)
+	s.SetReadOnly(false)
 	s.Untrack()
 	s.reply, s.muted = replyOn, false
-	if s.visit != nil {
-		s.visit.Reading = s.engine.defaultReading()
-	}
+	s.cluster.reset()
 	s.arrive()
 }
 
@@ -372,102 +356,50 @@ func (s *Session) SetReply(on, skip bool) {
 	}
 }
 
-// limits are the protocol limits that hold for the client now.
-func (s *Session) limits() *resp.Limits {
-	if !s.authenticated {
-		return &unauthenticated
-	}
-	return s.engine.limits.trusted.Load()
-}
-
 // quietMillis counts milliseconds by a clock that nobody sets, from 1 on: when the time of day
 // jumps, no client was quiet for longer, or has left replies unread for longer.
 func quietMillis() int64 { return quietMillisAt(clock.Monotonic()) }
 
 func quietMillisAt(monotonic int64) int64 { return monotonic/int64(time.Millisecond) + 1 }
 
-// tick looks after a client that has been quiet or does not read.
+// tick looks after a client that has been quiet or does not read. See tickList for when it is called.
 func (s *Session) tick(millis int64) {
 	e := s.engine
-	if timeout := e.limits.timeout.Load(); timeout > 0 && s.hold == holdNone && s.pipeline.empty() && !s.isMonitor() && s.replica == nil && !s.isSubscriber() &&
-		!s.holdsReplies() && !s.Proxied() && millis-s.info.lastActive.Load() > timeout*1000 {
+	if timeout := e.limits.timeout.Load(); timeout > 0 && s.suspended == notSuspended && s.pipeline.empty() &&
+		s.info.flags.Load()&(flagMonitor|flagReplica|flagSubscriber) == 0 &&
+		!s.cluster.holdsReplies() && !s.Proxied() && millis-s.info.lastActive.Load() > timeout*1000 {
 		s.out.Close()
 		return
 	}
-	s.checkOutput(millis)
-	s.limitClients()
-	if w := s.info.watch.Load(); w != nil && s.hold != holdExec { // which ends it
-		s.occupy(roomWatch, w.Bytes())
+	s.replies.checkLimits(millis)
+	s.memory.limitClients()
+	if w := s.info.watch.Load(); w != nil && s.suspended != waitTransaction { // which ends it
+		s.memory.occupy(roomWatch, w.Bytes())
 	}
-	if s.hold != holdExec && s.subscriber != nil {
+	if s.suspended != waitTransaction && s.subscriber != nil {
 		s.subscriber.trim()
 	}
-	s.trimInput(time.Duration(millis-s.info.lastActive.Load()) * time.Millisecond)
-}
-
-// checkOutput closes a client that leaves more unread than its class may.
-func (s *Session) checkOutput(nowMillis int64) {
-	e := s.engine
-	limit := e.limits.output.Load().Normal
-	if s.isSubscriber() {
-		limit = e.limits.output.Load().PubSub
-	}
-	queued := int64(s.out.Unsent() + s.pipeline.bytes + s.heldBytes())
-	if s.replica != nil {
-		if s.closing {
-			return
-		}
-		limit = e.replicaLimit()
-		queued += s.replica.Behind()
-	}
-	s.info.outputBytes.Store(queued)
-	if s.replica == nil && !s.closed {
-		s.occupy(roomOutput, int(queued))
-	}
-	if queued > e.Totals.MaxOutput.Load() {
-		e.Totals.MaxOutput.Store(queued)
-	}
-	if limit.Soft == 0 || queued < limit.Soft {
-		s.info.softSince = 0
-	} else if s.info.softSince == 0 {
-		s.info.softSince = nowMillis
-	}
-	soft := s.info.softSince != 0 && nowMillis-s.info.softSince >= limit.SoftFor.Milliseconds()
-	if !s.closing && (limit.Hard > 0 && queued >= limit.Hard || soft) {
-		e.Totals.OutputLimitClosed.Add(1)
-		s.closing = true
-		if s.replica != nil {
-			e.Log.Warn("a replica is too far behind: closing it", "client", s.info.id, "bytes", queued)
-		}
-		s.hangUp()
-	}
+	s.input.trim(time.Duration(millis-s.info.lastActive.Load()) * time.Millisecond)
 }
 
 // hangUp ends the connection. Nothing is published or kept for the client any more, even if it takes a
 // while until it has what it was sent.
 func (s *Session) hangUp() {
-	if s.hold != holdExec { // else the transaction has the subscriptions
-		s.unsubscribeAll()
+	if s.suspended != waitTransaction { // else the transaction has the subscriptions
+		s.subscriber.unsubscribeAll()
 	}
-	if s.replica != nil {
-		s.replica.Gone()
+	s.replica.hangUp()
+	if !s.cluster.closeBehindHeld() {
+		s.out.Close()
 	}
-	if s.holdsReplies() {
-		s.visit.held.closes = true
-		return
-	}
-	s.out.Close()
 }
 
-// replicaLimit bounds what may wait for a replica. What the backlog keeps anyway is
-// no reason to end it.
-func (e *Engine) replicaLimit() config.OutputLimit {
-	limit := e.limits.output.Load().Replica
-	if backlog := e.limits.backlogBytes.Load(); limit.Hard > 0 && limit.Hard < backlog {
-		limit.Hard = backlog
-	}
-	return limit
+// Disconnect ends the connection. Safe for concurrent use.
+func (s *Session) Disconnect() {
+	s.post(func() {
+		if !s.closed {
+			s.closing = true
+			s.hangUp()
+		}
+	})
 }
-
-// Wishes are what the client has said of itself as a replica (REPLCONF).
-func (s *Session) Wishes() *ReplicaWishes { return &s.wishes }

@@ -13,15 +13,15 @@ import (
 // an unlisted node does not go by the map, nor does any with cluster_proxy all: these stay while the node has the replica.
 
 // admitChannel says where a command on the shard channels of a slot belongs, if not here.
-func (s *Session) admitChannel(c *Command, at int) error {
-	cluster, group := s.engine.cluster, s.groupOf(at)
+func (cs *clusterSession) admitChannel(c *Command, at int) error {
+	cluster, group := cs.engine.cluster, cs.groupOf(at)
 	subscribes := c.fullName == "ssubscribe"
-	if cluster.Hosts(group) && (!subscribes || s.admitSubscriber(at)) || !subscribes && (c.Is(Subscribing) || !s.followsMoved()) {
+	if cluster.Hosts(group) && (!subscribes || cs.admitSubscriber(at)) || !subscribes && (c.Is(Subscribing) || !cs.followsMoved()) {
 		return nil
 	}
 	switch leader, self, _ := cluster.Leader(group); {
 	case leader != nil && !self:
-		return s.moved(at, leader)
+		return cs.moved(at, leader)
 	case subscribes && !cluster.Hosts(group):
 		return resp.ErrClusterDown
 	}
@@ -29,19 +29,19 @@ func (s *Session) admitChannel(c *Command, at int) error {
 }
 
 // admitSubscriber reports whether the session may subscribe to a slot of which the node has a replica.
-func (s *Session) admitSubscriber(at int) bool {
-	group := s.groupOf(at)
-	if t := s.engine.Tenure(group); (t == nil || t.Lead == nil) && !s.engine.listedGroups().has(group) {
-		delete(s.visit.mappedSlots, at)
-		return !s.followsMoved()
+func (cs *clusterSession) admitSubscriber(at int) bool {
+	group := cs.groupOf(at)
+	if t := cs.engine.Tenure(group); (t == nil || t.Lead == nil) && !cs.engine.listedGroups().has(group) {
+		delete(cs.mappedSlots, at)
+		return !cs.followsMoved()
 	}
-	if s.engine.cluster.proxy.Load() == proxyAll && !s.visit.speaksCluster {
+	if cs.engine.cluster.proxy.Load() == proxyAll && !cs.clusterAware {
 		return true
 	}
-	if s.visit.mappedSlots == nil {
-		s.visit.mappedSlots = map[int]struct{}{}
+	if cs.mappedSlots == nil {
+		cs.mappedSlots = map[int]struct{}{}
 	}
-	s.visit.mappedSlots[at] = struct{}{}
+	cs.mappedSlots[at] = struct{}{}
 	return true
 }
 
@@ -56,7 +56,7 @@ func (e *Engine) ReviewShardChannels() {
 		l.post(func() {
 			listed := e.listedGroups() // on the loop, so that it is no older than any subscription there
 			for s := range l.sessions {
-				s.reviewShardChannels(listed)
+				s.cluster.reviewShardChannels(listed)
 			}
 		})
 	}
@@ -68,29 +68,30 @@ func (e *Engine) listedGroups() groupSet {
 	return groupSet(listed | undecided)
 }
 
-func (s *Session) reviewShardChannels(listed groupSet) {
-	if s.hold == holdExec { // a transaction has the subscriptions
-		time.AfterFunc(unblockRetry, func() { s.post(func() { s.reviewShardChannels(s.engine.listedGroups()) }) })
+func (cs *clusterSession) reviewShardChannels(listed groupSet) {
+	s := cs.session
+	if s.suspended == waitTransaction { // which owns the subscriptions
+		time.AfterFunc(unblockRetry, func() { s.post(func() { cs.reviewShardChannels(cs.engine.listedGroups()) }) })
 		return
 	}
 	names := s.Subscriptions(ShardChannel)
 	if len(names) == 0 {
-		s.visit.mappedSlots = nil
+		cs.mappedSlots = nil
 		return
 	}
 	for _, name := range names {
 		at := slot.Of([]byte(name))
-		_, mapped := s.visit.mappedSlots[at]
-		if group := s.groupOf(at); s.engine.cluster.Hosts(group) && (!mapped || listed.has(group)) {
+		_, mapped := cs.mappedSlots[at]
+		if group := cs.groupOf(at); cs.engine.cluster.Hosts(group) && (!mapped || listed.has(group)) {
 			continue
 		}
-		s.sendMessages()
+		s.subscriber.flush()
 		s.Unsubscribe(ShardChannel, []byte(name))
 		w := resp.Writer{Proto: s.proto}
 		w.Push(3)
 		w.BulkString("sunsubscribe")
 		w.BulkString(name)
 		w.Int(int64(s.SubscriptionCount(ShardChannel)))
-		s.interject(w.Buf, false)
+		s.replies.push(w.Buf, false)
 	}
 }

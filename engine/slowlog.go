@@ -10,7 +10,7 @@ import (
 	"hyperkv/shard"
 )
 
-// A SlowEntry is one command that took long.
+// A SlowEntry is one command that took long, or had a large request or reply.
 type SlowEntry struct {
 	ID   int64
 	Time time.Time
@@ -18,21 +18,31 @@ type SlowEntry struct {
 	Args [][]byte
 	Addr string
 	Name string
+	// Bytes is the size of the request or the reply, in the logs of those.
+	Bytes int64
 }
 
-// Slowlog keeps the latest commands that took longer than slowlog-log-slower-than.
+// SlowTotals sums up all commands that a log has taken since the start or CONFIG RESETSTAT.
+type SlowTotals struct {
+	Count    int64
+	Sum, Max time.Duration
+}
+
+func (t SlowTotals) with(took time.Duration) SlowTotals {
+	return SlowTotals{t.Count + 1, t.Sum + took, max(t.Max, took)}
+}
+
+// Slowlog keeps the latest commands that took longer than slowlog-log-slower-than, or those whose request or reply
+// reached a size.
 // Safe for concurrent use.
 type Slowlog struct {
 	mu      sync.Mutex
 	entries []SlowEntry // newest last
 	nextID  int64
+	totals  SlowTotals
+	// byCommand splits totals by Command.ID.
+	byCommand map[int]SlowTotals
 }
-
-// Redis' bounds on what an entry keeps of a command.
-const (
-	slowArgsMax     = 32
-	slowArgBytesMax = 128
-)
 
 // slow is what shards call.
 func (e *Engine) slow(c *shard.Call, nanos int64) {
@@ -47,18 +57,32 @@ func (e *Engine) slow(c *shard.Call, nanos int64) {
 }
 
 func (l *Slowlog) add(e *Engine, s *Session, c *Command, args [][]byte, nanos int64) {
+	l.addSized(s, c, args, nanos, 0, int(e.limits.slowlogLength.Load()))
+}
+
+// addSized adds an entry, and keeps the latest length entries.
+func (l *Slowlog) addSized(s *Session, c *Command, args [][]byte, nanos int64, bytes, length int) {
 	if c.Is(SkipSlowlog) || isWatching(s, c) {
 		return
 	}
-	length := int(e.limits.slowlogLength.Load())
+	if length <= 0 { // as in Redis, a log without room counts nothing
+		l.Reset()
+		return
+	}
+	limits := &s.engine.limits
 	entry := SlowEntry{
-		Time: time.Now(), Took: time.Duration(nanos), Args: slowArgs(Redact(c, args)),
+		Time: time.Now(), Took: time.Duration(nanos), Bytes: int64(bytes),
+		Args: slowArgs(Redact(c, args), int(limits.slowlogArgs.Load()), int(limits.slowlogBytes.Load())),
 		Addr: s.info.conn.RemoteAddr, Name: clipped(s.Name()),
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	entry.ID = l.nextID
 	l.nextID++
+	if l.byCommand == nil {
+		l.byCommand = map[int]SlowTotals{}
+	}
+	l.totals, l.byCommand[c.id] = l.totals.with(entry.Took), l.byCommand[c.id].with(entry.Took)
 	l.entries = append(l.entries, entry)
 	l.trim(length)
 }
@@ -76,17 +100,17 @@ func (l *Slowlog) trim(length int) {
 	}
 }
 
-func slowArgs(args [][]byte) [][]byte {
-	kept := args[:min(len(args), slowArgsMax)]
+func slowArgs(args [][]byte, argsMax, argBytesMax int) [][]byte {
+	kept := args[:min(len(args), argsMax)]
 	out := make([][]byte, 0, len(kept))
 	for i, arg := range kept {
-		if i == slowArgsMax-1 && len(args) > slowArgsMax {
-			out = append(out, fmt.Appendf(nil, "... (%d more arguments)", len(args)-slowArgsMax+1))
+		if i == argsMax-1 && len(args) > argsMax {
+			out = append(out, fmt.Appendf(nil, "... (%d more arguments)", len(args)-argsMax+1))
 			break
 		}
-		if len(arg) > slowArgBytesMax {
-			text := append([]byte(nil), arg[:slowArgBytesMax]...)
-			out = append(out, fmt.Appendf(text, "... (%d more bytes)", len(arg)-slowArgBytesMax))
+		if len(arg) > argBytesMax {
+			text := append([]byte(nil), arg[:argBytesMax]...)
+			out = append(out, fmt.Appendf(text, "... (%d more bytes)", len(arg)-argBytesMax))
 			continue
 		}
 		out = append(out, append([]byte(nil), arg...))
@@ -113,6 +137,26 @@ func (l *Slowlog) Len() int {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return len(l.entries)
+}
+
+// Totals also counts the entries that the log has dropped.
+func (l *Slowlog) Totals() SlowTotals {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.totals
+}
+
+// TotalsOf is Totals for one command or subcommand.
+func (l *Slowlog) TotalsOf(c *Command) SlowTotals {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.byCommand[c.id]
+}
+
+func (l *Slowlog) resetTotals() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.totals, l.byCommand = SlowTotals{}, nil
 }
 
 // Reset forgets all entries.

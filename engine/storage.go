@@ -37,8 +37,21 @@ func (e *Engine) SetStorageFull(full bool) {
 	e.growthRefused.Store(refusal)
 }
 
+// SetStorageOutage refuses writes from this moment on, until it is called with nil. A write that was let in after its
+// prefetch has failed could miss a value halfway through its changes, which ends the process.
+func (e *Engine) SetStorageOutage(cause error) {
+	var refusal *resp.Error
+	if cause != nil {
+		refusal = new(BackendFails(cause))
+	}
+	e.storageOutage.Store(refusal)
+}
+
 // writeRefusal is why a write is refused, nil as a rule. grows says that it may need more room.
 func (e *Engine) writeRefusal(grows bool) *resp.Error {
+	if refusal := e.storageOutage.Load(); refusal != nil {
+		return refusal
+	}
 	if refusal := e.writesRefused.Load(); refusal != nil || !grows {
 		return refusal
 	}

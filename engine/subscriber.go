@@ -5,12 +5,15 @@ import (
 	"slices"
 	"strings"
 	"sync/atomic"
+	"time"
 
 	"hyperkv/resp"
 )
 
-// A subscriber is what a session has only once it subscribes to something.
+// A subscriber is a session's subscriptions, and the messages on their way to it. Session.subscriber is nil until the client
+// first subscribes.
 type subscriber struct {
+	session *Session
 	// subscriptions are owned by the session, like its other state.
 	subscriptions [channelKinds]map[string]*subscription
 	room          int // what they occupy
@@ -31,21 +34,21 @@ const subscriptionRoom = 256
 // the transaction that it waits for.
 func (s *Session) Subscribe(kind ChannelKind, name []byte) error {
 	if s.subscriber == nil {
-		s.subscriber = new(subscriber)
+		s.subscriber = &subscriber{session: s}
 	}
 	sub := s.subscriber
 	if sub.subscriptions[kind][string(name)] != nil {
 		return nil
 	}
-	place, err := s.engine.channels.add(kind, s, name)
+	added, err := s.engine.channels.add(kind, s, name)
 	if err != nil {
 		return err
 	}
 	if sub.subscriptions[kind] == nil {
 		sub.subscriptions[kind] = make(map[string]*subscription)
 	}
-	sub.subscriptions[kind][place.audience.channel.name] = place
-	s.noteSubscriptions(kind, subscriptionRoom+len(name))
+	sub.subscriptions[kind][added.audience.channel.name] = added
+	s.subscriber.recount(kind, subscriptionRoom+len(name))
 	return nil
 }
 
@@ -55,48 +58,45 @@ func (s *Session) Unsubscribe(kind ChannelKind, name []byte) {
 		return
 	}
 	subscriptions := s.subscriber.subscriptions[kind]
-	place := subscriptions[string(name)]
-	if place == nil {
+	found := subscriptions[string(name)]
+	if found == nil {
 		return
 	}
 	delete(subscriptions, string(name))
 	if len(subscriptions) == 0 {
 		s.subscriber.subscriptions[kind] = nil
 	}
-	s.engine.channels.remove(kind, place)
-	s.noteSubscriptions(kind, -subscriptionRoom-len(name))
+	s.engine.channels.remove(kind, found)
+	s.subscriber.recount(kind, -subscriptionRoom-len(name))
 }
 
-// unsubscribeAll ends all subscriptions.
-func (s *Session) unsubscribeAll() {
-	if !s.isSubscriber() {
+// unsubscribeAll ends all subscriptions. sub may be nil.
+func (sub *subscriber) unsubscribeAll() {
+	if sub == nil {
 		return
 	}
-	for kind, subscriptions := range s.subscriber.subscriptions {
+	for kind, subscriptions := range sub.subscriptions {
 		for name := range subscriptions {
-			s.Unsubscribe(ChannelKind(kind), []byte(name))
+			sub.session.Unsubscribe(ChannelKind(kind), []byte(name))
 		}
 	}
 }
 
-// noteSubscriptions publishes how many there are, after one has come or gone.
-func (s *Session) noteSubscriptions(kind ChannelKind, room int) {
-	s.subscriber.room += room
-	s.occupy(roomSubscriptions, s.subscriber.room)
-	s.info.subscriptions[kind].Store(int32(len(s.subscriber.subscriptions[kind])))
-	was := s.isSubscriber()
-	is := false
-	for i := range s.subscriber.subscriptions {
-		is = is || len(s.subscriber.subscriptions[i]) > 0
+// recount publishes the number and the memory of the subscriptions, after one has come or gone.
+func (sub *subscriber) recount(kind ChannelKind, room int) {
+	s := sub.session
+	sub.room += room
+	s.memory.occupy(roomSubscriptions, sub.room)
+	s.info.subscriptions[kind].Store(int32(len(sub.subscriptions[kind])))
+	subscribes := slices.ContainsFunc(sub.subscriptions[:], func(names map[string]*subscription) bool { return len(names) > 0 })
+	if subscribes == s.isSubscriber() {
+		return
 	}
-	if is != was {
-		s.setFlag(flagSubscriber, is)
-		if is {
-			s.engine.clients.subscribers.Add(1)
-		} else {
-			s.engine.clients.subscribers.Add(-1)
-		}
-		s.restrict()
+	s.setFlag(flagSubscriber, subscribes)
+	if subscribes {
+		s.engine.clients.subscribers.Add(1)
+	} else {
+		s.engine.clients.subscribers.Add(-1)
 	}
 }
 
@@ -104,12 +104,9 @@ func (s *Session) noteSubscriptions(kind ChannelKind, room int) {
 // concurrent use.
 func (s *Session) isSubscriber() bool { return s.info.flags.Load()&flagSubscriber != 0 }
 
-// restrict notes whether the client may send only what has to do with subscriptions: in RESP2 it
-// could not tell a message from a reply.
-func (s *Session) restrict() { s.restricted = s.proto != 3 && s.isSubscriber() }
-
-// Restricted says whether the client subscribes to something and speaks RESP2.
-func (s *Session) Restricted() bool { return s.restricted }
+// Restricted reports whether the client subscribes to something and speaks RESP2. Such a client could not tell a message from
+// a reply, so it may send only what has to do with subscriptions.
+func (s *Session) Restricted() bool { return s.proto != 3 && s.isSubscriber() }
 
 // Subscriptions are the names of a kind that the session subscribes to.
 func (s *Session) Subscriptions(kind ChannelKind) []string {
@@ -133,3 +130,64 @@ func (s *Session) Answer() { s.muted = false }
 
 // subscriptionCounts are for whoever describes the session.
 type subscriptionCounts [channelKinds]atomic.Int32
+
+// messageKind is the first byte of a message to the subscriber.
+func (sub *subscriber) messageKind() byte {
+	if sub.session.info.proto.Load() == 3 {
+		return push
+	}
+	return '*'
+}
+
+// enqueue adds a message to what the subscriber is about to be sent.
+func (sub *subscriber) enqueue(head string, text []byte, promises bool) {
+	s := sub.session
+	if s.closed || s.closing || s.Killed() {
+		return
+	}
+	d, at := &s.loop.deliveries, len(sub.bytes)
+	sub.bytes = append(append(sub.bytes, head...), text...)
+	sub.bytes[at] = sub.messageKind()
+	sub.promises = sub.promises || promises
+	d.bytes += len(head) + len(text)
+	if !sub.listed {
+		sub.listed = true
+		d.sessions = append(d.sessions, s)
+	}
+}
+
+// flush sends the messages that have gathered. It must not be called while a command of the session runs.
+func (sub *subscriber) flush() {
+	p := sub.bytes
+	if len(p) == 0 {
+		return
+	}
+	sub.bytes, sub.used = p[:0], true
+	if cap(p) > outgoingKeepBytes {
+		sub.bytes = nil
+	}
+	promises := sub.promises
+	sub.promises = false
+	sub.session.replies.push(p, promises)
+}
+
+// killIfForbidden ends the connection of a client that subscribes to something which its user may not hear. By whoever may
+// call Subscribe.
+func killIfForbidden(s, by *Session) {
+	if s.suspended == waitTransaction && by == nil { // which owns the subscriptions
+		time.AfterFunc(unblockRetry, func() { s.post(func() { killIfForbidden(s, nil) }) })
+		return
+	}
+	account := s.info.account.Load()
+	if s.closed || account == nil {
+		return
+	}
+	for kind := range channelKinds {
+		for _, name := range s.Subscriptions(ChannelKind(kind)) {
+			if !account.User().MayHear([]byte(name), ChannelKind(kind) == Pattern) {
+				s.Kill(by)
+				return
+			}
+		}
+	}
+}

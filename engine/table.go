@@ -75,13 +75,18 @@ func (t *Table) add(family *Family, c, parent *Command) error {
 	if c.Passage != nil {
 		c.Flags |= travels
 	}
-	c.grownKey = grownKeyOf(c)
+	if c.Check != nil {
+		c.Flags |= checksArgs
+	}
+	c.grownKey, c.storesFromKeys = grownKeyOf(c), storesFromKeys(c)
 	if len(c.Keys) == 1 && c.Find == nil && c.Run != nil {
 		k := c.Keys[0]
 		if k.Keyword == "" && !k.Counted && k.Last == 0 {
 			c.simpleKey, c.permission = k.First, permission(k.Access)
 		}
 	}
+	c.usesDatabase, c.metered = usesSelectedDatabase(c), isMetered(c)
+	c.plain, c.rules = isPlain(c), rulesOf(c)
 	switch {
 	case len(c.Subcommands) > 0 && (c.Run != nil || c.Session != nil):
 		// A container may also run by itself (COMMAND).
@@ -95,6 +100,9 @@ func (t *Table) add(family *Family, c, parent *Command) error {
 	}
 	if c.Run != nil && len(c.Keys) == 0 && c.Find == nil && c.Scope == ScopeKeys {
 		return fmt.Errorf("command %s works on data but names neither keys nor a scope", c.fullName)
+	}
+	if c.EachKey != nil && (c.Run == nil || c.Flags&(Read|Write|Long) != Read || c.Scope != ScopeKeys || c.Wide != nil) {
+		return fmt.Errorf("command %s has an EachKey, but is no short read of the keys that it names", c.fullName)
 	}
 	if c.simpleKey > 0 && c.Arity > 0 && c.simpleKey >= c.Arity || c.simpleKey > 0 && c.Arity < 0 && c.simpleKey >= -c.Arity {
 		return fmt.Errorf("command %s: its arity does not cover its key", c.fullName)

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"hyperkv/internal/slot"
-	"hyperkv/resp"
 	"hyperkv/shard"
 )
 
@@ -93,13 +92,13 @@ func (t *Tenure) Serves(slot int) bool {
 	return slot == allSlots || t.layout.GroupOf(slot) == t.Group && (t.Sealed == nil || !t.Sealed.Has(slot))
 }
 
-// End returns when no command of the tenure runs any more. Those that wait for keys are answered with an error.
+// End returns when no command of the tenure runs any more. Those that wait for keys are admitted again (resume.go).
 // It is called once, while the event loops run, by one who holds no turn.
 func (t *Tenure) End() {
 	e := t.engine
 	e.cluster.tenures[t.Group].Store(nil)
 	for vacant := t.users.Add(tenureEnded) == tenureEnded; !vacant; {
-		e.eachSession(func(s *Session) { s.recall(t) })
+		e.eachLoop(func(l *Loop) { l.recallSessions(t) })
 		select {
 		case <-t.vacant:
 			vacant = true
@@ -110,24 +109,18 @@ func (t *Tenure) End() {
 
 // eachSession has each loop call f for its sessions.
 func (e *Engine) eachSession(f func(*Session)) {
+	e.eachLoop(func(l *Loop) {
+		for s := range l.sessions {
+			f(s)
+		}
+	})
+}
+
+// eachLoop has each loop call f.
+func (e *Engine) eachLoop(f func(*Loop)) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	for _, l := range e.loops {
-		l.post(func() {
-			for s := range l.sessions {
-				f(s)
-			}
-		})
-	}
-}
-
-// recall sees to it that the session leaves a tenure soon.
-func (s *Session) recall(t *Tenure) {
-	switch v := s.visit; {
-	case !v.entered.has(t.Group) || v.tenures[t.Group] != t:
-	case s.blocked != nil && s.blocked.waiter.Load() != nil:
-		s.unblock(s.blocked, resp.ErrUnblockedRole)
-	case s.hold == holdNone && !s.pipeline.empty():
-		s.hold = holdFence
+		l.post(func() { f(l) })
 	}
 }

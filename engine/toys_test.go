@@ -46,7 +46,8 @@ var toys = Family{Name: "toy", Commands: []Command{{
 }, {
 	Name: "LGET", Arity: 2, Keys: OneKey("RO"), Flags: Read | Long, Run: toyGet,
 }, {
-	Name: "MGET", Arity: -2, Keys: KeyRange(1, -1, 1, "RO"), Flags: Read, Merge: MergeOrder, Run: func(c *shard.Call) error {
+	Name: "MGET", Arity: -2, Keys: KeyRange(1, -1, 1, "RO"), Flags: Read, Merge: MergeOrder,
+	EachKey: &shard.KeyRead{Element: toyElement, Touch: shard.TouchAsClient}, Run: func(c *shard.Call) error {
 		c.Reply.Array(len(c.Args) - 1)
 		for _, key := range c.Args[1:] {
 			toyBulk(c, c.DB.Lookup(key))
@@ -229,11 +230,13 @@ func toyGet(c *shard.Call) error {
 	return nil
 }
 
-func toyBulk(c *shard.Call, e keyspace.Entry) {
+func toyBulk(c *shard.Call, e keyspace.Entry) { toyElement(c.Reply, e) }
+
+func toyElement(w *resp.Writer, e keyspace.Entry) {
 	if e.Exists() {
-		c.Reply.Bulk(e.Text(nil))
+		w.Bulk(e.Text(nil))
 	} else {
-		c.Reply.Null()
+		w.Null()
 	}
 }
 
@@ -404,6 +407,7 @@ func quiet(t testing.TB, e *Engine) {
 	if e.Monitors.any() {
 		t.Error("a monitor is left")
 	}
+	e.exactClientBytes()
 	if n := e.clients.bytes.Load(); n != 0 {
 		t.Errorf("%d bytes of clients are left", n)
 	}

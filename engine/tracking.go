@@ -1,21 +1,19 @@
 package engine
 
 import (
-	"bytes"
-	"cmp"
+	"maps"
 	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
 
-	"hyperkv/resp"
 	"hyperkv/shard"
 )
 
 // Clients that keep copies of what they have read are told when it changes (CLIENT TRACKING).
 //
 //	a read ──► trackingTable of its shard: key ──► clients        under the turn of the read
-//	a change, when its unit is over ──► those clients ──► news of each ──► its loop sends them
+//	a change, when its unit is over ──► those clients ──► pending invalidations of each (trackingclient.go)
 //	                                └─► clients that have asked for all keys with a prefix
 //
 // A table forgets a key when it has told of it: a client that wants to hear again reads again.
@@ -26,183 +24,87 @@ type tracking struct {
 	tables []*trackingTable // by shard
 	keys   atomic.Int64     // in all of them
 	items  atomic.Int64     // clients of those keys
-	// prefixes are those that somebody has asked for. Immutable once published.
-	prefixes atomic.Pointer[[]trackedPrefix]
+	// prefixes are those that somebody has asked for.
+	prefixes prefixTree[trackedPrefix]
 
-	mu      sync.Mutex // guards what follows, and changes of prefixes
-	clients map[*Session]struct{}
+	mu          sync.Mutex                    // guards what follows, and changes of prefixes
+	clients     map[*Session][]*trackedPrefix // with the prefixes that each has asked for
+	prefixCount int64
 }
 
-// A trackedPrefix has the clients that hear of all keys that begin with it.
+// A trackedPrefix has the clients that hear of all keys that begin with it. Safe for concurrent use.
 type trackedPrefix struct {
-	text     string
-	sessions []*Session
-}
+	text string
 
-// TrackingOptions are those of CLIENT TRACKING.
-type TrackingOptions struct {
-	Redirect                         int64 // the client that is told instead, 0 for none
-	Broadcast, OptIn, OptOut, NoLoop bool
-	Prefixes                         [][]byte // of a Broadcast
-}
-
-// trackingMode is what a session has chosen. Immutable, but for what is atomic.
-type trackingMode struct {
-	TrackingOptions
-	broken atomic.Bool // the client is gone that is told instead
-	news   *news
-}
-
-// news are what a client is about to be told of. Safe for concurrent use.
-type news struct {
-	mu    sync.Mutex
-	list  []invalidation
-	bytes int
-}
-
-// An invalidation says that a key has changed, or everything if there is none.
-type invalidation struct {
-	key    []byte
-	by     *shard.Client // who has changed it, if a client has
-	asked  bool          // for all keys with the prefix, not for what was read
-	prefix string
-	// behind is the blocked command of the client itself that has changed the key.
-	behind *blocking
-}
-
-const (
-	// newsBytesMax is how much may wait to be told to a client. One for which there is more is told
-	// that everything has changed.
-	newsBytesMax = 16 << 20
-	// newsRoom is what an invalidation occupies there besides its key.
-	newsRoom = 80
-)
-
-// Track begins to tell the session of changes, or changes how.
-func (s *Session) Track(o TrackingOptions) {
-	m := &trackingMode{TrackingOptions: o, news: new(news)}
-	if old := s.tracking.Load(); old != nil {
-		m.news = old.news
-	}
-	s.tracking.Store(m)
-	s.caching, s.client.Tracks = cachingAsUsual, m.tracks()
-	s.setFlag(flagTracking, true)
-	s.engine.tracking.add(s, m)
-	s.occupy(roomTracking, 2*argsRoom(m.Prefixes)) // the session has them, and so has the engine
-}
-
-// tracks says whether what the client reads is noted, unless CLIENT CACHING says otherwise.
-func (m *trackingMode) tracks() bool { return !m.Broadcast && !m.OptIn }
-
-// Untrack ends it.
-func (s *Session) Untrack() {
-	if s.tracking.Swap(nil) == nil {
-		return
-	}
-	s.caching, s.client.Tracks = cachingAsUsual, false
-	s.setFlag(flagTracking, false)
-	s.engine.tracking.remove(s)
-	s.occupy(roomTracking, 0)
-}
-
-// Tracking is how the session is told of changes, nil if it is not. broken says that the client
-// is gone that is to be told instead.
-func (s *Session) Tracking() (o *TrackingOptions, broken bool) {
-	m := s.tracking.Load()
-	if m == nil {
-		return nil, false
-	}
-	return &m.TrackingOptions, m.broken.Load()
-}
-
-// caching says how long the word of CLIENT CACHING holds.
-type caching uint8
-
-const (
-	cachingAsUsual caching = iota // nothing was said
-	cachingNext                   // for the next command, or the next transaction
-	cachingNow                    // for the one that the session is held for
-)
-
-// Cache says whether the client keeps what the next command reads, or the next transaction, whatever
-// holds for others (CLIENT CACHING).
-func (s *Session) Cache(yes bool) { s.caching, s.client.Tracks = cachingNext, yes }
-
-// Caching is what Cache was told, if that is about the command at hand.
-func (s *Session) Caching() (yes, given bool) { return s.client.Tracks, s.caching != cachingAsUsual }
-
-// uncache ends what Cache was told, when the command behind it was seen off.
-func (s *Session) uncache(c *Command) {
-	switch {
-	case c.parent != nil && c.parent.fullName == "client":
-	case s.hold != holdNone: // whoever runs it uses what the session has
-		s.caching = cachingNow
-	case s.multi == nil:
-		s.flush()
-		s.cacheAsUsual()
-	}
-}
-
-func (s *Session) cacheAsUsual() {
-	s.caching = cachingAsUsual
-	if m := s.tracking.Load(); m != nil {
-		s.client.Tracks = m.tracks()
-	}
+	mu       sync.RWMutex // guards sessions; a writer holds tracking.mu too
+	sessions map[*Session]struct{}
 }
 
 func (t *tracking) add(s *Session, m *trackingMode) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if len(t.clients) == 0 {
-		t.clients = make(map[*Session]struct{})
+		t.clients = make(map[*Session][]*trackedPrefix)
 		t.listen(s.engine, true)
 	}
-	t.clients[s] = struct{}{}
-	all := t.without(s)
+	// The session joins before it leaves, so that it misses no change under a prefix that it keeps.
+	joined := map[*trackedPrefix]bool{}
 	if m.Broadcast {
 		for _, prefix := range m.Prefixes {
-			at := slices.IndexFunc(all, func(p trackedPrefix) bool { return p.text == string(prefix) })
-			if at < 0 {
-				at, all = len(all), append(all, trackedPrefix{text: string(prefix)})
-			}
-			all[at].sessions = append(all[at].sessions, s)
+			joined[t.join(string(prefix), s)] = true
 		}
 	}
-	t.publish(all)
+	for _, p := range t.clients[s] {
+		if !joined[p] {
+			t.leave(p, s)
+		}
+	}
+	t.clients[s] = slices.Collect(maps.Keys(joined))
 }
 
 func (t *tracking) remove(s *Session) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	for _, p := range t.clients[s] {
+		t.leave(p, s)
+	}
 	delete(t.clients, s)
-	t.publish(t.without(s))
 	if len(t.clients) == 0 {
 		t.listen(s.engine, false)
 	}
 }
 
-// without is a copy of the prefixes without a client. mu is held.
-func (t *tracking) without(s *Session) (rest []trackedPrefix) {
-	old := t.prefixes.Load()
-	if old == nil {
-		return nil
+// join adds a client to a prefix. mu is held.
+func (t *tracking) join(prefix string, s *Session) *trackedPrefix {
+	p := t.prefixes.get(prefix)
+	if p == nil {
+		p = &trackedPrefix{text: prefix, sessions: make(map[*Session]struct{})}
+		t.prefixes.set(prefix, p)
+		t.prefixCount++
 	}
-	for _, p := range *old {
-		others := slices.DeleteFunc(slices.Clone(p.sessions), func(other *Session) bool { return other == s })
-		if len(others) > 0 {
-			rest = append(rest, trackedPrefix{p.text, others})
-		}
-	}
-	return rest
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.sessions[s] = struct{}{}
+	return p
 }
 
-// publish replaces the prefixes. mu is held.
-func (t *tracking) publish(all []trackedPrefix) {
-	if len(all) == 0 {
-		t.prefixes.Store(nil)
-		return
+// leave removes a client from a prefix, and the prefix with its last client. mu is held.
+func (t *tracking) leave(p *trackedPrefix, s *Session) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if delete(p.sessions, s); len(p.sessions) == 0 {
+		t.prefixes.set(p.text, nil)
+		t.prefixCount--
 	}
-	t.prefixes.Store(&all)
+}
+
+// tell sends invalidations to all clients of the prefix.
+func (p *trackedPrefix) tell(list []invalidation) {
+	p.mu.RLock()
+	defer p.mu.RUnlock()
+	for s := range p.sessions {
+		s.tracking.invalidate(list...)
+	}
 }
 
 // listen has the tables hear of changes, or not any more: from before the next command on, since
@@ -245,11 +147,11 @@ func (l *trackingListener) RunOn(s *shard.Shard) {
 type trackingTable struct {
 	engine  *Engine
 	stop    func(*shard.Call)
-	readers map[string][]int64 // identifiers of clients
-	// flushed and changed are what the unit at hand has done: the latter are keys, if somebody has
-	// asked for prefixes.
+	readers map[string][]int64 // identifiers of clients, ascending
+	// flushed and changed are what the unit at hand has done: the latter are the keys under each
+	// prefix that somebody has asked for.
 	flushed bool
-	changed []changedKey
+	changed map[*trackedPrefix][]invalidation
 	// later are keys that were read after they had changed in the unit at hand. Their readers are noted
 	// when it is over.
 	later map[string]laterReader
@@ -262,16 +164,11 @@ type laterReader struct {
 	first, last int
 }
 
-type changedKey struct {
-	key []byte
-	by  *shard.Client
-}
-
 // remember notes that a client has read what the command at hand names. It is called under the turns
 // of the keys' shards.
 func (e *Engine) remember(c *shard.Call) {
 	command := e.Table.all[c.Command]
-	if !command.Is(Read) || command.Is(PubSub) {
+	if !command.Is(Read) || command.routesByOtherThanKeys() {
 		return
 	}
 	positions, err := command.KeyPositions(c.Args)
@@ -292,13 +189,18 @@ func (e *Engine) remember(c *shard.Call) {
 func (t *trackingTable) add(key string, client int64) {
 	all := &t.engine.tracking
 	readers, known := t.readers[key]
-	if slices.Contains(readers, client) {
+	at, found := slices.BinarySearch(readers, client)
+	if found {
 		return
+	}
+	if len(readers) == cap(readers) && len(readers) >= readersSweptFrom {
+		readers = t.sweep(readers)
+		at, _ = slices.BinarySearch(readers, client)
 	}
 	if t.readers == nil {
 		t.readers = make(map[string][]int64)
 	}
-	t.readers[key] = append(readers, client)
+	t.readers[key] = slices.Insert(readers, at, client)
 	all.items.Add(1)
 	if known {
 		return
@@ -307,6 +209,17 @@ func (t *trackingTable) add(key string, client int64) {
 		all.keys.Add(-1)
 		t.dropAny()
 	}
+}
+
+// readersSweptFrom is the length from which a full list of readers is swept before it grows.
+const readersSweptFrom = 8
+
+// sweep returns the readers of a key without the clients that are gone, which a key that never changes would
+// collect for ever. The list has room for as many again, so sweeping costs a constant for each reader.
+func (t *trackingTable) sweep(readers []int64) []int64 {
+	left := t.engine.clients.dropGone(readers)
+	t.engine.tracking.items.Add(int64(len(left) - len(readers)))
+	return append(make([]int64, 0, max(2*len(left), readersSweptFrom)), left...)
 }
 
 // addLater is add for a key that has changed in the unit at hand, at the given moment so far.
@@ -339,10 +252,10 @@ func (t *trackingTable) drop(key string, readers []int64, by *shard.Client) {
 }
 
 func (t *trackingTable) tell(key string, clients []int64, by *shard.Client) {
-	news := invalidation{key: []byte(key), by: by}
+	changed := invalidation{key: []byte(key), by: by}
 	for _, id := range clients {
 		if s := t.engine.Client(id); s != nil {
-			s.tell(news)
+			s.tracking.invalidate(changed)
 		}
 	}
 }
@@ -377,13 +290,25 @@ func (t *trackingTable) After(c *shard.Change) {
 				delete(t.later, string(c.Key))
 			}
 		}
-		if t.engine.tracking.prefixes.Load() != nil {
-			t.changed = append(t.changed, changedKey{bytes.Clone(c.Key), c.By})
-		}
+		t.notePrefixes(c)
 	}
 	if c.Last() {
 		t.settle()
 	}
+}
+
+// notePrefixes adds a changed key to the lists of its tracked prefixes.
+func (t *trackingTable) notePrefixes(c *shard.Change) {
+	var key []byte
+	t.engine.tracking.prefixes.eachPrefixOf(c.Key, func(p *trackedPrefix) {
+		if key == nil {
+			key = append([]byte{}, c.Key...) // not nil, which stands for all keys
+		}
+		if t.changed == nil {
+			t.changed = make(map[*trackedPrefix][]invalidation)
+		}
+		t.changed[p] = append(t.changed[p], invalidation{key: key, by: c.By, asked: true, prefix: p.text, database: c.Database})
+	})
 }
 
 // settle tells of what belongs together, when the unit is over.
@@ -401,28 +326,27 @@ func (t *trackingTable) settle() {
 		}
 		t.later = nil
 	}
-	if len(t.changed) == 0 {
+	prefixes := len(t.changed)
+	if prefixes == 0 {
 		return
 	}
-	if all := t.engine.tracking.prefixes.Load(); all != nil {
-		var list []invalidation
-		for _, p := range *all {
-			list = list[:0]
-			for _, c := range t.changed {
-				if bytes.HasPrefix(c.key, []byte(p.text)) {
-					list = append(list, invalidation{key: c.key, by: c.by, asked: true, prefix: p.text})
-				}
-			}
-			if len(list) == 0 {
-				continue
-			}
-			for _, s := range p.sessions {
-				s.tell(list...)
-			}
-		}
+	// In the order of the prefixes, as Redis sends them: a client's loop may send the first before it has the next.
+	var few [changedKeptMax]*trackedPrefix
+	changed := few[:0]
+	for p := range t.changed {
+		changed = append(changed, p)
 	}
-	t.changed = nil
+	slices.SortFunc(changed, func(a, b *trackedPrefix) int { return strings.Compare(a.text, b.text) })
+	for _, p := range changed {
+		p.tell(t.changed[p])
+	}
+	if clear(t.changed); prefixes > changedKeptMax {
+		t.changed = nil
+	}
 }
+
+// changedKeptMax is for how many prefixes trackingTable.changed keeps its memory from one unit to the next.
+const changedKeptMax = 8
 
 // tellAll tells all clients that everything has changed. The first shard has that done for all of them,
 // which may come to it earlier or later: what a client reads there before, it has asked for before, and
@@ -431,7 +355,7 @@ func (t *tracking) tellAll() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for s := range t.clients {
-		s.tell(invalidation{})
+		s.tracking.invalidate(invalidation{})
 	}
 }
 
@@ -470,125 +394,6 @@ func (j *trackingTrim) RunOn(s *shard.Shard) {
 	s.Post(&j.Node, j)
 }
 
-// tell has the client be told of what somebody has changed, unless it has said that it knows what it
-// does itself. It is called under the turn of the change, on any goroutine.
-// The loop finds all of the list or nothing, so that keys with one prefix come in one message.
-func (s *Session) tell(list ...invalidation) {
-	m := s.tracking.Load()
-	if m == nil {
-		return
-	}
-	n, first := m.news, false
-	n.mu.Lock()
-	for _, i := range list {
-		if i.key != nil && i.asked != m.Broadcast || m.NoLoop && i.by != nil && i.by.ID == s.info.id {
-			continue
-		}
-		i.asked = m.Broadcast
-		if i.by == &s.client { // it runs a command of the session, which has nothing else to do meanwhile
-			i.behind = s.blocked
-		}
-		first = first || len(n.list) == 0
-		if n.bytes += newsRoom + len(i.key); n.bytes > newsBytesMax {
-			clear(n.list)
-			n.list, n.bytes = n.list[:0], 0
-			i.key = nil
-		}
-		n.list = append(n.list, i)
-	}
-	n.mu.Unlock()
-	if first {
-		s.post(func() { s.sendNews(n) })
-	}
-}
-
-// take is what there is to tell.
-func (n *news) take() []invalidation {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	list := n.list
-	n.list, n.bytes = nil, 0
-	return list
-}
-
-// invalidateChannel is where a client hears of changes that speaks RESP2.
-const invalidateChannel = "__redis__:invalidate"
-
-// sendNews tells the client what there is, or the one that it has named. On the loop.
-func (s *Session) sendNews(n *news) {
-	list := n.take()
-	m := s.tracking.Load()
-	if len(list) == 0 || m == nil || s.closed {
-		return
-	}
-	if m.Redirect == 0 {
-		if s.proto == 3 {
-			s.hearNews(list)
-		}
-		return
-	}
-	if other := s.engine.Client(m.Redirect); other != nil {
-		other.post(func() { other.hearNews(list) })
-		return
-	}
-	m.broken.Store(true)
-	if s.proto == 3 {
-		w := resp.Writer{Proto: 3}
-		w.Push(2)
-		w.BulkString("tracking-redir-broken")
-		w.Int(m.Redirect)
-		s.interject(w.Buf, false)
-	}
-}
-
-// hearNews sends the client a message for each key that somebody has read, and one for all keys with
-// the same prefix. On the loop.
-func (s *Session) hearNews(list []invalidation) {
-	if s.closed || s.proto != 3 && !s.isSubscriber() {
-		return
-	}
-	if list[0].asked {
-		slices.SortStableFunc(list, func(a, b invalidation) int {
-			return cmp.Or(strings.Compare(a.prefix, b.prefix), bytes.Compare(a.key, b.key))
-		})
-	}
-	w := resp.Writer{Proto: s.proto}
-	var keys [][]byte
-	behind := false
-	for i, news := range list {
-		behind = behind || news.behind != nil && news.behind == s.blocked
-		if n := len(keys); n == 0 || !bytes.Equal(keys[n-1], news.key) {
-			keys = append(keys, news.key)
-		}
-		if news.asked && news.key != nil && i+1 < len(list) && list[i+1].asked && list[i+1].prefix == news.prefix {
-			continue
-		}
-		if s.proto == 3 {
-			w.Push(2)
-			w.BulkString("invalidate")
-		} else {
-			w.Array(3)
-			w.BulkString("message")
-			w.BulkString(invalidateChannel)
-		}
-		if news.key == nil {
-			w.Null()
-		} else {
-			w.Array(len(keys))
-			for _, key := range keys {
-				w.Bulk(key)
-			}
-		}
-		keys = keys[:0]
-	}
-	if behind {
-		s.promises = true
-		s.pipeline.ready(w.Buf)
-		return
-	}
-	s.interject(w.Buf, true)
-}
-
 // TrackingStats is how much is tracked.
 type TrackingStats struct{ Clients, Keys, Items, Prefixes int64 }
 
@@ -596,11 +401,6 @@ type TrackingStats struct{ Clients, Keys, Items, Prefixes int64 }
 func (e *Engine) TrackingStats() TrackingStats {
 	t := &e.tracking
 	t.mu.Lock()
-	clients := int64(len(t.clients))
-	t.mu.Unlock()
-	stats := TrackingStats{Clients: clients, Keys: t.keys.Load(), Items: t.items.Load()}
-	if all := t.prefixes.Load(); all != nil {
-		stats.Prefixes = int64(len(*all))
-	}
-	return stats
+	defer t.mu.Unlock()
+	return TrackingStats{Clients: int64(len(t.clients)), Keys: t.keys.Load(), Items: t.items.Load(), Prefixes: t.prefixCount}
 }

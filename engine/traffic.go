@@ -55,6 +55,36 @@ func (e *Engine) LoopStats() (sum LoopStats) {
 	return sum
 }
 
+// A LoopLoad is the clients of one event loop, and how often the loop has read from and written to clients.
+type LoopLoad struct {
+	Clients       int
+	Reads, Writes uint64
+}
+
+// LoopLoads returns the load of each event loop, indexed by ClientInfo.EventLoop.
+func (e *Engine) LoopLoads() (loads []LoopLoad) {
+	at := func(l *Loop) *LoopLoad {
+		index := max(l.index, 0)
+		for len(loads) <= index {
+			loads = append(loads, LoopLoad{})
+		}
+		return &loads[index]
+	}
+	e.mu.Lock()
+	for _, l := range e.loops {
+		load := at(l)
+		load.Reads += l.counts.reads.Load()
+		load.Writes += l.counts.writes.Load()
+	}
+	e.mu.Unlock()
+	e.clients.mu.Lock()
+	defer e.clients.mu.Unlock()
+	for _, s := range e.clients.sessions {
+		at(s.destination.Load()).Clients++
+	}
+	return loads
+}
+
 // noteRoom counts when the buffer for replies has another size than before.
 func (l *Loop) noteRoom() {
 	room := cap(l.output)

@@ -34,7 +34,7 @@ func (t *transfers) begin() bool {
 
 // EndTransfers has the commands that wait for a copy run at once, and returns when they have. A
 // server that ends calls it before what has changed is kept for good. Those that come later do
-// without.
+// without. It also stops the work of Background, and waits for that work.
 func (e *Engine) EndTransfers() {
 	t := &e.transfers
 	t.mu.Lock()
@@ -87,18 +87,18 @@ func (e *Engine) giveWay() (rest func()) {
 	}
 }
 
-// startTransfer sees off a command that goes far, with the pipeline fenced.
-func (s *Session) startTransfer(c *Command, args [][]byte) bool {
+// startTransfer starts a command that goes far, with the pipeline fenced.
+func startTransfer(s *Session, c *Command, args [][]byte) {
 	e := s.engine
 	if !e.transfers.begin() {
-		s.route(c, args)
+		s.loop.route(s, c, args)
 		s.flush()
-		return true
+		return
 	}
-	args = s.keepArgs(args)
+	args = s.input.keepArgs(args)
 	t := &transfer{blocking: blocking{command: c}, session: s, client: s.client, args: args, db: s.db, proto: s.proto}
-	s.holdFor(&t.blocking)
-	s.engage(&t.pending, argsRoom(args))
+	t.suspend(s)
+	s.memory.engage(&t.pending, argsRoom(args))
 	loop := s.loop
 	go func() {
 		defer e.transfers.running.Done()
@@ -106,7 +106,6 @@ func (s *Session) startTransfer(c *Command, args [][]byte) bool {
 			loop.complete(&t.pending)
 		}
 	}()
-	return true
 }
 
 // A transfer is a command that waits for its copy.

@@ -2,6 +2,7 @@ package migrate
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"math"
 	"strconv"
@@ -15,9 +16,12 @@ import (
 type commander struct {
 	// emit is handed a command as a client sends it, which is borrowed.
 	emit func(command []byte) error
+	// annexes says that the server takes the commands of an annexCommander.
+	annexes bool
 
 	key       []byte
 	form      rdb.Type
+	raw       []byte // the value
 	batch     batch
 	deadlines []timed // of the members or fields in the batch
 	entries   uint64  // of a stream, so far
@@ -39,10 +43,15 @@ const (
 
 // value makes the commands that build a key which is not there yet.
 func (c *commander) value(k *rdb.Key, raw []byte) error {
-	c.key, c.form = k.Name, k.Type
+	c.key, c.form, c.raw = k.Name, k.Type, raw
+	defer func() { c.raw = nil }()
 	c.entries, c.group, c.consumers, c.deadlines = 0, nil, nil, c.deadlines[:0]
 	c.batch.reset()
-	err := rdb.RawPayload(k.Type, raw).Visit(c)
+	var v rdb.Visitor = c
+	if c.annexes {
+		v = annexCommander{c}
+	}
+	err := rdb.RawPayload(k.Type, raw).Visit(v)
 	if err == nil {
 		err = c.flush()
 	}
@@ -174,6 +183,16 @@ func (c *commander) StreamConsumer(s rdb.StreamConsumer) error {
 func (c *commander) StreamPending(p rdb.StreamPending) error {
 	return c.command("XCLAIM", c.key, c.group, c.consumers[p.Consumer], []byte("0"), streamID(p.ID),
 		[]byte("TIME"), number(p.Delivered), []byte("RETRYCOUNT"), number(p.Count), []byte("FORCE"), []byte("JUSTID"))
+}
+
+// Module emits a RESTORE, which is the one command that makes a value of any module type.
+func (c *commander) Module(m *rdb.ModuleReader) error {
+	if err := m.Type.Check(m); err != nil || m.Err() != nil {
+		return cmp.Or(m.Err(), err)
+	}
+	w := rdb.NewPlainWriter(versionUsual)
+	w.Raw(c.form, c.raw)
+	return c.command("RESTORE", c.key, []byte("0"), w.Payload())
 }
 
 // A batch is a command on its way: its body, and as soon as that is whole, all of it.

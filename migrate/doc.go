@@ -12,5 +12,5 @@
 // on without looking into it. A Source may be anything that can show keys so, and a Target
 // anything that takes them; package main adds those that need an engine.
 //
-// Start with Source and Target in migrate.go.
+// Start with Source and Target in migrate.go. peers.go keeps the connections of the command MIGRATE.
 package migrate

@@ -16,7 +16,7 @@ import (
 //
 //	database    number
 //	key         text
-//	type        "string", "list", "set", "zset", "hash" or "stream"
+//	type        "string", "list", "set", "zset", "hash", "stream", or the name of a module type
 //	expires_at  when the key expires, in milliseconds since 1970; missing if it does not
 //	idle        for how many seconds it was not used; missing if that is not known
 //	frequency   how often it was used, as OBJECT FREQ; missing if that is not known
@@ -32,7 +32,12 @@ import (
 //	   "pending": [[id, consumer, delivered_at, deliveries], …]}, …]}
 //
 // where consumer is the place of one in consumers, entries_read is missing if it is not known,
-// and active_at if the consumer never got anything.
+// and active_at if the consumer never got anything. A value of a module type is
+//
+//	{"version": number, "items": [[tag, item], …]}
+//
+// where tag is "signed", "unsigned", "float", "double" or "text". A float or double that is no finite number is "inf",
+// "-inf" or "nan".
 type JSON struct {
 	out  *bufio.Writer
 	line lineWriter
@@ -51,13 +56,20 @@ var typeNames = map[rdb.Kind]string{
 
 // Key implements Target.
 func (t *JSON) Key(k *rdb.Key, raw []byte) error {
+	value := rdb.RawPayload(k.Type, raw)
+	name, known := typeNames[k.Type.Kind()]
+	if module := value.Module(); module != nil {
+		name = module.Name
+	} else if !known {
+		return fmt.Errorf("the key %.64q: %w", k.Name, rdb.ErrUnsupported)
+	}
 	l := &t.line
 	l.reset(k.Type)
 	l.plain(`{"database":`)
 	l.number(int64(k.Database))
 	l.plain(`,"key":`)
 	l.text(k.Name)
-	l.plain(`,"type":"` + typeNames[l.kind] + `"`)
+	l.plain(`,"type":"` + name + `"`)
 	if k.Deadline != 0 {
 		l.plain(`,"expires_at":`)
 		l.number(k.Deadline)
@@ -71,7 +83,7 @@ func (t *JSON) Key(k *rdb.Key, raw []byte) error {
 		l.number(int64(k.Frequency))
 	}
 	l.plain(`,"value":`)
-	if err := rdb.RawPayload(k.Type, raw).Visit(l); err != nil {
+	if err := value.Visit(l); err != nil {
 		return fmt.Errorf("the key %.64q: %w", k.Name, err)
 	}
 	l.end()
@@ -182,7 +194,7 @@ func (l *lineWriter) element(first, next string) {
 
 func (l *lineWriter) end() {
 	switch l.kind {
-	case rdb.String:
+	case rdb.String, rdb.Module:
 	case rdb.Stream:
 		l.endGroup()
 		if l.groups == 0 {
@@ -345,4 +357,35 @@ func (l *lineWriter) endGroup() {
 		l.plain("]}")
 	}
 	l.open = noGroup
+}
+
+var moduleTagNames = [...]string{
+	rdb.ModuleSigned: "signed", rdb.ModuleUnsigned: "unsigned", rdb.ModuleFloat: "float", rdb.ModuleDouble: "double", rdb.ModuleText: "text",
+}
+
+func (l *lineWriter) Module(m *rdb.ModuleReader) error {
+	l.plain(`{"version":`)
+	l.number(int64(m.Version))
+	l.plain(`,"items":[`)
+	for item, ok := m.Next(); ok; item, ok = m.Next() {
+		l.element(`["`, `,["`)
+		l.plain(moduleTagNames[item.Tag] + `",`)
+		switch {
+		case item.Tag == rdb.ModuleText:
+			l.text(item.Text)
+		case item.Tag == rdb.ModuleSigned:
+			l.number(int64(item.Integer))
+		case item.Tag == rdb.ModuleUnsigned:
+			l.plain(strconv.FormatUint(item.Integer, 10))
+		case math.IsNaN(item.Real):
+			l.plain(`"nan"`)
+		case math.IsInf(item.Real, 0):
+			l.text(appendScore(nil, item.Real))
+		default:
+			l.write(appendScore(nil, item.Real))
+		}
+		l.plain("]")
+	}
+	l.plain("]}")
+	return l.err
 }

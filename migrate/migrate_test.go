@@ -107,7 +107,8 @@ func known(v resp.Value) string {
 	var b strings.Builder
 	for i := 0; i < len(v.Elems); i++ {
 		switch v.Elems[i].Text() {
-		case "radix-tree-keys", "radix-tree-nodes", "entries", "seen-time", "active-time":
+		case "radix-tree-keys", "radix-tree-nodes", "entries", "seen-time", "active-time",
+			"idmp-duration", "idmp-maxsize", "pids-tracked", "iids-tracked", "iids-added", "iids-duplicates", "nacked-count":
 			i++
 			continue
 		}

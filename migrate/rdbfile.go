@@ -17,6 +17,8 @@ type RDB struct {
 	Wrap func(io.Reader) io.Reader
 	// Note, if set, is told what is left out (see CopyRDB).
 	Note func(what string)
+	// Unsupported, if set, is told of each array and module value, which is then skipped. Otherwise such a value is an error.
+	Unsupported func(k *rdb.Key, what string)
 }
 
 // Copy implements Source.
@@ -30,7 +32,7 @@ func (s RDB) Copy(ctx context.Context, t Target) error {
 	if s.Wrap != nil {
 		src = s.Wrap(src)
 	}
-	if err := CopyRDB(ctx, src, t, s.Note); err != nil {
+	if err := copyRDB(ctx, src, t, s.Note, s.Unsupported); err != nil {
 		return fmt.Errorf("%s: %w", s.Path, err)
 	}
 	return nil
@@ -72,7 +74,7 @@ type RDBFile struct {
 	database int
 }
 
-// NewRDBFile begins a file of a version, with what it says of itself: names and values.
+// NewRDBFile begins a file of a version, with what it says of itself: names and values. Version 80 is that of Valkey 9.
 func NewRDBFile(out io.Writer, version int, aux ...[2]string) *RDBFile {
 	t := &RDBFile{out: bufio.NewWriterSize(out, writeBytes), database: -1}
 	t.file = rdb.NewFileWriter(t.out, version)

@@ -103,6 +103,9 @@ func NewServer(ctx context.Context, a Address, o ServerOptions) (*Server, error)
 	if s.own {
 		s.writer.Own()
 	}
+	if s.command.annexes {
+		s.writer.KeepAnnexes()
+	}
 	s.command.emit = func(command []byte) error { return s.send(aboutKey(s.command.key), command) }
 	s.over.Go(s.receive)
 	if o.Flush {
@@ -162,16 +165,22 @@ func flushAll(run func(args ...[]byte) error) (unflushed, err error) {
 // meet learns from INFO who the server is.
 func (s *Server) meet(info string) {
 	s.own = field(info, "server_name") == "hyperkv"
-	major, rest, _ := strings.Cut(field(info, "redis_version"), ".")
-	minor, _, _ := strings.Cut(rest, ".")
-	m, _ := strconv.Atoi(major)
-	n, _ := strconv.Atoi(minor)
-	switch {
-	case m > 7 || m == 7 && n >= 4:
+	s.command.annexes = keepsAnnexes(info)
+	switch m, n := redisVersion(info); {
+	case s.own, m > 7 || m == 7 && n >= 4: // HyperKV's redis_version is a setting
 		s.newest = 12
 	case m == 7 && n >= 2:
 		s.newest = 11
 	}
+}
+
+// redisVersion reads the major and minor version from INFO.
+func redisVersion(info string) (major, minor int) {
+	first, rest, _ := strings.Cut(field(info, "redis_version"), ".")
+	second, _, _ := strings.Cut(rest, ".")
+	major, _ = strconv.Atoi(first)
+	minor, _ = strconv.Atoi(second)
+	return major, minor
 }
 
 func field(info, name string) string {
@@ -342,7 +351,7 @@ func (s *Server) Key(k *rdb.Key, raw []byte) error {
 	if err := w.Value(k.Type, raw); err != nil {
 		return fmt.Errorf("the key %.64q: %w", k.Name, err)
 	}
-	if w.Version() > s.newest {
+	if w.Version() > s.newest && !(s.command.annexes && k.Type.Kind() == rdb.Stream) {
 		return s.byCommands(k, raw)
 	}
 	s.options = append(s.options[:0], wordRestore, k.Name, number(k.Deadline), w.Payload(), wordAbsTTL)

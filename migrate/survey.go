@@ -20,6 +20,7 @@ type Survey struct {
 	address Address
 	runID   string
 	own     bool     // it is a HyperKV
+	annexes bool     // see KeepsStreamAnnexes
 	members []member // none for a single server
 	doubt   error    // why it is not known whether it is one
 }
@@ -52,11 +53,17 @@ func (s *Survey) ask(c *client.Conn) error {
 		return fmt.Errorf("INFO: %w", err)
 	}
 	s.runID, s.own = field(info.Text(), "run_id"), field(info.Text(), "server_name") == "hyperkv"
+	s.annexes = keepsAnnexes(info.Text())
 	mode := cmp.Or(field(info.Text(), "redis_mode"), field(info.Text(), "server_mode"))
 	if mode == "" { // every user may say HELLO
 		hello, _ := c.Do("HELLO", "2")
 		if at := slices.IndexFunc(hello.Elems, func(v resp.Value) bool { return v.Text() == "mode" }); at >= 0 && at+1 < len(hello.Elems) {
 			mode = hello.Elems[at+1].Text()
+		}
+	}
+	if s.own && mode != "cluster" { // a node with sentinel_port calls itself standalone
+		if section, _ := c.Do("INFO", "cluster"); field(section.Text(), "cluster_enabled") == "1" {
+			mode = "cluster"
 		}
 	}
 	if mode != "cluster" {

@@ -23,16 +23,23 @@ type Sync struct {
 	Wrap func(src io.Reader, size int64) io.Reader
 	// Note, if set, is told what is left out (see CopyRDB).
 	Note func(what string)
+	// Unsupported, if set, is told of each array and module value, which is then skipped. Otherwise such a value is an error.
+	Unsupported func(k *rdb.Key, what string)
 }
 
 // Copy implements Source.
 func (s Sync) Copy(ctx context.Context, t Target) error {
-	return s.stream(ctx, func(src io.Reader) error { return CopyRDB(ctx, src, t, s.Note) })
+	return s.stream(ctx, func(src io.Reader) error { return copyRDB(ctx, src, t, s.Note, s.Unsupported) })
 }
 
 // Save writes the RDB file that the server sends as it is, and looks whether it is whole.
 func (s Sync) Save(ctx context.Context, out io.Writer, t Target) error {
-	return s.stream(ctx, func(src io.Reader) error { return CopyRDB(ctx, io.TeeReader(src, out), t, nil) })
+	note := func(what string) { // what the reader passes over stays in the file, but not what the server has left out
+		if s.Note != nil && what == rdb.AnnexesLeftOut {
+			s.Note(what)
+		}
+	}
+	return s.stream(ctx, func(src io.Reader) error { return copyRDB(ctx, io.TeeReader(src, out), t, note, s.Unsupported) })
 }
 
 func (s Sync) stream(ctx context.Context, read func(src io.Reader) error) error {
@@ -59,6 +66,28 @@ func (s Sync) stream(ctx context.Context, read func(src io.Reader) error) error 
 
 // CopyNative shows t the dataset of the HyperKV at a connection, with what no Redis knows.
 func CopyNative(ctx context.Context, c *client.Conn, t Target) error {
+	return copyNative(ctx, c, t, nil)
+}
+
+// CopyPartial is CopyNative for a cluster in which groups may have no leader. It returns the slots of which no replica
+// was in reach, and those that were read from a replica without a leader, each as in "0-99,200-299".
+func CopyPartial(ctx context.Context, c *client.Conn, t Target) (missing, unconfirmed string, err error) {
+	if _, err := runCommand(c, "REPLCONF", "capa", "hyperkv-partial"); err != nil {
+		return "", "", fmt.Errorf("REPLCONF: %w", err)
+	}
+	err = copyNative(ctx, c, t, func(name, value string) error {
+		switch name {
+		case rdb.AuxMissingSlots:
+			missing = value
+		case rdb.AuxUnconfirmedSlots:
+			unconfirmed = value
+		}
+		return nil
+	})
+	return missing, unconfirmed, err
+}
+
+func copyNative(ctx context.Context, c *client.Conn, t Target, aux func(name, value string) error) error {
 	if _, err := runCommand(c, "REPLCONF", "capa", "hyperkv"); err != nil {
 		return fmt.Errorf("REPLCONF: %w", err)
 	}
@@ -68,7 +97,7 @@ func CopyNative(ctx context.Context, c *client.Conn, t Target) error {
 	}
 	f, err := rdb.OpenFile(src)
 	if err == nil {
-		f.Native = true
+		f.Native, f.Aux = true, aux
 		err = copyFile(ctx, f, t)
 	}
 	return whatServerDid(err)

@@ -136,26 +136,37 @@ func (s *Server) fewAbove(number int) bool {
 	return number+margin >= int(s.filesMax.Load())
 }
 
-// leastBusy counts a connection for the loop with the fewest of those in use, the next one in turn among equals.
+// leastBusy counts a new connection for the loop that is the home of the fewest. Some sessions can never move, so it does
+// not matter which loops are in use at present, nor where other connections have been gathered.
+// Among equals the loops take turns, and each pass over them begins one loop further:
+// otherwise clients that open a busy and an idle connection each would put all busy ones on every other loop.
 func (s *Server) leastBusy() *loop {
 	s.placing.Lock()
 	defer s.placing.Unlock()
-	used := s.loops[:s.used.Load()]
-	best := used[s.nextLoop%len(used)]
-	for i := range used {
-		if l := used[(s.nextLoop+i)%len(used)]; l.count.Load() < best.count.Load() {
+	n := uint(len(s.loops))
+	first := s.placed + s.placed/n
+	best := s.loops[first%n]
+	for i := range n {
+		if l := s.loops[(first+i)%n]; l.homeOf.Load() < best.homeOf.Load() {
 			best = l
 		}
 	}
-	s.nextLoop = best.index + 1
+	s.placed++
 	best.count.Add(1)
+	best.homeOf.Add(1)
 	return best
+}
+
+// uncount undoes leastBusy for a connection that has not arrived.
+func (l *loop) uncount() {
+	l.count.Add(-1)
+	l.homeOf.Add(-1)
 }
 
 // place gives nc to the least busy loop. r is for who speaks TLS.
 func (s *Server) place(nc net.Conn, ln listener, r *records) (*transit, bool) {
 	best := s.leastBusy()
-	c := &Conn{loop: best, records: r}
+	c := &Conn{loop: best, home: best, records: r}
 	if r != nil {
 		r.conn = c
 	}
@@ -170,7 +181,7 @@ func (s *Server) place(nc net.Conn, ln listener, r *records) (*transit, bool) {
 	t := &transit{c: c}
 	if err := t.begin(nc); err != nil {
 		nc.Close()
-		best.count.Add(-1)
+		best.uncount()
 		s.acceptLog.warn(s.log, "connection not taken over", err)
 		return nil, false
 	}
@@ -188,7 +199,7 @@ func (s *Server) collect() {
 // opened waits until a connection is open, or logs why it is not and stops counting it.
 func (s *Server) opened(t *transit) {
 	if err := t.wait(); err != nil {
-		t.c.loop.count.Add(-1)
+		t.c.home.uncount()
 		s.acceptLog.warn(s.log, "connection lost while it was taken over", err)
 	}
 }

@@ -65,6 +65,7 @@ var connFollowers = [...][]connState{
 // looked after by the loop's slow list (slow.go), which polls while it is not empty.
 type Conn struct {
 	loop    *loop
+	home    *loop     // on which it was placed when it was new; immutable
 	gc      gnet.Conn // nil while it is arriving or gone, and after takeOver
 	session Session   // nil until Loop.Open accepted it, and after Session.Closed
 	records *records  // nil without TLS
@@ -76,11 +77,14 @@ type Conn struct {
 	relay         *Relay
 
 	state        connState
+	orderly      orderlyClose
 	inputEnded   bool   // the client sends nothing more
 	onSlowList   bool   // it is on loop.slow
 	maybeUnsent  bool   // something was queued, and Unsent may still count it
 	activeWindow uint32 // the loop's window in which it has sent something last
 	err          error  // why it ended, for Session.Closed
+
+	readsOnUnusedLoop uint8 // up to gatherReads
 
 	membership membership // in the loop's ring
 
@@ -128,7 +132,7 @@ func (c *Conn) reply(p []byte, promises bool) {
 	if c.loop.hold(c, p, promises) {
 		return
 	}
-	switch t := c.loop.backend.Commit(false); {
+	switch t := c.loop.commit(promises); {
 	case t == Now, t == Never && !promises:
 		c.write(p)
 	case t == Never:
@@ -258,13 +262,14 @@ func (c *Conn) linger() {
 	if c.state >= connEnding {
 		return // a write has failed
 	}
-	if c.Unsent() == 0 {
+	now := c.loop.server.clock.Now()
+	c.lingerUntil = now.Add(lingerMax)
+	if c.Unsent() == 0 && !c.awaitsClientClose(now) {
 		c.loop.end(c, connEnding)
 		return
 	}
 	c.become(connLingering)
 	c.drained = nil
-	c.lingerUntil = c.loop.server.clock.Now().Add(lingerMax)
 	c.loop.watch(c)
 }
 

@@ -260,7 +260,10 @@ func TestCloseInsideFeed(t *testing.T) {
 		if err != nil || len(got) != want {
 			t.Errorf("%s: %d bytes, %v; want %d", request, len(got), err, want)
 		}
-		testkit.Eventually(t, request+" closed", func() bool { return s.Connections() == 0 })
+		// The session is told after the connection has stopped counting.
+		testkit.Eventually(t, request+" closed", func() bool {
+			return s.Connections() == 0 && backend.closed.Load() == backend.opened.Load()
+		})
 		if r := backend.reason.Load().(closeReason); r.err != nil {
 			t.Errorf("%s: closed with %v", request, r.err)
 		}

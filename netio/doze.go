@@ -16,7 +16,7 @@ import (
 // something for each event, so it only does while it is woken often (hyperkv bench --sections cluster).
 //
 // Beside loops with rings an idle one dozes too: each time the monitor takes a processor from a system call, it
-// looks very often for a while.
+// looks very often for a while. A pinned loop never dozes, because it would wake on any thread.
 //
 // Meanwhile gnet takes the loop to be awake, and wakes it for no task: whoever gives it one rouses it.
 //
@@ -38,7 +38,7 @@ const dozeReadsPerWake = 32
 // reviewDozing is called with each tick.
 func (l *loop) reviewDozing() {
 	d := &l.dozer
-	switch worth := (l.cooperative || l.server.useRings.Load()) && l.ring.queues == nil && d.reads <= d.wakes*dozeReadsPerWake; {
+	switch worth := (l.cooperative || l.server.useRings.Load()) && l.pin == nil && l.ring.queues == nil && d.reads <= d.wakes*dozeReadsPerWake; {
 	case !worth:
 		d.close()
 	case d.poller.Load() == nil:
@@ -97,8 +97,11 @@ func (r *dozeRun) Run(context.Context) error {
 }
 
 func hasEvents(fd uintptr) bool {
-	n, _ := unix.Poll([]unix.PollFd{{Fd: int32(fd), Events: unix.POLLIN}}, 0)
-	return n != 0
+	for {
+		if n, err := unix.Poll([]unix.PollFd{{Fd: int32(fd), Events: unix.POLLIN}}, 0); err != unix.EINTR {
+			return n != 0
+		}
+	}
 }
 
 // rouse is called after a task was posted, by any goroutine.

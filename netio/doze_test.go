@@ -34,5 +34,9 @@ func TestDozing(t *testing.T) {
 	clock.tick(t, s, backend.loops)
 	testkit.Eventually(t, "a loop that only reads does not", func() bool { return !dozes() })
 	clock.tick(t, s, backend.loops)
-	testkit.Eventually(t, "it dozes when the server stops", dozes)
+	testkit.Eventually(t, "an idle loop dozes again", dozes)
+
+	c.Close()
+	testkit.Eventually(t, "the connection is closed", func() bool { return s.Connections() == 0 })
+	testkit.Eventually(t, "it dozes after a close, and when the server stops", dozes)
 }

@@ -47,6 +47,7 @@ func (*events) OnTraffic(gc gnet.Conn) gnet.Action {
 			runtime.Gosched()
 		}
 	}
+	l.waitAfterRead()
 	return gnet.None
 }
 
@@ -59,11 +60,9 @@ func (l *loop) read(c *Conn, data []byte) {
 		if data[0] == handshakeRecord && greetsTLS(data) {
 			l.notePlain(c)
 		}
-		c.session.Feed(data)
+		l.feed(c, data)
 	}
-	if len(l.outbox.held) > 1 && time.Since(l.outbox.since) > outboxTimeMax {
-		l.release()
-	}
+	l.releaseOld()
 	l.busy = false
 	if len(l.ending) > 0 || len(l.due) > 0 {
 		l.settle()
@@ -79,11 +78,13 @@ func (*events) OnClose(gc gnet.Conn, err error) gnet.Action {
 	if !ok {
 		if l, ok := gc.Context().(*loop); ok { // its bell is gone
 			l.closeRing()
+			l.dozeLater()
 		}
 		return gnet.None
 	}
 	l := c.loop
 	l.closed = append(l.closed, gc)
+	l.dozeLater()
 	if c.state == connArriving { // elsewhere
 		return gnet.None
 	}

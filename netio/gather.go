@@ -18,8 +18,9 @@ import (
 // one loop has answered are busy while the next one works. That is not so with rings, whose loops
 // have a thread each: they are gathered too, and so sleep less often.
 //
-// So what comes is placed on the loops in use, and what speaks often on another loop moves,
-// as does what speaks on a loop that has much more to do than the rest.
+// New connections are placed on all loops. A connection that speaks often on a loop which is not in use
+// moves, as does one that speaks on a loop that has much more to do than the rest. With a fixed number of
+// processors all loops are always in use, and only that lasting imbalance moves connections.
 //
 // A connection moves when it has sent something and nothing of what it had sent before is
 // under way. gnet cannot hand over a connection: its socket is duplicated, and goes to the
@@ -37,6 +38,11 @@ const (
 	// more.
 	gatherSlack = 4
 	gatherLeast = 2
+	// gatherReads is how many reads a new connection stays on a loop that is not in use. Its first commands may make it
+	// a session that can never move again, and those have to stay spread over all loops. A read of
+	// gatherAtOnceBytes is longer than such a handshake, and the connection moves at once.
+	gatherReads       = 8
+	gatherAtOnceBytes = 1 << 10
 )
 
 // gathering is a loop's part in it. Owned by the loop, but for what is atomic.
@@ -122,6 +128,10 @@ func (s *Server) idlest() *loop {
 func (l *loop) move(c *Conn, data []byte) bool {
 	s := l.server
 	if c.membership.tag != 0 {
+		return false
+	}
+	if c.readsOnUnusedLoop < gatherReads && len(data) < gatherAtOnceBytes && l.index >= int(s.used.Load()) {
+		c.readsOnUnusedLoop++
 		return false
 	}
 	to := s.idlest()

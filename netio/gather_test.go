@@ -193,9 +193,21 @@ func TestGather(t *testing.T) {
 	so("nothing waits, so that all still are", 6, 6, 6, 6)
 	waits.Store(true)
 	so("one loop is used", 24, 0, 0, 0)
-	ask(t, dial(t, s), "hello", "hello")
-	if n := sessions(0); n != 24+idle/4+1 {
-		t.Errorf("a new connection went to a loop that is not used: the first has %d", n)
+	var fresh []net.Conn
+	for range 8 {
+		c := dial(t, s)
+		for range 3 {
+			ask(t, c, "hello", "hello")
+		}
+		fresh = append(fresh, c)
+	}
+	for loop, gathered := range []int{busy, 0, 0, 0} {
+		if n := sessions(loop) - idle/4 - gathered; n != 2 {
+			t.Errorf("loop %d of 4 has %d of 8 new connections", loop, n)
+		}
+	}
+	for _, c := range fresh {
+		c.Close()
 	}
 	s.ShareProcessors(4, 3) // of four processors, one is for something else
 	so("three loops are used", 8, 8, 8, 0)
@@ -221,8 +233,8 @@ func TestUnevenLoops(t *testing.T) {
 	backend, clock := &toy{}, newHandClock()
 	s := serve(t, backend, netio.Options{Loops: 2, Clock: clock})
 	var conns []net.Conn
-	for i := range 20 { // they come to the loops in turn
-		if c := dial(t, s); i%2 == 0 {
+	for i := range 20 { // they come to the loops 0, 1, 1, 0, ...
+		if c := dial(t, s); i%4 == 0 || i%4 == 3 {
 			conns = append(conns, c)
 		}
 	}

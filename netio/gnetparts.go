@@ -7,10 +7,11 @@ import (
 	"github.com/panjf2000/gnet/v2"
 	"github.com/panjf2000/gnet/v2/pkg/buffer/elastic"
 	"github.com/panjf2000/gnet/v2/pkg/netpoll"
+	"github.com/panjf2000/gnet/v2/pkg/queue"
 )
 
-// These are the parts of gnet that it offers no way to ask for. TestDozing, TestHalfClose and TestOnRings fail with
-// a gnet that keeps them elsewhere.
+// These are the parts of gnet that it offers no way to ask for. TestDozing, TestHalfClose, TestOnRings and
+// TestLoopWaitsWithoutYielding fail with a gnet that keeps them elsewhere.
 
 // poller is what a loop of gnet waits in.
 type poller struct {
@@ -18,7 +19,11 @@ type poller struct {
 	fd int
 	// tasksDue is not 0 from when a task is posted until all have run.
 	tasksDue *atomic.Int32
+	// tasks and urgentTasks are those that are posted and have not begun.
+	tasks, urgentTasks queue.AsyncTaskQueue
 }
+
+func (p *poller) hasTasks() bool { return !p.urgentTasks.IsEmpty() || !p.tasks.IsEmpty() }
 
 func pollerOf(el gnet.EventLoop) poller {
 	p := reflect.ValueOf(el).Elem().FieldByName("poller")
@@ -26,20 +31,23 @@ func pollerOf(el gnet.EventLoop) poller {
 		Poller:   (*netpoll.Poller)(p.UnsafePointer()),
 		fd:       int(p.Elem().FieldByName("fd").Int()),
 		tasksDue: (*atomic.Int32)(p.Elem().FieldByName("wakeupCall").Addr().UnsafePointer()),
+
+		tasks:       *fieldOf[queue.AsyncTaskQueue](p, "asyncTaskQueue"),
+		urgentTasks: *fieldOf[queue.AsyncTaskQueue](p, "urgentAsyncTaskQueue"),
 	}
 }
 
 // attachmentOf is what a poller knows a connection by.
 func attachmentOf(gc gnet.Conn) *netpoll.PollAttachment {
-	return fieldOf[netpoll.PollAttachment](gc, "pollAttachment")
+	return fieldOf[netpoll.PollAttachment](reflect.ValueOf(gc), "pollAttachment")
 }
 
 // outboundBuffer is where gnet keeps what it has not sent. A copy of our own would cost every large reply.
 func outboundBuffer(gc gnet.Conn) *elastic.Buffer {
-	return fieldOf[elastic.Buffer](gc, "outboundBuffer")
+	return fieldOf[elastic.Buffer](reflect.ValueOf(gc), "outboundBuffer")
 }
 
-func fieldOf[T any](gc gnet.Conn, name string) *T {
-	field := reflect.ValueOf(gc).Elem().FieldByName(name)
+func fieldOf[T any](pointer reflect.Value, name string) *T {
+	field := pointer.Elem().FieldByName(name)
 	return reflect.NewAt(field.Type(), field.Addr().UnsafePointer()).Interface().(*T)
 }

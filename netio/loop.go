@@ -20,6 +20,9 @@ type loop struct {
 	el      gnet.EventLoop // safe for concurrent use
 	poller  poller         // of el
 	backend Loop
+	// grouper and readCommitter are the backend, if it is one.
+	grouper       Grouper
+	readCommitter ReadCommitter
 
 	// conns are the open connections. Invariant: conns[i].slot == i.
 	conns []*Conn
@@ -32,6 +35,10 @@ type loop struct {
 	text        []byte // what records have said; made for the first connection that has some
 	gathering
 	reads uint64 // so far; counted while the server is crowded
+
+	keepsProcessor bool           // while it waits, if there is one to spare; immutable
+	pin            func(loop int) // Options.Pin
+	yielded        time.Time      // when lockThread last yielded
 
 	// busy is set while the backend is running: it must not be called again until
 	// it returns. What it has to hear about waits in ending and due.
@@ -50,6 +57,7 @@ type loop struct {
 	closed []gnet.Conn
 
 	count       atomic.Int32  // connections given to this loop; counted up by acceptors
+	homeOf      atomic.Int32  // connections that were placed here when they were new, wherever they are now
 	pushes      atomic.Uint64 // since the server's last tick
 	wakePending atomic.Bool   // a wakeRun is on its way
 	tickPending atomic.Bool   // a tickRun is on its way
@@ -101,6 +109,14 @@ func (l *loop) wake() {
 	_ = l.post((*wakeRun)(l))
 }
 
+// awaitRun stops a loop until the channel is closed.
+type awaitRun chan struct{}
+
+func (r awaitRun) Run(context.Context) error {
+	<-r
+	return nil
+}
+
 // wakeRun, tickRun are the loop itself as gnet.Runnable, so that posting them
 // allocates no object of ours.
 type (
@@ -118,6 +134,7 @@ func (r *wakeRun) Run(context.Context) error {
 	l.settle()
 	l.dozer.wakes++
 	l.dozeLater()
+	l.waitAfterTask()
 	return nil
 }
 
@@ -137,6 +154,7 @@ func (r *tickRun) Run(context.Context) error {
 	if cap(l.closed) > 1024 {
 		l.closed = nil
 	}
+	l.waitAfterTask()
 	return nil
 }
 
@@ -201,6 +219,7 @@ func (l *loop) settle() {
 // forget takes a closed connection out of the loop and tells its session.
 func (l *loop) forget(c *Conn) {
 	c.drained = nil
+	c.home.homeOf.Add(-1)
 	l.unlink(c)
 	if s := c.session; s != nil {
 		c.session = nil
@@ -227,6 +246,7 @@ func (l *loop) unlink(c *Conn) {
 
 // closeAll ends every connection: gracefully, or dropping what is unsent.
 func (l *loop) closeAll(now bool) {
+	l.runCollected()
 	for _, c := range l.conns {
 		if now {
 			c.CloseNow()

@@ -54,6 +54,12 @@ type Loop interface {
 	Tick(now time.Time)
 }
 
+// A ReadCommitter is a Loop that may let replies leave sooner if none of them promises anything.
+type ReadCommitter interface {
+	// CommitReads takes the place of Commit(false) for such replies.
+	CommitReads() Ticket
+}
+
 // An Input is bytes for a session, at least one.
 type Input struct {
 	Session Session
@@ -92,6 +98,12 @@ type Options struct {
 	Engine Engine // default Auto
 	// Cooperative says that most replies wait for other goroutines, to which an idle loop is to leave its processor at once.
 	Cooperative bool
+	// FixedProcessors says that GOMAXPROCS does not follow the load. If ShareProcessors tells of more processors than loops,
+	// a loop then keeps its processor while it waits, and does not yield first.
+	FixedProcessors bool
+	// Pin, if set, is called by each loop before it sleeps, while the loop is locked to its thread. The loop then tries
+	// to stay on that thread, also on a Cooperative server. It needs more processors than loops.
+	Pin func(loop int)
 
 	Hosts []string // addresses for TCP; "*" is every IPv4 address, "::*" every IPv6 address, "-" before one tolerates its absence
 	Port  int      // TCP port; 0 turns TCP off, below 0 lets the system choose

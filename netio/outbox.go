@@ -93,11 +93,8 @@ func (l *loop) hold(c *Conn, p []byte, promises bool) bool {
 // add puts p into the outbox, and sees to it that the round ends.
 func (l *loop) add(c *Conn, p []byte, promises bool) bool {
 	o := &l.outbox
-	if !o.posted && !l.ring.inRound {
-		if l.post((*releaseRun)(l)) != nil {
-			return false
-		}
-		o.posted = true
+	if !l.ring.inRound && !l.postRelease() {
+		return false
 	}
 	if len(o.held) == 0 {
 		o.since = time.Now()
@@ -115,13 +112,20 @@ func (l *loop) add(c *Conn, p []byte, promises bool) bool {
 	return true
 }
 
+// postRelease sees to it that gnet's round ends with a releaseRun. False means that the loop has stopped.
+func (l *loop) postRelease() bool {
+	o := &l.outbox
+	o.posted = o.posted || l.post((*releaseRun)(l)) == nil
+	return o.posted
+}
+
 // release lets go of what is held: it is written, or promised.
 func (l *loop) release() {
 	o := &l.outbox
 	if len(o.held) == 0 {
 		return
 	}
-	ticket := l.backend.Commit(false)
+	ticket := l.commit(slices.ContainsFunc(o.held, func(r outboxReply) bool { return r.promises }))
 	if o.delivering || len(o.promised) > 0 || ticket != Now && ticket != Never {
 		l.waited = true
 		o.promised = append(o.promised, promise{o.held, o.bytes, ticket})
@@ -134,6 +138,14 @@ func (l *loop) release() {
 	if o.held == nil {
 		o.held, o.bytes = held[:0], bytes[:0]
 	}
+}
+
+// commit asks the backend when replies may leave.
+func (l *loop) commit(promises bool) Ticket {
+	if l.readCommitter != nil && !promises {
+		return l.readCommitter.CommitReads()
+	}
+	return l.backend.Commit(false)
 }
 
 // promise keeps p until the time of a ticket has come.
@@ -197,6 +209,7 @@ type releaseRun loop
 func (r *releaseRun) Run(context.Context) error {
 	l := (*loop)(r)
 	o := &l.outbox
+	l.runCollected()
 	if o.round >= outboxWorth {
 		o.poor = 0
 	} else if o.poor++; o.poor >= outboxPatience {
@@ -204,6 +217,7 @@ func (r *releaseRun) Run(context.Context) error {
 	}
 	o.posted = false
 	l.endRound()
+	l.waitAfterTask()
 	return nil
 }
 

@@ -104,7 +104,7 @@ func (c *Conn) open() (more bool) {
 	}
 	c.transmitSealed() // new keys are answered, and so is nonsense
 	if n > 0 && c.state == connOpen {
-		c.session.Feed(l.text[:n])
+		l.feed(c, l.text[:n])
 	}
 	switch {
 	case err == nil:

@@ -27,7 +27,8 @@ func (s *Server) Connect(r Relay) (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &Conn{loop: s.leastBusy(), remote: r.RemoteAddr, local: r.LocalAddr, relay: &r}
+	home := s.leastBusy()
+	c := &Conn{loop: home, home: home, remote: r.RemoteAddr, local: r.LocalAddr, relay: &r}
 	t := &transit{c: c}
 	if err = t.begin(theirs); err != nil {
 		theirs.Close()
@@ -35,7 +36,7 @@ func (s *Server) Connect(r Relay) (net.Conn, error) {
 		err = t.wait()
 	}
 	if err != nil {
-		c.loop.count.Add(-1)
+		home.uncount()
 		ours.Close()
 		return nil, err
 	}

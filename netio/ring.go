@@ -49,7 +49,6 @@ type ring struct {
 	reads     int           // since it was opened
 	rest      time.Duration // how long there is none after one that was not worth its price
 	restUntil time.Time
-	yielded   time.Time
 
 	// forgone are reads by gnet from connections that would join if they might.
 	counts struct{ reads, forgone, lost atomic.Uint64 }
@@ -76,10 +75,6 @@ const (
 	ringReadsPerMember = 20
 	ringRestFirst      = 100 * time.Millisecond
 	ringRestMax        = 10 * time.Second
-
-	// yieldEvery is less than the 10 ms after which the scheduler would interrupt the loop, perhaps while it is
-	// not locked.
-	yieldEvery = 8 * time.Millisecond
 )
 
 // usesRing says whether connections may join.
@@ -130,11 +125,7 @@ func (l *loop) await(due bool) (completions []uring.Completion) {
 			r.queues.Poll(l.poller.fd, tagPoller)
 		}
 	}
-	runtime.LockOSThread()
-	if now := time.Now(); now.Sub(r.yielded) > yieldEvery || !l.server.roomy.Load() {
-		r.yielded = now
-		runtime.Gosched()
-	}
+	l.lockThread()
 	completions, r.broken = r.queues.Wait(least, 0)
 	runtime.UnlockOSThread()
 	return completions
@@ -176,6 +167,7 @@ func (l *loop) runRound() {
 			c.leaveRing()
 		}
 	}
+	l.runCollected()
 	r.reads += len(r.arrivals)
 	r.counts.reads.Add(uint64(len(r.arrivals)))
 	clear(r.arrivals)

@@ -34,8 +34,8 @@ type Server struct {
 	crowded   atomic.Bool  // there are fewer processors than loops
 	roomy     atomic.Bool  // there are more
 
-	placing  sync.Mutex // guards nextLoop, and the choice of a loop
-	nextLoop int
+	placing sync.Mutex // guards placed, and the choice of a loop
+	placed  uint       // connections so far
 
 	gathering     sync.Mutex // locked while gather runs; guards the next four
 	loopsWithWork int        // how many loops have work for a processor
@@ -113,13 +113,20 @@ func Serve(ctx context.Context, backend Backend, o Options) (*Server, error) {
 	s.loopsWithWork, s.calm = len(s.loops), gatherCalm
 	s.used.Store(int32(len(s.loops)))
 	s.useRings.Store(engine == Uring)
+	// A backend may call wake before its NewLoop has returned, so no loop runs a task until all are complete.
+	complete := make(awaitRun)
 	for _, l := range s.loops {
+		_ = l.el.Execute(context.Background(), complete)
+		l.pin, l.cooperative = o.Pin, o.Cooperative && o.Pin == nil
+		l.keepsProcessor = o.FixedProcessors && !l.cooperative
+		l.backend = backend.NewLoop(l.index, l.wake)
+		l.grouper, _ = l.backend.(Grouper)
+		l.readCommitter, _ = l.backend.(ReadCommitter)
 		if engine == Epoll {
 			l.ring.bell.close()
 		}
-		l.cooperative = o.Cooperative
-		l.backend = backend.NewLoop(l.index, l.wake)
 	}
+	close(complete)
 	s.ticking.Add(1)
 	go s.tick()
 	go s.collect()

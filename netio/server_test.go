@@ -66,6 +66,19 @@ func TestBalance(t *testing.T) {
 	}
 }
 
+// A cluster that is already running wakes a loop as soon as it knows of it.
+func TestWakeBeforeNewLoopReturns(t *testing.T) {
+	var woken [2]atomic.Bool
+	serve(t, &toy{
+		created: func(l *toyLoop) {
+			l.wake()
+			time.Sleep(20 * time.Millisecond) // time for the loop to run too early
+		},
+		woken: func(l *toyLoop) { woken[l.index].Store(true) },
+	}, netio.Options{Loops: len(woken)})
+	testkit.Eventually(t, "both loops are woken", func() bool { return woken[0].Load() && woken[1].Load() })
+}
+
 // Every piece of work that was published before wake is seen by a Woken, whoever
 // wakes whom, while connections come and go.
 func TestWakeIsNeverLost(t *testing.T) {

@@ -89,7 +89,7 @@ func (c *Conn) tend(now time.Time, progress *bool) bool {
 		return false
 	}
 	if c.state == connLingering {
-		if c.Unsent() == 0 {
+		if c.Unsent() == 0 && !c.awaitsClientClose(now) {
 			c.loop.end(c, connEnding)
 			return false
 		}

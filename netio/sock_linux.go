@@ -48,3 +48,9 @@ func setKeepAlive(fd, seconds int) error {
 	}
 	return unix.SetsockoptInt(fd, unix.IPPROTO_TCP, unix.TCP_KEEPCNT, 3)
 }
+
+// dropEdgeEvents takes the edge-triggered events out of an epoll descriptor. Level-triggered ones stay, in their order.
+func dropEdgeEvents(poller int) {
+	var events [128]unix.EpollEvent
+	_, _ = unix.EpollWait(poller, events[:], 0)
+}

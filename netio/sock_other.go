@@ -9,6 +9,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
+// rawSendMax bounds the replies that ring.go sends together. Only Linux has io_uring, so here the value has no effect.
+const rawSendMax = 64 << 10
+
 // send writes p to a non-blocking socket.
 func send(fd int, p []byte) (int, syscall.Errno) {
 	n, err := unix.Write(fd, p)
@@ -30,3 +33,6 @@ func setKeepAlive(fd, seconds int) error {
 	}
 	return unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_KEEPALIVE, on)
 }
+
+// dropEdgeEvents is only needed with epoll.
+func dropEdgeEvents(int) {}

@@ -1,6 +1,11 @@
 package netio
 
-import "sync"
+import (
+	"slices"
+	"sync"
+
+	"hyperkv/internal/longcopy"
+)
 
 // stage is a queue of bytes in chunks: what a slow reader has not taken and gnet
 // should not look at yet. Owned by its Conn.
@@ -16,12 +21,19 @@ const chunkBytes = 64 << 10
 
 var chunkPool = sync.Pool{New: func() any { return new([chunkBytes]byte) }}
 
-// add appends a copy of p.
+// A chunk with another capacity than chunkBytes is part of a frozen buffer: it is never written, and not of the pool.
+const frozenChunkBytes = chunkBytes / 2
+
+// add appends a copy of p, or p itself if p never changes.
 func (s *stage) add(p []byte) {
 	s.bytes += len(p)
+	if len(p) > longcopy.ChunkBytes && longcopy.IsFrozen(p) {
+		s.chunks = slices.AppendSeq(s.chunks, slices.Chunk(p, frozenChunkBytes))
+		return
+	}
 	for len(p) > 0 {
 		last := len(s.chunks) - 1
-		if last < s.head || len(s.chunks[last]) == chunkBytes {
+		if last < s.head || len(s.chunks[last]) == cap(s.chunks[last]) {
 			s.chunks = append(s.chunks, chunkPool.Get().(*[chunkBytes]byte)[:0])
 			last++
 		}
@@ -41,7 +53,9 @@ func (s *stage) pop() {
 	s.bytes -= len(chunk)
 	s.chunks[s.head] = nil
 	s.head++
-	chunkPool.Put((*[chunkBytes]byte)(chunk[:chunkBytes]))
+	if cap(chunk) == chunkBytes {
+		chunkPool.Put((*[chunkBytes]byte)(chunk[:chunkBytes]))
+	}
 	switch {
 	case s.head == len(s.chunks):
 		s.chunks, s.head = nil, 0 // an idle connection keeps nothing
@@ -59,7 +73,11 @@ func (s *stage) discard(n int) {
 		s.pop()
 		return
 	}
-	s.chunks[s.head] = chunk[:copy(chunk, chunk[n:])] // the pool needs it from its beginning
+	if cap(chunk) == chunkBytes {
+		s.chunks[s.head] = chunk[:copy(chunk, chunk[n:])] // the pool needs it from its beginning
+	} else {
+		s.chunks[s.head] = chunk[n:]
+	}
 	s.bytes -= n
 }
 

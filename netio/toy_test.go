@@ -32,6 +32,7 @@ type toy struct {
 	stay      func(s *toySession) bool // it does not leave
 	left      func(l *toyLoop, s *toySession)
 	arrived   func(l *toyLoop, s *toySession)
+	created   func(l *toyLoop) // inside NewLoop
 
 	loops  []*toyLoop
 	opened atomic.Int64
@@ -65,6 +66,9 @@ type closeReason struct{ err error }
 func (t *toy) NewLoop(index int, wake func()) netio.Loop {
 	l := &toyLoop{toy: t, index: index, wake: wake}
 	t.loops = append(t.loops, l)
+	if t.created != nil {
+		t.created(l)
+	}
 	return l
 }
 
@@ -240,6 +244,7 @@ func serve(t testing.TB, backend *toy, o netio.Options) *netio.Server {
 	if onRings && o.Engine == "" {
 		o.Engine = netio.Uring
 	}
+	o.FixedProcessors = o.FixedProcessors || fixedProcessors
 	var p *promiser
 	if promiseReplies {
 		p = &promiser{stop: make(chan struct{}), stopped: make(chan struct{})}
@@ -252,6 +257,9 @@ func serve(t testing.TB, backend *toy, o netio.Options) *netio.Server {
 	if p != nil {
 		go p.run(backend.loops)
 		t.Cleanup(func() { close(p.stop); <-p.stopped })
+	}
+	if o.FixedProcessors {
+		s.ShareProcessors(s.Loops()+1, s.Loops())
 	}
 	if holdReplies {
 		s.HoldReplies()

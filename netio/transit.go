@@ -44,7 +44,6 @@ func (l *loop) arrive(gc gnet.Conn, t *transit) {
 	c := t.c
 	t.arrived = true
 	gc.SetContext(c)
-	gc.SetSafeContext(c) // where gnet would keep t
 	c.gc, c.fd, c.activeWindow = gc, gc.Fd(), l.window
 	c.become(connOpen)
 	l.link(c)

@@ -1,5 +1,7 @@
 package resp
 
+import "hyperkv/internal/longcopy"
+
 // A Collector takes a large command as it arrives. Every byte is looked at once and
 // copied once, to where it stays: the arguments belong to the Collector, and to whoever
 // takes them from it.
@@ -138,7 +140,7 @@ func (c *Collector) begin(size int) {
 
 // make makes memory for an argument.
 func (c *Collector) make(size int) []byte {
-	room := make([]byte, 0, size)
+	room := longcopy.Make(size)
 	if size > cap(c.made) {
 		c.made = room
 	}
@@ -153,7 +155,7 @@ func (c *Collector) fill(data []byte) (n int) {
 		n = min(len(data), rest)
 		c.missing -= n
 		if last := &c.args[len(c.args)-1]; cap(*last) >= c.parser.bulk {
-			*last = append(*last, data[:n]...)
+			*last = longcopy.Append(*last, data[:n])
 		} else {
 			c.await(last, data[:n])
 		}
@@ -179,11 +181,10 @@ func (c *Collector) await(arg *[]byte, part []byte) {
 		c.pieces[last] = append(c.pieces[last], part...)
 		return
 	}
-	whole := c.make(size)
+	whole := longcopy.AppendAll(c.make(size), c.pieces)
 	for _, piece := range c.pieces {
-		whole = append(whole, piece...)
 		c.bytes -= cap(piece)
 	}
 	c.pieces = nil
-	*arg = append(whole, part...)
+	*arg = longcopy.Append(whole, part)
 }

@@ -15,9 +15,10 @@
 // read as generously and refused in the same words as Redis does it, because
 // clients were written against what Redis does and not against a grammar.
 //
-// The texts of errors that many commands share are written down once, in
-// errors.go. numbers.go holds the number syntax of the protocol and of the
-// commands, including the extended precision of INCRBYFLOAT.
+// The texts of errors that many commands share are written down once, in errors.go. Any other error text stands in its
+// handler. numbers.go holds the number syntax of the protocol and of the commands, including the extended precision of
+// INCRBYFLOAT.
 //
-// Start with Parser.Next in parser.go, then Writer in writer.go.
+// Start with Parser.Next in parser.go, then Writer in writer.go. collector.go receives the arguments of a very large
+// command straight into their final memory.
 package resp

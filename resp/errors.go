@@ -56,6 +56,7 @@ const (
 	ErrDiscardNoMulti  Error = "ERR DISCARD without MULTI"
 	ErrWatchInMulti    Error = "ERR WATCH inside MULTI is not allowed"
 	ErrNoCluster       Error = "ERR This instance has cluster support disabled"
+	ErrSlotRange       Error = "ERR Invalid or out of range slot"
 	ErrUnblocked       Error = "UNBLOCKED client unblocked via CLIENT UNBLOCK"
 	ErrUnblockedRole   Error = "UNBLOCKED force unblock from blocking operation, instance state changed (master -> replica?)"
 	ErrNoScript        Error = "NOSCRIPT No matching script. Please use EVAL."
@@ -104,6 +105,9 @@ const previewBytesMax = 128
 func UnknownCommand(name []byte, args [][]byte) Error {
 	text := append(make([]byte, 0, 64), "ERR unknown command '"...)
 	text = appendPreview(text, name, previewBytesMax)
+	if len(args) == 0 {
+		return Error(append(text, '\''))
+	}
 	text = append(text, "', with args beginning with: "...)
 	start := len(text)
 	for _, arg := range args {

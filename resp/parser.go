@@ -118,7 +118,9 @@ func (p *Parser) Next(buf []byte, lim *Limits, args [][]byte) (out [][]byte, n i
 		}
 		size, at := int(buf[i+1]-'0'), i+4
 		if size > 9 || buf[i+2] != '\r' {
-			if size, at = lengthAt(buf, i+1); at == 0 {
+			if ones := int(buf[i+2] - '0'); uint(size-1) < 9 && ones <= 9 && buf[i+3] == '\r' { // most keys
+				size, at = size*10+ones, i+5
+			} else if size, at = lengthAt(buf, i+1); at == 0 {
 				break
 			}
 		}

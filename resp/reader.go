@@ -5,6 +5,8 @@ import (
 	"errors"
 	"math"
 	"strconv"
+
+	"hyperkv/internal/longcopy"
 )
 
 // Kind is the type of a reply: the byte it has on the wire.
@@ -329,7 +331,7 @@ func AppendCommand(dst []byte, args ...[]byte) []byte {
 	dst = appendHeader(dst, '*', int64(len(args)))
 	for _, arg := range args {
 		dst = appendHeader(dst, '$', int64(len(arg)))
-		dst = append(dst, arg...)
+		dst = longcopy.Append(dst, arg)
 		dst = append(dst, '\r', '\n')
 	}
 	return dst

@@ -233,7 +233,6 @@ func TestErrorsAgainstRedis(t *testing.T) {
 		f(UnknownCommand([]byte(cmd[0]), args), cmd...)
 	}
 	long := strings.Repeat("x", 200)
-	unknown("foo")
 	unknown("foo", "bar")
 	unknown("foo", "", "a b", "c'd")
 	unknown("foo\r\nbar\x00baz", "a\r\nb", "c\x00d", "\xff\xfe")

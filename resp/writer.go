@@ -3,6 +3,8 @@ package resp
 import (
 	"strconv"
 	"strings"
+
+	"hyperkv/internal/longcopy"
 )
 
 // Writer builds replies by appending to Buf. Proto decides the form where the
@@ -36,7 +38,7 @@ func (w *Writer) Int(n int64) error {
 func (w *Writer) Bulk(b []byte) error {
 	w.Room(len(b) + bulkRoom)
 	buf := appendHeader(w.Buf, '$', int64(len(b)))
-	buf = append(buf, b...)
+	buf = longcopy.Append(buf, b)
 	w.Buf = append(buf, '\r', '\n')
 	return nil
 }
@@ -66,11 +68,11 @@ func (w *Writer) Room(n int) {
 	}
 }
 
-// grow leaves the room as it is, where slices.Grow would touch all of it.
+// grow leaves the room as it is, where slices.Grow would touch all of it. Inlined, grow would keep Room from being inlined.
+//
+//go:noinline
 func (w *Writer) grow(n int) {
-	grown := make([]byte, len(w.Buf), len(w.Buf)+max(n, len(w.Buf)))
-	copy(grown, w.Buf)
-	w.Buf = grown
+	w.Buf = longcopy.WithCapacity(w.Buf, len(w.Buf)+max(n, len(w.Buf)))
 }
 
 // Bulks writes an array of strings.
@@ -254,7 +256,7 @@ func (w *Writer) Verbatim(format, s string) error {
 
 // Raw appends replies that are in wire form already.
 func (w *Writer) Raw(b []byte) error {
-	w.Buf = append(w.Buf, b...)
+	w.Buf = longcopy.Append(w.Buf, b)
 	return nil
 }
 
@@ -285,8 +287,8 @@ func (w *Writer) insertHeader(at int, kind byte, n int64) {
 	var space [24]byte
 	header := appendHeader(space[:0], kind, n)
 	end := len(w.Buf)
-	w.Buf = append(w.Buf, header...)
-	copy(w.Buf[at+len(header):], w.Buf[at:end])
+	w.Buf = longcopy.Append(w.Buf, header)
+	longcopy.Copy(w.Buf[at+len(header):], w.Buf[at:end])
 	copy(w.Buf[at:], header)
 }
 

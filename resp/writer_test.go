@@ -99,7 +99,7 @@ func TestErrorTexts(t *testing.T) {
 	f(resp.UnknownSubcommand("client", []byte("x")), "ERR unknown subcommand 'x'. Try CLIENT HELP.")
 	f(resp.UnknownSubcommand("client", []byte(x(200))), "ERR unknown subcommand '"+x(128)+"'. Try CLIENT HELP.")
 	f(resp.UnknownCommand([]byte("foo"), bytes("bar")), "ERR unknown command 'foo', with args beginning with: 'bar' ")
-	f(resp.UnknownCommand([]byte("foo"), nil), "ERR unknown command 'foo', with args beginning with: ")
+	f(resp.UnknownCommand([]byte("foo"), nil), "ERR unknown command 'foo'")
 	f(resp.UnknownCommand([]byte("a\r\nb\x00c"), bytes("\x01\n", "d\x00e", "")), "ERR unknown command 'a  b', with args beginning with: '  ' 'd' '' ")
 	f(resp.UnknownCommand([]byte(x(200)), bytes(x(50), x(200), "never")),
 		"ERR unknown command '"+x(128)+"', with args beginning with: '"+x(50)+"' '"+x(75)+"' ")

@@ -36,6 +36,14 @@ func (c *Call) use(s *Shard, hash uint64, e keyspace.Entry, read bool) {
 	}
 }
 
+// noteModified notes that the command changes a key in place. Only LRM goes by that: the other policies have counted
+// the lookup.
+func (c *Call) noteModified(e keyspace.Entry) {
+	if rules := c.set.Rules(); rules.Order == evict.LRM {
+		e.SetAccess(rules.Word(c.Clock))
+	}
+}
+
 // firstUse says that the command has not just used the key: a handler may look it up several times.
 func (c *Call) firstUse(s *Shard, hash uint64) bool {
 	if c.used == hash {
@@ -53,7 +61,13 @@ func (c *Call) firstUse(s *Shard, hash uint64) bool {
 func (d DB) accessAfter(s *Shard, hash uint64, m *mutation) uint32 {
 	c := d.call
 	rules := c.set.Rules()
-	if rules.Order == evict.None || !m.creates() {
+	if rules.Order == evict.None {
+		return rules.Word(c.Clock)
+	}
+	if !m.creates() {
+		if m.op == opDeadline || m.op == opResize && !m.recoded {
+			c.noteModified(m.entry)
+		}
 		return rules.Word(c.Clock)
 	}
 	if rules.Counts() {

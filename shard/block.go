@@ -15,11 +15,18 @@ type Wait struct {
 	Type object.Type
 	// Deletion ends the wait also when a key is deleted or becomes something else.
 	Deletion bool
+	// Conditions is nil, or names for each of Keys what the command needs of the key besides its Type,
+	// such as unread entries for one consumer group. When a command blocks again, commands with the same
+	// Type, Deletion and condition are not run for that key until it changes. Borrowed as Keys are.
+	Conditions [][]byte
 	// Args is the command to run again when a key is ready, nil for the one that
 	// was sent. It says the same then as now: "$" has become an ID.
 	Args [][]byte
 	// Until is when to give up, in milliseconds since the epoch; 0 for never.
 	Until int64
+	// RetryMillis, if above 0, runs the command again after that time although no key has changed, for a command
+	// that the passing of time can serve.
+	RetryMillis int64
 	// TimedOut writes the reply of a wait that is given up, or that may not begin.
 	TimedOut func(w *resp.Writer) error
 	// Refused, if set, writes the reply of a wait that may not begin.

@@ -27,6 +27,8 @@ type Client struct {
 	Forwards bool
 	// NoTouch leaves the access time of keys alone (CLIENT NO-TOUCH).
 	NoTouch bool
+	// ImportSource marks a tool that replays another server's writes. While Set.Importing is set, nothing has expired for the tool.
+	ImportSource bool
 	// Watch is the current set of watched keys, nil when there is none.
 	Watch *WatchSet
 	// Session is the client's state in the engine, for commands that belong to it.
@@ -138,7 +140,7 @@ func (c *Call) BeginClient(client *Client, reply *resp.Writer) {
 func (c *Call) BeginClientAt(client *Client, reply *resp.Writer, now int64) {
 	c.Reply, c.Client = reply, client
 	c.Clock, c.Now = now, now
-	if client != nil && client.Primary {
+	if client != nil && (client.Primary || client.ImportSource && c.set.Importing.Load()) {
 		c.Now = beforeDeadlines
 	}
 }
@@ -267,7 +269,7 @@ func (c *Call) Execute(h Handler, start clock.Stamp) (end clock.Stamp) {
 		c.set.hooks.Read(c)
 	}
 	end = clock.TakeStamp()
-	took := end.Since(start)
+	took, replyBytes := end.Since(start), len(c.Reply.Buf)-mark
 	if len(c.events) > 0 {
 		c.tellEvents()
 	}
@@ -285,7 +287,23 @@ func (c *Call) Execute(h Handler, start clock.Stamp) (end clock.Stamp) {
 	if slow := c.set.SlowNanos.Load(); slow >= 0 && took >= slow && c.set.hooks.Slow != nil {
 		c.set.hooks.Slow(c, took)
 	}
+	if c.set.Measures(c.Args, replyBytes) {
+		c.set.hooks.Measured(c, took, replyBytes)
+	}
 	return end
+}
+
+// argFramingBytesMax bounds what RESP adds to an argument, and to the array of arguments.
+const argFramingBytesMax = 16
+
+// Measures reports whether the request and the reply of a command may together reach MeasuredBytes. Safe for
+// concurrent use.
+func (set *Set) Measures(args [][]byte, replyBytes int) bool {
+	bytes := replyBytes + (len(args)+1)*argFramingBytesMax
+	for i := range args {
+		bytes += len(args[i])
+	}
+	return int64(bytes) >= set.MeasuredBytes.Load()
 }
 
 // shardOf is the shard that has a key. It has to be one of the call's: a change on another one

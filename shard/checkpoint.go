@@ -80,7 +80,7 @@ type Checkpoint struct {
 // stored, so that a start finds that.
 func (c *Call) BeginCheckpoint(commits bool, sink func(shard int) CheckpointSink) Checkpoint {
 	d, cut := c.set.disk.Load(), Checkpoint{Databases: map[uint64]int{}}
-	if c.set.Router.Clustered() {
+	if c.set.slotsMove() {
 		cut.Shards = map[uint64]int{}
 	}
 	mayChange := func(number uint64) bool { return commits || number > d.committed }

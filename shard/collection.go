@@ -44,7 +44,7 @@ func (v *Collection) Key() []byte { return v.key }
 // Change implements object.Home: the mutation path of whatever happens to the
 // collection from here on.
 func (v *Collection) Change() object.MemberObserver {
-	v.announce(toAll)
+	v.beginEdit(toAll)
 	return v.members
 }
 
@@ -58,11 +58,12 @@ func (v *Collection) ChangeFor(watchers, waiters bool) object.MemberObserver {
 	if waiters {
 		whom |= toWaiters
 	}
-	v.announce(whom)
+	v.beginEdit(whom)
 	return v.members
 }
 
-func (v *Collection) announce(whom announced) {
+// beginEdit takes the mutation path, unless all of whom have heard of this edit.
+func (v *Collection) beginEdit(whom announced) {
 	fresh := whom &^ v.changes
 	if fresh == 0 {
 		return
@@ -70,6 +71,7 @@ func (v *Collection) announce(whom announced) {
 	v.changes |= fresh
 	if v.call != nil {
 		v.call.changes++
+		v.call.noteModified(v.Entry())
 		v.shard.by = v.call.Client
 	}
 	var m mutation // a literal would be copied (BenchmarkBursts)
@@ -78,19 +80,8 @@ func (v *Collection) announce(whom announced) {
 	v.shard.apply(v.database, v.hash, &m, 0)
 	v.shard.by = nil
 	v.members = m.members
-	if v.shard.undoes() {
-		v.Hold().MayUndo(true)
-	}
-	if cut := v.shard.cut; cut != nil {
-		v.Hold().Keep(cut.past(v.Entry().DB(), v.key))
-	}
-	if v.shard.disk != nil {
-		v.Hold().Mark(diskOf(v.Entry().DB()).Marks(v.Entry()))
-	}
-	if len(v.shard.transfers) > 0 {
-		if t := v.shard.transferOf(v.Entry().DB(), v.key); t != nil {
-			v.Hold().Follow(t.twin)
-		}
+	for l := range v.shard.activeListeners {
+		l.beforeEdit(v.shard, v)
 	}
 }
 
@@ -210,7 +201,7 @@ func (d DB) CopyTo(v *Collection, to DB, newKey []byte, deadline int64) keyspace
 // one shard nothing but its root is copied.
 func (d DB) MoveTo(v *Collection, to DB, newKey []byte, deadline int64) {
 	if d.call.shardOf(newKey, d.call.hashOf(newKey)) == v.shard && to.Number == v.database {
-		v.shard.announceLoss(v.database, v.hash, v.key)
+		v.shard.announceMove(v.database, v.hash, v.key)
 		to.mutate(mutation{op: opMoveValue, key: newKey, from: &v.Value, deadline: deadline})
 	} else {
 		d.CopyTo(v, to, newKey, deadline)

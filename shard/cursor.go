@@ -42,6 +42,12 @@ func NextCursor(shard int, inner uint64, shards int) uint64 {
 	}
 }
 
+// CursorProgress estimates which part of a scan over so many shards lies before a cursor, from 0 to 1.
+func CursorProgress(cursor uint64, shards int) float64 {
+	shard, inner := DecodeCursor(cursor)
+	return min((float64(shard)+keyspace.ScanProgress(inner))/float64(shards), 1)
+}
+
 // CursorShard returns the index of the shard that a cursor is to be sent to. A
 // cursor beyond the last shard goes to the first one, where the scan ends.
 func CursorShard(cursor uint64, shards int) int {

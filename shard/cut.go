@@ -80,7 +80,7 @@ func (c *Call) beginCut(taker func(shard int) Taker, withLedger bool) {
 				s.cut.left = append(s.cut.left, cutDatabase{number: number, db: db})
 			}
 		}
-		s.listenForSharers()
+		s.listen(listenSnapshot, true)
 	}
 }
 
@@ -123,7 +123,7 @@ func (s *Shard) TakeSlice(nanos int64) (more bool) {
 		c.left = c.left[1:]
 	}
 	s.cut = nil
-	s.listenForSharers()
+	s.listen(listenSnapshot, false)
 	return false
 }
 
@@ -200,36 +200,43 @@ func (s *Shard) collectionOf(number int, e keyspace.Entry) Collection {
 	return Collection{Value: e.DB().Value(hash, e), shard: s, database: number, hash: hash, key: key}
 }
 
-// takeBefore takes what a mutation is about to change, or keeps it if it is large.
-func (c *cut) takeBefore(s *Shard, db *keyspace.DB, hash uint64, m *mutation) {
-	place, ours := c.place(db)
+// snapshotListener is the copy-on-write of a cut: it takes what is about to change, or keeps it if it is large. It is
+// active while the shard has a cut.
+type snapshotListener struct{}
+
+func (snapshotListener) beforeChange(s *Shard, n *notice) {
+	c := s.cut
+	place, ours := c.place(n.db)
 	if !ours {
 		return
 	}
-	e := m.entry
-	if !e.Exists() {
-		e = db.Find(hash, m.key)
-	}
-	if e.Exists() {
+	if e := n.current(); e.Exists() {
 		if l := c.takeNow(s, c.left[place].number, e); l != nil {
 			s.keepLarge(l)
-			now := c.hold(l, hash, e, m)
-			if m.entry.Exists() {
-				m.entry = now
-			}
+			n.moved(c.hold(l, e, n))
 		}
 	}
-	from := m.text // of another database only if its shard has no cut
-	if m.op == opMoveValue {
-		from = m.from.Entry()
+	from := n.text // of another database only if its shard has no cut
+	if n.op == opMoveValue {
+		from = n.from.Entry()
 	}
-	if from.Exists() && from.DB() == db {
+	if from.Exists() && from.DB() == n.db {
 		if l := c.takeNow(s, c.left[place].number, from); l != nil {
 			s.keepLarge(l)
-			c.rename(l, m.key)
+			c.rename(l, n.key)
 		}
 	}
 }
+
+func (snapshotListener) beforeMove(*Shard, *notice) {} // beforeChange of the new key follows the value there
+
+func (snapshotListener) beforeEdit(s *Shard, v *Collection) {
+	v.Hold().Keep(s.cut.past(v.Entry().DB(), v.key))
+}
+
+// A cut holds its databases whatever their numbers become, and takes over one that is emptied: see discard.
+func (snapshotListener) beforeFlush(*Shard, *Call, int)     {}
+func (snapshotListener) beforeSwap(*Shard, *Call, int, int) {}
 
 // takeNow takes an entry. If its value is large and not taken yet, it is only begun, if it
 // was not, and returned.

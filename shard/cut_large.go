@@ -106,24 +106,24 @@ func (c *cut) begin(s *Shard, number int, e keyspace.Entry) *cutLarge {
 
 // hold keeps what a mutation of the value of e is about to change. It returns the entry that
 // the key has then.
-func (c *cut) hold(l *cutLarge, hash uint64, e keyspace.Entry, m *mutation) keyspace.Entry {
+func (c *cut) hold(l *cutLarge, e keyspace.Entry, n *notice) keyspace.Entry {
 	stays := 0 // bytes of a string that get another record
-	switch m.op {
+	switch n.op {
 	case opEdit, opDeadline:
-		return e // Collection.announce lets the collection keep what it changes
+		return e // beforeEdit lets the collection keep what it changes
 	case opResize:
-		if l.text.Resize(e, m.size, m.begin, m.end) {
+		if l.text.Resize(e, n.size, n.begin, n.end) {
 			return e
 		}
-		stays = m.size
+		stays = n.size
 	}
 	c.forget(l)
-	if m.evicts {
+	if n.evicts {
 		l.withheld = int64(l.bytes())
 		c.withheld += l.withheld
 	}
 	if l.text != nil {
-		now := l.text.Leave(hash, e, stays)
+		now := l.text.Leave(n.hash, e, stays)
 		l.gone = true
 		c.taker.Hold(l.text.Len())
 		return now

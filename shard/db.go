@@ -147,6 +147,13 @@ func (d DB) Resize(key []byte, e keyspace.Entry, n int) []byte {
 	return m.bytes
 }
 
+// ResizeUnwatched is Resize for a change that does not abort the transactions of those who watch the key.
+func (d DB) ResizeUnwatched(key []byte, e keyspace.Entry, n int) []byte {
+	m := mutation{op: opResize, key: key, entry: e, size: n, end: n, unwatched: true}
+	d.mutateInto(&m)
+	return m.bytes
+}
+
 // Write is Resize for a string of any length, of which the caller is going to write the bytes
 // from one place up to another, and no others. Nothing has changed if the system has no
 // memory for it, or the string would grow too large for a Backend, which are the only errors.
@@ -171,7 +178,7 @@ func (d DB) MoveText(key []byte, e keyspace.Entry, to DB, newKey []byte) bool {
 	if !e.CanMove(newKey) || !here && s.cut != nil {
 		return false
 	}
-	s.announceLoss(d.Number, d.call.hashOf(key), key)
+	s.announceMove(d.Number, d.call.hashOf(key), key)
 	to.mutate(mutation{op: opMoveText, key: newKey, text: e, deadline: e.Deadline()})
 	d.Delete(key, s.database(d.Number).Find(d.call.hashOf(key), key))
 	return true

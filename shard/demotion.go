@@ -30,7 +30,7 @@ func (s *Shard) isStored(database int, e keyspace.Entry) bool {
 		return false
 	}
 	// Clients may wait on any number of long streams, for ever. Whoever adds to one fetches it.
-	if t&tagParted == 0 && s.waiting.queues[waitedKey{database, string(e.Key())}] != nil {
+	if t&tagParted == 0 && s.Awaited(database, e.Key()) {
 		return false
 	}
 	if len(s.transfers) > 0 && s.transferOf(e.DB(), e.Key()) != nil {
@@ -203,6 +203,15 @@ func (set *Set) Crowded() bool {
 		limit = max(limit, set.disk.Load().bytesInUse()+2*most)
 	}
 	return unwritten > 2*most || limit > 0 && unwritten+set.heldBytes() > most/4 && set.Used() > limit+most/2
+}
+
+// UncheckedBytesMax is how much a writer may store before it asks Crowded again. It is 0 where nobody need ask: without
+// a Backend or a limit. Safe for concurrent use.
+func (set *Set) UncheckedBytesMax() int64 {
+	if set.disk.Load() == nil || !set.Evicts() {
+		return 0
+	}
+	return set.changedMax()
 }
 
 // AwaitRoom lets the Backend catch up with one who writes, if there is one. The caller holds no turn.

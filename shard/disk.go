@@ -213,11 +213,11 @@ func (c *Call) SetBackend(b Backend) {
 	for _, s := range c.shards {
 		for number, db := range s.AllDatabases {
 			invariant.Assert(db.Len() == 0, "a backend comes to a set that has keys")
-			s.databases[number] = nil
+			s.setDatabase(number, nil)
 			db.Close()
 		}
 		s.disk = &shardDisk{reads: map[uint64]*read{}, pinned: map[uint64]int{}}
-		s.listen(listenDisk, true)
+		s.listen(listenBackend, true)
 	}
 	c.set.disk.Store(d)
 }
@@ -240,41 +240,55 @@ func (s *Shard) newDatabase() *keyspace.DB {
 	return keyspace.NewTagged(&diskDatabase{list: tagFirstList})
 }
 
-// beforeOnDisk is called before a key changes, and before anybody keeps a copy of its record.
-func (s *Shard) beforeOnDisk(db *keyspace.DB, hash uint64, m *mutation) {
-	d := s.disk
-	e := m.entry
+// backendListener lets a running checkpoint take a key before it changes, and counts what the next checkpoint has to
+// write and to drop. It is active while the set has a Backend.
+type backendListener struct{}
+
+func (backendListener) beforeChange(s *Shard, n *notice) {
+	d, e := s.disk, n.current()
 	if !e.Exists() {
-		if e = db.Find(hash, m.key); !e.Exists() {
-			return
-		}
+		return
 	}
 	s.takeIfDue(e)
-	t, stored := tagOf(e), diskOf(db)
-	p := stored.partsOf(t)
-	if m.op != opDeadline && (p == nil || m.op == opDelete || m.op == opExpire || m.creates()) {
+	t, stored := tagOf(e), diskOf(n.db)
+	p, creates := stored.partsOf(t), n.op.creates(n.entry.Exists())
+	if n.op != opDeadline && (p == nil || n.op == opDelete || n.op == opExpire || creates) {
 		d.noteFreed(e, p)
 	}
 	switch {
-	case m.op == opDelete || m.op == opExpire:
+	case n.op == opDelete || n.op == opExpire:
 		if stored.forgetParts(t); t&tagNumber != 0 {
 			d.dropped = append(d.dropped, t.address())
 			d.changedBytes += listedBytes
 		}
 		return
-	case m.creates():
+	case creates:
 		stored.forgetParts(t)
-	case m.op == opResize && p != nil:
-		d.changedBytes += p.markPieces(m.begin, m.end)
-		d.changedBytes += p.markPieces(min(m.size, e.StringLen()), max(m.size, e.StringLen()))
+	case n.op == opResize && p != nil:
+		d.changedBytes += p.markPieces(n.begin, n.end)
+		d.changedBytes += p.markPieces(min(n.size, e.StringLen()), max(n.size, e.StringLen()))
 	}
-	if t&tagChanged == 0 && m.op != opDeadline && !e.IsStub() {
+	if t&tagChanged == 0 && n.op != opDeadline && !e.IsStub() {
 		bytes := int64(e.ValueBytes())
 		if d.changedBytes += min(bytes, wholeBytesMax); bytes > wholeBytesMax {
 			d.heldBytes += bytes - wholeBytesMax
 		}
 	}
 }
+
+func (backendListener) beforeMove(s *Shard, n *notice) { s.takeIfDue(n.current()) }
+
+func (backendListener) beforeEdit(_ *Shard, v *Collection) {
+	v.Hold().Mark(diskOf(v.Entry().DB()).Marks(v.Entry()))
+}
+
+func (backendListener) beforeFlush(s *Shard, _ *Call, database int) {
+	if db := s.databases[database]; db != nil {
+		s.beforeEmptying(db)
+	}
+}
+
+func (backendListener) beforeSwap(*Shard, *Call, int, int) {} // the backend knows databases by their identities
 
 // noteFreed counts the stored value of a key that is about to lose its number. p may be nil.
 func (d *shardDisk) noteFreed(e keyspace.Entry, p *parts) {
@@ -289,7 +303,7 @@ func (d *shardDisk) noteFreed(e keyspace.Entry, p *parts) {
 const listedBytes = 32
 
 // afterOnDisk lists a key that has changed, and is still there.
-func (s *Shard) afterOnDisk(e keyspace.Entry, m *mutation) {
+func (s *Shard) afterOnDisk(e keyspace.Entry, op op) {
 	d, t := s.disk, tagOf(e)
 	if t&tagLists == 0 {
 		stored := diskOf(e.DB())
@@ -298,7 +312,7 @@ func (s *Shard) afterOnDisk(e keyspace.Entry, m *mutation) {
 		d.changedBytes += listedBytes + int64(len(e.Key()))
 		t |= stored.list
 	}
-	if m.op != opDeadline {
+	if op != opDeadline {
 		t |= tagChanged
 	}
 	e.SetTag(uint64(t))
@@ -310,7 +324,7 @@ func (v *Collection) Outdate() *object.Marks {
 		return nil
 	}
 	v.shard.takeIfDue(v.Entry())
-	v.shard.afterOnDisk(v.Entry(), &mutation{op: opEdit})
+	v.shard.afterOnDisk(v.Entry(), opEdit)
 	v.shard.touch(v.database)
 	return diskOf(v.Entry().DB()).Marks(v.Entry())
 }
@@ -321,7 +335,7 @@ func (s *Shard) undoOnDisk(e keyspace.Entry) (number uint64) {
 	case e.IsStub():
 		stored.forgetParts(t)
 	case t&tagParted != 0 && stored.partsOf(t) == nil: // nobody knows any more whether the backend has its last segments
-		s.afterOnDisk(e, &mutation{op: opEdit})
+		s.afterOnDisk(e, opEdit)
 	}
 	return tagOf(e).address().Number
 }

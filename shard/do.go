@@ -59,3 +59,38 @@ func (x *Exclusive) Run(long bool, f func(c *Call)) {
 	x.set.Submit(&x.txn)
 	<-x.over
 }
+
+// A Holder takes the turns of changing sets of shards for its own goroutine, which holds no other turn. Unlike an
+// Exclusive it never has another goroutine run its work, so the work may take long, or wait for workers.
+type Holder struct {
+	set  *Set
+	txn  Transaction
+	call Call
+	held chan struct{}
+}
+
+// NewHolder makes a Holder.
+func (set *Set) NewHolder() *Holder {
+	h := &Holder{set: set, held: make(chan struct{}, 1)}
+	h.txn.Begin = func() (over bool) {
+		h.held <- struct{}{}
+		return false
+	}
+	h.txn.Done = func() {}
+	return h
+}
+
+// Run waits for the turns of the shards, which are in ascending order, and runs f with a call that is bound to them.
+func (h *Holder) Run(shards []*Shard, f func(c *Call)) {
+	h.call.Bind(h.set, shards...)
+	if h.set.EnterAll(shards) {
+		f(&h.call)
+		h.set.ExitAll(shards)
+		return
+	}
+	h.txn.Shards = shards
+	h.set.Submit(&h.txn)
+	<-h.held
+	f(&h.call)
+	h.txn.End()
+}

@@ -1,24 +1,166 @@
 // Package shard owns one partition of the keyspace.
 //
-// A Shard is everything that only one goroutine at a time may touch: the keys
-// of its databases, the order in which they expire, who watches them, and the
-// record of what was written. Whoever holds the shard's turn may touch it: as a
-// rule an event loop that found it idle, sometimes the shard's own keeper, the
-// goroutine that expires keys and runs what is too long for a loop.
+// A Shard is everything that only one goroutine at a time may touch: the keys of its databases, the order in which they
+// expire, the clients that watch them, and the record of what was written. The right to touch a shard is its turn, a
+// try-lock of one atomic word. An event loop that has commands for a shard takes the turn if the turn is free, and runs
+// the commands inline. So a command does not hop to another thread, and the data needs no locks.
 //
 //	batch ──► turn free? ──► enter: drain the mailbox, run, exit, look again
-//	               no    ──► mailbox: whoever holds the turn will come to it
+//	               no    ──► mailbox: the holder of the turn will run the batch
 //
-// Nobody waits while holding a turn, so nothing can deadlock, and work that
-// reached the mailbox first runs first.
+// No goroutine waits for a turn while it holds one, so nothing can deadlock. Work that reached the mailbox first runs
+// first. A Set is all shards of one process. The Set routes keys to shards, and orders the transactions that need
+// several shards.
 //
-// A Set is all shards of one process. It routes keys to shards and orders the
-// transactions that need several of them: such a transaction enters all its
-// mailboxes at one instant, so any two shards see any two transactions in the
-// same order, which makes the whole strictly serializable.
+// Start with Enter and Exit in turn.go, the life of every batch. Then read transaction.go; Call in call.go, which is
+// all that a command handler sees; mutate.go, the only way in which a key changes; and observe.go, how others hear of a
+// change.
 //
-// Start with Enter and Exit in turn.go, the life of every batch; then
-// transaction.go; then Call in call.go, which is all a command handler sees, and
-// mutate.go, the only way in which a key changes, and observe.go, how others hear of it.
-// limit.go says how room is made when memory is short.
+// # Who runs a shard
+//
+// Each shard has a background goroutine, its keeper (keeper.go). The keeper takes the turn like any other goroutine,
+// for the work that no event loop should do: expiry, long commands such as KEYS and FLUSHALL, giving memory back, and
+// the jobs that a loop has left in the mailbox after running drainMax of them. With "shard_inline: no" the keeper runs
+// everything, and the loops only post.
+//
+// The holder looks at the mailbox once more after it has freed the turn (Shard.leave). So a goroutine that posts a job
+// either finds the turn free, or the holder finds the job. This second look keeps work from being stranded, and the
+// deterministic scheduler in schedule_test.go tests it. Before a loop posts to a busy shard, the loop tries the turn
+// again for about 2 µs, and holds no turn meanwhile (visit.go).
+//
+// # Multi-shard commands
+//
+// A multi-shard command runs at once if Set.EnterAll finds all its turns free and all their mailboxes empty. The
+// mailboxes must be empty: draining one shard while holding another could run one half of a waiting transaction before
+// the command and the other half after it, and the two shards would disagree on the order.
+//
+// Otherwise the command becomes a Transaction, which is pushed into all its mailboxes at one instant. Every shard
+// therefore sees any two transactions in the same order, and transactions are strictly serializable. The groups of one
+// pipeline are not one transaction: see "Order inside a pipeline" in docs/compatibility.md. There are two kinds:
+//
+//   - A parallel transaction runs part by part, as each shard reaches it. Examples are KEYS, FLUSHALL, and a long MGET
+//     that meets a busy shard.
+//   - An exclusive transaction keeps each shard until the last shard has arrived. EXEC, MSET and the other multi-shard
+//     commands are exclusive.
+//
+// MGET, EXISTS and TOUCH are optimistic reads, which hold one shard at a time (reader.go). A Reader notes a version
+// counter with each value (versions.go). If no counter has changed after the last read and no TTL has run out, all
+// values were current at that instant. Otherwise the Reader reads the changed keys again. Flushes, SWAPDB and every
+// parallel transaction, even one that only reads, change an epoch of the whole Set instead of the counters. After three
+// failed validations, or at a shard that stays busy, the command takes all its turns like MSET. The command also does
+// so in a cluster, with a storage backend, with CLIENT TRACKING or keymiss events, and for very large replies.
+//
+// # How a key changes
+//
+// Shard.apply in mutate.go is the only caller of the keyspace's methods that change a key, whether a command, expiry,
+// eviction or a replay wants the change. Whole databases are emptied and exchanged in space.go, and nowhere else.
+//
+// Both files announce a change to one ordered list of listeners before the change happens (listener.go): the storage
+// backend, rollback, the observers, the change recorder of a site, the snapshot, and the staged copy of a Transfer.
+// listener.go gives the reason for each rank. A change that has no active listener costs the test of one byte.
+//
+// Changes are grouped in units. A unit is one command, EXEC or script, or one slice of expiry. An Observer (observe.go)
+// hears of a key twice per unit: before the first change, while the key has its old value, and again when the unit is
+// over. WATCH (watch.go) and blocking commands are observers. An observer can also ask to hear of each member of a
+// collection, with the member's old value (shard/object/details.go). Code outside this package that has to know of
+// every change of a key is an Observer, added with Call.Observe. Keyspace events are collected while a unit runs, and
+// are published under the same turn when the unit is recorded (event.go).
+//
+// A handler that returns an error has changed nothing, and Call.Execute asserts that. So no handler rolls anything
+// back. Memory is therefore requested before the first change too: a command that may need much memory reserves it
+// (reserve.go), and a region for small objects is always at hand (shard/ds/reserve.go).
+//
+// A script can be rolled back although no command has an inverse (undo.go, which also has the limit on the memory for
+// that). Between BeginUndo and EndUndo, a key's record is copied before its first change (shard/keyspace/undo.go), and
+// so is each node and leaf of a large collection (shard/ds/undo.go). Memory that commands free is only released at the
+// end. Undo puts every copy back in its place. A new command or type needs no code for rollback.
+//
+// # Effects
+//
+// The AOF, replicas and Raft get the effects of a command, not the request (effect.go; package internal/effect has the
+// record and its encoding). A handler takes time and randomness only from its Call. A command that would not do the
+// same again, because of a relative TTL, a condition or a float, names its outcome with Call.Effect. Every other
+// command is recorded as it was sent. The journal stores the record, if there is a journal. The tests replay the record
+// onto an empty keyspace and compare the result.
+//
+// # Expiry
+//
+// Expiry is exact, and nothing is sampled (expire.go). Each database orders its keys by deadline
+// (shard/keyspace/deadlines.go). The keeper sleeps until the first deadline, and then deletes keys in slices of 0.2 ms.
+// The fields of a hash and the members of a set expire in the same way (members.go). A collection orders the deadlines
+// of its members (shard/object/dictdeadlines.go), the collection's record holds the earliest, and the database orders
+// its collections by that deadline.
+//
+// # The memory limit and eviction
+//
+// A writer makes room before a command or a unit that may need memory (Call.MakeRoom in limit.go). Each shard publishes
+// a threshold, a rank below which it has many keys. The writer evicts the worst keys of its own shard as long as no
+// other shard has published a lower threshold. Otherwise the writer borrows the turn of that other shard, which means
+// that it neither waits nor runs the mailbox, or else wakes that shard's keeper. Package evict makes ranks comparable
+// across shards. Between two readings of the other shards, a writer evicts as many bytes as it adds, against the
+// thresholds that it has cached (limitview.go). A Quota is a limit for some databases, which evicts only their keys (quota.go).
+//
+// The limit is on resident memory, which has three parts (Set.Used in footprint.go):
+//
+//   - The data is counted exactly.
+//   - Fragmentation is compacted away as fast as eviction creates free slots (tighten.go). Counting the free slots
+//     instead would evict more keys, and so create more free slots.
+//   - Everything else is measured by the owner of the process (cmd/hyperkv/server/overhead.go).
+//
+// # Snapshots without a fork
+//
+// A cut is the dataset of one moment, read key by key while commands go on (cut.go). The cut begins in a transaction
+// over all shards. From then on one bit in each record says whether the cut has taken the record
+// (shard/keyspace/cut.go). A slice under the turn takes the next keys, and Shard.apply takes a key just before the key
+// changes. So each key is taken once, as it was at the cut. A shard has one cut at a time.
+//
+// A large value is taken over many slices, by copy-on-write: a change saves only the leaves or pieces that it is about
+// to touch (cut_large.go, shard/object/past.go, shard/keyspace/text.go). A database that is flushed meanwhile is kept
+// for the cut, and freed afterwards. Package engine/snapshot drives the cut.
+//
+// # Moving a large collection
+//
+// RENAME, MOVE and COPY may take a large collection to another shard. Before the command runs, a Transfer builds a
+// staged copy, the twin, at the destination (transfer.go). The Transfer works slice by slice under the turns of both
+// shards, while commands go on changing the collection. The collection reports which nodes and leaves it changes, and
+// only those are copied again (shard/object/twin.go). The command then links the twin to the new key. Without a twin
+// the command has the same result but copies everything itself, as it must inside MULTI and in a replay.
+//
+// # More data than memory
+//
+// With a storage backend, a value that is only on disk has a stub in memory: a record with the key, type, deadline and
+// size (shard/keyspace/stub.go). A look-up loads the value unless the look-up is Shallow. A walk over the keys shows
+// the stub as it is. So a handler knows nothing of disks, but a handler that walks the keys must not read their values.
+//
+// Callers prefetch values from disk before they take a turn (fetch.go). Prefetching only saves time: a command that
+// meets a stub all the same reads the value under the turn, and so blocks the shard. Sessions prefetch for their
+// pipelines, the links of a site for each frame, and a slot migration for each batch of keys.
+//
+// The backend stores a value under a number, and a value that changes gets a new number (disk.go). So a read from disk
+// cannot be out of date, and the backend mostly appends. Only a value over 64 KiB keeps its number, and marks the
+// leaves or pieces that change (shard/object/marks.go). A checkpoint thus costs only what has changed, and needs no
+// copy-on-write view.
+//
+// Any stored value can be demoted to a stub, whatever its size (demotion.go). Values over a sixteenth of the limit are
+// fetched one at a time, into room that is made first, and only the one that was used last is spared from demotion
+// (oversize.go, leasegate.go). The audit of a site reads only the beginning of a value, and loads nothing (preview.go).
+//
+// # Active-active replication
+//
+// A site keeps its CRDT metadata, the ledger, in databases that no client can select (ledger.go). Package
+// engine/merging writes the ledger. The Router of a site maps keys to shards by partition of 16 hash slots, not by
+// Hash, because a partition has one version vector and must lie in one shard at every site.
+//
+// # Other files
+//
+//	route.go                 Router: which shard has a key
+//	mode.go                  what a cluster, a site or a storage backend changes for all shards
+//	waiter.go, waitqueue.go  blocked clients; which of them are looked at after a change
+//	cursor.go, scan.go       the cursor of SCAN; the options of SCAN and its kin
+//	prefetch.go              prefetching keys and members into the processor's cache before commands run
+//	eviction.go              evicting the victims that package evict chooses
+//	stats.go                 CountChanges: what counts as a change for "save" and INFO; the numbers for
+//	                         each command are in cmd/hyperkv/server/changes_test.go
+//	applied.go               the count of the writes that a shard applies for another server
+//	parallelunit.go          one unit whose commands a replica runs on several cores
 package shard

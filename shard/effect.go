@@ -5,18 +5,15 @@ import (
 	"slices"
 	"sync/atomic"
 
+	"hyperkv/internal/effect"
 	"hyperkv/internal/invariant"
+	"hyperkv/internal/longcopy"
 )
 
-// An Effect is what a command did, as the command that does it again: absolute
-// times instead of relative ones, the outcome instead of the condition.
-// Applied in order to the state before, effects give the state after.
-type Effect struct {
-	Database int
-	Args     [][]byte
-
-	stays bool // also if the commands around it are undone
-}
+// An Effect is what a command did, as the command that does it again: Args, run in the numbered Database. It has
+// absolute times instead of relative ones, and the outcome instead of the condition. Applied in order to the state
+// before, effects give the state after.
+type Effect = effect.Effect
 
 // EffectSink receives what happened in one atomic unit (a command, a transaction,
 // an expiry) on the given shards, whose turns are held. The record is borrowed
@@ -31,11 +28,16 @@ type effectBuffer struct {
 	// those of the current command.
 	list    []Effect
 	command int
+	// permanent are the positions in list of the effects that stay if the commands around them are undone: those of
+	// expiry. They ascend, and lie before command, where effects do not move.
+	permanent []int
 	// units is how many units are open, one in the other: the outermost collects the effects
 	// of all commands.
 	units int
 	args  [][]byte // backs the Args of the current command's effects
 	kept  keptArgs // and those of the commands before it
+	// argsStay says that the arguments of commands are valid until the unit ends, and need no copy.
+	argsStay bool
 }
 
 // Effect says that this command's effect is the given one, in place of the
@@ -97,7 +99,8 @@ func (c *Call) settleEffects() {
 		b.named = false
 		return
 	}
-	if !b.named {
+	asSent := !b.named
+	if asSent {
 		b.list = append(b.list, Effect{Database: c.DB.Number, Args: c.Args})
 	}
 	b.named = false
@@ -105,9 +108,10 @@ func (c *Call) settleEffects() {
 		c.handOver()
 		return
 	}
-	// The arguments outlive the command that lent them.
-	for i := b.command; i < len(b.list); i++ {
-		b.list[i].Args = b.kept.copy(b.list[i].Args)
+	if !asSent || !b.argsStay { // the arguments outlive the command that lent them
+		for i := b.command; i < len(b.list); i++ {
+			b.list[i].Args = b.kept.copy(b.list[i].Args)
+		}
 	}
 	b.command = len(b.list)
 	b.args = b.args[:0]
@@ -121,12 +125,18 @@ func (c *Call) dropEffects() {
 	b.args = b.args[:0]
 }
 
-// undoEffects forgets what the unit has done after its first effects, but for what stays.
+// undoEffects forgets the effects of the unit from the position first on, but for the permanent ones.
 func (c *Call) undoEffects(first int) {
 	b := &c.effects
-	undone := slices.DeleteFunc(b.list[first:], func(e Effect) bool { return !e.stays })
-	b.list = b.list[:first+len(undone)]
-	b.command, b.args = len(b.list), b.args[:0]
+	end := first
+	for _, at := range b.permanent {
+		if at >= first {
+			b.list[end] = b.list[at]
+			end++
+		}
+	}
+	clear(b.list[end:])
+	b.list, b.command, b.args, b.permanent = b.list[:end], end, b.args[:0], b.permanent[:0]
 }
 
 func (c *Call) handOver() {
@@ -134,8 +144,14 @@ func (c *Call) handOver() {
 	if len(b.list) != 0 {
 		c.set.effects(c.shards, b.list)
 	}
+	b.reset()
+}
+
+// reset forgets the effects that were handed over.
+func (b *effectBuffer) reset() {
 	clear(b.list)
-	b.list, b.command, b.args = b.list[:0], 0, b.args[:0]
+	clear(b.args) // or a huge argument would stay in memory
+	b.list, b.command, b.args, b.permanent = b.list[:0], 0, b.args[:0], b.permanent[:0]
 	if len(b.kept.args) > 0 {
 		clear(b.kept.args)
 		b.kept.reuse()
@@ -161,6 +177,10 @@ func (k *keptArgs) copy(args [][]byte) [][]byte {
 	first := len(k.args)
 	for _, arg := range args {
 		if len(k.bytes)+len(arg) > cap(k.bytes) {
+			if len(arg) > longcopy.ChunkBytes {
+				k.args = append(k.args, slices.Clip(longcopy.Keep(arg)))
+				continue
+			}
 			k.bytes = make([]byte, 0, max(len(arg), min(2*cap(k.bytes), keptBytesMost)))
 		}
 		k.bytes = append(k.bytes, arg...)
@@ -212,15 +232,18 @@ func (s *Shard) emit(c *Call, database int, args [][]byte) {
 		s.Note(database, args...)
 		return
 	}
-	effect := Effect{Database: database, Args: args, stays: !s.undoes()}
+	e := Effect{Database: database, Args: args}
 	if c == nil || c.effects.units == 0 {
-		s.set.effects(s.set.Shards[s.Index:s.Index+1], []Effect{effect})
+		s.set.effects(s.set.Shards[s.Index:s.Index+1], []Effect{e})
 		return
 	}
 	for i := 1; i < len(args); i++ {
 		args[i] = bytes.Clone(args[i])
 	}
 	b := &c.effects
-	b.list = slices.Insert(b.list, b.command, effect)
+	b.list = slices.Insert(b.list, b.command, e)
+	if c.undo.call != nil && !s.undoes() { // see apart
+		b.permanent = append(b.permanent, b.command)
+	}
 	b.command++
 }

@@ -3,6 +3,8 @@ package shard
 import (
 	"bytes"
 	"slices"
+
+	"hyperkv/shard/object"
 )
 
 // EventClass is the class of a keyspace event, one letter of Redis'
@@ -22,12 +24,24 @@ const (
 	EventEvicted EventClass = 'e'
 	EventNew     EventClass = 'n'
 	EventMiss    EventClass = 'm'
+
+	EventOverwritten EventClass = 'o'
+	EventTypeChanged EventClass = 'c'
 )
 
-// eventBits are the places of the classes in a set of them: those of package config, which has
-// the letters K and E there as well.
+// eventLetters are the letters of notify-keyspace-events in the order of their bits, which is that of package config.
+// K, E, S, T, I and V are no classes: they select channels.
+const eventLetters = "g$lshzxetdnKEm" + "ocaSTIV"
+
+// The bits of some letters, as constants for the paths that every write takes.
+const (
+	overwriteBits    = 0b11 << 14   // o and c
+	fieldChannelBits = 0b1111 << 17 // S, T, I and V
+)
+
+// eventBits are the places of the letters in a set of them.
 var eventBits = func() (bits [256]int64) {
-	for i, class := range []byte("g$lshzxetdnKEm") {
+	for i, class := range []byte(eventLetters) {
 		bits[class] = 1 << i
 	}
 	return bits
@@ -43,7 +57,8 @@ type event struct {
 	class    EventClass
 	name     string
 	key      []byte
-	stays    bool // also if the commands around it are undone
+	fields   [][]byte // of a hash, for Hooks.FieldEvent
+	stays    bool     // also if the commands around it are undone
 }
 
 // Event says what happened to a key, under the name that Redis gives it. Whoever wants to know
@@ -55,25 +70,100 @@ func (c *Call) Event(class EventClass, name string, key []byte) {
 // EventIn is Event for a key of another database than the selected one.
 func (c *Call) EventIn(database int, class EventClass, name string, key []byte) {
 	if c.set.EventClasses.Load()&class.Bit() != 0 && (c.Client == nil || !c.Client.Loads) {
-		c.keepEvent(event{c.shardOf(key, c.hashOf(key)), database, class, name, bytes.Clone(key), false})
+		c.keepEvent(event{c.shardOf(key, c.hashOf(key)), database, class, name, bytes.Clone(key), nil, false})
+	}
+}
+
+// NamesFields reports whether events about hashes name their fields, so that FieldEvent needs them.
+func (c *Call) NamesFields() bool { return c.set.namesFields() }
+
+func (set *Set) namesFields() bool {
+	return set.EventClasses.Load()&fieldChannelBits != 0 && set.hooks.FieldEvent != nil
+}
+
+// FieldEvent is Event for a change of a hash's fields. The fields are every step-th of words, which are borrowed.
+func (c *Call) FieldEvent(name string, key []byte, words [][]byte, step int) {
+	if c.set.EventClasses.Load()&EventHash.Bit() != 0 && (c.Client == nil || !c.Client.Loads) {
+		fields := c.set.eventFields(words, step)
+		c.keepEvent(event{c.shardOf(key, c.hashOf(key)), c.DB.Number, EventHash, name, bytes.Clone(key), fields, false})
+	}
+}
+
+// eventFields copies every step-th of words for an event. It returns nil if no channel names fields.
+func (set *Set) eventFields(words [][]byte, step int) [][]byte {
+	if len(words) == 0 || !set.namesFields() {
+		return nil
+	}
+	size := 0
+	for i := 0; i < len(words); i += step {
+		size += len(words[i])
+	}
+	text, fields := make([]byte, 0, size), make([][]byte, 0, len(words)/step)
+	for i := 0; i < len(words); i += step {
+		text = append(text, words[i]...)
+		fields = append(fields, text[len(text)-len(words[i]):])
+	}
+	return fields
+}
+
+// BeforeOverwrite reports the events "overwritten" and "type_changed" if the key exists. A handler calls it before
+// it gives the key a whole new value of type t, as SET does and INCR does not.
+func (d DB) BeforeOverwrite(key []byte, t object.Type) {
+	if d.call.set.EventClasses.Load()&overwriteBits != 0 {
+		d.beforeOverwrite(key, t)
+	}
+}
+
+func (d DB) beforeOverwrite(key []byte, t object.Type) {
+	if e := d.Shallow().Peek(key); e.Exists() {
+		d.overwriteEvents(key, e.Type(), t)
+	}
+}
+
+// AfterOverwrite is BeforeOverwrite for a key that already has its new value, and had one of type was.
+func (d DB) AfterOverwrite(key []byte, was object.Type) {
+	if d.call.set.EventClasses.Load()&overwriteBits == 0 {
+		return
+	}
+	if e := d.Shallow().Held(key); e.Exists() {
+		d.overwriteEvents(key, was, e.Type())
+	}
+}
+
+func (d DB) overwriteEvents(key []byte, was, is object.Type) {
+	d.call.EventIn(d.Number, EventOverwritten, "overwritten", key)
+	if was != is {
+		d.call.EventIn(d.Number, EventTypeChanged, "type_changed", key)
 	}
 }
 
 // event is EventIn for what the shard itself did; c is the call that met the reason for it, nil
 // for the keeper.
 func (s *Shard) event(c *Call, database int, class EventClass, name string, key []byte) {
-	switch {
-	case s.set.EventClasses.Load()&class.Bit() == 0:
-	case c == nil:
-		s.set.hooks.Event(s, database, class, name, key)
-	default:
-		c.keepEvent(event{s, database, class, name, bytes.Clone(key), !s.undoes()})
+	s.memberEvent(c, database, class, name, key, nil)
+}
+
+// memberEvent is event for a change of a collection's members, which are borrowed.
+func (s *Shard) memberEvent(c *Call, database int, class EventClass, name string, key []byte, members [][]byte) {
+	if s.set.EventClasses.Load()&class.Bit() == 0 {
+		return
 	}
+	e := event{shard: s, database: database, class: class, name: name, key: key}
+	if class == EventHash {
+		e.fields = s.set.eventFields(members, 1)
+	}
+	if c == nil {
+		e.tell()
+		return
+	}
+	e.key, e.stays = bytes.Clone(key), !s.undoes()
+	c.keepEvent(e)
 }
 
 const (
-	// eventRoom is about what an event needs besides the bytes of its key.
-	eventRoom = 80
+	// eventRoom is about what an event needs besides the bytes of its key, and fieldRoom the same for each field.
+	eventRoom = 104
+	fieldRoom = 24
 	// eventsKept is for how many events a call keeps the room.
 	eventsKept = 1 << 8
 	// eventsMost is how many events a unit may have before keepEvent looks for some that it can tell at
@@ -86,7 +176,7 @@ const (
 // none, so misses are told ahead of the rest, and everything is if nobody records effects.
 func (c *Call) keepEvent(e event) {
 	u := &c.undo
-	if u.call != nil && !u.budget.Take(eventRoom+len(e.key)) && !e.stays { // otherwise apart has to come to its end
+	if u.call != nil && !u.budget.Take(e.bytes()) && !e.stays { // otherwise apart has to come to its end
 		c.EndUndo()
 	}
 	c.events = append(c.events, e)
@@ -96,15 +186,28 @@ func (c *Call) keepEvent(e event) {
 	c.events = slices.DeleteFunc(c.events, func(e event) bool {
 		now := e.class == EventMiss || c.set.effects == nil
 		if now {
-			c.tellEvent(&e)
+			e.tell()
 		}
 		return now
 	})
 	c.eventsLeft = len(c.events)
 }
 
-func (c *Call) tellEvent(e *event) {
-	c.set.hooks.Event(e.shard, e.database, e.class, e.name, e.key)
+// bytes is about how much memory the event holds.
+func (e *event) bytes() int {
+	n := eventRoom + len(e.key)
+	for _, field := range e.fields {
+		n += fieldRoom + len(field)
+	}
+	return n
+}
+
+func (e *event) tell() {
+	hooks := &e.shard.set.hooks
+	hooks.Event(e.shard, e.database, e.class, e.name, e.key)
+	if e.fields != nil {
+		hooks.FieldEvent(e.shard, e.database, e.name, e.key, e.fields)
+	}
 }
 
 // undoEvents forgets what has happened since there were n events, but for what is not undone.
@@ -119,7 +222,7 @@ func (c *Call) tellEvents() {
 		return
 	}
 	for i := range c.events {
-		c.tellEvent(&c.events[i])
+		c.events[i].tell()
 	}
 	clear(c.events)
 	c.events, c.eventsLeft = c.events[:0], 0

@@ -18,6 +18,7 @@ type eviction struct {
 	paidFor int64 // the bytes of the footprint for which room has been made
 	ceiling int64 // below so many of them, writes of this turn need not look at other shards
 	stuck   int64 // bytes of free slots that the last compaction has left
+	view    limitView
 	// evictedHere and evictedAll are how many keys were evicted when the keeper last looked.
 	evictedHere, evictedAll uint64
 	effect                  [1]Effect
@@ -46,6 +47,7 @@ func (s *Shard) chooser(rules *evict.Rules) *evict.Chooser {
 
 func (s *Shard) newChooser(rules *evict.Rules) {
 	s.eviction.chooser = evict.NewChooser(rules, s.databases, len(s.set.Shards), s.random)
+	s.eviction.chooser.Existing = s.existing.all
 	s.eviction.threshold.Store(askFirst)
 }
 
@@ -239,6 +241,9 @@ func (x *eviction) RunOn(s *Shard) {
 		}
 		x.wanted.Store(true)
 	}
+	if s.evictQuotasSlice() {
+		x.wanted.Store(true)
+	}
 	x.posted.Store(false)
 	if x.wanted.Load() {
 		s.wakeKeeper()
@@ -266,10 +271,12 @@ func (s *Shard) evictSlice(l *Limit) (more bool) {
 // that evicts nothing get other ranks.
 func (s *Shard) reviewEviction() {
 	x, l := &s.eviction, s.set.limit.Load()
+	x.view.limit = nil
 	if s.disk != nil {
 		s.reviewDisk()
 	}
 	s.publishFootprint()
+	s.reviewQuotas()
 	if l.Bytes == 0 || !s.set.mayEvict() {
 		x.paidFor = s.footprint.bytes
 		s.set.exceeded.note(false)

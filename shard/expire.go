@@ -15,6 +15,8 @@ import (
 // short enough that no client notices. Owned by the turn but for armed.
 type expiry struct {
 	Node
+	// databases are those that had deadlines when they were last published.
+	databases databaseSet
 	// armed is the time the keeper will act at, in milliseconds since the
 	// epoch. Written under the turn, read by the keeper.
 	armed atomic.Int64
@@ -62,6 +64,12 @@ func (x *expiry) RunOn(s *Shard) {
 	s.wakeKeeper()
 }
 
+// noteDeadlines records whether a database that has changed has keys or members that expire.
+func (s *Shard) noteDeadlines(number int) {
+	db := s.databases[number]
+	s.expiry.databases.put(number, db != nil && (db.Volatile() != 0 || db.WithMembers() != 0))
+}
+
 // expireSlice removes keys and members whose time has come for about expireSliceNanos and
 // returns when to go on.
 func (s *Shard) expireSlice() (next int64) {
@@ -75,10 +83,12 @@ func (s *Shard) expireSlice() (next int64) {
 	next = never
 	start := clock.Monotonic()
 	removed := 0
-	for number, db := range s.databases {
-		if db == nil || db.Volatile() == 0 && db.WithMembers() == 0 {
-			continue
-		}
+	for number := range s.stats.touched.all { // earlier in this turn, and not published yet
+		s.noteDeadlines(number)
+	}
+	for number := range s.expiry.databases.all {
+		s.steps.databases++
+		db := s.databases[number]
 		for db.Volatile() != 0 {
 			e := db.NextDue(now)
 			if !e.Exists() {

@@ -17,7 +17,24 @@ import (
 
 // A million keys with the same deadline go in slices that hold the shard for less
 // than a millisecond of this thread's time, whatever else the machine does.
+//
+// The host of a virtual machine may take time that is counted as the thread's. Such a stall hits one round, whereas a
+// long step of expiry is in every round. So the best of three rounds is judged.
 func TestExpirySlicesAreShort(t *testing.T) {
+	var slices, long int
+	var longest time.Duration
+	for range 3 {
+		// With invariants or the race detector, the time is mostly theirs.
+		slices, long, longest = timeExpirySlices(t)
+		if long <= slices/200 && longest <= 10*time.Millisecond || invariant.Enabled || testkit.RaceEnabled {
+			return
+		}
+	}
+	t.Errorf("%d slices took more than 1 ms, the longest %v", long, longest)
+}
+
+// timeExpirySlices lets the keys expire. long is how many slices took more than a millisecond.
+func timeExpirySlices(t *testing.T) (slices, long int, longest time.Duration) {
 	keys := 1_000_000
 	if testing.Short() || invariant.Enabled {
 		keys = 100_000
@@ -37,8 +54,7 @@ func TestExpirySlicesAreShort(t *testing.T) {
 	runtime.GC()
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
-	var longest, total time.Duration
-	slices, long := 0, 0
+	var total time.Duration
 	for next := int64(0); next != never; slices++ {
 		began := threadTime(t)
 		next = s.expireSlice()
@@ -52,12 +68,8 @@ func TestExpirySlicesAreShort(t *testing.T) {
 	if n := s.databases[0].Len(); n != 0 {
 		t.Errorf("%d keys are left", n)
 	}
-	// The machine below this one may take time that is counted as ours. With invariants or the race
-	// detector, the time is mostly theirs.
-	if (long > slices/200 || longest > 10*time.Millisecond) && !invariant.Enabled && !testkit.RaceEnabled {
-		t.Errorf("%d slices took more than 1 ms, the longest %v", long, longest)
-	}
 	s.databases[0].Close()
+	return slices, long, longest
 }
 
 // threadTime is how long this thread has had a processor.

@@ -111,7 +111,7 @@ type read struct {
 
 // A readJob is a read that somebody waits for, or up to requestedMax short ones. Those are requested together, and then
 // read in a row: the disk has them side by side all the same, and one thread sleeps for all (BenchmarkReads in
-// cmd/hyperkv/storagetest).
+// internal/systemtest/storage).
 type readJob struct {
 	reads   []*read
 	waiting *sync.WaitGroup
@@ -171,11 +171,10 @@ var ErrTooMuch = errors.New("the values that are needed do not fit into memory")
 const leasedParts = 4
 
 // Fetch returns when the values are in memory, but for those that cannot be read: the command finds that out. With
-// mustFit, several that are more than half of the limit together are ErrTooMuch. The keys stay as they are until End.
-// The caller holds no turn.
+// mustFit, values that are tooMuch are ErrTooMuch. The keys stay as they are until End. The caller holds no turn.
 func (set *Set) Fetch(needs Needs, mustFit bool) (*Lease, error) {
 	l, limit := set.beginLease(needs), set.limit.Load().Bytes
-	if mustFit && l.values > 1 && limit > 0 && l.valueBytes > limit/2 {
+	if mustFit && l.tooMuch(limit) {
 		l.End()
 		return nil, ErrTooMuch
 	}
@@ -217,6 +216,12 @@ func (set *Set) beginLease(needs Needs) *Lease {
 		}
 	}
 	return l
+}
+
+// tooMuch says that the values are more than half of the limit together. One value is loaded whatever its size, and
+// so is a little beside it: otherwise nothing could be moved out of a queue that is full.
+func (l *Lease) tooMuch(limit int64) bool {
+	return l.valueBytes > limit/2 && isBulky(l.valueBytes-l.largestBytes, limit)
 }
 
 func (l *Lease) requestPass(limit int64) (pass *gatePass, granted bool) {
@@ -469,5 +474,13 @@ func (d DB) EachValue(s *Shard, visit func(e keyspace.Entry, v *Collection)) {
 		} else if err := bench.Show(new(StubOf(e)), s.readNow(e), visit); err != nil {
 			panic(readFailure{e.Key(), err})
 		}
+	})
+}
+
+// TryEachValue is EachValue outside a handler. It ends at a value that cannot be read, and returns the IOERR reply.
+func (d DB) TryEachValue(s *Shard, visit func(e keyspace.Entry, v *Collection)) error {
+	return new(Call).runReading(func(*Call) error {
+		d.EachValue(s, visit)
+		return nil
 	})
 }

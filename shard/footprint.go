@@ -1,7 +1,6 @@
 package shard
 
 import (
-	"math/bits"
 	"sync/atomic"
 
 	"hyperkv/shard/keyspace"
@@ -37,20 +36,6 @@ type footprint struct {
 // roughStep is by how much a shard may grow before it tells all others.
 const roughStep = 16 << 10
 
-// eachDatabase calls f for the databases of a set of them, as stats.touched is one.
-func (s *Shard) eachDatabase(set uint64, f func(number int)) {
-	for ; set != 0; set &= set - 1 {
-		first := bits.TrailingZeros64(set)
-		last := first
-		if first == databasesTracked {
-			last = len(s.databases) - 1
-		}
-		for n := first; n <= last; n++ {
-			f(n)
-		}
-	}
-}
-
 // measure brings the footprint up to date.
 func (s *Shard) measure() {
 	f := &s.footprint
@@ -58,8 +43,13 @@ func (s *Shard) measure() {
 	if s.ledger.touched {
 		s.measureLedger()
 	}
-	s.eachDatabase(s.stats.touched, func(n int) {
+	for n := range s.stats.touched.all {
+		s.steps.databases++
 		was, is := f.databases[n], sizeOf(s.databases[n])
+		if is == was {
+			continue
+		}
+		s.upkeep.due.add(n)
 		f.databases[n] = is
 		f.keys += is.keys - was.keys
 		f.volatile += is.volatile - was.volatile
@@ -67,7 +57,10 @@ func (s *Shard) measure() {
 		f.bytes += is.bytes - was.bytes
 		f.free += is.free - was.free
 		f.sweeping += is.sweeping - was.sweeping
-	})
+		for _, q := range s.set.quotasOf(n) {
+			s.account(q, false)
+		}
+	}
 	if s.disk != nil {
 		s.disk.grown(f.bytes - before)
 	}
@@ -94,6 +87,15 @@ func storeChanged(to *atomic.Int64, n int64) {
 	}
 }
 
+// DataBytes is what the data of the call's shards occupies now.
+func (c *Call) DataBytes() (n int64) {
+	for _, s := range c.shards {
+		s.measure()
+		n += s.footprint.bytes
+	}
+	return n
+}
+
 // Bytes is what the data of all shards occupies. Safe for concurrent use.
 func (set *Set) Bytes() (n int64) {
 	for _, s := range set.Shards {
@@ -105,7 +107,7 @@ func (set *Set) Bytes() (n int64) {
 // Used is what counts towards the limit on memory: the data, of which what RENAME or MOVE copy counts
 // once, what eviction needs, values that are being loaded, and what Hooks.OtherBytes says. Safe for concurrent use.
 func (set *Set) Used() int64 {
-	if set.Router.Clustered() && set.disk.Load() == nil {
+	if set.limitsByShare() {
 		return set.otherBytes() + set.usedByShare()
 	}
 	n := set.otherBytes() - set.Passing() + set.incomingBytes.Load()
@@ -118,10 +120,21 @@ func (set *Set) Used() int64 {
 // UsedAtMost is Used or more. It reads one word that seldom changes, where Used reads two of each shard, which change
 // with each write. Safe for concurrent use.
 func (set *Set) UsedAtMost() int64 {
-	if set.Router.Clustered() {
+	if !set.hasRoughUsed() {
 		return set.Used()
 	}
-	return set.otherBytes() + set.incomingBytes.Load() + set.roughBytes.Load() + int64(len(set.Shards))*roughStep
+	return set.roughUsed() + set.viewSlack()
+}
+
+// roughUsed is what all shards and all else use, give or take roughStep for each shard.
+func (set *Set) roughUsed() int64 {
+	return set.otherBytes() + set.incomingBytes.Load() + set.roughBytes.Load()
+}
+
+// MayExceedLimit reports whether UsedAtMost is above the memory limit. Safe for concurrent use.
+func (set *Set) MayExceedLimit() bool {
+	limit := set.limit.Load().Bytes
+	return limit > 0 && set.UsedAtMost() > limit
 }
 
 func (set *Set) otherBytes() int64 {

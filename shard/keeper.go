@@ -94,7 +94,7 @@ func (s *Shard) postExpiry() {
 // Whoever has it looks at the mailbox before or after, and hands what is long over
 // to the keeper again.
 func (s *Shard) sweepMailbox() {
-	if !s.turn.CompareAndSwap(turnFree, turnHeld) {
+	if !s.takeTurn() {
 		return
 	}
 	var left rechecks
@@ -113,6 +113,8 @@ const (
 	upkeepSliceNanos = 200_000
 	// upkeepRounds is how many slices one tick may run.
 	upkeepRounds = 20
+	// upkeepRotation is how many databases a tick visits in rotation, though their size has not changed.
+	upkeepRotation = 16
 )
 
 // upkeep gives back what keys and watches have left behind, in slices. On a busy
@@ -125,6 +127,10 @@ type upkeep struct {
 	// rounds is how many more slices this tick may run; 0 when there is nothing
 	// left to do.
 	rounds atomic.Int32
+
+	due     databaseSet // to be visited
+	next    int         // the number from which the next visit is chosen
+	rotated int         // the number from which the rotation goes on
 }
 
 // tick begins a round of upkeep. Called by the keeper.
@@ -144,16 +150,27 @@ func (u *upkeep) post(s *Shard) {
 func (u *upkeep) RunOn(s *Shard) {
 	if u.rounds.Load() == upkeepRounds {
 		s.reviewEviction()
+		u.rotate(&s.existing)
 	}
 	if s.forgetWatches() || s.compact() {
 		u.rounds.Add(-1)
 	} else {
-		s.sampleTTLs()
 		u.rounds.Store(0)
 	}
 	u.posted.Store(false)
 	if u.rounds.Load() > 0 {
 		s.wakeKeeper()
+	}
+}
+
+// rotate makes the next few databases due. Times to live fall without any change, and memory that a snapshot
+// has kept is freed without one.
+func (u *upkeep) rotate(existing *databaseSet) {
+	for range upkeepRotation {
+		if number := existing.nextAround(u.rotated); number >= 0 {
+			u.due.add(number)
+			u.rotated = number + 1
+		}
 	}
 }
 
@@ -171,51 +188,68 @@ func (s *Shard) forgetWatches() (more bool) {
 // ttlSamples is how many keys one look at the times to live takes in.
 const ttlSamples = 16
 
-// sampleTTLs keeps a moving average of how long the keys of each database have
+// sampleTTLs keeps a moving average of how long the keys of a database have
 // to live, for INFO.
-func (s *Shard) sampleTTLs() {
-	now := s.set.Now()
-	for number, db := range s.databases {
-		if db == nil || db.Volatile() == 0 {
-			s.stats.averageTTL[number] = 0
-			continue
-		}
-		var sum, count int64
-		// Not the generator of the commands, whose numbers a replay must see again.
-		db.Sample(uint64(clock.Monotonic())*0x9e3779b97f4a7c15, ttlSamples, func(e keyspace.Entry) {
-			if at := e.Deadline(); at > now {
-				sum += at - now
-				count++
-			}
-		})
-		if count == 0 {
-			continue
-		}
-		average := &s.stats.averageTTL[number]
-		if *average == 0 {
-			*average = sum / count
-		} else {
-			*average += (sum/count - *average) / 8
-		}
-		s.stats.touch(number)
+func (s *Shard) sampleTTLs(number int) {
+	db, average := s.databases[number], &s.stats.averageTTL[number]
+	if db == nil || db.Volatile() == 0 {
+		*average = 0
+		return
 	}
+	now := s.set.Now()
+	var sum, count int64
+	// Not the generator of the commands, whose numbers a replay must see again.
+	db.Sample(uint64(clock.Monotonic())*0x9e3779b97f4a7c15, ttlSamples, func(e keyspace.Entry) {
+		if at := e.Deadline(); at > now {
+			sum += at - now
+			count++
+		}
+	})
+	if count == 0 {
+		return
+	}
+	if *average == 0 {
+		*average = sum / count
+	} else {
+		*average += (sum/count - *average) / 8
+	}
+	s.stats.touch(number)
 }
 
-// compact runs one slice of freeing and compaction and says whether there is more
-// to do.
+// compact runs one slice of freeing and compaction, in the databases that are due and in the ledger,
+// and says whether there is more to do.
 func (s *Shard) compact() (more bool) {
-	start := clock.Monotonic()
-	for number, db := range s.AllDatabases {
-		for db.Sweeping() || db.Compact(compactRecords) {
-			if db.Sweeping() {
-				s.sweep(db)
-			}
-			if clock.Monotonic()-start > upkeepSliceNanos {
-				s.touch(number)
-				return true
-			}
+	u, end := &s.upkeep, clock.Monotonic()+upkeepSliceNanos
+	for !u.due.empty() {
+		number := u.due.nextAround(u.next)
+		u.next = number + 1
+		s.steps.databases++
+		if db := s.databases[number]; db != nil && s.compactDatabase(number, db, end) {
+			return true
 		}
-		s.touch(number)
+		s.sampleTTLs(number)
+		if u.due.remove(number); !u.due.empty() && clock.Monotonic() > end {
+			return true
+		}
+	}
+	for number, db := range s.LedgerDatabases() {
+		if s.compactDatabase(number, db, end) {
+			return true
+		}
+	}
+	return false
+}
+
+// compactDatabase is compact for one database, up to a reading of the clock.
+func (s *Shard) compactDatabase(number int, db *keyspace.DB, end int64) (more bool) {
+	s.touch(number)
+	for db.Sweeping() || db.Compact(compactRecords) {
+		if db.Sweeping() {
+			s.sweep(db)
+		}
+		if clock.Monotonic() > end {
+			return true
+		}
 	}
 	return false
 }

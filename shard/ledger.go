@@ -63,6 +63,7 @@ var deeds = [...]Deed{opResize: Overwrites, opDeadline: Times, opEdit: Edits, op
 // ledger is what a shard has of it. Owned by the turn.
 type ledger struct {
 	databases []*keyspace.DB // from LedgerFirst on
+	existing  databaseSet    // the indexes of those that are not nil
 	scribe    Scribe
 	// noted are effects that leave with the next record of the shard; kept backs them.
 	noted   []Effect
@@ -70,9 +71,6 @@ type ledger struct {
 	touched bool
 	size    size
 }
-
-// KeepsLedger says that the set loads and stores one: that of a site, or of a cluster, which may become one.
-func (set *Set) KeepsLedger() bool { return set.Router.ByPartition() || set.Router.Clustered() }
 
 // Scribed says that a shard has a Scribe. Whoever has the turn of one that has is told so. Safe for concurrent use.
 func (set *Set) Scribed() bool { return set.scribes.Load() != 0 }
@@ -138,19 +136,28 @@ func (s *Shard) spares(key []byte) bool {
 	return s.ledger.scribe != nil && !s.ledger.scribe.Covers(key)
 }
 
-// tellScribe tells of a mutation.
-func (s *Shard) tellScribe(db *keyspace.DB, database int, hash uint64, m *mutation) {
-	e := m.entry
-	if !e.Exists() {
-		e = db.Find(hash, m.key)
-	}
-	switch members := s.ledger.scribe.Before(deeds[m.op], database, m.key, hash, e); {
-	case m.members == nil:
-		m.members = members
-	case members != nil:
-		m.members = both{m.members, members}
+// scribeListener tells the Scribe, the change recorder of a site. It is active while the shard has one.
+type scribeListener struct{}
+
+func (scribeListener) beforeChange(s *Shard, n *notice) {
+	if n.concernsClients() {
+		n.addMemberObserver(s.ledger.scribe.Before(deeds[n.op], n.database, n.key, n.hash, n.current()))
 	}
 }
+
+func (scribeListener) beforeMove(s *Shard, n *notice) {
+	s.ledger.scribe.Before(Removes, n.database, n.key, n.hash, n.current())
+}
+
+func (scribeListener) beforeEdit(*Shard, *Collection) {} // beforeChange has asked who is told of members
+
+func (scribeListener) beforeFlush(s *Shard, c *Call, database int) {
+	if db := s.databases[database]; db != nil {
+		s.tellScribeOfFlush(c, database, db)
+	}
+}
+
+func (scribeListener) beforeSwap(*Shard, *Call, int, int) {} // a site refuses SWAPDB
 
 // flushBatch is of how many keys a scribe hears at a time when their database is emptied.
 const flushBatch = 1024
@@ -244,6 +251,7 @@ func (s *Shard) ledgerForWrite(number int) *keyspace.DB {
 	}
 	if l.databases[number] == nil {
 		l.databases[number] = s.newDatabase()
+		l.existing.add(number)
 	}
 	return l.databases[number]
 }
@@ -251,8 +259,8 @@ func (s *Shard) ledgerForWrite(number int) *keyspace.DB {
 // LedgerDatabases yields those that there are, with their numbers. Owned by the turn.
 func (s *Shard) LedgerDatabases() iter.Seq2[int, *keyspace.DB] {
 	return func(yield func(int, *keyspace.DB) bool) {
-		for i, db := range s.ledger.databases {
-			if db != nil && !yield(LedgerFirst+i, db) {
+		for i := range s.ledger.existing.all {
+			if !yield(LedgerFirst+i, s.ledger.databases[i]) {
 				return
 			}
 		}
@@ -261,8 +269,8 @@ func (s *Shard) LedgerDatabases() iter.Seq2[int, *keyspace.DB] {
 
 // AllDatabases yields those of clients that there are, and those of the ledger. Owned by the turn.
 func (s *Shard) AllDatabases(yield func(int, *keyspace.DB) bool) {
-	for number, db := range s.databases {
-		if db != nil && !yield(number, db) {
+	for number := range s.existing.all {
+		if !yield(number, s.databases[number]) {
 			return
 		}
 	}
@@ -296,6 +304,7 @@ func (s *Shard) DropLedger(all bool) {
 		if all || db.Len() == 0 && s.disk == nil { // a backend is searched for what a database leaves behind
 			s.beforeEmptying(db)
 			s.ledger.databases[number-LedgerFirst] = nil
+			s.ledger.existing.remove(number - LedgerFirst)
 			s.discard(db, true)
 			s.touch(number)
 		}

@@ -17,7 +17,7 @@ import (
 //	                     no: the shard of that threshold is idle? ──► borrow its turn, evict there
 //	                           no: call its keeper; beyond a little grace evict the own worst
 //
-// So the worst keys of all go, and nobody waits for a turn.
+// So the worst keys of all go, and nobody waits for a turn. Most writes go by cached sizes and thresholds: see limitView.
 type Limit struct {
 	Bytes      int64 // that Used may be; 0: nothing is evicted
 	Background int64 // down to which keepers evict
@@ -67,15 +67,20 @@ func (s *Shard) evicts() bool { return !s.role.follows.Load() || s.set.disk.Load
 // Exhausted says that the limit is exceeded and that eviction cannot help it. Safe for concurrent use.
 func (set *Set) Exhausted() bool {
 	l := set.limit.Load()
-	if l.Bytes == 0 || set.Used() <= l.Bytes || !set.mayEvict() {
+	// The sizes of all shards are read last: in a cache the first shard has something to evict.
+	if l.Bytes == 0 || set.otherBytes() <= l.Bytes && slices.ContainsFunc(set.Shards, (*Shard).hasVictims) ||
+		set.Used() <= l.Bytes || !set.mayEvict() {
 		return false
 	}
 	if d := set.disk.Load(); d != nil && set.Used()-set.unwrittenBytes()-set.heldBytes()-d.leasedBytes.Load()-d.bytesInUse() <= l.Bytes {
 		return false
 	}
-	poorest, _ := set.commonThreshold(nil)
-	return poorest == nil || set.otherBytes() > l.Bytes
+	set.exhaustions.Add(1)
+	return true
 }
+
+// hasVictims reports whether the shard may have something to evict. Safe for concurrent use.
+func (s *Shard) hasVictims() bool { return s.eviction.threshold.Load() < evict.NoRank && s.evicts() }
 
 // commonThreshold is the lowest threshold of all shards but one, and whose it is; nil if none of them has
 // anything to evict.
@@ -103,15 +108,16 @@ func (c *Call) makeRoom(l *Limit) bool {
 	roomy := true
 	for _, s := range c.shards {
 		s.measure()
-		s.chooser(l.Rules).Pace(s.footprint.bytes+s.eviction.freed, l.Bytes, c.Clock)
+		s.chooser(l.Rules).Pace(s.arrived(), l.Bytes, c.Clock)
 		roomy = roomy && s.footprint.bytes < s.eviction.ceiling
 	}
 	set := c.set
-	if roomy || !set.mayEvict() {
+	if roomy || !set.mayEvict() || set.makeRoomByViews(c.shards, l) {
 		return true
 	}
 	nanos := l.Nanos
 	for _, s := range c.shards {
+		s.steps.limitReads++
 		s.publishFootprint()
 		nanos += max(s.footprint.bytes-s.eviction.paidFor, 0) * nanosPerByte
 	}
@@ -119,7 +125,8 @@ func (c *Call) makeRoom(l *Limit) bool {
 	if used > min(l.Bytes, l.Background) {
 		used = set.Used()
 	}
-	if used > l.Bytes {
+	exceeded := used > l.Bytes
+	if exceeded {
 		used = set.evictFor(c.shards, nanos)
 	}
 	if used > l.Background+l.Bytes/graceParts {
@@ -132,6 +139,7 @@ func (c *Call) makeRoom(l *Limit) bool {
 		s.eviction.paidFor = s.footprint.bytes
 		s.eviction.ceiling = s.footprint.bytes + room
 	}
+	set.takeViews(c.shards, l, used, exceeded)
 	return used <= l.Bytes || c.Part || c.Client != nil && c.Client.Primary || !set.Exhausted()
 }
 
@@ -143,7 +151,7 @@ func (c *Call) RegainRoom() {
 		return
 	}
 	for _, s := range c.shards {
-		if s.measure(); s.stats.touched != 0 && s.footprint.bytes-s.eviction.paidFor > l.Bytes/graceParts {
+		if s.measure(); !s.stats.touched.empty() && s.footprint.bytes-s.eviction.paidFor > l.Bytes/graceParts {
 			c.makeRoom(l)
 			return
 		}

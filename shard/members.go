@@ -17,25 +17,6 @@ import (
 // looks at the clock; one takes about a microsecond.
 const memberBatch = 64
 
-// removals are the words in which members that expired are recorded and told.
-type removals struct {
-	effect []byte
-	class  EventClass
-	event  string
-}
-
-var (
-	hashRemovals = removals{effect: []byte("HDEL"), class: EventHash, event: "hexpired"}
-	setRemovals  = removals{effect: []byte("SREM"), class: EventSet, event: "sexpired"}
-)
-
-func removalsOf(t object.Type) removals {
-	if t == object.Set {
-		return setRemovals
-	}
-	return hashRemovals
-}
-
 // expireDueMembers removes members of a database's collections whose time has
 // come; start is when the slice began. more is true when there was no time for all, and spared
 // when the next has to stay for now.
@@ -72,14 +53,14 @@ func (s *Shard) membersExpired(c *Call, v *Collection, gone [][]byte, left int) 
 		return false
 	}
 	s.stats.membersExpired(len(gone))
-	words := removalsOf(v.Type())
+	expiry := v.Type().Layout().Expiry
 	if s.set.effects != nil {
-		s.emit(c, v.database, append([][]byte{words.effect, v.key}, gone...))
+		s.emit(c, v.database, append([][]byte{expiry.Command, v.key}, gone...))
 	}
 	if left == 0 {
 		s.apply(v.database, v.hash, &mutation{op: opDelete, key: v.key, entry: v.Entry()}, 0)
 	}
-	s.event(c, v.database, words.class, words.event, v.key)
+	s.memberEvent(c, v.database, EventClass(expiry.EventClass), expiry.Event, v.key, gone)
 	if left == 0 {
 		s.event(c, v.database, EventGeneric, "del", v.key)
 	}

@@ -70,7 +70,7 @@ func (d DB) mutateInto(m *mutation) keyspace.Entry {
 }
 
 // apply is the one path on which a key changes, whoever wants it: a command,
-// expiry, eviction, replay. Everybody who has to know of changes is told here, see Observer;
+// expiry, eviction, replay. Everybody who has to know of changes is told here, see listener;
 // then the database changes, the keeper's timer is set, and the size is to be
 // published. Owned by the turn.
 func (s *Shard) apply(database int, hash uint64, m *mutation, access uint32) (e keyspace.Entry) {
@@ -78,7 +78,8 @@ func (s *Shard) apply(database int, hash uint64, m *mutation, access uint32) (e 
 		invariant.Assert(s.turn.Load() != turnFree, "a key changed without its shard's turn")
 	}
 	db := s.databaseForWrite(database)
-	if s.audience != 0 {
+	s.versions.noteChange(hash)
+	if s.listening != 0 {
 		s.announce(db, database, hash, m)
 	}
 	switch m.op {
@@ -122,7 +123,7 @@ func (s *Shard) apply(database int, hash uint64, m *mutation, access uint32) (e 
 		db.Delete(hash, m.entry)
 	}
 	if s.disk != nil && e.Exists() {
-		s.afterOnDisk(e, m)
+		s.afterOnDisk(e, m.op)
 	}
 	if m.deadline != 0 {
 		s.expiry.arm(s, m.deadline)
@@ -138,11 +139,14 @@ func (s *Shard) armMembers(v *keyspace.Value) {
 	}
 }
 
-// creates says that there is a key after the mutation, whatever was before.
-func (m *mutation) creates() bool {
-	switch m.op {
+// creates reports whether there is a new value after the mutation.
+func (m *mutation) creates() bool { return m.op.creates(m.entry.Exists()) }
+
+// creates reports whether the op gives the key a new value, whatever was before. exists says that there is a key.
+func (o op) creates(exists bool) bool {
+	switch o {
 	case opPutBytes, opPutInt, opPutValue, opCopyValue, opMoveValue, opMoveText:
 		return true
 	}
-	return m.op == opResize && !m.entry.Exists()
+	return o == opResize && !exists
 }

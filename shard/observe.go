@@ -70,12 +70,10 @@ type Change struct {
 
 // Entry is what the key has now, which may be a stub.
 func (c *Change) Entry() keyspace.Entry {
-	for _, db := range c.shard.databases {
-		if db != nil && db == c.in {
-			return db.Find(c.hash, c.Key)
-		}
+	if c.shard.numberOf(c.in, c.Database) < 0 {
+		return keyspace.Entry{} // it was emptied
 	}
-	return keyspace.Entry{} // it was emptied
+	return c.in.Find(c.hash, c.Key)
 }
 
 // Collection is the list, set, sorted set, hash or stream that the key has now, for who only
@@ -180,25 +178,13 @@ func (u *unit) clear() {
 	}
 }
 
-// audience says who listens to the changes of a shard, a bit for each: so that a change
-// which nobody listens to costs the look at one word. Owned by the turn.
-type audience uint64
+// An observerSet has a bit for each Observer of a shard that is active. Owned by the turn.
+type observerSet uint64
 
 const (
-	// Sharers have a part of the values in their hands, a cut or a Transfer. They hear of
-	// every single mutation, because the memory that they share is about to change.
-	listenSharers audience = 1 << iota
-	// So does a call that may undo what happens.
-	listenUndo
-	// The Scribe, who hears of each as well.
-	listenScribe
-	// What lists keys for the next checkpoint.
-	listenDisk
-	listenWatchers
-	listenWaiters
-	listenOthers // the first of those that Observe has added
-
-	listenInside = listenSharers | listenUndo | listenScribe | listenDisk // no Observers
+	observeWatchers observerSet = 1 << iota
+	observeWaiters
+	observeOthers // the first of those that Observe has added
 )
 
 // noRound is the round of what nobody may undo.
@@ -212,22 +198,18 @@ func (s *Shard) round() uint32 {
 	return noRound
 }
 
-// observersMax is how many observers a shard has at most.
-const observersMax = 64 - 6
+// observersMax is how many observers Observe adds to a shard at most.
+const observersMax = 64 - 2
 
-// listenForSharers has the cut and the Transfers there are listen.
-func (s *Shard) listenForSharers() { s.listen(listenSharers, s.cut != nil || len(s.transfers) > 0) }
-
-// listen says whether somebody listens from now on.
-func (s *Shard) listen(who audience, on bool) {
-	if !on {
-		s.audience &^= who
-		return
+// setObserving lets an observer join or leave. All observers together are one listener.
+func (s *Shard) setObserving(who observerSet, active bool) {
+	if !active {
+		s.observing &^= who
+	} else if s.observing&who == 0 {
+		invariant.Assert(len(s.unit.changes) == 0, "somebody begins to observe in the middle of a unit")
+		s.observing |= who
 	}
-	if s.audience&who == 0 {
-		invariant.Assert(who == listenSharers || len(s.unit.changes) == 0, "somebody begins to observe in the middle of a unit")
-		s.audience |= who
-	}
+	s.listen(listenObservers, s.observing != 0)
 }
 
 // Observe has an observer of each shard of the call hear of all changes that follow, until
@@ -244,12 +226,12 @@ func (c *Call) Observe(observer func(*Shard) Observer) (stop func(*Call)) {
 			s.observers = append(s.observers, nil)
 		}
 		s.observers[place] = observer(s)
-		s.listen(listenOthers<<place, true)
+		s.setObserving(observeOthers<<place, true)
 		places[s] = place
 	}
 	return func(c *Call) {
 		for _, s := range c.shards {
-			s.listen(listenOthers<<places[s], false)
+			s.setObserving(observeOthers<<places[s], false)
 			s.observers[places[s]] = nil
 		}
 	}
@@ -257,95 +239,77 @@ func (c *Call) Observe(observer func(*Shard) Observer) (stop func(*Call)) {
 
 // eachObserver calls f for the Observers that listen.
 func (s *Shard) eachObserver(f func(Observer)) {
-	for left := s.audience &^ listenInside; left != 0; left &= left - 1 {
+	for left := s.observing; left != 0; left &= left - 1 {
 		switch who := left & -left; who {
-		case listenWatchers:
+		case observeWatchers:
 			f(&s.watched)
-		case listenWaiters:
+		case observeWaiters:
 			f(&s.waiting)
 		default:
-			f(s.observers[bits.TrailingZeros64(uint64(who/listenOthers))])
+			f(s.observers[bits.TrailingZeros64(uint64(who/observeOthers))])
 		}
 	}
 }
 
-// announce tells those who listen that a key is about to change.
-func (s *Shard) announce(db *keyspace.DB, database int, hash uint64, m *mutation) {
-	if s.disk != nil {
-		s.beforeOnDisk(db, hash, m)
+// eachCloseObserver calls f for the CloseObservers among them.
+func (s *Shard) eachCloseObserver(f func(CloseObserver)) {
+	if s.observing < observeOthers { // watchers and waiters are none
+		return
 	}
-	if s.undoes() {
-		s.keepKey(db, hash, m.key, m.entry)
-	}
-	told := database < LedgerFirst && !m.recoded
-	if s.audience&^listenInside != 0 && told {
-		c := s.begin(db, database, hash, m.key, m.op == opExpire)
-		if c.visible == 0 && !m.unwatched && m.op != opExpire {
-			c.visible = s.round()
-		}
-		if c.awaited == 0 && !m.unawaited {
-			c.awaited = s.round()
-		}
-		if m.op == opExpire {
-			c.By = nil
-		}
-		s.unit.moment++
-		c.moment = s.unit.moment
-		if s.audience >= listenOthers {
-			s.announceInside(c, m)
-		}
-	}
-	if s.audience&listenScribe != 0 && told {
-		s.tellScribe(db, database, hash, m)
-	}
-	if s.cut != nil {
-		s.cut.takeBefore(s, db, hash, m)
-	}
-	if s.undoes() && len(s.undo.of.texts) > 0 {
-		s.keepText(db, hash, m) // if the cut has not done it
-	}
-	if len(s.transfers) > 0 && m.op != opEdit && m.op != opDeadline {
-		s.endTransfer(db, m.key)
-	}
-}
-
-// announceInside tells those who look closely what is about to happen to a key, and finds who is
-// told of its members.
-func (s *Shard) announceInside(c *Change, m *mutation) {
 	s.eachObserver(func(o Observer) {
-		closer, ok := o.(CloseObserver)
-		switch {
-		case !ok, m.op == opDeadline:
-		case m.op != opEdit:
-			if c.Entry().Exists() {
-				closer.Loses(c)
-			}
-		default:
-			if members := closer.Members(c); m.members == nil {
-				m.members = members
-			} else if members != nil {
-				m.members = both{m.members, members}
-			}
+		if closer, is := o.(CloseObserver); is {
+			f(closer)
 		}
 	})
 }
 
-// both tells two of members.
-type both struct{ one, other object.MemberObserver }
+// observersListener collects the mutations of a unit into one Change for each key, and tells the Observers.
+type observersListener struct{}
 
-func (b both) Member(m *object.MemberChange) {
-	b.one.Member(m)
-	b.other.Member(m)
+func (observersListener) beforeChange(s *Shard, n *notice) {
+	if !n.concernsClients() {
+		return
+	}
+	c := s.begin(n.db, n.database, n.hash, n.key, n.op == opExpire)
+	if c.visible == 0 && !n.unwatched && n.op != opExpire {
+		c.visible = s.round()
+	}
+	if c.awaited == 0 && !n.unawaited {
+		c.awaited = s.round()
+	}
+	if n.op == opExpire {
+		c.By = nil
+	}
+	s.unit.moment++
+	c.moment = s.unit.moment
+	switch n.op {
+	case opDeadline:
+	case opEdit:
+		s.eachCloseObserver(func(o CloseObserver) { n.addMemberObserver(o.Members(c)) })
+	default:
+		s.tellLoss(c)
+	}
 }
 
-func (b both) Element(at int, was object.Element, fate object.Fate) {
-	b.one.Element(at, was, fate)
-	b.other.Element(at, was, fate)
+func (observersListener) beforeMove(s *Shard, n *notice) {
+	s.tellLoss(s.begin(n.db, n.database, n.hash, n.key, false))
 }
 
-func (b both) Entry(e *object.StreamEntry, fate object.Fate) {
-	b.one.Entry(e, fate)
-	b.other.Entry(e, fate)
+func (observersListener) beforeEdit(*Shard, *Collection) {} // beforeChange has asked who is told of members
+
+func (observersListener) beforeFlush(s *Shard, c *Call, database int) {
+	s.beginAll(database, -1, c.Now)
+}
+
+func (observersListener) beforeSwap(s *Shard, c *Call, a, b int) { s.beginAll(a, b, c.Now) }
+
+// tellLoss tells the CloseObservers that a key is about to lose its value, if it has one.
+func (s *Shard) tellLoss(c *Change) {
+	s.eachCloseObserver(func(o CloseObserver) {
+		if c.Entry().Exists() {
+			o.Loses(c)
+		}
+	})
 }
 
 // begin is the change of a key in the current unit, of which the observers are told if it is
@@ -361,30 +325,8 @@ func (s *Shard) begin(in *keyspace.DB, database int, hash uint64, key []byte, ex
 	return c
 }
 
-// announceLoss tells the observers that the value of a key is about to be given to another
-// one, after which the key is deleted.
-func (s *Shard) announceLoss(database int, hash uint64, key []byte) {
-	if s.disk != nil {
-		s.takeIfDue(s.databases[database].Find(hash, key))
-	}
-	if s.undoes() {
-		s.keepKey(s.databases[database], hash, key, keyspace.Entry{})
-	}
-	if s.audience&^listenInside != 0 {
-		c := s.begin(s.databases[database], database, hash, key, false)
-		s.announceInside(c, &mutation{op: opDelete})
-	}
-	if s.audience&listenScribe != 0 {
-		s.tellScribe(s.databases[database], database, hash, &mutation{op: opDelete, key: key})
-	}
-}
-
-// announceAll tells the observers that a database is about to be emptied, or exchanged with
-// another; -1 is none.
-func (s *Shard) announceAll(database, exchanged int, now int64) {
-	if s.audience&^listenInside == 0 {
-		return
-	}
+// beginAll is begin for a database that is about to be emptied, or exchanged with another; -1 is none.
+func (s *Shard) beginAll(database, exchanged int, now int64) {
 	c := s.unit.add(Change{
 		Database: database, All: true, Exchanged: exchanged, visible: s.round(), awaited: s.round(), now: now, shard: s, next: -1,
 	})
@@ -403,7 +345,7 @@ func (c *Call) tellObservers() (awaited bool) {
 
 // settleUnit tells the observers that the unit is over, if anything has changed.
 func (s *Shard) settleUnit() {
-	if s.audience&listenScribe != 0 {
+	if s.listening&listenScribe != 0 {
 		s.settleLedger()
 	}
 	if len(s.unit.changes) > 0 {

@@ -265,8 +265,8 @@ func TestObserversHearOfEveryChange(t *testing.T) {
 	}
 	s.run(0, func(c *Call) error { stop(c); return c.Reply.OK() })
 	for _, sh := range s.Shards {
-		if sh.audience != 0 {
-			t.Errorf("shard %d still has an audience: %b", sh.Index, sh.audience)
+		if sh.listening != 0 || sh.observing != 0 {
+			t.Errorf("shard %d still has listeners %b and observers %b", sh.Index, sh.listening, sh.observing)
 		}
 	}
 }

@@ -132,6 +132,9 @@ func (c *Call) mayGrowTo(valueBytes int) bool {
 // CheckGrowth returns the error of a command that would make the collection under a key too large for a Backend by
 // adding its arguments. It is nil for any other key: DB.Write checks strings.
 func (c *Call) CheckGrowth(key []byte) error {
+	if c.set.disk.Load() == nil {
+		return nil
+	}
 	hash := c.hashOf(key)
 	db := c.shardOf(key, hash).database(c.DB.Number)
 	if db == nil {

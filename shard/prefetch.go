@@ -10,7 +10,11 @@ import (
 
 // Prefetch asks for the bucket in which a key would be.
 func (c *Call) Prefetch(database int, key []byte, hash uint64) {
-	s := c.shardNear(key, hash)
+	c.shardNear(key, hash).PrefetchBucket(database, hash)
+}
+
+// PrefetchBucket is Call.Prefetch for a key of this shard. The caller holds the turn.
+func (s *Shard) PrefetchBucket(database int, hash uint64) {
 	if db := s.database(database); db != nil {
 		db.PrefetchBucket(hash)
 	}
@@ -21,7 +25,11 @@ func (c *Call) Prefetch(database int, key []byte, hash uint64) {
 
 // PrefetchRecord asks for the record of a bucket that Prefetch has brought near.
 func (c *Call) PrefetchRecord(database int, key []byte, hash uint64) {
-	s := c.shardNear(key, hash)
+	c.shardNear(key, hash).PrefetchRecord(database, hash)
+}
+
+// PrefetchRecord is Call.PrefetchRecord for a key of this shard. The caller holds the turn.
+func (s *Shard) PrefetchRecord(database int, hash uint64) {
 	if db := s.database(database); db == nil || !db.PrefetchRecord(hash) {
 		s.eviction.chooser.PrefetchAdmit(hash)
 	}
@@ -59,7 +67,7 @@ func (c *Call) shardNear(key []byte, hash uint64) *Shard {
 // nothing. Unlike EnterAll it leaves nothing for the caller to do.
 func Glance(shards []*Shard, look func()) bool {
 	had := 0
-	for had < len(shards) && shards[had].borrow() {
+	for had < len(shards) && shards[had].Idle() && shards[had].borrow() {
 		had++
 	}
 	if had == len(shards) {

@@ -32,12 +32,21 @@ func AffordsBytes(n int) bool {
 }
 
 // ReserveArgs is Reserve for a command that stores its arguments.
-func (c *Call) ReserveArgs() error { return c.Reserve(stored(c.Args)) }
+func (c *Call) ReserveArgs() error { return c.reserveSystem(stored(c.Args)) }
 
 // Reserve makes sure that the system has memory for n bytes more, and holds it until the
 // command is over. It is to be called before the first change, by whoever may need more than
-// its arguments suggest. What the primary has done cannot be refused.
+// its arguments suggest. It also refuses more bytes than a Quota of the database allows in all.
+// What the primary has done cannot be refused.
 func (c *Call) Reserve(n int) error {
+	if err := c.OversizeRefusal(c.DB.Number, n); err != nil {
+		return err
+	}
+	return c.reserveSystem(n)
+}
+
+// reserveSystem is Reserve without regard to quotas.
+func (c *Call) reserveSystem(n int) error {
 	if c.Part || c.Client != nil && c.Client.Primary {
 		return nil
 	}
@@ -61,6 +70,9 @@ func (c *Call) unreserve() {
 // reserveString makes sure that the string e of key, or a key that is absent when e is, can
 // become n bytes long. Other entries of the key are no longer valid.
 func (d DB) reserveString(key []byte, e keyspace.Entry, n int) (keyspace.Entry, error) {
+	if err := d.call.OversizeRefusal(d.Number, n); err != nil {
+		return e, err
+	}
 	if n > keyspace.ReadyBytes && e.Exists() {
 		if grown, can, ok := e.Grow(n); can {
 			if !ok && (d.call.Client == nil || !d.call.Client.Primary) {
@@ -69,5 +81,5 @@ func (d DB) reserveString(key []byte, e keyspace.Entry, n int) (keyspace.Entry, 
 			return grown, nil
 		}
 	}
-	return e, d.call.Reserve(n + len(key))
+	return e, d.call.reserveSystem(n + len(key))
 }

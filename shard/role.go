@@ -6,6 +6,8 @@ import "sync/atomic"
 type role struct {
 	// follows says that another node decides when its keys go. Anybody may read it.
 	follows atomic.Bool
+	// weight is the part of all keys that the shard holds, in the unit of Set.Hosted. Anybody may read it.
+	weight atomic.Int64
 	// strays says that it may have keys of slots that are not its own, which are on their way.
 	strays bool
 }
@@ -16,6 +18,7 @@ func (set *Set) routeBySlot() {
 	set.Router.SetLayout(&Layout{Partitioned: true})
 	for _, s := range set.Shards {
 		s.role.follows.Store(true)
+		s.role.weight.Store(1)
 	}
 }
 
@@ -26,6 +29,9 @@ func (s *Shard) SetLeading(leads bool) {
 	s.eviction.threshold.Store(askFirst)
 }
 
+// SetWeight says which part of all keys the shard holds, in the unit of Set.Hosted; at first 1. Safe for concurrent use.
+func (s *Shard) SetWeight(weight int) { s.role.weight.Store(int64(weight)) }
+
 // HideStrays says whether there may be keys of other shards' slots, which no walk shows then. Owned by the turn.
 func (s *Shard) HideStrays(on bool) { s.role.strays = on }
 
@@ -34,19 +40,19 @@ func (s *Shard) hides(c *Call, key []byte) bool {
 	return s.role.strays && !c.repeats() && s.set.Of(key, 0) != s
 }
 
-// repeats says that the call does what the leader of its shard has done, whose layout may have been another.
-func (c *Call) repeats() bool {
-	return c.Client != nil && c.Client.Primary && c.set.Router.Partitioned()
+// UsedByShare is usedByShare, and whether that is what counts towards the limit on memory. Safe for concurrent use.
+func (set *Set) UsedByShare() (bytes int64, counts bool) {
+	return set.usedByShare(), set.limitsByShare()
 }
 
-// usedByShare is what the data would occupy if all shards of the fullest node were as large as those that this
+// usedByShare is what the data would occupy if all slots of the fullest node were as full as those that this
 // one leads. So each leader keeps its shards to their share of a limit, and all replicas fit everywhere.
 func (set *Set) usedByShare() int64 {
 	var bytes, led int64
 	for _, s := range set.Shards {
-		if !s.role.follows.Load() {
+		if weight := s.role.weight.Load(); weight > 0 && !s.role.follows.Load() {
 			bytes += s.footprint.publicBytes.Load() + s.eviction.needed.Load()
-			led++
+			led += weight
 		}
 	}
 	return (bytes - set.Passing()) * max(set.Hosted.Load(), led) / max(led, 1)

@@ -25,6 +25,8 @@ type Layout struct {
 	// Partitioned says that each shard is a group of its own, so that no command spans two. Otherwise all are
 	// group 0.
 	Partitioned bool
+	// Handovers counts how often slots have changed their shard.
+	Handovers uint64
 }
 
 // GroupOf is the group that has a slot.

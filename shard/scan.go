@@ -56,6 +56,9 @@ func ParseScan(args [][]byte, own func(args [][]byte) (used int, err error)) (o 
 	return o, nil
 }
 
+// Pattern is the argument of MATCH, nil without one. It is borrowed from the command.
+func (o *ScanOptions) Pattern() []byte { return o.pattern }
+
 // Matches says whether an element with this text is wanted.
 func (o *ScanOptions) Matches(text []byte) bool {
 	return !o.matched || glob.Match(o.pattern, text)

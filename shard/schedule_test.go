@@ -10,6 +10,8 @@ import (
 	"testing"
 
 	"hyperkv/internal/invariant"
+	"hyperkv/resp"
+	"hyperkv/shard/keyspace"
 )
 
 // The deterministic scheduler runs the code of turns, mailboxes and transactions
@@ -91,6 +93,8 @@ type work struct {
 	invoked, done int // times of the history's clock; done 0 while under way
 	saw           map[int]int
 	ran           int
+	// read is saw for work that increments no version.
+	read map[int]int
 }
 
 // world is the set under test with its observers.
@@ -113,9 +117,80 @@ func (w *world) visit(k *work, shards ...*Shard) {
 	for _, s := range shards {
 		k.saw[s.Index] = w.versions[s.Index]
 		w.versions[s.Index]++
+		w.change(k, s)
 		w.inside[s.Index] = false
 	}
 	k.ran++
+}
+
+// versionKey is the key that stands for the version of a shard.
+func versionKey(s *Shard) []byte {
+	for n := 0; ; n++ {
+		if key := []byte(strconv.Itoa(n)); s.set.Of(key, Hash(key)) == s {
+			return key
+		}
+	}
+}
+
+// change changes the versionKey of a shard: by a write, or by exchanging its database.
+func (w *world) change(k *work, s *Shard) {
+	c := s.Call()
+	if c.Begin(0, nil); k.id%4 == 0 {
+		c.SwapDB(0, 1)
+	} else {
+		c.DB.SetInt(versionKey(s), int64(k.id), 0)
+	}
+}
+
+// readValidated reads the versions of shards with a Reader, and reports whether that has succeeded.
+func (w *world) readValidated(k *work, shards []*Shard) bool {
+	var r Reader
+	r.Begin(w.set, 0)
+	defer r.End()
+	read := make(map[int]int)
+	for _, s := range shards {
+		key := versionKey(s)
+		note := func(*resp.Writer, keyspace.Entry) {
+			if read[s.Index] = w.versions[s.Index]; w.inside[s.Index] {
+				w.err = fmt.Errorf("a read beside a write in shard %d", s.Index)
+			}
+		}
+		r.Add(&KeyRead{Element: note}, 0, [][]byte{key}, []int{0}, []uint64{Hash(key)})
+	}
+	if !r.Run(&Client{}, 2, true) {
+		return false
+	}
+	k.read = read
+	w.finish(k)
+	return true
+}
+
+// reader reads several shards: with a Reader or, where that gives up, with a parallel transaction.
+func (w *world) reader(random *rand.Rand, pieces int) func() {
+	return func() {
+		for range pieces {
+			k, shards := w.invoke(), w.someShards(random)
+			if random.IntN(2) == 0 && w.readValidated(k, shards) {
+				continue
+			}
+			k.read = make(map[int]int)
+			part := func(_ int, s *Shard) { k.read[s.Index] = w.versions[s.Index] }
+			w.set.Submit(&Transaction{Shards: shards, Part: part, Done: func() { w.finish(k) }})
+		}
+	}
+}
+
+// someShards chooses at least two shards.
+func (w *world) someShards(random *rand.Rand) (shards []*Shard) {
+	for len(shards) < 2 {
+		shards = shards[:0]
+		for _, s := range w.set.Shards {
+			if random.IntN(3) > 0 {
+				shards = append(shards, s)
+			}
+		}
+	}
+	return shards
 }
 
 func (w *world) invoke() *work {
@@ -161,15 +236,7 @@ func (w *world) client(random *rand.Rand, pieces int) func() {
 				}
 				continue
 			}
-			var shards []*Shard
-			for len(shards) < 2 {
-				shards = shards[:0]
-				for _, s := range w.set.Shards {
-					if random.IntN(3) > 0 {
-						shards = append(shards, s)
-					}
-				}
-			}
+			shards := w.someShards(random)
 			if random.IntN(2) == 0 && w.set.EnterAll(shards) {
 				w.visit(k, shards...)
 				w.finish(k)
@@ -214,6 +281,16 @@ func (h *history) check() error {
 			}
 		}
 	}
+	for _, k := range h.works {
+		for s, version := range k.read {
+			if writer, ok := byShard[s][version-1]; ok {
+				after[writer] = append(after[writer], k.id)
+			}
+			if next, ok := byShard[s][version]; ok {
+				after[k.id] = append(after[k.id], next)
+			}
+		}
+	}
 	for _, a := range h.works {
 		for _, b := range h.works {
 			if a.done < b.invoked {
@@ -253,15 +330,28 @@ func (h *history) check() error {
 	return nil
 }
 
+func (w *world) closeDatabases() {
+	for _, s := range w.set.Shards {
+		for _, db := range s.AllDatabases {
+			db.Close()
+		}
+	}
+}
+
 func explore(seed uint64) error {
 	random := rand.New(rand.NewPCG(seed, 0))
-	w := &world{set: newSet(Options{Shards: 2 + random.IntN(2), Databases: 1, Inline: random.IntN(4) > 0})}
+	w := &world{set: newSet(Options{Shards: 2 + random.IntN(2), Databases: 2, Inline: random.IntN(4) > 0})}
 	w.versions = make([]int, len(w.set.Shards))
 	w.inside = make([]bool, len(w.set.Shards))
 	sch := &schedule{random: random}
-	const clients, pieces = 3, 5
+	defer w.closeDatabases()
+	const writers, clients, pieces = 3, 5, 5
 	for i := range clients {
-		sch.spawn(fmt.Sprintf("client %d", i), w.client(rand.New(rand.NewPCG(seed, uint64(i+1))), pieces))
+		client := w.client
+		if i >= writers {
+			client = w.reader
+		}
+		sch.spawn(fmt.Sprintf("client %d", i), client(rand.New(rand.NewPCG(seed, uint64(i+1))), pieces))
 	}
 	// What keepers do by the clock comes at any moment.
 	sch.spawn("clock", func() {

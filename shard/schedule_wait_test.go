@@ -186,13 +186,18 @@ func (w *slotWorld) check() error {
 	queued := make(map[*Waiter]bool)
 	for _, s := range w.set.Shards {
 		for at, q := range s.waiting.queues {
-			for i, waiter := range q.waiters {
+			var last uint64
+			for walk := q.walk(nil); len(walk) > 0; {
+				e := walk[len(walk)-1]
+				walk = walk[:len(walk)-1].behind(e)
+				waiter := e.waiter
 				if waiter.state.Load() != waiterWaiting {
 					return fmt.Errorf("the queue of %q has a waiter that is done", at.key)
 				}
-				if i > 0 && q.waiters[i-1].order >= waiter.order {
+				if last >= waiter.Order {
 					return fmt.Errorf("the queue of %q is out of order", at.key)
 				}
+				last = waiter.Order
 				if full[at.key] {
 					return fmt.Errorf("somebody waits for %q, which is there", at.key)
 				}

@@ -25,13 +25,6 @@ const (
 	pieceBytes = 16 << 10
 )
 
-// storedEncodings are those that a value of each type can have.
-var storedEncodings = map[object.Type][]object.Encoding{
-	object.String: {object.Embstr, object.Raw}, object.List: {object.Listpack, object.Quicklist},
-	object.Set: {object.Intset, object.Listpack, object.Hashtable}, object.Hash: {object.Listpack, object.ListpackEx, object.Hashtable},
-	object.ZSet: {object.Listpack, object.Skiplist}, object.Stream: {object.StreamTree},
-}
-
 var (
 	errMalformed = errors.New("its segments do not fit together")
 	errTwice     = errors.New("the key is there twice")
@@ -128,7 +121,7 @@ func parseHead(t object.Type, head []byte) (encoding object.Encoding, memberDead
 	}
 	encoding = object.Encoding(head[0])
 	memberDeadline, n := binary.Uvarint(head[1:])
-	if n <= 0 || !slices.Contains(storedEncodings[t], encoding) {
+	if l := t.Layout(); n <= 0 || l == nil || !slices.Contains(l.Packed, encoding) && (l.Trees == 0 || encoding != l.TreeEncoding) {
 		return 0, 0, nil, errMalformed
 	}
 	return encoding, memberDeadline, head[1+n:], nil

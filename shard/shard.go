@@ -1,6 +1,7 @@
 package shard
 
 import (
+	"math"
 	"runtime"
 	"sync/atomic"
 	"time"
@@ -27,11 +28,14 @@ type Shard struct {
 	// stranded says that the turn was freed with nodes left in mailbox.first.
 	stranded atomic.Bool
 	mailbox  mailbox
+	turns    uint64 // how often the turn has been taken
 
-	databases []*keyspace.DB // by number; nil until first written
+	databases []*keyspace.DB // by number; nil until first written. See setDatabase.
+	existing  databaseSet    // the numbers of those that are not nil
 	ledger    ledger
 	disk      *shardDisk // nil without a Backend
-	audience  audience
+	listening listenerSet
+	observing observerSet
 	observers []Observer // that Observe has added; nil for who has left
 	unit      unit
 	by        *Client // whose command changes something at the moment, nil if none does
@@ -49,7 +53,17 @@ type Shard struct {
 	transfers []*Transfer
 	undo      shardUndo
 	longKeys  longKeys
+	steps     steps
+	notice    notice
 	call      Call
+	versions  versions
+}
+
+// steps counts work that must not grow with what a command leaves alone. Tests hold the counts to that.
+type steps struct {
+	waiters    int // entries and queues looked at after a change
+	databases  int // visited for statistics, expiry and upkeep
+	limitReads int // writes that have read the other shards to make room
 }
 
 // Options says how a Set is built.
@@ -72,7 +86,7 @@ type Options struct {
 	ExpiryBatch    int
 	Clock          clock.Clock
 	Hooks          Hooks
-	EventClasses   *atomic.Int64 // see Set.EventClasses; nil: all but EventNew and EventMiss, if Hooks.Event is set
+	EventClasses   *atomic.Int64 // see Set.EventClasses; nil: those of the letter A, if Hooks.Event is set
 }
 
 // Hooks is what a shard tells its surroundings. Every function may be nil and
@@ -82,10 +96,14 @@ type Hooks struct {
 	Effects EffectSink
 	// Event receives a keyspace event in the sense of Redis' notifications.
 	Event func(s *Shard, database int, class EventClass, name string, key []byte)
+	// FieldEvent follows Event for a change of a hash's fields, while EventClasses has one of S, T, I and V.
+	FieldEvent func(s *Shard, database int, name string, key []byte, fields [][]byte)
 	// Read receives a command of a client that Tracks, whatever it has done.
 	Read func(c *Call)
 	// Slow receives a command that took longer than the slow log allows.
 	Slow func(c *Call, nanos int64)
+	// Measured receives a command for which Set.Measures is true.
+	Measured func(c *Call, nanos int64, replyBytes int)
 	// Writes says whether the command with that identifier is a write.
 	Writes func(command int) bool
 	// Scattered says whether a node sends the command with that identifier to each group, and counts it itself.
@@ -114,14 +132,21 @@ type Set struct {
 	roughBytes atomic.Int64
 	exceeded   exceededTime
 	victimIdle atomic.Int64
+	// exhaustions counts how often Exhausted has said yes.
+	exhaustions atomic.Uint64
 	// What all cores write lies above, apart from what every command reads.
 	_ cpu.CacheLinePad
 
+	// epoch is incremented by whatever invalidates a Reader's values without changing the versions of their keys.
+	epoch atomic.Uint64
 	// EventClasses are those that Hooks.Event is told of, as their Bits. Others may change it.
 	EventClasses *atomic.Int64
 	// SlowNanos is the duration from which a command is reported to Hooks.Slow;
 	// negative for never.
 	SlowNanos atomic.Int64
+	// MeasuredBytes is the size from which a command is reported to Hooks.Measured: 0 for every command. It must stay
+	// at math.MaxInt64 in a set without that hook.
+	MeasuredBytes atomic.Int64
 	// RepeatedBytesMax bounds the replies that may hold the same data any number of times,
 	// because a count or a list of names says how often: a few bytes could ask for more than there is
 	// memory. What is longer is refused. It is changed before the set is used, if at all.
@@ -129,6 +154,9 @@ type Set struct {
 	// TransferBytes is how many bytes of a large collection a Transfer copies at a time. It is
 	// changed before the set is used, if at all.
 	TransferBytes int
+	// TransferGate, if set, is received from before each slice of a Transfer, so that a test can stop one half way. It
+	// is set before the set is used, if at all.
+	TransferGate chan struct{}
 	// Libraries are what commands keep that belongs to the dataset and to no key: those of functions.
 	// The set only holds them for these commands. They are changed before the set is used, if at all.
 	Libraries any
@@ -141,7 +169,9 @@ type Set struct {
 	// ExpiryHeld keeps expired keys in place, absent to readers, while it is
 	// above zero (CLIENT PAUSE WRITE: nothing may change), unless a write meets them.
 	ExpiryHeld atomic.Int32
-	// Hosted is how many shards the fullest node of a cluster has.
+	// Importing reports whether the server is in import mode; see Client.ImportSource.
+	Importing atomic.Bool
+	// Hosted is the weight of all shards that the fullest node of a cluster has: see Shard.SetWeight.
 	Hosted atomic.Int64
 
 	// LazyExpiry and LazyRemoval say that the effect of a key whose time was up, and of one
@@ -152,6 +182,8 @@ type Set struct {
 	limits atomic.Pointer[object.Limits]
 
 	limit atomic.Pointer[Limit] // on memory; never nil
+	// quotas is nil unless some databases have a limit of their own.
+	quotas atomic.Pointer[quotaTable]
 
 	inline  bool
 	disk    atomic.Pointer[setDisk] // nil without a Backend
@@ -162,7 +194,12 @@ type Set struct {
 	// onLong is called before something long runs, if it is set.
 	onLong atomic.Pointer[func()]
 	closed chan struct{}
+	// oneProcessor reports whether GOMAXPROCS is 1. Asking the runtime would take the scheduler's global lock.
+	oneProcessor atomic.Bool
 }
+
+// SetProcessors tells the set of a new GOMAXPROCS.
+func (set *Set) SetProcessors(procs int) { set.oneProcessor.Store(procs == 1) }
 
 // OnLong has f called whenever a keeper is about to run a long job, or has more
 // keys to expire than fit a slice, and by LongAhead, so that the process can make
@@ -191,10 +228,11 @@ func NewSet(o Options) *Set {
 func newSet(o Options) *Set {
 	invariant.Assert(o.Shards > 0 && o.Databases > 0, "a set needs shards and databases")
 	set := &Set{Router: Router{shards: o.Shards, byPartition: o.Site}, clock: o.Clock, hooks: o.Hooks, effects: o.Hooks.Effects, inline: o.Inline, closed: make(chan struct{}), RepeatedBytesMax: repeatedBytesMax, TransferBytes: transferBytes}
+	set.SetProcessors(runtime.GOMAXPROCS(0))
 	if set.EventClasses = o.EventClasses; set.EventClasses == nil {
 		set.EventClasses = new(atomic.Int64)
 		if o.Hooks.Event != nil {
-			set.EventClasses.Store(^(EventNew.Bit() | EventMiss.Bit()))
+			set.EventClasses.Store(^(EventNew.Bit() | EventMiss.Bit() | overwriteBits))
 		}
 	}
 	if set.clock == nil {
@@ -210,6 +248,7 @@ func newSet(o Options) *Set {
 	set.SetLimits(object.DefaultLimits)
 	set.limit.Store(&Limit{Rules: evict.NewRules()})
 	set.SlowNanos.Store(-1)
+	set.MeasuredBytes.Store(math.MaxInt64)
 	set.ActiveExpiry.Store(true)
 	for i := range o.Shards {
 		s := &Shard{
@@ -252,6 +291,7 @@ func (set *Set) Close() {
 		}
 		clear(s.databases)
 		clear(s.ledger.databases)
+		s.existing, s.ledger.existing = databaseSet{}, databaseSet{}
 	}
 }
 
@@ -278,9 +318,12 @@ func (set *Set) Submit(t *Transaction) { set.order.submit(t) }
 // that the other still has in front of it, and the two shards would disagree on
 // who was first.
 func (set *Set) EnterAll(shards []*Shard) bool {
+	if !allIdle(shards) {
+		return false
+	}
 	for i, s := range shards {
 		invariant.Yield("set.enter")
-		if !s.turn.CompareAndSwap(turnFree, turnHeld) {
+		if !s.takeTurn() {
 			set.ExitAll(shards[:i])
 			return false
 		}
@@ -313,12 +356,22 @@ func (set *Set) EnterSoon(shards []*Shard) bool {
 		} else if set.EnterAll(shards) {
 			return true
 		}
-		if tries == enterTries || tries == 1 && runtime.GOMAXPROCS(0) == 1 { // whoever has a turn does not run
+		if tries == enterTries || tries == 1 && set.oneProcessor.Load() { // whoever has a turn does not run
 			return false
 		}
-		for looks := 0; looks < enterLooks && shards[0].turn.Load() != turnFree; looks++ {
+		for looks := 0; looks < enterLooks && !allIdle(shards); looks++ {
 		}
 	}
+}
+
+// allIdle reports whether all turns are free. It only reads them, which disturbs no holder.
+func allIdle(shards []*Shard) bool {
+	for _, s := range shards {
+		if !s.Idle() {
+			return false
+		}
+	}
+	return true
 }
 
 // ExitAll gives back what EnterAll took.
@@ -334,9 +387,29 @@ func (s *Shard) databaseForWrite(n int) *keyspace.DB {
 		return s.ledgerForWrite(n)
 	}
 	if s.databases[n] == nil {
-		s.databases[n] = s.newDatabase()
+		s.setDatabase(n, s.newDatabase())
 	}
 	return s.databases[n]
+}
+
+// setDatabase gives a number of clients another database, or none.
+func (s *Shard) setDatabase(number int, db *keyspace.DB) {
+	s.databases[number] = db
+	s.existing.put(number, db != nil)
+}
+
+// numberOf returns the number of a database of clients, or -1 if the database has been flushed. It tries the
+// likely number first.
+func (s *Shard) numberOf(db *keyspace.DB, likely int) int {
+	if db != nil && s.databases[likely] == db {
+		return likely
+	}
+	for number := range s.existing.all {
+		if s.databases[number] == db {
+			return number
+		}
+	}
+	return -1
 }
 
 // nextRandom advances the shard's generator (splitmix64, Steele et al. 2014).

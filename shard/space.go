@@ -18,21 +18,19 @@ func (c *Call) FlushAll(async bool) {
 }
 
 func (s *Shard) flush(c *Call, database int, async bool) {
-	s.keepDatabases()
-	s.announceAll(database, -1, c.Now)
+	for l := range s.activeListeners {
+		l.beforeFlush(s, c, database)
+	}
 	db := s.databases[database]
 	if db == nil {
 		return
 	}
-	if s.ledger.scribe != nil {
-		s.tellScribeOfFlush(c, database, db)
-	}
-	s.beforeEmptying(db)
+	s.set.epoch.Add(1)
 	c.changes += db.Len()
 	c.counted += db.Len()
 	s.stats.dirty += uint64(db.Len())
 	s.stats.touch(database)
-	s.databases[database] = nil
+	s.setDatabase(database, nil)
 	if !s.keepEmptied(db, async) {
 		s.discard(db, async)
 	}
@@ -62,9 +60,13 @@ func (c *Call) SwapDB(a, b int) {
 }
 
 func (s *Shard) swap(c *Call, a, b int) {
-	s.keepDatabases()
-	s.announceAll(a, b, c.Now)
-	s.databases[a], s.databases[b] = s.databases[b], s.databases[a]
+	for l := range s.activeListeners {
+		l.beforeSwap(s, c, a, b)
+	}
+	s.set.epoch.Add(1)
+	one, other := s.databases[a], s.databases[b]
+	s.setDatabase(a, other)
+	s.setDatabase(b, one)
 	s.stats.touch(a)
 	s.stats.touch(b)
 }

@@ -185,9 +185,9 @@ type stats struct {
 	applied    applied
 	errors     map[string]uint64 // by prefix; copied to public when it changes
 
-	lookups               []lookups // by database
-	uncounted             lookups   // see lookupsOn
-	looked                uint64    // databases whose lookups have changed since the last publish, as bits
+	lookups               []lookups   // by database
+	uncounted             lookups     // see lookupsOn
+	looked                databaseSet // whose lookups have changed since the last publish
 	evicted, evictedNanos uint64
 	expiredKeys           uint64
 	// expiredMembers counts members of collections.
@@ -198,8 +198,8 @@ type stats struct {
 	lagSumMillis   uint64
 	errorsChanged  bool
 	lagChanged     bool
-	averageTTL     []int64 // in milliseconds, by database
-	touched        uint64  // databases changed since the last publish, as bits
+	averageTTL     []int64     // in milliseconds, by database
+	touched        databaseSet // changed since the last publish
 
 	public publicStats
 }
@@ -209,6 +209,7 @@ type lookups struct{ hits, misses int64 }
 
 type publicStats struct {
 	otherCalls                     atomic.Int64
+	readerCalls                    atomic.Int64 // added by Readers, without the turn
 	evicted, evictedNanos          atomic.Uint64
 	expired, dirty, lagSum         atomic.Uint64
 	lazyFreed                      atomic.Uint64
@@ -217,17 +218,36 @@ type publicStats struct {
 	lag                            [LagBuckets]atomic.Uint64
 	errors                         atomic.Pointer[map[string]uint64]
 	databases                      []publicDatabase
+	// used lists the databases of which anything was ever published. It is only appended to.
+	used atomic.Pointer[[]int]
+}
+
+// database returns the figures of a database for the holder of the turn to write.
+func (p *publicStats) database(number int) *publicDatabase {
+	to := &p.databases[number]
+	if !to.used {
+		to.used = true
+		used := append(p.usedDatabases(), number)
+		p.used.Store(&used)
+	}
+	return to
+}
+
+func (p *publicStats) usedDatabases() []int {
+	if used := p.used.Load(); used != nil {
+		return *used
+	}
+	return nil
 }
 
 type publicDatabase struct {
 	hits, misses                               atomic.Int64
+	readerHits, readerMisses                   atomic.Int64 // added by Readers, without the turn
 	keys, volatile, bytes, averageTTL, unswept atomic.Int64
 	withMembers, nodes                         atomic.Int64 // nodes: bytes of what large collections have
-}
 
-// databasesTracked is how many databases have a bit of their own in touched;
-// the others share the last.
-const databasesTracked = 63
+	used bool // the database is in publicStats.used; owned by the turn
+}
 
 func (st *stats) init(commands int) { st.commands = NewCommandCounter(commands) }
 
@@ -268,10 +288,10 @@ func ErrorPrefix(err error) string {
 // errorPrefixBytesMax is the length of the longest word by which errors are counted.
 const errorPrefixBytesMax = 64
 
-func (st *stats) touch(database int) { st.touched |= 1 << min(database, databasesTracked) }
+func (st *stats) touch(database int) { st.touched.add(database) }
 
 func (st *stats) lookupsIn(database int) *lookups {
-	st.looked |= 1 << min(database, databasesTracked)
+	st.looked.add(database)
 	return &st.lookups[database]
 }
 
@@ -301,11 +321,14 @@ func (s *Shard) publish() {
 		st.public.otherCalls.Store(st.otherCalls)
 		st.applied.publish()
 	}
-	s.eachDatabase(st.looked, func(n int) {
-		storeChanged(&st.public.databases[n].hits, st.lookups[n].hits)
-		storeChanged(&st.public.databases[n].misses, st.lookups[n].misses)
-	})
-	st.looked, s.eviction.ceiling = 0, 0
+	for n := range st.looked.all {
+		s.steps.databases++
+		to := st.public.database(n)
+		storeChanged(&to.hits, st.lookups[n].hits)
+		storeChanged(&to.misses, st.lookups[n].misses)
+	}
+	st.looked.clear()
+	s.eviction.ceiling = 0
 	if st.errorsChanged {
 		st.errorsChanged = false
 		errors := make(map[string]uint64, len(st.errors))
@@ -320,7 +343,7 @@ func (s *Shard) publish() {
 	if n := int64(s.waiting.onDeletion); n != st.public.waitingOnDeletion.Load() {
 		st.public.waitingOnDeletion.Store(n)
 	}
-	if st.touched == 0 {
+	if st.touched.empty() {
 		return
 	}
 	s.publishFootprint()
@@ -341,12 +364,15 @@ func (s *Shard) publish() {
 			st.public.lag[i].Store(n)
 		}
 	}
-	s.eachDatabase(st.touched, s.publishDatabase)
-	st.touched = 0
+	for n := range st.touched.all {
+		s.publishDatabase(n)
+	}
+	st.touched.clear()
 }
 
 func (s *Shard) publishDatabase(n int) {
-	to := &s.stats.public.databases[n]
+	s.noteDeadlines(n)
+	to := s.stats.public.database(n)
 	db := s.databases[n]
 	if db == nil {
 		to.keys.Store(0)
@@ -430,8 +456,9 @@ func (s *Shard) Stats(sum *Stats) {
 	if sum.Databases == nil {
 		sum.Databases = make([]DatabaseStats, len(p.databases))
 	}
-	for i := range p.databases {
+	for _, i := range p.usedDatabases() {
 		hits, misses := p.databases[i].hits.Load(), p.databases[i].misses.Load()
+		hits, misses = hits+p.databases[i].readerHits.Load(), misses+p.databases[i].readerMisses.Load()
 		sum.Databases[i].Hits += hits
 		sum.Databases[i].Misses += misses
 		sum.Hits += uint64(hits)
@@ -452,7 +479,7 @@ func (s *Shard) CommandCounter() *CommandCounter { return s.stats.commands }
 
 // Calls is how many commands have run on the shard, whoever has counted them. Safe for concurrent use.
 func (s *Shard) Calls() uint64 {
-	return s.stats.commands.Calls() + uint64(s.stats.public.otherCalls.Load())
+	return s.stats.commands.Calls() + uint64(s.stats.public.otherCalls.Load()+s.stats.public.readerCalls.Load())
 }
 
 // CountChanges says that what the command has changed since it began, or since the last
@@ -463,7 +490,7 @@ func (c *Call) CountChanges(n int) {
 	c.counted = c.changes
 	s := c.shards[0]
 	s.stats.dirty += uint64(n)
-	s.stats.touch(c.DB.Number)
+	s.touch(c.DB.Number)
 }
 
 // countRest counts the changes that CountChanges has not counted. Both do so on one shard
@@ -472,7 +499,7 @@ func (c *Call) countRest() {
 	s := c.only
 	if s == nil {
 		s = c.shards[0]
-		s.stats.touch(c.DB.Number)
+		s.touch(c.DB.Number)
 	}
 	s.stats.dirty += uint64(c.changes - c.counted)
 }
@@ -488,10 +515,8 @@ func (c *Call) Dirty() (n uint64) {
 // KeyCount is how many keys the call's shards have, in all databases.
 func (c *Call) KeyCount() (n uint64) {
 	for _, s := range c.shards {
-		for _, db := range s.databases {
-			if db != nil {
-				n += uint64(db.Len())
-			}
+		for number := range s.existing.all {
+			n += uint64(s.databases[number].Len())
 		}
 	}
 	return n
@@ -508,11 +533,14 @@ func (s *Shard) ResetStats() {
 	st.expiredMembers, st.otherCalls = 0, 0
 	st.lag = [LagBuckets]uint64{}
 	p := &st.public
-	for i := range p.databases {
+	for _, i := range p.usedDatabases() {
 		p.databases[i].hits.Store(0)
 		p.databases[i].misses.Store(0)
+		p.databases[i].readerHits.Store(0)
+		p.databases[i].readerMisses.Store(0)
 	}
 	p.otherCalls.Store(0)
+	p.readerCalls.Store(0)
 	p.evicted.Store(0)
 	p.evictedNanos.Store(0)
 	s.set.exceeded.total.Store(0)

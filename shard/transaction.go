@@ -92,6 +92,12 @@ func (q *sequencer) push(t *Transaction) {
 	t.nodes = t.nodes[:len(t.Shards)]
 	t.published.Store(false)
 	t.pending.Store(int32(len(t.Shards)))
+	if len(t.Shards) == 1 && t.Begin != nil { // like a job, it has one mailbox and so one order
+		t.nodes[0] = Node{txn: t, long: t.Long}
+		t.published.Store(true)
+		t.Shards[0].mailbox.post(&t.nodes[0])
+		return
+	}
 	q.lock()
 	if q.undivided && t.Undivided != nil {
 		t.Body = t.Undivided
@@ -100,6 +106,12 @@ func (q *sequencer) push(t *Transaction) {
 		t.nodes[i] = Node{txn: t, long: t.Long}
 		s.mailbox.post(&t.nodes[i])
 		invariant.Yield("transaction.push")
+	}
+	if t.Body == nil && t.Begin == nil {
+		// A parallel transaction counts as having happened now, but its parts run later, each at its own time. Even if it
+		// only reads, it orders the writes before it on one shard ahead of those behind it on another. A Reader that sees
+		// the new epoch finds the parts in the mailboxes, and no part runs before this increment.
+		t.Shards[0].set.epoch.Add(1)
 	}
 	t.published.Store(true)
 	q.mu.Unlock()

@@ -137,6 +137,13 @@ func (t *Transfer) Shards() []*Shard {
 // command, or until ending is closed. Between two slices it calls rest.
 func (t *Transfer) Run(ending <-chan struct{}, rest func()) {
 	for more, wait := true, time.Duration(0); more; {
+		if gate := t.from.set.TransferGate; gate != nil {
+			select {
+			case <-gate:
+			case <-ending:
+				return
+			}
+		}
 		t.exclusive.Run(false, func(*Call) { more, wait = t.slice() })
 		select {
 		case <-ending:
@@ -198,7 +205,7 @@ func (t *Transfer) begin(db *keyspace.DB, e keyspace.Entry) {
 	t.twin, t.over = object.NewTwin(v.Type(), &v, t.target.Nodes()), false
 	t.begun++
 	t.from.transfers = append(t.from.transfers, t)
-	t.from.listenForSharers()
+	t.from.listen(listenTransfers, true)
 }
 
 // fits says that the twin is still one of what the key has.
@@ -238,7 +245,7 @@ func (t *Transfer) discard() (more bool) {
 	}
 	t.over = true // from here on nobody says what becomes of the key
 	t.from.transfers = slices.DeleteFunc(t.from.transfers, func(other *Transfer) bool { return other == t })
-	t.from.listenForSharers()
+	t.from.listen(listenTransfers, len(t.from.transfers) > 0)
 	if slices.Contains(t.to.databases, t.target) { // otherwise all of it has gone with the database
 		t.use(func() { more = t.twin.Free(t.from.set.TransferBytes) })
 	}
@@ -260,12 +267,29 @@ func (s *Shard) transferOf(db *keyspace.DB, key []byte) *Transfer {
 	return nil
 }
 
-// endTransfer says that a key is about to lose its value.
-func (s *Shard) endTransfer(db *keyspace.DB, key []byte) {
-	if t := s.transferOf(db, key); t != nil {
+// transferListener keeps the staged copies of Transfers true to their keys. It is active while the shard has a Transfer.
+type transferListener struct{}
+
+func (transferListener) beforeChange(s *Shard, n *notice) {
+	if n.keepsValue() {
+		return
+	}
+	if t := s.transferOf(n.db, n.key); t != nil {
 		t.over = true
 	}
 }
+
+func (transferListener) beforeMove(*Shard, *notice) {} // the deletion of the key follows
+
+func (transferListener) beforeEdit(s *Shard, v *Collection) {
+	if t := s.transferOf(v.Entry().DB(), v.key); t != nil {
+		v.Hold().Follow(t.twin)
+	}
+}
+
+// A Transfer finds out by itself that its database has gone, or has another number: see fits.
+func (transferListener) beforeFlush(*Shard, *Call, int)     {}
+func (transferListener) beforeSwap(*Shard, *Call, int, int) {}
 
 // transferTo is the Transfer that has a copy of the collection of key for newKey of database to,
 // or nil.
@@ -285,10 +309,15 @@ func (d DB) transferTo(key []byte, to DB, newKey []byte) *Transfer {
 // database to gets it.
 func (d DB) ReserveCopy(key []byte, e keyspace.Entry, to DB, newKey []byte) error {
 	n := e.MemoryBytes()
+	if to.Number != d.Number {
+		if err := d.call.OversizeRefusal(to.Number, n); err != nil {
+			return err
+		}
+	}
 	if t := d.transferTo(key, to, newKey); t != nil {
 		n = max(n-t.twin.Bytes(), 0)
 	}
-	return d.call.Reserve(n)
+	return d.call.reserveSystem(n)
 }
 
 // takeTwin is the copy of a collection that was made ahead for newKey, or nil.

@@ -29,13 +29,29 @@ const (
 	granted                       // the turn now belongs to an exclusive transaction
 )
 
+// takeTurn takes the turn if it is free.
+func (s *Shard) takeTurn() bool {
+	if !s.turn.CompareAndSwap(turnFree, turnHeld) {
+		return false
+	}
+	s.turns++
+	return true
+}
+
+// Turns is how often the shard's turn has been taken. The caller holds the turn.
+func (s *Shard) Turns() uint64 { return s.turns }
+
+// Idle reports whether the turn is free at this moment. Unlike a failed Enter, it leaves the turn's cache line
+// with the holder. Safe for concurrent use.
+func (s *Shard) Idle() bool { return s.turn.Load() == turnFree }
+
 // Enter takes the turn if nobody has it, and runs whatever reached the mailbox
 // before. It returns true when the caller may now use the shard, and must then
 // call Exit. False means: post to the mailbox instead. It never waits. Any
 // goroutine may call it.
 func (s *Shard) Enter() bool {
 	invariant.Yield("turn.enter")
-	if !s.turn.CompareAndSwap(turnFree, turnHeld) {
+	if !s.takeTurn() {
 		return false
 	}
 	if !s.mailbox.arrived() && s.mailbox.first == nil {
@@ -58,7 +74,7 @@ func (s *Shard) Enter() bool {
 // What it does comes before all that waits there. giveBack has to follow.
 func (s *Shard) borrow() bool {
 	invariant.Yield("turn.borrow")
-	return s.turn.CompareAndSwap(turnFree, turnHeld)
+	return s.takeTurn()
 }
 
 // giveBack frees a turn that was borrowed, and leaves the mailbox to the keeper.
@@ -118,7 +134,7 @@ func (s *Shard) leave(last drainResult, left *rechecks) {
 			s.wakeKeeper()
 			return
 		}
-		if !s.turn.CompareAndSwap(turnFree, turnHeld) {
+		if !s.takeTurn() {
 			return
 		}
 		last = s.drain(left, false)
@@ -223,7 +239,7 @@ func (r *rechecks) run() {
 		if !s.mailbox.arrived() && !s.stranded.Load() {
 			continue
 		}
-		if !s.turn.CompareAndSwap(turnFree, turnHeld) {
+		if !s.takeTurn() {
 			continue
 		}
 		if result := s.drain(r, false); result != granted {

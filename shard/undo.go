@@ -70,7 +70,7 @@ func (c *Call) BeginUndo(limit int) {
 		if s.undo.round++; s.undo.round <= noRound {
 			s.undo.round = noRound + 1
 		}
-		if s.audience |= listenUndo; s.disk != nil {
+		if s.listen(listenUndo, true); s.disk != nil {
 			s.undo.dropped = len(s.disk.dropped)
 		}
 	}
@@ -102,7 +102,7 @@ func (c *Call) EndUndo() {
 }
 
 func (s *Shard) endUndo() {
-	s.audience &^= listenUndo
+	s.listen(listenUndo, false)
 	u := &s.undo
 	for _, log := range u.logs {
 		log.End()
@@ -124,7 +124,7 @@ func (c *Call) Undo() {
 	invariant.Assert(u.call != nil && !u.budget.Exceeded, "there is no way back")
 	for _, s := range c.shards {
 		s.announceUndo()
-		s.audience &^= listenUndo
+		s.listen(listenUndo, false)
 		s.undoCut()
 	}
 	for _, t := range u.texts {
@@ -148,11 +148,11 @@ func (c *Call) Undo() {
 
 // announceUndo tells the observers that keys get other values.
 func (s *Shard) announceUndo() {
-	if s.audience >= listenOthers {
+	if s.observing >= observeOthers {
 		for _, log := range s.undo.logs {
 			log.Each(func(hash uint64, key []byte) {
 				if c := s.unit.find(log.DB(), hash, key); c != nil {
-					s.announceInside(c, &mutation{op: opDelete})
+					s.tellLoss(c)
 				}
 			})
 		}
@@ -173,7 +173,7 @@ func (s *Shard) undoChanges() {
 		if i < s.undo.changes || c.All {
 			continue
 		}
-		if number := slices.Index(s.databases, c.in); number >= 0 {
+		if number := s.numberOf(c.in, c.Database); number >= 0 {
 			c.Database = number
 		} else {
 			c.in = s.databases[c.Database] // which is there again
@@ -210,17 +210,31 @@ func (s *Shard) undoDatabases() {
 		for _, e := range u.emptied {
 			fresh = append(fresh, e.db)
 		}
-		copy(s.databases, u.databases)
+		for number, db := range u.databases {
+			if s.databases[number] != db {
+				s.setDatabase(number, db)
+				s.stats.touch(number)
+			}
+		}
 		for _, db := range fresh {
 			if db != nil && !slices.Contains(s.databases, db) {
 				db.Close()
 			}
 		}
 	}
-	for number := range s.databases {
+	for number := range s.existing.all {
 		s.stats.touch(number)
 	}
 }
+
+// undoListener keeps keys and databases as they were. It is active from BeginUndo on, but not while a key expires apart.
+type undoListener struct{}
+
+func (undoListener) beforeChange(s *Shard, n *notice)       { s.keepKey(n.db, n.hash, n.key, n.entry) }
+func (undoListener) beforeMove(s *Shard, n *notice)         { s.keepKey(n.db, n.hash, n.key, n.entry) }
+func (undoListener) beforeEdit(_ *Shard, v *Collection)     { v.Hold().MayUndo(true) }
+func (undoListener) beforeFlush(s *Shard, _ *Call, _ int)   { s.keepDatabases() }
+func (undoListener) beforeSwap(s *Shard, _ *Call, _, _ int) { s.keepDatabases() }
 
 // keepKey keeps what a key has. It is called before the key changes; e is its entry if that is known.
 func (s *Shard) keepKey(db *keyspace.DB, hash uint64, key []byte, e keyspace.Entry) {
@@ -254,27 +268,31 @@ func (s *Shard) beginLog(db *keyspace.DB) *keyspace.UndoLog {
 }
 
 // undoes says that what happens now may be undone.
-func (s *Shard) undoes() bool { return s.audience&listenUndo != 0 }
+func (s *Shard) undoes() bool { return s.listening&listenUndo != 0 }
 
-// keepText tells the long string that a key has what is about to happen to it.
-func (s *Shard) keepText(db *keyspace.DB, hash uint64, m *mutation) {
-	if m.op == opEdit || m.op == opDeadline {
+// undoTextListener keeps the bytes of long strings, of which undoListener copies only the head. It is active together
+// with undoListener.
+type undoTextListener struct{}
+
+func (undoTextListener) beforeChange(s *Shard, n *notice) {
+	if len(s.undo.of.texts) == 0 || n.keepsValue() {
 		return
 	}
-	e := db.Find(hash, m.key)
-	t := s.undo.of.text(e)
-	if t == nil {
-		return
-	}
-	if m.op == opResize {
-		e = t.Resize(hash, e, m.size, m.begin, m.end)
-	} else {
-		e = t.Leave(hash, e, 0)
-	}
-	if m.entry.Exists() {
-		m.entry = e
+	e := n.db.Find(n.hash, n.key)
+	switch t := s.undo.of.text(e); {
+	case t == nil:
+	case n.op == opResize:
+		n.moved(t.Resize(n.hash, e, n.size, n.begin, n.end))
+	default:
+		n.moved(t.Leave(n.hash, e, 0))
 	}
 }
+
+// Nothing else overwrites or frees the bytes of a string: see also keepEmptied.
+func (undoTextListener) beforeMove(*Shard, *notice)         {}
+func (undoTextListener) beforeEdit(*Shard, *Collection)     {}
+func (undoTextListener) beforeFlush(*Shard, *Call, int)     {}
+func (undoTextListener) beforeSwap(*Shard, *Call, int, int) {}
 
 // text is what keeps the long string of e, nil if nothing has to.
 func (u *undoing) text(e keyspace.Entry) *keyspace.UndoText {
@@ -294,19 +312,19 @@ func (s *Shard) apart(db *keyspace.DB, hash uint64, key []byte, f func() bool) (
 	if s.ledger.scribe != nil || log != nil && log.Has(hash, key) { // what a scribe makes of it would be undone
 		return f()
 	}
-	s.audience &^= listenUndo
+	s.listen(listenUndo, false)
 	if log != nil {
 		answer = log.Apart(f)
 	} else {
 		answer = f()
 	}
-	s.audience |= listenUndo
+	s.listen(listenUndo, true)
 	return answer
 }
 
 // keepDatabases is called before databases are emptied or exchanged.
 func (s *Shard) keepDatabases() {
-	if u := &s.undo; s.undoes() && len(u.databases) == 0 {
+	if u := &s.undo; len(u.databases) == 0 {
 		u.databases = append(u.databases, s.databases...)
 	}
 }

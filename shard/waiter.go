@@ -3,6 +3,7 @@ package shard
 import (
 	"bytes"
 	"slices"
+	"strings"
 	"sync/atomic"
 
 	"hyperkv/internal/clock"
@@ -41,12 +42,24 @@ type Waiter struct {
 	Shards []*Shard
 	// Served takes the reply, once, on whatever goroutine; it must not block.
 	Served func(reply []byte)
+	// Retrier is needed by a Wait that has RetryMillis.
+	Retrier Retrier
+	// Order is the waiter's place in the order of arrival, over all shards. Register sets it, unless it is already set
+	// to the place of an earlier waiter whose command goes on.
+	Order uint64
 
-	wait  Wait
-	order uint64 // of arrival, over all shards
-	via   *Shard // whose holder has put txn into the mailboxes
-	state atomic.Uint32
-	txn   Transaction
+	wait   Wait
+	places []waitPlace // one for each key
+	via    *Shard      // whose holder has put txn into the mailboxes
+	state  atomic.Uint32
+	txn    Transaction
+	retry  clock.Timer // see retryAfter
+}
+
+// A waitPlace is where a waiter stands in the queue of one of its keys.
+type waitPlace struct {
+	shard *Shard     // immutable
+	entry *waitEntry // owned by the turn of shard; nil for a repeated key, and once the waiter has left
 }
 
 const (
@@ -67,10 +80,7 @@ func (c *Call) LetBlock(w *Wait) { c.wait = w }
 // caller still holds the turns under which it ran, those of Shards.
 func (w *Waiter) Register(set *Set, wait Wait) {
 	w.wait = wait
-	w.wait.Keys = make([][]byte, len(wait.Keys))
-	for i, key := range wait.Keys {
-		w.wait.Keys[i] = bytes.Clone(key)
-	}
+	w.wait.Keys, w.wait.Conditions = nil, nil // they are borrowed; the queues have copies
 	if wait.Args != nil {
 		w.Args = make([][]byte, len(wait.Args))
 		for i, arg := range wait.Args {
@@ -78,10 +88,19 @@ func (w *Waiter) Register(set *Set, wait Wait) {
 		}
 		w.wait.Args = nil
 	}
-	w.order = set.arrivals.Add(1)
-	for _, key := range w.wait.Keys {
-		set.Of(key, Hash(key)).waiting.add(waitedKey{w.Database, string(key)}, w)
+	if w.Order == 0 {
+		w.Order = set.arrivals.Add(1)
 	}
+	w.places = make([]waitPlace, len(wait.Keys))
+	for i, key := range wait.Keys {
+		class := waitClass{typ: wait.Type, deletion: wait.Deletion}
+		if wait.Conditions != nil {
+			class.conditional, class.condition = true, string(wait.Conditions[i])
+		}
+		s := set.Of(key, Hash(key))
+		w.places[i] = waitPlace{s, s.waiting.add(waitedKey{w.Database, string(key)}, w, class)}
+	}
+	w.retryAfter(wait.RetryMillis)
 }
 
 // Until is when the waiter gives up, in milliseconds since the epoch; 0 for never.
@@ -115,7 +134,7 @@ type leaver struct {
 }
 
 // RunOn implements Job.
-func (l *leaver) RunOn(s *Shard) { s.waiting.remove(l.waiter, s) }
+func (l *leaver) RunOn(s *Shard) { s.waiting.remove(l.waiter) }
 
 // waitedKey names a key that somebody waits for.
 type waitedKey struct {
@@ -129,6 +148,8 @@ type waitTable struct {
 	shard  *Shard
 	queues map[waitedKey]*waitQueue // nil while nobody waits
 	ready  []waitedKey              // keys that may be ready, in the order in which they became so
+	// queuesIn counts the queues by database.
+	queuesIn map[int]int
 	// onDeletion is how many of the queues have somebody whose wait ends when the
 	// key is deleted.
 	onDeletion int
@@ -140,58 +161,48 @@ type waitTable struct {
 	call    *Call // runs the commands of those who are served
 }
 
-// waitQueue is who waits for one key, in the order of arrival.
-type waitQueue struct {
-	waiters    []*Waiter
-	noted      bool // the key is in ready
-	onDeletion int  // waiters whose wait ends when the key is deleted
-}
-
-func (t *waitTable) add(at waitedKey, w *Waiter) {
+// add appends a waiter to the queue of a key; see waitQueue.add.
+func (t *waitTable) add(at waitedKey, w *Waiter, class waitClass) *waitEntry {
 	if t.queues == nil {
-		t.queues = make(map[waitedKey]*waitQueue)
-		t.shard.listen(listenWaiters, true)
+		t.queues, t.queuesIn = make(map[waitedKey]*waitQueue), make(map[int]int)
+		t.shard.setObserving(observeWaiters, true)
 	}
 	q := t.queues[at]
 	if q == nil {
-		q = new(waitQueue)
+		q = &waitQueue{at: at, version: 1}
 		t.queues[at] = q
+		t.queuesIn[at.database]++
 	}
-	if n := len(q.waiters); n > 0 && q.waiters[n-1] == w {
-		return // a key may be named twice
-	}
-	q.waiters = append(q.waiters, w)
-	if w.wait.Deletion {
+	e := q.add(w, class)
+	if e != nil && class.deletion {
 		if q.onDeletion++; q.onDeletion == 1 {
 			t.onDeletion++
 		}
 	}
+	return e
 }
 
-// remove takes w out of the queues of its keys on s.
-func (t *waitTable) remove(w *Waiter, s *Shard) {
-	for _, key := range w.wait.Keys {
-		if len(w.Shards) > 1 && s.set.Of(key, Hash(key)) != s { // a slot may have left an only one
+// remove takes w out of the queues of its keys on this shard.
+func (t *waitTable) remove(w *Waiter) {
+	for i := range w.places {
+		p := &w.places[i]
+		if p.shard != t.shard || p.entry == nil {
 			continue
 		}
-		at := waitedKey{w.Database, string(key)}
-		q := t.queues[at]
-		if q == nil {
-			continue
-		}
-		if i := slices.Index(q.waiters, w); i >= 0 {
-			q.waiters = slices.Delete(q.waiters, i, i+1)
-			if w.wait.Deletion {
-				if q.onDeletion--; q.onDeletion == 0 {
-					t.onDeletion--
-				}
+		q := p.entry.lane.queue
+		q.remove(p.entry)
+		p.entry = nil
+		if w.wait.Deletion {
+			if q.onDeletion--; q.onDeletion == 0 {
+				t.onDeletion--
 			}
 		}
-		if len(q.waiters) == 0 {
-			delete(t.queues, at)
+		if q.empty() {
+			delete(t.queues, q.at)
+			t.queuesIn[q.at.database]--
 			if len(t.queues) == 0 {
-				t.queues = nil
-				t.shard.listen(listenWaiters, false)
+				t.queues, t.queuesIn = nil, nil
+				t.shard.setObserving(observeWaiters, false)
 			}
 		}
 	}
@@ -216,24 +227,32 @@ func (t *waitTable) After(c *Change) {
 
 // note remembers that key may have become ready.
 func (t *waitTable) note(database int, key []byte) {
-	if q := t.queues[waitedKey{database, string(key)}]; q != nil && !q.noted {
+	if q := t.queues[waitedKey{database, string(key)}]; q != nil {
+		t.noteQueue(q)
+	}
+}
+
+func (t *waitTable) noteQueue(q *waitQueue) {
+	if q.version++; !q.noted {
 		q.noted = true
-		t.ready = append(t.ready, waitedKey{database, string(key)})
+		t.ready = append(t.ready, q.at)
 	}
 }
 
 // noteAll is note for all keys of a database.
 func (t *waitTable) noteAll(database int) {
-	var found []waitedKey
+	if t.queuesIn[database] == 0 {
+		return
+	}
+	before := len(t.ready)
 	for at, q := range t.queues {
-		if at.database == database && !q.noted {
-			q.noted = true
-			found = append(found, at)
+		t.shard.steps.waiters++
+		if at.database == database {
+			t.noteQueue(q)
 		}
 	}
 	// Not in the order of a map, which is another each time.
-	slices.SortFunc(found, func(a, b waitedKey) int { return bytes.Compare([]byte(a.key), []byte(b.key)) })
-	t.ready = append(t.ready, found...)
+	slices.SortFunc(t.ready[before:], func(a, b waitedKey) int { return strings.Compare(a.key, b.key) })
 }
 
 // serveReady serves those who wait for keys that the call has made ready.
@@ -255,7 +274,7 @@ func serveReady(held []*Shard) {
 				s.waiting.ready = s.waiting.ready[1:]
 				if q := s.waiting.queues[at]; q != nil {
 					q.noted = false
-					s.serveKey(at, held, 0)
+					s.serveQueue(q, held, 0)
 				}
 			}
 			s.waiting.ready = nil
@@ -264,35 +283,31 @@ func serveReady(held []*Shard) {
 	}
 }
 
-// serveKey runs the commands of those who wait for a key, beginning behind the
+// serveQueue runs the commands of those who wait for a key, beginning behind the
 // given place in the order, for as long as the key has something for them.
-func (s *Shard) serveKey(at waitedKey, held []*Shard, behind uint64) {
-	for i := 0; ; {
-		q := s.waiting.queues[at]
-		if q == nil || i >= len(q.waiters) {
-			return
+func (s *Shard) serveQueue(q *waitQueue, held []*Shard, behind uint64) {
+	var room [4]*waitEntry
+	for walk := q.walk(room[:0]); len(walk) > 0; {
+		e := walk[len(walk)-1]
+		walk = walk[:len(walk)-1]
+		s.steps.waiters++
+		w := e.waiter
+		if e.lane.unmet() || !s.concerns(q.at, w) {
+			continue // with the other lanes
 		}
-		w := q.waiters[i]
-		if w.order <= behind || w.state.Load() == waiterDone || !s.concerns(at, w) {
-			i++
-			continue
-		}
-		if !containsAll(held, w.Shards) {
-			if w.state.CompareAndSwap(waiterWaiting, waiterServing) {
-				s.serveLater(w)
-			}
-			return // those behind come after it: see serveLater
-		}
-		if !w.state.CompareAndSwap(waiterWaiting, waiterServing) {
+		switch {
+		case w.Order <= behind:
+		case !w.state.CompareAndSwap(waiterWaiting, waiterServing):
 			if w.state.Load() == waiterServing {
 				return // its transaction is on the way, and those behind come after it
 			}
-			i++
-			continue
+		case !containsAll(held, w.Shards):
+			s.serveLater(w)
+			return // those behind come after it: see attemptLater
+		default:
+			w.attempt(s)
 		}
-		if !w.attempt(s) {
-			i++
-		}
+		walk = walk.behind(e)
 	}
 }
 
@@ -341,12 +356,18 @@ func (w *Waiter) attempt(s *Shard) (served bool) {
 	c.Args = nil
 	t.call = c
 	if !served {
+		for _, p := range w.places {
+			if p.entry != nil && p.entry.lane.class.conditional {
+				p.entry.lane.unmetAt = p.entry.lane.queue.version
+			}
+		}
+		w.retryAfter(again.RetryMillis)
 		w.state.Store(waiterWaiting)
 		return false
 	}
 	w.state.Store(waiterDone)
 	for _, other := range w.Shards {
-		other.waiting.remove(w, other)
+		other.waiting.remove(w)
 	}
 	w.Served(reply.Buf)
 	return true
@@ -389,14 +410,20 @@ func (s *Shard) serveLater(w *Waiter) {
 // queues of its keys have their turn.
 func (w *Waiter) attemptLater() {
 	w.via.waiting.ahead--
-	behind := w.order
+	queues := make([]*waitQueue, len(w.places))
+	for i, p := range w.places {
+		if p.entry != nil {
+			queues[i] = p.entry.lane.queue
+		}
+	}
+	behind := w.Order
 	if w.attempt(w.Shards[0]) {
 		behind = 0
 	}
-	set := w.Shards[0].set
-	for _, key := range w.wait.Keys {
-		s := set.Of(key, Hash(key))
-		s.serveKey(waitedKey{w.Database, string(key)}, w.Shards, behind)
+	for i, q := range queues {
+		if q != nil {
+			w.places[i].shard.serveQueue(q, w.Shards, behind)
+		}
 	}
 	serveReady(w.Shards)
 }

@@ -187,7 +187,7 @@ func (t *watchTable) add(k *watchedKey, part *watchPart) bool {
 	d.most = max(d.most, len(d.keys))
 	k.noted = true
 	t.count++
-	t.shard.listen(listenWatchers, true)
+	t.shard.setObserving(observeWatchers, true)
 	return true
 }
 
@@ -207,7 +207,7 @@ func (t *watchTable) remove(k *watchedKey) {
 	}
 	k.next, k.previous, k.noted = nil, nil, false
 	t.count--
-	t.shard.listen(listenWatchers, t.count > 0)
+	t.shard.setObserving(observeWatchers, t.count > 0)
 }
 
 // A map that had more than watchMapMost keys is made anew when watchMapLeast are left.

@@ -31,7 +31,7 @@ func (a *applier) run() {
 		select {
 		case <-a.wakeApplier:
 		case <-tick.C:
-			tick.Reset(a.timeout + a.node.untilTick())
+			tick.Reset(a.timeout + a.untilTick())
 		case o := <-a.offered:
 			a.beginFetch(o)
 		case <-a.ctx.Done():
@@ -81,6 +81,7 @@ func (a *applier) publish() {
 func (a *applier) apply(e *raft.Log) error {
 	a.referee.mark = mark{e.Index, e.Term}
 	a.saving.logBytes += int64(len(e.Data)) + headerBytesMax
+	a.backlog.add(e.Index, len(e.Data))
 	switch e.Type {
 	case raft.LogConfiguration:
 		a.referee.members, a.referee.membersFrom = membersOf(raft.DecodeConfiguration(e.Data)), e.Index
@@ -125,8 +126,9 @@ func (a *applier) applyOpening(c claim) error {
 }
 
 func (a *applier) applyPiece(p *piece) error {
-	b, verdict := a.referee.judge(p)
-	if b.Own = a.own != nil && a.own.opening == p.opening; b.Own {
+	own := a.own != nil && a.own.opening == p.opening
+	b, verdict := a.referee.judge(p, !own || p.pieces == 1 || !a.own.isInParts(p.number))
+	if b.Own = own; own {
 		if a.own.landed(); verdict == void {
 			a.resign() // one before it was refused
 		}
@@ -155,6 +157,7 @@ func (a *applier) resign() {
 	if a.own == nil || a.own.ended.Load() {
 		return
 	}
+	a.logResignation()
 	a.o.State.Follow()
 	a.own.ended.Store(true)
 	a.saving.stopWaiting()
@@ -188,7 +191,7 @@ func (a *applier) rebuild(why string) error {
 }
 
 func (a *applier) load() error {
-	at, body, err := a.openSnapshot()
+	at, body, err := openSnapshot(a.o.Log)
 	if err != nil {
 		return err
 	}
@@ -206,6 +209,7 @@ func (a *applier) load() error {
 
 func (a *applier) standAt(at *position) {
 	a.referee, a.ahead, a.saving.logBytes = referee{position: *at}, 0, 0
+	a.backlog.reset()
 	a.members.Store(&at.members)
 	a.applied.Store(at.index)
 }

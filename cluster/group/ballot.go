@@ -5,7 +5,7 @@ import "fmt"
 // A ballot is what a replica has promised beside its entries, and Raft's stable store. It is one record, always
 // synced:
 //
-//	version │ term │ term of the vote │ lax │ candidate │ incarnation
+//	version │ term │ term of the vote │ lax │ candidate │ incarnation │ epoch at which it was forced, if it was
 //
 // Owned by Raft's main loop.
 type ballot struct {
@@ -13,19 +13,37 @@ type ballot struct {
 	term, voteTerm uint64
 	candidate      []byte
 	incarnation    uint64
-	lax            bool // entries have been acknowledged that may not be on the medium
+	forced         uint64 // see force.go
+	lax            bool   // entries have been acknowledged that may not be on the medium
 }
 
 // keyTerm is Raft's name for the term. Its other number is the term of the vote, and its only text the candidate.
 const keyTerm = "CurrentTerm"
 
-func (b *ballot) load(s *storage) error {
-	if p := s.log.Vote(); len(p) > 0 {
-		d := newDecoder(p)
-		*b = ballot{term: d.number(), voteTerm: d.number(), lax: d.flag(), candidate: d.text(), incarnation: d.number()}
-		if err := d.result("the vote"); err != nil {
-			return err
-		}
+// decodeBallot returns the zero ballot for no bytes.
+func decodeBallot(p []byte) (ballot, error) {
+	if len(p) == 0 {
+		return ballot{}, nil
+	}
+	d := newDecoder(p)
+	b := ballot{term: d.number(), voteTerm: d.number(), lax: d.flag(), candidate: d.text(), incarnation: d.number()}
+	if len(d.rest) > 0 {
+		b.forced = d.number()
+	}
+	return b, d.result("the vote")
+}
+
+// checkIncarnation refuses a ballot of a later incarnation than the replica's.
+func (b *ballot) checkIncarnation(own uint64) error {
+	if b.incarnation > own {
+		return fmt.Errorf("the log is of incarnation %d, which is later than %d", b.incarnation, own)
+	}
+	return nil
+}
+
+func (b *ballot) load(s *storage) (err error) {
+	if *b, err = decodeBallot(s.log.Vote()); err != nil {
+		return err
 	}
 	if b.storage = s; b.incarnation != s.replica.o.Incarnation {
 		return b.beginAnew()
@@ -39,8 +57,8 @@ func (b *ballot) load(s *storage) error {
 // beginAnew forgets an earlier incarnation, and its ballot last.
 func (b *ballot) beginAnew() error {
 	r := b.storage.replica
-	if b.incarnation > r.o.Incarnation {
-		return fmt.Errorf("the log is of incarnation %d, which is later than %d", b.incarnation, r.o.Incarnation)
+	if err := b.checkIncarnation(r.o.Incarnation); err != nil {
+		return err
 	}
 	if err := b.storage.log.Erase(); err != nil {
 		return err
@@ -54,7 +72,10 @@ func (b *ballot) beginAnew() error {
 func (b *ballot) save() {
 	_ = b.storage.write(func() error {
 		p := appendText(appendNumbers(nil, version, b.term, b.voteTerm, bit(b.lax)), b.candidate)
-		return b.storage.log.SetVote(appendNumbers(p, b.incarnation))
+		if p = appendNumbers(p, b.incarnation); b.forced > 0 {
+			p = appendNumbers(p, b.forced)
+		}
+		return b.storage.log.SetVote(p)
 	})
 }
 

@@ -10,7 +10,7 @@ import (
 
 // contacts is what the leader of one term has heard from its followers. Safe for concurrent use.
 //
-// A follower that has accepted a request votes for nobody else for one timeout. So the leader has a lease for
+// A follower that has accepted a request votes for nobody else for one base timeout at least. So the leader has a lease for
 // three quarters of it, from when it has sent what a majority has accepted: when the answers came says
 // nothing, since the leader may have been stopped in between. For the same reason a read without a lease
 // asks a numbered question, which only requests that leave after it can answer.
@@ -21,6 +21,7 @@ type contacts struct {
 	leaseEnd         atomic.Pointer[time.Time]
 	leaseGivenUp     atomic.Bool // a follower was invited to take over, and may do so at any time
 	asked, confirmed atomic.Uint64
+	backlogged       atomic.Bool // see reviewBacklog
 
 	mu        sync.Mutex
 	followers map[string]*follower
@@ -89,8 +90,9 @@ func (c *contacts) append(to string, q *request) (answer, error) {
 // count finds what a majority of the voters has accepted. It is called under the lock.
 func (c *contacts) count() {
 	self := follower{sent: time.Now(), question: c.asked.Load()}
-	voters := make([]*follower, 0, 8)
-	for _, m := range c.in.latestMembers() {
+	members, voters := c.in.latestMembers(), make([]*follower, 0, 8)
+	c.reviewBacklog(members, self.sent)
+	for _, m := range members {
 		if m.Voter && m.ID == c.in.id {
 			voters = append(voters, &self)
 		} else if m.Voter {
@@ -101,7 +103,7 @@ func (c *contacts) count() {
 		return
 	}
 	slices.SortFunc(voters, func(a, b *follower) int { return b.sent.Compare(a.sent) })
-	c.leaseEnd.Store(new(voters[len(voters)/2].sent.Add(c.in.timeout * 3 / 4)))
+	c.leaseEnd.Store(new(voters[len(voters)/2].sent.Add(c.in.baseTimeout * 3 / 4)))
 	slices.SortFunc(voters, func(a, b *follower) int { return cmp.Compare(b.question, a.question) })
 	if question := voters[len(voters)/2].question; question > c.confirmed.Load() {
 		c.confirmed.Store(question)

@@ -14,7 +14,7 @@ func TestBatchWithAGapIsVoid(t *testing.T) {
 		number, piece uint64
 		want          verdict
 	}{{1, 0, staged}, {1, 2, void}, {2, 1, void}, {2, 0, void}} {
-		if _, got := l.judge(&piece{number: step.number, piece: step.piece, pieces: 3}); got != step.want {
+		if _, got := l.judge(&piece{number: step.number, piece: step.piece, pieces: 3}, true); got != step.want {
 			t.Errorf("%+v is judged %v", step, got)
 		}
 	}
@@ -41,7 +41,7 @@ func TestBytesOfVersionOne(t *testing.T) {
 	f(someRequest().encode(), 1, 2, 0, 3, 4, 2, 5, 0, 0, 0, 0, 0, 0, 3, 1, 3, 0, 1, 3, 1, 2, 1, 'a', 1, 1, 'b', 0, 1, 3, 2, 1, 'x')
 	f((&answer{term: 2, yes: true, last: mark{3, 4}, applied: 5, part: []byte("x")}).encode(), 1, 2, 1, 3, 4, 5, 0, 1, 'x', 0)
 	f(claim{2, 3}.encode(), 1, 0, 2, 3)
-	f((&piece{2, 3, 4, 5, 6, 7, []byte("x")}).encode(), 1, 1, 2, 3, 4, 5, 6, 7, 'x')
+	f((&piece{2, 3, 4, 5, 6, 7, []byte("x"), nil}).encode(), 1, 1, 2, 3, 4, 5, 6, 7, 'x')
 	f((&position{mark{2, 3}, 4, 5, 6, someMembers, 7}).encode(), 1, 2, 3, 4, 5, 6, 7, 2, 1, 'a', 1, 1, 'b', 0)
 	if _, err := decodeRequest([]byte{2}); err == nil || !strings.Contains(err.Error(), "version 2") {
 		t.Errorf("a later version is read with %v", err)

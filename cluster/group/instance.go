@@ -15,7 +15,7 @@ import (
 )
 
 // An instance is one run of the Raft library over a replica's log. A replica begins another when it has
-// fetched a snapshot, or when the library is stuck. Safe for concurrent use.
+// fetched a snapshot, when it is forced, or when the library is stuck. Safe for concurrent use.
 type instance struct {
 	*Replica
 	raft    *raft.Raft
@@ -47,6 +47,9 @@ func (r *Replica) runInstances(in *instance) (err error) {
 
 func (r *Replica) openInstance() (in *instance, err error) {
 	if err := r.alignWithSnapshot(); err != nil {
+		return nil, err
+	}
+	if err := r.forceIfDue(); err != nil {
 		return nil, err
 	}
 	in = &instance{Replica: r, started: time.Now(), inbox: make(chan raft.RPC), receiving: newLatch(), roleChanged: make(chan raft.Observation, 1)}

@@ -1,9 +1,12 @@
 package group
 
 import (
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"hyperkv/internal/longcopy"
 )
 
 const (
@@ -28,11 +31,14 @@ type Leadership struct {
 	open   bool       // the last of them takes more commands
 	flying int
 	spare  []byte // for the effects of the next batch
+	// inParts are the numbers of the batches of RecordParts, ascending. Those that were taken may be missing.
+	inParts []uint64
 
 	queuedBytes     atomic.Int64
 	recorded, taken atomic.Uint64 // numbers of batches
 	ended           atomic.Bool   // nothing more is recorded
 	decided         atomic.Bool   // nothing more is taken
+	flushed         atomic.Bool   // the proposer has been woken since it last found the queue empty
 }
 
 // ClockMillis is the newest clock in the log at the opening. Commands must not see an earlier one, or what
@@ -49,18 +55,58 @@ func (l *Leadership) Record(origin uint8, clockMillis int64, effects []byte) Tic
 		l.open, l.spare = true, nil
 	}
 	b := &l.queue[len(l.queue)-1]
-	b.effects, b.clockMillis = append(b.effects, effects...), max(b.clockMillis, clockMillis)
+	b.effects, b.clockMillis = longcopy.Append(b.effects, effects), max(b.clockMillis, clockMillis)
 	if l.queuedBytes.Add(int64(len(effects))) >= batchBytes {
 		l.Flush()
 	}
 	return Ticket{Number: b.number}
 }
 
-// Flush has all proposed that was recorded.
-func (l *Leadership) Flush() { l.replica.wakeProposer.ring() }
+// RecordParts is Record and Flush for long effects, which come in parts. The parts are not copied, and must never change
+// again. The state that has recorded the batch may get the batch back without its Effects.
+func (l *Leadership) RecordParts(origin uint8, clockMillis int64, parts [][]byte) Ticket {
+	b, bytes := piece{opening: l.opening, clockMillis: clockMillis, origin: origin}, 0
+	for _, part := range parts {
+		if len(part) > 0 {
+			b.later, b.pieces, bytes = append(b.later, part), b.pieces+piecesOf(part), bytes+len(part)
+		}
+	}
+	defer l.Flush()
+	if bytes <= batchBytes {
+		return l.Record(origin, clockMillis, slices.Concat(parts...))
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	b.number = l.recorded.Add(1)
+	l.queue, l.open = append(l.queue, b), false
+	l.inParts = append(slices.DeleteFunc(l.inParts, func(number uint64) bool { return number <= l.taken.Load() }), b.number)
+	l.queuedBytes.Add(int64(bytes))
+	return Ticket{Number: b.number}
+}
 
-// Full says that the followers are behind: commands that write are to wait.
-func (l *Leadership) Full() bool { return l.queuedBytes.Load() >= 2*batchBytes && !l.ended.Load() }
+func piecesOf(effects []byte) uint64 { return uint64(max((len(effects)+batchBytes-1)/batchBytes, 1)) }
+
+// isInParts reports whether a batch that has not been taken is one of RecordParts.
+func (l *Leadership) isInParts(number uint64) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return slices.Contains(l.inParts, number)
+}
+
+// Flush has all proposed that was recorded.
+//
+// It is called for each command, and wakes the proposer only once for each batch: a proposer that has left records for later
+// is woken when a piece lands, or when a batch is full.
+func (l *Leadership) Flush() {
+	if !l.flushed.Load() && !l.flushed.Swap(true) || l.queuedBytes.Load() >= batchBytes {
+		l.replica.wakeProposer.ring()
+	}
+}
+
+// Full says that the followers are behind with storing entries, or with applying them (backlog.go): commands that write are to wait.
+func (l *Leadership) Full() bool {
+	return (l.queuedBytes.Load() >= 2*batchBytes || l.contacts.backlogged.Load()) && !l.ended.Load()
+}
 
 // Acknowledged tells, for each other voter, when the newest request left that the voter has accepted. The time is zero
 // for a voter that has not answered in this term. Voters that say they are not ready are left out.
@@ -90,12 +136,17 @@ func (l *Leadership) nextRecord() (record []byte, more bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if len(l.queue) == 0 || l.flying == flyingMax || l.flying > 0 && l.open && len(l.queue) == 1 && len(l.queue[0].effects) < batchBytes {
+		l.flushed.Store(len(l.queue) > 0)
 		return nil, len(l.queue) > 0
 	}
 	b := &l.queue[0]
-	if b.piece == 0 {
-		b.pieces = uint64(max((len(b.effects)+batchBytes-1)/batchBytes, 1))
+	if b.pieces == 0 {
+		b.pieces = piecesOf(b.effects)
 		l.open = l.open && len(l.queue) > 1
+	}
+	if len(b.effects) == 0 && len(b.later) > 0 {
+		b.effects, b.later[0] = b.later[0], nil
+		b.later = b.later[1:]
 	}
 	p := *b
 	p.effects = b.effects[:min(len(b.effects), batchBytes)]
@@ -116,7 +167,7 @@ func (l *Leadership) landed() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.flying--; len(l.queue) > 0 {
-		l.Flush()
+		l.replica.wakeProposer.ring()
 	}
 }
 

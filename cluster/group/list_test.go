@@ -24,6 +24,17 @@ type list struct {
 
 	failures  atomic.Int64 // how many more times Apply fails
 	loadNanos atomic.Int64
+	stalled   atomic.Pointer[chan struct{}] // Apply waits until it is closed
+}
+
+// originBallast marks batches that have no words.
+const originBallast = 9
+
+// stall keeps Apply from returning until resume is called.
+func (s *list) stall() (resume func()) {
+	resumed := make(chan struct{})
+	s.stalled.Store(&resumed)
+	return sync.OnceFunc(func() { close(resumed) })
 }
 
 func (s *list) Lead(l *group.Leadership) {
@@ -35,6 +46,12 @@ func (s *list) Lead(l *group.Leadership) {
 func (s *list) Follow() { s.Lead(nil) }
 
 func (s *list) Apply(b group.Batch) error {
+	if resumed := s.stalled.Load(); resumed != nil {
+		<-*resumed
+	}
+	if b.Origin == originBallast {
+		return nil
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	words := strings.Fields(string(b.Effects))

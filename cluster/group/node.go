@@ -22,8 +22,8 @@ type NodeOptions struct {
 	// ID names the node together with its files: one that has lost them must take another.
 	ID      string
 	Network Network
-	// Timeout is how long a leader may be silent before another is elected; default 300 ms. Leases rely on
-	// its being the same on all nodes. A vote takes two syncs, so nobody is elected where one takes half of it.
+	// Timeout is how long a leader may be silent before another is elected; default 300 ms. It may differ
+	// between nodes: see Options.BaseTimeout. A vote takes two syncs, so nobody is elected where one takes half of it.
 	Timeout time.Duration
 	Logger  *slog.Logger
 }
@@ -49,8 +49,8 @@ const ticksPerTimeout = 3
 
 // untilTick is the time to the next. All groups have the same ticks, so that an idle node is woken once for all, and
 // their heartbeats share a write.
-func (n *Node) untilTick() time.Duration {
-	every := n.o.Timeout / ticksPerTimeout
+func (r *Replica) untilTick() time.Duration {
+	every := r.baseTimeout / ticksPerTimeout
 	return every - time.Duration(time.Now().UnixNano())%every
 }
 
@@ -71,6 +71,9 @@ func (n *Node) Handle(ctx context.Context, from string, bytes []byte) ([]byte, e
 	r, ok := n.replicas.Load(q.group)
 	if !ok || r.(*Replica).o.Incarnation != q.to {
 		return nil, fmt.Errorf("node %s has no such replica of group %d", n.o.ID, q.group)
+	}
+	if q.from < r.(*Replica).forced.Load() {
+		return nil, fmt.Errorf("group %d was recovered without the sender", q.group)
 	}
 	a, err := r.(*Replica).receive(ctx, MemberID(from, q.from), &q)
 	if err != nil {

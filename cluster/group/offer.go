@@ -148,7 +148,7 @@ func (s snapshotList) List() ([]*raft.SnapshotMeta, error) {
 }
 
 func (s snapshotList) Open(string) (*raft.SnapshotMeta, io.ReadCloser, error) {
-	at, body, err := s.openSnapshot()
+	at, body, err := openSnapshot(s.o.Log)
 	if err == nil && body == nil {
 		err = errors.New("the snapshot has been removed")
 	}

@@ -23,15 +23,17 @@ type proposals struct {
 
 // run returns when the instance is to be closed.
 func (p *proposer) run() {
-	for tick := time.NewTimer(p.node.untilTick()); p.step(); {
+	for tick := time.NewTimer(p.untilTick()); p.step(); {
 		select {
 		case <-p.wakeProposer:
 		case <-p.roleChanged:
 			p.announceRole()
 		case <-tick.C:
-			tick.Reset(p.node.untilTick())
+			tick.Reset(p.untilTick())
+			p.stalls.tick(p.timeout)
 			p.skipHeartbeatPause()
 			p.compact()
+			p.releaseBacklog()
 			p.handOverIfLoading()
 		case <-p.reopen:
 			return

@@ -119,7 +119,7 @@ func (q *request) skipUpTo(snapshot mark) bool {
 // mayVoteFor says whether a candidate whose log ends so is considered. A new instance does not know whom the
 // one before it has given a lease.
 func (in *instance) mayVoteFor(last mark) bool {
-	return time.Since(in.started) >= in.timeout && in.admission.allows(last)
+	return time.Since(in.started) >= in.baseTimeout && in.admission.allows(last)
 }
 
 func (in *instance) receiveVote(header raft.RPCHeader, q *request) (answer, error) {

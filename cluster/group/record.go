@@ -2,7 +2,8 @@ package group
 
 import (
 	"math"
-	"slices"
+
+	"hyperkv/internal/longcopy"
 )
 
 // A record is what a leader proposes:
@@ -27,6 +28,8 @@ type piece struct {
 	origin          uint8
 	piece, pieces   uint64
 	effects         []byte
+	// later are the parts that follow effects, in a queued batch of RecordParts.
+	later [][]byte
 }
 
 func (p *piece) encode() []byte {
@@ -41,7 +44,7 @@ func decodeRecord(bytes []byte) (c *claim, p piece, err error) {
 	if d.atMost(recordPiece) == recordOpening {
 		c = &claim{d.number(), d.number()}
 	} else {
-		p = piece{d.number(), d.number(), int64(d.number()), uint8(d.atMost(math.MaxUint8)), d.number(), d.number(), nil}
+		p = piece{d.number(), d.number(), int64(d.number()), uint8(d.atMost(math.MaxUint8)), d.number(), d.number(), nil, nil}
 		p.effects = d.rest
 	}
 	return c, p, d.result("a record")
@@ -70,11 +73,32 @@ func decodePosition(label []byte) (*position, error) {
 // A referee decides which committed batches are taken, from the log alone.
 type referee struct {
 	position
-	staged [][]byte // the pieces of the next batch that have come
+	staged stagedPieces
+}
+
+// stagedPieces are the pieces of the next batch that have come.
+type stagedPieces struct {
+	count   uint64
+	bytes   int
+	effects []byte // of all of them, joined; nil if the state does not need the effects
+}
+
+// stagedPiecesTrusted is for how many pieces memory is allocated at the first one: enough for the longest value.
+const stagedPiecesTrusted = (512<<20)/batchBytes + 16
+
+func (s *stagedPieces) add(p *piece, join bool) {
+	s.count, s.bytes = s.count+1, s.bytes+len(p.effects)
+	if !join {
+		return
+	}
+	if s.count == 1 {
+		s.effects = longcopy.Make(int(min(p.pieces, stagedPiecesTrusted)) * batchBytes)
+	}
+	s.effects = longcopy.Append(s.effects, p.effects)
 }
 
 // open begins a leadership at the position.
-func (r *referee) open() { r.opening, r.number, r.staged = r.index, 0, nil }
+func (r *referee) open() { r.opening, r.number, r.staged = r.index, 0, stagedPieces{} }
 
 type verdict uint8
 
@@ -84,18 +108,19 @@ const (
 	taken
 )
 
-// judge is shown the piece at the position, and returns the batch that it completes.
-func (r *referee) judge(p *piece) (Batch, verdict) {
-	if p.opening != r.opening || p.number != r.number+1 || p.piece != uint64(len(r.staged)) {
+// judge is shown the piece at the position, and returns the batch that it completes. Without join, a batch of several
+// pieces is returned without its effects.
+func (r *referee) judge(p *piece, join bool) (Batch, verdict) {
+	if p.opening != r.opening || p.number != r.number+1 || p.piece != r.staged.count {
 		return Batch{}, void
 	}
-	effects := p.effects
+	effects, bytes := p.effects, len(p.effects)
 	if p.pieces > 1 {
-		if r.staged = append(r.staged, effects); uint64(len(r.staged)) < p.pieces {
+		if r.staged.add(p, join); r.staged.count < p.pieces {
 			return Batch{}, staged
 		}
-		effects = slices.Concat(r.staged...)
+		effects, bytes = r.staged.effects, r.staged.bytes
 	}
-	r.number, r.clockMillis, r.staged = p.number, max(r.clockMillis, p.clockMillis), nil
-	return Batch{Effects: effects, Index: r.index, ClockMillis: r.clockMillis, Origin: p.origin}, taken
+	r.number, r.clockMillis, r.staged = p.number, max(r.clockMillis, p.clockMillis), stagedPieces{}
+	return Batch{Effects: effects, Bytes: bytes, Index: r.index, ClockMillis: r.clockMillis, Origin: p.origin}, taken
 }

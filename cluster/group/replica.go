@@ -23,6 +23,8 @@ type Options struct {
 	// Founders are the first voters of a new group, the same for each of them. A replica without founders
 	// and with an empty log waits to be added.
 	Founders []string
+	// Forced, unless 0, is an epoch for which Force is called before the replica answers anybody.
+	Forced uint64
 	// Lax says whether an entry is acknowledged when the kernel has it; nil for never. Otherwise the medium
 	// has it.
 	Lax func() bool
@@ -31,6 +33,9 @@ type Options struct {
 	SnapshotBytes int64
 	// SnapshotAfter, if set, says in place of that by how much the log grows after a snapshot of lastBytes.
 	SnapshotAfter func(lastBytes int64) int64
+	// BaseTimeout is the same for all replicas of the group, and none uses a shorter timeout; default NodeOptions.Timeout.
+	// Leases and heartbeats go by BaseTimeout, so they are right for a follower with any timeout.
+	BaseTimeout time.Duration
 	// OnChange, if set, is called when Replica.Changed would tell. It must not block, and may only ask for Leader.
 	OnChange func()
 }
@@ -51,6 +56,8 @@ type Replica struct {
 	id      string
 	timeout time.Duration
 	logger  *slog.Logger
+	// baseTimeout is Options.BaseTimeout or its default.
+	baseTimeout time.Duration
 
 	// Once ctx has ended, nothing is sent, answered or applied.
 	ctx     context.Context
@@ -60,6 +67,7 @@ type Replica struct {
 	storage   *storage
 	admission admission
 	freshness freshness
+	stalls    stalls
 	instance  atomic.Pointer[instance] // nil between two
 	committed atomic.Uint64
 	snapshot  atomic.Pointer[position] // of the newest one
@@ -70,10 +78,12 @@ type Replica struct {
 	leadership atomic.Pointer[Leadership]
 	loading    atomic.Bool // the state has not caught up with a leader since it was loaded
 	rebuilds   atomic.Uint64
+	backlog    backlog
 
 	// What it is told.
 	claim          atomic.Pointer[claim] // of the opening that is to make it lead
 	transferring   atomic.Bool
+	forced         atomic.Uint64 // the epoch of the last Force
 	snapshotWanted atomic.Pointer[snapshotRequest]
 	offered        chan offered
 
@@ -86,8 +96,9 @@ type Replica struct {
 func (n *Node) Start(o Options) (*Replica, error) {
 	o.SnapshotBytes = cmp.Or(o.SnapshotBytes, 64<<20)
 	r := &Replica{
-		o: o, node: n, id: MemberID(n.o.ID, o.Incarnation), timeout: n.o.Timeout, logger: n.o.Logger.With("group", o.Group),
+		o: o, node: n, id: MemberID(n.o.ID, o.Incarnation), timeout: max(n.o.Timeout, o.BaseTimeout), logger: n.o.Logger.With("group", o.Group),
 		offered: make(chan offered, 1), wakeApplier: newBell(), wakeProposer: newBell(), reopen: newBell(),
+		baseTimeout: cmp.Or(o.BaseTimeout, n.o.Timeout),
 	}
 	r.ctx, r.stop = context.WithCancelCause(context.Background())
 	r.changed.also = o.OnChange
@@ -108,6 +119,7 @@ func (r *Replica) start() (err error) {
 		return err
 	}
 	r.admission.barred.Store(r.o.Log.Lapsed())
+	r.forced.Store(max(r.o.Forced, r.storage.ballot.forced))
 	in, err := r.openInstance()
 	if err != nil {
 		return err

@@ -110,10 +110,13 @@ func (a *applier) snapshotIsDue() bool {
 
 // canBeCut says that the state is that of a position, or will be.
 func (a *applier) canBeCut() bool {
-	if a.own != nil {
+	switch {
+	case a.referee.staged.count > 0: // a leader could, but the rest of a long batch would make the next snapshot due at once
+		return false
+	case a.own != nil:
 		return !a.own.ended.Load() || a.own.settled()
 	}
-	return a.referee.opening > 0 && len(a.referee.staged) == 0 && !a.loading.Load()
+	return a.referee.opening > 0 && !a.loading.Load()
 }
 
 func (a *applier) considerSnapshot() {
@@ -194,8 +197,8 @@ func (m *meter) Write(p []byte) (int, error) {
 }
 
 // openSnapshot returns the position before all entries, and no body, if there is none.
-func (r *Replica) openSnapshot() (*position, io.ReadCloser, error) {
-	label, body, err := r.o.Log.OpenSnapshot()
+func openSnapshot(log Log) (*position, io.ReadCloser, error) {
+	label, body, err := log.OpenSnapshot()
 	if body == nil {
 		return &position{}, nil, err
 	}
@@ -207,11 +210,19 @@ func (r *Replica) openSnapshot() (*position, io.ReadCloser, error) {
 	return at, body, nil
 }
 
+// checkBeginning refuses a log that begins behind the position of its snapshot.
+func checkBeginning(log Log, snapshot *position) error {
+	if first, _ := log.Bounds(); first > max(snapshot.index, 1) {
+		return fmt.Errorf("the log begins with entry %d, and the snapshot of those before it is missing", first)
+	}
+	return nil
+}
+
 // alignWithSnapshot makes the log one that has the snapshot's entry, while no instance runs. A log without it
 // has nothing behind it that could be committed.
 func (r *Replica) alignWithSnapshot() error {
 	known := r.snapshot.Load()
-	at, body, err := r.openSnapshot()
+	at, body, err := openSnapshot(r.o.Log)
 	if err != nil {
 		return err
 	}
@@ -219,8 +230,8 @@ func (r *Replica) alignWithSnapshot() error {
 	if body != nil {
 		_ = body.Close()
 	}
-	if first, _ := r.o.Log.Bounds(); first > max(at.index, 1) {
-		return fmt.Errorf("the log begins with entry %d, and the snapshot of those before it is missing", first)
+	if err := checkBeginning(r.o.Log, at); err != nil {
+		return err
 	}
 	if body != nil && !r.storage.has(at.mark) {
 		return r.storage.reset(at.mark)

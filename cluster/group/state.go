@@ -22,12 +22,13 @@ type State interface {
 
 // A Batch is the effects of whole commands, one behind the other.
 type Batch struct {
-	Effects     []byte // not to be changed
+	Effects     []byte // not to be changed; may be nil in an Own batch of Leadership.RecordParts
 	Index       uint64 // in the log; after a Load the same batches come again
 	ClockMillis int64  // of the leader; it never goes back
 	Origin      uint8  // as it was recorded
 	Own         bool   // this state has run the commands itself, and has their effects
 	Bookmark    Bookmark
+	Bytes       int // the length of the effects
 }
 
 // A Log keeps what a replica must remember; raftlog.Log is one, and says what the methods promise. Safe for

@@ -56,7 +56,9 @@ func (s *storage) write(change func() error) error {
 	if r.ctx.Err() != nil {
 		return r.Err()
 	}
-	s.writingSince.Store(new(time.Now()))
+	began := time.Now()
+	s.writingSince.Store(&began)
+	defer r.stalls.wrote(began, r.timeout)
 	defer s.writingSince.Store(nil)
 	defer time.AfterFunc(writeHung, func() { r.stop(errHungDisk) }).Stop()
 	return r.stopFor(change())
@@ -80,16 +82,23 @@ func (s *storage) entry(index uint64) *raft.Log {
 	if e := s.recent.get(index); e != nil {
 		return e
 	}
-	p, err := s.log.Entry(index)
-	if s.replica.stopFor(err) != nil || p == nil {
-		return nil
+	e, err := readEntry(s.log, index)
+	_ = s.replica.stopFor(err) // e is nil then
+	return e
+}
+
+// readEntry returns nil if the log does not have the entry, and with an error.
+func readEntry(log Log, index uint64) (*raft.Log, error) {
+	p, err := log.Entry(index)
+	if err != nil || p == nil {
+		return nil, err
 	}
 	d := newDecoder(p)
 	e := d.entry(index)
-	if s.replica.stopFor(d.result("an entry of the log")) != nil {
-		return nil
+	if err := d.result("an entry of the log"); err != nil {
+		return nil, err
 	}
-	return e
+	return e, nil
 }
 
 func (s *storage) has(at mark) bool {

@@ -82,7 +82,7 @@ func (t transport) AppendEntries(id raft.ServerID, _ raft.ServerAddress, args *r
 	send := (*contacts).insist
 	if q.end() == 0 {
 		send = (*contacts).append
-		pause(t.ctx, t.node.untilTick())
+		pause(t.ctx, t.untilTick())
 	}
 	a, err := send(t.contactsOf(args.Term), string(id), q)
 	*resp = raft.AppendEntriesResponse{Term: a.term, Success: a.yes, LastLog: a.last.index, NoRetryBackoff: q.at.index > 0}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -57,12 +58,14 @@ type machine struct {
 	disk        *frail.Disk
 	boots       uint64
 	incarnation uint64
+	timeout     time.Duration           // of its next process; 0 for the default
 	kept        checkpoint              // of the first group
 	process     atomic.Pointer[process] // the last one
 	// before is called ahead of "append", "vote" and "snapshot", and may delay them or make them fail.
 	before atomic.Pointer[func(op string) error]
 	// diskOps is how many more operations the disk carries out.
 	diskOps atomic.Int64
+	log     serverLog
 }
 
 type process struct {
@@ -137,7 +140,7 @@ func (m *machine) tryStart() error {
 	if err != nil {
 		return err
 	}
-	p := &process{store: store, node: group.NewNode(group.NodeOptions{ID: m.id, Network: m})}
+	p := &process{store: store, node: group.NewNode(group.NodeOptions{ID: m.id, Network: m, Timeout: m.timeout, Logger: slog.New(slog.NewTextHandler(&m.log, nil))})}
 	defer m.process.Store(p)
 	var founders []string
 	if slices.Index(w.machines, m) < w.voters {
@@ -150,7 +153,7 @@ func (m *machine) tryStart() error {
 		}
 		r, err := p.node.Start(group.Options{
 			Group: number, Incarnation: m.incarnation, Log: watchedLog{store.Log(number), m}, State: state, Lasting: state, Founders: founders,
-			Lax: func() bool { return w.lax }, SnapshotBytes: w.snapshotBytes,
+			Lax: func() bool { return w.lax }, SnapshotBytes: w.snapshotBytes, BaseTimeout: timeout,
 		})
 		if err != nil {
 			return err

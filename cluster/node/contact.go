@@ -14,13 +14,14 @@ import (
 
 // A hello is what nodes say to each other regularly, and when something has changed. The answer is one too.
 type hello struct {
-	Node        topology.Node   `json:"node"`
-	Cluster     string          `json:"cluster"` // the ID of its topology, "" without one
-	Token       string          `json:"token"`
-	Sequence    uint64          `json:"sequence"` // within the run of that token
-	ClockMillis int64           `json:"clock_ms"`
-	Rules       topology.Rules  `json:"rules"`
-	Report      topology.Report `json:"report"`
+	Node        topology.Node    `json:"node"`
+	Cluster     string           `json:"cluster"`           // the ID of its topology, "" without one
+	Lineage     topology.Lineage `json:"lineage,omitempty"` // of that topology
+	Token       string           `json:"token"`
+	Sequence    uint64           `json:"sequence"` // within the run of that token
+	ClockMillis int64            `json:"clock_ms"`
+	Rules       topology.Rules   `json:"rules"`
+	Report      topology.Report  `json:"report"`
 
 	// Of one that belongs to no cluster: for how many shards it has room, and the addresses by ID of all such that
 	// it has met.
@@ -73,9 +74,9 @@ func (n *Node) hello() hello {
 	n.contacts.sequence++
 	h := hello{Node: n.o.Self, Token: n.token, Sequence: n.contacts.sequence, ClockMillis: n.o.Now().UnixMilli(), Rules: n.o.Rules, Report: n.report()}
 	if t := n.offered.Load(); t != nil {
-		h.Cluster, h.Rules = t.ID, t.Rules
+		h.Cluster, h.Rules, h.Lineage = t.ID, t.Rules, t.Lineage()
 	} else if n.host != nil {
-		h.Room, h.Met = n.host.Shards(), n.met()
+		h.Room, h.Met = n.bootstrapRoom(), n.met()
 	}
 	return h
 }
@@ -90,12 +91,21 @@ func (n *Node) answerHello(_ context.Context, theirs hello) (hello, error) {
 // hear takes in a hello.
 func (n *Node) hear(h hello) {
 	t, id := n.Topology(), h.Node.ID
-	rival := t != nil && h.Cluster != "" && h.Cluster != t.ID
-	if rival && !n.sawRival.Swap(true) {
+	rival := n.isRival(&h)
+	switch {
+	case !rival || n.sawRival.Swap(true):
+	case t != nil && h.Cluster == t.ID:
+		n.log.Error("both sides of the cluster were recovered, and serve apart from each other: stop one side",
+			"node", topology.Name(id), "address", h.Node.ClusterAddress())
+	default:
 		n.log.Warn("a node belongs to another cluster of the same name: a node that has lost its data_dir must start with cluster_join, or it bootstraps its own",
 			"node", topology.Name(id), "address", h.Node.ClusterAddress())
 	}
 	if id == n.id || rival {
+		return
+	}
+	if isOutcast(t, &h) {
+		n.dismiss(t, h)
 		return
 	}
 	defer n.host.Changed()
@@ -141,7 +151,7 @@ func (n *Node) keepInTouch(id string, bell <-chan struct{}) {
 
 // sayHello says whether the node has answered.
 func (n *Node) sayHello(id string) bool {
-	ctx, cancel := context.WithTimeout(n.ctx, helloTimeouts*n.Timeout())
+	ctx, cancel := context.WithTimeout(n.ctx, helloTimeouts*n.ownTimeout())
 	defer cancel()
 	sent := n.o.Now()
 	h, err := Ask[hello](ctx, n, id, "hello", n.hello())

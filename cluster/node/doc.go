@@ -4,10 +4,15 @@
 //	                             ▲                 │
 //	         meta group ◄─ Change┘      reports ◄──┘──► who leads, who is in reach
 //
-// The meta group commits whole topologies, each on top of the one before. Every node keeps the newest that it
-// knows, and gives it to whoever reports an older one; so commands never wait for the meta group. Its leader says
-// where replicas and leads belong, and the leader of each group brings its members there.
+// The topology is one document. The meta group commits whole topologies, each on top of the one before. Every node
+// keeps the newest topology that it knows in a file, and passes it to any node that reports an older one. So commands
+// never wait for the meta group, and a node that starts knows its shards and users before any election. The leader of
+// the meta group says where replicas and leaderships belong, and the leader of each group brings its members there.
 //
-// Start with Node in node.go; then joining.go, meta.go and steering.go. What nodes say to each other beside Raft
-// is in message.go and contact.go; whether the node's topology is the newest, in freshness.go.
+// The users are part of the topology, so a login is provisional until the meta group has confirmed that the node's
+// topology is the newest (freshness.go, engine/clusterlogin.go).
+//
+// Start with Node in node.go. joining.go says which node bootstraps a cluster and which nodes may join; then read
+// meta.go and steering.go. What nodes say to each other beside Raft is in message.go and contact.go. recovery.go
+// and outcasts.go are for a cluster that has lost a majority.
 package node

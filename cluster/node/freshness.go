@@ -12,7 +12,7 @@ const (
 	newerEpochKept = 3 * helloEvery
 	// confirmEvery is how often a node with an unconfirmed topology looks for the leader of the meta group.
 	confirmEvery = 20 * time.Millisecond
-	// currentTimeouts is for how many election timeouts a process may stand still and stay Current. It is less than
+	// currentTimeouts is for how many base timeouts a process may stand still and stay Current. It is less than
 	// helloTimeouts, after which the other nodes answer a change of the users without waiting for this one.
 	currentTimeouts = 2
 )
@@ -67,16 +67,16 @@ func (n *Node) isBehind() bool {
 // confirm has the meta group confirm the topology after the start, after each time that its leader was out of reach,
 // and after the process has stood still.
 func (n *Node) confirm() {
-	until, lease := &n.freshness.currentUntil, steerEvery+currentTimeouts*n.Timeout()
+	until := &n.freshness.currentUntil
 	for every := confirmEvery; Tick(n.ctx, every, nil); {
-		now := time.Since(n.started)
+		now, lease := time.Since(n.started), steerEvery+currentTimeouts*n.baseTimeout()
 		if end := until.Load(); end != 0 && int64(now) >= end {
 			n.greetMembers()
 			until.Store(0)
 			n.host.Changed()
 		}
 		switch t := n.Topology(); {
-		case t == nil || n.leaderOf(t.Meta()) == "":
+		case t == nil || n.leaderOf(t, t.Meta()) == "":
 			until.Store(0)
 		case until.Load() != 0:
 			until.Store(int64(now + lease))

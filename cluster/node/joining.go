@@ -36,17 +36,19 @@ const (
 // A refusal is a reason why waiting is of no use.
 type refusal struct{ error }
 
+func (r refusal) Unwrap() error { return r.error }
+
 // Probe looks around before Start, and says how many shards the node's cluster has; 0 if that is not known.
 func (n *Node) Probe() (shards int, err error) {
 	if t := n.o.Known; t != nil {
-		return t.Rules.Shards, cmp.Or(n.o.Rules.Agree(t.Rules, "in its cluster"), n.findTwin(t))
+		return t.Rules.Shards, cmp.Or(n.agree(t.Rules, "in its cluster"), n.findTwin(t))
 	}
 	addresses, _ := n.resolveSeeds()
 	answers, _ := n.greetAll(addresses, hello{})
 	for _, h := range answers {
 		if h.Cluster != "" {
 			n.freshness.joining.Store(true)
-			return h.Rules.Shards, n.o.Rules.Agree(h.Rules, "in the cluster")
+			return h.Rules.Shards, n.agree(h.Rules, "in the cluster")
 		}
 	}
 	return 0, nil
@@ -143,7 +145,9 @@ func (n *Node) seekCluster() error {
 			if member != nil && member.Cluster != h.Cluster {
 				rivals = errRivalClusters
 			}
-			member = h
+			if member == nil || h.Report.Epoch > member.Report.Epoch { // which is never that of an outcast
+				member = h
+			}
 		}
 	}
 	if member != nil && rivals == nil {
@@ -183,9 +187,9 @@ func (n *Node) bootstrapAlone() (alone bool, waiting error) {
 	if n.quietRounds.Add(1) <= loneRounds && rules.Replicas > 1 {
 		return true, errListening
 	}
-	rules.Shards = n.host.Shards()
+	rules.Shards = n.bootstrapRoom()
 	for _, c := range n.contacts.byID { // which are about to join
-		if n.o.Rules.Shards == 0 && n.o.Rules.Agree(c.hello.Rules, "") == nil {
+		if n.o.Rules.Shards == 0 && n.o.Rules.Match(c.hello.Rules, "") == nil {
 			rules.Shards = min(rules.Shards, max(c.hello.Room, 1))
 		}
 	}
@@ -196,12 +200,14 @@ func (n *Node) bootstrapAlone() (alone bool, waiting error) {
 
 func (n *Node) found(others []hello) error {
 	nodes, rules := []topology.Node{n.o.Self}, n.o.Rules
-	rules.Shards = n.host.Shards()
+	n.contacts.mu.Lock()
+	defer n.contacts.mu.Unlock()
+	rules.Shards = n.bootstrapRoom()
 	for _, h := range others {
 		if slices.Contains(nodes, h.Node) { // by two addresses
 			continue
 		}
-		err := n.o.Rules.Agree(h.Rules, fmt.Sprintf("on node %q", topology.Name(h.Node.ID)))
+		err := n.o.Rules.Match(h.Rules, fmt.Sprintf("on node %q", topology.Name(h.Node.ID)))
 		for i := range nodes {
 			err = cmp.Or(err, h.Node.Clash(&nodes[i]))
 		}
@@ -215,8 +221,6 @@ func (n *Node) found(others []hello) error {
 			"or start the first node without cluster_join, and it serves by itself until the others join", rules.Replicas, len(nodes))
 	}
 	slices.SortFunc(nodes, func(a, b topology.Node) int { return cmp.Compare(a.ID, b.ID) })
-	n.contacts.mu.Lock()
-	defer n.contacts.mu.Unlock()
 	met := n.met()
 	if nodes[0].ID == n.id && len(met) == len(nodes) && !slices.ContainsFunc(others, func(h hello) bool { return !maps.Equal(h.Met, met) }) {
 		n.log.Info("founding a cluster", "nodes", len(nodes), "shards", rules.Shards)
@@ -241,11 +245,14 @@ func (n *Node) join(member *hello) error {
 
 // fits says why the node cannot be one of a cluster with some rules.
 func (n *Node) fits(rules topology.Rules) error {
-	err := n.o.Rules.Agree(rules, "in the cluster")
-	if err == nil && rules.Shards > n.host.Shards() {
-		err = fmt.Errorf("the cluster has %d shards, and this node has made room for %d before it knew that: start it again", rules.Shards, n.host.Shards())
+	return cmp.Or(n.agree(rules, "in the cluster"), n.checkRoom(rules))
+}
+
+func (n *Node) checkRoom(rules topology.Rules) error {
+	if rules.Shards <= n.host.Shards() {
+		return nil
 	}
-	return err
+	return &RoomError{Shards: rules.Shards, Room: n.host.Shards()}
 }
 
 // answerJoin adds a node, or says why it never will.

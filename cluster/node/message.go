@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"hyperkv/internal/longcopy"
 	"hyperkv/internal/topology"
 )
 
@@ -51,11 +52,14 @@ func (n *Node) Call(ctx context.Context, to, kind string, message []byte) (answe
 	if to == n.id {
 		return n.messages.handlers[kind](ctx, to, message)
 	}
-	number := rand.Uint64()
-	for offset := 0; err == nil && (offset == 0 || offset < len(message)); offset += partBytes {
-		answer, err = n.network.Call(ctx, to, len(message) >= bulkBytes, encodePart(kind, number, message, offset))
+	number, bulk, offset := rand.Uint64(), len(message) >= bulkBytes, 0
+	for ; offset+partBytes < len(message); offset += partBytes {
+		if _, err := n.network.Call(ctx, to, bulk, encodePart(kind, number, message, offset)); err != nil {
+			return nil, err
+		}
 	}
-	return answer, err
+	// Outside the loop, so that a long message can be collected while its answer is awaited.
+	return n.network.Call(ctx, to, bulk, encodePart(kind, number, message, offset))
 }
 
 func encodePart(kind string, number uint64, message []byte, offset int) []byte {
@@ -68,6 +72,9 @@ func encodePart(kind string, number uint64, message []byte, offset int) []byte {
 
 // handle is peer.Options.Handle.
 func (n *Node) handle(ctx context.Context, from string, request []byte) ([]byte, error) {
+	if !n.admits(from, request) {
+		return nil, errNoMember
+	}
 	if len(request) == 0 || request[0] != 0 {
 		return n.groups.Handle(ctx, from, request)
 	}
@@ -94,7 +101,7 @@ func (m *messages) assemble(part []byte) (message []byte, whole bool, err error)
 		if !there || !before.(*partial).expiry.Stop() || uint64(len(before.(*partial).bytes)) != offset {
 			return nil, false, errMalformed
 		}
-		message = append(before.(*partial).bytes, message...)
+		message = append(longcopy.GrowToward(before.(*partial).bytes, len(message), int(size)), message...)
 	}
 	if whole = uint64(len(message)) >= size; !whole {
 		m.partial.Store(number, &partial{message, time.AfterFunc(partPatience, func() { m.partial.Delete(number) })})

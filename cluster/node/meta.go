@@ -42,11 +42,16 @@ func (n *Node) Change(ctx context.Context, change func(*topology.Topology) error
 		}
 		next := t.Next()
 		refused := change(next)
+		if refused == nil && next.Level > t.Level { // a node that was rolled back a moment ago still has its newer card
+			s := n.Status()
+			s.Topology.Nodes = next.Nodes // without those that a recovery drops
+			refused = s.CheckLevel(next.Level)
+		}
 		same := refused != nil || reflect.DeepEqual(next, t.Next())
 		if same {
 			next = nil // but is t the newest?
 		}
-		if reached, trouble = n.propose(ctx, t.Meta(), next); trouble == nil && same && reached.Epoch == t.Epoch {
+		if reached, trouble = n.propose(ctx, t, next); trouble == nil && same && reached.Epoch == t.Epoch {
 			return refused
 		}
 	}
@@ -60,8 +65,8 @@ type verdict struct {
 }
 
 // propose only asks if next is nil.
-func (n *Node) propose(ctx context.Context, meta int, next *topology.Topology) (verdict, error) {
-	leader := n.leaderOf(meta)
+func (n *Node) propose(ctx context.Context, t, next *topology.Topology) (verdict, error) {
+	leader := n.leaderOf(t, t.Meta())
 	if leader == "" {
 		return verdict{}, errors.New("no majority of the nodes that keep the topology is in reach")
 	}
@@ -74,7 +79,7 @@ func (n *Node) propose(ctx context.Context, meta int, next *topology.Topology) (
 func (n *Node) offer(t *topology.Topology) {
 	for {
 		old := n.offered.Load()
-		if old != nil && (old.ID != t.ID || old.Epoch >= t.Epoch) || old == nil && t.Node(n.id) == nil {
+		if old != nil && (old.ID != t.ID || old.Epoch >= t.Epoch || !t.Lineage().Continues(old.Lineage())) || old == nil && t.Node(n.id) == nil {
 			return
 		}
 		if n.offered.CompareAndSwap(old, t) {
@@ -98,7 +103,7 @@ type meta struct {
 
 	mu    sync.Mutex
 	lead  *group.Leadership
-	text  []byte // of the last; nil for that of the founding
+	text  []byte // of the last; nil for that of the founding, or of the recovery with which the log begins
 	epoch uint64
 }
 
@@ -169,7 +174,7 @@ func (m *meta) Cut(atCut func()) func(io.Writer) error {
 }
 
 func (m *meta) Load(snapshot io.Reader) error {
-	if m.set(nil, 1); snapshot == nil {
+	if m.set(nil, m.node.offered.Load().MetaEpoch()); snapshot == nil {
 		return nil
 	}
 	text, err := io.ReadAll(snapshot)

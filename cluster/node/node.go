@@ -19,7 +19,10 @@ import (
 type Options struct {
 	Self              topology.Node
 	Cluster, Password string
+	PreviousPassword  string // see peer.Options
 	Rules             topology.Rules
+	// DefaultTimeout says that nobody has set the election timeout of the Rules, so that a cluster's higher one replaces it.
+	DefaultTimeout bool
 	// Known is the topology that the Host has kept last, nil if there is none.
 	Known *topology.Topology
 
@@ -27,8 +30,8 @@ type Options struct {
 	Resolver Resolver
 	Dial     func(ctx context.Context, address string) (net.Conn, error)
 
-	Log           func(group int) group.Log
-	Lax           func() bool // of the groups with keys: see group.Options
+	Log           func(number int) group.Log // by log number: see topology.Topology.LogOf
+	Lax           func() bool                // of the groups with keys: see group.Options
 	SnapshotBytes int64
 	SnapshotAfter func(lastBytes int64) int64 // of the groups with keys: see group.Options
 	// ReplaceAfter is for how long a node may be out of reach and keep its replicas; 0 is for ever.
@@ -37,13 +40,18 @@ type Options struct {
 	Logger       *slog.Logger
 	// Confirmed, if set, is called when Freshness has become Current. It must not block.
 	Confirmed func()
+	// ForClients, if set, returns what the node announces to clients at present. It must not block.
+	ForClients func() topology.ClientCard
+	// Memory, if set, returns the DataBytes and MaxBytes of the node's Report. It must not block.
+	Memory func() (dataBytes, maxBytes int64)
 }
 
 // A Host is what a node replicates. Safe for concurrent use.
 type Host interface {
 	// Shards is for how many it has room.
 	Shards() int
-	// Adopt makes a topology durable, and acts on it. Calls come one at a time, with growing epochs.
+	// Adopt makes a topology durable, and acts on it. Calls come one at a time, with growing epochs. A topology with more
+	// shards than the Host has room for is only made durable, so that the next start makes room.
 	Adopt(*topology.Topology) error
 	// State is that of a group with keys.
 	State(group int) group.State
@@ -67,7 +75,7 @@ type Node struct {
 	contacts  contacts
 	meta      meta
 	freshness freshness
-	replicas  [slot.ShardsMax + 1]replica
+	byLog     [slot.ShardsMax + 1]replica // by log number: see replicaOf
 
 	ctx     context.Context
 	cancel  context.CancelFunc
@@ -78,17 +86,21 @@ type Node struct {
 	wake              chan struct{}          // of steer
 	waiting           atomic.Pointer[string] // why there is no topology
 	stopping          atomic.Bool
-	quietRounds       atomic.Int64 // of bootstrapAlone, since the last call that was meant for another node
-	sawRival          atomic.Bool  // a node of another cluster of the same name has said hello
+	recovering        chan struct{} // has an element while the node begins a recovery
+	slowestMillis     atomic.Int64  // the longest election timeout of the other members: see Timeout
+	quietRounds       atomic.Int64  // of bootstrapAlone, since the last call that was meant for another node
+	sawRival          atomic.Bool   // a node of another cluster of the same name has said hello
 }
 
 // New makes a node that does nothing yet. Close has to follow.
 func New(o Options) *Node {
 	n := &Node{o: o, id: o.Self.ID, token: rand.Text(), started: time.Now(), log: o.Logger, wake: make(chan struct{}, 1)}
 	n.ctx, n.cancel = context.WithCancel(context.Background())
+	n.recovering = make(chan struct{}, 1)
 	n.network = peer.New(peer.Options{
 		ID: n.id, Cluster: o.Cluster, Password: o.Password, Dial: n.dial, Handle: n.handle, Logger: o.Logger,
-		Misdirected: func() { n.quietRounds.Store(0) },
+		PreviousPassword: o.PreviousPassword,
+		Misdirected:      func() { n.quietRounds.Store(0) },
 	})
 	n.groups = group.NewNode(group.NodeOptions{ID: n.id, Network: n.network, Timeout: o.Rules.ElectionTimeout(), Logger: o.Logger})
 	n.contacts.byID, n.messages.handlers, n.meta.node = map[string]*contact{}, map[string]Handler{}, n
@@ -97,6 +109,8 @@ func New(o Options) *Node {
 	Answer(n, "hello", n.answerHello)
 	Answer(n, "join", n.answerJoin)
 	Answer(n, "transfer", n.answerTransfer)
+	Answer(n, "survey", n.answerSurvey)
+	Answer(n, "recover", n.answerRecover)
 	n.Handle("topology", n.answerTopology)
 	n.Handle("propose", n.meta.answerProposal)
 	return n
@@ -113,6 +127,7 @@ func (n *Node) Start(host Host, listeners ...net.Listener) error {
 	}
 	n.running.Go(n.steer)
 	n.running.Go(n.discover)
+	n.running.Go(n.seekOutcasts)
 	n.running.Go(n.govern)
 	n.running.Go(n.confirm)
 	return nil
@@ -122,8 +137,8 @@ func (n *Node) Start(host Host, listeners ...net.Listener) error {
 func (n *Node) Close() {
 	n.cancel()
 	n.running.Wait()
-	for number := range n.replicas {
-		n.replicas[number].close()
+	for log := range n.byLog {
+		n.byLog[log].close()
 	}
 	n.network.Close()
 }
@@ -133,9 +148,6 @@ func (n *Node) ID() string { return n.id }
 
 // Topology is the one that the node has adopted, nil while it belongs to no cluster.
 func (n *Node) Topology() *topology.Topology { return n.topology.Load() }
-
-// Timeout is how long a leader may be silent.
-func (n *Node) Timeout() time.Duration { return n.o.Rules.ElectionTimeout() }
 
 func ring(bell chan<- struct{}) {
 	select {

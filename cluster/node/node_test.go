@@ -1,6 +1,7 @@
 package node_test
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -82,19 +83,33 @@ func (w *world) LookupSRV(ctx context.Context, _, _, _ string) (_ string, record
 // A machine is the node.Host of a node whose groups hold nothing.
 type machine struct {
 	*node.Node
-	w     *world
-	name  string
-	ahead time.Duration
-	disk  *frail.Disk
-	kept  atomic.Pointer[topology.Topology]
-	stop  func()
+	w      *world
+	name   string
+	ahead  time.Duration
+	disk   *frail.Disk
+	shards atomic.Int64
+	kept   atomic.Pointer[topology.Topology]
+	stop   func()
+
+	// room and electionMillis are the settings of its next start; 0 for the defaults.
+	room           int
+	electionMillis int64
+
+	replicas int         // replication_factor; 0 for 3
+	level    int         // on its card; 0 for the highest
+	removed  atomic.Bool // a recovery has given it up
 }
 
-func (m *machine) Shards() int                      { return 2 }
+func (m *machine) Shards() int                      { return int(m.shards.Load()) }
 func (m *machine) Adopt(t *topology.Topology) error { m.kept.Store(t); return nil }
 func (m *machine) State(int) group.State            { return nothing{} }
 func (m *machine) Changed()                         {}
-func (m *machine) Fail(err error)                   { m.w.t.Errorf("%s: %v", m.name, err) }
+
+func (m *machine) Fail(err error) {
+	if m.removed.Store(true); !strings.Contains(err.Error(), "a recovery has given this node up") {
+		m.w.t.Errorf("%s: %v", m.name, err)
+	}
+}
 
 type nothing struct{}
 
@@ -121,9 +136,10 @@ func (m *machine) start(ip string, seeds ...string) {
 	if err != nil {
 		m.w.t.Fatal(err)
 	}
+	m.shards.Store(int64(cmp.Or(m.room, 2)))
 	n := node.New(node.Options{
-		Self:  topology.Node{ID: m.name + "/1", Card: topology.Card{Host: ip, Port: 6379, ClusterPort: 7000, Level: topology.Level}},
-		Rules: topology.Rules{Replicas: 3, Databases: 1, ElectionMillis: 300}, Known: m.kept.Load(), Seeds: seeds, Resolver: m.w, Dial: m.w.dial,
+		Self:  topology.Node{ID: m.name + "/1", Card: topology.Card{Host: ip, Port: 6379, ClusterPort: 7000, Level: cmp.Or(m.level, topology.Level)}},
+		Rules: topology.Rules{Replicas: cmp.Or(m.replicas, 3), Databases: 1, ElectionMillis: cmp.Or(m.electionMillis, 300)}, Known: m.kept.Load(), Seeds: seeds, Resolver: m.w, Dial: m.w.dial,
 		Log: func(number int) group.Log { return store.Log(uint16(number)) }, SnapshotBytes: 4 << 10,
 		ReplaceAfter: func() time.Duration { return 0 }, Now: func() time.Time { return time.Now().Add(m.ahead) }, Logger: slog.New(slog.DiscardHandler),
 	})

@@ -31,7 +31,16 @@ func (r *replica) close() {
 }
 
 // Replica is the node's replica of a group, nil if it has none.
-func (n *Node) Replica(group int) *group.Replica { return n.replicas[group].running.Load() }
+func (n *Node) Replica(group int) *group.Replica {
+	t := n.Topology()
+	if t == nil || group >= len(t.Groups) {
+		return nil
+	}
+	return n.replicaOf(t, group).running.Load()
+}
+
+// replicaOf returns the node's place for the group at a position of a topology.
+func (n *Node) replicaOf(t *topology.Topology, number int) *replica { return &n.byLog[t.LogOf(number)] }
 
 // memberOf is the name of a node's replica among the members of a group.
 func memberOf(g *topology.Group, id string) string { return group.MemberID(id, g.Added[id]) }
@@ -43,23 +52,27 @@ func (n *Node) adoptOffered() error {
 		return nil
 	}
 	if t.Node(n.id) == nil {
-		return cmp.Or(n.host.Adopt(t), ErrRemoved) // so that the next start knows
+		return cmp.Or(n.host.Adopt(t), n.whyRemoved(old, t)) // so that the next start knows
 	}
-	if err := n.fits(t.Rules); err != nil {
+	if err := n.agree(t.Rules, "in the cluster"); err != nil {
 		return err
 	}
-	if err := n.host.Adopt(t); err != nil {
+	if err := cmp.Or(n.host.Adopt(t), n.checkRoom(t.Rules)); err != nil {
 		return err
 	}
 	for number := range t.Groups {
-		n.replicas[number].leaderSeen.CompareAndSwap(nil, new(time.Now()))
+		n.replicaOf(t, number).leaderSeen.CompareAndSwap(nil, new(time.Now()))
 		if err := n.place(t, number); err != nil {
 			return err
 		}
 	}
 	n.topology.Store(t)
 	n.logNewcomers(old, t)
-	if copies := t.Copies(); copies < t.Rules.Replicas && (old == nil || old.Copies() != copies) {
+	n.logRules(old, t)
+	if old != nil && t.Level > old.Level {
+		n.log.Info("the cluster has raised its feature level: versions that do not know the level cannot run in it any more", "level", t.Level)
+	}
+	if copies := t.Copies(); copies < t.Rules.Replicas && (old == nil || old.Shortage() != t.Shortage()) {
 		n.log.Warn(t.Shortage() + ": " + t.ShortageRemedy())
 	}
 	n.meetMembers(t)
@@ -70,6 +83,24 @@ func (n *Node) adoptOffered() error {
 
 // ErrRemoved is why a node stops that the others have forgotten.
 var ErrRemoved = errors.New("this node was removed from its cluster: to join again, start it with an empty data_dir")
+
+// logRules logs changes of the cluster's shape, and a setting of the node that the cluster overrides.
+func (n *Node) logRules(old, t *topology.Topology) {
+	if own, factor := n.o.Rules.Replicas, t.Rules.Replicas; old == nil || old.Rules.Replicas != factor {
+		if own != factor {
+			n.log.Warn("replication_factor differs from the cluster's, which applies: change it in this node's configuration", "setting", own, "cluster", factor)
+		} else if old != nil {
+			n.log.Info("the replication factor has changed", "cluster", factor)
+		}
+	}
+	switch {
+	case old == nil || old.Resharding == t.Resharding:
+	case t.Resharding != 0:
+		n.log.Info("a reshard has begun", "shards", t.Resharding)
+	default:
+		n.log.Info("the reshard is over", "shards", t.ShardsInUse())
+	}
+}
 
 func (n *Node) logNewcomers(old, t *topology.Topology) {
 	for i, member := range t.Nodes {
@@ -84,31 +115,38 @@ func (n *Node) logNewcomers(old, t *topology.Topology) {
 	}
 }
 
-// place starts or erases the replica of a group.
+// place starts, forces or erases the replica of a group.
 func (n *Node) place(t *topology.Topology, number int) error {
-	g, r := &t.Groups[number], &n.replicas[number]
+	g, r := &t.Groups[number], n.replicaOf(t, number)
 	o := group.Options{
-		Group: uint16(number), Incarnation: g.Added[n.id], Log: n.o.Log(number), State: &n.meta,
-		SnapshotBytes: min(n.o.SnapshotBytes, metaSnapshotBytes), OnChange: n.host.Changed,
+		Group: uint16(t.LogOf(number)), Incarnation: g.Added[n.id], Log: n.o.Log(t.LogOf(number)), State: &n.meta,
+		SnapshotBytes: min(n.o.SnapshotBytes, metaSnapshotBytes), OnChange: n.host.Changed, BaseTimeout: t.Rules.ElectionTimeout(),
 	}
 	if number != t.Meta() {
 		o.State, o.Lax, o.SnapshotBytes = n.host.State(number), n.o.Lax, n.o.SnapshotBytes
 		o.SnapshotAfter = n.o.SnapshotAfter
 		o.Lasting, _ = o.State.(group.Lasting)
 	}
+	recovers := g.Recovered.Node == n.id
+	if recovers && !g.Recovered.Empty {
+		o.Forced = g.Recovered.Epoch
+	}
 	if g.Hosts(n.id) && r.member == memberOf(g, n.id) {
+		r.running.Load().Force(o.Forced)
 		return nil
 	}
 	r.close()
 	if r.member = ""; !g.Hosts(n.id) {
-		if _, last := o.Log.Bounds(); last == 0 {
+		if _, last := o.Log.Bounds(); last == 0 || t.RecoveryPending() { // the chosen replica has yet to show that it works
 			return nil
 		}
 		n.log.Info("the replica has moved to another node", "group", number)
 		return errors.Join(o.State.Load(nil), o.Log.Erase())
 	}
-	if o.State = (watched{o.State, n, r}); o.Incarnation == 0 {
+	if o.State = (watched{o.State, n, r}); o.Incarnation == 0 && !recovers {
 		o.Founders = g.Founders
+	} else if recovers && g.Recovered.Empty {
+		o.Founders = []string{memberOf(g, n.id)}
 	}
 	running, err := n.groups.Start(o)
 	if err == nil {

@@ -102,12 +102,9 @@ func steady(err error) error {
 func (n *Node) greet(address string, mine hello) (theirs hello, err error) {
 	ctx, cancel := context.WithTimeout(n.ctx, greetPatience)
 	defer cancel()
-	conn, err := n.o.Dial(ctx, address)
-	if err != nil {
-		return theirs, err
-	}
+	dial := func() (net.Conn, error) { return n.o.Dial(ctx, address) }
 	text, _ := json.Marshal(mine) // numbers and texts cannot fail
-	if text, err = n.network.Ask(ctx, conn, encodePart("hello", 0, text, 0)); err == nil {
+	if text, err = n.network.DialAndAsk(ctx, dial, encodePart("hello", 0, text, 0)); err == nil {
 		err = json.Unmarshal(text, &theirs)
 	}
 	return theirs, err

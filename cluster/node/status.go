@@ -24,8 +24,11 @@ func (n *Node) Leader(group int) (*topology.Node, error) {
 	if t == nil {
 		return nil, n.errWaiting()
 	}
-	leader := t.Node(n.leaderOf(group))
-	if leader == nil && time.Since(*n.replicas[group].leaderSeen.Load()) > leaderlessTimeouts*n.Timeout() {
+	if group >= len(t.Groups) { // the caller knows of a topology that the node is about to adopt
+		return nil, nil
+	}
+	leader := t.Node(n.leaderOf(t, group))
+	if leader == nil && time.Since(*n.replicaOf(t, group).leaderSeen.Load()) > leaderlessTimeouts*n.Timeout() {
 		return nil, ErrNoLeader
 	}
 	if n.isBehind() {
@@ -35,9 +38,9 @@ func (n *Node) Leader(group int) (*topology.Node, error) {
 }
 
 // leaderOf is the ID of a leader in reach, or "". The node's own replica knows best.
-func (n *Node) leaderOf(number int) (id string) {
+func (n *Node) leaderOf(t *topology.Topology, number int) (id string) {
 	var term uint64
-	if r := n.Replica(number); r != nil {
+	if r := n.replicaOf(t, number).running.Load(); r != nil {
 		if id = group.NodeOf(r.Leader()); id == "" {
 			term = r.Status().Term
 		}
@@ -52,7 +55,7 @@ func (n *Node) leaderOf(number int) (id string) {
 	}
 	for other, c := range n.contacts.byID {
 		for _, r := range c.hello.Report.Replicas {
-			if c.reachable && r.Group == number && r.LeadingMillis != 0 && r.Term > term {
+			if c.reachable && r.Group == t.LogOf(number) && r.LeadingMillis != 0 && r.Term > term {
 				id, term = other, r.Term
 			}
 		}
@@ -60,24 +63,55 @@ func (n *Node) leaderOf(number int) (id string) {
 	return id
 }
 
-// report is called under the lock of the contacts.
+// Report is what the node tells other nodes of itself. It names groups by their log numbers.
+func (n *Node) Report() topology.Report {
+	n.contacts.mu.Lock()
+	defer n.contacts.mu.Unlock()
+	return n.report()
+}
+
+// report is Report under the lock of the contacts.
 func (n *Node) report() topology.Report {
-	report := topology.Report{Stopping: n.stopping.Load(), ClockOff: n.contacts.clockOff}
+	report := topology.Report{Stopping: n.stopping.Load(), ClockOff: n.contacts.clockOff, ForClients: n.ownClientCard()}
+	report.ElectionMillis = n.ownTimeout().Milliseconds()
 	if t := n.Topology(); t != nil {
-		report.Epoch = t.Epoch
+		report.Epoch, report.Room = t.Epoch, n.host.Shards()
+		if n.o.Memory != nil {
+			report.DataBytes, report.MaxBytes = n.o.Memory()
+		}
 	}
-	for number := range n.replicas {
-		r := n.Replica(number)
+	for log := range n.byLog {
+		r := n.byLog[log].running.Load()
 		if r == nil {
 			continue
 		}
 		s := r.Status()
 		report.Replicas = append(report.Replicas, topology.Replica{
-			Group: number, Term: s.Term, Committed: s.Committed, Applied: s.Applied,
-			LeadingMillis: n.replicas[number].leadingSince.Load(), Unready: unready(r, s),
+			Group: log, Term: s.Term, Committed: s.Committed, Applied: s.Applied,
+			LeadingMillis: n.byLog[log].leadingSince.Load(), Unready: unready(r, s),
 		})
 	}
 	return report
+}
+
+// ClientCard is what a node has last announced to clients; it is empty for a node that has not been heard yet.
+func (n *Node) ClientCard(id string) topology.ClientCard {
+	if id == n.id {
+		return n.ownClientCard()
+	}
+	n.contacts.mu.Lock()
+	defer n.contacts.mu.Unlock()
+	if c := n.contacts.byID[id]; c != nil {
+		return c.hello.Report.ForClients
+	}
+	return topology.ClientCard{}
+}
+
+func (n *Node) ownClientCard() topology.ClientCard {
+	if n.o.ForClients == nil {
+		return topology.ClientCard{}
+	}
+	return n.o.ForClients()
 }
 
 // unready is topology.Replica.Unready.
@@ -105,7 +139,7 @@ func (n *Node) Status() *topology.Status {
 	s.Topology, s.Leaders = new(*t), make([]string, len(t.Groups))
 	s.Topology.Shared = nil
 	for number := range t.Groups {
-		if id := n.leaderOf(number); t.Node(id) != nil {
+		if id := n.leaderOf(t, number); t.Node(id) != nil {
 			s.Leaders[number] = id
 		}
 	}
@@ -113,13 +147,15 @@ func (n *Node) Status() *topology.Status {
 	defer n.contacts.mu.Unlock()
 	for _, member := range t.Nodes {
 		if c := n.contacts.byID[member.ID]; c != nil {
-			r := c.hello.Report
+			r := t.ByPosition(c.hello.Report)
 			r.Reachable, r.SinceMillis, r.HeardMillis = c.reachable, c.since.UnixMilli(), max(c.heard.UnixMilli(), 0)
+			r.Level = c.hello.Node.Level
 			s.Reports[member.ID] = r
 		}
 	}
-	own := n.report()
+	own := t.ByPosition(n.report())
 	own.Reachable, own.SinceMillis, own.HeardMillis = true, n.started.UnixMilli(), time.Now().UnixMilli()
+	own.Level = n.o.Self.Level
 	s.Reports[n.id] = own
 	return s
 }

@@ -25,8 +25,8 @@ func (n *Node) steer() {
 		}
 		t, now, calm := n.Topology(), time.Now(), true
 		for number := 0; t != nil && number < len(t.Groups); number++ {
-			r := &n.replicas[number]
-			if n.leaderOf(number) != "" {
+			r := n.replicaOf(t, number)
+			if n.leaderOf(t, number) != "" {
 				r.leaderSeen.Store(&now)
 			}
 			running := r.running.Load()
@@ -34,11 +34,14 @@ func (n *Node) steer() {
 			if r.leadingSince.Load() != 0 && !inPlace(running, &t.Groups[number]) && !r.changing.Swap(true) {
 				n.running.Go(func() {
 					defer r.changing.Store(false)
-					if err := n.changeMembers(running, number); err != nil {
+					if err := n.changeMembers(running, t.LogOf(number)); err != nil {
 						n.log.Debug("the members of a group are not changed yet", "group", number, "err", err)
 					}
 				})
 			}
+		}
+		if t != nil {
+			n.noteTimeouts(t)
 		}
 		if !calm || !wasCalm { // a node may be gone, or a replica about to be ready
 			n.tellAll()
@@ -55,11 +58,15 @@ func inPlace(r *group.Replica, g *topology.Group) bool {
 }
 
 // changeMembers lets the new replicas of a group vote before it removes any, and then has the old ones erased.
-func (n *Node) changeMembers(r *group.Replica, number int) error {
+func (n *Node) changeMembers(r *group.Replica, log int) error {
+	groupIn := func(t *topology.Topology) *topology.Group {
+		number, _ := t.GroupOfLog(log) // no group is ever removed
+		return &t.Groups[number]
+	}
 	ctx, cancel := context.WithTimeout(n.ctx, changePatience)
 	defer cancel()
 	var g topology.Group // the newest: an older one would undo what the last leader has done
-	if err := n.Change(ctx, func(t *topology.Topology) error { g = t.Groups[number]; return nil }); err != nil {
+	if err := n.Change(ctx, func(t *topology.Topology) error { g = *groupIn(t); return nil }); err != nil {
 		return err
 	}
 	var wanted []string
@@ -87,14 +94,14 @@ func (n *Node) changeMembers(r *group.Replica, number int) error {
 		}
 	}
 	return n.Change(ctx, func(t *topology.Topology) error {
-		if reflect.DeepEqual(t.Groups[number], g) {
-			t.Groups[number].ForgetRetiring()
+		if reflect.DeepEqual(*groupIn(t), g) {
+			groupIn(t).ForgetRetiring()
 		}
 		return nil
 	})
 }
 
-// govern keeps the node's card in the topology. While the node leads the meta group, it places replicas and leads.
+// govern keeps the node's card in the topology. While the node leads the meta group, it places replicas, leads and slots.
 func (n *Node) govern() {
 	for Tick(n.ctx, steerEvery, nil) {
 		t := n.Topology()
@@ -109,13 +116,18 @@ func (n *Node) govern() {
 				return nil
 			})
 		}
-		if n.replicas[t.Meta()].leadingSince.Load() == 0 {
+		if n.replicaOf(t, t.Meta()).leadingSince.Load() == 0 {
 			continue
 		}
-		if t.Next().Place(n.health) {
-			_ = n.Change(n.ctx, func(t *topology.Topology) error { t.Place(n.health); return nil })
+		s := n.Status()
+		if t.Next().PlacePaced(n.health, s.Filling) {
+			_ = n.Change(n.ctx, func(t *topology.Topology) error { t.PlacePaced(n.health, s.Filling); return nil })
+			s = n.Status()
 		}
-		n.transferAll(n.ctx, n.Status().Transfers())
+		n.transferAll(n.ctx, s.Topology, s.Transfers())
+		if s.ReshardDue() {
+			_ = n.Change(n.ctx, (*topology.Topology).ContinueReshard) // it is tried again
+		}
 	}
 }
 
@@ -131,14 +143,16 @@ func (n *Node) health(id string) topology.Health {
 	return topology.Down
 }
 
-func (n *Node) transferAll(ctx context.Context, transfers []topology.Transfer) {
+func (n *Node) transferAll(ctx context.Context, t *topology.Topology, transfers []topology.Transfer) {
 	ctx, cancel := context.WithTimeout(ctx, leaderlessTimeouts*n.Timeout())
 	defer cancel()
 	var all sync.WaitGroup
-	for _, t := range transfers {
+	for _, transfer := range transfers {
 		all.Go(func() {
-			if _, err := Ask[struct{}](ctx, n, t.From, "transfer", t); err != nil {
-				n.log.Debug("a lead stays where it is", "group", t.Group, "err", err)
+			wish := transfer
+			wish.Group = t.LogOf(transfer.Group)
+			if _, err := Ask[struct{}](ctx, n, wish.From, "transfer", wish); err != nil {
+				n.log.Debug("a lead stays where it is", "group", transfer.Group, "err", err)
 			}
 		})
 	}
@@ -147,14 +161,18 @@ func (n *Node) transferAll(ctx context.Context, transfers []topology.Transfer) {
 
 func (n *Node) answerTransfer(ctx context.Context, wish topology.Transfer) (none struct{}, err error) {
 	t := n.Topology()
-	if t == nil || wish.Group < 0 || wish.Group > t.Meta() {
+	if t == nil {
 		return none, errMalformed
 	}
-	r := n.Replica(wish.Group)
+	number, found := t.GroupOfLog(wish.Group)
+	if !found {
+		return none, errMalformed
+	}
+	r := n.replicaOf(t, number).running.Load()
 	if r == nil || n.health(wish.To) != topology.Up {
 		return none, group.ErrNoSuccessor
 	}
-	return none, r.Transfer(ctx, memberOf(&t.Groups[wish.Group], wish.To))
+	return none, r.Transfer(ctx, memberOf(&t.Groups[number], wish.To))
 }
 
 // HandOver gives all leads to other nodes, as far as these can take them, because this one is about to stop. It says
@@ -168,15 +186,19 @@ func (n *Node) HandOver(ctx context.Context) (led bool) {
 	ctx, cancel := context.WithTimeout(ctx, leaderlessTimeouts*n.Timeout())
 	defer cancel()
 	for ok := true; ok; ok = Pause(ctx, changePoll, nil) {
-		transfers := slices.DeleteFunc(n.Status().Transfers(), func(t topology.Transfer) bool { return t.From != n.id })
+		s := n.Status()
+		transfers := slices.DeleteFunc(s.Transfers(), func(t topology.Transfer) bool { return t.From != n.id })
 		if len(transfers) == 0 {
 			break
 		}
 		led = true
-		n.transferAll(ctx, transfers)
+		n.transferAll(ctx, s.Topology, transfers)
 	}
 	return led
 }
+
+// Greet exchanges reports with one member. The node must belong to a cluster.
+func (n *Node) Greet(id string) { n.sayHello(id) }
 
 // Refresh exchanges reports with the nodes that are in reach.
 func (n *Node) Refresh() {

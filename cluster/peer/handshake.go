@@ -21,6 +21,9 @@ import (
 //	callee   its proof                                                   or a refusal
 //
 // The password is never sent, and a stranger who calls gets nothing to guess it from.
+//
+// While a password is being changed, a node has two. The callee answers with the one that the caller has proved. A caller
+// that is refused dials again and proves its previous password, which is all that a node with only that password needs.
 type note struct {
 	Oldest  int    `json:"oldest,omitempty"`
 	Newest  int    `json:"newest,omitempty"`
@@ -44,6 +47,7 @@ const (
 
 var (
 	errStranger = errors.New("the other end is no node of a HyperKV cluster: check the port, and that both or neither use TLS")
+	// The text of errPassword is part of the protocol: a caller recognises the refusal by it.
 	errPassword = errors.New("the nodes have different passwords")
 )
 
@@ -70,14 +74,38 @@ func (n *Network) check(g note, anybody bool) error {
 }
 
 // proof is good for one end of one connection.
-func (n *Network) proof(end string, caller, callee note) []byte {
-	mac := hmac.New(sha256.New, []byte(n.o.Password))
+func proof(password, end string, caller, callee note) []byte {
+	mac := hmac.New(sha256.New, []byte(password))
 	_, _ = fmt.Fprintf(mac, "%x", []string{end, caller.Cluster, caller.From, caller.To, caller.Nonce, callee.Nonce})
 	return mac.Sum(nil)
 }
 
+// passwords are those that the node accepts, the current one first.
+func (n *Network) passwords() []string {
+	if n.o.PreviousPassword == "" || n.o.PreviousPassword == n.o.Password {
+		return []string{n.o.Password}
+	}
+	return []string{n.o.Password, n.o.PreviousPassword}
+}
+
+// dialCallee returns a connection on which the caller's part is done. It dials once for each password that it tries.
+func (n *Network) dialCallee(dial func() (net.Conn, error), to string) (conn net.Conn, callee Identity, err error) {
+	for _, password := range n.passwords() {
+		if conn, err = dial(); err != nil {
+			break
+		}
+		if callee, err = n.introduce(conn, to, password); err == nil {
+			return conn, callee, nil
+		}
+		if _ = conn.Close(); !errors.Is(err, errPassword) {
+			break
+		}
+	}
+	return nil, Identity{}, err
+}
+
 // introduce is the caller's part.
-func (n *Network) introduce(conn net.Conn, to string) (Identity, error) {
+func (n *Network) introduce(conn net.Conn, to, password string) (Identity, error) {
 	_ = conn.SetDeadline(time.Now().Add(handshakePatience))
 	caller := n.greeting(to)
 	callee, err := exchange(conn, caller)
@@ -87,11 +115,11 @@ func (n *Network) introduce(conn net.Conn, to string) (Identity, error) {
 	if err != nil {
 		return Identity{}, err
 	}
-	last, err := exchange(conn, note{Proof: n.proof("caller", caller, callee)})
+	last, err := exchange(conn, note{Proof: proof(password, "caller", caller, callee)})
 	if err != nil {
 		return Identity{}, err
 	}
-	if !hmac.Equal(last.Proof, n.proof("callee", caller, callee)) {
+	if !hmac.Equal(last.Proof, proof(password, "callee", caller, callee)) {
 		return Identity{}, errPassword
 	}
 	return Identity{callee.From, callee.Instance}, conn.SetDeadline(time.Time{})
@@ -115,10 +143,13 @@ func (n *Network) admit(conn net.Conn) (Identity, error) {
 	if err != nil {
 		return Identity{}, err
 	}
-	if !hmac.Equal(last.Proof, n.proof("caller", caller, callee)) {
-		return Identity{}, refuse(conn, errPassword)
+	for _, password := range n.passwords() {
+		if hmac.Equal(last.Proof, proof(password, "caller", caller, callee)) {
+			err = writeNote(conn, note{Proof: proof(password, "callee", caller, callee)})
+			return Identity{caller.From, caller.Instance}, errors.Join(err, conn.SetDeadline(time.Time{}))
+		}
 	}
-	return Identity{caller.From, caller.Instance}, errors.Join(writeNote(conn, note{Proof: n.proof("callee", caller, callee)}), conn.SetDeadline(time.Time{}))
+	return Identity{}, refuse(conn, errPassword)
 }
 
 func refuse(conn net.Conn, why error) error {
@@ -161,10 +192,13 @@ func readNote(r io.Reader) (theirs note, err error) {
 	if json.Unmarshal(text, &theirs) != nil {
 		return theirs, errStranger
 	}
-	if theirs.Refusal != "" {
-		return theirs, errors.New(theirs.Refusal)
+	switch theirs.Refusal {
+	case "":
+		return theirs, nil
+	case errPassword.Error():
+		return theirs, errPassword
 	}
-	return theirs, nil
+	return theirs, errors.New(theirs.Refusal)
 }
 
 // An Identity is the ID and the Instance of the other end of a connection, as in its Options.
@@ -184,7 +218,13 @@ func Admit(conn net.Conn, o Options) (from string, err error) {
 
 // IdentifyCallee is Introduce, and returns who answers.
 func IdentifyCallee(conn net.Conn, o Options, to string) (Identity, error) {
-	return (&Network{o: o}).introduce(conn, to)
+	return (&Network{o: o}).introduce(conn, to, o.Password)
+}
+
+// DialCallee is IdentifyCallee on a connection that dial makes. If the callee refuses the Password, DialCallee dials again
+// and tries the PreviousPassword. After an error no connection is left open.
+func DialCallee(dial func() (net.Conn, error), o Options, to string) (net.Conn, Identity, error) {
+	return (&Network{o: o}).dialCallee(dial, to)
 }
 
 // IdentifyCaller is Admit, and also returns the caller's instance.

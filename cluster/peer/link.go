@@ -38,16 +38,27 @@ func (n *Network) pause(d time.Duration) {
 
 // connect serves a link until it fails.
 func (n *Network) connect(l *link, to string) error {
-	ctx, cancel := context.WithTimeout(l.ctx, dialPatience)
-	conn, err := n.o.Dial(ctx, to)
-	if cancel(); err != nil {
-		return err
-	}
-	l.attach(conn)
-	if _, err := n.introduce(conn, to); err != nil {
+	err := n.open(l, to, func() (net.Conn, error) {
+		ctx, cancel := context.WithTimeout(l.ctx, dialPatience)
+		defer cancel()
+		return n.o.Dial(ctx, to)
+	})
+	if err != nil {
 		return err
 	}
 	return l.run(l.deliver)
+}
+
+// open gives a link its connection, with the handshake done.
+func (n *Network) open(l *link, to string, dial func() (net.Conn, error)) error {
+	_, _, err := n.dialCallee(func() (net.Conn, error) {
+		conn, err := dial()
+		if err == nil {
+			l.attach(conn)
+		}
+		return conn, err
+	}, to)
+	return err
 }
 
 func (l *link) deliver(f frame) {
@@ -96,12 +107,19 @@ func (l *link) giveUp(call uint64) {
 }
 
 // Ask is Call for whichever node of the cluster is at the other end of a connection, which may be this one. It
-// closes the connection.
+// closes the connection, and does not try the PreviousPassword.
 func (n *Network) Ask(ctx context.Context, conn net.Conn, request []byte) (answer []byte, err error) {
+	once := &Network{o: n.o}
+	once.o.PreviousPassword = ""
+	return once.DialAndAsk(ctx, func() (net.Conn, error) { return conn, nil }, request)
+}
+
+// DialAndAsk is Ask on a connection that dial makes. If the node refuses the Password, DialAndAsk dials again and tries the
+// PreviousPassword.
+func (n *Network) DialAndAsk(ctx context.Context, dial func() (net.Conn, error), request []byte) (answer []byte, err error) {
 	l := &link{wire: newWire(ctx), waiting: map[uint64]chan frame{}}
-	l.attach(conn)
 	defer l.fail(net.ErrClosed)
-	if _, err := n.introduce(conn, ""); err != nil {
+	if err := n.open(l, "", dial); err != nil {
 		return nil, err
 	}
 	go func() { l.fail(l.run(l.deliver)) }()

@@ -12,6 +12,8 @@ import (
 // Options describe a node.
 type Options struct {
 	ID, Cluster, Password string
+	// PreviousPassword, if set, is accepted too, and is tried with a node that refuses the Password.
+	PreviousPassword string
 	// Dial connects to where a node is at present.
 	Dial func(ctx context.Context, id string) (net.Conn, error)
 	// Handle answers a request, whose bytes it may keep. Many run at once; ctx ends with the connection.

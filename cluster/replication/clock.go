@@ -28,6 +28,7 @@ func (n *Node) keepTime() {
 func (n *Node) second(now time.Time) {
 	settings := n.o.Settings
 	n.countGood()
+	n.feed.releaseIdleBuffers()
 	patience := time.Duration(settings.Int("repl-timeout")) * time.Second
 	any := false
 	for _, r := range n.all() {
@@ -76,7 +77,7 @@ func (n *Node) closeFeed() {
 		if len(n.all()) > 0 {
 			return
 		}
-		f.mu.Lock()
+		f.lockMerged()
 		was := f.last != nil && !f.relayed
 		if was {
 			f.first, f.last = nil, nil

@@ -135,13 +135,19 @@ func withoutDefault(args [][]byte) [][]byte {
 // newWords are commands of the stream that Redis 7.0 does not know.
 var newWords = []string{"HPEXPIREAT", "HPERSIST", "HSETEX", "SPEXPIREAT", "SPERSIST", "SADDEX", "LMOVEM"}
 
-// hasNewWords says that there is one among effects that have happened at once. A Redis that
-// does not know it would leave out all that stands between the same MULTI and EXEC.
-func hasNewWords(count int, effect func(i int) (database int, args [][]byte)) bool {
-	for i := range count {
-		_, args := effect(i)
-		for _, word := range newWords {
-			if resp.WordIs(args[0], word) {
+// streamWords are commands of the stream that neither Valkey nor a Redis before 8.8 knows all of.
+var streamWords = []string{"XIDMPRECORD", "XCFGSET", "XNACK"}
+
+// splits reports whether effects that have happened at once are to be sent without MULTI and EXEC. A replica that does
+// not know one of the commands would leave out all that stands between them.
+func (f *Feed) splits(effects []Effect) bool {
+	return len(effects) > 1 && (f.plain.Load() && hasWord(effects, newWords) || f.foreign.Load() && hasWord(effects, streamWords))
+}
+
+func hasWord(effects []Effect, words []string) bool {
+	for _, e := range effects {
+		for _, word := range words {
+			if resp.WordIs(e.Args[0], word) {
 				return true
 			}
 		}

@@ -73,7 +73,7 @@ func TestDialectRefused(t *testing.T) {
 // Effects are said in the oldest words that there are for them. A Redis that does not know one
 // of several between MULTI and EXEC would leave out all.
 func TestOldWords(t *testing.T) {
-	f := newFeed(newHistory(), 1<<20)
+	f := newFeed(newHistory(), 1<<20, 1)
 	f.on.Store(true)
 	f.open()
 	f.database = 0
@@ -144,6 +144,37 @@ func TestUnknownTypeKeepsDataset(t *testing.T) {
 	if h.file() != nil {
 		t.Error("it was loaded")
 	}
+}
+
+// With rdb-version-check strict, a snapshot of an unknown version is refused although all in it is known.
+func TestVersionCheck(t *testing.T) {
+	f := func(version int, check string, loads bool) {
+		t.Helper()
+		body := fileBegin(version, historyA, 0, 0)
+		file := append(body, fileEnd(checksum(0, body))...)
+		p := startScripted(t, func([]string) []byte {
+			return fmt.Appendf(nil, "+FULLRESYNC %s 0\r\n$%d\r\n%s", historyA, len(file), file)
+		})
+		var log syncBuffer
+		h := &toyHost{}
+		n := New(Options{
+			Host: h, Settings: toySettings{"rdb-version-check": check}, Log: slog.New(slog.NewTextHandler(&log, nil)),
+			History: newHistory(), Folder: t.TempDir, Port: func() int { return 7000 },
+		})
+		defer n.Close()
+		n.Follow("127.0.0.1", p.port(), func() {})
+		testkit.Eventually(t, "the snapshot is loaded or refused", func() bool {
+			return h.file() != nil || strings.Contains(log.String(), "set rdb-version-check to relaxed")
+		})
+		if loaded := h.file() != nil; loaded != loads {
+			t.Errorf("version %d, %s: loaded is %v", version, check, loaded)
+		}
+	}
+	f(14, "strict", true)
+	f(80, "strict", true)
+	f(40, "strict", false)
+	f(99, "strict", false)
+	f(99, "relaxed", true)
 }
 
 // syncBuffer is a buffer that is safe for concurrent use.

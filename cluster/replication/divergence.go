@@ -115,6 +115,10 @@ const complainEvery = time.Second
 
 // failedToApply handles a write of the primary that could not be applied, as propagation-error-behavior says.
 func (n *Node) failedToApply(err error) {
+	// As in Redis, a writable replica goes on: its own clients may have caused the error. The settings are read before
+	// the failure shows, since whoever sees it may change them.
+	s := n.o.Settings
+	fatal := strings.HasPrefix(s.String("propagation-error-behavior"), "panic") && s.Bool("replica-read-only")
 	n.leftOut.Add(1)
 	was := n.changeDivergence(func(d *Divergence) { d.add(err.Error()) })
 	if !was.Diverged() || since(&n.complained) > complainEvery {
@@ -122,9 +126,7 @@ func (n *Node) failedToApply(err error) {
 		n.log.Error("a command of the primary was left out: this replica has diverged until its next full resynchronization",
 			"err", err, "so_far", n.leftOut.Load())
 	}
-	// As in Redis, a writable replica goes on: its own clients may have caused the error.
-	s := n.o.Settings
-	if n.o.Panic != nil && strings.HasPrefix(s.String("propagation-error-behavior"), "panic") && s.Bool("replica-read-only") {
+	if fatal && n.o.Panic != nil {
 		n.o.Panic(err)
 	}
 }

@@ -1,9 +1,9 @@
 // Package replication speaks Redis' replication protocol, as a primary and as a
 // replica.
 //
-//	effects of all shards ─► Feed ─► Replica ─► connection          of each replica
-//	                          ▲
-//	stream of the primary ─► link ─► Host.Apply                     while there is one
+//	effects ─► buffer of each shard ─► merge ─► Feed ─► Replica ─► connection    of each replica
+//	                                             ▲
+//	                   stream of the primary ─► link ─► Host, in batches         while there is one
 //
 // The Feed is one stream of bytes: commands, in an order in which they could have been
 // run one after the other. Its positions count bytes; a name, the history, says whose
@@ -17,8 +17,23 @@
 // The package knows no engine and no sockets. A Host is the server whose dataset is
 // replicated, a Link the connection of a replica.
 //
-// Start with Node in node.go; then feed.go, replica.go and snapshot.go for what a
+// Start with Node in node.go; then feed.go, merge.go, replica.go and snapshot.go for what a
 // primary does; link.go, stream.go and report.go for what a
 // replica does; divergence.go for a replica that cannot apply a write; historyposition.go for how a history outlives a restart, and drain.go for
 // how a primary stops.
+//
+// # One stream from many shards
+//
+// While there is a backlog, the holder of a shard's turn encodes the effects that the AOF gets into the shard's own
+// buffer, with a timestamp of the monotonic clock. A merge appends all buffers to the Feed in the order of their
+// timestamps, so a write that was acknowledged before another write began comes first. Whoever needs a replication
+// offset merges first. While writes are rare, each writer merges its own entry; under load a timer merges (merge.go).
+// While the stream is followed, FLUSHALL and FLUSHDB take effect on all shards at one moment (shard.Set.SetUndivided).
+//
+// # Applying the stream
+//
+// A replica applies a batch as one transaction, with a worker per core: see engine/applybatch.go. The replica passes
+// the bytes on to its own Feed before the turns are released, so that a snapshot and an offset always fit together.
+//
+// Package cmd/hyperkv/server keeps the history and a divergence across a restart.
 package replication

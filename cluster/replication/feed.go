@@ -4,10 +4,11 @@ import (
 	"crypto/rand"
 	"encoding/hex"
 	"strconv"
-	"sync"
 	"sync/atomic"
 
-	"hyperkv/resp"
+	"golang.org/x/sys/cpu"
+
+	"hyperkv/internal/effect"
 )
 
 // A Feed is the stream of all that happens to the dataset, and the last part of it
@@ -20,14 +21,26 @@ import (
 //	            ▲        ▲
 //	          cursor   cursor
 //
-// Safe for concurrent use.
+// A primary's writes reach the blocks through buffers: see merge.go. Safe for concurrent use.
 type Feed struct {
 	// on says that effects are taken. It changes while nothing else happens.
 	on atomic.Bool
 	// plain says that there was a replica of which it is not known what it reads.
 	plain atomic.Bool
+	// foreign says that there was a replica which is no HyperKV.
+	foreign atomic.Bool
+	// paced says that a timer merges, so that writers need not. epoch counts merges. Both are written under mu.
+	paced atomic.Bool
+	epoch atomic.Uint64
+	// buffers are those of the shards, and behind them those of publishers. The slice is immutable.
+	buffers []buffer
+	_       cpu.CacheLinePad // every write reads what is above
 
-	mu sync.Mutex
+	// readable is position as readers were last told it. It is written under mu.
+	readable atomic.Int64
+
+	mu     countedMutex
+	merger merger
 	// history names the stream. What lies before oldEnd was also the one called old,
 	// as long as oldEnd is not negative.
 	history, old string
@@ -39,13 +52,13 @@ type Feed struct {
 	first, last  *block // nil without a backlog
 	backlogBytes int64
 	database     int // that the stream is in, -1 when nobody knows
-	scratch      []byte
 	// changed is the position behind the last thing that has changed anything, asked
 	// that behind the last question for acknowledgements.
 	changed, asked int64
 	told           told
-	// readers are woken when there is more.
+	// readers are woken when there is more; grown says that there is a new block since then.
 	readers []*Replica
+	grown   bool
 }
 
 // block is a piece of the stream.
@@ -74,51 +87,17 @@ func newHistory() string {
 	return hex.EncodeToString(id[:])
 }
 
-func newFeed(history string, backlogBytes int64) *Feed {
-	return &Feed{history: history, old: noHistory, oldEnd: -1, database: -1, backlogBytes: backlogBytes}
+func newFeed(history string, backlogBytes int64, shards int) *Feed {
+	f := &Feed{history: history, old: noHistory, oldEnd: -1, database: -1, backlogBytes: backlogBytes}
+	f.buffers = make([]buffer, shards+publisherBuffers)
+	if clockIsFine() {
+		f.merger.pause = mergePause
+	}
+	return f
 }
 
-// Effect is something that has happened to the dataset.
-type Effect struct {
-	Database int
-	Args     [][]byte
-}
-
-// Record adds what happened at once, if anybody listens. The caller holds the turns of
-// the shards where it did. effect returns the effects one by one.
-func (f *Feed) Record(count int, effect func(i int) (database int, args [][]byte)) {
-	if !f.on.Load() || count == 0 {
-		return
-	}
-	f.mu.Lock()
-	b := f.scratch[:0]
-	unit := count > 1 && !(f.plain.Load() && hasNewWords(count, effect))
-	if unit {
-		b = append(b, beginUnit...)
-	}
-	for i := range count {
-		database, args := effect(i)
-		first, second := inOldWords(args)
-		if database != f.database {
-			f.database = database
-			b = appendSelect(b, database)
-		}
-		b = resp.AppendCommand(b, first...)
-		if second != nil {
-			b = resp.AppendCommand(b, second...)
-		}
-	}
-	if unit {
-		b = append(b, endUnit...)
-	}
-	f.add(b)
-	f.changed = f.position
-	if cap(b) > blockBytesMax {
-		b = nil
-	}
-	f.scratch = b
-	f.mu.Unlock()
-}
+// An Effect is a write to the dataset: the command Args in the numbered Database.
+type Effect = effect.Effect
 
 // What is between these happens at once.
 const (
@@ -144,8 +123,14 @@ func (f *Feed) Relay(p []byte, database int) {
 	f.mu.Unlock()
 }
 
-// add appends bytes. f.mu is held.
+// add appends bytes for the readers. f.mu is held.
 func (f *Feed) add(p []byte) {
+	f.appendBytes(p)
+	f.wakeReaders()
+}
+
+// appendBytes is add without waking the readers, which has to follow. f.mu is held.
+func (f *Feed) appendBytes(p []byte) {
 	if f.last == nil {
 		f.position += int64(len(p))
 		return
@@ -161,9 +146,19 @@ func (f *Feed) add(p []byte) {
 		f.position += int64(n)
 		p = p[n:]
 	}
+}
+
+// wakeReaders tells the readers of what was appended. f.mu is held.
+func (f *Feed) wakeReaders() {
+	f.readable.Store(f.position)
 	for _, r := range f.readers {
-		r.wake()
+		if f.grown {
+			r.link.Wake() // also those that do not read: they may have come to their limit
+		} else {
+			r.wake()
+		}
 	}
+	f.grown = false
 }
 
 func (f *Feed) room() int {
@@ -174,11 +169,8 @@ func (f *Feed) room() int {
 func (f *Feed) grow(room int) {
 	b := &block{start: f.position, bytes: make([]byte, 0, room)}
 	f.last.next = b
-	f.last = b
+	f.last, f.grown = b, true
 	f.trim()
-	for _, r := range f.readers {
-		r.link.Wake() // also those that do not read: they may have come to their limit
-	}
 }
 
 func (f *Feed) trim() {
@@ -207,14 +199,14 @@ func (f *Feed) SetBacklog(bytes int64) {
 
 // Changed is the position that a replica has that knows of every change.
 func (f *Feed) Changed() int64 {
-	f.mu.Lock()
+	f.lockMerged()
 	defer f.mu.Unlock()
 	return f.changed
 }
 
 // end is how long the stream is.
 func (f *Feed) end() int64 {
-	f.mu.Lock()
+	f.lockMerged()
 	defer f.mu.Unlock()
 	return f.position
 }
@@ -222,7 +214,7 @@ func (f *Feed) end() int64 {
 // ask asks the replicas for acknowledgements, unless that was the last thing that was
 // said.
 func (f *Feed) ask() {
-	f.mu.Lock()
+	f.lockMerged()
 	if f.last != nil && !f.relayed && f.asked != f.position {
 		f.add([]byte("*3\r\n$8\r\nREPLCONF\r\n$6\r\nGETACK\r\n$1\r\n*\r\n"))
 		f.asked = f.position
@@ -230,28 +222,16 @@ func (f *Feed) ask() {
 	f.mu.Unlock()
 }
 
-// Tell adds a command that has changed nothing, and that replicas are to do all the same.
-func (f *Feed) Tell(args [][]byte) {
-	if !f.on.Load() {
-		return
-	}
-	f.mu.Lock()
-	if f.last != nil && !f.relayed {
-		f.add(resp.AppendCommand(nil, args...))
-	}
-	f.mu.Unlock()
-}
-
 // ping lets the replicas know that the primary lives.
 func (f *Feed) ping() {
-	f.mu.Lock()
+	f.lockMerged()
 	if f.last != nil && !f.relayed {
 		f.add([]byte("*1\r\n$4\r\nPING\r\n"))
 	}
 	f.mu.Unlock()
 }
 
-// A cursor is how far somebody has read. Guarded by the feed's mu.
+// A cursor is how far somebody has read. It is written under the feed's mu; its reader may look at it without.
 type cursor struct {
 	block    *block
 	at       int
@@ -279,8 +259,15 @@ func (f *Feed) seek(position int64) (c cursor, ok bool) {
 
 // next returns what comes at a cursor, at most n bytes, which stay as they are.
 func (f *Feed) next(c *cursor, n int) []byte {
+	if c.position == f.readable.Load() {
+		return nil
+	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
+	if f.merger.readerMerges {
+		f.merger.readerMerges = false
+		f.merge()
+	}
 	if c.at == len(c.block.bytes) && c.block.next != nil {
 		c.block, c.at = c.block.next, 0
 	}
@@ -303,7 +290,7 @@ func (f *Feed) rename(history string) {
 
 // begin begins the stream anew, as somebody else's that has come to a position.
 func (f *Feed) begin(history string, position int64, database int) {
-	f.mu.Lock()
+	f.lockMerged()
 	f.history, f.old, f.oldEnd = history, noHistory, -1
 	f.position, f.changed, f.asked, f.database = position, position, 0, database
 	f.first, f.last = nil, nil

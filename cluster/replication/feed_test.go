@@ -28,7 +28,7 @@ func TestFeed(t *testing.T) {
 	for seed := range testkit.Size[uint64](10, 1) {
 		r := rand.New(rand.NewPCG(seed, 1))
 		backlog := int64(16<<10 + r.IntN(200<<10))
-		f := newFeed("a", backlog)
+		f := newFeed("a", backlog, 0)
 		f.mu.Lock()
 		f.open()
 		f.mu.Unlock()
@@ -85,7 +85,7 @@ func TestFeed(t *testing.T) {
 // Effects become commands: SELECT when the database changes, MULTI and EXEC around
 // what happened at once.
 func TestRecord(t *testing.T) {
-	f := newFeed("a", 1<<20)
+	f := newFeed("a", 1<<20, 1)
 	f.mu.Lock()
 	c := f.tail()
 	f.mu.Unlock()
@@ -99,9 +99,10 @@ func TestRecord(t *testing.T) {
 			}
 			var database int
 			fmt.Sscan(words[0], &database)
-			effects = append(effects, Effect{database, args})
+			effects = append(effects, Effect{Database: database, Args: args})
 		}
-		f.Record(len(effects), func(i int) (int, [][]byte) { return effects[i].Database, effects[i].Args })
+		f.RecordOn([]int{0}, effects)
+		f.Flush()
 	}
 	record("0 SET lost x")
 	f.on.Store(true)

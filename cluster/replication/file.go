@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"strconv"
+	"strings"
 	"time"
 
 	"hyperkv/internal/rdb"
@@ -53,17 +54,28 @@ func checksum(sum uint64, p []byte) uint64 { return rdb.Checksum(sum, p) }
 var ErrDamaged = errors.New("the snapshot is damaged")
 
 // verify reads a file of so many bytes and says whether it is whole, what its checksum says, and
-// whether all types in it are known: before that, what it is to replace must stay.
-func verify(f *os.File, bytes int64) error {
+// whether all types in it are known: before that, what it is to replace must stay. strict also refuses an unknown version.
+func verify(f *os.File, bytes int64, strict bool) error {
 	file, err := rdb.OpenFile(io.NewSectionReader(f, 0, bytes))
 	if err != nil {
 		return fmt.Errorf("%w: %w", ErrDamaged, err)
 	}
+	if strict && !rdb.KnownVersion(file.Version) {
+		return fmt.Errorf("%w: its RDB version %d is unknown; set rdb-version-check to relaxed to try it anyway", errNotLoaded, file.Version)
+	}
 	file.Native = true // the primary may be a HyperKV
+	var unsupported rdb.Inventory
+	file.Unsupported = unsupported.AddKey
 	for {
 		k, err := file.Next()
 		if err == nil && k != nil {
 			err = file.Skip()
+		}
+		if k == nil || err != nil {
+			if lines := unsupported.Lines(); lines != nil {
+				err = errors.Join(fmt.Errorf("%w: %s. Delete these keys on the primary, or copy the others with "+
+					"hyperkv import --skip-unsupported", rdb.ErrUnsupported, strings.Join(lines, "; ")), err)
+			}
 		}
 		switch {
 		case errors.Is(err, rdb.ErrUnsupported):

@@ -16,7 +16,7 @@ type HistoryPosition struct {
 // held, or when nothing happens any more.
 func (n *Node) HistoryPosition() (p HistoryPosition, ok bool) {
 	f := n.feed
-	f.mu.Lock()
+	f.lockMerged()
 	defer f.mu.Unlock()
 	return HistoryPosition{f.history, f.position, f.database, f.changed}, f.last != nil
 }

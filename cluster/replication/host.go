@@ -52,6 +52,29 @@ type Host interface {
 	Linked(remote, local string, end func()) (over func())
 }
 
+// A SubsetHost is a Host that can write a part of its dataset.
+type SubsetHost interface {
+	// SnapshotSubset is Host.Snapshot for a Wishes.Subset, whose meaning is up to the host.
+	SnapshotSubset(ctx context.Context, subset string, d Dialect, atCut func(), write func(piece []byte) error) error
+}
+
+// A BatchApplier is a Host that can apply many units at once.
+type BatchApplier interface {
+	// ApplyBatch has the result of Host.Apply for each unit in order. Unit i ends before effects[ends[i]]. Nobody may
+	// see a unit without all units before it.
+	ApplyBatch(effects []Effect, ends []int, progress Progress)
+}
+
+// Progress is told how far ApplyBatch has come, by one goroutine at a time.
+type Progress interface {
+	// Settled says that the first units are applied. It is called before anything else can happen to their keys.
+	Settled(units int)
+	// Failed says that something of a settled unit was left out. It is called once for each such unit.
+	Failed(err error)
+	// Reported says that Failed was called for all settled units that have failed.
+	Reported()
+}
+
 // Settings are the parameters of the server, by the names that Redis gives them. Safe for
 // concurrent use.
 type Settings interface {

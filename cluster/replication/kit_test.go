@@ -145,11 +145,13 @@ func (s toySettings) Int(name string) int64     { n, _ := s.get(name).(int); ret
 func (s toySettings) Bool(name string) bool     { b, _ := s.get(name).(bool); return b }
 func (s toySettings) String(name string) string { text, _ := s.get(name).(string); return text }
 
+const toyShards = 4
+
 func newToyNode(t testing.TB, s toySettings) (*Node, *toyHost) {
 	h := &toyHost{}
 	dir := t.TempDir()
 	n := New(Options{
-		Host: h, Settings: s, Log: slog.New(slog.DiscardHandler), History: newHistory(),
+		Host: h, Settings: s, Log: slog.New(slog.DiscardHandler), History: newHistory(), Shards: toyShards,
 		Folder: func() string { return dir }, Port: func() int { return 7000 },
 	})
 	t.Cleanup(n.Close)

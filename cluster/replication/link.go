@@ -269,7 +269,7 @@ func (l *link) acknowledge() {
 }
 
 const (
-	readBytes    = 64 << 10
+	readBytes    = batchBytesMax
 	lineBytesMax = 4 << 10
 )
 
@@ -289,6 +289,9 @@ func (l *link) fill(need int) error {
 	n, err := l.conn.Read(l.buf[len(l.buf):cap(l.buf)])
 	l.buf = l.buf[:len(l.buf)+n]
 	if n > 0 {
+		if _, secure := l.conn.(*tls.Conn); secure && n == tlsRecordBytes {
+			n += l.readMoreRecords()
+		}
 		l.heard(n)
 		return nil
 	}
@@ -299,6 +302,26 @@ func (l *link) fill(need int) error {
 		return err
 	}
 	return tlsconfig.OfServer(err) // a primary may look at a certificate when hands have been shaken
+}
+
+const (
+	// tlsRecordBytes is the size of a full TLS record, and the most that one read of crypto/tls returns.
+	tlsRecordBytes = 16 << 10
+	// tlsRecordsWait is how long the records behind a full one are waited for, all together.
+	tlsRecordsWait = time.Millisecond
+)
+
+// readMoreRecords goes on reading while TLS records are full, since one record is too little for a parallel batch.
+// It returns the bytes read. An error other than the timeout is found again by the next read.
+func (l *link) readMoreRecords() (total int) {
+	if l.conn.SetReadDeadline(time.Now().Add(tlsRecordsWait)) != nil {
+		return 0
+	}
+	for n := tlsRecordBytes; n == tlsRecordBytes && cap(l.buf)-len(l.buf) >= tlsRecordBytes; total += n {
+		n, _ = l.conn.Read(l.buf[len(l.buf):cap(l.buf)])
+		l.buf = l.buf[:len(l.buf)+n]
+	}
+	return total
 }
 
 // line reads a line without its end. Empty ones, by which the primary shows that it

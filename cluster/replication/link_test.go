@@ -465,7 +465,7 @@ func FuzzPrimary(f *testing.F) {
 		n := &Node{
 			o:    Options{Host: h, Settings: toySettings{}, Folder: func() string { return dir }, Port: func() int { return 1 }},
 			log:  slog.New(slog.DiscardHandler),
-			feed: newFeed(historyA, 1<<20),
+			feed: newFeed(historyA, 1<<20, 1),
 		}
 		n.feed.open()
 		client, server := net.Pipe()

@@ -25,6 +25,8 @@ type Options struct {
 	TLS func() *tls.Config
 	// KeepDivergence, if set, is told when a Divergence begins, before the failed write is acknowledged, and when it ends.
 	KeepDivergence func(Divergence)
+	// Shards is how many shards the Host names in Feed.RecordOn.
+	Shards int
 	// Panic, if set, ends the process because a write has failed and propagation-error-behavior asks for that.
 	Panic func(error)
 }
@@ -81,7 +83,7 @@ const tasksMax = 64
 // New makes a node, which is a primary at first.
 func New(o Options) *Node {
 	n := &Node{
-		o: o, log: o.Log, feed: newFeed(o.History, o.Settings.Int("repl-backlog-size")),
+		o: o, log: o.Log, feed: newFeed(o.History, o.Settings.Int("repl-backlog-size"), o.Shards),
 		tasks: make(chan func(), tasksMax), kick: make(chan struct{}, 1),
 		alone: time.Now(), lastPing: time.Now(),
 	}
@@ -190,7 +192,7 @@ func (n *Node) follow(failover bool) {
 		n.copies = true
 		n.o.Host.SetReplica(true)
 		n.o.Host.Exclusive(func() {
-			n.feed.mu.Lock()
+			n.feed.lockMerged()
 			n.feed.relayed = true
 			n.feed.mu.Unlock()
 			n.feed.on.Store(false)
@@ -235,7 +237,7 @@ func (n *Node) lead() {
 	f, diverged := n.feed, n.endDivergenceByPromotion()
 	n.o.Host.Undivided(true)
 	n.o.Host.Exclusive(func() {
-		f.mu.Lock()
+		f.lockMerged()
 		if f.rename(newHistory()); diverged { // other servers have other data at the same offsets
 			f.old, f.oldEnd = noHistory, -1
 		}
@@ -256,7 +258,7 @@ func (n *Node) lead() {
 
 // NewHistory gives the dataset a new name, as if it were another one.
 func (n *Node) NewHistory() {
-	n.feed.mu.Lock()
+	n.feed.lockMerged()
 	n.feed.history, n.feed.old, n.feed.oldEnd = newHistory(), noHistory, -1
 	n.feed.mu.Unlock()
 }
@@ -281,6 +283,9 @@ func (n *Node) Serve(link Link, w Wishes) (*Replica, error) {
 	}
 	if w.WithoutKeys && !w.EOF {
 		return nil, ErrNeedsEOF
+	}
+	if w.Reads != Native && !w.SnapshotOnly {
+		n.feed.foreign.Store(true)
 	}
 	if w.Reads == Plain && !w.SnapshotOnly {
 		n.feed.plain.Store(true)
@@ -311,7 +316,7 @@ func (n *Node) Serve(link Link, w Wishes) (*Replica, error) {
 // resume lets a replica go on where it was, if that is possible.
 func (n *Node) resume(r *Replica) bool {
 	f := n.feed
-	f.mu.Lock()
+	f.lockMerged()
 	at, ok := cursor{}, f.continued(r.wishes.History, r.wishes.Position)
 	if ok {
 		at, ok = f.seek(r.wishes.Position)

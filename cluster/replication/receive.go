@@ -41,7 +41,7 @@ func (l *link) copy(ctx context.Context, full *fullSync) error {
 	if err != nil {
 		return err
 	}
-	if err := verify(file, size); err != nil {
+	if err := verify(file, size, n.o.Settings.String("rdb-version-check") == "strict"); err != nil {
 		return err
 	}
 	n.disconnect("the dataset is replaced")

@@ -19,6 +19,8 @@ type Wishes struct {
 	Reads       Dialect
 	// SnapshotOnly: it wants nothing of what comes after. WithoutKeys: not even keys.
 	SnapshotOnly, WithoutKeys bool
+	// Subset, unless empty, names the part of the dataset that it wants. It needs SnapshotOnly and a SubsetHost.
+	Subset string
 
 	// Continue: it has what History had up to Position; without it, it wants all.
 	// Named: it understands a reply that names the history.

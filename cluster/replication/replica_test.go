@@ -50,7 +50,7 @@ func checked(t *testing.T, file string) {
 	if _, err := f.WriteString(file); err != nil {
 		t.Fatal(err)
 	}
-	if err := verify(f, int64(len(file))); err != nil {
+	if err := verify(f, int64(len(file)), false); err != nil {
 		t.Errorf("%v: %q", err, file)
 	}
 }
@@ -177,7 +177,8 @@ func TestSharedSnapshot(t *testing.T) {
 
 // A replica that does not read makes the snapshot wait, and does not keep it when it goes.
 func TestSlowSnapshot(t *testing.T) {
-	n, _ := newToyNode(t, nil)
+	const never = 3600 // the test sends the snapshot; one of the node's would change the replica's state
+	n, _ := newToyNode(t, toySettings{"repl-diskless-sync-delay": never})
 	var l toyLink
 	l.deaf = true
 	if err := l.serve(n, Wishes{EOF: true}); err != nil {
@@ -199,7 +200,7 @@ func TestSlowSnapshot(t *testing.T) {
 		t.Error("it was sent to nobody")
 	}
 	// One that stays and does not read is given up.
-	n, _ = newToyNode(t, toySettings{"repl-timeout": 1})
+	n, _ = newToyNode(t, toySettings{"repl-timeout": 1, "repl-diskless-sync-delay": never})
 	stuck := toyLink{deaf: true}
 	if err := stuck.serve(n, Wishes{EOF: true}); err != nil {
 		t.Fatal(err)
@@ -368,7 +369,7 @@ func TestVerify(t *testing.T) {
 	if _, err := f.Write(whole); err != nil {
 		t.Fatal(err)
 	}
-	if err := verify(f, int64(len(whole))); err != nil {
+	if err := verify(f, int64(len(whole)), false); err != nil {
 		t.Error(err)
 	}
 	if n := streamDatabase(f); n != 3 {
@@ -380,12 +381,12 @@ func TestVerify(t *testing.T) {
 		if _, err := f.WriteAt(broken, 0); err != nil {
 			t.Fatal(err)
 		}
-		if err := verify(f, int64(len(broken))); !errors.Is(err, ErrDamaged) {
+		if err := verify(f, int64(len(broken)), false); !errors.Is(err, ErrDamaged) {
 			t.Errorf("byte %d of %d is another: %v", i, len(whole), err)
 		}
 	}
 	for size := range whole {
-		if err := verify(f, int64(size)); !errors.Is(err, ErrDamaged) {
+		if err := verify(f, int64(size), false); !errors.Is(err, ErrDamaged) {
 			t.Errorf("%d bytes of %d: %v", size, len(whole), err)
 		}
 	}

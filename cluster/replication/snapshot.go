@@ -20,13 +20,14 @@ import (
 type syncKind struct {
 	disk, withoutKeys bool
 	dialect           Dialect
+	subset            string
 }
 
 // kind is what a replica waits for.
 func (n *Node) kind(r *Replica) syncKind {
 	return syncKind{
 		disk:    !r.wishes.EOF || !n.o.Settings.Bool("repl-diskless-sync"),
-		dialect: r.wishes.Reads, withoutKeys: r.wishes.WithoutKeys,
+		dialect: r.wishes.Reads, withoutKeys: r.wishes.WithoutKeys, subset: r.wishes.Subset,
 	}
 }
 
@@ -158,7 +159,7 @@ func (s *snapshot) take(ctx context.Context) (err error) {
 		n.o.Host.Exclusive(s.cut)
 	} else {
 		n.o.Host.Undivided(true)
-		if err = n.o.Host.Snapshot(ctx, s.kind.dialect, s.cut, s.write); err != nil {
+		if err = s.takeKeys(ctx); err != nil {
 			return err
 		}
 	}
@@ -179,13 +180,20 @@ func (s *snapshot) take(ctx context.Context) (err error) {
 	return s.sendFile()
 }
 
+func (s *snapshot) takeKeys(ctx context.Context) error {
+	if host, can := s.node.o.Host.(SubsetHost); can && s.kind.subset != "" {
+		return host.SnapshotSubset(ctx, s.kind.subset, s.kind.dialect, s.cut, s.write)
+	}
+	return s.node.o.Host.Snapshot(ctx, s.kind.dialect, s.cut, s.write)
+}
+
 // cut is called at the moment of the snapshot.
 func (s *snapshot) cut() {
 	n, f := s.node, s.node.feed
 	more := slices.ContainsFunc(s.replicas, func(r *Replica) bool { return !r.wishes.SnapshotOnly })
 	s.fields = !s.kind.withoutKeys && n.o.Host.WithFields()
 	untold := s.fields && s.kind.dialect == Plain
-	f.mu.Lock()
+	f.lockMerged()
 	if untold && f.relayed {
 		f.mu.Unlock()
 		s.err = errFields // nothing can be added to the stream of somebody else

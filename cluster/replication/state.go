@@ -58,7 +58,7 @@ func (n *Node) State() State {
 		s.LastHeard = -1
 	}
 	f := n.feed
-	f.mu.Lock()
+	f.lockMerged()
 	s.History, s.OldHistory, s.Position, s.OldPosition = f.history, f.old, f.position, f.oldEnd
 	if f.last != nil {
 		s.Backlog, s.BacklogFirst, s.BacklogLength = true, f.first.start+1, f.position-f.first.start

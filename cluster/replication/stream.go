@@ -1,7 +1,6 @@
 package replication
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"fmt"
@@ -11,27 +10,45 @@ import (
 	"hyperkv/resp"
 )
 
-// stream is what of the primary's stream was read and not done yet: what stands between
-// MULTI and EXEC.
+// A stream cuts the bytes of the primary into units, which are single commands or MULTI … EXEC, and has the Host apply
+// them in batches. Nothing is copied: a batch borrows from the link's buffer, and an incomplete unit stays there.
+//
+//	link.buf:  done │ applied, relayed │ whole units of the batch │ open transaction │ incomplete command
+//	           link.at              relayed                     whole              parsed
+//
+// Owned by the link's goroutine. While a batch is applied, Settled may be called on another.
 type stream struct {
-	open     bool
-	raw      []byte
-	unit     []Effect
-	database int // that it is in
-
+	link   *link
 	parser resp.Parser
-	args   [][]byte
-	asked  bool // by GETACK, for what is not delivered yet
+	args   [][]byte // backs the Args of effects
+
+	effects []Effect
+	ends    []int      // of the units, in effects
+	marks   []unitMark // of the same units
+
+	relayed, whole, parsed int // positions in link.buf
+
+	open     bool // between MULTI and EXEC
+	database int  // that is selected at parsed; link.database is that at whole
+	// skipped is how many bytes at link.at belong to a transaction whose EXEC has not arrived.
+	skipped int
+	asked   bool // by a GETACK that is not answered yet
 }
+
+// A unitMark is the position in link.buf behind a unit, and the database that is selected there.
+type unitMark struct{ end, database int }
+
+// batchBytesMax is the size from which on a batch takes no further unit. It bounds for how long readers wait.
+const batchBytesMax = 256 << 10
 
 // streamLimits are those of a primary's commands: it has checked them.
 var streamLimits = resp.Limits{BulkBytesMax: math.MaxInt32, ArgsMax: math.MaxInt32, InlineBytesMax: 64 << 10}
 
 // follow does what the primary does until the connection breaks.
 func (l *link) follow(ctx context.Context) error {
-	var s stream
+	s := stream{link: l}
 	for {
-		err := l.takeAll(&s)
+		err := s.takeAll()
 		l.node.o.Host.Commit()
 		if err = cmp.Or(l.deliver(ctx), err); err != nil {
 			return err
@@ -40,100 +57,153 @@ func (l *link) follow(ctx context.Context) error {
 			s.asked = false
 			l.acknowledge()
 		}
-		if err := l.fill(s.parser.Need()); err != nil {
+		if err := l.fill(s.skipped + s.parser.Need()); err != nil {
 			return err
 		}
 	}
 }
 
-// takeAll does the commands that have arrived.
-func (l *link) takeAll(s *stream) (err error) {
-	for used := 0; l.at < len(l.buf); l.at += used {
-		if s.args, used, err = s.parser.Next(l.buf[l.at:], &streamLimits, s.args[:0]); err != nil || used == 0 {
+// takeAll applies the units that have arrived, also those before an error.
+func (s *stream) takeAll() error {
+	l := s.link
+	if arrived, err := s.skipToExec(); !arrived {
+		return err
+	}
+	s.relayed, s.whole, s.parsed = l.at, l.at, l.at
+	s.open, s.database = false, l.database
+	err := s.parse()
+	s.applyBatch()
+	s.skipped = s.parsed - s.whole
+	return err
+}
+
+// skipToExec looks for the end of a transaction that arrives in pieces, and reports whether there is none to wait for.
+// Such a transaction is parsed again when all of it is there, since the buffer may have moved.
+func (s *stream) skipToExec() (arrived bool, err error) {
+	l := s.link
+	for s.skipped > 0 {
+		args, used, err := s.parser.Next(l.buf[l.at+s.skipped:], &streamLimits, s.args[:0])
+		if err != nil || used == 0 {
+			return false, err
+		}
+		if s.skipped += used; len(args) > 0 && resp.WordIs(args[0], "EXEC") {
+			s.skipped = 0
+		}
+		clear(args)
+	}
+	return true, nil
+}
+
+// parse adds the complete commands of the buffer to the batch, which is applied whenever it is full.
+func (s *stream) parse() (err error) {
+	l := s.link
+	for s.parsed < len(l.buf) {
+		first, used := len(s.args), 0
+		if s.args, used, err = s.parser.Next(l.buf[s.parsed:], &streamLimits, s.args); err != nil || used == 0 {
 			return err
 		}
-		if err := l.take(s, s.args, l.buf[l.at:l.at+used]); err != nil {
+		s.parsed += used
+		if err := s.take(s.args[first:len(s.args):len(s.args)]); err != nil {
 			return err
+		}
+		if s.open {
+			continue
+		}
+		s.whole, l.database = s.parsed, s.database
+		if len(s.effects) > s.wholeEffects() {
+			s.ends, s.marks = append(s.ends, len(s.effects)), append(s.marks, unitMark{s.whole, s.database})
+		}
+		if s.whole-l.at >= batchBytesMax {
+			s.applyBatch()
 		}
 	}
 	return nil
 }
 
-// take does one command of the stream, of which raw are the bytes.
-func (l *link) take(s *stream, args [][]byte, raw []byte) error {
-	name := []byte(nil)
-	if len(args) > 0 {
-		name = args[0]
+// wholeEffects is how many effects belong to whole units.
+func (s *stream) wholeEffects() int {
+	if len(s.ends) == 0 {
+		return 0
 	}
-	switch {
+	return s.ends[len(s.ends)-1]
+}
+
+// take handles the command that ends at s.parsed.
+func (s *stream) take(args [][]byte) error {
+	if len(args) == 0 {
+		return nil
+	}
+	l := s.link
+	switch name := args[0]; {
 	case resp.WordIs(name, "SELECT") && len(args) == 2:
 		n, err := strconv.Atoi(string(args[1]))
 		if err != nil || n < 0 || int64(n) >= l.node.o.Settings.Int("databases") {
 			return fmt.Errorf("the primary uses database %.20q, which does not exist here", args[1])
 		}
-		if s.open {
-			s.database = n // if EXEC comes
-		} else {
-			l.database = n
-		}
+		s.database = n
 	case resp.WordIs(name, "MULTI"):
-		s.open, s.database = true, l.database
-		s.raw, s.unit = s.raw[:0], s.unit[:0]
+		s.open = true
 	case resp.WordIs(name, "EXEC"):
-		s.raw = append(s.raw, raw...)
-		if s.open {
-			l.database = s.database
-		}
 		s.open = false
-		if len(s.unit) == 0 {
-			l.relay(s.raw)
-			return nil
-		}
-		l.apply(s.unit, s.raw)
-		clear(s.unit)
-		return nil
-	case len(args) == 0, resp.WordIs(name, "PING"):
-	case resp.WordIs(name, "SCRIPT"), resp.WordIs(name, "CLUSTER"): // the primary's script cache and slots are no data
+	case resp.WordIs(name, "PING"):
+	case resp.WordIs(name, "SCRIPT"): // the primary's script cache is no data
+	case resp.WordIs(name, "CLUSTER") && (len(args) < 2 || !resp.WordIs(args[1], "FLUSHSLOT")): // nor is the state of its slots
 	case resp.WordIs(name, "REPLCONF"):
-		if len(args) > 1 && resp.WordIs(args[1], "GETACK") {
-			if s.asked = l.node.deliverer != nil; !s.asked {
-				l.acknowledge()
-			}
+		if len(args) < 2 || !resp.WordIs(args[1], "GETACK") {
+			break
 		}
-	case s.open:
-		clone := make([][]byte, len(args))
-		for i, arg := range args {
-			clone[i] = bytes.Clone(arg)
+		// One answer serves all questions that have arrived together, so they do not divide the batch.
+		if s.asked = s.open || s.parsed < len(l.buf) || l.node.deliverer != nil; !s.asked {
+			s.applyBatch()
+			l.acknowledge()
 		}
-		s.unit = append(s.unit, Effect{s.database, clone})
 	default:
-		l.apply([]Effect{{l.database, args}}, raw)
-		return nil
+		s.effects = append(s.effects, Effect{Database: s.database, Args: args})
 	}
-	if s.open {
-		s.raw = append(s.raw, raw...)
-		return nil
-	}
-	l.relay(raw)
 	return nil
 }
 
-// relay passes bytes on that change nothing.
-func (l *link) relay(raw []byte) {
-	l.node.feed.Relay(raw, l.database)
-	l.advance(raw)
-}
-
-// apply does something and passes it on. A failure is noted before the bytes can be acknowledged.
-func (l *link) apply(unit []Effect, raw []byte) {
-	if err := l.node.o.Host.Apply(unit, func() { l.node.feed.Relay(raw, l.database) }); err != nil {
-		l.node.failedToApply(err)
+// applyBatch applies the whole units and relays their bytes. It forgets the effects of an open transaction.
+func (s *stream) applyBatch() {
+	host := s.link.node.o.Host
+	if batcher, ok := host.(BatchApplier); ok && len(s.ends) > 1 {
+		batcher.ApplyBatch(s.effects[:s.wholeEffects()], s.ends, s)
+	} else {
+		from := 0
+		for i, end := range s.ends {
+			if err := host.Apply(s.effects[from:end], func() { s.Settled(i + 1) }); err != nil {
+				s.Failed(err)
+			}
+			s.Reported()
+			from = end
+		}
 	}
-	l.advance(raw)
+	s.relay(unitMark{s.whole, s.link.database}) // commands behind the last unit, which change nothing
+	s.Reported()
+	clear(s.effects)
+	clear(s.args)
+	s.effects, s.args, s.ends, s.marks = s.effects[:0], s.args[:0], s.ends[:0], s.marks[:0]
 }
 
-func (l *link) advance(raw []byte) {
+// relay passes the bytes up to a mark on to this server's own replicas.
+func (s *stream) relay(to unitMark) {
+	if to.end > s.relayed {
+		s.link.node.feed.Relay(s.link.buf[s.relayed:to.end], to.database)
+		s.relayed = to.end
+	}
+}
+
+// Settled implements Progress.
+func (s *stream) Settled(units int) { s.relay(s.marks[units-1]) }
+
+// Failed implements Progress.
+func (s *stream) Failed(err error) { s.link.node.failedToApply(err) }
+
+// Reported implements Progress. From here on the bytes can be acknowledged.
+func (s *stream) Reported() {
+	l := s.link
 	if l.node.deliverer == nil {
-		l.applied.Add(int64(len(raw)))
+		l.applied.Add(int64(s.relayed - l.at))
 	}
+	l.at = s.relayed
 }

@@ -16,6 +16,8 @@ import (
 type Options struct {
 	Site     int
 	Password string
+	// PreviousPassword, if set, is accepted too, and is tried with a site that refuses the Password.
+	PreviousPassword string
 	// ClientTLS and ServerTLS are how it is spoken at present; nil for not at all.
 	ClientTLS, ServerTLS func() *tls.Config
 	// Source, if set, is the local address of new connections.
@@ -32,7 +34,7 @@ const protocol = "sites, version 1"
 const idPrefix = "site "
 
 func (o *Options) peer() peer.Options {
-	options := peer.Options{ID: idPrefix + strconv.Itoa(o.Site), Cluster: protocol, Password: o.Password}
+	options := peer.Options{ID: idPrefix + strconv.Itoa(o.Site), Cluster: protocol, Password: o.Password, PreviousPassword: o.PreviousPassword}
 	if o.Instance != nil {
 		options.Instance = o.Instance()
 	}
@@ -41,8 +43,6 @@ func (o *Options) peer() peer.Options {
 
 // Dial connects to a site at an address.
 func (o *Options) Dial(ctx context.Context, site int, address string) (*Conn, error) {
-	dialing, cancel := context.WithTimeout(ctx, dialPatience)
-	defer cancel()
 	dialer := new(net.Dialer)
 	if o.Source != nil {
 		dialer.LocalAddr = o.Source()
@@ -51,14 +51,21 @@ func (o *Options) Dial(ctx context.Context, site int, address string) (*Conn, er
 	if o.ClientTLS != nil {
 		dial = (&tls.Dialer{NetDialer: dialer, Config: o.ClientTLS()}).DialContext
 	}
-	raw, err := dial(dialing, "tcp", address)
-	if err != nil {
-		return nil, err
+	var dialErr error
+	stopWatching := func() bool { return false }
+	raw, callee, err := peer.DialCallee(func() (raw net.Conn, _ error) {
+		dialing, cancel := context.WithTimeout(ctx, dialPatience)
+		defer cancel()
+		stopWatching()
+		if raw, dialErr = dial(dialing, "tcp", address); dialErr == nil {
+			stopWatching = context.AfterFunc(ctx, func() { _ = raw.Close() })
+		}
+		return raw, dialErr
+	}, o.peer(), idPrefix+strconv.Itoa(site))
+	if stopWatching(); dialErr != nil {
+		return nil, dialErr
 	}
-	defer context.AfterFunc(ctx, func() { _ = raw.Close() })()
-	callee, err := peer.IdentifyCallee(raw, o.peer(), idPrefix+strconv.Itoa(site))
 	if err != nil {
-		_ = raw.Close()
 		return nil, fmt.Errorf("%s: %w", address, inOurWords(err))
 	}
 	return newConn(raw, site, callee.Instance, o.Beat), nil

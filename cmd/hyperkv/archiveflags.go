@@ -24,19 +24,19 @@ type archiveFlags struct {
 }
 
 func (f *archiveFlags) add(fs *pflag.FlagSet) {
-	fs.StringVar(&f.keyFile, "encryption-key-file", "", `File with the key of an encrypted archive: see "hyperkv backup keygen".`)
-	fs.StringVar(&f.bucket.Endpoint, "s3-endpoint", "", "URL of the server that has the bucket. Default: AWS_ENDPOINT_URL, or else Amazon's for the region.")
+	fs.StringVar(&f.keyFile, "encryption-key-file", "", `Key file of an encrypted archive. See "hyperkv backup keygen".`)
+	fs.StringVar(&f.bucket.Endpoint, "s3-endpoint", "", "URL of the S3 endpoint. Default: AWS_ENDPOINT_URL, or else Amazon S3 in the region.")
 	fs.StringVar(&f.bucket.Region, "s3-region", "", "Region of the bucket. Default: AWS_REGION.")
-	fs.StringVar(&f.bucket.AccessKey, "s3-access-key", "", "ID of the access key. Default: AWS_ACCESS_KEY_ID with AWS_SECRET_ACCESS_KEY, or else ~/.aws/credentials.")
-	fs.StringVar(&f.bucket.SecretKeyFile, "s3-secret-key-file", "", "File with the secret of that key.")
+	fs.StringVar(&f.bucket.AccessKey, "s3-access-key", "", "Access key ID. Default: AWS_ACCESS_KEY_ID with AWS_SECRET_ACCESS_KEY, or else ~/.aws/credentials.")
+	fs.StringVar(&f.bucket.SecretKeyFile, "s3-secret-key-file", "", "File that contains the secret access key.")
 	fs.StringVar(&f.bucket.Profile, "s3-profile", "", "Profile in ~/.aws/credentials. Default: AWS_PROFILE, or default.")
-	fs.BoolVar(&f.bucket.InstanceRole, "s3-instance-role", false, "Ask the machine's metadata service, or that of its container or pod, for credentials.")
+	fs.BoolVar(&f.bucket.InstanceRole, "s3-instance-role", false, "Get credentials from the metadata service of the instance, container or pod.")
 }
 
 // addCA adds the flags for the CA of the endpoint, to a command that has no tlsFlags.
 func (f *archiveFlags) addCA(fs *pflag.FlagSet) {
-	fs.StringVar(&f.bucket.CAFile, "cacert", "", "File of the CAs that sign the certificate of the S3 endpoint, PEM. AWS_CA_BUNDLE and the system's CAs count too.")
-	fs.StringVar(&f.bucket.CADir, "cacertdir", "", "Folder with such files.")
+	fs.StringVar(&f.bucket.CAFile, "cacert", "", "CA certificates for the S3 endpoint (PEM), in addition to AWS_CA_BUNDLE and the system's CAs.")
+	fs.StringVar(&f.bucket.CADir, "cacertdir", "", "Directory of CA certificates.")
 }
 
 // isArchive tells the place of one from a single backup.
@@ -94,10 +94,9 @@ func refuseFlags(cmd *cobra.Command, forArchives *pflag.FlagSet, why string) (er
 }
 
 func addRetentionFlags(fs *pflag.FlagSet, keep *archive.Retention) {
-	fs.Var((*spanFlag)(&keep.For), "keep", "Keep each second of so long a time, such as 36h or 7d, and remove older backups. Default: all are kept.")
-	fs.Var((*countFlag)(&keep.Last), "keep-last", "Keep so many full backups with their increments. With --keep, what either keeps stays.")
-	fs.BoolVar(&keep.PruneProtected, "prune-protected", false, "Let --keep and --keep-last also remove backups of other datasets, such as those from before "+
-		"a server was wiped, and the last backup with keys.")
+	fs.Var((*spanFlag)(&keep.For), "keep", "Retention period for point-in-time recovery, such as 36h or 7d. Older backups are deleted. Default: keep all.")
+	fs.Var((*countFlag)(&keep.Last), "keep-last", "Number of full backups to keep, with their incremental backups. With --keep, a backup stays if either rule keeps it.")
+	fs.BoolVar(&keep.PruneProtected, "prune-protected", false, "Let --keep and --keep-last also delete backups of other datasets (such as from before a server was wiped) and the last backup that has keys.")
 }
 
 // A spanFlag is a flag with a duration that may be in days.

@@ -41,8 +41,8 @@ func TestRedisCommandLine(t *testing.T) {
 // A server takes the command line of nearly every example.
 func TestServerWithRedisCommandLine(t *testing.T) {
 	s := testkit.StartBinary(t, "--save", "900", "1", "--save", "300 10", "--loglevel", "warning", "--appendonly", "no", "--requirepass", "--x", "--client-output-buffer-limit", "normal", "1gb", "0", "0")
-	c := dial(t, s.Network, s.Addr)
-	done(t, c, "AUTH", "--x")
+	c := testkit.Connect(t, s)
+	testkit.Must(t, c, "AUTH", "--x")
 	for name, want := range map[string]string{"save": "900 1 300 10", "loglevel": "warning", "appendonly": "no",
 		"client-output-buffer-limit": "normal 1073741824 0 0 slave 268435456 67108864 60 pubsub 33554432 8388608 60"} {
 		if got := testkit.Must(t, c, "CONFIG", "GET", name).Elems[1].Text(); got != want {

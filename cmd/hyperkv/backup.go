@@ -13,34 +13,37 @@ import (
 func newBackupCommand() *cobra.Command {
 	var server connectFlags
 	var archived archivingFlags
+	var partial bool
 	forArchives := archived.set()
 	cmd := &cobra.Command{
 		Use: "backup DIR {DEST | --to ARCHIVE}", Args: cobra.RangeArgs(1, 2),
-		Short: "Copy the data of a data directory, also while a server uses it",
-		Long: `Copy the data in the data directory DIR to DEST, which is not there, or empty.
+		Short: "Back up a data directory, even while the server is running",
+		Long: `Back up the data directory DIR to DEST, which must be empty or not exist.
 
-A server that uses DIR is asked for a snapshot (SAVE), which other clients need not wait for;
-that is what is copied. It has to run on this machine, and its password, if it has one, comes
-from -a, the configuration, or REDISCLI_AUTH. The directory tells where it is reached; -h, -p, -s
-and -u override that. Without a server, all snapshots and the log are copied.
+If a server is using DIR, it is asked for a snapshot (SAVE), which does not block other clients,
+and that snapshot is copied. The server must run on this machine. Its address is read from DIR,
+unless -h, -p, -s or -u gives one. Its password comes from -a, the configuration or REDISCLI_AUTH.
+If no server is running, all snapshots and the AOF are copied.
 
-The user needs INFO and SAVE; in a cluster INFO, REPLCONF and SYNC.
+The ACL user needs INFO and SAVE. In a cluster it needs INFO, REPLCONF and SYNC.
 
-A node of a cluster has to run. It is asked for what the whole cluster has at one moment.
+A cluster node must be running. Its backup is a consistent snapshot of the whole cluster.
+If shard groups have no leader, or the node is stopped, --partial saves what the remaining replicas
+have. It lists the slots that are missing or may be out of date, and the exit code is then 3.
 
-DEST is a data directory by itself: check reads it, restore copies it back, and a server could
-be started on it. It gets its name when all of it is written, durable, and has been read again.
+DEST is a complete data directory: "hyperkv check" verifies it, "hyperkv restore" copies it back,
+and a server can start on it. DEST appears only after it has been written, synced and verified.
 
-With --to the data goes into an archive of many backups, in a directory or an S3 bucket. After
-the first, only the log since the last backup is copied, and each second can be restored.
+With --to, the backup goes into an archive, which is a directory or an S3 bucket. After the first
+backup, only the new part of the AOF is copied. An archive allows point-in-time recovery to any second.
 
-A data directory that is named as one of the commands below is taken for DIR; ./list always is.`,
+A data directory with the name of a subcommand is taken as DIR. A path such as ./list always is.`,
 		Example: `  hyperkv backup /data/hyperkv /backup/monday
   hyperkv backup /data/hyperkv --to /backup/archive --every 1m --keep 7d
   hyperkv backup /data/hyperkv --to s3://bucket/hyperkv --s3-region eu-west-1 --encryption-key-file backup.key`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if (len(args) == 2) == cmd.Flags().Changed("to") {
-				return errors.New("say where the backup goes: either DEST for a single one, or --to ARCHIVE")
+				return usageError{cmd, errors.New("say where the backup goes: either DEST for a single one, or --to ARCHIVE")}
 			}
 			if len(args) == 2 && isArchive(args[1]) {
 				archived.to, args = args[1], args[:1]
@@ -49,7 +52,7 @@ A data directory that is named as one of the commands below is taken for DIR; ./
 			if err != nil {
 				return err
 			}
-			if len(args) == 1 {
+			if source.Partial = partial; len(args) == 1 {
 				archived.bucket.CAFile, archived.bucket.CADir = server.tls.client.CAFile, server.tls.client.CADir
 				return archived.run(cmd, source)
 			}
@@ -64,9 +67,10 @@ A data directory that is named as one of the commands below is taken for DIR; ./
 			return source.Backup(ctx, out, args[1])
 		},
 	}
-	cmd.Flags().StringP("config", "c", "", "Configuration file, for the password. Default: what "+config.EnvFile+" names, or none.")
+	cmd.Flags().StringP("config", "c", "", "Configuration file to read the password from. Default: $"+config.EnvFile+", if set.")
+	cmd.Flags().BoolVar(&partial, "partial", false, "Save what can be saved of a cluster that has lost a majority, or of a stopped node.")
 	server.add(cmd.Flags(), usualNames)
-	cmd.Flags().Lookup("cacert").Usage += "; they hold for an S3 endpoint too"
+	cmd.Flags().Lookup("cacert").Usage += " Also used for an S3 endpoint."
 	cmd.Flags().AddFlagSet(forArchives)
 	for _, sub := range []*cobra.Command{newBackupListCommand(), newBackupVerifyCommand(), newBackupPruneCommand(), newBackupKeygenCommand()} {
 		if !datatools.IsDataDir(sub.Name()) {

@@ -26,12 +26,12 @@ type archivingFlags struct {
 func (f *archivingFlags) set() *pflag.FlagSet {
 	fs := pflag.NewFlagSet("", pflag.ContinueOnError)
 	f.options.FullEvery = 24 * time.Hour
-	fs.StringVar(&f.to, "to", "", "The archive: a directory, or s3://BUCKET/PREFIX.")
-	fs.Var((*spanFlag)(&f.every), "every", "Go on until a signal comes: a backup now, and then one after each such time, such as 1m.")
-	fs.StringVar(&f.cron, "cron", "", `Go on until a signal comes: a backup at the times of a crontab, such as "0 3 * * *".`)
-	fs.BoolVar(&f.options.Full, "full", false, "Make a full backup, although an increment would do.")
-	fs.Var((*spanFlag)(&f.options.FullEvery), "full-every", "Make a full backup when the last is so old and something has changed.")
-	fs.StringVar(&f.hold, "hold-log", "1GiB", "How much of its log the server keeps for the next backup, beyond what it needs itself.")
+	fs.StringVar(&f.to, "to", "", "Archive to write to: a directory or s3://BUCKET/PREFIX.")
+	fs.Var((*spanFlag)(&f.every), "every", "Keep running: back up now and then at this interval, such as 1m.")
+	fs.StringVar(&f.cron, "cron", "", `Keep running: back up on this cron schedule, such as "0 3 * * *".`)
+	fs.BoolVar(&f.options.Full, "full", false, "Make a full backup even if an incremental backup is possible.")
+	fs.Var((*spanFlag)(&f.options.FullEvery), "full-every", "Make a full backup when the last one is this old and data has changed.")
+	fs.StringVar(&f.hold, "hold-log", "1GiB", "How much extra AOF the server retains for the next incremental backup.")
 	addRetentionFlags(fs, &f.options.Keep)
 	f.add(fs)
 	return fs
@@ -70,7 +70,8 @@ func newBackupListCommand() *cobra.Command {
 	var asJSON bool
 	cmd := &cobra.Command{
 		Use: "list ARCHIVE", Args: cobra.ExactArgs(1),
-		Short: "Show the backups of an archive, and which seconds can be restored",
+		Short:   "List the backups in an archive and the times that can be restored",
+		Example: "  hyperkv backup list /backup/archive",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return f.with(cmd, args[0], func(ctx context.Context, p *archiving.Place) error { return p.List(ctx, asJSON) })
 		},
@@ -87,10 +88,12 @@ func newBackupVerifyCommand() *cobra.Command {
 	forArchives := pflag.NewFlagSet("", pflag.ContinueOnError)
 	cmd := &cobra.Command{
 		Use: "verify ARCHIVE", Args: cobra.ExactArgs(1),
-		Short: "Read all backups of an archive, and restore each on trial",
-		Long: `Read every backup of an archive, restore its last second into a temporary folder, and read
-that as "hyperkv check" does. The exit code is 1 if anything is damaged, missing or forged.
-A single backup is read where it is.`,
+		Short: "Verify every backup in an archive with a test restore",
+		Long: `Restore the latest state of every backup in an archive into a temporary directory, and verify it
+as "hyperkv check" does. A single backup is verified in place.
+
+The exit code is 1 if anything is corrupt, missing or has been tampered with.`,
+		Example: `  hyperkv backup verify /backup/archive`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if isArchive(args[0]) || !datatools.IsDataDir(args[0]) {
 				return f.with(cmd, args[0], func(ctx context.Context, p *archiving.Place) error { return p.Verify(ctx, o) })
@@ -103,9 +106,9 @@ A single backup is read where it is.`,
 			return datatools.Check(out, meter, args[0], false)
 		},
 	}
-	forArchives.Var((*countFlag)(&o.Backup), "backup", "Only the backup with this number.")
-	forArchives.StringVar(&o.Scratch, "scratch", "", "Folder with room for one backup, which is not encrypted there. Default: TMPDIR, or /tmp.")
-	forArchives.BoolVar(&o.ChecksumsOnly, "checksums-only", false, "Read and decrypt everything, and write nothing.")
+	forArchives.Var((*countFlag)(&o.Backup), "backup", "Verify only the backup with this number.")
+	forArchives.StringVar(&o.Scratch, "scratch", "", "Directory for the test restore. It needs room for one backup, unencrypted. Default: TMPDIR, or /tmp.")
+	forArchives.BoolVar(&o.ChecksumsOnly, "checksums-only", false, "Only read, decrypt and verify checksums. Skip the test restore.")
 	f.add(forArchives)
 	f.addCA(forArchives)
 	cmd.Flags().AddFlagSet(forArchives)
@@ -118,16 +121,17 @@ func newBackupPruneCommand() *cobra.Command {
 	var dryRun bool
 	cmd := &cobra.Command{
 		Use: "prune ARCHIVE", Args: cobra.ExactArgs(1),
-		Short: "Remove the backups of an archive that need not be kept",
+		Short:   "Delete old backups from an archive",
+		Example: "  hyperkv backup prune /backup/archive --keep 7d --dry-run",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if keep.KeepsAll() {
-				return errors.New("say what stays, with --keep or --keep-last")
+				return usageError{cmd, errors.New("say what stays, with --keep or --keep-last")}
 			}
 			return f.with(cmd, args[0], func(ctx context.Context, p *archiving.Place) error { return p.Prune(ctx, keep, dryRun) })
 		},
 	}
 	addRetentionFlags(cmd.Flags(), &keep)
-	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "Only say what would be removed.")
+	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "Only print what would be deleted.")
 	f.add(cmd.Flags())
 	f.addCA(cmd.Flags())
 	return cmd
@@ -136,7 +140,8 @@ func newBackupPruneCommand() *cobra.Command {
 func newBackupKeygenCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "keygen FILE", Args: cobra.ExactArgs(1),
-		Short: "Write a new key for --encryption-key-file",
+		Short:   "Generate a key for --encryption-key-file",
+		Example: "  hyperkv backup keygen backup.key",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := archive.CreateKey(args[0]); err != nil {
 				return err

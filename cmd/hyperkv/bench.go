@@ -2,12 +2,12 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -51,10 +51,10 @@ type benchFlags struct {
 	json, hgrm, html, out, raw string
 	from                       []string
 	compare, memory, strict    bool
-	profile, subject           string
+	profile, subject, previous string
 	peers, sections, traces    []string
 	noPeers                    bool
-	rounds, kills              int
+	rounds, kills, ioThreads   int
 	bigKeys                    uint64
 	dir                        string
 }
@@ -64,38 +64,44 @@ func newBenchCommand() *cobra.Command {
 	f := &benchFlags{}
 	cmd := &cobra.Command{
 		Use:   "bench [flags]",
-		Short: "Measure a server that speaks the Redis protocol, or compare several",
-		Long: `Measure any server that speaks the Redis protocol, or compare HyperKV with its peers.
+		Short: "Benchmark a Redis-compatible server, or compare several",
+		Long: `Benchmark any Redis-compatible server, or compare HyperKV with Redis and Valkey (its peers).
 
-A closed loop (the default) sends the next burst when the replies to the last one
-are in. With --rate requests are due at fixed times and latency counts from
-there, so that a stalled server cannot hide its stalls.
+By default the load is closed-loop: a connection sends its next pipeline when all replies to the
+last one have arrived. With --rate it is open-loop: requests are scheduled at fixed times, and latency
+is measured from the scheduled time, which avoids coordinated omission.
 
-Command templates may contain __key__, __data__, __rand_int__ (12 digits),
-__field__ and __int__ (both show the number drawn last), and __rand_data__, as many
-bytes as __data__, but random ones that nobody can compress.
+Command templates can contain __key__, __data__, __rand_int__ (12 digits), __field__ and __int__
+(both repeat the last random number), and __rand_data__ (as long as __data__, but incompressible).
 
-With --cluster the connections are divided among the leaders that CLUSTER SLOTS names,
-and each draws from those keys of the keyspace that its node leads. Every command
-needs exactly one __key__. Redirections are not followed: they count as error replies.
+With --cluster, the connections are spread over the leaders in CLUSTER SLOTS, and each connection
+uses only keys of its own node. Every command needs exactly one __key__. Redirects are not followed
+and count as errors.
 
-The sections cluster-… compare three nodes with a Redis Cluster, a single HyperKV and
-etcd, if that is on PATH, and measure a client's pauses while nodes die and restart.
+--compare finds the peers in --peers, or else in the variables REDIS8 and VALKEY9, or else on PATH.
+Each peer also runs with io-threads, and results are relative to the best peer. Three sections run only
+on request: "targets" has just the main performance targets, "redis8" the commands that Redis has added
+since 7.4, and "scaling" compares HyperKV on 1, 2, 4... cores with the same number of single-core servers.
 
-The profile seed offers SET, GET and a mix of them at promised rates, and then runs
-eight scenarios: expiry, 10 and 50 clients, large values, eviction and memory pressure.
-The last two are left out on a server that is named by its address.
+The cluster-* sections compare three nodes with Redis Cluster, a single HyperKV, and etcd if it is on
+PATH. They also measure how long a client stalls while nodes fail and restart.
 
-The profile cache compares servers that evict: hit rates at equal numbers of keys
-(over a tenth of --keyspace), writes and reads in a full cache (of 100 bytes times
---keyspace), and resident memory against the limit (twice --big-keys pass through it).
-A profile fails unless all its promises are kept.`,
+The "seed" profile runs SET, GET and a mix of both at target rates, followed by eight scenarios,
+covering expiry, 10 and 50 clients, large values, eviction and memory pressure. The last two are
+skipped for a server that is given by its address.
+
+The "cache" profile compares eviction: hit rates with equal numbers of keys (over a tenth of
+--keyspace), writes and reads in a full cache (100 bytes times --keyspace), and resident memory against
+the limit (while twice --big-keys keys are written). A profile fails if it misses any target.`,
 		Example: `  hyperkv bench -t set,get -n 1000000 -P 16 -r 1000000
   hyperkv bench --mix get:70,set:30 --rate 100000 --test-time 30s --html report.html
   hyperkv bench --command 'HSET __key__ __field__ __data__' -r 100000
   hyperkv bench --cluster -p 7001 -t set,get -P 16 --fill
   hyperkv bench --compare --out bench/RESULTS.md --raw bench/results.json --html bench/report.html
   hyperkv bench --compare --sections messages,scripts,tls --raw again.json
+  hyperkv bench --compare --sections targets --rounds 3 --test-time 1500ms
+  hyperkv bench --compare --sections targets --no-peers --previous /usr/bin/hyperkv
+  hyperkv bench --compare --sections scaling --out scaling.md --html scaling.html
   hyperkv bench --from bench/results.json --from again.json --out bench/RESULTS.md
   hyperkv bench --profile seed
   hyperkv bench --profile cache --trace requests.txt.gz
@@ -112,58 +118,59 @@ A profile fails unless all its promises are kept.`,
 	flags.SortFlags = false
 	f.add(flags, benchmarkNames)
 	flags.Lookup("host").DefValue, flags.Lookup("port").DefValue = defaultHost, defaultPort
-	flags.IntVar(&f.database, "dbnum", 0, "database number")
-	flags.BoolVarP(&f.resp3, "resp3", "3", false, "speak RESP3")
-	flags.BoolVar(&f.cluster, "cluster", false, "the server is a node of a cluster: load all its leaders")
+	flags.IntVar(&f.database, "dbnum", 0, "Database number.")
+	flags.BoolVarP(&f.resp3, "resp3", "3", false, "Use RESP3.")
+	flags.BoolVar(&f.cluster, "cluster", false, "Cluster mode: send load to all leaders.")
 
-	flags.StringVarP(&f.tests, "tests", "t", "set,get", "tests to run one after the other")
-	flags.StringVar(&f.mix, "mix", "", "one test that mixes commands, such as get:70,set:30")
-	flags.StringVar(&f.ratio, "ratio", "", "one test with SET:GET in this ratio, such as 1:10")
-	flags.StringArrayVar(&f.commands, "command", nil, "command template; several form a mix")
-	flags.IntSliceVar(&f.commandRatios, "command-ratio", nil, "weights of the command templates, in their order")
-	flags.IntVarP(&f.connections, "clients", "c", 50, "connections")
-	flags.IntVar(&f.threads, "threads", 1, "generator threads")
-	flags.IntVarP(&f.pipeline, "pipeline", "P", 1, "requests per burst; with --rate, most requests in flight per connection")
-	flags.Int64VarP(&f.requests, "requests", "n", 100_000, "requests per test")
-	flags.DurationVar(&f.testTime, "test-time", 0, "bound a test by time and not by requests; with --compare, the time of one run")
-	flags.DurationVar(&f.warmup, "warmup", 0, "time before measuring begins")
-	flags.DurationVar(&f.timeout, "timeout", 30*time.Second, "give up when no reply comes for so long")
-	flags.Float64Var(&f.rate, "rate", 0, "open loop: requests per second, all connections together")
-	flags.StringVarP(&f.dataSize, "data-size", "d", "32", "bytes of a value, or a range such as 10-100")
-	flags.StringVar(&f.dataSizeRange, "data-size-range", "", "range of value sizes; overrides --data-size")
-	flags.Uint64VarP(&f.keyspace, "keyspace", "r", 1_000_000, "number of keys")
-	flags.StringVar(&f.keyPattern, "key-pattern", "uniform", "uniform, sequential, zipf or gaussian (or R, S, Z, G)")
-	flags.StringVar(&f.keyPrefix, "key-prefix", "key:", "text before the key's number")
-	flags.IntVar(&f.keySize, "key-size", 0, "bytes of a key; 0 means 16, or more if the keyspace needs it")
-	flags.Float64Var(&f.zipfExponent, "key-zipf-exp", 0.99, "zipf: exponent")
-	flags.Float64Var(&f.keyMedian, "key-median", 0, "gaussian: centre; 0 means the middle of the keyspace")
-	flags.Float64Var(&f.keyStddev, "key-stddev", 0, "gaussian: standard deviation; 0 means a sixth of the keyspace")
-	flags.Uint64Var(&f.seed, "seed", 1, "seed of the random numbers")
-	flags.BoolVar(&f.fill, "fill", false, "write every key once before the first test")
+	flags.StringVarP(&f.tests, "tests", "t", "set,get", "Tests to run, in order.")
+	flags.StringVar(&f.mix, "mix", "", "Run one test with a mix of commands, such as get:70,set:30.")
+	flags.StringVar(&f.ratio, "ratio", "", "Run one test with this SET:GET ratio, such as 1:10.")
+	flags.StringArrayVar(&f.commands, "command", nil, "Command template. Repeat the flag for a mix.")
+	flags.IntSliceVar(&f.commandRatios, "command-ratio", nil, "Weights of the command templates, in order.")
+	flags.IntVarP(&f.connections, "clients", "c", 50, "Number of connections.")
+	flags.IntVar(&f.threads, "threads", 1, "Number of load generator threads.")
+	flags.IntVarP(&f.pipeline, "pipeline", "P", 1, "Pipeline depth. With --rate, the maximum number of requests in flight per connection.")
+	flags.Int64VarP(&f.requests, "requests", "n", 100_000, "Requests per test.")
+	flags.DurationVar(&f.testTime, "test-time", 0, "Duration of a test, instead of --requests. With --compare, the duration of one run.")
+	flags.DurationVar(&f.warmup, "warmup", 0, "Warm-up time before measuring.")
+	flags.DurationVar(&f.timeout, "timeout", 30*time.Second, "Give up if no reply arrives for this long.")
+	flags.Float64Var(&f.rate, "rate", 0, "Open loop: total requests per second.")
+	flags.StringVarP(&f.dataSize, "data-size", "d", "32", "Value size in bytes, or a range such as 10-100.")
+	flags.StringVar(&f.dataSizeRange, "data-size-range", "", "Range of value sizes. Overrides --data-size.")
+	flags.Uint64VarP(&f.keyspace, "keyspace", "r", 1_000_000, "Number of keys.")
+	flags.StringVar(&f.keyPattern, "key-pattern", "uniform", "Key distribution: uniform, sequential, zipf or gaussian (or R, S, Z, G).")
+	flags.StringVar(&f.keyPrefix, "key-prefix", "key:", "Key prefix.")
+	flags.IntVar(&f.keySize, "key-size", 0, "Key size in bytes. 0 means 16, or more if the keyspace needs it.")
+	flags.Float64Var(&f.zipfExponent, "key-zipf-exp", 0.99, "Exponent of the zipf distribution.")
+	flags.Float64Var(&f.keyMedian, "key-median", 0, "Center of the gaussian distribution. 0 means the middle of the keyspace.")
+	flags.Float64Var(&f.keyStddev, "key-stddev", 0, "Standard deviation of the gaussian distribution. 0 means a sixth of the keyspace.")
+	flags.Uint64Var(&f.seed, "seed", 1, "Random seed.")
+	flags.BoolVar(&f.fill, "fill", false, "Write every key once before the first test.")
 
-	flags.BoolVarP(&f.quiet, "quiet", "q", false, "print one line per test")
-	flags.BoolVar(&f.csv, "csv", false, "print CSV")
-	flags.StringVar(&f.json, "json", "", "write the results to this file as JSON")
-	flags.StringVar(&f.html, "html", "", "write a report with charts to this file")
-	flags.StringVar(&f.hgrm, "hgrm", "", "write the latency distribution to this file in HdrHistogram's format")
+	flags.BoolVarP(&f.quiet, "quiet", "q", false, "Print one line per test.")
+	flags.BoolVar(&f.csv, "csv", false, "Print CSV.")
+	flags.StringVar(&f.json, "json", "", "Write the results to this file as JSON.")
+	flags.StringVar(&f.html, "html", "", "Write a report with charts to this file.")
+	flags.StringVar(&f.hgrm, "hgrm", "", "Write the latency distribution to this file in HdrHistogram format.")
 
-	flags.BoolVar(&f.compare, "compare", false, "start HyperKV and the peers found on PATH and compare them")
-	flags.BoolVar(&f.memory, "memory", false, "compare resident memory per key only")
-	flags.StringVar(&f.profile, "profile", "", "check a profile's promises: seed or cache")
-	flags.StringArrayVar(&f.traces, "trace", nil, "also measure hit rates on this file: one key per line, plain or gzip; may be repeated")
-	flags.StringVar(&f.subject, "subject", "", "executable to measure as the subject; default: this one")
-	flags.StringSliceVar(&f.peers, "peers", nil, "peers' executables; default: redis-server and valkey-server, if found")
-	flags.BoolVar(&f.noPeers, "no-peers", false, "compare with nobody")
-	flags.StringSliceVar(&f.sections, "sections", nil, "parts of the comparison: "+joinSections())
-	flags.IntVar(&f.rounds, "rounds", 3, "rounds of the comparison")
-	flags.IntVar(&f.kills, "kills", bench.KillsJudged, "how often the section cluster-kill kills a node")
-	flags.Uint64Var(&f.bigKeys, "big-keys", 10_000_000, "keys of the comparison's fill, and of its snapshots (5 million of them, unless this is given); 0 leaves out both, and cache-memory")
-	flags.StringVar(&f.dir, "dir", "", "where the compared servers keep their files; default: the system's temporary directory")
-	flags.StringVar(&f.out, "out", "", "write the comparison to this file as Markdown")
-	flags.StringVar(&f.raw, "raw", "", "write the comparison's raw data to this file as JSON")
-	flags.StringArrayVar(&f.from, "from", nil, "measure nothing: report the comparison whose raw data is in this file; given again, "+
-		"what the later file has measured replaces the same in those before")
-	flags.BoolVar(&f.strict, "strict", false, "fail when a bar of the comparison is missed")
+	flags.BoolVar(&f.compare, "compare", false, "Start HyperKV and its peers, and compare them.")
+	flags.BoolVar(&f.memory, "memory", false, "Compare only resident memory per key.")
+	flags.StringVar(&f.profile, "profile", "", "Check the targets of a profile: seed or cache.")
+	flags.StringArrayVar(&f.traces, "trace", nil, "Also measure hit rates on this trace file: one key per line, plain or gzip. Can be repeated.")
+	flags.StringVar(&f.subject, "subject", "", "Server executable under test. Default: this one.")
+	flags.StringSliceVar(&f.peers, "peers", nil, "Executables of the peers. Default: $REDIS8 and $VALKEY9, or redis-server and valkey-server on PATH.")
+	flags.IntVar(&f.ioThreads, "io-threads", 0, "io-threads for each peer's second run. 1 skips that run. 0 means all cores but one, from 2 to 8.")
+	flags.StringVar(&f.previous, "previous", "", "Executable of an earlier HyperKV, for a regression check: no workload may be more than 5% slower.")
+	flags.BoolVar(&f.noPeers, "no-peers", false, "Run the comparison without peers.")
+	flags.StringSliceVar(&f.sections, "sections", nil, "Sections of the comparison to run: "+joinSections()+".")
+	flags.IntVar(&f.rounds, "rounds", 3, "Number of rounds in the comparison.")
+	flags.IntVar(&f.kills, "kills", bench.KillsJudged, "Number of node kills in the cluster-kill section.")
+	flags.Uint64Var(&f.bigKeys, "big-keys", 10_000_000, "Number of keys in the fill and snapshot tests (snapshots use 5 million unless this is set). 0 skips both, and cache-memory.")
+	flags.StringVar(&f.dir, "dir", "", "Directory for the compared servers' data. Default: the system's temporary directory.")
+	flags.StringVar(&f.out, "out", "", "Write the comparison to this file as Markdown.")
+	flags.StringVar(&f.raw, "raw", "", "Write the comparison's raw data to this file as JSON.")
+	flags.StringArrayVar(&f.from, "from", nil, "Report on the raw data in this file instead of measuring. Can be repeated: later files override earlier results.")
+	flags.BoolVar(&f.strict, "strict", false, "Fail if the comparison misses a target.")
 	cmd.MarkFlagsMutuallyExclusive("compare", "memory", "profile", "from")
 	cmd.MarkFlagsMutuallyExclusive("mix", "ratio", "command", "tests")
 	cmd.MarkFlagsMutuallyExclusive("requests", "test-time")
@@ -183,6 +190,12 @@ func (f *benchFlags) run(ctx context.Context, cmd *cobra.Command) error {
 	}
 	if f.kills < 1 {
 		return errors.New("--kills must be at least 1")
+	}
+	if f.ioThreads < 0 {
+		return errors.New("--io-threads must not be negative")
+	}
+	if f.previous != "" && !f.compare {
+		return errors.New("--previous needs --compare")
 	}
 	if len(f.traces) > 0 && !f.measuresHitRates() {
 		return errors.New("--trace needs the section cache-hits of --profile cache or --compare")
@@ -359,11 +372,13 @@ func (f *benchFlags) plan(cmd *cobra.Command) (bench.Plan, error) {
 			return bench.Plan{}, err
 		}
 		subject = own
+	} else if path, err := bench.Executable(subject); err == nil { // a missing subject is reported by its start
+		subject = path
 	}
 	p := bench.Plan{
 		Subject: bench.ServerAt(subject), Rounds: f.rounds, Duration: f.testTime, Warmup: f.warmup,
 		Connections: f.connections, Threads: f.threads, Keys: f.keyspace, BigKeys: f.bigKeys, Tool: bench.ToolOnPath(),
-		SnapshotKeys: snapshotKeys, Kills: f.kills,
+		SnapshotKeys: snapshotKeys, Kills: f.kills, IOThreads: cmp.Or(f.ioThreads, bench.DefaultIOThreads()),
 		Progress: func(format string, args ...any) { fmt.Fprintf(cmd.ErrOrStderr(), format+"\n", args...) },
 	}
 	if f.dir != "" { // the servers work elsewhere
@@ -393,20 +408,26 @@ func (f *benchFlags) plan(cmd *cobra.Command) (bench.Plan, error) {
 	if !f.noPeers {
 		p.Etcd = bench.EtcdOnPath()
 	}
+	var err error
+	if f.previous != "" {
+		if p.Previous, err = bench.Executable(f.previous); err != nil {
+			return bench.Plan{}, fmt.Errorf("--previous: %w", err)
+		}
+	}
 	switch {
 	case f.noPeers:
 	case len(f.peers) > 0:
 		for _, peer := range f.peers {
-			path, err := exec.LookPath(peer)
+			path, err := bench.Executable(peer)
 			if err != nil {
 				return bench.Plan{}, err
 			}
 			p.Peers = append(p.Peers, bench.ServerAt(path))
 		}
 	default:
-		p.Peers = bench.PeersOnPath()
+		p.Peers, err = bench.FindPeers()
 	}
-	return p, nil
+	return p, err
 }
 
 // comparison measures one, or reads what an earlier one has measured.
@@ -451,7 +472,7 @@ func readComparisons(paths []string) (all *bench.Comparison, err error) {
 
 func (f *benchFlags) runComparison(ctx context.Context, cmd *cobra.Command) error {
 	c, err := f.comparison(ctx, cmd)
-	if err != nil {
+	if c == nil {
 		return err
 	}
 	beside := func(path string) string {
@@ -468,7 +489,7 @@ func (f *benchFlags) runComparison(ctx context.Context, cmd *cobra.Command) erro
 	if data == "" && len(f.from) == 1 {
 		data = f.from[0]
 	}
-	err = errors.Join(
+	err = errors.Join(err, // of the sections that have failed
 		bench.WriteComparison(cmd.OutOrStdout(), c),
 		save(f.out, func(w io.Writer) error { return bench.WriteMarkdown(w, c, beside(data), beside(f.html)) }),
 		save(raw, func(w io.Writer) error { return bench.WriteJSON(w, c) }),

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -89,4 +90,29 @@ func TestCacheProfileChecksItsFlags(t *testing.T) {
 	f("--profile cache --sections cluster", "cluster-set is no part of the profile")
 	f("--profile cache --cluster", "--compare --sections cluster")
 	f("--compare --kills 0", "at least 1")
+}
+
+// Peers are named by variables, and an earlier build by a path that may be relative.
+func TestComparisonFindsItsServers(t *testing.T) {
+	binary, redis := testkit.Binary(t), testkit.Program(t, "redis-server")
+	t.Chdir(t.TempDir())
+	if err := os.Symlink(binary, "old"); err != nil {
+		t.Fatal(err)
+	}
+	f := func(variable, args, want string) {
+		t.Helper()
+		t.Setenv("REDIS8", redis)
+		t.Setenv("VALKEY9", variable)
+		out, errs, _ := hyperkv(t, append([]string{"bench", "--subject", binary}, strings.Fields(args)...)...)
+		if !regexp.MustCompile(want).MatchString(out + errs) {
+			t.Errorf("%s: %q, want %q", args, out+errs, want)
+		}
+	}
+	const nothing = "--compare --sections fill --big-keys 0 "
+	f(redis, nothing+"--previous ./old", `\nHyperKV \S+, previous HyperKV \S+, Redis \S+, Valkey \S+, Redis io-threads \S+, Valkey io-threads \S+\n`)
+	f(redis, nothing+"--io-threads 1", `\nHyperKV \S+, Redis \S+, Valkey \S+\n`)
+	f("./absent", nothing, "VALKEY9: .*absent")
+	f(redis, nothing+"--previous ./absent", "--previous: .*absent")
+	f(redis, nothing+"--io-threads -1", "must not be negative")
+	f(redis, "--memory --previous ./old", "--previous needs --compare")
 }

@@ -23,19 +23,27 @@ import (
 
 func newCheckCommand() *cobra.Command {
 	var o datatools.CheckOptions
+	var read importexport.ReadOptions
 	cmd := &cobra.Command{
 		Use: "check PATH", Args: cobra.ExactArgs(1),
-		Short: "Check a configuration file, a data directory, or a file of a Redis",
-		Long: `Check a configuration file: list all its mistakes, and warn of what a start would stumble over
-here and now, such as a folder that is missing or a port in use. Or read everything in a data
-directory that no server uses: every snapshot and every log, contents included. It says what
-is there, what is damaged, and what a start would load and repeat, or why it would be refused.
-It runs the commands of the log on the data, which takes as much memory as a start.
-Of an RDB file or an append-only file of a Redis it says whether all of it can be imported, and
-what would be left out.
+		Short: "Check a configuration file, a data directory, or an RDB or AOF file",
+		Long: `Check a file or a directory. What is checked depends on PATH.
 
-The exit code is 1 when a start would be refused, or when something is damaged and was not
-repaired. Keep a copy of the directory before you use --repair.`,
+For a configuration file, list all errors, and warn about anything that would keep a server from
+starting on this machine, such as a missing directory or a port in use.
+
+For the data directory of a stopped server, read every snapshot and the whole AOF. Report what is
+there, what is corrupt, and what the server would load and replay, or why it would refuse to start.
+Replaying the AOF takes as much memory as starting the server.
+
+For an RDB file, an AOF or an appendonlydir from Redis or Valkey, report what "hyperkv import" would:
+whether it can be imported, and all that is unsupported or would be skipped.
+
+The exit code is 1 if a server would refuse to start, or if corruption was found and not repaired.
+Copy the directory before you use --repair.`,
+		Example: `  hyperkv check /etc/hyperkv/hyperkv.yaml
+  hyperkv check /var/lib/hyperkv
+  hyperkv check dump.rdb`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			meter, out := showProgress(cmd)
 			defer meter.Stop()
@@ -47,7 +55,9 @@ repaired. Keep a copy of the directory before you use --repair.`,
 				return err
 			case archive.Folder(args[0]).Holds():
 				return fmt.Errorf("%s is an archive of backups: \"hyperkv backup verify %s\" reads it", args[0], shell.Quote(shell.Path(args[0])))
-			case info.IsDir():
+			case read != importexport.ReadOptions{} && !importexport.IsDataset(args[0]):
+				return errors.New("--skip-unsupported and --aof-load-corrupt-tail-max-size are for an RDB file or an AOF of Redis")
+			case info.IsDir() && !importexport.IsDataset(args[0]):
 				return datatools.CheckWith(out, meter, args[0], o)
 			}
 			if o.Repair {
@@ -57,14 +67,14 @@ repaired. Keep a copy of the directory before you use --repair.`,
 				return errors.New("--no-replay is for a data directory")
 			}
 			if importexport.IsDataset(args[0]) {
-				return importexport.Check(cmd.Context(), out, meter, args[0])
+				return importexport.CheckWith(cmd.Context(), out, meter, args[0], read)
 			}
 			return checkConfig(cmd, args[0])
 		},
 	}
-	cmd.Flags().BoolVar(&o.Repair, "repair", false, "Cut logs off where they are damaged, unless a snapshot holds what is damaged; remove snapshots that "+
-		"cannot be read and that a start can do without; detach the newest from a log that is gone. It says what is lost.")
-	cmd.Flags().BoolVar(&o.NoReplay, "no-replay", false, "Read the log without running its commands. This needs little memory, and misses a command that a start would reject.")
+	cmd.Flags().BoolVar(&o.Repair, "repair", false, "Truncate the AOF where it is corrupt, unless a snapshot covers that part. Delete unreadable snapshots that are not needed. Detach the newest snapshot from a missing AOF. Prints what is lost.")
+	cmd.Flags().BoolVar(&o.NoReplay, "no-replay", false, "Read the AOF without replaying it. This needs little memory, but misses commands that the server would reject.")
+	addReadFlags(cmd.Flags(), &read)
 	return cmd
 }
 

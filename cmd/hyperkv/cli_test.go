@@ -12,17 +12,10 @@ import (
 
 	"hyperkv/engine"
 	"hyperkv/internal/config"
+	"hyperkv/internal/systemtest"
 )
 
-// The settings of whoever runs the tests are not part of them; what steers tests is.
-func init() {
-	for _, variable := range os.Environ() {
-		name, _, _ := strings.Cut(variable, "=")
-		if setting, ours := strings.CutPrefix(name, config.EnvPrefix); ours && !strings.HasPrefix(setting, "TEST_") && !strings.HasPrefix(setting, "REQUIRE_") {
-			_ = os.Unsetenv(name)
-		}
-	}
-}
+func init() { systemtest.ClearSettings() }
 
 // hyperkv runs the command line inside the test and returns what main would
 // print.
@@ -40,15 +33,6 @@ func hyperkv(t *testing.T, args ...string) (stdout, stderr string, failed bool) 
 	return out.String(), errs.String(), failed
 }
 
-func write(t *testing.T, text string) string {
-	t.Helper()
-	path := filepath.Join(t.TempDir(), "hyperkv.yaml")
-	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	return path
-}
-
 func TestCommandLineMistakes(t *testing.T) {
 	f := func(want string, args ...string) {
 		t.Helper()
@@ -58,9 +42,10 @@ func TestCommandLineMistakes(t *testing.T) {
 		}
 	}
 	f("hyperkv: unknown flag: --prot; did you mean --port?\n", "--prot", "1")
+	f("hyperkv: unknown flag: --quantum-depth ("+config.NewerSettingAdvice+")\n", "--quantum-depth", "1")
 	f("hyperkv: unknown flag: --shrads; did you mean --shards?\n", "serve", "--shrads", "1")
 	f("hyperkv: 1 mistake in the configuration\n  --daemon: "+config.DaemonRefused+"; remove the setting or set it to no\n", "--daemon")
-	sentinel := write(t, "port 26379\nsentinel monitor store 127.0.0.1 6379 1\nsentinel auth-pass store x\n")
+	sentinel := systemtest.WriteConfig(t, "port 26379\nsentinel monitor store 127.0.0.1 6379 1\nsentinel auth-pass store x\n")
 	conf := sentinel + ".conf"
 	if err := os.Rename(sentinel, conf); err != nil {
 		t.Fatal(err)
@@ -71,7 +56,7 @@ func TestCommandLineMistakes(t *testing.T) {
 	f("hyperkv: 1 mistake in the configuration\n  "+conf+":2: sentinel: "+config.SentinelRefused+"\n", conf)
 	f("hyperkv: 2 mistakes in the configuration\n"+
 		"  --port: want a whole number from 0 to 65535, not \"x\"\n"+
-		"  --storage-backend: want memory, lmdb, rocksdb, or the name of a backend of your own\n",
+		"  --storage-backend: want memory, lmdb, rocksdb, external, or the name of a backend of your own\n",
 		"serve", "-p", "x", "--storage-backend", "lm db")
 	if !strings.Contains(config.DaemonRefused, "systemd") {
 		t.Error("the refusal does not name systemd")
@@ -81,11 +66,11 @@ func TestCommandLineMistakes(t *testing.T) {
 func TestCheck(t *testing.T) {
 	t.Setenv("HYPERKV_PORT", "not looked at")
 	t.Setenv("CHECKED", "7000")
-	good := write(t, "port: ${CHECKED}\ncluster_config_file: x\n")
+	good := systemtest.WriteConfig(t, "port: ${CHECKED}\ncluster_config_file: x\n")
 	if out, errs, failed := hyperkv(t, "check", good); failed || errs != "" || !strings.HasSuffix(out, ": ok\n") || !strings.Contains(out, "note: cluster_config_file") {
 		t.Errorf("%q %q", out, errs)
 	}
-	bad := write(t, "prot: 1\nport: x\n")
+	bad := systemtest.WriteConfig(t, "prot: 1\nport: x\n")
 	out, errs, failed := hyperkv(t, "check", bad)
 	want := "hyperkv: 2 mistakes in the configuration\n  " + bad + ":1: prot: unknown setting; did you mean port?\n  " +
 		bad + ":2: port: want a whole number from 0 to 65535, not \"x\"\n"
@@ -96,7 +81,7 @@ func TestCheck(t *testing.T) {
 
 func TestConfigShow(t *testing.T) {
 	t.Setenv("HYPERKV_TIMEOUT", "5")
-	t.Setenv(config.EnvFile, write(t, "port: 7000\nauth_password: hunter2\n"))
+	t.Setenv(config.EnvFile, systemtest.WriteConfig(t, "port: 7000\nauth_password: hunter2\n"))
 	out, errs, failed := hyperkv(t, "config", "show", "--origin", "--databases", "3")
 	if failed {
 		t.Fatal(errs)
@@ -123,7 +108,7 @@ func TestConfigShow(t *testing.T) {
 		t.Error("the password is shown")
 	}
 	// What is shown is a configuration file.
-	if _, errs, failed := hyperkv(t, "check", write(t, out)); failed {
+	if _, errs, failed := hyperkv(t, "check", systemtest.WriteConfig(t, out)); failed {
 		t.Error(errs)
 	}
 	all, _, _ := hyperkv(t, "config", "show", "--all")

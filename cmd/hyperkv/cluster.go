@@ -18,31 +18,43 @@ const nodePatience = 20 * time.Second
 
 func newClusterCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "cluster", Short: "Look at a cluster, and move its leads, replicas and slots", Args: cobra.NoArgs,
-		Long: "Each command asks one node, which may be any: the one that --host and --port name, or the configuration.",
-		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
+		Use: "cluster", Short: "Show the status of a cluster, and move its leaders, replicas and slots", Args: cobra.NoArgs,
+		Long:    "Manage a cluster through any of its nodes. Name the node with --host and --port, or in the configuration.",
+		Example: "  hyperkv cluster status -h 10.0.0.1\n  hyperkv cluster drain node3\n  hyperkv cluster move 100-199 --to 2",
+		RunE:    func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	var asJSON, wait, undo bool
 	var to int
-	status := clusterCommand(cmd, "status", "Show nodes and groups: who leads, since when, and who lags", cobra.NoArgs,
+	status := clusterCommand(cmd, "status", "Show nodes and Raft groups, with leaders and replication lag", cobra.NoArgs,
 		func(ctx context.Context, t *clustertools.Tool, _ []string) error { return t.Status(ctx, asJSON, wait) })
 	status.Flags().BoolVar(&asJSON, "json", false, "Print JSON.")
-	status.Flags().BoolVar(&wait, "wait", false, "Wait until all nodes answer, all replicas are ready, and they and the leads are balanced.")
-	clusterCommand(cmd, "transfer NODE|auto [GROUP...]", "Have a node lead some groups or all, or leave that to the cluster again", cobra.MinimumNArgs(1),
+	status.Flags().BoolVar(&wait, "wait", false, "Wait until all nodes respond, all replicas are ready, and replicas and leaders are balanced.")
+	clusterCommand(cmd, "transfer NODE|auto [GROUP...]", "Transfer the leadership of some or all groups to a node, or return to automatic balancing", cobra.MinimumNArgs(1),
 		func(ctx context.Context, t *clustertools.Tool, args []string) error {
 			return t.Transfer(ctx, args[0], args[1:])
 		})
-	drain := clusterCommand(cmd, "drain NODE", "Move the leads and replicas of a node to others", cobra.ExactArgs(1),
+	drain := clusterCommand(cmd, "drain NODE", "Move all leaders and replicas off a node", cobra.ExactArgs(1),
 		func(ctx context.Context, t *clustertools.Tool, args []string) error {
 			if undo {
 				return t.Undrain(args[0])
 			}
 			return t.Drain(ctx, args[0])
 		})
-	drain.Flags().BoolVar(&undo, "undo", false, "Give the node its share again.")
-	clusterCommand(cmd, "remove NODE", "Take a node out of the cluster, running or not", cobra.ExactArgs(1),
+	drain.Flags().BoolVar(&undo, "undo", false, "Let the node take leaders and replicas again.")
+	clusterCommand(cmd, "remove NODE", "Remove a node from the cluster, whether it is up or down", cobra.ExactArgs(1),
 		func(ctx context.Context, t *clustertools.Tool, args []string) error { return t.Remove(ctx, args[0]) })
-	move := clusterCommand(cmd, "move SLOTS... --to SHARD", "Move slots, such as 100-199, to another shard", cobra.MinimumNArgs(1),
+	var force bool
+	const forceUsage = "Make the change even if the data would not fit into max_memory."
+	clusterCommand(cmd, "reshard SHARDS", "Spread the hash slots evenly over fewer or more shards", cobra.ExactArgs(1),
+		func(ctx context.Context, t *clustertools.Tool, args []string) error {
+			return t.Reshard(ctx, args[0], force)
+		}).Flags().BoolVar(&force, "force", false, forceUsage)
+	clusterCommand(cmd, "set replication-factor COPIES", "Change the number of replicas of each shard", cobra.ExactArgs(2),
+		func(ctx context.Context, t *clustertools.Tool, args []string) error {
+			return t.Set(ctx, args[0], args[1], force)
+		}).Flags().BoolVar(&force, "force", false, forceUsage)
+	addRecoverCommand(cmd)
+	move := clusterCommand(cmd, "move SLOTS... --to SHARD", "Move hash slots, such as 100-199, to another shard", cobra.MinimumNArgs(1),
 		func(ctx context.Context, t *clustertools.Tool, args []string) error {
 			var ranges []slot.Range
 			for text := range strings.SplitSeq(strings.Join(args, ","), ",") {
@@ -54,7 +66,7 @@ func newClusterCommand() *cobra.Command {
 			}
 			return t.Move(ctx, ranges, to)
 		})
-	move.Flags().IntVar(&to, "to", 0, "The shard that is to have them.")
+	move.Flags().IntVar(&to, "to", 0, "Destination shard.")
 	_ = move.MarkFlagRequired("to") // which is there
 	return cmd
 }
@@ -84,7 +96,7 @@ func clusterCommand(parent *cobra.Command, use, short string, args cobra.Positio
 		return run(ctx, t, args)
 	}}
 	flags.add(cmd.Flags())
-	cmd.Flags().DurationVar(&timeout, "timeout", time.Hour, "How long to wait.")
+	cmd.Flags().DurationVar(&timeout, "timeout", time.Hour, "Maximum time to wait.")
 	parent.AddCommand(cmd)
 	return cmd
 }

@@ -208,7 +208,7 @@ func writeCommands(p *bytes.Buffer, list []redisCommand, own map[string]*engine.
 		p.WriteString("\n")
 	}
 
-	fmt.Fprint(p, "## Commands beyond Redis 7.4\n\nOptions that came later to commands of Redis 7.4 are named in [commands.md](commands.md), "+
+	fmt.Fprint(p, "## Commands beyond Redis 7.4\n\nNewer options of Redis 7.4 commands are listed in [commands.md](commands.md), "+
 		"under \"changed in\".\n\n| command | from | what it does |\n|---|---|---|\n")
 	var more []string
 	for name, c := range own {
@@ -293,8 +293,8 @@ const examplesMax = 2
 
 func writeDifferences(p *bytes.Buffer, all []difference) {
 	fmt.Fprint(p, "## Replies that differ\n\n"+
-		"Every transcript is also played to a real redis-server (7.0 at present). These are the places where its\n"+
-		"answer is another one, and why HyperKV's stays as it is.\n\n| for example | what differs | transcript |\n|---|---|---|\n")
+		"Every test transcript also runs against a real redis-server (currently 7.0). These are the cases where its\n"+
+		"reply differs from HyperKV's, and why.\n\n| for example | what differs | transcript |\n|---|---|---|\n")
 	for _, d := range all {
 		var examples []string
 		for _, command := range d.commands {

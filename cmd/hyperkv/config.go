@@ -11,12 +11,15 @@ import (
 )
 
 func newConfigCommand() *cobra.Command {
-	cmd := &cobra.Command{Use: "config", Short: "Show the configuration in force, or all that can be configured"}
+	cmd := &cobra.Command{
+		Use: "config", Short: "Show the effective configuration, or the reference of all settings", Args: cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
+	}
 
 	var origins, all bool
 	show := &cobra.Command{
-		Use: "show", Short: "Print the configuration in force as YAML", Args: cobra.NoArgs,
-		Long: "Prints the configuration that serve would start with, given the same file, environment and flags.",
+		Use: "show", Short: "Print the effective configuration as YAML", Args: cobra.NoArgs,
+		Long: "Print the configuration that the server would start with, given the same file, environment and flags.",
 	}
 	serveFlags(show, func(cmd *cobra.Command, o config.Options) error {
 		c, err := config.Load(o)
@@ -26,11 +29,11 @@ func newConfigCommand() *cobra.Command {
 		_, err = fmt.Fprint(cmd.OutOrStdout(), c.Show(origins, all))
 		return err
 	})
-	show.Flags().BoolVar(&origins, "origin", false, "Say where each value came from.")
-	show.Flags().BoolVar(&all, "all", false, "Include parameters of Redis that have no effect.")
+	show.Flags().BoolVar(&origins, "origin", false, "Show the source of each value.")
+	show.Flags().BoolVar(&all, "all", false, "Include Redis parameters that have no effect.")
 
 	docs := &cobra.Command{
-		Use: "docs", Short: "Print docs/configuration.md", Args: cobra.NoArgs,
+		Use: "docs", Short: "Print the reference of all settings as Markdown", Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			_, err := fmt.Fprint(cmd.OutOrStdout(), config.Reference())
 			return err

@@ -41,13 +41,13 @@ var (
 
 func (f *connectFlags) add(fs *pflag.FlagSet, shown longNames) {
 	f.host.parse, f.port.parse, f.port.kind = parseHost, parsePort, "int"
-	fs.Bool("help", false, "Show this help. So does -h at the end of the line.") // takes -h from cobra
-	fs.VarP(&f.host, "host", "h", "Host of the server.")
-	fs.VarP(&f.port, "port", "p", "Port of the server.")
-	fs.VarP(&f.socket, shown.socket, "s", "Unix socket of the server; overrides host and port.")
-	fs.VarP(&textFlag{parse: f.takeURL}, "uri", "u", "The server as redis://[[USER:]PASSWORD@]HOST[:PORT], or rediss://... for TLS.")
-	fs.Var(&f.user, "user", "User to log in as. Default: the default user.")
-	fs.VarP(&f.password, shown.password, "a", "Password of the user. "+authVariable+" keeps it off the command line.")
+	fs.Bool("help", false, "Show this help. So does -h without a host.") // takes -h from cobra
+	fs.VarP(&f.host, "host", "h", "Server hostname.")
+	fs.VarP(&f.port, "port", "p", "Server port.")
+	fs.VarP(&f.socket, shown.socket, "s", "Server socket. Overrides host and port.")
+	fs.VarP(&textFlag{parse: f.takeURL}, "uri", "u", "Server URL: redis://[[USER:]PASSWORD@]HOST[:PORT], or rediss://... for TLS.")
+	fs.Var(&f.user, "user", "ACL user name. Default: the default user.")
+	fs.VarP(&f.password, shown.password, "a", "Password. Set "+authVariable+" instead to keep it off the command line.")
 	for name, value := range map[string]*textFlag{"unixsocket": &f.socket, "socket": &f.socket, "password": &f.password, "auth": &f.password, "pass": &f.password} {
 		if fs.Lookup(name) == nil {
 			fs.AddFlag(&pflag.Flag{Name: name, Value: value, Hidden: true})

@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"hyperkv/internal/systemtest"
 	"hyperkv/internal/testkit"
 )
 
@@ -43,7 +44,7 @@ func TestToolsTakeTheFlagsOfRedisCLI(t *testing.T) {
 			}
 		}
 	}
-	succeeds(t, "export", "-p", port, "-o", dump)
+	systemtest.Succeeds(t, "export", "-p", port, "-o", dump)
 	t.Setenv(authVariable, password)
 	f(true, "-h", host, "-p", port) // meant for another server: redis-cli goes on too
 
@@ -60,7 +61,7 @@ func TestToolsTakeTheFlagsOfRedisCLI(t *testing.T) {
 }
 
 func TestBareHStaysHelp(t *testing.T) {
-	for _, tool := range []string{"", "serve", "health", "doctor", "top", "cluster", "cluster status", "backup", "backup list", "restore", "import", "export", "bench", "health -p 1"} {
+	for _, tool := range []string{"", "serve", "cli", "health", "doctor", "top", "cluster", "cluster status", "backup", "backup list", "restore", "import", "export", "bench", "health -p 1"} {
 		for _, flag := range []string{"-h", "--help"} {
 			if out, errs, failed := hyperkv(t, append(strings.Fields(tool), flag)...); failed || !strings.Contains(out, "Usage:") {
 				t.Errorf("%s %s: %s%s", tool, flag, out, errs)
@@ -128,6 +129,6 @@ func TestBackupAtAnotherAddress(t *testing.T) {
 	if err := os.Rename(socket, moved); err != nil {
 		t.Fatal(err)
 	}
-	succeeds(t, "backup", dir, filepath.Join(t.TempDir(), "backup"), "-s", moved)
-	fails(t, "another server answers there", "backup", dir, "--to", t.TempDir(), "-u", "redis://"+testkit.StartBinary(t).Addr)
+	systemtest.Succeeds(t, "backup", dir, filepath.Join(t.TempDir(), "backup"), "-s", moved)
+	systemtest.Fails(t, "another server answers there", "backup", dir, "--to", t.TempDir(), "-u", "redis://"+testkit.StartBinary(t).Addr)
 }

@@ -1,14 +1,19 @@
 package main
 
 import (
+	"maps"
 	"net"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strconv"
 	"strings"
 	"testing"
 
+	"github.com/google/go-cmp/cmp"
+
+	"hyperkv/internal/systemtest"
 	"hyperkv/internal/testkit"
 )
 
@@ -38,14 +43,14 @@ func sample(t *testing.T, port, metrics int) string {
 func TestShippedConfiguration(t *testing.T) {
 	t.Parallel()
 	path := sample(t, testkit.FreePort(t), testkit.FreePort(t))
-	if out, code := run(t, "check", path); code != 0 || out != path+": ok\n" {
+	if out, code := systemtest.Run(t, "check", path); code != 0 || out != path+": ok\n" {
 		t.Errorf("check ends with %d: %s", code, out)
 	}
 	// The kit's own flags say where its port and its data are.
 	s := testkit.StartBinary(t, "--config", path, "--data-dir", "./data")
-	c := dial(t, s.Network, s.Addr)
-	expect(t, c, "OK", "SET", "k", "v")
-	if host := ask(t, c, "CONFIG", "GET", "bind"); !strings.Contains(host, "127.0.0.1") {
+	c := testkit.Connect(t, s)
+	testkit.Expect(t, c, "OK", "SET", "k", "v")
+	if host := testkit.Ask(t, c, "CONFIG", "GET", "bind"); !strings.Contains(host, "127.0.0.1") {
 		t.Errorf("it listens on %s", host)
 	}
 }
@@ -97,7 +102,7 @@ func TestCheckForeseesTheStart(t *testing.T) {
 		if c.want == "" {
 			verdict = ": ok\n"
 		}
-		out, code := run(t, "check", path)
+		out, code := systemtest.Run(t, "check", path)
 		if code != 0 || !strings.Contains(out, c.want) || !strings.HasSuffix(out, path+verdict) || strings.Count(out, "\n") != min(len(c.want), 1)+1 {
 			t.Errorf("check ends with %d and not with %q:\n%s\n%s", code, c.want, text, out)
 		}
@@ -108,7 +113,76 @@ func TestCheckForeseesTheStart(t *testing.T) {
 }
 
 func TestCheckOfNothing(t *testing.T) {
-	if out, code := run(t, "check", "/nosuch"); code != 1 || out != "hyperkv: there is no file or directory /nosuch\n" {
+	if out, code := systemtest.Run(t, "check", "/nosuch"); code != 1 || out != "hyperkv: there is no file or directory /nosuch\n" {
 		t.Errorf("check ends with %d: %s", code, out)
+	}
+}
+
+// unitSettings returns the settings of a unit of deploy/ by "[Section]Name". A repeated setting has a line for each value.
+func unitSettings(t *testing.T, file string) map[string]string {
+	t.Helper()
+	settings, section := map[string]string{}, ""
+	for line := range strings.Lines(systemtest.Read(t, "../../deploy", file)) {
+		if name, value, isSetting := strings.Cut(line, "="); strings.HasPrefix(line, "[") {
+			section = strings.TrimSpace(line)
+		} else if isSetting && !strings.HasPrefix(line, "#") {
+			settings[section+name] += value
+		}
+	}
+	return settings
+}
+
+// hyperkv@.service differs from hyperkv.service only in what belongs to one instance.
+func TestTemplateUnitMatchesTheUnit(t *testing.T) {
+	want, got := unitSettings(t, "hyperkv.service"), unitSettings(t, "hyperkv@.service")
+	maps.Copy(want, map[string]string{
+		"[Unit]Description":         "HyperKV server %i, a Redis-compatible key-value store\n",
+		"[Unit]AssertPathExists":    "/etc/hyperkv/%i.yaml\n",
+		"[Service]ExecStart":        strings.Fields(want["[Service]ExecStart"])[0] + " --config /etc/hyperkv/%i.yaml --data-dir /var/lib/hyperkv-%i\n",
+		"[Service]StateDirectory":   "hyperkv-%i\n",
+		"[Service]LogsDirectory":    "hyperkv-%i\n",
+		"[Service]RuntimeDirectory": "hyperkv-%i\n",
+	})
+	if diff := cmp.Diff(want, got); diff != "" {
+		t.Errorf("- expected from hyperkv.service, + hyperkv@.service:\n%s", diff)
+	}
+}
+
+// systemd understands every line of the template, and rates an instance's exposure below 2 of 10.
+func TestTemplateUnitPassesSystemdAnalyze(t *testing.T) {
+	t.Parallel()
+	analyze, dir := testkit.Program(t, "systemd-analyze"), t.TempDir()
+	// "verify" wants the program to exist, and does not run it.
+	unit := strings.Replace(systemtest.Read(t, "../../deploy/hyperkv@.service"), "=/usr/local/bin/hyperkv ", "=/bin/true ", 1)
+	if err := os.WriteFile(filepath.Join(dir, "hyperkv@.service"), []byte(unit), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	instance := filepath.Join(dir, "hyperkv@cache.service")
+	if out, err := exec.Command(analyze, "verify", "--man=no", instance).CombinedOutput(); err != nil || strings.Contains(string(out), "hyperkv") {
+		t.Errorf("verify: %v\n%s", err, out)
+	}
+	out, err := exec.Command(analyze, "security", "--offline=true", "--threshold=20", instance).CombinedOutput()
+	if err != nil || !strings.Contains(string(out), "Overall exposure level for hyperkv@cache.service") {
+		t.Errorf("security: %v\n%s", err, out)
+	}
+}
+
+// Two instances whose files are copies of the sample, with the same data_dir, run side by side and keep their data apart.
+func TestTemplateUnitKeepsInstancesApart(t *testing.T) {
+	t.Parallel()
+	root := t.TempDir()
+	start := func(name string) *testkit.Server {
+		paths := strings.NewReplacer("/etc/hyperkv/%i.yaml", sample(t, testkit.FreePort(t), testkit.FreePort(t)), "/var/lib", root, "%i", name)
+		args := strings.Fields(unitSettings(t, "hyperkv@.service")["[Service]ExecStart"])[1:]
+		for i := range args {
+			args[i] = paths.Replace(args[i])
+		}
+		return testkit.StartBinary(t, args...)
+	}
+	servers := map[string]*testkit.Server{"cache": start("cache"), "queue": start("queue")}
+	for name, s := range servers {
+		c := testkit.Connect(t, s)
+		testkit.Expect(t, c, "OK", "SET", "owner", name, "NX")
+		systemtest.Contains(t, testkit.Ask(t, c, "CONFIG", "GET", "dir"), filepath.Join(root, "hyperkv-"+name))
 	}
 }

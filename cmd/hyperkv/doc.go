@@ -6,10 +6,12 @@
 //	serve                    process, which runs a server
 //	check, backup, restore   datatools, and archiving for archives
 //	import, export           importexport
+//	cli                      cmd/hyperkv/internal/cli
 //	health                   remote
 //	doctor                   doctor
 //	top                      top, which draws what watch sees
 //	bench                    hyperkv/bench
 //
-// "hyperkv" alone means "hyperkv serve". Start with newRootCommand in main.go.
+// "hyperkv" alone means "hyperkv serve". Start with newRootCommand in main.go. usage.go lays out the help,
+// connectflags.go says how a tool names its server, and secrets.go how passwords are kept out of the process list.
 package main

@@ -2,12 +2,15 @@ package main
 
 import (
 	"bytes"
+	"go/scanner"
+	"go/token"
 	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -39,21 +42,28 @@ func TestGeneratedDocs(t *testing.T) {
 }
 
 // pages are the documents of the repository.
-func pages(t *testing.T) (files []string) {
+func pages(t *testing.T) []string {
+	t.Helper()
+	return filesOfTree(t, "*.md")
+}
+
+// filesOfTree returns the files of the repository whose names match a pattern.
+func filesOfTree(t *testing.T, pattern string) (files []string) {
 	t.Helper()
 	err := filepath.WalkDir("../..", func(path string, entry fs.DirEntry, err error) error {
-		switch name := filepath.Base(path); {
+		name := filepath.Base(path)
+		switch matches, _ := filepath.Match(pattern, name); {
 		case err != nil:
 			return err
 		case entry.IsDir() && (name == ".git" || name == "testdata" || name == "bin" || name == "data"):
 			return filepath.SkipDir
-		case strings.HasSuffix(name, ".md"):
+		case matches:
 			files = append(files, path)
 		}
 		return nil
 	})
 	if err != nil || len(files) < 6 {
-		t.Fatalf("pages %q, error %v", files, err)
+		t.Fatalf("%s: files %q, error %v", pattern, files, err)
 	}
 	return files
 }
@@ -100,22 +110,54 @@ func anchors(page string) (names []string) {
 	return names
 }
 
-// Every file and package that the page names is there.
-func TestArchitectureNamesFiles(t *testing.T) {
-	text := read(t, "../../docs/ARCHITECTURE.md")
-	for _, match := range regexp.MustCompile(`\b(?:cmd|engine|shard|netio|resp|bench|internal|persist|cluster|migrate)/[\w/]+(?:\.go)?`).FindAllString(text, -1) {
-		if strings.Contains(text, match+"<") || strings.HasSuffix(match, "/") {
+// pathPattern finds a path from the root of the repository, and fileNamePattern the name of a Go file without a folder.
+var (
+	pathPattern     = regexp.MustCompile(`\b(?:cmd|engine|shard|netio|resp|bench|internal|persist|cluster|migrate|docs)/[\w/]+(?:\.go|\.md)?`)
+	fileNamePattern = regexp.MustCompile(`(?:^|[^\w/*.])(\w+\.go)\b`)
+)
+
+// missingPaths returns the paths that a text names and the repository does not have.
+func missingPaths(text string) (missing []string) {
+	for _, path := range pathPattern.FindAllString(text, -1) {
+		if strings.Contains(text, path+"<") || strings.HasSuffix(path, "/") {
 			continue
 		}
-		if _, err := os.Stat(filepath.Join("../..", match)); err != nil {
-			t.Error(err)
+		if _, err := os.Stat(filepath.Join("../..", path)); err != nil {
+			missing = append(missing, path)
+		}
+	}
+	return missing
+}
+
+// Every file and package that the pages for contributors name is there.
+func TestPagesNameFiles(t *testing.T) {
+	for _, page := range []string{"CONTRIBUTING.md", "docs/ARCHITECTURE.md", "docs/packages.md", "docs/testing.md", "docs/performance.md"} {
+		for _, path := range missingPaths(read(t, "../../"+page)) {
+			t.Errorf("%s names %s, which does not exist", page, path)
+		}
+	}
+}
+
+// Every file and package that a doc.go names is there. A file of another package has to be named by its path from the
+// root of the repository.
+func TestPackageDocsNameFiles(t *testing.T) {
+	for _, doc := range filesOfTree(t, "doc.go") {
+		text := read(t, doc)
+		missing := missingPaths(text)
+		for _, match := range fileNamePattern.FindAllStringSubmatch(text, -1) {
+			if _, err := os.Stat(filepath.Join(filepath.Dir(doc), match[1])); err != nil {
+				missing = append(missing, match[1])
+			}
+		}
+		for _, path := range missing {
+			t.Errorf("%s names %s, which does not exist", strings.TrimPrefix(doc, "../../"), path)
 		}
 	}
 }
 
 // The map names every package, and none twice.
-func TestArchitectureNamesPackages(t *testing.T) {
-	text, times := read(t, "../../docs/ARCHITECTURE.md"), map[string]int{}
+func TestMapNamesPackages(t *testing.T) {
+	text, times := read(t, "../../docs/packages.md"), map[string]int{}
 	for line := range strings.Lines(section(t, text, "The map")) {
 		if row, isRow := strings.CutPrefix(line, "| `"); isRow {
 			names, _, _ := strings.Cut(row, " |")
@@ -143,7 +185,7 @@ func TestArchitectureNamesPackages(t *testing.T) {
 
 // Each section of docs/durability.md and docs/backup.md has tests that hold what it says.
 func TestDurabilityIsTested(t *testing.T) {
-	rows := section(t, read(t, "../../docs/ARCHITECTURE.md"), "How it is tested")
+	rows := section(t, read(t, "../../docs/testing.md"), "Which test holds which promise")
 	for _, heading := range regexp.MustCompile(`(?m)^## (.+)$`).FindAllStringSubmatch(read(t, "../../docs/durability.md")+read(t, "../../docs/backup.md"), -1) {
 		_, row, found := strings.Cut(rows, "\n| "+heading[1]+" | ")
 		if line, _, _ := strings.Cut(row, "\n"); !found || !strings.Contains(line, "_test.go`") {
@@ -161,6 +203,96 @@ func section(t *testing.T, page, heading string) string {
 	}
 	text, _, _ = strings.Cut(text, "\n## ")
 	return text
+}
+
+// The pages for users have the words that operators search for. Code spans are exempt, because they quote messages.
+func TestPagesUseTheFieldsWords(t *testing.T) {
+	// These pages explain the names in the code, or repeat the summaries that COMMAND DOCS replies with.
+	exempt := []string{"ARCHITECTURE.md", "packages.md", "commands.md", "compatibility.md"}
+	files, err := filepath.Glob("../../docs/*.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	prose := map[string]string{}
+	for _, file := range append(files, "../../README.md") {
+		if name := filepath.Base(file); !slices.Contains(exempt, name) {
+			text := linkPattern.ReplaceAllString(codePattern.ReplaceAllString(read(t, file), "``"), "]")
+			prose[name] = strings.Join(strings.Fields(text), " ")
+		}
+	}
+	f := func(dialect, want string) {
+		t.Helper()
+		pattern := regexp.MustCompile(`(?i)\b(?:` + dialect + `)\b`)
+		for name, text := range prose {
+			if found := pattern.FindString(text); found != "" {
+				t.Errorf("%s says %q: write %q", name, found, want)
+			}
+		}
+	}
+	f(`founding|founded|found a (?:new )?cluster`, "bootstrap")
+	f(`hand(?:s|ed|ing)? on|errands?`, "forward")
+	f(`c[ao]mes? to terms`, "TLS handshake")
+	f(`ledger`, "CRDT metadata")
+	f(`HTTP port`, "admin port")
+}
+
+// productStrings returns the string literals of the server's source, one per line. Tests, test helpers, benchmarks and
+// the doctor are left out, because they quote messages that the server may no longer have.
+func productStrings(t *testing.T) string {
+	t.Helper()
+	other := regexp.MustCompile(`_test\.go$|/(testkit|systemtest|bench|doctor|examples)/`)
+	var literals strings.Builder
+	for _, file := range filesOfTree(t, "*.go") {
+		if other.MatchString(filepath.ToSlash(file)) {
+			continue
+		}
+		source := []byte(read(t, file))
+		var s scanner.Scanner
+		s.Init(token.NewFileSet().AddFile(file, -1, len(source)), source, nil, 0)
+		for _, kind, literal := s.Scan(); kind != token.EOF; _, kind, literal = s.Scan() {
+			if text, err := strconv.Unquote(literal); kind == token.STRING && err == nil {
+				literals.WriteString(text + "\n")
+			}
+		}
+	}
+	return literals.String()
+}
+
+// Each message in the first column of troubleshooting.md is in the source. An ellipsis stands for a variable part.
+func TestTroubleshootingQuotesSource(t *testing.T) {
+	literals, quoted := productStrings(t), 0
+	for _, row := range regexp.MustCompile("(?m)^\\| (`.*?) \\|").FindAllStringSubmatch(read(t, "../../docs/troubleshooting.md"), -1) {
+		for _, message := range codePattern.FindAllString(row[1], -1) {
+			quoted++
+			for part := range strings.SplitSeq(strings.Trim(message, "`"), "…") {
+				if !strings.Contains(literals, part) {
+					t.Errorf("troubleshooting.md quotes %s, but no message contains %q", message, part)
+				}
+			}
+		}
+	}
+	if quoted < 30 {
+		t.Errorf("found only %d messages in troubleshooting.md", quoted)
+	}
+}
+
+// Each row of clients.md names a test that exists.
+func TestClientsPageNamesTests(t *testing.T) {
+	named, rows := regexp.MustCompile("`(Test\\w+)` in `([^`]+)`"), 0
+	for line := range strings.Lines(read(t, "../../docs/clients.md")) {
+		if !strings.HasPrefix(line, "| ") || strings.HasSuffix(line, "| test |\n") {
+			continue
+		}
+		rows++
+		if match := named.FindStringSubmatch(line); match == nil {
+			t.Errorf("clients.md names no test in %s", line)
+		} else if !strings.Contains(read(t, "../../"+match[2]), "\nfunc "+match[1]+"(") {
+			t.Errorf("clients.md names %s, which is not in %s", match[1], match[2])
+		}
+	}
+	if rows == 0 {
+		t.Error("clients.md lists no client")
+	}
 }
 
 // The first session of the README is what a client sees.
@@ -190,12 +322,21 @@ func TestReadmeSession(t *testing.T) {
 
 // The bounds that the compatibility page tells users are those of the engine.
 func TestBoundsInPages(t *testing.T) {
-	source, page := read(t, "../../engine/feed.go"), read(t, compatibilityPage)
+	files, err := filepath.Glob("../../engine/*.go")
+	if err != nil {
+		t.Fatal(err)
+	}
+	source, page := "", read(t, compatibilityPage)
+	for _, file := range files {
+		if !strings.HasSuffix(file, "_test.go") {
+			source += read(t, file)
+		}
+	}
 	f := func(constant, sentence string) {
 		t.Helper()
 		match := regexp.MustCompile(constant + ` += (\d+) << 20`).FindStringSubmatch(source)
 		if match == nil {
-			t.Fatalf("engine/feed.go has no %s in MiB", constant)
+			t.Fatalf("package engine has no %s in MiB", constant)
 		}
 		if want := strings.ReplaceAll(sentence, "N", match[1]+" MiB"); !strings.Contains(page, want) {
 			t.Errorf("docs/compatibility.md does not say %q", want)

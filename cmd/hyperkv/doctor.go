@@ -25,13 +25,14 @@ func newDoctorCommand() *cobra.Command {
 		o          = doctor.Options{Resolver: net.DefaultResolver, Machine: doctor.ThisMachine()}
 	)
 	cmd := &cobra.Command{
-		Use: "doctor", Short: "Find what is wrong with this machine, a server and its peers", Args: cobra.NoArgs,
-		Long: `Looks at limits, huge pages, swap, overcommit, the disk, clocks, DNS, peers, versions, the memory
-policy, big keys and clients that do not read, and says what to do about each finding. It asks the
-server that the flags or the configuration name, and the peers of that server. If none runs, it
-looks at this machine and the configuration. It changes no setting and no key.
+		Use: "doctor", Short: "Diagnose problems of this machine, a server and its peers", Args: cobra.NoArgs,
+		Long: `Check resource limits, huge pages, swap, overcommit, the disk, clocks, DNS, peers, versions, the
+eviction policy, big keys and slow clients, and suggest a fix for each finding.
 
-The exit code is 0 if all is well, 2 after warnings, 3 after problems, and 1 if it could not look.`,
+Doctor examines the server that the flags or the configuration name, and that server's peers. If no
+server is running, it checks only this machine and the configuration. It changes no setting or key.
+
+The exit code is 0 if all is well, 2 for warnings, 3 for problems, and 1 if the checks could not run.`,
 		Example: "  hyperkv doctor -c /etc/hyperkv/hyperkv.yaml\n  hyperkv doctor --host 10.0.0.1 --report report.json",
 		RunE: func(cmd *cobra.Command, _ []string) (err error) {
 			o.Named, o.Flags = flags.named(), flags.words()
@@ -75,10 +76,10 @@ The exit code is 0 if all is well, 2 after warnings, 3 after problems, and 1 if 
 	}
 	fs := cmd.Flags()
 	flags.add(fs)
-	fs.BoolVar(&o.NoServer, "no-server", false, "Ask no server: look at this machine and the configuration.")
+	fs.BoolVar(&o.NoServer, "no-server", false, "Check only this machine and the configuration.")
 	fs.BoolVar(&asJSON, "json", false, "Print JSON.")
-	fs.StringVar(&reportFile, "report", "", "Also write this file to hand on: findings, settings and statistics, without secrets, keys, values or clients.")
-	fs.IntVar(&o.KeysMax, "keys", 1_000_000, "How many keys of each server are measured at most. 0 is none.")
-	fs.DurationVar(&o.Timeout, "timeout", 20*time.Second, "How long all of it may take.")
+	fs.StringVar(&reportFile, "report", "", "Also write a support report to this file: findings, settings and statistics, without secrets, keys, values or clients.")
+	fs.IntVar(&o.KeysMax, "keys", 1_000_000, "Maximum number of keys to measure per server. 0 skips the search for big keys.")
+	fs.DurationVar(&o.Timeout, "timeout", 20*time.Second, "Time limit for all checks.")
 	return cmd
 }

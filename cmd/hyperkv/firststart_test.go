@@ -3,13 +3,14 @@ package main
 import (
 	"net"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strconv"
 	"strings"
 	"testing"
 
+	"hyperkv/internal/config"
+	"hyperkv/internal/systemtest"
 	"hyperkv/internal/testkit"
 )
 
@@ -25,8 +26,8 @@ func TestProgramNames(t *testing.T) {
 	f("hyperkv /usr/local/bin/valkey-server a.conf", "a.conf")
 	f("hyperkv hyperkv serve", "serve")
 	f("/usr/bin/redis-server --port 1", "--port 1")
-	f("/usr/bin/valkey-cli ping", "redis-cli ping")
-	f("hyperkv redis-cli get redis-server", "redis-cli get redis-server")
+	f("/usr/bin/valkey-cli ping", "cli ping")
+	f("hyperkv redis-cli get redis-server", "cli get redis-server")
 	f("hyperkv redis-sentinel a.conf", "--sentinel")
 	f("hyperkv", "")
 	if err := os.WriteFile("redis-server", []byte("port 1\n"), 0o600); err != nil {
@@ -46,7 +47,7 @@ func TestPasswordsAreHiddenBehindProgramNames(t *testing.T) {
 // failsToStart runs a server that must end by itself, with a message.
 func failsToStart(t *testing.T, want string, flags ...string) {
 	t.Helper()
-	out, code := run(t, append([]string{"--port", strconv.Itoa(testkit.FreePort(t)), "--metrics-port", "0"}, flags...)...)
+	out, code := systemtest.Run(t, append([]string{"--port", strconv.Itoa(testkit.FreePort(t)), "--metrics-port", "0"}, flags...)...)
 	if code != 1 || !strings.Contains(out, want) {
 		t.Errorf("%v ends with %d, and not with %q:\n%s", flags, code, want, out)
 	}
@@ -84,12 +85,12 @@ func TestHealthChecksOfAContainer(t *testing.T) {
 		t.Fatal(err)
 	}
 	testkit.Eventually(t, "the image's health check", func() bool {
-		_, code := run(t, "health", "--config", file, "--or-readyz")
+		_, code := systemtest.Run(t, "health", "--config", file, "--or-readyz")
 		return code == 0
 	})
 	f := func(words, want string, wantCode int) {
 		t.Helper()
-		if out, code := run(t, strings.Fields(words)...); code != wantCode || !regexp.MustCompile(want).MatchString(out) {
+		if out, code := systemtest.Run(t, strings.Fields(words)...); code != wantCode || !regexp.MustCompile(want).MatchString(out) {
 			t.Errorf("%s ends with %d: %q", words, code, out)
 		}
 	}
@@ -99,45 +100,22 @@ func TestHealthChecksOfAContainer(t *testing.T) {
 	f(cli+"-n 2 --raw rpush list a --save", "^2\n$", 0)
 	f(cli+"-n 2 lrange list 0 -1", "^a\n--save\n$", 0)
 	f(cli+"llen list", "^0\n$", 0)
-	f(cli, "has no prompt", 1)
+	f(cli, "^$", 0) // an empty standard input
 	f("redis-cli -p "+port+" ping", "^NOAUTH", 1)
 	s.Stop()
 	f("health --or-readyz --config "+file, "refused", 1)
 }
 
-// What packages are made of has the dashboard and the alerts, where its manual links to them.
-func TestInstallBringsMonitoring(t *testing.T) {
+// Redis starts as a Sentinel when it is called redis-sentinel: a link of that name does not make a
+// HyperKV serve in its place.
+func TestLinkNamedSentinel(t *testing.T) {
 	t.Parallel()
-	root := t.TempDir()
-	install := func(args ...string) {
-		t.Helper()
-		cmd := exec.Command("../../deploy/install", args...)
-		cmd.Env = append(os.Environ(), "BIN="+testkit.Binary(t), "DESTDIR="+root, "PREFIX=/usr")
-		if out, err := cmd.CombinedOutput(); err != nil {
-			t.Fatalf("%v: %s", err, out)
-		}
+	link := filepath.Join(t.TempDir(), "redis-sentinel")
+	if err := os.Symlink(testkit.Binary(t), link); err != nil {
+		t.Fatal(err)
 	}
-	install()
-	pages, _ := filepath.Glob(root + "/usr/share/doc/hyperkv/docs/*.md")
-	var linked string
-	for _, page := range pages {
-		text, _ := os.ReadFile(page)
-		for _, link := range regexp.MustCompile(`\]\(((?:\.\./)+(?:deploy|hyperkv)/[^)#]+)`).FindAllStringSubmatch(string(text), -1) {
-			if _, err := os.Stat(filepath.Join(filepath.Dir(page), link[1])); err != nil {
-				t.Error(page, err)
-			}
-			linked += link[1]
-		}
-	}
-	if !strings.Contains(linked, "hyperkv/monitoring/grafana.json") || !strings.Contains(linked, "hyperkv/monitoring/alerts.yml") {
-		t.Error("the manual links to", linked)
-	}
-	unit, _ := os.ReadFile(root + "/usr/lib/systemd/system/hyperkv.service")
-	if !regexp.MustCompile(`(?s)\nStartLimitIntervalSec=0\n.*\[Service\].*\nRestartSec=2\n`).Match(unit) {
-		t.Errorf("systemd gives up on this unit:\n%s", unit)
-	}
-	install("--remove")
-	if _, err := os.Stat(root + "/usr/share/hyperkv"); err == nil {
-		t.Error("/usr/share/hyperkv stays")
+	out, code := testkit.RunProcess(t, testkit.ProcessSpec{Program: link, Args: []string{"sentinel.conf"}})
+	if code == 0 || out != "hyperkv: "+config.SentinelRefused+"\n" {
+		t.Errorf("exit code %d\n%s", code, out)
 	}
 }

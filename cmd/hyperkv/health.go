@@ -16,8 +16,9 @@ func newHealthCommand() *cobra.Command {
 		orReadyz bool
 	)
 	cmd := &cobra.Command{
-		Use: "health", Short: "Ask a running server for PONG; the exit code tells", Args: cobra.NoArgs,
-		Long: "Sends PING to the address that the flags or the configuration name, and exits with 0 when PONG comes back in time.",
+		Use: "health", Short: "Check that a server responds to PING", Args: cobra.NoArgs,
+		Long:    "Send PING to the server that the flags or the configuration name.\nThe exit code is 0 if PONG arrives in time, and 1 otherwise.",
+		Example: "  hyperkv health -h db1 -p 6379 --timeout 1s",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			server, who, err := flags.find()
 			if err != nil {
@@ -39,7 +40,7 @@ func newHealthCommand() *cobra.Command {
 	}
 	fs := cmd.Flags()
 	flags.add(fs)
-	fs.DurationVar(&timeout, "timeout", 2*time.Second, "How long to wait.")
-	fs.BoolVar(&orReadyz, "or-readyz", false, "If port, password or TLS are not as the configuration says, ask /readyz on its metrics_port instead.")
+	fs.DurationVar(&timeout, "timeout", 2*time.Second, "Maximum time to wait.")
+	fs.BoolVar(&orReadyz, "or-readyz", false, "If PING fails because port, password or TLS differ from the configuration, check /readyz on the admin port (metrics_port) instead.")
 	return cmd
 }

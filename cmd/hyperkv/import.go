@@ -22,7 +22,7 @@ type serverFlags struct {
 
 func (f *serverFlags) add(cmd *cobra.Command) {
 	f.connectFlags.add(cmd.Flags(), usualNames)
-	cmd.Flags().DurationVar(&f.timeout, "timeout", time.Minute, "give up when the server is silent for so long")
+	cmd.Flags().DurationVar(&f.timeout, "timeout", time.Minute, "Give up if the server does not respond for this long.")
 }
 
 // server returns the server that the flags name, or that place does: the HOST:PORT, socket or URL behind
@@ -62,34 +62,42 @@ type importFlags struct {
 	to, from       string
 	source         serverFlags
 	replace, flush bool
+	singlePass     bool
+	read           importexport.ReadOptions
 }
 
 func newImportCommand() *cobra.Command {
 	f := &importFlags{}
 	cmd := &cobra.Command{
 		Use:   "import [SOURCE...]",
-		Short: "Load the data of a Redis into a running server or cluster",
-		Long: `Load the data that a Redis has left on disk into a running HyperKV, or Redis.
+		Short: "Import Redis data into a running server or cluster",
+		Long: `Import data into a running HyperKV or Redis.
 
-SOURCE is an RDB file (dump.rdb), the directory of an append-only file (appendonlydir)
-or its manifest, an append-only file of before Redis 7 (appendonly.aof), or a redis.conf:
-then the data is what such a Redis would load when it starts, and the settings are
-printed as a configuration of HyperKV; without --to only the settings are printed. Or it
-is a data directory of HyperKV that no server uses, or a backup of one.
+SOURCE is one of:
+  an RDB file         dump.rdb
+  an AOF              appendonlydir or its manifest, or an appendonly.aof from before Redis 7
+  a redis.conf        imports the data that Redis would load at startup, and prints the settings
+                      as a HyperKV configuration. Without --to, it only prints the settings
+  a data directory    of a stopped HyperKV, or a backup. A cluster node gives the keys of its own
+                      replicas; if it lacks slots, they are listed and the exit code is 3
 
---from takes the data of a running server. It and --to may name any node of a cluster,
-and then mean all of it.
+--from imports from a running server. If --from or --to names a cluster node, the whole cluster is used.
 
-Keys keep their databases and their deadlines. A key that is there already is an error,
-unless it is to be replaced. Commands of an append-only file are run in this process,
-so that it needs memory for the keys that they concern.`,
+The whole source is checked before anything is written. If it has arrays, vector sets, module values or
+unknown commands, they are listed and nothing is imported, unless you pass --skip-unsupported.
+
+Keys keep their database numbers and TTLs. A key that already exists is an error, unless you pass
+--replace. An AOF is replayed in this process, which needs memory for the keys that the AOF touches.`,
 		Example: `  hyperkv import /var/lib/redis/dump.rdb --to 127.0.0.1:6379
   hyperkv import /var/lib/redis/appendonlydir --to 127.0.0.1:6379 --replace
   hyperkv import --from old-redis:6379 --to 127.0.0.1:6379
   hyperkv import /etc/redis/redis.conf > hyperkv.yaml`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 0 && f.from == "" {
-				return errors.New("import what? Name a SOURCE or --from HOST:PORT")
+				return usageError{cmd, errors.New("import what? Name a SOURCE or --from HOST:PORT")}
+			}
+			if f.flush && f.singlePass {
+				return errors.New("--flush and --single-pass exclude each other: --flush deletes nothing before the source has been checked")
 			}
 			f.source.timeout = f.timeout
 			from, err := f.source.server("--from", f.from, "REDISCLI_FROM_AUTH")
@@ -103,31 +111,33 @@ so that it needs memory for the keys that they concern.`,
 				return err
 			}
 			return interrupted(ctx, importexport.Import(ctx, importexport.ImportOptions{
-				Paths: args, From: from, To: to, Replace: f.replace, Flush: f.flush,
+				Paths: args, From: from, To: to, Replace: f.replace, Flush: f.flush, SinglePass: f.singlePass, ReadOptions: f.read,
 				Settings: cmd.OutOrStdout(), Messages: cmd.ErrOrStderr(),
 			}))
 		},
 	}
 	flags := cmd.Flags()
 	flags.SortFlags = false
-	flags.StringVar(&f.to, "to", "", "the server: HOST:PORT, a URL, or the path of its Unix socket; or use -h and -p")
+	flags.StringVar(&f.to, "to", "", "Destination server: HOST:PORT, a URL or the path of a Unix socket. Or use -h and -p.")
 	f.add(cmd)
-	flags.BoolVar(&f.replace, "replace", false, "replace keys that are there already")
-	flags.BoolVar(&f.flush, "flush", false, "delete all keys and libraries on the server first, once all of the source has been read")
+	flags.BoolVar(&f.replace, "replace", false, "Overwrite existing keys.")
+	flags.BoolVar(&f.flush, "flush", false, "Delete all keys and function libraries at the destination first, after the whole source has been read.")
+	addReadFlags(flags, &f.read)
+	flags.BoolVar(&f.singlePass, "single-pass", false, "Write while reading, without checking the source first. Faster, and --from needs no temporary file, but an error leaves a partial import.")
 	f.addFrom(flags)
 	return cmd
 }
 
 // addFrom adds the flags of the server that has the data, which are named as those of the other with "from-".
 func (f *importFlags) addFrom(flags *pflag.FlagSet) {
-	flags.StringVar(&f.from, "from", "", "HOST:PORT or URL of a running server to take the data from")
-	flags.Var(&f.source.user, "from-user", "as --user, for that server")
-	flags.Var(&f.source.password, "from-password", "its password; REDISCLI_FROM_AUTH keeps it off the command line")
+	flags.StringVar(&f.from, "from", "", "Running server to import from: HOST:PORT or a URL.")
+	flags.Var(&f.source.user, "from-user", "Like --user, for the source server.")
+	flags.Var(&f.source.password, "from-password", "Password of the source server. Set REDISCLI_FROM_AUTH instead to keep it off the command line.")
 	markSecret(flags, "from-password")
 	secure := pflag.NewFlagSet("", pflag.ContinueOnError)
 	f.source.tls.add(secure)
 	secure.VisitAll(func(flag *pflag.Flag) {
-		flag.Name, flag.Usage = "from-"+flag.Name, "as --"+flag.Name+", for that server"
+		flag.Name, flag.Usage = "from-"+flag.Name, "Like --"+flag.Name+", for the source server."
 		flags.AddFlag(flag)
 	})
 }

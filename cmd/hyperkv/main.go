@@ -11,8 +11,12 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"hyperkv/cmd/hyperkv/datatools"
 	"hyperkv/internal/config"
 )
+
+// exitPartial is the exit code of a backup, export or import that has succeeded with a part of a cluster's data.
+const exitPartial = 3
 
 func main() {
 	root := newRootCommand()
@@ -21,6 +25,9 @@ func main() {
 	if err := root.ExecuteContext(context.Background()); err != nil {
 		if code, ok := errors.AsType[exitCode](err); ok {
 			os.Exit(int(code))
+		}
+		if errors.Is(err, datatools.ErrPartial) { // the command has listed the slots
+			os.Exit(exitPartial)
 		}
 		report(os.Stderr, err)
 		os.Exit(1)
@@ -33,11 +40,14 @@ func untilInterrupted(cmd *cobra.Command) (ctx context.Context, stop func()) {
 	return signal.NotifyContext(cmd.Context(), os.Interrupt, syscall.SIGTERM)
 }
 
-// report prints an error; a configuration with several mistakes gets a list.
+// report prints an error; a configuration with several mistakes gets a list, and a usageError the usage.
 func report(w io.Writer, err error) {
 	var mistakes config.Mistakes
 	if !errors.As(err, &mistakes) {
 		fmt.Fprintf(w, "hyperkv: %v\n", err)
+		if usage, ok := errors.AsType[usageError](err); ok {
+			usage.printUsage(w)
+		}
 		return
 	}
 	noun := "mistakes"
@@ -54,9 +64,19 @@ func newRootCommand() *cobra.Command {
 	root := &cobra.Command{
 		Use:   "hyperkv",
 		Short: "A Redis-compatible key-value store that uses every core",
-		Long: "HyperKV is a Redis-compatible key-value store that uses every core.\n\n" +
-			"Without a command it serves; see \"hyperkv serve --help\" for all settings. The command line\n" +
-			"may be that of redis-server: hyperkv /etc/redis/redis.conf --port 7000 --save 60 1",
+		Long: `HyperKV is a Redis-compatible key-value store that uses every core.
+
+Without a command, hyperkv runs the server. It also accepts the command line of redis-server.
+"hyperkv serve --help" lists all settings.`,
+		Example: `  hyperkv                                      # serve on 127.0.0.1:6379
+  hyperkv --port 7000 --max-memory 2gb         # settings as flags
+  hyperkv /etc/redis/redis.conf --save 60 1    # as redis-server
+  hyperkv cli                                  # open a prompt
+  hyperkv cli SET greeting hello               # send one command
+  hyperkv top                                  # watch load, latency and memory
+  hyperkv doctor                               # diagnose problems
+  hyperkv import dump.rdb --to 127.0.0.1:6379  # load data from Redis
+  hyperkv backup ./data --to /backup/archive   # back up a running server`,
 		SilenceErrors: true,
 		SilenceUsage:  true,
 	}
@@ -67,27 +87,6 @@ func newRootCommand() *cobra.Command {
 	root.AddCommand(newServeCommand(), newConfigCommand(), newCheckCommand(), newConvertCommand(), newBackupCommand(), newRestoreCommand(), newHealthCommand(), newVersionCommand(), newBenchCommand())
 	root.AddCommand(newImportCommand(), newExportCommand(), newClusterCommand(), newDoctorCommand(), newTopCommand())
 	root.AddCommand(newDocsCommand(), newCLICommand())
+	explainArguments(root)
 	return root
 }
-
-// usageTemplate is cobra's without the flags of the root command, which are
-// those of serve and would bury the commands.
-const usageTemplate = `Usage:
-  {{if and .HasAvailableSubCommands .HasParent .Runnable}}{{.UseLine}}
-  {{end}}{{if .HasAvailableSubCommands}}{{.CommandPath}} [command]{{else}}{{.UseLine}}{{end}}
-{{- if .HasExample}}
-
-Examples:
-{{.Example}}{{end}}
-{{- if .HasAvailableSubCommands}}
-
-Commands:{{range .Commands}}{{if (or .IsAvailableCommand (eq .Name "help"))}}
-  {{rpad .Name .NamePadding}} {{.Short}}{{end}}{{end}}{{end}}
-{{- if and .HasAvailableLocalFlags .HasParent}}
-
-Flags:
-{{.LocalFlags.FlagUsagesWrapped 110 | trimTrailingWhitespaces}}{{end}}
-{{- if .HasAvailableSubCommands}}
-
-Use "{{.CommandPath}} [command] --help" for more about a command.{{end}}
-`

@@ -21,7 +21,7 @@ import (
 // settings, and one of the server's commands.
 func newManCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "man DIR", Short: "Write the manual pages into DIR/man1, man5 and man7", Args: cobra.ExactArgs(1),
+		Use: "man DIR", Short: "Write the man pages into DIR/man1, man5 and man7", Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			commands, err := serverCommandsPage()
 			if err != nil {
@@ -74,8 +74,13 @@ func commandLinePages(cmd *cobra.Command) []*manPage {
 	if cmd.HasParent() && (cmd.HasAvailableLocalFlags() || cmd.HasAvailableInheritedFlags()) {
 		p.heading("Options")
 		describe := func(f *pflag.Flag) { describeFlag(p, f) }
-		cmd.LocalFlags().VisitAll(describe)
 		cmd.InheritedFlags().VisitAll(describe)
+		for _, topic := range flagTopics(cmd) {
+			if topic.Title != generalTopic {
+				p.subheading(topic.Title)
+			}
+			topic.Flags.VisitAll(describe)
+		}
 	}
 	if cmd.HasExample() {
 		p.heading("Examples")
@@ -101,12 +106,12 @@ func describeFlag(p *manPage, f *pflag.Flag) {
 
 // settingsPage has the settings that act.
 func settingsPage() *manPage {
-	p := newManPage("hyperkv.yaml", 5, "The settings of HyperKV")
+	p := newManPage("hyperkv.yaml", 5, "HyperKV configuration file")
 	p.heading("Description")
-	p.paragraphs(`The service reads /etc/hyperkv/hyperkv.yaml, which has a line "name: value" for each setting that is not to have
-its default. A variable in the environment, such as HYPERKV_MAX_MEMORY, wins over the file, and a flag, such as --max-memory, over both.
+	p.paragraphs(`The service reads /etc/hyperkv/hyperkv.yaml, which has one line "name: value" for each setting that differs from
+its default. An environment variable, such as HYPERKV_MAX_MEMORY, overrides the file. A flag, such as --max-memory, overrides both.
 
-"hyperkv check FILE" lists the mistakes in a file. "hyperkv config docs" says more, also about the settings of Redis that have no effect.`)
+"hyperkv check FILE" lists the errors in a file. "hyperkv config docs" prints the full reference, including the Redis settings that have no effect.`)
 	section := ""
 	for _, k := range config.Keys() {
 		if k.Effect != config.Acts || k.Hidden {
@@ -137,7 +142,7 @@ func serverCommandsPage() (*manPage, error) {
 	if err := serverfamily.WriteReference(&reference, table); err != nil {
 		return nil, err
 	}
-	p := newManPage("hyperkv-commands", 7, "What clients can ask of a HyperKV server")
+	p := newManPage("hyperkv-commands", 7, "HyperKV command reference")
 	plain := strings.NewReplacer("`", "", "- **", "- ", "**:", ":").Replace(markdownLink.ReplaceAllString(reference.String(), "$1"))
 	for block := range strings.SplitSeq(strings.TrimSpace(plain), "\n\n") {
 		switch mark, text, _ := strings.Cut(block, " "); mark {

@@ -19,9 +19,12 @@ type reachFlags struct {
 	flags *pflag.FlagSet
 }
 
-func (f *reachFlags) add(fs *pflag.FlagSet) {
+func (f *reachFlags) add(fs *pflag.FlagSet) { f.addWithShorthand(fs, "c") }
+
+// addWithShorthand is add with another shorthand for --config, or with none.
+func (f *reachFlags) addWithShorthand(fs *pflag.FlagSet, shorthand string) {
 	f.flags = fs
-	fs.StringP("config", "c", "", "Configuration file. Default: what "+config.EnvFile+" names, or none.")
+	fs.StringP("config", shorthand, "", "Configuration file. Default: $"+config.EnvFile+", if set.")
 	f.connectFlags.add(fs, usualNames)
 }
 

@@ -20,17 +20,19 @@ func newRestoreCommand() *cobra.Command {
 	forArchives := pflag.NewFlagSet("", pflag.ContinueOnError)
 	cmd := &cobra.Command{
 		Use: "restore BACKUP DIR", Args: cobra.ExactArgs(2),
-		Short: "Make a data directory of a backup",
-		Long: `Copy BACKUP, which "hyperkv backup" has written, to DIR, which is not there, or empty.
-All of it is read before, and again when it was copied. No server may use either.
+		Short: "Restore a backup, or a point in time, into a data directory",
+		Long: `Restore BACKUP, written by "hyperkv backup", into DIR, which must be empty or not exist.
+The data is verified before and after it is copied. No server may be using BACKUP or DIR.
 
-BACKUP may be an archive, in a directory or at s3://BUCKET/PREFIX. Then the second that --at names
-is restored, or else the last one. If the archive does not have that second, nothing is.
+BACKUP can be an archive: a directory or s3://BUCKET/PREFIX. The latest state is restored, unless --at
+selects a time (point-in-time recovery). If the archive does not cover that time, nothing is restored.
 
-Run it as the user that runs the server, or as root: what is restored belongs to whom DIR, or else
-the folder it is in, belongs. Any number of shards may be configured then.
+Run the command as the server's user or as root. The restored files belong to the owner of DIR, or
+else of its parent directory. The server can then start with any number of shards.
 
-For a cluster, restore to one node of a new one, and start the others with empty directories.`,
+To restore a cluster, restore one node of a new cluster, and start the others with empty directories.`,
+		Example: `  hyperkv restore /backup/monday /var/lib/hyperkv
+  hyperkv restore /backup/archive /var/lib/hyperkv --at 2026-03-02T09:00:00Z`,
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			if cmd.Flags().Changed("at") {
 				if choice.At, err = archiving.ParseTime(at, time.Local); err != nil {
@@ -50,9 +52,9 @@ For a cluster, restore to one node of a new one, and start the others with empty
 			return datatools.Restore(ctx, out, meter, args[0], args[1], force)
 		},
 	}
-	cmd.Flags().BoolVar(&force, "force", false, "Move what is in DIR aside, to DIR.before-restore-<time>, or to DIR/before-restore-<time> if DIR has to stay. Nothing is deleted.")
-	forArchives.StringVar(&at, "at", "", `The second to restore: 2026-03-02T09:00:00Z, "2026-03-02 10:00:00" in this machine's zone, or @SECONDS since 1970.`)
-	forArchives.Var((*countFlag)(&choice.Backup), "backup", `Take it from the backup with this number, as "hyperkv backup list" shows it.`)
+	cmd.Flags().BoolVar(&force, "force", false, "Move the contents of DIR aside, to DIR.before-restore-<time>, or to DIR/before-restore-<time> if DIR cannot be renamed. Nothing is deleted.")
+	forArchives.StringVar(&at, "at", "", `Time to restore to: 2026-03-02T09:00:00Z, "2026-03-02 10:00:00" in local time, or @SECONDS (Unix time).`)
+	forArchives.Var((*countFlag)(&choice.Backup), "backup", `Restore from the backup with this number in "hyperkv backup list".`)
 	archived.add(forArchives)
 	archived.addCA(forArchives)
 	cmd.Flags().AddFlagSet(forArchives)

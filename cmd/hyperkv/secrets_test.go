@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"net"
 	"os"
-	"os/exec"
 	"slices"
 	"strings"
 	"testing"
@@ -71,16 +70,16 @@ func TestPasswordsLeaveTheProcessList(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer silent.Close()
-	tool := exec.Command(testkit.Binary(t), "health", "--timeout", "10m", "-a", "HUSH", "-u", "redis://app:HUSH@"+silent.Addr().String())
-	if err := tool.Start(); err != nil {
-		t.Fatal(err)
-	}
-	go func() { _, _ = tool.Wait(), silent.Close() }()
-	defer tool.Process.Kill()
+	tool := testkit.StartProcess(t, testkit.ProcessSpec{Args: []string{"health", "--timeout", "10m", "-a", "HUSH", "-u", "redis://app:HUSH@" + silent.Addr().String()}})
+	go func() {
+		_, _ = tool.Wait(testkit.Patience)
+		_ = silent.Close() // so that Accept does not wait for a tool that has ended
+	}()
+	defer tool.Kill()
 	conn, err := silent.Accept()
 	if err != nil {
 		t.Fatal("the tool has ended without connecting")
 	}
 	defer conn.Close()
-	listed(tool.Process.Pid, "@"+silent.Addr().String())
+	listed(tool.PID, "@"+silent.Addr().String())
 }

@@ -11,13 +11,25 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"hyperkv/cmd/hyperkv/datatools"
 	"hyperkv/cmd/hyperkv/process"
 	"hyperkv/cmd/hyperkv/server"
 	"hyperkv/internal/config"
 )
 
 func newServeCommand() *cobra.Command {
-	cmd := &cobra.Command{Use: "serve", Short: "Run the server (the default)", Args: cobra.NoArgs}
+	cmd := &cobra.Command{
+		Use: "serve", Short: "Run the server (the default)", Args: cobra.NoArgs,
+		Long: `Run the server in the foreground.
+
+Every setting can be given as a flag (--max-memory), an environment variable (HYPERKV_MAX_MEMORY)
+or a line of the configuration file (max_memory), in that order of precedence. The file is YAML or
+a redis.conf, and Redis' names for the settings work too.`,
+		Example: `  hyperkv serve --config /etc/hyperkv/hyperkv.yaml
+  hyperkv serve --data-dir /var/lib/hyperkv --aof-fsync-policy always
+  hyperkv serve --max-memory 2gb --eviction-policy allkeys-lru
+  hyperkv serve --host 0.0.0.0 --auth-password-file /run/secrets/password`,
+	}
 	serveFlags(cmd, serve)
 	return cmd
 }
@@ -26,6 +38,11 @@ func newServeCommand() *cobra.Command {
 func serve(cmd *cobra.Command, o config.Options) error {
 	return process.Serve(cmd.Context(), o, cmd.OutOrStdout(), cmd.ErrOrStderr(),
 		func(ctx context.Context, cfg *config.Config, params *config.Params, log *slog.Logger) (process.Server, error) {
+			copying, stop := untilInterrupted(cmd) // the process looks for signals only once there is a server
+			err := datatools.TakeOverNode(copying, cfg, log)
+			if stop(); err != nil {
+				return nil, err
+			}
 			return server.Start(ctx, cfg, params, log)
 		})
 }
@@ -34,7 +51,7 @@ func serve(cmd *cobra.Command, o config.Options) error {
 func serveFlags(cmd *cobra.Command, run func(cmd *cobra.Command, o config.Options) error) {
 	fs := cmd.Flags()
 	config.AddFlags(fs)
-	fs.StringP("config", "c", "", "Configuration file. Default: what "+config.EnvFile+" names, or none.")
+	fs.StringP("config", "c", "", "Configuration file. Default: $"+config.EnvFile+", if set.")
 	_ = cmd.MarkFlagFilename("config", "yaml", "yml")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		return run(cmd, configOptions(fs, true))
@@ -66,8 +83,12 @@ func explainFlag(cmd *cobra.Command, err error) error {
 		return errors.New(config.SentinelRefused)
 	}
 	near := config.Suggest(unknown.GetSpecifiedName())
-	if near == "" || cmd.Flags().Lookup(strings.ReplaceAll(near, "_", "-")) == nil {
-		return err
+	near = strings.ReplaceAll(near, "_", "-")
+	switch {
+	case near != "" && cmd.Flags().Lookup(near) != nil:
+		return fmt.Errorf("%w; did you mean --%s?", err, near)
+	case cmd.Flags().Lookup("hash-max-listpack-entries") != nil: // the command takes redis-server's command line
+		return fmt.Errorf("%w (%s)", err, config.NewerSettingAdvice)
 	}
-	return fmt.Errorf("%w; did you mean --%s?", err, strings.ReplaceAll(near, "_", "-"))
+	return err
 }

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"hyperkv/internal/shell"
+	"hyperkv/internal/systemtest"
 	"hyperkv/internal/testkit"
 )
 
@@ -41,12 +42,12 @@ func TestSuggestedCommandsWork(t *testing.T) {
 	paste(t, s.Log(), "import")
 	testkit.Expect(t, testkit.Connect(t, s), `"v"`, "GET", "k")
 
-	succeeds(t, "backup", dir, "--to", archive)
-	paste(t, fails(t, "is an archive", "check", archive), "backup verify")
+	systemtest.Succeeds(t, "backup", dir, "--to", archive)
+	paste(t, systemtest.Fails(t, "is an archive", "check", archive), "backup verify")
 
 	node := testkit.StartCluster(t, 1, "--replication-factor", "1").Nodes[0]
 	host, port, _ := net.SplitHostPort(node.Addr)
-	said := succeeds(t, "cluster", "transfer", testkit.NodeName(0), "0", "-h", host, "-p", port)
+	said := systemtest.Succeeds(t, "cluster", "transfer", testkit.NodeName(0), "0", "-h", host, "-p", port)
 	if !strings.Contains(said, "auto 0 --host "+host+" --port "+port) {
 		t.Fatal(said)
 	}

@@ -19,13 +19,13 @@ type tlsFlags struct {
 
 func (f *tlsFlags) add(flags *pflag.FlagSet) {
 	f.flags = flags
-	flags.BoolVar(&f.on, "tls", false, "speak TLS with the server")
-	flags.StringVar(&f.client.CAFile, "cacert", "", "file of the authorities that sign its certificate, PEM; default: those that the system trusts")
-	flags.StringVar(&f.client.CADir, "cacertdir", "", "folder with such files")
-	flags.StringVar(&f.client.Own.CertFile, "cert", "", "certificate to show to the server, PEM")
-	flags.StringVar(&f.client.Own.KeyFile, "key", "", "private key of that certificate, PEM")
-	flags.StringVar(&f.client.SNI, "sni", "", "name in the server's certificate, if it is not the one of the address")
-	flags.BoolVar(&f.client.Insecure, "insecure", false, "take any certificate of the server")
+	flags.BoolVar(&f.on, "tls", false, "Connect with TLS. Any of the other TLS flags implies this one.")
+	flags.StringVar(&f.client.CAFile, "cacert", "", "CA certificates to verify the server with (PEM). Default: the system's CAs.")
+	flags.StringVar(&f.client.CADir, "cacertdir", "", "Directory of CA certificates.")
+	flags.StringVar(&f.client.Own.CertFile, "cert", "", "Client certificate (PEM).")
+	flags.StringVar(&f.client.Own.KeyFile, "key", "", "Private key of the client certificate (PEM).")
+	flags.StringVar(&f.client.SNI, "sni", "", "Server name for SNI and certificate verification. Default: the host.")
+	flags.BoolVar(&f.client.Insecure, "insecure", false, "Do not verify the server's certificate.")
 }
 
 // given says whether any of the flags is.

@@ -20,9 +20,11 @@ func newTopCommand() *cobra.Command {
 	)
 	cmd := &cobra.Command{
 		Use: "top", Short: "Watch a running server: load, latency, memory, keys, clients, cluster", Args: cobra.NoArgs,
-		Long: "Shows in the terminal what the console shows in a browser, of the server that the configuration or the flags name.\n\n" +
-			"Keys: 1 to 5 or Tab choose a view, the arrows scroll, p pauses, : opens the command line, q ends.\n" +
-			"When the output is no terminal, all views are printed once.",
+		Long: `Show live statistics of a server in the terminal, as the web console does in a browser.
+The flags or the configuration name the server.
+
+Keys: 1 to 5 or Tab select a view, the arrows scroll, p pauses, : opens the command line, q quits.
+If the output is not a terminal, all views are printed once.`,
 		Example: "  hyperkv top\n  REDISCLI_AUTH=secret hyperkv top -h db1 -p 6379 --user ops\n  hyperkv top --json",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if o.Interval < top.IntervalMin {
@@ -42,8 +44,8 @@ func newTopCommand() *cobra.Command {
 	}
 	fs := cmd.Flags()
 	flags.add(fs)
-	fs.DurationVar(&o.Interval, "interval", time.Second, "Time between two looks at the server.")
-	fs.BoolVar(&o.Once, "once", false, "Print all views once, and end.")
-	fs.BoolVar(&o.JSON, "json", false, "Print them once as JSON, and end.")
+	fs.DurationVar(&o.Interval, "interval", time.Second, "Refresh interval.")
+	fs.BoolVar(&o.Once, "once", false, "Print all views once and exit.")
+	fs.BoolVar(&o.JSON, "json", false, "Print all views once as JSON and exit.")
 	return cmd
 }

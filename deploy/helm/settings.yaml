@@ -1,6 +1,6 @@
 # What templates/_helpers.tpl knows of the server's settings. A test of internal/config keeps it complete.
 
-unavailable: [activedefrag, daemonize, include, loadmodule, rename_command, sentinel, syslog_enabled]
+unavailable: [activedefrag, daemonize, include, loadmodule, rdma_port, rename_command, sentinel, syslog_enabled]
 
 aliases:
   appendfsync: aof_fsync_policy
@@ -19,6 +19,7 @@ aliases:
   list_max_ziplist_size: list_max_listpack_size
   logfile: log_file
   loglevel: log_level
+  lua_enable_insecure_api: lua_enable_deprecated_api
   lua_time_limit: busy_reply_threshold
   maxclients: max_connections
   maxmemory: max_memory

@@ -24,16 +24,17 @@ data:
     cluster_port: 7000
     cluster_password_file: /etc/hyperkv-secret/cluster-password
 
-    # Of the container's memory limit. The rest is for the buffers of replication and snapshots.
+    # A share of the container's memory limit. The rest is for replication and snapshot buffers.
     max_memory: 60%
     eviction_policy: noeviction
     storage_backend: memory
     aof_fsync_policy: everysec
-    # Clients of the service see the whole keyspace on any pod. "no" if all are clients of Redis Cluster.
+    # Every pod serves the whole keyspace, by forwarding. Use "no" if all clients are Redis Cluster clients.
     cluster_proxy: all
-    # Longer than the server's default, for volumes on a network and throttled processors. Fixed at the founding.
+    # Longer than the server's default, to allow for network volumes and CPU throttling.
+    # Cannot be changed after the cluster is bootstrapped.
     cluster_election_timeout: 1s
-    # How long a pod that is deleted serves on, while the service and clients turn to the others.
+    # How long a terminating pod keeps serving while the Service and clients move to other pods.
     shutdown_delay: 5s
     shutdown_timeout: 30s
     log_format: json

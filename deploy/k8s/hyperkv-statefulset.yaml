@@ -1,6 +1,6 @@
 # A cluster of three nodes with its services: see docs/kubernetes.md. Name your image below.
 
-# How nodes find each other. None is ready before they have, so it lists all.
+# Nodes discover each other through this Service. No pod is ready before that, so it also lists unready pods.
 apiVersion: v1
 kind: Service
 metadata:
@@ -9,6 +9,7 @@ metadata:
     app: hyperkv
     app.kubernetes.io/name: hyperkv
     app.kubernetes.io/instance: hyperkv
+    app.kubernetes.io/component: headless
 spec:
   clusterIP: None
   publishNotReadyAddresses: true
@@ -19,7 +20,7 @@ spec:
     - {name: metrics, port: 8080, targetPort: metrics}
     - {name: raft, port: 7000, targetPort: raft}
 ---
-# Where clients connect. Take port 8080 out before you make it a LoadBalancer: metrics need no password.
+# Clients connect here. Remove the admin port (8080) before you make it a LoadBalancer: metrics need no password.
 apiVersion: v1
 kind: Service
 metadata:
@@ -85,7 +86,7 @@ spec:
           env:
             - name: HYPERKV_NODE_ID
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
-            # Empty unless Kubernetes copies this label from the machine to the pod.
+            # Empty unless Kubernetes copies this label from the host to the pod.
             - name: HYPERKV_NODE_ZONE
               valueFrom: {fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}}
             - name: HYPERKV_CLUSTER_ANNOUNCE_IP
@@ -104,13 +105,13 @@ spec:
             periodSeconds: 2
             timeoutSeconds: 5
             failureThreshold: 900
-          # The node has caught up, so that an update may go on to the next.
+          # Ready means that the node has caught up, so a rolling update can move to the next pod.
           readinessProbe:
             httpGet: {path: /readyz, port: metrics}
             periodSeconds: 2
             timeoutSeconds: 5
             failureThreshold: 3
-          # Its event loops turn. The loss of a majority restarts no pod.
+          # Checks only the event loops: losing quorum restarts no pod.
           livenessProbe:
             httpGet: {path: /livez, port: metrics}
             periodSeconds: 10
@@ -143,7 +144,7 @@ spec:
               - {key: cluster-password, path: cluster-password}
         - name: tmp
           emptyDir: {}
-      # More than shutdown_delay and shutdown_timeout together.
+      # Must exceed shutdown_delay plus shutdown_timeout.
       terminationGracePeriodSeconds: 60
       automountServiceAccountToken: false
       enableServiceLinks: false
@@ -155,7 +156,7 @@ spec:
         fsGroupChangePolicy: OnRootMismatch
         seccompProfile:
           type: RuntimeDefault
-      # DoNotSchedule leaves a pod pending rather than put it beside another.
+      # DoNotSchedule leaves a pod pending rather than spread the pods unevenly.
       topologySpreadConstraints:
         - topologyKey: topology.kubernetes.io/zone
           maxSkew: 1

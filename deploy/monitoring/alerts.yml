@@ -1,4 +1,4 @@
-# Alerts for HyperKV: name this file under rule_files in prometheus.yml. docs/metrics.md describes the metrics.
+# Alerts for HyperKV: list this file under rule_files in prometheus.yml. docs/metrics.md describes the metrics.
 groups:
   - name: hyperkv-server
     rules:
@@ -7,19 +7,19 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} does not answer scrapes"
+          summary: "{{ $labels.instance }} is not answering scrapes"
           description: >-
-            See whether the process runs, and what its log ends with. If it runs, check metrics_host and metrics_port, and
-            run "hyperkv doctor" there.
+            Check that the process is running, and read the end of the server log. If it is running, check metrics_host and
+            metrics_port, and run "hyperkv doctor" on its machine.
 
       - alert: HyperKVRestarting
         expr: resets(hyperkv_uptime_seconds[30m]) >= 3
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} has started {{ $value }} times in 30 minutes"
+          summary: "{{ $labels.instance }} restarted {{ $value }} times in 30 minutes"
           description: >-
-            See in its log and in that of the kernel why it ends. If it is killed for memory, set max_memory below the limit
-            of its container; "hyperkv doctor" says how far.
+            Look for the cause in the server log and the kernel log. If the process was OOM-killed, set max_memory further
+            below the container's limit; "hyperkv doctor" suggests a value.
 
       - alert: HyperKVLoadingForLong
         expr: hyperkv_loading == 1
@@ -28,8 +28,8 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has been loading its data for 30 minutes"
           description: >-
-            INFO persistence shows how far it is. A replica that loads again and again needs a larger repl_backlog_size on
-            its primary; a long log needs more frequent snapshots.
+            INFO persistence shows the progress. If a replica keeps resynchronizing, raise repl_backlog_size on its primary.
+            If replaying the AOF takes too long, take snapshots more often.
 
       - alert: HyperKVSlowCommands
         expr: |
@@ -38,19 +38,20 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "1 % of the commands of {{ $labels.instance }} run for {{ $value | humanizeDuration }} or longer"
+          summary: "The p99 command execution time on {{ $labels.instance }} is {{ $value | humanizeDuration }}"
           description: >-
-            Each holds up its shard. SLOWLOG GET names them, and "hyperkv doctor" finds big keys. Read large collections in
-            parts, and use SCAN in place of KEYS.
+            A slow command blocks its shard. SLOWLOG GET lists slow commands, and "hyperkv doctor" finds big keys. Read large
+            collections in pages, and use SCAN instead of KEYS.
 
       - alert: HyperKVCertificateExpires
         expr: hyperkv_certificate_expiry_timestamp_seconds - time() < 14 * 86400
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "The {{ $labels.kind }} certificate of {{ $labels.instance }} has {{ $value | humanizeDuration }} left"
+          summary: "The {{ $labels.kind }} certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
           description: >-
-            Write a new one over its file. The server reads it within seconds, and says in its log if it cannot use it.
+            Overwrite the certificate file with a renewed one. The server reloads it within seconds, and logs an error if it
+            is invalid.
 
   - name: hyperkv-clients
     rules:
@@ -59,19 +60,19 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} has {{ $value | humanizePercentage }} of max_connections in use"
+          summary: "{{ $labels.instance }} is using {{ $value | humanizePercentage }} of max_connections"
           description: >-
-            CLIENT LIST shows who has them. Have clients share connections, set timeout to close idle ones, or raise
+            CLIENT LIST shows who is connected. Use connection pools, set timeout to close idle connections, or raise
             max_connections.
 
       - alert: HyperKVConnectionsRefused
         expr: increase(hyperkv_rejected_connections_total[5m]) > 0
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} refuses connections"
+          summary: "{{ $labels.instance }} is rejecting connections"
           description: >-
-            max_connections is reached. Raise it with CONFIG SET maxclients; if that is refused, raise the limit of open
-            files (LimitNOFILE=).
+            max_connections has been reached. Raise it with CONFIG SET maxclients. If that fails, raise the open file limit
+            (LimitNOFILE=).
 
       - alert: HyperKVClientsDisconnected
         expr: |
@@ -80,10 +81,10 @@ groups:
           + increase(hyperkv_evicted_clients_total[10m]) > 0
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} disconnects clients that hold too much memory"
+          summary: "{{ $labels.instance }} is disconnecting clients that exceed their buffer limits"
           description: >-
-            They do not read their replies, or send too much at once; "hyperkv doctor" names those that do not read. Mend
-            them, or raise client_output_buffer_limit, client_query_buffer_limit or maxmemory_clients.
+            These clients do not read their replies, or send too much at once. "hyperkv doctor" lists the slow readers. Fix
+            the clients, or raise client_output_buffer_limit, client_query_buffer_limit or maxmemory_clients.
 
   - name: hyperkv-memory
     rules:
@@ -95,10 +96,10 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} has {{ $value | humanizePercentage }} of max_memory in use, and evicts nothing"
+          summary: "{{ $labels.instance }} is using {{ $value | humanizePercentage }} of max_memory, with eviction disabled"
           description: >-
-            At the limit, writes are refused. Raise max_memory, delete keys, or use a storage_backend. If this is a cache,
-            set eviction_policy to allkeys-lfu.
+            At the limit, writes fail with OOM. Raise max_memory, delete keys, or use a storage_backend. For a cache, set
+            eviction_policy to allkeys-lfu.
 
       # The series begins with the first such error, which increase() does not see.
       - alert: HyperKVOutOfMemory
@@ -110,19 +111,19 @@ groups:
           )
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} answers commands with OOM"
+          summary: "{{ $labels.instance }} is rejecting commands with OOM"
           description: >-
-            Raise max_memory or delete keys. A volatile- policy evicts only keys with an expiry. If max_memory is not
-            reached, "hyperkv doctor" shows what the system refuses.
+            Raise max_memory or delete keys. The volatile-* policies evict only keys with a TTL. If max_memory has not been
+            reached, "hyperkv doctor" shows which system limit has.
 
       - alert: HyperKVEvictionBehind
         expr: rate(hyperkv_eviction_exceeded_seconds_total[5m]) > 0.5
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} stays above max_memory in spite of eviction"
+          summary: "{{ $labels.instance }} stays above max_memory despite eviction"
           description: >-
-            Raise max_memory or maxmemory_eviction_tenacity. MEMORY DOCTOR says what takes the memory.
+            Raise max_memory or maxmemory_eviction_tenacity. MEMORY DOCTOR shows what is using the memory.
 
   - name: hyperkv-disk
     rules:
@@ -131,20 +132,20 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} refuses writes because it cannot keep them"
+          summary: "{{ $labels.instance }} is refusing writes because it cannot persist them"
           description: >-
-            Its log has the error. Make room on the disk of data_dir, or mend it: writes are then taken again without a
-            restart.
+            The server log has the error. Free space on the disk of data_dir, or repair the disk. Writes then resume without
+            a restart.
 
       - alert: HyperKVSnapshotFailing
         expr: hyperkv_snapshot_failing == 1
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: "The last snapshot of {{ $labels.instance }} has failed"
+          summary: "The last snapshot of {{ $labels.instance }} failed"
           description: >-
-            Its log has the error. Make room on the disk of data_dir, or mend it, and send BGSAVE. Until a snapshot succeeds,
-            the log of writes only grows.
+            The server log has the error. Free space on the disk of data_dir, or repair the disk, then run BGSAVE. The AOF
+            keeps growing until a snapshot succeeds.
 
       - alert: HyperKVSnapshotOverdue
         expr: |
@@ -155,18 +156,18 @@ groups:
         annotations:
           summary: "The last snapshot of {{ $labels.instance }} is {{ $value | humanizeDuration }} old"
           description: >-
-            See in INFO persistence whether one is under way, and how far it is. A replica that does not read its snapshot
-            delays those to disk. If none runs, send BGSAVE.
+            INFO persistence shows whether a snapshot is in progress. A replica that stalls during a full sync delays
+            snapshots to disk. If no snapshot is running, run BGSAVE.
 
       - alert: HyperKVDiskSlow
         expr: increase(hyperkv_log_delayed_syncs_total[10m]) > 0
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: "Writes of {{ $labels.instance }} wait for the disk again and again"
+          summary: "Writes on {{ $labels.instance }} keep stalling on fsync"
           description: >-
-            The disk is more than two seconds behind the log. Put data_dir on a faster one, or one that it has to itself;
-            "hyperkv doctor" times its syncs.
+            AOF fsync is more than two seconds behind. Move data_dir to a faster or dedicated disk. "hyperkv doctor" measures
+            fsync latency.
 
       - alert: HyperKVStorageFailing
         expr: hyperkv_storage_failing == 1
@@ -175,8 +176,8 @@ groups:
         annotations:
           summary: "The storage backend of {{ $labels.instance }} is full or cannot be written"
           description: >-
-            Writes are refused. If storage_max_disk is reached, delete keys, or restart with a higher one. Otherwise make
-            room on the disk, or mend it.
+            Writes are refused. If storage_max_disk has been reached, delete keys, or restart with a higher limit. Otherwise
+            free space on the disk, or repair the disk.
 
       - alert: HyperKVStorageReadsFail
         expr: increase(hyperkv_storage_read_failures_total[10m]) > 0
@@ -184,8 +185,8 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} cannot read values from its storage backend"
           description: >-
-            Commands that need them answer IOERR. Check the disk. With the server stopped, "hyperkv check DIR" names the
-            damaged keys: write them anew, or restore a backup.
+            Commands that need these values fail with IOERR. Check the disk. With the server stopped, "hyperkv check DIR"
+            lists the corrupt keys: rewrite them, or restore a backup.
 
   - name: hyperkv-replication
     rules:
@@ -194,29 +195,30 @@ groups:
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: "The replica {{ $labels.instance }} does not follow its primary"
+          summary: "The replica {{ $labels.instance }} has lost the link to its primary"
           description: >-
-            Its data gets old, and its log has the cause. Check that the primary runs and is reached, and masteruser,
-            masterauth and tls_replication. INFO replication shows whether a snapshot is on its way.
+            The replica's data is going stale, and its server log has the cause. Check that the primary is up and reachable,
+            and check masteruser, masterauth and tls_replication. INFO replication shows whether a full sync is in progress.
 
       - alert: HyperKVReplicaDiverged
         expr: hyperkv_replica_diverged == 1
         labels: {severity: critical}
         annotations:
-          summary: "The replica {{ $labels.instance }} lacks writes of its primary"
+          summary: "The replica {{ $labels.instance }} has diverged from its primary"
           description: >-
-            It could not apply them, and INFO replication has the cause. Do not switch over to it. Stop such writes on the
-            primary, then send the replica REPLICAOF NO ONE and REPLICAOF with its primary, for a full resynchronization.
+            The replica failed to apply some writes; INFO replication has the cause. Do not fail over to this replica. Stop
+            such writes on the primary, then force a full resynchronization: on the replica, run REPLICAOF NO ONE and then
+            REPLICAOF with the primary's address.
 
       - alert: HyperKVReplicaBehind
         expr: hyperkv_replica_lag_bytes > 64 * 1024 * 1024 or hyperkv_replica_silent_seconds > 10
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "A replica of {{ $labels.instance }} does not keep up"
+          summary: "A replica of {{ $labels.instance }} is lagging"
           description: >-
-            INFO replication shows which. A replica applies writes on one core: check its load, its disk and the network. At
-            client_output_buffer_limit or repl_timeout it is disconnected.
+            INFO replication shows which one. A replica applies writes on one core: check its CPU load, disk and network. The
+            primary disconnects the replica at client_output_buffer_limit or repl_timeout.
 
   - name: hyperkv-cluster
     rules:
@@ -225,10 +227,10 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} knows no leader for some slots"
+          summary: "{{ $labels.instance }} sees no leader for some slots"
           description: >-
-            Their commands answer CLUSTERDOWN. "hyperkv cluster status" shows the groups: bring a majority of the nodes of
-            each back in touch. docs/cluster.md says how to repair what is lost.
+            Commands on these slots fail with CLUSTERDOWN. "hyperkv cluster status" shows the Raft groups: bring back a
+            majority of each group's nodes. If they are lost for good, see "hyperkv cluster recover" in docs/cluster.md.
 
       - alert: HyperKVClusterNodeUnreachable
         expr: hyperkv_cluster_nodes - hyperkv_cluster_nodes_reachable > 0
@@ -237,46 +239,46 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} cannot reach {{ $value }} of the other nodes"
           description: >-
-            "hyperkv cluster status" shows which. Start it, or check the network to its cluster_port. If it is gone for good,
-            add another node, and run "hyperkv cluster remove NODE".
+            "hyperkv cluster status" shows which nodes. Start them, or check the network path to their cluster_port. If a
+            node is permanently lost, add a new one and run "hyperkv cluster remove NODE".
 
       - alert: HyperKVClusterClockOff
         expr: hyperkv_cluster_clock_off == 1
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "The clock of {{ $labels.instance }} is more than 5 s off those of the other nodes"
+          summary: "The clock of {{ $labels.instance }} differs from the other nodes' clocks by more than 5 s"
           description: >-
-            The node leads nothing until its clock is set. Run chrony or systemd-timesyncd on its machine.
+            The node cannot be a leader until its clock is corrected. Run chrony or systemd-timesyncd on its machine.
 
       - alert: HyperKVClusterElections
         expr: max by (job, instance) (delta(hyperkv_group_term[15m])) > 10
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "A group of {{ $labels.instance }} elects leaders again and again"
+          summary: "A Raft group on {{ $labels.instance }} has frequent leader elections"
           description: >-
-            Its clients pause each time. Look for a node that stalls or restarts, a slow disk ("hyperkv doctor" times syncs),
-            or lost packets.
+            Clients of the group pause during each election. Look for a node that stalls or restarts, a slow disk ("hyperkv
+            doctor" measures fsync latency), or packet loss.
 
       - alert: HyperKVClusterReplicaBehind
         expr: max by (job, instance) (hyperkv_group_lag_entries) > 10000
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "A replica on {{ $labels.instance }} is {{ $value | humanize }} entries behind its group"
+          summary: "A replica on {{ $labels.instance }} is {{ $value | humanize }} entries behind its Raft group"
           description: >-
-            It could not take over at once. Check the load, the disk and the network of the node; "hyperkv cluster status"
-            shows the groups.
+            A failover to this replica would be delayed. Check the node's CPU load, disk and network. "hyperkv cluster
+            status" shows the groups.
 
       - alert: HyperKVClusterReplicaDiffers
         expr: hyperkv_group_differences_total > 0
         labels: {severity: critical}
         annotations:
-          summary: "The replica of group {{ $labels.group }} on {{ $labels.instance }} differs from its leader"
+          summary: "The replica of group {{ $labels.group }} on {{ $labels.instance }} has diverged from its leader"
           description: >-
-            Keep the log of the node and a copy of its data_dir for a bug report. Then empty data_dir and start the node
-            again: it gets its replicas anew.
+            Save the node's server log and a copy of its data_dir for a bug report. Then empty data_dir and restart the node,
+            which copies its replicas from the other nodes.
 
   - name: hyperkv-sites
     rules:
@@ -285,24 +287,24 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} is not connected with site {{ $labels.site }}"
+          summary: "{{ $labels.instance }} is disconnected from site {{ $labels.site }}"
           description: >-
-            CRDT.STATUS says why. Check that the site runs, its address in site_peers, site_password and site_tls. Notes of
-            all changes take memory until it is back, or peer_max_lag is over.
+            CRDT.STATUS shows why. Check that the site is up, and check its address in site_peers, site_password and
+            site_tls. CRDT metadata and tombstones accumulate in memory until the site returns or peer_max_lag has passed.
 
       - alert: HyperKVSitesDiffer
         expr: increase(hyperkv_crdt_divergences_total[1h]) + increase(hyperkv_crdt_refusals_total[1h]) > 0
         labels: {severity: warning}
         annotations:
-          summary: "The data of {{ $labels.instance }} has differed from that of another site"
+          summary: "The data on {{ $labels.instance }} diverged from another site's"
           description: >-
-            Its log names the keys: check them, because the site with the lower number has won. CRDT.DIGEST shows whether the
-            sites agree again.
+            The server log lists the keys. Check them, because the repair kept the values of the site with the lower number.
+            CRDT.DIGEST shows whether the sites have converged.
 
       - alert: HyperKVSiteClockAhead
         expr: increase(hyperkv_crdt_early_frames_total[10m]) > 0
         labels: {severity: warning}
         annotations:
-          summary: "Changes reach {{ $labels.instance }} with a time more than 5 s ahead of its clock"
+          summary: "{{ $labels.instance }} is receiving changes with timestamps more than 5 s in the future"
           description: >-
             The site whose clock is ahead wins conflicts. Run chrony or systemd-timesyncd on the machines of all sites.

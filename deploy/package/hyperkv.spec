@@ -36,8 +36,8 @@ fi
 
 %preun
 if [ "$1" = 0 ] && command -v systemctl >/dev/null; then
-	systemctl --no-reload disable hyperkv.service || true
-	[ ! -d /run/systemd/system ] || systemctl stop hyperkv.service || true
+	systemctl --no-reload disable hyperkv.service hyperkv@.service || true
+	[ ! -d /run/systemd/system ] || systemctl stop hyperkv.service 'hyperkv@*.service' || true
 fi
 
 %postun
@@ -46,10 +46,20 @@ if [ -d /run/systemd/system ]; then
 	[ "$1" = 0 ] || systemctl try-restart hyperkv.service || true
 fi
 
+# Unlike the script above, this one comes from the new package. One at a time: the instances may be the nodes of a cluster.
+%posttrans
+%(cat '%{hyperkv_sources}/instances.sh')
+if [ -d /run/systemd/system ]; then
+	for unit in $(running_instances); do
+		systemctl try-restart "$unit" || true
+	done
+fi
+
 %files
 %defattr(-,root,root,-)
 /usr/bin/hyperkv
 /usr/lib/systemd/system/hyperkv.service
+/usr/lib/systemd/system/hyperkv@.service
 /usr/lib/sysusers.d/hyperkv.conf
 /usr/share/bash-completion/completions/hyperkv
 /usr/share/fish/vendor_completions.d/hyperkv.fish

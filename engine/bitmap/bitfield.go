@@ -67,6 +67,18 @@ func bitfieldAccess(args [][]byte) string {
 	return "RO access"
 }
 
+// bitfieldBytes is how long BITFIELD makes its string at least.
+func bitfieldBytes(args [][]byte) (bytes int64) {
+	var space [8]step
+	steps, _, _ := parseSteps(args[2:], space[:0])
+	for _, s := range steps {
+		if s.kind != stepGet {
+			bytes = max(bytes, s.last()>>3+1)
+		}
+	}
+	return bytes
+}
+
 // BITFIELD key [GET encoding offset | [OVERFLOW ...] SET ... | INCRBY ... ...]
 func bitfield(c *shard.Call) error {
 	var space [8]step

@@ -12,7 +12,7 @@ import (
 // A write that changes no bit and adds no byte is no change: nobody is told of
 // it and nothing is logged.
 var Family = engine.Family{Name: "bitmap", Commands: []engine.Command{{
-	Name: "SETBIT", Arity: 4, Run: setbit,
+	Name: "SETBIT", Arity: 4, Run: setbit, ValueBytes: setbitBytes,
 	Flags: engine.Write | engine.DenyOOM, Keys: engine.OneKey("RW access update"),
 	Summary: "Sets or clears one bit and returns what it was; the string grows as far as needed.",
 	Since:   "2.2.0", Complexity: "O(1)", Syntax: "key offset value:integer",
@@ -50,7 +50,7 @@ var Family = engine.Family{Name: "bitmap", Commands: []engine.Command{{
 	Syntax:  "operation(AND | OR | XOR | NOT | DIFF | DIFF1 | ANDOR | ONE) destkey key [key ...]",
 	History: []string{"8.2.0: Added the `DIFF`, `DIFF1`, `ANDOR` and `ONE` operations."},
 }, {
-	Name: "BITFIELD", Arity: -2, Run: bitfield,
+	Name: "BITFIELD", Arity: -2, Run: bitfield, ValueBytes: bitfieldBytes,
 	Flags: engine.Write | engine.DenyOOM, Keys: engine.OneKey("RW update access variable_flags"), Access: bitfieldAccess,
 	Summary: "Reads, writes and adds to integers of any width at any bit of a string.",
 	Since:   "3.2.0", Complexity: "O(1) for each subcommand specified",
@@ -74,6 +74,12 @@ func bitOffset(arg []byte) (int64, error) {
 		return 0, resp.ErrBitOffset
 	}
 	return n, nil
+}
+
+// setbitBytes is how long SETBIT makes its string at least.
+func setbitBytes(args [][]byte) int64 {
+	at, _ := bitOffset(args[2])
+	return at>>3 + 1
 }
 
 // SETBIT key offset value

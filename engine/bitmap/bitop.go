@@ -104,6 +104,7 @@ func bitop(c *shard.Call) error {
 		}
 		return c.Reply.Int(0)
 	}
+	c.DB.BeforeOverwrite(to, object.String)
 	switch {
 	case !e.Exists():
 	case e.Type() != object.String:

@@ -21,7 +21,7 @@ var handshake = []engine.Command{{
 	Name: "HELLO", Arity: -1, Session: hello,
 	Flags:   engine.NoScript | engine.Loading | engine.Stale | engine.Fast | engine.NoAuth | engine.AllowBusy,
 	Redact:  redactHello,
-	Summary: "Agrees on the protocol, and says who is at either end.",
+	Summary: "Negotiates the protocol version, and returns information about server and connection.",
 	Since:   "6.0.0", Complexity: "O(1)",
 	Syntax:  "arguments[protover auth[AUTH username password] [SETNAME clientname]]",
 	History: []string{"6.2.0: The protocol version may be left out; the reply then describes the connection as it is."},
@@ -59,8 +59,7 @@ func login(c *engine.Context, user, password []byte) error {
 		c.Engine.Refusals.Add(c.Session, &engine.Refusal{Why: users.NoLogin, Object: string(c.Args[0]), User: string(user)}, where)
 		return resp.ErrWrongPass
 	}
-	c.Session.Login(account)
-	return nil
+	return c.Session.TryLogin(account)
 }
 
 // HELLO [protover [AUTH username password] [SETNAME clientname]]
@@ -116,12 +115,16 @@ func hello(c *engine.Context) error {
 // describeServer is the reply of HELLO. Clients take the name and the version of
 // the server as what it understands, so they are those of Redis.
 func describeServer(c *engine.Context) error {
-	w := c.Reply
-	w.Map(7)
+	w, zone := c.Reply, c.Engine.Params.String("availability-zone")
+	if zone == "" {
+		w.Map(7)
+	} else {
+		w.Map(8)
+	}
 	w.BulkString("server")
 	w.BulkString("redis")
 	w.BulkString("version")
-	w.BulkString(engine.RedisVersion)
+	w.BulkString(c.Engine.Config().RedisVersion)
 	w.BulkString("proto")
 	w.Int(int64(c.Session.Proto()))
 	w.BulkString("id")
@@ -129,13 +132,18 @@ func describeServer(c *engine.Context) error {
 	w.BulkString("mode")
 	w.BulkString(c.Engine.Mode())
 	w.BulkString("role")
-	if c.Engine.ReplicationState().Replica {
+	if role, _ := c.Engine.ShownRole(); role.Replica {
 		w.BulkString("replica")
 	} else {
 		w.BulkString("master")
 	}
 	w.BulkString("modules")
-	return w.Array(0)
+	w.Array(0)
+	if zone != "" {
+		w.BulkString("availability_zone")
+		w.BulkString(zone)
+	}
+	return nil
 }
 
 // redactHello hides the two arguments behind every AUTH, even where HELLO would

@@ -17,13 +17,18 @@ var everyNode = []string{"request_policy:all_nodes", "response_policy:all_succee
 
 var client = engine.Command{
 	Name: "CLIENT", Arity: -2,
-	Summary: "Looks at the connections of clients and governs them.",
+	Summary: "Inspects and manages client connections.",
 	Since:   "2.4.0", Complexity: "Depends on the subcommand",
 	Subcommands: []engine.Command{{
 		Name: "CACHING", Arity: 3, Session: clientCaching, Flags: ofClient,
-		Summary: "Says whether the keys of the next command are tracked.",
+		Summary: "Sets whether the keys of the next command are tracked.",
 		Since:   "6.0.0", Complexity: "O(1)",
 		Syntax: "mode(YES | NO)",
+	}, {
+		Name: "CAPA", Arity: -3, Session: clientCapa, Flags: ofSelf | engine.AllowBusy,
+		Summary: "Declares what the client understands. With redirect, a replica sends the client to its primary.",
+		Since:   "Valkey 8.0.0", Complexity: "O(1)",
+		Syntax: "capability [capability ...]",
 	}, {
 		Name: "GETNAME", Arity: 2, Session: clientGetName, Flags: ofSelf,
 		Summary: "Answers the name of the connection.",
@@ -36,6 +41,11 @@ var client = engine.Command{
 		Name: "ID", Arity: 2, Session: clientID, Flags: ofSelf,
 		Summary: "Answers the number of the connection.",
 		Since:   "5.0.0", Complexity: "O(1)",
+	}, {
+		Name: "IMPORT-SOURCE", Arity: 3, Session: clientImportSource, Flags: ofClient,
+		Summary: "Marks the connection as the source of an import, for which no key has expired.",
+		Since:   "Valkey 8.1.0", Complexity: "O(1)",
+		Syntax: "enabled(ON | OFF)",
 	}, {
 		Name: "INFO", Arity: 2, Session: clientInfo, Flags: ofClient,
 		Tips:    []string{"nondeterministic_output"},
@@ -92,16 +102,16 @@ var client = engine.Command{
 		History: []string{"6.2.0: Added the mode, and with it WRITE."},
 	}, {
 		Name: "READLEVEL", Arity: -2, Session: clientReadLevel, Flags: ofClient | engine.NoMulti,
-		Summary: "Says how current the data is that the connection reads in a cluster, or asks for that.",
+		Summary: "Sets or returns the consistency level of the connection's reads in a cluster.",
 		Since:   "HyperKV 0.1.0", Complexity: "O(1)", Syntax: "level[LINEARIZABLE | QUORUM | LEADER | STALE] [milliseconds:integer]",
 	}, {
 		Name: "REPLY", Arity: 3, Session: clientReply, Flags: ofSelf,
-		Summary: "Says whether commands are answered.",
+		Summary: "Turns replies to the connection's commands on or off.",
 		Since:   "3.2.0", Complexity: "O(1)",
 		Syntax: "action(ON | OFF | SKIP)",
 	}, {
 		Name: "SETINFO", Arity: 4, Session: clientSetInfo, Flags: ofSelf, Tips: everyNode,
-		Summary: "Notes what the client's library is.",
+		Summary: "Records the name or version of the client's library.",
 		Since:   "7.2.0", Complexity: "O(1)",
 		Syntax: "attr(LIB-NAME libname | LIB-VER libver)",
 	}, {
@@ -169,6 +179,33 @@ func clientSetInfo(c *engine.Context) error {
 	} else {
 		c.Session.SetLibrary(nil, &value)
 	}
+	return c.Reply.OK()
+}
+
+// CLIENT CAPA capability [capability ...]
+//
+// Unknown capabilities are ignored, so that a newer client can name all of its own.
+func clientCapa(c *engine.Context) error {
+	for _, capability := range c.Args[2:] {
+		if resp.WordIs(capability, "REDIRECT") {
+			c.Session.AcceptRedirects()
+		}
+	}
+	return c.Reply.OK()
+}
+
+const errNoImportMode resp.Error = "ERR Server is not in import mode"
+
+// CLIENT IMPORT-SOURCE ON | OFF
+func clientImportSource(c *engine.Context) error {
+	if !c.Engine.InImportMode() && !resp.WordIs(c.Args[2], "OFF") {
+		return errNoImportMode
+	}
+	on, err := onOff(c.Args[2])
+	if err != nil {
+		return err
+	}
+	c.Session.SetImportSource(on)
 	return c.Reply.OK()
 }
 

@@ -47,7 +47,8 @@ func TestFieldsInOrder(t *testing.T) {
 		names = append(names, name)
 	}
 	const want = "id addr laddr fd name age idle flags db sub psub ssub multi watch qbuf qbuf-free argv-mem multi-mem " +
-		"rbs rbp obl oll omem tot-mem events cmd user redir resp lib-name lib-ver tot-net-in tot-net-out tot-cmds"
+		"rbs rbp obl oll omem omem-shared omem-unshared tot-mem events cmd user redir resp lib-name lib-ver io-thread " +
+		"tot-net-in tot-net-out tot-cmds read-events avg-pipeline-len-sum avg-pipeline-len-cnt capa"
 	if got := strings.Join(names, " "); got != want {
 		t.Errorf("got\n%s\nwant\n%s", got, want)
 	}
@@ -309,7 +310,7 @@ func TestHelp(t *testing.T) {
 			names = append(names, strings.Fields(text)[0])
 		}
 	}
-	const want = "CACHING GETNAME GETREDIR ID INFO KILL LIST NO-EVICT NO-TOUCH PAUSE READLEVEL REPLY SETINFO SETNAME " +
+	const want = "CACHING CAPA GETNAME GETREDIR ID IMPORT-SOURCE INFO KILL LIST NO-EVICT NO-TOUCH PAUSE READLEVEL REPLY SETINFO SETNAME " +
 		"TRACKING TRACKINGINFO UNBLOCK UNPAUSE HELP"
 	if got := strings.Join(names, " "); got != want {
 		t.Errorf("got %s", got)

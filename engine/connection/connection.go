@@ -31,7 +31,7 @@ var basic = []engine.Command{{
 	Since:   "1.0.0", Complexity: "O(1)",
 	Syntax: "message",
 }, {
-	Name: "SELECT", Arity: 2, Session: selectDB,
+	Name: "SELECT", Arity: 2, Session: selectDB, Databases: engine.DatabaseSpec{At: []int{1}},
 	Flags:   engine.Loading | engine.Stale | engine.Fast | engine.Immediate,
 	Summary: "Makes the connection work on another database.",
 	Since:   "1.0.0", Complexity: "O(1)",

@@ -51,10 +51,20 @@ func flagLetters(i *engine.ClientInfo, killed bool) string {
 	add('R', i.TrackingBroken)
 	add('B', i.Tracking != nil && i.Tracking.Broadcast)
 	add('U', i.Unix)
+	add('r', i.ReadOnly)
 	add('e', i.NoEvict)
 	add('T', i.NoTouch)
+	add('I', i.ImportSource)
 	add('N', len(letters) == 0)
 	return string(letters)
+}
+
+// capabilityLetters is what a client has declared with CLIENT CAPA.
+func capabilityLetters(i *engine.ClientInfo) string {
+	if i.AcceptsRedirects {
+		return "r"
+	}
+	return ""
 }
 
 // Describe is what CLIENT LIST said of a client when info was taken.
@@ -82,10 +92,10 @@ func clientList(c *engine.Context) error {
 	return c.Reply.Verbatim("txt", string(text))
 }
 
-// appendLine appends the fields of Redis 7.4 in its order, then the counters
-// that came later. Fields about what does not exist here keep their place: replies
-// have no buffer of the client's own (rbs, rbp, obl). argv-mem is a large command that
-// is arriving; the arguments of others are part of the input.
+// appendLine appends the fields of Redis 8.8 in its order, then Valkey's capa.
+// Fields about what does not exist here keep their place: replies have no buffer of the
+// client's own (rbs, rbp, obl), and share no memory with values (omem-shared).
+// argv-mem is a large command that is arriving; the arguments of others are part of the input.
 func (p *peer) appendLine(to []byte) []byte {
 	i := &p.info
 	text := func(name, value string) {
@@ -123,6 +133,8 @@ func (p *peer) appendLine(to []byte) []byte {
 	}
 	number("oll", queued)
 	number("omem", i.OutputBytes)
+	number("omem-shared", 0)
+	number("omem-unshared", i.OutputBytes)
 	number("tot-mem", engine.SessionBytes+i.HeldBytes)
 	text("events", events)
 	command := i.Command
@@ -135,8 +147,13 @@ func (p *peer) appendLine(to []byte) []byte {
 	number("resp", int64(i.Proto))
 	text("lib-name", i.LibName)
 	text("lib-ver", i.LibVersion)
+	number("io-thread", int64(i.EventLoop))
 	number("tot-net-in", int64(i.BytesIn))
 	number("tot-net-out", int64(i.BytesOut))
 	number("tot-cmds", int64(i.Commands))
+	number("read-events", int64(i.Reads))
+	number("avg-pipeline-len-sum", int64(i.BatchedCommands))
+	number("avg-pipeline-len-cnt", int64(i.Batches))
+	text("capa", capabilityLetters(i))
 	return append(to, '\n')
 }

@@ -13,9 +13,12 @@ import (
 
 // selectionSyntax leaves out the opposites, which begin with NOT-.
 const selectionSyntax = "[TYPE client-type(NORMAL | MASTER | PRIMARY | SLAVE | REPLICA | PUBSUB)] " +
+	"[NOT-TYPE not-client-type(NORMAL | MASTER | PRIMARY | SLAVE | REPLICA | PUBSUB)] [NOT-ID client-id [client-id ...]] " +
+	"[NOT-USER username] [NOT-ADDR addr] [NOT-LADDR laddr] [NOT-NAME name] [NOT-FLAGS flags] " +
+	"[NOT-LIB-NAME libname] [NOT-LIB-VER libver] [NOT-DB db] [NOT-CAPA capa] [NOT-IP ip] " +
 	"[ID client-id [client-id ...]] [USER username] [ADDR addr] [LADDR laddr] [SKIPME skipme(YES | NO)] " +
 	"[MAXAGE maxage:integer] [IDLE idle:integer] [NAME name] [FLAGS flags] [LIB-NAME libname] [LIB-VER libver] " +
-	"[DB db] [IP ip]"
+	"[DB db] [CAPA capa] [IP ip]"
 
 // A selection says which clients CLIENT LIST and CLIENT KILL are about: those
 // that meet all its conditions. A filter given twice counts as given last.
@@ -211,7 +214,8 @@ var filters = map[string]filter{
 	"IP":       {textFilter(hostOf), true},
 	"TYPE":     {typeFilter, true},
 	"USER":     {userFilter, true},
-	"FLAGS":    {flagsFilter, true},
+	"FLAGS":    {letterFilter("flags", flagLetterSet, func(p *peer) string { return p.flags }), true},
+	"CAPA":     {letterFilter("capa", "r", func(p *peer) string { return capabilityLetters(&p.info) }), true},
 	"DB":       {dbFilter, true},
 	"MAXAGE":   {atLeast(func(p *peer) time.Duration { return p.info.Age }), false},
 	"IDLE":     {atLeast(func(p *peer) time.Duration { return p.info.Idle }), false},
@@ -259,27 +263,22 @@ func userFilter(c *engine.Context, _ string, value []byte) (func(p *peer) bool, 
 	return byText(value, func(p *peer) string { return p.info.User }), nil
 }
 
-// flagLetterSet are all letters that the field flags may show in Redis.
-const flagLetterSet = "OSMPxbtRBdcuAUreTN"
+// flagLetterSet are all letters that the field flags may show in Redis or Valkey.
+const flagLetterSet = "OSMPxbtRBdcuAUreTIiEN"
 
-// flagsFilter asks for all of the given letters.
-func flagsFilter(_ *engine.Context, word string, value []byte) (func(p *peer) bool, error) {
-	if len(strings.Trim(string(value), flagLetterSet)) > 0 {
-		where := "provided"
-		if word != "FLAGS" {
-			where = word
-		}
-		return nil, resp.Error("ERR Unknown flags found in the " + where + " filter: " + shown(value))
-	}
-	letters := string(value)
-	return func(p *peer) bool {
-		for i := range len(letters) {
-			if strings.IndexByte(p.flags, letters[i]) < 0 {
-				return false
+// letterFilter asks for all of the given letters in a field, which may show the known letters.
+func letterFilter(field, known string, of func(p *peer) string) func(*engine.Context, string, []byte) (func(p *peer) bool, error) {
+	return func(_ *engine.Context, word string, value []byte) (func(p *peer) bool, error) {
+		letters := string(value)
+		if strings.Trim(letters, known) != "" {
+			where := "provided"
+			if strings.HasPrefix(word, "NOT-") {
+				where = word
 			}
+			return nil, resp.Error("ERR Unknown " + field + " found in the " + where + " filter: " + shown(value))
 		}
-		return true
-	}, nil
+		return func(p *peer) bool { return strings.Trim(letters, of(p)) == "" }, nil
+	}
 }
 
 func dbFilter(c *engine.Context, word string, value []byte) (func(p *peer) bool, error) {

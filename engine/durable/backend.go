@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"hyperkv/engine"
+	"hyperkv/engine/internal/storage"
 	"hyperkv/engine/tiering"
-	"hyperkv/internal/shell"
 	"hyperkv/persist/backend"
 	"hyperkv/persist/datadir"
 	"hyperkv/persist/disk"
@@ -22,65 +22,63 @@ import (
 // With a storage_backend its checkpoints take the place of snapshots: a start builds on the last, and the log goes
 // behind it. Snapshots are taken for those who ask, and nothing rests on them.
 
-// openBackend opens the one that the settings ask for, if they do. One that does not have the dataset yet begins empty,
-// and gets it from the snapshots and the log.
-func (d *Data) openBackend() (err error) {
-	dir, wanted := d.o.Config.DataDir, d.o.Config.StorageBackend
-	if d.backendHas, err = datadir.BackendOf(dir); err != nil {
-		return err
-	}
-	user := d.backendUser()
-	switch {
-	case d.backendHas != "" && d.backendHas != wanted:
-		return fmt.Errorf("storage_backend is %s, and the data in %s is in %s: set that, or move it with \"hyperkv convert %s --to %[1]s\"",
-			wanted, dir, d.backendHas, shell.QuoteAbs(dir))
-	case wanted == backend.Memory:
-		return RequireWhole(dir)
-	}
-	if _, err := backend.Find(wanted); err != nil {
-		return fmt.Errorf("storage_backend: %w", err)
-	}
-	if d.backendHas == "" {
-		d.backendFolder, err = user.Clear()
-	} else if d.backendFolder, err = user.Lock(); err == nil {
-		err = d.backendFolder.Unmark() // a crash may have come between datadir.SetBackend and Unmark
-	}
-	if err == nil {
-		d.store, err = tiering.Open(d.engine, tiering.Options{Name: wanted, Dir: d.folder(datadir.Backend), Log: d.log})
-	}
-	if err != nil {
-		d.releaseBackend()
-	}
-	return err
-}
+// A BackendUser is a server or a node as the user of a backend's folder. Its methods lock the folder, and decide which
+// files there may be removed.
+type BackendUser = storage.BackendUser
+
+// Leftovers are the contents of a backend's folder on which no start builds.
+type Leftovers = storage.Leftovers
 
 func (d *Data) backendUser() BackendUser {
 	return BackendUser{Dir: d.o.Config.DataDir, Backend: d.o.Config.StorageBackend, Log: d.log,
 		By: datadir.Holder{PID: os.Getpid(), Version: engine.Version, Command: d.o.By}}
 }
 
-// releaseBackend lets other processes use the folder of the backend, which is closed.
-func (d *Data) releaseBackend() {
-	if d.backendReading != nil {
-		d.backendReading.Release()
+// checkpointed reports whether a start begins with the last checkpoint of a storage backend, and not with a snapshot.
+func (d *Data) checkpointed() bool { return d.backend != nil }
+
+// openBackend opens the one that the settings ask for, if they do. One that does not have the dataset yet begins empty,
+// and gets it from the snapshots and the log.
+func (d *Data) openBackend() (err error) {
+	if d.backend, err = storage.Open(d.engine, d.backendUser(), &anchor{data: d}); err == nil && d.backend == nil {
+		return RequireWhole(d.o.Config.DataDir)
 	}
-	d.backendFolder.Release()
-	d.backendFolder, d.backendReading = nil, nil
+	return err
+}
+
+// RequireWhole returns an error if the recovery of a data directory would silently give less than its dataset: a restore
+// was interrupted, or the newest data is in a backend that has lost its datadir.BackendName.
+func RequireWhole(dir string) error {
+	if err := datadir.RequireComplete(dir); err != nil {
+		return err
+	}
+	if name, err := datadir.BackendOf(dir); name != "" || err != nil {
+		return nil // its reader reports the error
+	}
+	u := BackendUser{Dir: dir, Backend: backend.Memory}
+	l, err := u.FindLeftovers()
+	if err != nil || !l.NewerThanSnapshots(dir) {
+		return nil // a folder that another server uses has nothing of this directory
+	}
+	// A log that was on at the checkpoint has everything, or its replay says what is missing. Another log is newer.
+	log, _ := journal.After(disk.Reading{}, filepath.Join(dir, datadir.Journal))
+	if at := l.Checkpoint.Position; log != nil && (at == nil || at.Identity != log.Identity || len(at.Next) > 0) {
+		return nil
+	}
+	return u.Refusal(l)
 }
 
 // loadBasis loads the last checkpoint, or else the newest snapshot. running says that checkpoints may make room from then on.
 func (d *Data) loadBasis(ctx context.Context, files disk.Disk, running bool) (b Basis, err error) {
-	if d.backendHas != "" {
-		began := time.Now()
-		if b.Checkpoint, err = d.store.Load(func(bytes int) error { return d.progress(ctx, bytes) }); err != nil {
-			return b, err
-		}
-		d.log.Info("checkpoint loaded", "backend", d.backendHas, "keys", b.Checkpoint.Keys, "seconds", time.Since(began).Seconds())
+	began := time.Now()
+	if b.Checkpoint, err = d.backend.Load(ctx, storage.LoadOptions{Progress: d.countLoaded}); err != nil {
+		return b, err
 	}
-	if d.store != nil && running {
-		d.store.Start()
+	if running {
+		d.backend.Start()
 	}
 	if b.Checkpoint != nil {
+		d.log.Info("checkpoint loaded", "backend", d.backend.Name(), "keys", b.Checkpoint.Keys, "seconds", time.Since(began).Seconds())
 		d.base = b.Checkpoint.Base
 		return b, nil
 	}
@@ -91,42 +89,16 @@ func (d *Data) loadBasis(ctx context.Context, files disk.Disk, running bool) (b 
 
 // anchorBackend makes the backend what a start builds on, once all is recovered.
 func (d *Data) anchorBackend() error {
-	d.engine.Shards.Recovered()
-	if d.backendHas == "" {
-		err := d.store.Checkpoint(&anchor{data: d})
-		if err == nil {
-			err = datadir.SetBackend(d.o.Config.DataDir, d.o.Config.StorageBackend)
-		}
-		if err == nil { // before the backend has anything that the snapshots and the log lack
-			err = d.backendFolder.Unmark()
-		}
-		if err != nil {
-			return fmt.Errorf("move the data into the %s backend: %w", d.o.Config.StorageBackend, err)
-		}
+	if err := d.backend.Anchor(); err != nil {
+		return fmt.Errorf("move the data into the %s backend: %w", d.backend.Name(), err)
 	}
-	d.store.SetAnchor(&anchor{data: d})
 	return nil
-}
-
-// unanchored keeps checkpoints from the log until again is called, for one who changes which there is.
-func (d *Data) unanchored() (again func()) {
-	if d.store == nil {
-		return func() {}
-	}
-	if d.unanchoring++; d.unanchoring == 1 {
-		d.store.SetAnchor(nil)
-	}
-	return func() {
-		if d.unanchoring--; d.unanchoring == 0 {
-			d.store.SetAnchor(&anchor{data: d})
-		}
-	}
 }
 
 // checkpoint takes one and flushes it; with begin the log begins with it. It is the saver's.
 func (s *saver) checkpoint(begin bool) (err error) {
 	d := s.d
-	defer d.unanchored()()
+	defer d.backend.Unanchor()()
 	a := &anchor{data: d}
 	if begin {
 		d.base++
@@ -134,13 +106,13 @@ func (s *saver) checkpoint(begin bool) (err error) {
 			return err
 		}
 	}
-	if err = d.store.Checkpoint(a); err != nil && begin {
+	if err = d.backend.CheckpointWith(a); err != nil && begin {
 		d.dropLog(a.begins)
 	}
 	return err
 }
 
-// An anchor is the tiering.Anchor of Data.
+// An anchor is the tiering.Anchor of Data. It serves one checkpoint at a time.
 type anchor struct {
 	data   *Data
 	begins *journal.Journal // with the cut; nil as a rule
@@ -200,25 +172,13 @@ func (d *Data) dropLogBefore(p *journal.Position, j *journal.Journal) error {
 	return journal.DropClosed(disk.OS{}, d.folder(datadir.Journal), *p)
 }
 
-// settleBackend takes the last checkpoint, so that a start has no log to repeat. Beside a script that does not end there
-// can be none, and the backend is left as after a kill.
-func (d *Data) settleBackend() (err error) {
-	over := make(chan error, 1)
-	go func() {
-		d.store.Stop()
-		over <- d.store.Checkpoint(&anchor{data: d})
-	}()
-	for waiting := true; waiting; {
-		select {
-		case err = <-over:
-			waiting = false
-		case <-time.After(failurePoll):
-			if d.engine.Busy() {
-				d.abandoned, waiting, err = true, false, errors.New("a script has kept the last checkpoint from being taken")
-			}
-		}
+// lastCheckpoint spares the next start the replay of the log. Its failure loses nothing if a log has everything.
+func (d *Data) lastCheckpoint() error {
+	if logged, _ := d.Kept(); logged && d.checkpointed() {
+		defer time.AfterFunc(d.engine.Params.Duration("shutdown_timeout"), d.backend.Interrupt).Stop()
 	}
-	if logged, _ := d.Kept(); logged { // which has everything
+	err := d.backend.StopAndCheckpoint()
+	if logged, _ := d.Kept(); logged {
 		return nil
 	}
 	return err
@@ -240,31 +200,11 @@ func (d *Data) Unload(ctx context.Context) error {
 	if err := d.take(); err != nil {
 		return err
 	}
-	name, err := datadir.BackendOf(d.o.Config.DataDir)
-	if user := d.backendUser(); name != "" {
-		user.Backend = name
-		d.backendFolder, err = user.Lock()
-	}
-	if err == nil {
-		_, err = d.Play(ctx)
-	}
-	if err != nil {
+	if _, _, err := d.play(ctx, storage.OpenToDrop); err != nil {
 		return err
 	}
-	d.saver.ctx = ctx
-	_, _, err = d.saver.write(false)
-	if err = errors.Join(err, d.closeBackend()); err != nil || name == "" {
-		return err
+	if _, _, err := d.saver.write(ctx, false); err != nil {
+		return errors.Join(err, d.backend.Close())
 	}
-	removed, err := d.backendFolder.Drop(d.o.Config.DataDir, name)
-	logRemoval(d.log, d.backendFolder, name, removed)
-	return err
-}
-
-func (d *Data) closeBackend() (err error) {
-	if d.store != nil && !d.abandoned {
-		d.store.Stop()
-		err, d.store = d.store.Close(), nil
-	}
-	return err
+	return d.backend.Drop()
 }

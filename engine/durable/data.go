@@ -7,11 +7,12 @@ import (
 	"math"
 	"os"
 	"path/filepath"
+	"sync"
 	"sync/atomic"
 	"time"
 
 	"hyperkv/engine"
-	"hyperkv/engine/tiering"
+	"hyperkv/engine/internal/storage"
 	"hyperkv/internal/config"
 	"hyperkv/persist/datadir"
 	"hyperkv/persist/disk"
@@ -41,6 +42,8 @@ type Data struct {
 	recording *journal.Journal // guarded by the turns of all shards
 	sinks     effectSinks
 	policy    atomic.Int32 // the journal.Policy that appendfsync asks for
+	// jobCommits is held for reading by commitJob, so that a journal is not closed under a commit.
+	jobCommits sync.RWMutex
 	// unkept says that there is to be a log and is none, because it does not go with the
 	// dataset: nothing may be promised.
 	unkept atomic.Bool
@@ -49,17 +52,9 @@ type Data struct {
 	// onRejected is nil but in a TrialReplay: see player.refused.
 	onRejected func(err error)
 
-	// store is nil without a storage_backend, and backendHas its name if it had the dataset at the start.
-	store      *tiering.Store
-	backendHas string
-	abandoned  bool // it waits for a script, and is not closed
-	// backendFolder is locked while the backend may be changed, and backendReading while Play only reads it.
-	backendFolder  *datadir.BackendFolder
-	backendReading *datadir.Lock
-	// base is the tiering.Place.Base of the next checkpoint, and unanchoring how many keep checkpoints from the log.
-	// The saver's; base changes only while that is so.
-	base        uint64
-	unanchoring int
+	backend *storage.Backend // nil without a storage_backend
+	// base is the tiering.Place.Base of the next checkpoint. The saver's; it changes only while the backend is unanchored.
+	base uint64
 
 	changed chan struct{} // the journal has failed
 	stop    chan struct{}
@@ -127,6 +122,8 @@ func (d *Data) setPolicy(j *journal.Journal) {
 
 var policies = map[string]journal.Policy{"always": journal.Always, "everysec": journal.EverySecond, "no": journal.Never}
 
+var stagings = map[string]journal.Staging{"auto": journal.StagingAuto, "yes": journal.StagingOn, "no": journal.StagingOff}
+
 // Start recovers what the data directory holds, and keeps what changes from then on. When
 // ctx ends it stops in the middle. After an error only Close is to be called.
 func (d *Data) Start(ctx context.Context) error {
@@ -136,7 +133,7 @@ func (d *Data) Start(ctx context.Context) error {
 	e := d.engine
 	e.Shards.ExpiryHeld.Add(1) // what has expired is removed by the log, or afterwards
 	err := d.recover(ctx)
-	if err == nil && d.store != nil {
+	if err == nil {
 		err = d.anchorBackend()
 	}
 	e.Shards.ExpiryHeld.Add(-1)
@@ -151,7 +148,7 @@ func (d *Data) Start(ctx context.Context) error {
 		return nil
 	})
 	e.SetDurability(engine.Durability{State: d.state, Snapshot: d.saver.request, Reload: d.reload, Sync: d.sync, Synced: d.synced,
-		Logged: func() bool { return d.saver.kept.Load() != nil }})
+		Logged: func() bool { return d.saver.kept.Load() != nil }, StagingBytes: d.stagingBytes, CancelSave: d.saver.cancelSave, Commit: d.commitJob})
 	go d.watch()
 	return nil
 }
@@ -200,6 +197,13 @@ func (d *Data) state() (state engine.DurabilityState) {
 	return state
 }
 
+func (d *Data) stagingBytes() int64 {
+	if j := d.journal.Load(); j != nil {
+		return j.StagingBytes()
+	}
+	return 0
+}
+
 // folder is a folder in the data directory.
 func (d *Data) folder(name string) string { return filepath.Join(d.o.Config.DataDir, name) }
 
@@ -208,8 +212,9 @@ func (d *Data) journalOptions() journal.Options {
 	return journal.Options{
 		Disk: disk.OS{}, Dir: d.folder(datadir.Journal), Shards: len(d.engine.Shards.Shards), Log: d.log,
 		Policy:       journal.Policy(d.policy.Load()),
+		Staging:      stagings[d.engine.Params.String("aof_staging")],
 		SegmentBytes: d.segmentBytes(),
-		Checkpointed: d.store != nil,
+		Checkpointed: d.checkpointed(),
 		ByPartition:  d.engine.Shards.Router.ByPartition(),
 		Player: func(log, shards int, byPartition bool) journal.Player {
 			if !byPartition {
@@ -267,14 +272,7 @@ func (d *Data) record(c *shard.Call, j *journal.Journal) {
 	d.recording = j
 	d.sinks.journal = nil
 	if j != nil {
-		d.sinks.journal = func(shards []*shard.Shard, effects []shard.Effect) {
-			var few [8]int
-			numbers := few[:0]
-			for _, s := range shards {
-				numbers = append(numbers, s.Index)
-			}
-			j.Record(numbers, len(effects), func(i int) (int, [][]byte) { return effects[i].Database, effects[i].Args })
-		}
+		d.sinks.journal = newRecorder(d.engine, j).record
 	}
 	d.sinks.listen(c)
 }
@@ -283,6 +281,29 @@ func (d *Data) record(c *shard.Call, j *journal.Journal) {
 // Now; Never, and none of them may leave that promises anything; or a ticket, to be asked
 // about with Committed. With wait it is Now or Never. Any goroutine may call it.
 func (d *Data) Commit(wait bool) Ticket {
+	return d.commit(func(j *journal.Journal) (journal.Ticket, error) { return j.Commit(wait) })
+}
+
+// commitJob is engine.Durability.Commit, for goroutines that Options.Rounds does not wait for.
+func (d *Data) commitJob() error {
+	d.jobCommits.RLock()
+	defer d.jobCommits.RUnlock()
+	if d.Commit(true) != Now {
+		return errors.New("the AOF cannot be written")
+	}
+	return nil
+}
+
+// awaitJobCommits returns when all calls of commitJob are over that began before it.
+func (d *Data) awaitJobCommits() {
+	d.jobCommits.Lock()
+	defer d.jobCommits.Unlock()
+}
+
+// CommitReads is Commit for replies that promise no write of their own: see journal.Journal.CommitReads.
+func (d *Data) CommitReads() Ticket { return d.commit((*journal.Journal).CommitReads) }
+
+func (d *Data) commit(commit func(*journal.Journal) (journal.Ticket, error)) Ticket {
 	j := d.journal.Load()
 	if j == nil {
 		if d.unkept.Load() {
@@ -290,7 +311,7 @@ func (d *Data) Commit(wait bool) Ticket {
 		}
 		return Now
 	}
-	t, err := j.Commit(wait)
+	t, err := commit(j)
 	if err != nil {
 		return d.failed(j, err)
 	}
@@ -363,8 +384,8 @@ func (d *Data) refusal() resp.Error {
 			return engine.LogFails(err)
 		}
 	}
-	if d.store != nil && d.store.Failed() != nil {
-		return engine.BackendFails(d.store.Failed())
+	if why := d.backend.Refusal(); why != "" {
+		return why
 	}
 	e := d.engine
 	if err := d.saver.state().LastError; err != nil && d.unkept.Load() {
@@ -413,14 +434,12 @@ func (d *Data) Keeps() bool { return d.claim.Taken() }
 // last snapshot, if one is wanted. If the start has failed it does nothing.
 func (d *Data) Settle() error {
 	if d.engine.Durability() == nil {
-		if d.store != nil {
-			d.store.Stop()
-		}
+		d.backend.Stop()
 		return nil
 	}
 	err := d.saver.end()
-	if d.store != nil {
-		err = errors.Join(err, d.settleBackend())
+	if failed := d.lastCheckpoint(); failed != nil {
+		err = errors.Join(err, failed)
 	}
 	close(d.stop)
 	<-d.done
@@ -442,12 +461,9 @@ func (d *Data) CloseLog() (logged, whole bool, err error) {
 // Close makes everything durable, and lets go of the data directory. The engine does nothing
 // any more.
 func (d *Data) Close() error {
-	err := d.closeBackend()
+	err := d.backend.Close()
 	_, _, failed := d.CloseLog()
 	err = errors.Join(err, failed)
-	if !d.abandoned {
-		d.releaseBackend()
-	}
 	d.claim.Release()
 	return err
 }

@@ -1,18 +1,17 @@
 package durable
 
 import (
-	"bytes"
 	"errors"
 
 	"hyperkv/engine"
-	"hyperkv/persist/journal"
+	"hyperkv/internal/effect"
 )
 
 // A player repeats the log of a shard. With a backend it gathers effects, so that their values are read side by side.
 type player struct {
 	replayer *engine.Replayer
 	engine   *engine.Engine
-	gathered []engine.Change
+	gathered []effect.Effect
 	bytes    int
 	skipped  func() // nil unless rejected effects are skipped
 	// refused, if set, is told of each rejected effect that would refuse a start, and the replay goes on.
@@ -23,7 +22,7 @@ type player struct {
 const gatheredMax, gatheredBytesMax = 128, 1 << 20
 
 // Play implements journal.Player.
-func (p *player) Play(effects []journal.Effect, shared bool) error {
+func (p *player) Play(effects []effect.Effect, shared bool) error {
 	if p.engine.Shards.Backend() == nil {
 		for i := range effects {
 			if err := p.replay(effects[i].Database, effects[i].Args, shared); err != nil {
@@ -32,12 +31,11 @@ func (p *player) Play(effects []journal.Effect, shared bool) error {
 		}
 		return nil
 	}
-	for _, effect := range effects {
-		args := make([][]byte, len(effect.Args))
-		for i, arg := range effect.Args {
-			args[i], p.bytes = bytes.Clone(arg), p.bytes+len(arg)
+	for _, e := range effects {
+		p.gathered = append(p.gathered, effect.Clone(e))
+		for _, arg := range e.Args {
+			p.bytes += len(arg)
 		}
-		p.gathered = append(p.gathered, engine.Change{Database: effect.Database, Args: args})
 	}
 	if shared || len(p.gathered) >= gatheredMax || p.bytes >= gatheredBytesMax {
 		return p.play(shared)
@@ -73,6 +71,10 @@ func (p *player) play(shared bool) error {
 	for _, c := range changes {
 		if err := p.replay(c.Database, c.Args, shared); err != nil {
 			return err
+		}
+		// A short effect, such as SETRANGE or COPY, can make a large value.
+		if shards := p.engine.Shards; shards.MayExceedLimit() {
+			shards.AwaitRoom()
 		}
 	}
 	return nil

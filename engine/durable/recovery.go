@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"hyperkv/engine"
+	"hyperkv/engine/internal/storage"
 	"hyperkv/engine/snapshot"
-	"hyperkv/engine/tiering"
 	"hyperkv/internal/shell"
 	"hyperkv/persist/backend"
 	"hyperkv/persist/datadir"
@@ -75,7 +75,7 @@ func (d *Data) recover(ctx context.Context) error {
 	if found.Skipped > 0 {
 		d.log.Warn("writes were skipped that depend on records which a repair has removed", "effects", found.Skipped)
 	}
-	d.saver.intact = d.saver.intact && found.Skipped == 0 && len(found.Cut) == 0 && found.Restored+found.Completed+found.LeftOut == 0
+	d.saver.intact = d.saver.intact && found.Skipped == 0 && len(found.Cut)+len(found.Dropped) == 0 && found.Staged+found.Restored+found.Completed+found.LeftOut == 0
 	took := time.Since(began)
 	d.log.Info("recovered", "effects", found.Effects, "bytes", found.Bytes, "seconds", took.Seconds(),
 		"effects_per_second", int(float64(found.Effects)/max(took.Seconds(), 1e-9)))
@@ -102,9 +102,11 @@ func (d *Data) reportCut(cut *journal.CutLog) {
 	switch {
 	case cut.CutBytes > 0:
 		log.Error("a file of the log was cut, which no loss of power does: what stood behind is lost", "bytes_missing", cut.CutBytes)
-	case cut.CutRecords > 0:
+	case cut.CutLast > cut.Last:
 		log.Error("the log cannot be read on in the middle: the records behind that are lost", "records_lost", cut.CutLast-cut.Last,
 			"of_them_whole", cut.CutRecords)
+	case cut.Staged+cut.Restored > 0:
+		log.Info("a segment of the log ended in the middle of a record, which the staging file or the commit log had kept")
 	default:
 		log.Warn("the log ended in the middle of a record, as after a loss of power: that record was cut off")
 	}
@@ -157,8 +159,8 @@ func (d *Data) guardFolder(name string) error {
 // Size is how many bytes there are to be recovered, about: segments of the log have room
 // to spare, and of the snapshots one is loaded.
 func (d *Data) Size() (n int64) {
-	if d.backendHas != "" {
-		n = d.store.Size()
+	if d.backend.Resumed() {
+		n = d.backend.Size()
 	} else if all, _, err := snapshots.List(disk.OS{}, d.folder(datadir.Snapshots)); err == nil && len(all) > 0 {
 		n = all[0].Bytes
 	}
@@ -201,9 +203,11 @@ func (d *Data) Read() int64 { return d.read.Load() }
 
 // progress adds to what has been recovered, and says whether to go on.
 func (d *Data) progress(ctx context.Context, bytes int) error {
-	d.engine.Loaded(d.read.Add(int64(bytes)))
+	d.countLoaded(bytes)
 	return ctx.Err()
 }
+
+func (d *Data) countLoaded(bytes int) { d.engine.Loaded(d.read.Add(int64(bytes))) }
 
 // loadSnapshot loads the newest snapshot that can be read, if there is one.
 func (d *Data) loadSnapshot(ctx context.Context, files disk.Disk) (Basis, error) {
@@ -265,7 +269,7 @@ func (d *Data) Empty() {
 // reload implements engine.Durability: another engine recovers what is on disk, and this one
 // gets what that has found. Nobody changes anything meanwhile.
 func (d *Data) reload() (err error) {
-	if d.store != nil {
+	if d.checkpointed() {
 		return errors.New("a storage_backend cannot be opened twice")
 	}
 	if _, err = d.logged(); err != nil {
@@ -308,22 +312,18 @@ func (d *Data) replay() (all [][]snapshot.Block, err error) {
 // Play gives the engine what a data directory holds, and neither opens nor changes anything
 // there. It takes the place of Start, and needs no Prepare. Close is called when the engine has been read.
 func (d *Data) Play(ctx context.Context) (b Basis, err error) {
-	b, _, err = d.play(ctx)
+	b, _, err = d.play(ctx, storage.OpenToRead)
 	return b, err
 }
 
-func (d *Data) play(ctx context.Context) (b Basis, found journal.Recovery, err error) {
+func (d *Data) play(ctx context.Context, open func(*engine.Engine, BackendUser) (*storage.Backend, error)) (b Basis, found journal.Recovery, err error) {
 	if err := RequireWhole(d.o.Config.DataDir); err != nil {
 		return b, found, err
 	}
-	if d.backendHas, err = datadir.BackendOf(d.o.Config.DataDir); d.backendHas != "" && d.backendFolder == nil {
-		d.backendReading, err = datadir.LockBackendToRead(d.folder(datadir.Backend))
-	}
-	if err == nil && d.backendHas != "" {
-		d.store, err = tiering.Open(d.engine, tiering.Options{Name: d.backendHas, Dir: d.folder(datadir.Backend), ReadOnly: true, Log: d.log})
-	}
-	if err != nil {
+	if opened, err := open(d.engine, d.backendUser()); err != nil {
 		return b, found, err
+	} else if opened != nil {
+		d.backend = opened
 	}
 	if b, err = d.loadBasis(ctx, disk.Reading{}, false); err != nil {
 		return b, found, err

@@ -35,9 +35,11 @@ type saver struct {
 	// doubtful says that the snapshot which was loaded may not be durable. Of the start.
 	doubtful bool
 
-	mu      sync.Mutex // guards what follows
-	now     engine.SnapshotState
-	queue   []wanted
+	mu    sync.Mutex // guards what follows
+	now   engine.SnapshotState
+	queue []wanted
+	// abort cancels the snapshot that is running; nil if there is none that may be cancelled.
+	abort   context.CancelCauseFunc
 	logWish *bool // the log is to be switched so
 	foreign *foreign
 	logDue  bool  // the log could not be switched on, and is to be
@@ -60,6 +62,8 @@ type foreign struct {
 type wanted struct {
 	why  engine.SnapshotReason
 	over chan error
+	// needed marks a snapshot that the server takes for its own safety, which nobody may cancel.
+	needed, cancelled bool
 }
 
 func newSaver(d *Data) *saver {
@@ -80,7 +84,7 @@ func (s *saver) begin() {
 	s.kept.Store(s.d.journal.Load())
 	go s.run()
 	if s.doubtful {
-		_, _ = s.request(engine.SnapshotSave, false)
+		_, _ = s.enqueue(wanted{why: engine.SnapshotSave, needed: true}, false)
 	}
 }
 
@@ -102,23 +106,45 @@ func (s *saver) state() engine.SnapshotState {
 
 // request implements engine.Durability. Any goroutine may call it.
 func (s *saver) request(why engine.SnapshotReason, queue bool) (<-chan error, error) {
+	return s.enqueue(wanted{why: why}, queue)
+}
+
+func (s *saver) enqueue(r wanted, queue bool) (<-chan error, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	busy := s.now.Running || len(s.queue) > 0
 	if busy && !queue {
 		return nil, engine.ErrSnapshotBusy
 	}
-	r := wanted{why, make(chan error, 1)}
+	r.over = make(chan error, 1)
 	s.queue = append(s.queue, r)
 	if busy {
-		s.now.Scheduled = s.now.Scheduled || why == engine.SnapshotRewrite
+		s.now.Scheduled = s.now.Scheduled || r.why == engine.SnapshotRewrite
 		return nil, nil
 	}
 	// Whoever asks for INFO from now on shall see it.
-	s.now.Running, s.now.Reason, s.now.Began = true, why, time.Now()
+	s.now.Running, s.now.Reason, s.now.Began = true, r.why, time.Now()
 	s.kick()
 	return r.over, nil
 }
+
+// cancelSave implements engine.Durability. Any goroutine may call it.
+func (s *saver) cancelSave() (running, scheduled bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if running = s.abort != nil; running {
+		s.abort(engine.ErrSnapshotCancelled)
+	}
+	for i := range s.queue {
+		if r := &s.queue[i]; r.cancellable() && !r.cancelled {
+			r.cancelled, scheduled = true, true
+		}
+	}
+	// A snapshot counts as running from its request on, although it may still be in the queue.
+	return running || scheduled && s.now.Running && s.now.Reason == engine.SnapshotSave, scheduled
+}
+
+func (r *wanted) cancellable() bool { return r.why == engine.SnapshotSave && !r.needed }
 
 // switchLog asks for the log to be switched on or off. Any goroutine may call it.
 func (s *saver) switchLog(on bool) {
@@ -191,9 +217,9 @@ var errStopping = fmt.Errorf("the server is stopping: %w", context.Canceled)
 // exchange is Replace, on the saver's goroutine.
 func (s *saver) exchange(load func() error) error {
 	d := s.d
-	defer d.unanchored()()
-	if d.store != nil && d.store.Failed() != nil { // nothing would make room for the new dataset
-		return fmt.Errorf("the storage backend cannot be written: %w", d.store.Failed())
+	defer d.backend.Unanchor()()
+	if err := d.backend.Failed(); err != nil { // nothing would make room for the new dataset
+		return fmt.Errorf("the storage backend cannot be written: %w", err)
 	}
 	if j := d.journal.Load(); j != nil {
 		s.kept.Store(nil)
@@ -205,7 +231,7 @@ func (s *saver) exchange(load func() error) error {
 			d.unkept.Store(true) // until setLog succeeds
 			err = errors.Join(err, failed)
 		}
-	} else if d.store != nil {
+	} else if d.checkpointed() {
 		err = errors.Join(err, s.checkpoint(false))
 	}
 	return err
@@ -243,6 +269,8 @@ func (s *saver) run() {
 
 // next does one of the things that were asked for, and says whether there was any.
 func (s *saver) next() bool {
+	ctx, abort := context.WithCancelCause(s.ctx)
+	defer abort(nil)
 	s.mu.Lock()
 	wish := s.logWish
 	s.logWish = nil
@@ -258,6 +286,11 @@ func (s *saver) next() bool {
 		r = s.queue[0]
 		s.queue = s.queue[1:]
 		s.now.Running, s.now.Reason, s.now.Began = true, r.why, time.Now()
+		if r.cancelled {
+			abort(engine.ErrSnapshotCancelled)
+		} else if r.cancellable() {
+			s.abort = abort
+		}
 		s.now.Scheduled = false
 		for _, other := range s.queue {
 			s.now.Scheduled = s.now.Scheduled || other.why == engine.SnapshotRewrite
@@ -273,7 +306,7 @@ func (s *saver) next() bool {
 		other.over <- s.exchange(other.load)
 	}
 	if asked {
-		r.over <- s.take(r.why, false)
+		r.over <- s.take(ctx, r.why, false)
 	}
 	return wish != nil || other != nil || asked
 }
@@ -303,7 +336,7 @@ func (s *saver) due(now time.Time) (engine.SnapshotReason, bool) {
 	if params.SavePointReached(changes, since) {
 		return engine.SnapshotSave, true
 	}
-	if !params.Bool("snapshot_enabled") || s.d.store != nil {
+	if !s.d.engine.SnapshotsEnabled() {
 		return 0, false
 	}
 	if every := params.Duration("snapshot_interval"); every > 0 && since >= every {
@@ -319,23 +352,31 @@ func (s *saver) due(now time.Time) (engine.SnapshotReason, bool) {
 }
 
 // take takes a snapshot; with begin the log begins with it.
-func (s *saver) take(why engine.SnapshotReason, begin bool) error {
+func (s *saver) take(ctx context.Context, why engine.SnapshotReason, begin bool) error {
 	began := time.Now()
 	s.keys.Store(0)
 	var m snapshots.Manifest
 	var dirty uint64
 	var err error
-	checkpoints := s.d.store != nil && why == engine.SnapshotRewrite
+	checkpoints := s.d.checkpointed() && why == engine.SnapshotRewrite
 	if checkpoints {
 		err = s.checkpoint(begin)
 	} else {
-		m, dirty, err = s.write(begin)
+		m, dirty, err = s.write(ctx, begin)
 	}
 	took := time.Since(began)
 	s.mu.Lock()
-	s.now.Running = false
+	s.now.Running, s.abort, s.tried = false, nil, time.Now()
+	if err != nil && isCancelled(ctx) { // not a LastError, which would make the server refuse writes
+		s.mu.Unlock()
+		s.d.log.Info("snapshot cancelled")
+		return engine.ErrSnapshotCancelled
+	}
 	s.now.LastError = err
-	s.tried = time.Now()
+	s.now.Failures++
+	if err == nil {
+		s.now.Failures = 0
+	}
 	if why == engine.SnapshotRewrite {
 		s.now.RewriteTook = took
 	} else {
@@ -364,6 +405,8 @@ func (s *saver) take(why engine.SnapshotReason, begin bool) error {
 	return err
 }
 
+func isCancelled(ctx context.Context) bool { return context.Cause(ctx) == engine.ErrSnapshotCancelled }
+
 // sink stores what a snapshot takes.
 type sink struct {
 	w    *snapshots.Writer
@@ -376,7 +419,7 @@ func (k sink) Write(shard int, b snapshot.Block) error {
 }
 
 // write writes a snapshot, and lets go of what it makes superfluous.
-func (s *saver) write(begin bool) (m snapshots.Manifest, dirty uint64, err error) {
+func (s *saver) write(ctx context.Context, begin bool) (m snapshots.Manifest, dirty uint64, err error) {
 	d, e := s.d, s.d.engine
 	store, err := s.open()
 	if err != nil {
@@ -404,7 +447,7 @@ func (s *saver) write(begin bool) (m snapshots.Manifest, dirty uint64, err error
 	}
 	var created int64
 	var mark any
-	_, err = snapshot.Take(s.ctx, e, snapshot.Options{Native: true, Ledger: true, Reuse: true, AtCut: func(c *shard.Call) {
+	_, err = snapshot.Take(ctx, e, snapshot.Options{Native: true, Ledger: true, Reuse: true, AtCut: func(c *shard.Call) {
 		created, dirty = e.NowMillis(), c.Dirty()
 		mark = s.mark()
 		s.mu.Lock()
@@ -426,6 +469,9 @@ func (s *saver) write(begin bool) (m snapshots.Manifest, dirty uint64, err error
 	if err == nil && begin {
 		err = j.Enlist()
 	}
+	if err == nil && isCancelled(ctx) {
+		err = engine.ErrSnapshotCancelled
+	}
 	if err == nil {
 		m, err = w.Commit("HyperKV "+engine.Version, created, (*snapshots.Position)(position))
 	} else {
@@ -446,7 +492,7 @@ func (s *saver) write(begin bool) (m snapshots.Manifest, dirty uint64, err error
 // removed is only room that is taken.
 func (s *saver) tidy(store *snapshots.Store, j *journal.Journal) {
 	kept, err := store.Keep(int(s.d.engine.Params.Int("snapshot_keep")))
-	if err == nil && len(kept) > 0 && s.d.store == nil {
+	if err == nil && len(kept) > 0 && !s.d.checkpointed() {
 		err = s.d.dropLogBefore((*journal.Position)(kept[len(kept)-1].Journal), j)
 	}
 	if err != nil {
@@ -481,7 +527,7 @@ func (s *saver) setLog(on bool) (err error) {
 		s.mu.Lock()
 		s.now.Running, s.now.Reason, s.now.Began = true, engine.SnapshotRewrite, time.Now()
 		s.mu.Unlock()
-		if err = s.take(engine.SnapshotRewrite, true); err == nil {
+		if err = s.take(s.ctx, engine.SnapshotRewrite, true); err == nil {
 			s.kept.Store(d.journal.Load())
 		}
 	case !on && there:
@@ -508,7 +554,7 @@ func (s *saver) setLog(on bool) (err error) {
 
 // dropLog ends a journal while the engine goes on without.
 func (d *Data) dropLog(j *journal.Journal) {
-	defer d.unanchored()()
+	defer d.backend.Unanchor()()
 	d.engine.Shards.NewExclusive().Run(false, func(c *shard.Call) {
 		if d.recording == j {
 			d.record(c, nil)
@@ -524,6 +570,7 @@ func (d *Data) dropLog(j *journal.Journal) {
 	if d.o.Rounds != nil {
 		d.o.Rounds(d.stop)
 	}
+	d.awaitJobCommits()
 	if err := j.Close(); err != nil {
 		d.log.Error("the log could not be closed", "err", err)
 	}
@@ -540,13 +587,14 @@ func (s *saver) end() error {
 		r.over <- errStopping
 	}
 	s.queue = nil
-	wanted := !s.d.engine.SaveDecided.Load() && s.d.engine.SavesAtEnd() && s.d.engine.Stats().Dirty != s.now.Dirty
+	e := s.d.engine
+	wanted := !e.SaveDecided.Load() && (e.SaveRequested() || e.SavesAtEnd() && e.Stats().Dirty != s.now.Dirty)
 	s.mu.Unlock()
 	switch d := s.d; {
 	case d.engine.Params.Bool("appendonly") && s.kept.Load() == nil && !d.unkept.Load():
 		return s.setLog(true)
 	case wanted:
-		return s.take(engine.SnapshotSave, false)
+		return s.take(s.ctx, engine.SnapshotSave, false)
 	}
 	return nil
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"sync"
 
+	"hyperkv/engine/internal/storage"
 	"hyperkv/shard"
 )
 
@@ -26,7 +27,7 @@ func (d *Data) TrialReplay(ctx context.Context) (t Trial, err error) {
 			t.FirstRejection = err
 		}
 	}
-	_, found, err := d.play(ctx)
+	_, found, err := d.play(ctx, storage.OpenToRead)
 	t.Skipped = found.Skipped
 	return t, err
 }

@@ -21,12 +21,13 @@ func (forgetful) Unsent() int               { return 0 }
 func (forgetful) NotifyDrained(int, func()) {}
 func (forgetful) Close()                    {}
 
-// What a command costs in pipelines of 16, without sockets. # stands for a number that is drawn.
+// What a command costs in pipelines of 16, alone or in rounds of 50 connections, without sockets.
+// # stands for a number that is drawn.
 // Collections grow, so compare at one count: -benchtime 1000000x.
 func BenchmarkBursts(b *testing.B) {
 	const pipeline = 16
-	f := func(shards, numbers int, fill, command string) {
-		b.Run(fmt.Sprintf("%s/of=%d/shards=%d", command, numbers, shards), func(b *testing.B) {
+	f := func(shards, clients, numbers int, fill, command string) {
+		b.Run(fmt.Sprintf("%s/of=%d/shards=%d/clients=%d", command, numbers, shards, clients), func(b *testing.B) {
 			cfg, err := config.FromMap(map[string]string{"worker_threads": fmt.Sprint(shards)})
 			if err != nil {
 				b.Fatal(err)
@@ -36,14 +37,16 @@ func BenchmarkBursts(b *testing.B) {
 				b.Fatal(err)
 			}
 			defer e.Close()
-			e.OneProcessor.Store(true)
 			l := e.NewLoop(0, func() {})
 			defer l.Close()
-			s, err := l.Open(forgetful{}, engine.ConnInfo{RemoteAddr: "127.0.0.1:1"})
-			if err != nil {
-				b.Fatal(err)
+			sessions := make([]*engine.Session, clients)
+			for i := range sessions {
+				if sessions[i], err = l.Open(forgetful{}, engine.ConnInfo{RemoteAddr: "127.0.0.1:1"}); err != nil {
+					b.Fatal(err)
+				}
+				defer sessions[i].Closed(nil)
 			}
-			defer s.Closed(nil)
+			s := sessions[0]
 			r := rand.New(rand.NewPCG(1, 2))
 			bursts := func(command string, count int, draw func(i int) int) (all [][]byte) {
 				template := strings.Fields(strings.NewReplacer("#", "############", "value", strings.Repeat("x", 32)).Replace(command))
@@ -72,18 +75,28 @@ func BenchmarkBursts(b *testing.B) {
 			}
 			all := bursts(command, b.N, func(int) int { return r.IntN(numbers) })
 			b.ResetTimer()
-			for _, burst := range all {
-				s.Feed(burst)
+			for i, burst := range all {
+				if clients == 1 {
+					s.Feed(burst)
+					continue
+				}
+				sessions[i%clients].Collect(burst)
+				for i%clients == clients-1 && l.RunRound() {
+				}
 			}
 		})
 	}
-	for _, shards := range []int{2, 16} {
-		f(shards, 1_000_000, "SET key:# value", "GET key:#")
-		f(shards, 1_000_000, "SET key:# value", "SET key:# value")
+	for _, shards := range []int{2, 16, 64} {
+		for _, clients := range []int{1, 50} {
+			f(shards, clients, 1_000_000, "SET key:# value", "GET key:#")
+			f(shards, clients, 1_000_000, "SET key:# value", "SET key:# value")
+		}
+		f(shards, 1, 1_000_000, "SET key:# value", "MGET"+strings.Repeat(" key:#", 10))
+		f(shards, 1, 1_000_000, "SET key:# value", "MSET"+strings.Repeat(" key:# value", 10))
 	}
 	for _, command := range []string{"LPUSH key:# value", "HSET key:# f:# value", "SADD key:# m:#"} {
-		f(2, 1_000, "", command)
-		f(2, 100_000, "", command)
-		f(2, 100_000, "", strings.Replace(command, "key:#", "key", 1))
+		f(2, 1, 1_000, "", command)
+		f(2, 1, 100_000, "", command)
+		f(2, 1, 100_000, "", strings.Replace(command, "key:#", "key", 1))
 	}
 }

@@ -183,7 +183,8 @@ func streamInfo(t *testing.T, c doer, key string) string {
 		for i := 0; i < len(v.Elems); i++ {
 			e := v.Elems[i]
 			switch e.Text() {
-			case "radix-tree-keys", "radix-tree-nodes", "entries", "seen-time", "active-time":
+			case "radix-tree-keys", "radix-tree-nodes", "entries", "seen-time", "active-time",
+				"idmp-duration", "idmp-maxsize", "pids-tracked", "iids-tracked", "iids-added", "iids-duplicates", "nacked-count":
 				i++
 				continue
 			}

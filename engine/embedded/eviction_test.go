@@ -98,6 +98,55 @@ func TestPoliciesKeepTheRightKeys(t *testing.T) {
 	}
 }
 
+// Under LRM only a change keeps a key: reads do not, nor write commands that change nothing.
+func TestLRMKeepsModifiedKeys(t *testing.T) {
+	for _, policy := range []string{"allkeys-lrm", "volatile-lrm"} {
+		c := newCache(t, policy)
+		for _, prefix := range []string{"read", "appended", "extended"} {
+			c.each(20, "SET", prefix, cacheValue, "EX", "9000")
+		}
+		c.each(20, "HSET", "hash", "f", cacheValue)
+		c.each(20, "EXPIRE", "hash", "9000")
+		for round := range 25 {
+			c.PassTime(time.Second)
+			c.each(20, "GET", "read")
+			c.each(20, "SETNX", "appended", "v")
+			c.each(20, "EXPIRE", "read", "9000", "NX")
+			c.each(20, "APPEND", "appended", "v")
+			c.each(20, "EXPIRE", "extended", "9000")
+			c.each(20, "HINCRBY", "hash", "n", "1")
+			c.each(100, "SET", fmt.Sprint("cold", round, ":"), cacheValue, "EX", "1000")
+		}
+		if left := c.each(20, "EXISTS", "read"); left > 5 {
+			t.Errorf("%s: %d keys are left that were only read", policy, left)
+		}
+		if left := c.each(20, "EXISTS", "extended"); left != 20 {
+			t.Errorf("%s: %d keys are left whose TTL was extended", policy, left)
+		}
+		if bytes := c.each(20, "STRLEN", "appended"); bytes != 20*(len(cacheValue)+25) {
+			t.Errorf("%s: the strings that were appended to have %d bytes", policy, bytes)
+		}
+		if left := c.each(20, "HEXISTS", "hash", "f"); left != 20 {
+			t.Errorf("%s: %d of the hashes that were changed are left", policy, left)
+		}
+	}
+}
+
+// The test suite of go-redis asks for an idle time behind a switch to LFU and back.
+func TestIdleTimeOutlastsLFU(t *testing.T) {
+	c := newCache(t, "noeviction")
+	c.must("SET", "k", "v")
+	for _, want := range []int{0, 90} {
+		c.PassTime(time.Duration(want) * time.Second)
+		c.must("CONFIG", "SET", "maxmemory-policy", "volatile-lfu")
+		c.must("OBJECT", "FREQ", "k")
+		c.must("CONFIG", "SET", "maxmemory-policy", "noeviction")
+		if idle := testkit.Must(t, c.Conn, "OBJECT", "IDLETIME", "k").Int; idle != int64(want) {
+			t.Errorf("the key is idle for %d s, want %d", idle, want)
+		}
+	}
+}
+
 func TestFewVolatileKeysAreFound(t *testing.T) {
 	c := newCache(t, "volatile-lru")
 	testkit.Load(t, c.Conn, 8000, func(i int) []string {

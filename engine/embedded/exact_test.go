@@ -55,10 +55,7 @@ func (f *followed) play(story string) {
 
 func (f *followed) repeat() {
 	f.t.Helper()
-	var changes []engine.Change
-	for _, e := range slices.Concat(f.leader.record.units...) {
-		changes = append(changes, engine.Change{Database: e.Database, Args: e.Args})
-	}
+	changes := slices.Concat(f.leader.record.units...)
 	f.leader.record.units = nil
 	var err error
 	f.follower.Shards.NewExclusive().Run(false, func(c *shard.Call) { err = f.follower.NewApplier().Repeat(c, changes) })

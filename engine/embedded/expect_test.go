@@ -22,7 +22,6 @@ func (h *hearing) WriteAnyway(p []byte) { h.Write(p) }
 // What is expected does not run, whatever it is and whichever type its key has, and leaves nothing for what does.
 func TestExpectedCommandsDoNotRun(t *testing.T) {
 	e := familykit.NewEngine(t, map[string]string{"worker_threads": "3"}, embedded.Families()...)
-	e.OneProcessor.Store(true)
 	l := e.NewLoop(0, func() {})
 	defer l.Close()
 	out := new(hearing)

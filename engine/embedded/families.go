@@ -7,6 +7,8 @@ import (
 	"hyperkv/engine/geo"
 	"hyperkv/engine/hashes"
 	"hyperkv/engine/hyperloglog"
+	"hyperkv/engine/internal/bulkdel"
+	"hyperkv/engine/internal/datatype"
 	"hyperkv/engine/keys"
 	"hyperkv/engine/lists"
 	"hyperkv/engine/pubsub"
@@ -22,7 +24,7 @@ import (
 
 // Families are all commands of HyperKV.
 func Families() []engine.Family {
-	return []engine.Family{
+	return append([]engine.Family{
 		strings.Family,
 		bitmap.Family,
 		lists.Family,
@@ -32,6 +34,7 @@ func Families() []engine.Family {
 		hyperloglog.Family,
 		geo.Family,
 		keys.Family,
+		bulkdel.Family,
 		sorting.Family,
 		scripting.Family,
 		streams.Family,
@@ -40,5 +43,5 @@ func Families() []engine.Family {
 		server.Family,
 		connection.Family,
 		engine.Transactions,
-	}
+	}, datatype.Families()...)
 }

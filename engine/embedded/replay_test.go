@@ -214,8 +214,9 @@ func TestReplayOfWhatExpired(t *testing.T) {
 		t.Errorf("%d keys were touched by no command, want 2", passed)
 	}
 	redis := dialled(t, startLogging(t, dir))
-	if n := mustDo(t, redis, "DBSIZE").Int; n != 1 {
-		t.Errorf("Redis finds %d keys", n)
+	// DBSIZE would count the expired keys until Redis has deleted them.
+	if keys := mustDo(t, redis, "KEYS", "*").Elems; len(keys) != 1 || keys[0].Text() != "another" {
+		t.Errorf("Redis finds %v", keys)
 	}
 }
 

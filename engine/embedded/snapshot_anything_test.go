@@ -90,7 +90,7 @@ func (m *mess) snapshot(shards int) {
 	t, r := m.t, m.r
 	m.Shards.ActiveExpiry.Store(r.IntN(4) > 0)
 	at, want := m.clock.NowMillis(), withoutEncodings(m.dataset(t))
-	o := snapshot.Options{Native: r.IntN(4) > 0, Compress: r.IntN(4) == 0, Large: 1 + r.IntN(200), Slice: -1}
+	o := snapshot.Options{Native: r.IntN(4) > 0, StreamAnnexes: true, Compress: r.IntN(4) == 0, Large: 1 + r.IntN(200), Slice: -1}
 	if r.IntN(4) == 0 {
 		o.Slice = time.Duration(1 + r.IntN(100_000))
 	}
@@ -364,6 +364,8 @@ func (m *mess) changeValue(key, other string) {
 			[]string{"XREADGROUP", "GROUP", group, consumer, "COUNT", n(50) + "1", "STREAMS", key, ">"}, []string{"XCLAIM", key, group, consumer, "0", id, "FORCE"},
 			[]string{"XAUTOCLAIM", key, group, consumer, "0", "0", "COUNT", "1" + n(100)}, []string{"XGROUP", "CREATE", key, group, "0"},
 			[]string{"XGROUP", "DESTROY", key, group}, []string{"XGROUP", "DELCONSUMER", key, group, consumer}, []string{"XGROUP", "SETID", key, group, n(2)},
+			[]string{"XADD", key, "IDMP", consumer, n(50), "*", "f", "v"}, []string{"XCFGSET", key, "IDMP-MAXSIZE", n(3) + "1"},
+			[]string{"XNACK", key, group, "FAIL", "IDS", "1", id, "FORCE"},
 			[]string{"XGROUP", "CREATECONSUMER", key, group, consumer}, []string{"XSETID", key, strconv.Itoa(1 << 60)})
 	default:
 		if r.IntN(10) == 0 {

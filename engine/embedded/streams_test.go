@@ -55,11 +55,17 @@ var newerStreams = difftest.Family{Name: "newer streams", Forms: []string{
 	"2*XACKDEL stream group [KEEPREF|DELREF|ACKED] IDS 2 streamid streamid",
 	"2*XAUTOCLAIM stream group consumer 10 -",
 	"2*XCLAIM stream group consumer 10 streamid streamid IDLE 100",
+	"4*XADD stream [MAXLEN small] IDMP consumer small * F value",
+	"2*XADD stream IDMPAUTO consumer * F small",
+	"XCFGSET stream IDMP-MAXSIZE (1|2|3)",
+	"XIDMPRECORD stream consumer small streamid",
+	"3*XNACK stream group (SILENT|FAIL|FATAL) IDS 2 streamid streamid [FORCE]",
+	"2*XREADGROUP GROUP group consumer [COUNT 2] CLAIM (0|20) [NOACK] STREAMS stream >",
 	"COPY stream stream REPLACE",
 	"RENAME stream stream",
 }}
 
-// What was done to streams, done again on servers with another clock, gives the
+// What was done to streams, done again on another server at a later time, gives the
 // same streams.
 func TestEffectsOfStreams(t *testing.T) {
 	for seed := range episodes(60) {
@@ -88,11 +94,16 @@ func TestEffectsOfStreams(t *testing.T) {
 		l.record.mu.Lock()
 		units := l.record.units
 		l.record.mu.Unlock()
-		other := newLab(t, 2, 1)
+		other := newLab(t, 2, l.clock.NowMillis()) // XINFO counts the idempotent IDs that have not expired by then
 		if seed%3 == 0 {
 			must(t, other.client(t), "CONFIG", "SET", "stream-node-max-entries", "3")
 		}
-		other.replay(t, units)
+		replayer := other.NewReplayer(0, 1) // a client's XIDMPRECORD is checked, and counts no duplicate
+		for _, e := range slices.Concat(units...) {
+			if err := replayer.Play(e.Database, e.Args, false); err != nil {
+				t.Fatalf("effect %q: %v", e.Args, err)
+			}
+		}
 		if have := other.streams(t); !slices.Equal(have, want) {
 			t.Errorf("seed %d, after the replay:\n%s\nbefore:\n%s\nrecord:\n%s\nstory:\n%s", seed,
 				strings.Join(have, "\n"), strings.Join(want, "\n"), &l.record, strings.Join(story, "\n"))

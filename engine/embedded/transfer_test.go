@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"runtime"
 	"slices"
 	"strconv"
 	"strings"
@@ -142,7 +141,7 @@ func TestTransferEnds(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			l := newLab(t, 3, epoch)
 			defer l.Close()
-			l.Shards.TransferBytes = 1
+			l.Shards.TransferBytes, l.Shards.TransferGate = 1, make(chan struct{})
 			mover, other := l.client(t), l.client(t)
 			defer mover.Close()
 			defer other.Close()
@@ -160,10 +159,9 @@ func TestTransferEnds(t *testing.T) {
 					reply <- err.Error()
 				}
 			}()
-			for l.Shards.Bytes() < before+100<<10 {
-				runtime.Gosched()
-			}
+			copyUntil(l, before+100<<10)
 			meanwhile.do(t, l, mover, other)
+			close(l.Shards.TransferGate)
 			if have := <-reply; have != meanwhile.reply {
 				t.Errorf("the reply is %q, want %q", have, meanwhile.reply)
 			}
@@ -237,7 +235,7 @@ func TestTransferApplied(t *testing.T) {
 func TestTransferLeavesRoom(t *testing.T) {
 	l := newLab(t, 3, epoch)
 	defer l.Close()
-	l.Shards.TransferBytes = 1
+	l.Shards.TransferBytes, l.Shards.TransferGate = 1, make(chan struct{})
 	mover, other := l.client(t), l.client(t)
 	defer mover.Close()
 	defer other.Close()
@@ -253,19 +251,13 @@ func TestTransferLeavesRoom(t *testing.T) {
 		_, err := mover.Do("RENAME", "list", "away")
 		reply <- err
 	}()
-	for l.Shards.Bytes() < before+before/2 {
-		runtime.Gosched()
-	}
+	copyUntil(l, before+before/2)
 	v, err := other.Do("SET", "key", "value")
-	select {
-	case err = <-reply: // too early to tell
-	default:
-		if v.String() != "OK" {
-			t.Errorf("SET: %v", v)
-		}
-		err = errors.Join(err, <-reply)
+	if v.String() != "OK" {
+		t.Errorf("SET: %v", v)
 	}
-	if err != nil {
+	close(l.Shards.TransferGate)
+	if err = errors.Join(err, <-reply); err != nil {
 		t.Fatal(err)
 	}
 	if must(t, other, "DEL", "list", "away", "key"); l.Shards.Passing() != 0 {
@@ -278,7 +270,7 @@ func TestTransferOfWhatExpires(t *testing.T) {
 	const fields = 10_000
 	l := newLab(t, 3, epoch)
 	defer l.Close()
-	l.Shards.TransferBytes = 1
+	l.Shards.TransferBytes, l.Shards.TransferGate = 1, make(chan struct{})
 	mover, other := l.client(t), l.client(t)
 	defer mover.Close()
 	defer other.Close()
@@ -306,11 +298,10 @@ func TestTransferOfWhatExpires(t *testing.T) {
 		_, err := mover.Do("RENAME", "list", "away")
 		reply <- err
 	}()
-	for l.Shards.Bytes() < before+100<<10 {
-		runtime.Gosched()
-	}
+	copyUntil(l, before+100<<10)
 	l.clock.Advance(1500 * time.Millisecond)
 	expire("1000000", late[:len(late)/2])
+	close(l.Shards.TransferGate)
 	if err := <-reply; err != nil {
 		t.Fatal(err)
 	}
@@ -331,4 +322,11 @@ func TestTransferOfWhatExpires(t *testing.T) {
 	count(fields * 5 / 8)
 	l.clock.Advance(time.Hour)
 	count(fields / 2)
+}
+
+// copyUntil lets a transfer copy until the shards have so many bytes. It goes on when TransferGate is closed.
+func copyUntil(l *lab, bytes int64) {
+	for l.Shards.Bytes() < bytes {
+		l.Shards.TransferGate <- struct{}{}
+	}
 }

@@ -119,7 +119,7 @@ func ReplyDeadlines(c *shard.Call, members [][]byte, form shard.DeadlineOption, 
 		case at == 0:
 			c.Reply.Int(withoutDeadline)
 		default:
-			c.Reply.Int((at - base + unit - 1) / unit)
+			c.Reply.Int((max(at-base, 0) + unit - 1) / unit) // an import source sees members past their deadline
 		}
 	}
 	return nil
@@ -130,20 +130,29 @@ func (x *Changes) Tell() {
 	c, d := x.c, x.dialect
 	if len(x.removed) > 0 {
 		c.Effect(slices.Concat([][]byte{d.Remove.Effect, c.Key()}, x.removed)...)
-		c.Event(d.Class, d.Remove.Event, c.Key())
+		d.event(c, d.Remove.Event, x.removed)
 	}
 	if len(x.expiring) > 0 {
 		d.record(c, d.Expire.Effect, [][]byte{c.Int(x.at)}, x.expiring, len(x.expiring))
-		c.Event(d.Class, d.Expire.Event, c.Key())
+		d.event(c, d.Expire.Event, x.expiring)
 	}
 	if len(x.persisted) > 0 {
 		d.record(c, d.Persist.Effect, nil, x.persisted, len(x.persisted))
-		c.Event(d.Class, d.Persist.Event, c.Key())
+		d.event(c, d.Persist.Event, x.persisted)
 	}
 	if len(x.removed) > 0 {
 		x.of.DropIfEmpty()
 	}
 	c.CountChanges(len(x.removed) + len(x.expiring) + len(x.persisted))
+}
+
+// event reports a keyspace event about members. Only the events of hashes name their members.
+func (d *Dialect) event(c *shard.Call, name string, members [][]byte) {
+	if d.Class == shard.EventHash {
+		c.FieldEvent(name, c.Key(), members, 1)
+	} else {
+		c.Event(d.Class, name, c.Key())
+	}
 }
 
 // RecordAdded records that members were set, or added, that expire at a time, 0 for never. They

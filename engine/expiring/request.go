@@ -1,6 +1,8 @@
 package expiring
 
 import (
+	"bytes"
+
 	"hyperkv/resp"
 	"hyperkv/shard"
 	"hyperkv/shard/object"
@@ -13,6 +15,9 @@ type Dialect struct {
 	Members []byte
 	// IfNew and IfOld are the conditions that none of the members is there, and that all are.
 	IfNew, IfOld string
+
+	// ClampsDeadlines reports whether a deadline beyond object.MemberDeadlineMax is taken as that limit, and not refused.
+	ClampsDeadlines bool
 
 	ErrMissing      resp.Error // no list of members where it has to be
 	ErrMatch        resp.Error // not as many members as their number says
@@ -48,12 +53,19 @@ func (d *Dialect) MembersIn(args [][]byte, notPositive resp.Error) (members [][]
 const (
 	errNegative    resp.Error = "ERR invalid expire time, must be >= 0"
 	errOneDeadline resp.Error = "ERR Only one of EX, PX, EXAT, PXAT or KEEPTTL arguments can be specified"
-	errTimeMissing resp.Error = "ERR missing expire time"
 )
+
+// ErrTimeMissing is the answer to an option such as EX that ends the command.
+const ErrTimeMissing resp.Error = "ERR missing expire time"
+
+// Deadline is Dialect.Deadline for a family that refuses deadlines beyond object.MemberDeadlineMax.
+func Deadline(c *shard.Call, arg []byte, form shard.DeadlineOption, command string) (at int64, err error) {
+	return new(Dialect).Deadline(c, arg, form, command)
+}
 
 // Deadline reads when members are to expire: arg is a time of the given form, and command, in
 // lower case, whose argument it is.
-func Deadline(c *shard.Call, arg []byte, form shard.DeadlineOption, command string) (at int64, err error) {
+func (d *Dialect) Deadline(c *shard.Call, arg []byte, form shard.DeadlineOption, command string) (at int64, err error) {
 	n, ok := resp.ParseInt(arg)
 	switch {
 	case !ok:
@@ -61,10 +73,10 @@ func Deadline(c *shard.Call, arg []byte, form shard.DeadlineOption, command stri
 	case n < 0:
 		return 0, errNegative
 	}
-	if at, ok = form.Deadline(n, c.Clock); !ok || at > object.MemberDeadlineMax {
+	if at, ok = form.Deadline(n, c.Clock); !ok || at > object.MemberDeadlineMax && !d.ClampsDeadlines {
 		return 0, resp.InvalidExpire(command)
 	}
-	return at, nil
+	return min(at, object.MemberDeadlineMax), nil
 }
 
 // AddOptions are what HSETEX and SADDEX are told beside the members.
@@ -92,15 +104,18 @@ func (o *AddOptions) ReadOption(c *shard.Call, d *Dialect, args [][]byte, comman
 	case o.Option != shard.NoDeadlineOption:
 		return nil, errOneDeadline
 	case option.IsTime() && len(args) == 1:
-		return nil, errTimeMissing
+		return nil, ErrTimeMissing
 	}
 	o.Option = option
 	if !option.IsTime() {
 		return args[1:], nil
 	}
-	o.At, err = Deadline(c, args[1], option, command)
+	o.At, err = d.Deadline(c, args[1], option, command)
 	return args[2:], err
 }
 
-// ErrUnknown is the answer to a word that is no option.
-func ErrUnknown(word []byte) resp.Error { return resp.Error("ERR unknown argument: " + string(word)) }
+// ErrUnknown is the answer to a word that is no option. The answer repeats the word up to its first zero byte, as Redis does.
+func ErrUnknown(word []byte) resp.Error {
+	word, _, _ = bytes.Cut(word, []byte{0})
+	return resp.Error("ERR unknown argument: " + string(word))
+}

@@ -310,26 +310,11 @@ func geopos(c *shard.Call) error {
 	return nil
 }
 
-// replyPoint answers a longitude and a latitude, with as many digits as Redis
-// gives, which are more than there are.
+// replyPoint answers a longitude and a latitude.
 func replyPoint(c *shard.Call, p point) {
 	c.Reply.Array(2)
-	for _, degrees := range [...]float64{p.lon, p.lat} {
-		var space [32]byte
-		text := strconv.AppendFloat(space[:0], degrees, 'f', 17, 64)
-		end := len(text)
-		for text[end-1] == '0' {
-			end--
-		}
-		if text[end-1] == '.' {
-			end--
-		}
-		text = text[:end]
-		if string(text) == "-0" {
-			text = text[1:]
-		}
-		c.Reply.HumanDouble(text)
-	}
+	c.Reply.Double(p.lon)
+	c.Reply.Double(p.lat)
 }
 
 // replyDistance answers a distance with four digits behind the point.

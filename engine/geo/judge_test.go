@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math"
 	"math/rand/v2"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -83,13 +84,24 @@ func TestSearchAgainstRedis(t *testing.T) {
 		args = strings.Fields(strings.Join(args, " "))
 		want, have := p.ask(append(args, "WITHDIST", "WITHHASH", "WITHCOORD")...)
 		found += len(want.Elems)
-		if want.String() != have.String() {
+		if !samePlaces(want, have) {
 			t.Errorf("%q:\n%v\nwant\n%v", args, have, want)
 		}
 	}
 	if found < 10_000 {
 		t.Errorf("only %d places were found, which proves little", found)
 	}
+}
+
+// samePlaces compares replies, and their coordinates as numbers: Redis prints a few of them with a digit too many.
+func samePlaces(a, b resp.Value) bool {
+	if a.Kind == resp.KindDouble && b.Kind == resp.KindDouble {
+		return a.Float == b.Float
+	}
+	if len(a.Elems) == 0 {
+		return a.String() == b.String()
+	}
+	return slices.EqualFunc(a.Elems, b.Elems, samePlaces)
 }
 
 // Stored distances are the same to the last of seventeen digits, but for the odd

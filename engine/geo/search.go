@@ -479,6 +479,7 @@ func (s *search) keep(c *shard.Call, found []ranked, event string) error {
 		return err
 	}
 	e, root := result.Root(c.Limits())
+	c.DB.BeforeOverwrite(s.store, object.ZSet)
 	result.Fill(c.DB.Create(s.store, object.ZSet, e, root, 0), c.Limits())
 	c.CountChanges(len(found))
 	c.Event(shard.EventZSet, event, s.store)

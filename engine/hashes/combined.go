@@ -1,11 +1,7 @@
 package hashes
 
 import (
-	"math"
-
 	"hyperkv/engine"
-	"hyperkv/engine/expiring"
-	"hyperkv/resp"
 	"hyperkv/shard"
 )
 
@@ -28,7 +24,7 @@ var combined = []engine.Command{{
 	Flags: engine.Write | engine.DenyOOM | engine.Fast, Keys: engine.OneKey("RW update"),
 	Summary: "Sets fields of a hash and when they expire, if a condition allows it.",
 	Since:   "8.0.0", Complexity: "O(N) where N is the number of fields being set.",
-	Syntax: "key condition[FNX | FXX] " +
+	Syntax: "key key-condition[NX | XX] condition[FNX | FXX] " +
 		"expiration[EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT unix-time-milliseconds | KEEPTTL] " +
 		"(FIELDS numfields:integer data(field value) [(field value) ...])",
 }}
@@ -61,26 +57,14 @@ func hgetex(c *shard.Call) error {
 	if err != nil {
 		return err
 	}
-	rest := c.Args[2:]
-	option := shard.DeadlineOptionOf(rest[0])
-	var at int64
-	switch {
-	case option == shard.RemoveDeadline:
-		rest = rest[1:]
-	case option.IsTime():
-		if at, err = expiring.Deadline(c, rest[1], option, "hgetex"); err != nil {
-			return err
-		}
-		rest = rest[2:]
-	}
-	fields, err := dialect.MembersIn(rest, errFieldsPositive)
+	o, err := parseGetOptions(c, c.Args[2:])
 	if err != nil {
 		return err
 	}
 	start := c.Reply.Len()
-	c.Reply.Array(len(fields))
-	changes := dialect.Change(c, &h, at)
-	for _, field := range fields {
+	c.Reply.Array(len(o.fields))
+	changes := dialect.Change(c, &h, o.at)
+	for _, field := range o.fields {
 		if !c.Changed() && c.Repeats(c.Reply.Len()-start) {
 			return shard.ErrRepeats
 		}
@@ -91,9 +75,9 @@ func hgetex(c *shard.Call) error {
 		}
 		value.Reply(c.Reply)
 		switch {
-		case option.IsTime():
+		case o.option.IsTime():
 			changes.Expire(field)
-		case option == shard.RemoveDeadline && deadline != 0:
+		case o.option == shard.RemoveDeadline && deadline != 0:
 			changes.Persist(field)
 		}
 	}
@@ -102,38 +86,7 @@ func hgetex(c *shard.Call) error {
 	return nil
 }
 
-const errFieldsInvalid resp.Error = "ERR invalid number of fields"
-
-// setting is what HSETEX is told.
-type setting struct {
-	expiring.AddOptions
-	pairs [][]byte // fields and values
-}
-
-func parseSetting(c *shard.Call, args [][]byte) (s setting, err error) {
-	for len(args) > 0 && !resp.WordIs(args[0], "FIELDS") {
-		if args, err = s.ReadOption(c, &dialect, args, "hsetex"); err != nil {
-			return s, err
-		}
-	}
-	if len(args) == 0 {
-		return s, dialect.ErrMissing
-	}
-	// The fields end the command.
-	if len(args) < 4 {
-		return s, resp.WrongArity("hsetex")
-	}
-	n, ok := resp.ParseInt(args[1])
-	if !ok || n < 1 || n > math.MaxInt32 {
-		return s, errFieldsInvalid
-	}
-	if s.pairs = args[2:]; int64(len(s.pairs)) != 2*n {
-		return s, resp.WrongArity("hsetex")
-	}
-	return s, nil
-}
-
-// HSETEX key [FNX | FXX] [EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT unix-time-milliseconds | KEEPTTL] FIELDS numfields field value [field value ...]
+// HSETEX key [NX | XX] [FNX | FXX] [EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT unix-time-milliseconds | KEEPTTL] FIELDS numfields field value [field value ...]
 func hsetex(c *shard.Call) error {
 	s, err := parseSetting(c, c.Args[2:])
 	if err != nil {
@@ -150,11 +103,7 @@ func hsetex(c *shard.Call) error {
 	h.settle()
 	c.Reply.Int(1)
 	if s.Option.IsTime() && s.At <= c.Now {
-		changes := dialect.Change(c, &h, s.At)
-		for i := 0; i < len(s.pairs); i += 2 {
-			changes.Remove(s.pairs[i])
-		}
-		changes.Tell()
+		h.setExpired(s.pairs)
 		return nil
 	}
 	h.create()
@@ -170,9 +119,9 @@ func hsetex(c *shard.Call) error {
 		h.Set(field, value, at)
 	}
 	c.CountChanges(len(s.pairs) / 2)
-	c.Event(shard.EventHash, "hset", c.Key())
+	c.FieldEvent("hset", c.Key(), s.pairs, 2)
 	if s.Option.IsTime() {
-		c.Event(shard.EventHash, "hexpire", c.Key())
+		c.FieldEvent("hexpire", c.Key(), s.pairs, 2)
 	}
 	if !kept {
 		dialect.RecordAdded(c, s.At, s.pairs, len(s.pairs)/2)
@@ -180,8 +129,39 @@ func hsetex(c *shard.Call) error {
 	return nil
 }
 
-// met tells whether the condition holds.
+// setExpired is HSETEX with a deadline that has passed. The fields that exist are removed. The events report all fields
+// as set and then deleted, and a missing key as created and then deleted, as in Redis.
+func (h *hash) setExpired(pairs [][]byte) {
+	c := h.c
+	effect := [][]byte{dialect.Remove.Effect, c.Key()}
+	for i := 0; i < len(pairs); i += 2 {
+		if h.Remove(pairs[i]) {
+			effect = append(effect, pairs[i])
+		}
+	}
+	if removed := len(effect) - 2; removed > 0 {
+		c.Effect(effect...)
+		c.CountChanges(removed)
+	}
+	if !h.exists() {
+		c.Event(shard.EventNew, "new", c.Key())
+	}
+	c.FieldEvent("hset", c.Key(), pairs, 2)
+	c.FieldEvent("hdel", c.Key(), pairs, 2)
+	if !h.exists() {
+		c.Event(shard.EventGeneric, "del", c.Key())
+	}
+	h.DropIfEmpty()
+}
+
+// met tells whether the conditions hold.
 func (s *setting) met(h *hash) bool {
+	if s.ifKeyAbsent || s.ifKeyExists {
+		h.expireDue() // a hash whose fields have all expired does not exist
+		if h.exists() != s.ifKeyExists {
+			return false
+		}
+	}
 	if !s.IfNew && !s.IfOld {
 		return true
 	}

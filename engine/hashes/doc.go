@@ -16,5 +16,6 @@
 //
 // Start with the table in hashes.go, then hash.go. The commands about deadlines
 // are in expire.go, and those that set or take values and deadlines at once in
-// combined.go; what they have in common with sets is package expiring.
+// combined.go. options.go parses their arguments; what they have in common with
+// sets is package expiring.
 package hashes

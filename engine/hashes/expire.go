@@ -11,25 +11,25 @@ const eachField = "O(N) where N is the number of specified fields"
 
 var deadlines = []engine.Command{{
 	Name: "HEXPIRE", Arity: -6, Run: hexpire,
-	Flags: engine.Write | engine.DenyOOM | engine.Fast, Keys: engine.OneKey("RW update"),
+	Flags: engine.Write | engine.Fast, Keys: engine.OneKey("RW update"),
 	Summary: "Lets fields of a hash expire in a number of seconds.",
 	Since:   "7.4.0", Complexity: eachField,
 	Syntax: "key seconds condition[NX | XX | GT | LT] (FIELDS numfields:integer field [field ...])",
 }, {
 	Name: "HPEXPIRE", Arity: -6, Run: hpexpire,
-	Flags: engine.Write | engine.DenyOOM | engine.Fast, Keys: engine.OneKey("RW update"),
+	Flags: engine.Write | engine.Fast, Keys: engine.OneKey("RW update"),
 	Summary: "Lets fields of a hash expire in a number of milliseconds.",
 	Since:   "7.4.0", Complexity: eachField,
 	Syntax: "key milliseconds condition[NX | XX | GT | LT] (FIELDS numfields:integer field [field ...])",
 }, {
 	Name: "HEXPIREAT", Arity: -6, Run: hexpireat,
-	Flags: engine.Write | engine.DenyOOM | engine.Fast, Keys: engine.OneKey("RW update"),
+	Flags: engine.Write | engine.Fast, Keys: engine.OneKey("RW update"),
 	Summary: "Lets fields of a hash expire at a Unix time in seconds.",
 	Since:   "7.4.0", Complexity: eachField,
 	Syntax: "key unix-time-seconds condition[NX | XX | GT | LT] (FIELDS numfields:integer field [field ...])",
 }, {
 	Name: "HPEXPIREAT", Arity: -6, Run: hpexpireat,
-	Flags: engine.Write | engine.DenyOOM | engine.Fast, Keys: engine.OneKey("RW update"),
+	Flags: engine.Write | engine.Fast, Keys: engine.OneKey("RW update"),
 	Summary: "Lets fields of a hash expire at a Unix time in milliseconds.",
 	Since:   "7.4.0", Complexity: eachField,
 	Syntax: "key unix-time-milliseconds condition[NX | XX | GT | LT] (FIELDS numfields:integer field [field ...])",
@@ -73,6 +73,7 @@ const (
 // dialect is how this family speaks of fields that expire.
 var dialect = expiring.Dialect{
 	Members: []byte("FIELDS"), IfNew: "FNX", IfOld: "FXX",
+	ClampsDeadlines: true, // Valkey takes any deadline of 64 bits, and programs use a huge one for "never"
 
 	ErrMissing:      "ERR Mandatory argument FIELDS is missing or not at the right position",
 	ErrMatch:        "ERR The `numfields` parameter must match the number of arguments",
@@ -104,16 +105,11 @@ func expire(c *shard.Call, form shard.DeadlineOption, command string) error {
 	if err != nil {
 		return err
 	}
-	at, err := expiring.Deadline(c, c.Args[2], form, command)
+	at, err := dialect.Deadline(c, c.Args[2], form, command)
 	if err != nil {
 		return err
 	}
-	rest := c.Args[3:]
-	when := shard.DeadlineConditionOf(rest[0])
-	if when != 0 {
-		rest = rest[1:]
-	}
-	fields, err := dialect.MembersIn(rest, errFieldsCount)
+	fields, when, err := parseExpire(c.Args[3:])
 	if err != nil {
 		return err
 	}

@@ -17,25 +17,23 @@ type hash struct {
 // open finds the hash that a command reads.
 func open(c *shard.Call) (h hash, err error) {
 	v, err := c.DB.Open(c.Key(), object.Hash)
-	return hashIn(c, v), err
+	h.c = c
+	h.use(v)
+	return h, err
 }
 
 // openForWrite finds the hash that a command may change.
 func openForWrite(c *shard.Call) (h hash, err error) {
 	v, err := c.DB.OpenForWrite(c.Key(), object.Hash)
-	return hashIn(c, v), err
-}
-
-func hashIn(c *shard.Call, v *shard.Collection) (h hash) {
 	h.c = c
 	h.use(v)
-	return h
+	return h, err
 }
 
 func (h *hash) use(v *shard.Collection) {
 	h.home = v
 	if v != nil {
-		h.HashView = object.HashOf(v, h.c.Limits(), h.c.Now)
+		h.Open(v, h.c.Limits(), h.c.Now)
 	}
 }
 

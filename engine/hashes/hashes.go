@@ -151,7 +151,7 @@ func setAll(c *shard.Call, name string) (created int64, err error) {
 	}
 	created = h.setPairs(c.Args[2:])
 	c.CountChanges(len(c.Args)/2 - 1)
-	c.Event(shard.EventHash, "hset", c.Key())
+	c.FieldEvent("hset", c.Key(), c.Args[2:], 2)
 	return created, nil
 }
 
@@ -168,7 +168,7 @@ func hsetnx(c *shard.Call) error {
 	h.settle()
 	h.create()
 	h.Set(field, value, 0)
-	c.Event(shard.EventHash, "hset", key)
+	c.FieldEvent("hset", key, c.Args[2:3], 1)
 	c.Effect(wordHSet, key, field, value)
 	return c.Reply.Int(1)
 }
@@ -301,13 +301,17 @@ func hdel(c *shard.Call) error {
 		return err
 	}
 	removed := int64(0)
+	var named [][]byte // the removed fields, if events name them
 	for _, field := range c.Args[2:] {
 		if h.Remove(field) {
 			removed++
+			if c.NamesFields() {
+				named = append(named, field)
+			}
 		}
 	}
 	if removed > 0 {
-		c.Event(shard.EventHash, "hdel", c.Key())
+		c.FieldEvent("hdel", c.Key(), named, 1)
 		h.DropIfEmpty()
 		c.CountChanges(int(removed))
 	}
@@ -343,7 +347,7 @@ func hincrby(c *shard.Call) error {
 	h.create()
 	var digits [20]byte
 	h.Set(field, resp.AppendInt(digits[:0], n), deadline)
-	c.Event(shard.EventHash, "hincrby", c.Key())
+	c.FieldEvent("hincrby", c.Key(), c.Args[2:3], 1)
 	return c.Reply.Int(n)
 }
 
@@ -380,7 +384,7 @@ func hincrbyfloat(c *shard.Call) error {
 	h.settle()
 	h.create()
 	h.Set(field, sum, deadline)
-	c.Event(shard.EventHash, "hincrbyfloat", key)
+	c.FieldEvent("hincrbyfloat", key, c.Args[2:3], 1)
 	if deadline == 0 {
 		c.Effect(wordHSet, key, field, sum)
 	} else { // which older servers understand once it is two commands

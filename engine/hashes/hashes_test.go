@@ -127,7 +127,10 @@ func TestEffectsAndEvents(t *testing.T) {
 	f(pair, "HSETEX h FNX FIELDS 2 f v i w", nil, nil)
 	f(pair, "HSETEX h FXX KEEPTTL FIELDS 1 f v", all{"HSETEX h FIELDS 1 f v"}, all{"h hset h"})
 	f(gone, "HSETEX h FXX FIELDS 1 f v", all{"HDEL h f"}, all{"h hexpired h"})
-	f(pair, "HSETEX h PXAT 1 FIELDS 2 f v x w", all{"HDEL h f"}, all{"h hdel h"})
+	f(pair, "HSETEX h PXAT 1 FIELDS 2 f v x w", all{"HDEL h f"}, all{"h hset h", "h hdel h"})
+	f("", "HSETEX h PXAT 1 FIELDS 1 f v", nil, all{"h hset h", "h hdel h", "g del h"})
+	f(gone+"; HDEL h g", "HSETEX h FIELDS 1 x v NX", all{"HDEL h f", "HSETEX h FIELDS 1 x v"}, all{"h hexpired h", "g del h", "h hset h"})
+	f(pair, "HPEXPIREAT h 9007199254740991 FIELDS 1 f", all{"HPEXPIREAT h 70368744177663 FIELDS 1 f"}, all{"h hexpire h"})
 }
 
 // While expiry is held, what has expired stays, and is not seen.

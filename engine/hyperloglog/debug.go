@@ -71,7 +71,7 @@ func pfdebug(c *shard.Call) error {
 	return nil
 }
 
-// makeDense makes the sketch of a key dense, and returns it, borrowed.
+// makeDense makes the sketch of a key dense, and returns it, borrowed. As in Redis, WATCH does not notice.
 func makeDense(c *shard.Call, key []byte, e keyspace.Entry, s sketch) (sketch, error) {
 	if s.dense() {
 		return s, nil
@@ -80,7 +80,7 @@ func makeDense(c *shard.Call, key []byte, e keyspace.Entry, s sketch) (sketch, e
 	if !ok {
 		return nil, errCorrupted
 	}
-	copy(c.DB.Resize(key, e, len(d)), d)
+	copy(c.DB.ResizeUnwatched(key, e, len(d)), d)
 	return d, nil
 }
 

@@ -11,5 +11,10 @@
 // any version; and what leaves has to be read by an old Redis. That is why these are two
 // packages.
 //
+// The AOF of a Redis is replayed where nothing expires. Its commands were meant for keys whose TTL may have run out
+// since. So the commands are never sent to a server: Replay (replay.go) runs them in an engine of its own, in which
+// expiry is suspended, and the caller passes on the resulting data. The replay can skip what HyperKV does not have
+// (unsupported.go).
+//
 // Start with Load in load.go.
 package interchange

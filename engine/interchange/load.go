@@ -7,7 +7,7 @@ import (
 	"sync"
 
 	"hyperkv/engine"
-	"hyperkv/engine/values"
+	"hyperkv/engine/internal/datatype"
 	"hyperkv/internal/rdb"
 	"hyperkv/resp"
 	"hyperkv/shard"
@@ -162,7 +162,7 @@ type loader struct {
 	reader *rdb.Reader
 	client shard.Client
 	reply  resp.Writer
-	build  values.Builder
+	build  datatype.Builder
 	args   [2][]byte
 }
 

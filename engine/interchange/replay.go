@@ -15,9 +15,13 @@ import (
 
 // ReplayOptions say how an append-only file is replayed.
 type ReplayOptions struct {
-	// Truncated and Wrap are those of aof.Options.
-	Truncated bool
-	Wrap      func(io.Reader) io.Reader
+	// Truncated, CorruptTailBytesMax and Wrap are those of aof.Options.
+	Truncated           bool
+	CorruptTailBytesMax int64
+	Wrap                func(io.Reader) io.Reader
+	// Unsupported, if set, counts the keys and commands that HyperKV does not have, and the replay goes on without
+	// them. Otherwise the first of them is an error.
+	Unsupported *rdb.Inventory
 	// Untouched, if set, takes the keys of RDB files that no command behind them concerns,
 	// as they stand there. The engine then gets the others only: what the commands need.
 	// It costs reading all files twice.
@@ -50,9 +54,9 @@ func Replay(ctx context.Context, e *engine.Engine, log *aof.Log, o ReplayOptions
 		e.Shards.ExpiryHeld.Add(-1)
 		e.Shards.ClockChanged()
 	}()
-	options := aof.Options{Truncated: o.Truncated, Wrap: o.Wrap}
+	options := aof.Options{Truncated: o.Truncated, CorruptTailBytesMax: o.CorruptTailBytesMax, Wrap: o.Wrap}
 	if o.Untouched != nil {
-		t := touched{e: e, keys: map[uint64]struct{}{}}
+		t := touched{e: e, keys: map[uint64]struct{}{}, skips: o.Unsupported != nil}
 		if _, err := log.Read(ctx, options, &t); err != nil {
 			return Replayed{}, err
 		}
@@ -72,6 +76,7 @@ type player struct {
 	homes     []*engine.Replayer // by shard
 	shared    *engine.Replayer   // for what concerns several
 	libraries libraries
+	skipped   bool // an unsupported key or command was skipped
 	sum       Replayed
 }
 
@@ -79,6 +84,9 @@ type player struct {
 func (p *player) RDB(f *rdb.File) error {
 	f.Function = p.libraries.add
 	f.PassedOver = func(what string) { p.sum.LeftOut = append(p.sum.LeftOut, what) }
+	if p.o.Unsupported != nil {
+		f.Unsupported = p.skipKey
+	}
 	o := LoadOptions{KeepExpired: true}
 	if p.touched != nil && !p.touched.all {
 		o.Pass = p.pass
@@ -103,7 +111,14 @@ func (p *player) Command(c *aof.Command) error {
 	if isLibrary(c.Args) {
 		return p.libraries.do(c.Args)
 	}
+	if isMigrationState(c.Args) {
+		return nil
+	}
 	row, err := p.e.Table.Resolve(c.Args)
+	if p.o.Unsupported != nil && unknown(row, err) {
+		p.skipCommand(c, "the unknown command %q")
+		return nil
+	}
 	if err != nil {
 		return fmt.Errorf("%.64q: %w", c.Args[0], err)
 	}
@@ -111,17 +126,31 @@ func (p *player) Command(c *aof.Command) error {
 		return nil
 	}
 	p.sum.Commands++
-	keys, everything := keysOf(row, c.Args)
-	if everything {
-		return p.shared.Play(c.Database, c.Args, true)
+	if p.o.Unsupported != nil {
+		return p.playSkipping(row, c)
 	}
-	home := p.shardOf(c.Args[keys[0]])
+	return p.play(row, c.Database, c.Args)
+}
+
+// isMigrationState reports whether a command is CLUSTER SYNCSLOTS, by which a cluster node records how far a slot
+// migration has come. The command changes no key.
+func isMigrationState(args [][]byte) bool {
+	return len(args) > 1 && resp.WordIs(args[0], "CLUSTER") && resp.WordIs(args[1], "SYNCSLOTS")
+}
+
+// play runs a command on the shards of its keys.
+func (p *player) play(row *engine.Command, database int, args [][]byte) error {
+	keys, everything := keysOf(row, args)
+	if everything {
+		return p.shared.Play(database, args, true)
+	}
+	home := p.shardOf(args[keys[0]])
 	for _, at := range keys[1:] {
-		if p.shardOf(c.Args[at]) != home {
-			return p.shared.Play(c.Database, c.Args, true)
+		if p.shardOf(args[at]) != home {
+			return p.shared.Play(database, args, true)
 		}
 	}
-	return p.homes[home].Play(c.Database, c.Args, false)
+	return p.homes[home].Play(database, args, false)
 }
 
 func (p *player) shardOf(key []byte) int {
@@ -143,13 +172,17 @@ func keysOf(row *engine.Command, args [][]byte) (keys []int, everything bool) {
 
 // touched is the aof.Visitor that looks which keys are concerned by commands.
 type touched struct {
-	e    *engine.Engine
-	keys map[uint64]struct{} // by their hash; in whichever database
-	all  bool                // it cannot be told
+	e     *engine.Engine
+	keys  map[uint64]struct{} // by their hash; in whichever database
+	all   bool                // it cannot be told
+	skips bool                // unsupported keys and commands, which the player reports
 }
 
 // RDB implements aof.Visitor.
 func (t *touched) RDB(f *rdb.File) error {
+	if t.skips {
+		f.Unsupported = func(*rdb.Key, string) {}
+	}
 	for {
 		k, err := f.Next()
 		if k == nil || err != nil {
@@ -163,10 +196,13 @@ func (t *touched) RDB(f *rdb.File) error {
 
 // Command implements aof.Visitor.
 func (t *touched) Command(c *aof.Command) error {
-	if isLibrary(c.Args) || t.all {
+	if isLibrary(c.Args) || isMigrationState(c.Args) || t.all {
 		return nil
 	}
 	row, err := t.e.Table.Resolve(c.Args)
+	if t.skips && unknown(row, err) {
+		return nil
+	}
 	if err != nil {
 		return fmt.Errorf("%.64q: %w", c.Args[0], err)
 	}

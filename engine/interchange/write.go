@@ -29,6 +29,8 @@ type WriteOptions struct {
 type Written struct {
 	Keys    uint64
 	Version int // of the file
+	// AnnexesLeftOut reports whether streams have lost idempotent IDs or released entries, which have no form in that version.
+	AnnexesLeftOut bool
 }
 
 // The versions of files: that of Redis 7.0, and that of 7.4, which has fields that expire.
@@ -50,7 +52,7 @@ func Write(ctx context.Context, e *engine.Engine, out io.Writer, o WriteOptions)
 	if err == nil {
 		err = w.end()
 	}
-	return Written{Keys: keys, Version: w.version}, err
+	return Written{Keys: keys, Version: w.version, AnnexesLeftOut: w.annexesLeftOut}, err
 }
 
 // writing is the Sink that makes one file of the blocks of all shards.
@@ -65,8 +67,9 @@ type writing struct {
 	databases []database
 	aux       [][2]string
 
-	mu   sync.Mutex // guards what follows: each shard writes its blocks by itself
-	file *rdb.FileWriter
+	mu             sync.Mutex // guards what follows: each shard writes its blocks by itself
+	file           *rdb.FileWriter
+	annexesLeftOut bool
 }
 
 // A database is how many keys a database has, and how many of them expire.
@@ -94,6 +97,7 @@ func (w *writing) Write(_ int, b snapshot.Block) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.begin()
+	w.annexesLeftOut = w.annexesLeftOut || b.AnnexesLeftOut
 	return w.file.Block(b.Bytes)
 }
 

@@ -2,18 +2,20 @@ package keys
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"slices"
 	"sync"
+	"syscall"
 	"time"
 
 	"hyperkv/engine"
+	"hyperkv/engine/internal/datatype"
 	"hyperkv/engine/values"
 	"hyperkv/internal/clock"
 	"hyperkv/internal/rdb"
 	"hyperkv/resp"
 	"hyperkv/shard"
-	"hyperkv/shard/object"
 )
 
 // A key goes to another server while everybody goes on using it here:
@@ -94,6 +96,9 @@ type journey struct {
 	peer   engine.Peer
 	ending <-chan struct{} // closed when the server is about to end
 	found  int             // keys that were there
+	// valkey is set once the other server has refused a hash with field TTLs in Redis' format. From then on, such
+	// hashes are sent in Valkey's format.
+	valkey bool
 	// refusal is the first error of the other server. What it refuses stays here, and the other keys go on.
 	refusal error
 }
@@ -103,7 +108,8 @@ type parcel struct {
 	key, payload []byte
 	deadline     int64
 	watch        *shard.WatchSet
-	stream       bool
+	unwatched    bool // see datatype.Type.ChangesUnwatched
+	redisOnly    bool // the payload is a hash with field TTLs in Redis' format
 }
 
 // forget ends the watch.
@@ -157,7 +163,9 @@ func (j *journey) run(ending <-chan struct{}) (err error) {
 func (j *journey) connect() error {
 	for {
 		peer, known, err := j.peers.Dial(j.host, j.port, j.identity(), j.patience)
-		if err != nil {
+		if errors.Is(err, syscall.ECONNREFUSED) {
+			return errWriting // Redis 8 and Valkey notice a closed port at their first write, and clients compare the text
+		} else if err != nil {
 			return errConnecting
 		}
 		greeting := [][][]byte{{[]byte("SELECT"), fmt.Append(nil, j.database)}}
@@ -213,7 +221,8 @@ func (j *journey) take(key []byte) (p *parcel) {
 		if !ok {
 			return nil
 		}
-		p = &parcel{key: key, payload: payload, deadline: e.Deadline(), stream: e.Type() == object.Stream}
+		p = &parcel{key: key, payload: payload, deadline: e.Deadline(), unwatched: datatype.Of(e.Type()).ChangesUnwatched}
+		p.redisOnly = rdb.Type(payload[0]) == rdb.TypeHashMetadata
 		if !j.copies {
 			client.Watch.Ask(c.Shards()[0])
 			c.DB.Watch(key)
@@ -229,6 +238,9 @@ func (j *journey) take(key []byte) (p *parcel) {
 func (j *journey) pack(c *shard.Call, key []byte) (payload []byte, ok bool) {
 	e := c.DB.Peek(key)
 	w := rdb.NewWriter(nil, dumpVersion)
+	if j.valkey {
+		w.Fields(rdb.TypeHashValkey)
+	}
 	if !e.Exists() || !values.Write(w, e, c.DB.OpenCollection(key, e), c.Limits(), c.Now, true) {
 		return nil, false
 	}
@@ -266,7 +278,7 @@ func (j *journey) deliver(together []*parcel) error {
 			p.forget()
 		}
 	}()
-	var sent, restless []*parcel
+	var sent, restless, again []*parcel
 	for _, p := range together {
 		ok, err := j.send(p, j.replaces)
 		if err != nil {
@@ -277,9 +289,12 @@ func (j *journey) deliver(together []*parcel) error {
 		}
 	}
 	for _, p := range sent {
-		accepted, err := j.accepted()
+		accepted, retry, err := j.restored(p)
 		if err != nil {
 			return err
+		}
+		if retry {
+			again = append(again, p)
 		}
 		if !accepted || j.copies {
 			continue
@@ -297,7 +312,22 @@ func (j *journey) deliver(together []*parcel) error {
 			return err
 		}
 	}
-	return nil
+	return j.redeliver(again)
+}
+
+// redeliver reads keys again whose format was refused, and sends them in Valkey's format.
+func (j *journey) redeliver(refused []*parcel) error {
+	var together []*parcel
+	for _, old := range refused {
+		old.forget()
+		if p := j.take(old.key); p != nil {
+			together = append(together, p)
+		}
+	}
+	if len(together) == 0 {
+		return nil
+	}
+	return j.deliver(together)
 }
 
 // send sends a key with what is left of its time, unless that is over.
@@ -315,8 +345,8 @@ func (j *journey) send(p *parcel, replace bool) (sent bool, err error) {
 	if j.peer.Send(command...) != nil {
 		return false, errWriting
 	}
-	if !p.stream {
-		p.payload = nil // settle compares that of a stream
+	if !p.unwatched {
+		p.payload = nil // otherwise settle compares it
 	}
 	return true, nil
 }
@@ -327,13 +357,29 @@ func (j *journey) accepted() (bool, error) {
 	if err != nil {
 		return false, errReading
 	}
-	if line[0] == '-' {
-		if j.refusal == nil {
-			j.refusal = targetError(line)
-		}
-		return false, nil
+	return j.isAccepted(line), nil
+}
+
+func (j *journey) isAccepted(reply []byte) bool {
+	if reply[0] == '-' && j.refusal == nil {
+		j.refusal = targetError(reply)
 	}
-	return true, nil
+	return reply[0] != '-'
+}
+
+// restored is accepted for the RESTORE of a parcel. retry reports that the other server may take the key in Valkey's
+// format. Trying needs no right beyond RESTORE, as asking for the server's name would. Valkey's error depends on its
+// setting rdb-version-check.
+func (j *journey) restored(p *parcel) (accepted, retry bool, err error) {
+	line, err := j.peer.Receive()
+	if err != nil {
+		return false, false, errReading
+	}
+	if refusal := resp.Error(line[1:]); p.redisOnly && (refusal == resp.ErrBadDumpPayload || refusal == errDataFormat) {
+		j.valkey = true
+		return false, true, nil
+	}
+	return j.isAccepted(line), false, nil
 }
 
 // settle deletes a key here that is there now, if it is still the same.
@@ -341,7 +387,7 @@ func (j *journey) settle(p *parcel) (moved bool, err error) {
 	defer p.forget()
 	for {
 		paused := false
-		j.onShard(p.key, p.stream, &shard.Client{}, func(c *shard.Call) error {
+		j.onShard(p.key, p.unwatched, &shard.Client{}, func(c *shard.Call) error {
 			if paused, err = j.engine.RefusesChange(); paused || err != nil {
 				return nil
 			}
@@ -351,7 +397,7 @@ func (j *journey) settle(p *parcel) (moved bool, err error) {
 				moved = p.deadline != 0 && p.deadline <= c.Now
 				return nil
 			}
-			if p.watch.Dirty() || p.stream && !j.same(c, p) {
+			if p.watch.Dirty() || p.unwatched && !j.same(c, p) {
 				return nil
 			}
 			c.DB.Delete(p.key, e)
@@ -399,7 +445,11 @@ func (j *journey) follow(key []byte) error {
 			_, err := j.accepted()
 			return err
 		}
-		accepted, err := j.accepted()
+		accepted, retry, err := j.restored(p)
+		if retry {
+			p.forget()
+			continue
+		}
 		if err != nil || !accepted {
 			p.forget()
 			return err

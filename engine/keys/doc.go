@@ -9,11 +9,13 @@
 //
 //	keys.go      the table, and the commands about named keys
 //	expire.go    deadlines
-//	scan.go      finding keys: KEYS, SCAN, RANDOMKEY
+//	scan.go      finding keys: KEYS, SCAN, RANDOMKEY; clusterscan.go: those of a whole cluster
 //	space.go     whole databases: DBSIZE, FLUSHDB, FLUSHALL, SWAPDB
 //	object.go    what a value is made of: OBJECT, MEMORY USAGE, DEBUG OBJECT
-//	transfer.go  a value on its way to another key
-//	dump.go      DUMP and RESTORE; dumpvalue.go and restorevalue.go know the types
-//	migrate.go   MIGRATE: what it is asked for; departure.go: a key on its way to another server
+//	transfer.go  a value on its way to another key; a large collection is copied ahead of
+//	             the command, by engine/transfer.go and shard/transfer.go
+//	dump.go      DUMP and RESTORE; package engine/values has the format
+//	migrate.go   MIGRATE: what it is asked for; departure.go: a key on its way to another server;
+//	             migrate/peers.go: the connections
 //	option.go    words and numbers among the arguments
 package keys

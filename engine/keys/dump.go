@@ -6,6 +6,7 @@ import (
 	"sync"
 
 	"hyperkv/engine"
+	"hyperkv/engine/internal/datatype"
 	"hyperkv/engine/values"
 	"hyperkv/internal/rdb"
 	"hyperkv/resp"
@@ -29,15 +30,15 @@ var dumping = []engine.Command{{
 	Since:   "2.6.0", Complexity: "O(N) with the size of the value",
 	Syntax: "key",
 }, {
-	Name: "RESTORE", Arity: -4, Run: restore,
+	Name: "RESTORE", Arity: -4, Run: restore, ValueBytes: restoredBytes, Level: restoredLevel,
 	Keys: engine.OneKey("OW update"), Flags: engine.Write | engine.DenyOOM | engine.Dangerous,
-	Summary: "Makes a key of what DUMP has returned.",
+	Summary: "Creates a key from a DUMP payload.",
 	Since:   "2.6.0", Complexity: "O(N) with the size of the value; O(N*log(N)) for a sorted set of N members",
 	Syntax: restoreSyntax, History: restoreHistory,
 }, {
-	Name: "RESTORE-ASKING", Arity: -4, Run: restore, Group: "server",
+	Name: "RESTORE-ASKING", Arity: -4, Run: restore, ValueBytes: restoredBytes, Level: restoredLevel, Group: "server",
 	Keys: engine.OneKey("OW update"), Flags: engine.Write | engine.DenyOOM | engine.Asking | engine.Dangerous,
-	Summary: "Makes a key of what DUMP has returned, while its slot moves between nodes.",
+	Summary: "Creates a key from a DUMP payload during a slot migration.",
 	Since:   "3.0.0", Complexity: "O(N) with the size of the value; O(N*log(N)) for a sorted set of N members",
 	Syntax: restoreSyntax, History: restoreHistory,
 }}
@@ -53,6 +54,7 @@ func dump(c *shard.Call) error {
 		return c.Reply.Null()
 	}
 	w := rdb.NewWriter(nil, dumpVersion)
+	w.KeepAnnexes()
 	v := c.DB.OpenCollection(c.Key(), e)
 	if v != nil {
 		w.Expect(object.NodeBytes(v.Type(), v.Encoding(), v.Root(), v.Nodes()) / 2) // as a rule it is compressed
@@ -123,21 +125,26 @@ var (
 // A restorer is what RESTORE works with, which is more than a small value is worth making
 // anew.
 type restorer struct {
-	check *rdb.Checker
-	build values.Builder
+	check  *rdb.Checker
+	reader *rdb.Reader
+	build  datatype.Builder
 }
 
-var restorers = sync.Pool{New: func() any { return &restorer{check: rdb.NewChecker()} }}
+var restorers = sync.Pool{New: func() any { return &restorer{check: rdb.NewChecker(), reader: rdb.NewBytesReader(nil)} }}
 
 // done gives it back.
 func (r *restorer) done() {
-	r.build = values.Builder{}
+	r.reader.Reset(nil)
+	r.build.Release()
 	restorers.Put(r)
 }
 
 // refused is the error about a payload. What a newer server has written is not wrong: it is said
 // what it is.
 func refused(p rdb.Payload, err error) error {
+	if refusal, ok := errors.AsType[resp.Error](err); ok { // the payload is right, and its type is not admitted
+		return refusal
+	}
 	if p.Version > rdb.Version && errors.Is(err, rdb.ErrUnsupported) {
 		return resp.Error(string(errDataFormat) + ": " + err.Error())
 	}
@@ -158,6 +165,27 @@ func inOlderForm(p rdb.Payload) []byte {
 	return w.Payload()
 }
 
+// withoutAnnex is the payload of a stream without its idempotency state and released entries; nil if the value has
+// neither. A replica older than Redis 8.8 refuses the whole payload, and keeps this one, which it gets first.
+func withoutAnnex(p rdb.Payload) []byte {
+	if !p.HasAnnex() {
+		return nil
+	}
+	w := rdb.NewWriter(nil, dumpVersion)
+	if p.Write(w) != nil {
+		return nil
+	}
+	return w.Payload()
+}
+
+func restoredLevel(_ *engine.Engine, args [][]byte) int { return datatype.PayloadLevel(args[3]) }
+
+// compressionRatioMax is about the most by which LZF shortens a payload.
+const compressionRatioMax = 90
+
+// restoredBytes is about how large the value of RESTORE can be.
+func restoredBytes(args [][]byte) int64 { return compressionRatioMax * int64(len(args[3])) }
+
 // RESTORE key ttl serialized-value [REPLACE] [ABSTTL] [IDLETIME seconds] [FREQ frequency]
 // RESTORE-ASKING key ttl serialized-value [...]
 //
@@ -169,7 +197,7 @@ func restore(c *shard.Call) error {
 	if err != nil {
 		return err
 	}
-	replaces := c.DB.LookupWrite(key).Exists()
+	was, replaces := typeIfExists(c.DB.LookupWrite(key))
 	if replaces && !options.replace {
 		return resp.ErrBusyKey
 	}
@@ -193,14 +221,10 @@ func restore(c *shard.Call) error {
 	r := restorers.Get().(*restorer)
 	defer r.done()
 	b := &r.build
-	*b = values.Builder{Call: c, Key: key, Deadline: deadline}
+	b.Call, b.Key, b.Deadline = c, key, deadline
 	if deadline == 0 || deadline > c.Now {
-		b.Begin(payload.Type)
-		if err = r.check.Visit(payload, b); err == nil {
-			err = b.End()
-		} else {
-			b.Abandon()
-		}
+		payload.Open(r.reader)
+		err = b.Build(r.reader, payload.Type)
 	} else {
 		err = r.check.Check(payload)
 	}
@@ -211,7 +235,10 @@ func restore(c *shard.Call) error {
 	switch {
 	case b.Built():
 		c.DB.SetUsage(key, options.idle, options.frequency)
-		if older := inOlderForm(payload); older != nil {
+		if plain := withoutAnnex(payload); plain != nil {
+			c.Effect(wordRestore, key, c.Int(deadline), plain, wordReplace, wordAbsTTL)
+			c.Effect(wordRestore, key, c.Int(deadline), bytes, wordReplace, wordAbsTTL)
+		} else if older := inOlderForm(payload); older != nil {
 			c.Effect(wordRestore, key, c.Int(deadline), older, wordReplace, wordAbsTTL)
 		} else if deadline != 0 && !options.absolute || len(b.Recounted) > 0 {
 			c.Effect(wordRestore, key, c.Int(deadline), bytes, wordReplace, wordAbsTTL)
@@ -223,6 +250,9 @@ func restore(c *shard.Call) error {
 			c.Event(shard.EventNew, "new", key)
 		}
 		c.Event(shard.EventGeneric, "restore", key)
+		if replaces {
+			c.DB.AfterOverwrite(key, was)
+		}
 	case e.Exists():
 		// What was to take its place has expired already.
 		c.EffectRemoved(key)

@@ -7,6 +7,8 @@ import (
 	"hyperkv/engine"
 	"hyperkv/resp"
 	"hyperkv/shard"
+	"hyperkv/shard/keyspace"
+	"hyperkv/shard/object"
 )
 
 const familyName = "keyspace"
@@ -16,7 +18,7 @@ const familyName = "keyspace"
 var Family = engine.Family{
 	Name:     familyName,
 	Group:    "generic",
-	Commands: slices.Concat(named, expiry, finding, spaces, objects, dumping, migrating),
+	Commands: slices.Concat(named, expiry, finding, clusterScanning, spaces, objects, dumping, migrating),
 	Attach:   func(*engine.Engine) any { return newDepartures() },
 }
 
@@ -38,7 +40,7 @@ var named = []engine.Command{{
 	Since:   "4.0.0", Complexity: "O(1) per key; freeing large values happens elsewhere",
 	Syntax: "key [key ...]",
 }, {
-	Name: "EXISTS", Arity: -2, Run: exists,
+	Name: "EXISTS", Arity: -2, Run: exists, EachKey: &shard.KeyRead{Touch: shard.TouchNever},
 	Keys: engine.KeyRange(1, -1, 1, "RO"), Merge: engine.MergeSum,
 	Flags: engine.Read | engine.Fast | engine.Shallow, Tips: sumPerShard,
 	Summary: "Counts how many of the given keys are there; a key named twice counts twice.",
@@ -52,7 +54,7 @@ var named = []engine.Command{{
 	Since:   "1.0.0", Complexity: "O(1)",
 	Syntax: "key",
 }, {
-	Name: "TOUCH", Arity: -2, Run: touch,
+	Name: "TOUCH", Arity: -2, Run: touch, EachKey: &shard.KeyRead{Touch: shard.TouchAlways},
 	Keys: engine.KeyRange(1, -1, 1, "RO"), Merge: engine.MergeSum,
 	Flags: engine.Read | engine.Fast | engine.Shallow, Tips: sumPerShard,
 	Summary: "Marks keys as used just now and counts those that are there.",
@@ -74,14 +76,14 @@ var named = []engine.Command{{
 	Syntax:  "key newkey",
 	History: []string{"3.2.0: Equal names are no longer an error."},
 }, {
-	Name: "COPY", Arity: -3, Run: copyKey, Passage: copyPassage,
+	Name: "COPY", Arity: -3, Run: copyKey, Passage: copyPassage, Databases: engine.DatabaseSpec{Keyword: "DB", From: 3},
 	Keys:    append(engine.KeyAt(1, "RO access"), engine.KeyAt(2, "OW update")...),
 	Flags:   engine.Write | engine.DenyOOM,
-	Summary: "Copies the value of a key, with its deadline, to another key.",
+	Summary: "Copies a key, with its TTL, to another key.",
 	Since:   "6.2.0", Complexity: "O(N) with the number of elements; O(1) for strings",
 	Syntax: "source destination [DB destination-db] [REPLACE]",
 }, {
-	Name: "MOVE", Arity: 3, Run: move, Passage: movePassage,
+	Name: "MOVE", Arity: 3, Run: move, Passage: movePassage, Databases: engine.DatabaseSpec{At: []int{2}},
 	Keys: engine.OneKey("RW access update"), Flags: engine.Write | engine.Fast,
 	Summary: "Moves a key to another database unless the key is there already.",
 	Since:   "1.0.0", Complexity: "O(1)",
@@ -176,7 +178,7 @@ func renameTo(c *shard.Call, replace bool) (renamed bool, err error) {
 	if !replace && c.DB.LookupWrite(newKey).Exists() {
 		return false, nil
 	}
-	replaces := c.DB.Peek(newKey).Exists()
+	was, replaces := typeIfExists(c.DB.Peek(newKey))
 	if err := relocate(c, c.DB, key, c.DB, newKey); err != nil {
 		return false, err
 	}
@@ -186,7 +188,18 @@ func renameTo(c *shard.Call, replace bool) (renamed bool, err error) {
 	}
 	c.Event(shard.EventGeneric, "rename_from", key)
 	c.Event(shard.EventGeneric, "rename_to", newKey)
+	if replaces {
+		c.DB.AfterOverwrite(newKey, was)
+	}
 	return true, nil
+}
+
+// typeIfExists returns the type of a key that is about to be replaced.
+func typeIfExists(e keyspace.Entry) (t object.Type, exists bool) {
+	if !e.Exists() {
+		return object.None, false
+	}
+	return e.Type(), true
 }
 
 // COPY source destination [DB destination-db] [REPLACE]
@@ -214,7 +227,7 @@ func copyKey(c *shard.Call) error {
 	if !c.DB.Lookup(source).Exists() {
 		return c.Reply.Int(0)
 	}
-	replaces := to.LookupWrite(destination).Exists()
+	was, replaces := typeIfExists(to.LookupWrite(destination))
 	if replaces && !replace {
 		return c.Reply.Int(0)
 	}
@@ -227,6 +240,9 @@ func copyKey(c *shard.Call) error {
 		c.EventIn(to.Number, shard.EventNew, "new", destination)
 	}
 	c.EventIn(to.Number, shard.EventGeneric, "copy_to", destination)
+	if replaces {
+		to.AfterOverwrite(destination, was)
+	}
 	return c.Reply.Int(1)
 }
 

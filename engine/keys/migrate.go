@@ -20,7 +20,7 @@ var migrating = []engine.Command{{
 		{Access: migrateAccess + " incomplete", Keyword: "KEYS", From: -2, Last: -1, Step: 1},
 	},
 	Tips:       []string{"nondeterministic_output"},
-	Summary:    "Moves keys to another server: each is deleted here when it is there.",
+	Summary:    "Moves keys to another server, deleting each here once it has arrived.",
 	Since:      "2.6.0",
 	Complexity: "O(N) with the size of the values, here, there and on the way; other clients are served meanwhile",
 	Syntax: `host port:integer key-selector(key | "") destination-db:integer timeout:integer [COPY] [REPLACE] ` +

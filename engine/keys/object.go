@@ -2,7 +2,6 @@ package keys
 
 import (
 	"io"
-	"math"
 	"strconv"
 
 	"hyperkv/engine"
@@ -119,26 +118,11 @@ func objectRefCount(c *shard.Call) error {
 	if !e.Exists() {
 		return c.Reply.Null()
 	}
-	return c.Reply.Int(refCount(c, e))
+	return c.Reply.Int(refCount)
 }
 
-const (
-	// sharedIntegers is how many small integers Redis keeps as shared objects,
-	// which never go away and say so by their count.
-	sharedIntegers = 10000
-	sharedRefCount = math.MaxInt32
-)
-
-// refCount is what Redis would answer: values are never shared here.
-func refCount(c *shard.Call, e keyspace.Entry) int64 {
-	if rules := c.Set().Rules(); c.Set().Evicts() && (rules.Order == evict.LRU || rules.Counts()) {
-		return 1 // each key needs its own access time there
-	}
-	if n, ok := e.Int(); ok && n >= 0 && n < sharedIntegers {
-		return sharedRefCount
-	}
-	return 1
-}
+// refCount is the reference count of every value: none is shared.
+const refCount = 1
 
 // MEMORY USAGE key [SAMPLES count]
 //
@@ -179,7 +163,7 @@ func debugObject(c *shard.Call) error {
 	text := append(make([]byte, 0, 160), "Value at:0x"...)
 	text = strconv.AppendUint(text, e.Hash()>>16, 16)
 	text = append(text, " refcount:"...)
-	text = resp.AppendInt(text, refCount(c, e))
+	text = resp.AppendInt(text, refCount)
 	text = append(text, " encoding:"...)
 	text = append(text, e.Encoding().String()...)
 	text = append(text, " serializedlength:"...)

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"math"
 	"slices"
-	"strings"
 
 	"hyperkv/engine"
 	"hyperkv/internal/glob"
@@ -96,21 +95,11 @@ func parseScanOptions(args [][]byte) (o scanOptions, err error) {
 		if len(args) == 1 || !resp.WordIs(args[0], "TYPE") {
 			return 0, nil
 		}
-		o.typed, o.kind = true, typeNamed(args[1])
+		// For a type that does not exist, Redis 7 answers that nothing was found, and Redis 8 an error.
+		o.typed, o.kind = true, object.TypeNamed(args[1])
 		return 2, nil
 	})
 	return o, err
-}
-
-// typeNamed returns the type of that name; None, which no key has, when there is
-// no such type. Redis 7 answers then that nothing was found, and Redis 8 an error.
-func typeNamed(name []byte) object.Type {
-	for kind := object.String; kind <= object.Stream; kind++ {
-		if strings.EqualFold(kind.String(), string(name)) {
-			return kind
-		}
-	}
-	return object.None
 }
 
 func (o *scanOptions) wants(e keyspace.Entry) bool {
@@ -154,7 +143,7 @@ func fillPage(c *shard.Call, p *shard.Page, o *scanOptions) (more bool) {
 		s := shards[index]
 		switch {
 		case !slices.Contains(c.Shards(), s):
-			return !c.Set().Router.Partitioned() // where the next shard may have another leader
+			return c.Set().SpansShards() // otherwise the next shard may have another leader
 		case c.DB.EmptyOn(s):
 			inner = 0
 		case isFull(c, p, o):

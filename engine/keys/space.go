@@ -25,7 +25,7 @@ var spaces = []engine.Command{{
 	Since:   "1.0.0", Complexity: "O(M) with the memory of the database, which goes back in large pieces",
 	Syntax: "flush-type[ASYNC | SYNC]", History: flushHistory,
 }, {
-	Name: "FLUSHALL", Arity: -1, Run: flushAll, Group: "server",
+	Name: "FLUSHALL", Arity: -1, Run: flushAll, Group: "server", Databases: engine.DatabaseSpec{Every: true},
 	Scope: engine.ScopeAll, Merge: engine.MergeFirst,
 	Flags:   engine.Write | engine.Dangerous | engine.Long,
 	Tips:    []string{"request_policy:all_shards", "response_policy:all_succeeded"},
@@ -33,7 +33,7 @@ var spaces = []engine.Command{{
 	Since:   "1.0.0", Complexity: "O(M) with the memory of all databases, which goes back in large pieces",
 	Syntax: "flush-type[ASYNC | SYNC]", History: flushHistory,
 }, {
-	Name: "SWAPDB", Arity: 3, Run: swapDB, Group: "server",
+	Name: "SWAPDB", Arity: 3, Run: swapDB, Group: "server", Databases: engine.DatabaseSpec{At: []int{1, 2}},
 	Scope: engine.ScopeAll, Flags: engine.Write | engine.Fast | engine.Dangerous,
 	Summary: "Exchanges two databases, for all clients at once.",
 	Since:   "4.0.0", Complexity: "O(N) with the number of clients that watch keys of the two",

@@ -1,4 +1,5 @@
-// Package linking makes a server a site: it connects the Books of its shards with those of the other sites.
+// Package linking makes a server a site of active-active replication: it connects the CRDT state (merging.Book) of each
+// shard with that of the other sites. The replicator of one shard is called a desk.
 //
 //	Site ─► a desk for each shard that leads ─► for each other site, links until it has all its partitions
 //	                                            ◄═══ changes          reports ═══►
@@ -8,6 +9,6 @@
 // has, and is asked again for the rest, at all its addresses. So sites need not have the same shards or nodes.
 // Nothing leaves before what the shard has done is committed.
 //
-// Start with Site in site.go. desk.go is what goes on for a shard, link.go a connection, peers.go who counts,
-// and duplicate.go who is refused because another server has its site_id.
+// Start with Site in site.go. desk.go is the replicator of a shard, and link.go one connection. peers.go says which
+// sites count, and when a site is left behind. duplicate.go refuses a server because another server has its site_id.
 package linking

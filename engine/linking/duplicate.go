@@ -1,8 +1,10 @@
 package linking
 
 import (
+	"errors"
 	"fmt"
 	"net"
+	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -15,16 +17,27 @@ import (
 // would reach nobody. Therefore each end of a connection names its instance in the handshake:
 //
 //	a single server   "server " and its run ID, which is new at each start
-//	a cluster         "cluster " and its ID, the same on all nodes
+//	a cluster         "cluster " and its ID, the same on all nodes; after a recovery also recoveryMark and the epoch of that
 //	""                the first release, or a node that has not joined its cluster yet
 //
 // A caller is a duplicate if another instance answers now at the site's addresses. While nobody answers there, the
 // caller is let in, since a link may work in one direction only; it is disconnected when another instance answers.
+//
+// The nodes that a cluster has given up in a recovery may return, and answer at the site's addresses too. Once a later
+// recovery of a cluster has been seen, these nodes are refused in both directions.
 
 const (
 	serverInstance  = "server "
 	clusterInstance = "cluster "
 )
+
+// recoveryMark stands between the ID of a cluster and the epoch of its last recovery.
+const recoveryMark = " recovered "
+
+// RecoveredClusterID is the Options.ClusterID of a cluster whose last recovery has an epoch.
+func RecoveredClusterID(id string, epoch uint64) string {
+	return id + recoveryMark + strconv.FormatUint(epoch, 10)
+}
 
 // instancesDiffer reports whether two instances cannot be one site. A cluster may have nodes that name none.
 func instancesDiffer(a, b string) bool {
@@ -48,10 +61,29 @@ type identity struct {
 	instance   string // that has answered last
 	callers    map[*sitelink.Conn]struct{}
 	warnedLast time.Time
+	// recovered is the instance, without its mark, that has last shown a recovery, and recoveredAt its highest epoch.
+	recovered   string
+	recoveredAt uint64
 
 	probing sync.Mutex // lets the callers of all shards share a probe; guards what follows
 	probed  time.Time  // when the last probe began
 	answers []probeAnswer
+}
+
+var errLeftBehind = errors.New("the node is no member of the site's cluster since that was recovered")
+
+// checkRecovery notes the recovery that an instance shows, and refuses an instance that a recovery has left behind. It needs
+// peers.mu.
+func (id *identity) checkRecovery(instance string) error {
+	cluster, number, _ := strings.Cut(instance, recoveryMark)
+	epoch, _ := strconv.ParseUint(number, 10, 64)                              // 0 without a recovery
+	if (cluster == id.recovered || instance == "") && epoch < id.recoveredAt { // the first release is no member after a recovery
+		return errLeftBehind
+	}
+	if epoch > 0 {
+		id.recovered, id.recoveredAt = cluster, epoch
+	}
+	return nil
 }
 
 type probeAnswer struct{ address, instance string }
@@ -63,6 +95,10 @@ const duplicateCause = "duplicate site_id"
 func (s *Site) admitCaller(conn *sitelink.Conn, addresses []string) (leave func(), err error) {
 	id := &s.peers.all[conn.Site].identity
 	unlock := s.peers.lock()
+	if err := id.checkRecovery(conn.Instance); err != nil {
+		unlock()
+		return nil, fmt.Errorf("%s %d: %w", duplicateCause, conn.Site, err)
+	}
 	if id.callers == nil {
 		id.callers = map[*sitelink.Conn]struct{}{}
 	}
@@ -120,11 +156,16 @@ func (s *Site) probe(site int, addresses []string) (answers []probeAnswer) {
 	return answers
 }
 
-// noteAnswer notes the instance that has answered at an address of its site, and disconnects the callers that differ.
-func (ps *peers) noteAnswer(conn *sitelink.Conn) {
+// noteAnswer notes the instance that has answered at an address of its site, and disconnects the callers that differ. It
+// refuses an instance that a recovery has left behind.
+func (ps *peers) noteAnswer(conn *sitelink.Conn) error {
 	var duplicates []*sitelink.Conn
 	unlock := ps.lock()
 	id := &ps.all[conn.Site].identity
+	if err := id.checkRecovery(conn.Instance); err != nil {
+		unlock()
+		return err
+	}
 	id.answered, id.instance = true, conn.Instance
 	for caller := range id.callers {
 		if instancesDiffer(caller.Instance, conn.Instance) {
@@ -135,6 +176,7 @@ func (ps *peers) noteAnswer(conn *sitelink.Conn) {
 	for _, caller := range duplicates { // without the lock, which the connection's beat needs
 		caller.Close()
 	}
+	return nil
 }
 
 // warnOfDuplicate logs a refused duplicate, at most once a minute for a site.

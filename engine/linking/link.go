@@ -93,7 +93,10 @@ func (d *Desk) pull(reach context.Context, site int, address string, wanted merg
 	if err != nil {
 		return err
 	}
-	d.site.peers.noteAnswer(conn)
+	if err := d.site.peers.noteAnswer(conn); err != nil {
+		conn.Close()
+		return err
+	}
 	l, close := d.newLink(reach, conn)
 	given, err := l.ask(wanted)
 	if err != nil {

@@ -41,8 +41,10 @@ type peer struct {
 	// exist by another site, as named is.
 	heard, alive, named time.Time
 	leftBehind          bool
-	trouble             string
 	identity            identity
+	// trouble is why it is not connected. troubleStands is until when only the same cause, or a link, replaces that.
+	trouble       string
+	troubleStands time.Time
 
 	sent, received atomic.Int64 // bytes
 	// lagMillis is how old its last change was when that arrived.
@@ -177,14 +179,24 @@ func (ps *peers) current() (all []merging.Peer) {
 }
 
 // tell notes why a link has ended or was not made, or, with nil, that one was. What is new of it is logged.
+//
+// A site refuses some links of a duplicate with the cause, and only closes those that it had taken before it knew. So
+// that cause stands until each link has had the time to try again.
 func (ps *peers) tell(site int, err error) {
 	defer ps.lock()()
 	switch p := &ps.all[site]; {
-	case err == nil && p.trouble != "":
-		p.trouble = ""
-		ps.log.Info("a site is connected again", "site", site)
-	case err != nil:
-		if p.trouble == "" || strings.Contains(err.Error(), duplicateCause) && !strings.Contains(p.trouble, duplicateCause) {
+	case err == nil:
+		if p.trouble != "" {
+			ps.log.Info("a site is connected again", "site", site)
+		}
+		p.trouble, p.troubleStands = "", time.Time{}
+	case strings.Contains(err.Error(), duplicateCause):
+		if !strings.Contains(p.trouble, duplicateCause) {
+			ps.log.Warn("a site is not connected", "site", site, "err", err)
+		}
+		p.trouble, p.troubleStands = err.Error(), time.Now().Add(3*retryMax)
+	case time.Now().After(p.troubleStands):
+		if p.trouble == "" {
 			ps.log.Warn("a site is not connected", "site", site, "err", err)
 		}
 		p.trouble = err.Error()

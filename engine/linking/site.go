@@ -61,6 +61,9 @@ func Open(e *engine.Engine, o Options) (*Site, error) {
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.peers.begin(id, p, e.Log)
 	s.links = sitelink.Options{Site: id, Password: cmp.Or(p.String("site_password"), e.Config().AuthPassword), Beat: s.peers.beat}
+	if s.links.PreviousPassword = p.String("site_password_previous"); s.links.PreviousPassword != "" {
+		s.log.Warn("site_password_previous is accepted too: remove it once all sites have the new site_password")
+	}
 	s.links.Source = p.SourceAddress
 	s.links.Instance = func() string { return s.instance(o) }
 	if p.Bool("site_tls") {

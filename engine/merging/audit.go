@@ -144,36 +144,16 @@ func sumText(sum uint64, length int, text []byte) uint64 {
 
 // sumMembers adds the key's collection to a sum.
 func (k *key) sumMembers(sum uint64, t object.Type) uint64 {
-	members := uint64(k.length(t))
+	members := uint64(t.Layout().Len(k.collection(k.database, t), k.reader.Limits(), k.reader.Now))
 	if members <= auditMembersMax {
 		k.eachShown(func(name []byte, v ledger.Value) {
-			if name[0] == kindGroup { // which is ahead where it is read
+			if kindOf(name).Auxiliary { // a group is ahead where it is read
 				v.Bytes = nil
 			}
 			members += mix(mix(shard.Hash(name), shard.Hash(v.Bytes[:min(len(v.Bytes), auditBytesMax)])), uint64(v.Deadline))
 		})
 	}
 	return mix(sum, members)
-}
-
-func (k *key) length(t object.Type) int {
-	home, limits, now := k.collection(k.database, t), k.reader.Limits(), k.reader.Now
-	switch t {
-	case object.Hash:
-		h := object.HashOf(home, limits, now)
-		return h.Len()
-	case object.Set:
-		s := object.SetOf(home, limits, now)
-		return s.Len()
-	case object.ZSet:
-		z := object.ZSetOf(home, limits)
-		return z.Len()
-	case object.List:
-		l := object.ListOf(home, limits)
-		return l.Len()
-	}
-	s := object.StreamOf(home, limits)
-	return s.Len()
 }
 
 // compare finds partitions that differ from those of the other site. The site with the higher number takes them whole.

@@ -94,7 +94,7 @@ type Options struct {
 // this site, which takes long.
 func Open(e *engine.Engine, s *shard.Shard, o Options) (*Book, error) {
 	b := &Book{engine: e, shard: s, log: o.Log, site: uint8(o.Site), token: o.Random, client: shard.Client{Primary: true, Exact: true, NoTouch: true}}
-	b.key.Book = b
+	b.key.Book, b.key.merger.SiteKey = b, siteKey{&b.key}
 	for _, c := range []*shard.Call{&b.reader, &b.runner} {
 		c.Bind(e.Shards, s)
 		c.BeginClient(&b.client, &b.reply)
@@ -202,7 +202,7 @@ func (b *Book) adopt(fresh PartitionSet) {
 			if fresh.Has(p.number) {
 				b.open(database, name, p).rewrite()
 			}
-			if b.shard.Set().Backend() != nil { // the value may have been loaded
+			if b.mayReadDisk() {
 				b.reader.MakeRoom()
 			}
 		})

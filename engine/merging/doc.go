@@ -1,6 +1,6 @@
-// Package merging makes the shards of several sites end with the same data. It has a Book for each shard, and two
-// ends for each link between a shard here and one there. What these say to each other is bytes, and somebody else
-// carries them.
+// Package merging is the core of active-active replication: it makes the shards of several sites converge on the same
+// data. It has a Book, the CRDT state, for each shard. It also has the two ends of each link between a shard here and a
+// shard of another site. The ends exchange bytes, and package linking carries them.
 //
 //	command ─► Book, as the shard's Scribe ─► ledger, in the same record      record.go
 //	                └─► names of what has changed ─► Outlet                   roll.go
@@ -11,12 +11,43 @@
 //	Book.Audit ─► digests ─► a difference at equal vectors is healed          audit.go
 //	Needs of both ends ─► values are read from disk without the turn          fetch.go
 //
-// A message has, of one partition, all that its receiver lacks, so it never waits for another. Nothing of a link is
-// stored: a new one searches the ledger for what the other site has not seen. A site that lacks what is settled, as
-// a new one does, is sent whole partitions.
-//
 // Everything is owned by the shard's turn, and no method takes long unless a single partition has much to say. What a
 // method returns for another site may leave once all that the shard has done so far is committed.
 //
-// Start with Book in book.go, then key.go, which reads data and ledger. Package ledger has the rules.
+// Start with Book in book.go, then key.go, which reads data and ledger. Package ledger has the rules. notes.go and
+// record.go say what a command leaves in the ledger, and settle.go and shard/ledger/horizon.go when that is
+// garbage-collected.
+//
+// # The ledger is keys too
+//
+// The CRDT metadata, called the ledger, lies in databases that no client can select, under the names of the keys that
+// it describes (shard/ledger.go). Its changes are ordinary effects in the record of their command. So the AOF,
+// snapshots, Raft, rollback and the memory limit treat the ledger like any data, and commands that only read know
+// nothing of sites. The data has the value. The ledger has only the value's dot, unless writes conflict or add to a
+// counter.
+//
+// # Sites send state, not operations
+//
+// Each link has a dirty set, the roll, of the keys and members that have changed. A message has everything that its
+// receiver lacks of one partition. So there is no backlog to run out of, no message waits for another, a hot key is
+// sent once per batch, and any site can pass on what it has of a third site. The price is a tombstone for each removal
+// until the removal is causally stable ("settled"). A collection that is removed as a whole leaves one tombstone.
+//
+// Nothing of a link is stored: a new link searches the ledger for what the other site has not seen. A site that lacks
+// settled changes, as a new site does, is sent whole partitions (inlet.go). With a storage backend, each end prefetches
+// the values that a frame needs (fetch.go).
+//
+// # A merge runs ordinary commands
+//
+// A merge joins the received state with the ledger, and then changes the data by ordinary commands (show.go). Each
+// type declares its members and those commands in datatype.Members. Only XADD has a special case for merges: it can
+// insert an entry before the last.
+//
+// What the data cannot show becomes a change of the merging site, so the ledger hides nothing (merge.go). When sites
+// have given a key different types, the content of the losing type is removed. A key that has expired elsewhere, but
+// has a longer TTL here, is written again.
+//
+// Expiry is a change too, so a wrong expiry would be replicated, and all sites would agree on it. A merge therefore
+// lifts a deadline that meets a write dated at or after the deadline (expiry.go). A separate oracle checks which writes
+// a deadline may remove (expiryoracle_test.go).
 package merging

@@ -32,7 +32,7 @@ func (k *key) expireOverdue(in *keyMessage, x *meeting) {
 	// Any write command expires the overdue key that it finds, and the Book records the expiry as this site's change.
 	database, name, hash, now := k.database, k.name, k.reader.FirstHash, c.Now
 	c.Now, k.merging = c.Clock, false
-	k.run(wordPersist)
+	k.merger.Run(wordPersist)
 	c.Now, k.merging = now, true
 	k.openHashed(database, name, hash, k.partition)
 	x.Mine = slices.Clone(k.partition.seen)
@@ -160,7 +160,7 @@ func (k *key) liftMemberDeadline(c *change, x *meeting) {
 	for d := range (&ledger.Place{Runs: c.place.Runs}).Survivors {
 		if d.Millis() >= deadline && m.includes(d) {
 			c.place.RemoveBefore(k.ownDot(c.name), deadline)
-			c.is = valueOf(c.name[0], &c.place)
+			c.is = valueOf(c.name, &c.place)
 			return
 		}
 	}

@@ -12,6 +12,9 @@ import (
 // fetches their values without the turn. Keys that are in memory are named with the others, or they might be demoted to
 // make room for those. The ledger is never on disk.
 
+// mayReadDisk reports whether reading a key may load its value from a storage backend.
+func (b *Book) mayReadDisk() bool { return b.shard.Set().Backend() != nil }
+
 // Needs are the keys that the next Gather is going to read, nil if none of their values is on disk. It needs no turn,
 // and belongs to the goroutine that calls Gather.
 func (o *Outlet) Needs() shard.Needs { return o.needs }
@@ -20,7 +23,7 @@ func (o *Outlet) Needs() shard.Needs { return o.needs }
 // about as many as a frame takes.
 func (o *Outlet) lookAhead(due []int) (waits bool) {
 	b := o.book
-	if b.shard.Set().Backend() == nil {
+	if !b.mayReadDisk() {
 		return false
 	}
 	o.eachRead(due[0], func(n named) { waits = waits || b.isOnDisk(n) })

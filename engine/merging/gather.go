@@ -93,7 +93,7 @@ func (k *key) appendMembers(dst []byte, names [][]byte, seen ledger.Vector) []by
 		if k.loadMember(name, p); seen != nil && p.Within(seen) {
 			continue
 		}
-		if p.Fill(k.shown(name), k.partition.horizon.Settled, ruleOf(name[0])); !p.IsZero() {
+		if p.Fill(k.shown(name), k.partition.horizon.Settled, kindOf(name).Rule); !p.IsZero() {
 			dst, n = p.Append(ledger.AppendBytes(dst, name)), n+1
 		}
 	}

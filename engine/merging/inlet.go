@@ -106,15 +106,18 @@ func (in *Inlet) Check(frame []byte) error {
 	for r.Word(); r.More(); {
 		m.read(&r)
 		r.Require(in.partitions.Has(m.partition))
-		if m.kind == kindWhole && set.Backend() != nil && !slices.Contains(in.checked.whole, m.partition) {
+		if m.kind == kindWhole && in.book.mayReadDisk() && !slices.Contains(in.checked.whole, m.partition) {
 			in.checked.whole = append(in.checked.whole, m.partition)
 		}
 		for m.hasKeys() && key.read(&r) {
 			if err := key.check(m, in.book.engine.Config().Databases); err != nil {
 				return err
 			}
+			if err := key.admit(in.book.engine); err != nil {
+				return err
+			}
 			in.checked.keys = append(in.checked.keys, checkedKey{key.database, shard.Hash(key.key)})
-			if set.Backend() != nil {
+			if in.book.mayReadDisk() {
 				in.checked.needs.Add(set, key.database, key.key)
 			}
 		}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"slices"
 
+	"hyperkv/engine/internal/datatype"
 	"hyperkv/internal/invariant"
 	"hyperkv/shard"
 	"hyperkv/shard/keyspace"
@@ -46,7 +47,9 @@ type key struct {
 	kept       []byte       // see keep
 	changes    []change     // of a merge
 	command    [][]byte
-	ran        uint64 // commands
+	differing  []datatype.Change // see differences
+	merger     datatype.Merger   // the key for its type
+	ran        uint64            // commands
 	// benched stands in for the data while that is on disk: see sumPreview.
 	benched *shard.Collection
 }
@@ -61,8 +64,9 @@ func (b *Book) openHashed(database int, name []byte, hash uint64, p *partition) 
 	k.database, k.name, k.partition, k.args[1] = database, name, p, name
 	k.headLoaded, k.own, k.kept = false, ledger.Settled, k.kept[:0]
 	if cap(k.kept)+cap(k.buffer) > 4*keptBytes || cap(k.changes) > batchMembers {
-		k.kept, k.buffer, k.changes, k.command = nil, nil, nil, nil
+		k.kept, k.buffer, k.changes, k.differing, k.command = nil, nil, nil, nil, nil
 	}
+	k.merger.Shrink()
 	b.reader.Args, b.reader.FirstKey, b.reader.FirstHash = k.args[:], 1, hash
 	return k
 }
@@ -200,7 +204,7 @@ func (k *key) storeMember(name []byte, p *ledger.Place) {
 		k.dropMembers(name)
 		return
 	}
-	if abridges(name[0]) {
+	if !kindOf(name).Approximate {
 		p.Abridge()
 	}
 	table := tableOf(k.database, membersTable)

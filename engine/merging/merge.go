@@ -30,7 +30,7 @@ type change struct {
 	touched bool
 }
 
-// batchMembers is how many members one command of a merge has at most.
+// batchMembers is how many members one command on the ledger has at most.
 const batchMembers = 1024
 
 // mergeWhole is merge for a key of a partition that is taken whole.
@@ -179,13 +179,13 @@ func (k *key) change(name []byte) *change {
 	c.name, c.was, c.touched = name, k.shown(name), false
 	c.is = c.was
 	k.loadMember(name, &c.place)
-	c.place.Fill(c.was, k.partition.horizon.Settled, ruleOf(name[0]))
+	c.place.Fill(c.was, k.partition.horizon.Settled, kindOf(name).Rule)
 	return c
 }
 
 func (k *key) mergeMember(c *change, theirs *ledger.Place, x *meeting) {
-	k.join(c.name, &c.place, theirs, ruleOf(c.name[0]), x)
-	c.is, c.touched = valueOf(c.name[0], &c.place), true
+	k.join(c.name, &c.place, theirs, kindOf(c.name).Rule, x)
+	c.is, c.touched = valueOf(c.name, &c.place), true
 	k.liftMemberDeadline(c, x)
 	k.rescue(c, &c.place, theirs, x)
 }
@@ -222,7 +222,7 @@ func compareChange(c change, name []byte) int { return bytes.Compare(c.name, nam
 // those that there are changes of.
 func (k *key) decide(text *change, was object.Type, complete bool) object.Type {
 	is, conflict := k.latestType(text)
-	if !complete && (is != object.None && (conflict || is != was) || was == object.Stream && k.lowersLastID()) {
+	if !complete && (is != object.None && (conflict || is != was) || k.lowersMonotonic(was)) {
 		k.extend(true, func(*change) {})
 		is, conflict = k.latestType(text)
 	} else if !complete {
@@ -236,7 +236,7 @@ func (k *key) decide(text *change, was object.Type, complete bool) object.Type {
 		text.is, text.touched = ledger.Value{}, true
 	}
 	for i := range k.changes { // also groups of a stream that is gone
-		if c := &k.changes[i]; c.is.Exists && kindTypes[c.name[0]] != is {
+		if c := &k.changes[i]; c.is.Exists && kindOf(c.name).Type().ID != is {
 			c.place.Set(ledger.Write{Dot: k.ownDot(c.name), State: ledger.Gone})
 			c.is, c.touched = ledger.Value{}, true
 		}
@@ -261,8 +261,8 @@ func (k *key) latestType(text *change) (t object.Type, conflict bool) {
 		meet(object.String, &k.head.Text)
 	}
 	for i := range k.changes {
-		if c := &k.changes[i]; c.is.Exists && c.name[0] != kindGroup {
-			meet(kindTypes[c.name[0]], &c.place)
+		if c := &k.changes[i]; c.is.Exists && !kindOf(c.name).Auxiliary {
+			meet(kindOf(c.name).Type().ID, &c.place)
 		}
 	}
 	return t, conflict

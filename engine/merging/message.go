@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math"
 
+	"hyperkv/engine"
 	"hyperkv/internal/slot"
 	"hyperkv/shard/ledger"
 )
@@ -135,6 +136,17 @@ func (m *keyMessage) check(of *message, databases int) error {
 	}
 	if !ok {
 		return ledger.ErrMalformed
+	}
+	return nil
+}
+
+// admit refuses a key, which has passed check, if it has members of a type that the site's cluster may not write yet.
+func (m *keyMessage) admit(e *engine.Engine) error {
+	for i := range m.members {
+		t := kindOf(m.members[i].name).Type()
+		if err := e.CheckLevel(t.Level); err != nil {
+			return fmt.Errorf("the type %v: %w", t.ID, err)
+		}
 	}
 	return nil
 }

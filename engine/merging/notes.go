@@ -3,6 +3,7 @@ package merging
 import (
 	"bytes"
 
+	"hyperkv/engine/internal/datatype"
 	"hyperkv/shard"
 	"hyperkv/shard/keyspace"
 	"hyperkv/shard/ledger"
@@ -85,7 +86,7 @@ func (b *Book) noteStream(n *note, e keyspace.Entry) {
 	if s.Groups() > 0 {
 		n.groups = make(map[string]object.StreamID, s.Groups())
 		s.EachGroup(func(g *object.StreamGroup) bool {
-			n.groups[string(g.Name())] = doneUpTo(g)
+			n.groups[string(g.Name())] = datatype.DoneUpTo(g)
 			return true
 		})
 	}
@@ -160,13 +161,13 @@ func (n *note) keep(write func([]byte) []byte) []byte {
 
 // Member implements object.MemberObserver.
 func (n *note) Member(m *object.MemberChange) {
-	at := len(n.bytes)
-	n.bytes = m.Member.Append(append(n.bytes, typeKinds[n.was]))
+	at, kind := len(n.bytes), &datatype.Of(n.was).Members.Kinds[0]
+	n.bytes = m.Member.Append(append(n.bytes, kind.Tag))
 	noted := memberNote{name: n.bytes[at:], fate: m.Fate}
 	if n.counts && m.Fate == object.Changes {
 		write := m.Value.Append
-		if n.was == object.ZSet {
-			write = func(dst []byte) []byte { return appendScore(dst, m.Score) }
+		if kind.AppendOld != nil {
+			write = func(dst []byte) []byte { return kind.AppendOld(dst, m) }
 		}
 		noted.was = ledger.Value{Exists: true, Bytes: n.keep(write), Deadline: m.Deadline}
 	}
@@ -180,6 +181,6 @@ func (n *note) Element(at int, _ object.Element, fate object.Fate) {
 
 // Entry implements object.MemberObserver.
 func (n *note) Entry(e *object.StreamEntry, fate object.Fate) {
-	name := n.keep(func(dst []byte) []byte { return appendID(append(dst, kindEntry), e.ID) })
+	name := n.keep(func(dst []byte) []byte { return datatype.AppendID(append(dst, datatype.TagEntry), e.ID) })
 	n.members = append(n.members, memberNote{name: name, fate: fate})
 }

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"hyperkv/engine/hyperloglog"
+	"hyperkv/engine/internal/datatype"
 	"hyperkv/internal/slot"
 	"hyperkv/shard"
 	"hyperkv/shard/keyspace"
@@ -150,7 +151,7 @@ func (k *key) rewrite() {
 	if e.IsString() {
 		k.set(&h.Text, ledger.Write{Dot: k.dot(), State: ledger.Shown})
 	} else {
-		if _, placed := k.positionList(); e.Type() == object.List && placed == 0 {
+		if _, placed := k.positionList(); datatype.Of(e.Type()).Members.Positioned && placed == 0 {
 			k.adoptList()
 		}
 		k.writeMembers(false)
@@ -190,7 +191,7 @@ func (k *key) writeMembers(counts bool) {
 
 func (k *key) recordMembers(n *note) {
 	for _, m := range n.members {
-		if n.was == object.List {
+		if datatype.Of(n.was).Members.Positioned {
 			m.name = k.followElement(m)
 		}
 		k.recordMember(m, n.counts)
@@ -211,33 +212,35 @@ func (k *key) followElement(m memberNote) []byte {
 	default:
 		position = k.position(m.at)
 	}
-	return append(append(k.room(1+len(position)), kindElement), position...)
+	return append(append(k.room(1+len(position)), datatype.TagElement), position...)
 }
 
 func (k *key) recordMember(m memberNote, counts bool) {
-	p := &k.place
+	p, kind := &k.place, kindOf(m.name)
 	k.loadMember(m.name, p)
 	switch {
 	case m.fate == object.Goes:
 		k.set(p, ledger.Write{Dot: k.dot(), State: ledger.Gone})
 	case counts:
 		k.add(p, m.was, k.shown(m.name), ledger.Latest)
-	case abridges(m.name[0]):
+	case !kind.Approximate:
 		k.set(p, ledger.Write{Dot: k.dot(), State: ledger.Shown})
 	default:
 		k.set(p, ledger.Write{Dot: k.dot(), Value: k.shown(m.name).Bytes})
 	}
 	k.storeMember(m.name, p)
 	var sent []byte
-	if kind := m.name[0]; len(k.outlets) > 0 && kindTypes[kind] != object.List { // whose elements may not be in their places yet
+	if len(k.outlets) > 0 && !kind.Type().Members.Positioned { // whose elements may not be in their places yet
 		if shown := k.shown(m.name); k.sendable(shown) {
-			p.Fill(shown, k.partition.horizon.Settled, ruleOf(kind))
+			p.Fill(shown, k.partition.horizon.Settled, kind.Rule)
 			k.buffer = p.Append(k.buffer[:0])
 			sent = k.buffer
 		}
 	}
 	k.announce(m.name, k.dot(), sent, true)
 }
+
+var nameLastID = []byte{datatype.TagLastID}
 
 // recordStream records what no MemberObserver is told: the last ID, and how far groups are done.
 func (k *key) recordStream(n *note) {
@@ -251,14 +254,14 @@ func (k *key) recordStream(n *note) {
 		changed = append(changed, memberNote{name: nameLastID})
 	}
 	s.EachGroup(func(g *object.StreamGroup) bool {
-		if done, was := n.groups[string(g.Name())]; !was || done.Less(doneUpTo(g)) {
-			changed = append(changed, memberNote{name: k.nameOf(kindGroup, object.ElementOf(g.Name()))})
+		if done, was := n.groups[string(g.Name())]; !was || done.Less(datatype.DoneUpTo(g)) {
+			changed = append(changed, memberNote{name: k.nameOf(datatype.TagGroup, object.ElementOf(g.Name()))})
 		}
 		return true
 	})
 	for name := range n.groups {
 		if _, stays := s.Group([]byte(name)); !stays {
-			changed = append(changed, memberNote{name: k.nameOf(kindGroup, object.ElementOf([]byte(name))), fate: object.Goes})
+			changed = append(changed, memberNote{name: k.nameOf(datatype.TagGroup, object.ElementOf([]byte(name))), fate: object.Goes})
 		}
 	}
 	for _, m := range changed {

@@ -75,16 +75,12 @@ func (b *Book) Describe(database int, name []byte) []string {
 	names := sortNames(k.notedNames(nil))
 	for _, member := range names[:min(len(names), describedMembersMax)] {
 		c := k.change(member)
-		lines = describe(lines, fmt.Sprintf("%s %.64q", kindNames[member[0]], member[1:]), &c.place)
+		lines = describe(lines, fmt.Sprintf("%s %.64q", kindOf(member).Name, member[1:]), &c.place)
 	}
 	if len(names) > describedMembersMax {
 		lines = append(lines, fmt.Sprintf("and %d more members", len(names)-describedMembersMax))
 	}
 	return lines
-}
-
-var kindNames = map[byte]string{
-	kindField: "field", kindMember: "member", kindScore: "score", kindElement: "position", kindEntry: "entry", kindGroup: "group", kindLastID: "last-id",
 }
 
 func describe(lines []string, what string, p *ledger.Place) []string {

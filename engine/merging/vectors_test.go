@@ -57,6 +57,7 @@ var vectors = []struct{ name, steps string }{
 	{"an entry outlives DEL", "1 XADD k 5 f a; sync; 1 DEL k; 2 XADD k 6 f b; k = [[6-2 [f b]]]"},
 	{"full IDs are refused", "1 XADD k 100-1 f a → ERR a site takes no full ID, which another could give to another entry: use *, or the milliseconds alone; " +
 		"1 XSETID k 1-1 → ERR XSETID cannot be merged between sites; k = nil"},
+	{"idempotent IDs are refused", "1 XADD k IDMP p i * f a → ERR idempotent IDs cannot be merged between sites: a retry at another site would add the entry again; k = nil"},
 	{"groups of both stay", "1 XADD k 5 f a; sync; 1 XGROUP CREATE k g 0; 2 XGROUP CREATE k h 0; k = [[5-1 [f a]]] g h"},
 	{"DEL wins over a new group", "1 XGROUP CREATE k g 0 MKSTREAM; sync; 1 DEL k; 2 XGROUP CREATE k h 0; k = nil"},
 	{"DESTROY wins over CREATE", "1 XADD k 5 f a; sync; 1 XGROUP CREATE k g 0; sync 1 2; 2 XGROUP DESTROY k g; 3 XGROUP CREATE k g 0; k = [[5-1 [f a]]]"},

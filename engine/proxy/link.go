@@ -2,6 +2,7 @@ package proxy
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -12,12 +13,14 @@ import (
 
 	"hyperkv/engine"
 	"hyperkv/internal/client"
+	"hyperkv/internal/longcopy"
 	"hyperkv/resp"
 )
 
 var (
 	errUndecided  = errors.New("the leader has not answered")
 	errTurnedAway = errors.New("the shard is being loaded, or its slots are being moved")
+	errHandedBack = errors.New("the leader has handed the blocked command back")
 )
 
 // lookEvery is how often one who waits for a reply looks whether the node still leads.
@@ -33,6 +36,8 @@ type link struct {
 	// clean says that the node has no watch there that is of no use, and turns nothing away because of the past.
 	clean     bool
 	idleSince time.Time
+	// halfClosed reports whether the link has withdrawn a wait, and so can send nothing more.
+	halfClosed bool
 }
 
 // link takes one from the pool, or makes one.
@@ -43,7 +48,30 @@ func (p *Proxy) link(ctx context.Context, to Target) (*link, error) {
 		}
 		l.close()
 	}
-	o := client.Options{Network: "tcp", Address: to.Address, Patience: p.o.Patience}
+	return p.dial(ctx, to)
+}
+
+// Connect opens a connection to a node that acts for a caller, as a forwarded command does. The connection belongs to
+// whoever has asked for it. Its ELSEWHERE errors contain the node's token, and must not be shown to users.
+func (p *Proxy) Connect(ctx context.Context, to Target, caller engine.Caller) (*client.Conn, error) {
+	l, err := p.dial(ctx, to)
+	if err != nil {
+		return nil, err
+	}
+	l.conn.SetPatience(p.patience())
+	var reply resp.Value
+	if _, err = l.conn.Write(l.introduction(caller)); err == nil {
+		reply, err = l.conn.Receive()
+	}
+	if err = cmp.Or(err, reply.Err()); err != nil {
+		l.close()
+		return nil, err
+	}
+	return l.conn, nil
+}
+
+func (p *Proxy) dial(ctx context.Context, to Target) (*link, error) {
+	o := client.Options{Network: "tcp", Address: to.Address, Patience: p.patience()}
 	if p.o.Source != nil {
 		o.Source = p.o.Source()
 	}
@@ -87,11 +115,11 @@ func (l *link) exchange(ctx context.Context, caller engine.Caller, errands []*en
 	conn := l.conn
 	watching := context.AfterFunc(ctx, func() { _ = conn.Close() }) // a blocked command must not pop for nobody
 	err := l.converse(caller, errands)
-	if !watching() || err != nil {
+	if !watching() || l.halfClosed || err != nil && err != errHandedBack {
 		l.close()
 	}
 	var refused resp.Error
-	if err != nil && !errors.As(err, &refused) && slices.ContainsFunc(errands, func(e *engine.Errand) bool {
+	if err != nil && err != errHandedBack && !errors.As(err, &refused) && slices.ContainsFunc(errands, func(e *engine.Errand) bool {
 		return e.Reply == nil && (e.Kind == engine.ErrandWrite || e.Kind == engine.ErrandExec)
 	}) {
 		return fmt.Errorf("%w: %w", errUndecided, err)
@@ -104,9 +132,12 @@ func (l *link) converse(caller engine.Caller, errands []*engine.Errand) error {
 	request := l.introduction(caller)
 	introduces := request != nil
 	for _, e := range errands {
-		request = append(request, e.Request...)
+		if l.announcesWait(e) {
+			request = appendWait(request, e.Wait)
+		}
+		request = longcopy.Append(request, e.Request)
 	}
-	l.conn.SetPatience(l.proxy.o.Patience)
+	l.conn.SetPatience(l.proxy.patience())
 	if _, err := l.conn.Write(request); err != nil {
 		return err
 	}
@@ -120,14 +151,22 @@ func (l *link) converse(caller engine.Caller, errands []*engine.Errand) error {
 	}
 	for _, e := range errands {
 		var reply []byte
-		for range e.Commands {
+		commands := e.Commands
+		if l.announcesWait(e) {
+			commands++
+		}
+		for range commands {
 			var err error
 			if reply, err = l.receive(e); err != nil {
 				return err
 			}
 		}
+		if l.takeBack(e, reply) {
+			l.clean = false
+			return errHandedBack
+		}
 		if !bytes.Equal(reply, l.elsewhere) {
-			e.Reply = bytes.Clone(reply)
+			e.Reply = longcopy.Keep(reply)
 		}
 		l.clean = l.clean && e.Reply != nil && e.Kind != engine.ErrandExec // which may select a database
 	}
@@ -151,8 +190,11 @@ func (l *link) introduction(c engine.Caller) []byte {
 // receive waits for a reply as long as the node leads the errand's group, and for the Patience after that.
 func (l *link) receive(e *engine.Errand) ([]byte, error) {
 	for deposed := time.Duration(0); ; deposed += lookEvery {
+		if err := l.passOnWithdrawal(e); err != nil {
+			return nil, err
+		}
 		reply, err := l.conn.ReceiveRaw()
-		if !errors.Is(err, os.ErrDeadlineExceeded) || deposed >= l.proxy.o.Patience {
+		if !errors.Is(err, os.ErrDeadlineExceeded) || deposed >= l.proxy.patience() {
 			return reply, err
 		}
 		if l.leads(e) {

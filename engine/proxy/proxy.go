@@ -19,6 +19,8 @@ import (
 type Target struct {
 	Address, Token string
 	TLS            bool
+	// ResumesWaits reports whether the node knows CLUSTER PROXY WAIT.
+	ResumesWaits bool
 }
 
 // Options say where leaders are.
@@ -31,16 +33,29 @@ type Options struct {
 	Source func() net.Addr
 	// Patience is how long a reply may be in coming from a node that no longer leads.
 	Patience time.Duration
+	// PatienceNow, if set, returns the Patience, which then may change.
+	PatienceNow func() time.Duration
 }
 
 // A Proxy is the connections of a node to the client ports of the others, and to its own. Safe for concurrent use.
 type Proxy struct {
 	o    Options
 	pool pool
+
+	queues queues
 }
 
 // New makes one. Close has to follow.
-func New(o Options) *Proxy { return &Proxy{o: o, pool: pool{idle: map[Target][]*link{}}} }
+func New(o Options) *Proxy {
+	return &Proxy{o: o, pool: pool{idle: map[Target][]*link{}}, queues: queues{byRoute: map[route]*queue{}}}
+}
+
+func (p *Proxy) patience() time.Duration {
+	if p.o.PatienceNow != nil {
+		return p.o.PatienceNow()
+	}
+	return p.o.Patience
+}
 
 const (
 	// An errand is tried again after a pause that doubles from retryMin to retryMax, for retryPatiences times the Patience.
@@ -68,12 +83,16 @@ func (p *Proxy) Run(ctx context.Context, job *engine.Job) error {
 			if errors.Is(t.err, errUndecided) {
 				return t.err
 			}
+			if errors.Is(t.err, errHandedBack) { // the time that the command has waited for keys does not count
+				began, pause = time.Now(), retryMin
+				continue
+			}
 			trouble = cmp.Or(t.err, trouble)
 		}
 		if !slices.ContainsFunc(job.Errands, func(e engine.Errand) bool { return e.Reply == nil }) || ctx.Err() != nil {
 			return ctx.Err()
 		}
-		if time.Since(began) > retryPatiences*p.o.Patience {
+		if time.Since(began) > retryPatiences*p.patience() {
 			for i := range job.Errands {
 				refuse(&job.Errands[i], resp.Error("CLUSTERDOWN No leader takes the command: "+trouble.Error()))
 			}

@@ -7,6 +7,8 @@ import (
 
 	"hyperkv/cluster/group"
 	"hyperkv/engine"
+	"hyperkv/internal/effect"
+	"hyperkv/internal/longcopy"
 	"hyperkv/internal/slot"
 	"hyperkv/internal/topology"
 	"hyperkv/shard"
@@ -33,12 +35,16 @@ func (d *Dataset) answerArrival(_ context.Context, _ string, message []byte) ([]
 	if t == nil || t.Move == nil || t.Move.Attempt != binary.LittleEndian.Uint64(message[1:]) {
 		return nil, errSuperseded
 	}
+	longcopy.Freeze(message) // so that the Raft log shares a huge value with the message
 	return nil, d.states[t.Move.To].arrive(t.Move, message[0], message[stepHeaderBytes:])
 }
 
 func (s *state) arrive(m *topology.Move, step byte, effects []byte) error {
 	s.arriving.Lock()
 	defer s.arriving.Unlock()
+	if t := s.topology.Load(); t.Recovering() || t.Move == nil { // a recovery has counted the group's keys, or will
+		return errSuperseded
+	}
 	switch l, f := s.lead.Load(), s.currentFence(); { // the fence is that of the lead, or the lead is over
 	case step == stepBegin && m.Attempt > f.Epoch:
 		if err := s.setFence(l, fence{Epoch: m.Attempt, Sealed: &m.Slots}); err != nil {
@@ -50,7 +56,7 @@ func (s *state) arrive(m *topology.Move, step byte, effects []byte) error {
 	case step == stepEnd:
 		return s.setFence(l, fence{Epoch: m.Attempt})
 	default:
-		changes, err := new(decoder).decode(effects)
+		changes, err := decodeBatch(new(effect.Decoder), effects)
 		if err != nil {
 			return err
 		}
@@ -86,26 +92,42 @@ func (s *state) forget(l *lead, slots slot.Range) error {
 
 // eachKeys shows the keys of some slots, those of the ledger too, a parcel at a time and without the turn.
 func (s *state) eachKeys(l *lead, slots slot.Range, visit func([]place) error) error {
+	var keys []place
+	collect := func(database int, key []byte) { keys = append(keys, place{database, string(key)}) }
+	err := s.scanKeys(l, slots, collect, func() (err error) {
+		if len(keys) >= parcelKeys {
+			err, keys = visit(keys), nil
+		}
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	return visit(keys)
+}
+
+// scanKeys lends the keys of some slots, those of the ledger too, to visit, which has the turn. It gives the turn up after
+// every few hundred keys, and then calls between.
+func (s *state) scanKeys(l *lead, slots slot.Range, visit func(database int, key []byte), between func() error) error {
 	var databases []int
 	s.exclusive(func(*shard.Call) {
 		for number := range s.shards[0].AllDatabases {
 			databases = append(databases, number)
 		}
 	})
-	var keys []place
 	for _, database := range databases {
 		for cursor, more := uint64(0), true; more; more = cursor != 0 {
 			err := s.asLeader(l, func(*shard.Call) error {
-				cursor = s.shards[0].ScanSlots(database, cursor, slots, func(key []byte) { keys = append(keys, place{database, string(key)}) })
+				cursor = s.shards[0].ScanSlots(database, cursor, slots, func(key []byte) { visit(database, key) })
 				return nil
 			})
-			if err == nil && len(keys) >= parcelKeys {
-				err, keys = visit(keys), nil
+			if err == nil {
+				err = between()
 			}
 			if err != nil {
 				return err
 			}
 		}
 	}
-	return visit(keys)
+	return nil
 }

@@ -10,6 +10,7 @@ import (
 	"hyperkv/cluster/node"
 	"hyperkv/engine"
 	"hyperkv/internal/clock"
+	"hyperkv/internal/effect"
 	"hyperkv/resp"
 	"hyperkv/shard"
 	"hyperkv/shard/keyspace"
@@ -75,7 +76,7 @@ func (s *state) sample(c *shard.Call, w *walk) []byte {
 		*w = walk{database: (database + 1) % c.Databases()}
 	}
 	args[0] = sum.hash.Sum(nil)
-	return appendChange(nil, database, args...)
+	return effect.Append(nil, database, args...)
 }
 
 // compare holds the samples of a leader against this replica.

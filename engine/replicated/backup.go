@@ -16,6 +16,7 @@ import (
 
 	"hyperkv/cluster/node"
 	"hyperkv/internal/rdb"
+	"hyperkv/internal/slot"
 	"hyperkv/internal/topology"
 )
 
@@ -46,6 +47,11 @@ type BackupOptions struct {
 	// Native and Fields are those of snapshot.Options.
 	Native bool
 	Fields rdb.Type
+	// Partial lets the backup go on without the leaders of some groups, and while slots move: see backuppartial.go. It
+	// needs Native.
+	Partial bool
+	// Slots, unless nil, are the only ones that are taken. The backup fails if they are not those of whole groups.
+	Slots []slot.Range
 	// Begin is called before the first Write. fields says that there are hashes whose fields expire.
 	Begin func(fields bool)
 	// Write may keep a piece of the body of an RDB file. Calls come one at a time.
@@ -74,31 +80,62 @@ func (d *Dataset) Backup(ctx context.Context, o BackupOptions) error {
 	}
 }
 
-// leads are the groups of each node.
-func (b *backup) leads(t *topology.Topology) (map[string][]int, error) {
+// leads are the groups of each node. Only a Partial backup has leaderless groups.
+func (b *backup) leads(t *topology.Topology) (leads map[string][]int, leaderless []int, err error) {
 	switch {
 	case t == nil:
-		return nil, errors.New("this node belongs to no cluster yet")
-	case t.Move != nil:
-		return nil, fmt.Errorf("slots %v are moving", t.Move.Slots)
+		return nil, nil, errors.New("this node belongs to no cluster yet")
+	case t.Recovering():
+		return nil, nil, topology.ErrRecovering
+	case t.Move != nil && !b.Partial:
+		return nil, nil, fmt.Errorf("slots %v are moving", t.Move.Slots)
 	}
-	leads := map[string][]int{}
-	for group := range t.Meta() {
-		leader, _ := b.node.Leader(group)
-		if leader == nil {
-			return nil, fmt.Errorf("group %d has no leader", group)
+	groups, err := groupsOf(t, b.Slots)
+	if err != nil {
+		return nil, nil, err
+	}
+	leads = map[string][]int{}
+	for _, group := range groups {
+		switch leader, err := b.node.Leader(group); {
+		case leader != nil:
+			leads[leader.ID] = append(leads[leader.ID], group)
+		case b.Partial && errors.Is(err, node.ErrNoLeader): // for longer than an election takes
+			leaderless = append(leaderless, group)
+		case len(t.SlotsOf(group)) > 0:
+			return nil, nil, fmt.Errorf("group %d has no leader", group)
 		}
-		leads[leader.ID] = append(leads[leader.ID], group)
 	}
-	return leads, t.Inheriting()
+	return leads, leaderless, t.Inheriting()
+}
+
+// groupsOf returns the groups that have exactly some slots, and all groups for nil.
+func groupsOf(t *topology.Topology, slots []slot.Range) (groups []int, err error) {
+	wanted, found := slotSetOf(slots), newSlotSet()
+	for group := range t.Meta() {
+		own := t.SlotsOf(group)
+		if slots == nil || len(own) > 0 && wanted.has(own[0].First) {
+			groups = append(groups, group)
+			found.addRanges(own)
+		}
+	}
+	if slots != nil && !slices.Equal(found, wanted) {
+		return nil, errors.New("slots have moved since this connection asked for CLUSTER NODES")
+	}
+	return groups, nil
 }
 
 func (b *backup) take(ctx context.Context) (begun bool, err error) {
 	t := b.node.Topology()
-	leads, err := b.leads(t)
+	leads, leaderless, err := b.leads(t)
 	if err != nil {
 		return false, err
 	}
+	salvaged := b.planSalvage(ctx, t, leaderless)
+	kind := "backup"
+	if t.Move != nil {
+		kind = "backup while moving" // which a node that would send the keys of other groups too does not know
+	}
+	b.fields.Store(salvaged.fields)
 	var fail context.CancelCauseFunc
 	b.attempt, fail = context.WithCancelCause(ctx)
 	for stage := range b.open {
@@ -110,7 +147,7 @@ func (b *backup) take(ctx context.Context) (begun bool, err error) {
 	for _, id := range slices.Sorted(maps.Keys(leads)) {
 		wish := backupPart{For: b.node.ID(), Number: b.number, Epoch: t.Epoch, Groups: leads[id], Native: b.Native, Fields: b.Fields}
 		parts.Go(func() {
-			if _, err := node.Ask[struct{}](b.attempt, b.node, id, "backup", wish); err != nil {
+			if _, err := node.Ask[struct{}](b.attempt, b.node, id, kind, wish); err != nil {
 				fail(err)
 			}
 		})
@@ -118,12 +155,16 @@ func (b *backup) take(ctx context.Context) (begun bool, err error) {
 	}
 	if begun = b.pass(stageReady, len(leads)) && b.pass(stageHeld, len(leads)); begun {
 		b.Begin(b.fields.Load())
-		if err := b.write(librariesOf(t)); err != nil {
+		if err := b.write(append(salvaged.gaps.auxFields(), librariesOf(t)...)); err != nil {
 			fail(err)
 		}
 		close(b.open[stageConfirmed])
 	}
-	parts.Wait()
+	if parts.Wait(); b.attempt.Err() == nil {
+		if err := b.salvage(salvaged); err != nil {
+			fail(err)
+		}
+	}
 	b.backups.Delete(b.number)
 	b.writing.Lock() // no block comes behind the end
 	defer b.writing.Unlock()

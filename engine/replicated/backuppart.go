@@ -12,6 +12,7 @@ import (
 	"hyperkv/cluster/node"
 	"hyperkv/engine/snapshot"
 	"hyperkv/internal/rdb"
+	"hyperkv/internal/topology"
 	"hyperkv/shard"
 )
 
@@ -19,7 +20,7 @@ import (
 type backupPart struct {
 	For    string   `json:"for"`
 	Number uint64   `json:"number,string"`
-	Epoch  uint64   `json:"epoch"` // of a topology in which no slots move
+	Epoch  uint64   `json:"epoch"` // of the topology that says which group has each slot
 	Groups []int    `json:"groups"`
 	Native bool     `json:"native"`
 	Fields rdb.Type `json:"fields"`
@@ -32,6 +33,8 @@ type partTaker struct {
 	asked  context.Context
 	leads  []*lead // at the cut
 	fields []byte  // see stageConfirmed
+	// moving is the topology at the cut if slots were moving then: two groups may have keys of the same slots.
+	moving *topology.Topology
 }
 
 func (d *Dataset) answerBackup(ctx context.Context, wish backupPart) (none struct{}, err error) {
@@ -75,8 +78,12 @@ func (p *partTaker) hold(c *shard.Call) error {
 		if s.lead.Load() == nil {
 			return group.ErrNotLeader
 		}
-		if p.topology.Load().Epoch != p.Epoch || s.fence.Epoch > p.Epoch {
+		t := p.topology.Load()
+		if t.Epoch != p.Epoch || s.fence.Epoch > p.Epoch {
 			return errors.New("the topology keeps changing")
+		}
+		if t.Move != nil {
+			p.moving = t
 		}
 		p.leads = append(p.leads, s.lead.Load())
 	}
@@ -103,7 +110,14 @@ func (p *partTaker) confirm() error {
 	return p.tell(p.asked, stageConfirmed, p.fields)
 }
 
-func (p *partTaker) Write(_ int, b snapshot.Block) error { return p.tell(p.asked, stageBlock, b.Bytes) }
+func (p *partTaker) Write(index int, b snapshot.Block) (err error) {
+	if t := p.moving; t != nil && moves(t, index) { // where slots can move, a group is one shard
+		if b.Bytes, err = keysIn(slotSetOf(t.SlotsOf(index)), b.Bytes); err != nil {
+			return err
+		}
+	}
+	return p.tell(p.asked, stageBlock, b.Bytes)
+}
 
 func (p *partTaker) tell(ctx context.Context, stage byte, bytes []byte) error {
 	if err := ctx.Err(); err != nil {

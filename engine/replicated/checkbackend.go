@@ -9,7 +9,7 @@ import (
 	"slices"
 	"time"
 
-	"hyperkv/engine/durable"
+	"hyperkv/engine/internal/storage"
 	"hyperkv/engine/tiering"
 	"hyperkv/internal/quantity"
 	"hyperkv/persist/backend"
@@ -27,7 +27,7 @@ func CheckBackend(out io.Writer, dataDir string, repair bool) error {
 	}
 	folder := f.path(datadir.Backend)
 	name, _ := datadir.BackendOf(f.dir) // a start rebuilds the backend if that file is damaged
-	user := durable.BackendUser{Dir: f.dir, Backend: cmp.Or(name, backend.Memory), Node: f.identity.owner(), Member: true}
+	user := storage.BackendUser{Dir: f.dir, Backend: cmp.Or(name, backend.Memory), Node: f.identity.owner(), Member: true}
 	leftovers, err := user.FindLeftovers()
 	if err != nil {
 		return fmt.Errorf("a start with a storage_backend would be refused: %w", err)
@@ -39,6 +39,10 @@ func CheckBackend(out io.Writer, dataDir string, repair bool) error {
 		return f.setBackendAside(out)
 	}
 	if name == "" || !slices.Contains(backend.Names(), name) {
+		return nil
+	}
+	if _, empty := datadir.LacksBackend(folder, name); empty {
+		fmt.Fprintf(out, "%s has none of the files of %s: a start rebuilds the backend\n", folder, name)
 		return nil
 	}
 	damage := readBackend(out, name, folder)

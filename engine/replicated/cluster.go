@@ -11,6 +11,7 @@ import (
 	"hyperkv/cluster/node"
 	"hyperkv/engine"
 	"hyperkv/engine/proxy"
+	"hyperkv/internal/client"
 	"hyperkv/internal/topology"
 	"hyperkv/resp"
 )
@@ -19,6 +20,17 @@ var _ engine.Cluster = (*Dataset)(nil)
 
 // Status implements engine.Cluster.
 func (d *Dataset) Status() *topology.Status { return d.node.Status() }
+
+// ClientCard is what a node announces to clients; see engine.Session.Endpoint.
+func (d *Dataset) ClientCard(id string) topology.ClientCard { return d.node.ClientCard(id) }
+
+// TopologyEpoch is that of the newest topology that the node has adopted, and 0 without one. It costs far less than Status.
+func (d *Dataset) TopologyEpoch() uint64 {
+	if t := d.topology.Load(); t != nil {
+		return t.Epoch
+	}
+	return 0
+}
 
 // Freshness is engine.Options.ClusterFreshness.
 func (d *Dataset) Freshness() topology.Freshness { return d.node.Freshness() }
@@ -37,14 +49,31 @@ func (d *Dataset) Leader(group int) (leader *topology.Node, self bool, err error
 	return leader, leader != nil && leader.ID == d.node.ID(), nil
 }
 
+// Greet exchanges reports with another node now. A node that does not answer counts as out of reach.
+func (d *Dataset) Greet(id string) { d.node.Greet(id) }
+
+// HasMajority reports whether this node leads a group, and a majority has just answered it; see engine.Engine.Master.
+func (d *Dataset) HasMajority(group int) bool {
+	r := d.node.Replica(group)
+	return r != nil && r.HasMajority()
+}
+
+// ElectionTimeout is how long this node lets a leader be silent.
+func (d *Dataset) ElectionTimeout() time.Duration { return d.node.Timeout() }
+
 // Hosts implements engine.Cluster.
 func (d *Dataset) Hosts(group int) bool {
 	t := d.topology.Load()
-	return t != nil && t.Groups[group].Hosts(d.node.ID())
+	return t != nil && t.Hosts(d.node.ID(), group)
 }
 
 // Proxy implements engine.Cluster.
 func (d *Dataset) Proxy(ctx context.Context, job *engine.Job) error { return d.proxy.Run(ctx, job) }
+
+// StartProxy is Proxy in the background; see proxy.Proxy.Start.
+func (d *Dataset) StartProxy(ctx context.Context, job *engine.Job, done func(error)) {
+	d.proxy.Start(ctx, job, done)
+}
 
 // target is proxy.Options.Leader.
 func (d *Dataset) target(group int) (proxy.Target, error) {
@@ -52,9 +81,18 @@ func (d *Dataset) target(group int) (proxy.Target, error) {
 	if leader == nil {
 		return proxy.Target{}, err
 	}
-	card, token := d.node.Card(leader.ID)
+	return d.targetOf(leader.ID), nil
+}
+
+// Connect opens a connection to a node of the cluster that acts for a caller; see proxy.Proxy.Connect.
+func (d *Dataset) Connect(ctx context.Context, node string, caller engine.Caller) (*client.Conn, error) {
+	return d.proxy.Connect(ctx, d.targetOf(node), caller)
+}
+
+func (d *Dataset) targetOf(node string) proxy.Target {
+	card, token := d.node.Card(node)
 	secure := card.Port == 0 || card.TLSPort != 0 && d.secure
-	return proxy.Target{Address: card.ClientAddress(secure), Token: token, TLS: secure}, nil
+	return proxy.Target{Address: card.ClientAddress(secure), Token: token, TLS: secure, ResumesWaits: card.Level >= topology.ThirdLevel}
 }
 
 // Token implements engine.Cluster.

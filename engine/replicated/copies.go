@@ -16,7 +16,7 @@ const copiesEvery = 20 * time.Millisecond
 
 // answerProgress tells how far the node's replicas are, and with synced makes that durable.
 func (d *Dataset) answerProgress(_ context.Context, synced bool) (topology.Report, error) {
-	report := d.Status().Reports[d.node.ID()]
+	report := d.node.Report()
 	if synced {
 		return report, d.files.sync()
 	}
@@ -33,6 +33,9 @@ func (d *Dataset) Replicated(ctx context.Context, synced bool, tell func(copies 
 		}
 		least := s.Topology.Rules.Replicas
 		for group, leader := range s.Leaders[:s.Topology.Meta()] {
+			if s.Topology.Idle(group) {
+				continue
+			}
 			if r := s.Replica(leader, group); goals[group] == 0 && r.LeadingMillis != 0 {
 				goals[group] = r.Committed
 			}
@@ -54,7 +57,8 @@ func (d *Dataset) progress(ctx context.Context, synced bool) *topology.Status {
 	for id, old := range s.Reports {
 		if s.Reports[id] = (topology.Report{}); old.Reachable {
 			ctx, cancel := context.WithTimeout(ctx, undecidedTimeouts*d.node.Timeout())
-			s.Reports[id], _ = node.Ask[topology.Report](ctx, d.node, id, "progress", synced)
+			report, _ := node.Ask[topology.Report](ctx, d.node, id, "progress", synced)
+			s.Reports[id] = s.Topology.ByPosition(report)
 			cancel()
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"hyperkv/engine"
+	"hyperkv/internal/effect"
 	"hyperkv/internal/slot"
 )
 
@@ -47,7 +48,7 @@ func (d *Dataset) Publish(kind engine.ChannelKind, channel, message []byte) {
 	defer c.mu.Unlock()
 	for i := range t.Nodes {
 		id := t.Nodes[i].ID
-		if id == d.node.ID() || kind == engine.ShardChannel && !t.Groups[d.engine.Shards.Router.Layout().GroupOf(slot.Of(channel))].Hosts(id) {
+		if id == d.node.ID() || kind == engine.ShardChannel && !t.Hosts(id, d.engine.Shards.Router.Layout().GroupOf(slot.Of(channel))) {
 			continue
 		}
 		b, underWay := c.bags[id]
@@ -55,7 +56,7 @@ func (d *Dataset) Publish(kind engine.ChannelKind, channel, message []byte) {
 			c.dropped.Add(1)
 			continue
 		}
-		if c.bags[id] = (bag{appendChange(b.bytes, int(kind), channel, message), b.messages + 1}); !underWay {
+		if c.bags[id] = (bag{effect.Append(b.bytes, int(kind), channel, message), b.messages + 1}); !underWay {
 			go c.carry(id)
 		}
 	}
@@ -82,7 +83,7 @@ func (c *courier) take(to string) bag {
 }
 
 func (c *courier) answer(_ context.Context, _ string, p []byte) ([]byte, error) {
-	messages, err := new(decoder).decode(p)
+	messages, err := decodeBatch(new(effect.Decoder), p)
 	for _, m := range messages {
 		if len(m.Args) != 2 || m.Database != int(engine.PlainChannel) && m.Database != int(engine.ShardChannel) {
 			return nil, errMalformed

@@ -14,6 +14,7 @@ import (
 
 	"hyperkv/cluster/node"
 	"hyperkv/engine"
+	"hyperkv/engine/internal/storage"
 	"hyperkv/engine/linking"
 	"hyperkv/engine/proxy"
 	"hyperkv/internal/clock"
@@ -49,17 +50,21 @@ type Dataset struct {
 	engine    *engine.Engine
 	proxy     *proxy.Proxy
 	site      *linking.Site // nil unless the node has a site_id
-	backend   *nodeBackend  // nil without a storage_backend
 	sharing   sharing
+	scripts   scripts
 	courier   courier
 	saver     saver
 	topology  atomic.Pointer[topology.Topology]
-	states    []*state    // by group; there once topology is
+	states    []*state    // by group, also for groups that a reshard may add; there once topology is
 	recorders []recorder  // by shard
 	backups   sync.Map    // *backup by number, while this node takes it
 	takesIn   atomic.Bool // from BeginIntake to EndIntake
 	tookIn    atomic.Bool // likewise, once the cluster has agreed
 	caughtUp  atomic.Bool // at some time since the start: an election does not make all nodes unready at once
+
+	backend        *storage.Backend // nil without a storage_backend
+	backendStarted sync.Once        // see awaitBackend
+	backendErr     error
 
 	changed chan struct{} // wakes watchListing
 
@@ -67,6 +72,8 @@ type Dataset struct {
 	cancel  context.CancelFunc
 	running sync.WaitGroup
 	failure atomic.Pointer[error]
+
+	restarts atomic.Bool // see restartForRoom
 }
 
 // undecidedTimeouts is for how many election timeouts a reply waits for a lead that has ended.
@@ -75,6 +82,9 @@ const undecidedTimeouts = 4
 // Open takes the data directory and the cluster's port, and finds out how many shards the engine needs.
 func Open(o Options) (_ *Dataset, err error) {
 	d := &Dataset{o: o, log: o.Log, secure: o.Params.Bool("tls-cluster"), changed: make(chan struct{}, 1)}
+	if err := o.Config.CheckSentinel(); err != nil { // before a cluster is bootstrapped that could never have the port
+		return nil, err
+	}
 	card, err := cardOf(o)
 	if err != nil {
 		return nil, err
@@ -85,7 +95,8 @@ func Open(o Options) (_ *Dataset, err error) {
 	d.ctx, d.cancel = context.WithCancel(context.Background())
 	d.node = node.New(d.nodeOptions(card))
 	if d.shards, err = d.node.Probe(); err == nil {
-		d.shards = cmp.Or(d.shards, int(o.Params.Int("cluster_shards")), defaultShards(o.Config))
+		// A setting above the cluster's number makes room for the groups that a reshard is going to add.
+		d.shards = cmp.Or(max(d.shards, int(o.Params.Int("cluster_shards")), d.files.room), defaultShards)
 		err = d.listen()
 	}
 	if err != nil {
@@ -111,21 +122,26 @@ func (d *Dataset) Start(e *engine.Engine) (err error) {
 	d.engine, d.recorders = e, make([]recorder, d.shards)
 	e.Shards.Router.SetLayout(&shard.Layout{Partitioned: !d.o.Params.Bool("cluster_allow_cross_slot")}) // until it has a topology
 	d.proxy = proxy.New(proxy.Options{Router: e.Shards.Router, Leader: d.target, TLS: d.o.ClientTLS, Source: d.o.Params.SourceAddress,
-		Patience: undecidedTimeouts * d.node.Timeout()})
+		Patience: undecidedTimeouts * d.node.Timeout(), PatienceNow: func() time.Duration { return undecidedTimeouts * d.node.Timeout() }})
 	e.Shards.NewExclusive().Run(false, func(c *shard.Call) { c.SetEffects(d.record) })
 	d.sharing.start(d)
+	d.scripts.start(d)
 	d.courier.start(d)
 	d.saver.start(d)
 	d.node.Handle("arrival", d.answerArrival)
 	d.node.Handle("intake", d.answerDeed)
 	d.node.Handle("backup stage", d.answerStage)
 	node.Answer(d.node, "backup", d.answerBackup)
+	d.answerPartialBackups()
+	node.Answer(d.node, "holdings", d.answerHoldings)
 	node.Answer(d.node, "progress", d.answerProgress)
 	if err := d.node.Start(host{d}, d.listeners...); err != nil {
 		return err
 	}
 	d.running.Go(d.moveSlots)
+	d.running.Go(d.tendRecovery)
 	d.running.Go(d.audit)
+	d.running.Go(d.scripts.compare)
 	d.running.Go(d.saver.schedule)
 	d.running.Go(d.watchListing)
 	d.running.Go(d.tendIntake)
@@ -148,6 +164,9 @@ func (d *Dataset) Ready() error {
 	}
 	if d.Freshness() == topology.Awaited && !d.caughtUp.Load() {
 		return errors.New("the node has yet to learn the users of its cluster")
+	}
+	if !d.scripts.Known() {
+		return errors.New("the node has yet to fetch the scripts of its cluster")
 	}
 	// Without cluster-require-full-coverage, a lost group must not take the nodes of the other groups out of service.
 	partly := !d.engine.NeedsFullCoverage() && s.ServesSome()
@@ -211,10 +230,8 @@ func (d *Dataset) finishCommands(ctx context.Context) {
 // node has asked its engine to stop, if it has.
 func (d *Dataset) Close() (err error) {
 	d.cancel()
-	if d.site != nil {
-		d.site.Close()
-	}
-	if d.backend != nil && d.backend.load() == nil {
+	d.closeSite()
+	if d.awaitBackend() == nil {
 		d.backend.Stop() // first: a replica may be waiting for room
 	}
 	d.node.Close()
@@ -225,12 +242,10 @@ func (d *Dataset) Close() (err error) {
 	if d.proxy != nil {
 		d.proxy.Close()
 	}
-	if d.backend != nil {
-		if d.failure.Load() == nil {
-			d.settleBackend()
-		}
-		err = d.backend.Close()
+	if d.failure.Load() == nil {
+		d.checkpoint()
 	}
+	err = d.backend.Close()
 	err = errors.Join(err, d.files.close())
 	if failure := d.failure.Load(); failure != nil {
 		return *failure

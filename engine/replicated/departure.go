@@ -12,6 +12,8 @@ import (
 
 	"hyperkv/cluster/node"
 	"hyperkv/engine/values"
+	"hyperkv/internal/effect"
+	"hyperkv/internal/longcopy"
 	"hyperkv/internal/rdb"
 	"hyperkv/internal/slot"
 	"hyperkv/internal/topology"
@@ -46,7 +48,7 @@ var errSuperseded = errors.New("another attempt has begun")
 func (d *Dataset) moveSlots() {
 	for node.Tick(d.ctx, moveEvery, nil) {
 		t := d.node.Topology()
-		if t == nil || t.Move == nil {
+		if t == nil || t.Move == nil || t.Recovering() {
 			continue
 		}
 		x := departure{state: d.states[t.Move.From], move: *t.Move, changed: map[place]struct{}{}}
@@ -79,6 +81,11 @@ type place struct {
 }
 
 func (x *departure) run() error {
+	x.departing.Lock()
+	defer x.departing.Unlock()
+	if t := x.topology.Load(); t.Recovering() || t.Move == nil { // a recovery has counted the group's keys, or will
+		return errSuperseded
+	}
 	if !x.move.Handed {
 		if err := x.begin(); err != nil {
 			return err
@@ -104,7 +111,7 @@ func (x *departure) run() error {
 func (x *departure) advance(change func(*topology.Topology)) error {
 	var next *topology.Move
 	err := x.Change(x.ctx, func(t *topology.Topology) error {
-		if t.Move == nil || *t.Move != x.move {
+		if t.Move == nil || *t.Move != x.move || t.Recovering() {
 			return errSuperseded
 		}
 		change(t)
@@ -211,7 +218,7 @@ func (x *departure) pack(keys []place) (err error) {
 		err = x.asLeader(x.as, func(c *shard.Call) error {
 			for n := 0; n < count && len(x.parcel) < parcelBytes; n, keys = n+1, keys[1:] {
 				if x.again { // the target may have the old value on disk, which RESTORE would read under the turn
-					x.parcel = appendChange(x.parcel, keys[0].database, []byte("DEL"), []byte(keys[0].key))
+					x.parcel = effect.Append(x.parcel, keys[0].database, []byte("DEL"), []byte(keys[0].key))
 				}
 				x.parcel = appendKey(x.parcel, c, keys[0])
 			}
@@ -249,10 +256,13 @@ func (x *departure) fetch(keys []place) (lease *shard.Lease, count int) {
 func appendKey(p []byte, c *shard.Call, at place) []byte {
 	db, key, w := c.DBAt(at.database), []byte(at.key), rdb.NewPlainWriter(rdb.Version)
 	e := db.Peek(key)
-	if !e.Exists() || !values.Write(w, e, db.OpenCollection(key, e), c.Limits(), c.Now, true) {
-		return appendChange(p, at.database, []byte("DEL"), key)
+	if e.Exists() && e.ValueBytes() > longcopy.ChunkBytes {
+		w.Expect(e.ValueBytes())
 	}
-	return appendChange(p, at.database, []byte("RESTORE"), key, c.Int(e.Deadline()), w.Payload(), []byte("REPLACE"), []byte("ABSTTL"))
+	if !e.Exists() || !values.Write(w, e, db.OpenCollection(key, e), c.Limits(), c.Now, true) {
+		return effect.Append(p, at.database, []byte("DEL"), key)
+	}
+	return effect.Append(p, at.database, []byte("RESTORE"), key, c.Int(e.Deadline()), w.Payload(), []byte("REPLACE"), []byte("ABSTTL"))
 }
 
 // send has the target take a step with the parcel, for as long as both leaders stay.
@@ -270,8 +280,9 @@ func (x *departure) send(step byte) error {
 			}
 		}
 	}(x.move.To)
-	message := append(binary.LittleEndian.AppendUint64([]byte{step}, x.move.Attempt), x.parcel...)
+	message := longcopy.Append(binary.LittleEndian.AppendUint64([]byte{step}, x.move.Attempt), x.parcel)
 	x.parcel = nil
+	longcopy.ReleaseDead(len(message)) // this node may have a replica of the target too
 	_, err = x.node.Call(ctx, target.ID, "arrival", message)
 	return err
 }

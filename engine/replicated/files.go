@@ -14,6 +14,7 @@ import (
 
 	"hyperkv/engine"
 	"hyperkv/internal/config"
+	"hyperkv/internal/slot"
 	"hyperkv/internal/topology"
 	"hyperkv/persist/datadir"
 	"hyperkv/persist/disk"
@@ -22,9 +23,11 @@ import (
 
 // What a node keeps in its folder of the data directory, in the order in which they are made.
 const (
-	identityFile = "node.json"
+	identityFile = datadir.NodeIdentity
 	logFolder    = datadir.RaftLog
 	topologyFile = datadir.Topology
+	// memberFile is the last topologyFile in which the node was a member. Only a node that was removed has it.
+	memberFile = "topology-as-member.json"
 )
 
 const (
@@ -40,6 +43,7 @@ type files struct {
 	identity identity
 	known    *topology.Topology // at the start; nil for none
 	brings   bool               // the data directory has the files of a single server, too
+	room     int                // the identity.Room that a new node has found at its start
 	store    *raftlog.Store
 }
 
@@ -48,6 +52,8 @@ type identity struct {
 	Node    string `json:"node_id"`
 	Cluster string `json:"cluster_name"`
 	Number  uint64 `json:"number,string"`
+	// Room is how many shards the next start of a new node is to have; see restartForRoom.
+	Room uint8 `json:"room,omitempty"`
 }
 
 func (i identity) id() string { return fmt.Sprintf("%s/%016x", i.Node, i.Number) }
@@ -86,6 +92,9 @@ func (f *files) path(name string) string { return filepath.Join(f.dir, name) }
 
 // identify reads who the node is and what it knows of its cluster, or makes it a new one.
 func (f *files) identify(c *config.Config) error {
+	if datadir.RunsStandalone(c.DataDir) {
+		return refuseStandalone(c.DataDir)
+	}
 	f.brings = datadir.HoldsData(c.DataDir)
 	text, err := os.ReadFile(f.path(topologyFile))
 	if errors.Is(err, fs.ErrNotExist) {
@@ -128,8 +137,16 @@ func (f *files) begin(c *config.Config) error {
 		f.identity.Number = rand.Uint64()
 	}
 	f.identity.Node, f.identity.Cluster = c.NodeID, c.ClusterName
-	text, _ := json.Marshal(f.identity) // numbers and texts cannot fail
-	return errors.Join(disk.OS{}.MakeDir(f.path(logFolder)), disk.Replace(disk.OS{}, f.path(identityFile), text))
+	f.room = min(int(f.identity.Room), slot.ShardsMax)
+	return errors.Join(disk.OS{}.MakeDir(f.path(logFolder)), f.keepIdentity(0))
+}
+
+// keepIdentity writes the identityFile, with a Room for the next start.
+func (f *files) keepIdentity(room int) error {
+	kept := f.identity
+	kept.Room = uint8(room)
+	text, _ := json.Marshal(kept) // numbers and texts cannot fail
+	return disk.Replace(disk.OS{}, f.path(identityFile), text)
 }
 
 // keep makes a topology the one that the next start knows.
@@ -137,7 +154,36 @@ func (f *files) keep(t *topology.Topology) error {
 	if t == f.known {
 		return nil
 	}
+	if t.Node(f.identity.id()) == nil {
+		last, err := f.readTopologyOfLogs()
+		if err == nil {
+			err = disk.Replace(disk.OS{}, f.path(memberFile), last.Encode())
+		}
+		if err != nil && !errors.Is(err, fs.ErrNotExist) { // a node can be removed before it has adopted any topology
+			return err
+		}
+	}
 	return disk.Replace(disk.OS{}, f.path(topologyFile), t.Encode())
+}
+
+// readTopologyOfLogs returns the topology that says which groups and slots the node's logs are of. A node that was removed keeps
+// its logs, and the topology that has told it to stop may have other log numbers, slots and libraries: see Topology.Farewell.
+// The identity must have been read.
+func (f *files) readTopologyOfLogs() (*topology.Topology, error) {
+	text, err := os.ReadFile(f.path(topologyFile))
+	if err != nil {
+		return nil, err
+	}
+	t, err := topology.Decode(text)
+	if err != nil || t.Node(f.identity.id()) != nil {
+		return t, err
+	}
+	if text, err = os.ReadFile(f.path(memberFile)); errors.Is(err, fs.ErrNotExist) { // the node ran an older version
+		return t, nil
+	} else if err != nil {
+		return nil, err
+	}
+	return topology.Decode(text)
 }
 
 // sync makes the logs of all groups durable, since they are one.

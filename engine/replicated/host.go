@@ -30,7 +30,7 @@ func (h host) Fail(err error) {
 	if errors.Is(err, node.ErrRemoved) { // as an operator has wished
 		h.log.Warn("the node stops", "reason", err)
 		h.engine.RequestShutdown()
-	} else if h.failure.CompareAndSwap(nil, &err) {
+	} else if !h.restartForRoom(err) && h.failure.CompareAndSwap(nil, &err) {
 		h.log.Error("the node stops", "err", err)
 		h.engine.RequestShutdown()
 	}
@@ -49,41 +49,72 @@ func (h host) Adopt(t *topology.Topology) error {
 	if err := h.files.keep(t); err != nil {
 		return err
 	}
+	if t.Rules.Shards > h.shards {
+		return nil // the node stops, and its next start makes room
+	}
 	h.sharing.adopt(t.Shared) // first: it says who may use the data
 	if h.Freshness() != topology.Current {
 		h.engine.ReviewLogins()
 	}
 	old, shards := h.topology.Load(), h.engine.Shards
 	if old == nil {
-		for group := range slices.Chunk(shards.Shards[:t.Rules.Shards], t.Rules.Shards/t.Meta()) {
-			h.states = append(h.states, newState(h.Dataset, len(h.states), group))
-		}
+		h.makeStates(t)
 	}
 	concerned := slices.DeleteFunc(slices.Clone(h.states), func(s *state) bool {
-		return old != nil && moves(old, s.group) == moves(t, s.group) && slices.Equal(old.SlotsOf(s.group), t.SlotsOf(s.group))
+		return old != nil && moves(old, s.group) == moves(t, s.group) && slices.Equal(old.SlotsOf(s.group), t.SlotsOf(s.group)) &&
+			!beginsHold(old, t, s.group)
 	})
 	for _, s := range concerned {
 		s.suspend()
 	}
-	if len(concerned) > 0 {
-		shards.Router.SetLayout(&shard.Layout{Slots: *t.Table(), Partitioned: !t.Rules.CrossSlot})
+	if len(concerned) > 0 || old.Handovers != t.Handovers {
+		shards.Router.SetLayout(&shard.Layout{Slots: *t.Table(), Partitioned: !t.Rules.CrossSlot, Handovers: t.Handovers})
 	}
 	h.holdExpiry(old, t)
 	h.tellOfSite(old, t)
+	h.logRecovery(old, t)
 	h.topology.Store(t)
 	for _, s := range concerned {
 		s.resume()
 	}
-	most := 0
-	for _, n := range t.Nodes {
-		most = max(most, t.Load(n.ID))
-	}
-	shards.Hosted.Store(int64(most * len(h.states[0].shards)))
+	h.shareMemory(t)
 	for _, s := range h.states {
 		s.catchUp()
 	}
 	h.engine.ReviewShardChannels()
 	return nil
+}
+
+// makeStates makes a state for each group that the engine has room for, so that a reshard can add groups while others read
+// the states without a lock.
+func (h host) makeStates(t *topology.Topology) {
+	shards := h.engine.Shards.Shards
+	if t.Rules.CrossSlot {
+		h.states = []*state{newState(h.Dataset, 0, shards[:t.Rules.Shards])}
+		return
+	}
+	for group := range slices.Chunk(shards, 1) {
+		h.states = append(h.states, newState(h.Dataset, len(h.states), group))
+	}
+}
+
+// shareMemory tells the shards which part of the memory limit each has.
+func (h host) shareMemory(t *topology.Topology) {
+	for _, s := range h.states[:t.Meta()] {
+		for _, sh := range s.shards {
+			sh.SetWeight(t.MemoryWeight(s.group))
+		}
+	}
+	h.engine.Shards.Hosted.Store(int64(t.HostedMax() * len(h.states[0].shards)))
+}
+
+// memory is node.Options.Memory.
+func (d *Dataset) memory() (dataBytes, maxBytes int64) {
+	dataBytes, limited := d.engine.Shards.UsedByShare()
+	if maxBytes = d.o.Params.Int("maxmemory"); !limited || maxBytes == 0 {
+		return 0, 0
+	}
+	return dataBytes, maxBytes
 }
 
 // moves says that slots come to a group, or leave it.

@@ -12,6 +12,7 @@ import (
 
 	"hyperkv/cluster/node"
 	"hyperkv/engine"
+	"hyperkv/internal/effect"
 	"hyperkv/internal/slot"
 	"hyperkv/internal/topology"
 	"hyperkv/shard"
@@ -30,6 +31,7 @@ type Intake struct {
 	layout   *shard.Layout
 	deeds    uint64   // so far
 	parcels  [][]byte // effects by group
+	level    int      // the feature level that the parcels need
 	shares   bool     // libraries have changed on this node
 	messages []published
 	leftOut  []error
@@ -70,7 +72,7 @@ func (d *Dataset) beginIntake(ctx context.Context, slots []slot.Range, asHeir bo
 	if err != nil {
 		return nil, err
 	}
-	in := &Intake{d: d, right: d.topology.Load().Intakes[id], layout: d.engine.Shards.Router.Layout(), parcels: make([][]byte, len(d.states))}
+	in := &Intake{d: d, right: d.topology.Load().Intakes[id], layout: d.engine.Shards.Router.Layout(), parcels: make([][]byte, d.topology.Load().Meta())}
 	if in.right.Whole() {
 		d.engine.Scripting().ClearLibraries()
 		in.shares = true
@@ -133,7 +135,22 @@ func (in *Intake) LeftOut() (all []error) {
 func (in *Intake) groupOf(key []byte) int { return in.layout.GroupOf(slot.Of(key)) }
 
 func (in *Intake) add(group, database int, args ...[]byte) {
-	in.parcels[group] = appendChange(in.parcels[group], database, args...)
+	in.parcels[group] = effect.Append(in.parcels[group], database, args...)
+}
+
+// noteLevel notes the feature level that a command needs. The level is raised before the next parcels are sent.
+func (in *Intake) noteLevel(c *engine.Command, args [][]byte) {
+	in.level = max(in.level, in.d.engine.LevelOf(c, args))
+}
+
+// raiseLevel waits for a meta group without a leader, as insist does for other groups. It fails if nodes have to be upgraded.
+func (in *Intake) raiseLevel(ctx context.Context) error {
+	for {
+		err := in.d.engine.RaiseLevel(ctx, in.level)
+		if err == nil || in.d.Status().CheckLevel(in.level) != nil || !node.Pause(ctx, intakeRetry, nil) {
+			return err
+		}
+	}
 }
 
 // Deliver returns when all that the Intake was given is committed. It waits for groups that have no leader.
@@ -163,6 +180,9 @@ func (in *Intake) Deliver(ctx context.Context) error {
 
 // send has a deed done with each parcel, and returns the answers by group.
 func (in *Intake) send(ctx context.Context, kind byte) ([][]byte, error) {
+	if err := in.raiseLevel(ctx); err != nil {
+		return nil, fmt.Errorf("the data uses a newer feature: %w", err)
+	}
 	in.deeds++
 	answers, errs := make([][]byte, len(in.parcels)), make([]error, len(in.parcels))
 	var all sync.WaitGroup

@@ -7,6 +7,7 @@ import (
 	"strconv"
 
 	"hyperkv/engine"
+	"hyperkv/internal/effect"
 	"hyperkv/resp"
 	"hyperkv/shard"
 )
@@ -49,12 +50,12 @@ func (in *Intake) cross(ctx context.Context, change engine.Change, places []plac
 				return nil
 			})
 		}
-		if err = after(copies, func(at place, effect []byte) { before[at] = effect }); err != nil {
+		if err = after(copies, func(at place, encoded []byte) { before[at] = encoded }); err != nil {
 			return
 		}
-		err = after([]engine.Change{change}, func(at place, effect []byte) {
-			if group := in.groupOf([]byte(at.key)); !slices.Equal(effect, before[at]) {
-				in.parcels[group] = append(in.parcels[group], effect...)
+		err = after([]engine.Change{change}, func(at place, encoded []byte) {
+			if group := in.groupOf([]byte(at.key)); !slices.Equal(encoded, before[at]) {
+				in.parcels[group] = append(in.parcels[group], encoded...)
 			}
 		})
 	})
@@ -78,7 +79,7 @@ func (in *Intake) fetch(ctx context.Context, places []place) ([]engine.Change, e
 	if err != nil {
 		return nil, err
 	}
-	copies, err := new(decoder).decode(slices.Concat(answers...))
+	copies, err := decodeBatch(new(effect.Decoder), slices.Concat(answers...))
 	if err == nil && len(copies) != len(places) {
 		err = unfit{fmt.Errorf("its keys are in several shards, and those of one have more than %d MiB: that needs cluster_allow_cross_slot", readBytesMax>>20)}
 	}

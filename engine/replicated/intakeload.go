@@ -38,8 +38,9 @@ func (in *Intake) Load(ctx context.Context, keys Keys) error {
 		if err != nil {
 			return fmt.Errorf("the key %.64q: %w", k.Name, err)
 		}
-		group := in.groupOf(k.Name)
-		if in.add(group, k.Database, restoring(k, w.Payload())...); len(in.parcels[group]) >= loadBytes {
+		group, restore := in.groupOf(k.Name), restoring(k, w.Payload())
+		in.noteLevel(in.d.engine.Table.Lookup(restore[0]), restore)
+		if in.add(group, k.Database, restore...); len(in.parcels[group]) >= loadBytes {
 			if err := in.Loaded(ctx); err != nil {
 				return err
 			}

@@ -30,6 +30,9 @@ type unfit struct{ error }
 func (in *Intake) route(ctx context.Context, change engine.Change) error {
 	e, args := in.d.engine, change.Args
 	c := e.Table.Lookup(args[0])
+	if c != nil && len(c.Subcommands) > 0 && c.Name != "FUNCTION" && c.Name != "SCRIPT" && len(args) > 1 {
+		c = c.Subcommand(args[1]) // such as XGROUP CREATE
+	}
 	switch {
 	case c == nil:
 		return unfit{errors.New("unknown command")}
@@ -46,9 +49,12 @@ func (in *Intake) route(ctx context.Context, change engine.Change) error {
 		in.messages = append(in.messages, published{engine.PlainChannel, slices.Clone(args[1]), slices.Clone(args[2])})
 	case c.Name == "SPUBLISH":
 		in.messages = append(in.messages, published{engine.ShardChannel, slices.Clone(args[1]), slices.Clone(args[2])})
+	case c.Applied != nil:
+		return unfit{errors.New("a cluster does not delete whole slots for its primary")}
 	case c.Run == nil:
 		return unfit{engine.ErrNotApplied}
 	case c.Scope == engine.ScopeKeys:
+		in.noteLevel(c, args)
 		return in.routeByKeys(ctx, c, change)
 	case in.right.Whole():
 		in.addToAll(change.Database, args...)

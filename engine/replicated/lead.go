@@ -9,6 +9,7 @@ import (
 
 	"hyperkv/cluster/group"
 	"hyperkv/engine"
+	"hyperkv/internal/effect"
 	"hyperkv/internal/invariant"
 	"hyperkv/resp"
 	"hyperkv/shard"
@@ -111,25 +112,31 @@ func (d *Dataset) record(shards []*shard.Shard, effects []shard.Effect) {
 	if r.lead == nil {
 		return
 	}
-	p, origin := r.buffer[:0], uint8(originEffects)
+	batch, origin := effect.Builder{Tail: r.buffer[:0]}, uint8(originEffects)
 	if r.lead.receipt != nil {
-		p, origin, r.lead.receipt = append(p, r.lead.receipt...), originIntake, nil
+		batch.Tail, origin, r.lead.receipt = append(batch.Tail, r.lead.receipt...), originIntake, nil
 	}
 	for i := range effects {
 		if !resp.WordIs(effects[i].Args[0], "FUNCTION") {
-			p = appendChange(p, effects[i].Database, effects[i].Args...)
+			batch.Append(effects[i].Database, effects[i].Args)
 		}
 		if r.departure != nil && effects[i].Database >= shard.LedgerFirst {
 			r.departure.ledgerChanged(&effects[i])
 		}
 	}
-	if len(p) > 0 {
-		invariant.Assert(len(shards) == 1 || !d.engine.Shards.Router.Partitioned(), "a unit has changed keys with the turns of several groups")
-		r.lead.Record(origin, d.clock.NowMillis(), p)
-		r.lead.Flush()
+	if len(batch.Tail) == 0 && batch.Parts == nil {
+		return
 	}
-	if cap(p) <= recorderKeepBytes {
-		r.buffer = p
+	invariant.Assert(len(shards) == 1 || d.engine.Shards.SpansShards(), "a unit has changed keys with the turns of several groups")
+	if batch.Parts != nil {
+		r.lead.RecordParts(origin, d.clock.NowMillis(), append(batch.Parts, batch.Tail))
+		r.buffer = nil // it may be the first part
+		return
+	}
+	r.lead.Record(origin, d.clock.NowMillis(), batch.Tail)
+	r.lead.Flush()
+	if cap(batch.Tail) <= recorderKeepBytes {
+		r.buffer = batch.Tail
 	}
 }
 

@@ -55,9 +55,7 @@ func count(yes bool) uint64 {
 
 // WriteMetrics writes those of the node and its replicas in the text format of Prometheus.
 func (d *Dataset) WriteMetrics(w io.Writer) {
-	if d.site != nil {
-		d.site.WriteMetrics(w)
-	}
+	d.writeSiteMetrics(w)
 	s := d.Status()
 	own, reachable := s.Reports[s.Self.ID], uint64(0)
 	for _, r := range s.Reports {
@@ -71,7 +69,7 @@ func (d *Dataset) WriteMetrics(w io.Writer) {
 	single("nodes", "Members of the cluster.", uint64(len(s.Reports)))
 	single("nodes_reachable", "Members in reach, this one included.", reachable)
 	single("copies", "Ready replicas of the shard that has the fewest.", uint64(s.ReadyCopies()))
-	single("replication_factor", "Replicas that each shard is to have.", uint64(d.o.Config.ReplicationFactor))
+	single("replication_factor", "Replicas that each shard is to have.", uint64(s.ReplicationFactor(d.o.Config.ReplicationFactor)))
 	single("clock_off", "Whether the clock of this node differs from most others.", count(own.ClockOff))
 	single("proxied_commands_total", "Commands that were handed on to leaders.", d.engine.Totals.HandedOn.Load())
 	single("undecided_disconnections_total", "Clients closed because the outcome of a command was not known.", d.engine.Totals.UndecidedClosed.Load())
@@ -79,7 +77,7 @@ func (d *Dataset) WriteMetrics(w io.Writer) {
 	var groups []groupFacts
 	for number, r := range d.replicas {
 		g := groupFacts{r.Status(), new(counts), "meta", s.Lag(s.Self.ID, number)}
-		if number < len(d.states) {
+		if s.Topology != nil && number < s.Topology.Meta() {
 			g.counts, g.label = &d.states[number].counts, strconv.Itoa(number)
 		}
 		groups = append(groups, g)

@@ -10,6 +10,7 @@ import (
 
 	"hyperkv/cluster/group"
 	"hyperkv/engine"
+	"hyperkv/internal/effect"
 	"hyperkv/internal/slot"
 	"hyperkv/internal/topology"
 	"hyperkv/shard"
@@ -56,7 +57,7 @@ func (d *Dataset) answerDeed(ctx context.Context, from string, message []byte) (
 	}
 	s := d.states[message[1]]
 	x := deed{state: s, as: s.lead.Load(), from: from, receipt: receiptOf(message[2:])}
-	switch x.changes, err = new(decoder).decode(message[deedHeaderBytes:]); {
+	switch x.changes, err = decodeBatch(new(effect.Decoder), message[deedHeaderBytes:]); {
 	case err != nil:
 	case x.as == nil:
 		err = group.ErrNotLeader
@@ -102,7 +103,7 @@ func (x *deed) write() ([]byte, error) {
 			}
 		}
 		x.keepReceipt(name, x.receipt)
-		x.as.receipt = appendChange(nil, 0, nil, []byte(name), x.receipt.bytes())
+		x.as.receipt = effect.Append(nil, 0, nil, []byte(name), x.receipt.bytes())
 		return timeless(c, func(c *shard.Call) error {
 			if c.EndUnit(); x.as.receipt != nil { // nothing has changed
 				x.record(x.shards, nil)
@@ -124,12 +125,16 @@ func (s *state) keepReceipt(name string, r receipt) {
 // takeReceipts keeps those among the effects of a batch, where they have no name, and returns the others.
 func (s *state) takeReceipts(changes []engine.Change) []engine.Change {
 	return slices.DeleteFunc(changes, func(c engine.Change) bool {
-		is := len(c.Args) == 3 && len(c.Args[0]) == 0 && len(c.Args[2]) == receiptBytes
+		is := isReceipt(c)
 		if is {
 			s.keepReceipt(string(c.Args[1]), receiptOf(c.Args[2]))
 		}
 		return is
 	})
+}
+
+func isReceipt(c engine.Change) bool {
+	return len(c.Args) == 3 && len(c.Args[0]) == 0 && len(c.Args[2]) == receiptBytes
 }
 
 // purge needs no receipt: done again, it finds nothing until the next write, and that ends it.

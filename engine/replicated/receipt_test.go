@@ -18,10 +18,12 @@ import (
 )
 
 // loneNode is a cluster of one node without clients, which keeps an Intake that it had before.
-func loneNode(t *testing.T, dir string) (d *Dataset, stop func()) {
+func loneNode(t *testing.T, dir string) (d *Dataset, stop func()) { return loneNodeOfShards(t, dir, 1) }
+
+func loneNodeOfShards(t *testing.T, dir string, shards int) (d *Dataset, stop func()) {
 	c, err := config.FromMap(map[string]string{
 		"enable_clustering": "yes", "node_id": "a", "host": "127.0.0.1", "cluster_port": strconv.Itoa(testkit.FreePort(t)), "data_dir": dir,
-		"replication_factor": "1", "cluster_shards": "1", "cluster_election_timeout": "100",
+		"replication_factor": "1", "cluster_shards": strconv.Itoa(shards), "cluster_election_timeout": "100",
 	})
 	succeed(t, err)
 	o := Options{Config: c, Params: config.NewParams(c), Log: slog.New(slog.DiscardHandler), Families: embedded.Families()}
@@ -67,7 +69,7 @@ func TestDeedIsDoneOnce(t *testing.T) {
 	stop()
 	d, stop = loneNode(t, dir)
 	send("to one that has read the log")
-	succeed(t, d.saver.saveAll())
+	succeed(t, d.saver.saveAll(t.Context()))
 	stop()
 	d, _ = loneNode(t, dir)
 	send("to one that has loaded a snapshot")

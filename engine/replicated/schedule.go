@@ -43,7 +43,7 @@ func (s *saver) due() bool {
 	if state.Running || dirty <= state.Dirty || state.LastError != nil && time.Since(state.Began)-state.LastTook < retryAfter {
 		return false
 	}
-	since := time.Since(cmp.Or(state.Last, s.engine.Started()))
+	since := min(time.Since(cmp.Or(state.Last, s.engine.Started())), time.Since(s.cancelledAt))
 	every := p.Duration("snapshot_interval")
-	return p.SavePointReached(dirty-state.Dirty, since) || p.Bool("snapshot_enabled") && s.backend == nil && every > 0 && since >= every
+	return p.SavePointReached(dirty-state.Dirty, since) || s.engine.SnapshotsEnabled() && every > 0 && since >= every
 }

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"math/bits"
 	"net"
 	"strconv"
 	"strings"
@@ -15,20 +14,11 @@ import (
 	"hyperkv/cluster/node"
 	"hyperkv/engine"
 	"hyperkv/internal/config"
-	"hyperkv/internal/slot"
 	"hyperkv/internal/topology"
 )
 
-const (
-	// clusterPortOffset is how far the port for nodes is from that for clients, unless it is set.
-	clusterPortOffset = 10000
-	shardsMin         = 8
-)
-
-func defaultShards(c *config.Config) int {
-	wanted := max(2*engine.ShardCount(c)*c.ReplicationFactor, shardsMin)
-	return min(1<<bits.Len(uint(wanted-1)), slot.ShardsMax)
-}
+// clusterPortOffset is how far the port for nodes is from that for clients, unless it is set.
+const clusterPortOffset = 10000
 
 func (d *Dataset) nodeOptions(card topology.Card) node.Options {
 	c, p := d.o.Config, d.o.Params
@@ -36,10 +26,13 @@ func (d *Dataset) nodeOptions(card topology.Card) node.Options {
 	const always = 1 // its place among the words of the setting
 	return node.Options{
 		Self: topology.Node{ID: d.files.identity.id(), Card: card, Brings: d.files.brings}, Cluster: c.ClusterName, Password: d.password(),
+		PreviousPassword: p.String("cluster_password_previous"),
 		Rules: topology.Rules{
 			Shards: int(p.Int("cluster_shards")), Replicas: c.ReplicationFactor, CrossSlot: p.Bool("cluster_allow_cross_slot"),
 			Databases: c.Databases, ElectionMillis: p.Duration("cluster_election_timeout").Milliseconds(),
 		},
+		DefaultTimeout: c.Origin("cluster_election_timeout").Layer == config.LayerDefault,
+
 		Known: d.files.known, Seeds: strings.Fields(p.String("cluster_join")), Resolver: net.DefaultResolver, Dial: d.dial,
 		Log:           func(number int) group.Log { return d.files.store.Log(uint16(number)) },
 		Lax:           func() bool { return policy.Load() != always },
@@ -47,7 +40,16 @@ func (d *Dataset) nodeOptions(card topology.Card) node.Options {
 		SnapshotAfter: d.snapshotAfter(),
 		ReplaceAfter:  func() time.Duration { return p.Duration("cluster_replace_after") },
 		Now:           d.clock.Now, Logger: d.log,
+		Memory:    d.memory,
 		Confirmed: func() { d.engine.ReviewLogins() },
+		ForClients: func() topology.ClientCard {
+			return topology.ClientCard{
+				AvailabilityZone: p.String("availability-zone"),
+				Port:             int(p.Int("cluster-announce-client-port")), TLSPort: int(p.Int("cluster-announce-client-tls-port")),
+				IPv4: p.String("cluster-announce-client-ipv4"), IPv6: p.String("cluster-announce-client-ipv6"),
+				SentinelPort: int(p.Int("sentinel_port")),
+			}
+		},
 	}
 }
 

@@ -3,9 +3,11 @@ package replicated
 import (
 	"context"
 	"encoding/json"
+	"io"
 	"math/rand/v2"
 
 	"hyperkv/engine"
+	"hyperkv/engine/linking"
 	"hyperkv/engine/merging"
 	"hyperkv/internal/slot"
 	"hyperkv/internal/topology"
@@ -40,7 +42,7 @@ func (s *state) wantedTask() (task scribeTask, site topology.Site) {
 		return task, site
 	}
 	task = scribeTask{lead: l, site: site}
-	if t.Epoch < s.fence.Epoch {
+	if t.Epoch < s.fence.Epoch || s.isHeld(t) {
 		return task, site
 	}
 	for _, r := range t.SlotsOf(s.group) {
@@ -127,8 +129,26 @@ func (d *Dataset) tellOfSite(old, t *topology.Topology) {
 
 // clusterID implements linking.Options.ClusterID.
 func (d *Dataset) clusterID() string {
-	if t := d.topology.Load(); t != nil {
-		return t.ID
+	t := d.topology.Load()
+	switch {
+	case t == nil:
+		return ""
+	case t.LastRecovery() != nil && t.Node(d.node.ID()) != nil: // an outcast that is told to stop is not the site
+		return linking.RecoveredClusterID(t.ID, t.LastRecovery().Epoch)
 	}
-	return ""
+	return t.ID
+}
+
+// closeSite closes the links to other sites, if the node has any.
+func (d *Dataset) closeSite() {
+	if d.site != nil {
+		d.site.Close()
+	}
+}
+
+// writeSiteMetrics writes the metrics of the links to other sites, if the node has any.
+func (d *Dataset) writeSiteMetrics(w io.Writer) {
+	if d.site != nil {
+		d.site.WriteMetrics(w)
+	}
 }

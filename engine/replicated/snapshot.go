@@ -2,7 +2,6 @@ package replicated
 
 import (
 	"bufio"
-	"bytes"
 	"cmp"
 	"context"
 	"encoding/binary"
@@ -10,12 +9,14 @@ import (
 	"fmt"
 	"io"
 	"maps"
-	"net"
+	"math"
 	"runtime"
+	"slices"
 	"sync"
 
 	"hyperkv/engine"
 	"hyperkv/engine/snapshot"
+	"hyperkv/internal/longcopy"
 	"hyperkv/internal/topology"
 	"hyperkv/shard"
 )
@@ -57,27 +58,58 @@ func (s *state) Cut(atCut func()) func(io.Writer) error {
 		_, err := cut.Store(context.Background(), &blockWriter{to: w})
 		s.engine.Cutting.Unlock()
 		if err = cmp.Or(failed, err); err == nil {
-			s.settleBackend() // a checkpoint that is older than the snapshot is of no use
+			s.checkpoint() // a checkpoint that is older than the snapshot is of no use
 		}
 		return err
 	}
 }
 
-// A blockWriter is the snapshot.Sink of a group. Safe for concurrent use.
+// A blockWriter is the snapshot.StreamingSink of a group. Safe for concurrent use.
 type blockWriter struct {
-	mu sync.Mutex
+	mu sync.Mutex // held while a block is written
 	to io.Writer
 }
 
+var _ snapshot.StreamingSink = (*blockWriter)(nil)
+
 func (w *blockWriter) Write(shard int, b snapshot.Block) error {
+	block := w.open(shard, b.Keys, len(b.Bytes))
+	// In chunks: a checksum cannot be preempted, and the syncs of the Raft log would wait behind one long write.
+	for chunk := range slices.Chunk(b.Bytes, longcopy.ChunkBytes) {
+		_, _ = block.Write(chunk) // Close tells
+	}
+	return block.Close()
+}
+
+func (w *blockWriter) Open(shard, bytes int) io.WriteCloser { return w.open(shard, 1, bytes) }
+
+func (w *blockWriter) open(shard, keys, bytes int) *openBlock {
 	var numbers []byte
-	for _, n := range []int{shard, b.Keys, len(b.Bytes)} {
+	for _, n := range []int{shard, keys, bytes} {
 		numbers = binary.AppendUvarint(numbers, uint64(n))
 	}
 	w.mu.Lock()
-	defer w.mu.Unlock()
-	_, err := (&net.Buffers{numbers, b.Bytes}).WriteTo(w.to)
-	return err
+	block := &openBlock{of: w}
+	_, _ = block.Write(numbers) // the next call tells
+	return block
+}
+
+// An openBlock holds the lock of its blockWriter until Close, and keeps its first error.
+type openBlock struct {
+	of  *blockWriter
+	err error
+}
+
+func (b *openBlock) Write(p []byte) (n int, _ error) {
+	if b.err == nil {
+		n, b.err = b.of.to.Write(p)
+	}
+	return n, b.err
+}
+
+func (b *openBlock) Close() error {
+	b.of.mu.Unlock()
+	return b.err
 }
 
 var flushAll = []engine.Change{{Args: [][]byte{[]byte("FLUSHALL")}}}
@@ -85,15 +117,9 @@ var flushAll = []engine.Change{{Args: [][]byte{[]byte("FLUSHALL")}}}
 // Load implements group.State. The replica is not fresh meanwhile, and those who have found it so before are gone
 // once the fence is adopted.
 func (s *state) Load(from io.Reader) (err error) {
-	h, r := head{Version: snapshotVersion}, bufio.NewReader(from)
-	if from != nil {
-		line, err := r.ReadBytes('\n')
-		if err = cmp.Or(err, json.Unmarshal(line, &h)); err != nil {
-			return err
-		}
-	}
-	if h.Version != snapshotVersion {
-		return fmt.Errorf("it is of version %d: upgrade this node", h.Version)
+	h, r, err := readHead(from)
+	if err != nil {
+		return err
 	}
 	if err := s.awaitBackend(); err != nil {
 		return err
@@ -111,12 +137,27 @@ func (s *state) Load(from io.Reader) (err error) {
 		l.Expect(h.Keys / len(s.shards))
 		loaders[uint64(sh.Index)] = l
 	}
-	return s.loadBlocks(r, loaders)
+	return loadBlocks(s.engine, r, loaders)
 }
 
-func (s *state) loadBlocks(r *bufio.Reader, loaders map[uint64]*snapshot.Loader) error {
-	var block bytes.Buffer
-	for ; ; block.Reset() {
+// readHead reads the head of a snapshot, and returns the reader of its blocks. Nil is the snapshot of an empty group.
+func readHead(from io.Reader) (head, *bufio.Reader, error) {
+	h, r := head{Version: snapshotVersion}, bufio.NewReader(from)
+	if from != nil {
+		line, err := r.ReadBytes('\n')
+		if err = cmp.Or(err, json.Unmarshal(line, &h)); err != nil {
+			return h, nil, err
+		}
+	}
+	if h.Version != snapshotVersion {
+		return h, nil, fmt.Errorf("it is of version %d: upgrade this node", h.Version)
+	}
+	return h, r, nil
+}
+
+func loadBlocks(e *engine.Engine, r *bufio.Reader, loaders map[uint64]*snapshot.Loader) error {
+	var block []byte
+	for {
 		index, err := binary.ReadUvarint(r)
 		if err == io.EOF {
 			return nil
@@ -124,15 +165,28 @@ func (s *state) loadBlocks(r *bufio.Reader, loaders map[uint64]*snapshot.Loader)
 		keys, err2 := binary.ReadUvarint(r)
 		length, err3 := binary.ReadUvarint(r)
 		if err = cmp.Or(err, err2, err3); err == nil {
-			_, err = io.CopyN(&block, r, int64(length)) // which takes no more memory than there are bytes
+			block, err = readBlock(block[:0], r, int(min(length, math.MaxInt)))
 		}
 		if err != nil || loaders[index] == nil {
 			return cmp.Or(err, fmt.Errorf("it has a block of shard %d", index))
 		}
-		if err := loaders[index].Load(block.Bytes(), int(keys)); err != nil {
+		if err := loaders[index].Load(block, int(keys)); err != nil {
 			return err
 		}
-		s.engine.Shards.LongAhead()
+		e.Shards.LongAhead()
 		runtime.Gosched()
 	}
+}
+
+// readBlock appends to an empty block until the block has a length. A false length costs memory in proportion to the bytes that
+// are there.
+func readBlock(block []byte, r io.Reader, length int) ([]byte, error) {
+	for len(block) < length {
+		have, n := len(block), min(length-len(block), longcopy.ChunkBytes)
+		block = longcopy.GrowToward(block, n, length)[:have+n]
+		if _, err := io.ReadFull(r, block[have:]); err != nil {
+			return nil, err
+		}
+	}
+	return block, nil
 }

@@ -12,6 +12,9 @@ import (
 
 // listen opens the port for other nodes.
 func (d *Dataset) listen() error {
+	if d.o.Params.String("cluster_password_previous") != "" {
+		d.log.Warn("cluster_password_previous is accepted too: remove it once all nodes have the new cluster_password")
+	}
 	for _, h := range d.o.Config.ListenHosts() {
 		if err := d.guard(h); err != nil {
 			return err

@@ -3,7 +3,6 @@ package replicated
 import (
 	"bytes"
 	"encoding/json"
-	"fmt"
 	"runtime"
 	"sync"
 	"sync/atomic"
@@ -11,6 +10,7 @@ import (
 
 	"hyperkv/cluster/group"
 	"hyperkv/engine"
+	"hyperkv/internal/effect"
 	"hyperkv/internal/slot"
 	"hyperkv/internal/topology"
 	"hyperkv/resp"
@@ -25,7 +25,7 @@ type state struct {
 
 	// mu is held from suspend to resume. lead, fence, siteOfLog and scribes change under it and the turns.
 	mu        sync.Mutex
-	tenure    *engine.Tenure // nil while the topology is older than the fence, or has an heir
+	tenure    *engine.Tenure // nil while the topology is older than the fence or has an heir, or the group isHeld
 	lead      atomic.Pointer[lead]
 	fence     fence
 	siteOfLog topology.Site
@@ -40,10 +40,11 @@ type state struct {
 	// Of the goroutine that calls the group.State.
 	lastLead *lead // whose batches may still come
 	applier  *engine.Applier
-	decoder  decoder
+	decoder  effect.Decoder
 
-	arriving sync.Mutex // held during a step of an arrival
-	counts   counts
+	arriving  sync.Mutex // held during a step of an arrival
+	departing sync.Mutex // held while keys leave the group, by a departure or as strays
+	counts    counts
 }
 
 // A fence is what a group's log says about the slots that it may serve. So no replica serves any that have left,
@@ -72,7 +73,7 @@ func (s *state) resume() {
 		s.engine.Shards.NewExclusive(s.shards...).Run(true, func(*shard.Call) { s.renewScribes() })
 	}
 	t := s.topology.Load()
-	if s.tenure != nil || t.Epoch < s.fence.Epoch || t.Heir != "" {
+	if s.tenure != nil || t.Epoch < s.fence.Epoch || t.Heir != "" || s.isHeld(t) {
 		return
 	}
 	terms := engine.Terms{Group: s.group, Shards: s.shards, Fresh: s.fresh, Moving: moves(t, s.group), Sealed: s.fence.Sealed}
@@ -159,7 +160,7 @@ func (s *state) Apply(b group.Batch) (err error) {
 }
 
 func (s *state) apply(b *group.Batch) error {
-	s.counts.batch(len(b.Effects))
+	s.counts.batch(b.Bytes)
 	switch {
 	case b.Own:
 		s.lastLead.took()
@@ -169,8 +170,8 @@ func (s *state) apply(b *group.Batch) error {
 	case b.Origin == originSites:
 		return eachLine(b.Effects, s.adoptSite)
 	}
-	defer s.decoder.forget()
-	changes, err := s.decoder.decode(b.Effects)
+	defer s.decoder.Reset()
+	changes, err := decodeBatch(&s.decoder, b.Effects)
 	defer s.engine.Fetch(changes).End()
 	switch {
 	case err != nil:
@@ -181,14 +182,21 @@ func (s *state) apply(b *group.Batch) error {
 	case b.Origin == originSamples:
 		s.compare(b.Index, changes)
 	default:
-		err = fmt.Errorf("a batch of kind %d: upgrade this node", b.Origin)
+		err = unknownOrigin(b.Origin)
 	}
 	return err
 }
 
+// parallelBatchBytes is the size above which the shards of a group apply a batch in parallel.
+const parallelBatchBytes = 16 << 10
+
 // repeat needs the turns.
 func (s *state) repeat(c *shard.Call, changes []engine.Change, of *group.Batch) error {
-	if err := s.applier.Repeat(c, changes); err != nil {
+	repeat := s.applier.Repeat
+	if len(of.Effects) > parallelBatchBytes {
+		repeat = s.applier.RepeatInParallel
+	}
+	if err := repeat(c, changes); err != nil {
 		s.unmark()
 		return err
 	}

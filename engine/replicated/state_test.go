@@ -12,6 +12,7 @@ import (
 	"hyperkv/engine"
 	"hyperkv/engine/embedded"
 	"hyperkv/internal/config"
+	"hyperkv/internal/effect"
 	"hyperkv/internal/topology"
 	"hyperkv/shard"
 )
@@ -29,8 +30,8 @@ func follower(t *testing.T) (s *state, apply func(effects ...string) error) {
 	s = newState(d, 0, e.Shards.Shards[:1])
 	return s, func(effects ...string) error {
 		var p []byte
-		for _, effect := range effects {
-			p = appendChange(p, 2, bytes.Fields([]byte(effect))...)
+		for _, line := range effects {
+			p = effect.Append(p, 2, bytes.Fields([]byte(line))...)
 		}
 		return s.Apply(group.Batch{Effects: p})
 	}

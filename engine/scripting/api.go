@@ -61,12 +61,18 @@ func (m *machine) fillRedis(t *lua.Table, name string, functions []luakit.Functi
 // openLog adds what libraries may use while they are loaded, too.
 func (m *machine) openLog(t *lua.Table, name string) {
 	m.fillRedis(t, name, []luakit.Function{{Name: "log", Run: m.log}})
+	luakit.Set(m.lua, t, "SERVER_NAME", lua.String("hyperkv")) // as server_name in INFO
+	luakit.Set(m.lua, t, "VALKEY_VERSION", lua.String(valkeyVersion))
+	luakit.Set(m.lua, t, "VALKEY_VERSION_NUM", lua.Number(versionNumber(valkeyVersion)))
 	for i, name := range []string{"LOG_DEBUG", "LOG_VERBOSE", "LOG_NOTICE", "LOG_WARNING"} {
 		luakit.Set(m.lua, t, name, lua.Number(float64(i)))
 	}
-	luakit.Set(m.lua, t, "REDIS_VERSION", lua.String(engine.RedisVersion))
-	luakit.Set(m.lua, t, "REDIS_VERSION_NUM", lua.Number(versionNumber(engine.RedisVersion)))
+	luakit.Set(m.lua, t, "REDIS_VERSION", lua.String(m.keeper.engine.Config().RedisVersion))
+	luakit.Set(m.lua, t, "REDIS_VERSION_NUM", lua.Number(versionNumber(m.keeper.engine.Config().RedisVersion)))
 }
+
+// valkeyVersion is the release of Valkey whose commands scripts can rely on.
+const valkeyVersion = "9.1.0"
 
 // versionNumber has a byte for each part of a version.
 func versionNumber(version string) (n float64) {
@@ -162,9 +168,12 @@ func (m *machine) aclCheckCmd(c *lua.Call) error {
 	if err != nil {
 		return err
 	}
-	command, _ := m.keeper.engine.Table.Resolve(args)
+	command, err := m.keeper.engine.Table.Resolve(args)
 	if command == nil || len(command.Subcommands) > 0 && len(args) > 1 {
 		return m.throw("Invalid command passed to redis.acl_check_cmd()")
+	}
+	if err != nil {
+		return m.throw("Wrong number of args for redis.acl_check_cmd()")
 	}
 	c.Push(lua.Bool(m.permitted(command, args)))
 	return nil
@@ -172,7 +181,7 @@ func (m *machine) aclCheckCmd(c *lua.Call) error {
 
 // permitted says whether the client may use a command itself.
 func (m *machine) permitted(c *engine.Command, args [][]byte) bool {
-	return m.keeper.engine.MayRun(m.run.Session.Account(), c, args) == nil
+	return m.keeper.engine.MayRunIn(m.run.Session.Account(), m.run.Database, c, args) == nil
 }
 
 // logLevels are those of Redis, from LOG_DEBUG on.
@@ -188,7 +197,7 @@ func (m *machine) log(c *lua.Call) error {
 		return m.throw("First argument must be a number (log level).")
 	}
 	if int(level) < 0 || int(level) >= len(logLevels) {
-		return m.throw("Invalid debug level.")
+		return m.throw("Invalid log level.")
 	}
 	log := m.keeper.engine.Log
 	if !log.Enabled(context.Background(), logLevels[int(level)]) {

@@ -43,7 +43,7 @@ const errCacheFull resp.Error = "OOM the scripts of SCRIPT LOAD would take more 
 
 func newCache(total, maxMemory *atomic.Int64) *cache {
 	c := &cache{total: total, maxMemory: maxMemory}
-	c.flush()
+	c.flush(keepNone)
 	return c
 }
 
@@ -74,12 +74,12 @@ func (c *cache) named(sha []byte) *script {
 func (c *cache) written(source []byte, load bool, bounds compileBounds) (*script, error) {
 	c.mu.RLock()
 	s := c.bySource[string(source)]
-	known := s != nil && (s.loaded || !load)
+	known := s != nil && s.program != nil && (s.loaded || !load)
 	c.mu.RUnlock()
 	if known {
 		return s, nil
 	}
-	if s == nil {
+	if s == nil || s.program == nil {
 		var err error
 		if s, err = compile(string(source), bounds); err != nil {
 			return nil, err
@@ -90,6 +90,10 @@ func (c *cache) written(source []byte, load bool, bounds compileBounds) (*script
 	there := c.bySource[s.source]
 	if load && (there == nil || !there.loaded) && c.loadedBytes()+s.bytes > c.share() {
 		return nil, errCacheFull
+	}
+	if there != nil && there.program == nil {
+		c.remove(there)
+		there = nil
 	}
 	if there != nil {
 		s = there
@@ -104,10 +108,36 @@ func (c *cache) written(source []byte, load bool, bounds compileBounds) (*script
 		delete(c.passing, s)
 		c.passingBytes -= s.bytes
 	}
-	for len(c.passing) > passingMax || len(c.passing) > 1 && c.passingBytes > min(c.share(), passingBytesMax) {
-		c.evict(s)
-	}
+	c.trim(s)
 	return s, nil
+}
+
+// addUncompiled keeps a source as one that EVAL has brought, without compiling it. written replaces the script by one
+// with a program.
+func (c *cache) addUncompiled(source []byte) {
+	c.mu.RLock()
+	known := c.bySource[string(source)] != nil
+	c.mu.RUnlock()
+	if known {
+		return
+	}
+	s, _, err := newScript(string(source))
+	if err != nil {
+		return
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.bySource[s.source] == nil {
+		c.add(s)
+		c.trim(s)
+	}
+}
+
+// trim evicts the scripts that are too many, other than the one to keep.
+func (c *cache) trim(keep *script) {
+	for len(c.passing) > passingMax || len(c.passing) > 1 && c.passingBytes > min(c.share(), passingBytesMax) {
+		c.evict(keep)
+	}
 }
 
 // loadedBytes is what the scripts of SCRIPT LOAD occupy.
@@ -137,13 +167,18 @@ func (c *cache) evict(keep *script) {
 			oldest = s
 		}
 	}
-	delete(c.bySource, oldest.source)
-	delete(c.bySHA, oldest.sha)
-	delete(c.passing, oldest)
-	c.passingBytes -= oldest.bytes
-	c.occupy(-oldest.bytes, -1)
+	c.remove(oldest)
 	c.evicted++
-	oldest.gone.Store(true)
+}
+
+// remove forgets a script that SCRIPT LOAD has not brought.
+func (c *cache) remove(s *script) {
+	delete(c.bySource, s.source)
+	delete(c.bySHA, s.sha)
+	delete(c.passing, s)
+	c.passingBytes -= s.bytes
+	c.occupy(-s.bytes, -1)
+	s.gone.Store(true)
 }
 
 // touch notes that a script is used.
@@ -153,14 +188,22 @@ func (c *cache) touch(s *script) {
 	}
 }
 
-// flush forgets all scripts.
-func (c *cache) flush() {
+func keepNone(string) bool { return false }
+
+// flush forgets all scripts but the loaded ones that keep names by their SHA1.
+func (c *cache) flush(keep func(sha string) bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	for _, s := range c.bySHA {
-		s.gone.Store(true)
-	}
+	all := c.bySHA
 	c.occupy(-c.bytes, -len(c.bySHA))
 	c.passingBytes = 0
 	c.bySource, c.bySHA, c.passing = map[string]*script{}, map[string]*script{}, map[*script]struct{}{}
+	for sha, s := range all {
+		if s.loaded && keep(sha) {
+			c.bySource[s.source], c.bySHA[sha] = s, s
+			c.occupy(s.bytes, 1)
+		} else {
+			s.gone.Store(true)
+		}
+	}
 }

@@ -27,13 +27,14 @@ func run(r *engine.ScriptRun, named bool) error {
 		return err
 	}
 	k := keeperOf(r.Engine)
-	m := k.evals.take()
+	loop := r.LoopNumber()
+	m := k.evals.take(loop)
 	p, err := m.find(r, named)
 	if err == nil {
 		k.cache.touch(p.script)
 		err = m.eval(r, p, keys)
 	}
-	k.evals.give(m)
+	k.evals.give(loop, m)
 	if r.Wandered {
 		wanderers.add(r.Args[1])
 	}
@@ -44,26 +45,28 @@ func run(r *engine.ScriptRun, named bool) error {
 func (m *machine) find(r *engine.ScriptRun, named bool) (prepared, error) {
 	name := r.Args[1]
 	p, ok := m.scripts[string(name)]
-	if ok && !p.script.gone.Load() {
+	if ok && p.named == named && !p.script.gone.Load() {
 		return p, nil
 	}
+	source, key := name, ""
 	if named {
 		if p.script = m.keeper.cache.named(name); p.script == nil {
 			return p, resp.ErrNoScript
 		}
-	} else {
+		source, key = borrowed(p.script.source), string(name) // in the client's spelling
+	}
+	if !named || p.script.program == nil {
 		var err error
-		if p.script, err = m.keeper.cache.written(name, false, m.keeper.bounds(r.Pause)); err != nil {
+		if p.script, err = m.keeper.cache.written(source, false, m.keeper.bounds(r.Pause)); err != nil {
 			return p, err
 		}
 	}
-	m.makeRoomFor(p.script)
-	p.function = m.lua.Load(p.script.program)
-	if named {
-		m.scripts[p.script.sha] = p
-	} else {
-		m.scripts[p.script.source] = p
+	if !named {
+		key = p.script.source
 	}
+	m.makeRoomFor(p.script)
+	p.function, p.named = m.lua.Load(p.script.program), named
+	m.scripts[key] = p
 	return p, nil
 }
 
@@ -143,8 +146,8 @@ func countKeys(args [][]byte, unreadable resp.Error) (int, error) {
 
 // permit refuses a script or function that has said what it does, and may not do that at present.
 func permit(r *engine.ScriptRun, f flags, readOnly bool) error {
-	if f&noCluster != 0 && r.Engine.Cluster() != nil {
-		return resp.Error("ERR Can not run script on cluster, 'no-cluster' flag is set.")
+	if err := refuseInCluster(r.Engine, f); err != nil {
+		return err
 	}
 	if f&allowCrossSlot == 0 {
 		r.KeepToSlot()

@@ -9,10 +9,25 @@ import (
 
 // FCALL function numkeys [key ...] [arg ...], FCALL_RO
 func fcall(r *engine.ScriptRun) error {
-	k := keeperOf(r.Engine)
-	f := k.shelf.now().function(r.Args[1])
-	if f == nil {
-		return resp.Error("ERR Function not found")
+	k, loop := keeperOf(r.Engine), r.LoopNumber()
+	m := k.callers.take(loop)
+	err := m.fcall(r)
+	k.callers.give(loop, m)
+	if r.Wandered {
+		wanderers.add(r.Args[1])
+	}
+	return err
+}
+
+const errNoFunction resp.Error = "ERR Function not found"
+
+// fcall runs a function. Only one whose library has yet to run in this machine is looked up on the shelf.
+func (m *machine) fcall(r *engine.ScriptRun) error {
+	f, isLoaded := m.loaded.function(r.Args[1])
+	if !isLoaded {
+		if f.function = m.keeper.shelf.function(r.Args[1]); f.function == nil {
+			return errNoFunction
+		}
 	}
 	keys, err := countKeys(r.Args, "ERR Bad number of keys provided")
 	if err != nil {
@@ -26,36 +41,13 @@ func fcall(r *engine.ScriptRun) error {
 	if readOnly {
 		rights &^= engine.MayWrite
 	}
-	m := k.callers.take()
-	callback, err := m.callback(r, f)
-	if err == nil {
-		m.begin(r, rights)
-		err = m.perform(f.name, callback, m.list(r.Args[3:3+keys]), m.list(r.Args[3+keys:]))
-	}
-	k.callers.give(m)
-	if r.Wandered {
-		wanderers.add(r.Args[1])
-	}
-	return err
-}
-
-// callback is what a function is in the machine, into which its library is loaded if it was not
-// before.
-func (m *machine) callback(r *engine.ScriptRun, f *function) (lua.Value, error) {
-	callbacks := m.libraries[f.library]
-	if callbacks == nil {
-		m.limitMemory(m.keeper.memoryMax.Load())
-		load, err := m.runLibrary(f.library, r.Pause)
-		if err != nil {
-			return lua.Nil, err
+	if !isLoaded {
+		if f.callback, err = m.loadFunction(f.function, r.Pause); err != nil {
+			return err
 		}
-		callbacks = load.callbacks
 	}
-	callback := callbacks[f.name]
-	if callback.IsNil() {
-		return lua.Nil, resp.Error("ERR Function not found") // the library depends on chance
-	}
-	return callback, nil
+	m.begin(r, rights)
+	return m.perform(f.name, f.callback, m.list(r.Args[3:3+keys]), m.list(r.Args[3+keys:]))
 }
 
 // A surface is what functions see through their table of globals, which is empty itself:
@@ -80,7 +72,7 @@ func (s *surface) loads(on bool) {
 // newCaller makes a machine for functions.
 func newCaller(k *keeper) *machine {
 	m := newMachine(k)
-	m.libraries = map[*library]map[string]lua.Value{}
+	m.loaded = loadedLibraries{libraries: map[string]loadedLibrary{}, functions: map[string]loadedFunction{}}
 	l, g := m.lua, m.lua.Globals()
 	always := l.NewTable(0, 64)
 	g.SetReadOnly(false)

@@ -20,6 +20,15 @@ func shelfOf(c *shard.Call) *shelf { return &c.Set().Libraries.(*keeper).shelf }
 // primary have it from.
 func hurried(c *shard.Call) bool { return c.Client == nil || !c.Client.Primary }
 
+// boundsOf returns the bounds on the libraries that a command loads, nil unless it is hurried.
+func boundsOf(c *shard.Call) *compileBounds {
+	if !hurried(c) {
+		return nil
+	}
+	bounds := shelfOf(c).keeper.bounds(engine.CompilePause(c.Client))
+	return &bounds
+}
+
 var (
 	wordFunction = []byte("FUNCTION")
 	wordLoad     = []byte("LOAD")
@@ -37,7 +46,7 @@ func functionLoad(c *shard.Call) error {
 		}
 		replace = true
 	}
-	name, err := shelfOf(c).add(string(c.Args[last]), replace, hurried(c))
+	name, err := shelfOf(c).add(string(c.Args[last]), replace, boundsOf(c))
 	if err != nil {
 		return err
 	}
@@ -49,7 +58,7 @@ func functionLoad(c *shard.Call) error {
 // FUNCTION DELETE library
 func functionDelete(c *shard.Call) error {
 	if !shelfOf(c).remove(string(c.Args[2])) {
-		if !hurried(c) || c.Set().Router.Clustered() { // see clashes
+		if !hurried(c) || shelfOf(c).takesRepeats() {
 			return c.Reply.OK()
 		}
 		return resp.Error("ERR Library not found")
@@ -100,7 +109,7 @@ func functionRestore(c *shard.Call) error {
 	case err != nil:
 		return resp.Error("ERR given type is not a function")
 	}
-	if err := shelfOf(c).restore(sources, flush, replace, hurried(c)); err != nil {
+	if err := shelfOf(c).restore(sources, flush, replace, boundsOf(c)); err != nil {
 		return err
 	}
 	if flush {
@@ -126,7 +135,7 @@ const dumpVersion = 10
 
 // FUNCTION KILL
 func functionKill(s *engine.Session, c *engine.Command, _ [][]byte) bool {
-	s.Engine().KillScript(true, replyToKill(s, c))
+	s.Engine().KillScriptFor(s, true, replyToKill(s, c))
 	return true
 }
 
@@ -150,7 +159,7 @@ func functionList(c *engine.Context) error {
 	}
 	w := c.Reply
 	at, n := w.Deferred(), 0
-	for _, l := range keeperOf(c.Engine).shelf.now().sorted() {
+	for _, l := range keeperOf(c.Engine).shelf.sorted() {
 		if pattern != nil && !glob.MatchFold(pattern, []byte(l.name)) {
 			continue
 		}
@@ -223,13 +232,13 @@ func functionStats(c *engine.Context) error {
 		w.BulkString("duration_ms")
 		w.Int(int64(running.Took / time.Millisecond))
 	}
-	now := keeperOf(c.Engine).shelf.now()
+	libraries, functions, _ := keeperOf(c.Engine).shelf.counts()
 	w.BulkString("engines")
 	w.Map(1)
 	w.BulkString("LUA")
 	w.Map(2)
 	w.BulkString("libraries_count")
-	w.Int(int64(len(now.libraries)))
+	w.Int(int64(libraries))
 	w.BulkString("functions_count")
-	return w.Int(int64(len(now.functions)))
+	return w.Int(int64(functions))
 }

@@ -47,13 +47,7 @@ func TestKill(t *testing.T) {
 		if err := victim.Send("EVAL", source, "0"); err != nil {
 			t.Fatal(err)
 		}
-		testkit.Eventually(t, "the script runs and is killed", func() bool {
-			v, err := killer.Do("SCRIPT", "KILL")
-			if err != nil || v.Err() != nil && !strings.HasPrefix(v.Err().Error(), "NOTBUSY") {
-				t.Fatalf("%s: %v, %v", source, v, err)
-			}
-			return v.Err() == nil
-		})
+		testkit.KillScript(t, killer, "SCRIPT")
 		v, err := victim.Receive(testkit.Patience)
 		if err != nil || v.Err() == nil || !strings.HasPrefix(v.Err().Error(), "ERR Script killed by user with SCRIPT KILL...") {
 			t.Errorf("%s: %v, %v", source, v, err)

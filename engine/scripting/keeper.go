@@ -19,8 +19,9 @@ type keeper struct {
 
 func attach(e *engine.Engine) any {
 	k := &keeper{engine: e, cache: newCache(&e.SourceBytes, e.Params.Int64("maxmemory")), memoryMax: e.Params.Int64("script_memory_max")}
-	k.evals.new = func() *machine { return newMachine(k) }
-	k.callers.new = func() *machine { return newCaller(k) }
+	loops := engine.LoopCount(e.Config())
+	k.evals.init(loops, func() *machine { return newMachine(k) })
+	k.callers.init(loops, func() *machine { return newCaller(k) })
 	k.shelf.keeper = k
 	k.shelf.clear()
 	e.Shards.Libraries = k
@@ -36,8 +37,6 @@ func (k *keeper) ScriptStats() (s engine.ScriptStats) {
 	s.Scripts, s.Evicted = len(c.bySHA), c.evicted
 	s.ScriptBytes = c.bytes + len(c.bySHA)*scriptRoom
 	c.mu.RUnlock()
-	now := k.shelf.now()
-	s.Libraries, s.Functions = len(now.libraries), len(now.functions)
-	s.FunctionBytes = now.bytes()
+	s.Libraries, s.Functions, s.FunctionBytes = k.shelf.counts()
 	return s
 }

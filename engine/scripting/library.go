@@ -3,23 +3,26 @@ package scripting
 import (
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"hyperkv/internal/lua"
 	"hyperkv/resp"
 )
 
-// A library is a source that registers functions. Immutable.
+// A library is a source that registers functions. Immutable once it is on the shelf, but for gone.
 type library struct {
 	name, source string
 	program      *lua.Program
 	bytes        int         // of source and program
 	functions    []*function // by name
+	gone         atomic.Bool // it has left the shelf
 }
 
 // A function is one that a library has registered. What it does is in each machine.
 type function struct {
 	name, description string
+	key               string // the name in lower case
 	described         bool
 	flags             flags
 	library           *library
@@ -119,12 +122,12 @@ func (l *loader) register(f *function, callback lua.Value) string {
 	return ""
 }
 
-// learn runs the source of a library in a machine, and notes which functions it has. Without hurry
-// there is no bound on time or memory: a library that is stored, or that a primary has taken, must load.
-func (m *machine) learn(l *library, hurry bool) error {
+// learn runs the source of a library in a machine, and notes which functions it has. With nil bounds
+// neither time nor memory is bounded: a library that is stored, or that a primary has taken, must load.
+func (m *machine) learn(l *library, given *compileBounds) error {
 	var bounds compileBounds
-	if hurry {
-		bounds = m.keeper.bounds(nil)
+	if given != nil {
+		bounds = *given
 	}
 	if err := l.compile(bounds); err != nil {
 		return err
@@ -132,8 +135,11 @@ func (m *machine) learn(l *library, hurry bool) error {
 	until := time.Now().Add(loadMax)
 	m.limitMemory(bounds.memoryMax)
 	load, err := m.runLibrary(l, func() error {
-		if hurry && time.Now().After(until) {
+		if given != nil && time.Now().After(until) {
 			return errLoadTimeout
+		}
+		if bounds.pause != nil {
+			return bounds.pause()
 		}
 		return nil
 	})
@@ -143,36 +149,30 @@ func (m *machine) learn(l *library, hurry bool) error {
 	if err != nil {
 		return err
 	}
+	m.forget(load.callbacks) // a machine keeps only the libraries that are called in it
 	if len(load.functions) == 0 {
 		return resp.Error("ERR No functions registered")
 	}
 	for _, f := range load.functions {
-		f.library = l
+		f.library, f.key = l, strings.ToLower(f.name)
 	}
 	l.functions, l.bytes = load.functions, l.bytes+load.bytes
 	slices.SortFunc(l.functions, func(a, b *function) int { return strings.Compare(a.name, b.name) })
 	return nil
 }
 
-// tidy forgets libraries that are no longer there.
-func (m *machine) tidy() {
-	now := m.keeper.shelf.now()
-	for l, callbacks := range m.libraries {
-		if now.libraries[l.name] != l {
-			for _, callback := range callbacks {
-				m.lua.Forget(callback)
-			}
-			delete(m.libraries, l)
-		}
+// forget ends the keeping of a library's callbacks.
+func (m *machine) forget(callbacks map[string]lua.Value) {
+	for _, callback := range callbacks {
+		m.lua.Forget(callback)
 	}
 }
 
 // errRegistering begins the reply about a library whose source has not run to its end.
 const errRegistering resp.Error = "ERR Error registering functions: "
 
-// runLibrary loads a library into the machine. An error of pause is returned as it is.
+// runLibrary runs the source of a library, whose callbacks the machine keeps until forget. An error of pause is returned as it is.
 func (m *machine) runLibrary(l *library, pause func() error) (*loader, error) {
-	m.tidy()
 	load := &loader{callbacks: map[string]lua.Value{}, pause: pause}
 	m.load = load
 	m.surface.loads(true)
@@ -180,9 +180,7 @@ func (m *machine) runLibrary(l *library, pause func() error) (*loader, error) {
 	m.surface.loads(false)
 	m.load = nil
 	if err != nil {
-		for _, callback := range load.callbacks {
-			m.lua.Forget(callback)
-		}
+		m.forget(load.callbacks)
 		thrown, ok := err.(*lua.Error)
 		if !ok {
 			m.fatal = err
@@ -190,6 +188,5 @@ func (m *machine) runLibrary(l *library, pause func() error) (*loader, error) {
 		}
 		return nil, errRegistering + resp.Error(messageOf(thrown))
 	}
-	m.libraries[l] = load.callbacks
 	return load, nil
 }

@@ -110,10 +110,24 @@ func TestStoredLibraryIgnoresMemoryLimit(t *testing.T) {
 	testkit.Expect(t, s.Dial(t), "(integer) 10000", "FCALL", "f", "0")
 }
 
+func TestFunctionStatsNamesAFunctionBeforeTheServerIsBusy(t *testing.T) {
+	s := serve(t, map[string]string{"busy_reply_threshold": "3600000"})
+	caller, observer := s.Dial(t), s.Dial(t)
+	testkit.Must(t, caller, "FUNCTION", "LOAD", "#!lua name=l\nredis.register_function('spin', function() while true do end end)")
+	if err := caller.Send("FCALL", "spin", "0"); err != nil {
+		t.Fatal(err)
+	}
+	testkit.AwaitReply(t, observer, `"spin"`, "FUNCTION", "STATS")
+	kill(t, caller, observer, "FUNCTION")
+	if stats := testkit.Ask(t, observer, "FUNCTION", "STATS"); strings.Contains(stats, "spin") {
+		t.Errorf("after FUNCTION KILL: %s", stats)
+	}
+}
+
 // kill ends what a client has sent, as soon as there is something to kill, and returns the client's reply.
 func kill(t *testing.T, victim, killer testkit.Client, family string) string {
 	t.Helper()
-	testkit.Eventually(t, family+" KILL to find a script", func() bool { return testkit.Ask(t, killer, family, "KILL") == "OK" })
+	testkit.KillScript(t, killer, family)
 	v, err := victim.Receive(testkit.Patience)
 	if err != nil {
 		t.Fatal(err)

@@ -6,7 +6,6 @@ import (
 	"math/rand/v2"
 	"strconv"
 	"strings"
-	"sync"
 	"unsafe"
 
 	"hyperkv/engine"
@@ -29,10 +28,11 @@ type machine struct {
 	scripts map[string]prepared
 	// preparedBytes is the size of the scripts that were added since the last sweep.
 	preparedBytes int
-	// libraries are those that were loaded into this machine, and for each function what it is here.
-	libraries map[*library]map[string]lua.Value
-	surface   *surface // of a machine for functions
-	memoryMax int64
+	// loaded are the libraries that have run in this machine; see loaded.go.
+	loaded     loadedLibraries
+	generation uint64   // of its pool, when it was made
+	surface    *surface // of a machine for functions
+	memoryMax  int64
 	// keys and argv are KEYS and ARGV. Each script gets the same tables: no other can have kept them.
 	keys, argv *lua.Table
 
@@ -53,6 +53,7 @@ type machine struct {
 type prepared struct {
 	script   *script
 	function lua.Value
+	named    bool // its key is a SHA1, not a source
 }
 
 const (
@@ -165,48 +166,6 @@ func (t *texts) value(b []byte) lua.Value {
 
 // borrowed are the bytes of a string, which nobody may change.
 func borrowed(s string) []byte { return unsafe.Slice(unsafe.StringData(s), len(s)) }
-
-// A pool keeps machines for their next use. Safe for concurrent use.
-type pool struct {
-	mu   sync.Mutex
-	free []*machine
-	new  func() *machine
-}
-
-// machinesKept is how many machines a pool keeps. More than event loops are in use only
-// while scripts take long.
-const machinesKept = 32
-
-func (p *pool) take() *machine {
-	p.mu.Lock()
-	if last := len(p.free) - 1; last >= 0 {
-		m := p.free[last]
-		p.free = p.free[:last]
-		p.mu.Unlock()
-		return m
-	}
-	p.mu.Unlock()
-	return p.new()
-}
-
-// give takes a machine back. One in which a script was ended from outside is not used again.
-func (p *pool) give(m *machine) {
-	if m.over(); m.fatal != nil {
-		return
-	}
-	p.mu.Lock()
-	if len(p.free) < machinesKept {
-		p.free = append(p.free, m)
-	}
-	p.mu.Unlock()
-}
-
-// drop forgets all machines that are not in use.
-func (p *pool) drop() {
-	p.mu.Lock()
-	p.free = nil
-	p.mu.Unlock()
-}
 
 // errorValue is an error as scripts see it: a table with its text.
 func (m *machine) errorValue(text string) lua.Value {

@@ -20,6 +20,6 @@ func namedOnlyReads(e *engine.Engine, args [][]byte) bool {
 }
 
 func functionOnlyReads(e *engine.Engine, args [][]byte) bool {
-	f := keeperOf(e).shelf.now().function(args[1])
+	f := keeperOf(e).shelf.function(args[1])
 	return f != nil && f.flags&noWrites != 0
 }

@@ -36,9 +36,9 @@ func TestRandomScripts(t *testing.T) {
 	if succeeded < succeededMin {
 		t.Errorf("seed %d: only %d of %d scripts succeed, which says little", seed, succeeded, scriptsMax)
 	}
-	want := testkit.Ask(t, judge, "DEBUG", "DIGEST")
+	want := testkit.Digest(t, judge)
 	for n, c := range targets {
-		if got := testkit.Ask(t, c, "DEBUG", "DIGEST"); got != want {
+		if got := testkit.Digest(t, c); got != want {
 			t.Errorf("seed %d, target %d: the data is %s, want %s", seed, n, got, want)
 		}
 	}

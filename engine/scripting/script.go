@@ -13,9 +13,9 @@ import (
 
 // A script is a source that was compiled. Immutable but for what is atomic.
 type script struct {
-	source, sha string // the SHA1 in hexadecimal digits
-	program     *lua.Program
-	bytes       int // of source and program
+	source, sha string       // the SHA1 in hexadecimal digits
+	program     *lua.Program // nil: see cache.addUncompiled
+	bytes       int          // of source and program
 	flags       flags
 	declared    bool // it has said which flags it has
 
@@ -73,25 +73,29 @@ func (f flags) rights() (r engine.ScriptRight) {
 // scriptChunk is what messages call the source.
 const scriptChunk = "@user_script"
 
+// newScript makes a script that has no program yet, and returns the part of its source that is Lua.
+func newScript(source string) (s *script, body string, err error) {
+	s = &script{source: source, sha: shaOf(source), bytes: len(source)}
+	if !strings.HasPrefix(source, "#!") {
+		return s, source, nil
+	}
+	end := strings.IndexByte(source, '\n')
+	if end < 0 {
+		return nil, "", resp.Error("ERR Invalid script shebang")
+	}
+	return s, source[end:], s.readHeader(source[:end]) // the line end stays, so that lines keep their numbers
+}
+
 // compile makes a script of its source.
 func compile(source string, bounds compileBounds) (*script, error) {
-	s := &script{source: source, sha: shaOf(source)}
-	body := source
-	if strings.HasPrefix(source, "#!") {
-		end := strings.IndexByte(source, '\n')
-		if end < 0 {
-			return nil, resp.Error("ERR Invalid script shebang")
-		}
-		if err := s.readHeader(source[:end]); err != nil {
-			return nil, err
-		}
-		body = source[end:] // the line end stays, so that lines keep their numbers
-	}
-	program, err := bounds.compile(body, scriptChunk, "ERR Error compiling script (new function): ")
+	s, body, err := newScript(source)
 	if err != nil {
 		return nil, err
 	}
-	s.program, s.bytes = program, len(source)+program.Bytes()
+	if s.program, err = bounds.compile(body, scriptChunk, "ERR Error compiling script (new function): "); err != nil {
+		return nil, err
+	}
+	s.bytes += s.program.Bytes()
 	return s, nil
 }
 

@@ -55,7 +55,7 @@ func scriptKeys(access string) []engine.KeySpec {
 // storedScripts is SCRIPT.
 var storedScripts = engine.Command{
 	Name: "SCRIPT", Arity: -2,
-	Summary: "Governs the scripts that are stored in the server.",
+	Summary: "Manages the server's script cache.",
 	Since:   "2.6.0", Complexity: "Depends on the subcommand",
 	Subcommands: []engine.Command{{
 		Name: "DEBUG", Arity: 3, Session: scriptDebug, Flags: engine.NoScript,
@@ -81,7 +81,7 @@ var storedScripts = engine.Command{
 		Summary: "Ends the script that is running.",
 		Since:   "2.6.0", Complexity: "O(1)",
 	}, {
-		Name: "LOAD", Arity: 3, Session: scriptLoad, Flags: engine.NoScript | engine.Stale,
+		Name: "LOAD", Arity: 3, Session: scriptLoad, Flags: engine.NoScript | engine.Stale | engine.Compiles,
 		Tips:    onAllNodes,
 		Summary: "Stores a script, without running it, and answers its SHA1.",
 		Since:   "2.6.0", Complexity: "O(N) with the length of the script",
@@ -109,10 +109,12 @@ func help(since string) engine.Command {
 	}
 }
 
+const loadsLibraries = engine.NoScript | engine.Write | engine.DenyOOM | engine.Compiles
+
 // libraries is FUNCTION.
 var libraries = engine.Command{
 	Name: "FUNCTION", Arity: -2,
-	Summary: "Governs the functions that are stored in the server.",
+	Summary: "Manages the server's function libraries.",
 	Since:   "7.0.0", Complexity: "Depends on the subcommand",
 	Subcommands: []engine.Command{{
 		Name: "DELETE", Arity: 3, Run: functionDelete, Shares: engine.Always, Scope: engine.ScopeAll, Flags: engine.NoScript | engine.Write,
@@ -142,13 +144,13 @@ var libraries = engine.Command{
 		Since:   "7.0.0", Complexity: "O(N) with the number of functions",
 		Syntax: "[LIBRARYNAME library-name-pattern] [WITHCODE]",
 	}, {
-		Name: "LOAD", Arity: -3, Run: functionLoad, Shares: engine.Always, Scope: engine.ScopeAll, Flags: engine.NoScript | engine.Write | engine.DenyOOM,
+		Name: "LOAD", Arity: -3, Run: functionLoad, Shares: engine.Always, Scope: engine.ScopeAll, Flags: loadsLibraries,
 		Tips:    onAllShards,
 		Summary: "Stores a library of functions.",
 		Since:   "7.0.0", Complexity: "O(N) with the length of the source, which runs once",
 		Syntax: "[REPLACE] function-code",
 	}, {
-		Name: "RESTORE", Arity: -3, Run: functionRestore, Shares: engine.Always, Scope: engine.ScopeAll, Flags: engine.NoScript | engine.Write | engine.DenyOOM,
+		Name: "RESTORE", Arity: -3, Run: functionRestore, Shares: engine.Always, Scope: engine.ScopeAll, Flags: loadsLibraries,
 		Tips:    onAllShards,
 		Summary: "Stores the libraries that DUMP has answered.",
 		Since:   "7.0.0", Complexity: "O(N) with the length of the libraries, whose sources run once",

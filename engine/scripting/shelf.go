@@ -5,92 +5,137 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"sync/atomic"
 
 	"hyperkv/resp"
 )
 
 // A shelf has the libraries of a server. They belong to the dataset: who changes them holds
-// the turns of all shards, or loads the dataset. Safe for concurrent use.
+// the turns of all shards, or loads the dataset. A change costs what its own libraries have, however many others
+// there are. Safe for concurrent use.
 type shelf struct {
-	keeper  *keeper
-	mu      sync.Mutex // held by who changes
-	current atomic.Pointer[stock]
-}
+	keeper *keeper
+	// changing is held through a whole change, while sources are compiled too. Its holder may read without mu.
+	changing sync.Mutex
 
-// A stock is what a shelf has at some moment. Immutable.
-type stock struct {
+	// mu guards what follows. A machine takes it only for a library that it has not run.
+	mu        sync.RWMutex
 	libraries map[string]*library
-	functions map[string]*function // by their names in lower case
-}
-
-func (s *shelf) now() *stock { return s.current.Load() }
-
-// put changes what the shelf has. s.mu is held.
-func (s *shelf) put(next *stock) {
-	more := next.bytes()
-	if before := s.current.Swap(next); before != nil {
-		more -= before.bytes()
-	}
-	s.keeper.engine.SourceBytes.Add(int64(more))
-}
-
-// bytes is what the libraries occupy.
-func (s *stock) bytes() (n int) {
-	for _, l := range s.libraries {
-		n += l.bytes + libraryRoom
-	}
-	return n
-}
-
-func (s *shelf) clear() {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.put(&stock{})
+	functions map[string]*function // by their keys
+	bytes     int                  // that the libraries occupy
+	// removals counts the libraries that have ever left, and removed has the names of the last ones: at most twice
+	// as many as there are libraries. Its elements are never overwritten.
+	removals uint64
+	removed  []string
 }
 
 // function finds a function by its name in any case, nil if there is none.
-func (s *stock) function(name []byte) *function {
-	if f := s.functions[string(name)]; f != nil {
-		return f
-	}
-	return s.functions[strings.ToLower(string(name))]
+func (s *shelf) function(name []byte) *function {
+	key := strings.ToLower(string(name))
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	return s.functions[key]
+}
+
+func (s *shelf) counts() (libraries, functions, bytes int) {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	return len(s.libraries), len(s.functions), s.bytes
 }
 
 // sorted are the libraries by name.
-func (s *stock) sorted() []*library {
-	return slices.SortedFunc(maps.Values(s.libraries), func(a, b *library) int { return strings.Compare(a.name, b.name) })
+func (s *shelf) sorted() []*library {
+	s.mu.RLock()
+	all := slices.Collect(maps.Values(s.libraries))
+	s.mu.RUnlock()
+	slices.SortFunc(all, func(a, b *library) int { return strings.Compare(a.name, b.name) })
+	return all
 }
 
-// with is the stock with further libraries, which take the place of those with the same
-// names, or why that cannot be.
-func (s *stock) with(more []*library) (*stock, error) {
-	next := &stock{libraries: map[string]*library{}, functions: map[string]*function{}}
-	maps.Copy(next.libraries, s.libraries)
-	for _, l := range more {
-		delete(next.libraries, l.name)
+// removedSince returns the names of the libraries that have left since there were so many removals, and their count
+// now. complete is false if the names are no longer known, which are then more than the libraries on the shelf.
+func (s *shelf) removedSince(seen uint64) (names []string, complete bool, removals uint64) {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	if n := s.removals - seen; n <= uint64(len(s.removed)) {
+		return s.removed[len(s.removed)-int(n):], true, s.removals
 	}
-	// Those that are there first: the error is about the newer of two functions.
-	for _, l := range slices.Concat(next.sorted(), more) {
-		next.libraries[l.name] = l
+	return nil, false, s.removals
+}
+
+// exchange removes some libraries and adds others, at one moment. s.changing is held.
+func (s *shelf) exchange(leaving, coming []*library) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	before := s.bytes
+	for _, l := range leaving {
+		l.gone.Store(true)
+		delete(s.libraries, l.name)
 		for _, f := range l.functions {
-			key := strings.ToLower(f.name)
-			if next.functions[key] != nil {
-				return nil, resp.Error("ERR Function " + f.name + " already exists")
-			}
-			next.functions[key] = f
+			delete(s.functions, f.key)
+		}
+		s.bytes -= l.bytes + libraryRoom
+		s.removals++
+		s.removed = append(s.removed, l.name)
+	}
+	if len(s.libraries) == 0 { // maps do not shrink
+		s.libraries, s.functions = map[string]*library{}, map[string]*function{}
+	}
+	for _, l := range coming {
+		s.libraries[l.name] = l
+		for _, f := range l.functions {
+			s.functions[f.key] = f
+		}
+		s.bytes += l.bytes + libraryRoom
+	}
+	if keep := len(s.libraries); len(s.removed) > 2*keep {
+		s.removed = slices.Clone(s.removed[len(s.removed)-keep:])
+	}
+	s.keeper.engine.SourceBytes.Add(int64(s.bytes - before))
+}
+
+// install adds libraries in the place of those with the same names, or with flush of all, unless two functions
+// would have one name. s.changing is held.
+func (s *shelf) install(coming []*library, flush bool) error {
+	names, keys := map[string]bool{}, map[string]bool{}
+	var leaving []*library
+	for _, l := range coming {
+		if names[l.name] { // a payload of FUNCTION RESTORE can have that
+			return resp.Error("ERR Library " + l.name + " already exists")
+		}
+		if names[l.name] = true; s.libraries[l.name] != nil {
+			leaving = append(leaving, s.libraries[l.name])
 		}
 	}
-	return next, nil
+	for _, l := range coming {
+		for _, f := range l.functions {
+			if old := s.functions[f.key]; keys[f.key] || old != nil && !flush && !names[old.library.name] {
+				return resp.Error("ERR Function " + f.name + " already exists")
+			}
+			keys[f.key] = true
+		}
+	}
+	if flush {
+		leaving = slices.Collect(maps.Values(s.libraries))
+	}
+	s.exchange(leaving, coming)
+	return nil
 }
 
-// learn makes libraries of their sources. Those that are in a hurry may not take long.
-func (s *shelf) learn(hurry bool, libraries ...*library) error {
+// clear removes all libraries, and the machines that have run them.
+func (s *shelf) clear() {
+	s.changing.Lock()
+	defer s.changing.Unlock()
+	s.exchange(slices.Collect(maps.Values(s.libraries)), nil)
+	s.keeper.callers.drop()
+}
+
+// learn makes libraries of their sources. See machine.learn for the bounds.
+func (s *shelf) learn(bounds *compileBounds, libraries ...*library) error {
 	pool := &s.keeper.callers
-	m := pool.take()
-	defer func() { pool.give(m) }()
+	m := pool.takeSpare()
+	defer pool.giveSpare(m)
 	for _, l := range libraries {
-		if err := m.learn(l, hurry); err != nil {
+		if err := m.learn(l, bounds); err != nil {
 			return err
 		}
 	}
@@ -98,50 +143,37 @@ func (s *shelf) learn(hurry bool, libraries ...*library) error {
 }
 
 // add adds a library. With replace it may take the place of another.
-func (s *shelf) add(source string, replace, hurry bool) (name string, err error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
+func (s *shelf) add(source string, replace bool, bounds *compileBounds) (name string, err error) {
+	s.changing.Lock()
+	defer s.changing.Unlock()
 	l, err := compileLibrary(source)
 	if err != nil {
 		return "", err
 	}
-	if s.clashes(s.now(), l) && !replace {
+	if s.clashes(l) && !replace {
 		return "", resp.Error("ERR Library '" + l.name + "' already exists")
 	}
-	if err := s.learn(hurry, l); err != nil {
+	if err := s.learn(bounds, l); err != nil {
 		return "", err
 	}
-	next, err := s.now().with([]*library{l})
-	if err != nil {
-		return "", err
-	}
-	s.put(next)
-	return l.name, nil
+	return l.name, s.install([]*library{l}, false)
 }
 
 // remove removes a library, and says whether it was there.
 func (s *shelf) remove(name string) bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	now := s.now()
-	if now.libraries[name] == nil {
-		return false
+	s.changing.Lock()
+	defer s.changing.Unlock()
+	l := s.libraries[name]
+	if l != nil {
+		s.exchange([]*library{l}, nil)
 	}
-	rest := &stock{libraries: maps.Clone(now.libraries)}
-	delete(rest.libraries, name)
-	next, _ := rest.with(nil)
-	s.put(next)
-	return true
+	return l != nil
 }
 
 // restore adds several libraries, or none.
-func (s *shelf) restore(sources []string, flush, replace, hurry bool) error {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	now := s.now()
-	if flush {
-		now = &stock{}
-	}
+func (s *shelf) restore(sources []string, flush, replace bool, bounds *compileBounds) error {
+	s.changing.Lock()
+	defer s.changing.Unlock()
 	more := make([]*library, len(sources))
 	for i, source := range sources {
 		l, err := compileLibrary(source)
@@ -150,27 +182,22 @@ func (s *shelf) restore(sources []string, flush, replace, hurry bool) error {
 		}
 		more[i] = l
 	}
-	if err := s.learn(hurry, more...); err != nil {
+	if err := s.learn(bounds, more...); err != nil {
 		return err
 	}
-	if !replace {
+	if !replace && !flush {
 		for _, l := range more {
-			if s.clashes(now, l) {
+			if s.clashes(l) {
 				return resp.Error("ERR Library " + l.name + " already exists")
 			}
 		}
 	}
-	next, err := now.with(more)
-	if err != nil {
-		return err
-	}
-	s.put(next)
-	return nil
+	return s.install(more, flush)
 }
 
 // LibrarySources implements engine.Scripting.
 func (k *keeper) LibrarySources() (sources [][]byte) {
-	for _, l := range k.shelf.now().sorted() {
+	for _, l := range k.shelf.sorted() {
 		sources = append(sources, []byte(l.source))
 	}
 	return sources
@@ -178,7 +205,7 @@ func (k *keeper) LibrarySources() (sources [][]byte) {
 
 // AddLibrary implements engine.Scripting.
 func (k *keeper) AddLibrary(source []byte) error {
-	_, err := k.shelf.add(string(source), true, false)
+	_, err := k.shelf.add(string(source), true, nil)
 	return err
 }
 
@@ -188,8 +215,8 @@ func (k *keeper) ClearLibraries() { k.shelf.clear() }
 // Libraries implements engine.Scripting.
 func (k *keeper) Libraries() map[string]string {
 	sources := map[string]string{}
-	for name, l := range k.shelf.now().libraries {
-		sources[name] = l.source
+	for _, l := range k.shelf.sorted() {
+		sources[l.name] = l.source
 	}
 	return sources
 }
@@ -197,9 +224,8 @@ func (k *keeper) Libraries() map[string]string {
 // RemoveLibrary implements engine.Scripting.
 func (k *keeper) RemoveLibrary(name string) { k.shelf.remove(name) }
 
-// clashes says that a library is there already. A client of a cluster gives it to each node, and all have it from
-// the first.
-func (s *shelf) clashes(now *stock, l *library) bool {
-	old := now.libraries[l.name]
-	return old != nil && (s.keeper.engine.Cluster() == nil || old.source != l.source)
+// clashes reports whether a library of that name keeps this one from being loaded.
+func (s *shelf) clashes(l *library) bool {
+	old := s.libraries[l.name]
+	return old != nil && (!s.takesRepeats() || old.source != l.source)
 }

@@ -8,9 +8,12 @@ import (
 // SCRIPT LOAD script
 func scriptLoad(c *engine.Context) error {
 	k := keeperOf(c.Engine)
-	s, err := k.cache.written(c.Args[2], true, k.bounds(nil))
+	s, err := k.cache.written(c.Args[2], true, k.bounds(engine.CompilePause(c.Session.Shard())))
 	if err != nil {
 		return err
+	}
+	if shared := c.Engine.SharedScripts(); shared != nil {
+		shared.Loaded(s.sha, s.source)
 	}
 	return c.Reply.BulkString(s.sha)
 }
@@ -43,9 +46,11 @@ func scriptFlush(c *engine.Context) error {
 	if !isFlush(c.Args) {
 		return resp.Error("ERR SCRIPT FLUSH only support SYNC|ASYNC option")
 	}
-	k := keeperOf(c.Engine)
-	k.cache.flush()
-	k.evals.drop()
+	if shared := c.Engine.SharedScripts(); shared != nil {
+		shared.Flush()
+	} else {
+		keeperOf(c.Engine).Flush(keepNone)
+	}
 	return c.Reply.OK()
 }
 
@@ -57,7 +62,7 @@ func isFlush(args [][]byte) bool {
 
 // SCRIPT KILL
 func scriptKill(s *engine.Session, c *engine.Command, _ [][]byte) bool {
-	s.Engine().KillScript(false, replyToKill(s, c))
+	s.Engine().KillScriptFor(s, false, replyToKill(s, c))
 	return true
 }
 
@@ -100,4 +105,28 @@ func (k *keeper) Source(sha []byte) (source string, known bool) {
 }
 
 // Remember implements engine.Scripting.
-func (k *keeper) Remember(source []byte) { _, _ = k.cache.written(source, false, k.bounds(nil)) }
+func (k *keeper) Remember(source []byte) {
+	if len(source) <= rememberCompilesBytes {
+		_, _ = k.cache.written(source, false, k.bounds(nil))
+	} else {
+		k.cache.addUncompiled(source)
+	}
+}
+
+var _ engine.ScriptCache = (*keeper)(nil)
+
+// Load implements engine.ScriptCache.
+func (k *keeper) Load(source string) error {
+	_, err := k.cache.written([]byte(source), true, k.bounds(nil))
+	return err
+}
+
+// Flush implements engine.ScriptCache.
+func (k *keeper) Flush(keep func(sha string) bool) {
+	k.cache.flush(keep)
+	k.evals.drop()
+}
+
+// rememberCompilesBytes is the longest source that Remember compiles. Its callers are event loops, and cannot be
+// killed, so a longer source is compiled by the first command that runs it.
+const rememberCompilesBytes = 16 << 10

@@ -6,13 +6,14 @@ import (
 
 	"hyperkv/engine"
 	"hyperkv/engine/users"
+	"hyperkv/internal/topology"
 	"hyperkv/resp"
 )
 
 // ACL shows and changes the users. What their rules mean is in package users.
 var acl = engine.Command{
 	Name: "ACL", Arity: -2,
-	Summary: "Says who may do what.",
+	Summary: "Manages users and their permissions.",
 	Since:   "6.0.0", Complexity: "Depends on the subcommand",
 	Subcommands: []engine.Command{{
 		Name: "CAT", Arity: -2, Session: aclCat,
@@ -50,12 +51,12 @@ var acl = engine.Command{
 		Summary: "Lists the users in the form of a configuration file.",
 		Since:   "6.0.0", Complexity: "O(N) with the number of users",
 	}, {
-		Name: "LOAD", Arity: 2, Session: aclLoad, Shares: engine.Always, Flags: ofOperator,
+		Name: "LOAD", Arity: 2, Session: aclLoad, Shares: engine.Always, Level: aclLoadLevel, Flags: ofOperator,
 		Summary: "Reads the file of users again.",
 		Since:   "6.0.0", Complexity: "O(N) with the number of users and of clients",
 	}, {
 		Name: "LOG", Arity: -2, Session: aclLog, Flags: ofOperator,
-		Summary: "Lists what users were refused of late.",
+		Summary: "Lists recent denied commands and failed logins.",
 		Since:   "6.0.0", Complexity: "O(N) with the number of entries",
 		Syntax:  "operation[count:integer | RESET]",
 		History: []string{"7.2.0: Added entry ID, timestamp created, and timestamp last updated."},
@@ -64,8 +65,8 @@ var acl = engine.Command{
 		Summary: "Writes the users into their file.",
 		Since:   "6.0.0", Complexity: "O(N) with the number of users",
 	}, {
-		Name: "SETUSER", Arity: -3, Session: aclSetUser, Shares: engine.Always, Flags: ofOperator, Redact: engine.RedactFrom(2),
-		Summary: "Makes a user, or changes what he may do.",
+		Name: "SETUSER", Arity: -3, Session: aclSetUser, Shares: engine.Always, Level: aclSetUserLevel, Flags: ofOperator, Redact: engine.RedactFrom(2),
+		Summary: "Creates a user, or changes the user's rules.",
 		Since:   "6.0.0", Complexity: "O(N) with the number of rules given",
 		Syntax: "username [rule [rule ...]]",
 		History: []string{
@@ -124,6 +125,15 @@ func aclSetUser(c *engine.Context) error {
 	return c.Reply.OK()
 }
 
+func aclSetUserLevel(e *engine.Engine, args [][]byte) int {
+	name := string(args[2])
+	rules, _, ok := users.Join(texts(args[3:]))
+	if !ok || users.ValidName(name) != nil {
+		return topology.FirstLevel
+	}
+	return e.Accounts.LevelToSet(name, rules)
+}
+
 func texts(args [][]byte) []string {
 	all := make([]string, len(args))
 	for i, arg := range args {
@@ -150,7 +160,19 @@ func aclGetUser(c *engine.Context) error {
 	}
 	u := account.User()
 	flags, selectors := u.Flags(), u.Selectors()
-	w.Map(6)
+	// A user without database rules or limits has the fields of Redis, and no others.
+	limits, fields := u.Limits().String(), 3
+	var databases []string
+	if u.HasDatabaseRules() {
+		databases, fields = u.SelectorDatabases(), 4
+	}
+	writeRules := func(i int) {
+		if writeSelector(w, selectors[i]); databases != nil {
+			w.BulkString("databases")
+			w.BulkString(databases[i])
+		}
+	}
+	w.Map(3 + fields + min(len(limits), 1))
 	w.BulkString("flags")
 	w.Set(len(flags))
 	for _, flag := range flags {
@@ -158,12 +180,16 @@ func aclGetUser(c *engine.Context) error {
 	}
 	w.BulkString("passwords")
 	w.BulkStrings(u.Passwords()...)
-	writeSelector(w, selectors[0])
+	writeRules(0)
 	w.BulkString("selectors")
 	w.Array(len(selectors) - 1)
-	for _, s := range selectors[1:] {
-		w.Map(3)
-		writeSelector(w, s)
+	for i := 1; i < len(selectors); i++ {
+		w.Map(fields)
+		writeRules(i)
+	}
+	if limits != "" {
+		w.BulkString("limits")
+		w.BulkString(limits)
 	}
 	return nil
 }
@@ -204,6 +230,8 @@ func aclLoad(c *engine.Context) error {
 	return c.Reply.OK()
 }
 
+func aclLoadLevel(e *engine.Engine, _ [][]byte) int { return e.Accounts.LevelToLoad() }
+
 // ACL SAVE
 func aclSave(c *engine.Context) error {
 	if err := c.Engine.Accounts.Save(); err != nil {
@@ -229,7 +257,7 @@ func aclDryRun(c *engine.Context) error {
 	case command.Arity > 0 && command.Arity != len(args) || len(args) < -command.Arity:
 		return resp.WrongArity(command.FullName())
 	}
-	r := c.Engine.MayRun(account, command, args)
+	r := c.Engine.MayRunIn(account, c.Session.DB(), command, args)
 	if r == nil || r.Why == users.Allowed {
 		return c.Reply.OK()
 	}

@@ -104,6 +104,9 @@ func clusterMove(r *request, t *topology.Topology) error {
 	if err != nil {
 		return resp.ErrNotInteger
 	}
+	if t.Resharding != 0 {
+		return fmt.Errorf("the slots are being spread over %d shards: wait for the end of the reshard", t.Resharding)
+	}
 	return t.BeginMove(slots, to)
 }
 
@@ -122,9 +125,26 @@ func managed(instead string) func(*engine.Context) error {
 }
 
 var (
-	slotsManaged  = managed("every slot has a shard from the start, and CLUSTER MOVE gives it another")
-	epochsManaged = managed("the nodes agree on the topology by Raft")
+	slotsManaged     = managed("every slot has a shard from the start, and CLUSTER MOVE gives it another")
+	epochsManaged    = managed("the nodes agree on the topology by Raft")
+	migrationManaged = managed("CLUSTER MOVE gives slots to another shard, and CLUSTER STATUS shows the move that is under way")
 )
+
+// CLUSTER REPLICATE node-id | NO ONE
+func clusterReplicate(c *engine.Context) error {
+	switch {
+	case len(c.Args) == 3:
+		return managed("replicas are placed by replication_factor and node_zone")(c)
+	case len(c.Args) == 4 && resp.WordIs(c.Args[2], "NO") && resp.WordIs(c.Args[3], "ONE"):
+		return managed("CLUSTER DRAIN moves a node's replicas to other nodes")(c)
+	}
+	return resp.WrongArity(c.Command.FullName())
+}
+
+// TRIMSLOTS RANGES numranges startslot endslot [startslot endslot ...]
+func trimSlots(*engine.Context) error {
+	return resp.Error("ERR TRIMSLOTS is not needed: CLUSTER MOVE deletes the keys that it has moved, and CLUSTER FLUSHSLOT deletes the keys of a slot")
+}
 
 var clockOffsetRow = engine.Command{
 	Name: "CLOCK-OFFSET", Arity: 3, Session: inCluster(debugClockOffset), Flags: ofDebug,

@@ -46,7 +46,7 @@ func (r *report) clusterState(s *topology.Status) {
 
 func (r *report) copies(s *topology.Status) {
 	r.int("cluster_copies", int64(s.ReadyCopies()))
-	r.int("cluster_replication_factor", int64(r.e.Config().ReplicationFactor))
+	r.int("cluster_replication_factor", int64(s.ReplicationFactor(r.e.Config().ReplicationFactor)))
 }
 
 // cluster is the section of INFO.
@@ -67,8 +67,8 @@ func (r *report) cluster() {
 
 // offset is master_repl_offset. For a node that copies no other server it counts the entries that it has applied:
 // Lettuce reads from no replica whose offset is 0.
-func (r *report) offset(replication *engine.ReplicationState) (entries int64) {
-	if r.e.Cluster() == nil || replication.Replica {
+func (r *report) offset(replication *engine.ReplicationState, byRaft bool) (entries int64) {
+	if r.e.Cluster() == nil || replication.Replica || byRaft {
 		return replication.Position
 	}
 	s := r.e.Cluster().Status()

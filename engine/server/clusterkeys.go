@@ -1,6 +1,7 @@
 package server
 
 import (
+	"bytes"
 	"maps"
 	"math"
 	"slices"
@@ -8,6 +9,7 @@ import (
 	"hyperkv/engine"
 	"hyperkv/internal/slot"
 	"hyperkv/resp"
+	"hyperkv/shard"
 )
 
 // Keys are not indexed by slot, which would cost memory for each: who asks for those of a slot walks their shard.
@@ -38,6 +40,56 @@ func clusterGetKeys(r *request, w *resp.Writer) error {
 		return resp.Error("ERR Invalid slot or number of keys")
 	}
 	return w.BulkStrings(slices.Sorted(maps.Keys(r.keysIn(int(at), count)))...)
+}
+
+// flushedSlot is the Command.Slot of CLUSTER FLUSHSLOT. It checks the other arguments too.
+func flushedSlot(args [][]byte) (int, error) {
+	if len(args) > 4 {
+		return 0, resp.SubcommandSyntax("cluster", args[1])
+	}
+	at, ok := resp.ParseInt(args[2])
+	switch {
+	case !ok || at < 0 || at >= slot.Count:
+		return 0, resp.ErrSlotRange
+	case len(args) == 4 && !resp.WordIs(args[3], "ASYNC") && !resp.WordIs(args[3], "SYNC"):
+		return 0, resp.ErrSyntax
+	}
+	return int(at), nil
+}
+
+// CLUSTER FLUSHSLOT slot [ASYNC | SYNC]
+//
+// The command runs at the leader of the slot, and is atomic. Followers, other sites and subscribers see a DEL of each key.
+func clusterFlushSlot(c *shard.Call) error {
+	router := c.Set().Router
+	if !router.Clustered() {
+		return resp.ErrNoCluster
+	}
+	at, err := flushedSlot(c.Args)
+	if err != nil {
+		return err
+	}
+	s := c.Set().Shards[router.Layout().Slots[at]]
+	for number := range c.Databases() {
+		var keys [][]byte
+		for cursor, more := uint64(0), true; more; more = cursor != 0 {
+			cursor = s.ScanSlots(number, cursor, slot.Range{First: at, Last: at}, func(key []byte) { keys = append(keys, bytes.Clone(key)) })
+		}
+		deleteKeys(c, number, keys)
+	}
+	return c.Reply.OK()
+}
+
+// deleteKeys deletes keys of one database as DEL does.
+func deleteKeys(c *shard.Call, database int, keys [][]byte) {
+	db, del := c.DBAt(database), []byte("DEL")
+	for _, key := range keys {
+		if e := db.Shallow().Peek(key); e.Exists() {
+			db.Delete(key, e)
+			c.EffectIn(database, del, key)
+			c.EventIn(database, shard.EventGeneric, "del", key)
+		}
+	}
 }
 
 // keysIn are at most so many keys that the node has in a slot.

@@ -18,16 +18,26 @@ func asking(c *engine.Context) error {
 }
 
 // READONLY, READWRITE
+//
+// Outside a cluster Redis refuses both, and Valkey accepts them. There they matter only to a client that has sent CLIENT CAPA
+// redirect, which Redis does not have. So such a client gets Valkey's reply, and any other client gets that of Redis.
 func readFollowers(on bool) func(*engine.Context) error {
 	return func(c *engine.Context) error {
-		c.Session.Reading().Followers = on
-		return asking(c)
+		if c.Engine.Cluster() != nil {
+			c.Session.SpeakCluster()
+		} else if !c.Session.Info().AcceptsRedirects {
+			return resp.ErrNoCluster
+		}
+		c.Session.SetReadOnly(on)
+		return c.Reply.OK()
 	}
 }
 
 // CLUSTER PROXY ANEW | AS token user database protocol level notouch
 // CLUSTER PROXY SCRIPT source
 // CLUSTER PROXY GROUP group
+// CLUSTER PROXY PAGE handovers
+// CLUSTER PROXY WAIT milliseconds
 //
 // After a refusal the connection is closed: what was sent behind it must not run for somebody else.
 func clusterProxy(c *engine.Context) error {
@@ -43,6 +53,16 @@ func clusterProxy(c *engine.Context) error {
 		group, err := strconv.Atoi(string(c.Args[3]))
 		if ok = err == nil && group >= 0 && group < len(c.Engine.Shards.Shards); ok {
 			s.Confine(group)
+		}
+	case word == "PAGE":
+		handovers, err := strconv.ParseUint(string(c.Args[3]), 10, 64)
+		if ok = err == nil; ok {
+			c.ExpectPage(handovers)
+		}
+	case word == "WAIT":
+		var millis int64
+		if millis, ok = resp.ParseInt(c.Args[3]); ok {
+			c.ExpectWait(millis)
 		}
 	}
 	if !ok {

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -19,13 +20,14 @@ import (
 type view struct {
 	*topology.Status
 	session *engine.Session
+	client  string // the address of the session's client
 	nodes   []topology.Node
 	// shown are the nodes of each group with keys: its leader, or one that will know it, and then its followers.
 	shown [][]*topology.Node
 }
 
 func newView(s *engine.Session) *view {
-	v := &view{Status: s.Engine().Cluster().Status(), session: s}
+	v := &view{Status: s.Engine().Cluster().Status(), session: s, client: s.Info().Addr}
 	t := v.Topology
 	if t == nil {
 		v.nodes = []topology.Node{v.Self}
@@ -93,13 +95,21 @@ func (v *view) slotsNode(w *resp.Writer, n *topology.Node) {
 	w.Int(int64(port))
 	w.BulkString(topology.Hex(n.ID))
 	var more []any
-	if host != n.Host {
-		more = append(more, "ip", n.Host)
+	if host != v.ip(n) {
+		more = append(more, "ip", v.ip(n))
 	}
 	if n.Hostname != "" && host != n.Hostname {
 		more = append(more, "hostname", n.Hostname)
 	}
-	replyPairs(w, more...)
+	replyPairs(w, v.withZone(more, n)...)
+}
+
+// withZone appends the availability zone of a node that announces one.
+func (v *view) withZone(pairs []any, n *topology.Node) []any {
+	if zone := v.Reports[n.ID].ForClients.AvailabilityZone; zone != "" {
+		return append(pairs, "availability-zone", zone)
+	}
+	return pairs
 }
 
 // replyPairs answers a map of names to texts and numbers.
@@ -154,16 +164,22 @@ func (v *view) shardsNode(w *resp.Writer, n *topology.Node, role string) {
 	}
 	host, _ := v.session.Endpoint(n)
 	pairs := []any{"id", topology.Hex(n.ID)}
-	if n.Port != 0 {
-		pairs = append(pairs, "port", n.Port)
+	card := v.Reports[n.ID].ForClients.Over(n.Card)
+	if card.Port != 0 {
+		pairs = append(pairs, "port", card.Port)
 	}
-	if n.TLSPort != 0 {
-		pairs = append(pairs, "tls-port", n.TLSPort)
+	if card.TLSPort != 0 {
+		pairs = append(pairs, "tls-port", card.TLSPort)
 	}
-	if pairs = append(pairs, "ip", n.Host, "endpoint", host); n.Hostname != "" {
+	if pairs = append(pairs, "ip", v.ip(n), "endpoint", host); n.Hostname != "" {
 		pairs = append(pairs, "hostname", n.Hostname)
 	}
-	replyPairs(w, append(pairs, "role", role, "replication-offset", offset, "health", health)...)
+	replyPairs(w, v.withZone(append(pairs, "role", role, "replication-offset", offset, "health", health), n)...)
+}
+
+// ip is the address of a node for the view's client.
+func (v *view) ip(n *topology.Node) string {
+	return cmp.Or(v.Reports[n.ID].ForClients.Host(v.client), n.Host)
 }
 
 func (v *view) reachable(n *topology.Node) bool {
@@ -216,7 +232,23 @@ func (v *view) describeNodes(w *resp.Writer) error {
 	for i := range v.nodes {
 		text.WriteString(v.describe(&v.nodes[i]) + "\n")
 	}
+	v.noteShownSlots()
 	return w.Verbatim("txt", text.String())
+}
+
+// noteShownSlots is for "redis-cli --cluster backup", which asks each primary for CLUSTER NODES, writes the slots of the
+// first reply to nodes.json, and then sends SYNC on the same connection. That SYNC gets those slots, whoever leads them by
+// then, so that a change of leader leaves no slot out of the backup.
+func (v *view) noteShownSlots() {
+	wishes := v.session.Wishes()
+	if wishes.ShownAsPrimary || v.Topology == nil || v.primaryOf(v.Self.ID) != v.Self.ID {
+		return
+	}
+	var slots []string
+	for _, r := range v.slotsOf(v.Self.ID) {
+		slots = append(slots, r.String())
+	}
+	wishes.ShownAsPrimary, wishes.ShownSlots = true, strings.Join(slots, " ")
 }
 
 func (v *view) describe(n *topology.Node) string {
@@ -235,7 +267,7 @@ func (v *view) describe(n *topology.Node) string {
 	}
 	_, port := v.session.Endpoint(n)
 	line := fmt.Sprintf("%s %s:%d@%d%s %s %s 0 %d %d %s",
-		topology.Hex(n.ID), n.Host, port, n.ClusterPort, hostname, flags, primary, v.Reports[n.ID].HeardMillis, v.epoch(), link)
+		topology.Hex(n.ID), v.ip(n), port, n.ClusterPort, hostname, flags, primary, v.Reports[n.ID].HeardMillis, v.epoch(), link)
 	for _, r := range v.slotsOf(n.ID) {
 		line += " " + r.String()
 	}

@@ -25,7 +25,7 @@ var command = engine.Command{
 		Name: "DOCS", Arity: -2, Session: commandDocs, Categories: "connection",
 		Flags:   engine.Loading | engine.Stale,
 		Tips:    []string{"nondeterministic_output_order"},
-		Summary: "Answers what the documentation says of commands.",
+		Summary: "Returns the documentation of commands.",
 		Since:   "7.0.0", Complexity: "O(N) with the number of commands asked for",
 		Syntax: "[command-name [command-name ...]]",
 	}, {
@@ -37,7 +37,7 @@ var command = engine.Command{
 	}, {
 		Name: "GETKEYSANDFLAGS", Arity: -3, Session: commandGetKeysAndFlags, Categories: "connection",
 		Flags:   engine.Loading | engine.Stale,
-		Summary: "Finds the keys among the arguments of a command, and what happens to them.",
+		Summary: "Returns the keys among a command's arguments, with their access flags.",
 		Since:   "7.0.0", Complexity: "O(N) with the number of arguments",
 		Syntax: "command [arg [arg ...]]",
 	}, {

@@ -1,8 +1,11 @@
 package server
 
 import (
+	"slices"
+
 	"hyperkv/engine"
 	"hyperkv/internal/config"
+	"hyperkv/internal/topology"
 	"hyperkv/resp"
 	"hyperkv/shard"
 )
@@ -25,7 +28,7 @@ var configure = engine.Command{
 	}, {
 		Name: "RESETSTAT", Arity: 2, Run: configResetStat, Scope: engine.ScopeAll, Flags: ofOperator,
 		Tips:    everyNode,
-		Summary: "Sets what INFO counts back to zero.",
+		Summary: "Resets the statistics of INFO.",
 		Since:   "2.0.0", Complexity: "O(1)",
 	}, {
 		Name: "REWRITE", Arity: 2, Session: configRewrite, Flags: ofOperator,
@@ -33,12 +36,18 @@ var configure = engine.Command{
 		Summary: "Writes changed settings into the configuration file.",
 		Since:   "2.8.0", Complexity: "O(1)",
 	}, {
-		Name: "SET", Arity: -4, Session: configSet, Shares: setsShared, Flags: ofOperator, Redact: redactConfigSet,
+		Name: "SET", Arity: -4, Session: configSet, Shares: setsShared, Level: configSetLevel, Flags: ofOperator, Redact: redactConfigSet,
 		Tips:    everyNode,
 		Summary: "Changes settings, all of the given ones or none.",
 		Since:   "2.0.0", Complexity: "O(N) with the number of settings given",
 		Syntax:  "data(parameter value) [(parameter value) ...]",
 		History: []string{"7.0.0: Several settings may be given."},
+	}, {
+		Name: "UNSET", Arity: -3, Session: configUnset, Shares: unsetsShared, Level: configUnsetLevel, Flags: ofOperator,
+		Tips:    everyNode,
+		Summary: "Undoes CONFIG SET: the given settings return to the values of the server's configuration.",
+		Since:   "HyperKV 0.1.0", Complexity: "O(N) with the number of settings given",
+		Syntax: "parameter [parameter ...]",
 	}},
 }
 
@@ -87,6 +96,53 @@ func setsShared(args [][]byte) bool {
 	return false
 }
 
+// configSetLevel is the feature level from which on all nodes read the settings of a CONFIG SET.
+func configSetLevel(e *engine.Engine, args [][]byte) int {
+	level := topology.FirstLevel
+	for i := 2; i+1 < len(args); i += 2 {
+		name := string(args[i])
+		if e.Params.SharesNewer(config.Pair{Name: name, Value: string(args[i+1])}) {
+			level = max(level, topology.SecondLevel)
+		}
+		if config.Lookup(name) == config.Lookup("auth_password") { // which shares the default user, with the rules of this node's files
+			level = max(level, engine.UserLevel(e.Accounts.Default().User()))
+		}
+	}
+	return level
+}
+
+// CONFIG UNSET parameter [parameter ...]
+func configUnset(c *engine.Context) error {
+	names := make([]string, 0, len(c.Args)-2)
+	for _, arg := range c.Args[2:] {
+		names = append(names, string(arg))
+	}
+	_, loading := c.Engine.Loading()
+	if err := c.Engine.Params.UnsetFrom(config.Caller{Local: c.Session.Local(), Loading: loading}, names); err != nil {
+		return resp.Error(err.Error())
+	}
+	if !c.InTransaction {
+		c.Engine.MakeRoom()
+	}
+	return c.Reply.OK()
+}
+
+// unsetsShared reports whether CONFIG UNSET names a setting that all nodes of a cluster have alike.
+func unsetsShared(args [][]byte) bool {
+	return slices.ContainsFunc(args[2:], func(name []byte) bool {
+		k := config.Lookup(string(name))
+		return k != nil && !k.OfNode()
+	})
+}
+
+// configUnsetLevel is the feature level of a CONFIG UNSET. An older node would keep the value of a setting that is no longer shared.
+func configUnsetLevel(_ *engine.Engine, args [][]byte) int {
+	if unsetsShared(args) {
+		return topology.ThirdLevel
+	}
+	return topology.FirstLevel
+}
+
 // redactConfigSet hides the values of settings that are secrets.
 func redactConfigSet(args [][]byte) [][]byte {
 	shown := args
@@ -118,6 +174,7 @@ func configResetStat(c *shard.Call) error {
 	if c.Client != nil {
 		if session, ok := c.Client.Session.(*engine.Session); ok {
 			session.Engine().ResetStats(c)
+			stateOf(session.Engine()).meter.resetSlotStats()
 		}
 	}
 	return c.Reply.OK()

@@ -20,8 +20,8 @@ const ofDebug = ofOperator | engine.Protected
 // DEBUG is for the test suites of Redis and Valkey. Switches of things that do
 // not exist here are accepted; what would damage the server does not exist.
 var debugging = engine.Command{
-	Name: "DEBUG", Arity: -2, Flags: ofDebug, Words: true,
-	Summary: "Does what tests need and nobody else should.",
+	Name: "DEBUG", Arity: -2, Flags: ofDebug, Words: true, Databases: engine.DatabaseSpec{Every: true},
+	Summary: "Provides subcommands for tests, not for production.",
 	Since:   "1.0.0", Complexity: "Depends on the subcommand",
 	Subcommands: []engine.Command{
 		keys.DebugObject,
@@ -31,7 +31,7 @@ var debugging = engine.Command{
 			Since:   "1.0.0", Complexity: "O(N) with the size of the dataset", Syntax: "[NOFLUSH] [MERGE]",
 		}, {
 			Name: "LOADAOF", Arity: 2, Start: debugLoadAOF, Flags: engine.Solitary | ofDebug | engine.NoMulti,
-			Summary: "Empties the dataset and recovers it from what the log and the snapshots on disk hold.",
+			Summary: "Empties the dataset and reloads it from the snapshots and the AOF.",
 			Since:   "1.0.0", Complexity: "O(N) with the size of the dataset and the log",
 		},
 		demoteRow,
@@ -60,7 +60,7 @@ var debugging = engine.Command{
 			Since:   "3.0.0", Complexity: "O(1)", Syntax: "message",
 		}, {
 			Name: "LOG", Arity: 3, Session: debugLog, Flags: ofDebug,
-			Summary: "Writes a message into the server's log.",
+			Summary: "Writes a message to the server log.",
 			Since:   "6.2.0", Complexity: "O(1)", Syntax: "message",
 		}, {
 			Name: "STRINGMATCH-LEN", Arity: 4, Session: debugStringMatch, Flags: ofDebug,

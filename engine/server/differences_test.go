@@ -28,6 +28,10 @@ var differences = byPlace(map[string][]string{
 		"zrank arity", "zrank history", "zrank names", "zrevrank arguments", "zrevrank arity", "zrevrank history",
 		"zrevrank names", "zscan arguments", "zscan history", "zscan names",
 	},
+	"Valkey added options to the command": {
+		"bgsave arguments", "bgsave history", "bgsave names", "cluster|replicate arguments", "cluster|replicate arity",
+		"cluster|replicate names", "cluster|setslot arguments", "cluster|setslot names", "shutdown arguments", "shutdown history",
+	},
 	"Redis 7.2 and later have it in scripts, where it does not block": {
 		"blmove flags", "blpop flags", "brpop flags", "brpoplpush flags", "bzpopmax flags", "bzpopmin flags",
 	},
@@ -55,6 +59,10 @@ var differences = byPlace(map[string][]string{
 	"Redis 7.2 and 8.2 added to the commands on streams": {
 		"xadd arguments", "xadd history", "xinfo|consumers history", "xinfo|stream arguments", "xinfo|stream history",
 		"xtrim arguments", "xtrim history",
+	},
+	"Redis 8 added XREADGROUP CLAIM and AGGREGATE COUNT": {
+		"xreadgroup arguments", "zinter arguments", "zinter names", "zinterstore arguments", "zinterstore names",
+		"zunion arguments", "zunion names", "zunionstore arguments", "zunionstore names",
 	},
 	"the session shows EXEC to monitors itself": {
 		"exec flags",

@@ -38,7 +38,9 @@ func (r *report) hyperKV() {
 	r.bool("active_expiry", r.e.Shards.ActiveExpiry.Load())
 	r.int("slowlog_entries", int64(r.e.Slowlog.Len()))
 	actions, left := r.e.PauseInfo()
-	r.text("paused_actions", actions)
+	if !r.hasPause {
+		r.text("paused_actions", actions)
+	}
 	r.int("paused_msec_left", max(left.Milliseconds(), 0))
 }
 

@@ -35,6 +35,7 @@ var sections = []section{
 	{"stats", "Stats", true, (*report).stats},
 	{"replication", "Replication", true, (*report).replication},
 	{"cpu", "CPU", true, (*report).cpu},
+	{"hotkeys", "Hotkeys", false, (*report).hotKeys},
 	{"modules", "Modules", true, (*report).modules},
 	{"commandstats", "Commandstats", false, (*report).commandStats},
 	{"errorstats", "Errorstats", true, (*report).errorStats},
@@ -42,7 +43,9 @@ var sections = []section{
 	{"cluster", "Cluster", true, (*report).cluster},
 	{"crdt", "CRDT", false, (*report).site},
 	{"storage", "Storage", false, (*report).storage},
+	{"tenants", "Tenants", false, (*report).tenants},
 	{"keyspace", "Keyspace", true, (*report).keyspace},
+	{"keysizes", "Keysizes", false, (*report).keySizes},
 	{"tls", "TLS", false, (*report).certificates},
 	{"hyperkv", "HyperKV", true, (*report).hyperKV},
 }
@@ -91,4 +94,6 @@ type report struct {
 	strings.Builder
 	e      *engine.Engine
 	gather gathered
+	// hasPause says that paused_actions is written. Two sections have that field, and a report has it once.
+	hasPause bool
 }

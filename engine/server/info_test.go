@@ -38,7 +38,7 @@ func TestInfoSections(t *testing.T) {
 		}
 	}
 	preset := strings.Fields("Server Clients Memory Persistence Stats Replication CPU Modules Errorstats Cluster Keyspace HyperKV")
-	all := strings.Fields("Server Clients Memory Persistence Threads Stats Replication CPU Modules Commandstats Errorstats Latencystats Cluster CRDT Storage Keyspace TLS HyperKV")
+	all := strings.Fields("Server Clients Memory Persistence Threads Stats Replication CPU Hotkeys Modules Commandstats Errorstats Latencystats Cluster CRDT Storage Tenants Keyspace Keysizes TLS HyperKV")
 	f("INFO", preset...)
 	f("INFO default", preset...)
 	f("INFO all", all...)
@@ -100,7 +100,7 @@ func TestInfoFields(t *testing.T) {
 	f("shards", "2")
 	f("db0", "keys=1,expires=0,avg_ttl=0,subexpiry=0")
 	f("cmdstat_set", "calls=20,usec=")
-	if !strings.HasSuffix(values["cmdstat_set"], ",rejected_calls=1,failed_calls=0") {
+	if !strings.Contains(values["cmdstat_set"], ",rejected_calls=1,failed_calls=0") {
 		t.Errorf("cmdstat_set is %q", values["cmdstat_set"])
 	}
 	f("errorstat_ERR", "count=1")

@@ -132,7 +132,7 @@ func flat(v resp.Value) string {
 // TestAgainstRedis compares what COMMAND and COMMAND DOCS say of every command
 // that both servers have, except where differences says why it must be so.
 func TestAgainstRedis(t *testing.T) {
-	judge := testkit.Redis(t).Dial(t)
+	judge := testkit.Redis7(t).Dial(t)
 	defer judge.Close()
 	ask(t, judge, "HELLO", "3")
 	ours, err := familykit.NewEngine(t, nil, embedded.Families()...).NewClient()

@@ -16,7 +16,7 @@ var latency = engine.Command{
 	Since:   "2.8.13", Complexity: "Depends on the subcommand",
 	Subcommands: []engine.Command{{
 		Name: "DOCTOR", Arity: 2, Session: latencyDoctor, Flags: ofOperator, Tips: latencyTips,
-		Summary: "Says in words what took long.",
+		Summary: "Returns a readable report of latency spikes.",
 		Since:   "2.8.13", Complexity: "O(1)",
 	}, {
 		Name: "GRAPH", Arity: 3, Session: latencyGraph, Flags: ofOperator, Tips: latencyTips,
@@ -37,12 +37,14 @@ var latency = engine.Command{
 	}, {
 		Name: "RESET", Arity: -2, Session: latencyReset, Flags: ofOperator,
 		Tips:    []string{"request_policy:all_nodes", "response_policy:agg_sum"},
-		Summary: "Forgets what was noted about events.",
+		Summary: "Deletes the latency samples of events.",
 		Since:   "2.8.13", Complexity: "O(1)", Syntax: "[event [event ...]]",
 	}, helpRow("", "2.8.13")},
 }
 
 // LATENCY LATEST
+//
+// An event has the four elements of Redis, whose clients read exactly four. LATENCY DOCTOR has Valkey's sum and count.
 func latencyLatest(c *engine.Context) error {
 	events := monitorOf(c.Engine).events()
 	c.Reply.Array(len(events))
@@ -110,6 +112,7 @@ func latencyReport(events []latencyEvent, threshold int64) string {
 		}
 		mean := float64(sum) / float64(len(e.samples))
 		fmt.Fprintf(&b, " * %s: %d samples, %.0f ms on average, %d ms at most. ", e.name, len(e.samples), mean, e.max)
+		fmt.Fprintf(&b, "In all %d spikes with a sum of %d ms. ", e.count, e.sumMillis)
 		switch e.name {
 		case eventCommand:
 			b.WriteString("SLOWLOG GET shows which commands; KEYS, large ranges and scripts are the usual ones. Others wait for the shards that they hold.\n")

@@ -62,7 +62,7 @@ func TestLatencyMonitor(t *testing.T) {
 	m.note("command", 2, 5)
 	m.note("fast-command", 2, 7)
 	e, ok := m.event("command")
-	if !ok || e.max != 30 || len(e.samples) != 2 || e.samples[0] != (latencySample{1, 30}) || e.samples[1] != (latencySample{2, 5}) {
+	if !ok || e.max != 30 || e.count != 4 || e.sumMillis != 65 || len(e.samples) != 2 || e.samples[0] != (latencySample{1, 30}) || e.samples[1] != (latencySample{2, 5}) {
 		t.Errorf("got %+v", e)
 	}
 	for i := range int64(300) {

@@ -31,6 +31,8 @@ type latencyEvent struct {
 	name    string
 	samples []latencySample // oldest first, at least one
 	max     int64
+	// sumMillis and count cover all spikes since LATENCY RESET, also those that share a second or have no sample any more.
+	sumMillis, count int64
 }
 
 // latencyMonitor notes events that took at least latency-monitor-threshold. It
@@ -54,8 +56,8 @@ type latencyMonitor struct {
 	lagSum   uint64
 }
 
-// attach makes the monitor of a server, which follows latency-monitor-threshold.
-func attach(e *engine.Engine) any {
+// newLatencyMonitor makes the monitor of a server, which follows latency-monitor-threshold.
+func newLatencyMonitor(e *engine.Engine) *latencyMonitor {
 	m := &latencyMonitor{engine: e, noted: make(map[string]*latencyEvent)}
 	if err := m.follow(e.Params.String("latency-monitor-threshold")); err != nil {
 		panic("server: setting latency-monitor-threshold: " + err.Error())
@@ -65,7 +67,7 @@ func attach(e *engine.Engine) any {
 }
 
 // monitorOf returns the monitor of a server.
-func monitorOf(e *engine.Engine) *latencyMonitor { return e.State(familyName).(*latencyMonitor) }
+func monitorOf(e *engine.Engine) *latencyMonitor { return stateOf(e).latency }
 
 // follow changes the threshold, once what has run so far is judged by the old
 // one, and starts watching when there is one.
@@ -204,7 +206,7 @@ func (m *latencyMonitor) note(name string, second, millis int64) {
 		e = &latencyEvent{name: name}
 		m.noted[name] = e
 	}
-	e.max = max(e.max, millis)
+	e.max, e.sumMillis, e.count = max(e.max, millis), e.sumMillis+millis, e.count+1
 	if last := len(e.samples) - 1; last >= 0 && e.samples[last].second == second {
 		e.samples[last].millis = max(e.samples[last].millis, millis)
 		return

@@ -12,7 +12,7 @@ var lifecycle = []engine.Command{{
 	Summary: "Answers the time of the server, in seconds and microseconds.",
 	Since:   "2.6.0", Complexity: "O(1)",
 }, {
-	Name: "MONITOR", Arity: 1, Session: monitor, Flags: ofOperator,
+	Name: "MONITOR", Arity: 1, Session: monitor, Flags: ofOperator, Databases: engine.DatabaseSpec{Every: true},
 	Summary: "Shows every command that the server runs from now on.",
 	Since:   "1.0.0", Complexity: "O(1)",
 }}

@@ -17,7 +17,7 @@ var memory = engine.Command{
 	Subcommands: []engine.Command{{
 		Name: "DOCTOR", Arity: 2, Session: memoryDoctor,
 		Tips:    []string{"nondeterministic_output", "request_policy:all_shards", "response_policy:special"},
-		Summary: "Says in words what is wrong with the use of memory.",
+		Summary: "Returns a readable report of memory problems.",
 		Since:   "4.0.0", Complexity: "O(1)",
 	}, {
 		Name: "MALLOC-STATS", Arity: 2, Run: memoryMallocStats, Scope: engine.ScopeAll,

@@ -9,7 +9,7 @@ import (
 // load anything: it answers as Redis does that has none.
 var modules = []engine.Command{{
 	Name: "MODULE", Arity: -2,
-	Summary: "Governs loadable modules, of which HyperKV has none.",
+	Summary: "Manages loadable modules, of which HyperKV has none.",
 	Since:   "4.0.0", Complexity: "Depends on the subcommand",
 	Subcommands: []engine.Command{{
 		Name: "LIST", Arity: 2, Session: moduleList,

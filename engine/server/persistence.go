@@ -18,12 +18,12 @@ var persisting = []engine.Command{{
 	Flags:   engine.NoAsyncLoading | engine.Admin | engine.NoScript,
 	Summary: "Writes the dataset to disk in the background.",
 	Since:   "1.0.0", Complexity: "O(1)",
-	Syntax:  "[SCHEDULE]",
-	History: []string{"3.2.2: Added the option SCHEDULE."},
+	Syntax:  "operation[SCHEDULE | CANCEL]",
+	History: []string{"3.2.2: Added the option SCHEDULE.", "8.1.0: Added the option CANCEL."},
 }, {
 	Name: "BGREWRITEAOF", Arity: 1, Session: bgRewriteAOF,
 	Flags:   engine.NoAsyncLoading | engine.Admin | engine.NoScript,
-	Summary: "Writes the dataset to disk in the background, so that the log before can go.",
+	Summary: "Writes the dataset to disk in the background, so that the older AOF can be deleted.",
 	Since:   "1.0.0", Complexity: "O(1)",
 }, {
 	Name: "LASTSAVE", Arity: 1, Session: lastSave,
@@ -36,16 +36,19 @@ var persisting = []engine.Command{{
 	Name: "SHUTDOWN", Arity: -1, Start: shutdown, Flags: ofOperator | engine.NoMulti | engine.AllowBusy,
 	Summary: "Stops the server.",
 	Since:   "1.0.0", Complexity: "O(N) with the number of keys when they are saved, otherwise O(1)",
-	Syntax:  "[save-selector(NOSAVE | SAVE)] [NOW] [FORCE] [ABORT]",
-	History: []string{"7.0.0: Added the options NOW, FORCE and ABORT."},
+	Syntax:  "[save-selector(NOSAVE | SAVE)] [NOW] [FORCE] [ABORT] [SAFE] [FAILOVER]",
+	History: []string{"7.0.0: Added the options NOW, FORCE and ABORT.", "9.0.0: Added the options SAFE and FAILOVER."},
 }}
 
 const (
-	errSaveBusy    resp.Error = "ERR Background save already in progress"
-	errRewriteBusy resp.Error = "ERR Background append only file rewriting already in progress"
-	errSaveBehind  resp.Error = "ERR Another child process is active (AOF?): can't BGSAVE right now. Use BGSAVE SCHEDULE in order to schedule a BGSAVE whenever possible."
-	errShutdown    resp.Error = "ERR Errors trying to SHUTDOWN. Check logs."
-	errNoShutdown  resp.Error = "ERR No shutdown in progress."
+	errSaveBusy      resp.Error = "ERR Background save already in progress"
+	errRewriteBusy   resp.Error = "ERR Background append only file rewriting already in progress"
+	errSaveBehind    resp.Error = "ERR Another child process is active (AOF?): can't BGSAVE right now. Use BGSAVE SCHEDULE in order to schedule a BGSAVE whenever possible."
+	errShutdown      resp.Error = "ERR Errors trying to SHUTDOWN. Check logs."
+	errNoShutdown    resp.Error = "ERR No shutdown in progress."
+	errNoFailover    resp.Error = "ERR SHUTDOWN FAILOVER is only supported in cluster mode."
+	errNoSave        resp.Error = "ERR Background saving is currently not in progress or scheduled"
+	errSaveCancelled resp.Error = "ERR the snapshot was cancelled by BGSAVE CANCEL"
 	// errSave is all that Redis says when SAVE has failed; the log has more.
 	errSave resp.Error = "ERR"
 )
@@ -61,7 +64,10 @@ func save(s *engine.Session, c *engine.Command, _ [][]byte) bool {
 		if err != nil {
 			return errSaveBusy
 		}
-		if err := <-over; err != nil {
+		switch err := <-over; {
+		case errors.Is(err, engine.ErrSnapshotCancelled):
+			return errSaveCancelled
+		case err != nil:
 			return errSave
 		}
 		return w.OK()
@@ -69,8 +75,11 @@ func save(s *engine.Session, c *engine.Command, _ [][]byte) bool {
 	return true
 }
 
-// BGSAVE [SCHEDULE]
+// BGSAVE [SCHEDULE | CANCEL]
 func bgSave(c *engine.Context) error {
+	if len(c.Args) == 2 && resp.WordIs(c.Args[1], "CANCEL") {
+		return cancelSave(c)
+	}
 	if len(c.Args) > 2 || len(c.Args) == 2 && !resp.WordIs(c.Args[1], "SCHEDULE") {
 		return resp.ErrSyntax
 	}
@@ -93,6 +102,21 @@ func bgSave(c *engine.Context) error {
 		return c.Reply.Simple("Background saving scheduled")
 	}
 	return c.Reply.Simple("Background saving started")
+}
+
+// cancelSave is BGSAVE CANCEL.
+func cancelSave(c *engine.Context) error {
+	d := c.Engine.Durability()
+	if d == nil || d.CancelSave == nil {
+		return errNoSave
+	}
+	switch running, scheduled := d.CancelSave(); {
+	case running:
+		return c.Reply.Simple("Background saving cancelled")
+	case scheduled:
+		return c.Reply.Simple("Scheduled background saving cancelled")
+	}
+	return errNoSave
 }
 
 // BGREWRITEAOF
@@ -127,7 +151,7 @@ func lastSaved(e *engine.Engine) time.Time {
 }
 
 // shutdownOptions are the words of SHUTDOWN.
-type shutdownOptions struct{ save, nosave, force, now, abort bool }
+type shutdownOptions struct{ save, nosave, force, now, safe, failover, abort bool }
 
 func parseShutdown(args [][]byte) (o shutdownOptions, err error) {
 	for _, arg := range args {
@@ -140,13 +164,17 @@ func parseShutdown(args [][]byte) (o shutdownOptions, err error) {
 			o.now = true
 		case resp.WordIs(arg, "FORCE"):
 			o.force = true
+		case resp.WordIs(arg, "SAFE"):
+			o.safe = true
+		case resp.WordIs(arg, "FAILOVER"):
+			o.failover = true
 		case resp.WordIs(arg, "ABORT"):
 			o.abort = true
 		default:
 			return o, resp.ErrSyntax
 		}
 	}
-	if o.abort && (o.save || o.nosave || o.force || o.now) || o.save && o.nosave {
+	if o.abort && (o.save || o.nosave || o.force || o.now || o.safe || o.failover) || o.save && o.nosave {
 		return o, resp.ErrSyntax
 	}
 	return o, nil
@@ -155,7 +183,7 @@ func parseShutdown(args [][]byte) (o shutdownOptions, err error) {
 // shutdownPause is how long writes wait for a snapshot at the end, at most.
 const shutdownPause = 24 * time.Hour
 
-// SHUTDOWN [NOSAVE | SAVE] [NOW] [FORCE] [ABORT]
+// SHUTDOWN [NOSAVE | SAVE] [NOW] [FORCE] [ABORT] [SAFE] [FAILOVER]
 //
 // There is no reply: the connection closes with the server. While the last snapshot is
 // taken writes wait, so that it has all of them; if it fails they go on.
@@ -164,6 +192,8 @@ func shutdown(s *engine.Session, c *engine.Command, args [][]byte) bool {
 	o, err := parseShutdown(args[1:])
 	if err == nil && o.abort {
 		err = errNoShutdown
+	} else if err == nil && o.failover && e.Cluster() == nil {
+		err = errNoFailover
 	}
 	if err != nil {
 		s.Refuse(c, err)
@@ -171,7 +201,11 @@ func shutdown(s *engine.Session, c *engine.Command, args [][]byte) bool {
 	}
 	remote, _ := s.Addresses()
 	e.Log.Warn("SHUTDOWN requested", "client", s.ID(), "address", remote)
-	e.StopsNow.Store(o.now)
+	if err := e.PrepareShutdown(engine.ShutdownOptions{Now: o.now, Force: o.force, Safe: o.safe, Failover: o.failover}); err != nil {
+		e.Log.Warn("SHUTDOWN SAFE is refused", "err", err)
+		s.Refuse(c, errShutdown)
+		return true
+	}
 	d := e.Durability()
 	if d == nil && o.save && !o.force {
 		s.Refuse(c, unavailable("SHUTDOWN SAVE needs snapshots, which are"))
@@ -199,17 +233,18 @@ func shutdown(s *engine.Session, c *engine.Command, args [][]byte) bool {
 }
 
 // saveNow takes a snapshot of what is there now, unless it is not needed any more when the one that
-// is being taken is complete.
+// is being taken is complete. After BGSAVE CANCEL the snapshot begins again: SHUTDOWN FORCE would
+// otherwise drop the writes since the previous snapshot.
 func saveNow(d *engine.Durability, needed func() bool) error {
 	for needed() {
 		over, err := d.Snapshot(engine.SnapshotSave, false)
 		if err == nil {
-			return <-over
+			err = <-over
 		}
-		if !errors.Is(err, engine.ErrSnapshotBusy) {
+		if !errors.Is(err, engine.ErrSnapshotBusy) && !errors.Is(err, engine.ErrSnapshotCancelled) {
 			return err
 		}
-		time.Sleep(10 * time.Millisecond) // the one under way began too early
+		time.Sleep(10 * time.Millisecond) // the one under way began too early, or was cancelled
 	}
 	return nil
 }

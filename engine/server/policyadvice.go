@@ -15,10 +15,11 @@ const (
 )
 
 // policyAdvice says which policy would have missed less of the recent traffic, if one clearly would.
-// Nothing is known of what deadlines mean, so volatile-ttl gets no advice.
+// Nothing is known of what deadlines mean, so volatile-ttl gets no advice. Neither does LRM: the trace does not tell
+// writes from reads.
 func policyAdvice(set *shard.Set) []string {
 	rules, trace := set.Rules(), set.Trace()
-	if !set.Evicts() || rules.Order == evict.TTL || trace == nil {
+	if !set.Evicts() || rules.Order == evict.TTL || rules.Order == evict.LRM || trace == nil {
 		return nil
 	}
 	orders := []evict.Order{evict.LRU, evict.LFU, evict.ARC}

@@ -24,12 +24,19 @@ func debugReload(s *engine.Session, c *engine.Command, args [][]byte) bool {
 	}
 	e := s.Engine()
 	s.Aside(c, func(w *resp.Writer) (err error) {
-		if e.Sites() != nil {
-			return notOfSite("DEBUG RELOAD")
+		if err := refuseAtSite(e, "DEBUG RELOAD"); err != nil {
+			return err
 		}
+		var unreadable error
 		e.Shards.NewExclusive().Run(true, func(call *shard.Call) {
-			err = snapshot.Replace(call, e, snapshot.Copy(call))
+			var all [][]snapshot.Block
+			if all, unreadable = snapshot.TryCopy(call); unreadable == nil {
+				err = snapshot.Replace(call, e, all)
+			}
 		})
+		if unreadable != nil {
+			return unreadable
+		}
 		if err != nil {
 			e.Log.Error("DEBUG RELOAD has lost data", "err", err)
 			return resp.Error("ERR Error trying to load the RDB dump, check server logs.")
@@ -43,8 +50,8 @@ func debugReload(s *engine.Session, c *engine.Command, args [][]byte) bool {
 func debugLoadAOF(s *engine.Session, c *engine.Command, _ [][]byte) bool {
 	e := s.Engine()
 	s.Aside(c, func(w *resp.Writer) error {
-		if e.Sites() != nil {
-			return notOfSite("DEBUG LOADAOF")
+		if err := refuseAtSite(e, "DEBUG LOADAOF"); err != nil {
+			return err
 		}
 		if e.Storage() != nil {
 			return resp.Error("ERR DEBUG LOADAOF is not available with a storage_backend: restart the server")

@@ -15,13 +15,13 @@ const replicaOfSyntax = "args(host-port(host port:integer) | no-one(NO ONE))"
 // replicationCommands are what servers say to each other, and operators about it. What
 // is behind them is engine.Replication.
 var replicationCommands = []engine.Command{{
-	Name: "REPLICAOF", Arity: 3, Start: startReplicaOf, Session: replicaOf,
+	Name: "REPLICAOF", Arity: 3, Start: startReplicaOf, Session: replicaOf, Databases: engine.DatabaseSpec{Every: true},
 	Flags:   engine.NoAsyncLoading | engine.Admin | engine.NoScript | engine.Stale,
 	Summary: "Makes the server a copy of another one, or NO ONE's.",
 	Since:   "5.0.0", Complexity: "O(1)",
 	Syntax: replicaOfSyntax,
 }, {
-	Name: "SLAVEOF", Arity: 3, Start: startReplicaOf, Session: replicaOf,
+	Name: "SLAVEOF", Arity: 3, Start: startReplicaOf, Session: replicaOf, Databases: engine.DatabaseSpec{Every: true},
 	Flags:   engine.NoAsyncLoading | engine.Admin | engine.NoScript | engine.Stale,
 	Summary: "Is the older name of REPLICAOF.",
 	Since:   "1.0.0", Complexity: "O(1)",
@@ -36,19 +36,19 @@ var replicationCommands = []engine.Command{{
 }, {
 	Name: "REPLCONF", Arity: -1, Session: replConf,
 	Flags:   engine.Admin | engine.NoScript | engine.Loading | engine.Stale | engine.AllowBusy,
-	Summary: "Is what a replica says of itself to its primary, and how far it has come.",
+	Summary: "Configures a replication link and acknowledges offsets; sent by replicas.",
 	Since:   "3.0.0", Complexity: "O(1)",
 }, {
-	Name: "PSYNC", Arity: -3, Start: startPSync,
+	Name: "PSYNC", Arity: -3, Start: startPSync, Databases: engine.DatabaseSpec{Every: true},
 	Flags:   engine.NoAsyncLoading | engine.Admin | engine.NoMulti | engine.NoScript,
 	Session: outsideOfMulti,
-	Summary: "Is how a replica asks for what it does not have yet.",
+	Summary: "Starts a partial or full synchronization; sent by replicas.",
 	Since:   "2.8.0", Complexity: "O(N) with what it does not have", Syntax: "replicationid offset:integer",
 }, {
-	Name: "SYNC", Arity: 1, Start: startSync,
+	Name: "SYNC", Arity: 1, Start: startSync, Databases: engine.DatabaseSpec{Every: true},
 	Flags:   engine.NoAsyncLoading | engine.Admin | engine.NoMulti | engine.NoScript,
 	Session: outsideOfMulti,
-	Summary: "Is how a replica asks for the whole dataset.",
+	Summary: "Starts a full synchronization; sent by replicas.",
 	Since:   "1.0.0", Complexity: "O(N) with the dataset",
 }, {
 	Name: "FAILOVER", Arity: -1, Session: failover,
@@ -86,8 +86,11 @@ const (
 func changePrimary(s *engine.Session, args [][]byte, over func()) (words string, err error) {
 	r := s.Engine().Replication()
 	host, port, none, err := primaryAddress(args)
-	if s.Engine().Sites() != nil && !none {
-		return "", notOfSite("REPLICAOF")
+	if refusal := refuseAtSite(s.Engine(), "REPLICAOF"); refusal != nil && !none {
+		return "", refusal
+	}
+	if refusal := refuseWithExternalBackend(s.Engine(), "REPLICAOF", replicaCannotWait); refusal != nil && !none {
+		return "", refusal
 	}
 	if r == nil {
 		switch {
@@ -147,7 +150,7 @@ func replicaOf(c *engine.Context) error {
 
 // ROLE
 func role(c *engine.Context) error {
-	s := c.Engine.ReplicationState()
+	s, _ := c.Engine.ShownRole()
 	w := c.Reply
 	if s.Replica {
 		w.Array(5)
@@ -207,6 +210,7 @@ func replConf(c *engine.Context) error {
 			wishes.EOF = wishes.EOF || resp.WordIs(value, "EOF")
 			wishes.PSYNC2 = wishes.PSYNC2 || resp.WordIs(value, "PSYNC2")
 			wishes.Native = wishes.Native || resp.WordIs(value, "HYPERKV")
+			wishes.Partial = wishes.Partial || resp.WordIs(value, "HYPERKV-PARTIAL")
 			wishes.Modern = wishes.Modern || resp.WordIs(value, "RDB-CHANNEL-REPL")
 		case resp.WordIs(option, "ACK"):
 			acknowledged(c, value, c.Args[i+2:])
@@ -336,8 +340,11 @@ func serveReplica(s *engine.Session, w engine.ReplicaWishes) error {
 
 // FAILOVER [TO host port [FORCE]] [ABORT] [TIMEOUT milliseconds]
 func failover(c *engine.Context) error {
-	if c.Engine.Sites() != nil {
-		return notOfSite("FAILOVER")
+	if err := refuseAtSite(c.Engine, "FAILOVER"); err != nil {
+		return err
+	}
+	if err := refuseWithExternalBackend(c.Engine, "FAILOVER", replicaCannotWait); err != nil {
+		return err
 	}
 	if c.Engine.Cluster() != nil {
 		return resp.Error("ERR FAILOVER not allowed in cluster mode. Use CLUSTER FAILOVER command instead.")
@@ -394,11 +401,14 @@ func debugChangeReplID(c *engine.Context) error {
 
 // replication is the section of INFO.
 func (r *report) replication() {
-	s := r.e.ReplicationState()
+	s, byRaft := r.e.ShownRole()
 	if s.Replica {
 		r.replicaOf(&s)
 	} else {
 		r.text("role", "master")
+	}
+	if byRaft {
+		r.text("role_source", "raft")
 	}
 	r.int("connected_slaves", int64(len(s.Replicas)))
 	if min := r.e.Params.Int("min-replicas-to-write"); min > 0 && r.e.Params.Int("min-replicas-max-lag") > 0 {
@@ -423,7 +433,7 @@ func (r *report) replication() {
 		old = noReplication
 	}
 	r.text("master_replid2", old)
-	r.int("master_repl_offset", r.offset(&s))
+	r.int("master_repl_offset", r.offset(&s, byRaft))
 	second := int64(-1)
 	if s.OldPosition >= 0 {
 		second = s.OldPosition + 1

@@ -2,6 +2,7 @@ package server
 
 import (
 	"cmp"
+	"math"
 	"math/bits"
 	"slices"
 	"strconv"
@@ -21,17 +22,23 @@ var sample = engine.Command{
 	Summary: "Looks at keys without using them.",
 	Since:   "HyperKV 0.1.0", Complexity: "Depends on the subcommand",
 	Subcommands: []engine.Command{{
-		Name: "HOT", Arity: 4, Start: sampleHot, Flags: ofSample, Beyond: namesAnyKey,
+		Name: "HOT", Arity: 4, Start: sampleHot, Flags: ofSample, Beyond: namesAnyKey, Databases: engine.DatabaseSpec{Every: true},
 		Tips:    []string{"nondeterministic_output"},
 		Summary: "Watches so many commands, for at most so long, and answers the keys that they named most.",
 		Since:   "HyperKV 0.1.0", Complexity: "O(N) with the count",
 		Syntax: "milliseconds:integer count:integer",
 	}, {
-		Name: "KEYS", Arity: 5, Start: sampleKeys, Flags: ofSample, Beyond: namesAnyKey,
+		Name: "KEYS", Arity: 5, Start: sampleKeys, Flags: ofSample, Beyond: namesAnyKey, Databases: engine.DatabaseSpec{At: []int{2}},
 		Tips:    []string{"nondeterministic_output"},
 		Summary: "Walks over about so many keys of a database, and answers their types, their sizes and the largest.",
 		Since:   "HyperKV 0.1.0", Complexity: "O(N) with the count",
 		Syntax: "database:integer cursor:integer count:integer",
+	}, {
+		Name: "NAMES", Arity: 6, Start: sampleNames, Flags: ofSample, Beyond: namesAnyKey, Databases: engine.DatabaseSpec{At: []int{2}},
+		Tips:    []string{"nondeterministic_output"},
+		Summary: "Scans about so many keys of a database, and lists those that match with their types, sizes and TTLs.",
+		Since:   "HyperKV 0.1.0", Complexity: "O(N) with the count",
+		Syntax: "database:integer cursor:integer count:integer pattern",
 	}, helpRow("", "HyperKV 0.1.0")},
 }
 
@@ -130,7 +137,7 @@ type census struct {
 	database     int
 	now          int64
 	keys, groups int
-	types        [object.Stream + 1]struct{ keys, bytes int64 }
+	types        [math.MaxUint8 + 1]struct{ keys, bytes int64 } // by object.Type
 	sizes        [64]int64
 	largest      []largeKey // the largest first
 }
@@ -178,10 +185,7 @@ func (k *census) add(e keyspace.Entry) {
 	if at := e.Deadline(); at != 0 && at <= k.now {
 		return
 	}
-	bytes := e.MemoryBytes()
-	if e.IsStub() {
-		bytes += e.ValueBytes()
-	}
+	bytes := sampledBytes(e)
 	k.types[e.Type()].keys++
 	k.types[e.Type()].bytes += int64(bytes)
 	k.sizes[bits.Len(uint(bytes))]++
@@ -196,13 +200,22 @@ func (k *census) add(e keyspace.Entry) {
 	}
 }
 
+// sampledBytes is the memory of a key. A value on disk counts with about what it would take in memory.
+func sampledBytes(e keyspace.Entry) int {
+	if e.IsStub() {
+		return e.MemoryBytes() + e.ValueBytes()
+	}
+	return e.MemoryBytes()
+}
+
 func (k *census) write(w *resp.Writer, cursor uint64) error {
 	w.Map(4)
 	w.BulkString("cursor")
 	w.BulkString(strconv.FormatUint(cursor, 10))
 	w.BulkString("types")
-	w.Array(int(object.Stream - object.String + 1))
-	for kind := object.String; kind <= object.Stream; kind++ {
+	types := object.Types()
+	w.Array(len(types))
+	for _, kind := range types {
 		w.Array(3)
 		w.BulkString(kind.String())
 		w.Int(k.types[kind].keys)

@@ -43,13 +43,14 @@ func (r *report) server() {
 	if os.Getenv("NOTIFY_SOCKET") != "" {
 		supervised = "systemd"
 	}
-	r.text("redis_version", engine.RedisVersion)
+	r.text("redis_version", e.Config().RedisVersion)
 	r.text("server_name", "hyperkv")
 	r.text("hyperkv_version", engine.Version)
 	r.text("redis_git_sha1", build().revision[:8])
 	r.text("redis_git_dirty", build().dirty)
 	r.text("redis_build_id", build().revision[8:24])
 	r.text("redis_mode", r.e.Mode())
+	r.text("server_mode", r.e.Mode())
 	r.text("os", systemName())
 	r.int("arch_bits", strconv.IntSize)
 	r.text("monotonic_clock", "POSIX clock_gettime")
@@ -70,6 +71,24 @@ func (r *report) server() {
 	r.text("executable", executable)
 	r.text("config_file", e.Config().File)
 	r.bool("io_threads_active", len(e.Shards.Shards) > 1)
+	r.text("availability_zone", e.Params.String("availability-zone"))
+	r.listeners()
+}
+
+// listeners describes where clients connect, one line for each transport. The numbers are Redis'.
+func (r *report) listeners() {
+	c := r.e.Config()
+	binds := ",bind=" + strings.Join(strings.Fields(c.Host), ",bind=")
+	plain, secure := c.Ports()
+	if plain != 0 {
+		r.text("listener0", "name=tcp"+binds+",port="+strconv.Itoa(plain))
+	}
+	if c.UnixSocket != "" {
+		r.text("listener1", "name=unix,bind="+c.UnixSocket)
+	}
+	for i, port := range secure {
+		r.text("listener"+strconv.Itoa(2+i), "name=tls"+binds+",port="+strconv.Itoa(port))
+	}
 }
 
 func (r *report) clients() {
@@ -88,6 +107,11 @@ func (r *report) clients() {
 	r.int("total_watched_keys", int64(usage.WatchedKeys))
 	r.int("total_blocking_keys", r.statistics().WaitingKeys)
 	r.int("total_blocking_keys_on_nokey", r.statistics().WaitingOnDeletion)
+	actions, left := e.PauseInfo()
+	r.text("paused_reason", e.PauseReason())
+	r.text("paused_actions", actions)
+	r.hasPause = true
+	r.int("paused_timeout_milliseconds", max(left.Milliseconds(), 0))
 }
 
 // memoryNumbers are the figures that INFO, MEMORY STATS and MEMORY DOCTOR share.
@@ -135,6 +159,11 @@ func (r *report) memory() {
 	r.bytes("used_memory", m.used)
 	r.bytes("used_memory_rss", m.resident)
 	r.bytes("used_memory_peak", m.peak)
+	peakTime := max(e.Totals.PeakUnixSeconds.Load(), e.Started().Unix())
+	if m.data > e.Totals.PeakBytes.Load() { // not sampled yet
+		peakTime = time.Now().Unix()
+	}
+	r.int("used_memory_peak_time", peakTime)
 	r.percent("used_memory_peak_perc", m.used, m.peak)
 	r.int("used_memory_overhead", m.overhead)
 	r.int("used_memory_startup", m.startup)
@@ -170,6 +199,7 @@ func (r *report) memory() {
 	repl := e.ReplicationState()
 	r.int("mem_replication_backlog", repl.BacklogLength)
 	r.int("mem_total_replication_buffers", max(repl.BacklogLength, repl.BufferBytes))
+	r.zeros("mem_replica_full_sync_buffer", "mem_replicas_repl_buffer") // a replica buffers nothing during a full sync
 	r.int("mem_clients_slaves", repl.BufferBytes)
 	r.int("mem_clients_normal", m.clients)
 	r.zeros("mem_cluster_links", "mem_aof_buffer")
@@ -218,6 +248,7 @@ func (r *report) persistence() {
 	r.int("rdb_last_bgsave_time_sec", wholeSeconds(shots.LastTook))
 	r.int("rdb_current_bgsave_time_sec", took(engine.SnapshotSave))
 	r.uint("rdb_saves", shots.Count)
+	r.uint("rdb_saves_consecutive_failures", shots.Failures)
 	r.zeros("rdb_last_cow_size", "rdb_last_load_keys_expired")
 	r.uint("rdb_last_load_keys_loaded", shots.Loaded)
 	r.bool("aof_enabled", state.Log)
@@ -271,10 +302,19 @@ func wholeSeconds(d time.Duration) int64 {
 	return int64(d.Seconds())
 }
 
-// threads lists the event loops, as Redis 8 lists its I/O threads.
+// threads lists the event loops, as Redis 8 lists its I/O threads. The commands are those of the shard with the loop's number.
 func (r *report) threads() {
-	for i, s := range r.e.Shards.Shards {
-		r.text("io_thread_"+strconv.Itoa(i), "commands="+strconv.FormatUint(s.Calls(), 10))
+	shards, loops := r.e.Shards.Shards, r.e.LoopLoads()
+	for i := range max(len(shards), len(loops)) {
+		var commands uint64
+		if i < len(shards) {
+			commands = shards[i].Calls()
+		}
+		var load engine.LoopLoad
+		if i < len(loops) {
+			load = loops[i]
+		}
+		fmt.Fprintf(r, "io_thread_%d:commands=%d,clients=%d,reads=%d,writes=%d\r\n", i, commands, load.Clients, load.Reads, load.Writes)
 	}
 }
 
@@ -303,6 +343,7 @@ func (r *report) stats() {
 	r.uint("sync_partial_ok", repl.PartialSyncs)
 	r.uint("sync_partial_err", repl.RefusedPartial)
 	r.uint("expired_subkeys", stats.ExpiredMembers)
+	r.uint("expired_fields", stats.ExpiredMembers)
 	r.uint("expired_keys", stats.Expired)
 	r.text("expired_stale_perc", "0.00")
 	r.zeros("expired_time_cap_reached_count", "expire_cycle_cpu_milliseconds")
@@ -348,10 +389,15 @@ func (r *report) stats() {
 	r.uint("reply_buffer_expands", loops.Expands)
 	r.uint("client_query_buffer_limit_disconnections", t.InputLimitClosed.Load())
 	r.uint("client_output_buffer_limit_disconnections", t.OutputLimitClosed.Load())
+	slow := e.Slowlog.Totals()
+	r.int("slowlog_commands_count", slow.Count)
+	r.float("slowlog_commands_time_ms_max", slow.Max.Seconds()*1000, 2)
+	r.float("slowlog_commands_time_ms_sum", slow.Sum.Seconds()*1000, 2)
 	r.uint("acl_access_denied_auth", t.AuthFailures.Load())
 	r.uint("acl_access_denied_cmd", t.CommandsDenied.Load())
 	r.uint("acl_access_denied_key", t.KeysDenied.Load())
 	r.uint("acl_access_denied_channel", t.ChannelsDenied.Load())
+	r.uint("acl_access_denied_db", t.DatabasesDenied.Load())
 	r.uint("acl_access_denied_tls_cert", t.CertificatesDenied.Load())
 }
 
@@ -397,8 +443,13 @@ func (r *report) commandStats() {
 		if s.Calls > 0 {
 			each = float64(s.Nanos) / 1000 / float64(s.Calls)
 		}
-		fmt.Fprintf(r, "cmdstat_%s:calls=%d,usec=%d,usec_per_call=%.2f,rejected_calls=%d,failed_calls=%d\r\n",
+		fmt.Fprintf(r, "cmdstat_%s:calls=%d,usec=%d,usec_per_call=%.2f,rejected_calls=%d,failed_calls=%d",
 			c.FullName(), s.Calls, s.Nanos/1000, each, s.Rejected, s.Failed)
+		if slow := r.e.Slowlog.TotalsOf(c); slow.Count > 0 {
+			fmt.Fprintf(r, ",slowlog_count=%d,slowlog_time_ms_sum=%.2f,slowlog_time_ms_max=%.2f",
+				slow.Count, slow.Sum.Seconds()*1000, slow.Max.Seconds()*1000)
+		}
+		r.WriteString("\r\n")
 	})
 }
 

@@ -5,12 +5,16 @@ import (
 	"strconv"
 	"strings"
 
+	"hyperkv/engine"
 	"hyperkv/internal/config"
 	"hyperkv/resp"
 )
 
-// notOfSite is the error of what would change the data of a site behind the back of its ledger.
-func notOfSite(what string) resp.Error {
+// refuseAtSite returns the error for a command whose changes would bypass the CRDT metadata, nil outside a site.
+func refuseAtSite(e *engine.Engine, what string) error {
+	if e.Sites() == nil {
+		return nil
+	}
 	return resp.Error("ERR " + what + " is not allowed on a site: its changes would not reach the others")
 }
 

@@ -10,7 +10,7 @@ var slowlog = engine.Command{
 	Summary: "Shows which commands took long.",
 	Since:   "2.2.12", Complexity: "Depends on the subcommand",
 	Subcommands: []engine.Command{{
-		Name: "GET", Arity: -2, Session: slowlogGet,
+		Name: "GET", Arity: -2, Session: slowlogGet, Databases: engine.DatabaseSpec{Every: true},
 		Flags:   engine.Admin | engine.Loading | engine.Stale,
 		Tips:    []string{"request_policy:all_nodes", "nondeterministic_output"},
 		Summary: "Answers entries of the slow log, the latest first.",
@@ -45,13 +45,20 @@ func slowlogGet(c *engine.Context) error {
 	case 3:
 		n, ok := resp.ParseInt(c.Args[2])
 		if !ok || n < -1 {
-			return resp.Error("ERR count should be greater than or equal to -1")
+			return errLogCount
 		}
 		count = n
 	default:
 		return subcommandSyntax(c)
 	}
-	entries := c.Engine.Slowlog.Get(int(min(count, 1<<31)))
+	return replyLogEntries(c, &c.Engine.Slowlog, count)
+}
+
+const errLogCount resp.Error = "ERR count should be greater than or equal to -1"
+
+// replyLogEntries answers the latest entries of a log: with their microseconds for the slow log, else with their bytes.
+func replyLogEntries(c *engine.Context, log *engine.Slowlog, count int64) error {
+	entries := log.Get(int(min(count, 1<<31)))
 	w := c.Reply
 	w.Array(len(entries))
 	for i := range entries {
@@ -59,7 +66,11 @@ func slowlogGet(c *engine.Context) error {
 		w.Array(6)
 		w.Int(e.ID)
 		w.Int(e.Time.Unix())
-		w.Int(e.Took.Microseconds())
+		if log == &c.Engine.Slowlog {
+			w.Int(e.Took.Microseconds())
+		} else {
+			w.Int(e.Bytes)
+		}
 		w.Bulks(e.Args...)
 		w.BulkString(e.Addr)
 		w.BulkString(e.Name)

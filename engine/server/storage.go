@@ -19,9 +19,19 @@ func (r *report) storage() {
 	}
 }
 
+const replicaCannotWait = "a replica must apply writes even while the backend process is down"
+
+// refuseWithExternalBackend is for commands whose work could not survive an outage of the backend process.
+func refuseWithExternalBackend(e *engine.Engine, command, why string) error {
+	if e.Config().StorageBackend != "external" {
+		return nil
+	}
+	return resp.Error("ERR " + command + " not allowed with storage_backend external: " + why)
+}
+
 var demoteRow = engine.Command{
 	Name: "DEMOTE", Arity: 2, Start: debugDemote, Flags: ofDebug | engine.NoMulti,
-	Summary: "Takes a checkpoint, and leaves all values to the storage backend that it can have.",
+	Summary: "Takes a checkpoint, and drops from memory all values that the storage backend can hold.",
 	Since:   "HyperKV 0.1.0", Complexity: "O(N) with the number of keys",
 }
 

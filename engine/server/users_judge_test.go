@@ -7,7 +7,6 @@ import (
 	"testing"
 
 	"hyperkv/engine/embedded"
-	"hyperkv/engine/users"
 	"hyperkv/internal/familykit"
 	"hyperkv/internal/testkit"
 	"hyperkv/resp"
@@ -30,6 +29,7 @@ func TestRandomUsersAgainstRedis(t *testing.T) {
 
 	commands := known(t, testkit.TranscriptCommands(t, testkit.TranscriptFolders(t, "..")...), theirs, ours)
 	names := both(texts(ask(t, theirs, "COMMAND", "LIST")), texts(ask(t, ours, "COMMAND", "LIST")))
+	categories := both(texts(ask(t, theirs, "ACL", "CAT")), texts(ask(t, ours, "ACL", "CAT")))
 	if len(commands) < 2000 || len(names) < 200 {
 		t.Fatalf("only %d commands with %d names", len(commands), len(names))
 	}
@@ -43,7 +43,7 @@ func TestRandomUsersAgainstRedis(t *testing.T) {
 		for i := range asked {
 			asked[i] = commands[r.IntN(len(commands))]
 		}
-		rules := append([]string{"ACL", "SETUSER", "u", "reset"}, randomRules(r, names, asked)...)
+		rules := append([]string{"ACL", "SETUSER", "u", "reset"}, randomRules(r, names, categories, asked)...)
 		want, got := testkit.Ask(t, theirs, rules...), testkit.Ask(t, ours, rules...)
 		if want != got {
 			t.Fatalf("%q: Redis %s, we %s", rules, want, got)
@@ -110,7 +110,7 @@ func both(a, b []string) (common []string) {
 }
 
 // randomRules makes rules that are about the commands which will be asked for.
-func randomRules(r *rand.Rand, names []string, asked [][]string) []string {
+func randomRules(r *rand.Rand, names, categories []string, asked [][]string) []string {
 	pick := func(from []string) string { return from[r.IntN(len(from))] }
 	pattern := func() string {
 		command := asked[r.IntN(len(asked))]
@@ -135,12 +135,13 @@ func randomRules(r *rand.Rand, names []string, asked [][]string) []string {
 		case 0:
 			return pick([]string{"+@all", "+@all", "-@all", "allkeys", "resetkeys", "allchannels", "resetchannels"})
 		case 1, 2:
-			return pick([]string{"+@", "+@", "-@"}) + pick(users.Categories)
+			return pick([]string{"+@", "+@", "-@"}) + pick(categories)
 		case 3, 4:
 			return pick([]string{"+", "-"}) + pick(names)
 		case 5:
 			command := asked[r.IntN(len(asked))]
-			if len(command) > 1 && !strings.ContainsAny(command[1], " \"'\\()\x00") {
+			// Redis accepts a first argument with white space, and then cannot load its own ACL file. We refuse it.
+			if len(command) > 1 && !strings.ContainsAny(command[1], " \t\n\v\f\r\"'\\()\x00") {
 				return "+" + command[0] + "|" + command[1]
 			}
 			return "+" + command[0]

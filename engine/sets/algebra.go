@@ -205,6 +205,7 @@ func stored(c *shard.Call, op operation, event string) error {
 		return err
 	}
 	e, root := result.Root()
+	c.DB.BeforeOverwrite(to, object.Set)
 	result.Fill(c.DB.Create(to, object.Set, e, root, 0))
 	c.Event(shard.EventSet, event, to)
 	return c.Reply.Int(int64(result.Len()))

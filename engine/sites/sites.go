@@ -3,6 +3,7 @@ package sites
 import (
 	"hyperkv/engine"
 	"hyperkv/engine/hyperloglog"
+	"hyperkv/engine/internal/datatype"
 	"hyperkv/engine/merging"
 	"hyperkv/internal/slot"
 	"hyperkv/resp"
@@ -27,28 +28,28 @@ var Family = engine.Family{Name: "crdt", Commands: []engine.Command{{
 }, {
 	Name: "CRDT.STATUS", Arity: 1, Session: status,
 	Flags: engine.Admin | engine.Loading | engine.Stale, Categories: "-crdt",
-	Summary: "Answers how this site is, and how it stands with each other one.",
+	Summary: "Returns the state of this site and of its replication with each other site.",
 	Since:   since, Complexity: "O(N) with the sites",
 }, {
 	Name: "CRDT.PAUSE", Arity: 2, Session: pause(true),
 	Flags: engine.Admin | engine.NoScript | engine.Loading | engine.Stale, Categories: "-crdt",
-	Summary: "Ends the links of this server with another site, until CRDT.RESUME or the next start.",
+	Summary: "Pauses replication with another site until CRDT.RESUME or a restart.",
 	Since:   since, Complexity: "O(1)", Syntax: "site:integer",
 }, {
 	Name: "CRDT.RESUME", Arity: 2, Session: pause(false),
 	Flags: engine.Admin | engine.NoScript | engine.Loading | engine.Stale, Categories: "-crdt",
-	Summary: "Lets the links with another site be made again.",
+	Summary: "Resumes replication with another site.",
 	Since:   since, Complexity: "O(1)", Syntax: "site:integer",
 }, {
 	Name: "CRDT.DIGEST", Arity: -1, Run: digest, Scope: engine.ScopeAll, Merge: engine.MergeSum,
 	Check: func(args [][]byte) error { _, err := partitionsOf(args); return err },
 	Flags: engine.Admin | engine.Read | engine.Long | engine.NoScript, Categories: "-crdt",
-	Summary: "Answers a sum of all keys, or of those of a partition, which is the same at sites that agree.",
+	Summary: "Returns a checksum of all keys or of one partition, which is equal at sites that have converged.",
 	Since:   since, Complexity: "O(N) with the dataset", Syntax: "[partition:integer]",
 }, {
 	Name: "CRDT.DEBUG", Arity: 2, Run: debug, Keys: engine.OneKey("RO access"),
 	Flags: engine.Admin | engine.Read | engine.NoScript, Categories: "-crdt",
-	Summary: "Answers what the ledger has of a key, in lines for people.",
+	Summary: "Returns the CRDT metadata of a key as readable lines.",
 	Since:   since, Complexity: "O(N) with the members that are not settled", Syntax: "key",
 }}}
 
@@ -83,15 +84,12 @@ func set(c *shard.Call) error {
 			return resp.ErrNotInteger
 		}
 		c.DB.LookupWrite(key)
+		c.DB.BeforeOverwrite(key, object.String)
 		c.DB.Set(key, values[0], 0)
 		c.Effect(wordSet, key, values[0])
 		c.Event(shard.EventString, "set", key)
 	}
 	return c.Reply.OK()
-}
-
-var typeNames = [...]string{
-	object.String: "lww", object.List: "sequence", object.Set: "orset", object.ZSet: "scoredset", object.Hash: "ormap", object.Stream: "stream",
 }
 
 // CRDT.TYPE key
@@ -108,7 +106,7 @@ func typeOf(c *shard.Call) error {
 			return c.Reply.Simple("hyperloglog")
 		}
 	}
-	return c.Reply.Simple(typeNames[e.Type()])
+	return c.Reply.Simple(datatype.Of(e.Type()).Members.Name)
 }
 
 // CRDT.STATUS

@@ -16,7 +16,7 @@ import (
 )
 
 // No Redis has these commands, so these transcripts have a folder of their own. What a site answers is tested in
-// package sitetest.
+// internal/systemtest/sites.
 func TestTranscripts(t *testing.T) {
 	testkit.RunTranscripts(t, "testdata/own/*.txt", familykit.Serve(t, map[string]string{"worker_threads": "3"},
 		sites.Family, text.Family, sets.Family, hashes.Family, hyperloglog.Family, keys.Family, server.Family, connection.Family))

@@ -6,6 +6,7 @@ import (
 
 	"hyperkv/engine/values"
 	"hyperkv/internal/clock"
+	"hyperkv/internal/longcopy"
 	"hyperkv/internal/rdb"
 	"hyperkv/shard"
 	"hyperkv/shard/keyspace"
@@ -55,24 +56,7 @@ type part struct {
 
 // Large implements shard.Taker.
 func (t *taker) Large(v *shard.Collection) bool {
-	switch v.Type() {
-	case object.List:
-		l := object.ListOf(v, t.limits)
-		return l.Len() >= t.o.Large
-	case object.Set:
-		s := object.SetOf(v, t.limits, timeless)
-		return s.Len() >= t.o.Large
-	case object.Hash:
-		h := object.HashOf(v, t.limits, timeless)
-		return h.Len() >= t.o.Large
-	case object.ZSet:
-		z := object.ZSetOf(v, t.limits)
-		return z.Len() >= t.o.Large
-	case object.Stream:
-		s := object.StreamOf(v, t.limits)
-		return s.Len() >= t.o.Large
-	}
-	return false
+	return v.Type().Layout().Len(v, t.limits, timeless) >= t.o.Large
 }
 
 // Begin implements shard.Taker.
@@ -209,16 +193,21 @@ func (t *taker) gather(p part) {
 		} else {
 			size += l.past.Bytes()
 		}
-		l.out = make([]byte, 0, size)
+		l.out = longcopy.Make(size)
 		if l.text != nil && !t.o.Compress {
-			w := t.writer()
-			t.head(l, w)
-			w.Type(rdb.TypeString)
-			w.Length(uint64(l.text.Len()))
-			l.out = append(l.out, w.Take([]byte{})...)
+			l.out = append(l.out, t.textHead(l)...)
 		}
 	}
-	l.out = append(l.out, p.bytes...)
+	l.out = longcopy.Append(l.out, p.bytes)
+}
+
+// textHead is what stands before the bytes of a string that is not compressed.
+func (t *taker) textHead(l *large) []byte {
+	w := t.writer()
+	t.head(l, w)
+	w.Type(rdb.TypeString)
+	w.Length(uint64(l.text.Len()))
+	return w.Take([]byte{})
 }
 
 // headBytes is more than stands before most values.

@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"hyperkv/engine"
-	"hyperkv/engine/values"
+	"hyperkv/engine/internal/datatype"
 	"hyperkv/internal/rdb"
 	"hyperkv/resp"
 	"hyperkv/shard"
@@ -22,7 +22,7 @@ type Loader struct {
 
 	client shard.Client
 	reply  resp.Writer
-	build  values.Builder
+	build  datatype.Builder
 	args   [2][]byte
 }
 

@@ -8,8 +8,17 @@ import (
 )
 
 // Copy is the dataset of the call's shards, all of whose turns are held, in native blocks
-// by shard. Other cuts may be under way.
+// by shard. Other cuts may be under way. It panics where TryCopy returns an error.
 func Copy(c *shard.Call) [][]Block {
+	all, err := TryCopy(c)
+	if err != nil {
+		panic(err)
+	}
+	return all
+}
+
+// TryCopy is Copy for a server with a storage backend, from which a value may be unreadable.
+func TryCopy(c *shard.Call) (_ [][]Block, err error) {
 	all := make([][]Block, len(c.Shards()))
 	client := shard.Client{NoTouch: true}
 	var reply resp.Writer
@@ -18,15 +27,17 @@ func Copy(c *shard.Call) [][]Block {
 		call.BeginClient(&client, &reply)
 		t := newTaker(s, c.Limits(), timeless, &Options{Native: true, Large: largeDefault})
 		t.unbounded = true
-		for number := range c.Databases() {
+		for number := 0; number < c.Databases() && err == nil; number++ {
 			call.Begin(number, nil)
-			call.DB.EachValue(s, func(e keyspace.Entry, v *shard.Collection) { t.Take(number, e, v) })
+			err = call.DB.TryEachValue(s, func(e keyspace.Entry, v *shard.Collection) { t.Take(number, e, v) })
 		}
 		call.EndClient()
-		t.end()
+		if t.end(); err != nil {
+			return nil, err
+		}
 		all[i] = t.ready
 	}
-	return all
+	return all, nil
 }
 
 // Replace empties the dataset of the call's shards, all of whose turns are held, and loads

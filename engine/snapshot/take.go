@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"log/slog"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"hyperkv/engine"
@@ -19,6 +21,8 @@ import (
 type Block struct {
 	Bytes []byte
 	Keys  int
+	// AnnexesLeftOut marks the last block of a snapshot in which streams have lost their annexes. It has no keys.
+	AnnexesLeftOut bool
 
 	large *large // that is still to become Bytes
 }
@@ -34,6 +38,8 @@ type Options struct {
 	// Native keeps what only HyperKV understands; without it the blocks are of the RDB
 	// version that Redis 7.0 reads, and what has expired is left out.
 	Native bool
+	// StreamAnnexes keeps the idempotent IDs and released entries of streams, which Redis 8.8 reads, without Native.
+	StreamAnnexes bool
 	// Ledger takes that of a site too, for what the site itself is to load.
 	Ledger bool
 	// Fields is the form of hashes whose fields expire (rdb.Writer.Fields); 0 for the default.
@@ -97,6 +103,7 @@ type Cut struct {
 	libraries Block
 	view      shard.View // nil without a backend
 	failed    error      // why there is none
+	log       *slog.Logger
 }
 
 // Begin is the first half of Take, and Store has to follow. The caller holds the engine's Cutting for both.
@@ -107,7 +114,7 @@ func Begin(e *engine.Engine, o Options) *Cut {
 	if o.Large == 0 {
 		o.Large = largeDefault
 	}
-	cut := new(Cut)
+	cut := &Cut{log: e.Log}
 	e.Shards.NewExclusive(o.Shards...).Run(o.Waits, func(c *shard.Call) {
 		now := int64(timeless)
 		if !o.Native {
@@ -173,7 +180,10 @@ func (c *Cut) Store(ctx context.Context, sink Sink) (keys uint64, err error) {
 			err = errs[i]
 		}
 	}
-	return keys, cmp.Or(c.failed, err)
+	if err = cmp.Or(c.failed, err); err == nil {
+		err = c.tellAnnexesLeftOut(sink)
+	}
+	return keys, err
 }
 
 // librariesOf is a block with the libraries of functions, empty if there are none.
@@ -211,6 +221,8 @@ type taker struct {
 	stubBytes int // of their values
 	// unbounded says that all of it is to stay in memory.
 	unbounded bool
+	// annexesLeftOut counts streams. It is atomic because run writes values outside the turn.
+	annexesLeftOut atomic.Int64
 }
 
 func newTaker(s *shard.Shard, limits *object.Limits, now int64, o *Options) *taker {
@@ -228,6 +240,10 @@ func (t *taker) writer() *rdb.Writer {
 	if t.o.Fields != 0 {
 		w.Fields(t.o.Fields)
 	}
+	if t.o.StreamAnnexes {
+		w.KeepAnnexes()
+	}
+	w.OnAnnexLeftOut(func() { t.annexesLeftOut.Add(1) })
 	return w
 }
 
@@ -317,9 +333,10 @@ func (t *taker) recycle(blocks []Block, parts []part) {
 
 // run takes slice after slice, and stores what was taken in between.
 func (t *taker) run(ctx context.Context, p *pace, view shard.ValueReader, sink Sink) (err error) {
+	out := outlet{sink: sink, shard: t.shard.Index}
 	store := func(b Block) error {
 		t.total += uint64(b.Keys)
-		return sink.Write(t.shard.Index, b)
+		return out.write(b)
 	}
 	fromDisk := stubWriter{view: view, taker: newTaker(t.shard, t.limits, t.now, t.o)}
 	fromDisk.taker.unbounded = true
@@ -328,7 +345,10 @@ func (t *taker) run(ctx context.Context, p *pace, view shard.ValueReader, sink S
 	var blocks []Block
 	var parts []part
 	for more := true; more; {
-		start, turn := p.begin()
+		start, turn := int64(0), false
+		if out.open == nil { // otherwise a shard that waits for the sink may have the pace's turn
+			start, turn = p.begin()
+		}
 		t.shard.Do(func() {
 			t.recycle(blocks, parts)
 			if err != nil || ctx.Err() != nil {
@@ -348,10 +368,17 @@ func (t *taker) run(ctx context.Context, p *pace, view shard.ValueReader, sink S
 			}
 		})
 		for i := range parts {
-			t.gather(parts[i])
+			if !out.streams(t, parts[i].of) {
+				t.gather(parts[i])
+			} else if err == nil {
+				err = out.stream(t, parts[i])
+			}
 		}
 		for i := range blocks {
-			if l := blocks[i].large; l != nil && err == nil {
+			if l := blocks[i].large; l != nil && out.streams(t, l) {
+				t.total++
+				continue
+			} else if l != nil && err == nil {
 				blocks[i].Bytes, blocks[i].large = t.bytes(l), nil
 			}
 			if err == nil {
@@ -365,8 +392,5 @@ func (t *taker) run(ctx context.Context, p *pace, view shard.ValueReader, sink S
 			t.o.Pause()
 		}
 	}
-	if err == nil {
-		err = ctx.Err()
-	}
-	return err
+	return cmp.Or(err, ctx.Err(), out.abandon())
 }

@@ -2,7 +2,6 @@ package sorting
 
 import (
 	"bytes"
-	"math"
 	"slices"
 
 	"hyperkv/engine"
@@ -59,7 +58,7 @@ func run(c *shard.Call, readOnly bool) error {
 	if err != nil {
 		return err
 	}
-	if c.Set().Router.Partitioned() {
+	if !c.Set().SpansShards() {
 		if err := o.leavesSlot(c.Key()); err != nil {
 			return err
 		}
@@ -232,7 +231,8 @@ func (s *sorter) weigh() error {
 }
 
 // score reads a number to sort by as C does: an empty text is 0, space may stand
-// before a number, and a zero byte ends it.
+// before a number, and a zero byte ends it. Redis 8 refuses these three, but a Redis 7 primary
+// replicates SORT STORE as the command, so a replica has to take them.
 func score(text []byte) (float64, bool) {
 	if n, ok := resp.ParseInt(text); ok {
 		return float64(n), true
@@ -241,15 +241,8 @@ func score(text []byte) (float64, bool) {
 	if len(text) == 0 {
 		return 0, true
 	}
-	f, ok := resp.ParseFloat(bytes.TrimLeft(text, " \t\n\v\f\r"))
-	if f != 0 && math.Abs(f) < smallestNormal {
-		return 0, false // out of the range that has all digits
-	}
-	return f, ok
+	return resp.ParseFloat(bytes.TrimLeft(text, " \t\n\v\f\r"))
 }
-
-// smallestNormal is the smallest double that is not denormal.
-const smallestNormal = 0x1p-1022
 
 // compareWeights compares texts to sort by, nil for none; that there is one at all is heavier than
 // none, whatever it is.
@@ -335,6 +328,7 @@ func (s *sorter) store(to []byte) error {
 	}
 	limits := c.Limits()
 	encoding, root := object.EmptyList(limits)
+	c.DB.BeforeOverwrite(to, object.List)
 	list := object.ListOf(c.DB.Create(to, object.List, encoding, root, 0), limits)
 	list.Push(result, false)
 	if s.arbitrary && c.Recorded() {

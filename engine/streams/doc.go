@@ -18,6 +18,9 @@
 //	group.go     the table of commands on groups, XGROUP and XACK
 //	pending.go   XPENDING, XCLAIM, XAUTOCLAIM
 //	reference.go XDELEX and XACKDEL
+//	idempotent.go XADD's IDMP and IDMPAUTO, XCFGSET and XIDMPRECORD
+//	release.go   XNACK
+//	readclaim.go XREADGROUP's CLAIM
 //	info.go      XINFO
 //	id.go        IDs among the arguments and in replies
 package streams

@@ -16,7 +16,7 @@ var groups = []engine.Command{{
 	Subcommands: []engine.Command{{
 		Name: "CREATE", Arity: -5, Run: xgroupCreate,
 		Keys: engine.KeyAt(2, "RW insert"), Flags: engine.Write | engine.DenyOOM,
-		Summary: "Makes a group that reads what is behind an ID.",
+		Summary: "Creates a consumer group that reads the entries after an ID.",
 		Since:   "5.0.0", Complexity: "O(1)",
 		Syntax:  "key group id-selector(id:string | $) [MKSTREAM] [ENTRIESREAD entriesread:integer]",
 		History: []string{"7.0.0: Added the `entries_read` named argument."},
@@ -41,7 +41,7 @@ var groups = []engine.Command{{
 	}, {
 		Name: "DELCONSUMER", Arity: 5, Run: xgroupDelConsumer,
 		Keys: engine.KeyAt(2, "RW delete"), Flags: engine.Write,
-		Summary: "Removes a consumer of a group, with all that is pending for it.",
+		Summary: "Removes a consumer and its pending entries from a group.",
 		Since:   "5.0.0", Complexity: "O(1)", Syntax: "key group consumer",
 	}},
 }, {
@@ -53,7 +53,7 @@ var groups = []engine.Command{{
 	Complexity: "For each stream mentioned: O(M) with M being the number of elements returned. If M is constant (e.g. always " +
 		"asking for the first 10 elements with COUNT), you can consider it O(1). On the other side when XREADGROUP blocks, " +
 		"XADD will pay the O(N) time in order to serve the N clients blocked on the stream getting new data.",
-	Syntax: "GROUP group-block(group consumer) [COUNT count] [BLOCK milliseconds] [NOACK] " +
+	Syntax: "GROUP group-block(group consumer) [COUNT count] [BLOCK milliseconds] [CLAIM min-idle-time:integer] [NOACK] " +
 		"STREAMS streams(key [key ...] id [id ...])",
 }, {
 	Name: "XACK", Arity: -4, Run: xack,
@@ -62,15 +62,21 @@ var groups = []engine.Command{{
 	Since:   "5.0.0", Complexity: "O(1) for each message ID processed.",
 	Syntax: "key group id [id ...]",
 }, {
+	Name: "XNACK", Arity: -7, Run: xnack, Level: annexLevel,
+	Keys: engine.OneKey("RW update"), Flags: engine.Write | engine.Fast,
+	Summary: "Gives pending entries back to their group, so that any consumer can claim them at once.",
+	Since:   "8.8.0", Complexity: "O(1) for each entry ID processed.",
+	Syntax: "key group mode(SILENT | FAIL | FATAL) IDS ids(numids:integer id [id ...]) [RETRYCOUNT count] [FORCE]",
+}, {
 	Name: "XACKDEL", Arity: -6, Run: xackdel,
-	Keys: engine.OneKey("RW delete"), Flags: engine.Write | engine.Fast,
+	Keys: engine.OneKey("RW update delete"), Flags: engine.Write | engine.Fast,
 	Summary: "Acknowledges entries that are pending in a group, and deletes them.",
 	Since:   "8.2.0", Complexity: "O(1) for each entry ID processed.",
 	Syntax: "key group condition[KEEPREF | DELREF | ACKED] IDS ids(numids:integer id [id ...])",
 }, {
 	Name: "XPENDING", Arity: -3, Run: xpending,
 	Keys: engine.OneKey("RO access"), Flags: engine.Read,
-	Summary: "Answers what is pending in a group, in short or one by one.",
+	Summary: "Returns the pending entries of a consumer group, as a summary or in detail.",
 	Since:   "5.0.0",
 	Complexity: "O(N) with N being the number of elements returned, so asking for a small fixed number of entries per call is " +
 		"O(1). O(M), where M is the total number of entries scanned when used with the IDLE filter. When the command returns " +
@@ -99,6 +105,7 @@ var groups = []engine.Command{{
 
 var (
 	wordXGroup         = []byte("XGROUP")
+	wordMkStream       = []byte("MKSTREAM")
 	wordSetID          = []byte("SETID")
 	wordEntriesRead    = []byte("ENTRIESREAD")
 	wordCreateConsumer = []byte("CREATECONSUMER")
@@ -148,6 +155,16 @@ func (o *groupOptions) parse(c *shard.Call, creates bool) error {
 	return nil
 }
 
+// limit lowers the count of entries read to the count of entries added, and reports whether it did. A log of HyperKV's
+// own gives the very state that it was made of.
+func (o *groupOptions) limit(c *shard.Call, s *object.StreamView) bool {
+	if o.read <= s.Added() || c.Exact() {
+		return false
+	}
+	o.read = s.Added()
+	return true
+}
+
 // openGroup is the stream and the group that a subcommand of XGROUP names.
 func openGroup(c *shard.Call, s *object.StreamView) (g object.StreamGroup, err error) {
 	var found bool
@@ -195,6 +212,9 @@ func xgroupCreate(c *shard.Call) error {
 	} else {
 		s = create(c, key)
 	}
+	if o.limit(c, &s) {
+		c.Effect(wordXGroup, c.Args[1], key, name, idText(c, last), wordMkStream, wordEntriesRead, c.Int(o.read))
+	}
 	s.AddGroup(name, last, o.read)
 	c.Event(shard.EventStream, "xgroup-create", key)
 	return c.Reply.OK()
@@ -220,9 +240,10 @@ func xgroupSetID(c *shard.Call) error {
 			return err
 		}
 	}
+	limited := o.limit(c, &s)
 	g.SetRead(last, o.read)
 	// A log of Redis or a primary may have counted wrongly.
-	if c.Client.Session == nil && !c.Exact() && g.Recount() {
+	if c.Client.Session == nil && !c.Exact() && g.Recount() || limited {
 		c.Effect(wordXGroup, wordSetID, c.Args[2], c.Args[3], idText(c, last), wordEntriesRead, c.Int(g.Read()))
 	}
 	c.Event(shard.EventStream, "xgroup-setid", c.Args[2])

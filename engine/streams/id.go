@@ -165,6 +165,10 @@ func replyID(w *resp.Writer, id object.StreamID) error {
 // replyEntry answers an entry.
 func replyEntry(w *resp.Writer, e *object.StreamEntry) {
 	w.Array(2)
+	replyIDAndFields(w, e)
+}
+
+func replyIDAndFields(w *resp.Writer, e *object.StreamEntry) {
 	replyID(w, e.ID)
 	w.Array(2 * e.Len())
 	e.Each(func(field, value object.Element) {

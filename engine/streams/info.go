@@ -27,12 +27,14 @@ var info = engine.Command{
 	}, {
 		Name: "STREAM", Arity: -3, Run: xinfoStream,
 		Keys: engine.KeyAt(2, "RO access"), Flags: engine.Read,
-		Summary: "Answers what is known of a stream.",
+		Summary: "Returns information about a stream.",
 		Since:   "5.0.0", Complexity: "O(1)", Syntax: "key full-block[FULL [COUNT count]]",
 		History: []string{
 			"6.0.0: Added the `FULL` modifier.",
 			"7.0.0: Added the `max-deleted-entry-id`, `entries-added`, `recorded-first-entry-id`, `entries-read` and `lag` fields",
 			"7.2.0: Added the `active-time` field, and changed the meaning of `seen-time`.",
+			"8.6.0: Added the fields about idempotent IDs, from `idmp-duration` to `iids-duplicates`.",
+			"8.8.0: Added the `nacked-count` field of each group to `FULL`.",
 		},
 	}},
 }
@@ -145,9 +147,9 @@ func xinfoStream(c *shard.Call) error {
 	}
 	w := c.Reply
 	if full {
-		w.Map(9)
+		w.Map(9 + idempotencyFields)
 	} else {
-		w.Map(10)
+		w.Map(10 + idempotencyFields)
 	}
 	blocks := int64(s.Blocks())
 	w.BulkString("length")
@@ -164,6 +166,7 @@ func xinfoStream(c *shard.Call) error {
 	w.Int(s.Added())
 	w.BulkString("recorded-first-entry-id")
 	replyID(w, s.FirstID())
+	replyIdempotency(c, &s)
 	if full {
 		w.BulkString("entries")
 		at, n := w.Deferred(), int64(0)
@@ -200,19 +203,21 @@ func replyOrNull(w *resp.Writer, s *object.StreamView, id object.StreamID) {
 // replyFullGroup answers a group with the first of what is pending, and its
 // consumers with theirs; a count of 0 is all.
 func replyFullGroup(w *resp.Writer, g *object.StreamGroup, count int64) {
-	w.Map(7)
+	w.Map(8)
 	w.BulkString("name")
 	w.Bulk(g.Name())
 	replyProgress(w, g)
 	w.BulkString("pel-count")
 	w.Int(int64(g.Pending()))
+	w.BulkString("nacked-count")
+	w.Int(int64(g.Released()))
 	w.BulkString("pending")
 	at, n := w.Deferred(), int64(0)
 	g.EachPending(object.StreamID{}, func(p *object.StreamPending) bool {
 		w.Array(4)
 		replyID(w, p.ID)
-		w.Bulk(g.ConsumerOf(p).Name())
-		w.Int(p.Time)
+		w.Bulk(consumerName(g, p))
+		w.Int(p.DeliveredAt())
 		w.Int(p.Count)
 		n++
 		return n != count

@@ -90,16 +90,20 @@ func (q *pendingQuery) reply(c *shard.Call, g *object.StreamGroup) error {
 				return false
 			}
 			idle := c.Clock - p.Time
-			if q.minIdle != 0 && idle < q.minIdle {
+			if q.minIdle != 0 && idle < q.minIdle && !p.Released() {
 				return true
 			}
 			w.Array(4)
 			replyID(w, p.ID)
 			if name == nil || number != p.Consumer {
-				name, number = g.ConsumerOf(p).Name(), p.Consumer
+				name, number = consumerName(g, p), p.Consumer
 			}
 			w.Bulk(name)
-			w.Int(max(idle, 0))
+			if p.Released() {
+				w.Int(-1)
+			} else {
+				w.Int(max(idle, 0))
+			}
 			w.Int(p.Count)
 			n++
 			return n < q.count
@@ -107,6 +111,14 @@ func (q *pendingQuery) reply(c *shard.Call, g *object.StreamGroup) error {
 	}
 	w.SetArray(at, int(n))
 	return nil
+}
+
+// consumerName is the name of the consumer of a pending entry, and empty for a released entry.
+func consumerName(g *object.StreamGroup, p *object.StreamPending) []byte {
+	if p.Released() {
+		return []byte{}
+	}
+	return g.ConsumerOf(p).Name()
 }
 
 // replyPendingSummary answers how much is pending, from where to where, and for whom.
@@ -315,7 +327,7 @@ func newClaims(c *shard.Call, g *object.StreamGroup, minIdle int64) *claims {
 
 // idle tells whether something has been pending for long enough.
 func (d *claims) idle(p *object.StreamPending) bool {
-	return d.minIdle == 0 || d.c.Clock-p.Time >= d.minIdle
+	return d.minIdle == 0 || p.Released() || d.c.Clock-p.Time >= d.minIdle
 }
 
 var wordXAck = []byte("XACK")

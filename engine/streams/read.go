@@ -2,6 +2,7 @@ package streams
 
 import (
 	"bytes"
+	"fmt"
 	"slices"
 
 	"hyperkv/resp"
@@ -14,7 +15,7 @@ import (
 func streamKeys(args [][]byte) (keys []int, err error) {
 	for i := 1; i < len(args); i++ {
 		switch arg := args[i]; {
-		case resp.WordIs(arg, "BLOCK"), resp.WordIs(arg, "COUNT"):
+		case resp.WordIs(arg, "BLOCK"), resp.WordIs(arg, "COUNT"), resp.WordIs(arg, "CLAIM"):
 			i++
 		case resp.WordIs(arg, "GROUP"):
 			i += 2
@@ -47,7 +48,7 @@ func waits(args [][]byte) bool {
 }
 
 const (
-	errUnbalancedRead  resp.Error = "ERR Unbalanced 'xread' list of streams: for each stream key an ID or '$' must be specified."
+	errUnbalancedRead  resp.Error = "ERR Unbalanced 'xread' list of streams: for each stream key an ID, '+', or '$' must be specified."
 	errUnbalancedGroup resp.Error = "ERR Unbalanced 'xreadgroup' list of streams: for each stream key an ID or '>' must be specified."
 	errGroupOption     resp.Error = "ERR The GROUP option is only supported by XREADGROUP. You called XREAD instead."
 	errNoAckOption     resp.Error = "ERR The NOACK option is only supported by XREADGROUP. You called XREAD instead."
@@ -62,6 +63,9 @@ type reading struct {
 	group, consumer []byte // nil for XREAD
 	noAck           bool
 	count           int64 // 0 for any number
+	claims          bool  // CLAIM, with minIdle
+	minIdle         int64
+	retryMillis     int64 // with claims, after how long a wait runs the command again
 	blocks          bool
 	until           int64
 	first           int // position of the first key
@@ -108,6 +112,11 @@ func (r *reading) parse(c *shard.Call, grouped bool) error {
 				return resp.ErrNotInteger
 			}
 			r.count = max(n, 0)
+		case resp.WordIs(arg, "CLAIM") && more > 0:
+			i++
+			if err := r.parseClaim(args[i], grouped); err != nil {
+				return err
+			}
 		case resp.WordIs(arg, "STREAMS") && more > 0:
 			if more%2 != 0 {
 				if grouped {
@@ -239,28 +248,33 @@ func xread(c *shard.Call) error {
 	if !r.blocks {
 		return c.Reply.NullArray()
 	}
-	w := r.wait(c)
+	w := r.wait(c, func(i int) []byte { return r.from(i).Append(nil) })
 	if waitsForNew {
 		// What is new has to be newer than what there is now.
 		w.Args = append([][]byte(nil), c.Args...)
 		for i := range r.streams {
 			if string(text(r.id(c, i))) == "$" {
-				w.Args[r.first+r.streams+i] = r.from(i).Append(nil)
+				w.Args[r.first+r.streams+i] = w.Conditions[i]
 			}
 		}
 	}
 	return c.Block(w)
 }
 
-// wait is the wait for an entry in one of the streams.
-func (r *reading) wait(c *shard.Call) shard.Wait {
+// wait is the wait for an entry in one of the streams. condition says which entries of a stream would
+// end it: those behind an ID, or those that a group has not read.
+func (r *reading) wait(c *shard.Call, condition func(stream int) []byte) shard.Wait {
+	conditions := make([][]byte, r.streams)
+	for i := range conditions {
+		conditions[i] = condition(i)
+	}
 	return shard.Wait{
-		Keys: r.keys(c), Type: object.Stream, Until: r.until,
+		Keys: r.keys(c), Type: object.Stream, Conditions: conditions, Until: r.until,
 		TimedOut: func(w *resp.Writer) error { return w.NullArray() },
 	}
 }
 
-// XREADGROUP GROUP group consumer [COUNT count] [BLOCK milliseconds] [NOACK]
+// XREADGROUP GROUP group consumer [COUNT count] [BLOCK milliseconds] [CLAIM min-idle-time] [NOACK]
 // STREAMS key [key ...] id [id ...]
 //
 // ">", which is the same as the last ID there can be, stands for what the group has
@@ -273,6 +287,7 @@ func xreadgroup(c *shard.Call) error {
 		return err
 	}
 	waits := r.blocks
+	r.retryMillis = min(max(r.minIdle, claimRetryMillisMin), claimRetryMillisMax)
 	var s object.StreamView
 	var g object.StreamGroup
 	for i := range r.streams {
@@ -300,12 +315,19 @@ func xreadgroup(c *shard.Call) error {
 				return err
 			}
 		}
-		waits = waits && r.fresh(i) && !unread(&s, &g)
+		waits = waits && r.fresh(i) && !unread(&s, &g) && len(r.claimable(c, &g, 1)) == 0
 	}
 	if waits {
 		r.see(c)
-		w := r.wait(c)
+		condition := r.group
+		if r.claims {
+			condition = fmt.Appendf(nil, "%s\x00CLAIM %d", r.group, r.minIdle)
+		}
+		w := r.wait(c, func(int) []byte { return condition })
 		w.Deletion = true
+		if r.claims {
+			w.RetryMillis = r.retryMillis
+		}
 		return c.Block(w)
 	}
 	reply := replies{w: c.Reply}
@@ -325,10 +347,16 @@ func xreadgroup(c *shard.Call) error {
 			reply.begin(key)
 			r.history(&d, &s, *r.from(i))
 			c.CountChanges(1)
-		case unread(&s, &g):
-			reply.begin(key)
-			r.deliver(&d, &s)
-			c.CountChanges(1)
+		default:
+			var claimed []object.StreamPending
+			if r.claims && !reply.repeats(c, r.keys(c)[:i], key) {
+				claimed = r.claimable(c, &g, r.count)
+			}
+			if len(claimed) > 0 || unread(&s, &g) {
+				reply.begin(key)
+				r.deliver(&d, &s, claimed)
+				c.CountChanges(1)
+			}
 		}
 	}
 	if reply.end() {
@@ -354,16 +382,25 @@ func unread(s *object.StreamView, g *object.StreamGroup) bool {
 	return s.Len() > 0 && g.LastID().Less(s.LastEntryID())
 }
 
-// deliver answers what the group has not read, which becomes pending for the
-// consumer unless it needs no acknowledgement.
-func (r *reading) deliver(d *delivery, s *object.StreamView) {
+// deliver answers the claimed entries, and then what the group has not read, which becomes
+// pending for the consumer unless it needs no acknowledgement.
+func (r *reading) deliver(d *delivery, s *object.StreamView, claimed []object.StreamPending) {
 	w := d.c.Reply
-	at, n := w.Deferred(), int64(0)
+	at, n := w.Deferred(), int64(len(claimed))
+	if d.claim(s, claimed); n > 0 && (n == r.count || !unread(s, d.group)) {
+		w.SetArray(at, int(n))
+		d.flush()
+		return
+	}
 	// Delivering changes only the group, never the entries.
 	from, _ := d.group.LastID().Next()
 	s.Range(from, object.MaxStreamID, func(e *object.StreamEntry) bool {
 		d.group.Deliver(e.ID)
-		replyEntry(w, e)
+		if r.claims {
+			replyClaimedEntry(w, e, 0, 0)
+		} else {
+			replyEntry(w, e)
+		}
 		if !r.noAck {
 			d.add(e.ID, d.c.Clock, 1)
 			d.to.SetActive(d.c.Clock)

@@ -163,10 +163,10 @@ func xackdel(c *shard.Call) error {
 		}
 		acknowledged = append(acknowledged, idText(c, id))
 		code := d.remove(c, &s, id)
+		deleted = deleted || code == codeDeleted
 		if code == codeMissing {
 			code = codeDeleted // it was gone before, and nothing refers to it here
 		}
-		deleted = deleted || code == codeDeleted
 		w.Int(code)
 	}
 	if n := len(acknowledged) - 3; n > 0 {

@@ -13,17 +13,19 @@ import (
 var Family = engine.Family{Name: "stream", Commands: append(append(entries, groups...), info)}
 
 var entries = []engine.Command{{
-	Name: "XADD", Arity: -5, Run: xadd,
+	Name: "XADD", Arity: -5, Run: xadd, Level: xaddLevel,
 	Keys: engine.OneKey("RW update"), Flags: engine.Write | engine.DenyOOM | engine.Fast,
 	Summary: "Adds an entry to a stream, which is created if it is not there.",
 	Since:   "5.0.0", Complexity: "O(1) when adding a new entry, O(N) when trimming where N being the number of entries evicted.",
 	Syntax: "key [NOMKSTREAM] references[KEEPREF | DELREF | ACKED] " +
+		"idmp[IDMPAUTO pid | IDMP idmp(pid iid)] " +
 		"trim[strategy(MAXLEN | MINID) operator[= | ~] threshold:string [LIMIT count]] " +
 		"id-selector(* | id:string) data(field value) [(field value) ...]",
 	History: []string{
 		"6.2.0: Added the `NOMKSTREAM` option, `MINID` trimming strategy and the `LIMIT` option.",
 		"7.0.0: Added support for the `<ms>-*` explicit ID form.",
 		"8.2.0: Added the `KEEPREF`, `DELREF` and `ACKED` options.",
+		"8.6.0: Added the `IDMP` and `IDMPAUTO` options.",
 	},
 	Tips: []string{"nondeterministic_output"},
 }, {
@@ -63,7 +65,7 @@ var entries = []engine.Command{{
 }, {
 	Name: "XDELEX", Arity: -5, Run: xdelex,
 	Keys: engine.OneKey("RW delete"), Flags: engine.Write | engine.Fast,
-	Summary: "Deletes entries of a stream, with a say in what becomes of references to them.",
+	Summary: "Deletes entries of a stream, and optionally their references in consumer groups.",
 	Since:   "8.2.0", Complexity: "O(1) for each single item to delete in the stream, regardless of the stream size.",
 	Syntax: "key condition[KEEPREF | DELREF | ACKED] IDS ids(numids:integer id [id ...])",
 }, {
@@ -81,9 +83,21 @@ var entries = []engine.Command{{
 	},
 	Tips: []string{"nondeterministic_output"},
 }, {
+	Name: "XCFGSET", Arity: -2, Run: xcfgset, Level: annexLevel,
+	Keys: engine.OneKey("RW update"), Flags: engine.Write | engine.Fast,
+	Summary: "Sets how long a stream remembers idempotent IDs, and how many per producer.",
+	Since:   "8.6.0", Complexity: "O(1)",
+	Syntax: "key [IDMP-DURATION idmp-duration:integer] [IDMP-MAXSIZE idmp-maxsize:integer]",
+}, {
+	Name: "XIDMPRECORD", Arity: 5, Run: xidmprecord, Level: annexLevel,
+	Keys: engine.OneKey("RW update"), Flags: engine.Write | engine.DenyOOM | engine.Fast,
+	Summary: "Records a producer's idempotent ID for an existing entry; used by replication.",
+	Since:   "8.6.2", Complexity: "O(log N) with N being the number of idempotent IDs in the stream.",
+	Syntax: "key pid iid stream-id:string",
+}, {
 	Name: "XSETID", Arity: -3, Run: xsetid,
 	Keys: engine.OneKey("RW update"), Flags: engine.Write | engine.DenyOOM | engine.Fast,
-	Summary: "Sets the last ID of a stream, for what replicates it.",
+	Summary: "Sets the last ID of a stream; used by replication.",
 	Since:   "5.0.0", Complexity: "O(1)",
 	Syntax:  "key last-id:string [ENTRIESADDED entries-added:integer] [MAXDELETEDID max-deleted-id:string]",
 	History: []string{"7.0.0: Added the `entries_added` and `max_deleted_entry_id` arguments."},
@@ -134,7 +148,7 @@ const (
 	errSetIDOfSite resp.Error = "ERR XSETID cannot be merged between sites"
 )
 
-// XADD key [NOMKSTREAM] [trim] id field value [field value ...]
+// XADD key [NOMKSTREAM] [IDMPAUTO producer | IDMP producer iid] [trim] id field value [field value ...]
 func xadd(c *shard.Call) error {
 	var a addition
 	at, err := a.parse(c, true)
@@ -154,6 +168,20 @@ func xadd(c *shard.Call) error {
 	}
 	if !found && a.noStream {
 		return c.Reply.Null()
+	}
+	idempotent := a.idempotency.producer != nil
+	if idempotent {
+		if err := admitIdempotency(c); err != nil {
+			return err
+		}
+		if a.idempotency.iid == nil {
+			a.idempotency.iid = contentIID(c, pairs)
+		}
+		if found {
+			if first, is := a.duplicate(c, &s); is {
+				return replyID(c.Reply, first)
+			}
+		}
 	}
 	last := object.StreamID{}
 	if found {
@@ -198,7 +226,7 @@ func xadd(c *shard.Call) error {
 		trimmed = trim(c, s, &a.trim) > 0
 	}
 	name := idText(c, id)
-	if c.Recorded() && (!a.idGiven || !a.seqGiven || a.trim.Approx) {
+	if c.Recorded() && (!a.idGiven || !a.seqGiven || a.trim.Approx || idempotent) {
 		var space [16][]byte
 		effect := append(space[:0], wordXAdd, c.Key())
 		if trimmed {
@@ -206,6 +234,12 @@ func xadd(c *shard.Call) error {
 		}
 		effect = append(effect, name)
 		c.Effect(append(effect, pairs...)...)
+	}
+	if idempotent {
+		if a.trims { // which has outdated the view
+			s, _, _ = openForWrite(c, c.Key())
+		}
+		a.idempotency.remember(c, &s, id)
 	}
 	return c.Reply.Bulk(name)
 }

@@ -75,6 +75,17 @@ func TestEffectsAndEvents(t *testing.T) {
 		{read, "XDELEX s ACKED IDS 1 1-1", nil, nil},
 		{read, "XACKDEL s g ACKED IDS 1 1-1", []string{"XACK s g 1-1", "XDEL s 1-1"}, []string{"t xdel s"}},
 		{read, "XACKDEL s g IDS 1 9-9", nil, nil},
+		{read + "XDEL s 1-1", "XACKDEL s g IDS 1 1-1", []string{"XACK s g 1-1"}, nil},
+		{group, "XGROUP SETID s g 1 ENTRIESREAD 9", []string{"XGROUP SETID s g 1-0 ENTRIESREAD 3"}, []string{"t xgroup-setid s"}},
+		{read, "XNACK s g FAIL IDS 1 1-1", []string{"XNACK s g FAIL IDS 1 1-1"}, nil},
+		{read, "XNACK s g FAIL IDS 1 9-9", nil, nil},
+
+		{"", "XADD s IDMP p i * a b", []string{
+			"XADD s 5000-0 a b", "XCFGSET s IDMP-DURATION 100 IDMP-MAXSIZE 100", "XIDMPRECORD s p i 5000-0",
+		}, []string{"t xadd s"}},
+		{"XADD s IDMP p i * a b", "XADD s IDMP p j * a b", []string{"XADD s 5000-1 a b", "XIDMPRECORD s p j 5000-1"}, []string{"t xadd s"}},
+		{"XADD s IDMP p i * a b", "XADD s IDMP p i * a b", []string{"XIDMPRECORD s p i 5000-0"}, nil},
+		{"XADD s IDMP p i * a b", "XIDMPRECORD s p i 5000-0", nil, nil},
 	} {
 		h := familykit.NewHandlers(t, familykit.Options{Clock: clock.NewManual(5000), Record: true}, streams.Family)
 		c := h.Client(t)

@@ -15,6 +15,8 @@ type addition struct {
 	trims     bool
 	trim      trimming
 	refsGiven bool
+
+	idempotency idempotency
 }
 
 const (
@@ -78,6 +80,15 @@ loop:
 			limitGiven = true
 		case adds && resp.WordIs(arg, "NOMKSTREAM"):
 			a.noStream = true
+		case adds && resp.WordIs(arg, "IDMPAUTO") && more >= 1, adds && resp.WordIs(arg, "IDMP") && more >= 2:
+			n := 1
+			if resp.WordIs(arg, "IDMP") {
+				n = 2
+			}
+			if err := a.idempotency.parse(args[at+1:][:n]); err != nil {
+				return 0, err
+			}
+			at += n
 		case isReferences(arg):
 			if a.refsGiven {
 				return 0, resp.ErrSyntax
@@ -86,6 +97,9 @@ loop:
 		case adds:
 			if a.id, a.seqGiven, err = parseNewID(arg); err != nil {
 				return 0, err
+			}
+			if a.idempotency.producer != nil && !replayed(c) {
+				return 0, errIDMPExplicitID
 			}
 			a.idGiven = true
 			break loop

@@ -63,6 +63,7 @@ func setWith(c *shard.Call) error {
 		if o.expiry == shard.KeepDeadline && e.Exists() {
 			at = e.Deadline()
 		}
+		c.DB.BeforeOverwrite(key, object.String)
 		c.DB.Set(key, value, at)
 		c.Event(shard.EventString, "set", key)
 		if at != 0 {
@@ -182,6 +183,7 @@ func msetex(c *shard.Call) error {
 					at = e.Deadline()
 				}
 			}
+			c.DB.BeforeOverwrite(key, object.String)
 			c.DB.Set(key, value, at)
 			c.Event(shard.EventString, "set", key)
 			if at != 0 {

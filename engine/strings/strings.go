@@ -2,9 +2,11 @@ package strings
 
 import (
 	"hyperkv/engine"
+	"hyperkv/internal/longcopy"
 	"hyperkv/resp"
 	"hyperkv/shard"
 	"hyperkv/shard/keyspace"
+	"hyperkv/shard/object"
 )
 
 // Family is the table of the commands on strings.
@@ -21,7 +23,7 @@ var Family = engine.Family{Name: "string", Commands: []engine.Command{{
 }, {
 	Name: "SET", Arity: -3, Run: set,
 	Flags: engine.Write | engine.DenyOOM | engine.Shallow, Deep: setReads, Keys: engine.OneKey("RW access update variable_flags"), Access: setAccess,
-	Summary: "Makes a key hold a string, whatever it held before, if a condition allows it.",
+	Summary: "Sets a key to a string, replacing a value of any type, optionally under a condition.",
 	Since:   "1.0.0", Complexity: "O(1)",
 	Syntax: "key value condition[NX | XX | IFEQ ifeq-value | IFNE ifne-value | IFDEQ ifdeq-digest | IFDNE ifdne-digest] [GET] " +
 		"expiration[EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT unix-time-milliseconds | KEEPTTL]",
@@ -35,7 +37,7 @@ var Family = engine.Family{Name: "string", Commands: []engine.Command{{
 }, {
 	Name: "SETNX", Arity: 3, Run: setnx,
 	Flags: engine.Write | engine.DenyOOM | engine.Fast | engine.Shallow, Keys: engine.OneKey("OW insert"),
-	Summary: "Makes a key hold a string if it does not exist.",
+	Summary: "Sets a key to a string if the key does not exist.",
 	Since:   "1.0.0", Complexity: "O(1)", Syntax: "key value",
 	Deprecated: "2.6.12", Replacement: "`SET` with the `NX` argument",
 }, {
@@ -53,7 +55,7 @@ var Family = engine.Family{Name: "string", Commands: []engine.Command{{
 }, {
 	Name: "GETSET", Arity: 3, Run: getset,
 	Flags: engine.Write | engine.DenyOOM | engine.Fast, Keys: engine.OneKey("RW access update"),
-	Summary: "Makes a key hold a string and returns the one it held.",
+	Summary: "Sets a key to a string and returns the old value.",
 	Since:   "1.0.0", Complexity: "O(1)", Syntax: "key value",
 	Deprecated: "6.2.0", Replacement: "`SET` with the `!GET` argument",
 }, {
@@ -69,7 +71,8 @@ var Family = engine.Family{Name: "string", Commands: []engine.Command{{
 	Syntax: "key expiration[EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT unix-time-milliseconds | PERSIST]",
 }, {
 	Name: "MGET", Arity: -2, Run: mget, Merge: engine.MergeOrder,
-	Flags: engine.Read | engine.Fast, Keys: engine.KeyRange(1, -1, 1, "RO access"),
+	EachKey: &shard.KeyRead{Element: mgetElement, Touch: shard.TouchAsClient},
+	Flags:   engine.Read | engine.Fast, Keys: engine.KeyRange(1, -1, 1, "RO access"),
 	Summary: "Returns the strings that several keys hold.",
 	Since:   "1.0.0", Complexity: "O(N) where N is the number of keys to retrieve.",
 	Syntax: "key [key ...]", Tips: []string{"request_policy:multi_shard"},
@@ -90,7 +93,7 @@ var Family = engine.Family{Name: "string", Commands: []engine.Command{{
 	Name: "MSETEX", Arity: -4, Run: msetex,
 	Flags:   engine.Write | engine.DenyOOM | engine.Shallow,
 	Keys:    []engine.KeySpec{{Access: "OW update", First: 1, Counted: true, KeyNum: 0, FirstKey: 1, Step: 2}},
-	Summary: "Makes several keys hold strings with one time to live, if a condition allows it.",
+	Summary: "Sets several keys to strings with one TTL, optionally under a condition.",
 	Since:   "8.4.0", Complexity: "O(N) where N is the number of keys to set.",
 	Syntax: "numkeys data(key value) [(key value) ...] condition[NX | XX] " +
 		"expiration[EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT unix-time-milliseconds | KEEPTTL]",
@@ -121,7 +124,7 @@ var Family = engine.Family{Name: "string", Commands: []engine.Command{{
 	Since:   "1.0.0", Complexity: "O(N) where N is the length of the returned string.",
 	Syntax: "key start end", Deprecated: "2.0.0", Replacement: "`GETRANGE`",
 }, {
-	Name: "SETRANGE", Arity: 4, Run: setrange,
+	Name: "SETRANGE", Arity: 4, Run: setrange, ValueBytes: setrangeBytes,
 	Flags: engine.Write | engine.DenyOOM, Keys: engine.OneKey("RW update"),
 	Summary: "Overwrites part of a string, which grows with zero bytes as far as needed.",
 	Since:   "2.2.0",
@@ -163,7 +166,7 @@ var Family = engine.Family{Name: "string", Commands: []engine.Command{{
 }, {
 	Name: "CL.THROTTLE", Arity: -5, Run: throttle,
 	Flags: engine.Write | engine.DenyOOM | engine.Fast, Keys: engine.OneKey("RW access update"),
-	Summary: "Tells whether something may happen once more, at a rate and with bursts, and counts that it does.",
+	Summary: "Checks a rate limit that allows bursts, and counts the request if it is allowed.",
 	Since:   "redis-cell 0.1.0", Complexity: "O(1)",
 	Syntax: "key max-burst:integer count period:integer [quantity:integer]",
 }, {
@@ -175,7 +178,7 @@ var Family = engine.Family{Name: "string", Commands: []engine.Command{{
 }, {
 	Name: "DELEX", Arity: -2, Run: delex,
 	Flags: engine.Write | engine.Fast, Keys: engine.OneKey("RW delete variable_flags"),
-	Summary: "Removes a key if what it holds compares as asked.",
+	Summary: "Deletes a key if its value or digest meets a condition.",
 	Since:   "8.4.0", Complexity: "O(1) for IFEQ/IFNE, O(N) for IFDEQ/IFDNE where N is the length of the string value.",
 	Syntax: "key condition[IFEQ ifeq-value | IFNE ifne-value | IFDEQ ifdeq-digest | IFDNE ifdne-digest]",
 }, {
@@ -211,14 +214,16 @@ func get(c *shard.Call) error {
 }
 
 // replyValue answers the string, or null for an absent key.
-func replyValue(c *shard.Call, e keyspace.Entry) error {
+func replyValue(c *shard.Call, e keyspace.Entry) error { return writeValue(c.Reply, e) }
+
+func writeValue(w *resp.Writer, e keyspace.Entry) error {
 	if !e.Exists() {
-		return c.Reply.Null()
+		return w.Null()
 	}
 	if n, ok := e.Int(); ok {
-		return c.Reply.BulkInt(n)
+		return w.BulkInt(n)
 	}
-	return c.Reply.Bulk(e.Bytes())
+	return w.Bulk(e.Bytes())
 }
 
 // setAccess is what SET does to its key: with GET it answers what was there.
@@ -236,6 +241,7 @@ func set(c *shard.Call) error {
 	if len(c.Args) > 3 {
 		return setWith(c)
 	}
+	c.DB.BeforeOverwrite(c.Args[1], object.String)
 	c.DB.Set(c.Args[1], c.Args[2], 0)
 	c.Event(shard.EventString, "set", c.Args[1])
 	return c.Reply.OK()
@@ -272,6 +278,7 @@ func setFor(c *shard.Call, form shard.DeadlineOption, command string) error {
 
 // setUntil sets a key that expires.
 func setUntil(c *shard.Call, key, value []byte, at int64) {
+	c.DB.BeforeOverwrite(key, object.String)
 	c.DB.Set(key, value, at)
 	c.Event(shard.EventString, "set", key)
 	c.Event(shard.EventGeneric, "expire", key)
@@ -285,6 +292,7 @@ func getset(c *shard.Call) error {
 		return err
 	}
 	replyValue(c, e)
+	c.DB.BeforeOverwrite(key, object.String)
 	c.DB.Set(key, value, 0)
 	c.Event(shard.EventString, "set", key)
 	c.Effect(wordSet, key, value)
@@ -314,14 +322,16 @@ func mget(c *shard.Call) error {
 		if c.Repeats(c.Reply.Len() - start) {
 			return shard.ErrRepeats
 		}
-		e, err := c.DB.String(key)
-		if err != nil {
-			c.Reply.Null() // another type reads as absent here
-			continue
-		}
-		replyValue(c, e)
+		mgetElement(c.Reply, c.DB.Lookup(key))
 	}
 	return nil
+}
+
+func mgetElement(w *resp.Writer, e keyspace.Entry) {
+	if e.Exists() && !e.IsString() {
+		e = keyspace.Entry{} // another type reads as absent here
+	}
+	_ = writeValue(w, e) // writing cannot fail
 }
 
 var (
@@ -367,6 +377,7 @@ func msetnx(c *shard.Call) error {
 // setPairs sets keys that expire at the given time, 0 for never.
 func setPairs(c *shard.Call, pairs [][]byte, at int64) {
 	for i := 0; i < len(pairs); i += 2 {
+		c.DB.BeforeOverwrite(pairs[i], object.String)
 		c.DB.Set(pairs[i], pairs[i+1], at)
 		c.Event(shard.EventString, "set", pairs[i])
 		if at != 0 {
@@ -391,7 +402,7 @@ func appendTo(c *shard.Call) error {
 		if err != nil {
 			return err
 		}
-		copy(b[had:], value)
+		longcopy.Copy(b[had:], value)
 	} else {
 		c.DB.Set(key, value, 0)
 	}
@@ -443,6 +454,12 @@ func getrange(c *shard.Call) error {
 	return c.Reply.Bulk(b[start : end+1])
 }
 
+// setrangeBytes is how long SETRANGE makes its string at least.
+func setrangeBytes(args [][]byte) int64 {
+	offset, _ := resp.ParseInt(args[2])
+	return min(offset, keyspace.StringBytesMax) + int64(len(args[3]))
+}
+
 // SETRANGE key offset value
 func setrange(c *shard.Call) error {
 	key, value := c.Args[1], c.Args[3]
@@ -469,7 +486,7 @@ func setrange(c *shard.Call) error {
 	if err != nil {
 		return err
 	}
-	copy(b[offset:], value)
+	longcopy.Copy(b[offset:], value)
 	c.Event(shard.EventString, "setrange", key)
 	return c.Reply.Int(int64(n))
 }

@@ -34,7 +34,9 @@ type writer struct {
 
 	sequence  uint64
 	libraries [][]byte // as the backend has them
-	unflushed []unflushed
+	// librariesUnsure says that a batch with other libraries has failed, and may be in the backend all the same.
+	librariesUnsure bool
+	unflushed       []unflushed
 }
 
 // An unflushed is a checkpoint that a loss of power may take.
@@ -75,8 +77,9 @@ func (s *Store) checkpoint(a Anchor, flush bool) (err error) {
 		if err := a.Secure(); err != nil {
 			return err
 		}
-		if last.putJSON(stateKey, state); !slices.EqualFunc(libraries, w.libraries, bytes.Equal) {
+		if last.putJSON(stateKey, state); w.librariesUnsure || !slices.EqualFunc(libraries, w.libraries, bytes.Equal) {
 			last.putJSON(librariesKey, libraries)
+			w.librariesUnsure = true
 		}
 	case w.anchored:
 		return errUnanchored
@@ -89,6 +92,7 @@ func (s *Store) checkpoint(a Anchor, flush bool) (err error) {
 	s.sweeper.learn(w.cuts, a != nil)
 	if w.pending, w.cuts, w.anchored = (backend.Batch{}), nil, false; a != nil {
 		w.libraries, w.unflushed = libraries, append(w.unflushed, unflushed{w.sequence, state.Place, time.Now()})
+		w.librariesUnsure = false
 	}
 	return s.flush(flush)
 }

@@ -5,8 +5,12 @@
 //	shards ◄─ the directory, at a start ◄──────────────────────────── backend      load.go
 //	                    keys of databases that were emptied go by and by            sweep.go
 //
-// Whoever keeps the log is the Anchor of the checkpoints. While there is none they only make room, and a start finds
-// the last that had one. What is in memory, and when it is loaded and demoted, is the business of package shard.
+// The owner of the log is the Anchor of the checkpoints: it names the log position from which a start replays. While a
+// dataset is being loaded there is no such position, and a checkpoint only makes room in memory. Such a checkpoint
+// leaves alone everything that the last anchored checkpoint has stored. A start finds the last anchored checkpoint, and
+// treats what later ones wrote as garbage (checkpoint.go).
+//
+// Package shard decides which values are in memory, and when they are prefetched, loaded and demoted to stubs.
 //
 // Start with Store in store.go. format.go has the records.
 package tiering

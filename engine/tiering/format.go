@@ -149,7 +149,7 @@ func readKey(at backend.Key, record []byte) (k shard.StoredKey, err error) {
 }
 
 func isPossible(k *shard.StoredKey) bool {
-	return k.Type >= object.String && k.Type <= object.Stream && k.Deadline >= 0 && k.Number > 0 && k.Number <= shard.NumberMax &&
+	return k.Type.Layout() != nil && k.Deadline >= 0 && k.Number > 0 && k.Number <= shard.NumberMax &&
 		(k.IsInt && k.Type == object.String || !k.IsInt && k.Size >= 0 && k.Size <= math.MaxInt) &&
 		len(k.Name) <= keyspace.StringBytesMax && (k.Stays || len(k.Name) <= keyspace.StubKeyBytesMax)
 }

@@ -62,7 +62,11 @@ func (s *Store) ReadValue(at shard.Address) (shard.Segments, error) {
 // ReadPrefix implements shard.PrefixReader.
 func (s *Store) ReadPrefix(at shard.Address, lastSegment uint32) (shard.Segments, error) {
 	value, err := readPrefix(s.backend, at, lastSegment)
-	if err != nil && !errors.Is(err, errMissing) && s.counts.readFailures.Add(1) == 1 { // a key may go while it is read
+	if err == nil || errors.Is(err, errMissing) { // a key may go while it is read
+		return value, err
+	}
+	s.counts.readFailures.Add(1)
+	if !errors.Is(err, backend.ErrUnavailable) && !s.damaged.Swap(true) { // an outage is no damage, and SetOutage logs it
 		if s.onDamage != nil {
 			s.log.Error("a value cannot be read from the storage backend", "err", err)
 			s.onDamage()

@@ -27,6 +27,8 @@ type Store struct {
 	views    sync.Map // the *view that are open
 	counts   counts
 	failure  atomic.Pointer[error] // of the last checkpoint
+	outage   atomic.Pointer[error] // why the backend's process is unavailable
+	damaged  atomic.Bool           // a value could not be read
 	full     atomic.Bool           // it has reached its size
 
 	// roundOver is closed and replaced when a round has ended.
@@ -50,7 +52,9 @@ type Options struct {
 	Name, Dir string
 	// ReadOnly is for one who takes no checkpoints.
 	ReadOnly bool
-	Log      *slog.Logger
+	// Discard is backend.Options.Discard.
+	Discard bool
+	Log     *slog.Logger
 	// OnDamage, if set, is called when the first value cannot be read.
 	OnDamage func()
 }
@@ -75,6 +79,8 @@ func Open(e *engine.Engine, o Options) (*Store, error) {
 		options.MemoryBytes = min(max(limit/bufferParts, bufferBytesMin), bufferBytesMax)
 	}
 	s := &Store{engine: e, name: o.Name, dir: o.Dir, log: o.Log, onDamage: o.OnDamage, hurry: make(chan struct{}, 1), stop: func() {}}
+	options.Socket, options.Timeout = e.Params.String("storage_socket"), e.Params.Duration("storage_timeout")
+	options.Discard, options.Outages = o.Discard, s
 	if s.backend, err = open(options); err != nil {
 		return nil, fmt.Errorf("open the %s backend in %s: %w", o.Name, o.Dir, err)
 	}
@@ -117,6 +123,13 @@ func (s *Store) Start() {
 
 // Stop ends that. The engine may be closed afterwards.
 func (s *Store) Stop() { s.stop() }
+
+// Interrupt has the checkpoints fail from now on, if the backend is a backend.Interrupter.
+func (s *Store) Interrupt() {
+	if b, can := s.backend.(backend.Interrupter); can {
+		b.Interrupt()
+	}
+}
 
 // Close closes the backend. Nobody reads values any more.
 func (s *Store) Close() error {
@@ -212,12 +225,24 @@ func (s *Store) DemoteAll() (err error) {
 	return err
 }
 
-// Failed is why the last checkpoint has, nil as a rule. Writes are to be refused meanwhile.
+// Failed is why the backend is unavailable, or why the last checkpoint has failed; nil as a rule. Writes are to be refused
+// meanwhile.
 func (s *Store) Failed() error {
-	if err := s.failure.Load(); err != nil {
+	if err := cmp.Or(s.outage.Load(), s.failure.Load()); err != nil {
 		return *err
 	}
 	return nil
+}
+
+// SetOutage implements backend.OutageListener. It logs each new cause once.
+func (s *Store) SetOutage(cause error) {
+	s.engine.SetStorageOutage(cause)
+	if cause == nil {
+		s.outage.Store(nil)
+		s.log.Info("the process of the storage backend is available again")
+	} else if last := s.outage.Swap(&cause); last == nil || (*last).Error() != cause.Error() {
+		s.log.Error("writes are refused, and values on disk cannot be read, until the process of the storage backend is available", "err", cause)
+	}
 }
 
 // report says how writing to the backend has ended.
@@ -225,7 +250,7 @@ func (s *Store) report(err error) {
 	switch {
 	case err == nil && s.failure.Swap(nil) != nil:
 		s.log.Info("the storage backend is written again")
-	case err != nil && s.failure.Swap(&err) == nil:
+	case err != nil && s.failure.Swap(&err) == nil && !errors.Is(err, backend.ErrUnavailable): // which SetOutage has logged
 		s.log.Error("the storage backend cannot be written: writes are refused until it can", "err", err)
 	}
 }

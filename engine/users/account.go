@@ -72,6 +72,13 @@ func (a *Accounts) Login(name string, password []byte) *Account {
 	return account
 }
 
+// Count returns the number of users.
+func (a *Accounts) Count() int {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return len(a.byName)
+}
+
 // All returns all users in the order of their names.
 func (a *Accounts) All() []*User {
 	a.mu.Lock()

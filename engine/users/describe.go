@@ -87,7 +87,7 @@ func (s *selector) allRules() []string {
 	if !s.everyChannel {
 		rules = append(rules, "resetchannels")
 	}
-	return slices.Concat(rules, s.channelRules(), s.commandRules())
+	return slices.Concat(rules, s.channelRules(), s.databaseRules(), s.commandRules())
 }
 
 // quoting escapes a rule for double quotes.
@@ -110,6 +110,7 @@ func (u *User) String() string {
 	for _, hash := range u.Passwords() {
 		words = append(words, "#"+hash)
 	}
+	words = append(words, strings.Fields(u.limits.String())...)
 	words = append(words, u.selectors[0].allRules()...)
 	for _, s := range u.selectors[1:] {
 		words = append(words, inParentheses(s.allRules()))

@@ -9,8 +9,10 @@
 // asking takes no lock.
 //
 // What a user may do stands in selectors. The first is what rules change; those in parentheses
-// come after it. One of them has to allow all of a command: its name, its keys and its channels.
+// come after it. One of them has to allow all of a command: its databases, its name, its keys and its channels.
 //
-// The package knows no commands but those of a Catalogue, and no sessions. Start with User in
-// user.go, then Judge in judge.go; what a rule means is in rules.go.
+// The package knows no commands but those of a Catalogue, and no sessions. Start with User in user.go, then Judge in
+// judge.go; what a rule means is in rules.go. engine/gate.go says when the engine asks for permission, and
+// engine/refusal.go what it asks. engine/accounts.go says where users come from, and which clients are disconnected
+// when a user changes.
 package users

@@ -51,6 +51,9 @@ func (r Rules) Read(name, text string) ([]*User, error) {
 				others++
 			}
 		}
+		if wrong := u.checkLimits(); wrong != nil && others == 0 {
+			mistake(": %v. ", wrong.Why)
+		}
 		u.settle(r.Commands)
 		all = append(all, u)
 	}

@@ -16,6 +16,9 @@ type Request struct {
 	// Keys and Channels are the arguments that are some.
 	Keys     []Key
 	Channels []Channel
+	// Databases are those that the command uses, and EveryDatabase reports whether it uses all.
+	Databases     []Database
+	EveryDatabase bool
 }
 
 // Key is an argument that is a key, and what happens to it.
@@ -42,11 +45,13 @@ const (
 	NoChannel        // one of its channels is not allowed
 	// NoCertificateUser says that a certificate names nobody who may log in.
 	NoCertificateUser
+	// NoDatabase says that one of the command's databases is not allowed. It counts only if no selector has another reason.
+	NoDatabase
 )
 
 // String is the reason as ACL LOG names it.
 func (r Reason) String() string {
-	return [...]string{"allowed", "command", "key", "auth", "channel", "tls-cert"}[r]
+	return [...]string{"allowed", "command", "key", "auth", "channel", "tls-cert", "database"}[r]
 }
 
 // NeedsKeys says whether Judge looks at the keys of requests.
@@ -60,13 +65,13 @@ func (u *User) Judge(q *Request) (why Reason, at int) {
 	if u.everything {
 		return Allowed, 0
 	}
-	why = NoCommand
+	why = NoDatabase
 	for _, s := range u.selectors {
 		reason, place := s.judge(q)
 		if reason == Allowed {
 			return Allowed, 0
 		}
-		if reason > why || reason == why && place > at {
+		if reason != NoDatabase && (why == NoDatabase || reason > why) || reason == why && place > at {
 			why, at = reason, place
 		}
 	}
@@ -84,6 +89,9 @@ func (u *User) ReadsAnyKey(q *Request) bool {
 }
 
 func (s *selector) judge(q *Request) (why Reason, at int) {
+	if at, refuses := s.refusesDatabase(q); refuses {
+		return NoDatabase, at
+	}
 	if !q.Free && !s.commands.has(q.Command) && !s.allowsWord(q) {
 		return NoCommand, 0
 	}
@@ -131,4 +139,20 @@ func (s *selector) allowsChannel(channel []byte, isPattern bool) bool {
 // MayHear says whether the user may have subscribed to a channel, or to a pattern.
 func (u *User) MayHear(channel []byte, isPattern bool) bool {
 	return slices.ContainsFunc(u.selectors, func(s *selector) bool { return s.allowsChannel(channel, isPattern) })
+}
+
+// KeepsChannelsOf reports whether the user may surely hear all that another user may.
+func (u *User) KeepsChannelsOf(other *User) bool {
+	allowed := map[string]bool{}
+	for _, s := range u.selectors {
+		if s.everyChannel {
+			return true
+		}
+		for _, pattern := range s.channels {
+			allowed[string(pattern)] = true
+		}
+	}
+	return !slices.ContainsFunc(other.selectors, func(s *selector) bool {
+		return s.everyChannel || slices.ContainsFunc(s.channels, func(pattern []byte) bool { return !allowed[string(pattern)] })
+	})
 }

@@ -85,6 +85,9 @@ func (r Rules) Change(u *User, rules []string) (*User, error) {
 			return nil, &Mistake{rule, err}
 		}
 	}
+	if mistake := changed.checkLimits(); mistake != nil {
+		return nil, mistake
+	}
 	changed.settle(r.Commands)
 	return changed, nil
 }
@@ -147,9 +150,14 @@ func (r Rules) apply(u *User, rule string) error {
 		u.open, u.passwords = false, nil
 	case "clearselectors":
 		u.selectors = u.selectors[:1]
+	case "resetlimits":
+		u.limits = Limits{}
 	case "reset":
 		*u = *r.New(u.name)
 	default:
+		if known, err := u.limits.Set(rule); known {
+			return err
+		}
 		return r.applyMark(u, rule)
 	}
 	return nil
@@ -209,6 +217,12 @@ func (r Rules) applyTo(s *selector, rule string) error {
 	case "resetchannels":
 		s.everyChannel, s.channels = false, nil
 		return nil
+	case "alldbs":
+		s.confined, s.databases = false, nil
+		return nil
+	case "resetdbs":
+		s.confined, s.databases = true, nil
+		return nil
 	case "allcommands", "+@all":
 		s.allowAll(len(r.Commands.commands), true)
 		return nil
@@ -217,6 +231,9 @@ func (r Rules) applyTo(s *selector, rule string) error {
 		return nil
 	case "":
 		return errSyntax
+	}
+	if list, isList := strings.CutPrefix(lower(rule), "db="); isList {
+		return s.setDatabases(list)
 	}
 	switch rule[0] {
 	case '~':
@@ -227,6 +244,10 @@ func (r Rules) applyTo(s *selector, rule string) error {
 		return s.addChannels(rule[1:])
 	case '+', '-':
 		allow, name := rule[0] == '+', lower(rule[1:])
+		if isAbsent(r.Commands, name) {
+			s.note(name, allow)
+			return nil
+		}
 		if strings.HasPrefix(name, "@") {
 			return s.allowCategory(r.Commands, name, allow)
 		}

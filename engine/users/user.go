@@ -14,6 +14,7 @@ type User struct {
 	// RESTORE checks every payload.
 	unchecked bool
 	passwords []Hash
+	limits    Limits
 	// selectors are asked in their order. The first is always there.
 	selectors []*selector
 	// everything says that one of them allows all there is.
@@ -48,6 +49,10 @@ type selector struct {
 
 	everyChannel bool
 	channels     [][]byte
+
+	// confined reports whether the selector allows only some databases: those in databases, which ascend and are never changed in place.
+	confined  bool
+	databases []int
 }
 
 // keyPattern allows access to the keys that fit it.
@@ -112,6 +117,6 @@ func (u *User) clone() *User {
 // settle works out what can be known ahead. Nothing changes afterwards.
 func (u *User) settle(c *Catalogue) {
 	u.everything = slices.ContainsFunc(u.selectors, func(s *selector) bool {
-		return s.everyKey && s.everyChannel && s.commands.full(len(c.commands))
+		return s.everyKey && s.everyChannel && !s.confined && s.commands.full(len(c.commands))
 	})
 }

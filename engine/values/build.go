@@ -1,16 +1,16 @@
 package values
 
 import (
-	"bytes"
-
+	"hyperkv/engine/internal/datatype"
 	"hyperkv/internal/rdb"
 	"hyperkv/shard"
 	"hyperkv/shard/object"
 )
 
-// A Builder makes a key of a value that is shown to it, as an rdb.Visitor, in the selected
-// database of its call. The key gets it at the end; until then an old value stays, and there is
-// a way back. It may be used again for the next key.
+// A Builder makes a key of a value that is shown to it, in the selected database of its call. The key gets it at the
+// end; until then an old value stays, and there is a way back. It may be used again for the next key.
+//
+// Deprecated: its methods are for the six types of Redis 7 only. Send RESTORE instead.
 type Builder struct {
 	Call     *shard.Call
 	Key      []byte
@@ -21,210 +21,109 @@ type Builder struct {
 	// Recounted are the groups of a stream that came with a wrong count of entries read, as they are now.
 	Recounted []rdb.StreamGroup
 
-	// built says that there is something to put into the key. There is not if all fields
-	// of a hash have expired.
-	built bool
-	kind  object.Type
-	home  object.Loose
+	inner  *datatype.Builder
+	loader rdb.Visitor // nil until a part of the value is shown
+	built  bool        // of the last value that has ended
+}
 
-	list  object.ListView
-	set   object.SetView
-	zset  object.ZSetBuilder
-	hash  object.HashView
-	batch object.Batch // of the members of a large set or hash
+// prepared returns the inner builder, set to the call and the key.
+func (b *Builder) prepared() *datatype.Builder {
+	if b.inner == nil {
+		b.inner = new(datatype.Builder)
+	}
+	b.inner.Call, b.inner.Key, b.inner.Deadline = b.Call, b.Key, b.Deadline
+	return b.inner
+}
 
-	stream    object.StreamView
-	group     object.StreamGroup
-	consumers []uint32 // the numbers of those of the group
+// as returns the loader of the current value, which its first part makes one of a type.
+func (b *Builder) as(t object.Type, form rdb.Type) rdb.Visitor {
+	if b.loader == nil {
+		b.loader = b.prepared().Begin(datatype.Of(t), form)
+	}
+	return b.loader
+}
+
+func (b *Builder) asStream() rdb.Visitor {
+	if b.OldStream {
+		return b.as(object.Stream, rdb.TypeStream)
+	}
+	return b.as(object.Stream, rdb.TypeStream3)
 }
 
 // Build reads a value of the given type. After an error, the key is as it was.
 func (b *Builder) Build(r *rdb.Reader, t rdb.Type) error {
 	b.Begin(t)
-	if err := r.Value(t, b); err != nil {
-		b.Abandon()
-		return err
-	}
-	return b.End()
+	err := b.prepared().Build(r, t)
+	b.built, b.Recounted = b.inner.Built(), b.inner.Recounted
+	return err
 }
 
 // Begin prepares for a value of the given type.
 func (b *Builder) Begin(t rdb.Type) {
-	b.built, b.kind, b.OldStream, b.Recounted = false, object.None, t == rdb.TypeStream, nil
+	b.Abandon()
+	b.OldStream, b.Recounted = t == rdb.TypeStream, nil
 }
 
 // End gives the key what was shown, unless there is something in it twice.
-func (b *Builder) End() error {
-	twice := false
-	if b.batch.Begun() {
-		twice = b.batch.End()
+func (b *Builder) End() (err error) {
+	if b.loader != nil {
+		err = b.prepared().End()
+		b.loader, b.built = nil, b.inner.Built()
 	}
-	if b.zset.Len() > 0 {
-		limits := b.Call.Limits()
-		b.begin(object.ZSet, b.zset.Root)
-		b.zset.Fill(&b.home, limits)
-		twice = b.zset.Twice()
-	}
-	if twice {
-		b.Abandon()
-		return rdb.ErrDuplicate
-	}
-	if b.kind != object.None {
-		b.Call.DB.Settle(b.Key, b.kind, &b.home, b.Deadline)
-	}
-	b.forget()
-	return nil
+	return err
 }
 
 // Abandon forgets what was shown. The key stays as it was.
 func (b *Builder) Abandon() {
-	if b.kind != object.None {
-		b.Call.DB.Discard(b.Key, b.kind, &b.home)
+	if b.loader != nil {
+		b.inner.Abandon()
 	}
-	b.built = false
-	b.forget()
-}
-
-func (b *Builder) forget() {
-	b.kind, b.zset, b.batch = object.None, object.ZSetBuilder{}, object.Batch{}
+	b.loader, b.built = nil, false
 }
 
 // Built says that the key is there.
-func (b *Builder) Built() bool { return b.built }
+func (b *Builder) Built() bool { return b.built || b.loader != nil && b.inner.Built() }
 
-// begin begins a collection, with the root that is made for the limits in force.
-func (b *Builder) begin(t object.Type, root func(*object.Limits) (object.Encoding, []byte)) {
-	b.built, b.kind = true, t
-	encoding, bytes := root(b.Call.Limits())
-	b.Call.DB.Loosen(b.Key, &b.home, encoding, bytes)
-}
-
-func (b *Builder) String(text []byte) error {
-	b.built = true
-	b.Call.DB.Set(b.Key, text, b.Deadline)
-	return nil
-}
-
-func (b *Builder) openList() *object.ListView {
-	if !b.built {
-		b.begin(object.List, object.EmptyList)
-		b.list = object.ListOf(&b.home, b.Call.Limits())
-	}
-	return &b.list
-}
+func (b *Builder) String(text []byte) error { return b.as(object.String, rdb.TypeString).String(text) }
 
 func (b *Builder) ListElement(text []byte) error {
-	b.openList().PushBack(object.ElementOf(text))
-	return nil
+	return b.as(object.List, rdb.TypeList).ListElement(text)
 }
 
 // ListEntries implements rdb.EntryTaker.
 func (b *Builder) ListEntries(run []byte) (count, size int) {
-	if !b.built {
-		return 0, 0
+	if taker, ok := b.loader.(rdb.EntryTaker); ok {
+		return taker.ListEntries(run)
 	}
-	return b.list.AppendEntries(run)
+	return 0, 0
 }
 
 // SetMember leaves out a member that has expired on its way here.
 func (b *Builder) SetMember(member []byte, deadline int64) error {
-	switch {
-	case deadline != 0 && deadline <= b.Call.Now:
-		return nil
-	case b.batch.Begun():
-		b.batch.Add(member, nil, deadline)
-		return nil
-	case !b.built:
-		b.begin(object.Set, func(l *object.Limits) (object.Encoding, []byte) {
-			return object.EmptySet(l, object.ElementOf(member))
-		})
-		b.set = object.SetOf(&b.home, b.Call.Limits(), b.Call.Now)
-	}
-	added := false
-	if deadline == 0 {
-		added = b.set.Add(member)
-	} else {
-		added = b.set.AddUntil(member, deadline)
-	}
-	return b.added(added)
-}
-
-// added is said of a member or a field that was put into a collection, which is a duplicate if
-// it was there. When there are many, the next ones are collected.
-func (b *Builder) added(fresh bool) error {
-	if !fresh {
-		return rdb.ErrDuplicate
-	}
-	b.batch.Begin(&b.home, b.kind)
-	return nil
+	return b.as(object.Set, rdb.TypeSet).SetMember(member, deadline)
 }
 
 func (b *Builder) ZSetMember(member []byte, score float64) error {
-	b.zset.Add(object.ElementOf(member), score)
-	return nil
+	return b.as(object.ZSet, rdb.TypeZSet2).ZSetMember(member, score)
 }
 
 // HashField leaves out a field that has expired on its way here.
 func (b *Builder) HashField(field, value []byte, deadline int64) error {
-	switch {
-	case deadline != 0 && deadline <= b.Call.Now:
-		return nil
-	case b.batch.Begun():
-		b.batch.Add(field, value, deadline)
-		return nil
-	case !b.built:
-		b.begin(object.Hash, object.EmptyHash)
-		b.hash = object.HashOf(&b.home, b.Call.Limits(), b.Call.Now)
-	}
-	return b.added(b.hash.Set(field, value, deadline))
-}
-
-// openStream makes the key a stream, if it is not yet.
-func (b *Builder) openStream() *object.StreamView {
-	if !b.built {
-		b.begin(object.Stream, func(*object.Limits) (object.Encoding, []byte) { return object.StreamTree, object.EmptyStream })
-		b.stream = object.StreamOf(&b.home, b.Call.Limits())
-	}
-	return &b.stream
+	return b.as(object.Hash, rdb.TypeHash).HashField(field, value, deadline)
 }
 
 func (b *Builder) StreamEntry(id rdb.StreamID, fields [][]byte) error {
-	b.openStream().Append(object.StreamID(id), fields)
-	return nil
+	return b.asStream().StreamEntry(id, fields)
 }
 
-func (b *Builder) StreamState(s rdb.StreamState) error {
-	b.openStream().SetMeta(object.StreamID(s.Last), object.StreamID(s.MaxDeleted), s.Added)
-	return nil
-}
+func (b *Builder) StreamState(s rdb.StreamState) error { return b.asStream().StreamState(s) }
 
 func (b *Builder) StreamGroup(g rdb.StreamGroup) error {
-	last, read := object.StreamID(g.Last), g.Read
-	if b.OldStream {
-		read = b.stream.ReadUpTo(last)
-	}
-	if _, there := b.stream.Group(g.Name); there {
-		return rdb.ErrDuplicate
-	}
-	b.group = b.stream.AddGroup(g.Name, last, read)
-	if !b.Call.Exact() && b.group.Recount() {
-		b.Recounted = append(b.Recounted, rdb.StreamGroup{Name: bytes.Clone(g.Name), Last: g.Last, Read: b.group.Read()})
-	}
-	b.consumers = b.consumers[:0]
-	return nil
+	err := b.asStream().StreamGroup(g)
+	b.Recounted = b.inner.Recounted
+	return err
 }
 
-func (b *Builder) StreamConsumer(s rdb.StreamConsumer) error {
-	if _, there := b.group.Consumer(s.Name); there {
-		return rdb.ErrDuplicate
-	}
-	b.consumers = append(b.consumers, b.group.AddConsumer(s.Name, s.Seen, s.Active).Number())
-	return nil
-}
+func (b *Builder) StreamConsumer(s rdb.StreamConsumer) error { return b.asStream().StreamConsumer(s) }
 
-func (b *Builder) StreamPending(p rdb.StreamPending) error {
-	b.group.AddPending(&object.StreamPending{
-		ID: object.StreamID(p.ID), Consumer: b.consumers[p.Consumer], Time: p.Delivered, Count: p.Count,
-	})
-	return nil
-}
+func (b *Builder) StreamPending(p rdb.StreamPending) error { return b.asStream().StreamPending(p) }

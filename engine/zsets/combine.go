@@ -17,7 +17,7 @@ const (
 	complexityDiff = "O(N*K)+O(M*log(M)) worst case with N being the size of the first set, K being the number of input sorted sets " +
 		"and M being the number of elements in the resulting sorted set."
 
-	syntaxCombine = "numkeys key [key ...] [WEIGHTS weight:integer [weight ...]] [AGGREGATE aggregate(SUM | MIN | MAX)]"
+	syntaxCombine = "numkeys key [key ...] [WEIGHTS weight:integer [weight ...]] [AGGREGATE aggregate(SUM | MIN | MAX | COUNT)]"
 )
 
 // intoKey is where the keys of a command stand that stores what it makes of others.
@@ -70,6 +70,8 @@ const (
 type combination struct {
 	inputs     []input
 	aggregate  func(a, b float64) float64
+	counts     bool // AGGREGATE COUNT: each score is taken as 1, so that the weights add up
+	namesCount bool // the command has AGGREGATE COUNT, even if a later AGGREGATE overrides it
 	withScores bool
 	limit      int64 // of ZINTERCARD; 0 for none
 }
@@ -106,6 +108,8 @@ func parseCombination(c *shard.Call, name string, args [][]byte, options accepte
 			if p.aggregate = aggregateNamed(args[1]); p.aggregate == nil {
 				return p, resp.ErrSyntax
 			}
+			p.counts = resp.WordIs(args[1], "COUNT")
+			p.namesCount = p.namesCount || p.counts
 			args = args[2:]
 		case options.scores && resp.WordIs(word, "WITHSCORES"):
 			p.withScores = true
@@ -124,7 +128,7 @@ func parseCombination(c *shard.Call, name string, args [][]byte, options accepte
 
 func aggregateNamed(word []byte) func(a, b float64) float64 {
 	switch {
-	case resp.WordIs(word, "SUM"):
+	case resp.WordIs(word, "SUM"), resp.WordIs(word, "COUNT"):
 		return sum
 	case resp.WordIs(word, "MIN"):
 		return lower
@@ -159,6 +163,14 @@ func higher(a, b float64) float64 {
 	return a
 }
 
+// weighted is what a member with the given score in one input contributes to the result.
+func (p *combination) weighted(in *input, score float64) float64 {
+	if p.counts {
+		return in.weight
+	}
+	return in.weight * score
+}
+
 // bySize puts the inputs in the order in which Redis works through them: the
 // smallest first. The last digits of a sum depend on it.
 func (p *combination) bySize() {
@@ -168,10 +180,11 @@ func (p *combination) bySize() {
 // union collects what is in any of the inputs.
 func (p *combination) union(result *object.ZSetBuilder) {
 	p.bySize()
+	result.Reserve(p.inputs[len(p.inputs)-1].size) // the largest
 	for i := range p.inputs {
 		in := &p.inputs[i]
 		in.each(func(member object.Element, score float64) bool {
-			result.Merge(member, numberOr0(in.weight*score), p.aggregate)
+			result.Merge(member, numberOr0(p.weighted(in, score)), p.aggregate)
 			return true
 		})
 	}
@@ -183,14 +196,14 @@ func (p *combination) inter(visit func(member object.Element, score float64) boo
 	var scratch [20]byte
 	first, others := &p.inputs[0], p.inputs[1:]
 	first.each(func(member object.Element, score float64) bool {
-		total := numberOr0(first.weight * score)
+		total := numberOr0(p.weighted(first, score))
 		text := member.Bytes(scratch[:0])
 		for i := range others {
 			found, ok := others[i].find(text)
 			if !ok {
 				return true
 			}
-			total = p.aggregate(total, others[i].weight*found)
+			total = p.aggregate(total, p.weighted(&others[i], found))
 		}
 		return visit(member, total)
 	})
@@ -237,10 +250,10 @@ var (
 	}}
 )
 
-// ZUNION numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE <SUM | MIN | MAX>] [WITHSCORES]
+// ZUNION numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE <SUM | MIN | MAX | COUNT>] [WITHSCORES]
 func zunion(c *shard.Call) error { return unionOf.reply(c) }
 
-// ZINTER numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE <SUM | MIN | MAX>] [WITHSCORES]
+// ZINTER numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE <SUM | MIN | MAX | COUNT>] [WITHSCORES]
 func zinter(c *shard.Call) error { return interOf.reply(c) }
 
 // ZDIFF numkeys key [key ...] [WITHSCORES]
@@ -276,10 +289,10 @@ func zintercard(c *shard.Call) error {
 	return c.Reply.Int(n)
 }
 
-// ZUNIONSTORE destination numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE <SUM | MIN | MAX>]
+// ZUNIONSTORE destination numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE <SUM | MIN | MAX | COUNT>]
 func zunionstore(c *shard.Call) error { return unionOf.store(c) }
 
-// ZINTERSTORE destination numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE <SUM | MIN | MAX>]
+// ZINTERSTORE destination numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE <SUM | MIN | MAX | COUNT>]
 func zinterstore(c *shard.Call) error { return interOf.store(c) }
 
 // ZDIFFSTORE destination numkeys key [key ...]
@@ -294,7 +307,30 @@ func (o operation) store(c *shard.Call) error {
 	}
 	var result object.ZSetBuilder
 	o.run(&p, &result)
-	return store(c, &result, name)
+	if err := store(c, &result, name); err != nil {
+		return err
+	}
+	if p.namesCount && c.Changed() && c.Recorded() {
+		recordResult(c, &result)
+	}
+	return nil
+}
+
+// membersPerEffect is how many members one ZADD of recordResult has at most.
+const membersPerEffect = 1024
+
+// recordResult records a stored result as DEL and ZADD, for replicas and cluster nodes that do not know AGGREGATE COUNT.
+func recordResult(c *shard.Call, result *object.ZSetBuilder) {
+	c.EffectRemoved(c.Key())
+	args := [][]byte{[]byte("ZADD"), c.Key()}
+	left := result.Len()
+	result.Each(func(member object.Element, score float64) {
+		args = append(args, resp.FormatDouble(nil, score), member.Append(nil))
+		if left--; left == 0 || len(args) == 2+2*membersPerEffect {
+			c.Effect(args...)
+			args = args[:2]
+		}
+	})
 }
 
 // store makes the first key a sorted set, or removes it if that has no members,
@@ -312,6 +348,7 @@ func store(c *shard.Call, result *object.ZSetBuilder, event string) error {
 		return err
 	}
 	encoding, root := result.Root(c.Limits())
+	c.DB.BeforeOverwrite(key, object.ZSet)
 	result.Fill(c.DB.Create(key, object.ZSet, encoding, root, 0), c.Limits())
 	c.Event(shard.EventZSet, event, key)
 	return c.Reply.Int(int64(result.Len()))

@@ -10,8 +10,9 @@
 //
 // A file may begin with an RDB file, whatever its name is. A transaction is shown when
 // its end was read. What a Redis does when it starts is done here: a last file that ends
-// in the middle of a command, or of a transaction, is read up to there; everything else
-// that is wrong ends the reading, and is told with its file and its place. Files are only read.
+// in the middle of a command, or of a transaction, is read up to there, as is one with a
+// corrupt tail within Options.CorruptTailBytesMax. Everything else that is wrong ends the reading, and
+// is told with its file and its place. Files are only read.
 //
 // Start with Log.Read in read.go.
 package aof

@@ -2,8 +2,10 @@ package aof
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
 
 	"hyperkv/internal/rdb"
@@ -32,20 +34,28 @@ type Options struct {
 	// Truncated lets the last file end in the middle of a command, as Redis' setting
 	// aof-load-truncated does.
 	Truncated bool
+	// CorruptTailBytesMax lets the last file end in fewer bytes than this that are no commands, as Redis' setting
+	// aof-load-corrupt-tail-max-size does. They are counted from the end of the last whole command or transaction.
+	CorruptTailBytesMax int64
 	// Wrap, if set, comes between a file and its reader, to see how far it is.
 	Wrap func(io.Reader) io.Reader
 }
 
-// A Cut is where the last file ends in the middle of a command or of a transaction.
+// A Cut is where the last file ends in the middle of a command or of a transaction, or where its corrupt tail begins.
 type Cut struct {
 	File   string
 	Offset int64 // up to which it was read
 	Left   int64 // how many bytes behind that were not
 	// Transaction says that commands of a transaction without its end were left out.
 	Transaction bool
+	// Corruption is what is wrong with a corrupt tail; nil if the file only ends early.
+	Corruption *Error
 }
 
 func (c *Cut) String() string {
+	if c.Corruption != nil {
+		return fmt.Sprintf("%v: its last %d bytes, from byte %d on, were left out", c.Corruption, c.Left, c.Offset)
+	}
 	what := "a command"
 	if c.Transaction {
 		what = "a transaction"
@@ -71,6 +81,13 @@ func (l *Log) Read(ctx context.Context, o Options, v Visitor) (*Cut, error) {
 		case err != nil:
 			return nil, err
 		case cut == nil:
+		case cut.Corruption != nil && i < len(l.Files)-1:
+			return nil, cut.Corruption
+		case cut.Corruption != nil && cut.Left >= o.CorruptTailBytesMax:
+			cut.Corruption.Err = fmt.Errorf("%w; an aof-load-corrupt-tail-max-size above %d leaves out the last %[2]d bytes", cut.Corruption.Err, cut.Left)
+			return nil, cut.Corruption
+		case cut.Corruption != nil:
+			return cut, nil
 		case i < len(l.Files)-1:
 			return nil, &Error{f.Path, cut.Offset, fmt.Errorf("it ends in the middle of a command, and is not the last file")}
 		case !o.Truncated:
@@ -106,9 +123,14 @@ func readFile(ctx context.Context, f File, o Options, v Visitor) (*Cut, error) {
 		case err == io.EOF && !u.open:
 			return nil, nil
 		case err == io.EOF || err == io.ErrUnexpectedEOF:
-			return &Cut{f.Path, done, r.at - done, u.open}, nil
+			return &Cut{File: f.Path, Offset: done, Left: r.at - done, Transaction: u.open}, nil
 		case err != nil:
-			return nil, &Error{f.Path, r.begin, err}
+			corruption := &Error{f.Path, r.begin, err}
+			info, statErr := file.Stat()
+			if _, unreadable := errors.AsType[*fs.PathError](err); unreadable || statErr != nil {
+				return nil, corruption
+			}
+			return &Cut{File: f.Path, Offset: done, Left: info.Size() - done, Transaction: u.open, Corruption: corruption}, nil
 		}
 		if err := u.add(r.begin); err != nil {
 			return nil, err

@@ -33,51 +33,61 @@ var allowed = []struct {
 }{
 	{"cmd/...", []string{"..."}},
 	// The command line: what it does is in the packages below it.
-	{"cmd/hyperkv", []string{"cmd/hyperkv/*", "bench", "migrate", "engine", "engine/embedded", "engine/server", "persist/backend", "persist/backend/*", "persist/archive", "persist/archive/s3", "internal/progress", "internal/client", "internal/config", "internal/shell", "internal/slot", "internal/tlsconfig"}},
+	{"cmd/hyperkv", []string{"cmd/hyperkv/*", "cmd/hyperkv/internal/cli", "bench", "migrate", "engine", "engine/embedded", "engine/server", "persist/backend", "persist/backend/*", "persist/archive", "persist/archive/s3", "internal/progress", "internal/client", "internal/config", "internal/shell", "internal/slot", "internal/tlsconfig"}},
 	// Where the engine, the disk, the sockets and other servers meet.
-	{"cmd/hyperkv/server", []string{"cmd/hyperkv/console", "engine", "engine/durable", "engine/embedded", "engine/interchange", "engine/linking", "engine/merging", "engine/replicated", "engine/snapshot",
+	{"cmd/hyperkv/server", []string{"cmd/hyperkv/console", "cmd/hyperkv/internal/sentinel", "engine", "engine/durable", "engine/embedded", "engine/interchange", "engine/linking", "engine/merging", "engine/replicated", "engine/snapshot",
 		"persist/datadir", "persist/disk", "netio", "netio/admin", "migrate", "cluster/replication",
-		"shard", "shard/object", "shard/ds", "resp", "internal/clock", "internal/config", "internal/processors", "internal/rdb", "internal/tlsconfig", "internal/topology"}},
+		"cmd/hyperkv/doctor", "cmd/hyperkv/remote", "cmd/hyperkv/watch", "engine/server", "persist/journal", "persist/snapshot", "internal/client", "internal/slot", // for the console
+		"shard", "shard/object", "shard/ds", "resp", "internal/clock", "internal/config", "internal/processors", "internal/rdb", "internal/slot", "internal/tlsconfig", "internal/topology"}},
 	// The life of a process, which does not know the server that it runs.
-	{"cmd/hyperkv/process", []string{"engine", "netio", "persist/backend", "persist/datadir", "shard/ds", "resp", "internal/config", "internal/openfiles", "internal/quantity", "internal/shell", "internal/tlsconfig"}},
+	{"cmd/hyperkv/process", []string{"engine", "netio", "persist/backend", "persist/datadir", "shard/ds", "resp", "internal/config", "internal/longcopy", "internal/openfiles", "internal/processors", "internal/quantity", "internal/shell", "internal/tlsconfig"}},
 	// The tools for data do what a start does, and what a replica asks for.
 	{"cmd/hyperkv/datatools", []string{"cmd/hyperkv/remote", "engine", "engine/durable", "engine/replicated", "migrate", "internal/rdb", "engine/snapshot", "engine/tiering",
 		"engine/embedded", "resp", "internal/config",
-		"persist/backend", "persist/journal", "persist/snapshot", "persist/datadir", "persist/disk", "shard", "internal/shell", "internal/client", "internal/progress", "internal/quantity"}},
+		"persist/backend", "persist/journal", "persist/snapshot", "persist/datadir", "persist/disk", "shard", "internal/config", "internal/shell", "internal/client", "internal/progress", "internal/quantity"}},
 	{"cmd/hyperkv/archiving", []string{"cmd/hyperkv/datatools", "persist/archive", "persist/journal", "persist/wal", "persist/snapshot", "persist/datadir", "persist/disk",
 		"internal/progress", "internal/quantity", "internal/shell"}},
 	{"cmd/hyperkv/importexport", []string{"cmd/hyperkv/datatools", "engine", "engine/durable", "engine/embedded", "engine/interchange", "engine/snapshot",
-		"migrate", "persist/backend", "persist/datadir", "internal/shell", "internal/aof", "internal/config", "internal/progress", "internal/quantity", "internal/rdb", "internal/replace"}},
+		"migrate", "persist/backend", "persist/datadir", "internal/shell", "internal/aof", "internal/config", "internal/progress", "internal/quantity", "internal/rdb", "internal/replace", "resp"}},
 	{"cmd/hyperkv/clustertools", []string{"internal/client", "internal/quantity", "internal/shell", "internal/slot", "internal/topology", "resp"}},
 	{"cmd/hyperkv/doctor", []string{"cmd/hyperkv/process", "cmd/hyperkv/remote", "cluster/node", "engine", "engine/replicated", "persist/backend", "persist/datadir", "persist/disk",
 		"resp", "internal/client", "internal/config", "internal/openfiles", "internal/quantity", "internal/shell", "internal/topology"}},
 	// The console and top are clients: they know no engine.
 	{"cmd/hyperkv/watch", []string{"internal/client", "internal/quantity", "internal/topology", "resp"}},
-	{"cmd/hyperkv/console", []string{"cmd/hyperkv/watch", "internal/client", "resp"}},
+	{"cmd/hyperkv/console", []string{"cmd/hyperkv/console/internal/browse", "cmd/hyperkv/watch", "internal/client", "internal/quantity", "internal/topology", "resp"}},
+	{"cmd/hyperkv/console/internal/browse", []string{"internal/client", "internal/quantity", "internal/slot", "internal/topology", "resp"}},
 	{"cmd/hyperkv/top", []string{"cmd/hyperkv/watch"}},
+	{"cmd/hyperkv/internal/cli", []string{"cmd/hyperkv/remote", "cmd/hyperkv/watch", "engine", "internal/client", "resp"}},
+	{"cmd/hyperkv/internal/sentinel", []string{"internal/glob", "internal/topology", "resp"}},
 	{"cmd/hyperkv/remote", []string{"internal/client", "resp"}},
 
 	// The server family shows what the family of keys knows about a key, and that of connections about a client.
-	{"engine/server", []string{"engine/users", "engine/connection", "engine/keys", "engine/snapshot", "engine", "shard", "shard/evict", "shard/keyspace", "shard/object", "resp", "internal/..."}},
-	{"engine/embedded", []string{"engine/*", "engine", "resp", "internal/..."}},
+	{"engine/server", []string{"engine/internal/datatype", "engine/users", "engine/connection", "engine/keys", "engine/snapshot", "engine", "shard", "shard/evict", "shard/keyspace", "shard/object", "resp", "internal/..."}},
+	{"engine/embedded", []string{"engine/internal/bulkdel", "engine/internal/datatype", "engine/*", "engine", "resp", "internal/..."}},
 	// Where the engine meets what keeps its data.
 	{"engine/tiering", []string{"engine", "persist/backend", "persist/journal", "internal/shell", "shard", "shard/keyspace", "shard/object"}},
-	{"engine/durable", []string{"engine", "engine/snapshot", "engine/tiering", "persist/backend", "persist/journal", "persist/snapshot", "persist/datadir", "persist/disk",
+	{"engine/internal/storage", []string{"engine", "engine/tiering", "persist/backend", "persist/datadir", "persist/disk", "persist/snapshot", "resp", "internal/shell"}},
+	{"engine/durable", []string{"engine", "engine/internal/storage", "engine/snapshot", "engine/tiering", "persist/backend", "persist/journal", "persist/snapshot", "persist/datadir", "persist/disk",
 		"shard", "resp", "internal/..."}},
 	// Where it meets a cluster.
-	{"engine/replicated", []string{"engine", "engine/durable", "engine/linking", "engine/merging", "engine/proxy", "engine/snapshot", "engine/values", "cluster/node", "cluster/group",
+	{"engine/replicated", []string{"engine", "engine/internal/storage", "engine/durable", "engine/linking", "engine/merging", "engine/proxy", "engine/snapshot", "engine/values", "cluster/node", "cluster/group",
 		"engine/tiering", "persist/backend", "persist/raftlog", "persist/datadir", "persist/disk", "shard", "shard/keyspace", "resp", "internal/..."}},
 	// Where it meets other sites.
 	{"engine/linking", []string{"engine", "engine/merging", "cluster/sitelink", "shard", "internal/..."}},
-	{"engine/merging", []string{"engine", "engine/hyperloglog", "shard", "shard/keyspace", "shard/ledger", "shard/object", "resp", "internal/..."}},
-	{"engine/sites", []string{"engine", "engine/hyperloglog", "engine/merging", "shard", "shard/object", "resp", "internal/..."}},
-	{"engine/proxy", []string{"engine", "shard", "resp", "internal/client"}},
+	{"engine/merging", []string{"engine/internal/datatype", "engine", "engine/hyperloglog", "shard", "shard/keyspace", "shard/ledger", "shard/object", "resp", "internal/..."}},
+	{"engine/sites", []string{"engine/internal/datatype", "engine", "engine/hyperloglog", "engine/merging", "shard", "shard/object", "resp", "internal/..."}},
+	{"engine/internal/bulkdel", []string{"engine", "engine/users", "shard", "shard/object", "resp", "internal/slot", "internal/topology"}},
+	{"engine/proxy", []string{"engine", "shard", "resp", "internal/client", "internal/longcopy", "internal/slot"}},
+	// Each type of value, declared once for files, digests and sites.
+	{"engine/internal/datatype", []string{"engine", "shard", "shard/keyspace", "shard/ledger", "shard/object", "resp", "internal/..."}},
+	{"engine/internal/datatype/datatypetest", nil},
 	// What keys and snapshots share: values in the format of RDB files.
-	{"engine/values", []string{"shard", "shard/keyspace", "shard/object", "internal/rdb"}},
-	{"engine/keys", []string{"engine", "engine/values", "shard", "shard/evict", "shard/keyspace", "shard/object", "resp", "internal/..."}},
-	{"engine/snapshot", []string{"engine", "engine/values", "shard", "shard/keyspace", "shard/object", "resp", "internal/..."}},
+	{"engine/values", []string{"engine/internal/datatype", "shard", "shard/keyspace", "shard/object", "internal/rdb"}},
+	{"engine/keys", []string{"engine/internal/datatype", "engine", "engine/values", "shard", "shard/evict", "shard/keyspace", "shard/object", "resp", "internal/..."}},
+	{"engine/streams", []string{"engine/internal/datatype", "engine", "shard", "shard/object", "resp", "internal/..."}},
+	{"engine/snapshot", []string{"engine/internal/datatype", "engine", "engine/values", "shard", "shard/keyspace", "shard/object", "resp", "internal/..."}},
 	// What comes from Redis and goes there; snapshots are what it writes.
-	{"engine/interchange", []string{"engine", "engine/snapshot", "engine/values", "shard", "resp", "internal/..."}},
+	{"engine/interchange", []string{"engine/internal/datatype", "engine", "engine/snapshot", "engine/values", "shard", "resp", "internal/..."}},
 	// What hashes, sets and sorted sets share.
 	{"engine/expiring", []string{"shard", "shard/object", "resp"}},
 	{"engine/random", []string{"shard", "resp"}},
@@ -94,6 +104,7 @@ var allowed = []struct {
 	{"shard/crdt", []string{"internal/cardinality"}},
 	{"shard/ledger", []string{"shard/crdt"}},
 	{"shard/crdt/crdttest", []string{"shard/crdt"}},
+	{"shard/crdt/crdtstore", []string{"shard/crdt", "resp"}},
 
 	{"netio", []string{"internal/..."}},
 	{"netio/admin", []string{"internal/..."}},
@@ -101,30 +112,38 @@ var allowed = []struct {
 	{"persist/snapshot", []string{"persist/disk", "internal/..."}},
 	{"persist/backend", nil},
 	{"persist/backend/*", []string{"persist/backend", "internal/..."}},
+	{"persist/backend/external", []string{"persist/backend", "persist/disk"}},
 	{"persist/datadir", []string{"persist/disk"}},
 	{"persist/archive", []string{"persist/datadir", "persist/disk"}},
 	{"persist/archive/s3", []string{"persist/archive", "internal/tlsconfig"}},
 	{"persist/raftlog", []string{"persist/wal", "persist/disk"}},
 	{"persist/wal", []string{"persist/disk", "internal/..."}},
 	{"persist/disk/frail", []string{"persist/disk"}},
-	{"persist/disk", nil},
+	{"persist/disk", []string{"internal/prefetch"}},
 	{"cluster/replication", []string{"resp", "internal/..."}},
-	{"cluster/node", []string{"cluster/group", "cluster/peer", "internal/slot", "internal/topology"}},
-	{"cluster/group", nil},
+	{"cluster/node", []string{"cluster/group", "cluster/peer", "internal/longcopy", "internal/slot", "internal/topology"}},
+	{"cluster/group", []string{"internal/longcopy"}},
 	{"cluster/sitelink", []string{"cluster/peer"}},
 	{"cluster/peer", nil},
-	{"bench", []string{"resp", "internal/..."}},
+	{"bench", []string{"bench/internal/generator", "bench/internal/comparison", "bench/internal/report"}},
+	{"bench/internal/report", []string{"bench/internal/comparison", "bench/internal/generator", "bench/internal/numfmt"}},
+	{"bench/internal/comparison", []string{"bench/internal/generator", "bench/internal/numfmt", "resp", "internal/..."}},
+	{"bench/internal/generator", []string{"resp", "internal/..."}},
+	{"bench/internal/numfmt", nil},
+	{"bench/internal/toy", []string{"resp"}},
 	// Datasets on their way between servers and files, without an engine.
 	{"migrate", []string{"resp", "internal/..."}},
-	{"resp", []string{"internal/invariant"}},
+	{"resp", []string{"internal/invariant", "internal/longcopy"}},
 
 	// What everybody may import imports nothing of ours.
 	{"internal/cardinality", nil},
 	{"internal/clock", nil},
 	{"internal/invariant", nil},
 	{"internal/glob", nil},
+	{"internal/longcopy", nil},
+	{"internal/effect", []string{"internal/longcopy"}},
 	{"internal/slot", nil},
-	{"internal/topology", []string{"internal/slot"}},
+	{"internal/topology", []string{"internal/quantity", "internal/slot"}},
 	{"internal/quantity", nil},
 	{"internal/progress", []string{"internal/quantity"}},
 	{"internal/replace", nil},
@@ -132,6 +151,8 @@ var allowed = []struct {
 	{"internal/processors", nil},
 	{"internal/openfiles", nil},
 	{"internal/uring", nil},
+	{"internal/prefetch", nil},
+	{"internal/liblmdb", nil},
 	{"internal/lua", nil},
 	// The libraries of scripts know the language, which does not know them.
 	{"internal/lua/printf", nil},
@@ -140,31 +161,33 @@ var allowed = []struct {
 	{"internal/lua/serial", []string{"internal/lua", "internal/lua/library", "internal/lua/printf"}},
 	{"internal/lua/luatest", []string{"internal/lua", "internal/testkit"}},
 	{"internal/tlsconfig", nil},
-	{"internal/client", []string{"internal/tlsconfig", "resp"}},
-	{"internal/rdb", nil},
+	{"internal/client", []string{"internal/longcopy", "internal/tlsconfig", "resp"}},
+	{"internal/rdb", []string{"internal/longcopy"}},
 	{"internal/aof", []string{"internal/rdb", "resp"}},
 	// redis.conf is split into words as a client's line is.
-	{"internal/config", []string{"internal/glob", "internal/replace", "internal/tlsconfig", "resp"}},
+	{"internal/config", []string{"internal/glob", "internal/processors", "internal/replace", "internal/tlsconfig", "resp"}},
 	// The tools of tests know the protocol and nothing of what they test.
 	{"internal/testkit", []string{"resp", "internal/client", "internal/invariant", "internal/slot", "internal/topology", "internal/uring"}},
 	{"internal/difftest", []string{"internal/testkit", "internal/rdb", "resp", "internal/invariant"}},
 	// But for the one that runs the families, which its user hands in.
 	{"internal/familykit", []string{"engine", "shard", "shard/object", "resp", "internal/..."}},
 	{"internal/arrows", nil},
-	{"cmd/hyperkv/chaos", nil},
+	{"internal/systemtest/...", []string{"internal/testkit"}},
 	{"examples", []string{"cmd/hyperkv/server", "internal/config"}},
 	{"python", nil},
 	{"deploy/monitoring", nil},
 }
 
 // forTests are imported by tests only.
-var forTests = []string{"internal/testkit", "internal/difftest", "internal/familykit", "internal/lua/luatest", "persist/disk/frail", "shard/crdt/crdttest"}
+var forTests = []string{"internal/testkit", "internal/difftest", "internal/familykit", "internal/lua/luatest", "persist/disk/frail", "shard/crdt/crdttest",
+	"internal/systemtest", "bench/internal/toy"}
 
 // doors names for each third-party library the one package that lets it in. Tests
 // may use what they like.
 var doors = map[string]string{
 	"github.com/panjf2000/gnet/v2":             "netio",
 	"github.com/cespare/xxhash/v2":             "shard/ds",
+	"github.com/zeebo/xxh3":                    "engine/streams",
 	"github.com/VictoriaMetrics/metrics":       "netio/admin",
 	"github.com/knadh/koanf/v2":                "internal/config",
 	"go.yaml.in/yaml/v3":                       "internal/config",
@@ -172,10 +195,9 @@ var doors = map[string]string{
 	"github.com/knadh/koanf/providers/posflag": "internal/config",
 	"golang.org/x/text":                        "internal/config",
 	"github.com/hashicorp/raft":                "cluster/group",
-	"github.com/PowerDNS/lmdb-go":              "persist/backend/lmdb",
 	"github.com/bmatsuo/lmdb-go":               "persist/backend/lmdb",
-	"github.com/linxGnu/grocksdb":              "persist/backend/rocksdb",
 	"golang.org/x/term":                        "cmd/hyperkv/top",
+	"github.com/reeflective/readline":          "cmd/hyperkv/internal/cli",
 	"github.com/spf13/cobra":                   "cmd/hyperkv",
 	"github.com/coreos/go-systemd/v22":         "cmd/hyperkv/process",
 	"github.com/KimMachineGun/automemlimit":    "internal/config",
@@ -185,7 +207,7 @@ var doors = map[string]string{
 	"github.com/minio/minio-go/v7":             "persist/archive/s3",
 	"github.com/robfig/cron/v3":                "cmd/hyperkv/archiving",
 	"github.com/klauspost/compress/s2":         "cluster/sitelink",
-	"github.com/HdrHistogram/hdrhistogram-go":  "bench",
+	"github.com/HdrHistogram/hdrhistogram-go":  "bench/internal/generator",
 	"github.com/redis/go-redis/v9":             "examples",
 	"github.com/anishathalye/porcupine":        "internal/testkit",
 }

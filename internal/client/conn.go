@@ -7,6 +7,7 @@ import (
 	"net"
 	"time"
 
+	"hyperkv/internal/longcopy"
 	"hyperkv/internal/tlsconfig"
 	"hyperkv/resp"
 )
@@ -49,6 +50,15 @@ var longAgo = time.Unix(1, 0)
 func (c *Conn) Close() error {
 	c.forgetContext()
 	return c.socket.Close()
+}
+
+// CloseWrite tells the server that no more commands follow. Replies can still be read.
+func (c *Conn) CloseWrite() error {
+	socket, can := c.socket.(interface{ CloseWrite() error })
+	if !can {
+		return errors.ErrUnsupported
+	}
+	return socket.CloseWrite()
 }
 
 // Release gives the socket away, or the TLS that is spoken on it: the Conn is over.
@@ -147,7 +157,10 @@ func (c *Conn) ReceiveRaw() ([]byte, error) {
 			return nil, &UnreadableError{arrived, err}
 		}
 		if n > 0 {
-			c.taken += n
+			if c.taken += n; n >= longcopy.HugeBytes { // an idle connection must not keep such a buffer
+				c.received, c.taken = longcopy.Append(nil, arrived[n:]), 0
+				longcopy.Freeze(arrived[:n])
+			}
 			return arrived[:n], nil
 		}
 		if err := c.fill(); err != nil {
@@ -159,13 +172,13 @@ func (c *Conn) ReceiveRaw() ([]byte, error) {
 // fill waits for more of a reply. The buffer doubles while the reply does not fit, so that the
 // beginning of a long one is looked at only a few times.
 func (c *Conn) fill() error {
-	c.received = c.received[:copy(c.received, c.received[c.taken:])]
+	c.received = c.received[:longcopy.Copy(c.received, c.received[c.taken:])]
 	c.taken = 0
 	held := len(c.received)
-	if cap(c.received)-held < readBytesMin || held > cap(c.received)/2 {
-		grown := make([]byte, held, 2*cap(c.received)+readBytesMin)
-		copy(grown, c.received)
-		c.received = grown
+	if held >= longcopy.HugeBytes { // one read brings much less
+		c.received = longcopy.Grow(c.received, readBytesMin)
+	} else if cap(c.received)-held < readBytesMin || held > cap(c.received)/2 {
+		c.received = longcopy.WithCapacity(c.received, 2*cap(c.received)+readBytesMin)
 	}
 	n, err := c.readSocket(c.received[held:cap(c.received)])
 	c.received = c.received[:held+n]

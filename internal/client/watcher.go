@@ -5,4 +5,4 @@ package client
 const WatcherName = "hyperkv-watcher"
 
 // WatcherCommands are what those connections send after their HELLO, named as in INFO commandstats.
-var WatcherCommands = []string{"info", "latency|histogram", "sample|hot", "sample|keys", "slowlog|get", "client|list", "cluster|status", "crdt.status"}
+var WatcherCommands = []string{"info", "latency|histogram", "sample|hot", "sample|keys", "sample|names", "slowlog|get", "client|list", "cluster|status", "crdt.status"}

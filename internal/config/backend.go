@@ -11,7 +11,7 @@ type backendName struct{}
 var backendNamePattern = regexp.MustCompile(`^[a-z][a-z0-9_-]{0,63}$`)
 
 func (backendName) describe() string {
-	return "memory, lmdb, rocksdb, or the name of a backend of your own"
+	return "memory, lmdb, rocksdb, external, or the name of a backend of your own"
 }
 
 func (s backendName) parse(in input) (value, error) {

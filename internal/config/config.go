@@ -24,6 +24,7 @@ type Config struct {
 	TCPKeepalive            time.Duration
 	Timeout                 time.Duration
 	MaxConnections          int
+	RedisVersion            string
 	ProtoMaxBulkLen         int64
 	ClientQueryBufferLimit  int64
 	ClientOutputBufferLimit OutputLimits
@@ -40,9 +41,13 @@ type Config struct {
 	ReplicationFactor int
 
 	WorkerThreads int
+	EventLoops    int
 	ShardInline   bool
 	NetioEngine   string
 	Databases     int
+
+	ProcessorGovernor bool
+	CPUAffinity       string
 
 	MaxMemory            int64
 	ScriptMemoryMax      int64
@@ -57,6 +62,7 @@ type Config struct {
 	DataDir          string
 	AOFEnabled       bool
 	AOFFsyncPolicy   string
+	AOFStaging       string
 	SnapshotEnabled  bool
 	SnapshotInterval time.Duration
 

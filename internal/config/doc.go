@@ -20,7 +20,12 @@
 // files of Redis and arguments.go its command lines, links.go tells settings from
 // what Kubernetes says of neighbours.
 //
-// Start with keys.go, the settings that act, then Load in load.go. redis.go
-// holds the rest of Redis' parameters, syntax.go says what a value may look
-// like, and params.go is the run-time side.
+// Start with keys.go, the settings that act and their defaults, then Load in load.go.
+//
+//	redis.go     the parameters of Redis that have no effect here
+//	version.go   the version of Redis that the server reports
+//	modes.go     which settings a cluster or a storage backend ignores
+//	syntax.go    what a value may look like
+//	units.go     how sizes and durations may be written; address.go, path.go: addresses and paths
+//	params.go    the run-time side: code that needs a value asks Params
 package config

@@ -22,7 +22,7 @@ const (
 func (e Effect) String() string {
 	switch e {
 	case Acts:
-		return "acts"
+		return "supported"
 	case Stored:
 		return "accepted, no effect"
 	default:

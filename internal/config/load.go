@@ -113,6 +113,9 @@ func (l *loader) take(name, text string, o Origin) (string, string) {
 			}
 			hint = "; did you mean " + near + "?"
 		}
+		if o.Layer == LayerFile && l.redis {
+			hint += " (" + NewerSettingAdvice + ")"
+		}
 		l.mistake(o, name, "unknown setting%s", hint)
 		return "", ""
 	}

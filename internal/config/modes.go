@@ -13,6 +13,7 @@ type mode struct {
 
 var (
 	inCluster   = mode{"in a cluster", func(c *Config) bool { return c.EnableClustering }}
+	atSite      = mode{"at a site", func(c *Config) bool { return c.Text("site_id") != "0" }}
 	withBackend = mode{"with a storage_backend", func(c *Config) bool { return c.StorageBackend != "memory" }}
 	// The Raft groups of a node take snapshots whatever its backend is.
 	singleWithBackend = mode{"on a single server with a storage_backend", func(c *Config) bool { return withBackend.on(c) && !inCluster.on(c) }}
@@ -43,14 +44,18 @@ const (
 
 var exceptions = []exception{
 	{"aof_enabled", inCluster, anyValue, "a node always keeps its Raft log; aof_fsync_policy says when that is synced"},
+	{"aof_staging", inCluster, anyValue, "the shards of a node share one Raft log, which needs no staging files"},
 	{"snapshot_enabled", inCluster, nil, "a group still takes the snapshots that shorten its Raft log"},
 	{"snapshot_keep", inCluster, allBut("1"), "a group keeps one snapshot, and the other nodes have theirs"},
 	{"snapshot_compression", inCluster, allBut("no"), "the snapshots of groups are not compressed"},
 	{"stop_writes_on_bgsave_error", inCluster, allBut("no"), "writes go on, since the Raft log has them"},
 	{"auto_aof_rewrite_percentage", inCluster, func(value string) bool { return value == "0" }, "only snapshots shorten a Raft log, so 0 counts as 100"},
+	{"database_limits", inCluster, nil, "maxmemory= is for the whole cluster, and the other limits are for each node"},
 	{"replica_read_only", inCluster, anyValue, "only the leader of a shard takes its writes"},
 	{"replica_serve_stale_data", inCluster, anyValue, "read_level and max_staleness say what a follower serves"},
 	{"replica_ignore_maxmemory", inCluster, anyValue, "only the leader of a shard evicts its keys"},
+	{"import_mode", inCluster, anyValue, "the leaders of the shards expire keys; REPLICAOF or hyperkv import brings a running server into a cluster"},
+	{"import_mode", atSite, anyValue, "every site expires keys by itself, and the other sites would not wait"},
 	{"replica_priority", inCluster, anyValue, noSentinel},
 	{"replica_announced", inCluster, anyValue, noSentinel},
 	{"repl_backlog_size", inCluster, anyValue, noStream},
@@ -61,6 +66,7 @@ var exceptions = []exception{
 	{"snapshot_interval", withBackend, allBut("0"), checkpoints},
 	{"auto_aof_rewrite_percentage", singleWithBackend, allBut("0"), "each checkpoint shortens the log"},
 	{"auto_aof_rewrite_min_size", singleWithBackend, anyValue, "each checkpoint shortens the log"},
+	{"database_limits", withBackend, nil, "maxmemory= is refused, since values move between memory and disk"},
 	{"eviction_policy", withBackend, nil, "no key is evicted: the policy chooses which values leave memory"},
 }
 
@@ -94,6 +100,8 @@ func (c *Config) cannotChange(k *Key, old, next value) string {
 		return ""
 	case k.Name == "data_dir" && absolute(old.text) != absolute(next.text):
 		return "the data does not move while the server runs: stop it, move the folder, and set data_dir"
+	case k.Name == "cluster_proxy" && next.text == "no" && c.hasSentinelPort():
+		return sentinelNeedsProxy
 	case k.Name == "tls_cluster" && c.EnableClustering:
 		return "the connections between nodes do not change while they run: set tls_cluster on all nodes, and restart them"
 	}

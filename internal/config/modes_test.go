@@ -21,8 +21,9 @@ var testModes = []map[string]string{
 	{"enable_clustering": "yes"}, {"site_id": "1"}, {"storage_backend": "lmdb"}, {"replicaof": "127.0.0.1 1"},
 }
 
-// declared has each setting that the manual says "acts". Whoever adds one finds out where each mode reads it, and adds
-// it to the row that fits. A setting is written name=value where a mode ignores that value.
+// declared has each setting that the manual calls "supported". Whoever adds one finds out where each mode reads it, and adds
+// it to the row that fits. A setting is written name=value where a mode ignores that value. If a client can see the
+// setting act, it also gets a row of TestSettingsActInEveryMode in cmd/hyperkv/server.
 var declared = []struct {
 	cluster, site, backend, replica string
 	settings                        string
@@ -33,16 +34,20 @@ var declared = []struct {
 		client_query_buffer_limit client_output_buffer_limit notify_keyspace_events pubsub_max_channels
 		pubsub_max_subscribers_per_channel tracking_table_max_keys bind_source_addr
 		auth_password users aclfile acl_pubsub_default acllog_max_len enable_debug_command enable_protected_configs protected_mode
+		event_loops processor_governor cpu_affinity redis_version
 		worker_threads shard_inline netio_engine databases disable_thp script_memory_max script_undo_limit busy_reply_threshold
 		max_memory maxmemory_clients storage_backend data_dir aof_fsync_policy save node_id site_id
 		enable_tls tls_port tls_cert tls_key tls_ca tls_cluster tls_replication tls_auth_clients tls_auth_clients_user
 		tls_key_file_pass tls_client_cert_file tls_client_key_file tls_client_key_file_pass tls_ca_cert_dir tls_protocols
 		tls_ciphers tls_session_caching tls_session_cache_timeout
-		log_level log_file log_format pid_file shutdown_timeout shutdown_delay
+		log_level log_file log_format pid_file shutdown_timeout shutdown_delay shutdown_on_sigint shutdown_on_sigterm availability_zone
 		enable_metrics metrics_host metrics_port metrics_tls enable_console console_hosts enable_profiling
 		slowlog_log_slower_than slowlog_max_len latency_tracking latency_tracking_info_percentiles
+		slowlog_entry_max_argc slowlog_entry_max_string_len commandlog_request_larger_than commandlog_reply_larger_than
+		commandlog_large_request_max_len commandlog_large_reply_max_len key_memory_histograms
 		hash_max_listpack_entries hash_max_listpack_value list_max_listpack_size set_max_intset_entries set_max_listpack_entries
 		set_max_listpack_value zset_max_listpack_entries zset_max_listpack_value stream_node_max_entries stream_node_max_bytes
+		stream_idmp_duration stream_idmp_maxsize
 		hll_sparse_max_bytes lazyfree_lazy_server_del
 		repl_timeout repl_diskless_sync repl_diskless_sync_delay repl_diskless_sync_max_replicas`},
 	// A replica leaves expiry and eviction to its primary, and asks for no replicas of its own.
@@ -51,30 +56,34 @@ var declared = []struct {
 		memory_usage_threshold eviction_batch_size maxmemory_samples maxmemory_eviction_tenacity lfu_log_factor lfu_decay_time`},
 	{acts, acts, qualified, idle, `eviction_policy`},
 	{acts, acts, idle, idle, `lazyfree_lazy_eviction`},
+	{qualified, acts, qualified, acts, `database_limits`},
 
 	{ignored, acts, acts, acts, `
-		aof_enabled=no snapshot_keep=5 snapshot_compression stop_writes_on_bgsave_error
+		aof_enabled=no aof_staging snapshot_keep=5 snapshot_compression stop_writes_on_bgsave_error
 		repl_backlog_size=2mb repl_backlog_ttl=5 repl_ping_replica_period=5`},
+	{ignored, ignored, acts, idle, `import_mode=yes`},
 	{qualified, acts, ignored, acts, `snapshot_enabled`},
 	{acts, acts, ignored, acts, `snapshot_interval=60 auto_aof_rewrite_min_size=1mb`},
 	{ignored, acts, ignored, acts, `auto_aof_rewrite_percentage`},
-	{idle, idle, acts, idle, `storage_checkpoint_interval storage_max_disk`},
+	{idle, idle, acts, idle, `storage_checkpoint_interval storage_max_disk storage_socket storage_timeout`},
 
 	{refused, refused, acts, acts, `replicaof`},
-	{acts, idle, idle, acts, `masterauth masteruser replica_announce_ip replica_announce_port propagation_error_behavior`}, // a node after REPLICAOF
+	{acts, idle, idle, acts, `masterauth masteruser replica_announce_ip replica_announce_port propagation_error_behavior rdb_version_check`}, // a node after REPLICAOF
 	{ignored, idle, idle, acts, `
 		replica_read_only=no replica_serve_stale_data=no replica_ignore_maxmemory=no replica_priority=0 replica_announced=no`},
 
 	{acts, acts, acts, refused, `enable_clustering`},
-	{acts, refused, refused, refused, `cluster_join`},
+	{acts, refused, refused, refused, `cluster_join sentinel_port`},
 	{acts, idle, idle, idle, `
 		node_zone cluster_name cluster_port cluster_password cluster_shards cluster_allow_cross_slot cluster_proxy
+		cluster_password_previous cluster_slot_stats_enabled sentinel_name sentinel_user sentinel_password sentinel_tls
 		cluster_election_timeout cluster_replace_after read_level max_staleness replication_factor
 		cluster_preferred_endpoint_type cluster_announce_ip cluster_announce_hostname cluster_announce_port
-		cluster_announce_tls_port cluster_announce_bus_port cluster_require_full_coverage`},
+		cluster_announce_tls_port cluster_announce_bus_port cluster_announce_client_port cluster_announce_client_tls_port
+		cluster_announce_client_ipv4 cluster_announce_client_ipv6 cluster_require_full_coverage`},
 
 	{refused, acts, refused, refused, `site_peers`},
-	{idle, acts, idle, idle, `site_port site_password site_tls site_backlog peer_max_lag`},
+	{idle, acts, idle, idle, `site_port site_password site_password_previous site_tls site_backlog peer_max_lag`},
 }
 
 func TestEverySettingDeclaresItsModes(t *testing.T) {

@@ -53,6 +53,12 @@ type entry struct {
 	subscribers []func(string) error // guarded by Params.mu
 	// changed says that the value is not the one of the start any more.
 	changed atomic.Bool
+	// configured is the value of the start, or the one that Rewrite has saved since. Guarded by Params.mu.
+	configured value
+
+	// derive is the function of NoteLater until the value has been worked out; deriving is held meanwhile.
+	derive   atomic.Pointer[func() string]
+	deriving sync.Mutex
 }
 
 func (e *entry) value() value { return value{*e.text.Load(), e.num.Load()} }
@@ -80,7 +86,7 @@ type listedName struct {
 func NewParams(c *Config) *Params {
 	p := &Params{config: c, entries: map[*Key]*entry{}}
 	for _, k := range allKeys().keys {
-		e := &entry{key: k}
+		e := &entry{key: k, configured: c.settings[k].value}
 		e.store(c.settings[k].value)
 		p.entries[k] = e
 		if k.Hidden || k.Unlisted {
@@ -333,6 +339,23 @@ func (p *Params) Note(name, text string) {
 	}
 }
 
+// NoteLater is Note for an unlisted setting whose text is costly to make, and changes more often than it is
+// read. text is called when String or Rewrite next needs the value, and must not call Set, Rewrite or OnChange.
+func (p *Params) NoteLater(name string, text func() string) { p.must(name).derive.Store(&text) }
+
+// refresh works out the value that NoteLater has announced, if there is one.
+func (p *Params) refresh(e *entry) {
+	if e.derive.Load() == nil {
+		return
+	}
+	e.deriving.Lock()
+	defer e.deriving.Unlock()
+	if text := e.derive.Load(); text != nil {
+		p.Note(e.key.Name, (*text)())
+		e.derive.CompareAndSwap(text, nil) // unless there was another change meanwhile
+	}
+}
+
 // Int64 is the number behind a setting, live: bytes of a size, 1 or 0 for yes or
 // no, the place in the list for a choice of words, and time in the unit CONFIG
 // GET shows, except that seconds with a fraction count milliseconds and parts
@@ -346,7 +369,11 @@ func (p *Params) Int(name string) int64 { return p.must(name).num.Load() }
 func (p *Params) Bool(name string) bool { return p.Int(name) != 0 }
 
 // String is the value now, as CONFIG GET shows it.
-func (p *Params) String(name string) string { return p.must(name).shown() }
+func (p *Params) String(name string) string {
+	e := p.must(name)
+	p.refresh(e)
+	return e.shown()
+}
 
 // Duration is a span of time now.
 func (p *Params) Duration(name string) time.Duration {

@@ -119,8 +119,8 @@ func TestSetErrors(t *testing.T) {
 	f("slowlog-log-slower-than|10ms", failed("slowlog-log-slower-than", "argument couldn't be parsed into an integer"))
 	f("unixsocketperm|9", failed("unixsocketperm", "can't set immutable config"))
 	f("DAEMONIZE|yes", failed("DAEMONIZE", "can't set immutable config"))
-	f("repl-diskless-load|x", failed("repl-diskless-load", "argument(s) must be one of the following: disabled, on-empty-db, swapdb"))
-	f("maxmemory-policy|x", failed("maxmemory-policy", "argument(s) must be one of the following: volatile-lru, volatile-lfu, volatile-random, volatile-ttl, allkeys-lru, allkeys-lfu, allkeys-random, noeviction"))
+	f("repl-diskless-load|x", failed("repl-diskless-load", "argument(s) must be one of the following: disabled, on-empty-db, swapdb, flushdb, flush-before-load"))
+	f("maxmemory-policy|x", failed("maxmemory-policy", "argument(s) must be one of the following: volatile-lru, volatile-lfu, volatile-random, volatile-ttl, volatile-lrm, allkeys-lru, allkeys-lfu, allkeys-random, allkeys-lrm, noeviction"))
 	f("loglevel|info", failed("loglevel", "argument(s) must be one of the following: debug, verbose, notice, warning, nothing"))
 	f("latency-tracking|true", failed("latency-tracking", "argument must be 'yes' or 'no'"))
 	f("save|1", failed("save", "Invalid save parameters"))
@@ -131,7 +131,7 @@ func TestSetErrors(t *testing.T) {
 	f("client-output-buffer-limit|normal 1 2 x", failed("client-output-buffer-limit", "Error in hard, soft or soft_seconds setting in buffer limit configuration."))
 	f("latency-tracking-info-percentiles|x", failed("latency-tracking-info-percentiles", "Invalid latency-tracking-info-percentiles parameters"))
 	f("latency-tracking-info-percentiles|101", failed("latency-tracking-info-percentiles", "latency-tracking-info-percentiles parameters should sit between [0.0,100.0]"))
-	f("notify-keyspace-events|xq", failed("notify-keyspace-events", "Invalid event class character. Use 'Ag$lshzxeKEtmdn'."))
+	f("notify-keyspace-events|xq", failed("notify-keyspace-events", "Invalid event class character. Use 'Ag$lshzxeKEtmdnocaSTIV'."))
 	f("dir|/nonexist", failed("dir", "can't set protected config"))
 	f("dbfilename|x", failed("dbfilename", "can't set protected config"))
 	f("shutdown-on-sigterm|save nosave", failed("shutdown-on-sigterm", "shutdown options SAVE and NOSAVE can't be used simultaneously"))
@@ -199,7 +199,7 @@ func TestValuesAreNormalised(t *testing.T) {
 	f("notify-keyspace-events", "KEA", "AKE")
 	f("notify-keyspace-events", "KEAmn", "AnKEm")
 	f("notify-keyspace-events", "Kgn", "gnK")
-	f("notify-keyspace-events", "Eg$lshzxetdn", "AnE")
+	f("notify-keyspace-events", "Eg$lshzxetdna", "AnE")
 	f("requirepass", "x y", "x y")
 	f("lua-time-limit", "7", "7")
 	if get(t, p, "busy-reply-threshold") != "7" || p.Int("busy_reply_threshold") != 7 || p.Duration("busy-reply-threshold") != 7*time.Millisecond {
@@ -460,6 +460,11 @@ func TestAgreesWithRedis(t *testing.T) {
 		if slices.Contains(skip, name) || strings.HasPrefix(name, "tls-") {
 			continue
 		}
+		client := client
+		if name == "notify-keyspace-events" { // which has more letters in Redis 8
+			client = redis.NewClient(&redis.Options{Addr: testkit.StartRedis8(t).Addr})
+			defer client.Close()
+		}
 		for _, value := range values {
 			want := "OK"
 			if err := client.ConfigSet(ctx, name, value).Err(); err != nil {
@@ -468,6 +473,10 @@ func TestAgreesWithRedis(t *testing.T) {
 			got := "OK"
 			if err := p.Set([]Pair{{name, value}}); err != nil {
 				got = err.Error()
+			}
+			if name == "repl-diskless-load" { // whose error also lists the values of Redis 8 and Valkey 9
+				got, _, _ = strings.Cut(got, ", flushdb")
+				want, _, _ = strings.Cut(want, ", flushdb")
 			}
 			if got != want {
 				t.Errorf("CONFIG SET %s %q:\n Redis %s\n    we %s", name, value, want, got)

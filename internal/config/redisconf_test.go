@@ -268,7 +268,7 @@ requirepass "a #b"
 	want := []string{
 		`redis.conf:1: port: want a whole number from 0 to 65535, not "x"`,
 		`redis.conf:2: rename-command: is not available in this version; remove the line`,
-		`redis.conf:3: prot: unknown setting; did you mean port?`,
+		`redis.conf:3: prot: unknown setting; did you mean port? (` + NewerSettingAdvice + `)`,
 		`redis.conf:4: daemonize: ` + DaemonRefused + `; remove the setting or set it to no`,
 		`redis.conf:5: maxmemory: takes one value, not 3: a comment needs a line of its own, and a value with spaces needs quotes`,
 	}

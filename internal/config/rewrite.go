@@ -31,6 +31,7 @@ func (p *Params) Rewrite() error {
 	if err := p.rewrite(); err != nil {
 		return errors.New("ERR Rewriting config file: " + oneLine(Reason(err)))
 	}
+	p.noteRewritten()
 	return nil
 }
 
@@ -49,6 +50,7 @@ func (p *Params) rewrite() error {
 	}
 	changes := map[*Key]string{}
 	for k, e := range p.entries {
+		p.refresh(e)
 		if text := *e.text.Load(); e.changed.Load() && inFile(k) != text {
 			if _, isFile := k.syntax.(filePath); isFile && p.config.redis && text != "" {
 				text = absolute(text) // otherwise the file would mean one in its dir

@@ -90,9 +90,17 @@ func Reference() string {
 			set = "protected"
 		}
 		fmt.Fprintf(&out, "| %s | %s | %s | %s | %s | %s Values: %s. |\n", setting,
-			names, preset, set, k.Effect, cell(k.Meaning+exceptionsOf(k)), cell(k.Type()))
+			names, preset, set, k.Effect, cell(k.Meaning+whyNoEffect(k)+exceptionsOf(k)), cell(k.Type()))
 	}
 	return out.String()
+}
+
+// whyNoEffect is the manual's reason why a setting is accepted without effect, unless its meaning gives the reason.
+func whyNoEffect(k *Key) string {
+	if k.Effect != Stored || strings.Contains(k.Meaning, k.Missing) {
+		return ""
+	}
+	return " No effect: " + k.Missing + "."
 }
 
 func cell(text string) string { return strings.ReplaceAll(text, "|", `\|`) }
@@ -102,4 +110,4 @@ func cell(text string) string { return strings.ReplaceAll(text, "|", `\|`) }
 //go:embed reference.txt
 var referenceHead string
 
-const referenceStored = `CONFIG GET and SET know these names, with Redis' defaults and bounds.`
+const referenceStored = `CONFIG GET and SET accept these names, with Redis' defaults and bounds.`

@@ -162,39 +162,35 @@ func (oomScores) parse(in input) (value, error) {
 // eventLetters.
 type eventClasses struct{}
 
-// eventLetters: first the classes that A stands for, then what A leaves out.
 const (
-	eventLetters    = "g$lshzxetdn" + "KEm"
-	eventLettersInA = 10
+	// eventLetters are in the order of their bits, which package shard shares.
+	eventLetters = "g$lshzxetdnKEm" + "ocaSTIV"
+	// eventLettersInA are the classes that A stands for, and eventLettersBesideA the rest. CONFIG GET lists both in this order.
+	eventLettersInA     = "g$lshzxetda"
+	eventLettersBesideA = "nocKEmSTIV"
+	// eventLettersAccepted is how Redis' error message lists them.
+	eventLettersAccepted = "Ag$lshzxeKEtmdnocaSTIV"
 )
 
-func (eventClasses) describe() string { return "letters out of Ag$lshzxeKEtmdn" }
+func (eventClasses) describe() string { return "letters out of " + eventLettersAccepted }
 
 func (eventClasses) parse(in input) (value, error) {
+	chosen := strings.ReplaceAll(in.text, "A", eventLettersInA)
 	var set int64
-	for _, letter := range in.text {
-		if letter == 'A' {
-			set |= 1<<eventLettersInA - 1
-			continue
-		}
+	for _, letter := range chosen {
 		i := strings.IndexRune(eventLetters, letter)
 		if i < 0 {
-			return value{}, plain("Invalid event class character. Use 'Ag$lshzxeKEtmdn'.")
+			return value{}, plain("Invalid event class character. Use '" + eventLettersAccepted + "'.")
 		}
 		set |= 1 << i
 	}
 	var out strings.Builder
-	all := set&(1<<eventLettersInA-1) == 1<<eventLettersInA-1
-	if all {
-		out.WriteByte('A')
-	}
-	for i, letter := range eventLetters {
-		listed := set&(1<<i) != 0
-		if listed && (!all || i >= eventLettersInA) {
+	for _, letter := range eventLettersInA + eventLettersBesideA {
+		if strings.ContainsRune(chosen, letter) {
 			out.WriteRune(letter)
 		}
 	}
-	return value{out.String(), set}, nil
+	return value{strings.Replace(out.String(), eventLettersInA, "A", 1), set}, nil
 }
 
 // Reason is an error in few words: a system error in those of strerror, which

@@ -198,7 +198,7 @@ func (s size) parse(in input) (value, error) {
 	if digits, ok := strings.CutSuffix(in.text, "%"); ok && (s.share || !in.strict) {
 		return s.parsePercent(digits, in, failed)
 	}
-	if s.whole && in.strict {
+	if s.whole && in.strict || s.min < 0 && !s.share && strings.HasPrefix(in.text, "-") {
 		return integer{min: s.min, max: s.max}.parse(in)
 	}
 	n, ok := in.bytes(in.text)
@@ -385,6 +385,8 @@ type choices struct {
 	// none is the word for the empty set.
 	none  string
 	check func(chosen []string) error
+	// valkeyOnly is how many words at the end only Valkey has. The error for an unknown word is that of Redis, and omits them.
+	valkeyOnly int
 }
 
 func (s choices) describe() string {
@@ -402,7 +404,7 @@ func (s choices) parse(in input) (value, error) {
 		given = append(given, word)
 	}
 	if given == nil {
-		return value{}, errOneOf(append([]string{s.none}, s.words...))
+		return value{}, errOneOf(append([]string{s.none}, s.words[:len(s.words)-s.valkeyOnly]...))
 	}
 	var chosen []string
 	for _, word := range s.words {
@@ -419,4 +421,20 @@ func (s choices) parse(in input) (value, error) {
 		return value{s.none, 0}, nil
 	}
 	return value{strings.Join(chosen, " "), 0}, nil
+}
+
+// slotMetrics is the syntax of cluster-slot-stats-enabled: yes or no as in Valkey, or a list of metrics as in Redis.
+type slotMetrics struct{}
+
+func (slotMetrics) describe() string { return "yes, no, or words out of cpu, net, mem" }
+
+func (slotMetrics) parse(in input) (value, error) {
+	if v, err := (yesNo{}).parse(in); err == nil {
+		return v, nil
+	}
+	v, err := choices{words: []string{"yes", "cpu", "net", "mem"}, none: "no"}.parse(in)
+	if strings.HasPrefix(v.text, "yes") || v.text == "cpu net mem" {
+		return value{"yes", 1}, nil
+	}
+	return v, err
 }

@@ -82,15 +82,12 @@ func (p *pair) dataset(c *testkit.Conn) ([]entry, error) {
 		}
 		e.kind, e.encoding, e.ttl = replies[at].Text(), replies[at+1].Text(), replies[at+2]
 		switch {
-		case e.kind == "list":
-			e.encoding = "any" // see newer
+		case e.kind == "list" || e.kind == "set":
+			e.encoding = "any" // it depends on the value's history, in other ways than in Redis
 		case e.kind == "zset" && (p.sorted[e.key] || strings.HasPrefix(e.key, "sort:")):
 			e.encoding = "any" // one that was sorted, or a copy of it
 		}
 		at += 3
-		if e.kind == "set" {
-			e.encoding = "" // older than what HyperKV follows: no listpacks
-		}
 		read, ok := readers[e.kind]
 		if !ok {
 			read = []string{"DUMP", ""}
@@ -128,8 +125,9 @@ func (p *pair) dataset(c *testkit.Conn) ([]entry, error) {
 	return all, nil
 }
 
-// shortenScore writes a text that is a number with the fewest digits, as Redis from
-// 7.2 on does.
+// shortenScore writes a text that is a number with the fewest digits, and zero without a sign. Redis
+// keeps the sign of zero in a large sorted set, and its ZSCAN prints 17 digits there. Elsewhere it prints
+// a digit too many for a few numbers.
 func shortenScore(v *resp.Value) {
 	if score, ok := resp.ParseFloat(v.Str); ok {
 		v.Str = resp.FormatDouble(nil, score+0)
@@ -159,6 +157,9 @@ func (p *pair) compareDatasets() (*mismatch, error) {
 		if i < len(a) && i < len(b) && near.agree(a[i].ttl, b[i].ttl) {
 			x, y := a[i], b[i]
 			x.ttl, y.ttl = resp.Value{}, resp.Value{}
+			if sameEncoding(x.encoding, y.encoding) {
+				x.encoding = y.encoding
+			}
 			if x.String() == y.String() {
 				continue
 			}

@@ -20,6 +20,6 @@
 //
 // Some commands are not sent, but called by scripts (scripts.go).
 //
-// A new command family adds forms to families.go, and a rule if need be. Start
-// reading at Run in run.go.
+// A new command family adds forms to families.go, and a rule if need be. Forms that
+// Redis 7.0 lacks go into forms_newer.go. Start reading at Run in run.go.
 package difftest

@@ -9,8 +9,8 @@ import (
 	"hyperkv/resp"
 )
 
-// eventClasses are all classes, on the channels that name the event.
-const eventClasses = "EAmn"
+// eventClasses are all classes, on the channels that name the event and on those that name a hash's fields.
+const eventClasses = "EAmnocSTIV"
 
 // eventsEnd is the channel on which we say that there are no more events for now.
 const eventsEnd = "end of events"
@@ -35,7 +35,7 @@ func (p *pair) listen(endpoints [2]Endpoint) error {
 		if v, err := p.sides[i].own.Do("CONFIG", "SET", "notify-keyspace-events", eventClasses); err != nil || v.Err() != nil {
 			return fmt.Errorf("%s: CONFIG SET: %s", p.sides[i].name, render(v, err))
 		}
-		for _, subscribe := range [][]string{{"PSUBSCRIBE", "__key*"}, {"SUBSCRIBE", eventsEnd}} {
+		for _, subscribe := range [][]string{{"PSUBSCRIBE", "__*key*"}, {"SUBSCRIBE", eventsEnd}} {
 			if v, err := conn.Do(subscribe...); err != nil || v.Err() != nil {
 				return fmt.Errorf("%s: %s: %s", p.sides[i].name, subscribe[0], render(v, err))
 			}
@@ -106,10 +106,13 @@ func (p *pair) compareEvents(st *Step) (*mismatch, error) {
 // follows.
 func (p *pair) forgetNewer(events *[2][]string) {
 	ours, reference := events[hyperkv], events[redis]
-	// Since Redis 7.2 consumers are created also when there is nothing for them.
-	isConsumer := func(e string) bool { return strings.Contains(e, "__:xgroup-createconsumer ") }
-	if len(ours) != len(reference) {
-		ours, reference = slices.DeleteFunc(ours, isConsumer), slices.DeleteFunc(reference, isConsumer)
+	// Since Redis 7.2 consumers are created also when there is nothing for them, and so can be deleted.
+	isConsumer := func(e string) bool {
+		return strings.Contains(e, "__:xgroup-createconsumer ") || strings.Contains(e, "__:xgroup-delconsumer ")
+	}
+	ourOthers, itsOthers := slices.DeleteFunc(slices.Clone(ours), isConsumer), slices.DeleteFunc(slices.Clone(reference), isConsumer)
+	if len(ours)-len(ourOthers) != len(reference)-len(itsOthers) {
+		ours, reference = ourOthers, itsOthers
 	}
 	// SET with a deadline in the past deletes the key, as EXPIRE does. Before it set the key.
 	for i := 0; i+1 < len(reference); i++ {

@@ -229,6 +229,8 @@ func fuse(args []string, base int64) (wait time.Duration, ok bool) {
 		absolute = slices.ContainsFunc(args, func(arg string) bool { return strings.EqualFold(arg, "ABSTTL") })
 	case "SET", "GETEX":
 		return fuseOfOptions(args, base)
+	case "HEXPIRE", "HPEXPIRE", "HEXPIREAT", "HPEXPIREAT", "HGETEX", "HSETEX":
+		return 0, fieldTimesComparable(args, base)
 	default:
 		return 0, true
 	}

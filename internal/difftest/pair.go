@@ -268,7 +268,7 @@ func (p *pair) reply(conn int, st *Step) (*mismatch, error) {
 		time.Sleep(fuse)
 		p.expires = true
 	}
-	if p.book.rule(st.Args).Mode == Cursor && isScanReply(values[redis]) && !newer(st.Args, values[hyperkv], values[redis]) {
+	if p.book.rule(st.Args).Mode == Cursor && isScanReply(values[redis]) && isScanReply(values[hyperkv]) {
 		return p.scan(conn, st, values)
 	}
 	return nil, nil
@@ -282,7 +282,7 @@ func (p *pair) agree(s *session, args []string, values [2]resp.Value) bool {
 		return p.book.agreeScript(args, a, b)
 	}
 	if !strings.EqualFold(args[0], "EXEC") || len(b.Elems) != len(s.queued) || !sameHead(a, b) {
-		return newer(args, a, b) || p.book.rule(args).agree(a, b)
+		return tolerated(args, a, b) || p.book.rule(args).agree(a, b)
 	}
 	for i, queued := range s.queued {
 		agree := p.book.agreeInside
@@ -373,9 +373,10 @@ func (p *pair) sweep() (*mismatch, error) {
 	for db := range p.dbs {
 		wire = resp.AppendCommandString(wire, "SELECT", fmt.Sprint(db))
 		wire = resp.AppendCommandString(wire, append([]string{"EXISTS"}, keys...)...)
+		wire = resp.AppendCommandString(wire, "SCAN", "0", "COUNT", "10000") // for keys that a damaged command has named
 	}
 	for i := range p.sides {
-		if _, err := exchange(p.sides[i].own, wire, 2*p.dbs); err != nil {
+		if _, err := exchange(p.sides[i].own, wire, 3*p.dbs); err != nil {
 			return p.unreadable(i, "sweep", err)
 		}
 	}

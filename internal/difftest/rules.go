@@ -24,13 +24,13 @@ const (
 	// Same wants the same bytes. It is the mode of commands without a rule.
 	Same Mode = iota
 
-	// Near lets integers of at least 1 differ by Delta.
+	// Near lets integers of at least 1 differ by Delta, also in an array.
 	Near
 
-	// Idle lets the third integers of an array's rows, as of XPENDING, differ by Delta.
+	// Idle lets the third integers of rows of four, as of XPENDING and XREADGROUP CLAIM, differ by Delta.
 	Idle
 
-	// Info leaves the integers behind "radix-tree-nodes" and "consumers" alone.
+	// Info leaves the integers behind some names alone, such as "radix-tree-nodes" and "idle".
 	Info
 
 	// Unordered compares the elements as a multiset.
@@ -43,9 +43,6 @@ const (
 	// seen as sets.
 	Cursor
 
-	// Digits lets numbers be printed in different ways, at all depths.
-	Digits
-
 	// Swept lets both servers forget their expired keys before the command.
 	Swept
 )
@@ -56,6 +53,10 @@ var Rules = []Rule{
 	{"PTTL", Near, 500, "the clocks and the moments of the commands differ"},
 	{"EXPIRETIME", Near, 2, "relative deadlines start at the moment of the command"},
 	{"PEXPIRETIME", Near, 500, "relative deadlines start at the moment of the command"},
+	{"HTTL", Near, 2, "the clocks and the moments of the commands differ"},
+	{"HPTTL", Near, 500, "the clocks and the moments of the commands differ"},
+	{"HEXPIRETIME", Near, 2, "relative deadlines start at the moment of the command"},
+	{"HPEXPIRETIME", Near, 500, "relative deadlines start at the moment of the command"},
 	{"KEYS", Unordered, 0, "the order of keys is nobody's promise"},
 	{"SCAN", Cursor, 0, "the order of keys is nobody's promise"},
 	{"ZSCAN", Cursor, 0, "the order of members is nobody's promise"},
@@ -77,17 +78,10 @@ var Rules = []Rule{
 	{"HGETALL", Unordered, 0, "hashes have no order"},
 	{"XINFO STREAM", Info, 0, "blocks are not in a radix tree, and how far groups have come is wrong in Redis 7.0 after deletions"},
 	{"XINFO GROUPS", Info, 0, "since Redis 7.2 a consumer is made even if it claims nothing"},
+	{"XINFO CONSUMERS", Info, 0, "the clocks and the moments of the commands differ"},
 	{"XGROUP CREATECONSUMER", Shape, 0, "since Redis 7.2 a consumer is made even if it claims nothing"},
+	{"XREADGROUP", Idle, 500, "the clocks and the moments of the commands differ"},
 	{"XPENDING", Idle, 500, "the clocks and the moments of the commands differ"},
-}
-
-func init() {
-	for _, command := range []string{
-		"ZADD", "ZINCRBY", "ZSCORE", "ZMSCORE", "ZRANGE", "ZREVRANGE", "ZRANGEBYSCORE", "ZREVRANGEBYSCORE",
-		"ZPOPMIN", "ZPOPMAX", "ZMPOP", "BZPOPMIN", "BZPOPMAX", "BZMPOP", "ZUNION", "ZINTER", "ZDIFF",
-	} {
-		Rules = append(Rules, Rule{command, Digits, 0, "Redis before 7.2 prints 17 digits of a score"})
-	}
 }
 
 // rulebook finds the rule of a command.
@@ -122,10 +116,11 @@ func (r Rule) agree(a, b resp.Value) bool {
 		if a.Kind == resp.KindInt && b.Kind == resp.KindInt && a.Int > 0 && b.Int > 0 {
 			return a.Int-b.Int <= r.Delta && b.Int-a.Int <= r.Delta
 		}
-	case Idle:
 		if isAggregate(a) && sameHead(a, b) {
-			return sameRows(a, b, r.Delta)
+			return slices.EqualFunc(a.Elems, b.Elems, r.agree)
 		}
+	case Idle:
+		return sameRows(a, b, r.Delta)
 	case Info:
 		return identical(withoutCounts(a), withoutCounts(b))
 	case Unordered:
@@ -136,25 +131,23 @@ func (r Rule) agree(a, b resp.Value) bool {
 		return sameShape(a, b)
 	case Cursor:
 		return sameScan(a, b)
-	case Digits:
-		return sameNumbers(a, b)
 	case Same, Swept:
 	}
 	return identical(a, b)
 }
 
-// sameRows compares rows but for the third integer of each, which is a duration.
+// sameRows compares replies but for the third integer of each row of four, at any depth, which is a duration.
 func sameRows(a, b resp.Value, delta int64) bool {
+	if !isAggregate(a) || !sameHead(a, b) {
+		return identical(a, b)
+	}
 	for i := range a.Elems {
 		x, y := a.Elems[i], b.Elems[i]
-		if len(x.Elems) == 4 && sameHead(x, y) && x.Elems[2].Kind == resp.KindInt && y.Elems[2].Kind == resp.KindInt {
-			if d := x.Elems[2].Int - y.Elems[2].Int; d > delta || -d > delta {
+		if i == 2 && len(a.Elems) == 4 && x.Kind == resp.KindInt && y.Kind == resp.KindInt {
+			if d := x.Int - y.Int; d > delta || -d > delta {
 				return false
 			}
-			x.Elems, y.Elems = slices.Clone(x.Elems), slices.Clone(y.Elems)
-			x.Elems[2], y.Elems[2] = resp.Value{}, resp.Value{}
-		}
-		if !identical(x, y) {
+		} else if !sameRows(x, y, delta) {
 			return false
 		}
 	}
@@ -167,7 +160,7 @@ func withoutCounts(v resp.Value) resp.Value {
 	for i := range v.Elems {
 		if i > 0 && !isAggregate(v.Elems[i]) {
 			switch v.Elems[i-1].Text() {
-			case "radix-tree-nodes", "consumers", "entries-read", "lag":
+			case "radix-tree-nodes", "consumers", "entries-read", "lag", "idle", "inactive":
 				v.Elems[i] = resp.Value{}
 			}
 		}
@@ -188,25 +181,6 @@ func identical(a, b resp.Value) bool {
 	}
 	for i := range a.Elems {
 		if !identical(a.Elems[i], b.Elems[i]) {
-			return false
-		}
-	}
-	return true
-}
-
-// sameNumbers compares values in which a text that is a number may be another text
-// that is the same one.
-func sameNumbers(a, b resp.Value) bool {
-	if a.Kind == resp.KindBulk && b.Kind == resp.KindBulk {
-		x, okA := resp.ParseFloat(a.Str)
-		y, okB := resp.ParseFloat(b.Str)
-		return okA && okB && x == y || identical(a, b)
-	}
-	if a.Kind != resp.KindArray || !sameHead(a, b) {
-		return a.Kind == resp.KindDouble && b.Kind == resp.KindDouble && a.Float == b.Float || identical(a, b)
-	}
-	for i := range a.Elems {
-		if !sameNumbers(a.Elems[i], b.Elems[i]) {
 			return false
 		}
 	}
@@ -289,58 +263,111 @@ func sameMultiset(a, b []string) bool {
 	return true
 }
 
-// newerErrors are what Redis 7.2 and later, and so HyperKV, answer to arguments that
-// the installed reference looks at in another order, or lets pass. The commands have
-// no effect either way.
-var newerErrors = []struct{ command, text string }{
-	{"SCAN", "ERR invalid cursor"},
-	{"ZSCAN", "ERR invalid cursor"},
-	{"SSCAN", "ERR invalid cursor"},
-	{"BITCOUNT", "ERR "},
-	{"BITPOS", "ERR "},
-	{"LPOS", "ERR value is out of range"},
-	{"HELLO", "ERR "},
-	{"XREAD", "ERR Unbalanced "},
-	{"XREADGROUP", "ERR Unbalanced "},
-	{"XREADGROUP", "ERR The + ID "},
-	{"HSCAN", "ERR invalid cursor"},
-}
-
-// newer says whether two replies differ because the reference is older than what
-// HyperKV follows.
-func newer(args []string, ours, reference resp.Value) bool {
+// tolerated reports whether two replies differ on purpose, while both servers keep the same data.
+// docs/compatibility.md has the reasons.
+func tolerated(args []string, ours, reference resp.Value) bool {
 	if len(args) == 0 {
 		return false
 	}
-	if strings.EqualFold(args[0], "XREAD") && slices.Contains(args, "+") && reference.Err() != nil {
-		return true // the last entry, since 7.4
+	name := strings.ToUpper(args[0])
+	if strings.HasPrefix(name, "Z") || strings.HasPrefix(name, "BZ") || strings.HasPrefix(name, "GEO") {
+		return identical(shortened(ours), shortened(reference))
 	}
-	if err := ours.Err(); err != nil {
-		for _, e := range newerErrors {
-			if strings.EqualFold(args[0], e.command) && strings.HasPrefix(err.Error(), e.text) {
-				return true
+	switch name {
+	case "HELLO": // the last element lists the modules, and Redis has one
+		if n := len(ours.Elems) - 1; n > 0 && sameHead(ours, reference) {
+			ours.Elems, reference.Elems = ours.Elems[:n], reference.Elems[:n]
+			return sameShape(ours, reference)
+		}
+	case "OBJECT":
+		switch a, b := ours.Text(), reference.Text(); {
+		case b == "quicklist" || a == "quicklist": // a list's encoding depends on its history
+			return a == "listpack" || b == "listpack"
+		case b == "hashtable": // HyperKV stores the result of a set operation in the smallest encoding
+			return a == "listpack" || a == "intset"
+		default:
+			return ours.Kind == resp.KindBulk && sameEncoding(a, b)
+		}
+	case "SORT", "SORT_RO":
+		if isAggregate(ours) && sameHead(ours, reference) {
+			return unsortedSet(args) || equalUpToZero(ours, reference)
+		}
+		return isAggregate(ours) && failsWith(reference, "ERR One or more scores")
+	case "BITCOUNT": // key start, without an end
+		return len(args) == 3 && reference.Err() != nil
+	}
+	return false
+}
+
+// shortened is a reply in which every number has passed shortenScore.
+func shortened(v resp.Value) resp.Value {
+	if v.Kind == resp.KindBulk || v.Kind == resp.KindDouble {
+		shortenScore(&v)
+	}
+	v.Elems = slices.Clone(v.Elems)
+	for i := range v.Elems {
+		v.Elems[i] = shortened(v.Elems[i])
+	}
+	return v
+}
+
+// unjudged reports whether a step is left out, because Redis does not define the outcome, or because Redis 8.8
+// would be in another state than HyperKV afterwards. Transcripts have these commands.
+//
+// MINID ~ trims a block whose newer entries are all deleted, and Redis keeps that block. Both are right, so
+// an episode has either deletions or approximate trimming by ID, as its seed decides.
+func unjudged(st Step, seed uint64) bool {
+	commands, ours, _ := called(st.Args)
+	if !ours {
+		commands = [][]string{st.Args}
+	}
+	return slices.ContainsFunc(commands, func(args []string) bool {
+		has := func(word string) bool {
+			return slices.ContainsFunc(args, func(arg string) bool { return strings.EqualFold(arg, word) })
+		}
+		switch strings.ToUpper(args[0]) {
+		case "AUTH": // Redis does not answer a wrong password inside a transaction
+			return len(args) == 3
+		case "HELLO", "CLIENT": // and checks a name only up to a zero byte
+			return has("AUTH") || has("SETNAME") && strings.Contains(strings.Join(args, ""), "\x00")
+		case "LSET": // Redis cuts the index to 32 bits
+			if len(args) == 4 {
+				index, ok := resp.ParseInt([]byte(args[2]))
+				return ok && index != int64(int32(index))
 			}
+		case "GEORADIUS", "GEORADIUS_RO", "GEORADIUSBYMEMBER", "GEORADIUSBYMEMBER_RO", "GEOSEARCH", "GEOSEARCHSTORE":
+			// The C library rounds a few sines wrongly; engine/geo compares stored distances. Redis does not define which of
+			// several places at the same distance a COUNT keeps.
+			return has("STOREDIST") || has("COUNT") && !has("ANY")
+		case "XDEL", "XDELEX", "XACKDEL":
+			return seed%2 == 0
+		case "XADD", "XTRIM":
+			return seed%2 == 1 && has("MINID") && has("~") || strings.EqualFold(args[0], "XADD") && clockDecidesID(args)
+		case "XREADGROUP":
+			return claimsByClock(args)
+		case "HEXPIRE", "HPEXPIRE", "HEXPIREAT", "HPEXPIREAT": // HyperKV takes XX with GT or LT, as Valkey does
+			return has("XX") && (has("GT") || has("LT"))
+		case "HSETEX": // a long field or value makes a hashtable in Redis even if its expiry time has passed
+			isLong := func(arg string) bool { return len(arg) > 64 }
+			return (has("EX") || has("PX") || has("EXAT") || has("PXAT")) && slices.ContainsFunc(args[1:], isLong)
+		case "SORT", "SORT_RO":
+			if has("BY") && has("ALPHA") { // elements with equal weights have no defined order; a whole list keeps its own
+				return has("LIMIT") || !strings.HasSuffix(args[1], "list")
+			}
+			return has("STORE") && !has("ALPHA") && !has("NOSORT") // HyperKV takes more strings for numbers
 		}
 		return false
-	}
-	// Small lists have an encoding of their own since Redis 7.2.
-	if strings.EqualFold(args[0], "OBJECT") && string(ours.Str) == "listpack" && string(reference.Str) == "quicklist" {
-		return true
-	}
-	// Sets have listpacks since Redis 7.2, and become intsets more often.
-	if len(args) == 3 && strings.EqualFold(args[0], "OBJECT") && reference.Text() == "hashtable" {
-		return ours.Text() == "listpack" || ours.Text() == "intset"
-	}
-	if strings.HasPrefix(strings.ToUpper(args[0]), "SORT") && isAggregate(ours) && sameHead(ours, reference) {
-		return unsortedSet(args) || equalUpToZero(ours, reference)
-	}
-	// Redis 7.0 does not forget that some number was out of range, and takes the next
-	// one that it sorts by for it.
-	if err := reference.Err(); err != nil && strings.HasPrefix(strings.ToUpper(args[0]), "SORT") {
-		return strings.HasPrefix(err.Error(), "ERR One or more scores")
-	}
-	// BITCOUNT key start, without an end.
-	return strings.EqualFold(args[0], "BITCOUNT") && len(args) == 3 && reference.Err() != nil
+	})
+}
+
+func failsWith(v resp.Value, prefix string) bool {
+	return v.Err() != nil && strings.HasPrefix(v.Err().Error(), prefix)
+}
+
+// sameEncoding compares encodings. Up to which length Redis embeds a string depends on its key. Redis converts
+// a hash to listpackex also for a command that sets no field's TTL in the end.
+func sameEncoding(ours, reference string) bool {
+	return ours == reference || ours == "embstr" && reference == "raw" || ours == "listpack" && reference == "listpackex"
 }
 
 // equalUpToZero compares the elements as Redis does that it sorts as texts: up to

@@ -69,7 +69,7 @@ func Run(ctx context.Context, cfg Config) (Report, error) {
 	if families == nil {
 		families = append(slices.Clone(Families), Scripts)
 	}
-	forms, err := compile(families)
+	forms, err := compile(withNewerForms(families))
 	if err != nil {
 		return report, err
 	}
@@ -84,7 +84,7 @@ func Run(ctx context.Context, cfg Config) (Report, error) {
 		g := newGenerator(seed, forms, time.Now())
 		g.scripts = slices.ContainsFunc(families, func(f Family) bool { return f.Name == Scripts.Name })
 		e := g.episode(seed, episodeSteps)
-		e.steps = slices.DeleteFunc(e.steps, func(st Step) bool { return differing[nameOf(st.Args)] })
+		e.steps = slices.DeleteFunc(e.steps, func(st Step) bool { return differing[nameOf(st.Args)] || unjudged(st, seed) })
 		m, _, err := r.try(e.steps, e.depth, false)
 		report.Episodes++
 		if err != nil {

@@ -26,10 +26,7 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 func endpoint(t *testing.T) Endpoint {
 	t.Helper()
-	s := testkit.StartRedis(t)
-	if s == nil {
-		t.Skip("no redis-server")
-	}
+	s := testkit.StartRedis8(t)
 	return Endpoint{s.Network, s.Addr}
 }
 
@@ -111,7 +108,7 @@ func TestLieOnce(t *testing.T) {
 
 // TestCrash: a server that ends is reported with the commands that led there.
 func TestCrash(t *testing.T) {
-	honest, victim := endpoint(t), testkit.StartRedis(t)
+	honest, victim := endpoint(t), testkit.StartRedis8(t)
 	_, err := Run(context.Background(), Config{
 		HyperKV: newLiar(t, Endpoint{victim.Network, victim.Addr}, func(command, reply []byte) []byte {
 			if bytes.Contains(command, []byte("\r\nGETDEL\r\n")) {

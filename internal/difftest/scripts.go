@@ -89,14 +89,7 @@ func (b rulebook) agreeInside(args []string, ours, reference resp.Value) bool {
 	if rule.Mode == Swept { // nobody can sweep there
 		rule.Mode = Shape
 	}
-	return newer(args, ours, reference) || isBlockRefused(reference) || rule.agree(ours, reference)
-}
-
-// isBlockRefused says that the reference keeps a script from reading a stream with BLOCK, which newer ones let
-// pass, since nothing waits there.
-func isBlockRefused(reference resp.Value) bool {
-	err := reference.Err()
-	return err != nil && strings.Contains(err.Error(), "not allowed with BLOCK option from scripts")
+	return tolerated(args, ours, reference) || rule.agree(ours, reference)
 }
 
 // agreeScript compares replies to a script.
@@ -129,10 +122,10 @@ func (b rulebook) agreeScript(args []string, ours, reference resp.Value) bool {
 func inOrder(v resp.Value) string {
 	if !isAggregate(v) {
 		if v.Kind == resp.KindDouble {
-			return strconv.FormatFloat(v.Float, 'g', -1, 64)
+			return strconv.FormatFloat(v.Float+0, 'g', -1, 64)
 		}
 		if f, ok := resp.ParseFloat(v.Str); ok && v.Kind == resp.KindBulk {
-			return strconv.FormatFloat(f, 'g', -1, 64)
+			return strconv.FormatFloat(f+0, 'g', -1, 64)
 		}
 		return v.String()
 	}

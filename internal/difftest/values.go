@@ -55,6 +55,7 @@ func init() { // breaks the cycle classes → generator → forms → classes
 		"weighthash":  func(g *generator) string { return "H_" + sortable(g) },
 		"protocol":    func(g *generator) string { return pick(g, protocols) },
 		"stream":      streamKey,
+		"future":      func(*generator) string { return futureStream },
 		"streamid":    streamID,
 		"newid":       newStreamID,
 		"idbound":     streamBound,

@@ -48,7 +48,7 @@ func TestHandlersRefuse(t *testing.T) {
 			t.Errorf("%s: got %s, want %s", line, got, want)
 		}
 	}
-	f("nosuch", "(error) ERR unknown command 'nosuch', with args beginning with: ")
+	f("nosuch", "(error) ERR unknown command 'nosuch'")
 	f("EXISTS", "(error) ERR wrong number of arguments for 'exists' command")
 	f("OBJECT nosuch k", "(error) ERR unknown subcommand 'nosuch'. Try OBJECT HELP.")
 }

@@ -214,6 +214,8 @@ func contentOf(c *shard.Change) (has *content, long bool) {
 				return true
 			})
 		}
+	default: // a type without a model here; package datatypetest undoes the changes of every type
+		long = true
 	}
 	return has, long
 }

@@ -20,6 +20,16 @@ func IsLiteral(pattern []byte) bool {
 	return true
 }
 
+// LiteralPrefix returns the part of a pattern before its first special byte. All that Match accepts begins with it.
+func LiteralPrefix(pattern string) string {
+	for i := range len(pattern) {
+		if special(pattern[i]) {
+			return pattern[:i]
+		}
+	}
+	return pattern
+}
+
 // special says that a byte is not simply itself outside a class.
 func special(c byte) bool { return c == '*' || c == '?' || c == '[' || c == '\\' }
 

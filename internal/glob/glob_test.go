@@ -244,3 +244,11 @@ func BenchmarkMatch(b *testing.B) {
 		})
 	}
 }
+
+func TestLiteralPrefix(t *testing.T) {
+	for pattern, want := range map[string]string{"": "", "ab": "ab", "ab*c": "ab", "a?": "a", "a[b]": "a", `a\*`: "a", "*a": "", "a]^": "a]^"} {
+		if got := glob.LiteralPrefix(pattern); got != want {
+			t.Errorf("LiteralPrefix(%q) = %q", pattern, got)
+		}
+	}
+}

@@ -143,7 +143,9 @@ func (m *Machine) live() (int, error) {
 	w := walk{mark: m.mark, seen: map[unsafe.Pointer]struct{}{}}
 	w.table(m.globals)
 	w.table(m.stringMeta)
-	w.table(m.kept)
+	for v := range m.kept {
+		w.value(v)
+	}
 	w.thread(&m.main)
 	for t := m.running; t != nil; t = t.resumer {
 		w.thread(t)

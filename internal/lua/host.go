@@ -25,17 +25,13 @@ func (m *Machine) Renew(f Value) {
 // of a machine from one script to the next. Forget ends that.
 func (m *Machine) Keep(v Value) {
 	if m.kept == nil {
-		m.kept = m.NewTable(0, 1)
+		m.kept = map[Value]struct{}{}
 	}
-	_ = m.Set(m.kept, v, Bool(true))
+	m.kept[v] = struct{}{}
 }
 
 // Forget ends what Keep has begun.
-func (m *Machine) Forget(v Value) {
-	if m.kept != nil {
-		_ = m.Set(m.kept, v, Nil)
-	}
-}
+func (m *Machine) Forget(v Value) { delete(m.kept, v) }
 
 // Reset empties t, whatever it has become, and gives it n elements that are nil. It is as good as new
 // if no script can still reach it.

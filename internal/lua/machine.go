@@ -14,7 +14,7 @@ import (
 type Machine struct {
 	globals    *Table
 	stringMeta *Table
-	kept       *Table // see Keep
+	kept       map[Value]struct{} // see Keep. A Table would hold on to the keys that it has lost.
 
 	main    thread
 	running *thread

@@ -21,6 +21,7 @@ func RocksDB(limit int64) int64 {
 
 // A Server is what the need for open files depends on, beside the clients.
 type Server struct {
+	// Shards is the number of shards, or of event loops if there are more of those.
 	Shards int
 	// Backend is the value of storage_backend.
 	Backend string

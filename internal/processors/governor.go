@@ -54,6 +54,7 @@ type Sharers interface {
 // workDone tells how much the process has done since its start; only its growth
 // matters.
 func Govern(workDone func() uint64, sharers Sharers) *Governor {
+	rememberCount()
 	g := &Governor{most: runtime.GOMAXPROCS(0), cpuTime: cpuTime, workDone: workDone, sharers: sharers}
 	if g.decided = os.Getenv("GOMAXPROCS") != ""; !g.decided {
 		g.available = availableProcessors

@@ -2,6 +2,7 @@ package rdb
 
 import (
 	"encoding/binary"
+	"errors"
 	"fmt"
 )
 
@@ -53,6 +54,9 @@ type Body struct {
 	// PassedOver is told, once for each, what there is that nobody here can read, and that is
 	// left out: that of modules, but for values.
 	PassedOver func(what string)
+	// Unsupported is told of each array and each value of an unregistered module type, which Next then skips.
+	// Without it, such a value is an error of ErrUnsupported, as is any value of an unknown type.
+	Unsupported func(k *Key, what string)
 
 	key    Key
 	name   []byte
@@ -118,7 +122,7 @@ func (b *Body) Next() (*Key, error) {
 			at := b.Offset() - 1
 			name, err := b.Text()
 			if err != nil {
-				if _, known := typeOf(op, b.valkey); !known { // it may be no key at all
+				if t, known := typeOf(op, b.valkey); !known || t == TypeModule2 { // it may be no key at all
 					err = unsupported("type %d at %d", op, at)
 				}
 				return nil, err
@@ -126,10 +130,19 @@ func (b *Body) Next() (*Key, error) {
 			b.name = append(b.name[:0], name...)
 			k.Name = b.name
 			known := false
-			if k.Type, known = typeOf(op, b.valkey); !known {
-				return nil, unsupported("the value of the key %.64q at %d is %s", b.name, at, foreign(op, b.valkey))
+			if k.Type, known = typeOf(op, b.valkey); k.Type == TypeModule2 {
+				if _, err = b.PeekModule(); err != nil && !errors.Is(err, ErrUnsupported) {
+					return nil, err
+				}
+				known = err == nil
 			}
-			return k, nil
+			if known {
+				return k, nil
+			}
+			if err := b.skipUnsupported(op, at); err != nil {
+				return nil, err
+			}
+			k.Deadline, k.Idle, k.Frequency = 0, -1, -1
 		}
 	}
 }
@@ -158,6 +171,12 @@ func (b *Body) beside(op byte) error {
 		value, err := b.Text()
 		if err == nil && string(name) == AuxDiverged {
 			b.pass(fmt.Sprintf("writes that the source, a diverged replica, could not apply (%.300q)", value))
+		}
+		if err == nil && string(name) == AuxMissingSlots {
+			b.pass(fmt.Sprintf("the keys of slots %.300q, of which the source had no replica", value))
+		}
+		if err == nil && string(name) == auxAnnexesLeftOut {
+			b.pass(AnnexesLeftOut)
 		}
 		if err != nil || b.Aux == nil {
 			return err
@@ -239,54 +258,6 @@ func (b *Body) skipOldFunction() error {
 		return err
 	}
 	return b.skipTexts(1 + int(min(described, 1)))
-}
-
-// moduleName is the name of a module's type: nine digits of six bits, in front of its version.
-func moduleName(id uint64) string {
-	const digits = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_"
-	var name [9]byte
-	for i := range name {
-		name[i] = digits[id>>(64-6*(i+1))&63]
-	}
-	return string(name[:])
-}
-
-// What a module has written is a sequence of these, so that who does not know the
-// module can pass over it.
-const (
-	moduleEnd      = 0
-	moduleSigned   = 1
-	moduleUnsigned = 2
-	moduleFloat    = 3
-	moduleDouble   = 4
-	moduleText     = 5
-)
-
-// skipModuleValues passes over what a module has written, which is nothing that is kept here.
-func (r *Reader) skipModuleValues() error {
-	for {
-		kind, err := r.Length()
-		if err != nil {
-			return err
-		}
-		switch kind {
-		case moduleEnd:
-			return nil
-		case moduleSigned, moduleUnsigned:
-			_, err = r.Length()
-		case moduleFloat:
-			_, err = r.take(4)
-		case moduleDouble:
-			_, err = r.take(8)
-		case moduleText:
-			_, err = r.Text()
-		default:
-			err = corrupt("what a module has written at %d", r.Offset())
-		}
-		if err != nil {
-			return err
-		}
-	}
 }
 
 // SelectDB says to which database the keys behind it belong.

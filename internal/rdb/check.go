@@ -36,12 +36,9 @@ func (k *Checker) Check(p Payload) error {
 	return k.visit(p)
 }
 
-func (k *Checker) visit(p Payload) error { return k.Visit(p, &k.c) }
-
-// Visit is Payload.Visit.
-func (k *Checker) Visit(p Payload, v Visitor) error {
-	k.r.Reset(p.body)
-	err := k.r.Value(p.Type, v)
+func (k *Checker) visit(p Payload) error {
+	p.Open(k.r)
+	err := k.r.Value(p.Type, &k.c)
 	k.r.Reset(nil)
 	return err
 }
@@ -95,6 +92,7 @@ func (c *checker) ZSetMember(member []byte, _ float64) error { return c.unique(m
 func (c *checker) HashField(field, _ []byte, _ int64) error  { return c.unique(field) }
 func (c *checker) StreamEntry(_ StreamID, _ [][]byte) error  { return nil }
 func (c *checker) StreamPending(StreamPending) error         { return nil }
+func (c *checker) Module(m *ModuleReader) error              { return m.Type.Check(m) }
 func (c *checker) StreamConsumer(consumer StreamConsumer) error {
 	return once(c.consumers, consumer.Name)
 }

@@ -22,5 +22,8 @@
 // passes values on leaves them as they are: Body.Raw finds where one ends, and Writer.Value
 // writes it again.
 //
+// Values of modules are read and written as tagged items, for the module types that are registered: module.go.
+// Arrays and values of other modules can only be named and skipped: unsupported.go.
+//
 // Start with Reader.Value in value.go, Writer in writer.go, or File in file.go.
 package rdb

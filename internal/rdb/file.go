@@ -17,14 +17,35 @@ import (
 const (
 	magicRedis  = "REDIS"
 	magicValkey = "VALKEY"
-	headerBytes = len(magicRedis) + 4
+	// HeaderBytes is the length of the header.
+	HeaderBytes = len(magicRedis) + 4
 
 	// versionChecksum is the version that brought the checksum.
 	versionChecksum = 5
 )
 
-// versionValkey is the first version that Valkey counts for itself.
-const versionValkey = 80
+const (
+	// versionValkey is the first version that Valkey counts for itself.
+	versionValkey = 80
+	// VersionValkey9 is the version of Valkey 9's files. They have the types of versionShared, and TypeHashValkey.
+	VersionValkey9 = versionValkey
+	// versionShared is the last version that Redis and Valkey have in common.
+	versionShared = 11
+	// The newest versions that this package knows.
+	versionNewestRedis  = 17
+	versionNewestValkey = 82
+)
+
+// KnownVersion reports whether a version of Redis or Valkey is no newer than this package. What has a newer
+// version can still be read, as far as its types and opcodes are known.
+func KnownVersion(version int) bool {
+	return version <= versionNewestRedis || version >= versionValkey && version <= versionNewestValkey
+}
+
+// OnlyForRedis reports whether a file's header has a version of Redis that Valkey refuses.
+func OnlyForRedis(header []byte) bool {
+	return bytes.HasPrefix(header, []byte(magicRedis)) && string(header) > Magic(versionShared)
+}
 
 // Magic is what a file of a version begins with.
 func Magic(version int) string {
@@ -59,7 +80,7 @@ type File struct {
 func OpenFile(src io.Reader) (*File, error) {
 	f := &File{Body: Body{Reader: NewReader(src)}}
 	f.sums = true
-	header, err := f.take(uint64(headerBytes))
+	header, err := f.take(uint64(HeaderBytes))
 	if errors.Is(err, io.ErrUnexpectedEOF) {
 		return nil, fmt.Errorf("%w: it has no header", ErrNotRDB)
 	}

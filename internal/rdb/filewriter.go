@@ -14,9 +14,12 @@ type FileWriter struct {
 }
 
 // NewFileWriter begins a file of a version: that of the oldest reader that knows all which
-// is going to be written, of 10 at least.
+// is going to be written, of 10 at least, or VersionValkey9.
 func NewFileWriter(out io.Writer, version int) *FileWriter {
 	w := &FileWriter{NewWriter(out, version), max(version, versionListpacks)}
+	if version >= versionValkey {
+		w.newest, w.fields = versionShared, TypeHashValkey
+	}
 	w.buf = append(w.buf, Magic(w.version)...)
 	return w
 }

@@ -47,24 +47,30 @@ func byteOf(t Type) byte {
 	return byte(t)
 }
 
-// foreign names what a byte stands for that is no type here.
-func foreign(b byte, valkey bool) string {
+// foreign describes a value whose type byte b is no type here. value is the beginning of the value.
+func foreign(b byte, valkey bool, value []byte) string {
 	what := ""
 	switch {
+	case Type(b) == TypeModule2 && len(value) >= moduleIDBytes && value[0] == length64Bit:
+		name := moduleName(binary.BigEndian.Uint64(value[1:]))
+		if name == "vectorset" {
+			return "a vector set of Redis 8"
+		}
+		return "a value of the module type " + name
 	case Type(b) == TypeModule || Type(b) == TypeModule2:
 		return fmt.Sprintf("a module's (type %d)", b)
 	case valkey && b == valkeyPathHashByte:
 		what = "a hash of paths of Valkey 9.2"
 	case valkey:
 		return fmt.Sprintf("of the unknown type %d, of Valkey", b)
-	case b == 28:
+	case b == arrayByte:
 		what = "an array of Redis 8.8"
 	case b >= 29 && b <= 32:
 		what = "a hash with a template of Redis 8.10"
 	default:
 		return fmt.Sprintf("of the unknown type %d", b)
 	}
-	return fmt.Sprintf("%s (type %d), which does not exist here", what, b)
+	return fmt.Sprintf("%s (type %d)", what, b)
 }
 
 // keyMetaSpecBytes is how long the name of a class of metadata is.
@@ -102,17 +108,24 @@ func payloadOf(b []byte, version int) (Payload, error) {
 		}
 	}
 	t, known := typeOf(b[0], valkey)
-	if !known {
-		return Payload{Version: version}, unsupported("the value is %s", foreign(b[0], valkey))
+	p := Payload{Type: t, Version: version, body: b[1:]}
+	if !known || t == TypeModule2 && p.Module() == nil {
+		return Payload{Version: version}, unsupportedValueError{foreign(b[0], valkey, p.body)}
 	}
-	return Payload{Type: t, Version: version, body: b[1:]}, nil
+	return p, nil
 }
 
-// payloadVersion looks at the checksum of a payload, and says of which version it is.
+// payloadVersion looks at the checksum of a payload, and says of which version it is. A zero stands for no checksum in
+// the versions of Redis 8, whose slot migration writes such payloads to replicas and to the AOF.
 func payloadVersion(b []byte) (version int, ok bool) {
 	end := len(b) - footerBytes
-	if end < 0 || Checksum(0, b[:end+2]) != binary.LittleEndian.Uint64(b[end+2:]) {
+	if end < 0 {
 		return 0, false
 	}
-	return int(binary.LittleEndian.Uint16(b[end:])), true
+	version, sum := int(binary.LittleEndian.Uint16(b[end:])), binary.LittleEndian.Uint64(b[end+2:])
+	unsummed := sum == 0 && version > versionShared && version <= versionNewestRedis
+	if !unsummed && Checksum(0, b[:end+2]) != sum {
+		return 0, false
+	}
+	return version, true
 }

@@ -104,7 +104,9 @@ func TestForeignPayloads(t *testing.T) {
 			t.Errorf("%s: %d bytes of %d were passed over: %v", name, over.Offset(), len(p.body), err)
 		}
 		w := NewWriter(nil, Version)
-		w.Own()
+		if !p.HasAnnex() { // which a HyperKV gets as it is
+			w.Own()
+		}
 		if err := p.Write(w); err != nil || w.Version() > Version {
 			t.Errorf("%s: %v, and version %d is needed", name, err, w.Version())
 		}

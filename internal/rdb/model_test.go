@@ -94,6 +94,8 @@ func (c *collector) StreamConsumer(s StreamConsumer) error {
 	return nil
 }
 
+func (c *collector) Module(*ModuleReader) error { return ErrUnsupported } // the model has none
+
 func (c *collector) StreamPending(p StreamPending) error {
 	g := &c.groups[len(c.groups)-1]
 	g.pending = append(g.pending, p)

@@ -29,5 +29,8 @@ func RawPayload(t Type, raw []byte) Payload { return Payload{Type: t, body: raw}
 // Write writes the value, in a form that whoever reads it knows.
 func (p Payload) Write(w *Writer) error { return w.Value(p.Type, p.body) }
 
+// Open makes a Reader of bytes read the value.
+func (p Payload) Open(r *Reader) { r.Reset(p.body) }
+
 // Visit shows the value to v. What is behind it does not matter.
 func (p Payload) Visit(v Visitor) error { return NewBytesReader(p.body).Value(p.Type, v) }

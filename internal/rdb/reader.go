@@ -5,6 +5,8 @@ import (
 	"io"
 	"math"
 	"strconv"
+
+	"hyperkv/internal/longcopy"
 )
 
 // A Reader reads what values are made of. Whatever it returns is borrowed until
@@ -83,7 +85,7 @@ func (r *Reader) fill(n uint64) error {
 			if uint64(room) > n {
 				room = max(int(n), readBytesMin)
 			}
-			r.buf = append(make([]byte, 0, room), r.buf...)
+			r.buf = longcopy.WithCapacity(r.buf, room)
 		}
 		got, err := r.src.Read(r.buf[len(r.buf):min(cap(r.buf), len(r.buf)+readBytesMax)])
 		r.buf = r.buf[:len(r.buf)+got]
@@ -258,14 +260,14 @@ func (r *Reader) compressed() ([]byte, error) {
 // firstText reads a text that stays while the next is read.
 func (r *Reader) firstText() ([]byte, error) {
 	text, err := r.Text()
-	r.first = append(r.first[:0], text...)
+	r.first = longcopy.Append(r.first[:0], text)
 	return r.first, err
 }
 
 // secondText is firstText for the text behind that.
 func (r *Reader) secondText() ([]byte, error) {
 	text, err := r.Text()
-	r.second = append(r.second[:0], text...)
+	r.second = longcopy.Append(r.second[:0], text)
 	return r.second, err
 }
 

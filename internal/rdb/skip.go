@@ -34,6 +34,11 @@ func (r *Reader) skip(t Type) error {
 		return r.skipEach(func() error { return r.skipTimed(texts) })
 	case TypeStream, TypeStream2, TypeStream3, TypeStream4, TypeStream5:
 		return r.skipStream(t)
+	case TypeModule2:
+		if err := r.skipLengths(1); err != nil {
+			return err
+		}
+		return r.skipModuleValues()
 	case TypeHashListpackEx, TypeSetListpackEx:
 		if _, err := r.take(8); err != nil {
 			return err

@@ -73,10 +73,13 @@ func (r *Reader) streamValue(t Type, v Visitor) error {
 	for ; err == nil && groups > 0; groups-- {
 		err = r.streamGroup(t, v)
 	}
-	if err == nil && (t == TypeStream4 || t == TypeStream5) {
-		err = r.skipProducers() // nobody here would ask for it
+	if err != nil || t != TypeStream4 && t != TypeStream5 {
+		return err
 	}
-	return err
+	if annex, ok := v.(AnnexVisitor); ok {
+		return r.idempotency(annex)
+	}
+	return r.skipProducers()
 }
 
 func (r *Reader) streamID(id *StreamID) (err error) {
@@ -261,16 +264,31 @@ func (r *Reader) streamGroup(t Type, v Visitor) error {
 			nobody = i
 		}
 	}
-	if t == TypeStream5 {
-		if err := r.unowned(count, nobody, v); err != nil {
-			return err
-		}
+	var released []StreamPending
+	annex, showsAnnex := v.(AnnexVisitor)
+	switch {
+	case t != TypeStream5:
+	case showsAnnex:
+		released, err = r.released()
+	default:
+		err = r.unowned(count, nobody, v)
+	}
+	if err != nil {
+		return err
 	}
 	for _, p := range r.stream.pending {
+		if p.Consumer == Released {
+			continue
+		}
 		if p.Consumer < 0 {
 			return corrupt("a pending entry without a consumer")
 		}
 		if err := v.StreamPending(p); err != nil {
+			return err
+		}
+	}
+	for _, p := range released {
+		if err := annex.StreamReleased(p); err != nil {
 			return err
 		}
 	}
@@ -344,9 +362,9 @@ func (r *Reader) streamConsumer(t Type, index int, v Visitor) (nameless bool, er
 	return nameless, r.owned(index)
 }
 
-// unowned reads the pending entries that consumers have given back (XNACK). Redis shows the
-// empty name for who has them, and here a consumer with that name does: nobody is the index of
-// one that is there already, or -1.
+// unowned reads the pending entries that consumers have given back (XNACK), for a Visitor
+// that is no AnnexVisitor: a consumer with an empty name gets them. nobody is the index of such a
+// consumer if there is one already, or -1.
 func (r *Reader) unowned(consumers, nobody int, v Visitor) error {
 	n, err := r.Length()
 	if err != nil || n == 0 {
@@ -370,20 +388,26 @@ func (r *Reader) owned(index int) error {
 	return r.ownedBy(index, n)
 }
 
-func (r *Reader) ownedBy(index int, n uint64) error {
-	all := r.stream.pending
-	for ; n > 0; n-- {
-		raw, err := r.take(rawIDBytes)
-		if err != nil {
-			return err
-		}
-		at, found := slices.BinarySearchFunc(all, rawID(raw), func(p StreamPending, id StreamID) int {
-			return compareIDs(p.ID, id)
-		})
-		if !found || all[at].Consumer >= 0 {
-			return corrupt("a consumer with an entry that its group does not know, or another has")
-		}
-		all[at].Consumer = index
+func (r *Reader) ownedBy(index int, n uint64) (err error) {
+	for ; n > 0 && err == nil; n-- {
+		_, err = r.assignPending(index)
 	}
-	return nil
+	return err
+}
+
+// assignPending reads the ID of a pending entry, and gives the entry to a consumer.
+func (r *Reader) assignPending(consumer int) (*StreamPending, error) {
+	raw, err := r.take(rawIDBytes)
+	if err != nil {
+		return nil, err
+	}
+	all := r.stream.pending
+	at, found := slices.BinarySearchFunc(all, rawID(raw), func(p StreamPending, id StreamID) int {
+		return compareIDs(p.ID, id)
+	})
+	if !found || all[at].Consumer != -1 {
+		return nil, corrupt("a consumer with an entry that its group does not know, or another has")
+	}
+	all[at].Consumer = consumer
+	return &all[at], nil
 }

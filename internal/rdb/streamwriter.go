@@ -3,6 +3,8 @@ package rdb
 import (
 	"bytes"
 	"encoding/binary"
+
+	"hyperkv/internal/longcopy"
 )
 
 // The size of a stream's nodes, as by default in Redis.
@@ -152,7 +154,7 @@ func (s *StreamWriter) endNode() {
 		head.Text(name)
 	}
 	head.Int(0)
-	head.b = append(head.b, s.entries.b[listpackHeader:]...)
+	head.b = longcopy.Append(head.b, s.entries.b[listpackHeader:])
 	head.count += s.entries.count
 	w.Packed(head)
 	s.open = 0
@@ -185,8 +187,10 @@ func (s *StreamWriter) State(state StreamState, groups int) {
 // pendingBytes is what an entry takes that is pending: its ID twice, when and how often.
 const pendingBytes = 16 + 8 + 1 + 16
 
-// Group writes a group; pending is in the order of IDs.
+// Group writes a group; pending is in the order of IDs. For entries that are Released, Delivered only gives the
+// order of release, and Group overwrites them.
 func (s *StreamWriter) Group(group StreamGroup, consumers []StreamConsumer, pending []StreamPending) {
+	consumers, released := s.separateReleased(consumers, pending)
 	w := s.w
 	w.Text(group.Name)
 	w.streamID(group.Last)
@@ -203,22 +207,26 @@ func (s *StreamWriter) Group(group StreamGroup, consumers []StreamConsumer, pend
 	// By consumer, each still in the order of IDs.
 	ends := make([]int, len(consumers)+1)
 	for _, p := range pending {
-		ends[p.Consumer+1]++
+		if p.Consumer != Released {
+			ends[p.Consumer+1]++
+		}
 	}
 	for i := range consumers {
 		ends[i+1] += ends[i]
 	}
 	owned := make([]StreamID, len(pending))
 	for _, p := range pending {
-		owned[ends[p.Consumer]] = p.ID
-		ends[p.Consumer]++
+		if p.Consumer != Released {
+			owned[ends[p.Consumer]] = p.ID
+			ends[p.Consumer]++
+		}
 	}
 	begin := 0
 	w.Length(uint64(len(consumers)))
 	for i, consumer := range consumers {
 		w.Text(consumer.Name)
 		w.Millis(consumer.Seen)
-		if s.form == TypeStream3 {
+		if s.form != TypeStream2 {
 			w.Millis(consumer.Active)
 		}
 		w.Length(uint64(ends[i] - begin))
@@ -226,6 +234,12 @@ func (s *StreamWriter) Group(group StreamGroup, consumers []StreamConsumer, pend
 			w.rawID(id)
 		}
 		begin = ends[i]
+	}
+	if s.form == TypeStream5 {
+		w.Length(uint64(len(released)))
+		for _, p := range released {
+			w.rawID(p.ID)
+		}
 	}
 }
 

@@ -1,11 +1,15 @@
 package rdb
 
-import "bytes"
+import (
+	"bytes"
+
+	"hyperkv/internal/longcopy"
+)
 
 // Value writes a value that was read by Body.Raw: as it is, if whoever reads this knows its
 // type, and else in a form that they know. A hash whose fields have deadlines has none
 // before that of version 12, and is written in it. When members of a set expire is left out,
-// unless the reader is a HyperKV.
+// and so is the annex of a stream, unless the reader is a HyperKV or KeepAnnexes was called.
 func (w *Writer) Value(t Type, raw []byte) error {
 	if t.Version() <= w.newest && (t != TypeSetMetadata || w.own) {
 		w.Raw(t, raw)
@@ -18,6 +22,10 @@ func (w *Writer) Value(t Type, raw []byte) error {
 	case Hash:
 		return w.transcode(p, &countingVisitor{}, &hashVisitor{w: w})
 	case Stream:
+		if (w.own || w.annexes) && p.HasAnnex() {
+			w.Raw(t, raw)
+			return nil
+		}
 		c := &countingVisitor{stream: w.Stream()}
 		return w.transcode(p, c, &streamVisitor{w: c.stream})
 	}
@@ -27,7 +35,7 @@ func (w *Writer) Value(t Type, raw []byte) error {
 // Raw writes a value that was read by Body.Raw as it is, whoever may know its type.
 func (w *Writer) Raw(t Type, raw []byte) {
 	w.Type(t)
-	w.buf = append(w.buf, raw...)
+	w.buf = longcopy.Append(w.buf, raw)
 	w.more()
 }
 
@@ -63,6 +71,7 @@ func (Nothing) StreamState(StreamState) error        { return nil }
 func (Nothing) StreamGroup(StreamGroup) error        { return nil }
 func (Nothing) StreamConsumer(StreamConsumer) error  { return nil }
 func (Nothing) StreamPending(StreamPending) error    { return nil }
+func (Nothing) Module(m *ModuleReader) error         { return m.Type.Check(m) }
 
 // countingVisitor counts what has to be known before the first of it is written.
 type countingVisitor struct {

@@ -63,6 +63,7 @@ const (
 	ZSet
 	Hash
 	Stream
+	Module // see module.go
 )
 
 // forms says for each type its kind, and the RDB version that brought it.
@@ -74,7 +75,7 @@ var forms = [...]struct {
 	TypeZSet: {ZSet, versionOldest}, TypeHash: {Hash, versionOldest}, TypeZSet2: {ZSet, 8},
 	TypeHashZipmap: {Hash, versionOldest}, TypeListZiplist: {List, versionOldest}, TypeSetIntset: {Set, versionOldest},
 	TypeZSetZiplist: {ZSet, versionOldest}, TypeHashZiplist: {Hash, versionOldest},
-	TypeListQuicklist: {List, 7}, TypeStream: {Stream, 9},
+	TypeListQuicklist: {List, 7}, TypeModule2: {Module, 8}, TypeStream: {Stream, 9},
 	TypeHashListpack: {Hash, 10}, TypeZSetListpack: {ZSet, 10}, TypeListQuicklist2: {List, 10}, TypeStream2: {Stream, 10},
 	TypeSetListpack: {Set, 11}, TypeStream3: {Stream, 11},
 	TypeHashMetadataPreGA: {Hash, 12}, TypeHashListpackExPreGA: {Hash, 12},
@@ -93,7 +94,7 @@ const (
 	versionOldest = 6
 )
 
-// Kind is Unknown for modules and for what is no type.
+// Kind is Unknown for what is no type, and for TypeModule, which no release of Redis has written.
 func (t Type) Kind() Kind {
 	if int(t) < len(forms) {
 		return forms[t].kind
@@ -112,7 +113,7 @@ var (
 	ErrEmpty = errors.New("a collection without elements")
 	// ErrDuplicate says that a collection has an element twice.
 	ErrDuplicate = errors.New("a duplicate element")
-	// ErrUnsupported says that a value is a module's, or of an unknown type.
+	// ErrUnsupported says that a value is of an unknown type, or of a module type that is not registered.
 	ErrUnsupported = errors.New("an unsupported type")
 	// ErrCorrupt says that the bytes are not what Redis would have written.
 	ErrCorrupt = errors.New("corrupt")

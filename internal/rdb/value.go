@@ -26,6 +26,8 @@ type Visitor interface {
 	StreamGroup(StreamGroup) error
 	StreamConsumer(StreamConsumer) error
 	StreamPending(StreamPending) error
+	// Module reads all items of a value of a registered module type.
+	Module(m *ModuleReader) error
 }
 
 // Value reads a value of a type and shows it to v.
@@ -65,6 +67,8 @@ func (r *Reader) Value(t Type, v Visitor) error {
 		return r.quicklist(t, v)
 	case TypeStream, TypeStream2, TypeStream3, TypeStream4, TypeStream5:
 		return r.streamValue(t, v)
+	case TypeModule2:
+		return r.moduleValue(v)
 	}
 	if t.Kind() == Unknown {
 		return ErrUnsupported
@@ -108,18 +112,18 @@ func (r *Reader) Value(t Type, v Visitor) error {
 		})
 	case TypeSetListpackEx:
 		err = r.tuples(list, 2, func(member []byte, rest []element) error {
-			if at := rest[0].n; !rest[0].isInt || at < 0 || at > deadlineMax {
+			if at := rest[0].n; !rest[0].isInt || at < 0 || at > deadlineStoredMax {
 				return corrupt("a member with an impossible deadline")
 			}
-			return v.SetMember(member, rest[0].n)
+			return v.SetMember(member, min(rest[0].n, deadlineMax))
 		})
 	case TypeHashListpackEx, TypeHashListpackExPreGA:
 		err = r.tuples(list, 3, func(field []byte, rest []element) error {
 			at := rest[1].n
-			if !rest[1].isInt || at < 0 || at > deadlineMax {
+			if !rest[1].isInt || at < 0 || at > deadlineStoredMax {
 				return corrupt("a field with an impossible deadline")
 			}
-			return v.HashField(field, rest[0].bytes(r.digits[:0]), at)
+			return v.HashField(field, rest[0].bytes(r.digits[:0]), min(at, deadlineMax))
 		})
 	}
 	return err
@@ -238,18 +242,26 @@ func (r *Reader) valkeySet(v Visitor) error {
 	return err
 }
 
-// valkeyDeadline reads the deadline of an element, which becomes 0 for none.
+// valkeyDeadline reads the deadline of an element, which becomes 0 for none. Valkey allows any time that fits in 64
+// bits: a later one than deadlineMax, in the year 4199, becomes deadlineMax.
 func (r *Reader) valkeyDeadline() (int64, error) {
-	at, err := r.Millis()
-	if err == nil && (at < -1 || at > deadlineMax) {
-		err = corrupt("an element with an impossible deadline")
+	switch at, err := r.Millis(); {
+	case err != nil || at == -1:
+		return 0, err
+	case at < -1:
+		return 0, corrupt("an element with an impossible deadline")
+	default:
+		return min(max(at, 1), deadlineMax), nil
 	}
-	return max(at, 0), err
 }
 
-// deadlineMax is the last moment that a command can name for a field, in Unix
-// milliseconds.
-const deadlineMax = 1<<46 - 1
+const (
+	// deadlineMax is the last moment that a command can name for a field, in Unix milliseconds. It equals
+	// object.MemberDeadlineMax, and no Visitor is shown a later deadline.
+	deadlineMax = 1<<46 - 1
+	// deadlineStoredMax is the latest deadline that Redis loads from its own formats. A later one is corrupt.
+	deadlineStoredMax = 1<<48 - 1
+)
 
 // withDeadlines reads a collection of which each element begins with its deadline:
 // 0 for none, else 1 for the first of all and so on; before 7.4.0 the deadline.
@@ -260,7 +272,7 @@ func (r *Reader) withDeadlines(t Type, element func(deadline int64) error) error
 		if err != nil {
 			return err
 		}
-		if first < 0 || first > deadlineMax {
+		if first < 0 || first > deadlineStoredMax {
 			return corrupt("a collection with an impossible deadline")
 		}
 		base = uint64(first) - 1
@@ -272,10 +284,10 @@ func (r *Reader) withDeadlines(t Type, element func(deadline int64) error) error
 			break
 		}
 		if at != 0 {
-			if at > deadlineMax || at+base > deadlineMax {
+			if at > deadlineStoredMax || at+base > deadlineStoredMax {
 				return corrupt("an element with an impossible deadline")
 			}
-			at += base
+			at = min(at+base, deadlineMax)
 		}
 		err = element(int64(at))
 	}

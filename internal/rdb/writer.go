@@ -4,8 +4,9 @@ import (
 	"encoding/binary"
 	"io"
 	"math"
-	"slices"
 	"strconv"
+
+	"hyperkv/internal/longcopy"
 )
 
 // A Writer writes what values are made of, the opposite of a Reader. What it is
@@ -29,6 +30,9 @@ type Writer struct {
 	named  bool // name is to be written behind the next type
 	lzf    *lzfTable
 	pack   Listpack // for nodes
+
+	annexes      bool   // see KeepAnnexes
+	annexLeftOut func() // see OnAnnexLeftOut
 }
 
 // NewWriter writes to out, or with nil into memory. newest is the RDB version that
@@ -59,8 +63,18 @@ const versionListpacks = 10
 const flushBytes = 64 << 10
 
 func (w *Writer) more() {
-	if w.out != nil && len(w.buf) >= flushBytes {
+	if len(w.buf) >= flushBytes {
+		w.makeRoom()
+	}
+}
+
+// makeRoom empties a long buffer. In memory it grows the buffer ahead of the next short append, which would copy all of the
+// buffer without a yield.
+func (w *Writer) makeRoom() {
+	if w.out != nil {
 		w.Flush()
+	} else if len(w.buf) > longcopy.ChunkBytes {
+		w.buf = longcopy.Grow(w.buf, longcopy.SlackBytes/2)
 	}
 }
 
@@ -169,7 +183,7 @@ func (w *Writer) smallInt(n int32) {
 func (w *Writer) blob(text []byte) {
 	if w.plain || len(text) < compressBytesMin || !w.compressed(text) {
 		w.Length(uint64(len(text)))
-		w.buf = append(w.buf, text...)
+		w.buf = longcopy.Append(w.buf, text)
 	}
 	w.more()
 }
@@ -182,6 +196,9 @@ func (w *Writer) compressed(text []byte) bool {
 		w.lzf = new(lzfTable)
 	}
 	start := len(w.buf)
+	if start+len(text) > longcopy.ChunkBytes {
+		w.buf = longcopy.Grow(w.buf, len(text)+len(text)/16+longcopy.SlackBytes) // more than the longest attempt takes
+	}
 	room := 1 + len(appendLength(head[:0], uint64(len(text))))*2
 	w.buf = append(w.buf, head[:room]...)
 	out, ok := lzfCompress(w.buf, text, len(text)-compressGainMin+1, w.lzf)
@@ -193,7 +210,7 @@ func (w *Writer) compressed(text []byte) bool {
 	before := appendLength(append(head[:0], lengthEncoded|encodedLZF), uint64(short))
 	before = appendLength(before, uint64(len(text)))
 	copy(out[start:], before)
-	copy(out[start+len(before):], out[start+room:])
+	longcopy.Copy(out[start+len(before):], out[start+room:])
 	w.buf = out[:start+len(before)+short]
 	return true
 }
@@ -284,7 +301,7 @@ func (w *Writer) Take(next []byte) []byte {
 }
 
 // Expect makes room for about n bytes more.
-func (w *Writer) Expect(n int) { w.buf = slices.Grow(w.buf, n) }
+func (w *Writer) Expect(n int) { w.buf = longcopy.Grow(w.buf, n) }
 
 // RoomMax bounds the room that is made or kept for what is written next.
 const RoomMax = 1 << 20
@@ -353,7 +370,7 @@ func (l *Listpack) Text(text []byte) {
 	default:
 		l.b = binary.LittleEndian.AppendUint32(append(l.b, listpack32BitText), uint32(n))
 	}
-	l.b = append(l.b, text...)
+	l.b = longcopy.Append(l.b, text)
 	l.end(start)
 }
 

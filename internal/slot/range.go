@@ -75,3 +75,17 @@ func (t *Table) Runs() iter.Seq2[Range, int] {
 func (r Range) WholePartitions() Range {
 	return Range{First: r.First / PartitionSlots * PartitionSlots, Last: r.Last/PartitionSlots*PartitionSlots + PartitionSlots - 1}
 }
+
+// RangesOf returns the longest ranges of slots that have a property.
+func RangesOf(has func(at int) bool) (ranges []Range) {
+	for at := range Count {
+		switch last := len(ranges) - 1; {
+		case !has(at):
+		case last >= 0 && ranges[last].Last == at-1:
+			ranges[last].Last = at
+		default:
+			ranges = append(ranges, Range{First: at, Last: at})
+		}
+	}
+	return ranges
+}

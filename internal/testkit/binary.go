@@ -17,7 +17,7 @@ import (
 
 // ServerOptions say how a HyperKV under test is to be started.
 type ServerOptions struct {
-	Shards int
+	Shards int               // and as many event loops, unless Flags say otherwise
 	Inline bool              // whether a loop may run another shard's batch itself
 	Uring  bool              // netio_engine is uring, where the machine has it, and not auto
 	Flags  map[string]string // more settings by flag name, without dashes
@@ -68,6 +68,7 @@ func BinaryStarter(t testing.TB, opts ServerOptions) (network, addr string) {
 	t.Helper()
 	flags := []string{
 		"--worker-threads", strconv.Itoa(opts.Shards),
+		"--event-loops", strconv.Itoa(opts.Shards),
 		"--shard-inline=" + strconv.FormatBool(opts.Inline),
 		"--netio-engine", opts.Engine(),
 	}
@@ -91,26 +92,14 @@ func StartBinary(t testing.TB, flags ...string) *Server {
 }
 
 // LaunchBinary is StartBinary for a server that may end before it answers, which is
-// an error then. The words of under come before its command line: those of a program
-// that replaces itself by the server, such as a tracer's.
+// an error then. For under, see ProcessSpec.Under.
 func LaunchBinary(t testing.TB, under []string, flags ...string) (*Server, error) {
 	t.Helper()
-	path := Binary(t)
-	dir := t.TempDir()
-	s, err := launch(func(port int) *exec.Cmd {
-		args := append(slices.Clone(under), path,
-			"serve", "--host", "127.0.0.1", "--port", strconv.Itoa(port),
-			"--metrics-port", "0", "--data-dir", dir)
-		args = append(args, flags...)
-		cmd := exec.Command(args[0], args[1:]...)
-		cmd.Dir = dir
-		return cmd
+	path, dir := Binary(t), t.TempDir() // a port is chosen only after the build
+	return LaunchServer(t, func(port int) ProcessSpec {
+		own := []string{"serve", "--host", "127.0.0.1", "--port", strconv.Itoa(port), "--metrics-port", "0", "--data-dir", dir}
+		return ProcessSpec{Under: under, Program: path, Args: slices.Concat(own, flags), Dir: dir}
 	})
-	if err != nil {
-		return nil, err
-	}
-	t.Cleanup(s.Stop)
-	return s, nil
 }
 
 var builtBinary struct {
@@ -138,15 +127,9 @@ func Binary(t testing.TB) string {
 
 // BuildBinary is Binary for a TestMain, and builds at each call. The tests must call DependOnTree.
 func BuildBinary() (string, error) {
-	dir := filepath.Join(os.TempDir(), fmt.Sprintf("hyperkv-testkit-%d", os.Getuid()))
-	if err := os.Mkdir(dir, 0o700); err != nil && !os.IsExist(err) {
+	dir, err := binaryDir()
+	if err != nil {
 		return "", err
-	}
-	// Others may write to the temporary directory too: what is run must be ours.
-	if info, err := os.Lstat(dir); err != nil {
-		return "", err
-	} else if !info.IsDir() || info.Mode().Perm() != 0o700 || !ownedByUs(info) {
-		return "", fmt.Errorf("%s is not a private directory of this user", dir)
 	}
 	fresh, err := os.CreateTemp(dir, "build-*")
 	if err != nil {
@@ -190,4 +173,19 @@ func BuildBinary() (string, error) {
 		return "", fmt.Errorf("build hyperkv: %w\n%s", err, out)
 	}
 	return path, os.Rename(fresh.Name(), path)
+}
+
+// binaryDir makes the directory in which the built binaries lie.
+func binaryDir() (string, error) {
+	dir := filepath.Join(os.TempDir(), fmt.Sprintf("hyperkv-testkit-%d", os.Getuid()))
+	if err := os.Mkdir(dir, 0o700); err != nil && !os.IsExist(err) {
+		return "", err
+	}
+	// Others may write to the temporary directory too: what is run must be ours.
+	if info, err := os.Lstat(dir); err != nil {
+		return "", err
+	} else if !info.IsDir() || info.Mode().Perm() != 0o700 || !ownedByUs(info) {
+		return "", fmt.Errorf("%s is not a private directory of this user", dir)
+	}
+	return dir, nil
 }

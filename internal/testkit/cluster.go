@@ -3,12 +3,10 @@ package testkit
 import (
 	"fmt"
 	"math/rand/v2"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
-	"syscall"
 	"testing"
 
 	"hyperkv/internal/topology"
@@ -81,10 +79,7 @@ func (c *Cluster) Launch(t testing.TB, i int, flags ...string) error {
 	t.Helper()
 	own := []string{"serve", "--node-id", NodeName(i), "--host", c.Host(i), "--port", strconv.Itoa(NodePort), "--metrics-host", c.Host(i),
 		"--metrics-port", strconv.Itoa(NodePort + 1), "--data-dir", c.Dir(i)}
-	s, err := launchOn(c.Host(i), NodePort, exec.Command(Binary(t), slices.Concat(own, c.flags, flags)...))
-	if s == nil {
-		t.Fatal(err)
-	}
+	s, err := launchAt(t, c.Host(i)+":"+strconv.Itoa(NodePort), ProcessSpec{Args: slices.Concat(own, c.flags, flags), CallerStops: true})
 	c.Nodes = slices.Replace(c.Nodes, i, min(i+1, len(c.Nodes)), s)
 	return err
 }
@@ -93,8 +88,7 @@ func (c *Cluster) Launch(t testing.TB, i int, flags ...string) error {
 func (c *Cluster) Kill(t testing.TB, i int) {
 	t.Helper()
 	s := c.Nodes[i]
-	_ = s.Signal(syscall.SIGKILL) // fails only when it is gone already
-	<-s.gone
+	s.Kill()
 	for _, alarm := range []string{"panic: ", "DATA RACE", "replica differs", "a replica has stopped", `reason="entry `} {
 		if _, after, found := strings.Cut(s.Log(), alarm); found {
 			t.Errorf("node %s: %s%.6000s", NodeName(i), alarm, after)

@@ -2,7 +2,7 @@
 //
 // Nothing here knows how HyperKV works inside. A test names what it expects and
 // where the servers are; the same expectation is then put to a process of ours, to
-// one with 1, 2 or 7 shards, and to a real redis-server, which is the judge.
+// one with 1, 2 or 7 shards, and to Redis 8.8, which is the judge. Valkey 9.1 judges what only Valkey has.
 //
 //	testdata/*.txt ──► RunTranscripts ──► Target ──► Client ──► reply as redis-cli shows it
 //	                                        ▲
@@ -21,6 +21,10 @@
 //
 // Tests wait with Eventually. Only a step that depends on real time is ever retried, and each retry is
 // reported (retry.go, timing.go). What starts a process belongs to the second tier of tests (tier.go).
+//
+// Every process is started by StartProcess, from a ProcessSpec whose fields are the options: another
+// program, a wrapper such as strace, a user, namespaces, a log file (process.go). LaunchServer and
+// StartBinary add a free port and the wait for PING (server.go, binary.go).
 //
 // Servers started here listen on loopback only and end with the test that started
 // them. Start reading at Target in target.go and at script.go.

@@ -59,3 +59,15 @@ func Poll(patience time.Duration, holds func() bool) bool {
 		time.Sleep(pause)
 	}
 }
+
+// KillScript sends SCRIPT KILL or FUNCTION KILL, as family says, until there is a script to kill.
+func KillScript(t testing.TB, killer Doer, family string) {
+	t.Helper()
+	Eventually(t, family+" KILL to find a script", func() bool {
+		v, err := killer.Do(family, "KILL")
+		if err != nil || v.Err() != nil && !strings.HasPrefix(v.Err().Error(), "NOTBUSY") {
+			t.Fatalf("%s KILL: %v, %v", family, v, err)
+		}
+		return v.Err() == nil
+	})
+}

@@ -58,3 +58,9 @@ func ConnectTo(t testing.TB, network, addr string) *Conn {
 	t.Cleanup(func() { c.Close() })
 	return c
 }
+
+// Digest returns DEBUG DIGEST of a server. A refusal ends the test, because two refusals would compare as equal.
+func Digest(t testing.TB, c Doer) string {
+	t.Helper()
+	return Must(t, c, "DEBUG", "DIGEST").Text()
+}

@@ -2,232 +2,181 @@ package testkit
 
 import (
 	"bytes"
-	"errors"
 	"fmt"
-	"net"
+	"io"
 	"os"
 	"os/exec"
-	"strconv"
-	"strings"
+	"slices"
 	"sync"
 	"syscall"
 	"testing"
 	"time"
 )
 
-// StartPatience bounds how long a server may take until it answers PING.
-var StartPatience = Patience
-
 const (
-	// stopPatience bounds how long a server may take to drain after SIGTERM.
+	// stopPatience bounds how long a process may take to drain after SIGTERM.
 	stopPatience = 5 * time.Second
 
-	// portAttempts bounds the retries when somebody else takes a free port
-	// between our looking and the server's binding it.
-	portAttempts = 5
+	// runPatience bounds a program that ends by itself. It is longer than Patience, because
+	// tests hand Patience to tools as their own timeout.
+	runPatience = 5 * time.Minute
 
-	// logBytesMax bounds what is kept of a server's output: the newest part.
+	// logBytesMax bounds what is kept in memory of the output of a process: the newest part.
 	logBytesMax = 64 << 10
 )
 
-// A Server is a process that a test started. It ends with the test.
-// Safe for concurrent use.
-type Server struct {
-	Network string // "tcp"
-	Addr    string // "127.0.0.1:port"
-	PID     int
+// A ProcessSpec says how a process is started. The zero value is the hyperkv of this tree, without
+// arguments, with the test's directory, environment, user and namespaces.
+type ProcessSpec struct {
+	Program string // Binary if empty
+	Args    []string
 
+	// Under are the words before Program: those of a wrapper that replaces itself by the program,
+	// so that the process ID is the program's. Examples are Straced, nsenter, unshare and ulimit in a shell.
+	Under []string
+
+	Dir  string
+	Env  []string            // the whole environment, unless nil
+	Attr syscall.SysProcAttr // another user, a chroot, new namespaces
+
+	// LogFile names a file to which the output is appended. Without one, the newest logBytesMax
+	// bytes stay in memory.
+	LogFile string
+
+	// Stdout and Stderr, where set, receive their stream instead of the log.
+	Stdout, Stderr io.Writer
+
+	// CallerStops says that a cleanup of the caller ends the process. Otherwise Stop is called
+	// when the test ends.
+	CallerStops bool
+}
+
+// A Process is a program that a test started. Safe for concurrent use.
+type Process struct {
+	PID int
+
+	spec ProcessSpec
 	cmd  *exec.Cmd
-	out  *tail
+	out  tail
 	gone chan struct{} // closed when the process was reaped
 	stop sync.Once
 }
 
-// Log returns the newest output of the process.
-func (s *Server) Log() string { return s.out.String() }
+// StartProcess starts a process and does not wait for it. It is the one way in which tests start
+// a server or a tool: RunProcess, LaunchServer, StartBinary, StartRedis and Cluster.Start only fill
+// in a ProcessSpec, and wait. On Linux the process also ends when the test binary is killed.
+func StartProcess(t testing.TB, spec ProcessSpec) *Process {
+	t.Helper()
+	Slow(t)
+	if spec.Program == "" {
+		spec.Program = Binary(t)
+	}
+	words := slices.Concat(spec.Under, []string{spec.Program}, spec.Args)
+	cmd := exec.Command(words[0], words[1:]...)
+	cmd.Dir, cmd.Env, cmd.SysProcAttr = spec.Dir, spec.Env, dieWithParent(spec.Attr)
+	p := &Process{spec: spec, cmd: cmd, gone: make(chan struct{})}
 
-// Target returns the server as a target for transcripts.
-func (s *Server) Target(name string) Target { return Address(name, s.Network, s.Addr) }
+	var log io.Writer = &p.out
+	if spec.LogFile != "" {
+		file, err := os.OpenFile(spec.LogFile, os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o600)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer file.Close() // the process has a descriptor of its own
+		log = file
+	}
+	cmd.Stdout, cmd.Stderr = spec.outputs(log)
+
+	if err := cmd.Start(); err != nil {
+		t.Fatalf("start %s: %v", words[0], err)
+	}
+	p.PID = cmd.Process.Pid
+	go func() {
+		_ = cmd.Wait() // State says how
+		close(p.gone)
+	}()
+	if !spec.CallerStops {
+		t.Cleanup(p.Stop)
+	}
+	return p
+}
+
+// outputs returns Stdout and Stderr, with a fallback for each that is not set.
+func (spec ProcessSpec) outputs(fallback io.Writer) (stdout, stderr io.Writer) {
+	if stdout = spec.Stdout; stdout == nil {
+		stdout = fallback
+	}
+	if stderr = spec.Stderr; stderr == nil {
+		stderr = fallback
+	}
+	return stdout, stderr
+}
+
+// RunProcess starts a program that ends by itself. It returns all output that the spec does not
+// send elsewhere, and the exit code, which is -1 after a signal.
+func RunProcess(t testing.TB, spec ProcessSpec) (output string, code int) {
+	t.Helper()
+	var out bytes.Buffer
+	spec.Stdout, spec.Stderr = spec.outputs(&out)
+	p := StartProcess(t, spec)
+	state, err := p.Wait(runPatience)
+	if err != nil {
+		p.Kill()
+		t.Fatalf("%q: %v\n%s", p.cmd.Args, err, &out)
+	}
+	return out.String(), state.ExitCode()
+}
+
+// Log returns the output of the process: all of its LogFile, or else the newest part.
+func (p *Process) Log() string {
+	if p.spec.LogFile == "" {
+		return p.out.String()
+	}
+	text, _ := os.ReadFile(p.spec.LogFile) // StartProcess has made it
+	return string(text)
+}
 
 // Running reports whether the process still lives.
-func (s *Server) Running() bool {
+func (p *Process) Running() bool { return p.State() == nil }
+
+// State says how the process has ended. It is nil while the process runs.
+func (p *Process) State() *os.ProcessState {
 	select {
-	case <-s.gone:
-		return false
+	case <-p.gone:
+		return p.cmd.ProcessState
 	default:
-		return true
+		return nil
 	}
 }
 
 // Signal sends a signal to the process.
-func (s *Server) Signal(sig os.Signal) error { return s.cmd.Process.Signal(sig) }
+func (p *Process) Signal(sig os.Signal) error { return p.cmd.Process.Signal(sig) }
 
 // Wait waits until the process has ended and returns how.
-func (s *Server) Wait(patience time.Duration) (*os.ProcessState, error) {
+func (p *Process) Wait(patience time.Duration) (*os.ProcessState, error) {
 	select {
-	case <-s.gone:
-		return s.cmd.ProcessState, nil
+	case <-p.gone:
+		return p.cmd.ProcessState, nil
 	case <-time.After(patience):
-		return nil, fmt.Errorf("process %d still runs after %v", s.PID, patience)
+		return nil, fmt.Errorf("process %d still runs after %v", p.PID, patience)
 	}
 }
 
-// Stop asks the process to end, and ends it if it does not.
-func (s *Server) Stop() {
-	s.stop.Do(func() {
-		_ = s.cmd.Process.Signal(syscall.SIGTERM) // fails only when it is gone already
-		if _, err := s.Wait(stopPatience); err == nil {
-			return
+// Kill ends the process with SIGKILL, unless it has ended, and returns how it ended.
+func (p *Process) Kill() *os.ProcessState {
+	_ = p.cmd.Process.Kill() // fails only when it is gone already
+	<-p.gone
+	return p.cmd.ProcessState
+}
+
+// Stop sends SIGTERM, and kills the process if it still runs after stopPatience.
+func (p *Process) Stop() {
+	p.stop.Do(func() {
+		_ = p.Signal(syscall.SIGTERM) // fails only when it is gone already
+		if _, err := p.Wait(stopPatience); err != nil {
+			p.Kill()
 		}
-		_ = s.cmd.Process.Kill()
-		<-s.gone
 	})
-}
-
-// Restart starts a server again that has ended, with the same words on the same port.
-func (s *Server) Restart(t testing.TB) *Server {
-	t.Helper()
-	if _, err := s.Wait(StartPatience); err != nil {
-		t.Fatal(err)
-	}
-	_, port, _ := net.SplitHostPort(s.Addr)
-	number, _ := strconv.Atoi(port)
-	cmd := exec.Command(s.cmd.Path, s.cmd.Args[1:]...)
-	cmd.Dir = s.cmd.Dir
-	again, err := launchAt(number, cmd)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(again.Stop)
-	return again
-}
-
-// StartInstalled starts a server that is not built from this tree, by a command that is made
-// for a free loopback port, and waits until it answers PING.
-func StartInstalled(t testing.TB, command func(port int) *exec.Cmd) *Server {
-	t.Helper()
-	s, err := launch(command)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(s.Stop)
-	return s
-}
-
-// launch starts a server on a free loopback port and waits until it answers
-// PING. command builds the command for a port. The caller stops the server.
-func launch(command func(port int) *exec.Cmd) (*Server, error) {
-	var last error
-	for range portAttempts {
-		port, err := freePort()
-		if err != nil {
-			return nil, err
-		}
-		s, err := launchAt(port, command(port))
-		if err == nil {
-			return s, nil
-		}
-		last = err
-		if s == nil || !errors.Is(err, errPortTaken) && !bytes.Contains(bytes.ToLower([]byte(s.Log())), []byte("address already in use")) {
-			break
-		}
-	}
-	return nil, last
-}
-
-func launchAt(port int, cmd *exec.Cmd) (*Server, error) { return launchOn("127.0.0.1", port, cmd) }
-
-func launchOn(host string, port int, cmd *exec.Cmd) (*Server, error) {
-	out := &tail{}
-	cmd.Stdout, cmd.Stderr = out, out
-	if cmd.SysProcAttr == nil {
-		cmd.SysProcAttr = dieWithParent()
-	}
-	if err := cmd.Start(); err != nil {
-		return nil, fmt.Errorf("start %s: %w", cmd.Path, err)
-	}
-	s := &Server{
-		Network: "tcp", Addr: net.JoinHostPort(host, strconv.Itoa(port)),
-		PID: cmd.Process.Pid, cmd: cmd, out: out, gone: make(chan struct{}),
-	}
-	go func() {
-		_ = cmd.Wait() // the state says how; see Wait
-		close(s.gone)
-	}()
-	if err := s.awaitPong(StartPatience); err != nil {
-		s.Stop()
-		return s, fmt.Errorf("%s on port %d: %w\n%s", cmd.Path, port, err, s.Log())
-	}
-	return s, nil
-}
-
-// awaitPong polls until the server answers PING, or its process ends.
-func (s *Server) awaitPong(patience time.Duration) error {
-	deadline := time.Now().Add(patience)
-	for {
-		if !s.Running() {
-			return errors.New("ended before it answered PING")
-		}
-		err := Ping(s.Network, s.Addr, time.Second)
-		if err == nil {
-			// Somebody else's server may have taken the port, and ours not have come to it yet.
-			if pid := processID(s.Network, s.Addr); !s.Running() || pid != 0 && pid != s.PID {
-				return errPortTaken
-			}
-			return nil
-		}
-		if time.Now().After(deadline) {
-			return fmt.Errorf("no answer to PING after %v: %w", patience, err)
-		}
-		time.Sleep(5 * time.Millisecond)
-	}
-}
-
-var errPortTaken = errors.New("somebody else has taken the port")
-
-// processID asks a server which process it is; 0 if it does not say.
-func processID(network, addr string) (pid int) {
-	conn, err := Dial(network, addr)
-	if err != nil {
-		return 0
-	}
-	defer conn.Close()
-	info, err := conn.Do("INFO", "server")
-	if err != nil {
-		return 0
-	}
-	_, line, _ := strings.Cut(info.Text(), "process_id:")
-	line, _, _ = strings.Cut(line, "\r\n")
-	pid, _ = strconv.Atoi(line)
-	return pid
-}
-
-// Ping opens a connection, asks PING as an inline command, and closes it again.
-// Any error reply counts as alive too (a password may be required).
-func Ping(network, addr string, patience time.Duration) error {
-	conn, err := net.DialTimeout(network, addr, patience)
-	if err != nil {
-		return err
-	}
-	defer conn.Close()
-	if err := conn.SetDeadline(time.Now().Add(patience)); err != nil {
-		return err
-	}
-	if _, err := conn.Write([]byte("PING\r\n")); err != nil {
-		return err
-	}
-	answer := make([]byte, 64)
-	n, err := conn.Read(answer)
-	if err != nil {
-		return err
-	}
-	if answer[0] != '+' && answer[0] != '-' {
-		return fmt.Errorf("unexpected answer to PING: %q", answer[:n])
-	}
-	if bytes.HasPrefix(answer[:n], []byte("-LOADING")) {
-		return errors.New("still loading")
-	}
-	return nil
 }
 
 // tail keeps the newest logBytesMax bytes written to it.

@@ -7,8 +7,9 @@ import (
 
 // dieWithParent lets the kernel end a server when the test binary is killed or
 // times out, because cleanups do not run then.
-func dieWithParent() *syscall.SysProcAttr {
-	return &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+func dieWithParent(attr syscall.SysProcAttr) *syscall.SysProcAttr {
+	attr.Pdeathsig = syscall.SIGKILL
+	return &attr
 }
 
 func ownedByUs(info os.FileInfo) bool {

@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 )
@@ -18,6 +19,19 @@ const pythonPatience = 5 * time.Minute
 // folder. It imports the package kvstore of this tree, which starts Binary. Without such a Python the
 // test is skipped, or fails in CI. KVSTORE_PYTHON names the one to take.
 func Python(t testing.TB, modules []string, args ...string) *exec.Cmd {
+	t.Helper()
+	spec := PythonSpec(t, modules)
+	binary := Binary(t)
+	ctx, cancel := context.WithTimeout(t.Context(), pythonPatience)
+	t.Cleanup(cancel)
+	cmd := exec.CommandContext(ctx, spec.Program, args...)
+	cmd.Dir, cmd.SysProcAttr, cmd.WaitDelay = t.TempDir(), dieWithParent(syscall.SysProcAttr{}), time.Second
+	cmd.Env = append(spec.Env, "KVSTORE_BINARY="+binary)
+	return cmd
+}
+
+// PythonSpec is Python for StartProcess, and for a program that starts no server.
+func PythonSpec(t testing.TB, modules []string, args ...string) ProcessSpec {
 	t.Helper()
 	Slow(t)
 	candidates := []string{"/usr/bin/python3", "python3"}
@@ -33,13 +47,7 @@ func Python(t testing.TB, modules []string, args ...string) *exec.Cmd {
 	if err != nil {
 		t.Fatal(err)
 	}
-	sources := filepath.Join(root, "python")
-	binary := Binary(t)
-	ctx, cancel := context.WithTimeout(t.Context(), pythonPatience)
-	t.Cleanup(cancel)
-	cmd := exec.CommandContext(ctx, candidates[found], args...)
-	cmd.Dir, cmd.SysProcAttr, cmd.WaitDelay = t.TempDir(), dieWithParent(), time.Second
-	cmd.Env = append(slices.DeleteFunc(os.Environ(), func(entry string) bool { return strings.HasPrefix(entry, "HYPERKV_") }),
-		"PYTHONPATH="+sources, "PYTHONDONTWRITEBYTECODE=1", "KVSTORE_BINARY="+binary)
-	return cmd
+	DependOnTree(t)
+	env := slices.DeleteFunc(os.Environ(), func(entry string) bool { return strings.HasPrefix(entry, "HYPERKV_") })
+	return ProcessSpec{Program: candidates[found], Args: args, Env: append(env, "PYTHONPATH="+filepath.Join(root, "python"), "PYTHONDONTWRITEBYTECODE=1")}
 }

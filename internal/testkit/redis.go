@@ -3,17 +3,28 @@ package testkit
 import (
 	"os"
 	"os/exec"
+	"path/filepath"
 	"strconv"
 	"testing"
 )
 
-// Redis starts the reference redis-server for this test and returns it as the
-// judge: transcripts with -update take their expectations from it.
+// Redis starts Redis 8.8 for this test and returns it as the judge: transcripts with -update take
+// their expectations from it.
 //
-// In the first tier of tests, or without an installed redis-server, the target skips with a line in the log. In
+// In the first tier of tests, or without the variable REDIS8, the target skips with a line in the log. In
 // CI, or with HYPERKV_REQUIRE_REDIS set, a missing judge fails the test, so that a
 // broken installation does not pass for agreement.
 func Redis(t testing.TB, flags ...string) Target {
+	t.Helper()
+	if reason := whyNoJudge("REDIS8"); reason != "" {
+		return missing{name: "redis", reason: reason}
+	}
+	s := StartRedis8(t, flags...)
+	return &address{name: "redis", network: s.Network, addr: s.Addr, judge: &judge{version: serverVersion(t, s, "redis_version")}}
+}
+
+// Redis7 is Redis for the redis-server of StartRedis.
+func Redis7(t testing.TB, flags ...string) Target {
 	t.Helper()
 	if Quick() {
 		return missing{name: "redis", reason: slowReason}
@@ -22,13 +33,11 @@ func Redis(t testing.TB, flags ...string) Target {
 	if s == nil {
 		return missing{name: "redis", reason: "redis-server is not installed"}
 	}
-	judge := &address{name: "redis", network: s.Network, addr: s.Addr, judge: true}
-	judge.version = serverVersion(t, s)
-	return judge
+	return &address{name: "redis", network: s.Network, addr: s.Addr, judge: &judge{version: serverVersion(t, s, "redis_version")}}
 }
 
-// StartRedis starts a redis-server without persistence. It returns nil when none
-// is installed and none is required; see Redis.
+// StartRedis starts the redis-server on PATH without persistence. In CI that is Redis 7.0, the oldest supported
+// primary, replica and reader of HyperKV's files. It returns nil when none is installed and none is required; see Redis.
 func StartRedis(t testing.TB, flags ...string) *Server {
 	t.Helper()
 	return startRedis(t, withoutPersistence(t, flags))
@@ -38,12 +47,63 @@ func StartRedis(t testing.TB, flags ...string) *Server {
 // Lacking without it.
 func StartRedis8(t testing.TB, flags ...string) *Server {
 	t.Helper()
-	Slow(t)
-	path := os.Getenv("REDIS8")
-	if path == "" {
-		Lacking(t, "REDIS8 does not name the redis-server of Redis 8.8")
+	return startProgram(t, NamedProgram(t, "REDIS8"), withoutPersistence(t, flags))
+}
+
+// StartValkey9 starts Valkey 9.1 without persistence. The variable VALKEY9 names its valkey-server; a test is
+// Lacking without it.
+func StartValkey9(t testing.TB, flags ...string) *Server {
+	t.Helper()
+	return startProgram(t, NamedProgram(t, "VALKEY9"), withoutPersistence(t, flags))
+}
+
+// StartFromFile starts the server that a variable names, REDIS8 or VALKEY9, with a configuration file.
+func StartFromFile(t testing.TB, variable, file string) *Server {
+	t.Helper()
+	flags := withoutPersistence(t, nil)
+	return startProgram(t, NamedProgram(t, variable), func(port int) []string { return append([]string{file}, flags(port)...) })
+}
+
+// Valkey9 starts Valkey 9.1 and returns it as the judge of the transcript blocks that are marked
+// "# valkey:". The target skips with a line in the log where StartValkey9 would skip the whole test.
+func Valkey9(t testing.TB, flags ...string) Target {
+	t.Helper()
+	if reason := whyNoJudge("VALKEY9"); reason != "" {
+		return missing{name: "valkey", reason: reason}
 	}
-	return startProgram(t, path, withoutPersistence(t, flags))
+	s := StartValkey9(t, flags...)
+	return &address{name: "valkey", network: s.Network, addr: s.Addr, judge: &judge{valkey: true, version: serverVersion(t, s, "valkey_version")}}
+}
+
+// CLIBeside returns the path of a client, such as redis-cli, in the folder of the server that an environment variable names.
+func CLIBeside(t testing.TB, variable, name string) string {
+	t.Helper()
+	return Program(t, filepath.Join(filepath.Dir(NamedProgram(t, variable)), name))
+}
+
+// NamedProgram returns the path in an environment variable. A test is Lacking without it.
+func NamedProgram(t testing.TB, variable string) string {
+	t.Helper()
+	Slow(t)
+	path := os.Getenv(variable)
+	if path == "" {
+		if redisRequired() {
+			t.Fatalf("%s is required here: see docs/testing.md", variable)
+		}
+		Lacking(t, variable, " is not set: see docs/testing.md")
+	}
+	return path
+}
+
+// whyNoJudge returns the reason why a test goes on without the judge that the variable names, or "".
+func whyNoJudge(variable string) string {
+	switch {
+	case Quick():
+		return slowReason
+	case os.Getenv(variable) == "" && !redisRequired():
+		return variable + " is not set: see docs/testing.md"
+	}
+	return ""
 }
 
 func withoutPersistence(t testing.TB, flags []string) func(port int) []string {
@@ -83,11 +143,13 @@ func startRedis(t testing.TB, arguments func(port int) []string) *Server {
 func startProgram(t testing.TB, path string, arguments func(port int) []string) *Server {
 	t.Helper()
 	dir := t.TempDir()
-	return StartInstalled(t, func(port int) *exec.Cmd {
-		cmd := exec.Command(path, arguments(port)...)
-		cmd.Dir = dir // whatever its arguments say, it writes nothing into the tree
-		return cmd
+	s, err := LaunchServer(t, func(port int) ProcessSpec {
+		return ProcessSpec{Program: path, Args: arguments(port), Dir: dir} // whatever its arguments say, it writes nothing into the tree
 	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return s
 }
 
 func redisRequired() bool {

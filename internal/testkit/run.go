@@ -134,6 +134,9 @@ func playAll(t *testing.T, files []string, target Target) {
 				if err != nil {
 					t.Fatal(err)
 				}
+				if !judgeOf(target).plays(s) {
+					return
+				}
 				variant := variantOf(target)
 				variant.skip(t, s)
 				for _, mismatch := range play(t, s, target) {
@@ -148,22 +151,29 @@ func playAll(t *testing.T, files []string, target Target) {
 }
 
 func updateScripts(t *testing.T, files []string, targets []Target) {
+	judged := false
 	for _, target := range targets {
-		if _, ok := judgeVersion(target); !ok {
+		judge := judgeOf(target)
+		if judge == nil {
 			continue
 		}
+		judged = true
 		for _, file := range files {
 			s, err := readScript(file)
 			if err != nil {
 				t.Fatal(err)
 			}
+			if !judge.plays(s) {
+				continue
+			}
 			if err := os.WriteFile(file, []byte(learn(t, s, target)), 0o644); err != nil {
 				t.Fatal(err)
 			}
 		}
-		return
 	}
-	t.Fatal("-update needs a redis-server among the targets")
+	if !judged {
+		t.Fatal("-update needs a judge among the targets")
+	}
 }
 
 // A player plays one script on one target.
@@ -226,10 +236,9 @@ func playOnce(t *testing.T, s *script, target Target) (mismatches []string, excu
 	t.Helper()
 	p := newPlayer(t, target, false)
 	defer p.close()
-	judge, isJudge := judgeVersion(target)
 	for i := range s.blocks {
 		b := &s.blocks[i]
-		if isJudge && judge.before(b.since) {
+		if judgeOf(target).skips(b) {
 			continue
 		}
 		p.play(b)
@@ -260,16 +269,15 @@ func playOnce(t *testing.T, s *script, target Target) (mismatches []string, excu
 func learn(t *testing.T, s *script, judge Target) string {
 	t.Helper()
 	p := newPlayer(t, judge, true)
-	known, _ := judgeVersion(judge)
 	lines := append([]string(nil), s.lines...)
 	shift := 0 // lines that earlier blocks have grown by
 	for i := range s.blocks {
 		b := &s.blocks[i]
-		if known.before(b.since) {
+		if judgeOf(judge).skips(b) {
 			continue
 		}
 		p.play(b)
-		if b.differs != "" {
+		if p.differs() {
 			continue
 		}
 		fresh := merge(b.want, p.got)
@@ -428,8 +436,7 @@ func (p *player) collectMore() {
 // differs says that the target is the judge or a Variant, and that it answers something else than the
 // script says.
 func (p *player) differs() bool {
-	_, isJudge := judgeVersion(p.target)
-	return isJudge && p.b.differs != "" || variantOf(p.target).differs(p.b)
+	return judgeOf(p.target).differs(p.b) || variantOf(p.target).differs(p.b)
 }
 
 // receive notes the next thing that the client sees. It reports whether that was

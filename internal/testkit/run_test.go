@@ -33,9 +33,29 @@ func TestMismatches(t *testing.T) {
 	f(strings.Repeat("PING\n----\nPANG\n\n", 9), "too many mismatches")
 }
 
+// Each judge is compared on its own blocks, and on no others.
+func TestValkeyJudgesOnlyItsBlocks(t *testing.T) {
+	redis, valkey := Redis(t), Valkey9(t)
+	f := func(judge Target, text string, mismatches int) {
+		t.Helper()
+		s, err := parseScript("story.txt", text)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := play(t, s, judge); len(got) != mismatches {
+			t.Errorf("%s on %s: %q, want %d mismatches", text, judge.Name(), got, mismatches)
+		}
+	}
+	const wrongForAll, wrongForValkey = "SET k v\n----\nwrong\n\n", "# valkey: >=9.0\nGET k\n----\nwrong\n"
+	f(valkey, wrongForAll+"# valkey: >=9.0\nGET k\n----\n\"v\"\n", 0)
+	f(redis, wrongForAll, 1)
+	f(valkey, wrongForValkey, 1)
+	f(redis, wrongForValkey, 0)
+}
+
 func TestLearn(t *testing.T) {
 	redis := Redis(t)
-	if _, ok := judgeVersion(redis); !ok {
+	if judgeOf(redis) == nil {
 		t.Skip("no judge")
 	}
 	s, err := parseScript("story.txt", "# told\nPING\n----\nold\nlines\n\nCLIENT ID\n----\n(integer) /\\d+/\n\n# differs: ours\nPING\n----\nours\n\nECHO x\n----\n")

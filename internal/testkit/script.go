@@ -46,6 +46,8 @@ import (
 //	# differs: REASON   Redis answers otherwise, on purpose; the judge runs the
 //	                    block, and nobody compares its answer. See Differences.
 //	# redis: >=7.4      an older judge does not know this; it skips the block.
+//	# valkey: >=9.0     only Valkey has this: Redis skips the block, and Valkey judges it.
+//	                    Valkey plays the script's other blocks too, and is not compared there.
 //	# differs (TRAIT): REASON   as differs, for a Variant with that trait.
 //	# skip (TRAIT): REASON      such a Variant does not play the script.
 //
@@ -69,7 +71,8 @@ type block struct {
 	order       bool
 	differs     string
 	differsWith []Trait
-	since       version // of Redis; zero means always
+	since       version // of the block's judge; zero means always
+	valkey      bool    // Valkey is the block's judge
 }
 
 // A step is one line that acts.
@@ -161,13 +164,13 @@ func (b *block) mark(line string) error {
 			return fmt.Errorf("differs: without a reason")
 		}
 	}
-	if since, ok := strings.CutPrefix(comment, "redis:"); ok {
-		since, ok = strings.CutPrefix(strings.TrimSpace(since), ">=")
+	if server, since, _ := strings.Cut(comment, ":"); server == "redis" || server == "valkey" {
+		since, ok := strings.CutPrefix(strings.TrimSpace(since), ">=")
 		v, err := parseVersion(strings.TrimSpace(since))
 		if !ok || err != nil {
-			return fmt.Errorf("want # redis: >=MAJOR.MINOR, have %q", line)
+			return fmt.Errorf("want # %s: >=MAJOR.MINOR, have %q", server, line)
 		}
-		b.since = v
+		b.since, b.valkey = v, server == "valkey"
 	}
 	return nil
 }
@@ -244,7 +247,7 @@ func Differences(globs ...string) ([]Difference, error) {
 	return all, nil
 }
 
-// A version is a release of Redis: major, minor.
+// A version is a release of Redis or Valkey: major, minor.
 type version [2]int
 
 func parseVersion(s string) (version, error) {

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"net"
 	"os"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -45,8 +46,7 @@ func Address(name, network, addr string) Target {
 
 type address struct {
 	name, network, addr string
-	judge               bool
-	version             version
+	judge               *judge // nil unless the server is a reference
 }
 
 func (a *address) Name() string { return a.name }
@@ -120,20 +120,50 @@ func (m missing) Dial(t testing.TB) Client {
 	return nil
 }
 
-// judgeVersion returns the version of the reference server, if the target is one.
-func judgeVersion(target Target) (version, bool) {
+// A judge is a reference server: Redis, or Valkey for the blocks that only Valkey answers.
+type judge struct {
+	valkey  bool
+	version version
+}
+
+// skips reports whether the judge leaves a block out, because it lacks the block's commands.
+// A nil judge is any other target, and skips nothing.
+func (j *judge) skips(b *block) bool {
+	switch {
+	case j == nil:
+		return false
+	case j.valkey:
+		return b.valkey && j.version.before(b.since)
+	}
+	return b.valkey || j.version.before(b.since)
+}
+
+// differs reports whether the judge's answers to a block are not compared.
+func (j *judge) differs(b *block) bool {
+	if j != nil && j.valkey {
+		return !b.valkey
+	}
+	return j != nil && b.differs != ""
+}
+
+// plays reports whether the judge has a say in any block of a script.
+func (j *judge) plays(s *script) bool {
+	return j == nil || !j.valkey || slices.ContainsFunc(s.blocks, func(b block) bool { return b.valkey })
+}
+
+// judgeOf returns nil unless the target is a reference server.
+func judgeOf(target Target) *judge {
 	if b, ok := target.(burst); ok {
 		target = b.Target
 	}
-	a, ok := target.(*address)
-	if !ok || !a.judge {
-		return version{}, false
+	if a, ok := target.(*address); ok {
+		return a.judge
 	}
-	return a.version, true
+	return nil
 }
 
-// serverVersion asks a server which Redis it is.
-func serverVersion(t testing.TB, s *Server) version {
+// serverVersion reads a version from a field of INFO.
+func serverVersion(t testing.TB, s *Server, field string) version {
 	t.Helper()
 	c, err := Dial(s.Network, s.Addr)
 	if err != nil {
@@ -145,7 +175,7 @@ func serverVersion(t testing.TB, s *Server) version {
 		t.Fatal(err)
 	}
 	for line := range strings.Lines(v.Text()) {
-		if text, ok := strings.CutPrefix(line, "redis_version:"); ok {
+		if text, ok := strings.CutPrefix(line, field+":"); ok {
 			known, err := parseVersion(strings.TrimSpace(text))
 			if err != nil {
 				t.Fatal(err)
@@ -153,7 +183,7 @@ func serverVersion(t testing.TB, s *Server) version {
 			return known
 		}
 	}
-	t.Fatalf("no redis_version in %q", v.Text())
+	t.Fatalf("no %s in %q", field, v.Text())
 	return version{}
 }
 

@@ -4,10 +4,8 @@ import (
 	"errors"
 	"net"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"syscall"
 	"testing"
 	"time"
@@ -79,12 +77,7 @@ func TestServerEnds(t *testing.T) {
 // A server that has not come to its port yet is not taken for another that has.
 func TestPortTaken(t *testing.T) {
 	first := StartBinary(t)
-	_, text, _ := net.SplitHostPort(first.Addr)
-	port, err := strconv.Atoi(text)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if _, err := launchAt(port, exec.Command("sleep", "60")); !errors.Is(err, errPortTaken) {
+	if _, err := launchAt(t, first.Addr, ProcessSpec{Program: "sleep", Args: []string{"60"}}); !errors.Is(err, errPortTaken) {
 		t.Errorf("a second server on the same port: %v", err)
 	}
 }

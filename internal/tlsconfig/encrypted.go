@@ -34,6 +34,9 @@ func decrypt(b *pem.Block, password string) ([]byte, error) {
 		return nil, errNoPassword
 	case old:
 		der, err := x509.DecryptPEMBlock(b, []byte(password)) //lint:ignore SA1019 as above
+		if err == nil {
+			_, err = parseKey(der) // one wrong password in 256 gives the right padding
+		}
 		if err != nil {
 			return nil, errWrongPassword
 		}

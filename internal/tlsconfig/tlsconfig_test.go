@@ -9,6 +9,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -103,12 +104,15 @@ func TestEncryptedKeys(t *testing.T) {
 			return err
 		}
 		says(t, strings.Join(args, " "), load("secret"), "")
-		says(t, strings.Join(args, " "), load("wrong"), "the password is not that of the key")
+		// So many that some give the right padding by chance.
+		for i := range 1500 {
+			says(t, strings.Join(args, " "), load("wrong"+strconv.Itoa(i)), "the password is not that of the key")
+		}
 		says(t, strings.Join(args, " "), load(""), "there is no password for it")
 	}
-	f("pkcs8", "-topk8")
-	f("pkcs8", "-topk8", "-v2", "aes-128-cbc", "-v2prf", "hmacWithSHA1")
-	f("pkcs8", "-topk8", "-v2", "des3")
+	f("pkcs8", "-topk8", "-iter", "8")
+	f("pkcs8", "-topk8", "-iter", "1", "-v2", "aes-128-cbc", "-v2prf", "hmacWithSHA1")
+	f("pkcs8", "-topk8", "-iter", "1", "-v2", "des3")
 	f("ec", "-aes256")
 }
 

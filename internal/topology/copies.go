@@ -17,6 +17,26 @@ func (t *Topology) Copies() int {
 	return max(min(nodes, t.Rules.Replicas), 1)
 }
 
+// replicasMax is the highest replication_factor.
+const replicasMax = 99
+
+// SetReplicationFactor changes how many replicas each group is to have. Place then adds or removes replicas.
+func (t *Topology) SetReplicationFactor(copies int) error {
+	switch {
+	case copies < 1 || copies > replicasMax:
+		return fmt.Errorf("the replication factor is a number from 1 to %d", replicasMax)
+	case copies == t.Rules.Replicas:
+		return nil
+	case t.Recovering(): // no replica is placed meanwhile, so CheckMemory could not tell what the change needs
+		return ErrRecovering
+	}
+	err := t.RaiseLevel(ThirdLevel)
+	if err == nil {
+		t.Rules.Replicas = copies
+	}
+	return err
+}
+
 // Shortage says in words that Copies is below replication_factor. It is empty otherwise.
 func (t *Topology) Shortage() string {
 	copies, noun := t.Copies(), "copies"
@@ -37,6 +57,14 @@ func (t *Topology) ShortageRemedy() string {
 	return "start 1 more node with --join " + member.ClusterAddress()
 }
 
+// ReplicationFactor is the cluster's, or the node's own setting while the node belongs to no cluster.
+func (s *Status) ReplicationFactor(setting int) int {
+	if s.Topology == nil {
+		return setting
+	}
+	return s.Topology.Rules.Replicas
+}
+
 // ReadyCopies is how many Ready replicas the group with keys has that has the fewest.
 func (s *Status) ReadyCopies() int {
 	t := s.Topology
@@ -45,6 +73,9 @@ func (s *Status) ReadyCopies() int {
 	}
 	fewest := t.Rules.Replicas
 	for number, g := range t.Groups[:t.Meta()] {
+		if t.Idle(number) {
+			continue
+		}
 		ready := 0
 		for _, id := range slices.Concat(g.Replicas, g.Retiring) {
 			if s.Ready(id, number) {

@@ -2,5 +2,13 @@
 // belong. It is data and pure functions, for nodes, commands and tools alike.
 //
 // A Topology is what the nodes have agreed on. A Report is what one node says of itself at a moment, and a Status
-// is both, as one node sees them. Start with topology.go; placement.go and leaders.go plan.
+// is both, as one node sees them. Start with topology.go; placement.go, leaders.go and reshard.go plan.
+// recovery.go tells how a cluster goes on after the loss of a majority.
+//
+// Formats grow by feature levels (level.go), which makes rolling upgrades safe. Each node announces its Level. A new kind
+// of batch, a new effect, a new field of the topology or a change of its Rules may only be written after RaiseLevel. The
+// level does not rise before that, so an upgrade can be rolled back until a new feature is used.
+//
+// An older node drops the fields that it does not know whenever it changes the topology. So a new fact about a node
+// travels in its Report, never in its Card.
 package topology

@@ -33,6 +33,9 @@ var ErrSlotsTaken = errors.New("another node follows a primary with the same slo
 
 // BeginIntake gives slots to a node, in the place of those that it had. It takes them from nodes that are not up.
 func (t *Topology) BeginIntake(id string, slots []slot.Range, health func(id string) Health) error {
+	if t.Recovering() {
+		return ErrRecovering
+	}
 	if t.Move != nil {
 		return fmt.Errorf("slots %v are moving", t.Move.Slots)
 	}

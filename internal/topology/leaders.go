@@ -3,53 +3,54 @@ package topology
 import (
 	"fmt"
 	"slices"
+
+	"hyperkv/internal/slot"
 )
 
 // A Transfer is a lead that is to change hands.
 type Transfer struct {
-	Group int    `json:"group"`
+	Group int    `json:"group"` // its position in a Status, and its log number between nodes: see LogOf
 	From  string `json:"from"`
 	To    string `json:"to"`
 }
 
 // Transfers bring leads off nodes that are not to have any, to those that they are pinned to, and from nodes with
-// many to those with few.
+// many slots to those with few.
 func (s *Status) Transfers() (transfers []Transfer) {
-	leads := map[string]int{}
-	for _, id := range s.Leaders[:s.Topology.Meta()] {
-		leads[id]++
-	}
+	leaders, weights := slices.Clone(s.Leaders), s.Topology.balance()
 	for number, from := range s.Leaders {
 		if from == "" {
 			continue
 		}
-		if to := s.successor(number, leads); to != from {
+		if to := s.successor(number, leaders, weights); to != from {
 			transfers = append(transfers, Transfer{number, from, to})
-			leads[from]--
-			leads[to]++
+			leaders[number] = to
 		}
 	}
 	return transfers
 }
 
-// successor is who should lead a group, given how many each node leads.
-func (s *Status) successor(number int, leads map[string]int) string {
+// costOfBadLeader is more than any difference between the loads of two nodes.
+const costOfBadLeader = 2 * slot.Count
+
+// successor is who should lead a group, given the leaders of all groups.
+func (s *Status) successor(number int, leaders []string, weights balance) string {
 	g, leader := &s.Topology.Groups[number], s.Leaders[number]
 	cost := func(id string) int {
 		r := s.Reports[id]
 		cost := 0
 		for _, bad := range []bool{r.Stopping, r.ClockOff, s.Topology.Node(id).Draining, id != g.Pinned} { // the worst first
 			if cost *= 2; bad {
-				cost += len(s.Leaders)
+				cost += costOfBadLeader
 			}
 		}
-		switch {
-		case number == s.Topology.Meta():
+		if number == s.Topology.Meta() || id == leader && s.Topology.moves(number) { // a Move begins again under a new leader
 			return cost
-		case id == leader:
-			return cost + leads[id] - 1
 		}
-		return cost + leads[id]
+		if id == leader {
+			cost -= weights.relief(number)
+		}
+		return cost + weights.load(number, func(group int) bool { return leaders[group] == id })
 	}
 	best := leader
 	for _, id := range g.Replicas {

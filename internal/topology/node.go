@@ -53,6 +53,35 @@ func (c *Card) ClientAddress(tls bool) string {
 	return net.JoinHostPort(c.Host, strconv.Itoa(c.ClientPort(tls)))
 }
 
+// A ClientCard is what a node announces to clients only. Nodes and tools reach the node by its Card.
+type ClientCard struct {
+	AvailabilityZone string `json:"availability_zone,omitempty"`
+	Port             int    `json:"port,omitempty"`
+	TLSPort          int    `json:"tls_port,omitempty"`
+	IPv4             string `json:"ipv4,omitempty"`
+	IPv6             string `json:"ipv6,omitempty"`
+	SentinelPort     int    `json:"sentinel_port,omitempty"`
+}
+
+// Host is the address for a client whose own address is host:port. It is empty if the Card's host applies.
+func (c ClientCard) Host(client string) string {
+	if strings.HasPrefix(client, "[") {
+		return c.IPv6
+	}
+	return c.IPv4
+}
+
+// Over returns a card with the ports that clients are told. A port that the node does not listen on stays 0.
+func (c ClientCard) Over(card Card) Card {
+	if card.Port != 0 {
+		card.Port = cmp.Or(c.Port, card.Port)
+	}
+	if card.TLSPort != 0 {
+		card.TLSPort = cmp.Or(c.TLSPort, card.TLSPort)
+	}
+	return card
+}
+
 // Name is the node_id in an ID.
 func Name(id string) string { return id[:max(strings.LastIndexByte(id, '/'), 0)] }
 

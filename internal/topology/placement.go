@@ -18,31 +18,38 @@ const (
 	Lost
 )
 
+func allUp(string) Health { return Up }
+
 const (
 	// balancingMax is how many replicas move at a time for the sake of balance.
 	balancingMax = 2
-	// What it costs to have a replica on a node, beside 1 for each other that is there.
-	costOfZone     = 1 << 10 // for each of its group in the same zone
-	costOfUnwanted = 1 << 20
+	// What it costs to have a replica on a node, beside the node's load: see balance.
+	costOfZone     = 1 << 16 // for each of its group in the same zone
+	costOfUnwanted = 1 << 24
 )
 
-// Place takes the next steps towards replicas that are on wanted nodes, in different zones, and equally many
-// everywhere, in that order. It also forgets nodes that have left, and lets Level and Site follow the cards. It says
+// Place takes the next steps towards replicas that are on wanted nodes, in different zones, and for equally many
+// slots everywhere, in that order. It also forgets nodes that have left, and lets Site follow the cards. It says
 // whether anything has changed.
 func (t *Topology) Place(health func(id string) Health) (changed bool) {
-	p := placement{t, health}
+	return t.PlacePaced(health, nil)
+}
+
+// PlacePaced is Place that adds no replica to a group with keys while balancingMax others are being filled. filling reports
+// whether a node's replica of a group has yet to catch up. With nil, all missing replicas are added at once.
+func (t *Topology) PlacePaced(health func(id string) Health, filling func(id string, group int) bool) (changed bool) {
+	if t.RecoveryPending() {
+		return false
+	}
+	p := placement{Topology: t, health: health, filling: filling, weights: t.balance()}
 	for number := range t.Groups {
 		changed = p.grow(number) || p.shrink(number) || p.swap(number) || changed
 	}
-	before, level := len(t.Nodes), Level
+	before := len(t.Nodes)
 	t.Nodes = slices.DeleteFunc(t.Nodes, func(n Node) bool {
 		return n.Leaving && !slices.ContainsFunc(t.Groups, func(g Group) bool { return g.Hosts(n.ID) })
 	})
-	for _, n := range t.Nodes {
-		level = min(level, n.Level)
-	}
-	changed = changed || len(t.Nodes) < before || level > t.Level
-	t.Level = max(t.Level, level)
+	changed = changed || len(t.Nodes) < before
 	return t.followCards() || changed
 }
 
@@ -58,7 +65,9 @@ func (t *Topology) Load(id string) (groups int) {
 
 type placement struct {
 	*Topology
-	health func(id string) Health
+	health  func(id string) Health
+	filling func(id string, group int) bool // see PlacePaced
+	weights balance
 }
 
 // size is how many replicas a group is to have. The meta group survives what the others do, and more where it can.
@@ -77,8 +86,9 @@ func (p placement) size(number int) int {
 func (p placement) cost(number int, n *Node, but string) (cost int) {
 	replicas := p.Groups[number].Replicas
 	if number != p.Meta() {
-		if cost = p.Load(n.ID); slices.Contains(replicas, n.ID) {
-			cost--
+		cost = p.weights.load(number, func(group int) bool { return slices.Contains(p.Groups[group].Replicas, n.ID) })
+		if slices.Contains(replicas, n.ID) {
+			cost -= p.weights.relief(number)
 		}
 	}
 	for _, id := range replicas {
@@ -109,7 +119,7 @@ func (p placement) cheapest(number int, instead string) (id string, cost int) {
 
 func (p placement) grow(number int) bool {
 	g := &p.Groups[number]
-	if len(g.Replicas) >= p.size(number) {
+	if len(g.Replicas) >= p.size(number) || number != p.Meta() && !p.mayGrow() {
 		return false
 	}
 	id, _ := p.cheapest(number, "")
@@ -117,6 +127,22 @@ func (p placement) grow(number int) bool {
 		g.add(id, p.Epoch)
 	}
 	return id != ""
+}
+
+// mayGrow reports whether fewer than balancingMax added replicas are being filled. Nodes that are not up fill none.
+func (p placement) mayGrow() bool {
+	if p.filling == nil {
+		return true
+	}
+	count := 0
+	for number, g := range p.Groups[:p.Meta()] {
+		for _, id := range g.Replicas {
+			if g.Added[id] != 0 && p.health(id) == Up && p.filling(id, number) {
+				count++
+			}
+		}
+	}
+	return count < balancingMax
 }
 
 func (p placement) shrink(number int) bool {
@@ -138,7 +164,7 @@ func (p placement) swap(number int) bool {
 			from, to, gain = id, other, saved
 		}
 	}
-	if gain == 0 || gain < costOfUnwanted/2 && !p.mayBalance(g) {
+	if gain == 0 || gain < costOfUnwanted/2 && (p.moves(number) || !p.mayBalance(g)) {
 		return false
 	}
 	g.retire(from)

@@ -7,7 +7,8 @@ import (
 	"hyperkv/internal/slot"
 )
 
-// Rules are chosen when a cluster is founded. In the settings of a node, 0 Shards are as many as the cluster has.
+// Rules are chosen when a cluster is bootstrapped. Replicas can change afterwards, and Shards can grow. ElectionMillis stays
+// the bootstrap value, which is the least that a node may use. In the settings of a node, 0 Shards are as many as the cluster has.
 type Rules struct {
 	Shards         int   `json:"shards"`
 	Replicas       int   `json:"replication_factor"`
@@ -32,8 +33,21 @@ func (r Rules) valid() bool {
 	return r.Shards > 0 && r.Shards <= slot.ShardsMax && r.Replicas > 0 && r.Databases > 0 && r.ElectionMillis > 0
 }
 
-// Agree says in which setting a node's rules differ from those that are found somewhere.
-func (r Rules) Agree(other Rules, where string) error {
+// Agree returns an error if a node with these settings cannot be a member of a cluster with the given rules. The node follows
+// the cluster in all that can change: see Rules.
+func (r Rules) Agree(cluster Rules, where string) error {
+	if r.ElectionMillis < cluster.ElectionMillis {
+		return fmt.Errorf("cluster_election_timeout is %d on this node and %d %s: it cannot be lower than at the cluster's bootstrap",
+			r.ElectionMillis, cluster.ElectionMillis, where)
+	}
+	if r.Replicas, r.ElectionMillis = cluster.Replicas, cluster.ElectionMillis; !cluster.CrossSlot {
+		r.Shards = cluster.Shards
+	}
+	return r.Match(cluster, where)
+}
+
+// Match returns an error that names the first setting in which two nodes differ that are to bootstrap a cluster together.
+func (r Rules) Match(other Rules, where string) error {
 	if r.Shards == 0 || other.Shards == 0 {
 		r.Shards = other.Shards
 	}

@@ -44,7 +44,7 @@ func (t *Topology) AdmitsSite(id int) error {
 // followCards takes a step towards the site that the nodes want, and says whether there was one to take.
 func (t *Topology) followCards() (changed bool) {
 	id, agreed := t.WantedSite()
-	if !agreed || id == t.Site.ID || t.Move != nil || t.Heir != "" || t.AdmitsSite(id) != nil {
+	if !agreed || id == t.Site.ID || t.Move != nil || t.Resharding != 0 || t.Heir != "" || t.AdmitsSite(id) != nil {
 		return false
 	}
 	if m, split := t.firstSplit(); split && id != 0 {

@@ -26,8 +26,20 @@ type Report struct {
 	Replicas []Replica `json:"replicas"`
 	Stopping bool      `json:"stopping,omitempty"`
 	ClockOff bool      `json:"clock_off,omitempty"` // against most others
+	// ElectionMillis is the node's own election timeout. Older versions report none, and use that of the Rules.
+	ElectionMillis int64 `json:"election_timeout_ms,omitempty"`
+	// Room is for how many shards the node's engine has room.
+	Room int `json:"room,omitempty"`
+	// DataBytes is what the fullest node would hold if all slots were as full as those that this node leads, and MaxBytes
+	// is this node's limit for that. Both are 0 if no limit applies.
+	DataBytes int64 `json:"data_bytes,omitempty"`
+	MaxBytes  int64 `json:"max_bytes,omitempty"`
+	// ForClients is in the report and not in the Card, because it changes while the node runs.
+	ForClients ClientCard `json:"for_clients,omitzero"`
 
 	Reachable bool `json:"reachable,omitempty"`
+	// Level is that of the Card in the node's last hello.
+	Level int `json:"level,omitempty"`
 	// SinceMillis is from when on it has been reachable, or not, and HeardMillis when it last was; Unix times.
 	SinceMillis int64 `json:"since_ms,omitempty"`
 	HeardMillis int64 `json:"heard_ms,omitempty"`
@@ -35,7 +47,7 @@ type Report struct {
 
 // A Replica is how a node stands in a group.
 type Replica struct {
-	Group     int    `json:"group"`
+	Group     int    `json:"group"` // its position in a Status, and its log number between nodes: see LogOf
 	Term      uint64 `json:"term"`
 	Committed uint64 `json:"committed"`
 	Applied   uint64 `json:"applied"`
@@ -59,6 +71,11 @@ func (s *Status) Replica(id string, group int) Replica {
 func (s *Status) Ready(id string, group int) bool {
 	r := s.Reports[id]
 	return r.Reachable && !r.Stopping && s.Replica(id, group).Unready == ""
+}
+
+// Filling reports whether a node's replica of a group is getting the group's data from a leader, or is about to.
+func (s *Status) Filling(id string, group int) bool {
+	return group < len(s.Leaders) && s.Leaders[group] != "" && slices.Contains([]string{"absent", "loading", "learning"}, s.Replica(id, group).Unready)
 }
 
 // Lag is by how many entries a node's replica is behind the one that is furthest. Reports are of different moments.
@@ -103,6 +120,31 @@ func (s *Status) CaughtUpWithout(skipped func(group int) bool) error {
 	return nil
 }
 
+// CheckStop returns an error if a group would be left without a majority of ready replicas when this node stops.
+func (s *Status) CheckStop() error {
+	if s.Topology == nil {
+		return nil
+	}
+	for number, g := range s.Topology.Groups {
+		if !g.Hosts(s.Self.ID) {
+			continue
+		}
+		// While replicas move, the Retiring ones may or may not vote any more, so both sets need a majority.
+		for _, voters := range [][]string{g.Replicas, slices.Concat(g.Replicas, g.Retiring)} {
+			ready := 0
+			for _, id := range voters {
+				if id != s.Self.ID && s.Ready(id, number) {
+					ready++
+				}
+			}
+			if 2*ready <= len(voters) {
+				return fmt.Errorf("without this node, group %d has %d of %d replicas ready, which is no majority", number, ready, len(voters))
+			}
+		}
+	}
+	return nil
+}
+
 // Led are the groups with keys that a node leads.
 func (s *Status) Led(id string) (groups []int) {
 	for number, leader := range s.Leaders {
@@ -115,12 +157,22 @@ func (s *Status) Led(id string) (groups []int) {
 
 // Serves says that every slot has a leader, and its keys.
 func (s *Status) Serves() bool {
-	return s.Topology != nil && s.Topology.Heir == "" && !slices.Contains(s.Leaders[:s.Topology.Meta()], "")
+	return s.Topology != nil && s.Topology.Heir == "" && !s.Topology.Recovering() && !slices.Contains(s.leadersInUse(), "")
 }
 
 // ServesSome says that at least one group with keys has a leader, and its keys.
 func (s *Status) ServesSome() bool {
-	return s.Topology != nil && s.Topology.Heir == "" && slices.ContainsFunc(s.Leaders[:s.Topology.Meta()], func(id string) bool { return id != "" })
+	return s.Topology != nil && s.Topology.Heir == "" && slices.ContainsFunc(s.leadersInUse(), func(id string) bool { return id != "" })
+}
+
+// leadersInUse are the Leaders of the groups that have slots.
+func (s *Status) leadersInUse() (leaders []string) {
+	for group, id := range s.Leaders[:s.Topology.Meta()] {
+		if len(s.Topology.SlotsOf(group)) > 0 {
+			leaders = append(leaders, id)
+		}
+	}
+	return leaders
 }
 
 // Primary is the node that clients are sent to for a group: its leader, or else a node that will know the next one.
@@ -153,7 +205,7 @@ func (s *Status) Listed() (listed, undecided uint64) {
 // Settled says that all replicas are ready, and that they, their leaders and the slots are where they belong.
 func (s *Status) Settled() bool {
 	t := s.Topology
-	if t == nil || t.Move != nil || t.Heir != "" || slices.Contains(s.Leaders, "") {
+	if t == nil || t.Move != nil || t.Resharding != 0 || t.Heir != "" || t.Recovering() || slices.Contains(s.Leaders, "") {
 		return false
 	}
 	for number, g := range t.Groups {

@@ -13,15 +13,11 @@ import (
 	"hyperkv/internal/slot"
 )
 
-// Level counts what nodes understand of each other's messages, log records and topologies. Nothing of a higher
-// level is written while the Topology's is lower.
-const Level = 1
-
 // A Topology is what the nodes of a cluster have agreed on. Immutable once published.
 type Topology struct {
 	ID    string `json:"id"`    // tells it from other clusters of its name
 	Epoch uint64 `json:"epoch"` // counts its changes
-	Level int    `json:"level"` // that all its nodes have reached
+	Level int    `json:"level"` // see RaiseLevel
 	Rules Rules  `json:"rules"`
 	Site  Site   `json:"site,omitzero"`
 	Nodes []Node `json:"nodes"`
@@ -29,11 +25,20 @@ type Topology struct {
 	Groups []Group        `json:"groups"`
 	Slots  [][]slot.Range `json:"slots"` // by shard
 	Move   *Move          `json:"move,omitempty"`
+	// Resharding is over how many shards the slots are being spread, and 0 while no reshard is under way.
+	Resharding int `json:"resharding,omitempty"`
+	// MetaLog is the log number of the meta group once groups have been added, and 0 before: see LogOf.
+	MetaLog int `json:"meta_log,omitempty"`
+	// Handovers counts how often slots have changed their shard, so that SCAN can notice. The count needs no feature level: if an
+	// older node drops it, scans restart.
+	Handovers uint64 `json:"handovers,omitempty"`
 	// Shared are settings, users and libraries of functions. Nil stands for one that was deleted.
 	Shared map[string][]byte `json:"shared,omitempty"`
 	// Heir is the founder that Brings data, until the cluster has it. Intakes are by node.
 	Heir    string            `json:"heir,omitempty"`
 	Intakes map[string]Intake `json:"intakes,omitempty"`
+	// Recoveries are all that the cluster has had, the oldest first.
+	Recoveries []Recovery `json:"recoveries,omitempty"`
 }
 
 // A Group says where the replicas of a Raft group belong, by the IDs of nodes.
@@ -46,6 +51,11 @@ type Group struct {
 	Founders []string          `json:"founders"`
 	Added    map[string]uint64 `json:"added,omitempty"`
 	Pinned   string            `json:"pinned,omitempty"` // leads it whenever it can
+	// Recovered is set while a Recovery of the group is pending.
+	Recovered Recovered `json:"recovered,omitzero"`
+	// Tidy, unless 0, is the epoch of a fence that the group must set before it serves. First its leader saves and deletes
+	// the keys that a Recovery has found there in slots of other groups.
+	Tidy uint64 `json:"tidy,omitempty"`
 }
 
 // Hosts says that a node has a replica of the group.
@@ -66,27 +76,30 @@ type Move struct {
 
 // Found makes the first topology. With fewer nodes than the rules want replicas, each node has a replica of every group.
 func Found(id string, rules Rules, nodes []Node) *Topology {
-	t := &Topology{ID: id, Epoch: 1, Level: 1, Rules: rules, Nodes: nodes, Groups: make([]Group, rules.groups()+1)}
-	step := 1
+	t := &Topology{ID: id, Epoch: 1, Level: FirstLevel, Rules: rules, Nodes: nodes, Groups: make([]Group, rules.groups()+1)}
 	if id, _ := t.WantedSite(); id != 0 {
-		t.Site, step = Site{id, t.Epoch}, slot.PartitionSlots
+		t.Site = Site{id, t.Epoch}
 	}
-	first := func(shard int) int { return shard * slot.Count / rules.Shards / step * step }
 	for i := range rules.Shards {
-		t.Slots = append(t.Slots, []slot.Range{{First: first(i), Last: first(i+1) - 1}})
+		t.Slots = append(t.Slots, []slot.Range{{First: t.firstSlot(i, rules.Shards), Last: t.firstSlot(i+1, rules.Shards) - 1}})
 	}
 	for _, n := range nodes {
 		if n.Brings {
 			t.Heir = n.ID
 		}
 	}
-	p := placement{t, func(string) Health { return Up }}
-	for number := range t.Groups {
+	t.foundGroups(0, len(t.Groups))
+	return t
+}
+
+// foundGroups chooses the founders of the new groups from first to before end.
+func (t *Topology) foundGroups(first, end int) {
+	p := placement{Topology: t, health: allUp, weights: t.balance()}
+	for number := first; number < end; number++ {
 		for p.grow(number) {
 		}
 		t.Groups[number].Founders, t.Groups[number].Added = slices.Clone(t.Groups[number].Replicas), nil
 	}
-	return t
 }
 
 // Meta is the number of the meta group, and so how many others there are.
@@ -110,12 +123,20 @@ func (t *Topology) FindGroup(name string) (int, error) {
 	return 0, fmt.Errorf("there is no group %.32q: they are 0 to %d, and meta", name, t.Meta()-1)
 }
 
-// SlotsOf are the slots of a group.
+// SlotsOf are the slots of a group. A group that only a newer topology has, has none.
 func (t *Topology) SlotsOf(group int) []slot.Range {
-	if t.Rules.CrossSlot {
+	switch {
+	case t.Rules.CrossSlot:
 		return []slot.Range{{Last: slot.Count - 1}}
+	case group >= t.Meta():
+		return nil
 	}
 	return t.Slots[group]
+}
+
+// Hosts reports whether a node has a replica of a group with keys. No node has one of a group that only a newer topology has.
+func (t *Topology) Hosts(id string, group int) bool {
+	return group < t.Meta() && t.Groups[group].Hosts(id)
 }
 
 // Table says which shard has each slot.
@@ -134,6 +155,8 @@ func (t *Topology) BeginMove(slots slot.Range, to int) error {
 	switch {
 	case t.Rules.CrossSlot:
 		return errors.New("with cluster_allow_cross_slot all slots are in one group, and none can move")
+	case t.Recovering():
+		return ErrRecovering
 	case t.Site.ID != 0 && slots != slots.WholePartitions():
 		return fmt.Errorf("the slots of a site move in whole partitions of %d, such as %v", slot.PartitionSlots, slots.WholePartitions())
 	case t.Move != nil && t.Move.Slots == slots && t.Move.To == to:
@@ -160,6 +183,7 @@ func (t *Topology) BeginMove(slots slot.Range, to int) error {
 func (t *Topology) HandOver() {
 	table := t.Table()
 	table.Give(t.Move.Slots, t.Move.To)
+	t.Handovers++
 	t.Slots, t.Move.Handed = make([][]slot.Range, len(t.Slots)), true
 	for run, shard := range table.Runs() {
 		t.Slots[shard] = append(t.Slots[shard], run)
@@ -175,6 +199,7 @@ func (t *Topology) Next() *Topology {
 		next.Groups[i].Replicas, next.Groups[i].Retiring = slices.Clone(g.Replicas), slices.Clone(g.Retiring)
 		next.Groups[i].Added = maps.Clone(g.Added)
 	}
+	next.Recoveries = slices.Clone(t.Recoveries)
 	if t.Move != nil {
 		next.Move = new(*t.Move)
 	}
@@ -204,7 +229,7 @@ func Decode(text []byte) (*Topology, error) {
 }
 
 func (t *Topology) valid() bool {
-	return t.ID != "" && t.Rules.valid() && t.validGroups() && t.validSlots() && t.validSite()
+	return t.ID != "" && t.Rules.valid() && t.validGroups() && t.validSlots() && t.validSite() && t.validRecoveries()
 }
 
 func (t *Topology) validSite() bool {
@@ -217,7 +242,7 @@ func (t *Topology) validSite() bool {
 
 func (t *Topology) validGroups() bool {
 	unknown := func(id string) bool { return t.Node(id) == nil }
-	return t.Meta() == t.Rules.groups() && !slices.ContainsFunc(t.Groups, func(g Group) bool {
+	return t.Meta() == t.Rules.groups() && t.MetaLog >= 0 && t.MetaLog < t.Meta() && !slices.ContainsFunc(t.Groups, func(g Group) bool {
 		return len(g.Replicas) == 0 || slices.ContainsFunc(slices.Concat(g.Replicas, g.Retiring), unknown)
 	})
 }
@@ -233,5 +258,6 @@ func (t *Topology) validSlots() bool {
 	}
 	m := t.Move
 	return next == slot.Count && len(t.Slots) == t.Rules.Shards &&
+		(t.Resharding == 0 || t.Resharding > 0 && t.Resharding <= t.Meta() && !t.Rules.CrossSlot) &&
 		(m == nil || m.Slots.Valid() && m.From != m.To && min(m.From, m.To) >= 0 && max(m.From, m.To) < t.Meta())
 }

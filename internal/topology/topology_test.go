@@ -142,7 +142,7 @@ func TestFormat(t *testing.T) {
 		t.Errorf("%v after %v", next.Slots, c.Slots)
 	}
 	for good, bad := range map[string]string{
-		`"level":1`: `"level":2`, `"shards":2`: `"shards":3`, `"last":9`: `"last":10`, `"to":1`: `"to":2`, `["a/1"]`: `["b/1"]`, `16383`: `99999`, `}}`: ``,
+		`"level":1`: `"level":99`, `"shards":2`: `"shards":3`, `"last":9`: `"last":10`, `"to":1`: `"to":2`, `["a/1"]`: `["b/1"]`, `16383`: `99999`, `}}`: ``,
 	} {
 		if _, err := topology.Decode([]byte(strings.Replace(levelOne, good, bad, 1))); err == nil {
 			t.Errorf("%s is taken", bad)

@@ -238,3 +238,36 @@ func TestRetention(t *testing.T) {
 		t.Errorf("only %d were removed", removed)
 	}
 }
+
+func TestPartialBackupNeverEvictsAFullOne(t *testing.T) {
+	now := time.Unix(100, 0)
+	// A backup was made every 10 s up to now: F is full, P partial, and p a partial one of another dataset.
+	f := func(backups string, r Retention, want string) {
+		t.Helper()
+		var chains []Chain
+		for i, kind := range backups {
+			millis := now.UnixMilli() - int64(len(backups)-1-i)*10_000
+			c := Chain{Number: i, Ranges: []Range{{millis, millis}}}
+			switch kind {
+			case 'P':
+				c.UnconfirmedSlots = "0-99"
+			case 'p':
+				c.MissingSlots, c.Dataset = "0-99", "other"
+			}
+			chains = append(chains, c)
+		}
+		left := []byte(backups)
+		for _, c := range r.Expired(chains, now) {
+			left[c.Number] = '-'
+		}
+		if string(left) != want {
+			t.Errorf("%+v leaves %s of %s, want %s", r, left, backups, want)
+		}
+	}
+	f("FFPPP", Retention{Last: 1}, "-F--P")
+	f("FFFPPP", Retention{Last: 2, PruneProtected: true}, "-FF-PP")
+	f("FFPPPP", Retention{For: 15 * time.Second}, "-F-PPP")
+	f("FPPF", Retention{Last: 1}, "---F")
+	f("FFpp", Retention{Last: 1}, "FF-p")
+	f("PP", Retention{Last: 1}, "-P")
+}

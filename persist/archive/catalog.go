@@ -16,6 +16,8 @@ const (
 	catalogName     = "catalog"
 	catalogCopyName = "catalog.copy" // as the last editor has left it, for when that is damaged
 	catalogVersion  = 1
+	// partialVersion is that of a catalog while it has a partial chain, which an older HyperKV would take for a full one.
+	partialVersion  = 2
 	catalogBytesMax = 256 << 20
 	chainsFolder    = "chains"
 )
@@ -48,6 +50,10 @@ type Chain struct {
 	Dataset string `json:"dataset,omitempty"`
 	// Empty says that the full backup has no keys.
 	Empty bool `json:"empty,omitempty"`
+	// MissingSlots and UnconfirmedSlots are empty unless the chain is a partial backup of a cluster. They are the slots
+	// that it lacks, and those that were read from a replica without a leader.
+	MissingSlots     string `json:"missing_slots,omitempty"`
+	UnconfirmedSlots string `json:"unconfirmed_slots,omitempty"`
 	// First and Last are entries. Those between are found from the last.
 	First Ref `json:"first"`
 	Last  Ref `json:"last"`
@@ -58,6 +64,9 @@ type Range struct {
 	FromMillis int64 `json:"from"`
 	ToMillis   int64 `json:"to"`
 }
+
+// Partial reports whether the chain may lack keys that its cluster had.
+func (c Chain) Partial() bool { return c.MissingSlots != "" || c.UnconfirmedSlots != "" }
 
 // FromMillis is the time of its full backup.
 func (c *Chain) FromMillis() int64 { return c.Ranges[0].FromMillis }
@@ -135,8 +144,8 @@ func (a *Archive) decodeCatalog(stored []byte) (c Catalog, err error) {
 			err = errors.New("its checksum is wrong")
 		}
 	}
-	if c.Version > catalogVersion {
-		return c, fmt.Errorf("%s has version %d, and this HyperKV knows versions up to %d: use the newer HyperKV that wrote it", a.store, c.Version, catalogVersion)
+	if c.Version > partialVersion {
+		return c, fmt.Errorf("%s has version %d, and this HyperKV knows versions up to %d: use the newer HyperKV that wrote it", a.store, c.Version, partialVersion)
 	}
 	if err == nil && (!idPattern.MatchString(c.ID) || slices.ContainsFunc(c.Chains, func(c Chain) bool { return len(c.Ranges) == 0 })) {
 		err = errors.New("it is incomplete")
@@ -144,12 +153,17 @@ func (a *Archive) decodeCatalog(stored []byte) (c Catalog, err error) {
 	if err != nil {
 		return c, fmt.Errorf("the catalog of %s is damaged or forged (%w): %s", a.store, err, useCopy)
 	}
+	c.Version = min(c.Version, catalogVersion) // encodeCatalog raises it for as long as that is needed
 	return c, nil
 }
 
 // encodeCatalog makes a line of JSON and one with its sum, and seals them.
 func (a *Archive) encodeCatalog(c *Catalog) ([]byte, error) {
-	text, err := json.Marshal(c)
+	versioned := *c
+	if slices.ContainsFunc(c.Chains, Chain.Partial) {
+		versioned.Version = partialVersion
+	}
+	text, err := json.Marshal(versioned)
 	if err != nil {
 		return nil, err
 	}

@@ -10,6 +10,8 @@ import (
 //
 // Two kinds of chains are protected, so that a server that has lost its data cannot displace the backups
 // of that data: those of other datasets than the last chain's, and the dataset's last chain with keys.
+//
+// Partial chains do not count: the other chains stay as if there were no partial ones, even with PruneProtected.
 type Retention struct {
 	// For keeps each second of so long a time, and the last one before it: so there is always
 	// something of that age.
@@ -28,10 +30,22 @@ func (r Retention) Expired(chains []Chain, now time.Time) (expired []Chain) {
 	if r.KeepsAll() || len(chains) == 0 {
 		return nil
 	}
+	dataset := chains[len(chains)-1].Dataset
+	expired = r.expiredOf(dataset, slices.DeleteFunc(slices.Clone(chains), Chain.Partial), now)
+	for _, c := range r.expiredOf(dataset, chains, now) {
+		if c.Partial() {
+			expired = append(expired, c)
+		}
+	}
+	slices.SortStableFunc(expired, func(a, b Chain) int { return a.Number - b.Number })
+	return expired
+}
+
+// expiredOf is Expired for chains that all count, when the last backup was of a dataset.
+func (r Retention) expiredOf(dataset string, chains []Chain, now time.Time) (expired []Chain) {
 	if r.PruneProtected {
 		return r.beyondRules(chains, now)
 	}
-	dataset := chains[len(chains)-1].Dataset
 	own := slices.DeleteFunc(slices.Clone(chains), func(c Chain) bool { return c.Dataset != dataset })
 	expired = r.beyondRules(own, now)
 	for _, c := range slices.Backward(own) {

@@ -3,6 +3,7 @@ package backend
 import (
 	"errors"
 	"log/slog"
+	"time"
 )
 
 // A Table is one of the three that a backend has. Each is ordered by Key, and stored apart from the others.
@@ -44,6 +45,13 @@ type Requester interface {
 	Request(t Table, keys []Key)
 }
 
+// An Interrupter is a Backend whose batches may take longer than a shutdown can wait. It is optional.
+type Interrupter interface {
+	// Interrupt has the batch that is under way, and all later calls but Flush and Close, fail with ErrUnavailable. It does
+	// not wait. Safe for concurrent use.
+	Interrupt()
+}
+
 // RequestedBytesMax is how long a record may be for Request to be of use.
 const RequestedBytesMax = 1536
 
@@ -57,7 +65,8 @@ type View interface {
 type Backend interface {
 	Reader
 	// Apply does all of a batch or, with an error, nothing, and keeps none of its memory. Readers see it from then on.
-	// After a kill or a loss of power the batches up to some one are there, each as a whole.
+	// After a kill or a loss of power the batches up to some one are there, each as a whole. Only after ErrUnavailable
+	// the whole batch may be there in spite of the error.
 	Apply(*Batch) error
 	// Flushed is the Sequence of the last batch since Open that is there after a loss of power; 0 if there is none.
 	// It follows Apply by itself, at the latest when some tens of megabytes have come.
@@ -88,12 +97,32 @@ type Options struct {
 	// MemoryBytes is about what it may use for buffers and caches; 0 for its default.
 	MemoryBytes int64
 	Log         *slog.Logger // nil: discard
+
+	// The rest is for a backend whose records are in another process.
+
+	// Socket and Timeout are storage_socket and storage_timeout. Tools leave both empty.
+	Socket  string
+	Timeout time.Duration
+	// Discard says that snapshots and logs have everything that the backend has taken so far, and that it is to begin empty.
+	Discard bool
+	// Outages may be nil.
+	Outages OutageListener
+}
+
+// OutageListener is told when the process of a backend is unavailable.
+type OutageListener interface {
+	// SetOutage is called before any call of the backend fails for that cause, and with nil when the outage is over.
+	// SetOutage does not wait, and does not call the backend.
+	SetOutage(cause error)
 }
 
 var (
 	// ErrFull is in the error of Apply or Flush when the disk is full, or Options.DiskBytes are reached. The same call
 	// succeeds once there is room, and a batch that only deletes, or is Beyond, is taken beyond DiskBytes.
 	ErrFull = errors.New("there is no room")
+	// ErrUnavailable is in the errors of a backend whose process is dead, slow, or serves the wrong store. The error says
+	// nothing about the data. The changes of a batch that has failed with it are to be repeated in the next batch.
+	ErrUnavailable = errors.New("the backend process is unavailable")
 	// ErrClosed says that the backend or the view is.
 	ErrClosed = errors.New("the backend is closed")
 )

@@ -47,13 +47,14 @@ func ReadRebuildable(folder string) (*Rebuildable, error) {
 
 // backendFileNames match the files that the built-in backends create.
 var backendFileNames = map[string]*regexp.Regexp{
-	"lmdb":    regexp.MustCompile(`^(data\.mdb(\.new)?|lock\.mdb)$`),
-	"rocksdb": regexp.MustCompile(`^(CURRENT|IDENTITY|LOCK|LOG(\.old\.\d+)?|(MANIFEST|OPTIONS)-\d{6,}(\.dbtmp)?|\d{6,}\.(sst|blob|log|dbtmp))$`),
+	"external": regexp.MustCompile(`^external(\.json(\.tmp)?|-images\.tmp)$`),
+	"lmdb":     regexp.MustCompile(`^(data\.mdb(\.new)?|lock\.mdb)$`),
+	"rocksdb":  regexp.MustCompile(`^(CURRENT|IDENTITY|LOCK|LOG(\.old\.\d+)?|(MANIFEST|OPTIONS)-\d{6,}(\.dbtmp)?|\d{6,}\.(sst|blob|log|dbtmp))$`),
 }
 
 // GuessBackend returns the built-in backend that has files in a folder, "" if none has.
 func GuessBackend(folder string) string {
-	for _, name := range []string{"lmdb", "rocksdb"} {
+	for _, name := range []string{"lmdb", "rocksdb", "external"} {
 		if own, _, _ := BackendFiles(folder, name); len(own) > 0 {
 			return name
 		}

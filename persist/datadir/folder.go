@@ -29,8 +29,8 @@ func HoldsData(dir string) bool {
 // Topology is the file in the folder Cluster that a node has once it belongs to one.
 const Topology = "topology.json"
 
-// OfNode says whether a data directory is that of a cluster's node.
+// OfNode says whether a data directory is that of a cluster's node, unless it RunsStandalone.
 func OfNode(dir string) bool {
 	_, err := os.Stat(filepath.Join(dir, Cluster, Topology))
-	return err == nil
+	return err == nil && !RunsStandalone(dir)
 }

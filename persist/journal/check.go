@@ -4,6 +4,7 @@ import (
 	"errors"
 	"path/filepath"
 
+	"hyperkv/internal/effect"
 	"hyperkv/persist/disk"
 	"hyperkv/persist/wal"
 )
@@ -40,7 +41,7 @@ type LogReport struct {
 type Loss struct{ Records, Effects uint64 }
 
 func (l Loss) without(kept Loss) Loss {
-	return Loss{l.Records - kept.Records, l.Effects - kept.Effects}
+	return Loss{l.Records - min(kept.Records, l.Records), l.Effects - min(kept.Effects, l.Effects)}
 }
 
 // Check reads all logs of a journal that nobody uses. With repair, a log that cannot be
@@ -85,6 +86,7 @@ func Check(o Options, repair bool) (reports []LogReport, err error) {
 			}
 			reports = append(reports, r)
 		}
+		repaired := false
 		for i := range g.Shards {
 			r := LogReport{Generation: g.Number, Log: i, Folder: j.folder(g), Refused: refused}
 			if from != nil {
@@ -99,12 +101,36 @@ func Check(o Options, repair bool) (reports []LogReport, err error) {
 			if r.Repaired && options.Durable > r.ends {
 				g.Ends[i], shorter = r.ends, true // which are m's
 			}
+			repaired = repaired || r.Repaired
+		}
+		if repaired {
+			if err := j.absorbCommitLog(g, copies); err != nil {
+				return reports, err
+			}
 		}
 	}
 	if shorter {
 		return reports, m.write(o.Disk, o.Dir)
 	}
 	return reports, nil
+}
+
+// absorbCommitLog gives each log of a repaired generation its copies, and deletes the commit log. A start would
+// otherwise take the copies of records behind a cut for proof that the log is still damaged.
+func (j *Journal) absorbCommitLog(g generation, copies [][]byte) error {
+	for i := range g.Shards {
+		if len(copies[i]) == 0 {
+			continue
+		}
+		o := j.begun(g, i)
+		o.Copies = copies[i]
+		l, _, err := wal.Open(o, true, nil)
+		if err != nil {
+			return err
+		}
+		l.Abandon()
+	}
+	return j.removeCommitLog(g)
 }
 
 // check reads the log and repairs it, if that is asked for, needed and of use. It calls beforeRepair first.
@@ -121,26 +147,30 @@ func (r *LogReport) check(o wal.Options, repair bool, beforeRepair func() error)
 // read reads the log, and finds out what a repair would lose.
 func (r *LogReport) read(o wal.Options) (err error) {
 	var d recordDecoder
-	next := r.From // as long as those behind the damage follow on each other from there
-	var following Loss
+	o.AsRepaired = true
 	r.Found, err = wal.Check(o, func(record wal.Record) error {
 		effects, err := d.effects(record)
 		r.Units++
 		r.Effects += effects
 		return err
-	}, func(record wal.Record) {
-		effects, err := d.effects(record)
-		if err != nil || r.From == 0 || record.LSN < r.From {
-			return
-		}
-		r.behind = Loss{r.behind.Records + 1, r.behind.Effects + effects}
-		if record.LSN == next {
-			next++
-			following = Loss{following.Records + 1, following.Effects + effects}
-		}
-	})
+	}, nil)
+	next := r.From // as long as those behind the damage follow on each other from there
+	var following Loss
 	if errors.As(err, &r.Damage) {
-		err = nil
+		_, err = wal.Check(o, nil, func(record wal.Record) {
+			effects, err := d.effects(record)
+			if err != nil || r.From == 0 || record.LSN < r.From || record.LSN <= r.Found.Last {
+				return
+			}
+			r.behind = Loss{r.behind.Records + 1, r.behind.Effects + effects}
+			if record.LSN == next {
+				next++
+				following = Loss{following.Records + 1, following.Effects + effects}
+			}
+		})
+		if errors.As(err, &r.Damage) {
+			err = nil
+		}
 	}
 	// What matters may also be whole where something else than a record is damaged before it.
 	r.Anew = r.Log != CommitLog && (r.From > r.Found.Last+1 || r.Damage != nil && r.From == r.Found.Last+1 && following.Records > 0)
@@ -176,7 +206,7 @@ func (r *LogReport) repair(o wal.Options) error {
 
 // recordDecoder counts what is in records.
 type recordDecoder struct {
-	space  []Effect
+	space  effect.Decoder
 	places []place
 }
 
@@ -193,13 +223,17 @@ func (c *recordDecoder) effects(record wal.Record) (count uint64, err error) {
 		return count, err
 	}
 	d := decoder{p: record.Payload}
-	if record.Kind == kindShared {
-		if _, c.places, err = d.shared(c.places); err != nil {
-			return 0, err
-		}
+	switch {
+	case record.Kind == kindShared:
+		_, c.places, err = d.shared(c.places)
+	case isLinked(record.Kind):
+		_, d, err = decodeHeader(record)
 	}
-	c.space, err = d.effects(c.space)
-	return uint64(len(c.space)), err
+	if err != nil || record.Kind == kindMarker {
+		return 0, err
+	}
+	effects, err := d.effects(&c.space)
+	return uint64(len(effects)), err
 }
 
 // Files are the names of the files that a journal consists of, below its folder, and those
@@ -220,8 +254,8 @@ func Files(d disk.Disk, dir string) (folders, files []string, err error) {
 			return nil, nil, err
 		}
 		folders = append(folders, g.folder())
-		for _, name := range names {
-			if wal.IsSegment(name) {
+		for _, name := range names { // in order, so a staging file comes before the segments that its records go to
+			if wal.IsSegment(name) || wal.IsStaging(name) {
 				files = append(files, filepath.Join(g.folder(), name))
 			}
 		}

@@ -4,72 +4,69 @@ import (
 	"encoding/binary"
 	"errors"
 	"math"
-	"math/bits"
 
+	"hyperkv/internal/effect"
 	"hyperkv/persist/wal"
 )
 
-// Kinds of records.
+// Kinds of records. Their effects are a unit in the encoding of package effect.
 const (
 	// kindUnit is a unit of one shard: effects.
 	kindUnit = wal.KindFirst + iota
-	// kindShared is a unit of several: number 8 │ how many shards │ (shard │ LSN) … │ effects.
-	// The LSNs are those that the unit has in the logs of all its shards.
+	// kindShared is a unit of several in a generation that is not Linked, where each of its logs has all of it:
+	// number 8 │ how many shards │ (shard │ LSN) … │ effects. The LSNs are those that the unit has in these logs.
 	kindShared
 	// kindCopy stands in the commit log only: see there.
 	kindCopy
+
+	// In a Linked generation each record of a unit of several shards links to the next, and the last to the first.
+	// The record's group is the linked log, and its payload begins with the linked LSN.
+
+	// kindPart is one shard's part of a split unit: LSN │ effects.
+	kindPart
+	// kindJoint is the first record of a joint unit: LSN │ how many shards │ effects.
+	kindJoint
+	// kindMarker is each other record of a joint unit: LSN │ shard and LSN of the first record.
+	kindMarker
 )
 
-// Effects are written as
-//
-//	how many │ (database │ how many arguments │ (length │ argument) …) …
-//
-// with all numbers as varints.
+func isLinked(kind wal.Kind) bool { return kind == kindPart || kind == kindJoint || kind == kindMarker }
 
-// An Effect is one command of a unit. Args are borrowed.
-type Effect struct {
-	Database int
-	Args     [][]byte
+// A header is what stands before the effects of a linked record.
+type header struct {
+	next  place
+	logs  int   // of a kindJoint
+	first place // of a kindMarker
 }
 
-// effectBytes is how much appendEffect appends.
-func effectBytes(database int, args [][]byte) int {
-	n := varintBytes(database) + varintBytes(len(args))
-	for _, arg := range args {
-		n += varintBytes(len(arg)) + len(arg)
+// headerBytesMax is more than a header takes.
+const headerBytesMax = 32
+
+// decodeHeader reads the header of a linked record, and returns a decoder of the effects.
+func decodeHeader(r wal.Record) (h header, d decoder, err error) {
+	d.p = r.Payload
+	h.next = place{int(r.Group), uint64(d.number(math.MaxInt64))}
+	switch r.Kind {
+	case kindJoint:
+		h.logs = d.number(shardsMax)
+		d.bad = d.bad || h.logs < 2
+	case kindMarker:
+		h.first = place{d.number(shardsMax), uint64(d.number(math.MaxInt64))}
+		d.bad = d.bad || len(d.p) > 0
 	}
-	return n
-}
-
-func varintBytes(n int) int { return (bits.Len(uint(n)|1) + 6) / 7 }
-
-func appendEffect(dst []byte, database int, args [][]byte) []byte {
-	dst = binary.AppendUvarint(dst, uint64(database))
-	dst = binary.AppendUvarint(dst, uint64(len(args)))
-	for _, arg := range args {
-		dst = binary.AppendUvarint(dst, uint64(len(arg)))
-		dst = append(dst, arg...)
+	if d.bad {
+		err = errFormat
 	}
-	return dst
+	return h, d, err
 }
+
+// An Effect is one command of a unit: Args, which are borrowed, in the numbered Database.
+type Effect = effect.Effect
 
 // place is where a unit of several shards is in the log of one.
 type place struct {
 	log int
 	lsn uint64
-}
-
-// sharedBytesMax is more than appendShared appends.
-const sharedBytesMax = 16 * shardsMax
-
-func appendShared(dst []byte, number uint64, places []place) []byte {
-	dst = binary.LittleEndian.AppendUint64(dst, number)
-	dst = binary.AppendUvarint(dst, uint64(len(places)))
-	for _, p := range places {
-		dst = binary.AppendUvarint(dst, uint64(p.log))
-		dst = binary.AppendUvarint(dst, p.lsn)
-	}
-	return dst
 }
 
 // errFormat is about a record whose checksum is right and whose content is not what
@@ -94,40 +91,13 @@ func (d *decoder) number(max uint64) int {
 	return int(n)
 }
 
-func (d *decoder) bytes() []byte {
-	n := d.number(uint64(len(d.p)))
-	if n > len(d.p) {
-		d.bad = true
-		return nil
-	}
-	b := d.p[:n:n]
-	d.p = d.p[n:]
-	return b
-}
-
-// effects reads the effects of a unit into the given ones, which are reused.
-func (d *decoder) effects(into []Effect) ([]Effect, error) {
-	// Nothing takes less than a byte, so no number is greater than what is left.
-	count := d.number(uint64(len(d.p)))
-	into = into[:0]
-	for i := 0; i < count && !d.bad; i++ {
-		if cap(into) > len(into) {
-			into = into[:len(into)+1]
-		} else {
-			into = append(into, Effect{})
-		}
-		e := &into[len(into)-1]
-		e.Database = d.number(1 << 20)
-		args := d.number(uint64(len(d.p)))
-		e.Args = e.Args[:0]
-		for j := 0; j < args && !d.bad; j++ {
-			e.Args = append(e.Args, d.bytes())
-		}
-	}
-	if d.bad || len(d.p) > 0 {
+// effects reads the rest of the payload as the effects of a unit, which are valid until into is used again.
+func (d *decoder) effects(into *effect.Decoder) ([]Effect, error) {
+	effects, ok := into.Unit(d.p)
+	if d.bad || !ok {
 		return nil, errFormat
 	}
-	return into, nil
+	return effects, nil
 }
 
 // shared reads what stands before the effects of a unit of several shards.

@@ -12,8 +12,9 @@ import (
 )
 
 // A commitLog keeps copies of what several logs have recorded, so that one sync makes all of
-// it durable, however many shards there are. Each log is synced by itself once a second:
-// until then the copies stand for what a loss of power takes from its end.
+// it durable, however many shards there are. Each log is written and synced by itself once a second:
+// until then the copies stand for its end. Only the commit log's segments are filled with zeros ahead,
+// which makes a sync quick, so it serves a single log too.
 //
 // It is a log itself, in the folder of the generation. A record of it is of the kind
 // kindCopy, has the number of a log as its group, and records of that log as its payload.
@@ -33,25 +34,34 @@ const (
 	copyMax = 64 << 10
 )
 
-// commit makes durable what was recorded before it. It is for who runs a round.
+// commit makes durable what was recorded before it. It is for who runs a round. An error fails the journal.
 func (j *Journal) commit() error {
-	var few [8]*shardLog
-	due := few[:0]
-	for _, l := range j.logs {
-		if l.safe() < l.Appended() {
+	due := j.rounds.due[:0]
+	for log := range j.unsynced.drain() {
+		if l := j.logs[log]; l.safe() < l.Recorded() {
 			due = append(due, l)
 		}
 	}
-	if len(due) > 1 && !j.commits.off.Load() {
-		var err error
-		if due, err = j.share(due); err != nil {
-			return err
+	j.rounds.due = due
+	err := j.syncDue(due)
+	if err != nil {
+		for _, l := range due {
+			j.unsynced.add(l.number)
 		}
 	}
-	if len(due) == 1 {
-		return due[0].Sync()
+	return err
+}
+
+func (j *Journal) syncDue(due []*shardLog) (err error) {
+	if len(due) > 0 && j.Policy() == Always && !j.commits.off.Load() {
+		if due, err = j.share(due); err != nil {
+			return j.fail(err)
+		}
 	}
-	return each(len(due), func(i int) error { return due[i].Sync() })
+	if len(due) == 0 {
+		return nil
+	}
+	return j.flushAll(due, (*wal.Log).Sync)
 }
 
 // share makes durable what some logs have recorded by one sync of the commit log, and returns
@@ -66,21 +76,22 @@ func (j *Journal) share(logs []*shardLog) (rest []*shardLog, err error) {
 		log  *shardLog
 		last uint64
 	}
-	var few [8]shared
+	var few [64]shared
 	done := few[:0]
 	for _, l := range logs {
-		p, first, last, err := l.WriteCopy(j.commits.copy[:0], copyMax)
-		if err != nil {
-			return nil, err
-		}
+		p, first, last := l.CopyRecent(j.commits.copy[:0], copyMax)
 		j.commits.copy = p
-		// What comes before the copies has to be as safe as they are: somebody else may have
-		// written it.
+		// What comes before the copies has to be as safe as they are.
 		if first == 0 || first > l.safe()+1 {
 			rest = append(rest, l)
 			continue
 		}
-		c.Append(kindCopy, l.number, p)
+		if l.WriteDue() {
+			if err := l.Write(); err != nil {
+				return nil, err
+			}
+		}
+		c.Append(kindCopy, uint16(l.number), p)
 		done = append(done, shared{l, last})
 	}
 	if len(done) == 0 {
@@ -140,7 +151,7 @@ func (c *commitLog) superfluous(before uint64) error {
 	if l == nil || before == 0 {
 		return nil
 	}
-	_ = l.Prepare() // as for the logs: see upkeep
+	_ = l.Prepare() // as for the logs: see keepSpares
 	return l.DropBefore(before)
 }
 

@@ -112,8 +112,8 @@ func TestCommitLogIsDropped(t *testing.T) {
 	}
 }
 
-// What is long is written once, and what somebody else has written meanwhile is synced
-// where it is.
+// What is long is written once. What somebody else has written meanwhile is copied all the same, and a log that was
+// not copied before is synced by itself.
 func TestWhatIsNotCopied(t *testing.T) {
 	d := frail.New()
 	j, _, _ := open(t, d, 2)
@@ -139,11 +139,19 @@ func TestWhatIsNotCopied(t *testing.T) {
 	if _, err := j.Commit(true); err != nil {
 		t.Fatal(err)
 	}
-	if l := j.logs[0]; l.Durable() < l.Appended() {
-		t.Error("what was written before is in no copy, and not durable")
+	for i, l := range j.logs {
+		if l.safe() < l.Appended() {
+			t.Errorf("log %d is not safe", i)
+		}
 	}
-	if l := j.logs[1]; l.safe() < l.Appended() {
-		t.Error("the other log is not safe")
+	record(j, 4, []int{0})
+	j.logs[0].CopyRecent(nil, copyMax)
+	record(j, 5, []int{0})
+	if _, err := j.Commit(true); err != nil {
+		t.Fatal(err)
+	}
+	if l := j.logs[0]; l.Durable() < l.Appended() {
+		t.Error("a record before the copies is in no copy, and not durable")
 	}
 }
 

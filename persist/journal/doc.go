@@ -1,29 +1,49 @@
-// Package journal keeps what all shards do, in one log per shard, and plays it back.
+// Package journal is the write-ahead log (AOF) of a server. It keeps what all shards do, in one log per shard, and
+// replays it.
 //
-//	Record ──► encode ──► the logs of all shards that took part      under their turns
-//	Commit ──► Write or Sync, as the policy says, or a copy          before a reply leaves
-//	Open   ──► all logs side by side ──► Player                      after any kind of end
-//
-// What is recorded at once is a unit: the effects of one command or transaction, or of
-// an expiry. A unit of several shards is written whole to the log of each, with a
-// number. When logs are played, each waits there for the others, so that the unit is
-// played once, after all that came before it and before all that came behind. A log
-// that has lost it has lost everything behind it as well, because logs lose only their
-// ends. If it has lost nothing before it either, the unit is played all the same;
-// otherwise it is left out, and each of its logs ends there (rules.go). It was
-// acknowledged only if all had it.
-//
-// Logs lie in generations, each with its number of shards, and are played one
-// generation after the other. A new one begins when the number changes, and when
-// anything was lost: so that what was left out once will be left out always, because
-// nothing is ever added to the logs in which that was seen.
-//
-// Under Always, several logs are made durable by one sync of the commit log, which has copies
-// of their ends; playing them begins by giving each log back what it has lost of that.
-//
-// Another process may follow a journal, as backups do: its Hold keeps the log from being dropped, and
-// has a Time noted each second. Tail reads up to one, and a Rebuilder makes a journal of that again.
+//	RecordUnit ──► encode ──► the logs of its shards, and their staging files  under their turns
+//	Commit ──► nothing, or Write, or a copy and a Sync, as the policy says     before a reply leaves
+//	Open   ──► the cut rule ──► all logs side by side ──► Player               after any kind of end
 //
 // The journal knows nothing about commands, and shards are numbers to it. Start with
-// Journal in journal.go; playing is in play.go.
+// Journal in journal.go; recording is in record.go, playing in play.go.
+//
+// position.go says from which position the logs are replayed.
+//
+// # Units
+//
+// What is recorded at once is a unit: the effects of one command or transaction, or of an expiry. A unit of several
+// shards has one record in the log of each shard. These records link to each other in a ring, so a unit needs no global
+// sequence number. In a split unit each log has the effects of its own shard, and replays them without waiting. In a
+// joint unit some effect spans shards: the first log has all effects, the others have a marker, and the logs wait there
+// for each other (joint.go).
+//
+// # Recovery
+//
+// A replay ends each log before its first unit that is not whole. Later records may depend on a multi-shard unit that
+// another log has lost, so this cut spreads from log to log. A first pass over the logs finds the ends (cuts.go). The
+// ends are not stored: the files stay as they are, a new generation begins, and later starts find the same ends.
+//
+// Logs lie in generations, each with its number of shards, and are replayed one generation after the other. A new
+// generation begins when the number of shards changes, and when anything was lost. Nothing is ever added to the logs in
+// which a loss was seen, so a record that was left out once is always left out.
+//
+// A generation that an older version has written keeps the rules of that version (rules.go). Older versions wrote the
+// whole unit to each log, and meeting.go replays their generations.
+//
+// # Syncs
+//
+// Under Always, a reply waits for the next sync (Commit in journal.go). One fsync of the commit log makes all logs
+// durable, because the commit log has copies of their ends (commitlog.go). A replay begins by giving each log back what
+// it has lost of those copies. While the medium is quick, a busy event loop does the sync itself (rounds.go). A sync
+// through io_uring would not save the wake-up, because the kernel hands that sync to another thread. upkeep.go has the
+// sync of each second.
+//
+// # Point-in-time recovery
+//
+// Another process may follow a journal, as an archive of backups does. Its Hold keeps the log from being dropped.
+// Records have no timestamps, so while there is a Hold, a goroutine notes the last record of every log at each second,
+// without taking a turn (times.go). Tail reads only the records before such a Time, and so never meets a record that is
+// being written. A Rebuilder makes a journal of those records again, and a restore ends the logs at a Time. The path of
+// a write knows nothing of this.
 package journal

@@ -28,6 +28,8 @@ type Rebuilder struct {
 	m        *meta
 	from, to []uint64
 	next     []uint64 // of what is read
+	// held has the last record of each log until Commit, if that is linked: its unit may have been incomplete at the time.
+	held []wal.Record
 }
 
 const (
@@ -61,7 +63,7 @@ func Rebuild(d disk.Disk, dir string, byPartition bool, from, to []uint64) (*Reb
 		}
 		j.logs = append(j.logs, newShardLog(i, l))
 	}
-	return &Rebuilder{j: j, m: m, from: from, to: to, next: slices.Clone(from)}, nil
+	return &Rebuilder{j: j, m: m, from: from, to: to, next: slices.Clone(from), held: make([]wal.Record, len(from))}, nil
 }
 
 // Add reads the next records of a log, as far as they are wanted.
@@ -77,7 +79,14 @@ func (b *Rebuilder) Add(log int, records io.Reader) error {
 		} else if err != nil {
 			return fmt.Errorf("log %d: %w", log, err)
 		}
-		if r.LSN+1 == b.to[log] && b.inSomeLogsOnly(r) {
+		if isLinked(r.Kind) {
+			b.m.Generations[0].Linked, b.m.Version = true, linkedVersion
+		}
+		if last := r.LSN+1 == b.to[log]; last && isLinked(r.Kind) {
+			r.Payload = slices.Clone(r.Payload)
+			b.held[log] = r
+			continue
+		} else if last && b.inSomeLogsOnly(r) {
 			continue
 		}
 		l.AppendNext(r.Kind, r.Group, r.Payload)
@@ -100,8 +109,27 @@ func (b *Rebuilder) inSomeLogsOnly(r wal.Record) bool {
 	return slices.ContainsFunc(places, func(at place) bool { return at.log < len(b.to) && at.lsn >= b.to[at.log] })
 }
 
+// appendHeld appends the held records that the cut rule leaves.
+func (b *Rebuilder) appendHeld() {
+	links, ends := make([]logLinks, len(b.to)), make([]uint64, len(b.to))
+	for log, r := range b.held {
+		ends[log] = b.to[log] - 1
+		if h, _, err := decodeHeader(r); err == nil && h.next.log < len(ends) { // whoever plays it says what is wrong
+			links[log].last = []link{{r.LSN, h.next}}
+		}
+	}
+	_ = applyCutRule(links, ends, nil) // no log has earlier links to be read again
+	for log, r := range b.held {
+		if r.Payload != nil && r.LSN <= ends[log] {
+			b.j.logs[log].AppendNext(r.Kind, r.Group, r.Payload)
+		}
+	}
+	clear(b.held)
+}
+
 // Commit makes the journal durable, and returns the position that the snapshot has in it.
 func (b *Rebuilder) Commit() (Position, error) {
+	b.appendHeld()
 	var errs []error
 	ends := make([]uint64, len(b.next))
 	for i, l := range b.j.logs {

@@ -40,9 +40,14 @@ func followed(t *testing.T, h Hold) (*Journal, string) {
 func tomorrow() int64 { return time.Now().Add(24 * time.Hour).UnixMilli() }
 
 // A journal is rebuilt of segments that are held, up to a time; a unit that one log has yet to get is left out.
-func TestRebuild(t *testing.T) {
+func TestRebuild(t *testing.T) { eachFormat(t, testRebuild) }
+
+func testRebuild(t *testing.T, as format) {
 	j, dir := followed(t, Hold{BytesMax: 1 << 30, UntilMillis: tomorrow()})
 	defer j.Close()
+	if as.older {
+		writeAsOlder(t, j)
+	}
 	from := j.Position()
 	for i := range uint64(200) {
 		record(j, i, [][]int{{0}, {1}, {0, 1}}[(i+1)%3])
@@ -71,12 +76,13 @@ func TestRebuild(t *testing.T) {
 		if o.From = &at; err != nil || at.Identity == from.Identity {
 			t.Fatal(at, err)
 		}
-		if found, err := Replay(o); err != nil || c.units.Load() != want || found.Completed+found.LeftOut+len(found.Cut) > 0 {
+		if found, err := Replay(o); err != nil || c.units.Load() != want || found.Completed+found.LeftOut+len(found.Cut)+len(found.Dropped) > 0 {
 			t.Errorf("to %v: %d units, %+v, %v", to, c.units.Load(), found, err)
 		}
 	}
 	f(end.Next, 200)
 	f([]uint64{end.Next[0], end.Next[1] - 1}, 199)
+	f([]uint64{end.Next[0] - 1, end.Next[1]}, 199)
 	if err := Tail(disk.Reading{}, dir, from, 0, 1, 1<<20, func(uint64, wal.Raw) error { return nil }); !errors.Is(err, wal.ErrNoRecord) {
 		t.Errorf("behind the end: %v", err)
 	}

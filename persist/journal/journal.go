@@ -1,7 +1,6 @@
 package journal
 
 import (
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -27,6 +26,16 @@ const (
 	Always                    // a loss of power costs nothing
 )
 
+// Staging says whether each log has a staging file, which saves Commit its system calls: see wal.Log.Stage.
+type Staging uint8
+
+// The choices of aof_staging.
+const (
+	StagingOff  Staging = iota
+	StagingAuto         // on file systems where it is known to work well
+	StagingOn           // on any that can map files
+)
+
 // Options say which journal to open.
 type Options struct {
 	Disk   disk.Disk
@@ -37,6 +46,7 @@ type Options struct {
 	// Checkpointed says that it is dropped behind the checkpoints of a backend, of which older versions know nothing.
 	Checkpointed bool
 	Policy       Policy
+	Staging      Staging
 	SegmentBytes int // of the logs; 0 for their default
 	Log          *slog.Logger
 	// From is what a snapshot that was loaded holds already; nil if there was none.
@@ -67,34 +77,43 @@ type Finisher interface {
 	Finish() error
 }
 
-// A Player repeats what was recorded. It is used by one goroutine.
+// A Player repeats what was recorded. It is used by one goroutine at a time.
 type Player interface {
-	// Play repeats a unit. shared says that it is one of several shards, and not only
-	// of the player's. The effects are borrowed.
+	// Play repeats a unit, or the player's part of a split unit. shared says that the effects concern
+	// several shards, and not only the player's. The effects are borrowed.
 	Play(effects []Effect, shared bool) error
 }
 
-// A Journal is the logs of all shards. Record belongs to the holders of the turns of the
-// shards it is called for; all other methods are safe for concurrent use.
+// A Journal is the logs of all shards. The methods that record belong to the holders of the turns of the
+// shards they are called for; all other methods are safe for concurrent use.
 type Journal struct {
 	o        Options
 	logs     []*shardLog
 	identity uint64
+	opened   time.Time
 	policy   atomic.Int32
-	_        cpu.CacheLinePad
-	units    atomic.Uint64 // number of the last unit of several shards
-	_        cpu.CacheLinePad
+
+	// unwritten has each log with a record that would not survive the end of the process; with staging files, none as
+	// a rule. unsynced has each log that was appended to since the last round began.
+	unwritten, unsynced logSet
 
 	meta     atomic.Pointer[meta] // immutable; that of an open journal has a generation
 	dropping sync.Mutex           // held by who replaces meta
 	unlisted atomic.Bool          // it is not on the disk: see Begin
 
 	failed atomic.Pointer[failure] // why nothing can be promised; nil as a rule
-	// syncStarted is when the sync of every second began, in nanoseconds of the clock
-	// that since reads, or 0.
-	syncStarted atomic.Int64
-	delayed     atomic.Uint64 // how often a Commit had to wait for that
-	kept        atomic.Uint64 // see news
+	// syncDeadline is until when EverySecond lets replies leave without a sync, on the clock that since reads.
+	syncDeadline atomic.Int64
+	_            cpu.CacheLinePad
+	delayed      atomic.Uint64 // how often a Commit was later than that
+	kept         atomic.Uint64 // see news
+
+	staging struct {
+		sync.Mutex  // held by stageLogs
+		unsupported bool
+		failing     bool // and it was logged
+	}
+	spareDue chan struct{}
 
 	rounds  rounds
 	commits commitLog
@@ -106,92 +125,23 @@ type Journal struct {
 	done chan struct{}
 }
 
-// shardLog is the log of one shard; the rest is owned by the shard's turn.
+// shardLog is the log of one shard. Safe for concurrent use as wal.Log is.
 type shardLog struct {
 	*wal.Log
-	number  uint16
-	copied  atomic.Uint64 // LSN up to which the commit log has it, and that is durable
+	number int
+	copied atomic.Uint64 // LSN up to which the commit log has it, and that is durable
+	// marking is held to add the log to Journal.unwritten or to remove it, so that no removal overtakes a record.
+	marking sync.Mutex
 	_       cpu.CacheLinePad
-	scratch []byte
-	places  []place
 }
 
-func newShardLog(number int, l *wal.Log) *shardLog { return &shardLog{Log: l, number: uint16(number)} }
+func newShardLog(number int, l *wal.Log) *shardLog { return &shardLog{Log: l, number: number} }
 
 // failure is why nothing can be promised.
 type failure struct{ err error }
 
-// syncEvery is the period of EverySecond, and syncLate how long a sync may take before
-// writes wait for it: Redis' two seconds.
-const (
-	syncEvery = time.Second
-	syncLate  = 2 * time.Second
-)
-
-var start = time.Now()
-
-func since() int64 { return int64(time.Since(start)) }
-
-// Record writes what happened at once on some shards, all of whose turns are held:
-// count effects, which effect returns one by one. It only copies; see Commit. What is
-// longer than unitBytesMax becomes several units.
-func (j *Journal) Record(shards []int, count int, effect func(i int) (database int, args [][]byte)) {
-	from := 0
-	for size, i := 0, 0; i < count && count > 1; i++ {
-		_, args := effect(i)
-		for _, arg := range args {
-			size += len(arg)
-		}
-		if size > unitBytesMax && i > from {
-			j.record(shards, from, i, effect)
-			from, size = i, 0
-		}
-	}
-	j.record(shards, from, count, effect)
-}
-
-// unitBytesMax bounds a unit of more than one effect.
-const unitBytesMax = 1 << 30
-
-// record writes the effects from one number up to another.
-func (j *Journal) record(shards []int, from, to int, effect func(i int) (database int, args [][]byte)) {
-	size := varintBytes(to - from)
-	for i := from; i < to; i++ {
-		size += effectBytes(effect(i))
-	}
-	if size > wal.PayloadMax-sharedBytesMax {
-		// What cannot be written must not be acknowledged, nor anything behind it.
-		_ = j.fail(fmt.Errorf("%w: an effect of %d bytes", wal.ErrBroken, size))
-		to, size = from, varintBytes(0)
-	}
-	encode := func(p []byte) []byte {
-		p = binary.AppendUvarint(p, uint64(to-from))
-		for i := from; i < to; i++ {
-			database, args := effect(i)
-			p = appendEffect(p, database, args)
-		}
-		return p
-	}
-	home := j.logs[shards[0]]
-	if len(shards) == 1 {
-		home.AppendEncoded(kindUnit, size, encode)
-		return
-	}
-	home.places = home.places[:0]
-	for _, s := range shards {
-		home.places = append(home.places, place{s, j.logs[s].Next()})
-	}
-	p := encode(appendShared(home.scratch[:0], j.units.Add(1), home.places))
-	for _, s := range shards {
-		j.logs[s].AppendNext(kindShared, 0, p)
-	}
-	if home.scratch = p; cap(p) > scratchKeepBytes {
-		home.scratch = nil
-	}
-}
-
-// scratchKeepBytes is the largest buffer that a log keeps for its next unit.
-const scratchKeepBytes = 64 << 10
+// since is the journal's monotonic clock, in nanoseconds.
+func (j *Journal) since() int64 { return int64(time.Since(j.opened)) }
 
 // A Ticket stands for a sync that is under way or to come.
 type Ticket uint64
@@ -204,57 +154,74 @@ func (j *Journal) Commit(wait bool) (Ticket, error) {
 	if err := j.Failed(); err != nil {
 		return 0, err
 	}
-	if j.Policy() == Always {
-		if !j.lacksSync() {
-			return 0, nil
+	policy := j.Policy()
+	if policy != Always {
+		if err := j.write(); err != nil || policy == Never || j.since() < j.syncDeadline.Load() {
+			return 0, err
 		}
-		t := j.ask()
-		if !wait {
-			return t, nil
-		}
-		j.await(t)
-		_, err := j.Committed(t)
-		return 0, err
 	}
-	if err := j.write(); err != nil {
-		return 0, j.fail(err)
+	t := j.ticket()
+	if t != 0 && policy != Always {
+		j.delayed.Add(1)
 	}
-	return 0, nil
+	if t == 0 || !wait {
+		return t, nil
+	}
+	j.await(t)
+	_, err := j.Committed(t)
+	return 0, err
 }
 
-// write hands the kernel what was recorded before it. Logs that others are writing come last, so that
+// CommitReads is Commit for replies that promise no write of their own. Under EverySecond they do not wait for a
+// medium that is late.
+func (j *Journal) CommitReads() (Ticket, error) {
+	if j.Failed() != nil || j.Policy() == Always {
+		return j.Commit(false)
+	}
+	return 0, j.write()
+}
+
+// write hands the kernel what was recorded before it and is not staged. Logs that others are writing come last, so that
 // those who commit together share the work and do not queue.
 func (j *Journal) write() error {
+	if j.unwritten.empty() {
+		return nil
+	}
 	var few [8]place
 	later := few[:0]
-	for i, l := range j.logs {
-		lsn := l.Appended()
-		if l.Written() >= lsn {
-			continue
-		}
-		var err error
-		tried := true
-		if began := j.syncStarted.Load(); began != 0 && since()-began > int64(syncLate) {
-			j.delayed.Add(1)
-			err = l.Sync()
-		} else {
-			tried, err = l.TryWriteUpTo(lsn)
-		}
-		if err != nil {
-			return err
-		}
-		if !tried {
-			later = append(later, place{i, lsn})
-		}
-	}
-	for _, p := range later {
-		if l := j.logs[p.log]; l.Written() < p.lsn {
-			if err := l.WriteUpTo(p.lsn); err != nil {
-				return err
+	for log := range j.unwritten.all() {
+		l := j.logs[log]
+		if lsn := l.Appended(); l.Kept() < lsn {
+			tried, err := l.TryWriteUpTo(lsn)
+			if err != nil {
+				return j.fail(err)
+			}
+			if !tried {
+				later = append(later, place{log, lsn})
+				continue
 			}
 		}
+		j.noteWritten(l)
+	}
+	for _, p := range later {
+		l := j.logs[p.log]
+		if l.Kept() < p.lsn {
+			if err := l.WriteUpTo(p.lsn); err != nil {
+				return j.fail(err)
+			}
+		}
+		j.noteWritten(l)
 	}
 	return nil
+}
+
+// noteWritten removes a log from unwritten, unless more has been appended.
+func (j *Journal) noteWritten(l *shardLog) {
+	l.marking.Lock()
+	defer l.marking.Unlock()
+	if appended := l.Appended(); l.Kept() >= appended {
+		j.unwritten.remove(l.number)
+	}
 }
 
 // Committed tells whether the time of a ticket has come, or why it never will.
@@ -301,64 +268,6 @@ func (j *Journal) Bytes() (n int64) {
 	return n
 }
 
-// keep syncs every second, reserves segments, and tries again what has failed.
-func (j *Journal) keep() {
-	tick := time.NewTicker(syncEvery)
-	defer tick.Stop()
-	for {
-		select {
-		case <-tick.C:
-			j.upkeep()
-		case <-j.stop:
-			return
-		}
-	}
-}
-
-func (j *Journal) upkeep() {
-	failed := j.failed.Load()
-	if failed != nil && errors.Is(failed.err, wal.ErrBroken) {
-		return // for good
-	}
-	if j.news() && j.o.Blocks != nil {
-		j.o.Blocks()
-	}
-	copied := j.commits.next()
-	for _, l := range j.logs {
-		err := l.Write()
-		if err == nil && j.Policy() != Never {
-			j.syncStarted.Store(since())
-			err = l.Sync()
-			j.syncStarted.Store(0)
-		}
-		if err != nil {
-			_ = j.fail(err)
-			return
-		}
-		// Without a spare the next segment is reserved when it is needed; whether there is
-		// room for it is a question for then.
-		_ = l.Prepare()
-	}
-	if j.Policy() != Never {
-		if err := j.commits.superfluous(copied); err != nil {
-			_ = j.fail(err)
-			return
-		}
-	}
-	if failed != nil && j.failed.CompareAndSwap(failed, nil) {
-		j.o.Log.Info("the journal is written again: writes are accepted")
-	}
-}
-
-// news says whether anything has been recorded since it was asked last.
-func (j *Journal) news() bool {
-	var recorded uint64
-	for _, l := range j.logs {
-		recorded += l.Appended()
-	}
-	return j.kept.Swap(recorded) != recorded
-}
-
 // halt ends the journal's goroutines.
 func (j *Journal) halt() {
 	close(j.stop)
@@ -369,14 +278,10 @@ func (j *Journal) halt() {
 func (j *Journal) Close() error {
 	j.halt()
 	defer j.times.close()
-	var errs []error
-	for _, l := range j.logs {
-		errs = append(errs, l.Close())
-	}
+	err := each(len(j.logs), func(i int) error { return j.logs[i].Close() })
 	if c := j.commits.log.Load(); c != nil {
 		c.Abandon()
 	}
-	err := errors.Join(errs...)
 	if err == nil {
 		err = j.removeCommitLog(j.meta.Load().last())
 	}

@@ -13,6 +13,7 @@ import (
 	"syscall"
 	"testing"
 
+	"hyperkv/internal/effect"
 	"hyperkv/internal/testkit"
 	"hyperkv/persist/disk"
 	"hyperkv/persist/disk/frail"
@@ -53,13 +54,32 @@ func (p *worldPlayer) Play(effects []Effect, shared bool) error {
 
 func text(number uint64) string { return strings.Repeat("x", int(number*number%300)) }
 
-// record records a unit on some shards.
+// record records a unit on some shards: a joint unit, or a shared one in a generation of an older version.
 func record(j *Journal, number uint64, shards []int) {
-	var n [8]byte
-	binary.LittleEndian.PutUint64(n[:], number)
-	j.Record(shards, len(shards), func(i int) (int, [][]byte) {
-		return int(number % 16), [][]byte{n[:], {byte(shards[i]), byte(len(shards))}, []byte(text(number))}
-	})
+	effect := func(i int) (int, [][]byte) { return effectOf(number, shards[i], len(shards)) }
+	if len(shards) > 1 && !j.meta.Load().last().Linked {
+		recordShared(j, number, shards, effect)
+	} else {
+		j.Record(shards, len(shards), effect)
+	}
+}
+
+func effectOf(number uint64, shard, effects int) (int, [][]byte) {
+	return int(number % 16), [][]byte{binary.LittleEndian.AppendUint64(nil, number), {byte(shard), byte(effects)}, []byte(text(number))}
+}
+
+// recordEither records a split unit if that is asked for and the generation can have one.
+func recordEither(j *Journal, number uint64, shards []int, split bool) {
+	if !split || !j.meta.Load().last().Linked {
+		record(j, number, shards)
+		return
+	}
+	var parts []Part
+	for _, s := range shards {
+		database, args := effectOf(number, s, 1)
+		parts = append(parts, Part{Shard: s, Effects: []Effect{{Database: database, Args: args}}})
+	}
+	j.RecordSplit(parts)
 }
 
 func options(d disk.Disk, shards int, w *world) Options {
@@ -88,8 +108,14 @@ func cloneSeen(seen map[int][]uint64) map[int][]uint64 {
 // openBehind opens a journal from a snapshot on, if there is one.
 func openBehind(t testing.TB, d disk.Disk, shards int, s *snapshot) (*Journal, Recovery, *world) {
 	t.Helper()
+	return openWith(t, d, shards, s, StagingOff)
+}
+
+func openWith(t testing.TB, d disk.Disk, shards int, s *snapshot, staging Staging) (*Journal, Recovery, *world) {
+	t.Helper()
 	w := &world{seen: map[int][]uint64{}}
 	o := options(d, shards, w)
+	o.Staging = staging
 	if s != nil {
 		w.seen, o.From = cloneSeen(s.seen), &s.at
 	}
@@ -114,7 +140,9 @@ type unit struct {
 // are there on all of them or on none, every shard has seen its units in their order,
 // without holes but for units of several shards, and what has once been left out never
 // comes back.
-func TestLives(t *testing.T) {
+func TestLives(t *testing.T) { eachFormat(t, testLives) }
+
+func testLives(t *testing.T, f format) {
 	seeds := 1500
 	if testing.Short() {
 		seeds = 200
@@ -135,11 +163,11 @@ func TestLives(t *testing.T) {
 			if n := len(snapshots); n > 0 {
 				from = &snapshots[r.IntN(n)]
 			}
-			j, found, w := openBehind(t, d, shards, from)
+			j, found, w := openAs(t, d, shards, from, f)
 			now := cloneSeen(w.seen)
 			completed += found.Completed
-			leftOut += found.LeftOut
-			restored += found.Restored
+			leftOut += found.LeftOut + len(found.Dropped)
+			restored += found.Restored + found.Staged
 			generations = max(generations, found.Generations)
 			settled := check(t, fmt.Sprintf("seed %d, life %d", seed, life), history, w)
 			// What is there now, and nothing else, is there for ever.
@@ -182,7 +210,7 @@ func TestLives(t *testing.T) {
 				default:
 					number++
 					u := unit{number, r.Perm(shards)[:1+r.IntN(shards)*r.IntN(2)]}
-					record(j, u.number, u.shards)
+					recordEither(j, u.number, u.shards, number%2 == 0)
 					open = append(open, u)
 					for _, s := range u.shards {
 						now[s] = append(now[s], u.number)
@@ -209,7 +237,7 @@ func TestLives(t *testing.T) {
 			}
 		}
 	}
-	if taken < seeds || completed < seeds/20 || leftOut < seeds/200 || generations < 4 || restored < seeds {
+	if taken < seeds || f.older && completed < seeds/20 || leftOut < seeds/200 || generations < 4 || restored < seeds {
 		t.Errorf("%d units completed, %d left out, %d generations, %d snapshots, %d records restored", completed, leftOut, generations, taken, restored)
 	}
 }
@@ -441,7 +469,7 @@ func TestDamage(t *testing.T) {
 		t.Fatal(err)
 	}
 	path := "journal/000001/wal-0001-00000000000000000001.log"
-	d.Flip(path, 300, 3)
+	d.Flip(path, 72, 3) // in the first record
 	var damage *wal.DamageError
 	w := &world{seen: map[int][]uint64{}}
 	if _, _, err := Open(options(d, 3, w)); !errors.As(err, &damage) || damage.Path != path {
@@ -507,10 +535,15 @@ func TestMissingLog(t *testing.T) {
 
 // On a real disk, with many at once.
 func TestConcurrent(t *testing.T) {
+	t.Run("written", func(t *testing.T) { testConcurrent(t, StagingOff) })
+	t.Run("staged", func(t *testing.T) { testConcurrent(t, StagingOn) })
+}
+
+func testConcurrent(t *testing.T, staging Staging) {
 	const shards, each = 3, 300
 	dir := filepath.Join(t.TempDir(), "journal")
 	o := options(disk.OS{}, shards, nil)
-	o.Dir = dir
+	o.Dir, o.Staging = dir, staging
 	for life := range 3 {
 		w := &world{seen: map[int][]uint64{}}
 		o.Player, o.Policy = w.player, Policy(life)
@@ -549,18 +582,18 @@ func TestConcurrent(t *testing.T) {
 						numbers.Unlock()
 						record(j, n, with)
 					}
+					recorded := j.logs[s].Recorded() // under the turn: the next holder may be in the middle of a record
 					for _, h := range held {
 						turns[h].Unlock()
 					}
-					recorded := j.logs[s].Appended()
 					if i%3 == 0 {
 						j.SyncIfQuick()
 					}
 					if _, err := j.Commit(true); err != nil {
 						t.Error(err)
 					}
-					if l := j.logs[s]; l.Written() < recorded || o.Policy == Always && l.safe() < recorded {
-						t.Errorf("record %d is committed, and %d written, %d safe", recorded, l.Written(), l.safe())
+					if l := j.logs[s]; o.Policy != Always && l.Kept() < recorded || o.Policy == Always && l.safe() < recorded {
+						t.Errorf("record %d is committed, and %d kept, %d safe", recorded, l.Kept(), l.safe())
 					}
 				}
 			}()
@@ -584,23 +617,22 @@ func TestConcurrent(t *testing.T) {
 func FuzzDecode(f *testing.F) {
 	p := appendShared(nil, 7, []place{{0, 1}, {2, 99}})
 	p = binary.AppendUvarint(p, 1)
-	f.Add(appendEffect(p, 3, [][]byte{[]byte("SET"), []byte("k"), []byte("v")}))
+	f.Add(effect.Append(p, 3, []byte("SET"), []byte("k"), []byte("v")))
 	f.Fuzz(func(t *testing.T, p []byte) {
 		d := decoder{p: p}
 		if _, _, err := d.shared(nil); err == nil {
-			_, _ = d.effects(nil)
+			_, _ = d.effects(new(effect.Decoder))
+		}
+		for _, kind := range []wal.Kind{kindPart, kindJoint, kindMarker} {
+			_, _ = new(recordDecoder).effects(wal.Record{Kind: kind, Payload: p})
 		}
 		d = decoder{p: p}
-		effects, err := d.effects(nil)
+		effects, err := d.effects(new(effect.Decoder))
 		if err != nil {
 			return
 		}
-		again := binary.AppendUvarint(nil, uint64(len(effects)))
-		for _, e := range effects {
-			again = appendEffect(again, e.Database, e.Args)
-		}
-		d = decoder{p: again}
-		if twice, err := d.effects(nil); err != nil || fmt.Sprint(twice) != fmt.Sprint(effects) {
+		d = decoder{p: effect.AppendUnit(nil, effects)}
+		if twice, err := d.effects(new(effect.Decoder)); err != nil || fmt.Sprint(twice) != fmt.Sprint(effects) {
 			t.Errorf("%v reads as %v, %v", effects, twice, err)
 		}
 	})

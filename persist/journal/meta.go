@@ -28,6 +28,9 @@ type generation struct {
 	Shards int `json:"shards"`
 	// ByPartition is that of Options.
 	ByPartition bool `json:"by_partition,omitempty"`
+	// Linked says that units of several shards are linked records (codec.go), that the logs are wal.Options.Compact, and
+	// that they may have staging files. Nothing is added to other generations, which older versions have written.
+	Linked bool `json:"linked,omitempty"`
 	// Base is the snapshot that it began behind, if that was not where the generation
 	// before it has ended; 0 if there was none.
 	Base uint64 `json:"base,omitempty"`
@@ -53,7 +56,9 @@ const (
 	metaVersion, siteVersion, backendVersion = 1, 2, 3
 	// A journal has cutVersion once a generation is Cut: older versions would replay what the cut has dropped.
 	cutVersion = 4
-	metaMax    = 16 << 20
+	// A journal has linkedVersion once a generation is Linked: older versions would overlook its staging files.
+	linkedVersion = 5
+	metaMax       = 16 << 20
 )
 
 func (g generation) folder() string { return fmt.Sprintf("%06d", g.Number) }
@@ -98,6 +103,7 @@ func (m *meta) without(before int) *meta {
 	left.Generations = m.Generations[n:]
 	if len(left.Generations) == 0 {
 		left.Next = m.next()
+		left.Version = min(m.Version, backendVersion) // nothing is left that needs a later one
 	}
 	return &left
 }
@@ -124,9 +130,9 @@ func readMeta(d disk.Disk, dir string) (*meta, error) {
 	if err := json.Unmarshal(text, m); err != nil {
 		return nil, fmt.Errorf("%s is damaged: %w", path, err)
 	}
-	if m.Version > cutVersion {
+	if m.Version > linkedVersion {
 		return nil, fmt.Errorf("%s has version %d, and this HyperKV knows versions up to %d: start the newer HyperKV that wrote it",
-			path, m.Version, cutVersion)
+			path, m.Version, linkedVersion)
 	}
 	if _, err := m.identity(); err != nil {
 		return nil, fmt.Errorf("%s is damaged: %w", path, err)

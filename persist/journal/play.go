@@ -5,10 +5,13 @@ import (
 	"fmt"
 	"io/fs"
 	"log/slog"
+	"math"
 	"path/filepath"
 	"slices"
 	"sync"
+	"time"
 
+	"hyperkv/internal/effect"
 	"hyperkv/persist/disk"
 	"hyperkv/persist/wal"
 )
@@ -16,16 +19,19 @@ import (
 // A Recovery says what Open has played.
 type Recovery struct {
 	Generations int
-	Units       uint64 // those of several shards counted once
+	Units       uint64 // those of several shards counted once, but split units once for each part
 	Effects     uint64
 	Bytes       int64
 	// Cut are the logs that ended in something that nobody was promised.
 	Cut []CutLog
 	// Completed is how many units of several shards were played although a log had lost
-	// them, LeftOut how many were not, because it had lost more than those.
+	// them, LeftOut how many were not, because it had lost more than those. Both are of generations
+	// of older versions, where each log had all of a unit.
 	Completed, LeftOut int
 	// Restored is how many records logs had lost and the commit log had kept.
 	Restored int
+	// Staged is how many records were only in staging files.
+	Staged int
 	// Dropped lists the logs that were replayed only up to a unit that was left out.
 	Dropped []DroppedTail
 	// Skipped counts the effects that did not fit the dataset behind a gap: see GapPlayer.
@@ -68,7 +74,7 @@ func Open(o Options) (*Journal, Recovery, error) {
 			m = j.ended(m)
 		}
 	}
-	if !whole || m.last().Shards != o.Shards || m.last().ByPartition != o.ByPartition {
+	if !whole || !m.last().Linked || m.last().Shards != o.Shards || m.last().ByPartition != o.ByPartition {
 		// What was cut off or left out stays so for ever if nothing is added to it.
 		j.abandon()
 		if err := j.begin(m, played); err != nil {
@@ -122,7 +128,8 @@ func prepare(o Options, begin bool) (j *Journal, m *meta, err error) {
 	if o.Shards < 1 || o.Shards > shardsMax {
 		return nil, nil, fmt.Errorf("a journal of %d shards", o.Shards)
 	}
-	j = &Journal{o: o, stop: make(chan struct{}), done: make(chan struct{})}
+	j = &Journal{o: o, opened: time.Now(), unwritten: newLogSet(o.Shards), unsynced: newLogSet(o.Shards), spareDue: make(chan struct{}, 1),
+		stop: make(chan struct{}), done: make(chan struct{})}
 	j.policy.Store(int32(o.Policy))
 	if begin {
 		if err := o.Disk.MakeDir(o.Dir); err != nil {
@@ -152,8 +159,17 @@ func (j *Journal) run(m *meta) {
 	j.meta.Store(m)
 	j.rounds.asked, j.rounds.slow = make(chan struct{}, 1), quickRounds
 	j.rounds.changed = sync.NewCond(&j.rounds.mu)
+	j.extendSyncDeadline(j.since())
+	j.stageLogs()
+	if j.Policy() == Always {
+		for _, l := range j.logs {
+			l.CopyRecent(nil, copyMax) // so that the first round finds copies
+		}
+	}
+	j.askForSpares()
 	var running sync.WaitGroup
 	j.beginTimes()
+	running.Go(j.keepSpares)
 	running.Go(j.keepTimes)
 	running.Add(2)
 	go func() { defer running.Done(); j.keep() }()
@@ -186,10 +202,8 @@ func (j *Journal) begin(m *meta, continues bool) error {
 
 // create creates the logs of the next generation.
 func (j *Journal) create(m *meta) (generation, error) {
-	g := generation{Number: m.next(), Shards: j.o.Shards, ByPartition: j.o.ByPartition}
-	if g.ByPartition {
-		m.Version = max(m.Version, siteVersion)
-	}
+	g := generation{Number: m.next(), Shards: j.o.Shards, ByPartition: j.o.ByPartition, Linked: true}
+	m.Version = linkedVersion
 	if j.o.From != nil {
 		g.Number = max(g.Number, j.o.From.Generation+1)
 	}
@@ -246,6 +260,8 @@ func (j *Journal) options(g generation, log int) wal.Options {
 	o := wal.Options{Disk: j.o.Disk, Dir: j.folder(g), Shard: log, Identity: j.identity, SegmentBytes: j.o.SegmentBytes}
 	if log == commitShard {
 		o.Only = kindCopy
+	} else if g.Linked {
+		o.Compact, o.SpareDue = true, j.askForSpares
 	}
 	return o
 }
@@ -289,18 +305,30 @@ func (j *Journal) play(g generation, rules replayRules, open bool, found *Recove
 	if err != nil {
 		return true, false, err
 	}
-	meet := newMeeting(g.Shards, rules.cuts)
+	var ends, held []uint64
+	if g.Linked && g.Shards > 1 {
+		if ends, held, err = j.findEnds(g, from, copies); err != nil {
+			return true, false, err
+		}
+	}
+	meet, joints := newMeeting(g.Shards, rules.cuts), newJointUnits(g.Shards)
 	tails := make([]DroppedTail, g.Shards)
 	logs := make([]*shardLog, g.Shards)
 	cut := len(found.Cut)
 	var mu sync.Mutex
 	err = each(g.Shards, func(i int) error {
-		p := &part{log: i, from: from[i], progress: j.o.Progress, meet: meet, player: j.o.Player(i, g.Shards, g.ByPartition)}
+		p := &part{log: i, from: from[i], progress: j.o.Progress, player: j.o.Player(i, g.Shards, g.ByPartition),
+			end: math.MaxUint64, held: math.MaxUint64}
+		if ends != nil {
+			p.joints, p.end, p.held = joints, ends[i], held[i]
+		} else if !g.Linked {
+			p.meet = meet
+		}
 		if player, can := p.player.(GapPlayer); can && rules.behindGap {
 			player.SkipRejected(func() { p.skipped++ })
 		}
 		o := j.begun(g, i)
-		o.Copies = copies[i]
+		o.Copies, o.AsRepaired = copies[i], rules.endsAtDamage
 		var read wal.Recovery
 		var err error
 		if open {
@@ -313,6 +341,8 @@ func (j *Journal) play(g generation, rules replayRules, open bool, found *Recove
 		}
 		var damage *wal.DamageError
 		switch {
+		case err == nil && ends != nil && read.Last < ends[i]:
+			err = fmt.Errorf("log %d in %s has become shorter while it was read", i, o.Dir)
 		case err == nil:
 			if err = p.finish(); err == nil {
 				err = covers(g, i, from[i], &read)
@@ -324,6 +354,7 @@ func (j *Journal) play(g generation, rules replayRules, open bool, found *Recove
 			damage.Path, damage.LSN = filepath.Join(o.Dir, wal.FilePrefix(i)+"*.log"), from[i]
 		}
 		meet.leave(i, read.Last, err)
+		joints.leave(err)
 		mu.Lock()
 		defer mu.Unlock()
 		found.Units += p.units
@@ -332,6 +363,7 @@ func (j *Journal) play(g generation, rules replayRules, open bool, found *Recove
 		tails[i] = DroppedTail{g.Number, i, p.droppedFrom, p.dropped}
 		found.Bytes += read.Bytes
 		found.Restored += read.Restored
+		found.Staged += read.Staged
 		if read.CutPath != "" {
 			found.Cut = append(found.Cut, read)
 		}
@@ -340,7 +372,9 @@ func (j *Journal) play(g generation, rules replayRules, open bool, found *Recove
 	if open {
 		j.logs = logs
 	}
-	if err != nil {
+	if err != nil && g.Linked {
+		return true, false, joints.err
+	} else if err != nil {
 		return true, false, meet.reason(err)
 	}
 	if open { // from here on the logs hold all of it
@@ -348,11 +382,11 @@ func (j *Journal) play(g generation, rules replayRules, open bool, found *Recove
 			return true, false, err
 		}
 	}
-	j.units.Store(max(j.units.Load(), meet.last))
 	found.Completed += meet.completed
 	found.LeftOut += meet.leftOut
-	found.Dropped = append(found.Dropped, slices.DeleteFunc(tails, func(t DroppedTail) bool { return t.Units == 0 })...)
-	return true, len(found.Cut) == cut && meet.completed == 0 && meet.leftOut == 0, nil
+	tails = slices.DeleteFunc(tails, func(t DroppedTail) bool { return t.Units == 0 })
+	found.Dropped = append(found.Dropped, tails...)
+	return true, len(found.Cut) == cut && len(tails) == 0 && meet.completed == 0 && meet.leftOut == 0, nil
 }
 
 // part plays one log.
@@ -361,13 +395,17 @@ type part struct {
 	from     uint64 // what was recorded before is left out
 	read     int    // bytes since the last report
 	progress func(bytes int) error
-	meet     *meeting
-	player   Player
-	space    []Effect
-	places   []place
-	units    uint64
-	effects  uint64
-	skipped  uint64 // effects: see GapPlayer
+	// The log meets others in meet if its generation is not Linked, and otherwise in joints, unless it is the only log.
+	meet   *meeting
+	joints *jointUnits
+	// end is the last record to be played, and held the last that the log had when the cut rule was applied.
+	end, held uint64
+	player    Player
+	space     effect.Decoder
+	places    []place
+	units     uint64
+	effects   uint64
+	skipped   uint64 // effects: see GapPlayer
 	// dropped counts the units from the LSN droppedFrom on, where the log was cut.
 	dropped, droppedFrom uint64
 }
@@ -382,24 +420,22 @@ func (p *part) replay(r wal.Record) (err error) {
 		}
 		p.read = 0
 	}
-	if p.dropped > 0 {
-		p.dropped++
+	if r.LSN < p.from || r.LSN > p.held { // the second, if a server is using the log
+		return nil
+	}
+	if p.dropped > 0 || r.LSN > p.end {
+		if p.dropped++; p.dropped == 1 {
+			p.droppedFrom = r.LSN
+		}
 		return nil
 	}
 	d := decoder{p: r.Payload}
-	if r.LSN < p.from {
-		if r.Kind == kindShared { // no other unit may get its number
-			var number uint64
-			if number, p.places, err = d.shared(p.places); err == nil {
-				p.meet.note(number)
-			}
-		}
-		return err
-	}
-	switch r.Kind {
-	case kindUnit:
+	switch {
+	case r.Kind == kindUnit:
 		return p.play(&d, false)
-	case kindShared:
+	case isLinked(r.Kind) && p.joints != nil:
+		return p.replayLinked(r)
+	case r.Kind == kindShared && p.meet != nil:
 		var number uint64
 		if number, p.places, err = d.shared(p.places); err != nil {
 			return err
@@ -424,6 +460,24 @@ func (p *part) replay(r wal.Record) (err error) {
 	return fmt.Errorf("%w: kind %d", errFormat, r.Kind)
 }
 
+func (p *part) replayLinked(r wal.Record) error {
+	h, d, err := decodeHeader(r)
+	if err != nil {
+		return err
+	}
+	if r.Kind == kindPart {
+		return p.play(&d, false)
+	}
+	if err := p.finish(); err != nil {
+		return err
+	}
+	if r.Kind == kindMarker {
+		return p.joints.arrive(h.first, 0, nil)
+	}
+	effects := d // only this escapes to the heap
+	return p.joints.arrive(place{p.log, r.LSN}, h.logs, func() error { return p.play(&effects, true) })
+}
+
 func (p *part) finish() error {
 	if f, is := p.player.(Finisher); is {
 		return f.Finish()
@@ -431,165 +485,12 @@ func (p *part) finish() error {
 	return nil
 }
 
-func (p *part) play(d *decoder, shared bool) (err error) {
-	if p.space, err = d.effects(p.space); err != nil {
+func (p *part) play(d *decoder, shared bool) error {
+	effects, err := d.effects(&p.space)
+	if err != nil {
 		return err
 	}
 	p.units++
-	p.effects += uint64(len(p.space))
-	return p.player.Play(p.space, shared)
-}
-
-// A meeting is where the logs of a generation wait for each other. Safe for
-// concurrent use.
-type meeting struct {
-	cuts    bool // see replayRules
-	mu      sync.Mutex
-	changed *sync.Cond
-	running int      // logs that neither wait nor have ended
-	over    []bool   // logs that have ended
-	end     []uint64 // LSN with which they have, those that were completed included
-	err     error    // why all have to stop
-	units   map[uint64]*sharedUnit
-	last    uint64 // greatest number of a unit
-
-	completed, leftOut int
-}
-
-// sharedUnit is a unit of several shards that some have come to.
-type sharedUnit struct {
-	places        []place
-	here          []int // logs
-	playing, done bool
-	leftOut       bool
-}
-
-var errStopped = errors.New("another log could not be played")
-
-func newMeeting(logs int, cuts bool) *meeting {
-	m := &meeting{cuts: cuts, running: logs, over: make([]bool, logs), end: make([]uint64, logs), units: map[uint64]*sharedUnit{}}
-	m.changed = sync.NewCond(&m.mu)
-	return m
-}
-
-// arrive returns once it is settled what becomes of the unit, which this log plays, or
-// another. It is played as soon as every log of it has come to it, or has ended right
-// before it: then that has lost it, and is as if it had it. Two logs meet their common
-// units in the same order, so as long as nothing is lost they never wait in vain. When all
-// wait, something is: the first of the units is left out. None of this depends on
-// who is faster, so it ends in the same way each time.
-//
-// cut reports that the log ends before this unit, which has the given LSN in it. Other logs then see
-// the log's later units as lost, so the cut spreads until every replayed unit has all its predecessors.
-func (m *meeting) arrive(log int, lsn, number uint64, places []place, play func() error) (cut bool, err error) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	m.last = max(m.last, number)
-	u := m.units[number]
-	if u == nil {
-		u = &sharedUnit{places: slices.Clone(places)}
-		m.units[number] = u
-	}
-	u.here = append(u.here, log)
-	m.running--
-	m.changed.Broadcast()
-	for m.err == nil && !u.done {
-		switch {
-		case !u.playing && m.playable(u):
-			if len(u.here) < len(u.places) {
-				m.completed++
-			}
-			u.playing = true
-			m.running++
-			m.mu.Unlock()
-			err := play()
-			m.mu.Lock()
-			m.running--
-			if err != nil && m.err == nil {
-				m.err = err
-			}
-			for _, at := range u.places { // only now may what came behind it be played
-				if m.over[at.log] {
-					m.end[at.log] = at.lsn
-				}
-			}
-		case !u.playing && m.stuck() == number:
-			m.leftOut++
-			u.leftOut = true
-		default:
-			m.changed.Wait()
-			continue
-		}
-		u.done = true
-		m.changed.Broadcast()
-	}
-	if cut = m.err == nil && u.leftOut && m.cuts; cut {
-		m.over[log], m.end[log] = true, lsn-1
-		m.changed.Broadcast()
-	} else {
-		m.running++
-	}
-	if m.err != nil {
-		return false, errStopped
-	}
-	if u.here = slices.DeleteFunc(u.here, func(l int) bool { return l == log }); len(u.here) == 0 {
-		delete(m.units, number)
-	}
-	return cut, nil
-}
-
-// note takes notice of the number of a unit that is left out.
-func (m *meeting) note(number uint64) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	m.last = max(m.last, number)
-}
-
-// playable says that every log of a unit has come to it, or has ended right before it.
-func (m *meeting) playable(u *sharedUnit) bool {
-	for _, at := range u.places {
-		if !slices.Contains(u.here, at.log) && (!m.over[at.log] || m.end[at.log]+1 != at.lsn) {
-			return false
-		}
-	}
-	return true
-}
-
-// stuck is the first unit that is waited for, if all logs wait or have ended, and
-// none of the units can be played; otherwise 0.
-func (m *meeting) stuck() (first uint64) {
-	if m.running > 0 {
-		return 0
-	}
-	for number, u := range m.units {
-		if u.done || u.playing || m.playable(u) {
-			return 0
-		}
-		if first == 0 || number < first {
-			first = number
-		}
-	}
-	return first
-}
-
-// leave says that a log has ended, with which LSN, and why.
-func (m *meeting) leave(log int, last uint64, err error) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if !m.over[log] { // a log that was cut has ended there
-		m.over[log], m.end[log] = true, last
-		m.running--
-	}
-	if err != nil && m.err == nil {
-		m.err = err
-	}
-	m.changed.Broadcast()
-}
-
-// reason is why the logs could not be played, given the errors of all of them.
-func (m *meeting) reason(all error) error {
-	if m.err != nil && !errors.Is(m.err, errStopped) {
-		return m.err
-	}
-	return all
+	p.effects += uint64(len(effects))
+	return p.player.Play(effects, shared)
 }

@@ -36,19 +36,13 @@ func (j *Journal) Sync() error {
 	if err := j.Failed(); err != nil {
 		return err
 	}
-	return each(len(j.logs), func(i int) error {
-		err := j.logs[i].Sync()
-		if err != nil {
-			err = j.fail(err)
-		}
-		return err
-	})
+	return j.flushAll(j.logs, (*wal.Log).Sync)
 }
 
 // Synced says that all that was recorded is durable.
 func (j *Journal) Synced() bool {
 	for _, l := range j.logs {
-		if l.safe() < l.Appended() {
+		if l.safe() < l.Recorded() {
 			return false
 		}
 	}
@@ -139,7 +133,7 @@ func removeLogs(d disk.Disk, dir string) (removed int, err error) {
 		return 0, fmt.Errorf("drop a generation of the journal: %w", err)
 	}
 	for _, name := range names {
-		if wal.IsSegment(name) || wal.IsSpare(name) {
+		if wal.IsSegment(name) || wal.IsSpare(name) || wal.IsStaging(name) {
 			err = errors.Join(err, d.Remove(filepath.Join(dir, name)))
 			removed++
 		}

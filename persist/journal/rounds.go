@@ -6,15 +6,16 @@ import (
 	"time"
 )
 
-// rounds are the syncs of Always: one at a time over all logs, each for everybody who
+// rounds are the syncs that replies wait for, under Always or past the sync deadline: one at a time over all logs, each for everybody who
 // has asked since the one before began (group commit).
 type rounds struct {
 	asked chan struct{}
 	// begun and ended are the numbers of the last rounds that have. One has begun before it looks at the logs.
 	begun, ended atomic.Uint64
 
-	running sync.Mutex // held by who runs a round; guards slow
-	slow    int        // how many rounds must be quick before SyncIfQuick runs one
+	running sync.Mutex  // held by who runs a round; guards slow and due
+	due     []*shardLog // memory of commit
+	slow    int         // how many rounds must be quick before SyncIfQuick runs one
 
 	mu      sync.Mutex
 	changed *sync.Cond // ended has
@@ -26,14 +27,18 @@ const (
 	quickRounds = 16
 )
 
-// lacksSync says that something was recorded which would not survive a loss of power.
-func (j *Journal) lacksSync() bool {
-	for _, l := range j.logs {
-		if l.safe() < l.Appended() {
-			return true
-		}
+// lacksSync says that something was recorded which no round has taken yet.
+func (j *Journal) lacksSync() bool { return !j.unsynced.empty() }
+
+// ticket is that of the round which makes durable all that was recorded before it, 0 if that round is over.
+func (j *Journal) ticket() Ticket {
+	if j.lacksSync() {
+		return j.ask()
 	}
-	return false
+	if begun := j.rounds.begun.Load(); j.rounds.ended.Load() < begun { // it has drained unsynced
+		return Ticket(begun)
+	}
+	return 0
 }
 
 // ask asks for a sync that begins from now on.
@@ -96,13 +101,14 @@ func (j *Journal) SyncIfQuick() {
 func (j *Journal) runRound() {
 	r := &j.rounds
 	round := r.begun.Add(1)
-	began, syncs := since(), j.lacksSync()
-	if err := j.commit(); err != nil {
-		_ = j.fail(err)
-	} else {
+	began, syncs := j.since(), j.lacksSync()
+	if j.commit() == nil {
+		if j.Policy() != Always { // there every commit would have to fetch its cache line again
+			j.extendSyncDeadline(began)
+		}
 		r.ended.Store(round)
 	}
-	if since()-began >= int64(quickRound) {
+	if j.since()-began >= int64(quickRound) {
 		r.slow = quickRounds
 	} else if syncs {
 		r.slow = max(r.slow-1, 0)

@@ -24,7 +24,7 @@ func TestSyncIfQuick(t *testing.T) {
 		return nil
 	}
 	synctest.Test(t, func(t *testing.T) {
-		j, _, _ := open(t, d, 2)
+		j := openStaged(t, d, 2, Always) // needs no spare segment, whose goroutine would wait for the sleeping disk
 		var units []unit
 		f := func(count int, wantAtOnce bool) {
 			t.Helper()

@@ -8,7 +8,8 @@ type replayRules struct {
 	// acknowledged record is dropped: a commit covers all logs, so it would have covered the lost unit too.
 	//
 	// Versions of journal.json before cutVersion skipped the unit and went on. A generation that was recovered that
-	// way, and built upon, must give the same dataset for ever, and is replayed without cuts.
+	// way, and built upon, must give the same dataset for ever, and is replayed without cuts. A Linked generation is
+	// always cut, by the rule in cuts.go.
 	cuts bool
 	// behindGap says that this generation or an earlier one has a Gap.
 	behindGap bool

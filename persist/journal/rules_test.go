@@ -15,18 +15,20 @@ import (
 
 // After a power loss each shard replays a prefix of its units, with everything that was synced on all logs. Later
 // starts, which find a new generation behind the cut, replay the same.
-func TestCutReachesFixedPoint(t *testing.T) {
+func TestCutReachesFixedPoint(t *testing.T) { eachFormat(t, testCutReachesFixedPoint) }
+
+func testCutReachesFixedPoint(t *testing.T, f format) {
 	const seeds = 400
 	spread := 0 // histories in which a cut has reached a log that had no part in the first lost unit
 	for seed := range uint64(seeds) {
 		r := rand.New(rand.NewPCG(seed, 29))
 		d, shards := frail.New(), 2+r.IntN(5)
-		j, _, _ := open(t, d, shards)
+		j, _, _ := openAs(t, d, shards, nil, f)
 		j.halt()
 		recorded, synced := map[int][]uint64{}, map[int][]uint64{}
 		for number := range uint64(40) {
 			with := r.Perm(shards)[:1+r.IntN(2)]
-			record(j, number+1, with)
+			recordEither(j, number+1, with, number%2 == 0)
 			for _, s := range with {
 				recorded[s] = append(recorded[s], number+1)
 			}

@@ -45,7 +45,11 @@ func TestFailedWriteback(t *testing.T) {
 				failing.Store(int32(1 + r.IntN(12)))
 			}
 			w := &world{seen: map[int][]uint64{}}
-			j, _, err := Open(options(d, shards, w))
+			o := options(d, shards, w)
+			if seed%2 == 0 {
+				o.Staging = StagingOn
+			}
+			j, _, err := Open(o)
 			failing.Store(0)
 			if errors.Is(err, syscall.EIO) {
 				refused++

@@ -6,8 +6,6 @@ import (
 	"io"
 	"maps"
 	"slices"
-
-	"hyperkv/persist/wal"
 )
 
 // A Summary is what a group has in a store.
@@ -19,41 +17,41 @@ type Summary struct {
 
 // Check reads all entries and snapshots of a store that is not open, up to the first damage. It changes nothing.
 func Check(o Options) (all []Summary, err error) {
-	s := &Store{o: o, logs: map[uint16]*Log{}}
-	left, err := s.readBoot()
-	if err != nil {
-		return nil, err
-	}
-	var at wal.Place
-	groups := map[uint16]*replayed{}
-	_, err = wal.Check(wal.Options{
-		Disk: o.Disk, Dir: o.Dir, Identity: o.Identity, Begun: left.begun, Durable: left.durable, Found: func(p wal.Place) { at = p },
-	}, func(r wal.Record) error {
-		if groups[r.Group] == nil {
-			groups[r.Group] = &replayed{log: s.Log(r.Group), places: map[uint64]wal.Place{}}
-		}
-		return groups[r.Group].take(r, at)
-	}, nil)
-	if err != nil {
-		return nil, err
-	}
-	for _, number := range slices.Sorted(maps.Keys(groups)) {
-		summary, err := groups[number].summary()
-		if err != nil {
-			return all, fmt.Errorf("group %d: %w", number, err)
-		}
-		all = append(all, summary)
-	}
-	return all, nil
+	err = CheckEach(o, func(s Summary, _ *Log) error {
+		all = append(all, s)
+		return nil
+	})
+	return all, err
 }
 
-func (r *replayed) summary() (s Summary, err error) {
-	if err := r.finish(); err != nil {
-		return s, err
+// CheckEach is Check that calls visit for each group that is intact. The Log may only be read, and only until visit
+// returns. An error of visit ends the check.
+func CheckEach(o Options, visit func(Summary, *Log) error) error {
+	r, err := OpenReader(o)
+	if err != nil {
+		return err
 	}
-	s.Group = r.log.group
-	s.First, s.Last = r.log.Bounds()
-	_, body, err := r.log.OpenSnapshot()
+	defer r.Close()
+	for _, number := range slices.Sorted(maps.Keys(r.groups)) {
+		log, err := r.Log(number)
+		var summary Summary
+		if err == nil {
+			summary, err = summarize(log)
+		}
+		if err == nil {
+			err = visit(summary, log)
+		}
+		if err != nil {
+			return fmt.Errorf("group %d: %w", number, err)
+		}
+	}
+	return nil
+}
+
+func summarize(log *Log) (s Summary, err error) {
+	s.Group = log.group
+	s.First, s.Last = log.Bounds()
+	_, body, err := log.OpenSnapshot()
 	if body == nil {
 		return s, err
 	}

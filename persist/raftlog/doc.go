@@ -9,6 +9,6 @@
 // and of two records for one index the later counts. So a cut is a record, and a record may be written
 // again at any time: that is how a quiet group lets go of an old segment.
 //
-// Start with Log in log.go. The format is in record.go, and what a start knows about the end before it
-// in boot.go.
+// Start with Log in log.go. The format is in record.go. boot.go tells a killed process, which has forgotten nothing,
+// from a loss of power, by the boot ID of the machine.
 package raftlog

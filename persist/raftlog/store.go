@@ -40,6 +40,7 @@ var errClosed = errors.New("the Raft log is closed")
 type Store struct {
 	o       Options
 	wal     *wal.Log
+	checked *wal.Reader // in place of wal, during a check
 	closing chan struct{}
 	upkeep  sync.WaitGroup
 
@@ -162,7 +163,11 @@ func (s *Store) change(f func()) error {
 }
 
 func (s *Store) read(at wal.Place) ([]byte, error) {
-	r, err := s.wal.Read(at)
+	read := s.wal.Read
+	if s.checked != nil {
+		read = s.checked.Read
+	}
+	r, err := read(at)
 	if err != nil {
 		return nil, err
 	}

@@ -2,11 +2,17 @@
 // survive the process and, once synced, the machine.
 //
 //	Append (under the shard's turn) ──► buffer ──► Write ──► segment file ──► Sync ──► medium
-//	                                     memory     kernel: survives kill -9     survives power loss
+//	              │                      memory     kernel: survives kill -9     survives power loss
+//	              └──► staging file, if the log has one: mapped, survives kill -9 too
 //
-// A Log never delays who appends: Append copies into memory. Whoever is about to
-// tell a client that something was done first calls Write, or Sync, according to the
-// promise that was made; many appends share one of either (group commit).
+// A Log never delays who appends: Append copies into memory. Whoever is about to tell a client that something was done
+// first calls Write, or Sync, according to the promise that was made; many appends share one of either (group commit).
+//
+// With a staging file, a record survives a kill before the shard's turn is released (staging.go). Append copies the
+// record into the mapped staging file, and the holder of the turn writes the segment when that file is full. A record
+// that Kept covers needs no Write. So a commit has nothing to write as a rule, and its cost does not grow with the
+// number of shards. The alternatives cost more: one write per round would make readers wait for other event loops, and
+// mapped segments take a page fault per 4 KiB after each sync.
 //
 // The log is a sequence of records with consecutive numbers (LSN), from 1. It lies in
 // segments, files that are reserved before they are used, named for the first record

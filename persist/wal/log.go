@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sys/cpu"
 
 	"hyperkv/internal/invariant"
+	"hyperkv/internal/prefetch"
 	"hyperkv/persist/disk"
 )
 
@@ -39,11 +40,20 @@ type Options struct {
 	// records of others; 0 if they are not.
 	Only Kind
 	// Copies are records of this log that something else has kept as well, in their order,
-	// as WriteCopy returns them. Those that follow on what the log holds belong to it: they
+	// as CopyRecent returns them. Those that follow on what the log holds belong to it: they
 	// are replayed, and Open adds them.
 	Copies []byte
 	// Found, unless it is nil, is told the Place of each record of the segments before that is replayed.
 	Found func(Place)
+	// AsRepaired lets Check go on behind damage with the staged records and copies that continue there, as a repair
+	// does. Check still returns the damage.
+	AsRepaired bool
+	// Compact is for one of many logs, which must take little room: its first segment has 96 KiB, and a spare
+	// segment is only reserved, once the segment in use is half full. Otherwise the first has 4 MiB, and a spare is
+	// also filled with zeros, which makes its syncs quicker.
+	Compact bool
+	// SpareDue, unless it is nil, is called by an append that has filled half of a segment. It must not block or use the log.
+	SpareDue func()
 }
 
 const (
@@ -52,6 +62,9 @@ const (
 	// segmentBytesFirst is how long the first segment of a process is; each one after
 	// it is twice as long.
 	segmentBytesFirst = 4 << 20
+	// compactSegmentBytesFirst is less than a staging file. So on a full disk, a start that has deleted the staging
+	// files has room to begin new logs.
+	compactSegmentBytesFirst = 96 << 10
 )
 
 func (o Options) withDefaults() Options {
@@ -64,7 +77,12 @@ func (o Options) withDefaults() Options {
 }
 
 // shortest is how long a segment is made at least.
-func (o *Options) shortest() int64 { return int64(min(segmentBytesFirst, o.SegmentBytes)) }
+func (o *Options) shortest() int64 {
+	if o.Compact {
+		return int64(min(compactSegmentBytesFirst, o.SegmentBytes))
+	}
+	return int64(min(segmentBytesFirst, o.SegmentBytes))
+}
 
 // A Log is the log of one shard.
 //
@@ -80,12 +98,16 @@ type Log struct {
 	position int        // where in its segment the next record will be
 	length   int        // of that segment
 	marked   uint64     // what the last mark says
+	// segmentFirst is the LSN of the last record that has begun a segment.
+	segmentFirst uint64
+	reserved     bool // the next LSN is promised to a record: see ReserveNext
+	staging      staging
+	recent       recent
 
-	_ cpu.CacheLinePad
-	// Every commit reads these, of all logs.
 	appended atomic.Uint64 // LSN of the last record
 	written  atomic.Uint64 // LSN of the last record in the kernel's hands
 	durable  atomic.Uint64 // LSN of the last record on the medium
+	idleMark atomic.Uint64 // LSN of the last mark of MarkIdle
 	_        cpu.CacheLinePad
 
 	writing sync.Mutex // held by who writes; guards what follows
@@ -100,6 +122,8 @@ type Log struct {
 
 	syncing sync.Mutex // held by who syncs; guards broken
 	broken  error
+
+	dropping sync.Mutex // held by DropBefore
 
 	reader segmentReader
 
@@ -122,8 +146,9 @@ type segment struct {
 
 // spare is a segment that is reserved and not yet in use.
 type spare struct {
-	file disk.File
-	path string
+	file   disk.File
+	path   string
+	length int
 }
 
 // batch is what a Write has taken from the buffer.
@@ -142,7 +167,7 @@ var ErrBroken = errors.New("a sync of the log has failed")
 // Appended is the LSN of the record that was appended last.
 func (l *Log) Appended() uint64 { return l.appended.Load() }
 
-// Written is the LSN up to which the log survives the end of the process.
+// Written is the LSN up to which the segments have the log, so that it survives the end of the process. See also Kept.
 func (l *Log) Written() uint64 { return l.written.Load() }
 
 // Durable is the LSN up to which the log survives a loss of power.
@@ -165,6 +190,15 @@ func (l *Log) Next() uint64 {
 	return l.next
 }
 
+// ReserveNext is Next for a log on which MarkIdle may be called. The caller has to append the record.
+func (l *Log) ReserveNext() uint64 {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.markNews()
+	l.reserved = true
+	return l.next
+}
+
 // AppendNext is Append for a record whose LSN is known from Next, which was called
 // right before.
 func (l *Log) AppendNext(kind Kind, group uint16, parts ...[]byte) (lsn uint64) {
@@ -178,7 +212,18 @@ func (l *Log) AppendEncoded(kind Kind, size int, encode func(dst []byte) []byte)
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.markNews()
-	from := l.beginRecord(kind, 0, size)
+	return l.appendEncoded(kind, 0, size, encode)
+}
+
+// AppendNextEncoded is AppendEncoded for a record whose LSN is known from ReserveNext.
+func (l *Log) AppendNextEncoded(kind Kind, group uint16, size int, encode func(dst []byte) []byte) (lsn uint64) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.appendEncoded(kind, group, size, encode)
+}
+
+func (l *Log) appendEncoded(kind Kind, group uint16, size int, encode func(dst []byte) []byte) (lsn uint64) {
+	from := l.beginRecord(kind, group, size)
 	l.buffer = encode(slices.Grow(l.buffer, size+recordAlign))
 	invariant.Assert(len(l.buffer)-from == recordHeader+size, "a payload is not as long as was said")
 	return l.endRecord(from)
@@ -202,8 +247,9 @@ func (l *Log) beginRecord(kind Kind, group uint16, size int) (from int) {
 	if l.position+recordBytes(size) > l.length && l.position > segmentHeader {
 		l.length = min(2*l.length, l.o.SegmentBytes)
 		l.cuts = append(l.cuts, cut{len(l.buffer), l.next, l.length})
-		l.position = segmentHeader
+		l.position, l.segmentFirst = segmentHeader, l.next
 	}
+	l.reserved = false
 	from = len(l.buffer)
 	l.buffer = appendHeader(l.buffer, l.next, kind, group)
 	return from
@@ -213,7 +259,19 @@ func (l *Log) endRecord(from int) (lsn uint64) {
 	lsn = l.next
 	l.next++
 	l.buffer = finish(l.buffer, from)
-	l.position += len(l.buffer) - from
+	record := l.buffer[from:]
+	l.position += len(record)
+	// The atomic stores below wait until the record is in the cache (hyperkv bench --sections targets, at 64 shards).
+	prefetch.Next(l.buffer[len(l.buffer):cap(l.buffer)])
+	if l.staging.mapping != nil {
+		l.stage(lsn, record)
+	}
+	if l.recent.bytesMax > 0 {
+		l.recent.add(record)
+	}
+	if half := l.length / 2; l.position > half && l.position-len(record) <= half && l.o.SpareDue != nil {
+		l.o.SpareDue()
+	}
 	l.appended.Store(lsn)
 	return lsn
 }
@@ -223,6 +281,32 @@ func (l *Log) markNews() {
 	if durable := l.durable.Load(); durable > l.marked {
 		l.mark(durable)
 	}
+}
+
+// MarkIdle marks a log whose records are all durable, where otherwise only the next append would. Without a mark, damage
+// to the last records passes for the torn end of a power loss. The mark needs no sync: see Recorded.
+func (l *Log) MarkIdle() error {
+	l.mu.Lock()
+	last := l.next - 1
+	idle := !l.reserved && l.durable.Load() == last && l.marked < last && l.idleMark.Load() != last
+	if idle {
+		l.idleMark.Store(l.next)
+		l.mark(last)
+	}
+	l.mu.Unlock()
+	if !idle || l.Kept() > last {
+		return nil
+	}
+	return l.Write()
+}
+
+// Recorded is Appended without a mark of MarkIdle at the end.
+func (l *Log) Recorded() uint64 {
+	last := l.Appended()
+	if last > 0 && last == l.idleMark.Load() {
+		return last - 1
+	}
+	return last
 }
 
 // mark records up to where the log is durable.
@@ -267,6 +351,8 @@ func (l *Log) writeUpTo(lsn uint64) error {
 // WriteCopy is Write for somebody who keeps what is written elsewhere, too: it appends the
 // records from first to last to dst, as they stand in the log. It copies nothing, and first
 // is 0, if there is nothing new, or more than most bytes of it.
+//
+// Deprecated: CopyRecent needs no write.
 func (l *Log) WriteCopy(dst []byte, most int) (copied []byte, first, last uint64, err error) {
 	l.writing.Lock()
 	defer l.writing.Unlock()
@@ -330,7 +416,19 @@ func (l *Log) writeBatch() error {
 		b.bytes = nil
 	}
 	b.done = 0
+	l.reuseBatch()
 	return nil
+}
+
+// reuseBatch makes the memory of the written batch the buffer again, so that only one of the two grows large.
+func (l *Log) reuseBatch() {
+	if b := &l.batch; cap(b.bytes) > 0 {
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		if len(l.buffer) == 0 && cap(l.buffer) < cap(b.bytes) {
+			l.buffer, b.bytes = b.bytes, l.buffer
+		}
+	}
 }
 
 // underName is an error about a file that was opened under another name.
@@ -347,6 +445,10 @@ func (l *Log) begin(first uint64, length int) (err error) {
 	if l.ready == nil {
 		if l.ready, err = l.reserve(length, false); err != nil {
 			return err
+		}
+	} else if l.ready.length < length { // it was reserved for an earlier segment
+		if err := l.ready.file.Reserve(int64(length)); err != nil {
+			return fmt.Errorf("reserve a segment of the log: %w", err)
 		}
 	}
 	path := l.path(segmentName(l.o.Shard, first))
@@ -372,7 +474,7 @@ func (l *Log) path(name string) string { return filepath.Join(l.o.Dir, name) }
 // reserve makes a spare segment. Its bytes are zero; when they were also written, a
 // later sync has less to do.
 func (l *Log) reserve(length int, write bool) (*spare, error) {
-	s := &spare{path: l.path(spareName(l.o.Shard, l.spares.Add(1)))}
+	s := &spare{path: l.path(spareName(l.o.Shard, l.spares.Add(1))), length: length}
 	var err error
 	if s.file, err = l.o.Disk.Create(s.path); err != nil {
 		return nil, fmt.Errorf("reserve a segment of the log: %w", err)
@@ -411,9 +513,12 @@ func (l *Log) Prepare() error {
 		return nil
 	}
 	l.mu.Lock()
-	length := min(2*l.length, l.o.SegmentBytes)
+	length, early := min(2*l.length, l.o.SegmentBytes), l.position <= l.length/2
 	l.mu.Unlock()
-	s, err := l.reserve(length, true)
+	if l.o.Compact && early {
+		return nil
+	}
+	s, err := l.reserve(length, !l.o.Compact)
 	if err != nil {
 		return err
 	}
@@ -475,23 +580,34 @@ func (l *Log) breakDown(err error) error {
 // something else holds what they say. The first that stays is durable: see Options.Begun.
 func (l *Log) DropBefore(lsn uint64) error {
 	defer l.reader.release()
-	l.writing.Lock()
-	defer l.writing.Unlock()
-	for len(l.segments) > 1 && l.segments[1].first <= min(lsn, l.durable.Load()) {
-		if err := l.o.Disk.Remove(l.segments[0].path); err != nil {
+	l.dropping.Lock()
+	defer l.dropping.Unlock()
+	for {
+		l.writing.Lock()
+		segments := l.segments[:min(2, len(l.segments))]
+		droppable := len(segments) == 2 && segments[1].first <= min(lsn, l.durable.Load())
+		l.writing.Unlock()
+		if !droppable {
+			return nil
+		}
+		// Unlinking a large file takes long, and writes must not wait for it.
+		if err := l.o.Disk.Remove(segments[0].path); err != nil {
 			return fmt.Errorf("drop a segment of the log: %w", err)
 		}
+		l.writing.Lock()
 		l.segments = l.segments[1:]
+		l.writing.Unlock()
 	}
-	return nil
 }
 
-// Bytes is how much has been written to the segments that there are, without the room that
+// Bytes is how much the segments that there are hold, or will hold after the next Write, without the room that
 // they have to spare.
 func (l *Log) Bytes() int64 {
 	l.writing.Lock()
 	defer l.writing.Unlock()
-	n := l.offset
+	l.mu.Lock()
+	n := l.offset + int64(len(l.batch.bytes)-l.batch.done+len(l.buffer))
+	l.mu.Unlock()
 	for _, s := range l.segments[:len(l.segments)-1] {
 		n += s.used
 	}
@@ -515,12 +631,18 @@ func (l *Log) Close() error {
 		err = l.Sync()
 	}
 	l.Abandon()
+	if err == nil {
+		_ = l.o.Disk.Remove(l.o.stagingPath()) // if it stays, Open finds nothing new in it
+	}
 	return err
 }
 
-// Abandon closes the log as it is: what was not written is lost.
+// Abandon closes the log as it is: what was neither written nor staged is lost.
 func (l *Log) Abandon() {
 	defer l.reader.release()
+	l.mu.Lock()
+	l.staging.close()
+	l.mu.Unlock()
 	l.writing.Lock()
 	defer l.writing.Unlock()
 	for _, f := range append(l.waiting, l.file) {

@@ -30,6 +30,8 @@ type Recovery struct {
 	CutBytes int64
 	// Restored is how many of the records were only in the copies of the options.
 	Restored int
+	// Staged is how many of the records were only in the staging file, as is usual after a kill.
+	Staged int
 	// WriteFailed says that Open was told of writing that has failed before it: what was not synced may be missing.
 	WriteFailed bool
 }
@@ -46,8 +48,36 @@ func Check(o Options, replay func(Record) error, behind func(Record)) (Recovery,
 	s.behind = behind
 	if err = s.run(replay); err == nil {
 		err = s.complete(replay)
+	} else if isDamage(err) && o.AsRepaired {
+		if later := s.complete(replay); later != nil && !isDamage(later) {
+			err = later
+		}
+	}
+	if isDamage(err) && behind != nil {
+		s.showUnwritten()
 	}
 	return s.found, err
+}
+
+func isDamage(err error) bool {
+	_, is := errors.AsType[*DamageError](err)
+	return is
+}
+
+// showUnwritten shows behind the staged records and the copies that lie beyond all that the segments have.
+func (s *scan) showUnwritten() {
+	last := max(s.found.Last, s.found.CutLast)
+	show := func(r Record) error {
+		if r.LSN > last {
+			last = r.LSN
+			s.behind(r)
+		}
+		return nil
+	}
+	for _, r := range s.staged {
+		_ = show(r)
+	}
+	_ = Records(s.o.Copies, show) // as far as they are whole
 }
 
 // Open reads a log, hands its records to replay in their order, and opens it for more.
@@ -95,7 +125,11 @@ type scan struct {
 	behind   func(Record) // may be nil: see Check
 
 	expected uint64   // LSN of the next record
-	restored []Record // that were only in the copies; borrowed from those
+	restored []Record // that were only in the staging file or the copies; borrowed from those
+	// staged are the records of the staging file, if hasStaging says that there is one.
+	staged        []Record
+	hasStaging    bool
+	stagedDurable uint64 // what the last mark among them says
 	// end is where the log ends: in this segment, at this offset. A segment of -1 is
 	// no segment at all.
 	end    int
@@ -104,11 +138,16 @@ type scan struct {
 }
 
 func newScan(o Options) (*scan, error) {
+	// The staging file comes first: if the log is in use, the segments then have whatever the file has lost.
+	staged, hasStaging, err := readStaging(&o)
+	if err != nil {
+		return nil, err
+	}
 	names, err := o.Disk.List(o.Dir)
 	if err != nil {
 		return nil, fmt.Errorf("read the log: %w", err)
 	}
-	s := &scan{o: o, end: -1, expected: o.First}
+	s := &scan{o: o, end: -1, expected: o.First, staged: staged, hasStaging: hasStaging}
 	for _, name := range names {
 		shard, first, ok := parseSegmentName(name)
 		if !ok || shard != o.Shard {
@@ -240,10 +279,13 @@ func (s *scan) record(r Record, replay func(Record) error) error {
 	return nil
 }
 
-// complete takes those of the copies that follow on what the log holds. Whoever has kept them
+// complete takes the staged records, and then the copies, that follow on what the log holds. Whoever has kept the copies
 // knew that all before them was durable: if it is not there, the log is damaged. So it is if it
 // still ends before what the options say.
 func (s *scan) complete(replay func(Record) error) error {
+	if err := s.takeStaged(replay); err != nil {
+		return err
+	}
 	err := Records(s.o.Copies, func(r Record) error {
 		if r.LSN < s.expected {
 			return nil
@@ -258,11 +300,11 @@ func (s *scan) complete(replay func(Record) error) error {
 		s.found.Restored++
 		return nil
 	})
-	switch {
+	switch durable := max(s.o.Durable, s.stagedDurable); {
 	case err == errTorn:
 		return s.damaged("the copy of a record behind its end is not whole")
-	case err == nil && s.expected <= s.o.Durable:
-		return s.damaged(fmt.Sprintf("it ends with record %d, and record %d was durable", s.expected-1, s.o.Durable))
+	case err == nil && s.expected <= durable:
+		return s.damaged(fmt.Sprintf("it ends with record %d, and record %d was durable", s.expected-1, durable))
 	}
 	return err
 }
@@ -354,7 +396,7 @@ func (s *scan) ends(i int, at int64, rest []byte, reason string, certain bool) e
 // open makes a Log of what was read. Whatever is there is durable afterwards.
 func (s *scan) open() (*Log, error) {
 	next := s.expected - uint64(len(s.restored)) // of what the segments hold
-	l := &Log{o: s.o, next: next, marked: s.found.Durable, length: min(segmentBytesFirst, s.o.SegmentBytes)}
+	l := &Log{o: s.o, next: next, marked: s.found.Durable, length: int(s.o.shortest())}
 	l.o.Copies, l.o.Found = nil, nil
 	if err := s.sweep(); err != nil {
 		return nil, err
@@ -399,7 +441,11 @@ func (s *scan) open() (*Log, error) {
 	for _, r := range s.restored {
 		l.append(r.Kind, r.Group, r.Payload)
 	}
-	if err := l.Sync(); err != nil {
+	err := l.Sync()
+	if err == nil && s.hasStaging {
+		err = removeStaging(&s.o)
+	}
+	if err != nil {
 		l.Abandon()
 		return nil, err
 	}

@@ -34,26 +34,59 @@ func (l *Log) Read(at Place) (Record, error) {
 			return Record{}, err
 		}
 	}
-	path := l.segmentOf(at.LSN)
+	return l.reader.record(l.o.Disk, l.segmentOf(at.LSN), at)
+}
+
+// A Reader reads records of a log that is not open, at the places that Check has found. Safe for concurrent use.
+type Reader struct {
+	disk     disk.Disk
+	segments []segment
+	reader   segmentReader
+}
+
+// OpenReader lists the segments of a log, and changes nothing.
+func OpenReader(o Options) (*Reader, error) {
+	s, err := newScan(o.withDefaults())
+	if err != nil {
+		return nil, err
+	}
+	s.close()
+	return &Reader{disk: s.o.Disk, segments: s.segments}, nil
+}
+
+// Read is Log.Read.
+func (r *Reader) Read(at Place) (Record, error) {
+	return r.reader.record(r.disk, pathOf(r.segments, at.LSN), at)
+}
+
+// Close closes the segment that was read last.
+func (r *Reader) Close() { r.reader.release() }
+
+// record reads a record from the segment at path, which is "" if there is none for it.
+func (r *segmentReader) record(d disk.Disk, path string, at Place) (Record, error) {
 	if path == "" {
 		return Record{}, fmt.Errorf("read the log: record %d has been dropped", at.LSN)
 	}
 	p := make([]byte, at.Bytes)
-	if err := l.reader.read(l.o.Disk, path, p, int64(at.offset)); err != nil && err != io.EOF {
+	if err := r.read(d, path, p, int64(at.offset)); err != nil && err != io.EOF {
 		return Record{}, fmt.Errorf("read the log: %w", err)
 	}
-	r, _, v := readRecord(p)
-	if v != good || r.LSN != at.LSN {
+	record, _, v := readRecord(p)
+	if v != good || record.LSN != at.LSN {
 		return Record{}, &DamageError{Path: path, Offset: int64(at.offset), LSN: at.LSN, Reason: "not the record that was written"}
 	}
-	return r, nil
+	return record, nil
 }
 
 func (l *Log) segmentOf(lsn uint64) (path string) {
 	l.writing.Lock()
 	defer l.writing.Unlock()
-	if next := sort.Search(len(l.segments), func(i int) bool { return l.segments[i].first > lsn }); next > 0 {
-		return l.segments[next-1].path
+	return pathOf(l.segments, lsn)
+}
+
+func pathOf(segments []segment, lsn uint64) string {
+	if next := sort.Search(len(segments), func(i int) bool { return segments[i].first > lsn }); next > 0 {
+		return segments[next-1].path
 	}
 	return ""
 }

@@ -102,10 +102,10 @@ func readRecord(p []byte) (r Record, size int, v verdict) {
 	return r, recordBytes(int(length)), good
 }
 
-// errTorn is about a copy that is not what WriteCopy has returned.
+// errTorn is about a copy that is not what CopyRecent has returned.
 var errTorn = errors.New("the copy of a record is not whole")
 
-// Records hands the records of copies, as WriteCopy returns them, to f, and ends with the
+// Records hands the records of copies, as CopyRecent returns them, to f, and ends with the
 // first error of it.
 func Records(copies []byte, f func(Record) error) error {
 	for len(copies) > 0 {

@@ -1,35 +1,30 @@
-"""What the methods of both servers send, and what they make of the replies.
-
-Each function yields a command and is resumed with its reply, or with the error. A list of commands
-is a transaction. Whether the waiting in between blocks or awaits is up to server.py.
-"""
+"""What the methods of both servers send, and what they make of the replies. _steps.py has the form."""
 
 import builtins
-import math
-from collections.abc import Generator, Iterable
-from typing import Any, Literal, TypeVar
+import re
+from collections.abc import Iterable
+from typing import Any, Literal
 
 import redis
 
-T = TypeVar("T")
-Key = str | bytes
-Value = str | bytes | int | float
-Command = tuple[Value, ...]
-Steps = Generator[Command | list[Command], Any, T]
+from . import _crdt_store, _steps
+from ._crdt_value import CRDTValue
+from ._steps import Command, Key, Steps, Value
 
 
 def set(
-    key: Key, value: Value | Iterable[Value], ttl: float | None = None,
+    key: Key, value: Value | Iterable[Value] | CRDTValue, ttl: float | None = None,
     crdt_type: Literal["lww", "orset", "counter"] = "lww",
 ) -> Steps[bool]:
     """Replaces a key, which then lives for ttl seconds, or for ever.
 
     crdt_type says what it becomes, and so how sites merge it: "lww" a string, "orset" a set of the
-    items of value, "counter" an integer for crdt_increment.
+    items of value, "counter" an integer for crdt_increment. A CRDTValue is merged into the stored one.
     """
-    millis = None if ttl is None else _millis(ttl)
-    if millis is not None and millis <= 0:
-        raise ValueError(f"ttl must be above 0 seconds, or None, not {ttl!r}")
+    if isinstance(value, CRDTValue):
+        yield from _crdt_store.set_value(key, value, ttl)
+        return True
+    millis = _steps.ttl_millis(ttl)
     command: Command
     if crdt_type == "lww":
         command = ("SET", key, _value(value))
@@ -56,7 +51,12 @@ def get(key: Key) -> Steps[str | builtins.set[str] | None]:
     except redis.ResponseError as error:
         if not str(error).startswith("WRONGTYPE"):
             raise
-    return builtins.set((yield ("SMEMBERS", key))) or None
+    try:
+        return builtins.set((yield ("SMEMBERS", key))) or None
+    except redis.ResponseError as error:
+        if str(error).startswith("WRONGTYPE"):
+            error.add_note("get() reads strings and sets. A CRDTValue is read with crdt_get(key, its class).")
+        raise
 
 
 def delete(key: Key) -> Steps[bool]:
@@ -77,7 +77,7 @@ def scan(cursor: int = 0, pattern: Key = "*", count: int = 10) -> Steps[tuple[in
 
 def expire(key: Key, ttl: float) -> Steps[bool]:
     """Lets a key live for ttl seconds from now, and says whether it was there. 0 or less removes it."""
-    return bool((yield ("PEXPIRE", key, _millis(ttl))))
+    return bool((yield ("PEXPIRE", key, _steps.millis(ttl))))
 
 
 def ttl(key: Key) -> Steps[float | None]:
@@ -116,17 +116,16 @@ def crdt_decrement(key: Key, amount: int = 1) -> Steps[int]:
     return int((yield ("DECRBY", key, _integer(amount))))
 
 
-# The server adds the time of day and needs the sum in 64 bits. It would refuse more only after a
-# transaction has written the key.
-_SECONDS_MAX = 10**15
-
-
-def _millis(seconds: float) -> int:
-    if isinstance(seconds, bool) or not isinstance(seconds, (int, float)):
-        raise TypeError(f"ttl is a number of seconds, not {type(seconds).__name__}")
-    if not abs(seconds) <= _SECONDS_MAX:
-        raise ValueError(f"a ttl of {seconds!r} seconds is out of range")
-    return math.ceil(seconds * 1000)
+def crdt_value(key: Key) -> Steps[Any]:
+    """What a key shows: a counter as int, a string, the members of a set, value() of a type of kvstore.crdt, or None."""
+    try:
+        value = yield from get(key)
+    except redis.ResponseError as error:
+        if not str(error).startswith("WRONGTYPE"):
+            raise
+    else:
+        return int(value) if isinstance(value, str) and re.fullmatch(r"0|-?[1-9][0-9]{0,39}", value) else value
+    return (yield from _crdt_store.shipped_value(key))
 
 
 def _value(value: object) -> Value:

@@ -1,5 +1,6 @@
 """A server from its start, or the attaching to it, to its stop. Everything here blocks."""
 
+import contextlib
 import os
 import threading
 import urllib.parse
@@ -9,6 +10,7 @@ import redis
 
 from . import stats
 from ._process import Process, ServerError, free_port
+from ._storage_thread import hosting
 from ._subscribers import Subscribers
 from .config import HyperKVConfig
 
@@ -33,12 +35,16 @@ class Link:
     ) -> None:
         self.options = _OPTIONS | options
         self.process: Process | None = None
+        self._backend = contextlib.ExitStack()  # a StorageBackend is served until the server has stopped
         if isinstance(target, str):
             self.url = target
         else:
             variables = target.environment()
-            self.process = _start(variables, timeout, cancelled)
-            self.url = "unix://" + urllib.parse.quote(self.process.socket)
+            with self._backend:
+                variables |= self._backend.enter_context(hosting(target.storage_backend, timeout, cancelled))
+                self.process = process = _start(variables, timeout, cancelled)
+                self._backend = self._backend.pop_all()
+            self.url = "unix://" + urllib.parse.quote(process.socket)
             if password := (os.environ | variables).get("HYPERKV_AUTH_PASSWORD"):
                 self.options.setdefault("password", password)
         try:
@@ -50,7 +56,8 @@ class Link:
             self.client.ping()
         except BaseException:
             if self.process:
-                self.process.stop(timeout)
+                with self._backend:
+                    self.process.stop(timeout)
             raise
 
     def info(self) -> stats.Info:
@@ -61,7 +68,8 @@ class Link:
             self.client.connection_pool.disconnect()
         finally:
             if self.process:
-                self.process.stop(timeout)
+                with self._backend:
+                    self.process.stop(timeout)
 
 
 def _start(variables: dict[str, str], timeout: float, cancelled: threading.Event) -> Process:

@@ -3,6 +3,7 @@
 import atexit
 import collections
 import contextlib
+import importlib.metadata
 import logging
 import os
 import pathlib
@@ -34,17 +35,37 @@ class ServerError(RuntimeError):
 
 
 def find_binary() -> str:
-    """The hyperkv that KVSTORE_BINARY names, or that of the checkout around the package, or that on PATH."""
+    """The hyperkv to run.
+
+    It is the first of: the program that KVSTORE_BINARY names, bin/hyperkv of the checkout around the package, the
+    server that was installed with the package, and the hyperkv on PATH.
+    """
     if named := os.environ.get("KVSTORE_BINARY"):
         if found := shutil.which(named):
             return found
         raise ServerError(f"KVSTORE_BINARY is {named!r}, which is no program")
-    above = pathlib.Path(__file__).resolve().parent.parent.parent
-    if (above / "cmd/hyperkv").is_dir() and (found := shutil.which(f"{above}/bin/hyperkv")):
+    site = pathlib.Path(__file__).resolve().parent.parent
+    if (site.parent / "cmd/hyperkv").is_dir() and (found := shutil.which(f"{site.parent}/bin/hyperkv")):
         return found
-    if found := shutil.which("hyperkv"):
+    if found := _installed_binary(site) or shutil.which("hyperkv"):
         return found
     raise ServerError("there is no hyperkv on PATH: install it, or name it in KVSTORE_BINARY")
+
+
+def _installed_binary(site: pathlib.Path) -> str | None:
+    """The server from the wheel that installed the package in the folder site. The wheel's RECORD says where it is."""
+    for distribution in importlib.metadata.distributions(name="hyperkv-kvstore"):
+        files = {file.name: pathlib.Path(file.locate()) for file in distribution.files or []}
+        home = pathlib.Path(str(distribution.locate_file("")))
+        if (link := files.get("hyperkv_kvstore.pth")) and link.is_file():  # an editable install
+            home = pathlib.Path(os.fsdecode(link.read_bytes().removesuffix(b"\n")))
+        if home.resolve() != site:
+            continue
+        # "pip install --target" moves the scripts to bin inside the target, and leaves the RECORD as it was.
+        for path in (site / "bin/hyperkv", files.get("hyperkv")):
+            if path and (found := shutil.which(path)):
+                return os.path.realpath(found)
+    return None
 
 
 def free_port() -> int:

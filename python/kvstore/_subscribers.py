@@ -7,13 +7,21 @@ import threading
 import time
 from collections.abc import Callable, Iterable
 from concurrent.futures import Future
-from typing import Any
+from typing import Any, NamedTuple
 
 import redis
 
 log = logging.getLogger("kvstore")
 
 Handler = Callable[[str, str], object]
+
+
+class _Topic(NamedTuple):
+    """A channel or a pattern. The two are separate subscriptions even if they are spelled alike."""
+
+    name: str
+    is_pattern: bool
+
 
 _POLL_SECONDS = 0.05  # how long a change may wait for a thread that has no messages
 _RETRY_SECONDS = 0.5  # between attempts to connect again
@@ -32,10 +40,10 @@ class Subscribers:
         self._lock = threading.Lock()  # guards _all, and the channels of each
         self._all: dict[str, _Subscriber] = {}
 
-    def subscribe(self, client_id: str, channels: Iterable[str], handler: Handler) -> bool:
-        names = _names(channels)
+    def subscribe(self, client_id: str, channels: Iterable[str], handler: Handler, patterns: bool = False) -> bool:
+        names = _topics(channels, patterns)
         if not names:
-            raise ValueError("there is no channel to subscribe to")
+            raise ValueError(f"there is no {'pattern' if patterns else 'channel'} to subscribe to")
         with self._lock:
             if client_id not in self._all:
                 self._all[client_id] = _Subscriber(client_id, self._new_connection())
@@ -46,12 +54,15 @@ class Subscribers:
         try:
             subscriber.wait(done)
         except BaseException:
-            self._leave(client_id, new)
+            self._leave(client_id, new.__contains__)
             raise
         return True
 
-    def unsubscribe(self, client_id: str, channels: Iterable[str] | None) -> bool:
-        left = self._leave(client_id, None if channels is None else _names(channels))
+    def unsubscribe(self, client_id: str, channels: Iterable[str] | None, patterns: bool = False) -> bool:
+        if channels is None:
+            left = self._leave(client_id, lambda topic: topic.is_pattern == patterns)
+        else:
+            left = self._leave(client_id, set(_topics(channels, patterns)).__contains__)
         if left is None:
             return False
         subscriber, done = left
@@ -60,18 +71,18 @@ class Subscribers:
 
     def close(self) -> None:
         """Returns when what was published before has been handled."""
-        for subscriber, done in filter(None, [self._leave(name, None) for name in list(self._all)]):
+        for subscriber, done in filter(None, [self._leave(name, lambda _: True) for name in list(self._all)]):
             try:
                 subscriber.wait(done)
             except (TimeoutError, redis.RedisError) as error:
                 log.warning("subscriber %r may have missed messages: %s", subscriber.name, error)
 
-    def _leave(self, client_id: str, channels: Iterable[str] | None) -> tuple["_Subscriber", Future[None]] | None:
+    def _leave(self, client_id: str, leaving: Callable[[_Topic], bool]) -> tuple["_Subscriber", Future[None]] | None:
         with self._lock:
             subscriber = self._all.get(client_id)
             if subscriber is None:
                 return None
-            names = subscriber.channels.intersection(subscriber.channels if channels is None else channels)
+            names = set(filter(leaving, subscriber.channels))
             if not names:
                 return None
             subscriber.channels -= names
@@ -82,12 +93,12 @@ class Subscribers:
             return subscriber, done
 
 
-def _names(channels: Iterable[str]) -> list[str]:
+def _topics(channels: Iterable[str], patterns: bool) -> list[_Topic]:
     names = [channels] if isinstance(channels, str) else list(channels)
     for name in names:
         if not isinstance(name, str):
             raise TypeError(f"a channel is str, not {type(name).__name__}")
-    return names
+    return [_Topic(name, patterns) for name in names]
 
 
 class _Subscriber:
@@ -99,15 +110,15 @@ class _Subscriber:
 
     def __init__(self, name: str, connection: Any) -> None:
         self.name = name
-        self.channels: set[str] = set()  # as they will be after all changes
+        self.channels: set[_Topic] = set()  # as they will be after all changes
         self._connection = connection
-        self._handlers: dict[str, Handler] = {}
-        self._changes: queue.SimpleQueue[tuple[list[str], Handler | None, Future[None]] | None] = queue.SimpleQueue()
+        self._handlers: dict[_Topic, Handler] = {}
+        self._changes: queue.SimpleQueue[tuple[list[_Topic], Handler | None, Future[None]] | None] = queue.SimpleQueue()
         self._lost = False
         self._heard = time.monotonic()
         threading.Thread(target=self._run, name=f"kvstore-subscriber-{name}", daemon=True).start()
 
-    def change(self, channels: list[str], handler: Handler | None) -> Future[None]:
+    def change(self, channels: list[_Topic], handler: Handler | None) -> Future[None]:
         """Subscribes, or without a handler unsubscribes."""
         done: Future[None] = Future()
         if handler is None and _handling.get() is self:  # a handler that leaves is not called again
@@ -151,7 +162,7 @@ class _Subscriber:
             except Exception as error:
                 done.set_exception(error)
 
-    def _apply(self, channels: list[str], handler: Handler | None) -> None:
+    def _apply(self, channels: list[_Topic], handler: Handler | None) -> None:
         try:
             if handler is not None:
                 self._handlers.update(dict.fromkeys(channels, handler))
@@ -189,13 +200,14 @@ class _Subscriber:
         self._lost = True
         self._connection.disconnect()
 
-    def _exchange(self, command: str, channels: list[str]) -> None:
+    def _exchange(self, command: str, channels: list[_Topic]) -> None:
         """Handles messages until the server has answered for each channel, and raises its last refusal."""
         refusal = None
         for channel in channels:  # one by one: of several, the server may refuse each, or all at once
-            self._connection.send_command(command, channel)
+            sent = "P" + command if channel.is_pattern else command
+            self._connection.send_command(sent, channel.name)
             try:
-                while self._receive() != command.lower():
+                while self._receive() != sent.lower():
                     pass
             except redis.ResponseError as error:
                 refusal = error
@@ -206,9 +218,10 @@ class _Subscriber:
     def _receive(self) -> str:
         kind, *rest = self._connection.read_response()
         self._heard = time.monotonic()
-        if kind == "message" and (handler := self._handlers.get(rest[0])):
+        if kind in ("message", "pmessage") and (handler := self._handlers.get(_Topic(rest[0], kind == "pmessage"))):
+            channel, message = rest[-2:]
             try:
-                handler(*rest)
+                handler(channel, message)
             except Exception:
-                log.exception("the handler of subscriber %r has failed on channel %r", self.name, rest[0])
+                log.exception("the handler of subscriber %r has failed on channel %r", self.name, channel)
         return str(kind)

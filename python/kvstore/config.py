@@ -5,6 +5,8 @@ import os
 import re
 from dataclasses import dataclass, field, fields
 
+from .storage import StorageBackend
+
 Path = str | os.PathLike[str]
 Setting = str | int | float | bool | os.PathLike[str]
 
@@ -32,7 +34,8 @@ class HyperKVConfig:
     port: int | None = None
     """0 is any free port: see the server's attribute port."""
     data_dir: Path | None = None
-    storage_backend: str | None = None
+    storage_backend: str | StorageBackend | None = None
+    """The name of one of the server's backends, or an object that keeps the data."""
     max_memory: int | str | None = None
     """Bytes, or a text such as "2GB"."""
     eviction_policy: str | None = None
@@ -73,6 +76,10 @@ class HyperKVConfig:
         """The settings as variables: unlike a command line, these are hidden from other users."""
         given = {f.name: getattr(self, f.name) for f in fields(self) if f.name != "settings"}
         given["config"] = given.pop("config_file")
+        if isinstance(self.storage_backend, StorageBackend):
+            given["storage_backend"] = "external"
+        elif isinstance(self.storage_backend, type):
+            raise TypeError(f"storage_backend is an instance of a StorageBackend, not the class {self.storage_backend.__name__}")
         variables: dict[str, str] = {}
         for name, value in [*given.items(), *self.settings.items()]:
             if value is None:

@@ -4,16 +4,17 @@ import asyncio
 import contextlib
 import inspect
 import threading
+import time
 from collections.abc import Callable, Coroutine, Iterable
 from typing import Any, Concatenate, ParamSpec, Self, TypeVar
 
 import redis
 import redis.asyncio
 
-from . import _commands, stats
-from ._commands import Command, Steps
+from . import _commands, _crdt_store, stats
 from ._link import Link
 from ._process import ServerError
+from ._steps import Command, Pause, Steps
 from ._subscribers import Handler
 from .config import HyperKVConfig
 
@@ -49,6 +50,11 @@ class _Server:
     def get_info(self) -> stats.Info:
         """Asks the server how it is, and blocks until it answers."""
         return self._linked().info()
+
+    def get_stats(self) -> dict[str, Any]:
+        """get_info(), with the counters of its "stats" at the top level too."""
+        info = self.get_info()
+        return {**info, **info["stats"]}
 
     def is_running(self) -> bool:
         """True from start() to stop(), unless a server that was started here has ended by itself."""
@@ -110,7 +116,11 @@ def _blocking(command: Callable[P, Steps[T]]) -> Callable[Concatenate["SyncHyper
             step = next(steps)
             while True:
                 try:
-                    reply = _send(self.client, step)
+                    if isinstance(step, Pause):
+                        time.sleep(step.seconds)
+                        reply = None
+                    else:
+                        reply = _send(self.client, step)
                 except redis.ResponseError as error:
                     step = steps.throw(error)
                 else:
@@ -129,8 +139,12 @@ def _awaited(command: Callable[P, Steps[T]]) -> Callable[Concatenate["HyperKVSer
             step = next(steps)
             while True:
                 try:
-                    # Before 4.5.4, redis-py hands the reply to a cancelled command to the next one.
-                    reply = await asyncio.shield(_send(self.client, step))
+                    if isinstance(step, Pause):
+                        await asyncio.sleep(step.seconds)
+                        reply = None
+                    else:
+                        # Before 4.5.4, redis-py hands the reply to a cancelled command to the next one.
+                        reply = await asyncio.shield(_send(self.client, step))
                 except redis.ResponseError as error:
                     step = steps.throw(error)
                 else:
@@ -140,6 +154,29 @@ def _awaited(command: Callable[P, Steps[T]]) -> Callable[Concatenate["HyperKVSer
             return result
 
     return _named_as(command, method)
+
+
+def _plain(callback: Handler) -> Handler:
+    if not callable(callback) or inspect.iscoroutinefunction(callback):
+        raise TypeError("callback must be a plain function; HyperKVServer also takes async ones")
+    return callback
+
+
+def _in_this_loop(callback: Handler) -> Handler:
+    """A handler for a subscriber's thread, which runs the callback in the current event loop and waits for it."""
+    if not callable(callback):
+        raise TypeError(f"callback must be a function, not {type(callback).__name__}")
+    loop = asyncio.get_running_loop()
+
+    async def call(channel: str, message: str) -> None:
+        if inspect.isawaitable(result := callback(channel, message)):
+            await result
+
+    def handle(channel: str, message: str) -> None:
+        if not loop.is_closed():
+            asyncio.run_coroutine_threadsafe(call(channel, message), loop).result()
+
+    return handle
 
 
 class SyncHyperKVServer(_Server):
@@ -170,13 +207,19 @@ class SyncHyperKVServer(_Server):
 
     def subscribe(self, client_id: str, channels: Iterable[str], callback: Handler) -> bool:
         """Has callback(channel, message) called for each message from now on, in the subscriber's own thread."""
-        if not callable(callback) or inspect.iscoroutinefunction(callback):
-            raise TypeError("callback must be a plain function; HyperKVServer also takes async ones")
-        return self._linked().subscribers.subscribe(client_id, channels, callback)
+        return self._linked().subscribers.subscribe(client_id, channels, _plain(callback))
+
+    def psubscribe(self, client_id: str, patterns: Iterable[str], callback: Handler) -> bool:
+        """subscribe() for all channels that match a glob pattern, such as "news.*". The callback gets the channel."""
+        return self._linked().subscribers.subscribe(client_id, patterns, _plain(callback), patterns=True)
 
     def unsubscribe(self, client_id: str, channels: Iterable[str] | None = None) -> bool:
         """Leaves these channels, or all, after what was published before. Says whether there were any."""
         return self._linked().subscribers.unsubscribe(client_id, channels)
+
+    def punsubscribe(self, client_id: str, patterns: Iterable[str] | None = None) -> bool:
+        """unsubscribe() for patterns. Each of the two leaves the other's subscriptions alone."""
+        return self._linked().subscribers.unsubscribe(client_id, patterns, patterns=True)
 
     set = _blocking(_commands.set)
     get = _blocking(_commands.get)
@@ -191,6 +234,10 @@ class SyncHyperKVServer(_Server):
     crdt_contains = _blocking(_commands.crdt_contains)
     crdt_increment = _blocking(_commands.crdt_increment)
     crdt_decrement = _blocking(_commands.crdt_decrement)
+    crdt_value = _blocking(_commands.crdt_value)
+    crdt_get = _blocking(_crdt_store.crdt_get)
+    crdt_merge = _blocking(_crdt_store.crdt_merge)
+    crdt_update = _blocking(_crdt_store.crdt_update)
 
 
 class HyperKVServer(_Server):
@@ -241,23 +288,21 @@ class HyperKVServer(_Server):
 
     async def subscribe(self, client_id: str, channels: Iterable[str], callback: Handler) -> bool:
         """Has callback(channel, message) called in this event loop, and awaited, for each message from now on."""
-        if not callable(callback):
-            raise TypeError(f"callback must be a function, not {type(callback).__name__}")
-        loop = asyncio.get_running_loop()
+        handler = _in_this_loop(callback)
+        return await asyncio.to_thread(self._linked().subscribers.subscribe, client_id, channels, handler)
 
-        async def call(channel: str, message: str) -> None:
-            if inspect.isawaitable(result := callback(channel, message)):
-                await result
-
-        def handle(channel: str, message: str) -> None:
-            if not loop.is_closed():
-                asyncio.run_coroutine_threadsafe(call(channel, message), loop).result()
-
-        return await asyncio.to_thread(self._linked().subscribers.subscribe, client_id, channels, handle)
+    async def psubscribe(self, client_id: str, patterns: Iterable[str], callback: Handler) -> bool:
+        """subscribe() for all channels that match a glob pattern, such as "news.*". The callback gets the channel."""
+        handler = _in_this_loop(callback)
+        return await asyncio.to_thread(self._linked().subscribers.subscribe, client_id, patterns, handler, patterns=True)
 
     async def unsubscribe(self, client_id: str, channels: Iterable[str] | None = None) -> bool:
         """Leaves these channels, or all, after what was published before. Says whether there were any."""
         return await asyncio.to_thread(self._linked().subscribers.unsubscribe, client_id, channels)
+
+    async def punsubscribe(self, client_id: str, patterns: Iterable[str] | None = None) -> bool:
+        """unsubscribe() for patterns. Each of the two leaves the other's subscriptions alone."""
+        return await asyncio.to_thread(self._linked().subscribers.unsubscribe, client_id, patterns, patterns=True)
 
     set = _awaited(_commands.set)
     get = _awaited(_commands.get)
@@ -272,3 +317,7 @@ class HyperKVServer(_Server):
     crdt_contains = _awaited(_commands.crdt_contains)
     crdt_increment = _awaited(_commands.crdt_increment)
     crdt_decrement = _awaited(_commands.crdt_decrement)
+    crdt_value = _awaited(_commands.crdt_value)
+    crdt_get = _awaited(_crdt_store.crdt_get)
+    crdt_merge = _awaited(_crdt_store.crdt_merge)
+    crdt_update = _awaited(_crdt_store.crdt_update)

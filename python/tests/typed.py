@@ -2,7 +2,7 @@
 
 from typing import assert_type
 
-from kvstore import HyperKVConfig, HyperKVServer, SyncHyperKVServer
+from kvstore import HyperKVConfig, HyperKVServer, ORSet, SyncHyperKVServer
 
 
 async def awaited(server: HyperKVServer) -> None:
@@ -20,3 +20,10 @@ def blocking() -> None:
         assert_type(server.ttl("k"), float | None)
         server.expire("k", "soon")  # type: ignore[arg-type]
     HyperKVConfig(prot=1)  # type: ignore[call-arg]
+
+
+async def merging(server: HyperKVServer, other: SyncHyperKVServer) -> None:
+    assert_type(await server.crdt_get("k", ORSet), ORSet | None)
+    assert_type(other.crdt_update("k", ORSet, lambda tags: tags.add("x")), ORSet)
+    assert_type(other.crdt_merge("k", ORSet()), ORSet)
+    other.crdt_get("k", int)  # type: ignore[type-var]

@@ -60,6 +60,18 @@ func (e *Encoder) Vector(v Vector) {
 type Decoder struct {
 	rest   []byte
 	failed bool
+	// sites, unless it is nil, renumbers what is read: site n becomes sites[n-1].
+	sites []Site
+}
+
+func (d *Decoder) renumber(site Site) Site {
+	if d.sites == nil || site == 0 {
+		return site
+	}
+	if d.Require(int(site) <= len(d.sites)); d.failed {
+		return 0
+	}
+	return d.sites[site-1]
 }
 
 // Require says that the bytes are malformed unless something holds.
@@ -100,7 +112,7 @@ func (d *Decoder) Text() (s string) {
 
 // Dot reads one.
 func (d *Decoder) Dot() Dot {
-	site := Site(d.Number(math.MaxUint8))
+	site := d.renumber(Site(d.Number(math.MaxUint8)))
 	if site == 0 {
 		return Settled
 	}
@@ -121,7 +133,7 @@ func (d *Decoder) Vector() (v Vector) {
 }
 
 func (d *Decoder) site() Site {
-	site := Site(d.Number(math.MaxUint8))
+	site := d.renumber(Site(d.Number(math.MaxUint8)))
 	d.Require(site != 0)
 	return site
 }
@@ -140,14 +152,14 @@ func marshal[M message[M]](m M) ([]byte, error) {
 }
 
 // unmarshal leaves a message as it is if the bytes are not one.
-func unmarshal[M message[M]](p []byte, to *M) error {
+func unmarshal[M message[M]](p []byte, to *M, sites ...Site) error {
 	if len(p) > 0 && p[0] > formatVersion {
 		return fmt.Errorf("crdt: data of version %d, and this program reads up to %d", p[0], formatVersion)
 	}
 	if len(p) < 2 || p[0] != formatVersion || p[1] != (*to).letter() {
 		return ErrMalformed
 	}
-	d := Decoder{rest: p[2:]}
+	d := Decoder{rest: p[2:], sites: sites}
 	m := (*to).decode(&d)
 	if d.failed || len(d.rest) > 0 {
 		return ErrMalformed

@@ -1,6 +1,9 @@
 package crdt
 
-import "math"
+import (
+	"errors"
+	"math"
+)
 
 // How deltas, states, reports and replicas are written. They have no checksum: that is for who stores or sends them.
 
@@ -27,6 +30,22 @@ func (s State[V]) MarshalBinary() ([]byte, error) { return marshal(s) }
 
 // UnmarshalBinary implements encoding.BinaryUnmarshaler.
 func (s *State[V]) UnmarshalBinary(p []byte) error { return unmarshal(p, s) }
+
+// UnmarshalRenumbered is UnmarshalBinary for a state whose sites have other numbers here: site n becomes sites[n-1].
+// The new numbers must ascend, so that every order within the state is kept. The IDs of a Stream stay as they are.
+func (s *State[V]) UnmarshalRenumbered(p []byte, sites []Site) error {
+	if len(sites) == 0 || sites[0] == 0 {
+		return errRenumbering
+	}
+	for i := 1; i < len(sites); i++ {
+		if sites[i] <= sites[i-1] {
+			return errRenumbering
+		}
+	}
+	return unmarshal(p, s, sites...)
+}
+
+var errRenumbering = errors.New("crdt: the new site numbers must ascend, from 1 or more")
 
 func (State[V]) letter() byte { return 's' }
 

@@ -36,6 +36,15 @@ func (p position) valid() bool {
 	return p != "" && len(p)%stepBytes == 0
 }
 
+// renumbered is the position with the site numbers that a decoder assigns.
+func (p position) renumbered(d *Decoder) position {
+	steps := []byte(p)
+	for at := stepBytes - 1; at < len(steps); at += stepBytes {
+		steps[at] = byte(d.renumber(Site(steps[at])))
+	}
+	return position(steps)
+}
+
 // between returns so many positions of a site between two others, in their order.
 func between(left, right position, site Site, count int) []position {
 	prefix, first, stride := room(left, right, uint64(count))

@@ -77,5 +77,13 @@ func (s Sequence) Encode(e *Encoder) { s.elements.Encode(e) }
 
 // Decode implements Value.
 func (Sequence) Decode(d *Decoder) Sequence {
-	return Sequence{decodeMap[Register](d, func(key string) bool { return position(key).valid() })}
+	read := decodeMap[Register](d, func(key string) bool { return position(key).valid() })
+	if d.sites == nil || d.failed {
+		return Sequence{read}
+	}
+	elements := Map[Register]{replaces: read.replaces}
+	for key, element := range read.root.all {
+		elements = elements.With(string(position(key).renumbered(d)), element)
+	}
+	return Sequence{elements}
 }

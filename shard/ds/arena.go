@@ -209,11 +209,11 @@ func (a *Arena) allocLarge(n, room int) Ref {
 	if ok {
 		l.room = kept
 	} else {
-		addr, ok = pages.tryAlloc(l.room)
+		addr, ok = pages.tryAlloc(l.room, dense)
 	}
 	if !ok {
 		l.room = runBytes(l.front + uintptr(n))
-		addr = pages.alloc(l.room)
+		addr = pages.alloc(l.room, dense)
 	}
 	l.addr, l.charged = addr, l.pages(n)
 	if end := l.front + l.charged; residentMax.Load() > 0 && l.room <= runBytesMax {
@@ -265,7 +265,7 @@ func (a *Arena) resizeLarge(ref Ref, n, m int) {
 	case l.front+uintptr(m) > l.room:
 		if !a.Grow(ref, n, m) {
 			fresh := runBytes(l.front + uintptr(m))
-			a.moveLarge(l, n, pages.alloc(fresh), fresh)
+			a.moveLarge(l, n, pages.alloc(fresh, dense), fresh)
 		}
 	case end < had:
 		discardMemory(l.addr+end, had-end)

@@ -159,7 +159,7 @@ func TestRuns(t *testing.T) {
 	for range 5000 {
 		if len(runs) == 0 || r.IntN(5) < 3 && len(runs) < 300 {
 			n := uintptr(1 + r.IntN(1<<uint(10+r.IntN(13))))
-			addr := p.alloc(n)
+			addr := p.alloc(n, r.IntN(2) == 0)
 			b := unsafe.Slice((*byte)(pointer(addr)), n)
 			if b[0] != 0 || b[n-1] != 0 {
 				t.Fatal("a run is not zeroed")
@@ -183,7 +183,12 @@ func TestRuns(t *testing.T) {
 	for _, a := range runs {
 		p.releaseNow(freed{a.addr, runBytes(a.n), a.n > runBytesMax})
 	}
-	if p.mapped.Load() != 0 || len(p.regions) != 0 {
-		t.Fatalf("%d bytes and %d regions are left", p.mapped.Load(), len(p.regions))
+	if p.mapped.Load() != 0 || p.sparse != 0 {
+		t.Fatalf("%d bytes are left, %d of them sparse", p.mapped.Load(), p.sparse)
 	}
+	testkit.Eventually(t, "no region is left", func() bool { // makeHuge keeps the one that it works on
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		return len(p.regions) == 0
+	})
 }

@@ -1,9 +1,10 @@
 // Package ds holds the memory that the dataset lives in, outside the Go heap.
 //
-// The collector neither sees nor scans what is stored here, so its work does
-// not grow with the data, every byte is counted, and memory that empties goes
-// back to the operating system at once instead of at the next collection; that
-// of a large object waits a moment for another one (kept.go).
+// Keys, values and indexes live in mapped arenas. The garbage collector sees a few objects per shard, whatever the
+// number of keys, so its work does not grow with the data. Every byte is counted, and memory that empties goes back to
+// the operating system at once instead of at the next collection. Only the memory of a large object waits a moment for
+// reuse (kept.go). The price is that bytes which come out of the keyspace are borrowed, and valid only until the next
+// mutation.
 //
 //	PageSource   one per process: address space in regions of 64 MiB, handed
 //	    │        out in runs of 64 KiB; a run given back costs no memory
@@ -30,5 +31,10 @@
 // outlive a call, because the collector must not meet pointers to memory that
 // is not its own; and nothing in an arena ever points into the Go heap.
 //
-// Start with Arena.Alloc and Arena.At in arena.go.
+// Small size classes stay out of transparent huge pages. Each size class of each database of each shard has a partly
+// used slab, and a huge page would make all of that slab resident. A class gets slabs in huge pages once it holds four
+// slabs' worth of objects (slab.go).
+//
+// Start with Arena.Alloc and Arena.At in arena.go. reserve.go sets memory aside, so that a change that has begun cannot
+// fail. undo.go copies an object before its first change, so that a script can be rolled back.
 package ds

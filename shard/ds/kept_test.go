@@ -20,7 +20,7 @@ func TestKeptRuns(t *testing.T) {
 	// f frees an object of one size and asks for another.
 	f := func(size, n, room uintptr, reused bool) {
 		t.Helper()
-		addr := p.alloc(size)
+		addr := p.alloc(size, dense)
 		fill(addr, size)
 		p.keep(addr, size, size)
 		again, length, ok := p.reuse(n, runBytes(room))
@@ -53,7 +53,7 @@ func TestKeptRuns(t *testing.T) {
 	f(keptBytesMax+1, keptBytesMax, keptBytesMax, false)
 
 	for range 30 {
-		p.keep(p.alloc(5*mb), 5*mb, 5*mb)
+		p.keep(p.alloc(5*mb, dense), 5*mb, 5*mb)
 		if p.kept.bytes > keptBytesMax {
 			t.Fatalf("%d bytes are kept", p.kept.bytes)
 		}

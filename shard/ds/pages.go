@@ -31,7 +31,7 @@ const (
 	// lasts, so there is a pause of hugeEvery between two. Once it holds
 	// hugeTouchFromBytes, a chunk is a huge page from the first touch on: that
 	// copies nothing, and the little that may be resident before it is used does
-	// not matter then.
+	// not matter then. Sparse regions get no huge pages, and count towards neither threshold.
 	chunkBytes         = 2 << 20
 	unitsPerChunk      = chunkBytes / unitBytes
 	hugeFromBytes      = 8 << 20
@@ -62,6 +62,7 @@ type pageSource struct {
 
 	mu      sync.Mutex // guards what follows, and what it points to
 	regions []*region  // by base
+	sparse  int64      // bytes of mapped that lie in sparse regions
 	full    []chunk    // to be made huge pages
 	making  bool       // a goroutine is at it
 	leaving []freed    // to be given back to the system
@@ -96,7 +97,17 @@ type region struct {
 	prepared  uint32
 	preparing bool
 	advised   bool // the system was asked for huge pages here
+	density   density
 }
+
+// A density says how much of a run is likely to be touched. A huge page makes all of its runs
+// resident, so each region serves one density, and only dense regions get huge pages.
+type density bool
+
+const (
+	dense  density = false
+	sparse density = true
+)
 
 // MappedBytes returns the address space that the arenas of the process hold,
 // an upper bound of the memory they occupy.
@@ -113,8 +124,8 @@ func runBytes(n uintptr) uintptr {
 func roundUp(n, grain uintptr) uintptr { return (n + grain - 1) &^ (grain - 1) }
 
 // alloc returns the address of a run of zeroed pages with room for n bytes.
-func (p *pageSource) alloc(n uintptr) uintptr {
-	if addr, ok := p.tryAlloc(n); ok {
+func (p *pageSource) alloc(n uintptr, d density) uintptr {
+	if addr, ok := p.tryAlloc(n, d); ok {
 		return addr
 	}
 	// Nobody has asked before, or for too little: what is left to the Go heap has to do.
@@ -126,13 +137,11 @@ func (p *pageSource) alloc(n uintptr) uintptr {
 	r := newRegion(mustMap(regionBytes, chunkBytes))
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.add(r)
-	units := int(run / unitBytes)
-	return p.handOut(r, r.take(units), units)
+	return p.takeFromNew(r, int(run/unitBytes), d)
 }
 
 // tryAlloc is alloc for one who can do without.
-func (p *pageSource) tryAlloc(n uintptr) (addr uintptr, ok bool) {
+func (p *pageSource) tryAlloc(n uintptr, d density) (addr uintptr, ok bool) {
 	run := runBytes(n)
 	if n > runBytesMax {
 		if addr, ok = p.mapRun(run); ok {
@@ -143,31 +152,50 @@ func (p *pageSource) tryAlloc(n uintptr) (addr uintptr, ok bool) {
 	units := int(run / unitBytes)
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	if addr, ok = p.take(units, d); ok {
+		return addr, true
+	}
+	if base, ok := mapLeaving(regionBytes, chunkBytes); ok {
+		return p.takeFromNew(newRegion(base), units, d), true
+	}
+	// The system refuses addresses. Ready and Reserve have counted on the free units of every region.
+	if addr, ok = p.take(units, !d); ok {
+		return addr, true
+	}
+	if r := p.reservedRegion(); r != nil {
+		return p.takeFromNew(r, units, d), true
+	}
+	return 0, false
+}
+
+// take hands out a run from the first region of a density that has room. The caller holds the lock.
+func (p *pageSource) take(units int, d density) (addr uintptr, ok bool) {
 	for _, r := range p.regions {
-		if r.free >= units {
+		if r.density == d && r.free >= units {
 			if at := r.take(units); at >= 0 {
 				return p.handOut(r, at, units), true
 			}
 		}
 	}
-	r := p.mapRegion()
-	if r == nil {
-		return 0, false
-	}
-	p.add(r)
-	return p.handOut(r, r.take(units), units), true
+	return 0, false
 }
 
-// add lets a region be used. The caller holds the lock.
-func (p *pageSource) add(r *region) {
+// takeFromNew adds an empty region and hands out its first run. The caller holds the lock.
+func (p *pageSource) takeFromNew(r *region, units int, d density) uintptr {
+	r.density = d
 	at, _ := p.find(r.base)
 	p.regions = slices.Insert(p.regions, at, r)
+	return p.handOut(r, r.take(units), units)
 }
 
 // handOut returns the address of units that were taken. The caller holds the lock.
 func (p *pageSource) handOut(r *region, at, units int) uintptr {
 	p.mapped.Add(int64(units * unitBytes))
-	p.prepare(r, at, units)
+	if r.density == sparse {
+		p.sparse += int64(units * unitBytes)
+	} else {
+		p.prepare(r, at, units)
+	}
 	return r.base + uintptr(at)*unitBytes
 }
 
@@ -187,7 +215,7 @@ func newRegion(base uintptr) *region {
 // caller holds the lock.
 func (p *pageSource) prepare(r *region, at, units int) {
 	last := (at + units - 1) / unitsPerChunk
-	mapped := p.mapped.Load()
+	mapped := p.mapped.Load() - p.sparse
 	if noHugePages.Load() {
 		return
 	}
@@ -315,6 +343,9 @@ func (p *pageSource) releaseNow(gone freed) {
 	r := p.regions[at]
 	first, units := int(gone.addr-r.base)/unitBytes, int(gone.bytes/unitBytes)
 	r.give(first, units)
+	if r.density == sparse {
+		p.sparse -= int64(gone.bytes)
+	}
 	if residentMax.Load() > 0 {
 		r.keepHoles(first, units)
 	}

@@ -27,6 +27,7 @@ func mapMemory(n, align uintptr) (uintptr, error) {
 	// makeHuge and adviseHuge ask for them where they pay. Advice: a kernel
 	// without them refuses it.
 	adviseSmall(uintptr(p), n)
+	interleave(uintptr(p), n)
 	return uintptr(p), nil
 }
 

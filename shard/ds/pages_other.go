@@ -47,3 +47,5 @@ func makeHuge(_, _ uintptr)   {}
 func adviseHuge(_, _ uintptr) {}
 
 func adviseSmall(addr, n uintptr) {}
+
+func hasMemoryPolicy() bool { return false }

@@ -1,11 +1,11 @@
-//go:build amd64 || arm64
-
 package ds
 
-import "unsafe"
+import (
+	"unsafe"
+
+	"hyperkv/internal/prefetch"
+)
 
 // Prefetch asks for the cache lines of n bytes at p, at least one, and does not wait
 // for them. Unlike a read it holds up nothing, so many of them overlap.
-//
-//go:noescape
-func Prefetch(p unsafe.Pointer, n int)
+func Prefetch(p unsafe.Pointer, n int) { prefetch.Lines(p, n) }

@@ -3,6 +3,8 @@ package ds
 import (
 	"slices"
 	"unsafe"
+
+	"hyperkv/internal/longcopy"
 )
 
 // The system may refuse memory: where a process may have only so many addresses
@@ -115,12 +117,9 @@ func mapLeaving(n, align uintptr) (addr uintptr, ok bool) {
 	return addr, true
 }
 
-// mapRegion returns a region that nobody uses, nil if there is none. The caller holds the
-// lock.
-func (p *pageSource) mapRegion() *region {
-	if base, ok := mapLeaving(regionBytes, chunkBytes); ok {
-		return newRegion(base)
-	}
+// reservedRegion returns a region that Reserve or Ready has set aside, nil if there is none. The
+// caller holds the lock.
+func (p *pageSource) reservedRegion() *region {
 	if base, ok := p.takeHeld(regionBytes, chunkBytes); ok {
 		return newRegion(base)
 	}
@@ -161,7 +160,7 @@ func (a *Arena) growTo(l *largeObject, n int, room uintptr) bool {
 			}
 		}
 	}
-	addr, ok := pages.tryAlloc(room)
+	addr, ok := pages.tryAlloc(room, dense)
 	if ok {
 		a.moveLarge(l, n, addr, room)
 	}
@@ -170,7 +169,7 @@ func (a *Arena) growTo(l *largeObject, n int, room uintptr) bool {
 
 // moveLarge gives a large object of n bytes other memory.
 func (a *Arena) moveLarge(l *largeObject, n int, addr, room uintptr) {
-	copy(unsafe.Slice((*byte)(pointer(addr+l.front)), n), unsafe.Slice((*byte)(pointer(l.addr+l.front)), n))
+	longcopy.Copy(unsafe.Slice((*byte)(pointer(addr+l.front)), n), unsafe.Slice((*byte)(pointer(l.addr+l.front)), n))
 	pages.release(l.addr, l.room)
 	a.stats.Mapped += int64(room) - int64(l.room)
 	l.addr, l.room = addr, room

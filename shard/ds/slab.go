@@ -14,6 +14,11 @@ const (
 	slotsMin     = 8
 	slabGrowth   = 8 // a new slab has about an eighth of the slots there are
 
+	// denseFromSlabs is how many times the size of a new slab its class must hold before the slab may
+	// lie in a huge page, where its untouched slots are resident too. Every class of every database of
+	// every shard has a partly used slab, and most of these classes stay small.
+	denseFromSlabs = 4
+
 	// warmBytesMax bounds the memory an emptied slab may keep because the next
 	// allocation of its class is likely to come soon. One slab per class.
 	warmBytesMax = 64 << 10
@@ -62,11 +67,13 @@ func headerBytes(slots uint32) uintptr {
 	return roundUp(uintptr(32+(slots+63)/64*8), 64)
 }
 
-// slotsFor returns how many slots of size bytes the next slab of a class gets.
+// slotsFor returns how many slots of size bytes the next slab of a class gets. The slots and their
+// map fill whole units, because in a huge page the rest of a unit is resident too.
 func slotsFor(size int, capacity uint64) uint32 {
 	bytes := int(min(capacity*uint64(size)/slabGrowth, uint64(WithinLimit(slabBytesMax, slabsPerLimit))))
 	bytes = max(bytes/unitBytes*unitBytes, slabBytesMin, int(roundUp(uintptr(slotsMin*size)+headerBytes(slotsMin), unitBytes)))
-	slots := uint32(min(slotsMax, bytes/size))
+	bytes = min(bytes, slotsMax*size) // whole units, since size is a multiple of classStep
+	slots := uint32(bytes / size)
 	for headerBytes(slots)+uintptr(slots)*uintptr(size) > uintptr(bytes) {
 		slots--
 	}
@@ -179,6 +186,10 @@ func (a *Arena) newSlab(classNumber int) uint32 {
 	size := classBytes(classNumber)
 	slots := slotsFor(size, a.classes[classNumber].capacity)
 	run := headerBytes(slots) + uintptr(slots)*uintptr(size)
+	d := dense
+	if a.classes[classNumber].capacity < denseFromSlabs*uint64(slots) {
+		d = sparse
+	}
 	number := a.spare
 	if number != 0 {
 		a.spare = a.details[number].next
@@ -191,7 +202,7 @@ func (a *Arena) newSlab(classNumber int) uint32 {
 		a.slabs, a.details = append(a.slabs, slab{}), append(a.details, slabDetail{})
 	}
 	s := &a.slabs[number]
-	*s = slab{base: pages.alloc(run) + headerBytes(slots), size: uint32(size), slots: slots}
+	*s = slab{base: pages.alloc(run, d) + headerBytes(slots), size: uint32(size), slots: slots}
 	a.details[number] = slabDetail{class: uint8(classNumber), bin: binNone, run: uint32(run)}
 	a.stats.Mapped += int64(runBytes(run))
 	a.stats.Touched += int64(headerBytes(slots))

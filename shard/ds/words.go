@@ -11,7 +11,7 @@ func NewWords(n int) []uint64 {
 	if n < wordsInHeap {
 		return make([]uint64, n)
 	}
-	return unsafe.Slice((*uint64)(pointer(pages.alloc(uintptr(n)*8))), n)
+	return unsafe.Slice((*uint64)(pointer(pages.alloc(uintptr(n)*8, dense))), n)
 }
 
 // FreeWords gives back what NewWords returned.

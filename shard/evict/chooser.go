@@ -1,6 +1,7 @@
 package evict
 
 import (
+	"iter"
 	"math"
 	"math/rand/v2"
 
@@ -19,6 +20,12 @@ type Chooser struct {
 	Spared    func(database int, e keyspace.Entry) bool
 	fruitless int // keys that were spared in a row
 
+	// Forgets is for a chooser of a part of the shard's keys. Such a chooser keeps no ghosts, and leaves the shared clock alone.
+	Forgets bool
+
+	// Existing, unless it is nil, yields the numbers of the databases that are not nil.
+	Existing iter.Seq[int]
+
 	// What the last survey has found.
 	victims   []candidate // the worst first
 	threshold int64
@@ -26,6 +33,7 @@ type Chooser struct {
 
 	seen       []keyspace.Candidate // memory for surveys
 	candidates []candidate
+	numbers    []int
 
 	ghosts  ghosts
 	balance balance
@@ -61,6 +69,8 @@ func (c *Chooser) Use(word uint32, read bool, now int64) uint32 {
 			return word // it is still being made, as by HSET and EXPIRE
 		}
 		return wordOf(tick, reusedBit)
+	case LRM:
+		return word // a write command that looks at a key may leave the key as it is
 	}
 	return uint32(tick) & wordMask
 }
@@ -158,6 +168,9 @@ func (c *Chooser) confirm(was *candidate) (v Victim, ok bool) {
 }
 
 func (c *Chooser) remember(hash uint64, word uint32) {
+	if c.Forgets {
+		return
+	}
 	c.ghosts.add(hash, word)
 	if c.rules.Order == LFU {
 		if ticks := c.fading.evicted(word, c.keys, c.shards); ticks > 0 {

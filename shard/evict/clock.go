@@ -35,17 +35,23 @@ func newClock(lead int64) *clock {
 func (c *clock) hurry(second int64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if marks := *c.marks.Load(); len(marks) == 0 || marks[len(marks)-1].second < second {
-		kept := make([]mark, 0, len(marks)+1)
-		for i, m := range marks {
-			if i == 0 || (m.second-kept[len(kept)-1].second)*markSpacing >= second-m.second {
-				kept = append(kept, m)
-			}
-		}
-		kept = append(kept, mark{second, c.lead.Load()})
-		c.marks.Store(&kept)
-	}
+	marks := withMark(*c.marks.Load(), mark{second, c.lead.Load()})
+	c.marks.Store(&marks)
 	c.lead.Add(1)
+}
+
+// withMark returns a thinned copy of marks that ends in next, or marks itself if next's second has a mark already.
+func withMark(marks []mark, next mark) []mark {
+	if len(marks) > 0 && marks[len(marks)-1].second >= next.second {
+		return marks
+	}
+	kept := make([]mark, 0, len(marks)+1)
+	for i, m := range marks {
+		if i == 0 || (m.second-kept[len(kept)-1].second)*markSpacing >= next.second-m.second {
+			kept = append(kept, m)
+		}
+	}
+	return append(kept, next)
 }
 
 // leadBefore is the lead up to mark i, which may be one that is still to come.

@@ -4,6 +4,7 @@
 // earlier the point, the lower the key's rank, and the sooner it goes.
 //
 //	LRU, random, TTL   the tick of the last use
+//	LRM                the tick of the last change
 //	ARC                the same; the lowest bit says that the key was used again
 //	LFU                the tick at which its uses, which fade, will count as one; the same bit
 //
@@ -11,8 +12,12 @@
 //	                                            │  a survey ranks a few hundred keys
 //	                 ghosts ◄── Chooser.Take ◄── the worst of them
 //
-// There is no list or heap of keys. ARC and LFU remember keys that have gone, their ghosts, in a
-// table of fixed size, and learn from those that come back.
+// Every policy uses the same clock, so ranks compare across shards. Reads change the access word too, which is why
+// eviction is not a shard.Observer.
 //
-// Start with Rules in rules.go, then Chooser in chooser.go.
+// There is no list or heap of keys. ARC and LFU remember keys that have gone, their ghosts, in a table of fixed size,
+// and learn from those that come back.
+//
+// Start with Rules in rules.go, then Chooser in chooser.go. survey.go samples keys and picks the victims, and
+// shard/eviction.go deletes them.
 package evict

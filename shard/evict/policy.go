@@ -13,9 +13,10 @@ const (
 	ARC
 	Random
 	TTL
+	LRM // least recently modified: LRU in which reads are no use of a key
 )
 
-var orderNames = [...]string{LRU: "lru", LFU: "lfu", ARC: "arc", Random: "random", TTL: "ttl"}
+var orderNames = [...]string{LRU: "lru", LFU: "lfu", ARC: "arc", Random: "random", TTL: "ttl", LRM: "lrm"}
 
 // A Policy is a value of maxmemory-policy.
 type Policy struct {
@@ -26,7 +27,7 @@ type Policy struct {
 // PolicyNamed is the policy that String gives the name, and noeviction for any other.
 func PolicyNamed(name string) Policy {
 	keys, order, _ := strings.Cut(name, "-")
-	for o := LRU; o <= TTL; o++ {
+	for o := LRU; o <= LRM; o++ {
 		if orderNames[o] == order {
 			return Policy{o, keys == "volatile"}
 		}

@@ -44,6 +44,13 @@ func (r *Rules) With(s Settings, now int64) *Rules {
 		tick += usesMax
 	}
 	next.clock = newClock(tick - next.wallTick(now))
+	// The marks outlast LFU, so that keys have their idle times back afterwards. A key that was used under LFU
+	// then counts as idle since LFU began, at most.
+	marks := *r.clock.marks.Load()
+	if r.Order != LFU {
+		marks = withMark(marks, mark{now / 1000, r.clock.lead.Load()})
+	}
+	next.clock.marks.Store(&marks)
 	return next
 }
 
@@ -95,7 +102,7 @@ func (r *Rules) Usage(word uint32, now int64) Usage {
 		return Usage{-1, r.Frequency(word, now)}
 	case r.Order == ARC && word&reusedBit != 0:
 		return Usage{r.Idle(word, now), firstFrequency + 1}
-	case r.Order == ARC, r.Order == LRU:
+	case r.Order == ARC, r.Order == LRU, r.Order == LRM:
 		return Usage{r.Idle(word, now), -1}
 	}
 	return Usage{-1, -1}

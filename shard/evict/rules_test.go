@@ -114,9 +114,13 @@ func TestAnotherPolicy(t *testing.T) {
 	if got := lfu.Frequency(lru.Word(start), start); got != 0 {
 		t.Errorf("a key that was never counted has %d", got)
 	}
-	hot, _ := lfu.WordFor(evict.Usage{Frequency: 255}, start)
-	back := lfu.With(settings("allkeys-lru"), start)
-	if a, b, c := back.Idle(back.Word(start), start), back.Idle(hot, start), back.Idle(lfu.Word(start), start); a != 0 || a >= b || b >= c {
+	const later = start + 24*60*minute
+	hot, _ := lfu.WordFor(evict.Usage{Frequency: 255}, later)
+	back := lfu.With(settings("allkeys-lru"), later)
+	if got := back.Idle(lru.Word(start-minute), later); got != (24*60+1)*60 {
+		t.Errorf("a key that was last used a minute before a day of LFU is idle for %d s", got)
+	}
+	if a, b, c := back.Idle(back.Word(later), later), back.Idle(hot, later), back.Idle(lfu.Word(later), later); a != 0 || a >= b || b >= c {
 		t.Errorf("a new key, a hot and a cold one are idle for %d, %d and %d s", a, b, c)
 	}
 }

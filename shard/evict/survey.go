@@ -129,18 +129,32 @@ func (c *Chooser) draw(all []candidate, n int) {
 // below is a random number from 0 up to n.
 func (c *Chooser) below(n int) int { return int(c.chance.Uint64() % uint64(n)) }
 
+// listDatabases fills numbers with the databases that may have keys.
+func (c *Chooser) listDatabases() {
+	c.numbers = c.numbers[:0]
+	if c.Existing != nil {
+		c.numbers = slices.AppendSeq(c.numbers, c.Existing)
+		return
+	}
+	for number := range c.databases {
+		c.numbers = append(c.numbers, number)
+	}
+}
+
 // gather ranks keys of all databases, of each by its share.
 func (c *Chooser) gather(now int64) []candidate {
+	c.listDatabases()
 	c.keys = 0
-	for _, db := range c.databases {
-		c.keys += c.rules.evictable(db)
+	for _, number := range c.numbers {
+		c.keys += c.rules.evictable(c.databases[number])
 	}
 	if c.keys == 0 {
 		return nil
 	}
 	all, tick := c.candidates[:0], c.rules.tick(now)
 	due := int64(c.below(c.keys)) // what rounding has left, so that small databases come up, too
-	for number, db := range c.databases {
+	for _, number := range c.numbers {
+		db := c.databases[number]
 		if due += int64(c.rules.evictable(db)) * surveyKeys; due < int64(c.keys) {
 			continue
 		}

@@ -146,6 +146,27 @@ func (d *DB) PrefetchBucket(hash uint64) {
 // lies in two cache lines more often than in one.
 const recordNearBytes = 48
 
+// likelyRecord is the first record with the fingerprint of a hash, at home or as a guest of the next bucket; 0 if there is none.
+func (s segment) likelyRecord(hash uint64) ds.Ref {
+	home := s.home(hash & tagMask)
+	k, pattern := s.bucket(home), hash&0xff*everyByte
+	if m := k.matchLow(pattern); m != 0 {
+		return k.refs[lowSlot(m)]
+	}
+	if m := k.matchHigh(pattern); m != 0 {
+		return k.refs[highSlot(m)]
+	}
+	if k.meta&lentFlag != 0 {
+		next := s.bucket(s.after(home))
+		for i := slotsPerBucket - next.guests(); i < slotsPerBucket; i++ {
+			if next.prints[i] == uint8(hash) {
+				return next.refs[i]
+			}
+		}
+	}
+	return 0
+}
+
 // PrefetchRecord asks for the record that Find would most likely look at, the
 // second stage of a burst, and says whether there is one.
 func (d *DB) PrefetchRecord(hash uint64) bool {
@@ -154,14 +175,7 @@ func (d *DB) PrefetchRecord(hash uint64) bool {
 		return false
 	}
 	s := x.at(hash)
-	k := s.bucket(s.home(hash & tagMask))
-	pattern := hash & 0xff * everyByte
-	ref := ds.Ref(0)
-	if m := k.matchLow(pattern); m != 0 {
-		ref = k.refs[lowSlot(m)]
-	} else if m := k.matchHigh(pattern); m != 0 {
-		ref = k.refs[highSlot(m)]
-	}
+	ref := s.likelyRecord(hash)
 	if ref == 0 {
 		ds.Prefetch(ds.Pointer(s.address()), 1) // the header counts a new key
 		return false

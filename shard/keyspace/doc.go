@@ -18,4 +18,12 @@
 //
 // DESIGN.md beside this file draws the layouts and gives the measurements.
 // Start with Find in db.go, then put.go.
+//
+//	record.go, bucket.go  the layout of a key and of the index; package object lays out collections
+//	deadlines.go          the order in which keys expire
+//	scan.go               the cursor of SCAN within one database
+//	cut.go                the bit of each record that says whether a snapshot has taken it
+//	text.go               a copy-on-write view of a long string, for a snapshot
+//	undo.go               copies of records, so that a script can be rolled back
+//	stub.go               the record of a value that is only on disk
 package keyspace

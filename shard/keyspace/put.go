@@ -4,6 +4,7 @@ import (
 	"strconv"
 
 	"hyperkv/internal/invariant"
+	"hyperkv/internal/longcopy"
 	"hyperkv/shard/ds"
 	"hyperkv/shard/object"
 )
@@ -38,7 +39,7 @@ func (c *content) write(r record, offset int) {
 		}
 		return
 	}
-	copy(r.bytes(offset+varintBytes(len(c.bytes)), len(c.bytes)), c.bytes)
+	longcopy.Copy(r.bytes(offset+varintBytes(len(c.bytes)), len(c.bytes)), c.bytes)
 	r.putVarint(offset, len(c.bytes))
 }
 
@@ -245,9 +246,9 @@ func (d *DB) resize(hash uint64, e Entry, n int) (Entry, []byte) {
 		copy(fr.bytes(offset, keyLength), r.key())
 		offset = fr.putVarint(offset+keyLength, n)
 		value := fr.bytes(offset, n)
-		copy(value, old)
+		longcopy.Copy(value, old)
 		if n > had {
-			clear(value[had:])
+			longcopy.Clear(value[had:])
 		}
 		d.succeed(hash, e, fresh, at, at)
 		return fresh, value
@@ -257,7 +258,7 @@ func (d *DB) resize(hash uint64, e Entry, n int) (Entry, []byte) {
 	start := valueOffset + varintBytes(n)
 	if n < had && !isInt {
 		// Shorten before the memory behind the new end goes.
-		copy(r.bytes(start, n), old[:n])
+		longcopy.Copy(r.bytes(start, n), old[:n])
 		r.putVarint(valueOffset, n)
 		d.records.Resize(e.ref, was, size)
 	} else {
@@ -267,14 +268,14 @@ func (d *DB) resize(hash uint64, e Entry, n int) (Entry, []byte) {
 		if !isInt {
 			old = r.bytes(valueOffset+varintBytes(had), had)
 		}
-		copy(r.bytes(start, n), old[:min(had, n)])
+		longcopy.Copy(r.bytes(start, n), old[:min(had, n)])
 		r.putVarint(valueOffset, n)
 	}
 	*r.byteAt(0) = kind
 	*r.byteAt(1) = form.flags() | members | d.cut
 	value := r.bytes(start, n)
 	if n > had {
-		clear(value[had:])
+		longcopy.Clear(value[had:])
 	}
 	return e, value
 }

@@ -47,6 +47,19 @@ func (d *DB) Scan(cursor uint64, visit func(Entry)) (next uint64) {
 	return next
 }
 
+// ScanProgress estimates which part of a database lies before a cursor, from 0 to 1. Keys are spread evenly over places
+// and tags.
+func ScanProgress(cursor uint64) float64 {
+	if cursor&cursorCrowd != 0 {
+		return 1
+	}
+	cursor &= cursorCrowd - 1
+	depth := cursor >> cursorTagBits & (1<<depthBits - 1)
+	place := float64(cursor>>(cursorTagBits+depthBits)) / (1 << prefixBits)
+	inSegment := float64(cursor&tagMask) / (1 << cursorTagBits)
+	return min(place+inSegment/float64(uint64(1)<<depth), 1)
+}
+
 func (d *DB) scan(x *index, cursor uint64, visit func(Entry)) (next uint64) {
 	if len(x.directory) == 0 {
 		return 0

@@ -215,14 +215,18 @@ func (d *DB) Discard(t object.Type, loose object.Home) {
 // for one who reads it. What is left reads as a string, and is about to be deleted or
 // replaced. DiscardRemains has to follow.
 func (d *DB) Withhold(e Entry) (remains object.Remains) {
+	remains, _ = object.Release(e.r.typ(), e.r.encoding(), e.Root(), &d.nodes)
+	d.retypeAsString(e)
+	return remains
+}
+
+// retypeAsString makes the record of a collection read as a string. The collection's trees are the caller's affair.
+func (d *DB) retypeAsString(e Entry) {
 	if at := e.r.memberDeadline(); at != 0 {
 		d.removeMembers(at, e)
 	}
-	v := d.Value(0, e)
-	remains, _ = object.Release(v.Type(), v.Encoding(), v.Root(), &d.nodes)
 	*e.r.byteAt(1) &^= flagMembers
 	e.r.setKind(object.String, object.Raw)
-	return remains
 }
 
 // DiscardRemains lets Sweep free what Withhold has returned.
@@ -234,7 +238,9 @@ func (d *DB) DiscardPart(r object.Remains) { d.parts = append(d.parts, r) }
 // release frees what the collection of e keeps outside its record, or, if that is
 // much, leaves it to Sweep.
 func (d *DB) release(e Entry) {
-	if remains := d.Withhold(e); remains.Free(releaseLeaves) {
+	if !object.HasTrees(e.r.typ(), e.r.encoding()) {
+		d.retypeAsString(e)
+	} else if remains := d.Withhold(e); remains.Free(releaseLeaves) {
 		d.DiscardRemains(remains)
 	}
 }

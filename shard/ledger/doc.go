@@ -1,16 +1,22 @@
-// Package ledger is what a site notes about changes that other sites may not have seen, and how two such notes
-// are joined. It knows no shards, no commands and no sockets.
+// Package ledger is the CRDT metadata of active-active replication: what a site records about changes that other sites
+// may not have seen, and how two such records are joined. The package knows no shards, no commands and no sockets.
 //
-// What can be changed by itself is a Place: a string, a deadline, a member of a collection. A change has a Dot, and
-// leaves a Write or a Run with that dot. A site's Vector says which dots it has seen, so a site that has seen a dot
-// and does not have it has replaced it. Sites send each other places as they are now, and not the changes: what
-// waits for a site that is away is bounded by the data, and any site can pass on what it has of a third.
+// A Place is a multi-value register for one thing that can change by itself: a string, a deadline, or a member of a
+// collection. A change has a unique ID, its Dot, and leaves a Write or a counter's Run with that dot. A site's version
+// Vector says which dots the site has seen, so a site that has seen a dot and does not have it has replaced it.
 //
-// When a place is behind the Horizon, it is no more than what it shows, and its note goes.
+// Sites send each other the current state of places, not operations. So the data bounds what waits for a site that is
+// away, and any site can pass on what it has of a third site. A removal leaves a tombstone. When a place is behind the
+// Horizon, it is causally stable ("settled"): it is no more than the value that it shows, and its metadata is
+// garbage-collected. Package crdt says why it is not enough that all sites have seen a dot.
 //
-// The rules are those of package crdt. That one has whole values in the Go heap, and sites that never forget a
-// change of their own. Here a place is joined by itself in borrowed memory, and a Writer may have lost its last
+// Each start of a site writes under another writer ID, a "life" of the site (dot.go), because the site may have lost
+// changes that it had already sent. So a site that starts need not wait for the others, and its lost changes come back
+// like the changes of any other writer.
+//
+// The rules are those of package crdt. That package has whole values in the Go heap, and sites that never forget a
+// change of their own. Here each place is joined by itself in borrowed memory, and a Writer may have lost its last
 // changes.
 //
-// Start with Place in place.go. dot.go and horizon.go say who has seen what; encoding.go has the bytes.
+// Start with Place in place.go. dot.go and horizon.go say which site has seen what; encoding.go has the bytes.
 package ledger

@@ -1,6 +1,10 @@
 package object
 
-import "slices"
+import (
+	"slices"
+
+	"hyperkv/internal/longcopy"
+)
 
 // A Batch collects members of a hash or a set that has become large, and puts them into it
 // together: in the order of their hashes and leaf by full leaf, where one after the other each
@@ -46,7 +50,7 @@ func (b *Batch) Add(member, value []byte, deadline int64) {
 func (b *Batch) room(hash uint32, size int) []byte {
 	last := len(b.kept) - 1
 	if last < 0 || cap(b.kept[last])-len(b.kept[last]) < size {
-		b.kept = append(b.kept, make([]byte, 0, max(size, batchChunk)))
+		b.kept = append(b.kept, longcopy.Make(max(size, batchChunk)))
 		last++
 	}
 	chunk := b.kept[last]
@@ -64,6 +68,15 @@ func (b *Batch) member(i batchItem) Element {
 	return e
 }
 
+// Abandon ends a batch, if one is begun, without its members. The collection is then only good for being released,
+// which it is not before: Add changes the tree of deadlines, and leaves the root behind.
+func (b *Batch) Abandon() {
+	if b.Begun() {
+		b.dict.save()
+	}
+	*b = Batch{}
+}
+
 // End puts the members into the collection, or tells that one of them is there twice: then the
 // collection is only good for being released.
 func (b *Batch) End() (twice bool) {
@@ -72,7 +85,7 @@ func (b *Batch) End() (twice bool) {
 	for c := old.First(); c.Valid(); c.Next() {
 		for leaf := old.Leaf(c.Leaf()); len(leaf) > 0; {
 			it, size := d.unpack(leaf)
-			copy(b.room(it.hash, size), leaf)
+			longcopy.Copy(b.room(it.hash, size), leaf)
 			leaf = leaf[size:]
 		}
 	}
@@ -89,7 +102,7 @@ func (b *Batch) End() (twice bool) {
 		for _, i := range b.items {
 			p := b.item(i)
 			p = p[:d.itemLen(p)]
-			copy(leaves.room(len(p)), p)
+			longcopy.Copy(leaves.room(len(p)), p)
 		}
 		leaves.flush()
 		freeTree(&old)

@@ -69,10 +69,15 @@ func newDict(h Home, values bool) dict {
 }
 
 // loadDict reads the state of the dict that is in the home.
-func loadDict(h Home, values bool) dict {
-	d := dict{home: h, values: values}
-	d.members, d.deadlines = loadTrees(h, h.Root())
+func loadDict(h Home, values bool) (d dict) {
+	d.load(h, values)
 	return d
+}
+
+// load is loadDict into a zero dict.
+func (d *dict) load(h Home, values bool) {
+	d.home, d.values = h, values
+	loadTrees(h, h.Root(), &d.members, &d.deadlines)
 }
 
 // save writes the state back to the home.

@@ -3,7 +3,7 @@
 // laid out in memory.
 //
 // A collection has a root, which is the value part of its key's record. A small one is
-// packed into the root. The root of a large one leads to one or two trees in an arena:
+// packed into the root. The root of a large one leads to trees in an arena:
 //
 //	type          small, packed into the root      large, in trees
 //	list          listpack                         quicklist    by position
@@ -19,6 +19,11 @@
 // A node counts what is below it, so that items are found by their rank, too. The order of a
 // tree by hash or by score depends on what is in the collection, and not on how it came to be:
 // it is the same on every replica.
+//
+// That table is the one in layout.go, where each type has a row. Whatever frees, copies, moves, stores or
+// snapshots a collection reads the row, and names no type. A leaf may have trees of its own, as
+// the groups of a stream do: nested.go. What a type means to files and to other servers is declared in
+// engine/internal/datatype.
 //
 // # Packed into the root
 //
@@ -36,6 +41,9 @@
 // an integer has. A list then says where its first element begins, and behind each element how
 // long that is. When one field of a hash has a deadline, all have either 01 and a deadline before
 // them, or 00. A score that is no integer has its own forms: f7 0f is 15 with one decimal.
+//
+// A packed value has no spare room beyond its slot, so it moves when it outgrows the slot. Reserving half as much again
+// saves no time that can be measured, and costs small hashes a fifth more memory (BenchmarkBursts in engine/embedded).
 //
 // # In the leaves of trees
 //
@@ -64,10 +72,10 @@
 // A large collection is read, copied and freed in slices, and commands change it between
 // them. Its trees tell its Hold what they are about to change. That is for
 //
-//	Past       the collection as it was at one moment, for a snapshot
-//	Twin       a copy that is being made, for RENAME, MOVE and COPY
-//	Marks      what has to be stored again, at the next checkpoint
-//	Remains    trees that no collection has any more, until they are freed
+//	Past       a copy-on-write view of the collection at one moment, for a snapshot (past.go)
+//	Twin       a staged copy for RENAME, MOVE and COPY: only the nodes and leaves that change are copied again (twin.go)
+//	Marks      the dirty leaves of a value over 64 KiB on disk, which the next checkpoint stores (marks.go)
+//	Remains    lazy-free items: trees that no collection has any more
 //
 // Commands can be undone in the same way: see undo.go.
 //
@@ -75,8 +83,13 @@
 //
 // # Where to start
 //
-// Start with Home in home.go, which is what a collection needs from its key, and Element in
+// Start with Home in home.go, which is what a collection needs from its key, Layout in layout.go and Element in
 // element.go. Then read the type of your choice: list.go, set.go, hash.go, zset.go or
 // stream.go. For large ones, read Tree in tree.go and orderedleaf.go before dict.go, which is
 // that of sets and hashes, and zset_large.go.
+//
+//	details.go        tells an observer of each member that is about to change, with its old value
+//	dictdeadlines.go  the order in which the members of a set or the fields of a hash expire
+//	setmerge.go       how SINTER, SUNION and SDIFF walk sets
+//	path.go           prefetching the nodes on the way to a member, before commands run
 package object

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"strconv"
 
+	"hyperkv/internal/longcopy"
 	"hyperkv/resp"
 )
 
@@ -192,7 +193,7 @@ func (e Element) Pack(p []byte) int {
 	default:
 		p[0] = pack32BitText
 		binary.LittleEndian.PutUint32(p[1:], uint32(n))
-		return 5 + copy(p[5:], e.text)
+		return 5 + longcopy.Copy(p[5:], e.text)
 	}
 }
 
@@ -200,10 +201,9 @@ func (e Element) Pack(p []byte) int {
 func (e Element) AppendPacked(dst []byte) []byte {
 	n, size := len(dst), e.PackedSize()
 	if cap(dst)-n < size {
-		dst = append(dst, make([]byte, size)...)
-	} else {
-		dst = dst[:n+size]
+		dst = longcopy.Grow(dst, size)
 	}
+	dst = dst[:n+size]
 	e.Pack(dst[n:])
 	return dst
 }

@@ -64,12 +64,18 @@ func PackHash(l *Limits, pairs [][]byte) (root []byte, ok bool) {
 const packAtOnceMax = 64
 
 // HashOf is the hash whose home is h, at the time now in Unix milliseconds.
-func HashOf(h Home, l *Limits, now int64) HashView {
-	hash := HashView{home: h, limits: l, now: now}
-	if h.Encoding() == Hashtable {
-		hash.dict = loadDict(h, true)
-	}
+func HashOf(h Home, l *Limits, now int64) (hash HashView) {
+	hash.Open(h, l, now)
 	return hash
+}
+
+// Open is HashOf without a copy of the view.
+func (h *HashView) Open(home Home, l *Limits, now int64) {
+	*h = HashView{}
+	h.home, h.limits, h.now = home, l, now
+	if home.Encoding() == Hashtable {
+		h.dict.load(home, true)
+	}
 }
 
 func (h *HashView) large() bool { return h.dict.home != nil }

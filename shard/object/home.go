@@ -47,7 +47,9 @@ type Limits struct {
 	// -2 for 8 KiB, up to -5 for 64 KiB.
 	ListListpackSize                   int
 	StreamNodeBytes, StreamNodeEntries int
-	HLLSparseBytes                     int
+	// StreamIDMPSeconds and StreamIDMPSize are the IdempotencyLimits of a stream that has none of its own.
+	StreamIDMPSeconds, StreamIDMPSize int
+	HLLSparseBytes                    int
 }
 
 // DefaultLimits are Redis' defaults.
@@ -57,59 +59,37 @@ var DefaultLimits = Limits{
 	ZSetListpackEntries: 128, ZSetListpackValue: 64,
 	ListListpackSize: -2,
 	StreamNodeBytes:  4096, StreamNodeEntries: 100,
+	StreamIDMPSeconds: 100, StreamIDMPSize: 100,
 	HLLSparseBytes: 3000,
 }
 
 // packedBytesMax bounds the root of a packed collection whatever the limits say.
 const packedBytesMax = 1 << 28
 
-// treesOf is how many tree states the root of a value begins with. All that a
-// value keeps in the arena of nodes hangs on these.
-func treesOf(t Type, e Encoding) int {
-	switch {
-	case t == List && e == Quicklist:
-		return 1
-	case (t == Hash || t == Set) && e == Hashtable:
-		return 2 // members, deadlines
-	case t == ZSet && e == Skiplist:
-		return 2 // by score, by member
-	case t == Stream:
-		return streamTrees
-	}
-	return 0
-}
-
 // Remains is what is left to free of a collection whose record is gone.
 type Remains struct {
-	trees [treesMax]Tree
-	count int
-	nodes *ds.Arena
-	kind  Type
+	trees  [treesMax]Tree
+	leaves [treesMax]leafKind // of each tree
+	count  int
 }
-
-const treesMax = 2
 
 // Release takes everything that a value keeps in the arena away from its root,
 // which is not used any more. any is false when there is nothing.
 func Release(t Type, e Encoding, root []byte, nodes *ds.Arena) (r Remains, any bool) {
-	r.count, r.nodes, r.kind = treesOf(t, e), nodes, t
+	r.count = treesOf(t, e)
 	for i := range r.count {
-		r.trees[i] = LoadTree(nodes, root[i*TreeStateBytes:])
+		r.trees[i], r.leaves[i] = LoadTree(nodes, root[i*TreeStateBytes:]), leavesOf(t, i)
 	}
 	return r, r.count > 0
 }
 
 // Free frees up to budget leaves and tells whether there are more.
 func (r *Remains) Free(budget int) (more bool) {
-	for r.count > 0 {
+	for ; r.count > 0; r.count-- {
 		t := &r.trees[r.count-1]
-		if r.kind == Stream && r.count == streamTrees {
-			budget = freeGroups(t, budget)
-		}
-		if budget = t.freeSome(budget); t.depth > 0 {
+		if budget = t.freeNested(r.leaves[r.count-1], budget); t.depth > 0 {
 			return true
 		}
-		r.count--
 	}
 	return false
 }
@@ -118,32 +98,19 @@ func (r *Remains) Free(budget int) (more bool) {
 // whose nodes are in another arena or the same, copies of its own of all that.
 func Copied(t Type, e Encoding, root []byte, nodes, from *ds.Arena) {
 	for i := range treesOf(t, e) {
-		copyTree(t, i, root, nodes, from)
+		copyTree(root[i*TreeStateBytes:], leavesOf(t, i), nodes, from)
 	}
 }
-
-// copyTree is Copied for one of the trees.
-func copyTree(t Type, i int, root []byte, nodes, from *ds.Arena) {
-	state := root[i*TreeStateBytes:]
-	old := LoadTree(from, state)
-	fresh := Tree{arena: nodes}
-	fresh.CopyFrom(&old)
-	if t == Stream && i == streamTrees-1 {
-		copyGroups(&fresh, &old)
-	}
-	fresh.Save(state)
-}
-
-// HasTrees says that the root of a value begins with the states of trees.
-func HasTrees(t Type, e Encoding) bool { return treesOf(t, e) > 0 }
 
 // NodeBytes is what a value occupies beside its record.
 func NodeBytes(t Type, e Encoding, root []byte, nodes *ds.Arena) (bytes int) {
 	for i := range treesOf(t, e) {
-		tree := LoadTree(nodes, root[i*TreeStateBytes:])
-		bytes += tree.Bytes()
-		if t == Stream && i == streamTrees-1 {
-			bytes += groupsBytes(&tree)
+		state := root[i*TreeStateBytes:]
+		if leaves := leavesOf(t, i); leaves.nests() {
+			tree := LoadTree(nodes, state)
+			bytes += tree.bytesNested(leaves)
+		} else {
+			bytes += TreeBytes(state)
 		}
 	}
 	return bytes

@@ -5,6 +5,7 @@ import (
 	"unsafe"
 
 	"hyperkv/internal/invariant"
+	"hyperkv/internal/longcopy"
 	"hyperkv/shard/ds"
 )
 
@@ -90,14 +91,14 @@ func (t *Tree) Splice(ref ds.Ref, at, old, fresh int) (ds.Ref, []byte) {
 			t.setUsed(ref, need)
 		}
 		all := unsafe.Slice((*byte)(unsafe.Add(t.arena.At(ref), leafHeader)), max(need, used))
-		copy(all[at+fresh:need], all[at+old:used])
+		longcopy.Copy(all[at+fresh:need], all[at+old:used])
 		t.setUsed(ref, need)
 		return ref, all[at : at+fresh : at+fresh]
 	}
 	moved := t.NewLeaf(need, max(need/8, min(fresh, 64)))
 	to, from := t.Leaf(moved), t.Leaf(ref)
-	copy(to, from[:at])
-	copy(to[at+fresh:], from[at+old:])
+	longcopy.Copy(to, from[:at])
+	longcopy.Copy(to[at+fresh:], from[at+old:])
 	t.FreeLeaf(ref)
 	return moved, to[at : at+fresh : at+fresh]
 }
@@ -106,7 +107,7 @@ func (t *Tree) Splice(ref ds.Ref, at, old, fresh int) (ds.Ref, []byte) {
 func (t *Tree) copyLeaf(from *Tree, ref ds.Ref) ds.Ref {
 	bytes := from.Leaf(ref)
 	fresh := t.NewLeaf(len(bytes), 0)
-	copy(t.Leaf(fresh), bytes)
+	longcopy.Copy(t.Leaf(fresh), bytes)
 	return fresh
 }
 

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 
 	"hyperkv/internal/invariant"
+	"hyperkv/internal/longcopy"
 	"hyperkv/shard/ds"
 )
 
@@ -327,11 +328,11 @@ func (l *ListView) newLeaf(before []byte, e *Element, behind []byte, spare int, 
 	}
 	leaf := t.Leaf(ref)
 	setListFirst(leaf, begin)
-	at := begin + copy(leaf[begin:], before)
+	at := begin + longcopy.Copy(leaf[begin:], before)
 	if size > 0 {
 		e.putEntry(leaf[at : at+size])
 	}
-	copy(leaf[at+size:], behind)
+	longcopy.Copy(leaf[at+size:], behind)
 	return ref
 }
 

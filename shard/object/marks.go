@@ -167,7 +167,7 @@ func (m *Marks) lose(r *Remains) {
 		return
 	}
 	for i := range r.count {
-		m.dropTree(&r.trees[i], leavesOf(r.kind, i))
+		m.dropTree(&r.trees[i], r.leaves[i])
 	}
 }
 

@@ -240,6 +240,8 @@ func changeGroups(h Home, l *Limits, r *rand.Rand) {
 		consumer.SetSeen(r.Int64())
 	case choice < 10:
 		g.SetRead(StreamID{Ms: first}, r.Int64())
+	case choice < 12:
+		g.EachClaimable(r.Int64(), func(StreamPending) bool { return true })
 	case choice < 18:
 		for i := range r.Uint64N(200) {
 			g.RemovePending(StreamID{Ms: first + i})

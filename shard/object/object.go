@@ -3,7 +3,7 @@ package object
 // A Type is what kind of value a key holds.
 type Type uint8
 
-// The numbers are part of the record format; at most 16.
+// The numbers are part of the record format; at most 16. Each type has a row in layout.go.
 const (
 	None Type = iota // no such key
 	String
@@ -14,12 +14,13 @@ const (
 	Stream
 )
 
-var typeNames = [...]string{"none", "string", "list", "set", "zset", "hash", "stream"}
-
 // String returns the name that TYPE answers.
 func (t Type) String() string {
-	if int(t) < len(typeNames) {
-		return typeNames[t]
+	if l := t.Layout(); l != nil {
+		return l.Name
+	}
+	if t == None {
+		return "none"
 	}
 	return "unknown"
 }

@@ -2,6 +2,7 @@ package object
 
 import (
 	"hyperkv/internal/invariant"
+	"hyperkv/internal/longcopy"
 	"hyperkv/shard/ds"
 )
 
@@ -87,7 +88,7 @@ func (t *Tree) split(c *Cursor, at, old, size int, key Key, f *itemFormat) (room
 		}
 		fresh := t.NewLeaf(len(before)+size+len(behind), 0)
 		leaf := t.Leaf(fresh)
-		copy(leaf[copy(leaf, before)+size:], behind)
+		longcopy.Copy(leaf[longcopy.Copy(leaf, before)+size:], behind)
 		begin := key
 		if len(before) > 0 {
 			begin = f.key(leaf)
@@ -209,7 +210,7 @@ func (t *Tree) mergeLeaves(left, right *Cursor) {
 	from := right.Leaf()
 	used, size := len(t.Leaf(left.Leaf())), len(t.Leaf(from))
 	leaf, gap := t.Splice(left.Leaf(), used, 0, size)
-	copy(gap, t.Leaf(from))
+	longcopy.Copy(gap, t.Leaf(from))
 	left.Set(leaf, left.Key(), left.Count()+right.Count())
 	t.FreeLeaf(from)
 	right.Remove()
@@ -269,7 +270,7 @@ func (t *Tree) filterItems(keep func(leaf []byte, count int) (left, items int), 
 			continue
 		case count > 0 && len(t.Leaf(last))+left <= orderedLeafMerged:
 			joined, gap := t.Splice(last, len(t.Leaf(last)), 0, left)
-			copy(gap, leaf)
+			longcopy.Copy(gap, leaf)
 			t.FreeLeaf(ref)
 			last = joined
 			count += items

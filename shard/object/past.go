@@ -4,6 +4,7 @@ import (
 	"bytes"
 
 	"hyperkv/internal/invariant"
+	"hyperkv/internal/longcopy"
 	"hyperkv/shard/ds"
 )
 
@@ -32,11 +33,12 @@ type Past struct {
 	reading  Hold
 	halt     func()
 
-	kept   map[ds.Ref]ds.Ref // copies, by what they are of; 0 of a leaf that is younger
-	nodes  []ds.Ref          // copies of nodes
-	groups Tree              // of a stream: copies of their leaves
-	lost   []Remains         // that the collection has not any more
-	closed bool
+	kept    map[ds.Ref]ds.Ref // copies, by what they are of; 0 of a leaf that is younger
+	nodes   []ds.Ref          // copies of nodes
+	nesting Tree              // the copy of the tree whose leaves have inner trees, if there is one
+	bytes   int               // of the other trees that are read
+	lost    []Remains         // that the collection has not any more
+	closed  bool
 }
 
 // A Hold tells the trees of a collection that somebody reads it as it was, copies it, has stored
@@ -140,7 +142,7 @@ func (p *Past) keep(ref ds.Ref) {
 	from := leafBytes(p.arena, nil, ref)
 	copied := Tree{arena: p.arena}
 	fresh := copied.NewLeaf(len(from), 0)
-	copy(copied.Leaf(fresh), from)
+	longcopy.Copy(copied.Leaf(fresh), from)
 	p.kept[ref] = fresh
 	p.arena.ResumeUndo(undo)
 }
@@ -174,15 +176,16 @@ func NewPast(h reading, t Type, halt func()) *Past {
 	for i := range treesOf(t, p.encoding) {
 		state := p.root[i*TreeStateBytes:]
 		tree := LoadTree(p.arena, state)
-		switch {
-		case t == Stream && i == streamTrees-1:
-			p.groups = p.copyGroups(&tree)
-			p.groups.Save(state)
-		case i == 0:
+		switch leaves := leavesOf(t, i); {
+		case i >= layouts[t].SnapshotTrees:
+			clear(state[:TreeStateBytes]) // it is for finding members, or deadlines, and goes on changing
+		case leaves.nests():
+			p.nesting = p.copyNesting(&tree, leaves)
+			p.nesting.Save(state)
+		default:
 			tree = p.copyNodes(&tree)
 			tree.Save(state)
-		default:
-			clear(state[:TreeStateBytes]) // it is for finding members, or deadlines, and goes on changing
+			p.bytes += tree.bytes
 		}
 	}
 	return p
@@ -215,31 +218,17 @@ func (p *Past) copyNode(t *Tree, ref ds.Ref, level int) ds.Ref {
 	return copied
 }
 
-// copyGroups makes a copy of the groups of a stream, with what is pending and the consumers as
-// copyNodes has them. Who reads goes without the consumers' numbers, and their own parts.
-func (p *Past) copyGroups(t *Tree) Tree {
-	fresh := Tree{arena: p.arena}
-	fresh.CopyFrom(t)
-	eachLeaf(&fresh, func(ref ds.Ref) {
-		g := loadGroup(&fresh, ref)
-		g.pending, g.consumers, g.numbers = p.copyNodes(&g.pending), p.copyNodes(&g.consumers), Tree{}
-		saveGroup(&fresh, &g)
-	})
-	return fresh
-}
-
 // Bytes is about how long its elements are together.
 func (p *Past) Bytes() int {
 	if p.IsPacked() {
 		return len(p.root)
 	}
-	t := LoadTree(p.arena, p.root)
-	return t.bytes
+	return p.bytes
 }
 
 // IsPacked says that all of the collection is in its root, so that there is no leaf before
 // which to halt, and nothing that could change.
-func (p *Past) IsPacked() bool { return len(p.nodes) == 0 && p.groups.depth == 0 }
+func (p *Past) IsPacked() bool { return len(p.nodes) == 0 && p.nesting.depth == 0 }
 
 // Free frees up to budget leaves and nodes of a Past that nobody reads any more, and tells
 // whether there are more.
@@ -261,10 +250,10 @@ func (p *Past) Free(budget int) (more bool) {
 		}
 		delete(p.kept, ref)
 	}
-	for ; budget > 0 && p.groups.depth > 0; budget-- {
-		p.groups.FreeSome(1)
+	for ; budget > 0 && p.nesting.depth > 0; budget-- {
+		p.nesting.FreeSome(1)
 	}
-	return len(p.nodes) > 0 || p.groups.depth > 0
+	return len(p.nodes) > 0 || p.nesting.depth > 0
 }
 
 // Lost is what the collection has lost meanwhile, which is the caller's to free.

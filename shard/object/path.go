@@ -39,23 +39,36 @@ const (
 	lineBytes       = 64
 )
 
+// prefetching says which paths lead into a type's values, and through which tree. The zero value has none.
+type prefetching struct {
+	by   pathKind
+	tree uint8
+}
+
+type pathKind uint8
+
+const (
+	noPaths pathKind = iota
+	byHash           // to a member, in a tree that is ordered by memberHash
+	byEnd            // to an end of a list
+)
+
 // PathIn is the path to an end of a list, or with NoEnd where the paths to all members of a value begin. ok is
 // false if there are none, or nobody needs one. Of a packed value it asks for the memory at once.
 func PathIn(t Type, e Encoding, root []byte, nodes *ds.Arena, end End) (p Path, ok bool) {
+	paths := layouts[t%typesMax].prefetch
 	switch {
 	case !HasTrees(t, e):
-		if len(root) > packedNearBytes && end != NoEnd && t == List {
+		if len(root) > packedNearBytes && end != NoEnd && paths.by == byEnd {
 			prefetchEnd(root, listFirst(root[2:]), end)
 		} else if len(root) > 0 {
 			ds.Prefetch(unsafe.Pointer(&root[0]), min(len(root), packedNearBytes))
 		}
 		return p, false
-	case t == Stream, (t == List) != (end != NoEnd), nodes.Bytes() < pathWorth:
+	case paths.by == noPaths, (paths.by == byEnd) != (end != NoEnd), nodes.Bytes() < pathWorth:
 		return p, false
-	case t == ZSet:
-		root = root[TreeStateBytes:]
 	}
-	tree := LoadTree(nodes, root)
+	tree := LoadTree(nodes, root[int(paths.tree)*TreeStateBytes:])
 	if tree.depth == 0 {
 		return p, false
 	}

@@ -15,9 +15,9 @@ type Relocation struct {
 // a collection that has some.
 func (r *Relocation) Mark(m *Marks) { r.marks = m }
 
-// groupsBytesMax is up to which size the groups of a stream are moved. Their leaves refer to each
+// nestedBytesMax is up to which size a tree with inner trees is moved. Their leaves refer to each
 // other, so they are moved in one step.
-const groupsBytesMax = 256 << 10
+const nestedBytesMax = 256 << 10
 
 // Step looks at about budget leaves, and returns what is left of the budget. When the collection
 // is done, the Relocation is ready for the next.
@@ -27,9 +27,13 @@ func (r *Relocation) Step(t Type, e Encoding, root []byte, nodes *ds.Arena, budg
 	for ; r.tree < treesOf(t, e); r.tree, r.rank = r.tree+1, 0 {
 		state := root[r.tree*TreeStateBytes:]
 		tree := LoadTree(nodes, state)
-		if t == Stream && r.tree == streamTrees-1 {
-			budget -= relocateGroups(&tree, marks)
-			tree.Save(state)
+		if leaves := leavesOf(t, r.tree); leaves.nests() {
+			if tree.bytesNested(leaves) > nestedBytesMax {
+				budget -= tree.count
+			} else {
+				budget -= tree.relocateNested(leaves, marks)
+				tree.Save(state)
+			}
 			continue
 		}
 		for r.rank < tree.count {
@@ -83,29 +87,5 @@ func (t *Tree) relocate(m *Marks) (leaves int) {
 		n, elements := c.relocate(m)
 		leaves, rank = leaves+n, rank+elements
 	}
-	return leaves
-}
-
-// relocateGroups moves the groups of a stream with all that they have, and returns about how many
-// leaves that were.
-func relocateGroups(groups *Tree, m *Marks) (leaves int) {
-	if groups.bytes+groupsBytes(groups) > groupsBytesMax {
-		return groups.count
-	}
-	leaves = groups.relocate(m)
-	eachLeaf(groups, func(ref ds.Ref) {
-		g := loadGroup(groups, ref)
-		leaves += g.pending.relocate(m) + g.consumers.relocate(m)
-		eachLeaf(&g.consumers, func(ref ds.Ref) {
-			leaf := g.consumers.Leaf(ref)
-			own := LoadTree(groups.arena, leaf[consumerPendingAt:])
-			leaves += own.relocate(m)
-			own.Save(leaf[consumerPendingAt:])
-			c := g.numbers.Seek(numberKey(leaf), nil)
-			c.branch().child = ref
-		})
-		g.numbers.relocate(nil) // its leaves have moved, and its nodes are not stored
-		saveGroup(groups, &g)
-	})
 	return leaves
 }

@@ -33,7 +33,7 @@ type SetView struct {
 func SetOf(h Home, l *Limits, now int64) SetView {
 	s := SetView{home: h, limits: l, now: now}
 	if h.Encoding() == Hashtable {
-		s.dict = loadDict(h, false)
+		s.dict.load(h, false)
 	}
 	return s
 }

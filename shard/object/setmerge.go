@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"encoding/binary"
 	"slices"
+
+	"hyperkv/internal/longcopy"
 )
 
 // A SetMerge goes through several sets at once, all in one order, so that each
@@ -442,7 +444,7 @@ func (r *SetResult) Fill(h Home) {
 		r.each(func(e Element, _ []byte) { d.put(e.Bytes(digits[:]), nil, 0) })
 	} else {
 		leaves := leafBuilder{tree: &d.members, format: &setItems}
-		r.each(func(_ Element, item []byte) { copy(leaves.room(len(item)), item) })
+		r.each(func(_ Element, item []byte) { longcopy.Copy(leaves.room(len(item)), item) })
 		leaves.flush()
 	}
 	d.save()

@@ -19,8 +19,8 @@ import (
 //
 //	state of a tree, in a root or a leaf: number 4 │ depth 4 │ elements 8 │ zero 8
 //
-// The tree of a group's consumers by number is stored as an empty one, and made anew from those by
-// name. No order depends on a seed, but that by hash depends on ds.Hash.
+// An index within a leaf (nested.go) is stored as an empty tree, and built anew on loading.
+// No order depends on a seed, but that by hash depends on ds.Hash.
 //
 // This is a format on disk, and with it the layout of all roots and leaves that it holds. What is
 // in testdata/stored has to load for ever: another layout needs another storedVersion, and a way to
@@ -36,39 +36,6 @@ const (
 	headNumber = 0
 	headKind   = 0xff
 )
-
-// A leafKind says what has to be known of the leaves of a tree to store them. The numbers are part
-// of the format.
-type leafKind uint8
-
-const (
-	opaqueLeaves   leafKind = iota // nothing
-	listLeaves                     // they may have a gap before their entries
-	groupLeaves                    // they begin with the states of trees
-	consumerLeaves                 // and so do these
-)
-
-// leavesOf is the kind of leaves that one of the trees of a root has.
-func leavesOf(t Type, tree int) leafKind {
-	switch {
-	case t == List:
-		return listLeaves
-	case t == Stream && tree == streamTrees-1:
-		return groupLeaves
-	}
-	return opaqueLeaves
-}
-
-// inner is the kinds of leaves of the stored trees whose states such a leaf begins with.
-func (k leafKind) inner() []leafKind { return innerTrees[k] }
-
-var innerTrees = [...][]leafKind{
-	groupLeaves:    {opaqueLeaves, consumerLeaves}, // pending, consumers
-	consumerLeaves: {opaqueLeaves},                 // pending
-}
-
-// innerTreesMax is how many those are at most.
-const innerTreesMax = 2
 
 // A part says what a node or a leaf is to its tree. That stays the same for as long as it is there.
 type part struct {
@@ -173,10 +140,8 @@ func (w *segmentWriter) writeLeaf(number uint32, ref ds.Ref, p part) {
 	begin := w.begin(number, p.kind(), room)
 	stored := w.append(leaf)
 	storeStates(stored, tops[:len(inner)])
-	switch {
-	case p.leaves == groupLeaves:
-		clear(stored[groupNumbersAt:][:TreeStateBytes])
-	case p.leaves == listLeaves && plainSize(stored) == 0:
+	clear(p.leaves.indexState(stored))
+	if p.leaves == listLeaves && plainSize(stored) == 0 {
 		clear(stored[listLeafHeader:listFirst(stored)]) // it has what was there before, maybe of another key
 	}
 	w.end(begin)

@@ -2,7 +2,6 @@ package object
 
 import (
 	"bytes"
-	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -70,9 +69,9 @@ func (l *loader) load(t Type, e Encoding) (root []byte, err error) {
 		l.free()
 		return nil, err
 	}
-	if t == Stream {
-		groups := LoadTree(l.arena, root[streamGroupsAt:])
-		numberConsumers(&groups)
+	for i := range treesOf(t, e) {
+		tree := LoadTree(l.arena, root[i*TreeStateBytes:])
+		tree.buildIndexes(leavesOf(t, i))
 	}
 	return root, nil
 }
@@ -139,12 +138,8 @@ func (l *loader) storedRoot(t Type, e Encoding) (root []byte, err error) {
 		return nil, fmt.Errorf("the collection is stored in version %d of the format, not in %d", body[0], storedVersion)
 	}
 	count := treesOf(t, e)
-	size := count * TreeStateBytes
-	if t == Stream {
-		size = streamRootBytes
-	}
 	root, ok := bytes.CutPrefix(body, []byte{storedVersion, byte(t), byte(e)})
-	if !ok || count == 0 || len(root) != size {
+	if !ok || t.Layout() == nil || count == 0 || len(root) != count*TreeStateBytes+layouts[t].HeaderBytes {
 		return nil, damaged(headNumber, fmt.Sprintf("is not the head of a %v with the encoding %v", t, e))
 	}
 	return root, nil
@@ -253,34 +248,14 @@ func (l *loader) leaf(t *Tree, number uint32, p part, elements int) (ds.Ref, err
 
 // allows tells whether a leaf of this kind is long enough for its header and so many elements.
 func (k leafKind) allows(leaf []byte, elements int) bool {
-	switch k {
-	case listLeaves:
+	switch {
+	case k == listLeaves:
 		if len(leaf) < listLeafHeader+elements {
 			return false
 		}
 		return plainSize(leaf) > 0 || listFirst(leaf) >= listLeafHeader && listFirst(leaf)+elements <= len(leaf)
-	case groupLeaves:
-		return elements == 1 && len(leaf) >= groupNameAt
-	case consumerLeaves:
-		return elements == 1 && len(leaf) >= consumerNameAt
+	case k.nests():
+		return elements == 1 && len(leaf) >= leafLayouts[k].bytesMin
 	}
 	return len(leaf) >= elements
-}
-
-// numberConsumers gives each of the groups that were loaded its tree of consumers by number.
-func numberConsumers(groups *Tree) {
-	var all []branch
-	eachLeaf(groups, func(ref ds.Ref) {
-		g := loadGroup(groups, ref)
-		all = all[:0]
-		eachLeaf(&g.consumers, func(ref ds.Ref) {
-			all = append(all, branch{key: numberKey(g.consumers.Leaf(ref)), child: ref})
-		})
-		slices.SortFunc(all, func(a, b branch) int { return cmp.Compare(a.key.Hi, b.key.Hi) })
-		g.numbers = Tree{arena: groups.arena}
-		for _, b := range all {
-			g.numbers.Append(b.child, b.key, 1)
-		}
-		saveGroup(groups, &g)
-	})
 }

@@ -11,7 +11,7 @@ import (
 // groups of consumers that read it together. It is never packed:
 //
 //	root: entries 24 │ groups 24 │ last ID 16 │ last deleted ID 16 │ added 8 │ blocks 8
-//	           │          └──► one leaf per group, by name: see stream_group.go
+//	           │          └──► one leaf per group, by name: see stream_group.go, and stream_annex.go
 //	           └──► blocks of entries, by ID: see stream_block.go
 //
 // This layout is on disk as well: see stored.go before changing it.
@@ -24,9 +24,6 @@ type StreamView struct {
 	entries Tree
 	groups  Tree
 }
-
-// streamTrees is how many trees a stream has: its entries, and its groups.
-const streamTrees = 2
 
 // Where things are in the root.
 const (
@@ -104,6 +101,9 @@ func (s *StreamView) addBlocks(n int) {
 // not be below that of an entry.
 func (s *StreamView) SetMeta(last, maxDeleted StreamID, added int64) {
 	s.changeGroups(false) // which read on from there
+	if last.Less(s.LastID()) {
+		s.requeue(last, s.LastID())
+	}
 	root := s.home.Root()
 	writeID(root[streamLastAt:], last)
 	writeID(root[streamDeletedAt:], maxDeleted)
@@ -184,6 +184,11 @@ func (s *StreamView) check() {
 	})
 	invariant.Assert(blocks == s.Blocks(), "a stream counts its blocks wrongly")
 	s.groups.check(func(ref ds.Ref, key Key, count int) {
-		checkGroup(&s.groups, ref, key, count)
+		if !isAnnex(s.groups.Leaf(ref)) {
+			checkGroup(s, ref, key, count)
+		}
 	})
+	if a, found := s.Annex(); found {
+		a.check()
+	}
 }

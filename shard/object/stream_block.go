@@ -5,6 +5,7 @@ import (
 	"math"
 
 	"hyperkv/internal/invariant"
+	"hyperkv/internal/longcopy"
 	"hyperkv/shard/ds"
 )
 
@@ -246,7 +247,7 @@ func (s *StreamView) newBlock(packed []byte, id StreamID, pairs [][]byte) ds.Ref
 	packed, more := b.pack(packed, id, pairs)
 	ref := t.NewLeaf(len(packed), len(packed)/8)
 	b.bytes = t.Leaf(ref)
-	copy(b.bytes, packed)
+	longcopy.Copy(b.bytes, packed)
 	b.setNumber(blockLastAt, first)
 	b.setNumber(blockSizeAt, size+more)
 	s.addBlocks(1)
@@ -258,7 +259,7 @@ func (s *StreamView) extend(c *Cursor, b *block, packed []byte, id StreamID, pai
 	packed, size := b.pack(packed, id, pairs)
 	at := len(b.bytes)
 	ref, fresh := s.entries.Splice(c.Leaf(), at, 0, len(packed))
-	copy(fresh, packed)
+	longcopy.Copy(fresh, packed)
 	b.bytes = s.entries.Leaf(ref)
 	b.setNumber(blockLastAt, at)
 	b.setNumber(blockSizeAt, b.number(blockSizeAt)+size)

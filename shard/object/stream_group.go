@@ -12,7 +12,7 @@ import (
 // leaf of its own in the tree of groups, which has them by name:
 //
 //	pending 24 │ consumers 24 │ numbers 24 │ last ID 16 │ read 8 │ next number 4 │ name
-//	     │            │              └──► the same leaves, by number
+//	     │            │              └──► the same leaves, by number; and see stream_queue.go
 //	     │            └──► one leaf per consumer, by name
 //	     └──► what is pending, by ID: see stream_pending.go
 //
@@ -20,7 +20,7 @@ import (
 //
 //	pending 24 │ number 4 │ seen 8 │ active 8 │ name
 //
-// This layout is on disk as well: see stored.go before changing it.
+// This layout is in the table of nested.go, and on disk: see stored.go before changing it.
 //
 // A StreamGroup holds the states of its trees; there is one at a time for a group.
 type StreamGroup struct {
@@ -97,7 +97,7 @@ func loadGroup(groups *Tree, ref ds.Ref) StreamGroup {
 
 // saveGroup stores the states of a group's trees in its leaf.
 func saveGroup(groups *Tree, g *StreamGroup) {
-	keepLeaf(groups.arena, g.ref) // what is freed has no Hold
+	keepLeaf(groups.arena, g.ref) // for a home without a Hold
 	leaf := groups.Leaf(g.ref)
 	g.pending.Save(leaf[groupPendingAt:])
 	g.consumers.Save(leaf[groupConsumersAt:])
@@ -109,11 +109,34 @@ func (g *StreamGroup) save() { saveGroup(&g.stream.groups, g) }
 func (g *StreamGroup) leaf() []byte { return g.stream.groups.Leaf(g.ref) }
 
 // Groups is how many groups there are.
-func (s *StreamView) Groups() int { return s.groups.Len() }
+func (s *StreamView) Groups() int {
+	if _, found := s.Annex(); found {
+		return s.groups.Len() - 1
+	}
+	return s.groups.Len()
+}
+
+// compareGroup compares a leaf in the tree of groups with a name. The annex comes before all names.
+func compareGroup(leaf, name []byte) int {
+	if isAnnex(leaf) {
+		return -1
+	}
+	return compareBytes(leaf[groupNameAt:], name)
+}
+
+// seekGroup is seekName in the tree of groups.
+func (s *StreamView) seekGroup(name []byte) (c Cursor, found bool) {
+	t := &s.groups
+	if t.depth == 0 {
+		return c, false
+	}
+	c = t.Seek(nameKey(name), func(leaf ds.Ref) int { return compareGroup(t.Leaf(leaf), name) })
+	return c, compareGroup(t.Leaf(c.Leaf()), name) == 0
+}
 
 // Group finds a group by its name.
 func (s *StreamView) Group(name []byte) (g StreamGroup, found bool) {
-	c, found := seekName(&s.groups, name, groupNameAt)
+	c, found := s.seekGroup(name)
 	if !found {
 		return StreamGroup{}, false
 	}
@@ -131,7 +154,7 @@ func (s *StreamView) EachGroup(f func(g *StreamGroup) bool) {
 	for c := s.groups.First(); ; {
 		g := loadGroup(&s.groups, c.Leaf())
 		g.stream = s
-		if !f(&g) || !c.Next() {
+		if !isAnnex(g.leaf()) && !f(&g) || !c.Next() {
 			return
 		}
 	}
@@ -141,13 +164,14 @@ func (s *StreamView) EachGroup(f func(g *StreamGroup) bool) {
 // below 0 when nobody knows.
 func (s *StreamView) AddGroup(name []byte, last StreamID, read int64) StreamGroup {
 	s.changeGroups(false)
-	c, found := seekName(&s.groups, name, groupNameAt)
+	c, found := s.seekGroup(name)
 	invariant.Assert(!found, "a group is added twice")
 	ref := s.groups.NewLeaf(groupNameAt+len(name), 0)
 	leaf := s.groups.Leaf(ref)
 	clear(leaf[:groupNameAt])
 	copy(leaf[groupNameAt:], name)
-	insertName(&s.groups, &c, ref, name, groupNameAt)
+	before := s.groups.depth > 0 && compareGroup(s.groups.Leaf(c.Leaf()), name) > 0
+	insertLeaf(&s.groups, &c, ref, nameKey(name), before)
 	s.save()
 	g := loadGroup(&s.groups, ref)
 	g.stream = s
@@ -157,7 +181,7 @@ func (s *StreamView) AddGroup(name []byte, last StreamID, read int64) StreamGrou
 
 // RemoveGroup removes a group and all that is pending in it.
 func (s *StreamView) RemoveGroup(name []byte) bool {
-	c, found := seekName(&s.groups, name, groupNameAt)
+	c, found := s.seekGroup(name)
 	if !found {
 		return false
 	}
@@ -165,8 +189,7 @@ func (s *StreamView) RemoveGroup(name []byte) bool {
 	gone, _ := s.groups.Sever(c.Rank(), c.Rank()+1)
 	s.save()
 	for _, t := range gone {
-		// A stream without entries, as far as the freeing of it is concerned.
-		leaveRemains(s.home, Remains{trees: [treesMax]Tree{{}, t}, count: streamTrees, kind: Stream})
+		leaveRemains(s.home, Remains{trees: [treesMax]Tree{t}, leaves: [treesMax]leafKind{groupLeaves}, count: 1})
 	}
 	return true
 }
@@ -261,7 +284,7 @@ func (g *StreamGroup) Consumer(name []byte) (c StreamConsumer, found bool) {
 	return StreamConsumer{g, at.Leaf()}, true
 }
 
-// ConsumerOf is the consumer of something that is pending.
+// ConsumerOf is the consumer of something that is pending and not Released.
 func (g *StreamGroup) ConsumerOf(p *StreamPending) StreamConsumer {
 	c := g.numbers.Seek(Key{Hi: uint64(p.Consumer)}, nil)
 	invariant.Assert(c.Key().Hi == uint64(p.Consumer), "something is pending for nobody")
@@ -326,6 +349,10 @@ func (g *StreamGroup) RemoveConsumer(name []byte) (pending int, found bool) {
 	own := c.tree()
 	pending = own.Len()
 	eachPending(&own, false, StreamID{}, func(p *StreamPending) bool {
+		if g.hasQueue() {
+			was, _ := g.FindPending(p.ID)
+			g.dequeue(&was)
+		}
 		removePending(&g.pending, true, p.ID)
 		return true
 	})
@@ -389,74 +416,6 @@ func (c StreamConsumer) setTime(at int, t int64) {
 func freeTree(t *Tree) {
 	for t.FreeSome(1 << 10) {
 	}
-}
-
-// freeGroup frees up to budget leaves of what a group refers to, and returns what
-// is left of the budget: above 0 when nothing is left of the group but its leaf.
-func freeGroup(groups *Tree, ref ds.Ref, budget int) int {
-	g := loadGroup(groups, ref)
-	budget = g.pending.freeSome(budget)
-	for g.numbers.depth > 0 && budget > 0 {
-		c := g.numbers.Last()
-		c.Remove() // its leaf belongs to the tree of names
-		budget--
-	}
-	for g.consumers.depth > 0 && budget > 0 {
-		c := g.consumers.Last()
-		keepLeaf(groups.arena, c.Leaf())
-		leaf := g.consumers.Leaf(c.Leaf())
-		own := LoadTree(groups.arena, leaf[consumerPendingAt:])
-		budget = own.freeSome(budget)
-		own.Save(leaf[consumerPendingAt:])
-		if own.depth == 0 {
-			g.consumers.FreeSome(1)
-			budget--
-		}
-	}
-	saveGroup(groups, &g)
-	if g.consumers.depth == 0 {
-		return max(budget, 1)
-	}
-	return 0
-}
-
-// freeGroups frees up to budget leaves of a tree of groups and of what they refer
-// to, and returns what is left of the budget.
-func freeGroups(t *Tree, budget int) int {
-	for t.depth > 0 && budget > 0 {
-		c := t.Last()
-		budget = freeGroup(t, c.Leaf(), budget)
-		if budget > 0 {
-			t.FreeSome(1)
-			budget--
-		}
-	}
-	return budget
-}
-
-// copyGroups gives the groups of a tree, which were copied from those of another,
-// copies of their own of what they refer to.
-func copyGroups(fresh, old *Tree) {
-	eachLeaf(fresh, func(ref ds.Ref) {
-		// The states in the copied leaves are those of the old trees.
-		g := loadGroup(fresh, ref)
-		was := loadGroup(&Tree{arena: fresh.arena}, ref)
-		was.pending.arena, was.consumers.arena = old.arena, old.arena
-		g.pending = Tree{arena: fresh.arena}
-		g.pending.CopyFrom(&was.pending)
-		g.consumers = Tree{arena: fresh.arena}
-		g.consumers.CopyFrom(&was.consumers)
-		g.numbers = Tree{arena: fresh.arena}
-		eachLeaf(&g.consumers, func(ref ds.Ref) {
-			leaf := g.consumers.Leaf(ref)
-			had := LoadTree(old.arena, leaf[consumerPendingAt:])
-			own := Tree{arena: fresh.arena}
-			own.CopyFrom(&had)
-			own.Save(g.consumers.Leaf(ref)[consumerPendingAt:])
-			insertNumber(&g.numbers, ref, binary.LittleEndian.Uint32(leaf[consumerNumberAt:]))
-		})
-		saveGroup(fresh, &g)
-	})
 }
 
 // numberKey is the key of a consumer's leaf in the tree by number.

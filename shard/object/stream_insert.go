@@ -15,6 +15,7 @@ func (s *StreamView) Insert(id StreamID, pairs [][]byte) {
 	if o := s.changeEntries(true); o != nil {
 		o.Entry(&StreamEntry{ID: id}, Comes)
 	}
+	s.requeue(id, id)
 	defer s.added(s.LastID())
 	t := &s.entries
 	if s.Len() == 0 {

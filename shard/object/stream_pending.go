@@ -16,6 +16,33 @@ type StreamPending struct {
 	Count    int64  // of deliveries
 }
 
+// noConsumer is the Consumer of a released entry.
+const noConsumer = math.MaxUint32
+
+// Released reports whether the entry was given back to its group (XNACK), and so has no consumer. Its Time is then no
+// time, but a number that is larger for entries that were released later.
+func (p *StreamPending) Released() bool { return p.Consumer == noConsumer }
+
+// Release makes an entry pending for no consumer, behind all entries that were released before.
+func (g *StreamGroup) Release(id StreamID, count int64) {
+	g.stream.changeGroups(true) // clients may be waiting to claim
+	a := g.stream.EnsureAnnex()
+	g.AddPending(&StreamPending{ID: id, Consumer: noConsumer, Time: int64(a.nextSerial()), Count: count})
+}
+
+// Released counts the pending entries that have no consumer. In a stream that has an annex it reads all consumers.
+func (g *StreamGroup) Released() int {
+	if _, found := g.stream.Annex(); !found {
+		return 0
+	}
+	n := g.Pending()
+	g.EachConsumer(func(c StreamConsumer) bool {
+		n -= c.Pending()
+		return true
+	})
+	return n
+}
+
 // NextCount is the count after one more delivery. It stays at the largest, which clients may set.
 func (p *StreamPending) NextCount() int64 { return min(p.Count, math.MaxInt64-1) + 1 }
 
@@ -91,13 +118,13 @@ func lastRecord(leaf []byte) int { return int(binary.LittleEndian.Uint16(leaf)) 
 
 func setLastRecord(leaf []byte, at int) { binary.LittleEndian.PutUint16(leaf, uint16(at)) }
 
-// putPending adds or replaces a record.
-func putPending(t *Tree, detailed bool, p *StreamPending) {
+// putPending adds or replaces a record, and returns the record that it has replaced.
+func putPending(t *Tree, detailed bool, p *StreamPending) (was StreamPending, found bool) {
 	if t.depth == 0 {
 		t.Append(newPending(t, detailed, p), p.ID.key(), 1)
-		return
+		return was, false
 	}
-	c, at, end, _, found := seekPending(t, detailed, p.ID)
+	c, at, end, was, found := seekPending(t, detailed, p.ID)
 	base := c.Key().streamID()
 	if p.ID.Less(base) {
 		// Only the first leaf is sought for an ID below its key.
@@ -116,7 +143,7 @@ func putPending(t *Tree, detailed bool, p *StreamPending) {
 	case at == used && used+len(record) > orderedLeafMax && isLast(&c):
 		// What comes in order leaves full leaves behind.
 		c.InsertAfter(newPending(t, detailed, p), p.ID.key(), 1)
-		return
+		return was, found
 	case at == used:
 		last = at
 	case at < last || !found:
@@ -129,6 +156,7 @@ func putPending(t *Tree, detailed bool, p *StreamPending) {
 	if len(t.Leaf(ref)) > orderedLeafMax {
 		splitPending(t, &c, detailed)
 	}
+	return was, found
 }
 
 // newPending makes a leaf of one record, whose ID is to be the key.
@@ -303,14 +331,22 @@ func (g *StreamGroup) LastPending() StreamID {
 // AddPending makes an entry pending, for its consumer and no other any more.
 func (g *StreamGroup) AddPending(p *StreamPending) {
 	g.stream.changeGroups(false)
-	was, found := g.FindPending(p.ID)
-	putPending(&g.pending, true, p)
+	was, found := putPending(&g.pending, true, p)
+	if g.hasQueue() {
+		if found {
+			g.dequeue(&was)
+		}
+		g.enqueue(p)
+	}
 	g.save()
 	if found && was.Consumer == p.Consumer {
 		return
 	}
 	if found {
 		g.dropID(&was)
+	}
+	if p.Released() {
+		return
 	}
 	c := g.ConsumerOf(p)
 	own := c.tree()
@@ -327,12 +363,18 @@ func (g *StreamGroup) RemovePending(id StreamID) bool {
 	g.stream.changeGroups(false)
 	removePending(&g.pending, true, id)
 	g.dropID(&was)
+	if g.hasQueue() {
+		g.dequeue(&was)
+	}
 	g.save()
 	return true
 }
 
 // dropID takes an ID from the list of its consumer.
 func (g *StreamGroup) dropID(p *StreamPending) {
+	if p.Released() {
+		return
+	}
 	c := g.ConsumerOf(p)
 	own := c.tree()
 	removePending(&own, false, p.ID)
@@ -399,12 +441,20 @@ func checkPending(t *Tree, detailed bool) {
 }
 
 // checkGroup checks a group and its consumers.
-func checkGroup(groups *Tree, ref ds.Ref, key Key, count int) {
+func checkGroup(s *StreamView, ref ds.Ref, key Key, count int) {
+	groups := &s.groups
 	g := loadGroup(groups, ref)
+	g.stream = s
 	invariant.Assert(count == 1 && key == nameKey(groups.Leaf(ref)[groupNameAt:]), "a group is in the wrong place")
 	checkPending(&g.pending, true)
-	invariant.Assert(g.numbers.Len() == g.consumers.Len(), "consumers are in one tree only")
+	invariant.Assert(g.numbers.Len() == g.consumers.Len()+g.checkQueue(), "consumers are in one tree only")
 	pending := 0
+	g.EachPending(StreamID{}, func(p *StreamPending) bool {
+		if p.Released() {
+			pending++
+		}
+		return true
+	})
 	g.consumers.check(func(ref ds.Ref, key Key, count int) {
 		leaf := g.consumers.Leaf(ref)
 		invariant.Assert(count == 1 && key == nameKey(leaf[consumerNameAt:]), "a consumer is in the wrong place")

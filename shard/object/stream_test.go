@@ -425,6 +425,9 @@ func (m *streamModel) step(t *testing.T, h *streamHome, l *Limits, r *rand.Rand)
 			return
 		}
 		g, _ := s.Group([]byte(name))
+		if r.IntN(4) == 0 {
+			g.EachClaimable(math.MaxInt64, func(StreamPending) bool { return r.IntN(10) > 0 })
+		}
 		ids := sortedIDs(want.pending)
 		if len(ids) == 0 {
 			return

@@ -1,7 +1,5 @@
 package object
 
-import "hyperkv/shard/ds"
-
 // A StreamTrim says which entries to remove from the front of a stream.
 type StreamTrim struct {
 	// ByID removes entries with IDs below MinID; otherwise all but the last MaxLen go.
@@ -32,7 +30,7 @@ const (
 
 // Trim removes entries from the front and returns how many.
 func (s *StreamView) Trim(t *StreamTrim) (removed int) {
-	if s.groups.Len() > 0 && t.References != KeepReferences {
+	if t.References != KeepReferences && s.Groups() > 0 {
 		return s.trimReferenced(t)
 	}
 	if removed = s.trimBlocks(t); removed > 0 {
@@ -195,30 +193,4 @@ func (s *StreamView) Unreference(id StreamID) (any bool) {
 		return true
 	})
 	return any
-}
-
-// groupsBytes is what all groups refer to.
-func groupsBytes(t *Tree) (bytes int) {
-	eachLeaf(t, func(ref ds.Ref) {
-		g := loadGroup(t, ref)
-		bytes += g.pending.Bytes() + g.consumers.Bytes() + g.numbers.Bytes()
-		eachLeaf(&g.consumers, func(ref ds.Ref) {
-			own := LoadTree(t.arena, g.consumers.Leaf(ref)[consumerPendingAt:])
-			bytes += own.Bytes()
-		})
-	})
-	return bytes
-}
-
-// eachLeaf calls f with the leaves of a tree.
-func eachLeaf(t *Tree, f func(ref ds.Ref)) {
-	if t.depth == 0 {
-		return
-	}
-	for c := t.First(); ; {
-		f(c.Leaf())
-		if !c.Next() {
-			return
-		}
-	}
 }

@@ -77,15 +77,20 @@ func (n node) branches(c int) []branch {
 }
 
 // LoadTree reads the state of a tree from its record.
-func LoadTree(arena *ds.Arena, state []byte) Tree {
+func LoadTree(arena *ds.Arena, state []byte) (t Tree) {
+	t.arena = arena
+	t.read(state)
+	return t
+}
+
+// read is the reverse of Save. It fills the tree in place, because a copy of a structure that was just written field
+// by field waits for those writes (hyperkv bench -t hset -P 16).
+func (t *Tree) read(state []byte) {
 	_ = state[TreeStateBytes-1]
-	return Tree{
-		arena: arena,
-		root:  ds.Ref(binary.LittleEndian.Uint32(state)),
-		depth: int(binary.LittleEndian.Uint32(state[4:])),
-		count: int(binary.LittleEndian.Uint64(state[8:])),
-		bytes: int(binary.LittleEndian.Uint64(state[16:])),
-	}
+	t.root = ds.Ref(binary.LittleEndian.Uint32(state))
+	t.depth = int(binary.LittleEndian.Uint32(state[4:]))
+	t.count = int(binary.LittleEndian.Uint64(state[8:]))
+	t.bytes = int(binary.LittleEndian.Uint64(state[16:]))
 }
 
 // loadTree is LoadTree for the tree that tells what the collection at h has: the one that
@@ -99,13 +104,14 @@ func loadTree(h Home, state []byte) Tree {
 }
 
 // loadTrees is loadTree for the first tree of a root, and the second, of which a Past has nothing.
-func loadTrees(h Home, root []byte) (elements, index Tree) {
+func loadTrees(h Home, root []byte, elements, index *Tree) {
 	nodes, hold := h.Nodes(), h.Hold()
-	elements, index = LoadTree(nodes, root), LoadTree(nodes, root[TreeStateBytes:])
+	elements.arena, index.arena = nodes, nodes
+	elements.read(root)
+	index.read(root[TreeStateBytes:])
 	if hold != nil {
 		elements.hold, index.hold = &hold.audience, &hold.index
 	}
-	return elements, index
 }
 
 // load is loadTree for a state that stands in a leaf of the tree.

@@ -4,6 +4,7 @@ import (
 	"math"
 
 	"hyperkv/internal/invariant"
+	"hyperkv/internal/longcopy"
 	"hyperkv/shard/ds"
 )
 
@@ -21,7 +22,7 @@ import (
 // collection that is followed tells its Hold of each node and leaf that it is about to change, to
 // free, or has made. A double has the same room, so it can be written where it is.
 //
-// The groups of a stream are left for the last step. Owned by the turns of both shards, and between
+// A tree with inner trees is left for the last step. Owned by the turns of both shards, and between
 // slices by that of the collection.
 type Twin struct {
 	kind     Type
@@ -70,7 +71,7 @@ const (
 func NewTwin(t Type, h reading, to *ds.Arena) *Twin {
 	w := &Twin{kind: t, encoding: h.Encoding(), from: h.Nodes(), doubles: make(map[ds.Ref]double)}
 	w.count = treesOf(t, w.encoding)
-	if t == Stream {
+	if w.count > 0 && leavesOf(t, w.count-1).nests() {
 		w.count--
 	}
 	for i := range w.trees {
@@ -186,7 +187,7 @@ func (w *Twin) write(ref ds.Ref, d double) {
 			t.bytes += t.arena.Occupied(d.ref) - before
 		}
 		t.setUsed(d.ref, len(from))
-		copy(t.Leaf(d.ref), from)
+		longcopy.Copy(t.Leaf(d.ref), from)
 		w.left -= objectWork + len(from)
 		w.copied += len(from)
 		return
@@ -219,8 +220,8 @@ func (w *Twin) Finish(root []byte) {
 	for i := range w.count {
 		w.trees[i].Save(root[i*TreeStateBytes:])
 	}
-	if w.kind == Stream {
-		copyTree(w.kind, streamTrees-1, root, w.trees[0].arena, w.from)
+	for i := w.count; i < treesOf(w.kind, w.encoding); i++ {
+		copyTree(root[i*TreeStateBytes:], leavesOf(w.kind, i), w.trees[0].arena, w.from)
 	}
 	w.doubles, w.trees = nil, [treesMax]Tree{}
 }
@@ -275,10 +276,10 @@ func (w *Twin) drop(ref ds.Ref) {
 
 // lose notes that a collection has lost trees at once.
 func (w *Twin) lose(r *Remains) {
-	if r.kind == Stream {
-		return // a group
-	}
 	for i := range r.trees[:r.count] {
+		if r.leaves[i].nests() {
+			continue // it has no doubles
+		}
 		t := &r.trees[i]
 		if t.bytes > twinLosses {
 			w.spoilt = true

@@ -66,7 +66,7 @@ func ZSetOf(h Home, l *Limits) ZSetView {
 	z := ZSetView{home: h, limits: l}
 	if z.large() {
 		root := h.Root()
-		z.byScore, z.byMember = loadTrees(h, root)
+		loadTrees(h, root, &z.byScore, &z.byMember)
 	}
 	return z
 }

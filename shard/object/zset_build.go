@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"encoding/binary"
 	"slices"
+
+	"hyperkv/internal/longcopy"
 )
 
 // A ZSetBuilder collects the members of a sorted set that is then made as a
@@ -48,6 +50,12 @@ func (b *ZSetBuilder) add(member Element, score float64, hash uint32) {
 	if n := len(b.entries); !b.disorder && n > 1 && b.compare(b.entries[n-2], e) > 0 {
 		b.disorder = true
 	}
+}
+
+// Reserve makes room for merging so many members into an empty builder, which saves growing step by step.
+func (b *ZSetBuilder) Reserve(members int) {
+	b.entries = slices.Grow(b.entries, members)
+	b.rehash(2*members + 1)
 }
 
 // Merge adds a member, or, if it is there, makes its score what combine makes of
@@ -167,7 +175,7 @@ func (z *ZSetView) fill(b *ZSetBuilder) {
 		packed = packed[:PackedLen(packed)]
 		item := leaves.room(scoreBytes + len(packed))
 		binary.LittleEndian.PutUint64(item, e.bits)
-		copy(item[scoreBytes:], packed)
+		longcopy.Copy(item[scoreBytes:], packed)
 	}
 	leaves.flush()
 

@@ -72,10 +72,12 @@ type run struct {
 	broken string
 	// dataset is the ID of the source's data.
 	dataset string
+	partial bool // the run has added a partial backup
 }
 
 // Backup adds to an archive all that was done before the call, and removes the chains that need
-// not be kept. Wherever it ends, the archive has all that it had.
+// not be kept. Wherever it ends, the archive has all that it had. The error is datatools.ErrPartial if all has
+// gone well, and the backup that was added is partial.
 func (p *Place) Backup(ctx context.Context, o Options) (err error) {
 	if err := p.checkSource(o.Source.Dir); err != nil {
 		return err
@@ -87,6 +89,9 @@ func (p *Place) Backup(ctx context.Context, o Options) (err error) {
 	defer func() {
 		if failed := r.editor.Close(ctx); err == nil {
 			err = failed
+		}
+		if err == nil && r.partial {
+			err = datatools.ErrPartial
 		}
 	}()
 	if err := r.editor.Sweep(ctx); err != nil { // not worth a backup that is missed

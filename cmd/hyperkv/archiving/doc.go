@@ -1,5 +1,5 @@
-// Package archiving keeps the backups of a data directory in an archive, and makes data directories
-// of them again.
+// Package archiving keeps the backups of a data directory in an archive, and makes data directories of them again, as
+// of any second (point-in-time recovery).
 //
 //	Backup    hold the log ─► wait for the next second ─► copy the log up to there      an increment
 //	          the log does not go on from the last backup, or it is time ─► a snapshot  a new chain

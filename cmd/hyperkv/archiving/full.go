@@ -17,8 +17,13 @@ import (
 	"hyperkv/persist/journal"
 )
 
-// Two values of Chain.Source.
-const sourceCluster, sourceDirectory = "cluster", "directory"
+// Some values of Chain.Source.
+const sourceCluster, sourcePartial, sourceDirectory = "cluster", "cluster (partial)", "directory"
+
+// gapsOf returns the zero Gaps unless a chain is partial.
+func gapsOf(c *archive.Chain) datatools.Gaps {
+	return datatools.Gaps{Missing: c.MissingSlots, Unconfirmed: c.UnconfirmedSlots}
+}
 
 // copySnapshot begins a chain with a new snapshot. before is a time of the journal from before that
 // is asked for, the zero Time if the server notes none.
@@ -41,7 +46,10 @@ func (r *run) copySnapshot(ctx context.Context, server *datatools.Server, before
 		return err
 	}
 	source, next := "snapshot", any(nil)
+	r.partial = s.Gaps != datatools.Gaps{}
 	switch {
+	case r.partial:
+		source = sourcePartial
 	case server.Cluster:
 		source = sourceCluster
 	case logged:
@@ -50,6 +58,7 @@ func (r *run) copySnapshot(ctx context.Context, server *datatools.Server, before
 	w := r.beginChain(ctx, source, s.Created)
 	defer w.Close()
 	w.Chain().Empty = s.Keys == 0
+	w.Chain().MissingSlots, w.Chain().UnconfirmedSlots = s.Gaps.Missing, s.Gaps.Unconfirmed
 	if logged && r.follows() && r.broken == "" {
 		w.Chain().History = r.last().History
 	}
@@ -62,12 +71,21 @@ func (r *run) copySnapshot(ctx context.Context, server *datatools.Server, before
 	if err := w.Commit(about{Snapshot: &s.Manifest}, next); err != nil {
 		return err
 	}
-	r.sayDone("full, "+quantity.Of(s.Keys, "key"), w.Chain().Bytes)
+	if r.partial {
+		r.sayDone("partial, "+quantity.Of(s.Keys, "key"), w.Chain().Bytes)
+		r.sayGaps(w.Chain())
+	} else {
+		r.sayDone("full, "+quantity.Of(s.Keys, "key"), w.Chain().Bytes)
+	}
 	if !logged {
 		return r.removeHold()
 	}
 	r.resume, r.broken = next.(resume), ""
 	return r.follow(ctx)
+}
+
+func (p *Place) sayGaps(c *archive.Chain) {
+	p.say("warning: %s", datatools.DescribeGaps(fmt.Sprint("backup ", c.Number), gapsOf(c)))
 }
 
 func (r *run) copyPart(w *archive.Writer, name string, content io.Reader) error {

@@ -4,8 +4,6 @@ import (
 	"encoding/json"
 	"net/http"
 	"net/http/httptest"
-	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"syscall"
@@ -84,28 +82,26 @@ func (s *story) do(commands ...string) {
 }
 
 // command has no environment but that of the story, so that it finds nobody's credentials.
-func (s *story) command(args ...string) *exec.Cmd {
-	cmd := exec.Command(testkit.Binary(s), append(args, s.flags...)...)
-	cmd.Env, cmd.Dir = s.env, filepath.Dir(s.dir)
-	return cmd
+func (s *story) command(args ...string) testkit.ProcessSpec {
+	return testkit.ProcessSpec{Args: append(args, s.flags...), Env: s.env, Dir: filepath.Dir(s.dir)}
 }
 
 func (s *story) succeeds(want string, args ...string) string {
 	s.Helper()
-	said, err := s.command(args...).CombinedOutput()
-	if err != nil || !strings.Contains(string(said), want) {
-		s.Fatalf("%q: %v\n%s\nwant %q", args, err, said, want)
+	said, code := testkit.RunProcess(s, s.command(args...))
+	if code != 0 || !strings.Contains(said, want) {
+		s.Fatalf("%q: exit code %d\n%s\nwant %q", args, code, said, want)
 	}
-	return string(said)
+	return said
 }
 
 func (s *story) fails(want string, args ...string) string {
 	s.Helper()
-	said, err := s.command(args...).CombinedOutput()
-	if err == nil || !strings.Contains(string(said), want) {
-		s.Fatalf("%q: %v\n%s\nwant a failure with %q", args, err, said, want)
+	said, code := testkit.RunProcess(s, s.command(args...))
+	if code == 0 || !strings.Contains(said, want) {
+		s.Fatalf("%q: exit code %d\n%s\nwant a failure with %q", args, code, said, want)
 	}
-	return string(said)
+	return said
 }
 
 func (s *story) backup(want string, flags ...string) string {
@@ -121,16 +117,19 @@ func (s *story) increment(flags ...string) {
 	}
 }
 
-// background starts a command that ends with the test.
-func (s *story) background(args ...string) (cmd *exec.Cmd, said func() string) {
-	log, err := os.CreateTemp(s.TempDir(), "")
-	s.must(err)
-	defer log.Close()
-	cmd = s.command(args...)
-	cmd.Stdout, cmd.Stderr = log, log
-	s.must(cmd.Start())
-	s.Cleanup(func() { _, _ = cmd.Process.Kill(), cmd.Wait() })
-	return cmd, func() string { text, _ := os.ReadFile(log.Name()); return string(text) }
+// background starts a command that ends with the test. Its Log is whole, so offsets in it stay valid.
+func (s *story) background(args ...string) *testkit.Process {
+	spec := s.command(args...)
+	spec.LogFile = filepath.Join(s.TempDir(), "log")
+	return testkit.StartProcess(s, spec)
+}
+
+// endsWell waits for a command and wants exit code 0.
+func (s *story) endsWell(p *testkit.Process) {
+	s.Helper()
+	if state, err := p.Wait(patience); err != nil || !state.Success() {
+		s.Fatalf("%v, %v\n%s", state, err, p.Log())
+	}
 }
 
 func (s *story) list() (all []Listed) {

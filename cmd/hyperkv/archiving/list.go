@@ -7,6 +7,7 @@ import (
 	"strings"
 	"text/tabwriter"
 
+	"hyperkv/cmd/hyperkv/datatools"
 	"hyperkv/internal/quantity"
 )
 
@@ -18,6 +19,8 @@ type Listed struct {
 	Bytes      int64         `json:"bytes"`
 	Restores   []ListedRange `json:"restores"`
 	Dataset    string        `json:"dataset"`
+	// Gaps are those of a partial backup.
+	datatools.Gaps
 }
 
 // A ListedRange is a time of which each second can be restored.
@@ -34,7 +37,7 @@ func (p *Place) List(ctx context.Context, asJSON bool) error {
 	}
 	all := []Listed{}
 	for _, c := range a.Chains {
-		l := Listed{Backup: c.Number, Source: c.Source, Increments: c.Increments, Bytes: c.Bytes, Dataset: c.Dataset}
+		l := Listed{Backup: c.Number, Source: c.Source, Increments: c.Increments, Bytes: c.Bytes, Dataset: c.Dataset, Gaps: gapsOf(&c)}
 		for _, r := range c.Ranges {
 			l.Restores = append(l.Restores, ListedRange{second(r.FromMillis), second(r.ToMillis)})
 		}
@@ -64,5 +67,11 @@ func (p *Place) List(ctx context.Context, asJSON bool) error {
 			row = strings.Repeat("\t", strings.Count(head, "\t"))
 		}
 	}
-	return table.Flush()
+	err = table.Flush()
+	for _, c := range a.Chains {
+		if c.Partial() {
+			p.sayGaps(&c)
+		}
+	}
+	return err
 }

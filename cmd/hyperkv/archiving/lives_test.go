@@ -108,7 +108,9 @@ func TestBackend(t *testing.T) {
 	write("held")
 	s.increment()
 	s.expect("held")
-	s.backup("backup 1: no change", "--hold-log", "1mb") // only now, or a checkpoint might end the hold while those writes are copied
+	// Only now, or a checkpoint might end the hold while those writes are copied. The log may have got a mark since, which
+	// makes an increment.
+	s.backup("backup 1: ", "--hold-log", "1mb")
 	write("dropped")
 	testkit.Eventually(s, "the log is dropped", func() bool { return segments() == 1 && strings.Contains(s.server.Log(), "no longer kept for a backup") })
 	s.backup("backup 2: full")

@@ -14,7 +14,7 @@ import (
 // whether the backup runs before that start or after it.
 func TestRestoreOfALostUnitIsWhatAStartFinds(t *testing.T) {
 	s := newStory(t)
-	flags := []string{"--aof-fsync-policy", "no"}
+	flags := []string{"--aof-fsync-policy", "no", "--aof-staging", "no"}
 	s.start(flags...)
 	s.backup("backup 1: full")
 	s.do("SET k before")
@@ -70,10 +70,10 @@ func TestRestoreOfALostUnitIsWhatAStartFinds(t *testing.T) {
 	restores("after", "--at", after)
 	// The archive has no state with half of the transaction: the second of the loss is missing, or is that of the start.
 	dir := t.TempDir()
-	if said, err := s.command("restore", s.archive, dir, "--at", lost).CombinedOutput(); err == nil {
+	if said, code := testkit.RunProcess(s, s.command("restore", s.archive, dir, "--at", lost)); code == 0 {
 		_, c := s.serve(dir)
 		has(c, "before")
-	} else if !strings.Contains(string(said), "second before it") {
+	} else if !strings.Contains(said, "second before it") {
 		t.Errorf("%s", said)
 	}
 }

@@ -47,16 +47,32 @@ func (p *Place) Restore(ctx context.Context, choice Choice, dir string, force bo
 		p.say("warning: the archive has several datasets. Backup %d, of dataset %s, is restored; --backup %d restores dataset %s",
 			chain.Number, shortID(chain.Dataset), other.Number, shortID(other.Dataset))
 	}
+	dataset := chain.Dataset
+	if chain.Partial() {
+		dataset = "" // so that the backups of the restored server displace none of the cluster's
+		p.warnOfPartial(a.Chains, chain)
+	}
 	return datatools.RestoreWith(p.Out, p.Meter, dir, force, func(to string) error {
 		if err := p.unpack(ctx, a, chain, millis, to); err != nil {
 			return fmt.Errorf("backup %d: %w", chain.Number, err)
 		}
-		if err := datatools.MarkDataset(to, chain.Dataset); err != nil {
+		if err := datatools.MarkDataset(to, dataset); err != nil {
 			return err
 		}
 		p.say("backup %d, as of %s; keys whose deadline has passed since then expire when a server starts", chain.Number, second(shown))
 		return nil
 	})
+}
+
+// warnOfPartial says what a partial chain lacks, and names the last full backup of its dataset.
+func (p *Place) warnOfPartial(all []archive.Chain, partial *archive.Chain) {
+	p.sayGaps(partial)
+	for _, c := range slices.Backward(all) {
+		if !c.Partial() && c.Dataset == partial.Dataset {
+			p.say("--backup %d restores the last full backup, of %s", c.Number, second(c.ToMillis()))
+			return
+		}
+	}
 }
 
 // unpack writes what a chain has of the second that begins at a time into an empty folder, durably.

@@ -2,12 +2,14 @@ package archiving
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"math"
 	"strings"
 	"time"
 
+	"hyperkv/cmd/hyperkv/datatools"
 	"hyperkv/persist/archive"
 )
 
@@ -62,7 +64,7 @@ func (p *Place) Repeat(ctx context.Context, o Options, schedule Schedule, compla
 		last = time.Now()
 		err := p.Backup(ctx, o)
 		p.Meter.Rest()
-		if err == nil {
+		if err == nil || errors.Is(err, datatools.ErrPartial) {
 			o.Full = false
 		} else if ctx.Err() == nil {
 			fmt.Fprintf(complaints, "hyperkv: the backup of %s has failed: %v\n", second(last.UnixMilli()), err)

@@ -57,16 +57,16 @@ func TestEachSecond(t *testing.T) {
 	})
 	defer writer.Wait()
 	defer stop.Store(true)
-	schedule, said := s.background("backup", s.dir, "--to", s.archive, "--every", "1s", "--full-every", "2s")
+	schedule := s.background("backup", s.dir, "--to", s.archive, "--every", "1s", "--full-every", "2s")
 	testkit.Eventually(s, "two chains with increments", func() bool {
-		return strings.Contains(said(), "backup 2: increment") || strings.Contains(said(), "backup 3")
+		return strings.Contains(schedule.Log(), "backup 2: increment") || strings.Contains(schedule.Log(), "backup 3")
 	})
-	s.must(schedule.Process.Signal(syscall.SIGTERM))
-	s.must(schedule.Wait())
+	s.must(schedule.Signal(syscall.SIGTERM))
+	s.endsWell(schedule)
 	stop.Store(true)
 	writer.Wait()
-	if strings.Contains(said(), "note:") || strings.Contains(said(), "failed") {
-		t.Error(said())
+	if strings.Contains(schedule.Log(), "note:") || strings.Contains(schedule.Log(), "failed") {
+		t.Error(schedule.Log())
 	}
 
 	var seconds []int64
@@ -80,7 +80,7 @@ func TestEachSecond(t *testing.T) {
 		}
 	}
 	if slices.Sort(seconds); len(slices.Compact(slices.Clone(seconds))) < 3 {
-		t.Fatalf("%v\n%s", seconds, said())
+		t.Fatalf("%v\n%s", seconds, schedule.Log())
 	}
 	for _, at := range slices.Compact(slices.Clone(seconds)) {
 		server, c := s.restored("--at", fmt.Sprint("@", at))

@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"strings"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"time"
 	_ "time/tzdata"
@@ -42,14 +43,16 @@ func TestKilledAtEachWrite(t *testing.T) {
 	for write := int64(1); ; write++ {
 		s.do("INCR k")
 		writesLeft.Store(write)
-		cmd := s.command("backup", s.dir, "--to", s.archive, "--keep-last", "1")
-		s.must(cmd.Start())
-		ended := make(chan error, 1)
-		go func() { ended <- cmd.Wait() }()
+		backup := s.background("backup", s.dir, "--to", s.archive, "--keep-last", "1")
+		ended := make(chan struct{})
+		go func() {
+			_, _ = backup.Wait(patience) // endsWell looks at the outcome
+			close(ended)
+		}()
 		select {
 		case <-reached:
-		case err := <-ended:
-			if s.must(err); write < 7 {
+		case <-ended:
+			if s.endsWell(backup); write < 7 {
 				t.Errorf("it has ended before write %d", write)
 			}
 			writesLeft.Store(0)
@@ -59,7 +62,7 @@ func TestKilledAtEachWrite(t *testing.T) {
 		if write == 2 {
 			s.fails("another backup writes to "+s.archive, "backup", s.dir, "--to", s.archive)
 		}
-		s.must(cmd.Process.Kill())
+		s.must(backup.Signal(syscall.SIGKILL))
 		<-ended
 		s.succeeds(": ok", "backup", "verify", s.archive)
 		s.backup("full", "--keep-last", "1")
@@ -70,7 +73,7 @@ func TestKilledAtEachWrite(t *testing.T) {
 func TestScheduleWithoutServer(t *testing.T) {
 	s := newStory(t)
 	s.start()
-	_, said := s.background("backup", s.dir, "--to", s.archive, "--cron", "@every 1s")
+	said := s.background("backup", s.dir, "--to", s.archive, "--cron", "@every 1s").Log
 	testkit.Eventually(s, "a backup", func() bool { return strings.Contains(said(), "backup 1: full") })
 	s.do("SET k last")
 	s.server.Stop()

@@ -35,8 +35,8 @@ func (t *Tool) Status(ctx context.Context, asJSON, wait bool) error {
 	}
 	if asJSON {
 		err = json.NewEncoder(t.Out).Encode(s)
-	} else {
-		err = describe(t.Out, s)
+	} else if err = describe(t.Out, s); err == nil {
+		t.adviseRecovery(s)
 	}
 	switch {
 	case !s.Serves():
@@ -60,6 +60,7 @@ func describe(out io.Writer, s *topology.Status) error {
 	if shortage := t.Shortage(); shortage != "" {
 		fmt.Fprintf(w, "%s: %s\n", shortage, t.ShortageRemedy())
 	}
+	fmt.Fprintf(w, "feature level %d\n", t.Level)
 	site := "no site"
 	if t.Site.ID != 0 {
 		site = fmt.Sprint("site ", t.Site.ID)
@@ -69,14 +70,19 @@ func describe(out io.Writer, s *topology.Status) error {
 	} else if t.Site.ID != 0 {
 		fmt.Fprintf(w, "the cluster is %s\n", site)
 	}
+	if t.Resharding != 0 {
+		fmt.Fprintf(w, "resharding to %s: %s to go\n", quantity.Of(uint64(t.Resharding), "shard"), quantity.Of(uint64(t.SlotsToReshard()), "slot"))
+	} else if inUse := t.ShardsInUse(); inUse < t.Rules.Shards {
+		fmt.Fprintf(w, "the slots are in %d of the shards, and the others are empty\n", inUse)
+	}
 	if m := t.Move; m != nil {
 		fmt.Fprintf(w, "slots %v are moving from shard %d to %d\n", m.Slots, m.From, m.To)
 	}
-	fmt.Fprintln(w, "\nNODE\tADDRESS\tZONE\tSTATE\tFOR\tLEADS\tREPLICAS\tVERSION")
+	fmt.Fprintln(w, "\nNODE\tADDRESS\tZONE\tSTATE\tFOR\tLEADS\tREPLICAS\tVERSION\tLEVEL")
 	for _, n := range t.Nodes {
 		r := s.Reports[n.ID]
-		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%d\t%d\t%s\n", topology.Name(n.ID), n.ClientAddress(false), cmp.Or(n.Zone, "-"),
-			nodeState(&n, &r), since(s, r.SinceMillis), len(s.Led(n.ID)), t.Load(n.ID), n.Version)
+		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%d\t%d\t%s\t%d\n", topology.Name(n.ID), n.ClientAddress(false), cmp.Or(n.Zone, "-"),
+			nodeState(&n, &r), since(s, r.SinceMillis), len(s.Led(n.ID)), t.Load(n.ID), n.Version, s.NodeLevel(&n))
 	}
 	fmt.Fprintln(w, "\nGROUP\tLEADER\tFOR\tTERM\tCOMMITTED\tFOLLOWERS (LAG)\tSLOTS")
 	for number, id := range s.Leaders {

@@ -12,6 +12,7 @@ func settledAt(millis int64) *topology.Status {
 	card := topology.Card{Level: topology.Level}
 	nodes := []topology.Node{{ID: "a/1", Card: card}, {ID: "b/1", Card: card}, {ID: "c/1", Card: card}}
 	t := topology.Found("id", topology.Rules{Shards: 1, Replicas: 3, Databases: 1, ElectionMillis: 300}, nodes)
+	t.Level = topology.Level
 	s := &topology.Status{Self: nodes[0], Topology: t, Leaders: []string{"a/1", "a/1"}, Reports: map[string]topology.Report{}}
 	for _, n := range nodes {
 		s.Reports[n.ID] = topology.Report{Epoch: 1, Reachable: true, HeardMillis: millis,

@@ -197,3 +197,24 @@ func (b *browser) photograph(name string) {
 		b.t.Fatal(err)
 	}
 }
+
+// click clicks the first visible element of a selector that has a text, once there is such an element.
+func (b *browser) click(selector, text string) {
+	b.t.Helper()
+	b.await(fmt.Sprintf("(e => e ? (e.focus(), e.click(), 'clicked') : '')([...document.querySelectorAll(%q)].find(e => e.checkVisibility() && !e.disabled && e.innerText.includes(%q)))",
+		selector, text), "clicked")
+}
+
+// fill replaces the text of an input, which keeps the focus.
+func (b *browser) fill(selector, text string) {
+	b.t.Helper()
+	b.await(fmt.Sprintf("(e => e.checkVisibility() && (e.focus(), e.select(), true))(document.querySelector(%q))", selector), "true")
+	b.call("Input.insertText", object{"text": text}, nil)
+}
+
+// turnTo follows a link of the navigation.
+func (b *browser) turnTo(page string) {
+	b.t.Helper()
+	b.click("nav a", page)
+	b.sees("nav [aria-current]", page)
+}

@@ -1,23 +1,17 @@
 package console
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
-	"net"
 	"net/http"
 	"strings"
+	"sync"
 
+	"hyperkv/cmd/hyperkv/console/internal/browse"
 	"hyperkv/cmd/hyperkv/watch"
+	"hyperkv/internal/quantity"
 )
-
-// A Server is the one that a console belongs to. Its methods are called by any goroutine.
-type Server interface {
-	// Connect opens a connection that speaks RESP, on which nobody has logged in.
-	Connect(Visitor) (net.Conn, error)
-	// Verify says whether a user could log in now, without noting it anywhere.
-	Verify(user, password string) (accepted, needsPassword bool)
-	Access() Access
-}
 
 // A Visitor is a browser.
 type Visitor struct {
@@ -37,27 +31,36 @@ type Access struct {
 
 // A Console is an http.Handler. Safe for concurrent use.
 type Console struct {
-	server    Server
+	server    Inspector
 	hosts     []string // as hostName has them
 	sessions  sessions
 	failures  failures
 	proofPort proofPort
+	recorder  *watch.Recorder
+	examining sync.Mutex // held while the doctor runs
 }
 
 // New returns the console of a server, for browsers that know it by an IP address, as localhost, or by one of
 // these names.
 func New(server Server, hosts []string) *Console {
-	c := &Console{server: server}
+	inspector, ok := server.(Inspector)
+	if !ok {
+		inspector = noInspector{server}
+	}
+	c := &Console{server: inspector, recorder: watch.StartRecorder(inspector.Counters)}
 	for _, host := range hosts {
 		c.hosts = append(c.hosts, hostName(host))
 	}
 	return c
 }
 
-// Close ends all sessions.
+// Close ends all sessions, and the recording of history.
 func (c *Console) Close() {
 	c.sessions.close()
 	c.proofPort.close()
+	if c.recorder != nil {
+		c.recorder.Stop()
+	}
 }
 
 // A refusal is an answer other than 200, with what the page is to show.
@@ -68,15 +71,17 @@ type refusal struct {
 
 func (r refusal) Error() string { return r.text }
 
-// requestBytesMax bounds a request, and so a command line.
-const requestBytesMax = 256 << 10
+const (
+	// requestBytesMax bounds a request, and so a command line.
+	requestBytesMax = 256 << 10
+	// editBytesMax bounds the request of an edit, which has up to two values in base64.
+	editBytesMax = 2 << 20
+)
 
-// A request has the fields of all of them.
-type request struct {
+// credentials are the request of a login.
+type credentials struct {
 	User, Password string
 	Pass           string // from the proof port
-	Line           string
-	Confirmed      bool
 }
 
 // ServeHTTP answers POST under /console/, and everything else with the page.
@@ -93,9 +98,20 @@ func (c *Console) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	answer, err := c.answer(w, r)
+	if errors.Is(err, errNoSession) && c.sessions.isClosed() {
+		err = errStopping // the page goes on asking, and shows what it has seen last
+	}
 	h.Set("Content-Type", "application/json")
 	if err != nil {
 		refused := refusal{http.StatusServiceUnavailable, err.Error()}
+		switch {
+		case errors.Is(err, browse.ErrConflict):
+			refused.status = http.StatusConflict
+		case errors.Is(err, browse.ErrRequest):
+			refused.status = http.StatusBadRequest
+		case strings.HasPrefix(refused.text, "NOPERM"):
+			refused.status = http.StatusForbidden
+		}
 		errors.As(err, &refused)
 		w.WriteHeader(refused.status)
 		answer = map[string]string{"error": watch.Printable(refused.text)}
@@ -107,33 +123,70 @@ func (c *Console) answer(w http.ResponseWriter, r *http.Request) (any, error) {
 	if err := c.checkSender(r); err != nil {
 		return nil, err
 	}
-	var q request
-	if err := json.NewDecoder(http.MaxBytesReader(w, r.Body, requestBytesMax)).Decode(&q); err != nil {
-		if _, long := errors.AsType[*http.MaxBytesError](err); long {
-			return nil, refusal{http.StatusRequestEntityTooLarge, "The request is longer than 256 KiB."}
-		}
-		return nil, refusal{http.StatusBadRequest, "The request is no JSON object: " + err.Error()}
-	}
-	action := strings.TrimPrefix(r.URL.Path, "/console/")
-	switch action {
+	name := strings.TrimPrefix(r.URL.Path, "/console/")
+	switch name {
 	case "hello":
 		return c.hello(r), nil
 	case "login":
+		var q credentials
+		if err := decode(w, r, requestBytesMax, &q); err != nil {
+			return nil, err
+		}
 		return c.login(w, r, &q)
 	}
 	s, err := c.sessionOf(r)
 	if err != nil {
 		return nil, err
 	}
-	switch action {
-	case "look":
-		return s.look(r.Context())
-	case "run":
-		return s.run(q.Line, q.Confirmed)
-	case "logout":
+	if name == "logout" {
 		c.sessions.end(s)
 		setCookie(w, r, "")
 		return struct{}{}, nil
 	}
+	if act := actions[name]; act != nil {
+		return act(s, w, r)
+	}
 	return nil, refusal{http.StatusNotFound, "There is no such request."}
+}
+
+// An action answers one kind of request of a session.
+type action func(*session, http.ResponseWriter, *http.Request) (any, error)
+
+// actions are by the last part of their path.
+var actions = map[string]action{
+	"look":     handle(requestBytesMax, (*session).look),
+	"history":  handle(requestBytesMax, (*session).history),
+	"cluster":  handle(requestBytesMax, (*session).cluster),
+	"page":     handle(requestBytesMax, (*session).page),
+	"doctor":   handle(requestBytesMax, (*session).doctor),
+	"run":      handle(requestBytesMax, (*session).run),
+	"tail":     handle(requestBytesMax, (*session).tail),
+	"commands": handle(requestBytesMax, withClient(listCommands)),
+	"snapshot": handle(requestBytesMax, withClient(saveSnapshot)),
+	"publish":  handle(requestBytesMax, withClient(publish)),
+	"scan":     handle(requestBytesMax, withClient(browse.Scan)),
+	"key":      handle(requestBytesMax, withClient(browse.Read)),
+	"edit":     handle(editBytesMax, withClient(browse.Edit)),
+}
+
+// handle makes an action of a function that takes a decoded request.
+func handle[Request, Answer any](bytesMax int64, f func(*session, context.Context, Request) (Answer, error)) action {
+	return func(s *session, w http.ResponseWriter, r *http.Request) (any, error) {
+		var q Request
+		if err := decode(w, r, bytesMax, &q); err != nil {
+			return nil, err
+		}
+		return f(s, r.Context(), q)
+	}
+}
+
+func decode(w http.ResponseWriter, r *http.Request, bytesMax int64, request any) error {
+	err := json.NewDecoder(http.MaxBytesReader(w, r.Body, bytesMax)).Decode(request)
+	if _, long := errors.AsType[*http.MaxBytesError](err); long {
+		return refusal{http.StatusRequestEntityTooLarge, "The request is longer than " + quantity.Bytes(bytesMax) + "."}
+	}
+	if err != nil {
+		return refusal{http.StatusBadRequest, "The request is not valid JSON: " + err.Error()}
+	}
+	return nil
 }

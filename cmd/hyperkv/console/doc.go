@@ -1,17 +1,19 @@
-// Package console is the page at / of the admin port, and what stands behind it.
+// Package console is the page at / of the admin port, and the requests that the page sends.
 //
-// The page is the same for everybody and holds no data. It asks for that by POST:
+// The page is the same for everybody and holds no data. The page asks for data by POST:
 //
-//	/console/hello     whether it has to ask for a password
-//	/console/login     user and password ──► a cookie and a token, of which all that follows needs both
-//	/console/look      a watch.Picture
-//	/console/run       a line for a watch.Prompt
+//	/console/hello     whether the page has to ask for a password
+//	/console/login     user and password ──► a cookie and a token; every later request needs both
+//	/console/look …    the table of actions in console.go
 //	/console/logout
 //
-// The console has no powers of its own. A session is two ordinary connections to the server, logged in as
-// its user and with the browser's address, which never count as local ones. What is left to decide here is
-// who gets a session, since the admin port may be in reach of people who cannot reach the data port:
-// admit in guard.go says that, at the login and again with every request.
+// The console has no permissions of its own. A session runs commands on ordinary connections, logged in as its user and
+// with the browser's address, which never count as local connections. Other nodes of a cluster are reached as a forwarded
+// command is, for the same user. What no command answers, such as the origin of a setting, comes from the Inspector, after the
+// permission checks in reports.go.
 //
-// Start with ServeHTTP in console.go. The page is page.html, page.css and page.js.
+// The admin port may be reachable for people who cannot reach the data port. So admit in guard.go decides who gets a
+// session, at the login and again with every request.
+//
+// Start with ServeHTTP in console.go. The key browser is package browse, and the page is in the folder web.
 package console

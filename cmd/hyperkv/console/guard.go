@@ -10,13 +10,14 @@ import (
 )
 
 var (
-	errCertificates = refusal{http.StatusForbidden, "Clients of this server have to show a certificate, which the console does not ask for. Use \"hyperkv top\"."}
-	errNoPassword   = refusal{http.StatusForbidden, "This user has no password. From here the console is open only to users who have one: " +
+	errCertificates = refusal{http.StatusForbidden, "This server requires client certificates, which the console does not support. Use \"hyperkv top\" or \"hyperkv cli\"."}
+	errNoPassword   = refusal{http.StatusForbidden, "This user has no password. A remote login needs one: " +
 		"set auth_password, or give the user a password with ACL SETUSER."}
-	errProtected = refusal{http.StatusForbidden, "The server is in protected mode: while the default user has no password, it serves this machine only. " +
+	errProtected = refusal{http.StatusForbidden, "The server is in protected mode: while the default user has no password, it accepts local connections only. " +
 		"Set auth_password."}
-	errWrongPassword = refusal{http.StatusUnauthorized, "The user or the password is wrong, or the user is disabled."}
+	errWrongPassword = refusal{http.StatusUnauthorized, "The user name or password is wrong, or the user is disabled."}
 	errNoSession     = refusal{http.StatusUnauthorized, "The session has ended. Log in again."}
+	errStopping      = refusal{http.StatusServiceUnavailable, "The server is stopping."}
 	errForeign       = refusal{http.StatusForbidden, "The request does not come from the console's own page. Behind a proxy, name its host in console_hosts."}
 )
 
@@ -48,7 +49,7 @@ func (c *Console) admit(i *identity) error {
 func (c *Console) checkSender(r *http.Request) error {
 	host := hostName(r.Host)
 	if _, err := netip.ParseAddr(host); err != nil && host != "localhost" && !slices.Contains(c.hosts, host) {
-		return refusal{http.StatusForbidden, "The console does not know itself as " + host + ". Add that name to console_hosts, or use an IP address."}
+		return refusal{http.StatusForbidden, "The host name " + host + " is not allowed. Add it to console_hosts, or use an IP address."}
 	}
 	origin, err := url.Parse(r.Header.Get("Origin"))
 	if err != nil || origin.Host == "" || !strings.HasPrefix(r.Header.Get("Content-Type"), "application/json") {

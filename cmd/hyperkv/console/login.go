@@ -29,7 +29,7 @@ func (c *Console) hello(r *http.Request) greeting {
 	return greeting{}
 }
 
-func (c *Console) login(w http.ResponseWriter, r *http.Request, q *request) (any, error) {
+func (c *Console) login(w http.ResponseWriter, r *http.Request, q *credentials) (any, error) {
 	who := &identity{Visitor{r.RemoteAddr, localAddr(r), seemsNear(r) && c.proofPort.gave(q.Pass)}, cmp.Or(q.User, "default"), q.Password}
 	access, from := c.server.Access(), hostName(r.RemoteAddr)
 	if who.Near = who.near(access); access.Certificates && !who.Near {
@@ -58,10 +58,10 @@ func (c *Console) login(w http.ResponseWriter, r *http.Request, q *request) (any
 	}
 	s := c.newSession(who)
 	if !c.sessions.add(s) {
-		return nil, errors.New("the server is stopping")
+		return nil, errStopping
 	}
 	setCookie(w, r, s.id)
-	return map[string]string{"token": s.token, "user": watch.Printable(who.user)}, nil
+	return map[string]any{"token": s.token, "user": watch.Printable(who.user), "databases": c.server.Databases()}, nil
 }
 
 // connect opens a connection and logs in on it. HELLO does that, and names it, without needing any permission.

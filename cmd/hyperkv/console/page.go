@@ -2,25 +2,47 @@ package console
 
 import (
 	"crypto/sha256"
-	_ "embed"
+	"embed"
 	"encoding/base64"
 	"io"
 	"net/http"
+	"regexp"
 	"strings"
 	"sync"
 )
 
 var (
-	//go:embed page.html
+	//go:embed web/page.html
 	markup string
-	//go:embed page.css
+	//go:embed web/page.css
 	style string
-	//go:embed page.js
-	script string
+	//go:embed web/*.js
+	modules embed.FS
 )
 
-// page is the three in one, with the policy that lets nothing else run, be loaded, or become markup.
+// moduleOrder lists each module of the page after those that it imports.
+var moduleOrder = []string{"dom", "bytes", "api", "panels", "charts", "dashboard", "editor", "value", "browser", "channels", "reports", "command", "main"}
+
+// moduleSyntax matches the import lines and the export keywords of a module.
+var moduleSyntax = regexp.MustCompile(`(?m)^(import .*\n|export )`)
+
+// joinModules makes one script of the modules, so that the policy can name the script by its hash. The modules then share
+// one scope: their top-level names must differ.
+func joinModules() string {
+	script := "'use strict';\n"
+	for _, name := range moduleOrder {
+		text, err := modules.ReadFile("web/" + name + ".js")
+		if err != nil {
+			panic(err)
+		}
+		script += moduleSyntax.ReplaceAllString(string(text), "")
+	}
+	return script
+}
+
+// page is markup, style and script in one, with the policy that lets nothing else run, be loaded, or become markup.
 var page = sync.OnceValues(func() (html, policy string) {
+	script := joinModules()
 	hash := func(text string) string {
 		sum := sha256.Sum256([]byte(text))
 		return "'sha256-" + base64.StdEncoding.EncodeToString(sum[:]) + "'"

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"hyperkv/cmd/hyperkv/console/internal/browse"
 	"hyperkv/cmd/hyperkv/watch"
 	"hyperkv/internal/client"
 )
@@ -20,13 +21,25 @@ const (
 	sessionAgeMax  = 12 * time.Hour
 	// pictureFreshFor is how long a picture serves all tabs of a browser.
 	pictureFreshFor = 300 * time.Millisecond
+	// clientsMax bounds the requests of a session that have connections of their own. Further requests wait.
+	clientsMax = 3
+	// clientTimeMax bounds each of those requests.
+	clientTimeMax = 20 * time.Second
 )
 
 // A session is a login. Safe for concurrent use.
 type session struct {
 	id, token string
+	console   *Console
 	who       *identity
 	began     time.Time
+	// ctx is cancelled when the session ends.
+	ctx    context.Context
+	cancel context.CancelFunc
+	// clients has a token for each request that has a browse.Client.
+	clients chan struct{}
+	nodes   *watch.ClusterWatcher
+	tails   tails
 	// used and idle are guarded by the mutex of the sessions.
 	used time.Time
 	idle *time.Timer
@@ -45,7 +58,9 @@ type session struct {
 }
 
 func (c *Console) newSession(who *identity) *session {
-	s := &session{id: rand.Text(), token: rand.Text(), who: who, began: time.Now()}
+	s := &session{id: rand.Text(), token: rand.Text(), console: c, who: who, began: time.Now(), clients: make(chan struct{}, clientsMax)}
+	s.ctx, s.cancel = context.WithCancel(context.Background())
+	s.nodes = watch.NewClusterWatcher(func(node string) (*client.Conn, error) { return c.server.ConnectNode(s.ctx, node, who.user, 0) })
 	dialer := func(index int) watch.Dialer {
 		return func() (*client.Conn, error) {
 			conn, socket, err := c.connect(who)
@@ -65,7 +80,7 @@ func (c *Console) newSession(who *identity) *session {
 	return s
 }
 
-func (s *session) look(ctx context.Context) (*watch.Picture, error) {
+func (s *session) look(ctx context.Context, _ struct{}) (*watch.Picture, error) {
 	s.looking.Lock()
 	defer s.looking.Unlock()
 	if time.Since(s.looked) < pictureFreshFor {
@@ -81,16 +96,57 @@ func (s *session) look(ctx context.Context) (*watch.Picture, error) {
 	return picture, err
 }
 
-func (s *session) run(line string, confirmed bool) (watch.Answer, error) {
+// A commandLine is the request to run a line.
+type commandLine struct {
+	Line      string
+	Confirmed bool
+}
+
+func (s *session) run(_ context.Context, q commandLine) (watch.Answer, error) {
 	if !s.running.TryLock() {
 		return watch.Answer{}, refusal{http.StatusConflict, "Another command of this session is still running."}
 	}
 	defer s.running.Unlock()
-	return s.prompt.Run(line, confirmed), nil
+	return s.prompt.Run(q.Line, q.Confirmed), nil
+}
+
+// allows reports whether the session's user may run a command.
+func (s *session) allows(args ...string) bool {
+	return s.console.server.Refusal(s.who.user, args...) == nil
+}
+
+// withClient gives a function connections of its own, which end with the request or with the session.
+func withClient[Request, Answer any](f func(*browse.Client, Request) (Answer, error)) func(*session, context.Context, Request) (Answer, error) {
+	return func(s *session, ctx context.Context, q Request) (none Answer, err error) {
+		if _, plain := s.console.server.(noInspector); plain {
+			return none, errNoInspector
+		}
+		ctx, cancel := context.WithTimeout(ctx, clientTimeMax)
+		defer cancel()
+		defer context.AfterFunc(s.ctx, cancel)()
+		select {
+		case s.clients <- struct{}{}:
+			defer func() { <-s.clients }()
+		case <-ctx.Done():
+			return none, refusal{http.StatusTooManyRequests, "Other requests of this session are still running."}
+		}
+		server := s.console.server
+		return f(browse.NewClient(ctx, browse.Target{
+			Cluster: server.Cluster(), Site: server.Site(), Locate: server.Locate, Allows: s.allows,
+			Dial: func() (*client.Conn, error) {
+				conn, _, err := s.console.connect(s.who)
+				return conn, err
+			},
+			DialNode: func(node string, database int) (*client.Conn, error) {
+				return server.ConnectNode(ctx, node, s.who.user, database)
+			},
+		}), q)
+	}
 }
 
 // hangUp ends the connections, and what waits on them.
 func (s *session) hangUp() {
+	s.cancel()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.ended = true
@@ -163,6 +219,12 @@ func (all *sessions) close() {
 	for _, s := range all.byID {
 		all.remove(s)
 	}
+}
+
+func (all *sessions) isClosed() bool {
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	return all.closed
 }
 
 // remove ends a session. mu is held.

@@ -2,6 +2,7 @@ package datatools
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"io/fs"
 	"os"
@@ -11,6 +12,7 @@ import (
 	"hyperkv/engine/durable"
 	"hyperkv/engine/tiering"
 	"hyperkv/internal/quantity"
+	"hyperkv/persist/backend"
 	"hyperkv/persist/datadir"
 	"hyperkv/persist/disk"
 	"hyperkv/persist/journal"
@@ -37,7 +39,10 @@ func (c *checker) readBackend() {
 		c.meter.Expect(total - expected)
 		read, expected = bytes, total
 	})
-	if err != nil {
+	if errors.Is(err, backend.ErrUnavailable) {
+		c.backendErr = fmt.Errorf("the %s backend: %w", name, err)
+		return
+	} else if err != nil {
 		c.backendErr = fmt.Errorf("the %s backend: %w; restore a backup", name, err)
 		return
 	}
@@ -92,6 +97,10 @@ func (c *checker) detachCheckpoint() {
 
 // walkBackend visits the files and folders of a backend, with paths below its folder. Foreign entries are left out.
 func walkBackend(folder, name string, visit func(path string, isDir bool) error) error {
+	if name == backend.External {
+		return fmt.Errorf("the data of %s is in the store of an external backend, and not in files that could be copied: "+
+			"start the server, and back it up while it runs", filepath.Dir(folder))
+	}
 	if _, err := os.Stat(folder); err != nil {
 		return err
 	}

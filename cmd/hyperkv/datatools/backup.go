@@ -23,7 +23,7 @@ func Backup(ctx context.Context, out io.Writer, meter *progress.Meter, dir, dest
 	return (&Source{Dir: dir, Who: who, Secure: secure, Meter: meter}).Backup(ctx, out, dest)
 }
 
-// Backup is the function Backup for a Source.
+// Backup is the function Backup for a Source. With ErrPartial there is a dest.
 func (s *Source) Backup(ctx context.Context, out io.Writer, dest string) (err error) {
 	dir, meter := s.Dir, s.Meter
 	if info, err := os.Stat(dir); err != nil {
@@ -49,7 +49,7 @@ func (s *Source) Backup(ctx context.Context, out io.Writer, dest string) (err er
 		return fmt.Errorf("backup: %w", err)
 	}
 	defer func() {
-		if err != nil {
+		if err != nil && err != ErrPartial {
 			if partial.discard(); partial.isInside() {
 				err = fmt.Errorf("backup: %w; there is no backup in %s", err, dest)
 			} else {
@@ -58,12 +58,18 @@ func (s *Source) Backup(ctx context.Context, out io.Writer, dest string) (err er
 		}
 	}()
 	c := copier{ctx: ctx, meter: meter, link: true}
-	if server != nil {
-		err = c.newSnapshot(dir, partial.path, server, s.Who, s.Secure)
-	} else {
+	var gaps Gaps
+	switch {
+	case server != nil:
+		gaps, err = c.newSnapshot(s, partial.path, server)
+	case datadir.OfNode(dir):
+		gaps, err = s.saveNode(ctx, nil, filepath.Join(partial.path, datadir.Snapshots))
+	default:
 		err = c.directory(dir, partial.path)
 	}
-	if err == nil {
+	if err == nil && gaps != (Gaps{}) {
+		err = markPartial(partial.path, gaps) // and as no dataset, so that its archives displace none of the cluster's
+	} else if err == nil {
 		err = copyDatasetMark(dir, partial.path)
 	}
 	if err != nil {
@@ -81,6 +87,10 @@ func (s *Source) Backup(ctx context.Context, out io.Writer, dest string) (err er
 		what += "\nits snapshots are hard links of those in " + dir + ": against the loss of the disk, copy it to another"
 	}
 	fmt.Fprintf(out, "%s: %s\n", dest, what)
+	if gaps != (Gaps{}) {
+		fmt.Fprintln(out, "warning: "+DescribeGaps(dest, gaps))
+		return ErrPartial
+	}
 	return nil
 }
 
@@ -100,8 +110,9 @@ func beginBackup(out io.Writer, dest string) (*partialDir, error) {
 // startPatience is how long a backup waits for a server that is starting.
 const startPatience = 10 * time.Second
 
-// lockOrServer takes a data directory for a backup, or else returns the server that uses it.
-func lockOrServer(ctx context.Context, dir string) (*datadir.Lock, *datadir.Holder, error) {
+// lockOrServer takes a data directory for a backup, or else returns the server that uses it. Only a partial backup takes
+// the directory of a node.
+func lockOrServer(ctx context.Context, dir string, partial bool) (*datadir.Lock, *datadir.Holder, error) {
 	if !datadir.HoldsData(dir) && !datadir.OfNode(dir) {
 		if err := durable.RequireWhole(dir); err != nil {
 			return nil, nil, err
@@ -115,6 +126,8 @@ func lockOrServer(ctx context.Context, dir string) (*datadir.Lock, *datadir.Hold
 		l, err := lock(dir, "backup")
 		var used *datadir.InUseError
 		switch {
+		case err == nil && datadir.OfNode(dir) && partial:
+			return l, nil, nil
 		case err == nil && datadir.OfNode(dir):
 			l.Release()
 			return nil, nil, RefuseNode(dir)

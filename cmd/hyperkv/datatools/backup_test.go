@@ -34,7 +34,7 @@ func TestLockOrServer(t *testing.T) {
 		time.Sleep(120 * time.Millisecond)
 		_ = l.Say(datadir.Holder{PID: 7, Command: "serve", RunID: "x", Addresses: []datadir.Address{{Network: "tcp", Address: "127.0.0.1:1"}, {Network: "unix", Address: "/s"}}})
 	}()
-	free, server, err := lockOrServer(t.Context(), dir)
+	free, server, err := lockOrServer(t.Context(), dir, false)
 	if err != nil || free != nil || server.RunID != "x" || server.String() != "hyperkv serve, pid 7, 127.0.0.1:1, /s" {
 		t.Errorf("%v %v %v", free, server, err)
 	}
@@ -43,7 +43,7 @@ func TestLockOrServer(t *testing.T) {
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond)
 	defer cancel()
-	if _, _, err := lockOrServer(ctx, dir); !errors.Is(err, context.DeadlineExceeded) {
+	if _, _, err := lockOrServer(ctx, dir, false); !errors.Is(err, context.DeadlineExceeded) {
 		t.Errorf("it did not wait: %v", err)
 	}
 }

@@ -39,7 +39,7 @@ func CheckWith(out io.Writer, meter *progress.Meter, dir string, o CheckOptions)
 		return err
 	}
 	if datadir.OfNode(dir) { // it may also have the data that it is yet to bring
-		if err := checkNode(out, dir, repair); err != nil || !datadir.HoldsData(dir) {
+		if err := checkNode(out, dir, o); err != nil || !datadir.HoldsData(dir) {
 			return err
 		}
 	}
@@ -56,6 +56,7 @@ func CheckWith(out io.Writer, meter *progress.Meter, dir string, o CheckOptions)
 	if repair {
 		c.disk = disk.OS{}
 	}
+	warnIfPartial(out, dir)
 	c.checkLeftovers()
 	switch start := c.run(); {
 	case c.unrepaired > 0:

@@ -68,9 +68,11 @@ func describeEnd(r *journal.LogReport) string {
 	case f.CutBytes > 0:
 		return fmt.Sprintf("%s is %s shorter than it was made, which no loss of power does: what stood behind byte %d is lost", f.CutPath,
 			quantity.Bytes(f.CutBytes), f.CutOffset)
-	case f.CutRecords > 0:
+	case f.CutLast > f.Last:
 		return fmt.Sprintf("%s cannot be read on at byte %d, and nobody was promised what stood behind: %s up to record %d", f.CutPath, f.CutOffset,
 			quantity.Of(f.CutLast-f.Last, "record"), f.CutLast)
+	case f.Staged > 0:
+		return fmt.Sprintf("its staging file has the last %s, as after a kill", quantity.Of(uint64(f.Staged), "record"))
 	case f.CutPath != "":
 		return fmt.Sprintf("%s ends at byte %d in the middle of a record, as after a loss of power; nobody was promised what is missing", f.CutPath, f.CutOffset)
 	}

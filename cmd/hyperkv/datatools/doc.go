@@ -11,5 +11,6 @@
 // What is written gets its name when it is complete, durable and was read again, so that whoever
 // finds a directory can rely on it. A directory is locked for as long as it is worked on.
 //
-// Start with Check in check.go, Backup in backup.go and Restore in restore.go.
+// Start with Check in check.go, Backup in backup.go and Restore in restore.go. dataset.go says which dataset a data
+// directory holds. stoppednode.go reads the files of a cluster's node, and gaps.go says what such a copy lacks.
 package datatools

@@ -20,30 +20,30 @@ import (
 )
 
 // newSnapshot asks the server that uses a data directory for a snapshot, and copies that.
-func (c *copier) newSnapshot(dir, to string, server *datadir.Holder, who remote.Login, secure func(address string) (*tls.Config, error)) error {
-	source := filepath.Join(dir, datadir.Snapshots)
+func (c *copier) newSnapshot(from *Source, to string, server *datadir.Holder) (none Gaps, err error) {
+	source := filepath.Join(from.Dir, datadir.Snapshots)
 	all, damaged, err := snapshots.List(disk.Reading{}, source)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) { // one may go while it is read
-		return err
+		return none, err
 	}
 	before := snapshots.NewestNumber(all, damaged)
-	conn, err := connect(c.ctx, server, who, secure)
+	conn, err := connect(c.ctx, server, from.Who, from.Secure)
 	if err != nil {
-		return err
+		return none, err
 	}
 	defer conn.Close()
-	info, err := remote.Ask(conn, "INFO", "server")
+	info, err := remote.Ask(conn, "INFO", "server", "cluster")
 	if err != nil {
-		return err
+		return none, err
 	}
-	if strings.Contains(info.Text(), "redis_mode:cluster") {
-		return saveCluster(c.ctx, c.meter, conn, filepath.Join(to, datadir.Snapshots))
+	if strings.Contains(info.Text(), "\ncluster_enabled:1") {
+		return from.saveCluster(c.ctx, conn, filepath.Join(to, datadir.Snapshots))
 	}
 	watchSave(c.meter, source, all)
 	if err := save(c.ctx, conn); err != nil {
-		return err
+		return none, err
 	}
-	return c.newestSnapshot(source, filepath.Join(to, datadir.Snapshots), before)
+	return none, c.newestSnapshot(source, filepath.Join(to, datadir.Snapshots), before)
 }
 
 // replyPatience is how long a server may take to answer what takes no time.

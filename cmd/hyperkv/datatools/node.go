@@ -6,9 +6,11 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"strings"
 	"time"
 
 	"hyperkv/engine"
+	"hyperkv/engine/embedded"
 	"hyperkv/engine/replicated"
 	"hyperkv/internal/client"
 	"hyperkv/internal/progress"
@@ -26,11 +28,13 @@ func RefuseNode(dir string) error {
 		return nil
 	}
 	return fmt.Errorf("%s belongs to a node of a cluster, which alone may lack shards and writes: "+
-		"\"hyperkv backup %s DEST\" and \"hyperkv export --from HOST:PORT -o FILE\" get the whole cluster from a node that runs", dir, shell.QuoteAbs(dir))
+		"\"hyperkv backup %s DEST\" and \"hyperkv export --from HOST:PORT -o FILE\" get the whole cluster from a node that runs. "+
+		"\"hyperkv backup %[2]s DEST --partial\" saves what this node has", dir, shell.QuoteAbs(dir))
 }
 
 // checkNode is Check for the files of one.
-func checkNode(out io.Writer, dir string, repair bool) error {
+func checkNode(out io.Writer, dir string, o CheckOptions) error {
+	repair := o.Repair
 	take := datadir.TakeToRead
 	if repair {
 		take = func(dir string) (*datadir.Lock, error) { return lock(dir, "check") }
@@ -40,7 +44,11 @@ func checkNode(out io.Writer, dir string, repair bool) error {
 		return fmt.Errorf("%w: stop it first, or check a backup of it", err)
 	}
 	defer l.Release()
-	if err := replicated.Check(out, dir); err != nil {
+	var families []engine.Family
+	if !o.NoReplay {
+		families = embedded.Families()
+	}
+	if err := replicated.CheckReplaying(out, dir, families); err != nil {
 		return fmt.Errorf("%w\nThe files of a node are not repaired: move them away, and it joins as a new one and gets its data from the others", err)
 	}
 	if err := replicated.CheckBackend(out, dir, repair); err != nil {
@@ -53,19 +61,47 @@ func checkNode(out io.Writer, dir string, repair bool) error {
 // clusterPatience is how long a node may be silent during a backup.
 const clusterPatience = time.Minute
 
+// saveNode writes the snapshot of a single server with what a node gives: its cluster's data, or if the node is nil the
+// data in its files.
+func (s *Source) saveNode(ctx context.Context, node *datadir.Holder, folder string) (Gaps, error) {
+	if node == nil {
+		s.Meter.Begin("reading the node's files", 0)
+		return saveStoppedNode(ctx, s.Meter, s.Dir, folder)
+	}
+	conn, err := connect(ctx, node, s.Who, s.Secure)
+	if err != nil {
+		return Gaps{}, err
+	}
+	defer conn.Close()
+	return s.saveCluster(ctx, conn, folder)
+}
+
 // saveCluster asks a node for the dataset of its cluster, and writes it as the snapshot of a single server.
-func saveCluster(ctx context.Context, meter *progress.Meter, node *client.Conn, folder string) error {
+func (s *Source) saveCluster(ctx context.Context, node *client.Conn, folder string) (gaps Gaps, err error) {
+	s.Meter.Begin("receiving the cluster's data", 0)
+	node.SetPatience(clusterPatience)
+	err = writeSnapshot(s.Meter, folder, func(t migrate.Target) (err error) {
+		if s.Partial {
+			gaps.Missing, gaps.Unconfirmed, err = migrate.CopyPartial(ctx, node, t)
+		} else if err = migrate.CopyNative(ctx, node, t); err != nil && strings.HasSuffix(err.Error(), "has no leader") {
+			err = fmt.Errorf("%w (--partial saves what can be saved)", err)
+		}
+		return err
+	})
+	return gaps, err
+}
+
+// writeSnapshot writes what a function gives to a target as a snapshot of one shard.
+func writeSnapshot(meter *progress.Meter, folder string, fill func(migrate.Target) error) error {
 	store, err := snapshots.Open(snapshots.Options{Disk: disk.OS{}, Dir: folder, Compress: true, Log: slog.New(slog.DiscardHandler)})
 	if err != nil {
 		return err
 	}
-	meter.Begin("receiving the cluster's data", 0)
 	t := &snapshotTarget{meter: meter, block: rdb.NewPlainWriter(rdb.Version), began: time.Now()}
 	if t.file, err = store.Begin(1); err != nil {
 		return err
 	}
-	node.SetPatience(clusterPatience)
-	if err = migrate.CopyNative(ctx, node, t); err == nil {
+	if err = fill(t); err == nil {
 		err = t.End()
 	}
 	if err != nil {

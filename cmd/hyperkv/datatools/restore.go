@@ -49,6 +49,7 @@ func Restore(ctx context.Context, out io.Writer, meter *progress.Meter, from, di
 	}
 	c := copier{ctx: ctx, meter: meter}
 	return RestoreWith(out, meter, dir, force, func(to string) error {
+		warnIfPartial(out, from)
 		if err := c.directory(from, to); err != nil {
 			return err
 		}

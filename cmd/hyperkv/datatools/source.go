@@ -27,6 +27,8 @@ type Source struct {
 	Secure func(address string) (*tls.Config, error)
 	Meter  *progress.Meter
 	At     Endpoint
+	// Partial takes what can be had of a cluster whose groups lack leaders, or of a stopped node.
+	Partial bool
 }
 
 // IsDataDir says whether there is data in a directory, or a server has said that it uses it.
@@ -37,14 +39,18 @@ func IsDataDir(dir string) bool {
 
 // A Server is that of a Source, as it was when it was asked.
 type Server struct {
-	holder *datadir.Holder
+	holder *datadir.Holder // nil for a stopped node
 	// Cluster says that it is a node, and Logged that it is not and has a log.
 	Cluster, Logged bool
 }
 
-// Take takes the directory, or else returns the server that uses it.
+// Take takes the directory, or else returns the server that uses it. For a Partial backup of a stopped node it does
+// both: that Server gives a Snapshot of the node's files.
 func (s *Source) Take(ctx context.Context) (*datadir.Lock, *Server, error) {
 	l, holder, err := s.lockOrServer(ctx)
+	if err == nil && holder == nil && datadir.OfNode(s.Dir) {
+		return l, &Server{Cluster: true}, nil
+	}
 	if holder == nil {
 		return l, nil, err
 	}
@@ -67,7 +73,7 @@ func (s *Source) Server(ctx context.Context) (*Server, error) {
 
 // lockOrServer takes the directory, or else returns the server that uses it, as it is reached.
 func (s *Source) lockOrServer(ctx context.Context) (*datadir.Lock, *datadir.Holder, error) {
-	l, holder, err := lockOrServer(ctx, s.Dir)
+	l, holder, err := lockOrServer(ctx, s.Dir, s.Partial)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -86,12 +92,12 @@ func (s *Source) ask(ctx context.Context, holder *datadir.Holder) (*Server, erro
 	}
 	defer conn.Close()
 	for {
-		info, err := remote.Ask(conn, "INFO", "server", "persistence")
+		info, err := remote.Ask(conn, "INFO", "cluster", "persistence")
 		if err != nil {
 			return nil, err
 		}
 		has := func(field string) bool { return strings.Contains(info.Text(), "\r\n"+field+"\r\n") }
-		if cluster := has("redis_mode:cluster"); cluster || !has("loading:1") {
+		if cluster := has("cluster_enabled:1"); cluster || !has("loading:1") {
 			return &Server{holder: holder, Cluster: cluster, Logged: !cluster && has("aof_enabled:1")}, nil
 		}
 		select {
@@ -106,6 +112,7 @@ func (s *Source) ask(ctx context.Context, holder *datadir.Holder) (*Server, erro
 type Snapshot struct {
 	snapshots.Manifest
 	Open []disk.File // by shard
+	Gaps Gaps
 }
 
 // Close lets go of it.
@@ -118,21 +125,14 @@ func (s *Snapshot) Close() {
 // Snapshot asks the server for a new one. That of a cluster is written to the folder scratch, and
 // removed from there as soon as it is open.
 func (s *Source) Snapshot(ctx context.Context, server *Server, scratch string) (*Snapshot, error) {
+	if server.Cluster {
+		return s.clusterSnapshot(ctx, server, scratch)
+	}
 	conn, err := connect(ctx, server.holder, s.Who, s.Secure)
 	if err != nil {
 		return nil, err
 	}
 	defer conn.Close()
-	if server.Cluster {
-		defer os.RemoveAll(scratch)
-		if err := os.RemoveAll(scratch); err != nil {
-			return nil, err
-		}
-		if err := saveCluster(ctx, s.Meter, conn, scratch); err != nil {
-			return nil, err
-		}
-		return openNewest(scratch, 0)
-	}
 	folder := filepath.Join(s.Dir, datadir.Snapshots)
 	all, damaged, err := snapshots.List(disk.Reading{}, folder)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) { // one may go while it is read
@@ -148,6 +148,22 @@ func (s *Source) Snapshot(ctx context.Context, server *Server, scratch string) (
 			return newest, err
 		}
 	}
+}
+
+func (s *Source) clusterSnapshot(ctx context.Context, server *Server, scratch string) (*Snapshot, error) {
+	defer os.RemoveAll(scratch)
+	if err := os.RemoveAll(scratch); err != nil {
+		return nil, err
+	}
+	gaps, err := s.saveNode(ctx, server.holder, scratch)
+	if err != nil {
+		return nil, err
+	}
+	snapshot, err := openNewest(scratch, 0)
+	if err == nil {
+		snapshot.Gaps = gaps
+	}
+	return snapshot, err
 }
 
 // openNewest opens the newest snapshot, which has to be newer than the one with the number before.

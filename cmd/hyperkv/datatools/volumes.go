@@ -55,7 +55,7 @@ func (v *volume) list(dir string) (err error) {
 	if v.name != datadir.Backend {
 		v.files, err = disk.Reading{}.List(v.path)
 		v.files = slices.DeleteFunc(v.files, func(name string) bool {
-			return v.name == datadir.Journal && !journal.Owns(name) || v.name == datadir.Snapshots && snapshots.NumberOf(name) == 0 && name != datasetFile
+			return v.name == datadir.Journal && !journal.Owns(name) || v.name == datadir.Snapshots && snapshots.NumberOf(name) == 0 && !slices.Contains(snapshotMarks, name)
 		})
 		return err
 	}

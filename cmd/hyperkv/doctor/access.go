@@ -49,7 +49,7 @@ func checkAccess(ctx context.Context, e *exam, f *findings) {
 			if serial == "" || serial == "none" || c.kind == "client" && serial == s.info["tls_server_cert_serial"] {
 				continue
 			}
-			const advice = "Replace its file: the server reads it again by itself."
+			const advice = "Replace the file: the server reloads it automatically."
 			const hour, day = int64(time.Hour / time.Second), int64(24 * time.Hour / time.Second)
 			if left := s.info.number("tls_" + c.kind + "_cert_expires_in_seconds"); left <= 0 {
 				f.add(Problem, "The certificate in %s of %s has expired.", c.setting, of).advise(advice)

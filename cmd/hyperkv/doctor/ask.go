@@ -42,7 +42,7 @@ type server struct {
 var reportedSections = []string{"server", "clients", "memory", "persistence", "stats", "replication", "cpu", "commandstats",
 	"cluster", "crdt", "storage", "keyspace", "tls", "hyperkv"}
 
-var errOtherProduct = errors.New("it is no HyperKV")
+var errOtherProduct = errors.New("it is not HyperKV")
 
 // askServer learns the state and the settings of a HyperKV.
 func (e *exam) askServer(ctx context.Context, at remote.Server, login remote.Login) (*server, error) {

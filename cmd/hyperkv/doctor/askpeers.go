@@ -66,7 +66,7 @@ func (e *exam) askPeers(ctx context.Context) (p peers) {
 	if c := s.settings; c != nil {
 		secure, login = c.Text("tls-replication") == "yes", remote.Login{User: c.Text("masteruser"), Password: c.Text("masterauth")}
 	}
-	if s.info["role"] == "slave" {
+	if s.followsPrimary() {
 		address := primaryOf(s)
 		p.others = append(p.others, &peer{name: "the primary " + address, address: address, login: login, secure: secure})
 	}
@@ -94,8 +94,16 @@ func primaryOf(s *server) string {
 	return net.JoinHostPort(s.info["master_host"], s.info["master_port"])
 }
 
+// showsRaftRoles reports whether INFO shows the leader and the followers of a cluster as a primary and its replicas.
+func (s *server) showsRaftRoles() bool { return s.info["role_source"] == "raft" }
+
+func (s *server) followsPrimary() bool { return s.info["role"] == "slave" && !s.showsRaftRoles() }
+
 // replicasOf are the lines of INFO about them, each also with an address.
 func replicasOf(s *server) (replicas []fields) {
+	if s.showsRaftRoles() {
+		return nil
+	}
 	numbered := s.info.numbered("slave")
 	for _, n := range slices.Sorted(maps.Keys(numbered)) {
 		r := numbered[n]
@@ -107,8 +115,8 @@ func replicasOf(s *server) (replicas []fields) {
 
 // Why a peer is not asked.
 var (
-	errTheirLoopback = errors.New("that address means another machine there than here")
-	errWithoutTLS    = errors.New("it speaks TLS, and the doctor has no flags for that")
+	errTheirLoopback = errors.New("its address is the loopback address of another machine")
+	errWithoutTLS    = errors.New("it uses TLS, and the doctor was run without TLS flags")
 )
 
 func (e *exam) askPeer(ctx context.Context, p *peer) (s *server, err error) {

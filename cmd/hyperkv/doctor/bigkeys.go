@@ -64,7 +64,7 @@ func checkBigKeys(ctx context.Context, e *exam, s *server, f *findings) {
 		return named
 	})
 	if has > 0 && len(scan.big) == 0 {
-		f.add(Skipped, "Its big keys are named for another node that has them too.")
+		f.add(Skipped, "This node's big keys are listed under another node that also stores them.")
 	} else if has > 0 {
 		var details []string
 		for _, k := range slices.SortedFunc(maps.Keys(scan.big), func(a, b keyName) int {
@@ -72,16 +72,16 @@ func checkBigKeys(ctx context.Context, e *exam, s *server, f *findings) {
 		}) {
 			details = append(details, fmt.Sprintf("%.*q in database %d: %s", nameRunesMax, k.name, k.db, quantity.Bytes(scan.big[k])))
 		}
-		f.add(Warning, "Found %s of %s or more in %s; the largest has %s. A command on a whole key holds up its shard.",
+		f.add(Warning, "Found %s of %s or more in %s; the largest has %s. A command on a whole big key blocks its shard.",
 			count(len(scan.big), "key"), quantity.Bytes(bigKeyBytes), measured, quantity.Bytes(scan.largest)).show(details...).
-			advise("Split them, or read them in parts (HSCAN, SSCAN, ZSCAN, LRANGE, XRANGE, GETRANGE). Deleting them holds up nobody.")
+			advise("Split these keys, or read them in parts (HSCAN, SSCAN, ZSCAN, LRANGE, XRANGE, GETRANGE). Deleting them does not block.")
 	}
 	if err != nil {
 		explainUnasked(f, "keys", err)
 	}
 	switch {
 	case scan.partial:
-		f.otherwise("The largest of %s has %s. With higher --keys and --timeout, all are measured.", measured, quantity.Bytes(scan.largest))
+		f.otherwise("The largest of %s has %s. Raise --keys and --timeout to measure all keys.", measured, quantity.Bytes(scan.largest))
 	case scan.measured == 0:
 		f.otherwise("Found %s.", measured)
 	default:
@@ -91,7 +91,7 @@ func checkBigKeys(ctx context.Context, e *exam, s *server, f *findings) {
 
 // explainUnasked is about a question of a check that the server has not answered.
 func explainUnasked(f *findings, what string, err error) {
-	found := f.add(Note, "The %s could not all be looked at.", what).because(err)
+	found := f.add(Note, "The %s could not all be inspected.", what).because(err)
 	if refusal, _ := errors.AsType[resp.Error](err); strings.HasPrefix(string(refusal), "NOPERM") {
 		found.advise(permissionsAdvice)
 	} else {

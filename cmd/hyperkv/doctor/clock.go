@@ -27,7 +27,7 @@ func checkClock(_ context.Context, e *exam, f *findings) {
 	}
 	s := e.server
 	if s.ahead.Abs()-s.doubt > clocksApartMax {
-		f.add(Warning, "The clock of the server is %s that of this machine. Deadlines that clients compute, as for EXPIREAT, are off by as much.", relative(s.ahead)).advise(keepClocks)
+		f.add(Warning, "The server's clock is %s this machine's clock. Expiry times that clients compute, as for EXPIREAT, are off by that much.", relative(s.ahead)).advise(keepClocks)
 	}
 	compared := 0
 	for _, p := range e.others {
@@ -37,15 +37,15 @@ func checkClock(_ context.Context, e *exam, f *findings) {
 		compared++
 		ahead := p.server.ahead - s.ahead
 		if apart := ahead.Abs() - s.doubt - p.server.doubt; apart > node.ClockOffMax {
-			f.add(Problem, "The clock of %s is %s that of the server. Keys expire at the wrong time.", p.name, relative(ahead)).advise(keepClocks)
+			f.add(Problem, "The clock of %s is %s the server's clock. Keys expire at the wrong time.", p.name, relative(ahead)).advise(keepClocks)
 		} else if apart > clocksApartMax {
-			f.add(Warning, "The clock of %s is %s that of the server. Keys expire that much earlier on one of them.", p.name, relative(ahead)).advise(keepClocks)
+			f.add(Warning, "The clock of %s is %s the server's clock. Keys expire that much earlier on one of them.", p.name, relative(ahead)).advise(keepClocks)
 		}
 	}
 	if e.cluster != nil {
 		for _, n := range e.cluster.Topology.Nodes {
 			if e.cluster.Reports[n.ID].ClockOff {
-				f.add(Problem, "The cluster finds the clock of %s off by more than %v, so that it leads nothing.", nodeName(n.ID), node.ClockOffMax).advise(keepClocks)
+				f.add(Problem, "The clock of %s is off by more than %v, so that node cannot be a leader.", nodeName(n.ID), node.ClockOffMax).advise(keepClocks)
 			}
 		}
 	}
@@ -54,9 +54,9 @@ func checkClock(_ context.Context, e *exam, f *findings) {
 		early += n.info.number("crdt_early_frames_total")
 	}
 	if early > 0 {
-		f.add(Warning, "Changes of other sites have come %s with a time over 5 s ahead. The site whose clock is ahead wins conflicts.", count(early, "time")).advise(keepClocks)
+		f.add(Warning, "Writes from other sites have arrived %s with a timestamp over 5 s in the future. The site whose clock is ahead wins conflicts.", count(early, "time")).advise(keepClocks)
 	}
-	f.otherwise("The server agrees on the time, within %v, with this machine%s.", clocksApartMax, andPeers(compared))
+	f.otherwise("The server's clock is within %v of this machine%s.", clocksApartMax, andPeers(compared))
 }
 
 func checkOwnClock(e *exam, f *findings) {
@@ -65,7 +65,7 @@ func checkOwnClock(e *exam, f *findings) {
 		if c := e.settings; len(e.others) > 0 || c != nil && (c.EnableClustering || c.Text("site_peers")+c.Text("replicaof") != "") {
 			level = Warning
 		}
-		f.add(level, "Nothing tells the kernel of this machine the time. Keys expire by its clock, and peers have to agree with it.").advise(keepClocks)
+		f.add(level, "This machine's clock is not synchronized (NTP). Keys expire by this clock, and peers must agree with it.").advise(keepClocks)
 	}
 	const sources = "sys/devices/system/clocksource/clocksource0/"
 	if source := e.Machine.text(sources + "current_clocksource"); source == "hpet" || source == "acpi_pm" {

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"net"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -17,10 +16,7 @@ import (
 // command runs "hyperkv doctor" without settings from the environment.
 func command(t *testing.T, args ...string) (out string, code int) {
 	t.Helper()
-	cmd := exec.Command(testkit.Binary(t), append([]string{"doctor"}, args...)...)
-	cmd.Dir, cmd.Env = t.TempDir(), []string{}
-	said, _ := cmd.CombinedOutput()
-	return string(said), cmd.ProcessState.ExitCode()
+	return testkit.RunProcess(t, testkit.ProcessSpec{Args: append([]string{"doctor"}, args...), Dir: t.TempDir(), Env: []string{}})
 }
 
 func write(t *testing.T, text string) string {
@@ -120,7 +116,7 @@ func TestReportHasNoSecrets(t *testing.T) {
 	}
 	settings := []string{`"auth_password": "(set, not shown)"`, `"max_connections": "777"`}
 	f([]string{"planted-key", "planted-client", "planted-user"}, append(settings, "Found 1 key", "wait for 1 client", `"used_memory"`), "--port", port, "--password", "planted-password")
-	f([]string{"NOPERM"}, []string{"could not all be looked at"}, "--port", port, "--user", "planted-little", "--password", "planted-of-little")
+	f([]string{"NOPERM"}, []string{"could not all be inspected"}, "--port", port, "--user", "planted-little", "--password", "planted-of-little")
 	f([]string{"WRONGPASS"}, []string{"refuses to answer"}, "--port", port, "--user", "planted-user", "--password", "planted-wrong")
 	f(nil, settings, "-c", configuration(t, secrets))
 }

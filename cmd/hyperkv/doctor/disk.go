@@ -46,13 +46,13 @@ func checkDisk(ctx context.Context, e *exam, f *findings) {
 		skipWithoutSettings(e, f)
 		return
 	case !c.AOFEnabled && !c.SnapshotEnabled && !c.EnableClustering && c.StorageBackend == backend.Memory:
-		f.add(Skipped, "Nothing is kept on disk.")
+		f.add(Skipped, "Persistence is disabled.")
 		return
 	}
 	const asItsUser = "Run the doctor as the user of the server."
 	dir, found := dataFolder(e)
 	if !found {
-		f.add(Note, "The data directory %s cannot be looked into from here.", c.DataDir).advise(asItsUser)
+		f.add(Note, "The data directory %s is not accessible from here.", c.DataDir).advise(asItsUser)
 		return
 	}
 	if v, err := e.Machine.Volume(dir); err == nil {
@@ -61,9 +61,9 @@ func checkDisk(ctx context.Context, e *exam, f *findings) {
 	took, err := timeSyncs(ctx, e.Machine, dir)
 	switch {
 	case errors.Is(err, fs.ErrPermission):
-		f.add(Note, "Syncs were not timed: this user may not write in %s.", dir).advise(asItsUser)
+		f.add(Note, "fsync was not timed: this user cannot write to %s.", dir).advise(asItsUser)
 	case err != nil:
-		f.add(Problem, "A file in %s cannot be written and synced.", dir).because(err).advise("Check that the disk has room, is mounted for writing, and what the kernel has logged about it.")
+		f.add(Problem, "A file in %s cannot be written and synced.", dir).because(err).advise("Check that the disk has free space and is mounted read-write, and read the kernel log.")
 	default:
 		judgeSyncs(c, took, f)
 	}
@@ -89,7 +89,7 @@ func dataFolder(e *exam) (dir string, found bool) {
 
 func checkVolume(e *exam, v Volume, f *findings) {
 	if v.InMemory {
-		f.add(Warning, "%s is on a file system in memory: its files take memory, and are gone when the machine restarts.", e.settings.DataDir).
+		f.add(Warning, "%s is on a file system in memory: its files use RAM, and are lost at a reboot.", e.settings.DataDir).
 			advise("Put data_dir on a disk. For a cache, turn aof_enabled and snapshot_enabled off.")
 	}
 	need := int64(freeBytesMin)
@@ -97,9 +97,9 @@ func checkVolume(e *exam, v Volume, f *findings) {
 		need = max(need, e.server.info.number("used_memory_dataset"))
 	}
 	if v.TotalBytes > 0 && v.FreeBytes < need {
-		f.add(Warning, "The disk of %s has %s free, and the log and the next snapshot may need %s. When it is full, the server refuses writes or stops.",
+		f.add(Warning, "The disk of %s has %s free, and the AOF and the next snapshot may need %s. When the disk is full, the server refuses writes or stops.",
 			e.settings.DataDir, quantity.Bytes(v.FreeBytes), quantity.Bytes(need)).
-			advise("Make room or enlarge the disk. A lower snapshot_keep keeps fewer snapshots, and less of the log.")
+			advise("Free space or enlarge the disk. A lower snapshot_keep retains fewer snapshots and less of the AOF.")
 	}
 }
 
@@ -132,22 +132,22 @@ func timeSyncs(ctx context.Context, m Machine, dir string) (took []time.Duration
 }
 
 func judgeSyncs(c *config.Config, took []time.Duration, f *findings) {
-	const faster = "Put data_dir on a faster disk, or one that it has to itself"
+	const faster = "Put data_dir on a faster or dedicated disk"
 	median, longest := took[len(took)/2].Round(time.Microsecond), took[len(took)-1].Round(time.Microsecond)
 	millis, _ := strconv.ParseInt(c.Text("cluster_election_timeout"), 10, 64)
 	election := time.Duration(millis) * time.Millisecond
 	logged := c.AOFEnabled || c.EnableClustering
 	switch {
 	case c.EnableClustering && syncsPerElection*median > election:
-		f.add(Warning, "A sync takes %v, and cluster_election_timeout is %v: leaders may be elected again and again.", median, election).
-			advise(faster+". A new cluster can be founded with a cluster_election_timeout of %v.", (2 * syncsPerElection * median).Round(10*time.Millisecond))
+		f.add(Warning, "An fsync takes %v, and cluster_election_timeout is %v: leader elections may repeat.", median, election).
+			advise(faster+". Or restart one node after the other with a cluster_election_timeout of %v.", (2 * syncsPerElection * median).Round(10*time.Millisecond))
 	case logged && c.AOFFsyncPolicy == "always" && median > alwaysSyncMax:
-		f.add(Warning, "A sync takes %v, and under aof_fsync_policy always each write waits for one.", median).
-			advise(faster + ". With everysec no write waits, and a loss of power costs two seconds at most.")
+		f.add(Warning, "An fsync takes %v, and under aof_fsync_policy always each write waits for one.", median).
+			advise(faster + ". With everysec no write waits, and a power loss costs two seconds of writes at most.")
 	case logged && c.AOFFsyncPolicy == "everysec" && median > everysecSyncMax:
-		f.add(Warning, "A sync of one block takes %v. Writes wait when the disk is two seconds behind.", median).advise(faster + ".")
+		f.add(Warning, "An fsync of one block takes %v. Writes wait when the disk is two seconds behind.", median).advise(faster + ".")
 	default:
-		f.add(OK, "A sync takes %v; the longest of %d took %v.", median, len(took), longest)
+		f.add(OK, "An fsync takes %v; the longest of %d took %v.", median, len(took), longest)
 	}
 }
 
@@ -161,24 +161,24 @@ func dataDirOf(s *server) string {
 
 // checkPersistence looks at what a server says about its own files.
 func checkPersistence(_ context.Context, _ *exam, s *server, f *findings) {
-	const mend = "Make room on the disk of data_dir, or mend it; the server's log has the error. "
+	const repair = "Free space on the disk of data_dir, or repair the disk; the server log has the error. "
 	if s.info["aof_last_write_status"] == "err" {
-		f.add(Problem, "The log cannot be written, so writes are refused.").advise(mend + "Writes are then taken again.")
+		f.add(Problem, "The AOF cannot be written, so writes are refused.").advise(repair + "Writes are then accepted again.")
 	}
 	if s.info["rdb_last_bgsave_status"] == "err" {
-		f.add(Problem, "The last snapshot has failed.").advise(mend + "BGSAVE tries again.")
+		f.add(Problem, "The last snapshot has failed.").advise(repair + "Then retry with BGSAVE.")
 	}
 	if s.info.is("storage_failing") {
-		f.add(Problem, "The storage backend is full or cannot be written, so writes are refused.").advise(mend + "If storage_max_disk is reached, raise it or delete keys.")
+		f.add(Problem, "The storage backend is full or cannot be written, so writes are refused.").advise(repair + "If storage_max_disk is reached, raise it or delete keys.")
 	}
 	if n := s.info.number("storage_read_failures_total"); n > 0 {
-		f.add(Problem, "%s of the storage backend failed.", count(n, "read")).advise("Check the disk. With the server stopped, \"hyperkv check %s\" names the keys that are damaged.", dataDirOf(s))
+		f.add(Problem, "%s of the storage backend failed.", count(n, "read")).advise("Check the disk. With the server stopped, \"hyperkv check %s\" lists the corrupt keys.", dataDirOf(s))
 	}
 	if n := s.info.number("aof_delayed_fsync"); n > 0 {
-		f.add(Warning, "Writes have waited %s because the disk was two seconds behind.", count(n, "time")).advise("Put data_dir on a faster disk, or one that it has to itself.")
+		f.add(Warning, "Writes have waited %s because the disk was two seconds behind.", count(n, "time")).advise("Put data_dir on a faster or dedicated disk.")
 	}
 	if s.info.is("aof_enabled") {
-		f.otherwise("The log is written, and no snapshot has failed.")
+		f.otherwise("The AOF is being written, and no snapshot has failed.")
 	}
-	f.otherwise("There is no log, and no snapshot has failed.")
+	f.otherwise("The AOF is disabled, and no snapshot has failed.")
 }

@@ -67,7 +67,7 @@ func checkDNS(ctx context.Context, e *exam, f *findings) {
 	}
 	level, there := Warning, ""
 	if e.process == nil {
-		level, there = Note, " The server may have another DNS than this machine: run the doctor there."
+		level, there = Note, " The server may use another resolver than this machine: run the doctor on the server's machine."
 	}
 	names := 0
 	for _, t := range e.lookUpTargets(ctx) {
@@ -77,15 +77,15 @@ func checkDNS(ctx context.Context, e *exam, f *findings) {
 		}
 		names++
 		if t.err != nil {
-			f.add(level, "The name %s in %s has no address.", host, t.setting).because(t.err).
-				advise("Correct the name or its record. A headless service has to list pods that are not ready, too.%s", there)
+			f.add(level, "The name %s in %s does not resolve.", host, t.setting).because(t.err).
+				advise("Correct the name or its DNS record. A headless service must also publish pods that are not ready.%s", there)
 		} else if t.took > lookupMax {
-			f.add(level, "Looking up %s in %s takes %v, for which each new connection to it waits.", host, t.setting, t.took.Round(100*time.Millisecond)).
-				advise("Check the name servers and the search list in /etc/resolv.conf, or give the whole name with a dot at its end.%s", there)
+			f.add(level, "Resolving %s in %s takes %v, which delays each new connection to that peer.", host, t.setting, t.took.Round(100*time.Millisecond)).
+				advise("Check the name servers and the search list in /etc/resolv.conf, or use a fully qualified name with a trailing dot.%s", there)
 		}
 	}
 	if names == 0 {
-		f.add(Skipped, "No peer is given by a name.")
+		f.add(Skipped, "No peer is configured by host name.")
 	}
-	f.otherwise("Looked up %s of peers, each within %v.", count(names, "name"), lookupMax)
+	f.otherwise("Resolved %s of peers, each within %v.", count(names, "name"), lookupMax)
 }

@@ -168,7 +168,7 @@ func (r *run) wait(ctx context.Context) []*Finding {
 	case <-r.done:
 		f.all = slices.Clone(r.found.all)
 	default:
-		f.add(Warning, "This check has not ended in time.").advise("Try again with a longer --timeout. If that does not help, what it looks at hangs.")
+		f.add(Warning, "This check timed out.").advise("Try again with a longer --timeout. If that does not help, the resource being checked is hung.")
 	}
 	for _, found := range f.all {
 		found.Check, found.Node = r.check, r.node

@@ -13,7 +13,7 @@ import (
 const hugePagesFile = "sys/kernel/mm/transparent_hugepage/enabled"
 
 func checkHugePages(e *exam, f *findings) {
-	const slower = "Random reads of a large dataset are slower without."
+	const slower = "Random reads of a large dataset are slower without huge pages."
 	p := e.process
 	_, mode, _ := strings.Cut(p.text(hugePagesFile), "[")
 	mode, _, _ = strings.Cut(mode, "]")
@@ -21,18 +21,18 @@ func checkHugePages(e *exam, f *findings) {
 	case mode == "":
 		f.add(Skipped, "The kernel does not show transparent huge pages.")
 	case e.settings != nil && e.settings.Text("disable-thp") == "yes":
-		f.add(Note, "disable_thp keeps the data out of huge pages. "+slower).advise("Remove the setting, unless you have measured a gain: HyperKV does not fork, as Redis does.")
+		f.add(Note, "disable_thp keeps the data out of huge pages. "+slower).advise("Remove the setting, unless you have measured a gain: unlike Redis, HyperKV does not fork.")
 	case mode == "never":
-		f.add(Note, "Transparent huge pages are off. "+slower).advise("As root, run \"echo madvise > /%s\". Only programs that ask for them get them then.", hugePagesFile)
+		f.add(Note, "Transparent huge pages are off. "+slower).advise("As root, run \"echo madvise > /%s\". Then only programs that request huge pages get them.", hugePagesFile)
 	case p.status()["THP_enabled"] == "0":
-		f.add(Note, "Whatever has started the process has turned its transparent huge pages off. "+slower).advise("Start the server without that (PR_SET_THP_DISABLE).")
+		f.add(Note, "The parent process has disabled transparent huge pages for this process. "+slower).advise("Start the server without PR_SET_THP_DISABLE.")
 	}
 	memory := p.memory()
 	if idle := (memory.number("HugePages_Free") - memory.number("HugePages_Rsvd")) * memory.number("Hugepagesize"); idle > 0 {
-		f.add(Note, "%s are set aside as static huge pages, and unused. HyperKV cannot use that memory.", quantity.Bytes(idle)).
+		f.add(Note, "%s are reserved as static huge pages, and unused. HyperKV cannot use that memory.", quantity.Bytes(idle)).
 			advise("Lower vm.nr_hugepages, unless another program needs them.")
 	}
-	f.otherwise("The mode is %s. HyperKV takes huge pages only where they pay, so they need not be turned off.", mode)
+	f.otherwise("The mode is %s. HyperKV uses huge pages only where they help, so there is no need to disable them.", mode)
 }
 
 const (
@@ -52,14 +52,14 @@ func checkSwap(e *exam, f *findings) {
 	})
 	switch total := p.memory().number("SwapTotal"); {
 	case e.server != nil && swapped > swappedBytesMax:
-		f.add(Warning, "%s of the server are in swap. A command that needs them holds up its whole shard.", quantity.Bytes(swapped)).
+		f.add(Warning, "%s of the server's memory is swapped out. A command that needs that memory blocks its shard.", quantity.Bytes(swapped)).
 			advise(advice + " For more data than memory, use a storage_backend.")
 	case total == 0:
 		f.add(OK, "The machine has no swap.")
 	case barred:
 		f.add(OK, "The cgroup does not swap.")
 	case swappiness > swappinessMax:
-		f.add(Note, "The machine has %s of swap, and vm.swappiness is %d: keys that are seldom used may go there.", quantity.Bytes(total), swappiness).advise(advice)
+		f.add(Note, "The machine has %s of swap, and vm.swappiness is %d: cold keys may be swapped out.", quantity.Bytes(total), swappiness).advise(advice)
 	default:
 		f.add(OK, "vm.swappiness is %d, so swap is a last resort.", swappiness)
 	}
@@ -92,7 +92,7 @@ func checkOvercommit(e *exam, f *findings) {
 	if unlimited || left < growth {
 		level = Warning
 	}
-	f.add(level, "vm.overcommit_memory is 2, and the kernel promises %s more, also for addresses that are only reserved. "+
-		"Beyond that commands answer OOM, nothing is evicted for it, and a replica exits.", quantity.Bytes(left)).
-		advise("As root, run \"sysctl -w vm.overcommit_memory=0\", or keep max_memory well within what is promised (vm.overcommit_ratio).")
+	f.add(level, "vm.overcommit_memory is 2, and the kernel will commit %s more, including address space that is only reserved. "+
+		"Beyond that, commands fail with OOM without triggering eviction, and a replica exits.", quantity.Bytes(left)).
+		advise("As root, run \"sysctl -w vm.overcommit_memory=0\", or keep max_memory well below the commit limit (vm.overcommit_ratio).")
 }

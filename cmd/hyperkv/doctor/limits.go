@@ -21,28 +21,28 @@ func checkLimits(e *exam, f *findings) {
 	p := e.process
 	files := checkOpenFiles(e, f)
 	for _, l := range []struct{ name, flag, unit, effect string }{
-		{"address space", "-v", "LimitAS", "Commands then answer OOM before max_memory is reached, a replica exits, and LMDB cannot grow."},
-		{"data size", "-d", "LimitDATA", "Commands then answer OOM before max_memory is reached, and a replica exits."},
-		{"file size", "-f", "LimitFSIZE", "A snapshot, a log or a backend that gets larger cannot be written."},
+		{"address space", "-v", "LimitAS", "Commands then fail with OOM before max_memory is reached, a replica exits, and LMDB cannot grow."},
+		{"data size", "-d", "LimitDATA", "Commands then fail with OOM before max_memory is reached, and a replica exits."},
+		{"file size", "-f", "LimitFSIZE", "A larger snapshot, AOF or backend file cannot be written."},
 	} {
 		if soft, _ := p.limit(l.name); soft > 0 {
 			f.add(Warning, "The %s of the process is limited to %s. %s", l.name, quantity.Bytes(soft), l.effect).
-				advise("Lift the limit (ulimit %s unlimited, %s=infinity).", l.flag, l.unit)
+				advise("Remove the limit (ulimit %s unlimited, %s=infinity).", l.flag, l.unit)
 		}
 	}
 	if most, ok := p.number("proc/sys/net/core/somaxconn"); ok && e.settings != nil && most < int64(e.settings.TCPBacklog) {
-		f.add(Warning, "The kernel holds back %d new connections, and tcp_backlog is %d. Of a burst of clients, the others have to try again.", most, e.settings.TCPBacklog).
+		f.add(Warning, "The kernel limits the accept queue to %d connections, and tcp_backlog is %d. In a burst of connections, the excess clients must retry.", most, e.settings.TCPBacklog).
 			advise("As root, run \"sysctl -w net.core.somaxconn=%d\", and restart the server.", e.settings.TCPBacklog)
 	}
 	for _, dir := range p.cgroups("cpu") {
 		stat := parseFields(p.text(dir+"/cpu.stat"), "\n", " ")
 		if periods, throttled := stat.number("nr_periods"), stat.number("nr_throttled"); e.server != nil && periods >= periodsMin && 100*throttled > throttledPercent*periods {
-			f.add(Warning, "The cgroup of the server has run out of CPU time in %d %% of its periods. All clients wait then.", 100*throttled/periods).
-				advise("Raise its quota (CPUQuota=, or the container's limit of CPU), or lower worker_threads to that many cores.")
+			f.add(Warning, "The server's cgroup was CPU-throttled in %d %% of its periods. Throttling stalls all clients.", 100*throttled/periods).
+				advise("Raise its quota (CPUQuota=, or the container's CPU limit), or lower worker_threads to that many cores.")
 			break
 		}
 	}
-	f.otherwise("%s, and nothing else is in the way.", files)
+	f.otherwise("%s, and no other limit is too low.", files)
 }
 
 // checkOpenFiles returns what it has seen.
@@ -50,7 +50,7 @@ func checkOpenFiles(e *exam, f *findings) string {
 	have, hard := e.process.limit("open files")
 	wanted := int64(e.Config.MaxConnections)
 	settings := cmp.Or(e.settings, e.Config)
-	files := openfiles.Server{Shards: engine.ShardCount(settings), Backend: settings.StorageBackend}
+	files := openfiles.Server{Shards: max(engine.ShardCount(settings), engine.LoopCount(settings)), Backend: settings.StorageBackend}
 	if e.server == nil {
 		have = hard // to which a start raises it
 	} else if running := e.server.info.number("maxclients"); files.Clients(have) != running {
@@ -68,13 +68,13 @@ const fullPercent = 90
 
 // checkConnections looks at how many more clients a server takes.
 func checkConnections(_ context.Context, _ *exam, s *server, f *findings) {
-	const advice = "Raise max_connections, or have clients share their connections. The setting timeout closes those that are idle."
+	const advice = "Raise max_connections, or use connection pools. The timeout setting closes idle connections."
 	connected, most := s.info.number("connected_clients"), s.info.number("maxclients")
 	if 100*connected >= fullPercent*most {
 		f.add(Warning, "%d of %d connections are in use.", connected, most).advise(advice)
 	}
 	if n := s.info.number("rejected_connections"); n > 0 {
-		f.add(Warning, "It has refused %s because of max_connections.", count(n, "connection")).advise(advice)
+		f.add(Warning, "The server has refused %s because of max_connections.", count(n, "connection")).advise(advice)
 	}
 	f.otherwise("%d of %d connections are in use.", connected, most)
 }

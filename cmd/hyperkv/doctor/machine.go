@@ -160,7 +160,7 @@ func skipElsewhere(e *exam, f *findings) {
 	if e.server == nil {
 		f.add(Skipped, "Needs a server that answers, or --no-server.")
 	} else {
-		f.add(Skipped, "Needs the doctor to run where the server does.")
+		f.add(Skipped, "Needs the doctor to run on the server's machine.")
 	}
 }
 

@@ -48,11 +48,11 @@ func TestMachineAndConfiguration(t *testing.T) {
 	f("huge-pages", Note, "echo madvise", files{hugePagesFile: "always madvise [never]"})
 	f("huge-pages", Note, "disable_thp", nil, "disable_thp=yes")
 	f("huge-pages", Note, "PR_SET_THP_DISABLE", files{"proc/self/status": "THP_enabled:\t0"})
-	f("huge-pages", Note, "1 GiB are set aside", files{"proc/meminfo": "HugePages_Free: 600\nHugePages_Rsvd: 88\nHugepagesize: 2048 kB"})
+	f("huge-pages", Note, "1 GiB are reserved", files{"proc/meminfo": "HugePages_Free: 600\nHugePages_Rsvd: 88\nHugepagesize: 2048 kB"})
 	f("huge-pages", Skipped, "", files{hugePagesFile: ""})
 
 	strict := files{"proc/sys/vm/overcommit_memory": "2", "proc/meminfo": "CommitLimit: 3145728 kB\nCommitted_AS: 1048576 kB"}
-	f("overcommit", Warning, "promises 2 GiB more", strict, "max_memory=3gb")
+	f("overcommit", Warning, "commit 2 GiB more", strict, "max_memory=3gb")
 	f("overcommit", Warning, "", strict, "max_memory=0")
 	f("overcommit", Note, "", strict)
 
@@ -140,14 +140,14 @@ func TestSyncTime(t *testing.T) {
 		}
 	}
 	const ms = time.Millisecond
-	f(ms, OK, "A sync takes 1ms; the longest of 32", "aof_fsync_policy=always")
+	f(ms, OK, "An fsync takes 1ms; the longest of 32", "aof_fsync_policy=always")
 	f(20*ms, Warning, "each write waits", "aof_fsync_policy=always")
 	f(20*ms, OK, "20ms")
 	f(600*ms, Warning, "600ms")
 	f(600*ms, OK, "longest of 2 ", "aof_fsync_policy=no")
 	f(150*ms, Warning, "cluster_election_timeout of 900ms", "enable_clustering=yes")
 	f(150*ms, OK, "", "enable_clustering=yes", "cluster_election_timeout=900")
-	f(ms, Skipped, "Nothing is kept", "aof_enabled=no", "snapshot_enabled=no")
+	f(ms, Skipped, "Persistence is disabled", "aof_enabled=no", "snapshot_enabled=no")
 }
 
 func TestBadDisks(t *testing.T) {
@@ -216,7 +216,7 @@ func TestTimeIsBounded(t *testing.T) {
 	o.Machine.Disk = syncedBy{sync: func() error { <-t.Context().Done(); return syscall.EIO }}
 	o.Resolver = slowZone{wait: func(ctx context.Context) { <-ctx.Done() }}
 	r := examine(t, o)
-	expect(t, r, "disk", Warning, "has not ended in time")
+	expect(t, r, "disk", Warning, "timed out")
 	expect(t, r, "dns", Warning)
 
 	o.NoServer, o.Server = false, remote.Server{Network: "tcp", Address: listen(t).Addr().String()}

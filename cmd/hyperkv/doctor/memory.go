@@ -52,7 +52,7 @@ func checkMemoryLimit(_ context.Context, e *exam, f *findings) {
 		}
 	}
 	if room <= 0 {
-		f.add(Skipped, "It is not known how much memory there is.")
+		f.add(Skipped, "The amount of available memory is unknown.")
 		return
 	}
 	there := quantity.Bytes(room) + " of the machine"
@@ -75,16 +75,16 @@ func checkMemoryLimit(_ context.Context, e *exam, f *findings) {
 		if used > room/100*advisedPercent {
 			level = Warning
 		}
-		f.add(level, "There is no max_memory: when the data outgrows the %s, the kernel kills the server.", there).advise(advice, advisedPercent, advised)
+		f.add(level, "There is no max_memory: when the data outgrows the %s, the OOM killer ends the server.", there).advise(advice, advisedPercent, advised)
 	case m.limit > room/100*percentMax:
-		f.add(Warning, "max_memory is %s, with the %s: the kernel may kill the server before it is reached.", quantity.Bytes(m.limit), there).
+		f.add(Warning, "max_memory is %s, with the %s: the OOM killer may end the server before it reaches max_memory.", quantity.Bytes(m.limit), there).
 			advise(advice, advisedPercent, advised)
 	}
 	for _, n := range e.nodes {
 		if other := n.memoryPolicy().limit; other != m.limit {
-			f.add(Warning, "Node %s has a max_memory of %s, and node %s of %s. A follower evicts nothing, and has to hold what its leader does.",
+			f.add(Warning, "Node %s has a max_memory of %s, and node %s of %s. A follower does not evict, and must hold all of its leader's data.",
 				e.server.node, quantity.Bytes(m.limit), n.node, quantity.Bytes(other)).
-				advise("Give all nodes the same: CONFIG SET maxmemory %d on one of them does.", m.limit)
+				advise("Give all nodes the same limit: run CONFIG SET maxmemory %d on any node.", m.limit)
 			break
 		}
 	}
@@ -109,24 +109,24 @@ func checkEviction(_ context.Context, _ *exam, s *server, f *findings) {
 	}
 	stuck := !m.backend && strings.HasPrefix(m.policy, "volatile-") && keys > 0 && volatile == 0
 	if stuck {
-		f.add(Warning, "eviction_policy is %s, and no key has an expiry: at the limit, writes are refused.", m.policy).
-			advise("Give the keys that may go an expiry, or set eviction_policy to allkeys-lfu.")
+		f.add(Warning, "eviction_policy is %s, and no key has a TTL: at the limit, writes are refused.", m.policy).
+			advise("Set a TTL on keys that may be evicted, or set eviction_policy to allkeys-lfu.")
 	}
 	switch refuses := stuck || !m.makesRoom(); {
 	case refuses && counted >= m.limit:
-		f.add(Problem, "max_memory (%s) is used up, and nothing can be evicted: writes answer OOM.", quantity.Bytes(m.limit)).advise(more)
+		f.add(Problem, "max_memory (%s) is used up, and nothing can be evicted: writes fail with OOM.", quantity.Bytes(m.limit)).advise(more)
 	case refuses && counted >= m.limit/100*fullPercent:
-		f.add(Warning, "%d %% of max_memory are in use, and nothing can be evicted: at the limit, writes answer OOM.", 100*counted/m.limit).advise(more)
+		f.add(Warning, "%d %% of max_memory are in use, and nothing can be evicted: at the limit, writes fail with OOM.", 100*counted/m.limit).advise(more)
 	}
 	if over := time.Duration(s.info.number("current_eviction_exceeded_time")) * time.Millisecond; over > exceededMax && m.makesRoom() {
 		f.add(Warning, "Memory has been above max_memory for %v, in spite of eviction.", over.Round(time.Second)).
-			advise("Raise max_memory or maxmemory_eviction_tenacity. MEMORY DOCTOR says what takes the memory.")
+			advise("Raise max_memory or maxmemory_eviction_tenacity. MEMORY DOCTOR shows what uses the memory.")
 	}
 	if n := parseFields(s.info["errorstat_OOM"], ",", "=").number("count"); n > 0 && len(f.all) == 0 {
-		f.add(Warning, "It has answered %s with OOM.", count(n, "command")).advise("Raise max_memory. If that was done, CONFIG RESETSTAT forgets them.")
+		f.add(Warning, "The server has refused %s with OOM.", count(n, "command")).advise("Raise max_memory. Afterwards, CONFIG RESETSTAT clears this count.")
 	}
 	if s.info.is("crdt_enabled") && !m.backend && m.makesRoom() {
-		f.add(Note, "This is a site, and eviction_policy is %s: what it evicts is deleted at all sites.", m.policy).advise("Use noeviction, unless the data is a cache.")
+		f.add(Note, "This is an active-active site, and eviction_policy is %s: evicted keys are deleted at all sites.", m.policy).advise("Use noeviction, unless the data is a cache.")
 	}
 	f.otherwise("%s of %s are in use, under %s.", quantity.Bytes(counted), quantity.Bytes(m.limit), m.policy)
 }

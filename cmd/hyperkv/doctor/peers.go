@@ -29,16 +29,16 @@ func checkPeers(ctx context.Context, e *exam, f *findings) {
 		switch {
 		case p.err == nil:
 		case p.isNode && p.err != errWithoutTLS && p.err != errTheirLoopback:
-			f.add(Warning, "The cluster has %s in reach, but it cannot be asked at %s, where clients are sent.", p.name, p.address).because(p.err).
+			f.add(Warning, "The cluster reaches %s, but the doctor cannot query it at %s, where clients are sent.", p.name, p.address).because(p.err).
 				advise("Check that clients reach that address (host, cluster_announce_ip), and that the node has the same users and certificates.")
 		default:
-			f.add(Skipped, "Could not ask %s. Point the doctor at it.", p.name).because(p.err)
+			f.add(Skipped, "Could not query %s. Run the doctor against it directly.", p.name).because(p.err)
 		}
 	}
 	if len(seen) == 0 && len(f.all) == 0 {
-		f.add(Skipped, "The server has none.")
+		f.add(Skipped, "The server has no peers.")
 	} else if !slices.ContainsFunc(f.all, func(found *Finding) bool { return found.Level > OK }) {
-		f.add(OK, "In touch with %s.", strings.Join(seen, ", "))
+		f.add(OK, "Connected to %s.", strings.Join(seen, ", "))
 	}
 }
 
@@ -57,17 +57,17 @@ func checkTargets(ctx context.Context, e *exam, f *findings) {
 	for _, t := range targets {
 		level := Warning
 		if t.setting == "cluster_join" {
-			level = Note // which names this node too, and all before the founding
+			level = Note // which names this node too, and no node listens before the bootstrap
 		}
 		if t.err != nil {
-			f.add(level, "Nothing takes connections at %s, which %s names.", t.address, t.setting).because(t.err).
-				advise("If a server runs there, check its host and its port, and the firewalls between.")
+			f.add(level, "Nothing accepts connections at %s, listed in %s.", t.address, t.setting).because(t.err).
+				advise("If a server runs there, check its host and port settings, and any firewalls.")
 		}
 	}
 	if len(targets) == 0 {
-		f.add(Skipped, "The configuration names none that has an address.")
+		f.add(Skipped, "The configuration names no peer whose address resolves.")
 	}
-	f.otherwise("Connections are taken by %s that the configuration names.", count(len(targets), "peer"))
+	f.otherwise("Connections are accepted by %s from the configuration.", count(len(targets), "peer"))
 }
 
 // knock says why none of some addresses takes a connection.
@@ -86,25 +86,32 @@ func (e *exam) knock(ctx context.Context, addresses []string) (err error) {
 // checkCluster returns what it has looked at, as the two after it do.
 func checkCluster(e *exam, f *findings) (seen []string) {
 	if _, waiting := errors.AsType[waitingError](e.clusterErr); waiting {
-		f.add(Problem, "The node is part of no cluster yet.").because(e.clusterErr).
+		f.add(Problem, "The node has not joined a cluster yet.").because(e.clusterErr).
 			advise("Start all nodes that cluster_join names, with the same cluster_name and cluster_password, and let them reach each other's cluster_port.")
 	} else if e.clusterErr != nil {
-		f.add(Note, "The node does not say how its cluster stands.").because(e.clusterErr).advise(permissionsAdvice)
+		f.add(Note, "The node does not report its cluster's status.").because(e.clusterErr).advise(permissionsAdvice)
 	}
 	s := e.cluster
 	if s == nil {
 		return nil
 	}
 	t := s.Topology
-	if !s.Serves() {
-		f.add(Problem, "Some slots have no leader, so their commands answer CLUSTERDOWN.").
-			advise("Bring a majority of each group's nodes back in touch. \"%s\" shows the groups, and docs/cluster.md how to repair them.", e.clusterCommand("status"))
+	lost := s.LostMajority()
+	if lost != nil {
+		f.add(Problem, "A majority of some Raft groups is out of reach, so their commands fail with CLUSTERDOWN.").
+			advise("Start the nodes that are down. If they are permanently lost, \"%s\" shows how to go on without them, and what that may lose.",
+				e.clusterCommand("recover", "--lost", strings.Join(lost, ",")))
+	} else if !s.Serves() {
+		f.add(Problem, "Some slots have no leader, so their commands fail with CLUSTERDOWN.").
+			advise("Restore a majority of the nodes of each Raft group. \"%s\" shows the groups, and docs/cluster.md how to repair them.", e.clusterCommand("status"))
 	}
 	for _, n := range t.Nodes {
 		report := s.Reports[n.ID]
 		if !report.Reachable {
-			f.add(Warning, "The cluster cannot reach %s at %s.", nodeName(n.ID), n.ClusterAddress()).
-				advise("Start it, or check the network. If it is gone for good, add another node, and run \"%s\".", e.clusterCommand("remove", exactName(t, n.ID)))
+			found := f.add(Warning, "The cluster cannot reach %s at %s.", nodeName(n.ID), n.ClusterAddress()).advise("Start it, or check the network.")
+			if lost == nil { // a removal needs a majority
+				found.advise("Start it, or check the network. If the node is permanently lost, add another node, and run \"%s\".", e.clusterCommand("remove", exactName(t, n.ID)))
+			}
 			continue
 		}
 		unready := map[string]int{}
@@ -113,34 +120,42 @@ func checkCluster(e *exam, f *findings) (seen []string) {
 		}
 		if failed := unready["failed"]; failed > 0 {
 			f.add(Problem, "On %s, %s stopped.", nodeName(n.ID), count(failed, "replica")).
-				advise("See its log. If its files are damaged, empty its data_dir and start it again: it gets its replicas anew.")
+				advise("See that node's server log. If its files are corrupt, empty its data_dir and restart it: the cluster rebuilds its replicas.")
 		}
 		if barred := unready["barred"]; barred > 0 {
-			f.add(Warning, "On %s, %s may have forgotten writes in a loss of power, and cannot vote.", nodeName(n.ID), count(barred, "replica")).
-				advise("Start all nodes of their groups. If one will not come back, CLUSTER ADMIT on the others gives up what only that one had.")
+			f.add(Warning, "On %s, %s may have lost writes in a power failure, and cannot vote.", nodeName(n.ID), count(barred, "replica")).
+				advise("Start all nodes of the affected Raft groups. If a node is permanently lost, run CLUSTER ADMIT on the others, which discards the writes that only the lost node had.")
 		}
 	}
 	if _, agreed := t.WantedSite(); !agreed {
-		f.add(Warning, "The nodes have different values of site_id, so the cluster stays what it was.").advise("Restart them one after the other with the same.")
+		f.add(Warning, "The nodes have different values of site_id, so the cluster keeps its previous site_id.").advise("Do a rolling restart with the same site_id on all nodes.")
 	}
 	if shortage := t.Shortage(); shortage != "" {
 		f.add(Warning, "The cluster has too few nodes: %s.", shortage).advise("%s", sentence(t.ShortageRemedy()))
 	}
 	if t.Rules.Replicas < 3 {
-		f.add(Note, "replication_factor is %d: a group stops when one of its nodes does.", t.Rules.Replicas).advise("To outlive a node, found a cluster with 3, and load a backup.")
+		f.add(Note, "replication_factor is %d: a Raft group is unavailable when any of its nodes is down.", t.Rules.Replicas).advise("To tolerate a node failure, run \"hyperkv cluster set replication-factor 3\", with at least three nodes.")
 	}
-	return []string{"a cluster of " + count(len(t.Nodes), "node")}
+	highest := t.Level
+	for i := range t.Nodes {
+		highest = max(highest, s.NodeLevel(&t.Nodes[i]))
+	}
+	if older, mixed := errors.AsType[*topology.LevelError](s.CheckLevel(highest)); mixed {
+		f.add(Note, "The nodes run different versions, so the cluster refuses the features of level %d.", highest).
+			advise("Upgrade %s, or roll back the other nodes.", strings.Join(older.Nodes, ", "))
+	}
+	return []string{"a cluster of " + count(len(t.Nodes), "node") + " at feature level " + strconv.Itoa(t.Level)}
 }
 
 func checkReplication(s *server, f *findings) (seen []string) {
-	if s.info["role"] == "slave" {
+	if s.followsPrimary() {
 		seen = append(seen, "the primary "+primaryOf(s))
 		if s.info.is("master_sync_in_progress") {
-			f.add(Note, "The replica is getting a snapshot from %s.", primaryOf(s)).
-				advise("Wait for it. If that happens again and again, raise repl_backlog_size and the replicas' client_output_buffer_limit on the primary.")
+			f.add(Note, "The replica is in a full resynchronization with %s.", primaryOf(s)).
+				advise("Wait for it to finish. If full resynchronizations repeat, raise repl_backlog_size and the replicas' client_output_buffer_limit on the primary.")
 		} else if s.info["master_link_status"] != "up" {
-			f.add(Problem, "The replica has no link to its primary %s, so its data gets old.", primaryOf(s)).
-				advise("Check that the primary runs and is reached, and masteruser, masterauth and tls_replication. The replica's log has the cause.")
+			f.add(Problem, "The replica has no link to its primary %s, so its data is becoming stale.", primaryOf(s)).
+				advise("Check that the primary is running and reachable, and check masteruser, masterauth and tls_replication. The replica's server log has the cause.")
 		}
 	}
 	if s.info.is("replica_diverged") {
@@ -148,25 +163,25 @@ func checkReplication(s *server, f *findings) (seen []string) {
 			because(errors.New(s.info["replica_diverged_cause"])).
 			advise("Do not move clients here. Stop such writes on the primary. Then send this replica REPLICAOF NO ONE and REPLICAOF %s %s, for a full resynchronization.",
 				s.info["master_host"], s.info["master_port"])
-	} else if n := s.info.number("unexpected_error_replies"); n > 0 && s.info["role"] == "slave" {
-		f.add(Note, "It has left out %s of a primary since its start.", count(n, "command")).advise("Check in its log that a full resynchronization has followed.")
+	} else if n := s.info.number("unexpected_error_replies"); n > 0 && s.followsPrimary() {
+		f.add(Note, "The server has skipped %s from a primary since startup.", count(n, "command")).advise("Check in the server log that a full resynchronization has followed.")
 	} else if n > 0 {
-		f.add(Warning, "It has left out %s of a primary, so their data differs.", count(n, "command")).advise("See in its log which, and why, before clients move here.")
+		f.add(Warning, "The server has skipped %s from a primary, so their data differs.", count(n, "command")).advise("Before moving clients here, check in the server log which commands were skipped, and why.")
 	}
 	replicas := replicasOf(s)
 	for _, r := range replicas {
 		if r.is("diverged") {
-			f.add(Problem, "The replica %s has diverged: it could not apply some writes.", r["address"]).advise("Do not fail over to it. INFO replication there has the cause.")
+			f.add(Problem, "The replica %s has diverged: it could not apply some writes.", r["address"]).advise("Do not fail over to it. INFO replication on that replica shows the cause.")
 		}
 		if r["state"] == "online" && r.number("lag") > silentSecondsMax {
 			f.add(Warning, "The replica %s has been silent for %d s.", r["address"], r.number("lag")).
-				advise("Check that it runs, and the network. After repl_timeout it is disconnected.")
+				advise("Check the replica and the network. The replica is disconnected after repl_timeout.")
 		}
 	}
 	if _, counted := s.info["min_slaves_good_slaves"]; counted && s.settings != nil && s.info["role"] == "master" {
 		needed, _ := strconv.ParseInt(s.settings.Text("min-replicas-to-write"), 10, 64)
 		if good := s.info.number("min_slaves_good_slaves"); good < needed {
-			f.add(Problem, "min_replicas_to_write is %d, and the server has %s in touch: writes are refused.", needed, count(good, "replica")).
+			f.add(Problem, "min_replicas_to_write is %d, and the server has %s connected and current: writes are refused.", needed, count(good, "replica")).
 				advise("Bring the replicas back, or lower the setting.")
 		}
 	}
@@ -186,10 +201,10 @@ func exactName(t *topology.Topology, id string) string {
 
 // siteAdvice is for the states in which a site is not connected.
 var siteAdvice = map[string]string{
-	"connecting":  "Check that it runs, its address in site_peers, and that site_password and site_tls are the same there.",
-	"paused":      "CRDT.RESUME SITE mends the line.",
-	"unknown":     "Add it to site_peers here, or take it out at the other sites.",
-	"left-behind": "Bring it back, and it takes whole partitions; or take it out of site_peers everywhere.",
+	"connecting":  "Check that the site is running, that its address in site_peers is right, and that site_password and site_tls match.",
+	"paused":      "Run CRDT.RESUME SITE to resume replication.",
+	"unknown":     "Add the site to site_peers here, or remove it at the other sites.",
+	"left-behind": "Reconnect the site, which then resynchronizes whole partitions, or remove it from site_peers everywhere.",
 }
 
 // checkSites asks each node, since each has its own links.
@@ -213,19 +228,19 @@ func checkSites(ctx context.Context, e *exam, f *findings) (seen []string) {
 			if troubles == nil {
 				troubles = e.askTroubles(ctx, s)
 			}
-			found := f.add(Warning, "Site %d is not connected%s (%s). Its changes arrive only if another site passes them on.", site, of, state).
+			found := f.add(Warning, "Site %d is not connected%s (%s). Its writes arrive only if another site relays them.", site, of, state).
 				advise("%s", strings.Replace(advice, "SITE", strconv.Itoa(site), 1))
 			if strings.Contains(troubles[site], "duplicate site_id") {
 				found.Level = Problem
-				found.advise("Two servers have this site_id. Stop this one, or give it a site_id of its own and name it in site_peers everywhere.")
+				found.advise("Two servers have this site_id. Stop this one, or give it a unique site_id and add it to site_peers everywhere.")
 			}
 			if trouble := troubles[site]; trouble != "" {
 				found.because(errors.New(trouble))
 			}
 		}
 		if differed, refused := s.info.number("crdt_divergences_total"), s.info.number("crdt_refusals_total"); differed+refused > 0 {
-			f.add(Warning, "Other sites have differed%s in %s, and %s could not be made here.", of, count(differed, "partition"), count(refused, "change")).
-				advise("The log names the keys: check them. CRDT.DIGEST shows whether the sites agree again.")
+			f.add(Warning, "Other sites have diverged%s in %s, and %s could not be applied here.", of, count(differed, "partition"), count(refused, "change")).
+				advise("Check the keys that the server log names. CRDT.DIGEST shows whether the sites agree again.")
 		}
 	}
 	return []string{count(len(e.server.info.numbered("crdt_peer")), "other site")}

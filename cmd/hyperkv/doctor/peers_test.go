@@ -79,7 +79,7 @@ func TestReplication(t *testing.T) {
 			}
 		})
 	}
-	expect(t, supposing(t, ofReplica, "peers", saying(t, "master_sync_in_progress", "1")), "peers", Note, "getting a snapshot")
+	expect(t, supposing(t, ofReplica, "peers", saying(t, "master_sync_in_progress", "1")), "peers", Note, "full resynchronization")
 	expect(t, supposing(t, ofPrimary, "peers", saying(t, "slave0", "ip=127.0.0.1,port=0,state=online,lag=30")), "peers", Warning, "silent for 30 s")
 	do(t, p, "CONFIG SET min-replicas-to-write 2")
 	expect(t, examine(t, ofPrimary), "peers", Problem, "min_replicas_to_write is 2")
@@ -101,7 +101,7 @@ func TestPeerWithOtherClockAndVersion(t *testing.T) {
 	o := against(t, primary, nil)
 	o.Login.Password = "secret"
 	r := examine(t, o)
-	expect(t, r, "clock", Problem, "the replica "+other.address, "ahead of that of the server")
+	expect(t, r, "clock", Problem, "the replica "+other.address, "ahead of the server's clock")
 	expect(t, r, "versions", Note, "Redis 7.0.15")
 	if !other.hasHeard("INFO") || other.hasHeard("secret") || strings.Contains(shown(r), "\x1b") {
 		t.Errorf("it has heard the password, or steers the terminal:\n%s", shown(r))
@@ -117,7 +117,7 @@ func TestCluster(t *testing.T) {
 	c.Start(t, 0)
 	o := against(t, c.Nodes[0], nil)
 	o.Login.Password = "secret"
-	expect(t, examine(t, o), "peers", Problem, "part of no cluster yet")
+	expect(t, examine(t, o), "peers", Problem, "not joined a cluster yet")
 	c.Start(t, 1)
 	c.Start(t, 2)
 	c.Settle(t)
@@ -180,6 +180,7 @@ func TestCluster(t *testing.T) {
 	})
 	r = examine(t, o)
 	expect(t, r, "peers", Problem, "CLUSTERDOWN")
+	expect(t, r, "peers", Problem, "hyperkv cluster recover --lost b,c")
 	if text := shown(r); !strings.Contains(text, "cannot reach node b") || !strings.Contains(text, "cannot reach node c") {
 		t.Error(text)
 	}

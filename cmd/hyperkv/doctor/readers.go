@@ -55,12 +55,12 @@ func checkSlowReaders(ctx context.Context, e *exam, s *server, f *findings) {
 			details = append(details, fmt.Sprintf("id %s at %s, name %.*q, user %.*q, last command %s: %s", c["id"], c["addr"],
 				nameRunesMax, c["name"], nameRunesMax, c["user"], c["cmd"], quantity.Bytes(c.number("omem"))))
 		}
-		f.add(Warning, "%s of replies wait for %s that took none of them within %v. They count towards max_memory.", quantity.Bytes(unread), count(len(stuck), "client"), readPatience).
-			show(details...).advise("Mend the program, or end its connection with CLIENT KILL ID. maxmemory_clients and client_output_buffer_limit do that by themselves.")
+		f.add(Warning, "%s of replies wait for %s that read nothing within %v. Output buffers count towards max_memory.", quantity.Bytes(unread), count(len(stuck), "client"), readPatience).
+			show(details...).advise("Fix the client, or disconnect it with CLIENT KILL ID. maxmemory_clients and client_output_buffer_limit disconnect such clients automatically.")
 	}
 	if n := s.info.number("client_output_buffer_limit_disconnections") + s.info.number("evicted_clients"); n > 0 {
-		f.add(Note, "It has disconnected %s for holding too much.", count(n, "client")).
-			advise("Have them read sooner or ask for less at a time, or raise client_output_buffer_limit or maxmemory_clients.")
+		f.add(Note, "The server has disconnected %s for exceeding buffer limits.", count(n, "client")).
+			advise("Make clients read replies sooner or request less at a time, or raise client_output_buffer_limit or maxmemory_clients.")
 	}
 	f.otherwise("All clients read their replies.")
 }

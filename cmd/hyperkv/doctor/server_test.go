@@ -45,16 +45,16 @@ func TestHealthyServer(t *testing.T) {
 		expect(t, supposing(t, o, check, change), check, level, text)
 	}
 	f("server", Note, "loading", saying(t, "loading", "1"))
-	f("persistence", Problem, "log cannot be written", saying(t, "aof_last_write_status", "err"))
+	f("persistence", Problem, "AOF cannot be written", saying(t, "aof_last_write_status", "err"))
 	f("persistence", Warning, "3 times", saying(t, "aof_delayed_fsync", "3"))
 	f("versions", Note, "HyperKV 0.0.1", saying(t, "hyperkv_version", "0.0.1"))
-	f("peers", Warning, "left out 2 commands", saying(t, "unexpected_error_replies", "2"))
+	f("peers", Warning, "skipped 2 commands", saying(t, "unexpected_error_replies", "2"))
 	f("memory", Warning, "no max_memory", func(e *exam) { saying(t, "maxmemory", "0")(e); saying(t, "used_memory", "15000000000")(e) })
 	f("eviction", Warning, "for 30s", func(e *exam) {
 		saying(t, "maxmemory_policy", "allkeys-lru")(e)
 		saying(t, "current_eviction_exceeded_time", "30000")(e)
 	})
-	f("disk", Note, "cannot be looked into", saying(t, "run_id", "that of another folder"))
+	f("disk", Note, "not accessible", saying(t, "run_id", "that of another folder"))
 	open := func(e *exam) { _ = e.settings.Adjust("host", "0.0.0.0", "test") }
 	f("access", Warning, "Set auth_password", open)
 	do(t, c, "ACL SETUSER admin on >secret ~* +@all", "AUTH admin secret", "ACL SETUSER default off")
@@ -71,7 +71,7 @@ func TestProcessOfTheServer(t *testing.T) {
 	}
 	f("limits", Warning, "not for 10000", files{"proc/self/limits": limitsFile(1024, "")}) // it was lowered to fit
 	f("limits", OK, "", files{"proc/self/limits": limitsFile(2048, "")})
-	f("overcommit", Warning, "promises 512 MiB more", files{"proc/sys/vm/overcommit_memory": "2", "proc/meminfo": "CommitLimit: 524288 kB"})
+	f("overcommit", Warning, "commit 512 MiB more", files{"proc/sys/vm/overcommit_memory": "2", "proc/meminfo": "CommitLimit: 524288 kB"})
 	f("limits", Warning, "40 % of its periods", files{unit + "cpu.stat": "nr_periods 1000\nnr_throttled 400\n"})
 	f("limits", OK, "", files{unit + "cpu.stat": "nr_periods 1000\nnr_throttled 4\n"})
 	f("swap", Warning, "100 MiB of the server", files{"proc/self/status": "VmSwap:\t102400 kB"})
@@ -90,10 +90,10 @@ func TestServerElsewhere(t *testing.T) {
 	r := examine(t, o)
 	expect(t, r, "server", OK, "elsewhere")
 	for _, check := range []string{"limits", "huge-pages", "swap", "overcommit", "disk"} {
-		expect(t, r, check, Skipped, "where the server does")
+		expect(t, r, check, Skipped, "on the server's machine")
 	}
 	expect(t, r, "big-keys", OK)
-	expect(t, r, "clock", Warning, "ahead of that of this machine")
+	expect(t, r, "clock", Warning, "ahead of this machine's clock")
 }
 
 func TestServersThatDoNotAnswer(t *testing.T) {
@@ -108,7 +108,7 @@ func TestServersThatDoNotAnswer(t *testing.T) {
 	do(t, c, "SET k v", "ACL SETUSER little on >pw +info")
 	o.Login = remote.Login{User: "little", Password: "pw"}
 	r := examine(t, o)
-	expect(t, r, "server", Note, "does not tell its settings")
+	expect(t, r, "server", Note, "does not report its settings")
 	expect(t, r, "big-keys", Note, "NOPERM", "--user")
 	expect(t, r, "slow-readers", Note, "NOPERM")
 	expect(t, r, "memory", OK)
@@ -117,7 +117,7 @@ func TestServersThatDoNotAnswer(t *testing.T) {
 	expect(t, examine(t, o), "server", Problem, "no more clients")
 
 	o.Server.Address = newImpostor(t, "redis_version:7.0.15").address
-	expect(t, examine(t, o), "server", Problem, "no HyperKV")
+	expect(t, examine(t, o), "server", Problem, "not HyperKV")
 }
 
 func TestConnections(t *testing.T) {
@@ -149,7 +149,7 @@ func TestEviction(t *testing.T) {
 	f(Problem, "used up", "CONFIG SET maxmemory 1mb")
 	testkit.Ask(t, c, "SET", "refused", "v")
 	f(Warning, "1 command with OOM", "CONFIG SET maxmemory 1gb")
-	f(Warning, "no key has an expiry", "CONFIG RESETSTAT", "CONFIG SET maxmemory-policy volatile-lru")
+	f(Warning, "no key has a TTL", "CONFIG RESETSTAT", "CONFIG SET maxmemory-policy volatile-lru")
 	f(OK, "volatile-lru", "EXPIRE k 1000")
 	f(Skipped, "", "CONFIG SET maxmemory 0")
 }
@@ -239,10 +239,11 @@ func TestBigKeysLoadNoValues(t *testing.T) {
 	expect(t, supposing(t, o, "persistence", saying(t, "storage_read_failures_total", "2")), "persistence", Problem, "hyperkv check")
 }
 
-// stopReading makes a client ask for much, and read none of it.
+// stopReading makes a client ask for much, and read none of it. It asks for far more than the sockets can take:
+// once the client reads, Linux may let its receive buffer grow to 32 MiB.
 func stopReading(t *testing.T, deaf, other *testkit.Conn) {
 	do(t, other, "SETRANGE reply 1000000 x")
-	if err := deaf.Write([]byte(strings.Repeat("GET reply\r\n", 40))); err != nil {
+	if err := deaf.Write([]byte(strings.Repeat("GET reply\r\n", 200))); err != nil {
 		t.Fatal(err)
 	}
 	await(t, other, "events=rw", "CLIENT LIST")

@@ -17,7 +17,7 @@ func checkVersions(_ context.Context, e *exam, f *findings) {
 	version := e.server.version()
 	if e.server.info["hyperkv_version"] != engine.Version {
 		f.add(Note, "The server is %s, and this program is %s.", version, engine.Version).
-			advise("After an upgrade, restart the server. Otherwise use the doctor of its version, whose advice fits it.")
+			advise("After an upgrade, restart the server. Otherwise run the doctor of the server's version, whose advice matches the server.")
 	}
 	compared := 0
 	if e.cluster != nil {
@@ -29,7 +29,7 @@ func checkVersions(_ context.Context, e *exam, f *findings) {
 		}
 		if compared = len(e.cluster.Topology.Nodes) - 1; len(different) > 0 {
 			f.add(Warning, "The server is %s, and %s.", version, strings.Join(different, ", ")).
-				advise("Finish the upgrade, one node after the other: stop it, start the new version, and run \"%s\".", e.clusterCommand("status", "--wait"))
+				advise("Finish the rolling upgrade. On each node in turn, stop the server, start the new version, and run \"%s\".", e.clusterCommand("status", "--wait"))
 		}
 	}
 	for _, p := range e.others {
@@ -38,7 +38,7 @@ func checkVersions(_ context.Context, e *exam, f *findings) {
 		}
 		if compared++; p.server.version() != version {
 			f.add(Note, "The server is %s, and %s is %s.", version, p.name, p.server.version()).
-				advise("Outside of an upgrade or a migration, run the same version on both. docs/replication.md says which replica gets what.")
+				advise("Outside of an upgrade or a migration, run the same version on both. docs/replication.md lists the replication formats by version.")
 		}
 	}
 	f.otherwise("The server is %s, like this program%s.", version, andPeers(compared))

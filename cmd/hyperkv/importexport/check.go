@@ -6,33 +6,54 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
+	"slices"
 	"strings"
 
+	"hyperkv/cmd/hyperkv/datatools"
+	"hyperkv/engine"
 	"hyperkv/internal/progress"
 	"hyperkv/internal/rdb"
+	"hyperkv/persist/datadir"
+	"hyperkv/resp"
 )
 
-// IsDataset says by its beginning that a file is data of a Redis, and no configuration.
+// IsDataset reports whether a path is data of a Redis: an RDB file, an AOF, a manifest, or a directory with a manifest.
 func IsDataset(path string) bool {
+	if entries, err := os.ReadDir(path); err == nil {
+		manifest := func(e os.DirEntry) bool { return strings.HasSuffix(e.Name(), ".manifest") }
+		return slices.ContainsFunc(entries, manifest) && !datadir.HoldsData(path) && datatools.RefuseNode(path) == nil
+	}
 	start, err := firstBytes(path)
-	return err == nil && (rdb.IsFile(start) || bytes.HasPrefix(start, []byte("*")) || strings.HasSuffix(path, ".manifest"))
+	return err == nil && (rdb.IsFile(start) || bytes.HasPrefix(start, []byte("*")) || bytes.HasPrefix(start, []byte("#TS:")) ||
+		strings.HasSuffix(path, ".manifest"))
 }
 
 // Check reads a file of a Redis as an import does, and says what that would leave out.
 func Check(ctx context.Context, out io.Writer, meter *progress.Meter, path string) error {
+	return CheckWith(ctx, out, meter, path, ReadOptions{})
+}
+
+// CheckWith is Check for an import with options.
+func CheckWith(ctx context.Context, out io.Writer, meter *progress.Meter, path string, o ReadOptions) error {
 	meter.Begin("checking", 0)
-	r := reporter{progress: meter, note: func(format string, args ...any) {
-		fmt.Fprintf(out, path+": note: "+format+"\n", args...)
+	r := reporter{progress: meter, unsupported: new(rdb.Inventory), note: func(format string, args ...any) {
+		fmt.Fprintf(out, "%s: note: %s\n", path, fmt.Sprintf(format, args...))
 	}}
-	source, err := openSource(path, r)
+	source, err := o.openSource(path, r)
 	if err != nil {
 		return err
 	}
-	s := &datasetCheck{check: rdb.NewChecker()}
-	if err := source.Copy(ctx, r.count(s)); err != nil {
+	s := newDatasetCheck(r)
+	defer s.close()
+	if err := o.reportUnsupported(r, source.Copy(ctx, r.count(s))); err != nil {
 		return err
 	}
 	_, err = fmt.Fprintf(out, "%s: ok, %d keys\n", path, s.keys)
+	if s.annexed > 0 {
+		r.note("streams with producers' idempotent IDs (IDMP) or released entries (XNACK): %d. An import into HyperKV or Redis 8.8 keeps these; "+
+			"an import into another server leaves them out", s.annexed)
+	}
 	return err
 }
 
@@ -40,19 +61,55 @@ func Check(ctx context.Context, out io.Writer, meter *progress.Meter, path strin
 type datasetCheck struct {
 	check *rdb.Checker
 	keys  int
+	// annexed counts the streams that have an annex.
+	annexed int
+	note    func(format string, args ...any)
+	// scratch tries the function libraries. The first library makes it.
+	scratch *engine.Engine
+}
+
+func newDatasetCheck(r reporter) *datasetCheck {
+	return &datasetCheck{check: rdb.NewChecker(), note: r.note}
+}
+
+func (s *datasetCheck) close() {
+	if s.scratch != nil {
+		s.scratch.Close()
+	}
 }
 
 // Key implements migrate.Target.
 func (s *datasetCheck) Key(k *rdb.Key, raw []byte) error {
 	s.keys++
+	if rdb.RawPayload(k.Type, raw).HasAnnex() {
+		s.annexed++
+	}
 	if err := s.check.Check(rdb.RawPayload(k.Type, raw)); err != nil && !errors.Is(err, rdb.ErrEmpty) {
 		return fmt.Errorf("the key %.64q in database %d: %w", k.Name, k.Database, err)
 	}
 	return nil
 }
 
-// Library implements migrate.Target.
-func (s *datasetCheck) Library([]byte) error { return nil }
+// Library implements migrate.Target. A library that HyperKV cannot load is no error: an import goes on without it, and
+// another kind of server may load it.
+func (s *datasetCheck) Library(source []byte) (err error) {
+	if s.scratch == nil {
+		if s.scratch, _, err = newScratchEngine(map[string]string{}); err != nil {
+			return err
+		}
+	}
+	client, err := s.scratch.NewClient() // only a client's FUNCTION LOAD has limits of time and memory
+	if err != nil {
+		return err
+	}
+	defer client.Close()
+	reply, err := client.Do("FUNCTION", "LOAD", "REPLACE", string(source))
+	if err == nil && reply.Kind == resp.KindError {
+		name, _ := rdb.FunctionName(source)
+		s.note("an import into HyperKV leaves out the function library %.64q: %.300q", name, reply.Text())
+	}
+	return err
+}
 
 // End implements migrate.Target.
 func (s *datasetCheck) End() error { return nil }

@@ -45,7 +45,9 @@ func Convert(ctx context.Context, out io.Writer, meter *progress.Meter, dir, to 
 			settings.Databases = d.DatabasesUsed()
 			return err
 		})
-		if err == nil {
+		if err == nil && from == backend.External {
+			fmt.Fprintln(out, "the snapshot has replaced the store of the backend process: that store is unchanged, and may be deleted")
+		} else if err == nil {
 			fmt.Fprintf(out, "removed the files of %s from %s: the snapshot has replaced them\n", from, filepath.Join(dir, datadir.Backend))
 		}
 	}

@@ -32,6 +32,9 @@ func (s *datadirSource) writeRDB(ctx context.Context, out io.Writer) error {
 	return s.recover(ctx, func(e *engine.Engine) error {
 		w, err := interchange.Write(ctx, e, out, interchange.WriteOptions{Compress: true})
 		s.r.progress.AddKeys(int64(w.Keys))
+		if w.AnnexesLeftOut {
+			s.r.annexesLeftOut()
+		}
 		return err
 	})
 }
@@ -43,6 +46,9 @@ func (s *datadirSource) recover(ctx context.Context, then func(*engine.Engine) e
 		return err
 	}
 	defer lock.Release()
+	if gaps, partial := datatools.ReadGaps(s.dir); partial {
+		s.r.note("%s", datatools.DescribeGaps(s.dir, gaps))
+	}
 	e, cfg, err := newScratchEngine(map[string]string{"data_dir": s.dir})
 	if err != nil {
 		return err

@@ -6,8 +6,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"time"
 
+	"hyperkv/engine"
 	"hyperkv/internal/progress"
+	"hyperkv/internal/rdb"
 	"hyperkv/internal/replace"
 	"hyperkv/migrate"
 )
@@ -17,15 +20,18 @@ type ExportOptions struct {
 	From migrate.Address // of the server that has the data; without a host it is at Path
 	Path string          // of a file or folder
 
-	Format string // rdb, resp or jsonl
+	ReadOptions
+
+	Format string // rdb, valkey, resp or jsonl
 	Output string // path of the file that is written; empty for Stdout
 
 	Stdout, Messages io.Writer
 }
 
-// Export writes the dataset of a file, a data directory or a running server.
+// Export writes the dataset of a file, a data directory or a running server. With datatools.ErrPartial the output is
+// complete, and is that of a stopped node which lacks slots.
 func Export(ctx context.Context, o ExportOptions) error {
-	if o.Output == "" && o.Format == "rdb" && progress.IsTerminal(o.Stdout) {
+	if o.Output == "" && (o.Format == "rdb" || o.Format == "valkey") && progress.IsTerminal(o.Stdout) {
 		return errors.New("an RDB file is nothing for a terminal: name a file with -o")
 	}
 	r := newReporter(o.Messages, "exporting")
@@ -40,21 +46,32 @@ func Export(ctx context.Context, o ExportOptions) error {
 		source = newServerSource(o.From, r)
 	} else {
 		var err error
-		if source, err = openSource(o.Path, r); err != nil {
+		if source, err = o.openSource(o.Path, r); err != nil {
 			return err
 		}
 	}
-	err := writeWhole(o.Output, o.Stdout, func(out io.Writer) error { return export(ctx, source, o.Format, out, r) })
-	done = err == nil
-	return err
+	err := writeWhole(o.Output, o.Stdout, func(out io.Writer) error {
+		return o.reportUnsupported(r, export(ctx, source, o.Format, out, r))
+	})
+	if done = err == nil; !done {
+		return err
+	}
+	return partialError(source)
 }
 
 func export(ctx context.Context, source migrate.Source, format string, out io.Writer, r reporter) error {
 	if s, ok := source.(rdbWriter); ok && format == "rdb" {
-		return s.writeRDB(ctx, out)
+		file := &headerWriter{Writer: out}
+		err := s.writeRDB(ctx, file)
+		if err == nil && rdb.OnlyForRedis(file.header) {
+			r.note("Valkey cannot load this file, whose version is %s; --format valkey writes a file for Valkey 9", file.header)
+		}
+		return err
 	}
 	var t migrate.Target
 	switch format {
+	case "valkey":
+		t = newRDBFile(out, rdb.VersionValkey9)
 	case "resp":
 		t = migrate.NewRESP(out)
 	case "jsonl":
@@ -62,10 +79,27 @@ func export(ctx context.Context, source migrate.Source, format string, out io.Wr
 	default:
 		return errors.New("this source cannot be written as an RDB file")
 	}
-	if err := source.Copy(ctx, r.count(t)); err != nil {
+	if err := source.Copy(ctx, r.count(r.withoutAnnexes(t))); err != nil {
 		return err
 	}
 	return t.End()
+}
+
+// A headerWriter keeps the header of the RDB file that is written through it.
+type headerWriter struct {
+	io.Writer
+	header []byte
+}
+
+func (w *headerWriter) Write(p []byte) (int, error) {
+	w.header = append(w.header, p[:min(len(p), rdb.HeaderBytes-len(w.header))]...)
+	return w.Writer.Write(p)
+}
+
+// newRDBFile begins an RDB file with the usual auxiliary fields.
+func newRDBFile(out io.Writer, version int, more ...[2]string) *migrate.RDBFile {
+	usual := [][2]string{{"redis-ver", engine.RedisVersion}, {"redis-bits", "64"}, {"ctime", fmt.Sprint(time.Now().Unix())}, {"hyperkv-ver", engine.Version}}
+	return migrate.NewRDBFile(out, version, append(usual, more...)...)
 }
 
 // writeWhole writes a file that is there when all of it is, or, without a path, to out.

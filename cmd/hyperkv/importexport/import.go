@@ -20,6 +20,9 @@ type ImportOptions struct {
 	To migrate.Address
 	// Flush deletes the keys and libraries of To, once all sources have been read to their ends.
 	Replace, Flush bool
+	// SinglePass writes while it reads, without checking the sources first. Flush overrides it.
+	SinglePass bool
+	ReadOptions
 
 	Settings io.Writer // gets the settings of a redis.conf
 	Messages io.Writer
@@ -30,6 +33,7 @@ type ImportOptions struct {
 const importConnections = 4
 
 // Import loads what Redis or HyperKV have left on disk, or have at present, into a running server or cluster.
+// With datatools.ErrPartial all was imported, and a source was a stopped node which lacks slots.
 func Import(ctx context.Context, o ImportOptions) error {
 	r := newReporter(o.Messages, "importing")
 	done := false
@@ -56,7 +60,7 @@ func Import(ctx context.Context, o ImportOptions) error {
 		}
 		sources = append(sources, s)
 	}
-	if o.Flush {
+	if o.Flush || !o.SinglePass {
 		var release func()
 		if sources, release, err = o.preflight(ctx, sources, r); err != nil {
 			return err
@@ -72,19 +76,26 @@ func Import(ctx context.Context, o ImportOptions) error {
 		r.note("the libraries of functions were not deleted: %s answers FUNCTION FLUSH with %q", o.To.Host, why)
 	}
 	target := r.count(server)
+	if !to.KeepsStreamAnnexes() {
+		target = r.withoutAnnexes(target)
+	}
 	for _, s := range sources {
-		if err := s.Copy(ctx, target); err != nil {
-			return err
+		if err = s.Copy(ctx, target); err != nil {
+			break
 		}
 	}
-	if err := target.End(); err != nil {
+	if err == nil {
+		err = target.End()
+	}
+	// Even after a preflight: a running Redis may have replaced its file since.
+	if err := o.reportUnsupported(r, err); err != nil {
 		return err
 	}
 	for _, left := range server.Left() {
 		r.note("the library of functions %q was left out: %s answers %q", left.Library, o.To.Host, left.Why)
 	}
 	done = true
-	return nil
+	return partialError(sources...)
 }
 
 // A destination is a server or a cluster.
@@ -119,7 +130,7 @@ func (o *ImportOptions) openServer(ctx context.Context, to *migrate.Survey, r re
 func (o *ImportOptions) open(r reporter) (sources []migrate.Source, err error) {
 	for _, path := range o.Paths {
 		if !config.IsRedisConf(path) {
-			s, err := openSource(path, r)
+			s, err := o.openSource(path, r)
 			if err != nil {
 				return nil, err
 			}
@@ -147,7 +158,7 @@ func (o *ImportOptions) open(r reporter) (sources []migrate.Source, err error) {
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", path, err)
 		}
-		sources = append(sources, s)
+		sources = append(sources, o.applyTo(s))
 	}
 	return sources, nil
 }

@@ -14,9 +14,10 @@ import (
 
 // A logSource is an append-only file.
 type logSource struct {
-	log       *aof.Log
-	truncated bool // it may end in the middle of a command
-	r         reporter
+	log                 *aof.Log
+	truncated           bool // it may end in the middle of a command
+	corruptTailBytesMax int64
+	r                   reporter
 }
 
 func openLog(path string, truncated bool, r reporter) (migrate.Source, error) {
@@ -24,7 +25,7 @@ func openLog(path string, truncated bool, r reporter) (migrate.Source, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &logSource{log, truncated, r}, nil
+	return &logSource{log: log, truncated: truncated, r: r}, nil
 }
 
 // Copy implements migrate.Source. What no command concerns is handed over while the files
@@ -37,7 +38,7 @@ func (s *logSource) Copy(ctx context.Context, t migrate.Target) error {
 				return err
 			}
 		}
-		_, err := snapshot.Take(ctx, e, snapshot.Options{Reuse: true}, &handOver{target: t, now: e.NowMillis()})
+		_, err := snapshot.Take(ctx, e, snapshot.Options{StreamAnnexes: true, Reuse: true}, &handOver{target: t, now: e.NowMillis()})
 		return err
 	})
 }
@@ -48,6 +49,9 @@ func (s *logSource) writeRDB(ctx context.Context, out io.Writer) error {
 	return s.replay(ctx, nil, func(e *engine.Engine, done interchange.Replayed) error {
 		w, err := interchange.Write(ctx, e, out, interchange.WriteOptions{Compress: true, Functions: done.Libraries})
 		s.r.progress.AddKeys(int64(w.Keys))
+		if w.AnnexesLeftOut {
+			s.r.annexesLeftOut()
+		}
 		return err
 	})
 }
@@ -63,7 +67,8 @@ func (s *logSource) replay(ctx context.Context, untouched func(*rdb.Key, []byte)
 	}
 	defer e.Close()
 	done, err := interchange.Replay(ctx, e, s.log, interchange.ReplayOptions{
-		Truncated: s.truncated, Wrap: s.r.progress.Reader, Untouched: untouched,
+		Truncated: s.truncated, CorruptTailBytesMax: s.corruptTailBytesMax,
+		Wrap: s.r.progress.Reader, Untouched: untouched, Unsupported: s.r.unsupported,
 	})
 	if err != nil {
 		return err

@@ -8,14 +8,16 @@ import (
 	"hyperkv/migrate"
 )
 
-// preflight reads all sources to their ends and checks each value, before --flush deletes anything. It
+// preflight reads all sources to their ends and checks each value, before anything is written or deleted. It
 // returns the sources to import in their place, and done, which frees them.
 //
 // Files are read a second time. The dataset of a server is kept in a spool, since a second SYNC can fail
 // where the first did not, and since that server may be a replica of the one that is flushed.
 func (o *ImportOptions) preflight(ctx context.Context, sources []migrate.Source, r reporter) (checked []migrate.Source, done func(), err error) {
-	r.progress.Begin("reading the source before anything is deleted", 0)
-	check := &databaseCheck{Target: r.count(&datasetCheck{check: rdb.NewChecker()})}
+	r.progress.Begin("checking the source", 0)
+	values := newDatasetCheck(r)
+	defer values.close()
+	check := &databaseCheck{Target: r.count(values)}
 	checked, done = append(checked, sources...), func() {}
 	for i, s := range sources {
 		var t migrate.Target = check
@@ -33,12 +35,15 @@ func (o *ImportOptions) preflight(ctx context.Context, sources []migrate.Source,
 			break
 		}
 	}
-	if err == nil {
+	if err = o.reportUnsupported(r, err); err == nil {
 		err = migrate.HasDatabase(ctx, o.To, check.highest)
 	}
 	if err != nil {
 		done()
-		return nil, nil, fmt.Errorf("%w; nothing was deleted", err)
+		if o.Flush {
+			return nil, nil, fmt.Errorf("%w; nothing was deleted or written", err)
+		}
+		return nil, nil, fmt.Errorf("%w; nothing was written", err)
 	}
 	r.progress.Begin("importing", 0)
 	return checked, done, nil

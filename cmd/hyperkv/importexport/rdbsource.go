@@ -2,11 +2,8 @@ package importexport
 
 import (
 	"context"
-	"fmt"
 	"io"
-	"time"
 
-	"hyperkv/engine"
 	"hyperkv/migrate"
 )
 
@@ -26,13 +23,14 @@ func (s *rdbFileSource) Copy(ctx context.Context, t migrate.Target) error {
 // writeRDB implements rdbWriter: the file is read twice, because the version comes first.
 func (s *rdbFileSource) writeRDB(ctx context.Context, out io.Writer) error {
 	s.r.progress.Expect(s.size)
-	version, err := migrate.Version(ctx, s.file)
+	first := s.file
+	first.Unsupported = ignoreUnsupported
+	version, err := migrate.Version(ctx, first)
 	if err != nil {
 		return err
 	}
-	t := migrate.NewRDBFile(out, version, [2]string{"redis-ver", engine.RedisVersion}, [2]string{"redis-bits", "64"},
-		[2]string{"ctime", fmt.Sprint(time.Now().Unix())}, [2]string{"hyperkv-ver", engine.Version})
-	if err := s.Copy(ctx, s.r.count(t)); err != nil {
+	t := newRDBFile(out, version)
+	if err := s.Copy(ctx, s.r.count(s.r.withoutAnnexes(t))); err != nil {
 		return err
 	}
 	return t.End()

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strconv"
 
 	"hyperkv/internal/aof"
 	"hyperkv/internal/config"
@@ -12,6 +13,25 @@ import (
 
 // sourceOfConf is the data that a Redis with this configuration would load when it starts.
 func sourceOfConf(c *config.RedisConf, r reporter) (migrate.Source, error) {
+	tailBytesMax, err := ParseCorruptTailSize(c.Value("aof-load-corrupt-tail-max-size", "0"))
+	if err != nil {
+		return nil, err
+	}
+	s, err := openDataOfConf(c, r)
+	return ReadOptions{CorruptTailBytesMax: tailBytesMax}.applyTo(s), err
+}
+
+// ParseCorruptTailSize reads a value of the setting aof-load-corrupt-tail-max-size.
+func ParseCorruptTailSize(text string) (bytes int64, err error) {
+	c, err := config.FromMap(map[string]string{"aof_load_corrupt_tail_max_size": text})
+	if err != nil {
+		return 0, err
+	}
+	return strconv.ParseInt(c.Text("aof_load_corrupt_tail_max_size"), 10, 64)
+}
+
+// openDataOfConf finds the RDB file or the AOF that a configuration names.
+func openDataOfConf(c *config.RedisConf, r reporter) (migrate.Source, error) {
 	dir := c.Value("dir", ".")
 	if c.Value("appendonly", "no") != "yes" {
 		return openSource(filepath.Join(dir, c.Value("dbfilename", "dump.rdb")), r)

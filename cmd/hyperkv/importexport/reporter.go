@@ -16,6 +16,8 @@ import (
 type reporter struct {
 	progress *progress.Meter
 	note     func(format string, args ...any) // what the user should know
+	// unsupported collects what the sources skip, for ReadOptions.reportUnsupported.
+	unsupported *rdb.Inventory
 }
 
 // newReporter shows the progress of a step and notes on messages, until it is stopped.
@@ -23,7 +25,7 @@ func newReporter(messages io.Writer, step string) reporter {
 	meter := progress.Start(messages)
 	meter.Begin(step, 0)
 	var said sync.Map // a source that is read twice has the same notes twice
-	return reporter{progress: meter, note: func(format string, args ...any) {
+	return reporter{progress: meter, unsupported: new(rdb.Inventory), note: func(format string, args ...any) {
 		text := fmt.Sprintf(format, args...)
 		if _, again := said.LoadOrStore(text, true); !again {
 			fmt.Fprintln(meter.Beside(messages), "note: "+text)

@@ -17,10 +17,12 @@ func newServerSource(a migrate.Address, r reporter) *serverSource {
 	return &serverSource{migrate.Sync{Address: a, Wrap: func(src io.Reader, size int64) io.Reader {
 		r.progress.Expect(size)
 		return r.progress.Reader(src)
-	}, Note: r.leftOut}, r}
+	}, Note: r.leftOut, Unsupported: r.unsupported.AddKey}, r}
 }
 
-// writeRDB implements rdbWriter: what the server sends is written as it is.
+// writeRDB implements rdbWriter: what the server sends is written as it is, unsupported values included.
 func (s *serverSource) writeRDB(ctx context.Context, out io.Writer) error {
-	return s.Save(ctx, out, s.r.count(migrate.Nowhere{}))
+	whole := s.Sync
+	whole.Unsupported = ignoreUnsupported
+	return whole.Save(ctx, out, s.r.count(migrate.Nowhere{}))
 }

@@ -8,7 +8,6 @@ import (
 	"os"
 	"strings"
 
-	"hyperkv/cmd/hyperkv/datatools"
 	"hyperkv/internal/rdb"
 	"hyperkv/migrate"
 	"hyperkv/persist/datadir"
@@ -27,8 +26,8 @@ func openSource(path string, r reporter) (migrate.Source, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := datatools.RefuseNode(path); err != nil {
-		return nil, err
+	if datadir.OfNode(path) {
+		return &nodeSource{dir: path, r: r}, nil
 	}
 	if info.IsDir() && datadir.HoldsData(path) {
 		return &datadirSource{path, r}, nil
@@ -49,7 +48,7 @@ func openSource(path string, r reporter) (migrate.Source, error) {
 		if log {
 			return openLog(path, true, r)
 		}
-		return &rdbFileSource{migrate.RDB{Path: path, Wrap: r.progress.Reader, Note: r.leftOut}, info.Size(), r}, nil
+		return &rdbFileSource{migrate.RDB{Path: path, Wrap: r.progress.Reader, Note: r.leftOut, Unsupported: r.unsupported.AddKey}, info.Size(), r}, nil
 	case bytes.HasPrefix(start, []byte("*")) || bytes.HasPrefix(start, []byte("#TS:")) || strings.HasSuffix(path, ".aof"):
 		return openLog(path, true, r)
 	}

@@ -4,7 +4,9 @@ import (
 	"runtime"
 	"runtime/debug"
 	"runtime/metrics"
+	"sync/atomic"
 
+	"hyperkv/internal/longcopy"
 	"hyperkv/shard/ds"
 )
 
@@ -13,42 +15,77 @@ const (
 	// collection, unless GOGC says otherwise. The dataset is not in it, so that a
 	// collection costs about a millisecond, and what is saved is memory for data.
 	gcPercent = 40
+	// gcPercentMin is the least that withoutHuge leaves.
+	gcPercentMin = 2
 	// gcGrowth is how far it may grow in any case: where little is live, scripts would have it
 	// collected a hundred times a second. It is given back when the server comes to rest.
 	gcGrowth = 16 << 20
-	// gcGrowthParts is the part of max_memory that it is at most, where keys are evicted for it.
+	// gcGrowthPerLoop takes its place where there are more than two event loops, since each makes garbage and each
+	// collection stops them all.
+	gcGrowthPerLoop = gcGrowth / 2
+	// gcGrowthParts is the part of max_memory that it is at most, where keys are evicted for it. Elsewhere that
+	// part bounds only what further loops add.
 	gcGrowthParts = 32
 	// heapMin is what the runtime applies the percentage to, however little is live.
 	heapMin = 4 << 20
 )
 
-// paceCollector sets when the Go heap is collected, anew after each collection.
-func paceCollector() {
-	p := &pace{percent: gcPercent}
+// paceCollector sets when the Go heap is collected, anew after each collection until stop is called.
+func paceCollector(loops int, maxMemory *atomic.Int64) (stop func()) {
+	p := &pace{percent: gcPercent, loops: loops, maxMemory: maxMemory}
 	debug.SetGCPercent(gcPercent)
 	p.adjust()
+	return func() { p.stopped.Store(true) }
 }
 
 // pace belongs to the goroutine that runs finalizers.
-type pace struct{ percent int }
+type pace struct {
+	percent   int
+	loops     int // that can run at the same time
+	maxMemory *atomic.Int64
+	stopped   atomic.Bool // set by any goroutine
+}
 
 // collected is found dead by the next collection.
 type collected struct{ pace *pace }
 
 func (p *pace) adjust() {
-	if percent := percentFor(max(liveHeap(), heapMin)); percent != p.percent {
+	if p.stopped.Load() {
+		return
+	}
+	live, growth := liveHeap(), growthFor(p.loops, p.maxMemory.Load())
+	if percent := withoutHuge(percentFor(live, growth), live, uint64(longcopy.HugeTotal()), growth); percent != p.percent {
 		p.percent = percent
 		debug.SetGCPercent(percent)
 	}
 	runtime.SetFinalizer(&collected{p}, func(c *collected) { c.pace.adjust() })
 }
 
+// growthFor is how many bytes the heap may grow by, however little is live.
+func growthFor(loops int, maxMemory int64) uint64 {
+	growth := int64(loops) * gcGrowthPerLoop
+	if maxMemory > 0 {
+		growth = min(growth, maxMemory/gcGrowthParts)
+	}
+	return uint64(ds.WithinLimit(max(growth, gcGrowth), gcGrowthParts))
+}
+
 // percentFor is how far a heap may grow of which so many bytes are live. It has few values, because
 // a change stops the program for a moment.
-func percentFor(live uint64) int {
-	percent, growth := gcPercent, uint64(ds.WithinLimit(gcGrowth, gcGrowthParts))
-	for uint64(2*percent)*live <= 100*growth && percent < gcPercent<<5 {
+func percentFor(live, growth uint64) int {
+	percent := gcPercent
+	for uint64(2*percent)*max(live, heapMin) <= 100*growth {
 		percent *= 2
+	}
+	return percent
+}
+
+// withoutHuge lowers a percentage so that the huge buffers among the live bytes earn the heap no growth: they cost a collection
+// nothing, and a value of 512 MiB would allow 200 MiB of garbage for each of its copies.
+func withoutHuge(percent int, live, huge, growth uint64) int {
+	allowed := max(growth, (live-min(huge, live))/100*gcPercent)
+	for huge > 0 && percent > gcPercentMin && uint64(percent/2)*live >= 100*allowed {
+		percent /= 2
 	}
 	return percent
 }

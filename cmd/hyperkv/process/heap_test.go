@@ -4,14 +4,15 @@ import (
 	"fmt"
 	"runtime"
 	"runtime/debug"
+	"sync/atomic"
 	"testing"
 
 	"hyperkv/internal/testkit"
 )
 
 func TestCollectorPace(t *testing.T) {
-	for live, want := range map[uint64]int{0: 1280, 1 << 20: 1280, 3 << 20: 320, 10 << 20: 160, 30 << 20: 40, 1 << 40: 40} {
-		if got := percentFor(live); got != want {
+	for live, want := range map[uint64]int{0: 320, 3 << 20: 320, 10 << 20: 160, 30 << 20: 40, 1 << 40: 40} {
+		if got := percentFor(live, gcGrowth); got != want {
 			t.Errorf("of %d bytes: %d %%, want %d", live, got, want)
 		}
 	}
@@ -21,7 +22,7 @@ func TestCollectorPace(t *testing.T) {
 		debug.SetGCPercent(now)
 		return now
 	}
-	paceCollector()
+	paceCollector(2, new(atomic.Int64))
 	large := make([]byte, 100<<20)
 	for _, want := range []int{gcPercent, 0} { // with much that is live, and without
 		testkit.Eventually(t, testkit.Last(func() string { return fmt.Sprintf("another pace than %d %% with %d bytes", percent(), len(large)) }), func() bool {
@@ -32,4 +33,39 @@ func TestCollectorPace(t *testing.T) {
 		runtime.KeepAlive(large)
 		large = nil
 	}
+}
+
+func TestHeapGrowsWithTheLoops(t *testing.T) {
+	f := func(loops int, maxMemory int64, wantMiB uint64) {
+		t.Helper()
+		growth := growthFor(loops, maxMemory)
+		if growth != wantMiB<<20 {
+			t.Errorf("%d loops, max_memory %d: %d MiB, want %d", loops, maxMemory, growth>>20, wantMiB)
+		}
+		if used := uint64(percentFor(0, growth)) * heapMin / 100; used > growth || used <= growth/2 {
+			t.Errorf("%d loops: an empty heap grows by %d of %d bytes", loops, used, growth)
+		}
+	}
+	f(1, 0, 16)
+	f(2, 0, 16)
+	f(16, 0, 128)
+	f(64, 0, 512)
+	f(64, 1<<30, 32)
+	f(64, 64<<20, 16)
+}
+
+func TestHugeBuffersEarnNoGrowth(t *testing.T) {
+	f := func(liveMiB, hugeMiB uint64, want int) {
+		t.Helper()
+		live := liveMiB << 20
+		if got := withoutHuge(percentFor(live, gcGrowth), live, hugeMiB<<20, gcGrowth); got != want {
+			t.Errorf("%d MiB live, %d of them huge: %d%%, want %d%%", liveMiB, hugeMiB, got, want)
+		}
+	}
+	f(1000, 0, gcPercent)
+	f(1000, 100, gcPercent)
+	f(1000, 800, 10)
+	f(1030, 1024, gcPercentMin)
+	f(40, 32, gcPercent)
+	f(5, 512, percentFor(5<<20, gcGrowth)) // the buffer is newer than the collection
 }

@@ -13,6 +13,7 @@ import (
 
 	"hyperkv/engine"
 	"hyperkv/internal/config"
+	"hyperkv/internal/processors"
 	"hyperkv/shard/ds"
 )
 
@@ -79,15 +80,37 @@ func (p Process) Run(ctx context.Context, o config.Options) error {
 	if err := fitConnections(cfg, log.Logger); err != nil {
 		return err
 	}
-	if os.Getenv("GOGC") == "" {
-		paceCollector()
+	if !engine.Governed(cfg) {
+		processors.Fix(engine.LoopCount(cfg))
 	}
 	warnOpen(cfg, log.Logger)
 	warnRedisData(cfg, log.Logger)
+	for {
+		if err := p.runServer(ctx, cfg, log); err != errRestart {
+			return err
+		}
+	}
+}
+
+// A restarter is a Server that may close Done in order to be started again.
+type restarter interface{ Restarts() bool }
+
+var errRestart = errors.New("the server is to be started again")
+
+// reasonDone is the reason for stopping when the server has closed Done.
+const reasonDone = "SHUTDOWN"
+
+// runServer is the life of one server.
+func (p Process) runServer(ctx context.Context, cfg *config.Config, log *logs) error {
 	params := config.NewParams(cfg)
+	if os.Getenv("GOGC") == "" {
+		defer paceCollector(min(engine.LoopCount(cfg), processors.Count()), params.Int64("maxmemory"))()
+	}
 	if params.String("disable-thp") == "yes" {
 		ds.DeclineHugePages()
 	}
+	loopCPUs, _ := cfg.PinnedCPUs()
+	ds.InterleaveOver(processors.MemoryNodes(loopCPUs))
 	params.OnChange("loglevel", log.setLevel)
 	params.OnChange("maxclients", connectionsFit(cfg))
 	pidFileInUse := false
@@ -124,7 +147,11 @@ func (p Process) Run(ctx context.Context, o config.Options) error {
 		"addresses", srv.Addresses(), "max_memory", cfg.MaxMemory, "config", cfg.File)
 
 	systemd := newSupervisor(log.Logger)
-	reason, failed := p.wait(ctx, srv, log, systemd)
+	reason, failed := p.wait(ctx, srv, params, log, systemd)
+	if r, may := srv.(restarter); may && reason == reasonDone && r.Restarts() { // for systemd the service goes on
+		log.Debug("stopped for a new start", "err", shutDown(ctx, srv, params))
+		return errRestart
+	}
 	log.Info("stopping", "reason", reason)
 	defer systemd.stopping()()
 	stopped := make(chan struct{})
@@ -134,10 +161,7 @@ func (p Process) Run(ctx context.Context, o config.Options) error {
 		log.Info("serving on while clients are sent elsewhere", "shutdown_delay", delay)
 		withdraw(ctx, srv, delay)
 	}
-	// The deadline is the server's, so that it outlives ctx.
-	limit, cancel := context.WithTimeout(context.WithoutCancel(ctx), max(params.Duration("shutdown-timeout"), time.Second))
-	defer cancel()
-	if err := srv.Shutdown(limit); err != nil {
+	if err := shutDown(ctx, srv, params); err != nil {
 		return errors.Join(failed, fmt.Errorf("stopping: %w", err))
 	}
 	if failed != nil {
@@ -147,9 +171,16 @@ func (p Process) Run(ctx context.Context, o config.Options) error {
 	return nil
 }
 
+// shutDown stops the server within shutdown_timeout. That deadline is the server's, so that it outlives ctx.
+func shutDown(ctx context.Context, srv Server, params *config.Params) error {
+	limit, cancel := context.WithTimeout(context.WithoutCancel(ctx), max(params.Duration("shutdown-timeout"), time.Second))
+	defer cancel()
+	return srv.Shutdown(limit)
+}
+
 // wait serves until there is a reason to stop, and returns it; an error if the data could
 // not be loaded.
-func (p Process) wait(ctx context.Context, srv Server, log *logs, systemd *supervisor) (reason string, failed error) {
+func (p Process) wait(ctx context.Context, srv Server, params *config.Params, log *logs, systemd *supervisor) (reason string, failed error) {
 	const loading = "Loading the dataset"
 	systemd.busy("", loading)
 	tick := time.NewTicker(systemd.every())
@@ -174,12 +205,15 @@ func (p Process) wait(ctx context.Context, srv Server, log *logs, systemd *super
 			log.Info("ready")
 			systemd.serving()
 		case s := <-p.Signals:
-			if s != syscall.SIGHUP {
+			if s == syscall.SIGHUP {
+				systemd.reload(log.reopen)
+			} else if err := prepareShutdown(srv, params, s); err != nil {
+				log.Warn("the server keeps running, because stopping is not safe", "signal", s.String(), "err", err)
+			} else {
 				return s.String(), nil
 			}
-			systemd.reload(log.reopen)
 		case <-srv.Done():
-			return "SHUTDOWN", nil
+			return reasonDone, nil
 		case <-ctx.Done():
 			return "asked by the program", nil
 		}

@@ -10,6 +10,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"time"
 
@@ -66,6 +67,14 @@ func TryPlaces(ctx context.Context, c *config.Config, log *slog.Logger, fails fu
 		settings := tlsconfig.Named(c.Text, true)
 		_, err := settings.Load()
 		fails("TLS", err)
+	}
+	if port, _ := strconv.Atoi(c.Text("sentinel_port")); port != 0 {
+		fails("sentinel_port", c.CheckSentinel())
+		refused, free := netio.TryPorts(ctx, netio.Options{Hosts: ports.Hosts, Port: port, Log: log})
+		defer free()
+		for _, err := range refused {
+			fails("sentinel_port", err)
+		}
 	}
 	if c.EnableMetrics && c.MetricsPort > 0 {
 		refused, free := netio.TryPorts(ctx, netio.Options{Hosts: []string{c.MetricsHost}, Port: c.MetricsPort, Log: log})

@@ -91,7 +91,7 @@ func awaitEqualDigests(t *testing.T, c *testkit.Cluster) {
 		digests = nil
 		for i := range c.Nodes {
 			conn := c.Dial(t, i)
-			digests = append(digests, testkit.Ask(t, conn, "DEBUG", "DIGEST"))
+			digests = append(digests, testkit.Digest(t, conn))
 			conn.Close()
 		}
 		if slices.Min(digests) == slices.Max(digests) && len(digests[0]) == 40 {

@@ -7,11 +7,13 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 
 	"hyperkv/cluster/replication"
 	"hyperkv/engine"
 	"hyperkv/engine/replicated"
 	"hyperkv/internal/rdb"
+	"hyperkv/internal/slot"
 	"hyperkv/internal/topology"
 	"hyperkv/migrate"
 )
@@ -29,15 +31,40 @@ type clusterHost struct {
 	collected []engine.Change
 }
 
-var _ replication.Deliverer = (*clusterHost)(nil)
+var (
+	_ replication.Deliverer  = (*clusterHost)(nil)
+	_ replication.SubsetHost = (*clusterHost)(nil)
+)
+
+// The values of replication.Wishes.Subset.
+const (
+	subsetPartial = "partial" // all that can be had while groups have no leader
+	subsetSlots   = "slots "  // followed by engine.ReplicaWishes.ShownSlots
+)
 
 // Snapshot implements replication.Host.
 func (h *clusterHost) Snapshot(ctx context.Context, d replication.Dialect, atCut func(), write func(piece []byte) error) error {
+	return h.SnapshotSubset(ctx, "", d, atCut, write)
+}
+
+// SnapshotSubset implements replication.SubsetHost.
+func (h *clusterHost) SnapshotSubset(ctx context.Context, subset string, d replication.Dialect, atCut func(), write func(piece []byte) error) error {
 	begun := false
-	err := h.data.Backup(ctx, replicated.BackupOptions{Native: d == replication.Native, Fields: d.Fields(), Write: write, Begin: func(fields bool) {
+	o := replicated.BackupOptions{Native: d == replication.Native, Fields: d.Fields(), Partial: subset == subsetPartial, Write: write, Begin: func(fields bool) {
 		begun, h.fields = true, fields
 		atCut()
-	}})
+	}}
+	if ranges, only := strings.CutPrefix(subset, subsetSlots); only {
+		o.Slots = []slot.Range{} // a primary may have none
+		for text := range strings.FieldsSeq(ranges) {
+			r, err := slot.ParseRange(text)
+			if err != nil {
+				return err
+			}
+			o.Slots = append(o.Slots, r)
+		}
+	}
+	err := h.data.Backup(ctx, o)
 	if !begun {
 		return fmt.Errorf("%w: %w", replication.ErrUnavailable, err)
 	}

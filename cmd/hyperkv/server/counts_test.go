@@ -46,8 +46,8 @@ func TestClusterCountsEachCommandOnce(t *testing.T) {
 		testkit.Must(t, c, strings.Fields(line)...)
 	}
 	testkit.Eventually(t, "the followers to apply all writes", func() bool {
-		digest := ask(t, nodes[0], "DEBUG", "DIGEST")
-		return ask(t, nodes[1], "DEBUG", "DIGEST") == digest && ask(t, nodes[2], "DEBUG", "DIGEST") == digest
+		digest := testkit.Digest(t, nodes[0])
+		return testkit.Digest(t, nodes[1]) == digest && testkit.Digest(t, nodes[2]) == digest
 	})
 	sum := func(text string) (n int) {
 		for _, c := range nodes {

@@ -26,6 +26,7 @@ func open(t testing.TB, opts testkit.ServerOptions) *server.Server {
 		"host": "127.0.0.1", "metrics_port": "0", "data_dir": t.TempDir(),
 		"port":           strconv.Itoa(testkit.FreePort(t)),
 		"worker_threads": strconv.Itoa(opts.Shards),
+		"event_loops":    strconv.Itoa(opts.Shards),
 		"shard_inline":   strconv.FormatBool(opts.Inline),
 		"netio_engine":   opts.Engine(),
 	}

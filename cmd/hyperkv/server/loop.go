@@ -32,6 +32,7 @@ type eventLoop struct {
 type committer interface {
 	PrepareCommit()
 	Commit(wait bool) durable.Ticket
+	CommitReads() durable.Ticket
 	Committed(durable.Ticket) durable.Ticket
 }
 
@@ -82,11 +83,19 @@ func (r refusal) Error() string { return "-" + r.reason.Error() + "\r\n" }
 
 // Expect implements netio.Loop.
 func (l *eventLoop) Expect(inputs []netio.Input) {
+	if l.Collects() { // a round prefetches by itself
+		return
+	}
 	for _, in := range inputs {
 		l.Loop.Expect(in.Session.(*engine.Session), in.Data)
 	}
 	l.PrefetchExpected()
 }
+
+var _ netio.Grouper = (*eventLoop)(nil)
+
+// Collect implements netio.Grouper.
+func (l *eventLoop) Collect(s netio.Session, data []byte) { s.(*engine.Session).Collect(data) }
 
 // Leave implements netio.Loop.
 func (l *eventLoop) Leave(s netio.Session, to netio.Loop) bool {
@@ -108,8 +117,13 @@ func (l *eventLoop) Tick(now time.Time) {
 func (l *eventLoop) PrepareCommit() { l.data.PrepareCommit() }
 
 // Commit implements netio.Loop.
-func (l *eventLoop) Commit(wait bool) netio.Ticket {
-	t := netio.Ticket(l.data.Commit(wait))
+func (l *eventLoop) Commit(wait bool) netio.Ticket { return l.hold(netio.Ticket(l.data.Commit(wait))) }
+
+// CommitReads implements netio.ReadCommitter.
+func (l *eventLoop) CommitReads() netio.Ticket { return l.hold(netio.Ticket(l.data.CommitReads())) }
+
+// hold makes sure that the loop is woken for a ticket.
+func (l *eventLoop) hold(t netio.Ticket) netio.Ticket {
 	if t == netio.Now || t == netio.Never {
 		return t
 	}

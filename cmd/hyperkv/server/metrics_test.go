@@ -19,7 +19,8 @@ func TestMetricsPage(t *testing.T) {
 		t.Fatal(err)
 	}
 	out := new(bytes.Buffer)
-	open(t, testkit.ServerOptions{Shards: 2, Inline: true}).WriteMetrics(out)
+	tenant := map[string]string{"database_limits": "db=1 maxops=100"}
+	open(t, testkit.ServerOptions{Shards: 2, Inline: true, Flags: tenant}).WriteMetrics(out)
 	var shown, described []string
 	for _, match := range regexp.MustCompile(`(?m)^# TYPE (\w+)`).FindAllStringSubmatch(out.String(), -1) {
 		shown = append(shown, match[1])

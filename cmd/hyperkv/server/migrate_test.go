@@ -2,6 +2,7 @@ package server_test
 
 import (
 	"net"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -109,6 +110,7 @@ func TestMigrateEndsWithServer(t *testing.T) {
 	s := open(t, testkit.ServerOptions{Shards: 2, Inline: true})
 	a, b := dial(t, "tcp", s.Addresses()[0]), dial(t, "tcp", s.Addresses()[0])
 	expect(t, a, "OK", "SET", "k", "1")
+	expect(t, a, "(error) IOERR error or timeout writing to target instance", "MIGRATE", "127.0.0.1", strconv.Itoa(testkit.FreePort(t)), "k", "0", "10000")
 	_, port, _ := net.SplitHostPort(silent.Addr().String())
 	if err := a.Send("MIGRATE", "127.0.0.1", port, "k", "0", "3600000"); err != nil {
 		t.Fatal(err)

@@ -45,6 +45,7 @@ func (s *Server) openNode(o engine.Options) error {
 
 // Each session holds its own replies until its groups have taken them.
 func (*clusterNode) PrepareCommit()                          {}
+func (*clusterNode) CommitReads() durable.Ticket             { return durable.Now }
 func (*clusterNode) Commit(bool) durable.Ticket              { return durable.Now }
 func (*clusterNode) Committed(durable.Ticket) durable.Ticket { return durable.Now }
 

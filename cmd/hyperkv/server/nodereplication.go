@@ -37,10 +37,16 @@ func (r nodeReplicator) close() {
 
 // Serve implements engine.Replication.
 func (r nodeReplicator) Serve(s *engine.Session, w engine.ReplicaWishes) (engine.Replica, error) {
-	if !w.SnapshotOnly || w.Continue {
+	subset := ""
+	switch {
+	case !w.SnapshotOnly && !w.Named && w.ShownAsPrimary: // redis-cli --cluster backup, which hangs up after the snapshot
+		w.SnapshotOnly, subset = true, subsetSlots+w.ShownSlots
+	case !w.SnapshotOnly || w.Continue:
 		return nil, errNoStream
+	case w.Partial && w.Native:
+		subset = subsetPartial
 	}
-	return r.replicator.Serve(s, w)
+	return r.serveSubset(s, w, subset)
 }
 
 func (nodeReplicator) Failover(engine.FailoverOptions) error { return errNoFailover }

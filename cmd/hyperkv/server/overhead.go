@@ -97,10 +97,14 @@ func measureOverhead(stop <-chan struct{}, e *engine.Engine) {
 	defer ds.ExpectLimit(0)
 	meter := overheadMeter{accounted: e.AccountedBytes, now: time.Now}
 	meter.resident = func() int64 {
-		if bytes, ok := anonymousMemory(); ok {
-			return bytes
+		bytes, ok := anonymousMemory()
+		if !ok {
+			bytes = runtimeMemory() + e.Shards.Resident()
 		}
-		return runtimeMemory() + e.Shards.Resident()
+		if d := e.Durability(); d != nil && d.StagingBytes != nil {
+			bytes += d.StagingBytes()
+		}
+		return bytes
 	}
 	meter.collect = func() int64 {
 		before := runtimeMetric("/gc/heap/allocs:bytes")

@@ -34,7 +34,6 @@ type replicator struct {
 
 	// What the primary does is done by the goroutine of its link.
 	applier *engine.Applier
-	changes []engine.Change
 
 	// isReplica and isStale are what the node has said last.
 	isReplica, isStale atomic.Bool
@@ -73,7 +72,7 @@ func startReplication(e *engine.Engine, d *durable.Data, cfg *config.Config, c *
 func (r *replicator) nodeOptions(c *certificates) replication.Options {
 	p := r.engine.Params
 	return replication.Options{
-		Host: replicationHost{r}, Settings: p, Log: r.log, History: r.engine.RunID(),
+		Host: replicationHost{r}, Settings: p, Log: r.log, History: r.engine.RunID(), Shards: len(r.engine.Shards.Shards),
 		KeepDivergence: r.keepDivergence, Panic: r.exitOnFailedWrite,
 		Folder: func() string {
 			if dir := p.String("dir"); isFolder(dir) {
@@ -139,9 +138,14 @@ func (r *replicator) Lead(over func()) { r.node.Lead(over) }
 
 // Serve implements engine.Replication.
 func (r *replicator) Serve(s *engine.Session, w engine.ReplicaWishes) (engine.Replica, error) {
+	return r.serveSubset(s, w, "")
+}
+
+// serveSubset is Serve with a replication.Wishes.Subset.
+func (r *replicator) serveSubset(s *engine.Session, w engine.ReplicaWishes, subset string) (engine.Replica, error) {
 	replica, err := r.node.Serve(s, replication.Wishes{
 		Host: w.Host, Port: w.Port, EOF: w.EOF, PSYNC2: w.PSYNC2, Reads: dialectOf(&w),
-		SnapshotOnly: w.SnapshotOnly, WithoutKeys: w.WithoutKeys,
+		SnapshotOnly: w.SnapshotOnly, WithoutKeys: w.WithoutKeys, Subset: subset,
 		Continue: w.Continue, Named: w.Named, History: w.History, Position: w.Position,
 	})
 	if err != nil {
@@ -173,6 +177,9 @@ func replyError(err error) error {
 
 // Tell implements engine.Replication.
 func (r *replicator) Tell(args [][]byte) { r.node.Feed().Tell(args) }
+
+// TellFrom implements engine.ClientTeller.
+func (r *replicator) TellFrom(client int64, args [][]byte) { r.node.Feed().TellFrom(client, args) }
 
 // Acknowledge implements engine.Replication.
 func (r *replicator) Acknowledge() { r.node.Acknowledge() }
@@ -214,6 +221,7 @@ func (r *replicator) State() engine.ReplicationState {
 
 var (
 	_ engine.Replication      = (*replicator)(nil)
+	_ engine.ClientTeller     = (*replicator)(nil)
 	_ replication.Settings    = (*config.Params)(nil)
 	_ replication.Link        = (*engine.Session)(nil)
 	_ engine.DivergingReplica = (*replication.Replica)(nil)

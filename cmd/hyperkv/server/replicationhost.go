@@ -17,7 +17,10 @@ import (
 // replicationHost is the engine as replication sees it.
 type replicationHost struct{ r *replicator }
 
-var _ replication.Host = replicationHost{}
+var (
+	_ replication.Host         = replicationHost{}
+	_ replication.BatchApplier = replicationHost{}
+)
 
 // Exclusive implements replication.Host.
 func (h replicationHost) Exclusive(f func()) {
@@ -41,14 +44,19 @@ func (h replicationHost) Record(on bool) {
 }
 
 // recordEffects implements shard.EffectSink.
-func (r *replicator) recordEffects(_ []*shard.Shard, effects []shard.Effect) {
+func (r *replicator) recordEffects(shards []*shard.Shard, effects []shard.Effect) {
 	if r.engine.Shards.KeepsLedger() { // which replicas know nothing of
 		effects = slices.DeleteFunc(slices.Clone(effects), func(e shard.Effect) bool { return e.Database >= shard.LedgerFirst })
 		if len(effects) == 0 {
 			return
 		}
 	}
-	r.node.Feed().Record(len(effects), func(i int) (int, [][]byte) { return effects[i].Database, effects[i].Args })
+	var few [16]int
+	numbers := few[:0]
+	for _, s := range shards {
+		numbers = append(numbers, s.Index)
+	}
+	r.node.Feed().RecordOn(numbers, effects)
 }
 
 // Undivided implements replication.Host.
@@ -123,14 +131,12 @@ func (h replicationHost) Load(ctx context.Context, file io.Reader, bytes int64) 
 
 // Apply implements replication.Host.
 func (h replicationHost) Apply(unit []replication.Effect, settled func()) error {
-	r := h.r
-	r.changes = r.changes[:0]
-	for _, effect := range unit {
-		r.changes = append(r.changes, engine.Change(effect))
-	}
-	err := r.applier.Apply(r.changes, settled)
-	clear(r.changes)
-	return err
+	return h.r.applier.Apply(unit, settled)
+}
+
+// ApplyBatch implements replication.BatchApplier.
+func (h replicationHost) ApplyBatch(effects []replication.Effect, ends []int, progress replication.Progress) {
+	h.r.applier.ApplyBatch(effects, ends, progress)
 }
 
 // Commit implements replication.Host.

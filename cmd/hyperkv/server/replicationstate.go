@@ -177,6 +177,7 @@ func saveState(dir string, p replication.HistoryPosition) error {
 // awaitReplicas lets the replicas come to where the server stops, unless SHUTDOWN NOW was said.
 // It leaves a quarter of the time for the connections of clients.
 func (r *replicator) awaitReplicas(ctx context.Context) {
+	r.node.Feed().Flush() // also for those who are not waited for
 	if r.engine.StopsNow.Load() {
 		return
 	}

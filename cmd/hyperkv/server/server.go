@@ -4,10 +4,12 @@ import (
 	"context"
 	"crypto/tls"
 	"errors"
+	"fmt"
 	"io"
 	"io/fs"
 	"log/slog"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -27,12 +29,13 @@ import (
 // A Server serves clients from Start to Shutdown. Its methods may be called by any goroutine,
 // Shutdown once.
 type Server struct {
-	engine  *engine.Engine
-	net     *netio.Server
-	admin   *admin.Server                // nil when there is no admin port
-	console *console.Console             // nil without
-	loops   atomic.Pointer[[]*eventLoop] // see eventLoops
-	ready   atomic.Bool
+	engine   *engine.Engine
+	net      *netio.Server
+	admin    *admin.Server                // nil when there is no admin port
+	console  *console.Console             // nil without
+	sentinel *sentinelPort                // nil without
+	loops    atomic.Pointer[[]*eventLoop] // see eventLoops
+	ready    atomic.Bool
 	// withdrawn says that it is about to stop, and serves all the same.
 	withdrawn atomic.Bool
 	// loaded is told when the data has been recovered, or why it could not be;
@@ -40,9 +43,10 @@ type Server struct {
 	loaded      chan error
 	stopLoading context.CancelFunc
 	loading     sync.WaitGroup
-	// processors fits GOMAXPROCS to the load.
+	// processors fits GOMAXPROCS to the load; nil if the number of processors is fixed.
 	processors *processors.Governor
-	stopping   chan struct{} // closed to end releaseHeapWhenIdle
+	pins       *processors.Pins // nil without cpu_affinity
+	stopping   chan struct{}    // closed to end releaseHeapWhenIdle
 	keeping    keeping
 	peers      migratePeers
 	// certificates are those of TLS.
@@ -92,11 +96,17 @@ func Start(ctx context.Context, cfg *config.Config, params *config.Params, log *
 	e.SetCertificates(certificates.shown)
 	var loading context.Context
 	loading, s.stopLoading = context.WithCancel(context.Background())
+	pin, err := s.pinLoops(cfg, log)
+	if err != nil {
+		return nil, errors.Join(err, s.close())
+	}
 	plain, secure := cfg.Ports()
 	s.net, err = netio.Serve(ctx, s, netio.Options{
-		Loops:            engine.ShardCount(cfg),
+		Loops:            engine.LoopCount(cfg),
 		Engine:           netio.Engine(cfg.NetioEngine),
 		Cooperative:      cfg.EnableClustering || e.Sites() != nil,
+		FixedProcessors:  !engine.Governed(cfg),
+		Pin:              pin,
 		Hosts:            strings.Fields(cfg.Host),
 		Port:             plain,
 		TLSPorts:         secure,
@@ -114,6 +124,9 @@ func Start(ctx context.Context, cfg *config.Config, params *config.Params, log *
 	if err := s.keeping.Reached(localAddresses(s.net.Listeners())); err != nil {
 		log.Warn("the data directory does not say where the server is reached", "err", err)
 	}
+	if s.sentinel, err = s.serveSentinel(log); err != nil {
+		return nil, errors.Join(err, s.Shutdown(ctx))
+	}
 	if cfg.EnableMetrics && cfg.MetricsPort > 0 {
 		var secure func() *tls.Config
 		if cfg.MetricsTLS {
@@ -121,7 +134,7 @@ func Start(ctx context.Context, cfg *config.Config, params *config.Params, log *
 		}
 		options := admin.Options{Host: cfg.MetricsHost, Port: cfg.MetricsPort, Profiling: cfg.EnableProfiling, TLS: secure, Log: log}
 		if cfg.EnableConsole {
-			s.console = console.New(consoleHost{s}, strings.Fields(cfg.ConsoleHosts))
+			s.console = console.New(&consoleHost{Server: s}, strings.Fields(cfg.ConsoleHosts))
 			options.Console = s.console
 		}
 		s.admin, err = admin.Serve(ctx, s, options)
@@ -129,13 +142,30 @@ func Start(ctx context.Context, cfg *config.Config, params *config.Params, log *
 			return nil, errors.Join(explainAdminPort(err), s.Shutdown(ctx))
 		}
 	}
-	s.processors = processors.Govern(e.Activity, sharers{s.net, e})
-	e.Shards.OnLong(s.processors.NeedAll)
+	if loops := (sharers{s.net, e}); engine.Governed(cfg) {
+		s.processors = processors.Govern(e.Activity, loops)
+		e.Shards.OnLong(s.processors.NeedAll)
+	} else {
+		loops.ShareProcessors(runtime.GOMAXPROCS(0), s.net.Loops())
+	}
 	s.stopping = make(chan struct{})
 	go releaseHeapWhenIdle(s.stopping, e.Work, heapCollections, releaseHeap)
 	go measureOverhead(s.stopping, e)
 	s.loading.Go(func() { s.loaded <- s.keeping.load(loading) })
 	return s, nil
+}
+
+// pinLoops returns netio.Options.Pin, which is nil without cpu_affinity.
+func (s *Server) pinLoops(cfg *config.Config, log *slog.Logger) (pin func(loop int), err error) {
+	listed, pinned := cfg.PinnedCPUs()
+	if !pinned {
+		return nil, nil
+	}
+	if s.pins, err = processors.NewPins(listed, engine.LoopCount(cfg), log); err != nil {
+		return nil, fmt.Errorf("cpu_affinity: %w", err)
+	}
+	log.Info("the event loops are pinned", "cpus", s.pins.CPUs())
+	return s.pins.Pin, nil
 }
 
 // sharers tell the engine too what the event loops are told of processors.
@@ -146,7 +176,7 @@ type sharers struct {
 
 func (s sharers) ShareProcessors(procs, loops int) {
 	s.Server.ShareProcessors(procs, loops)
-	s.engine.OneProcessor.Store(procs == 1 || s.LoopsInUse() == 1)
+	s.engine.Shards.SetProcessors(procs)
 }
 
 // Loaded is told once the data is there, or why it cannot be; until then clients are told to
@@ -163,6 +193,7 @@ func (s *Server) Addresses() []string {
 		}
 		addresses = append(addresses, address)
 	}
+	addresses = append(addresses, s.sentinel.addresses()...)
 	if s.admin != nil {
 		addresses = append(addresses, s.admin.URL())
 	}
@@ -187,6 +218,16 @@ func (s *Server) Shards() int { return len(s.engine.Shards.Shards) }
 // Done is closed when a client has sent SHUTDOWN.
 func (s *Server) Done() <-chan struct{} { return s.engine.ShutdownRequested() }
 
+// Restarts reports whether Done was closed because the server has to be started again: it is a new node, and has met a
+// cluster with more shards than it has made room for.
+func (s *Server) Restarts() bool {
+	node, clustered := s.keeping.(*clusterNode)
+	return clustered && node.Restarts()
+}
+
+// PrepareShutdown notes how the server is going to stop, or returns why it must keep running.
+func (s *Server) PrepareShutdown(o engine.ShutdownOptions) error { return s.engine.PrepareShutdown(o) }
+
 // Withdraw has clients sent elsewhere, and goes on serving those that come.
 func (s *Server) Withdraw(ctx context.Context) {
 	s.withdrawn.Store(true)
@@ -203,12 +244,15 @@ func (s *Server) Shutdown(ctx context.Context) error {
 	s.engine.EndTransfers()
 	if s.processors != nil {
 		s.processors.Stop()
+	}
+	if s.stopping != nil {
 		close(s.stopping)
 	}
 	if s.console != nil {
 		s.console.Close()
 	}
 	s.keeping.leave(ctx)
+	s.sentinel.close()
 	err := s.net.Shutdown(ctx)
 	if s.admin != nil {
 		err = errors.Join(err, s.admin.Shutdown(ctx))
@@ -218,6 +262,9 @@ func (s *Server) Shutdown(ctx context.Context) error {
 
 // close ends what is behind the sockets.
 func (s *Server) close() error {
+	if s.pins != nil {
+		s.pins.Close()
+	}
 	s.certificates.close()
 	s.peers.Close()
 	s.engine.EndTransfers()

@@ -28,7 +28,7 @@ func explainAdminPort(err error) error {
 	if errors.Is(err, syscall.EADDRNOTAVAIL) {
 		return fmt.Errorf("%w: metrics_host names an address that this machine does not have", err)
 	}
-	return fmt.Errorf("%w: this is the HTTP port for metrics, health pages and the console; set another metrics_port, or 0 for none", err)
+	return fmt.Errorf("%w: this is the admin port, for metrics, health pages and the console; set another metrics_port, or 0 for none", err)
 }
 
 // explainDataDir names the user of the process if a file of the data directory is closed to that user, as in a

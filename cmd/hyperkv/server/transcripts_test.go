@@ -17,7 +17,7 @@ func TestTranscripts(t *testing.T) {
 	}
 	network, addr := start(t, testkit.ServerOptions{Shards: 7, Inline: true})
 	inPieces := testkit.Burst(testkit.Cut(testkit.Address("7 shards", network, addr), testkit.Seed(t)))
-	targets := append(testkit.Matrix(t, start), inPieces, testkit.Redis(t, "--enable-debug-command", "yes"))
+	targets := append(testkit.Matrix(t, start), inPieces, testkit.Redis(t, "--enable-debug-command", "yes"), testkit.Valkey9(t))
 	for _, family := range testkit.TranscriptFolders(t, "../../../engine") {
 		t.Run(filepath.Base(filepath.Dir(family)), func(t *testing.T) {
 			testkit.RunTranscriptsAtOnce(t, filepath.Join(family, "*.txt"), targets...)

@@ -1,61 +1,149 @@
 package server_test
 
 import (
+	"cmp"
+	"io"
+	"net"
+	"strings"
 	"testing"
 
 	"hyperkv/bench"
 	"hyperkv/internal/testkit"
 )
 
-// What the server does most. `make profile` has the compiler learn from it.
+// A workload is a load that the compiler's profile is taken under.
+type workload struct {
+	name string
+	// commands are templates, or names of the generator's tests.
+	commands []string
+	// pipeline is 16 unless given.
+	pipeline int
+	// inOrder sends the commands one after the other, and not as a random mix.
+	inOrder bool
+	// valueBytesMax makes values of 16 to so many bytes; 0 is 32 bytes.
+	valueBytesMax int
+}
+
+// builtinLoads are tests of the generator, each by itself.
+func builtinLoads(names ...string) (loads []workload) {
+	for _, name := range names {
+		loads = append(loads, mixLoad(name, name))
+	}
+	return loads
+}
+
+func mixLoad(name string, commands ...string) workload {
+	return workload{name: name, commands: commands}
+}
+
+var (
+	unpipelinedLoads = []workload{{name: "set-alone", commands: []string{"set"}, pipeline: 1}, {name: "get-alone", commands: []string{"get"}, pipeline: 1}}
+	transactionLoad  = workload{name: "multi", commands: []string{"MULTI", "incr", "SET __key__ __data__ EX 60", "EXEC"}, inOrder: true}
+	mixedSizesLoad   = workload{name: "sizes", commands: []string{"get", "set", "SET __key__ __data__ PX 200"}, valueBytesMax: 4096}
+	counterLoad      = mixLoad("script", `EVAL "local n = redis.call('incr', KEYS[1]) if n % 2 == 0 then return {n, ARGV[1]} end return redis.call('get', KEYS[1])" 1 n:__rand_int__ x`)
+	collectionsLoad  = mixLoad("collections", "HSET h:__rand_int__ f:__rand_int__ __data__", "SADD s:__rand_int__ m:__rand_int__",
+		"LPUSH l:__rand_int__ __data__", "RPOP l:__rand_int__", "ZADD z:__rand_int__ __int__ m:__rand_int__")
+	multiKeyLoad = mixLoad("multi-key", "DEL __key__ __key__", "EXISTS __key__ __key__ __key__", "MSETNX __key__ __data__ __key__ __data__",
+		"LMOVE l:__rand_int__ l:__rand_int__ LEFT RIGHT", "SINTER s:__rand_int__ s:__rand_int__")
+)
+
+// commandWorkloads go through the families of commands.
+func commandWorkloads() []workload {
+	loads := builtinLoads("set", "get", "incr", "mset", "mget", "expire", "del", "lpush", "lrange_100", "rpop", "sadd", "spop", "hset", "hget", "zadd", "zpopmin")
+	return append(append(loads, unpipelinedLoads...), collectionsLoad, multiKeyLoad, transactionLoad, mixedSizesLoad, counterLoad,
+		mixLoad("ttl", "SET __key__ __data__ EX 60", "SET __key__ __data__ NX PX 50", "GETEX __key__ PX 100", "TTL __key__", "get"),
+		mixLoad("sessions", "HSET u:__rand_int__ name __data__ seen __int__", "HGETALL u:__rand_int__", "HINCRBY u:__rand_int__ visits 1", "EXPIRE u:__rand_int__ 60"),
+		mixLoad("streams", "XADD events MAXLEN ~ 10000 * field __data__", "XREADGROUP GROUP workers one COUNT 2 NOACK STREAMS events >", "XREVRANGE events + - COUNT 5"),
+		mixLoad("publish", "PUBLISH news __data__"),
+		mixLoad("json", `EVAL "local t = cjson.decode(ARGV[1]) t.n = (t.n or 0) + 1 redis.call('hset', KEYS[1], 'v', cjson.encode(t)) return #t.list" 1 job:__rand_int__ "{\"list\":[1,2,3],\"name\":\"x\"}"`),
+		mixLoad("function", "FCALL take 2 tokens:__rand_int__ taken:__rand_int__ 5"),
+	)
+}
+
+const workloadLibrary = `#!lua name=workloads
+redis.register_function('take', function(keys, args)
+  local used = tonumber(redis.call('get', keys[1]) or '0')
+  if used >= tonumber(args[1]) then return 0 end
+  redis.call('set', keys[1], used + 1, 'px', 1000)
+  return redis.call('hincrby', keys[2], 'count', 1)
+end)`
+
+// BenchmarkWorkloads is what the server does most. `make profile` has the compiler learn from it.
+// Each workload runs for the same time, so the number of workloads on a path is its weight.
 func BenchmarkWorkloads(b *testing.B) {
-	target := bench.Target{Network: "tcp", Address: open(b, testkit.ServerOptions{Shards: 2}).Addresses()[0]}
-	keys := uint64(100_000)
-	run := func(name string, op bench.Op, pipeline int) {
-		b.Run(name, func(b *testing.B) {
-			w := bench.Workload{Ops: []bench.Op{op}, Pipeline: pipeline, Requests: int64(b.N), Keys: bench.Keys{Count: keys}}
-			result, err := bench.Run(b.Context(), target, w)
+	const keys = 100_000
+	serve := func(b *testing.B, shards int, flags map[string]string) string {
+		return open(b, testkit.ServerOptions{Shards: shards, Inline: true, Flags: flags}).Addresses()[0]
+	}
+	b.Run("memory", func(b *testing.B) {
+		address := serve(b, 2, map[string]string{"aof_enabled": "no"})
+		c := dial(b, "tcp", address)
+		testkit.Must(b, c, "XGROUP", "CREATE", "events", "workers", "0", "MKSTREAM")
+		testkit.Must(b, c, "FUNCTION", "LOAD", workloadLibrary)
+		discardingSubscriber(b, address, "SUBSCRIBE news")
+		discardingSubscriber(b, address, "PSUBSCRIBE n*")
+		testkit.Eventually(b, "both subscribers listen", func() bool { return testkit.Must(b, c, "PUBLISH", "news", "").Text() == "2" })
+		runWorkloads(b, address, keys, commandWorkloads()...)
+		for _, policy := range []string{"lru", "lfu"} {
+			testkit.Must(b, c, "FLUSHALL")
+			testkit.Must(b, c, "CONFIG", "SET", "maxmemory", "8mb", "maxmemory-policy", policy)
+			runWorkloads(b, address, 1<<30, mixLoad("set-"+policy, "set"))
+		}
+	})
+	b.Run("aof", func(b *testing.B) {
+		runWorkloads(b, serve(b, 2, nil), keys, append(builtinLoads("set", "mset"), unpipelinedLoads[0], collectionsLoad, transactionLoad, mixedSizesLoad)...)
+	})
+	b.Run("aof-always", func(b *testing.B) {
+		runWorkloads(b, serve(b, 2, map[string]string{"aof_fsync_policy": "always"}), keys, builtinLoads("set")...)
+	})
+	b.Run("aof-64-shards", func(b *testing.B) {
+		runWorkloads(b, serve(b, 64, nil), keys, append(builtinLoads("set", "get", "mset", "mget"), unpipelinedLoads[1], collectionsLoad, multiKeyLoad, transactionLoad, counterLoad)...)
+	})
+	b.Run("replica", func(b *testing.B) {
+		primary := serve(b, 4, nil)
+		replica := dial(b, "tcp", serve(b, 4, map[string]string{"replicaof": strings.Replace(primary, ":", " ", 1)}))
+		testkit.Eventually(b, "the replica has synced", func() bool {
+			return strings.Contains(testkit.Must(b, replica, "INFO", "replication").Text(), "master_link_status:up")
+		})
+		runWorkloads(b, primary, keys, append(builtinLoads("set", "mset"), collectionsLoad, transactionLoad)...)
+	})
+}
+
+func runWorkloads(b *testing.B, address string, keys uint64, loads ...workload) {
+	for _, load := range loads {
+		w := bench.Workload{Pipeline: cmp.Or(load.pipeline, 16), InOrder: load.inOrder, Keys: bench.Keys{Count: keys}}
+		if load.valueBytesMax > 0 {
+			w.DataMin, w.DataMax = 16, load.valueBytesMax
+		}
+		for _, command := range load.commands {
+			op, err := bench.Builtin(command, 1)
+			if err != nil {
+				op, err = bench.Template(command, 1)
+			}
+			if err != nil {
+				b.Fatal(err)
+			}
+			w.Ops = append(w.Ops, op)
+		}
+		b.Run(load.name, func(b *testing.B) {
+			w.Requests = int64(b.N)
+			result, err := bench.Run(b.Context(), bench.Target{Network: "tcp", Address: address}, w)
 			if err != nil || result.Errors > 0 {
-				b.Fatal(err, result.Errors)
+				b.Fatal(err, result.ErrorTexts)
 			}
 		})
 	}
-	for _, name := range []string{
-		"set", "get", "incr", "mset", "mget", "del", "expire", "lpush", "rpop", "sadd", "spop", "hset", "hget", "zadd", "zpopmin", "xadd", "lrange_100",
-	} {
-		op, err := bench.Builtin(name, 1)
-		if err != nil {
-			b.Fatal(err)
-		}
-		run(name, op, 16)
-		if name == "set" || name == "get" {
-			run(name+"-alone", op, 1)
-		}
-	}
-	for name, command := range map[string]string{
-		"script":    `EVAL "local n = redis.call('incr', KEYS[1]) if n % 2 == 0 then return {n, ARGV[1]} end return redis.call('get', KEYS[1])" 1 n:__rand_int__ x`,
-		"hashes":    "HSET h:__rand_int__ f:__rand_int__ __data__",
-		"sets":      "SADD s:__rand_int__ m:__rand_int__",
-		"lists":     "LPUSH l:__rand_int__ __data__",
-		"publish":   "PUBLISH news __data__",
-		"json":      `EVAL "local t = cjson.decode(ARGV[1]) t.n = (t.n or 0) + 1 redis.call('hset', KEYS[1], 'v', cjson.encode(t)) return #t.list" 1 job:__rand_int__ "{\"list\":[1,2,3],\"name\":\"x\"}"`,
-		"two-lists": `LMOVE a{t} b{t} LEFT RIGHT`,
-	} {
-		op, err := bench.Template(command, 1)
-		if err != nil {
-			b.Fatal(err)
-		}
-		run(name, op, 16)
-	}
-	set, err := bench.Builtin("set", 1)
+}
+
+// discardingSubscriber opens a connection that sends an inline command and discards all that it receives.
+func discardingSubscriber(b *testing.B, address, command string) {
+	conn, err := net.Dial("tcp", address)
 	if err != nil {
 		b.Fatal(err)
 	}
-	c := testkit.ConnectTo(b, target.Network, target.Address)
-	keys = 1 << 30
-	for _, policy := range []string{"lru", "lfu"} {
-		testkit.Must(b, c, "FLUSHALL")
-		testkit.Must(b, c, "CONFIG", "SET", "maxmemory", "8mb", "maxmemory-policy", policy)
-		run("set-"+policy, set, 16)
+	b.Cleanup(func() { conn.Close() })
+	if _, err := io.WriteString(conn, command+"\r\n"); err != nil {
+		b.Fatal(err)
 	}
+	go io.Copy(io.Discard, conn)
 }

@@ -37,7 +37,11 @@ func (p pen) paint(style, text string) string {
 
 func (p pen) title(address string, picture *watch.Picture, width int) string {
 	name := clip(strings.TrimSpace(picture.Name+" "+watch.Printable(address)), width)
-	return p.paint(bold, name) + p.paint(faint, clip(gap+strings.Join(picture.Facts, " · "), width-cells(name)))
+	facts := picture.Facts
+	if picture.Node {
+		facts = slices.Concat([]string{"figures of this node only"}, facts)
+	}
+	return p.paint(bold, name) + p.paint(faint, clip(gap+strings.Join(facts, " · "), width-cells(name)))
 }
 
 // everything is all views, with each panel once.

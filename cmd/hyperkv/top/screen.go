@@ -169,7 +169,7 @@ func (s *screen) enter() {
 	line := strings.TrimSpace(s.input)
 	if s.running != "" { // what is pasted meanwhile must not become one line
 		s.input = ""
-		s.print(yellow, "Not sent, since a command is still running: "+line)
+		s.print(yellow, "Not sent, because a command is still running: "+line)
 		return
 	}
 	if line == "" {
@@ -191,7 +191,7 @@ func (s *screen) lines() []string {
 	room, help := max(s.height-headLines-footLines, 1), "1-5 views  ↑↓ scroll  p pause  : command  q quit"
 	var body []string
 	if s.atPrompt() {
-		body, help = s.commandLine(room), "Enter run  ↑↓ earlier lines  PgUp PgDn scroll  Esc back  Ctrl-C quit"
+		body, help = s.commandLine(room), "Enter run  ↑↓ history  PgUp PgDn scroll  Esc back  Ctrl-C quit"
 	} else {
 		body = s.viewLines(s.picture, s.view, s.width)
 		s.scrolled = max(min(s.scrolled, len(body)-room), 0)
@@ -201,7 +201,7 @@ func (s *screen) lines() []string {
 	}
 	state := ""
 	if s.trouble != "" {
-		state = s.paint(red, clip("No answer, this is the last that was seen: "+s.trouble, s.width))
+		state = s.paint(red, clip("No answer, showing the last data received: "+s.trouble, s.width))
 	} else if s.paused {
 		state = s.paint(yellow, "Paused")
 	}

@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -33,13 +34,13 @@ func TestPrinted(t *testing.T) {
 	_, top := watched(t)
 	f := func(succeeds bool, flags []string, wanted ...string) []byte {
 		t.Helper()
-		out, err := exec.Command(top[0], append(top[1:len(top):len(top)], flags...)...).CombinedOutput()
+		out, code := testkit.RunProcess(t, testkit.ProcessSpec{Args: slices.Concat(top[1:], flags)})
 		for _, want := range wanted {
-			if !strings.Contains(string(out), want) || strings.ContainsAny(string(out), "\x1b\a") || (err == nil) != succeeds {
-				t.Errorf("%v: %v, want %q in\n%q", flags, err, want, out)
+			if !strings.Contains(out, want) || strings.ContainsAny(out, "\x1b\a") || (code == 0) != succeeds {
+				t.Errorf("%v: exit code %d, want %q in\n%q", flags, code, want, out)
 			}
 		}
-		return out
+		return []byte(out)
 	}
 	f(true, nil, "Latency p99", "Keys by type", "Shards", "SET "+hostileShown)
 	f(false, []string{"--password", "guess"}, "WRONGPASS")

@@ -38,9 +38,9 @@ func (w *Watcher) clientPanel(info fields) Panel {
 		return last.panel
 	}
 	p := Panel{ID: "clients", Title: "Clients", Columns: []Column{data("Client"), minor(data("Name")), minor(words("User")), minor(words("State")),
-		words("Last command"), bars("Calls/s"), minor(numbers("Memory")), minor(numbers("Unread")), minor(numbers("Idle")), minor(numbers("Age"))}}
+		words("Last command"), bars("Calls/s"), minor(numbers("Memory")), minor(numbers("Output buffer")), minor(numbers("Idle")), minor(numbers("Age"))}}
 	if info.number("connected_clients") > clientsListedMax {
-		p.Problem = fmt.Sprintf("More than %d clients are too many to list again and again.", clientsListedMax)
+		p.Problem = fmt.Sprintf("The list is not refreshed for more than %d clients. Run CLIENT LIST instead.", clientsListedMax)
 		return p
 	}
 	v, problem := w.ask("CLIENT LIST")
@@ -60,7 +60,7 @@ func (w *Watcher) clientPanel(info fields) Panel {
 		all = append(all, c)
 	}
 	slices.SortFunc(all, func(a, b listed) int { return cmp.Or(cmp.Compare(b.rate, a.rate), cmp.Compare(a.id, b.id)) })
-	if p.Problem, p.Note = problem, "the busiest first"; len(all) > clientRowsMax {
+	if p.Problem, p.Note = problem, "busiest first"; len(all) > clientRowsMax {
 		p.Note = fmt.Sprintf("the %d busiest of %d", clientRowsMax, len(all))
 	}
 	for _, c := range all[:min(len(all), clientRowsMax)] {
@@ -89,8 +89,8 @@ func clientState(flags string) string {
 
 func (w *Watcher) slow(info fields) Panel {
 	v, problem := w.ask("SLOWLOG GET", strconv.Itoa(slowEntriesRead))
-	p := Panel{ID: "slow", Title: "Slow commands", Note: "the latest first", Problem: problem, Empty: "None has taken longer than slowlog_log_slower_than.",
-		Columns: []Column{data("Command"), bars("Took"), numbers("Ago"), minor(words("Client"))}}
+	p := Panel{ID: "slow", Title: "Slow commands", Note: "latest first", Problem: problem, Empty: "No command has taken longer than slowlog_log_slower_than.",
+		Columns: []Column{data("Command"), bars("Duration"), numbers("Ago"), minor(words("Client"))}}
 	now := cmp.Or(info.number("server_time_usec")/1e6, float64(time.Now().Unix()))
 	for _, entry := range v.Elems {
 		if element(entry, 5).Text() == client.WatcherName || len(p.Rows) == slowRowsMax {

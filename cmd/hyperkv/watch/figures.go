@@ -69,7 +69,7 @@ func (c *change) figures() []Figure {
 			Unit: "percent", Lines: []Line{line("hits", hitRate(hits, misses))}},
 		{Title: "CPU", Text: percent(cpu), Note: "100% is one core",
 			Unit: "percent", Lines: []Line{line("CPU", cpu)}},
-		{Title: "Network", Text: bytes(out) + "/s", Note: "out; " + bytes(in) + "/s in",
+		{Title: "Network", Text: bytes(out) + "/s", Note: "sent; " + bytes(in) + "/s received",
 			Unit: "bytes", Lines: []Line{line("out/s", out), line("in/s", in)}},
 		{Title: "Keys", Text: count(keys), Note: rate(c.rate("expired_keys")) + " expired/s, " + rate(c.rate("evicted_keys")) + " evicted/s",
 			Unit: "count", Lines: []Line{line("keys", keys)}},
@@ -100,7 +100,7 @@ func countedMemory(info fields) float64 {
 const rowsMax = 10
 
 func (c *change) commands() Panel {
-	p := Panel{ID: "commands", Title: "Commands", Note: "the busiest now", Problem: c.now.problem, Empty: "No commands at the moment.",
+	p := Panel{ID: "commands", Title: "Commands", Note: "most frequent first", Problem: c.now.problem, Empty: "No commands at the moment.",
 		Columns: []Column{words("Command"), bars("Calls/s"), minor(numbers("Mean")), numbers("p99"), minor(numbers("Errors/s"))}}
 	slices.SortFunc(c.calls, func(a, b commandChange) int {
 		return cmp.Or(cmp.Compare(b.calls+b.errors, a.calls+a.errors), cmp.Compare(a.name, b.name))
@@ -123,7 +123,7 @@ func (c *change) commands() Panel {
 func commandName(name string) string { return strings.ToUpper(strings.ReplaceAll(name, "|", " ")) }
 
 func (c *change) shards() Panel {
-	p := Panel{ID: "shards", Title: "Shards", Note: "of this server", Problem: c.now.problem, Empty: "This server tells of no shards.",
+	p := Panel{ID: "shards", Title: "Shards", Note: "on this server", Problem: c.now.problem, Empty: "This server reports no shards.",
 		Columns: []Column{words("Shard"), bars("Calls/s"), numbers("Keys"), minor(bars("Memory")), minor(numbers("Hit rate"))}}
 	for i, s := range c.now.info.numbered("shard_") {
 		was := c.before.info.line(fmt.Sprint("shard_", i))
@@ -174,15 +174,15 @@ func alerts(info fields) (all []string) {
 			all = append(all, text)
 		}
 	}
-	when(info["loading"] == "1", "The data is being loaded: "+percent(info.number("loading_loaded_perc"))+".")
-	when(info["aof_last_write_status"] == "err", "The log cannot be written. The server's own log says why.")
-	when(info["rdb_last_bgsave_status"] == "err", "The last snapshot has failed. The server's own log says why.")
+	when(info["loading"] == "1", "Loading the dataset: "+percent(info.number("loading_loaded_perc"))+".")
+	when(info["aof_last_write_status"] == "err", "The AOF cannot be written. See the server log.")
+	when(info["rdb_last_bgsave_status"] == "err", "The last snapshot failed. See the server log.")
 	when(info["storage_failing"] == "1", "The storage backend is full or cannot be written: writes are refused.")
-	when(info["master_link_status"] == "down", "The link to the primary is down.")
+	when(info["master_link_status"] == "down", "The replication link to the primary is down.")
 	when(info["replica_diverged"] == "1", "This replica has diverged: it could not apply some writes of its primary.")
 	when(info["cluster_state"] == "fail", "Some slots of the cluster have no leader.")
 	when(share(countedMemory(info), info.number("maxmemory")) >= nearlyFull && info["maxmemory_policy"] == "noeviction" &&
-		cmp.Or(info["storage_backend"], "memory") == "memory", "Memory is nearly full, and no key is evicted: at max_memory writes are refused.")
-	when(share(info.number("connected_clients"), info.number("maxclients")) >= nearlyFull, "Nearly all of max_connections are in use.")
+		cmp.Or(info["storage_backend"], "memory") == "memory", "Memory is nearly full and eviction is off: writes will be refused at max_memory.")
+	when(share(info.number("connected_clients"), info.number("maxclients")) >= nearlyFull, "The number of clients is close to max_connections.")
 	return all
 }

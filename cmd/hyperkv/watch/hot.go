@@ -87,8 +87,8 @@ func (h *hotKeys) add(s hotSample, commandRate float64) {
 }
 
 func (h *hotKeys) panel(problem string) Panel {
-	p := Panel{ID: "hot", Title: "Hot keys", Note: "sampled from the last seconds", Problem: problem, Empty: "No key stands out.",
-		Columns: []Column{data("Key"), minor(numbers("DB")), bars("Uses/s"), minor(numbers("Share")), minor(numbers("Writes"))}}
+	p := Panel{ID: "hot", Title: "Hot keys", Note: "sampled over the last seconds", Problem: problem, Empty: "No key stands out.",
+		Columns: []Column{data("Key"), minor(numbers("DB")), bars("Accesses/s"), minor(numbers("Share")), minor(numbers("Writes"))}}
 	if problem != "" {
 		return p
 	}

@@ -49,7 +49,7 @@ func fullest(info fields) []database {
 
 func databases(r *reading) Panel {
 	p := Panel{ID: "databases", Title: "Databases", Problem: r.problem, Empty: "No keys.",
-		Columns: []Column{words("DB"), bars("Keys"), numbers("Expiring"), minor(numbers("Mean time to live"))}}
+		Columns: []Column{words("DB"), bars("Keys"), numbers("With TTL"), minor(numbers("Mean TTL"))}}
 	for _, db := range fullest(r.info) {
 		ttl := none
 		if db.expiring > 0 {
@@ -176,10 +176,10 @@ func (w *Watcher) walkOn(r *reading) (all *census, note, problem string) {
 		}
 	}
 	w.walks = walks
-	if note = "from a walk over all keys"; seen < total {
-		note = "from " + percent(100*seen/total) + " of the keys so far"
+	if note = "from a scan of all keys"; seen < total {
+		note = "estimated from " + percent(100*seen/total) + " of the keys so far"
 	} else if len(walked) < len(databasesOf(r.info)) {
-		note = fmt.Sprintf("from the %d fullest databases", len(walked))
+		note = fmt.Sprintf("from the %d largest databases", len(walked))
 	}
 	return all, note, r.problem
 }
@@ -187,7 +187,7 @@ func (w *Watcher) walkOn(r *reading) (all *census, note, problem string) {
 func (w *Watcher) keys(r *reading) (types, sizes, big Panel) {
 	all, note, problem := w.walkOn(r)
 	types = Panel{ID: "types", Title: "Keys by type", Columns: []Column{words("Type"), bars("Keys"), bars("Memory"), minor(numbers("Mean"))}}
-	sizes = Panel{ID: "sizes", Title: "Keys by size", Columns: []Column{words("Memory of a key"), bars("Keys"), minor(numbers("Share"))}}
+	sizes = Panel{ID: "sizes", Title: "Keys by size", Columns: []Column{words("Memory per key"), bars("Keys"), minor(numbers("Share"))}}
 	big = Panel{ID: "big", Title: "Big keys", Columns: []Column{data("Key"), minor(numbers("DB")), minor(words("Type")), bars("Memory")}}
 	for _, kind := range slices.SortedFunc(maps.Keys(all.types), func(a, b string) int {
 		return cmp.Or(cmp.Compare(all.types[b].bytes, all.types[a].bytes), cmp.Compare(a, b))

@@ -20,18 +20,18 @@ func (w *Watcher) others(r *reading, p *Picture) (panels []Panel) {
 	if r.info["crdt_enabled"] == "1" {
 		panels = append(panels, w.sites(p))
 	}
-	if replication := replication(r.info); len(replication.Rows) > 0 {
+	if replication := replication(r.info); len(replication.Rows) > 0 && r.info["role_source"] != "raft" {
 		panels = append(panels, replication)
 	}
 	if len(panels) == 0 {
-		return []Panel{{ID: "alone", Title: "Other servers", Problem: r.problem, Empty: "This server is in no cluster, is no site, and has no replicas."}}
+		return []Panel{{ID: "alone", Title: "Other servers", Problem: r.problem, Empty: "This is a standalone server: no cluster, no active-active sites and no replicas."}}
 	}
 	return panels
 }
 
 func (w *Watcher) cluster(p *Picture) []Panel {
 	nodes := Panel{ID: "nodes", Title: "Nodes", Columns: []Column{words("Node"), words("State"), minor(words("Address")), minor(words("Zone")),
-		bars("Leads"), numbers("Replicas"), minor(words("Version"))}}
+		bars("Leader of"), numbers("Replicas"), minor(words("Version"))}}
 	v, problem := w.ask("CLUSTER STATUS")
 	s, err := topology.DecodeStatus(v.Str)
 	if err != nil {
@@ -50,7 +50,7 @@ func (w *Watcher) cluster(p *Picture) []Panel {
 			p.Alerts = append(p.Alerts, "Node "+Printable(name)+": "+state.Text+".")
 		}
 		if n.ID == s.Self.ID {
-			name += " (this one)"
+			name += " (this node)"
 		}
 		nodes.add(plain(name), state, plain(n.ClientAddress(false)), plain(cmp.Or(n.Zone, none)),
 			bar(strconv.Itoa(leads), float64(leads)), plain(fmt.Sprint(t.Load(n.ID))), plain(n.Version))
@@ -64,7 +64,7 @@ func nodeState(n *topology.Node, r topology.Report) Cell {
 	case !r.Reachable:
 		return toned("down", Bad)
 	case r.ClockOff:
-		return toned("clock off", Bad)
+		return toned("clock skew", Bad)
 	case r.Stopping:
 		return toned("stopping", Warn)
 	case n.Leaving:
@@ -77,7 +77,7 @@ func nodeState(n *topology.Node, r topology.Report) Cell {
 
 func groups(s *topology.Status) Panel {
 	t := s.Topology
-	p := Panel{ID: "groups", Title: "Shard groups", Note: "in brackets, entries that a follower is behind", Columns: []Column{words("Group"), words("State"),
+	p := Panel{ID: "groups", Title: "Raft groups", Note: "in parentheses, each follower's lag in log entries", Columns: []Column{words("Group"), words("State"),
 		words("Leader"), words("Followers"), minor(data("Slots")), minor(numbers("Term")), minor(numbers("Committed"))}}
 	if m := t.Move; m != nil {
 		p.Note = fmt.Sprintf("slots %v are moving from shard %d to %d", m.Slots, m.From, m.To)
@@ -114,7 +114,7 @@ func groups(s *topology.Status) Panel {
 func (w *Watcher) sites(picture *Picture) Panel {
 	v, problem := w.ask("CRDT.STATUS")
 	p := Panel{ID: "sites", Title: "Sites", Problem: problem, Empty: "site_peers names no other site.", Columns: []Column{words("Site"), words("State"),
-		numbers("Lag"), numbers("Unconfirmed"), minor(numbers("Sent")), minor(numbers("Received")), minor(data("Trouble"))}}
+		numbers("Lag"), numbers("Unconfirmed"), minor(numbers("Sent")), minor(numbers("Received")), minor(data("Error"))}}
 	if problem == "" {
 		p.Note = fmt.Sprintf("this is site %d; %s conflicts merged", named(v, "site").Int, count(amount(named(v, "conflicts_total"))))
 	}
@@ -132,13 +132,13 @@ func (w *Watcher) sites(picture *Picture) Panel {
 }
 
 func replication(info fields) Panel {
-	p := Panel{ID: "replication", Title: "Replication", Columns: []Column{data("Server"), words("Role"), words("State"), numbers("Behind"), minor(numbers("Last heard"))}}
+	p := Panel{ID: "replication", Title: "Replication", Columns: []Column{data("Server"), words("Role"), words("State"), numbers("Lag"), minor(numbers("Last contact"))}}
 	if info["role"] == "slave" && info["master_host"] != "" {
 		state, heard := toned("down", Bad), none
 		if info["master_link_status"] == "up" {
 			state, heard = toned("online", Good), span(info.number("master_last_io_seconds_ago"))
 		} else if info["master_sync_in_progress"] == "1" {
-			state = toned("copying", Warn)
+			state = toned("full sync", Warn)
 		}
 		p.add(plain(net.JoinHostPort(info["master_host"], info["master_port"])), plain("primary"), state, plain(none), plain(heard))
 	}

@@ -3,6 +3,8 @@ package watch
 // A Picture is a server at a moment. Immutable once returned.
 type Picture struct {
 	Name string `json:"name"`
+	// Node reports whether the server is a node of a cluster. The figures then cover that node only.
+	Node bool `json:"node,omitempty"`
 	// Facts say what the server is, and Alerts what is wrong with it.
 	Facts  []string `json:"facts"`
 	Alerts []string `json:"alerts"`
@@ -66,6 +68,8 @@ type Cell struct {
 	Text string  `json:"text"`
 	Bar  float64 `json:"bar,omitempty"`
 	Tone Tone    `json:"tone,omitempty"`
+	// Link is the URL of another node's console.
+	Link string `json:"link,omitempty"`
 }
 
 // A Tone says how a state is to be taken.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"hyperkv/internal/client"
+	"hyperkv/resp"
 )
 
 // A reading is the counters of a server at a moment.
@@ -22,19 +23,30 @@ type reading struct {
 type histogram map[int64]float64
 
 func (w *Watcher) read() *reading {
-	r := &reading{latencies: map[string]histogram{}}
+	r := w.readInfo()
+	v, problem := w.ask("LATENCY HISTOGRAM")
+	r.latencies, r.latencyProblem = parseLatencies(v), problem
+	return r
+}
+
+// readInfo is a reading without latencies.
+func (w *Watcher) readInfo() *reading {
 	v, problem := w.ask("INFO", "default", "commandstats", "storage", "crdt")
-	r.at, r.info, r.problem = time.Now(), parseFields(v.Text(), "\r\n", ":"), problem
-	v, r.latencyProblem = w.ask("LATENCY HISTOGRAM")
+	return &reading{at: time.Now(), info: parseFields(v.Text(), "\r\n", ":"), problem: problem}
+}
+
+// parseLatencies reads a reply of LATENCY HISTOGRAM.
+func parseLatencies(v resp.Value) map[string]histogram {
+	latencies := map[string]histogram{}
 	for i := 0; i < len(v.Elems); i += 2 {
 		h, classes, below := histogram{}, named(element(v, i+1), "histogram_usec"), 0.0
 		for j := 0; j < len(classes.Elems); j += 2 {
 			calls := amount(element(classes, j+1))
 			h[classes.Elems[j].Int], below = calls-below, calls
 		}
-		r.latencies[v.Elems[i].Text()] = h
+		latencies[v.Elems[i].Text()] = h
 	}
-	return r
+	return latencies
 }
 
 // percentile is in microseconds, as if the calls of a class were spread evenly over it.

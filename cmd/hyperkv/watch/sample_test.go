@@ -16,6 +16,7 @@ func TestSample(t *testing.T) {
 	for line, want := range map[string]string{
 		"HOT 0 1": "from 1 to 10000", "HOT 1 100001": "from 1 to 100000", "KEYS 16 0 1": "out of range", "KEYS 0 x 1": "invalid cursor",
 		"KEYS 0 0 0": "from 1 to 100000", "KEYS 0 18446744073709551615 10": `"cursor"`,
+		"NAMES 16 0 1 *": "out of range", "NAMES 0 x 1 *": "invalid cursor", "NAMES 0 0 0 *": "from 1 to 100000", "NAMES 0 18446744073709551615 10 *": "(empty array)",
 	} {
 		if got := testkit.Ask(t, c, strings.Fields("SAMPLE "+line)...); !strings.Contains(got, want) {
 			t.Errorf("SAMPLE %s: %s", line, got)

@@ -79,7 +79,7 @@ func (w *Watcher) Look(ctx context.Context) (*Picture, error) {
 	c := newChange(w.before, now)
 	w.hot.add(hot, c.commandRate())
 
-	p := &Picture{Name: Printable(now.info["node_id"]), Facts: facts(now.info), Alerts: alerts(now.info)}
+	p := &Picture{Name: Printable(now.info["node_id"]), Node: now.info["cluster_enabled"] == "1", Facts: facts(now.info), Alerts: alerts(now.info)}
 	hotKeys, shards, slow := w.hot.panel(hotProblem), c.shards(), w.slow(now.info)
 	types, sizes, big := w.keys(now)
 	p.Views = []View{

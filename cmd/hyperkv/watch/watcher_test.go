@@ -5,6 +5,7 @@ import (
 	"math"
 	"os"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -52,23 +53,16 @@ func shown(p *Picture) string {
 // sees looks until a picture has all of some texts.
 func sees(t *testing.T, w *Watcher, wanted ...string) string {
 	t.Helper()
-	for end := time.Now().Add(patience); ; time.Sleep(10 * time.Millisecond) {
+	var text string
+	testkit.Eventually(t, testkit.Last(func() string { return fmt.Sprintf("%q in%s", wanted, text) }), func() bool {
 		p, err := w.Look(t.Context())
 		if err != nil {
 			t.Fatal(err)
 		}
-		text, missing := shown(p), ""
-		for _, want := range wanted {
-			if !strings.Contains(text, want) {
-				missing = want
-			}
-		}
-		if missing == "" {
-			return text
-		} else if time.Now().After(end) {
-			t.Fatalf("want %q in%s", missing, text)
-		}
-	}
+		text = shown(p)
+		return !slices.ContainsFunc(wanted, func(want string) bool { return !strings.Contains(text, want) })
+	})
+	return text
 }
 
 // repeat runs a command again and again until the test ends.
@@ -96,7 +90,7 @@ func TestKeys(t *testing.T) {
 	if first := sees(t, w); !strings.Contains(first, "% of the keys so far") || !strings.Contains(first, "types2: string 30.0k") {
 		t.Errorf("the first look:%s", first)
 	}
-	sees(t, w, "types: from a walk over all keys", "types1: list 1 3 MiB", "types2: string 30.0k", "sizes1: under 64 B 30.0k", "sizes3: 1 to 4 MiB 1 ",
+	sees(t, w, "types: from a scan of all keys", "types1: list 1 3 MiB", "types2: string 30.0k", "sizes1: under 64 B 30.0k", "sizes3: 1 to 4 MiB 1 ",
 		`big1: "a \x1b[2J\xff\xe2\x80\xae" 3 list`, "big2: "+strings.Repeat("k", 256)+"… 3 string", "databases2: 3 2 0", "Commands: 0/s")
 	testkit.Must(t, c, "FLUSHDB")
 	sees(t, w, "big1: key:")
@@ -205,5 +199,17 @@ func TestHistoryIsBounded(t *testing.T) {
 	}
 	if values := h.figures[0].Lines[0].Values; len(values) != historyMax || len(h.times) != historyMax || values[0] != 5 || h.times[0] != 5 {
 		t.Errorf("times %v, values %v", h.times, values)
+	}
+}
+
+func TestRecordingIsBounded(t *testing.T) {
+	var r Recorder
+	for i := range recordedMax + 5 {
+		now := &reading{info: fields{"connected_clients": strconv.Itoa(i)}}
+		r.add(time.UnixMilli(int64(i)), newChange(now, now).figures())
+	}
+	h := r.History(true)
+	if clients := h.Figures[len(h.Figures)-1].Lines[0].Values; len(h.Times) != recordedMax || len(clients) != recordedMax || h.Times[0] != 5 || clients[0] != 5 {
+		t.Errorf("times %v, clients %v", h.Times, clients)
 	}
 }

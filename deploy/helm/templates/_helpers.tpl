@@ -1,16 +1,40 @@
+{{/*
+"helm upgrade --reuse-values" keeps the values.yaml of the installed chart, so every template
+must also render when the values that an older chart lacks are missing.
+*/}}
+
+{{- define "hyperkv.application" -}}
+{{- .Values.nameOverride | default "hyperkv" -}}
+{{- end }}
+
 {{/* The name of the StatefulSet, with which all others begin. Kubernetes adds 11 characters to it for a label of 63. */}}
 {{- define "hyperkv.name" -}}
-{{- .Values.fullnameOverride | default (ternary .Release.Name (printf "hyperkv-%s" .Release.Name) (hasPrefix "hyperkv" .Release.Name)) | replace "." "-" | trunc 52 | trimSuffix "-" -}}
+{{- $application := include "hyperkv.application" . -}}
+{{- .Values.fullnameOverride | default (ternary .Release.Name (printf "%s-%s" $application .Release.Name) (hasPrefix $application .Release.Name)) | replace "." "-" | trunc 52 | trimSuffix "-" -}}
 {{- end }}
 
 {{- define "hyperkv.labels" -}}
 app: {{ include "hyperkv.name" . }}
-app.kubernetes.io/name: hyperkv
+app.kubernetes.io/name: {{ include "hyperkv.application" . | quote }}
 app.kubernetes.io/instance: {{ .Release.Name | quote }}
 {{- end }}
 
 {{- define "hyperkv.secret" -}}
 {{- (.Values.auth).existingSecret | default (printf "%s-secret" (include "hyperkv.name" .)) -}}
+{{- end }}
+
+{{/* Empty for the namespace's default ServiceAccount. */}}
+{{- define "hyperkv.serviceAccount" -}}
+{{- $account := .Values.serviceAccount | default dict -}}
+{{- if $account.name }}{{ $account.name }}{{ else if $account.create }}{{ include "hyperkv.name" . }}{{ end -}}
+{{- end }}
+
+{{- define "hyperkv.image" -}}
+{{- if .Values.image.digest -}}
+{{ .Values.image.repository }}@{{ .Values.image.digest }}
+{{- else -}}
+{{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}
+{{- end -}}
 {{- end }}
 
 {{/* The user's settings as YAML, each under its one name in HyperKV: the server refuses a setting that a file has twice. */}}
@@ -47,6 +71,15 @@ app.kubernetes.io/instance: {{ .Release.Name | quote }}
         "cluster_join" (printf "%s-headless" (include "hyperkv.name" .)) "cluster_password_file" "/etc/hyperkv-secret/cluster-password") }}
 {{- end }}
 {{- $config := include "hyperkv.settings" . | fromYaml }}
+{{- if (.Values.sentinel).enabled }}
+  {{- if not .Values.cluster }}{{ fail "sentinel.enabled needs a cluster: set cluster to true" }}{{ end }}
+  {{- if eq (toString $config.cluster_proxy) "no" }}{{ fail "sentinel.enabled needs config.cluster_proxy keys or all" }}{{ end }}
+  {{- if eq (toString $config.cluster_allow_cross_slot) "yes" }}{{ $_ := unset $config "cluster_allow_cross_slot" }}{{ end }}
+  {{- $own = merge $own (dict "sentinel_port" 26379 "sentinel_name" (.Values.sentinel.masterName | default "mymaster") "cluster_allow_cross_slot" true) }}
+  {{- if dig "usePassword" true .Values.sentinel }}{{ $_ := set $own "sentinel_password_file" "/etc/hyperkv-secret/auth-password" }}{{ end }}
+{{- else if hasKey $config "sentinel_port" }}
+  {{- fail "config.sentinel_port: the chart sets this itself: use sentinel.enabled" }}
+{{- end }}
 {{- if (.Values.tls).existingSecret }}
   {{- $own = merge $own (dict "enable_tls" true "tls_cluster" .Values.cluster
         "tls_cert" "/etc/hyperkv-tls/tls.crt" "tls_key" "/etc/hyperkv-tls/tls.key" "tls_ca" "/etc/hyperkv-tls/ca.crt") }}
@@ -68,7 +101,12 @@ app.kubernetes.io/instance: {{ .Release.Name | quote }}
 
 {{/* What the server and the pod of "helm test" have in common. */}}
 {{- define "hyperkv.pod" -}}
-automountServiceAccountToken: false
+automountServiceAccountToken: {{ (.Values.serviceAccount).automountToken | default false }}
+{{- with include "hyperkv.serviceAccount" . }}
+serviceAccountName: {{ quote . }}
+{{- /* Kubernetes fills in this deprecated alias, and restores the name from it. Unless Helm owns the alias too, a rollback leaves pods with a deleted account. */}}
+serviceAccount: {{ quote . }}
+{{- end }}
 enableServiceLinks: false
 securityContext:
   {{- toYaml .Values.podSecurityContext | nindent 2 }}
@@ -104,9 +142,35 @@ volumes:
   {{- end }}
 {{- end }}
 
+{{/* The init container of volumePermissions. DAC_OVERRIDE lets chown enter folders that only the server's user may read. */}}
+{{- define "hyperkv.volumePermissions" -}}
+{{- $user := .Values.podSecurityContext | default dict }}
+{{- if not $user.runAsUser }}
+  {{- fail "volumePermissions needs podSecurityContext.runAsUser, which becomes the owner of the volume" }}
+{{- end -}}
+name: volume-permissions
+image: {{ .Values.volumePermissions.image | default "busybox:1.37" | quote }}
+command: [chown, -hR, "{{ int64 $user.runAsUser }}:{{ int64 ($user.fsGroup | default $user.runAsGroup | default $user.runAsUser) }}", /data]
+securityContext:
+  runAsUser: 0
+  runAsNonRoot: false
+  allowPrivilegeEscalation: false
+  readOnlyRootFilesystem: true
+  capabilities:
+    drop: [ALL]
+    add: [CHOWN, DAC_OVERRIDE]
+volumeMounts:
+  - {name: data, mountPath: /data}
+terminationMessagePolicy: FallbackToLogsOnError
+{{- with .Values.volumePermissions.resources }}
+resources:
+  {{- toYaml . | nindent 2 }}
+{{- end }}
+{{- end }}
+
 {{/* Ends with the mounts, so that more can follow. */}}
 {{- define "hyperkv.container" -}}
-image: {{ printf "%s:%s" .Values.image.repository (.Values.image.tag | default .Chart.AppVersion) | quote }}
+image: {{ include "hyperkv.image" . | quote }}
 imagePullPolicy: {{ .Values.image.pullPolicy }}
 securityContext:
   allowPrivilegeEscalation: false

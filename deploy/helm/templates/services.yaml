@@ -5,6 +5,7 @@ metadata:
   name: {{ $name }}-headless
   labels:
     {{- include "hyperkv.labels" . | nindent 4 }}
+    app.kubernetes.io/component: headless
 spec:
   clusterIP: None
   publishNotReadyAddresses: true
@@ -14,6 +15,9 @@ spec:
     - {name: redis, port: 6379, targetPort: redis}
     - {name: metrics, port: 8080, targetPort: metrics}
     - {name: raft, port: 7000, targetPort: raft}
+    {{- if (.Values.sentinel).enabled }}
+    - {name: sentinel, port: 26379, targetPort: sentinel}
+    {{- end }}
 ---
 apiVersion: v1
 kind: Service
@@ -31,6 +35,9 @@ spec:
     app: {{ $name }}
   ports:
     - {name: redis, port: 6379, targetPort: redis}
+    {{- if (.Values.sentinel).enabled }}
+    - {name: sentinel, port: 26379, targetPort: sentinel}
+    {{- end }}
     {{- if eq .Values.service.type "ClusterIP" }}
     - {name: metrics, port: 8080, targetPort: metrics}
     {{- end }}

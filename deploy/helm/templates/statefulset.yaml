@@ -61,6 +61,15 @@ spec:
           labelSelector:
             matchLabels:
               app: {{ $name }}
+      {{- if or (.Values.volumePermissions).enabled .Values.extraInitContainers }}
+      initContainers:
+        {{- if (.Values.volumePermissions).enabled }}
+        - {{ include "hyperkv.volumePermissions" . | indent 10 | trim }}
+        {{- end }}
+        {{- with .Values.extraInitContainers }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}
+      {{- end }}
       containers:
         - name: hyperkv
           {{- include "hyperkv.container" . | nindent 10 }}
@@ -86,6 +95,9 @@ spec:
             - {name: redis, containerPort: 6379}
             - {name: metrics, containerPort: 8080}
             - {name: raft, containerPort: 7000}
+            {{- if (.Values.sentinel).enabled }}
+            - {name: sentinel, containerPort: 26379}
+            {{- end }}
           startupProbe:
             httpGet: {path: /startupz, port: metrics}
             periodSeconds: 2

@@ -2,6 +2,8 @@ apiVersion: v1
 kind: Pod
 metadata:
   name: {{ include "hyperkv.name" . }}-test
+  labels:
+    app: {{ include "hyperkv.name" . }}-test
   annotations:
     helm.sh/hook: test
     helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded

@@ -32,7 +32,11 @@ type jsonLibrary struct {
 	keepBuffer      bool // has no effect, as far as a script can see
 	encodeInvalid   int  // what is done with numbers that JSON does not have: one of invalidNumbers
 	decodeInvalid   bool
+	markArrays      bool // decoded arrays get a metatable with arrayMark
 }
+
+// arrayMark is the field of a metatable that makes encode write the table as an array, even an empty one.
+const arrayMark = "__is_cjson_array"
 
 // invalidNumbers are the names of what encode_invalid_numbers chooses from.
 var invalidNumbers = []string{"off", "on", "null"}
@@ -64,6 +68,7 @@ func newJSON(m *lua.Machine) *lua.Table {
 		{Name: "encode_keep_buffer", Run: setSwitch(&l.keepBuffer)},
 		{Name: "encode_invalid_numbers", Run: l.setEncodeInvalid},
 		{Name: "decode_invalid_numbers", Run: setSwitch(&l.decodeInvalid)},
+		{Name: "decode_array_with_array_mt", Run: setSwitch(&l.markArrays)},
 		{Name: "new", Run: func(c *lua.Call) error {
 			c.Push(newJSON(c.Machine()).Value())
 			return nil

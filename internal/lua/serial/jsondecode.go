@@ -49,6 +49,8 @@ type jsonDecoder struct {
 	at   int
 	paid int // how much of text has been paid for
 	made unseen
+
+	arrayMeta *lua.Table // shared by the arrays of this text; nil until one needs it
 }
 
 // skipSpace returns the next character that is no space, and 0 at the end.
@@ -150,12 +152,27 @@ func (d *jsonDecoder) object(depth int) (lua.Value, error) {
 	return t.Value(), nil
 }
 
+// newArray makes the table for an array of n elements.
+func (d *jsonDecoder) newArray(n int) *lua.Table {
+	m := d.call.Machine()
+	t := m.NewTable(n, 0)
+	if d.markArrays {
+		if d.arrayMeta == nil {
+			d.arrayMeta = m.NewTable(0, 1)
+			library.Set(m, d.arrayMeta, arrayMark, lua.Bool(true))
+			d.arrayMeta.SetReadOnly(true)
+		}
+		t.SetMeta(d.arrayMeta)
+	}
+	return t
+}
+
 // array reads what follows the first bracket; see object.
 func (d *jsonDecoder) array(depth int) (lua.Value, error) {
 	base := len(d.values)
 	if d.skipSpace() == ']' {
 		d.at++
-		return d.call.Machine().NewTable(0, 0).Value(), nil
+		return d.newArray(0).Value(), nil
 	}
 	for {
 		value, err := d.value(depth)
@@ -179,7 +196,7 @@ func (d *jsonDecoder) array(depth int) (lua.Value, error) {
 		return lua.Nil, err
 	}
 	m := d.call.Machine()
-	t := m.NewTable(len(elements), 0)
+	t := d.newArray(len(elements))
 	for i, v := range elements {
 		if err := m.SetInt(t, i+1, v); err != nil {
 			return lua.Nil, err

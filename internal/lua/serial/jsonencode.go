@@ -67,6 +67,9 @@ func (e *jsonEncoder) value(v lua.Value, depth int) error {
 		if depth > e.encodeDepth || depth > nestedMax {
 			return e.call.Errorf("Cannot serialise, excessive nesting (%d)", depth)
 		}
+		if t := v.Table(); t.Meta() != nil && t.Meta().GetStr(arrayMark).Truth() {
+			return e.array(t, t.Len(), depth)
+		}
 		n, err := e.arrayLength(v)
 		if err != nil {
 			return err

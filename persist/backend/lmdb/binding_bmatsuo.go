@@ -28,3 +28,6 @@ const (
 )
 
 var newEnvironment = lmdb.NewEnv
+
+// loadLibrary has nothing to do, because the binding has its own LMDB.
+func loadLibrary() error { return nil }

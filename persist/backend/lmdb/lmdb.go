@@ -11,7 +11,14 @@ import (
 	"hyperkv/persist/backend"
 )
 
-func init() { backend.Register("lmdb", Open) }
+// Without its library the backend has no Opener, so that no caller takes a failed Open for damaged data.
+func init() {
+	if err := loadLibrary(); err != nil {
+		backend.RegisterUnavailable("lmdb", err)
+		return
+	}
+	backend.Register("lmdb", Open)
+}
 
 // treeNames are the names of the tables in the file.
 var treeNames = [backend.Tables]string{backend.State: "state", backend.Directory: "directory", backend.Values: "values"}
@@ -24,7 +31,7 @@ const (
 	mainTree tree = 1
 )
 
-// padBytes follow each record in the file, so that none is empty there. The bindings touch the first byte even of an
+// padBytes follow each record in the file, so that none is empty there. bmatsuo/lmdb-go touches the first byte even of an
 // empty one, and that may lie just beyond the end of the file.
 const padBytes = 1
 

@@ -9,11 +9,22 @@ import (
 	"path/filepath"
 	"testing"
 
+	"hyperkv/internal/testkit"
 	"hyperkv/persist/backend"
 	"hyperkv/persist/backend/backendtest"
 )
 
-func TestConformance(t *testing.T) { backendtest.Run(t, Open) }
+func needLibrary(t *testing.T) {
+	t.Helper()
+	if err := loadLibrary(); err != nil {
+		testkit.Lacking(t, err)
+	}
+}
+
+func TestConformance(t *testing.T) {
+	needLibrary(t)
+	backendtest.Run(t, Open)
+}
 
 func BenchmarkBackend(b *testing.B) { backendtest.Benchmark(b, Open) }
 
@@ -26,6 +37,7 @@ func must(t *testing.T, err error) {
 
 func open(t *testing.T, o backend.Options) *store {
 	t.Helper()
+	needLibrary(t)
 	b, err := Open(o)
 	must(t, err)
 	t.Cleanup(func() { must(t, b.Close()) })

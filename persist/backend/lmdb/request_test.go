@@ -11,6 +11,7 @@ import (
 
 // A wrong hint would only make reads slow, so no other test would notice.
 func TestRequestFindsTheLeaves(t *testing.T) {
+	needLibrary(t)
 	t.Parallel()
 	opened, err := Open(backend.Options{Dir: t.TempDir()})
 	if err != nil {

@@ -124,7 +124,7 @@ func (c *collector) look() {
 // stop breaks off a round that is under way.
 func (c *collector) stop() {
 	close(c.stopped)
-	c.store.db.DisableManualCompaction()
+	c.store.db.stopCompactions()
 	<-c.done
 }
 

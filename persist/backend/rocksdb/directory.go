@@ -3,7 +3,6 @@
 package rocksdb
 
 /*
-#cgo LDFLAGS: -lrocksdb
 #include <stdint.h>
 #include <string.h>
 #include <rocksdb/c.h>
@@ -32,38 +31,32 @@ static size_t take_records(rocksdb_iterator_t *it, char *buffer, size_t room) {
 */
 import "C"
 
-import (
-	"encoding/binary"
-	"unsafe"
-
-	"github.com/linxGnu/grocksdb"
-)
+import "encoding/binary"
 
 // takenBytesMax is how much of the directory one call into C takes. A longer record is shown where it lies.
 const takenBytesMax = 32 << 10
 
 // eachRecord shows the records from where an iterator stands, and says whether visit would have wanted more.
-func eachRecord(records *grocksdb.Iterator, visit func(key, record []byte) (more bool)) bool {
-	for ; records.Valid(); records.Next() {
-		if !visit(records.Key().Data(), records.Value().Data()) {
+func eachRecord(records iterator, visit func(key, record []byte) (more bool)) bool {
+	for ; records.valid(); records.next() {
+		if !visit(records.record()) {
 			return false
 		}
 	}
 	return true
 }
 
-// eachShortRecord is eachRecord for the directory, whose records cost less to read than the four calls into C that the
-// binding needs for each (BenchmarkBackend/ColdDirectory). It reads further than visit may want.
-func eachShortRecord(records *grocksdb.Iterator, visit func(key, record []byte) (more bool)) bool {
-	handle := (*C.rocksdb_iterator_t)(handleOf(records))
+// eachShortRecord is eachRecord for the directory, whose records cost less to read than the four calls into C that
+// eachRecord needs for each (BenchmarkBackend/ColdDirectory). It reads further than visit may want.
+func eachShortRecord(records iterator, visit func(key, record []byte) (more bool)) bool {
 	buffer := make([]byte, takenBytesMax)
-	for records.Valid() {
-		taken := buffer[:C.take_records(handle, (*C.char)(unsafe.Pointer(&buffer[0])), takenBytesMax)]
+	for records.valid() {
+		taken := buffer[:C.take_records(records.handle, address(buffer), takenBytesMax)]
 		if len(taken) == 0 {
-			if !visit(records.Key().Data(), records.Value().Data()) {
+			if !visit(records.record()) {
 				return false
 			}
-			records.Next()
+			records.next()
 		}
 		for len(taken) > 0 {
 			const keyAt = 8

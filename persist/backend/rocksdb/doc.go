@@ -9,7 +9,10 @@
 //	divided  table   number    ──► nothing: the number has had a segment other than 0
 //	progress                   ──► which opening wrote the last batch, and its Sequence
 //
-// A flush or compaction that fails stops all writes. The next Apply or Flush resumes them if the cause has passed.
+// A flush or compaction that fails stops all writes. The next Apply or Flush resumes them if the cause has passed. The
+// database is resumed and not reopened, because its memtables hold values that were already demoted from memory. The C
+// interface cannot resume a database, so native.go calls a little C++.
 //
-// Start with Apply in write.go; options.go has the settings and their reasons, native.go the calls that need C++.
+// Start with Apply in write.go; options.go has the settings and their reasons, binding.go the calls of the C
+// interface, and native.go the calls that need C++.
 package rocksdb

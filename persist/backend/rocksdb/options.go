@@ -8,7 +8,6 @@ import (
 	"math"
 	"strings"
 
-	"github.com/linxGnu/grocksdb"
 	"golang.org/x/sys/unix"
 
 	"hyperkv/internal/openfiles"
@@ -45,8 +44,8 @@ func cachedFilesMax() int64 {
 	return openfiles.RocksDB(int64(min(limit.Cur, math.MaxInt32))) - uncachedFiles
 }
 
-// newOptions returns the settings, as text because the binding lacks calls for some. BenchmarkBackend weighs them.
-func newOptions(b budget, create bool, log *slog.Logger) (*grocksdb.Options, error) {
+// newOptions returns the settings, as text because the C interface lacks calls for some. BenchmarkBackend weighs them.
+func newOptions(b budget, create bool, log *slog.Logger) (dbOptions, error) {
 	settings := []string{
 		fmt.Sprint("create_if_missing=", create),
 		fmt.Sprint("write_buffer_size=", b.memtableBytes), "max_write_buffer_number=2",
@@ -72,9 +71,7 @@ func newOptions(b budget, create bool, log *slog.Logger) (*grocksdb.Options, err
 
 		"stats_dump_period_sec=0", "stats_persist_period_sec=0", "max_manifest_file_size=16777216",
 	}
-	base := grocksdb.NewDefaultOptions()
-	defer base.Destroy()
-	options, err := grocksdb.GetOptionsFromString(base, strings.Join(settings, ";"))
+	options, err := parseOptions(strings.Join(settings, ";"))
 	if err == nil {
 		makeErrorsResumable(options)
 		logTo(options, log)

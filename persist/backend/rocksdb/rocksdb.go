@@ -14,7 +14,6 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/linxGnu/grocksdb"
 	"golang.org/x/sys/unix"
 
 	"hyperkv/persist/backend"
@@ -28,9 +27,6 @@ const (
 	progressPrefix
 )
 
-// persistedTier is kPersistedTier of RocksDB, for which the binding has no name.
-const persistedTier grocksdb.ReadTier = 2
-
 // A store is an open backend. Safe for concurrent use.
 type store struct {
 	options   backend.Options
@@ -39,11 +35,10 @@ type store struct {
 	guard     backend.Guard
 	collector *collector // nil if it is open for reading only
 
-	db        *grocksdb.DB
-	dbOptions *grocksdb.Options
-	live      *view                 // has no snapshot, and so follows each Apply
-	onDisk    *grocksdb.ReadOptions // passes the memtables by
-	unlogged  *grocksdb.WriteOptions
+	db        database
+	dbOptions dbOptions
+	live      *view       // has no snapshot, and so follows each Apply
+	onDisk    readOptions // passes the memtables by
 
 	applied atomic.Uint64 // the Sequence of the last batch; written by Apply
 
@@ -61,11 +56,9 @@ func Open(o backend.Options) (backend.Backend, error) {
 	if err := s.openDB(); err != nil {
 		return nil, s.failure("open", err)
 	}
-	s.live = s.newView(nil)
-	s.onDisk = grocksdb.NewDefaultReadOptions()
-	s.onDisk.SetReadTier(persistedTier)
-	s.unlogged = grocksdb.NewDefaultWriteOptions()
-	s.unlogged.DisableWAL(true)
+	s.live = s.newView(snapshot{})
+	s.onDisk = newReadOptions(snapshot{})
+	s.onDisk.skipMemtables()
 	if !o.ReadOnly {
 		s.collector = startCollector(s)
 	}
@@ -89,13 +82,8 @@ func (s *store) openDB() error {
 	if s.dbOptions, err = newOptions(s.budget, !hasData && !s.options.ReadOnly, s.options.Log); err != nil {
 		return err
 	}
-	if s.options.ReadOnly {
-		s.db, err = grocksdb.OpenDbForReadOnly(s.dbOptions, s.options.Dir, false)
-	} else {
-		s.db, err = grocksdb.OpenDb(s.dbOptions, s.options.Dir)
-	}
-	if err != nil {
-		s.dbOptions.Destroy()
+	if s.db, err = openDatabase(s.dbOptions, s.options.Dir, s.options.ReadOnly); err != nil {
+		s.dbOptions.close()
 	}
 	return err
 }
@@ -117,18 +105,14 @@ func (s *store) Close() error {
 			err = s.flush()
 		}
 		s.live.Close()
-		s.db.Close()
-		s.onDisk.Destroy()
-		s.unlogged.Destroy()
-		s.dbOptions.Destroy()
+		s.db.close()
+		s.onDisk.close()
+		s.dbOptions.close()
 		return err
 	})
 }
 
-func (s *store) property(name string) int64 {
-	value, _ := s.db.GetIntProperty("rocksdb." + name)
-	return int64(value)
-}
+func (s *store) property(name string) int64 { return s.db.intProperty("rocksdb." + name) }
 
 // fileBytes is what the files with records take.
 func (s *store) fileBytes() int64 {
@@ -144,8 +128,8 @@ func (s *store) freeBytes() int64 {
 	return int64(disk.Bavail) * int64(disk.Bsize)
 }
 
-// failure names the act and the folder in an error, and adds backend.ErrFull where that is the cause. The binding
-// gives only text.
+// failure names the act and the folder in an error, and adds backend.ErrFull where that is the cause. The C
+// interface gives only text.
 func (s *store) failure(act string, err error) error {
 	if err == nil {
 		return nil

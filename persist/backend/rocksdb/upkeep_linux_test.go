@@ -141,7 +141,7 @@ func TestWritesResumeAfterAnError(t *testing.T) {
 		}
 	}, func(g *growing) error {
 		// The store's own Flush would resume at once, with a new and shorter manifest.
-		return g.Backend.(*store).flushMemtables(true)
+		return g.Backend.(*store).db.flushMemtables(true)
 	})
 }
 

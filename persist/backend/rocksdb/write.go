@@ -10,8 +10,6 @@ import (
 	"math"
 	"time"
 
-	"github.com/linxGnu/grocksdb"
-
 	"hyperkv/persist/backend"
 )
 
@@ -40,22 +38,22 @@ func (s *store) apply(b *backend.Batch) error {
 		s.collector.needRoom()
 		return err
 	}
-	w := writer{store: s, batch: grocksdb.NewWriteBatch(), divided: map[number]bool{}}
-	defer w.batch.Destroy()
+	w := writer{store: s, batch: newWriteBatch(), divided: map[number]bool{}}
+	defer w.batch.close()
 	for _, c := range b.Changes() {
 		if err := w.add(c); err != nil {
 			return err
 		}
 	}
-	w.batch.Put(progressKey, binary.BigEndian.AppendUint64([]byte(s.opening), b.Sequence))
-	if err := s.resuming(func() error { return s.db.Write(s.unlogged, w.batch) }); err != nil {
+	w.batch.put(progressKey, binary.BigEndian.AppendUint64([]byte(s.opening), b.Sequence))
+	if err := s.resuming(func() error { return s.db.write(w.batch) }); err != nil {
 		return err
 	}
 	s.applied.Store(b.Sequence)
 	s.collector.wrote(b.FreedBytes() + w.deletes*changeBytes)
 	if batchBytes >= s.budget.memtableBytes {
 		// RocksDB would notice the full memtable only at the next batch, which is also the one to hear of a failure.
-		_ = s.flushMemtables(false)
+		_ = s.db.flushMemtables(false)
 	}
 	return nil
 }
@@ -95,7 +93,7 @@ func (s *store) checkRoom(b *backend.Batch, batchBytes int64) error {
 // blobs. So a number that is divided into segments is marked, and only such a one is deleted as a range.
 type writer struct {
 	store   *store
-	batch   *grocksdb.WriteBatch
+	batch   writeBatch
 	divided map[number]bool // the marks that this batch has set or taken away
 	deletes int64
 	key     []byte // borrowed by each change in turn
@@ -116,9 +114,9 @@ func (w *writer) add(c backend.Change) error {
 	n := number{c.Table, c.Key.Number}
 	w.key = appendKey(w.key[:0], c.Table, c.Key)
 	if c.Op == backend.Put {
-		w.batch.Put(w.key, c.Record)
+		w.batch.put(w.key, c.Record)
 		if c.Key.Segment > 0 && !w.divided[n] {
-			w.batch.Put(n.markKey(), nil)
+			w.batch.put(n.markKey(), nil)
 			w.divided[n] = true
 		}
 		return nil
@@ -131,20 +129,20 @@ func (w *writer) add(c backend.Change) error {
 		}
 		if divided {
 			last := appendKey(nil, c.Table, backend.Key{Number: n.number, Segment: math.MaxUint32})
-			w.batch.DeleteRange(w.key, append(last, 0))
-			w.batch.Delete(n.markKey())
+			w.batch.deleteRange(w.key, append(last, 0))
+			w.batch.delete(n.markKey())
 			w.divided[n] = false
 			return nil
 		}
 	}
-	w.batch.Delete(w.key)
+	w.batch.delete(w.key)
 	return nil
 }
 
 func (w *writer) isDivided(n number) (divided bool, err error) {
 	divided, known := w.divided[n]
 	if !known {
-		_, divided, err = w.store.get(w.store.live.cached, n.markKey(), nil)
+		_, divided, err = w.store.db.get(w.store.live.cached, n.markKey(), nil)
 	}
 	return divided, err
 }
@@ -161,7 +159,7 @@ func (s *store) readFlushed() error {
 	if s.allFlushed() {
 		return nil
 	}
-	progress, _, err := s.get(s.onDisk, progressKey, nil)
+	progress, _, err := s.db.get(s.onDisk, progressKey, nil)
 	if sequence, ours := bytes.CutPrefix(progress, []byte(s.opening)); ours {
 		s.mu.Lock()
 		defer s.mu.Unlock()
@@ -191,7 +189,7 @@ func (s *store) flush() error {
 	}
 	// Once RocksDB has resumed, its Flush may return before the files are written. So they are asked.
 	for began := time.Now(); time.Since(began) < flushTimeMax; time.Sleep(flushPollInterval) {
-		err := s.resuming(func() error { return s.flushMemtables(true) })
+		err := s.resuming(func() error { return s.db.flushMemtables(true) })
 		if err == nil {
 			err = s.readFlushed()
 		}
@@ -200,11 +198,4 @@ func (s *store) flush() error {
 		}
 	}
 	return s.failure("flush", fmt.Errorf("the last batch is not on the disk after %v", flushTimeMax))
-}
-
-func (s *store) flushMemtables(wait bool) error {
-	options := grocksdb.NewDefaultFlushOptions()
-	defer options.Destroy()
-	options.SetWait(wait)
-	return s.db.Flush(options)
 }

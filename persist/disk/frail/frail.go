@@ -37,8 +37,8 @@ var errGone = errors.New("the disk has crashed since the file was opened")
 // A Disk is a disk.Disk in memory. Safe for concurrent use.
 type Disk struct {
 	// Fault, if it is set, may make an operation fail: it is told which ("create",
-	// "open", "write", "reserve", "truncate", "sync", "syncdir", "rename", "remove") and
-	// on what. It is called under the disk's lock.
+	// "open", "write", "reserve", "truncate", "sync", "syncdir", "rename", "remove", "map", and
+	// "store" for a write to a mapping) and on what. It is called under the disk's lock.
 	Fault func(op, name string) error
 
 	mu      sync.Mutex
@@ -381,10 +381,12 @@ func (f *file) ReadAt(p []byte, at int64) (int, error) {
 }
 
 // WriteAt implements io.WriterAt.
-func (f *file) WriteAt(p []byte, at int64) (int, error) {
+func (f *file) WriteAt(p []byte, at int64) (int, error) { return f.write("write", p, at) }
+
+func (f *file) write(op string, p []byte, at int64) (int, error) {
 	f.d.mu.Lock()
 	defer f.d.mu.Unlock()
-	if err := f.begin("write"); err != nil {
+	if err := f.begin(op); err != nil {
 		return 0, err
 	}
 	f.c.lengthen(at + int64(len(p)))

@@ -1,0 +1,28 @@
+package main
+
+import (
+	"strconv"
+
+	"github.com/spf13/pflag"
+
+	"hyperkv/cmd/hyperkv/importexport"
+)
+
+// addReadFlags adds the flags that import, export and check share: what may be left out of a source.
+func addReadFlags(flags *pflag.FlagSet, o *importexport.ReadOptions) {
+	flags.BoolVar(&o.SkipUnsupported, "skip-unsupported", false,
+		"Leave out arrays, vector sets, module values and unknown AOF commands, and list them. Without this flag they are an error.")
+	flags.Var((*corruptTailFlag)(&o.CorruptTailBytesMax), "aof-load-corrupt-tail-max-size",
+		"Leave out a corrupt end of a Redis AOF if it is smaller than this, such as 4kb.")
+}
+
+// A corruptTailFlag is a number of bytes, written as for the setting of the same name.
+type corruptTailFlag int64
+
+func (f *corruptTailFlag) String() string { return strconv.FormatInt(int64(*f), 10) }
+func (f *corruptTailFlag) Type() string   { return "size" }
+
+func (f *corruptTailFlag) Set(text string) (err error) {
+	*(*int64)(f), err = importexport.ParseCorruptTailSize(text)
+	return err
+}

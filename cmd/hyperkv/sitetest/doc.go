@@ -1,3 +1,0 @@
-// Package sitetest has only tests: what clients and operators see of sites that are real processes, one story at a
-// time. Start with sites_test.go.
-package sitetest

@@ -1,0 +1,75 @@
+package engine
+
+import (
+	"strings"
+
+	"hyperkv/resp"
+)
+
+// In a cluster, SCRIPT LOAD and SCRIPT FLUSH act on the client's node at once, and their replies wait until the other nodes
+// have followed. SCRIPT KILL and FUNCTION KILL reach a script that keeps another node BUSY.
+
+// SharedScripts is how a Cluster keeps the loaded scripts the same on all nodes. Safe for concurrent use; no method blocks.
+type SharedScripts interface {
+	// Guarantor vouches that the nodes in reach have been told of all calls of Loaded and Flush.
+	Guarantor
+	// Known reports whether the node has asked the others for their scripts since its start.
+	Known() bool
+	// Loaded shares a script that SCRIPT LOAD has put into the cache.
+	Loaded(sha, source string)
+	// Flush empties the cache, here and on the other nodes.
+	Flush()
+	// KillBusy is Engine.KillBusyScript on all other nodes.
+	KillBusy(function bool, answer func(error))
+}
+
+// A ScriptCache is what SharedScripts needs of Scripting. Safe for concurrent use.
+type ScriptCache interface {
+	Scripting
+	// Load keeps a script as SCRIPT LOAD does. It may take long, unless the script is in the cache.
+	Load(source string) error
+	// Flush removes all scripts but those that keep names by their SHA1.
+	Flush(keep func(sha string) bool)
+}
+
+// A scriptSharer is a Cluster that has SharedScripts.
+type scriptSharer interface{ SharedScripts() SharedScripts }
+
+// SharedScripts is nil on a single server.
+func (e *Engine) SharedScripts() SharedScripts {
+	if sharer, shares := e.Cluster().(scriptSharer); shares {
+		return sharer.SharedScripts()
+	}
+	return nil
+}
+
+// changesScripts reports whether the command is SCRIPT LOAD or SCRIPT FLUSH.
+func (c *Command) changesScripts() bool {
+	return c.fullName == "script|load" || c.fullName == "script|flush"
+}
+
+// awaitsScripts reports whether a command has to wait, because the node has just started and may lack scripts.
+func (cs *clusterSession) awaitsScripts(c *Command) bool {
+	if !c.Is(NoScript) || !c.changesScripts() && c.fullName != "script|exists" && !strings.HasPrefix(c.fullName, "evalsha") {
+		return false
+	}
+	shared := cs.engine.SharedScripts()
+	return shared != nil && !cs.proxy.on && !shared.Known() && !cs.stalled()
+}
+
+// KillScriptFor is KillScript for a client. A client that does not follow MOVED sees the cluster as one server, so a script
+// that keeps another node BUSY comes before one that has only just begun on this node.
+func (e *Engine) KillScriptFor(s *Session, function bool, answer func(error)) {
+	shared := e.SharedScripts()
+	if shared == nil || s.cluster.clusterAware || e.Busy() {
+		e.KillScript(function, answer)
+		return
+	}
+	shared.KillBusy(function, func(err error) {
+		if err == resp.ErrNotBusy {
+			e.KillScript(function, answer)
+		} else {
+			answer(err)
+		}
+	})
+}

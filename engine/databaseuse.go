@@ -1,0 +1,72 @@
+package engine
+
+import (
+	"slices"
+
+	"hyperkv/engine/users"
+	"hyperkv/resp"
+)
+
+// A DatabaseSpec says which databases a command uses, if that is not just the selected one. ACL rules such as db=1 read it.
+type DatabaseSpec struct {
+	// At are the positions of the arguments that are database numbers.
+	At []int
+	// Keyword, if set, comes before a database number, from position From on.
+	Keyword string
+	From    int
+	// Selected reports whether the command uses the selected database, although neither its keys nor its categories say so.
+	Selected bool
+	// Every reports whether the command uses all databases.
+	Every bool
+}
+
+// noDatabase stands for the selected database where there is none.
+const noDatabase = -1
+
+// usesSelectedDatabase reports whether a command counts as a use of the selected database. As in Valkey, that goes by its keys and
+// its categories.
+func usesSelectedDatabase(c *Command) bool {
+	if c.Databases.Selected {
+		return true
+	}
+	if len(c.Keys) > 0 || c.Find != nil {
+		return !c.Is(PubSub)
+	}
+	return len(c.Databases.At) == 0 && slices.ContainsFunc(c.ACLCategories(), func(name string) bool {
+		return name == "keyspace" || name == "read" || name == "write"
+	})
+}
+
+// databasesFor appends the databases that a command uses. An argument that is not one of the server's databases is left to the body
+// of the command, which refuses it.
+func (e *Engine) databasesFor(c *Command, selected int, args [][]byte, to []users.Database) []users.Database {
+	add := func(at int) {
+		if at >= len(args) {
+			return
+		}
+		if number, ok := resp.ParseInt(args[at]); ok && number >= 0 && number < int64(e.config.Databases) {
+			to = append(to, users.Database{Number: int(number), At: at})
+		}
+	}
+	spec := &c.Databases
+	for _, at := range spec.At {
+		add(at)
+	}
+	for at := spec.From; spec.Keyword != "" && at < len(args); at++ {
+		if resp.WordIs(args[at], spec.Keyword) {
+			add(at + 1)
+		}
+	}
+	if c.usesDatabase && selected != noDatabase {
+		to = append(to, users.Database{Number: selected})
+	}
+	return to
+}
+
+// commandDatabase is the database in which the session's next command will run: inside MULTI, that of the last queued SELECT.
+func (s *Session) commandDatabase() int {
+	if s.multi != nil {
+		return s.multi.db
+	}
+	return s.db
+}

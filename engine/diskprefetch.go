@@ -1,0 +1,238 @@
+package engine
+
+import (
+	"hyperkv/resp"
+	"hyperkv/shard"
+)
+
+// A diskPrefetch reads the values that a session's commands need from the storage backend, before the first of those commands
+// runs:
+//
+//  1. It collects the keys of the command at hand, and of the commands behind it that will run without a stop.
+//  2. If values of these keys are on disk, or writers have to wait for room, it suspends the session and fetches the values
+//     on another goroutine. A lease keeps them in memory.
+//  3. The commands are dispatched. None of them had begun, so none has overtaken another, and nothing behind dispatch knows of disks.
+//
+// Owned by the session's loop.
+type diskPrefetch struct {
+	session *Session
+	// enabled reports whether the server has a backend. It is valid between begin and end.
+	enabled bool
+	// ready is how many commands, from the next one on, need nothing more.
+	ready int
+	// singly is how many commands are prefetched one by one, because together they need too much memory.
+	singly int
+	// tooLarge reports whether the next command needs too much by itself.
+	tooLarge bool
+	lease    *shard.Lease
+	// fetches counts the fetches, because one that was given up may end after the next has begun.
+	fetches int
+	growth  growth
+}
+
+// lookahead is a loop's scratch memory for step 1.
+type lookahead struct {
+	keys  keyFinder
+	needs shard.Needs
+	// database is the one that will be selected, and grows reports whether a command may need memory.
+	database int
+	grows    bool
+}
+
+const errTooMuch resp.Error = "OOM the values that the command needs do not fit into max_memory together"
+
+// begin is called before the session's commands are dispatched.
+func (p *diskPrefetch) begin() { p.enabled = p.session.engine.hasBackend() }
+
+// end is called when the session has stopped. What was ready may be demoted before the session continues.
+func (p *diskPrefetch) end() {
+	if !p.enabled {
+		return
+	}
+	p.ready, p.tooLarge, p.growth.lastBytes = 0, false, 0
+	if s := p.session; s.pipeline.empty() || s.suspended == waitBlockedCommand { // the keys that a client waits for stay in any case
+		p.endLease()
+	}
+}
+
+func (p *diskPrefetch) endLease() {
+	p.lease.End()
+	p.lease = nil
+}
+
+// dispatch is Session.dispatch behind a prefetch.
+func (p *diskPrefetch) dispatch(args [][]byte) (*Command, outcome) {
+	s := p.session
+	e := s.engine
+	if p.growth.checkDue { // step 3 of growth.go, between two bursts
+		if !s.pipeline.empty() {
+			return nil, waitFor(waitPipeline)
+		}
+		if p.growth.bytes, p.growth.checkDue = 0, false; e.Shards.Crowded() {
+			p.ready = 0 // so that prefetch waits for room
+		}
+	}
+	if p.ready == 0 {
+		if result := p.prefetch(args); result != commandProceeds {
+			return nil, result
+		}
+	}
+	mayStore, forwarded := p.growth.estimate(e.Table, args), s.cluster.forwardedCommands()
+	if p.tooLarge {
+		c, _ := resolve(e.Table.Lookup(args[0]), args)
+		s.Refuse(c, errTooMuch)
+	} else if c, result := s.dispatch(args); result != commandDone {
+		p.growth.lastBytes = 0 // the command will be estimated again, or is a script
+		return c, result
+	}
+	if s.multi == nil && s.cluster.forwardedCommands() <= forwarded {
+		p.growth.add(e.Shards, mayStore)
+	}
+	p.passed(1)
+	return nil, commandDone
+}
+
+// covers reports whether so many commands, from the next one on, need no further prefetch.
+func (p *diskPrefetch) covers(commands int) bool { return !p.enabled || commands <= p.ready }
+
+// passed notes that so many commands are done.
+func (p *diskPrefetch) passed(commands int) {
+	p.ready, p.singly, p.tooLarge = max(p.ready-commands, 0), max(p.singly-commands, 0), false
+}
+
+// prefetch does steps 1 and 2 for the command at hand.
+func (p *diskPrefetch) prefetch(args [][]byte) outcome {
+	s := p.session
+	e, l := s.engine, &s.loop.lookahead
+	commands := 1
+	if l.database, l.grows = s.db, false; s.authenticated || e.Accounts.Free() {
+		limit := s.replies.burstLimit()
+		if p.singly > 0 {
+			limit = 1
+		}
+		commands = l.scan(s, args, limit)
+	}
+	defer l.needs.Reset()
+	crowded := l.grows && e.Shards.Crowded() && e.writeRefusal(true) == nil
+	if e.closed.load()&(closedLoading|closedBusy) != 0 || !crowded && e.Shards.InMemory(l.needs) { // the gate refuses the first
+		p.ready = commands
+		return commandProceeds
+	}
+	needs := l.needs.Clone()
+	if !s.fence() { // so that the session has one lease at a time
+		return waitFor(waitPipeline)
+	}
+	p.endLease()
+	p.fetches++
+	p.fetch(needs, crowded, commands)
+	return waitFor(waitDisk)
+}
+
+// fetch reads the values for so many commands on another goroutine, and resumes the session.
+func (p *diskPrefetch) fetch(needs shard.Needs, awaitRoom bool, commands int) {
+	s, number := p.session, p.fetches
+	set := s.engine.Shards
+	s.engine.fetches.Go(func() {
+		if awaitRoom {
+			set.AwaitRoom()
+		}
+		lease, err := set.Fetch(needs, true)
+		s.post(func() {
+			if s.suspended == waitDisk && p.fetches == number {
+				p.fetched(lease, err, commands)
+			} else {
+				lease.End()
+			}
+		})
+	})
+}
+
+func (p *diskPrefetch) fetched(lease *shard.Lease, err error, commands int) {
+	if p.lease = lease; err != nil && commands > 1 {
+		p.singly = commands
+	} else {
+		p.ready, p.tooLarge = commands, err != nil
+	}
+	p.session.resume()
+	p.end() // also if the session could not continue
+}
+
+// scan collects the needs of the command at hand and of the commands behind it, at most limit in all, and returns their number.
+func (l *lookahead) scan(s *Session, args [][]byte, limit int) (commands int) {
+	for commands = 1; l.add(s, args) && commands < limit; commands++ {
+		next, found := s.loop.requests.peek(commands - 1)
+		if !found {
+			break
+		}
+		args = next.args
+	}
+	return commands
+}
+
+// add adds the needs of a command, and reports whether the commands behind it can be prefetched with it.
+func (l *lookahead) add(s *Session, args [][]byte) (more bool) {
+	c, err := resolve(s.engine.Table.Lookup(args[0]), args)
+	if err != nil {
+		return true
+	}
+	if c.aborts && s.multi != nil {
+		l.database = s.db
+		for _, q := range s.multi.commands {
+			l.addResolved(s.engine, q.command, q.args)
+		}
+	}
+	l.addResolved(s.engine, c, args)
+	return c.Start == nil && !c.Is(Blocking) && !c.changesLimits()
+}
+
+func (l *lookahead) addResolved(e *Engine, c *Command, args [][]byte) {
+	if l.grows = l.grows || c.Is(DenyOOM) || c.Script != nil; c.fullName == "select" {
+		if number, ok := resp.ParseInt(args[1]); ok && number >= 0 && number < int64(e.config.Databases) {
+			l.database = int(number)
+		}
+	}
+	l.keys.addNeeds(&l.needs, e.Shards, c, l.database, args)
+}
+
+// A keyFinder is memory for the positions of keys.
+type keyFinder []int
+
+// addNeeds adds the keys whose values a command is going to read.
+func (k *keyFinder) addNeeds(needs *shard.Needs, set *shard.Set, c *Command, database int, args [][]byte) {
+	if c.Is(Shallow) && (c.Deep == nil || !c.Deep(args)) {
+		return
+	}
+	switch *k = (*k)[:0]; {
+	case c.simpleKey > 0:
+		*k = append(*k, c.simpleKey)
+	case c.Find != nil:
+		found, _ := c.Find(args) // the command says what is wrong
+		*k = append(*k, found...)
+	default:
+		for i := range c.Keys {
+			*k = c.Keys[i].positions(args, *k)
+		}
+	}
+	for _, at := range *k {
+		needs.Add(set, database, args[at])
+	}
+}
+
+// Fetch is shard.Set.Fetch for changes that are about to be applied, after AwaitRoom. The lease is nil if none is
+// needed. The caller holds no turn.
+func (e *Engine) Fetch(changes []Change) *shard.Lease {
+	if !e.hasBackend() {
+		return nil
+	}
+	e.Shards.AwaitRoom()
+	var needs shard.Needs
+	var keys keyFinder
+	for _, change := range changes {
+		if len(change.Args) > 0 && change.Database >= 0 && change.Database < e.config.Databases {
+			if c, err := resolve(e.Table.Lookup(change.Args[0]), change.Args); err == nil {
+				keys.addNeeds(&needs, e.Shards, c, change.Database, change.Args)
+			}
+		}
+	}
+	return e.Shards.Lease(needs)
+}

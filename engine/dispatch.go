@@ -1,0 +1,385 @@
+package engine
+
+import (
+	"strings"
+
+	"hyperkv/internal/clock"
+	"hyperkv/resp"
+	"hyperkv/shard"
+)
+
+// An outcome is what dispatch has decided about a command. A function that returns one does not suspend the session for the
+// command's sake: Session.execute does.
+type outcome uint8
+
+const (
+	// commandDone: the command is answered, queued by MULTI, in the burst, or on its way to where it runs.
+	commandDone outcome = iota
+	// commandIsScript: the command is a script that may begin, and all commands before it are answered.
+	commandIsScript
+	// commandProceeds is returned by one step of dispatch to go on with the next. dispatch itself never returns it.
+	commandProceeds
+	// commandWaits, plus a waitReason: the command has had no effect, and is dispatched again when the session resumes.
+	commandWaits
+)
+
+// waitFor is the outcome of a command that has to wait.
+func waitFor(reason waitReason) outcome { return commandWaits + outcome(reason) }
+
+// reason is why a command has to wait.
+func (o outcome) reason() waitReason { return waitReason(o - commandWaits) }
+
+// dispatch decides about one command:
+//
+//  1. A single-key command that needs no closer look joins the burst at once. That is the fast path.
+//  2. The command is resolved in the table, and its arity is checked.
+//  3. It waits while CLIENT PAUSE applies to it.
+//  4. The gate may refuse it (gate.go).
+//  5. In a cluster it is admitted to its group, redirected or forwarded (admission.go).
+//  6. MULTI queues it, or it runs.
+func (s *Session) dispatch(args [][]byte) (*Command, outcome) {
+	e := s.engine
+	c := e.Table.Lookup(args[0])
+	if s.takesFastPath(c) && s.loop.addSingleKey(s, c, args) {
+		return c, commandDone
+	}
+
+	c, err := resolve(c, args)
+	if c != nil && c.aborts {
+		copy(s.loop.execWord[:], args[0])
+	}
+	if err != nil {
+		refuseUnresolved(s, c, args, err)
+		return c, commandDone
+	}
+	if s.cluster.resumes(c) {
+		return c, s.cluster.dispatchResumed(c, args)
+	}
+	if result := s.cluster.checkLogin(c, args); result != commandProceeds {
+		return c, result
+	}
+	if e.pause.holds(s, c, args) {
+		s.flush()
+		e.pause.enlist(s)
+		return c, waitFor(waitPause)
+	}
+	if awaitsQuota(s, c) {
+		return c, waitFor(waitPipeline)
+	}
+	err = s.gate(c, args)
+	if s.tenancy.paid = false; err != nil {
+		s.Refuse(c, err)
+		return c, commandDone
+	}
+	if s.info.command.Load() != c {
+		s.info.command.Store(c)
+	}
+	if result := s.cluster.admit(c, args); result != commandProceeds {
+		s.tenancy.paid = result >= commandWaits
+		return c, result
+	}
+	if c.Is(Write) {
+		s.replies.promises = true
+	}
+	if s.multi != nil && !c.Is(Transparent) {
+		s.multi.queue(s, c, args)
+		return c, commandDone
+	}
+	result := s.run(c, args)
+	s.tenancy.paid = result >= commandWaits
+	if result == commandDone {
+		s.tracking.dispatched(c)
+	}
+	return c, result
+}
+
+// takesFastPath reports whether a command needs nothing of dispatch but its last step. c is nil for an unknown command.
+func (s *Session) takesFastPath(c *Command) bool {
+	return c != nil && c.plain && s.activeRules(c.rules.fastPath) == 0 &&
+		s.multi == nil && s.reply == replyOn && s.tracking.caching == cachingAsUsual && !s.engine.pause.any() && !s.engine.Monitors.any()
+}
+
+// isPlain reports whether the command has one key, and runs in a burst whatever its arguments are.
+func isPlain(c *Command) bool {
+	return c.simpleKey > 0 && c.Flags&(Long|Blocking|travels) == 0 && c.Start == nil
+}
+
+// addSingleKey adds a command that takes the fast path to the group of its shard, or forwards it. It reports false, and does
+// nothing, if the command has the wrong number of arguments or can do neither at once.
+func (l *Loop) addSingleKey(s *Session, c *Command, args [][]byte) bool {
+	if !fits(c, len(args)) || s.cluster != nil && c.Level != nil && l.engine.LevelOf(c, args) != 0 {
+		return false
+	}
+	key := args[c.simpleKey]
+	hash := shard.Hash(key)
+	index, here := s.cluster.shardFor(l.engine, c, key, hash)
+	if !here && !s.cluster.forwardSingleKey(c, args) {
+		return false
+	}
+	if s.info.command.Load() != c {
+		s.info.command.Store(c)
+	}
+	if !here {
+		return true
+	}
+	if l.burst.crossing.count > 0 {
+		s.flush()
+	}
+	if c.Flags&Write != 0 {
+		s.replies.promises = true
+	}
+	l.burst.add(l.burst.group(index), c, args, s.db, false).hash = hash
+	return true
+}
+
+// fits says whether a command may have n arguments, its name included.
+func fits(c *Command, n int) bool {
+	if c.Arity >= 0 {
+		return n == c.Arity
+	}
+	return n >= -c.Arity
+}
+
+// refuseUnresolved answers a command that is unknown, or has the wrong number of arguments. c is nil if it is unknown.
+func refuseUnresolved(s *Session, c *Command, args [][]byte, err error) {
+	switch {
+	case refuseHTTP(s, c, args, err):
+		return
+	case c == nil:
+		err = s.engine.explainToNode(args[0], err)
+	case c.Words && len(args) > 1: // which words there are is only told to who may use them
+		if refusal := (attempt{session: s, command: c, args: args}).checkPermission(); refusal != nil {
+			err = refusal
+		}
+	}
+	s.Refuse(c, err)
+}
+
+// Refuse answers a command that does not run.
+func (s *Session) Refuse(c *Command, err error) {
+	if s.multi != nil {
+		s.multi.failed = true
+	}
+	s.cluster.forgetScriptSlot()
+	s.cluster.forgetResumed()
+	if c != nil && c.aborts {
+		s.showExec(c, s.loop.execWord)
+	}
+	if c != nil && c.aborts && err != resp.ErrExecNoMulti {
+		// A refused EXEC ends the transaction, and the watch even without one.
+		if err != resp.ErrExecAbort && !isRedirect(err) { // clients look for REDIRECT itself
+			err = resp.ExecAborted(resp.Error(strings.TrimPrefix(err.Error(), "ERR ")))
+		}
+		s.discard()
+	}
+	l := s.loop
+	if !s.cluster.sendsBack() {
+		if c != nil {
+			l.counter.Rejected(c.id)
+		}
+		l.errors.count(err)
+	}
+	w := s.here()
+	w.Error(err)
+	s.keepHere(&w, s.takeDrop())
+}
+
+// takeDrop says whether the reply of the command at hand is unwanted.
+func (s *Session) takeDrop() bool {
+	switch s.reply {
+	case replySkipNext:
+		s.reply = replyOn
+		return true
+	case replyOff:
+		return true
+	}
+	return false
+}
+
+// run starts a command that has passed the gate, outside MULTI.
+func (s *Session) run(c *Command, args [][]byte) outcome {
+	l := s.loop
+	if c.Start == nil && c.Script == nil && !c.Is(Compiles) && c.Session != nil {
+		return l.runSessionCommand(s, c, args)
+	}
+	blocks := c.Is(Blocking) && (c.Waits == nil || c.Waits(args))
+	transfers := !blocks && c.Is(travels) && s.engine.goesFar(c, s.db, args)
+	if (c.Start != nil || c.Script != nil || c.Is(Compiles) || blocks || transfers) && !s.fence() {
+		return waitFor(waitPipeline)
+	}
+	s.show(c, args)
+	switch {
+	case c.Start != nil:
+		if !c.Start(s, c, args) {
+			return waitFor(s.suspended)
+		}
+	case c.Script != nil:
+		return commandIsScript
+	case c.Is(Compiles):
+		startCompiling(s, c, args)
+	case blocks:
+		startBlocking(s, c, args, nil)
+	case transfers:
+		startTransfer(s, c, args)
+	default:
+		l.route(s, c, args)
+	}
+	return commandDone
+}
+
+// runSessionCommand runs a command that belongs to the session or the server, behind the commands that it must follow.
+func (l *Loop) runSessionCommand(s *Session, c *Command, args [][]byte) outcome {
+	// When the slow log takes everything, its order matters. A subscriber is owed what it has published itself.
+	if !(c.Is(Immediate) && !s.isSubscriber() || c.Is(Follows) && l.nothingBefore(s)) || l.engine.Shards.SlowNanos.Load() == 0 {
+		if !s.fence() {
+			return waitFor(waitPipeline)
+		}
+		l.counter.Publish() // the command may ask what has run so far
+	}
+	l.runHere(s, c, args)
+	s.show(c, args) // SELECT is shown in the database that it has chosen
+	return commandDone
+}
+
+// nothingBefore reports whether every command of the session before the command at hand has run.
+func (l *Loop) nothingBefore(s *Session) bool {
+	return len(l.burst.touched) == 0 && l.burst.crossing.count == 0 && s.pipeline.empty() && s.cluster.forwardedCommands() == 0
+}
+
+// show shows a command to monitors, if there are any. They see a script before what it calls, which
+// is what SkipMonitor says of it in Redis.
+func (s *Session) show(c *Command, args [][]byte) {
+	if m := &s.engine.Monitors; m.any() && (!c.Is(SkipMonitor) || c.Script != nil) {
+		m.feed(s, s.db, c, args)
+	}
+}
+
+// runHere runs a session command on the loop.
+func (l *Loop) runHere(s *Session, c *Command, args [][]byte) {
+	ctx := &l.deliveries.context // bodies that publish do not keep it
+	if !c.Is(Follows) {
+		ctx = new(contextWithReply)
+	}
+	ctx.reply = s.here()
+	ctx.Engine, ctx.Session, ctx.Args, ctx.Reply, ctx.Command = s.engine, s, args, &ctx.reply, c
+	// The command may be CLIENT REPLY, which decides about its own reply, too.
+	s.muted = s.takeDrop()
+	start := l.burst.ranUntil
+	if start == 0 {
+		start = clock.TakeStamp()
+	}
+	l.burst.ranUntil = ctx.run(l.counter, &l.errors, start)
+	s.keepHere(&ctx.reply, s.muted)
+	if s.tenancy.db != s.commandDatabase() { // after SELECT or RESET
+		s.tenancy.leaveSeat()
+	}
+}
+
+// contextWithReply is a Context with what its Reply points to.
+type contextWithReply struct {
+	Context
+	reply resp.Writer
+}
+
+// run executes the body of a session command and counts it, from the given start to the end that it
+// returns.
+func (c *Context) run(counter *shard.CommandCounter, errors *errorCounts, start clock.Stamp) (end clock.Stamp) {
+	mark := len(c.Reply.Buf)
+	if err := c.Command.Session(c); err != nil {
+		c.Reply.Buf = c.Reply.Buf[:mark]
+		c.Reply.Error(err)
+		counter.Failed(c.Command.id)
+		errors.count(err)
+	}
+	end = clock.TakeStamp()
+	took := end.Since(start)
+	if !c.Session.cluster.countedElsewhere(c.Command) {
+		counter.Ran(c.Command.id, took)
+	}
+	if slow := c.Engine.Shards.SlowNanos.Load(); slow >= 0 && took >= slow {
+		c.Engine.Slowlog.add(c.Engine, c.Session, c.Command, c.Args, took)
+	}
+	if c.script == nil {
+		c.Session.measure(c.Command, c.Args, took, len(c.Reply.Buf)-mark)
+	}
+	c.Reply.Proto = c.Session.proto
+	return end
+}
+
+// body is the handler of a command that is about to run with a call. It makes room for what the
+// command may store; if there is none, the handler is one that says so.
+func (c *Command) body(call *shard.Call) shard.Handler {
+	if c.Flags&(DenyOOM|travels) != 0 && call.Set().HasQuotas() {
+		if refusal := c.refuseOverQuota(call); refusal != nil {
+			return refusal
+		}
+	}
+	switch {
+	case c.Flags&DenyOOM == 0:
+	case !call.MakeRoom():
+		return refuseOverLimit
+	case call.ReserveArgs() != nil:
+		return refuseMemory
+	case c.grownKey > 0:
+		if err := call.CheckGrowth(call.Args[c.grownKey]); err != nil {
+			return func(*shard.Call) error { return err }
+		}
+	}
+	return c.Run
+}
+
+func refuseOverLimit(*shard.Call) error { return shard.Rejected{Reply: resp.ErrOOM} }
+
+func refuseMemory(*shard.Call) error { return resp.ErrNoMemory }
+
+// crossKeysMax is up to how many keys a command over several shards joins a
+// group that runs as a whole; from there on it pays to let each shard do its part.
+const crossKeysMax = 64
+
+// route sends a command on keys to the shards that they live on.
+func (l *Loop) route(s *Session, c *Command, args [][]byte) {
+	e := l.engine
+	b, x := &l.burst, &l.crossing
+	if c.Is(Admin) {
+		l.counter.Publish() // CONFIG RESETSTAT forgets what is published
+	}
+	if c.Scope == ScopeCursor {
+		s.flush()
+		turnPage(s, c, args, s.takeDrop())
+		return
+	}
+	x.begin(e)
+	if err := x.include(e, c, args); err != nil {
+		s.Refuse(c, err)
+		return
+	}
+	only := x.only(e)
+	switch {
+	case c.Is(Long) || only < 0 && c.Merge != MergeNone && (c.Scope == ScopeAll || len(x.keys) > crossKeysMax):
+		if c.Flags&DenyOOM != 0 && !shard.Affords(args) {
+			s.Refuse(c, resp.ErrNoMemory)
+			return
+		}
+		s.flush()
+		l.cross(s, c, args, s.takeDrop())
+		return
+	case only >= 0 && b.crossing.count > 0 && len(x.keys) > 1:
+		only = -1 // its keys share a shard by chance, which is not worth a flush
+	case only >= 0 && b.crossing.count > 0, only < 0 && len(b.touched) > 0:
+		s.flush()
+	}
+	g := &b.crossing
+	if only >= 0 {
+		g = b.group(only)
+	} else {
+		copy(b.shardsOf(b.count), x.taken)
+	}
+	en := b.add(g, c, args, s.db, s.takeDrop())
+	if c.simpleKey > 0 {
+		en.hash = x.hashes[0]
+		return
+	}
+	from := len(b.keys)
+	b.keys, b.hashes = append(b.keys, x.keys...), append(b.hashes, x.hashes...)
+	en.keys, en.hashes = b.keys[from:], b.hashes[from:]
+}

@@ -1,0 +1,33 @@
+package durable
+
+import (
+	"testing"
+
+	"hyperkv/engine"
+	"hyperkv/engine/strings"
+	"hyperkv/internal/config"
+	"hyperkv/persist/journal"
+	"hyperkv/shard"
+)
+
+func TestReplayOfSetAllocatesNothing(t *testing.T) {
+	e, err := engine.New(engine.Options{Config: config.Default(), Families: []engine.Family{strings.Family}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer e.Close()
+	p := &player{engine: e, replayer: e.NewReplayer(0, len(e.Shards.Shards))}
+	key := []byte("key")
+	for e.Shards.Of(key, shard.Hash(key)) != e.Shards.Shards[0] {
+		key = append(key, '+')
+	}
+	effects := []journal.Effect{{Args: [][]byte{[]byte("SET"), key, []byte("value")}}}
+	allocations := testing.AllocsPerRun(1000, func() {
+		if err := p.Play(effects, false); err != nil {
+			t.Fatal(err)
+		}
+	})
+	if allocations != 0 {
+		t.Errorf("%v allocations for each SET", allocations)
+	}
+}

@@ -1,0 +1,43 @@
+package datatypetest
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"hyperkv/engine/internal/datatype"
+	"hyperkv/internal/testkit"
+	"hyperkv/internal/topology"
+	"hyperkv/shard/object"
+)
+
+func TestEveryLevelCanBeReached(t *testing.T) {
+	for _, id := range object.Types() {
+		if level := datatype.Of(id).Level; level > topology.Level && id != futureType {
+			t.Errorf("the type %v has level %d: raise topology.Level", id, level)
+		}
+	}
+}
+
+// A single server writes a type of any level. A cluster below that level takes it neither from its clients nor from
+// another site.
+func TestClusterRefusesTypeAboveItsLevel(t *testing.T) {
+	testkit.Slow(t)
+	single, cluster := startSites(t, startCluster)
+	single.must("TOY.SET", "toy", "1", "one") // whose arrival raises the cluster's level
+	testkit.AwaitReply(t, cluster, "1=one", "TOY.ALL", "toy")
+	single.must("FUTURE.SET", "k", "1", "one")
+
+	refusal := fmt.Sprintf("ERR feature level %d is required, and the cluster is at level %d: upgrade node", topology.Level+1, topology.Level)
+	for _, command := range [][]string{
+		{"FUTURE.SET", "k", "1", "one"},
+		{"RESTORE", "k", "0", single.must("DUMP", "k")},
+		{"EVAL", "return redis.call('FUTURE.SET', KEYS[1], 1, 'one')", "1", "k"},
+	} {
+		if got := testkit.Ask(t, cluster, command...); !strings.Contains(got, refusal) {
+			t.Errorf("%.50q: %s", command, got)
+		}
+	}
+	testkit.AwaitReply(t, cluster, refusal, "CRDT.STATUS")
+	testkit.Expect(t, cluster, "(nil)", "FUTURE.ALL", "k")
+}

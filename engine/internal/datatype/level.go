@@ -1,0 +1,79 @@
+package datatype
+
+import (
+	"slices"
+
+	"hyperkv/engine"
+	"hyperkv/internal/rdb"
+	"hyperkv/internal/topology"
+	"hyperkv/shard"
+)
+
+// While a cluster is upgraded, some followers do not know a new type, and could not apply its effects. So no value of
+// a type enters a cluster until the topology's level is the type's Level. A value has three ways in:
+//
+//  1. a write command of the type's Family,
+//  2. a Builder, for RESTORE,
+//  3. a change from another site, which the site sends again later.
+//
+// Commands declare the level, so that the engine raises it before they run; see engine.Command.Level. All three ways also ask
+// engine.Engine.CheckLevel. Logs and snapshots are not asked about, because their values were admitted when they were written.
+
+const firstLevel = topology.FirstLevel
+
+// admit returns the error for a command that needs a level which the cluster lacks. Only the commands of sessions are refused.
+func admit(c *shard.Call, level int) error {
+	if level > firstLevel && c.Client != nil {
+		if session, ok := c.Client.Session.(*engine.Session); ok {
+			return session.Engine().CheckLevel(level)
+		}
+	}
+	return nil
+}
+
+// PayloadLevel is the level that a cluster needs to hold the value of a DUMP payload. A damaged payload needs the first level.
+func PayloadLevel(payload []byte) int {
+	if len(payload) == 0 {
+		return firstLevel
+	}
+	form := rdb.Type(payload[0])
+	if t := byKind[form.Kind()]; t != nil && t.Level == firstLevel && form != rdb.TypeStream4 && form != rdb.TypeStream5 {
+		return firstLevel // without the cost of the checksum
+	}
+	p, err := rdb.OpenPayload(payload)
+	if err != nil {
+		return firstLevel
+	}
+	t := byKind[form.Kind()]
+	if form.Kind() == rdb.Module {
+		t = byModule[p.Module()]
+	}
+	switch {
+	case t == nil:
+		return firstLevel
+	case p.HasAnnex():
+		return StreamAnnexLevel
+	}
+	return t.Level
+}
+
+// gated returns a copy of the commands in which each write needs the type's Level.
+func (t *Type) gated(commands []engine.Command) []engine.Command {
+	commands = slices.Clone(commands)
+	for i := range commands {
+		command := &commands[i]
+		command.Subcommands = t.gated(command.Subcommands)
+		if run := command.Run; run != nil && command.Is(engine.Write) {
+			if command.Level == nil {
+				command.Level = engine.AtLevel(t.Level)
+			}
+			command.Run = func(c *shard.Call) error {
+				if err := admit(c, t.Level); err != nil {
+					return err
+				}
+				return run(c)
+			}
+		}
+	}
+	return commands
+}

@@ -1,0 +1,73 @@
+package engine
+
+import "hyperkv/shard"
+
+// A server runs in one or more modes: as a node of a cluster, as a replica, with a storage backend. This file has the places
+// at which a mode changes what the engine does for all clients, each as a question with a name. The caller asks that question,
+// and not which mode it is in. What a mode changes for one client is in clustersession.go, replicasession.go and diskprefetch.go.
+
+// hasBackend reports whether values may be on disk.
+func (e *Engine) hasBackend() bool { return e.Shards.Backend() != nil }
+
+// SnapshotsEnabled reports whether the server takes snapshots by snapshot_interval and its kin. The checkpoints of a storage
+// backend take their place.
+func (e *Engine) SnapshotsEnabled() bool { return e.Params.Bool("snapshot_enabled") && !e.hasBackend() }
+
+// shardsAreGroups reports whether each shard is a Raft group of its own, so that no command may span shards.
+func (e *Engine) shardsAreGroups() bool { return !e.Shards.SpansShards() }
+
+// routesByKey reports whether the key alone says where a command runs, without admission.
+func (e *Engine) routesByKey() bool { return e.cluster == nil }
+
+// logsPerShard reports whether each shard records its writes by itself, so that a flush may run shard by shard.
+func (e *Engine) logsPerShard() bool { return e.cluster == nil }
+
+// followsPrimary reports whether the server is a replica by REPLICAOF. A node of a cluster never is, whatever INFO shows.
+func (e *Engine) followsPrimary() bool {
+	r := e.Replication()
+	return r != nil && e.cluster == nil && r.State().Replica
+}
+
+// Collects reports whether Session.Collect can group commands on this server.
+func (l *Loop) Collects() bool {
+	e := l.engine
+	return e.routesByKey() && !e.foreignOnly && !e.hasBackend()
+}
+
+// GoodReplicas is how many replicas are there, and not too far behind.
+func (e *Engine) GoodReplicas() int64 {
+	if e.cluster != nil {
+		return e.fewestGoodFollowers()
+	}
+	return e.limits.replicasGood.Load()
+}
+
+// mayLoseUnits reports whether a transaction that has run may still be lost, because its leader is deposed.
+func (e *Engine) mayLoseUnits() bool { return e.cluster != nil }
+
+// propagateMessage gives a client's PUBLISH or SPUBLISH to the other nodes, or to the replicas.
+func (e *Engine) propagateMessage(from *Session, kind ChannelKind, args [][]byte) {
+	if e.cluster != nil {
+		e.cluster.Publish(kind, args[1], args[2])
+	} else {
+		e.tellReplicas(from, args)
+	}
+}
+
+// broadcastsEvents reports whether subscribers on other nodes receive this server's keyspace events.
+func (e *Engine) broadcastsEvents() bool { return e.cluster != nil && e.showsWholeCluster() }
+
+// publishEvent publishes a keyspace event of a shard, whose turn is held. The arguments are borrowed. In a cluster the event
+// waits until the group has committed the change.
+func (e *Engine) publishEvent(s *shard.Shard, channel, message []byte) {
+	if e.cluster == nil {
+		e.promise(channel, message)
+		return
+	}
+	event := cloneArgs([][]byte{channel, message})
+	e.cluster.WhenTaken(s, func() {
+		if e.Publish(PlainChannel, event[0], event[1]); e.showsWholeCluster() {
+			e.cluster.Publish(PlainChannel, event[0], event[1])
+		}
+	})
+}

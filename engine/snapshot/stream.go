@@ -1,0 +1,82 @@
+package snapshot
+
+import (
+	"errors"
+	"io"
+
+	"hyperkv/internal/longcopy"
+)
+
+// A StreamingSink takes the block of a huge string in parts, so that the string is not in memory a second time.
+type StreamingSink interface {
+	Sink
+	// Open begins a block of one key and so many bytes. Until the block is closed, the shard's goroutine gives the sink nothing
+	// else. A block is closed early only if the snapshot fails.
+	Open(shard, bytes int) io.WriteCloser
+}
+
+var errStreamCut = errors.New("the snapshot has ended in the middle of a string")
+
+// An outlet passes the blocks of one shard to the sink. Owned by the goroutine of taker.run.
+type outlet struct {
+	sink  Sink
+	shard int
+
+	open    io.WriteCloser // the block that is being streamed, nil if there is none
+	missing int            // bytes of that block
+	// deferred are the blocks that wait until the open block is complete.
+	deferred      []Block
+	deferredBytes int
+}
+
+func (o *outlet) write(b Block) error {
+	if o.open == nil {
+		return o.sink.Write(o.shard, b)
+	}
+	if o.deferredBytes += len(b.Bytes); o.deferredBytes > behindBytesMax && len(o.deferred) > 0 {
+		return ErrTooFar
+	}
+	b.Bytes = longcopy.Clone(b.Bytes) // its memory is used again
+	o.deferred = append(o.deferred, b)
+	return nil
+}
+
+// streams reports whether the parts of a value go to stream, and not to taker.gather.
+func (o *outlet) streams(t *taker, l *large) bool {
+	_, can := o.sink.(StreamingSink)
+	return can && l.text != nil && l.text.Len() >= longcopy.HugeBytes && !t.o.Compress
+}
+
+// stream writes the next part of a string.
+func (o *outlet) stream(t *taker, p part) error {
+	if len(p.bytes) == 0 {
+		return nil
+	}
+	if o.open == nil {
+		head := t.textHead(p.of)
+		o.missing = len(head) + p.of.text.Len()
+		o.open = o.sink.(StreamingSink).Open(o.shard, o.missing)
+		p.bytes = append(head, p.bytes...)
+	}
+	if _, err := o.open.Write(p.bytes); err != nil {
+		return err
+	}
+	if o.missing -= len(p.bytes); o.missing > 0 {
+		return nil
+	}
+	err, deferred := o.open.Close(), o.deferred
+	o.open, o.deferred, o.deferredBytes = nil, nil, 0
+	for i := 0; i < len(deferred) && err == nil; i++ {
+		err = o.write(deferred[i])
+	}
+	return err
+}
+
+// abandon closes a block that is still open, which is an error.
+func (o *outlet) abandon() error {
+	if o.open == nil {
+		return nil
+	}
+	_ = o.open.Close() // the snapshot fails anyway
+	return errStreamCut
+}

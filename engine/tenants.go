@@ -1,0 +1,217 @@
+package engine
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"sync"
+	"sync/atomic"
+
+	"hyperkv/engine/users"
+	"hyperkv/internal/config"
+	"hyperkv/resp"
+	"hyperkv/shard"
+)
+
+// A tenant is a user or a database that has a limit. Users get limits by ACL rules, and databases by the setting database_limits.
+//
+//	memory                a shard.Quota on the database, or on the databases that the user is confined to
+//	connections           of a user: counted at the login. Of a database: a seat, taken by the first command on its keys
+//	commands per second   a rateLimiter, asked by the gate (tenantgate.go)
+//
+// Safe for concurrent use.
+type tenant struct {
+	account  *users.Account // nil for a database
+	database int
+
+	terms atomic.Pointer[tenantTerms]
+	rate  rateLimiter
+	seats atomic.Int64 // connections that use the database
+
+	memory             shard.QuotaCounts
+	connectionsRefused atomic.Uint64
+}
+
+// tenantTerms are a tenant's limits, with what follows from them. Immutable.
+type tenantTerms struct {
+	config.TenantLimits
+	quota *shard.Quota // nil without a limit on memory
+	// databases hold the tenant's keys. There are none for a user who is not confined.
+	databases               []int
+	errRate, errConnections error
+}
+
+// tenantTable is all tenants of a moment. Immutable.
+type tenantTable struct {
+	users     map[*users.Account]*tenant
+	databases map[int]*tenant
+}
+
+// tenants keeps the table. Safe for concurrent use.
+type tenants struct {
+	table atomic.Pointer[tenantTable] // nil while there is no tenant
+	mu    sync.Mutex                  // held by whoever replaces the table
+}
+
+var errQuotaWithBackend = errors.New("maxmemory= of a tenant cannot be used with a storage_backend, which moves values between memory and disk")
+
+// hasQuotaSupport goes by the configuration, since the backend is attached after the engine is built.
+func (e *Engine) hasQuotaSupport() bool { return e.config.StorageBackend == "memory" }
+
+// followTenants makes the tenants of the configuration, and follows database_limits.
+func (e *Engine) followTenants() error {
+	e.Params.OnChange("database_limits", e.setDatabaseLimits)
+	if err := e.setDatabaseLimits(e.Params.String("database_limits")); err != nil {
+		return fmt.Errorf("database_limits: %w", err)
+	}
+	e.reviewUsers(e.Accounts.accounts()...)
+	return nil
+}
+
+func (e *Engine) setDatabaseLimits(text string) error {
+	all, err := config.ParseDatabaseLimits(text)
+	if err != nil {
+		return err
+	}
+	for number, limits := range all {
+		if number >= e.config.Databases {
+			return fmt.Errorf("there is no database %d: the setting databases is %d", number, e.config.Databases)
+		}
+		if limits.MemoryBytes > 0 && !e.hasQuotaSupport() {
+			return errQuotaWithBackend
+		}
+	}
+	e.tenants.mu.Lock()
+	defer e.tenants.mu.Unlock()
+	old := e.tenants.current()
+	next := &tenantTable{users: old.users, databases: map[int]*tenant{}}
+	for number, limits := range all {
+		t := old.databases[number]
+		if t == nil {
+			t = e.newTenant(nil, number)
+		}
+		e.setTerms(t, limits, []int{number})
+		next.databases[number] = t
+	}
+	e.publishTenants(next)
+	return nil
+}
+
+// reviewUsers makes the tenants agree with users who may have changed, or are deleted.
+func (e *Engine) reviewUsers(accounts ...*users.Account) {
+	if e.Shards == nil { // followTenants will come
+		return
+	}
+	e.tenants.mu.Lock()
+	defer e.tenants.mu.Unlock()
+	old := e.tenants.current()
+	var next *tenantTable
+	for _, account := range accounts {
+		u, t := account.User(), old.users[account]
+		limited := u.Limits() != users.Limits{}
+		if t == nil && !limited {
+			continue
+		}
+		if next == nil {
+			next = &tenantTable{users: map[*users.Account]*tenant{}, databases: old.databases}
+			maps.Copy(next.users, old.users)
+		}
+		if !limited {
+			delete(next.users, account)
+			continue
+		}
+		if t == nil {
+			t = e.newTenant(account, noDatabase)
+		}
+		databases, _ := u.Databases()
+		e.setTerms(t, u.Limits(), slices.DeleteFunc(databases, func(number int) bool { return number >= e.config.Databases }))
+		next.users[account] = t
+	}
+	if next != nil {
+		e.publishTenants(next)
+	}
+}
+
+// current returns the table, which is empty if there is no tenant.
+func (ts *tenants) current() *tenantTable {
+	if table := ts.table.Load(); table != nil {
+		return table
+	}
+	return &noTenants
+}
+
+var noTenants tenantTable
+
+func (e *Engine) newTenant(account *users.Account, database int) *tenant {
+	t := &tenant{account: account, database: database}
+	t.rate.stripes = make([]rateStripe, LoopCount(e.config))
+	return t
+}
+
+// setTerms gives a tenant other limits. The lock of the tenants is held.
+func (e *Engine) setTerms(t *tenant, limits config.TenantLimits, databases []int) {
+	who := "database " + strconv.Itoa(t.database)
+	if t.account != nil {
+		who = "user " + t.account.Name()
+	}
+	terms := &tenantTerms{
+		TenantLimits: limits, databases: databases,
+		errRate:        resp.Error(fmt.Sprintf("RATELIMIT %s is limited to %d commands per second", who, limits.CommandsPerSecond)),
+		errConnections: resp.Error(fmt.Sprintf("ERR max number of clients reached for %s", who)),
+	}
+	switch old := t.terms.Load(); {
+	case limits.MemoryBytes == 0 || !e.hasQuotaSupport():
+	case old != nil && old.MemoryBytes == limits.MemoryBytes && slices.Equal(old.databases, databases):
+		terms.quota = old.quota
+	default:
+		terms.quota = &shard.Quota{
+			Databases: databases, Bytes: limits.MemoryBytes, Counts: &t.memory,
+			Refusal:  resp.Error("OOM command not allowed when used memory > 'maxmemory' of " + who + "."),
+			Oversize: resp.Error("OOM this command alone needs more memory than 'maxmemory' of " + who + "."),
+		}
+	}
+	t.terms.Store(terms)
+	t.rate.setRate(limits.CommandsPerSecond)
+}
+
+// publishTenants puts a table into force. The lock of the tenants is held.
+func (e *Engine) publishTenants(table *tenantTable) {
+	var quotas []*shard.Quota
+	for t := range table.all {
+		if q := t.terms.Load().quota; q != nil {
+			quotas = append(quotas, q)
+		}
+	}
+	e.Shards.SetQuotas(quotas)
+	if len(table.users)+len(table.databases) == 0 {
+		table = nil
+	}
+	e.tenants.table.Store(table)
+}
+
+// all yields the tenants in any order.
+func (table *tenantTable) all(yield func(*tenant) bool) {
+	for _, t := range table.databases {
+		if !yield(t) {
+			return
+		}
+	}
+	for _, t := range table.users {
+		if !yield(t) {
+			return
+		}
+	}
+}
+
+// checkUser refuses a user whose rules cannot act on this server. by is the client who changes the user, nil at the start.
+func (e *Engine) checkUser(u *users.User, by *Session) error {
+	if u.Limits().MemoryBytes > 0 && !e.hasQuotaSupport() {
+		return fmt.Errorf("user %s: %w", u.Name(), errQuotaWithBackend)
+	}
+	if by == nil {
+		return nil
+	}
+	return e.CheckLevel(UserLevel(u))
+}

@@ -1,0 +1,281 @@
+package engine
+
+import (
+	"bytes"
+	"cmp"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+
+	"hyperkv/resp"
+	"hyperkv/shard"
+)
+
+// A trackingClient is a session's part in CLIENT TRACKING: its options, and the invalidations on their way to it. tracking.go
+// has the server's part. Owned by the session's loop, but for mode and invalidate.
+type trackingClient struct {
+	session *Session
+	// mode is nil while tracking is off.
+	mode    atomic.Pointer[trackingMode]
+	caching caching
+}
+
+// TrackingOptions are those of CLIENT TRACKING.
+type TrackingOptions struct {
+	Redirect                         int64 // the client that is told instead, 0 for none
+	Broadcast, OptIn, OptOut, NoLoop bool
+	Prefixes                         [][]byte // of a Broadcast
+}
+
+// trackingMode is what a session has chosen. Immutable, but for what is atomic.
+type trackingMode struct {
+	TrackingOptions
+	broken  atomic.Bool // the client of Redirect is gone
+	pending *pendingInvalidations
+}
+
+// tracks says whether what the client reads is noted, unless CLIENT CACHING says otherwise.
+func (m *trackingMode) tracks() bool { return !m.Broadcast && !m.OptIn }
+
+// pendingInvalidations are those that a client's loop has not sent yet. Safe for concurrent use.
+type pendingInvalidations struct {
+	mu    sync.Mutex
+	list  []invalidation
+	bytes int
+}
+
+// An invalidation says that a key has changed, or everything if there is none.
+type invalidation struct {
+	key    []byte
+	by     *shard.Client // who has changed it, if a client has
+	asked  bool          // for all keys with the prefix, not for what was read
+	prefix string
+	// database is that of the key, if asked is set.
+	database int
+	// behind is the blocked command of the client itself that has changed the key.
+	behind *blocking
+}
+
+const (
+	// invalidationBytesMax is how much may be pending for a client. A client for which there is more is told
+	// that everything has changed.
+	invalidationBytesMax = 16 << 20
+	// invalidationRoom is what a pending invalidation occupies besides its key.
+	invalidationRoom = 80
+	// invalidateChannel is where a client that speaks RESP2 receives invalidations.
+	invalidateChannel = "__redis__:invalidate"
+)
+
+// Track begins to tell the session of changes, or changes how.
+func (s *Session) Track(o TrackingOptions) {
+	t := &s.tracking
+	m := &trackingMode{TrackingOptions: o, pending: new(pendingInvalidations)}
+	if old := t.mode.Load(); old != nil {
+		m.pending = old.pending
+	}
+	t.mode.Store(m)
+	t.caching, s.client.Tracks = cachingAsUsual, m.tracks()
+	s.setFlag(flagTracking, true)
+	s.engine.tracking.add(s, m)
+	s.memory.occupy(roomTracking, 2*argsRoom(m.Prefixes)) // the session has them, and so has the engine
+}
+
+// Untrack ends it.
+func (s *Session) Untrack() {
+	if s.tracking.mode.Swap(nil) == nil {
+		return
+	}
+	s.tracking.caching, s.client.Tracks = cachingAsUsual, false
+	s.setFlag(flagTracking, false)
+	s.engine.tracking.remove(s)
+	s.memory.occupy(roomTracking, 0)
+}
+
+// Tracking is how the session is told of changes, nil if it is not. broken says that the client
+// is gone that is to be told instead.
+func (s *Session) Tracking() (o *TrackingOptions, broken bool) {
+	m := s.tracking.mode.Load()
+	if m == nil {
+		return nil, false
+	}
+	return &m.TrackingOptions, m.broken.Load()
+}
+
+func (t *trackingClient) on() bool { return t.mode.Load() != nil }
+
+// caching says for which command CLIENT CACHING holds.
+type caching uint8
+
+const (
+	cachingAsUsual caching = iota // for none
+	cachingNext                   // for the next command, or the next transaction
+	cachingNow                    // for the command that has suspended the session
+)
+
+// Cache says whether the client keeps what the next command reads, or the next transaction, whatever
+// holds for others (CLIENT CACHING).
+func (s *Session) Cache(yes bool) { s.tracking.caching, s.client.Tracks = cachingNext, yes }
+
+// Caching is what Cache was told, if that is about the command at hand.
+func (s *Session) Caching() (yes, given bool) {
+	return s.client.Tracks, s.tracking.caching != cachingAsUsual
+}
+
+// dispatched ends CLIENT CACHING with the command that it was meant for.
+func (t *trackingClient) dispatched(c *Command) {
+	switch s := t.session; {
+	case t.caching != cachingNext, c.parent != nil && c.parent.fullName == "client":
+	case s.suspended != notSuspended: // the command is still under way, with the session's state
+		t.caching = cachingNow
+	case s.multi == nil:
+		s.flush()
+		t.endCaching()
+	}
+}
+
+// resumed ends CLIENT CACHING if its command had suspended the session.
+func (t *trackingClient) resumed() {
+	if t.caching == cachingNow {
+		t.endCaching()
+	}
+}
+
+// repeatCommand keeps CLIENT CACHING for a command that will be dispatched again.
+func (t *trackingClient) repeatCommand() {
+	if t.caching == cachingNow {
+		t.caching = cachingNext
+	}
+}
+
+func (t *trackingClient) endCaching() {
+	t.caching = cachingAsUsual
+	if m := t.mode.Load(); m != nil {
+		t.session.client.Tracks = m.tracks()
+	}
+}
+
+// invalidate queues invalidations for the client, but with NOLOOP not those that it has caused itself. It is called under
+// the turn of the change, on any goroutine. The loop finds all of the list or nothing, so that keys with one prefix come in
+// one message.
+func (t *trackingClient) invalidate(list ...invalidation) {
+	s, m := t.session, t.mode.Load()
+	if m == nil {
+		return
+	}
+	p, first, account := m.pending, false, s.info.account.Load()
+	p.mu.Lock()
+	for _, i := range list {
+		if i.key != nil && i.asked != m.Broadcast || m.NoLoop && i.by != nil && i.by.ID == s.info.id {
+			continue
+		}
+		if i.asked && account != nil && !account.User().MayUseDatabase(i.database) { // the name of the key would leak
+			continue
+		}
+		i.asked = m.Broadcast
+		if i.by == &s.client { // it runs a command of the session, which has nothing else to do meanwhile
+			i.behind = s.blocked
+		}
+		first = first || len(p.list) == 0
+		if p.bytes += invalidationRoom + len(i.key); p.bytes > invalidationBytesMax {
+			clear(p.list)
+			p.list, p.bytes = p.list[:0], 0
+			i.key = nil
+		}
+		p.list = append(p.list, i)
+	}
+	p.mu.Unlock()
+	if first {
+		s.post(func() { t.send(p) })
+	}
+}
+
+func (p *pendingInvalidations) take() []invalidation {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	list := p.list
+	p.list, p.bytes = nil, 0
+	return list
+}
+
+// flush sends the pending invalidations now, ahead of the next replies.
+func (t *trackingClient) flush() {
+	if m := t.mode.Load(); m != nil {
+		t.send(m.pending)
+	}
+}
+
+// send sends pending invalidations to the client, or to the client that it redirects them to.
+func (t *trackingClient) send(p *pendingInvalidations) {
+	s, list, m := t.session, p.take(), t.mode.Load()
+	if len(list) == 0 || m == nil || s.closed {
+		return
+	}
+	if m.Redirect == 0 {
+		if s.proto == 3 {
+			t.write(list)
+		}
+		return
+	}
+	if other := s.engine.Client(m.Redirect); other != nil {
+		other.post(func() { other.tracking.write(list) })
+		return
+	}
+	m.broken.Store(true)
+	if s.proto == 3 {
+		w := resp.Writer{Proto: 3}
+		w.Push(2)
+		w.BulkString("tracking-redir-broken")
+		w.Int(m.Redirect)
+		s.replies.push(w.Buf, false)
+	}
+}
+
+// write sends the client a message for each key that somebody has read, and one for all keys with
+// the same prefix. On the loop.
+func (t *trackingClient) write(list []invalidation) {
+	s := t.session
+	if s.closed || s.proto != 3 && !s.isSubscriber() {
+		return
+	}
+	if list[0].asked {
+		slices.SortStableFunc(list, func(a, b invalidation) int {
+			return cmp.Or(strings.Compare(a.prefix, b.prefix), bytes.Compare(a.key, b.key))
+		})
+	}
+	w := resp.Writer{Proto: s.proto}
+	var keys [][]byte
+	behind := false
+	for i, one := range list {
+		behind = behind || one.behind != nil && one.behind == s.blocked
+		if n := len(keys); n == 0 || !bytes.Equal(keys[n-1], one.key) {
+			keys = append(keys, one.key)
+		}
+		if one.asked && one.key != nil && i+1 < len(list) && list[i+1].asked && list[i+1].prefix == one.prefix {
+			continue
+		}
+		if s.proto == 3 {
+			w.Push(2)
+			w.BulkString("invalidate")
+		} else {
+			w.Array(3)
+			w.BulkString("message")
+			w.BulkString(invalidateChannel)
+		}
+		if one.key == nil {
+			w.Null()
+		} else {
+			w.Array(len(keys))
+			for _, key := range keys {
+				w.Bulk(key)
+			}
+		}
+		keys = keys[:0]
+	}
+	if behind {
+		s.replies.promises = true
+		s.pipeline.ready(w.Buf)
+		return
+	}
+	s.replies.push(w.Buf, true)
+}

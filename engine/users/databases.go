@@ -1,0 +1,109 @@
+package users
+
+import (
+	"errors"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+const errDatabaseRange RuleError = "The provided database ID is out of range"
+
+// A Database is one that a command uses.
+type Database struct {
+	Number int
+	// At is the argument that names the database, 0 for the selected database.
+	At int
+}
+
+// setDatabases reads the list of a db= rule, which replaces the selector's earlier list.
+func (s *selector) setDatabases(list string) error {
+	var numbers []int
+	for word := range strings.SplitSeq(list, ",") {
+		number, err := strconv.ParseInt(word, 10, 32)
+		switch {
+		case errors.Is(err, strconv.ErrSyntax):
+			return errSyntax
+		case err != nil || number < 0:
+			return errDatabaseRange
+		}
+		numbers = append(numbers, int(number))
+	}
+	slices.Sort(numbers)
+	s.confined, s.databases = true, slices.Compact(numbers)
+	return nil
+}
+
+// refusesDatabase reports whether the request uses a database that the selector does not allow, and which argument names it.
+func (s *selector) refusesDatabase(q *Request) (at int, refuses bool) {
+	if !s.confined {
+		return 0, false
+	}
+	for _, database := range q.Databases {
+		if _, allowed := slices.BinarySearch(s.databases, database.Number); !allowed {
+			return database.At, true
+		}
+	}
+	return 0, q.EveryDatabase
+}
+
+// describeDatabases is the selector's databases as ACL GETUSER shows them.
+func (s *selector) describeDatabases() string {
+	if !s.confined {
+		return "alldbs"
+	}
+	if len(s.databases) == 0 {
+		return ""
+	}
+	numbers := make([]string, len(s.databases))
+	for i, number := range s.databases {
+		numbers[i] = strconv.Itoa(number)
+	}
+	return "db=" + strings.Join(numbers, ",")
+}
+
+// databaseRules leaves alldbs out, so that Redis can read the line of a user who has no database rules.
+func (s *selector) databaseRules() []string {
+	switch {
+	case !s.confined:
+		return nil
+	case len(s.databases) == 0:
+		return []string{"resetdbs"}
+	}
+	return []string{s.describeDatabases()}
+}
+
+// HasDatabaseRules reports whether a selector of the user is confined to some databases.
+func (u *User) HasDatabaseRules() bool {
+	return slices.ContainsFunc(u.selectors, func(s *selector) bool { return s.confined })
+}
+
+// MayUseDatabase reports whether a selector of the user allows a database.
+func (u *User) MayUseDatabase(number int) bool {
+	return slices.ContainsFunc(u.selectors, func(s *selector) bool {
+		_, listed := slices.BinarySearch(s.databases, number)
+		return listed || !s.confined
+	})
+}
+
+// Databases returns the databases that the user's selectors allow, in ascending order. confined is false if a selector allows
+// all databases.
+func (u *User) Databases() (numbers []int, confined bool) {
+	for _, s := range u.selectors {
+		if !s.confined {
+			return nil, false
+		}
+		numbers = append(numbers, s.databases...)
+	}
+	slices.Sort(numbers)
+	return slices.Compact(numbers), true
+}
+
+// SelectorDatabases describes the databases of each selector, in the order of Selectors.
+func (u *User) SelectorDatabases() []string {
+	all := make([]string, len(u.selectors))
+	for i, s := range u.selectors {
+		all[i] = s.describeDatabases()
+	}
+	return all
+}

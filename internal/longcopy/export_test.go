@@ -1,0 +1,4 @@
+package longcopy
+
+// CountYields returns how often f yields.
+var CountYields = countYields

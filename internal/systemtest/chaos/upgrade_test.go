@@ -1,0 +1,235 @@
+//go:build linux
+
+package chaos
+
+import (
+	"cmp"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"hyperkv/internal/testkit"
+	"hyperkv/internal/topology"
+)
+
+// releasedSetup is three nodes of the last release.
+func releasedSetup(t *testing.T) setup {
+	return setup{nodes: 3, replicas: 3, fsync: "everysec", program: releasedPath(t)}
+}
+
+func releasedPath(t *testing.T) string {
+	if *released != "" {
+		return *released
+	}
+	return testkit.ReleasedBinary(t)
+}
+
+// use has the node run another hyperkv from its next start on.
+func (n *node) use(program string) { n.words[slices.Index(n.words, "serve")-1] = program }
+
+// roll restarts a member with another hyperkv, as the manual says, and waits until all members have its new card.
+func (c *cluster) roll(n *node, program string, level int) {
+	c.t.Helper()
+	c.events.Print("roll ", n, " to ", program)
+	n.use(program)
+	n.terminate()
+	c.await(n.name+" to stop", n.server.ended)
+	c.awaitCard(n, level)
+}
+
+func (c *cluster) awaitCard(n *node, level int) {
+	c.t.Helper()
+	c.await(n.name+" to be back", func() bool {
+		return c.supervise() && !slices.ContainsFunc(c.members, func(member *node) bool {
+			s := member.status()
+			if s == nil || s.CaughtUp() != nil {
+				return true
+			}
+			card, err := s.Topology.Find(n.name)
+			return err != nil || card.Level != level
+		})
+	})
+}
+
+// expectLevel fails the test unless every member sees the cluster at a level.
+func (c *cluster) expectLevel(level int) {
+	c.t.Helper()
+	c.settle()
+	for _, n := range c.members {
+		var s *topology.Status
+		c.await("a status", func() bool { s = n.status(); return s != nil })
+		if s.Topology.Level != level {
+			c.t.Fatalf("node %v sees level %d, want %d", n, s.Topology.Level, level)
+		}
+	}
+}
+
+// In each direction one node is stopped in order, one is killed and comes back with the other version, and another node is killed
+// while the versions differ. The ballast of the run makes each version write snapshots that the other one loads.
+func TestRollingUpgradeAndBackUnderWrites(t *testing.T) {
+	t.Parallel()
+	s := releasedSetup(t)
+	r := startRun(t, s, cmp.Or(*firstSeed, rand.Uint64N(1e9)))
+	rollAll := func(program string, level int) {
+		nodes := r.others()
+		r.rand.Shuffle(len(nodes), func(i, j int) { nodes[i], nodes[j] = nodes[j], nodes[i] })
+		r.roll(nodes[0], program, level)
+		r.awaitWrites()
+
+		nodes[1].use(program)
+		r.killAll(nodes[1])
+		r.awaitWrites() // by a majority of one node of each version
+		r.awaitCard(nodes[1], level)
+
+		r.killAll(pick(r.rand, nodes[0], nodes[2]))
+		r.restore()
+		r.awaitCard(nodes[0], level)
+
+		r.roll(nodes[2], program, level)
+		r.awaitWrites()
+		r.expectLevel(topology.FirstLevel)
+	}
+	rollAll(serverPath(t), topology.Level)
+	rollAll(s.program, topology.FirstLevel)
+	r.finish()
+	for _, n := range r.members {
+		if strings.Contains(n.log(), "cannot follow the cluster") {
+			t.Errorf("node %v has not understood a shared setting or user", n)
+		}
+	}
+}
+
+// dial connects to a node, which forwards the commands of the connection.
+func (n *node) dial() *testkit.Conn { return testkit.ConnectTo(n.t, "tcp", n.address()) }
+
+func TestMixedVersionsKeepTheEpoch(t *testing.T) {
+	t.Parallel()
+	s := releasedSetup(t)
+	c := startCluster(t, s)
+	a, b, old := c.members[0], c.members[1], c.members[2]
+	a.words = append(a.words, "--availability-zone", "east", "--cluster-announce-client-port", "1234")
+	c.roll(a, serverPath(t), topology.Level)
+	c.roll(b, serverPath(t), topology.Level)
+
+	// The old node leads the meta group, and encodes the topology anew with a change of its own. If that dropped a field of a
+	// card, the card's node would put the field back, at every tick.
+	c.await("a transfer", func() bool { return c.tell(old, "CLUSTER", "TRANSFER", old.name, "meta") == nil })
+	epoch := c.settle().Topology.Epoch
+	testkit.Must(t, old.dial(), "CONFIG", "SET", "slowlog-max-len", "77")
+	time.Sleep(time.Second) // five ticks, in which nothing is to happen
+	if now := c.settle().Topology.Epoch; now != epoch+1 {
+		t.Errorf("one change has taken the epoch from %d to %d", epoch, now)
+	}
+
+	c.leadAll(a)
+	expectOldFollowerAgrees(c, a, old)
+	expectRefusals(t, b.dial(), "upgrade node "+old.name+" first")
+	expectNewCommandsRefusedInRules(t, b.dial(), old.dial())
+	if got := testkit.Ask(t, old.dial(), "XADD", "s", "IDMP", "p", "1", "*", "f", "v"); !strings.Contains(got, "upgrade node "+old.name) {
+		t.Errorf("forwarded by the old node: %s", got)
+	}
+	c.expectLevel(topology.FirstLevel)
+
+	// The first new feature ends the time in which a node can go back. Node b forwards the command.
+	c.roll(old, serverPath(t), topology.Level)
+	c.expectLevel(topology.FirstLevel)
+	conn := b.dial()
+	id := testkit.Must(t, conn, "XADD", "s", "IDMP", "p", "1", "*", "f", "v").Text()
+	if again := testkit.Must(t, conn, "XADD", "s", "IDMP", "p", "1", "*", "f", "v").Text(); again != id {
+		t.Errorf("the retry has added %s beside %s", again, id)
+	}
+	c.expectLevel(topology.SecondLevel)
+	c.killAll(old)
+	old.use(s.program)
+	old.start()
+	old.mayEnd = true
+	c.await("the old version to give up", old.server.ended)
+	if !strings.Contains(old.log(), "the cluster is at feature level 2") {
+		t.Errorf("the old version does not say why it has ended:\n%s", old.log())
+	}
+}
+
+// expectOldFollowerAgrees has a new leader run the newer commands that need no higher level, and compares the old follower's data.
+func expectOldFollowerAgrees(c *cluster, leader, old *node) {
+	t, conn := c.t, leader.dial()
+	for line := range strings.Lines(`HSETEX {k}h NX FIELDS 2 a 1 b 2 PX 100000000
+		HSETEX {k}h XX FIELDS 2 c 3 d 4
+		HSETEX {k}h FIELDS 1 e 5 KEEPTTL FNX
+		HSETEX {k}h FIELDS 1 d 0 PXAT 1
+		HEXPIRE {k}h 100000 FIELDS 1 c NX
+		HPEXPIREAT {k}h 9000000000000000000 FIELDS 1 e
+		HGETEX {k}h FIELDS 1 a PERSIST
+		ZADD {k}z 1 a 2 b
+		ZUNIONSTORE {k}u 2 {k}z {k}z AGGREGATE COUNT
+		XADD {k}s 1-1 f v
+		XADD {k}s 2-1 f v
+		XGROUP CREATE {k}s g 0 ENTRIESREAD 9
+		XREADGROUP GROUP g one COUNT 1 STREAMS {k}s >
+		XREADGROUP GROUP g two CLAIM 0 STREAMS {k}s >
+		SET foo 1
+		CLUSTER FLUSHSLOT 12182
+		SET doomed 1
+		BULKDEL MATCH doom*
+		CONFIG SET notify-keyspace-events KEA maxmemory-policy allkeys-lfu
+		ACL SETUSER app on nopass ~app:* +@all -flushall`) {
+		testkit.Must(t, conn, strings.Fields(line)...)
+	}
+	c.await("BULKDEL", func() bool { return testkit.Must(t, conn, "EXISTS", "doomed").Int == 0 })
+	follower := old.dial()
+	testkit.Must(t, follower, "READONLY")
+	for line := range strings.Lines(`HMGET {k}h a b c d e
+		HPEXPIRETIME {k}h FIELDS 5 a b c d e
+		ZRANGE {k}u 0 -1 WITHSCORES
+		XPENDING {k}s g
+		XINFO GROUPS {k}s
+		EXISTS foo
+		EXISTS doomed
+		CONFIG GET notify-keyspace-events
+		ACL USERS`) {
+		read := strings.Fields(line)
+		want := testkit.Ask(t, conn, read...)
+		var got string
+		testkit.Eventually(t, testkit.Last(func() string { return line + got + "\nat the old node, and at the leader\n" + want }), func() bool {
+			got = testkit.Ask(t, follower, read...)
+			return got == want
+		})
+	}
+}
+
+// expectRefusals sends what needs the second level in each way that a command can take.
+func expectRefusals(t *testing.T, conn *testkit.Conn, refusal string) {
+	f := func(command ...string) {
+		t.Helper()
+		if got := testkit.Ask(t, conn, command...); !strings.Contains(got, refusal) {
+			t.Errorf("%q: %s", command, got)
+		}
+	}
+	f("XADD", "{k}s", "IDMPAUTO", "p", "*", "f", "v")
+	f("XNACK", "{k}s", "g", "FAIL", "IDS", "1", "1-1")
+	f("EVAL", "return redis.call('XCFGSET', KEYS[1], 'IDMP-MAXSIZE', 5)", "1", "{k}s")
+	f("ACL", "SETUSER", "app", "db=1")
+	f("CONFIG", "SET", "maxmemory-policy", "allkeys-lrm")
+	testkit.Must(t, conn, "MULTI")
+	testkit.Must(t, conn, "SET", "{k}unset", "1")
+	testkit.Must(t, conn, "XCFGSET", "{k}s", "IDMP-MAXSIZE", "5")
+	f("EXEC")
+	testkit.Expect(t, conn, "(nil)", "GET", "{k}unset")
+}
+
+// expectNewCommandsRefusedInRules tries an ACL rule for each command that the old node lacks, and therefore could not read.
+func expectNewCommandsRefusedInRules(t *testing.T, upgraded, old *testkit.Conn) {
+	released := map[string]bool{}
+	for _, name := range testkit.Must(t, old, "COMMAND", "LIST").Elems {
+		released[name.Text()] = true
+	}
+	for _, name := range testkit.Must(t, upgraded, "COMMAND", "LIST").Elems {
+		if released[name.Text()] {
+			continue
+		}
+		if got := testkit.Ask(t, upgraded, "ACL", "SETUSER", "probe", "-"+name.Text()); !strings.Contains(got, "feature level") {
+			t.Errorf("a rule about %s: %s", name.Text(), got)
+		}
+	}
+}

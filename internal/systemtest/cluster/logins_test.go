@@ -1,0 +1,110 @@
+package cluster
+
+import (
+	"fmt"
+	"io"
+	"net/http"
+	"strings"
+	"syscall"
+	"testing"
+
+	"hyperkv/internal/testkit"
+	"hyperkv/internal/topology"
+)
+
+// consoleLogin tries to log in to the console of a node as the default user.
+func (s story) consoleLogin(node int, password string) (status int, text string) {
+	s.Helper()
+	s.page(node, "/livez")
+	origin := fmt.Sprintf("http://%s:%d", s.Host(node), testkit.NodePort+1)
+	request, _ := http.NewRequest(http.MethodPost, origin+"/console/login", strings.NewReader(`{"password":"`+password+`"}`))
+	request.Header, request.Close = http.Header{"Origin": {origin}, "Content-Type": {"application/json"}}, true
+	r, err := new(http.Transport).RoundTrip(request)
+	if err != nil {
+		s.Fatal(err)
+	}
+	defer r.Body.Close()
+	body, _ := io.ReadAll(r.Body)
+	return r.StatusCode, string(body)
+}
+
+// The first node is stopped while the second one starts, so that the second cannot know the cluster's password.
+func TestJoiningNodeLetsNobodyIn(t *testing.T) {
+	t.Parallel()
+	s := story{t, testkit.StartCluster(t, 1, "--replication-factor", "1", "--cluster-shards", "1")}
+	s.client(a).expect("CONFIG SET requirepass new;SET k private", "OK; OK")
+	s.logs(a, "cluster_port is a way around the users")
+	s.signal(syscall.SIGSTOP, a)
+	s.Start(t, b)
+	early, loggedIn := s.client(b), s.client(b)
+	for _, command := range []string{"GET k", "CONFIG GET *", "ACL LIST", "MONITOR", "SUBSCRIBE news", "REPLICAOF NO ONE", "CLIENT PAUSE 9999", "SHUTDOWN"} {
+		early.expect(command, "CLUSTERDOWN this node belongs to no cluster yet…")
+	}
+	early.expect("PING;CLUSTER INFO", "PONG; cluster_state:fail…")
+	loggedIn.expect("AUTH default anything", "OK")
+	if status, text := s.consoleLogin(b, ""); status != http.StatusServiceUnavailable || !strings.Contains(text, "no cluster yet") {
+		t.Errorf("the console: %d %s", status, text)
+	}
+
+	s.signal(syscall.SIGCONT, a)
+	testkit.Eventually(t, "the password to be asked for", func() bool {
+		reply := early.ask("GET k")
+		if !matches(reply, "CLUSTERDOWN…") && !matches(reply, "NOAUTH…") {
+			t.Fatal(reply)
+		}
+		return matches(reply, "NOAUTH…")
+	})
+	loggedIn.hears("(closed)")
+	early.awaits("AUTH new;GET k", "OK; private")
+}
+
+func TestReturningNodeLetsNobodyStayIn(t *testing.T) {
+	t.Parallel()
+	s := story{t, testkit.StartCluster(t, 3, "--cluster-shards", "1", "--cluster-election-timeout", "1000")}
+	s.client(a).expect("ACL SETUSER ann on >same ~* &* +@all;ACL SETUSER bob on >old ~* &* +@all;SET k private", "OK; OK; OK")
+	s.Settle(t)
+	change := func(command string) {
+		testkit.Eventually(t, command, func() bool { return s.client(a).ask("AUTH ann same;"+command) == "OK; OK" })
+	}
+
+	// With the others in reach, the first command already meets the new users.
+	s.Kill(t, c)
+	s.Await(t, "leaders", func(st *topology.Status) bool { return st.Serves() })
+	change("ACL SETUSER bob resetpass >second")
+	s.Start(t, c)
+	s.client(c).expect("AUTH bob old;AUTH bob second", "WRONGPASS…; OK")
+
+	// Without them the node goes by the users that it has stored, until it learns better.
+	s.Kill(t, c)
+	change("CONFIG SET requirepass new")
+	s.Kill(t, a)
+	s.Kill(t, b)
+	s.Start(t, c)
+	subscriber, monitor, idle, ann := s.client(c), s.client(c), s.client(c), s.client(c)
+	subscriber.expect("SUBSCRIBE news", "[subscribe news 1]")
+	ann.expect("AUTH ann same;ACL WHOAMI", "OK; ann")
+	idle.expect("PING", "PONG")
+	monitor.expect("MONITOR", "OK")
+	s.Start(t, a)
+	s.Start(t, b)
+	subscriber.hears("(closed)")
+	monitor.hears("(closed)")
+	idle.expect("GET k", "NOAUTH…")
+	ann.awaits("GET k", "private")
+}
+
+// The kernel takes the connection while the node stands still, after the cluster has got its password.
+func TestPausedNodeLetsNobodyIn(t *testing.T) {
+	tell(t, 3, "--cluster-shards 1", func(s story) {
+		s.lead(a, "")
+		x := s.client(a)
+		x.expect("SET k private", "OK")
+		s.signal(syscall.SIGSTOP, c)
+		x.expect("CONFIG SET requirepass new", "OK")
+		early := s.client(c)
+		early.send("CONFIG GET port;GET k")
+		s.signal(syscall.SIGCONT, c)
+		early.hears("NOAUTH…")
+		early.hears("NOAUTH…")
+	})
+}

@@ -1,0 +1,5 @@
+package durability
+
+import "hyperkv/internal/systemtest"
+
+func init() { systemtest.ClearSettings() }

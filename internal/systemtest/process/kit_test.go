@@ -1,0 +1,5 @@
+package process
+
+import "hyperkv/internal/systemtest"
+
+func init() { systemtest.ClearSettings() }

@@ -1,0 +1,73 @@
+package storage
+
+import (
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"syscall"
+	"testing"
+
+	"hyperkv/internal/testkit"
+	"hyperkv/persist/datadir"
+)
+
+func TestANodeStartsFromItsCheckpoint(t *testing.T) {
+	const keys, last = 6000, 2
+	t.Parallel()
+	eachReal(t, func(t *testing.T, name string) {
+		t.Parallel()
+		c := testkit.StartCluster(t, 3, "--storage-backend", name, "--max-memory", "32mb", "--auto-aof-rewrite-min-size", "1mb",
+			"--cluster-election-timeout", "1000", "--site-id", "1")
+		first := client{c.Dial(t, 0), t}
+		first.await("CRDT.DIGEST", "integer")
+		first.fill("k", keys)
+		first.do("RPUSH list a", "SET n 1")
+		mustSay(t, "has the slots", "cluster", "move", "0-1023", "--to", "1", "--host", c.Host(0), "--port", strconv.Itoa(testkit.NodePort))
+
+		// again starts the last node, and says whether it has written its values once more.
+		again := func(flags ...string) (reloaded bool) {
+			t.Helper()
+			c.Kill(t, last)
+			testkit.Eventually(t, "a write without the node", func() bool { return strings.Contains(first.ask("INCR n"), "integer") })
+			c.Start(t, last, flags...)
+			c.Settle(t)
+			node := client{c.Dial(t, last), t}
+			testkit.Eventually(t, "equal digests", func() bool { return node.ask("DEBUG DIGEST") == first.ask("DEBUG DIGEST") })
+			if len(flags) > 0 {
+				return true
+			}
+			node.do("DEBUG DEMOTE")
+			return node.fact("storage_written_bytes_total") > keys*1000/10
+		}
+
+		client{c.Dial(t, last), t}.do("SAVE")
+		first.do("RPUSH list b", "INCR n", "DEL k0")
+		if again() {
+			t.Error("after a kill it has loaded snapshots")
+		}
+
+		first.do("RPUSH list c")
+		_ = c.Nodes[last].Signal(syscall.SIGTERM) // Wait tells
+		if state, err := c.Nodes[last].Wait(patience); err != nil || !state.Success() {
+			t.Fatal(state, err)
+		}
+		if again() {
+			t.Error("after a stop it has loaded snapshots")
+		}
+		mustSay(t, "", "cluster", "transfer", "c", "--host", c.Host(0), "--port", strconv.Itoa(testkit.NodePort))
+		node := client{c.Dial(t, last), t}
+		node.read("k", 1, keys)
+		node.expect("LLEN list", "3")
+
+		// A backend that has lost its files is rebuilt by the first start.
+		c.Kill(t, last)
+		if err := os.RemoveAll(filepath.Join(c.Dir(last), datadir.Cluster, datadir.Backend)); err != nil {
+			t.Fatal(err)
+		}
+		if !again() {
+			t.Error("an empty backend was not filled")
+		}
+		again("--storage-backend", "memory")
+	})
+}

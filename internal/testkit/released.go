@@ -1,0 +1,67 @@
+package testkit
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"sync"
+	"testing"
+)
+
+// ReleasedCommit is the last release, which users upgrade from.
+const ReleasedCommit = "219e053"
+
+// releasedBuild builds the commit $1 of the tree $2 into the file "hyperkv" of the current directory. As in .ci/api, the release
+// is built with today's modules, so that only those need to be served. It is not optimized, which saves compile time.
+const releasedBuild = `
+git -C "$2" archive -o "$PWD/source.tar" "$1"
+tar -xf source.tar
+cp "$2/go.mod" "$2/go.sum" .
+cp -R "$2/internal/liblmdb" internal
+cp "$2/persist/backend/lmdb/binding_system.go" persist/backend/lmdb/binding_powerdns.go
+sed -i.orig /SetSafeContext/d netio/transit.go
+go build -buildvcs=false -pgo=off -tags poll_opt -gcflags 'hyperkv/...=-N -l -dwarf=false' -ldflags '-s -w' -o hyperkv ./cmd/hyperkv`
+
+var buildReleasedOnce = sync.OnceValues(buildReleased)
+
+// ReleasedBinary returns the path of a hyperkv built from ReleasedCommit. The file lies beside that of Binary, and is built only
+// if it is not there. The test is Lacking in a shallow clone.
+func ReleasedBinary(t testing.TB) string {
+	t.Helper()
+	Slow(t)
+	if err := exec.Command("git", "cat-file", "-e", ReleasedCommit+"^{commit}").Run(); err != nil {
+		Lacking(t, "the test needs a clone with commit", ReleasedCommit, err)
+	}
+	path, err := buildReleasedOnce()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return path
+}
+
+func buildReleased() (string, error) {
+	dir, err := binaryDir()
+	if err != nil {
+		return "", err
+	}
+	path := filepath.Join(dir, "hyperkv-"+ReleasedCommit)
+	if _, err := os.Stat(path); err == nil {
+		return path, nil
+	}
+	tree, err := moduleRoot()
+	if err != nil {
+		return "", err
+	}
+	source, err := os.MkdirTemp(dir, "release-*")
+	if err != nil {
+		return "", err
+	}
+	defer os.RemoveAll(source)
+	build := exec.Command("sh", "-ec", releasedBuild, "sh", ReleasedCommit, tree)
+	build.Dir = source
+	if out, err := build.CombinedOutput(); err != nil {
+		return "", fmt.Errorf("build hyperkv %s: %w\n%s", ReleasedCommit, err, out)
+	}
+	return path, os.Rename(filepath.Join(source, "hyperkv"), path)
+}

@@ -1,0 +1,135 @@
+package topology
+
+import (
+	"fmt"
+	"slices"
+
+	"hyperkv/internal/quantity"
+	"hyperkv/internal/slot"
+)
+
+// SlotCount is how many slots a group with keys has.
+func (t *Topology) SlotCount(group int) (count int) {
+	for _, r := range t.SlotsOf(group) {
+		count += r.Len()
+	}
+	return count
+}
+
+// moves reports whether slots are on their way to a group, or from it.
+func (t *Topology) moves(group int) bool {
+	return t.Move != nil && (t.Move.From == group || t.Move.To == group)
+}
+
+// Idle reports whether a group other than the meta group has no slots, and takes no part in a Move. No client needs such a group.
+func (t *Topology) Idle(group int) bool { return len(t.SlotsOf(group)) == 0 && !t.moves(group) }
+
+// ShardsInUse is how many shards have slots.
+func (t *Topology) ShardsInUse() (count int) {
+	for _, ranges := range t.Slots {
+		if len(ranges) > 0 {
+			count++
+		}
+	}
+	return count
+}
+
+// weighsSlots reports whether groups count by their slots. While a member runs a version that counts all groups alike, all
+// members do: otherwise they would disagree on whether the cluster has settled, and on each leader's share of memory.
+func (t *Topology) weighsSlots() bool {
+	return !slices.ContainsFunc(t.Nodes, func(n Node) bool { return n.Level < ThirdLevel })
+}
+
+// weight is the part of all keys that a group is taken to have, in slots.
+func (t *Topology) weight(group int) int {
+	if !t.weighsSlots() {
+		return slot.Count / t.Meta()
+	}
+	return t.SlotCount(group)
+}
+
+// A balance has the weight of each group for the placement of replicas and leaders. The meta group's is 0. During a reshard
+// the weights are those at its end, so that replicas and leaders move once.
+type balance []int
+
+func (t *Topology) balance() balance {
+	b := make(balance, len(t.Groups))
+	for group := range t.Meta() {
+		if b[group] = t.weight(group); t.Resharding != 0 {
+			b[group] = t.quota(group, t.Resharding)
+		}
+	}
+	return b
+}
+
+// load adds up the groups that a node has, for the placement of the group like. Groups with slots are balanced by their weights.
+// Groups without slots are balanced among themselves, by their number.
+func (b balance) load(like int, has func(group int) bool) (load int) {
+	for group, weight := range b[:len(b)-1] {
+		if (weight == 0) == (b[like] == 0) && has(group) {
+			load += max(weight, 1)
+		}
+	}
+	return load
+}
+
+// relief is by how much a node's load must exceed another node's before a group goes from one to the other. The part beyond the
+// group's own weight keeps replicas and leaders from moving for the sake of a few slots.
+func (b balance) relief(group int) int { return max(b[group], 1) * 3 / 2 }
+
+// MemoryWeight is the part of all keys that a group holds, in slots. Slots that move count for both of their groups.
+func (t *Topology) MemoryWeight(group int) int {
+	weight := t.weight(group)
+	if m := t.Move; m != nil && t.weighsSlots() && (m.Handed && group == m.From || !m.Handed && group == m.To) {
+		weight += m.Slots.Len()
+	}
+	return weight
+}
+
+// HostedMax is the part of all keys that the fullest node holds, in slots.
+func (t *Topology) HostedMax() int { return t.hostedMax(t.weight) }
+
+func (t *Topology) hostedMax(weight func(group int) int) (most int) {
+	hosted := map[string]int{}
+	for group, g := range t.Groups[:t.Meta()] {
+		for _, id := range g.Replicas {
+			hosted[id] += weight(group)
+			most = max(most, hosted[id])
+		}
+	}
+	return most
+}
+
+// plannedHostedMax is HostedMax once replicas and slots are where they belong, with all nodes up.
+func (t *Topology) plannedHostedMax() int {
+	planned := t.Next()
+	for steps := len(t.Groups) * len(t.Nodes); steps > 0 && planned.Place(allUp); steps-- {
+		for group := range planned.Groups {
+			planned.Groups[group].ForgetRetiring()
+		}
+	}
+	b := planned.balance()
+	return planned.hostedMax(func(group int) int { return b[group] })
+}
+
+// memoryPercentMax is how much of max_memory a change may fill with data. The rest is left for clients and their replies.
+const memoryPercentMax = 90
+
+// CheckMemory returns an error if a change of the topology gives nodes more data than their max_memory has room for, by their
+// last reports. They would evict keys or refuse writes.
+func CheckMemory(before, after *Topology, reports map[string]Report) error {
+	planned := after.plannedHostedMax()
+	if planned <= before.plannedHostedMax() {
+		return nil
+	}
+	for _, n := range before.Nodes {
+		r := reports[n.ID]
+		needed := int64(float64(r.DataBytes) * float64(planned) / float64(before.HostedMax()))
+		if r.MaxBytes > 0 && needed > r.MaxBytes/100*memoryPercentMax {
+			return fmt.Errorf("a node would hold about %s of data, which is over %d%% of the max_memory of node %s (%s): "+
+				"raise max_memory or add nodes first, or force the change, and nodes evict keys or refuse writes",
+				quantity.Bytes(needed), memoryPercentMax, Name(n.ID), quantity.Bytes(r.MaxBytes))
+		}
+	}
+	return nil
+}

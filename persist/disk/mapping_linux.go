@@ -1,0 +1,55 @@
+package disk
+
+import (
+	"errors"
+	"io"
+	"os"
+	"runtime/debug"
+
+	"golang.org/x/sys/unix"
+
+	"hyperkv/internal/prefetch"
+)
+
+// Map implements MappableFile.
+func (f osFile) Map(n int) (Mapping, error) {
+	memory, err := unix.Mmap(int(f.Fd()), 0, n, unix.PROT_READ|unix.PROT_WRITE, unix.MAP_SHARED)
+	if err != nil {
+		return nil, os.NewSyscallError("mmap", err)
+	}
+	return osMapping(memory), nil
+}
+
+// MapsReliably implements MappableFile. Network and FUSE file systems may stall or fail in any page fault.
+func (f osFile) MapsReliably() bool {
+	var system unix.Statfs_t
+	if unix.Fstatfs(int(f.Fd()), &system) != nil {
+		return false
+	}
+	switch uint32(system.Type) {
+	case unix.EXT4_SUPER_MAGIC, unix.XFS_SUPER_MAGIC, unix.BTRFS_SUPER_MAGIC, unix.TMPFS_MAGIC:
+		return true
+	}
+	return false
+}
+
+type osMapping []byte
+
+var errPageFault = errors.New("the file system cannot provide a page of a mapped file")
+
+// WriteAt turns SIGBUS into an error. A full btrfs raises that signal, and so does a file that was truncated.
+func (m osMapping) WriteAt(p []byte, at int64) (n int, err error) {
+	if at < 0 || at > int64(len(m)-len(p)) {
+		return 0, io.ErrShortWrite
+	}
+	before := debug.SetPanicOnFault(true)
+	defer func() {
+		if debug.SetPanicOnFault(before); recover() != nil {
+			err = errPageFault
+		}
+	}()
+	prefetch.Next(m[int(at)+len(p):]) // writes come in order
+	return copy(m[at:], p), nil
+}
+
+func (m osMapping) Close() error { return os.NewSyscallError("munmap", unix.Munmap(m)) }

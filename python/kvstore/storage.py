@@ -1,0 +1,106 @@
+"""A storage backend in Python: subclass StorageBackend, and the server keeps its data in your store.
+
+    HyperKVConfig(storage_backend=MyBackend())   in this process, on a thread of its own    _storage_thread
+    serve(MyBackend(), "/run/store.sock")        as a process of its own
+
+Both speak docs/storage-protocol.md (_storage_protocol). storage_sqlite.py is a complete backend.
+"""
+
+import abc
+import asyncio
+import contextlib
+import os
+import signal
+import subprocess
+import tempfile
+from collections.abc import Sequence
+
+from ._process import ServerError, find_binary
+from ._storage_protocol import listening
+
+__all__ = ["StorageBackend", "serve"]
+
+
+class StorageBackend(abc.ABC):
+    """An ordered key-value store with atomic, durable batches.
+
+    Keys are short ASCII texts that begin with "hyperkv:", and values are the server's own records. They are not the
+    keys and values of clients. All methods run on one event loop. That loop is not the one of the program that has
+    made the object, so connections and locks are made in open(). get and scan are called concurrently, also while a
+    batch is open; whether they see the changes of that batch does not matter.
+
+    An exception fails one request, and its text reaches the client. OSError with ENOSPC says that the store is full.
+    """
+
+    def __init_subclass__(cls) -> None:
+        super().__init_subclass__()
+        if "set" in vars(cls) and "put" not in vars(cls):
+            setattr(cls, "put", vars(cls)["set"])  # noqa: B010
+
+    async def open(self) -> None:  # noqa: B027
+        """Is called before any other method, each time that the backend is served."""
+
+    async def close(self) -> None:  # noqa: B027
+        """Is called last, after the server's last batch."""
+
+    @abc.abstractmethod
+    async def get(self, key: str) -> bytes | None:
+        """Returns the value of a key, or None."""
+
+    @abc.abstractmethod
+    async def put(self, key: str, value: bytes) -> None:
+        """Adds or replaces a key. It is called only inside batch(). A subclass may name it set."""
+
+    @abc.abstractmethod
+    async def delete(self, key: str) -> object:
+        """Removes a key, which may be missing. It is called only inside batch(), and its result is ignored."""
+
+    @abc.abstractmethod
+    async def scan(self, start: str, end: str, limit: int) -> Sequence[tuple[str, bytes]]:
+        """Returns the first limit pairs with start <= key < end, in the order of the keys' bytes."""
+
+    @abc.abstractmethod
+    def batch(self) -> contextlib.AbstractAsyncContextManager[object]:
+        """Returns a transaction around calls of put and delete, which all come from the task that has entered it.
+
+        A normal exit commits, and returns only when the changes would survive a power loss. An exception rolls all
+        changes back. One batch is open at a time, and names each key once.
+        """
+
+    async def disk_bytes(self) -> int | None:
+        """Returns the size of the data, for INFO and storage_max_disk. It is called after each batch."""
+        return None
+
+
+def serve(backend: StorageBackend, path: str | os.PathLike[str], *, mode: int = 0o600) -> None:
+    """Serves a backend on a Unix socket until SIGTERM or SIGINT. Whoever mode lets connect has all the data."""
+
+    async def run() -> None:
+        stop = asyncio.Event()
+        for number in signal.SIGTERM, signal.SIGINT:
+            asyncio.get_running_loop().add_signal_handler(number, stop.set)
+        async with listening(backend, os.fspath(path), mode):
+            await stop.wait()
+
+    if not isinstance(backend, StorageBackend):
+        raise TypeError(f"backend is an instance of a StorageBackend, not {backend!r}")
+    asyncio.run(run())
+
+
+ROCKSDB_AVAILABLE: bool
+"""Whether the server that this package starts has storage_backend="rocksdb". Each look-up asks the server's binary."""
+LMDB_AVAILABLE: bool
+"""The same for storage_backend="lmdb"."""
+
+
+def __getattr__(name: str) -> bool:
+    if name not in ("ROCKSDB_AVAILABLE", "LMDB_AVAILABLE"):
+        raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
+    environment = {key: value for key, value in os.environ.items() if not key.startswith("HYPERKV_")}
+    with tempfile.NamedTemporaryFile("w", suffix=".yaml") as settings:
+        print("storage_backend:", name.removesuffix("_AVAILABLE").lower(), file=settings, flush=True)
+        try:
+            check = subprocess.run([find_binary(), "check", settings.name], capture_output=True, env=environment, check=False)
+        except (ServerError, OSError):
+            return False
+    return check.returncode == 0 and b"storage_backend:" not in check.stdout + check.stderr

@@ -1,0 +1,403 @@
+package shard
+
+import (
+	"math"
+	"slices"
+	"sync/atomic"
+
+	"golang.org/x/sys/cpu"
+
+	"hyperkv/internal/clock"
+	"hyperkv/resp"
+	"hyperkv/shard/evict"
+)
+
+// A Quota limits the memory of some databases. Only keys of those databases are evicted for it, by the rules of the set's Limit.
+//
+// No write changes a word that all shards share:
+//
+//  1. Each shard has an account in the quota. The shard adds to the quota's sum when its own bytes have changed by a step, and at
+//     its keeper's regular review. All shards together can so hide 1/quotaHiddenParts of the quota.
+//  2. A write compares the sum with the limit. Above the limit, the write evicts some keys ahead, or is refused.
+//  3. Nothing is evicted inside a unit. A unit may so exceed the quota, and the keeper makes up for that. At twice the limit, a
+//     unit's writes are refused as well.
+//  4. A write that alone is larger than the limit is refused. Else one SETRANGE could fill the server, and evict for max_memory the
+//     keys of all other databases.
+//
+// In a cluster, the limit is for all groups together. A node counts the shards that it leads, against their share of the limit.
+//
+// Safe for concurrent use. The exported fields are immutable once SetQuotas has the quota.
+type Quota struct {
+	Databases []int
+	Bytes     int64
+	Refusal   resp.Error   // the reply to a write for which there is no room
+	Oversize  resp.Error   // the reply to a write that alone is larger than Bytes
+	Counts    *QuotaCounts // may outlast the quota
+
+	set      *Set
+	step     int64
+	accounts []quotaAccount // by the index of the shard
+	_        cpu.CacheLinePad
+	used     atomic.Int64 // the sum of the accounts' published bytes
+	led      atomic.Int64 // how many accounts lead
+}
+
+// QuotaCounts are the keys that were evicted for a quota, and the writes that were refused.
+type QuotaCounts struct{ Evicted, Refused atomic.Uint64 }
+
+// A quotaAccount is one shard's part of a Quota. Owned by the shard's turn, but for threshold.
+type quotaAccount struct {
+	bytes, published int64
+	leads            bool
+	chooser          *evict.Chooser // nil until the shard evicts for the quota
+	// threshold is that of the chooser, askFirst, or evict.NoRank if the shard has nothing to evict.
+	threshold atomic.Int64
+	_         cpu.CacheLinePad
+}
+
+const (
+	quotaHiddenParts = 128
+	// quotaAheadParts is the part of a quota that a write frees beyond what is needed, up to quotaAheadBytesMax.
+	quotaAheadParts    = 256
+	quotaAheadBytesMax = 16 << 10
+)
+
+// quotaTable is all quotas of a set. Immutable.
+type quotaTable struct {
+	all        []*Quota
+	byDatabase [][]*Quota
+}
+
+// SetQuotas puts quotas into force, in place of all earlier ones. A quota that is in force already goes on as it is. The Databases
+// of a quota must exist. Calls must not overlap.
+func (set *Set) SetQuotas(quotas []*Quota) {
+	if len(quotas) == 0 {
+		set.quotas.Store(nil)
+		return
+	}
+	table := &quotaTable{all: quotas, byDatabase: make([][]*Quota, len(set.Shards[0].stats.public.databases))}
+	for _, q := range quotas {
+		if q.set == nil {
+			q.open(set)
+		}
+		for _, number := range q.Databases {
+			table.byDatabase[number] = append(table.byDatabase[number], q)
+		}
+	}
+	set.quotas.Store(table)
+}
+
+// open begins the accounts with what the shards have last published.
+func (q *Quota) open(set *Set) {
+	q.set, q.accounts = set, make([]quotaAccount, len(set.Shards))
+	q.step = q.Bytes / quotaHiddenParts / int64(len(set.Shards))
+	for i, s := range set.Shards {
+		a := &q.accounts[i]
+		a.threshold.Store(evict.NoRank)
+		if a.leads = !s.role.follows.Load(); !a.leads {
+			continue
+		}
+		for _, number := range q.Databases {
+			a.bytes += s.stats.public.databases[number].bytes.Load()
+		}
+		if a.published = a.bytes; a.bytes > 0 {
+			a.threshold.Store(askFirst)
+		}
+		q.used.Add(a.bytes)
+		q.led.Add(1)
+	}
+}
+
+// Usage returns the bytes that count towards the quota on this node, and how many may.
+func (q *Quota) Usage() (used, limit int64) { return q.used.Load(), q.limit() }
+
+func (q *Quota) limit() int64 {
+	if led, all := q.led.Load(), int64(len(q.accounts)); led < all {
+		return q.Bytes / all * led
+	}
+	return q.Bytes
+}
+
+// quotasOf returns the quotas that cover a database.
+func (set *Set) quotasOf(database int) []*Quota {
+	if table := set.quotas.Load(); table != nil && uint(database) < uint(len(table.byDatabase)) {
+		return table.byDatabase[database]
+	}
+	return nil
+}
+
+// HasQuotas reports whether any quota is in force. Safe for concurrent use.
+func (set *Set) HasQuotas() bool { return set.quotas.Load() != nil }
+
+// QuotaRefusal returns the reply to a write into a database that is above a quota which eviction cannot help, and counts the
+// refusal. It returns nil if the write may go on. Safe for concurrent use.
+func (set *Set) QuotaRefusal(database int) error {
+	q := set.exhaustedQuota(database)
+	if q == nil {
+		return nil
+	}
+	q.Counts.Refused.Add(1)
+	return q.Refusal
+}
+
+// IsQuotaExhausted reports whether QuotaRefusal would refuse. Safe for concurrent use.
+func (set *Set) IsQuotaExhausted(database int) bool { return set.exhaustedQuota(database) != nil }
+
+func (set *Set) exhaustedQuota(database int) *Quota {
+	for _, q := range set.quotasOf(database) {
+		if used, limit := q.Usage(); used <= limit {
+			continue
+		}
+		if poorest, _ := q.poorest(nil); set.Rules().Order == evict.None || poorest == nil {
+			return q
+		}
+	}
+	return nil
+}
+
+// OversizeRefusal returns the reply to a write of more bytes than a quota of its database allows in all, and counts the refusal. It
+// returns nil if the write may go on. Safe for concurrent use.
+func (set *Set) OversizeRefusal(database, bytes int) error {
+	for _, q := range set.quotasOf(database) {
+		if int64(bytes) > q.Bytes {
+			q.Counts.Refused.Add(1)
+			return q.Oversize
+		}
+	}
+	return nil
+}
+
+// OversizeRefusal is that of the Set, but lets pass what cannot be refused.
+func (c *Call) OversizeRefusal(database, bytes int) error {
+	if c.Part || !c.obeysQuotas() {
+		return nil
+	}
+	return c.set.OversizeRefusal(database, bytes)
+}
+
+// obeysQuotas reports whether quotas are in force, and the call is a client's: not a primary's, a log's or another site's.
+func (c *Call) obeysQuotas() bool {
+	return c.set.HasQuotas() && c.Client != nil && c.Client.Session != nil && !c.Client.Primary
+}
+
+// account brings the shard's account up to date with its footprint. exact publishes even a change of less than a step.
+func (s *Shard) account(q *Quota, exact bool) {
+	a := &q.accounts[s.Index]
+	if leads := !s.role.follows.Load(); leads != a.leads {
+		if a.leads, exact = leads, true; leads {
+			q.led.Add(1)
+		} else {
+			q.led.Add(-1)
+		}
+	}
+	var sum size
+	for i := 0; a.leads && i < len(q.Databases); i++ {
+		is := &s.footprint.databases[q.Databases[i]]
+		sum.bytes, sum.keys, sum.volatile, sum.sweeping = sum.bytes+is.bytes, sum.keys+is.keys, sum.volatile+is.volatile, sum.sweeping+is.sweeping
+	}
+	// What a snapshot still holds of deleted keys does not count, or eviction would go on until all keys were gone.
+	a.bytes = max(sum.bytes-s.withheldBytes(), 0)
+	// A tenant above its limit is refused by the sum, so it learns of each deletion at once.
+	if more := a.bytes - a.published; more != 0 && (exact || !within(more, q.step) || more < 0 && q.used.Load() > q.limit()) {
+		a.published = a.bytes
+		q.used.Add(more)
+	}
+	rules := s.set.Rules()
+	if a.chooser != nil && a.chooser.Rules() != rules {
+		a.chooser = nil // it has no ghosts, and so nothing to close
+		a.threshold.Store(askFirst)
+	}
+	switch {
+	case sum.sweeping > 0:
+		storeChanged(&a.threshold, askFirst)
+	case sum.keys == 0 || rules.Volatile && sum.volatile == 0 || s.disk != nil: // with a Backend no key is ever evicted
+		storeChanged(&a.threshold, evict.NoRank)
+	case a.threshold.Load() == evict.NoRank:
+		a.threshold.Store(askFirst)
+	}
+}
+
+// MakeRoomIn evicts until a database is within its quotas, before a client's command or unit that may add to the database. A result
+// other than "" is the reply with which the command is to be refused. Primaries, logs and other sites are never refused.
+func (c *Call) MakeRoomIn(database int) resp.Error {
+	if !c.obeysQuotas() {
+		return ""
+	}
+	for _, q := range c.set.quotasOf(database) {
+		if !c.makeRoomFor(q) && !c.Part { // the other parts of the command may have run
+			return q.Refusal
+		}
+	}
+	return ""
+}
+
+// CountQuotaRefusal counts a reply of MakeRoomIn that a client has got.
+func (c *Call) CountQuotaRefusal(database int, reply resp.Error) {
+	for _, q := range c.set.quotasOf(database) {
+		if q.Refusal == reply {
+			q.Counts.Refused.Add(1)
+		}
+	}
+}
+
+func (c *Call) makeRoomFor(q *Quota) (fits bool) {
+	for _, s := range c.shards {
+		s.measure()
+	}
+	excess := q.excess(c.shards)
+	if excess <= 0 || len(c.shards) == 0 {
+		return true
+	}
+	l := c.set.limit.Load()
+	evicts := l.Rules.Order != evict.None && c.set.mayEvict()
+	if evicts && c.effects.units == 0 {
+		if q.evictFor(c.shards, l) {
+			return true
+		}
+		excess = q.excess(c.shards)
+	}
+	poorest, _ := q.poorest(nil)
+	if evicts && poorest != nil {
+		poorest.eviction.call(poorest)
+	}
+	mayExceed := c.effects.units > 0 || l.Rules.Order != evict.None && poorest != nil
+	return excess <= 0 || mayExceed && excess <= q.limit()
+}
+
+// excess is by how much the quota is exceeded, for a caller who holds the turns of some shards and has measured them.
+func (q *Quota) excess(held []*Shard) int64 {
+	used := q.used.Load()
+	for _, s := range held {
+		a := &q.accounts[s.Index]
+		used += a.bytes - a.published
+	}
+	return used - q.limit()
+}
+
+// poorest returns the shard with the lowest threshold, but for one. It is nil if no such shard has anything to evict.
+func (q *Quota) poorest(but *Shard) (poorest *Shard, threshold int64) {
+	threshold = evict.NoRank
+	for i, s := range q.set.Shards {
+		if t := q.accounts[i].threshold.Load(); t < threshold && s != but {
+			poorest, threshold = s, t
+		}
+	}
+	return poorest, threshold
+}
+
+// evictFor evicts for a caller who holds the turns of some shards, and reports whether the quota is kept then. The worst keys of all
+// shards go first, as for a Limit, and nobody waits for a turn. The steps are bounded, so that a lowered quota is left to keepers.
+func (q *Quota) evictFor(held []*Shard, l *Limit) (kept bool) {
+	for range 2*len(q.accounts) + 4 {
+		excess := q.excess(held)
+		if excess <= 0 {
+			return true
+		}
+		poorest, _ := q.poorest(nil)
+		switch {
+		case poorest == nil:
+			return false
+		case slices.ContainsFunc(held, func(s *Shard) bool { return s.evictQuotaShare(q, l, excess) }), slices.Contains(held, poorest):
+		case poorest.borrow():
+			poorest.evictQuotaShare(q, l, excess)
+			poorest.giveBack()
+		case excess <= q.limit()/quotaHiddenParts,
+			!slices.ContainsFunc(held, func(s *Shard) bool { return s.evictForQuota(q, l, math.MaxInt64, excess) }):
+			return false
+		}
+	}
+	return q.excess(held) <= 0
+}
+
+// evictQuotaShare is evictForQuota up to the threshold of the other shards.
+func (s *Shard) evictQuotaShare(q *Quota, l *Limit, excess int64) bool {
+	_, threshold := q.poorest(s)
+	return s.evictForQuota(q, l, threshold, excess)
+}
+
+// evictForQuota is evictUpTo for the databases of a quota.
+func (s *Shard) evictForQuota(q *Quota, l *Limit, most, excess int64) (done bool) {
+	start := clock.Monotonic()
+	s.measure()
+	s.account(q, false)
+	a := &q.accounts[s.Index]
+	if a.threshold.Load() == evict.NoRank {
+		return false
+	}
+	if i := slices.IndexFunc(q.Databases, func(number int) bool { return s.footprint.databases[number].sweeping > 0 }); i >= 0 {
+		s.sweep(s.databases[q.Databases[i]])
+		s.touch(q.Databases[i])
+		done = true
+	} else {
+		done = s.evictQuotaKeys(q, l, most, excess+min(q.limit()/quotaAheadParts, quotaAheadBytesMax))
+	}
+	s.publishFootprint()
+	s.account(q, true)
+	s.stats.evictedNanos += uint64(clock.Monotonic() - start)
+	s.settleUnit()
+	serveReady(s.set.Shards[s.Index : s.Index+1])
+	return done
+}
+
+// evictQuotaKeys evicts one batch at most, and no more once so many bytes are free.
+func (s *Shard) evictQuotaKeys(q *Quota, l *Limit, most, bytes int64) (done bool) {
+	a, now := &q.accounts[s.Index], s.set.Now()
+	if a.chooser == nil {
+		a.chooser = evict.NewChooser(l.Rules, s.databases, len(s.set.Shards), s.random)
+		a.chooser.Existing, a.chooser.Forgets = slices.Values(q.Databases), true
+	}
+	var evicted uint64
+	for n := 0; n < l.Batch && bytes > 0; n++ {
+		s.prepareSurvey(a.chooser, l)
+		v, ok := a.chooser.Take(most, now)
+		if !ok {
+			break
+		}
+		if s.spares(v.Entry.Key()) {
+			continue
+		}
+		evicted++
+		if bytes -= s.evict(v, l); v.Entry.DB().Sweeping() {
+			break
+		}
+	}
+	storeChanged(&a.threshold, a.chooser.Threshold())
+	if evicted > 0 {
+		q.Counts.Evicted.Add(evicted)
+	}
+	return evicted > 0
+}
+
+// reviewQuotas is the keeper's regular look at the quotas. The shard has been measured.
+func (s *Shard) reviewQuotas() {
+	table := s.set.quotas.Load()
+	if table == nil {
+		return
+	}
+	evicts := s.set.Rules().Order != evict.None
+	for _, q := range table.all {
+		if s.account(q, true); evicts && q.excess(nil) > 0 && q.accounts[s.Index].threshold.Load() != evict.NoRank {
+			s.eviction.call(s)
+		}
+	}
+}
+
+// evictQuotasSlice is the keeper's work on exceeded quotas: one step for each. It reports whether there may be more to do here.
+func (s *Shard) evictQuotasSlice() (more bool) {
+	table, l := s.set.quotas.Load(), s.set.limit.Load()
+	if table == nil || l.Rules.Order == evict.None || !s.set.mayEvict() {
+		return false
+	}
+	for _, q := range table.all {
+		excess := q.excess(nil)
+		if excess <= 0 {
+			continue
+		}
+		if s.evictQuotaShare(q, l, excess) {
+			more = true
+		} else if poorest, threshold := q.poorest(s); threshold < q.accounts[s.Index].threshold.Load() {
+			poorest.eviction.call(poorest)
+		}
+	}
+	return more
+}
