@@ -18,7 +18,11 @@ import (
 // startRedisSentinel starts a Sentinel of Redis 8 that knows a master, a replica and another Sentinel.
 func startRedisSentinel(t *testing.T, password string) string {
 	_, master, _ := net.SplitHostPort(testkit.StartRedis8(t, "--repl-diskless-sync-delay", "0").Addr)
-	_, replica, _ := net.SplitHostPort(testkit.StartRedis8(t, "--replicaof", "127.0.0.1", master).Addr)
+	replicaServer := testkit.StartRedis8(t, "--replicaof", "127.0.0.1", master)
+	// A Sentinel reads INFO when it connects, and then every ten seconds. Of a replica that has not finished its first
+	// synchronization, the Sentinel reports the link as "err" and a negative master-link-down-time.
+	testkit.AwaitReply(t, testkit.Connect(t, replicaServer), "master_link_status:up", "INFO", "replication")
+	_, replica, _ := net.SplitHostPort(replicaServer.Addr)
 	ports := []int{testkit.FreePort(t), testkit.FreePort(t)}
 	for i, port := range ports {
 		dir := t.TempDir()
@@ -47,12 +51,8 @@ func startRedisSentinel(t *testing.T, password string) string {
 	return address
 }
 
-var (
-	// variable matches what differs between two servers: IDs, addresses and numbers. Each becomes one placeholder.
-	variable = regexp.MustCompile(`\b[0-9a-f]{40}\b|\d+(\.\d+)+|\d+`)
-	// linkState matches what depends on whether the replica had finished its first synchronization.
-	linkState = regexp.MustCompile(`(master-link-status"\s+\$")err`)
-)
+// variable matches what differs between two servers: IDs, addresses and numbers. Each becomes one placeholder.
+var variable = regexp.MustCompile(`\b[0-9a-f]{40}\b|\d+(\.\d+)+|\d+`)
 
 // shape shows a reply with its types, field names and words. Of a list of entries it shows the first.
 func shape(v resp.Value) string {
@@ -67,7 +67,7 @@ func shape(v resp.Value) string {
 	for _, e := range elements {
 		text += shape(e)
 	}
-	return linkState.ReplaceAllString(text, "${1}ok") + "] "
+	return text + "] "
 }
 
 // A number at the end of a line, behind "→", is how many replies the line gets.
