@@ -45,7 +45,7 @@ INVARIANTS = -tags invariants ./shard/... ./engine/...
 BACKENDS   = -tags "$(OTHER_BACKENDS)" ./persist/backend/lmdb ./persist/backend/rocksdb
 STORAGE    = -tags "$(ROCKSDB)" ./internal/systemtest/storage
 
-.PHONY: run cluster cluster-kill cluster-stop build profile test test-all test-plain test-others compile-others check lint api bench fuzz docs clean
+.PHONY: run cluster cluster-kill cluster-stop build profile test test-processes test-all test-plain test-others check lint api bench fuzz docs clean
 
 run: build
 	$(BIN) serve --port $(PORT)
@@ -90,9 +90,22 @@ TEST = GO="$(GO)" .ci/go-test
 test:
 	@HYPERKV_TEST_TIER=quick $(TEST) -short -p $$(($$(getconf _NPROCESSORS_ONLN) + 1)) $(QUICK)
 
+# The tests of real processes that .ci/run has: kill -9 in memory and on each backend, a failover of three nodes,
+# two sites, three sites with a kill, and a replica of Redis. `make test-all` has them too.
+PROCESS_TESTS := durability/TestKilled storage/TestKilledAtAnyMoment storage/TestExternalKilledAtAnyMoment \
+	chaos/TestRedisRaft14FailoverKeepsData sites/TestPauseAndResume sites/TestThirtyThousandIncrementsWithAKill \
+	replication/TestReplicationChain
+
+# go test passes when a name matches no test, so the names are looked up first.
+test-processes:
+	@for test in $(PROCESS_TESTS); do grep -qs "^func $${test#*/}(" internal/systemtest/$${test%/*}/*_test.go || \
+		{ echo "PROCESS_TESTS names $$test, which does not exist"; exit 1; }; done
+	$(TEST) -tags "$(ROCKSDB)" -run "^($$(echo $(notdir $(PROCESS_TESTS)) | tr ' ' '|'))$$" \
+		$(addprefix ./internal/systemtest/,$(sort $(dir $(PROCESS_TESTS))))
+
 # Everything: the checks; all tests in full, with processes and other servers; those of the concurrent
 # packages under the race detector (with fewer stories and smaller sizes); the structures and schedules
-# with their invariants walked; and the backends that need a tag. .ci/run lists the programs that it needs.
+# with their invariants walked; and the backends that need a tag. .ci/install lists the programs that it needs.
 test-all: check api test test-plain test-others
 
 test-plain:
@@ -104,16 +117,6 @@ test-others:
 	$(TEST) $(INVARIANTS)
 	$(TEST) $(BACKENDS)
 	$(TEST) $(STORAGE)
-
-# Fills the build cache with what test-others needs, the servers that its tests build included.
-COMPILE = $(GO) list -export -test -f '{{if false}}{{end}}'
-compile-others:
-	$(COMPILE) $(RACE)
-	$(COMPILE) -test=false -race ./cmd/hyperkv
-	$(COMPILE) $(INVARIANTS)
-	$(COMPILE) $(BACKENDS)
-	$(COMPILE) $(STORAGE)
-	$(COMPILE) -test=false -tags "poll_opt $(ROCKSDB)" ./cmd/hyperkv
 
 check: lint
 	@unformatted=$$(gofmt -l .); if [ -n "$$unformatted" ]; then echo "not gofmt-clean:"; echo "$$unformatted"; exit 1; fi
