@@ -10,7 +10,7 @@ import (
 )
 
 // ReleasedCommit is the last release, which users upgrade from.
-const ReleasedCommit = "219e053"
+const ReleasedCommit = "fd2c052"
 
 // releasedBuild builds the commit $1 of the tree $2 into the file "hyperkv" of the current directory. As in .ci/api, the release
 // is built with today's modules, so that only those need to be served. It is not optimized, which saves compile time.
