@@ -1,7 +1,9 @@
 package server
 
 import (
+	"runtime"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -114,6 +116,28 @@ func TestInfoIsQuick(t *testing.T) {
 	do(t, connect(t, e), "SET key value")
 	if n := testing.AllocsPerRun(20, func() { infoText(e, []string{"everything"}) }); n > 200 && !testkit.RaceEnabled {
 		t.Errorf("INFO everything allocates %.0f times", n)
+	}
+}
+
+// Loading may begin or end while INFO is written. The fields of the progress come with loading:1, and only then.
+func TestInfoTellsOneStateOfLoading(t *testing.T) {
+	e := testEngine(t, nil)
+	c := connect(t, e)
+	var loader sync.WaitGroup
+	t.Cleanup(loader.Wait)
+	loader.Go(func() {
+		for t.Context().Err() == nil {
+			e.BeginLoading(100)
+			runtime.Gosched()
+			e.EndLoading()
+			runtime.Gosched()
+		}
+	})
+	for range 2000 {
+		text := do(t, c, "INFO persistence").Text()
+		if strings.Contains(text, "\nloading:1\r") != strings.Contains(text, "\nloading_start_time:") {
+			t.Fatalf("INFO contradicts itself:\n%s", text)
+		}
 	}
 }
 

@@ -232,7 +232,9 @@ func (r *report) persistence() {
 		}
 		return int64(time.Since(shots.Began).Seconds())
 	}
-	r.loading()
+	progress, loading := r.e.Loading() // read once, since loading may end while the section is written
+	r.bool("loading", loading)
+	r.int("async_loading", 0)
 	r.zeros("current_cow_peak", "current_cow_size", "current_cow_size_age")
 	r.text("current_fork_perc", "0.00")
 	r.uint("current_save_keys_processed", shots.Keys)
@@ -270,22 +272,13 @@ func (r *report) persistence() {
 		r.uint("aof_delayed_fsync", state.Delayed)
 	}
 	r.zeros("aof_last_cow_size", "module_fork_in_progress", "module_fork_last_cow_size")
-	r.loadingProgress()
-}
-
-// loading is how far a dataset has come that is being loaded, behind the rest of the
-// section; whether one is comes first.
-func (r *report) loading() {
-	_, loading := r.e.Loading()
-	r.bool("loading", loading)
-	r.int("async_loading", 0)
-}
-
-func (r *report) loadingProgress() {
-	s, loading := r.e.Loading()
-	if !loading {
-		return
+	if loading {
+		r.loadingProgress(progress)
 	}
+}
+
+// loadingProgress tells how much of a dataset has been loaded.
+func (r *report) loadingProgress(s engine.LoadingState) {
 	r.int("loading_start_time", s.Since.Unix())
 	r.int("loading_total_bytes", s.Total)
 	r.int("loading_rdb_used_mem", 0)
