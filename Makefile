@@ -45,7 +45,7 @@ INVARIANTS = -tags invariants ./shard/... ./engine/...
 BACKENDS   = -tags "$(OTHER_BACKENDS)" ./persist/backend/lmdb ./persist/backend/rocksdb
 STORAGE    = -tags "$(ROCKSDB)" ./internal/systemtest/storage
 
-.PHONY: run cluster cluster-kill cluster-stop build profile test test-processes test-all test-plain test-others check lint api bench fuzz docs clean
+.PHONY: run cluster cluster-kill cluster-stop build profile test test-processes test-all test-plain test-others test-race test-invariants test-backends test-storage check lint api bench fuzz docs clean
 
 run: build
 	$(BIN) serve --port $(PORT)
@@ -111,11 +111,19 @@ test-all: check api test test-plain test-others
 test-plain:
 	$(TEST) $(PLAIN)
 
+test-others: test-race test-invariants test-backends test-storage
+
 # Left to itself, each process with the race detector sleeps for a second before it ends.
-test-others:
+test-race:
 	GORACE="atexit_sleep_ms=20 $$GORACE" $(TEST) -short $(RACE)
+
+test-invariants:
 	$(TEST) $(INVARIANTS)
+
+test-backends:
 	$(TEST) $(BACKENDS)
+
+test-storage:
 	$(TEST) $(STORAGE)
 
 check: lint
