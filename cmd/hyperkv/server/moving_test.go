@@ -31,7 +31,7 @@ func TestHistoriesWhileConnectionsMove(t *testing.T) {
 			}
 		}
 	}()
-	w := testkit.Workload{Network: "tcp", Addr: s.Addresses()[0], Duration: time.Second, Seed: 1}
+	w := testkit.Workload{Network: "tcp", Addr: s.Addresses()[0], Duration: testkit.Patience, Seed: 1}
 	for _, kind := range []struct {
 		name string
 		run  func(testkit.Workload, context.Context) (testkit.Tally, error)
@@ -40,10 +40,12 @@ func TestHistoriesWhileConnectionsMove(t *testing.T) {
 		{"visible", testkit.Workload.Visible}, {"forward", testkit.Workload.Forward},
 	} {
 		t.Run(kind.name, func(t *testing.T) {
+			ctx, cancel := context.WithCancel(t.Context())
 			over := make(chan bool)
+			defer func() { cancel(); <-over }()
 			go func() {
 				defer close(over)
-				tally, err := kind.run(w, t.Context())
+				tally, err := kind.run(w, ctx)
 				t.Log(tally)
 				if err != nil {
 					t.Error(err)
@@ -59,37 +61,43 @@ var (
 	clientFD = regexp.MustCompile(` fd=(\d+) `)
 )
 
-// hunt has clients come, move, block, and be killed by others, until it is over.
+// hunt has clients come, move, block, and be killed by others, for a second and until enough have moved.
+// It fails if the workload is over before that.
 func hunt(t *testing.T, s *server.Server, over chan bool) {
+	const movesMin = 4
 	killer := dial(t, "tcp", s.Addresses()[0])
 	moves := 0
-	for round := 0; ; round++ {
+	for round, began := 0, time.Now(); moves < movesMin || time.Since(began) < time.Second; round++ {
 		select {
 		case <-over:
-			if moves == 0 {
-				t.Errorf("in %d rounds no client moved, which proves little", round)
-			}
+			t.Errorf("in %d rounds %d clients moved, which proves little", round, moves)
 			return
 		default:
 		}
-		victim := dial(t, "tcp", s.Addresses()[0])
-		about := ask(t, victim, "CLIENT", "INFO")
-		id, fd := clientID.FindStringSubmatch(about)[1], clientFD.FindStringSubmatch(about)[1]
-		for range 60 {
-			expect(t, victim, "OK", "SET", "victim", strconv.Itoa(round))
+		// A single victim would come to the same loop in each round, and the first loop is always in use.
+		victims := make([]*testkit.Conn, s.EventLoops())
+		for i := range victims {
+			victims[i] = dial(t, "tcp", s.Addresses()[0])
 		}
-		if clientFD.FindStringSubmatch(ask(t, victim, "CLIENT", "INFO"))[1] != fd {
-			moves++
-		}
-		if round%2 == 0 {
-			if err := victim.Send("BLPOP", "nothing", "0"); err != nil {
-				t.Error(err)
+		for i, victim := range victims {
+			about := ask(t, victim, "CLIENT", "INFO")
+			id, fd := clientID.FindStringSubmatch(about)[1], clientFD.FindStringSubmatch(about)[1]
+			for range 60 {
+				expect(t, victim, "OK", "SET", "victim", strconv.Itoa(round))
 			}
+			if clientFD.FindStringSubmatch(ask(t, victim, "CLIENT", "INFO"))[1] != fd {
+				moves++
+			}
+			if (round+i)%2 == 0 {
+				if err := victim.Send("BLPOP", "nothing", "0"); err != nil {
+					t.Error(err)
+				}
+			}
+			expect(t, killer, "(integer) 1", "CLIENT", "KILL", "ID", id)
+			if _, err := victim.Receive(testkit.Patience); err == nil {
+				t.Error("a client that was killed got a reply")
+			}
+			victim.Close()
 		}
-		expect(t, killer, "(integer) 1", "CLIENT", "KILL", "ID", id)
-		if _, err := victim.Receive(testkit.Patience); err == nil {
-			t.Error("a client that was killed got a reply")
-		}
-		victim.Close()
 	}
 }
