@@ -90,11 +90,11 @@ TEST = GO="$(GO)" .ci/go-test
 test:
 	@HYPERKV_TEST_TIER=quick $(TEST) -short -p $$(($$(getconf _NPROCESSORS_ONLN) + 1)) $(QUICK)
 
-# The tests of real processes that .ci/run has: kill -9 in memory and on each backend, a failover of three nodes,
-# two sites, three sites with a kill, and a replica of Redis. `make test-all` has them too.
+# The tests of real processes that .ci/run has: kill -9 in memory and on each backend, more data than memory,
+# a failover of three nodes, two sites, three sites with a kill, and a replica of Redis. `make test-all` has them too.
 PROCESS_TESTS := durability/TestKilled storage/TestKilledAtAnyMoment storage/TestExternalKilledAtAnyMoment \
 	chaos/TestRedisRaft14FailoverKeepsData sites/TestPauseAndResume sites/TestThirtyThousandIncrementsWithAKill \
-	replication/TestReplicationChain
+	replication/TestReplicationChain storage/TestFourTimesTheMemory
 
 # go test passes when a name matches no test, so the names are looked up first.
 test-processes:

@@ -127,10 +127,11 @@ func TestReadError(t *testing.T) {
 	s.expect("GET k", `"v"`)
 }
 
+// The server is a process: inside the test's, the memory of other tests would count towards the limit, and push values out.
 func TestFourTimesTheMemory(t *testing.T) {
 	eachReal(t, func(t *testing.T, name string) {
 		const limit, keys, hot = 8 << 20, 32_000, 1500
-		s := start(t, name, fmt.Sprint("max_memory=", limit))
+		s := launch(t, name, t.TempDir(), "--max-memory", fmt.Sprint(limit), "--worker-threads", "3")
 		s.fill("k", keys)
 		for range 3 {
 			s.read("k", 0, hot)
