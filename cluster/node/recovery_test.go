@@ -1,6 +1,7 @@
 package node_test
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"sync"
@@ -25,14 +26,19 @@ func stop(machines ...*machine) {
 	}
 }
 
-// beginRecovery returns when the machine has adopted the pending recovery.
+// beginRecovery returns when the machine has adopted the pending recovery. Like "hyperkv cluster recover", it waits while
+// the cluster is unsettled, as it is when another operator's recovery begins in the middle of the survey.
 func (m *machine) beginRecovery(lost ...*machine) (plan *topology.RecoveryPlan) {
 	t, q := m.w.t, topology.RecoveryRequest{Force: true}
 	t.Helper()
 	for _, other := range lost {
 		q.Lost = append(q.Lost, other.name)
 	}
-	plan, err := m.Recover(t.Context(), q)
+	var err error
+	testkit.Poll(testkit.Patience, func() bool {
+		plan, err = m.Recover(t.Context(), q)
+		return !errors.Is(err, topology.ErrUnsettled)
+	})
 	if err != nil {
 		t.Fatal(err)
 	}
