@@ -11,6 +11,7 @@
 #include <rocksdb/db.h>
 #include <rocksdb/env.h>
 #include <rocksdb/listener.h>
+#include <rocksdb/version.h>
 
 using rocksdb::BackgroundErrorReason;
 using rocksdb::Status;
@@ -68,6 +69,13 @@ private:
 char *errorText(const Status &status) { return status.ok() ? nullptr : strdup(status.ToString().c_str()); }
 
 } // namespace
+
+#define QUOTED(number) #number
+#define VERSION(major, minor) QUOTED(major) "." QUOTED(minor)
+
+const char *hyperkv_headers_version(void) { return VERSION(ROCKSDB_MAJOR, ROCKSDB_MINOR); }
+
+char *hyperkv_library_version(void) { return strdup(rocksdb::GetRocksVersionAsString(false).c_str()); }
 
 void hyperkv_make_errors_resumable(rocksdb_options_t *options) {
 	options->rep.listeners.push_back(std::make_shared<ResumableErrors>());

@@ -3,7 +3,8 @@
 package rocksdb
 
 /*
-#cgo CXXFLAGS: -std=c++17 -fno-rtti -g0
+// The headers of RocksDB 11 need C++20. GCC 8 and 9 know that standard only as c++2a.
+#cgo CXXFLAGS: -std=c++2a -fno-rtti -g0
 #include <stdlib.h>
 #include "native.h"
 */
@@ -15,6 +16,13 @@ import (
 	"runtime/cgo"
 	"unsafe"
 )
+
+// versions returns the major and minor version of the headers that native.cc was compiled with, and of the library.
+func versions() (headers, library string) {
+	text := C.hyperkv_library_version()
+	defer C.free(unsafe.Pointer(text))
+	return C.GoString(C.hyperkv_headers_version()), C.GoString(text)
+}
 
 // makeErrorsResumable lets resumeDB end the I/O errors of a database that is opened with the options. Otherwise one
 // failed flush or compaction makes RocksDB refuse all writes until it is closed, which would lose the memtables.

@@ -6,6 +6,9 @@
 extern "C" {
 #endif
 
+const char *hyperkv_headers_version(void);
+char *hyperkv_library_version(void); // the caller frees the text
+
 void hyperkv_make_errors_resumable(rocksdb_options_t *options);
 void hyperkv_log_to(rocksdb_options_t *options, uintptr_t log);
 

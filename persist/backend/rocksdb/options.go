@@ -63,11 +63,12 @@ func newOptions(b budget, create bool, log *slog.Logger) (dbOptions, error) {
 		fmt.Sprint("max_bytes_for_level_base=", 2*b.memtableBytes), "target_file_size_base=16777216",
 
 		// Indexes and filters are in the cache, in small parts, so memory does not grow with the data. What is asked for
-		// is nearly always there, so the last level needs no filter.
+		// is nearly always there, so the last level needs no filter. Newer versions of RocksDB would by default write a format
+		// of tables that 7.8 calls corrupt.
 		"optimize_filters_for_hits=true",
 		fmt.Sprintf("block_based_table_factory={block_cache={capacity=%d;num_shard_bits=3};", b.cacheBytes) +
 			"cache_index_and_filter_blocks=true;index_type=kTwoLevelIndexSearch;partition_filters=true;" +
-			"filter_policy=bloomfilter:10:false}",
+			"filter_policy=bloomfilter:10:false;format_version=5}",
 
 		"stats_dump_period_sec=0", "stats_persist_period_sec=0", "max_manifest_file_size=16777216",
 	}

@@ -19,7 +19,22 @@ import (
 	"hyperkv/persist/backend"
 )
 
-func init() { backend.Register("rocksdb", Open) }
+func init() {
+	if err := checkVersions(versions()); err != nil {
+		backend.RegisterUnavailable("rocksdb", err)
+		return
+	}
+	backend.Register("rocksdb", Open)
+}
+
+// checkVersions refuses a library whose classes native.cc would lay out wrongly. Such a library may well link: Go's
+// build cache does not notice that the system's headers have changed.
+func checkVersions(headers, library string) error {
+	if headers != library {
+		return fmt.Errorf("it was compiled for RocksDB %s, and the library is %s; after a change of RocksDB, build again after \"go clean -cache\"", headers, library)
+	}
+	return nil
+}
 
 // The first byte of a key is its backend.Table, or one of these.
 const (
@@ -48,6 +63,9 @@ type store struct {
 
 // Open is the backend.Opener.
 func Open(o backend.Options) (backend.Backend, error) {
+	if err := checkVersions(versions()); err != nil {
+		return nil, fmt.Errorf("open rocksdb in %s: %w", o.Dir, err)
+	}
 	if o.Log == nil {
 		o.Log = slog.New(slog.DiscardHandler)
 	}
