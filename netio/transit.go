@@ -44,6 +44,10 @@ func (l *loop) arrive(gc gnet.Conn, t *transit) {
 	c := t.c
 	t.arrived = true
 	gc.SetContext(c)
+	// A program that embeds HyperKV may have gnet v2.10 or later, which would keep t, and its unread input, in a second context.
+	if newer, ok := gc.(interface{ SetSafeContext(any) }); ok {
+		newer.SetSafeContext(c)
+	}
 	c.gc, c.fd, c.activeWindow = gc, gc.Fd(), l.window
 	c.become(connOpen)
 	l.link(c)
