@@ -6,8 +6,6 @@
 FROM golang:1.26-bookworm AS build
 RUN apt-get update && apt-get install -y --no-install-recommends liblmdb-dev librocksdb-dev
 WORKDIR /src
-COPY go.mod go.sum ./
-RUN go mod download
 COPY . .
 # The backends are named, so that a library that does not link fails the build and is not left out.
 RUN GOFLAGS=-trimpath make build LMDB=lmdb_static ROCKSDB=rocksdb STATIC=yes

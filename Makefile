@@ -7,25 +7,23 @@ BIN     := bin/hyperkv
 PORT    ?= 6379
 PROFILE := cmd/hyperkv/workloads.pgo
 
-# The storage backends need cgo, which Go turns on where there is a C compiler.
-CGO      = $(filter 1,$(shell $(GO) env CGO_ENABLED))
-# The tag lmdb_static is set if liblmdb.a links. Without the tag, the binary looks for the shared library when it starts.
-LMDB    ?= $(if $(CGO),$(shell echo 'char *mdb_strerror(int); int main(void) { return !mdb_strerror(0); }' | \
-	$$($(GO) env CC) -x c - -o /dev/null $$($(GO) env CGO_LDFLAGS) -l:liblmdb.a -pthread 2>/dev/null && echo lmdb_static))
-# The tag rocksdb is set if there is a C++ compiler, and a program that uses the library links. `make build ROCKSDB=` leaves it out.
-ROCKSDB ?= $(if $(CGO),$(shell command -v $$($(GO) env CXX | cut -d' ' -f1) >/dev/null && \
-	echo 'int main(void) { return rocksdb_options_get_prepopulate_blob_cache(0); }' | \
-	$$($(GO) env CC) $$($(GO) env CGO_CFLAGS) -include rocksdb/c.h -x c - -o /dev/null $$($(GO) env CGO_LDFLAGS) \
-	-lrocksdb -lstdc++ -lzstd -llz4 -lz -lsnappy 2>/dev/null && echo rocksdb))
 # `make build STATIC=yes` links every library into the binary, as the packages do. librocksdb.a needs bzip2 too.
-STATIC_TAGS  = $(if $(filter yes,$(STATIC)),netgo osusergo)
-STATIC_FLAGS = $(if $(STATIC_TAGS),-ldflags "-linkmode external -extldflags '-static $(if $(ROCKSDB),-lbz2)'")
-# With these tags the files of persist/backend are built that are not by default. Some module proxies do not serve
-# bmatsuo/lmdb-go, and the default build does not need it. Only a refusal leaves its tag out, an outage does not.
-BMATSUO_REFUSED = $(shell $(GO) mod download github.com/bmatsuo/lmdb-go 2>&1 | grep -E ': (403|404|410) ')
-# The eval makes it ask once, at the first use.
-BMATSUO = $(eval BMATSUO := $(if $(BMATSUO_REFUSED),$(warning NOT TESTED: the tag lmdb_bmatsuo, because the proxy refuses its module),lmdb_bmatsuo))$(BMATSUO)
-OTHER_BACKENDS = $(BMATSUO) $(LMDB) $(ROCKSDB)
+STATIC_TAGS = $(if $(filter yes,$(STATIC)),netgo osusergo)
+static      = $(if $(STATIC_TAGS),-ldflags "-linkmode external -extldflags '-static $(1)'")
+
+# LMDB and ROCKSDB are the build tags of the storage backends, or empty for a backend that cannot be used here: see
+# docs/install.md. `make build ROCKSDB=` leaves RocksDB out. Each eval makes its script run once, at the first use.
+LMDB    ?= $(eval LMDB := $(or $(filter lmdb_%,$(TAGS)),$(shell GO="$(GO)" deploy/find-backend lmdb $(call static))))$(LMDB)
+ROCKSDB ?= $(eval ROCKSDB := $(shell GO="$(GO)" deploy/find-backend rocksdb $(call static,-lbz2)))$(ROCKSDB)
+# The binding lmdb_system compiles without a module and without a library, so it stands in where LMDB is left out.
+LMDB_TAG = $(or $(LMDB),lmdb_system)
+
+# All bindings of LMDB that can be built here. Some module proxies refuse the two that bundle LMDB.
+LMDB_BINDINGS = $(eval LMDB_BINDINGS := $(call bundled,lmdb_powerdns,PowerDNS) $(call bundled,lmdb_bmatsuo,bmatsuo) lmdb_system \
+	$(if $(filter /%,$(shell $$($(GO) env CC) -print-file-name=liblmdb.a)),lmdb_static))$(LMDB_BINDINGS)
+bundled = $(shell $(GO) mod download github.com/$(2)/lmdb-go && echo $(1) || \
+	echo "NOT TESTED: the binding $(1), because its module cannot be downloaded" >&2)
+
 # These packages and their tests have no second goroutine, so the race detector has nothing to find there.
 SERIAL := shard/object shard/crdt shard/ledger persist/snapshot \
 	$(addprefix internal/,aof arrows cardinality glob lua/serial lua/stdlib quantity rdb replace slot topology)
@@ -34,16 +32,14 @@ SERIAL := shard/object shard/crdt shard/ledger persist/snapshot \
 SYSTEM := $(addprefix internal/systemtest/,chaos cluster migration packaging packaging/container process replication sites) \
 	deploy/monitoring examples python
 # The tests of whole processes run in PLAIN, but for those of storage. They take longest, so they start early.
-SYSTEMTEST = $(filter-out %/storage,$(shell $(GO) list ./internal/systemtest/...))
+SYSTEMTEST = $(filter-out %/storage,$(shell $(GO) list -e ./internal/systemtest/...))
 
 # The stages of the tests, each as its flags and packages. QUICK is `make test`; `make test-all` adds the others.
-QUICK      = $(filter-out $(SYSTEM:%=hyperkv/%),$(shell $(GO) list ./...))
+QUICK      = $(filter-out $(SYSTEM:%=hyperkv/%),$(shell $(GO) list -e ./...))
 # A package whose tests all run with invariants or with a backend's tag does not run them without.
-PLAIN      = ./shard ./engine/embedded $(SYSTEMTEST) $(filter-out hyperkv/shard% hyperkv/engine% hyperkv/internal/systemtest%,$(shell $(GO) list ./...))
-RACE       = -race $(filter-out $(SERIAL:%=hyperkv/%) hyperkv/internal/systemtest%,$(shell $(GO) list ./engine/... ./shard/... ./netio/... ./persist/... ./cluster/... ./internal/...))
-INVARIANTS = -tags invariants ./shard/... ./engine/...
-BACKENDS   = -tags "$(OTHER_BACKENDS)" ./persist/backend/lmdb ./persist/backend/rocksdb
-STORAGE    = -tags "$(ROCKSDB)" ./internal/systemtest/storage
+PLAIN      = ./shard ./engine/embedded $(SYSTEMTEST) $(filter-out hyperkv/shard% hyperkv/engine% hyperkv/internal/systemtest%,$(shell $(GO) list -e ./...))
+RACE       = -race $(filter-out $(SERIAL:%=hyperkv/%) hyperkv/internal/systemtest%,$(shell $(GO) list -e ./engine/... ./shard/... ./netio/... ./persist/... ./cluster/... ./internal/...))
+INVARIANTS = ./shard/... ./engine/...
 
 .PHONY: run cluster cluster-kill cluster-stop build profile test test-processes test-all test-plain test-others test-race test-invariants test-backends test-storage check lint api bench fuzz docs clean
 
@@ -60,9 +56,9 @@ cluster-kill cluster-stop:
 
 # The compiler knows from the profile what runs most, which saves a twentieth of the CPU.
 build:
-	$(GO) build -tags "$(strip $(TAGS) $(STATIC_TAGS) $(LMDB) $(ROCKSDB))" $(STATIC_FLAGS) -pgo=$(PROFILE) -o $(BIN) ./cmd/hyperkv
-	@echo "$(BIN) has the storage backends:" memory $(if $(CGO),lmdb) $(ROCKSDB)
-	@$(if $(CGO),$(if $(filter lmdb_%,$(TAGS) $(LMDB)),,echo "lmdb needs the library liblmdb0 where the server runs"))
+	$(GO) build -tags "$(strip $(TAGS) $(STATIC_TAGS) $(LMDB_TAG) $(ROCKSDB))" $(call static,$(if $(ROCKSDB),-lbz2)) -pgo=$(PROFILE) -o $(BIN) ./cmd/hyperkv
+	@echo "$(BIN) has the storage backends:" memory $(if $(LMDB),lmdb) $(ROCKSDB)
+	@$(if $(filter lmdb_system,$(LMDB)),echo "lmdb needs the library liblmdb0 where the server runs")
 
 # Packages and Python wheels for Linux in dist/, and the same files without a package: see docs/install.md.
 .PHONY: package install uninstall
@@ -79,16 +75,18 @@ uninstall:
 
 # Takes the profile anew; wait for a quiet machine.
 profile:
-	$(GO) test -trimpath ./cmd/hyperkv/server -tags "$(TAGS)" -run '^$$' -bench Workloads -cpuprofile $(CURDIR)/$(PROFILE) -o $(BIN).test
+	$(GO) test -trimpath ./cmd/hyperkv/server -tags "$(TAGS) $(LMDB_TAG)" -run '^$$' -bench Workloads -cpuprofile $(CURDIR)/$(PROFILE) -o $(BIN).test
 	rm -f $(BIN).test
 
 # .ci/go-test is `go test`, and then prints the steps that were retried.
-TEST = GO="$(GO)" .ci/go-test
+# $(call go-test,TAGS) has those tags beside that of LMDB.
+go-test = GO="$(GO)" .ci/go-test -tags "$(strip $(LMDB_TAG) $(1))"
 
 # Each package's own tests, in their smaller sizes, and all transcripts, with nothing but Go and a C compiler: see testkit.Slow.
 # Tests wait much, so one package more runs than there are cores.
 test:
-	@HYPERKV_TEST_TIER=quick $(TEST) -short -p $$(($$(getconf _NPROCESSORS_ONLN) + 1)) $(QUICK)
+	@HYPERKV_TEST_TIER=quick $(call go-test) -short -p $$(($$(getconf _NPROCESSORS_ONLN) + 1)) $(QUICK)
+	@$(if $(LMDB),,echo "NOT TESTED: persist/backend/lmdb, internal/liblmdb, and the cases of internal/systemtest/storage that need lmdb")
 
 # The tests of real processes that .ci/run has: kill -9 in memory and on each backend, more data than memory,
 # a failover of three nodes, two sites, three sites with a kill, and a replica of Redis. `make test-all` has them too.
@@ -100,7 +98,7 @@ PROCESS_TESTS := durability/TestKilled storage/TestKilledAtAnyMoment storage/Tes
 test-processes:
 	@for test in $(PROCESS_TESTS); do grep -qs "^func $${test#*/}(" internal/systemtest/$${test%/*}/*_test.go || \
 		{ echo "PROCESS_TESTS names $$test, which does not exist"; exit 1; }; done
-	$(TEST) -tags "$(ROCKSDB)" -run "^($$(echo $(notdir $(PROCESS_TESTS)) | tr ' ' '|'))$$" \
+	$(call go-test,$(ROCKSDB)) -run "^($$(echo $(notdir $(PROCESS_TESTS)) | tr ' ' '|'))$$" \
 		$(addprefix ./internal/systemtest/,$(sort $(dir $(PROCESS_TESTS))))
 
 # Everything: the checks; all tests in full, with processes and other servers; those of the concurrent
@@ -109,33 +107,37 @@ test-processes:
 test-all: check api test test-plain test-others
 
 test-plain:
-	$(TEST) $(PLAIN)
+	$(call go-test) $(PLAIN)
 
 test-others: test-race test-invariants test-backends test-storage
 
 # Left to itself, each process with the race detector sleeps for a second before it ends.
 test-race:
-	GORACE="atexit_sleep_ms=20 $$GORACE" $(TEST) -short $(RACE)
+	GORACE="atexit_sleep_ms=20 $$GORACE" $(call go-test) -short $(RACE)
 
 test-invariants:
-	$(TEST) $(INVARIANTS)
+	$(call go-test,invariants) $(INVARIANTS)
 
 test-backends:
-	$(TEST) $(BACKENDS)
+	failed=0; for binding in $(LMDB_BINDINGS); do \
+		echo "the binding $$binding:"; GO="$(GO)" .ci/go-test -tags $$binding ./persist/backend/lmdb ./internal/liblmdb || failed=1; \
+	done; $(call go-test,$(ROCKSDB)) ./persist/backend/rocksdb && exit $$failed
 
+# The second run is of a server that loads the system's LMDB.
 test-storage:
-	$(TEST) $(STORAGE)
+	$(call go-test,$(ROCKSDB)) ./internal/systemtest/storage
+	GO="$(GO)" .ci/go-test -tags lmdb_system -run '^(TestMissingLibraryLeavesTheDataAlone|TestKilledAtAnyMoment)$$' ./internal/systemtest/storage
 
 check: lint
 	@unformatted=$$(gofmt -l .); if [ -n "$$unformatted" ]; then echo "not gofmt-clean:"; echo "$$unformatted"; exit 1; fi
-	$(GO) vet ./...
-	$(GO) vet -tags invariants $$(grep -rl --include='*.go' '^//go:build.*invariants' . | sed 's,/[^/]*$$,,' | sort -u)
-	$(GO) vet -tags "$(OTHER_BACKENDS)" ./persist/backend/...
+	$(GO) vet -tags $(LMDB_TAG) ./...
+	$(GO) vet -tags "$(LMDB_TAG) invariants" $$(grep -rl --include='*.go' '^//go:build.*invariants' . | sed 's,/[^/]*$$,,' | sort -u)
+	for binding in $(LMDB_BINDINGS); do $(GO) vet -tags "$$binding $(ROCKSDB)" ./persist/backend/... || exit; done
 	GOOS=darwin GOARCH=arm64 CGO_ENABLED=0 $(GO) build -tags "$(TAGS)" -o /dev/null ./cmd/hyperkv
 
 # staticcheck, ruff, mypy and Biome, of all files but those that are older than these checks.
 lint:
-	GO="$(GO)" OTHER_BACKENDS="$(OTHER_BACKENDS)" .ci/lint
+	GO="$(GO)" LMDB="$(LMDB_TAG)" LMDB_BINDINGS="$(LMDB_BINDINGS)" ROCKSDB="$(ROCKSDB)" .ci/lint
 
 # Fails if a program that imports the last release would no longer compile.
 api:
@@ -148,12 +150,12 @@ bench: build
 FUZZTIME ?= 10m
 # Random commands against redis-server until FUZZTIME is over.
 fuzz:
-	HYPERKV_FUZZ_TIME=$(FUZZTIME) $(GO) test ./internal/difftest -run TestHyperKV -timeout 0 -v
+	HYPERKV_FUZZ_TIME=$(FUZZTIME) $(GO) test -tags $(LMDB_TAG) ./internal/difftest -run TestHyperKV -timeout 0 -v
 
 docs: build
 	$(BIN) config docs > docs/configuration.md
 	$(BIN) docs commands > docs/commands.md
-	$(GO) test ./cmd/hyperkv -run '^TestCompatibilityPage$$' -count=1 -write
+	$(GO) test -tags $(LMDB_TAG) ./cmd/hyperkv -run '^TestCompatibilityPage$$' -count=1 -write
 
 clean:
 	rm -rf bin dist

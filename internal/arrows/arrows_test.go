@@ -112,6 +112,7 @@ var allowed = []struct {
 	{"persist/snapshot", []string{"persist/disk", "internal/..."}},
 	{"persist/backend", nil},
 	{"persist/backend/*", []string{"persist/backend", "internal/..."}},
+	{"persist/backend/internal/probe", []string{"persist/backend", "persist/backend/lmdb", "persist/backend/rocksdb"}},
 	{"persist/backend/external", []string{"persist/backend", "persist/disk"}},
 	{"persist/datadir", []string{"persist/disk"}},
 	{"persist/archive", []string{"persist/datadir", "persist/disk"}},
@@ -195,6 +196,7 @@ var doors = map[string]string{
 	"github.com/knadh/koanf/providers/posflag": "internal/config",
 	"golang.org/x/text":                        "internal/config",
 	"github.com/hashicorp/raft":                "cluster/group",
+	"github.com/PowerDNS/lmdb-go":              "persist/backend/lmdb",
 	"github.com/bmatsuo/lmdb-go":               "persist/backend/lmdb",
 	"golang.org/x/term":                        "cmd/hyperkv/top",
 	"github.com/reeflective/readline":          "cmd/hyperkv/internal/cli",
@@ -225,7 +227,7 @@ type listed struct {
 func packages(t *testing.T, tags string) []listed {
 	t.Helper()
 	testkit.DependOnTree(t)
-	cmd := exec.Command("go", "list", "-tags", tags, "-json=ImportPath,Imports", module+"/...")
+	cmd := exec.Command("go", "list", "-e", "-tags", tags, "-json=ImportPath,Imports", module+"/...")
 	var complaint strings.Builder
 	cmd.Stderr = &complaint
 	out, err := cmd.Output()
@@ -250,7 +252,7 @@ func packages(t *testing.T, tags string) []listed {
 
 func TestArrows(t *testing.T) {
 	used := map[string]bool{}
-	for _, tags := range []string{"", "invariants,poll_opt"} {
+	for _, tags := range []string{"", "invariants,poll_opt,lmdb_system"} {
 		for _, p := range packages(t, tags) {
 			pkg, ours := strings.CutPrefix(p.ImportPath, module+"/")
 			if !ours {

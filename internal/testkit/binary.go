@@ -160,6 +160,9 @@ func BuildBinary() (string, error) {
 	if hasRocksDB {
 		tags, name = tags+",rocksdb", name+"-rocksdb"
 	}
+	if binding := LMDBTag(); binding != "" {
+		tags, name = tags+","+binding, name+"-"+binding
+	}
 	args = append(args, "-tags", tags)
 	// go build does not link again if what it is to write over is up to date.
 	path := filepath.Join(dir, name)

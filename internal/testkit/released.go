@@ -21,7 +21,7 @@ cp "$2/go.mod" "$2/go.sum" .
 cp -R "$2/internal/liblmdb" internal
 cp "$2/persist/backend/lmdb/binding_system.go" persist/backend/lmdb/binding_powerdns.go
 sed -i.orig /SetSafeContext/d netio/transit.go
-go build -buildvcs=false -pgo=off -tags poll_opt -gcflags 'hyperkv/...=-N -l -dwarf=false' -ldflags '-s -w' -o hyperkv ./cmd/hyperkv`
+go build -buildvcs=false -pgo=off -tags poll_opt,lmdb_system -gcflags 'hyperkv/...=-N -l -dwarf=false' -ldflags '-s -w' -o hyperkv ./cmd/hyperkv`
 
 var buildReleasedOnce = sync.OnceValues(buildReleased)
 

@@ -51,7 +51,7 @@ func Names() []string {
 
 // recipes say how a program gets a backend of ours.
 var recipes = map[string]string{
-	"lmdb":    `install the library of LMDB 0.9 (liblmdb0), which a build with cgo loads, or run "apt-get install liblmdb-dev gcc && make build"`,
+	"lmdb":    `run "apt-get install liblmdb-dev gcc && make build"; a build with the tag lmdb_system needs only the library of LMDB 0.9 (liblmdb0)`,
 	"rocksdb": `run "apt-get install librocksdb-dev g++ && make build"`,
 }
 

@@ -24,13 +24,8 @@ _OTHER_WAYS = (
     "To install the Python package without a server, set KVSTORE_BUILD_SERVER=no."
 )
 
-# Programs that link only where a backend does, and the libraries that the backend's cgo lines name.
 _C_PROBE = "#include <stdlib.h>\nint main(void) { return 0; }"
-_LMDB_PROBE = "char *mdb_strerror(int); int main(void) { return !mdb_strerror(0); }"
-_LMDB_LIBRARIES = ["-l:liblmdb.a", "-pthread"]
-_ROCKSDB_PROBE = "#include <rocksdb/c.h>\nint main(void) { return rocksdb_options_get_prepopulate_blob_cache(0); }"
-_ROCKSDB_LIBRARIES = ["-lrocksdb", "-pthread", "-lstdc++", "-lm", "-lzstd", "-llz4", "-lz", "-lsnappy"]
-_STATIC = ["-static", "-lbz2"]  # librocksdb.a needs bzip2 too
+_STATIC = "-linkmode external -extldflags '-static -lbz2'"  # librocksdb.a needs bzip2 too
 
 
 @dataclass
@@ -118,17 +113,23 @@ def _installed_server() -> str | None:
     return None if str(folder) in scripts or (folder.parent / "pyvenv.cfg").exists() else found
 
 
-def _link_error(work: Path, program: str, libraries: list[str]) -> str | None:
+def _link_error(work: Path, program: str) -> str | None:
     """What the C compiler of cgo says if it cannot link the program."""
     compiler, compile_flags, link_flags = (shlex.split(_go_env(name)) for name in ("CC", "CGO_CFLAGS", "CGO_LDFLAGS"))
-    linked = _run(*compiler, *compile_flags, "-x", "c", "-", "-o", str(work / "probe"), *link_flags, *libraries, stdin=program)
+    linked = _run(*compiler, *compile_flags, "-x", "c", "-", "-o", str(work / "probe"), *link_flags, stdin=program)
     if linked.returncode == 0:
         return None
     return "\n".join("    " + line for line in linked.stderr.splitlines()[:5] or ["the compiler has failed"])
 
 
+def _find(backend: str, *flags: str) -> tuple[str, str]:
+    """The build tag with which a backend works here. If it is empty, the second text says why."""
+    found = _run("sh", "deploy/find-backend", backend, "-trimpath", *flags, variables={"GO": "go"})
+    return found.stdout.strip(), found.stderr.strip()
+
+
 def _plan(work: Path) -> _Plan:
-    if error := _link_error(work, _C_PROBE, []):
+    if error := _link_error(work, _C_PROBE):
         need = f"a C compiler (on Debian: gcc and libc6-dev):\n{error}"
         return _Plan(missing={"lmdb": need, "rocksdb": need})
     if _go_env("CGO_ENABLED") != "1":
@@ -136,26 +137,28 @@ def _plan(work: Path) -> _Plan:
         return _Plan(missing={"lmdb": need, "rocksdb": need})
 
     plan = _Plan(cgo=True)
-    # Without the tag, the server has the backend all the same, and loads the shared library when it starts.
-    if not _link_error(work, _LMDB_PROBE, _LMDB_LIBRARIES):
-        plan.tags.append("lmdb_static")
+    lmdb, why = _find("lmdb")
+    plan.tags.append(lmdb or "lmdb_system")  # which compiles without a module and without a library
+    if not lmdb:
+        plan.missing["lmdb"] = f"the module PowerDNS/lmdb-go or the system's library:\n    {why}"
     compiler = shlex.split(_go_env("CXX"))[0]
     if not shutil.which(compiler):
         plan.missing["rocksdb"] = f"a C++ compiler (on Debian: g++): there is no {compiler}"
-    elif "lmdb_static" in plan.tags and not _link_error(work, _ROCKSDB_PROBE, _ROCKSDB_LIBRARIES + _STATIC):
-        plan.static = True
-        plan.tags.append("rocksdb")
-    elif error := _link_error(work, _ROCKSDB_PROBE, _ROCKSDB_LIBRARIES):
-        plan.missing["rocksdb"] = f"the headers and libraries of a recent RocksDB (on Debian: librocksdb-dev):\n{error}"
+        return plan
+    # A static server could not load the shared library of LMDB.
+    plan.static = "lmdb_system" not in plan.tags and bool(_find("rocksdb", "-ldflags", _STATIC)[0])
+    rocksdb, why = ("rocksdb", "") if plan.static else _find("rocksdb")
+    if rocksdb:
+        plan.tags.append(rocksdb)
     else:
-        plan.tags.append("rocksdb")
+        plan.missing["rocksdb"] = f"the headers and libraries of a recent RocksDB:\n    {why}"
     return plan
 
 
 def _compile(plan: _Plan, binary: Path) -> Server:
     # As in the packages, the server resolves the names of hosts and users without the C library.
     tags = " ".join(["poll_opt", *(["netgo", "osusergo"] if sys.platform == "linux" else []), *plan.tags])
-    linking = f"-s -w -linkmode external -extldflags '{' '.join(_STATIC)}'" if plan.static else "-s -w"
+    linking = f"-s -w {_STATIC}" if plan.static else "-s -w"
     profile = [] if "-pgo=" in _go_env("GOFLAGS") else ["-pgo=cmd/hyperkv/workloads.pgo"]
     variables = {"CGO_ENABLED": str(int(plan.cgo)), "GO": "go"}
     _say(f"compiling the server with the storage backends {', '.join(name for name in _BACKENDS if name not in plan.missing)}")

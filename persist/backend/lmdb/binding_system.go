@@ -1,4 +1,4 @@
-//go:build cgo && unix && !lmdb_bmatsuo
+//go:build cgo && unix && !lmdb_bmatsuo && (lmdb_system || lmdb_static)
 
 package lmdb
 

@@ -93,10 +93,10 @@ func buildImage(t testing.TB) *image {
 func (i *image) run(t testing.TB, script string) {
 	dir := filepath.Join(i.root, i.workDir)
 	switch {
-	case strings.HasPrefix(script, "apt-get "), script == "go mod download":
+	case strings.HasPrefix(script, "apt-get "):
 	case strings.Contains(script, "make build") && !*compile:
 		// It would find all that it needs, embedded files too.
-		shell(t, `cd "$1"; make -n build ROCKSDB=; go list -deps -tags poll_opt,rocksdb -pgo cmd/hyperkv/workloads.pgo ./cmd/hyperkv
+		shell(t, `cd "$1"; make -n build LMDB= ROCKSDB=; go list -deps -tags poll_opt,lmdb_static,rocksdb -pgo cmd/hyperkv/workloads.pgo ./cmd/hyperkv
 			install -D "$2" bin/hyperkv`, dir, serverPath(t))
 	default:
 		shell(t, `cd "$1"; `+script, dir)
