@@ -6,6 +6,7 @@ import (
 
 	"hyperkv/internal/clock"
 	"hyperkv/internal/longcopy"
+	"hyperkv/internal/scancursor"
 	"hyperkv/resp"
 	"hyperkv/shard"
 )
@@ -80,7 +81,7 @@ func (x *crossingScratch) include(e *Engine, c *Command, args [][]byte) error {
 		return nil
 	case ScopeCursor:
 		if cursor, ok := shard.ParseCursor(args[1]); ok {
-			for i := shard.CursorShard(cursor, len(e.Shards.Shards)); i < x.shardCount; i++ {
+			for i := shard.CursorShard(scancursor.Lengthen(cursor), len(e.Shards.Shards)); i < x.shardCount; i++ {
 				x.taken.add(i)
 			}
 		}

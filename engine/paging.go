@@ -2,6 +2,7 @@ package engine
 
 import (
 	"hyperkv/internal/clock"
+	"hyperkv/internal/scancursor"
 	"hyperkv/resp"
 	"hyperkv/shard"
 )
@@ -19,7 +20,8 @@ func turnPage(s *Session, c *Command, args [][]byte, drop bool) {
 	w := s.answer()
 	mark := len(w.Buf)
 	cursor, _ := shard.ParseCursor(args[1]) // what is wrong with it, the body will say
-	page := shard.Page{Cursor: cursor, Start: mark, Allowance: pageGroups, More: true}
+	page := shard.Page{Cursor: scancursor.Lengthen(cursor), Start: mark, Allowance: pageGroups, More: true}
+	page.Forwarded = s.cluster != nil && s.cluster.proxy.on
 	took := int64(0)
 	for page.More && page.Allowance > 0 {
 		sh := e.Shards.Shards[shard.CursorShard(page.Cursor, len(e.Shards.Shards))]

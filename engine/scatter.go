@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"time"
 
+	"hyperkv/internal/scancursor"
 	"hyperkv/internal/topology"
 	"hyperkv/resp"
 	"hyperkv/shard"
@@ -204,7 +205,11 @@ func (x *scatterGather) turnPage(w *resp.Writer, cursor, stamp uint64, groups []
 	if cursor != 0 {
 		cursor |= stamp
 	}
-	x.position = scanPosition{cursor, x.handovers}
+	// The next page of a whole scan may go to any node, and an older node would misread a short cursor.
+	if !x.whole || x.checksPages {
+		cursor = scancursor.Shorten(cursor)
+	}
+	x.position = scanPosition{scancursor.Lengthen(cursor), x.handovers}
 	w.Array(2)
 	w.BulkString(strconv.FormatUint(cursor, 10))
 	w.Array(len(keys))

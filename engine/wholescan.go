@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"hyperkv/internal/scancursor"
 	"hyperkv/internal/topology"
 	"hyperkv/resp"
 	"hyperkv/shard"
@@ -20,7 +21,7 @@ import (
 //
 // KEYS and DBSIZE over the whole cluster are read as one page, by step 3.
 //
-// The stamp lies in bits 45 to 47, which a database's cursor leaves free. Higher bits would break clients that read cursors
+// The stamp lies in bits 45 to 47, which a database's cursor leaves free. More bits would break clients that read cursors
 // as floating-point numbers. So the stamp repeats after stampCount handovers, and a session also keeps the exact count for
 // its last cursor.
 
@@ -55,6 +56,7 @@ func (x *scatterGather) scan(w *resp.Writer) error {
 	if !ok {
 		return resp.ErrInvalidCursor
 	}
+	cursor = scancursor.Lengthen(cursor)
 	return x.underOneTable(func(t *topology.Topology, groups []int) error {
 		if !x.whole {
 			return x.turnPage(w, cursor&^stampMask, 0, groups, t.Meta())

@@ -5,7 +5,7 @@ import (
 	"hyperkv/shard/keyspace"
 )
 
-// A SCAN cursor on the wire is one decimal number for the whole keyspace:
+// A SCAN cursor is one number for the whole keyspace. Clients get a short form of it (internal/scancursor):
 //
 //	63   62 ........ 48   47 ................. 0
 //	 0   shard's index    cursor of its database
@@ -71,6 +71,8 @@ type Page struct {
 	Allowance int
 	// More says that the reply is not complete.
 	More bool
+	// Forwarded says that the reply is for another node, which gets the cursor in its long form.
+	Forwarded bool
 }
 
 // EmptyOn says that one of the call's shards has no key in the database.

@@ -7,6 +7,7 @@ import (
 
 	"hyperkv/engine"
 	"hyperkv/internal/glob"
+	"hyperkv/internal/scancursor"
 	"hyperkv/resp"
 	"hyperkv/shard"
 	"hyperkv/shard/keyspace"
@@ -121,12 +122,15 @@ func scan(c *shard.Call) error {
 	}
 	p := c.Page
 	if p == nil {
-		p = &shard.Page{Cursor: cursor, Start: c.Reply.Deferred(), Allowance: math.MaxInt}
+		p = &shard.Page{Cursor: scancursor.Lengthen(cursor), Start: c.Reply.Deferred(), Allowance: math.MaxInt}
 	}
 	if p.More = fillPage(c, p, &options); p.More {
 		return nil
 	}
-	return c.ReplyScan(p.Start, p.Elements, p.Cursor)
+	if p.Forwarded {
+		return c.ReplyScan(p.Start, p.Elements, p.Cursor)
+	}
+	return c.ReplyScan(p.Start, p.Elements, scancursor.Shorten(p.Cursor))
 }
 
 // fillPage goes on with a page as far as the call's shards and the allowance reach, and says

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"hyperkv/engine"
+	"hyperkv/internal/scancursor"
 	"hyperkv/resp"
 	"hyperkv/shard"
 	"hyperkv/shard/keyspace"
@@ -126,7 +127,7 @@ func sampleKeys(s *engine.Session, c *engine.Command, args [][]byte) bool {
 	default:
 		s.AsideWithShards(c, func(w *resp.Writer) error {
 			k := census{database: database, now: e.NowMillis()}
-			return k.write(w, k.walk(e, cursor, count))
+			return k.write(w, k.walk(e, scancursor.Lengthen(cursor), count))
 		})
 	}
 	return true

@@ -5,6 +5,7 @@ import (
 
 	"hyperkv/engine"
 	"hyperkv/internal/glob"
+	"hyperkv/internal/scancursor"
 	"hyperkv/resp"
 	"hyperkv/shard"
 	"hyperkv/shard/keyspace"
@@ -38,7 +39,7 @@ func sampleNames(s *engine.Session, c *engine.Command, args [][]byte) bool {
 		page := namePage{database: database, pattern: append([]byte(nil), args[5]...), count: count}
 		s.AsideWithShards(c, func(w *resp.Writer) error {
 			page.now, page.out.Proto = e.NowMillis(), w.Proto
-			next := page.fill(e.Shards.Shards, cursor)
+			next := page.fill(e.Shards.Shards, scancursor.Lengthen(cursor))
 			w.Array(3)
 			w.BulkString(strconv.FormatUint(next, 10))
 			w.Int(int64(page.visited))

@@ -76,7 +76,7 @@ var allowed = []struct {
 	{"engine/linking", []string{"engine", "engine/merging", "cluster/sitelink", "shard", "internal/..."}},
 	{"engine/merging", []string{"engine/internal/datatype", "engine", "engine/hyperloglog", "shard", "shard/keyspace", "shard/ledger", "shard/object", "resp", "internal/..."}},
 	{"engine/sites", []string{"engine/internal/datatype", "engine", "engine/hyperloglog", "engine/merging", "shard", "shard/object", "resp", "internal/..."}},
-	{"engine/internal/bulkdel", []string{"engine", "engine/users", "shard", "shard/object", "resp", "internal/slot", "internal/topology"}},
+	{"engine/internal/bulkdel", []string{"engine", "engine/users", "shard", "shard/object", "resp", "internal/scancursor", "internal/slot", "internal/topology"}},
 	{"engine/proxy", []string{"engine", "shard", "resp", "internal/client", "internal/longcopy", "internal/slot"}},
 	// Each type of value, declared once for files, digests and sites.
 	{"engine/internal/datatype", []string{"engine", "shard", "shard/keyspace", "shard/ledger", "shard/object", "resp", "internal/..."}},
@@ -144,6 +144,7 @@ var allowed = []struct {
 	{"internal/longcopy", nil},
 	{"internal/effect", []string{"internal/longcopy"}},
 	{"internal/slot", nil},
+	{"internal/scancursor", nil},
 	{"internal/topology", []string{"internal/quantity", "internal/slot"}},
 	{"internal/quantity", nil},
 	{"internal/progress", []string{"internal/quantity"}},

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"hyperkv/engine"
+	"hyperkv/internal/scancursor"
 	"hyperkv/internal/testkit"
 	"hyperkv/resp"
 	"hyperkv/shard"
@@ -88,7 +89,7 @@ func (c *Client) run(command *engine.Command, args [][]byte) {
 	shards := set.Shards
 	if command.Scope == engine.ScopeCursor {
 		cursor, _ := shard.ParseCursor(args[1])
-		shards = shards[shard.CursorShard(cursor, len(shards)):]
+		shards = shards[shard.CursorShard(scancursor.Lengthen(cursor), len(shards)):]
 	}
 	// A turn may be with a keeper for a moment.
 	for !set.EnterAll(shards) {

@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"testing"
 
+	"hyperkv/internal/scancursor"
 	"hyperkv/internal/testkit"
 )
 
@@ -37,6 +38,9 @@ func TestScanUnderChurn(t *testing.T) {
 			}
 			if cursor>>48 != 0 {
 				t.Fatalf("cursor %x takes more than 48 bits", cursor)
+			}
+			if seed%4 < 2 { // as a client sends it back
+				cursor = scancursor.Lengthen(scancursor.Shorten(cursor))
 			}
 			for range r.IntN(200) {
 				if growing {

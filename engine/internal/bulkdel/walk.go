@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"time"
 
+	"hyperkv/internal/scancursor"
 	"hyperkv/resp"
 	"hyperkv/shard"
 )
@@ -230,7 +231,7 @@ func parsePage(page resp.Value) (next uint64, keys [][]byte, err error) {
 	for _, key := range page.Elems[1].Elems {
 		keys = append(keys, key.Str)
 	}
-	return next, keys, nil
+	return scancursor.Lengthen(next), keys, nil
 }
 
 // recentKeys keeps a job from counting a key twice. The job's deletions shrink the index, and SCAN then returns again the

@@ -8,6 +8,7 @@ import (
 	"syscall"
 	"testing"
 
+	"hyperkv/internal/scancursor"
 	"hyperkv/internal/testkit"
 	"hyperkv/resp"
 )
@@ -22,7 +23,7 @@ type scan struct {
 func beginScan(x client) *scan {
 	x.Helper()
 	w := &scan{cursor: "0", seen: map[string]bool{}}
-	for cursor := 0; cursor>>48 == 0; cursor, _ = strconv.Atoi(w.cursor) {
+	for cursor := uint64(0); scancursor.Lengthen(cursor)>>48 == 0; cursor, _ = strconv.ParseUint(w.cursor, 10, 64) {
 		w.page(x)
 	}
 	return w
@@ -31,6 +32,9 @@ func beginScan(x client) *scan {
 func (w *scan) page(x client) {
 	x.Helper()
 	w.note(testkit.Must(x, x, "SCAN", w.cursor, "COUNT", "20"))
+	if len(w.cursor) > 14 {
+		x.Fatalf("the cursor %s has more digits than Lua prints", w.cursor)
+	}
 }
 
 func (w *scan) note(page resp.Value) {
