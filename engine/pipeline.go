@@ -56,6 +56,7 @@ type pipeline struct {
 	slots []replySlot
 	first int // slots before it have left
 	bytes int // ready bytes that wait
+	tied  int // slots before it leave together, or not yet
 }
 
 const (
@@ -106,8 +107,23 @@ func (p *pipeline) ready(b []byte) {
 	p.slots = append(p.slots, replySlot{ready: longcopy.Append(nil, b)})
 }
 
+// putBack adds bytes ahead of what waits; they are copied. tie has to follow.
+func (p *pipeline) putBack(b []byte) {
+	p.bytes += len(b)
+	p.slots = slices.Insert(p.slots, p.first, replySlot{ready: longcopy.Append(nil, b)})
+}
+
+// tie makes all that waits now leave in one piece.
+func (p *pipeline) tie() { p.tied = len(p.slots) }
+
 // advance appends to out whatever may leave now.
 func (p *pipeline) advance(out []byte) []byte {
+	if p.tied > 0 {
+		if slices.ContainsFunc(p.slots[p.first:p.tied], func(sl replySlot) bool { return sl.pending != nil && !sl.pending.done }) {
+			return out
+		}
+		p.tied = 0
+	}
 	for p.first < len(p.slots) {
 		sl := &p.slots[p.first]
 		switch work := sl.pending; {

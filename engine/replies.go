@@ -75,6 +75,11 @@ func (w *replyWriter) send() {
 	s.wantTick()
 	s.cluster.leaveIfDone()
 	if len(l.output) > 0 {
+		if invalidations := s.tracking.takeOwn(); invalidations != nil {
+			w.attach(invalidations)
+		}
+	}
+	if len(l.output) > 0 {
 		if s.replica.refusesReplies() {
 			return
 		}
@@ -101,6 +106,23 @@ func (w *replyWriter) send() {
 	}
 	s.cluster.reviewMasterSoon()
 	w.throttle()
+}
+
+// attach makes messages leave in one write with the loop's output. If the messages have to follow replies that are still under
+// way, the output waits too.
+func (w *replyWriter) attach(messages []byte) {
+	s := w.session
+	l := s.loop
+	w.promises = true
+	if w.pushesAtOnce() {
+		l.output = append(l.output, messages...)
+		return
+	}
+	s.pipeline.putBack(l.output)
+	l.output = l.output[:0]
+	s.pipeline.ready(messages)
+	s.pipeline.tie()
+	w.checkLimits(quietMillis())
 }
 
 // throttle suspends a session that has too many replies waiting for a majority, or for its client.
@@ -152,13 +174,19 @@ func (w *replyWriter) push(p []byte, promises bool) {
 	w.promises = before || promises
 	switch {
 	case s.closed || s.closing:
-	case s.pipeline.empty(), s.suspended == waitBlockedCommand, s.cluster.blocksElsewhere():
+	case w.pushesAtOnce():
 		w.write(p)
 		w.promises = before
 	default:
 		s.pipeline.ready(p)
 		w.checkLimits(quietMillis())
 	}
+}
+
+// pushesAtOnce reports whether a message has no reply to wait for.
+func (w *replyWriter) pushesAtOnce() bool {
+	s := w.session
+	return s.pipeline.empty() || s.suspended == waitBlockedCommand || s.cluster.blocksElsewhere()
 }
 
 // unsent is how many bytes wait on the connection, those that may not leave yet included.

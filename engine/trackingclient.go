@@ -43,6 +43,8 @@ type pendingInvalidations struct {
 	mu    sync.Mutex
 	list  []invalidation
 	bytes int
+	// hasOwn reports whether an invalidation in the list is the client's own. It is written under mu.
+	hasOwn atomic.Bool
 }
 
 // An invalidation says that a key has changed, or everything if there is none.
@@ -55,6 +57,9 @@ type invalidation struct {
 	database int
 	// behind is the blocked command of the client itself that has changed the key.
 	behind *blocking
+	// own reports whether the client may have caused the change itself. Such a client takes the reply to its write for the
+	// sign that its cache is up to date, so the reply must not arrive before the invalidation.
+	own bool
 }
 
 const (
@@ -182,6 +187,9 @@ func (t *trackingClient) invalidate(list ...invalidation) {
 			p.list, p.bytes = p.list[:0], 0
 			i.key = nil
 		}
+		if i.own = i.key == nil || i.by != nil && i.by.ID == s.info.id; i.own {
+			p.hasOwn.Store(true)
+		}
 		p.list = append(p.list, i)
 	}
 	p.mu.Unlock()
@@ -195,8 +203,36 @@ func (p *pendingInvalidations) take() []invalidation {
 	defer p.mu.Unlock()
 	list := p.list
 	p.list, p.bytes = nil, 0
+	p.hasOwn.Store(false)
 	return list
 }
+
+// takeOwn returns the pending invalidations as messages if some are the client's own, and otherwise nil. The caller sends them
+// with the replies that are about to leave.
+func (t *trackingClient) takeOwn() []byte {
+	s, m := t.session, t.mode.Load()
+	if m == nil || !m.pending.hasOwn.Load() || m.Redirect != 0 || s.proto != 3 || s.closing {
+		return nil
+	}
+	var now, later []invalidation
+	for _, i := range m.pending.take() {
+		if i.isBehind(s) {
+			later = append(later, i)
+		} else {
+			now = append(now, i)
+		}
+	}
+	if len(later) > 0 {
+		t.write(later)
+	}
+	if len(now) == 0 {
+		return nil
+	}
+	return t.encode(now)
+}
+
+// isBehind reports whether the invalidation has to follow the reply of the command that blocks the session.
+func (i invalidation) isBehind(s *Session) bool { return i.behind != nil && i.behind == s.blocked }
 
 // flush sends the pending invalidations now, ahead of the next replies.
 func (t *trackingClient) flush() {
@@ -231,13 +267,27 @@ func (t *trackingClient) send(p *pendingInvalidations) {
 	}
 }
 
-// write sends the client a message for each key that somebody has read, and one for all keys with
-// the same prefix. On the loop.
+// write sends the client invalidations. On the loop.
 func (t *trackingClient) write(list []invalidation) {
 	s := t.session
 	if s.closed || s.proto != 3 && !s.isSubscriber() {
 		return
 	}
+	messages := t.encode(list)
+	if slices.ContainsFunc(list, func(i invalidation) bool { return i.isBehind(s) }) {
+		s.replies.promises = true
+		s.pipeline.ready(messages)
+		return
+	}
+	s.replies.push(messages, true)
+	if !s.replies.pushesAtOnce() && slices.ContainsFunc(list, func(i invalidation) bool { return i.own }) {
+		s.pipeline.tie()
+	}
+}
+
+// encode returns a message for each key that somebody has read, and one for all keys with the same prefix.
+func (t *trackingClient) encode(list []invalidation) []byte {
+	s := t.session
 	if list[0].asked {
 		slices.SortStableFunc(list, func(a, b invalidation) int {
 			return cmp.Or(strings.Compare(a.prefix, b.prefix), bytes.Compare(a.key, b.key))
@@ -245,9 +295,7 @@ func (t *trackingClient) write(list []invalidation) {
 	}
 	w := resp.Writer{Proto: s.proto}
 	var keys [][]byte
-	behind := false
 	for i, one := range list {
-		behind = behind || one.behind != nil && one.behind == s.blocked
 		if n := len(keys); n == 0 || !bytes.Equal(keys[n-1], one.key) {
 			keys = append(keys, one.key)
 		}
@@ -272,10 +320,5 @@ func (t *trackingClient) write(list []invalidation) {
 		}
 		keys = keys[:0]
 	}
-	if behind {
-		s.replies.promises = true
-		s.pipeline.ready(w.Buf)
-		return
-	}
-	s.replies.push(w.Buf, true)
+	return w.Buf
 }
