@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"fmt"
-	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -35,7 +34,7 @@ To restore a cluster, restore one node of a new cluster, and start the others wi
   hyperkv restore /backup/archive /var/lib/hyperkv --at 2026-03-02T09:00:00Z`,
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			if cmd.Flags().Changed("at") {
-				if choice.At, err = archiving.ParseTime(at, time.Local); err != nil {
+				if choice.At, err = archiving.ParseLocalTime(at); err != nil {
 					return fmt.Errorf("--at: %w", err)
 				}
 			}

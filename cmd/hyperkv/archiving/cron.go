@@ -36,10 +36,11 @@ var cronFields = [...]cronField{
 
 // parseCron reads the times of a crontab's line. The library finds the next time; its own parser lacks
 // parts of crontab's syntax, and combines the two fields of days differently when one is like */2.
-func parseCron(line string) (cron.Schedule, error) {
+func parseCron(line string, zone *time.Location) (cron.Schedule, error) {
 	line = strings.ToLower(strings.TrimSpace(line))
 	if strings.HasPrefix(line, "@") {
-		return cron.ParseStandard(line)
+		times, err := cron.ParseStandard(line)
+		return onWallClock(times, zone, false), err
 	}
 	texts := strings.Fields(line)
 	if len(texts) != len(cronFields) {
@@ -59,7 +60,8 @@ func parseCron(line string) (cron.Schedule, error) {
 			sets[i] |= cronStar
 		}
 	}
-	return &cron.SpecSchedule{Second: 1, Minute: sets[0], Hour: sets[1], Dom: sets[2], Month: sets[3], Dow: sets[4], Location: time.Local}, nil
+	spec := &cron.SpecSchedule{Second: 1, Minute: sets[0], Hour: sets[1], Dom: sets[2], Month: sets[3], Dow: sets[4]}
+	return onWallClock(spec, zone, texts[0][0] == '*'), nil
 }
 
 // parse returns the numbers of one item of a list as bits: *, 5, 1-5 or a random one of 1~5, each with an optional /STEP.

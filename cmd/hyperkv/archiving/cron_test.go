@@ -9,7 +9,7 @@ import (
 func TestCronTakesWhatCrontabTakes(t *testing.T) {
 	f := func(line, want string) {
 		t.Helper()
-		times, err := parseCron(line)
+		times, err := parseCron(line, time.Local)
 		if err != nil {
 			if !strings.Contains(err.Error(), want) {
 				t.Errorf("%q: %v, want %s", line, err, want)
@@ -50,7 +50,7 @@ func TestCronTakesWhatCrontabTakes(t *testing.T) {
 	f("0 0 3 * * *", "want 5 fields")
 	f("", "want 5 fields")
 
-	times, err := parseCron("~ 2~4 * * *")
+	times, err := parseCron("~ 2~4 * * *", time.Local)
 	if err != nil {
 		t.Fatal(err)
 	}

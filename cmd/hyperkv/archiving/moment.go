@@ -23,6 +23,19 @@ func ParseTime(text string, zone *time.Location) (time.Time, error) {
 	return t, err
 }
 
+// ParseLocalTime is ParseTime in the LocalZone. A TZ that cannot be read refuses only a time that depends on it.
+func ParseLocalTime(text string) (time.Time, error) {
+	zone, unknown := LocalZone()
+	if unknown == nil {
+		return ParseTime(text, zone)
+	}
+	t, err := ParseTime(text, time.UTC)
+	if elsewhere, _ := ParseTime(text, time.FixedZone("", 3600)); err == nil && !t.Equal(elsewhere) {
+		return t, unknown
+	}
+	return t, err
+}
+
 func parseTime(text string, zone *time.Location) (time.Time, error) {
 	if digits, is := strings.CutPrefix(text, "@"); is {
 		if seconds, err := strconv.ParseInt(digits, 10, 40); err == nil {

@@ -14,7 +14,7 @@ import (
 )
 
 // A Schedule says how long it is from now to the next backup, when the last began at a time; that
-// is zero before the first.
+// is zero before the first. It is asked again while the wait lasts.
 type Schedule func(last time.Time) time.Duration
 
 // Every is a backup at once, and then one after each interval; or right after one that took longer.
@@ -27,7 +27,7 @@ func Every(interval time.Duration) Schedule {
 	}
 }
 
-// Cron is a backup at the times of a line of a crontab, in this machine's zone.
+// Cron is a backup at the times of a line of a crontab, in the LocalZone.
 func Cron(line string) (Schedule, error) {
 	if strings.Contains(line, "=") {
 		return nil, fmt.Errorf("--cron %q: set the zone by the variable TZ", line)
@@ -35,14 +35,44 @@ func Cron(line string) (Schedule, error) {
 	if strings.EqualFold(strings.TrimSpace(line), "@reboot") { // once, when the command starts
 		return Every(math.MaxInt64), nil
 	}
-	times, err := parseCron(line)
+	zone, err := LocalZone()
+	if err != nil {
+		return nil, fmt.Errorf("--cron: %w", err)
+	}
+	times, err := parseCron(line, zone)
 	if err != nil {
 		return nil, fmt.Errorf("--cron %q: %w", line, err)
 	}
 	if times.Next(time.Now()).IsZero() {
 		return nil, fmt.Errorf("--cron %q names a day that never comes", line)
 	}
-	return func(time.Time) time.Duration { return time.Until(times.Next(time.Now())) }, nil
+	return atTimes(times.Next, time.Now), nil
+}
+
+const (
+	// clockStepMax is how far the system's clock may be set back without a backup being repeated, as in cron. After a longer
+	// step the schedule follows the new time.
+	clockStepMax = 3 * time.Hour
+	// clockPoll is how often a wait looks at the system's clock, which may have been set, or have run on during a suspend.
+	clockPoll = 30 * time.Second
+)
+
+// atTimes is one backup at each time that next returns. A time stays due until a backup begins.
+func atTimes(next func(after time.Time) time.Time, clock func() time.Time) Schedule {
+	var due, from, began time.Time // due is the first time after from
+	return func(last time.Time) time.Duration {
+		now := clock()
+		if !last.Equal(began) || due.IsZero() {
+			if from, began = now, last; due.After(now) {
+				from = due
+			}
+			due = next(from)
+		}
+		if from.Round(0).Sub(now) > clockStepMax {
+			from, due = now, next(now)
+		}
+		return due.Sub(now)
+	}
 }
 
 // Repeat makes backups until ctx ends. It returns at once if the archive cannot be used; a backup that
@@ -56,10 +86,14 @@ func (p *Place) Repeat(ctx context.Context, o Options, schedule Schedule, compla
 	}
 	o.scheduled = true
 	for last := (time.Time{}); ; {
-		select {
-		case <-ctx.Done():
+		for wait := schedule(last); wait > 0 && ctx.Err() == nil; wait = schedule(last) {
+			select {
+			case <-ctx.Done():
+			case <-time.After(min(wait, clockPoll)):
+			}
+		}
+		if ctx.Err() != nil {
 			return nil
-		case <-time.After(schedule(last)):
 		}
 		last = time.Now()
 		err := p.Backup(ctx, o)
