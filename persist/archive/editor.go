@@ -61,6 +61,16 @@ type Editor struct {
 
 // Edit takes an archive until Close; with create, it makes one in a place that is empty.
 func Edit(ctx context.Context, store Store, key *Key, create bool) (*Editor, error) {
+	return edit(ctx, store, key, create, func(a *Archive) []Chain { return a.Chains })
+}
+
+// EditKeeping is Edit of an existing archive, and replaces its chains by those that keep returns. That takes one write
+// of the catalog, for which a full store gets room. The caller sweeps.
+func EditKeeping(ctx context.Context, store Store, key *Key, keep func(*Archive) []Chain) (*Editor, error) {
+	return edit(ctx, store, key, false, keep)
+}
+
+func edit(ctx context.Context, store Store, key *Key, create bool, keep func(*Archive) []Chain) (*Editor, error) {
 	a, version, err := open(ctx, store, key)
 	if errors.Is(err, ErrNone) && create {
 		err = a.begin(ctx)
@@ -73,7 +83,8 @@ func Edit(ctx context.Context, store Store, key *Key, create bool) (*Editor, err
 		return nil, fmt.Errorf("another backup writes to %s (pid %d on %q); if that was killed, this passes within a minute", store, l.PID, l.Host)
 	}
 	e := &Editor{archive: a, run: a.Run + 1, version: version, lease: lease{Host: host, PID: os.Getpid(), Token: rand.Text()}}
-	if err := e.Update(ctx, func(c *Catalog) { c.Run = e.run }); err != nil {
+	chains := keep(a)
+	if err := e.Update(ctx, func(c *Catalog) { c.Run, c.Chains = e.run, chains }); err != nil {
 		return nil, err
 	}
 	quit := make(chan struct{})
@@ -143,7 +154,7 @@ func (e *Editor) Update(ctx context.Context, change func(*Catalog)) error {
 	if err != nil {
 		return err
 	}
-	version, err := a.store.Swap(ctx, catalogName, stored, e.version)
+	version, err := e.swapMakingRoom(ctx, &c, stored)
 	if errors.Is(err, ErrChanged) {
 		// It may be a write of our own, whose answer was lost.
 		there, other, failed := open(ctx, a.store, a.key)
@@ -164,9 +175,11 @@ func (e *Editor) Update(ctx context.Context, change func(*Catalog)) error {
 
 // Sweep deletes the objects of chains that were removed from the catalog, or were never completed.
 // Those of this editor, and of any that has taken its place, have later folders.
-func (e *Editor) Sweep(ctx context.Context) error {
+func (e *Editor) Sweep(ctx context.Context) error { return e.sweepExcept(ctx, e.Catalog().Chains) }
+
+func (e *Editor) sweepExcept(ctx context.Context, chains []Chain) error {
 	store, kept := e.archive.store, map[int]bool{}
-	for _, c := range e.Catalog().Chains {
+	for _, c := range chains {
 		kept[c.Run] = true
 	}
 	names, err := store.List(ctx, chainsFolder)

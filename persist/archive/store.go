@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"syscall"
 	"time"
 
 	"hyperkv/persist/datadir"
@@ -32,6 +33,17 @@ type Store interface {
 
 // ErrChanged is of Store.Swap.
 var ErrChanged = errors.New("somebody else has changed it")
+
+// ErrFull is wrapped by the error of a write for which the disk or the quota of a Store has no room.
+var ErrFull = errors.New("the archive is full")
+
+// orFull adds ErrFull to an error of the file system that says so.
+func orFull(err error) error {
+	if errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) {
+		return fmt.Errorf("%w: %w", ErrFull, err)
+	}
+	return err
+}
 
 // A Folder is the Store in a directory.
 type Folder string
@@ -71,10 +83,14 @@ func (f Folder) Put(ctx context.Context, name string, data []byte) error {
 			return err
 		}
 		if err := (disk.OS{}).MakeDir(folder); err != nil {
-			return err
+			return orFull(err)
 		}
 	}
-	return disk.Replace(disk.OS{}, f.path(name), data)
+	err := disk.Replace(disk.OS{}, f.path(name), data)
+	if err != nil {
+		_ = os.Remove(f.path(name) + ".tmp") // it may hold the last room of the disk
+	}
+	return orFull(err)
 }
 
 // swapPatience is how long Swap waits for another one.
@@ -96,7 +112,7 @@ func (f Folder) Swap(ctx context.Context, name string, data []byte, version stri
 			break
 		}
 		if used := new(datadir.InUseError); !errors.As(err, &used) || time.Now().After(deadline) || ctx.Err() != nil {
-			return "", err
+			return "", orFull(err)
 		}
 	}
 	_, there, err := f.Get(ctx, name, catalogBytesMax)

@@ -3,6 +3,7 @@ package archive
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 )
 
@@ -87,7 +88,11 @@ func (w *Writer) await(most int) {
 }
 
 // Close waits for what is under way. Without Commit nothing of it counts.
-func (w *Writer) Close() { w.await(0) }
+func (w *Writer) Close() {
+	if w.await(0); errors.Is(w.err, ErrFull) {
+		w.discard()
+	}
+}
 
 // Commit makes the entry a part of the archive, with its About and the catalog's Resume, which may
 // be nil. An increment without parts only changes the catalog.
@@ -137,5 +142,6 @@ func (w *Writer) sendEntry(about any) (err error) {
 		w.chain.First = s.ref
 	}
 	w.chain.Last, w.chain.Bytes = s.ref, w.chain.Bytes+s.ref.Bytes
+	w.err = s.err
 	return s.err
 }

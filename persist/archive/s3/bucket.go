@@ -111,7 +111,7 @@ func (b *bucket) Get(ctx context.Context, name string, bytesMax int64) ([]byte, 
 	ctx, cancel := context.WithTimeout(ctx, requestPatience)
 	defer cancel()
 	d := &download{bucket: b, key: b.key(name), bytesMax: bytesMax}
-	err := retry(ctx, func() (int, error) {
+	err := b.request(ctx, func() (int, error) {
 		err := d.resume(ctx)
 		return d.data.Len(), err
 	})
@@ -132,11 +132,14 @@ func (b *bucket) put(ctx context.Context, name string, data []byte, o minio.PutO
 	ctx, cancel := context.WithTimeout(ctx, requestPatience)
 	defer cancel()
 	o.DisableMultipart, o.SendContentMd5 = true, true
-	err = retry(ctx, func() (int, error) {
+	err = b.request(ctx, func() (int, error) {
 		info, err := b.client.PutObject(ctx, b.name, b.key(name), bytes.NewReader(data), int64(len(data)), o)
 		version = info.ETag
 		return 0, err
 	})
+	if answer := minio.ToErrorResponse(err); answer.StatusCode == http.StatusInsufficientStorage || strings.HasSuffix(answer.Code, "QuotaExceeded") {
+		return "", fmt.Errorf("%w: %w", archive.ErrFull, err)
+	}
 	return version, err
 }
 
@@ -160,7 +163,7 @@ func (b *bucket) list(ctx context.Context, folder string, recursive bool) (names
 	if prefix != "" {
 		prefix += "/"
 	}
-	err = retry(ctx, func() (int, error) {
+	err = b.request(ctx, func() (int, error) {
 		names = nil
 		for object := range b.client.ListObjectsIter(ctx, b.name, minio.ListObjectsOptions{Prefix: prefix, Recursive: recursive}) {
 			if object.Err != nil {
@@ -182,7 +185,7 @@ func (b *bucket) List(ctx context.Context, folder string) ([]string, error) {
 func (b *bucket) RemoveFolder(ctx context.Context, folder string) error {
 	names, err := b.list(ctx, folder, true)
 	for i := 0; i < len(names) && err == nil; i++ {
-		err = retry(ctx, func() (int, error) {
+		err = b.request(ctx, func() (int, error) {
 			return 0, b.client.RemoveObject(ctx, b.name, b.key(folder)+"/"+names[i], minio.RemoveObjectOptions{})
 		})
 	}

@@ -23,9 +23,14 @@ const (
 // answer begins, but gives up when the body of an object, a listing or an error is cut. An attempt
 // returns how far the transfer has come, so that a download which advances is not given up.
 func retry(ctx context.Context, attempt func() (reached int, err error)) error {
+	return retryIf(ctx, brokeOff, attempt)
+}
+
+// retryIf is retry for the errors that mayPass accepts.
+func retryIf(ctx context.Context, mayPass func(error) bool, attempt func() (reached int, err error)) error {
 	for breaks, furthest := 0, 0; ; {
 		reached, err := attempt()
-		if !brokeOff(err) || ctx.Err() != nil {
+		if !mayPass(err) || ctx.Err() != nil {
 			return explainCA(err)
 		}
 		if reached > furthest {

@@ -6,6 +6,7 @@ import (
 	"crypto/sha256"
 	"crypto/tls"
 	"crypto/x509"
+	"errors"
 	"fmt"
 	"io"
 	"io/fs"
@@ -34,9 +35,10 @@ type fault func(w http.ResponseWriter, r *http.Request, bucket http.Handler)
 // A faultyBucket is on loopback, and answers the next requests by its faults. Safe for concurrent use.
 type faultyBucket struct {
 	archive.Store
-	mu     sync.Mutex
-	faults []fault
-	ranges []string // the Range header of each request
+	endpoint string
+	mu       sync.Mutex
+	faults   []fault
+	ranges   []string // the Range header of each request
 }
 
 func newFaultyBucket(t *testing.T, silence time.Duration) *faultyBucket {
@@ -55,6 +57,7 @@ func newFaultyBucket(t *testing.T, silence time.Duration) *faultyBucket {
 		answer(w, r, bucket)
 	}))
 	t.Cleanup(server.Close)
+	b.endpoint = server.URL
 	var err error
 	b.Store, err = open("s3://bucket/archive", Options{Endpoint: server.URL, Region: "test"}, silence)
 	must(t, err)
@@ -190,4 +193,55 @@ func TestRetryEnds(t *testing.T) {
 		f(fs.ErrPermission, 1, "permission denied")
 		f(&url.Error{Err: &tls.CertificateVerificationError{Err: x509.UnknownAuthorityError{}}}, 1, "--cacert or AWS_CA_BUNDLE")
 	})
+}
+
+// Without a region, the first request of each operation asks for the region.
+func TestFirstRequestIsRepeated(t *testing.T) {
+	status := func(code int, body string) fault {
+		return func(w http.ResponseWriter, _ *http.Request, _ http.Handler) { http.Error(w, body, code) }
+	}
+	faults := map[string]fault{
+		"closed":    func(http.ResponseWriter, *http.Request, http.Handler) { panic(http.ErrAbortHandler) },
+		"cut":       cutAfter(10, nil),
+		"gateway":   status(http.StatusBadGateway, "<html>"),
+		"too many":  status(http.StatusTooManyRequests, ""),
+		"slow down": status(http.StatusServiceUnavailable, "<Error><Code>SlowDown</Code></Error>"),
+	}
+	ctx, b := t.Context(), newFaultyBucket(t, silenceMax)
+	for operation, do := range map[string]func(archive.Store) error{
+		"Get":          func(s archive.Store) error { _, _, err := s.Get(ctx, "folder/a", 1); return err },
+		"Put":          func(s archive.Store) error { return s.Put(ctx, "folder/b", []byte("b")) },
+		"Swap":         func(s archive.Store) error { _, err := s.Swap(ctx, rand.Text(), []byte("c"), ""); return err },
+		"List":         func(s archive.Store) error { _, err := s.List(ctx, "folder"); return err },
+		"RemoveFolder": func(s archive.Store) error { return s.RemoveFolder(ctx, "folder") },
+	} {
+		first := func(faults ...fault) error {
+			must(t, b.Put(ctx, "folder/a", []byte("a")))
+			store, err := Open("s3://bucket/archive", Options{Endpoint: b.endpoint})
+			must(t, err)
+			b.next(faults...)
+			return do(store)
+		}
+		for name, f := range faults {
+			if err := first(f, f); err != nil {
+				t.Errorf("%s, %s: %v", operation, name, err)
+			}
+		}
+		err := first(status(http.StatusForbidden, "<Error><Code>InvalidAccessKeyId</Code></Error>"))
+		if requests := len(b.next()); err == nil || requests != 1 {
+			t.Errorf("%s with a wrong key: %d requests, and then %v", operation, requests, err)
+		}
+	}
+}
+
+func TestBucketOverItsQuotaIsFull(t *testing.T) {
+	b := newFaultyBucket(t, silenceMax)
+	for code, status := range map[string]int{"XMinioStorageFull": 507, "XMinioAdminBucketQuotaExceeded": 400, "QuotaExceeded": 403} {
+		b.next(func(w http.ResponseWriter, _ *http.Request, _ http.Handler) {
+			http.Error(w, "<Error><Code>"+code+"</Code></Error>", status)
+		})
+		if _, err := b.Swap(t.Context(), "catalog", []byte("a"), ""); !errors.Is(err, archive.ErrFull) {
+			t.Errorf("%s: %v", code, err)
+		}
+	}
 }
