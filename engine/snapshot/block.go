@@ -40,6 +40,21 @@ func InspectBlock(block []byte, keys, index int, router shard.Router) (databases
 	return databases, counted(there, keys)
 }
 
+// HasClientKey reports whether a block has a key that is no CRDT metadata.
+func HasClientKey(block []byte) (bool, error) {
+	found := errors.New("found")
+	_, err := each(block, nil, func(body *rdb.Body, key *rdb.Key) error {
+		if key.Database < shard.LedgerFirst {
+			return found
+		}
+		return wrong(key, body.Value(key.Type, rdb.Nothing{}))
+	})
+	if err == found {
+		return true, nil
+	}
+	return false, err
+}
+
 // each calls visit for each key of a block, which reads the key's value, and says how many
 // there are. library, if it is set, is shown the sources of functions.
 func each(block []byte, library func(source []byte) error, visit func(body *rdb.Body, key *rdb.Key) error) (keys int, err error) {

@@ -50,6 +50,8 @@ type Chain struct {
 	Dataset string `json:"dataset,omitempty"`
 	// Empty says that the full backup has no keys.
 	Empty bool `json:"empty,omitempty"`
+	// Keys says whether any recovery point of the chain has keys.
+	Keys KeyPresence `json:"keys,omitempty"`
 	// MissingSlots and UnconfirmedSlots are empty unless the chain is a partial backup of a cluster. They are the slots
 	// that it lacks, and those that were read from a replica without a leader.
 	MissingSlots     string `json:"missing_slots,omitempty"`
@@ -58,6 +60,21 @@ type Chain struct {
 	First Ref `json:"first"`
 	Last  Ref `json:"last"`
 }
+
+// A KeyPresence says whether a chain can restore keys. The CRDT metadata of a site does not count.
+type KeyPresence string
+
+const (
+	// KeysUnexamined is the presence in a chain of an older HyperKV. Retention then goes by Empty and Increments.
+	KeysUnexamined KeyPresence = ""
+	// KeysPresent says that some recovery point has keys, and KeysAbsent that none has.
+	KeysPresent KeyPresence = "present"
+	KeysAbsent  KeyPresence = "absent"
+	// KeysTransient says that no backup run saw a key, but keys were written and removed between runs.
+	KeysTransient KeyPresence = "transient"
+	// KeysUnknown says that an examination has failed.
+	KeysUnknown KeyPresence = "unknown"
+)
 
 // A Range is a time of which each second can be restored.
 type Range struct {

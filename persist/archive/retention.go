@@ -47,13 +47,26 @@ func (r Retention) expiredOf(dataset string, chains []Chain, now time.Time) (exp
 		return r.beyondRules(chains, now)
 	}
 	own := slices.DeleteFunc(slices.Clone(chains), func(c Chain) bool { return c.Dataset != dataset })
-	expired = r.beyondRules(own, now)
-	for _, c := range slices.Backward(own) {
-		if !c.Empty || c.Increments > 0 {
-			return slices.DeleteFunc(expired, func(other Chain) bool { return other.Number == c.Number })
+	protected := lastWithKeys(own)
+	return slices.DeleteFunc(r.beyondRules(own, now), func(c Chain) bool { return protected[c.Number] })
+}
+
+// lastWithKeys returns the numbers of the last chain that has keys for certain, and of the later chains that may be the
+// last with keys: the last with transient keys, and all that could not be examined.
+func lastWithKeys(chains []Chain) map[int]bool {
+	numbers, transient := map[int]bool{}, false
+	for _, c := range slices.Backward(chains) {
+		switch {
+		case c.Keys == KeysPresent, c.Keys == KeysUnexamined && (!c.Empty || c.Increments > 0):
+			numbers[c.Number] = true
+			return numbers
+		case c.Keys == KeysTransient:
+			numbers[c.Number], transient = !transient, true
+		case c.Keys != KeysAbsent && c.Keys != KeysUnexamined:
+			numbers[c.Number] = true
 		}
 	}
-	return expired
+	return numbers
 }
 
 // beyondRules returns the chains that neither rule keeps.

@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"slices"
 
+	"hyperkv/internal/effect"
 	"hyperkv/persist/disk"
 	"hyperkv/persist/wal"
 )
@@ -146,3 +147,26 @@ func (b *Rebuilder) Commit() (Position, error) {
 
 // Close lets go of its files.
 func (b *Rebuilder) Close() { b.j.abandon() }
+
+// A UnitReader decodes the records that Tail shows. It belongs to one goroutine.
+type UnitReader struct{ space effect.Decoder }
+
+// Effects returns the effects of a record, which are valid until the next call.
+func (u *UnitReader) Effects(raw wal.Raw) (effects []Effect, err error) {
+	err = wal.Records(raw, func(r wal.Record) (err error) {
+		d := decoder{p: r.Payload}
+		switch {
+		case r.Kind < wal.KindFirst, r.Kind == kindMarker:
+			return nil
+		case r.Kind == kindShared:
+			_, _, err = d.shared(nil)
+		case isLinked(r.Kind):
+			_, d, err = decodeHeader(r)
+		}
+		if err == nil {
+			effects, err = d.effects(&u.space)
+		}
+		return err
+	})
+	return effects, err
+}

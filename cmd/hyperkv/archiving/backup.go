@@ -1,6 +1,7 @@
 package archiving
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -82,6 +83,11 @@ func (p *Place) Backup(ctx context.Context, o Options) (err error) {
 	if err := p.checkSource(o.Source.Dir); err != nil {
 		return err
 	}
+	defer func() {
+		if errors.Is(err, archive.ErrFull) {
+			err = fmt.Errorf("%w\nto make room: %s", err, p.command("prune", retentionFlags(cmp.Or(o.Keep, archive.Retention{Last: 1}))...))
+		}
+	}()
 	r := &run{Place: p, Options: o}
 	if r.editor, err = archive.Edit(ctx, p.Store, p.Key, true); err != nil {
 		return err
@@ -141,6 +147,9 @@ func (r *run) add(ctx context.Context) (err error) {
 	}
 	// Also after an error: a server that is gone has left its last seconds.
 	if err := errors.Join(err, r.follow(ctx)); err != nil {
+		return err
+	}
+	if err := r.noteServerKeys(ctx, server, now); err != nil {
 		return err
 	}
 	if r.dataset, err = r.identify(ctx, server != nil); err != nil {

@@ -12,7 +12,8 @@
 // lost, a directory that was restored, a clock that went back) begins a new chain, after the old one
 // has got what can still be read.
 //
-// Each chain names its dataset (dataset.go), and retention keeps to the dataset of the last chain.
+// Each chain names its dataset (dataset.go), and retention keeps to the dataset of the last chain. It protects
+// the last chain with keys (presence.go).
 //
 // Start with Backup in backup.go, then follow.go; what an entry says is in about.go.
 package archiving

@@ -181,6 +181,7 @@ func (r *run) copyLogs(w *archive.Writer, end journal.Position) (reached journal
 	for i := range from.Next {
 		records += int64(end.Next[i] - from.Next[i])
 	}
+	var units journal.UnitReader
 	r.Meter.Begin("copying the log", 0)
 	for log, first := range from.Next {
 		w.Begin(strconv.Itoa(log))
@@ -195,6 +196,7 @@ func (r *run) copyLogs(w *archive.Writer, end journal.Position) (reached journal
 				return nil
 			}
 			reached.Next[log], checksums[log] = lsn+1, raw.Checksum()
+			noteRecord(w.Chain(), &units, raw)
 			r.Meter.Add(int64(len(raw)))
 			if copied, bytes = copied+1, bytes+int64(len(raw)); copied%estimateEvery == 1 {
 				estimate := bytes / copied * records

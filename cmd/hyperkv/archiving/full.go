@@ -57,7 +57,7 @@ func (r *run) copySnapshot(ctx context.Context, server *datatools.Server, before
 	}
 	w := r.beginChain(ctx, source, s.Created)
 	defer w.Close()
-	w.Chain().Empty = s.Keys == 0
+	w.Chain().Empty, w.Chain().Keys = !s.HasKeys, presenceOf(s.HasKeys)
 	w.Chain().MissingSlots, w.Chain().UnconfirmedSlots = s.Gaps.Missing, s.Gaps.Unconfirmed
 	if logged && r.follows() && r.broken == "" {
 		w.Chain().History = r.last().History
@@ -121,7 +121,8 @@ func (r *run) copyDirectory(ctx context.Context) error {
 		}
 		return err
 	}
-	if err := r.Source.Verify(r.Out); err != nil {
+	takeCensus, err := r.Source.VerifyForCensus(r.Out)
+	if err != nil {
 		return err
 	}
 	w := r.beginChain(ctx, sourceDirectory, now)
@@ -141,5 +142,11 @@ func (r *run) copyDirectory(ctx context.Context) error {
 		return err
 	}
 	r.sayDone("full, of a directory without a server", w.Chain().Bytes)
+	// The census may need much memory, so the backup is committed first. If the census fails, retention examines the chain.
+	if census, err := takeCensus(); err == nil {
+		if err := r.notePresence(ctx, presenceOf(census.HasKeys)); err != nil {
+			return err
+		}
+	}
 	return r.removeHold()
 }

@@ -1,10 +1,12 @@
 package archiving
 
 import (
+	"cmp"
 	"encoding/json"
 	"net/http"
 	"net/http/httptest"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"syscall"
 	"testing"
@@ -25,6 +27,7 @@ type story struct {
 	*testing.T
 	dir, archive string
 	flags, env   []string // of each command on the archive
+	program      string   // of the servers, and of the backups of play; empty for this version
 	server       *testkit.Server
 	*testkit.Conn
 }
@@ -55,7 +58,12 @@ func (s *story) must(err error) {
 
 func (s *story) serve(dir string, flags ...string) (*testkit.Server, *testkit.Conn) {
 	s.Helper()
-	server := testkit.StartBinary(s, append([]string{"--data-dir", dir, "--worker-threads", "2"}, flags...)...)
+	program := cmp.Or(s.program, testkit.Binary(s))
+	server, err := testkit.LaunchServer(s, func(port int) testkit.ProcessSpec {
+		own := []string{"--host", "127.0.0.1", "--port", strconv.Itoa(port), "--metrics-port", "0", "--data-dir", dir, "--worker-threads", "2"}
+		return testkit.ProcessSpec{Program: program, Args: append(own, flags...), Dir: filepath.Dir(s.dir)}
+	})
+	s.must(err)
 	c := testkit.Connect(s, server)
 	s.awaitInfo(c, "\nloading:0")
 	return server, c

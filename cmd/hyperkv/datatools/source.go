@@ -1,6 +1,7 @@
 package datatools
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -13,6 +14,7 @@ import (
 	"time"
 
 	"hyperkv/cmd/hyperkv/remote"
+	"hyperkv/engine/snapshot"
 	"hyperkv/internal/progress"
 	"hyperkv/persist/datadir"
 	"hyperkv/persist/disk"
@@ -42,6 +44,8 @@ type Server struct {
 	holder *datadir.Holder // nil for a stopped node
 	// Cluster says that it is a node, and Logged that it is not and has a log.
 	Cluster, Logged bool
+	// HasKeys says that a server which is Logged has keys.
+	HasKeys bool
 }
 
 // Take takes the directory, or else returns the server that uses it. For a Partial backup of a stopped node it does
@@ -92,13 +96,14 @@ func (s *Source) ask(ctx context.Context, holder *datadir.Holder) (*Server, erro
 	}
 	defer conn.Close()
 	for {
-		info, err := remote.Ask(conn, "INFO", "cluster", "persistence")
+		info, err := remote.Ask(conn, "INFO", "cluster", "persistence", "keyspace")
 		if err != nil {
 			return nil, err
 		}
 		has := func(field string) bool { return strings.Contains(info.Text(), "\r\n"+field+"\r\n") }
 		if cluster := has("cluster_enabled:1"); cluster || !has("loading:1") {
-			return &Server{holder: holder, Cluster: cluster, Logged: !cluster && has("aof_enabled:1")}, nil
+			logged := !cluster && has("aof_enabled:1")
+			return &Server{holder: holder, Cluster: cluster, Logged: logged, HasKeys: logged && strings.Contains(info.Text(), ":keys=")}, nil
 		}
 		select {
 		case <-ctx.Done():
@@ -113,6 +118,8 @@ type Snapshot struct {
 	snapshots.Manifest
 	Open []disk.File // by shard
 	Gaps Gaps
+	// HasKeys is set by Check. Unlike Keys, it leaves out the CRDT metadata of a site.
+	HasKeys bool
 }
 
 // Close lets go of it.
@@ -159,11 +166,11 @@ func (s *Source) clusterSnapshot(ctx context.Context, server *Server, scratch st
 	if err != nil {
 		return nil, err
 	}
-	snapshot, err := openNewest(scratch, 0)
+	newest, err := openNewest(scratch, 0)
 	if err == nil {
-		snapshot.Gaps = gaps
+		newest.Gaps = gaps
 	}
-	return snapshot, err
+	return newest, err
 }
 
 // openNewest opens the newest snapshot, which has to be newer than the one with the number before.
@@ -192,7 +199,13 @@ func (s *Snapshot) Check(ctx context.Context, meter *progress.Meter) error {
 	meter.Begin("checking the snapshot", s.Bytes)
 	for shard, f := range s.Open {
 		d := meteredDisk{oneFile{file: f}, meter}
-		if err := snapshots.Read(d, datadir.Snapshots, &s.Manifest, shard, func([]byte, int, int64) error { return ctx.Err() }); err != nil {
+		err := snapshots.Read(d, datadir.Snapshots, &s.Manifest, shard, func(block []byte, _ int, _ int64) (err error) {
+			if !s.HasKeys {
+				s.HasKeys, err = snapshot.HasClientKey(block)
+			}
+			return cmp.Or(err, ctx.Err())
+		})
+		if err != nil {
 			return err
 		}
 	}
@@ -253,6 +266,12 @@ func (s *Source) Files() (names []string, err error) {
 
 // Verify reads everything in a directory that was taken; what is wrong with it is shown on out.
 func (s *Source) Verify(out io.Writer) error {
-	_, err := verify(out, s.Meter, s.Dir)
+	_, err := s.VerifyForCensus(out)
 	return err
+}
+
+// VerifyForCensus is Verify, and returns a TakeCensus that does not verify the directory again.
+func (s *Source) VerifyForCensus(out io.Writer) (census func() (Census, error), err error) {
+	start, err := verify(out, s.Meter, s.Dir)
+	return func() (Census, error) { return censusOf(s.Meter, s.Dir, start) }, err
 }

@@ -19,7 +19,7 @@ func (c *checker) tryReplay(start *expectedStart) {
 	if start.err != nil || start.repeated.Effects == 0 {
 		return
 	}
-	trial, err := c.replayInMemory(start.settings)
+	trial, err := c.replayInMemory(start.settings, func(*durable.Data) {})
 	start.repeated.Skipped = trial.Skipped
 	switch {
 	case err != nil || trial.Rejected == 0:
@@ -40,7 +40,8 @@ func (c *checker) tryReplay(start *expectedStart) {
 }
 
 // replayInMemory recovers the directory in an engine of this process, which takes as much memory as a start.
-func (c *checker) replayInMemory(needed StartSettings) (durable.Trial, error) {
+// look is shown the result.
+func (c *checker) replayInMemory(needed StartSettings, look func(*durable.Data)) (durable.Trial, error) {
 	settings := map[string]string{"data_dir": c.dir, "databases": strconv.Itoa(max(needed.Databases, 1))}
 	if needed.Site { // any number replays the CRDT metadata
 		settings["site_id"] = "1"
@@ -60,5 +61,9 @@ func (c *checker) replayInMemory(needed StartSettings) (durable.Trial, error) {
 	c.meter.Begin("replaying", d.Size())
 	c.meter.Watch(d.Read)
 	defer c.meter.Watch(nil)
-	return d.TrialReplay(context.Background())
+	trial, err := d.TrialReplay(context.Background())
+	if err == nil {
+		look(d)
+	}
+	return trial, err
 }
