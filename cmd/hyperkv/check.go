@@ -81,7 +81,7 @@ Copy the directory before you use --repair.`,
 // checkConfig looks at the file, and at whether a server could start with it here. ${VAR} in it
 // still needs the environment; HYPERKV_* in the environment does not matter.
 func checkConfig(cmd *cobra.Command, path string) error {
-	c, err := config.Load(config.Options{File: path, Environ: withoutSettings(configOptions(cmd.Flags(), false).Environ)})
+	c, err := config.Load(config.Options{File: path, IgnoreOtherImages: true, Environ: withoutSettings(configOptions(cmd.Flags(), false).Environ)})
 	if err != nil {
 		return err
 	}

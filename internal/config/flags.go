@@ -67,12 +67,21 @@ func AddFlags(fs *pflag.FlagSet) {
 }
 
 // flag is the flags' way into take.
-func (l *loader) flag(f *pflag.Flag) (string, any) {
+func (l *loader) flag(f *pflag.Flag) (string, any) { return l.flagIn("", f) }
+
+// flagIn is flag for a flag that stands in a variable, unless that is "".
+func (l *loader) flagIn(variable string, f *pflag.Flag) (string, any) {
 	setting := f.Annotations[flagKey]
 	if !f.Changed || len(setting) == 0 {
 		return "", nil
 	}
 	text, at := f.Value.String(), Origin{Layer: LayerFlag, Where: "--" + f.Name}
+	if variable != "" {
+		at.Where += " in " + variable
+		if k := Lookup(setting[0]); k != nil && l.origins[k].Layer == LayerFlag { // as on one command line
+			text = addUp(l.merged.String(k.Name), k.joint(), text)
+		}
+	}
 	if v, ok := f.Value.(*flagText); ok && v.turnOff {
 		parsed, err := yesNo{}.parse(input{text: text})
 		if err != nil {

@@ -24,6 +24,8 @@ type Options struct {
 	// Environ is the environment, as os.Environ gives it: HYPERKV_* variables,
 	// and what ${VAR} in the file stands for.
 	Environ []string
+	// IgnoreOtherImages leaves out the variables of Redis' and Valkey's images, such as REDIS_PASSWORD.
+	IgnoreOtherImages bool
 	// Flags is a parsed set that AddFlags has filled. Only flags that were given
 	// count.
 	Flags *pflag.FlagSet
@@ -38,7 +40,7 @@ type Options struct {
 const keyDelimiter = "\x00"
 
 // Load merges the sources, default < file < environment < flags < settings. Its
-// error is Mistakes: all of them.
+// error is Mistakes: all of them. otherimages.go has two more sources for the image.
 func Load(o Options) (*Config, error) {
 	if o.Memory == nil {
 		o.Memory = TotalMemory
@@ -52,6 +54,7 @@ func Load(o Options) (*Config, error) {
 		}
 		c.redis = l.redis
 	}
+	password := l.loadImageVariables()
 	l.load(LayerEnvironment, env.Provider(keyDelimiter, env.Opt{
 		Prefix: EnvPrefix, TransformFunc: l.variable,
 		// An empty list must not fall back to the environment of the process.
@@ -60,7 +63,9 @@ func Load(o Options) (*Config, error) {
 	if o.Flags != nil {
 		l.load(LayerFlag, posflag.ProviderWithFlag(o.Flags, keyDelimiter, l.merged, l.flag))
 	}
+	l.loadExtraFlags()
 	l.load(LayerSettings, given{l})
+	l.checkImagePassword(password)
 	if l.redis {
 		l.reachAsRedis()
 	}
@@ -280,7 +285,11 @@ func (l *loader) variable(name, text string) (string, any) {
 	if name == EnvFile || name == EnvImageVolume || testVariable.MatchString(name) || isLink(strings.TrimPrefix(name, EnvPrefix), text) {
 		return "", nil
 	}
-	setting, at := strings.TrimPrefix(name, EnvPrefix), Origin{Layer: LayerEnvironment, Where: name}
+	return l.variableAs(name, strings.TrimPrefix(name, EnvPrefix), text)
+}
+
+// variableAs is take for a variable that stands for a setting.
+func (l *loader) variableAs(name, setting, text string) (string, string) {
 	if inside, ok := inQuotationMarks(text); ok {
 		if k, fromFile := lookupSource(setting); k == nil || !k.Secret || fromFile {
 			text = inside
@@ -288,8 +297,7 @@ func (l *loader) variable(name, text string) (string, any) {
 			l.warnings = append(l.warnings, name+" is in quotation marks, which are a part of it")
 		}
 	}
-	key, text := l.take(setting, text, at)
-	return key, text
+	return l.take(setting, text, Origin{Layer: LayerEnvironment, Where: name})
 }
 
 // inQuotationMarks finds the marks that a list of variables had, and that Docker and others keep.
