@@ -226,6 +226,9 @@ func (f *benchFlags) measuresHitRates() bool {
 // target returns the server that the flags name.
 func (f *benchFlags) target() (t bench.Target, err error) {
 	who := f.login("")
+	if err := requirePassword(who); err != nil {
+		return t, err
+	}
 	t = bench.Target{Username: who.User, Password: who.Password, PasswordOptional: who.Optional, DB: f.database, Cluster: f.cluster}
 	t.Network, t.Address = f.address(defaultHost, defaultPort)
 	if f.resp3 {

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"crypto/tls"
 	"errors"
 	"fmt"
@@ -9,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -26,8 +28,10 @@ import (
 const (
 	// cliCommand also runs when the binary is called as redis-cli, as by the health checks and probes of the image.
 	cliCommand = "cli"
-	// historyVariable names the history file, as it does for redis-cli.
-	historyVariable = "REDISCLI_HISTFILE"
+	// calledAsFlag is the hidden flag by which programArguments passes that name on.
+	calledAsFlag = "called-as"
+	// historyVariable and valkeyHistoryVariable name the history file, as they do for redis-cli and valkey-cli.
+	historyVariable, valkeyHistoryVariable = "REDISCLI_HISTFILE", "VALKEYCLI_HISTFILE"
 	// stdinBytesMax bounds the argument that -x reads. A longer input is refused.
 	stdinBytesMax = 1 << 30
 )
@@ -37,9 +41,8 @@ type cliFlags struct {
 	reachFlags
 	options                    cli.Options
 	resp2, lastFromStdin, scan bool
-	raw, noRaw                 bool
-	json, quotedJSON, csv      bool
-	pattern                    string
+	json, version              bool // json: either flag for JSON was given
+	pattern, script            string
 	intervalSecs, timeoutSecs  float64
 }
 
@@ -55,7 +58,7 @@ argument. Without a COMMAND, open a prompt with history, completion and hints, o
 of standard input if that is not a terminal.
 
 The exit code is 1 if the connection failed or any reply was an error. A command whose reply was
-lost is never sent again.`,
+lost is never sent again. Called as redis-cli or valkey-cli, an error reply gives 1 only with -e.`,
 		Example: `  hyperkv cli
   hyperkv cli SET greeting hello
   hyperkv cli -n 2 --json LRANGE jobs 0 -1
@@ -64,6 +67,10 @@ lost is never sent again.`,
   hyperkv cli --scan --pattern 'session:*'
   REDISCLI_AUTH=secret hyperkv cli -c -h db1 --user ops --tls`,
 		RunE: func(cmd *cobra.Command, words []string) error {
+			if f.version {
+				_, err := fmt.Fprintf(cmd.OutOrStdout(), "%s %s (hyperkv %s)\n", cmp.Or(f.calledAs, cliNames[0]), engine.RedisVersion, engine.Version)
+				return err
+			}
 			o, err := f.parse(cmd, words)
 			if err != nil {
 				return err
@@ -78,23 +85,68 @@ lost is never sent again.`,
 	fs.SetInterspersed(false) // an argument may begin with a dash
 	fs.SortFlags = false
 	f.addWithShorthand(fs, "")
-	fs.IntVarP(&f.database, "db", "n", 0, "Database number.")
+	fs.VarP((*decimalFlag)(&f.database), "db", "n", "Database number.")
 	fs.BoolVarP(&o.FollowRedirects, "cluster-mode", "c", false, "Follow the MOVED and ASK redirects of a cluster.")
 	fs.BoolVarP(&o.RESP3, "resp3", "3", false, "Use RESP3.")
 	fs.BoolVarP(&f.resp2, "resp2", "2", false, "Use RESP2. This is the default, except for JSON output.")
 	fs.Float64VarP(&f.timeoutSecs, "timeout", "t", 10, "Timeout for connecting and logging in, in `seconds`. 0 is none.")
 	fs.BoolVarP(&f.lastFromStdin, "stdin", "x", false, "Read the last argument from standard input.")
-	fs.IntVarP(&o.Repeat, "repeat", "r", 1, "Run the command this many times. -1 is forever.")
+	o.Repeat = 1
+	fs.VarP((*decimalFlag)(&o.Repeat), "repeat", "r", "Run the command this many times. -1 is forever.")
 	fs.Float64VarP(&f.intervalSecs, "interval", "i", 0, "Pause between repeated commands, in `seconds`.")
 	fs.BoolVarP(&o.StopOnError, "exit-on-error", "e", false, "Stop at the first error reply, and print it to standard error.")
-	fs.BoolVar(&f.raw, "raw", false, "Print values without types or quotes. This is the default if the output is not a terminal.")
-	fs.BoolVar(&f.noRaw, "no-raw", false, "Print types and quotes, as on a terminal.")
-	fs.BoolVar(&f.json, "json", false, "Print each reply as a line of JSON.")
-	fs.BoolVar(&f.quotedJSON, "quoted-json", false, `Like --json, but in ASCII, with escapes such as \xff for binary values.`)
-	fs.BoolVar(&f.csv, "csv", false, "Print each reply as a line of CSV.")
+	f.addFormat(fs, "raw", cli.Raw, "Print values without types or quotes. This is the default if the output is not a terminal.")
+	f.addFormat(fs, "no-raw", cli.Typed, "Print types and quotes, as on a terminal.")
+	f.addFormat(fs, "json", cli.JSON, "Print each reply as a line of JSON.")
+	f.addFormat(fs, "quoted-json", cli.QuotedJSON, `Like --json, but in ASCII, with escapes such as \xff for binary values.`)
+	f.addFormat(fs, "csv", cli.CSV, "Print each reply as a line of CSV.")
 	fs.BoolVar(&f.scan, "scan", false, "List the keys, using SCAN.")
 	fs.StringVar(&f.pattern, "pattern", "*", "With --scan, list only the keys that match.")
+	fs.Var((*countFlag)(&o.ScanCount), "count", "With --scan, the COUNT of each SCAN. Default: 1000.")
+	fs.StringVar(&f.script, "eval", "", "Run the Lua script in this `file`. The words after the flags are KEY... [, ARGUMENT...].")
+	fs.BoolVarP(&f.version, "version", "v", false, "Print the version.")
+	fs.StringVar(&f.calledAs, calledAsFlag, "", "")
+	fs.Lookup(calledAsFlag).Hidden = true
 	return cmd
+}
+
+// addFormat adds the flag of an output format. As in redis-cli, the last of these flags counts.
+func (f *cliFlags) addFormat(fs *pflag.FlagSet, name string, format cli.Format, usage string) {
+	fs.BoolFunc(name, usage, func(text string) error {
+		on, err := strconv.ParseBool(text)
+		if on {
+			f.options.Format, f.json = format, f.json || format == cli.JSON || format == cli.QuotedJSON
+		}
+		return err
+	})
+}
+
+// A decimalFlag is a number whose leading zeros mean nothing. pflag would read -n 010 as database 8.
+type decimalFlag int
+
+func (d *decimalFlag) Type() string   { return "int" }
+func (d *decimalFlag) String() string { return strconv.Itoa(int(*d)) }
+
+func (d *decimalFlag) Set(text string) error {
+	n, err := strconv.Atoi(text)
+	if err != nil {
+		return errors.New("want a whole number")
+	}
+	*d = decimalFlag(n)
+	return nil
+}
+
+// evalCommand returns the EVAL of a script's file. A comma among the words divides the keys from the arguments.
+func evalCommand(file string, words []string) ([]string, error) {
+	script, err := os.ReadFile(file)
+	if err != nil {
+		return nil, fmt.Errorf("--eval: %w", err)
+	}
+	keys := len(words)
+	if comma := slices.Index(words, ","); comma >= 0 {
+		keys, words = comma, slices.Delete(words, comma, comma+1)
+	}
+	return append([]string{"EVAL", string(script), strconv.Itoa(keys)}, words...), nil
 }
 
 // parse turns the flags and the words after them into options.
@@ -103,7 +155,14 @@ func (f *cliFlags) parse(cmd *cobra.Command, words []string) (o cli.Options, err
 	if words, err = f.takeConfigFile(fs, words); err != nil {
 		return o, err
 	}
-	o = f.options
+	if o = f.options; fs.Changed("eval") {
+		if f.lastFromStdin {
+			return o, errors.New("--eval and -x exclude each other")
+		}
+		if words, err = evalCommand(f.script, words); err != nil {
+			return o, err
+		}
+	}
 	switch {
 	case f.scan && len(words) > 0:
 		return o, errors.New("--scan takes no command")
@@ -136,8 +195,8 @@ func (f *cliFlags) parse(cmd *cobra.Command, words []string) (o cli.Options, err
 	if f.scan {
 		o.ScanPattern = f.pattern
 	}
-	o.Command, o.Database, o.Format = words, f.database, f.format()
-	o.RESP3 = o.RESP3 || (f.json || f.quotedJSON) && !f.resp2
+	o.Command, o.Database, o.AsRedisCLI = words, f.database, f.calledAs != ""
+	o.RESP3 = o.RESP3 || f.json && !f.resp2
 	first := o.Server.TLS
 	o.NodeTLS = func(address string) (*tls.Config, error) {
 		if !f.tls.given() {
@@ -153,29 +212,13 @@ func (f *cliFlags) parse(cmd *cobra.Command, words []string) (o cli.Options, err
 // takeConfigFile lets "-c FILE" name a configuration file, as it does for the other tools, although -c alone is
 // the cluster mode of redis-cli. No command looks like a path.
 func (f *cliFlags) takeConfigFile(fs *pflag.FlagSet, words []string) (rest []string, err error) {
-	if !f.options.FollowRedirects || len(words) == 0 ||
+	if !f.options.FollowRedirects || len(words) == 0 || fs.Changed("eval") ||
 		!strings.Contains(words[0], "/") && !slices.Contains([]string{".yaml", ".yml", ".conf"}, filepath.Ext(words[0])) {
 		return words, nil
 	}
 	f.options.FollowRedirects = false
 	err = fs.Parse(append([]string{"--config"}, words...))
 	return fs.Args(), err
-}
-
-func (f *cliFlags) format() cli.Format {
-	switch {
-	case f.quotedJSON:
-		return cli.QuotedJSON
-	case f.json:
-		return cli.JSON
-	case f.csv:
-		return cli.CSV
-	case f.noRaw:
-		return cli.Typed
-	case f.raw:
-		return cli.Raw
-	}
-	return cli.Auto
 }
 
 func seconds(flag string, n float64) (time.Duration, error) {
@@ -187,7 +230,7 @@ func seconds(flag string, n float64) (time.Duration, error) {
 
 // historyFile returns "" if there is no place for a history. The home of a server's user is its data directory, which is no such place.
 func historyFile() string {
-	if path := os.Getenv(historyVariable); path != "" {
+	if path := cmp.Or(os.Getenv(historyVariable), os.Getenv(valkeyHistoryVariable)); path != "" {
 		return path
 	}
 	home, err := os.UserHomeDir()

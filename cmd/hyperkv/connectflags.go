@@ -18,6 +18,8 @@ import (
 const (
 	defaultHost, defaultPort = "127.0.0.1", "6379"
 	authVariable             = "REDISCLI_AUTH"
+	// valkeyAuthVariable counts if authVariable is not set, and goes before it for valkey-cli.
+	valkeyAuthVariable = "VALKEYCLI_AUTH"
 )
 
 // connectFlags name a server and log in to it as the flags of redis-cli do: -h, -p, -s, -a, -u, --user
@@ -86,10 +88,13 @@ func (f *connectFlags) setURL(text string) error {
 	if u.user != "" {
 		f.user.set(u.user)
 	}
-	if u.password != "" {
+	if u.hasPassword {
 		f.password.set(u.password)
 	}
-	f.database, f.tls.on = cmp.Or(u.database, f.database), f.tls.on || u.secure
+	if u.hasDatabase {
+		f.database = u.database
+	}
+	f.tls.on = f.tls.on || u.secure
 	return nil
 }
 
@@ -118,10 +123,25 @@ func (f *connectFlags) loginBy(variable, configured string) remote.Login {
 		configured = ""
 	}
 	who := remote.Login{User: f.user.text, Password: cmp.Or(f.password.text, configured)}
-	if inEnvironment := os.Getenv(variable); inEnvironment != "" && f.password.text == "" && (configured == "" || f.named() || f.user.given) {
+	inEnvironment, set := os.LookupEnv(variable)
+	if variable == authVariable && !set {
+		inEnvironment, set = os.LookupEnv(valkeyAuthVariable)
+	}
+	switch {
+	case who.User != "" && who.Password == "" && (f.password.given || set && inEnvironment == ""):
+		who.EmptyPassword = true
+	case inEnvironment != "" && f.password.text == "" && (configured == "" || f.named() || f.user.given):
 		who.Password, who.Optional = inEnvironment, true
 	}
 	return who
+}
+
+// requirePassword is for the tools that cannot send an empty password, and would run as the default user instead.
+func requirePassword(who remote.Login) error {
+	if who.EmptyPassword && who.User != "default" {
+		return errors.New("the user's password is empty: for a user with nopass, give any password")
+	}
+	return nil
 }
 
 // words returns the flags that reach the same server again, for a command that a message suggests. The password is left out.

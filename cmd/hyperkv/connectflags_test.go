@@ -69,15 +69,17 @@ func TestBareHStaysHelp(t *testing.T) {
 		}
 	}
 	for line, want := range map[string]string{
-		"health -h -p 1":                          "the host is missing",
-		"health -h 127.0.0.1:1":                   "write -h 127.0.0.1 -p 1",
-		"health -p 70000":                         "up to 65535",
-		"health -u http://HUSH@127.0.0.1:1":       "a URL is written",
-		"bench -u redis://HUSH%@127.0.0.1:1":      "write % as %25",
-		"export -u redis://:HUSH@127.0.0.1:1/3":   "names a database",
-		"export --from redis://:HUSH@127.0.0.1:x": "--from: a port is",
-		"export --from 127.0.0.1:1 -p 1":          "give one of them",
-		"export dump.rdb -p 1":                    "exclude each other",
+		"health -h -p 1":                                       "the host is missing",
+		"health -h 127.0.0.1:1":                                "write -h 127.0.0.1 -p 1",
+		"health -p 70000":                                      "up to 65535",
+		"health -u http://HUSH@127.0.0.1:1":                    "a URL is written",
+		"bench -u redis://HUSH%@127.0.0.1:1":                   "write % as %25",
+		"export -u redis://:HUSH@127.0.0.1:1/3":                "names a database",
+		"export --from redis://:HUSH@127.0.0.1:x":              "--from: a port is",
+		"export --from 127.0.0.1:1 -p 1":                       "give one of them",
+		"export -u redis://u:@127.0.0.1:1":                     "give any password",
+		"export --from redis://127.0.0.1:1?db=3&password=HUSH": "options behind ?",
+		"export dump.rdb -p 1":                                 "exclude each other",
 	} {
 		if _, errs, failed := hyperkv(t, strings.Fields(line)...); !failed || !strings.Contains(errs, want) || strings.Contains(errs, "HUSH") {
 			t.Errorf("%s: %s", line, errs)

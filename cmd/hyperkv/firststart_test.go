@@ -26,8 +26,8 @@ func TestProgramNames(t *testing.T) {
 	f("hyperkv /usr/local/bin/valkey-server a.conf", "a.conf")
 	f("hyperkv hyperkv serve", "serve")
 	f("/usr/bin/redis-server --port 1", "--port 1")
-	f("/usr/bin/valkey-cli ping", "cli ping")
-	f("hyperkv redis-cli get redis-server", "cli get redis-server")
+	f("/usr/bin/valkey-cli ping", "cli --called-as=valkey-cli ping")
+	f("hyperkv redis-cli get redis-server", "cli --called-as=redis-cli get redis-server")
 	f("hyperkv redis-sentinel a.conf", "--sentinel")
 	f("hyperkv", "")
 	if err := os.WriteFile("redis-server", []byte("port 1\n"), 0o600); err != nil {
@@ -101,7 +101,8 @@ func TestHealthChecksOfAContainer(t *testing.T) {
 	f(cli+"-n 2 lrange list 0 -1", "^a\n--save\n$", 0)
 	f(cli+"llen list", "^0\n$", 0)
 	f(cli, "^$", 0) // an empty standard input
-	f("redis-cli -p "+port+" ping", "^NOAUTH", 1)
+	f("redis-cli -p "+port+" ping", "^NOAUTH", 0)
+	f("redis-cli -e -p "+port+" ping", "^NOAUTH", 1)
 	s.Stop()
 	f("health --or-readyz --config "+file, "refused", 1)
 }

@@ -51,6 +51,9 @@ func (f *serverFlags) server(placeFlag, place, variable string) (a migrate.Addre
 		}
 	}
 	who := f.loginBy(variable, "")
+	if err := requirePassword(who); err != nil {
+		return a, err
+	}
 	a = migrate.Address{Host: place, User: who.User, Password: who.Password, PasswordOptional: who.Optional, Patience: f.timeout}
 	a.TLS, err = f.tls.config(place)
 	return a, err

@@ -25,7 +25,7 @@ func programArguments(argv []string) []string {
 		return []string{"--sentinel"}
 	}
 	if slices.Contains(cliNames, name) {
-		return append([]string{cliCommand}, args...)
+		return append([]string{cliCommand, "--" + calledAsFlag + "=" + name}, args...)
 	}
 	return args
 }

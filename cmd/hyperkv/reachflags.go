@@ -3,6 +3,7 @@ package main
 import (
 	"crypto/tls"
 	"errors"
+	"os"
 	"strconv"
 
 	"github.com/spf13/pflag"
@@ -17,6 +18,8 @@ import (
 type reachFlags struct {
 	connectFlags
 	flags *pflag.FlagSet
+	// calledAs is the one of cliNames that the program stands in for, if any.
+	calledAs string
 }
 
 func (f *reachFlags) add(fs *pflag.FlagSet) { f.addWithShorthand(fs, "c") }
@@ -33,7 +36,9 @@ func (f *reachFlags) find() (server remote.Server, who remote.Login, err error) 
 	if err := f.check(); err != nil {
 		return server, who, err
 	}
-	c, err := config.Load(configOptions(f.flags, false))
+	sources := configOptions(f.flags, false)
+	sources.IgnoreOtherImages = f.calledAs != "" // redis-cli sends no password that it finds there
+	c, err := config.Load(sources)
 	if err != nil {
 		return server, who, err
 	}
@@ -54,7 +59,13 @@ func (f *reachFlags) find() (server remote.Server, who remote.Login, err error) 
 	} else {
 		server.TLS, err = f.tls.config(server.Address)
 	}
-	return server, f.login(c.AuthPassword), err
+	variable := authVariable
+	if _, set := os.LookupEnv(valkeyAuthVariable); set && f.calledAs == "valkey-cli" {
+		variable = valkeyAuthVariable
+	}
+	who = f.loginBy(variable, c.AuthPassword)
+	who.Optional = who.Optional || f.calledAs != "" // redis-cli goes on if the server needs no password
+	return server, who, err
 }
 
 // ownServer is how TLS is spoken with a server that has the configuration: it shows the certificate

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"net"
 	"net/url"
+	"regexp"
 	"strconv"
 	"strings"
 )
@@ -13,7 +14,12 @@ type serverURL struct {
 	secure                     bool
 	user, password, host, port string
 	database                   int
+	// hasPassword and hasDatabase tell an empty password and database 0 from none.
+	hasPassword, hasDatabase bool
 }
+
+// decisiveOption matches the options of client libraries that say where a command goes, or as whom. Others are ignored.
+var decisiveOption = regexp.MustCompile(`(?i)(^|[&;])(db|database|user|username|pass|password|host|port|ssl|tls)=`)
 
 // parseServerURL reads a URL as redis-cli does: a login without a colon is a password, and a password
 // may have # or / unescaped, which net/url refuses. No error repeats a part of the URL.
@@ -37,11 +43,14 @@ func parseServerURL(text string) (u serverURL, err error) {
 		if err != nil {
 			return u, errors.New("the login in the URL has a % without two hexadecimal digits: write % as %25")
 		}
-		rest = rest[at+1:]
+		rest, u.hasPassword = rest[at+1:], u.user != "" || u.password != ""
 	}
-	rest, _, _ = strings.Cut(rest, "?") // options of client libraries
+	rest, options, _ := strings.Cut(rest, "?")
+	if decisiveOption.MatchString(options) {
+		return u, errors.New("options behind ? are not read: write the login, the database and TLS as in rediss://USER:PASSWORD@HOST:PORT/DATABASE")
+	}
 	rest, database, _ := strings.Cut(rest, "/")
-	if database != "" {
+	if u.hasDatabase = database != ""; u.hasDatabase {
 		if u.database, err = strconv.Atoi(database); err != nil || u.database < 0 {
 			return u, errors.New("the path of the URL is not the number of a database")
 		}

@@ -23,6 +23,8 @@ type Options struct {
 	User, Password string
 	// PasswordOptional goes on without a login if the server says that it has no password.
 	PasswordOptional bool
+	// EmptyPassword logs in also with an empty Password.
+	EmptyPassword bool
 	// Protocol is the version of RESP that is asked for; 0 leaves it at what the server begins with.
 	Protocol int
 	Database int
@@ -90,7 +92,7 @@ func hasNoPassword(err error) bool {
 }
 
 func (c *Conn) introduce(o Options) error {
-	if o.Password != "" {
+	if o.Password != "" || o.EmptyPassword {
 		login := []string{"AUTH", o.Password}
 		if o.User != "" {
 			login = []string{"AUTH", o.User, o.Password}

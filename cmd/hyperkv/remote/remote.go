@@ -22,6 +22,8 @@ type Login struct {
 	User, Password string
 	// Optional says that a server without a password is used all the same, as for a password from the environment.
 	Optional bool
+	// EmptyPassword logs User in although Password is empty, as for a user with nopass.
+	EmptyPassword bool
 }
 
 // A Server is where one is reached, as net.Dial takes it, and how TLS is spoken there, if it is.
@@ -34,7 +36,7 @@ type Server struct {
 func Dial(ctx context.Context, s Server, who Login, patience time.Duration) (*client.Conn, error) {
 	c, err := client.Dial(ctx, client.Options{
 		Network: s.Network, Address: s.Address, TLS: s.TLS, User: who.User, Password: who.Password, PasswordOptional: who.Optional,
-		Patience: patience, ReplyBytesMax: replyBytesMax,
+		EmptyPassword: who.EmptyPassword, Patience: patience, ReplyBytesMax: replyBytesMax,
 	})
 	var failed *client.IntroductionError
 	if !errors.As(err, &failed) {

@@ -36,6 +36,8 @@ const (
 type printer struct {
 	format   Format
 	terminal bool
+	// spacedErrors ends each error in the Raw format with a line break of its own, as redis-cli does.
+	spacedErrors bool
 }
 
 // print writes replies, each ending its line. isText says that a string is a report in lines, as from INFO.
@@ -58,7 +60,7 @@ func (p printer) print(w io.Writer, isText bool, replies ...resp.Value) error {
 		case format == CSV:
 			out = appendCSV(out, v)
 		default:
-			out = appendRaw(out, v)
+			out = p.appendRaw(out, v)
 		}
 		out = append(out, '\n')
 	}
@@ -81,7 +83,7 @@ func escapeControls(text []byte) (escaped []byte) {
 	}
 }
 
-func appendRaw(out []byte, v resp.Value) []byte {
+func (p printer) appendRaw(out []byte, v resp.Value) []byte {
 	if v.Kind == resp.KindBool {
 		return append(out, v.String()...)
 	}
@@ -91,9 +93,12 @@ func appendRaw(out []byte, v resp.Value) []byte {
 		} else if i > 0 {
 			out = append(out, '\n')
 		}
-		out = appendRaw(out, element)
+		out = p.appendRaw(out, element)
 	}
-	return append(out, v.Str...)
+	if out = append(out, v.Str...); p.spacedErrors && v.Err() != nil {
+		out = append(out, '\n')
+	}
+	return out
 }
 
 func isAggregate(v resp.Value) bool {

@@ -30,7 +30,7 @@ func TestRepliesCannotControlTheTerminal(t *testing.T) {
 	} {
 		for format := Auto; format <= CSV; format++ {
 			for _, isText := range []bool{false, true} {
-				out := printed(t, printer{format, true}, isText, wire)
+				out := printed(t, printer{format: format, terminal: true}, isText, wire)
 				if strings.ContainsFunc(out, func(r rune) bool { return r != '\n' && (r < ' ' || r > '~') }) || !strings.Contains(out, "title") {
 					t.Errorf("%q in format %d: %q", wire, format, out)
 				}
@@ -40,7 +40,7 @@ func TestRepliesCannotControlTheTerminal(t *testing.T) {
 	if out := printed(t, printer{}, false, bulk); out != text+"\r\n" {
 		t.Errorf("a pipe gets %q", out)
 	}
-	if out := printed(t, printer{Raw, true}, false, "$7\r\né\ta\r\nb\r\n"); out != "é\ta\nb\n" {
+	if out := printed(t, printer{format: Raw, terminal: true}, false, "$7\r\né\ta\r\nb\r\n"); out != "é\ta\nb\n" {
 		t.Errorf("plain text becomes %q", out)
 	}
 }

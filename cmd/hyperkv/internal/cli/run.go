@@ -2,6 +2,7 @@ package cli
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -38,10 +39,13 @@ type Options struct {
 	Interval time.Duration
 	// ScanPattern, if not empty, lists the matching keys instead of running commands.
 	ScanPattern string
+	ScanCount   int // 0 for scanCount
 
 	Format Format
 	// StopOnError ends a script at the first error reply, and prints that reply to Err instead of Out.
 	StopOnError bool
+	// AsRedisCLI treats error replies as redis-cli does: without StopOnError they are no failure, and an empty line follows them.
+	AsRedisCLI bool
 
 	// Table returns the commands for help, hints and completion. A script that needs none of these never calls Table.
 	Table func() (*engine.Table, error)
@@ -59,13 +63,21 @@ const (
 	// lineBytesMax bounds a line of standard input. A longer line ends the script.
 	lineBytesMax = 1 << 30
 	// scanCount is the COUNT of each SCAN that lists keys.
-	scanCount = "1000"
+	scanCount = 1000
 )
 
 // Run runs the command, the script or the prompt that the options ask for.
-func Run(ctx context.Context, o Options) error {
+func Run(ctx context.Context, o Options) (err error) {
+	if o.AsRedisCLI && len(o.Command) == 0 && o.ScanPattern == "" { // redis-cli ignores -e for commands on standard input
+		o.StopOnError = false
+	}
 	s := newSession(o)
 	defer s.disconnect()
+	defer func() {
+		if err == ErrReply && o.AsRedisCLI && !o.StopOnError && o.ScanPattern == "" {
+			err = nil
+		}
+	}()
 	switch {
 	case o.ScanPattern != "":
 		return s.scan(ctx)
@@ -182,7 +194,7 @@ func (s *session) scan(ctx context.Context) error {
 		return err
 	}
 	for cursor := "0"; ; {
-		page, err := remote.Ask(s.conn, "SCAN", cursor, "MATCH", s.ScanPattern, "COUNT", scanCount)
+		page, err := remote.Ask(s.conn, "SCAN", cursor, "MATCH", s.ScanPattern, "COUNT", strconv.Itoa(cmp.Or(s.ScanCount, scanCount)))
 		switch {
 		case err != nil:
 			return err

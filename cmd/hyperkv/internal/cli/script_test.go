@@ -30,9 +30,14 @@ func addressFlags(addr string) []string {
 // execute runs a program with an empty environment, as in the image.
 func execute(t *testing.T, program, stdin string, args ...string) (stdout, stderr string, code int) {
 	t.Helper()
+	return executeIn(t, []string{}, program, stdin, args...)
+}
+
+func executeIn(t *testing.T, env []string, program, stdin string, args ...string) (stdout, stderr string, code int) {
+	t.Helper()
 	var out, errs strings.Builder
 	cmd := exec.CommandContext(t.Context(), program, args...)
-	cmd.Env, cmd.Stdin, cmd.Stdout, cmd.Stderr = []string{}, strings.NewReader(stdin), &out, &errs
+	cmd.Env, cmd.Stdin, cmd.Stdout, cmd.Stderr = env, strings.NewReader(stdin), &out, &errs
 	if err := cmd.Run(); cmd.ProcessState == nil {
 		t.Fatal(err)
 	}

@@ -50,7 +50,7 @@ var (
 )
 
 func newSession(o Options) *session {
-	return &session{Options: o, printer: printer{format: o.Format, terminal: IsTerminal(o.Out)}}
+	return &session{Options: o, printer: printer{format: o.Format, terminal: IsTerminal(o.Out), spacedErrors: o.AsRedisCLI && !o.StopOnError}}
 }
 
 // note tells the person at the prompt something that is no reply.
