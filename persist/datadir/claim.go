@@ -13,6 +13,7 @@ type Claim struct {
 	mu   sync.Mutex
 	by   Holder
 	lock *Lock // nil until the directory is ours
+	dir  string
 }
 
 // NewClaim makes one that has taken nothing yet.
@@ -32,7 +33,7 @@ func (c *Claim) Take(dir string) error {
 	if err != nil {
 		return err
 	}
-	c.lock = lock
+	c.lock, c.dir = lock, dir
 	return nil
 }
 
@@ -46,14 +47,20 @@ func (c *Claim) GuardFolders(dir string) error {
 	return c.lock.guardFolders(dir)
 }
 
-// Unguarded is why nothing keeps others from using the directory that is ours: see Lock.
+// Unguarded is why nothing keeps others from using the directory that is ours, or a folder of it: see Lock.
+// The others may also be on another machine: see locksStayLocal.
 func (c *Claim) Unguarded() error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.lock == nil {
 		return nil
 	}
-	return c.lock.Unguarded
+	for l := c.lock; l != nil; l = l.next {
+		if l.Unguarded != nil && (l == c.lock || OnOwnVolume(l.file.Name())) { // LOCK guards the directory's own folders
+			return fmt.Errorf("%s: %w", l.file.Name(), l.Unguarded)
+		}
+	}
+	return locksStayLocal(c.dir)
 }
 
 // Taken says that the directory is ours.

@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 
 	"hyperkv/persist/disk"
 )
@@ -65,9 +66,16 @@ type lockMode bool
 
 const exclusive, shared lockMode = false, true
 
+// flockCall is flock. Tests put the rules of other file systems in its place.
+var flockCall = flock
+
 // lock takes the directory whose LOCK is open, which it closes if it cannot.
 func lock(dir string, f *os.File, mode lockMode) (*Lock, error) {
-	err := flock(f, mode)
+	err := flockCall(f, mode)
+	if mode == exclusive && errors.Is(err, syscall.EBADF) {
+		// NFS gives an exclusive lock only on a file that is open for writing. A shared lock keeps out all who write.
+		err = flockCall(f, shared)
+	}
 	holder := readHolder(f.Name())
 	taken := errors.Is(err, errTaken) || err != nil && holder != nil && uses(holder.PID, f)
 	if taken {
