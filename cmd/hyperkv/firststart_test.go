@@ -44,12 +44,12 @@ func TestPasswordsAreHiddenBehindProgramNames(t *testing.T) {
 	}
 }
 
-// failsToStart runs a server that must end by itself, with a message.
-func failsToStart(t *testing.T, want string, flags ...string) {
+// failsToStart runs a server that must end by itself, with an exit code and a message.
+func failsToStart(t *testing.T, wantCode int, want string, flags ...string) {
 	t.Helper()
 	out, code := systemtest.Run(t, append([]string{"--port", strconv.Itoa(testkit.FreePort(t)), "--metrics-port", "0"}, flags...)...)
-	if code != 1 || !strings.Contains(out, want) {
-		t.Errorf("%v ends with %d, and not with %q:\n%s", flags, code, want, out)
+	if code != wantCode || !strings.Contains(out, want) {
+		t.Errorf("%v ends with %d, and not with %d and %q:\n%s", flags, code, wantCode, want, out)
 	}
 }
 
@@ -61,17 +61,17 @@ func TestFailedStartNamesTheSetting(t *testing.T) {
 	}
 	defer taken.Close()
 	port := strconv.Itoa(taken.Addr().(*net.TCPAddr).Port)
-	failsToStart(t, "set another metrics_port", "--metrics-port", port)
-	failsToStart(t, "set another port", "--port", port)
-	failsToStart(t, "pid_file", "--pid-file", "/dev/null/pid")
+	failsToStart(t, exitPortTaken, "set another metrics_port", "--metrics-port", port)
+	failsToStart(t, exitPortTaken, "set another port", "--port", port)
+	failsToStart(t, 1, "pid_file", "--pid-file", "/dev/null/pid")
 }
 
 func TestSettingsThatAModeRefuses(t *testing.T) {
 	t.Parallel()
-	failsToStart(t, "send it REPLICAOF instead", "--enable-clustering", "--replicaof", "127.0.0.1", "1")
-	failsToStart(t, "a site copies no other server", "--site-id", "1", "--replicaof", "127.0.0.1", "1")
-	failsToStart(t, "cluster_join needs enable_clustering", "--join", "127.0.0.1:1")
-	failsToStart(t, "set site_id", "--site-peers", "2=127.0.0.1:1")
+	failsToStart(t, exitConfig, "send it REPLICAOF instead", "--enable-clustering", "--replicaof", "127.0.0.1", "1")
+	failsToStart(t, exitConfig, "a site copies no other server", "--site-id", "1", "--replicaof", "127.0.0.1", "1")
+	failsToStart(t, exitConfig, "cluster_join needs enable_clustering", "--join", "127.0.0.1:1")
+	failsToStart(t, exitConfig, "set site_id", "--site-peers", "2=127.0.0.1:1")
 }
 
 // The health checks of a compose file and of the image, for a server whose password and port are flags.

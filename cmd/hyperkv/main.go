@@ -22,7 +22,7 @@ func main() {
 	root := newRootCommand()
 	hideSecrets(root)
 	root.SetArgs(arguments(root, programArguments(os.Args)))
-	if err := root.ExecuteContext(context.Background()); err != nil {
+	if cmd, err := root.ExecuteContextC(context.Background()); err != nil {
 		if code, ok := errors.AsType[exitCode](err); ok {
 			os.Exit(int(code))
 		}
@@ -30,7 +30,7 @@ func main() {
 			os.Exit(exitPartial)
 		}
 		report(os.Stderr, err)
-		os.Exit(1)
+		os.Exit(failureCode(cmd, err))
 	}
 }
 

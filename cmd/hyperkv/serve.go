@@ -24,7 +24,9 @@ func newServeCommand() *cobra.Command {
 
 Every setting can be given as a flag (--max-memory), an environment variable (HYPERKV_MAX_MEMORY)
 or a line of the configuration file (max_memory), in that order of precedence. The file is YAML or
-a redis.conf, and Redis' names for the settings work too.`,
+a redis.conf, and Redis' names for the settings work too.
+
+The exit code is 78 if the configuration is wrong, 69 if a port is taken, and 1 after any other failure.`,
 		Example: `  hyperkv serve --config /etc/hyperkv/hyperkv.yaml
   hyperkv serve --data-dir /var/lib/hyperkv --aof-fsync-policy always
   hyperkv serve --max-memory 2gb --eviction-policy allkeys-lru
@@ -36,7 +38,7 @@ a redis.conf, and Redis' names for the settings work too.`,
 
 // serve runs the server.
 func serve(cmd *cobra.Command, o config.Options) error {
-	return process.Serve(cmd.Context(), o, cmd.OutOrStdout(), cmd.ErrOrStderr(),
+	err := process.Serve(cmd.Context(), o, cmd.OutOrStdout(), cmd.ErrOrStderr(),
 		func(ctx context.Context, cfg *config.Config, params *config.Params, log *slog.Logger) (process.Server, error) {
 			copying, stop := untilInterrupted(cmd) // the process looks for signals only once there is a server
 			err := datatools.TakeOverNode(copying, cfg, log)
@@ -45,6 +47,10 @@ func serve(cmd *cobra.Command, o config.Options) error {
 			}
 			return server.Start(ctx, cfg, params, log)
 		})
+	if err != nil {
+		return servingError{err}
+	}
+	return nil
 }
 
 // serveFlags makes a command take every setting as a flag, and --config.

@@ -51,7 +51,7 @@ func Open(e *engine.Engine, o Options) (*Site, error) {
 	p := e.Params
 	id := int(p.Int("site_id"))
 	if err := checkPeers(id, p.String("site_peers")); err != nil {
-		return nil, fmt.Errorf("site_peers: %w", err)
+		return nil, config.Invalid(fmt.Errorf("site_peers: %w", err))
 	}
 	p.OnChange("site_peers", func(value string) error { return checkPeers(id, value) })
 	if id == 0 {
@@ -94,13 +94,13 @@ func (s *Site) listen() error {
 	c := s.engine.Config()
 	port := int(s.engine.Params.Int("site_port"))
 	if clients := cmp.Or(c.Port, c.TLSPort); port == 0 && (clients == 0 || clients+portOffset > math.MaxUint16) {
-		return errors.New("site_port does not follow from port: set it")
+		return config.Invalid(errors.New("site_port does not follow from port: set it"))
 	} else if port == 0 {
 		port = clients + portOffset
 	}
 	for _, h := range c.ListenHosts() {
 		if err := s.guard(h); err != nil {
-			return err
+			return config.Invalid(err)
 		}
 		switch ln, err := h.Listen(port); {
 		case err != nil:

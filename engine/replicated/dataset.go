@@ -83,7 +83,7 @@ const undecidedTimeouts = 4
 func Open(o Options) (_ *Dataset, err error) {
 	d := &Dataset{o: o, log: o.Log, secure: o.Params.Bool("tls-cluster"), changed: make(chan struct{}, 1)}
 	if err := o.Config.CheckSentinel(); err != nil { // before a cluster is bootstrapped that could never have the port
-		return nil, err
+		return nil, config.Invalid(err)
 	}
 	card, err := cardOf(o)
 	if err != nil {

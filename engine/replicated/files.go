@@ -64,10 +64,13 @@ func (i identity) owner() string { return i.Cluster + "/" + i.Node }
 func openFiles(c *config.Config, snapshotBytes int64, log *slog.Logger) (f *files, err error) {
 	f = &files{dir: filepath.Join(c.DataDir, datadir.Cluster), claim: datadir.NewClaim(datadir.Holder{PID: os.Getpid(), Version: engine.Version, Command: "serve"})}
 	if len(c.NodeID) > nodeNameBytesMax || !utf8.ValidString(c.NodeID) || strings.ContainsFunc(c.NodeID, func(r rune) bool { return r <= ' ' || strings.ContainsRune("#,=", r) }) {
-		return nil, fmt.Errorf("node_id: in a cluster it has at most %d bytes, and no spaces, commas, # or =", nodeNameBytesMax)
+		return nil, config.Invalid(fmt.Errorf("node_id: in a cluster it has at most %d bytes, and no spaces, commas, # or =", nodeNameBytesMax))
 	}
 	if err := f.claim.Take(c.DataDir); err != nil {
 		return nil, err
+	}
+	if why := f.claim.Unguarded(); why != nil {
+		log.Warn("the file system has no locks: see to it that no other server uses this data directory", "data_dir", c.DataDir, "err", why)
 	}
 	if err = datadir.RequireComplete(c.DataDir); err == nil {
 		err = f.identify(c)

@@ -71,9 +71,9 @@ func cardOf(o Options) (card topology.Card, err error) {
 	plain, secure := o.Config.Ports()
 	switch {
 	case plain == 0 && secure == nil:
-		return card, errors.New("a node of a cluster needs a TCP port: set port or tls_port")
+		return card, config.Invalid(errors.New("a node of a cluster needs a TCP port: set port or tls_port"))
 	case clusterPort(o) > math.MaxUint16:
-		return card, fmt.Errorf("cluster_port would be %d, which is no port: set it", clusterPort(o))
+		return card, config.Invalid(fmt.Errorf("cluster_port would be %d, which is no port: set it", clusterPort(o)))
 	}
 	card = topology.Card{
 		Zone: p.String("node_zone"), Host: cmp.Or(p.String("cluster-announce-ip"), ownAddress(o.Config)), Hostname: p.String("cluster-announce-hostname"),

@@ -17,7 +17,7 @@ func (d *Dataset) listen() error {
 	}
 	for _, h := range d.o.Config.ListenHosts() {
 		if err := d.guard(h); err != nil {
-			return err
+			return config.Invalid(err)
 		}
 		ln, err := h.Listen(clusterPort(d.o))
 		switch {

@@ -14,6 +14,7 @@ import (
 	"hyperkv/engine"
 	"hyperkv/internal/config"
 	"hyperkv/internal/processors"
+	"hyperkv/persist/backend"
 	"hyperkv/shard/ds"
 )
 
@@ -127,6 +128,9 @@ func (p Process) runServer(ctx context.Context, cfg *config.Config, log *logs) e
 
 	srv, err := p.Start(ctx, cfg, params, log.Logger)
 	if err != nil {
+		if _, missing := backend.Find(cfg.StorageBackend); missing != nil && cfg.StorageBackend != backend.Memory {
+			err = config.Invalid(err)
+		}
 		return err
 	}
 	if pidFileInUse { // by a server that was still ending, or by one with another port and data directory

@@ -9,6 +9,7 @@ import (
 	"hyperkv/engine"
 	"hyperkv/engine/durable"
 	"hyperkv/engine/replicated"
+	"hyperkv/internal/config"
 )
 
 // clusterNode is the keeping of a node of a cluster.
@@ -23,7 +24,7 @@ type clusterNode struct {
 
 func (s *Server) openNode(o engine.Options) error {
 	if _, _, follows := configuredPrimary(o.Params); follows {
-		return errors.New("replicaof: each start of this node would replace the data of its cluster: send it REPLICAOF instead")
+		return config.Invalid(errors.New("replicaof: each start of this node would replace the data of its cluster: send it REPLICAOF instead"))
 	}
 	data, err := replicated.Open(replicated.Options{
 		Config: o.Config, Params: o.Params, Log: o.Log, Families: o.Families, ClientTLS: s.certificates.client, ServerTLS: s.certificates.server,
@@ -33,7 +34,7 @@ func (s *Server) openNode(o engine.Options) error {
 	}
 	o.Cluster, o.ClusterShards, o.ClusterFreshness, o.Clock = data, data.Shards(), data.Freshness, data.Clock()
 	if s.engine, err = engine.New(o); err != nil {
-		return errors.Join(err, data.Close())
+		return errors.Join(config.Invalid(err), data.Close())
 	}
 	unfollow := sync.OnceFunc(startNodeReplication(s.engine, data, o, s.certificates).close)
 	s.keeping = &clusterNode{Dataset: data, engine: s.engine, ready: &s.ready, unfollow: unfollow, stop: sync.OnceValue(data.Close)}

@@ -74,7 +74,7 @@ type keeping interface {
 func Start(ctx context.Context, cfg *config.Config, params *config.Params, log *slog.Logger) (*Server, error) {
 	certificates, err := readCertificates(cfg, params, log)
 	if err != nil {
-		return nil, err
+		return nil, config.Invalid(err)
 	}
 	s := &Server{loaded: make(chan error, 1), certificates: certificates}
 	open := s.openSingle
@@ -162,7 +162,7 @@ func (s *Server) pinLoops(cfg *config.Config, log *slog.Logger) (pin func(loop i
 		return nil, nil
 	}
 	if s.pins, err = processors.NewPins(listed, engine.LoopCount(cfg), log); err != nil {
-		return nil, fmt.Errorf("cpu_affinity: %w", err)
+		return nil, config.Invalid(fmt.Errorf("cpu_affinity: %w", err))
 	}
 	log.Info("the event loops are pinned", "cpus", s.pins.CPUs())
 	return s.pins.Pin, nil

@@ -13,6 +13,7 @@ import (
 	"hyperkv/engine/durable"
 	"hyperkv/engine/linking"
 	"hyperkv/engine/merging"
+	"hyperkv/internal/config"
 )
 
 // single is the keeping of a server that is no node of a cluster.
@@ -28,10 +29,10 @@ type single struct {
 
 func (s *Server) openSingle(o engine.Options) (err error) {
 	if _, _, follows := configuredPrimary(o.Params); follows && o.Params.Int("site_id") != 0 {
-		return errors.New("replicaof: a site copies no other server: give its replicas no site_id")
+		return config.Invalid(errors.New("replicaof: a site copies no other server: give its replicas no site_id"))
 	}
 	if s.engine, err = engine.New(o); err != nil {
-		return err
+		return config.Invalid(err)
 	}
 	k := &single{engine: s.engine, ready: &s.ready}
 	rounds := func(stop <-chan struct{}) {

@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"strings"
 	"syscall"
+
+	"hyperkv/internal/config"
 )
 
 // The functions of this file add the cure to the errors that a first start meets most often.
@@ -19,6 +21,8 @@ func explainClientPort(err error) error {
 		return fmt.Errorf("%w: stop the program that listens there, or set another port (or tls_port, or unixsocket)", err)
 	case errors.Is(err, syscall.EADDRNOTAVAIL):
 		return fmt.Errorf("%w: host (bind) names an address that this machine does not have; write - before an address that may be missing", err)
+	case errors.Is(err, fs.ErrPermission): // such as a port below 1024
+		return config.Invalid(err)
 	}
 	return err
 }
@@ -27,6 +31,9 @@ func explainClientPort(err error) error {
 func explainAdminPort(err error) error {
 	if errors.Is(err, syscall.EADDRNOTAVAIL) {
 		return fmt.Errorf("%w: metrics_host names an address that this machine does not have", err)
+	}
+	if errors.Is(err, fs.ErrPermission) {
+		err = config.Invalid(err)
 	}
 	return fmt.Errorf("%w: this is the admin port, for metrics, health pages and the console; set another metrics_port, or 0 for none", err)
 }

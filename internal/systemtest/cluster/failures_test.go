@@ -138,7 +138,8 @@ func TestLostDataDirectory(t *testing.T) {
 		}
 		refuses(`belongs to node "c"`, "--node-id", "x")
 		refuses("belongs to a node of a cluster", "--enable-clustering=no", "--join", "")
-		refuses("cluster_join needs enable_clustering", "--enable-clustering=no")
+		_ = s.Launch(s, c, "--enable-clustering=no")
+		s.ends(c, 78, "cluster_join needs enable_clustering")
 		refuses("databases is 4 on this node and 16", "--databases", "4")
 		os.RemoveAll(filepath.Join(s.Dir(c), "cluster", "raft"))
 		refuses("its Raft log is gone")
@@ -156,13 +157,18 @@ func TestNodesThatDoNotFit(t *testing.T) {
 			"--node-id b":                        `both have the node_id "b"`,
 			"--databases 4":                      "databases is 4 on this node and 16 in the cluster",
 			"--cluster-election-timeout 500":     "cluster_election_timeout is 500 on this node and 1500",
-			"--node-id a#1":                      "node_id: in a cluster",
-			"--port 60000":                       "cluster_port would be 70000",
-			"--tls-cluster":                      "tls_cluster needs",
 			"--cluster-announce-ip " + s.Host(b): "announce the same address",
 		} {
 			_ = s.Launch(s, d, strings.Fields(flags)...)
 			s.ends(d, 1, text)
+		}
+		for flags, text := range map[string]string{ // wrong whatever the cluster is like
+			"--node-id a#1": "node_id: in a cluster",
+			"--port 60000":  "cluster_port would be 70000",
+			"--tls-cluster": "tls_cluster needs",
+		} {
+			_ = s.Launch(s, d, strings.Fields(flags)...)
+			s.ends(d, 78, text)
 		}
 		for flags, text := range map[string]string{
 			"--cluster-name other":      "belongs to cluster",

@@ -221,11 +221,15 @@ func TestSentinelPortIsRefusedWhereItCannotWork(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer taken.Close()
+	wantCode := 78 // a wrong configuration
 	f := func(flags, reason string) {
 		t.Helper()
 		free := func() string { return strconv.Itoa(testkit.FreePort(t)) }
-		systemtest.Fails(t, reason, append([]string{"serve", "--data-dir", t.TempDir(), "--port", free(), "--cluster-port", free(), "--metrics-port", "0",
+		out, code := systemtest.Run(t, append([]string{"serve", "--data-dir", t.TempDir(), "--port", free(), "--cluster-port", free(), "--metrics-port", "0",
 			"--sentinel-port", strconv.Itoa(taken.Addr().(*net.TCPAddr).Port)}, strings.Fields(flags)...)...)
+		if code != wantCode || !strings.Contains(out, reason) {
+			t.Errorf("%s: exit code %d, want %d because of %q\n%s", flags, code, wantCode, reason, out)
+		}
 	}
 	const fit = "--enable-clustering --cluster-allow-cross-slot "
 	f("", "sentinel_port needs enable_clustering")
@@ -234,6 +238,7 @@ func TestSentinelPortIsRefusedWhereItCannotWork(t *testing.T) {
 	f(fit+"--sentinel-tls yes", "sentinel_tls needs enable_tls or tls_port")
 	f(fit+"--sentinel-user watcher", "sentinel_user needs sentinel_password")
 	f(fit+"--sentinel-name=", "want a name")
+	wantCode = 69 // a port that is taken
 	f(fit, "stop the Sentinel or other program that listens there")
 }
 
