@@ -14,7 +14,7 @@ import (
 )
 
 // A Schedule says how long it is from now to the next backup, when the last began at a time; that
-// is zero before the first. It is asked again while the wait lasts.
+// is zero before the first. It is asked again while the wait lasts, and may then shorten the wait.
 type Schedule func(last time.Time) time.Duration
 
 // Every is a backup at once, and then one after each interval; or right after one that took longer.
@@ -75,6 +75,19 @@ func atTimes(next func(after time.Time) time.Time, clock func() time.Time) Sched
 	}
 }
 
+// wait returns when the next backup is due, or ctx ends.
+func (s Schedule) wait(ctx context.Context, last time.Time) {
+	for left := s(last); left > 0; {
+		pause := min(left, clockPoll)
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(pause):
+		}
+		left = min(left-pause, s(last))
+	}
+}
+
 // Repeat makes backups until ctx ends. It returns at once if the archive cannot be used; a backup that
 // fails later is told to complaints, and the next is tried at its time.
 func (p *Place) Repeat(ctx context.Context, o Options, schedule Schedule, complaints io.Writer) error {
@@ -86,13 +99,7 @@ func (p *Place) Repeat(ctx context.Context, o Options, schedule Schedule, compla
 	}
 	o.scheduled = true
 	for last := (time.Time{}); ; {
-		for wait := schedule(last); wait > 0 && ctx.Err() == nil; wait = schedule(last) {
-			select {
-			case <-ctx.Done():
-			case <-time.After(min(wait, clockPoll)):
-			}
-		}
-		if ctx.Err() != nil {
+		if schedule.wait(ctx, last); ctx.Err() != nil {
 			return nil
 		}
 		last = time.Now()

@@ -1,6 +1,7 @@
 package archiving
 
 import (
+	"context"
 	"strings"
 	"testing"
 	"time"
@@ -85,4 +86,20 @@ func TestCronWhenTheSystemClockIsSet(t *testing.T) {
 	f(50*time.Hour+time.Minute, 0)            // a suspend: one backup
 	f(0, 22*time.Hour)
 	f(-30*24*time.Hour, 22*time.Hour) // the clock was wrong
+}
+
+// A program's own Schedule may answer the same wait each time that it is asked.
+func TestConstantScheduleComesDue(t *testing.T) {
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	asked := 0
+	Schedule(func(time.Time) time.Duration {
+		if asked++; asked > 2 {
+			cancel()
+		}
+		return time.Millisecond
+	}).wait(ctx, time.Time{})
+	if asked != 2 {
+		t.Errorf("the schedule was asked %d times, want 2", asked)
+	}
 }
