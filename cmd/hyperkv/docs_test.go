@@ -167,7 +167,7 @@ func TestMapNamesPackages(t *testing.T) {
 		}
 	}
 	testkit.DependOnTree(t)
-	list, err := exec.Command("go", "list", "-e", "-f", "{{.ImportPath}}", "hyperkv/...").Output()
+	list, err := exec.Command("go", "list", "-e", "-f", "{{.ImportPath}}", "../../...").Output()
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -228,7 +228,8 @@ type listed struct {
 func packages(t *testing.T, tags string) []listed {
 	t.Helper()
 	testkit.DependOnTree(t)
-	cmd := exec.Command("go", "list", "-e", "-tags", tags, "-json=ImportPath,Imports", module+"/...")
+	// A pattern of import paths would make go ask for every module, also for those that the proxy may refuse.
+	cmd := exec.Command("go", "list", "-e", "-tags", tags, "-json=ImportPath,Imports", "../../...")
 	var complaint strings.Builder
 	cmd.Stderr = &complaint
 	out, err := cmd.Output()
