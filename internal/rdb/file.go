@@ -129,6 +129,24 @@ func (f *File) Raw() ([]byte, error) {
 	return raw, f.where(err)
 }
 
+// errLong ends the passing over a value that is longer than Reader.keptMax.
+var errLong = errors.New("a long value")
+
+// RawIfShort is Raw for a value of up to about bytesMax. Of a longer value it takes nothing and reports false: the
+// caller goes on with Value, ReadValue or Skip, none of which holds the whole value in memory.
+func (f *File) RawIfShort(bytesMax int) (raw []byte, short bool, err error) {
+	f.keptMax = bytesMax
+	raw, err = f.Raw()
+	if f.keptMax = 0; errors.Is(err, errLong) {
+		f.at -= len(raw)
+		return nil, false, nil
+	}
+	return raw, true, err
+}
+
+// ReadValue is Value for a caller that drives the Reader itself.
+func (f *File) ReadValue(read func(*Reader) error) error { return f.where(read(f.Reader)) }
+
 // Skip passes over the value instead of reading it.
 func (f *File) Skip() error { return f.where(f.skip(f.key.Type)) }
 
@@ -146,7 +164,7 @@ func (f *File) end() error {
 	if !f.Valkey && f.Version < versionChecksum {
 		return nil
 	}
-	f.digest()
+	f.digest(f.at)
 	sum := f.sum
 	eight, err := f.take(8)
 	if err != nil {

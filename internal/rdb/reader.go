@@ -17,6 +17,8 @@ type Reader struct {
 	at   int       // how much of buf was taken
 	past int64     // how much was taken before buf
 	kept int       // from where on buf has to stay, though it was taken; -1 for nowhere
+	// keptMax is how many bytes may stay so before fill fails with errLong; 0 for any number.
+	keptMax int
 
 	// sums says that a checksum is kept of what was taken; sum is that of all before
 	// buf[summed].
@@ -72,18 +74,25 @@ func (r *Reader) take(n uint64) ([]byte, error) {
 }
 
 // fill reads until n bytes are there. The room grows with what has come and not
-// with what was promised.
+// with what was promised: it doubles, except that the last step toward a long text ends at
+// the text. Behind bytes that are kept, more will be asked for, so that step doubles them too.
 func (r *Reader) fill(n uint64) error {
 	if r.src == nil || n > math.MaxInt {
 		return corrupt("%d bytes of %d at %d", len(r.buf)-r.at, n, r.Offset())
 	}
 	r.discard()
 	n += uint64(r.at)
+	if r.keptMax > 0 && n > uint64(r.keptMax) {
+		return errLong
+	}
 	for uint64(len(r.buf)) < n {
 		if len(r.buf) == cap(r.buf) {
 			room := max(2*len(r.buf), readBytesMin)
 			if uint64(room) > n {
-				room = max(int(n), readBytesMin)
+				room = max(int(n), 2*r.at, readBytesMin)
+			}
+			if r.keptMax > 0 {
+				room = min(room, max(r.keptMax, readBytesMin))
 			}
 			r.buf = longcopy.WithCapacity(r.buf, room)
 		}
@@ -101,12 +110,15 @@ func (r *Reader) fill(n uint64) error {
 
 // discard makes room in buf: what was taken goes, unless it is kept.
 func (r *Reader) discard() {
-	r.digest()
 	from := r.at
 	if r.kept >= 0 {
 		from = r.kept
 		r.kept = 0
 	}
+	if from == 0 {
+		return
+	}
+	r.digest(from)
 	rest := r.buf[from:]
 	if cap(r.buf) > readBytesMax && len(rest) < readBytesMin {
 		r.buf = make([]byte, 0, readBytesMax) // something long was there
@@ -114,15 +126,15 @@ func (r *Reader) discard() {
 	r.buf = append(r.buf[:0], rest...)
 	r.past += int64(from)
 	r.at -= from
-	r.summed = r.at
+	r.summed = 0
 }
 
-// digest brings the checksum up to what was taken.
-func (r *Reader) digest() {
+// digest brings the checksum up to buf[to].
+func (r *Reader) digest(to int) {
 	if r.sums {
-		r.sum = Checksum(r.sum, r.buf[r.summed:r.at])
+		r.sum = Checksum(r.sum, r.buf[r.summed:to])
 	}
-	r.summed = r.at
+	r.summed = to
 }
 
 // Byte reads one byte.
