@@ -1,6 +1,7 @@
 package longcopy
 
 import (
+	"os"
 	"runtime"
 	"runtime/metrics"
 	"slices"
@@ -52,6 +53,13 @@ func (b *hugeBuffer) release(first *byte) {
 	defer huge.mu.Unlock()
 	huge.buffers = slices.DeleteFunc(huge.buffers, func(other *hugeBuffer) bool { return other == b })
 	close(b.released)
+}
+
+// Discard returns the pages of a buffer to the system now, where the collector would take its time. The contents are lost.
+func Discard(p []byte) {
+	if cap(p) >= os.Getpagesize() {
+		discardPages(p[:cap(p)])
+	}
 }
 
 // ReleaseDead returns dead huge buffers to the system before the caller needs size bytes more. It does nothing if that size

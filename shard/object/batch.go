@@ -9,27 +9,41 @@ import (
 // A Batch collects members of a hash or a set that has become large, and puts them into it
 // together: in the order of their hashes and leaf by full leaf, where one after the other each
 // would have to look for its place. It has copies of what it is given.
+//
+// A batch of more than splitBytes is split into parts by the first bits of the hashes. End sorts one part at a time,
+// and gives the part's memory back before the next, so that a value is never in memory twice.
 type Batch struct {
 	dict  dict
-	items []batchItem
-	kept  [][]byte // items as the dict has them, one behind the other
+	parts []batchPart // one, or 1<<partBits
+	bytes int         // of all items
 }
 
-// A batchItem says where an item is.
+// A batchPart is chunks of items as the dict has them, one behind the other.
+type batchPart struct {
+	chunks [][]byte
+	count  int // of items
+}
+
+// A batchItem says where in a part an item is.
 type batchItem struct {
 	hash      uint32
 	chunk, at uint32
 }
 
-// batchChunk is how much room is made for items at a time.
-const batchChunk = 256 << 10
+const (
+	// batchChunk is how much room is made for items at a time.
+	batchChunk = 64 << 10
+	partBits   = 6
+	// splitBytes is as much as the parts have room for at least.
+	splitBytes = batchChunk << partBits
+)
 
 // Begin makes it a batch for the collection at home if that is large enough for one.
 func (b *Batch) Begin(h Home, t Type) bool {
 	if h.Encoding() != Hashtable {
 		return false
 	}
-	b.dict = loadDict(h, t == Hash)
+	b.dict, b.parts = loadDict(h, t == Hash), make([]batchPart, 1)
 	return true
 }
 
@@ -48,24 +62,67 @@ func (b *Batch) Add(member, value []byte, deadline int64) {
 
 // room is where an item is to be written.
 func (b *Batch) room(hash uint32, size int) []byte {
-	last := len(b.kept) - 1
-	if last < 0 || cap(b.kept[last])-len(b.kept[last]) < size {
-		b.kept = append(b.kept, longcopy.Make(max(size, batchChunk)))
-		last++
+	if b.bytes += size; b.bytes > splitBytes && len(b.parts) == 1 {
+		b.split()
 	}
-	chunk := b.kept[last]
-	at := len(chunk)
-	b.kept[last] = chunk[:at+size]
-	b.items = append(b.items, batchItem{hash, uint32(last), uint32(at)})
-	return b.kept[last][at:]
+	return b.partOf(hash).room(size)
 }
 
-func (b *Batch) item(i batchItem) []byte { return b.kept[i.chunk][i.at:] }
+func (b *Batch) partOf(hash uint32) *batchPart {
+	return &b.parts[int(hash>>(32-partBits))&(len(b.parts)-1)]
+}
 
-func (b *Batch) member(i batchItem) Element {
-	p := b.item(i)
-	e, _ := Unpack(p[memberAt(p):])
+func (b *Batch) split() {
+	whole := b.parts[0]
+	b.parts = make([]batchPart, 1<<partBits)
+	for _, chunk := range whole.chunks {
+		for len(chunk) > 0 {
+			it, size := b.dict.unpack(chunk)
+			longcopy.Copy(b.partOf(it.hash).room(size), chunk)
+			chunk = chunk[size:]
+		}
+	}
+}
+
+func (p *batchPart) room(size int) []byte {
+	last := len(p.chunks) - 1
+	if last < 0 || cap(p.chunks[last])-len(p.chunks[last]) < size {
+		p.chunks = append(p.chunks, longcopy.Make(max(size, batchChunk)))
+		last++
+	}
+	chunk := p.chunks[last]
+	at := len(chunk)
+	p.chunks[last] = chunk[:at+size]
+	p.count++
+	return p.chunks[last][at:]
+}
+
+func (p *batchPart) item(i batchItem) []byte { return p.chunks[i.chunk][i.at:] }
+
+func (p *batchPart) member(i batchItem) Element {
+	item := p.item(i)
+	e, _ := Unpack(item[memberAt(item):])
 	return e
+}
+
+// sorted lists the items of the part in the dict's order, and reports whether a member is there twice. The list lies in
+// scratch, which is twice as long as the part has items.
+func (p *batchPart) sorted(d *dict, scratch []batchItem) (items []batchItem, twice bool) {
+	items = scratch[:0]
+	for i, chunk := range p.chunks {
+		for at := 0; at < len(chunk); at += d.itemLen(chunk[at:]) {
+			items = append(items, batchItem{uint32(keyOfItem(chunk[at:]).Hi), uint32(i), uint32(at)})
+		}
+	}
+	hash := func(i *batchItem) uint32 { return i.hash }
+	sortByHashWith(items, scratch[len(items):], hash)
+	eachEqual(items, hash, func(same []batchItem) {
+		slices.SortFunc(same, func(x, y batchItem) int { return p.member(x).Compare(p.member(y)) })
+		for i := range same[1:] {
+			twice = twice || p.member(same[i]).Is(p.member(same[i+1]))
+		}
+	})
+	return items, twice
 }
 
 // Abandon ends a batch, if one is begun, without its members. The collection is then only good for being released,
@@ -89,24 +146,28 @@ func (b *Batch) End() (twice bool) {
 			leaf = leaf[size:]
 		}
 	}
-	sortByHash(b.items, func(i *batchItem) uint32 { return i.hash })
-	eachEqual(b.items, func(i *batchItem) uint32 { return i.hash }, func(same []batchItem) {
-		slices.SortFunc(same, func(x, y batchItem) int { return b.member(x).Compare(b.member(y)) })
-		for i := range same[1:] {
-			twice = twice || b.member(same[i]).Is(b.member(same[i+1]))
-		}
-	})
-	if !twice {
-		d.members = Tree{arena: old.arena, hold: old.hold}
-		leaves := leafBuilder{tree: &d.members, format: d.format()}
-		for _, i := range b.items {
-			p := b.item(i)
+	d.members = Tree{arena: old.arena, hold: old.hold}
+	leaves := leafBuilder{tree: &d.members, format: d.format()}
+	longest := slices.MaxFunc(b.parts, func(x, y batchPart) int { return x.count - y.count })
+	scratch := make([]batchItem, 2*longest.count)
+	for i := 0; i < len(b.parts) && !twice; i++ {
+		part := &b.parts[i]
+		var items []batchItem
+		items, twice = part.sorted(d, scratch)
+		for _, it := range items {
+			p := part.item(it)
 			p = p[:d.itemLen(p)]
 			longcopy.Copy(leaves.room(len(p)), p)
 		}
-		leaves.flush()
-		freeTree(&old)
+		if len(b.parts) > 1 {
+			for _, chunk := range part.chunks {
+				longcopy.Discard(chunk)
+			}
+		}
+		*part = batchPart{}
 	}
+	leaves.flush()
+	freeTree(&old)
 	d.save()
 	*b = Batch{}
 	return twice

@@ -9,12 +9,15 @@ const (
 
 // sortByHash puts items in the order of their hashes; those with equal ones stay in the
 // order that they have.
-func sortByHash[T any](items []T, hash func(*T) uint32) {
+func sortByHash[T any](items []T, hash func(*T) uint32) { sortByHashWith(items, nil, hash) }
+
+// sortByHashWith is sortByHash that allocates nothing if scratch is as long as items.
+func sortByHashWith[T any](items, scratch []T, hash func(*T) uint32) {
 	if len(items) < radixWorth {
 		slices.SortStableFunc(items, func(a, b T) int { return int(int64(hash(&a)) - int64(hash(&b))) })
 		return
 	}
-	from, to := items, make([]T, len(items))
+	from, to := items, slices.Grow(scratch[:0], len(items))[:len(items)]
 	for shift := 0; shift < 32; shift += radixBits {
 		var places [1 << radixBits]int
 		for i := range from {

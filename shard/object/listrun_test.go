@@ -187,4 +187,6 @@ func TestBatch(t *testing.T) {
 	f(2000, true)
 	f(100_000, false)
 	f(100_000, true)
+	f(250_000, false) // in parts
+	f(250_000, true)
 }
