@@ -2,7 +2,8 @@
 // directions, and the append-only files of a Redis.
 //
 //	Load   RDB file ─► one goroutine finds where values end ─► batches ─► a goroutine per
-//	       shard checks them, without the turn, and builds the keys, under it
+//	       shard checks them, without the turn, and builds the keys, under it;
+//	       a long value is built straight from the file, and the reading waits for it
 //	Write  snapshot.Take ─► blocks of all shards ─► one RDB file
 //	Replay append-only file ─► Load for its base, then its commands, one after the other
 //

@@ -8,6 +8,7 @@ import (
 
 	"hyperkv/engine"
 	"hyperkv/engine/internal/datatype"
+	"hyperkv/internal/longcopy"
 	"hyperkv/internal/rdb"
 	"hyperkv/resp"
 	"hyperkv/shard"
@@ -88,7 +89,7 @@ func (l *loading) read(ctx context.Context, f *rdb.File) error {
 		if k.Database >= l.databases {
 			return fmt.Errorf("the key %.64q is in database %d, and there are %d (databases)", k.Name, k.Database, l.databases)
 		}
-		raw, err := f.Raw()
+		raw, short, err := l.rawValue(f)
 		if err != nil {
 			return named(k.Name, err)
 		}
@@ -103,14 +104,22 @@ func (l *loading) read(ctx context.Context, f *rdb.File) error {
 		}
 		if k.Deadline != 0 && k.Deadline <= l.now && !l.o.KeepExpired {
 			l.sum.Expired++
+			if !short {
+				if err := f.Skip(); err != nil {
+					return named(k.Name, err)
+				}
+			}
 			continue
 		}
 		hash := shard.Hash(k.Name)
 		w := l.loaders[l.e.Shards.Router.IndexOf(k.Name, hash)]
-		if w.add(k, hash, raw) {
-			if err := w.send(ctx); err != nil {
-				return err
-			}
+		if full := w.add(k, hash, raw); !short {
+			err = w.sendWithFile(ctx, f)
+		} else if full {
+			err = w.send(ctx)
+		}
+		if err != nil {
+			return err
 		}
 	}
 	for _, w := range l.loaders {
@@ -121,7 +130,19 @@ func (l *loading) read(ctx context.Context, f *rdb.File) error {
 	return nil
 }
 
+// rawValue takes the next value out of the file, unless the value is long and nobody needs its bytes.
+func (l *loading) rawValue(f *rdb.File) (raw []byte, short bool, err error) {
+	if l.o.Pass == nil {
+		return f.RawIfShort(shortBytesMax)
+	}
+	raw, err = f.Raw()
+	return raw, true, err
+}
+
 const (
+	// shortBytesMax is the longest value that is copied into a batch. For a longer one, memory counts for more than
+	// shards that work side by side.
+	shortBytesMax = 8 << 20
 	// batchBytes is how long a batch becomes before a shard is given it, and so how long
 	// it has its turn taken away; a single value may make it longer.
 	batchBytes = 64 << 10
@@ -135,7 +156,13 @@ const (
 type batch struct {
 	bytes []byte
 	items []item
+	// file, if set, stands before the value of the last item. The loader owns the file until it closes fileRead.
+	file     *rdb.File
+	fileRead chan struct{}
 }
+
+// inFile reports whether the value of an item is still in the file.
+func (b *batch) inFile(item int) bool { return b.file != nil && item == len(b.items)-1 }
 
 // An item is a key in a batch: bytes[name:value] is its name, and bytes[value:end] its value.
 type item struct {
@@ -179,7 +206,7 @@ func (w *loader) add(k *rdb.Key, hash uint64, raw []byte) bool {
 	it := item{name: len(b.bytes), hash: hash, deadline: k.Deadline, idle: k.Idle, frequency: k.Frequency, database: k.Database, form: k.Type}
 	b.bytes = append(b.bytes, k.Name...)
 	it.value = len(b.bytes)
-	b.bytes = append(b.bytes, raw...)
+	b.bytes = longcopy.Append(b.bytes, raw)
 	it.end = len(b.bytes)
 	b.items = append(b.items, it)
 	return len(b.bytes) >= batchBytes
@@ -200,6 +227,17 @@ func (w *loader) send(ctx context.Context) error {
 	return nil
 }
 
+// sendWithFile is send for a batch whose last value is still in the file. It returns when the value is loaded.
+func (w *loader) sendWithFile(ctx context.Context, f *rdb.File) error {
+	read := make(chan struct{})
+	w.filling.file, w.filling.fileRead = f, read
+	if err := w.send(ctx); err != nil {
+		return err
+	}
+	<-read
+	return context.Cause(ctx)
+}
+
 // run loads batches until there are no more. After an error it only takes them.
 func (w *loader) run(stop func(error)) {
 	failed := false
@@ -215,6 +253,10 @@ func (w *loader) run(stop func(error)) {
 				stop(err)
 			}
 		}
+		if b.file != nil {
+			close(b.fileRead)
+			b.file, b.fileRead = nil, nil
+		}
 		if cap(b.bytes) > batchRoomMax {
 			b.bytes = nil
 		}
@@ -229,11 +271,12 @@ func (w *loader) run(stop func(error)) {
 func named(name []byte, err error) error { return fmt.Errorf("the key %.64q: %w", name, err) }
 
 // inspect looks for what is wrong with the values of a batch. A string is not looked at: it
-// is read in one piece, before anything is changed.
+// is read in one piece, before anything is changed. Nor is a value in the file: the Builder
+// finds the same faults, as it does for RESTORE.
 func (w *loader) inspect(b *batch) error {
 	for i := range b.items {
 		it := &b.items[i]
-		if it.form == rdb.TypeString {
+		if it.form == rdb.TypeString || b.inFile(i) {
 			continue
 		}
 		switch err := w.check.Check(rdb.RawPayload(it.form, b.bytes[it.value:it.end])); {
@@ -266,8 +309,11 @@ func (w *loader) load(b *batch) error {
 			return fmt.Errorf("the key %.64q is there already, in database %d", key, it.database)
 		}
 		w.build.Key, w.build.Deadline = key, it.deadline
-		w.reader.Reset(b.bytes[it.value:it.end])
-		if err := w.build.Build(w.reader, it.form); err != nil {
+		switch err := w.buildValue(b, i); {
+		case errors.Is(err, rdb.ErrEmpty):
+			w.sum.Empty++
+			continue
+		case err != nil:
 			return named(key, err)
 		}
 		if !w.build.Built() { // every field had expired
@@ -283,4 +329,15 @@ func (w *loader) load(b *batch) error {
 		c.DB.SetUsage(key, it.idle, it.frequency)
 	}
 	return nil
+}
+
+// buildValue builds the value of an item from the batch or from the file.
+func (w *loader) buildValue(b *batch, item int) error {
+	it := &b.items[item]
+	if b.inFile(item) {
+		return b.file.ReadValue(func(r *rdb.Reader) error { return w.build.Build(r, it.form) })
+	}
+	w.reader.Reset(b.bytes[it.value:it.end])
+	defer w.reader.Reset(nil)
+	return w.build.Build(w.reader, it.form)
 }

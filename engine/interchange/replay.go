@@ -188,7 +188,7 @@ func (t *touched) RDB(f *rdb.File) error {
 		if k == nil || err != nil {
 			return err
 		}
-		if _, err := f.Raw(); err != nil {
+		if err := f.Skip(); err != nil {
 			return named(k.Name, err)
 		}
 	}
