@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -34,6 +35,8 @@ type saver struct {
 	intact bool
 	// doubtful says that the snapshot which was loaded may not be durable. Of the start.
 	doubtful bool
+	// exchanging says that the dataset is being replaced, so that clients do nothing. Of run.
+	exchanging bool
 
 	mu    sync.Mutex // guards what follows
 	now   engine.SnapshotState
@@ -225,6 +228,8 @@ func (s *saver) exchange(load func() error) error {
 		s.kept.Store(nil)
 		d.dropLog(j)
 	}
+	s.exchanging = true
+	defer func() { s.exchanging = false }()
 	err := load()
 	if d.engine.Params.Bool("appendonly") {
 		if failed := s.setLog(true); failed != nil {
@@ -418,6 +423,23 @@ func (k sink) Write(shard int, b snapshot.Block) error {
 	return k.w.Write(shard, b.Bytes, b.Keys)
 }
 
+// idleSink is the sink for a dataset that nobody changes. It has no long value in memory a second time.
+type idleSink struct{ sink }
+
+// OpenUnsized implements snapshot.UnsizedSink.
+func (k idleSink) OpenUnsized(shard int) io.WriteCloser {
+	k.keys.Add(1)
+	return k.w.Open(shard)
+}
+
+// sinkFor returns the sink that suits the next snapshot.
+func (s *saver) sinkFor(w *snapshots.Writer) snapshot.Sink {
+	if s.exchanging {
+		return idleSink{sink{w, &s.keys}}
+	}
+	return sink{w, &s.keys}
+}
+
 // write writes a snapshot, and lets go of what it makes superfluous.
 func (s *saver) write(ctx context.Context, begin bool) (m snapshots.Manifest, dirty uint64, err error) {
 	d, e := s.d, s.d.engine
@@ -462,7 +484,7 @@ func (s *saver) write(ctx context.Context, begin bool) (m snapshots.Manifest, di
 			at := j.Position()
 			position = &at
 		}
-	}}, sink{w, &s.keys})
+	}}, s.sinkFor(w))
 	if err == nil && j != nil {
 		err = j.Sync() // the log may not end before the place from where it is to be repeated
 	}

@@ -33,6 +33,7 @@ type large struct {
 	idle      int64
 	frequency int
 	kind      object.Type
+	size      int // of a string; of a collection, in memory
 	past      *object.Past
 	text      *keyspace.Text
 
@@ -52,6 +53,7 @@ type large struct {
 type part struct {
 	of    *large
 	bytes []byte
+	last  bool // of the value
 }
 
 // Large implements shard.Taker.
@@ -76,6 +78,7 @@ func (t *taker) begin(l *large, bytes int, database int, e keyspace.Entry) {
 		return
 	}
 	l.database, l.name, l.deadline, l.kind = database, slices.Clone(e.Key()), e.Deadline(), e.Type()
+	l.size = bytes
 	l.idle, l.frequency = t.usage(e)
 	t.large = append(t.large, l)
 }
@@ -96,6 +99,7 @@ func (t *taker) Continue(nanos int64) (more bool) {
 		return true
 	}
 	t.cut(l)
+	t.parts[len(t.parts)-1].last = true
 	t.large[0] = nil // or its bytes would stay as long as the list does
 	t.large = t.large[1:]
 	if l.any {
@@ -113,10 +117,10 @@ func (t *taker) cut(l *large) {
 		room = make([]byte, 0, partBytes)
 	}
 	if l.text != nil {
-		t.parts = append(t.parts, part{l, l.buf})
+		t.parts = append(t.parts, part{of: l, bytes: l.buf})
 		l.buf = room[:0]
 	} else {
-		t.parts = append(t.parts, part{l, l.w.Take(room)})
+		t.parts = append(t.parts, part{of: l, bytes: l.w.Take(room)})
 	}
 }
 

@@ -15,15 +15,25 @@ type StreamingSink interface {
 	Open(shard, bytes int) io.WriteCloser
 }
 
-var errStreamCut = errors.New("the snapshot has ended in the middle of a string")
+// An UnsizedSink takes the block of any long value in parts, if the snapshot is Native. Whatever else the shard gives
+// meanwhile has to wait in memory, and may end the snapshot with ErrTooFar. So it is for a dataset that nobody changes.
+type UnsizedSink interface {
+	Sink
+	// OpenUnsized is StreamingSink.Open for a block that ends when it is closed.
+	OpenUnsized(shard int) io.WriteCloser
+}
+
+// unsizedBytesMin is the size from which a value goes to an UnsizedSink in parts.
+const unsizedBytesMin = 1 << 20
+
+var errStreamCut = errors.New("the snapshot has ended in the middle of a value")
 
 // An outlet passes the blocks of one shard to the sink. Owned by the goroutine of taker.run.
 type outlet struct {
 	sink  Sink
 	shard int
 
-	open    io.WriteCloser // the block that is being streamed, nil if there is none
-	missing int            // bytes of that block
+	open io.WriteCloser // the block that is being streamed, nil if there is none
 	// deferred are the blocks that wait until the open block is complete.
 	deferred      []Block
 	deferredBytes int
@@ -43,25 +53,38 @@ func (o *outlet) write(b Block) error {
 
 // streams reports whether the parts of a value go to stream, and not to taker.gather.
 func (o *outlet) streams(t *taker, l *large) bool {
-	_, can := o.sink.(StreamingSink)
-	return can && l.text != nil && l.text.Len() >= longcopy.HugeBytes && !t.o.Compress
+	if t.o.Compress {
+		return false
+	}
+	switch o.sink.(type) {
+	case UnsizedSink:
+		return t.o.Native && l.size >= unsizedBytesMin // in another snapshot, all of a value may turn out to have expired
+	case StreamingSink:
+		return l.text != nil && l.size >= longcopy.HugeBytes
+	}
+	return false
 }
 
-// stream writes the next part of a string.
+// stream writes the next part of a value.
 func (o *outlet) stream(t *taker, p part) error {
-	if len(p.bytes) == 0 {
-		return nil
-	}
 	if o.open == nil {
-		head := t.textHead(p.of)
-		o.missing = len(head) + p.of.text.Len()
-		o.open = o.sink.(StreamingSink).Open(o.shard, o.missing)
+		var head []byte
+		if p.of.text != nil {
+			head = t.textHead(p.of)
+		}
+		if sink, unsized := o.sink.(UnsizedSink); unsized {
+			o.open = sink.OpenUnsized(o.shard)
+		} else {
+			o.open = o.sink.(StreamingSink).Open(o.shard, len(head)+p.of.size)
+		}
 		p.bytes = append(head, p.bytes...)
 	}
-	if _, err := o.open.Write(p.bytes); err != nil {
-		return err
+	if len(p.bytes) > 0 {
+		if _, err := o.open.Write(p.bytes); err != nil {
+			return err
+		}
 	}
-	if o.missing -= len(p.bytes); o.missing > 0 {
+	if !p.last {
 		return nil
 	}
 	err, deferred := o.open.Close(), o.deferred

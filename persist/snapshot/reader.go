@@ -107,6 +107,13 @@ func (r *reader) next(n uint64) ([]byte, error) {
 // that with what is stored here, but a file may say anything.
 const ratioMax = 1 << 17
 
+const (
+	// ratioLikely bounds how much room is made for a block before it is decompressed.
+	ratioLikely = 32
+	// decoderSlack is the room behind a block that keeps the decoder from growing its buffer.
+	decoderSlack = 2 * windowBytes
+)
+
 // block reads the next block, or the end.
 func (r *reader) block() (block []byte, keys int, end bool, err error) {
 	start := r.at
@@ -140,6 +147,10 @@ func (r *reader) block() (block []byte, keys int, end bool, err error) {
 		if r.decoder, err = zstd.NewReader(nil, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxMemory(1<<40)); err != nil {
 			return nil, 0, false, err
 		}
+	}
+	// The frame of a longBlock does not say how long it becomes.
+	if likely := min(h.raw, h.stored*ratioLikely) + decoderSlack; uint64(cap(r.plain)) < likely {
+		r.plain = make([]byte, 0, likely)
 	}
 	if r.plain, err = r.decoder.DecodeAll(stored, r.plain[:0]); err != nil || uint64(len(r.plain)) != h.raw {
 		return wrong("a block that cannot be decompressed")
