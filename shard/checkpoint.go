@@ -116,6 +116,7 @@ func (c *Call) BeginCheckpoint(commits bool, sink func(shard int) CheckpointSink
 			}
 		}
 		s.measure()
+		s.disk.noteDeferred(commits)
 		cut.bytes, s.disk.changedBytes = cut.bytes+s.disk.changedBytes, 0
 		cut.held, s.disk.heldBytes = cut.held+s.disk.heldBytes, 0
 		s.publishDisk()
@@ -135,6 +136,28 @@ func (c *Call) BeginCheckpoint(commits bool, sink func(shard int) CheckpointSink
 	d.takenBytes.Add(cut.bytes)
 	d.takenHeld.Add(cut.held)
 	return cut
+}
+
+// noteDeferred is called before a checkpoint takes over the shard's counts of what has changed.
+func (d *shardDisk) noteDeferred(commits bool) {
+	d.deferredBytes, d.deferredHeld = d.deferredBytes+d.changedBytes, d.deferredHeld+d.heldBytes
+	if commits {
+		d.deferredBytes, d.deferredHeld = 0, 0
+	}
+}
+
+// CountDeferred says that checkpoints commit again. What the checkpoints for room may have left alone counts as changed
+// once more, so a checkpoint becomes due, and writers wait for it if memory is short. Until now it could not count:
+// writers would have waited for checkpoints that free nothing. The caller holds no turn.
+func (set *Set) CountDeferred() {
+	for _, s := range set.Shards {
+		s.Do(func() {
+			d := s.disk
+			d.changedBytes, d.heldBytes = d.changedBytes+d.deferredBytes, d.heldBytes+d.deferredHeld
+			d.deferredBytes, d.deferredHeld = 0, 0
+			s.publishDisk()
+		})
+	}
 }
 
 // CheckpointWritten says that the backend has all of some checkpoints, in their order. The caller holds no turn.

@@ -127,8 +127,11 @@ type shardDisk struct {
 	// heldBytes is what has not changed of large values, which cannot be demoted until then either.
 	heldBytes                 int64
 	publicChanged, publicHeld atomic.Int64
-	checkpoint                *checkpoint // nil unless one is being taken
-	buffer                    []byte
+	// deferredBytes and deferredHeld are the changedBytes and heldBytes that checkpoints for room have met since the last
+	// that committed. Such checkpoints may have left the changes alone; see CountDeferred.
+	deferredBytes, deferredHeld int64
+	checkpoint                  *checkpoint // nil unless one is being taken
+	buffer                      []byte
 
 	reads  map[uint64]*read // under way, by number
 	pinned map[uint64]int   // how many leases have a key, by its hash

@@ -31,6 +31,8 @@ type writer struct {
 	pending  backend.Batch
 	cuts     []shard.Checkpoint
 	anchored bool
+	// deferred says that the last cut had no anchor, and so may have left changes to a cut that has one.
+	deferred bool
 
 	sequence  uint64
 	libraries [][]byte // as the backend has them
@@ -101,6 +103,7 @@ func (s *Store) checkpoint(a Anchor, flush bool) (err error) {
 func (s *Store) take(a Anchor) (state State, libraries [][]byte) {
 	e, w := s.engine, &s.writer
 	sinks := make([]sink, len(e.Shards.Shards))
+	w.deferred = a == nil
 	e.Shards.NewExclusive().Run(false, func(c *shard.Call) {
 		cut := c.BeginCheckpoint(a != nil, func(i int) shard.CheckpointSink { return &sinks[i] })
 		state = State{Version: stateVersion, Created: e.NowMillis(), Keys: cut.Keys, Databases: cut.Databases, Shards: cut.Shards, LastNumber: cut.LastNumber}

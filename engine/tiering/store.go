@@ -193,11 +193,15 @@ func (s *Store) round(hurried bool) (taken bool) {
 	return taken
 }
 
-// SetAnchor says who anchors the checkpoints from now on, nil for nobody. It waits for one that is being taken.
+// SetAnchor says who anchors the checkpoints from now on, nil for nobody. It waits for one that is being taken. The
+// caller holds no turn.
 func (s *Store) SetAnchor(a Anchor) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.anchor = a
+	if s.anchor = a; a != nil && s.writer.deferred {
+		s.writer.deferred = false
+		s.engine.Shards.CountDeferred()
+	}
 }
 
 // Checkpoint takes one with an anchor, and returns when it is flushed.
