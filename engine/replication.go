@@ -134,6 +134,8 @@ type ReplicationState struct {
 	FailedCause  string
 	// LongestBufferBytes wait for the replica that is furthest behind. Replicas share their buffers.
 	LongestBufferBytes int64
+	// DownCause is why a replica has no link, in one line; "" if it has one, or if its first attempt has not ended.
+	DownCause string
 }
 
 // ReplicaState is one of the server's replicas.

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"hyperkv/internal/backoff"
 	"hyperkv/internal/slot"
 	"hyperkv/resp"
 )
@@ -24,8 +25,8 @@ type routes struct {
 	servers map[string]*Server // by host
 }
 
-// retryPause is the time between two attempts.
-const retryPause = 50 * time.Millisecond
+// The time between two attempts doubles from retryMin to retryMax.
+const retryMin, retryMax = 50 * time.Millisecond, time.Second
 
 // A lostError says that a connection has failed.
 type lostError struct{ error }
@@ -89,6 +90,7 @@ func (r *routes) server(host string) (*Server, error) {
 
 // insist repeats an attempt over new connections, for as long as a server may be silent.
 func (r *routes) insist(attempt func() error) error {
+	pauses := backoff.Backoff{Min: retryMin, Max: retryMax}
 	for end := time.Now().Add(cmp.Or(max(r.first.Patience, 0), patienceDefault)); ; r.lookAgain() {
 		err := attempt()
 		if err == nil || !passing(err) || r.ctx.Err() != nil {
@@ -104,7 +106,7 @@ func (r *routes) insist(attempt func() error) error {
 		}
 		r.Close()
 		r.direct = r.direct || replyCode(err) == "MOVED"
-		time.Sleep(retryPause)
+		time.Sleep(pauses.Next(0))
 	}
 }
 

@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"errors"
+	"fmt"
 	"maps"
 	"net"
 	"sync"
@@ -55,6 +56,7 @@ type contact struct {
 	heard, since time.Time
 	reachable    bool
 	refused      bool          // the last hello found its port closed: the process has ended
+	trouble      string        // why the last hello has failed
 	clockOff     bool          // against this node's
 	pushing      bool          // a topology is on its way there
 	bell         chan struct{} // of keepInTouch; nil unless that runs
@@ -166,6 +168,9 @@ func (n *Node) sayHello(id string) bool {
 	defer n.contacts.mu.Unlock()
 	c := n.contacts.of(id)
 	c.refused = errors.Is(err, syscall.ECONNREFUSED)
+	if c.trouble = ""; err != nil {
+		c.trouble = fmt.Sprintf("%.300s", err)
+	}
 	if reachable := err == nil; reachable != c.reachable {
 		if c.reachable, c.since = reachable, time.Now(); reachable {
 			n.log.Info("a node is in reach", "node", topology.Name(id), "address", h.Node.ClusterAddress())

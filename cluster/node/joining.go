@@ -10,6 +10,7 @@ import (
 	"slices"
 	"time"
 
+	"hyperkv/internal/backoff"
 	"hyperkv/internal/topology"
 )
 
@@ -28,6 +29,7 @@ import (
 const (
 	// A node looks for others every seekEvery until it has a cluster, and every rediscoverEvery while members are missing.
 	seekEvery       = 100 * time.Millisecond
+	seekPauseMax    = 500 * time.Millisecond // while the search fails for the same reason
 	rediscoverEvery = time.Second
 	// loneRounds is for how many times seekEvery a node without seeds listens. Members call a missing node each helloEvery.
 	loneRounds = 30
@@ -66,14 +68,17 @@ func (n *Node) findTwin(t *topology.Topology) error {
 
 // discover finds a cluster, and then the members that have moved.
 func (n *Node) discover() {
-	for n.offered.Load() == nil {
+	for pauses := (backoff.Backoff{Min: seekEvery, Max: seekPauseMax}); n.offered.Load() == nil; {
 		if err := n.seekCluster(); errors.As(err, new(refusal)) {
 			n.host.Fail(err)
 			return
 		} else if err != nil && n.ctx.Err() == nil && *n.waiting.Swap(new(err.Error())) != err.Error() {
 			n.log.Warn("the node belongs to no cluster yet", "reason", err)
+			pauses.Reset()
+		} else if err == nil {
+			pauses.Reset()
 		}
-		if n.forgetStrangers(); !Pause(n.ctx, seekEvery, nil) {
+		if n.forgetStrangers(); !Pause(n.ctx, pauses.Next(0), nil) {
 			return
 		}
 	}

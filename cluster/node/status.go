@@ -149,7 +149,7 @@ func (n *Node) Status() *topology.Status {
 		if c := n.contacts.byID[member.ID]; c != nil {
 			r := t.ByPosition(c.hello.Report)
 			r.Reachable, r.SinceMillis, r.HeardMillis = c.reachable, c.since.UnixMilli(), max(c.heard.UnixMilli(), 0)
-			r.Level = c.hello.Node.Level
+			r.Level, r.Trouble = c.hello.Node.Level, c.trouble
 			s.Reports[member.ID] = r
 		}
 	}

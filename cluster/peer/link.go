@@ -11,7 +11,8 @@ import (
 
 const (
 	dialPatience = time.Second
-	retryPause   = 20 * time.Millisecond
+	// The pause before a link is made again doubles from retryPause to retryPauseMax.
+	retryPause, retryPauseMax = 20 * time.Millisecond, 500 * time.Millisecond
 	// silenceMax is for how long calls may be given up on a connection that answers none, before another is
 	// made: after a partition TCP would try again only much later.
 	silenceMax = time.Second
@@ -36,17 +37,18 @@ func (n *Network) pause(d time.Duration) {
 	}
 }
 
-// connect serves a link until it fails.
-func (n *Network) connect(l *link, to string) error {
-	err := n.open(l, to, func() (net.Conn, error) {
+// connect serves a link until it fails. opened is when the handshake was done, zero if it was not.
+func (n *Network) connect(l *link, to string) (opened time.Time, err error) {
+	err = n.open(l, to, func() (net.Conn, error) {
 		ctx, cancel := context.WithTimeout(l.ctx, dialPatience)
 		defer cancel()
 		return n.o.Dial(ctx, to)
 	})
 	if err != nil {
-		return err
+		return time.Time{}, err
 	}
-	return l.run(l.deliver)
+	opened = time.Now()
+	return opened, l.run(l.deliver)
 }
 
 // open gives a link its connection, with the handshake done.

@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"net"
 	"sync"
+	"time"
 )
 
 // Options describe a node.
@@ -31,8 +32,9 @@ type Network struct {
 	ctx    context.Context
 	cancel context.CancelCauseFunc
 
-	mu      sync.Mutex // guards links, and adding to running from outside
+	mu      sync.Mutex // guards links and retries, and adding to running from outside
 	links   map[lane]*link
+	retries map[lane]*retry
 	running sync.WaitGroup
 }
 
@@ -44,7 +46,7 @@ type lane struct {
 // New makes a network, which connects when it is called.
 func New(o Options) *Network {
 	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
-	n := &Network{o: o, links: map[lane]*link{}}
+	n := &Network{o: o, links: map[lane]*link{}, retries: map[lane]*retry{}}
 	n.ctx, n.cancel = context.WithCancelCause(context.Background())
 	return n
 }
@@ -72,9 +74,12 @@ func (n *Network) link(to lane) *link {
 	if n.links[to] == nil && n.ctx.Err() == nil {
 		l := &link{wire: newWire(n.ctx), waiting: map[uint64]chan frame{}}
 		n.links[to] = l
+		r := n.retryOf(to)
 		n.running.Go(func() {
-			l.fail(n.connect(l, to.to))
-			n.pause(retryPause) // calls fail at once meanwhile
+			began := time.Now()
+			opened, err := n.connect(l, to.to)
+			l.fail(err)
+			n.awaitRetry(r, began, opened) // calls fail at once meanwhile
 			n.mu.Lock()
 			defer n.mu.Unlock()
 			delete(n.links, to)

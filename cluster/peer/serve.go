@@ -68,6 +68,7 @@ func (d *door) serve(conn net.Conn) {
 		w.fail(err)
 		return
 	}
+	d.noteCaller(from)
 	// Handlers stay for the next requests, with the stacks that they have grown.
 	requests, handlers := make(chan frame), 0
 	defer close(requests)

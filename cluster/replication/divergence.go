@@ -28,12 +28,16 @@ func (d Divergence) Diverged() bool { return d.Writes > 0 }
 const causeBytesMax = 300
 
 func (d *Divergence) add(cause string) {
-	if d.Writes++; d.Writes > 1 {
-		return
+	if d.Writes++; d.Writes == 1 {
+		d.Cause = infoLine(cause)
 	}
+}
+
+// infoLine makes of the text of an error one line that fits into INFO.
+func infoLine(cause string) string {
 	cause, _, _ = strings.Cut(cause, ", with args") // which are data
 	cause = strings.NewReplacer(`\r\n`, "", ",", "", "=", " ").Replace(cause)
-	d.Cause = strings.Map(func(r rune) rune {
+	return strings.Map(func(r rune) rune {
 		if r < ' ' || r > '~' {
 			return '?'
 		}

@@ -1,6 +1,7 @@
 package replication
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -54,8 +55,8 @@ func checksum(sum uint64, p []byte) uint64 { return rdb.Checksum(sum, p) }
 var ErrDamaged = errors.New("the snapshot is damaged")
 
 // verify reads a file of so many bytes and says whether it is whole, what its checksum says, and
-// whether all types in it are known: before that, what it is to replace must stay. strict also refuses an unknown version.
-func verify(f *os.File, bytes int64, strict bool) error {
+// whether all types and databases in it are known: before that, what it is to replace must stay. strict also refuses an unknown version.
+func verify(f *os.File, bytes int64, strict bool, databases int) error {
 	file, err := rdb.OpenFile(io.NewSectionReader(f, 0, bytes))
 	if err != nil {
 		return fmt.Errorf("%w: %w", ErrDamaged, err)
@@ -68,6 +69,10 @@ func verify(f *os.File, bytes int64, strict bool) error {
 	file.Unsupported = unsupported.AddKey
 	for {
 		k, err := file.Next()
+		if err == nil && k != nil && k.Database >= databases {
+			return cmp.Or(summed(f, bytes), fmt.Errorf("%w: the key %.64q is in database %d, and there are %d (databases)",
+				errNotLoaded, k.Name, k.Database, databases))
+		}
 		if err == nil && k != nil {
 			err = file.Skip()
 		}

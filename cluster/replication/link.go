@@ -15,6 +15,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"hyperkv/internal/backoff"
 	"hyperkv/internal/tlsconfig"
 )
 
@@ -73,41 +74,60 @@ func (l *link) stop() {
 	<-l.ended
 }
 
-// The pause between two attempts to connect: short for a link that was up, and Redis'
-// second when it goes on.
+// The pause between two attempts to connect: short for a link that was stable, and Redis'
+// second when the failures go on.
 const (
 	retryMin = 50 * time.Millisecond
 	retryMax = time.Second
 	// retryLoad is that after a snapshot that could not be loaded: the next is not likely
-	// to be another.
+	// to be another. Other full resynchronizations that fail come to it step by step,
+	// since each costs the primary a snapshot.
 	retryLoad = 10 * time.Second
 )
 
+// An attempt is how far one connection has come.
+type attempt struct {
+	full    bool      // the primary has begun a full resynchronization
+	upSince time.Time // zero if the link has not come up
+}
+
+// pause returns the time until the next attempt.
+func (a attempt) pause(b *backoff.Backoff, err error) time.Duration {
+	var upFor time.Duration
+	if !a.upSince.IsZero() {
+		upFor = time.Since(a.upSince)
+	}
+	if b.Min, b.Max = retryMin, retryMax; a.full {
+		b.Max = retryLoad
+	}
+	if errors.Is(err, errNotLoaded) {
+		return retryLoad
+	}
+	return b.Next(upFor)
+}
+
 func (l *link) run(ctx context.Context) {
 	defer close(l.ended)
-	pause := retryMin
+	var retries backoff.Backoff
 	for ctx.Err() == nil {
-		up := false
-		err := l.once(ctx, &up)
-		l.down(up)
+		var a attempt
+		err := l.once(ctx, &a)
+		pause := a.pause(&retries, err)
 		if ctx.Err() != nil {
+			l.down(!a.upSince.IsZero(), "")
 			return
 		}
+		repeated := l.down(!a.upSince.IsZero(), infoLine(err.Error()))
 		if l.failover && l.refusedFailover(err) {
 			return
 		}
-		if up {
-			pause = retryMin
+		if !repeated || pause == retryMin || a.full {
+			l.node.log.Warn("no link to the primary", "primary", address(l.host, l.port), "err", err)
 		}
-		if errors.Is(err, errNotLoaded) {
-			pause = retryLoad
-		}
-		l.node.log.Warn("no link to the primary", "primary", address(l.host, l.port), "err", err)
 		select {
 		case <-ctx.Done():
 		case <-time.After(pause):
 		}
-		pause = min(2*pause, retryMax)
 	}
 }
 
@@ -123,14 +143,15 @@ func (l *link) set(s linkState) {
 	n.o.Host.SetStale(s != linkConnected)
 }
 
-// down notes that there is no link.
-func (l *link) down(wasUp bool) {
+// down notes that there is no link, and reports whether the last failure had the same cause.
+func (l *link) down(wasUp bool, cause string) (repeated bool) {
 	n := l.node
 	n.mu.Lock()
 	ours := n.primary.host == l.host && n.primary.port == l.port
 	if ours {
 		n.primary.state = linkConnect
 		n.primary.sync = syncProgress{}
+		repeated, n.primary.cause = n.primary.cause == cause, cause
 	}
 	if ours && wasUp {
 		n.primary.down = time.Now()
@@ -139,6 +160,7 @@ func (l *link) down(wasUp bool) {
 	if ours {
 		n.o.Host.SetStale(true)
 	}
+	return repeated
 }
 
 // heard notes that bytes have come.
@@ -152,7 +174,7 @@ func (l *link) heard(bytes int) {
 }
 
 // once makes one connection and serves it until it breaks.
-func (l *link) once(ctx context.Context, up *bool) (err error) {
+func (l *link) once(ctx context.Context, a *attempt) (err error) {
 	settings := l.node.o.Settings
 	l.patience = time.Duration(settings.Int("repl-timeout")) * time.Second
 	l.buf, l.at = l.buf[:0], 0
@@ -183,7 +205,7 @@ func (l *link) once(ctx context.Context, up *bool) (err error) {
 		l.failover = false
 		l.node.failedOver()
 	}
-	if full != nil {
+	if a.full = full != nil; a.full {
 		l.set(linkSync)
 		if err := l.copy(ctx, full); err != nil {
 			return err
@@ -191,7 +213,7 @@ func (l *link) once(ctx context.Context, up *bool) (err error) {
 	}
 	l.reach(l.node.feed.end())
 	l.set(linkConnected)
-	*up = true
+	a.upSince = time.Now()
 	stop := l.report()
 	defer func() {
 		conn.Close() // nobody who writes to it is waited for

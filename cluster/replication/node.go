@@ -73,6 +73,7 @@ type primary struct {
 	port  int
 	state linkState
 	down  time.Time // since when there is no link; zero: there never was one
+	cause string    // why the last attempt has failed, as an infoLine
 	heard time.Time
 	sync  syncProgress
 }

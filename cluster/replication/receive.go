@@ -41,7 +41,8 @@ func (l *link) copy(ctx context.Context, full *fullSync) error {
 	if err != nil {
 		return err
 	}
-	if err := verify(file, size, n.o.Settings.String("rdb-version-check") == "strict"); err != nil {
+	settings := n.o.Settings
+	if err := verify(file, size, settings.String("rdb-version-check") == "strict", int(settings.Int("databases"))); err != nil {
 		return err
 	}
 	n.disconnect("the dataset is replaced")

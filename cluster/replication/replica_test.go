@@ -50,7 +50,7 @@ func checked(t *testing.T, file string) {
 	if _, err := f.WriteString(file); err != nil {
 		t.Fatal(err)
 	}
-	if err := verify(f, int64(len(file)), false); err != nil {
+	if err := verify(f, int64(len(file)), false, 16); err != nil {
 		t.Errorf("%v: %q", err, file)
 	}
 }
@@ -369,7 +369,7 @@ func TestVerify(t *testing.T) {
 	if _, err := f.Write(whole); err != nil {
 		t.Fatal(err)
 	}
-	if err := verify(f, int64(len(whole)), false); err != nil {
+	if err := verify(f, int64(len(whole)), false, 16); err != nil {
 		t.Error(err)
 	}
 	if n := streamDatabase(f); n != 3 {
@@ -381,12 +381,12 @@ func TestVerify(t *testing.T) {
 		if _, err := f.WriteAt(broken, 0); err != nil {
 			t.Fatal(err)
 		}
-		if err := verify(f, int64(len(broken)), false); !errors.Is(err, ErrDamaged) {
+		if err := verify(f, int64(len(broken)), false, 16); !errors.Is(err, ErrDamaged) {
 			t.Errorf("byte %d of %d is another: %v", i, len(whole), err)
 		}
 	}
 	for size := range whole {
-		if err := verify(f, int64(size), false); !errors.Is(err, ErrDamaged) {
+		if err := verify(f, int64(size), false, 16); !errors.Is(err, ErrDamaged) {
 			t.Errorf("%d bytes of %d: %v", size, len(whole), err)
 		}
 	}

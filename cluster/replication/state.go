@@ -31,6 +31,8 @@ type State struct {
 	Divergence     Divergence
 	// LongestBufferBytes is the largest of the buffers that BufferBytes sums. The replicas share the blocks of the stream.
 	LongestBufferBytes int64
+	// DownCause is why the last attempt to link has failed; "" while the link is up, and before the first failure.
+	DownCause string
 }
 
 // ReplicaState is one of the server's replicas.
@@ -69,6 +71,8 @@ func (n *Node) State() State {
 	}
 	if p.host != "" && p.state == linkConnected {
 		s.LinkPosition = s.Position
+	} else {
+		s.DownCause = p.cause
 	}
 	for _, r := range n.all() {
 		state, there := r.is()

@@ -138,7 +138,7 @@ func (s *stream) take(args [][]byte) error {
 	case resp.WordIs(name, "SELECT") && len(args) == 2:
 		n, err := strconv.Atoi(string(args[1]))
 		if err != nil || n < 0 || int64(n) >= l.node.o.Settings.Int("databases") {
-			return fmt.Errorf("the primary uses database %.20q, which does not exist here", args[1])
+			return fmt.Errorf("the primary uses database %.20q, which does not exist here: raise the setting databases", args[1])
 		}
 		s.database = n
 	case resp.WordIs(name, "MULTI"):

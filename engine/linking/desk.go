@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"hyperkv/engine/merging"
+	"hyperkv/internal/backoff"
 	"hyperkv/shard"
 )
 
@@ -36,6 +37,9 @@ type deskPeer struct {
 	linked      merging.PartitionSet
 	seeking     bool
 	unconfirmed int
+	// breaks spaces the links that are made and then break. None is made before notBefore.
+	breaks    backoff.Backoff
+	notBefore time.Time
 }
 
 // Begin makes a shard write the ledger of some partitions from now on, and has it linked. The caller holds the turn.
@@ -183,7 +187,7 @@ func (d *Desk) publish(b *merging.Book, peers []merging.Peer) {
 // peer needs mu.
 func (d *Desk) peer(site int) *deskPeer {
 	if d.peers[site] == nil {
-		d.peers[site] = &deskPeer{unconfirmed: d.partitions.Len()}
+		d.peers[site] = &deskPeer{unconfirmed: d.partitions.Len(), breaks: backoff.Backoff{Min: retryMin, Max: retryMax}}
 	}
 	return d.peers[site]
 }
@@ -196,7 +200,7 @@ func (d *Desk) seek(site int) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	p := d.peer(site)
-	if _, _, err := d.site.peers.reach(site); err != nil || p.seeking || p.linked == d.partitions {
+	if _, _, err := d.site.peers.reach(site); err != nil || p.seeking || p.linked == d.partitions || time.Now().Before(p.notBefore) {
 		return
 	}
 	p.seeking = true
@@ -209,7 +213,7 @@ func (d *Desk) seek(site int) {
 	})
 }
 
-// connect asks at each address of a site, and says whether nothing is left to ask for.
+// connect asks at each address of a site, and says whether nothing is left to ask for now.
 func (d *Desk) connect(site int) (done bool) {
 	addresses, reach, err := d.site.peers.reach(site)
 	if err != nil {
@@ -220,11 +224,14 @@ func (d *Desk) connect(site int) (done bool) {
 		var failed error
 		for failed == nil {
 			d.mu.Lock()
-			missing := d.partitions.Without(d.peer(site).linked)
+			missing, notBefore := d.partitions.Without(d.peer(site).linked), d.peer(site).notBefore
 			d.mu.Unlock()
 			if missing.IsEmpty() {
 				d.site.peers.tell(site, nil)
 				return true
+			}
+			if time.Now().Before(notBefore) {
+				return true // a link has just broken, and has told why
 			}
 			failed = d.pull(reach, site, addresses[i], missing)
 		}
@@ -236,6 +243,15 @@ func (d *Desk) connect(site int) (done bool) {
 		d.site.peers.tell(site, err)
 	}
 	return false
+}
+
+// backOff delays the next link to a site, after one has broken. Links that break together count once.
+func (d *Desk) backOff(site int, upFor time.Duration) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if p, now := d.peer(site), time.Now(); !now.Before(p.notBefore) {
+		p.notBefore = now.Add(p.breaks.Next(upFor))
+	}
 }
 
 func (d *Desk) setLinked(site int, partitions merging.PartitionSet, linked bool) {

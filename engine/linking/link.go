@@ -105,8 +105,11 @@ func (d *Desk) pull(reach context.Context, site int, address string, wanted merg
 	}
 	d.setLinked(site, given, true)
 	d.site.running.Go(func() {
+		began := time.Now()
 		err := l.takeChanges(given)
-		close()
+		if close(); reach.Err() == nil { // otherwise the operator has ended it
+			d.backOff(site, time.Since(began))
+		}
 		if d.setLinked(site, given, false); d.ctx.Err() == nil {
 			d.site.peers.tell(site, err)
 		}

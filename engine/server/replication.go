@@ -487,6 +487,9 @@ func (r *report) replicaOf(s *engine.ReplicationState) {
 			down = int64(time.Since(s.DownSince) / time.Second)
 		}
 		r.int("master_link_down_since_seconds", down)
+		if s.DownCause != "" {
+			r.text("master_link_down_cause", s.DownCause)
+		}
 	}
 	p := r.e.Params
 	priority := p.Int("replica-priority")

@@ -122,10 +122,10 @@ var allowed = []struct {
 	{"persist/disk/frail", []string{"persist/disk"}},
 	{"persist/disk", []string{"internal/prefetch"}},
 	{"cluster/replication", []string{"resp", "internal/..."}},
-	{"cluster/node", []string{"cluster/group", "cluster/peer", "internal/longcopy", "internal/slot", "internal/topology"}},
+	{"cluster/node", []string{"cluster/group", "cluster/peer", "internal/backoff", "internal/longcopy", "internal/slot", "internal/topology"}},
 	{"cluster/group", []string{"internal/longcopy"}},
 	{"cluster/sitelink", []string{"cluster/peer"}},
-	{"cluster/peer", nil},
+	{"cluster/peer", []string{"internal/backoff"}},
 	{"bench", []string{"bench/internal/generator", "bench/internal/comparison", "bench/internal/report"}},
 	{"bench/internal/report", []string{"bench/internal/comparison", "bench/internal/generator", "bench/internal/numfmt"}},
 	{"bench/internal/comparison", []string{"bench/internal/generator", "bench/internal/numfmt", "resp", "internal/..."}},
@@ -138,6 +138,7 @@ var allowed = []struct {
 
 	// What everybody may import imports nothing of ours.
 	{"internal/cardinality", nil},
+	{"internal/backoff", nil},
 	{"internal/clock", nil},
 	{"internal/invariant", nil},
 	{"internal/glob", nil},

@@ -38,6 +38,8 @@ type Report struct {
 	ForClients ClientCard `json:"for_clients,omitzero"`
 
 	Reachable bool `json:"reachable,omitempty"`
+	// Trouble is why the node is not Reachable.
+	Trouble string `json:"trouble,omitempty"`
 	// Level is that of the Card in the node's last hello.
 	Level int `json:"level,omitempty"`
 	// SinceMillis is from when on it has been reachable, or not, and HeardMillis when it last was; Unix times.

@@ -109,6 +109,9 @@ func checkCluster(e *exam, f *findings) (seen []string) {
 		report := s.Reports[n.ID]
 		if !report.Reachable {
 			found := f.add(Warning, "The cluster cannot reach %s at %s.", nodeName(n.ID), n.ClusterAddress()).advise("Start it, or check the network.")
+			if report.Trouble != "" {
+				found.because(errors.New(report.Trouble))
+			}
 			if lost == nil { // a removal needs a majority
 				found.advise("Start it, or check the network. If the node is permanently lost, add another node, and run \"%s\".", e.clusterCommand("remove", exactName(t, n.ID)))
 			}
@@ -154,8 +157,11 @@ func checkReplication(s *server, f *findings) (seen []string) {
 			f.add(Note, "The replica is in a full resynchronization with %s.", primaryOf(s)).
 				advise("Wait for it to finish. If full resynchronizations repeat, raise repl_backlog_size and the replicas' client_output_buffer_limit on the primary.")
 		} else if s.info["master_link_status"] != "up" {
-			f.add(Problem, "The replica has no link to its primary %s, so its data is becoming stale.", primaryOf(s)).
+			found := f.add(Problem, "The replica has no link to its primary %s, so its data is becoming stale.", primaryOf(s)).
 				advise("Check that the primary is running and reachable, and check masteruser, masterauth and tls_replication. The replica's server log has the cause.")
+			if cause := s.info["master_link_down_cause"]; cause != "" {
+				found.because(errors.New(cause))
+			}
 		}
 	}
 	if s.info.is("replica_diverged") {

@@ -211,7 +211,7 @@ func (r *replicator) State() engine.ReplicationState {
 		Backlog: s.Backlog, BacklogFirst: s.BacklogFirst, BacklogLength: s.BacklogLength, LongestBufferBytes: s.LongestBufferBytes,
 		FullSyncs: s.FullSyncs, PartialSyncs: s.PartialSyncs, RefusedPartial: s.RefusedPartial,
 		BytesIn: s.BytesIn, BytesOut: s.BytesOut, BufferBytes: s.BufferBytes, LeftOut: s.LeftOut,
-		FailedWrites: s.Divergence.Writes, FailedCause: s.Divergence.Cause,
+		FailedWrites: s.Divergence.Writes, FailedCause: s.Divergence.Cause, DownCause: s.DownCause,
 	}
 	for _, replica := range s.Replicas {
 		state.Replicas = append(state.Replicas, engine.ReplicaState(replica))
