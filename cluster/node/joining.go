@@ -75,7 +75,7 @@ func (n *Node) discover() {
 		} else if err != nil && n.ctx.Err() == nil && *n.waiting.Swap(new(err.Error())) != err.Error() {
 			n.log.Warn("the node belongs to no cluster yet", "reason", err)
 			pauses.Reset()
-		} else if err == nil {
+		} else if err == nil || err == errListening { // which counts rounds
 			pauses.Reset()
 		}
 		if n.forgetStrangers(); !Pause(n.ctx, pauses.Next(0), nil) {
