@@ -169,7 +169,10 @@ func (l *link) takeChanges(partitions merging.PartitionSet) error {
 			return ended
 		}
 		if millis > 0 {
-			l.peer.lagMillis.Store(d.site.engine.NowMillis() - millis)
+			lag := d.site.engine.NowMillis() - millis
+			if l.peer.lagMillis.Store(lag); -lag > aheadMillisMax {
+				d.site.peers.warnOfClock(l.conn.Site, time.Duration(-lag)*time.Millisecond)
+			}
 		}
 		return err
 	})

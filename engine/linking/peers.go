@@ -45,6 +45,7 @@ type peer struct {
 	// trouble is why it is not connected. troubleStands is until when only the same cause, or a link, replaces that.
 	trouble       string
 	troubleStands time.Time
+	warnedOfClock time.Time
 
 	sent, received atomic.Int64 // bytes
 	// lagMillis is how old its last change was when that arrived.
@@ -200,6 +201,19 @@ func (ps *peers) tell(site int, err error) {
 			ps.log.Warn("a site is not connected", "site", site, "err", err)
 		}
 		p.trouble = err.Error()
+	}
+}
+
+// aheadMillisMax is how far the clock of another site may be ahead without a warning.
+const aheadMillisMax = 5000
+
+// warnOfClock logs, now and then, that the changes of a site are dated in the future.
+func (ps *peers) warnOfClock(site int, ahead time.Duration) {
+	defer ps.lock()()
+	if p := &ps.all[site]; time.Since(p.warnedOfClock) > time.Minute {
+		p.warnedOfClock = time.Now()
+		ps.log.Warn("the clock of another site is ahead of this one's: that site expires keys early and deletes them at all sites, "+
+			"at once if their TTL is shorter than the difference, and it wins conflicts", "site", site, "ahead", ahead.Round(time.Second).String())
 	}
 }
 

@@ -1,8 +1,10 @@
 package merging
 
 import (
+	"bytes"
 	"slices"
 
+	"hyperkv/shard"
 	"hyperkv/shard/ledger"
 	"hyperkv/shard/object"
 )
@@ -12,31 +14,94 @@ import (
 // A site that has not heard of a deadline may write to the key after that deadline has passed. Such a late write
 // begins a new life of the key, without a deadline:
 //
-//  1. A site that holds an overdue key expires it before it merges, which removes all that the site had seen.
+//  1. A site that holds an overdue key expires it before it merges or sends it, which removes all that the site had seen.
 //  2. After the join, the merge looks for a surviving write that is dated at or after a deadline, and that meets the
 //     deadline for the first time: see firstMeeting.
 //  3. The merge lifts that deadline by a change of its own site. Every site that finds the pair does so, or the first
 //     one that did not would expire the late write everywhere.
 //
 // A lift is made of writes and runs like any other change, so a site of an earlier release follows it.
+//
+// Settled writes have no dates. A site that returns after it was left behind therefore gives up its expiry of a key
+// (mergeWhole) or of a member (expiredUnseen) that the others still have.
 
-// expireOverdue expires the key if its deadline has passed, unless the message gives the key a longer life.
-func (k *key) expireOverdue(in *keyMessage, x *meeting) {
-	c := &k.runner
-	if at := deadlineOf(k.entry()); at == 0 || at > c.Clock || k.ignoresLateWrites {
-		return
+// expireBeforeMerge is step 1.
+func (k *key) expireBeforeMerge(x *meeting) {
+	if k.expireOverdue() {
+		x.Mine = slices.Clone(k.partition.seen)
 	}
-	if slices.ContainsFunc(in.head.Deadline.Writes, func(w ledger.Write) bool { return outlives(w, c.Clock) }) {
-		return
-	}
-	// Any write command expires the overdue key that it finds, and the Book records the expiry as this site's change.
-	database, name, hash, now := k.database, k.name, k.reader.FirstHash, c.Now
-	c.Now, k.merging = c.Clock, false
-	k.merger.Run(wordPersist)
-	c.Now, k.merging = now, true
-	k.openHashed(database, name, hash, k.partition)
-	x.Mine = slices.Clone(k.partition.seen)
 }
+
+// expireOverdue expires the key, or those of its members whose deadlines have passed, and reports whether there was
+// something. So nothing depends on whether the shard's keeper has come first.
+func (k *key) expireOverdue() bool {
+	c, e := &k.runner, k.shallowEntry()
+	if !e.Exists() || k.ignoresLateWrites {
+		return false
+	}
+	passed := func(deadline int64) bool { return deadline != 0 && deadline <= c.Clock }
+	whole := passed(e.Deadline())
+	if !whole && (e.IsStub() || e.IsString() || !passed(k.collection(k.database, e.Type()).MemberDeadline())) {
+		return false
+	}
+	// The Book records the expiry as this site's change.
+	database, name, hash, now, merging := k.database, k.name, k.reader.FirstHash, c.Now, k.merging
+	if c.Now, k.merging = c.Clock, false; whole {
+		k.merger.Run(wordPersist) // any write command expires the overdue key that it finds
+	} else {
+		k.executeWith([][]byte{wordPersist, name}, 1, expireDueMembers)
+	}
+	c.Now, k.merging = now, merging
+	k.openHashed(database, name, hash, k.partition)
+	return true
+}
+
+func expireDueMembers(c *shard.Call) error {
+	key := c.Key()
+	c.DB.ExpireDueMembers(c.DB.OpenEntry(key, c.DB.Held(key)))
+	return nil
+}
+
+// expireBeforeSending expires the overdue keys of a partition that are about to be sent. The receiver would add their
+// content to a key that it has given a new life, and later rescue that content from the expiry.
+func (o *Outlet) expireBeforeSending(p *partition) {
+	b := o.book
+	if len(o.changed.names[p.number]) == 0 || !o.mayHoldOverdue {
+		return
+	}
+	var overdue []named
+	for r := (ledger.Reader{Bytes: o.changed.names[p.number]}); r.More(); {
+		n := readNamed(&r)
+		if at := deadlineOf(b.shallowEntry(n)); at != 0 && at <= b.runner.Clock {
+			overdue = append(overdue, named{database: n.database, key: bytes.Clone(n.key)}) // an expiry changes the roll
+		}
+	}
+	for _, n := range overdue {
+		b.open(n.database, n.key, p).expireOverdue()
+	}
+}
+
+// mayHoldOverdue reads the clock for the runner, and reports whether the shard may have a key that is due to be expired.
+func (b *Book) mayHoldOverdue() bool {
+	b.runner.BeginClient(&b.client, &b.reply)
+	for _, db := range b.shard.AllDatabases {
+		if at, any := db.NextDeadline(); any && at <= b.runner.Clock {
+			return b.shard.Set().ExpiryHeld.Load() == 0
+		}
+	}
+	return false
+}
+
+// expiredUnseen reports whether a member has expired here, unknown to a site that has settled a value of the member.
+// What is settled has no date any more, so that value may have been written after the deadline.
+func expiredUnseen(mine, theirs *ledger.Place, x *meeting) bool {
+	isSettled := func(w ledger.Write) bool { return w.Dot == ledger.Settled }
+	return x.whole && len(mine.Writes) == 1 && isMemberExpiry(mine.Writes[0]) && !x.Theirs.Has(mine.Writes[0].Dot) && !mine.Counts() &&
+		(slices.ContainsFunc(theirs.Writes, isSettled) || slices.ContainsFunc(theirs.Runs, func(r ledger.Run) bool { return r.Last == ledger.Settled }))
+}
+
+// isMemberExpiry reports whether a write is the removal of a member by its own deadline.
+func isMemberExpiry(w ledger.Write) bool { return w.State == ledger.Gone && w.Deadline != 0 }
 
 // outlives reports whether a write of the deadline lets the key live beyond a time.
 func outlives(w ledger.Write, millis int64) bool {

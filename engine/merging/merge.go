@@ -35,7 +35,7 @@ const batchMembers = 1024
 
 // mergeWhole is merge for a key of a partition that is taken whole.
 func (k *key) mergeWhole(in *keyMessage, x meeting) {
-	k.expireOverdue(in, &x)
+	k.expireBeforeMerge(&x)
 	h := k.loadHead()
 	lacks := in.key == nil
 	switch {
@@ -63,7 +63,7 @@ func (k *key) merge(in *keyMessage, x meeting) (changed bool) {
 		if in.within(x.Mine) {
 			return false
 		}
-		k.expireOverdue(in, &x)
+		k.expireBeforeMerge(&x)
 	}
 	e := k.entry()
 	was, deadline := typeOf(e), deadlineOf(e)
@@ -184,6 +184,11 @@ func (k *key) change(name []byte) *change {
 }
 
 func (k *key) mergeMember(c *change, theirs *ledger.Place, x *meeting) {
+	if expiredUnseen(&c.place, theirs, x) {
+		anew := *x
+		anew.Mine, x = nil, &anew
+		c.place.Reset()
+	}
 	k.join(c.name, &c.place, theirs, kindOf(c.name).Rule, x)
 	c.is, c.touched = valueOf(c.name, &c.place), true
 	k.liftMemberDeadline(c, x)

@@ -2,6 +2,7 @@ package merging
 
 import (
 	"bytes"
+	"slices"
 
 	"hyperkv/engine/internal/datatype"
 	"hyperkv/shard"
@@ -28,6 +29,9 @@ type note struct {
 	deadline int64
 	text     []byte
 	timed    bool
+	// emptied says that the key has gone with its last members, some of which had expired. They are recorded one by
+	// one: a clear would also remove what other sites have settled while this one was left behind.
+	emptied bool
 
 	members []memberNote
 	bytes   []byte // backs them
@@ -42,7 +46,7 @@ type memberNote struct {
 	name []byte
 	at   int
 	fate object.Fate
-	// was is known if the command counts.
+	// was is known if the command counts. Of a member that goes, its Deadline is known.
 	was ledger.Value
 }
 
@@ -63,8 +67,10 @@ func (b *Book) Before(deed shard.Deed, database int, key []byte, hash uint64, e 
 		n = b.notes.add(deed, database, key, hash, e)
 	}
 	switch {
+	case deed == shard.Removes && n.deed == shard.Edits && b.emptiedByExpiry(n, e):
+		n.deed, n.emptied = deed, true
 	case deed >= shard.Removes:
-		n.deed, n.members = deed, n.members[:0]
+		n.deed, n.members, n.emptied = deed, n.members[:0], false
 	case deed == shard.Times:
 		n.timed = true
 	default:
@@ -77,6 +83,23 @@ func (b *Book) Before(deed shard.Deed, database int, key []byte, hash uint64, e 
 		b.noteStream(n, e)
 	}
 	return n
+}
+
+// emptiedByExpiry reports whether a collection has no members left, after some have expired in this command.
+func (b *Book) emptiedByExpiry(n *note, e keyspace.Entry) bool {
+	if !slices.ContainsFunc(n.members, func(m memberNote) bool { return b.expiryOf(m) != 0 }) {
+		return false
+	}
+	b.openHashed(n.database, n.key, n.hash, nil)
+	return n.was.Layout().Len(b.reader.DBAt(n.database).OpenEntry(n.key, e), b.reader.Limits(), b.reader.Now) == 0
+}
+
+// expiryOf is the deadline by which a member has gone, 0 if something else has happened to the member.
+func (b *Book) expiryOf(m memberNote) int64 {
+	if at := m.was.Deadline; m.fate == object.Goes && at != 0 && at <= b.engine.NowMillis() {
+		return at
+	}
+	return 0
 }
 
 func (b *Book) noteStream(n *note, e keyspace.Entry) {
@@ -133,6 +156,7 @@ func (ns *notes) add(deed shard.Deed, database int, key []byte, hash uint64, e k
 	ns.count++
 	n.deed, n.database, n.key, n.hash = deed, database, append(n.key[:0], key...), hash
 	n.was, n.deadline, n.timed, n.counts = typeOf(e), deadlineOf(e), false, ns.increments
+	n.emptied = false
 	if n.counts && n.was == object.String && deed < shard.Removes {
 		var digits [keyspace.IntTextBytes]byte
 		n.text = append(n.text[:0], e.Text(digits[:])...)
@@ -164,6 +188,9 @@ func (n *note) Member(m *object.MemberChange) {
 	at, kind := len(n.bytes), &datatype.Of(n.was).Members.Kinds[0]
 	n.bytes = m.Member.Append(append(n.bytes, kind.Tag))
 	noted := memberNote{name: n.bytes[at:], fate: m.Fate}
+	if m.Fate == object.Goes {
+		noted.was.Deadline = m.Deadline
+	}
 	if n.counts && m.Fate == object.Changes {
 		write := m.Value.Append
 		if kind.AppendOld != nil {

@@ -32,6 +32,9 @@ type Outlet struct {
 	needs   shard.Needs
 	fetched int
 
+	// mayHoldOverdue is that of the Book, as of the beginning of this Gather.
+	mayHoldOverdue bool
+
 	names []named
 }
 
@@ -205,6 +208,7 @@ func (o *Outlet) Gather(dst []byte) (frame []byte, more bool, err error) {
 	}
 	frame = binary.LittleEndian.AppendUint64(dst, o.book.token)
 	empty, done := len(frame), 0
+	o.mayHoldOverdue = len(o.due) > 0 && o.book.mayHoldOverdue()
 	for ; done < len(o.due) && len(frame)-empty < frameBytes; done++ {
 		if done >= fetched && o.lookAhead(o.due[done:]) {
 			break
@@ -258,6 +262,7 @@ func (to *peer) nextKind(p *partition) byte {
 
 // say appends what is to be said of a partition.
 func (o *Outlet) say(dst []byte, p *partition, to *peer) []byte {
+	o.expireBeforeSending(p)
 	to.due = false
 	begin := func(kind byte, seen ledger.Vector) {
 		dst = seen.Append(binary.AppendUvarint(append(dst, kind), uint64(p.number)))

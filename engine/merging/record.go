@@ -31,10 +31,10 @@ func (k *key) record(n *note) {
 	if n.deed < shard.Removes {
 		e = k.entry()
 	}
-	switch n.deed {
-	case shard.Edits:
+	switch {
+	case n.deed == shard.Edits || n.emptied:
 		k.recordMembers(n)
-	case shard.Times:
+	case n.deed == shard.Times:
 	default:
 		k.recordValue(n, e)
 	}
@@ -220,7 +220,7 @@ func (k *key) recordMember(m memberNote, counts bool) {
 	k.loadMember(m.name, p)
 	switch {
 	case m.fate == object.Goes:
-		k.set(p, ledger.Write{Dot: k.dot(), State: ledger.Gone})
+		k.set(p, ledger.Write{Dot: k.dot(), State: ledger.Gone, Deadline: k.expiryOf(m)})
 	case counts:
 		k.add(p, m.was, k.shown(m.name), ledger.Latest)
 	case !kind.Approximate:

@@ -7,6 +7,7 @@ import (
 	"hyperkv/engine/internal/datatype"
 	"hyperkv/internal/clock"
 	"hyperkv/internal/invariant"
+	"hyperkv/shard"
 	"hyperkv/shard/ledger"
 	"hyperkv/shard/object"
 )
@@ -16,14 +17,20 @@ import (
 var wordPExpireAt, wordPersist = []byte("PEXPIREAT"), []byte("PERSIST")
 
 // execute runs a command whose only key is this one, at the given position.
-func (k *key) execute(args [][]byte, keyAt int) {
+func (k *key) execute(args [][]byte, keyAt int) { k.executeWith(args, keyAt, nil) }
+
+// executeWith is execute with another handler than the command's, unless that is nil.
+func (k *key) executeWith(args [][]byte, keyAt int, handler shard.Handler) {
 	command, err := k.engine.Table.Resolve(args)
 	invariant.Assert(err == nil, "a merge needs a command that there is not")
 	c := &k.runner
 	k.reply.Buf = k.reply.Buf[:0]
 	c.Begin(k.database, args)
 	c.Command, c.FirstKey, c.FirstHash = command.ID(), keyAt, k.reader.FirstHash
-	c.Execute(command.Run, clock.TakeStamp())
+	if handler == nil {
+		handler = command.Run
+	}
+	c.Execute(handler, clock.TakeStamp())
 	if k.ran++; len(k.reply.Buf) > 0 && k.reply.Buf[0] == '-' {
 		k.counts.Failures++
 		k.log.Error("a change of another site was refused", "command", command.FullName(), "key", shortName(k.name), "reply", string(k.reply.Buf[1:]))

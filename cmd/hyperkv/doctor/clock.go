@@ -54,7 +54,8 @@ func checkClock(_ context.Context, e *exam, f *findings) {
 		early += n.info.number("crdt_early_frames_total")
 	}
 	if early > 0 {
-		f.add(Warning, "Writes from other sites have arrived %s with a timestamp over 5 s in the future. The site whose clock is ahead wins conflicts.", count(early, "time")).advise(keepClocks)
+		f.add(Warning, "Writes from other sites have arrived %s with a timestamp over 5 s in the future. "+
+			"The site whose clock is ahead wins conflicts. It also expires keys early and deletes them at all sites, at once if their TTL is shorter than the difference.", count(early, "time")).advise(keepClocks)
 	}
 	f.otherwise("The server's clock is within %v of this machine%s.", clocksApartMax, andPeers(compared))
 }

@@ -1,0 +1,74 @@
+package merging
+
+import (
+	"strings"
+	"testing"
+)
+
+// lateLives have what site 1 writes and lets run out, the write of site 2 after the deadline, and what remains.
+var lateLives = []struct{ early, late, want string }{
+	{"INCRBY k 10; 1 PEXPIRE k 10", "SET k 0", "0"},
+	{"INCRBYFLOAT k 0.5; 1 PEXPIRE k 10", "MSET k 1", "1"},
+	{"INCRBY k 10; 1 PEXPIRE k 10", "GETSET k 1", "1"},
+	{"INCRBY k 10; 1 PEXPIRE k 10", "SETNX k 1", "1"},
+	{"INCRBY k 10; 1 PEXPIRE k 10", "INCR k; 2 PEXPIREAT k 1800000050000", "1 until 50000"},
+	{"SADD k a; 1 PEXPIRE k 10", "SADD k b; 2 PEXPIREAT k 1800000050000", "{b} until 50000"},
+	{"HINCRBY k f 5; 1 PEXPIRE k 10", "HSET k f 1; 2 PEXPIREAT k 1800000050000", "{f=1} until 50000"},
+	{"ZINCRBY k 5 a; 1 PEXPIRE k 10", "ZADD k 1 a; 2 PEXPIREAT k 1800000050000", "[[a 1]] until 50000"},
+	{"RPUSH k a; 1 PEXPIRE k 10", "RPUSH k b; 2 PEXPIREAT k 1800000050000", "[b] until 50000"},
+	{"XADD k 5 f a; 1 PEXPIRE k 10", "XADD k 6 f b; 2 PEXPIREAT k 1800000050000", "[[6-2 [f b]]] until 50000"},
+	{"HSET k f 1; 1 HPEXPIRE k 10 FIELDS 1 f; 1 HINCRBY k f 10", "HSET k f 0", "{f=0}"},
+	{"HSET k f 1 g 2; 1 HPEXPIRE k 10 FIELDS 1 f; 1 HINCRBY k f 10", "HSET k f 0", "{f=0 g=2}"},
+}
+
+// Neither the sweep, nor a restart, nor which site sends first changes the outcome.
+func TestExpiredContentStaysGoneWheneverItIsSwept(t *testing.T) {
+	for _, c := range lateLives {
+		for _, before := range []string{"sweep", "nothing", "restart"} {
+			for first := range 2 {
+				w := newWorld(t, 1, 2, "k")
+				w.tells("sync; 1 " + c.early + "; wait 20; 2 " + c.late)
+				switch before {
+				case "sweep":
+					w.sites[0].expire()
+				case "restart":
+					w.sites[0].restart(0)
+				}
+				w.carry(w.sites[first], w.sites[1-first], allSteps)
+				w.tells("sync; expire 1; expire 2; k = " + c.want)
+				w.finish()
+			}
+		}
+	}
+}
+
+// Site 2 is left behind, and its members expire. Site 1 writes afterwards, and settles that.
+func TestExpiryAtAReturningSiteSparesSettledWrites(t *testing.T) {
+	for _, c := range []struct{ shared, expires, later, want string }{
+		{"HSET k f old", "HPEXPIRE k 10 FIELDS 1 f", "HDEL k f; 1 HSET k g new", "{g=new}"},
+		{"HSET k f old", "HPEXPIRE k 10 FIELDS 1 f", "HSET k f new g new", "{f=new g=new}"},
+		{"HSET k f old g x", "HPEXPIRE k 10 FIELDS 1 f", "HSET k f new", "{f=new g=x}"},
+		{"HSET k f old g x", "HGETEX k PX 10 FIELDS 1 f", "HSET k f old", "{f=old g=x}"},
+		{"HSET k g x", "HSETEX k PX 10 FIELDS 1 f old", "HSET k f new", "{f=new g=x}"},
+		{"HSET k g x", "HSETEX k PX 10 FIELDS 1 f old", "HSET k h new", "{g=x h=new}"},
+		{"HINCRBY k f 5", "HPEXPIRE k 10 FIELDS 1 f; 2 HINCRBY k f 100", "HINCRBY k f 2", "{f=7}"},
+		{"SADD k a b", "SPEXPIRE k 10 MEMBERS 1 a", "SADD k a", "{a b}"},
+		{"SADD k a", "SPEXPIRE k 10 MEMBERS 1 a", "SREM k a; 1 SADD k b", "{b}"},
+		{"SADD k a", "SPEXPIRE k 10 MEMBERS 1 a", "SET k text", "text"},
+		{"SADD k a", "PEXPIRE k 10", "SADD k b", "{a b}"},
+	} {
+		for _, sweep := range []string{"expire 2", "wait 1", "2 HGET k f; 2 SISMEMBER k a"} {
+			w := newWorld(t, 1, 3, "k")
+			w.tells("2 " + c.shared + "; settle")
+			steps := strings.Join([]string{"2 " + c.expires, "wait 20", sweep, "1 " + c.later}, "; ")
+			w.leaveBehind(w.sites[1], func() {
+				if steps != "" {
+					w.tells(steps)
+				}
+				steps = ""
+			})
+			w.tells("sync; expire 1; expire 2; expire 3; k = " + c.want)
+			w.finish()
+		}
+	}
+}
