@@ -22,15 +22,8 @@ import (
 // With a storage_backend its checkpoints take the place of snapshots: a start builds on the last, and the log goes
 // behind it. Snapshots are taken for those who ask, and nothing rests on them.
 
-// A BackendUser is a server or a node as the user of a backend's folder. Its methods lock the folder, and decide which
-// files there may be removed.
-type BackendUser = storage.BackendUser
-
-// Leftovers are the contents of a backend's folder on which no start builds.
-type Leftovers = storage.Leftovers
-
-func (d *Data) backendUser() BackendUser {
-	return BackendUser{Dir: d.o.Config.DataDir, Backend: d.o.Config.StorageBackend, Log: d.log,
+func (d *Data) backendUser() storage.BackendUser {
+	return storage.BackendUser{Dir: d.o.Config.DataDir, Backend: d.o.Config.StorageBackend, Log: d.log,
 		By: datadir.Holder{PID: os.Getpid(), Version: engine.Version, Command: d.o.By}}
 }
 
@@ -55,7 +48,7 @@ func RequireWhole(dir string) error {
 	if name, err := datadir.BackendOf(dir); name != "" || err != nil {
 		return nil // its reader reports the error
 	}
-	u := BackendUser{Dir: dir, Backend: backend.Memory}
+	u := storage.BackendUser{Dir: dir, Backend: backend.Memory}
 	l, err := u.FindLeftovers()
 	if err != nil || !l.NewerThanSnapshots(dir) {
 		return nil // a folder that another server uses has nothing of this directory

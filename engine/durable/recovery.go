@@ -316,7 +316,7 @@ func (d *Data) Play(ctx context.Context) (b Basis, err error) {
 	return b, err
 }
 
-func (d *Data) play(ctx context.Context, open func(*engine.Engine, BackendUser) (*storage.Backend, error)) (b Basis, found journal.Recovery, err error) {
+func (d *Data) play(ctx context.Context, open func(*engine.Engine, storage.BackendUser) (*storage.Backend, error)) (b Basis, found journal.Recovery, err error) {
 	if err := RequireWhole(d.o.Config.DataDir); err != nil {
 		return b, found, err
 	}
