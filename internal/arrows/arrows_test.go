@@ -126,10 +126,7 @@ var allowed = []struct {
 	{"cluster/group", []string{"internal/longcopy"}},
 	{"cluster/sitelink", []string{"cluster/peer"}},
 	{"cluster/peer", []string{"internal/backoff"}},
-	{"bench", []string{"bench/internal/generator", "bench/internal/comparison", "bench/internal/report"}},
-	{"bench/internal/report", []string{"bench/internal/comparison", "bench/internal/generator", "bench/internal/numfmt"}},
-	{"bench/internal/comparison", []string{"bench/internal/generator", "bench/internal/numfmt", "resp", "internal/..."}},
-	{"bench/internal/generator", []string{"resp", "internal/..."}},
+	{"bench", []string{"bench/internal/numfmt", "resp", "internal/..."}},
 	{"bench/internal/numfmt", nil},
 	{"bench/internal/toy", []string{"resp"}},
 	// Datasets on their way between servers and files, without an engine.
@@ -211,7 +208,7 @@ var doors = map[string]string{
 	"github.com/minio/minio-go/v7":             "persist/archive/s3",
 	"github.com/robfig/cron/v3":                "cmd/hyperkv/archiving",
 	"github.com/klauspost/compress/s2":         "cluster/sitelink",
-	"github.com/HdrHistogram/hdrhistogram-go":  "bench/internal/generator",
+	"github.com/HdrHistogram/hdrhistogram-go":  "bench",
 	"github.com/redis/go-redis/v9":             "examples",
 	"github.com/anishathalye/porcupine":        "internal/testkit",
 }

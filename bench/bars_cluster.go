@@ -1,0 +1,124 @@
+package bench
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"hyperkv/bench/internal/numfmt"
+)
+
+// What a cluster is to reach.
+const (
+	clusterSetCPUMax      = 1.0 // times that of a Redis Cluster with as many copies and logs
+	unloggedSetCPUMax     = 1.5 // times that of the best peer's cluster with two copies and no log
+	forwardedSetCPUMax    = 2.0 // times that of SETs that are sent to their leaders
+	clusterGetCPUMax      = 1.1 // times that of a single HyperKV
+	clusterSyncSpeedMin   = 10  // times that of etcd
+	idleShareMax          = 0.03
+	killPauseMillisMax    = 1500
+	plannedPauseMillisMax = 100
+
+	// KillsJudged is how many kills it takes to reach their bar. Fewer can only miss it.
+	KillsJudged = 50
+)
+
+// judge has bars for the sections that were run.
+func (f ClusterFigures) judge() (bars []Bar) {
+	for _, c := range f.Set {
+		forwarded := c
+		forwarded.Name += ", forwarded"
+		bars = append(bars,
+			judgeClusterCPU(c, ownCluster, likeRedisCluster, clusterSetCPUMax),
+			judgeClusterCPU(c, ownCluster, peerClusters(withoutLog), unloggedSetCPUMax),
+			judgeClusterCPU(forwarded, ownForwarded, only(ownCluster), forwardedSetCPUMax))
+	}
+	for _, c := range f.Get {
+		bars = append(bars, judgeClusterCPU(c, ownCluster, only(ownSingle), clusterGetCPUMax))
+	}
+	for _, c := range f.Sync {
+		bars = append(bars, judgeSynced(c))
+	}
+	if len(f.Idle) > 0 {
+		bars = append(bars, judgeIdleNodes(f.Idle))
+	}
+	for _, row := range f.Killed {
+		bars = append(bars, judgeKills(row))
+	}
+	for _, row := range f.Planned {
+		bars = append(bars, judgeHandovers(row))
+	}
+	return bars
+}
+
+// peerClusters is the baseline of the peers' clusters of one kind: withLog or withoutLog.
+func peerClusters(kind string) baseline {
+	return baseline{bestPeer + "'s" + kind, func(server string) bool { return strings.HasSuffix(server, kind) }}
+}
+
+// likeRedisCluster is the baseline of a cluster's writes.
+var likeRedisCluster = baseline{"Redis" + withLog, func(server string) bool {
+	return strings.HasPrefix(server, "Redis") && strings.HasSuffix(server, withLog)
+}}
+
+func judgeClusterCPU(c SpeedCase, subject string, base baseline, factor float64) Bar {
+	b := Bar{Measure: "cluster, " + c.Name + ": CPU of all nodes per operation", Target: fmt.Sprintf("≤ %.1f × %s", factor, base.Name), Measured: "–", Verdict: NotMeasured}
+	if own, other := figureOf(c, subject), cheapest(c, base); own != nil && own.ServerMicros > 0 && other.ServerMicros > 0 {
+		b.Measured = fmt.Sprintf("%s (%.2f ÷ %.2f µs)", numfmt.Ratio(own.ServerMicros, other.ServerMicros), own.ServerMicros, other.ServerMicros)
+		b.Verdict = verdict(own.ServerMicros <= factor*other.ServerMicros)
+	}
+	return b
+}
+
+func judgeSynced(c SpeedCase) Bar {
+	b := Bar{Measure: "cluster, " + c.Name + speedMeasure, Target: fmt.Sprintf("≥ %d × etcd", clusterSyncSpeedMin), Measured: "–", Verdict: NotMeasured}
+	if own, etcd := figureOf(c, ownCluster), figureOf(c, etcdCluster); own != nil && etcd != nil && etcd.Rate > 0 {
+		b.Measured = fmt.Sprintf("%s (%s ÷ %s per second)", numfmt.Ratio(own.Rate, etcd.Rate), numfmt.Thousands(own.Rate), numfmt.Thousands(etcd.Rate))
+		b.Verdict = verdict(own.Rate >= clusterSyncSpeedMin*etcd.Rate)
+	}
+	return b
+}
+
+func judgeIdleNodes(nodes []IdleFigure) Bar {
+	most := 0.0
+	for _, n := range nodes {
+		most = max(most, median(n.Rounds))
+	}
+	return Bar{
+		Measure: fmt.Sprintf("cluster, idle with %d shards: CPU of the busiest node", idleShards), Target: "≤ " + numfmt.Percent(idleShareMax) + " of a core",
+		Measured: fmt.Sprintf("%.2f %%", most*100), Verdict: verdict(most <= idleShareMax),
+	}
+}
+
+func judgeKills(row PauseRow) Bar {
+	b := Bar{
+		Measure: "cluster, " + row.Name + ": pause", Target: fmt.Sprintf("p99 < %d ms over %d kills", killPauseMillisMax, KillsJudged),
+		Measured: fmt.Sprintf("%.0f ms over %d", pausePercentile(row, 99), len(row.Pauses)), Verdict: verdict(pausePercentile(row, 99) < killPauseMillisMax),
+	}
+	if b.Verdict == Pass && len(row.Pauses) < KillsJudged {
+		b.Verdict = NotMeasured
+	}
+	return b
+}
+
+func judgeHandovers(row PauseRow) Bar {
+	_, failures := pauseTotals(row)
+	return Bar{
+		Measure: "cluster, " + row.Name + ": longest pause", Target: fmt.Sprintf("< %d ms, and no failed write", plannedPauseMillisMax),
+		Measured: fmt.Sprintf("%.1f ms, failed: %s", pausePercentile(row, 100), failureText(failures)),
+		Verdict:  verdict(len(failures) == 0 && pausePercentile(row, 100) < plannedPauseMillisMax),
+	}
+}
+
+// failureText lists failed writes by cause, or says "none".
+func failureText(failures map[string]int) string {
+	if len(failures) == 0 {
+		return "none"
+	}
+	var parts []string
+	for _, cause := range slices.Sorted(maps.Keys(failures)) {
+		parts = append(parts, fmt.Sprintf("%d × %s", failures[cause], cause))
+	}
+	return strings.Join(parts, ", ")
+}
