@@ -34,7 +34,10 @@ func (e *Engine) NewApplier() *Applier {
 var ErrNotApplied = errors.New("a replica cannot run this command")
 
 // A Change is an effect of the primary: the command Args, the name first, in the numbered Database.
-type Change = shard.Effect
+type Change struct {
+	Database int
+	Args     [][]byte
+}
 
 // Apply does several things as one, or one thing, and holds only the shards that they name. settled is
 // called when all of it is done and before anything else can happen on the shards where it was. What could not be

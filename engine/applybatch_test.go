@@ -202,7 +202,7 @@ func TestBatchEqualsUnitByUnit(t *testing.T) {
 		replay := replayed.NewApplier()
 		batched := newEngine(t, Options{Effects: func(_ []*shard.Shard, effects []shard.Effect) {
 			for _, effect := range effects {
-				if err := replay.Apply([]Change{effect}, func() {}); err != nil {
+				if err := replay.Apply([]Change{Change(effect)}, func() {}); err != nil {
 					t.Error(err)
 				}
 			}

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"sync/atomic"
 
-	"hyperkv/internal/effect"
 	"hyperkv/internal/invariant"
 	"hyperkv/internal/longcopy"
 )
@@ -13,7 +12,10 @@ import (
 // An Effect is what a command did, as the command that does it again: Args, run in the numbered Database. It has
 // absolute times instead of relative ones, and the outcome instead of the condition. Applied in order to the state
 // before, effects give the state after.
-type Effect = effect.Effect
+type Effect struct {
+	Database int
+	Args     [][]byte
+}
 
 // EffectSink receives what happened in one atomic unit (a command, a transaction,
 // an expiry) on the given shards, whose turns are held. The record is borrowed

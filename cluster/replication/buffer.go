@@ -85,7 +85,7 @@ func (f *Feed) Record(count int, at func(i int) (database int, args [][]byte)) {
 	if !f.on.Load() || count == 0 {
 		return
 	}
-	effects := effect.Collect(count, at)
+	effects := effect.Collect[Effect](count, at)
 	b := f.publisherBuffer(0)
 	s := f.beginEntry(b)
 	f.endEntry(b, s, s.appendUnit(effects, f.splits(effects)))

@@ -7,8 +7,6 @@ import (
 	"sync/atomic"
 
 	"golang.org/x/sys/cpu"
-
-	"hyperkv/internal/effect"
 )
 
 // A Feed is the stream of all that happens to the dataset, and the last part of it
@@ -97,7 +95,10 @@ func newFeed(history string, backlogBytes int64, shards int) *Feed {
 }
 
 // An Effect is a write to the dataset: the command Args in the numbered Database.
-type Effect = effect.Effect
+type Effect struct {
+	Database int
+	Args     [][]byte
+}
 
 // What is between these happens at once.
 const (

@@ -5,13 +5,14 @@ import (
 
 	"hyperkv/engine"
 	"hyperkv/internal/effect"
+	"hyperkv/persist/journal"
 )
 
 // A player repeats the log of a shard. With a backend it gathers effects, so that their values are read side by side.
 type player struct {
 	replayer *engine.Replayer
 	engine   *engine.Engine
-	gathered []effect.Effect
+	gathered []engine.Change
 	bytes    int
 	skipped  func() // nil unless rejected effects are skipped
 	// refused, if set, is told of each rejected effect that would refuse a start, and the replay goes on.
@@ -22,7 +23,7 @@ type player struct {
 const gatheredMax, gatheredBytesMax = 128, 1 << 20
 
 // Play implements journal.Player.
-func (p *player) Play(effects []effect.Effect, shared bool) error {
+func (p *player) Play(effects []journal.Effect, shared bool) error {
 	if p.engine.Shards.Backend() == nil {
 		for i := range effects {
 			if err := p.replay(effects[i].Database, effects[i].Args, shared); err != nil {
@@ -32,7 +33,7 @@ func (p *player) Play(effects []effect.Effect, shared bool) error {
 		return nil
 	}
 	for _, e := range effects {
-		p.gathered = append(p.gathered, effect.Clone(e))
+		p.gathered = append(p.gathered, engine.Change(effect.Clone(effect.Effect(e))))
 		for _, arg := range e.Args {
 			p.bytes += len(arg)
 		}

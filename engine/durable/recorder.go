@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"hyperkv/engine"
+	"hyperkv/internal/effect"
 	"hyperkv/persist/journal"
 	"hyperkv/shard"
 )
@@ -24,7 +25,7 @@ func newRecorder(e *engine.Engine, j *journal.Journal) *recorder {
 // record is a shard.EffectSink.
 func (r *recorder) record(held []*shard.Shard, effects []shard.Effect) {
 	if len(held) == 1 {
-		r.journal.RecordUnit([]int{held[0].Index}, effects)
+		r.journal.RecordUnit([]int{held[0].Index}, effect.As[journal.Effect](effects))
 		return
 	}
 	s := r.splitters[held[0].Index]
@@ -44,7 +45,7 @@ func (r *recorder) record(held []*shard.Shard, effects []shard.Effect) {
 		}
 	}
 	if s.joint || !r.journal.RecordSplit(s.parts) {
-		r.journal.RecordUnit(s.shards, effects)
+		r.journal.RecordUnit(s.shards, effect.As[journal.Effect](effects))
 	}
 }
 
@@ -102,7 +103,7 @@ func (s *splitter) add(e shard.Effect) bool {
 			s.addKey(part, e, e.Args[at:at+step])
 		case i == 0:
 			first = part
-			s.parts[part].Effects = append(s.parts[part].Effects, e)
+			s.parts[part].Effects = append(s.parts[part].Effects, journal.Effect(e))
 		case part != first:
 			s.joint = true
 		}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"hyperkv/engine"
+	"hyperkv/internal/effect"
 	"hyperkv/internal/testkit"
 	"hyperkv/shard"
 )
@@ -58,7 +59,7 @@ func (f *followed) repeat() {
 	changes := slices.Concat(f.leader.record.units...)
 	f.leader.record.units = nil
 	var err error
-	f.follower.Shards.NewExclusive().Run(false, func(c *shard.Call) { err = f.follower.NewApplier().Repeat(c, changes) })
+	f.follower.Shards.NewExclusive().Run(false, func(c *shard.Call) { err = f.follower.NewApplier().Repeat(c, effect.As[engine.Change](changes)) })
 	if err != nil {
 		f.t.Fatal(err)
 	}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"hyperkv/engine"
 	"hyperkv/internal/effect"
 	"hyperkv/internal/longcopy"
 )
@@ -25,7 +26,7 @@ func unknownOrigin(origin uint8) error {
 var errMalformed = errors.New("effects of another node are malformed")
 
 // decodeBatch is effect.Decoder.Batch for bytes of another node.
-func decodeBatch(d *effect.Decoder, p []byte) ([]effect.Effect, error) {
+func decodeBatch(d *effect.Decoder, p []byte) ([]engine.Change, error) {
 	effects, ok := d.Batch(p)
 	if !ok {
 		return nil, errMalformed
@@ -33,7 +34,7 @@ func decodeBatch(d *effect.Decoder, p []byte) ([]effect.Effect, error) {
 	if len(p) >= longcopy.HugeBytes {
 		copyKeysOfLongValues(effects)
 	}
-	return effects, nil
+	return effect.As[engine.Change](effects), nil
 }
 
 // copyKeysOfLongValues gives the first argument of each effect with a long value its own memory. A shard may refer to the key of

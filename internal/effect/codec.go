@@ -20,19 +20,20 @@ func Append(dst []byte, database int, args ...[]byte) []byte {
 }
 
 // AppendUnit appends effects as a unit.
-func AppendUnit(dst []byte, effects []Effect) []byte {
+func AppendUnit[E Record](dst []byte, effects []E) []byte {
 	dst = binary.AppendUvarint(dst, uint64(len(effects)))
 	for i := range effects {
-		dst = Append(dst, effects[i].Database, effects[i].Args...)
+		e := Effect(effects[i])
+		dst = Append(dst, e.Database, e.Args...)
 	}
 	return dst
 }
 
 // UnitBytes is how many bytes AppendUnit appends.
-func UnitBytes(effects []Effect) int {
+func UnitBytes[E Record](effects []E) int {
 	size := VarintBytes(len(effects))
 	for i := range effects {
-		e := &effects[i]
+		e := Effect(effects[i])
 		size += VarintBytes(e.Database) + VarintBytes(len(e.Args))
 		for _, arg := range e.Args {
 			size += VarintBytes(len(arg)) + len(arg)

@@ -1,22 +1,38 @@
 package effect
 
-import "bytes"
+import (
+	"bytes"
+	"unsafe"
+)
 
 // An Effect is what a command did, as the command that does it again: absolute times instead of relative ones, the
 // outcome instead of the condition. Applied in order to the state before, effects give the state after.
-//
-// Importable packages export Effect under aliases, so its fields are part of the Go API.
 type Effect struct {
 	Database int
 	Args     [][]byte // the command's name first; borrowed unless the holder says otherwise
 }
 
+// Record is any type with the fields of Effect. The Go API has four, which must stay different types: shard.Effect,
+// engine.Change, journal.Effect and replication.Effect.
+type Record interface {
+	~struct {
+		Database int
+		Args     [][]byte
+	}
+}
+
+// As returns the same effects as a slice of another type. The result shares the memory of effects: nothing is copied or
+// allocated. Go converts a pointer between such types, but not a slice; Record guarantees that the layouts are equal.
+func As[To, From Record](effects []From) []To {
+	return unsafe.Slice((*To)(unsafe.Pointer(unsafe.SliceData(effects))), len(effects))
+}
+
 // Collect returns copies of the count effects that at returns one by one. at may reuse its memory from call to call.
-func Collect(count int, at func(i int) (database int, args [][]byte)) []Effect {
-	effects := make([]Effect, count)
+func Collect[E Record](count int, at func(i int) (database int, args [][]byte)) []E {
+	effects := make([]E, count)
 	for i := range effects {
 		database, args := at(i)
-		effects[i] = Clone(Effect{Database: database, Args: args})
+		effects[i] = E(Clone(Effect{Database: database, Args: args}))
 	}
 	return effects
 }

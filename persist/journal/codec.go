@@ -61,7 +61,10 @@ func decodeHeader(r wal.Record) (h header, d decoder, err error) {
 }
 
 // An Effect is one command of a unit: Args, which are borrowed, in the numbered Database.
-type Effect = effect.Effect
+type Effect struct {
+	Database int
+	Args     [][]byte
+}
 
 // place is where a unit of several shards is in the log of one.
 type place struct {
@@ -97,7 +100,7 @@ func (d *decoder) effects(into *effect.Decoder) ([]Effect, error) {
 	if d.bad || !ok {
 		return nil, errFormat
 	}
-	return effects, nil
+	return effect.As[Effect](effects), nil
 }
 
 // shared reads what stands before the effects of a unit of several shards.

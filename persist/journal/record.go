@@ -33,7 +33,7 @@ func (j *Journal) RecordUnit(shards []int, effects []Effect) {
 //
 // Deprecated: It copies the effects. Use RecordUnit.
 func (j *Journal) Record(shards []int, count int, at func(i int) (database int, args [][]byte)) {
-	j.RecordUnit(shards, effect.Collect(count, at))
+	j.RecordUnit(shards, effect.Collect[Effect](count, at))
 }
 
 // record writes effects as one unit.
@@ -42,7 +42,7 @@ func (j *Journal) record(shards []int, effects []Effect) {
 	if size > wal.PayloadMax-headerBytesMax {
 		// What cannot be written must not be acknowledged, nor anything behind it.
 		_ = j.fail(fmt.Errorf("%w: an effect of %d bytes", wal.ErrBroken, size))
-		effects, size = nil, effect.UnitBytes(nil)
+		effects, size = nil, effect.UnitBytes[Effect](nil)
 	}
 	encode := func(p []byte) []byte { return effect.AppendUnit(p, effects) }
 	if len(shards) == 1 {

@@ -10,6 +10,7 @@ import (
 	"hyperkv/cluster/replication"
 	"hyperkv/engine"
 	"hyperkv/engine/snapshot"
+	"hyperkv/internal/effect"
 	"hyperkv/shard"
 	"hyperkv/shard/object"
 )
@@ -56,7 +57,7 @@ func (r *replicator) recordEffects(shards []*shard.Shard, effects []shard.Effect
 	for _, s := range shards {
 		numbers = append(numbers, s.Index)
 	}
-	r.node.Feed().RecordOn(numbers, effects)
+	r.node.Feed().RecordOn(numbers, effect.As[replication.Effect](effects))
 }
 
 // Undivided implements replication.Host.
@@ -131,12 +132,12 @@ func (h replicationHost) Load(ctx context.Context, file io.Reader, bytes int64) 
 
 // Apply implements replication.Host.
 func (h replicationHost) Apply(unit []replication.Effect, settled func()) error {
-	return h.r.applier.Apply(unit, settled)
+	return h.r.applier.Apply(effect.As[engine.Change](unit), settled)
 }
 
 // ApplyBatch implements replication.BatchApplier.
 func (h replicationHost) ApplyBatch(effects []replication.Effect, ends []int, progress replication.Progress) {
-	h.r.applier.ApplyBatch(effects, ends, progress)
+	h.r.applier.ApplyBatch(effect.As[engine.Change](effects), ends, progress)
 }
 
 // Commit implements replication.Host.
