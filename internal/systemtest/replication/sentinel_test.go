@@ -154,11 +154,21 @@ func TestSentinelFailsOver(t *testing.T) {
 	testkit.Eventually(t, "the old primary has what was written meanwhile", func() bool { return askAnew(first, "GET", "k") == "after" })
 	testkit.Eventually(t, "the old primary would start as a replica", func() bool { return saved(files[0]) == "127.0.0.1 "+portOf(second) })
 
-	// An operator may ask for the same while all is well.
-	testkit.Eventually(t, "Sentinel takes the order", func() bool {
-		return !strings.HasPrefix(sentinel.do(t, "SENTINEL", "FAILOVER", "store"), "NOGOODSLAVE")
+	// An operator may ask for the same while all is well. The conversion has killed Sentinel's subscription, and
+	// Sentinel promotes no replica to which it lacks a connection.
+	testkit.Eventually(t, "Sentinel is connected to the old primary, and sees a replica in it", func() bool {
+		replica := sentinel.fields(t, "SENTINEL", "REPLICAS", "store")
+		return replica["port"] == portOf(first) && replica["flags"] == "slave" && replica["master-link-status"] == "ok"
 	})
+	// Sentinel chooses the replica two ticks after it has accepted the order, and gives up if the replica's INFO is
+	// three info-periods old by then. But during a failover it asks only once a second. It also drops a subscription
+	// that was silent for three publish-periods. So the choice is made under the default periods.
+	sentinel.do(t, "SENTINEL", "DEBUG", "info-period", "10000", "publish-period", "2000")
+	if got := sentinel.do(t, "SENTINEL", "FAILOVER", "store"); got != "OK" {
+		t.Fatalf("SENTINEL FAILOVER: %s", got)
+	}
 	testkit.Eventually(t, "the first is the primary again", primaryIs(first))
+	sentinel.do(t, "SENTINEL", "DEBUG", "info-period", "200", "publish-period", "200")
 	testkit.Eventually(t, "the second is its replica", func() bool {
 		info := askAnew(second, "INFO", "replication")
 		return strings.Contains(info, "master_port:"+portOf(first)+"\r") && strings.Contains(info, "master_link_status:up")
