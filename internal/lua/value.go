@@ -2,6 +2,7 @@ package lua
 
 import (
 	"encoding/binary"
+	"hash/maphash"
 	"math"
 	"math/bits"
 	"unsafe"
@@ -142,6 +143,10 @@ func mix(h uint64) uint64 {
 	return high ^ low
 }
 
+// longSeed is for strings beyond hashedMax, which are hashed at each use as a key, and so by the runtime's faster function.
+// No script can see the seed: a table keeps its entries in the order in which they came.
+var longSeed = maphash.MakeSeed()
+
 // hash places a value in a table. Numbers that are equal have to have the same bits.
 func (v Value) hash() uint32 {
 	switch {
@@ -150,7 +155,7 @@ func (v Value) hash() uint32 {
 	case v.w&7 != 0:
 		return uint32((uint64(uintptr(v.p)) ^ v.w&7) * hashFactor >> 32)
 	case v.length() > hashedMax:
-		return uint32(hashBytes(v.Str()) >> 32)
+		return uint32(maphash.String(longSeed, v.Str()))
 	default:
 		return uint32(v.w >> hashShift)
 	}
