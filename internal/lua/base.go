@@ -271,6 +271,7 @@ func baseNext(c *Call) error {
 	if err != nil {
 		return err
 	}
+	c.Machine().weigh(c.Arg(2))
 	key, value, ok, err := t.Next(c.Arg(2))
 	if err != nil {
 		return err
@@ -377,6 +378,7 @@ func baseRawEqual(c *Call) error {
 	if err := c.CheckAny(2); err != nil {
 		return err
 	}
+	c.Machine().weigh(c.Arg(2))
 	c.Push(Bool(Equal(c.Arg(1), c.Arg(2))))
 	return nil
 }
@@ -389,6 +391,7 @@ func baseRawGet(c *Call) error {
 	if err := c.CheckAny(2); err != nil {
 		return err
 	}
+	c.Machine().weigh(c.Arg(2))
 	c.Push(t.Get(c.Arg(2)))
 	return nil
 }
@@ -401,6 +404,7 @@ func baseRawSet(c *Call) error {
 	if err := c.CheckAny(3); err != nil {
 		return err
 	}
+	c.Machine().weigh(c.Arg(2))
 	if err := c.Machine().Set(t, c.Arg(2), c.Arg(3)); err != nil {
 		return err
 	}
@@ -432,6 +436,7 @@ func baseToNumber(c *Call) error {
 	if err != nil {
 		return err
 	}
+	c.Machine().weigh(c.Arg(1))
 	if base == 10 {
 		if err := c.CheckAny(1); err != nil {
 			return err
@@ -570,7 +575,7 @@ func baseUnpack(c *Call) error {
 	for i := from; i <= to; i++ {
 		c.Push(t.GetInt(i))
 	}
-	return nil
+	return c.Machine().spend((to - from) / 16) // as for arguments
 }
 
 func baseLoadString(c *Call) error {

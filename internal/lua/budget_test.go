@@ -6,11 +6,9 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"hyperkv/internal/lua"
 	"hyperkv/internal/lua/stdlib"
-	"hyperkv/internal/testkit"
 )
 
 func compile(t testing.TB, source string) *lua.Program {
@@ -66,6 +64,42 @@ func TestInterruptEndsEverything(t *testing.T) {
 	f("local function f() return pcall(f) end while true do f() end")
 	f("table.sort({3, 2, 1}, function() while true do end end)")
 	f("string.gsub('x', 'x', function() while true do end end)")
+}
+
+// What takes long counts as many steps, so the time between two interrupts does not grow with a script's data.
+func TestInterruptCountsWork(t *testing.T) {
+	const every = 1000
+	enough := errors.New("enough")
+	f := func(body string, roundsMax int) {
+		t.Helper()
+		m := lua.New()
+		stdlib.Open(m)
+		if _, err := m.Run(m.Load(compile(t, `s, same = string.rep('x', 2^20), string.rep('x', 2^20)
+			comment, digits = '--' .. s, string.rep('0', 2^20) .. '1'
+			t, list, rounds = {[s] = 1}, {}, 0 for i = 1, 7000 do list[i] = i end`))); err != nil {
+			t.Fatal(err)
+		}
+		m.SetInterrupt(every, func() error { return enough })
+		if _, err := m.Run(m.Load(compile(t, "while true do rounds = rounds + 1 "+body+" end"))); err != enough {
+			t.Fatalf("%s\nended with %v", body, err)
+		}
+		if rounds := int(m.Globals().GetStr("rounds").Num()); rounds < 1 || rounds > roundsMax {
+			t.Errorf("%s\nran %d times before the first interrupt, want at most %d", body, rounds, roundsMax)
+		}
+	}
+	f("", every+1)
+	f("pcall(error)", every)
+	for _, body := range []string{
+		"local v = t[same]", "t[same] = 1", "local v = s == same", "local v = s < same", "local v = s <= same", "local v = s .. 'x'",
+		"rawget(t, same)", "rawset(t, same, 1)", "rawequal(s, same)", "next(t, same)", "local v = {[s] = 1}",
+		"string.rep('x', 2^20)", "s:upper()", "s:reverse()", "s:find('y', 1, true)", "s:find('x*y')", "s:gsub('x', 'y')",
+		"string.format('%s', s)", "table.concat({s, s})", "table.concat(list)", "table.sort(list)", "unpack(list)",
+		"table.insert(list, 1, 0)", "table.maxn(list)", "loadstring(comment)", "s:byte(1, 7000)",
+		"tonumber(digits)", "tonumber(digits, 16)", "local v = digits + 0", "local v = 0 + digits", "local v = -digits",
+		"for i = digits, 0 do end", "pcall(math.abs, digits)",
+	} {
+		f(body, 10)
+	}
 }
 
 // An interrupt may come at every single step, and nothing changes if it lets the script go on.
@@ -165,10 +199,11 @@ func TestMemoryIsBounded(t *testing.T) {
 		m := lua.New()
 		stdlib.Open(m)
 		m.SetMemoryLimit(limit)
-		deadline := time.Now().Add(testkit.Patience)
-		m.SetInterrupt(1e4, func() error {
-			if time.Now().After(deadline) {
-				return errors.New("its time is up")
+		steps := 0
+		m.SetInterrupt(1e3, func() error {
+			// No script below keeps less than 8 bytes for each step.
+			if steps += 1e3; steps > limit/8 {
+				return errors.New("it has gone on beyond the limit")
 			}
 			return nil
 		})

@@ -156,6 +156,7 @@ func (c *Call) CheckAny(i int) error {
 
 // CheckNumber returns an argument that has to be a number, or a string that looks like one.
 func (c *Call) CheckNumber(i int) (float64, error) {
+	c.thread.machine.weigh(c.Arg(i))
 	if f, ok := c.Arg(i).ToNumber(); ok {
 		return f, nil
 	}

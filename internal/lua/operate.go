@@ -76,7 +76,7 @@ func (t *thread) invoke(f Value, args ...Value) (Value, error) {
 	return t.stack[at], nil
 }
 
-// weigh spends steps for strings that take long to hash, compare or copy.
+// weigh spends steps for strings that take long to hash, compare, parse or copy.
 func (m *Machine) weigh(v Value) {
 	if v.isString() {
 		m.steps -= v.length() >> 12
@@ -164,6 +164,8 @@ func power(a, b float64) float64 {
 
 // calculate is arithmetic for any two values, which lie in these registers.
 func (t *thread) calculate(o operator, a, b Value, registerA, registerB int) (Value, error) {
+	t.machine.weigh(a)
+	t.machine.weigh(b)
 	x, okA := a.ToNumber()
 	y, okB := b.ToNumber()
 	if okA && okB {
@@ -188,6 +190,7 @@ func (t *thread) binaryHandler(e event, a, b Value) (Value, bool) {
 }
 
 func (t *thread) negate(v Value, register int) (Value, error) {
+	t.machine.weigh(v)
 	if f, ok := v.ToNumber(); ok {
 		return number(-f), nil
 	}
@@ -422,6 +425,7 @@ func (t *thread) compareK(op opcode, v, constant Value) (bool, error) {
 // says whether there is a first turn.
 func (t *thread) startLoop(r []Value) (bool, error) {
 	for i, name := range [...]string{"initial value", "limit", "step"} {
+		t.machine.weigh(r[i])
 		f, ok := r[i].ToNumber()
 		if !ok {
 			return false, t.fault("'for' %s must be a number", name)

@@ -97,6 +97,9 @@ func stringByte(c *lua.Call) error {
 	if to-from+1 > valuesMax {
 		return c.Errorf("stack overflow (string slice too long)")
 	}
+	if err := c.Steps(max(to-from, 0) / 16); err != nil {
+		return err
+	}
 	for ; from <= to; from++ {
 		c.Push(lua.Number(float64(s[from-1])))
 	}
