@@ -3,11 +3,17 @@ package glob
 import "bytes"
 
 // Match says whether all of s fits the pattern.
-func Match(pattern, s []byte) bool { return match(pattern, s, false) }
+func Match(pattern, s []byte) bool {
+	ok, _ := match(pattern, s, false)
+	return ok
+}
 
 // MatchFold is Match without regard to the case of ASCII letters. A byte that is
 // escaped inside a class keeps its case, as in Redis.
-func MatchFold(pattern, s []byte) bool { return match(pattern, s, true) }
+func MatchFold(pattern, s []byte) bool {
+	ok, _ := match(pattern, s, true)
+	return ok
+}
 
 // IsLiteral says that a pattern has no special byte, so that only itself fits it
 // (except that it is compared without regard to case by MatchFold).
@@ -42,9 +48,10 @@ func IsAll(pattern []byte) bool { return len(pattern) == 1 && pattern[0] == '*' 
 // here needs the bound, but a pattern must select the same keys on both.
 const starsMax = 1000
 
-func match(p, s []byte, fold bool) bool {
+// match also returns how often it went back to a star, which is at most once for each byte of s.
+func match(p, s []byte, fold bool) (_ bool, retries int) {
 	if len(s) == 0 {
-		return len(p) == 0
+		return len(p) == 0, retries
 	}
 	// rest is the pattern behind the last star seen, from is where in s it was
 	// last tried; there is none while rest is nil.
@@ -56,14 +63,14 @@ func match(p, s []byte, fold bool) bool {
 				p = p[1:]
 			}
 			if len(p) == 0 {
-				return true
+				return true, retries
 			}
 			rest = p
 			if stars++; stars > starsMax {
-				return false
+				return false, retries
 			}
 			if s = skip(p, s, fold); s == nil {
-				return false
+				return false, retries
 			}
 			from = s
 			continue
@@ -80,17 +87,18 @@ func match(p, s []byte, fold bool) bool {
 		}
 		// s does not go on as the pattern does: try the last piece one byte later.
 		if rest == nil {
-			return false
+			return false, retries
 		}
 		if from = skip(rest, from[1:], fold); from == nil {
-			return false
+			return false, retries
 		}
 		p, s = rest, from
+		retries++
 	}
 	for len(p) > 0 && p[0] == '*' {
 		p = p[1:]
 	}
-	return len(p) == 0
+	return len(p) == 0, retries
 }
 
 // skip returns the rest of s from where a match of p can first begin, nil when

@@ -97,6 +97,25 @@ func TestIsLiteral(t *testing.T) {
 // Patterns that take forever when every star is tried with every other one.
 func TestHardPatterns(t *testing.T) { matchHardPatterns(t) }
 
+// However many stars a pattern has, a match goes back at most once for each byte, and not at all where it can search
+// for the next byte of the pattern.
+func TestRetriesAreBounded(t *testing.T) {
+	f := func(pattern, s string, fold bool, retriesMax int) {
+		t.Helper()
+		if n := glob.Retries([]byte(pattern), []byte(s), fold); n > retriesMax {
+			t.Fatalf("%.20q on %.20q: %d retries, want at most %d", pattern, s, n, retriesMax)
+		}
+	}
+	for _, stars := range []int{1, 2, 3, glob.StarsMax - 1} { // few first: trying every star with every other would not end
+		s := strings.Repeat("a", 50*stars)
+		f(strings.Repeat("a*", stars)+"b", s, false, 0)
+		f(strings.Repeat("a*", stars)+"b", s, true, len(s))
+		f(strings.Repeat("*?", stars)+"b", s, false, len(s))
+		f(strings.Repeat("*[ab]", stars)+"b", s, false, len(s))
+		f(strings.Repeat("*ab", stars)+"*?c", strings.Repeat("aaaab", stars)+s, false, 5*stars+len(s))
+	}
+}
+
 func BenchmarkHardPatterns(b *testing.B) {
 	for b.Loop() {
 		matchHardPatterns(b)
