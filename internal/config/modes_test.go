@@ -102,6 +102,11 @@ func TestEverySettingDeclaresItsModes(t *testing.T) {
 				if excepted != (behaviour == ignored || behaviour == qualified) {
 					t.Errorf("%s with %v is declared %s, and has an exception there: %v", name, testModes[i], behaviour, excepted)
 				}
+				// A default is accepted even where it is ignored, and a switch has no other value to ignore.
+				want := behaviour == ignored && !slices.Contains(ignoredWhenOn, name)
+				if got := rejectedValues(t, testModes[i], name, sample); (len(got) > 0) != want {
+					t.Errorf("%s with %v is declared %s, and these values are said to have no effect: %q", name, testModes[i], behaviour, got)
+				}
 				if sample != "" {
 					checkSample(t, testModes[i], name, sample, behaviour == ignored)
 				}
@@ -113,6 +118,23 @@ func TestEverySettingDeclaresItsModes(t *testing.T) {
 			t.Errorf("%s acts: declare in modes_test.go how it behaves in a cluster, in a site, with a backend and on a replica", k.Name)
 		}
 	}
+}
+
+// ignoredWhenOn are switches of which a mode ignores only the default, yes.
+var ignoredWhenOn = []string{"snapshot_enabled", "snapshot_compression", "stop_writes_on_bgsave_error"}
+
+// rejectedValues starts with each of some values of a setting, and returns those that are said to have no effect.
+func rejectedValues(t *testing.T, mode map[string]string, name, sample string) (rejected []string) {
+	t.Helper()
+	settings := maps.Clone(mode)
+	for _, value := range []string{sample, "yes", "no", "0", "5"} {
+		settings[name] = value
+		c, err := Load(Options{Settings: settings}) // fails if the setting takes no such value
+		if err == nil && slices.ContainsFunc(c.Warnings, func(w string) bool { return strings.HasPrefix(w, name+" ") && strings.Contains(w, "has no effect") }) {
+			rejected = append(rejected, value)
+		}
+	}
+	return rejected
 }
 
 // checkSample gives a value at the start and by CONFIG SET.

@@ -73,7 +73,23 @@ func TestCharactersThatAreNoYAML(t *testing.T) {
 }
 
 // However many mistakes there are, the file is not looked at without end.
+// Each look parses the file, and so allocates.
 func TestSlipsAreBounded(t *testing.T) {
+	f := func(what, text string, looksMax int) {
+		t.Helper()
+		// The parser reads all the sound lines before it stumbles.
+		text = strings.Repeat("port: 1\n", 1000) + text
+		o := Options{File: source(t, text)}
+		one := testing.AllocsPerRun(1, func() { _, _ = yamlRoot([]byte(text)) })
+		if looks := testing.AllocsPerRun(1, func() { mistakes(t, o) }) / one; looks > float64(looksMax) {
+			t.Fatalf("%s: as many allocations as %.0f looks at the file, want at most %d", what, looks, looksMax)
+		}
+	}
+	// Besides the looks, each search for a slip parses the lines singly.
+	const search = 10
+	f("slips", strings.Repeat("a: *\n", 200), (slipsMax+1)*(search+2))
+	f("suspects", strings.Repeat("a: [\n", 200), search+suspectsMax+1)
+	f("a long file", strings.Repeat("a: *\n", slipBytesMax/5), 3)
 	for _, text := range []string{strings.Repeat("a: *\n", 5000), strings.Repeat("a: *\n", 200_000), strings.Repeat("a: [\n", 10_000)} {
 		if got := mistakes(t, Options{File: source(t, text)}); len(got) == 0 || len(got) > slipsMax+1 {
 			t.Errorf("%d mistakes", len(got))
