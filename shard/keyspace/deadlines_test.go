@@ -80,7 +80,8 @@ func TestDeadlinesAgreeWithAModel(t *testing.T) {
 }
 
 // TestManyKeysWithOneDeadline is the stampede: all keys of a database expire in
-// the same millisecond. BenchmarkOneDeadline tells how long the steps take.
+// the same millisecond. The longest step sorts one leaf, and no leaf is sorted
+// twice. BenchmarkOneDeadline tells how long the steps take.
 func TestManyKeysWithOneDeadline(t *testing.T) {
 	keys := effort(300_000)
 	d := filled(keys, func(int) int64 { return 1000 })
@@ -88,7 +89,14 @@ func TestManyKeysWithOneDeadline(t *testing.T) {
 	if d.NextDue(999).Exists() {
 		t.Fatal("a key expired early")
 	}
+	sorted := 0 // keys, by all steps together
 	for i := range keys {
+		if order := &d.deadlines; !order.sorted {
+			n := len(order.leaf(order.at(position{}).below))
+			if sorted += n; n > leafMax || sorted > keys {
+				t.Fatalf("step %d sorts %d keys, which makes %d for %d keys", i, n, sorted, keys)
+			}
+		}
 		e := d.NextDue(1000)
 		if !e.Exists() {
 			t.Fatalf("%d keys expired of %d", i, keys)
