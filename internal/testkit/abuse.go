@@ -20,6 +20,8 @@ import (
 // Abuse is what clients do to a server that mean harm, or have gone wrong. Each
 // method does one kind of harm while a bystander goes on working, and returns an
 // error when the server ends, stops serving others, or grows beyond its bound.
+// No harm ends before the bystander has had more replies, so a server that serves
+// others only afterwards fails, however long LatencyMax is.
 //
 // Use Connections up to 10,000; both processes need that many file descriptors.
 type Abuse struct {
@@ -74,6 +76,26 @@ type siege struct {
 	Abuse
 	connections atomic.Int64
 	bytes       atomic.Int64
+	served      atomic.Int64 // commands of the bystander
+}
+
+// witnessedReplies is how many replies the bystander must get while the harm lasts.
+const witnessedReplies = 20
+
+// witness returns when the bystander has had witnessedReplies more replies, or has failed.
+func (s *siege) witness(ctx context.Context) {
+	for want := s.served.Load() + witnessedReplies; s.served.Load() < want && ctx.Err() == nil; {
+		time.Sleep(bystanderPause)
+	}
+}
+
+// last lets a harm that is under way last for the Duration, and then until the bystander has been served.
+func (s *siege) last(ctx context.Context) {
+	select {
+	case <-ctx.Done():
+	case <-time.After(s.Duration):
+	}
+	s.witness(ctx)
 }
 
 // run does harm under the eyes of a bystander, and looks at the server afterwards.
@@ -136,7 +158,7 @@ func (s *siege) stand(ctx context.Context, before int64, toll *Toll) error {
 		if n > 0 && v.Text() != strconv.Itoa(n-1) {
 			return fmt.Errorf("bystander: read %s, wrote %d", v, n-1)
 		}
-		toll.Served++
+		toll.Served = int(s.served.Add(1))
 		toll.Worst = max(toll.Worst, time.Since(began))
 		now, err := s.resident()
 		if err != nil {
@@ -225,9 +247,9 @@ func leave(conn net.Conn, r *rand.Rand) {
 	conn.Close()
 }
 
-// crowd lets a number of clients repeat an act until time is up.
+// crowd lets a number of clients repeat an act until time is up, and the bystander has been served.
 func (s *siege) crowd(ctx context.Context, clients int, act func(r *rand.Rand) error) error {
-	ctx, cancel := context.WithTimeout(ctx, s.Duration)
+	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	errs := make([]error, clients)
 	var wg sync.WaitGroup
@@ -241,6 +263,8 @@ func (s *siege) crowd(ctx context.Context, clients int, act func(r *rand.Rand) e
 			}
 		}()
 	}
+	s.last(ctx)
+	cancel()
 	wg.Wait()
 	return errors.Join(errs...)
 }
@@ -330,6 +354,7 @@ func (a Abuse) HalfCommands(ctx context.Context) (Toll, error) {
 			}
 			held = append(held, conn)
 		}
+		s.witness(ctx)
 		for _, conn := range held {
 			said, closed := drain(conn, time.Millisecond)
 			if len(said) > 0 || closed {
@@ -416,6 +441,7 @@ func (a Abuse) HugeLengths(ctx context.Context) (Toll, error) {
 				return fmt.Errorf("%.60q was answered %q", huge.announce, said)
 			}
 		}
+		s.witness(ctx)
 		return nil
 	})
 }
@@ -439,6 +465,7 @@ func (a Abuse) OneByteEach(ctx context.Context) (Toll, error) {
 			conns = append(conns, conn)
 			s.write(conn, command[:1], time.Second)
 		}
+		s.witness(ctx)
 		for i := 1; i < len(command); i++ {
 			for n, conn := range conns {
 				if ctx.Err() != nil {
@@ -508,10 +535,7 @@ func (a Abuse) DeafReaders(ctx context.Context) (Toll, error) {
 				s.write(conn, get, time.Millisecond)
 			}
 		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(s.Duration):
-		}
+		s.last(ctx)
 		return nil
 	})
 }
