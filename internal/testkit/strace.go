@@ -58,10 +58,38 @@ func Straced(file string, options ...string) []string {
 // or the process ends.
 func Inject(t testing.TB, pid int, rule string) (end func()) {
 	t.Helper()
+	trace, detach := attach(t, pid, rule)
+	end = sync.OnceFunc(func() {
+		said := detach()
+		if text, err := os.ReadFile(trace); err != nil || !strings.Contains(string(text), "(INJECTED)") {
+			t.Errorf("no call has failed: %v\n%s", err, said)
+		}
+	})
+	t.Cleanup(end)
+	return end
+}
+
+// Hold stops each thread of a running process that makes a system call on a file, until release is called. The file
+// need not exist yet. held reports whether a thread has been stopped.
+func Hold(t testing.TB, pid int, call, file string) (held func() bool, release func()) {
+	t.Helper()
+	trace, detach := attach(t, pid, fmt.Sprint(call, ":delay_enter=", time.Hour.Microseconds()), "-P", file)
+	release = sync.OnceFunc(func() { detach() })
+	t.Cleanup(release)
+	return func() bool {
+		text, _ := os.ReadFile(trace) // what cannot be read shows no call
+		return strings.Contains(string(text), call+"(")
+	}, release
+}
+
+// attach lets strace apply a rule to a running process. It returns the file of the trace, and a function that ends strace
+// and returns what strace has said.
+func attach(t testing.TB, pid int, rule string, options ...string) (trace string, detach func() string) {
+	t.Helper()
 	call, _, _ := strings.Cut(rule, ":")
-	trace := filepath.Join(t.TempDir(), "trace")
+	trace = filepath.Join(t.TempDir(), "trace")
 	said := &tail{}
-	cmd := exec.Command("strace", "-f", "-e", "signal=none", "-o", trace, "-e", "trace="+call, "-e", "inject="+rule, "-p", strconv.Itoa(pid))
+	cmd := exec.Command("strace", append(options, "-f", "-e", "signal=none", "-o", trace, "-e", "trace="+call, "-e", "inject="+rule, "-p", strconv.Itoa(pid))...)
 	cmd.Stderr = said
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
@@ -81,18 +109,9 @@ func Inject(t testing.TB, pid int, rule string) (end func()) {
 			t.Fatalf("strace does not say that it is attached: %s", said)
 		}
 	}
-	ended := false
-	end = func() {
-		if ended {
-			return
-		}
-		ended = true
+	return trace, func() string {
 		_ = cmd.Process.Signal(os.Interrupt) // fails only when it is gone already
 		<-gone
-		if text, err := os.ReadFile(trace); err != nil || !strings.Contains(string(text), "(INJECTED)") {
-			t.Errorf("no call has failed: %v\n%s", err, said)
-		}
+		return said.String()
 	}
-	t.Cleanup(end)
-	return end
 }

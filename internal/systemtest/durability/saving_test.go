@@ -34,36 +34,32 @@ func TestSnapshotInterval(t *testing.T) {
 // While one client waits for SAVE, others go on, and what they write then is not in the
 // snapshot but in the log.
 func TestSaveStopsNobody(t *testing.T) {
+	testkit.MayTrace(t)
 	dir := t.TempDir()
 	s := systemtest.StartDurable(t, dir, "everysec", 2, "--snapshot-compression", "no")
 	c, other := testkit.Connect(t, s), testkit.Connect(t, s)
 	bulky(t, c, 5000)
-	// Each attempt adds a key behind its cut, so the last snapshot lacks just one.
-	saves := 0
-	testkit.InTime(t, "20 writes during a SAVE", 0, func(time.Duration) bool {
-		keys := strconv.Itoa(5000 + saves)
-		saves++
-		saved := make(chan error, 1)
-		go func() {
-			_, err := c.Do("SAVE")
-			saved <- err
-		}()
-		saving := func() bool { return systemtest.Info(t, other, "current_save_keys_total") == keys }
-		testkit.Eventually(t, "the snapshot's cut", func() bool { return len(saved) > 0 || saving() })
-		writes := 0
-		for open := true; open; open = writes < 20 && saving() {
-			testkit.Expect(t, other, "OK", "SET", fmt.Sprint("meanwhile:", saves), "x")
-			writes++
-		}
-		if err := <-saved; err != nil {
-			t.Fatal(err)
-		}
-		return writes == 20
-	})
+	// A file is synced after each 16 MiB, so the snapshot stops in the middle of the shard's 25 MB.
+	held, release := testkit.Hold(t, s.PID, "fdatasync", filepath.Join(dir, "snapshots", "snapshot-000001-0000.hks"))
+	if err := c.Send("SAVE"); err != nil {
+		t.Fatal(err)
+	}
+	testkit.Eventually(t, "the snapshot is held", held)
+	for i := range 20 { // on both shards
+		testkit.Expect(t, other, "OK", "SET", fmt.Sprint("meanwhile:", i), "x")
+	}
+	total := systemtest.Info(t, other, "current_save_keys_total")
+	if done := systemtest.Info(t, other, "current_save_keys_processed"); total != "5000" || done == total {
+		t.Errorf("the snapshot has %s of %s keys, and was to stop before the last of 5000", done, total)
+	}
+	release()
+	if v, err := c.Receive(testkit.Patience); err != nil || v.Text() != "OK" {
+		t.Fatalf("SAVE: %v %v", v, err)
+	}
 	s.Kill()
-	systemtest.Checks(t, 0, dir, false, fmt.Sprintf("a start would load snapshot %d (%d keys)", saves, 5000+saves-1))
+	systemtest.Checks(t, 0, dir, false, "a start would load snapshot 1 (5000 keys)")
 	s = systemtest.StartDurable(t, dir, "everysec", 2)
-	testkit.Expect(t, testkit.Connect(t, s), fmt.Sprint("(integer) ", 5000+saves), "DBSIZE")
+	testkit.Expect(t, testkit.Connect(t, s), "(integer) 5020", "DBSIZE")
 }
 
 // With a log a server that stops takes no snapshot, unless there are points of save: the log

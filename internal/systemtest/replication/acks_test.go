@@ -3,6 +3,7 @@ package replication
 import (
 	"fmt"
 	"os"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -11,6 +12,7 @@ import (
 	"time"
 
 	"hyperkv/internal/testkit"
+	"hyperkv/resp"
 )
 
 // WAIT counts those who have it, and waits no longer than it must.
@@ -154,6 +156,51 @@ func TestWaitAOFReplicas(t *testing.T) {
 	}
 	testkit.Expect(t, c, "(error) ERR WAITAOF cannot be used with replica instances. Please also note that writes to replicas are just local and are not propagated.",
 		"WAITAOF", "0", "0", "0")
+}
+
+// playReplica returns the connection of a replica that is online, reads nothing, and says only what the test sends.
+func playReplica(t *testing.T, primary *node) *testkit.Conn {
+	t.Helper()
+	c := testkit.Connect(t, primary.Server)
+	testkit.Expect(t, c, "OK", "REPLCONF", "listening-port", "1")
+	if err := c.Send("PSYNC", "?", "-1"); err != nil {
+		t.Fatal(err)
+	}
+	testkit.Eventually(t, "it is online", func() bool {
+		return acknowledge(c, "0") == nil && strings.Contains(primary.info(t, "slave0"), "state=online")
+	})
+	return c
+}
+
+// acknowledge says that a played replica has applied and synced the stream up to an offset.
+func acknowledge(c *testkit.Conn, offset string) error {
+	return c.Send("REPLCONF", "ACK", offset, "FACK", offset)
+}
+
+// WAIT and WAITAOF do not wait for a replica's periodic acknowledgement: each asks for one, once.
+func TestWaitAsksTheReplicas(t *testing.T) {
+	t.Parallel()
+	primary := startNode(t, "hyperkv2", "--repl-ping-replica-period", "3600", "--repl-timeout", "7200")
+	replica, c := playReplica(t, primary), testkit.Connect(t, primary.Server)
+	question := len(resp.AppendCommandString(nil, "REPLCONF", "GETACK", "*"))
+	for _, wait := range slices.Repeat([][]string{{"WAIT", "1", "0"}, {"WAITAOF", "0", "1", "0"}}, 10) {
+		testkit.Expect(t, c, "OK", "SET", "a", "b")
+		written := primary.info(t, "master_repl_offset")
+		end, _ := strconv.Atoi(written)
+		if err := c.Send(wait...); err != nil {
+			t.Fatal(err)
+		}
+		testkit.Eventually(t, wait[0]+" asks", func() bool { return primary.info(t, "master_repl_offset") != written })
+		if err := acknowledge(replica, written); err != nil {
+			t.Fatal(err)
+		}
+		if v, err := c.Receive(testkit.Patience); err != nil || !strings.HasSuffix(v.String(), "(integer) 1") {
+			t.Fatalf("%q: %v %v", wait, v, err)
+		}
+		if got := primary.info(t, "master_repl_offset"); got != strconv.Itoa(end+question) {
+			t.Fatalf("%q: the stream went from %d to %s, want one GETACK of %d bytes", wait, end, got, question)
+		}
+	}
 }
 
 // What a replica says of its disk is taken as it says it.

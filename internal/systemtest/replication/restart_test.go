@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -198,30 +199,49 @@ func TestRestartedExpiry(t *testing.T) {
 	}
 }
 
-// A replica that does not answer keeps nobody from stopping, and SHUTDOWN NOW waits for none.
+// timeIsUp is what a server logs if it has waited for its replicas as long as it may.
+const timeIsUp = "not waited for any longer"
+
+// A replica that does not answer keeps nobody from stopping.
 func TestStopWithoutReplica(t *testing.T) {
 	t.Parallel()
-	stop := func(words ...string) time.Duration {
-		primary := startNode(t, "hyperkv2")
-		replica := startReplica(t, "hyperkv1", startProxy(t, primary.Addr))
-		testkit.Eventually(t, "it is online", func() bool { return strings.Contains(primary.info(t, "slave0"), "state=online") })
-		if err := syscall.Kill(replica.PID, syscall.SIGSTOP); err != nil {
-			t.Fatal(err)
-		}
-		defer syscall.Kill(replica.PID, syscall.SIGCONT)
-		primary.do(t, "SET", "a", "b")
-		began := time.Now()
-		primary.stop(t, words...)
-		if strings.Contains(primary.Log(), "not waited for any longer") {
-			t.Errorf("%q: it waited until its time was up", words)
-		}
-		return time.Since(began)
+	primary := startNode(t, "hyperkv2")
+	replica := startReplica(t, "hyperkv1", startProxy(t, primary.Addr))
+	testkit.Eventually(t, "it is online", func() bool { return strings.Contains(primary.info(t, "slave0"), "state=online") })
+	if err := syscall.Kill(replica.PID, syscall.SIGSTOP); err != nil {
+		t.Fatal(err)
 	}
-	stop()
-	// A silent replica is waited for during three seconds, less the one since it last spoke.
-	testkit.InTime(t, "SHUTDOWN NOW ends sooner than any wait for a replica", 0, func(time.Duration) bool {
-		return stop("SHUTDOWN", "NOW") < 2*time.Second
-	})
+	defer syscall.Kill(replica.PID, syscall.SIGCONT)
+	primary.do(t, "SET", "a", "b")
+	primary.stop(t)
+	if strings.Contains(primary.Log(), timeIsUp) {
+		t.Error("it waited until its time was up")
+	}
+}
+
+// A replica that speaks and stays behind is waited for until the time is up, but not by SHUTDOWN NOW.
+func TestShutdownNowWaitsForNoReplica(t *testing.T) {
+	t.Parallel()
+	f := func(waits int, words ...string) {
+		t.Helper()
+		primary := startNode(t, "hyperkv2", "--shutdown-timeout", "2")
+		replica := playReplica(t, primary)
+		var speaking sync.WaitGroup
+		defer speaking.Wait()
+		defer replica.Close()
+		speaking.Go(func() {
+			for acknowledge(replica, "0") == nil {
+				time.Sleep(20 * time.Millisecond)
+			}
+		})
+		primary.do(t, "SET", "a", "b")
+		primary.stop(t, words...)
+		if n := strings.Count(primary.Log(), timeIsUp); n != waits {
+			t.Errorf("%q: it waited %d times until its time was up, want %d\n%s", words, n, waits, lastLines(primary.Log(), 20))
+		}
+	}
+	f(1, "SHUTDOWN")
+	f(0, "SHUTDOWN", "NOW")
 }
 
 // Without a log, lives in which nothing is written need no snapshot at their end.
