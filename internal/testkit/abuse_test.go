@@ -75,7 +75,7 @@ func TestStarvedBystanderIsNoticed(t *testing.T) {
 			if input = append(input, b[0]); len(input) == 1 {
 				turn.Lock()
 			}
-			if v, _, err := resp.ReadValue(input); err == nil || string(input) == "PING\r\n" {
+			if v, _, err := resp.ReadValue(input); err == nil && len(v.Elems) > 0 || string(input) == "PING\r\n" {
 				reply := "PONG"
 				if len(v.Elems) == 3 {
 					reply, last = last, v.Elems[2].Text()
@@ -92,7 +92,7 @@ func TestStarvedBystanderIsNoticed(t *testing.T) {
 		}
 	}()
 	a := Abuse{Network: "tcp", Addr: l.Addr().String(), Connections: 3, LatencyMax: 2 * time.Second}
-	if toll, err := a.OneByteEach(t.Context()); err == nil || !strings.HasPrefix(err.Error(), "bystander") {
+	if toll, err := a.OneByteEach(t.Context()); err == nil || !strings.HasPrefix(err.Error(), "bystander, after") {
 		t.Errorf("%v: %v, want the bystander's complaint", toll, err)
 	}
 }
