@@ -163,7 +163,7 @@ func (s *Session) Refuse(c *Command, err error) {
 	s.cluster.forgetScriptSlot()
 	s.cluster.forgetResumed()
 	if c != nil && c.aborts {
-		s.showExec(c, s.loop.execWord)
+		s.showExec(c, s.loop.execWord[:])
 	}
 	if c != nil && c.aborts && err != resp.ErrExecNoMulti {
 		// A refused EXEC ends the transaction, and the watch even without one.

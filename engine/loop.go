@@ -46,6 +46,7 @@ type Loop struct {
 	spareLarge  largeCommands
 	coroutines  []*coroutine // free ones
 	script      *scriptTask  // for the next script, if there is one to be used again
+	spareMulti  *multi       // for the next MULTI, or nil
 	deliveries  deliveries
 
 	// now is about the time, as quietMillis counts: that of the last group or tick.

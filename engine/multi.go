@@ -57,6 +57,9 @@ type multi struct {
 	changesScripts bool
 	// level is the highest Engine.LevelOf of the commands.
 	level int
+
+	small     smallArgs
+	execution execution // from EXEC on
 }
 
 type queued struct {
@@ -72,7 +75,7 @@ func multiBegin(c *Context) error {
 		m.failed = true
 		return resp.ErrMultiNested
 	}
-	c.Session.multi = &multi{common: ^Flags(0), slot: noSlot, db: c.Session.db}
+	c.Session.multi = c.Session.loop.takeMulti(c.Session.db)
 	c.Session.info.multi.Store(0)
 	c.Session.setFlag(flagMulti, true)
 	return c.Reply.OK()
@@ -147,7 +150,7 @@ func watch(c *shard.Call) error {
 
 // queue keeps a command for EXEC.
 func (m *multi) queue(s *Session, c *Command, args [][]byte) {
-	m.commands = append(m.commands, queued{command: c, args: s.input.keepArgs(args)})
+	m.commands = append(m.commands, queued{command: c, args: m.small.keep(&s.input, args)})
 	m.flags |= c.Flags
 	m.common &= c.Flags
 	if c.fullName == "select" {
@@ -208,20 +211,23 @@ func multiExec(s *Session, c *Command, _ [][]byte) bool {
 	}
 	x.join()
 	x.finish(e)
-	t := &execution{session: s, commands: m.commands, drop: s.takeDrop(), exec: c, word: l.execWord}
+	t := &m.execution
+	t.session, t.commands, t.drop, t.exec, t.word = s, m.commands, s.takeDrop(), c, l.execWord
 	t.unsettled.Store(1)
 	if scripts || compiles {
 		t.runLong(x.shards)
 		return true
 	}
 	if len(x.shards) == 0 || !long && !e.foreignOnly && e.Shards.EnterSoon(x.shards) {
-		w := s.answer()
+		w := &t.writer
+		*w = s.answer()
 		mark := len(w.Buf)
 		x.call.Bind(e.Shards, x.shards...)
-		t.run(&x.call, &w, l.counter, &l.errors)
+		t.run(&x.call, w, l.counter, &l.errors)
 		e.Shards.ExitAll(x.shards)
 		if t.unsettled.Load() == 1 {
-			s.answered(&w, mark, t.drop)
+			s.answered(w, mark, t.drop)
+			l.recycleMulti(m)
 			return true
 		}
 		t.reply = longcopy.Append(nil, w.Buf[mark:])
@@ -279,7 +285,8 @@ type execution struct {
 	txn      shard.Transaction
 	commands []queued
 	exec     *Command
-	word     [4]byte // how the client has written it
+	word     [4]byte     // how the client has written it
+	writer   resp.Writer // while it runs on the loop
 	drop     bool
 	loop     *Loop     // of the session, once it waits
 	task     *longTask // with scripts in it, nil as a rule
@@ -327,7 +334,7 @@ func (t *execution) run(call *shard.Call, w *resp.Writer, counter *shard.Command
 	if failed {
 		w.NullArray()
 		counter.Ran(t.exec.id, clock.TakeStamp().Since(start))
-		s.showExec(t.exec, t.word)
+		s.showExec(t.exec, t.word[:])
 		return
 	}
 	begin := w.Len()
@@ -384,7 +391,7 @@ func (t *execution) run(call *shard.Call, w *resp.Writer, counter *shard.Command
 		e.tellReplicas(s, args)
 	}
 	counter.Ran(t.exec.id, clock.TakeStamp().Since(start))
-	s.showExec(t.exec, t.word)
+	s.showExec(t.exec, t.word[:])
 }
 
 // runScript runs a script that was queued.
@@ -405,8 +412,8 @@ func refuseRepetition(*shard.Call) error { return shard.ErrRepeats }
 
 // showExec tells monitors that a transaction is over, after all that it did and
 // also when it did nothing.
-func (s *Session) showExec(c *Command, word [4]byte) {
+func (s *Session) showExec(c *Command, word []byte) {
 	if m := &s.engine.Monitors; m.any() {
-		m.feed(s, s.db, c, [][]byte{word[:]})
+		m.feed(s, s.db, c, [][]byte{word})
 	}
 }
