@@ -5,7 +5,7 @@ import "time"
 const (
 	// A processor used more than saturatedLoad of the time is saturated. Work that
 	// would fill less than fittingLoad of one processor fewer may be given one fewer,
-	// when it has been so little for fittingTime.
+	// when it has been so little for fittingTime, on average.
 	saturatedLoad = 0.85
 	fittingLoad   = 0.75
 	fittingTime   = time.Second
@@ -43,13 +43,14 @@ const (
 //	the load saturates them       ──► all, on trial       ──► kept, or as many as before
 //	it might fit one fewer        ──► one fewer, on trial ──► kept, or as many as before
 //	it fits one fewer for a while ──► one fewer
+//	it saturates the loops        ──► a loop for each processor, on trial
 type allotment struct {
 	most  int // how many processors there are
 	procs int // how many are in use
 	loops int // event loops that have work for a processor
 
-	loopsSaturated   time.Duration // how long the load has been enough for more loops
-	fits             time.Duration // how long the load would have fitted one fewer
+	loopsSaturated   average       // the samples in a row whose load was enough for more loops
+	fits             average       // the latest samples, while their mean load would have fitted one fewer
 	mightFit         time.Duration // how long the load might have fitted one fewer
 	samplesSaturated int           // in a row
 	allNeeded        time.Duration // how long all must stay
@@ -125,15 +126,19 @@ func (a *allotment) sample(load, rate float64, took time.Duration) {
 		return
 	}
 	if a.loops == a.procs || load < saturatedLoad*float64(a.loops) {
-		a.loopsSaturated = 0
-	} else if a.loopsSaturated += took; a.loopsSaturated >= fittingTime { // not only something long is at work
-		a.loops, a.loopsSaturated = a.procs, 0
+		a.loopsSaturated = average{}
+	} else if a.loopsSaturated.add(load, rate, took); a.loopsSaturated.took >= fittingTime && a.more.wait == 0 {
+		// The processors came from NeedAll, so nothing has shown yet that more loops help.
+		a.beforeTrial, a.loopsSaturated = a.loopsSaturated, average{}
+		a.try(a.procs)
+		a.loops = a.procs
+		return
 	}
 	saturated := load >= saturatedLoad*float64(a.procs)
 	fewer := float64(a.procs - 1)
 	switch {
 	case saturated && a.procs < a.most:
-		a.fits, a.mightFit = 0, 0
+		a.fits, a.mightFit = average{}, 0
 		if a.samplesSaturated++; a.samplesSaturated == 1 {
 			a.beforeTrial = average{}
 		}
@@ -143,13 +148,17 @@ func (a *allotment) sample(load, rate float64, took time.Duration) {
 		}
 	case a.procs > 1 && load < fittingLoad*fewer:
 		a.samplesSaturated, a.mightFit = 0, 0
-		if a.fits += took; a.fits >= fittingTime {
-			a.fits = 0
+		if a.fits.add(load, rate, took); a.fits.took >= fittingTime {
+			a.fits = average{}
 			a.procs--
 			a.loops = min(a.loops, a.procs)
 		}
 	case a.procs > 1 && load < triableLoad*float64(a.procs):
-		a.samplesSaturated, a.fits = 0, 0
+		a.samplesSaturated = 0
+		a.fits.add(load, rate, took)
+		if mean, _ := a.fits.mean(); mean >= fittingLoad*fewer {
+			a.fits = average{}
+		}
 		if a.mightFit == 0 {
 			a.beforeTrial = average{}
 		}
@@ -158,7 +167,7 @@ func (a *allotment) sample(load, rate float64, took time.Duration) {
 			a.try(a.procs - 1)
 		}
 	default:
-		a.samplesSaturated, a.fits, a.mightFit = 0, 0, 0
+		a.samplesSaturated, a.fits, a.mightFit = 0, average{}, 0
 	}
 }
 
@@ -203,7 +212,7 @@ func (a *allotment) judgeTrial(load, rate float64, took time.Duration) {
 // endTrial keeps what was tried, or goes back to what was before, and waits up to retryMax
 // until the next trial of the same kind.
 func (a *allotment) endTrial(keep bool, p *patience, retryMax time.Duration) {
-	a.trial, a.samplesSaturated, a.fits, a.mightFit = 0, 0, 0, 0
+	a.trial, a.samplesSaturated, a.fits, a.mightFit = 0, 0, average{}, 0
 	if keep {
 		*p = patience{}
 		return

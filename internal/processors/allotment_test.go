@@ -68,9 +68,54 @@ func TestAllotmentOfLoops(t *testing.T) {
 	f(0.2, 1000, 4*fittingTime, 1, 1)
 	a.needAll()
 	f(3.5, 1000, allNeededTime+fittingTime/2, 4, 1)
-	f(3.5, 1000, fittingTime, 4, 4) // it was not only that
+	f(3.5, 1000, fittingTime/2, 4, 4)
+	f(3.9, 2000, fittingTime, 4, 4) // it was not only that
 	f(0.7, 1000, fittingTime, 3, 3)
 	f(0.7, 1000, 3*fittingTime, 1, 1)
 	f(0.95, 1000, 2*sampleBusy, 4, 4) // a trial is one of loops as well
 	f(0.95, 1000, trialSettle+trialTime, 1, 1)
+}
+
+// A load that goes up and down around the threshold is judged by its mean.
+func TestAllotmentOfUnevenLoad(t *testing.T) {
+	for _, c := range []struct {
+		low, high float64
+		procs     int
+	}{
+		{low: 0.6, high: 0.8, procs: 1},
+		{low: 0.1, high: 1.2, procs: 1},
+		{low: 0.7, high: 1.2, procs: 2},
+		{low: 0.1, high: 1.9, procs: 2},
+	} {
+		a := allotment{most: 2, procs: 2, loops: 2}
+		for at := time.Duration(0); at < 2*fittingTime && a.procs == 2; at += 2 * sampleBusy {
+			a.sample(c.low, 1000*c.low, sampleBusy)
+			a.sample(c.high, 1000*c.high, sampleBusy)
+		}
+		if a.procs != c.procs || a.loops != c.procs || a.trial > 0 {
+			t.Errorf("loads of %v and %v in turn: %d processors for %d loops, want %d", c.low, c.high, a.procs, a.loops, c.procs)
+		}
+	}
+}
+
+// After something long, such as FLUSHALL, loops that only wait for the same shard do not stay.
+func TestMoreLoopsStayOnlyIfTheyHelp(t *testing.T) {
+	for _, c := range []struct {
+		rateWithTwo float64
+		loops       int
+	}{{rateWithTwo: 1000, loops: 1}, {rateWithTwo: 1600, loops: 2}} {
+		a := allotment{most: 2, procs: 1, loops: 1, fewer: patience{wait: retryFewerMax}}
+		a.needAll()
+		samplesWithLoops := map[int]int{}
+		for at := time.Duration(0); at < retryFewerMax/2; at += sampleBusy {
+			if samplesWithLoops[a.loops]++; a.loops == 1 {
+				a.sample(1, 1000, sampleBusy)
+			} else {
+				a.sample(1.7, c.rateWithTwo, sampleBusy)
+			}
+		}
+		if samplesWithLoops[c.loops] < 9*samplesWithLoops[3-c.loops] {
+			t.Errorf("two loops do %v for 1000: samples by loops in use are %v, want %d loops in nine of ten", c.rateWithTwo, samplesWithLoops, c.loops)
+		}
+	}
 }
