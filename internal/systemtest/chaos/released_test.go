@@ -3,6 +3,7 @@
 package chaos
 
 import (
+	"os/exec"
 	"regexp"
 	"strings"
 	"testing"
@@ -11,16 +12,26 @@ import (
 	"hyperkv/internal/testkit"
 )
 
-// What a cluster shares without raising its level, the release has to read. So a new setting, or a new word of a setting,
+// firstLevelManual is the generated list of settings of 0.2.0, the oldest release that a node at the first level may run.
+const firstLevelManual = "219e053:docs/configuration.md"
+
+// What a cluster shares without raising its level, the releases have to read. So a new setting, or a new word of a setting,
 // fails here until it is listed as newer.
 func TestReleaseReadsTheSettingsOfTheFirstLevel(t *testing.T) {
 	t.Parallel()
 	old := startCluster(t, setup{nodes: 1, replicas: 1, fsync: "everysec", program: releasedPath(t)}).members[0].dial()
+	manual, err := exec.Command("git", "show", firstLevelManual).Output()
+	if err != nil {
+		t.Fatal(firstLevelManual, err)
+	}
 	for _, k := range config.Keys() {
 		if k.OfNode() || k.Sensitive {
 			continue
 		}
-		params := config.NewParams(config.Default())
+		absent := !k.Hidden && !strings.Contains(string(manual), "\n| `"+k.Name+"` |") // manuals list no hidden settings
+		clustered := config.Default()
+		clustered.EnableClustering = true
+		params := config.NewParams(clustered)
 		values := append(regexp.MustCompile(`[a-z][a-z-]+`).FindAllString(k.Type(), -1), k.Default)
 		if k.Name == "notify_keyspace_events" {
 			values = strings.Split(strings.TrimPrefix(k.Type(), "letters out of "), "")
@@ -32,8 +43,9 @@ func TestReleaseReadsTheSettingsOfTheFirstLevel(t *testing.T) {
 				continue
 			}
 			shared := params.Shared()[k.Name]
-			if reply := testkit.Ask(t, old, "CONFIG", "SET", k.Name, shared); (reply == "OK") == newer {
-				t.Errorf("%s %q: listed as newer: %v, and the release answers %s", k.Name, shared, newer, reply)
+			if reply := testkit.Ask(t, old, "CONFIG", "SET", k.Name, shared); (absent || reply != "OK") != newer {
+				t.Errorf("%s %q: listed as newer: %v, absent from %s: %v, and the release answers %s",
+					k.Name, shared, newer, firstLevelManual, absent, reply)
 			}
 		}
 	}
