@@ -174,7 +174,11 @@ var journeys = map[string]journey{
 // the process allocates. Quadratic work would be a hundred times as much.
 func TestTenTimesTheMembersCostTenTimesTheWork(t *testing.T) {
 	testkit.Slow(t)
-	const few, factorMax, idleBytes = 2000, 20, 16 << 20 // idleBytes are for what servers allocate while the test waits
+	const factorMax, idleBytes = 20, 16 << 20 // idleBytes are for what servers allocate while the test waits
+	few := 2000
+	if testkit.RaceEnabled { // the stage with invariants has the full size
+		few = 200
+	}
 	for way, prepare := range journeys {
 		for kind, commands := range growing {
 			t.Run(way+"/"+kind, func(t *testing.T) {
