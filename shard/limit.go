@@ -15,7 +15,7 @@ import (
 //
 //	over the limit ──► own victim within the common threshold? ──► evict it
 //	                     no: the shard of that threshold is idle? ──► borrow its turn, evict there
-//	                           no: call its keeper; beyond a little grace evict the own worst
+//	                           no: call its keeper; beyond a little grace evict the own worst, as much as was added
 //
 // So the worst keys of all go, and nobody waits for a turn. Most writes go by cached sizes and thresholds: see limitView.
 type Limit struct {
@@ -203,7 +203,22 @@ func (set *Set) evictOnce(held []*Shard, l *Limit, excess int64) bool {
 	}
 	poorest.eviction.call(poorest)
 	excess -= l.Bytes / graceParts
-	return excess > 0 && slices.ContainsFunc(held, func(s *Shard) bool { return s.evictUpTo(math.MaxInt64, l, excess) })
+	return excess > 0 && slices.ContainsFunc(held, func(s *Shard) bool { return s.evictAdded(l, excess) })
+}
+
+// evictAdded takes one step against an excess with the shard's own worst keys, whatever their rank. It frees only as much as
+// the shard's writes have added: a sudden excess, as from a lowered limit, would otherwise empty the shard. With a
+// Backend no key is lost, so there is no such bound.
+func (s *Shard) evictAdded(l *Limit, excess int64) bool {
+	if s.disk == nil {
+		s.measure()
+		added := s.footprint.bytes - s.eviction.paidFor
+		if added <= 0 {
+			return false
+		}
+		excess = min(excess, added-l.Bytes/aheadParts) // evictUpTo frees that part more
+	}
+	return s.evictUpTo(math.MaxInt64, l, excess)
 }
 
 // callPoorest has the keeper of the worst keys evict.

@@ -69,6 +69,37 @@ func TestNobodyWaitsForABusyShard(t *testing.T) {
 	}
 }
 
+// A lowered limit or a rise of the overhead is no reason to empty the one shard that is not busy.
+func TestSuddenExcessWaitsForTheWorstKeysOfABusyShard(t *testing.T) {
+	const writes = 20
+	for _, order := range []evict.Order{evict.LRU, evict.LRM, evict.LFU, evict.ARC} {
+		t.Run(evict.Policy{Order: order}.String(), func(t *testing.T) {
+			s, cold, warm, limit := coldAndWarm(t)
+			l := *s.limit.Load()
+			l.Rules = l.Rules.With(evict.Settings{Policy: evict.Policy{Order: order}, Samples: 5, DecayMillis: 60_000}, s.Now())
+			l.Bytes, l.Background = limit*2/3, limit*2/3
+			s.SetLimit(l)
+			if !cold.Enter() {
+				t.Fatal("the turn is not free")
+			}
+			s.writeOn(warm, "first", 1)
+			before := s.Used()
+			s.writeOn(warm, "new", writes)
+			if warm.stats.evicted > 2*writes || s.Used() > before+4096 {
+				t.Errorf("%d writes have evicted %d warm keys; %d bytes are used, and %d before", writes, warm.stats.evicted, s.Used(), before)
+			}
+			cold.Exit()
+			for cold.eviction.wanted.Load() || warm.eviction.wanted.Load() {
+				cold.eviction.post(cold) // as their keepers
+				warm.eviction.post(warm)
+			}
+			if s.Used() > l.Bytes || cold.stats.evicted <= warm.stats.evicted {
+				t.Errorf("%d cold and %d warm keys went; %d bytes of %d", cold.stats.evicted, warm.stats.evicted, s.Used(), l.Bytes)
+			}
+		})
+	}
+}
+
 func TestLimitChangesWhileAWriteEvicts(t *testing.T) {
 	s, _, _, limit := coldAndWarm(t)
 	l := *s.limit.Load()
