@@ -91,14 +91,23 @@ func (s *Shard) evictShare(l *Limit, excess int64) bool {
 	return s.evictUpTo(threshold, l, excess)
 }
 
-// evictUpTo takes one step against an excess: it frees some of what deleted collections have left, or
-// else evicts keys that rank no higher than most. It says whether there was anything. It is a unit.
-func (s *Shard) evictUpTo(most int64, l *Limit, excess int64) (done bool) {
+// evictUpTo takes one step against an excess, with keys that rank no higher than most.
+func (s *Shard) evictUpTo(most int64, l *Limit, excess int64) bool {
+	return s.evictStep(most, l, l.stepAgainst(excess))
+}
+
+// stepAgainst is how many bytes one step against an excess frees. A step is small: others may be at the same excess.
+func (l *Limit) stepAgainst(excess int64) int64 {
+	return min(excess+l.Bytes/aheadParts, l.Bytes/graceParts+1)
+}
+
+// evictStep frees some of what deleted collections have left, or else evicts about step bytes of
+// keys that rank no higher than most. It says whether there was anything. It is a unit.
+func (s *Shard) evictStep(most int64, l *Limit, step int64) (done bool) {
 	x, f := &s.eviction, &s.footprint
 	start := clock.Monotonic()
 	s.measure()
 	before := f.bytes
-	step := min(excess+l.Bytes/aheadParts, l.Bytes/graceParts+1) // small: others may be at the same excess
 	if done = f.sweeping > 0; done {
 		s.sweepOnce()
 	} else if s.disk != nil {

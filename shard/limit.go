@@ -119,7 +119,7 @@ func (c *Call) makeRoom(l *Limit) bool {
 	for _, s := range c.shards {
 		s.steps.limitReads++
 		s.publishFootprint()
-		nanos += max(s.footprint.bytes-s.eviction.paidFor, 0) * nanosPerByte
+		nanos += max(s.addedBytes(), 0) * nanosPerByte
 	}
 	used := set.UsedAtMost()
 	if used > min(l.Bytes, l.Background) {
@@ -151,7 +151,7 @@ func (c *Call) RegainRoom() {
 		return
 	}
 	for _, s := range c.shards {
-		if s.measure(); !s.stats.touched.empty() && s.footprint.bytes-s.eviction.paidFor > l.Bytes/graceParts {
+		if s.measure(); !s.stats.touched.empty() && s.addedBytes() > l.Bytes/graceParts {
 			c.makeRoom(l)
 			return
 		}
@@ -210,16 +210,16 @@ func (set *Set) evictOnce(held []*Shard, l *Limit, excess int64) bool {
 // the shard's writes have added: a sudden excess, as from a lowered limit, would otherwise empty the shard. With a
 // Backend no key is lost, so there is no such bound.
 func (s *Shard) evictAdded(l *Limit, excess int64) bool {
+	step := l.stepAgainst(excess)
 	if s.disk == nil {
 		s.measure()
-		added := s.footprint.bytes - s.eviction.paidFor
-		if added <= 0 {
-			return false
-		}
-		excess = min(excess, added-l.Bytes/aheadParts) // evictUpTo frees that part more
+		step = min(step, s.addedBytes())
 	}
-	return s.evictUpTo(math.MaxInt64, l, excess)
+	return step > 0 && s.evictStep(math.MaxInt64, l, step)
 }
+
+// addedBytes is by how much the footprint has grown since room was last made for it. It is negative if the footprint has shrunk.
+func (s *Shard) addedBytes() int64 { return s.footprint.bytes - s.eviction.paidFor }
 
 // callPoorest has the keeper of the worst keys evict.
 func (set *Set) callPoorest() {

@@ -2,6 +2,7 @@ package shard
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -11,6 +12,12 @@ import (
 
 // writeOn sets n keys that live on one shard, each with that shard's turn only.
 func (s *tester) writeOn(sh *Shard, prefix string, n int) {
+	s.t.Helper()
+	s.writeOnUntil(sh, prefix, n, 0)
+}
+
+// writeOnUntil is writeOn for keys with a deadline.
+func (s *tester) writeOnUntil(sh *Shard, prefix string, n int, deadline int64) {
 	s.t.Helper()
 	for i := 0; n > 0; i++ {
 		key := fmt.Append(nil, prefix, i)
@@ -23,7 +30,7 @@ func (s *tester) writeOn(sh *Shard, prefix string, n int) {
 				if !c.MakeRoom() {
 					s.t.Error("no room")
 				}
-				c.DB.Set(key, []byte(strings.Repeat("v", 1000)), 0)
+				c.DB.Set(key, []byte(strings.Repeat("v", 1000)), deadline)
 				return c.Reply.OK()
 			})
 		})
@@ -33,14 +40,20 @@ func (s *tester) writeOn(sh *Shard, prefix string, n int) {
 // coldAndWarm is a full set of two shards, of which the first has the older keys.
 func coldAndWarm(t *testing.T) (s *tester, cold, warm *Shard, limit int64) {
 	s = newTester(t, 2, false, Hooks{})
+	cold, warm, limit = s.fillColdAndWarm(0, 0)
+	return s, cold, warm, limit
+}
+
+// fillColdAndWarm gives the first shard older keys and the second newer ones, and sets the limit to what is used then.
+func (s *tester) fillColdAndWarm(coldDeadline, warmDeadline int64) (cold, warm *Shard, limit int64) {
 	cold, warm = s.Shards[0], s.Shards[1]
-	s.writeOn(cold, "cold", 1000)
+	s.writeOnUntil(cold, "cold", 1000, coldDeadline)
 	s.clock.Advance(time.Minute)
-	s.writeOn(warm, "warm", 1000)
+	s.writeOnUntil(warm, "warm", 1000, warmDeadline)
 	limit = s.Used()
 	rules := s.Rules().With(evict.Settings{Policy: evict.Policy{Order: evict.LRU}, Samples: 5}, s.Now())
 	s.SetLimit(Limit{Bytes: limit, Background: limit, Rules: rules, Batch: 10, Nanos: int64(time.Hour)})
-	return s, cold, warm, limit
+	return cold, warm, limit
 }
 
 func TestWorstKeysOfAnIdleShardGo(t *testing.T) {
@@ -71,32 +84,48 @@ func TestNobodyWaitsForABusyShard(t *testing.T) {
 
 // A lowered limit or a rise of the overhead is no reason to empty the one shard that is not busy.
 func TestSuddenExcessWaitsForTheWorstKeysOfABusyShard(t *testing.T) {
-	const writes = 20
-	for _, order := range []evict.Order{evict.LRU, evict.LRM, evict.LFU, evict.ARC} {
-		t.Run(evict.Policy{Order: order}.String(), func(t *testing.T) {
-			s, cold, warm, limit := coldAndWarm(t)
-			l := *s.limit.Load()
-			l.Rules = l.Rules.With(evict.Settings{Policy: evict.Policy{Order: order}, Samples: 5, DecayMillis: 60_000}, s.Now())
-			l.Bytes, l.Background = limit*2/3, limit*2/3
-			s.SetLimit(l)
-			if !cold.Enter() {
-				t.Fatal("the turn is not free")
-			}
-			s.writeOn(warm, "first", 1)
-			before := s.Used()
-			s.writeOn(warm, "new", writes)
-			if warm.stats.evicted > 2*writes || s.Used() > before+4096 {
-				t.Errorf("%d writes have evicted %d warm keys; %d bytes are used, and %d before", writes, warm.stats.evicted, s.Used(), before)
-			}
-			cold.Exit()
-			for cold.eviction.wanted.Load() || warm.eviction.wanted.Load() {
-				cold.eviction.post(cold) // as their keepers
-				warm.eviction.post(warm)
-			}
-			if s.Used() > l.Bytes || cold.stats.evicted <= warm.stats.evicted {
-				t.Errorf("%d cold and %d warm keys went; %d bytes of %d", cold.stats.evicted, warm.stats.evicted, s.Used(), l.Bytes)
-			}
-		})
+	for _, name := range []string{
+		"allkeys-lru", "allkeys-lrm", "allkeys-lfu", "allkeys-arc", "allkeys-random",
+		"volatile-lru", "volatile-lrm", "volatile-lfu", "volatile-arc", "volatile-random", "volatile-ttl",
+	} {
+		for _, shards := range []int{2, 64} {
+			t.Run(fmt.Sprint(name, "/", shards), func(t *testing.T) {
+				checkSuddenExcess(t, evict.PolicyNamed(name), shards)
+			})
+		}
+	}
+}
+
+func checkSuddenExcess(t *testing.T, policy evict.Policy, shards int) {
+	const writes, hour = 20, 3_600_000
+	s := newTester(t, shards, false, Hooks{})
+	var coldDeadline, warmDeadline int64
+	if policy.Volatile {
+		coldDeadline, warmDeadline = s.Now()+hour, s.Now()+2*hour
+	}
+	cold, warm, limit := s.fillColdAndWarm(coldDeadline, warmDeadline)
+	l := *s.limit.Load()
+	l.Rules = l.Rules.With(evict.Settings{Policy: policy, Samples: 5, DecayMillis: 60_000}, s.Now())
+	l.Bytes = limit - 600_000
+	l.Background = l.Bytes
+	s.SetLimit(l)
+	if !cold.Enter() {
+		t.Fatal("the turn is not free")
+	}
+	s.writeOnUntil(warm, "first", 1, warmDeadline)
+	before := s.Used()
+	s.writeOnUntil(warm, "new", writes, warmDeadline)
+	if warm.stats.evicted > 2*writes || s.Used() > before+4096 {
+		t.Errorf("%d writes have evicted %d warm keys; %d bytes are used, and %d before", writes, warm.stats.evicted, s.Used(), before)
+	}
+	cold.Exit()
+	for slices.ContainsFunc(s.Shards, func(sh *Shard) bool { return sh.eviction.wanted.Load() }) {
+		for _, sh := range s.Shards {
+			sh.eviction.post(sh) // as its keeper
+		}
+	}
+	if s.Used() > l.Bytes || cold.stats.evicted <= warm.stats.evicted {
+		t.Errorf("%d cold and %d warm keys went; %d bytes of %d", cold.stats.evicted, warm.stats.evicted, s.Used(), l.Bytes)
 	}
 }
 
