@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"runtime"
 	"runtime/debug"
+	"runtime/metrics"
 	"sync/atomic"
 	"testing"
 
@@ -17,12 +18,14 @@ func TestCollectorPace(t *testing.T) {
 		}
 	}
 	defer debug.SetGCPercent(debug.SetGCPercent(100))
+	// Reading with SetGCPercent, and setting back, would undo a change that a finalizer makes between the two calls.
 	percent := func() int {
-		now := debug.SetGCPercent(100)
-		debug.SetGCPercent(now)
-		return now
+		sample := []metrics.Sample{{Name: "/gc/gogc:percent"}}
+		metrics.Read(sample)
+		return int(sample[0].Value.Uint64())
 	}
-	paceCollector(2, new(atomic.Int64))
+	stop := paceCollector(2, new(atomic.Int64))
+	defer stop()
 	large := make([]byte, 100<<20)
 	for _, want := range []int{gcPercent, 0} { // with much that is live, and without
 		testkit.Eventually(t, testkit.Last(func() string { return fmt.Sprintf("another pace than %d %% with %d bytes", percent(), len(large)) }), func() bool {
