@@ -19,7 +19,7 @@ func TakeStamp() Stamp {
 	return Stamp(Monotonic())
 }
 
-// Since is how many nanoseconds s is later than another, 0 if it is not.
+// Since is how many nanoseconds s is later than another, 0 if it is not. It may be slightly too many: see measureCount.
 func (s Stamp) Since(earlier Stamp) int64 {
 	d := int64(max(s-earlier, 0))
 	if countNanos != 0 {
@@ -31,9 +31,15 @@ func (s Stamp) Since(earlier Stamp) int64 {
 // countNanos is how long a step of the counter takes, 0 if it is not used.
 var countNanos = measureCount()
 
-// measureNanos is for how long the counter is compared with Monotonic, which is enough to be right within a thousandth.
-const measureNanos = 200_000
+const (
+	// measureNanos is for how long the counter is compared with Monotonic, which is enough to be right within two thousandths.
+	measureNanos = 200_000
+	// slewMax is how much faster than during the comparison Monotonic may run when NTP corrects its frequency.
+	slewMax = 500e-6
+)
 
+// measureCount errs on the long side, because durations are rounded down and compared with thresholds: a command that
+// has slept for 500 ms must not be reported with 499.
 func measureCount() float64 {
 	if !hasCounter {
 		return 0
@@ -42,24 +48,27 @@ func measureCount() float64 {
 	if strings.TrimSpace(string(source)) != "tsc" {
 		return 0
 	}
-	firstCount, firstNanos := readBoth()
-	for Monotonic()-firstNanos < measureNanos {
+	first := readCounter()
+	for Monotonic()-first.after < measureNanos {
 	}
-	count, nanos := readBoth()
-	if count <= firstCount {
+	last := readCounter()
+	if last.count <= first.count {
 		return 0
 	}
-	return float64(nanos-firstNanos) / float64(count-firstCount)
+	return float64(last.after-first.before) / float64(last.count-first.count) * (1 + slewMax)
 }
 
-// readBoth reads the counter and Monotonic at one moment: the closest of some attempts, which may be interrupted.
-func readBoth() (count, nanos int64) {
-	closest := int64(math.MaxInt64)
+// A counterReading is the counter at some moment between two readings of Monotonic.
+type counterReading struct{ before, count, after int64 }
+
+// readCounter returns the closest of some attempts, which may be interrupted.
+func readCounter() counterReading {
+	closest := counterReading{after: math.MaxInt64}
 	for range 8 {
-		before, c, after := Monotonic(), counter(), Monotonic()
-		if after-before < closest {
-			closest, count, nanos = after-before, c, before+(after-before)/2
+		r := counterReading{before: Monotonic(), count: counter(), after: Monotonic()}
+		if r.after-r.before < closest.after-closest.before {
+			closest = r
 		}
 	}
-	return count, nanos
+	return closest
 }
