@@ -12,7 +12,7 @@ import (
 // expiry deletes the keys of one shard when their time has come: exactly then,
 // not when somebody happens to pass by. The databases keep their deadlines in
 // order; the keeper sleeps until the first of them and then runs slices, each
-// short enough that no client notices. Owned by the turn but for armed.
+// short enough that no client notices. Owned by the turn but for its atomics.
 type expiry struct {
 	Node
 	// databases are those that had deadlines when they were last published.
@@ -22,6 +22,9 @@ type expiry struct {
 	armed atomic.Int64
 	// posted says that a slice is in the mailbox or running.
 	posted atomic.Bool
+	// deferred says that a slice has found expiry switched off or held, and that no slice has come to
+	// its end since. Written under the turn, read by anyone.
+	deferred atomic.Bool
 	// longest is how long the longest slice held the turn, in nanoseconds. Written
 	// under the turn, read by anyone.
 	longest atomic.Int64
@@ -77,7 +80,8 @@ func (s *Shard) expireSlice() (next int64) {
 		return s.set.Now() + followerRetryMillis
 	}
 	now := s.set.Now()
-	if !s.set.ActiveExpiry.Load() || s.set.ExpiryHeld.Load() > 0 {
+	if !s.set.expiresActively() {
+		s.expiry.deferred.Store(true)
 		return now + expireRetryMillis
 	}
 	next = never
@@ -119,23 +123,38 @@ func (s *Shard) expireSlice() (next int64) {
 			next = at
 		}
 	}
+	s.expiry.deferred.Store(false)
 	return next
 }
+
+func (set *Set) expiresActively() bool { return set.ActiveExpiry.Load() && set.ExpiryHeld.Load() <= 0 }
 
 // ExpireDue returns when everything is gone whose time has come, as far as it may go at
 // present. It is for those who move the clock and then look; the keepers need nobody to
 // call it. Nobody may call it who holds a turn.
 func (set *Set) ExpireDue() {
 	for _, s := range set.Shards {
-		if s.expiry.armed.Load() > set.Now() {
+		if s.expiry.armed.Load() > set.Now() && !s.mayResumeExpiry() {
 			continue // who has the turn may keep it for long
 		}
-		// A slice that runs elsewhere is over, and counted, when its turn can be had.
-		for s.expiry.armed.Load() <= set.Now() || !s.Enter() {
-			s.postExpiry()
-			giveWay()
+		s.enterAfterExpiry()
+		if s.mayResumeExpiry() {
+			s.expiry.arm(s, set.Now())
+			s.Exit()
+			s.enterAfterExpiry()
 		}
 		s.Exit()
+	}
+}
+
+// mayResumeExpiry reports whether the keeper waits to repeat a deferred slice that could run now.
+func (s *Shard) mayResumeExpiry() bool { return s.expiry.deferred.Load() && s.set.expiresActively() }
+
+// enterAfterExpiry takes the turn once no slice is due. A slice that runs elsewhere is over, and counted, by then.
+func (s *Shard) enterAfterExpiry() {
+	for s.expiry.armed.Load() <= s.set.Now() || !s.Enter() {
+		s.postExpiry()
+		giveWay()
 	}
 }
 

@@ -201,6 +201,34 @@ func TestExpirySwitchedOff(t *testing.T) {
 	}
 }
 
+// A slice that finds expiry switched off is repeated later, but on a clock that stands it never gets later.
+func TestExpireDueRepeatsADeferredSlice(t *testing.T) {
+	for name, switchOn := range map[string]func(s *tester, on bool){
+		"switched off": func(s *tester, on bool) { s.ActiveExpiry.Store(on) },
+		"held": func(s *tester, on bool) {
+			if on {
+				s.ExpiryHeld.Add(-1)
+			} else {
+				s.ExpiryHeld.Add(1)
+			}
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newTester(t, 1, false, Hooks{})
+			s.set(0, "a", "v", start+1)
+			switchOn(s, false)
+			s.clock.Set(start + 10)
+			if s.ExpireDue(); s.keys(0) != 1 {
+				t.Error("the key has expired without expiry")
+			}
+			switchOn(s, true)
+			if s.ExpireDue(); s.keys(0) != 0 {
+				t.Error("the key has not expired afterwards")
+			}
+		})
+	}
+}
+
 // The keeper wakes for what is due, also when deadlines are set all the time, the
 // shard is busy, or the clock jumps.
 func TestKeeperExpires(t *testing.T) {
