@@ -1,6 +1,7 @@
 package durable
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,6 +12,7 @@ import (
 	"hyperkv/engine"
 	"hyperkv/engine/internal/storage"
 	"hyperkv/engine/tiering"
+	"hyperkv/internal/origin"
 	"hyperkv/persist/backend"
 	"hyperkv/persist/datadir"
 	"hyperkv/persist/disk"
@@ -39,10 +41,11 @@ func (d *Data) openBackend() (err error) {
 	return err
 }
 
-// RequireWhole returns an error if the recovery of a data directory would silently give less than its dataset: a restore
-// was interrupted, or the newest data is in a backend that has lost its datadir.BackendName.
+// RequireWhole returns an error if the recovery of a data directory would silently give something else than its dataset: a
+// restore was interrupted, its parts do not belong together, or the newest data is in a backend that has lost its
+// datadir.BackendName.
 func RequireWhole(dir string) error {
-	if err := datadir.RequireComplete(dir); err != nil {
+	if err := cmp.Or(datadir.RequireComplete(dir), origin.RequireMatching(dir)); err != nil {
 		return err
 	}
 	if name, err := datadir.BackendOf(dir); name != "" || err != nil {

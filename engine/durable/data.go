@@ -3,6 +3,7 @@ package durable
 import (
 	"context"
 	"errors"
+	"io/fs"
 	"log/slog"
 	"math"
 	"os"
@@ -14,6 +15,7 @@ import (
 	"hyperkv/engine"
 	"hyperkv/engine/internal/storage"
 	"hyperkv/internal/config"
+	"hyperkv/internal/origin"
 	"hyperkv/persist/datadir"
 	"hyperkv/persist/disk"
 	"hyperkv/persist/journal"
@@ -49,16 +51,21 @@ type Data struct {
 	unkept atomic.Bool
 	claim  *datadir.Claim
 	read   atomic.Int64 // bytes that were recovered
+	// directoryID is what origin.Record has returned. Of the start, and then the saver's.
+	directoryID string
 	// onRejected is nil but in a TrialReplay: see player.refused.
 	onRejected func(err error)
 
 	backend *storage.Backend // nil without a storage_backend
+	// backendDeleted says that the backend has lost its files, so that no start finds it.
+	backendDeleted atomic.Bool
 	// base is the tiering.Place.Base of the next checkpoint. The saver's; it changes only while the backend is unanchored.
 	base uint64
 
-	changed chan struct{} // the journal has failed
-	stop    chan struct{}
-	done    chan struct{}
+	changed  chan struct{} // the journal has failed
+	settling chan struct{} // closed by Settle: no reply leaves any more, and the event loops may be gone
+	stop     chan struct{}
+	done     chan struct{}
 }
 
 // Options are what Data needs beside its engine.
@@ -95,7 +102,7 @@ func New(e *engine.Engine, o Options) *Data {
 	}
 	d := &Data{o: o, engine: e, log: o.Log,
 		claim:   datadir.NewClaim(datadir.Holder{PID: os.Getpid(), Version: engine.Version, Command: o.By}),
-		changed: make(chan struct{}, 1), stop: make(chan struct{}), done: make(chan struct{})}
+		changed: make(chan struct{}, 1), settling: make(chan struct{}), stop: make(chan struct{}), done: make(chan struct{})}
 	d.saver = newSaver(d)
 	d.policy.Store(int32(policies[e.Params.String("appendfsync")]))
 	e.Params.OnChange("appendfsync", func(value string) error {
@@ -139,6 +146,9 @@ func (d *Data) Start(ctx context.Context) error {
 	e.Shards.ExpiryHeld.Add(-1)
 	if err != nil {
 		return err
+	}
+	if d.claim.Taken() {
+		d.recordOrigin(origin.Record)
 	}
 	e.Shards.ClockChanged()
 	e.Shards.NewExclusive().Run(false, e.ResetStats) // what was repeated is nobody's load
@@ -235,6 +245,7 @@ func (d *Data) beginJournal(base uint64) (*journal.Journal, error) {
 	if err := d.guardFolder(datadir.Journal); err != nil {
 		return nil, err
 	}
+	d.recordOrigin(origin.Record)
 	return journal.Begin(d.journalOptions(), base)
 }
 
@@ -342,9 +353,10 @@ func (d *Data) Committed(t Ticket) Ticket {
 	return t
 }
 
-// failed says that replies may not leave. With aof_fsync_policy always that is the end.
+// failed says that replies may not leave. With aof_fsync_policy always that is the end, unless files of the journal were
+// deleted: then memory has the only copy of the dataset, and the saver replaces the journal.
 func (d *Data) failed(j *journal.Journal, err error) Ticket {
-	if j.Policy() == journal.Always {
+	if j.Policy() == journal.Always && !errors.Is(err, fs.ErrNotExist) {
 		d.o.Lost(err)
 	}
 	select {
@@ -379,6 +391,9 @@ func (d *Data) watch() {
 
 // refusal is why nothing may be written at present, nothing as a rule.
 func (d *Data) refusal() resp.Error {
+	if d.backendDeleted.Load() {
+		return engine.BackendFails(errBackendDeleted)
+	}
 	if j := d.journal.Load(); j != nil {
 		if err := j.Failed(); err != nil {
 			return engine.LogFails(err)
@@ -437,6 +452,7 @@ func (d *Data) Settle() error {
 		d.backend.Stop()
 		return nil
 	}
+	close(d.settling)
 	err := d.saver.end()
 	if failed := d.lastCheckpoint(); failed != nil {
 		err = errors.Join(err, failed)

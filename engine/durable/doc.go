@@ -4,7 +4,8 @@
 //
 // Start with Data in data.go. recovery.go brings the data back at a start. saver.go decides when snapshots are taken,
 // and switches the log on and off. basis.go chooses the snapshot that a start loads and the position from which the log
-// is replayed, for "hyperkv check" as well. The tests are where there are programs to kill: see docs/testing.md.
+// is replayed, for "hyperkv check" as well. deleted.go replaces files that somebody deletes under the running server.
+// The tests are where there are programs to kill: see docs/testing.md.
 //
 // # A reply leaves when its write is durable
 //

@@ -1,6 +1,7 @@
 package durable
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,6 +12,7 @@ import (
 	"hyperkv/engine"
 	"hyperkv/engine/internal/storage"
 	"hyperkv/engine/snapshot"
+	"hyperkv/internal/origin"
 	"hyperkv/internal/shell"
 	"hyperkv/persist/backend"
 	"hyperkv/persist/datadir"
@@ -127,7 +129,10 @@ func (d *Data) Prepare() error {
 	if err := d.take(); err != nil {
 		return err
 	}
-	err := d.openBackend()
+	err := origin.RequireMatching(d.o.Config.DataDir)
+	if err == nil {
+		err = d.openBackend()
+	}
 	if err != nil {
 		d.claim.Release()
 	}
@@ -142,10 +147,22 @@ func (d *Data) take() error {
 	if err := d.claim.Take(d.o.Config.DataDir); err != nil {
 		return err
 	}
+	if err := origin.RequireOwn(d.o.Config.DataDir); err != nil {
+		d.claim.Release()
+		return err
+	}
 	if why := d.claim.Unguarded(); why != nil {
 		d.log.Warn("the file system has no locks: see to it that no other server uses this data directory", "data_dir", d.o.Config.DataDir, "err", why)
 	}
 	return nil
+}
+
+// recordOrigin calls origin.Record or origin.BeginEpoch. A failure, as on a full disk, leaves the parts matching.
+func (d *Data) recordOrigin(record func(dir string) (id string, err error)) {
+	id, err := record(d.o.Config.DataDir)
+	if d.directoryID = cmp.Or(id, d.directoryID); err != nil {
+		d.log.Warn("the folders cannot be marked as those of this data directory", "err", err)
+	}
 }
 
 // guardFolder creates a folder of the data directory if needed, and locks it before files are removed there.

@@ -11,6 +11,7 @@ import (
 
 	"hyperkv/engine"
 	"hyperkv/engine/snapshot"
+	"hyperkv/internal/origin"
 	"hyperkv/persist/datadir"
 	"hyperkv/persist/disk"
 	"hyperkv/persist/journal"
@@ -37,6 +38,7 @@ type saver struct {
 	doubtful bool
 	// exchanging says that the dataset is being replaced, so that clients do nothing. Of run.
 	exchanging bool
+	deleted    deletions
 
 	mu    sync.Mutex // guards what follows
 	now   engine.SnapshotState
@@ -93,6 +95,7 @@ func (s *saver) begin() {
 
 // loaded notes which snapshot the data came from.
 func (s *saver) loaded(m *snapshots.Manifest) {
+	s.deleted.snapshot = m
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.now.Last, s.now.LastBytes, s.now.Loaded = time.UnixMilli(m.Created), m.Bytes, m.Keys
@@ -263,6 +266,7 @@ func (s *saver) run() {
 			return
 		case <-s.wake:
 		case <-tick.C:
+			s.watchFiles()
 			if why, due := s.due(time.Now()); due {
 				_, _ = s.request(why, false)
 			}
@@ -356,18 +360,28 @@ func (s *saver) due(now time.Time) (engine.SnapshotReason, bool) {
 	return 0, false
 }
 
+// announce shows in INFO a snapshot that nobody has asked for.
+func (s *saver) announce(why engine.SnapshotReason) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.now.Running, s.now.Reason, s.now.Began = true, why, time.Now()
+}
+
 // take takes a snapshot; with begin the log begins with it.
 func (s *saver) take(ctx context.Context, why engine.SnapshotReason, begin bool) error {
 	began := time.Now()
 	s.keys.Store(0)
 	var m snapshots.Manifest
 	var dirty uint64
-	var err error
+	err := s.restoreFolders()
 	checkpoints := s.d.checkpointed() && why == engine.SnapshotRewrite
-	if checkpoints {
+	if err == nil && checkpoints {
 		err = s.checkpoint(begin)
-	} else {
+	} else if err == nil {
 		m, dirty, err = s.write(ctx, begin)
+	}
+	if err == nil {
+		s.noteSaved()
 	}
 	took := time.Since(began)
 	s.mu.Lock()
@@ -506,6 +520,7 @@ func (s *saver) write(ctx context.Context, begin bool) (m snapshots.Manifest, di
 		return m, 0, err
 	}
 	s.marked.Store(&mark)
+	s.deleted.snapshot = &m
 	s.tidy(store, j)
 	return m, dirty, nil
 }
@@ -533,7 +548,12 @@ func (s *saver) open() (*snapshots.Store, error) {
 	if err := s.d.guardFolder(datadir.Snapshots); err != nil {
 		return nil, err
 	}
-	store, err := snapshots.Open(snapshots.Options{Disk: disk.OS{}, Dir: s.d.folder(datadir.Snapshots), Log: s.d.log})
+	s.d.recordOrigin(origin.Record)
+	options := snapshots.Options{Disk: disk.OS{}, Dir: s.d.folder(datadir.Snapshots), Log: s.d.log}
+	if m := s.deleted.snapshot; m != nil { // the journal knows snapshots by their numbers
+		options.After = m.Number
+	}
+	store, err := snapshots.Open(options)
 	if err != nil {
 		return nil, err
 	}
@@ -546,10 +566,9 @@ func (s *saver) setLog(on bool) (err error) {
 	d := s.d
 	switch there := d.journal.Load() != nil; {
 	case on && !there:
-		s.mu.Lock()
-		s.now.Running, s.now.Reason, s.now.Began = true, engine.SnapshotRewrite, time.Now()
-		s.mu.Unlock()
+		s.announce(engine.SnapshotRewrite)
 		if err = s.take(s.ctx, engine.SnapshotRewrite, true); err == nil {
+			s.dropAbandonedLog(d.journal.Load())
 			s.kept.Store(d.journal.Load())
 		}
 	case !on && there:
@@ -577,6 +596,14 @@ func (s *saver) setLog(on bool) (err error) {
 // dropLog ends a journal while the engine goes on without.
 func (d *Data) dropLog(j *journal.Journal) {
 	defer d.backend.Unanchor()()
+	d.detachLog(j)
+	if err := j.Close(); err != nil {
+		d.log.Error("the log could not be closed", "err", err)
+	}
+}
+
+// detachLog returns when nothing is recorded in a journal any more, and no reply waits for it.
+func (d *Data) detachLog(j *journal.Journal) {
 	d.engine.Shards.NewExclusive().Run(false, func(c *shard.Call) {
 		if d.recording == j {
 			d.record(c, nil)
@@ -590,12 +617,9 @@ func (d *Data) dropLog(j *journal.Journal) {
 		d.o.Committed() // whoever waits for it
 	}
 	if d.o.Rounds != nil {
-		d.o.Rounds(d.stop)
+		d.o.Rounds(d.settling)
 	}
 	d.awaitJobCommits()
-	if err := j.Close(); err != nil {
-		d.log.Error("the log could not be closed", "err", err)
-	}
 }
 
 // end ends the saver, with a last snapshot if one is wanted. A log that was being switched on,
@@ -612,7 +636,15 @@ func (s *saver) end() error {
 	e := s.d.engine
 	wanted := !e.SaveDecided.Load() && (e.SaveRequested() || e.SavesAtEnd() && e.Stats().Dirty != s.now.Dirty)
 	s.mu.Unlock()
+	keepsAll := e.Params.Bool("appendonly") || s.d.checkpointed() // even under SHUTDOWN NOSAVE
+	if path, remedy := s.findDeleted(); remedy != nil && (keepsAll || !e.SaveDecided.Load()) && !e.Busy() {
+		if err := s.saveAnew(path, remedy); err != nil {
+			return err
+		}
+	}
 	switch d := s.d; {
+	case s.deleted.journal != nil && !d.backendDeleted.Load() && d.engine.Params.Bool("appendonly"): // the last retry
+		return s.setLog(true)
 	case d.engine.Params.Bool("appendonly") && s.kept.Load() == nil && !d.unkept.Load():
 		return s.setLog(true)
 	case wanted:

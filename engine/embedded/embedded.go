@@ -18,6 +18,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"sync"
@@ -102,6 +103,11 @@ func OpenContext(ctx context.Context, o Options) (*KV, error) {
 	}
 	if cfg.Text("site_id") != "0" {
 		return nil, errors.New("site_id: only a server can be a site")
+	}
+	if keep { // the program may change its working directory
+		if cfg.DataDir, err = filepath.Abs(cfg.DataDir); err != nil {
+			return nil, fmt.Errorf("data_dir: %w", err)
+		}
 	}
 	e, err := engine.New(engine.Options{Config: cfg, Families: Families(), Log: o.Log})
 	if err != nil {

@@ -160,6 +160,24 @@ func TestNotKept(t *testing.T) {
 	}
 }
 
+func TestRelativeDataDirOutlastsAChangeOfDirectory(t *testing.T) {
+	first := t.TempDir()
+	t.Chdir(first)
+	kv := kept(t, "data", nil)
+	t.Chdir(t.TempDir())
+	does(t, kv, "SET a 1")
+	does(t, kv, "SAVE")
+	if err := kv.Close(); err != nil {
+		t.Error(err)
+	}
+	if names, _ := filepath.Glob("*"); names != nil {
+		t.Errorf("the new working directory has files: %q", names)
+	}
+	if v := does(t, kept(t, filepath.Join(first, "data"), nil), "GET a"); v.Text() != "1" {
+		t.Errorf("a is %s", v)
+	}
+}
+
 // The log may be switched while goroutines are in the middle of commands.
 func TestKeptWhileSwitched(t *testing.T) {
 	dir := t.TempDir()

@@ -1,6 +1,7 @@
 package replicated
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -9,11 +10,13 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"unicode/utf8"
 
 	"hyperkv/engine"
 	"hyperkv/internal/config"
+	"hyperkv/internal/origin"
 	"hyperkv/internal/slot"
 	"hyperkv/internal/topology"
 	"hyperkv/persist/datadir"
@@ -72,7 +75,7 @@ func openFiles(c *config.Config, snapshotBytes int64, log *slog.Logger) (f *file
 	if why := f.claim.Unguarded(); why != nil {
 		log.Warn("the file system has no locks: see to it that no other server uses this data directory", "data_dir", c.DataDir, "err", why)
 	}
-	if err = datadir.RequireComplete(c.DataDir); err == nil {
+	if err = cmp.Or(datadir.RequireComplete(c.DataDir), origin.RequireOwn(c.DataDir)); err == nil {
 		err = f.identify(c)
 	}
 	if err == nil {
@@ -88,7 +91,16 @@ func openFiles(c *config.Config, snapshotBytes int64, log *slog.Logger) (f *file
 		f.claim.Release()
 		return nil, fmt.Errorf("data_dir %s: %w", c.DataDir, err)
 	}
+	if err := origin.RecordNode(c.DataDir); err != nil {
+		log.Warn("the folders cannot be marked as those of this data directory", "err", err)
+	}
 	return f, nil
+}
+
+// hasLog reports whether the folder of the Raft log has more than an empty volume has.
+func (f *files) hasLog() bool {
+	entries, _ := os.ReadDir(f.path(logFolder))
+	return slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return !datadir.IsOrigin(e.Name()) && !datadir.OfFileSystem(e.Name()) })
 }
 
 func (f *files) path(name string) string { return filepath.Join(f.dir, name) }
@@ -109,12 +121,12 @@ func (f *files) identify(c *config.Config) error {
 	if err == nil {
 		err = f.readIdentity()
 	}
-	switch segments, _ := os.ReadDir(f.path(logFolder)); {
+	switch {
 	case err != nil:
 		return err
 	case f.identity.Node != c.NodeID || f.identity.Cluster != c.ClusterName:
 		return fmt.Errorf("it belongs to node %q of cluster %q, and node_id is %q and cluster_name %q", f.identity.Node, f.identity.Cluster, c.NodeID, c.ClusterName)
-	case len(segments) == 0:
+	case !f.hasLog():
 		return errors.New("its Raft log is gone: empty the directory, and the node joins as a new one")
 	}
 	return nil
@@ -136,7 +148,7 @@ func (f *files) begin(c *config.Config) error {
 	if err := f.readIdentity(); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	if segments, _ := os.ReadDir(f.path(logFolder)); len(segments) == 0 {
+	if !f.hasLog() {
 		f.identity.Number = rand.Uint64()
 	}
 	f.identity.Node, f.identity.Cluster = c.NodeID, c.ClusterName

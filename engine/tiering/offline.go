@@ -45,6 +45,7 @@ func Detach(name, dir string) (state *State, err error) {
 		return nil, err
 	}
 	state.Position = nil
+	state.Base++ // so a start refuses that log if it returns
 	detached := sink{batch: backend.Batch{Sequence: 1}}
 	detached.putJSON(stateKey, state)
 	return state, b.Apply(&detached.batch)

@@ -9,11 +9,12 @@ import (
 	"path/filepath"
 	"regexp"
 	"syscall"
+	"time"
 
 	"hyperkv/persist/disk"
 )
 
-// HyperKV keeps two files of its own in the folder of a backend. That folder may be a link or a mount point, which the
+// HyperKV keeps OriginName and two more files of its own in the folder of a backend. That folder may be a link or a mount point, which the
 // LOCK of the data directory does not guard.
 const (
 	// backendLockName is locked by the process that uses the folder, and names that process.
@@ -63,8 +64,8 @@ func GuessBackend(folder string) string {
 }
 
 // BackendFiles divides the entries of a folder into those that a backend would take for its own, and foreign ones.
-// A backend that is not built in takes all entries, and the backend "" takes none. Neither list has HyperKV's lock and
-// mark, the entries of the file system, or the folders of a restore. A folder that does not exist is empty.
+// A backend that is not built in takes all entries, and the backend "" takes none. Neither list has HyperKV's lock,
+// mark and origin, the entries of the file system, or the folders of a restore. A folder that does not exist is empty.
 func BackendFiles(folder, backend string) (own, foreign []string, err error) {
 	entries, err := os.ReadDir(folder)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -73,7 +74,7 @@ func BackendFiles(folder, backend string) (own, foreign []string, err error) {
 	pattern := backendFileNames[backend]
 	for _, e := range entries {
 		switch name := e.Name(); {
-		case name == backendLockName, name == RebuildableName, name == RebuildableName+".tmp", OfFileSystem(name), OfRestore(name):
+		case name == backendLockName, name == RebuildableName, name == RebuildableName+".tmp", IsOrigin(name), OfFileSystem(name), OfRestore(name):
 		case pattern != nil && !e.IsDir() && pattern.MatchString(name), pattern == nil && backend != "":
 			own = append(own, name)
 		default:
@@ -127,10 +128,30 @@ func LockBackendToRead(folder string) (*Lock, error) {
 	return lockFolder(folder, f, shared)
 }
 
+// BackendUsedAt returns when a process last locked the folder of a backend to change it; the zero time if none has.
+func BackendUsedAt(folder string) time.Time {
+	info, err := os.Stat(filepath.Join(folder, backendLockName))
+	if err != nil {
+		return time.Time{}
+	}
+	return info.ModTime()
+}
+
 // Release lets other processes use the folder. It does nothing for nil.
 func (f *BackendFolder) Release() {
 	if f != nil {
+		f.giveToOwner()
 		f.lock.Release()
+	}
+}
+
+// giveToOwner gives the files that a built-in backend has created as root to the owner of the folder: see disk.GiveLike.
+func (f *BackendFolder) giveToOwner() {
+	for backend := range backendFileNames {
+		own, _, _ := BackendFiles(f.Path, backend)
+		for _, name := range own {
+			_ = disk.GiveLike(filepath.Join(f.Path, name), f.Path) // where that cannot be, root has to stay with it
+		}
 	}
 }
 
@@ -155,7 +176,7 @@ func (f *BackendFolder) RemoveFiles(backend string) (removed []string, err error
 		}
 		removed = append(removed, name)
 	}
-	return removed, errors.Join(err, disk.OS{}.SyncDir(f.Path))
+	return removed, errors.Join(err, removeDurably(f.Path, OriginName), disk.OS{}.SyncDir(f.Path))
 }
 
 // RequireClosed returns an error if a process has the backend open without HyperKV's lock, as older versions do.

@@ -1,7 +1,11 @@
 package datadir
 
 import (
+	"errors"
 	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
 	"sync"
 
 	"hyperkv/persist/disk"
@@ -68,6 +72,27 @@ func (c *Claim) Taken() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.lock != nil
+}
+
+// Holds reports whether an entry of the directory, LockName or a folder, is still the one that was locked under that
+// name. It is true for an entry that was not locked, or that cannot be examined.
+func (c *Claim) Holds(name string) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	path := filepath.Join(c.dir, name)
+	for l := c.lock; l != nil; l = l.next {
+		if l.file.Name() != path {
+			continue
+		}
+		now, err := os.Stat(path)
+		if err != nil {
+			return !errors.Is(err, fs.ErrNotExist)
+		}
+		if locked, err := l.file.Stat(); err == nil && !os.SameFile(locked, now) {
+			return false
+		}
+	}
+	return true
 }
 
 // Reached says where its user is reached from now on, whether it is taken already or later.

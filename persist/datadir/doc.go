@@ -6,5 +6,7 @@
 //	snapshots    persist/snapshot
 //	backend      persist/backend; its lock, and which files may be removed: backendfolder.go
 //
+// Each folder has a file OriginName, which package internal/origin writes.
+//
 // Start with Take in lock.go.
 package datadir

@@ -16,6 +16,13 @@ const (
 	BeforeCluster = "before-cluster"
 )
 
+// OriginName is the file by which a folder says which data directory it belongs to. It holds JSON, and has another
+// extension so that "snapshots/*.json" are only manifests.
+const OriginName = "hyperkv.origin"
+
+// IsOrigin reports whether an entry is OriginName, or what an interrupted write of it has left.
+func IsOrigin(name string) bool { return name == OriginName || name == OriginName+".tmp" }
+
 // HoldsData says whether a data directory has the data of a single server.
 func HoldsData(dir string) bool {
 	for _, name := range []string{Journal, Snapshots, BackendName} {

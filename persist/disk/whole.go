@@ -4,7 +4,10 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"path/filepath"
+	"slices"
+	"syscall"
 )
 
 // Replace makes text what is in a file, in place of what was there, whole or not at all and
@@ -62,4 +65,22 @@ func ReadStart(d Disk, name string, most int64) ([]byte, error) {
 		return nil, err
 	}
 	return text, nil
+}
+
+// FirstMissing returns the path of the first name that a folder does not have, or of the folder if that is gone. It
+// returns "" if the folder has all names, or cannot be read for another reason.
+func FirstMissing(d Disk, dir string, names ...string) string {
+	if len(names) == 0 {
+		return ""
+	}
+	listed, err := d.List(dir)
+	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR) {
+		return dir
+	}
+	for _, name := range names {
+		if _, found := slices.BinarySearch(listed, name); err == nil && !found {
+			return filepath.Join(dir, name)
+		}
+	}
+	return ""
 }

@@ -2,7 +2,9 @@ package journal
 
 import (
 	"errors"
+	"io/fs"
 	"path/filepath"
+	"slices"
 
 	"hyperkv/internal/effect"
 	"hyperkv/persist/disk"
@@ -47,7 +49,41 @@ func (l Loss) without(kept Loss) Loss {
 // Check reads all logs of a journal that nobody uses. With repair, a log that cannot be
 // read up to where it matters begins there; and where it is damaged behind that, it
 // is cut off. It returns an error for what is no damage of a log.
+//
+// A repair reads everything first, and changes nothing if a start would be refused afterwards all the same.
 func Check(o Options, repair bool) (reports []LogReport, err error) {
+	o.Disk = emptyIfMissing{o.Disk}
+	reports, err = checkLogs(o, false)
+	if err != nil || slices.ContainsFunc(reports, LogReport.refusesStart) {
+		for i := range reports {
+			reports[i].Refused = true
+		}
+		return reports, err
+	}
+	if repair && slices.ContainsFunc(reports, func(r LogReport) bool { return r.Damage != nil || r.Anew }) {
+		return checkLogs(o, true)
+	}
+	return reports, nil
+}
+
+// refusesStart reports whether no repair lets the log be played. A log that begins too late is as a rule intact, and only
+// lacks the snapshot that it goes with.
+func (r LogReport) refusesStart() bool {
+	return r.Refused || r.Log != CommitLog && r.From > 0 && r.Found.First > r.From
+}
+
+// emptyIfMissing lets the folder of a generation that is gone count as one whose logs are gone.
+type emptyIfMissing struct{ disk.Disk }
+
+func (d emptyIfMissing) List(dir string) ([]string, error) {
+	names, err := d.Disk.List(dir)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	}
+	return names, err
+}
+
+func checkLogs(o Options, repair bool) (reports []LogReport, err error) {
 	m, err := readMeta(o.Disk, o.Dir)
 	if err != nil {
 		return nil, err

@@ -101,6 +101,8 @@ type Journal struct {
 	dropping sync.Mutex           // held by who replaces meta
 	unlisted atomic.Bool          // it is not on the disk: see Begin
 
+	earlierSegments map[int][]string // immutable: see noteEarlierSegments
+
 	failed atomic.Pointer[failure] // why nothing can be promised; nil as a rule
 	// syncDeadline is until when EverySecond lets replies leave without a sync, on the clock that since reads.
 	syncDeadline atomic.Int64

@@ -117,6 +117,11 @@ func (o *Options) belongs(m *meta) error {
 	if o.From != nil && o.From.Identity != m.Identity {
 		return &MissingError{fmt.Sprintf("the snapshot belongs to the journal %s, and %s is %s", o.From.Identity, o.Dir, m.Identity)}
 	}
+	// A snapshot without a position was taken without a journal, or detached from one. Only a later journal continues it.
+	if first := slices.IndexFunc(m.Generations, o.replays); o.From == nil && first >= 0 && m.Generations[first].Base < o.Loaded {
+		return &MissingError{fmt.Sprintf("%s and the snapshot or checkpoint do not belong together: the journal is older, and a repair or a backup has "+
+			"made the other stand alone, so writes would be applied twice. Move one of them away", o.Dir)}
+	}
 	return nil
 }
 
@@ -157,6 +162,7 @@ func prepare(o Options, begin bool) (j *Journal, m *meta, err error) {
 // run starts what a journal does by itself.
 func (j *Journal) run(m *meta) {
 	j.meta.Store(m)
+	j.noteEarlierSegments(m)
 	j.rounds.asked, j.rounds.slow = make(chan struct{}, 1), quickRounds
 	j.rounds.changed = sync.NewCond(&j.rounds.mu)
 	j.extendSyncDeadline(j.since())

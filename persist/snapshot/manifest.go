@@ -20,6 +20,15 @@ func (m *Manifest) Write(d disk.Disk, dir string) error {
 	return disk.Replace(d, filepath.Join(dir, manifestName(m.Number)), append(text, '\n'))
 }
 
+// FileNames returns the names of the manifest and of the snapshot's other files.
+func (m *Manifest) FileNames() []string {
+	names := []string{manifestName(m.Number)}
+	for _, f := range m.Files {
+		names = append(names, f.Name)
+	}
+	return names
+}
+
 // Remove removes a snapshot of a folder in which nobody writes any.
 func Remove(d disk.Disk, dir string, number uint64) error {
 	s := &Store{o: Options{Disk: d, Dir: dir}}

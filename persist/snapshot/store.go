@@ -22,6 +22,8 @@ type Options struct {
 	// Compress stores blocks compressed, as far as that makes them shorter.
 	Compress bool
 	Log      *slog.Logger
+	// After is a number that has been given out, although the folder may no longer have that snapshot.
+	After uint64
 }
 
 // A Store is a folder of snapshots. Its methods belong to one goroutine, and those of the
@@ -95,7 +97,7 @@ func Open(o Options) (*Store, error) {
 	if o.Log == nil {
 		o.Log = slog.New(slog.DiscardHandler)
 	}
-	s := &Store{o: o}
+	s := &Store{o: o, last: o.After}
 	if err := o.Disk.MakeDir(o.Dir); err != nil {
 		return nil, fmt.Errorf("open the snapshots: %w", err)
 	}
@@ -209,11 +211,7 @@ func List(d disk.Disk, dir string) (all []Manifest, damaged []error, err error) 
 // to stand on: it may have come there as a copy that nobody has synced. After an error the medium
 // may not have all of it.
 func Secure(d disk.Disk, dir string, m *Manifest) error {
-	names := []string{manifestName(m.Number)}
-	for _, f := range m.Files {
-		names = append(names, f.Name)
-	}
-	return disk.Secure(d, dir, names...)
+	return disk.Secure(d, dir, m.FileNames()...)
 }
 
 // manifest reads the manifest of a snapshot.

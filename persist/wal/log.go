@@ -614,6 +614,19 @@ func (l *Log) Bytes() int64 {
 	return n
 }
 
+// AppendFileNames appends the names of the files that hold the log's records: its staging file, and then its segments.
+func (l *Log) AppendFileNames(names []string) []string {
+	if l.Staged() {
+		names = append(names, stagingName(l.o.Shard))
+	}
+	l.writing.Lock()
+	defer l.writing.Unlock()
+	for _, s := range l.segments {
+		names = append(names, filepath.Base(s.path))
+	}
+	return names
+}
+
 // FirstLSN is that of the first record that is still there, or of the next one.
 func (l *Log) FirstLSN() uint64 {
 	l.writing.Lock()

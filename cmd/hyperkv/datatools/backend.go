@@ -83,15 +83,11 @@ func (c *checker) detachCheckpoint() {
 	}
 	defer f.Release()
 	detached, err := tiering.Detach(c.backend, f.Path)
-	names, _, _ := datadir.BackendFiles(f.Path, c.backend)
-	for _, name := range names { // the backend has created files, and root may be running the repair
-		_ = disk.GiveLike(filepath.Join(f.Path, name), f.Path)
-	}
 	if err != nil {
 		c.say("the backend's checkpoint cannot be detached: %v", err)
 		return
 	}
-	c.checkpoint = detached
+	c.checkpoint, c.rewritten = detached, true
 	c.say("%s is gone: the backend's checkpoint was detached from it, and what was recorded behind it is lost", dir)
 }
 

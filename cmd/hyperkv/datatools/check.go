@@ -8,6 +8,7 @@ import (
 
 	"hyperkv/engine/durable"
 	"hyperkv/engine/tiering"
+	"hyperkv/internal/origin"
 	"hyperkv/internal/progress"
 	"hyperkv/persist/datadir"
 	"hyperkv/persist/disk"
@@ -56,9 +57,21 @@ func CheckWith(out io.Writer, meter *progress.Meter, dir string, o CheckOptions)
 	if repair {
 		c.disk = disk.OS{}
 	}
+	shared := origin.RequireOwn(dir)
+	if shared != nil && repair {
+		return shared
+	}
 	warnIfPartial(out, dir)
 	c.checkLeftovers()
-	switch start := c.run(); {
+	start := c.run()
+	if c.rewritten {
+		if _, err := origin.BeginEpoch(dir); err != nil {
+			c.say("warning: the folders cannot be marked as repaired, so do not put back any folder from before the repair: %v", err)
+		}
+	}
+	switch {
+	case shared != nil:
+		return fmt.Errorf("a start would be refused: %w", shared)
 	case c.unrepaired > 0:
 		return errDamaged
 	case start.err != nil:
@@ -86,6 +99,8 @@ type checker struct {
 	unloadable map[uint64]error
 	// unrepaired counts what is damaged and was not repaired.
 	unrepaired int
+	// rewritten says that a repair has changed which writes a start replays, and so begins an epoch.
+	rewritten bool
 	// newest is the newest snapshot that can be read, nil if there is none.
 	newest *snapshots.Manifest
 	// checkpoint is the last of the backend that has the dataset, and backendErr why that cannot be loaded.

@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 
 	"hyperkv/engine/durable"
+	"hyperkv/internal/origin"
 	"hyperkv/internal/quantity"
 	"hyperkv/internal/shell"
 	"hyperkv/persist/backend"
@@ -34,7 +35,10 @@ func (c *checker) checkLeftovers() {
 		return
 	}
 	ofServer := l.Checkpoint != nil && l.Checkpoint.Groups == nil
-	switch newest := l.NewerThanSnapshots(c.dir) && c.logContinues(l); {
+	shared := origin.RequireOwnFolder(c.dir, datadir.Backend)
+	switch newest := l.NewerThanSnapshots(c.dir) && c.logContinues(l) && origin.BackendMatches(c.dir, l.Backend); {
+	case shared != nil && ofServer:
+		err = shared
 	case newest && c.repair:
 		if err = datadir.SetBackend(c.dir, l.Backend); err == nil {
 			c.say("%s was missing, and was written for the %s backend (%s)", c.folder(datadir.BackendName), l.Backend, quantity.Of(l.Checkpoint.Keys, "key"))
@@ -42,9 +46,9 @@ func (c *checker) checkLeftovers() {
 		}
 	case !newest && ofServer:
 		err = fmt.Errorf("%s has a dataset in %s (%s), %s is missing, and the snapshots or the log may be newer, so --repair leaves it as it is.\n"+
-			"  To use the snapshots and the log, move the files of the backend away. To use the backend, run: echo %s > %s",
+			"  To use the snapshots and the log, move the files of the backend away. To use the backend, run: rm -f %s && echo %s > %s",
 			c.folder(datadir.Backend), l.Backend, quantity.Of(l.Checkpoint.Keys, "key"), datadir.BackendName,
-			shell.Quote(fmt.Sprintf(`{"storage_backend":%q}`, l.Backend)), shell.QuoteAbs(c.folder(datadir.BackendName)))
+			shell.QuoteAbs(filepath.Join(c.folder(datadir.Backend), datadir.OriginName)), shell.Quote(fmt.Sprintf(`{"storage_backend":%q}`, l.Backend)), shell.QuoteAbs(c.folder(datadir.BackendName)))
 	}
 	c.unrepaired++
 	c.say("a start with a storage_backend would be refused: %v", err)

@@ -30,7 +30,9 @@ func (c *checker) readLogs(o journal.Options, refused bool) {
 			continue
 		}
 		c.say("  %s", c.describeDamage(r))
-		if !r.Repaired {
+		if r.Repaired {
+			c.rewritten = true
+		} else {
 			c.unrepaired++
 		}
 	}

@@ -89,6 +89,7 @@ func (c *checker) detachSnapshot(m *snapshots.Manifest) {
 		c.say("snapshot %d cannot be detached: %v", m.Number, err)
 		return
 	}
+	c.rewritten = true
 	c.say("%s is gone: snapshot %d was detached from it, and what was recorded behind it is lost", dir, m.Number)
 }
 

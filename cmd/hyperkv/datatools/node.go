@@ -13,6 +13,7 @@ import (
 	"hyperkv/engine/embedded"
 	"hyperkv/engine/replicated"
 	"hyperkv/internal/client"
+	"hyperkv/internal/origin"
 	"hyperkv/internal/progress"
 	"hyperkv/internal/rdb"
 	"hyperkv/internal/shell"
@@ -44,6 +45,9 @@ func checkNode(out io.Writer, dir string, o CheckOptions) error {
 		return fmt.Errorf("%w: stop it first, or check a backup of it", err)
 	}
 	defer l.Release()
+	if err := origin.RequireOwn(dir); err != nil {
+		return fmt.Errorf("a start would be refused: %w", err)
+	}
 	var families []engine.Family
 	if !o.NoReplay {
 		families = embedded.Families()

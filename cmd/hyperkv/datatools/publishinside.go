@@ -58,6 +58,9 @@ func (d *partialDir) moveAside(m *mover) error {
 		if err = m.makeDir(aside); err == nil {
 			err = m.move(v.path, aside, v.files...)
 		}
+		if _, missing := os.Lstat(filepath.Join(v.path, datadir.OriginName)); err == nil && missing == nil {
+			err = m.move(v.path, aside, datadir.OriginName)
+		}
 		if err == nil {
 			err = m.did(os.Symlink(aside, link), func() error { return os.Remove(link) })
 		}
@@ -75,6 +78,7 @@ func (d *partialDir) moveIn(m *mover) error {
 		if i := slices.IndexFunc(d.volumes, func(v *volume) bool { return v.name == name }); i >= 0 {
 			from, to = d.volumes[i].staging(), d.volumes[i].path
 			names, err = disk.Reading{}.List(from)
+			err = errors.Join(err, os.RemoveAll(filepath.Join(to, datadir.OriginName))) // of a volume that had no data
 		}
 		if err == nil {
 			err = m.move(from, to, names...)

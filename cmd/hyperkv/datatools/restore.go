@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"hyperkv/engine/durable"
+	"hyperkv/internal/origin"
 	"hyperkv/internal/progress"
 	"hyperkv/persist/backend"
 	"hyperkv/persist/datadir"
@@ -158,6 +159,9 @@ func (t *restoreTarget) beginOverExisting(out io.Writer, force bool) (err error)
 		return err
 	}
 	for _, v := range t.volumes {
+		if err := origin.RequireOwnFolder(t.dir, v.name); err != nil {
+			return err
+		}
 		if err := v.take(t.dir); err != nil {
 			return err
 		}

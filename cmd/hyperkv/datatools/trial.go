@@ -34,6 +34,7 @@ func (c *checker) tryReplay(start *expectedStart) {
 		}
 		if start.err == nil {
 			start.repeated.Skipped += trial.Rejected
+			c.rewritten = true
 			c.say("%s had lost records on which later writes depend, such as %v: that was noted in %s", o.Dir, trial.FirstRejection, journal.MetaName)
 		}
 	}

@@ -11,6 +11,7 @@ import (
 
 	"hyperkv/cmd/hyperkv/datatools"
 	"hyperkv/engine/durable"
+	"hyperkv/internal/origin"
 	"hyperkv/internal/progress"
 	"hyperkv/persist/backend"
 	"hyperkv/persist/datadir"
@@ -38,7 +39,12 @@ func Convert(ctx context.Context, out io.Writer, meter *progress.Meter, dir, to 
 	}
 	settings := datatools.StartSettings{Backend: to}
 	from, err := datadir.BackendOf(dir)
-	if from = cmp.Or(from, backend.Memory); err == nil && from != to && from != backend.Memory {
+	from = cmp.Or(from, backend.Memory)
+	drops := from != to && from != backend.Memory
+	if err == nil && drops {
+		err = cmp.Or(origin.RequireOwn(dir), origin.RequireUsedLink(dir))
+	}
+	if err == nil && drops {
 		fmt.Fprintf(out, "writing a snapshot of what %s has\n", from)
 		err = converting(dir, nil, func(d *durable.Data) error {
 			err := unload(ctx, meter, d, dir)

@@ -4,11 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
+	"os"
 	"path/filepath"
 	"time"
 
 	"hyperkv/engine"
 	"hyperkv/engine/tiering"
+	"hyperkv/persist/backend"
 	"hyperkv/persist/datadir"
 	"hyperkv/resp"
 )
@@ -203,6 +206,29 @@ func (b *Backend) Failed() error {
 		return nil
 	}
 	return b.store.Failed()
+}
+
+// essentialFiles has, for each built-in backend, a file that it always has and cannot be opened without.
+var essentialFiles = map[string]string{"lmdb": "data.mdb", "rocksdb": "CURRENT", backend.External: "external.json"}
+
+// Deleted reports whether the open backend has lost its folder, or its essential file.
+func (b *Backend) Deleted() bool {
+	if b == nil {
+		return false
+	}
+	_, err := os.Stat(filepath.Join(b.user.folder(), essentialFiles[b.user.Backend]))
+	return errors.Is(err, fs.ErrNotExist)
+}
+
+// Disown takes the dataset from a backend that was Deleted, once a durable snapshot has replaced it. The next start
+// removes the files that are left, or that the backend has created since.
+func (b *Backend) Disown() error {
+	if b.Deleted() {
+		if err := b.folder.Mark(datadir.Rebuildable{Backend: b.user.Backend}); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+	}
+	return datadir.ForgetBackend(b.user.Dir)
 }
 
 // Refusal is the reply to clients' writes while the backend has Failed, and empty otherwise.

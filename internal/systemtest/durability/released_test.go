@@ -13,6 +13,7 @@ import (
 
 	"hyperkv/internal/systemtest"
 	"hyperkv/internal/testkit"
+	"hyperkv/persist/datadir"
 )
 
 // Data directories of earlier versions open whole, on as many shards as they were written
@@ -44,6 +45,9 @@ func TestReleasedData(t *testing.T) {
 						t.Fatalf("in its %s life\n%s", life, s.Log())
 					}
 					s.Kill()
+					if len(systemtest.Files(t, dir, "journal/"+datadir.OriginName)) == 0 {
+						t.Errorf("after its %s life, the journal has no origin", life)
+					}
 				}
 			})
 		}
