@@ -23,7 +23,7 @@ import (
 // A lift is made of writes and runs like any other change, so a site of an earlier release follows it.
 //
 // Settled writes have no dates. A site that returns after it was left behind therefore gives up its expiry of a key
-// (mergeWhole) or of a member (expiredUnseen) that the others still have.
+// (mergeWhole, yieldEarlierLife) or of a member (expiredUnseen) that the others still have.
 
 // expireBeforeMerge is step 1.
 func (k *key) expireBeforeMerge(x *meeting) {
@@ -96,12 +96,34 @@ func (b *Book) mayHoldOverdue() bool {
 // What is settled has no date any more, so that value may have been written after the deadline.
 func expiredUnseen(mine, theirs *ledger.Place, x *meeting) bool {
 	isSettled := func(w ledger.Write) bool { return w.Dot == ledger.Settled }
-	return x.whole && len(mine.Writes) == 1 && isMemberExpiry(mine.Writes[0]) && !x.Theirs.Has(mine.Writes[0].Dot) && !mine.Counts() &&
+	return x.whole && len(mine.Writes) == 1 && isExpiry(mine.Writes[0]) && !x.Theirs.Has(mine.Writes[0].Dot) &&
 		(slices.ContainsFunc(theirs.Writes, isSettled) || slices.ContainsFunc(theirs.Runs, func(r ledger.Run) bool { return r.Last == ledger.Settled }))
 }
 
-// isMemberExpiry reports whether a write is the removal of a member by its own deadline.
-func isMemberExpiry(w ledger.Write) bool { return w.State == ledger.Gone && w.Deadline != 0 }
+// isExpiry reports whether a write is the removal of a member or text by a deadline.
+func isExpiry(w ledger.Write) bool { return w.State == ledger.Gone && w.Deadline != 0 }
+
+// yieldEarlierLife gives up an expiry that the sender has not seen, of a key that this site has written again since.
+// The writes of the key's new life stay.
+func (k *key) yieldEarlierLife(x *meeting) {
+	h := &k.head
+	at := slices.IndexFunc(h.Text.Writes, func(w ledger.Write) bool { return isExpiry(w) && !x.Theirs.Has(w.Dot) })
+	if at < 0 {
+		return
+	}
+	expiry := h.Text.Writes[at].Dot
+	h.Clears = slices.DeleteFunc(h.Clears, func(d ledger.Dot) bool { return d == expiry })
+	h.Text.Withdraw(k.ownDot(nil), func(w ledger.Write) bool { return w.Dot == expiry })
+	x.Mine = nil
+}
+
+// timesLaterLife reports whether this site had removed or replaced the whole key, at or after a deadline, before it
+// wrote a longer one. The longer deadline then belongs to the key's next life, and rescues nothing of the expired life:
+// that content was only still on its way.
+func (k *key) timesLaterLife(longer ledger.Dot, expiredAt int64) bool {
+	between := func(d ledger.Dot) bool { return d.Site() == k.site && d.Millis() >= expiredAt && !d.Later(longer) }
+	return slices.ContainsFunc(k.head.Clears, between) || slices.ContainsFunc(k.head.Text.Writes, func(w ledger.Write) bool { return between(w.Dot) })
+}
 
 // outlives reports whether a write of the deadline lets the key live beyond a time.
 func outlives(w ledger.Write, millis int64) bool {
@@ -204,7 +226,10 @@ func (k *key) liftSketchExpiry(text *change) {
 		latest = max(latest, d.Millis())
 	}
 	earlierExpiry := func(removal ledger.Write) bool {
-		return slices.ContainsFunc(k.head.Deadline.Writes, func(w ledger.Write) bool {
+		if isExpiry(removal) {
+			return removal.Deadline <= latest
+		}
+		return slices.ContainsFunc(k.head.Deadline.Writes, func(w ledger.Write) bool { // as earlier releases record an expiry
 			return w.State == ledger.Expired && w.Dot == removal.Dot && w.Deadline <= latest
 		})
 	}

@@ -19,6 +19,9 @@ import (
 //     that either has seen the token or lies after the token's date.
 //   - In the end no site may show a token that the only deadline of the story has seen.
 //
+// The deadline is that of the key, or that of one token's member. Sites restart while they hold overdue keys, and in
+// some stories a site is left behind.
+//
 // Agreement alone proves nothing here: expiry is a change, so a write that one site wrongly expires goes at all sites.
 type expiryOracle struct {
 	*world
@@ -30,6 +33,8 @@ type expiryOracle struct {
 	// itself, which hides a merge that would not.
 	persistent bool
 	skewed     bool // the clocks differ
+	// absences says that sites are left behind. Their expiries then yield, so no token has to go.
+	absences bool
 }
 
 // A datedDeed is a command on the key.
@@ -38,13 +43,16 @@ type datedDeed struct {
 	saw ledger.Vector
 	// millis is the date of a write, or the deadline that was set: 0 for PERSIST.
 	millis int64
+	// member is what T stood for.
+	member int
 }
 
 // A tokenKind is a way to put numbered tokens into the key, and to find them.
 type tokenKind struct {
 	// add has T for the token, and B for a number in which only the token's bit is set.
 	add, read string
-	// expire and persist are PEXPIREAT and PERSIST of the key, unless they are given.
+	// expire and persist are PEXPIREAT and PERSIST of the key, unless they are given. If they have a T, they are for
+	// one member, and the tokens share a few members.
 	expire, persist string
 }
 
@@ -53,7 +61,9 @@ var tokenKinds = []tokenKind{
 	{add: "HINCRBY k f B", read: "HGET k f"},
 	{add: "HINCRBY k f B", read: "HGET k f", expire: "HPEXPIREAT k D FIELDS 1 f", persist: "HPERSIST k FIELDS 1 f"},
 	{add: "SADD k T", read: "SMEMBERS k"},
+	{add: "SADD k T", read: "SMEMBERS k", expire: "SPEXPIREAT k D MEMBERS 1 T", persist: "SPERSIST k MEMBERS 1 T"},
 	{add: "HSET k T v", read: "HKEYS k"},
+	{add: "HSET k T v", read: "HKEYS k", expire: "HPEXPIREAT k D FIELDS 1 T", persist: "HPERSIST k FIELDS 1 T"},
 	{add: "ZADD k 1 T", read: "ZRANGE k 0 -1"},
 	{add: "RPUSH k T", read: "LRANGE k 0 -1"},
 	{add: "XADD k * f T", read: "XRANGE k - +"},
@@ -65,6 +75,11 @@ const tokensMax = 60
 
 func (k tokenKind) counts() bool   { return strings.HasSuffix(k.add, "B") }
 func (k tokenKind) sketches() bool { return strings.HasPrefix(k.add, "PFADD") }
+
+func (k tokenKind) timesMembers() bool { return strings.HasSuffix(k.expire, "T") }
+
+// sharedMembers is how many members the tokens share, if members have deadlines.
+const sharedMembers = 3
 
 func tokenName(token int) string { return fmt.Sprintf("<%d>", token) }
 
@@ -94,9 +109,13 @@ func (k tokenKind) has(reply string, token int) bool {
 	return strings.Contains(reply, tokenName(token))
 }
 
-// do runs a command, and notes it in deeds unless the reply says that it has changed nothing.
+// do runs a command, and notes it in deeds unless the reply says that it has changed nothing. D stands for millis.
 func (o *expiryOracle) do(s *site, deeds *[]datedDeed, millis int64, command string) {
-	saw := s.seen("k")
+	saw, member := s.seen("k"), len(o.writes)
+	if o.kind.timesMembers() {
+		member = o.random.IntN(sharedMembers)
+	}
+	command = strings.NewReplacer(" T", " "+tokenName(member), " B", " "+strconv.FormatInt(1<<member, 10), " D", " "+strconv.FormatInt(millis, 10)).Replace(command)
 	if reply := s.do(strings.Fields(command)...); deeds != &o.writes && reply != "1" && reply != "[1]" {
 		return
 	}
@@ -106,7 +125,7 @@ func (o *expiryOracle) do(s *site, deeds *[]datedDeed, millis int64, command str
 			last = dot
 		}
 	}
-	*deeds = append(*deeds, datedDeed{last, saw, millis})
+	*deeds = append(*deeds, datedDeed{last, saw, millis, member})
 }
 
 func (o *expiryOracle) work() {
@@ -120,15 +139,15 @@ func (o *expiryOracle) work() {
 	if o.kind.counts() {
 		timer = o.sites[0]
 	}
-	switch n, token := o.random.IntN(100), len(o.writes); {
-	case n < 40 && (token == tokensMax || !o.persistent && o.knowsDeadline(s)):
+	switch n := o.random.IntN(100); {
+	case n < 40 && (len(o.writes) == tokensMax || !o.persistent && o.knowsDeadline(s)):
 	case n < 40:
-		o.do(s, &o.writes, s.clock.NowMillis(), strings.NewReplacer(" T", " "+tokenName(token), " B", " "+strconv.FormatInt(1<<token, 10)).Replace(o.kind.add))
+		o.do(s, &o.writes, s.clock.NowMillis(), o.kind.add)
 	case n < 60 && len(o.deadlines) >= o.deadlinesMax:
 		o.pass(time.Duration(o.random.IntN(8)) * ms)
 	case n < 58:
-		deadline := timer.clock.NowMillis() + 1 + o.random.Int64N(12)
-		o.do(timer, &o.deadlines, deadline, strings.Replace(expire, " D", " "+strconv.FormatInt(deadline, 10), 1))
+		o.do(timer, &o.deadlines, timer.clock.NowMillis()+1+o.random.Int64N(12), expire)
+	case n < 62 && o.absences: // what a returning site has removed or replaced is dated at its return
 	case n < 60:
 		o.do(timer, &o.deadlines, 0, persist)
 	case n < 62:
@@ -136,6 +155,9 @@ func (o *expiryOracle) work() {
 	case n < 75:
 		o.tell("site %d lets keys expire", s.number)
 		s.expire()
+	case n < 78:
+		o.pass(time.Duration(o.random.IntN(12)) * ms)
+		s.restart(0)
 	default:
 		o.pass(time.Duration(o.random.IntN(8)) * ms)
 	}
@@ -155,15 +177,20 @@ func (o *expiryOracle) mayLack(write datedDeed, seen ledger.Vector) bool {
 	return slices.ContainsFunc(o.deletions, func(d datedDeed) bool {
 		return seen.Has(d.dot) && (d.saw.Has(write.dot) || o.kind.sketches() && !write.saw.Has(d.dot)) // DEL wins over PFADD
 	}) || slices.ContainsFunc(o.deadlines, func(d datedDeed) bool {
-		return seen.Has(d.dot) && d.millis != 0 && d.millis <= now && (d.millis > write.millis || d.saw.Has(write.dot))
+		return seen.Has(d.dot) && o.covers(d, write) && d.millis != 0 && d.millis <= now && (d.millis > write.millis || d.saw.Has(write.dot))
 	})
+}
+
+// covers reports whether a deadline is that of the key, or of the write's member.
+func (o *expiryOracle) covers(deadline, write datedDeed) bool {
+	return !o.kind.timesMembers() || deadline.member == write.member
 }
 
 // lost returns what a site wrongly lacks, "" for nothing.
 func (o *expiryOracle) lost(s *site) string {
 	shown, seen := s.ask(strings.Fields(o.kind.read)...), s.seen("k")
 	for token, write := range o.writes {
-		if seen.Has(write.dot) && !o.mayLack(write, seen) && !o.kind.has(shown, token) {
+		if seen.Has(write.dot) && !o.mayLack(write, seen) && !o.kind.has(shown, write.member) {
 			return fmt.Sprintf("site %d has lost token %d, and shows %q\n%s", s.number, token, shown, s.describe("k"))
 		}
 	}
@@ -172,7 +199,7 @@ func (o *expiryOracle) lost(s *site) string {
 
 // immortal returns a token that has outlived the story's only deadline, "" for none. All sites must have all changes.
 func (o *expiryOracle) immortal() string {
-	if len(o.deadlines) != 1 || o.deadlines[0].millis == 0 {
+	if len(o.deadlines) != 1 || o.deadlines[0].millis == 0 || o.absences {
 		return ""
 	}
 	deadline := o.deadlines[0]
@@ -182,7 +209,8 @@ func (o *expiryOracle) immortal() string {
 	}
 	shown := o.sites[0].ask(strings.Fields(o.kind.read)...)
 	for token, write := range o.writes {
-		if deadline.saw.Has(write.dot) && o.kind.has(shown, token) {
+		rewritten := slices.ContainsFunc(o.writes, func(w datedDeed) bool { return w.member == write.member && !deadline.saw.Has(w.dot) })
+		if !rewritten && o.covers(deadline, write) && o.kind.has(shown, write.member) {
 			return fmt.Sprintf("token %d has outlived its deadline", token)
 		}
 	}
@@ -198,11 +226,18 @@ func storyOfExpiry(w *world) (objection string) {
 		for _, s := range w.sites {
 			s.clock.Advance(time.Duration(w.random.IntN(10)) * ms)
 		}
+	} else {
+		o.absences = w.random.IntN(3) == 0
 	}
 	for busy, steps := 5+w.random.IntN(4), 20+w.random.IntN(60); steps > 0 && objection == ""; steps-- {
-		if w.random.IntN(8) < busy {
+		switch {
+		case o.absences && w.random.IntN(20) == 0:
+			w.leaveBehind(w.anySite(), o.work)
+			w.pass(15 * ms) // a deadline that is still to come is a write, and is dated at the return
+			w.settle(w.sites...)
+		case w.random.IntN(8) < busy:
 			o.work()
-		} else {
+		default:
 			w.weather()
 		}
 		objection = o.lost(w.anySite())
@@ -216,7 +251,12 @@ func storyOfExpiry(w *world) (objection string) {
 			}
 		}
 	}
-	if w.end(); objection == "" {
+	if o.absences {
+		w.endHealed()
+	} else {
+		w.end()
+	}
+	if objection == "" {
 		objection = o.immortal()
 	}
 	return objection

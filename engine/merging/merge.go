@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"slices"
 
+	"hyperkv/engine/hyperloglog"
 	"hyperkv/shard/ledger"
 	"hyperkv/shard/object"
 )
@@ -49,6 +50,8 @@ func (k *key) mergeWhole(in *keyMessage, x meeting) {
 		h.Reset()
 		k.drop(membersTable)
 		x.Mine = nil
+	case !lacks:
+		k.yieldEarlierLife(&x)
 	}
 	if k.merge(in, x) && x.healing && in.within(x.Mine) {
 		k.log.Error("a key has been given what another site has", "database", k.database, "key", shortName(k.name))
@@ -148,12 +151,15 @@ func (k *key) mergeDeadline(in *keyMessage, x *meeting) (rescues bool) {
 	conflicts := k.counts.Conflicts // which the text has too
 	k.join(nil, mine, theirs, ledger.Longest, x)
 	k.counts.Conflicts = conflicts
-	expires, extended := false, false
+	var expiredAt int64
 	for _, w := range mine.Writes {
-		expires = expires || w.State == ledger.Expired && !x.Mine.Has(w.Dot)
-		extended = extended || w.Dot.Site() == k.site && outlives(w, k.runner.Clock)
+		if w.State == ledger.Expired && !x.Mine.Has(w.Dot) {
+			expiredAt = max(expiredAt, w.Deadline)
+		}
 	}
-	return expires && extended
+	return expiredAt != 0 && slices.ContainsFunc(mine.Writes, func(w ledger.Write) bool {
+		return w.Dot.Site() == k.site && outlives(w, k.runner.Clock) && !k.timesLaterLife(w.Dot, expiredAt)
+	})
 }
 
 func (k *key) mergeText(text *change, in *keyMessage, x *meeting) {
@@ -169,6 +175,23 @@ func (k *key) mergeText(text *change, in *keyMessage, x *meeting) {
 		k.join(nil, &h.Text, &in.head.Text, ruleOfStrings, x)
 		text.is = h.Text.Show(ruleOfStrings)
 		k.rescue(text, &h.Text, &in.head.Text, x)
+	}
+	if x.whole {
+		k.uniteSettledSketch(text, &in.head.Text)
+	}
+}
+
+// uniteSettledSketch adds to a HyperLogLog that a returning site has written what the other sites have settled
+// meanwhile. The returning site's write would replace that, as any write replaces a settled value.
+func (k *key) uniteSettledSketch(text *change, theirs *ledger.Place) {
+	isSettled := func(w ledger.Write) bool { return w.Dot == ledger.Settled }
+	at := slices.IndexFunc(theirs.Writes, isSettled)
+	if at < 0 || !hyperloglog.IsSketch(text.is.Bytes) || slices.ContainsFunc(k.head.Text.Writes, isSettled) {
+		return
+	}
+	if united, ok := hyperloglog.Unite(text.is.Bytes, theirs.Writes[at].Value); ok {
+		k.head.Text.Set(ledger.Write{Dot: k.ownDot(nil), Value: united})
+		text.is.Bytes = united
 	}
 }
 
@@ -187,7 +210,11 @@ func (k *key) mergeMember(c *change, theirs *ledger.Place, x *meeting) {
 	if expiredUnseen(&c.place, theirs, x) {
 		anew := *x
 		anew.Mine, x = nil, &anew
-		c.place.Reset()
+		if c.place.Counts() { // the member's next life
+			c.place.Withdraw(k.ownDot(c.name), isExpiry)
+		} else {
+			c.place.Reset()
+		}
 	}
 	k.join(c.name, &c.place, theirs, kindOf(c.name).Rule, x)
 	c.is, c.touched = valueOf(c.name, &c.place), true

@@ -54,8 +54,12 @@ func (k *key) record(n *note) {
 
 // recordValue is for a key that has another value, or none.
 func (k *key) recordValue(n *note, e keyspace.Entry) {
+	var expiredAt int64
+	if n.deed == shard.Expires {
+		expiredAt = n.deadline
+	}
 	if n.was > object.String {
-		k.clear()
+		k.clear(expiredAt)
 	}
 	switch t := typeOf(e); {
 	case t == object.String && n.counts:
@@ -65,8 +69,8 @@ func (k *key) recordValue(n *note, e keyspace.Entry) {
 	case t == object.String:
 		k.set(&k.loadHead().Text, ledger.Write{Dot: k.dot(), State: ledger.Shown})
 		return
-	case n.was == object.String:
-		k.set(&k.loadHead().Text, ledger.Write{Dot: k.dot(), State: ledger.Gone})
+	case n.was == object.String || expiredAt != 0: // whatever the type: this tombstone outlasts the deadlines of the key's next life
+		k.set(&k.loadHead().Text, ledger.Write{Dot: k.dot(), State: ledger.Gone, Deadline: expiredAt})
 	}
 	if e.Exists() {
 		k.writeMembers(n.counts)
@@ -115,7 +119,8 @@ func (k *key) add(p *ledger.Place, was, is ledger.Value, rule ledger.Rule) {
 }
 
 // clear records that all members have gone. Only those with additions keep a note, of how much was seen.
-func (k *key) clear() {
+// expiredAt is the key's deadline if that has removed them.
+func (k *key) clear(expiredAt int64) {
 	k.loadHead().Clears.Add(k.dot())
 	k.drop(positionsTable)
 	var counted [][]byte
@@ -132,7 +137,7 @@ func (k *key) clear() {
 	k.drop(membersTable)
 	for pair := range slices.Chunk(counted, 2) {
 		_ = k.place.Load(pair[1]) // as above
-		k.set(&k.place, ledger.Write{Dot: k.dot(), State: ledger.Gone})
+		k.set(&k.place, ledger.Write{Dot: k.dot(), State: ledger.Gone, Deadline: expiredAt})
 		k.storeMember(pair[0], &k.place)
 		k.announce(pair[0], k.dot(), nil, true)
 	}

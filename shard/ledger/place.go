@@ -32,8 +32,8 @@ const (
 	Holds State = iota
 	// Shown is the same, but they are not noted: the data has them.
 	Shown
-	// Gone is a removal. It stays so that there is something to tell other sites. That of a member which has expired
-	// keeps the member's deadline.
+	// Gone is a removal. It stays so that there is something to tell other sites. A removal by expiry keeps the
+	// deadline of the member or key.
 	Gone
 	// Expired is the deadline of a key that has gone for it.
 	Expired
