@@ -2,8 +2,10 @@ package object
 
 import (
 	"slices"
+	"unsafe"
 
 	"hyperkv/internal/longcopy"
+	"hyperkv/internal/prefetch"
 )
 
 // A Batch collects members of a hash or a set that has become large, and puts them into it
@@ -36,6 +38,8 @@ const (
 	partBits   = 6
 	// splitBytes is as much as the parts have room for at least.
 	splitBytes = batchChunk << partBits
+	// itemsAhead is how far End prefetches.
+	itemsAhead = 16
 )
 
 // Begin makes it a batch for the collection at home if that is large enough for one.
@@ -94,10 +98,17 @@ func (p *batchPart) room(size int) []byte {
 	at := len(chunk)
 	p.chunks[last] = chunk[:at+size]
 	p.count++
+	prefetch.Next(chunk[at+size : cap(chunk)])
 	return p.chunks[last][at:]
 }
 
 func (p *batchPart) item(i batchItem) []byte { return p.chunks[i.chunk][i.at:] }
+
+// prefetch asks for the beginning of an item. A part is larger than the processor's nearer caches.
+func (p *batchPart) prefetch(i batchItem) {
+	item := p.item(i)
+	prefetch.Lines(unsafe.Pointer(&item[0]), min(len(item), 128))
+}
 
 func (p *batchPart) member(i batchItem) Element {
 	item := p.item(i)
@@ -154,7 +165,10 @@ func (b *Batch) End() (twice bool) {
 		part := &b.parts[i]
 		var items []batchItem
 		items, twice = part.sorted(d, scratch)
-		for _, it := range items {
+		for at, it := range items {
+			if at+itemsAhead < len(items) {
+				part.prefetch(items[at+itemsAhead])
+			}
 			p := part.item(it)
 			p = p[:d.itemLen(p)]
 			longcopy.Copy(leaves.room(len(p)), p)
