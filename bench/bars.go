@@ -91,6 +91,7 @@ func judge(r *Comparison) []Bar {
 	bars = append(bars, judgeMemory(r.Memory, subject)...)
 	bars = append(bars, judgeDurability(r.Durability, subject)...)
 	bars = append(bars, judgeFill(r.Fill, subject)...)
+	bars = append(bars, judgeFullSync(r.FullSync, subject)...)
 	bars = append(bars, judgeCache(r, subject)...)
 	bars = append(bars, r.Cluster.judge()...)
 	bars = append(bars, judgeStartup(r.Startup, subject))

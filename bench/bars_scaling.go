@@ -69,7 +69,7 @@ func scalingCurves(s *Scaling) (curves [][]ScalingRow) {
 func onlyScaling(c *Comparison) bool {
 	rows := len(c.Speed) + len(c.Workloads) + len(c.Tool) + len(c.Shards) + len(c.Collections) + len(c.Deletion) + len(c.Messages) +
 		len(c.Redis8) + len(c.Scripts) + len(c.TLS) + len(c.Connections) + len(c.Idle) + len(c.Memory) + len(c.Startup) + len(c.Fill) + len(c.CacheHits) +
-		len(c.Cluster.Idle) + len(c.Cluster.Killed) + len(c.Cluster.Planned)
+		len(c.FullSync) + len(c.Cluster.Idle) + len(c.Cluster.Killed) + len(c.Cluster.Planned)
 	if d := c.Durability; d != nil {
 		rows += len(d.Log) + len(d.Snapshots) + len(d.Recovery)
 	}

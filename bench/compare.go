@@ -33,6 +33,7 @@ const (
 	SectionAOF         Section = "aof"
 	SectionStartup     Section = "startup"
 	SectionFill        Section = "fill"
+	SectionFullSync    Section = "full-sync"
 
 	SectionCacheHits    Section = "cache-hits"
 	SectionCacheWrites  Section = "cache-writes"
@@ -56,7 +57,7 @@ const (
 
 // Sections lists all of them in the order they run.
 var Sections = []Section{SectionSpeed, SectionWorkloads, SectionTool, SectionShards, SectionCollections, SectionDeletion,
-	SectionMessages, SectionScripts, SectionTLS, SectionIdle, SectionMemory, SectionDurability, SectionAOF, SectionStartup, SectionFill,
+	SectionMessages, SectionScripts, SectionTLS, SectionIdle, SectionMemory, SectionDurability, SectionAOF, SectionStartup, SectionFill, SectionFullSync,
 	SectionCacheHits, SectionCacheWrites, SectionCacheLatency, SectionCacheMemory,
 	SectionClusterSet, SectionClusterGet, SectionClusterSync, SectionClusterIdle, SectionClusterKill, SectionClusterRestart,
 	SectionTargets, SectionScaling, SectionRedis8}
@@ -206,6 +207,7 @@ type Comparison struct {
 	Durability  *Durability      `json:"durability,omitempty"`
 	Startup     []StartupFigure  `json:"startup,omitempty"`
 	Fill        []FillFigure     `json:"fill,omitempty"`
+	FullSync    []FullSyncFigure `json:"full_sync,omitempty"`
 
 	CacheHits    []HitRow          `json:"cache_hits,omitempty"`
 	CacheWrites  []SpeedCase       `json:"cache_writes,omitempty"`
@@ -353,6 +355,8 @@ func Compare(ctx context.Context, plan Plan) (*Comparison, error) {
 			err = compareStartup(ctx, plan, r)
 		case SectionFill:
 			err = compareFill(ctx, plan, r)
+		case SectionFullSync:
+			err = compareFullSync(ctx, plan, r)
 		case SectionCacheHits:
 			err = compareHits(ctx, plan, r)
 		case SectionCacheWrites:

@@ -53,6 +53,7 @@ func Merge(earlier, later *Comparison) (*Comparison, error) {
 	}
 	note(SectionStartup, replaceRows(&c.Startup, later.Startup, func(f StartupFigure) string { return f.Server }))
 	note(SectionFill, replaceRows(&c.Fill, later.Fill, func(f FillFigure) string { return f.Server }))
+	note(SectionFullSync, replaceRows(&c.FullSync, later.FullSync, func(f FullSyncFigure) string { return f.Server }))
 	note(SectionCacheHits, replaceRows(&c.CacheHits, later.CacheHits, hitRowName))
 	note(SectionCacheWrites, replaceRows(&c.CacheWrites, later.CacheWrites, caseName))
 	note(SectionCacheLatency, replaceRows(&c.CacheLatency, later.CacheLatency, func(f EvictionLatency) string { return f.Server }))

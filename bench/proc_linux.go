@@ -26,6 +26,11 @@ func processAnonymous(pid int) (int64, error) {
 	return memoryField(fmt.Sprintf("/proc/%d/status", pid), "RssAnon:")
 }
 
+// processPeak returns the most resident bytes that a process has had.
+func processPeak(pid int) (int64, error) {
+	return memoryField(fmt.Sprintf("/proc/%d/status", pid), "VmHWM:")
+}
+
 // memoryField reads one of the lines in kilobytes that /proc has.
 func memoryField(path, name string) (int64, error) {
 	text, err := os.ReadFile(path)

@@ -16,6 +16,7 @@ var (
 )
 
 func processAnonymous(int) (int64, error) { return 0, errNoProc }
+func processPeak(int) (int64, error)      { return 0, errNoProc }
 func processResident(int) (int64, error)  { return 0, errNoProc }
 
 func familyResident(int) (int64, error) { return 0, errNoProc }

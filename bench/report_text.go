@@ -195,6 +195,9 @@ func comparisonTables(c *Comparison) []table {
 	if len(c.Fill) > 0 {
 		tables = append(tables, fillTable(c.Fill))
 	}
+	if len(c.FullSync) > 0 {
+		tables = append(tables, fullSyncTable(c.FullSync))
+	}
 	tables = append(tables, cacheTables(c)...)
 	tables = append(tables, clusterTables(c.Cluster)...)
 	tables = append(tables, scalingTables(c.Scaling)...)
