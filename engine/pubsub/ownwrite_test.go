@@ -9,6 +9,7 @@ import (
 	"hyperkv/engine/connection"
 	"hyperkv/engine/keys"
 	"hyperkv/engine/lists"
+	"hyperkv/engine/scripting"
 	"hyperkv/engine/server"
 	text "hyperkv/engine/strings"
 	"hyperkv/internal/familykit"
@@ -35,7 +36,8 @@ func (*piecesClient) Close()                    {}
 // trackingClient returns a client that has read the key k.
 func trackingClient(t *testing.T, settings map[string]string, options string) *piecesClient {
 	c := &piecesClient{t: t}
-	c.engine = familykit.NewEngine(t, settings, text.Family, keys.Family, lists.Family, server.Family, connection.Family, engine.Transactions)
+	c.engine = familykit.NewEngine(t, settings, text.Family, keys.Family, lists.Family, server.Family, connection.Family,
+		scripting.Family, engine.Transactions)
 	c.loop = c.engine.NewLoop(0, func() { c.woken.Store(true) })
 	var err error
 	if c.session, err = c.loop.Open(c, engine.ConnInfo{RemoteAddr: "127.0.0.1:1"}); err != nil {
@@ -91,6 +93,9 @@ func TestOwnInvalidationLeavesWithTheReply(t *testing.T) {
 			f("RENAME k other", "+OK\r\n")
 			f("MULTI;APPEND k er;EXEC", "*1\r\n:5\r\n")
 			f("FLUSHALL", "+OK\r\n")
+			f(`EVAL "return redis.call('append', KEYS[1], 'er')" 1 k`, ":5\r\n")
+			f(`EVAL "return redis.call('append', 'k', 'er')" 1 undeclared`, ":5\r\n")
+			f(`EVAL "local n = redis.call('append', KEYS[1], 'er') for i = 1, 1e6 do end return n" 1 k`, ":5\r\n") // which leaves the loop
 			f("APPEND k er;BLPOP nothing 0", ":5\r\n")
 		}
 	}

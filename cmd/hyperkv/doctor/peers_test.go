@@ -181,6 +181,13 @@ func TestCluster(t *testing.T) {
 	r = examine(t, o)
 	expect(t, r, "peers", Problem, "CLUSTERDOWN")
 	expect(t, r, "peers", Problem, "hyperkv cluster recover --lost b,c")
+	c.Await(t, "the status to name the cause", func(s *topology.Status) bool {
+		b, _ := s.Topology.Find("b")
+		return strings.Contains(s.Reports[b.ID].Trouble, "connection refused")
+	})
+	if text := shown(examine(t, o)); !strings.Contains(text, "connection refused") {
+		t.Error(text)
+	}
 	if text := shown(r); !strings.Contains(text, "cannot reach node b") || !strings.Contains(text, "cannot reach node c") {
 		t.Error(text)
 	}

@@ -11,12 +11,14 @@ import (
 	"strings"
 	"testing"
 
+	"hyperkv/cmd/hyperkv/archiving"
 	"hyperkv/cmd/hyperkv/datatools"
 	"hyperkv/cmd/hyperkv/importexport"
 	"hyperkv/cmd/hyperkv/remote"
 	"hyperkv/internal/testkit"
 	"hyperkv/internal/topology"
 	"hyperkv/migrate"
+	"hyperkv/persist/archive"
 	"hyperkv/persist/backend"
 	"hyperkv/persist/backend/backendtest"
 )
@@ -122,6 +124,16 @@ var journeys = map[string]journey{
 		return func() {
 			succeed(t, datatools.Backup(t.Context(), io.Discard, nil, dir, backup, remote.Login{}, nil))
 			to.imports(importexport.ImportOptions{Paths: []string{backup}})
+		}
+	},
+	"archive": func(t *testing.T, fill func(*node) *node) func() {
+		dir, restored := t.TempDir(), filepath.Join(t.TempDir(), "restored")
+		place := &archiving.Place{Store: archive.Folder(t.TempDir()), Out: io.Discard}
+		fill(start(t, "data_dir="+dir)).stop()
+		return func() {
+			succeed(t, place.Backup(t.Context(), archiving.Options{Source: datatools.Source{Dir: dir}}))
+			succeed(t, place.Restore(t.Context(), archiving.Choice{}, restored, false))
+			start(t, "data_dir="+restored).expectKey()
 		}
 	},
 	"DUMP and RESTORE": func(t *testing.T, fill func(*node) *node) func() {

@@ -1,0 +1,36 @@
+package sites
+
+import (
+	"fmt"
+	"net"
+	"strings"
+	"testing"
+
+	"hyperkv/internal/systemtest"
+	"hyperkv/internal/testkit"
+)
+
+// Site 2 is a cluster of one node, since only a node's clock can be set.
+func TestClockThatIsAheadIsNamedWithItsConsequence(t *testing.T) {
+	server := newSites(t, 1)[0]
+	c := cluster{testkit.NewCluster(t, 1, "--replication-factor", "1"), t, server}
+	server.peers = fmt.Sprintf("2=%s:%s", c.Host(0), clusterSitePort)
+	server.start()
+	c.Start(t, 0, c.asSite()...)
+	c.Settle(t)
+	ahead := c.client(0)
+	ahead.do("SET first 1")
+	server.await("1", "GET", "first")
+	if strings.Contains(server.server.Log(), "clock") {
+		t.Fatalf("clocks that agree are named:\n%s", server.server.Log())
+	}
+
+	ahead.do("DEBUG CLOCK-OFFSET 120000")
+	server.do("SET session 1 EX 60")
+	server.await("-2", "TTL", "session")
+	testkit.Eventually(t, "the log to name the clock", func() bool { return strings.Contains(server.server.Log(), "clock") })
+	systemtest.Contains(t, server.server.Log(), "expires keys early and deletes them at all sites", "site=2")
+	host, port, _ := net.SplitHostPort(server.server.Addr)
+	report, _ := systemtest.Run(t, "doctor", "--host", host, "--port", port)
+	systemtest.Contains(t, strings.Join(strings.Fields(report), " "), "whose clock is ahead", "expires keys early and deletes them at all sites")
+}
