@@ -71,7 +71,7 @@ func (a apiServer) testUpgrades(t *testing.T) {
 	state := func() string {
 		return a.must("", "get", "statefulset/hyperkv-old", "secret/hyperkv-old-secret", "-o", "jsonpath={.items[0].spec} {.items[1].data}")
 	}
-	helm("install", "old", released, "--set", "replicas=5,config.max_memory=50%")
+	helm("install", "old", released, "--set", "replicas=5,config.max_memory=50%,image.tag=pinned") // the default tag is the version
 	before := state()
 	systemtest.Contains(t, before, `"replicas":5`, "auth-password")
 	upgradeChangesNothing := func(flag string) {
