@@ -8,9 +8,11 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"hyperkv/internal/watchdog"
 )
 
-// A replica falls silent while a write takes longer than writeSlow, and stops at writeHung.
+// A replica falls silent while a write takes longer than writeSlow, and stops when the process has run for writeHung.
 const (
 	writeSlow = 2 * time.Second
 	writeHung = 10 * time.Second
@@ -60,7 +62,7 @@ func (s *storage) write(change func() error) error {
 	s.writingSince.Store(&began)
 	defer r.stalls.wrote(began, r.timeout)
 	defer s.writingSince.Store(nil)
-	defer time.AfterFunc(writeHung, func() { r.stop(errHungDisk) }).Stop()
+	defer watchdog.Start(writeHung, func() { r.stop(errHungDisk) }).Stop()
 	return r.stopFor(change())
 }
 

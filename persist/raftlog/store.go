@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"hyperkv/internal/watchdog"
 	"hyperkv/persist/disk"
 	"hyperkv/persist/wal"
 )
@@ -29,7 +30,7 @@ type Options struct {
 
 const (
 	syncEvery = time.Second
-	// syncPatience is for how long changes are taken while a sync does not end.
+	// syncPatience is for how long of the process's running time changes are taken while a sync does not end.
 	syncPatience = 10 * time.Second
 )
 
@@ -51,7 +52,7 @@ type Store struct {
 	logs      map[uint16]*Log
 	liveBytes int64         // of the records of all entries
 	syncOver  chan struct{} // closed at the end of the sync under way; nil if there is none
-	syncBegan time.Time
+	hungSync  chan struct{} // the syncOver of the last sync that has outlasted syncPatience
 	err       error
 }
 
@@ -149,7 +150,7 @@ func (s *Store) path(name string) string { return filepath.Join(s.o.Dir, name) }
 // change runs f under the lock, and hands what it has recorded to the kernel.
 func (s *Store) change(f func()) error {
 	s.mu.Lock()
-	if s.err == nil && s.syncOver != nil && time.Since(s.syncBegan) > syncPatience {
+	if s.err == nil && s.syncOver != nil && s.syncOver == s.hungSync {
 		s.err = fmt.Errorf("a sync of the Raft log has not ended in %v", syncPatience)
 	}
 	if err := s.err; err != nil {
@@ -186,10 +187,17 @@ func (s *Store) sync() error {
 			s.mu.Lock()
 			continue
 		}
-		s.syncOver, s.syncBegan = make(chan struct{}), time.Now()
+		over := make(chan struct{})
+		s.syncOver = over
 		s.mu.Unlock()
+		patience := watchdog.Start(syncPatience, func() {
+			s.mu.Lock()
+			defer s.mu.Unlock()
+			s.hungSync = over
+		})
 		runtime.Gosched() // on one processor no other group would get to join: BenchmarkWrites of cluster/group
 		_ = s.fail(s.wal.Sync())
+		patience.Stop()
 		s.mu.Lock()
 		close(s.syncOver)
 		s.syncOver = nil

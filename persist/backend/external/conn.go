@@ -12,6 +12,7 @@ import (
 	"syscall"
 	"time"
 
+	"hyperkv/internal/watchdog"
 	"hyperkv/persist/backend"
 )
 
@@ -116,7 +117,7 @@ func (c *conn) allowFor(bytes int) {
 // watch ends the connection unless stop is called within the timeout, which allowFor can extend once.
 func (c *conn) watch(what string) (stop func()) {
 	stopped := make(chan struct{})
-	timer := time.AfterFunc(c.timeout, func() {
+	timer := watchdog.Start(c.timeout, func() {
 		select {
 		case <-stopped:
 		case <-time.After(time.Until(*c.busyUntil.Load())):
