@@ -7,6 +7,8 @@ type Certificates struct {
 	Server Certificate // shown to clients
 	Client Certificate // shown to other servers
 	CA     Certificate // the first of those that sign the others'
+	// RenewalRefused says why the files that are on disk now are not in force. It is empty if they are.
+	RenewalRefused string
 }
 
 // A Certificate is known by its number. The zero value is none.

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"strings"
 	"time"
 
 	"hyperkv/engine"
@@ -19,5 +20,8 @@ func (r *report) certificates() {
 		}
 		r.text("tls_"+known.name+"_cert_serial", serial)
 		r.int("tls_"+known.name+"_cert_expires_in_seconds", left)
+	}
+	if c.RenewalRefused != "" {
+		r.text("tls_renewal_refused", strings.Join(strings.Fields(c.RenewalRefused), " "))
 	}
 }

@@ -58,6 +58,8 @@ type Loaded struct {
 	// Certificates of the server, of the server as a client, and the first of those that sign
 	// the others'; nil if there is none.
 	Own, Outgoing, CA *x509.Certificate
+
+	authorities *x509.CertPool // nil for none
 }
 
 // Load reads the files and tries whether they fit together.
@@ -79,7 +81,7 @@ func (s *Settings) Load() (*Loaded, error) {
 	if err != nil {
 		return nil, err
 	}
-	l := &Loaded{Client: trust(authorities, ""), Own: own.Leaf, Outgoing: outgoing.Leaf, CA: first}
+	l := &Loaded{Client: trust(authorities, ""), Own: own.Leaf, Outgoing: outgoing.Leaf, CA: first, authorities: authorities}
 	if outgoing.Leaf != nil {
 		l.Client.Certificates = []tls.Certificate{outgoing}
 	}

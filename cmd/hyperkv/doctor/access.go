@@ -2,6 +2,7 @@ package doctor
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"hyperkv/cmd/hyperkv/process"
@@ -43,6 +44,10 @@ func checkAccess(ctx context.Context, e *exam, f *findings) {
 			if s.info.is(p.infoField) {
 				f.add(Warning, "On %s, %s.", of, p.Warning()).advise("%s", sentence(p.Remedy()))
 			}
+		}
+		if why := s.info["tls_renewal_refused"]; why != "" {
+			f.add(Problem, "The renewed certificate of %s is not in force, and would be at the next start.", of).because(errors.New(why)).
+				advise("Replace the files: the server reloads them automatically. A certificate that is only for servers needs a second one, in tls_client_cert_file.")
 		}
 		for _, c := range []struct{ kind, setting string }{{"server", "tls_cert"}, {"client", "tls_client_cert_file"}, {"ca", "tls_ca"}} {
 			serial := s.info["tls_"+c.kind+"_cert_serial"]

@@ -4,6 +4,7 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/hex"
+	"errors"
 	"fmt"
 	"log/slog"
 	"strings"
@@ -18,13 +19,15 @@ import (
 
 // certificates are what the server speaks TLS with, to clients and to other servers. They are read
 // at the start, by CONFIG SET, and when the files have changed; what cannot be used leaves those in
-// force that are. Safe for concurrent use.
+// force that are. So does what cannot do their job. Safe for concurrent use.
 type certificates struct {
-	log    *slog.Logger
-	loaded atomic.Pointer[tlsconfig.Loaded] // nil while nothing speaks TLS
+	log     *slog.Logger
+	loaded  atomic.Pointer[tlsconfig.Loaded] // nil while nothing speaks TLS
+	refusal atomic.Pointer[string]           // why the files are not in force; nil if they are
 
 	mu       sync.Mutex // guards what follows
 	settings tlsconfig.Settings
+	duties   tlsconfig.Duties
 	files    string        // how they were when they were read
 	changed  string        // how they were at the last look, if that is not the same
 	stop     chan struct{} // of the watch; nil while there is none
@@ -43,7 +46,9 @@ func readCertificates(cfg *config.Config, p *config.Params, log *slog.Logger) (*
 	_, secure := cfg.Ports()
 	serve := len(secure) > 0 || cfg.EnableMetrics && cfg.MetricsPort > 0 && cfg.MetricsTLS || p.Bool("site_tls")
 	change := func(value func(name string) string) error {
-		return c.change(tlsconfig.Named(value, serve), serve || value("tls-replication") == "yes" || value("tls-cluster") == "yes")
+		peers := cfg.EnableClustering && value("tls-cluster") == "yes" || p.Bool("site_tls")
+		duties := tlsconfig.Duties{Calls: peers || value("tls-replication") == "yes", Peers: peers}
+		return c.change(tlsconfig.Named(value, serve), duties, serve || duties.Calls || value("tls-cluster") == "yes")
 	}
 	if err := change(p.String); err != nil {
 		return nil, fmt.Errorf("TLS: %w", err)
@@ -58,20 +63,29 @@ func readCertificates(cfg *config.Config, p *config.Params, log *slog.Logger) (*
 }
 
 // change takes new settings if they can be used.
-func (c *certificates) change(s tlsconfig.Settings, speak bool) error {
+func (c *certificates) change(s tlsconfig.Settings, duties tlsconfig.Duties, speak bool) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if !speak {
 		c.loaded.Store(nil)
+		c.refusal.Store(nil)
 		c.end()
 		return nil
 	}
 	files := s.Fingerprint() // before: what changes while they are read is read again
 	loaded, err := s.Load()
+	if old := c.loaded.Load(); err == nil && old != nil && duties.Peers { // on a single server the operator knows best
+		err = loaded.Replaces(old, duties, time.Now())
+	}
 	if err != nil {
 		return err
 	}
-	c.settings, c.files, c.changed = s, files, ""
+	if duties.Peers {
+		if err := loaded.CheckPeers(time.Now()); err != nil {
+			c.log.Warn("other nodes or sites may refuse this server's TLS certificate", "err", err)
+		}
+	}
+	c.settings, c.duties, c.files, c.changed = s, duties, files, ""
 	c.take(loaded)
 	if c.stop == nil {
 		c.stop = make(chan struct{})
@@ -83,6 +97,7 @@ func (c *certificates) change(s tlsconfig.Settings, speak bool) error {
 // take puts certificates into force, for connections that begin from now on.
 func (c *certificates) take(loaded *tlsconfig.Loaded) {
 	c.loaded.Store(loaded)
+	c.refusal.Store(nil)
 	if own := loaded.Own; own != nil && time.Until(own.NotAfter) < 0 {
 		c.log.Warn("the certificate has expired: clients will not take it", "certificate", own.Subject.String(), "expired", own.NotAfter)
 	}
@@ -115,10 +130,18 @@ func (c *certificates) look(stop <-chan struct{}) {
 		c.changed = files
 		return
 	}
-	c.files = files
 	loaded, err := c.settings.Load()
+	if err == nil {
+		err = loaded.Replaces(c.loaded.Load(), c.duties, time.Now())
+	}
+	early := errors.Is(err, tlsconfig.ErrNotYetValid) // such files are read again at each look
+	if !early {
+		c.files = files
+	}
 	if err != nil {
-		c.log.Error("the new TLS files cannot be used: the old certificates stay in force", "err", err)
+		if last := c.refusal.Swap(new(err.Error())); !early || last == nil || *last != err.Error() {
+			c.log.Error("the new TLS files cannot be used: the old certificates stay in force", "err", err)
+		}
 		return
 	}
 	c.take(loaded)
@@ -155,7 +178,11 @@ func (c *certificates) shown() engine.Certificates {
 		}
 		return engine.Certificate{Serial: strings.ToUpper(hex.EncodeToString(c.SerialNumber.Bytes())), Expires: c.NotAfter}
 	}
-	return engine.Certificates{Server: describe(l.Own), Client: describe(l.Outgoing), CA: describe(l.CA)}
+	shown := engine.Certificates{Server: describe(l.Own), Client: describe(l.Outgoing), CA: describe(l.CA)}
+	if why := c.refusal.Load(); why != nil {
+		shown.RenewalRefused = *why
+	}
+	return shown
 }
 
 // server is how TLS is spoken with clients.

@@ -301,3 +301,26 @@ func TestMetricsOverTLS(t *testing.T) {
 		t.Errorf("%q, %v", text, err)
 	}
 }
+
+func TestRenewalThatCannotDoTheJobIsNotTaken(t *testing.T) {
+	s := openTLS(t, map[string]string{"tls-replication": "yes"})
+	c := s.dial(t)
+	renew := func(with testkit.Identity) {
+		for from, to := range map[string]string{with.CertFile: s.server.CertFile, with.KeyFile: s.server.KeyFile} {
+			if err := os.Rename(from, to); err != nil {
+				t.Fatal(err)
+			}
+		}
+	}
+	renew(s.authority.Sign("renewed", func(c *x509.Certificate) { c.ExtKeyUsage = []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth} }))
+	testkit.AwaitReply(t, c, "lacks clientAuth", "INFO", "tls")
+	if got := s.serial(t); got != serialOf(s.server) {
+		t.Errorf("the server shows certificate %s", got)
+	}
+	early := s.authority.Sign("early", func(c *x509.Certificate) { c.NotBefore = time.Now().Add(6 * time.Second) })
+	renew(early)
+	testkit.Eventually(t, "the certificate to be taken once it is valid", func() bool { return s.serial(t) == serialOf(early) })
+	if info := ask(t, c, "INFO", "tls"); strings.Contains(info, "tls_renewal_refused") {
+		t.Error(info)
+	}
+}
