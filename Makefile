@@ -48,6 +48,7 @@ run: build
 
 # Three nodes on ports 7001 to 7003, in the background. `make cluster-kill NODE=b` kills one, and
 # `make cluster` brings it back. `make cluster SENTINEL=yes` also serves clients of Sentinel, on 26379 to 26381.
+# `make cluster CROSS_SLOT=yes` lets one command use keys of several slots, as a single Redis does.
 cluster: build
 	@deploy/local-cluster start $(NODE)
 

@@ -175,7 +175,7 @@ func (a *Accounts) accounts() (all []*users.Account) {
 func (a *Accounts) Lines() map[string]string {
 	lines := map[string]string{}
 	for _, u := range a.All() {
-		lines[u.Name()] = strings.TrimPrefix(u.String(), "user "+u.Name()+" ")
+		lines[u.Name()] = lineOf(u)
 	}
 	return lines
 }
@@ -188,6 +188,18 @@ func (a *Accounts) Define(name, line string) error {
 	}
 	return a.change(name, nil, func(*users.User) (*users.User, error) { return a.Rules().Change(a.Rules().New(name), rules) })
 }
+
+// LineWithPassword returns a line of the default user as requirepass changes it.
+func (a *Accounts) LineWithPassword(line, password string) string {
+	rules, _, _ := users.Join(strings.Split(line, " "))
+	u, err := a.Rules().Change(a.Rules().New(users.DefaultName), rules)
+	if err != nil {
+		return line // for Define to refuse
+	}
+	return lineOf(a.Rules().SetPassword(u, password))
+}
+
+func lineOf(u *users.User) string { return strings.TrimPrefix(u.String(), "user "+u.Name()+" ") }
 
 // silence ends the connections of clients of a user, or of all users if none is given, that listen
 // to what their users may not hear any more.
@@ -251,7 +263,9 @@ func (a *Accounts) Remove(names []string, by *Session) int {
 func (a *Accounts) disconnect(deleted []*users.Account, by *Session) {
 	for _, account := range deleted {
 		for _, s := range a.engine.clients.of(account) {
-			s.Kill(by)
+			if s == by || !s.cluster.killAfterSharedChange() {
+				s.Kill(by)
+			}
 		}
 	}
 }

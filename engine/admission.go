@@ -89,11 +89,7 @@ func (cs *clusterSession) admitCommand(c *Command, args [][]byte) outcome {
 		s.loop.crossing.within = e.Shards.Shards[:1] // a script without keys must not take them all
 	}
 	if result == commandProceeds && shares {
-		seen := e.cluster.changes.Load()
-		if cs.sharing, err = e.cluster.Sharing(); cs.sharing == nil && err == nil {
-			return cs.retryLater(seen)
-		}
-		result = cs.reject(c, err)
+		result = cs.admitShared(c, args)
 	}
 	if result == commandProceeds && (c.changesScripts() || c.aborts && s.multi != nil && s.multi.changesScripts) {
 		cs.scripts = e.SharedScripts()
@@ -260,7 +256,7 @@ func (cs *clusterSession) reject(c *Command, err error) outcome {
 	if err == nil {
 		return commandProceeds
 	}
-	if cs.dismissInsteadOf(c, err) {
+	if cs.dismissInsteadOf(c, cs.countCrossSlot(err)) {
 		return commandDone
 	}
 	s := cs.session

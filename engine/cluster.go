@@ -26,8 +26,8 @@ type Cluster interface {
 	Proxy(ctx context.Context, job *Job) error
 	// Token is what other nodes show when they send such commands here.
 	Token() string
-	// Sharing vouches that the cluster has the node's settings, users and libraries. It is nil, and fails, as Leader
-	// does for the meta group.
+	// Sharing is nil, and fails, as Leader does for the meta group. Unless the Cluster runs SharedChanges itself, the result
+	// vouches that the cluster has the node's settings, users and libraries.
 	Sharing() (Guarantor, error)
 	// Publish delivers a message on the other nodes.
 	Publish(kind ChannelKind, channel, message []byte)

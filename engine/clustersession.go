@@ -2,6 +2,7 @@ package engine
 
 import (
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"hyperkv/internal/slot"
@@ -29,13 +30,16 @@ type clusterSession struct {
 	watch        clusterWatch
 	// scriptSlot is the slot of the first key that the script at hand has used without naming any, or noSlot.
 	scriptSlot int
-	current    *Tenure // of the script or EXEC under way; nil if it has no keys
+	current    *Tenure      // of the script or EXEC under way; nil if it has no keys
+	ahead      *aheadChange // of the command under way, if that runs ahead of the cluster
 
 	tenures []*Tenure // by group: the last tenure that the session has entered
 	entered groupSet  // the groups whose tenure the session has not left yet
 	sharing Guarantor // commits the command under way, if that changes settings, users or libraries
 	scripts Guarantor // likewise, if the command loads or flushes scripts
 	held    heldReplies
+	// sharedWait says whether the session waits for a command that it has handed to the cluster. Safe for concurrent use.
+	sharedWait atomic.Int32
 
 	forward *forwardBatch // that is being filled or is under way
 	barred  groupSet      // the groups whose commands must not run here, since earlier ones were forwarded

@@ -135,6 +135,8 @@ type Command struct {
 	Check func(args [][]byte) error
 	// Shares, if set, says that the command may change settings, users or libraries that are a cluster's.
 	Shares func(args [][]byte) bool
+	// SharedPart, if set, returns the command without the arguments that concern only its node.
+	SharedPart func(args [][]byte) [][]byte
 	// Level, if set, returns the feature level that a cluster needs before the command runs with these arguments, because older
 	// nodes would misread what the command stores or shares: see level.go.
 	Level func(e *Engine, args [][]byte) int

@@ -268,7 +268,12 @@ func (l *Loop) runHere(s *Session, c *Command, args [][]byte) {
 	if start == 0 {
 		start = clock.TakeStamp()
 	}
+	mark := ctx.reply.Len()
 	l.burst.ranUntil = ctx.run(l.counter, &l.errors, start)
+	if c.Shares != nil {
+		s.cluster.noteAhead(c, args, ctx.reply.Buf[mark:])
+		s.cluster.shareAhead()
+	}
 	s.keepHere(&ctx.reply, s.muted)
 	if s.tenancy.db != s.commandDatabase() { // after SELECT or RESET
 		s.tenancy.leaveSeat()

@@ -160,6 +160,7 @@ type Totals struct {
 	CommandsDenied, KeysDenied               atomic.Uint64 // by the rules of users
 	ChannelsDenied, DatabasesDenied          atomic.Uint64
 	HandedOn, UndecidedClosed                atomic.Uint64 // commands and connections, in a cluster
+	CrossSlotErrors                          atomic.Uint64 // of clients that have not asked for the slots
 	PeakBytes, PeakUnixSeconds               atomic.Int64
 	MaxInput, MaxOutput                      atomic.Int64
 }

@@ -48,6 +48,8 @@ type Errand struct {
 	Reply    []byte
 	// Wait is nil unless the command may block. Such an errand is alone in its job.
 	Wait *ForwardedWait
+	// Unreached reports whether the Reply is an error because the leader's port for clients is out of this node's reach.
+	Unreached bool
 }
 
 // An ErrandKind says what an errand does at the leader. One that is neither a read nor a write is alone in its job.
@@ -258,12 +260,24 @@ func (f *forwardBatch) finish() {
 	}
 	for i := range f.replies {
 		f.replies[i].start = len(f.reply)
-		f.reply = longcopy.AppendOrKeep(f.reply, f.job.Errands[i].Reply)
+		f.reply = longcopy.AppendOrKeep(f.reply, cs.replyOf(&f.job.Errands[i]))
 		f.replies[i].end = len(f.reply)
 	}
 	if first.Kind == ErrandExec && first.Reply[0] == '*' && first.Reply[1] != '-' {
 		s.Select(f.selects)
 	}
+}
+
+// replyOf sends a client to a leader that this node does not reach. With cluster_proxy: all no client follows MOVED.
+func (cs *clusterSession) replyOf(e *Errand) []byte {
+	if cluster := cs.engine.cluster; e.Unreached && e.Slot >= 0 && cluster.proxy.Load() != proxyAll {
+		if leader, self, _ := cluster.Leader(cs.groupOf(e.Slot)); leader != nil && !self {
+			var w resp.Writer
+			w.Error(cs.moved(e.Slot, leader))
+			return w.Buf
+		}
+	}
+	return e.Reply
 }
 
 // closeUndecided ends the connection of a client whose forwarded commands may or may not have run.

@@ -97,22 +97,31 @@ func (cs *clusterSession) groupOf(at int) int {
 	return cs.engine.Shards.Router.Layout().GroupOf(at)
 }
 
+// countCrossSlot counts an error if it tells a client that has not asked for the slots to keep to one slot. It returns the error.
+func (cs *clusterSession) countCrossSlot(err error) error {
+	refusal, _ := err.(resp.Error)
+	if !cs.clusterAware && (refusal == errScriptCrossSlot || refusal == errScriptNonLocal || strings.HasPrefix(string(refusal), "CROSSSLOT ")) {
+		cs.engine.Totals.CrossSlotErrors.Add(1)
+	}
+	return err
+}
+
 // beyondGroup says why a script cannot run a command where each shard is a group.
 func (r *ScriptRun) beyondGroup(c *Command, args [][]byte) error {
 	if c.Scope != ScopeKeys {
-		return spansGroups(c)
+		return r.Session.cluster.countCrossSlot(spansGroups(c))
 	}
 	switch at, err := r.Engine.slotOf(c, args); {
 	case err != nil:
-		return errScriptCrossSlot
+		return r.Session.cluster.countCrossSlot(errScriptCrossSlot)
 	case at == noSlot || c.Is(PubSub):
 	case r.slot >= 0 && r.slot != at:
-		return errScriptCrossSlot
+		return r.Session.cluster.countCrossSlot(errScriptCrossSlot)
 	case r.seeksSlot:
 		r.slot = at
 		return errSeeksSlot
 	case r.Session.cluster.current == nil || !r.Session.cluster.current.Serves(at):
-		return errScriptNonLocal
+		return r.Session.cluster.countCrossSlot(errScriptNonLocal)
 	case r.slot == noSlot:
 		r.slot = at
 	}

@@ -350,8 +350,8 @@ func (t *execution) run(call *shard.Call, w *resp.Writer, counter *shard.Command
 			errors.count(err)
 			continue
 		}
+		mark := w.Len()
 		if q.command.Script != nil {
-			mark := w.Len()
 			at = t.runScript(call, q, w, at)
 			if w.Len()-mark > len(shard.ErrRepeats) && call.Repeats(mark-begin) { // the script has run, since it may write
 				w.Buf = w.Buf[:mark]
@@ -368,6 +368,7 @@ func (t *execution) run(call *shard.Call, w *resp.Writer, counter *shard.Command
 			} else {
 				ctx.run(counter, errors, clock.TakeStamp())
 			}
+			s.cluster.noteAhead(q.command, q.args, w.Buf[mark:])
 			s.show(q.command, q.args)
 			at = clock.TakeStamp()
 			continue
@@ -383,9 +384,11 @@ func (t *execution) run(call *shard.Call, w *resp.Writer, counter *shard.Command
 		} else {
 			at = call.Execute(run, at)
 		}
+		s.cluster.noteAhead(q.command, q.args, w.Buf[mark:])
 		s.show(q.command, q.args)
 	}
 	call.EndUnit()
+	s.cluster.shareAhead()
 	publishMessages(s, call, t.messages)
 	for _, args := range t.published {
 		e.tellReplicas(s, args)

@@ -359,6 +359,10 @@ func (t *tracking) tellAll() {
 	}
 }
 
+// InvalidateCaches tells all tracking clients that everything may have changed, because the node no longer hears of changes.
+// Safe for concurrent use.
+func (e *Engine) InvalidateCaches() { e.tracking.tellAll() }
+
 // trim drops keys until there are no more than tracking-table-max-keys.
 func (t *tracking) trim(e *Engine) {
 	t.mu.Lock()

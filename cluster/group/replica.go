@@ -38,6 +38,8 @@ type Options struct {
 	BaseTimeout time.Duration
 	// OnChange, if set, is called when Replica.Changed would tell. It must not block, and may only ask for Leader.
 	OnChange func()
+	// OnDeposed, if set, is called when the replica has lost a leadership that it has not given up. It must not block.
+	OnDeposed func()
 }
 
 var (

@@ -56,6 +56,9 @@ func (a *applier) logResignation() {
 		a.logger.Info("leadership ends: the replica is no voter any more", "term", c.term)
 	default:
 		a.logger.Warn("lost leadership", "term", c.term, "cause", c.causeOfLoss())
+		if a.o.OnDeposed != nil {
+			a.o.OnDeposed()
+		}
 	}
 }
 

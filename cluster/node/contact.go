@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
@@ -23,6 +24,8 @@ type hello struct {
 	ClockMillis int64            `json:"clock_ms"`
 	Rules       topology.Rules   `json:"rules"`
 	Report      topology.Report  `json:"report"`
+	// Topology is in the answer to a member that has an older one, and that this node cannot call.
+	Topology json.RawMessage `json:"topology,omitempty"`
 
 	// Of one that belongs to no cluster: for how many shards it has room, and the addresses by ID of all such that
 	// it has met.
@@ -60,6 +63,9 @@ type contact struct {
 	clockOff     bool          // against this node's
 	pushing      bool          // a topology is on its way there
 	bell         chan struct{} // of keepInTouch; nil unless that runs
+
+	missedClientPort int       // that the last probe has not reached; 0 for none
+	brokenSince      time.Time // see findLinks; zero while the link works both ways
 }
 
 // of is called under the lock.
@@ -87,15 +93,24 @@ func (n *Node) answerHello(_ context.Context, theirs hello) (hello, error) {
 	if theirs.Node.ID != "" { // or else it only asks
 		n.hear(theirs)
 	}
-	return n.hello(), nil
+	mine := n.hello()
+	if t := n.Topology(); t != nil && theirs.Cluster == t.ID && theirs.Report.Epoch < t.Epoch && t.Node(theirs.Node.ID) != nil && mine.Report.Links.Misses(theirs.Node.ID) {
+		if text := t.Encode(); len(text) <= answeredTopologyBytesMax {
+			mine.Topology = text
+		}
+	}
+	return mine, nil
 }
+
+// answeredTopologyBytesMax is the largest topology that an answer takes along.
+const answeredTopologyBytesMax = 4 << 20
 
 // hear takes in a hello.
 func (n *Node) hear(h hello) {
 	t, id := n.Topology(), h.Node.ID
 	rival := n.isRival(&h)
 	switch {
-	case !rival || n.sawRival.Swap(true):
+	case !rival || !n.noteRival(h.Node.ClusterAddress()):
 	case t != nil && h.Cluster == t.ID:
 		n.log.Error("both sides of the cluster were recovered, and serve apart from each other: stop one side",
 			"node", topology.Name(id), "address", h.Node.ClusterAddress())
@@ -110,6 +125,10 @@ func (n *Node) hear(h hello) {
 		n.dismiss(t, h)
 		return
 	}
+	if h.Topology != nil {
+		_, _ = n.answerTopology(n.ctx, id, h.Topology) // as after a push
+		h.Topology = nil
+	}
 	defer n.host.Changed()
 	n.contacts.mu.Lock()
 	defer n.contacts.mu.Unlock()
@@ -120,7 +139,7 @@ func (n *Node) hear(h hello) {
 	if t == nil && (h.Cluster != "" || len(n.met()) >= n.o.Rules.Replicas) {
 		n.contacts.company = true
 	}
-	if !c.reachable {
+	if !c.reachable && c.brokenSince.IsZero() { // or two nodes with a one-way link would hurry each other
 		ring(c.bell)
 	}
 	if t != nil && h.Report.Epoch < t.Epoch && (h.Cluster != "" || t.Node(id) != nil) && !c.pushing {

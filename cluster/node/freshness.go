@@ -76,7 +76,7 @@ func (n *Node) confirm() {
 			n.host.Changed()
 		}
 		switch t := n.Topology(); {
-		case t == nil || n.leaderOf(t, t.Meta()) == "":
+		case t == nil || !n.linkedBothWays(n.leaderOf(t, t.Meta())):
 			until.Store(0)
 		case until.Load() != 0:
 			until.Store(int64(now + lease))

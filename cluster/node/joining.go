@@ -102,13 +102,16 @@ func (n *Node) seekMembers() error {
 			addresses = append(addresses, member.ClusterAddress())
 		}
 	}
-	if addresses == nil {
+	if addresses == nil && status.Rivals == nil && !isLone(t) {
 		return nil
 	}
 	seeds, _ := n.resolveSeeds()
-	answers, err := n.greetAll(append(addresses, seeds...), n.hello())
+	answers, err := n.greetAll(slices.Concat(addresses, seeds, status.Rivals), n.hello())
+	if addresses == nil {
+		err = nil
+	}
 	for _, h := range answers {
-		if n.hear(h); h.Cluster != "" && h.Cluster != t.ID {
+		if n.hear(h); addresses != nil && h.Cluster != "" && h.Cluster != t.ID {
 			err = fmt.Errorf("%s belongs to another cluster of the same name", h.Node.ClusterAddress())
 		}
 	}

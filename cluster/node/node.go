@@ -44,6 +44,10 @@ type Options struct {
 	ForClients func() topology.ClientCard
 	// Memory, if set, returns the DataBytes and MaxBytes of the node's Report. It must not block.
 	Memory func() (dataBytes, maxBytes int64)
+	// ReachClientPort, if set, connects to a member's port for clients, as forwarding does.
+	ReachClientPort func(ctx context.Context, id string) (port int, err error)
+	// CutOff, if set, is called when a replica with keys has heard no leader for a while, and so may miss changes. It must not block.
+	CutOff func()
 }
 
 // A Host is what a node replicates. Safe for concurrent use.
@@ -75,6 +79,7 @@ type Node struct {
 	contacts  contacts
 	meta      meta
 	freshness freshness
+	links     links
 	byLog     [slot.ShardsMax + 1]replica // by log number: see replicaOf
 
 	ctx     context.Context
@@ -89,14 +94,15 @@ type Node struct {
 	recovering        chan struct{} // has an element while the node begins a recovery
 	slowestMillis     atomic.Int64  // the longest election timeout of the other members: see Timeout
 	quietRounds       atomic.Int64  // of bootstrapAlone, since the last call that was meant for another node
-	sawRival          atomic.Bool   // a node of another cluster of the same name has said hello
+	rivals            sync.Map      // when each node of another cluster of the same name was last heard, by its address
 }
 
 // New makes a node that does nothing yet. Close has to follow.
 func New(o Options) *Node {
 	n := &Node{o: o, id: o.Self.ID, token: rand.Text(), started: time.Now(), log: o.Logger, wake: make(chan struct{}, 1)}
 	n.ctx, n.cancel = context.WithCancel(context.Background())
-	n.recovering = make(chan struct{}, 1)
+	n.recovering, n.links.probe = make(chan struct{}, 1), make(chan struct{}, 1)
+	n.links.report.Store(new(topology.Links))
 	n.network = peer.New(peer.Options{
 		ID: n.id, Cluster: o.Cluster, Password: o.Password, Dial: n.dial, Handle: n.handle, Logger: o.Logger,
 		PreviousPassword: o.PreviousPassword,
@@ -130,6 +136,7 @@ func (n *Node) Start(host Host, listeners ...net.Listener) error {
 	n.running.Go(n.seekOutcasts)
 	n.running.Go(n.govern)
 	n.running.Go(n.confirm)
+	n.running.Go(n.probeClientPorts)
 	return nil
 }
 

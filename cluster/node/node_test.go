@@ -30,6 +30,7 @@ import (
 type world struct {
 	t         *testing.T
 	listeners sync.Map // *listener by address
+	blocked   sync.Map // the directions that a firewall blocks
 }
 
 type listener struct {
@@ -139,7 +140,7 @@ func (m *machine) start(ip string, seeds ...string) {
 	m.shards.Store(int64(cmp.Or(m.room, 2)))
 	n := node.New(node.Options{
 		Self:  topology.Node{ID: m.name + "/1", Card: topology.Card{Host: ip, Port: 6379, ClusterPort: 7000, Level: cmp.Or(m.level, topology.Level)}},
-		Rules: topology.Rules{Replicas: cmp.Or(m.replicas, 3), Databases: 1, ElectionMillis: cmp.Or(m.electionMillis, 300)}, Known: m.kept.Load(), Seeds: seeds, Resolver: m.w, Dial: m.w.dial,
+		Rules: topology.Rules{Replicas: cmp.Or(m.replicas, 3), Databases: 1, ElectionMillis: cmp.Or(m.electionMillis, 300)}, Known: m.kept.Load(), Seeds: seeds, Resolver: m.w, Dial: m.w.dialFrom(ip),
 		Log: func(number int) group.Log { return store.Log(uint16(number)) }, SnapshotBytes: 4 << 10,
 		ReplaceAfter: func() time.Duration { return 0 }, Now: func() time.Time { return time.Now().Add(m.ahead) }, Logger: slog.New(slog.DiscardHandler),
 	})

@@ -21,7 +21,12 @@ type replica struct {
 	leadingSince atomic.Int64                  // in Unix milliseconds; 0 while it follows
 	leaderSeen   atomic.Pointer[time.Time]     // when the group was last known to have one
 	changing     atomic.Bool                   // its members are being changed
-	member       string                        // as which it runs; owned by steer
+	ledAt        atomic.Pointer[time.Time]     // when its last leadership began
+
+	// Owned by steer.
+	member          string    // as which it runs
+	leaderlessSince time.Time // zero while it knows its leader
+	cutOff          bool      // the host has been told of that
 }
 
 func (r *replica) close() {
@@ -121,6 +126,7 @@ func (n *Node) place(t *topology.Topology, number int) error {
 	o := group.Options{
 		Group: uint16(t.LogOf(number)), Incarnation: g.Added[n.id], Log: n.o.Log(t.LogOf(number)), State: &n.meta,
 		SnapshotBytes: min(n.o.SnapshotBytes, metaSnapshotBytes), OnChange: n.host.Changed, BaseTimeout: t.Rules.ElectionTimeout(),
+		OnDeposed: func() { n.noteDeposed(r) },
 	}
 	if number != t.Meta() {
 		o.State, o.Lax, o.SnapshotBytes = n.host.State(number), n.o.Lax, n.o.SnapshotBytes
@@ -179,6 +185,7 @@ type watched struct {
 func (w watched) Lead(l *group.Leadership) {
 	w.State.Lead(l)
 	w.replica.leadingSince.Store(time.Now().UnixMilli())
+	w.replica.ledAt.Store(new(time.Now()))
 	w.node.tellAll()
 }
 

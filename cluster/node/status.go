@@ -37,7 +37,8 @@ func (n *Node) Leader(group int) (*topology.Node, error) {
 	return leader, nil
 }
 
-// leaderOf is the ID of a leader in reach, or "". The node's own replica knows best.
+// leaderOf is the ID of a leader that the node is in touch with, or "". The node's own replica knows best, unless the leader
+// does not reach it.
 func (n *Node) leaderOf(t *topology.Topology, number int) (id string) {
 	var term uint64
 	if r := n.replicaOf(t, number).running.Load(); r != nil {
@@ -48,14 +49,14 @@ func (n *Node) leaderOf(t *topology.Topology, number int) (id string) {
 	n.contacts.mu.Lock()
 	defer n.contacts.mu.Unlock()
 	if id != "" {
-		if c := n.contacts.byID[id]; id != n.id && (c == nil || !c.reachable) {
+		if c := n.contacts.byID[id]; id != n.id && (c == nil || !c.inTouch()) {
 			return ""
 		}
 		return id
 	}
 	for other, c := range n.contacts.byID {
 		for _, r := range c.hello.Report.Replicas {
-			if c.reachable && r.Group == t.LogOf(number) && r.LeadingMillis != 0 && r.Term > term {
+			if r.Group == t.LogOf(number) && r.LeadingMillis != 0 && c.inTouch() && (r.Term > term || id == "" && c.links().Misses(n.id)) {
 				id, term = other, r.Term
 			}
 		}
@@ -73,7 +74,7 @@ func (n *Node) Report() topology.Report {
 // report is Report under the lock of the contacts.
 func (n *Node) report() topology.Report {
 	report := topology.Report{Stopping: n.stopping.Load(), ClockOff: n.contacts.clockOff, ForClients: n.ownClientCard()}
-	report.ElectionMillis = n.ownTimeout().Milliseconds()
+	report.ElectionMillis, report.Links = n.ownTimeout().Milliseconds(), n.links.report.Load()
 	if t := n.Topology(); t != nil {
 		report.Epoch, report.Room = t.Epoch, n.host.Shards()
 		if n.o.Memory != nil {
@@ -137,7 +138,7 @@ func (n *Node) Status() *topology.Status {
 		return s
 	}
 	s.Topology, s.Leaders = new(*t), make([]string, len(t.Groups))
-	s.Topology.Shared = nil
+	s.Topology.Shared, s.Rivals = nil, n.recentRivals()
 	for number := range t.Groups {
 		if id := n.leaderOf(t, number); t.Node(id) != nil {
 			s.Leaders[number] = id
@@ -149,7 +150,7 @@ func (n *Node) Status() *topology.Status {
 		if c := n.contacts.byID[member.ID]; c != nil {
 			r := t.ByPosition(c.hello.Report)
 			r.Reachable, r.SinceMillis, r.HeardMillis = c.reachable, c.since.UnixMilli(), max(c.heard.UnixMilli(), 0)
-			r.Level, r.Trouble = c.hello.Node.Level, c.trouble
+			r.Level, r.Trouble, r.Links = c.hello.Node.Level, c.trouble, c.links()
 			s.Reports[member.ID] = r
 		}
 	}

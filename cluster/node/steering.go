@@ -30,6 +30,7 @@ func (n *Node) steer() {
 				r.leaderSeen.Store(&now)
 			}
 			running := r.running.Load()
+			n.noteLeaderless(r, number != t.Meta() && running != nil && running.Leader() == "")
 			calm = calm && r.leaderSeen.Load() == &now && (running == nil || unready(running, running.Status()) == "")
 			if r.leadingSince.Load() != 0 && !inPlace(running, &t.Groups[number]) && !r.changing.Swap(true) {
 				n.running.Go(func() {
@@ -42,6 +43,7 @@ func (n *Node) steer() {
 		}
 		if t != nil {
 			n.noteTimeouts(t)
+			n.reviewLinks(t)
 		}
 		if !calm || !wasCalm { // a node may be gone, or a replica about to be ready
 			n.tellAll()
@@ -108,6 +110,7 @@ func (n *Node) govern() {
 		if t == nil {
 			continue
 		}
+		n.leaveIfIsolated(n.ctx)
 		if t.Node(n.id).Card != n.o.Self.Card {
 			_ = n.Change(n.ctx, func(t *topology.Topology) error { // it is tried again
 				if self := t.Node(n.id); self != nil {
@@ -124,7 +127,7 @@ func (n *Node) govern() {
 			_ = n.Change(n.ctx, func(t *topology.Topology) error { t.PlacePaced(n.health, s.Filling); return nil })
 			s = n.Status()
 		}
-		n.transferAll(n.ctx, s.Topology, s.Transfers())
+		n.transferAll(n.ctx, s.Topology, slices.DeleteFunc(s.Transfers(), func(t topology.Transfer) bool { return !s.Reports[t.From].Reachable }))
 		if s.ReshardDue() {
 			_ = n.Change(n.ctx, (*topology.Topology).ContinueReshard) // it is tried again
 		}

@@ -34,6 +34,11 @@ tls:
   # A Secret with tls.crt, tls.key and ca.crt. Makes TLS mandatory for clients and between nodes.
   existingSecret: ""
 
+# true lets one command, transaction or script use keys of several hash slots. Programs that were written for a single Redis
+# often need that, such as Sidekiq, Symfony's cache and rspamd. One pod then runs all writes.
+# Set it at installation: it is cluster_allow_cross_slot, which is fixed at bootstrap.
+crossSlot: false
+
 # Serves clients of Redis Sentinel on port 26379: see docs/sentinel.md. One pod then runs all writes.
 # Set it at installation, because it implies config.cluster_allow_cross_slot, which is fixed at bootstrap.
 sentinel:

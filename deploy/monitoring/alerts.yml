@@ -242,6 +242,24 @@ groups:
             "hyperkv cluster status" shows which nodes. Start them, or check the network path to their cluster_port. If a
             node is permanently lost, add a new one and run "hyperkv cluster remove NODE".
 
+      - alert: HyperKVClusterLinkBroken
+        expr: hyperkv_cluster_isolation > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has a broken link with {{ $value }} of the running nodes"
+          description: >-
+            "hyperkv cluster status" names the direction and the port. Check the firewalls on that path.
+
+      - alert: HyperKVTwoClusters
+        expr: hyperkv_cluster_rival_nodes > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} is in touch with another cluster of the same name"
+          description: >-
+            Both clusters take writes. "hyperkv cluster status" has the addresses, and says how to go on.
+
       - alert: HyperKVClusterClockOff
         expr: hyperkv_cluster_clock_off == 1
         for: 1m

@@ -234,6 +234,12 @@ tests:
       - {series: 'hyperkv_cluster_nodes_reachable{job="hyperkv",instance="bad"}', values: 3x49 2x10}
       - {series: 'hyperkv_cluster_nodes{job="hyperkv",instance="good"}', values: 3x60}
       - {series: 'hyperkv_cluster_nodes_reachable{job="hyperkv",instance="good"}', values: 3x58 2x1}
+      # HyperKVClusterLinkBroken
+      - {series: 'hyperkv_cluster_isolation{job="hyperkv",instance="bad"}', values: 0x49 1x10}
+      - {series: 'hyperkv_cluster_isolation{job="hyperkv",instance="good"}', values: 0x58 1x1}
+      # HyperKVTwoClusters
+      - {series: 'hyperkv_cluster_rival_nodes{job="hyperkv",instance="bad"}', values: 0x49 1x10}
+      - {series: 'hyperkv_cluster_rival_nodes{job="hyperkv",instance="good"}', values: 0x60}
       # HyperKVClusterClockOff
       - {series: 'hyperkv_cluster_clock_off{job="hyperkv",instance="bad"}', values: 0x49 1x10}
       - {series: 'hyperkv_cluster_clock_off{job="hyperkv",instance="good"}', values: 0x60}
@@ -252,6 +258,14 @@ tests:
         exp_samples:
           - {labels: '{instance="bad"}', value: 1}
       - expr: count by (instance) (ALERTS{alertname="HyperKVClusterNodeUnreachable",alertstate="firing"})
+        eval_time: 1h
+        exp_samples:
+          - {labels: '{instance="bad"}', value: 1}
+      - expr: count by (instance) (ALERTS{alertname="HyperKVClusterLinkBroken",alertstate="firing"})
+        eval_time: 1h
+        exp_samples:
+          - {labels: '{instance="bad"}', value: 1}
+      - expr: count by (instance) (ALERTS{alertname="HyperKVTwoClusters",alertstate="firing"})
         eval_time: 1h
         exp_samples:
           - {labels: '{instance="bad"}', value: 1}

@@ -53,7 +53,7 @@ func Open(e *engine.Engine, o Options) (*Site, error) {
 	if err := checkPeers(id, p.String("site_peers")); err != nil {
 		return nil, config.Invalid(fmt.Errorf("site_peers: %w", err))
 	}
-	p.OnChange("site_peers", func(value string) error { return checkPeers(id, value) })
+	p.Require("site_peers", func(value string) error { return checkPeers(id, value) })
 	if id == 0 {
 		return nil, nil
 	}

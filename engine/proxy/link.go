@@ -9,6 +9,7 @@ import (
 	"os"
 	"slices"
 	"strconv"
+	"syscall"
 	"time"
 
 	"hyperkv/engine"
@@ -19,6 +20,7 @@ import (
 
 var (
 	errUndecided  = errors.New("the leader has not answered")
+	errUnreached  = errors.New("the leader's port for clients is out of reach")
 	errTurnedAway = errors.New("the shard is being loaded, or its slots are being moved")
 	errHandedBack = errors.New("the leader has handed the blocked command back")
 )
@@ -48,7 +50,31 @@ func (p *Proxy) link(ctx context.Context, to Target) (*link, error) {
 		}
 		l.close()
 	}
-	return p.dial(ctx, to)
+	l, err := p.dial(ctx, to)
+	if err != nil {
+		return nil, p.unreached(to, err)
+	}
+	return l, nil
+}
+
+// unreached is called when a node cannot be dialled, or a link to it has fallen silent. The idle links would fare no better.
+func (p *Proxy) unreached(to Target, cause error) error {
+	for l := p.pool.take(to); l != nil; l = p.pool.take(to) {
+		l.close()
+	}
+	if p.o.Unreached != nil {
+		p.o.Unreached()
+	}
+	return fmt.Errorf("%w: %w", errUnreached, cause)
+}
+
+// Reach returns nil if a node's port accepts a connection.
+func (p *Proxy) Reach(ctx context.Context, to Target) error {
+	l, err := p.dial(ctx, to)
+	if err == nil {
+		l.close()
+	}
+	return err
 }
 
 // Connect opens a connection to a node that acts for a caller, as a forwarded command does. The connection belongs to
@@ -71,7 +97,7 @@ func (p *Proxy) Connect(ctx context.Context, to Target, caller engine.Caller) (*
 }
 
 func (p *Proxy) dial(ctx context.Context, to Target) (*link, error) {
-	o := client.Options{Network: "tcp", Address: to.Address, Patience: p.patience()}
+	o := client.Options{Network: "tcp", Address: to.Address, Patience: p.patience(), Silence: time.Duration(silencePatiences * float64(p.patience()))}
 	if p.o.Source != nil {
 		o.Source = p.o.Source()
 	}
@@ -117,6 +143,9 @@ func (l *link) exchange(ctx context.Context, caller engine.Caller, errands []*en
 	err := l.converse(caller, errands)
 	if !watching() || l.halfClosed || err != nil && err != errHandedBack {
 		l.close()
+	}
+	if errors.Is(err, syscall.ETIMEDOUT) {
+		err = l.proxy.unreached(l.to, err)
 	}
 	var refused resp.Error
 	if err != nil && err != errHandedBack && !errors.As(err, &refused) && slices.ContainsFunc(errands, func(e *engine.Errand) bool {

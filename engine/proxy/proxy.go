@@ -35,6 +35,8 @@ type Options struct {
 	Patience time.Duration
 	// PatienceNow, if set, returns the Patience, which then may change.
 	PatienceNow func() time.Duration
+	// Unreached, if set, is called when a node's port cannot be reached, or has fallen silent. It must not block.
+	Unreached func()
 }
 
 // A Proxy is the connections of a node to the client ports of the others, and to its own. Safe for concurrent use.
@@ -61,6 +63,8 @@ const (
 	// An errand is tried again after a pause that doubles from retryMin to retryMax, for retryPatiences times the Patience.
 	retryMin, retryMax = time.Millisecond, 16 * time.Millisecond
 	retryPatiences     = 5
+	// silencePatiences is after how many times the Patience a link ends on which the node's machine acknowledges nothing.
+	silencePatiences = 2.5
 )
 
 // Run gives each errand its reply. After an error nobody knows which have run.
@@ -93,6 +97,11 @@ func (p *Proxy) Run(ctx context.Context, job *engine.Job) error {
 			return ctx.Err()
 		}
 		if time.Since(began) > retryPatiences*p.patience() {
+			for _, t := range trips {
+				for _, e := range t.errands {
+					e.Unreached = e.Reply == nil && errors.Is(t.err, errUnreached)
+				}
+			}
 			for i := range job.Errands {
 				refuse(&job.Errands[i], resp.Error("CLUSTERDOWN No leader takes the command: "+trouble.Error()))
 			}

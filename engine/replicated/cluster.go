@@ -95,6 +95,13 @@ func (d *Dataset) targetOf(node string) proxy.Target {
 	return proxy.Target{Address: card.ClientAddress(secure), Token: token, TLS: secure, ResumesWaits: card.Level >= topology.ThirdLevel}
 }
 
+// reachClientPort is node.Options.ReachClientPort.
+func (d *Dataset) reachClientPort(ctx context.Context, id string) (port int, err error) {
+	to := d.targetOf(id)
+	card, _ := d.node.Card(id)
+	return card.ClientPort(to.TLS), d.proxy.Reach(ctx, to)
+}
+
 // Token implements engine.Cluster.
 func (d *Dataset) Token() string {
 	_, token := d.node.Card(d.node.ID())

@@ -94,7 +94,10 @@ func Open(o Options) (_ *Dataset, err error) {
 	}
 	d.ctx, d.cancel = context.WithCancel(context.Background())
 	d.node = node.New(d.nodeOptions(card))
-	if d.shards, err = d.node.Probe(); err == nil {
+	if err = d.leaveLoneCluster(card); err == nil {
+		d.shards, err = d.node.Probe()
+	}
+	if err == nil {
 		// A setting above the cluster's number makes room for the groups that a reshard is going to add.
 		d.shards = cmp.Or(max(d.shards, int(o.Params.Int("cluster_shards")), d.files.room), defaultShards)
 		err = d.listen()
@@ -122,7 +125,8 @@ func (d *Dataset) Start(e *engine.Engine) (err error) {
 	d.engine, d.recorders = e, make([]recorder, d.shards)
 	e.Shards.Router.SetLayout(&shard.Layout{Partitioned: !d.o.Params.Bool("cluster_allow_cross_slot")}) // until it has a topology
 	d.proxy = proxy.New(proxy.Options{Router: e.Shards.Router, Leader: d.target, TLS: d.o.ClientTLS, Source: d.o.Params.SourceAddress,
-		Patience: undecidedTimeouts * d.node.Timeout(), PatienceNow: func() time.Duration { return undecidedTimeouts * d.node.Timeout() }})
+		Patience: undecidedTimeouts * d.node.Timeout(), PatienceNow: func() time.Duration { return undecidedTimeouts * d.node.Timeout() },
+		Unreached: d.node.SuspectClientPorts})
 	e.Shards.NewExclusive().Run(false, func(c *shard.Call) { c.SetEffects(d.record) })
 	d.sharing.start(d)
 	d.scripts.start(d)
@@ -175,6 +179,11 @@ func (d *Dataset) Ready() error {
 		if err := s.CaughtUpWithout(func(group int) bool { return partly && lost(group) }); err != nil {
 			return err
 		}
+		if d.files.known == nil || s.Topology.Copies() < min(s.Topology.Rules.Replicas, len(s.Topology.Nodes)) {
+			if err := s.Filled(); err != nil {
+				return err
+			}
+		}
 		d.caughtUp.Store(true)
 	}
 	for _, r := range s.Reports[s.Self.ID].Replicas {
@@ -183,6 +192,9 @@ func (d *Dataset) Ready() error {
 				continue
 			}
 			return fmt.Errorf("group %d has no leader", r.Group)
+		}
+		if leader := s.Leaders[r.Group]; s.Reports[leader].Links.Misses(s.Self.ID) && s.Isolation(s.Self.ID) > s.Isolation(leader) {
+			return fmt.Errorf("the leader of group %d, node %s, does not reach this node's cluster_port", r.Group, topology.Name(leader))
 		}
 		if r.Unready != "" && s.Topology.Groups[r.Group].Retiring == nil {
 			return fmt.Errorf("the replica of group %d: %s", r.Group, r.Unready)

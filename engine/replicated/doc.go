@@ -6,8 +6,8 @@
 // A Dataset is the engine.Cluster of its engine and the node.Host of its node. Each group has a state, which
 // begins and ends the tenures in which commands run.
 //
-// Start with Dataset in dataset.go and state in state.go. Settings, users and libraries are shared in sharing.go, and
-// loaded scripts in scripts.go.
+// Start with Dataset in dataset.go and state in state.go. Settings, users and libraries are shared in sharing.go and
+// entries.go, and loaded scripts in scripts.go.
 //
 // # Serving epochs
 //

@@ -1,6 +1,7 @@
 package replicated
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"encoding/json"
@@ -26,16 +27,16 @@ import (
 //
 // After an error nobody knows what has arrived, and it is of no more use. It belongs to one goroutine.
 type Intake struct {
-	d        *Dataset
-	right    topology.Intake
-	layout   *shard.Layout
-	deeds    uint64   // so far
-	parcels  [][]byte // effects by group
-	level    int      // the feature level that the parcels need
-	shares   bool     // libraries have changed on this node
-	messages []published
-	leftOut  []error
-	scratch  *engine.Engine // for commands over several groups; nil before the first
+	d         *Dataset
+	right     topology.Intake
+	layout    *shard.Layout
+	deeds     uint64     // so far
+	parcels   [][]byte   // effects by group
+	level     int        // the feature level that the parcels need
+	functions [][][]byte // the FUNCTION commands that have yet to be shared
+	messages  []published
+	leftOut   []error
+	scratch   *engine.Engine // for commands over several groups; nil before the first
 }
 
 // AllSlots are those of a server that is no node of a cluster.
@@ -74,8 +75,7 @@ func (d *Dataset) beginIntake(ctx context.Context, slots []slot.Range, asHeir bo
 	}
 	in := &Intake{d: d, right: d.topology.Load().Intakes[id], layout: d.engine.Shards.Router.Layout(), parcels: make([][]byte, d.topology.Load().Meta())}
 	if in.right.Whole() {
-		d.engine.Scripting().ClearLibraries()
-		in.shares = true
+		in.addFunctionCommand([]byte("FLUSH"))
 	}
 	return in, in.Apply(ctx, flushAll)
 }
@@ -166,16 +166,37 @@ func (in *Intake) Deliver(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if in.publish(); !in.shares {
-		return nil
+	in.publish()
+	return in.shareFunctions(ctx)
+}
+
+// addFunctionCommand keeps FUNCTION with these arguments for Deliver.
+func (in *Intake) addFunctionCommand(args ...[]byte) {
+	command := [][]byte{[]byte("FUNCTION")}
+	for _, arg := range args {
+		command = append(command, slices.Clone(arg))
 	}
-	in.shares = false
-	for ticket := in.d.sharing.Ticket(engine.ReadQuorum); node.Pause(ctx, pollEvery, nil); {
-		if _, kept := in.d.sharing.Outcome(ticket); kept {
-			return nil
+	in.functions = append(in.functions, command)
+}
+
+// shareFunctions insists, as a primary's FUNCTION commands can be repeated.
+func (in *Intake) shareFunctions(ctx context.Context) error {
+	for len(in.functions) > 0 {
+		change := &engine.SharedChange{Commands: in.functions, FromPrimary: true}
+		if in.d.shareAndWait(ctx, change) != nil {
+			if !node.Pause(ctx, intakeRetry, nil) {
+				return ctx.Err()
+			}
+			continue
 		}
+		for i, reply := range change.Replies {
+			if args := change.Commands[i]; reply[0] == '-' {
+				in.leftOut = append(in.leftOut, fmt.Errorf("%.64q: %s", args[:min(2, len(args))], bytes.TrimSpace(reply[1:])))
+			}
+		}
+		in.functions = nil
 	}
-	return ctx.Err()
+	return nil
 }
 
 // send has a deed done with each parcel, and returns the answers by group.

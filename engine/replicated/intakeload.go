@@ -70,10 +70,10 @@ func (in *Intake) admits(database int, key []byte) error {
 	return nil
 }
 
-// AddLibrary adds a library of functions, in the place of one with its name.
+// AddLibrary adds a library of functions, in the place of one with its name. Loaded has to follow, and says what is wrong with it.
 func (in *Intake) AddLibrary(source []byte) error {
-	in.shares = true
-	return in.d.engine.Scripting().AddLibrary(source)
+	in.addFunctionCommand([]byte("LOAD"), []byte("REPLACE"), source)
+	return nil
 }
 
 // Loaded is Deliver for what must arrive whole.

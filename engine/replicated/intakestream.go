@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 
 	"hyperkv/engine"
 	"hyperkv/resp"
@@ -37,11 +36,7 @@ func (in *Intake) route(ctx context.Context, change engine.Change) error {
 	case c == nil:
 		return unfit{errors.New("unknown command")}
 	case c.Name == "FUNCTION":
-		in.shares = true
-		// Each primary of a Redis Cluster deletes the same library.
-		if err := e.NewApplier().Apply([]engine.Change{change}, func() {}); err != nil && !strings.Contains(err.Error(), "Library not found") {
-			return unfit{err}
-		}
+		in.addFunctionCommand(args[1:]...)
 	case c.Name == "SCRIPT":
 	case c.Arity > 0 && len(args) != c.Arity || len(args) < -c.Arity:
 		return unfit{resp.ErrSyntax}

@@ -71,6 +71,8 @@ func (d *Dataset) WriteMetrics(w io.Writer) {
 	single("copies", "Ready replicas of the shard that has the fewest.", uint64(s.ReadyCopies()))
 	single("replication_factor", "Replicas that each shard is to have.", uint64(s.ReplicationFactor(d.o.Config.ReplicationFactor)))
 	single("clock_off", "Whether the clock of this node differs from most others.", count(own.ClockOff))
+	single("isolation", "Running members with which this node has a broken link, in either direction.", uint64(s.Isolation(s.Self.ID)))
+	single("rival_nodes", "Nodes in touch with this one that belong to another cluster of the same name.", uint64(len(s.Rivals)))
 	single("proxied_commands_total", "Commands that were handed on to leaders.", d.engine.Totals.HandedOn.Load())
 	single("undecided_disconnections_total", "Clients closed because the outcome of a command was not known.", d.engine.Totals.UndecidedClosed.Load())
 	single("dropped_messages_total", "Published messages that another node may not have got.", d.courier.dropped.Load())

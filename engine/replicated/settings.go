@@ -40,8 +40,10 @@ func (d *Dataset) nodeOptions(card topology.Card) node.Options {
 		SnapshotAfter: d.snapshotAfter(),
 		ReplaceAfter:  func() time.Duration { return p.Duration("cluster_replace_after") },
 		Now:           d.clock.Now, Logger: d.log,
-		Memory:    d.memory,
-		Confirmed: func() { d.engine.ReviewLogins() },
+		Memory:          d.memory,
+		Confirmed:       func() { d.engine.ReviewLogins() },
+		CutOff:          func() { d.engine.InvalidateCaches() },
+		ReachClientPort: d.reachClientPort,
 		ForClients: func() topology.ClientCard {
 			return topology.ClientCard{
 				AvailabilityZone: p.String("availability-zone"),

@@ -2,71 +2,67 @@ package replicated
 
 import (
 	"bytes"
+	"context"
+	"crypto/rand"
 	"maps"
 	"net/url"
-	"path"
 	"reflect"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"time"
 
-	"hyperkv/cluster/node"
 	"hyperkv/engine"
-	"hyperkv/internal/config"
 	"hyperkv/internal/topology"
+	"hyperkv/resp"
 )
 
-// sharing keeps settings, users and libraries the same on all nodes. As with keys, a command changes them at once, and
-// its reply waits: until what differs from before is in the topology. Of two changes of one entry at the same time, one
-// stands everywhere. Safe for concurrent use.
+// sharing keeps settings, users and libraries the same on all nodes. A node has what its own files say, overridden by
+// Topology.Shared, and only adopt writes that. A change goes through the meta group (engine/sharedchange.go has the session's part):
+//
+//  1. One goroutine takes all changes that wait, as one request with a random ID.
+//  2. It gives a scratch engine what the node would have under the newest topology, and runs the commands there.
+//  3. It proposes the next topology, with the entries that the commands have changed and with the ID.
+//  4. If another topology has come first, it goes back to step 2, unless that topology has the ID.
+//  5. When the node has adopted the result, the replies are those of the last run. After a timeout the request is dropped.
+//
+// Safe for concurrent use.
 type sharing struct {
 	*Dataset
-	wake chan struct{}
-	// Tickets are numbered. Those up to kept are, and the others up to failed are not.
-	asked, kept, failed atomic.Uint64
+	configured entries // the users of the node's own files; immutable
+	wake       chan struct{}
+	scratch    *engine.Scratch // nil while there is nothing to do; owned by run
 
-	mu     sync.Mutex
-	shared entries // of the topology
-	known  entries // what the node had when it last agreed with that: what differs is its own news
-	// publishing are the news that may be on their way to the topology, those of a failed publish too.
-	// A client may have changed one back to what is known.
-	publishing entries
-	// configuredDefault is the default user as the node's own files define it.
-	configuredDefault []byte
+	queueMu sync.Mutex
+	queue   []waitingChange
+	closed  bool
+
+	mu      sync.Mutex // held while the node's engine is written
+	shared  entries    // of the adopted topology
+	written entries    // what the engine has been given
 }
 
-// entries are named by their kind and their escaped name. Nil is one that is not there.
-type entries map[string][]byte
-
-// The kinds, in the order in which they are adopted: a setting may change a user.
-const (
-	kindSetting = "setting/"
-	kindUser    = "user/"
-	kindLibrary = "library/"
-)
-
-// The two entries that CONFIG SET of the password changes.
-const (
-	keyPassword    = kindSetting + "auth_password"
-	keyDefaultUser = kindUser + "default"
-)
-
-// sharingRetry is after how long news are offered again that the cluster has not confirmed.
-const sharingRetry = time.Second
-
-func (e entries) agree(other entries, key string) bool {
-	return (e[key] == nil) == (other[key] == nil) && bytes.Equal(e[key], other[key])
+type waitingChange struct {
+	*engine.SharedChange
+	done func(error)
 }
+
+const (
+	// kindRequest, with the name of a node, is the entry that has the ID of the node's last request. No version adopts it.
+	kindRequest = "request/"
+	// scratchKept is for how long an unused scratch engine is kept.
+	scratchKept = 10 * time.Second
+
+	errSharingStopped resp.Error = "CLUSTERDOWN the node is stopping"
+)
 
 func (s *sharing) start(d *Dataset) {
 	s.Dataset, s.wake = d, make(chan struct{}, 1)
-	s.known = s.local()
-	s.configuredDefault = s.known[keyDefaultUser]
+	s.written = entriesOf(d.engine)
+	s.configured = maps.Clone(s.written)
 	d.running.Go(s.run)
 }
 
-// Sharing implements engine.Cluster.
+// Sharing implements engine.Cluster. The Guarantor has nothing to wait for: changes go through Share.
 func (d *Dataset) Sharing() (engine.Guarantor, error) {
 	meta := 0
 	if t := d.topology.Load(); t != nil {
@@ -75,210 +71,192 @@ func (d *Dataset) Sharing() (engine.Guarantor, error) {
 	if leader, _, err := d.Leader(meta); leader == nil {
 		return nil, err
 	}
-	return &d.sharing, nil
+	return nothingPending{}, nil
 }
 
-// Ticket implements engine.Guarantor.
-func (s *sharing) Ticket(engine.ReadLevel) engine.Ticket {
-	t := engine.Ticket{Number: s.asked.Add(1)}
+type nothingPending struct{}
+
+func (nothingPending) Ticket(engine.ReadLevel) engine.Ticket      { return engine.Ticket{} }
+func (nothingPending) Outcome(engine.Ticket) (decided, kept bool) { return true, true }
+
+// Share has the cluster run a change of its settings, users or libraries. It does not block, and calls done once. After a
+// resp.Error the cluster is unchanged; after any other error the change may have come about.
+func (d *Dataset) Share(change *engine.SharedChange, done func(error)) {
+	s := &d.sharing
+	s.queueMu.Lock()
+	closed := s.closed
+	if !closed {
+		s.queue = append(s.queue, waitingChange{change, done})
+	}
+	s.queueMu.Unlock()
+	if closed {
+		done(errSharingStopped)
+		return
+	}
 	select {
 	case s.wake <- struct{}{}:
 	default:
 	}
-	return t
 }
 
-// Outcome implements engine.Guarantor.
-func (s *sharing) Outcome(t engine.Ticket) (decided, kept bool) {
-	kept = t.Number <= s.kept.Load()
-	return kept || t.Number <= s.failed.Load(), kept
+// shareAndWait is Share that waits.
+func (d *Dataset) shareAndWait(ctx context.Context, change *engine.SharedChange) error {
+	done := make(chan error, 1)
+	d.Share(change, func(err error) { done <- err })
+	select {
+	case err := <-done:
+		return err
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+// take empties the queue. With last, it takes no more changes.
+func (s *sharing) take(last bool) (request []waitingChange) {
+	s.queueMu.Lock()
+	defer s.queueMu.Unlock()
+	request, s.queue, s.closed = s.queue, nil, last
+	return request
 }
 
 func (s *sharing) run() {
-	for node.Tick(s.ctx, sharingRetry, s.wake) {
-		asked := s.asked.Load()
-		if asked == s.kept.Load() {
-			continue
+	defer s.dropScratch()
+	for unused := (<-chan time.Time)(nil); ; {
+		select {
+		case <-s.wake:
+			s.commit(s.take(false))
+			unused = time.After(scratchKept)
+		case <-unused:
+			s.dropScratch()
+		case <-s.ctx.Done():
+			for _, change := range s.take(true) {
+				change.done(errSharingStopped)
+			}
+			return
 		}
-		if err := s.publish(); err != nil {
-			s.log.Warn("settings, users or libraries have changed on this node only so far", "err", err)
-			s.failed.Store(asked)
-		} else {
-			s.kept.Store(asked)
-		}
-		s.engine.ClusterChanged()
 	}
 }
 
-// publish puts the node's news into the topology.
-func (s *sharing) publish() error {
-	news := s.beginPublish()
+func (s *sharing) dropScratch() {
+	if s.scratch != nil {
+		s.scratch.Close()
+		s.scratch = nil
+	}
+}
+
+// commit is steps 2 to 5.
+func (s *sharing) commit(request []waitingChange) {
+	if len(request) == 0 {
+		return
+	}
+	id, idKey := []byte(rand.Text()), kindRequest+url.PathEscape(s.files.identity.Node)
+	proposed, setsSettings := false, false
 	err := s.Change(s.ctx, func(t *topology.Topology) error {
-		s.enter(news, t)
-		return nil
+		if bytes.Equal(t.Shared[idKey], id) {
+			return nil
+		}
+		changes, err := s.try(request, t.Shared)
+		if len(changes) > 0 {
+			s.enter(changes, t)
+			t.Shared[idKey], proposed = id, true
+		}
+		for key := range changes {
+			setsSettings = setsSettings || strings.HasPrefix(key, kindSetting)
+		}
+		return err
 	})
-	if err == nil {
-		s.confirmPublish()
+	switch {
+	case err != nil && proposed:
+		s.log.Warn("a change of settings, users or libraries is not confirmed, and may or may not take effect", "err", err)
+	case err != nil:
+		err = resp.Error("CLUSTERDOWN " + err.Error())
+	case setsSettings:
+		s.engine.MakeRoom() // a limit may have been lowered
 	}
-	return err
+	for _, change := range request {
+		if change.RanAhead {
+			s.resynchronize()
+		}
+		change.done(err)
+	}
 }
 
-// enter puts news into a topology. A setting that was unset leaves the topology, so that each node returns to its own files;
-// nil would stand for the empty value. The default user leaves with the password, unless the user has other changes.
-func (s *sharing) enter(news entries, t *topology.Topology) {
-	if t.Shared == nil && len(news) > 0 {
+// try is step 2. It returns the entries that the commands have changed.
+func (s *sharing) try(request []waitingChange, shared entries) (changes entries, err error) {
+	if s.scratch == nil {
+		if s.scratch, err = s.engine.NewScratch(s.o.Families); err != nil {
+			return nil, err
+		}
+	}
+	e := s.scratch.Engine()
+	entriesOf(e).changesTo(s.wanted(shared)).write(e) // adopt logs what the node cannot follow
+	before := entriesOf(e)
+	for _, change := range request {
+		change.Replies = nil
+		for _, args := range change.Commands {
+			change.Replies = append(change.Replies, s.scratch.Run(args, change.FromPrimary))
+		}
+	}
+	return before.changesTo(entriesOf(e)), nil
+}
+
+// enter puts changes into a topology. A setting that was unset leaves the topology, so that each node returns to its own files;
+// a node of 0.3.0 would take nil for the empty value. The default user leaves with the password, unless the user has other changes.
+func (s *sharing) enter(changes entries, t *topology.Topology) {
+	if t.Shared == nil {
 		t.Shared = entries{}
 	}
 	mayUnset := t.Level >= topology.ThirdLevel // which CONFIG UNSET has waited for
-	for key, value := range news {
+	for key, value := range changes {
 		if value != nil || !strings.HasPrefix(key, kindSetting) {
 			t.Shared[key] = value
 		} else if mayUnset {
 			delete(t.Shared, key)
 		}
 	}
-	if password, named := news[keyPassword]; named && password == nil && mayUnset && bytes.Equal(t.Shared[keyDefaultUser], s.configuredDefault) {
+	if password, named := changes[keyPassword]; named && password == nil && mayUnset && bytes.Equal(t.Shared[keyDefaultUser], s.configured[keyDefaultUser]) {
 		delete(t.Shared, keyDefaultUser)
 	}
 }
 
-// beginPublish returns the entries to publish. A failed publish may still reach the topology, so its entries are among them.
-func (s *sharing) beginPublish() (news entries) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	local, news := s.local(), entries{}
-	for _, some := range []entries{local, s.known, s.publishing} {
-		for key := range some {
-			if _, unconfirmed := s.publishing[key]; unconfirmed || !local.agree(s.known, key) {
-				news[key] = local[key]
-			}
+// wanted is what the node is to have under a topology with these shared entries.
+func (s *sharing) wanted(shared entries) entries {
+	all := maps.Clone(s.configured)
+	for key, value := range shared {
+		name, isSetting := strings.CutPrefix(key, kindSetting)
+		if isSetting && !s.o.Params.Declines(name, string(value)) || strings.HasPrefix(key, kindUser) || strings.HasPrefix(key, kindLibrary) {
+			all[key] = value
 		}
 	}
-	s.publishing = news
-	return news
-}
-
-// confirmPublish is called when the topology has the entries of beginPublish.
-func (s *sharing) confirmPublish() {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	maps.Copy(s.known, s.publishing)
-	s.publishing = nil
-	s.follow()
-}
-
-func (s *sharing) local() entries {
-	all := entries{}
-	for kind, texts := range map[string]map[string]string{
-		kindSetting: s.o.Params.Shared(), kindUser: s.engine.Accounts.Lines(), kindLibrary: s.engine.Scripting().Libraries(),
-	} {
-		for name, text := range texts {
-			all[kind+url.PathEscape(name)] = append([]byte{}, text...)
-		}
+	if password := all[keyPassword]; password != nil && shared[keyDefaultUser] == nil { // 0.3.0 may have shared only the setting
+		all[keyDefaultUser] = []byte(s.engine.Accounts.LineWithPassword(string(s.configured[keyDefaultUser]), string(password)))
 	}
 	return all
 }
 
-// adopt takes the entries of a topology.
+// adopt takes the entries of a topology. It writes only those that have changed, and so spares commands that have run ahead.
 func (s *sharing) adopt(shared entries) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if !reflect.DeepEqual(shared, s.shared) {
 		s.shared = shared
-		s.follow()
+		s.follow(s.written)
 	}
 }
 
-// follow gives the node what the topology has, except where it has news. It is called under the lock.
-//
-// Commands do not take that lock, so an entry may get news meanwhile. Hence only the entries that have changed in the
-// topology are written, and the default user, whom auth_password changes.
-func (s *sharing) follow() {
-	before := s.local()
-	passwordPut := s.followRemovals(before)
-	for _, kind := range []string{kindSetting, kindUser, kindLibrary} {
-		local := s.local()
-		var failed []string
-		for key, value := range s.shared {
-			switch _, publishing := s.publishing[key]; {
-			case !strings.HasPrefix(key, kind) || publishing || !before.agree(s.known, key):
-			case s.known.agree(s.shared, key) && (!passwordPut || key != keyDefaultUser):
-			case kind == kindSetting && s.o.Params.Declines(key[len(kind):], string(value)):
-			case local.agree(s.shared, key):
-				s.known[key] = value
-			case s.put(key, value) == nil:
-				s.known[key], passwordPut = value, passwordPut || key == keyPassword
-			default:
-				failed = append(failed, key)
-			}
-		}
-		s.retry(failed)
-	}
+// resynchronize takes back what commands have done ahead and the cluster has not.
+func (s *sharing) resynchronize() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.follow(entriesOf(s.engine))
 }
 
-// followRemovals returns to the node's own files where the topology no longer has a setting or the default user, except
-// where the node has news. It reports whether it has changed auth_password.
-func (s *sharing) followRemovals(local entries) (passwordPut bool) {
-	removed := func(key string) bool {
-		_, shared := s.shared[key]
-		_, publishing := s.publishing[key]
-		return s.known[key] != nil && !shared && !publishing && local.agree(s.known, key)
+// follow brings the node's engine from some entries to the wanted ones. It is called under the lock.
+func (s *sharing) follow(from entries) {
+	to := s.wanted(s.shared)
+	for key, err := range from.changesTo(to).write(s.engine) {
+		s.log.Error("this node cannot follow the cluster", "in", key, "err", err)
+		to[key] = from[key] // so that the next topology brings another try
 	}
-	for key := range s.known {
-		name, isSetting := strings.CutPrefix(key, kindSetting)
-		if !isSetting || !removed(key) {
-			continue
-		}
-		if err := s.o.Params.Unset(name); err != nil {
-			s.log.Error("this node cannot follow the cluster", "in", key, "err", err)
-			continue
-		}
-		s.log.Info("a setting follows the node's configuration again", "name", name)
-		delete(s.known, key)
-		passwordPut = passwordPut || key == keyPassword
-	}
-	if s.configuredDefault != nil && removed(keyDefaultUser) && (passwordPut || !bytes.Equal(s.known[keyDefaultUser], s.configuredDefault)) {
-		if err := s.put(keyDefaultUser, s.configuredDefault); err != nil {
-			s.log.Error("this node cannot follow the cluster", "in", keyDefaultUser, "err", err)
-		} else {
-			s.known[keyDefaultUser] = s.configuredDefault
-		}
-	}
-	return passwordPut
-}
-
-// retry is for entries that were in each other's way: a function may have gone from one library to another.
-func (s *sharing) retry(keys []string) {
-	for _, key := range keys {
-		if strings.HasPrefix(key, kindLibrary) && s.put(key, nil) == nil {
-			s.known[key] = nil
-		}
-	}
-	for _, key := range keys {
-		if err := s.put(key, s.shared[key]); err != nil {
-			s.log.Error("this node cannot follow the cluster", "in", key, "err", err)
-		} else {
-			s.known[key] = s.shared[key]
-		}
-	}
-}
-
-func (s *sharing) put(key string, value []byte) error {
-	kind, escaped := path.Split(key)
-	name, err := url.PathUnescape(escaped)
-	switch e := s.engine; {
-	case err != nil:
-	case kind == kindSetting:
-		s.log.Info("a setting is the cluster's, whatever the node's configuration says", "name", name)
-		err = e.Params.Set([]config.Pair{{Name: name, Value: string(value)}})
-	case kind == kindUser && value == nil:
-		e.Accounts.Remove([]string{name}, nil)
-	case kind == kindUser:
-		err = e.Accounts.Define(name, string(value))
-	case value == nil:
-		e.Scripting().RemoveLibrary(name)
-	default:
-		err = e.Scripting().AddLibrary(value)
-	}
-	return err
+	s.written = to
 }

@@ -61,6 +61,7 @@ func (r *report) cluster() {
 	r.int("cluster_groups_led", int64(len(s.Led(s.Self.ID))))
 	r.int("cluster_proxied_commands", int64(r.e.Totals.HandedOn.Load()))
 	r.int("cluster_undecided_disconnections", int64(r.e.Totals.UndecidedClosed.Load()))
+	r.int("cluster_cross_slot_errors", int64(r.e.Totals.CrossSlotErrors.Load()))
 	r.copies(s)
 	r.bool("cluster_port_bypasses_users", r.e.Accounts.BypassedBy(config.NodePort))
 }

@@ -36,14 +36,14 @@ var configure = engine.Command{
 		Summary: "Writes changed settings into the configuration file.",
 		Since:   "2.8.0", Complexity: "O(1)",
 	}, {
-		Name: "SET", Arity: -4, Session: configSet, Shares: setsShared, Level: configSetLevel, Flags: ofOperator, Redact: redactConfigSet,
+		Name: "SET", Arity: -4, Session: configSet, Shares: setsShared, SharedPart: withoutNodeSettings(2), Level: configSetLevel, Flags: ofOperator, Redact: redactConfigSet,
 		Tips:    everyNode,
 		Summary: "Changes settings, all of the given ones or none.",
 		Since:   "2.0.0", Complexity: "O(N) with the number of settings given",
 		Syntax:  "data(parameter value) [(parameter value) ...]",
 		History: []string{"7.0.0: Several settings may be given."},
 	}, {
-		Name: "UNSET", Arity: -3, Session: configUnset, Shares: unsetsShared, Level: configUnsetLevel, Flags: ofOperator,
+		Name: "UNSET", Arity: -3, Session: configUnset, Shares: unsetsShared, SharedPart: withoutNodeSettings(1), Level: configUnsetLevel, Flags: ofOperator,
 		Tips:    everyNode,
 		Summary: "Undoes CONFIG SET: the given settings return to the values of the server's configuration.",
 		Since:   "HyperKV 0.1.0", Complexity: "O(N) with the number of settings given",
@@ -94,6 +94,19 @@ func setsShared(args [][]byte) bool {
 		}
 	}
 	return false
+}
+
+// withoutNodeSettings is the SharedPart of a CONFIG command that has so many arguments for each setting.
+func withoutNodeSettings(argsPerSetting int) func([][]byte) [][]byte {
+	return func(args [][]byte) [][]byte {
+		shared := slices.Clone(args[:2])
+		for setting := range slices.Chunk(args[2:], argsPerSetting) {
+			if k := config.Lookup(string(setting[0])); k == nil || !k.OfNode() {
+				shared = append(shared, setting...)
+			}
+		}
+		return shared
+	}
 }
 
 // configSetLevel is the feature level from which on all nodes read the settings of a CONFIG SET.

@@ -6,6 +6,7 @@ import (
 	"net"
 	"strconv"
 	"strings"
+	"syscall"
 	"time"
 
 	"hyperkv/internal/tlsconfig"
@@ -34,12 +35,19 @@ type Options struct {
 	Patience time.Duration
 	// ReplyBytesMax bounds a reply, if it is not 0.
 	ReplyBytesMax int
+	// Silence, unless 0, ends a TCP connection when the server's machine has acknowledged nothing for about so long. A server
+	// that is only busy is not concerned.
+	Silence time.Duration
 }
 
 // Dial connects to a server and introduces itself. When ctx is over, now or later, whoever waits
 // for the server gets an error, as if it had been silent for too long.
 func Dial(ctx context.Context, o Options) (*Conn, error) {
 	dialer := net.Dialer{Timeout: o.Patience, LocalAddr: o.Source}
+	if o.Silence > 0 {
+		dialer.KeepAliveConfig = net.KeepAliveConfig{Enable: true, Idle: o.Silence, Interval: time.Second, Count: 2}
+		dialer.Control = func(_, _ string, socket syscall.RawConn) error { return boundRetransmission(socket, o.Silence) }
+	}
 	socket, err := dialer.DialContext(ctx, o.Network, o.Address)
 	if err != nil {
 		return nil, err

@@ -30,6 +30,8 @@ type Params struct {
 	config  *Config
 	entries map[*Key]*entry
 	listed  []listedName // sorted
+	// original is nil unless these are the settings of a Scratch.
+	original *Params
 
 	mu sync.Mutex
 	// together are who wants to know of several settings at once; guarded by mu.
@@ -51,6 +53,7 @@ type entry struct {
 	num  atomic.Int64
 
 	subscribers []func(string) error // guarded by Params.mu
+	checks      []func(string) error // those of the subscribers that Require has added
 	// changed says that the value is not the one of the start any more.
 	changed atomic.Bool
 	// configured is the value of the start, or the one that Rewrite has saved since. Guarded by Params.mu.

@@ -19,7 +19,7 @@ func (p *Params) UnsetFrom(caller Caller, names []string) error {
 	defer p.mu.Unlock()
 	password := p.must("auth_password")
 	for _, name := range names {
-		if p.find(name) == password && password.configured.text == "" && password.value().text != "" {
+		if p.find(name) == password && p.configured(password).text == "" && password.value().text != "" {
 			return asUnsetError(setFailed(name, errWouldRemovePassword))
 		}
 	}
@@ -39,7 +39,7 @@ func (p *Params) unset(caller Caller, names []string) error {
 	}
 	for i := range changes {
 		c := &changes[i]
-		c.next = c.entry.configured
+		c.next = p.configured(c.entry)
 		if err := p.permitted(c.entry.key, c.old, c.next); err != nil {
 			return asUnsetError(setFailed(names[i], err))
 		}

@@ -14,8 +14,8 @@ type Transfer struct {
 	To    string `json:"to"`
 }
 
-// Transfers bring leads off nodes that are not to have any, to those that they are pinned to, and from nodes with
-// many slots to those with few.
+// Transfers bring leads off nodes that are not to have any or are isolated, to those that they are pinned to, and from nodes
+// with many slots to those with few.
 func (s *Status) Transfers() (transfers []Transfer) {
 	leaders, weights := slices.Clone(s.Leaders), s.Topology.balance()
 	for number, from := range s.Leaders {
@@ -33,17 +33,27 @@ func (s *Status) Transfers() (transfers []Transfer) {
 // costOfBadLeader is more than any difference between the loads of two nodes.
 const costOfBadLeader = 2 * slot.Count
 
+// isolationMax is from which Isolation on nodes count as equally bad.
+const isolationMax = 255
+
+// flagsOf is the number that has these bits, the highest first.
+func flagsOf(bits ...bool) (number int) {
+	for _, bit := range bits {
+		if number *= 2; bit {
+			number++
+		}
+	}
+	return number
+}
+
 // successor is who should lead a group, given the leaders of all groups.
 func (s *Status) successor(number int, leaders []string, weights balance) string {
 	g, leader := &s.Topology.Groups[number], s.Leaders[number]
 	cost := func(id string) int {
 		r := s.Reports[id]
-		cost := 0
-		for _, bad := range []bool{r.Stopping, r.ClockOff, s.Topology.Node(id).Draining, id != g.Pinned} { // the worst first
-			if cost *= 2; bad {
-				cost += costOfBadLeader
-			}
-		}
+		rests := r.Links != nil && r.Links.Resting && id != leader
+		cost := flagsOf(r.Stopping, r.ClockOff)*(isolationMax+1) + min(max(s.Isolation(id), 0), isolationMax) // the worst first
+		cost = (cost*8 + flagsOf(s.Topology.Node(id).Draining, id != g.Pinned, rests)) * costOfBadLeader
 		if number == s.Topology.Meta() || id == leader && s.Topology.moves(number) { // a Move begins again under a new leader
 			return cost
 		}
@@ -54,7 +64,7 @@ func (s *Status) successor(number int, leaders []string, weights balance) string
 	}
 	best := leader
 	for _, id := range g.Replicas {
-		if s.Ready(id, number) && cost(id) < cost(best) {
+		if s.Ready(id, number) && s.reachesMajority(id, g) && cost(id) < cost(best) {
 			best = id
 		}
 	}

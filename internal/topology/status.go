@@ -18,6 +18,8 @@ type Status struct {
 	Leaders []string `json:"leaders"`
 	// Reports are the last of each node, by its ID.
 	Reports map[string]Report `json:"reports"`
+	// Rivals are the addresses of nodes that were heard lately, and belong to another cluster of the same name.
+	Rivals []string `json:"rivals,omitempty"`
 }
 
 // A Report is what a node says of itself, and how it was heard.
@@ -36,6 +38,8 @@ type Report struct {
 	MaxBytes  int64 `json:"max_bytes,omitempty"`
 	// ForClients is in the report and not in the Card, because it changes while the node runs.
 	ForClients ClientCard `json:"for_clients,omitzero"`
+	// Links is nil if the node has not been heard lately, or has an older version.
+	Links *Links `json:"links,omitempty"`
 
 	Reachable bool `json:"reachable,omitempty"`
 	// Trouble is why the node is not Reachable.
@@ -117,6 +121,22 @@ func (s *Status) CaughtUpWithout(skipped func(group int) bool) error {
 			return fmt.Errorf("the replica of group %d: %s", number, own.Unready)
 		case leader != self && own.Applied < committed:
 			return fmt.Errorf("the replica of group %d is at entry %d of %d", number, own.Applied, committed)
+		}
+	}
+	return nil
+}
+
+// Filled says which replica a node that has just joined is yet to get.
+func (s *Status) Filled() error {
+	placed := s.Topology.Next()
+	for steps := 0; steps == 0 || steps < len(placed.Groups)*placed.Rules.Replicas && placed.Place(s.Health); steps++ {
+		for number := range placed.Groups { // as their leaders will
+			placed.Groups[number].ForgetRetiring()
+		}
+	}
+	for number, g := range placed.Groups {
+		if why := s.Replica(s.Self.ID, number).Unready; why != "" && slices.Contains(g.Replicas, s.Self.ID) {
+			return fmt.Errorf("the node has yet to get its replica of group %s: %s", s.Topology.GroupName(number), why)
 		}
 	}
 	return nil
@@ -211,7 +231,9 @@ func (s *Status) Settled() bool {
 		return false
 	}
 	for number, g := range t.Groups {
-		behind := func(id string) bool { return !s.Ready(id, number) || s.Reports[id].Epoch != t.Epoch }
+		behind := func(id string) bool {
+			return !s.Ready(id, number) || s.Reports[id].Epoch != t.Epoch || slices.ContainsFunc(g.Replicas, s.Reports[id].Links.Misses)
+		}
 		if len(g.Retiring) > 0 || slices.ContainsFunc(g.Replicas, behind) {
 			return false
 		}

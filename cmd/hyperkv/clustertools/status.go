@@ -52,12 +52,19 @@ func describe(out io.Writer, s *topology.Status) error {
 	state := "serving, not settled"
 	if !s.Serves() {
 		state = "DOWN"
-	} else if s.Settled() && downNode(s) == nil {
+	} else if len(s.Rivals) > 0 {
+		state = "TWO CLUSTERS"
+	} else if s.Settled() && downNode(s) == nil && s.BrokenLinks() == nil {
 		state = "ok"
 	}
 	fmt.Fprintf(w, "%s: %s, %s, replication factor %d, epoch %d, as %s sees it\n", state,
 		quantity.Of(uint64(len(t.Nodes)), "node"), quantity.Of(uint64(t.Rules.Shards), "shard"), t.Rules.Replicas, t.Epoch, topology.Name(s.Self.ID))
-	if shortage := t.Shortage(); shortage != "" {
+	for _, line := range s.BrokenLinks() {
+		fmt.Fprintln(w, line)
+	}
+	if len(s.Rivals) > 0 {
+		fmt.Fprintf(w, "%s: %s\n", s.RivalsLine(), topology.RivalsRemedy)
+	} else if shortage := t.Shortage(); shortage != "" {
 		fmt.Fprintf(w, "%s: %s\n", shortage, t.ShortageRemedy())
 	}
 	fmt.Fprintf(w, "feature level %d\n", t.Level)

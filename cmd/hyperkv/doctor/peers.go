@@ -105,8 +105,18 @@ func checkCluster(e *exam, f *findings) (seen []string) {
 		f.add(Problem, "Some slots have no leader, so their commands fail with CLUSTERDOWN.").
 			advise("Restore a majority of the nodes of each Raft group. \"%s\" shows the groups, and docs/cluster.md how to repair them.", e.clusterCommand("status"))
 	}
+	if len(s.Rivals) > 0 {
+		f.add(Problem, "There are two clusters of one name: %s.", s.RivalsLine()).advise("%s", sentence(topology.RivalsRemedy))
+	}
+	for _, line := range s.BrokenLinks() {
+		f.add(Warning, "A link is broken: %s.", line).advise("Check the firewalls and routes in that direction. Meanwhile leaderships go to the nodes with the fewest broken links.")
+	}
+	checkCrossSlot(e, f)
 	for _, n := range t.Nodes {
 		report := s.Reports[n.ID]
+		if !report.Reachable && s.BlamesLink(s.Self.ID, n.ID) {
+			continue // its links are named above
+		}
 		if !report.Reachable {
 			found := f.add(Warning, "The cluster cannot reach %s at %s.", nodeName(n.ID), n.ClusterAddress()).advise("Start it, or check the network.")
 			if report.Trouble != "" {
@@ -148,6 +158,18 @@ func checkCluster(e *exam, f *findings) (seen []string) {
 			advise("Upgrade %s, or roll back the other nodes.", strings.Join(older.Nodes, ", "))
 	}
 	return []string{"a cluster of " + count(len(t.Nodes), "node") + " at feature level " + strconv.Itoa(t.Level)}
+}
+
+// checkCrossSlot looks for clients that take the cluster for a single Redis, and use several slots at once.
+func checkCrossSlot(e *exam, f *findings) {
+	var refused int64
+	for _, node := range e.nodes {
+		refused += node.info.number("cluster_cross_slot_errors")
+	}
+	if refused > 0 {
+		f.add(Warning, "Clients that never asked for the cluster's slots have had %s. Some programs do not report them, and lose jobs or cache hits.", count(refused, "CROSSSLOT error")).
+			advise("Programs that were written for a single Redis need a cluster that was bootstrapped with cluster_allow_cross_slot, or a common {tag} in their keys.")
+	}
 }
 
 func checkReplication(s *server, f *findings) (seen []string) {

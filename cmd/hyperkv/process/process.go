@@ -113,7 +113,7 @@ func (p Process) runServer(ctx context.Context, cfg *config.Config, log *logs) e
 	loopCPUs, _ := cfg.PinnedCPUs()
 	ds.InterleaveOver(processors.MemoryNodes(loopCPUs))
 	params.OnChange("loglevel", log.setLevel)
-	params.OnChange("maxclients", connectionsFit(cfg))
+	params.Require("maxclients", connectionsFit(cfg))
 	pidFileInUse := false
 	if cfg.PIDFile != "" {
 		remove, err := writePIDFile(cfg.PIDFile)

@@ -43,6 +43,12 @@ func (w *Watcher) cluster(p *Picture) []Panel {
 	if shortage := t.Shortage(); shortage != "" {
 		p.Alerts = append(p.Alerts, "Too few nodes: "+shortage+".")
 	}
+	if len(s.Rivals) > 0 {
+		p.Alerts = append(p.Alerts, "Two clusters: "+Printable(s.RivalsLine())+".")
+	}
+	for _, line := range s.BrokenLinks() {
+		p.Alerts = append(p.Alerts, "Broken link: "+Printable(line)+".")
+	}
 	for _, n := range t.Nodes {
 		name, leads := topology.Name(n.ID), len(s.Led(n.ID))
 		state := nodeState(&n, s.Reports[n.ID])

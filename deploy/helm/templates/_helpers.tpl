@@ -71,6 +71,10 @@ app.kubernetes.io/instance: {{ .Release.Name | quote }}
         "cluster_join" (printf "%s-headless" (include "hyperkv.name" .)) "cluster_password_file" "/etc/hyperkv-secret/cluster-password") }}
 {{- end }}
 {{- $config := include "hyperkv.settings" . | fromYaml }}
+{{- if and .Values.cluster .Values.crossSlot }}
+  {{- if eq (toString $config.cluster_allow_cross_slot) "yes" }}{{ $_ := unset $config "cluster_allow_cross_slot" }}{{ end }}
+  {{- $own = merge $own (dict "cluster_allow_cross_slot" true) }}
+{{- end }}
 {{- if (.Values.sentinel).enabled }}
   {{- if not .Values.cluster }}{{ fail "sentinel.enabled needs a cluster: set cluster to true" }}{{ end }}
   {{- if eq (toString $config.cluster_proxy) "no" }}{{ fail "sentinel.enabled needs config.cluster_proxy keys or all" }}{{ end }}

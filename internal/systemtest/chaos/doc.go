@@ -16,5 +16,6 @@
 //
 // Start with run_test.go. mixed_test.go chooses faults at random, and findings_test.go those that have broken other
 // systems. sites_test.go does the like to three sites, and upgrade_test.go to a cluster that is upgraded from the last
-// release and rolled back. recover_test.go has a cluster lose its majority for good.
+// release and rolled back. recover_test.go has a cluster lose its majority for good. firewall_test.go closes single ports, and
+// shared_test.go has the histories of users, libraries and settings.
 package chaos

@@ -38,6 +38,15 @@ var faults = []fault{
 		r.network.drop(pick(r.rand, allPackets, requests, somePackets), nodes[:1], nodes[1:])
 		return nil
 	}},
+	{"one-way", theNetwork, func(r *run, nodes []*node) error { // a firewall rule for one port, between some nodes
+		some := nodes[1 : 2+r.rand.IntN(len(nodes)-1)]
+		if port := pick(r.rand, nodeRequests, nodeRequests, clientRequests); r.rand.IntN(2) == 0 {
+			r.network.drop(port, some, nodes[:1])
+		} else {
+			r.network.drop(port, nodes[:1], some)
+		}
+		return nil
+	}},
 	{"kill", theServer, func(r *run, nodes []*node) error { r.killAll(nodes[0]); return nil }},
 	{"kill-two", theMajority, func(r *run, nodes []*node) error { r.killAll(nodes[:2]...); return nil }},
 	{"kill-all", theMajority, func(r *run, nodes []*node) error { r.killAll(nodes...); return nil }},

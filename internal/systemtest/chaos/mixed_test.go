@@ -23,10 +23,12 @@ func TestMixedFaults(t *testing.T) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Parallel()
 			m := mixer{startRun(t, setupOf(seed), seed), map[string]int{}}
+			shared := m.administer(1, 10**pace)
 			for began := time.Now(); time.Since(began) < *length && !t.Failed(); {
 				m.round()
 			}
 			m.finish()
+			shared.check(m.run)
 			t.Log("faults:", m.struck)
 		})
 	}

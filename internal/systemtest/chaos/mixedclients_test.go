@@ -23,6 +23,7 @@ func TestClientsBesideReleasedNode(t *testing.T) {
 	expectWaitsBesideReleasedNode(c, a, b, old)
 	expectScanBesideReleasedNode(c, a, b, old)
 	expectScriptsBesideReleasedNode(t, a, b, old)
+	expectSharingBesideReleasedNode(c, a, old, b)
 	c.expectLevel(topology.FirstLevel)
 }
 

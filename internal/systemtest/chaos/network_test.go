@@ -60,7 +60,9 @@ const (
 	allPackets  = ""
 	somePackets = "numgen random mod 100 < 25"
 	// Connections that the receiver has opened go on working.
-	requests = "tcp dport { " + clientPort + ", " + clusterPort + " }"
+	requests       = "tcp dport { " + clientPort + ", " + clusterPort + " }"
+	nodeRequests   = "tcp dport " + clusterPort
+	clientRequests = "tcp dport " + clientPort
 )
 
 // drop lets packets in one direction vanish until heal.

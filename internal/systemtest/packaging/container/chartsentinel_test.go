@@ -55,3 +55,14 @@ func TestChartServesSentinelClients(t *testing.T) {
 		}
 	}
 }
+
+func TestChartAllowsCrossSlot(t *testing.T) {
+	for values, want := range map[string]bool{
+		"crossSlot: true": true, "{crossSlot: true, sentinel: {enabled: true}}": true, "{crossSlot: true, config: {cluster-allow-cross-slot: yes}}": true,
+		"crossSlot: false": false, "{crossSlot: true, cluster: false, replicas: 1}": false,
+	} {
+		if _, set := settingsOf(t, render(t, values))["cluster_allow_cross_slot"]; set != want {
+			t.Errorf("%s: cluster_allow_cross_slot is set: %v", values, set)
+		}
+	}
+}

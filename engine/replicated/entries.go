@@ -1,0 +1,111 @@
+package replicated
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"net/url"
+	"path"
+	"strings"
+
+	"hyperkv/engine"
+	"hyperkv/internal/config"
+)
+
+// entries are settings, users and libraries, as Topology.Shared has them. Each is named by its kind and its escaped name. Nil is
+// an entry that is not there.
+type entries map[string][]byte
+
+// The kinds, in the order in which they are written: a setting may change a user.
+const (
+	kindSetting = "setting/"
+	kindUser    = "user/"
+	kindLibrary = "library/"
+)
+
+// The two entries that CONFIG SET of the password changes, always in one topology. The user says who may log in. The setting is
+// for CONFIG GET, and for nodes of 0.3.0.
+const (
+	keyPassword    = kindSetting + "auth_password"
+	keyDefaultUser = kindUser + "default"
+)
+
+// entriesOf returns what an engine has. Of the settings, these are the ones that CONFIG SET has named.
+func entriesOf(e *engine.Engine) entries {
+	all := entries{}
+	for kind, texts := range map[string]map[string]string{
+		kindSetting: e.Params.Shared(), kindUser: e.Accounts.Lines(), kindLibrary: e.Scripting().Libraries(),
+	} {
+		for name, text := range texts {
+			all[kind+url.PathEscape(name)] = append([]byte{}, text...)
+		}
+	}
+	return all
+}
+
+// changesTo returns the entries that another set has otherwise, or lacks.
+func (from entries) changesTo(to entries) entries {
+	changes := entries{}
+	for _, some := range []entries{from, to} {
+		for key := range some {
+			if (from[key] == nil) != (to[key] == nil) || !bytes.Equal(from[key], to[key]) {
+				changes[key] = to[key]
+			}
+		}
+	}
+	if _, changed := changes[keyPassword]; changed {
+		changes[keyDefaultUser] = to[keyDefaultUser]
+	}
+	return changes
+}
+
+// write gives an engine some entries, and returns why it could not take each of the others.
+func (changes entries) write(e *engine.Engine) (refused map[string]error) {
+	refused = map[string]error{}
+	for _, kind := range []string{kindSetting, kindUser, kindLibrary} {
+		var failed []string
+		for key, value := range changes {
+			if strings.HasPrefix(key, kind) && writeEntry(e, key, value) != nil {
+				failed = append(failed, key)
+			}
+		}
+		// Entries may have been in each other's way: a function may have gone from one library to another.
+		for _, key := range failed {
+			if kind == kindLibrary {
+				_ = writeEntry(e, key, nil) // the name fails again below
+			}
+		}
+		for _, key := range failed {
+			if err := writeEntry(e, key, changes[key]); err != nil {
+				refused[key] = err
+			}
+		}
+	}
+	return refused
+}
+
+func writeEntry(e *engine.Engine, key string, value []byte) error {
+	kind, escaped := path.Split(key)
+	name, err := url.PathUnescape(escaped)
+	switch {
+	case err != nil:
+		return fmt.Errorf("its name: %w", err)
+	case kind == kindSetting && value == nil:
+		e.Log.Info("a setting follows the node's configuration again", "name", name)
+		return e.Params.Unset(name)
+	case kind == kindSetting:
+		e.Log.Info("a setting is the cluster's, whatever the node's configuration says", "name", name)
+		return e.Params.Set([]config.Pair{{Name: name, Value: string(value)}})
+	case key == keyDefaultUser && value == nil:
+		return errors.New("the default user cannot be removed")
+	case kind == kindUser && value == nil:
+		e.Accounts.Remove([]string{name}, nil)
+	case kind == kindUser:
+		return e.Accounts.Define(name, string(value))
+	case value == nil:
+		e.Scripting().RemoveLibrary(name)
+	default:
+		return e.Scripting().AddLibrary(value)
+	}
+	return nil
+}
