@@ -30,6 +30,8 @@ func TestClockThatIsAheadIsNamedWithItsConsequence(t *testing.T) {
 	server.await("-2", "TTL", "session")
 	testkit.Eventually(t, "the log to name the clock", func() bool { return strings.Contains(server.server.Log(), "clock") })
 	systemtest.Contains(t, server.server.Log(), "expires keys early and deletes them at all sites", "site=2")
+	// Doctor reads this count, which follows the log by up to a tick.
+	testkit.Eventually(t, "INFO to count the early frame", func() bool { return server.fact("crdt", "crdt_early_frames_total") > 0 })
 	host, port, _ := net.SplitHostPort(server.server.Addr)
 	report, _ := systemtest.Run(t, "doctor", "--host", host, "--port", port)
 	systemtest.Contains(t, strings.Join(strings.Fields(report), " "), "whose clock is ahead", "expires keys early and deletes them at all sites")
