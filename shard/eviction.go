@@ -119,7 +119,12 @@ func (s *Shard) evictStep(most int64, l *Limit, step int64) (done bool) {
 	x.freed += before - f.bytes
 	x.paidFor = min(x.paidFor, f.bytes)
 	s.stats.evictedNanos += uint64(clock.Monotonic() - start)
-	s.settleUnit()
+	unsettled := f.bytes
+	if s.settleUnit(); s.ledger.scribe != nil {
+		// A site has noted the victims in its ledger. No write has added that, so evictAdded must not evict for it.
+		s.measure()
+		x.paidFor += f.bytes - unsettled
+	}
 	serveReady(s.set.Shards[s.Index : s.Index+1])
 	return done
 }

@@ -46,6 +46,46 @@ func TestKeysThatNoScribeCoversAreNotEvicted(t *testing.T) {
 	}
 }
 
+// A tombstoneScribe writes an entry of the ledger for each key that is removed, as a site does.
+type tombstoneScribe struct {
+	partialScribe
+	shard   *Shard
+	removed [][]byte
+}
+
+func (s *tombstoneScribe) Before(deed Deed, _ int, key []byte, _ uint64, _ keyspace.Entry) object.MemberObserver {
+	if deed == Removes {
+		s.removed = append(s.removed, bytes.Clone(key))
+	}
+	return nil
+}
+
+func (s *tombstoneScribe) Close() {
+	for _, key := range s.removed {
+		s.shard.ledgerForWrite(LedgerFirst).PutBytes(Hash(key), key, []byte("removed"), 0, 0)
+		s.shard.touch(LedgerFirst)
+	}
+	s.removed = nil
+}
+
+// What an eviction adds to the ledger is no write for which the shard has to evict again.
+func TestSuddenExcessDoesNotEmptyTheShardOfASite(t *testing.T) {
+	const writes = 20
+	s, cold, warm, limit := coldAndWarm(t)
+	warm.Do(func() { warm.SetScribe(&tombstoneScribe{partialScribe: partialScribe{"none"}, shard: warm}) })
+	l := *s.limit.Load()
+	l.Bytes, l.Background = limit/2, limit/2
+	s.SetLimit(l)
+	if !cold.Enter() {
+		t.Fatal("the turn is not free")
+	}
+	defer cold.Exit()
+	s.writeOn(warm, "new", writes)
+	if evicted := warm.stats.evicted; evicted < writes/2 || evicted > 2*writes {
+		t.Errorf("%d writes have evicted %d warm keys", writes, evicted)
+	}
+}
+
 func TestKeysThatNoScribeCoversDoNotExpire(t *testing.T) {
 	s := newTester(t, 1, false, Hooks{})
 	only, key := s.Shards[0], []byte("stray")
