@@ -95,10 +95,12 @@ func (b *Book) mayHoldOverdue() bool {
 // expiredUnseen reports whether a member has expired here, unknown to a site that has settled a value of the member.
 // What is settled has no date any more, so that value may have been written after the deadline.
 func expiredUnseen(mine, theirs *ledger.Place, x *meeting) bool {
-	isSettled := func(w ledger.Write) bool { return w.Dot == ledger.Settled }
 	return x.whole && len(mine.Writes) == 1 && isExpiry(mine.Writes[0]) && !x.Theirs.Has(mine.Writes[0].Dot) &&
 		(slices.ContainsFunc(theirs.Writes, isSettled) || slices.ContainsFunc(theirs.Runs, func(r ledger.Run) bool { return r.Last == ledger.Settled }))
 }
+
+// isSettled reports whether a write has lost its dot, because every site has seen the write.
+func isSettled(w ledger.Write) bool { return w.Dot == ledger.Settled }
 
 // isExpiry reports whether a write is the removal of a member or text by a deadline.
 func isExpiry(w ledger.Write) bool { return w.State == ledger.Gone && w.Deadline != 0 }

@@ -184,7 +184,6 @@ func (k *key) mergeText(text *change, in *keyMessage, x *meeting) {
 // uniteSettledSketch adds to a HyperLogLog that a returning site has written what the other sites have settled
 // meanwhile. The returning site's write would replace that, as any write replaces a settled value.
 func (k *key) uniteSettledSketch(text *change, theirs *ledger.Place) {
-	isSettled := func(w ledger.Write) bool { return w.Dot == ledger.Settled }
 	at := slices.IndexFunc(theirs.Writes, isSettled)
 	if at < 0 || !hyperloglog.IsSketch(text.is.Bytes) || slices.ContainsFunc(k.head.Text.Writes, isSettled) {
 		return
