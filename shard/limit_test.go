@@ -89,14 +89,16 @@ func TestSuddenExcessWaitsForTheWorstKeysOfABusyShard(t *testing.T) {
 		"volatile-lru", "volatile-lrm", "volatile-lfu", "volatile-arc", "volatile-random", "volatile-ttl",
 	} {
 		for _, shards := range []int{2, 64} {
-			t.Run(fmt.Sprint(name, "/", shards), func(t *testing.T) {
-				checkSuddenExcess(t, evict.PolicyNamed(name), shards)
-			})
+			for _, site := range []bool{false, true} {
+				t.Run(fmt.Sprint(name, "/", shards, "/site=", site), func(t *testing.T) {
+					checkSuddenExcess(t, evict.PolicyNamed(name), shards, site)
+				})
+			}
 		}
 	}
 }
 
-func checkSuddenExcess(t *testing.T, policy evict.Policy, shards int) {
+func checkSuddenExcess(t *testing.T, policy evict.Policy, shards int, site bool) {
 	const writes, hour = 20, 3_600_000
 	s := newTester(t, shards, false, Hooks{})
 	var coldDeadline, warmDeadline int64
@@ -104,6 +106,9 @@ func checkSuddenExcess(t *testing.T, policy evict.Policy, shards int) {
 		coldDeadline, warmDeadline = s.Now()+hour, s.Now()+2*hour
 	}
 	cold, warm, limit := s.fillColdAndWarm(coldDeadline, warmDeadline)
+	if site {
+		warm.Do(func() { warm.SetScribe(&tombstoneScribe{partialScribe: partialScribe{"none"}, shard: warm}) })
+	}
 	l := *s.limit.Load()
 	l.Rules = l.Rules.With(evict.Settings{Policy: policy, Samples: 5, DecayMillis: 60_000}, s.Now())
 	l.Bytes = limit - 600_000
