@@ -6,6 +6,7 @@ import (
 	"io"
 	"os"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/reeflective/readline"
 	"github.com/reeflective/readline/inputrc"
@@ -50,15 +51,22 @@ func newEditor(table *engine.Table, past *history) *editor {
 	e.shell.History.Add("history", past)
 	e.shell.Hint.SetProvider(e.hint)
 	e.shell.Completer = e.complete
-	// The library inserts only the first code point of a character, which would drop accents and parts of emoji.
 	insertFirst := e.shell.Keymap.Commands()["self-insert"]
-	e.shell.Keymap.Register(map[string]func(){"self-insert": func() {
-		character := e.shell.Keys.Caller()
-		if insertFirst(); len(character) > 1 && character[0] >= ' ' {
-			e.shell.Cursor().InsertAt(character[1:]...)
-		}
-	}})
+	e.shell.Keymap.Register(map[string]func(){"self-insert": func() { e.insertCharacter(insertFirst) }})
+	editorInput = wholeRunes{os.Stdin}
 	return e
+}
+
+// insertCharacter completes the library's self-insert. That command inserts only the first code point of a character, which
+// would drop accents and parts of emoji. It also moves the cursor by the character's width, which would reorder the text.
+func (e *editor) insertCharacter(insertFirst func()) {
+	character, line, cursor := e.shell.Keys.Caller(), e.shell.Line(), e.shell.Cursor()
+	behindCursor := line.Len() - cursor.Pos()
+	insertFirst()
+	if character[0] >= utf8.RuneSelf || len(character) > 1 && character[0] >= ' ' {
+		cursor.Set(line.Len() - behindCursor)
+		cursor.InsertAt(character[1:]...)
+	}
 }
 
 // read returns io.EOF for Ctrl-D or Ctrl-C on an empty line. Ctrl-C on any other line discards the line.

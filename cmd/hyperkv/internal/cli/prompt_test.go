@@ -80,6 +80,34 @@ func TestPromptEditing(t *testing.T) {
 	term.press("ended with 0", "C-c")
 }
 
+func TestPromptKeepsEveryCharacter(t *testing.T) {
+	t.Parallel()
+	s := testkit.StartBinary(t)
+	c, prompt := testkit.Connect(t, s), s.Addr+">"
+	term := startPrompt(t, nil, addressFlags(s.Addr)...)
+	term.press(prompt)
+	stored := func(how, key, want string) {
+		t.Helper()
+		testkit.AwaitReply(t, c, "(integer) 1", "EXISTS", key)
+		if have := testkit.Must(t, c, "GET", key).Text(); have != want {
+			t.Errorf("%s: stored %q, want %q", how, have, want)
+		}
+	}
+
+	// Without bracketed paste, the editor's read of 1,024 bytes ends inside a character.
+	long := strings.Repeat("😀", 260)
+	term.tmux("set-buffer", "set pasted "+long+"\n")
+	term.tmux("paste-buffer")
+	stored("pasted", "pasted", long)
+	term.press("OK\n" + prompt)
+
+	// A character may be two columns wide, or none.
+	for _, key := range []string{"set inside ab", "Left", "日", "e", "\u0301", "x", "Enter"} {
+		term.tmux("send-keys", key)
+	}
+	stored("typed inside a word", "inside", "a日e\u0301xb")
+}
+
 // The prompt runs without a home directory here, as in the image.
 func TestPromptConnection(t *testing.T) {
 	t.Parallel()
