@@ -206,6 +206,13 @@ func (cs *clusterSession) cancelBlockedForward() {
 	}
 }
 
+// interruptBlockedForward withdraws such a command from its leader, and has it answered with err.
+func (cs *clusterSession) interruptBlockedForward(err error) {
+	if cs.blocksElsewhere() {
+		cs.forward.resumption.interrupt(err)
+	}
+}
+
 // resumes reports whether the command at hand is a blocked command that goes on.
 func (cs *clusterSession) resumes(c *Command) bool {
 	return cs != nil && cs.resumed != nil && c.Is(Blocking)

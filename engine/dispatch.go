@@ -107,7 +107,7 @@ func isPlain(c *Command) bool {
 // addSingleKey adds a command that takes the fast path to the group of its shard, or forwards it. It reports false, and does
 // nothing, if the command has the wrong number of arguments or can do neither at once.
 func (l *Loop) addSingleKey(s *Session, c *Command, args [][]byte) bool {
-	if !fits(c, len(args)) || s.cluster != nil && c.Level != nil && l.engine.LevelOf(c, args) != 0 {
+	if !fits(c, len(args)) || c.Level != nil && l.engine.LevelOf(c, args) != 0 {
 		return false
 	}
 	key := args[c.simpleKey]

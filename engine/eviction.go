@@ -96,7 +96,7 @@ func (e *Engine) SetReplica(on bool) {
 // mayEvict is shard.Hooks.MayEvict: whoever holds expiry wants no key to go by itself.
 func (e *Engine) mayEvict() bool {
 	holds := e.Shards.ExpiryHeld.Load()
-	if e.eviction.replica.Load() && e.eviction.replicaIgnores.Load() == 0 {
+	if e.appliesReplicationStream() && e.eviction.replicaIgnores.Load() == 0 {
 		holds--
 	}
 	return holds == 0 && e.closed.load()&closedLoading == 0

@@ -17,11 +17,7 @@ const finishPoll = 5 * time.Millisecond
 func (e *Engine) FinishCommands(ctx context.Context) bool {
 	e.pause.sparesForwarded.Store(true)
 	e.Pause(time.Hour, true)
-	e.eachSession(func(s *Session) {
-		if s.cluster.blocksElsewhere() {
-			s.cluster.forward.resumption.interrupt(errStopping)
-		}
-	})
+	e.eachSession(func(s *Session) { s.cluster.interruptBlockedForward(errStopping) })
 	done := e.awaitNone(ctx, func(s *Session) bool { return !s.Proxied() && s.owesReply() })
 	e.pause.sparesForwarded.Store(false)
 	return done && e.awaitNone(ctx, (*Session).owesReply)

@@ -197,7 +197,7 @@ func (s *Session) activeRules(wanted ruleSet) ruleSet {
 	if s.Restricted() {
 		active |= ruleSubscribed
 	}
-	if s.redirectRules != 0 && s.engine.eviction.replica.Load() {
+	if s.redirectRules != 0 && s.engine.appliesReplicationStream() {
 		active |= s.redirectRules
 	}
 	return active & wanted

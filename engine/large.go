@@ -57,7 +57,7 @@ func (in *sessionInput) continueLarge(r *requestReader) (done bool) {
 		}
 	}
 	// It is alone in its burst, so that whoever wants its arguments can have them.
-	x, frozen := &s.loop.crossing, s.engine.cluster != nil && c.freeze()
+	x, frozen := &s.loop.crossing, s.engine.logKeepsArguments() && c.freeze()
 	in.ownsArgs, x.known, r.size = true, c.hashes, c.Bytes()
 	done = s.execute(c.Args())
 	s.flush()

@@ -28,6 +28,23 @@ func (e *Engine) followsPrimary() bool {
 	return r != nil && e.cluster == nil && r.State().Replica
 }
 
+// appliesReplicationStream reports whether a primary decides which keys expire. Unlike followsPrimary, it costs one atomic load.
+func (e *Engine) appliesReplicationStream() bool { return e.eviction.replica.Load() }
+
+// logKeepsArguments reports whether the log refers to a command's huge arguments after the command has ended.
+func (e *Engine) logKeepsArguments() bool { return e.cluster != nil }
+
+// hasLeaderships reports whether the server may lead Raft groups, which a shutdown transfers.
+func (e *Engine) hasLeaderships() bool { return e.cluster != nil }
+
+// checkSafeToStop says which Raft group would lose its majority without this server, and is nil if none would.
+func (e *Engine) checkSafeToStop() error {
+	if e.cluster == nil {
+		return nil
+	}
+	return e.cluster.Status().CheckStop()
+}
+
 // Collects reports whether Session.Collect can group commands on this server.
 func (l *Loop) Collects() bool {
 	e := l.engine

@@ -21,7 +21,7 @@ func turnPage(s *Session, c *Command, args [][]byte, drop bool) {
 	mark := len(w.Buf)
 	cursor, _ := shard.ParseCursor(args[1]) // what is wrong with it, the body will say
 	page := shard.Page{Cursor: scancursor.Lengthen(cursor), Start: mark, Allowance: pageGroups, More: true}
-	page.Forwarded = s.cluster != nil && s.cluster.proxy.on
+	page.Forwarded = s.Proxied()
 	took := int64(0)
 	for page.More && page.Allowance > 0 {
 		sh := e.Shards.Shards[shard.CursorShard(page.Cursor, len(e.Shards.Shards))]

@@ -39,7 +39,7 @@ func redirectRulesFor(flags uint32) ruleSet {
 // redirectToPrimary returns the REDIRECT error of a replica, and nil on any other server.
 func (e *Engine) redirectToPrimary() error {
 	state := e.ReplicationState()
-	if !state.Replica || e.cluster != nil {
+	if !state.Replica || !e.followsPrimary() {
 		return nil
 	}
 	// As in MOVED, an IPv6 address has no brackets.

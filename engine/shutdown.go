@@ -15,12 +15,12 @@ type ShutdownOptions struct {
 
 // PrepareShutdown notes how the server is going to stop. After an error nothing is noted, and the server has to keep running.
 func (e *Engine) PrepareShutdown(o ShutdownOptions) error {
-	if o.Safe && !o.Force && e.cluster != nil {
-		if err := e.cluster.Status().CheckStop(); err != nil {
+	if o.Safe && !o.Force {
+		if err := e.checkSafeToStop(); err != nil {
 			return err
 		}
 	}
-	e.StopsNow.Store(o.Now && (!o.Failover || e.cluster == nil))
+	e.StopsNow.Store(o.Now && (!o.Failover || !e.hasLeaderships()))
 	e.saveRequested.Store(o.Save)
 	if o.NoSave {
 		e.SaveDecided.Store(true)

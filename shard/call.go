@@ -148,7 +148,7 @@ func (c *Call) BeginClientAt(client *Client, reply *resp.Writer, now int64) {
 // beforeDeadlines is a time at which nothing has expired.
 const beforeDeadlines = 1
 
-// Exact says that the call has a Client that is.
+// Exact reports whether the calling client is exact; see Client.Exact.
 func (c *Call) Exact() bool { return c.Client != nil && c.Client.Exact }
 
 // EndClient forgets the client and where its replies went.

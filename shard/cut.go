@@ -36,8 +36,8 @@ type cutDatabase struct {
 	gone   bool
 }
 
-// A Taker takes what is of a cut. Its methods are called under the turn of the
-// shard that it was made for, and must not block.
+// A Taker is a snapshot writer: it receives each key as the key was when the cut began. Its methods are called under the turn
+// of the shard that it was made for, and must not block.
 type Taker interface {
 	// Take takes a key, which is borrowed as everything of a database; v is its value if
 	// it is a collection. Keys and members whose time has come may be among what is taken.
