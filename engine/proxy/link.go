@@ -20,7 +20,7 @@ import (
 
 var (
 	errUndecided  = errors.New("the leader has not answered")
-	errUnreached  = errors.New("the leader's port for clients is out of reach")
+	errUnreached  = errors.New("the leader's client port is unreachable")
 	errTurnedAway = errors.New("the shard is being loaded, or its slots are being moved")
 	errHandedBack = errors.New("the leader has handed the blocked command back")
 )

@@ -39,7 +39,7 @@ func (d *Dataset) guard(h config.ListenHost) error {
 	_, secure := d.o.Config.Ports()
 	switch {
 	case d.secure && secure == nil:
-		return errors.New("tls_cluster needs enable_tls or tls_port: nodes hand commands on by each other's ports for clients")
+		return errors.New("tls_cluster needs enable_tls or tls_port: nodes forward commands to each other's client ports")
 	case d.secure && p.String("tls-ca-cert-file")+p.String("tls-ca-cert-dir") == "":
 		return errors.New("tls_cluster needs tls_ca: nodes show each other certificates of that authority")
 	case d.secure || d.password() != "" || h.Local():

@@ -260,7 +260,7 @@ func ownKeys() []Key {
 		{Name: "sentinel_password", Section: secCluster, Immutable: true, Secret: true, Sensitive: true, syntax: text{binary: true},
 			Meaning: "Password of sentinel_port. Without it, anybody can read the nodes' addresses there. auth_password and ACL users do not apply to that port."},
 		{Name: "sentinel_tls", Section: secCluster, Default: "auto", Immutable: true, syntax: choice{words: []string{"auto", "yes", "no"}},
-			Meaning: "Accept only TLS on sentinel_port. `auto` is yes if the node has no plaintext port for clients."},
+			Meaning: "Accept only TLS on sentinel_port. `auto` is yes if the node has no plaintext client port."},
 		{Name: "read_level", Section: secCluster, Default: "linearizable", syntax: choice{words: []string{"linearizable", "quorum", "leader", "stale"}},
 			Meaning: "Default read consistency in a cluster: from the leader under its lease (`linearizable`), confirmed by a majority (`quorum`), from the leader unconfirmed (`leader`), or from any replica (`stale`)."},
 		{Name: "max_staleness", Section: secCluster, Default: "0", syntax: duration{unit: time.Millisecond, grain: time.Millisecond, max: math.MaxInt32},

@@ -78,7 +78,7 @@ func (s *Status) BrokenLinks() (lines []string) {
 		for _, b := range links.Broken {
 			to, port := s.Topology.Node(b.To), "cluster_port"
 			if b.Clients {
-				port = "port for clients"
+				port = "client port"
 			}
 			if to != nil && s.BlamesLink(from.ID, b.To) {
 				lines = append(lines, fmt.Sprintf("node %s does not reach node %s at %s, its %s", Name(from.ID), Name(b.To), net.JoinHostPort(to.Host, strconv.Itoa(b.Port)), port))

@@ -106,7 +106,7 @@ func TestLeaderWhosePortForClientsIsClosed(t *testing.T) {
 		t.Fatal(err)
 	}
 	c.awaitServedBy(b, third)
-	c.awaitNamed(b, "node b does not reach node a at "+a.address()+", its port for clients")
+	c.awaitNamed(b, "node b does not reach node a at "+a.address()+", its client port")
 	c.heal()
 	c.await("the leaderships to return", func() bool { s := b.status(); return s != nil && topology.Name(s.Leaders[0]) == a.name })
 }
