@@ -21,6 +21,7 @@ func writeLargeValue(r *run, nodes []*node) error {
 	return err
 }
 
+// setAndUnset changes another setting than that of sharedState, whose history would lack these changes.
 func setAndUnset(r *run, nodes []*node) error {
-	return errors.Join(r.tell(nodes[0], "CONFIG", "SET", "slowlog-max-len", "77"), r.tell(nodes[1], "CONFIG", "UNSET", "slowlog-max-len"))
+	return errors.Join(r.tell(nodes[0], "CONFIG", "SET", "acllog-max-len", "77"), r.tell(nodes[1], "CONFIG", "UNSET", "acllog-max-len"))
 }
