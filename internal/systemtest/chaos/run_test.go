@@ -174,5 +174,6 @@ func (r *run) replicasAgree(reads [][]string, want []result) bool {
 			}
 		}
 	}
-	return slices.Min(copies) >= r.replicas
+	s := r.members[0].status() // a fault may have changed the replication factor
+	return s != nil && s.Topology != nil && slices.Min(copies) >= min(s.Topology.Rules.Replicas, len(r.members))
 }
