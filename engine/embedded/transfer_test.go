@@ -14,6 +14,7 @@ import (
 	"hyperkv/engine"
 	"hyperkv/engine/snapshot"
 	"hyperkv/internal/testkit"
+	"hyperkv/shard"
 )
 
 // Large collections that go to other shards and databases while they change: what was recorded,
@@ -150,7 +151,7 @@ func TestTransferEnds(t *testing.T) {
 				args = append(args, strings.Repeat("x", 50)+strconv.Itoa(i))
 			}
 			must(t, other, args...)
-			before, reply := l.Shards.Bytes(), make(chan string, 1)
+			before, reply := bytesOnceLong(t, l), make(chan string, 1)
 			go func() {
 				v, err := mover.Do("RENAME", "list", "away")
 				if err == nil {
@@ -159,7 +160,7 @@ func TestTransferEnds(t *testing.T) {
 					reply <- err.Error()
 				}
 			}()
-			copyUntil(l, before+100<<10)
+			copyUntil(t, l, before+100<<10)
 			meanwhile.do(t, l, mover, other)
 			close(l.Shards.TransferGate)
 			if have := <-reply; have != meanwhile.reply {
@@ -244,14 +245,14 @@ func TestTransferLeavesRoom(t *testing.T) {
 		args = append(args, strings.Repeat("x", 50)+strconv.Itoa(i))
 	}
 	must(t, mover, args...)
-	before := l.Shards.Bytes()
+	before := bytesOnceLong(t, l)
 	must(t, other, "CONFIG", "SET", "maxmemory", strconv.FormatInt(before+before/4, 10))
 	reply := make(chan error, 1)
 	go func() {
 		_, err := mover.Do("RENAME", "list", "away")
 		reply <- err
 	}()
-	copyUntil(l, before+before/2)
+	copyUntil(t, l, before+before/2)
 	v, err := other.Do("SET", "key", "value")
 	if v.String() != "OK" {
 		t.Errorf("SET: %v", v)
@@ -293,12 +294,12 @@ func TestTransferOfWhatExpires(t *testing.T) {
 	must(t, other, set...)
 	expire("1000", early)
 	expire("2000", late)
-	before, reply := l.Shards.Bytes(), make(chan error, 1)
+	before, reply := bytesOnceLong(t, l), make(chan error, 1)
 	go func() {
 		_, err := mover.Do("RENAME", "list", "away")
 		reply <- err
 	}()
-	copyUntil(l, before+100<<10)
+	copyUntil(t, l, before+100<<10)
 	l.clock.Advance(1500 * time.Millisecond)
 	expire("1000000", late[:len(late)/2])
 	close(l.Shards.TransferGate)
@@ -324,9 +325,24 @@ func TestTransferOfWhatExpires(t *testing.T) {
 	count(fields / 2)
 }
 
+// bytesOnceLong returns the shards' bytes once RENAME list away is sure to begin a transfer. A RENAME that finds the shard busy goes
+// by a hint, which lacks a collection that one command has made and that nobody has looked at since.
+func bytesOnceLong(t *testing.T, l *lab) int64 {
+	t.Helper()
+	passage := shard.Passage{Key: []byte("list"), NewKey: []byte("away")}
+	testkit.Eventually(t, "the collection is known to be long", func() bool { return l.Shards.IsLong(&passage, true) })
+	return l.Shards.Bytes()
+}
+
 // copyUntil lets a transfer copy until the shards have so many bytes. It goes on when TransferGate is closed.
-func copyUntil(l *lab, bytes int64) {
+func copyUntil(t *testing.T, l *lab, bytes int64) {
+	t.Helper()
 	for l.Shards.Bytes() < bytes {
-		l.Shards.TransferGate <- struct{}{}
+		select {
+		case l.Shards.TransferGate <- struct{}{}:
+		case <-time.After(testkit.Patience):
+			close(l.Shards.TransferGate)
+			t.Fatalf("no transfer copies: the shards have %d bytes, want %d", l.Shards.Bytes(), bytes)
+		}
 	}
 }
