@@ -9,10 +9,10 @@ import (
 	"testing"
 )
 
-// ReleasedCommit is the last release, which users upgrade from.
+// ReleasedCommit is release 0.3.0, which has a lower cluster feature level than today's code.
 const ReleasedCommit = "fd2c052"
 
-// releasedBuild builds the commit $1 of the tree $2 into the file "hyperkv" of the current directory. As in .ci/api, the release
+// releasedBuild builds the commit $1 of the tree $2 into the file "hyperkv" of the current directory. The release
 // is built with today's modules, so that only those need to be served. It is not optimized, which saves compile time.
 const releasedBuild = `
 git -C "$2" archive -o "$PWD/source.tar" "$1"
