@@ -103,12 +103,17 @@ type Log struct {
 	reserved     bool // the next LSN is promised to a record: see ReserveNext
 	staging      staging
 	recent       recent
+	// appendedBytes counts the records and segment headers that were found or appended.
+	appendedBytes int64
 
 	appended atomic.Uint64 // LSN of the last record
 	written  atomic.Uint64 // LSN of the last record in the kernel's hands
 	durable  atomic.Uint64 // LSN of the last record on the medium
 	idleMark atomic.Uint64 // LSN of the last mark of MarkIdle
-	_        cpu.CacheLinePad
+	// These are appendedBytes as of the last record that was not staged, and of the last that was written.
+	unstagedBytes, writtenBytes atomic.Int64
+	droppedBytes                atomic.Int64
+	_                           cpu.CacheLinePad
 
 	writing sync.Mutex // held by who writes; guards what follows
 	batch   batch
@@ -153,10 +158,11 @@ type spare struct {
 
 // batch is what a Write has taken from the buffer.
 type batch struct {
-	bytes []byte
-	cuts  []cut
-	done  int    // how much of it was written
-	last  uint64 // LSN of its last record
+	bytes         []byte
+	cuts          []cut
+	done          int    // how much of it was written
+	last          uint64 // LSN of its last record
+	appendedBytes int64  // of the log, as of that record
 }
 
 // ErrBroken is wrapped by what Sync returns once it has failed: what the kernel had
@@ -248,6 +254,7 @@ func (l *Log) beginRecord(kind Kind, group uint16, size int) (from int) {
 		l.length = min(2*l.length, l.o.SegmentBytes)
 		l.cuts = append(l.cuts, cut{len(l.buffer), l.next, l.length})
 		l.position, l.segmentFirst = segmentHeader, l.next
+		l.appendedBytes += segmentHeader
 	}
 	l.reserved = false
 	from = len(l.buffer)
@@ -261,10 +268,14 @@ func (l *Log) endRecord(from int) (lsn uint64) {
 	l.buffer = finish(l.buffer, from)
 	record := l.buffer[from:]
 	l.position += len(record)
+	l.appendedBytes += int64(len(record))
 	// The atomic stores below wait until the record is in the cache (hyperkv bench --sections targets, at 64 shards).
 	prefetch.Next(l.buffer[len(l.buffer):cap(l.buffer)])
 	if l.staging.mapping != nil {
 		l.stage(lsn, record)
+	}
+	if l.staging.last.Load() != lsn {
+		l.unstagedBytes.Store(l.appendedBytes)
 	}
 	if l.recent.bytesMax > 0 {
 		l.recent.add(record)
@@ -379,7 +390,7 @@ func (l *Log) take() bool {
 	}
 	l.buffer, b.bytes = b.bytes[:0], l.buffer
 	l.cuts, b.cuts = b.cuts[:0], l.cuts
-	b.done, b.last = 0, l.next-1
+	b.done, b.last, b.appendedBytes = 0, l.next-1, l.appendedBytes
 	return true
 }
 
@@ -410,6 +421,7 @@ func (l *Log) writeBatch() error {
 	}
 	if len(b.bytes) > 0 {
 		l.written.Store(b.last)
+		l.writtenBytes.Store(b.appendedBytes)
 	}
 	b.cuts = nil
 	if b.bytes = b.bytes[:0]; cap(b.bytes) > bufferKeepBytes {
@@ -595,24 +607,22 @@ func (l *Log) DropBefore(lsn uint64) error {
 			return fmt.Errorf("drop a segment of the log: %w", err)
 		}
 		l.writing.Lock()
+		l.droppedBytes.Add(l.segments[0].used)
 		l.segments = l.segments[1:]
 		l.writing.Unlock()
 	}
 }
 
 // Bytes is how much the segments that there are hold, or will hold after the next Write, without the room that
-// they have to spare.
+// they have to spare. Bytes waits for no file.
 func (l *Log) Bytes() int64 {
-	l.writing.Lock()
-	defer l.writing.Unlock()
 	l.mu.Lock()
-	n := l.offset + int64(len(l.batch.bytes)-l.batch.done+len(l.buffer))
-	l.mu.Unlock()
-	for _, s := range l.segments[:len(l.segments)-1] {
-		n += s.used
-	}
-	return n
+	defer l.mu.Unlock()
+	return l.appendedBytes - l.droppedBytes.Load()
 }
+
+// UnwrittenBytes is how much the log holds in memory for the next Write. It is 0 while the staging file has all of that.
+func (l *Log) UnwrittenBytes() int64 { return max(0, l.unstagedBytes.Load()-l.writtenBytes.Load()) }
 
 // AppendFileNames appends the names of the files that hold the log's records: its staging file, and then its segments.
 func (l *Log) AppendFileNames(names []string) []string {

@@ -434,7 +434,11 @@ func (s *scan) open() (*Log, error) {
 		l.file, l.offset = s.files[s.end], s.offset
 		l.length = min(max(l.length, int(s.sizes[s.end])), s.o.SegmentBytes)
 	}
-	l.position = int(l.offset)
+	l.position, l.appendedBytes = int(l.offset), l.offset
+	for _, full := range l.segments[:len(l.segments)-1] {
+		l.appendedBytes += full.used
+	}
+	l.writtenBytes.Store(l.appendedBytes)
 	l.appended.Store(l.next - 1)
 	l.written.Store(l.next - 1)
 	l.durable.Store(l.next - 1)
