@@ -76,22 +76,24 @@ type Conn struct {
 	unix          bool
 	relay         *Relay
 
-	state        connState
-	orderly      orderlyClose
-	inputEnded   bool   // the client sends nothing more
-	onSlowList   bool   // it is on loop.slow
-	maybeUnsent  bool   // something was queued, and Unsent may still count it
-	activeWindow uint32 // the loop's window in which it has sent something last
-	err          error  // why it ended, for Session.Closed
+	state         connState
+	orderly       orderlyClose
+	inputEnded    bool   // the client sends nothing more
+	readingPaused bool   // see backpressure.go
+	onSlowList    bool   // it is on loop.slow
+	maybeUnsent   bool   // something was queued, and Unsent may still count it
+	activeWindow  uint32 // the loop's window in which it has sent something last
+	err           error  // why it ended, for Session.Closed
 
 	readsOnUnusedLoop uint8 // up to gatherReads
 
 	membership membership // in the loop's ring
 
-	outboxReplies int // replies in the outbox
-	outboxBytes   int // of them
-	staged        stage
-	lingerUntil   time.Time // when a lingering connection stops waiting for its reader
+	outboxReplies    int // replies in the outbox
+	outboxBytes      int // of them
+	uncommittedBytes int // of those that wait for a ticket
+	staged           stage
+	lingerUntil      time.Time // when a lingering connection stops waiting for its reader
 
 	lastUnsent int // at the last walk of the slow list
 	drainBelow int
@@ -118,27 +120,30 @@ const (
 // Write sends p, now or at the end of the loop's round, or queues what the kernel does
 // not take; it never blocks. p is borrowed until Write returns. After Close or a lost
 // connection it does nothing.
-func (c *Conn) Write(p []byte) { c.reply(p, true) }
+func (c *Conn) Write(p []byte) { c.reply(p, replyWrite) }
 
 // WriteAnyway is Write for what promises nothing: it leaves also when nothing can be
 // promised.
-func (c *Conn) WriteAnyway(p []byte) { c.reply(p, false) }
+func (c *Conn) WriteAnyway(p []byte) { c.reply(p, replyRead) }
 
-func (c *Conn) reply(p []byte, promises bool) {
+// WriteWithoutCommit is Write for what neither promises nor shows any data: it waits only for the connection's earlier replies.
+func (c *Conn) WriteWithoutCommit(p []byte) { c.reply(p, replyNoData) }
+
+func (c *Conn) reply(p []byte, kind replyKind) {
 	if c.state != connOpen || len(p) == 0 {
 		return
 	}
 	c.loop.noteWrite(c)
-	if c.loop.hold(c, p, promises) {
+	if c.loop.hold(c, p, kind) {
 		return
 	}
-	switch t := c.loop.commit(promises); {
-	case t == Now, t == Never && !promises:
-		c.write(p)
-	case t == Never:
+	switch t := c.loop.commit(kind); {
+	case !t.decided() || c.uncommittedBytes > 0:
+		c.loop.promise(c, p, kind, t)
+	case t == Never && kind == replyWrite:
 		c.fail(errNotCommitted)
 	default:
-		c.loop.promise(c, p, promises, t)
+		c.write(p)
 	}
 }
 
@@ -186,7 +191,7 @@ func (c *Conn) transmit(p []byte) {
 // queue keeps p behind everything that was queued before.
 func (c *Conn) queue(p []byte) {
 	c.maybeUnsent = true
-	if c.staged.bytes == 0 && c.gc != nil {
+	if c.staged.bytes == 0 && c.sendsByGnet() {
 		if room := aheadBytes - c.gc.OutboundBuffered(); room > 0 {
 			n := min(room, len(p))
 			if !c.handOver(p[:n]) {
@@ -214,7 +219,7 @@ func (c *Conn) handOver(p []byte) bool {
 // pump moves staged bytes into gnet's buffer as far as there is room, and reports
 // whether any moved.
 func (c *Conn) pump() (moved bool) {
-	if c.gc == nil {
+	if !c.sendsByGnet() {
 		return c.sendStaged()
 	}
 	for c.staged.bytes > 0 && c.gc.OutboundBuffered() < aheadBytes {
@@ -245,6 +250,7 @@ func (c *Conn) Close() {
 	if c.state != connOpen {
 		return
 	}
+	c.ResumeReading() // input is discarded from now on: the client may not read before it has sent everything
 	c.loop.release()
 	if c.state != connOpen {
 		return // a write has failed

@@ -45,7 +45,12 @@
 // (round.go, engine/round.go).
 //
 // Before replies leave, the loop calls Loop.Commit once for all of them. Replies whose writes are not durable yet stay
-// in the outbox with a Ticket, and the loop goes on.
+// in the outbox with a Ticket, and the loop goes on. Replies of other connections pass them (uncommitted.go).
+//
+// # Backpressure
+//
+// A session that cannot run what it is fed pauses the reading of its connection, and the kernel's flow control stops the
+// client (backpressure.go).
 //
 // # Moving connections
 //

@@ -93,11 +93,6 @@ func (*events) OnClose(gc gnet.Conn, err error) gnet.Action {
 	l.busy = true
 	if goesOn := isEndOfInput(err) && c.takeOver(); !goesOn {
 		l.release()
-		if c.outboxReplies > 0 {
-			// The client may still read what it was promised, and this is its last chance.
-			l.backend.Commit(true)
-			l.deliver()
-		}
 		c.err = c.closeReason(err)
 		l.end(c, connGone)
 	}

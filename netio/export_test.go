@@ -71,3 +71,16 @@ func (c *Conn) Unwatch() {
 
 // Deliver is what a wake-up begins with.
 func (c *Conn) Deliver() { c.loop.deliver() }
+
+// UncommittedBytes is the size of the replies that wait for tickets on the first loop.
+func (s *Server) UncommittedBytes() int {
+	sum := make(chan int)
+	_ = s.Execute(0, func() {
+		n := 0
+		for _, p := range s.loops[0].outbox.promised {
+			n += len(p.bytes)
+		}
+		sum <- n
+	})
+	return <-sum
+}

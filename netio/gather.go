@@ -127,7 +127,7 @@ func (s *Server) idlest() *loop {
 // move gives a connection, which has sent data, to another loop, and says whether it did.
 func (l *loop) move(c *Conn, data []byte) bool {
 	s := l.server
-	if c.membership.tag != 0 {
+	if c.membership.tag != 0 || c.readingPaused {
 		return false
 	}
 	if c.readsOnUnusedLoop < gatherReads && len(data) < gatherAtOnceBytes && l.index >= int(s.used.Load()) {

@@ -143,6 +143,7 @@ func (r *tickRun) Run(context.Context) error {
 	l.tickPending.Store(false)
 	l.busy = true
 	now := l.server.clock.Now()
+	l.dropOrphans()
 	l.backend.Tick(now)
 	l.busy = false
 	l.settle()
@@ -219,6 +220,7 @@ func (l *loop) settle() {
 // forget takes a closed connection out of the loop and tells its session.
 func (l *loop) forget(c *Conn) {
 	c.drained = nil
+	l.outbox.hasOrphans = l.outbox.hasOrphans || c.outboxReplies > 0
 	c.home.homeOf.Add(-1)
 	l.unlink(c)
 	if s := c.session; s != nil {

@@ -42,8 +42,8 @@ func (l *loop) noteRead(c *Conn, bytes int) {
 		return
 	}
 	r.counts.forgone.Add(1)
-	if !l.usesRing() || m.tag != 0 || c.state != connOpen || c.inputEnded || c.maybeUnsent && c.Unsent() > 0 || l.give.Load() > 0 ||
-		r.memberCount() >= membersMax || l.poller.Delete(c.fd) != nil {
+	if !l.usesRing() || m.tag != 0 || c.state != connOpen || c.inputEnded || c.readingPaused || c.maybeUnsent && c.Unsent() > 0 ||
+		l.give.Load() > 0 || r.memberCount() >= membersMax || l.poller.Delete(c.fd) != nil {
 		return
 	}
 	if last := len(r.freeTags) - 1; last >= 0 {

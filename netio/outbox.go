@@ -2,7 +2,6 @@ package netio
 
 import (
 	"context"
-	"slices"
 	"time"
 )
 
@@ -18,15 +17,16 @@ import (
 // release of all. That is only worth its price when a round has several replies.
 // Whether it has is found out by trying, now and then.
 //
-// Replies that promise something which is not true yet wait here as well, together with
-// all that come behind them, until the backend says that it is.
+// Replies whose commit is not over wait here as well: see uncommitted.go.
 type outbox struct {
-	bytes []byte
-	held  []outboxReply // until the end of the round
-	since time.Time     // when the first was held
+	bytes     []byte
+	held      []outboxReply // until the end of the round
+	since     time.Time     // when the first was held
+	strictest replyKind     // of those that are held
 
 	promised   []promise // in their order
 	delivering bool
+	hasOrphans bool // some may be of connections that are gone
 
 	posted bool // the end of the round is
 	round  int  // replies held in the round
@@ -39,16 +39,45 @@ type outbox struct {
 type outboxReply struct {
 	c        *Conn
 	end      int
-	promises bool
+	kind     replyKind
 	together bool // it is in a batch of the ring
 	sent     int  // how much of it has left with that
 }
 
-// promise is replies that may leave when the time of a ticket has come.
-type promise struct {
-	replies []outboxReply
-	bytes   []byte
-	ticket  Ticket
+// appendReply lists a reply of c behind others, and counts it with its connection.
+func appendReply(replies []outboxReply, c *Conn, bytes int, kind replyKind) []outboxReply {
+	c.outboxBytes += bytes
+	end := bytes
+	if len(replies) > 0 {
+		last := &replies[len(replies)-1]
+		if end += last.end; last.c == c {
+			last.end, last.kind = end, max(last.kind, kind)
+			return replies
+		}
+	}
+	c.outboxReplies++
+	return append(replies, outboxReply{c: c, end: end, kind: kind})
+}
+
+// removeReplies undoes appendReply for the replies that remove chooses, in place, and returns the others with their bytes.
+func removeReplies(replies []outboxReply, bytes []byte, remove func(r outboxReply, p []byte) bool) ([]outboxReply, []byte) {
+	count, from, end := 0, 0, 0
+	for _, r := range replies {
+		p := bytes[from:r.end]
+		if from = r.end; remove(r, p) {
+			r.c.outboxReplies--
+			r.c.outboxBytes -= len(p)
+			continue
+		}
+		if end += len(p); end != r.end {
+			copy(bytes[end-len(p):], p)
+		}
+		r.end = end
+		replies[count] = r
+		count++
+	}
+	clear(replies[count:])
+	return replies[:count], bytes[:end]
 }
 
 const (
@@ -70,28 +99,26 @@ const (
 )
 
 // hold keeps p until the end of the round, or says that it has to be written now.
-func (l *loop) hold(c *Conn, p []byte, promises bool) bool {
+func (l *loop) hold(c *Conn, p []byte, kind replyKind) bool {
 	o := &l.outbox
-	if len(o.promised) == 0 {
-		if !o.on && !l.ring.inRound && len(o.held) == 0 { // what is held may be of c
-			if o.direct++; o.direct < outboxRetry {
-				return false
-			}
-			o.on, o.poor, o.direct = true, outboxPatience-outboxTrial, 0
+	if !o.on && !l.ring.inRound && len(o.held) == 0 && len(o.promised) == 0 { // what is held may be of c
+		if o.direct++; o.direct < outboxRetry {
+			return false
 		}
-		if c.maybeUnsent || len(p) > outboxReplyMax {
-			l.release() // of c there may be some
-			return len(o.promised) > 0 && l.add(c, p, promises)
-		}
-		if len(o.bytes)+len(p) > outboxBytesMax {
-			l.release()
-		}
+		o.on, o.poor, o.direct = true, outboxPatience-outboxTrial, 0
 	}
-	return l.add(c, p, promises)
+	if c.maybeUnsent || len(p) > outboxReplyMax {
+		l.release() // of c there may be some
+		return false
+	}
+	if len(o.bytes)+len(p) > outboxBytesMax {
+		l.release()
+	}
+	return l.add(c, p, kind)
 }
 
 // add puts p into the outbox, and sees to it that the round ends.
-func (l *loop) add(c *Conn, p []byte, promises bool) bool {
+func (l *loop) add(c *Conn, p []byte, kind replyKind) bool {
 	o := &l.outbox
 	if !l.ring.inRound && !l.postRelease() {
 		return false
@@ -101,14 +128,7 @@ func (l *loop) add(c *Conn, p []byte, promises bool) bool {
 	}
 	o.round++
 	o.bytes = append(o.bytes, p...)
-	c.outboxBytes += len(p)
-	if last := len(o.held) - 1; last >= 0 && o.held[last].c == c {
-		o.held[last].end = len(o.bytes)
-		o.held[last].promises = o.held[last].promises || promises
-	} else {
-		o.held = append(o.held, outboxReply{c: c, end: len(o.bytes), promises: promises})
-		c.outboxReplies++
-	}
+	o.held, o.strictest = appendReply(o.held, c, len(p), kind), max(o.strictest, kind)
 	return true
 }
 
@@ -125,57 +145,16 @@ func (l *loop) release() {
 	if len(o.held) == 0 {
 		return
 	}
-	ticket := l.commit(slices.ContainsFunc(o.held, func(r outboxReply) bool { return r.promises }))
-	if o.delivering || len(o.promised) > 0 || ticket != Now && ticket != Never {
-		l.waited = true
-		o.promised = append(o.promised, promise{o.held, o.bytes, ticket})
-		o.held, o.bytes = nil, nil
-		return
+	held, bytes, strictest := o.held, o.bytes, o.strictest
+	o.held, o.bytes, o.strictest = nil, nil, replyNoData // a write that fails may lead back here
+	ticket := l.commit(strictest)
+	if o.delivering || len(o.promised) > 0 || !ticket.decided() {
+		held, bytes = l.promiseUncommitted(held, bytes, strictest, ticket)
 	}
-	held, bytes := o.held, o.bytes
-	o.held, o.bytes = nil, nil // a write that fails may lead back here
-	l.writeOut(held, bytes, ticket == Now)
-	if o.held == nil {
+	l.writeOut(held, bytes, ticket != Never)
+	if clear(held); o.held == nil {
 		o.held, o.bytes = held[:0], bytes[:0]
 	}
-}
-
-// commit asks the backend when replies may leave.
-func (l *loop) commit(promises bool) Ticket {
-	if l.readCommitter != nil && !promises {
-		return l.readCommitter.CommitReads()
-	}
-	return l.backend.Commit(false)
-}
-
-// promise keeps p until the time of a ticket has come.
-func (l *loop) promise(c *Conn, p []byte, promises bool, t Ticket) {
-	c.outboxReplies++
-	c.outboxBytes += len(p)
-	l.waited = true
-	l.outbox.promised = append(l.outbox.promised, promise{[]outboxReply{{c: c, end: len(p), promises: promises}}, slices.Clone(p), t})
-}
-
-// deliver writes what was promised, as far as the times have come.
-func (l *loop) deliver() {
-	o := &l.outbox
-	if o.delivering { // a write has failed: the replies behind it come first
-		return
-	}
-	o.delivering = true
-	defer func() { o.delivering = false }()
-	for len(o.promised) > 0 {
-		p := o.promised[0]
-		if p.ticket != Now && p.ticket != Never {
-			if p.ticket = l.backend.Committed(p.ticket); p.ticket != Now && p.ticket != Never {
-				return
-			}
-		}
-		o.promised[0] = promise{}
-		o.promised = o.promised[1:]
-		l.writeOut(p.replies, p.bytes, p.ticket == Now)
-	}
-	o.promised = nil
 }
 
 // writeOut writes replies; if promises are not kept, it ends the connections of those
@@ -185,12 +164,12 @@ func (l *loop) writeOut(replies []outboxReply, bytes []byte, kept bool) {
 		r.sendTogether(replies, bytes)
 	}
 	from := 0
-	for i, r := range replies {
+	for _, r := range replies {
 		c := r.c
 		c.outboxBytes -= r.end - from
 		switch {
 		case from+r.sent == r.end:
-		case kept || !r.promises:
+		case kept || r.kind != replyWrite:
 			c.write(bytes[from+r.sent : r.end])
 		case c.state < connEnding:
 			c.fail(errNotCommitted)
@@ -199,7 +178,6 @@ func (l *loop) writeOut(replies []outboxReply, bytes []byte, kept bool) {
 			c.linger()
 		}
 		from = r.end
-		replies[i].c = nil
 	}
 }
 

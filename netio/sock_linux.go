@@ -54,3 +54,6 @@ func dropEdgeEvents(poller int) {
 	var events [128]unix.EpollEvent
 	_, _ = unix.EpollWait(poller, events[:], 0)
 }
+
+// unwatch ends all events for a socket, until AddRead.
+func (p *poller) unwatch(fd int) error { return p.Delete(fd) }

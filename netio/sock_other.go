@@ -4,6 +4,7 @@ package netio
 
 import (
 	"errors"
+	"os"
 	"syscall"
 
 	"golang.org/x/sys/unix"
@@ -36,3 +37,16 @@ func setKeepAlive(fd, seconds int) error {
 
 // dropEdgeEvents is only needed with epoll.
 func dropEdgeEvents(int) {}
+
+// unwatch ends all events for a socket, until AddRead. gnet's Delete does nothing on kqueue.
+func (p *poller) unwatch(fd int) error {
+	for _, filter := range [...]int{unix.EVFILT_READ, unix.EVFILT_WRITE} {
+		var change [1]unix.Kevent_t
+		unix.SetKevent(&change[0], fd, filter, unix.EV_DELETE)
+		// The write filter exists only while gnet has output. After EINTR the change has been applied.
+		if _, err := unix.Kevent(p.fd, change[:], nil, nil); err != nil && err != unix.ENOENT && err != unix.EINTR {
+			return os.NewSyscallError("kevent delete", err)
+		}
+	}
+	return nil
+}

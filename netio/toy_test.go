@@ -34,6 +34,8 @@ type toy struct {
 	arrived   func(l *toyLoop, s *toySession)
 	created   func(l *toyLoop) // inside NewLoop
 
+	readsAtOnce bool // reads need no commit
+
 	loops  []*toyLoop
 	opened atomic.Int64
 	closed atomic.Int64
@@ -111,6 +113,13 @@ func (l *toyLoop) Commit(wait bool) netio.Ticket {
 		return netio.Now
 	}
 	return l.commit(l, wait)
+}
+
+func (l *toyLoop) CommitReads() netio.Ticket {
+	if l.readsAtOnce {
+		return netio.Now
+	}
+	return l.Commit(false)
 }
 
 func (l *toyLoop) Committed(t netio.Ticket) netio.Ticket { return l.committed(l, t) }

@@ -49,8 +49,9 @@ const (
 
 	bufferCount = 256
 	// bufferBytes is no power of two, so that the beginnings of the buffers do not compete for a few
-	// places in the processor's caches.
-	bufferBytes = 4096 + 64
+	// places in the processor's caches. One wait may fill all buffers from one socket, so together they bound
+	// what a client can send before its reading is paused.
+	bufferBytes = 45 * 64
 )
 
 // ErrOtherThread says that a call was not made by the thread that has opened the ring.
