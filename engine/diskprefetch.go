@@ -61,7 +61,7 @@ func (p *diskPrefetch) endLease() {
 }
 
 // dispatch is Session.dispatch behind a prefetch.
-func (p *diskPrefetch) dispatch(args [][]byte) (*Command, outcome) {
+func (p *diskPrefetch) dispatch(args [][]byte) (c *Command, result outcome) {
 	s := p.session
 	e := s.engine
 	if p.growth.checkDue { // step 3 of growth.go, between two bursts
@@ -79,9 +79,9 @@ func (p *diskPrefetch) dispatch(args [][]byte) (*Command, outcome) {
 	}
 	mayStore, forwarded := p.growth.estimate(e.Table, args), s.cluster.forwardedCommands()
 	if p.tooLarge {
-		c, _ := resolve(e.Table.Lookup(args[0]), args)
+		c, _ = resolve(e.Table.Lookup(args[0]), args)
 		s.Refuse(c, errTooMuch)
-	} else if c, result := s.dispatch(args); result != commandDone {
+	} else if c, result = s.dispatch(args); result != commandDone {
 		p.growth.lastBytes = 0 // the command will be estimated again, or is a script
 		return c, result
 	}
@@ -89,7 +89,7 @@ func (p *diskPrefetch) dispatch(args [][]byte) (*Command, outcome) {
 		p.growth.add(e.Shards, mayStore)
 	}
 	p.passed(1)
-	return nil, commandDone
+	return c, commandDone
 }
 
 // covers reports whether so many commands, from the next one on, need no further prefetch.

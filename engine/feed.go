@@ -43,6 +43,7 @@ func (s *Session) feed(data []byte) {
 		}
 		s.replies.send()
 	}
+	s.input.regulate()
 }
 
 // catchUp does what has come for the client before its input: the loop may not have been woken for that yet. Replies
@@ -81,6 +82,7 @@ func (s *Session) continueInput() {
 	if used > 0 && used < len(buffer) && len(buffer) > continueBytesMax {
 		s.loop.yield(s)
 	}
+	s.input.regulate()
 }
 
 // yield lets the other clients of the loop go first: the session continues its input in the loop's next round.
@@ -100,8 +102,9 @@ func (s *Session) process(data []byte) (used int) {
 	b, requests := &l.burst, &l.requests
 	requests.begin(s, data)
 	s.disk.begin()
+	s.replies.noData = len(l.output) == 0 && s.pipeline.empty()
 	for s.running() {
-		if s.pipeline.full(s.replies.usualBytes) {
+		if s.input.hasMuchUnderWay() {
 			s.suspend(waitPipeline)
 			break
 		}
@@ -171,6 +174,7 @@ func (s *Session) execute(args [][]byte) (taken bool) {
 	} else {
 		c, result = s.dispatch(args)
 	}
+	s.replies.noData = s.replies.noData && showsNoData(c)
 	switch result {
 	case commandDone:
 	case commandIsScript:
@@ -185,8 +189,7 @@ func (s *Session) execute(args [][]byte) (taken bool) {
 // endsBurstEarly reports whether the session has to be looked at before its next command: because commands that answer
 // outside the burst have made much output or posted much work, or because the burst may store more than there is room for.
 func (l *Loop) endsBurstEarly(s *Session) bool {
-	return len(l.output) >= outputBurstBytes || !s.pipeline.empty() && s.pipeline.full(s.replies.usualBytes) ||
-		s.disk.growth.checkDue && l.burst.count > 0
+	return len(l.output) >= outputBurstBytes || s.input.hasMuchUnderWay() || s.disk.growth.checkDue && l.burst.count > 0
 }
 
 // noteActive notes that the client has just sent something.

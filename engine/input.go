@@ -34,6 +34,8 @@ type sessionInput struct {
 	// peak is the most that the buffer has held since the last tick, and trusted the room that was made for bytes that have
 	// only been announced.
 	peak, trusted int
+
+	backpressure backpressure
 }
 
 const (
@@ -167,7 +169,7 @@ func (in *sessionInput) exceeds(bytes int) bool {
 // publish tells INFO, CLIENT LIST and max_memory how much input waits.
 func (in *sessionInput) publish() {
 	s := in.session
-	waiting := int64(len(in.buffer) + in.parsedBytes)
+	waiting := int64(in.waitingBytes())
 	s.wantTick()
 	s.info.inputBytes.Store(waiting)
 	s.info.inputFree.Store(int64(cap(in.buffer) - len(in.buffer)))

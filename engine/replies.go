@@ -29,10 +29,25 @@ type replyWriter struct {
 	// promises reports whether a command whose reply has not left may have changed something. Such a reply leaves only when
 	// the change is as durable as was asked for.
 	promises bool
+	// noData reports whether the loop's output has only replies to commands that show no data, which wait for no fsync. It
+	// holds from Session.process until the next send.
+	noData bool
 	// usualBytes is about how large the larger replies of late were.
 	usualBytes int
 	// softSince is since when the soft output limit is exceeded, as quietMillis counts; 0 while it is not.
 	softSince int64
+}
+
+// showsNoData reports whether a command is one by which clients connect, or look whether the server is well. c may be nil.
+func showsNoData(c *Command) bool {
+	if c == nil || c.simpleKey > 0 {
+		return false
+	}
+	switch c.fullName {
+	case "ping", "echo", "info", "auth", "hello", "select", "client|setinfo", "client|setname", "client|list":
+		return true
+	}
+	return false
 }
 
 // learnSize notes the size of a reply that the client was sent.
@@ -94,7 +109,7 @@ func (w *replyWriter) send() {
 			l.noteRoom()
 		}
 	}
-	if s.pipeline.empty() {
+	if w.noData = false; s.pipeline.empty() {
 		w.promises = false
 	}
 	if s.closing && s.pipeline.empty() && !s.closed {
@@ -125,13 +140,13 @@ func (w *replyWriter) attach(messages []byte) {
 	w.checkLimits(quietMillis())
 }
 
-// throttle suspends a session that has too many replies waiting for a majority, or for its client.
+// throttle suspends a session that has too many replies waiting for a majority, the AOF or its client.
 func (w *replyWriter) throttle() {
 	switch s := w.session; {
 	case s.suspended != notSuspended:
 	case s.cluster.heldBytes() > outputHoldBytes:
 		s.suspend(waitCluster)
-	case s.out.Unsent() > outputHoldBytes:
+	case s.out.Unsent() > outputHoldBytes || w.uncommitted() > outputHoldBytes:
 		s.suspend(waitOutput)
 		s.out.NotifyDrained(outputResumeBytes, w.drained)
 	}
@@ -160,10 +175,12 @@ func (w *replyWriter) write(p []byte) {
 	case s.cluster.holdBack(p):
 	case w.promises:
 		s.out.Write(p)
+	case w.noData && s.socket != nil && s.info.flags.Load()&flagsOfPushes == 0:
+		s.socket.WriteWithoutCommit(p)
 	default:
 		s.out.WriteAnyway(p)
 	}
-	if s.out.Unsent() > 0 || s.cluster.heldBytes() > heldKeepBytes {
+	if s.out.Unsent() > 0 || w.uncommitted() > heldKeepBytes {
 		w.checkLimits(quietMillis())
 	}
 }
@@ -189,6 +206,15 @@ func (w *replyWriter) pushesAtOnce() bool {
 	return s.pipeline.empty() || s.suspended == waitBlockedCommand || s.cluster.blocksElsewhere()
 }
 
+// uncommitted is how many bytes of replies wait for a majority or for the AOF.
+func (w *replyWriter) uncommitted() int {
+	s := w.session
+	if s.socket == nil {
+		return s.cluster.heldBytes()
+	}
+	return s.cluster.heldBytes() + s.socket.Uncommitted()
+}
+
 // unsent is how many bytes wait on the connection, those that may not leave yet included.
 func (w *replyWriter) unsent() int {
 	if c, ok := w.session.out.(interface{ Waiting() int }); ok {
@@ -201,7 +227,7 @@ func (w *replyWriter) unsent() int {
 func (w *replyWriter) checkLimits(nowMillis int64) {
 	s := w.session
 	s.wantTick()
-	queued := int64(s.out.Unsent() + s.pipeline.bytes + s.cluster.heldBytes())
+	queued := int64(s.out.Unsent() + s.pipeline.bytes + w.uncommitted())
 	if s.replica.checkLimits(queued, nowMillis) {
 		return
 	}

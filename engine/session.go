@@ -48,6 +48,7 @@ type Session struct {
 	// arriving are tasks that wait until the session has arrived there; owned by that loop.
 	arriving []func()
 	out      Outlet
+	socket   socketOutlet // out, or nil for a client inside the process
 	client   shard.Client
 
 	// suspended is why the session runs no commands at present. Only suspend.go changes it.
@@ -152,6 +153,7 @@ func newSession(l *Loop, out Outlet, conn ConnInfo) *Session {
 	s := &Session{engine: l.engine, loop: l, out: out, proto: 2}
 	s.input.session, s.disk.session, s.tracking.session, s.memory.session = s, s, s, s
 	s.replies = replyWriter{session: s, usualBytes: replySizeFirst}
+	s.socket, _ = out.(socketOutlet)
 	s.destination.Store(l)
 	i, empty := &s.info, ""
 	i.conn, i.created = conn, time.Now()
@@ -379,6 +381,7 @@ func (s *Session) tick(millis int64) {
 	if s.suspended != waitTransaction && s.subscriber != nil {
 		s.subscriber.trim()
 	}
+	s.input.reviewBackpressure()
 	s.input.trim(time.Duration(millis-s.info.lastActive.Load()) * time.Millisecond)
 }
 

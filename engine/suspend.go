@@ -1,7 +1,8 @@
 package engine
 
-// A session is either running or suspended. A suspended session runs no command: its input is buffered, and a command
-// that has to wait is kept parsed (requests.go). There is one way in and one way out:
+// A session is either running or suspended. A suspended session runs no command: some input is buffered
+// (backpressure.go), and a command that has to wait is kept parsed (requests.go).
+// There is one way in and one way out:
 //
 //	running ── suspend(reason) ──► suspended ── resume() ──► running, from the first command that has not run
 //
@@ -23,8 +24,8 @@ const (
 	// Session.advance resumes the session when the reply is there, or when the transaction was refused with BUSY.
 	waitTransaction
 
-	// waitOutput: the client has left outputHoldBytes of replies unread. The connection calls replyWriter.drained, which
-	// resumes the session, when no more than outputResumeBytes are left.
+	// waitOutput: the client has left outputHoldBytes of replies unread, or so many wait for the AOF. The connection calls
+	// replyWriter.drained, which resumes the session, when no more than outputResumeBytes are left.
 	waitOutput
 
 	// waitPause: CLIENT PAUSE applies to the next command. The session is listed in pause.waiting, and pause.release

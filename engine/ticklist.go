@@ -95,14 +95,14 @@ func (t *tickList) findQuiet(nowMillis, timeoutMillis int64) {
 }
 
 // needsTick reports whether Session.tick may find something to do later although the session neither reads nor writes:
-// output that is not sent, a buffer to give up, or memory that others change.
+// output that is not sent, paused reading, a buffer to give up, or memory that others change.
 func (s *Session) needsTick() bool {
 	if s.closed {
 		return false
 	}
 	return s.suspended == waitTransaction || // first, because the transaction may be changing the subscriber
 		s.info.flags.Load()&flagReplica != 0 || s.info.watch.Load() != nil ||
-		s.info.outputBytes.Load() > 0 || s.replies.unsent() > 0 ||
+		s.info.outputBytes.Load() > 0 || s.replies.unsent() > 0 || s.input.backpressure.paused ||
 		cap(s.input.buffer) > len(s.input.buffer) || s.subscriber != nil && s.subscriber.bytes != nil
 }
 
