@@ -57,18 +57,19 @@ type Engine struct {
 	started time.Time
 	runID   string
 
-	_        cpu.CacheLinePad
-	clients  registry // which all loops write
-	_        cpu.CacheLinePad
-	pause    pause
-	Slowlog  Slowlog
-	Monitors monitors
-	Accounts *Accounts
-	Refusals Refusals
-	limits   limits
-	eviction eviction
-	tenants  tenants
-	sampler  sampler
+	_           cpu.CacheLinePad
+	clients     registry // which all loops write
+	_           cpu.CacheLinePad
+	pause       pause
+	journalWait journalWait
+	Slowlog     Slowlog
+	Monitors    monitors
+	Accounts    *Accounts
+	Refusals    Refusals
+	limits      limits
+	eviction    eviction
+	tenants     tenants
+	sampler     sampler
 
 	// LargeRequests and LargeReplies are the logs of COMMANDLOG beside the Slowlog.
 	LargeRequests, LargeReplies Slowlog

@@ -45,6 +45,10 @@ const (
 	// waitDisk: values that the next commands need are being read from the storage backend, or room is being made for
 	// them. diskPrefetch.fetched resumes the session. So does Session.refuseWaiting, when a script has made the server BUSY.
 	waitDisk
+
+	// waitJournal: the next command may write, and the AOF lags behind its disk. The session is listed in journalWait.sessions,
+	// and Engine.SetJournalLagging resumes it.
+	waitJournal
 )
 
 // suspend stops the session from running further commands. A session that is already suspended waits for the new reason
@@ -98,7 +102,7 @@ func (s *Session) advance() {
 	}
 }
 
-// cancelWait withdraws the session from what only other clients could end, because its own client is gone.
+// cancelWait withdraws the session from what only other clients or the disk could end, because its own client is gone.
 func (s *Session) cancelWait() {
 	if s.blocked.waitsForOthers() {
 		s.blocked.abandon()
@@ -107,5 +111,8 @@ func (s *Session) cancelWait() {
 	s.cluster.forgetResumed()
 	if s.suspended == waitPause {
 		s.engine.pause.withdraw(s)
+	}
+	if s.suspended == waitJournal {
+		s.engine.journalWait.withdraw(s)
 	}
 }

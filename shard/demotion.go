@@ -2,6 +2,7 @@ package shard
 
 import (
 	"bytes"
+	"time"
 
 	"hyperkv/shard/evict"
 	"hyperkv/shard/keyspace"
@@ -222,8 +223,33 @@ func (set *Set) AwaitRoom() {
 	}
 	set.MakeRoom()
 	for rounds := 0; rounds < 2 && set.Crowded(); rounds++ { // the first may have begun before
-		<-d.Hurry()
+		over := d.Hurry()
+		if w := d.awaited.Load(); w == nil || w.over != over {
+			d.awaited.Store(&awaitedCheckpoint{over, time.Now()})
+		}
+		<-over
 		set.MakeRoom()
+	}
+}
+
+// An awaitedCheckpoint is one for which writers wait, or have waited. Immutable.
+type awaitedCheckpoint struct {
+	over  <-chan struct{}
+	since time.Time
+}
+
+// WaitedForRoom is how long writers have been waiting for the running checkpoint, 0 if none waits. Safe for concurrent use.
+func (set *Set) WaitedForRoom() time.Duration {
+	d := set.disk.Load()
+	if d == nil || d.awaited.Load() == nil {
+		return 0
+	}
+	w := d.awaited.Load()
+	select {
+	case <-w.over:
+		return 0
+	default:
+		return time.Since(w.since)
 	}
 }
 

@@ -108,6 +108,8 @@ type setDisk struct {
 	// inUseShard has the bulky value that is in use, of inUseBytes; it is nil if there is none. See oversize.go.
 	inUseShard atomic.Pointer[Shard]
 	inUseBytes atomic.Int64
+	// awaited is the last checkpoint for which a writer has waited.
+	awaited atomic.Pointer[awaitedCheckpoint]
 	// recovering says that a log is being repeated.
 	recovering atomic.Bool
 	// reads go to the goroutines that do them.

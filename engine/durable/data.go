@@ -62,7 +62,9 @@ type Data struct {
 	// base is the tiering.Place.Base of the next checkpoint. The saver's; it changes only while the backend is unanchored.
 	base uint64
 
-	changed  chan struct{} // the journal has failed
+	lag lagWatch
+
+	changed  chan struct{} // the journal has failed, or begins or ends to lag
 	settling chan struct{} // closed by Settle: no reply leaves any more, and the event loops may be gone
 	stop     chan struct{}
 	done     chan struct{}
@@ -158,7 +160,8 @@ func (d *Data) Start(ctx context.Context) error {
 		return nil
 	})
 	e.SetDurability(engine.Durability{State: d.state, Snapshot: d.saver.request, Reload: d.reload, Sync: d.sync, Synced: d.synced,
-		Logged: func() bool { return d.saver.kept.Load() != nil }, StagingBytes: d.stagingBytes, CancelSave: d.saver.cancelSave, Commit: d.commitJob})
+		Logged: func() bool { return d.saver.kept.Load() != nil }, StagingBytes: d.stagingBytes, CancelSave: d.saver.cancelSave, Commit: d.commitJob,
+		Stalled: d.stall})
 	go d.watch()
 	return nil
 }
@@ -232,7 +235,7 @@ func (d *Data) journalOptions() journal.Options {
 			}
 			return &player{replayer: d.engine.NewReplayerOf(log, shard.StoredRouter(shards, byPartition)), engine: d.engine, refused: d.onRejected}
 		},
-		Committed: d.o.Committed,
+		Committed: d.roundEnded,
 		Blocks: func() {
 			d.engine.Shards.LongAhead()
 			time.Sleep(governorTakes)
@@ -326,6 +329,9 @@ func (d *Data) commit(commit func(*journal.Journal) (journal.Ticket, error)) Tic
 	if err != nil {
 		return d.failed(j, err)
 	}
+	if t != 0 {
+		d.noteTicket(j, t)
+	}
 	return Ticket(t)
 }
 
@@ -359,19 +365,17 @@ func (d *Data) failed(j *journal.Journal, err error) Ticket {
 	if j.Policy() == journal.Always && !errors.Is(err, fs.ErrNotExist) {
 		d.o.Lost(err)
 	}
-	select {
-	case d.changed <- struct{}{}:
-	default:
-	}
+	d.wakeWatch()
 	return Never
 }
 
 // failurePoll is how often it is looked whether the journal works again.
 const failurePoll = 100 * time.Millisecond
 
-// watch refuses writes while they cannot be kept.
+// watch refuses writes while they cannot be kept, and holds them while the journal lags.
 func (d *Data) watch() {
 	defer close(d.done)
+	defer d.engine.SetJournalLagging(false)
 	tick := time.NewTicker(failurePoll)
 	defer tick.Stop()
 	refused := resp.Error("")
@@ -386,6 +390,7 @@ func (d *Data) watch() {
 			refused = why
 			d.engine.RefuseWrites(why)
 		}
+		d.reviewLag()
 	}
 }
 

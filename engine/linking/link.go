@@ -148,6 +148,7 @@ func (l *link) takeChanges(partitions merging.PartitionSet) error {
 			return err
 		}
 		set := d.shard.Set()
+		d.site.engine.AwaitJournal(l.reach)
 		set.AwaitRoom()
 		if in.NeedsOwn() {
 			if ended := d.do(func(*merging.Book) { in.AddOwnNeeds() }); ended != nil {

@@ -34,7 +34,7 @@ func (s *Server) Ready() error {
 	if s.withdrawn.Load() {
 		return errors.New("about to stop")
 	}
-	return cmp.Or(s.Started(), s.keeping.Ready(), notDiverged(s.engine))
+	return cmp.Or(s.Started(), s.engine.Stalled(), s.keeping.Ready(), notDiverged(s.engine))
 }
 
 // Started implements admin.Source.

@@ -1,0 +1,97 @@
+package engine
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"sync/atomic"
+)
+
+// journalWait makes writes wait before they run, while the AOF lags behind its disk. So a disk that stalls fills no memory,
+// and reads go on. Expiry and eviction wait too, because they write to the AOF. Safe for concurrent use.
+type journalWait struct {
+	lagging atomic.Bool
+	// delayed counts the commands that have waited.
+	delayed atomic.Uint64
+
+	mu       sync.Mutex // guards what follows, and changes of lagging
+	sessions map[*Session]struct{}
+	over     chan struct{} // closed when the lag ends
+}
+
+// SetJournalLagging says whether writes have to wait for the AOF.
+func (e *Engine) SetJournalLagging(lagging bool) {
+	w := &e.journalWait
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.lagging.Load() == lagging {
+		return
+	}
+	if lagging {
+		w.sessions, w.over = map[*Session]struct{}{}, make(chan struct{})
+		w.lagging.Store(true)
+		e.Shards.ExpiryHeld.Add(1)
+		return
+	}
+	e.Shards.ExpiryHeld.Add(-1)
+	w.lagging.Store(false)
+	close(w.over)
+	for s := range w.sessions {
+		s.post(func() {
+			if s.suspended == waitJournal {
+				s.resume()
+			}
+		})
+	}
+	w.sessions, w.over = nil, nil
+}
+
+// AwaitJournal is for writers that have no session. It returns when the AOF does not lag, or when ctx ends. The caller holds no turn.
+func (e *Engine) AwaitJournal(ctx context.Context) {
+	w := &e.journalWait
+	w.mu.Lock()
+	over := w.over
+	w.mu.Unlock()
+	if over != nil {
+		select {
+		case <-over:
+		case <-ctx.Done():
+		}
+	}
+}
+
+// mayHold reports whether a single-key command has to leave the fast path.
+func (w *journalWait) mayHold(c *Command) bool { return c.Is(Write) && w.lagging.Load() }
+
+// holds reports whether a command has to wait. If so, the session is resumed when the lag ends.
+func (w *journalWait) holds(s *Session, c *Command, args [][]byte) bool {
+	if !w.lagging.Load() || !writesNow(s, c, args) {
+		return false
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if !w.lagging.Load() {
+		return false
+	}
+	w.sessions[s] = struct{}{}
+	w.delayed.Add(1)
+	return true
+}
+
+// withdraw forgets a session whose client is gone.
+func (w *journalWait) withdraw(s *Session) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	delete(w.sessions, s)
+}
+
+// writesNow reports whether a command may change the dataset when it is dispatched. Inside MULTI only EXEC does.
+func writesNow(s *Session, c *Command, args [][]byte) bool {
+	writes := func(c *Command, args [][]byte) bool {
+		return (c.Is(Write) || c.Script != nil) && c.mayChange(s.engine, args)
+	}
+	if s.multi == nil {
+		return writes(c, args)
+	}
+	return c.aborts && slices.ContainsFunc(s.multi.commands, func(q queued) bool { return writes(q.command, q.args) })
+}
