@@ -29,10 +29,10 @@ SERIAL := shard/object shard/crdt shard/ledger persist/snapshot \
 	$(addprefix internal/,aof arrows cardinality glob lua/serial lua/stdlib quantity rdb replace slot topology)
 
 # All tests of these packages need processes, namespaces or other programs, so `make test` does not link them.
-SYSTEM := $(addprefix internal/systemtest/,chaos cluster migration packaging packaging/container process replication sites) \
+SYSTEM := $(addprefix internal/systemtest/,chaos cluster limits migration packaging packaging/container process replication sites) \
 	deploy/monitoring examples python
-# The tests of whole processes run in PLAIN, but for those of storage. They take longest, so they start early.
-SYSTEMTEST = $(filter-out %/storage,$(shell $(GO) list -e ./internal/systemtest/...))
+# The tests of whole processes run in PLAIN, but for those of storage and limits. They take longest, so they start early.
+SYSTEMTEST = $(filter-out %/storage %/limits,$(shell $(GO) list -e ./internal/systemtest/...))
 
 # The stages of the tests, each as its flags and packages. QUICK is `make test`; `make test-all` adds the others.
 QUICK      = $(filter-out $(SYSTEM:%=hyperkv/%),$(shell $(GO) list -e ./...))
@@ -41,7 +41,7 @@ PLAIN      = ./shard ./engine/embedded $(SYSTEMTEST) $(filter-out hyperkv/shard%
 RACE       = -race $(filter-out $(SERIAL:%=hyperkv/%) hyperkv/internal/systemtest%,$(shell $(GO) list -e ./engine/... ./shard/... ./netio/... ./persist/... ./cluster/... ./internal/...))
 INVARIANTS = ./shard/... ./engine/...
 
-.PHONY: run cluster cluster-kill cluster-stop build profile test test-processes test-all test-plain test-others test-race test-invariants test-backends test-storage check lint api bench fuzz docs clean
+.PHONY: run cluster cluster-kill cluster-stop build profile test test-processes test-all test-plain test-others test-race test-invariants test-backends test-storage test-limits check lint api bench fuzz docs clean
 
 run: build
 	$(BIN) serve --port $(PORT)
@@ -110,7 +110,7 @@ test-all: check api test test-plain test-others
 test-plain:
 	$(call go-test) $(PLAIN)
 
-test-others: test-race test-invariants test-backends test-storage
+test-others: test-race test-invariants test-backends test-storage test-limits
 
 # Left to itself, each process with the race detector sleeps for a second before it ends.
 test-race:
@@ -128,6 +128,10 @@ test-backends:
 test-storage:
 	$(call go-test,$(ROCKSDB)) ./internal/systemtest/storage
 	GO="$(GO)" .ci/go-test -tags lmdb_system -run '^(TestMissingLibraryLeavesTheDataAlone|TestKilledAtAnyMoment)$$' ./internal/systemtest/storage
+
+# The table of what a server may run out of, in each mode.
+test-limits:
+	$(call go-test,$(ROCKSDB)) -timeout 40m ./internal/systemtest/limits
 
 check: lint
 	@unformatted=$$(gofmt -l .); if [ -n "$$unformatted" ]; then echo "not gofmt-clean:"; echo "$$unformatted"; exit 1; fi

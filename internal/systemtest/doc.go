@@ -7,6 +7,7 @@
 //	cluster               nodes, their clients and operators, moving data into a cluster, its backup
 //	sites                 active-active replication
 //	storage               servers with a storage backend
+//	limits                what a server may run out of, in each mode
 //	migration             import and export
 //	process               signals, sockets, memory and INFO of one server
 //	packaging             each way to install; packaging/container has the image, manifests and chart

@@ -22,6 +22,8 @@ const (
 // goroutine owns it.
 type Cluster struct {
 	Nodes []*Server
+	// Under is ProcessSpec.Under for the nodes that are started from now on.
+	Under []string
 
 	network, dir string
 	flags        []string
@@ -79,7 +81,7 @@ func (c *Cluster) Launch(t testing.TB, i int, flags ...string) error {
 	t.Helper()
 	own := []string{"serve", "--node-id", NodeName(i), "--host", c.Host(i), "--port", strconv.Itoa(NodePort), "--metrics-host", c.Host(i),
 		"--metrics-port", strconv.Itoa(NodePort + 1), "--data-dir", c.Dir(i)}
-	s, err := launchAt(t, c.Host(i)+":"+strconv.Itoa(NodePort), ProcessSpec{Args: slices.Concat(own, c.flags, flags), CallerStops: true})
+	s, err := launchAt(t, c.Host(i)+":"+strconv.Itoa(NodePort), ProcessSpec{Under: c.Under, Args: slices.Concat(own, c.flags, flags), CallerStops: true})
 	c.Nodes = slices.Replace(c.Nodes, i, min(i+1, len(c.Nodes)), s)
 	return err
 }
