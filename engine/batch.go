@@ -8,11 +8,13 @@ import (
 
 // A batch is a group of a burst on its way to shards that are busy. It owns
 // copies of the commands, because the input they came in will be reused. A
-// group of one shard travels as a job, one of several as a transaction.
+// group of one shard travels as a job, one of several as a transaction. Single-shard
+// commands that have to keep their order across shards travel as a chain.
 type batch struct {
 	shard.Node
 	pending
 	txn      shard.Transaction
+	chain    shard.Chain
 	call     shard.Call // of a transaction
 	client   shard.Client
 	proto    int
@@ -39,10 +41,17 @@ func (l *Loop) postGroup(index int) {
 }
 
 // postCrossing submits a group over several shards as one transaction.
-func (l *Loop) postCrossing(s *Session, g *group, shards []*shard.Shard) {
+func (l *Loop) postCrossing(s *Session, g *group, shards shardSet) {
 	t := l.copyGroup(s, g)
-	t.txn.Shards = append(t.txn.Shards[:0], shards...)
+	t.txn.Shards = shards.appendTo(t.txn.Shards[:0], s.engine.Shards)
 	s.engine.Shards.Submit(&t.txn)
+}
+
+// postChain posts a session's single-shard commands, which will run in their order.
+func (l *Loop) postChain(s *Session, g *group) {
+	t := l.copyGroup(s, g)
+	s.posted.add(nil) // a later command could overtake the chain even on one key
+	s.engine.Shards.PostChain(&t.chain)
 }
 
 // copyGroup makes a batch of a group, whose entries wait for it from now on.
@@ -68,6 +77,7 @@ func (l *Loop) copyGroup(s *Session, g *group) *batch {
 		if en.command.Is(AllowBusy) {
 			t.refuse = nil
 		}
+		s.posted.add(en.command)
 		from, keysFrom := len(t.args), len(t.keys)
 		for _, arg := range en.args {
 			if !s.input.ownsArgs {
@@ -79,7 +89,7 @@ func (l *Loop) copyGroup(s *Session, g *group) *batch {
 		}
 		t.keys, t.hashes = append(t.keys, en.keys...), append(t.hashes, en.hashes...)
 		t.commands = append(t.commands, item{
-			command: en.command, db: en.db, hash: en.hash,
+			command: en.command, db: en.db, shard: en.shard, hash: en.hash,
 			args: t.args[from:], keys: t.keys[keysFrom:], hashes: t.hashes[keysFrom:],
 		})
 		en.remote = &t.pending
@@ -95,7 +105,7 @@ func (t *batch) RunOn(sh *shard.Shard) {
 		t.session.loop.complete(&t.pending)
 		return
 	}
-	t.run(sh.Call())
+	t.run(sh.Call(), len(t.commands))
 	if t.ran < len(t.commands) {
 		sh.Post(&t.Node, t) // behind who is to be served first
 		return
@@ -111,17 +121,57 @@ func (t *batch) runCrossing() {
 	}
 	t.call.Bind(t.txn.Shards[0].Set(), t.txn.Shards...)
 	for t.ran < len(t.commands) {
-		t.run(&t.call) // a transaction is not divided
+		t.run(&t.call, len(t.commands)) // a transaction is not divided
 	}
 }
 
+// nextShard is shard.Chain.Next.
+func (t *batch) nextShard() *shard.Shard {
+	if t.ran == len(t.commands) {
+		return nil
+	}
+	return t.commands[t.ran].shard
+}
+
+// runStep is shard.Chain.Step: it runs the next commands that are on one shard. Between two steps the loop may refuse the
+// remaining commands with BUSY.
+func (t *batch) runStep(sh *shard.Shard) {
+	if t.refused() {
+		t.ran = len(t.commands)
+		return
+	}
+	if t.session.Killed() { // whoever has killed the client counts on no further write
+		t.failRest(errClientKilled)
+		return
+	}
+	end := t.ran + 1
+	for end < len(t.commands) && t.commands[end].shard == sh {
+		end++
+	}
+	if t.run(sh.Call(), end); t.ran < len(t.commands) {
+		t.answered = t.ran
+		t.claim.Store(claimOpen)
+	}
+}
+
+const errClientKilled resp.Error = "ERR the connection is being closed"
+
+// failRest answers the commands that have not run with an error.
+func (t *batch) failRest(err resp.Error) {
+	w := resp.Writer{Buf: t.reply}
+	for w.Error(err); t.ran < len(t.commands); t.ran++ {
+		t.replies[t.ran].start, t.replies[t.ran].end = len(t.reply), len(w.Buf)
+	}
+	t.reply = w.Buf
+}
+
 // run runs commands from where it has stopped before, until somebody is to be
-// served first or all have run.
-func (t *batch) run(call *shard.Call) {
+// served first or all before end have run.
+func (t *batch) run(call *shard.Call, end int) {
 	w := &t.writer
 	*w = resp.Writer{Buf: t.reply, Proto: t.proto}
 	call.BeginClient(&t.client, w)
-	rest := t.commands[t.ran:]
+	rest := t.commands[t.ran:end]
 	for i := range rest {
 		rest[i].touchBuckets(call)
 	}
@@ -133,7 +183,7 @@ func (t *batch) run(call *shard.Call) {
 	}
 	call.FollowPaths()
 	at := clock.TakeStamp()
-	for t.ran < len(t.commands) {
+	for t.ran < end {
 		i := t.ran
 		t.replies[i].start = len(w.Buf)
 		at = t.commands[i].run(call, at)
@@ -154,6 +204,7 @@ func (l *Loop) takeBatch() *batch {
 		t.free = func() { l.giveBatch(t) }
 		t.txn.Body = t.runCrossing
 		t.txn.Done = func() { l.complete(&t.pending) }
+		t.chain.Next, t.chain.Step, t.chain.Done = t.nextShard, t.runStep, t.txn.Done
 		return t
 	}
 	l.batches, t.nextFree = t.nextFree, nil

@@ -20,7 +20,8 @@ const burstMax = 128
 //	here                          2 (has run)
 //
 // Each group runs under one turn. The replies come out group by group and are
-// put back into the order of the entries.
+// put back into the order of the entries. Where pipeline_order forbids that, the entries run in
+// request order instead, and the groups only serve prefetching (pipelineorder.go).
 //
 // Multi-shard commands are never in one burst with groups of single shards, because those
 // have to run before or after. They run in their order, each with the turns of its own shards
@@ -56,13 +57,14 @@ type item struct {
 	command *Command
 	args    [][]byte
 	db      int
-	hash    uint64 // of the only key, if the command has a simple one
+	shard   *shard.Shard // of a single-shard command, else nil
+	hash    uint64       // of the only key, if the command has a simple one
 	// keys are the positions of its keys otherwise, hashes those of the keys.
 	keys   []int
 	hashes []uint64
 }
 
-// entry is one command of a burst.
+// entry is one command of a burst. One that has run while parsing, or is forwarded, has neither command nor shard.
 type entry struct {
 	item
 	next int // the next entry of the same group, -1 at the end
@@ -76,6 +78,7 @@ type entry struct {
 type group struct {
 	first, last, count int
 	prefetched         bool // prefetchGroups has asked for its buckets and records
+	visited            bool // runQueue has had the turn of its shard
 }
 
 var noGroup = group{first: -1}
@@ -124,7 +127,7 @@ func (b *burst) add(g *group, c *Command, args [][]byte, db int, drop bool) *ent
 	b.count++
 	// Field by field: a whole one would be made elsewhere and copied (BenchmarkBursts).
 	en := &b.entries[i]
-	en.command, en.args, en.db, en.hash, en.keys, en.hashes = c, args, db, 0, nil, nil
+	en.command, en.args, en.db, en.shard, en.hash, en.keys, en.hashes = c, args, db, nil, 0, nil, nil
 	en.next, en.start, en.end, en.remote, en.owner, en.drop = -1, 0, 0, nil, int32(len(b.sessions)), drop
 	if drop {
 		b.mixed = true
@@ -160,17 +163,22 @@ func (s *Session) flush() {
 		return
 	}
 	s.info.commands.Add(uint64(b.count))
-	if len(b.touched) <= 1 && !b.mixed && s.pipeline.empty() {
+	ordered := l.needsOrder()
+	if (ordered || len(b.touched) <= 1) && !b.mixed && s.pipeline.empty() {
 		b.output = &l.output // the replies need no reordering
 	}
 	b.sessions = append(b.sessions, s)
+	patience := shard.ShortPatience
+	if l.waitsForMailbox(s) {
+		patience = shard.NoPatience
+	}
 	switch {
 	case b.crossing.count > 0:
 		l.runCrossing(s)
-	case l.waitsForMailbox(s):
-		l.runGroups(shard.NoPatience)
+	case ordered:
+		l.runOrdered(patience)
 	default:
-		l.runGroups(shard.ShortPatience)
+		l.runGroups(patience)
 	}
 	if b.output == nil {
 		l.assemble(s, 0, b.count)
@@ -243,7 +251,7 @@ func (l *Loop) runGroup(sh *shard.Shard) {
 // runCrossing runs the multi-shard commands.
 func (l *Loop) runCrossing(s *Session) {
 	b := &l.burst
-	for next := b.crossing.first; next >= 0; {
+	for next := b.crossing.first; next >= 0 && b.entries[next].remote == nil; { // see addLaterSteps
 		if l.readsValidated(s, b.entries[next].command) {
 			next = l.runReads(s, next)
 		} else {
@@ -264,6 +272,19 @@ func (b *burst) cut(first int, joins func(entry int) bool) (g group, next int) {
 	return g, next
 }
 
+// regroup makes one group of the commands on keys among the entries from first up to end. The first entry is such a command.
+func (b *burst) regroup(first, end int) group {
+	g := group{first: first, last: first, count: 1}
+	for i := first + 1; i < end; i++ {
+		if b.entries[i].command != nil {
+			b.entries[g.last].next, g.last = i, i
+			g.count++
+		}
+	}
+	b.entries[g.last].next = -1
+	return g
+}
+
 // runExclusively runs an entry, and the following entries that add no shard, with the turns of its shards: here or, if
 // a shard stays busy, as a transaction. It returns the first entry that is left.
 func (l *Loop) runExclusively(s *Session, first int) (next int) {
@@ -279,16 +300,18 @@ func (l *Loop) runExclusively(s *Session, first int) (next int) {
 	default:
 		entered = e.Shards.EnterSoon(x.shards)
 	}
-	if !entered {
-		l.postCrossing(s, &g, x.shards)
-		return next
+	if entered {
+		x.call.Bind(e.Shards, x.shards...)
+		b.prefetch(&x.call, &g)
+		rest := l.runEntries(&x.call, &g)
+		if e.Shards.ExitAll(x.shards); !rest {
+			return next
+		}
 	}
-	x.call.Bind(e.Shards, x.shards...)
-	b.prefetch(&x.call, &g)
-	if l.runEntries(&x.call, &g) {
-		l.postCrossing(s, &g, x.shards)
+	if l.addLaterSteps(&g, shards) {
+		next = -1
 	}
-	e.Shards.ExitAll(x.shards)
+	l.postCrossing(s, &g, shards)
 	return next
 }
 
@@ -304,18 +327,10 @@ func (l *Loop) runEntries(call *shard.Call, g *group) (rest bool) {
 	for i := g.first; i >= 0; i = b.entries[i].next {
 		en := &b.entries[i]
 		if en.owner != owner {
-			s := b.sessions[en.owner]
-			owner, w.Proto = en.owner, s.proto
-			call.BeginClientAt(&s.client, w, now)
+			owner = en.owner
+			l.beginSession(call, en, now)
 		}
-		// The loop's counter stays on its core, unlike the shard's. A command without a key may read or reset both.
-		if call.Counter = l.counter; en.command.simpleKey == 0 {
-			call.Counter = nil
-			l.counter.Publish()
-		}
-		en.start = len(w.Buf)
-		at = en.run(call, at)
-		en.end = len(w.Buf)
+		at = l.runEntry(call, en, at)
 		if call.Overtaken() && en.next >= 0 {
 			g.first, rest = en.next, true
 			break
@@ -326,6 +341,27 @@ func (l *Loop) runEntries(call *shard.Call, g *group) (rest bool) {
 	call.EndClient()
 	*out, w.Buf = w.Buf, nil
 	return rest
+}
+
+// beginSession prepares a call, and the burst's writer, for the session of an entry.
+func (l *Loop) beginSession(call *shard.Call, en *entry, nowMillis int64) {
+	b := &l.burst
+	s := b.sessions[en.owner]
+	b.writer.Proto = s.proto
+	call.BeginClientAt(&s.client, &b.writer, nowMillis)
+}
+
+// runEntry runs an entry with a call that is bound to its shards and prepared for its session.
+func (l *Loop) runEntry(call *shard.Call, en *entry, start clock.Stamp) (end clock.Stamp) {
+	// The loop's counter stays on its core, unlike the shard's. A command without a key may read or reset both.
+	if call.Counter = l.counter; en.command.simpleKey == 0 {
+		call.Counter = nil
+		l.counter.Publish()
+	}
+	en.start = len(l.burst.writer.Buf)
+	end = en.run(call, start)
+	en.end = len(l.burst.writer.Buf)
+	return end
 }
 
 // timeOfBurst is the time of day for a group that begins now: that of the group before, unless it has taken long.
@@ -392,7 +428,8 @@ func (s *Session) here() resp.Writer {
 func (s *Session) keepHere(w *resp.Writer, drop bool) {
 	l := s.loop
 	b := &l.burst
-	en := &b.entries[b.count] // of which nobody reads the item
+	en := &b.entries[b.count]
+	en.command, en.shard = nil, nil
 	en.next, en.start, en.end, en.drop = -1, len(l.scratch), len(w.Buf), drop
 	b.count++
 	b.mixed = true

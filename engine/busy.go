@@ -3,6 +3,7 @@ package engine
 import (
 	"sync"
 
+	"hyperkv/internal/longcopy"
 	"hyperkv/resp"
 )
 
@@ -187,6 +188,9 @@ func (s *Session) refuseWaiting(err resp.Error) {
 			w.Error(p.refuse(err))
 			reply = w.Buf[:len(w.Buf):len(w.Buf)]
 			replies[p] = reply
+		}
+		if 0 <= sl.part && sl.part < p.answered {
+			reply = longcopy.Append(nil, p.reply[p.replies[sl.part].start:p.replies[sl.part].end])
 		}
 		p.slots--
 		ready := replySlot{ready: reply}

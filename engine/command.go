@@ -188,9 +188,9 @@ type Command struct {
 	parent    *Command
 	family    string
 	simpleKey int // position of the only key of a command with exactly one, else 0
-	// plain is what isPlain reports, and rules are the rules of the gate that apply.
-	plain bool
-	rules commandRules
+	// plain and brief are what isPlain and isBrief report, and rules are the rules of the gate that apply.
+	plain, brief bool
+	rules        commandRules
 	// grownKey is the position of the key whose value the command adds to, 0 if there is none.
 	grownKey int
 	// storesFromKeys is what the function of that name reports.

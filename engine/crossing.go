@@ -161,6 +161,7 @@ func (l *Loop) cross(s *Session, c *Command, args [][]byte, drop bool) {
 		t.txn.Body = t.runUndivided
 	}
 	s.pipeline.wait(&t.pending, 0, drop)
+	s.posted.add(c)
 	s.replies.learnSize(replySizeFirst) // such commands may answer much: few at a time
 	e.Shards.Submit(&t.txn)
 }

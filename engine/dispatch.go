@@ -128,10 +128,14 @@ func (l *Loop) addSingleKey(s *Session, c *Command, args [][]byte) bool {
 	if l.burst.crossing.count > 0 {
 		s.flush()
 	}
+	if s.posted.holdsBack(s, c) {
+		return false
+	}
 	if c.Flags&Write != 0 {
 		s.replies.promises = true
 	}
-	l.burst.add(l.burst.group(index), c, args, s.db, false).hash = hash
+	en := l.burst.add(l.burst.group(index), c, args, s.db, false)
+	en.shard, en.hash = l.engine.Shards.Shards[index], hash
 	return true
 }
 
@@ -207,7 +211,14 @@ func (s *Session) run(c *Command, args [][]byte) outcome {
 	}
 	blocks := c.Is(Blocking) && (c.Waits == nil || c.Waits(args))
 	transfers := !blocks && c.Is(travels) && s.engine.goesFar(c, s.db, args)
-	if (c.Start != nil || c.Script != nil || c.Is(Compiles) || blocks || transfers) && !s.fence() {
+	if c.Start == nil && c.Script == nil && !c.Is(Compiles) && !blocks && !transfers {
+		result := l.route(s, c, args)
+		if result == commandDone {
+			s.show(c, args)
+		}
+		return result
+	}
+	if !s.fence() {
 		return waitFor(waitPipeline)
 	}
 	s.show(c, args)
@@ -224,8 +235,6 @@ func (s *Session) run(c *Command, args [][]byte) outcome {
 		startBlocking(s, c, args, nil)
 	case transfers:
 		startTransfer(s, c, args)
-	default:
-		l.route(s, c, args)
 	}
 	return commandDone
 }
@@ -344,37 +353,45 @@ func refuseMemory(*shard.Call) error { return resp.ErrNoMemory }
 // group that runs as a whole; from there on it pays to let each shard do its part.
 const crossKeysMax = 64
 
-// route sends a command on keys to the shards that they live on.
-func (l *Loop) route(s *Session, c *Command, args [][]byte) {
+// route sends a command on keys to the shards that they live on. The command has to wait if it would overtake a posted
+// command, which cannot happen behind a fence.
+func (l *Loop) route(s *Session, c *Command, args [][]byte) outcome {
 	e := l.engine
 	b, x := &l.burst, &l.crossing
 	if c.Is(Admin) {
 		l.counter.Publish() // CONFIG RESETSTAT forgets what is published
 	}
 	if c.Scope == ScopeCursor {
-		s.flush()
+		if s.flush(); s.posted.holdsBack(s, c) {
+			return waitFor(waitPipeline)
+		}
 		turnPage(s, c, args, s.takeDrop())
-		return
+		return commandDone
 	}
 	x.begin(e)
 	if err := x.include(e, c, args); err != nil {
 		s.Refuse(c, err)
-		return
+		return commandDone
 	}
 	only := x.only(e)
 	switch {
 	case c.Is(Long) || only < 0 && c.Merge != MergeNone && (c.Scope == ScopeAll || len(x.keys) > crossKeysMax):
 		if c.Flags&DenyOOM != 0 && !shard.Affords(args) {
 			s.Refuse(c, resp.ErrNoMemory)
-			return
+			return commandDone
 		}
-		s.flush()
+		if s.flush(); s.posted.holdsBack(s, c) {
+			return waitFor(waitPipeline)
+		}
 		l.cross(s, c, args, s.takeDrop())
-		return
-	case only >= 0 && b.crossing.count > 0 && len(x.keys) > 1:
-		only = -1 // its keys share a shard by chance, which is not worth a flush
-	case only >= 0 && b.crossing.count > 0, only < 0 && len(b.touched) > 0:
+		return commandDone
+	case b.crossing.count > 0 && (only < 0 || len(x.keys) > 1) && l.joinsCrossing(s, c, x.taken):
+		only = -1 // if its keys share a shard by chance, that is not worth a flush
+	case b.crossing.count > 0, only < 0 && len(b.touched) > 0:
 		s.flush()
+	}
+	if s.posted.holdsBack(s, c) {
+		return waitFor(waitPipeline)
 	}
 	g := &b.crossing
 	if only >= 0 {
@@ -383,11 +400,15 @@ func (l *Loop) route(s *Session, c *Command, args [][]byte) {
 		copy(b.shardsOf(b.count), x.taken)
 	}
 	en := b.add(g, c, args, s.db, s.takeDrop())
+	if only >= 0 {
+		en.shard = e.Shards.Shards[only]
+	}
 	if c.simpleKey > 0 {
 		en.hash = x.hashes[0]
-		return
+		return commandDone
 	}
 	from := len(b.keys)
 	b.keys, b.hashes = append(b.keys, x.keys...), append(b.hashes, x.hashes...)
 	en.keys, en.hashes = b.keys[from:], b.hashes[from:]
+	return commandDone
 }

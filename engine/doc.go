@@ -18,6 +18,7 @@
 //	burst: commands grouped by shard; a {tag} or the key decides                      burst.go, shard/route.go
 //	  ├─ the shard's turn is free ─► take it, run its mailbox, then the group, here   shard/turn.go
 //	  ├─ the shard is busy ────────► copy the group into its mailbox, for the holder  batch.go, shard/mailbox.go
+//	  ├─ a pipeline over shards ───► in request order, by pipeline_order              pipelineorder.go, ordered.go
 //	  ├─ MGET and its kin ─────────► one turn at a time, then validate                validated.go, shard/reader.go
 //	  ├─ several shards ───────────► all turns at once if free, else a transaction    burst.go, crossing.go
 //	  └─ takes long ───────────────► the shards' keepers run it                       crossing.go, shard/keeper.go

@@ -73,12 +73,13 @@ func TestDeafClient(t *testing.T) {
 			if over := p.unread - outputHoldBytes; over > 10*most[name]*size+4<<20 {
 				t.Errorf("%s, held %v: %d bytes are unread", name, held, p.unread)
 			}
-			input := len(p.session.input.buffer)
+			waiting := func() int { return len(p.session.input.buffer) + len(p.session.input.parsed) }
+			input := waiting()
 			if input == 0 {
 				t.Errorf("%s, held %v: everything ran", name, held)
 			}
 			p.read()
-			p.wait(name+": going on", func() bool { return len(p.session.input.buffer) < input })
+			p.wait(name+": going on", func() bool { return waiting() < input })
 		}
 	}
 }

@@ -25,6 +25,7 @@ type limits struct {
 	busyAfter     *atomic.Int64 // milliseconds that a script may run before others are told
 	scriptMemory  *atomic.Int64
 	scriptUndo    *atomic.Int64
+	pipelineOrder atomic.Uint32
 	// channelsMax is how many channels and patterns may have subscribers, subscribersMax how
 	// many subscribers each; 0 is no limit.
 	channelsMax, subscribersMax *atomic.Int64
@@ -88,6 +89,10 @@ func (l *limits) watch(e *Engine) {
 		trusted := resp.DefaultLimits
 		trusted.BulkBytesMax = int(n)
 		l.trusted.Store(&trusted)
+		return nil
+	})
+	follow("pipeline_order", func(value string) error {
+		l.pipelineOrder.Store(uint32(pipelineOrders[value]))
 		return nil
 	})
 	follow("tracking-table-max-keys", func(value string) error {

@@ -33,6 +33,7 @@ type Loop struct {
 	depth int
 
 	burst    burst
+	ordered  orderedRun
 	round    round
 	crossing crossingScratch
 	reader   shard.Reader

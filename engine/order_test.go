@@ -306,6 +306,7 @@ func TestOrderOfReplies(t *testing.T) {
 	for seed := range testkit.Size[uint64](120, 28) {
 		random := rand.New(rand.NewPCG(seed, 1))
 		settings := onShards(1 + int(seed%7))
+		settings["pipeline_order"] = []string{"strict", "writes", "strict", "relaxed"}[seed%4]
 		if seed%9 == 8 {
 			settings["shard_inline"] = "no"
 		}

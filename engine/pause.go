@@ -103,6 +103,7 @@ func (e *Engine) Pause(d time.Duration, all bool) {
 		e.Shards.ExpiryHeld.Add(1)
 	}
 	p.timer = e.clock.AfterFunc(p.until.Sub(now), func() { e.unpause(false) })
+	e.Shards.FinishChains() // their commands have passed the gate
 }
 
 // Unpause ends CLIENT PAUSE.
@@ -148,6 +149,7 @@ func (e *Engine) PinPause(on bool) {
 			e.Shards.ExpiryHeld.Add(1)
 		}
 		p.mu.Unlock()
+		e.Shards.FinishChains()
 		return
 	}
 	p.mu.Unlock()

@@ -27,6 +27,8 @@ type pending struct {
 	// error in other words. See busy.go.
 	claim  atomic.Uint32
 	refuse func(err resp.Error) resp.Error
+	// answered is how many of replies are there although the claim is open again. A refusal leaves those as they are.
+	answered int
 	// finished, if set, is called on the loop before the reply leaves.
 	finished func()
 	// free, if set, is called on the loop when the last reply has left.
@@ -46,7 +48,7 @@ func (p *pending) reset() {
 		p.reply = nil
 	}
 	p.reply, p.replies = p.reply[:0], p.replies[:0]
-	p.session, p.done, p.slots, p.refuse = nil, false, 0, nil
+	p.session, p.done, p.slots, p.refuse, p.answered = nil, false, 0, nil, 0
 	p.claim.Store(claimOpen)
 }
 

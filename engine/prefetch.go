@@ -38,6 +38,37 @@ func (l *Loop) prefetchGroups() {
 	}
 }
 
+// prefetchEntries prefetches for consecutive entries, whose turns are all held.
+func (b *burst) prefetchEntries(entries []entry) {
+	for i := range entries {
+		switch en := &entries[i]; {
+		case en.shard == nil:
+		case en.hash == 0:
+			en.touchBuckets(b.call.BindTo(en.shard))
+		default:
+			en.shard.PrefetchBucket(en.db, en.hash)
+		}
+	}
+	for i := range entries {
+		switch en := &entries[i]; {
+		case en.shard == nil:
+		case en.hash == 0:
+			en.touchRecords(b.call.BindTo(en.shard))
+		default:
+			en.shard.PrefetchRecord(en.db, en.hash)
+		}
+	}
+	if !b.hasPaths {
+		return
+	}
+	for i := range entries {
+		if en := &entries[i]; en.shard != nil {
+			en.notePaths(b.call.BindTo(en.shard))
+		}
+	}
+	b.call.FollowPaths()
+}
+
 // spreadThinly says that the groups are too small for one of them to keep the memory busy.
 func (b *burst) spreadThinly() bool {
 	return len(b.touched) > 1 && b.count < len(b.touched)*overlappingKeys

@@ -169,7 +169,11 @@ func (e *Engine) ReplicationState() ReplicationState {
 
 // CloseToWrites refuses the writes of clients, because the dataset is a copy of
 // another server's: nothing of it expires by itself either.
-func (e *Engine) CloseToWrites(on bool) { e.closed.set(closedWrites, on) }
+func (e *Engine) CloseToWrites(on bool) {
+	if e.closed.set(closedWrites, on); on {
+		e.Shards.FinishChains() // their commands have passed the gate
+	}
+}
 
 // CloseStale refuses commands on data that may be out of date.
 func (e *Engine) CloseStale(on bool) { e.closed.set(closedStale, on) }

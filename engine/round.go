@@ -17,6 +17,7 @@ type round struct {
 	bytes  []byte
 	inputs []roundInput
 	next   int // the first input that has not run
+	ordered bool // the last burst has run in request order
 }
 
 type roundInput struct {
@@ -40,6 +41,9 @@ const (
 	// roundCommandsPerShard is the size of groups at which the burst runs. Larger groups save little more, and keep
 	// other loops from a shard for longer.
 	roundCommandsPerShard = 16
+	// roundOrderedCommandsMin is the least size of a burst that runs in request order. A contended turn then serves only
+	// one or two commands of each session, so few shards need more sessions to fill their turns.
+	roundOrderedCommandsMin = 128
 	// roundRestsMax is after how many inputs with other commands the burst runs, since those may take long.
 	roundRestsMax = 8
 )
@@ -90,6 +94,9 @@ func (l *Loop) RunRound() (more bool) {
 	}
 	l.enter()
 	limit := min(max(len(b.groups), 2)*roundCommandsPerShard, roundCommandsMax-burstMax)
+	if r.ordered {
+		limit = max(limit, roundOrderedCommandsMin)
+	}
 	if len(b.entries) < limit+burstMax {
 		b.entries = make([]entry, limit+burstMax)
 	}
@@ -147,7 +154,12 @@ func (l *Loop) gather(in *roundInput) {
 // runGathered runs the burst of the given inputs, and sends their sessions the replies.
 func (l *Loop) runGathered(inputs []roundInput) {
 	// Posting a group costs one batch per session, so a larger round waits longer for a busy shard.
-	l.runGroups(shard.ShortPatience * shard.Patience(min(len(inputs), 8)))
+	patience := shard.ShortPatience * shard.Patience(min(len(inputs), 8))
+	if l.round.ordered = l.needsOrder(); l.round.ordered {
+		l.runOrdered(patience)
+	} else {
+		l.runGroups(patience)
+	}
 	l.counter.Publish() // before a client has its reply
 	first := 0
 	for _, in := range inputs {

@@ -73,6 +73,7 @@ type Session struct {
 	// The way of a command: input, disk prefetch, dispatch, the order of the replies, the connection.
 	input    sessionInput
 	disk     diskPrefetch
+	posted   postedStep
 	pipeline pipeline
 	replies  replyWriter
 

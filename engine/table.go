@@ -86,7 +86,7 @@ func (t *Table) add(family *Family, c, parent *Command) error {
 		}
 	}
 	c.usesDatabase, c.metered = usesSelectedDatabase(c), isMetered(c)
-	c.plain, c.rules = isPlain(c), rulesOf(c)
+	c.plain, c.brief, c.rules = isPlain(c), isBrief(c), rulesOf(c)
 	switch {
 	case len(c.Subcommands) > 0 && (c.Run != nil || c.Session != nil):
 		// A container may also run by itself (COMMAND).

@@ -37,6 +37,7 @@ func TestPrefetchSkipsBusyShards(t *testing.T) {
 	atShardCounts(t, func(t *testing.T, shards int) {
 		const bursts = 100
 		e := newEngine(t, Options{}, onShards(shards))
+		set(t, e, "pipeline-order", "writes") // later bursts do not wait for the first
 		p := connect(t, e)
 		p.warmUp()
 		before := turnsOf(t, e, 1)
@@ -92,18 +93,19 @@ func TestMultiKeyWritesHoldOnlyTheirShards(t *testing.T) {
 	})
 }
 
-// A multi-shard command that waits for a busy shard holds up only the later commands on its shards. The replies keep
-// their order.
+// Inside one step, a multi-shard command that waits for a busy shard holds up only the later commands on its shards. The
+// replies keep their order.
 func TestMultiShardCommandsPassABusyShard(t *testing.T) {
 	e := newEngine(t, Options{}, onShards(70))
+	set(t, e, "pipeline-order", "relaxed")
 	p, other := connect(t, e), connect(t, e)
 	p.warmUp()
 	a, b, c, d := keyOn(e, 0, 0), keyOn(e, 1, 0), keyOn(e, 64, 0), keyOn(e, 69, 0)
 	release := busy(t, e, 0)
-	p.feed(pipelineOf("MSET "+c+" 1 "+d+" 1", "MSET "+a+" 2 "+b+" 2", "RENAME "+c+" "+d, "RENAME "+b+" "+keyOn(e, 2, 0), "DEL "+c+" "+d))
+	p.feed(pipelineOf("MSET "+c+" 1 "+d+" 1", "MSET "+a+" 2 "+b+" 2", "MSET "+c+" 3 "+d+" 3", "RENAME "+b+" "+keyOn(e, 2, 0), "DEL "+c+" "+d))
 	p.expect("+OK\r\n")
-	other.ask("$-1\r\n", "GET", d)
+	other.ask("$1\r\n3\r\n", "GET", d)
 	release()
-	p.expect("+OK\r\n+OK\r\n+OK\r\n:1\r\n")
+	p.expect("+OK\r\n+OK\r\n+OK\r\n:2\r\n")
 	other.ask("$1\r\n2\r\n", "GET", keyOn(e, 2, 0))
 }

@@ -49,10 +49,13 @@ func (set *Set) NewExclusive(shards ...*Shard) *Exclusive {
 }
 
 // Run runs f and returns when it has. The call is bound to the shards; long keeps f off
-// event loops.
+// event loops. With all shards, f comes after all work that was posted before, whole Chains included.
 func (x *Exclusive) Run(long bool, f func(c *Call)) {
 	x.txn.Long = long
 	x.txn.Body = func() {
+		if len(x.txn.Shards) == len(x.set.Shards) {
+			x.set.runChains()
+		}
 		x.call.Bind(x.set, x.txn.Shards...)
 		f(&x.call)
 	}

@@ -35,8 +35,7 @@
 // the command and the other half after it, and the two shards would disagree on the order.
 //
 // Otherwise the command becomes a Transaction, which is pushed into all its mailboxes at one instant. Every shard
-// therefore sees any two transactions in the same order, and transactions are strictly serializable. The groups of one
-// pipeline are not one transaction: see "Order inside a pipeline" in docs/compatibility.md. There are two kinds:
+// therefore sees any two transactions in the same order, and transactions are strictly serializable. There are two kinds:
 //
 //   - A parallel transaction runs part by part, as each shard reaches it. Examples are KEYS, FLUSHALL, and a long MGET
 //     that meets a busy shard.
@@ -49,6 +48,12 @@
 // parallel transaction, even one that only reads, change an epoch of the whole Set instead of the counters. After three
 // failed validations, or at a shard that stays busy, the command takes all its turns like MSET. The command also does
 // so in a cluster, with a storage backend, with CLIENT TRACKING or keymiss events, and for very large replies.
+//
+// # Pipelines
+//
+// The commands of a pipeline are no transaction, but have to keep their order across shards. A Bundle holds several turns
+// for them while no other goroutine wants one (bundle.go). A Chain takes them through the mailboxes of busy shards, one
+// after the other (chain.go).
 //
 // # How a key changes
 //

@@ -195,10 +195,10 @@ func (set *Set) evictOnce(held []*Shard, l *Limit, excess int64) bool {
 		return false
 	case slices.Contains(held, poorest): // it has become so meanwhile
 		return true
-	case poorest.borrow():
+	case poorest.borrowBeside(held):
 		poorest.evictShare(l, excess)
 		poorest.tightenForWrite(l, l.Nanos)
-		poorest.giveBack()
+		poorest.giveBackBeside(held)
 		return true
 	}
 	poorest.eviction.call(poorest)

@@ -104,10 +104,10 @@ func (s *Shard) evictByView(held []*Shard, l *Limit, added int64) (freed int64) 
 	case freed > 0 || poorest == nil:
 	case slices.Contains(held, poorest):
 		freed = poorest.freeUpTo(v.poorestThreshold, l, added)
-	case poorest.borrow():
+	case poorest.borrowBeside(held):
 		freed = poorest.freeUpTo(v.poorestThreshold, l, added)
 		poorest.tightenForWrite(l, l.Nanos)
-		poorest.giveBack()
+		poorest.giveBackBeside(held)
 	default: // within the limit's grace
 		poorest.eviction.call(poorest)
 		freed = added

@@ -50,6 +50,9 @@ func (m *mailbox) post(n *Node) {
 // arrived says whether anything was posted that collect has not yet taken over.
 func (m *mailbox) arrived() bool { return m.incoming.Load() != nil }
 
+// empty reports whether no node waits. Owned by the turn.
+func (m *mailbox) empty() bool { return m.first == nil && !m.arrived() }
+
 // collect moves what has arrived behind what was already waiting. Owned by the turn.
 func (m *mailbox) collect() {
 	if m.incoming.Load() == nil {

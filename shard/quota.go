@@ -298,9 +298,9 @@ func (q *Quota) evictFor(held []*Shard, l *Limit) (kept bool) {
 		case poorest == nil:
 			return false
 		case slices.ContainsFunc(held, func(s *Shard) bool { return s.evictQuotaShare(q, l, excess) }), slices.Contains(held, poorest):
-		case poorest.borrow():
+		case poorest.borrowBeside(held):
 			poorest.evictQuotaShare(q, l, excess)
-			poorest.giveBack()
+			poorest.giveBackBeside(held)
 		case excess <= q.limit()/quotaHiddenParts,
 			!slices.ContainsFunc(held, func(s *Shard) bool { return s.evictForQuota(q, l, math.MaxInt64, excess) }):
 			return false

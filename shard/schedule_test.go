@@ -254,6 +254,45 @@ func (w *world) client(random *rand.Rand, pieces int) func() {
 	}
 }
 
+// pipeliner runs sequences of single-shard work: under a Bundle as far as that allows, and the rest as a Chain. Each piece
+// is invoked when the piece before it is done.
+func (w *world) pipeliner(random *rand.Rand, pipelines int) func() {
+	return func() {
+		for range pipelines {
+			shards := append(w.someShards(random), w.someShards(random)...)
+			k := w.invoke()
+			c := &Chain{Done: func() {}}
+			c.Next = func() *Shard {
+				if len(shards) == 0 {
+					return nil
+				}
+				return shards[0]
+			}
+			c.Step = func(s *Shard) {
+				w.visit(k, s)
+				w.finish(k)
+				if shards = shards[1:]; len(shards) > 0 {
+					k = w.invoke()
+				}
+			}
+			var b Bundle
+			w.set.contendedAt.Store(0) // or the real clock would decide
+			if random.IntN(2) == 0 && b.Enter(w.set, []int{0, 1, 2}[:len(w.set.Shards)]) {
+				for len(shards) > 0 && b.Allows(shards[0]) {
+					c.Step(shards[0])
+				}
+				b.Exit()
+			}
+			if len(shards) > 0 {
+				w.set.PostChain(c)
+			}
+			if random.IntN(8) == 0 {
+				w.set.FinishChains()
+			}
+		}
+	}
+}
+
 // check verifies that every piece of work ran once per shard and that there is
 // one order of all work that explains what each saw and respects real time:
 // then the whole is strictly serializable.
@@ -351,6 +390,9 @@ func explore(seed uint64) error {
 		if i >= writers {
 			client = w.reader
 		}
+		if i == 0 && seed%2 == 1 {
+			client = w.pipeliner
+		}
 		sch.spawn(fmt.Sprintf("client %d", i), client(rand.New(rand.NewPCG(seed, uint64(i+1))), pieces))
 	}
 	// What keepers do by the clock comes at any moment.
@@ -389,7 +431,7 @@ func explore(seed uint64) error {
 		if w.err != nil {
 			return true
 		}
-		if len(w.history.works) < clients*pieces {
+		if len(w.history.works) < clients*pieces || w.set.chains.Load() > 0 {
 			return false
 		}
 		for _, k := range w.history.works {

@@ -28,7 +28,8 @@ type Shard struct {
 	// stranded says that the turn was freed with nodes left in mailbox.first.
 	stranded atomic.Bool
 	mailbox  mailbox
-	turns    uint64 // how often the turn has been taken
+	turns    uint64  // how often the turn has been taken
+	bundle   *Bundle // that holds the turn, if one does
 
 	databases []*keyspace.DB // by number; nil until first written. See setDatabase.
 	existing  databaseSet    // the numbers of those that are not nil
@@ -134,6 +135,11 @@ type Set struct {
 	victimIdle atomic.Int64
 	// exhaustions counts how often Exhausted has said yes.
 	exhaustions atomic.Uint64
+	// chains is how many Chains are under way.
+	chains atomic.Int64
+	_      cpu.CacheLinePad
+	// contendedAt is the clock.Stamp at which a goroutine last found a turn taken; see Bundle.
+	contendedAt atomic.Int64
 	// What all cores write lies above, apart from what every command reads.
 	_ cpu.CacheLinePad
 
@@ -319,6 +325,7 @@ func (set *Set) Submit(t *Transaction) { set.order.submit(t) }
 // who was first.
 func (set *Set) EnterAll(shards []*Shard) bool {
 	if !allIdle(shards) {
+		set.noteContention()
 		return false
 	}
 	for i, s := range shards {

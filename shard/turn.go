@@ -52,9 +52,10 @@ func (s *Shard) Idle() bool { return s.turn.Load() == turnFree }
 func (s *Shard) Enter() bool {
 	invariant.Yield("turn.enter")
 	if !s.takeTurn() {
+		s.set.noteContention()
 		return false
 	}
-	if !s.mailbox.arrived() && s.mailbox.first == nil {
+	if s.mailbox.empty() {
 		return true
 	}
 	var left rechecks

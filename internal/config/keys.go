@@ -133,6 +133,8 @@ func ownKeys() []Key {
 		{Name: "cpu_affinity", Section: secEngine, Default: "no", Immutable: true, syntax: cpuAffinity{},
 			field:   func(c *Config) any { return &c.CPUAffinity },
 			Meaning: "Pin each event loop to a CPU (Linux). `yes` uses the CPUs allowed to the process, physical cores first. A list is used in order, and its length replaces the core count in the default of event_loops. For dedicated CPUs only. Disables processor_governor."},
+		{Name: "pipeline_order", Section: secEngine, Default: "strict", syntax: choice{words: []string{"strict", "writes", "relaxed"}},
+			Meaning: "Which commands of a pipeline may take effect out of order if their keys are on different shards. `strict`: none, as in Redis. `writes`: consecutive reads of one command name. `relaxed`: consecutive reads or writes of one command name. Each node of a cluster has its own value."},
 		{Name: "shard_inline", Section: secEngine, Default: "yes", Immutable: true, syntax: yesNo{},
 			field:   func(c *Config) any { return &c.ShardInline },
 			Meaning: "Let an event loop run commands directly on any idle shard. `no` is slower, and meant for tests."},

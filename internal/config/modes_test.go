@@ -34,7 +34,7 @@ var declared = []struct {
 		client_query_buffer_limit client_output_buffer_limit notify_keyspace_events pubsub_max_channels
 		pubsub_max_subscribers_per_channel tracking_table_max_keys bind_source_addr
 		auth_password users aclfile acl_pubsub_default acllog_max_len enable_debug_command enable_protected_configs protected_mode
-		event_loops processor_governor cpu_affinity redis_version
+		event_loops processor_governor cpu_affinity pipeline_order redis_version
 		worker_threads shard_inline netio_engine databases disable_thp script_memory_max script_undo_limit busy_reply_threshold
 		max_memory maxmemory_clients storage_backend data_dir aof_fsync_policy save node_id site_id
 		enable_tls tls_port tls_cert tls_key tls_ca tls_cluster tls_replication tls_auth_clients tls_auth_clients_user
