@@ -13,7 +13,7 @@ type MappableFile interface {
 
 // A Mapping writes to a file without a system call. What WriteAt has stored survives the end of the process, and
 // any of its pages may be lost with the power. WriteAt returns an error where the file system cannot provide a page.
-// Owned by one goroutine at a time.
+// WriteAt is safe for concurrent use at places that do not overlap.
 type Mapping interface {
 	io.WriterAt
 	io.Closer

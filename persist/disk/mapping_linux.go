@@ -35,6 +35,8 @@ func (f osFile) MapsReliably() bool {
 
 type osMapping []byte
 
+const wordBytes = 8
+
 var errPageFault = errors.New("the file system cannot provide a page of a mapped file")
 
 // WriteAt turns SIGBUS into an error. A full btrfs raises that signal, and so does a file that was truncated.
@@ -48,7 +50,9 @@ func (m osMapping) WriteAt(p []byte, at int64) (n int, err error) {
 			err = errPageFault
 		}
 	}()
-	prefetch.Next(m[int(at)+len(p):]) // writes come in order
+	if len(p) > wordBytes { // records come in order, but the lines behind a single word belong to other cores
+		prefetch.Next(m[int(at)+len(p):])
+	}
 	return copy(m[at:], p), nil
 }
 

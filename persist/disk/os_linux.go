@@ -8,8 +8,16 @@ import (
 
 func reserve(f *os.File, n int64) error {
 	stay(f)
+	return allocate(f, 0, n)
+}
+
+// Extend is Reserve for a file that has room up to from already. btrfs writes back the whole range that is reserved, and
+// tmpfs looks at each of its pages.
+func (f osFile) Extend(from, to int64) error { return allocate(f.File, from, to) }
+
+func allocate(f *os.File, from, n int64) error {
 	for {
-		switch err := unix.Fallocate(int(f.Fd()), 0, 0, n); err {
+		switch err := unix.Fallocate(int(f.Fd()), 0, from, n-from); err {
 		case nil:
 			return nil
 		case unix.EINTR:

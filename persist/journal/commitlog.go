@@ -179,17 +179,23 @@ func (j *Journal) removeCommitLog(g generation) error {
 	if err != nil {
 		return fmt.Errorf("delete the commit log: %w", err)
 	}
-	removed := false
 	for _, name := range names {
 		if strings.HasPrefix(name, wal.FilePrefix(commitShard)) {
-			if err := j.o.Disk.Remove(filepath.Join(j.folder(g), name)); err != nil {
+			if err := j.removeDurably(g, name); err != nil { // one by one, or a power loss could leave a gap
 				return fmt.Errorf("delete the commit log: %w", err)
 			}
-			removed = true
 		}
 	}
-	if !removed {
+	return nil
+}
+
+// removeDurably deletes a file of a generation, if that file is there.
+func (j *Journal) removeDurably(g generation, name string) error {
+	err := j.o.Disk.Remove(filepath.Join(j.folder(g), name))
+	if errors.Is(err, fs.ErrNotExist) {
 		return nil
+	} else if err != nil {
+		return err
 	}
 	return j.o.Disk.SyncDir(j.folder(g))
 }

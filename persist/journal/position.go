@@ -21,6 +21,17 @@ type Position struct {
 	Next []uint64
 }
 
+// Rotate lets the logs begin new segments, so that DropBefore a Position that is taken next frees nearly all before that
+// position. Rotate works with files, so the caller holds no turn.
+func (j *Journal) Rotate() {
+	for _, l := range j.logs {
+		// A log that cannot begin a segment only takes more room. One that cannot write fails its next commit.
+		if j.Failed() != nil || l.Rotate() != nil {
+			return
+		}
+	}
+}
+
 // Position is where the journal is. The caller holds the turns of all shards.
 func (j *Journal) Position() Position {
 	m := j.meta.Load()
@@ -71,16 +82,14 @@ func (j *Journal) DropBefore(p Position) error {
 	if m.last().Number != p.Generation {
 		return nil
 	}
-	for i, lsn := range p.Next {
-		second := j.logs[i].SecondSegment()
-		if err := j.logs[i].DropBefore(lsn); err != nil {
-			return err
-		}
-		if second != 0 && second <= lsn {
+	return each(len(p.Next), func(i int) error { // side by side, so that the logs share the syncs of their folder
+		lsn, second := p.Next[i], j.logs[i].SecondSegment()
+		err := j.logs[i].DropBefore(lsn)
+		if err == nil && second != 0 && second <= lsn {
 			j.o.Log.Debug("removed segments of the log that a snapshot or checkpoint has replaced", "log", i, "before_record", lsn)
 		}
-	}
-	return nil
+		return err
+	})
 }
 
 // DropClosed is DropBefore for a journal that nobody has open. What is to be added to it

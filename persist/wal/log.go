@@ -10,6 +10,7 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"syscall"
 
 	"golang.org/x/sys/cpu"
 
@@ -48,9 +49,9 @@ type Options struct {
 	// AsRepaired lets Check go on behind damage with the staged records and copies that continue there, as a repair
 	// does. Check still returns the damage.
 	AsRepaired bool
-	// Compact is for one of many logs, which must take little room: its first segment has 96 KiB, and a spare
-	// segment is only reserved, once the segment in use is half full. Otherwise the first has 4 MiB, and a spare is
-	// also filled with zeros, which makes its syncs quicker.
+	// Compact is for one of many logs, which must take little room: its segments begin with 96 KiB and grow (growth.go),
+	// and a spare segment is only reserved once the segment in use is half full. Otherwise the first has 4 MiB, and a
+	// spare is also filled with zeros, which makes its syncs quicker.
 	Compact bool
 	// SpareDue, unless it is nil, is called by an append that has filled half of a segment. It must not block or use the log.
 	SpareDue func()
@@ -112,6 +113,8 @@ type Log struct {
 	idleMark atomic.Uint64 // LSN of the last mark of MarkIdle
 	// These are appendedBytes as of the last record that was not staged, and of the last that was written.
 	unstagedBytes, writtenBytes atomic.Int64
+	room                        atomic.Int64 // how much of the segment in use is reserved
+	unsyncedSegments            atomic.Int32 // len(waiting)
 	droppedBytes                atomic.Int64
 	_                           cpu.CacheLinePad
 
@@ -128,7 +131,8 @@ type Log struct {
 	syncing sync.Mutex // held by who syncs; guards broken
 	broken  error
 
-	dropping sync.Mutex // held by DropBefore
+	dropping sync.Mutex // held by DropBefore; guards unlinked
+	unlinked bool       // the deletion of a segment is not durable yet
 
 	reader segmentReader
 
@@ -251,8 +255,8 @@ func (l *Log) append(kind Kind, group uint16, parts ...[]byte) (lsn uint64) {
 func (l *Log) beginRecord(kind Kind, group uint16, size int) (from int) {
 	invariant.Assert(size > 0 && size <= PayloadMax, "a record of the log without a payload, or with too long a one")
 	if l.position+recordBytes(size) > l.length && l.position > segmentHeader {
-		l.length = min(2*l.length, l.o.SegmentBytes)
-		l.cuts = append(l.cuts, cut{len(l.buffer), l.next, l.length})
+		length, reserved := l.nextSegment()
+		l.length, l.cuts = length, append(l.cuts, cut{len(l.buffer), l.next, reserved})
 		l.position, l.segmentFirst = segmentHeader, l.next
 		l.appendedBytes += segmentHeader
 	}
@@ -412,6 +416,9 @@ func (l *Log) writeBatch() error {
 			}
 			end = b.cuts[0].at
 		}
+		if err := l.grow(l.offset + int64(end-b.done)); err != nil {
+			return err
+		}
 		n, err := l.file.WriteAt(b.bytes[b.done:end], l.offset)
 		b.done += n
 		l.offset += int64(n)
@@ -472,11 +479,14 @@ func (l *Log) begin(first uint64, length int) (err error) {
 		return fmt.Errorf("begin a segment of the log: %w", err)
 	}
 	if l.file != nil {
+		l.trim()
 		l.waiting = append(l.waiting, l.file)
+		l.unsyncedSegments.Add(1)
 		l.segments[len(l.segments)-1].used = l.offset
 	}
 	l.file, l.offset, l.unlisted = l.ready.file, segmentHeader, true
 	l.ready = nil
+	l.room.Store(int64(length))
 	l.segments = append(l.segments, segment{path: path, first: first})
 	return nil
 }
@@ -518,16 +528,22 @@ func (l *Log) discard(s *spare) {
 // Prepare makes sure that the next segment can be begun without waiting for the
 // disk, which takes a while. It is called now and then by who has time.
 func (l *Log) Prepare() error {
+	l.mu.Lock()
+	_, length := l.nextSegment()
+	early := l.position <= l.length/2
+	l.mu.Unlock()
+	if l.o.Compact && early {
+		return nil
+	}
+	return l.prepareSpare(length)
+}
+
+// prepareSpare reserves a spare segment, unless there is one.
+func (l *Log) prepareSpare(length int) error {
 	l.writing.Lock()
 	has := l.ready != nil
 	l.writing.Unlock()
 	if has {
-		return nil
-	}
-	l.mu.Lock()
-	length, early := min(2*l.length, l.o.SegmentBytes), l.position <= l.length/2
-	l.mu.Unlock()
-	if l.o.Compact && early {
 		return nil
 	}
 	s, err := l.reserve(length, !l.o.Compact)
@@ -568,19 +584,36 @@ func (l *Log) Sync() error {
 			return l.breakDown(err)
 		}
 	}
+	l.writing.Lock()
+	l.waiting = l.waiting[len(waiting):]
+	l.unsyncedSegments.Store(int32(len(l.waiting)))
+	l.writing.Unlock()
+	for _, f := range waiting {
+		_ = f.Close() // its records are durable
+	}
 	if unlisted {
-		if err := l.o.Disk.SyncDir(l.o.Dir); err != nil {
-			return l.breakDown(err)
+		if err := l.syncNames(); err != nil {
+			return err
 		}
 	}
 	l.durable.Store(target)
-	l.writing.Lock()
-	l.waiting = l.waiting[len(waiting):]
-	l.writing.Unlock()
-	for _, f := range waiting {
-		_ = f.Close() // it is durable
-	}
 	return nil
+}
+
+// syncNames makes the names of the segments durable. It needs syncing.
+func (l *Log) syncNames() error {
+	err := l.o.Disk.SyncDir(l.o.Dir)
+	if err == nil {
+		return nil
+	}
+	if !errors.Is(err, syscall.EMFILE) && !errors.Is(err, syscall.ENFILE) {
+		return l.breakDown(err)
+	}
+	// The folder could not be opened, so no sync has failed, and the next Sync tries again.
+	l.writing.Lock()
+	defer l.writing.Unlock()
+	l.unlisted = true
+	return fmt.Errorf("sync the log: %w", err)
 }
 
 func (l *Log) breakDown(err error) error {
@@ -595,6 +628,13 @@ func (l *Log) DropBefore(lsn uint64) error {
 	l.dropping.Lock()
 	defer l.dropping.Unlock()
 	for {
+		// A power loss may undo any of several unsynced deletions, which would leave a gap in the log.
+		if l.unlinked {
+			if err := l.o.Disk.SyncDir(l.o.Dir); err != nil {
+				return fmt.Errorf("drop a segment of the log: %w", err)
+			}
+			l.unlinked = false
+		}
 		l.writing.Lock()
 		segments := l.segments[:min(2, len(l.segments))]
 		droppable := len(segments) == 2 && segments[1].first <= min(lsn, l.durable.Load())
@@ -606,6 +646,7 @@ func (l *Log) DropBefore(lsn uint64) error {
 		if err := l.o.Disk.Remove(segments[0].path); err != nil {
 			return fmt.Errorf("drop a segment of the log: %w", err)
 		}
+		l.unlinked = true
 		l.writing.Lock()
 		l.droppedBytes.Add(l.segments[0].used)
 		l.segments = l.segments[1:]

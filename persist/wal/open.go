@@ -4,7 +4,6 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"io"
 	"math"
 	"path/filepath"
 
@@ -119,8 +118,8 @@ type scan struct {
 	o        Options
 	segments []segment
 	files    []disk.File // of segments
-	sizes    []int64     // of those that were loaded
-	buffer   []byte
+	sizes    []int64     // of those that run has read
+	window   window
 	found    Recovery
 	behind   func(Record) // may be nil: see Check
 
@@ -178,21 +177,10 @@ func (s *scan) close() {
 
 // load reads a whole segment.
 func (s *scan) load(i int) ([]byte, error) {
-	size, err := s.files[i].Size()
-	if err != nil {
-		return nil, fmt.Errorf("read the log: %w", err)
-	}
-	if int64(cap(s.buffer)) < size {
-		s.buffer = make([]byte, size)
-	}
-	if i == len(s.sizes) {
-		s.sizes = append(s.sizes, size)
-	}
-	p := s.buffer[:size]
-	if n, err := s.files[i].ReadAt(p, 0); err != nil && (err != io.EOF || n < len(p)) {
-		return nil, fmt.Errorf("read %s: %w", s.segments[i].path, err)
-	}
-	return p, nil
+	w := &s.window
+	w.file, w.path = s.files[i], s.segments[i].path
+	err := w.readToEnd(0)
+	return w.bytes, err
 }
 
 // run reads records until the log ends, and then finds out whether it may end there.
@@ -201,12 +189,15 @@ func (s *scan) run(replay func(Record) error) error {
 		return s.damaged("it is missing")
 	}
 	for i := range s.segments {
-		p, err := s.load(i)
+		w := &s.window
+		err := w.open(s.files[i], s.segments[i].path)
 		if err != nil {
 			return err
 		}
-		if made := s.o.shortest(); i == 0 && s.o.Begun && int64(len(p)) < made {
-			s.found.CutBytes = made - int64(len(p))
+		p := w.from(0)
+		s.sizes = append(s.sizes, w.size)
+		if made := s.o.shortest(); i == 0 && s.o.Begun && w.size < made {
+			s.found.CutBytes = made - w.size
 		}
 		reason, certain := "", false
 		err = checkSegmentStart(s.segments[i].path, p, s.o.Shard, s.segments[i].first, s.o.Identity)
@@ -222,25 +213,27 @@ func (s *scan) run(replay func(Record) error) error {
 				segmentName(s.o.Shard, s.expected), filepath.Base(s.segments[i-1].path))
 		}
 		if reason != "" {
+			if p, err = s.load(i); err != nil {
+				return err
+			}
 			return s.ends(i, 0, p, reason, certain)
 		}
 		s.found.Segments++
 		s.end, s.offset = i, segmentHeader
-		for rest := p[segmentHeader:]; ; {
-			r, size, v := readRecord(rest)
-			if v == good && r.LSN != s.expected {
-				v, reason = bad, fmt.Sprintf("a record with number %d", r.LSN)
-			}
-			if v == none && !isZero(rest) {
-				v, reason = bad, "something stands behind the end"
-			}
-			if v == bad {
-				if reason == "" {
-					reason = "not a whole record"
+		for {
+			r, size, reason, err := s.readNext()
+			if reason != "" && !w.toEnd { // a running server may have written there since the window was read
+				if err = w.readToEnd(s.offset); err == nil {
+					continue
 				}
-				return s.ends(i, s.offset, rest, reason, false)
 			}
-			if v == none {
+			if err != nil {
+				return err
+			}
+			if reason != "" {
+				return s.ends(i, s.offset, w.from(s.offset), reason, false)
+			}
+			if size == 0 {
 				break
 			}
 			if s.o.Found != nil {
@@ -250,7 +243,6 @@ func (s *scan) run(replay func(Record) error) error {
 				return fmt.Errorf("replay record %d of %s: %w", r.LSN, s.segments[i].path, err)
 			}
 			s.offset += int64(size)
-			rest = rest[min(size, len(rest)):]
 		}
 		s.segments[i].used = s.offset
 	}
@@ -259,6 +251,28 @@ func (s *scan) run(replay func(Record) error) error {
 		s.found.CutPath, s.found.CutOffset = s.segments[s.end].path, s.offset
 	}
 	return nil
+}
+
+// readNext reads the record at the end of the log so far. size is 0 if there is none, and then reason says what stands
+// there instead, unless the segment just ends.
+func (s *scan) readNext() (r Record, size int, reason string, err error) {
+	p, err := s.window.record(s.offset)
+	if err != nil {
+		return r, 0, "", err
+	}
+	r, size, v := readRecord(p)
+	switch {
+	case v == good && r.LSN == s.expected:
+		return r, size, "", nil
+	case v == good:
+		return r, 0, fmt.Sprintf("a record with number %d", r.LSN), nil
+	case v == bad:
+		return r, 0, "not a whole record", nil
+	}
+	if zero, err := s.window.zeroFrom(s.offset); zero || err != nil {
+		return r, 0, "", err
+	}
+	return r, 0, "something stands behind the end", nil
 }
 
 // record takes the next record of the log.
@@ -433,6 +447,10 @@ func (s *scan) open() (*Log, error) {
 		l.segments = s.segments[:s.end+1]
 		l.file, l.offset = s.files[s.end], s.offset
 		l.length = min(max(l.length, int(s.sizes[s.end])), s.o.SegmentBytes)
+		l.room.Store(s.sizes[s.end])
+	}
+	if l.o.Compact {
+		l.length = l.o.SegmentBytes
 	}
 	l.position, l.appendedBytes = int(l.offset), l.offset
 	for _, full := range l.segments[:len(l.segments)-1] {
@@ -495,7 +513,8 @@ func (s *scan) zeroTail() error {
 		err = f.Truncate(s.offset)
 	}
 	if err == nil {
-		err = f.Reserve(max(size, s.o.shortest()))
+		s.sizes[s.end] = max(size, s.o.shortest())
+		err = f.Reserve(s.sizes[s.end])
 	}
 	if err != nil {
 		return fmt.Errorf("cut the end off the log: %w", err)

@@ -30,9 +30,9 @@ func (l *Log) CopyRecent(dst []byte, bytesMax int) (copied []byte, first, last u
 }
 
 // WriteDue reports whether the buffer should be written although nobody needs its records in a segment yet: it holds
-// half as much as a staging file, or a segment is yet to be begun, whose room on the disk is not certain before.
+// half as much as a staging file, or a segment is yet to be begun or to grow, whose room on the disk is not certain before.
 func (l *Log) WriteDue() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return len(l.buffer) >= stagingBytes/2 || l.written.Load() < l.segmentFirst
+	return len(l.buffer) >= stagingBytes/2 || l.written.Load() < l.segmentFirst || int64(l.position) > l.room.Load()
 }

@@ -3,7 +3,14 @@ package wal
 import (
 	"bytes"
 	"fmt"
-	"io"
+	"sync"
+)
+
+// doubtfulWindows has the memory in which renew holds the unsynced end of a segment. The logs of all shards are opened
+// side by side, so renewing lets only one of them hold such memory at a time.
+var (
+	doubtfulWindows = sync.Pool{New: func() any { return new(window) }}
+	renewing        sync.Mutex
 )
 
 // renew makes durable what a segment holds, of a log that ends with a record.
@@ -18,7 +25,11 @@ func (s *scan) renew(i int, last uint64) error {
 		from = 0 // something was not written before, with nobody who asked: it may be anything
 		s.found.WriteFailed = true
 	}
-	p, begin, err := s.doubtful(i, from, last)
+	renewing.Lock()
+	defer renewing.Unlock()
+	w := doubtfulWindows.Get().(*window)
+	defer doubtfulWindows.Put(w)
+	p, begin, err := s.doubtful(w, i, from, last)
 	if err != nil {
 		return err
 	}
@@ -28,7 +39,7 @@ func (s *scan) renew(i int, last uint64) error {
 	}
 	// It is not in the system's memory any more either, which matters: ext4 does not make room
 	// that was reserved part of a file when it is written through a page that had failed.
-	if _, err := s.files[i].WriteAt(p[begin:], int64(begin)); err != nil {
+	if _, err := s.files[i].WriteAt(p, begin); err != nil {
 		return err
 	}
 	if err := s.files[i].Sync(); err != nil {
@@ -40,10 +51,10 @@ func (s *scan) renew(i int, last uint64) error {
 	return err
 }
 
-// doubtful is what a segment holds, and where in it a record begins that may not be durable, or
-// any behind it; 0 is for all of the segment. It is borrowed until the next load. Nothing but what
-// was replayed is returned, and that may not be there any more.
-func (s *scan) doubtful(i int, from, last uint64) (p []byte, begin int, err error) {
+// doubtful is what a segment holds from the first record on that may not be durable, and where that record begins; 0 is
+// for all of the segment. The bytes lie in the window. Nothing but what was replayed is returned, and that may not be
+// there any more.
+func (s *scan) doubtful(w *window, i int, from, last uint64) (p []byte, begin int64, err error) {
 	lsn, end := s.segments[i].first, s.segments[i].used
 	if i < s.end {
 		last = s.segments[i+1].first - 1
@@ -53,46 +64,47 @@ func (s *scan) doubtful(i int, from, last uint64) (p []byte, begin int, err erro
 	if from > max(lsn, last) { // of an empty one not even its header is known
 		return nil, 0, nil
 	}
-	if p, err = s.load(i); err != nil {
+	if err := w.open(s.files[i], s.segments[i].path); err != nil {
 		return nil, 0, err
 	}
-	p = p[:min(end, int64(len(p)))]
-	err = checkSegmentStart(s.segments[i].path, p, s.o.Shard, lsn, s.o.Identity)
-	for at := segmentHeader; at < len(p) && err == nil; lsn++ {
-		r, size, v := readRecord(p[at:])
+	changed := fmt.Errorf("%s is not what it was a moment ago", w.path)
+	if lsn >= from {
+		if err := w.readToEnd(0); err != nil {
+			return nil, 0, err
+		}
+	}
+	if checkSegmentStart(w.path, w.from(0), s.o.Shard, lsn, s.o.Identity) != nil {
+		return nil, 0, changed
+	}
+	for at := int64(segmentHeader); lsn <= last; lsn++ {
+		if lsn >= from && !w.toEnd {
+			if err := w.readToEnd(at); err != nil {
+				return nil, 0, err
+			}
+		}
+		if p, err = w.record(at); err != nil {
+			return nil, 0, err
+		}
+		r, size, v := readRecord(p)
 		if v != good || r.LSN != lsn {
-			break
+			return nil, 0, changed
 		}
-		if at += size; lsn < from {
-			begin = min(at, len(p))
-		}
+		at += int64(size)
 	}
-	if err != nil || lsn != last+1 {
-		return nil, 0, fmt.Errorf("%s is not what it was a moment ago", s.segments[i].path)
-	}
-	return p, begin, nil
+	return w.bytes[:min(end-w.start, int64(len(w.bytes)))], w.start, nil
 }
 
-// compareBytes is how much is read at once to be compared.
-const compareBytes = 1 << 20
-
-// kept says whether the medium has what a segment holds from a place on.
-func (s *scan) kept(i int, p []byte, from int) (bool, error) {
-	if from == len(p) {
+// kept says whether the medium has some bytes of a segment at an offset.
+func (s *scan) kept(i int, p []byte, at int64) (bool, error) {
+	if len(p) == 0 {
 		return true, nil
 	}
 	s.files[i].Forget()
-	buffer := make([]byte, min(compareBytes, len(p)-from))
-	for from < len(p) {
-		there := buffer[:min(len(buffer), len(p)-from)]
-		n, err := s.files[i].ReadAt(there, int64(from))
-		if err != nil && err != io.EOF {
-			return false, fmt.Errorf("read %s: %w", s.segments[i].path, err)
+	for w := (window{file: s.files[i], path: s.segments[i].path, size: at + int64(len(p)), bytes: s.window.bytes}); len(p) > 0; {
+		if err := w.read(at, windowBytes); err != nil || len(w.bytes) == 0 || !bytes.HasPrefix(p, w.bytes) {
+			return false, err
 		}
-		if n < len(there) || !bytes.Equal(there, p[from:from+n]) {
-			return false, nil
-		}
-		from += n
+		p, at = p[len(w.bytes):], at+int64(len(w.bytes))
 	}
 	return true, nil
 }

@@ -22,7 +22,8 @@ import (
 //     reach a segment.
 //  2. A record that does not fit is not staged, and neither is any later one until Write has caught up. Kept says so.
 //     Once all earlier records are written, staging begins again at the top of the file.
-//  3. A segment's first record is never staged. So staged records have reserved room, even at a start on a full disk.
+//  3. A segment's first record is never staged, and neither is a record beyond the segment's reserved room. So staged
+//     records fit even at a start on a full disk.
 //  4. Open appends the staged records that continue the log, syncs them, and deletes the file durably. Otherwise the
 //     file could come back after a power loss, and continue a log that has gone on differently.
 //
@@ -124,7 +125,7 @@ func (l *Log) stage(lsn uint64, record []byte) {
 		return
 	}
 	beginsSegment := l.position-len(record) == segmentHeader
-	if beginsSegment || s.at+len(record) > stagingBytes {
+	if beginsSegment || int64(l.position) > l.room.Load() || s.at+len(record) > stagingBytes {
 		return
 	}
 	toggleSalt(record, s.salt)

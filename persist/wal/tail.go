@@ -9,29 +9,37 @@ import (
 	"io"
 	"io/fs"
 	"path/filepath"
-	"slices"
 )
 
 // Moment is the LSN of the last record of each log, as all were at one instant.
-func Moment(logs []*Log) []uint64 {
-	collect := func() []uint64 {
-		last := make([]uint64, len(logs))
+func Moment(logs []*Log) []uint64 { return AppendMoment(nil, logs) }
+
+// AppendMoment appends the Moment of the logs to dst.
+func AppendMoment(dst []uint64, logs []*Log) []uint64 {
+	dst = append(dst, make([]uint64, len(logs))...)
+	last := dst[len(dst)-len(logs):]
+	collect := func() (changed bool) {
 		for i, l := range logs {
-			last[i] = l.Appended()
+			if lsn := l.Appended(); lsn != last[i] {
+				last[i], changed = lsn, true
+			}
 		}
-		return last
+		return changed
 	}
 	// They only grow: what was read twice was so in between, and nobody had to wait.
 	for range momentAttempts {
-		if last := collect(); slices.Equal(last, collect()) {
-			return last
+		if !collect() {
+			return dst
 		}
 	}
 	for _, l := range logs {
 		l.mu.Lock()
-		defer l.mu.Unlock()
 	}
-	return collect()
+	collect()
+	for _, l := range logs {
+		l.mu.Unlock()
+	}
+	return dst
 }
 
 // momentAttempts is how often Moment looks before it holds the logs still.

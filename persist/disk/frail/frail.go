@@ -4,8 +4,8 @@
 // Every file has two contents, what its readers see and what has reached the medium,
 // and every folder two lists of names. Crash leaves what is durable and, of the rest,
 // whatever chance keeps: any subset of the sectors written since the last Sync, the
-// old length or the new one, and of the changes of names since the last SyncDir the
-// first few.
+// old length or the new one, and any of the changes of names since the last SyncDir.
+// Only the changes of one name keep their order, as on btrfs.
 //
 // A Sync that fails is what it is on Linux: some of what was written is not on the medium,
 // and from then on counts as if it were. Readers still see it, the next Sync has nothing to
@@ -53,6 +53,8 @@ type Disk struct {
 type change struct {
 	name string
 	to   *contents
+	// renamed says that the change removes the old name of the change before it, and cannot survive without that change.
+	renamed bool
 }
 
 // contents is what a file has, and what of it is durable.
@@ -102,15 +104,29 @@ func (d *Disk) Crash(r *rand.Rand) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.age++
-	for _, c := range d.pending[:r.IntN(len(d.pending)+1)] {
-		d.link(d.durable, c)
-	}
-	d.pending = nil
+	d.crashNames(r)
 	d.names = maps.Clone(d.durable)
 	keep := r.Float64() // how much of a file's dirty sectors survives, on average
 	for _, name := range slices.Sorted(maps.Keys(d.names)) {
 		d.names[name].crash(r, keep)
 	}
+}
+
+// crashNames makes some of the pending changes durable: half of the time the first few, as on ext4, and otherwise any.
+func (d *Disk) crashNames(r *rand.Rand) {
+	first, inOrder := r.IntN(len(d.pending)+1), r.IntN(2) == 0
+	survives := false
+	for i, c := range d.pending {
+		if inOrder {
+			survives = i < first
+		} else if !c.renamed {
+			survives = r.IntN(2) == 0
+		}
+		if survives {
+			d.link(d.durable, c)
+		}
+	}
+	d.pending = nil
 }
 
 func (c *contents) crash(r *rand.Rand, keep float64) {
@@ -215,7 +231,7 @@ func (d *Disk) link(names map[string]*contents, c change) {
 }
 
 func (d *Disk) change(name string, to *contents) {
-	c := change{name, to}
+	c := change{name: name, to: to}
 	d.link(d.names, c)
 	d.pending = append(d.pending, c)
 }
@@ -290,6 +306,7 @@ func (d *Disk) Rename(from, to string) error {
 	}
 	d.change(to, c)
 	d.change(from, nil)
+	d.pending[len(d.pending)-1].renamed = true
 	return nil
 }
 
