@@ -71,7 +71,7 @@ func (d *Data) recover(ctx context.Context) error {
 		d.log.Warn("some logs had lost parts of commands over several shards", "completed", found.Completed, "left_out", found.LeftOut)
 	}
 	for _, tail := range found.Dropped {
-		d.log.Warn("a log is replayed only up to a multi-shard command that another log has lost", "generation", tail.Generation, "log", tail.Log,
+		d.log.Warn("a log is replayed only up to where another log may have lost a write", "generation", tail.Generation, "log", tail.Log,
 			"first_dropped_record", tail.From, "units_dropped", tail.Units)
 	}
 	if found.Skipped > 0 {

@@ -95,7 +95,11 @@ func checkLogs(o Options, repair bool) (reports []LogReport, err error) {
 	shorter := false
 	for index, g := range m.Generations {
 		// The gap is stored before the repair makes it, so that an interrupted repair cannot leave it unmarked.
+		// The moments go, or else the intact logs would end where the repaired log does.
 		markGap := func() error {
+			if err := j.removeDurably(g, momentsName); err != nil {
+				return err
+			}
 			if g := &m.Generations[index]; index < len(m.Generations)-1 && !g.Gap {
 				g.Gap = true
 				return m.write(o.Disk, o.Dir)
@@ -107,7 +111,7 @@ func checkLogs(o Options, repair bool) (reports []LogReport, err error) {
 		if refused {
 			from = g.beginning()
 		}
-		copies, err := j.copies(g)
+		copies, _, err := j.copies(g)
 		var damage *wal.DamageError
 		if err != nil && !errors.As(err, &damage) {
 			return reports, err
@@ -247,7 +251,7 @@ type recordDecoder struct {
 }
 
 func (c *recordDecoder) effects(record wal.Record) (count uint64, err error) {
-	if record.Kind < wal.KindFirst { // one of the log's own
+	if record.Kind < wal.KindFirst || record.Kind == kindCopy && record.Group == momentGroup { // a mark or a moment
 		return 0, nil
 	}
 	if record.Kind == kindCopy {
@@ -291,7 +295,7 @@ func Files(d disk.Disk, dir string) (folders, files []string, err error) {
 		}
 		folders = append(folders, g.folder())
 		for _, name := range names { // in order, so a staging file comes before the segments that its records go to
-			if wal.IsSegment(name) || wal.IsStaging(name) {
+			if isReplayed(name) {
 				files = append(files, filepath.Join(g.folder(), name))
 			}
 		}

@@ -151,8 +151,8 @@ func TestRepairOfMissingEnd(t *testing.T) {
 			t.Fatal(err)
 		}
 		removed := 0
-		for _, name := range names[1:] {
-			if strings.HasPrefix(name, "wal-0000-") {
+		for _, name := range names {
+			if strings.HasPrefix(name, "wal-0000-") && name != "wal-0000-00000000000000000001.log" {
 				if err := d.Remove("journal/000001/" + name); err != nil {
 					t.Fatal(err)
 				}

@@ -1,10 +1,13 @@
 package journal
 
 import (
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"io/fs"
+	"math"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync/atomic"
 
@@ -20,14 +23,20 @@ import (
 // kindCopy, has the number of a log as its group, and records of that log as its payload.
 // It is there only while it may be needed.
 type commitLog struct {
-	log  atomic.Pointer[wal.Log] // nil as long as it is not needed
-	off  atomic.Bool             // it cannot be written at present; set back by superfluous
-	copy []byte                  // for its next record; of who commits
+	log atomic.Pointer[wal.Log] // nil as long as it is not needed
+	off atomic.Bool             // it cannot be written at present; set back by superfluous
+
+	// Of who commits.
+	copy, changed []byte // memory for the next records
+	unsynced      bool   // the last sync has failed
 }
 
 const (
 	// commitShard takes the place of a shard's number in the names of its segments.
 	commitShard = shardsMax
+	// momentGroup is the group of a record that has the moment of a round instead of copies: (log │ LSN) … for each log
+	// that has advanced since the last durable moment.
+	momentGroup = shardsMax
 	// commitSegmentBytes is how long its segments are: it is soon deleted again.
 	commitSegmentBytes = 16 << 20
 	// copyMax is how much of one log is copied at most. What is longer is better written once.
@@ -35,78 +44,82 @@ const (
 )
 
 // commit makes durable what was recorded before it. It is for who runs a round. An error fails the journal.
-func (j *Journal) commit() error {
-	due := j.rounds.due[:0]
-	for log := range j.unsynced.drain() {
-		if l := j.logs[log]; l.safe() < l.Recorded() {
-			due = append(due, l)
-		}
+func (j *Journal) commit() (err error) {
+	j.unsynced.clear()
+	now := j.takeMoment(j.rounds.moment)
+	j.rounds.moment = now
+	first := slices.IndexFunc(j.logs, func(l *shardLog) bool { return l.committed.Load() < now[l.number] })
+	if first < 0 {
+		return nil
 	}
-	j.rounds.due = due
-	err := j.syncDue(due)
+	shared := false
+	if j.Policy() == Always && !j.commits.off.Load() {
+		shared, err = j.share(now)
+	}
+	if err == nil && !shared {
+		err = j.syncPass()
+	}
 	if err != nil {
-		for _, l := range due {
-			j.unsynced.add(l.number)
-		}
+		j.unsynced.add(first) // so that the next Commit asks for a round
 	}
 	return err
 }
 
-func (j *Journal) syncDue(due []*shardLog) (err error) {
-	if len(due) > 0 && j.Policy() == Always && !j.commits.off.Load() {
-		if due, err = j.share(due); err != nil {
-			return j.fail(err)
-		}
-	}
-	if len(due) == 0 {
-		return nil
-	}
-	return j.flushAll(due, (*wal.Log).Sync)
-}
-
-// share makes durable what some logs have recorded by one sync of the commit log, and returns
-// those for which that cannot be: all of them if there is no room for it.
-func (j *Journal) share(logs []*shardLog) (rest []*shardLog, err error) {
+// share makes the logs durable up to a moment by one sync of the commit log. Logs that have too much to be copied are synced
+// beside it. shared is false if there is no room for the commit log.
+func (j *Journal) share(now moment) (shared bool, err error) {
 	c, err := j.commitLog()
 	if err != nil {
 		j.noCommitLog(err)
-		return logs, nil
+		return false, nil
 	}
-	type shared struct {
-		log  *shardLog
-		last uint64
-	}
-	var few [64]shared
-	done := few[:0]
-	for _, l := range logs {
+	var few [64]place
+	var syncs []func() error
+	copied, changed := few[:0], j.commits.changed[:0]
+	for log, l := range j.logs {
+		if l.committed.Load() >= now[log] {
+			continue
+		}
+		changed = binary.AppendUvarint(binary.AppendUvarint(changed, uint64(log)), now[log])
+		if l.safe() >= now[log] {
+			continue
+		}
 		p, first, last := l.CopyRecent(j.commits.copy[:0], copyMax)
 		j.commits.copy = p
 		// What comes before the copies has to be as safe as they are.
 		if first == 0 || first > l.safe()+1 {
-			rest = append(rest, l)
+			syncs = append(syncs, l.Sync)
 			continue
 		}
 		if l.WriteDue() {
 			if err := l.Write(); err != nil {
-				return nil, err
+				return false, j.fail(err)
 			}
 		}
-		c.Append(kindCopy, uint16(l.number), p)
-		done = append(done, shared{l, last})
+		c.Append(kindCopy, uint16(log), p)
+		copied = append(copied, place{log, last})
 	}
-	if len(done) == 0 {
-		return rest, nil
+	if j.commits.changed = changed; len(changed) > 0 && len(j.logs) > 1 {
+		c.Append(kindCopy, momentGroup, changed)
 	}
-	if err := c.Sync(); errors.Is(err, wal.ErrBroken) {
-		return nil, err
-	} else if err != nil {
+	if err := j.flushAll(append(syncs, j.syncCommitLog)); err != nil || j.commits.unsynced {
+		return false, err
+	}
+	for _, p := range copied {
+		j.logs[p.log].copied.Store(p.lsn)
+	}
+	j.noteCommitted(now)
+	return true, nil
+}
+
+// syncCommitLog returns no error for a commit log that merely has no room.
+func (j *Journal) syncCommitLog() error {
+	err := j.commits.log.Load().Sync()
+	if j.commits.unsynced = err != nil; err != nil && !errors.Is(err, wal.ErrBroken) {
 		j.noCommitLog(err)
-		return logs, nil
+		return nil
 	}
-	for _, s := range done {
-		s.log.copied.Store(s.last)
-	}
-	return rest, nil
+	return err
 }
 
 // commitLog begins the commit log if it is not there.
@@ -151,15 +164,20 @@ func (c *commitLog) superfluous(before uint64) error {
 	if l == nil || before == 0 {
 		return nil
 	}
-	_ = l.Prepare() // as for the logs: see keepSpares
+	_ = l.Prepare() // without a spare, the next segment is reserved when it is needed
 	return l.DropBefore(before)
 }
 
-// copies are what the commit log of a generation holds of each log, nil if there is none.
-func (j *Journal) copies(g generation) (all [][]byte, err error) {
+// copies are what the commit log of a generation holds of each log, and rounds are its moments.
+func (j *Journal) copies(g generation) (all [][]byte, rounds [][]place, err error) {
 	for range 3 { // while a server uses it, its segments come and go
-		all = make([][]byte, g.Shards)
+		all, rounds = make([][]byte, g.Shards), nil
 		_, err = wal.Check(j.options(g, commitShard), func(r wal.Record) error {
+			if r.Kind == kindCopy && r.Group == momentGroup {
+				changed, err := decodeRound(r.Payload, g.Shards)
+				rounds = append(rounds, changed)
+				return err
+			}
 			if r.Kind != kindCopy || int(r.Group) >= g.Shards {
 				return fmt.Errorf("%w: kind %d in the commit log", errFormat, r.Kind)
 			}
@@ -170,7 +188,19 @@ func (j *Journal) copies(g generation) (all [][]byte, err error) {
 			break
 		}
 	}
-	return all, err
+	return all, rounds, err
+}
+
+// decodeRound reads the payload of a record of momentGroup.
+func decodeRound(payload []byte, logs int) (changed []place, err error) {
+	d := decoder{p: payload}
+	for len(d.p) > 0 {
+		changed = append(changed, place{d.number(uint64(logs - 1)), uint64(d.number(math.MaxInt64))})
+	}
+	if d.bad {
+		return nil, errFormat
+	}
+	return changed, nil
 }
 
 // removeCommitLog deletes the commit log of a generation, all of whose logs are durable.

@@ -10,14 +10,13 @@ import (
 
 // The cut rule says where the replay of each log of a Linked generation ends, before it begins:
 //
-//  1. Each log ends where it can no longer be read.
+//  1. Each log ends at the latest moment that all logs reach (prefix.go), or else where it can no longer be read.
 //  2. A log ends before its first record whose link points beyond the end of the linked log.
 //  3. Step 2 is repeated until no end moves.
 //
 // The records of a unit form a ring, so one that is lost or cut takes all the others with it, and whatever stands
 // behind them. Nothing promised is cut: all records of a unit are appended before any of its turns is released, and
-// each commit and sync pass covers all logs. The files stay as they are and nothing is added to them, so every later
-// start finds the same ends.
+// each commit and sync pass covers all logs.
 
 // A link leads from a record to the next record of its unit.
 type link struct {
@@ -80,21 +79,58 @@ func applyCutRule(links []logLinks, ends []uint64, reread func(log int) error) e
 	return nil
 }
 
-// findEnds returns the last record to replay of each log of a Linked generation, and the last that each log holds.
-func (j *Journal) findEnds(g generation, from []uint64, copies [][]byte) (ends, held []uint64, err error) {
-	links, held := make([]logLinks, g.Shards), make([]uint64, g.Shards)
-	readers := make(chan struct{}, runtime.GOMAXPROCS(0)) // each holds a segment in memory
+// A replayPlan is what a first pass over the files of a generation has found.
+type replayPlan struct {
+	copies [][]byte // for each log, from the commit log
+	// ends has the last record to replay of each log, and held the last that each log holds. Both are nil if the
+	// generation has a single log or is not Linked.
+	ends, held []uint64
+	syncedSlot int // see storedMoments.latestSynced
+}
+
+// plan reads the files of a generation. A server may be using them, so each file is read before those that it relies on.
+func (j *Journal) plan(g generation, from []uint64) (p replayPlan, err error) {
+	var stored storedMoments
+	p.syncedSlot = -1
+	if stored.heads, err = j.readHeads(g); err != nil {
+		return p, err
+	}
+	if p.copies, stored.rounds, err = j.copies(g); err != nil || !g.Linked || g.Shards == 1 {
+		return p, err
+	}
+	if stored.slots, err = j.readSlots(g); err != nil {
+		return p, err
+	}
+	links, logs := make([]logLinks, g.Shards), make([]logEnd, g.Shards)
+	readers := make(chan struct{}, runtime.GOMAXPROCS(0)) // each holds all segments of its log open
 	err = each(g.Shards, func(log int) (err error) {
 		readers <- struct{}{}
 		defer func() { <-readers }()
-		held[log], err = j.readLinks(g, log, from[log], copies[log], func(next link) { links[log].add(next, g.Shards) })
+		logs[log], err = j.readLinks(g, log, from[log], p.copies[log], func(next link) { links[log].add(next, g.Shards) })
 		return err
 	})
 	if err != nil {
-		return nil, nil, err
+		return p, err
 	}
-	ends = slices.Clone(held)
-	return ends, held, applyCutRule(links, ends, func(log int) error {
+	later, err := j.readHeads(g)
+	if err != nil {
+		return p, err
+	}
+	stored.heads.compare(later)
+	p.ends, p.held = stored.prefix(from, logs), heldBy(logs)
+	p.syncedSlot = stored.latestSynced(p.held)
+	for log, end := range g.ReplayEnds {
+		p.ends[log] = min(end, p.held[log])
+	}
+	return p, j.cutAtLinks(g, from, p.copies, links, p.ends)
+}
+
+// cutAtLinks applies the cut rule to the ends of a generation.
+func (j *Journal) cutAtLinks(g generation, from []uint64, copies [][]byte, links []logLinks, ends []uint64) error {
+	for log, end := range ends {
+		links[log].last = slices.DeleteFunc(links[log].last, func(l link) bool { return l.lsn > end })
+	}
+	return applyCutRule(links, ends, func(log int) error {
 		links[log] = logLinks{}
 		_, err := j.readLinks(g, log, from[log], copies[log], func(next link) {
 			switch {
@@ -109,9 +145,9 @@ func (j *Journal) findEnds(g generation, from []uint64, copies [][]byte) (ends, 
 	})
 }
 
-// readLinks shows the links of a log from a record on, and returns the log's last record. A damaged log ends where
+// readLinks shows the links of a log from a record on, and returns the log's end. A damaged log ends where
 // a repair would end it; the replay reports the damage.
-func (j *Journal) readLinks(g generation, log int, from uint64, copies []byte, visit func(link)) (last uint64, err error) {
+func (j *Journal) readLinks(g generation, log int, from uint64, copies []byte, visit func(link)) (end logEnd, err error) {
 	o := j.begun(g, log)
 	o.Copies, o.AsRepaired = copies, true
 	unreported := 0
@@ -122,6 +158,7 @@ func (j *Journal) readLinks(g generation, log int, from uint64, copies []byte, v
 				return err
 			}
 		}
+		end.unitBefore, end.lastUnit = end.lastUnit, r.LSN
 		if r.LSN < from || !isLinked(r.Kind) {
 			return nil
 		}
@@ -132,8 +169,9 @@ func (j *Journal) readLinks(g generation, log int, from uint64, copies []byte, v
 		visit(link{r.LSN, h.next})
 		return nil
 	}, nil)
+	end.held = read.Last
 	if _, damaged := errors.AsType[*wal.DamageError](err); damaged {
-		err = nil
+		end.damaged, err = true, nil
 	}
-	return read.Last, err
+	return end, err
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"strings"
 	"testing"
 
 	"hyperkv/persist/disk/frail"
@@ -22,8 +23,11 @@ func TestKillBetweenParts(t *testing.T) {
 			j.halt()
 			record(j, 1, all)
 			left := stores
-			d.Fault = func(op, _ string) error { // the process is gone, and does nothing more
-				if left--; left < 0 {
+			d.Fault = func(_, name string) error { // the process is gone, and does nothing more
+				if !strings.HasSuffix(name, headsName) {
+					left--
+				}
+				if left < 0 {
 					return errors.New("killed")
 				}
 				return nil
@@ -61,6 +65,7 @@ func TestCutBeforeTheLinksInMemory(t *testing.T) {
 		t.Fatal(err)
 	}
 	j.halt()
+	writeUnordered(t, j)
 	part := func(shards ...int) {
 		var parts []Part
 		for _, s := range shards {

@@ -42,6 +42,12 @@ func (j *Journal) DeletedFile() string {
 		}
 	}
 	var names []string
+	if len(j.logs) > 1 {
+		names = append(names, momentsName)
+	}
+	if j.heads.advancing() {
+		names = append(names, headsName)
+	}
 	for _, l := range j.logs {
 		names = l.AppendFileNames(names)
 	}
@@ -60,6 +66,7 @@ func (j *Journal) DeletedFile() string {
 func (j *Journal) Abandon() {
 	j.halt()
 	j.times.close()
+	j.closeMoments()
 	for _, l := range j.logs {
 		l.Abandon()
 	}

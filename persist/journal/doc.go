@@ -20,9 +20,12 @@
 //
 // # Recovery
 //
-// A replay ends each log before its first unit that is not whole. Later records may depend on a multi-shard unit that
-// another log has lost, so this cut spreads from log to log. A first pass over the logs finds the ends (cuts.go). The
-// ends are not stored: the files stay as they are, a new generation begins, and later starts find the same ends.
+// A replay gives a prefix of what was recorded, across all logs: it ends at the latest stored moment that every log
+// reaches (prefix.go), and before any multi-shard unit that is not whole there (cuts.go). A first pass over the logs finds
+// these ends. If that drops a unit, the files stay as they are, the ends are stored, and a new generation begins.
+//
+// A sequence number in each record would give the same order with less code. But all cores would then share one counter,
+// and a reply would have to wait for the records of other shards that have taken earlier numbers.
 //
 // Logs lie in generations, each with its number of shards, and are replayed one generation after the other. A new
 // generation begins when the number of shards changes, and when anything was lost. Nothing is ever added to the logs in

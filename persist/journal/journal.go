@@ -1,6 +1,7 @@
 package journal
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -21,7 +22,7 @@ type Policy int32
 // The policies, as Redis' appendfsync has them. None of them loses what was
 // acknowledged when the process is killed.
 const (
-	Never       Policy = iota // the system writes to the medium when it likes
+	Never       Policy = iota // no reply waits for a sync; a loss of power costs half a minute
 	EverySecond               // a loss of power costs the last second, two at most
 	Always                    // a loss of power costs nothing
 )
@@ -89,11 +90,12 @@ type Player interface {
 type Journal struct {
 	o        Options
 	logs     []*shardLog
+	wals     []*wal.Log // of logs
 	identity uint64
 	opened   time.Time
 	policy   atomic.Int32
 
-	// unwritten has each log with a record that would not survive the end of the process; with staging files, none as
+	// unwritten has each log with a record that a start after a kill would not replay; with staging files, none as
 	// a rule. unsynced has each log that was appended to since the last round began.
 	unwritten, unsynced logSet
 
@@ -102,6 +104,9 @@ type Journal struct {
 	unlisted atomic.Bool          // it is not on the disk: see Begin
 
 	earlierSegments map[int][]string // immutable: see noteEarlierSegments
+
+	heads            heads
+	unsyncedSegments atomic.Int64 // of all logs: see wal.Options.UnsyncedSegments
 
 	failed atomic.Pointer[failure] // why nothing can be promised; nil as a rule
 	// syncDeadline is until when EverySecond lets replies leave without a sync, on the clock that since reads.
@@ -115,10 +120,11 @@ type Journal struct {
 		unsupported bool
 		failing     bool // and it was logged
 	}
-	spareDue chan struct{}
 
-	rounds  rounds
-	commits commitLog
+	rounds    rounds
+	commits   commitLog
+	moments   momentFile
+	passBegan atomic.Int64 // when the last sync pass began, on the clock that since reads
 
 	times       timekeeper
 	endedMillis atomic.Int64 // see End
@@ -134,7 +140,14 @@ type shardLog struct {
 	copied atomic.Uint64 // LSN up to which the commit log has it, and that is durable
 	// marking is held to add the log to Journal.unwritten or to remove it, so that no removal overtakes a record.
 	marking sync.Mutex
-	_       cpu.CacheLinePad
+	// committed is the log's LSN in the latest moment that survives a loss of power.
+	committed atomic.Uint64
+	// lastUnit is the LSN of the last record that is no mark, and head is memory for storing it. Owned by the turn.
+	lastUnit uint64
+	head     [8]byte
+	// unannounced says that a unit is being appended, and that the log's head does not say so.
+	unannounced atomic.Bool
+	_           cpu.CacheLinePad
 }
 
 func newShardLog(number int, l *wal.Log) *shardLog { return &shardLog{Log: l, number: number} }
@@ -183,46 +196,44 @@ func (j *Journal) CommitReads() (Ticket, error) {
 	return 0, j.write()
 }
 
-// write hands the kernel what was recorded before it and is not staged. Logs that others are writing come last, so that
-// those who commit together share the work and do not queue.
+// write makes what was recorded before it survive a kill: it hands the kernel the records that are not staged, and then
+// their moment. Logs that others are writing come last, so that those who commit together share the work and do not queue.
 func (j *Journal) write() error {
 	if j.unwritten.empty() {
 		return nil
 	}
-	var few [8]place
-	later := few[:0]
-	for log := range j.unwritten.all() {
-		l := j.logs[log]
-		if lsn := l.Appended(); l.Kept() < lsn {
-			tried, err := l.TryWriteUpTo(lsn)
-			if err != nil {
-				return j.fail(err)
-			}
-			if !tried {
-				later = append(later, place{log, lsn})
-				continue
-			}
-		}
-		j.noteWritten(l)
-	}
-	for _, p := range later {
-		l := j.logs[p.log]
-		if l.Kept() < p.lsn {
-			if err := l.WriteUpTo(p.lsn); err != nil {
+	var few [64]uint64
+	now := j.takeMoment(few[:])
+	for log, l := range j.logs {
+		if l.Kept() < now[log] {
+			if _, err := l.TryWriteUpTo(now[log]); err != nil {
 				return j.fail(err)
 			}
 		}
-		j.noteWritten(l)
 	}
+	for log, l := range j.logs {
+		if l.Kept() < now[log] {
+			if err := l.WriteUpTo(now[log]); err != nil {
+				return j.fail(err)
+			}
+		}
+	}
+	if err := j.moments.storeWritten(now); err != nil {
+		return j.fail(err)
+	}
+	j.noteWritten(now)
 	return nil
 }
 
-// noteWritten removes a log from unwritten, unless more has been appended.
-func (j *Journal) noteWritten(l *shardLog) {
-	l.marking.Lock()
-	defer l.marking.Unlock()
-	if appended := l.Appended(); l.Kept() >= appended {
-		j.unwritten.remove(l.number)
+// noteWritten removes the logs from unwritten that have recorded nothing since a stored moment.
+func (j *Journal) noteWritten(stored moment) {
+	for log := range j.unwritten.all() {
+		l := j.logs[log]
+		l.marking.Lock()
+		if l.Recorded() <= stored[log] {
+			j.unwritten.remove(log)
+		}
+		l.marking.Unlock()
 	}
 }
 
@@ -280,12 +291,14 @@ func (j *Journal) halt() {
 func (j *Journal) Close() error {
 	j.halt()
 	defer j.times.close()
-	err := each(len(j.logs), func(i int) error { return j.logs[i].Close() })
+	err := j.syncPass()
+	err = cmp.Or(err, each(len(j.logs), func(i int) error { return j.logs[i].Close() }))
+	j.closeMoments()
 	if c := j.commits.log.Load(); c != nil {
 		c.Abandon()
 	}
 	if err == nil {
-		err = j.removeCommitLog(j.meta.Load().last())
+		err = j.removeTransient(j.meta.Load().last())
 	}
 	if err != nil {
 		return fmt.Errorf("close the journal: %w", err)
@@ -297,6 +310,29 @@ func (j *Journal) Close() error {
 		j.meta.Store(j.ended(j.meta.Load()))
 	}
 	return nil
+}
+
+// closeMoments closes the files that store moments, and writes nothing.
+func (j *Journal) closeMoments() {
+	j.heads.close()
+	j.moments.close()
+}
+
+// removeTransient deletes the commit log and the heads of a generation whose logs and moments file have everything.
+func (j *Journal) removeTransient(g generation) error {
+	if err := j.removeDurably(g, headsName); err != nil {
+		return fmt.Errorf("delete the heads of the logs: %w", err)
+	}
+	return j.removeCommitLog(g)
+}
+
+// appended has the last record of each log.
+func (j *Journal) appended() []uint64 {
+	ends := make([]uint64, len(j.logs))
+	for i, l := range j.logs {
+		ends[i] = l.Appended()
+	}
+	return ends
 }
 
 func (j *Journal) folder(g generation) string { return filepath.Join(j.o.Dir, g.folder()) }

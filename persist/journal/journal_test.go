@@ -219,7 +219,8 @@ func testLives(t *testing.T, f format) {
 			}
 			j.halt()
 			switch r.IntN(5) {
-			case 0:
+			case 0: // killed in Close, behind the logs
+				must(t, j.syncPass())
 				for _, l := range j.logs {
 					if err := l.Close(); err != nil {
 						t.Fatal(err)

@@ -33,18 +33,17 @@ func (s logSet) empty() bool {
 	return true
 }
 
-// all yields the logs in the set.
-func (s logSet) all() iter.Seq[int] { return s.read((*atomic.Uint64).Load) }
-
-// drain removes the logs from the set, each before it is yielded.
-func (s logSet) drain() iter.Seq[int] {
-	return s.read(func(word *atomic.Uint64) uint64 { return word.Swap(0) })
+func (s logSet) clear() {
+	for i := range s {
+		s[i].Store(0)
+	}
 }
 
-func (s logSet) read(load func(*atomic.Uint64) uint64) iter.Seq[int] {
+// all yields the logs in the set.
+func (s logSet) all() iter.Seq[int] {
 	return func(yield func(int) bool) {
 		for i := range s {
-			for word := load(&s[i]); word != 0; word &= word - 1 {
+			for word := s[i].Load(); word != 0; word &= word - 1 {
 				if !yield(i*64 + bits.TrailingZeros64(word)) {
 					return
 				}

@@ -40,6 +40,8 @@ type generation struct {
 	// Ends are the records up to which its logs are durable for certain: where they ended when
 	// they were opened or closed last. There are none if that could not be written down.
 	Ends []uint64 `json:"ends,omitempty"`
+	// ReplayEnds are the last records that a start has replayed before it began the next generation, which builds on them.
+	ReplayEnds []uint64 `json:"replay_ends,omitempty"`
 	// Cut says that a start has ended logs at a unit that was left out, and that later generations build on that result.
 	Cut bool `json:"cut,omitempty"`
 	// Gap says that a repair has taken records from this generation on which later generations had built.
@@ -58,7 +60,9 @@ const (
 	cutVersion = 4
 	// A journal has linkedVersion once a generation is Linked: older versions would overlook its staging files.
 	linkedVersion = 5
-	metaMax       = 16 << 20
+	// A journal has orderedVersion once a generation may have moments or ReplayEnds: older versions would replay beyond them.
+	orderedVersion = 6
+	metaMax        = 16 << 20
 )
 
 func (g generation) folder() string { return fmt.Sprintf("%06d", g.Number) }
@@ -130,9 +134,9 @@ func readMeta(d disk.Disk, dir string) (*meta, error) {
 	if err := json.Unmarshal(text, m); err != nil {
 		return nil, fmt.Errorf("%s is damaged: %w", path, err)
 	}
-	if m.Version > linkedVersion {
+	if m.Version > orderedVersion {
 		return nil, fmt.Errorf("%s has version %d, and this HyperKV knows versions up to %d: start the newer HyperKV that wrote it",
-			path, m.Version, linkedVersion)
+			path, m.Version, orderedVersion)
 	}
 	if _, err := m.identity(); err != nil {
 		return nil, fmt.Errorf("%s is damaged: %w", path, err)
@@ -140,6 +144,9 @@ func readMeta(d disk.Disk, dir string) (*meta, error) {
 	for i, g := range m.Generations {
 		if g.Shards < 1 || g.Shards > shardsMax || len(g.Ends) != 0 && len(g.Ends) != g.Shards || i > 0 && g.Number <= m.Generations[i-1].Number {
 			return nil, fmt.Errorf("%s is damaged: generation %d of %d shards with %d ends", path, g.Number, g.Shards, len(g.Ends))
+		}
+		if len(g.ReplayEnds) != 0 && len(g.ReplayEnds) != g.Shards {
+			return nil, fmt.Errorf("%s is damaged: generation %d of %d shards with %d replay_ends", path, g.Number, g.Shards, len(g.ReplayEnds))
 		}
 	}
 	return m, nil

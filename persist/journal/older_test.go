@@ -19,6 +19,14 @@ func writeAsOlder(t testing.TB, j *Journal) {
 	j.meta.Store(m)
 }
 
+// writeUnordered makes the generation in use one without moments, as before orderedVersion.
+func writeUnordered(t testing.TB, j *Journal) {
+	t.Helper()
+	if err := j.removeDurably(j.meta.Load().last(), momentsName); err != nil {
+		t.Fatal(err)
+	}
+}
+
 // openAs is openBehind for a journal that records in one of the formats.
 func openAs(t testing.TB, d disk.Disk, shards int, s *snapshot, f format) (*Journal, Recovery, *world) {
 	t.Helper()
@@ -26,16 +34,19 @@ func openAs(t testing.TB, d disk.Disk, shards int, s *snapshot, f format) (*Jour
 	if f.older {
 		writeAsOlder(t, j)
 	}
+	if f.unordered {
+		writeUnordered(t, j)
+	}
 	return j, found, w
 }
 
 type format struct {
-	older   bool
-	staging Staging
+	older, unordered bool
+	staging          Staging
 }
 
 func eachFormat(t *testing.T, test func(*testing.T, format)) {
-	for name, f := range map[string]format{"older": {older: true}, "linked": {}, "staged": {staging: StagingOn}} {
+	for name, f := range map[string]format{"older": {older: true}, "unordered": {unordered: true, staging: StagingOn}, "linked": {}, "staged": {staging: StagingOn}} {
 		t.Run(name, func(t *testing.T) { test(t, f) })
 	}
 }

@@ -38,7 +38,8 @@ type Recovery struct {
 	Skipped uint64
 }
 
-// A DroppedTail is the part of a log that is not replayed: a multi-shard unit that another log has lost, and all later units.
+// A DroppedTail is the part of a log that is not replayed, because another log may have lost an earlier unit, or has lost
+// its part of the same unit.
 type DroppedTail struct {
 	Generation, Log int
 	From            uint64 // LSN of the first unit
@@ -59,28 +60,41 @@ func Open(o Options) (*Journal, Recovery, error) {
 	if err := o.belongs(m); err != nil {
 		return nil, found, err
 	}
-	played, whole := false, false // the last generation
+	var newest replayed // the last generation
+	ends := make([][]uint64, len(m.Generations))
 	for i, g := range m.Generations {
 		last, dropped := i == len(m.Generations)-1, len(found.Dropped)
-		if played, whole, err = j.play(g, o.rules(m, i), last, &found); err != nil {
+		if newest, err = j.play(g, o.rules(m, i), last, &found); err != nil {
 			j.abandon()
 			return nil, found, err
 		}
 		if len(found.Dropped) > dropped { // stored no later than the generation that builds on the cut
 			m.Generations[i].Cut, m.Version = true, max(m.Version, cutVersion)
 		}
+		ends[i] = newest.ends
 		found.Generations++
-		if last && played {
+		if last && newest.played {
 			m = j.ended(m)
 		}
 	}
-	if !whole || !m.last().Linked || m.last().Shards != o.Shards || m.last().ByPartition != o.ByPartition {
+	if !newest.whole || !m.last().Linked || m.last().Shards != o.Shards || m.last().ByPartition != o.ByPartition {
 		// What was cut off or left out stays so for ever if nothing is added to it.
 		j.abandon()
-		if err := j.begin(m, played); err != nil {
-			j.abandon()
-			return nil, found, err
+		for i := range ends {
+			if g := &m.Generations[i]; g.ReplayEnds == nil {
+				g.ReplayEnds = ends[i]
+			}
 		}
+		err = j.begin(m, newest.played)
+	} else if j.moments.file == nil && o.Shards > 1 { // an older version or a repair has left the generation
+		m.Version = orderedVersion
+		if err = m.write(o.Disk, o.Dir); err == nil {
+			err = j.createMoments(m.last())
+		}
+	}
+	if err != nil {
+		j.abandon()
+		return nil, found, err
 	}
 	j.run(m)
 	return j, found, nil
@@ -104,7 +118,7 @@ func replay(o Options, asRepaired bool) (found Recovery, err error) {
 	for i, g := range m.Generations {
 		rules := o.rules(m, i)
 		rules.endsAtDamage = asRepaired
-		if _, _, err := j.play(g, rules, false, &found); err != nil {
+		if _, err := j.play(g, rules, false, &found); err != nil {
 			return found, err
 		}
 		found.Generations++
@@ -133,7 +147,7 @@ func prepare(o Options, begin bool) (j *Journal, m *meta, err error) {
 	if o.Shards < 1 || o.Shards > shardsMax {
 		return nil, nil, fmt.Errorf("a journal of %d shards", o.Shards)
 	}
-	j = &Journal{o: o, opened: time.Now(), unwritten: newLogSet(o.Shards), unsynced: newLogSet(o.Shards), spareDue: make(chan struct{}, 1),
+	j = &Journal{o: o, opened: time.Now(), unwritten: newLogSet(o.Shards), unsynced: newLogSet(o.Shards),
 		stop: make(chan struct{}), done: make(chan struct{})}
 	j.policy.Store(int32(o.Policy))
 	if begin {
@@ -166,16 +180,21 @@ func (j *Journal) run(m *meta) {
 	j.rounds.asked, j.rounds.slow = make(chan struct{}, 1), quickRounds
 	j.rounds.changed = sync.NewCond(&j.rounds.mu)
 	j.extendSyncDeadline(j.since())
+	for _, l := range j.logs {
+		j.wals, l.lastUnit = append(j.wals, l.Log), l.Appended()
+	}
+	j.noteCommitted(j.appended())
+	j.moments.begin(j.appended())
+	j.freezeHeads()
 	j.stageLogs()
+	j.thawHeads()
 	if j.Policy() == Always {
 		for _, l := range j.logs {
 			l.CopyRecent(nil, copyMax) // so that the first round finds copies
 		}
 	}
-	j.askForSpares()
 	var running sync.WaitGroup
 	j.beginTimes()
-	running.Go(j.keepSpares)
 	running.Go(j.keepTimes)
 	running.Add(2)
 	go func() { defer running.Done(); j.keep() }()
@@ -190,7 +209,8 @@ func (j *Journal) abandon() {
 			l.Abandon()
 		}
 	}
-	j.logs = nil
+	j.moments.close()
+	j.logs, j.moments.file = nil, nil
 }
 
 // begin begins a generation and lists it.
@@ -209,7 +229,7 @@ func (j *Journal) begin(m *meta, continues bool) error {
 // create creates the logs of the next generation.
 func (j *Journal) create(m *meta) (generation, error) {
 	g := generation{Number: m.next(), Shards: j.o.Shards, ByPartition: j.o.ByPartition, Linked: true}
-	m.Version = linkedVersion
+	m.Version = orderedVersion
 	if j.o.From != nil {
 		g.Number = max(g.Number, j.o.From.Generation+1)
 	}
@@ -227,6 +247,9 @@ func (j *Journal) create(m *meta) (generation, error) {
 		}
 		return err
 	})
+	if err == nil {
+		err = j.createMoments(g)
+	}
 	if err == nil {
 		err = j.o.Disk.SyncDir(j.o.Dir)
 	}
@@ -267,7 +290,7 @@ func (j *Journal) options(g generation, log int) wal.Options {
 	if log == commitShard {
 		o.Only = kindCopy
 	} else if g.Linked {
-		o.Compact, o.SpareDue = true, j.askForSpares
+		o.Compact, o.UnsyncedSegments = true, &j.unsyncedSegments
 	}
 	return o
 }
@@ -285,10 +308,7 @@ func (j *Journal) begun(g generation, log int) wal.Options {
 // ended notes where the logs of the generation in use end, all of which is durable. If it
 // cannot be written down, whoever reads them next only knows less.
 func (j *Journal) ended(m *meta) *meta {
-	ends := make([]uint64, len(j.logs))
-	for i, l := range j.logs {
-		ends[i] = l.Appended()
-	}
+	ends := j.appended()
 	if slices.Equal(ends, m.last().Ends) {
 		return m
 	}
@@ -300,23 +320,24 @@ func (j *Journal) ended(m *meta) *meta {
 	return changed
 }
 
-// play plays a generation, and opens its logs if that is asked for. It says whether it was
-// not left out, and whether all logs were whole.
-func (j *Journal) play(g generation, rules replayRules, open bool, found *Recovery) (played, whole bool, err error) {
+// replayed is the outcome of the replay of a generation.
+type replayed struct {
+	played bool     // the generation was not left out
+	whole  bool     // nothing was lost or dropped of any log
+	ends   []uint64 // see replayPlan
+}
+
+// play plays a generation, and opens its logs if that is asked for.
+func (j *Journal) play(g generation, rules replayRules, open bool, found *Recovery) (replayed, error) {
 	from, err := j.o.from(g)
 	if err != nil || from == nil {
-		return false, false, err
+		return replayed{}, err
 	}
-	copies, err := j.copies(g)
+	plan, err := j.plan(g, from)
 	if err != nil {
-		return true, false, err
+		return replayed{}, err
 	}
-	var ends, held []uint64
-	if g.Linked && g.Shards > 1 {
-		if ends, held, err = j.findEnds(g, from, copies); err != nil {
-			return true, false, err
-		}
-	}
+	copies, ends, held := plan.copies, plan.ends, plan.held
 	meet, joints := newMeeting(g.Shards, rules.cuts), newJointUnits(g.Shards)
 	tails := make([]DroppedTail, g.Shards)
 	logs := make([]*shardLog, g.Shards)
@@ -379,20 +400,26 @@ func (j *Journal) play(g generation, rules replayRules, open bool, found *Recove
 		j.logs = logs
 	}
 	if err != nil && g.Linked {
-		return true, false, joints.err
+		return replayed{}, joints.err
 	} else if err != nil {
-		return true, false, meet.reason(err)
+		return replayed{}, meet.reason(err)
 	}
-	if open { // from here on the logs hold all of it
-		if err := j.removeCommitLog(g); err != nil {
-			return true, false, err
+	if open && plan.syncedSlot >= 0 {
+		if err := j.reopenMoments(g, ends, plan.syncedSlot); err != nil {
+			return replayed{}, err
+		}
+	}
+	if open { // from here on the logs and the moments file hold all of it
+		if err := j.removeTransient(g); err != nil {
+			return replayed{}, err
 		}
 	}
 	found.Completed += meet.completed
 	found.LeftOut += meet.leftOut
 	tails = slices.DeleteFunc(tails, func(t DroppedTail) bool { return t.Units == 0 })
 	found.Dropped = append(found.Dropped, tails...)
-	return true, len(found.Cut) == cut && len(tails) == 0 && meet.completed == 0 && meet.leftOut == 0, nil
+	whole := len(found.Cut) == cut && len(tails) == 0 && meet.completed == 0 && meet.leftOut == 0
+	return replayed{played: true, whole: whole && g.ReplayEnds == nil, ends: ends}, nil
 }
 
 // part plays one log.

@@ -47,13 +47,13 @@ func (j *Journal) Sync() error {
 	if err := j.Failed(); err != nil {
 		return err
 	}
-	return j.flushAll(j.logs, (*wal.Log).Sync)
+	return j.syncPassTo(j.appended()) // a Position may lie behind an idle mark
 }
 
 // Synced says that all that was recorded is durable.
 func (j *Journal) Synced() bool {
 	for _, l := range j.logs {
-		if l.safe() < l.Recorded() {
+		if l.committed.Load() < l.Recorded() {
 			return false
 		}
 	}
@@ -142,7 +142,7 @@ func removeLogs(d disk.Disk, dir string) (removed int, err error) {
 		return 0, fmt.Errorf("drop a generation of the journal: %w", err)
 	}
 	for _, name := range names {
-		if wal.IsSegment(name) || wal.IsSpare(name) || wal.IsStaging(name) {
+		if isReplayed(name) || wal.IsSpare(name) {
 			err = errors.Join(err, d.Remove(filepath.Join(dir, name)))
 			removed++
 		}
@@ -154,6 +154,11 @@ func removeLogs(d disk.Disk, dir string) (removed int, err error) {
 		return removed, nil
 	}
 	return removed, d.RemoveDir(dir)
+}
+
+// isReplayed reports whether a file in the folder of a generation is one that a replay reads.
+func isReplayed(name string) bool {
+	return wal.IsSegment(name) || wal.IsStaging(name) || name == momentsName || name == headsName
 }
 
 // Owns reports whether an entry of a journal's folder has one of the names that a journal uses.

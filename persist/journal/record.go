@@ -46,7 +46,7 @@ func (j *Journal) record(shards []int, effects []Effect) {
 	}
 	encode := func(p []byte) []byte { return effect.AppendUnit(p, effects) }
 	if len(shards) == 1 {
-		l := j.logs[shards[0]]
+		l := j.announce(shards[0])
 		j.noteAppended(l, l.AppendEncoded(kindUnit, size, encode))
 		return
 	}
@@ -80,7 +80,7 @@ func (j *Journal) RecordSplit(parts []Part) bool {
 		}
 	}
 	if len(parts) == 1 {
-		l := j.logs[parts[0].Shard]
+		l := j.announce(parts[0].Shard)
 		j.noteAppended(l, l.AppendEncoded(kindUnit, parts[0].size, parts[0].encode))
 		return true
 	}
@@ -102,21 +102,19 @@ func (j *Journal) nextPlace(log int) place { return place{log, j.logs[log].Reser
 
 // appendLinked appends a record that links to the next record of its unit. encode appends size bytes behind the link.
 func (j *Journal) appendLinked(log int, kind wal.Kind, next place, size int, encode func([]byte) []byte) {
-	l := j.logs[log]
+	l := j.announce(log)
 	j.noteAppended(l, l.AppendNextEncoded(kind, uint16(next.log), effect.VarintBytes(int(next.lsn))+size, func(p []byte) []byte {
 		return encode(binary.AppendUvarint(p, next.lsn))
 	}))
 }
 
-// noteAppended runs under the turn, behind each record. Afterwards the record survives the end of the process, or its
+// noteAppended runs under the turn, behind each record. Afterwards a start after a kill would replay the record, or its
 // log is in unwritten: so no Commit of another client, who may have seen the change, can pass the record by.
 func (j *Journal) noteAppended(l *shardLog, lsn uint64) {
 	j.unsynced.add(l.number)
-	if l.Kept() >= lsn {
-		return
-	}
-	// The staging file is full. A write here holds up one shard, where a write in Commit would hold up all loops.
-	if l.Staged() && j.Failed() == nil && l.Write() == nil {
+	// If the staging file is full, a write here holds up one shard, where a write in Commit would hold up all loops.
+	kept := l.Kept() >= lsn || l.Staged() && j.Failed() == nil && l.Write() == nil
+	if j.advanceHead(l, lsn, kept) {
 		return
 	}
 	l.marking.Lock()

@@ -13,9 +13,9 @@ type rounds struct {
 	// begun and ended are the numbers of the last rounds that have. One has begun before it looks at the logs.
 	begun, ended atomic.Uint64
 
-	running sync.Mutex  // held by who runs a round; guards slow and due
-	due     []*shardLog // memory of commit
-	slow    int         // how many rounds must be quick before SyncIfQuick runs one
+	running sync.Mutex // held by who runs a round; guards slow and moment
+	moment  moment     // memory of commit
+	slow    int        // how many rounds must be quick before SyncIfQuick runs one
 
 	mu      sync.Mutex
 	changed *sync.Cond // ended has

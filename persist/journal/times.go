@@ -82,14 +82,10 @@ type timekeeper struct {
 // now is where the journal is.
 func (j *Journal) now() Time {
 	m := j.meta.Load()
-	logs := make([]*wal.Log, len(j.logs))
-	for i, l := range j.logs {
-		logs[i] = l.Log
-	}
 	t := Time{Position: Position{Identity: m.Identity, Generation: m.last().Number}}
 	for t.Next == nil || time.Now().Unix() != t.Millis/1000 { // until it is known to be of that second
 		t.Millis = time.Now().UnixMilli()
-		t.Next = wal.Moment(logs)
+		t.Next = wal.Moment(j.wals)
 	}
 	for i := range t.Next {
 		t.Next[i]++

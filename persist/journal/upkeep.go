@@ -12,6 +12,9 @@ import (
 const (
 	syncEvery = time.Second
 	syncLate  = 2 * time.Second
+	// syncRarely is the period of Never, which is also how long Linux keeps a page dirty. Without a synced moment, a power
+	// loss would take everything since the last snapshot.
+	syncRarely = 30 * time.Second
 )
 
 // keep calls upkeep every second.
@@ -37,18 +40,13 @@ func (j *Journal) upkeep() {
 	if j.news() && j.o.Blocks != nil {
 		j.o.Blocks()
 	}
-	began, copied, syncs := j.since(), j.commits.next(), j.Policy() != Never
-	flush, flushed := (*wal.Log).Write, (*wal.Log).Written
+	began, copied := j.since(), j.commits.next()
+	syncs := j.Policy() != Never || began-j.passBegan.Load() >= int64(syncRarely) || j.unsyncedSegments.Load() > 0 || failed != nil
+	pass := j.writePass
 	if syncs {
-		flush, flushed = (*wal.Log).Sync, (*wal.Log).Durable
+		pass = j.syncPass
 	}
-	var changed []*shardLog
-	for _, l := range j.logs {
-		if flushed(l.Log) < l.Recorded() {
-			changed = append(changed, l)
-		}
-	}
-	if j.flushAll(changed, flush) != nil {
+	if pass() != nil {
 		return
 	}
 	j.extendSyncDeadline(began)
@@ -66,20 +64,73 @@ func (j *Journal) upkeep() {
 		j.ask() // for the tickets of a round that has failed
 	}
 	j.stageLogs()
+	j.thawHeads()
 }
 
-// flushAll calls flush for some logs side by side. An error fails the journal, and is returned.
-func (j *Journal) flushAll(logs []*shardLog, flush func(*wal.Log) error) error {
+// writePass hands the kernel all that was recorded before it, also the staged records.
+func (j *Journal) writePass() error {
+	var writes []func() error
+	for _, l := range j.logs {
+		if l.Written() < l.Recorded() {
+			writes = append(writes, l.Write)
+		}
+	}
+	if err := j.flushAll(writes); err != nil {
+		return err
+	}
+	return j.write()
+}
+
+// syncPass makes durable all that was recorded before it, in the logs themselves.
+func (j *Journal) syncPass() error { return j.syncPassTo(nil) }
+
+// syncPassTo is syncPass that also covers the idle marks up to some records.
+func (j *Journal) syncPassTo(marks moment) error {
+	pair := &j.moments.synced
+	pair.Lock()
+	defer pair.Unlock()
+	j.passBegan.Store(j.since())
+	now := j.takeMoment(nil)
+	now.advanceTo(marks)
+	if now.reachedBy(pair.last) {
+		return nil
+	}
+	syncs := []func() error{func() error { return j.moments.storeSynced(now) }}
+	for log, l := range j.logs {
+		if l.Durable() < now[log] {
+			syncs = append(syncs, l.Sync)
+		}
+	}
+	if err := j.flushAll(syncs); err != nil {
+		return err
+	}
+	pair.confirm(now)
+	j.noteCommitted(now)
+	j.noteWritten(now)
+	return nil
+}
+
+// noteCommitted notes that a start after a loss of power would replay the logs up to a moment.
+func (j *Journal) noteCommitted(durable moment) {
+	for log, l := range j.logs {
+		for old := l.committed.Load(); old < durable[log] && !l.committed.CompareAndSwap(old, durable[log]); {
+			old = l.committed.Load()
+		}
+	}
+}
+
+// flushAll runs some writes or syncs side by side. An error fails the journal, and is returned.
+func (j *Journal) flushAll(flushes []func() error) error {
 	one := func(i int) error {
-		if err := flush(logs[i].Log); err != nil {
+		if err := flushes[i](); err != nil {
 			return j.fail(err)
 		}
 		return nil
 	}
-	if len(logs) == 1 {
+	if len(flushes) == 1 {
 		return one(0)
 	}
-	return each(len(logs), one)
+	return each(len(flushes), one)
 }
 
 // extendSyncDeadline notes that all records from before a moment are as durable as the policy asks.
@@ -132,27 +183,4 @@ func (j *Journal) StagingBytes() (n int64) {
 		n += l.StagingBytes()
 	}
 	return n
-}
-
-// keepSpares reserves the next segment of each log whose segment is half full, so that no turn waits for that.
-func (j *Journal) keepSpares() {
-	for {
-		select {
-		case <-j.spareDue:
-		case <-j.stop:
-			return
-		}
-		for _, l := range j.logs {
-			// Without a spare the next segment is reserved when it is needed; whether there is
-			// room for it is a question for then.
-			_ = l.Prepare()
-		}
-	}
-}
-
-func (j *Journal) askForSpares() {
-	select {
-	case j.spareDue <- struct{}{}:
-	default:
-	}
 }

@@ -76,8 +76,8 @@ func (w *Writer) publish() error {
 		return err
 	}
 	err := w.m.Write(d, w.s.o.Dir)
-	if err != nil {
-		_ = d.Remove(w.s.path(manifestName(w.m.Number)))
+	if err != nil && d.Remove(w.s.path(manifestName(w.m.Number))) == nil {
+		_ = d.SyncDir(w.s.o.Dir) // or a power loss could bring the manifest back without the files
 	}
 	return err
 }

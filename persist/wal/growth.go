@@ -85,6 +85,3 @@ func (l *Log) Rotate() error {
 	l.mu.Unlock()
 	return l.Write()
 }
-
-// UnsyncedSegments is how many segments have ended since the last Sync. Each of them takes a file descriptor until the next.
-func (l *Log) UnsyncedSegments() int { return int(l.unsyncedSegments.Load()) }

@@ -55,6 +55,8 @@ type Options struct {
 	Compact bool
 	// SpareDue, unless it is nil, is called by an append that has filled half of a segment. It must not block or use the log.
 	SpareDue func()
+	// UnsyncedSegments, unless it is nil, counts the segments that have ended and stay open until the next Sync. Logs may share it.
+	UnsyncedSegments *atomic.Int64
 }
 
 const (
@@ -74,6 +76,9 @@ func (o Options) withDefaults() Options {
 	}
 	o.SegmentBytes = max(o.SegmentBytes, segmentBytesMin)
 	o.First = max(o.First, 1)
+	if o.UnsyncedSegments == nil {
+		o.UnsyncedSegments = new(atomic.Int64)
+	}
 	return o
 }
 
@@ -114,7 +119,6 @@ type Log struct {
 	// These are appendedBytes as of the last record that was not staged, and of the last that was written.
 	unstagedBytes, writtenBytes atomic.Int64
 	room                        atomic.Int64 // how much of the segment in use is reserved
-	unsyncedSegments            atomic.Int32 // len(waiting)
 	droppedBytes                atomic.Int64
 	_                           cpu.CacheLinePad
 
@@ -481,7 +485,7 @@ func (l *Log) begin(first uint64, length int) (err error) {
 	if l.file != nil {
 		l.trim()
 		l.waiting = append(l.waiting, l.file)
-		l.unsyncedSegments.Add(1)
+		l.o.UnsyncedSegments.Add(1)
 		l.segments[len(l.segments)-1].used = l.offset
 	}
 	l.file, l.offset, l.unlisted = l.ready.file, segmentHeader, true
@@ -586,7 +590,7 @@ func (l *Log) Sync() error {
 	}
 	l.writing.Lock()
 	l.waiting = l.waiting[len(waiting):]
-	l.unsyncedSegments.Store(int32(len(l.waiting)))
+	l.o.UnsyncedSegments.Add(-int64(len(waiting)))
 	l.writing.Unlock()
 	for _, f := range waiting {
 		_ = f.Close() // its records are durable

@@ -83,9 +83,9 @@ func (s expectedStart) String() string {
 	return text
 }
 
-// describeDropped says what a log loses because another log has lost a multi-shard command.
+// describeDropped says what a log loses because another log has lost an earlier write, or its part of the same.
 func describeDropped(tail journal.DroppedTail) string {
-	return fmt.Sprintf("log %d of generation %d would end before record %d, a command over several shards that another log has lost, which drops %s",
+	return fmt.Sprintf("log %d of generation %d would end before record %d, where another log may have lost a write, which drops %s",
 		tail.Log, tail.Generation, tail.From, quantity.Of(tail.Units, "unit"))
 }
 

@@ -34,6 +34,9 @@ const sectorBytes = 512
 
 var errGone = errors.New("the disk has crashed since the file was opened")
 
+// ErrKilled is the error of a Fault for operations that a killed process has not come to. A Sync then does no harm.
+var ErrKilled = errors.New("the process was killed")
+
 // A Disk is a disk.Disk in memory. Safe for concurrent use.
 type Disk struct {
 	// Fault, if it is set, may make an operation fail: it is told which ("create",
@@ -479,7 +482,7 @@ func (f *file) Sync() error {
 	f.d.mu.Lock()
 	defer f.d.mu.Unlock()
 	if err := f.begin("sync"); err != nil {
-		if f.age == f.d.age {
+		if f.age == f.d.age && err != ErrKilled {
 			f.c.fail(f.name)
 		}
 		return err
