@@ -49,10 +49,13 @@ type effectBuffer struct {
 func (c *Call) Effect(args ...[]byte) { c.EffectIn(c.DB.Number, args...) }
 
 // SetEffects says who receives what changes from now on, nil for nobody. The call has all
-// shards.
+// shards. Meanwhile the set is undivided, so that a crash cannot leave some shards flushed and others not.
 func (c *Call) SetEffects(sink EffectSink) {
 	invariant.Assert(len(c.shards) == len(c.set.Shards), "the effect sink changes under some turns only")
 	c.set.effects = sink
+	c.set.order.lock()
+	c.set.order.recorded = sink != nil
+	c.set.order.mu.Unlock()
 }
 
 // Recorded says whether anybody listens to effects: a handler whose effects are much

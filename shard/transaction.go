@@ -45,6 +45,7 @@ type Transaction struct {
 type sequencer struct {
 	mu        sync.Mutex
 	undivided bool // guarded by mu
+	recorded  bool // guarded by mu; see Call.SetEffects
 }
 
 // SetUndivided says whether parallel transactions that have an Undivided are to take effect
@@ -99,7 +100,7 @@ func (q *sequencer) push(t *Transaction) {
 		return
 	}
 	q.lock()
-	if q.undivided && t.Undivided != nil {
+	if (q.undivided || q.recorded) && t.Undivided != nil {
 		t.Body = t.Undivided
 	}
 	for i, s := range t.Shards {
