@@ -122,7 +122,9 @@ func (a *anchor) Prepare() (err error) {
 	if a.journal = a.begins; a.journal == nil {
 		a.journal = a.data.journal.Load()
 	}
-	if a.journal == nil {
+	if a.journal != nil {
+		a.journal.Rotate()
+	} else {
 		a.position, err = journal.After(disk.OS{}, a.data.folder(datadir.Journal))
 	}
 	return err

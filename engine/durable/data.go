@@ -383,6 +383,7 @@ func (d *Data) watch() {
 		select {
 		case <-d.changed:
 		case <-tick.C:
+			d.saver.rewriteIfDue()
 		case <-d.stop:
 			return
 		}

@@ -267,9 +267,7 @@ func (s *saver) run() {
 		case <-s.wake:
 		case <-tick.C:
 			s.watchFiles()
-			if why, due := s.due(time.Now()); due {
-				_, _ = s.request(why, false)
-			}
+			s.requestIfDue()
 		}
 		for s.ctx.Err() == nil && s.next() {
 		}
@@ -351,13 +349,35 @@ func (s *saver) due(now time.Time) (engine.SnapshotReason, bool) {
 	if every := params.Duration("snapshot_interval"); every > 0 && since >= every {
 		return engine.SnapshotSave, true
 	}
-	if j := s.d.journal.Load(); j != nil && params.Int("auto-aof-rewrite-percentage") > 0 {
-		grown := j.Bytes() - s.logSize
-		if grown >= params.Int("auto-aof-rewrite-min-size") && grown/100 >= s.now.LastBytes/100*params.Int("auto-aof-rewrite-percentage")/100 {
-			return engine.SnapshotRewrite, true
-		}
+	return engine.SnapshotRewrite, s.logHasGrown()
+}
+
+// logHasGrown reports whether the log has reached the size for an automatic rewrite. It needs mu.
+func (s *saver) logHasGrown() bool {
+	params, j := s.d.engine.Params, s.d.journal.Load()
+	percent := params.Int("auto-aof-rewrite-percentage")
+	if j == nil || percent == 0 {
+		return false
 	}
-	return 0, false
+	grown := j.Bytes() - s.logSize
+	return grown >= params.Int("auto-aof-rewrite-min-size") && grown/100 >= s.now.LastBytes/100*percent/100
+}
+
+// rewriteIfDue begins an automatic rewrite ahead of the schedule, in whose period the log can grow by hundreds of
+// megabytes. Any goroutine may call it.
+func (s *saver) rewriteIfDue() {
+	s.mu.Lock()
+	grown := !s.now.Running && s.logHasGrown()
+	s.mu.Unlock()
+	if grown {
+		s.requestIfDue()
+	}
+}
+
+func (s *saver) requestIfDue() {
+	if why, due := s.due(time.Now()); due {
+		_, _ = s.request(why, false) // another snapshot may have begun meanwhile
+	}
 }
 
 // announce shows in INFO a snapshot that nobody has asked for.
@@ -480,6 +500,9 @@ func (s *saver) write(ctx context.Context, begin bool) (m snapshots.Manifest, di
 		if position, err = journal.After(disk.OS{}, d.folder(datadir.Journal)); err != nil {
 			return m, 0, errors.Join(err, w.Abort())
 		}
+	}
+	if j != nil {
+		j.Rotate()
 	}
 	var created int64
 	var mark any
