@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"hyperkv/internal/openfiles"
 )
 
 // acceptPause is how long an acceptor rests when the system refuses it another
@@ -54,6 +56,10 @@ func (a *acceptor) run() {
 			continue
 		}
 		few := a.few(nc)
+		if few && !a.awaitRoom() {
+			nc.Close()
+			return
+		}
 		if a.ln.tls {
 			spare := -1
 			if few {
@@ -69,6 +75,15 @@ func (a *acceptor) run() {
 			s.opened(t)
 		} else if ok {
 			s.openings <- t
+		}
+	}
+}
+
+// awaitRoom waits until a client can have a descriptor that is not kept for files, and reports whether to go on.
+func (a *acceptor) awaitRoom() bool {
+	for {
+		if err := openfiles.CheckRoom(); err == nil || !a.rest(err) {
+			return err == nil
 		}
 	}
 }
@@ -128,11 +143,7 @@ func (s *Server) fewAbove(number int) bool {
 	if number+margin < int(s.filesMax.Load()) {
 		return false
 	}
-	var lim unix.Rlimit
-	if err := unix.Getrlimit(unix.RLIMIT_NOFILE, &lim); err != nil {
-		return true
-	}
-	s.filesMax.Store(int64(min(lim.Cur, 1<<30)))
+	s.filesMax.Store(int64(openfiles.SocketLimit()))
 	return number+margin >= int(s.filesMax.Load())
 }
 

@@ -30,7 +30,7 @@ type Server struct {
 	readBytes int // the most that one read takes
 	acceptLog onceASecond
 	ringLog   onceASecond
-	filesMax  atomic.Int64 // RLIMIT_NOFILE as last seen
+	filesMax  atomic.Int64 // openfiles.SocketLimit as last seen
 	crowded   atomic.Bool  // there are fewer processors than loops
 	roomy     atomic.Bool  // there are more
 

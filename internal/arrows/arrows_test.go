@@ -163,11 +163,11 @@ var allowed = []struct {
 	{"internal/lua/serial", []string{"internal/lua", "internal/lua/library", "internal/lua/printf"}},
 	{"internal/lua/luatest", []string{"internal/lua", "internal/testkit"}},
 	{"internal/tlsconfig", nil},
-	{"internal/client", []string{"internal/longcopy", "internal/tlsconfig", "resp"}},
+	{"internal/client", []string{"internal/longcopy", "internal/openfiles", "internal/tlsconfig", "resp"}},
 	{"internal/rdb", []string{"internal/longcopy"}},
 	{"internal/aof", []string{"internal/rdb", "resp"}},
 	// redis.conf is split into words as a client's line is.
-	{"internal/config", []string{"internal/glob", "internal/processors", "internal/replace", "internal/tlsconfig", "resp"}},
+	{"internal/config", []string{"internal/glob", "internal/openfiles", "internal/processors", "internal/replace", "internal/tlsconfig", "resp"}},
 	// The tools of tests know the protocol and nothing of what they test.
 	{"internal/testkit", []string{"resp", "internal/client", "internal/invariant", "internal/slot", "internal/topology", "internal/uring"}},
 	{"internal/difftest", []string{"internal/testkit", "internal/rdb", "resp", "internal/invariant"}},

@@ -9,6 +9,7 @@ import (
 	"syscall"
 	"time"
 
+	"hyperkv/internal/openfiles"
 	"hyperkv/internal/tlsconfig"
 )
 
@@ -46,7 +47,12 @@ func Dial(ctx context.Context, o Options) (*Conn, error) {
 	dialer := net.Dialer{Timeout: o.Patience, LocalAddr: o.Source}
 	if o.Silence > 0 {
 		dialer.KeepAliveConfig = net.KeepAliveConfig{Enable: true, Idle: o.Silence, Interval: time.Second, Count: 2}
-		dialer.Control = func(_, _ string, socket syscall.RawConn) error { return boundRetransmission(socket, o.Silence) }
+	}
+	dialer.Control = func(_, _ string, socket syscall.RawConn) error {
+		if err := openfiles.CheckSocket(socket); err != nil || o.Silence <= 0 {
+			return err
+		}
+		return boundRetransmission(socket, o.Silence)
 	}
 	socket, err := dialer.DialContext(ctx, o.Network, o.Address)
 	if err != nil {

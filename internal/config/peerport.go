@@ -4,6 +4,8 @@ import (
 	"net"
 	"strconv"
 	"strings"
+
+	"hyperkv/internal/openfiles"
 )
 
 // Listen opens a port for other nodes or sites. There is neither a listener nor an error if that fails for a host
@@ -16,8 +18,10 @@ func (h ListenHost) Listen(port int) (net.Listener, error) {
 	ln, err := net.Listen(network, net.JoinHostPort(strings.TrimSuffix(h.Host, "*"), strconv.Itoa(port)))
 	if err != nil && h.Optional {
 		return nil, nil
+	} else if err != nil {
+		return nil, err
 	}
-	return ln, err
+	return openfiles.Listener{Listener: ln}, nil
 }
 
 // SourceAddress is bind_source_addr as net.Dialer takes it: nil leaves the choice to the system.

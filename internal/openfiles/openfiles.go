@@ -5,9 +5,10 @@ package openfiles
 const (
 	// serverFiles covers listeners, snapshots, links to other servers and the files of some shards.
 	serverFiles = 128
-	// With many shards the server needs sharedFiles, and filesPerShard for each: two segments of its log, and the
-	// poller, wake-up and io_uring of its event loop.
-	sharedFiles, filesPerShard = 64, 5
+	// With many shards or event loops the server needs sharedFiles, and more for each. A shard has a segment of its log, one
+	// that waits for a sync, and a file of a snapshot, which counts twice because it may take a descriptor that is not among
+	// the kept ones. A loop has its poller, its io_uring and their wake-ups.
+	sharedFiles, filesPerShard, filesPerLoop = 96, 4, 4
 
 	// RocksDB gets this part of the limit, within bounds.
 	rocksDBParts                     = 4
@@ -21,15 +22,14 @@ func RocksDB(limit int64) int64 {
 
 // A Server is what the need for open files depends on, beside the clients.
 type Server struct {
-	// Shards is the number of shards, or of event loops if there are more of those.
-	Shards int
+	Shards, Loops int
 	// Backend is the value of storage_backend.
 	Backend string
 }
 
 // Reserved is how many files of a limit are not for clients.
 func (s Server) Reserved(limit int64) int64 {
-	files := max(serverFiles, sharedFiles+filesPerShard*int64(s.Shards))
+	files := max(serverFiles, sharedFiles+filesPerShard*int64(s.Shards)+filesPerLoop*int64(s.Loops))
 	if s.Backend == "rocksdb" {
 		files += RocksDB(limit)
 	}

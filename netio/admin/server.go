@@ -12,6 +12,8 @@ import (
 	"os"
 	"strconv"
 	"time"
+
+	"hyperkv/internal/openfiles"
 )
 
 // Source is what the port reports on. Its methods are called from any goroutine,
@@ -82,6 +84,7 @@ func Serve(ctx context.Context, src Source, o Options) (*Server, error) {
 	if err != nil {
 		return nil, fmt.Errorf("admin port on %s: %w", addr, bindReason(err))
 	}
+	ln = openfiles.Listener{Listener: ln}
 	scheme := "http"
 	if o.TLS != nil {
 		scheme = "https"

@@ -88,7 +88,7 @@ func checkLogs(o Options, repair bool) (reports []LogReport, err error) {
 	if err != nil {
 		return nil, err
 	}
-	j := &Journal{o: o}
+	j := &Journal{o: o, logDisk: sharedFolderSyncs{Disk: o.Disk}}
 	if j.identity, err = m.identity(); err != nil {
 		return nil, err
 	}

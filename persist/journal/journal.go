@@ -90,7 +90,8 @@ type Player interface {
 type Journal struct {
 	o        Options
 	logs     []*shardLog
-	wals     []*wal.Log // of logs
+	wals     []*wal.Log        // of logs
+	logDisk  sharedFolderSyncs // o.Disk
 	identity uint64
 	opened   time.Time
 	policy   atomic.Int32

@@ -147,7 +147,7 @@ func prepare(o Options, begin bool) (j *Journal, m *meta, err error) {
 	if o.Shards < 1 || o.Shards > shardsMax {
 		return nil, nil, fmt.Errorf("a journal of %d shards", o.Shards)
 	}
-	j = &Journal{o: o, opened: time.Now(), unwritten: newLogSet(o.Shards), unsynced: newLogSet(o.Shards),
+	j = &Journal{o: o, logDisk: sharedFolderSyncs{Disk: o.Disk}, opened: time.Now(), unwritten: newLogSet(o.Shards), unsynced: newLogSet(o.Shards),
 		stop: make(chan struct{}), done: make(chan struct{})}
 	j.policy.Store(int32(o.Policy))
 	if begin {
@@ -286,7 +286,7 @@ func (j *Journal) Enlist() error {
 }
 
 func (j *Journal) options(g generation, log int) wal.Options {
-	o := wal.Options{Disk: j.o.Disk, Dir: j.folder(g), Shard: log, Identity: j.identity, SegmentBytes: j.o.SegmentBytes}
+	o := wal.Options{Disk: &j.logDisk, Dir: j.folder(g), Shard: log, Identity: j.identity, SegmentBytes: j.o.SegmentBytes}
 	if log == commitShard {
 		o.Only = kindCopy
 	} else if g.Linked {

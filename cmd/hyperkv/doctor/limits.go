@@ -50,7 +50,7 @@ func checkOpenFiles(e *exam, f *findings) string {
 	have, hard := e.process.limit("open files")
 	wanted := int64(e.Config.MaxConnections)
 	settings := cmp.Or(e.settings, e.Config)
-	files := openfiles.Server{Shards: max(engine.ShardCount(settings), engine.LoopCount(settings)), Backend: settings.StorageBackend}
+	files := openfiles.Server{Shards: engine.ShardCount(settings), Loops: engine.LoopCount(settings), Backend: settings.StorageBackend}
 	if e.server == nil {
 		have = hard // to which a start raises it
 	} else if running := e.server.info.number("maxclients"); files.Clients(have) != running {

@@ -16,7 +16,7 @@ import (
 func FilesFor(connections int64) int64 { return openfiles.Server{}.LimitFor(connections) }
 
 func filesOf(cfg *config.Config) openfiles.Server {
-	return openfiles.Server{Shards: max(engine.ShardCount(cfg), engine.LoopCount(cfg)), Backend: cfg.StorageBackend}
+	return openfiles.Server{Shards: engine.ShardCount(cfg), Loops: engine.LoopCount(cfg), Backend: cfg.StorageBackend}
 }
 
 // raiseLimitFor tries to raise the limit of open files for so many clients, and returns the limit in force.
@@ -28,6 +28,7 @@ func raiseLimitFor(files openfiles.Server, clients int64) int64 {
 // lowers max_connections to what fits.
 func fitConnections(cfg *config.Config, log *slog.Logger) error {
 	files := filesOf(cfg)
+	files.KeepForFiles()
 	have := raiseLimitFor(files, int64(cfg.MaxConnections))
 	fits := files.Clients(have)
 	if fits >= int64(cfg.MaxConnections) {

@@ -1,0 +1,83 @@
+package openfiles
+
+import (
+	"fmt"
+	"math"
+	"net"
+	"sync/atomic"
+	"syscall"
+)
+
+// max_connections does not count all sockets: not those of the admin port, of strangers at the ports for nodes and sites,
+// or of forwarded commands. But the kernel always gives out the lowest free descriptor. So the highest descriptors below
+// the limit stay free for files as long as no socket is allowed to keep one, and nobody has to count.
+
+// kept is how many of the highest descriptors are not for the sockets of clients; 0 unless the process is a server.
+var kept atomic.Int64
+
+const (
+	// keptShared and keptPerShard are for files that are open for a while: of snapshots, unsynced segments, and folders.
+	keptShared, keptPerShard = 32, 2
+	// keptForPorts of these may go to a Listener, so that health checks and other nodes get in when clients no longer do.
+	keptForPorts = 8
+)
+
+// ErrKept says that only the descriptors that are kept for files are left.
+var ErrKept = fmt.Errorf("%w: the last descriptors are kept for the data directory", syscall.EMFILE)
+
+// KeepForFiles makes the process keep descriptors for the files of the server.
+func (s Server) KeepForFiles() { kept.Store(keptShared + keptPerShard*int64(s.Shards)) }
+
+// SocketLimit is the lowest descriptor that the socket of a client may not have.
+func SocketLimit() int {
+	var limit syscall.Rlimit
+	if syscall.Getrlimit(syscall.RLIMIT_NOFILE, &limit) != nil {
+		return math.MaxInt32
+	}
+	return int(min(limit.Cur, math.MaxInt32)) - int(kept.Load())
+}
+
+func below(socket syscall.RawConn, limit int) (is bool) {
+	_ = socket.Control(func(fd uintptr) { is = int(fd) < limit }) // a closed socket is refused
+	return is
+}
+
+// CheckSocket returns ErrKept if a new socket has taken a kept descriptor.
+func CheckSocket(socket syscall.RawConn) error {
+	if !below(socket, SocketLimit()) {
+		return ErrKept
+	}
+	return nil
+}
+
+// CheckRoom returns ErrKept if the next socket would take a kept descriptor.
+func CheckRoom() error {
+	if kept.Load() == 0 {
+		return nil
+	}
+	next, err := syscall.Open("/", syscall.O_RDONLY|syscall.O_CLOEXEC, 0)
+	if err == nil {
+		_ = syscall.Close(next) // nothing was written
+	}
+	if err == syscall.EMFILE || next >= SocketLimit() {
+		return ErrKept
+	}
+	return nil
+}
+
+// A Listener closes each connection that has taken a descriptor which is kept for files.
+type Listener struct{ net.Listener }
+
+// Accept implements net.Listener.
+func (l Listener) Accept() (net.Conn, error) {
+	for {
+		conn, err := l.Listener.Accept()
+		if err != nil {
+			return nil, err
+		}
+		if socket, err := conn.(syscall.Conn).SyscallConn(); err == nil && below(socket, SocketLimit()+keptForPorts) {
+			return conn, nil
+		}
+		_ = conn.Close() // nothing was written
+	}
+}
