@@ -200,7 +200,7 @@ func ownKeys() []Key {
 		{Name: "aof_fsync_policy", Section: secPersist, Redis: "appendfsync", Default: "everysec",
 			syntax:  choice{words: []string{"everysec", "always", "no"}},
 			field:   func(c *Config) any { return &c.AOFFsyncPolicy },
-			Meaning: "When the AOF is fsynced: before each reply (`always`), every second (`everysec`), or when the kernel decides (`no`). Only a power loss can lose acknowledged writes; a process crash cannot."},
+			Meaning: "When the AOF is fsynced: before each reply (`always`), every second (`everysec`), or only now and then (`no`). Only a power loss can lose acknowledged writes; a process crash cannot."},
 		{Name: "aof_staging", Section: secPersist, Default: "auto", Immutable: true, syntax: choice{words: []string{"auto", "yes", "no"}},
 			field:   func(c *Config) any { return &c.AOFStaging },
 			Meaning: "Copy writes to a small memory-mapped file per shard, so that they survive a process crash without a system call. `auto` enables this on ext4, XFS, btrfs and tmpfs. `no` is equally safe and slower, but a frozen file system cannot then pause the whole process."},

@@ -67,9 +67,10 @@ func (s *scan) doubtful(w *window, i int, from, last uint64) (p []byte, begin in
 	if err := w.open(s.files[i], s.segments[i].path); err != nil {
 		return nil, 0, err
 	}
+	w.size = min(w.size, end)
 	changed := fmt.Errorf("%s is not what it was a moment ago", w.path)
 	if lsn >= from {
-		if err := w.readToEnd(0); err != nil {
+		if err := w.readRest(0); err != nil {
 			return nil, 0, err
 		}
 	}
@@ -78,7 +79,7 @@ func (s *scan) doubtful(w *window, i int, from, last uint64) (p []byte, begin in
 	}
 	for at := int64(segmentHeader); lsn <= last; lsn++ {
 		if lsn >= from && !w.toEnd {
-			if err := w.readToEnd(at); err != nil {
+			if err := w.readRest(at); err != nil {
 				return nil, 0, err
 			}
 		}
@@ -91,7 +92,7 @@ func (s *scan) doubtful(w *window, i int, from, last uint64) (p []byte, begin in
 		}
 		at += int64(size)
 	}
-	return w.bytes[:min(end-w.start, int64(len(w.bytes)))], w.start, nil
+	return w.bytes, w.start, nil
 }
 
 // kept says whether the medium has some bytes of a segment at an offset.

@@ -82,6 +82,11 @@ func (w *window) readToEnd(at int64) (err error) {
 	if w.size, err = w.file.Size(); err != nil {
 		return fmt.Errorf("read the log: %w", err)
 	}
+	return w.readRest(at)
+}
+
+// readRest moves the window to all from an offset up to size.
+func (w *window) readRest(at int64) error {
 	w.toEnd = true
 	return w.read(at, w.size)
 }
