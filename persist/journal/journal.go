@@ -219,6 +219,11 @@ func (j *Journal) write() error {
 			}
 		}
 	}
+	return j.storeWritten(now)
+}
+
+// storeWritten stores a moment up to which all logs survive a kill. An error fails the journal.
+func (j *Journal) storeWritten(now moment) error {
 	if err := j.moments.storeWritten(now); err != nil {
 		return j.fail(err)
 	}

@@ -20,6 +20,9 @@ import (
 //
 //	CRC-32 of the rest 4 │ generation 4 │ identity 8 │ an LSN of 8 for each log
 //
+// These bytes are spread over sectors, each of which begins with a CRC-32 of its own. A power loss leaves every sector old or
+// new, so the checksums tell a torn slot, which nobody relied on, from a damaged one, which may have been the latest.
+//
 // Safe for concurrent use, but for the pairs.
 type momentFile struct {
 	file            disk.File // nil for a single log
@@ -32,31 +35,64 @@ type slotPair struct {
 	sync.Mutex        // held from store to confirm; guards what follows
 	next       int    // the slot to be overwritten
 	last       moment // in the other slot
-	encoded    []byte
+	encoder    slotEncoder
 }
 
 const (
 	momentsName                 = "moments"
 	firstWrittenSlot, slotCount = 2, 4
-	slotHeader, pageBytes       = 16, 4 << 10
+	slotHeader, checksumBytes   = 16, 4
+	sectorBytes, pageBytes      = 512, 4 << 10
 )
 
-func slotBytes(logs int) int { return (slotHeader + 8*logs + pageBytes - 1) &^ (pageBytes - 1) }
+// usedSlotBytes is how much of a slot is written, and slotBytes how much room the slot takes.
+func usedSlotBytes(logs int) int {
+	const content = sectorBytes - checksumBytes
+	n := slotHeader + 8*logs
+	return n + (n+content-1)/content*checksumBytes
+}
+
+func slotBytes(logs int) int { return (usedSlotBytes(logs) + pageBytes - 1) &^ (pageBytes - 1) }
 
 func (j *Journal) slotLabel(g generation) []byte {
 	return binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint32(nil, uint32(g.Number)), j.identity)
 }
 
-func (f *momentFile) encode(reuse []byte, m moment) []byte {
-	p := append(append(reuse[:0], 0, 0, 0, 0), f.label...)
+// A slotEncoder reuses its memory.
+type slotEncoder struct{ content, sectors []byte }
+
+func (e *slotEncoder) encode(label []byte, m moment) []byte {
+	p := append(append(e.content[:0], 0, 0, 0, 0), label...)
 	for _, lsn := range m {
 		p = binary.LittleEndian.AppendUint64(p, lsn)
 	}
-	binary.LittleEndian.PutUint32(p, crc32.ChecksumIEEE(p[4:]))
-	return p
+	binary.LittleEndian.PutUint32(p, crc32.ChecksumIEEE(p[checksumBytes:]))
+	e.content, e.sectors = p, e.sectors[:0]
+	for part := range slices.Chunk(p, sectorBytes-checksumBytes) {
+		e.sectors = append(binary.LittleEndian.AppendUint32(e.sectors, crc32.ChecksumIEEE(part)), part...)
+	}
+	return e.sectors
 }
 
-// readSlots reads the moments file of a generation, which may have none.
+// decodeSlot returns no moment for a slot that is torn.
+func decodeSlot(sectors, label []byte) (m moment, damaged bool) {
+	intact := func(p []byte) bool { return binary.LittleEndian.Uint32(p) == crc32.ChecksumIEEE(p[checksumBytes:]) }
+	var content []byte
+	for sector := range slices.Chunk(sectors, sectorBytes) {
+		if !intact(sector) {
+			return nil, true
+		}
+		content = append(content, sector[checksumBytes:]...)
+	}
+	if intact(content) {
+		for lsn := range slices.Chunk(content[slotHeader:], 8) {
+			m = append(m, binary.LittleEndian.Uint64(lsn))
+		}
+	}
+	return m, !slices.Equal(content[checksumBytes:slotHeader], label)
+}
+
+// readSlots reads the moments file of a generation, and returns no moments if that file is missing or damaged.
 func (j *Journal) readSlots(g generation) (slots [slotCount]moment, err error) {
 	size := slotBytes(g.Shards)
 	all, err := disk.ReadStart(j.o.Disk, filepath.Join(j.folder(g), momentsName), int64(slotCount*size))
@@ -67,12 +103,9 @@ func (j *Journal) readSlots(g generation) (slots [slotCount]moment, err error) {
 		return slots, nil
 	}
 	for slot := range slots {
-		p := all[slot*size:][:slotHeader+8*g.Shards]
-		if binary.LittleEndian.Uint32(p) != crc32.ChecksumIEEE(p[4:]) || !slices.Equal(p[4:slotHeader], j.slotLabel(g)) {
-			continue
-		}
-		for lsn := range slices.Chunk(p[slotHeader:], 8) {
-			slots[slot] = append(slots[slot], binary.LittleEndian.Uint64(lsn))
+		var damaged bool
+		if slots[slot], damaged = decodeSlot(all[slot*size:][:usedSlotBytes(g.Shards)], j.slotLabel(g)); damaged {
+			return [slotCount]moment{}, nil
 		}
 	}
 	return slots, nil
@@ -92,7 +125,7 @@ func (j *Journal) createMoments(g generation) (err error) {
 	}
 	f.label, f.synced.next = j.slotLabel(g), 0
 	slot := make([]byte, size)
-	f.encode(slot, j.appended())
+	copy(slot, f.synced.encoder.encode(f.label, j.appended()))
 	if err = f.file.Reserve(int64(slotCount * size)); err == nil {
 		_, err = f.file.WriteAt(slices.Repeat(slot, slotCount), 0)
 	}
@@ -116,7 +149,7 @@ func (j *Journal) reopenMoments(g generation, ends moment, latest int) (err erro
 	}
 	f.label, f.synced.next = j.slotLabel(g), latest
 	_ = f.file.Sync() // an error is about the writes of an earlier process
-	encoded := f.encode(nil, ends)
+	encoded := f.synced.encoder.encode(f.label, ends)
 	for slot := 0; slot < slotCount && err == nil; slot++ {
 		if slot != latest {
 			_, err = f.file.WriteAt(encoded, int64(slot*slotBytes(g.Shards)))
@@ -141,8 +174,7 @@ func (f *momentFile) store(pair *slotPair, m moment) error {
 	if f.file == nil {
 		return nil
 	}
-	pair.encoded = f.encode(pair.encoded, m)
-	if _, err := f.file.WriteAt(pair.encoded, int64(pair.next*slotBytes(len(m)))); err != nil {
+	if _, err := f.file.WriteAt(pair.encoder.encode(f.label, m), int64(pair.next*slotBytes(len(m)))); err != nil {
 		return fmt.Errorf("write to the log: %w", err)
 	}
 	return nil

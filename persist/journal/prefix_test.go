@@ -260,6 +260,21 @@ func TestTornHeadsAreNotBelieved(t *testing.T) {
 	}
 }
 
+func TestTornSlotIsNoDamage(t *testing.T) {
+	label := make([]byte, slotHeader-checksumBytes)
+	for _, logs := range []int{64, 125, 126, shardsMax} {
+		later := slices.Repeat(moment{2}, logs)
+		old, torn := new(slotEncoder).encode(label, make(moment, logs)), new(slotEncoder).encode(label, later)
+		if m, damaged := decodeSlot(torn, label); damaged || !slices.Equal(m, later) || len(torn) != usedSlotBytes(logs) {
+			t.Errorf("%d logs: a slot of %d bytes reads as %v", logs, len(torn), m)
+		}
+		copy(torn, old[:sectorBytes])
+		if m, damaged := decodeSlot(torn, label); m != nil || damaged {
+			t.Errorf("%d logs: a torn slot reads as %v, damaged %v", logs, m, damaged)
+		}
+	}
+}
+
 func must(t *testing.T, err error) {
 	t.Helper()
 	if err != nil {
@@ -331,9 +346,10 @@ func TestNeverLosesHalfAMinute(t *testing.T) {
 func TestWithoutMoments(t *testing.T) {
 	const path = "journal/000001/" + momentsName
 	for name, damage := range map[string]func(*frail.Disk){
-		"deleted": func(d *frail.Disk) { must(t, d.Remove(path)) },
-		"cut":     func(d *frail.Disk) { d.Cut(path, 20) },
-		"flipped": func(d *frail.Disk) { d.Flip(path, 17, 1); d.Flip(path, pageBytes+17, 1) },
+		"deleted":     func(d *frail.Disk) { must(t, d.Remove(path)) },
+		"cut":         func(d *frail.Disk) { d.Cut(path, 20) },
+		"first slot":  func(d *frail.Disk) { d.Flip(path, 21, 1) },
+		"second slot": func(d *frail.Disk) { d.Flip(path, pageBytes+21, 1) },
 	} {
 		d := frail.New()
 		j, _, _ := open(t, d, 2)

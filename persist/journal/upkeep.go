@@ -70,15 +70,16 @@ func (j *Journal) upkeep() {
 // writePass hands the kernel all that was recorded before it, also the staged records.
 func (j *Journal) writePass() error {
 	var writes []func() error
-	for _, l := range j.logs {
-		if l.Written() < l.Recorded() {
+	now := j.takeMoment(nil)
+	for log, l := range j.logs {
+		if l.Written() < now[log] {
 			writes = append(writes, l.Write)
 		}
 	}
 	if err := j.flushAll(writes); err != nil {
 		return err
 	}
-	return j.write()
+	return j.storeWritten(now)
 }
 
 // syncPass makes durable all that was recorded before it, in the logs themselves.
