@@ -252,7 +252,8 @@ func (d *Data) beginJournal(base uint64) (*journal.Journal, error) {
 	return journal.Begin(d.journalOptions(), base)
 }
 
-// A start holds one segment of each shard's log in memory. Together they are to be this part of max_memory, within bounds.
+// After a crash, a start may hold the end of one segment of each shard's log in memory. Together the segments are to be this
+// part of max_memory, within bounds.
 const (
 	segmentParts                     = 8
 	segmentBytesMin, segmentBytesMax = 4 << 20, 64 << 20

@@ -51,7 +51,7 @@ func (s *Store) dropBefore(lsn uint64) error {
 		return err
 	}
 	s.o.Log.Debug("removed segments of the Raft log whose entries are replaced or were moved", "folder", s.o.Dir, "before_record", lsn)
-	return s.o.Disk.SyncDir(s.o.Dir) // or a later segment might go for good, and this one come back
+	return nil
 }
 
 // movesAtOnce bounds how many entries are looked at under the lock, and movesBytes how much is moved there.

@@ -126,7 +126,9 @@ type Log struct {
 	batch   batch
 	file    disk.File // of the segment in use
 	offset  int64     // where in it the next byte goes
-	ready   *spare    // or nil
+	// headroom is headroomBytes, but 0 during Open: on a full disk, a start may need all room for new logs.
+	headroom int64
+	ready    *spare // or nil
 	// segments are the files of the log, in order; the last is in use.
 	segments []segment
 	waiting  []disk.File // of segments that are full and not synced

@@ -471,6 +471,7 @@ func (s *scan) open() (*Log, error) {
 		l.Abandon()
 		return nil, err
 	}
+	l.headroom = headroomBytes
 	return l, nil
 }
 

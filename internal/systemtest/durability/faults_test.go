@@ -12,8 +12,10 @@ import (
 	"hyperkv/internal/testkit"
 )
 
-// fill writes enough for a log to need more segments than the one it has and the spare, or
-// as much as it can.
+// shortSegments lets segments end at 4 MiB.
+const shortSegments = "--max-memory=39mb"
+
+// fill writes enough for a log to need several shortSegments, or as much as it can.
 func fill(c *testkit.Conn) {
 	value := strings.Repeat("x", 64<<10)
 	for i := range 16 << 20 / len(value) {
@@ -82,7 +84,7 @@ func TestFaults(t *testing.T) {
 			if c.fill {
 				shards = 1
 			}
-			s := systemtest.StartDurable(t, dir, c.policy, shards)
+			s := systemtest.StartDurable(t, dir, c.policy, shards, shortSegments)
 			reader, filler := testkit.Connect(t, s), testkit.Connect(t, s)
 			wait := all.write(t, s, 1)
 			time.Sleep(100 * time.Millisecond)

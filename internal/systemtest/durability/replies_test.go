@@ -203,7 +203,7 @@ func TestRepliesWait(t *testing.T) {
 			s, err := testkit.LaunchBinary(t, testkit.Straced(file, "--seccomp-bpf", "-s", "1000000",
 				"-e", "trace=write,writev,sendto,sendmsg,pwrite64,fdatasync,fsync,renameat,mkdirat"),
 				// strace does not see what a ring sends.
-				append(systemtest.DurableFlags(filepath.Join(t.TempDir(), "new", "data"), c.policy, c.shards), "--netio-engine", "epoll", "--aof-staging", staging)...)
+				append(systemtest.DurableFlags(filepath.Join(t.TempDir(), "new", "data"), c.policy, c.shards), "--netio-engine", "epoll", "--aof-staging", staging, shortSegments)...)
 			if err != nil {
 				t.Fatal(err)
 			}

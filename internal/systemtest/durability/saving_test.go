@@ -146,7 +146,8 @@ func TestReservedRoom(t *testing.T) {
 			room += info.Size()
 		}
 	}
-	if room != 2*224<<10 || !strings.Contains(systemtest.Read(t, "../../../docs/durability.md"), "takes 224 KiB per shard") {
+	const moments, heads = 16 << 10, 3 * 64
+	if room != 2*224<<10+moments+heads || !strings.Contains(systemtest.Read(t, "../../../docs/durability.md"), "takes 224 KiB per shard") {
 		t.Errorf("two shards take %s", quantity.Bytes(room))
 	}
 }
