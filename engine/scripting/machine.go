@@ -11,6 +11,7 @@ import (
 	"hyperkv/engine"
 	"hyperkv/internal/lua"
 	luakit "hyperkv/internal/lua/library"
+	"hyperkv/internal/lua/serial"
 	"hyperkv/internal/lua/stdlib"
 	"hyperkv/resp"
 )
@@ -21,6 +22,9 @@ type machine struct {
 	random *stdlib.Random
 	keeper *keeper
 	text   texts
+	// json are the settings of cjson, and jsonBefore what they were when the script began.
+	json       *serial.JSONSettings
+	jsonBefore serial.JSONSettings
 	// chance seeds math.random for each script, so that none knows what it will get because of
 	// another one.
 	chance uint64

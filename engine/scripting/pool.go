@@ -1,10 +1,13 @@
 package scripting
 
 import (
+	"cmp"
 	"sync"
 	"sync/atomic"
 
 	"golang.org/x/sys/cpu"
+
+	"hyperkv/internal/lua/serial"
 )
 
 // A pool keeps machines for their next use. Each event loop has slots of its own, so that a script takes no lock and
@@ -15,6 +18,9 @@ type pool struct {
 	loops []loopSlots
 	// generation is raised by drop. A machine of an earlier generation is not used again.
 	generation atomic.Uint64
+	// json are the settings of cjson, which outlast a script as in Redis' one interpreter. They are nil until a script changes
+	// one, immutable once published, and replaced under mu.
+	json atomic.Pointer[serial.JSONSettings]
 
 	_     cpu.CacheLinePad
 	mu    sync.Mutex
@@ -41,6 +47,15 @@ func (p *pool) init(loops int, newMachine func() *machine) {
 
 // take returns a machine for a script of a loop: see engine.ScriptRun.LoopNumber.
 func (p *pool) take(loop int) *machine {
+	m := p.takeOfLoop(loop)
+	if shared := p.json.Load(); shared != nil {
+		*m.json = *shared
+	}
+	m.jsonBefore = *m.json
+	return m
+}
+
+func (p *pool) takeOfLoop(loop int) *machine {
 	generation, slots := p.generation.Load(), &p.loops[loop%len(p.loops)].machines
 	for i := range slots {
 		if slots[i].Load() == nil {
@@ -73,6 +88,9 @@ func (p *pool) give(loop int, m *machine) {
 	if !p.reusable(m) {
 		return
 	}
+	if *m.json != m.jsonBefore {
+		p.shareJSON(m)
+	}
 	slots := &p.loops[loop%len(p.loops)].machines
 	for i := range slots {
 		if slots[i].CompareAndSwap(nil, m) {
@@ -80,6 +98,19 @@ func (p *pool) give(loop int, m *machine) {
 		}
 	}
 	p.giveSpare(m)
+}
+
+// shareJSON gives later scripts the settings of cjson that a script has changed. Scripts on other loops may have changed
+// other settings meanwhile.
+func (p *pool) shareJSON(m *machine) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if m.generation != p.generation.Load() {
+		return
+	}
+	settings := *cmp.Or(p.json.Load(), &m.jsonBefore)
+	settings.Adopt(&m.jsonBefore, m.json)
+	p.json.Store(&settings)
 }
 
 func (p *pool) giveSpare(m *machine) {
@@ -99,15 +130,16 @@ func (p *pool) reusable(m *machine) bool {
 	return m.fatal == nil && m.generation == p.generation.Load()
 }
 
-// drop forgets all machines, those in use too.
+// drop forgets all machines, those in use too, and the settings of cjson.
 func (p *pool) drop() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.json.Store(nil) // first, or a machine of the new generation could keep them
 	p.generation.Add(1)
 	for i := range p.loops { // an idle loop would keep their memory
 		for j := range machinesPerLoop {
 			p.loops[i].machines[j].Store(nil)
 		}
 	}
-	p.mu.Lock()
-	defer p.mu.Unlock()
 	p.spare = nil
 }

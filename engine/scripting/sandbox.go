@@ -26,7 +26,7 @@ var apiNames = [...]string{"redis", "server"}
 func (m *machine) furnish() {
 	l, g := m.lua, m.lua.Globals()
 	m.random = stdlib.Open(l)
-	serial.Open(l)
+	m.json = serial.Open(l)
 	for _, name := range fieldsOf(g) {
 		if !allowed[name] {
 			luakit.Set(l, g, name, lua.Nil)

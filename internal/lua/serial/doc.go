@@ -11,11 +11,12 @@ package serial
 
 import "hyperkv/internal/lua"
 
-// Open puts all libraries into the globals.
-func Open(m *lua.Machine) {
-	OpenCJSON(m)
+// Open puts all libraries into the globals. It returns the settings of cjson.
+func Open(m *lua.Machine) *JSONSettings {
+	settings := OpenCJSON(m)
 	OpenCMsgpack(m)
 	OpenStruct(m)
+	return settings
 }
 
 const (

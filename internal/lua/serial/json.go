@@ -8,9 +8,12 @@ import (
 	"hyperkv/internal/lua/library"
 )
 
-// OpenCJSON puts the library cjson into the globals.
-func OpenCJSON(m *lua.Machine) {
-	library.Set(m, m.Globals(), "cjson", newJSON(m).Value())
+// OpenCJSON puts the library cjson into the globals. It returns the library's settings, which the machine's owner may
+// read and replace between two scripts.
+func OpenCJSON(m *lua.Machine) *JSONSettings {
+	t, settings := newJSON(m)
+	library.Set(m, m.Globals(), "cjson", t.Value())
+	return settings
 }
 
 // jsonLibrary is one instance of cjson, of which cjson.new makes more: its settings, and
@@ -18,7 +21,11 @@ func OpenCJSON(m *lua.Machine) {
 type jsonLibrary struct {
 	buffer library.Buffer
 	values []lua.Value // of arrays and objects that are being read
+	JSONSettings
+}
 
+// JSONSettings are what scripts can set in an instance of cjson.
+type JSONSettings struct {
 	// A table with holes is an array if its last index is at most sparseSafe, or at most
 	// sparseRatio times the number of its elements. Otherwise it is an object, or an error
 	// if sparseConvert is false. With a ratio of 0 all are arrays.
@@ -35,6 +42,26 @@ type jsonLibrary struct {
 	markArrays      bool // decoded arrays get a metatable with arrayMark
 }
 
+// Adopt takes over each setting that differs between before and after.
+func (s *JSONSettings) Adopt(before, after *JSONSettings) {
+	adopt(&s.sparseConvert, before.sparseConvert, after.sparseConvert)
+	adopt(&s.sparseRatio, before.sparseRatio, after.sparseRatio)
+	adopt(&s.sparseSafe, before.sparseSafe, after.sparseSafe)
+	adopt(&s.encodeDepth, before.encodeDepth, after.encodeDepth)
+	adopt(&s.decodeDepth, before.decodeDepth, after.decodeDepth)
+	adopt(&s.encodePrecision, before.encodePrecision, after.encodePrecision)
+	adopt(&s.keepBuffer, before.keepBuffer, after.keepBuffer)
+	adopt(&s.encodeInvalid, before.encodeInvalid, after.encodeInvalid)
+	adopt(&s.decodeInvalid, before.decodeInvalid, after.decodeInvalid)
+	adopt(&s.markArrays, before.markArrays, after.markArrays)
+}
+
+func adopt[T comparable](setting *T, before, after T) {
+	if before != after {
+		*setting = after
+	}
+}
+
 // arrayMark is the field of a metatable that makes encode write the table as an array, even an empty one.
 const arrayMark = "__is_cjson_array"
 
@@ -47,8 +74,8 @@ const (
 	invalidNull
 )
 
-func newJSON(m *lua.Machine) *lua.Table {
-	l := &jsonLibrary{
+func newJSON(m *lua.Machine) (*lua.Table, *JSONSettings) {
+	l := &jsonLibrary{JSONSettings: JSONSettings{
 		sparseRatio:     2,
 		sparseSafe:      10,
 		encodeDepth:     1000,
@@ -56,7 +83,7 @@ func newJSON(m *lua.Machine) *lua.Table {
 		encodePrecision: 14,
 		keepBuffer:      true,
 		decodeInvalid:   true,
-	}
+	}}
 	t := m.NewTable(0, 16)
 	library.Fill(m, t, []library.Function{
 		{Name: "encode", Run: l.encode},
@@ -70,14 +97,15 @@ func newJSON(m *lua.Machine) *lua.Table {
 		{Name: "decode_invalid_numbers", Run: setSwitch(&l.decodeInvalid)},
 		{Name: "decode_array_with_array_mt", Run: setSwitch(&l.markArrays)},
 		{Name: "new", Run: func(c *lua.Call) error {
-			c.Push(newJSON(c.Machine()).Value())
+			instance, _ := newJSON(c.Machine())
+			c.Push(instance.Value())
 			return nil
 		}},
 	})
 	library.Set(m, t, "null", lua.Null)
 	library.Set(m, t, "_NAME", lua.String("cjson"))
 	library.Set(m, t, "_VERSION", lua.String("2.1.0"))
-	return t
+	return t, &l.JSONSettings
 }
 
 // The functions for settings take new values, where an argument is not nil, and return what
