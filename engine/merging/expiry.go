@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"slices"
 
+	"hyperkv/engine/internal/datatype"
 	"hyperkv/shard"
 	"hyperkv/shard/ledger"
 	"hyperkv/shard/object"
@@ -239,6 +240,41 @@ func (k *key) liftSketchExpiry(text *change) {
 		place.Withdraw(k.ownDot(nil), earlierExpiry)
 		text.is, text.touched = place.Show(ruleOfStrings), true
 	}
+}
+
+// keepLateGroups begins a new, empty stream for consumer groups that were written after their stream had expired elsewhere.
+// A group keeps no key alive by itself, so that DEL wins over it. The changes have all members that the key is to have.
+func (k *key) keepLateGroups(text *change) {
+	var latest int64
+	for i := range k.changes {
+		if c := &k.changes[i]; c.name[0] == datatype.TagGroup && c.is.Exists {
+			for d := range c.place.Survivors {
+				latest = max(latest, d.Millis())
+			}
+		}
+	}
+	if latest == 0 || k.ignoresLateWrites {
+		return
+	}
+	if is, _ := k.latestType(text); is != object.None || !k.lastRemovalIsExpiry(latest) {
+		return
+	}
+	at, found := slices.BinarySearchFunc(k.changes, nameLastID, compareChange)
+	if !found {
+		added := *k.change(nameLastID)
+		k.changes = slices.Insert(k.changes[:len(k.changes)-1], at, added)
+	}
+	c := &k.changes[at]
+	c.place.Set(ledger.Write{Dot: k.ownDot(c.name), Value: datatype.AppendID(nil, object.StreamID{})})
+	c.is, c.touched = valueOf(c.name, &c.place), true
+}
+
+// lastRemovalIsExpiry reports whether the key has expired at or before a time, and no site has removed it since.
+func (k *key) lastRemovalIsExpiry(millis int64) bool {
+	h := k.loadHead()
+	return slices.ContainsFunc(h.Text.Writes, func(w ledger.Write) bool {
+		return isExpiry(w) && w.Deadline <= millis && !slices.ContainsFunc(h.Clears, func(d ledger.Dot) bool { return d.Later(w.Dot) })
+	})
 }
 
 // liftMemberDeadline applies the rule to a field whose own deadline meets a late increment: the field's value expires

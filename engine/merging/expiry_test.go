@@ -73,6 +73,34 @@ func TestWriteAfterExpirySurvives(t *testing.T) {
 	}
 }
 
+func TestGroupMadeAfterExpirySurvives(t *testing.T) {
+	const (
+		expires = "1 PEXPIRE k 10; wait 20; expire 1; "
+		create  = "2 XGROUP CREATE k g $ MKSTREAM; "
+		kept    = "sync; expire 1; expire 2; expire 3; k = [] g"
+	)
+	for name, steps := range map[string]string{
+		"with MKSTREAM":              expires + create + kept,
+		"without MKSTREAM":           expires + "2 XGROUP CREATE k g 0; " + kept,
+		"the expiry arrives first":   expires + create + "sync 1 3; sync 2 3; " + kept,
+		"the group arrives first":    expires + create + "sync 2 3; sync 1 3; " + kept,
+		"not expired yet":            "1 PEXPIRE k 10; wait 20; " + create + kept,
+		"expired at two sites":       "1 PEXPIRE k 10; sync 1 3; wait 20; expire 1; expire 3; " + create + kept,
+		"groups of two sites":        expires + create + "3 XGROUP CREATE k h 0; " + kept + " h",
+		"an old group goes":          "1 XGROUP CREATE k old 0; sync; " + expires + create + kept,
+		"a group that reads on":      "1 XGROUP CREATE k g 0; sync; " + expires + "2 XREADGROUP GROUP g c NOACK STREAMS k >; " + kept,
+		"with an entry":              expires + create + "2 XADD k 6 f b; k = [[6-2 [f b]]] g",
+		"made before the deadline":   create + expires + "k = nil",
+		"destroyed again":            expires + create + "2 XGROUP DESTROY k g; k = nil",
+		"DEL of the next life wins":  expires + "1 XADD k 6 f b; sync; 1 DEL k; " + create + "k = nil",
+		"the next life is no stream": expires + create + "1 SET k v; k = v",
+	} {
+		for _, shared := range []string{"sync", "settle"} {
+			t.Run(name+"/"+shared, func(t *testing.T) { playEachWay(t, "1 XADD k 5 f a; "+shared+"; "+steps) })
+		}
+	}
+}
+
 func TestWriteBeforeDeadlineStillGoes(t *testing.T) {
 	playEachType(t, "1 EARLY; 1 PEXPIRE k 10; wait 8; 2 LATE; wait 20; expire 1; k = nil")
 	// The deadline has seen the write, which only a clock that is ahead has dated after it.

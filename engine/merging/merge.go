@@ -92,6 +92,9 @@ func (k *key) merge(in *keyMessage, x meeting) (changed bool) {
 		k.extend(complete, func(c *change) { k.mergeMember(c, &none, &x) })
 	}
 	wiped := cleared && !complete
+	if complete || wiped {
+		k.keepLateGroups(&text)
+	}
 	is := k.decide(&text, was, complete || wiped)
 	if k.headLoaded && !k.head.Deadline.IsZero() || x.whole {
 		deadline = ledger.Longest(k.head.Deadline.Writes).Deadline
