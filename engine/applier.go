@@ -44,6 +44,7 @@ type Change struct {
 // done is left out, and the first such thing is the error; settled is called all the same.
 func (a *Applier) Apply(changes []Change, settled func()) (err error) {
 	defer a.e.Fetch(changes).End()
+	a.e.Monitors.showUnit(changes)
 	x := &a.scratch
 	x.begin(a.e)
 	a.commands, a.relayed = a.commands[:0], a.relayed[:0]

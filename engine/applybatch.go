@@ -217,6 +217,9 @@ func (a *Applier) applyTogether(b unitBatch, steps []step, first int) (end int) 
 			m.command.Relayed(a.e, m.args)
 		}
 	}
+	for i := first; i < end && a.e.Monitors.Watching(); i++ {
+		a.e.Monitors.showUnit(b.unit(i))
+	}
 	p.reportFailures(steps, b.progress)
 	return end
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"hyperkv/resp"
+	"hyperkv/shard"
 )
 
 // monitors are the clients that see every command (MONITOR), and the tallies of keys that are being
@@ -18,6 +19,8 @@ type monitors struct {
 	mu      sync.Mutex
 	all     map[*Session]struct{}
 	tallies atomic.Pointer[[]*tallying] // replaced under mu
+	// primary is the address of the last link to a primary.
+	primary atomic.Pointer[string]
 }
 
 // recount publishes how many there are. mu is held.
@@ -63,7 +66,7 @@ func (m *monitors) feed(by *Session, db int, c *Command, args [][]byte) {
 }
 
 // tell shows a command to all monitors, unless it is about the administration of
-// the server. It renders the line once; each monitor gets it on its own loop.
+// the server.
 func (m *monitors) tell(from string, db int, c *Command, args [][]byte) {
 	if c.Is(Admin) {
 		return
@@ -71,9 +74,41 @@ func (m *monitors) tell(from string, db int, c *Command, args [][]byte) {
 	for _, t := range m.tallyings() {
 		t.note(db, c, args)
 	}
-	if m.clients.Load() == 0 {
+	if m.Watching() {
+		m.send(from, db, Redact(c, args))
+	}
+}
+
+// Watching reports whether any client is a monitor.
+func (m *monitors) Watching() bool { return m.clients.Load() > 0 }
+
+// ShowReplicated shows writes that another server has made. Clients expect from to have the form of an address. The writes
+// are in no tally, because they count where they were made.
+func (m *monitors) ShowReplicated(from string, changes ...Change) {
+	for _, change := range changes {
+		if change.Database < shard.LedgerFirst {
+			m.send(from, change.Database, change.Args)
+		}
+	}
+}
+
+// showUnit shows a unit of the primary's stream, as a transaction if it has several commands.
+func (m *monitors) showUnit(unit []Change) {
+	from := m.primary.Load()
+	if !m.Watching() || from == nil {
 		return
 	}
+	if len(unit) > 1 {
+		m.send(*from, unit[0].Database, [][]byte{[]byte("MULTI")})
+	}
+	m.ShowReplicated(*from, unit...)
+	if len(unit) > 1 {
+		m.send(*from, unit[len(unit)-1].Database, [][]byte{[]byte("EXEC")})
+	}
+}
+
+// send renders the line of a command once; each monitor gets it on its own loop.
+func (m *monitors) send(from string, db int, args [][]byte) {
 	now := time.Now()
 	line := strconv.AppendInt(nil, now.Unix(), 10)
 	line = append(line, '.')
@@ -85,7 +120,7 @@ func (m *monitors) tell(from string, db int, c *Command, args [][]byte) {
 	line = append(line, ' ')
 	line = append(line, from...)
 	line = append(line, ']')
-	for _, arg := range Redact(c, args) {
+	for _, arg := range args {
 		line = append(line, ' ')
 		line = resp.AppendQuoted(line, arg)
 	}

@@ -166,6 +166,7 @@ func (e *Engine) OpenPrimary(conn ConnInfo, end func()) (over func()) {
 	}
 	s := newSession(l, primaryOutlet(end), conn)
 	s.setFlag(flagPrimary, true)
+	e.Monitors.primary.Store(&conn.RemoteAddr)
 	_ = e.clients.add(s, 0)
 	return func() { e.clients.remove(s) }
 }

@@ -31,6 +31,7 @@ type Book struct {
 	reply          resp.Writer
 	// merging says that what changes is another site's doing.
 	merging bool
+	sender  uint8 // the site whose changes are being merged
 	// ignoresLateWrites makes merges those of the first release, without expiry.go. Only tests set it, to mix releases.
 	ignoresLateWrites bool
 

@@ -133,7 +133,7 @@ func (in *Inlet) Take(frame []byte) (millis int64, err error) {
 	c.BeginClient(&b.client, &b.reply)
 	c.MakeRoom()
 	c.BeginUnit()
-	b.merging, in.taken = true, 0
+	b.merging, b.sender, in.taken = true, in.site, 0
 	r, m := ledger.Reader{Bytes: frame}, &in.message
 	for token := r.Word(); r.More() && err == nil; {
 		m.read(&r)

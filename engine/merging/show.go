@@ -2,8 +2,10 @@ package merging
 
 import (
 	"bytes"
+	"fmt"
 	"slices"
 
+	"hyperkv/engine"
 	"hyperkv/engine/internal/datatype"
 	"hyperkv/internal/clock"
 	"hyperkv/internal/invariant"
@@ -29,6 +31,9 @@ func (k *key) executeWith(args [][]byte, keyAt int, handler shard.Handler) {
 	c.Command, c.FirstKey, c.FirstHash = command.ID(), keyAt, k.reader.FirstHash
 	if handler == nil {
 		handler = command.Run
+	}
+	if m := &k.engine.Monitors; k.merging && m.Watching() {
+		m.ShowReplicated(fmt.Sprint("site:", k.sender), engine.Change{Database: k.database, Args: args})
 	}
 	c.Execute(handler, clock.TakeStamp())
 	if k.ran++; len(k.reply.Buf) > 0 && k.reply.Buf[0] == '-' {

@@ -3,6 +3,7 @@ package replicated
 import (
 	"bytes"
 	"encoding/json"
+	"fmt"
 	"runtime"
 	"sync"
 	"sync/atomic"
@@ -192,6 +193,9 @@ const parallelBatchBytes = 16 << 10
 
 // repeat needs the turns.
 func (s *state) repeat(c *shard.Call, changes []engine.Change, of *group.Batch) error {
+	if m := &s.engine.Monitors; m.Watching() {
+		m.ShowReplicated(fmt.Sprint("group:", s.group), changes...)
+	}
 	repeat := s.applier.Repeat
 	if len(of.Effects) > parallelBatchBytes {
 		repeat = s.applier.RepeatInParallel
