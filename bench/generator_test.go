@@ -57,26 +57,22 @@ func TestTimeBoundsARun(t *testing.T) {
 // during it, although none of them could be sent.
 func TestOpenLoopDoesNotHideAStall(t *testing.T) {
 	const stall = 300 * time.Millisecond
-	var r Result
-	testkit.InTime(t, "the generator keeps its rate", time.Second, func(time.Duration) bool {
-		var gate sync.RWMutex
-		var requests atomic.Int64
-		target := newToy(t, func([]byte) (string, bool) {
-			if requests.Add(1) == 100 {
-				gate.Lock()
-				time.Sleep(stall)
-				gate.Unlock()
-			}
-			gate.RLock()
-			defer gate.RUnlock()
-			return "+OK\r\n", false
-		})
-		var err error
-		if r, err = Run(t.Context(), target, Workload{Ops: []Op{mustOp("set", 1)}, Connections: 2, Pipeline: 1, Rate: 1000, Duration: time.Second}); err != nil {
-			t.Fatal(err)
+	var requests atomic.Int64
+	stallAll := sync.OnceFunc(func() { time.Sleep(stall) })
+	target := newToy(t, func([]byte) (string, bool) {
+		if requests.Add(1) >= 100 {
+			stallAll()
 		}
-		return r.Unsent == 0 && math.Abs(r.Rate-1000) <= 50
+		return "+OK\r\n", false
 	})
+	r, err := Run(t.Context(), target, Workload{Ops: []Op{mustOp("set", 1)}, Connections: 2, Pipeline: 1, Rate: 1000, Duration: time.Second})
+	if err != nil {
+		t.Fatal(err)
+	}
+	// The schedule decides how many requests are due. A slow machine only leaves more of them unsent, and adds to all latencies.
+	if due := requests.Load() + r.Unsent; due != 1000 {
+		t.Errorf("%d requests were sent and %d were not, want 1000 in all", requests.Load(), r.Unsent)
+	}
 	if math.Abs(float64(r.Latency.Count)-1000) > 5 {
 		t.Errorf("%d latencies, want 1000", r.Latency.Count)
 	}

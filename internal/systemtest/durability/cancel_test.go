@@ -3,7 +3,6 @@ package durability
 import (
 	"strings"
 	"testing"
-	"time"
 
 	"hyperkv/internal/systemtest"
 	"hyperkv/internal/testkit"
@@ -19,14 +18,17 @@ func TestCancelledSaveLeavesThePreviousSnapshot(t *testing.T) {
 	const nothingToCancel = "(error) ERR Background saving is currently not in progress or scheduled"
 	testkit.Expect(t, c, nothingToCancel, "BGSAVE", "CANCEL")
 	bulky(t, c, 1000)
-	testkit.InTime(t, "BGSAVE CANCEL during a snapshot", 0, func(time.Duration) bool {
-		systemtest.DoLines(t, c, "SET marker saved", "SAVE", "SET marker cancelled")
-		saves := systemtest.Info(t, c, "rdb_saves")
-		systemtest.DoLines(t, c, "MULTI", "BGSAVE", "BGSAVE CANCEL")
-		cancelled := strings.Contains(testkit.Ask(t, c, "EXEC"), "2) Background saving cancelled")
-		testkit.AwaitReply(t, c, "rdb_bgsave_in_progress:0", "INFO", "persistence")
-		return cancelled && systemtest.Info(t, c, "rdb_saves") == saves
-	})
+	systemtest.DoLines(t, c, "SET marker saved", "SAVE", "SET marker cancelled")
+	saves := systemtest.Info(t, c, "rdb_saves")
+	// With DBSIZE the transaction holds all shards, so the snapshot cannot end before it is cancelled.
+	systemtest.DoLines(t, c, "MULTI", "BGSAVE", "BGSAVE CANCEL", "DBSIZE")
+	if reply := testkit.Ask(t, c, "EXEC"); !strings.Contains(reply, "2) Background saving cancelled") {
+		t.Errorf("EXEC: %s", reply)
+	}
+	testkit.AwaitReply(t, c, "rdb_bgsave_in_progress:0", "INFO", "persistence")
+	if now := systemtest.Info(t, c, "rdb_saves"); now != saves {
+		t.Errorf("rdb_saves went from %s to %s", saves, now)
+	}
 	if status := systemtest.Info(t, c, "rdb_last_bgsave_status"); status != "ok" {
 		t.Errorf("rdb_last_bgsave_status:%s", status)
 	}
@@ -39,24 +41,32 @@ func TestCancelledSaveLeavesThePreviousSnapshot(t *testing.T) {
 // FORCE excuses a snapshot that fails, but not one that another client has cancelled.
 func TestShutdownSavesInSpiteOfCancel(t *testing.T) {
 	t.Parallel()
-	testkit.InTime(t, "BGSAVE CANCEL during the snapshot of SHUTDOWN", 0, func(time.Duration) bool {
-		dir := t.TempDir()
-		start := func() *testkit.Server { return systemtest.StartDurable(t, dir, "no", 2, "--aof-enabled=false") }
-		s := start()
-		c, other := testkit.Connect(t, s), testkit.Connect(t, s)
-		bulky(t, c, 1000)
-		if err := c.Send("SHUTDOWN", "SAVE", "FORCE"); err != nil {
-			t.Fatal(err)
-		}
-		for {
-			if v, err := other.Do("BGSAVE", "CANCEL"); err != nil || strings.HasSuffix(v.Text(), "cancelled") {
-				break
-			}
-		}
-		systemtest.Exits(t, s, 0)
-		testkit.Expect(t, testkit.Connect(t, start()), "(integer) 1000", "DBSIZE")
-		return strings.Contains(s.Log(), "snapshot cancelled")
+	dir := t.TempDir()
+	start := func() *testkit.Server {
+		return systemtest.StartDurable(t, dir, "no", 2, "--aof-enabled=false", "--busy-reply-threshold=3600000")
+	}
+	s := start()
+	c, holder, other := testkit.Connect(t, s), testkit.Connect(t, s), testkit.Connect(t, s)
+	bulky(t, c, 1000)
+	// The script holds a shard, so the snapshot cannot end before it is cancelled.
+	if err := holder.Send("EVAL_RO", "redis.log(redis.LOG_WARNING, 'holding') while true do end", "1", "key"); err != nil {
+		t.Fatal(err)
+	}
+	testkit.Eventually(t, "the script runs", func() bool { return strings.Contains(s.Log(), "holding") })
+	if err := c.Send("SHUTDOWN", "SAVE", "FORCE"); err != nil {
+		t.Fatal(err)
+	}
+	testkit.AwaitReply(t, other, "rdb_bgsave_in_progress:1", "INFO", "persistence")
+	testkit.Expect(t, other, "Background saving cancelled", "BGSAVE", "CANCEL")
+	testkit.Eventually(t, "the script can be killed", func() bool {
+		v, err := other.Do("SCRIPT", "KILL")
+		return err != nil || v.Err() == nil // the server may stop before it replies
 	})
+	systemtest.Exits(t, s, 0)
+	if !strings.Contains(s.Log(), "snapshot cancelled") {
+		t.Errorf("no snapshot was cancelled:\n%s", s.Log())
+	}
+	testkit.Expect(t, testkit.Connect(t, start()), "(integer) 1000", "DBSIZE")
 }
 
 func TestShutdownOptionsOfASignal(t *testing.T) {
