@@ -301,6 +301,7 @@ func (l *Loop) runExclusively(s *Session, first int) (next int) {
 		entered = e.Shards.EnterSoon(x.shards)
 	}
 	if entered {
+		b.millis = 0 // since the last reading, one of the shards may have expired keys that the others still have
 		x.call.Bind(e.Shards, x.shards...)
 		b.prefetch(&x.call, &g)
 		rest := l.runEntries(&x.call, &g)

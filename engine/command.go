@@ -216,7 +216,8 @@ const (
 	ScopeCursor
 )
 
-// Merge says how the replies of a command's parts become one reply.
+// Merge says how the replies of a command's parts become one reply. Of a client's commands, only those over the whole
+// keyspace run in parts. For a command that names keys, a Merge says that its effect can be divided by key.
 type Merge uint8
 
 const (

@@ -45,7 +45,7 @@ func startCompiling(s *Session, c *Command, args [][]byte) {
 	s.info.commands.Add(1)
 
 	t, w := new(longTask), &resp.Writer{Proto: s.proto}
-	body := func() { runOn(&t.call, c, part{args: args}, s.db, &s.client, w, false) }
+	body := func() { runOn(&t.call, c, part{args: args}, s.db, &s.client, w) }
 	if c.Run == nil {
 		var took int64
 		body = func() {

@@ -3,6 +3,7 @@ package engine
 import (
 	"bytes"
 	"slices"
+	"sync"
 
 	"hyperkv/internal/clock"
 	"hyperkv/internal/longcopy"
@@ -135,7 +136,7 @@ func (l *Loop) cross(s *Session, c *Command, args [][]byte, drop bool) {
 		w := s.answer()
 		mark := len(w.Buf)
 		x.call.Bind(e.Shards, x.shards...)
-		runOn(&x.call, c, part{args: args, keys: x.keys, hashes: x.hashes}, s.db, &s.client, &w, false)
+		runOn(&x.call, c, part{args: args, keys: x.keys, hashes: x.hashes}, s.db, &s.client, &w)
 		e.Shards.ExitAll(x.shards)
 		s.answered(&w, mark, drop)
 		return
@@ -150,16 +151,7 @@ func (l *Loop) cross(s *Session, c *Command, args [][]byte, drop bool) {
 	if !c.Is(AllowBusy) {
 		t.refuse = refuseAsIs
 	}
-	// Each part of a write is a record of its own. That will only do for emptying shards that have their own logs.
-	if c.Merge != MergeNone && len(t.txn.Shards) > 1 && (!c.Is(Write) || c.Scope == ScopeAll && e.logsPerShard()) {
-		t.split(e)
-		t.txn.Part = t.runPart
-		if c.Scope == ScopeAll && c.Is(Write) {
-			t.txn.Undivided = t.runUndivided
-		}
-	} else {
-		t.txn.Body = t.runUndivided
-	}
+	t.plan(e)
 	s.pipeline.wait(&t.pending, 0, drop)
 	s.posted.add(c)
 	s.replies.learnSize(replySizeFirst) // such commands may answer much: few at a time
@@ -186,10 +178,15 @@ func (s *Session) answered(w *resp.Writer, mark int, drop bool) {
 	s.pipeline.ready(w.Buf)
 }
 
-// runOn runs one command, or a part of one, with a call that is bound to its
-// shards, and returns how long that took.
-func runOn(call *shard.Call, c *Command, p part, db int, client *shard.Client, w *resp.Writer, divided bool) (nanos int64) {
+// runOn runs one command with a call that is bound to its shards.
+func runOn(call *shard.Call, c *Command, p part, db int, client *shard.Client, w *resp.Writer) {
 	call.BeginClient(client, w)
+	runForClient(call, c, p, db, false)
+}
+
+// runForClient runs one command, or a part of one, for the client that the call has begun. It ends the client, and returns
+// how long the command took.
+func runForClient(call *shard.Call, c *Command, p part, db int, divided bool) (nanos int64) {
 	call.Begin(db, p.args)
 	call.Command, call.Part = c.id, divided
 	call.Keys, call.Hashes = p.keys, p.hashes
@@ -216,7 +213,6 @@ type part struct {
 	args   [][]byte
 	keys   []int    // positions of the keys in args
 	hashes []uint64 // of the keys
-	order  []int    // for MergeOrder: which key each of the part's keys was
 	reply  []byte
 	nanos  int64 // how long it took
 }
@@ -236,41 +232,48 @@ func cloneArgs(args [][]byte) [][]byte {
 	return clone
 }
 
-// split gives every shard the arguments that concern its keys: the name, and
-// each key with what belongs to it. A command without keys goes to all as it is.
-func (t *crossing) split(e *Engine) {
-	t.parts = make([]part, len(t.txn.Shards))
-	args := t.whole.args
-	if len(t.whole.keys) == 0 {
-		for i := range t.parts {
-			t.parts[i].args = args
-		}
+// plan chooses how the command runs. A command that heeds TTLs needs all its shards at one instant, at which it reads the
+// clock. An earlier reading would not do: meanwhile the work ahead on a busy shard may delete keys that have expired since.
+func (t *crossing) plan(e *Engine) {
+	c := t.command
+	// Each part of a write is a record of its own. That will only do for emptying shards that have their own logs.
+	if c.Merge == MergeNone || c.Scope != ScopeAll || len(t.txn.Shards) == 1 || c.Is(Write) && !e.logsPerShard() {
+		t.txn.Body = t.runUndivided
 		return
 	}
-	place := make([]int, len(e.Shards.Shards))
-	for i, sh := range t.txn.Shards {
-		place[sh.Index] = i
-		t.parts[i].args = [][]byte{args[0]}
-	}
-	step := max(t.command.Keys[0].Step, 1)
-	for n, at := range t.whole.keys {
-		hash := t.whole.hashes[n]
-		p := &t.parts[place[e.Shards.Router.IndexOf(args[at], hash)]]
-		p.keys, p.hashes = append(p.keys, len(p.args)), append(p.hashes, hash)
-		p.args = append(p.args, args[at:min(at+step, len(args))]...)
-		p.order = append(p.order, n)
+	t.parts = make([]part, len(t.txn.Shards))
+	switch {
+	case c.Is(Write):
+		t.txn.Part, t.txn.Undivided = t.runPart, t.runUndivided
+	case c.Is(Long): // it walks the keys
+		t.txn.Body = t.runPartsTogether
+	default:
+		t.txn.Part = t.runPart
 	}
 }
 
 // runPart runs the part of one shard.
-func (t *crossing) runPart(index int, sh *shard.Shard) {
+func (t *crossing) runPart(index int, sh *shard.Shard) { t.runPartAt(index, sh, sh.Set().Now()) }
+
+// runPartsTogether runs all parts in parallel, with all shards in hand and one reading of the clock.
+func (t *crossing) runPartsTogether() {
+	now := t.txn.Shards[0].Set().Now()
+	var workers sync.WaitGroup
+	for index, sh := range t.txn.Shards {
+		workers.Go(func() { t.runPartAt(index, sh, now) })
+	}
+	workers.Wait()
+}
+
+func (t *crossing) runPartAt(index int, sh *shard.Shard, nowMillis int64) {
 	if t.refused() {
 		return
 	}
 	w := resp.Writer{Proto: t.proto}
 	client := t.client
 	p := &t.parts[index]
-	p.nanos = runOn(sh.Call(), t.command, *p, t.db, &client, &w, true)
+	sh.Call().BeginClientAt(&client, &w, nowMillis)
+	p.nanos = runForClient(sh.Call(), t.command, t.whole, t.db, true)
 	p.reply = w.Buf
 }
 
@@ -282,14 +285,14 @@ func (t *crossing) runUndivided() {
 	w := resp.Writer{Proto: t.proto}
 	var call shard.Call
 	call.Bind(t.txn.Shards[0].Set(), t.txn.Shards...)
-	runOn(&call, t.command, t.whole, t.db, &t.client, &w, false)
-	t.reply = w.Buf
+	runOn(&call, t.command, t.whole, t.db, &t.client, &w)
+	t.reply, t.parts = w.Buf, nil
 }
 
 // finish merges the parts and brings the reply home. It runs under the turn of the shard that came
 // last, which waits while a long reply is merged.
 func (t *crossing) finish() {
-	if t.txn.Body == nil && !t.refused() {
+	if t.parts != nil && !t.refused() {
 		t.reply = merge(t.command.Merge, t.parts)
 		t.finished = t.count
 	}
@@ -355,23 +358,6 @@ func merge(how Merge, parts []part) []byte {
 		for i := range parts {
 			_, elements := aggregate(parts[i].reply)
 			w.Raw(elements)
-		}
-	case MergeOrder:
-		total := 0
-		for i := range parts {
-			total += len(parts[i].order)
-		}
-		ordered := make([][]byte, total)
-		for i := range parts {
-			_, elements := aggregate(parts[i].reply)
-			for _, n := range parts[i].order {
-				size, _ := resp.SkipValue(elements)
-				ordered[n], elements = elements[:size], elements[size:]
-			}
-		}
-		w.Array(total)
-		for _, element := range ordered {
-			w.Raw(element)
 		}
 	}
 	return w.Buf

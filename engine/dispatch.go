@@ -210,7 +210,7 @@ func (s *Session) run(c *Command, args [][]byte) outcome {
 		return l.runSessionCommand(s, c, args)
 	}
 	blocks := c.Is(Blocking) && (c.Waits == nil || c.Waits(args))
-	transfers := !blocks && c.Is(travels) && s.engine.goesFar(c, s.db, args)
+	transfers := !blocks && s.engine.mayCopy(c, s.db, args)
 	if c.Start == nil && c.Script == nil && !c.Is(Compiles) && !blocks && !transfers {
 		result := l.route(s, c, args)
 		if result == commandDone {
@@ -350,7 +350,7 @@ func refuseOverLimit(*shard.Call) error { return shard.Rejected{Reply: resp.ErrO
 func refuseMemory(*shard.Call) error { return resp.ErrNoMemory }
 
 // crossKeysMax is up to how many keys a command over several shards joins a
-// group that runs as a whole; from there on it pays to let each shard do its part.
+// group that runs as a whole; a command with more keys runs by itself.
 const crossKeysMax = 64
 
 // route sends a command on keys to the shards that they live on. The command has to wait if it would overtake a posted

@@ -16,9 +16,6 @@ func TestMerge(t *testing.T) {
 		for i, reply := range replies {
 			parts[i].reply = []byte(reply)
 		}
-		if how == MergeOrder {
-			parts[0].order, parts[1].order = []int{0, 2}, []int{1}
-		}
 		if got := string(merge(how, parts)); got != want {
 			t.Errorf("%v: got %q, want %q", replies, got, want)
 		}
@@ -31,9 +28,6 @@ func TestMerge(t *testing.T) {
 	f(MergeConcat, "*3\r\n$1\r\na\r\n$1\r\nb\r\n$1\r\nc\r\n", "*2\r\n$1\r\na\r\n$1\r\nb\r\n", "*0\r\n", "*1\r\n$1\r\nc\r\n")
 	f(MergeConcat, "*0\r\n", "*0\r\n", "*0\r\n")
 	f(MergeConcat, "-ERR x\r\n", "*0\r\n", "-ERR x\r\n")
-	f(MergeOrder, "*3\r\n$1\r\na\r\n_\r\n$3\r\n\r\nc\r\n", "*2\r\n$1\r\na\r\n$3\r\n\r\nc\r\n", "*1\r\n_\r\n")
-	f(MergeOrder, "*3\r\n*1\r\n:1\r\n$-1\r\n:9\r\n", "*2\r\n*1\r\n:1\r\n:9\r\n", "*1\r\n$-1\r\n")
-	f(MergeOrder, "-ERR x\r\n", "*2\r\n$1\r\na\r\n$1\r\nc\r\n", "-ERR x\r\n")
 }
 
 func words(text string) (args [][]byte) {

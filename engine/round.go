@@ -14,9 +14,9 @@ import "hyperkv/shard"
 // A session has at most one input in the round. Whatever else comes for the session runs the round first.
 // Owned by the loop.
 type round struct {
-	bytes  []byte
-	inputs []roundInput
-	next   int // the first input that has not run
+	bytes   []byte
+	inputs  []roundInput
+	next    int  // the first input that has not run
 	ordered bool // the last burst has run in request order
 }
 

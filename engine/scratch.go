@@ -50,7 +50,7 @@ func (s *Scratch) Run(args [][]byte, fromPrimary bool) []byte {
 		err = c.Session(&Context{Engine: e, Session: session, Args: args, Reply: &w, Command: c, InTransaction: true})
 	default:
 		client := shard.Client{Primary: fromPrimary, Session: session}
-		e.Shards.NewExclusive().Run(true, func(call *shard.Call) { runOn(call, c, part{args: args}, 0, &client, &w, false) })
+		e.Shards.NewExclusive().Run(true, func(call *shard.Call) { runOn(call, c, part{args: args}, 0, &client, &w) })
 	}
 	if err != nil {
 		w.Reset()

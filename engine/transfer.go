@@ -49,7 +49,7 @@ func (e *Engine) EndTransfers() {
 // pausePoll is how often a command that is ready looks whether CLIENT PAUSE is over.
 const pausePoll = 5 * time.Millisecond
 
-// goesFar says that a command which travels should wait for a transfer.
+// goesFar says that a command which travels may have to wait for a transfer.
 func (e *Engine) goesFar(c *Command, db int, args [][]byte) bool {
 	p, ok := c.Passage(db, args)
 	return ok && e.Shards.IsLong(&p, !e.foreignOnly)
@@ -87,43 +87,87 @@ func (e *Engine) giveWay() (rest func()) {
 	}
 }
 
-// startTransfer starts a command that goes far, with the pipeline fenced.
+// mayCopy reports whether a command takes a value to where a collection would have to be copied.
+func (e *Engine) mayCopy(c *Command, db int, args [][]byte) bool {
+	if !c.Is(travels) {
+		return false
+	}
+	p, ok := c.Passage(db, args)
+	return ok && e.Shards.NeedsCopy(&p)
+}
+
+// startTransfer starts a command that mayCopy. The pipeline is fenced, so the session's earlier commands have given the
+// collection its size.
 func startTransfer(s *Session, c *Command, args [][]byte) {
 	e := s.engine
-	if !e.transfers.begin() {
+	if !e.goesFar(c, s.db, args) {
 		s.loop.route(s, c, args)
-		s.flush()
 		return
 	}
 	args = s.input.keepArgs(args)
-	t := &transfer{blocking: blocking{command: c}, session: s, client: s.client, args: args, db: s.db, proto: s.proto}
+	p, _ := c.Passage(s.db, args)
+	t := &transfer{blocking: blocking{command: c}, loop: s.loop, client: s.client, args: args, db: s.db, proto: s.proto}
+	t.ahead = e.Shards.NewTransfer(p)
+	t.txn.Shards, t.txn.Body, t.txn.Done = t.ahead.Shards(), t.decide, t.proceed
+	t.pending.refuse = func(err resp.Error) resp.Error {
+		t.end()
+		return err
+	}
 	t.suspend(s)
 	s.memory.engage(&t.pending, argsRoom(args))
-	loop := s.loop
-	go func() {
-		defer e.transfers.running.Done()
-		if t.run(e) {
-			loop.complete(&t.pending)
-		}
-	}()
+	e.Shards.Submit(&t.txn)
 }
 
-// A transfer is a command that waits for its copy.
+// A transfer is a command that waits for its shards, and then for its copy if the collection is long.
 type transfer struct {
 	blocking
-	session *Session
-	client  shard.Client
-	args    [][]byte
-	db      int
-	proto   int
+	loop   *Loop
+	txn    shard.Transaction
+	ahead  *shard.Transfer
+	copies bool // the collection is copied ahead
+	client shard.Client
+	args   [][]byte
+	db     int
+	proto  int
+}
+
+// decide looks at the collection with the turns of both shards, and runs the command at once if no copy is made ahead.
+func (t *transfer) decide() {
+	e := t.loop.engine
+	if t.pending.refused() {
+		return
+	}
+	if t.copies = t.ahead.Worthwhile() && e.transfers.begin(); t.copies {
+		return
+	}
+	var call shard.Call
+	call.Bind(e.Shards, t.txn.Shards...)
+	w := resp.Writer{Proto: t.proto}
+	runOn(&call, t.command, part{args: t.args}, t.db, &t.client, &w)
+	t.pending.reply = w.Buf
+}
+
+// proceed follows decide.
+func (t *transfer) proceed() {
+	if !t.copies {
+		t.loop.complete(&t.pending)
+		return
+	}
+	go func() {
+		e := t.loop.engine
+		defer e.transfers.running.Done()
+		if t.run(e) {
+			t.loop.complete(&t.pending)
+		}
+	}()
 }
 
 // run runs the command when the copy is there. It is false if the server ends while nothing may be
 // changed: then there is no reply, as for all that a pause holds.
 func (t *transfer) run(e *Engine) (ran bool) {
-	ahead := e.copyAhead(t.command, t.db, t.args)
-	defer ahead.End()
-	all := e.Shards.NewExclusive(ahead.Shards()...)
+	t.ahead.Run(e.transfers.ending, e.giveWay())
+	defer t.ahead.End()
+	all := e.Shards.NewExclusive(t.txn.Shards...)
 	for {
 		paused := false
 		all.Run(false, func(call *shard.Call) {
@@ -135,7 +179,7 @@ func (t *transfer) run(e *Engine) (ran bool) {
 			if err != nil {
 				w.Error(err)
 			} else {
-				runOn(call, t.command, part{args: t.args}, t.db, &t.client, &w, false)
+				runOn(call, t.command, part{args: t.args}, t.db, &t.client, &w)
 			}
 			t.pending.reply = w.Buf
 		})

@@ -37,10 +37,9 @@
 // Otherwise the command becomes a Transaction, which is pushed into all its mailboxes at one instant. Every shard
 // therefore sees any two transactions in the same order, and transactions are strictly serializable. There are two kinds:
 //
-//   - A parallel transaction runs part by part, as each shard reaches it. Examples are KEYS, FLUSHALL, and a long MGET
-//     that meets a busy shard.
+//   - A parallel transaction runs part by part, as each shard reaches it. An example is DBSIZE.
 //   - An exclusive transaction keeps each shard until the last shard has arrived. EXEC, MSET and the other multi-shard
-//     commands are exclusive.
+//     commands that name keys are exclusive, and so is KEYS: each reads the clock once for all shards.
 //
 // MGET, EXISTS and TOUCH are optimistic reads, which hold one shard at a time (reader.go). A Reader notes a version
 // counter with each value (versions.go). If no counter has changed after the last read and no TTL has run out, all

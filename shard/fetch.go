@@ -405,7 +405,6 @@ func (s *Shard) load(database int, hash uint64, stub keyspace.Entry, value Segme
 	if !e.IsString() {
 		v := db.Value(hash, e)
 		s.armMembers(&v)
-		s.noteLong(hash, e)
 	}
 	d := s.disk
 	d.moved, d.barrenAt = d.moved+db.Bytes()-before, 0

@@ -97,20 +97,16 @@ func (s *Shard) apply(database int, hash uint64, m *mutation, access uint32) (e 
 	case opPutValue:
 		v := db.PutValue(hash, m.key, m.typ, m.encoding, m.value, m.deadline, access)
 		e = v.Entry()
-		s.noteLong(hash, e)
 	case opEdit:
 		e = m.entry
-		s.noteLong(hash, e)
 	case opCopyValue:
 		v := db.CopyValue(hash, m.key, *m.from, m.twin, m.deadline, access)
 		s.armMembers(&v)
 		e = v.Entry()
-		s.noteLong(hash, e)
 	case opMoveValue:
 		v := db.MoveValue(hash, m.key, m.from, m.deadline, access)
 		s.armMembers(&v)
 		e = v.Entry()
-		s.noteLong(hash, e)
 	case opMoveText:
 		var kept *keyspace.UndoText
 		if s.undoes() {

@@ -53,7 +53,6 @@ type Shard struct {
 	cut       *cut // nil unless a snapshot is taken
 	transfers []*Transfer
 	undo      shardUndo
-	longKeys  longKeys
 	steps     steps
 	notice    notice
 	call      Call

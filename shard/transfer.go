@@ -3,7 +3,6 @@ package shard
 import (
 	"bytes"
 	"slices"
-	"sync/atomic"
 	"time"
 
 	"hyperkv/shard/keyspace"
@@ -56,62 +55,42 @@ const (
 	transferWait = time.Millisecond
 )
 
-// IsLong says that a passage may take so long that there should be a Transfer before. With look
-// the shard is looked at if it is free; otherwise the answer may be wrong, which costs time only.
+// NeedsCopy reports whether a collection has to be copied on a passage.
+func (set *Set) NeedsCopy(p *Passage) bool {
+	s := set.Of(p.Key, Hash(p.Key))
+	if p.To < 0 || p.To >= len(s.databases) || p.From == p.To && bytes.Equal(p.Key, p.NewKey) {
+		return false // the command will fail, or do nothing
+	}
+	return p.Copies || p.From != p.To || s != set.Of(p.NewKey, Hash(p.NewKey))
+}
+
+// IsLong says that a passage may take so long that there should be a Transfer before. With look the key is looked at if its
+// shard is free. Otherwise every passage that NeedsCopy may be long, since the work ahead on the shard may grow the
+// collection; Transfer.Worthwhile decides then.
 func (set *Set) IsLong(p *Passage, look bool) bool {
-	hash := Hash(p.Key)
-	s := set.Of(p.Key, hash)
-	switch {
-	case p.To < 0 || p.To >= len(s.databases), p.From == p.To && bytes.Equal(p.Key, p.NewKey):
-		return false // which the command has to say
-	case !p.Copies && p.From == p.To && s == set.Of(p.NewKey, Hash(p.NewKey)):
+	if !set.NeedsCopy(p) {
 		return false
 	}
-	if s.stats.public.databases[p.From].nodes.Load() < int64(set.TransferBytes*transferSlices) {
-		return false
-	}
-	if !look || !s.Enter() {
-		return s.longKeys.has(hash)
+	s := set.Of(p.Key, Hash(p.Key))
+	if !look || !set.EnterSoon(set.Shards[s.Index:s.Index+1]) {
+		return true
 	}
 	defer s.Exit()
+	return s.isLong(p)
+}
+
+// isLong says that it is worth while to copy the collection of a passage ahead.
+func (s *Shard) isLong(p *Passage) bool {
 	db := s.databases[p.From]
-	return db != nil && s.isLong(hash, db.Find(hash, p.Key))
-}
-
-// longKeys tell of which keys the collections may be long, to those who cannot look: one bit for all
-// whose hashes begin alike. It is set when a long collection changes, and cleared when somebody has
-// looked and found none. Written under the shard's turn, read by everybody.
-type longKeys [64]atomic.Uint64
-
-func (l *longKeys) at(hash uint64) (word *atomic.Uint64, bit uint64) {
-	return &l[hash>>58], 1 << (hash >> 52 % 64)
-}
-
-func (l *longKeys) has(hash uint64) bool {
-	word, bit := l.at(hash)
-	return word.Load()&bit != 0
-}
-
-func (l *longKeys) note(hash uint64, long bool) {
-	word, bit := l.at(hash)
-	if had := word.Load(); (had&bit != 0) != long {
-		word.Store(had ^ bit)
+	if db == nil {
+		return false
 	}
+	e := db.Find(Hash(p.Key), p.Key)
+	return e.Exists() && e.TreeBytes() >= s.set.TransferBytes*transferSlices
 }
 
-// isLong says that it is worth while to copy the collection of e ahead.
-func (s *Shard) isLong(hash uint64, e keyspace.Entry) bool {
-	long := e.Exists() && e.TreeBytes() >= s.set.TransferBytes*transferSlices
-	s.longKeys.note(hash, long)
-	return long
-}
-
-// noteLong notes a long collection that changes.
-func (s *Shard) noteLong(hash uint64, e keyspace.Entry) {
-	if e.TreeBytes() >= s.set.TransferBytes*transferSlices {
-		s.longKeys.note(hash, true)
-	}
-}
+// Worthwhile reports whether the collection is long enough to be copied ahead. The caller holds the turns of Shards.
+func (t *Transfer) Worthwhile() bool { return t.from.isLong(&t.Passage) }
 
 // NewTransfer makes one for a passage, whose keys stay as they are until End.
 func (set *Set) NewTransfer(p Passage) *Transfer {
@@ -179,7 +158,7 @@ func (t *Transfer) slice() (more bool, wait time.Duration) {
 	switch {
 	case t.Fresh && t.to.databaseForWrite(t.To).Find(Hash(t.NewKey), t.NewKey).Exists():
 		return false, 0
-	case t.twin == nil && (t.begun == transferTries || !t.from.isLong(t.hash, e)):
+	case t.twin == nil && (t.begun == transferTries || !t.Worthwhile()):
 		return false, 0
 	case t.twin == nil && t.from.transferOf(db, t.Key) != nil:
 		return true, transferWait

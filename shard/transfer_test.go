@@ -140,8 +140,7 @@ func addresses() int {
 
 func (s *tester) shardOf(key []byte) *Shard { return s.Of(key, Hash(key)) }
 
-// Where a shard is busy nobody can look at the key: short collections go without a Transfer all the
-// same, and long ones that have changed with one.
+// Where a shard is busy nobody can look at the key: a collection that one command has made is long all the same.
 func TestIsLongWithoutLooking(t *testing.T) {
 	s := newTester(t, 2, false, Hooks{})
 	s.TransferBytes = 4 << 10
@@ -161,16 +160,23 @@ func TestIsLongWithoutLooking(t *testing.T) {
 	isLong := func(key string, look bool) bool {
 		return s.IsLong(&Passage{Key: []byte(key), NewKey: []byte(key), To: 1}, look)
 	}
+	isWorthwhile := func(key string) (yes bool) {
+		transfer := s.NewTransfer(Passage{Key: []byte(key), NewKey: []byte(key), To: 1})
+		s.run(0, func(c *Call) error {
+			yes = transfer.Worthwhile()
+			return c.Reply.OK()
+		})
+		return yes
+	}
 	add("long", 0, 20_000)
-	add("long", 20_000, 20_001)
 	for i := range 100 {
 		add(strconv.Itoa(i), 0, 100)
 	}
-	if !isLong("long", false) || !isLong("long", true) {
+	if !isLong("long", false) || !isLong("long", true) || !isWorthwhile("long") {
 		t.Error("the long set is short")
 	}
 	for i := range 100 {
-		if key := strconv.Itoa(i); isLong(key, true) || isLong(key, false) {
+		if key := strconv.Itoa(i); isWorthwhile(key) {
 			t.Errorf("the short set %s is long", key)
 		}
 	}

@@ -195,7 +195,6 @@ func (s *Shard) undoDatabases() {
 			if s.disk != nil {
 				revived[s.undoOnDisk(e)] = true
 			}
-			s.noteLong(hash, e)
 			if at := e.Deadline(); at != 0 {
 				s.expiry.arm(s, at)
 			}

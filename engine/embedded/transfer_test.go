@@ -151,7 +151,7 @@ func TestTransferEnds(t *testing.T) {
 				args = append(args, strings.Repeat("x", 50)+strconv.Itoa(i))
 			}
 			must(t, other, args...)
-			before, reply := bytesOnceLong(t, l), make(chan string, 1)
+			before, reply := l.Shards.Bytes(), make(chan string, 1)
 			go func() {
 				v, err := mover.Do("RENAME", "list", "away")
 				if err == nil {
@@ -245,7 +245,7 @@ func TestTransferLeavesRoom(t *testing.T) {
 		args = append(args, strings.Repeat("x", 50)+strconv.Itoa(i))
 	}
 	must(t, mover, args...)
-	before := bytesOnceLong(t, l)
+	before := l.Shards.Bytes()
 	must(t, other, "CONFIG", "SET", "maxmemory", strconv.FormatInt(before+before/4, 10))
 	reply := make(chan error, 1)
 	go func() {
@@ -294,7 +294,7 @@ func TestTransferOfWhatExpires(t *testing.T) {
 	must(t, other, set...)
 	expire("1000", early)
 	expire("2000", late)
-	before, reply := bytesOnceLong(t, l), make(chan error, 1)
+	before, reply := l.Shards.Bytes(), make(chan error, 1)
 	go func() {
 		_, err := mover.Do("RENAME", "list", "away")
 		reply <- err
@@ -325,13 +325,76 @@ func TestTransferOfWhatExpires(t *testing.T) {
 	count(fields / 2)
 }
 
-// bytesOnceLong returns the shards' bytes once RENAME list away is sure to begin a transfer. A RENAME that finds the shard busy goes
-// by a hint, which lacks a collection that one command has made and that nobody has looked at since.
-func bytesOnceLong(t *testing.T, l *lab) int64 {
-	t.Helper()
-	passage := shard.Passage{Key: []byte("list"), NewKey: []byte("away")}
-	testkit.Eventually(t, "the collection is known to be long", func() bool { return l.Shards.IsLong(&passage, true) })
-	return l.Shards.Bytes()
+// heard keeps the replies of a session.
+type heard struct {
+	forgetful
+	replies []byte
+}
+
+func (h *heard) Write(p []byte)       { h.replies = append(h.replies, p...) }
+func (h *heard) WriteAnyway(p []byte) { h.Write(p) }
+
+// A collection that one command has made is copied ahead, also if that command has not run yet when RENAME arrives.
+func TestTransferOfWhatOneCommandHasMade(t *testing.T) {
+	var pairs strings.Builder
+	for i := range 1000 {
+		fmt.Fprintf(&pairs, " %d member:%d", i, i)
+	}
+	f := func(t *testing.T, create, command, when string) {
+		l := newLab(t, 3, epoch)
+		defer l.Close()
+		l.Shards.TransferBytes, l.Shards.TransferGate = 1, make(chan struct{})
+		loop, out := l.NewLoop(0, func() {}), new(heard)
+		defer loop.Close()
+		open := func(out engine.Outlet) *engine.Session {
+			s, err := loop.Open(out, engine.ConnInfo{RemoteAddr: "127.0.0.1:1"})
+			if err != nil {
+				t.Fatal(err)
+			}
+			return s
+		}
+		mover, other := open(out), open(forgetful{})
+		defer mover.Closed(nil)
+		defer other.Closed(nil)
+		create, command = create+" list"+pairs.String()+"\r\n", command+"\r\nECHO end\r\n"
+		source := l.Shards.Of([]byte("list"), shard.Hash([]byte("list")))
+		switch when {
+		case "before":
+			other.Feed([]byte(create))
+			testkit.Eventually(t, "the shard is free", source.Enter)
+			mover.Feed([]byte(command))
+			source.Exit()
+		case "in the mailbox":
+			testkit.Eventually(t, "the shard is free", source.Enter)
+			other.Feed([]byte(create))
+			mover.Feed([]byte(command))
+			source.Exit()
+		case "in the pipeline":
+			mover.Feed([]byte(create + command))
+		}
+		copied := false
+		testkit.Eventually(t, "the reply", func() bool {
+			if loop.Woken(); !copied {
+				select {
+				case l.Shards.TransferGate <- struct{}{}:
+					copied = true
+					close(l.Shards.TransferGate)
+				default:
+				}
+			}
+			return strings.HasSuffix(string(out.replies), "end\r\n")
+		})
+		if !copied || strings.Contains(string(out.replies), "-") {
+			t.Errorf("copied ahead: %v; replies %q", copied, out.replies)
+		}
+	}
+	for _, create := range []string{"RPUSH", "SADD", "HSET", "ZADD"} {
+		for _, command := range []string{"RENAME list away", "RENAMENX list away", "MOVE list 1", "COPY list {list}2"} {
+			for _, when := range []string{"before", "in the mailbox", "in the pipeline"} {
+				t.Run(create+" "+when+"/"+command, func(t *testing.T) { f(t, create, command, when) })
+			}
+		}
+	}
 }
 
 // copyUntil lets a transfer copy until the shards have so many bytes. It goes on when TransferGate is closed.
