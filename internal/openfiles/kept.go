@@ -1,6 +1,7 @@
 package openfiles
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"net"
@@ -15,18 +16,29 @@ import (
 // kept is how many of the highest descriptors are not for the sockets of clients; 0 unless the process is a server.
 var kept atomic.Int64
 
+// adminSockets is AdminSockets; 0 unless the process is a server.
+var adminSockets atomic.Int64
+
 const (
 	// keptShared and keptPerShard are for files that are open for a while: of snapshots, unsynced segments, and folders.
 	keptShared, keptPerShard = 32, 2
 	// keptForPorts of these may go to a Listener, so that health checks and other nodes get in when clients no longer do.
 	keptForPorts = 8
+	// adminSocketsMin is the admin port's part of sharedFiles.
+	adminSocketsMin = 16
 )
 
 // ErrKept says that only the descriptors that are kept for files are left.
 var ErrKept = fmt.Errorf("%w: the last descriptors are kept for the data directory", syscall.EMFILE)
 
-// KeepForFiles makes the process keep descriptors for the files of the server.
-func (s Server) KeepForFiles() { kept.Store(keptShared + keptPerShard*int64(s.Shards)) }
+// Divide makes the process keep descriptors for the files of the server, and for so many clients under a limit.
+func (s Server) Divide(limit, clients int64) {
+	kept.Store(keptShared + keptPerShard*int64(s.Shards))
+	adminSockets.Store(adminSocketsMin + min(max(s.Clients(limit)-clients, 0), math.MaxInt16))
+}
+
+// AdminSockets is how many idle connections the admin port may have without taking the descriptors of clients.
+func AdminSockets() int { return int(cmp.Or(adminSockets.Load(), math.MaxInt32)) }
 
 // SocketLimit is the lowest descriptor that the socket of a client may not have.
 func SocketLimit() int {

@@ -96,6 +96,7 @@ func Serve(ctx context.Context, src Source, o Options) (*Server, error) {
 		served:   make(chan struct{}),
 		http: &http.Server{
 			Handler:           newHandler(src, o.Profiling, o.Console),
+			ConnState:         new(idleConns).note,
 			MaxHeaderBytes:    headerBytesMax,
 			ReadHeaderTimeout: readHeaderTimeout,
 			ReadTimeout:       readTimeout,

@@ -28,8 +28,8 @@ func raiseLimitFor(files openfiles.Server, clients int64) int64 {
 // lowers max_connections to what fits.
 func fitConnections(cfg *config.Config, log *slog.Logger) error {
 	files := filesOf(cfg)
-	files.KeepForFiles()
 	have := raiseLimitFor(files, int64(cfg.MaxConnections))
+	files.Divide(have, int64(cfg.MaxConnections))
 	fits := files.Clients(have)
 	if fits >= int64(cfg.MaxConnections) {
 		return nil
@@ -50,9 +50,11 @@ func connectionsFit(cfg *config.Config) func(value string) error {
 		if err != nil {
 			return err
 		}
-		if fits := files.Clients(raiseLimitFor(files, int64(n))); fits < int64(n) {
+		have := raiseLimitFor(files, int64(n))
+		if fits := files.Clients(have); fits < int64(n) {
 			return resp.Error(fmt.Sprintf("The operating system is not able to handle the specified number of clients, try with %d", fits))
 		}
+		files.Divide(have, int64(n))
 		return nil
 	}
 }
