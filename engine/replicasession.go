@@ -108,7 +108,12 @@ func (e *Engine) replicaLimit() config.OutputLimit {
 	return limit
 }
 
-// pump sends the stream, as far as the connection takes it.
+// RefusesWrites reports whether RefuseWrites is in force.
+func (e *Engine) RefusesWrites() bool { return e.writesRefused.Load() != nil }
+
+// pump sends the stream, as far as the connection takes it. The stream leaves as the reply to a read does: after the AOF has
+// its writes, but also while the AOF cannot be written, so that the data can leave a full disk. A primary that then loses
+// writes starts with a new replication ID.
 func (r *replicaSession) pump() {
 	if r == nil || r.session.closed || r.session.closing {
 		return
@@ -130,7 +135,7 @@ func (r *replicaSession) pump() {
 		p, end := r.source.Next(sourcePieceBytes)
 		if len(p) > 0 {
 			sent += len(p)
-			s.replies.promises = true // a replica has nothing that its primary may lose
+			s.replies.promises = false
 			s.replies.write(p)
 		}
 		if s.closed || s.closing {

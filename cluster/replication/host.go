@@ -58,6 +58,15 @@ type SubsetHost interface {
 	SnapshotSubset(ctx context.Context, subset string, d Dialect, atCut func(), write func(piece []byte) error) error
 }
 
+// A DiskHost is a Host whose disk may fall behind, or fail.
+type DiskHost interface {
+	// AwaitRoom returns when the host can take more of its primary's stream, or when ctx ends. It is told how many bytes of the
+	// stream have been applied since the last call.
+	AwaitRoom(ctx context.Context, appliedBytes int) error
+	// DiskFails reports whether a snapshot for a replica has to do without Options.Folder.
+	DiskFails() bool
+}
+
 // A BatchApplier is a Host that can apply many units at once.
 type BatchApplier interface {
 	// ApplyBatch has the result of Host.Apply for each unit in order. Unit i ends before effects[ends[i]]. Nobody may

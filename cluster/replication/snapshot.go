@@ -26,9 +26,14 @@ type syncKind struct {
 // kind is what a replica waits for.
 func (n *Node) kind(r *Replica) syncKind {
 	return syncKind{
-		disk:    !r.wishes.EOF || !n.o.Settings.Bool("repl-diskless-sync"),
+		disk:    !r.wishes.EOF || !n.o.Settings.Bool("repl-diskless-sync") && !n.diskFails(),
 		dialect: r.wishes.Reads, withoutKeys: r.wishes.WithoutKeys, subset: r.wishes.Subset,
 	}
+}
+
+func (n *Node) diskFails() bool {
+	host, has := n.o.Host.(DiskHost)
+	return has && host.DiskFails()
 }
 
 // waitingFor lists the replicas that wait for a snapshot of a kind.
@@ -95,6 +100,9 @@ func (n *Node) due(r *Replica, k syncKind) bool {
 // sync takes a snapshot for all replicas that wait for one of a kind.
 func (n *Node) sync(k syncKind) {
 	s := &snapshot{node: n, kind: k, replicas: n.waitingFor(k)}
+	if len(s.replicas) == 0 { // they have gone, or wait for another kind by now
+		return
+	}
 	began := time.Now()
 	err := s.take(n.ctx)
 	for _, r := range s.replicas {
@@ -148,7 +156,11 @@ func (s *snapshot) take(ctx context.Context) (err error) {
 		return ErrNoPrimary
 	}
 	if s.kind.disk {
-		if s.file, err = temporary(n.o.Folder()); err != nil {
+		folder := n.o.Folder()
+		if n.diskFails() {
+			folder = os.TempDir()
+		}
+		if s.file, err = temporary(folder); err != nil {
 			return err
 		}
 		defer s.file.Close()

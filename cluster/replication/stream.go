@@ -48,6 +48,7 @@ var streamLimits = resp.Limits{BulkBytesMax: math.MaxInt32, ArgsMax: math.MaxInt
 func (l *link) follow(ctx context.Context) error {
 	s := stream{link: l}
 	for {
+		from := l.at
 		err := s.takeAll()
 		l.node.o.Host.Commit()
 		if err = cmp.Or(l.deliver(ctx), err); err != nil {
@@ -56,6 +57,11 @@ func (l *link) follow(ctx context.Context) error {
 		if s.asked {
 			s.asked = false
 			l.acknowledge()
+		}
+		if host, has := l.node.o.Host.(DiskHost); has {
+			if err := host.AwaitRoom(ctx, l.at-from); err != nil {
+				return err
+			}
 		}
 		if err := l.fill(s.skipped + s.parser.Need()); err != nil {
 			return err

@@ -12,6 +12,7 @@ import (
 	"hyperkv/engine"
 	"hyperkv/engine/internal/storage"
 	"hyperkv/engine/tiering"
+	"hyperkv/internal/diskspace"
 	"hyperkv/internal/origin"
 	"hyperkv/persist/backend"
 	"hyperkv/persist/datadir"
@@ -119,6 +120,9 @@ type anchor struct {
 }
 
 func (a *anchor) Prepare() (err error) {
+	if err := a.data.requireOwnFiles(); err != nil {
+		return err
+	}
 	if a.journal = a.begins; a.journal == nil {
 		a.journal = a.data.journal.Load()
 	}
@@ -154,6 +158,9 @@ func (a *anchor) Secure() (err error) {
 }
 
 func (a *anchor) Flushed(p tiering.Place) {
+	if a.data.requireOwnFiles() != nil || a.data.backend.VerifyFiles() != nil { // a start would not find the checkpoint
+		return
+	}
 	if err := a.data.dropLogBefore(p.Position, a.data.journal.Load()); err != nil {
 		a.data.log.Warn("what a checkpoint has made superfluous could not be removed", "err", err)
 	}
@@ -167,19 +174,33 @@ func (d *Data) dropLogBefore(p *journal.Position, j *journal.Journal) error {
 	case j != nil:
 		return j.DropBefore(*p)
 	}
-	return journal.DropClosed(disk.OS{}, d.folder(datadir.Journal), *p)
+	dir := d.folder(datadir.Journal)
+	err := journal.DropClosed(d.files, dir, *p)
+	if diskspace.Exhausted(err) && journal.EmptyClosed(d.files, dir, *p) == nil {
+		err = journal.DropClosed(d.files, dir, *p)
+	}
+	return err
 }
 
 // lastCheckpoint spares the next start the replay of the log. Its failure loses nothing if a log has everything.
 func (d *Data) lastCheckpoint() error {
+	if d.backendIsGone() && !d.engine.Busy() {
+		d.backend.Stop()
+		return nil
+	}
 	if logged, _ := d.Kept(); logged && d.checkpointed() {
 		defer time.AfterFunc(d.engine.Params.Duration("shutdown_timeout"), d.backend.Interrupt).Stop()
 	}
 	err := d.backend.StopAndCheckpoint()
-	if logged, _ := d.Kept(); logged {
+	if logged, _ := d.Kept(); logged || d.diskHasAll() {
 		return nil
 	}
 	return err
+}
+
+// backendIsGone reports whether no start is going to use the backend. The saver has ended.
+func (d *Data) backendIsGone() bool {
+	return d.displaced.get() != nil || d.saver.deleted.backendReplaced
 }
 
 // OfSite says that the data in a directory was last that of a site.
@@ -198,10 +219,13 @@ func (d *Data) Unload(ctx context.Context) error {
 	if err := d.take(); err != nil {
 		return err
 	}
+	if err := d.files.Adopt(); err != nil {
+		return err
+	}
 	if _, _, err := d.play(ctx, storage.OpenToDrop); err != nil {
 		return err
 	}
-	if _, _, err := d.saver.write(ctx, false); err != nil {
+	if _, _, err := d.saver.write(ctx, continuesLog); err != nil {
 		return errors.Join(err, d.backend.Close())
 	}
 	return d.backend.Drop()

@@ -1,13 +1,16 @@
 package durable
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"io/fs"
 	"log/slog"
 	"math"
 	"os"
 	"path/filepath"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -15,9 +18,9 @@ import (
 	"hyperkv/engine"
 	"hyperkv/engine/internal/storage"
 	"hyperkv/internal/config"
+	"hyperkv/internal/fileguard"
 	"hyperkv/internal/origin"
 	"hyperkv/persist/datadir"
-	"hyperkv/persist/disk"
 	"hyperkv/persist/journal"
 	"hyperkv/resp"
 	"hyperkv/shard"
@@ -46,11 +49,22 @@ type Data struct {
 	policy    atomic.Int32 // the journal.Policy that appendfsync asks for
 	// jobCommits is held for reading by commitJob, so that a journal is not closed under a commit.
 	jobCommits sync.RWMutex
-	// unkept says that there is to be a log and is none, because it does not go with the
-	// dataset: nothing may be promised.
-	unkept atomic.Bool
-	claim  *datadir.Claim
-	read   atomic.Int64 // bytes that were recovered
+	// unkept says why there is to be a log and is none that goes with the dataset: nothing may be promised.
+	unkept sharedError
+	// onDisk says that a start would have found the dataset when unchanged was last set: see diskHasAll.
+	onDisk, unchanged atomic.Bool
+	// streamWaits says that a replica waits for its failed journal to be given up, and appliedBytes is how much it has applied
+	// since its backend has failed: see AwaitRoom.
+	streamWaits  atomic.Bool
+	appliedBytes int
+
+	// files is the disk of the journal and the snapshots. displaced says which foreign file the saver has found: see foreign.go.
+	files     *fileguard.Guard
+	displaced sharedError
+	home      *os.File // the directory that was locked last; nil if none was. Of the start, and then the saver's.
+
+	claim *datadir.Claim
+	read  atomic.Int64 // bytes that were recovered
 	// directoryID is what origin.Record has returned. Of the start, and then the saver's.
 	directoryID string
 	// onRejected is nil but in a TrialReplay: see player.refused.
@@ -68,6 +82,18 @@ type Data struct {
 	settling chan struct{} // closed by Settle: no reply leaves any more, and the event loops may be gone
 	stop     chan struct{}
 	done     chan struct{}
+}
+
+// A sharedError is an error or nil. Safe for concurrent use.
+type sharedError struct{ err atomic.Pointer[error] }
+
+func (s *sharedError) set(err error) { s.err.Store(&err) }
+
+func (s *sharedError) get() error {
+	if err := s.err.Load(); err != nil {
+		return *err
+	}
+	return nil
 }
 
 // Options are what Data needs beside its engine.
@@ -105,7 +131,7 @@ func New(e *engine.Engine, o Options) *Data {
 	d := &Data{o: o, engine: e, log: o.Log,
 		claim:   datadir.NewClaim(datadir.Holder{PID: os.Getpid(), Version: engine.Version, Command: o.By}),
 		changed: make(chan struct{}, 1), settling: make(chan struct{}), stop: make(chan struct{}), done: make(chan struct{})}
-	d.saver = newSaver(d)
+	d.saver, d.files = newSaver(d), d.newGuard()
 	d.policy.Store(int32(policies[e.Params.String("appendfsync")]))
 	e.Params.OnChange("appendfsync", func(value string) error {
 		d.policy.Store(int32(policies[value]))
@@ -145,12 +171,18 @@ func (d *Data) Start(ctx context.Context) error {
 	if err == nil {
 		err = d.anchorBackend()
 	}
+	refused := resp.Error("")
+	if cause := d.unkept.get(); cause != nil {
+		refused = engine.LogFails(cause)
+		e.RefuseWrites(refused)
+	}
 	e.Shards.ExpiryHeld.Add(-1)
 	if err != nil {
 		return err
 	}
 	if d.claim.Taken() {
 		d.recordOrigin(origin.Record)
+		d.reportRescues()
 	}
 	e.Shards.ClockChanged()
 	e.Shards.NewExclusive().Run(false, e.ResetStats) // what was repeated is nobody's load
@@ -160,9 +192,9 @@ func (d *Data) Start(ctx context.Context) error {
 		return nil
 	})
 	e.SetDurability(engine.Durability{State: d.state, Snapshot: d.saver.request, Reload: d.reload, Sync: d.sync, Synced: d.synced,
-		Logged: func() bool { return d.saver.kept.Load() != nil }, StagingBytes: d.stagingBytes, CancelSave: d.saver.cancelSave, Commit: d.commitJob,
+		Logged: func() bool { return d.saver.kept.Load() != nil || d.diskHasAll() }, StagingBytes: d.stagingBytes, CancelSave: d.saver.cancelSave, Commit: d.commitJob,
 		Stalled: d.stall})
-	go d.watch()
+	go d.watch(refused)
 	return nil
 }
 
@@ -181,6 +213,9 @@ var errNoLog = errors.New("there is no log")
 // logged is the log that has everything. One that is being switched on is waited for.
 func (d *Data) logged() (*journal.Journal, error) {
 	for {
+		if err := d.unkept.get(); err != nil {
+			return nil, err
+		}
 		if j := d.saver.kept.Load(); j != nil {
 			return j, nil
 		}
@@ -198,7 +233,7 @@ func (d *Data) logged() (*journal.Journal, error) {
 // synced says that there is a log, and that all it has recorded is durable.
 func (d *Data) synced() bool {
 	j := d.saver.kept.Load()
-	return j != nil && j.Synced()
+	return j != nil && j.Synced() && d.unkept.get() == nil
 }
 
 // state is what INFO shows.
@@ -206,6 +241,9 @@ func (d *Data) state() (state engine.DurabilityState) {
 	state.Snapshots = d.saver.state()
 	if j := d.journal.Load(); j != nil {
 		state.Log, state.Failed, state.Bytes, state.Delayed = true, j.Failed(), j.Bytes(), j.Delayed()
+	}
+	if err := d.unkept.get(); err != nil {
+		state.Log, state.Failed = state.Log || d.engine.Params.Bool("appendonly"), cmp.Or(state.Failed, err)
 	}
 	return state
 }
@@ -223,7 +261,7 @@ func (d *Data) folder(name string) string { return filepath.Join(d.o.Config.Data
 // journalOptions are those of a journal for this engine.
 func (d *Data) journalOptions() journal.Options {
 	return journal.Options{
-		Disk: disk.OS{}, Dir: d.folder(datadir.Journal), Shards: len(d.engine.Shards.Shards), Log: d.log,
+		Disk: d.files, Dir: d.folder(datadir.Journal), Shards: len(d.engine.Shards.Shards), Log: d.log,
 		Policy:       journal.Policy(d.policy.Load()),
 		Staging:      stagings[d.engine.Params.String("aof_staging")],
 		SegmentBytes: d.segmentBytes(),
@@ -288,6 +326,7 @@ func (d *Data) record(c *shard.Call, j *journal.Journal) {
 	d.sinks.journal = nil
 	if j != nil {
 		d.sinks.journal = newRecorder(d.engine, j).record
+		d.ignoreChanges(c)
 	}
 	d.sinks.listen(c)
 }
@@ -320,10 +359,10 @@ func (d *Data) CommitReads() Ticket { return d.commit((*journal.Journal).CommitR
 
 func (d *Data) commit(commit func(*journal.Journal) (journal.Ticket, error)) Ticket {
 	j := d.journal.Load()
+	if d.unkept.get() != nil {
+		return Never
+	}
 	if j == nil {
-		if d.unkept.Load() {
-			return Never
-		}
 		return Now
 	}
 	t, err := commit(j)
@@ -348,6 +387,9 @@ func (d *Data) PrepareCommit() {
 // may call it.
 func (d *Data) Committed(t Ticket) Ticket {
 	j := d.journal.Load()
+	if d.unkept.get() != nil {
+		return Never
+	}
 	if j == nil { // it was switched off, and synced before
 		return Now
 	}
@@ -361,9 +403,9 @@ func (d *Data) Committed(t Ticket) Ticket {
 }
 
 // failed says that replies may not leave. With aof_fsync_policy always that is the end, unless files of the journal were
-// deleted: then memory has the only copy of the dataset, and the saver replaces the journal.
+// deleted or changed: then memory has the only copy of the dataset, and the saver replaces the journal.
 func (d *Data) failed(j *journal.Journal, err error) Ticket {
-	if j.Policy() == journal.Always && !errors.Is(err, fs.ErrNotExist) {
+	if j.Policy() == journal.Always && !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, fileguard.ErrChanged) {
 		d.o.Lost(err)
 	}
 	d.wakeWatch()
@@ -374,12 +416,11 @@ func (d *Data) failed(j *journal.Journal, err error) Ticket {
 const failurePoll = 100 * time.Millisecond
 
 // watch refuses writes while they cannot be kept, and holds them while the journal lags.
-func (d *Data) watch() {
+func (d *Data) watch(refused resp.Error) {
 	defer close(d.done)
 	defer d.engine.SetJournalLagging(false)
 	tick := time.NewTicker(failurePoll)
 	defer tick.Stop()
-	refused := resp.Error("")
 	for {
 		select {
 		case <-d.changed:
@@ -398,25 +439,34 @@ func (d *Data) watch() {
 
 // refusal is why nothing may be written at present, nothing as a rule.
 func (d *Data) refusal() resp.Error {
+	if err := d.displaced.get(); err != nil {
+		return resp.Error("MISCONF " + err.Error())
+	}
 	if d.backendDeleted.Load() {
 		return engine.BackendFails(errBackendDeleted)
 	}
-	if j := d.journal.Load(); j != nil {
-		if err := j.Failed(); err != nil {
-			return engine.LogFails(err)
-		}
+	if err := d.logFailure(); err != nil {
+		return engine.LogFails(err)
 	}
 	if why := d.backend.Refusal(); why != "" {
 		return why
 	}
 	e := d.engine
-	if err := d.saver.state().LastError; err != nil && d.unkept.Load() {
-		return engine.LogFails(err)
-	}
 	if e.SavesAtEnd() && e.Params.Bool("stop-writes-on-bgsave-error") && d.saver.state().LastError != nil {
 		return resp.ErrMisconf
 	}
 	return ""
+}
+
+// Unwritable is why writes are refused at present, nil as a rule. Any goroutine may call it, once Start has returned.
+func (d *Data) Unwritable() error {
+	why := d.refusal()
+	if err := d.saver.state().LastError; why == resp.ErrMisconf && err != nil { // Redis' text names no cause
+		return fmt.Errorf("writes are refused: %w", err)
+	} else if why != "" {
+		return errors.New("writes are refused: " + strings.TrimPrefix(string(why), "MISCONF "))
+	}
+	return nil
 }
 
 // Kept says whether there is a log that, with the snapshots there are, holds all that was
@@ -426,14 +476,14 @@ func (d *Data) Kept() (logged, synced bool) {
 	if j == nil {
 		return false, false
 	}
-	return true, j.Synced() && j.Failed() == nil // what could not be recorded is not missed by the first
+	return true, j.Synced() && d.logFailure() == nil // what could not be recorded is not missed by the first
 }
 
 // Sync makes durable what such a log has recorded, and says whether it has. Any goroutine may
 // call it.
 func (d *Data) Sync() bool {
 	j := d.saver.kept.Load()
-	return j != nil && j.Sync() == nil && j.Failed() == nil
+	return j != nil && j.Sync() == nil && d.logFailure() == nil
 }
 
 // Feed lets sink see what shards do from now on, beside the log; nil ends it. The call has all
@@ -449,8 +499,9 @@ func (d *Data) Reached(addresses []datadir.Address) error {
 	return d.claim.Reached(d.engine.RunID(), addresses)
 }
 
-// Keeps says that the data directory is taken, because something is or was kept there.
-func (d *Data) Keeps() bool { return d.claim.Taken() }
+// Keeps says that the data directory is taken, because something is or was kept there, and that no other data has
+// taken its place.
+func (d *Data) Keeps() bool { return d.claim.Taken() && d.displaced.get() == nil && !d.claim.Usurped() }
 
 // Settle ends everything but the journal, while the engine still has its data: it takes the
 // last snapshot, if one is wanted. If the start has failed it does nothing.
@@ -485,6 +536,10 @@ func (d *Data) CloseLog() (logged, whole bool, err error) {
 // any more.
 func (d *Data) Close() error {
 	err := d.backend.Close()
+	if d.backendIsGone() {
+		err = nil
+	}
+	d.closeHome()
 	_, _, failed := d.CloseLog()
 	err = errors.Join(err, failed)
 	d.claim.Release()

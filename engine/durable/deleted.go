@@ -3,9 +3,14 @@ package durable
 import (
 	"errors"
 	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
 	"time"
 
 	"hyperkv/engine"
+	"hyperkv/internal/fileguard"
 	"hyperkv/internal/origin"
 	"hyperkv/persist/datadir"
 	"hyperkv/persist/disk"
@@ -13,7 +18,7 @@ import (
 	snapshots "hyperkv/persist/snapshot"
 )
 
-// A running server does not fail when its files are deleted or moved: it writes on to the files that it has open, and
+// A running server does not fail when its files are deleted, moved or damaged: it writes on to the files that it has open, and
 // the next start finds nothing. So the saver looks for the files once a second and at the end, and saves the dataset anew:
 //
 //	gone                                       remedy
@@ -41,13 +46,21 @@ type deletions struct {
 
 // watchFiles is called once a second.
 func (s *saver) watchFiles() {
+	if !s.d.claim.Taken() && !s.deleted.unrestored {
+		return
+	}
+	found := s.inspectFiles()
+	if found.Foreign != nil {
+		_ = s.keepRescued(false) // which logs the error, and tries again
+		return
+	}
 	s.mu.Lock()
 	waits := s.now.LastError != nil && time.Since(s.tried) < retryAfter
 	s.mu.Unlock()
 	if waits {
 		return
 	}
-	path, remedy := s.findDeleted()
+	path, remedy := s.findDeleted(found)
 	confirmed := remedy != nil && s.deleted.suspected
 	s.deleted.suspected = remedy != nil && !confirmed
 	if confirmed {
@@ -55,15 +68,29 @@ func (s *saver) watchFiles() {
 	}
 }
 
+// mendFiles comes before a snapshot that somebody has asked for, which no start could use beside a damaged journal or backend.
+func (s *saver) mendFiles(why engine.SnapshotReason) error {
+	found := s.inspectFiles()
+	path, remedy := s.findDeleted(found)
+	if found.Foreign != nil || remedy == nil {
+		return nil
+	}
+	err := s.saveAnew(path, remedy)
+	if err == nil {
+		s.announce(why)
+	}
+	return err
+}
+
 func (s *saver) saveAnew(path string, remedy func() error) error {
-	s.d.log.Error("a file of the data directory has been deleted or moved: the dataset is saved anew", "file", path)
+	s.d.log.Error("a file of the data directory has been deleted or moved, or was changed: the dataset is saved anew", "file", path)
 	s.deleted.unrestored = true
 	return remedy()
 }
 
-// findDeleted returns the deleted file with the gravest consequences, and its remedy; nil as a rule.
-func (s *saver) findDeleted() (path string, remedy func() error) {
-	d := s.d
+// findDeleted returns the deleted or damaged file with the gravest consequences, and its remedy; nil as a rule.
+func (s *saver) findDeleted(found fileguard.Findings) (path string, remedy func() error) {
+	d, damaged := s.d, found.Damaged
 	if !d.claim.Taken() && !s.deleted.unrestored {
 		return "", nil
 	}
@@ -73,17 +100,26 @@ func (s *saver) findDeleted() (path string, remedy func() error) {
 	if j := d.journal.Load(); j != nil {
 		if path := j.DeletedFile(); path != "" {
 			return path, s.replaceLog
-		} else if !d.claim.Holds(datadir.Journal) {
+		} else if i := slices.IndexFunc(damaged, d.isInJournal); i >= 0 {
+			return damaged[i], s.replaceLog
+		} else if !d.claim.Holds(datadir.Journal) || errors.Is(j.Failed(), fileguard.ErrChanged) {
 			return d.folder(datadir.Journal), s.replaceLog
+		}
+	} else if s.repair.reopen != nil {
+		if lost := slices.Concat(damaged, found.Missing); len(lost) > 0 {
+			return lost[0], s.replaceLog
 		}
 	} else if s.deleted.journal != nil && d.engine.Params.Bool("appendonly") && !s.deleted.backendReplaced {
 		return "", nil // setLog is being retried
 	}
-	if !d.claim.Holds(datadir.LockName) || s.deleted.unrestored {
+	if !d.claim.Holds(datadir.LockName) || s.deleted.unrestored || s.deleted.epochDue {
 		return d.folder(datadir.LockName), s.replaceBasis
 	}
 	if path := s.deletedBasisFile(); path != "" {
 		return path, s.replaceBasis
+	}
+	if len(damaged) > 0 {
+		return damaged[0], s.replaceBasis
 	}
 	return "", nil
 }
@@ -96,7 +132,11 @@ func (s *saver) deletedBasisFile() string {
 	d, m := s.d, s.deleted.snapshot
 	switch {
 	case d.startsFromBackend():
-		return disk.FirstMissing(disk.OS{}, d.o.Config.DataDir, datadir.BackendName)
+		name, err := datadir.BackendOf(d.o.Config.DataDir)
+		if _, unreadable := errors.AsType[*fs.PathError](err); name != "" || unreadable {
+			return ""
+		}
+		return d.folder(datadir.BackendName)
 	case m == nil:
 		return ""
 	case m.Journal != nil && d.journal.Load() == nil:
@@ -120,9 +160,11 @@ func (s *saver) replaceBasis() error {
 // replaceLog begins a new generation. If that fails, writes are refused until the retry of setLog succeeds.
 func (s *saver) replaceLog() error {
 	defer s.d.backend.Unanchor()()
+	s.d.unkept.set(s.d.logFailure()) // replies that a failed journal has held must not leave without one
+	s.d.onDisk.Store(false)
 	s.abandonLog()
 	err := s.setLog(true)
-	s.d.unkept.Store(err != nil)
+	s.d.unkept.set(err)
 	return err
 }
 
@@ -153,12 +195,15 @@ var errBackendDeleted = errors.New("its files have been deleted: restart the ser
 func (s *saver) replaceBackend() error {
 	d := s.d
 	d.backendDeleted.Store(true)
-	d.unkept.Store(true)
+	d.unkept.set(errBackendDeleted)
 	s.abandonLog()
 	if err := s.replaceBasis(); err != nil {
 		return err
 	}
-	err := d.backend.Disown()
+	err := s.inspectFiles().Foreign
+	if err == nil {
+		err = d.backend.Disown()
+	}
 	if err == nil && s.deleted.snapshot.Journal != nil {
 		err = d.dropLogBefore((*journal.Position)(s.deleted.snapshot.Journal), nil)
 	}
@@ -175,6 +220,15 @@ func (s *saver) replaceBackend() error {
 // again, and writes the files that say what the directory holds. It never writes into another server's data.
 func (s *saver) restoreFolders() error {
 	d, dir := s.d, s.d.o.Config.DataDir
+	if !d.claim.Taken() && !s.deleted.unrestored {
+		if err := d.adoptIfEmpty(); err != nil {
+			return err
+		}
+	}
+	found := s.inspectFiles()
+	if found.Foreign != nil {
+		return found.Foreign
+	}
 	if !d.claim.Holds(datadir.LockName) || !d.claim.Holds(datadir.Journal) || !d.claim.Holds(datadir.Snapshots) {
 		s.deleted.unrestored, s.deleted.unverified = true, true
 		d.claim.Release()
@@ -183,12 +237,20 @@ func (s *saver) restoreFolders() error {
 		return nil
 	}
 	err := d.take()
+	if meta := filepath.Join(d.folder(datadir.Journal), journal.MetaName); err == nil && slices.Contains(found.Damaged, meta) {
+		if _, unreadable := journal.After(d.files, d.folder(datadir.Journal)); unreadable != nil {
+			err = os.Remove(meta) // it is cut short, and so of no more use than a deleted one
+		}
+	}
 	if err == nil && s.deleted.unverified {
 		err = origin.RequireDirectory(dir, d.directoryID)
 		s.deleted.unverified = err != nil
 	}
 	if err == nil && s.store != nil {
 		err = d.guardFolder(datadir.Snapshots)
+	}
+	if err == nil {
+		err = d.files.Reset()
 	}
 	if j := s.deleted.journal; err == nil && j != nil {
 		err = j.RestoreMeta()

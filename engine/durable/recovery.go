@@ -12,6 +12,7 @@ import (
 	"hyperkv/engine"
 	"hyperkv/engine/internal/storage"
 	"hyperkv/engine/snapshot"
+	"hyperkv/internal/diskspace"
 	"hyperkv/internal/origin"
 	"hyperkv/internal/shell"
 	"hyperkv/persist/backend"
@@ -26,6 +27,20 @@ import (
 // read, and what the journal has recorded since. Then the journal is open for more, if
 // there is to be one.
 func (d *Data) recover(ctx context.Context) error {
+	err := d.recoverOnce(ctx, false)
+	if err == errNoRoomToOpen { // although the disk has shown free space, as under a quota
+		d.Empty()
+		d.read.Store(0)
+		err = d.recoverOnce(ctx, true)
+	}
+	return err
+}
+
+var errNoRoomToOpen = errors.New("there is no room to open the journal")
+
+// recoverOnce is recover. A journal that fails to open has replayed an unknown part of itself. So where room is short, or
+// cramped says so, the journal is first replayed and then opened.
+func (d *Data) recoverOnce(ctx context.Context, cramped bool) error {
 	e := d.engine
 	if !d.claim.Taken() {
 		return nil
@@ -57,7 +72,13 @@ func (d *Data) recover(ctx context.Context) error {
 	if err := d.guardFolder(datadir.Journal); err != nil {
 		return err
 	}
-	j, found, err := journal.Open(options)
+	var j *journal.Journal
+	var found journal.Recovery
+	if cramped = cramped || diskspace.Free(options.Dir) < d.roomToOpen(); cramped {
+		found, err = journal.Replay(options)
+	} else if j, found, err = journal.Open(options); diskspace.Exhausted(err) && !d.checkpointed() {
+		return errNoRoomToOpen
+	}
 	if err != nil {
 		return d.refused(b.Explain(d.o.Config.DataDir, err))
 	}
@@ -81,6 +102,16 @@ func (d *Data) recover(ctx context.Context) error {
 	took := time.Since(began)
 	d.log.Info("recovered", "effects", found.Effects, "bytes", found.Bytes, "seconds", took.Seconds(),
 		"effects_per_second", int(float64(found.Effects)/max(took.Seconds(), 1e-9)))
+	if cramped {
+		if j, err = d.openReplayed(&b); diskspace.Exhausted(err) {
+			if logged {
+				d.startWithoutLog(&b, err)
+			}
+			return nil
+		} else if err != nil {
+			return d.refused(err)
+		}
+	}
 	if logged {
 		d.journal.Store(j)
 		d.setPolicy(j)
@@ -129,12 +160,13 @@ func (d *Data) Prepare() error {
 	if err := d.take(); err != nil {
 		return err
 	}
-	err := origin.RequireMatching(d.o.Config.DataDir)
+	err := cmp.Or(origin.RequireMatching(d.o.Config.DataDir), d.files.Adopt())
 	if err == nil {
 		err = d.openBackend()
 	}
 	if err != nil {
 		d.claim.Release()
+		d.closeHome()
 	}
 	return err
 }
@@ -151,6 +183,7 @@ func (d *Data) take() error {
 		d.claim.Release()
 		return err
 	}
+	d.openHome()
 	if why := d.claim.Unguarded(); why != nil {
 		d.log.Warn("the file system has no locks: see to it that no other server uses this data directory", "data_dir", d.o.Config.DataDir, "err", why)
 	}
@@ -159,6 +192,9 @@ func (d *Data) take() error {
 
 // recordOrigin calls origin.Record or origin.BeginEpoch. A failure, as on a full disk, leaves the parts matching.
 func (d *Data) recordOrigin(record func(dir string) (id string, err error)) {
+	if d.requireOwnFiles() != nil {
+		return
+	}
 	id, err := record(d.o.Config.DataDir)
 	if d.directoryID = cmp.Or(id, d.directoryID); err != nil {
 		d.log.Warn("the folders cannot be marked as those of this data directory", "err", err)

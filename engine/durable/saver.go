@@ -11,6 +11,7 @@ import (
 
 	"hyperkv/engine"
 	"hyperkv/engine/snapshot"
+	"hyperkv/internal/diskspace"
 	"hyperkv/internal/origin"
 	"hyperkv/persist/datadir"
 	"hyperkv/persist/disk"
@@ -39,6 +40,8 @@ type saver struct {
 	// exchanging says that the dataset is being replaced, so that clients do nothing. Of run.
 	exchanging bool
 	deleted    deletions
+	rescue     rescue
+	repair     logRepair
 
 	mu    sync.Mutex // guards what follows
 	now   engine.SnapshotState
@@ -74,6 +77,7 @@ type wanted struct {
 func newSaver(d *Data) *saver {
 	s := &saver{d: d, wake: make(chan struct{}, 1), stopped: make(chan struct{})}
 	s.mark = func() any { return nil }
+	s.repair.snapshot.postpone()
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	return s
 }
@@ -231,12 +235,13 @@ func (s *saver) exchange(load func() error) error {
 		s.kept.Store(nil)
 		d.dropLog(j)
 	}
+	d.onDisk.Store(false)
 	s.exchanging = true
 	defer func() { s.exchanging = false }()
 	err := load()
 	if d.engine.Params.Bool("appendonly") {
 		if failed := s.setLog(true); failed != nil {
-			d.unkept.Store(true) // until setLog succeeds
+			d.unkept.set(failed) // until setLog succeeds
 			err = errors.Join(err, failed)
 		}
 	} else if d.checkpointed() {
@@ -265,8 +270,12 @@ func (s *saver) run() {
 		case <-s.ctx.Done():
 			return
 		case <-s.wake:
+			if s.d.streamWaits.Load() {
+				s.repairLog()
+			}
 		case <-tick.C:
 			s.watchFiles()
+			s.repairLog()
 			s.requestIfDue()
 		}
 		for s.ctx.Err() == nil && s.next() {
@@ -281,7 +290,7 @@ func (s *saver) next() bool {
 	s.mu.Lock()
 	wish := s.logWish
 	s.logWish = nil
-	if s.logDue && wish == nil && time.Since(s.tried) >= retryAfter {
+	if s.logDue && wish == nil && time.Since(s.tried) >= retryAfter && s.d.displaced.get() == nil && !s.d.backendDeleted.Load() {
 		on := true
 		wish = &on
 	}
@@ -313,7 +322,11 @@ func (s *saver) next() bool {
 		other.over <- s.exchange(other.load)
 	}
 	if asked {
-		r.over <- s.take(ctx, r.why, false)
+		err := s.mendFiles(r.why)
+		if err == nil {
+			err = s.take(ctx, r.why, false)
+		}
+		r.over <- err
 	}
 	return wish != nil || other != nil || asked
 }
@@ -333,7 +346,7 @@ func (s *saver) due(now time.Time) (engine.SnapshotReason, bool) {
 	switch {
 	case s.now.Running || s.now.LastError != nil && since < retryAfter:
 		return 0, false
-	case s.logDue: // which takes one
+	case s.logDue, s.d.displaced.get() != nil, s.d.logFailure() != nil: // setLog or repairLog takes one
 		return 0, false
 	case s.now.LastError != nil && s.d.engine.SavesAtEnd(): // writes may be waiting for it
 		return engine.SnapshotSave, true
@@ -396,16 +409,29 @@ func (s *saver) take(ctx context.Context, why engine.SnapshotReason, begin bool)
 	err := s.restoreFolders()
 	checkpoints := s.d.checkpointed() && why == engine.SnapshotRewrite
 	if err == nil && checkpoints {
+		if j := s.d.journal.Load(); j != nil {
+			if cause := j.Failed(); cause != nil { // a checkpoint that fails may be there all the same, so the journal cannot stay
+				s.giveUpLog(cause)
+			}
+		}
 		err = s.checkpoint(begin)
 	} else if err == nil {
-		m, dirty, err = s.write(ctx, begin)
+		m, dirty, err = s.writeFor(ctx, why, begin)
 	}
 	if err == nil {
 		s.noteSaved()
 	}
 	took := time.Since(began)
 	s.mu.Lock()
-	s.now.Running, s.abort, s.tried = false, nil, time.Now()
+	s.now.Running, s.abort = false, nil
+	if err != nil && s.repair.unasked { // a LastError would outlast the failure of the journal
+		s.mu.Unlock()
+		s.d.log.Warn("no snapshot or checkpoint could replace the AOF that cannot be written", "err", err)
+		return err
+	}
+	if !s.repair.unasked {
+		s.tried = time.Now()
+	}
 	if err != nil && isCancelled(ctx) { // not a LastError, which would make the server refuse writes
 		s.mu.Unlock()
 		s.d.log.Info("snapshot cancelled")
@@ -474,23 +500,59 @@ func (s *saver) sinkFor(w *snapshots.Writer) snapshot.Sink {
 	return sink{w, &s.keys}
 }
 
+// A logRole is what a snapshot is to the journal.
+type logRole int
+
+const (
+	continuesLog logRole = iota // the journal, if there is one, goes on behind the snapshot
+	beginsLog                   // a new generation begins with it
+	replacesLog                 // it needs nothing of the journal: see supersedeLog
+)
+
+// writeFor writes the snapshot that suits the state of the journal.
+func (s *saver) writeFor(ctx context.Context, why engine.SnapshotReason, begin bool) (snapshots.Manifest, uint64, error) {
+	switch {
+	case begin:
+		return s.write(ctx, beginsLog)
+	case s.d.checkpointed() || !s.supersedesLog():
+		return s.write(ctx, continuesLog)
+	}
+	m, dirty, err := s.supersedeLog(ctx)
+	if !diskspace.Exhausted(err) || why != engine.SnapshotRewrite || s.repair.unasked {
+		return m, dirty, err
+	}
+	if failed := s.makeRoom(); failed != nil {
+		return m, 0, fmt.Errorf("%w; older snapshots cannot make room: %w", err, failed)
+	}
+	return s.supersedeLog(ctx)
+}
+
+// beginWriter begins a snapshot of the engine.
+func (s *saver) beginWriter(store *snapshots.Store) (*snapshots.Writer, error) {
+	e := s.d.engine
+	store.SetCompress(e.Params.Bool("snapshot_compression"))
+	w, err := store.Begin(len(e.Shards.Shards))
+	if err == nil && e.Shards.Router.ByPartition() {
+		w.SetByPartition()
+	}
+	return w, err
+}
+
 // write writes a snapshot, and lets go of what it makes superfluous.
-func (s *saver) write(ctx context.Context, begin bool) (m snapshots.Manifest, dirty uint64, err error) {
-	d, e := s.d, s.d.engine
+func (s *saver) write(ctx context.Context, role logRole) (m snapshots.Manifest, dirty uint64, err error) {
+	d, e, begin := s.d, s.d.engine, role == beginsLog
 	store, err := s.open()
 	if err != nil {
 		return m, 0, err
 	}
-	store.SetCompress(e.Params.Bool("snapshot_compression"))
-	w, err := store.Begin(len(e.Shards.Shards))
+	w, err := s.beginWriter(store)
 	if err != nil {
 		return m, 0, err
 	}
-	if e.Shards.Router.ByPartition() {
-		w.SetByPartition()
-	}
 	j := d.journal.Load()
-	if begin {
+	if role == replacesLog {
+		j = nil
+	} else if begin {
 		if j, err = d.beginJournal(w.Number()); err != nil {
 			return m, 0, errors.Join(err, w.Abort())
 		}
@@ -512,7 +574,9 @@ func (s *saver) write(ctx context.Context, begin bool) (m snapshots.Manifest, di
 		s.mu.Lock()
 		s.now.KeysAtCut = c.KeyCount()
 		s.mu.Unlock()
-		if begin {
+		if role == replacesLog {
+			d.watchChanges(c)
+		} else if begin {
 			d.journal.Store(j)
 			d.setPolicy(j)
 			d.record(c, j)
@@ -522,6 +586,9 @@ func (s *saver) write(ctx context.Context, begin bool) (m snapshots.Manifest, di
 			position = &at
 		}
 	}}, s.sinkFor(w))
+	if err == nil {
+		err = d.files.Scan().Foreign // a copy may have come meanwhile
+	}
 	if err == nil && j != nil {
 		err = j.Sync() // the log may not end before the place from where it is to be repeated
 	}
@@ -533,6 +600,9 @@ func (s *saver) write(ctx context.Context, begin bool) (m snapshots.Manifest, di
 	}
 	if err == nil {
 		m, err = w.Commit("HyperKV "+engine.Version, created, (*snapshots.Position)(position))
+		if role == replacesLog && err != nil && !diskspace.Exhausted(err) {
+			err = fmt.Errorf("%w; %w", err, errManifestInDoubt)
+		}
 	} else {
 		err = errors.Join(err, w.Abort())
 	}
@@ -544,7 +614,9 @@ func (s *saver) write(ctx context.Context, begin bool) (m snapshots.Manifest, di
 	}
 	s.marked.Store(&mark)
 	s.deleted.snapshot = &m
-	s.tidy(store, j)
+	if role != replacesLog {
+		s.tidy(store, j)
+	}
 	return m, dirty, nil
 }
 
@@ -572,7 +644,7 @@ func (s *saver) open() (*snapshots.Store, error) {
 		return nil, err
 	}
 	s.d.recordOrigin(origin.Record)
-	options := snapshots.Options{Disk: disk.OS{}, Dir: s.d.folder(datadir.Snapshots), Log: s.d.log}
+	options := snapshots.Options{Disk: s.d.files, Dir: s.d.folder(datadir.Snapshots), Log: s.d.log}
 	if m := s.deleted.snapshot; m != nil { // the journal knows snapshots by their numbers
 		options.After = m.Number
 	}
@@ -587,6 +659,7 @@ func (s *saver) open() (*snapshots.Store, error) {
 // setLog switches the log. One that cannot be switched on is tried again later.
 func (s *saver) setLog(on bool) (err error) {
 	d := s.d
+	s.forgetReopen()
 	switch there := d.journal.Load() != nil; {
 	case on && !there:
 		s.announce(engine.SnapshotRewrite)
@@ -606,12 +679,16 @@ func (s *saver) setLog(on bool) (err error) {
 		s.kept.Store(nil)
 		d.dropLog(j)
 		d.log.Info("the log was switched off")
+	case !on && d.unkept.get() != nil:
+		s.mu.Lock()
+		s.now.LastError, s.tried = d.unkept.get(), time.Time{}
+		s.mu.Unlock()
 	}
 	s.mu.Lock()
 	s.logDue = err != nil
 	s.mu.Unlock()
-	if err == nil {
-		d.unkept.Store(false)
+	if err == nil || d.unkept.get() != nil {
+		d.unkept.set(err)
 	}
 	return err
 }
@@ -660,15 +737,20 @@ func (s *saver) end() error {
 	wanted := !e.SaveDecided.Load() && (e.SaveRequested() || e.SavesAtEnd() && e.Stats().Dirty != s.now.Dirty)
 	s.mu.Unlock()
 	keepsAll := e.Params.Bool("appendonly") || s.d.checkpointed() // even under SHUTDOWN NOSAVE
-	if path, remedy := s.findDeleted(); remedy != nil && (keepsAll || !e.SaveDecided.Load()) && !e.Busy() {
+	found := s.inspectFiles()
+	if s.d.displaced.get() != nil {
+		return s.endDisplaced()
+	}
+	if path, remedy := s.findDeleted(found); remedy != nil && (keepsAll || !e.SaveDecided.Load()) && !e.Busy() {
 		if err := s.saveAnew(path, remedy); err != nil {
 			return err
 		}
 	}
 	switch d := s.d; {
+	case d.diskHasAll() && !wanted:
 	case s.deleted.journal != nil && !d.backendDeleted.Load() && d.engine.Params.Bool("appendonly"): // the last retry
 		return s.setLog(true)
-	case d.engine.Params.Bool("appendonly") && s.kept.Load() == nil && !d.unkept.Load():
+	case d.engine.Params.Bool("appendonly") && s.kept.Load() == nil && d.unkept.get() == nil:
 		return s.setLog(true)
 	case wanted:
 		return s.take(s.ctx, engine.SnapshotSave, false)

@@ -1,22 +1,38 @@
 package durable
 
-import "hyperkv/shard"
+import (
+	"sync/atomic"
+
+	"hyperkv/shard"
+)
 
 // effectSinks are those who receive what shards do: the journal and the feed of
 // replication, each while there is one. Guarded by the turns of all shards.
-type effectSinks struct{ journal, feed shard.EffectSink }
+type effectSinks struct {
+	journal, feed shard.EffectSink
+	// unchanged, if set, is cleared by the next effect.
+	unchanged *atomic.Bool
+}
 
 // listen brings a change of the sinks into force. The call has all shards.
 func (s *effectSinks) listen(c *shard.Call) {
-	switch journal, feed := s.journal, s.feed; {
-	case journal == nil:
-		c.SetEffects(feed)
-	case feed == nil:
-		c.SetEffects(journal)
-	default:
-		c.SetEffects(func(shards []*shard.Shard, effects []shard.Effect) {
-			journal(shards, effects)
-			feed(shards, effects)
-		})
+	sink := both(s.journal, s.feed)
+	if unchanged := s.unchanged; unchanged != nil {
+		sink = both(sink, func([]*shard.Shard, []shard.Effect) { unchanged.Store(false) })
+	}
+	c.SetEffects(sink)
+}
+
+// both joins two sinks, either of which may be nil.
+func both(first, second shard.EffectSink) shard.EffectSink {
+	switch {
+	case first == nil:
+		return second
+	case second == nil:
+		return first
+	}
+	return func(shards []*shard.Shard, effects []shard.Effect) {
+		first(shards, effects)
+		second(shards, effects)
 	}
 }

@@ -149,6 +149,7 @@ func (d *Dataset) Start(e *engine.Engine) (err error) {
 	d.running.Go(d.saver.schedule)
 	d.running.Go(d.watchListing)
 	d.running.Go(d.tendIntake)
+	d.running.Go(d.watchFiles)
 	if d.files.brings {
 		d.running.Go(d.inherit)
 	}
@@ -162,6 +163,9 @@ func (d *Dataset) Reached(addresses []datadir.Address) error {
 
 // Ready says why the node could not take the place of another at present.
 func (d *Dataset) Ready() error {
+	if err := d.files.lost.Load(); err != nil {
+		return *err
+	}
 	s := d.Status()
 	if s.Topology == nil {
 		return errors.New(s.Waiting)

@@ -12,10 +12,12 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"unicode/utf8"
 
 	"hyperkv/engine"
 	"hyperkv/internal/config"
+	"hyperkv/internal/fileguard"
 	"hyperkv/internal/origin"
 	"hyperkv/internal/slot"
 	"hyperkv/internal/topology"
@@ -43,6 +45,8 @@ const (
 type files struct {
 	dir      string
 	claim    *datadir.Claim
+	disk     *fileguard.Guard
+	lost     atomic.Pointer[error] // about a file that another program has taken; nil as a rule
 	identity identity
 	known    *topology.Topology // at the start; nil for none
 	brings   bool               // the data directory has the files of a single server, too
@@ -75,7 +79,8 @@ func openFiles(c *config.Config, snapshotBytes int64, log *slog.Logger) (f *file
 	if why := f.claim.Unguarded(); why != nil {
 		log.Warn("the file system has no locks: see to it that no other server uses this data directory", "data_dir", c.DataDir, "err", why)
 	}
-	if err = cmp.Or(datadir.RequireComplete(c.DataDir), origin.RequireOwn(c.DataDir)); err == nil {
+	f.disk = f.newGuard()
+	if err = cmp.Or(datadir.RequireComplete(c.DataDir), origin.RequireOwn(c.DataDir), f.disk.Adopt()); err == nil {
 		err = f.identify(c)
 	}
 	if err == nil {
@@ -83,7 +88,7 @@ func openFiles(c *config.Config, snapshotBytes int64, log *slog.Logger) (f *file
 	}
 	if err == nil {
 		f.store, err = raftlog.Open(raftlog.Options{
-			Disk: disk.OS{}, Dir: f.path(logFolder), Identity: f.identity.Number, Boot: disk.Boot(f.dir), Log: log,
+			Disk: f.disk, Dir: f.path(logFolder), Identity: f.identity.Number, Boot: disk.Boot(f.dir), Log: log,
 			SegmentBytes: int(min(max(snapshotBytes, segmentBytesMin), segmentBytesMax)),
 		})
 	}
@@ -153,7 +158,7 @@ func (f *files) begin(c *config.Config) error {
 	}
 	f.identity.Node, f.identity.Cluster = c.NodeID, c.ClusterName
 	f.room = min(int(f.identity.Room), slot.ShardsMax)
-	return errors.Join(disk.OS{}.MakeDir(f.path(logFolder)), f.keepIdentity(0))
+	return errors.Join(f.disk.MakeDir(f.dir), f.disk.MakeDir(f.path(logFolder)), f.keepIdentity(0))
 }
 
 // keepIdentity writes the identityFile, with a Room for the next start.
@@ -161,7 +166,7 @@ func (f *files) keepIdentity(room int) error {
 	kept := f.identity
 	kept.Room = uint8(room)
 	text, _ := json.Marshal(kept) // numbers and texts cannot fail
-	return disk.Replace(disk.OS{}, f.path(identityFile), text)
+	return disk.Replace(f.disk, f.path(identityFile), text)
 }
 
 // keep makes a topology the one that the next start knows.
@@ -172,13 +177,13 @@ func (f *files) keep(t *topology.Topology) error {
 	if t.Node(f.identity.id()) == nil {
 		last, err := f.readTopologyOfLogs()
 		if err == nil {
-			err = disk.Replace(disk.OS{}, f.path(memberFile), last.Encode())
+			err = disk.Replace(f.disk, f.path(memberFile), last.Encode())
 		}
 		if err != nil && !errors.Is(err, fs.ErrNotExist) { // a node can be removed before it has adopted any topology
 			return err
 		}
 	}
-	return disk.Replace(disk.OS{}, f.path(topologyFile), t.Encode())
+	return disk.Replace(f.disk, f.path(topologyFile), t.Encode())
 }
 
 // readTopologyOfLogs returns the topology that says which groups and slots the node's logs are of. A node that was removed keeps

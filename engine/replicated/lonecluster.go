@@ -3,7 +3,6 @@ package replicated
 import (
 	"errors"
 	"fmt"
-	"os"
 
 	"hyperkv/cluster/node"
 	"hyperkv/internal/config"
@@ -39,7 +38,7 @@ func (d *Dataset) leaveLoneCluster(card topology.Card) error {
 			return err
 		}
 	}
-	if err := errors.Join(d.files.sync(), os.Remove(d.files.path(topologyFile)), disk.OS{}.SyncDir(d.files.dir)); err != nil {
+	if err := errors.Join(d.files.sync(), d.files.disk.Remove(d.files.path(topologyFile)), disk.OS{}.SyncDir(d.files.dir)); err != nil {
 		return err
 	}
 	d.files.known = nil

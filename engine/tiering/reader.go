@@ -99,6 +99,9 @@ func (s *Store) Request(values []shard.Address) {
 type view struct {
 	store *Store
 	of    backend.View
+	// wayOut says that writes were refused when the view was opened, after so many checkpoints.
+	wayOut      bool
+	checkpoints int64
 }
 
 // View implements shard.Backend.
@@ -107,7 +110,7 @@ func (s *Store) View() (shard.View, error) {
 	if err != nil {
 		return nil, fmt.Errorf("open a view of the storage backend: %w", err)
 	}
-	v := &view{s, of}
+	v := &view{s, of, s.Failed() != nil || s.engine.RefusesWrites(), s.counts.checkpoints.Load()}
 	s.views.Store(v, nil)
 	return v, nil
 }
@@ -126,11 +129,14 @@ func (v *view) Close() {
 	}
 }
 
-// giveUpViews says whether there were any.
+// giveUpViews closes the views that may hold room, and says whether there were any. A view that was opened on a full disk
+// holds none until the next checkpoint, and is how the data leaves that disk.
 func (s *Store) giveUpViews() (some bool) {
 	for v := range s.views.Range {
-		v.(*view).Close()
-		some = true
+		if v := v.(*view); !v.wayOut || v.checkpoints != s.counts.checkpoints.Load() {
+			v.Close()
+			some = true
+		}
 	}
 	return some
 }

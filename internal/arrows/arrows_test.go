@@ -38,7 +38,7 @@ var allowed = []struct {
 	{"cmd/hyperkv/server", []string{"cmd/hyperkv/console", "cmd/hyperkv/internal/sentinel", "engine", "engine/durable", "engine/embedded", "engine/interchange", "engine/linking", "engine/merging", "engine/replicated", "engine/snapshot",
 		"persist/datadir", "persist/disk", "netio", "netio/admin", "migrate", "cluster/replication",
 		"cmd/hyperkv/doctor", "cmd/hyperkv/remote", "cmd/hyperkv/watch", "engine/server", "persist/journal", "persist/snapshot", "internal/client", "internal/slot", // for the console
-		"shard", "shard/object", "shard/ds", "resp", "internal/clock", "internal/config", "internal/effect", "internal/processors", "internal/rdb", "internal/slot", "internal/tlsconfig", "internal/topology"}},
+		"shard", "shard/object", "shard/ds", "resp", "internal/clock", "internal/config", "internal/diskspace", "internal/effect", "internal/processors", "internal/rdb", "internal/slot", "internal/tlsconfig", "internal/topology"}},
 	// The life of a process, which does not know the server that it runs.
 	{"cmd/hyperkv/process", []string{"engine", "netio", "persist/backend", "persist/datadir", "shard/ds", "resp", "internal/config", "internal/longcopy", "internal/openfiles", "internal/processors", "internal/quantity", "internal/shell", "internal/tlsconfig"}},
 	// The tools for data do what a start does, and what a replica asks for.
@@ -115,6 +115,7 @@ var allowed = []struct {
 	{"persist/backend/internal/probe", []string{"persist/backend", "persist/backend/lmdb", "persist/backend/rocksdb"}},
 	{"persist/backend/external", []string{"persist/backend", "persist/disk", "internal/watchdog"}},
 	{"persist/datadir", []string{"persist/disk"}},
+	{"internal/fileguard", []string{"persist/disk"}},
 	{"internal/origin", []string{"persist/datadir", "persist/disk", "persist/journal", "persist/snapshot"}},
 	{"persist/archive", []string{"persist/datadir", "persist/disk"}},
 	{"persist/archive/s3", []string{"persist/archive", "internal/tlsconfig"}},
@@ -137,6 +138,7 @@ var allowed = []struct {
 	// What everybody may import imports nothing of ours.
 	{"internal/cardinality", nil},
 	{"internal/backoff", nil},
+	{"internal/diskspace", nil},
 	{"internal/watchdog", nil},
 	{"internal/clock", nil},
 	{"internal/invariant", nil},

@@ -95,6 +95,17 @@ func (c *Claim) Holds(name string) bool {
 	return true
 }
 
+// Usurped reports whether LockName names another process, as it does in the copy of a directory that was put back.
+func (c *Claim) Usurped() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.lock == nil || !c.lock.said {
+		return false
+	}
+	h := ReadHolder(c.dir)
+	return h != nil && h.PID != 0 && (h.PID != c.by.PID || h.RunID != c.by.RunID)
+}
+
 // Reached says where its user is reached from now on, whether it is taken already or later.
 func (c *Claim) Reached(runID string, addresses []Address) error {
 	c.mu.Lock()

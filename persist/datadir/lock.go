@@ -53,6 +53,7 @@ func (h *Holder) String() string {
 type Lock struct {
 	file *os.File
 	next *Lock // begins the list of the locked folders: see guardFolders
+	said bool  // the last Say has removed what the file said before
 	// Unguarded is why the file system has no locks, nil as a rule: then only a process that is
 	// seen to use the directory, on this machine, keeps others out.
 	Unguarded error
@@ -142,7 +143,8 @@ func (l *Lock) Say(h Holder) error {
 	if err != nil {
 		return err
 	}
-	if err := l.file.Truncate(0); err != nil {
+	err = l.file.Truncate(0)
+	if l.said = err == nil; err != nil {
 		return err
 	}
 	_, err = l.file.WriteAt(append(text, '\n'), 0)

@@ -13,7 +13,8 @@ type MappableFile interface {
 
 // A Mapping writes to a file without a system call. What WriteAt has stored survives the end of the process, and
 // any of its pages may be lost with the power. WriteAt returns an error where the file system cannot provide a page.
-// WriteAt is safe for concurrent use at places that do not overlap.
+// It may also fail if another program has changed the first 32 bytes. Behind those, WriteAt is safe for concurrent use at
+// places that do not overlap.
 type Mapping interface {
 	io.WriterAt
 	io.Closer

@@ -17,7 +17,12 @@ func (f osFile) Map(n int) (Mapping, error) {
 	if err != nil {
 		return nil, os.NewSyscallError("mmap", err)
 	}
-	return osMapping(memory), nil
+	m := &osMapping{memory: memory}
+	if n >= headerBytes {
+		_, err = f.ReadAt(m.header[:], 0)
+		m.guarded = err == nil && m.header != [headerBytes]byte{}
+	}
+	return m, nil
 }
 
 // MapsReliably implements MappableFile. Network and FUSE file systems may stall or fail in any page fault.
@@ -33,15 +38,25 @@ func (f osFile) MapsReliably() bool {
 	return false
 }
 
-type osMapping []byte
+// headerBytes is how much of a mapped file tells it from another.
+const headerBytes = 32
+
+type osMapping struct {
+	memory []byte
+	// guarded says that the file was mapped with a header, which its owner has not overwritten since.
+	guarded bool
+	header  [headerBytes]byte
+}
+
+var errOverwritten = errors.New("a mapped file has been overwritten by another program")
 
 const wordBytes = 8
 
 var errPageFault = errors.New("the file system cannot provide a page of a mapped file")
 
 // WriteAt turns SIGBUS into an error. A full btrfs raises that signal, and so does a file that was truncated.
-func (m osMapping) WriteAt(p []byte, at int64) (n int, err error) {
-	if at < 0 || at > int64(len(m)-len(p)) {
+func (m *osMapping) WriteAt(p []byte, at int64) (n int, err error) {
+	if at < 0 || at > int64(len(m.memory)-len(p)) {
 		return 0, io.ErrShortWrite
 	}
 	before := debug.SetPanicOnFault(true)
@@ -50,10 +65,17 @@ func (m osMapping) WriteAt(p []byte, at int64) (n int, err error) {
 			err = errPageFault
 		}
 	}()
-	if len(p) > wordBytes { // records come in order, but the lines behind a single word belong to other cores
-		prefetch.Next(m[int(at)+len(p):])
+	if m.guarded {
+		if *(*[headerBytes]byte)(m.memory) != m.header {
+			return 0, errOverwritten
+		} else if at < headerBytes {
+			m.guarded = false
+		}
 	}
-	return copy(m[at:], p), nil
+	if len(p) > wordBytes { // records come in order, but the lines behind a single word belong to other cores
+		prefetch.Next(m.memory[int(at)+len(p):])
+	}
+	return copy(m.memory[at:], p), nil
 }
 
-func (m osMapping) Close() error { return os.NewSyscallError("munmap", unix.Munmap(m)) }
+func (m *osMapping) Close() error { return os.NewSyscallError("munmap", unix.Munmap(m.memory)) }

@@ -105,3 +105,13 @@ func (j *Journal) DropEarlier() error {
 	j.meta.Store(m)
 	return err
 }
+
+// EmptyClosed comes before DropClosed on a disk that has no room for another MetaName. It removes the files of the
+// generations before a position, which stay listed. No start reads them.
+func EmptyClosed(d disk.Disk, dir string, p Position) error {
+	m, err := readMeta(d, dir)
+	if err != nil || m.Identity != p.Identity {
+		return err
+	}
+	return m.without(p.Generation).removeOld(d, dir)
+}

@@ -10,6 +10,7 @@ import (
 	"hyperkv/cluster/replication"
 	"hyperkv/engine"
 	"hyperkv/engine/snapshot"
+	"hyperkv/internal/diskspace"
 	"hyperkv/internal/effect"
 	"hyperkv/shard"
 	"hyperkv/shard/object"
@@ -20,6 +21,7 @@ type replicationHost struct{ r *replicator }
 
 var (
 	_ replication.Host         = replicationHost{}
+	_ replication.DiskHost     = replicationHost{}
 	_ replication.BatchApplier = replicationHost{}
 )
 
@@ -143,6 +145,19 @@ func (h replicationHost) ApplyBatch(effects []replication.Effect, ends []int, pr
 // Commit implements replication.Host.
 func (h replicationHost) Commit() {
 	h.r.data.Commit(false) // what is to be done about an error is done there
+}
+
+// AwaitRoom implements replication.DiskHost.
+func (h replicationHost) AwaitRoom(ctx context.Context, appliedBytes int) error {
+	if h.r.data == nil {
+		return nil
+	}
+	return h.r.data.AwaitRoom(ctx, appliedBytes)
+}
+
+// DiskFails implements replication.DiskHost.
+func (h replicationHost) DiskFails() bool {
+	return h.r.engine.RefusesWrites() || diskspace.Free(h.r.config.DataDir) == 0
 }
 
 // Kept implements replication.Host.

@@ -54,7 +54,12 @@ func (s *Server) openSingle(o engine.Options) (err error) {
 	return nil
 }
 
-func (*single) Ready() error { return nil }
+func (s *single) Ready() error {
+	if !s.ready.Load() {
+		return nil // Started tells
+	}
+	return s.Unwritable()
+}
 
 func (*single) Withdraw(context.Context) {}
 

@@ -211,10 +211,21 @@ func (b *Backend) Failed() error {
 // essentialFiles has, for each built-in backend, a file that it always has and cannot be opened without.
 var essentialFiles = map[string]string{"lmdb": "data.mdb", "rocksdb": "CURRENT", backend.External: "external.json"}
 
-// Deleted reports whether the open backend has lost its folder, or its essential file.
+// VerifyFiles is that of backend.FileVerifier. Safe for concurrent use.
+func (b *Backend) VerifyFiles() error {
+	if b == nil {
+		return nil
+	}
+	return b.store.VerifyFiles()
+}
+
+// Deleted reports whether the open backend has lost its folder, or a file that it needs.
 func (b *Backend) Deleted() bool {
 	if b == nil {
 		return false
+	}
+	if err := b.VerifyFiles(); err != nil {
+		return errors.Is(err, backend.ErrFilesLost)
 	}
 	_, err := os.Stat(filepath.Join(b.user.folder(), essentialFiles[b.user.Backend]))
 	return errors.Is(err, fs.ErrNotExist)

@@ -172,7 +172,7 @@ func TestAServerDoesNotSaveIntoOtherData(t *testing.T) {
 	p := launch(t, "memory", dir, "--worker-threads", "2")
 	p.do("SET key kept")
 	exchange(t, dir, other)
-	p.awaitLog("has been replaced by a folder with other data")
+	p.awaitLog("has been replaced by another program")
 	p.await("GET key", "kept")
 	p.awaitMisconf("has been replaced")
 	if !maps.Equal(before, dataIn(t, dir)) {

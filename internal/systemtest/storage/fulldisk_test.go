@@ -111,15 +111,6 @@ func TestFullDisk(t *testing.T) {
 		free = disk.fill()
 		keys = p.writeUntilFull(keys)
 		p.Kill()
-		if name == "rocksdb" { // which writes files to be opened
-			said, code := systemtest.Run(t, "serve", "--host", "127.0.0.1", "--port", strconv.Itoa(testkit.FreePort(t)), "--metrics-port", "0",
-				"--storage-backend", name, "--data-dir", dir)
-			if code == 0 || !strings.Contains(said, "there is no room") {
-				t.Errorf("a start on the full disk: exit code %d\n%.1000s", code, said)
-			}
-			free()
-			free = func() {}
-		}
 		p = launch(t, name, dir)
 		p.hasNoise(keys)
 		free()

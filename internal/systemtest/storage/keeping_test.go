@@ -105,6 +105,17 @@ func TestFullBackend(t *testing.T) {
 	release()
 	s.await("INFO persistence", "rdb_last_bgsave_status:err")
 	s.await("SET refused v", "MISCONF The storage backend cannot be written: there is no room")
+
+	// A snapshot that begins now holds no room, and outlasts the checkpoints that fail.
+	release = disk.HoldReads()
+	defer release()
+	reads = disk.Reads()
+	s.do("BGSAVE")
+	testkit.Eventually(t, "the second snapshot to read", func() bool { return disk.Reads() > reads })
+	s.expect("DEBUG DEMOTE", "there is no room")
+	release()
+	s.await("INFO persistence", "rdb_last_bgsave_status:ok")
+
 	s.read("k", 1, 100)
 	disk.FailApply(nil)
 	s.await("INCR n", "2")

@@ -13,5 +13,6 @@
 // lmdb_bmatsuo chooses bmatsuo/lmdb-go, which brings the LMDB of 2016 and leaves C with pointers into Go's memory. Each
 // reads the others' files.
 //
-// Start with Apply in write.go; file.go opens and checks the file, and read.go reads it.
+// Start with Apply in write.go; file.go opens and checks the file, and read.go reads it. verify.go notices what other
+// programs do to it.
 package lmdb

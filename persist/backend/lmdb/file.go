@@ -13,6 +13,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"hyperkv/internal/diskspace"
 	"hyperkv/persist/backend"
 )
 
@@ -64,7 +65,12 @@ func (s *store) open() (err error) {
 	if s.file, err = os.OpenFile(path, access, 0); err != nil {
 		return err
 	}
-	return s.openTrees(flags)
+	if err := s.openTrees(flags); err != nil || s.options.ReadOnly {
+		return err
+	}
+	s.files.metas = s.readMetas()
+	s.files.lock, err = os.Open(filepath.Join(s.options.Dir, lockName))
+	return err
 }
 
 // openTrees opens env and the tables in it.
@@ -202,18 +208,15 @@ func (s *store) measure() error {
 }
 
 // space is what the disk has left, and in all. One that does not tell counts as having room.
-func (s *store) space() (freeBytes, totalBytes int64) {
-	var disk unix.Statfs_t
-	if unix.Statfs(s.options.Dir, &disk) != nil || disk.Blocks == 0 {
-		return math.MaxInt64, 0
-	}
-	return int64(disk.Bavail) * int64(disk.Bsize), int64(disk.Blocks) * int64(disk.Bsize)
-}
+func (s *store) space() (freeBytes, totalBytes int64) { return diskspace.Measure(s.options.Dir) }
 
 // release closes what open has opened, however far that came.
 func (s *store) release() (err error) {
-	if s.env != nil {
+	if s.verifyContents(); s.env != nil && s.overwritten() == nil { // closing touches the map of the lock file
 		err = s.env.Close()
+	}
+	if s.files.lock != nil {
+		err = errors.Join(err, s.files.lock.Close())
 	}
 	if s.file != nil {
 		err = errors.Join(err, s.file.Close())

@@ -49,6 +49,7 @@ type store struct {
 	trees     [backend.Tables]tree
 	pageBytes int64
 	guard     backend.Guard
+	files     fileState
 
 	// Each read and each view holds envMu for reading. reopen holds it to replace env, which is nil if that has failed.
 	envMu sync.RWMutex

@@ -25,6 +25,9 @@ func (s *store) Iterate(t backend.Table, from backend.Key, visit func(backend.Ke
 // read gives one call a transaction of its own.
 func (s *store) read(call func(*view) error) error {
 	return s.guard.Do(func() error {
+		if err := s.verifyForRead(); err != nil {
+			return err
+		}
 		if err := s.holdEnv(); err != nil {
 			return err
 		}
@@ -38,6 +41,9 @@ func (s *store) read(call func(*view) error) error {
 
 func (s *store) View() (backend.View, error) {
 	return s.guard.View(func() (backend.View, error) {
+		if err := s.verifyForRead(); err != nil {
+			return failedView{err}, nil
+		}
 		if err := s.holdEnv(); err != nil {
 			return nil, err
 		}
@@ -82,6 +88,9 @@ type view struct {
 }
 
 func (v *view) Get(t backend.Table, k backend.Key, dst []byte) ([]byte, bool, error) {
+	if err := v.store.verifyForRead(); err != nil {
+		return dst, false, err
+	}
 	record, err := v.get(v.store.trees[t], k.Append(make([]byte, 0, backend.KeyBytes)))
 	if err != nil {
 		return dst, false, v.store.readError(err)
@@ -97,6 +106,9 @@ func (v *view) get(t tree, key []byte) ([]byte, error) {
 }
 
 func (v *view) Iterate(t backend.Table, from backend.Key, visit func(backend.Key, []byte) bool) error {
+	if err := v.store.verifyForRead(); err != nil {
+		return err
+	}
 	v.mu.Lock()
 	cursor, err := v.txn.OpenCursor(v.store.trees[t])
 	v.mu.Unlock()
@@ -131,7 +143,9 @@ func (v *view) Iterate(t backend.Table, from backend.Key, visit func(backend.Key
 }
 
 func (v *view) Close() {
-	v.txn.Abort()
+	if v.store.overwritten() == nil {
+		v.txn.Abort()
+	}
 	v.store.envMu.RUnlock()
 	v.store.mu.Lock()
 	defer v.store.mu.Unlock()

@@ -29,21 +29,25 @@ func (s *store) Apply(b *backend.Batch) error {
 		if s.options.ReadOnly {
 			return errors.New("write to lmdb: it is open for reading only")
 		}
-		if err := s.reopenIfPanicked(); err != nil {
-			return fmt.Errorf("open lmdb in %s again after a failed write: %w", s.options.Dir, err)
-		}
-		err := s.apply(b)
-		if errors.Is(err, backend.ErrFull) && !s.settled && s.settle() == nil {
-			err = s.apply(b)
-		}
-		if err != nil {
-			_ = s.reopenIfPanicked() // so that reads go on; the next batch reports why they do not
-			return fmt.Errorf("write to lmdb in %s: %w", s.options.Dir, err)
-		}
-		s.settled = false
-		s.flushed.Store(b.Sequence)
-		return nil
+		return s.verified(func() error { return s.applyOrReopen(b) })
 	})
+}
+
+func (s *store) applyOrReopen(b *backend.Batch) error {
+	if err := s.reopenIfPanicked(); err != nil {
+		return fmt.Errorf("open lmdb in %s again after a failed write: %w", s.options.Dir, err)
+	}
+	err := s.apply(b)
+	if errors.Is(err, backend.ErrFull) && !s.settled && s.settle() == nil {
+		err = s.apply(b)
+	}
+	if err != nil {
+		_ = s.reopenIfPanicked() // so that reads go on; the next batch reports why they do not
+		return fmt.Errorf("write to lmdb in %s: %w", s.options.Dir, err)
+	}
+	s.settled = false
+	s.flushed.Store(b.Sequence)
+	return nil
 }
 
 func (s *store) apply(b *backend.Batch) error {

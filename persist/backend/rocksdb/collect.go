@@ -209,6 +209,9 @@ func (c *collector) round(full bool) error {
 }
 
 func (c *collector) compact(full bool) error {
+	if err := c.store.verify(false); err != nil {
+		return err
+	}
 	// The first pass moves no value. It has the deletes meet their records, and drops the files that have only garbage.
 	err := compactDB(c.store.db, 0)
 	// The older half has most of the garbage as a rule; if not, all are rewritten. The small files are the newest.

@@ -7,6 +7,8 @@
 #include <cstdio>
 #include <cstring>
 #include <memory>
+#include <string>
+#include <vector>
 
 #include <rocksdb/db.h>
 #include <rocksdb/env.h>
@@ -82,6 +84,19 @@ void hyperkv_make_errors_resumable(rocksdb_options_t *options) {
 }
 
 void hyperkv_log_to(rocksdb_options_t *options, uintptr_t log) { options->rep.info_log = std::make_shared<ServerLog>(log); }
+
+void hyperkv_keep_files(rocksdb_t *db) { db->rep->DisableFileDeletions().PermitUncheckedError(); }
+
+char *hyperkv_live_files(rocksdb_t *db, uint64_t *manifest_bytes) {
+	std::vector<std::string> names;
+	std::string joined;
+	if (db->rep->GetLiveFiles(names, manifest_bytes, false).ok()) {
+		for (const std::string &name : names) {
+			joined += "/" + name;
+		}
+	}
+	return strdup(joined.c_str());
+}
 
 char *hyperkv_resume(rocksdb_t *db) { return errorText(db->rep->Resume()); }
 

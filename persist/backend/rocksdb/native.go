@@ -14,6 +14,7 @@ import (
 	"errors"
 	"log/slog"
 	"runtime/cgo"
+	"strings"
 	"unsafe"
 )
 
@@ -45,6 +46,17 @@ func hyperkvRocksDBLog(log C.uintptr_t, message *C.char) {
 
 //export hyperkvRocksDBCloseLog
 func hyperkvRocksDBCloseLog(log C.uintptr_t) { cgo.Handle(log).Delete() }
+
+// keepFiles keeps a database from deleting any file, until it is closed and while it is.
+func keepFiles(db database) { C.hyperkv_keep_files(db.handle) }
+
+// liveFiles returns the names of the files that a database needs, and how long its manifest is at least.
+func liveFiles(db database) (names []string, manifestBytes int64) {
+	var bytes C.uint64_t
+	text := C.hyperkv_live_files(db.handle, &bytes)
+	defer C.free(unsafe.Pointer(text))
+	return strings.FieldsFunc(C.GoString(text), func(r rune) bool { return r == '/' }), int64(bytes)
+}
 
 // resumeDB flushes the memtables of a database that a background error has stopped. If that succeeds, the database
 // takes writes again. It does nothing to a database that is not stopped.

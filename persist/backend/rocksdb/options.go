@@ -70,7 +70,10 @@ func newOptions(b budget, create bool, log *slog.Logger) (dbOptions, error) {
 			"cache_index_and_filter_blocks=true;index_type=kTwoLevelIndexSearch;partition_filters=true;" +
 			"filter_policy=bloomfilter:10:false;format_version=5}",
 
-		"stats_dump_period_sec=0", "stats_persist_period_sec=0", "max_manifest_file_size=16777216",
+		"stats_dump_period_sec=0", "stats_persist_period_sec=0", fmt.Sprint("max_manifest_file_size=", manifestBytesMax),
+
+		// Close flushes by itself, unless the folder has other data by then.
+		"avoid_flush_during_shutdown=true",
 	}
 	options, err := parseOptions(strings.Join(settings, ";"))
 	if err == nil {

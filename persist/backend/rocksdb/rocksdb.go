@@ -4,9 +4,9 @@ package rocksdb
 
 import (
 	"crypto/rand"
+	"errors"
 	"fmt"
 	"log/slog"
-	"math"
 	"os"
 	"path/filepath"
 	"slices"
@@ -16,6 +16,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"hyperkv/internal/diskspace"
+	"hyperkv/internal/fileguard"
 	"hyperkv/persist/backend"
 )
 
@@ -50,6 +52,10 @@ type store struct {
 	guard     backend.Guard
 	collector *collector // nil if it is open for reading only
 
+	folder *os.File
+	path   string // by which RocksDB reaches the folder
+	files  fileState
+
 	db        database
 	dbOptions dbOptions
 	live      *view       // has no snapshot, and so follows each Apply
@@ -63,6 +69,19 @@ type store struct {
 
 // Open is the backend.Opener.
 func Open(o backend.Options) (backend.Backend, error) {
+	s, err := openStore(o)
+	if errors.Is(err, backend.ErrFull) && !o.ReadOnly {
+		if deferred, failed := openDeferred(o); failed == nil {
+			return deferred, nil
+		}
+	}
+	if err != nil {
+		return nil, err
+	}
+	return s, nil
+}
+
+func openStore(o backend.Options) (_ *store, err error) {
 	if err := checkVersions(versions()); err != nil {
 		return nil, fmt.Errorf("open rocksdb in %s: %w", o.Dir, err)
 	}
@@ -71,9 +90,15 @@ func Open(o backend.Options) (backend.Backend, error) {
 	}
 	boundMalloc()
 	s := &store{options: o, budget: divide(o.MemoryBytes), opening: rand.Text()}
-	if err := s.openDB(); err != nil {
+	if s.folder, err = os.Open(o.Dir); err != nil {
 		return nil, s.failure("open", err)
 	}
+	s.path = fileguard.PinnedPath(s.folder)
+	if err := s.openDB(); err != nil {
+		s.closeFolder()
+		return nil, s.failure("open", err)
+	}
+	s.noteFiles()
 	s.live = s.newView(snapshot{})
 	s.onDisk = newReadOptions(snapshot{})
 	s.onDisk.skipMemtables()
@@ -87,9 +112,27 @@ func Open(o backend.Options) (backend.Backend, error) {
 // Debian's is, aborts the process if it cannot write them.
 const openBytes = 1 << 20
 
+func (s *store) checkRoomToOpen() error {
+	if freeBytes := s.freeBytes(); freeBytes < openBytes {
+		return fmt.Errorf("%w: the disk has %d bytes left, and %d are needed: %w", backend.ErrFull, freeBytes, openBytes, unix.ENOSPC)
+	}
+	return nil
+}
+
+func (s *store) closeFolder() {
+	_ = unix.Flock(int(s.folder.Fd()), unix.LOCK_UN) // closing alone would leave the lock with a child process that is just being started
+	_ = s.folder.Close()
+}
+
 func (s *store) openDB() error {
-	if freeBytes := s.freeBytes(); freeBytes < openBytes && !s.options.ReadOnly {
-		return fmt.Errorf("%w: the disk has %d bytes left, and %d are needed", backend.ErrFull, freeBytes, openBytes)
+	if !s.options.ReadOnly {
+		// Within one process, RocksDB's own lock knows a folder only by its path.
+		if err := unix.Flock(int(s.folder.Fd()), unix.LOCK_EX|unix.LOCK_NB); err == unix.EWOULDBLOCK {
+			return fmt.Errorf("lock the folder, which another process may have open: %w", err)
+		}
+		if err := s.checkRoomToOpen(); err != nil {
+			return err
+		}
 	}
 	files, err := os.ReadDir(s.options.Dir)
 	if err != nil {
@@ -100,7 +143,7 @@ func (s *store) openDB() error {
 	if s.dbOptions, err = newOptions(s.budget, !hasData && !s.options.ReadOnly, s.options.Log); err != nil {
 		return err
 	}
-	if s.db, err = openDatabase(s.dbOptions, s.options.Dir, s.options.ReadOnly); err != nil {
+	if s.db, err = openDatabase(s.dbOptions, s.path, s.options.ReadOnly); err != nil {
 		s.dbOptions.close()
 	}
 	return err
@@ -126,6 +169,7 @@ func (s *store) Close() error {
 		s.db.close()
 		s.onDisk.close()
 		s.dbOptions.close()
+		s.closeFolder()
 		return err
 	})
 }
@@ -138,13 +182,7 @@ func (s *store) fileBytes() int64 {
 }
 
 // freeBytes is what the disk has left. One that does not tell counts as having room.
-func (s *store) freeBytes() int64 {
-	var disk unix.Statfs_t
-	if unix.Statfs(s.options.Dir, &disk) != nil || disk.Blocks == 0 {
-		return math.MaxInt64
-	}
-	return int64(disk.Bavail) * int64(disk.Bsize)
-}
+func (s *store) freeBytes() int64 { return diskspace.Free(s.path) }
 
 // failure names the act and the folder in an error, and adds backend.ErrFull where that is the cause. The C
 // interface gives only text.
@@ -152,8 +190,11 @@ func (s *store) failure(act string, err error) error {
 	if err == nil {
 		return nil
 	}
+	if text := err.Error(); s.path != "" && s.path != s.options.Dir && strings.Contains(text, s.path) {
+		err = errors.New(strings.ReplaceAll(text, s.path, s.options.Dir))
+	}
 	for _, full := range []error{unix.ENOSPC, unix.EDQUOT} {
-		if strings.Contains(strings.ToLower(err.Error()), full.Error()) {
+		if strings.Contains(strings.ToLower(err.Error()), full.Error()) && !errors.Is(err, backend.ErrFull) {
 			err = fmt.Errorf("%w: %w", backend.ErrFull, err)
 		}
 	}

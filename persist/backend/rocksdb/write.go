@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"syscall"
 	"time"
 
 	"hyperkv/persist/backend"
@@ -32,6 +33,9 @@ func (s *store) Apply(b *backend.Batch) error {
 func (s *store) apply(b *backend.Batch) error {
 	if s.options.ReadOnly {
 		return errors.New("it is open for reading only")
+	}
+	if err := s.verify(false); err != nil {
+		return err
 	}
 	batchBytes := int64(b.Bytes() + len(b.Changes())*changeBytes)
 	if err := s.checkRoom(b, batchBytes); err != nil {
@@ -82,7 +86,7 @@ func (s *store) checkRoom(b *backend.Batch, batchBytes int64) error {
 		return fmt.Errorf("%w: the limit of %d bytes is reached", backend.ErrFull, limit)
 	}
 	if freeBytes := s.freeBytes(); needBytes+spareBytes > freeBytes {
-		return fmt.Errorf("%w: the disk has %d bytes left", backend.ErrFull, freeBytes)
+		return fmt.Errorf("%w: the disk has %d bytes left: %w", backend.ErrFull, freeBytes, syscall.ENOSPC)
 	}
 	return nil
 }
@@ -187,6 +191,10 @@ func (s *store) flush() error {
 	if s.options.ReadOnly {
 		return nil
 	}
+	if err := s.verify(false); err != nil {
+		return err
+	}
+	defer s.verify(false) // which notes the sizes of the new files
 	// Once RocksDB has resumed, its Flush may return before the files are written. So they are asked.
 	for began := time.Now(); time.Since(began) < flushTimeMax; time.Sleep(flushPollInterval) {
 		err := s.resuming(func() error { return s.db.flushMemtables(true) })

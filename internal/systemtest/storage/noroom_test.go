@@ -1,0 +1,251 @@
+package storage
+
+import (
+	"errors"
+	"fmt"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"syscall"
+	"testing"
+
+	"hyperkv/internal/systemtest"
+	"hyperkv/internal/testkit"
+)
+
+// These tests have the whole data directory on a small disk.
+
+const noSpace = "no space left on device"
+
+// takeAllRoom makes a file on a disk longer until not a byte is free.
+func takeAllRoom(t testing.TB, disk string) (free func()) {
+	t.Helper()
+	f, err := os.OpenFile(filepath.Join(disk, "ballast"), os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o600)
+	must(t, err)
+	defer f.Close()
+	for piece := make([]byte, 1<<20); err == nil; {
+		_, err = f.Write(piece)
+	}
+	if !errors.Is(err, syscall.ENOSPC) {
+		t.Fatal(err)
+	}
+	return func() { must(t, os.Remove(f.Name())) }
+}
+
+// overwriteUntilRefused sets one key again and again, until that is refused for lack of room.
+func (p process) overwriteUntilRefused(value string) {
+	p.t.Helper()
+	c := testkit.Connect(p.t, p.Server)
+	for range 20_000 {
+		if reply, err := c.Do("SET", "filler", value); err != nil {
+			c = testkit.Connect(p.t, p.Server)
+		} else if reply.Err() != nil {
+			systemtest.Contains(p.t, reply.Text(), "MISCONF", noSpace)
+			return
+		}
+	}
+	p.t.Fatal("no write is refused")
+}
+
+// awaitWrite repeats a command until it is acknowledged.
+func (p process) awaitWrite(command string) {
+	p.t.Helper()
+	testkit.Eventually(p.t, testkit.Last(p.Log), func() bool {
+		c := testkit.Connect(p.t, p.Server)
+		defer c.Close()
+		reply, err := c.Do(words(command)...)
+		return err == nil && reply.Err() == nil
+	})
+}
+
+func TestAServerStartsOnAFullDisk(t *testing.T) {
+	testkit.Slow(t)
+	t.Parallel()
+	eachBackend(t, func(t *testing.T, name string) {
+		t.Parallel()
+		for _, c := range []struct {
+			end, shards, flags, then string
+		}{
+			{"kill", "2", "", ""}, {"kill", "64", "", ""}, {"stop", "2", "", ""}, {"stop", "64", "", ""},
+			{"kill", "2", "--aof-staging no", ""}, {"kill", "2", "--aof-fsync-policy always", ""},
+			{"stop", "2", "", "--worker-threads 64"}, {"stop", "2", "--site-id 1", "--worker-threads 3"},
+		} {
+			t.Run(fmt.Sprint(c), func(t *testing.T) {
+				t.Parallel()
+				disk, health := systemtest.SmallDisk(t, "48m"), newReadiness(t)
+				dir := filepath.Join(disk, "data")
+				flags := append(health.flags(), strings.Fields("--storage-checkpoint-interval 3600 --worker-threads "+c.shards+" "+c.flags)...)
+				if strings.Contains(c.flags, "site") {
+					flags = append(flags, "--site-port", strconv.Itoa(testkit.FreePort(t)))
+				}
+				p := launch(t, name, dir, flags...)
+				p.fill("a", 300)
+				p.do("BGREWRITEAOF")
+				p.await("INFO persistence", "aof_rewrites:1")
+				p.fill("b", 300)
+				p.do("INCR counter", "MSET x 1 y 2 z 3", "SET brief v PX 1")
+				flags = append(flags, strings.Fields(c.then)...)
+				var free func()
+				for range 2 { // the second start follows one on the full disk
+					if c.end == "stop" {
+						p.Stop()
+					}
+					p.Kill()
+					free = takeAllRoom(t, disk)
+					p = launch(t, name, dir, flags...)
+					p.read("a", 0, 300)
+					p.read("b", 0, 300)
+				}
+				takeAllRoom(t, disk)
+				p.overwriteUntilRefused(noise(0))
+				health.await(t, http.StatusServiceUnavailable, noSpace)
+				if !strings.Contains(p.ask("INFO everything"), "storage_failing:1") {
+					p.expect("INFO persistence", "aof_last_write_status:err")
+				}
+
+				free()
+				p.awaitWrite("SET after room")
+				health.await(t, http.StatusOK, "ok")
+				p.Kill()
+				p = launch(t, name, dir, flags...)
+				p.expect("MGET counter after z", "1) \"1\"\n2) \"room\"\n3) \"3\"")
+				p.read("a", 0, 300)
+				p.read("b", 0, 300)
+			})
+		}
+	})
+}
+
+func TestDataLeavesAFullDisk(t *testing.T) {
+	testkit.Slow(t)
+	t.Parallel()
+	eachBackend(t, func(t *testing.T, name string) {
+		t.Parallel()
+		disk := systemtest.SmallDisk(t, "32m")
+		p := launch(t, name, disk+"/data", "--repl-diskless-sync", "no", "--repl-diskless-sync-delay", "0", "--storage-checkpoint-interval", "3600")
+		old, fresh := launch(t, "memory", quickDir(t)), launch(t, "memory", quickDir(t))
+		p.fill("a", 300)
+		systemtest.Follow(t, old.Conn, p.Addr)
+		old.await("INFO replication", "master_link_status:up")
+		if name != "memory" {
+			p.do("DEBUG DEMOTE")
+		}
+		takeAllRoom(t, disk)
+		p.overwriteUntilRefused(noise(0))
+
+		exported := filepath.Join(t.TempDir(), "dump.rdb")
+		systemtest.Succeeds(t, "export", "--from", p.Addr, "-o", exported)
+		mustSay(t, "301 keys", "check", exported)
+		systemtest.Follow(t, fresh.Conn, p.Addr)
+		fresh.await("INFO replication", "master_link_status:up")
+		fresh.read("a", 0, 300)
+		if n := p.fact("sync_partial_ok"); n > 0 {
+			t.Errorf("the link of the replica has broken %d times", n)
+		}
+		p.do("FAILOVER TO " + strings.Replace(old.Addr, ":", " ", 1))
+		old.await("SET key value", "OK")
+		old.read("a", 0, 300)
+		p.await("GET key", "value")
+	})
+}
+
+// The AOF has filled its disk with the history of a small dataset.
+func TestASnapshotReplacesAFailedAOF(t *testing.T) {
+	testkit.Slow(t)
+	t.Parallel()
+	eachBackend(t, func(t *testing.T, name string) {
+		t.Parallel()
+		for _, command := range []string{"PING", "BGREWRITEAOF", "SAVE"} {
+			if command == "SAVE" && name != "memory" {
+				continue
+			}
+			t.Run(command, func(t *testing.T) {
+				t.Parallel()
+				dir := quickDir(t)
+				must(t, os.Mkdir(dir+"/journal", 0o700))
+				systemtest.MountSmallDisk(t, dir+"/journal", "8m")
+				flags := []string{"--worker-threads", "2", "--storage-checkpoint-interval", "3600", "--snapshot-enabled", strconv.FormatBool(command == "PING")}
+				p := launch(t, name, dir, flags...)
+				p.do("INCR counter", "SAVE", "INCR counter")
+				p.overwriteUntilRefused(noise(0))
+				takeAllRoom(t, dir+"/journal")
+				p.do(command)
+				p.awaitWrite("SET after room")
+				p.fill("a", 2000)
+				p.Kill()
+				checkSays(t, dir, false, true)
+				p = launch(t, name, dir, flags...)
+				p.expect("MGET counter after", "1) \"2\"\n2) \"room\"")
+				p.read("a", 0, 2000)
+			})
+		}
+	})
+}
+
+// Older snapshots make room for BGREWRITEAOF, but only if the newest can be read.
+func TestARewriteMakesRoom(t *testing.T) {
+	testkit.Slow(t)
+	t.Parallel()
+	for _, damaged := range []bool{false, true} {
+		disk := systemtest.SmallDisk(t, "16m")
+		dir := disk + "/data"
+		p := launch(t, "memory", dir, "--worker-threads", "1")
+		testkit.Load(t, p.Conn, 100, func(i int) []string { return []string{"SET", strconv.Itoa(i), noise(i)} })
+		p.do("SAVE", "FLUSHALL", "SET key kept", "SAVE")
+		if p.Stop(); damaged {
+			systemtest.FlipBit(t, dir+"/snapshots/snapshot-000002-0000.hks", 70)
+		}
+		p = launch(t, "memory", dir, "--worker-threads", "1")
+		takeAllRoom(t, disk)
+		p.overwriteUntilRefused(noise(0))
+		takeAllRoom(t, disk)
+		if p.do("BGREWRITEAOF"); damaged {
+			p.awaitLog("older snapshots cannot make room")
+		} else {
+			p.awaitWrite("SET after room")
+		}
+		p.Kill()
+		launch(t, "memory", dir, "--worker-threads", "1").expect("GET key", "kept")
+	}
+}
+
+func TestAReplicaOnAFullDiskIsBounded(t *testing.T) {
+	testkit.Slow(t)
+	t.Parallel()
+	eachBackend(t, func(t *testing.T, name string) {
+		t.Parallel()
+		const writes = 3000 // 90 MB
+		disk := systemtest.SmallDisk(t, "160m")
+		primary := launch(t, "memory", quickDir(t), "--disable-aof", "--repl-diskless-sync-delay", "0")
+		p := launch(t, name, disk+"/data", "--worker-threads", "2", "--storage-checkpoint-interval", "0.1")
+		systemtest.Follow(t, p.Conn, primary.Addr)
+		p.await("INFO replication", "master_link_status:up")
+		free := takeAllRoom(t, disk)
+		write := func(count int) {
+			testkit.Load(t, primary.Conn, count, func(i int) []string { return []string{"SET", strconv.Itoa(i % 50), noise(i % 50)} })
+		}
+		if write(50); name != "memory" {
+			p.await("INFO storage", "storage_failing:1")
+		}
+		write(writes)
+		primary.do("SET last write")
+		if name == "memory" {
+			p.await("GET last", "write")
+		} else {
+			p.awaitLog("replication pauses")
+		}
+		primary.expect("WAITAOF 0 1 1200", "2) (integer) 0")
+		if held := p.fact("aof_current_size"); held > 20<<20 || name != "memory" && p.fact("slave_repl_offset") > 20<<20 {
+			t.Errorf("the replica holds %d bytes of AOF, at offset %d", held, p.fact("slave_repl_offset"))
+		}
+		p.expect("INFO persistence", "aof_last_write_status:err")
+
+		free()
+		primary.do("DEL last")
+		primary.await("WAITAOF 0 1 1000", "2) (integer) 1")
+		p.Kill()
+		launch(t, name, disk+"/data").hasNoise(50)
+	})
+}
