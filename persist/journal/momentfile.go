@@ -28,6 +28,7 @@ type momentFile struct {
 	file            disk.File // nil for a single log
 	label           []byte    // generation and identity
 	synced, written slotPair
+	broken          error // why a sync has failed, after which the next would prove nothing; guarded by synced
 }
 
 // A slotPair is overwritten in turns, so that a crash during a store leaves the moment before.
@@ -188,13 +189,16 @@ func (p *slotPair) confirm(m moment) {
 
 // storeSynced stores the moment of a sync pass durably. The pass holds the pair, and confirms the moment at its end.
 func (f *momentFile) storeSynced(m moment) error {
+	if f.broken != nil {
+		return f.broken
+	}
 	if err := f.store(&f.synced, m); err != nil || f.file == nil {
 		return err
 	}
 	if err := f.file.Sync(); err != nil {
-		return fmt.Errorf("%w: %w", wal.ErrBroken, err)
+		f.broken = fmt.Errorf("%w: %w", wal.ErrBroken, err)
 	}
-	return nil
+	return f.broken
 }
 
 // storeWritten stores a moment up to which all logs survive a kill, unless a later one is stored. It may advance m.

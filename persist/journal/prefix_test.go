@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"hyperkv/persist/disk/frail"
+	"hyperkv/persist/wal"
 )
 
 // A doomedDisk is the disk of a process that dies at some step: from then on, no operation takes effect.
@@ -272,6 +273,23 @@ func TestTornSlotIsNoDamage(t *testing.T) {
 		if m, damaged := decodeSlot(torn, label); m != nil || damaged {
 			t.Errorf("%d logs: a torn slot reads as %v, damaged %v", logs, m, damaged)
 		}
+	}
+}
+
+func TestFailedSyncOfTheMoments(t *testing.T) {
+	d := frail.New()
+	j := openStaged(t, d, 2, Never)
+	record(j, 1, []int{0})
+	failed := false
+	d.Fault = func(op, name string) error {
+		if op == "sync" && strings.HasSuffix(name, momentsName) && !failed {
+			failed = true
+			return syscall.EIO
+		}
+		return nil
+	}
+	if synced, closed := j.Sync(), j.Close(); !errors.Is(synced, wal.ErrBroken) || !errors.Is(closed, wal.ErrBroken) {
+		t.Errorf("Sync: %v; Close: %v", synced, closed)
 	}
 }
 
