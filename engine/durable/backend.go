@@ -137,9 +137,7 @@ func (a *anchor) Prepare() (err error) {
 func (a *anchor) Cut(c *shard.Call) tiering.Place {
 	d := a.data
 	if a.begins != nil {
-		d.journal.Store(a.begins)
-		d.setPolicy(a.begins)
-		d.record(c, a.begins)
+		d.attach(c, a.begins)
 	}
 	if a.journal != nil {
 		a.position = new(a.journal.Position())

@@ -20,6 +20,7 @@ import (
 	"hyperkv/internal/config"
 	"hyperkv/internal/fileguard"
 	"hyperkv/internal/origin"
+	"hyperkv/internal/redisfiles"
 	"hyperkv/persist/datadir"
 	"hyperkv/persist/journal"
 	"hyperkv/resp"
@@ -65,6 +66,8 @@ type Data struct {
 
 	claim *datadir.Claim
 	read  atomic.Int64 // bytes that were recovered
+	// redis is what the start loads in the place of snapshots and journal; nil as a rule.
+	redis *redisfiles.Source
 	// directoryID is what origin.Record has returned. Of the start, and then the saver's.
 	directoryID string
 	// onRejected is nil but in a TrialReplay: see player.refused.
@@ -315,6 +318,13 @@ func (d *Data) dropLedger() {
 
 // governorTakes is how long it takes the processors that LongAhead asks for to be there.
 const governorTakes = time.Millisecond
+
+// attach has a journal record from now on, and replies wait for it. The call has all shards.
+func (d *Data) attach(c *shard.Call, j *journal.Journal) {
+	d.journal.Store(j)
+	d.setPolicy(j)
+	d.record(c, j)
+}
 
 // record lets a journal record what shards do from now on, or none. The call has all
 // shards.

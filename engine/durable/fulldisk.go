@@ -212,9 +212,7 @@ func (s *saver) attachReopened(j *journal.Journal) (attached bool) {
 	d := s.d
 	d.engine.Shards.NewExclusive().Run(false, func(c *shard.Call) {
 		if attached = d.unchanged.Load(); attached {
-			d.journal.Store(j)
-			d.setPolicy(j)
-			d.record(c, j)
+			d.attach(c, j)
 		}
 	})
 	if attached {

@@ -27,6 +27,9 @@ import (
 // read, and what the journal has recorded since. Then the journal is open for more, if
 // there is to be one.
 func (d *Data) recover(ctx context.Context) error {
+	if d.redis != nil {
+		return d.loadRedisFiles(ctx)
+	}
 	err := d.recoverOnce(ctx, false)
 	if err == errNoRoomToOpen { // although the disk has shown free space, as under a quota
 		d.Empty()
@@ -155,12 +158,12 @@ func (d *Data) Prepare() error {
 	}
 	p := d.engine.Params
 	if !p.Bool("appendonly") && !p.Bool("snapshot_enabled") && d.o.Config.StorageBackend == backend.Memory && !datadir.HoldsData(d.o.Config.DataDir) {
-		return nil
+		return d.findRedisFiles()
 	}
 	if err := d.take(); err != nil {
 		return err
 	}
-	err := cmp.Or(origin.RequireMatching(d.o.Config.DataDir), d.files.Adopt())
+	err := cmp.Or(origin.RequireMatching(d.o.Config.DataDir), d.files.Adopt(), d.findRedisFiles())
 	if err == nil {
 		err = d.openBackend()
 	}
@@ -212,6 +215,9 @@ func (d *Data) guardFolder(name string) error {
 // Size is how many bytes there are to be recovered, about: segments of the log have room
 // to spare, and of the snapshots one is loaded.
 func (d *Data) Size() (n int64) {
+	if d.redis != nil {
+		return d.redis.Bytes
+	}
 	if d.backend.Resumed() {
 		n = d.backend.Size()
 	} else if all, _, err := snapshots.List(disk.OS{}, d.folder(datadir.Snapshots)); err == nil && len(all) > 0 {

@@ -577,9 +577,7 @@ func (s *saver) write(ctx context.Context, role logRole) (m snapshots.Manifest, 
 		if role == replacesLog {
 			d.watchChanges(c)
 		} else if begin {
-			d.journal.Store(j)
-			d.setPolicy(j)
-			d.record(c, j)
+			d.attach(c, j)
 		}
 		if j != nil {
 			at := j.Position()

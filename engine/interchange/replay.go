@@ -125,6 +125,12 @@ func (p *player) Command(c *aof.Command) error {
 	if !changes(row) {
 		return nil
 	}
+	if databases := p.e.Config().Databases; c.Database >= databases {
+		return fmt.Errorf("%.64q is in database %d, and there are %d (databases)", c.Args[0], c.Database, databases)
+	}
+	if shards := p.e.Shards; shards.Backend() != nil && shards.MayExceedLimit() {
+		shards.AwaitRoom()
+	}
 	p.sum.Commands++
 	if p.o.Unsupported != nil {
 		return p.playSkipping(row, c)

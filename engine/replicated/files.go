@@ -19,6 +19,7 @@ import (
 	"hyperkv/internal/config"
 	"hyperkv/internal/fileguard"
 	"hyperkv/internal/origin"
+	"hyperkv/internal/redisfiles"
 	"hyperkv/internal/slot"
 	"hyperkv/internal/topology"
 	"hyperkv/persist/datadir"
@@ -50,6 +51,7 @@ type files struct {
 	identity identity
 	known    *topology.Topology // at the start; nil for none
 	brings   bool               // the data directory has the files of a single server, too
+	redis    *redisfiles.Source // what the node brings instead; nil as a rule
 	room     int                // the identity.Room that a new node has found at its start
 	store    *raftlog.Store
 }
@@ -82,6 +84,9 @@ func openFiles(c *config.Config, snapshotBytes int64, log *slog.Logger) (f *file
 	f.disk = f.newGuard()
 	if err = cmp.Or(datadir.RequireComplete(c.DataDir), origin.RequireOwn(c.DataDir), f.disk.Adopt()); err == nil {
 		err = f.identify(c)
+	}
+	if err == nil {
+		err = f.findRedisFiles(c, log)
 	}
 	if err == nil {
 		err = f.claim.GuardFolders(c.DataDir)

@@ -49,10 +49,12 @@ func (d *Dataset) inherit() {
 	if err == nil && heir != "" {
 		err = d.bringData()
 	}
-	if err == nil {
+	if err == nil && datadir.HoldsData(d.o.Config.DataDir) {
 		err = setAside(d.o.Config.DataDir)
 	}
 	switch {
+	case err == nil && d.files.redis != nil:
+		d.log.Info("the cluster has the data of the Redis: later starts ignore Redis' files")
 	case err == nil:
 		d.log.Info("the cluster has the data of the single server", "old_files", filepath.Join(d.o.Config.DataDir, datadir.BeforeCluster))
 	case d.ctx.Err() == nil:
@@ -76,7 +78,11 @@ func (d *Dataset) bringData() error {
 	defer e.Close()
 	data := durable.New(e, durable.Options{Config: settings, Log: d.log})
 	defer data.Close()
-	if _, err := data.Play(d.ctx); err != nil {
+	if d.files.redis != nil {
+		if err := d.loadRedisFiles(e); err != nil {
+			return err
+		}
+	} else if _, err := data.Play(d.ctx); err != nil {
 		return fmt.Errorf("%w; \"hyperkv check %s\" says what is there", err, shell.QuoteAbs(d.o.Config.DataDir))
 	}
 	in, err := d.beginIntake(d.ctx, AllSlots, true)

@@ -40,7 +40,7 @@ var allowed = []struct {
 		"cmd/hyperkv/doctor", "cmd/hyperkv/remote", "cmd/hyperkv/watch", "engine/server", "persist/journal", "persist/snapshot", "internal/client", "internal/slot", // for the console
 		"shard", "shard/object", "shard/ds", "resp", "internal/clock", "internal/config", "internal/diskspace", "internal/effect", "internal/processors", "internal/rdb", "internal/slot", "internal/tlsconfig", "internal/topology"}},
 	// The life of a process, which does not know the server that it runs.
-	{"cmd/hyperkv/process", []string{"engine", "netio", "persist/backend", "persist/datadir", "shard/ds", "resp", "internal/config", "internal/longcopy", "internal/openfiles", "internal/processors", "internal/quantity", "internal/shell", "internal/tlsconfig"}},
+	{"cmd/hyperkv/process", []string{"engine", "netio", "persist/backend", "persist/datadir", "shard/ds", "resp", "internal/config", "internal/longcopy", "internal/openfiles", "internal/processors", "internal/quantity", "internal/redisfiles", "internal/shell", "internal/tlsconfig"}},
 	// The tools for data do what a start does, and what a replica asks for.
 	{"cmd/hyperkv/datatools", []string{"cmd/hyperkv/remote", "engine", "engine/durable", "engine/replicated", "migrate", "internal/rdb", "engine/snapshot", "engine/tiering",
 		"engine/embedded", "resp", "internal/config",
@@ -67,10 +67,11 @@ var allowed = []struct {
 	// Where the engine meets what keeps its data.
 	{"engine/tiering", []string{"engine", "persist/backend", "persist/journal", "internal/shell", "shard", "shard/keyspace", "shard/object"}},
 	{"engine/internal/storage", []string{"engine", "engine/tiering", "persist/backend", "persist/datadir", "persist/disk", "persist/snapshot", "resp", "internal/shell"}},
-	{"engine/durable", []string{"engine", "engine/internal/storage", "engine/snapshot", "engine/tiering", "persist/backend", "persist/journal", "persist/snapshot", "persist/datadir", "persist/disk",
+	{"engine/internal/redisload", []string{"engine", "engine/interchange", "internal/..."}},
+	{"engine/durable", []string{"engine", "engine/internal/redisload", "engine/internal/storage", "engine/snapshot", "engine/tiering", "persist/backend", "persist/journal", "persist/snapshot", "persist/datadir", "persist/disk",
 		"shard", "resp", "internal/..."}},
 	// Where it meets a cluster.
-	{"engine/replicated", []string{"engine", "engine/internal/storage", "engine/durable", "engine/linking", "engine/merging", "engine/proxy", "engine/snapshot", "engine/values", "cluster/node", "cluster/group",
+	{"engine/replicated", []string{"engine", "engine/internal/redisload", "engine/internal/storage", "engine/durable", "engine/linking", "engine/merging", "engine/proxy", "engine/snapshot", "engine/values", "cluster/node", "cluster/group",
 		"engine/tiering", "persist/backend", "persist/raftlog", "persist/datadir", "persist/disk", "shard", "shard/keyspace", "resp", "internal/..."}},
 	// Where it meets other sites.
 	{"engine/linking", []string{"engine", "engine/merging", "cluster/sitelink", "shard", "internal/..."}},
@@ -116,6 +117,7 @@ var allowed = []struct {
 	{"persist/backend/external", []string{"persist/backend", "persist/disk", "internal/watchdog"}},
 	{"persist/datadir", []string{"persist/disk"}},
 	{"internal/fileguard", []string{"persist/disk"}},
+	{"internal/redisfiles", []string{"internal/aof", "internal/config", "internal/rdb", "persist/datadir", "persist/disk", "persist/journal", "persist/snapshot"}},
 	{"internal/origin", []string{"persist/datadir", "persist/disk", "persist/journal", "persist/snapshot"}},
 	{"persist/archive", []string{"persist/datadir", "persist/disk"}},
 	{"persist/archive/s3", []string{"persist/archive", "internal/tlsconfig"}},

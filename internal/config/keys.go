@@ -194,6 +194,8 @@ func ownKeys() []Key {
 		{Name: "data_dir", Section: secPersist, Redis: "dir", Default: "./data", Protected: true, DenyLoading: true, syntax: directory{},
 			field:   func(c *Config) any { return &c.DataDir },
 			Meaning: "Directory for all persistent data."},
+		{Name: "load_redis_files", Section: secPersist, Default: "yes", Immutable: true, syntax: yesNo{},
+			Meaning: "At startup, load the RDB file or AOF that Redis or Valkey has left in data_dir, if that directory has no HyperKV data yet. Redis' files stay unchanged."},
 		{Name: "aof_enabled", Section: secPersist, Redis: "appendonly", Default: "yes", DenyLoading: true, syntax: yesNo{},
 			field:   func(c *Config) any { return &c.AOFEnabled },
 			Meaning: "Record every write in the append-only file (AOF) in data_dir/journal, and replay it at startup. Enabling it at runtime starts a snapshot, and takes effect when that snapshot completes."},

@@ -80,7 +80,7 @@ include DIR/other.conf
 		"save: 900 1 300 10", "users: user alice on", "protected_mode: yes",
 		"client_output_buffer_limit: normal 0 0 0 slave 536870912 67108864 60 pubsub 33554432 8388608 60",
 		"hash_max_listpack_entries: 128", "aof_enabled: yes", "aof_fsync_policy: everysec", "#! slowlog_max_len: many",
-		"always_show_logo: yes # has no effect in this version", "appenddirname: my log # has no effect in this version",
+		"always_show_logo: yes # has no effect in this version", "appenddirname: my log",
 	} {
 		if !strings.Contains("\n"+text, "\n"+line+"\n") {
 			t.Errorf("no line %q in\n%s", line, text)

@@ -111,7 +111,7 @@ func TestWhatStandsInTheWayOfAStart(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(dir, "dump.rdb"), nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	expect(t, examine(t, before(t, nil, "data_dir="+dir)), "server", Warning, "hyperkv import")
+	expect(t, examine(t, before(t, nil, "data_dir="+dir, "load_redis_files=no")), "server", Warning, "hyperkv import")
 }
 
 func TestNoServerRuns(t *testing.T) {

@@ -89,7 +89,7 @@ func unload(ctx context.Context, meter *progress.Meter, d *durable.Data, dir str
 
 // converting calls f with an engine for a data directory, in which nothing expires.
 func converting(dir string, more map[string]string, f func(*durable.Data) error) error {
-	settings := map[string]string{"data_dir": dir, "aof_enabled": "no", "snapshot_enabled": "no"}
+	settings := map[string]string{"data_dir": dir, "aof_enabled": "no", "snapshot_enabled": "no", "load_redis_files": "no"}
 	maps.Copy(settings, more)
 	if site, err := durable.OfSite(dir); err != nil {
 		return err

@@ -8,6 +8,7 @@ import (
 	"strconv"
 
 	"hyperkv/internal/config"
+	"hyperkv/internal/redisfiles"
 	"hyperkv/internal/shell"
 	"hyperkv/persist/datadir"
 )
@@ -80,7 +81,10 @@ func ImportCommand(cfg *config.Config, path string) string {
 
 // RedisData is the path of such data, or empty.
 func RedisData(cfg *config.Config) string {
-	if datadir.HoldsData(cfg.DataDir) {
+	if datadir.HoldsData(cfg.DataDir) || datadir.OfNode(cfg.DataDir) {
+		return ""
+	}
+	if loaded, err := redisfiles.Find(cfg); loaded != nil || err != nil { // the start reports either
 		return ""
 	}
 	for _, name := range []string{"appenddirname", "appendfilename", "dbfilename"} {

@@ -151,7 +151,7 @@ func Start(ctx context.Context, cfg *config.Config, params *config.Params, log *
 	s.stopping = make(chan struct{})
 	go releaseHeapWhenIdle(s.stopping, e.Work, heapCollections, releaseHeap)
 	go measureOverhead(s.stopping, e)
-	s.loading.Go(func() { s.loaded <- s.keeping.load(loading) })
+	s.loading.Go(func() { s.loaded <- explainDataDir(s.keeping.load(loading), cfg.DataDir) })
 	return s, nil
 }
 
