@@ -62,7 +62,8 @@ type Data struct {
 	// files is the disk of the journal and the snapshots. displaced says which foreign file the saver has found: see foreign.go.
 	files     *fileguard.Guard
 	displaced sharedError
-	home      *os.File // the directory that was locked last; nil if none was. Of the start, and then the saver's.
+	rescued   atomic.Bool // a rescue snapshot has been written since
+	home      *os.File    // the directory that was locked last; nil if none was. Of the start, and then the saver's.
 
 	claim *datadir.Claim
 	read  atomic.Int64 // bytes that were recovered
@@ -195,10 +196,15 @@ func (d *Data) Start(ctx context.Context) error {
 		return nil
 	})
 	e.SetDurability(engine.Durability{State: d.state, Snapshot: d.saver.request, Reload: d.reload, Sync: d.sync, Synced: d.synced,
-		Logged: func() bool { return d.saver.kept.Load() != nil || d.diskHasAll() }, StagingBytes: d.stagingBytes, CancelSave: d.saver.cancelSave, Commit: d.commitJob,
+		Logged: d.needsNoSnapshot, StagingBytes: d.stagingBytes, CancelSave: d.saver.cancelSave, Commit: d.commitJob,
 		Stalled: d.stall})
 	go d.watch(refused)
 	return nil
+}
+
+// needsNoSnapshot is engine.Durability.Logged. It also holds where SHUTDOWN loses nothing, and could take no snapshot.
+func (d *Data) needsNoSnapshot() bool {
+	return d.saver.kept.Load() != nil || d.diskHasAll() || d.rescued.Load()
 }
 
 // sync makes durable what the log has recorded so far. A log that is being switched on counts

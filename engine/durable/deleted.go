@@ -106,8 +106,9 @@ func (s *saver) findDeleted(found fileguard.Findings) (path string, remedy func(
 			return d.folder(datadir.Journal), s.replaceLog
 		}
 	} else if s.repair.reopen != nil {
-		if lost := slices.Concat(damaged, found.Missing); len(lost) > 0 {
-			return lost[0], s.replaceLog
+		lost := slices.Concat(damaged, found.Missing)
+		if i := slices.IndexFunc(lost, d.isInJournal); i >= 0 {
+			return lost[i], s.replaceLog
 		}
 	} else if s.deleted.journal != nil && d.engine.Params.Bool("appendonly") && !s.deleted.backendReplaced {
 		return "", nil // setLog is being retried

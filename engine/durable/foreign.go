@@ -123,6 +123,7 @@ func (s *saver) inspectFiles() fileguard.Findings {
 	found := d.scanFiles()
 	if found.Foreign == nil {
 		d.displaced.set(nil)
+		d.rescued.Store(false)
 		return found
 	}
 	if !d.claim.Taken() && !s.deleted.unrestored { // nothing of this server is there
@@ -176,6 +177,7 @@ func (s *saver) keepRescued(atEnd bool) error {
 			d.log.Error("the server's own dataset could not be rescued", "folder", r.folder, "err", err)
 			return err
 		}
+		d.rescued.Store(true)
 		d.log.Warn("the server's own dataset has been rescued: the folder is a data directory", "folder", r.folder, "keys", r.manifest.Keys)
 	}
 	for _, path := range r.setAside {

@@ -130,7 +130,10 @@ func testPutBack(t *testing.T, name, part string, way putBack, then, policy stri
 		p.awaitLog("has been rescued")
 		p.awaitMisconf("has been replaced by another program")
 		health.await(t, http.StatusServiceUnavailable, "has been replaced by another program")
-		p.expect("GET key", "own")
+		if p.expect("GET key", "own"); policy == "everysec" {
+			p.send("SHUTDOWN")
+			systemtest.Exits(t, p.Server, 1)
+		}
 		p.Kill()
 	case "saves":
 		p.expect("SAVE", "(error)")
