@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"runtime"
 	"testing"
+
+	"hyperkv/internal/testkit"
 )
 
 // Files returns the paths in a directory that fit a pattern.
@@ -60,14 +62,14 @@ func SmallDisk(t testing.TB, size string) string {
 }
 
 // MountSmallDisk mounts a tmpfs on a directory until the test ends. The size is written as mount
-// takes it. Where nothing can be mounted, the test is skipped.
+// takes it. Where nothing can be mounted, the test is testkit.Lacking.
 func MountSmallDisk(t testing.TB, dir, size string) {
 	t.Helper()
 	if runtime.GOOS != "linux" || os.Getuid() != 0 {
-		t.Skip("a small file system has to be mounted")
+		testkit.Lacking(t, "a small file system has to be mounted")
 	}
 	if out, err := exec.Command("mount", "-t", "tmpfs", "-o", "size="+size, "tmpfs", dir).CombinedOutput(); err != nil {
-		t.Skipf("mount: %v %s", err, out)
+		testkit.Lacking(t, "mount:", err, string(out))
 	}
 	t.Cleanup(func() { _ = exec.Command("umount", "-l", dir).Run() })
 }

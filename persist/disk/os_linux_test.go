@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"golang.org/x/sys/unix"
+	"hyperkv/internal/testkit"
 	"hyperkv/persist/disk"
 )
 
@@ -58,9 +59,10 @@ func TestMakeDirBelowUnreadable(t *testing.T) {
 // What was reserved on btrfs can be written when the disk is full, also where something was
 // written before.
 func TestReserveOnBtrfs(t *testing.T) {
+	testkit.Slow(t)
 	mkfs, err := exec.LookPath("mkfs.btrfs")
 	if err != nil || os.Getuid() != 0 {
-		t.Skip("a btrfs has to be made and mounted")
+		testkit.Lacking(t, "a btrfs has to be made and mounted")
 	}
 	image, dir := filepath.Join(t.TempDir(), "image"), t.TempDir()
 	if err := os.WriteFile(image, nil, 0o600); err != nil {
@@ -71,7 +73,7 @@ func TestReserveOnBtrfs(t *testing.T) {
 	}
 	for _, line := range [][]string{{mkfs, "-q", image}, {"mount", "-o", "loop", image, dir}} {
 		if out, err := exec.Command(line[0], line[1:]...).CombinedOutput(); err != nil {
-			t.Skipf("%q: %v %s", line, err, out)
+			testkit.Lacking(t, line, err, string(out))
 		}
 	}
 	t.Cleanup(func() {

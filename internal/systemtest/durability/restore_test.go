@@ -104,7 +104,7 @@ func TestRestoreFromReadOnlyDisk(t *testing.T) {
 		t.Fatal(err)
 	}
 	if out, err := exec.Command("mount", "-o", "remount,ro", medium).CombinedOutput(); err != nil {
-		t.Skipf("mount: %v %s", err, out)
+		testkit.Lacking(t, "mount:", err, string(out))
 	}
 	systemtest.Checks(t, 0, dest, false, "a start would load snapshot 2 (1000 keys), and repeat 500 effects")
 	systemtest.Checks(t, 1, dest, true, "read-only file system")
