@@ -77,17 +77,17 @@ func copyOf(t testing.TB, dir string) string {
 	return left
 }
 
-// writeAroundAUnit lets the shards a and c depend on a transaction of a and b.
+// writeAroundAUnit lets the shards a and c depend on a transaction of a and b. Only their first writes are synced.
 func (c client) writeAroundAUnit() (a, b, third string) {
 	a, b, third = tagOf(0, 3), tagOf(1, 3), tagOf(2, 3)
-	c.do("SET "+a+"before 1", "SET "+third+"before 1", "SET "+b+"lost 1",
+	c.do("SET "+a+"before 1", "SET "+third+"before 1", "WAITAOF 1 0 0", "SET "+b+"lost 1",
 		"MULTI", "RPUSH "+a+"list x", "SET "+b+"y 1", "EXEC",
 		"LSET "+a+"list 0 z", "LMOVE "+a+"list "+third+"list LEFT LEFT", "LSET "+third+"list 0 y")
 	return a, b, third
 }
 
 func TestNothingIsReplayedBehindALostUnit(t *testing.T) {
-	for _, name := range []string{"memory", "with a backend"} {
+	for _, name := range []string{"memory", "with a backend", "without moments"} {
 		t.Run(name, func(t *testing.T) {
 			dir := quickDir(t)
 			disk, backend := pretend()
@@ -100,8 +100,11 @@ func TestNothingIsReplayedBehindALostUnit(t *testing.T) {
 			disk.LosePower()
 			_ = s.stop()
 			changeLog(t, left, 1, "lost", func(rest []byte) { clear(rest) })
+			if name == "without moments" { // as 0.4.0 leaves a directory: the links alone end the logs
+				must(t, os.Remove(filepath.Join(left, "journal", "000001", "moments")))
+			}
 
-			checkSays(t, left, true, true, "log 0 of generation 1 would end before record 2", "which drops 3 units", "log 2 of generation 1 would end")
+			checkSays(t, left, true, true, "log 0 of generation 1 would end before record 3", "which drops 3 units", "log 2 of generation 1 would end")
 			if name == "memory" {
 				backup := filepath.Join(quickDir(t), "backup")
 				backUp(t, left, backup)

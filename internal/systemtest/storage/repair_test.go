@@ -133,6 +133,10 @@ func TestRepairOfAGenerationThatIsGone(t *testing.T) {
 
 func TestRepairSparesLogsBesideOneThatBeginsTooLate(t *testing.T) {
 	dir := writeHistory(t, "memory", "everysec")[2]
+	s := start(t, "memory", "data_dir="+dir, "worker_threads=2")
+	s.do("SAVE") // which begins a second segment
+	must(t, s.stop())
+	must(t, os.Remove(filepath.Join(dir, datadir.Snapshots, "snapshot-000003.json")))
 	changeLog(t, dir, 0, "padding", func(rest []byte) { rest[0]++ })
 	must(t, os.Remove(filepath.Join(dir, datadir.Journal, "000002", "wal-0000-00000000000000000001.log")))
 	before := dataIn(t, dir)
