@@ -21,9 +21,10 @@ import (
 
 // tracking is what the server keeps for it. Safe for concurrent use.
 type tracking struct {
-	tables []*trackingTable // by shard
-	keys   atomic.Int64     // in all of them
-	items  atomic.Int64     // clients of those keys
+	tables   []*trackingTable // by shard
+	keys     atomic.Int64     // in all of them
+	keyBytes atomic.Int64     // of their names
+	items    atomic.Int64     // clients of those keys
 	// prefixes are those that somebody has asked for.
 	prefixes prefixTree[trackedPrefix]
 
@@ -209,6 +210,25 @@ func (t *trackingTable) add(key string, client int64) {
 		all.keys.Add(-1)
 		t.dropAny()
 	}
+	t.limitKeyBytes(len(key))
+}
+
+// The names of tracked keys may take one trackedParts of max_memory, or trackedBytesMin if that is more.
+const (
+	trackedParts    = 4
+	trackedBytesMin = 8 << 20
+)
+
+// limitKeyBytes counts the name of a new key. Above the bound it invalidates keys, up to twice as many bytes as were added: so
+// the tables also come down to a lowered limit, without one long pause.
+func (t *trackingTable) limitKeyBytes(added int) {
+	all, limit := &t.engine.tracking, t.engine.limits.maxMemory.Load()
+	now := all.keyBytes.Add(int64(added))
+	target := max(limit/trackedParts, trackedBytesMin, now-2*int64(added))
+	for limit > 0 && all.keyBytes.Load() > target && len(t.readers) > 0 {
+		all.keys.Add(-1)
+		t.dropAny()
+	}
 }
 
 // readersSweptFrom is the length from which a full list of readers is swept before it grows.
@@ -247,6 +267,7 @@ func (t *trackingTable) dropAny() {
 // drop tells the readers of a key that it has changed, and forgets them.
 func (t *trackingTable) drop(key string, readers []int64, by *shard.Client) {
 	delete(t.readers, key)
+	t.engine.tracking.keyBytes.Add(-int64(len(key)))
 	t.engine.tracking.items.Add(-int64(len(readers)))
 	t.tell(key, readers, by)
 }
@@ -262,7 +283,8 @@ func (t *trackingTable) tell(key string, clients []int64, by *shard.Client) {
 
 // forget forgets all keys.
 func (t *trackingTable) forget() {
-	for _, readers := range t.readers {
+	for key, readers := range t.readers {
+		t.engine.tracking.keyBytes.Add(-int64(len(key)))
 		t.engine.tracking.items.Add(-int64(len(readers)))
 	}
 	t.engine.tracking.keys.Add(-int64(len(t.readers)))
