@@ -186,7 +186,7 @@ func (l *lookahead) add(s *Session, args [][]byte) (more bool) {
 }
 
 func (l *lookahead) addResolved(e *Engine, c *Command, args [][]byte) {
-	if l.grows = l.grows || c.Is(DenyOOM) || c.Script != nil; c.fullName == "select" {
+	if l.grows = l.grows || c.Is(DenyOOM) || c.Script != nil && !c.Is(Read); c.fullName == "select" {
 		if number, ok := resp.ParseInt(args[1]); ok && number >= 0 && number < int64(e.config.Databases) {
 			l.database = int(number)
 		}

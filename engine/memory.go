@@ -44,6 +44,8 @@ type sessionMemory struct {
 	rooms   [rooms]atomic.Int64
 	// charged is how much of it counts towards maxmemory-clients; see charge.
 	charged atomic.Int64
+	// pending is its part of shard.Hooks.PendingBytes.
+	pending atomic.Int64
 }
 
 // occupy publishes how much of a kind the session holds now. By its loop, or by the
@@ -70,6 +72,30 @@ func (m *sessionMemory) count(more int64) {
 	l := m.session.destination.Load()
 	if n := l.unpublishedBytes.Add(more); n >= clientBytesStep || n <= -clientBytesStep || l.index < 0 {
 		l.publishClientBytes()
+	}
+	if m.session.engine.hasBackend() {
+		m.countPending()
+	}
+}
+
+// A client's commands count as pending up to one pendingParts of max_memory, or pendingBytesMin if that is more.
+const (
+	pendingParts    = 4
+	pendingBytesMin = 2 << 20
+)
+
+// countPending publishes the size of the commands that the client has sent and that have not run. Writers that wait for room
+// would otherwise be refused because of their own input.
+func (m *sessionMemory) countPending() {
+	e := m.session.engine
+	most := max(e.limits.maxMemory.Load()/pendingParts, pendingBytesMin)
+	for {
+		now := min(m.rooms[roomInput].Load()+m.rooms[roomLarge].Load()+m.rooms[roomWork].Load(), most)
+		was := m.pending.Swap(now)
+		if was == now { // otherwise somebody may have published what is newer
+			return
+		}
+		e.clients.pendingBytes.Add(now - was)
 	}
 }
 

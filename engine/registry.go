@@ -23,11 +23,12 @@ type registry struct {
 	blocked  atomic.Int64
 	replicas atomic.Int64
 	// subscribers is how many subscribe to something.
-	subscribers atomic.Int64
-	bytes       atomic.Int64  // what all hold; see memory.go
-	released    atomic.Uint64 // what they have held and given up, as far as it came in large pieces
-	charged     atomic.Int64  // what counts towards maxmemory-clients
-	evicting    sync.Mutex    // held by who disconnects clients for that
+	subscribers  atomic.Int64
+	bytes        atomic.Int64  // what all hold; see memory.go
+	pendingBytes atomic.Int64  // the part of it that is commands on their way; see sessionMemory.countPending
+	released     atomic.Uint64 // what they have held and given up, as far as it came in large pieces
+	charged      atomic.Int64  // what counts towards maxmemory-clients
+	evicting     sync.Mutex    // held by who disconnects clients for that
 }
 
 func (r *registry) init() {

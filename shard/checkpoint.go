@@ -117,6 +117,8 @@ func (c *Call) BeginCheckpoint(commits bool, sink func(shard int) CheckpointSink
 		}
 		s.measure()
 		s.disk.noteDeferred(commits)
+		d.takenBytes.Add(s.disk.changedBytes) // before the shard gives them up: see demotionMakesRoom
+		d.takenHeld.Add(s.disk.heldBytes)
 		cut.bytes, s.disk.changedBytes = cut.bytes+s.disk.changedBytes, 0
 		cut.held, s.disk.heldBytes = cut.held+s.disk.heldBytes, 0
 		s.publishDisk()
@@ -133,8 +135,6 @@ func (c *Call) BeginCheckpoint(commits bool, sink func(shard int) CheckpointSink
 	if cut.LastNumber = d.lastNumber; commits {
 		d.committed = d.lastNumber
 	}
-	d.takenBytes.Add(cut.bytes)
-	d.takenHeld.Add(cut.held)
 	return cut
 }
 

@@ -2,6 +2,7 @@ package shard
 
 import (
 	"bytes"
+	"slices"
 	"time"
 
 	"hyperkv/shard/evict"
@@ -178,20 +179,41 @@ func (s *Shard) publishDisk() {
 
 // unwrittenBytes is about how much memory has what the backend has not.
 func (set *Set) unwrittenBytes() int64 {
-	n := set.disk.Load().takenBytes.Load()
+	var n int64
 	for _, s := range set.Shards {
 		n += s.disk.publicChanged.Load()
 	}
-	return n
+	return n + set.disk.Load().takenBytes.Load()
 }
 
 // heldBytes is about how much more can be demoted once it has.
 func (set *Set) heldBytes() int64 {
-	n := set.disk.Load().takenHeld.Load()
+	var n int64
 	for _, s := range set.Shards {
 		n += s.disk.publicHeld.Load()
 	}
-	return n
+	return n + set.disk.Load().takenHeld.Load()
+}
+
+// demotionMakesRoom reports whether memory can come within a limit once waiting commands have run and checkpoints are written.
+//
+// Meanwhile bytes move from a client's input to a changed value, and on to a value that may be demoted. So that none is missed
+// on its way, the stages are read in that order, and also before the total.
+func (set *Set) demotionMakesRoom(limit int64) bool {
+	pending, transient := set.transientBytes()
+	used, other := set.Used(), set.otherBytes()
+	pendingAfter, transientAfter := set.transientBytes()
+	return used-max(transient, transientAfter) <= limit ||
+		other-max(pending, pendingAfter) <= limit && slices.ContainsFunc(set.Shards, (*Shard).hasVictims)
+}
+
+// transientBytes returns Hooks.PendingBytes, and all memory that cannot be freed now but will be.
+func (set *Set) transientBytes() (pending, all int64) {
+	if set.hooks.PendingBytes != nil {
+		pending = set.hooks.PendingBytes()
+	}
+	d := set.disk.Load()
+	return pending, pending + set.unwrittenBytes() + set.heldBytes() + d.leasedBytes.Load() + d.bytesInUse()
 }
 
 // Crowded says that who is about to write should AwaitRoom. Safe for concurrent use.

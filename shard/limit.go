@@ -72,7 +72,7 @@ func (set *Set) Exhausted() bool {
 		set.Used() <= l.Bytes || !set.mayEvict() {
 		return false
 	}
-	if d := set.disk.Load(); d != nil && set.Used()-set.unwrittenBytes()-set.heldBytes()-d.leasedBytes.Load()-d.bytesInUse() <= l.Bytes {
+	if set.disk.Load() != nil && set.demotionMakesRoom(l.Bytes) {
 		return false
 	}
 	set.exhaustions.Add(1)

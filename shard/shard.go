@@ -110,6 +110,9 @@ type Hooks struct {
 	Scattered func(command int) bool
 	// OtherBytes is what counts towards the Limit beside the dataset. It is also called without a turn.
 	OtherBytes func() int64
+	// PendingBytes is the part of OtherBytes that is freed when waiting commands have run. With a Backend it is no reason to
+	// refuse a write. It is also called without a turn.
+	PendingBytes func() int64
 	// MayEvict says whether keys may be evicted now; without it they may unless expiry is held. It is also
 	// called without a turn.
 	MayEvict func() bool
