@@ -36,8 +36,8 @@ type Durability struct {
 	Reload func() error
 	// StagingBytes, unless it is nil, is how much memory the mapped staging files of the log occupy.
 	StagingBytes func() int64
-	// Stalled, unless it is nil, returns an error while writes have waited seconds for the disk.
-	Stalled func() error
+	// Waited, unless it is nil, is how long writes have been waiting for the AOF, 0 if none waits.
+	Waited func() time.Duration
 }
 
 // A SnapshotReason says for whom a snapshot is taken.
@@ -99,23 +99,6 @@ func (e *Engine) DurabilityState() (state DurabilityState, ok bool) {
 		return state, true
 	}
 	return state, false
-}
-
-// backendStalledAfter is how long a write must have waited for one checkpoint before that counts as a stall. A backend that
-// compacts its files may take some seconds.
-const backendStalledAfter = 10 * time.Second
-
-// Stalled returns an error while writes have waited seconds for the AOF or the storage backend.
-func (e *Engine) Stalled() error {
-	if d := e.durability.Load(); d != nil && d.Stalled != nil {
-		if err := d.Stalled(); err != nil {
-			return err
-		}
-	}
-	if waited := e.Shards.WaitedForRoom(); waited >= backendStalledAfter {
-		return fmt.Errorf("the disk is stalled: writes have waited %s for the storage backend", waited.Round(time.Second))
-	}
-	return nil
 }
 
 // SavesAtEnd says whether a snapshot is to be taken when the server stops: because the settings

@@ -197,7 +197,7 @@ func (d *Data) Start(ctx context.Context) error {
 	})
 	e.SetDurability(engine.Durability{State: d.state, Snapshot: d.saver.request, Reload: d.reload, Sync: d.sync, Synced: d.synced,
 		Logged: d.needsNoSnapshot, StagingBytes: d.stagingBytes, CancelSave: d.saver.cancelSave, Commit: d.commitJob,
-		Stalled: d.stall})
+		Waited: d.waited})
 	go d.watch(refused)
 	return nil
 }

@@ -1,15 +1,11 @@
 package durable
 
 import (
-	"fmt"
 	"sync/atomic"
 	"time"
 
 	"hyperkv/persist/journal"
 )
-
-// stalledAfter is how long writes must have waited for the disk before the health check fails.
-const stalledAfter = 2 * time.Second
 
 // lagWatch is what Data knows of a disk that is behind. Safe for concurrent use.
 type lagWatch struct {
@@ -70,17 +66,13 @@ func (d *Data) reviewLag() {
 	d.engine.SetJournalLagging(lagging)
 }
 
-// stall is engine.Durability.Stalled.
-func (d *Data) stall() error {
-	var waited time.Duration
+// waited is engine.Durability.Waited.
+func (d *Data) waited() (waited time.Duration) {
 	if since := d.lag.since.Load(); since != nil {
 		waited = time.Since(*since)
 	}
 	if g := d.lag.newest.Load(); g != nil {
 		waited = max(waited, time.Since(g.since))
 	}
-	if waited < stalledAfter {
-		return nil
-	}
-	return fmt.Errorf("the disk is stalled: writes have waited %s for the AOF", waited.Round(time.Second))
+	return waited
 }

@@ -166,6 +166,9 @@ func (d *Dataset) Ready() error {
 	if err := d.files.lost.Load(); err != nil {
 		return *err
 	}
+	if err := engine.DiskStall("the Raft log", d.files.store.SyncingFor()); err != nil {
+		return err
+	}
 	s := d.Status()
 	if s.Topology == nil {
 		return errors.New(s.Waiting)

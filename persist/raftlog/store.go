@@ -45,8 +45,9 @@ type Store struct {
 	closing chan struct{}
 	upkeep  sync.WaitGroup
 
-	awaitedSyncs atomic.Int64 // since the last tidying
-	reading      sync.RWMutex // shared from looking up a place until it is read: no segment goes meanwhile
+	awaitedSyncs atomic.Int64              // since the last tidying
+	syncBegan    atomic.Pointer[time.Time] // of the running sync, nil if there is none
+	reading      sync.RWMutex              // shared from looking up a place until it is read: no segment goes meanwhile
 
 	mu        sync.Mutex // guards what follows, the logs, and appending
 	logs      map[uint16]*Log
@@ -196,13 +197,23 @@ func (s *Store) sync() error {
 			s.hungSync = over
 		})
 		runtime.Gosched() // on one processor no other group would get to join: BenchmarkWrites of cluster/group
+		s.syncBegan.Store(new(time.Now()))
 		_ = s.fail(s.wal.Sync())
+		s.syncBegan.Store(nil)
 		patience.Stop()
 		s.mu.Lock()
 		close(s.syncOver)
 		s.syncOver = nil
 	}
 	return s.err
+}
+
+// SyncingFor is how long the running sync has taken so far, 0 if there is none.
+func (s *Store) SyncingFor() time.Duration {
+	if began := s.syncBegan.Load(); began != nil {
+		return time.Since(*began)
+	}
+	return 0
 }
 
 // fail ends all changes if err is an error, and returns it.
