@@ -82,6 +82,16 @@ func Hold(t testing.TB, pid int, call, file string) (held func() bool, release f
 	}, release
 }
 
+// StallSyncs stops each thread of a running process that syncs any file, until release is called.
+func StallSyncs(t testing.TB, pid int) (release func()) {
+	t.Helper()
+	MayTrace(t)
+	_, detach := attach(t, pid, fmt.Sprint("fsync,fdatasync:delay_enter=", time.Hour.Microseconds()))
+	release = sync.OnceFunc(func() { detach() })
+	t.Cleanup(release)
+	return release
+}
+
 // attach lets strace apply a rule to a running process. It returns the file of the trace, and a function that ends strace
 // and returns what strace has said.
 func attach(t testing.TB, pid int, rule string, options ...string) (trace string, detach func() string) {

@@ -100,6 +100,10 @@ func (c *cell) boundMemory(growthMax int64) (check func()) {
 	return check
 }
 
+// usualGrowthMax is room for a dataset of maxMemory, the Go heap, a backend, and each shard's buffers for the AOF and snapshots.
+// It is less than a load of ten times maxMemory.
+func (c *cell) usualGrowthMax() int64 { return int64(92+c.shards) * mib }
+
 // anonymousBytes is 0 for a process that has ended.
 func anonymousBytes(pid int) int64 {
 	status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
@@ -127,4 +131,10 @@ func (c *cell) losesNothing(loads ...*load) {
 			l.verify(c.t, c.conn)
 		}
 	}
+}
+
+// logNames waits until the server log has a text.
+func (c *cell) logNames(cause string) {
+	c.t.Helper()
+	testkit.Eventually(c.t, "the server log to name "+cause, func() bool { return strings.Contains(c.server.Log(), cause) })
 }

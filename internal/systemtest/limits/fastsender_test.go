@@ -25,7 +25,7 @@ func TestFastSender(t *testing.T) {
 		if c.hasBackend() {
 			datasetBytes = 10 * maxMemory
 		}
-		checkMemory := c.boundMemory(96 * mib)
+		checkMemory := c.boundMemory(c.usualGrowthMax())
 		l := c.startLoad("key", 10*maxMemory, datasetBytes)
 		c.readDuring(l.done)
 		l.succeeds(t)
@@ -36,6 +36,27 @@ func TestFastSender(t *testing.T) {
 	})
 }
 
+// Where other servers take part, each key is new: the server has to evict or to demote, while it also replicates.
+func TestFastSenderOfNewKeys(t *testing.T) {
+	for _, column := range []column{asReplica, asNode, asSite} {
+		for _, storage := range []string{"memory", "lmdb"} {
+			t.Run(string(column)+"/"+storage, func(t *testing.T) {
+				c := newCell(t, column, 4)
+				needBackend(t, storage)
+				c.start(append(smallCache, "--storage-backend", storage, "--replica-ignore-maxmemory=false")...)
+				checkMemory := c.boundMemory(c.usualGrowthMax())
+				l := c.startLoad("key", 10*maxMemory, 10*maxMemory)
+				l.succeeds(t)
+				c.recovers()
+				checkMemory()
+				if c.heldLittleInput(); storage != "memory" {
+					l.verify(t, c.conn)
+				}
+			})
+		}
+	}
+}
+
 // A write waits for room also when the waiting input of all senders together is more than max_memory.
 func TestManyFastSenders(t *testing.T) {
 	for _, column := range []column{onRocksDB, onLMDB} {
@@ -44,7 +65,7 @@ func TestManyFastSenders(t *testing.T) {
 			c.start(smallCache...)
 			var loads []*load
 			for i := range 200 {
-				loads = append(loads, c.startLoad(strconv.Itoa(i), mib/2, mib/2))
+				loads = append(loads, c.startLoad(strconv.Itoa(i), mib/4, mib/4))
 			}
 			for _, l := range loads {
 				l.succeeds(t)

@@ -150,3 +150,17 @@ func (l *load) shows(value []byte, write int) bool {
 	got, err := strconv.Atoi(string(value[:numberBytes]))
 	return err == nil && (got == write || got >= int(l.answered.Load()) && got%l.keys == write%l.keys)
 }
+
+// floodBytes is far more than any client may make the server hold.
+const floodBytes = 512 * mib
+
+// flood sends pieces until the connection is closed, or has taken floodBytes.
+func flood(conn *testkit.Conn, piece func(i int) []byte) {
+	for i, sent := 0, 0; sent < floodBytes; i++ {
+		p := piece(i)
+		if conn.Write(p) != nil {
+			return
+		}
+		sent += len(p)
+	}
+}

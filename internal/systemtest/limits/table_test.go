@@ -62,10 +62,17 @@ func newCell(t *testing.T, column column, shards int) *cell {
 	t.Helper()
 	testkit.Binary(t) // ports are chosen only after the build
 	c := &cell{t: t, column: column, shards: shards, dir: filepath.Join(t.TempDir(), "data")}
-	if _, err := backend.Find(string(column)); c.hasBackend() && err != nil {
-		testkit.Lacking(t, err)
+	if c.hasBackend() {
+		needBackend(t, string(column))
 	}
 	return c
+}
+
+func needBackend(t *testing.T, name string) {
+	t.Helper()
+	if _, err := backend.Find(name); name != "memory" && err != nil {
+		testkit.Lacking(t, err)
+	}
 }
 
 func (c *cell) hasBackend() bool { return c.column == onRocksDB || c.column == onLMDB }
