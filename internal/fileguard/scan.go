@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"time"
 )
 
 // Findings are what other programs have done to the files.
@@ -125,7 +126,9 @@ func (g *Guard) confirm(suspects []string, found *Findings) {
 	if len(suspects) == 0 {
 		return
 	}
-	g.naming.Lock()
+	for !g.naming.TryLock() { // to queue behind the removal of a large file would hold up a log that begins a segment
+		time.Sleep(time.Millisecond)
+	}
 	defer g.naming.Unlock()
 	slices.Sort(suspects)
 	for _, path := range suspects {
