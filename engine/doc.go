@@ -35,7 +35,8 @@
 //
 // A busy loop groups commands across connections (round.go, netio/round.go). The loop copies the input of a round, and
 // parses it when the round is over. The leading single-key commands of all connections form one burst, of about 16
-// commands per shard and at most 1,024, so a turn serves many commands even at 64 shards. The other commands of each
+// commands per shard and at most 1,024, so a turn serves many commands even at 64 shards, unless pipelines have to keep
+// their order while turns are contended (ordered.go). The other commands of each
 // connection follow in the usual way. There is no such grouping in a cluster, with a storage backend, for users with
 // restrictions, or for clients with large replies.
 //
