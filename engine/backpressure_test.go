@@ -102,6 +102,23 @@ func TestPauseForOutputNeedsProgress(t *testing.T) {
 	}
 }
 
+func TestWaitingInputIsNotCopiedWithEachTick(t *testing.T) {
+	p := connect(t, newEngine(t, Options{}, onShards(1)))
+	p.send("WAIT", "1", "0")
+	in, copies := &p.session.input, 0
+	p.feed(strings.Repeat("x", 1<<20))
+	for range 20 {
+		before := &in.buffer[0]
+		p.feed("x")
+		if in.trim(inputIdle); before != &in.buffer[0] {
+			copies++
+		}
+	}
+	if copies > 1 {
+		t.Errorf("the input was copied %d times", copies)
+	}
+}
+
 // Reading resumes when the session comes to a wait that only another client can end.
 func TestClientPauseResumesReading(t *testing.T) {
 	e := newEngine(t, Options{}, onShards(1))

@@ -217,6 +217,9 @@ func (in *sessionInput) trim(idle time.Duration) {
 	peak := in.peak
 	in.peak = 0
 	keep := len(in.buffer)
+	if in.session.suspended != notSuspended && keep >= max(readAheadBytes, cap(in.buffer)/3) {
+		return // the client only seems idle: each tick and each read would copy all that waits
+	}
 	if idle < inputIdle {
 		// The room for a command that is still arriving stays.
 		if keep > 0 || peak > inputBytes {
