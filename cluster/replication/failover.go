@@ -88,7 +88,9 @@ func (n *Node) Failover(o FailoverOptions) error {
 	n.post(func() {
 		// Writes that were under way are over by then, and count.
 		n.o.Host.Exclusive(func() {})
-		n.feed.ask()
+		if !n.diskFails() { // see failoverStep; replicas acknowledge once a second anyway
+			n.feed.ask()
+		}
 		n.failoverStep()
 	})
 	return nil
@@ -166,6 +168,10 @@ func (n *Node) failoverStep() {
 		return
 	}
 	position, replicas := n.feed.Changed(), n.all()
+	if n.diskFails() && !late {
+		// If the replica lacks even a PING or GETACK, this server needs a snapshot of it afterwards, and has no room for that.
+		position = n.feed.end()
+	}
 	if allDiverged(replicas, f.host, f.port) {
 		n.endFailover("the replica has diverged")
 		return

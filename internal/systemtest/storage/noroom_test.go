@@ -147,7 +147,7 @@ func TestDataLeavesAFullDisk(t *testing.T) {
 		p.do("FAILOVER TO " + strings.Replace(old.Addr, ":", " ", 1))
 		old.await("SET key value", "OK")
 		old.read("a", 0, 300)
-		p.await("GET key", "value")
+		testkit.Eventually(t, testkit.Last(func() string { return p.Log() + old.Log() }), func() bool { return p.ask("GET key") == `"value"` })
 	})
 }
 
