@@ -106,7 +106,7 @@ func startTransfer(s *Session, c *Command, args [][]byte) {
 	}
 	args = s.input.keepArgs(args)
 	p, _ := c.Passage(s.db, args)
-	t := &transfer{blocking: blocking{command: c}, loop: s.loop, client: s.client, args: args, db: s.db, proto: s.proto}
+	t := &transfer{blocking: blocking{command: c}, loop: s.loop, client: &s.client, args: args, db: s.db, proto: s.proto}
 	t.ahead = e.Shards.NewTransfer(p)
 	t.txn.Shards, t.txn.Body, t.txn.Done = t.ahead.Shards(), t.decide, t.proceed
 	t.pending.refuse = func(err resp.Error) resp.Error {
@@ -124,8 +124,8 @@ type transfer struct {
 	loop   *Loop
 	txn    shard.Transaction
 	ahead  *shard.Transfer
-	copies bool // the collection is copied ahead
-	client shard.Client
+	copies bool          // the collection is copied ahead
+	client *shard.Client // the session's own, so that its invalidations follow the reply
 	args   [][]byte
 	db     int
 	proto  int
@@ -143,7 +143,7 @@ func (t *transfer) decide() {
 	var call shard.Call
 	call.Bind(e.Shards, t.txn.Shards...)
 	w := resp.Writer{Proto: t.proto}
-	runOn(&call, t.command, part{args: t.args}, t.db, &t.client, &w)
+	runOn(&call, t.command, part{args: t.args}, t.db, t.client, &w)
 	t.pending.reply = w.Buf
 }
 
@@ -179,7 +179,7 @@ func (t *transfer) run(e *Engine) (ran bool) {
 			if err != nil {
 				w.Error(err)
 			} else {
-				runOn(call, t.command, part{args: t.args}, t.db, &t.client, &w)
+				runOn(call, t.command, part{args: t.args}, t.db, t.client, &w)
 			}
 			t.pending.reply = w.Buf
 		})
