@@ -157,7 +157,7 @@ func (f *faucet) Alive()                    {}
 func (f *faucet) Started() bool             { return true }
 func (f *faucet) Gone()                     { f.gone.Add(1) }
 
-// A session that is a replica's takes no more than the connection does, promises all of it,
+// A session that is a replica's takes no more than the connection does, sends it also from a full disk,
 // and is ended when its replica answers or falls too far behind.
 func TestSendFrom(t *testing.T) {
 	e := newEngine(t, Options{}, onShards(1))
@@ -166,7 +166,7 @@ func TestSendFrom(t *testing.T) {
 	f := &faucet{left: 10 << 20}
 	p.session.SendFrom(f)
 	p.settle()
-	if p.unread < sourceAheadBytes || p.unread > sourceAheadBytes+sourcePieceBytes || p.free > 0 {
+	if p.unread < sourceAheadBytes || p.unread > sourceAheadBytes+sourcePieceBytes || p.free != p.unread {
 		t.Errorf("%d bytes are unread, %d promised nothing", p.unread, p.free)
 	}
 	asked := f.asked

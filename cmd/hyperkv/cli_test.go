@@ -112,7 +112,7 @@ func TestConfigShow(t *testing.T) {
 		t.Error(errs)
 	}
 	all, _, _ := hyperkv(t, "config", "show", "--all")
-	if !strings.Contains(all, "aof_load_truncated: yes\n") || strings.Contains(out, "aof_load_truncated") {
+	if !strings.Contains(all, "aof_timestamp_enabled: no\n") || strings.Contains(out, "aof_timestamp_enabled") {
 		t.Error("--all does not show all")
 	}
 }

@@ -66,7 +66,7 @@ func processWideMemory(kv *embedded.KV) map[string][]byte {
 func TestSingleKeyCommandsChangeNoSharedLine(t *testing.T) {
 	const commands = 20_000
 	for _, shards := range []int{2, 16, 64} {
-		kv, _, s, closeAll := openWithAOF(t, shards, nil)
+		kv, l, s, closeAll := openWithAOF(t, shards, nil)
 		memory, before, changed, total := processWideMemory(kv), map[string][]byte{}, map[string]int{}, 0
 		for i := range commands {
 			command := [][]string{{"SET", "s", "v"}, {"GET", "s"}, {"INCR", "n"}, {"RPUSH", "l", "v"}}[i%4]
@@ -74,7 +74,12 @@ func TestSingleKeyCommandsChangeNoSharedLine(t *testing.T) {
 			for name, now := range memory {
 				before[name] = append(before[name][:0], now...)
 			}
+			_, sent := kv.Engine().Traffic()
 			s.Feed(resp.AppendCommandString(nil, command...))
+			// A command may find its shard with the keeper. Later input would wait behind that command, and raise Totals.MaxInput.
+			for _, now := kv.Engine().Traffic(); now == sent; _, now = kv.Engine().Traffic() {
+				l.Woken()
+			}
 			for name, now := range memory {
 				for at := 0; at < len(now); at += cacheLineBytes {
 					if end := min(at+cacheLineBytes, len(now)); !bytes.Equal(now[at:end], before[name][at:end]) {
