@@ -27,7 +27,7 @@ func TestBootTellsAContainerFromANewMount(t *testing.T) {
 	}
 	const volume = "mkdir volume; truncate -s 8M image; mkfs.ext4 -q image; mount -o loop image volume; "
 	if out, err := inNamespace(volume); err != nil {
-		t.Skipf("a volume cannot be mounted here: %v: %s", err, out)
+		testkit.Lacking(t, "a volume cannot be mounted here:", err, string(out))
 	}
 	out, err := inNamespace(volume + `"$@"; unshare --mount "$@"; unshare --mount sh -c 'mount --bind volume volume; "$@"' sh "$@"
 		umount volume; mount -o loop image volume; "$@"`)

@@ -1,6 +1,7 @@
 package disk
 
 import (
+	"encoding/binary"
 	"errors"
 	"io"
 	"os"
@@ -61,21 +62,30 @@ func (m *osMapping) WriteAt(p []byte, at int64) (n int, err error) {
 	}
 	before := debug.SetPanicOnFault(true)
 	defer func() {
-		if debug.SetPanicOnFault(before); recover() != nil {
+		if debug.SetPanicOnFault(before); n == 0 && recover() != nil {
 			err = errPageFault
 		}
 	}()
 	if m.guarded {
-		if *(*[headerBytes]byte)(m.memory) != m.header {
+		if !m.hasHeader() {
 			return 0, errOverwritten
 		} else if at < headerBytes {
 			m.guarded = false
 		}
 	}
-	if len(p) > wordBytes { // records come in order, but the lines behind a single word belong to other cores
-		prefetch.Next(m.memory[int(at)+len(p):])
+	if len(p) == wordBytes { // one store, which a kill cannot tear; the lines behind it belong to other cores
+		binary.NativeEndian.PutUint64(m.memory[at:], binary.NativeEndian.Uint64(p))
+		return wordBytes, nil
 	}
+	prefetch.Next(m.memory[int(at)+len(p):]) // records come in order
 	return copy(m.memory[at:], p), nil
+}
+
+// hasHeader compares halves, for which the compiler needs no call. Each write command passes here three times.
+func (m *osMapping) hasHeader() bool {
+	const half = headerBytes / 2
+	now := m.memory[:headerBytes]
+	return *(*[half]byte)(now) == *(*[half]byte)(m.header[:]) && *(*[half]byte)(now[half:]) == *(*[half]byte)(m.header[half:])
 }
 
 func (m *osMapping) Close() error { return os.NewSyscallError("munmap", unix.Munmap(m.memory)) }
