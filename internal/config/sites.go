@@ -39,6 +39,14 @@ func (sitePeers) parse(in input) (value, error) {
 	return value{text: strings.Join(list, " ")}, nil
 }
 
+// OtherSites is how many sites site_peers names beside the server's own.
+func (c *Config) OtherSites() int {
+	peers := SitePeers(c.Text("site_peers"))
+	own, _ := strconv.Atoi(c.Text("site_id")) // its syntax has been checked
+	delete(peers, own)
+	return len(peers)
+}
+
 // SitePeers are the addresses of each site in the value of site_peers.
 func SitePeers(value string) map[int][]string {
 	peers := map[int][]string{}

@@ -9,6 +9,8 @@ const (
 	// that waits for a sync, and a file of a snapshot, which counts twice because it may take a descriptor that is not among
 	// the kept ones. A loop has its poller, its io_uring and their wake-ups.
 	sharedFiles, filesPerShard, filesPerLoop = 96, 4, 4
+	// A shard has a link to each other site, and one from there. A site with other shards needs more.
+	linksPerSite = 2
 
 	// RocksDB gets this part of the limit, within bounds.
 	rocksDBParts                     = 4
@@ -25,11 +27,14 @@ type Server struct {
 	Shards, Loops int
 	// Backend is the value of storage_backend.
 	Backend string
+	// OtherSites is how many sites the server exchanges writes with.
+	OtherSites int
 }
 
 // Reserved is how many files of a limit are not for clients.
 func (s Server) Reserved(limit int64) int64 {
 	files := max(serverFiles, sharedFiles+filesPerShard*int64(s.Shards)+filesPerLoop*int64(s.Loops))
+	files += linksPerSite * int64(s.Shards) * int64(s.OtherSites)
 	if s.Backend == "rocksdb" {
 		files += RocksDB(limit)
 	}

@@ -12,12 +12,13 @@ func TestClientsUnderALimit(t *testing.T) {
 			t.Errorf("%+v: %d is not the lowest limit for %d clients", s, least, want)
 		}
 	}
-	f(Server{2, 2, "memory"}, 1024, 896)
-	f(Server{2, 2, "lmdb"}, 1024, 896)
-	f(Server{64, 2, "memory"}, 1024, 664)
-	f(Server{64, 64, "memory"}, 1024, 416)
-	f(Server{2, 2, "rocksdb"}, 150, 0)
-	f(Server{2, 2, "rocksdb"}, 200, 8)
-	f(Server{2, 2, "rocksdb"}, 1024, 640)
-	f(Server{2, 2, "rocksdb"}, 10704, 10000)
+	f(Server{2, 2, "memory", 0}, 1024, 896)
+	f(Server{2, 2, "lmdb", 0}, 1024, 896)
+	f(Server{64, 2, "memory", 0}, 1024, 664)
+	f(Server{64, 2, "memory", 2}, 1024, 408)
+	f(Server{64, 64, "memory", 0}, 1024, 416)
+	f(Server{2, 2, "rocksdb", 0}, 150, 0)
+	f(Server{2, 2, "rocksdb", 0}, 200, 8)
+	f(Server{2, 2, "rocksdb", 0}, 1024, 640)
+	f(Server{2, 2, "rocksdb", 0}, 10704, 10000)
 }

@@ -50,7 +50,8 @@ func checkOpenFiles(e *exam, f *findings) string {
 	have, hard := e.process.limit("open files")
 	wanted := int64(e.Config.MaxConnections)
 	settings := cmp.Or(e.settings, e.Config)
-	files := openfiles.Server{Shards: engine.ShardCount(settings), Loops: engine.LoopCount(settings), Backend: settings.StorageBackend}
+	files := openfiles.Server{Shards: engine.ShardCount(settings), Loops: engine.LoopCount(settings), Backend: settings.StorageBackend,
+		OtherSites: settings.OtherSites()}
 	if e.server == nil {
 		have = hard // to which a start raises it
 	} else if running := e.server.info.number("maxclients"); files.Clients(have) != running {

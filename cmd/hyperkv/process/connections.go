@@ -16,7 +16,7 @@ import (
 func FilesFor(connections int64) int64 { return openfiles.Server{}.LimitFor(connections) }
 
 func filesOf(cfg *config.Config) openfiles.Server {
-	return openfiles.Server{Shards: engine.ShardCount(cfg), Loops: engine.LoopCount(cfg), Backend: cfg.StorageBackend}
+	return openfiles.Server{Shards: engine.ShardCount(cfg), Loops: engine.LoopCount(cfg), Backend: cfg.StorageBackend, OtherSites: cfg.OtherSites()}
 }
 
 // raiseLimitFor tries to raise the limit of open files for so many clients, and returns the limit in force.
