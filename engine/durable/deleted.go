@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"hyperkv/engine"
+	"hyperkv/engine/snapshot"
 	"hyperkv/internal/fileguard"
 	"hyperkv/internal/origin"
 	"hyperkv/persist/datadir"
@@ -199,6 +200,9 @@ func (s *saver) replaceBackend() error {
 	d.unkept.set(errBackendDeleted)
 	s.abandonLog()
 	if err := s.replaceBasis(); err != nil {
+		if errors.Is(err, snapshot.ErrUnreadable) { // no start may take a part for the dataset, but the part is worth keeping
+			_ = s.keepRescued(true) // which logs the error
+		}
 		return err
 	}
 	err := s.inspectFiles().Foreign

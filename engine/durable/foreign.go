@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"hyperkv/engine"
@@ -40,6 +41,7 @@ type rescue struct {
 	folder   string
 	manifest *snapshots.Manifest // nil until it is written
 	dirty    uint64              // the changes that it holds
+	missing  int64               // keys that it lacks, because the storage backend has lost their values
 	retry    retry
 	setAside []string // files that it is to replace
 }
@@ -180,6 +182,9 @@ func (s *saver) keepRescued(atEnd bool) error {
 		d.rescued.Store(true)
 		d.log.Warn("the server's own dataset has been rescued: the folder is a data directory", "folder", r.folder, "keys", r.manifest.Keys)
 	}
+	if r.missing > 0 { // the files that were set aside may have some of these keys
+		return nil
+	}
 	for _, path := range r.setAside {
 		_ = os.Remove(path) // no start reads it
 	}
@@ -219,14 +224,27 @@ func (s *saver) writeRescue() (err error) {
 	var created int64
 	var dirty uint64
 	atCut := func(c *shard.Call) { created, dirty = e.NowMillis(), c.Dirty() }
-	if _, err := snapshot.Take(s.ctx, e, snapshot.Options{Native: true, Ledger: true, Reuse: true, AtCut: atCut}, s.sinkFor(w)); err != nil {
+	options := snapshot.Options{Native: true, Ledger: true, Reuse: true, AtCut: atCut}
+	var missing atomic.Int64
+	var firstMissing error
+	if s.d.backend.VerifyFiles() != nil || s.d.backend.Deleted() { // otherwise a later attempt may read the values
+		options.Unreadable = func(err error) {
+			if missing.Add(1) == 1 {
+				firstMissing = err
+			}
+		}
+	}
+	if _, err := snapshot.Take(s.ctx, e, options, s.sinkFor(w)); err != nil {
 		return errors.Join(err, w.Abort())
 	}
 	m, err := w.Commit("HyperKV "+engine.Version, created, nil)
-	if err == nil {
-		r.manifest, r.dirty = &m, dirty
+	if err != nil {
+		return err
 	}
-	return err
+	if r.manifest, r.dirty, r.missing = &m, dirty, missing.Load(); r.missing > 0 {
+		s.d.log.Error("the rescue lacks the keys whose values were only in the storage backend's lost files", "missing_keys", r.missing, "first", firstMissing)
+	}
+	return nil
 }
 
 // endDisplaced ends a saver that has found foreign files. The error says where the dataset is.
@@ -237,6 +255,9 @@ func (s *saver) endDisplaced() error {
 	}
 	if err := s.keepRescued(true); err != nil {
 		return fmt.Errorf("%s, and its own dataset could not be rescued: %w", replaced, err)
+	}
+	if r := &s.rescue; r.missing > 0 {
+		return fmt.Errorf("%s: its own dataset is in %s, but for %d of its keys, whose values are lost", replaced, r.folder, r.missing)
 	}
 	return fmt.Errorf("%s: its own dataset is in %s", replaced, s.rescue.folder)
 }

@@ -78,7 +78,11 @@ func (w *stubWriter) take(stubs []stub) error {
 			s.err = w.bench.Show(&s.Stub, s.value, func(e keyspace.Entry, v *shard.Collection) { w.taker.Take(s.database, e, v) })
 		}
 		if s.err != nil {
-			return fmt.Errorf("read the value of %.64q: %w", s.Name, s.err)
+			err := fmt.Errorf("%w of %.64q: %w", ErrUnreadable, s.Name, s.err)
+			if w.taker.o.Unreadable == nil {
+				return err
+			}
+			w.taker.o.Unreadable(err)
 		}
 		*s = stub{}
 	}

@@ -61,7 +61,13 @@ type Options struct {
 	// Large is from how many elements on a collection is taken over several slices; 0 for
 	// the default.
 	Large int
+	// Unreadable, if set, is told of each key whose value the storage backend cannot give, and the snapshot goes on without
+	// that key. It is called from several goroutines.
+	Unreadable func(err error)
 }
+
+// ErrUnreadable says that the storage backend cannot give a value.
+var ErrUnreadable = errors.New("read the value")
 
 // ErrTooFar says that more has changed before it could be stored than memory may be used
 // for.

@@ -235,6 +235,33 @@ func TestASnapshotReplacesATruncatedBackend(t *testing.T) {
 	})
 }
 
+// A value that was only in the backend's files goes with them. The keys in memory are rescued, and the loss is reported.
+func TestARescueGoesOnWithoutLostValues(t *testing.T) {
+	testkit.Slow(t)
+	eachReal(t, func(t *testing.T, name string) {
+		const truncate = `for f in data/backend/data.mdb data/backend/*.blob data/backend/*.sst; do [ ! -e $f ] || : > $f; done`
+		for way, script := range map[string]string{"truncated": truncate, "overwritten": truncate + "; cp -r copy/. data"} {
+			t.Run(way, func(t *testing.T) {
+				t.Parallel()
+				parent := quickDir(t)
+				dir := filepath.Join(parent, "data")
+				count(t, name, dir)
+				systemtest.RunTool(t, testkit.Program(t, "cp"), "-a", dir, parent+"/copy")
+				p := launch(t, name, dir, "--storage-checkpoint-interval", "3600")
+				p.do("FLUSHALL", "SETRANGE cold 100000 value", "BGREWRITEAOF")
+				p.await("INFO persistence", "aof_rewrites:1")
+				p.do("DEBUG DEMOTE", "SET key own")
+				whileStopped(t, p.Server, parent, script)
+				p.awaitLog("has been rescued")
+				p.Stop()
+				systemtest.Exits(t, p.Server, 1)
+				systemtest.Contains(t, p.Log(), "missing_keys=1 ")
+				start(t, name, "data_dir="+systemtest.Files(t, dir, "rescued-*")[0]).expect("MGET key cold", "1) \"own\"\n2) (nil)")
+			})
+		}
+	})
+}
+
 func TestReadersAndNewPermissionsAreNoChange(t *testing.T) {
 	testkit.Slow(t)
 	eachBackend(t, func(t *testing.T, name string) {
