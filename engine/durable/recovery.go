@@ -36,6 +36,9 @@ func (d *Data) recover(ctx context.Context) error {
 		d.read.Store(0)
 		err = d.recoverOnce(ctx, true)
 	}
+	if err == nil {
+		d.warnOfIgnoredRedisFiles()
+	}
 	return err
 }
 
@@ -116,12 +119,32 @@ func (d *Data) recoverOnce(ctx context.Context, cramped bool) error {
 		}
 	}
 	if logged {
+		if found.Units == 0 {
+			d.nameJournal(b.Loaded, j)
+		}
 		d.journal.Store(j)
 		d.setPolicy(j)
 		e.Shards.NewExclusive().Run(false, func(c *shard.Call) { d.record(c, j) })
 		return nil
 	}
 	return j.Close()
+}
+
+// nameJournal writes the position of a journal that has no units yet into a snapshot that was taken without a journal. Otherwise
+// a start would not miss the journal, and would serve the snapshot without the later writes. m may be nil.
+func (d *Data) nameJournal(m *snapshots.Manifest, j *journal.Journal) {
+	if m == nil || m.Journal != nil || d.checkpointed() {
+		return
+	}
+	position := j.Position()
+	err := j.Sync()
+	if err == nil {
+		m.Journal = (*snapshots.Position)(&position)
+		err = m.Write(d.files, d.folder(datadir.Snapshots))
+	}
+	if err != nil {
+		d.log.Warn("until the next snapshot, a start will not notice if the journal's folder is missing", "err", err)
+	}
 }
 
 // refused is why a start ends, with what to do about it.

@@ -17,7 +17,21 @@ func (d *Data) findRedisFiles() (err error) {
 	if d.redis, err = redisfiles.Find(d.o.Config); err != nil {
 		return redisfiles.Explain(err)
 	}
+	d.ignoredRedis = redisfiles.TooLate(d.o.Config)
 	return nil
+}
+
+// warnOfIgnoredRedisFiles is for an operator who has copied Redis' files in, or named them, only after a first start.
+func (d *Data) warnOfIgnoredRedisFiles() {
+	if d.ignoredRedis == "" {
+		return
+	}
+	var keys uint64
+	d.engine.Shards.NewExclusive().Run(false, func(c *shard.Call) { keys = c.KeyCount() })
+	if keys == 0 {
+		d.log.Warn(`the dataset is empty, and Redis' files are ignored because HyperKV has used this directory before: "hyperkv import" loads them`,
+			"file", d.ignoredRedis)
+	}
 }
 
 // loadRedisFiles takes the place of recover. The manifest of the first snapshot, or the name of the backend, makes the
@@ -54,6 +68,7 @@ func (d *Data) loadRedisFiles(ctx context.Context) error {
 	} else if err != nil {
 		return err
 	}
+	d.nameJournal(b.Loaded, j)
 	e.Shards.NewExclusive().Run(false, func(c *shard.Call) { d.attach(c, j) })
 	return nil
 }

@@ -3,7 +3,6 @@ package process
 import (
 	"log/slog"
 	"net"
-	"os"
 	"path/filepath"
 	"strconv"
 
@@ -87,13 +86,7 @@ func RedisData(cfg *config.Config) string {
 	if loaded, err := redisfiles.Find(cfg); loaded != nil || err != nil { // the start reports either
 		return ""
 	}
-	for _, name := range []string{"appenddirname", "appendfilename", "dbfilename"} {
-		path := filepath.Join(cfg.DataDir, cfg.Text(name))
-		if _, err := os.Stat(path); err == nil {
-			return path
-		}
-	}
-	return ""
+	return redisfiles.Any(cfg)
 }
 
 // LocalHost is an address at which this machine reaches a server with the

@@ -271,3 +271,37 @@ func TestAVolumeInEachRole(t *testing.T) {
 		systemtest.Contains(t, cluster.Nodes[1].Log(), "load_redis_files")
 	})
 }
+
+func TestAnEmptyServerNamesTheFilesThatItIgnores(t *testing.T) {
+	t.Parallel()
+	dir := volume{"shop.rdb": dumpOf(t, "SET k v")}.writeTo(t, t.TempDir())
+	for _, name := range []string{"mistyped.rdb", "shop.rdb"} {
+		s := testkit.StartBinary(t, "--data-dir", dir, "--dbfilename", name)
+		testkit.Expect(t, testkit.Connect(t, s), "(integer) 0", "DBSIZE")
+		s.Stop()
+		systemtest.Contains(t, s.Log(), filepath.Join(dir, "shop.rdb"))
+		systemtest.Contains(t, s.Log(), "hyperkv import")
+	}
+}
+
+// The first snapshot is taken before there is a journal.
+func TestAJournalBehindTheFirstSnapshotIsMissed(t *testing.T) {
+	t.Parallel()
+	for _, starts := range [][]string{{"yes"}, {"no", "yes"}} {
+		dir := volume{"dump.rdb": dumpOf(t, "SET k 0")}.writeTo(t, t.TempDir())
+		for _, appendonly := range starts {
+			s := testkit.StartBinary(t, "--data-dir", dir, "--appendonly", appendonly)
+			testkit.Must(t, testkit.Connect(t, s), "INCR", "k")
+			s.Stop()
+		}
+		journal, away := filepath.Join(dir, "journal"), filepath.Join(dir, "away")
+		if err := os.Rename(journal, away); err != nil {
+			t.Fatal(err)
+		}
+		systemtest.Checks(t, 1, dir, false, "journal is gone", "a start would be refused: ")
+		if err := os.Rename(away, journal); err != nil {
+			t.Fatal(err)
+		}
+		testkit.Expect(t, testkit.Connect(t, testkit.StartBinary(t, "--data-dir", dir)), fmt.Sprintf(`"%d"`, len(starts)), "GET", "k")
+	}
+}
