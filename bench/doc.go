@@ -61,6 +61,9 @@
 //
 // Start with Compare in compare.go, then servers.go and bars.go.
 //
+// [RunSweep] compares only CPU time, but of every command (package loads), and precisely enough to judge an
+// optimisation. Start with Sweep in sweep.go; sweep_turn.go runs one turn, and sweep_ratios.go has the statistics.
+//
 // # The reports
 //
 //	Result, Comparison ──► tables, charts, notes ──► text, Markdown, HTML

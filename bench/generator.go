@@ -142,6 +142,9 @@ func runRoutes(ctx context.Context, routes []route, w Workload, p probe) (Result
 	stopWatching := context.AfterFunc(ctx, func() { r.stop.Store(true) })
 	defer stopWatching()
 
+	if p.Begin != nil && w.Warmup == 0 { // once the workers run, this goroutine may wait milliseconds for a core
+		p.Begin()
+	}
 	r.origin = time.Now()
 	r.measureFrom = int64(w.Warmup)
 	if w.Requests == 0 {
@@ -156,7 +159,7 @@ func runRoutes(ctx context.Context, routes []route, w Workload, p probe) (Result
 			}
 		})
 	}
-	if p.Begin != nil {
+	if p.Begin != nil && w.Warmup > 0 {
 		select {
 		case <-time.After(time.Until(r.origin.Add(w.Warmup))):
 		case <-ctx.Done():

@@ -51,6 +51,8 @@ type benchFlags struct {
 	json, hgrm, html, out, raw string
 	from                       []string
 	compare, memory, strict    bool
+	sweep                      bool
+	loads                      string
 	profile, subject, previous string
 	peers, sections, traces    []string
 	noPeers                    bool
@@ -83,6 +85,10 @@ Each peer also runs with io-threads, and results are relative to the best peer. 
 on request: "targets" has just the main performance targets, "redis8" the commands that Redis has added
 since 7.4, and "scaling" compares HyperKV on 1, 2, 4... cores with the same number of single-core servers.
 
+--sweep compares the servers' CPU time on a load for each command, in many short paired turns. A control
+shows the noise, and --out is not written if that is above 5%. A load takes about 15 seconds, and all
+of them about two hours.
+
 The cluster-* sections compare three nodes with Redis Cluster, a single HyperKV, and etcd if it is on
 PATH. They also measure how long a client stalls while nodes fail and restart.
 
@@ -103,6 +109,8 @@ the limit (while twice --big-keys keys are written). A profile fails if it misse
   hyperkv bench --compare --sections targets --no-peers --previous /usr/bin/hyperkv
   hyperkv bench --compare --sections scaling --out scaling.md --html scaling.html
   hyperkv bench --from bench/results.json --from again.json --out bench/RESULTS.md
+  hyperkv bench --sweep --loads '^Z.*100000'
+  hyperkv bench --sweep --loads '^main' --no-peers --previous /usr/bin/hyperkv
   hyperkv bench --profile seed
   hyperkv bench --profile cache --trace requests.txt.gz
   hyperkv bench --profile cache --sections cache-hits -r 100000`,
@@ -154,6 +162,8 @@ the limit (while twice --big-keys keys are written). A profile fails if it misse
 	flags.StringVar(&f.hgrm, "hgrm", "", "Write the latency distribution to this file in HdrHistogram format.")
 
 	flags.BoolVar(&f.compare, "compare", false, "Start HyperKV and its peers, and compare them.")
+	flags.BoolVar(&f.sweep, "sweep", false, "Start HyperKV and its peers, and compare their CPU time for each command.")
+	flags.StringVar(&f.loads, "loads", "", "Sweep only the loads whose names match this regular expression, such as '^HGET,' or '^main'.")
 	flags.BoolVar(&f.memory, "memory", false, "Compare only resident memory per key.")
 	flags.StringVar(&f.profile, "profile", "", "Check the targets of a profile: seed or cache.")
 	flags.StringArrayVar(&f.traces, "trace", nil, "Also measure hit rates on this trace file: one key per line, plain or gzip. Can be repeated.")
@@ -163,7 +173,7 @@ the limit (while twice --big-keys keys are written). A profile fails if it misse
 	flags.StringVar(&f.previous, "previous", "", "Executable of an earlier HyperKV, for a regression check: no workload may be more than 5% slower.")
 	flags.BoolVar(&f.noPeers, "no-peers", false, "Run the comparison without peers.")
 	flags.StringSliceVar(&f.sections, "sections", nil, "Sections of the comparison to run: "+joinSections()+".")
-	flags.IntVar(&f.rounds, "rounds", 3, "Number of rounds in the comparison.")
+	flags.IntVar(&f.rounds, "rounds", 3, "Number of rounds in the comparison. With --sweep, 15 unless this is set.")
 	flags.IntVar(&f.kills, "kills", bench.KillsJudged, "Number of node kills in the cluster-kill section.")
 	flags.Uint64Var(&f.bigKeys, "big-keys", 10_000_000, "Number of keys in the fill and snapshot tests (snapshots use 5 million unless this is set). 0 skips both, and cache-memory.")
 	flags.StringVar(&f.dir, "dir", "", "Directory for the compared servers' data. Default: the system's temporary directory.")
@@ -185,6 +195,11 @@ func (f *benchFlags) run(ctx context.Context, cmd *cobra.Command) error {
 	if err := writable(f.json, f.html, f.hgrm, f.out, f.raw); err != nil {
 		return err
 	}
+	if f.sweep {
+		return f.runSweep(ctx, cmd)
+	} else if f.loads != "" {
+		return errors.New("--loads needs --sweep")
+	}
 	if f.cluster && (f.compare || f.memory || f.profile != "" || len(f.from) > 0) {
 		return errors.New("--cluster runs tests on a cluster that is there; clusters are compared by --compare --sections cluster")
 	}
@@ -195,7 +210,7 @@ func (f *benchFlags) run(ctx context.Context, cmd *cobra.Command) error {
 		return errors.New("--io-threads must not be negative")
 	}
 	if f.previous != "" && !f.compare {
-		return errors.New("--previous needs --compare")
+		return errors.New("--previous needs --compare or --sweep")
 	}
 	if len(f.traces) > 0 && !f.measuresHitRates() {
 		return errors.New("--trace needs the section cache-hits of --profile cache or --compare")

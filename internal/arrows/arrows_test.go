@@ -130,7 +130,8 @@ var allowed = []struct {
 	{"cluster/group", []string{"internal/longcopy", "internal/watchdog"}},
 	{"cluster/sitelink", []string{"cluster/peer"}},
 	{"cluster/peer", []string{"internal/backoff"}},
-	{"bench", []string{"bench/internal/numfmt", "resp", "internal/..."}},
+	{"bench", []string{"bench/internal/loads", "bench/internal/numfmt", "resp", "internal/..."}},
+	{"bench/internal/loads", nil},
 	{"bench/internal/numfmt", nil},
 	{"bench/internal/toy", []string{"resp"}},
 	// Datasets on their way between servers and files, without an engine.

@@ -1,0 +1,149 @@
+package bench
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"hyperkv/bench/internal/numfmt"
+)
+
+// WriteSweep writes all loads as text, those first on which the subject does worst.
+func WriteSweep(w io.Writer, s *Sweep) error {
+	var text strings.Builder
+	for _, t := range s.tables("Commands", s.commands()) {
+		text.WriteString(t.text() + "\n")
+	}
+	_, err := fmt.Fprintf(w, "%s%s\n%s", &text, s.method(), s.summary())
+	return err
+}
+
+// WriteSweepMarkdown writes a page with the method, a chart of all loads, the main paths, and the loads on which a peer is ahead.
+// It writes nothing of a Sweep that is not Reliable.
+func WriteSweepMarkdown(w io.Writer, s *Sweep) error {
+	if err := s.Reliable(); err != nil {
+		return err
+	}
+	parts := []string{"# CPU time per command\n", s.method(), s.summary()}
+	title, listed := "Commands", s.commands()
+	if ratios := mediansOf(listed, s.againstPeer); len(ratios) > 0 {
+		parts = append(parts, "```\n"+ratioHistogram(ratios)+"```\n")
+		title, listed = "Where a peer is ahead", slices.DeleteFunc(listed, func(l SweepLoad) bool { return s.againstPeer(l).median <= 1 })
+	}
+	for _, t := range s.tables(title, listed) {
+		parts = append(parts, t.markdown())
+	}
+	_, err := io.WriteString(w, strings.Join(parts, "\n"))
+	return err
+}
+
+// commands are the loads but for the main paths, from the subject's worst to its best.
+func (s *Sweep) commands() []SweepLoad {
+	all := slices.DeleteFunc(slices.Clone(s.Loads), func(l SweepLoad) bool { return l.Main })
+	slices.SortStableFunc(all, func(a, b SweepLoad) int {
+		return cmp.Or(cmp.Compare(s.againstPeer(b).median, s.againstPeer(a).median), cmp.Compare(s.againstBuild(b).median, s.againstBuild(a).median))
+	})
+	return all
+}
+
+func (s *Sweep) method() string {
+	var servers []string
+	for _, server := range s.Servers[:len(s.Servers)-1] {
+		servers = append(servers, server.Name+" "+server.Version)
+	}
+	text := fmt.Sprintf("%s on %s.\nEach load ran %d rounds of turns of up to about %g s. Unless it says otherwise, it has %d connections, pipelines of 16,\n"+
+		"%d shards and no AOF. A ratio is the median over the rounds, with its quartiles. The control is a second %s against the first.\n",
+		strings.Join(servers, ", "), s.Environment.Line(), s.Rounds, s.TurnSeconds, s.Connections, sweepShards, s.Servers[s.ControlOf].Name)
+	if s.Keyspace != sweepKeyspace {
+		text += fmt.Sprintf("The datasets are scaled by %g.\n", float64(s.Keyspace)/sweepKeyspace)
+	}
+	return text
+}
+
+func (s *Sweep) summary() (text string) {
+	add := func(rival string, ratio func(SweepLoad) pairedRatio) {
+		if ratios := mediansOf(s.commands(), ratio); len(ratios) > 0 {
+			behind := slices.DeleteFunc(slices.Clone(ratios), func(r float64) bool { return r <= 1 })
+			text += fmt.Sprintf("CPU time where %s is 1: geometric mean %.2f; above 1 on %d of %d loads.\n", rival, geometricMean(ratios), len(behind), len(ratios))
+		}
+	}
+	add("the better peer", s.againstPeer)
+	add("the other build", s.againstBuild)
+	if err := s.Reliable(); err != nil {
+		return text + "NOT RELIABLE: " + err.Error() + ".\n"
+	}
+	off, _ := s.noise()
+	return text + fmt.Sprintf("The control is off by %.1f %% on the median load.\n", 100*off)
+}
+
+// line is the progress report of a load.
+func (s *Sweep) line(l SweepLoad) string {
+	return fmt.Sprintf("%-50s %9s µs  %s  control %s", l.Name, micros(median(l.Turns[0].CPUMicros)), cmp.Or(s.againstPeer(l), s.againstBuild(l)), s.control(l))
+}
+
+// tables returns the main paths and some commands, without the tables that would be empty.
+func (s *Sweep) tables(title string, commands []SweepLoad) []table {
+	header := []string{"load", "CPU µs"}
+	peers, builds := len(mediansOf(s.Loads, s.againstPeer)) > 0, len(mediansOf(s.Loads, s.againstBuild)) > 0
+	if peers {
+		header = append(header, "better peer = 1", "that peer")
+	}
+	if builds {
+		header = append(header, "other build = 1")
+	}
+	header = append(header, "control")
+	row := func(l SweepLoad) []string {
+		cells := []string{l.Name, micros(median(l.Turns[0].CPUMicros))}
+		if c := s.againstBest(l, false); c.median > 0 {
+			cells = append(cells, c.String(), s.Servers[c.rival].Name)
+		} else if peers {
+			cells = append(cells, "–", "none runs it")
+		}
+		if builds {
+			cells = append(cells, s.againstBuild(l).String())
+		}
+		return append(cells, s.control(l).String())
+	}
+	mainPaths := table{title: "Main paths", header: slices.Concat(header, []string{"requests/s", "the rival's", "p99 ms", "the rival's"})}
+	for _, l := range s.Loads {
+		if !l.Main {
+			continue
+		}
+		speed := func(server int) (rate, p99 string) {
+			return numfmt.Thousands(median(l.Turns[server].Rate)), numfmt.Millis(median(l.Turns[server].P99Micros))
+		}
+		rate, p99 := speed(0)
+		rivalRate, rivalP99 := "–", "–"
+		if c := cmp.Or(s.againstBest(l, false), s.againstBest(l, true)); c.median > 0 {
+			rivalRate, rivalP99 = speed(c.rival)
+		}
+		mainPaths.add(append(row(l), rate, rivalRate, p99, rivalP99)...)
+	}
+	others := table{title: title, header: header}
+	for _, l := range commands {
+		others.add(row(l)...)
+	}
+	return slices.DeleteFunc([]table{mainPaths, others}, func(t table) bool { return len(t.rows) == 0 })
+}
+
+// ratioHistogram draws how many loads have each ratio.
+func ratioHistogram(ratios []float64) string {
+	const width = 50
+	bounds := []float64{0.25, 0.5, 0.75, 1, 1.25, 1.5, 2, 4}
+	counts := make([]int, len(bounds)+1)
+	for _, r := range ratios {
+		class, _ := slices.BinarySearch(bounds, r)
+		counts[class]++
+	}
+	text, most := "CPU, better peer = 1   loads\n", slices.Max(counts)
+	for class, count := range counts {
+		label := fmt.Sprintf("above %.2f", bounds[len(bounds)-1])
+		if class < len(bounds) {
+			label = fmt.Sprintf("up to %.2f", bounds[class])
+		}
+		text += strings.TrimRight(fmt.Sprintf("%20s %7d %s", label, count, strings.Repeat("█", (count*width+most-1)/most)), " ") + "\n"
+	}
+	return text
+}

@@ -1,0 +1,139 @@
+package bench
+
+import (
+	"errors"
+	"math"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"hyperkv/bench/internal/loads"
+	"hyperkv/internal/testkit"
+	"hyperkv/resp"
+)
+
+// sweepOf has the subject, two peers and the control. Each load is their CPU times on a machine whose speed drifts.
+func sweepOf(costs map[string][4]float64) *Sweep {
+	s := &Sweep{ControlOf: 1, Keyspace: sweepKeyspace,
+		Servers: []SweepServer{{Name: "HyperKV", Brand: HyperKV}, {Name: "Redis", Brand: Redis}, {Name: "Valkey", Brand: Valkey}, {Brand: Redis}}}
+	for name, byServer := range costs {
+		l := SweepLoad{Name: name, Main: strings.HasPrefix(name, "main"), Turns: make([]SweepTurns, len(byServer))}
+		for i, cost := range byServer {
+			if cost > 0 {
+				l.Turns[i].CPUMicros = []float64{cost, 8 * cost, 2 * cost}
+			}
+		}
+		s.Loads = append(s.Loads, l)
+	}
+	return s
+}
+
+func TestTurnsArePairedByRound(t *testing.T) {
+	if got, want := pairUp([]float64{10, 2, 300, 8, 5}, []float64{10, 1, 100, 2, 1}), (pairedRatio{2, 3, 4}); got != want {
+		t.Errorf("%v, want %v", got, want)
+	}
+}
+
+func TestSweepPage(t *testing.T) {
+	s := sweepOf(map[string][4]float64{"AHEAD": {1, 8, 9, 8}, "BEHIND": {4, 8, 2, 8}, "OURS": {1, 0, 0, 0}, "main: GET": {3, 1, 1, 1}})
+	var page strings.Builder
+	if err := WriteSweepMarkdown(&page, s); err != nil {
+		t.Fatal(err)
+	}
+	for text, want := range map[string]bool{"geometric mean 0.50; above 1 on 1 of 2 loads": true, "| BEHIND | 8.00 | 2.00 (2.00–2.00) | Valkey |": true,
+		"| main: GET | 6.00 | 3.00": true, "up to 0.25       1 █": true, "AHEAD": false, "OURS": false} {
+		if strings.Contains(page.String(), text) != want {
+			t.Errorf("%q should be there: %v\n%s", text, want, &page)
+		}
+	}
+}
+
+func TestANoisySweepIsNotPublished(t *testing.T) {
+	for name, costs := range map[string]map[string][4]float64{
+		"one load":           {"A": {1, 1, 1, 1.06}},
+		"errors that cancel": {"A": {1, 1, 1, 1.1}, "B": {1, 1, 1, 0.9}},
+		"no control":         {"A": {1, 0, 1, 0}},
+	} {
+		var page, text strings.Builder
+		if err := WriteSweepMarkdown(&page, sweepOf(costs)); err == nil || page.Len() > 0 {
+			t.Errorf("%s: published as\n%s", name, &page)
+		}
+		if err := WriteSweep(&text, sweepOf(costs)); err != nil || !strings.Contains(text.String(), "NOT RELIABLE") {
+			t.Errorf("%s: %v\n%s", name, err, &text)
+		}
+	}
+}
+
+func TestChoosingLoads(t *testing.T) {
+	for pattern, want := range map[string]int{"^hget,": 2, "CONFIG GET *": 2, "no such load": 0, "(": 0} {
+		if chosen, err := chooseLoads(pattern); len(chosen) != want || (err != nil) != (want == 0) {
+			t.Errorf("%q: %d loads, want %d; %v", pattern, len(chosen), want, err)
+		}
+	}
+}
+
+func tinySweep(t *testing.T) Plan {
+	testkit.Slow(t)
+	return Plan{Subject: hyperKVServer(t), Dir: t.TempDir(), Keys: sweepKeyspace / 100, Connections: 2, Rounds: 3, Duration: time.Millisecond,
+		Peers: []Server{ServerAt(testkit.NamedProgram(t, "REDIS8")), ServerAt(testkit.NamedProgram(t, "VALKEY9"))}}
+}
+
+func TestAPeerSitsOutWhatItLacks(t *testing.T) {
+	s, err := RunSweep(t.Context(), tinySweep(t), "^DELIFEQ|^INCREX|WAIT")
+	if err != nil || len(s.Loads) != 3 {
+		t.Fatal(s, err)
+	}
+	for i, want := range [][]int{{3, 3, 3, 3}, {3, 3, 0, 3}, {3, 0, 3, 0}} {
+		for server, turns := range s.Loads[i].Turns {
+			if len(turns.CPUMicros) != want[server] || (turns.Refusal != "") != (want[server] == 0) || slices.Contains(turns.Rate, 0) {
+				t.Errorf("%s on %s: %+v", s.Loads[i].Name, s.Servers[server].Name, turns)
+			}
+		}
+	}
+}
+
+// A load that misses its keys, or whose writes change nothing, would measure an early return.
+func TestEachLoadDoesItsWork(t *testing.T) {
+	plan := tinySweep(t).withDefaults()
+	for _, server := range plan.servers() {
+		p, err := start(t.Context(), server)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer p.stop()
+		c, err := p.control(t.Context())
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer c.Close()
+		count := func(section, name string) int64 {
+			n, err := infoNumber(c, section, name)
+			if err != nil {
+				t.Fatal(err)
+			}
+			return int64(n)
+		}
+		r := &loadRunner{process: p, plan: plan}
+		for _, l := range slices.DeleteFunc(loads.All(), func(l loads.Load) bool { return l.Server.Replica }) {
+			err := r.begin(t.Context(), l)
+			changes, misses, requests := count("persistence", "rdb_changes_since_last_save"), count("stats", "keyspace_misses"), r.bounded(0)
+			if l.Kind == loads.UsesKeys {
+				requests = r.bounded(math.MaxInt64)
+			}
+			if err == nil {
+				_, err = r.turn(t.Context(), requests, firstTurnSeed)
+			}
+			changes, misses = count("persistence", "rdb_changes_since_last_save")-changes, count("stats", "keyspace_misses")-misses
+			refusal, _ := errors.AsType[resp.Error](err)
+			switch {
+			case server.Brand != HyperKV && strings.Contains(string(refusal), "unknown command"), server.Brand == Valkey && strings.HasPrefix(l.Name, "XADD IDMP"):
+			case err != nil:
+				t.Error(err)
+			case l.Kind == loads.Reads && (misses > 0 || changes > 0 && !strings.HasPrefix(l.Name, "PFCOUNT")), // which caches its result
+				l.Kind != loads.Reads && changes < requests/2:
+				t.Errorf("%s on %s: %d requests have made %d changes, and missed %d keys", l.Name, server.Name, requests, changes, misses)
+			}
+		}
+	}
+}
