@@ -504,7 +504,7 @@ func (w *worker) noteError(reply []byte) {
 	if !w.measuring {
 		return
 	}
-	text, _, _ := strings.Cut(errorText(reply), ", with args beginning with") // or the keys would crowd out the cause
+	text, _, _ := strings.Cut(errorText(reply), ", with args beginning with")  // or the keys would crowd out the cause
 	if words := strings.Fields(text); len(words) == 3 && words[0] == "MOVED" { // or the slots would crowd out the cause
 		text = "MOVED <slot> " + words[2]
 	}
