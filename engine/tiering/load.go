@@ -37,6 +37,7 @@ func (s *Store) Size() int64 {
 // Load gives the engine the keys of the last checkpoint, and few of their values. progress is told how far that
 // has come, by several goroutines; its error ends the load.
 func (s *Store) Load(progress func(bytes int) error) (*State, error) {
+	s.replays.Store(true)
 	state, err := ReadState(s.backend)
 	if err == nil {
 		err = s.loadLibraries()

@@ -30,6 +30,7 @@ type Store struct {
 	outage   atomic.Pointer[error] // why the backend's process is unavailable
 	damaged  atomic.Bool           // a value could not be read
 	full     atomic.Bool           // it has reached its size
+	replays  atomic.Bool           // from Load until there is an anchor
 
 	// roundOver is closed and replaced when a round has ended.
 	roundOver atomic.Pointer[chan struct{}]
@@ -96,8 +97,12 @@ var noRound = func() chan struct{} {
 	return c
 }()
 
-// Hurry implements shard.Backend.
+// Hurry implements shard.Backend. The replay behind a checkpoint does not wait for room on a full disk, so that the server
+// comes to serve reads. It needs about the memory that held the same changes before the crash.
 func (s *Store) Hurry() <-chan struct{} {
+	if s.replays.Load() && errors.Is(s.Failed(), backend.ErrFull) {
+		return noRound
+	}
 	over := *s.roundOver.Load()
 	select {
 	case s.hurry <- struct{}{}:
@@ -198,6 +203,9 @@ func (s *Store) round(hurried bool) (taken bool) {
 func (s *Store) SetAnchor(a Anchor) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if a != nil {
+		s.replays.Store(false)
+	}
 	if s.anchor = a; a != nil && s.writer.deferred {
 		s.writer.deferred = false
 		s.engine.Shards.CountDeferred()

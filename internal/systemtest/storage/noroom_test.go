@@ -118,6 +118,27 @@ func TestAServerStartsOnAFullDisk(t *testing.T) {
 	})
 }
 
+// The AOF has more changes than writers may be ahead of the backend, which can take none of them.
+func TestALongReplayEndsOnAFullDisk(t *testing.T) {
+	testkit.Slow(t)
+	t.Parallel()
+	eachReal(t, func(t *testing.T, name string) {
+		const keys = 8000
+		disk, value := systemtest.SmallDisk(t, "64m"), strings.Repeat("v", 1000)
+		p := launch(t, name, disk+"/data", "--storage-checkpoint-interval", "3600")
+		testkit.Load(t, p.Conn, keys, func(i int) []string { return []string{"SET", strconv.Itoa(i), value} })
+		p.Kill()
+		free := takeAllRoom(t, disk)
+		p = launch(t, name, disk+"/data", "--max-memory", "16mb")
+		p.expect("DBSIZE", strconv.Itoa(keys))
+		p.expect("GET 7999", value)
+		free()
+		p.awaitWrite("SET after room")
+		p.Kill()
+		launch(t, name, disk+"/data").expect("DBSIZE", strconv.Itoa(keys+1))
+	})
+}
+
 func TestDataLeavesAFullDisk(t *testing.T) {
 	testkit.Slow(t)
 	t.Parallel()
