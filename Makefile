@@ -26,7 +26,7 @@ bundled = $(shell $(GO) mod download github.com/$(2)/lmdb-go && echo $(1) || \
 
 # These packages and their tests have no second goroutine, so the race detector has nothing to find there.
 SERIAL := shard/object shard/crdt shard/ledger persist/snapshot \
-	$(addprefix internal/,aof arrows cardinality glob lua/serial lua/stdlib quantity rdb replace slot topology)
+	$(addprefix internal/,aof arrows cardinality glob lua/serial lua/stdlib quantity rdb replace slot topology vector)
 
 # All tests of these packages need processes, namespaces or other programs, so `make test` does not link them.
 SYSTEM := $(addprefix internal/systemtest/,chaos cluster limits migration packaging packaging/container process replication sites) \
@@ -41,7 +41,7 @@ PLAIN      = ./shard ./engine/embedded $(SYSTEMTEST) $(filter-out hyperkv/shard%
 RACE       = -race $(filter-out $(SERIAL:%=hyperkv/%) hyperkv/internal/systemtest%,$(shell $(GO) list -e ./engine/... ./shard/... ./netio/... ./persist/... ./cluster/... ./internal/...))
 INVARIANTS = ./shard/... ./engine/...
 
-.PHONY: run cluster cluster-kill cluster-stop build profile test test-processes test-all test-plain test-others test-race test-invariants test-backends test-storage test-limits check lint api bench fuzz docs clean
+.PHONY: run cluster cluster-kill cluster-stop build profile test test-processes test-all test-plain test-others test-race test-invariants test-backends test-storage test-limits test-arm64 check lint api bench fuzz docs clean
 
 run: build
 	$(BIN) serve --port $(PORT)
@@ -110,7 +110,7 @@ test-all: check api test test-plain test-others
 test-plain:
 	$(call go-test) $(PLAIN)
 
-test-others: test-race test-invariants test-backends test-storage test-limits
+test-others: test-race test-invariants test-backends test-storage test-limits test-arm64
 
 # Left to itself, each process with the race detector sleeps for a second before it ends.
 test-race:
@@ -132,6 +132,10 @@ test-storage:
 # The table of what a server may run out of, in each mode.
 test-limits:
 	$(call go-test,$(ROCKSDB)) -timeout 40m ./internal/systemtest/limits
+
+# The NEON kernels, in an emulator.
+test-arm64:
+	GOARCH=arm64 CGO_ENABLED=0 $(GO) test -vet=asmdecl -exec qemu-aarch64 ./internal/vector
 
 check: lint
 	@unformatted=$$(gofmt -l .); if [ -n "$$unformatted" ]; then echo "not gofmt-clean:"; echo "$$unformatted"; exit 1; fi

@@ -169,7 +169,8 @@ var allowed = []struct {
 	{"internal/lua/luatest", []string{"internal/lua", "internal/testkit"}},
 	{"internal/tlsconfig", nil},
 	{"internal/client", []string{"internal/longcopy", "internal/openfiles", "internal/tlsconfig", "resp"}},
-	{"internal/rdb", []string{"internal/longcopy"}},
+	{"internal/rdb", []string{"internal/longcopy", "internal/vector"}},
+	{"internal/vector", nil},
 	{"internal/aof", []string{"internal/rdb", "resp"}},
 	// redis.conf is split into words as a client's line is.
 	{"internal/config", []string{"internal/glob", "internal/openfiles", "internal/processors", "internal/replace", "internal/tlsconfig", "resp"}},

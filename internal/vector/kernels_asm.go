@@ -1,0 +1,35 @@
+//go:build amd64 || arm64
+
+package vector
+
+const hasKernels = true
+
+// In all kernels n is a positive multiple of blockBytes. It counts registers where there are any, and those kernels may touch
+// four bytes behind the packed ones.
+
+//go:noescape
+func onesCountBlocks(b *byte, n int) int
+
+//go:noescape
+func andBlocks(dst, a, b *byte, n int)
+
+//go:noescape
+func orBlocks(dst, a, b *byte, n int)
+
+//go:noescape
+func xorBlocks(dst, a, b *byte, n int)
+
+//go:noescape
+func andNotBlocks(dst, a, b *byte, n int)
+
+//go:noescape
+func notBlocks(dst, a, b *byte, n int)
+
+//go:noescape
+func maxUnpackBlocks(registers, packed *byte, n int)
+
+//go:noescape
+func packBlocks(packed, registers *byte, n int)
+
+//go:noescape
+func foldBlocks(state *[16]byte, factors *[2]uint64, b *byte, n int)
