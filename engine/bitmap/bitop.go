@@ -2,9 +2,8 @@ package bitmap
 
 import (
 	"bytes"
-	"crypto/subtle"
-	"encoding/binary"
 
+	"hyperkv/internal/vector"
 	"hyperkv/resp"
 	"hyperkv/shard"
 	"hyperkv/shard/object"
@@ -113,12 +112,12 @@ func bitop(c *shard.Call) error {
 		e = c.DB.SetDeadline(to, e, 0)
 	}
 	out := c.DB.Resize(to, e, size)
-	sources := make([][]byte, len(keys))
-	for i, key := range keys {
+	sources := make([][]byte, 0, 8) // on the stack
+	for _, key := range keys {
 		if bytes.Equal(key, to) {
-			sources[i] = out
+			sources = append(sources, out)
 		} else {
-			sources[i] = c.DB.Peek(key).Text(nil)
+			sources = append(sources, c.DB.Peek(key).Text(nil))
 		}
 	}
 	combine(op, out, sources)
@@ -136,8 +135,34 @@ type block [blockBytes]byte
 // combine writes the combination of the sources to out, which may be one of
 // them. What a source is short of out reads as 0.
 func combine(op operation, out []byte, sources [][]byte) {
+	if done := combineDirectly(op, out, sources); done < len(out) {
+		combineBlocks(op, out, sources, done)
+	}
+}
+
+// combineDirectly does what needs no intermediate result: as much as both of two sources have. It returns how much that is.
+func combineDirectly(op operation, out []byte, sources [][]byte) int {
+	if len(sources) != 2 && op != opNot {
+		return 0
+	}
+	a, b := sources[0], sources[len(sources)-1]
+	if op == opNot {
+		b = a
+	} else if op == opDiff1 {
+		a, b = b, a
+	}
+	n := min(len(out), len(a), len(b))
+	vector.Combine(ofTwo[op], out[:n], a, b)
+	return n
+}
+
+var ofTwo = [...]vector.Op{opAnd: vector.And, opOr: vector.Or, opXor: vector.Xor, opNot: vector.Not,
+	opDiff: vector.AndNot, opDiff1: vector.AndNot, opAndOr: vector.And, opOne: vector.Xor}
+
+// combineBlocks is combine from an offset on.
+func combineBlocks(op operation, out []byte, sources [][]byte, at int) {
 	var result, other block
-	for at := 0; at < len(out); at += blockBytes {
+	for ; at < len(out); at += blockBytes {
 		n := min(blockBytes, len(out)-at)
 		acc, more := result[:n], other[:n]
 		load(acc, sources[0], at)
@@ -157,11 +182,15 @@ func combine(op operation, out []byte, sources [][]byte) {
 		case opNot:
 			invert(acc)
 		case opOne:
-			clear(more) // what is in several
+			var seen block // in any source so far
+			copy(seen[:], acc)
 			for _, s := range sources[1:] {
-				once(acc, more, from(s, at))
+				load(more, s, at)
+				andNot(acc, more)
+				andNot(more, seen[:])
+				or(acc, more)
+				or(seen[:n], more)
 			}
-			andNot(acc, more)
 		default:
 			load(more, sources[1], at)
 			for _, s := range sources[2:] {
@@ -189,101 +218,15 @@ func load(to, b []byte, at int) {
 	clear(to[copy(to, from(b, at)):])
 }
 
-// The functions below combine as much of b as there is with a, four words at a
-// stride. The conversion to an array checks the bounds once per stride, and the
-// compiler makes each load and store of a word one instruction.
-
-const strideBytes = 32
-
-type stride = [strideBytes]byte
-
-func and(a, b []byte) {
-	if len(b) < len(a) {
-		clear(a[len(b):])
-		a = a[:len(b)]
-	}
-	b = b[:len(a)]
-	for ; len(a) >= strideBytes && len(b) >= strideBytes; a, b = a[strideBytes:], b[strideBytes:] {
-		x, y := (*stride)(a), (*stride)(b)
-		put(x[0:], word(x[0:])&word(y[0:]))
-		put(x[8:], word(x[8:])&word(y[8:]))
-		put(x[16:], word(x[16:])&word(y[16:]))
-		put(x[24:], word(x[24:])&word(y[24:]))
-	}
-	for i := range a {
-		a[i] &= b[i]
-	}
-}
-
-func or(a, b []byte) {
+// apply combines as much of b as there is with a, and returns the rest of a.
+func apply(op vector.Op, a, b []byte) (rest []byte) {
 	n := min(len(a), len(b))
-	a, b = a[:n], b[:n]
-	for ; len(a) >= strideBytes && len(b) >= strideBytes; a, b = a[strideBytes:], b[strideBytes:] {
-		x, y := (*stride)(a), (*stride)(b)
-		put(x[0:], word(x[0:])|word(y[0:]))
-		put(x[8:], word(x[8:])|word(y[8:]))
-		put(x[16:], word(x[16:])|word(y[16:]))
-		put(x[24:], word(x[24:])|word(y[24:]))
-	}
-	for i := range a {
-		a[i] |= b[i]
-	}
+	vector.Combine(op, a[:n], a, b)
+	return a[n:]
 }
 
-func andNot(a, b []byte) {
-	n := min(len(a), len(b))
-	a, b = a[:n], b[:n]
-	for ; len(a) >= strideBytes && len(b) >= strideBytes; a, b = a[strideBytes:], b[strideBytes:] {
-		x, y := (*stride)(a), (*stride)(b)
-		put(x[0:], word(x[0:])&^word(y[0:]))
-		put(x[8:], word(x[8:])&^word(y[8:]))
-		put(x[16:], word(x[16:])&^word(y[16:]))
-		put(x[24:], word(x[24:])&^word(y[24:]))
-	}
-	for i := range a {
-		a[i] &^= b[i]
-	}
-}
-
-func xor(a, b []byte) { subtle.XORBytes(a, a, b[:min(len(a), len(b))]) }
-
-func invert(a []byte) {
-	for ; len(a) >= strideBytes; a = a[strideBytes:] {
-		x := (*stride)(a)
-		put(x[0:], ^word(x[0:]))
-		put(x[8:], ^word(x[8:]))
-		put(x[16:], ^word(x[16:]))
-		put(x[24:], ^word(x[24:]))
-	}
-	for i := range a {
-		a[i] = ^a[i]
-	}
-}
-
-// once adds b to what was seen and, where it was seen before, to several.
-func once(seen, several, b []byte) {
-	n := min(len(seen), len(b))
-	seen, several, b = seen[:n], several[:n], b[:n]
-	for len(seen) >= strideBytes && len(several) >= strideBytes && len(b) >= strideBytes {
-		x, y, z := (*stride)(seen), (*stride)(several), (*stride)(b)
-		onceWord(x[0:], y[0:], z[0:])
-		onceWord(x[8:], y[8:], z[8:])
-		onceWord(x[16:], y[16:], z[16:])
-		onceWord(x[24:], y[24:], z[24:])
-		seen, several, b = seen[strideBytes:], several[strideBytes:], b[strideBytes:]
-	}
-	for i := range seen {
-		several[i] |= seen[i] & b[i]
-		seen[i] |= b[i]
-	}
-}
-
-func onceWord(seen, several, b []byte) {
-	s, x := word(seen), word(b)
-	put(several, word(several)|s&x)
-	put(seen, s|x)
-}
-
-func word(b []byte) uint64 { return binary.LittleEndian.Uint64(b) }
-
-func put(b []byte, w uint64) { binary.LittleEndian.PutUint64(b, w) }
+func and(a, b []byte)    { clear(apply(vector.And, a, b)) }
+func or(a, b []byte)     { apply(vector.Or, a, b) }
+func xor(a, b []byte)    { apply(vector.Xor, a, b) }
+func andNot(a, b []byte) { apply(vector.AndNot, a, b) }
+func invert(a []byte)    { apply(vector.Not, a, a) }

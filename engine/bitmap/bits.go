@@ -1,8 +1,9 @@
 package bitmap
 
 import (
-	"encoding/binary"
 	"math/bits"
+
+	"hyperkv/internal/vector"
 )
 
 // bitOf returns bit number at, 0 beyond the end.
@@ -14,22 +15,7 @@ func bitOf(b []byte, at int64) int64 {
 }
 
 // countBits counts the bits that are set.
-func countBits(b []byte) int64 {
-	var n int
-	for ; len(b) >= 32; b = b[32:] {
-		n += bits.OnesCount64(binary.LittleEndian.Uint64(b)) +
-			bits.OnesCount64(binary.LittleEndian.Uint64(b[8:])) +
-			bits.OnesCount64(binary.LittleEndian.Uint64(b[16:])) +
-			bits.OnesCount64(binary.LittleEndian.Uint64(b[24:]))
-	}
-	for ; len(b) >= 8; b = b[8:] {
-		n += bits.OnesCount64(binary.LittleEndian.Uint64(b))
-	}
-	for _, x := range b {
-		n += bits.OnesCount8(x)
-	}
-	return int64(n)
-}
+func countBits(b []byte) int64 { return vector.OnesCount(b) }
 
 // countRange counts the bits that are set from bit first to bit last, both
 // within b and included.
@@ -62,15 +48,8 @@ func findBit(b []byte, value int64, first, last int64) int64 {
 		return at
 	}
 	i++
-	for skip := uint64(flip) * 0x0101010101010101; j-i >= 8; i += 8 {
-		if word := binary.BigEndian.Uint64(b[i:]) ^ skip; word != 0 {
-			return i<<3 + int64(bits.LeadingZeros64(word))
-		}
-	}
-	for ; i < j; i++ {
-		if at := firstOf(b[i]^flip, i, 0xff); at >= 0 {
-			return at
-		}
+	if i += int64(vector.RunLength(b[i:j], flip)); i < j {
+		return firstOf(b[i]^flip, i, 0xff)
 	}
 	return firstOf(b[j]^flip, j, tail)
 }

@@ -6,7 +6,7 @@
 // first write.
 //
 //	bitmap.go    the table; SETBIT GETBIT BITCOUNT BITPOS
-//	bits.go      counting and searching, eight bytes at a time
+//	bits.go      counting and searching
 //	bitop.go     BITOP, a cache-sized block at a time
 //	bitfield.go  BITFIELD, integers of 1 to 64 bits at any offset
 //
