@@ -144,7 +144,7 @@ func selfTest() error {
 	}
 	// Both encodings count the same, and err no more than the theory says.
 	clear(dense[headerBytes:])
-	w := writer{sketch: emptySketch(nil), sparseBytesMax: spaceBytes}
+	w := writer{sketch: emptySketch(nil), sparseBytesMax: replaySparseBytes}
 	salt := random.Uint64()
 	checkpoint := 1
 	for n := 1; n <= selfTestElements; n++ {
@@ -156,7 +156,7 @@ func selfTest() error {
 		if n != checkpoint {
 			continue
 		}
-		if n < spaceBytes/2 && w.dense() {
+		if n < replaySparseBytes/2 && w.dense() {
 			return resp.Error("ERR TESTFAILED sparse encoding not used")
 		}
 		have, _ := dense.cardinality()

@@ -1,6 +1,8 @@
 package hyperloglog
 
 import (
+	"sync"
+
 	"hyperkv/engine"
 	"hyperkv/internal/cardinality"
 	"hyperkv/shard"
@@ -54,20 +56,22 @@ func pfadd(c *shard.Call) error {
 	if err != nil {
 		return err
 	}
-	var space [spaceBytes]byte
+	var s sketch
+	if e.Exists() {
+		if s, err = sketchOf(e); err != nil {
+			return err
+		} else if s.dense() {
+			return addDense(c, key, e, s, elements)
+		}
+	}
+	space := spaces.Get().(*[denseBytes]byte)
+	defer spaces.Put(space)
 	w := newWriter(c, e)
 	changes := 0 // that there is a sketch, and each register raised
 	if !e.Exists() {
 		w.sketch = emptySketch(space[:0])
 		changes++
 	} else {
-		s, err := sketchOf(e)
-		if err != nil {
-			return err
-		}
-		if s.dense() {
-			return addDense(c, key, e, s, elements)
-		}
 		w.sketch = append(space[:0], s...)
 	}
 	for _, element := range elements {
@@ -89,8 +93,8 @@ func pfadd(c *shard.Call) error {
 	return c.Reply.Int(1)
 }
 
-// spaceBytes is room for a sparse sketch of the usual size while it is changed.
-const spaceBytes = 3072
+// spaces are room for a sketch while it is changed.
+var spaces = sync.Pool{New: func() any { return new([denseBytes]byte) }}
 
 // addDense is PFADD for a dense sketch, which is changed where it is.
 func addDense(c *shard.Call, key []byte, e keyspace.Entry, s sketch, elements [][]byte) error {
@@ -192,7 +196,8 @@ func pfmerge(c *shard.Call) error {
 	}
 	key := c.Args[1]
 	e := c.DB.LookupWrite(key)
-	var space [spaceBytes]byte
+	space := spaces.Get().(*[denseBytes]byte)
+	defer spaces.Put(space)
 	w := newWriter(c, e)
 	if !e.Exists() {
 		w.sketch = emptySketch(space[:0])
@@ -200,13 +205,11 @@ func pfmerge(c *shard.Call) error {
 		w.sketch = append(space[:0], e.Bytes()...)
 	}
 	if dense {
-		w.sketch = t.denseOf(w.sketch)
+		copy(space[:], w.sketch[:headerBytes])
+		w.sketch = space[:]
+		t.pack(w.sketch)
 	} else {
-		for register, value := range t {
-			if value > 0 {
-				w.raise(register, value)
-			}
-		}
+		t.raise(&w)
 	}
 	w.store(c, key, e)
 	c.Event(shard.EventString, "pfadd", key)

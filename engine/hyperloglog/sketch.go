@@ -1,9 +1,11 @@
 package hyperloglog
 
 import (
+	"bytes"
 	"encoding/binary"
 
 	"hyperkv/internal/cardinality"
+	"hyperkv/internal/vector"
 	"hyperkv/resp"
 	"hyperkv/shard/keyspace"
 )
@@ -86,13 +88,7 @@ type table [registers]uint8
 // for a corrupted sketch.
 func (t *table) include(s sketch) bool {
 	if s.dense() {
-		for i, packed := 0, s[headerBytes:]; i < registers; i, packed = i+4, packed[3:] {
-			four := uint32(packed[0]) | uint32(packed[1])<<8 | uint32(packed[2])<<16
-			t[i] = max(t[i], uint8(four&valueMax))
-			t[i+1] = max(t[i+1], uint8(four>>6&valueMax))
-			t[i+2] = max(t[i+2], uint8(four>>12&valueMax))
-			t[i+3] = max(t[i+3], uint8(four>>18))
-		}
+		vector.MaxUnpack(t[:], s[headerBytes:])
 		return true
 	}
 	at := 0
@@ -113,21 +109,31 @@ func (t *table) include(s sketch) bool {
 	return at == registers
 }
 
-// count adds the registers to a histogram.
+// count adds the registers to a histogram. The registers of a part have about a dozen neighbouring values, and vector code
+// counts each of those far faster than a loop can look at each register.
 func (t *table) count(h *cardinality.Histogram) {
-	for _, value := range t {
-		h[value&valueMax]++
+	const partRegisters = 2048
+	for at := 0; at < registers; at += partRegisters {
+		part, left := t[at:at+partRegisters], partRegisters
+		for value := 0; left > 0; value++ {
+			n := bytes.Count(part, []byte{byte(value)})
+			h[value] += n
+			left -= n
+		}
+	}
+}
+
+// raise raises the registers of a writer to those of the table.
+func (t *table) raise(w *writer) {
+	for at := vector.RunLength(t[:], 0); at < registers; at += 1 + vector.RunLength(t[at+1:], 0) {
+		w.raise(at, t[at])
 	}
 }
 
 // pack writes the registers into a dense sketch.
 func (t *table) pack(s sketch) {
-	packed := s[headerBytes:]
-	for i := 0; i < registers; i += 4 {
-		four := uint32(t[i]) | uint32(t[i+1])<<6 | uint32(t[i+2])<<12 | uint32(t[i+3])<<18
-		packed[0], packed[1], packed[2] = byte(four), byte(four>>8), byte(four>>16)
-		packed = packed[3:]
-	}
+	s[encodingAt] = encodingDense
+	vector.Pack(s[headerBytes:], t[:])
 }
 
 // denseOf returns a dense sketch with the registers of the table and what the
@@ -135,7 +141,6 @@ func (t *table) pack(s sketch) {
 func (t *table) denseOf(s sketch) sketch {
 	d := make(sketch, denseBytes)
 	copy(d, s[:headerBytes])
-	d[encodingAt] = encodingDense
 	t.pack(d)
 	return d
 }
@@ -157,13 +162,9 @@ func (s sketch) densified() (sketch, bool) {
 func (s sketch) cardinality() (n int64, ok bool) {
 	var h cardinality.Histogram
 	if s.dense() {
-		for packed := s[headerBytes:]; len(packed) > 0; packed = packed[3:] {
-			four := uint32(packed[0]) | uint32(packed[1])<<8 | uint32(packed[2])<<16
-			h[four&valueMax]++
-			h[four>>6&valueMax]++
-			h[four>>12&valueMax]++
-			h[four>>18]++
-		}
+		var t table
+		t.include(s)
+		t.count(&h)
 		return h.Estimate(), true
 	}
 	total := 0

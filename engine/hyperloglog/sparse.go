@@ -107,6 +107,7 @@ func (w *writer) raise(register int, value uint8) outcome {
 	if register > w.done {
 		at, first = max(w.from, at), w.first
 	}
+	at, first = skipRuns(w.sketch, at, first, register)
 	before, beforeFirst := -1, 0
 	from, fromFirst := headerBytes, 0
 	var r run
@@ -124,6 +125,9 @@ func (w *writer) raise(register int, value uint8) outcome {
 	if at >= len(w.sketch) {
 		return corrupted
 	}
+	// What join puts together begins no earlier than the run before, so the
+	// one before that is a safe place to go on from.
+	w.from, w.first, w.done = from, fromFirst, register
 	if r.value >= value {
 		return unchanged
 	}
@@ -142,9 +146,6 @@ func (w *writer) raise(register int, value uint8) outcome {
 		w.sketch = slices.Replace(w.sketch, at, at+r.bytes, runs...)
 	}
 	w.join(max(before, headerBytes))
-	// What join has put together begins no earlier than the run before, so the
-	// one before that is a safe place to go on from.
-	w.from, w.first, w.done = from, fromFirst, register
 	return changed
 }
 

@@ -18,11 +18,7 @@ func Unite(sketches ...[]byte) ([]byte, bool) {
 		}
 	}
 	w := writer{sketch: emptySketch(nil), sparseBytesMax: unitedSparseBytes}
-	for register, value := range t {
-		if value > 0 {
-			w.raise(register, value)
-		}
-	}
+	t.raise(&w)
 	w.forget()
 	return w.sketch, true
 }
