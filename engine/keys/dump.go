@@ -53,7 +53,8 @@ func dump(c *shard.Call) error {
 	if !e.Exists() {
 		return c.Reply.Null()
 	}
-	w := rdb.NewWriter(nil, dumpVersion)
+	w := rdb.BorrowWriter(dumpVersion)
+	defer w.Release()
 	w.KeepAnnexes()
 	v := c.DB.OpenCollection(c.Key(), e)
 	if v != nil {

@@ -1,10 +1,9 @@
 package rdb
 
-import "hash/crc64"
+import "hyperkv/internal/vector"
 
-// jones is the polynomial of Redis' checksums, reflected.
-var jones = crc64.MakeTable(0x95ac9329ac4bc9b5)
+// jones has the polynomial of Redis' checksums, reflected.
+var jones = vector.NewCRC64(0x95ac9329ac4bc9b5)
 
-// Checksum continues the CRC-64 of Redis over more bytes; it starts with 0. Redis
-// leaves out the inversions of Go's.
-func Checksum(sum uint64, more []byte) uint64 { return ^crc64.Update(^sum, jones, more) }
+// Checksum continues the CRC-64 of Redis over more bytes; it starts with 0.
+func Checksum(sum uint64, more []byte) uint64 { return jones.Update(sum, more) }

@@ -5,6 +5,7 @@ import (
 	"io"
 	"math"
 	"strconv"
+	"sync"
 
 	"hyperkv/internal/longcopy"
 )
@@ -39,6 +40,31 @@ type Writer struct {
 // readers are taken to know, of 10 at least, that of Redis 7.0.
 func NewWriter(out io.Writer, newest int) *Writer {
 	return &Writer{out: out, newest: max(newest, versionListpacks), needed: versionOldest, fields: TypeHashMetadata}
+}
+
+var idleWriters = sync.Pool{New: func() any { return new(Writer) }}
+
+// BorrowWriter is NewWriter into memory, for one value: a new table for compression would cost far more than a small value
+// does. What the Writer returns is valid until Release.
+func BorrowWriter(newest int) *Writer {
+	w := idleWriters.Get().(*Writer)
+	buf, lzf, pack := w.buf[:0], w.lzf, w.pack
+	*w = *NewWriter(nil, newest)
+	w.buf, w.lzf, w.pack = buf, lzf, pack
+	return w
+}
+
+// Release gives a borrowed Writer back.
+func (w *Writer) Release() {
+	if cap(w.buf)+cap(w.pack.b) <= RoomMax {
+		idleWriters.Put(w)
+	}
+}
+
+// Listpack returns an empty packed list in the Writer's own room, for the next call of Packed.
+func (w *Writer) Listpack() *Listpack {
+	w.pack.Reset()
+	return &w.pack
 }
 
 // NewPlainWriter writes into memory, and compresses nothing: whoever stores it does
@@ -203,7 +229,7 @@ func (w *Writer) compressed(text []byte) bool {
 	w.buf = append(w.buf, head[:room]...)
 	out, ok := lzfCompress(w.buf, text, len(text)-compressGainMin+1, w.lzf)
 	if !ok {
-		w.buf = w.buf[:start]
+		w.buf = out[:start]
 		return false
 	}
 	short := len(out) - start - room

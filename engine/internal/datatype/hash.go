@@ -38,14 +38,13 @@ func saveHash(w Writer, v Value) bool {
 	var digits, valueDigits [20]byte
 	if first == 0 && v.Home.Encoding() != object.Hashtable {
 		w.Type(rdb.TypeHashListpack)
-		var list rdb.Listpack
-		list.Reset()
+		list := w.Listpack()
 		hash.Each(func(field, value object.Element, _ int64) bool {
 			list.Text(field.Bytes(digits[:0]))
 			list.Text(value.Bytes(digits[:0]))
 			return w.Step()
 		})
-		w.Packed(&list)
+		w.Packed(list)
 		return true
 	}
 	out := w.Hash(count, first)

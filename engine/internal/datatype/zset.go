@@ -33,14 +33,13 @@ func saveZSet(w Writer, v Value) bool {
 	zset := object.ZSetOf(v.Home, v.Limits)
 	if v.Home.Encoding() == object.Listpack {
 		w.Type(rdb.TypeZSetListpack)
-		var list rdb.Listpack
-		list.Reset()
+		list := w.Listpack()
 		zset.Range(0, zset.Len()-1, false, func(e object.Element, score float64) bool {
 			list.Text(e.Bytes(digits[:0]))
 			list.Score(score)
 			return w.Step()
 		})
-		w.Packed(&list)
+		w.Packed(list)
 		return true
 	}
 	w.Type(rdb.TypeZSet2)
