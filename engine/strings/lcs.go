@@ -1,6 +1,8 @@
 package strings
 
 import (
+	"math/bits"
+
 	"hyperkv/resp"
 	"hyperkv/shard"
 	"hyperkv/shard/keyspace"
@@ -99,49 +101,41 @@ func replyMatches(c *shard.Call, t *lcsTable, least int64, withLength bool) {
 
 // lcsTable is the result of the classic dynamic programme over two strings: for
 // the prefixes of lengths i of a and j of b, L(i,j) is the length of their
-// longest common subsequence. Only one row of L is kept. To walk back from the
-// end it takes no more than knowing, wherever the last bytes differ, which way
-// is longer, so that is all that is remembered: one bit per pair.
+// longest common subsequence. Neighbours in a row differ by at most 1, so a row
+// is kept as one bit per pair, and an addition gives 64 pairs of the next row.
 type lcsTable struct {
 	a, b   []byte
 	length int
-	// up has the bit (i-1)*len(b)+(j-1) set where L(i-1,j) > L(i,j-1). Where the
-	// bytes are alike it means nothing.
-	up []uint64
+	// level has the bit (i-1)*len(b)+(j-1) set where L(i,j) = L(i,j-1).
+	level []uint64
 }
 
 func newLCSTable(a, b []byte, walkable bool) *lcsTable {
 	t := &lcsTable{a: a, b: b}
-	row := make([]uint32, len(b)+1) // L(i,·), on its way from L(i-1,·)
 	if walkable {
-		t.up = make([]uint64, len(a)*len(b)/64+1)
+		t.level = make([]uint64, len(a)*len(b)/64+2)
 	}
-	// Which bytes are alike is hard to predict, so the inner loop is written for
-	// conditional moves: it has no branch but the one that puts 64 bits away.
-	at, word := uint(0), uint64(0)
-	for _, x := range a {
-		var diagonal, left uint32 // L(i-1,j-1), L(i,j-1)
-		above := row[1:]
-		for j, y := range b[:len(above)] {
-			over := above[j]
-			up := (uint64(left) - uint64(over)) >> 63 // 1 when over > left
-			best := max(over, left)
-			if x == y {
-				best = diagonal + 1
-			}
-			word |= up << (at & 63)
-			above[j] = best
-			diagonal, left = over, best
-			if at++; at&63 == 0 && walkable {
-				t.up[at>>6-1] = word
-				word = 0
+	carries := make([]uint8, len(a)) // of each row, from one strip of 64 columns to the next
+	var places [256]uint64           // of each byte in the strip
+	for from := 0; from < len(b); from += 64 {
+		strip := b[from:min(from+64, len(b))]
+		for j, y := range strip {
+			places[y] |= 1 << j
+		}
+		row, inStrip := ^uint64(0), ^uint64(0)>>(64-len(strip))
+		for i, x := range a {
+			sum, carry := bits.Add64(row, row&places[x], uint64(carries[i]))
+			row, carries[i] = sum|row&^places[x], uint8(carry)
+			if at := uint(i*len(b) + from); walkable {
+				t.level[at/64] |= row & inStrip << (at % 64)
+				t.level[at/64+1] |= row & inStrip >> (64 - at%64)
 			}
 		}
+		t.length += bits.OnesCount64(inStrip &^ row)
+		for _, y := range strip {
+			places[y] = 0
+		}
 	}
-	if walkable {
-		t.up[at>>6] |= word
-	}
-	t.length = int(row[len(b)])
 	return t
 }
 
@@ -155,7 +149,7 @@ func (t *lcsTable) walk(visit func(i, j int)) {
 			visit(i, j)
 			i--
 			j--
-		case t.up[at>>6]>>(at&63)&1 != 0:
+		case t.level[at>>6]>>(at&63)&1 == 0: // so the length comes from the row above
 			i--
 		default:
 			j--
