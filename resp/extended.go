@@ -24,6 +24,14 @@ const (
 // as Redis prints it: up to 17 decimals, no trailing zeros, no exponent. The
 // error is ErrNotFloat or ErrNaNOrInfinity.
 func AddFloatHuman(a, b []byte) (text []byte, err error) {
+	if text, ok := addFixed(make([]byte, 0, 40), a, b); ok {
+		return text, nil
+	}
+	return addExtended(a, b)
+}
+
+// addExtended is AddFloatHuman for any numbers.
+func addExtended(a, b []byte) (text []byte, err error) {
 	x, ok := ParseLongDouble(a)
 	y, ok2 := ParseLongDouble(b)
 	if !ok || !ok2 {

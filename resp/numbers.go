@@ -100,6 +100,9 @@ func AppendInt(dst []byte, n int64) []byte { return strconv.AppendInt(dst, n, 10
 // sign; but no surrounding space, no NaN, and no number so large or so small
 // that it would become infinite or zero.
 func ParseFloat(b []byte) (float64, bool) {
+	if n, _, whole := parseDigits(b); whole && len(b) > 0 { // as most scores are
+		return float64(int64(n)), true
+	}
 	form, ok := scanFloat(b)
 	if !ok {
 		return 0, false
