@@ -56,7 +56,9 @@ func (m *SetMerge) Intersect(visit Visit) {
 		return
 	}
 	slices.SortStableFunc(m.sources, func(a, b mergeSource) int { return cmp.Compare(a.size, b.size) })
-	cursors := m.cursors()
+	room := mergeRooms.Get().(*mergeRoom)
+	defer room.release()
+	cursors := m.cursors(room)
 	// The smallest set leads: it names a member, and the others look for it. Who has
 	// not got it names what comes next.
 	lead := &cursors[0]
@@ -84,7 +86,9 @@ func (m *SetMerge) Subtract(visit Visit) {
 	if len(m.sources) == 0 {
 		return
 	}
-	cursors := m.cursors()
+	room := mergeRooms.Get().(*mergeRoom)
+	defer room.release()
+	cursors := m.cursors(room)
 	first, others := &cursors[0], cursors[1:]
 next:
 	for ; first.valid; first.next() {
@@ -101,8 +105,10 @@ next:
 
 // Unite visits the members that any set has.
 func (m *SetMerge) Unite(visit Visit) {
-	cursors := m.cursors()
-	heap := make(cursorHeap, 0, len(cursors))
+	room := mergeRooms.Get().(*mergeRoom)
+	defer room.release()
+	cursors := m.cursors(room)
+	heap := make(cursorHeap, 0, 8)
 	for i := range cursors {
 		if cursors[i].valid {
 			heap = append(heap, &cursors[i])
@@ -150,8 +156,9 @@ func (h cursorHeap) sink(i int) {
 }
 
 // cursors are at the beginnings of the sets.
-func (m *SetMerge) cursors() []setCursor {
-	cursors := make([]setCursor, len(m.sources))
+func (m *SetMerge) cursors(room *mergeRoom) []setCursor {
+	room.cursors = append(room.cursors, make([]setCursor, len(m.sources))...)
+	cursors := room.cursors
 	for i := range cursors {
 		c, source := &cursors[i], &m.sources[i]
 		c.now = m.now
@@ -162,13 +169,7 @@ func (m *SetMerge) cursors() []setCursor {
 		case m.byValue:
 			c.ints = source.root
 		default:
-			c.items = make([]hashedMember, 0, source.size)
-			var digits [20]byte
-			source.each(func(e Element) bool {
-				c.items = append(c.items, hashedMember{e, memberHash(e.Bytes(digits[:]))})
-				return true
-			})
-			slices.SortFunc(c.items, hashedMember.compare)
+			c.items = room.sorted(source)
 		}
 		c.load()
 	}
@@ -427,7 +428,7 @@ func (r *SetResult) intset() []byte {
 }
 
 func (r *SetResult) listpack() []byte {
-	root := make([]byte, 0, len(r.chunks)*chunkFirst)
+	root := make([]byte, 0, r.Bytes())
 	root = binary.AppendUvarint(root, uint64(r.count))
 	r.each(func(_ Element, item []byte) { root = append(root, item[hashBytes:]...) })
 	return root
