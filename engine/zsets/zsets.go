@@ -235,27 +235,29 @@ func (a *addition) create(c *shard.Call) object.ZSetView {
 // increment is ZINCRBY, and ZADD with INCR, which answers the score or null.
 func (a *addition) increment(c *shard.Call, z object.ZSetView, key *shard.Collection) error {
 	member, score := a.pairs[1], a.scores[0]
-	was, there := 0.0, false
+	allowed, changed := false, false
+	decide := func(was float64, there bool) (float64, bool) {
+		if there && !a.nx {
+			score += was
+		}
+		if allowed = !math.IsNaN(score) && a.allows(was, score, there); allowed {
+			c.Increments(c.Key())
+			changed = !there || was != score
+		}
+		return score, changed
+	}
 	if key != nil {
-		was, there = z.Score(member)
-	}
-	if there {
-		if a.nx {
-			return c.Reply.Null()
-		}
-		if score += was; math.IsNaN(score) {
-			return resp.ErrScoreNaN
-		}
-	}
-	if !a.allows(was, score, there) {
-		return c.Reply.Null()
-	}
-	c.Increments(c.Key())
-	if key == nil {
+		z.Update(member, decide)
+	} else if _, adds := decide(0, false); adds {
 		z = a.create(c)
-	}
-	if !there || was != score {
 		z.Add(member, score)
+	}
+	switch {
+	case math.IsNaN(score):
+		return resp.ErrScoreNaN
+	case !allowed:
+		return c.Reply.Null()
+	case changed:
 		c.Event(shard.EventZSet, "zincr", c.Key())
 	}
 	return c.Reply.Double(score)

@@ -2,6 +2,7 @@ package object
 
 import (
 	"encoding/binary"
+	"math/bits"
 	"unsafe"
 
 	"hyperkv/internal/invariant"
@@ -39,6 +40,13 @@ type Key struct{ Hi, Lo uint64 }
 // Less tells whether k comes before other.
 func (k Key) Less(other Key) bool {
 	return k.Hi < other.Hi || k.Hi == other.Hi && k.Lo < other.Lo
+}
+
+// lessMask is Less as -1 or 0, for searches without branches: a processor guesses half of theirs wrong.
+func (k Key) lessMask(other Key) int {
+	_, borrow := bits.Sub64(k.Lo, other.Lo, 0)
+	_, borrow = bits.Sub64(k.Hi, other.Hi, borrow)
+	return -int(borrow)
 }
 
 const (
@@ -289,15 +297,17 @@ func (t *Tree) Seek(key Key, first func(leaf ds.Ref) int) (c Cursor) {
 	for level := range t.depth {
 		all := t.node(ref).all()
 		// Find the last entry that begins at or before key; the first one does.
-		low, high := 0, len(all)-1
+		low := 0
+		for n := len(all); n > 1; n -= n / 2 {
+			low += n / 2 &^ key.lessMask(all[low+n/2].key)
+		}
+		high := low
+		if first != nil && all[low].key == key {
+			low = 0
+		}
 		for low < high {
 			middle := (low + high + 1) / 2
-			b := &all[middle]
-			after := key.Less(b.key)
-			if !after && first != nil && b.key == key {
-				after = first(t.leftmost(b.child, level+1)) > 0
-			}
-			if after {
+			if b := &all[middle]; b.key == key && first(t.leftmost(b.child, level+1)) > 0 {
 				high = middle - 1
 			} else {
 				low = middle

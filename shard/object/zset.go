@@ -145,6 +145,22 @@ func (z *ZSetView) Add(member []byte, score float64) (was float64, existed bool)
 	return p.score, existed
 }
 
+// Update is Score and then Add, with one search in a large sorted set. decide returns the new score, or false to leave all as it
+// is, and does not touch the sorted set.
+func (z *ZSetView) Update(member []byte, decide func(was float64, existed bool) (score float64, ok bool)) {
+	if !z.large() {
+		if score, ok := decide(z.Score(member)); ok {
+			z.Add(member, score)
+		}
+		return
+	}
+	p, existed := z.find(member)
+	if score, ok := decide(p.score(), existed); ok {
+		invariant.Assert(score == score, "a score that is no number")
+		z.put(&p, existed, member, score+0) // -0 is 0
+	}
+}
+
 // Expect says that a number of members are about to be added at once: if those
 // alone are too many for a packed sorted set, the first one makes it a large one.
 func (z *ZSetView) Expect(members int) { z.expected = members }

@@ -2,7 +2,6 @@ package object
 
 import (
 	"encoding/binary"
-	"sort"
 
 	"hyperkv/internal/invariant"
 	"hyperkv/shard/ds"
@@ -73,64 +72,64 @@ func (p *scoredPlace) score() float64 { return scoreOfBits(p.bits) }
 
 // find finds a member.
 func (z *ZSetView) find(text []byte) (p scoredPlace, ok bool) {
-	hash := memberHash(text)
-	if z.byMember.Len() == 0 {
+	if p.hash = memberHash(text); z.byMember.Len() == 0 {
 		return p, false
 	}
 	e := ElementOf(text)
-	c := z.byMember.seekHash(uint64(hash))
-	leaf := z.byMember.Leaf(c.Leaf())
-	at := searchMember(leaf, Key{Hi: uint64(hash)})
-	first, firstAt := c, at
-	for ; ; at += memberItem {
-		if at == len(leaf) {
-			if !c.Next() {
-				break
+	p.entry = z.byMember.seekHash(uint64(p.hash))
+	leaf := z.byMember.Leaf(p.entry.Leaf())
+	p.entryAt, p.lone = searchMember(leaf, Key{Hi: uint64(p.hash)}), true
+	for ; ; p.entryAt += memberItem {
+		if p.entryAt == len(leaf) {
+			next := p.entry
+			if !next.Next() || next.Key().Hi != uint64(p.hash) {
+				return p, false
 			}
-			leaf, at = z.byMember.Leaf(c.Leaf()), 0
+			p.entry, p.entryAt, leaf = next, 0, z.byMember.Leaf(next.Leaf())
 		}
-		k := memberKey(leaf[at:])
-		if k.Hi != uint64(hash) {
-			break
+		k := memberKey(leaf[p.entryAt:])
+		if k.Hi != uint64(p.hash) {
+			return p, false
 		}
-		if p, ok = z.locate(k.Lo, text, e); ok {
-			p.hash, p.entry, p.entryAt = hash, c, at
+		p.lone, p.bits, p.leaf = false, k.Lo, z.byScore.seekScored(k.Lo, text, e)
+		scored := z.byScore.prefetchedLeaf(p.leaf.Leaf())
+		if p.at, p.index, ok = searchScored(scored, k.Lo, e); ok {
+			p.size = scoredLen(scored[p.at:])
 			return p, true
 		}
-		firstAt = -1
 	}
-	if firstAt >= 0 {
-		p.entry, p.entryAt, p.lone = first, firstAt, true
-	}
-	p.hash = hash
-	return p, false
 }
 
-// locate finds the place of a member with a score in the tree by score, which is
-// not empty, and tells whether it is there.
-func (z *ZSetView) locate(bits uint64, text []byte, e Element) (p scoredPlace, ok bool) {
-	t := &z.byScore
-	p.bits = bits
-	p.leaf = t.Seek(Key{bits, prefixOf(text)}, func(leaf ds.Ref) int {
+// seekScored finds the leaf of a member with a score in the tree by score, which is not empty.
+func (t *Tree) seekScored(bits uint64, text []byte, e Element) Cursor {
+	return t.Seek(Key{bits, prefixOf(text)}, func(leaf ds.Ref) int {
 		first, _ := Unpack(t.Leaf(leaf)[scoreBytes:])
 		return first.Compare(e)
 	})
-	for leaf := t.Leaf(p.leaf.Leaf()); p.at < len(leaf); p.index++ {
-		item := leaf[p.at:]
-		size := scoredLen(item)
-		if other := scoredBits(item); other >= bits {
-			if other > bits {
-				break
-			}
+}
+
+// prefetchedLeaf is Leaf for a search, which would otherwise wait for one cache line after the other.
+func (t *Tree) prefetchedLeaf(ref ds.Ref) []byte {
+	ds.Prefetch(t.arena.At(ref), leafHeader+orderedLeafMax)
+	return t.Leaf(ref)
+}
+
+// searchScored returns the place and the number of the first item of a leaf that is not before a member with a score, and
+// whether that item is the member.
+func searchScored(leaf []byte, bits uint64, e Element) (at, index int, found bool) {
+	for ; at < len(leaf); index++ {
+		item := leaf[at:]
+		if other := scoredBits(item); other > bits {
+			break
+		} else if other == bits {
 			member, _ := Unpack(item[scoreBytes:])
 			if order := member.Compare(e); order >= 0 {
-				p.size = size
-				return p, order == 0
+				return at, index, order == 0
 			}
 		}
-		p.at += size
+		at += scoreBytes + packedLen(item[scoreBytes:])
 	}
-	return p, false
+	return at, index, false
 }
 
 // seekScore finds the first member whose score is not below the given one: its
@@ -148,21 +147,29 @@ func (z *ZSetView) seekScore(bits uint64) (c Cursor, at, index int) {
 
 // add is Add to a large sorted set.
 func (z *ZSetView) add(member []byte, score float64) (was float64, existed bool) {
-	bits, e := orderedBits(score), ElementOf(member)
 	p, existed := z.find(member)
 	if existed {
-		if p.bits == bits {
-			return score, true
-		}
 		was = p.score()
-		z.change(Changes, e, was)
-		if !z.byMember.rescore(&p, bits) {
+	}
+	z.put(&p, existed, member, score)
+	return was, existed
+}
+
+// put gives a score to a member for which find has just looked.
+func (z *ZSetView) put(p *scoredPlace, existed bool, member []byte, score float64) {
+	bits, e := orderedBits(score), ElementOf(member)
+	if existed {
+		if p.bits == bits {
+			return
+		}
+		z.change(Changes, e, p.score())
+		if !z.byMember.rescore(p, bits) {
 			z.byMember.removeItems(&p.entry, p.entryAt, memberItem, 1, &zsetByMember)
 			z.byMember.remember(p.hash, bits)
 		}
-		if z.byScore.shift(&p, bits, e) {
+		if z.byScore.shift(p, bits, e) {
 			z.save()
-			return was, true
+			return
 		}
 		z.byScore.removeItems(&p.leaf, p.at, p.size, 1, &zsetByScore)
 	} else {
@@ -170,18 +177,19 @@ func (z *ZSetView) add(member []byte, score float64) (was float64, existed bool)
 		if p.lone {
 			z.byMember.rememberAt(&p.entry, p.entryAt, p.hash, bits)
 		} else {
-			z.byMember.remember(memberHash(member), bits)
+			z.byMember.remember(p.hash, bits)
 		}
 	}
-	var to scoredPlace
+	var to Cursor
+	at := 0
 	if z.byScore.Len() > 0 {
-		to, _ = z.locate(bits, member, e)
+		to = z.byScore.seekScored(bits, member, e)
+		at, _, _ = searchScored(z.byScore.prefetchedLeaf(to.Leaf()), bits, e)
 	}
-	item := z.byScore.makeRoom(&to.leaf, to.at, 0, scoreBytes+e.PackedSize(), Key{bits, prefixOf(member)}, &zsetByScore)
+	item := z.byScore.makeRoom(&to, at, 0, scoreBytes+e.PackedSize(), Key{bits, prefixOf(member)}, &zsetByScore)
 	binary.LittleEndian.PutUint64(item, bits)
 	e.Pack(item[scoreBytes:])
 	z.save()
-	return was, existed
 }
 
 // enlarge makes a packed sorted set a large one.
@@ -199,7 +207,11 @@ func (z *ZSetView) enlarge() {
 
 // searchMember is the place of the first item by member that is not before key.
 func searchMember(leaf []byte, key Key) int {
-	return memberItem * sort.Search(len(leaf)/memberItem, func(i int) bool { return !memberKey(leaf[i*memberItem:]).Less(key) })
+	at := 0
+	for n := len(leaf) / memberItem; n > 0; n /= 2 {
+		at += (n - n/2) * memberItem & memberKey(leaf[at+n/2*memberItem:]).lessMask(key)
+	}
+	return at
 }
 
 // remember adds an item to the tree by member.
@@ -257,13 +269,11 @@ func (t *Tree) shift(p *scoredPlace, bits uint64, e Element) bool {
 		return false
 	}
 	to := 0
-	for to < len(leaf) {
-		other := scoredBits(leaf[to:])
-		member, size := Unpack(leaf[to+scoreBytes:])
-		if to != p.at && (other > bits || other == bits && member.Compare(e) > 0) {
-			break
-		}
-		to += scoreBytes + size
+	if bits > p.bits {
+		to, _, _ = searchScored(leaf[end:], bits, e)
+		to += end
+	} else {
+		to, _, _ = searchScored(leaf[:p.at], bits, e)
 	}
 	if to == 0 || to == len(leaf) {
 		return false
