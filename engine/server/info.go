@@ -1,7 +1,8 @@
 package server
 
 import (
-	"strings"
+	"bytes"
+	"sync"
 
 	"hyperkv/engine"
 )
@@ -55,8 +56,8 @@ func infoCommand(c *engine.Context) error {
 	return c.Reply.Verbatim("txt", infoText(c.Engine, wordsOf(c.Args[1:])))
 }
 
-// infoBytes is room for the default sections.
-const infoBytes = 6 << 10
+// idleReports keep their room.
+var idleReports = sync.Pool{New: func() any { return new(report) }}
 
 // infoText writes the named sections; none means the default ones. Names that
 // there are not are left out.
@@ -69,8 +70,13 @@ func infoText(e *engine.Engine, names []string) string {
 		all = all || name == "all" || name == "everything"
 		preset = preset || name == "default"
 	}
-	r := newReport(e)
-	r.Grow(infoBytes)
+	r := idleReports.Get().(*report)
+	r.e = e
+	defer func() {
+		r.Reset()
+		*r = report{Buffer: r.Buffer}
+		idleReports.Put(r)
+	}()
 	for i := range sections {
 		s := &sections[i]
 		wanted := all || preset && s.preset
@@ -91,7 +97,7 @@ func infoText(e *engine.Engine, names []string) string {
 
 // report is an INFO under way.
 type report struct {
-	strings.Builder
+	bytes.Buffer
 	e      *engine.Engine
 	gather gathered
 	// hasPause says that paused_actions is written. Two sections have that field, and a report has it once.

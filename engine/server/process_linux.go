@@ -5,17 +5,22 @@ import (
 	"os"
 	"strconv"
 	"syscall"
+
+	"golang.org/x/sys/unix"
 )
 
 const multiplexer = "epoll"
 
 // residentBytes is how much memory of the machine the process occupies.
 func residentBytes() int64 {
-	data, err := os.ReadFile("/proc/self/statm")
+	file, err := syscall.Open("/proc/self/statm", syscall.O_RDONLY|syscall.O_CLOEXEC, 0) // os.ReadFile makes three times the system calls
 	if err != nil {
 		return 0
 	}
-	fields := bytes.Fields(data)
+	defer syscall.Close(file)
+	var text [64]byte
+	n, _ := syscall.Read(file, text[:]) // an error leaves no fields
+	fields := bytes.Fields(text[:max(n, 0)])
 	if len(fields) < 2 {
 		return 0
 	}
@@ -36,26 +41,17 @@ func cpuSeconds() (user, system float64) {
 	return seconds(use.Utime), seconds(use.Stime)
 }
 
-// clockTicks is how many of the ticks in /proc make a second: on every processor that Go runs on.
-const clockTicks = 100
-
 // mainThreadSeconds is the CPU time of the thread that the process began with, which runs event
 // loops like all others.
 func mainThreadSeconds() (user, system float64) {
-	text, err := os.ReadFile("/proc/self/task/" + strconv.Itoa(os.Getpid()) + "/stat")
-	if err != nil {
+	// The kernel makes the numbers of a thread's clocks from its ID.
+	const ofThread, userAndSystem, userOnly = 4, 0, 1
+	clocks := ^int32(os.Getpid())<<3 | ofThread
+	var own, all unix.Timespec
+	if unix.ClockGettime(clocks|userOnly, &own) != nil || unix.ClockGettime(clocks|userAndSystem, &all) != nil {
 		return 0, 0
 	}
-	// The second field, the name in parentheses, may hold anything; the third is the state.
-	fields := bytes.Fields(text[bytes.LastIndexByte(text, ')')+1:])
-	if len(fields) < 13 {
-		return 0, 0
-	}
-	seconds := func(field []byte) float64 {
-		ticks, _ := strconv.ParseUint(string(field), 10, 64)
-		return float64(ticks) / clockTicks
-	}
-	return seconds(fields[11]), seconds(fields[12])
+	return float64(own.Nano()) / 1e9, float64(all.Nano()-own.Nano()) / 1e9
 }
 
 // systemMemory is the memory of the machine.

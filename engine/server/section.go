@@ -42,24 +42,26 @@ func (r *report) clientUsage() *engine.ClientUsage {
 // text writes a line. Values come from file names and the like, so what could
 // end the line does not.
 func (r *report) text(name, value string) {
-	r.WriteString(name)
-	r.WriteByte(':')
-	for i := range len(value) {
-		if c := value[i]; c < ' ' {
-			r.WriteByte(' ')
-		} else {
-			r.WriteByte(c)
-		}
+	line := append(r.beginLine(name), value...)
+	for i := len(line) - len(value); i < len(line); i++ {
+		line[i] = max(line[i], ' ')
 	}
-	r.WriteString("\r\n")
+	r.endLine(line)
 }
 
-func (r *report) int(name string, n int64) { r.text(name, strconv.FormatInt(n, 10)) }
+// beginLine returns a line in the report's free room, for endLine.
+func (r *report) beginLine(name string) []byte {
+	return append(append(r.AvailableBuffer(), name...), ':')
+}
 
-func (r *report) uint(name string, n uint64) { r.text(name, strconv.FormatUint(n, 10)) }
+func (r *report) endLine(line []byte) { r.Write(append(line, '\r', '\n')) }
+
+func (r *report) int(name string, n int64) { r.endLine(strconv.AppendInt(r.beginLine(name), n, 10)) }
+
+func (r *report) uint(name string, n uint64) { r.endLine(strconv.AppendUint(r.beginLine(name), n, 10)) }
 
 func (r *report) float(name string, f float64, decimals int) {
-	r.text(name, strconv.FormatFloat(f, 'f', decimals, 64))
+	r.endLine(strconv.AppendFloat(r.beginLine(name), f, 'f', decimals, 64))
 }
 
 func (r *report) percent(name string, part, whole int64) {

@@ -35,10 +35,15 @@ var build = sync.OnceValue(func() (b struct{ revision, dirty string }) {
 	return b
 })
 
+var (
+	ownExecutable = sync.OnceValues(os.Executable)
+	ownSystemName = sync.OnceValue(systemName)
+)
+
 func (r *report) server() {
 	e := r.e
 	uptime := time.Since(e.Started())
-	executable, _ := os.Executable()
+	executable, _ := ownExecutable()
 	supervised := "no"
 	if os.Getenv("NOTIFY_SOCKET") != "" {
 		supervised = "systemd"
@@ -51,7 +56,7 @@ func (r *report) server() {
 	r.text("redis_build_id", build().revision[8:24])
 	r.text("redis_mode", r.e.Mode())
 	r.text("server_mode", r.e.Mode())
-	r.text("os", systemName())
+	r.text("os", ownSystemName())
 	r.int("arch_bits", strconv.IntSize)
 	r.text("monotonic_clock", "POSIX clock_gettime")
 	r.text("multiplexing_api", multiplexer)
