@@ -103,7 +103,7 @@ const (
 
 	// chunkBytes is how much room is made for copies at first, and chunkBytesMax is how much
 	// at a time when there are many.
-	chunkBytes    = 4 << 10
+	chunkBytes    = 256
 	chunkBytesMax = 256 << 10
 )
 
