@@ -68,9 +68,8 @@ type Data struct {
 	claim *datadir.Claim
 	read  atomic.Int64 // bytes that were recovered
 	// redis is what the start loads in the place of snapshots and journal; nil as a rule.
-	redis *redisfiles.Source
-	// ignoredRedis is what redisfiles.TooLate has returned.
-	ignoredRedis string
+	redis        *redisfiles.Source
+	ignoredRedis redisfiles.Ignored
 	// directoryID is what origin.Record has returned. Of the start, and then the saver's.
 	directoryID string
 	// onRejected is nil but in a TrialReplay: see player.refused.

@@ -27,9 +27,9 @@ import (
 //
 //  1. Data.files and the storage backend refuse to change foreign files. The saver finds them within a second.
 //  2. The server refuses writes, and abandons its journal.
-//  3. If the copy was made over the server's files, those that it has not overwritten are set aside, because a start
-//     would take them for the continuation of the copy.
-//  4. The server writes a rescue snapshot into a new folder, which is a data directory by itself.
+//  3. The server writes a rescue snapshot into a new folder, which is a data directory by itself.
+//  4. If the copy was made over the server's files, those that it has not overwritten are set aside, because a start
+//     would take them for the continuation of the copy. Until step 3 has succeeded they may be all that is left, and stay.
 //  5. If the foreign files go away, the server saves its dataset anew, as after a deletion.
 
 // rescuePrefix begins the name of the folder of a rescue snapshot.
@@ -43,7 +43,7 @@ type rescue struct {
 	dirty    uint64              // the changes that it holds
 	missing  int64               // keys that it lacks, because the storage backend has lost their values
 	retry    retry
-	setAside []string // files that it is to replace
+	foreign  []string // the foreign files at the last scan
 }
 
 func (d *Data) newGuard() *fileguard.Guard {
@@ -68,8 +68,12 @@ func (d *Data) scanFiles() fileguard.Findings {
 	if errors.Is(d.backend.VerifyFiles(), backend.ErrFilesReplaced) {
 		found.Foreign = cmp.Or(found.Foreign, fileguard.Replaced(d.folder(datadir.Backend)))
 	}
+	advice := "restart the server to use the other data, or move that data away"
+	if len(found.ForeignFiles) > 0 && !slices.ContainsFunc(found.ForeignFiles, d.isInJournal) && !d.claim.Usurped() {
+		advice = `move that data away. To use a backup, stop the server and run "hyperkv restore"` // a start would prefer its newer files
+	}
 	if found.Foreign != nil {
-		found.Foreign = fmt.Errorf("%w: restart the server to use the other data, or move that data away", found.Foreign)
+		found.Foreign = fmt.Errorf("%w: %s", found.Foreign, advice)
 	}
 	return found
 }
@@ -119,13 +123,14 @@ func (d *Data) adoptIfEmpty() error {
 	return d.files.Adopt()
 }
 
-// inspectFiles scans the data directory, and takes steps 2 and 3 if there are foreign files.
+// inspectFiles scans the data directory, and takes step 2 if there are foreign files.
 func (s *saver) inspectFiles() fileguard.Findings {
 	d := s.d
 	found := d.scanFiles()
 	if found.Foreign == nil {
 		d.displaced.set(nil)
 		d.rescued.Store(false)
+		s.rescue.foreign = nil
 		return found
 	}
 	if !d.claim.Taken() && !s.deleted.unrestored { // nothing of this server is there
@@ -141,54 +146,54 @@ func (s *saver) inspectFiles() fileguard.Findings {
 	if (d.journal.Load() != nil || s.repair.reopen != nil) && !d.engine.Busy() {
 		s.giveUpLog(found.Foreign)
 	}
-	if d.journal.Load() == nil {
-		s.setOwnFilesAside(found.ForeignFiles)
-	}
+	s.rescue.foreign = found.ForeignFiles
 	return found
 }
 
-// setOwnFilesAside is step 3. A foreign LOCK shows that a whole directory has been copied. The copy of a single folder or file
+// setOwnFilesAside is step 4. A foreign LOCK shows that a whole directory has been copied. The copy of a single folder or file
 // may need the server's other files.
-func (s *saver) setOwnFilesAside(foreign []string) {
-	d := s.d
+func (s *saver) setOwnFilesAside() {
+	d, foreign := s.d, s.rescue.foreign
 	whole := d.claim.Usurped()
-	if !whole && !slices.ContainsFunc(foreign, d.isInJournal) {
+	if d.journal.Load() != nil || !whole && !slices.ContainsFunc(foreign, d.isInJournal) {
 		return
 	}
 	paths, err := d.files.SetAside(func(path string) bool {
 		return whole && len(foreign) > 0 || journal.IsTransient(filepath.Base(path))
 	})
-	if s.rescue.setAside = append(s.rescue.setAside, paths...); err != nil {
+	if err != nil {
 		d.log.Error("files of this server remain among the other data", "err", err)
+	}
+	if s.rescue.missing > 0 { // the files may have some of these keys
+		return
+	}
+	for _, path := range paths {
+		_ = os.Remove(path) // no start reads it
 	}
 }
 
-// keepRescued is step 4. Only the dataset of a replica goes on changing, and that is rescued once more at the end.
+// keepRescued is steps 3 and 4. Only the dataset of a replica goes on changing, and that is rescued once more at the end.
 func (s *saver) keepRescued(atEnd bool) error {
 	d, r := s.d, &s.rescue
 	if r.manifest != nil {
 		r.folder = s.rescueFolder() // it moves with the data directory
 	}
 	there := r.manifest != nil && disk.FirstMissing(disk.OS{}, filepath.Join(r.folder, datadir.Snapshots), r.manifest.FileNames()...) == ""
-	if !there || atEnd && r.dirty != d.engine.Stats().Dirty {
-		if !atEnd && !r.retry.due() {
-			return nil
-		}
-		if err := s.writeRescue(); err != nil {
-			r.retry.postpone()
-			d.log.Error("the server's own dataset could not be rescued", "folder", r.folder, "err", err)
-			return err
-		}
-		d.rescued.Store(true)
-		d.log.Warn("the server's own dataset has been rescued: the folder is a data directory", "folder", r.folder, "keys", r.manifest.Keys)
-	}
-	if r.missing > 0 { // the files that were set aside may have some of these keys
+	if there && (!atEnd || r.dirty == d.engine.Stats().Dirty) {
+		s.setOwnFilesAside() // the copy may have gone on
 		return nil
 	}
-	for _, path := range r.setAside {
-		_ = os.Remove(path) // no start reads it
+	if !atEnd && !r.retry.due() {
+		return nil
 	}
-	r.setAside = nil
+	if err := s.writeRescue(); err != nil {
+		r.retry.postpone()
+		d.log.Error("the server's own dataset could not be rescued", "folder", r.folder, "err", err)
+		return err
+	}
+	s.setOwnFilesAside()
+	d.rescued.Store(true)
+	d.log.Warn("the server's own dataset has been rescued: the folder is a data directory", "folder", r.folder, "keys", r.manifest.Keys)
 	return nil
 }
 

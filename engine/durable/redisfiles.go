@@ -17,20 +17,20 @@ func (d *Data) findRedisFiles() (err error) {
 	if d.redis, err = redisfiles.Find(d.o.Config); err != nil {
 		return redisfiles.Explain(err)
 	}
-	d.ignoredRedis = redisfiles.TooLate(d.o.Config)
+	d.ignoredRedis = redisfiles.FindIgnored(d.o.Config)
 	return nil
 }
 
-// warnOfIgnoredRedisFiles is for an operator who has copied Redis' files in, or named them, only after a first start.
+// warnOfIgnoredRedisFiles is for an operator who has copied Redis' files in, named them, or gone back to Redis after a first start.
 func (d *Data) warnOfIgnoredRedisFiles() {
-	if d.ignoredRedis == "" {
+	if d.ignoredRedis.Path == "" {
 		return
 	}
 	var keys uint64
 	d.engine.Shards.NewExclusive().Run(false, func(c *shard.Call) { keys = c.KeyCount() })
-	if keys == 0 {
-		d.log.Warn(`the dataset is empty, and Redis' files are ignored because HyperKV has used this directory before: "hyperkv import" loads them`,
-			"file", d.ignoredRedis)
+	if keys == 0 || d.ignoredRedis.Newer {
+		d.log.Warn(`Redis' files are ignored because HyperKV has used this directory before: "hyperkv import" loads them`,
+			"file", d.ignoredRedis.Path, "newer_than_own_data", d.ignoredRedis.Newer, "own_keys", keys)
 	}
 }
 

@@ -59,30 +59,6 @@ func Find(c *config.Config) (*Source, error) {
 	return &Source{Path: log.Name, Bytes: log.Size(), AOF: log}, nil
 }
 
-// Any returns the path of something in the data directory that looks like the data of a Redis; empty if there is nothing.
-func Any(c *config.Config) string {
-	names, _ := disk.OS{}.List(c.DataDir) // the start reports the error
-	for _, name := range []string{c.Text("appenddirname"), c.Text("appendfilename"), c.Text("dbfilename"), "appendonlydir"} {
-		if slices.Contains(names, name) {
-			return filepath.Join(c.DataDir, name)
-		}
-	}
-	for _, name := range names {
-		if extension := strings.ToLower(filepath.Ext(name)); extension == ".rdb" || extension == ".aof" {
-			return filepath.Join(c.DataDir, name)
-		}
-	}
-	return ""
-}
-
-// TooLate is Any for a data directory in which HyperKV's own files keep a start from loading those of Redis.
-func TooLate(c *config.Config) string {
-	if c.Text(Setting) != "yes" || !hasOwnData(c.DataDir) {
-		return ""
-	}
-	return Any(c)
-}
-
 // hasOwnData reports whether HyperKV has ever completed a start with persistence, or a snapshot, in a directory. A load that
 // was interrupted leaves neither a manifest, nor a journal, nor the name of a backend.
 func hasOwnData(dir string) bool {

@@ -10,6 +10,7 @@ import (
 	"hyperkv/engine/tiering"
 	"hyperkv/internal/origin"
 	"hyperkv/internal/progress"
+	"hyperkv/internal/redisfiles"
 	"hyperkv/persist/datadir"
 	"hyperkv/persist/disk"
 	snapshots "hyperkv/persist/snapshot"
@@ -45,6 +46,10 @@ func CheckWith(out io.Writer, meter *progress.Meter, dir string, o CheckOptions)
 		}
 	}
 	if !datadir.HoldsData(dir) && !hasLeftovers(dir) {
+		if paths := redisfiles.In(dir); len(paths) > 0 {
+			_, err := fmt.Fprintf(out, "%s: there is no data of HyperKV here. %s looks like that of a Redis, which a first start loads and checks\n", dir, paths[0])
+			return err
+		}
 		_, err := fmt.Fprintf(out, "%s: there is no data here, and a start would begin with nothing\n", dir)
 		return err
 	}

@@ -284,6 +284,24 @@ func TestAnEmptyServerNamesTheFilesThatItIgnores(t *testing.T) {
 	}
 }
 
+func TestRedisHasRunAgainSinceTheFirstStart(t *testing.T) {
+	t.Parallel()
+	dir := volume{"dump.rdb": dumpOf(t, "SET k v")}.writeTo(t, t.TempDir())
+	systemtest.Checks(t, 0, dir, false, "dump.rdb looks like that of a Redis")
+	for _, ranAgain := range []bool{false, false, true} {
+		if ranAgain {
+			if err := os.Chtimes(filepath.Join(dir, "dump.rdb"), time.Time{}, time.Now()); err != nil {
+				t.Fatal(err)
+			}
+		}
+		s := testkit.StartBinary(t, "--data-dir", dir)
+		testkit.Expect(t, testkit.Connect(t, s), `"v"`, "GET", "k")
+		if s.Stop(); strings.Contains(s.Log(), "files are ignored") != ranAgain {
+			t.Errorf("Redis has run again: %v\n%s", ranAgain, s.Log())
+		}
+	}
+}
+
 // The first snapshot is taken before there is a journal.
 func TestAJournalBehindTheFirstSnapshotIsMissed(t *testing.T) {
 	t.Parallel()

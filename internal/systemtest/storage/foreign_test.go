@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -49,7 +50,8 @@ func hasCopy(t *testing.T, folder, copied string) {
 	t.Helper()
 	there := filesIn(t, folder)
 	for name, content := range filesIn(t, copied) {
-		if found, has := there[name]; !has || found != content {
+		// Each read notes itself in LMDB's lock file, which has no data and is set up anew by a start.
+		if found, has := there[name]; !has || found != content && filepath.Base(name) != "lock.mdb" {
 			t.Errorf("%s of the copy has been changed or removed", name)
 		}
 	}
@@ -259,6 +261,25 @@ func TestARescueGoesOnWithoutLostValues(t *testing.T) {
 				start(t, name, "data_dir="+systemtest.Files(t, dir, "rescued-*")[0]).expect("MGET key cold", "1) \"own\"\n2) (nil)")
 			})
 		}
+	})
+}
+
+func TestFilesStayWhileTheRescueFails(t *testing.T) {
+	testkit.Slow(t)
+	eachBackend(t, func(t *testing.T, name string) {
+		disk := systemtest.SmallDisk(t, "32m")
+		p := launch(t, name, disk+"/data", "--storage-checkpoint-interval", "3600", "--aof-fsync-policy", "no")
+		p.fill("a", 300)
+		free := takeAllRoom(t, disk)
+		staged := systemtest.Files(t, disk, "data/journal/*/stage-*")
+		whileStopped(t, p.Server, disk, "echo >> data/journal/journal.json")
+		p.awaitLog("could not be rescued")
+		p.Kill()
+		if left := systemtest.Files(t, disk, "data/journal/*/stage-*"); len(staged) == 0 || !slices.Equal(left, staged) {
+			t.Errorf("of %q there are %q", staged, left)
+		}
+		free()
+		launch(t, name, disk+"/data").read("a", 0, 300)
 	})
 }
 
