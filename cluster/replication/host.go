@@ -63,7 +63,7 @@ type DiskHost interface {
 	// AwaitRoom returns when the host can take more of its primary's stream, or when ctx ends. It is told how many bytes of the
 	// stream have been applied since the last call.
 	AwaitRoom(ctx context.Context, appliedBytes int) error
-	// DiskFails reports whether a snapshot for a replica has to do without Options.Folder.
+	// DiskFails reports whether the snapshot of a full synchronization has to do without Options.Folder.
 	DiskFails() bool
 }
 

@@ -25,7 +25,7 @@ func (l *link) copy(ctx context.Context, full *fullSync) error {
 	if head[0] == '-' {
 		return fmt.Errorf("the primary has no snapshot: %q", head)
 	}
-	file, err := temporary(n.o.Folder())
+	file, err := temporary(n.snapshotFolder())
 	if err != nil {
 		return err
 	}

@@ -36,6 +36,14 @@ func (n *Node) diskFails() bool {
 	return has && host.DiskFails()
 }
 
+// snapshotFolder is where a snapshot lies while it is sent or received.
+func (n *Node) snapshotFolder() string {
+	if n.diskFails() {
+		return os.TempDir()
+	}
+	return n.o.Folder()
+}
+
 // waitingFor lists the replicas that wait for a snapshot of a kind.
 func (n *Node) waitingFor(k syncKind) (all []*Replica) {
 	for _, r := range n.all() {
@@ -156,11 +164,7 @@ func (s *snapshot) take(ctx context.Context) (err error) {
 		return ErrNoPrimary
 	}
 	if s.kind.disk {
-		folder := n.o.Folder()
-		if n.diskFails() {
-			folder = os.TempDir()
-		}
-		if s.file, err = temporary(folder); err != nil {
+		if s.file, err = temporary(n.snapshotFolder()); err != nil {
 			return err
 		}
 		defer s.file.Close()

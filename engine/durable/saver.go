@@ -192,7 +192,7 @@ func (d *Data) SetMarked(mark any) { d.saver.marked.Store(&mark) }
 func (d *Data) Intact() bool { return d.saver.intact }
 
 // Replace calls load, which puts another dataset in the place of the one there is and has
-// nothing of that recorded. When it returns, what is on disk is the new dataset; whoever is
+// nothing of that recorded. When it returns, what is on disk is the new dataset, unless the disk is full; whoever is
 // killed before has the old one, as a whole. After an error of load it may be a part of the
 // new one. Clients do nothing meanwhile. One at a time may call it; ctx ends the wait for
 // what the saver does at the time.
@@ -242,7 +242,10 @@ func (s *saver) exchange(load func() error) error {
 	if d.engine.Params.Bool("appendonly") {
 		if failed := s.setLog(true); failed != nil {
 			d.unkept.set(failed) // until setLog succeeds
-			err = errors.Join(err, failed)
+			// On a full disk a replica goes on in memory: another full synchronization would end no better.
+			if d.checkpointed() || !diskspace.Exhausted(failed) {
+				err = errors.Join(err, failed)
+			}
 		}
 	} else if d.checkpointed() {
 		err = errors.Join(err, s.checkpoint(false))
@@ -373,7 +376,11 @@ func (s *saver) logHasGrown() bool {
 		return false
 	}
 	grown := j.Bytes() - s.logSize
-	return grown >= params.Int("auto-aof-rewrite-min-size") && grown/100 >= s.now.LastBytes/100*percent/100
+	replacement := s.now.LastBytes
+	if s.d.checkpointed() { // a checkpoint writes at most what is in memory
+		replacement = s.d.engine.Shards.Bytes()
+	}
+	return grown >= params.Int("auto-aof-rewrite-min-size") && grown/100 >= replacement/100*percent/100
 }
 
 // rewriteIfDue begins an automatic rewrite ahead of the schedule, in whose period the log can grow by hundreds of
@@ -381,8 +388,15 @@ func (s *saver) logHasGrown() bool {
 func (s *saver) rewriteIfDue() {
 	s.mu.Lock()
 	grown := !s.now.Running && s.logHasGrown()
+	if j := s.d.journal.Load(); j != nil && s.d.checkpointed() { // checkpoints shorten the log without the saver
+		if bytes := j.Bytes(); grown || bytes < s.logSize {
+			s.logSize = bytes
+		}
+	}
 	s.mu.Unlock()
-	if grown {
+	if grown && s.d.checkpointed() {
+		s.d.backend.HurryFlush()
+	} else if grown {
 		s.requestIfDue()
 	}
 }

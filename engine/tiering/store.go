@@ -30,6 +30,7 @@ type Store struct {
 	outage   atomic.Pointer[error] // why the backend's process is unavailable
 	damaged  atomic.Bool           // a value could not be read
 	full     atomic.Bool           // it has reached its size
+	flushDue atomic.Bool           // see HurryFlush
 	replays  atomic.Bool           // from Load until there is an anchor
 
 	// roundOver is closed and replaced when a round has ended.
@@ -111,6 +112,12 @@ func (s *Store) Hurry() <-chan struct{} {
 	return over
 }
 
+// HurryFlush asks for a checkpoint that is flushed at once, so that the anchor can drop its log. It does not wait.
+func (s *Store) HurryFlush() {
+	s.flushDue.Store(true)
+	s.Hurry()
+}
+
 // Start has checkpoints taken from now on.
 func (s *Store) Start() {
 	s.roundOver.Store(new(make(chan struct{})))
@@ -184,7 +191,7 @@ func (s *Store) round(hurried bool) (taken bool) {
 		taken = (since >= s.engine.Params.Duration("storage_checkpoint_interval") || s.full.Load()) && s.hasNews() || s.engine.Shards.Crowded()
 	}
 	if taken {
-		_ = s.checkpoint(s.anchor, false) // see Failed
+		_ = s.checkpoint(s.anchor, s.flushDue.Swap(false)) // see Failed
 	}
 	switch until := time.Now().Add(tickEvery / 4); {
 	case s.Failed() == nil:

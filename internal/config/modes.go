@@ -64,8 +64,6 @@ var exceptions = []exception{
 
 	{"snapshot_enabled", withBackend, allBut("no"), checkpoints},
 	{"snapshot_interval", withBackend, allBut("0"), checkpoints},
-	{"auto_aof_rewrite_percentage", singleWithBackend, allBut("0"), "each checkpoint shortens the log"},
-	{"auto_aof_rewrite_min_size", singleWithBackend, anyValue, "each checkpoint shortens the log"},
 	{"database_limits", withBackend, nil, "maxmemory= is refused, since values move between memory and disk"},
 	{"eviction_policy", withBackend, nil, "no key is evicted: the policy chooses which values leave memory"},
 }

@@ -64,8 +64,9 @@ var declared = []struct {
 		repl_backlog_size=2mb repl_backlog_ttl=5 repl_ping_replica_period=5`},
 	{ignored, ignored, acts, idle, `import_mode=yes`},
 	{qualified, acts, ignored, acts, `snapshot_enabled`},
-	{acts, acts, ignored, acts, `snapshot_interval=60 auto_aof_rewrite_min_size=1mb`},
-	{ignored, acts, ignored, acts, `auto_aof_rewrite_percentage`},
+	{acts, acts, ignored, acts, `snapshot_interval=60`},
+	{acts, acts, acts, acts, `auto_aof_rewrite_min_size=1mb`},
+	{ignored, acts, acts, acts, `auto_aof_rewrite_percentage`},
 	{idle, idle, acts, idle, `storage_checkpoint_interval storage_max_disk storage_socket storage_timeout`},
 
 	{refused, refused, acts, acts, `replicaof`},
@@ -167,7 +168,7 @@ func TestValuesThatAModeHonoursAreTaken(t *testing.T) {
 	checkSample(t, cluster, "snapshot_compression", "no", false)
 	checkSample(t, cluster, "auto_aof_rewrite_percentage", "50", false)
 	checkSample(t, cluster, "auto_aof_rewrite_percentage", "0", true)
-	checkSample(t, backend, "auto_aof_rewrite_percentage", "50", true)
+	checkSample(t, backend, "auto_aof_rewrite_percentage", "50", false)
 	checkSample(t, backend, "snapshot_interval", "0", false)
 	checkSample(t, both, "auto_aof_rewrite_min_size", "1mb", false)
 	checkSample(t, both, "snapshot_interval", "60", true)

@@ -200,6 +200,13 @@ func (b *Backend) Hurry() {
 	}
 }
 
+// HurryFlush is Hurry for a checkpoint that lets the log go.
+func (b *Backend) HurryFlush() {
+	if b != nil {
+		b.store.HurryFlush()
+	}
+}
+
 // Failed is why the last checkpoint could not be written, nil as a rule. Checkpoints are retried until one succeeds.
 func (b *Backend) Failed() error {
 	if b == nil {

@@ -174,14 +174,14 @@ func equal(t testing.TB, nodes ...*node) {
 	began := time.Now()
 	if testkit.Poll(testkit.Patience, func() bool {
 		now = ""
-		same := true
+		same, sameData := true, true
 		offset, digest := nodes[0].info(t, "master_repl_offset"), nodes[0].do(t, "DEBUG", "DIGEST")
 		for _, n := range nodes {
 			o, d := n.info(t, "master_repl_offset"), n.do(t, "DEBUG", "DIGEST")
 			now += fmt.Sprintf("\n%s: offset %s, digest %s", n.Addr, o, d)
-			same = same && o == offset && d == digest
+			same, sameData = same && o == offset && d == digest, sameData && d == digest
 		}
-		return same && nodes[0].info(t, "master_repl_offset") == offset || time.Since(began) > 2*time.Second && zeros(t, nodes)
+		return same && nodes[0].info(t, "master_repl_offset") == offset || !sameData && time.Since(began) > 2*time.Second && zeros(t, nodes)
 	}) {
 		return
 	}

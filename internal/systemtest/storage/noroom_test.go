@@ -139,6 +139,40 @@ func TestALongReplayEndsOnAFullDisk(t *testing.T) {
 	})
 }
 
+func TestAReplicaOnAFullDiskSynchronizesOnce(t *testing.T) {
+	testkit.Slow(t)
+	t.Parallel()
+	disk := systemtest.SmallDisk(t, "16m")
+	primary, replica := launch(t, "memory", quickDir(t), "--repl-diskless-sync-delay", "0"), launch(t, "memory", disk+"/data")
+	testkit.Load(t, primary.Conn, 2000, func(i int) []string { return []string{"SET", strconv.Itoa(i), noise(i)[:1000]} })
+	free := takeAllRoom(t, disk)
+	systemtest.Follow(t, replica.Conn, primary.Addr)
+	replica.await("INFO replication", "master_link_status:up")
+	primary.do("SET later write")
+	replica.await("GET later", "write")
+	free()
+	primary.expect("WAITAOF 0 1 0", "2) (integer) 1")
+	if syncs := primary.fact("sync_full"); syncs != 1 {
+		t.Errorf("%d full synchronizations", syncs)
+	}
+	replica.Kill()
+	launch(t, "memory", disk+"/data").expect("DBSIZE", "2001")
+}
+
+// One key never has enough changes for a checkpoint.
+func TestALongAOFBringsACheckpoint(t *testing.T) {
+	testkit.Slow(t)
+	t.Parallel()
+	eachReal(t, func(t *testing.T, name string) {
+		dir := quickDir(t)
+		p := launch(t, name, dir, "--storage-checkpoint-interval", "3600", "--worker-threads", "1", "--auto-aof-rewrite-min-size", "2mb")
+		const segments = "journal/*/wal-0000-*.log"
+		first := systemtest.Files(t, dir, segments)[0]
+		testkit.Load(t, p.Conn, 4000, func(int) []string { return []string{"SET", "key", valueOf("key")} })
+		testkit.Eventually(t, "the first segment goes", func() bool { return systemtest.Files(t, dir, segments)[0] != first })
+	})
+}
+
 func TestDataLeavesAFullDisk(t *testing.T) {
 	testkit.Slow(t)
 	t.Parallel()
