@@ -17,7 +17,7 @@ func TestRestoreOfALostUnitIsWhatAStartFinds(t *testing.T) {
 	flags := []string{"--aof-fsync-policy", "no", "--aof-staging", "no"}
 	s.start(flags...)
 	s.backup("backup 1: full")
-	s.do("SET k before")
+	s.do("SET k before", "WAITAOF 1 0 0")
 	intact := s.awaitNoted()
 	s.do("SET lost-record 1", "MULTI")
 	lists := strings.Fields("a b c d e f g h")
@@ -59,7 +59,7 @@ func TestRestoreOfALostUnitIsWhatAStartFinds(t *testing.T) {
 	restores("before", "--at", intact)
 
 	s.start(flags...)
-	if log := s.server.Log(); !strings.Contains(log, "replayed only up to a multi-shard command") {
+	if log := s.server.Log(); !strings.Contains(log, "replayed only up to where another log may have lost a write") {
 		t.Fatalf("no unit is lost:\n%s", log)
 	}
 	has(s.Conn, "before")
