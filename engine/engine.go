@@ -43,6 +43,9 @@ type Options struct {
 	ClusterShards int
 	// ClusterFreshness says whether the node knows the users of its Cluster. Nil is for a node that always does.
 	ClusterFreshness func() topology.Freshness
+
+	// upkeepInterval is shard.Options.UpkeepInterval, for tests that count turns.
+	upkeepInterval time.Duration
 }
 
 // An Engine is a server without its sockets. Safe for concurrent use.
@@ -235,6 +238,7 @@ func New(o Options) (*Engine, error) {
 
 		ExpiryInterval: o.Config.TTLCheckInterval,
 		ExpiryBatch:    o.Config.MaxKeysPerTTLCheck,
+		UpkeepInterval: o.upkeepInterval,
 
 		EventClasses: e.events.classes,
 		Hooks: shard.Hooks{

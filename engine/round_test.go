@@ -41,7 +41,7 @@ func (p *peer) collect(request string) {
 func TestRoundTakesFewTurns(t *testing.T) {
 	atShardCounts(t, func(t *testing.T, shards int) {
 		const clients, pipeline, rounds = 50, 16, 20
-		e := newEngine(t, Options{}, onShards(shards))
+		e := newEngine(t, withoutUpkeep, onShards(shards))
 		l, peers := crowdOf(t, e, clients)
 		turns := func() (n uint64) {
 			for i := range shards {
@@ -66,8 +66,8 @@ func TestRoundTakesFewTurns(t *testing.T) {
 			}
 		}
 		perCommand := float64(turns()-before) / (clients * pipeline * rounds)
-		if t.Logf("%.3f turns per command", perCommand); perCommand > 0.2 {
-			t.Error("want at most 0.2")
+		if t.Logf("%.3f turns per command", perCommand); perCommand > 0.1 {
+			t.Error("want at most 0.1")
 		}
 	})
 }

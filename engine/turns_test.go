@@ -5,6 +5,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"hyperkv/resp"
 	"hyperkv/shard"
@@ -15,6 +16,9 @@ func turnsOf(t testing.TB, e *Engine, index int) uint64 {
 	defer busy(t, e, index)()
 	return e.Shards.Shards[index].Turns()
 }
+
+// withoutUpkeep is for tests that count turns. Upkeep takes turns by the clock, and ends a shard.Bundle each time.
+var withoutUpkeep = Options{upkeepInterval: time.Hour}
 
 // pipelineOf encodes commands whose arguments are separated by spaces.
 func pipelineOf(commands ...string) string {
@@ -36,7 +40,7 @@ func (p *peer) warmUp() {
 func TestPrefetchSkipsBusyShards(t *testing.T) {
 	atShardCounts(t, func(t *testing.T, shards int) {
 		const bursts = 100
-		e := newEngine(t, Options{}, onShards(shards))
+		e := newEngine(t, withoutUpkeep, onShards(shards))
 		set(t, e, "pipeline-order", "writes") // later bursts do not wait for the first
 		p := connect(t, e)
 		p.warmUp()
@@ -47,9 +51,9 @@ func TestPrefetchSkipsBusyShards(t *testing.T) {
 		}
 		release()
 		p.expect(strings.Repeat("$-1\r\n", 2*bursts))
-		// One turn each for buckets, records and the command. A keeper that is preempted in its turn takes some away.
-		if turns := turnsOf(t, e, 1) - before; turns < 2*bursts {
-			t.Errorf("%d bursts took %d turns of the idle shard, want about %d", bursts, turns, 3*bursts)
+		// One turn each for buckets, records and the command.
+		if turns := turnsOf(t, e, 1) - before; turns < 3*bursts {
+			t.Errorf("%d bursts took %d turns of the idle shard, want %d", bursts, turns, 3*bursts)
 		}
 	})
 }

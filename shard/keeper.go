@@ -39,7 +39,7 @@ func (set *Set) ClockChanged() {
 	}
 }
 
-// upkeepEvery is how often the keeper looks for memory to give back.
+// upkeepEvery is the default of Options.UpkeepInterval.
 const upkeepEvery = 100 * time.Millisecond
 
 // keep is the keeper's life.
@@ -47,7 +47,7 @@ func (s *Shard) keep() {
 	defer close(s.keeper.stopped)
 	timer := time.NewTimer(time.Hour)
 	defer timer.Stop()
-	tick := time.NewTicker(upkeepEvery)
+	tick := time.NewTicker(s.set.upkeepInterval)
 	defer tick.Stop()
 	for {
 		if armed := s.expiry.armed.Load(); armed == never {

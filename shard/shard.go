@@ -84,6 +84,8 @@ type Options struct {
 	// for the defaults.
 	ExpiryInterval time.Duration
 	ExpiryBatch    int
+	// UpkeepInterval is how often each keeper looks for memory to give back; 0 for the default.
+	UpkeepInterval time.Duration
 	Clock          clock.Clock
 	Hooks          Hooks
 	EventClasses   *atomic.Int64 // see Set.EventClasses; nil: those of the letter A, if Hooks.Event is set
@@ -199,6 +201,7 @@ type Set struct {
 
 	expiryInterval time.Duration
 	expiryBatch    int
+	upkeepInterval time.Duration
 	// onLong is called before something long runs, if it is set.
 	onLong atomic.Pointer[func()]
 	closed chan struct{}
@@ -249,6 +252,9 @@ func newSet(o Options) *Set {
 	set.expiryInterval, set.expiryBatch = o.ExpiryInterval, o.ExpiryBatch
 	if set.expiryInterval <= 0 {
 		set.expiryInterval = expiryIntervalDefault
+	}
+	if set.upkeepInterval = o.UpkeepInterval; set.upkeepInterval <= 0 {
+		set.upkeepInterval = upkeepEvery
 	}
 	if set.expiryBatch <= 0 {
 		set.expiryBatch = expiryBatchDefault
