@@ -15,8 +15,6 @@ var (
 	inCluster   = mode{"in a cluster", func(c *Config) bool { return c.EnableClustering }}
 	atSite      = mode{"at a site", func(c *Config) bool { return c.Text("site_id") != "0" }}
 	withBackend = mode{"with a storage_backend", func(c *Config) bool { return c.StorageBackend != "memory" }}
-	// The Raft groups of a node take snapshots whatever its backend is.
-	singleWithBackend = mode{"on a single server with a storage_backend", func(c *Config) bool { return withBackend.on(c) && !inCluster.on(c) }}
 )
 
 // An exception says that a setting which acts elsewhere cannot in one mode. A start warns of a value that the mode
