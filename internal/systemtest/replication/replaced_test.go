@@ -49,8 +49,8 @@ func TestReplacedDatasetIsKept(t *testing.T) {
 	}
 }
 
-// A replica without room for what it has got promises nothing until there is room, also when it
-// is made a primary.
+// A replica without room for what it has got follows in memory. It promises nothing until there is
+// room, also when it is made a primary.
 func TestReplacedDatasetWithoutRoom(t *testing.T) {
 	dir := systemtest.SmallDisk(t, "48m")
 	s := systemtest.StartDurable(t, dir, "everysec", 1)
@@ -74,7 +74,10 @@ func TestReplacedDatasetWithoutRoom(t *testing.T) {
 	}
 	host, port, _ := strings.Cut(primary.Addr, ":")
 	testkit.Expect(t, c, "OK", "REPLICAOF", host, port)
-	testkit.Eventually(t, "the end of the room", func() bool { return strings.Contains(s.Log(), "cannot be loaded") })
+	testkit.Eventually(t, "the link", func() bool { return systemtest.Info(t, c, "master_link_status") == "up" })
+	primary.do(t, "SETRANGE", "key:0", "0", "later")
+	testkit.Expect(t, primary.c, "(integer) 1", "WAIT", "1", "0")
+	testkit.Expect(t, primary.c, "1) (integer) 0\n2) (integer) 0", "WAITAOF", "0", "1", "1500")
 	testkit.Expect(t, c, "OK", "REPLICAOF", "NO", "ONE")
 	refused := func() bool {
 		v, err := c.Do("SET", "a", "b")
