@@ -51,6 +51,7 @@ func TestServersAndLoadAreConfined(t *testing.T) {
 	}
 	w := Workload{Connections: 4, Pipeline: 4, Rate: 100, Duration: time.Hour, Keys: Keys{Count: 100}, Timeout: 5 * time.Second}
 	w = withCPUs(w, []int{second})
+	w.Warmup = time.Millisecond // without one, the probe begins before the workers do
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	_, err := runProbed(ctx, p.target, w, probe{Begin: func() {
