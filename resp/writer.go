@@ -1,6 +1,7 @@
 package resp
 
 import (
+	"encoding/binary"
 	"strconv"
 	"strings"
 
@@ -37,6 +38,19 @@ func (w *Writer) Int(n int64) error {
 // Bulk writes a string of any bytes. A nil slice is the empty string; see Null.
 func (w *Writer) Bulk(b []byte) error {
 	w.Room(len(b) + bulkRoom)
+	if n := uint32(len(b)); len(b) < 100 { // as most are: they are written into the room without further checks
+		room, at := w.Buf[len(w.Buf):][:len(b)+bulkRoom], 4
+		if n < 10 {
+			binary.LittleEndian.PutUint32(room, '$'|('0'+n)<<8|lineEnd<<16)
+		} else {
+			room[0], at = '$', 5
+			binary.LittleEndian.PutUint32(room[1:], ('0'+n/10)|('0'+n%10)<<8|lineEnd<<16)
+		}
+		binary.LittleEndian.PutUint16(room[at+len(b):], lineEnd)
+		w.Buf = w.Buf[:len(w.Buf)+at+len(b)+2]
+		copy(room[at:], b)
+		return nil
+	}
 	buf := appendHeader(w.Buf, '$', int64(len(b)))
 	buf = longcopy.Append(buf, b)
 	w.Buf = append(buf, '\r', '\n')
@@ -53,6 +67,7 @@ func (w *Writer) BulkString(s string) error {
 }
 
 const (
+	lineEnd = '\r' | '\n'<<8 // little endian
 	// bulkRoom is what a string needs besides its bytes.
 	bulkRoom = 32
 	// A reply of arrayMany values or more gets room for valueRoom bytes of each at once.

@@ -175,14 +175,6 @@ func keyOfItem(p []byte) Key {
 // memberAt is where in an item its member begins.
 func memberAt(p []byte) int { return hashBytes + int(p[0]&expires)*deadlineBytes }
 
-// packedLen is PackedLen with a short way for short texts.
-func packedLen(p []byte) int {
-	if b := p[0]; b >= pack6BitText && b < pack13BitInt {
-		return 1 + int(b&0x3f)
-	}
-	return PackedLen(p)
-}
-
 func putDeadline(p []byte, at int64) {
 	binary.LittleEndian.PutUint32(p, uint32(at))
 	binary.LittleEndian.PutUint16(p[4:], uint16(at>>32))
@@ -238,7 +230,10 @@ func (d *dict) search(leaf []byte, hash uint32, member Element) (at int, found b
 				return at, false
 			}
 		}
-		at += d.itemLen(leaf[at:])
+		at += memberAt(leaf[at:])
+		if at += packedLen(leaf[at:]); d.values {
+			at += packedLen(leaf[at:])
+		}
 	}
 	return at, false
 }
@@ -263,8 +258,14 @@ func (d *dict) get(member []byte) (value Element, deadline int64, ok bool) {
 	if !ok {
 		return value, 0, false
 	}
-	it, _ := d.unpack(leaf[at:])
-	return it.value, it.deadline, true
+	item := leaf[at:]
+	if item[0]&expires != 0 {
+		deadline = deadlineAt(item[hashBytes:])
+	}
+	if d.values {
+		value, _ = Unpack(item[memberAt(item)+e.PackedSize():])
+	}
+	return value, deadline, true
 }
 
 // put gives a member a value, which sets ignore, and a deadline, 0 for never. It

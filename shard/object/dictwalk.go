@@ -19,7 +19,7 @@ func (d *dict) at(rank int) (member, value Element, deadline int64) {
 // place is where the member of the given rank is: its leaf, and its offset there.
 func (d *dict) place(rank int) (c Cursor, at int) {
 	c, offset := d.members.AtRank(rank)
-	leaf := d.members.Leaf(c.Leaf())
+	leaf := d.members.prefetchedLeaf(c.Leaf())
 	for ; offset > 0; offset-- {
 		at += d.itemLen(leaf[at:])
 	}
@@ -33,11 +33,20 @@ func (d *dict) each(visit func(member, value Element, deadline int64) bool) {
 	}
 	for c := d.members.First(); ; {
 		for p := d.members.Leaf(c.Leaf()); len(p) > 0; {
-			it, size := d.unpack(p)
-			if !visit(it.member, it.value, it.deadline) {
+			var value Element
+			var deadline int64
+			if p[0]&expires != 0 {
+				deadline = deadlineAt(p[hashBytes:])
+			}
+			p = p[memberAt(p):]
+			member, size := Unpack(p)
+			if p = p[size:]; d.values {
+				value, size = Unpack(p)
+				p = p[size:]
+			}
+			if !visit(member, value, deadline) {
 				return
 			}
-			p = p[size:]
 		}
 		if !c.Next() {
 			return

@@ -3,6 +3,8 @@ package object
 import (
 	"encoding/binary"
 	"strconv"
+	"strings"
+	"unsafe"
 
 	"hyperkv/internal/longcopy"
 	"hyperkv/resp"
@@ -12,20 +14,29 @@ import (
 // integer is kept as one and reads as its decimal text. Bytes are borrowed from
 // the collection until its next change.
 type Element struct {
-	text  []byte
+	// text is borrowed bytes. A slice would make an Element five words long, and the compiler keeps at most four in registers.
+	text  string
 	n     int64
 	isInt bool
 }
+
+// textElement is the element of a text that is no integer. text is borrowed.
+func textElement(text []byte) Element {
+	return Element{text: unsafe.String(unsafe.SliceData(text), len(text))}
+}
+
+// borrowed is the text as the bytes that it was made of.
+func (e Element) borrowed() []byte { return unsafe.Slice(unsafe.StringData(e.text), len(e.text)) }
 
 // ElementOf makes an element of text: an integer if text is exactly what an
 // integer prints as. text is borrowed.
 func ElementOf(text []byte) Element {
 	if len(text) > 0 && len(text) <= 20 && text[0] <= '9' {
 		if n, ok := resp.ParseInt(text); ok {
-			return Element{text: text, n: n, isInt: true}
+			return Element{text: textElement(text).text, n: n, isInt: true}
 		}
 	}
-	return Element{text: text}
+	return textElement(text)
 }
 
 // IntElement is the element of an integer.
@@ -36,7 +47,7 @@ func (e Element) Int() (n int64, ok bool) { return e.n, e.isInt }
 
 // Len is the length of the text.
 func (e Element) Len() int {
-	if e.isInt && e.text == nil {
+	if e.isInt && e.text == "" {
 		return decimalLen(e.n)
 	}
 	return len(e.text)
@@ -44,7 +55,7 @@ func (e Element) Len() int {
 
 // Append appends the text to dst.
 func (e Element) Append(dst []byte) []byte {
-	if e.isInt && e.text == nil {
+	if e.isInt && e.text == "" {
 		return strconv.AppendInt(dst, e.n, 10)
 	}
 	return append(dst, e.text...)
@@ -53,10 +64,10 @@ func (e Element) Append(dst []byte) []byte {
 // Bytes is the text; that of an integer is written into scratch, which is
 // extended from its start, and may be nil.
 func (e Element) Bytes(scratch []byte) []byte {
-	if e.isInt && e.text == nil {
+	if e.isInt && e.text == "" {
 		return strconv.AppendInt(scratch[:0], e.n, 10)
 	}
-	return e.text
+	return e.borrowed()
 }
 
 // Keep returns the element with its text copied to the end of buf, so that it
@@ -67,15 +78,15 @@ func (e Element) Keep(buf []byte) (Element, []byte) {
 	}
 	at := len(buf)
 	buf = append(buf, e.text...)
-	return Element{text: buf[at:len(buf):len(buf)]}, buf
+	return textElement(buf[at:]), buf
 }
 
 // Reply answers the element as a bulk string.
 func (e Element) Reply(w *resp.Writer) error {
-	if e.isInt && e.text == nil {
+	if e.isInt && e.text == "" {
 		return w.BulkInt(e.n)
 	}
-	return w.Bulk(e.text)
+	return w.Bulk(e.borrowed())
 }
 
 // Is tells whether both have the same text.
@@ -83,16 +94,16 @@ func (e Element) Is(other Element) bool {
 	if e.isInt || other.isInt {
 		return e.isInt == other.isInt && e.n == other.n
 	}
-	return string(e.text) == string(other.text)
+	return e.text == other.text
 }
 
 // isText tells whether the element is no integer and has the given text.
-func (e Element) isText(text []byte) bool { return !e.isInt && string(e.text) == string(text) }
+func (e Element) isText(text []byte) bool { return !e.isInt && e.text == string(text) }
 
 // Compare orders elements by their texts, byte by byte.
 func (e Element) Compare(other Element) int {
 	if !e.isInt && !other.isInt {
-		return compareBytes(e.text, other.text)
+		return strings.Compare(e.text, other.text)
 	}
 	var a, b [20]byte
 	return compareBytes(e.Bytes(a[:]), other.Bytes(b[:]))
@@ -193,7 +204,7 @@ func (e Element) Pack(p []byte) int {
 	default:
 		p[0] = pack32BitText
 		binary.LittleEndian.PutUint32(p[1:], uint32(n))
-		return 5 + longcopy.Copy(p[5:], e.text)
+		return 5 + longcopy.Copy(p[5:], e.borrowed())
 	}
 }
 
@@ -217,18 +228,18 @@ func Unpack(p []byte) (e Element, size int) {
 		return Element{n: int64(b), isInt: true}, 1
 	case b < pack13BitInt:
 		size = 1 + int(b&0x3f)
-		return Element{text: p[1:size:size]}, size
+		return textElement(p[1:size]), size
 	case b < pack12BitText:
 		n := int64(uint64(b&0x1f)<<8|uint64(p[1])) << 51 >> 51
 		return Element{n: n, isInt: true}, 2
 	case b < pack32BitText:
 		size = 2 + (int(b&0x0f)<<8 | int(p[1]))
-		return Element{text: p[2:size:size]}, size
+		return textElement(p[2:size]), size
 	}
 	switch b {
 	case pack32BitText:
 		size = 5 + int(binary.LittleEndian.Uint32(p[1:]))
-		return Element{text: p[5:size:size]}, size
+		return textElement(p[5:size]), size
 	case pack16BitInt:
 		return Element{n: int64(int16(binary.LittleEndian.Uint16(p[1:]))), isInt: true}, 3
 	case pack24BitInt:
@@ -248,6 +259,8 @@ func unpackInt(p []byte) (n int64, size int) {
 		return int64(b), 1
 	case b < pack12BitText:
 		return int64(uint64(b&0x1f)<<8|uint64(p[1])) << 51 >> 51, 2
+	case b == pack32BitInt:
+		return int64(int32(binary.LittleEndian.Uint32(p[1:]))), 5
 	case b == pack64BitInt:
 		return int64(binary.LittleEndian.Uint64(p[1:])), 9
 	}
@@ -283,12 +296,35 @@ func PackedLen(p []byte) int {
 	panic("invariant violated: a packed element with an unknown encoding")
 }
 
+// packedLen is PackedLen with a short way for all but long texts.
+func packedLen(p []byte) (n int) {
+	if n = int(packedLens[p[0]]); n == 0 {
+		n = PackedLen(p)
+	}
+	return
+}
+
+// packedLens has the size of a packed element by its first byte, or 0 where that byte does not tell.
+var packedLens = func() (lens [256]uint8) {
+	for head := range byte(pack64BitInt + 1) {
+		if tellsSize(head) {
+			lens[head] = uint8(PackedLen([]byte{head}))
+		}
+	}
+	return lens
+}()
+
+// mayEndIn reports whether the element, packed, may have the given last byte. Names mostly differ at their ends.
+func (e Element) mayEndIn(last byte) bool {
+	return e.isInt || e.text == "" || e.text[len(e.text)-1] == last
+}
+
 // PackedIs tells whether the packed element at the start of p is e.
 func (e Element) PackedIs(p []byte) bool {
 	b := p[0]
 	if b >= pack6BitText && b < pack13BitInt {
 		n := int(b & 0x3f)
-		return !e.isInt && n == len(e.text) && string(p[1:1+n]) == string(e.text)
+		return !e.isInt && n == len(e.text) && string(p[1:1+n]) == e.text
 	}
 	if b < pack6BitText {
 		return e.isInt && e.n == int64(b)

@@ -29,6 +29,11 @@ func EmptyHash(*Limits) (Encoding, []byte) { return Listpack, emptyHash[:] }
 
 var emptyHash [1]byte
 
+// EmptyDict is the encoding and the root of a hash or a set that is about to get more members than a packed one holds.
+func EmptyDict() (Encoding, []byte) { return Hashtable, emptyDict[:] }
+
+var emptyDict [2 * TreeStateBytes]byte
+
 // PackHash packs fields and their values, which follow each other in pairs, as the
 // root of a new hash of the encoding of EmptyHash. ok is false when the hash will
 // not be a packed one, or a field stands there twice.
@@ -159,8 +164,9 @@ func (h *HashView) setPacked(field, value []byte, deadline int64) (created, ok b
 		at += h.setCount(1)
 	}
 	gap := h.splice(at, old, size)
-	p.pack(gap, f, v, deadline)
-	h.noteDeadline()
+	if p.pack(gap, f, v, deadline); p.deadlines {
+		h.noteDeadline()
+	}
 	return !found, true
 }
 
@@ -184,9 +190,12 @@ func (h *HashView) Expire(field []byte, deadline int64) {
 	if deadline != 0 {
 		size += deadlineBytes
 	}
-	gap := h.splice(at, old, size)
-	putWhen(gap, deadline)
-	h.noteDeadline()
+	first := h.home.MemberDeadline()
+	wasFirst := old > 1 && deadlineAt(p.root[at+1:]) == first
+	putWhen(h.splice(at, old, size), deadline)
+	if wasFirst || deadline != 0 && (first == 0 || deadline < first) {
+		h.noteDeadline()
+	}
 }
 
 // Delete removes a field, also one whose deadline has come, and tells whether it
@@ -208,15 +217,16 @@ func (h *HashView) Delete(field []byte) bool {
 		return false
 	}
 	h.changeGone(field)
-	h.cut(at)
-	h.noteDeadline()
+	if h.cut(at); p.deadlines {
+		h.noteDeadline()
+	}
 	return true
 }
 
 // cut takes the entry at an offset out of a packed hash.
 func (h *HashView) cut(at int) {
-	_, _, _, size := h.packed().entry(at)
-	h.splice(at, size, 0)
+	p := h.packed()
+	h.splice(at, p.len(at), 0)
 	h.setCount(-1)
 }
 
@@ -391,12 +401,13 @@ type packedHash struct {
 }
 
 func (h *HashView) packed() packedHash {
-	_, first := h.count()
-	return packedHash{root: h.home.Root(), first: first, deadlines: h.home.Encoding() == ListpackEx}
+	root := h.home.Root()
+	_, first := uvarint(root)
+	return packedHash{root: root, first: first, deadlines: h.home.Encoding() == ListpackEx}
 }
 
 // find returns where the entry of a field is, or the end.
-func (p packedHash) find(field Element) (at int, ok bool) {
+func (p *packedHash) find(field Element) (at int, ok bool) {
 	if n := new(needle); !p.deadlines && n.set(field) {
 		return n.find(p.root, p.first, true)
 	}
@@ -405,17 +416,17 @@ func (p packedHash) find(field Element) (at int, ok bool) {
 		if p.deadlines {
 			n += whenBytes(p.root[n:])
 		}
-		if field.PackedIs(p.root[n:]) {
+		value := n + packedLen(p.root[n:])
+		if field.mayEndIn(p.root[value-1]) && field.PackedIs(p.root[n:]) {
 			return at, true
 		}
-		n += packedLen(p.root[n:])
-		at = n + packedLen(p.root[n:])
+		at = value + packedLen(p.root[value:])
 	}
 	return at, false
 }
 
 // entry reads the entry at an offset.
-func (p packedHash) entry(at int) (field, value Element, deadline int64, size int) {
+func (p *packedHash) entry(at int) (field, value Element, deadline int64, size int) {
 	n := at
 	if p.deadlines {
 		if p.root[n] != 0 {
@@ -430,7 +441,7 @@ func (p packedHash) entry(at int) (field, value Element, deadline int64, size in
 }
 
 // len is the size of the entry at an offset.
-func (p packedHash) len(at int) int {
+func (p *packedHash) len(at int) int {
 	n := at
 	if p.deadlines {
 		n += whenBytes(p.root[n:])
@@ -441,7 +452,7 @@ func (p packedHash) len(at int) int {
 }
 
 // size is how long an entry will be.
-func (p packedHash) size(field, value Element, deadline int64) int {
+func (p *packedHash) size(field, value Element, deadline int64) int {
 	n := field.PackedSize() + value.PackedSize()
 	if p.deadlines {
 		n++
@@ -453,7 +464,7 @@ func (p packedHash) size(field, value Element, deadline int64) int {
 }
 
 // pack writes an entry.
-func (p packedHash) pack(to []byte, field, value Element, deadline int64) {
+func (p *packedHash) pack(to []byte, field, value Element, deadline int64) {
 	if p.deadlines {
 		to = to[putWhen(to, deadline):]
 	}

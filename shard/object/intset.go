@@ -1,6 +1,9 @@
 package object
 
-import "encoding/binary"
+import (
+	"encoding/binary"
+	"math/bits"
+)
 
 // An intset is the root of a small set of integers: all of one width, in
 // ascending order.
@@ -14,7 +17,7 @@ const intsetHeader = 1
 
 func (s intset) width() int { return int(s[0]) }
 
-func (s intset) len() int { return (len(s) - intsetHeader) / s.width() }
+func (s intset) len() int { return (len(s) - intsetHeader) >> bits.TrailingZeros8(s[0]) }
 
 // at is the integer of the given rank.
 func (s intset) at(i int) int64 {

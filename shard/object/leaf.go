@@ -116,10 +116,10 @@ func (t *Tree) CopyFrom(from *Tree) {
 	if from.depth == 0 {
 		return
 	}
-	for c := from.First(); ; {
-		t.Append(t.copyLeaf(from, c.Leaf()), c.Key(), c.Count())
-		if !c.Next() {
-			return
-		}
+	c := from.First()
+	t.Append(t.copyLeaf(from, c.Leaf()), c.Key(), c.Count())
+	for last := t.Last(); c.Next(); {
+		b := c.branch()
+		last.InsertAfter(t.copyLeaf(from, b.child), b.key, int(b.count))
 	}
 }

@@ -132,7 +132,7 @@ func (l *ListView) Index(number int) Element {
 		c, at := l.tree.AtRank(number)
 		r := l.leafRun(c.Leaf())
 		if r.size > 0 {
-			return Element{text: r.bytes[at*r.size : (at+1)*r.size]}
+			return textElement(r.bytes[at*r.size : (at+1)*r.size])
 		}
 		run = r.bytes[entryAt(r.bytes, c.Count(), at):]
 	}
@@ -147,7 +147,7 @@ func (l *ListView) Each(from, to int, visit func(e Element) (more bool)) {
 		run := r.bytes
 		if r.size > 0 {
 			for ; len(run) > 0; run = run[r.size:] {
-				if !visit(Element{text: run[:r.size:r.size]}) {
+				if !visit(textElement(run[:r.size:r.size])) {
 					return false
 				}
 			}

@@ -4,10 +4,15 @@ package object
 // into one.
 
 // AppendEntries adds a run of entries, which may be damaged, behind all elements. It returns how
-// many it has added, and how long they were: it ends before what is not written as here, and what
-// a packed list might become too long for.
+// many it has added, and how long they were: it ends before what is not written as here.
 func (l *ListView) AppendEntries(run []byte) (count, size int) {
-	if l.packed || l.tree.depth == 0 {
+	for l.packed {
+		n, bytes := l.appendPacked(run[size:])
+		if count, size = count+n, size+bytes; n == 0 {
+			return count, size
+		}
+	}
+	if l.tree.depth == 0 {
 		return 0, 0
 	}
 	for size < len(run) {
@@ -38,6 +43,28 @@ func (l *ListView) AppendEntries(run []byte) (count, size int) {
 	}
 	l.save()
 	return count, size
+}
+
+// appendPacked is AppendEntries for as many entries as surely leave a packed list packed, or else for one entry.
+func (l *ListView) appendPacked(run []byte) (count, size int) {
+	root := l.home.Root()
+	if bytes, most := l.limit(); most == 0 {
+		size, count = soundEntries(run, bytes-listpackHeader-(len(root)-listFirst(root[2:])))
+	}
+	if count > 0 && l.Len()+count <= listCountMax {
+		copy(l.home.Resize(len(root) + size)[len(root):], run)
+		l.count(count)
+		return count, size
+	}
+	if len(run) == 0 {
+		return 0, 0
+	}
+	if size = soundEntry(run); size == 0 {
+		return 0, 0
+	}
+	e, _ := Unpack(run)
+	l.PushBack(e)
+	return 1, size
 }
 
 // EachEntry is Each for all elements, and shows them as entries as well.
@@ -118,7 +145,7 @@ func soundEntry(p []byte) int {
 	}
 	size := packed + lengthBytes(packed)
 	e, _ := Unpack(p)
-	if !e.isInt && ElementOf(e.text).isInt || e.PackedSize() != packed || !lengthIs(p[packed:size], packed) {
+	if !e.isInt && ElementOf(e.borrowed()).isInt || e.PackedSize() != packed || !lengthIs(p[packed:size], packed) {
 		return 0
 	}
 	return size

@@ -17,6 +17,16 @@ func (h *Loose) Begin(nodes *ds.Arena, e Encoding, root []byte) {
 	*h = Loose{encoding: e, root: append(h.root[:0], root...), nodes: nodes}
 }
 
+// looseBytesKept is the longest root whose memory Reset keeps.
+const looseBytesKept = 16 << 10
+
+// Reset lets go of the arena, and of a long root.
+func (h *Loose) Reset() {
+	if *h = (Loose{root: h.root[:0]}); cap(h.root) > looseBytesKept {
+		h.root = nil
+	}
+}
+
 func (h *Loose) Change() MemberObserver     { return nil }
 func (h *Loose) Encoding() Encoding         { return h.encoding }
 func (h *Loose) SetEncoding(e Encoding)     { h.encoding = e }

@@ -150,7 +150,9 @@ func (s span) guess(hash uint64, n int) int {
 	if hash <= s.low {
 		return 0
 	}
-	return min(int((hash-s.low)*uint64(n)/(s.high-s.low)), n-1)
+	// Many processors divide numbers of 32 bits three times as fast as those of 64.
+	const coarse = 6 // bits of n
+	return min(int(uint32((hash-s.low)>>coarse)*uint32(n)/(uint32((s.high-s.low)>>coarse)|1)), n-1)
 }
 
 // place finds the last entry that begins at or before a hash, or the first.
@@ -173,11 +175,10 @@ func (s *span) narrow(all []branch, i int) {
 	}
 }
 
-// seekHash is the cursor of the last leaf that begins below a hash, or of the first:
+// seekHash moves the cursor to the last leaf that begins below a hash, or to the first:
 // the keys of the tree are hashes and something behind them. The tree is not empty.
-func (t *Tree) seekHash(hash uint64) (c Cursor) {
-	c.tree = t
-	within := everyHash
+func (c *Cursor) seekHash(hash uint64) {
+	t, within := c.tree, everyHash
 	ref := t.root
 	for level := range t.depth {
 		all := t.node(ref).all()
@@ -189,5 +190,4 @@ func (t *Tree) seekHash(hash uint64) (c Cursor) {
 		c.path[level] = step{ref, i}
 		ref = all[i].child
 	}
-	return c
 }

@@ -476,6 +476,13 @@ func (s *SetView) RemoveAt(ranks []int) {
 		s.home.Resize(intsetHeader + kept*ints.width())
 	case Listpack:
 		all := packedMembers(s.home.Root())
+		if len(ranks) == 1 {
+			for range ranks[0] {
+				all = all[packedLen(all):]
+			}
+			cutPacked(s.home, len(s.home.Root())-len(all))
+			return
+		}
 		kept := make([]byte, 0, len(all))
 		count := 0
 		for i := 0; len(all) > 0; i++ {

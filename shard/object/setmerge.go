@@ -56,6 +56,9 @@ func (m *SetMerge) Intersect(visit Visit) {
 		return
 	}
 	slices.SortStableFunc(m.sources, func(a, b mergeSource) int { return cmp.Compare(a.size, b.size) })
+	if m.mergeTwoIntsets(inBoth, visit) {
+		return
+	}
 	room := mergeRooms.Get().(*mergeRoom)
 	defer room.release()
 	cursors := m.cursors(room)
@@ -83,7 +86,7 @@ next:
 
 // Subtract visits the members that the first set has and no other.
 func (m *SetMerge) Subtract(visit Visit) {
-	if len(m.sources) == 0 {
+	if len(m.sources) == 0 || m.mergeTwoIntsets(inFirst, visit) {
 		return
 	}
 	room := mergeRooms.Get().(*mergeRoom)
@@ -105,6 +108,9 @@ next:
 
 // Unite visits the members that any set has.
 func (m *SetMerge) Unite(visit Visit) {
+	if m.mergeTwoIntsets(inFirst|inBoth|inSecond, visit) {
+		return
+	}
 	room := mergeRooms.Get().(*mergeRoom)
 	defer room.release()
 	cursors := m.cursors(room)
@@ -133,6 +139,44 @@ func (m *SetMerge) Unite(visit Visit) {
 			heap.sink(0)
 		}
 	}
+}
+
+// Which of two sets have a member.
+const (
+	inFirst = 1 << iota
+	inBoth
+	inSecond
+)
+
+// mergeTwoIntsets visits the wanted members without cursors, which cost more than comparing integers does. It reports false,
+// and does nothing, unless the sets are two intsets of which neither is worth skipping through.
+func (m *SetMerge) mergeTwoIntsets(wanted int, visit Visit) bool {
+	if !m.byValue || len(m.sources) != 2 || m.sources[1].size > walkMax*m.sources[0].size {
+		return false
+	}
+	first, second := intset(m.sources[0].root), intset(m.sources[1].root)
+	for i, k, firstLen, secondLen := 0, 0, first.len(), second.len(); i < firstLen || k < secondLen && wanted&inSecond != 0; {
+		var a, b int64
+		if i < firstLen {
+			a = first.at(i)
+		}
+		if k < secondLen {
+			b = second.at(k)
+		}
+		in := inBoth
+		switch {
+		case k == secondLen || i < firstLen && a < b:
+			in, i = inFirst, i+1
+		case i == firstLen || b < a:
+			in, a, k = inSecond, b, k+1
+		default:
+			i, k = i+1, k+1
+		}
+		if wanted&in != 0 && !visit(IntElement(a), uint32(a)) {
+			break
+		}
+	}
+	return true
 }
 
 // cursorHeap has the cursor that is least far on at its root.
@@ -265,7 +309,7 @@ func (c *setCursor) compare(other *setCursor) int {
 	if c.key != other.key {
 		return cmp.Compare(c.key, other.key)
 	}
-	if c.isLarge && other.isLarge && string(c.packed()) == string(other.packed()) {
+	if c.ints != nil || c.isLarge && other.isLarge && string(c.packed()) == string(other.packed()) {
 		return 0
 	}
 	a, b := c.member(), other.member()
@@ -306,8 +350,9 @@ func (c *setCursor) seek(key uint64) {
 			}
 			p = p[at:]
 		}
-		c.large.rest = p
-		c.large.seek(uint32(key))
+		if c.large.rest = p; uint64(c.large.hash()) < key {
+			c.large.seek(uint32(key))
+		}
 		c.load()
 		return
 	}
@@ -347,7 +392,7 @@ type SetResult struct {
 // The members are kept in chunks, because one piece would have to be copied again
 // and again while it grows.
 const (
-	chunkFirst = 1 << 10
+	chunkFirst = 256
 	chunkMax   = 64 << 10
 )
 

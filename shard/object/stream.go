@@ -43,13 +43,11 @@ const (
 var EmptyStream = make([]byte, streamRootBytes)
 
 // StreamOf is the stream at home.
-func StreamOf(h Home, l *Limits) StreamView {
-	root := h.Root()
-	return StreamView{
-		home: h, limits: l,
-		entries: loadTree(h, root[streamEntriesAt:]),
-		groups:  loadTree(h, root[streamGroupsAt:]),
-	}
+func StreamOf(h Home, l *Limits) (s StreamView) {
+	s.home, s.limits = h, l
+	loadTrees(h, h.Root(), &s.entries, &s.groups)
+	s.groups.hold = s.entries.hold // a Past reads both trees
+	return s
 }
 
 // Whom a change of a stream concerns. New entries are what clients wait for, and

@@ -156,9 +156,14 @@ func (b *block) idAt(at int) StreamID {
 
 // readDelta reads an ID that is written relative to base.
 func readDelta(p []byte, base StreamID) (id StreamID, size int) {
-	ms, n := uvarint(p)
-	zigzag, m := uvarint(p[n:])
-	return StreamID{base.Ms + ms, base.Seq + (zigzag>>1 ^ -(zigzag & 1))}, n + m
+	ms, zigzag, size := uint64(p[0]), uint64(p[1]), 2
+	if ms|zigzag >= 0x80 {
+		var n int
+		ms, size = binary.Uvarint(p)
+		zigzag, n = binary.Uvarint(p[size:])
+		size += n
+	}
+	return StreamID{base.Ms + ms, base.Seq + (zigzag>>1 ^ -(zigzag & 1))}, size
 }
 
 // appendDelta writes an ID relative to base, which is not above it.

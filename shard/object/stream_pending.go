@@ -104,11 +104,16 @@ func seekPending(t *Tree, detailed bool, id StreamID) (c Cursor, at, end int, p 
 	if last, _ := readDelta(leaf[lastRecord(leaf):], base); last.Less(id) {
 		return c, len(leaf), len(leaf), StreamPending{}, false
 	}
-	for at = pendingFirst; ; at = end {
-		var n int
-		p, n = readPending(leaf[at:], base, detailed)
-		if end = at + n; !p.ID.Less(id) {
-			return c, at, end, p, p.ID == id
+	for at = pendingFirst; ; {
+		other, n := readDelta(leaf[at:], base)
+		if !other.Less(id) {
+			p, n = readPending(leaf[at:], base, detailed)
+			return c, at, at + n, p, other == id
+		}
+		if at += n; detailed {
+			for numbers := 3; numbers > 0; at++ { // the last byte of a varint has no top bit
+				numbers -= int(^leaf[at] >> 7)
+			}
 		}
 	}
 }
@@ -228,13 +233,18 @@ func splitPending(t *Tree, c *Cursor, detailed bool) {
 // removePending removes the record of an ID and tells whether it was there.
 func removePending(t *Tree, detailed bool, id StreamID) bool {
 	c, at, end, _, found := seekPending(t, detailed, id)
-	if !found {
-		return false
+	if found {
+		cutPending(t, &c, detailed, at, end)
 	}
+	return found
+}
+
+// cutPending removes the record that seekPending has found.
+func cutPending(t *Tree, c *Cursor, detailed bool, at, end int) {
 	if c.Count() == 1 {
 		t.FreeLeaf(c.Leaf())
 		c.Remove()
-		return true
+		return
 	}
 	base := c.Key().streamID()
 	last := lastRecord(t.Leaf(c.Leaf()))
@@ -251,9 +261,8 @@ func removePending(t *Tree, detailed bool, id StreamID) bool {
 	setLastRecord(t.Leaf(ref), last)
 	c.Set(ref, c.Key(), c.Count()-1)
 	if len(t.Leaf(ref)) < orderedLeafLow {
-		mergePending(t, &c, detailed)
+		mergePending(t, c, detailed)
 	}
-	return true
 }
 
 // mergePending is mergeSmall for records: those of the second leaf may be so much longer
@@ -356,12 +365,12 @@ func (g *StreamGroup) AddPending(p *StreamPending) {
 
 // RemovePending removes what is pending under an ID, and tells whether it was.
 func (g *StreamGroup) RemovePending(id StreamID) bool {
-	was, found := g.FindPending(id)
+	c, at, end, was, found := seekPending(&g.pending, true, id)
 	if !found {
 		return false
 	}
 	g.stream.changeGroups(false)
-	removePending(&g.pending, true, id)
+	cutPending(&g.pending, &c, true, at, end)
 	g.dropID(&was)
 	if g.hasQueue() {
 		g.dequeue(&was)

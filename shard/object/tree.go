@@ -198,14 +198,24 @@ func (c *Cursor) Key() Key { return c.branch().key }
 
 // Rank is how many elements there are before the leaf.
 func (c *Cursor) Rank() int {
-	rank := 0
-	for level := range c.tree.depth {
-		s := c.path[level]
-		for _, b := range c.tree.node(s.node).branches(s.index) {
-			rank += int(b.count)
+	rank, below := 0, c.tree.count
+	for _, s := range c.path[:c.tree.depth] {
+		all := c.tree.node(s.node).all()
+		if s.index <= len(all)/2 {
+			rank += elementsBelow(all[:s.index])
+		} else {
+			rank += below - elementsBelow(all[s.index:])
 		}
+		below = int(all[s.index].count)
 	}
 	return rank
+}
+
+func elementsBelow(branches []branch) (n int) {
+	for i := range branches {
+		n += int(branches[i].count)
+	}
+	return n
 }
 
 // First is the cursor of the first leaf.
@@ -273,16 +283,21 @@ func (c *Cursor) move(level, by int) bool {
 func (t *Tree) AtRank(rank int) (c Cursor, offset int) {
 	invariant.Assert(rank >= 0 && rank < t.count, "a rank beyond the tree")
 	c.tree = t
-	ref := t.root
+	ref, below := t.root, t.count
 	for level := range t.depth {
 		all := t.node(ref).all()
 		i := 0
-		for rank >= int(all[i].count) {
-			rank -= int(all[i].count)
-			i++
+		if rank < below/2 {
+			for ; rank >= int(all[i].count); i++ {
+				rank -= int(all[i].count)
+			}
+		} else {
+			for i, rank = len(all), rank-below; rank < 0; rank += int(all[i].count) {
+				i--
+			}
 		}
 		c.path[level] = step{ref, i}
-		ref = all[i].child
+		ref, below = all[i].child, int(all[i].count)
 	}
 	return c, rank
 }
@@ -293,6 +308,13 @@ func (t *Tree) AtRank(rank int) (c Cursor, offset int) {
 // after. Without first, equal keys count as the same place.
 func (t *Tree) Seek(key Key, first func(leaf ds.Ref) int) (c Cursor) {
 	c.tree = t
+	c.seek(key, first)
+	return c
+}
+
+// seek is Seek without a copy of the cursor, which knows its tree.
+func (c *Cursor) seek(key Key, first func(leaf ds.Ref) int) {
+	t := c.tree
 	ref := t.root
 	for level := range t.depth {
 		all := t.node(ref).all()
@@ -316,7 +338,6 @@ func (t *Tree) Seek(key Key, first func(leaf ds.Ref) int) (c Cursor) {
 		c.path[level] = step{ref, low}
 		ref = all[low].child
 	}
-	return c
 }
 
 // leftmost is the first leaf below a child at the given level.

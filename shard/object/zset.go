@@ -91,7 +91,9 @@ func (z *ZSetView) Len() int {
 // Score returns the score of a member.
 func (z *ZSetView) Score(member []byte) (score float64, ok bool) {
 	if z.large() {
-		p, ok := z.find(member)
+		var p scoredPlace
+		p.leaf.tree, p.entry.tree = &z.byScore, &z.byMember
+		ok := z.find(&p, member)
 		if !ok {
 			return 0, false
 		}
@@ -107,7 +109,9 @@ func (z *ZSetView) Rank(member []byte) (rank int, score float64, ok bool) {
 		p, ok := z.findPacked(ElementOf(member))
 		return p.index, p.score, ok
 	}
-	p, ok := z.find(member)
+	var p scoredPlace
+	p.leaf.tree, p.entry.tree = &z.byScore, &z.byMember
+	ok = z.find(&p, member)
 	if !ok {
 		return 0, 0, false
 	}
@@ -128,8 +132,8 @@ func (z *ZSetView) Add(member []byte, score float64) (was float64, existed bool)
 	case existed && p.score == score:
 		return score, true
 	case existed:
-		z.change(Changes, e, p.score)
-		z.cutPacked(p.at, p.size, 1)
+		z.rescorePacked(p, e, score)
+		return p.score, true
 	case z.fitsPacked(len(member)):
 		z.change(Comes, e, 0)
 	default:
@@ -137,12 +141,9 @@ func (z *ZSetView) Add(member []byte, score float64) (was float64, existed bool)
 		z.enlarge()
 		return z.add(member, score)
 	}
-	from := zsetHeader
-	if existed && score > p.score {
-		from = p.at // what is before it stays there
-	}
-	z.insertPacked(e, score, from)
-	return p.score, existed
+	z.insertPacked(e, score, zsetHeader, len(z.home.Root()))
+	z.countPacked(1)
+	return 0, false
 }
 
 // Update is Score and then Add, with one search in a large sorted set. decide returns the new score, or false to leave all as it
@@ -154,7 +155,9 @@ func (z *ZSetView) Update(member []byte, decide func(was float64, existed bool) 
 		}
 		return
 	}
-	p, existed := z.find(member)
+	var p scoredPlace
+	p.leaf.tree, p.entry.tree = &z.byScore, &z.byMember
+	existed := z.find(&p, member)
 	if score, ok := decide(p.score(), existed); ok {
 		invariant.Assert(score == score, "a score that is no number")
 		z.put(&p, existed, member, score+0) // -0 is 0
@@ -175,7 +178,9 @@ func (z *ZSetView) Remove(member []byte) bool {
 		}
 		return ok
 	}
-	p, ok := z.find(member)
+	var p scoredPlace
+	p.leaf.tree, p.entry.tree = &z.byScore, &z.byMember
+	ok := z.find(&p, member)
 	if !ok {
 		return false
 	}
@@ -194,8 +199,8 @@ func (z *ZSetView) RemoveRange(from, to int) {
 	z.changeRange(from, to)
 	switch count := to + 1 - from; {
 	case !z.large():
-		at, end := z.packedAt(from), z.packedAt(to+1)
-		z.cutPacked(at, end-at, count)
+		at := z.packedAt(from)
+		z.cutPacked(at, pairsLen(z.home.Root()[at:], count), count)
 	case count < z.Len()/reindexShare:
 		z.removeFew(from, count)
 	default:
@@ -210,8 +215,7 @@ func (z *ZSetView) Range(from, to int, reverse bool, visit func(member Element, 
 		return
 	}
 	if !z.large() {
-		pairs := z.home.Root()[:z.packedAt(to+1)]
-		visitItems(pairs[z.packedAt(from):], pairAt, reverse, to+1-from, visit)
+		visitItems(z.home.Root()[z.packedAt(from):], pairAt, reverse, to+1-from, visit)
 		return
 	}
 	left := to + 1 - from
@@ -274,23 +278,24 @@ func visitItems(p []byte, read func(p []byte) (Element, float64, int), reverse b
 // Reply answers the members of some ranks in their order, without scores: what
 // most who read a range want, in one walk.
 func (z *ZSetView) Reply(w *resp.Writer, from, to int) {
-	if from > to || !z.large() {
-		z.Range(from, to, false, func(member Element, _ float64) bool {
-			member.Reply(w)
-			return true
-		})
+	left := to + 1 - from
+	if left <= 0 {
 		return
 	}
-	left := to + 1 - from
+	if !z.large() {
+		for pairs := z.home.Root()[z.packedAt(from):]; left > 0; left-- {
+			pairs = pairs[replyPacked(w, pairs, true):]
+			pairs = pairs[packedScoreLen(pairs):]
+		}
+		return
+	}
 	for c, offset := z.byScore.AtRank(from); ; offset = 0 {
 		leaf := z.byScore.Leaf(c.Leaf())
 		for range offset {
 			leaf = leaf[scoredLen(leaf):]
 		}
 		for range min(left, c.Count()-offset) {
-			member, size := Unpack(leaf[scoreBytes:])
-			member.Reply(w)
-			leaf = leaf[scoreBytes+size:]
+			leaf = leaf[scoreBytes+replyPacked(w, leaf[scoreBytes:], true):]
 			left--
 		}
 		if left == 0 || !c.Next() {
@@ -320,18 +325,23 @@ func (z *ZSetView) RangeByScore(r ScoreRange, reverse bool, visit func(member El
 
 // before is how many scores are below the given one, or, inclusively, not above it.
 func (z *ZSetView) before(score float64, inclusive bool) (rank int) {
+	if inclusive && math.IsInf(score, 1) {
+		return z.Len()
+	} else if !inclusive && math.IsInf(score, -1) {
+		return 0
+	}
 	bits := orderedBits(score + 0)
 	if inclusive {
 		bits++ // the next number
 	}
 	if !z.large() {
-		z.eachPacked(func(_ Element, score float64) bool {
-			if orderedBits(score) >= bits {
-				return false
+		for pairs := z.home.Root()[zsetHeader:]; len(pairs) > 0; rank++ {
+			pairs = pairs[packedLen(pairs):]
+			other, size := unpackScore(pairs)
+			if pairs = pairs[size:]; orderedBits(other) >= bits {
+				break
 			}
-			rank++
-			return true
-		})
+		}
 		return rank
 	}
 	if z.byScore.Len() == 0 {
@@ -390,7 +400,7 @@ func (z *ZSetView) beforeText(b LexBound, inclusive bool) (rank int) {
 		}
 		return 1
 	})
-	for leaf := z.byScore.Leaf(c.Leaf()); len(leaf) > 0; rank++ {
+	for leaf := z.byScore.prefetchedLeaf(c.Leaf()); len(leaf) > 0; rank++ {
 		member, _, size := scoredAt(leaf)
 		if !below(member) {
 			break
@@ -410,10 +420,10 @@ type pairPlace struct {
 
 // findPacked finds a member.
 func (z *ZSetView) findPacked(e Element) (p pairPlace, ok bool) {
-	root := z.home.Root()
+	root, wanted := z.home.Root(), e.PackedSize()
 	for at := zsetHeader; at < len(root); p.index++ {
-		member := PackedLen(root[at:])
-		if e.PackedIs(root[at:]) {
+		member := packedLen(root[at:])
+		if member == wanted && e.mayEndIn(root[at+member-1]) && e.PackedIs(root[at:]) {
 			score, size := unpackScore(root[at+member:])
 			p.at, p.size, p.score = at, member+size, score
 			return p, true
@@ -425,13 +435,16 @@ func (z *ZSetView) findPacked(e Element) (p pairPlace, ok bool) {
 
 // packedAt is where the pair of the given rank begins, or the end.
 func (z *ZSetView) packedAt(rank int) int {
-	root := z.home.Root()
-	at := zsetHeader
-	for range rank {
-		at += PackedLen(root[at:])
-		at += packedScoreLen(root[at:])
+	return zsetHeader + pairsLen(z.home.Root()[zsetHeader:], rank)
+}
+
+// pairsLen is the size of the first count packed pairs of p.
+func pairsLen(p []byte, count int) (size int) {
+	for range count {
+		size += packedLen(p[size:])
+		size += packedScoreLen(p[size:])
 	}
-	return at
+	return size
 }
 
 func (z *ZSetView) eachPacked(visit func(member Element, score float64) bool) {
@@ -464,12 +477,23 @@ func (z *ZSetView) cutPacked(at, size, count int) {
 	z.countPacked(-count)
 }
 
-// insertPacked puts a member that is not there into its place, which is not before from.
-func (z *ZSetView) insertPacked(e Element, score float64, from int) {
+// rescorePacked gives a member another score. The root is resized once at most, since that may move the record.
+func (z *ZSetView) rescorePacked(p pairPlace, e Element, score float64) {
+	z.change(Changes, e, p.score)
+	root, from := z.home.Root(), zsetHeader
+	if score > p.score {
+		from = p.at // what is before it stays there
+	}
+	copy(root[p.at:], root[p.at+p.size:])
+	z.insertPacked(e, score, from, len(root)-p.size)
+}
+
+// insertPacked puts a member that is not there into its place, which is not before from. The pairs end at used.
+func (z *ZSetView) insertPacked(e Element, score float64, from, used int) {
 	root := z.home.Root()
 	at := from
-	for at < len(root) {
-		member := PackedLen(root[at:])
+	for at < used {
+		member := packedLen(root[at:])
 		other, size := unpackScore(root[at+member:])
 		if other >= score {
 			if same, _ := Unpack(root[at:]); other > score || same.Compare(e) > 0 {
@@ -480,11 +504,12 @@ func (z *ZSetView) insertPacked(e Element, score float64, from int) {
 	}
 	var space [packedScoreMax]byte
 	packed := appendScore(space[:0], score)
-	used, size := len(root), e.PackedSize()+len(packed)
-	root = z.home.Resize(used + size)
+	size := e.PackedSize() + len(packed)
+	if used+size != len(root) {
+		root = z.home.Resize(used + size)
+	}
 	copy(root[at+size:], root[at:used])
 	copy(root[at+e.Pack(root[at:]):], packed)
-	z.countPacked(1)
 }
 
 // pairAt reads the packed pair at the start of p.
@@ -569,7 +594,7 @@ func unpackScore(p []byte) (f float64, size int) {
 func packedScoreLen(p []byte) int {
 	switch b := p[0]; {
 	case b < packScore64:
-		return PackedLen(p)
+		return int(packedLens[b])
 	case b == packScore64:
 		return 9
 	case b == packScore32:
@@ -577,7 +602,7 @@ func packedScoreLen(p []byte) int {
 	case b >= packScore56:
 		return 8
 	default:
-		return 1 + PackedLen(p[1:])
+		return 1 + int(packedLens[p[1]])
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/binary"
 	"slices"
+	"sync"
 
 	"hyperkv/internal/longcopy"
 )
@@ -20,7 +21,32 @@ type ZSetBuilder struct {
 	// table finds entries by hash, if Merge is used: their numbers from 1 on, 0 for
 	// an empty place. Its length is a power of two, at least twice that of entries.
 	table []uint32
-	twice bool // a member was found to be there twice
+	// byHash says that the entries are in the order of their hashes.
+	byHash  bool
+	scratch []zsetEntry // for sorting by hash
+	root    []byte
+}
+
+var idleZSetBuilders = sync.Pool{New: func() any { return new(ZSetBuilder) }}
+
+// BorrowZSetBuilder returns an empty builder with the memory of an earlier one. Release gives it back.
+func BorrowZSetBuilder() *ZSetBuilder { return idleZSetBuilders.Get().(*ZSetBuilder) }
+
+// Release ends the use of a borrowed builder, and of all that it has returned.
+func (b *ZSetBuilder) Release() {
+	b.Reset()
+	idleZSetBuilders.Put(b)
+}
+
+// An empty builder keeps the memory for so many entries and bytes of members at most.
+const builderEntriesKept, builderBytesKept = 4 << 10, 128 << 10
+
+// Reset empties the builder.
+func (b *ZSetBuilder) Reset() {
+	if cap(b.entries) > builderEntriesKept || cap(b.members) > builderBytesKept {
+		*b = ZSetBuilder{}
+	}
+	*b = ZSetBuilder{entries: b.entries[:0], members: b.members[:0], table: b.table[:0], scratch: b.scratch, root: b.root}
 }
 
 type zsetEntry struct {
@@ -46,7 +72,7 @@ func (b *ZSetBuilder) add(member Element, score float64, hash uint32) {
 	e := zsetEntry{bits: orderedBits(score), member: len(b.members), hash: hash}
 	b.members = member.AppendPacked(b.members)
 	b.longest = max(b.longest, member.Len())
-	b.entries = append(b.entries, e)
+	b.entries, b.byHash = append(b.entries, e), false
 	if n := len(b.entries); !b.disorder && n > 1 && b.compare(b.entries[n-2], e) > 0 {
 		b.disorder = true
 	}
@@ -67,7 +93,7 @@ func (b *ZSetBuilder) Merge(member Element, score float64, combine func(was, sco
 	var scratch [20]byte
 	hash := memberHash(member.Bytes(scratch[:0]))
 	mask := uint32(len(b.table) - 1)
-	place := hash & mask
+	place := hash >> 1 & mask // the lowest bit of a hash is 0
 	for ; b.table[place] != 0; place = (place + 1) & mask {
 		e := &b.entries[b.table[place]-1]
 		if e.hash == hash && member.PackedIs(b.members[e.member:]) {
@@ -86,10 +112,10 @@ func (b *ZSetBuilder) rehash(room int) {
 	for size < room {
 		size *= 2
 	}
-	b.table = make([]uint32, size)
+	b.table = append(b.table[:0], make([]uint32, size)...)
 	mask := uint32(size - 1)
 	for i, e := range b.entries {
-		place := e.hash & mask
+		place := e.hash >> 1 & mask
 		for b.table[place] != 0 {
 			place = (place + 1) & mask
 		}
@@ -109,17 +135,14 @@ func (b *ZSetBuilder) compare(x, y zsetEntry) int {
 func (b *ZSetBuilder) sort() {
 	if b.disorder {
 		slices.SortFunc(b.entries, b.compare)
-		b.disorder, b.table = false, nil
+		b.disorder, b.byHash, b.table = false, false, b.table[:0]
 	}
 }
 
 // Twice tells, once the sorted set is filled, whether a member was added twice; then the set is
 // only good for being released.
-func (b *ZSetBuilder) Twice() bool { return b.twice }
-
-// findTwice looks for a member that is there twice. The entries are in the order of hashes, and
-// lose it where these are equal.
-func (b *ZSetBuilder) findTwice() {
+func (b *ZSetBuilder) Twice() (twice bool) {
+	b.sortByHash()
 	member := func(e zsetEntry) Element {
 		m, _ := Unpack(b.members[e.member:])
 		return m
@@ -127,9 +150,18 @@ func (b *ZSetBuilder) findTwice() {
 	eachEqual(b.entries, func(e *zsetEntry) uint32 { return e.hash }, func(same []zsetEntry) {
 		slices.SortFunc(same, func(x, y zsetEntry) int { return member(x).Compare(member(y)) })
 		for i := range same[1:] {
-			b.twice = b.twice || member(same[i]).Is(member(same[i+1]))
+			twice = twice || member(same[i]).Is(member(same[i+1]))
 		}
 	})
+	return twice
+}
+
+func (b *ZSetBuilder) sortByHash() {
+	if !b.byHash {
+		b.scratch = slices.Grow(b.scratch, len(b.entries))
+		sortByHashWith(b.entries, b.scratch, func(e *zsetEntry) uint32 { return e.hash })
+		b.byHash, b.disorder = true, true
+	}
 }
 
 // Each visits the members in order.
@@ -146,10 +178,13 @@ func (b *ZSetBuilder) Each(visit func(member Element, score float64)) {
 func (b *ZSetBuilder) Root(l *Limits) (e Encoding, root []byte) {
 	e, root = ZSetFor(l, len(b.entries), b.longest)
 	if e == Listpack {
-		binary.LittleEndian.PutUint16(root, uint16(len(b.entries)))
-		b.Each(func(member Element, score float64) {
-			root = appendScore(member.AppendPacked(root), score)
-		})
+		b.sort()
+		root = binary.LittleEndian.AppendUint16(b.root[:0], uint16(len(b.entries)))
+		for _, e := range b.entries {
+			member := b.members[e.member:]
+			root = appendScore(longcopy.Append(root, member[:packedLen(member)]), scoreOfBits(e.bits))
+		}
+		b.root = root
 	}
 	return e, root
 }
@@ -159,11 +194,7 @@ func (b *ZSetBuilder) Root(l *Limits) (e Encoding, root []byte) {
 func (b *ZSetBuilder) Fill(h Home, l *Limits) {
 	if z := ZSetOf(h, l); z.large() {
 		z.fill(b)
-	} else {
-		sortByHash(b.entries, func(e *zsetEntry) uint32 { return e.hash })
-		b.disorder = true
 	}
-	b.findTwice()
 }
 
 // fill gives the members to a large sorted set that is empty, leaf by full leaf.
@@ -179,17 +210,16 @@ func (z *ZSetView) fill(b *ZSetBuilder) {
 	}
 	leaves.flush()
 
-	z.index(b.entries)
-	b.disorder = true
+	z.index(b)
 	z.save()
 }
 
 // index fills the empty tree by member with all members, which are in the order of
 // their scores, and brings them into another.
-func (z *ZSetView) index(entries []zsetEntry) {
-	sortByHash(entries, func(e *zsetEntry) uint32 { return e.hash })
+func (z *ZSetView) index(b *ZSetBuilder) {
+	b.sortByHash()
 	leaves := leafBuilder{tree: &z.byMember, format: &zsetByMember}
-	for _, e := range entries {
+	for _, e := range b.entries {
 		putMember(leaves.room(memberItem), e.hash, e.bits)
 	}
 	leaves.flush()

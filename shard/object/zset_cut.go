@@ -47,7 +47,7 @@ func (z *ZSetView) removeMany(from, to int) {
 		z.eachHash(0, stay, func(hash uint32, bits uint64) {
 			entries = append(entries, zsetEntry{bits: bits, hash: hash})
 		})
-		z.index(entries)
+		z.index(&ZSetBuilder{entries: entries})
 	}
 	z.save()
 	leave(z.home, gone...)

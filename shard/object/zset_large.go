@@ -26,7 +26,7 @@ var (
 // scoredBits are the ordered bits of the score of the item by score at the start of p.
 func scoredBits(p []byte) uint64 { return binary.LittleEndian.Uint64(p) }
 
-func scoredLen(p []byte) int { return scoreBytes + PackedLen(p[scoreBytes:]) }
+func scoredLen(p []byte) int { return scoreBytes + packedLen(p[scoreBytes:]) }
 
 // scoredAt reads the item by score at the start of p.
 func scoredAt(p []byte) (member Element, score float64, size int) {
@@ -70,40 +70,41 @@ type scoredPlace struct {
 
 func (p *scoredPlace) score() float64 { return scoreOfBits(p.bits) }
 
-// find finds a member.
-func (z *ZSetView) find(text []byte) (p scoredPlace, ok bool) {
+// find finds a member. The cursors of p know their trees: if find set those, the view would escape to the heap.
+func (z *ZSetView) find(p *scoredPlace, text []byte) (ok bool) {
 	if p.hash = memberHash(text); z.byMember.Len() == 0 {
-		return p, false
+		return false
 	}
 	e := ElementOf(text)
-	p.entry = z.byMember.seekHash(uint64(p.hash))
+	p.entry.seekHash(uint64(p.hash))
 	leaf := z.byMember.Leaf(p.entry.Leaf())
 	p.entryAt, p.lone = searchMember(leaf, Key{Hi: uint64(p.hash)}), true
 	for ; ; p.entryAt += memberItem {
 		if p.entryAt == len(leaf) {
 			next := p.entry
 			if !next.Next() || next.Key().Hi != uint64(p.hash) {
-				return p, false
+				return false
 			}
-			p.entry, p.entryAt, leaf = next, 0, z.byMember.Leaf(next.Leaf())
+			p.entry.path, p.entryAt, leaf = next.path, 0, z.byMember.Leaf(next.Leaf())
 		}
 		k := memberKey(leaf[p.entryAt:])
 		if k.Hi != uint64(p.hash) {
-			return p, false
+			return false
 		}
-		p.lone, p.bits, p.leaf = false, k.Lo, z.byScore.seekScored(k.Lo, text, e)
+		p.lone, p.bits = false, k.Lo
+		p.leaf.seekScored(k.Lo, text, e)
 		scored := z.byScore.prefetchedLeaf(p.leaf.Leaf())
 		if p.at, p.index, ok = searchScored(scored, k.Lo, e); ok {
 			p.size = scoredLen(scored[p.at:])
-			return p, true
+			return true
 		}
 	}
 }
 
-// seekScored finds the leaf of a member with a score in the tree by score, which is not empty.
-func (t *Tree) seekScored(bits uint64, text []byte, e Element) Cursor {
-	return t.Seek(Key{bits, prefixOf(text)}, func(leaf ds.Ref) int {
-		first, _ := Unpack(t.Leaf(leaf)[scoreBytes:])
+// seekScored moves the cursor to the leaf of a member with a score in the tree by score, which is not empty.
+func (c *Cursor) seekScored(bits uint64, text []byte, e Element) {
+	c.seek(Key{bits, prefixOf(text)}, func(leaf ds.Ref) int {
+		first, _ := Unpack(c.tree.Leaf(leaf)[scoreBytes:])
 		return first.Compare(e)
 	})
 }
@@ -137,7 +138,7 @@ func searchScored(leaf []byte, bits uint64, e Element) (at, index int, found boo
 // that member is in the next one or nowhere. The tree by score is not empty.
 func (z *ZSetView) seekScore(bits uint64) (c Cursor, at, index int) {
 	c = z.byScore.Seek(Key{Hi: bits}, func(ds.Ref) int { return 1 })
-	leaf := z.byScore.Leaf(c.Leaf())
+	leaf := z.byScore.prefetchedLeaf(c.Leaf())
 	for at < len(leaf) && scoredBits(leaf[at:]) < bits {
 		at += scoredLen(leaf[at:])
 		index++
@@ -147,7 +148,9 @@ func (z *ZSetView) seekScore(bits uint64) (c Cursor, at, index int) {
 
 // add is Add to a large sorted set.
 func (z *ZSetView) add(member []byte, score float64) (was float64, existed bool) {
-	p, existed := z.find(member)
+	var p scoredPlace
+	p.leaf.tree, p.entry.tree = &z.byScore, &z.byMember
+	existed = z.find(&p, member)
 	if existed {
 		was = p.score()
 	}
@@ -180,13 +183,12 @@ func (z *ZSetView) put(p *scoredPlace, existed bool, member []byte, score float6
 			z.byMember.remember(p.hash, bits)
 		}
 	}
-	var to Cursor
-	at := 0
+	to, at := &p.leaf, 0
 	if z.byScore.Len() > 0 {
-		to = z.byScore.seekScored(bits, member, e)
+		to.seekScored(bits, member, e)
 		at, _, _ = searchScored(z.byScore.prefetchedLeaf(to.Leaf()), bits, e)
 	}
-	item := z.byScore.makeRoom(&to, at, 0, scoreBytes+e.PackedSize(), Key{bits, prefixOf(member)}, &zsetByScore)
+	item := z.byScore.makeRoom(to, at, 0, scoreBytes+e.PackedSize(), Key{bits, prefixOf(member)}, &zsetByScore)
 	binary.LittleEndian.PutUint64(item, bits)
 	e.Pack(item[scoreBytes:])
 	z.save()
@@ -233,8 +235,9 @@ func (t *Tree) rememberAt(c *Cursor, at int, hash uint32, bits uint64) {
 // forget removes an item, which is there, from the tree by member.
 func (t *Tree) forget(hash uint32, bits uint64) {
 	key := Key{uint64(hash), bits}
-	c := t.seekHash(key.Hi)
-	leaf := t.Leaf(c.Leaf())
+	c := Cursor{tree: t}
+	c.seekHash(key.Hi)
+	leaf := t.prefetchedLeaf(c.Leaf())
 	at := searchMember(leaf, key)
 	for at == len(leaf) { // others with the hash come before
 		more := c.Next()
