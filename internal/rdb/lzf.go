@@ -73,7 +73,11 @@ func lzfCompress(dst, text []byte, most int, table *lzfTable) (out []byte, ok bo
 		for length < most && text[candidate+length] == text[i+length] {
 			length++
 		}
-		dst = lzfLiterals(dst, text[i-literals:i])
+		if literals > lzfLiteralMax {
+			dst = lzfLiterals(dst, text[i-literals:i])
+		} else if literals > 0 {
+			dst = appendShort(append(dst, byte(literals-1)), text[i-literals:], literals)
+		}
 		literals = 0
 		distance, code := i-candidate-1, length-2
 		if code < 7 {
@@ -88,6 +92,17 @@ func lzfCompress(dst, text []byte, most int, table *lzfTable) (out []byte, ok bo
 		return dst[:start], false
 	}
 	return dst, true
+}
+
+// appendShort appends the first n bytes of src, and may overwrite room behind them. Most runs are so short that a call
+// of memmove costs more than the copy.
+func appendShort(dst, src []byte, n int) []byte {
+	const block = 16
+	if at := len(dst); n <= block && len(src) >= block && cap(dst)-at >= block {
+		*(*[block]byte)(dst[at : at+block]) = [block]byte(src)
+		return dst[:at+n]
+	}
+	return append(dst, src[:n]...)
 }
 
 func lzfLiterals(dst, run []byte) []byte {
@@ -110,7 +125,7 @@ func lzfExpand(dst, compressed []byte, n int) (out []byte, ok bool) {
 			if run > len(compressed)-i || len(dst)-start+run > n {
 				return nil, false
 			}
-			dst = append(dst, compressed[i:i+run]...)
+			dst = appendShort(dst, compressed[i:], run)
 			i += run
 			continue
 		}
@@ -133,7 +148,7 @@ func lzfExpand(dst, compressed []byte, n int) (out []byte, ok bool) {
 		}
 		for length > 0 { // more at each turn, if it reads what it writes
 			n := min(length, len(dst)-from)
-			dst = append(dst, dst[from:from+n]...)
+			dst = appendShort(dst, dst[from:], n)
 			length -= n
 		}
 	}

@@ -8,14 +8,15 @@ import (
 // An element is one of a packed list: a text, or an integer that stands for its
 // decimal text. It is borrowed from the list.
 type element struct {
-	text  []byte
-	n     int64
-	isInt bool
+	text []byte // nil for an integer: with a further word, an element would not stay in registers
+	n    int64
 }
+
+func (e element) isInt() bool { return e.text == nil }
 
 // bytes is the text; that of an integer is appended to scratch.
 func (e element) bytes(scratch []byte) []byte {
-	if e.isInt {
+	if e.isInt() {
 		return strconv.AppendInt(scratch, e.n, 10)
 	}
 	return e.text
@@ -74,11 +75,15 @@ func (l *listpack) next() (e element, more bool, err error) {
 		}
 		return e, false, nil
 	}
+	if len(b) > 1 && b[0] < listpack6BitText && b[1] == 1 { // a small integer, as most elements of a stream are
+		l.at, l.count = l.at+2, l.count+1
+		return element{n: int64(b[0])}, true, nil
+	}
 	size := 0 // of the element without the length behind it
 	text := 0 // where its text begins, if it has one
 	switch c := b[0]; {
 	case c < listpack6BitText:
-		e, size = element{n: int64(c), isInt: true}, 1
+		e, size = element{n: int64(c)}, 1
 	case c < listpack13BitInt:
 		text, size = 1, 1+int(c&0x3f)
 	case c < listpack12BitText:
@@ -114,7 +119,7 @@ func (l *listpack) next() (e element, more bool, err error) {
 	if text > 0 {
 		e = element{text: b[text:size:size]}
 	} else if size > 1 {
-		e = element{n: listpackInt(b[:size]), isInt: true}
+		e = element{n: listpackInt(b[:size])}
 	}
 	l.at += size + back
 	l.count++
@@ -261,7 +266,7 @@ func (z *ziplist) next() (e element, more bool, err error) {
 	if text > 0 {
 		e = element{text: body[text:size:size]}
 	} else {
-		e = element{n: ziplistInt(body[:size]), isInt: true}
+		e = element{n: ziplistInt(body[:size])}
 	}
 	z.previous = head + size
 	z.at += head + size

@@ -105,7 +105,7 @@ type nodeCursor struct {
 func (c *nodeCursor) next() element {
 	if len(c.elements) == 0 {
 		c.failed = true
-		return element{isInt: true}
+		return element{}
 	}
 	e := c.elements[0]
 	c.elements = c.elements[1:]
@@ -115,7 +115,7 @@ func (c *nodeCursor) next() element {
 // integer is the next element, which has to be one.
 func (c *nodeCursor) integer() int64 {
 	e := c.next()
-	c.failed = c.failed || !e.isInt
+	c.failed = c.failed || !e.isInt()
 	return e.n
 }
 
@@ -217,7 +217,7 @@ var errStreamNode = corrupt("a stream node that is not made of entries")
 // text is the text of an element; it stays until digits are taken back.
 func (s *streamScratch) text(e element) []byte {
 	from := len(s.digits)
-	if !e.isInt {
+	if !e.isInt() {
 		return e.text
 	}
 	s.digits = e.bytes(s.digits)

@@ -40,9 +40,9 @@ func (r *Reader) Value(t Type, v Visitor) error {
 		}
 		return v.String(text)
 	case TypeList:
-		return r.texts(v.ListElement)
+		return r.texts(v, v.ListElement)
 	case TypeSet:
-		return r.texts(memberOf(v))
+		return r.texts(v, memberOf(v))
 	case TypeZSet:
 		return r.scores(r.textScore, v)
 	case TypeZSet2:
@@ -112,7 +112,7 @@ func (r *Reader) Value(t Type, v Visitor) error {
 		})
 	case TypeSetListpackEx:
 		err = r.tuples(list, 2, func(member []byte, rest []element) error {
-			if at := rest[0].n; !rest[0].isInt || at < 0 || at > deadlineStoredMax {
+			if at := rest[0].n; !rest[0].isInt() || at < 0 || at > deadlineStoredMax {
 				return corrupt("a member with an impossible deadline")
 			}
 			return v.SetMember(member, min(rest[0].n, deadlineMax))
@@ -120,7 +120,7 @@ func (r *Reader) Value(t Type, v Visitor) error {
 	case TypeHashListpackEx, TypeHashListpackExPreGA:
 		err = r.tuples(list, 3, func(field []byte, rest []element) error {
 			at := rest[1].n
-			if !rest[1].isInt || at < 0 || at > deadlineStoredMax {
+			if !rest[1].isInt() || at < 0 || at > deadlineStoredMax {
 				return corrupt("a field with an impossible deadline")
 			}
 			return v.HashField(field, rest[0].bytes(r.digits[:0]), min(at, deadlineMax))
@@ -154,8 +154,22 @@ func (r *Reader) count() (uint64, error) {
 	return n, err
 }
 
-func (r *Reader) texts(visit func([]byte) error) error {
+// An Expecter is a Visitor that is told how many members a value claims to have, if its form says so and none of them expires.
+type Expecter interface {
+	Expect(members uint64)
+}
+
+// countFor is count, and tells an Expecter.
+func (r *Reader) countFor(v Visitor) (uint64, error) {
 	n, err := r.count()
+	if e, ok := v.(Expecter); ok && err == nil {
+		e.Expect(n)
+	}
+	return n, err
+}
+
+func (r *Reader) texts(v Visitor, visit func([]byte) error) error {
+	n, err := r.countFor(v)
 	for ; err == nil && n > 0; n-- {
 		var text []byte
 		if text, err = r.Text(); err == nil {
@@ -188,7 +202,7 @@ func showMember(member []byte, score float64, v Visitor) error {
 }
 
 func (r *Reader) fields(v Visitor) error {
-	n, err := r.count()
+	n, err := r.countFor(v)
 	for ; err == nil && n > 0; n-- {
 		err = r.field(0, v)
 	}
@@ -426,7 +440,7 @@ func (r *Reader) tuples(list packed, size int, visit func(first []byte, rest []e
 
 // score is the element of a packed sorted set that is a score.
 func (e element) score() (float64, error) {
-	if e.isInt {
+	if e.isInt() {
 		return float64(e.n), nil
 	}
 	return parseScore(e.text)

@@ -439,6 +439,10 @@ func (l *Listpack) Score(f float64) {
 // end writes the length behind the element that begins at start.
 func (l *Listpack) end(start int) {
 	size := len(l.b) - start
+	if l.count++; size < 1<<7 {
+		l.b = append(l.b, byte(size))
+		return
+	}
 	for shift := 7 * (listpackBackBytes(size) - 1); shift >= 0; shift -= 7 {
 		c := byte(size>>shift) & 0x7f
 		if len(l.b) > start+size {
@@ -446,7 +450,6 @@ func (l *Listpack) end(start int) {
 		}
 		l.b = append(l.b, c)
 	}
-	l.count++
 }
 
 // Packed writes a packed list as a text.

@@ -25,13 +25,17 @@ func saveHash(w Writer, v Value) bool {
 	// Fields that have expired may still be there, and the deadlines of the others
 	// have to be known before the first field is written.
 	count, first := 0, int64(0)
-	hash.Each(func(_, _ object.Element, deadline int64) bool {
-		count++
-		if deadline != 0 && (first == 0 || deadline < first) {
-			first = deadline
-		}
-		return w.Step()
-	})
+	if v.Home.Encoding() == object.Listpack { // which has no deadlines
+		count = hash.Len()
+	} else {
+		hash.Each(func(_, _ object.Element, deadline int64) bool {
+			count++
+			if deadline != 0 && (first == 0 || deadline < first) {
+				first = deadline
+			}
+			return w.Step()
+		})
+	}
 	if count == 0 {
 		return false
 	}
@@ -69,14 +73,15 @@ func (l *hashLoader) HashField(field, value []byte, deadline int64) error {
 		return nil
 	case !b.built:
 		limits := b.Call.Limits()
-		l.hash = object.HashOf(b.Stage(object.EmptyHash(limits)), limits, b.Call.Now)
+		e, root := object.EmptyHash(limits)
+		l.hash = object.HashOf(l.stage(e, root, limits.HashListpackEntries), limits, b.Call.Now)
 	}
 	return l.added(l.hash.Set(field, value, deadline))
 }
 
 func (l *hashLoader) Reset() {
 	l.batch.Abandon()
-	l.hash = object.HashView{}
+	l.hash, l.expected = object.HashView{}, 0
 }
 
 // digestOfHash adds a digest of each field and its value.

@@ -45,20 +45,25 @@ type listLoader struct {
 	list object.ListView
 }
 
-func (l *listLoader) ListElement(text []byte) error {
+// open stages the list, if that has not happened yet.
+func (l *listLoader) open() *object.ListView {
 	if b := l.b; !b.built {
 		l.list = object.ListOf(b.Stage(object.EmptyList(b.Call.Limits())), b.Call.Limits())
 	}
-	l.list.PushBack(object.ElementOf(text))
+	return &l.list
+}
+
+func (l *listLoader) ListElement(text []byte) error {
+	l.open().PushBack(object.ElementOf(text))
 	return nil
 }
 
 // ListEntries implements rdb.EntryTaker.
 func (l *listLoader) ListEntries(run []byte) (count, size int) {
-	if !l.b.built {
+	if len(run) == 0 {
 		return 0, 0
 	}
-	return l.list.AppendEntries(run)
+	return l.open().AppendEntries(run)
 }
 
 func (l *listLoader) Reset() { l.list = object.ListView{} }

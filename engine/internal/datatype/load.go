@@ -108,10 +108,11 @@ func (b *Builder) dropUnfinished() {
 	}
 }
 
-// Release lets go of the call, the key and the last root, for a Builder that waits in a pool.
+// Release lets go of the call, the key and a long root, for a Builder that waits in a pool.
 func (b *Builder) Release() {
 	b.dropUnfinished()
-	*b = Builder{loaders: b.loaders}
+	b.staged.Reset()
+	*b = Builder{loaders: b.loaders, staged: b.staged}
 }
 
 // Built reports whether the last value has become a key. It has not if all its members had expired.
@@ -134,6 +135,20 @@ type dictLoader struct {
 	BaseLoader
 	b     *Builder
 	batch object.Batch
+	// expected is how many members the value says that it has, or 0. A packed collection would search itself for each
+	// member until it outgrew its limit.
+	expected uint64
+}
+
+// Expect implements rdb.Expecter.
+func (l *dictLoader) Expect(members uint64) { l.expected = members }
+
+// stage begins the collection with a packed root, unless more than packedMax members are expected.
+func (l *dictLoader) stage(e object.Encoding, root []byte, packedMax int) object.Home {
+	if l.expected > uint64(packedMax) {
+		e, root = object.EmptyDict()
+	}
+	return l.b.Stage(e, root)
 }
 
 // added follows the insertion of a member, which is a duplicate unless it was fresh.

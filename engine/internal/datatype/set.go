@@ -69,7 +69,8 @@ func (l *setLoader) SetMember(member []byte, deadline int64) error {
 		return nil
 	case !b.built:
 		limits := b.Call.Limits()
-		l.set = object.SetOf(b.Stage(object.EmptySet(limits, object.ElementOf(member))), limits, b.Call.Now)
+		e, root := object.EmptySet(limits, object.ElementOf(member))
+		l.set = object.SetOf(l.stage(e, root, max(limits.SetIntsetEntries, limits.SetListpackEntries)), limits, b.Call.Now)
 	}
 	if deadline == 0 {
 		return l.added(l.set.Add(member))
@@ -79,7 +80,7 @@ func (l *setLoader) SetMember(member []byte, deadline int64) error {
 
 func (l *setLoader) Reset() {
 	l.batch.Abandon()
-	l.set = object.SetView{}
+	l.set, l.expected = object.SetView{}, 0
 }
 
 // digestOfSet adds each member. Redis has no example for a member with a deadline, so such a member counts as a field

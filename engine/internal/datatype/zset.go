@@ -76,7 +76,7 @@ func (l *zsetLoader) End() error {
 	return nil
 }
 
-func (l *zsetLoader) Reset() { l.members = object.ZSetBuilder{} }
+func (l *zsetLoader) Reset() { l.members.Reset() }
 
 // digestOfZSet adds a digest of each member and its score.
 func digestOfZSet(d *Digest, v Value) bool {
