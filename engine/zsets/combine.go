@@ -195,11 +195,15 @@ func (p *combination) inter(visit func(member object.Element, score float64) boo
 	p.bySize()
 	var scratch [20]byte
 	first, others := &p.inputs[0], p.inputs[1:]
+	allowTables(others)
+	defer releaseTables(others)
+	left := first.size
 	first.each(func(member object.Element, score float64) bool {
+		left--
 		total := numberOr0(p.weighted(first, score))
 		text := member.Bytes(scratch[:0])
 		for i := range others {
-			found, ok := others[i].find(text)
+			found, ok := others[i].find(text, left)
 			if !ok {
 				return true
 			}
@@ -215,10 +219,14 @@ func (p *combination) diff(visit func(member object.Element, score float64) bool
 	// In the largest it is found soonest.
 	slices.SortStableFunc(others, func(a, b input) int { return cmp.Compare(b.size, a.size) })
 	var scratch [20]byte
+	allowTables(others)
+	defer releaseTables(others)
+	left := p.inputs[0].size
 	p.inputs[0].each(func(member object.Element, score float64) bool {
+		left--
 		text := member.Bytes(scratch[:0])
 		for i := range others {
-			if _, ok := others[i].find(text); ok {
+			if _, ok := others[i].find(text, left); ok {
 				return true
 			}
 		}
@@ -266,8 +274,9 @@ func (o operation) reply(c *shard.Call) error {
 	if err != nil {
 		return err
 	}
-	var result object.ZSetBuilder
-	o.run(&p, &result)
+	result := object.BorrowZSetBuilder()
+	defer result.Release()
+	o.run(&p, result)
 	pairs(c.Reply, result.Len(), p.withScores)
 	result.Each(func(member object.Element, score float64) {
 		pair(c.Reply, member, score, p.withScores)
@@ -305,13 +314,14 @@ func (o operation) store(c *shard.Call) error {
 	if err != nil {
 		return err
 	}
-	var result object.ZSetBuilder
-	o.run(&p, &result)
-	if err := store(c, &result, name); err != nil {
+	result := object.BorrowZSetBuilder()
+	defer result.Release()
+	o.run(&p, result)
+	if err := store(c, result, name); err != nil {
 		return err
 	}
 	if p.namesCount && c.Changed() && c.Recorded() {
-		recordResult(c, &result)
+		recordResult(c, result)
 	}
 	return nil
 }

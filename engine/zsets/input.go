@@ -14,6 +14,10 @@ type input struct {
 	weight float64
 	size   int // how many members there are
 	scored scored
+
+	searches    int
+	mayTabulate bool
+	table       *scoreTable // nil until it pays
 }
 
 // scored is what has members with scores.
@@ -61,12 +65,39 @@ func (in *input) each(visit func(member object.Element, score float64) bool) {
 	}
 }
 
-// find returns the score of a member.
-func (in *input) find(member []byte) (score float64, ok bool) {
+// find returns the score of a member. left is how many more members may be asked for.
+func (in *input) find(member []byte, left int) (score float64, ok bool) {
 	if in.size == 0 {
 		return 0, false
 	}
+	// A table costs about as much as searching for a fifth of the members. Searches so far show whether there will be more,
+	// since an earlier input or a limit may spare them.
+	if in.searches++; in.mayTabulate && in.searches > in.size/32 && left > in.size/4 {
+		in.table, in.mayTabulate = tabulate(in), false
+	}
+	if in.table != nil {
+		return in.table.score(member)
+	}
 	return in.scored.score(member)
+}
+
+// allowTables chooses the inputs that may get a scoreTable. releaseTables has to follow.
+func allowTables(inputs []input) {
+	room := tabulatedMax
+	for i := range inputs {
+		if in := &inputs[i]; in.size >= tabulatedMin && in.size <= room {
+			in.mayTabulate, room = true, room-in.size
+		}
+	}
+}
+
+func releaseTables(inputs []input) {
+	for i := range inputs {
+		if in := &inputs[i]; in.table != nil {
+			in.table.release()
+			in.table = nil
+		}
+	}
 }
 
 // sortedInput is a sorted set as an input.

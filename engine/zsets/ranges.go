@@ -218,7 +218,8 @@ func zrangestore(c *shard.Call) error {
 	if err != nil {
 		return err
 	}
-	var result object.ZSetBuilder
+	result := object.BorrowZSetBuilder()
+	defer result.Release()
 	if key != nil {
 		from, to := s.in(&z)
 		z.Range(from, to, false, func(member object.Element, score float64) bool {
@@ -226,7 +227,7 @@ func zrangestore(c *shard.Call) error {
 			return true
 		})
 	}
-	return store(c, &result, "zrangestore")
+	return store(c, result, "zrangestore")
 }
 
 // ZRANGEBYSCORE key min max [WITHSCORES] [LIMIT offset count]
