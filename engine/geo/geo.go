@@ -161,14 +161,14 @@ func fixed(f float64) string {
 
 // unitArg reads a unit of length and returns how many meters it has.
 func unitArg(arg []byte) (meters float64, err error) {
-	switch strings.ToUpper(string(arg)) {
-	case "M":
+	switch {
+	case resp.WordIs(arg, "M"):
 		return 1, nil
-	case "KM":
+	case resp.WordIs(arg, "KM"):
 		return 1000, nil
-	case "FT":
+	case resp.WordIs(arg, "FT"):
 		return 0.3048, nil
-	case "MI":
+	case resp.WordIs(arg, "MI"):
 		return 1609.34, nil
 	}
 	return 0, errUnit
@@ -180,12 +180,12 @@ func geoadd(c *shard.Call) error {
 	data := c.Args[2:]
 options:
 	for ; len(data) > 0; data = data[1:] {
-		switch strings.ToUpper(string(data[0])) {
-		case "NX":
+		switch {
+		case resp.WordIs(data[0], "NX"):
 			nx = true
-		case "XX":
+		case resp.WordIs(data[0], "XX"):
 			xx = true
-		case "CH":
+		case resp.WordIs(data[0], "CH"):
 			ch = true
 		default:
 			break options
@@ -194,10 +194,13 @@ options:
 	if len(data)%3 != 0 || len(data) == 0 || nx && xx {
 		return resp.ErrSyntax
 	}
+	scores := make([]float64, 0, 4)
 	for i := 0; i < len(data); i += 3 {
-		if _, err := pointArgs(data[i:]); err != nil {
+		p, err := pointArgs(data[i:])
+		if err != nil {
 			return err
 		}
+		scores = append(scores, scoreOf(p))
 	}
 	key := c.Args[1]
 	v, err := c.DB.OpenForWrite(key, object.ZSet)
@@ -213,15 +216,13 @@ options:
 	}
 	z := object.ZSetOf(v, c.Limits())
 	added, moved := int64(0), int64(0)
-	for ; len(data) > 0; data = data[3:] {
-		p, _ := pointArgs(data)
-		member := data[2]
+	for i, score := range scores {
+		member := data[3*i+2]
 		if nx || xx {
 			if _, there := z.Score(member); there == nx {
 				continue
 			}
 		}
-		score := scoreOf(p)
 		was, existed := z.Add(member, score)
 		switch {
 		case !existed:
@@ -322,9 +323,6 @@ func replyDistance(c *shard.Call, d float64) error {
 	var space [32]byte
 	n := int64(math.RoundToEven(d * 10000))
 	text := strconv.AppendInt(space[:0], n/10000, 10)
-	text = append(text, '.')
-	for digit := int64(1000); digit > 0; digit /= 10 {
-		text = append(text, '0'+byte(n/digit%10))
-	}
+	text = append(text, '.', '0'+byte(n/1000%10), '0'+byte(n/100%10), '0'+byte(n/10%10), '0'+byte(n%10))
 	return c.Reply.Bulk(text)
 }

@@ -33,9 +33,9 @@ type area struct{ min, max point }
 
 func (c cell) area() area {
 	y, x := separate(c.bits)
-	scale := float64(uint64(1) << c.step)
+	part := 1 / float64(uint64(1)<<c.step) // which is exact
 	// Beyond the last number comes the first, as in C.
-	edge := func(i uint32, max float64) float64 { return -max + float64(float64(i)/scale*(max+max)) }
+	edge := func(i uint32, max float64) float64 { return -max + float64(float64(i)*part*(max+max)) }
 	return area{
 		min: point{edge(x, lonMax), edge(y, latMax)},
 		max: point{edge(x+1, lonMax), edge(y+1, latMax)},

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 	"strings"
+	"sync"
 
 	"hyperkv/engine"
 	"hyperkv/resp"
@@ -67,7 +68,7 @@ const (
 func radiusKeys(args [][]byte) ([]int, error) {
 	keys := []int{1}
 	for i := 5; i+1 < len(args); i++ {
-		if word := strings.ToUpper(string(args[i])); word == "STORE" || word == "STOREDIST" {
+		if resp.WordIs(args[i], "STORE") || resp.WordIs(args[i], "STOREDIST") {
 			i++
 			keys = append(keys[:1], i)
 		}
@@ -118,7 +119,9 @@ func find(c *shard.Call, key int, f form) error {
 	}
 	var found []ranked
 	if there {
-		found = s.run(index)
+		room := idlePlaces.Get().(*[]ranked)
+		found = s.run(index, *room)
+		defer releasePlaces(room, found)
 	}
 	if s.store == nil {
 		s.reply(c, found)
@@ -241,6 +244,9 @@ func (s *search) parse(args [][]byte, at int, f form, index *object.ZSetView) (e
 	if s.count > 0 && s.order == unordered && !s.any {
 		s.order = ascending
 	}
+	if s.count == 0 && s.store != nil { // a sorted set has its own order
+		s.order = unordered
+	}
 	return nil
 }
 
@@ -311,9 +317,9 @@ type place struct {
 	distance float64 // from the center, in meters
 }
 
-// run returns the places that the search asks for, in the order that it asks for.
-func (s *search) run(index *object.ZSetView) []ranked {
-	found := nearest{order: s.order, max: int(s.count), any: s.any}
+// run returns the places that the search asks for, in the order that it asks for. They are appended to room, which is empty.
+func (s *search) run(index *object.ZSetView, room []ranked) []ranked {
+	found := nearest{order: s.order, max: int(s.count), any: s.any, places: room}
 	measure := s.order != unordered || s.withDist || s.storeDistance
 	s.prepare()
 	last := cell{}
@@ -354,6 +360,19 @@ type nearest struct {
 // placesMin is for how many places there is room at first. It doubles when they are more, as
 // there may be very many.
 const placesMin = 16
+
+var idlePlaces = sync.Pool{New: func() any { return new([]ranked) }}
+
+// placesKept is for how many places the room of one search is kept for the next.
+const placesKept = 2048
+
+func releasePlaces(room *[]ranked, found []ranked) {
+	if cap(found) <= placesKept {
+		clear(found)
+		*room = found[:0]
+		idlePlaces.Put(room)
+	}
+}
 
 // A ranked place knows how many were found before.
 type ranked struct {
@@ -467,7 +486,8 @@ func (s *search) keep(c *shard.Call, found []ranked, event string) error {
 		}
 		return c.Reply.Int(0)
 	}
-	var result object.ZSetBuilder
+	result := object.BorrowZSetBuilder()
+	defer result.Release()
 	for i := range found {
 		score := found[i].score
 		if s.storeDistance {

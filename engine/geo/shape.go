@@ -10,14 +10,17 @@ const (
 
 // distance is the length of the shortest way between two points, in meters, by
 // the haversine formula.
-func distance(p, q point) float64 {
+func distance(p, q point) float64 { return distanceFrom(p, cosine(float64(p.lat*radian)), q) }
+
+// distanceFrom is distance for a caller that has the cosine of the latitude of p.
+func distanceFrom(p point, cosP float64, q point) float64 {
 	v := sine((float64(q.lon*radian) - float64(p.lon*radian)) / 2)
 	if v == 0 {
 		return northward(p.lat, q.lat)
 	}
 	latP, latQ := float64(p.lat*radian), float64(q.lat*radian)
 	u := sine((latQ - latP) / 2)
-	a := float64(u*u) + float64(float64(cosine(latP)*cosine(latQ))*v)*v
+	a := float64(u*u) + float64(float64(cosP*cosine(latQ))*v)*v
 	return 2 * earthRadius * arcSine(min(math.Sqrt(a), 1))
 }
 
@@ -39,6 +42,7 @@ type shape struct {
 	// What gauge knows of the center, and of the radius or half the width.
 	lat, sin, cos float64
 	reach         zone
+	exactCos      float64 // for distanceFrom
 }
 
 type shapeKind uint8
@@ -64,7 +68,7 @@ func (s *shape) contains(p point, measure bool) (meters float64, ok bool) {
 		if !measure && a < s.reach.in {
 			return 0, true
 		}
-		meters = distance(s.center, p)
+		meters = distanceFrom(s.center, s.exactCos, p)
 		return meters, !(meters > s.radius*s.unit)
 	case rectangle:
 		if northward(s.center.lat, p.lat) > s.height*s.unit/2 {
@@ -84,7 +88,7 @@ func (s *shape) contains(p point, measure bool) (meters float64, ok bool) {
 		}
 	}
 	if measure {
-		meters = distance(s.center, p)
+		meters = distanceFrom(s.center, s.exactCos, p)
 	}
 	return meters, true
 }
@@ -93,6 +97,7 @@ func (s *shape) contains(p point, measure bool) (meters float64, ok bool) {
 func (s *shape) prepare() {
 	s.lat = s.center.lat * radian
 	s.sin, s.cos = math.Sincos(s.lat)
+	s.exactCos = cosine(float64(s.center.lat * radian))
 	switch s.kind {
 	case circle:
 		s.reach = zoneOf(s.radius * s.unit)

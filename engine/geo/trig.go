@@ -95,7 +95,10 @@ func (p pair) over(n float64) pair {
 // With a the nearest angle of the table and r what remains, which is exact and at
 // most 2^-8, sin(a+r) = sin a cos r + cos a sin r: the first two terms of the
 // series in r need a pair, the rest does not.
-func turn(x float64) (sin, cos pair) {
+func turn(x float64) (sin, cos pair) { return turnFor(x, true, true) }
+
+// turnFor is turn, which leaves out a result that is not wanted.
+func turnFor(x float64, wantSin, wantCos bool) (sin, cos pair) {
 	i := int(float64(x*angleSteps) + 0.5)
 	r := x - float64(i)/angleSteps
 	a := &angles[i]
@@ -105,10 +108,14 @@ func turn(x float64) (sin, cos pair) {
 	// sin r - r, and cos r - 1 + r²/2.
 	odd := float64(r*r2) * (-1.0/6 + float64(r2*(1.0/120-float64(r2*(1.0/5040)))))
 	even := float64(r2*r2) * (1.0/24 - float64(r2*(1.0/720-float64(r2*(1.0/40320)))))
-	sin = a.sin.plus(a.cos.times(r)).plus(a.sin.timesPair(half).negative()).
-		plus(pair{float64(a.cos.hi*odd) + float64(a.sin.hi*even), 0})
-	cos = a.cos.plus(a.sin.times(r).negative()).plus(a.cos.timesPair(half).negative()).
-		plus(pair{float64(a.cos.hi*even) - float64(a.sin.hi*odd), 0})
+	if wantSin {
+		sin = a.sin.plus(a.cos.times(r)).plus(a.sin.timesPair(half).negative()).
+			plus(pair{float64(a.cos.hi*odd) + float64(a.sin.hi*even), 0})
+	}
+	if wantCos {
+		cos = a.cos.plus(a.sin.times(r).negative()).plus(a.cos.timesPair(half).negative()).
+			plus(pair{float64(a.cos.hi*even) - float64(a.sin.hi*odd), 0})
+	}
 	return sin, cos
 }
 
@@ -126,7 +133,7 @@ func sine(x float64) float64 {
 		sin, cos := turn(math.Pi - x)
 		return sign * (sin.hi + (sin.lo + float64(cos.hi*2*piHalfLow)))
 	}
-	sin, _ := turn(x)
+	sin, _ := turnFor(x, true, false)
 	return sign * (sin.hi + sin.lo)
 }
 
@@ -135,7 +142,7 @@ func cosine(x float64) float64 {
 	if !(math.Abs(x) <= math.Pi) {
 		return math.Cos(x)
 	}
-	_, cos := turn(math.Abs(x))
+	_, cos := turnFor(math.Abs(x), false, true)
 	return cos.hi + cos.lo
 }
 
