@@ -1,6 +1,8 @@
 package engine
 
 import (
+	"sync"
+
 	"hyperkv/internal/clock"
 	"hyperkv/resp"
 	"hyperkv/shard"
@@ -71,6 +73,11 @@ func (l *Loop) copyGroup(s *Session, g *group) *batch {
 	s.memory.engage(&t.pending, size+count*argRoom)
 	if cap(t.bytes) < size && !s.input.ownsArgs {
 		t.bytes = make([]byte, 0, size)
+	}
+	if g.count*s.replies.usualBytes > replyKeepBytes {
+		if spare, _ := largeReplies.Get().(*[]byte); spare != nil {
+			t.reply = *spare
+		}
 	}
 	for i := g.first; i >= 0; i = b.entries[i].next {
 		en := &b.entries[i]
@@ -219,6 +226,9 @@ const (
 	batchesKept = 256
 )
 
+// largeReplies are reply buffers that are too large to stay with an idle batch. The garbage collector empties the pool.
+var largeReplies sync.Pool
+
 // giveBatch takes a batch back whose replies have all left.
 func (l *Loop) giveBatch(t *batch) {
 	if l.batchesFree == batchesKept {
@@ -233,6 +243,9 @@ func (l *Loop) giveBatch(t *batch) {
 		t.bytes = nil
 	}
 	t.client, t.ran = shard.Client{}, 0
+	if cap(t.reply) > replyKeepBytes && cap(t.reply) <= outputBurstBytes {
+		largeReplies.Put(new(t.reply[:0]))
+	}
 	t.pending.reset()
 	t.nextFree, l.batches = l.batches, t
 }
