@@ -141,20 +141,23 @@ func startBlocking(s *Session, c *Command, args [][]byte, resumed *resumption) {
 	if len(x.shards) == 0 {
 		x.shards = append(x.shards, e.Shards.Shards[0])
 	}
-	if !e.foreignOnly && e.Shards.EnterAll(x.shards) {
-		w := s.answer()
+	if !e.foreignOnly && e.Shards.EnterSoon(x.shards) {
+		w := &x.writer
+		*w = s.answer()
 		mark := len(w.Buf)
 		x.call.Bind(e.Shards, x.shards...)
-		if wait, blocked := tryBlocking(s, &x.call, c, args, &w, resumed != nil); blocked {
+		if tryBlocking(s, &x.call, c, part{args: args, keys: x.keys, hashes: x.hashes}, w, &x.wait, resumed != nil) {
 			b := &blocking{command: c, resumption: resumed}
 			b.suspend(s)
-			b.register(wait, s.input.keepArgs(args), append([]*shard.Shard(nil), x.shards...))
+			b.register(x.wait, s.input.keepArgs(args), append([]*shard.Shard(nil), x.shards...))
+			x.wait, w.Buf = shard.Wait{}, nil
 			e.Shards.ExitAll(x.shards)
 			return
 		}
 		e.Shards.ExitAll(x.shards)
 		s.info.commands.Add(1)
-		s.answered(&w, mark, s.takeDrop())
+		s.answered(w, mark, s.takeDrop())
+		w.Buf = nil
 		return
 	}
 	t := &blockingStart{blocking: blocking{command: c, resumption: resumed}, session: s, args: s.input.keepArgs(args)}
@@ -170,19 +173,19 @@ func startBlocking(s *Session, c *Command, args [][]byte, resumed *resumption) {
 }
 
 // tryBlocking runs the command with a call that is bound to its shards, and says
-// whether it has to wait.
-func tryBlocking(s *Session, call *shard.Call, c *Command, args [][]byte, w *resp.Writer, resumed bool) (wait shard.Wait, blocked bool) {
+// whether it has to wait. Then wait says for what.
+func tryBlocking(s *Session, call *shard.Call, c *Command, p part, w *resp.Writer, wait *shard.Wait, resumed bool) (blocked bool) {
 	call.BeginClient(&s.client, w)
-	call.Begin(s.db, args)
-	call.Command = c.id
-	call.LetBlock(&wait)
+	call.Begin(s.db, p.args)
+	call.Command, call.Keys, call.Hashes = c.id, p.keys, p.hashes
+	call.LetBlock(wait)
 	if resumed { // as when a waiter is served
 		call.Execute(whilePermitted(s, c), clock.TakeStamp())
 	} else {
 		call.Execute(c.body(call), clock.TakeStamp())
 	}
 	call.EndClient()
-	return wait, call.Blocked()
+	return call.Blocked()
 }
 
 // register makes the session wait for keys. The turns of the shards, under which
@@ -235,8 +238,8 @@ func (t *blockingStart) run() {
 	w := resp.Writer{Proto: s.proto}
 	var call shard.Call
 	call.Bind(s.engine.Shards, t.txn.Shards...)
-	wait, blocked := tryBlocking(s, &call, t.command, t.args, &w, t.resumption != nil)
-	if !blocked {
+	var wait shard.Wait
+	if !tryBlocking(s, &call, t.command, part{args: t.args}, &w, &wait, t.resumption != nil) {
 		t.pending.reply = w.Buf
 		return
 	}

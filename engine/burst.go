@@ -355,7 +355,7 @@ func (l *Loop) beginSession(call *shard.Call, en *entry, nowMillis int64) {
 // runEntry runs an entry with a call that is bound to its shards and prepared for its session.
 func (l *Loop) runEntry(call *shard.Call, en *entry, start clock.Stamp) (end clock.Stamp) {
 	// The loop's counter stays on its core, unlike the shard's. A command without a key may read or reset both.
-	if call.Counter = l.counter; en.command.simpleKey == 0 {
+	if call.Counter = l.counter; en.command.simpleKey == 0 && len(en.keys) == 0 {
 		call.Counter = nil
 		l.counter.Publish()
 	}

@@ -15,6 +15,8 @@ import (
 // crossingScratch is where a loop plans commands over several shards.
 type crossingScratch struct {
 	call   shard.Call
+	writer resp.Writer    // of the call
+	wait   shard.Wait     // of the call, if its command blocks
 	shards []*shard.Shard // of the group or command that runs, in ascending order
 	// taken are the shards of the command at hand, and all those of the commands that have joined.
 	taken, all shardSet
@@ -132,13 +134,8 @@ func (l *Loop) cross(s *Session, c *Command, args [][]byte, drop bool) {
 	if l.readAlone(s, c, args, drop) {
 		return
 	}
-	if !c.Is(Long) && !e.foreignOnly && e.Shards.EnterAll(x.shards) {
-		w := s.answer()
-		mark := len(w.Buf)
-		x.call.Bind(e.Shards, x.shards...)
-		runOn(&x.call, c, part{args: args, keys: x.keys, hashes: x.hashes}, s.db, &s.client, &w)
-		e.Shards.ExitAll(x.shards)
-		s.answered(&w, mark, drop)
+	if !c.Is(Long) && !e.foreignOnly && e.Shards.EnterSoon(x.shards) {
+		x.runEntered(s, c, args, drop)
 		return
 	}
 	t := &crossing{command: c, db: s.db, client: s.client, proto: s.proto}
@@ -156,6 +153,18 @@ func (l *Loop) cross(s *Session, c *Command, args [][]byte, drop bool) {
 	s.posted.add(c)
 	s.replies.learnSize(replySizeFirst) // such commands may answer much: few at a time
 	e.Shards.Submit(&t.txn)
+}
+
+// runEntered runs the command at hand, whose shards have been entered, exits them, and answers.
+func (x *crossingScratch) runEntered(s *Session, c *Command, args [][]byte, drop bool) {
+	set, w := s.engine.Shards, &x.writer
+	*w = s.answer()
+	mark := len(w.Buf)
+	x.call.Bind(set, x.shards...)
+	runOn(&x.call, c, part{args: args, keys: x.keys, hashes: x.hashes}, s.db, &s.client, w)
+	set.ExitAll(x.shards)
+	s.answered(w, mark, drop)
+	w.Buf = nil
 }
 
 // answer returns the writer for a reply that is next in the order of requests.

@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"slices"
 	"strings"
 
 	"hyperkv/internal/clock"
@@ -102,10 +103,19 @@ func (s *Session) takesFastPath(c *Command) bool {
 		s.multi == nil && s.reply == replyOn && s.tracking.caching == cachingAsUsual && !s.engine.pause.any() && !s.engine.Monitors.any()
 }
 
-// isPlain reports whether the command has one key, and runs in a burst whatever its arguments are.
+// isPlain reports whether the command has one key, always or as a rule, and then runs in a burst whatever its arguments are.
 func isPlain(c *Command) bool {
-	return c.simpleKey > 0 && c.Flags&(Long|Blocking|travels) == 0 && c.Start == nil
+	return (c.simpleKey > 0 || countsKeys(c)) && c.Flags&(Long|Blocking|travels) == 0 && c.Start == nil
 }
+
+// countsKeys reports whether the command is one like DEL and EXISTS, whose arguments are all keys.
+func countsKeys(c *Command) bool {
+	return c.Run != nil && c.Merge == MergeSum && c.Scope == ScopeKeys && c.Find == nil && c.Wide == nil &&
+		len(c.Keys) == 1 && slices.Equal(c.Keys[0].positions(make([][]byte, 2), nil), firstArgument)
+}
+
+// firstArgument is the positions of the keys of a command that countsKeys, and has one. Immutable.
+var firstArgument = []int{1}
 
 // addSingleKey adds a command that takes the fast path to the group of its shard, or forwards it. It reports false, and does
 // nothing, if the command has the wrong number of arguments or can do neither at once.
@@ -113,7 +123,10 @@ func (l *Loop) addSingleKey(s *Session, c *Command, args [][]byte) bool {
 	if !fits(c, len(args)) || c.Level != nil && l.engine.LevelOf(c, args) != 0 {
 		return false
 	}
-	key := args[c.simpleKey]
+	if c.simpleKey == 0 && (len(args) != 2 || s.cluster != nil) {
+		return false
+	}
+	key := args[max(c.simpleKey, 1)]
 	hash := shard.Hash(key)
 	index, here := s.cluster.shardFor(l.engine, c, key, hash)
 	if !here && !s.cluster.forwardSingleKey(c, args) {
@@ -136,6 +149,10 @@ func (l *Loop) addSingleKey(s *Session, c *Command, args [][]byte) bool {
 	}
 	en := l.burst.add(l.burst.group(index), c, args, s.db, false)
 	en.shard, en.hash = l.engine.Shards.Shards[index], hash
+	if b := &l.burst; c.simpleKey == 0 {
+		b.hashes = append(b.hashes, hash)
+		en.keys, en.hashes = firstArgument, b.hashes[len(b.hashes)-1:]
+	}
 	return true
 }
 
@@ -268,8 +285,8 @@ func (s *Session) show(c *Command, args [][]byte) {
 
 // runHere runs a session command on the loop.
 func (l *Loop) runHere(s *Session, c *Command, args [][]byte) {
-	ctx := &l.deliveries.context // bodies that publish do not keep it
-	if !c.Is(Follows) {
+	ctx := &l.deliveries.context // bodies that publish, or are as plain as PING, do not keep it
+	if !c.Is(Follows) && c.Flags&(Fast|Immediate) != Fast|Immediate {
 		ctx = new(contextWithReply)
 	}
 	ctx.reply = s.here()
@@ -287,6 +304,9 @@ func (l *Loop) runHere(s *Session, c *Command, args [][]byte) {
 		s.cluster.shareAhead()
 	}
 	s.keepHere(&ctx.reply, s.muted)
+	if ctx == &l.deliveries.context {
+		ctx.Args, ctx.reply.Buf = nil, nil // which may be huge
+	}
 	if s.tenancy.db != s.commandDatabase() { // after SELECT or RESET
 		s.tenancy.leaveSeat()
 	}
@@ -407,8 +427,7 @@ func (l *Loop) route(s *Session, c *Command, args [][]byte) outcome {
 		en.hash = x.hashes[0]
 		return commandDone
 	}
-	from := len(b.keys)
 	b.keys, b.hashes = append(b.keys, x.keys...), append(b.hashes, x.hashes...)
-	en.keys, en.hashes = b.keys[from:], b.hashes[from:]
+	en.keys, en.hashes = b.keys[len(b.keys)-len(x.keys):], b.hashes[len(b.hashes)-len(x.hashes):]
 	return commandDone
 }

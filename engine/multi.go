@@ -65,6 +65,7 @@ type multi struct {
 type queued struct {
 	command *Command
 	args    [][]byte
+	hash    uint64 // of the only key, from EXEC on; 0 if the command has no simple key
 }
 
 // MULTI
@@ -198,7 +199,10 @@ func multiExec(s *Session, c *Command, _ [][]byte) bool {
 		}
 		data = true
 		// What is wrong with the keys, the body will say.
-		_ = x.include(e, q.command, q.args)
+		before := len(x.hashes)
+		if _ = x.include(e, q.command, q.args); q.command.simpleKey > 0 && len(x.hashes) > before {
+			q.hash = x.hashes[before]
+		}
 	}
 	if s.client.Watch != nil {
 		s.client.Watch.AddShards(x.add)
@@ -342,6 +346,9 @@ func (t *execution) run(call *shard.Call, w *resp.Writer, counter *shard.Command
 	call.BeginUnit()
 	at := start
 	for i := range t.commands {
+		if i%bundleWindow == 0 {
+			prefetchQueued(call, s.db, t.commands[i:min(i+bundleWindow, len(t.commands))])
+		}
 		q := &t.commands[i]
 		w.Proto = s.proto
 		if err := stillPermitted(s, q.command, q.args); err != nil {
@@ -374,7 +381,9 @@ func (t *execution) run(call *shard.Call, w *resp.Writer, counter *shard.Command
 			continue
 		}
 		call.Begin(s.db, q.args)
-		call.Command = q.command.id
+		if call.Command = q.command.id; q.hash != 0 {
+			call.FirstKey, call.FirstHash = q.command.simpleKey, q.hash
+		}
 		run := q.command.body(call)
 		if q.command.Is(Read) && call.Repeats(w.Len()-begin) {
 			run = refuseRepetition

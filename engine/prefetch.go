@@ -69,6 +69,22 @@ func (b *burst) prefetchEntries(entries []entry) {
 	b.call.FollowPaths()
 }
 
+// prefetchQueued prefetches for commands of a transaction, whose turns are all held.
+func prefetchQueued(call *shard.Call, db int, commands []queued) {
+	var shards [bundleWindow]*shard.Shard
+	for i, q := range commands {
+		if q.hash != 0 && len(commands) > 1 {
+			shards[i] = call.Set().Of(q.args[q.command.simpleKey], q.hash)
+			shards[i].PrefetchBucket(db, q.hash)
+		}
+	}
+	for i, sh := range shards[:len(commands)] {
+		if sh != nil {
+			sh.PrefetchRecord(db, commands[i].hash)
+		}
+	}
+}
+
 // spreadThinly says that the groups are too small for one of them to keep the memory busy.
 func (b *burst) spreadThinly() bool {
 	return len(b.touched) > 1 && b.count < len(b.touched)*overlappingKeys

@@ -54,7 +54,7 @@ func (s *Session) Collect(data []byte) {
 	l := s.loop
 	r := &l.round
 	// A client that has just sent another kind of command will probably do so again.
-	if last := s.info.command.Load(); last == nil || last.simpleKey == 0 || len(data) > roundInputBytesMax || !l.joinsRound(s) {
+	if last := s.info.command.Load(); last == nil || !last.plain || len(data) > roundInputBytesMax || !l.joinsRound(s) {
 		s.Feed(data)
 		return
 	}

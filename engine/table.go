@@ -251,7 +251,16 @@ func equalFold(lower string, b []byte) bool {
 
 // Subcommand finds a subcommand by its word in any case; nil if there is none.
 func (c *Command) Subcommand(word []byte) *Command {
-	return c.byName[strings.ToLower(string(word))]
+	var lower [32]byte
+	if len(word) > len(lower) {
+		return c.byName[strings.ToLower(string(word))]
+	}
+	for i, letter := range word {
+		if lower[i] = letter; 'A' <= letter && letter <= 'Z' {
+			lower[i] += 'a' - 'A'
+		}
+	}
+	return c.byName[string(lower[:len(word)])]
 }
 
 // Resolve finds the row of the command or subcommand that a client has sent, or why

@@ -100,8 +100,7 @@ func (e *Engine) mayCopy(c *Command, db int, args [][]byte) bool {
 // collection its size.
 func startTransfer(s *Session, c *Command, args [][]byte) {
 	e := s.engine
-	if !e.goesFar(c, s.db, args) {
-		s.loop.route(s, c, args)
+	if transferAtOnce(s, c, args) {
 		return
 	}
 	args = s.input.keepArgs(args)
@@ -116,6 +115,25 @@ func startTransfer(s *Session, c *Command, args [][]byte) {
 	t.suspend(s)
 	s.memory.engage(&t.pending, argsRoom(args))
 	e.Shards.Submit(&t.txn)
+}
+
+// transferAtOnce runs a command that mayCopy if its shards are free and its collection is not long, and reports whether it has.
+func transferAtOnce(s *Session, c *Command, args [][]byte) bool {
+	e, x := s.engine, &s.loop.crossing
+	if x.begin(e); e.foreignOnly || x.include(e, c, args) != nil {
+		return false
+	}
+	x.join()
+	if x.finish(e); !e.Shards.EnterSoon(x.shards) {
+		return false
+	}
+	if p, _ := c.Passage(s.db, args); e.Shards.IsLongNow(&p) {
+		e.Shards.ExitAll(x.shards)
+		return false
+	}
+	s.info.commands.Add(1)
+	x.runEntered(s, c, args, s.takeDrop())
+	return true
 }
 
 // A transfer is a command that waits for its shards, and then for its copy if the collection is long.

@@ -68,7 +68,8 @@ type Call struct {
 	Hashes    []uint64
 	FirstKey  int
 	FirstHash uint64
-	nextKey   int // where in Keys the handler is
+	nextKey   int            // where in Keys the handler is
+	keyShards [fewKeys]int32 // 1 + the index of the shard of each of Keys; 0 until the handler has asked
 	// Near is how many of Keys were brought near before the handler began.
 	Near int
 	// Part says that this is what one shard does of a command; whoever has split
@@ -161,7 +162,7 @@ func (c *Call) Begin(database int, args [][]byte) {
 	c.changes, c.counted, c.used = 0, 0, 0
 	c.FirstKey, c.Part, c.Page = 0, false, nil
 	c.wait, c.blocked = nil, false
-	c.Keys, c.nextKey, c.Near = nil, 0, 0
+	c.Keys, c.nextKey, c.Near, c.keyShards = nil, 0, 0, [fewKeys]int32{}
 	c.words = c.words[:0]
 }
 
@@ -309,6 +310,20 @@ func (set *Set) Measures(args [][]byte, replyBytes int) bool {
 // shardOf is the shard that has a key. It has to be one of the call's: a change on another one
 // would be lost, and race with whoever has that one's turn.
 func (c *Call) shardOf(key []byte, hash uint64) *Shard {
+	i := c.nextKey
+	if i >= min(len(c.Keys), fewKeys) || !same(c.Args[c.Keys[i]], key) {
+		return c.findShard(key, hash)
+	}
+	if c.keyShards[i] == 0 {
+		c.keyShards[i] = int32(c.findShard(key, hash).Index + 1)
+	}
+	return c.set.Shards[c.keyShards[i]-1]
+}
+
+// fewKeys is of how many of its first Keys a call remembers the shards.
+const fewKeys = 4
+
+func (c *Call) findShard(key []byte, hash uint64) *Shard {
 	if c.only != nil {
 		// The command was sent here because of its first key.
 		known := c.FirstKey > 0 && same(c.Args[c.FirstKey], key)
@@ -336,6 +351,12 @@ func (c *Call) hashOf(key []byte) uint64 {
 			if i >= c.Near {
 				c.bringNear(i)
 			}
+			c.nextKey = i
+			return c.Hashes[i]
+		}
+	}
+	for i := range min(c.nextKey, fewKeys) { // or it goes to and fro between a source and a destination
+		if same(c.Args[c.Keys[i]], key) {
 			c.nextKey = i
 			return c.Hashes[i]
 		}

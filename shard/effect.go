@@ -48,6 +48,19 @@ type effectBuffer struct {
 // time, on chance or on what it found calls it; all others are recorded as sent.
 func (c *Call) Effect(args ...[]byte) { c.EffectIn(c.DB.Number, args...) }
 
+// EffectOf is Effect for arguments that come in several lists, one behind the other.
+func (c *Call) EffectOf(lists ...[][]byte) {
+	b := &c.effects
+	if b.named = true; c.set.effects == nil {
+		return
+	}
+	from := len(b.args)
+	for _, args := range lists {
+		b.args = append(b.args, args...)
+	}
+	b.list = append(b.list, Effect{Database: c.DB.Number, Args: slices.Clip(b.args[from:])})
+}
+
 // SetEffects says who receives what changes from now on, nil for nobody. The call has all
 // shards. Meanwhile the set is undivided, so that a crash cannot leave some shards flushed and others not.
 func (c *Call) SetEffects(sink EffectSink) {

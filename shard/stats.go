@@ -124,7 +124,9 @@ func (c *CommandCounter) Publish() {
 		from, to := &c.local[id], &c.public[id]
 		to.nanos.Store(from.Nanos)
 		for b := int(c.low[id]); b <= int(c.high[id]); b++ {
-			to.latency[b].Store(from.Latency[b])
+			if to.latency[b].Load() != from.Latency[b] { // an atomic store waits for all stores before it
+				to.latency[b].Store(from.Latency[b])
+			}
 		}
 		if from.Failed != to.failed.Load() || from.Rejected != to.rejected.Load() {
 			to.failed.Store(from.Failed)

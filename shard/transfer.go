@@ -79,6 +79,9 @@ func (set *Set) IsLong(p *Passage, look bool) bool {
 	return s.isLong(p)
 }
 
+// IsLongNow is IsLong for a passage that NeedsCopy, and a caller that holds the turn of the key's shard.
+func (set *Set) IsLongNow(p *Passage) bool { return set.Of(p.Key, Hash(p.Key)).isLong(p) }
+
 // isLong says that it is worth while to copy the collection of a passage ahead.
 func (s *Shard) isLong(p *Passage) bool {
 	db := s.databases[p.From]

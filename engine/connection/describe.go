@@ -73,10 +73,13 @@ func Describe(info engine.ClientInfo, killed bool) string {
 	return strings.TrimSuffix(string(p.appendLine(nil)), "\n")
 }
 
+// usualLineBytes is room for the line of a client without long names.
+const usualLineBytes = 576
+
 // CLIENT INFO
 func clientInfo(c *engine.Context) error {
 	p := peerOf(c, c.Session)
-	return c.Reply.Verbatim("txt", string(p.appendLine(nil)))
+	return c.Reply.Verbatim("txt", string(p.appendLine(make([]byte, 0, usualLineBytes))))
 }
 
 // CLIENT LIST [filter value ...]
@@ -85,9 +88,10 @@ func clientList(c *engine.Context) error {
 	if err := selected.parse(c, 2, listing); err != nil {
 		return err
 	}
-	var text []byte
-	for _, p := range selected.find(c) {
-		text = p.appendLine(text)
+	peers := selected.find(c)
+	text := make([]byte, 0, len(peers)*usualLineBytes)
+	for i := range peers {
+		text = peers[i].appendLine(text)
 	}
 	return c.Reply.Verbatim("txt", string(text))
 }

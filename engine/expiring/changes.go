@@ -1,10 +1,6 @@
 package expiring
 
-import (
-	"slices"
-
-	"hyperkv/shard"
-)
+import "hyperkv/shard"
 
 // A Collection is one whose members expire, in the hands of a command. There may be no such key.
 type Collection interface {
@@ -129,7 +125,7 @@ func ReplyDeadlines(c *shard.Call, members [][]byte, form shard.DeadlineOption, 
 func (x *Changes) Tell() {
 	c, d := x.c, x.dialect
 	if len(x.removed) > 0 {
-		c.Effect(slices.Concat([][]byte{d.Remove.Effect, c.Key()}, x.removed)...)
+		c.EffectOf([][]byte{d.Remove.Effect, c.Key()}, x.removed)
 		d.event(c, d.Remove.Event, x.removed)
 	}
 	if len(x.expiring) > 0 {
@@ -169,5 +165,5 @@ var wordPXAT = []byte("PXAT")
 
 // record says that the effect is a command with a list of members behind its options.
 func (d *Dialect) record(c *shard.Call, command []byte, options, members [][]byte, count int) {
-	c.Effect(slices.Concat([][]byte{command, c.Key()}, options, [][]byte{d.Members, c.Int(int64(count))}, members)...)
+	c.EffectOf([][]byte{command, c.Key()}, options, [][]byte{d.Members, c.Int(int64(count))}, members)
 }

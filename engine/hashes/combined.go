@@ -8,12 +8,14 @@ import (
 // combined are the commands that take or set values and deadlines in one step.
 var combined = []engine.Command{{
 	Name: "HGETDEL", Arity: -5, Run: hgetdel,
+	Member: 4, MemberStep: 1,
 	Flags: engine.Write | engine.Fast, Keys: engine.OneKey("RW access delete"),
 	Summary: "Returns the values of fields and removes the fields, and the hash with the last one.",
 	Since:   "8.0.0", Complexity: eachField,
 	Syntax: "key (FIELDS numfields:integer field [field ...])",
 }, {
 	Name: "HGETEX", Arity: -5, Run: hgetex,
+	Member: 6, MemberStep: 1,
 	Flags: engine.Write | engine.Fast, Keys: engine.OneKey("RW access update"),
 	Summary: "Returns the values of fields and changes when the fields expire.",
 	Since:   "8.0.0", Complexity: eachField,
@@ -21,6 +23,7 @@ var combined = []engine.Command{{
 		"(FIELDS numfields:integer field [field ...])",
 }, {
 	Name: "HSETEX", Arity: -6, Run: hsetex,
+	Member: 6, MemberStep: 2,
 	Flags: engine.Write | engine.DenyOOM | engine.Fast, Keys: engine.OneKey("RW update"),
 	Summary: "Sets fields of a hash and when they expire, if a condition allows it.",
 	Since:   "8.0.0", Complexity: "O(N) where N is the number of fields being set.",

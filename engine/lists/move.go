@@ -78,41 +78,31 @@ func (m *move) source(c *shard.Call) (*shard.Collection, error) {
 // moveRoom is the bytes of text that a move keeps without the help of the heap.
 const moveRoom = 256
 
-// run moves elements from an open source to the key behind it. It returns them in
-// the order in which the destination has them now, in the memory that it is given.
+// run takes elements from an open source, and gives them to the key behind it. moved are copies of them, in the order in
+// which the destination will have them.
 //
 // As in Redis the destination hears of it before the source, and each element counts as
 // one change.
-func (m *move) run(c *shard.Call, v *shard.Collection, moved []object.Element, texts []byte) ([]object.Element, error) {
-	source, destination := c.Args[1], c.Args[2]
-	from := object.ListOf(v, c.Limits())
-	n := int(min(m.count, int64(from.Len())))
-	at, end := m.from.ends(n, from.Len())
-	from.Each(at, end, func(e object.Element) bool {
-		e, texts = e.Keep(texts)
-		moved = append(moved, e)
-		return true
-	})
-	if !m.bulk && m.from == m.to {
-		slices.Reverse(moved)
-	}
+func (m *move) run(c *shard.Call, v *shard.Collection, from *object.ListView, moved []object.Element) error {
+	source, destination, n := c.Args[1], c.Args[2], len(moved)
 	if bytes.Equal(source, destination) {
+		at, _ := m.from.ends(n, from.Len())
 		from.Remove(at, n)
-		m.give(&from, moved)
+		m.give(from, moved)
 		c.CountChanges(n)
 		c.Event(shard.EventList, m.to.pushEvent(), destination)
 		c.Event(shard.EventList, m.from.popEvent(), source)
-		return moved, nil
+		return nil
 	}
 	w, err := openOrCreate(c, destination)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	to := object.ListOf(w, c.Limits())
 	m.give(&to, moved)
 	c.Event(shard.EventList, m.to.pushEvent(), destination)
-	taken(c, v, &from, m.from, n)
-	return moved, nil
+	taken(c, v, from, m.from, n)
+	return nil
 }
 
 // give pushes elements so that they stand in the order in which they are given.
@@ -130,19 +120,31 @@ func (m *move) give(to *object.ListView, moved []object.Element) {
 
 // one moves a single element and answers it.
 func (m *move) one(c *shard.Call, v *shard.Collection) error {
-	var room [1]object.Element
-	var texts [moveRoom]byte
-	moved, err := m.run(c, v, room[:0], texts[:0])
-	if err != nil {
+	var text [moveRoom]byte
+	from := object.ListOf(v, c.Limits())
+	at, _ := m.from.ends(1, from.Len())
+	moved, _ := from.Index(at).Keep(text[:0])
+	if err := m.run(c, v, &from, []object.Element{moved}); err != nil {
 		return err
 	}
-	return moved[0].Reply(c.Reply)
+	return moved.Reply(c.Reply)
 }
 
 // many moves elements and answers them.
 func (m *move) many(c *shard.Call, v *shard.Collection) (n int, err error) {
-	moved, err := m.run(c, v, nil, nil)
-	if err != nil {
+	from := object.ListOf(v, c.Limits())
+	at, end := m.from.ends(int(min(m.count, int64(from.Len()))), from.Len())
+	moved := make([]object.Element, 0, end-at)
+	var texts []byte
+	from.Each(at, end, func(e object.Element) bool {
+		e, texts = e.Keep(texts)
+		moved = append(moved, e)
+		return true
+	})
+	if !m.bulk && m.from == m.to {
+		slices.Reverse(moved)
+	}
+	if err := m.run(c, v, &from, moved); err != nil {
 		return 0, err
 	}
 	c.Reply.Array(len(moved))

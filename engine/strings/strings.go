@@ -369,8 +369,7 @@ func msetnx(c *shard.Call) error {
 		}
 	}
 	setPairs(c, pairs, 0)
-	effect := append(make([][]byte, 0, len(c.Args)), wordMSet)
-	c.Effect(append(effect, pairs...)...)
+	c.EffectOf([][]byte{wordMSet}, pairs)
 	return c.Reply.Int(1)
 }
 

@@ -125,13 +125,17 @@ func xxh3Long(b []byte) uint64 {
 }
 
 func (l *lanes) accumulate(stripe, key []byte) {
-	stripe, key = stripe[:stripeBytes], key[:stripeBytes]
-	for i := 0; i < len(l); i += 2 {
-		v, w := read64(stripe[8*i:]), read64(stripe[8*i+8:])
-		x, y := v^read64(key[8*i:]), w^read64(key[8*i+8:])
+	s, k := (*[stripeBytes]byte)(stripe), (*[stripeBytes]byte)(key)
+	two := func(i int) { // with a constant i, no index is checked
+		v, w := read64(s[8*i:]), read64(s[8*i+8:])
+		x, y := v^read64(k[8*i:]), w^read64(k[8*i+8:])
 		l[i] += w + x&0xffffffff*(x>>32)
 		l[i+1] += v + y&0xffffffff*(y>>32)
 	}
+	two(0)
+	two(2)
+	two(4)
+	two(6)
 }
 
 func (l *lanes) scramble(key []byte) {

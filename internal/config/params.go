@@ -138,6 +138,9 @@ func (p *Params) Get(patterns ...string) []Pair {
 			}
 			continue
 		}
+		if pattern == "*" && len(out) == 0 { // as exporters ask
+			out, seen = make([]Pair, 0, len(p.listed)), make(map[string]bool, len(p.listed))
+		}
 		asked, withDashes := []byte(pattern), []byte(dashed(pattern))
 		for _, l := range p.listed {
 			if name := []byte(l.name); glob.MatchFold(asked, name) || glob.MatchFold(withDashes, name) {
