@@ -117,7 +117,7 @@ func LogFails(err error) resp.Error {
 }
 
 // RefuseWrites makes every command that may change something fail with an error, and keeps
-// what expires in its place, until that is empty. It is called by one goroutine.
+// what expires in its place, until that is empty. It is called by one goroutine at a time.
 func (e *Engine) RefuseWrites(refusal resp.Error) {
 	if refusal == "" {
 		if e.writesRefused.Swap(nil) != nil {

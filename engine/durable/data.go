@@ -83,6 +83,9 @@ type Data struct {
 
 	lag lagWatch
 
+	refusing sync.Mutex // guards applied
+	applied  resp.Error // what the engine answers to writes; empty as a rule
+
 	changed  chan struct{} // the journal has failed, or begins or ends to lag
 	settling chan struct{} // closed by Settle: no reply leaves any more, and the event loops may be gone
 	stop     chan struct{}
@@ -176,10 +179,8 @@ func (d *Data) Start(ctx context.Context) error {
 	if err == nil {
 		err = d.anchorBackend()
 	}
-	refused := resp.Error("")
-	if cause := d.unkept.get(); cause != nil {
-		refused = engine.LogFails(cause)
-		e.RefuseWrites(refused)
+	if d.unkept.get() != nil {
+		d.applyRefusal()
 	}
 	e.Shards.ExpiryHeld.Add(-1)
 	if err != nil {
@@ -199,7 +200,7 @@ func (d *Data) Start(ctx context.Context) error {
 	e.SetDurability(engine.Durability{State: d.state, Snapshot: d.saver.request, Reload: d.reload, Sync: d.sync, Synced: d.synced,
 		Logged: d.needsNoSnapshot, StagingBytes: d.stagingBytes, CancelSave: d.saver.cancelSave, Commit: d.commitJob,
 		Waited: d.waited})
-	go d.watch(refused)
+	go d.watch()
 	return nil
 }
 
@@ -377,6 +378,7 @@ func (d *Data) CommitReads() Ticket { return d.commit((*journal.Journal).CommitR
 func (d *Data) commit(commit func(*journal.Journal) (journal.Ticket, error)) Ticket {
 	j := d.journal.Load()
 	if d.unkept.get() != nil {
+		d.applyRefusal()
 		return Never
 	}
 	if j == nil {
@@ -405,6 +407,7 @@ func (d *Data) PrepareCommit() {
 func (d *Data) Committed(t Ticket) Ticket {
 	j := d.journal.Load()
 	if d.unkept.get() != nil {
+		d.applyRefusal()
 		return Never
 	}
 	if j == nil { // it was switched off, and synced before
@@ -425,6 +428,7 @@ func (d *Data) failed(j *journal.Journal, err error) Ticket {
 	if j.Policy() == journal.Always && !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, fileguard.ErrChanged) {
 		d.o.Lost(err)
 	}
+	d.applyRefusal()
 	d.wakeWatch()
 	return Never
 }
@@ -433,7 +437,7 @@ func (d *Data) failed(j *journal.Journal, err error) Ticket {
 const failurePoll = 100 * time.Millisecond
 
 // watch refuses writes while they cannot be kept, and holds them while the journal lags.
-func (d *Data) watch(refused resp.Error) {
+func (d *Data) watch() {
 	defer close(d.done)
 	defer d.engine.SetJournalLagging(false)
 	tick := time.NewTicker(failurePoll)
@@ -446,12 +450,21 @@ func (d *Data) watch(refused resp.Error) {
 		case <-d.stop:
 			return
 		}
-		if why := d.refusal(); why != refused {
-			refused = why
-			d.engine.RefuseWrites(why)
-		}
+		d.applyRefusal()
 		d.reviewLag()
 	}
+}
+
+// applyRefusal passes the refusal to the engine, and returns it. It is called before a failure is reported, so that the next
+// write gets an error: a write that runs on a failed journal costs its client the connection. Any goroutine may call it.
+func (d *Data) applyRefusal() resp.Error {
+	d.refusing.Lock()
+	defer d.refusing.Unlock()
+	if why := d.refusal(); why != d.applied {
+		d.applied = why
+		d.engine.RefuseWrites(why)
+	}
+	return d.applied
 }
 
 // refusal is why nothing may be written at present, nothing as a rule.
@@ -477,7 +490,7 @@ func (d *Data) refusal() resp.Error {
 
 // Unwritable is why writes are refused at present, nil as a rule. Any goroutine may call it, once Start has returned.
 func (d *Data) Unwritable() error {
-	why := d.refusal()
+	why := d.applyRefusal()
 	if err := d.saver.state().LastError; why == resp.ErrMisconf && err != nil { // Redis' text names no cause
 		return fmt.Errorf("writes are refused: %w", err)
 	} else if why != "" {
