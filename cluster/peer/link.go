@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -23,12 +24,18 @@ var errSilent = fmt.Errorf("no answer for %v", silenceMax)
 // A link is the calling end of one connection. Safe for concurrent use.
 type link struct {
 	*wire
+	greeted atomic.Bool // the handshake is done
+	// carriesBulk says that a link for bulk could not be made while this link was open, as when a node has no descriptors left.
+	carriesBulk atomic.Bool
 
 	mu          sync.Mutex
 	calls       uint64
 	waiting     map[uint64]chan frame
 	silentSince time.Time // when the first call was given up since the last answer; zero if none was
 }
+
+// isOpen is false for nil.
+func (l *link) isOpen() bool { return l != nil && l.greeted.Load() && l.ctx.Err() == nil }
 
 func (n *Network) pause(d time.Duration) {
 	select {
@@ -48,6 +55,7 @@ func (n *Network) connect(l *link, to string) (opened time.Time, err error) {
 		return time.Time{}, err
 	}
 	opened = time.Now()
+	l.greeted.Store(true)
 	return opened, l.run(l.deliver)
 }
 

@@ -67,17 +67,20 @@ func (n *Network) Call(ctx context.Context, to string, bulk bool, request []byte
 	return answer, nil
 }
 
-// link returns nil if the network is closed.
+// link returns the link for a lane's calls, or nil if the network is closed.
 func (n *Network) link(to lane) *link {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if n.links[to] == nil && n.ctx.Err() == nil {
 		l := &link{wire: newWire(n.ctx), waiting: map[uint64]chan frame{}}
 		n.links[to] = l
-		r := n.retryOf(to)
+		r, standIn := n.retryOf(to), n.standInFor(to)
 		n.running.Go(func() {
 			began := time.Now()
 			opened, err := n.connect(l, to.to)
+			if opened.IsZero() && standIn.isOpen() && !standIn.carriesBulk.Swap(true) {
+				n.o.Logger.Warn("a second connection to a node cannot be made: large messages share the first with heartbeats", "node", to.to, "err", err)
+			}
 			l.fail(err)
 			n.awaitRetry(r, began, opened) // calls fail at once meanwhile
 			n.mu.Lock()
@@ -89,7 +92,22 @@ func (n *Network) link(to lane) *link {
 			}
 		})
 	}
+	if standIn := n.standInFor(to); standIn != nil && standIn.carriesBulk.Load() {
+		return standIn
+	}
 	return n.links[to]
+}
+
+// standInFor returns the node's open link for other calls, if the lane is for bulk and has no open link. Without a stand-in,
+// heartbeats would keep a leader in office that can commit nothing. It needs mu.
+func (n *Network) standInFor(to lane) *link {
+	if !to.bulk || n.links[to].isOpen() {
+		return nil
+	}
+	if other := n.links[lane{to.to, false}]; other.isOpen() {
+		return other
+	}
+	return nil
 }
 
 // Close ends all connections and listeners, and returns when no handler runs any more.

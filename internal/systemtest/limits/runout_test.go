@@ -29,6 +29,7 @@ func (c *cell) runOutOf(cause string, take func() (giveBack func())) {
 	giveBack := take()
 	during := startLoadOn(writer, "{one shard}", 20*maxMemory, mib/16)
 	if <-during.done; c.column == asNode {
+		t.Logf("%d writes were answered (%v), and %d refused (%v)", during.answered.Load(), during.broken, during.refusals, during.firstRefusal)
 		c.outliveNode(cause, giveBack)
 		before.verify(t, c.conn)
 		during.verify(t, c.conn)
