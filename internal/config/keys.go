@@ -221,7 +221,7 @@ func ownKeys() []Key {
 		{Name: "stop_writes_on_bgsave_error", Section: secPersist, Redis: "stop-writes-on-bgsave-error", Default: "yes", syntax: yesNo{},
 			Meaning: "After a failed snapshot, refuse writes until one succeeds. Applies only without an AOF, or with `save`."},
 		{Name: "auto_aof_rewrite_percentage", Section: secPersist, Redis: "auto-aof-rewrite-percentage", Default: "100", syntax: integer{max: math.MaxInt32, percent: true},
-			Meaning: "Take a snapshot when the AOF has grown by this percentage of the last snapshot's size. 0 disables this."},
+			Meaning: "Take a snapshot when the AOF has grown by this percentage of the last snapshot's size. A storage backend takes a checkpoint instead. 0 disables this."},
 		{Name: "auto_aof_rewrite_min_size", Section: secPersist, Redis: "auto-aof-rewrite-min-size", Default: "64mb", syntax: size{max: math.MaxInt64},
 			Meaning: "Minimum AOF growth before auto_aof_rewrite_percentage triggers a snapshot."},
 
