@@ -2,6 +2,7 @@ package embedded_test
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,6 +12,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -248,15 +250,18 @@ func TestKeptWhenSwitchedOnLast(t *testing.T) {
 
 // What makes this test binary a program that uses a store.
 const (
-	childDir    = "HYPERKV_TEST_EMBEDDED_DIR"
-	childPolicy = "HYPERKV_TEST_EMBEDDED_POLICY"
-	childTasks  = 8
+	childDir     = "HYPERKV_TEST_EMBEDDED_DIR"
+	childPolicy  = "HYPERKV_TEST_EMBEDDED_POLICY"
+	childStaging = "HYPERKV_TEST_EMBEDDED_STAGING"
+	childTasks   = 8
 )
+
+var errAllRefused = errors.New("all tasks were refused")
 
 // child counts until it is killed or the store fails. It says what it has been told:
 // "task count" for each command that was done, and "error text" in the end.
 func child(dir, policy string) (code int) {
-	kv, err := embedded.Open(map[string]string{"data_dir": dir, "aof_fsync_policy": policy})
+	kv, err := embedded.Open(map[string]string{"data_dir": dir, "aof_fsync_policy": policy, "aof_staging": os.Getenv(childStaging)})
 	if err != nil {
 		fmt.Println("error", err)
 		return 1
@@ -266,7 +271,12 @@ func child(dir, policy string) (code int) {
 	for task := range childTasks {
 		go func() { failures <- count(kv, task) }()
 	}
-	err = <-failures
+	for range childTasks { // the refusal of one task may overtake the error of the write that has failed
+		if err = <-failures; !strings.Contains(err.Error(), "MISCONF") {
+			break
+		}
+		err = errAllRefused
+	}
 	_, again := kv.Do("GET", "counter:0")
 	_, client := kv.Client()
 	fmt.Printf("error %v; %v; %v; %v\n", err, again, client, kv.Close())
@@ -297,8 +307,9 @@ func count(kv *embedded.KV, task int) error {
 
 // A parent knows what its children have been told, and what they say in the end.
 type parent struct {
-	acked [childTasks]int64
-	said  string
+	staging string // aof_staging, or empty
+	acked   [childTasks]int64
+	said    string
 }
 
 // runs runs a child until it ends, and calls opened meanwhile.
@@ -309,7 +320,7 @@ func (p *parent) runs(t *testing.T, dir, policy string, opened func(pid int)) {
 		t.Fatal(err)
 	}
 	cmd := exec.Command(binary)
-	cmd.Env = append(os.Environ(), childDir+"="+dir, childPolicy+"="+policy)
+	cmd.Env = append(os.Environ(), childDir+"="+dir, childPolicy+"="+policy, childStaging+"="+cmp.Or(p.staging, "auto"))
 	cmd.Stderr = os.Stderr
 	out, err := cmd.StdoutPipe()
 	if err != nil {
@@ -391,16 +402,22 @@ func TestKeptWhenKilled(t *testing.T) {
 // ends. What was promised before is there.
 func TestKeptWhenDiskFails(t *testing.T) {
 	testkit.MayTrace(t)
-	for _, c := range []struct{ policy, rule, want string }{
-		{"always", "fdatasync:error=EIO", fmt.Sprintf("error %v; %v; %v; ", embedded.ErrLost, embedded.ErrLost, embedded.ErrLost)},
-		{"everysec", "pwrite64:error=ENOSPC", fmt.Sprintf("error %v; <nil>; <nil>; ", embedded.ErrNotKept)},
+	goesOn := func(err error) string { return fmt.Sprintf("error %v; <nil>; <nil>; ", err) }
+	for _, c := range []struct {
+		policy, staging, rule string
+		want                  []string
+	}{
+		{"always", "auto", "fdatasync:error=EIO", []string{fmt.Sprintf("error %v; %v; %v; ", embedded.ErrLost, embedded.ErrLost, embedded.ErrLost)}},
+		{"everysec", "no", "pwrite64:error=ENOSPC", []string{goesOn(embedded.ErrNotKept)}},
+		// Staged records are written in the background, which may fail while no write is under way.
+		{"everysec", "auto", "pwrite64:error=ENOSPC", []string{goesOn(embedded.ErrNotKept), goesOn(errAllRefused)}},
 	} {
-		t.Run(c.policy, func(t *testing.T) {
+		t.Run(c.policy+", staging "+c.staging, func(t *testing.T) {
 			t.Parallel()
-			dir, p := t.TempDir(), parent{}
+			dir, p := t.TempDir(), parent{staging: c.staging}
 			p.runs(t, dir, c.policy, func(pid int) { testkit.Inject(t, pid, c.rule) })
-			if said, _ := strings.CutPrefix(p.said, strings.Split(c.want, ";")[0]); !strings.HasPrefix(p.said, c.want) || said == "" {
-				t.Errorf("it was said: %swant %s…", p.said, c.want)
+			if !slices.ContainsFunc(c.want, func(want string) bool { return strings.HasPrefix(p.said, want) }) {
+				t.Errorf("it was said: %swant one of %q", p.said, c.want)
 			}
 			p.check(t, dir)
 		})
