@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"net"
 	"os"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -173,15 +174,22 @@ func equal(t testing.TB, nodes ...*node) {
 	var now string
 	began := time.Now()
 	if testkit.Poll(testkit.Patience, func() bool {
-		now = ""
-		same, sameData := true, true
-		offset, digest := nodes[0].info(t, "master_repl_offset"), nodes[0].do(t, "DEBUG", "DIGEST")
+		var offsets []int
 		for _, n := range nodes {
-			o, d := n.info(t, "master_repl_offset"), n.do(t, "DEBUG", "DIGEST")
-			now += fmt.Sprintf("\n%s: offset %s, digest %s", n.Addr, o, d)
-			same, sameData = same && o == offset && d == digest, sameData && d == digest
+			offsets = append(offsets, n.number(t, "master_repl_offset"))
 		}
-		return same && nodes[0].info(t, "master_repl_offset") == offset || !sameData && time.Since(began) > 2*time.Second && zeros(t, nodes)
+		var digests []string
+		for _, n := range nodes {
+			digests = append(digests, n.do(t, "DEBUG", "DIGEST"))
+		}
+		now = fmt.Sprintf(" offsets %v, digests %v", offsets, digests)
+		if slices.Min(digests) != slices.Max(digests) {
+			return time.Since(began) > 2*time.Second && zeros(t, nodes)
+		}
+		// The digests of a large dataset may take longer than the primary waits between two PINGs.
+		const pingBytes = len("*1\r\n$4\r\nPING\r\n")
+		grown := nodes[0].number(t, "master_repl_offset") - offsets[0]
+		return slices.Min(offsets) == slices.Max(offsets) && (grown == 0 || grown%pingBytes == 0 && nodes[0].do(t, "DEBUG", "DIGEST") == digests[0])
 	}) {
 		return
 	}
