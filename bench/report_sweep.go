@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"io"
+	"net/url"
 	"slices"
 	"strings"
 
@@ -21,15 +22,18 @@ func WriteSweep(w io.Writer, s *Sweep) error {
 }
 
 // WriteSweepMarkdown writes a page with the method, a chart of all loads, the main paths, and the loads on which a peer is ahead.
-// It writes nothing of a Sweep that is not Reliable.
-func WriteSweepMarkdown(w io.Writer, s *Sweep) error {
+// The page links to the files of WriteSweepChart and WriteSweepJSON by their relative paths; dataPath may be empty. It writes
+// nothing of a Sweep that is not Reliable.
+func WriteSweepMarkdown(w io.Writer, s *Sweep, chartPath, dataPath string) error {
 	if err := s.Reliable(); err != nil {
 		return err
 	}
-	parts := []string{"# CPU time per command\n", s.method(), s.summary()}
+	parts := []string{"# CPU time per command\n", s.summary(), fmt.Sprintf("![All loads, by family of commands](%s)\n", &url.URL{Path: chartPath}), s.method()}
+	if dataPath != "" {
+		parts = append(parts, fmt.Sprintf("[The data file](%s) has every turn. `hyperkv bench --sweep --from FILE` lists all its loads.\n", &url.URL{Path: dataPath}))
+	}
 	title, listed := "Commands", s.commands()
-	if ratios := mediansOf(listed, s.againstPeer); len(ratios) > 0 {
-		parts = append(parts, "```\n"+ratioHistogram(ratios)+"```\n")
+	if len(mediansOf(listed, s.againstPeer)) > 0 {
 		title, listed = "Where a peer is ahead", slices.DeleteFunc(listed, func(l SweepLoad) bool { return s.againstPeer(l).median <= 1 })
 	}
 	for _, t := range s.tables(title, listed) {
@@ -51,6 +55,9 @@ func (s *Sweep) commands() []SweepLoad {
 func (s *Sweep) method() string {
 	var servers []string
 	for _, server := range s.Servers[:len(s.Servers)-1] {
+		if server.Commit != "" {
+			server.Version += " (commit " + server.Commit + ")"
+		}
 		servers = append(servers, server.Name+" "+server.Version)
 	}
 	text := fmt.Sprintf("%s on %s.\nEach load ran %d rounds of turns of up to about %g s. Unless it says otherwise, it has %d connections, pipelines of 16,\n"+
@@ -126,24 +133,4 @@ func (s *Sweep) tables(title string, commands []SweepLoad) []table {
 		others.add(row(l)...)
 	}
 	return slices.DeleteFunc([]table{mainPaths, others}, func(t table) bool { return len(t.rows) == 0 })
-}
-
-// ratioHistogram draws how many loads have each ratio.
-func ratioHistogram(ratios []float64) string {
-	const width = 50
-	bounds := []float64{0.25, 0.5, 0.75, 1, 1.25, 1.5, 2, 4}
-	counts := make([]int, len(bounds)+1)
-	for _, r := range ratios {
-		class, _ := slices.BinarySearch(bounds, r)
-		counts[class]++
-	}
-	text, most := "CPU, better peer = 1   loads\n", slices.Max(counts)
-	for class, count := range counts {
-		label := fmt.Sprintf("above %.2f", bounds[len(bounds)-1])
-		if class < len(bounds) {
-			label = fmt.Sprintf("up to %.2f", bounds[class])
-		}
-		text += strings.TrimRight(fmt.Sprintf("%20s %7d %s", label, count, strings.Repeat("█", (count*width+most-1)/most)), " ") + "\n"
-	}
-	return text
 }

@@ -9,6 +9,7 @@ import (
 	"regexp"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"hyperkv/bench/internal/loads"
@@ -40,11 +41,14 @@ type SweepServer struct {
 	Name    string `json:"name"`
 	Brand   Brand  `json:"brand"`
 	Version string `json:"version"`
+	// Commit is what a HyperKV was built from, if it knows.
+	Commit string `json:"commit,omitempty"`
 }
 
 // A SweepLoad is what one load has measured.
 type SweepLoad struct {
-	Name string `json:"name"`
+	Name   string `json:"name"`
+	Family string `json:"family,omitempty"`
 	// Main marks a main path, which does not count towards the mean of all commands.
 	Main bool `json:"main,omitempty"`
 	// Requests is the size of each turn. A request may be several commands, such as a transaction.
@@ -57,8 +61,10 @@ type SweepLoad struct {
 type SweepTurns struct {
 	Refusal   string    `json:"refusal,omitempty"`
 	CPUMicros []float64 `json:"server_cpu_us_per_request,omitempty"`
-	Rate      []float64 `json:"requests_per_second,omitempty"`
-	P99Micros []float64 `json:"p99_us,omitempty"`
+	// Only main paths have these.
+	Rate       []float64 `json:"requests_per_second,omitempty"`
+	P99Micros  []float64 `json:"p99_us,omitempty"`
+	P999Micros []float64 `json:"p999_us,omitempty"`
 }
 
 const (
@@ -157,9 +163,29 @@ func (s *sweeper) use(ctx context.Context, settings loads.Server) error {
 		}
 		p.target.Protocol = 2 // HELLO has the server accept each connection before the turn begins
 		s.running, s.sweep.Servers[i].Version = append(s.running, &loadRunner{process: p, plan: s.plan}), p.version
+		if server.Brand == HyperKV {
+			info, err := s.running[i].ask(ctx, "INFO", "server")
+			if err != nil {
+				return err
+			}
+			s.sweep.Servers[i].Commit = commitOf(info)
+		}
 	}
 	s.settings = settings
 	return nil
+}
+
+// commitOf reads the reply to INFO server.
+func commitOf(info string) string {
+	_, rest, _ := strings.Cut(info, "redis_git_sha1:")
+	switch commit, _, _ := strings.Cut(rest, "\r"); {
+	case strings.Trim(commit, "0") == "":
+		return ""
+	case strings.Contains(info, "redis_git_dirty:1"):
+		return commit + " with changes"
+	default:
+		return commit
+	}
 }
 
 func (s *sweeper) stop() {
@@ -170,7 +196,7 @@ func (s *sweeper) stop() {
 }
 
 func (s *sweeper) measure(ctx context.Context, l loads.Load) (SweepLoad, error) {
-	measured := SweepLoad{Name: l.Name, Main: l.Main, Turns: make([]SweepTurns, len(s.servers))}
+	measured := SweepLoad{Name: l.Name, Family: l.Family, Main: l.Main, Turns: make([]SweepTurns, len(s.servers))}
 	if err := s.use(ctx, l.Server); err != nil {
 		return measured, err
 	}
@@ -197,7 +223,10 @@ func (s *sweeper) measure(ctx context.Context, l loads.Load) (SweepLoad, error) 
 			}
 			t := &measured.Turns[i]
 			t.CPUMicros = append(t.CPUMicros, fourDigits(result.ServerMicros))
-			t.Rate, t.P99Micros = append(t.Rate, fourDigits(result.Rate)), append(t.P99Micros, fourDigits(result.Latency.P99))
+			if l.Main {
+				t.Rate = append(t.Rate, fourDigits(result.Rate))
+				t.P99Micros, t.P999Micros = append(t.P99Micros, fourDigits(result.Latency.P99)), append(t.P999Micros, fourDigits(result.Latency.P999))
+			}
 		}
 	}
 	return measured, nil

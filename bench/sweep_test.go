@@ -1,6 +1,8 @@
 package bench
 
 import (
+	"bytes"
+	"encoding/xml"
 	"errors"
 	"math"
 	"slices"
@@ -38,13 +40,42 @@ func TestTurnsArePairedByRound(t *testing.T) {
 func TestSweepPage(t *testing.T) {
 	s := sweepOf(map[string][4]float64{"AHEAD": {1, 8, 9, 8}, "BEHIND": {4, 8, 2, 8}, "OURS": {1, 0, 0, 0}, "main: GET": {3, 1, 1, 1}})
 	var page strings.Builder
-	if err := WriteSweepMarkdown(&page, s); err != nil {
+	if err := WriteSweepMarkdown(&page, s, "my run.svg", "run.json"); err != nil {
 		t.Fatal(err)
 	}
 	for text, want := range map[string]bool{"geometric mean 0.50; above 1 on 1 of 2 loads": true, "| BEHIND | 8.00 | 2.00 (2.00–2.00) | Valkey |": true,
-		"| main: GET | 6.00 | 3.00": true, "up to 0.25       1 █": true, "AHEAD": false, "OURS": false} {
+		"| main: GET | 6.00 | 3.00": true, "(my%20run.svg)": true, "(run.json)": true, "AHEAD": false, "OURS": false} {
 		if strings.Contains(page.String(), text) != want {
 			t.Errorf("%q should be there: %v\n%s", text, want, &page)
+		}
+	}
+}
+
+func TestSweepChartHasADotForEachComparedLoad(t *testing.T) {
+	var svg bytes.Buffer
+	err := WriteSweepChart(&svg, sweepOf(map[string][4]float64{"<AHEAD>": {1, 100, 100, 100}, "LEVEL": {1, 1, 2, 1}, "BEHIND": {99, 1, 1, 1}, "OURS": {1, 0, 0, 0}}))
+	var chart struct {
+		Dots []struct {
+			X     float64 `xml:"cx,attr"`
+			Title string  `xml:"title"`
+		} `xml:"circle"`
+	}
+	if err = errors.Join(err, xml.Unmarshal(svg.Bytes(), &chart)); err != nil || len(chart.Dots) != 3 {
+		t.Fatal(err, &svg)
+	}
+	const left, right = familyNameWidth, chartWidth - familyMeanWidth
+	for _, dot := range chart.Dots {
+		if want := map[string]float64{"<AHEAD>: 0.01": left, "LEVEL: 1.00": (left + right) / 2, "BEHIND: 99.00": right}[dot.Title]; dot.X != want {
+			t.Errorf("%q is at %g, want %g", dot.Title, dot.X, want)
+		}
+	}
+}
+
+func TestCommitOf(t *testing.T) {
+	for info, want := range map[string]string{"": "", "redis_git_sha1:00000000\r\n": "", "redis_git_sha1:0a1b2c30\r\nredis_git_dirty:0\r\n": "0a1b2c30",
+		"redis_git_sha1:0a1b2c30\r\nredis_git_dirty:1\r\n": "0a1b2c30 with changes"} {
+		if got := commitOf(info); got != want {
+			t.Errorf("%q: %q, want %q", info, got, want)
 		}
 	}
 }
@@ -56,7 +87,7 @@ func TestANoisySweepIsNotPublished(t *testing.T) {
 		"no control":         {"A": {1, 0, 1, 0}},
 	} {
 		var page, text strings.Builder
-		if err := WriteSweepMarkdown(&page, sweepOf(costs)); err == nil || page.Len() > 0 {
+		if err := WriteSweepMarkdown(&page, sweepOf(costs), "", ""); err == nil || page.Len() > 0 {
 			t.Errorf("%s: published as\n%s", name, &page)
 		}
 		if err := WriteSweep(&text, sweepOf(costs)); err != nil || !strings.Contains(text.String(), "NOT RELIABLE") {
@@ -86,7 +117,7 @@ func TestAPeerSitsOutWhatItLacks(t *testing.T) {
 	}
 	for i, want := range [][]int{{3, 3, 3, 3}, {3, 3, 0, 3}, {3, 0, 3, 0}} {
 		for server, turns := range s.Loads[i].Turns {
-			if len(turns.CPUMicros) != want[server] || (turns.Refusal != "") != (want[server] == 0) || slices.Contains(turns.Rate, 0) {
+			if len(turns.CPUMicros) != want[server] || (turns.Refusal != "") != (want[server] == 0) || slices.Contains(turns.CPUMicros, 0) || slices.Contains(turns.Rate, 0) {
 				t.Errorf("%s on %s: %+v", s.Loads[i].Name, s.Servers[server].Name, turns)
 			}
 		}

@@ -87,7 +87,7 @@ since 7.4, and "scaling" compares HyperKV on 1, 2, 4... cores with the same numb
 
 --sweep compares the servers' CPU time on a load for each command, in many short paired turns. A control
 shows the noise, and --out is not written if that is above 5%. A load takes about 15 seconds, and all
-of them about two hours.
+of them about two hours. Beside --out NAME.md it writes the chart NAME.svg.
 
 The cluster-* sections compare three nodes with Redis Cluster, a single HyperKV, and etcd if it is on
 PATH. They also measure how long a client stalls while nodes fail and restart.
@@ -476,6 +476,9 @@ func readComparisons(paths []string) (all *bench.Comparison, err error) {
 		if err != nil {
 			return nil, err
 		}
+		if _, err := bench.ReadSweep(bytes.NewReader(text)); err == nil {
+			return nil, fmt.Errorf("%s is the raw data of a sweep: add --sweep", path)
+		}
 		c, err := bench.ReadComparison(bytes.NewReader(text))
 		if err == nil && all != nil {
 			c, err = bench.Merge(all, c)
@@ -488,16 +491,18 @@ func readComparisons(paths []string) (all *bench.Comparison, err error) {
 	return all, nil
 }
 
+// besideOut returns the name of a file if it lies in the folder of --out, so that the report can refer to it.
+func (f *benchFlags) besideOut(path string) string {
+	if path == "" || filepath.Dir(path) != filepath.Dir(f.out) {
+		return ""
+	}
+	return filepath.Base(path)
+}
+
 func (f *benchFlags) runComparison(ctx context.Context, cmd *cobra.Command) error {
 	c, err := f.comparison(ctx, cmd)
 	if c == nil {
 		return err
-	}
-	beside := func(path string) string {
-		if path == "" || filepath.Dir(path) != filepath.Dir(f.out) {
-			return ""
-		}
-		return filepath.Base(path)
 	}
 	raw := f.raw
 	if raw == "" {
@@ -509,7 +514,7 @@ func (f *benchFlags) runComparison(ctx context.Context, cmd *cobra.Command) erro
 	}
 	err = errors.Join(err, // of the sections that have failed
 		bench.WriteComparison(cmd.OutOrStdout(), c),
-		save(f.out, func(w io.Writer) error { return bench.WriteMarkdown(w, c, beside(data), beside(f.html)) }),
+		save(f.out, func(w io.Writer) error { return bench.WriteMarkdown(w, c, f.besideOut(data), f.besideOut(f.html)) }),
 		save(raw, func(w io.Writer) error { return bench.WriteJSON(w, c) }),
 		save(f.html, func(w io.Writer) error { return bench.WriteComparisonHTML(w, c) }))
 	if err != nil {

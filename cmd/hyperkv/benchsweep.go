@@ -6,7 +6,10 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
+	"path/filepath"
 	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -14,35 +17,79 @@ import (
 	"hyperkv/bench"
 )
 
-// sweepFlags are the flags that go with --sweep. The loads themselves say what the others would.
-var sweepFlags = []string{"sweep", "loads", "subject", "peers", "no-peers", "previous", "rounds", "test-time", "clients", "keyspace", "dir", "out", "raw", "json"}
+// The flags that go with --sweep. The loads themselves say what the others would.
+var (
+	sweepReportFlags  = []string{"sweep", "from", "out", "raw", "json"}
+	sweepMeasureFlags = []string{"loads", "subject", "peers", "no-peers", "previous", "rounds", "test-time", "clients", "keyspace", "dir"}
+)
 
-func (f *benchFlags) runSweep(ctx context.Context, cmd *cobra.Command) (err error) {
-	cmd.Flags().Visit(func(flag *pflag.Flag) {
-		if !slices.Contains(sweepFlags, flag.Name) {
-			err = fmt.Errorf("--%s does not go with --sweep, which starts its own servers and takes its commands from --loads", flag.Name)
-		}
-	})
-	if err != nil {
+func (f *benchFlags) runSweep(ctx context.Context, cmd *cobra.Command) error {
+	chart, raw := "", cmp.Or(f.raw, f.json)
+	if f.out != "" {
+		chart = strings.TrimSuffix(f.out, ".md") + ".svg"
+	}
+	if err := cmp.Or(f.checkSweepFlags(cmd), writable(chart)); err != nil {
 		return err
 	}
-	plan, err := f.plan(cmd)
-	if err != nil {
-		return err
-	}
-	if !cmd.Flags().Changed("rounds") {
-		plan.Rounds = 0 // a sweep has its own default
-	}
-	sweep, err := bench.RunSweep(ctx, plan, f.loads)
+	sweep, err := f.measureOrReadSweep(ctx, cmd)
 	if sweep == nil {
 		return err
 	}
-	err = errors.Join(err, bench.WriteSweep(cmd.OutOrStdout(), sweep), save(cmp.Or(f.raw, f.json), func(w io.Writer) error { return bench.WriteJSON(w, sweep) }))
+	err = errors.Join(err, bench.WriteSweep(cmd.OutOrStdout(), sweep), save(raw, func(w io.Writer) error { return bench.WriteSweepJSON(w, sweep) }))
 	if f.out == "" {
 		return err
 	}
 	if err = cmp.Or(err, sweep.Reliable()); err != nil {
 		return fmt.Errorf("%s is not written: %w", f.out, err)
 	}
-	return save(f.out, func(w io.Writer) error { return bench.WriteSweepMarkdown(w, sweep) })
+	if raw == "" && len(f.from) > 0 {
+		raw = f.from[0]
+	}
+	return errors.Join(save(chart, func(w io.Writer) error { return bench.WriteSweepChart(w, sweep) }),
+		save(f.out, func(w io.Writer) error {
+			return bench.WriteSweepMarkdown(w, sweep, filepath.Base(chart), f.besideOut(raw))
+		}))
+}
+
+func (f *benchFlags) checkSweepFlags(cmd *cobra.Command) (err error) {
+	if len(f.from) > 1 {
+		return errors.New("--sweep reports on one run, so it takes one --from")
+	}
+	cmd.Flags().Visit(func(flag *pflag.Flag) {
+		switch {
+		case slices.Contains(sweepReportFlags, flag.Name):
+		case len(f.from) > 0:
+			err = fmt.Errorf("--%s does not go with --from, which measures nothing", flag.Name)
+		case !slices.Contains(sweepMeasureFlags, flag.Name):
+			err = fmt.Errorf("--%s does not go with --sweep, which starts its own servers and takes its commands from --loads", flag.Name)
+		}
+	})
+	return err
+}
+
+func (f *benchFlags) measureOrReadSweep(ctx context.Context, cmd *cobra.Command) (*bench.Sweep, error) {
+	if len(f.from) > 0 {
+		return readSweep(f.from[0])
+	}
+	plan, err := f.plan(cmd)
+	if err != nil {
+		return nil, err
+	}
+	if !cmd.Flags().Changed("rounds") {
+		plan.Rounds = 0 // a sweep has its own default
+	}
+	return bench.RunSweep(ctx, plan, f.loads)
+}
+
+func readSweep(path string) (*bench.Sweep, error) {
+	file, err := os.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	defer file.Close()
+	sweep, err := bench.ReadSweep(file)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", path, err)
+	}
+	return sweep, nil
 }

@@ -9,7 +9,9 @@ import (
 // A Load is one kind of request on one Dataset.
 type Load struct {
 	// Name is the command, what sets this use of it apart, and the name of the Dataset.
-	Name    string
+	Name string
+	// Family is the group of commands that the load belongs to. A main path has none.
+	Family  string
 	Dataset Dataset
 	Kind    Kind
 	// Commands are sent in order, and together are one request.
@@ -78,8 +80,9 @@ func (d Dataset) Scaled(factor float64) Dataset {
 
 // All returns the loads in the order in which they run.
 func All() []Load {
-	return slices.Concat(mainPaths(), stringLoads(), bitmapLoads(), hyperLogLogLoads(), hashLoads(), listLoads(), setLoads(),
-		sortedSetLoads(), geoLoads(), streamLoads(), keyLoads(), serverLoads())
+	return slices.Concat(mainPaths(), stringLoads().of("strings"), bitmapLoads().of("bitmaps"), hyperLogLogLoads().of("HyperLogLogs"),
+		hashLoads().of("hashes"), listLoads().of("lists"), setLoads().of("sets"), sortedSetLoads().of("sorted sets"), geoLoads().of("geo"),
+		streamLoads().of("streams"), keyLoads().of("keys"), serverLoads().of("server"))
 }
 
 // collections returns a Dataset of collections of a type, which a command fills item by item.
@@ -119,6 +122,14 @@ func (t *table) add(d Dataset, kind Kind, rows ...string) {
 		}
 		*t = append(*t, Load{Name: name, Dataset: d, Kind: kind, Commands: strings.Split(commands, "; "), Pipeline: 16})
 	}
+}
+
+// of sets the Family of all loads.
+func (t table) of(family string) table {
+	for i := range t {
+		t[i].Family = family
+	}
+	return t
 }
 
 // Times in the year 2100.
