@@ -26,7 +26,7 @@ bundled = $(shell $(GO) mod download github.com/$(2)/lmdb-go && echo $(1) || \
 
 # These packages and their tests have no second goroutine, so the race detector has nothing to find there.
 SERIAL := shard/object shard/crdt shard/ledger persist/snapshot \
-	$(addprefix internal/,aof arrows cardinality glob lua/serial lua/stdlib quantity rdb replace slot topology vector)
+	$(addprefix internal/,aof arrows cardinality glob lua/serial lua/stdlib quantity rdb replace slot topology vector xxh3)
 
 # All tests of these packages need processes, namespaces or other programs, so `make test` does not link them.
 SYSTEM := $(addprefix internal/systemtest/,chaos cluster limits migration packaging packaging/container process replication sites) \

@@ -4,11 +4,10 @@ import (
 	"encoding/binary"
 	"math/bits"
 
-	"github.com/zeebo/xxh3"
-
 	"hyperkv/engine"
 	"hyperkv/engine/internal/datatype"
 	"hyperkv/internal/rdb"
+	"hyperkv/internal/xxh3"
 	"hyperkv/resp"
 	"hyperkv/shard"
 	"hyperkv/shard/object"

@@ -1,6 +1,7 @@
 package strings
 
 import (
+	"hyperkv/internal/xxh3"
 	"hyperkv/resp"
 	"hyperkv/shard"
 	"hyperkv/shard/keyspace"
@@ -32,7 +33,7 @@ func digest(c *shard.Call) error {
 // appendDigest appends the digest of value in lower case.
 func appendDigest(dst, value []byte) []byte {
 	const hex = "0123456789abcdef"
-	h := xxh3(value)
+	h := xxh3.Hash(value)
 	for shift := 60; shift >= 0; shift -= 4 {
 		dst = append(dst, hex[h>>shift&15])
 	}

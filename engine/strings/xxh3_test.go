@@ -1,6 +1,10 @@
 package strings
 
-import "testing"
+import (
+	"testing"
+
+	"hyperkv/internal/xxh3"
+)
 
 // The digests of prefixes of one pseudo-random text, as the reference
 // implementation gives them: every class of lengths and its edges.
@@ -59,7 +63,7 @@ func TestXXH3(t *testing.T) {
 		{4096, 0x8163158ae8d85aeb},
 		{5000, 0x4a31093974e0d487},
 	} {
-		if have := xxh3(text[:known.length]); have != known.want {
+		if have := xxh3.Hash(text[:known.length]); have != known.want {
 			t.Errorf("%d bytes: %016x, want %016x", known.length, have, known.want)
 		}
 	}
@@ -85,6 +89,6 @@ func BenchmarkXXH3(b *testing.B) {
 	text := make([]byte, 64<<10)
 	b.SetBytes(int64(len(text)))
 	for b.Loop() {
-		xxh3(text)
+		xxh3.Hash(text)
 	}
 }

@@ -171,6 +171,7 @@ var allowed = []struct {
 	{"internal/client", []string{"internal/longcopy", "internal/openfiles", "internal/tlsconfig", "resp"}},
 	{"internal/rdb", []string{"internal/longcopy", "internal/vector"}},
 	{"internal/vector", nil},
+	{"internal/xxh3", []string{"internal/longcopy"}},
 	{"internal/aof", []string{"internal/rdb", "resp"}},
 	// redis.conf is split into words as a client's line is.
 	{"internal/config", []string{"internal/glob", "internal/openfiles", "internal/processors", "internal/replace", "internal/tlsconfig", "resp"}},
@@ -195,7 +196,7 @@ var forTests = []string{"internal/testkit", "internal/difftest", "internal/famil
 var doors = map[string]string{
 	"github.com/panjf2000/gnet/v2":             "netio",
 	"github.com/cespare/xxhash/v2":             "shard/ds",
-	"github.com/zeebo/xxh3":                    "engine/streams",
+	"github.com/zeebo/xxh3":                    "internal/xxh3",
 	"github.com/VictoriaMetrics/metrics":       "netio/admin",
 	"github.com/knadh/koanf/v2":                "internal/config",
 	"go.yaml.in/yaml/v3":                       "internal/config",
