@@ -122,6 +122,9 @@ type Command struct {
 	// Waits, if set, says whether a Blocking command with these arguments may have to
 	// wait; one that may not runs like any other.
 	Waits func(args [][]byte) bool
+	// Quick, if set, reports whether a Long command has so little to do this time that it may run on an event loop. The call
+	// holds the command's turns. Quick changes nothing.
+	Quick func(c *shard.Call) bool
 	// Passage, if set, says which value the command takes to another key, for a client that has
 	// selected database db. A large collection is copied there before the command runs.
 	Passage func(db int, args [][]byte) (p shard.Passage, ok bool)

@@ -134,9 +134,12 @@ func (l *Loop) cross(s *Session, c *Command, args [][]byte, drop bool) {
 	if l.readAlone(s, c, args, drop) {
 		return
 	}
-	if !c.Is(Long) && !e.foreignOnly && e.Shards.EnterSoon(x.shards) {
-		x.runEntered(s, c, args, drop)
-		return
+	if (!c.Is(Long) || c.Quick != nil) && !e.foreignOnly && e.Shards.EnterSoon(x.shards) {
+		if !c.Is(Long) || x.isQuick(s, c, args) {
+			x.runEntered(s, c, args, drop)
+			return
+		}
+		e.Shards.ExitAll(x.shards)
 	}
 	t := &crossing{command: c, db: s.db, client: s.client, proto: s.proto}
 	t.whole = part{args: s.input.keepArgs(args), keys: slices.Clone(x.keys), hashes: slices.Clone(x.hashes)}
@@ -153,6 +156,15 @@ func (l *Loop) cross(s *Session, c *Command, args [][]byte, drop bool) {
 	s.posted.add(c)
 	s.replies.learnSize(replySizeFirst) // such commands may answer much: few at a time
 	e.Shards.Submit(&t.txn)
+}
+
+// isQuick asks Command.Quick about the command at hand, whose shards have been entered.
+func (x *crossingScratch) isQuick(s *Session, c *Command, args [][]byte) bool {
+	x.call.Bind(s.engine.Shards, x.shards...)
+	x.call.BeginClient(&s.client, &x.writer)
+	defer x.call.EndClient()
+	x.call.Begin(s.db, args)
+	return c.Quick(&x.call)
 }
 
 // runEntered runs the command at hand, whose shards have been entered, exits them, and answers.

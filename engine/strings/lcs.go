@@ -66,6 +66,18 @@ func lcs(c *shard.Call) error {
 	}
 }
 
+// lcsQuickBytesMax is the length of two strings whose table has 4,096 words.
+const lcsQuickBytesMax = 512
+
+func lcsIsQuick(c *shard.Call) bool {
+	for _, key := range c.Args[1:3] {
+		if e := c.DB.Shallow().Held(key); e.Exists() && (e.IsStub() || e.IsString() && e.StringLen() > lcsQuickBytesMax) {
+			return false
+		}
+	}
+	return true
+}
+
 func stringOrAbsent(e keyspace.Entry) bool { return !e.Exists() || e.Type() == object.String }
 
 // replyMatches answers the stretches in which the sequence is contiguous in both

@@ -3,7 +3,12 @@ package strings
 import (
 	"bytes"
 	"math/rand/v2"
+	"strconv"
 	"testing"
+
+	"hyperkv/engine"
+	"hyperkv/internal/familykit"
+	"hyperkv/shard"
 )
 
 // The walk over one bit per pair finds what a whole table of lengths says, and
@@ -75,5 +80,17 @@ func BenchmarkLCS(b *testing.B) {
 	}
 	for b.Loop() {
 		newLCSTable(x, y, true).sequence()
+	}
+}
+
+func TestOnlyAnLCSOfShortStringsIsQuick(t *testing.T) {
+	ask := engine.Command{Name: "QUICK", Arity: 3, Flags: engine.Read, Keys: engine.KeyRange(1, 2, 1, "RO"),
+		Run: func(c *shard.Call) error { return c.Reply.BulkString(strconv.FormatBool(lcsIsQuick(c))) }}
+	c := familykit.NewHandlers(t, familykit.Options{Shards: 2}, Family, engine.Family{Name: "quick", Commands: []engine.Command{ask}}).Client(t)
+	c.Must("MSET", "short", string(make([]byte, lcsQuickBytesMax)), "long", string(make([]byte, lcsQuickBytesMax+1)), "number", "7")
+	for _, row := range [][3]string{{"short", "short", "true"}, {"number", "absent", "true"}, {"short", "long", "false"}, {"long", "absent", "false"}} {
+		if got := c.Must("QUICK", row[0], row[1]).Text(); got != row[2] {
+			t.Errorf("%v: %s", row, got)
+		}
 	}
 }

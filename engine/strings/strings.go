@@ -171,7 +171,7 @@ var Family = engine.Family{Name: "string", Commands: []engine.Command{{
 	Syntax: "key max-burst:integer count period:integer [quantity:integer]",
 }, {
 	Name: "LCS", Arity: -3, Run: lcs,
-	Flags: engine.Read | engine.Long, Keys: engine.KeyRange(1, 2, 1, "RO access"),
+	Flags: engine.Read | engine.Long, Quick: lcsIsQuick, Keys: engine.KeyRange(1, 2, 1, "RO access"),
 	Summary: "Finds the longest common subsequence of two strings.",
 	Since:   "7.0.0", Complexity: "O(N*M) where N and M are the lengths of s1 and s2, respectively",
 	Syntax: "key1 key2 [LEN] [IDX] [MINMATCHLEN min-match-len:integer] [WITHMATCHLEN]",
