@@ -29,6 +29,9 @@ func (i *sessionInfo) countBatch(commands int) {
 // feed is Feed inside the loop.
 func (s *Session) feed(data []byte) {
 	s.catchUp()
+	if head := s.input.headOf(data); head > 0 {
+		data = data[s.input.finishBuffered(data[:head]):]
+	}
 	switch {
 	case s.suspended != notSuspended:
 		s.input.keep(data)
@@ -44,6 +47,25 @@ func (s *Session) feed(data []byte) {
 		s.replies.send()
 	}
 	s.input.regulate()
+}
+
+// finishBuffered runs the incomplete command in the buffer with the head of a read, and returns how much of the head it has
+// taken. If that empties the buffer, the rest of the read is parsed where it is, without a copy.
+func (in *sessionInput) finishBuffered(head []byte) (taken int) {
+	s := in.session
+	in.keep(head)
+	if used := s.process(in.buffer); s.closing || s.closed {
+		in.discard()
+	} else {
+		in.consume(used)
+	}
+	if taken = len(head); len(in.buffer) <= taken {
+		taken, in.buffer = taken-len(in.buffer), in.buffer[:0]
+	}
+	if in.publish(); !s.running() {
+		s.replies.send()
+	}
+	return taken
 }
 
 // catchUp does what has come for the client before its input: the loop may not have been woken for that yet. Replies

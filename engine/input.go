@@ -83,6 +83,18 @@ func (in *sessionInput) keep(data []byte) {
 	in.publish()
 }
 
+// headOf is how much of a long read probably ends the incomplete command in the buffer. It is 0 if there is no such command,
+// or if the read has little more.
+func (in *sessionInput) headOf(data []byte) int {
+	if len(data) < inputBytes || len(in.buffer) == 0 || len(in.parsed) > 0 || !in.session.running() || in.session.yielded {
+		return 0
+	}
+	if missing := in.parser.Need() - len(in.buffer); missing > 0 && missing <= len(data)-inputBytes {
+		return missing + inputSlackBytes
+	}
+	return 0
+}
+
 // consume removes the bytes that have been parsed from the front of the buffer.
 func (in *sessionInput) consume(used int) {
 	switch {

@@ -1,7 +1,10 @@
 package engine
 
 import (
+	"bytes"
 	"fmt"
+	"math/rand/v2"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -136,4 +139,50 @@ func TestExecOutOfMemory(t *testing.T) {
 	set(t, e, "maxmemory", "1")
 	p.ask("-EXECABORT Transaction discarded because of: OOM command not allowed when used memory > 'maxmemory'.\r\n", "EXEC")
 	other.ask("*1\r\n$1\r\n1\r\n", "EXEC")
+}
+
+func TestLongReadsAreNotCopiedBehindAnIncompleteCommand(t *testing.T) {
+	p := connect(t, newEngine(t, Options{}, onShards(1)))
+	const commands = 40
+	request := resp.AppendCommandString(nil, "SET", "a", strings.Repeat("v", 10_000))
+	for read := range slices.Chunk(bytes.Repeat(request, commands), 64<<10) {
+		p.session.Feed(read)
+	}
+	if p.expect(strings.Repeat("+OK\r\n", commands)); p.room() > 2*inputBytes {
+		t.Errorf("the buffer has grown to %d bytes", p.room())
+	}
+}
+
+// The pipelines have large commands, commands that suspend the session, and an end in the middle of a read.
+func TestLongReadsMayEndAnywhere(t *testing.T) {
+	e, r := newEngine(t, Options{}, onShards(2)), rand.New(rand.NewPCG(1, 2))
+	for round := range 40 {
+		var requests []byte
+		var want strings.Builder
+		add := func(reply string, args ...string) {
+			requests = resp.AppendCommandString(requests, args...)
+			want.WriteString(reply)
+		}
+		for i := range 30 {
+			size := r.IntN([]int{20, 1500, 20_000, 40_000}[r.IntN(4)])
+			if r.IntN(100) == 0 {
+				size += largeBytes
+			}
+			key, value := fmt.Sprint("key", i), strings.Repeat(string(rune('A'+i)), size)
+			add("+OK\r\n", "MSET", key, value, "other", value[:r.IntN(size+1)*r.IntN(2)])
+			add(fmt.Sprintf("$%d\r\n%s\r\n", size, value), []string{"GET", "GET", "LGET"}[r.IntN(3)], key)
+			add("$1\r\nx\r\n", "HERE", "x")
+		}
+		if round%2 == 0 {
+			add("+OK\r\n", "QUIT")
+			add("", "ECHO", strings.Repeat("x", 60_000))
+		}
+		p := connect(t, e)
+		for read := range slices.Chunk(requests, inputBytes+r.IntN(48<<10)) {
+			p.session.Feed(read)
+			clear(read) // it was only borrowed
+			p.wait("the session to go on", func() bool { return p.session.suspended == notSuspended })
+		}
+		p.expect(want.String())
+	}
 }
