@@ -35,6 +35,9 @@ type Arena struct {
 
 	stats ArenaStats
 	undo  *UndoLog // nil unless what happens may be undone
+
+	// Hints is where the arena's user may note how to find objects quickly. The arena does not look at it.
+	Hints *[256]uint64
 }
 
 // ArenaStats counts bytes, exactly.

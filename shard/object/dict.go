@@ -189,10 +189,15 @@ func deadlineAt(p []byte) int64 {
 func (d *dict) descend(hash uint32, member Element, c *Cursor) ds.Ref {
 	t := &d.members
 	target, within := uint64(hash), everyHash
+	route, noted := notedRoute(t.arena, target)
 	ref := t.root
 	for level := range t.depth {
 		all := t.node(ref).all()
-		i := within.place(all, target)
+		i := route.next(len(all))
+		if !noted {
+			i = within.guess(target, len(all))
+		}
+		i = placeNear(all, i, target)
 		for i > 0 && all[i].key.Hi == target && d.beginsAfter(t.leftmost(all[i].child, level+1), member) {
 			i--
 		}
@@ -216,7 +221,7 @@ func (d *dict) beginsAfter(ref ds.Ref, member Element) bool {
 // search looks for a member in a leaf: it returns where it is, or where it would
 // have to be.
 func (d *dict) search(leaf []byte, hash uint32, member Element) (at int, found bool) {
-	for at < len(leaf) {
+	for at = d.skipAlike(leaf, hash); at < len(leaf); {
 		p := leaf[at:]
 		if h := binary.LittleEndian.Uint32(p) &^ expires; h >= hash {
 			if h > hash {
@@ -236,6 +241,28 @@ func (d *dict) search(leaf []byte, hash uint32, member Element) (at int, found b
 		}
 	}
 	return at, false
+}
+
+// skipAlike passes over the items at the start of a leaf that have a lower hash and the shape of the first item. It need not
+// wait for one item's length to find the next item, so the processor runs ahead: see needle.
+func (d *dict) skipAlike(leaf []byte, hash uint32) (at int) {
+	first := memberAt(leaf)
+	firstLen := packedLens[leaf[first]]
+	second := first
+	if d.values {
+		second += int(firstLen)
+	}
+	flag, secondLen := leaf[0]&expires, packedLens[leaf[second]]
+	if firstLen == 0 || secondLen == 0 {
+		return 0
+	}
+	for step := second + int(secondLen); at+step <= len(leaf); at += step {
+		word := binary.LittleEndian.Uint32(leaf[at : at+hashBytes])
+		if word >= hash || (byte(word)&expires^flag)|(packedLens[leaf[at+first]]^firstLen)|(packedLens[leaf[at+second]]^secondLen) != 0 {
+			break
+		}
+	}
+	return at
 }
 
 // find points the cursor at the leaf where a member is or would be, and says where

@@ -18,6 +18,9 @@ type Path struct {
 	depth   int8   // levels of nodes still to go
 	touched bool   // so was the part of it that is needed
 	end     End
+	level   uint8 // of ref
+	guess   uint8 // of the entry in ref, once touched
+	route   route // so far
 	target  uint64
 	span    span
 }
@@ -101,7 +104,7 @@ func (p *Path) Advance() (more bool) {
 		if p.end == Back {
 			i = len(all) - 1
 		}
-		if i > 1 { // those before lie with its beginning
+		if p.guess = uint8(i); i > 1 && p.level > 0 { // those before lie with its beginning, and all paths share the root
 			ds.Prefetch(unsafe.Pointer(&all[i-1]), 3*branchBytes)
 			p.touched = true
 			return true
@@ -123,14 +126,17 @@ func (p *Path) step() (more bool) {
 	i := 0
 	switch p.end {
 	case NoEnd:
-		i = p.span.place(all, p.target)
+		i = placeNear(all, int(p.guess), p.target)
 		p.span.narrow(all, i)
+		p.route |= route(i) << (routeBits * p.level)
 	case Back:
 		i = len(all) - 1
 	}
 	p.ref = all[i].child
 	p.depth--
+	p.level++
 	if p.touched = p.depth == 0 && p.end == NoEnd; p.touched {
+		p.route.note(p.nodes, p.target)
 		ds.Prefetch(p.nodes.At(p.ref), min(p.nodes.Room(p.ref), leafHeader+orderedLeafMax))
 		return false
 	}
@@ -155,9 +161,37 @@ func (s span) guess(hash uint64, n int) int {
 	return min(int(uint32((hash-s.low)>>coarse)*uint32(n)/(uint32((s.high-s.low)>>coarse)|1)), n-1)
 }
 
-// place finds the last entry that begins at or before a hash, or the first.
-func (s span) place(all []branch, hash uint64) int {
-	i := s.guess(hash, len(all))
+// A route is the entries that a Path has taken to a hash, the root's in the lowest bits. The lookup that follows the Path
+// takes them as its guesses. It checks them as it checks any guess, so a route may be outdated, or that of another tree.
+type route uint32
+
+// routeBits are enough for fanMax entries.
+const routeBits = 6
+
+func (r route) note(nodes *ds.Arena, hash uint64) {
+	if nodes.Hints == nil {
+		nodes.Hints = new([256]uint64)
+	}
+	nodes.Hints[uint8(hash>>1)] = hash<<32 | uint64(r)
+}
+
+func notedRoute(nodes *ds.Arena, hash uint64) (r route, found bool) {
+	if nodes.Hints == nil {
+		return 0, false
+	}
+	hint := nodes.Hints[uint8(hash>>1)]
+	return route(hint), hint>>32 == hash
+}
+
+// next takes the guess for a node with n entries.
+func (r *route) next(n int) int {
+	i := int(*r % (1 << routeBits))
+	*r >>= routeBits
+	return min(i, n-1)
+}
+
+// placeNear finds the last entry that begins at or before a hash, or the first. It starts at entry i.
+func placeNear(all []branch, i int, hash uint64) int {
 	for i+1 < len(all) && all[i+1].key.Hi <= hash {
 		i++
 	}
@@ -179,10 +213,15 @@ func (s *span) narrow(all []branch, i int) {
 // the keys of the tree are hashes and something behind them. The tree is not empty.
 func (c *Cursor) seekHash(hash uint64) {
 	t, within := c.tree, everyHash
+	route, noted := notedRoute(t.arena, hash)
 	ref := t.root
 	for level := range t.depth {
 		all := t.node(ref).all()
-		i := within.place(all, hash)
+		i := route.next(len(all))
+		if !noted {
+			i = within.guess(hash, len(all))
+		}
+		i = placeNear(all, i, hash)
 		for i > 0 && all[i].key.Hi == hash {
 			i--
 		}

@@ -2,6 +2,7 @@ package object
 
 import (
 	"fmt"
+	"math/rand/v2"
 	"testing"
 )
 
@@ -21,6 +22,15 @@ func TestPaths(t *testing.T) {
 			}
 			if leaf := tree().Leaf(to.ref); !has(leaf, name(i)) {
 				t.Fatalf("the path to %q of a %v leads elsewhere", name(i), typ)
+			}
+			hash, ref := uint64(memberHash(name(i))), tree().root
+			route, noted := notedRoute(h.Nodes(), hash)
+			for range tree().depth {
+				all := tree().node(ref).all()
+				ref = all[route.next(len(all))].child
+			}
+			if !noted || ref != to.ref {
+				t.Fatalf("the noted route to %q of a %v is not that of its path", name(i), typ)
 			}
 		}
 	}
@@ -89,4 +99,25 @@ func TestPathsToEnds(t *testing.T) {
 			t.Error("a path to an end of a set")
 		}
 	}
+}
+
+func TestWrongRoutesMisleadNoLookup(t *testing.T) {
+	names := colliding(200)
+	for i := range 5000 {
+		names = append(names, fmt.Sprint("member:", i))
+	}
+	setHome, zsetHome := &memberHome{}, &memberHome{encoding: Skiplist, root: make([]byte, 2*TreeStateBytes)}
+	d, z := newDict(setHome, false), ZSetOf(zsetHome, &DefaultLimits)
+	r := rand.New(rand.NewPCG(1, 2))
+	for _, there := range []bool{false, true} {
+		for _, name := range names {
+			member, wrong := []byte(name), route(r.Uint32())
+			wrong.note(setHome.Nodes(), uint64(memberHash(member)))
+			wrong.note(zsetHome.Nodes(), uint64(memberHash(member)))
+			if _, inZSet := z.add(member, 1); inZSet != there || d.put(member, nil, 0) != there {
+				t.Fatalf("%q should be there: %v", name, there)
+			}
+		}
+	}
+	d.check()
 }
