@@ -10,7 +10,7 @@ import (
 type mergeRoom struct {
 	cursors         []setCursor
 	items, unsorted []hashedMember
-	starts          []int32 // of the buckets of sorted
+	starts          []int32 // of the buckets of sortFrom
 }
 
 var mergeRooms = sync.Pool{New: func() any { return new(mergeRoom) }}
@@ -28,26 +28,31 @@ func (r *mergeRoom) release() {
 	mergeRooms.Put(r)
 }
 
-// sorted returns the members of a packed set in the order of their hashes. Hashes are spread evenly, so most members are alone
-// in the bucket of their highest bits, and need no comparison.
+// sorted returns the members of a packed set in the order of their hashes.
 func (r *mergeRoom) sorted(source *mergeSource) []hashedMember {
-	bucketBits := bits.Len(uint(source.size)) + 1
-	starts, unsorted := append(r.starts[:0], make([]int32, 1<<bucketBits)...), r.unsorted[:0]
-	bucket := func(hash uint32) uint64 { return uint64(hash) << bucketBits >> 32 }
+	first := len(r.items)
 	var digits [20]byte
 	source.each(func(e Element) bool {
-		hash := memberHash(e.Bytes(digits[:]))
-		unsorted = append(unsorted, hashedMember{e, hash})
-		starts[bucket(hash)]++
+		r.items = append(r.items, hashedMember{e, memberHash(e.Bytes(digits[:]))})
 		return true
 	})
+	return r.sortFrom(first)
+}
+
+// sortFrom sorts the last items, and returns them. Hashes are spread evenly, so most members are alone in the bucket of their
+// highest bits, and need no comparison.
+func (r *mergeRoom) sortFrom(first int) []hashedMember {
+	items := r.items[first:]
+	bucketBits := bits.Len(uint(len(items))) + 1
+	starts, unsorted := append(r.starts[:0], make([]int32, 1<<bucketBits)...), append(r.unsorted[:0], items...)
+	bucket := func(hash uint32) uint64 { return uint64(hash) << bucketBits >> 32 }
+	for i := range items {
+		starts[bucket(items[i].hash)]++
+	}
 	var before int32
 	for i, count := range starts {
 		starts[i], before = before, before+count
 	}
-	first := len(r.items)
-	r.items = slices.Grow(r.items, len(unsorted))[:first+len(unsorted)]
-	items := r.items[first:]
 	for _, m := range unsorted {
 		items[starts[bucket(m.hash)]] = m
 		starts[bucket(m.hash)]++

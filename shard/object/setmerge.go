@@ -61,6 +61,9 @@ func (m *SetMerge) Intersect(visit Visit) {
 	}
 	room := mergeRooms.Get().(*mergeRoom)
 	defer room.release()
+	if m.probeTwoPacked(room, true, visit) {
+		return
+	}
 	cursors := m.cursors(room)
 	// The smallest set leads: it names a member, and the others look for it. Who has
 	// not got it names what comes next.
@@ -91,6 +94,9 @@ func (m *SetMerge) Subtract(visit Visit) {
 	}
 	room := mergeRooms.Get().(*mergeRoom)
 	defer room.release()
+	if m.probeTwoPacked(room, false, visit) {
+		return
+	}
 	cursors := m.cursors(room)
 	first, others := &cursors[0], cursors[1:]
 next:
@@ -381,12 +387,13 @@ func (c *setCursor) seek(key uint64) {
 // A SetResult collects the members of a set that is to be made, in the order of a
 // merge: without duplicates.
 type SetResult struct {
-	limits  *Limits
-	byValue bool
-	chunks  [][]byte // of items, as in a dict: hash 4 │ packed member
-	count   int
-	longest int // text
-	ints    bool
+	limits    *Limits
+	byValue   bool
+	chunks    [][]byte // of items, as in a dict: hash 4 │ packed member
+	ascending []int64  // the members instead, if byValue
+	count     int
+	longest   int // text
+	ints      bool
 }
 
 // The members are kept in chunks, because one piece would have to be copied again
@@ -403,6 +410,13 @@ func NewSetResult(l *Limits, m *SetMerge) SetResult {
 
 // Add is a Visit.
 func (r *SetResult) Add(e Element, hash uint32) bool {
+	if r.byValue {
+		if r.count++; r.ascending == nil {
+			r.ascending = make([]int64, 0, chunkFirst/8)
+		}
+		r.ascending = append(r.ascending, e.n)
+		return true
+	}
 	size := hashBytes + e.PackedSize()
 	last := len(r.chunks) - 1
 	if last < 0 || cap(r.chunks[last])-len(r.chunks[last]) < size {
@@ -429,10 +443,10 @@ func (r *SetResult) Bytes() (n int) {
 	for _, p := range r.chunks {
 		n += len(p)
 	}
-	return n
+	return n + len(r.ascending)*(hashBytes+8)
 }
 
-// each visits the members, and the items that they are kept as.
+// each visits the members in the chunks, and the items that they are kept as.
 func (r *SetResult) each(visit func(e Element, item []byte)) {
 	for _, p := range r.chunks {
 		for len(p) > 0 {
@@ -457,13 +471,16 @@ func (r *SetResult) Root() (e Encoding, root []byte) {
 }
 
 func (r *SetResult) intset() []byte {
-	all := make([]int64, 0, r.count)
+	all := r.ascending
+	if !r.byValue {
+		all = make([]int64, 0, r.count)
+		r.each(func(e Element, _ []byte) { all = append(all, e.n) })
+		slices.Sort(all)
+	}
 	width := intWidth(0)
-	r.each(func(e Element, _ []byte) {
-		all = append(all, e.n)
-		width = max(width, intWidth(e.n))
-	})
-	slices.Sort(all)
+	if len(all) > 0 {
+		width = max(intWidth(all[0]), intWidth(all[len(all)-1]))
+	}
 	s := make(intset, intsetHeader+len(all)*width)
 	s[0] = byte(width)
 	for i, n := range all {
@@ -487,7 +504,9 @@ func (r *SetResult) Fill(h Home) {
 	d := loadDict(h, false)
 	if r.byValue {
 		var digits [20]byte
-		r.each(func(e Element, _ []byte) { d.put(e.Bytes(digits[:]), nil, 0) })
+		for _, n := range r.ascending {
+			d.put(IntElement(n).Bytes(digits[:]), nil, 0)
+		}
 	} else {
 		leaves := leafBuilder{tree: &d.members, format: &setItems}
 		r.each(func(_ Element, item []byte) { longcopy.Copy(leaves.room(len(item)), item) })
