@@ -69,12 +69,16 @@ func (l *ListView) appendPacked(run []byte) (count, size int) {
 
 // EachEntry is Each for all elements, and shows them as entries as well.
 func (l *ListView) EachEntry(visit func(e Element, entry []byte) (more bool)) {
-	var entries []byte
+	var entry []byte // of a plain leaf's element
 	l.pieces(0, l.Len(), false, func(r listRun) bool {
 		run := r.bytes
 		if r.size > 0 {
-			entries = r.appendEntries(entries[:0])
-			run = entries
+			entry = listRun{bytes: run[:r.size], size: r.size}.appendEntries(entry[:0])
+			for ; len(run) > 0; run = run[r.size:] {
+				if copy(entry[1:], run[:r.size]); !visit(textElement(run[:r.size]), entry) {
+					return false
+				}
+			}
 		}
 		for len(run) > 0 {
 			e, size := Unpack(run)
