@@ -242,3 +242,17 @@ func TestNearest(t *testing.T) {
 		}
 	}
 }
+
+func TestDistancesThatDifferInTheirLastBitsAreSorted(t *testing.T) {
+	for _, count := range []int{2, 1 << fewPlacesBits, 1<<fewPlacesBits + 1} {
+		n := nearest{order: ascending}
+		for meters := 1000.0; n.found < count; meters = math.Nextafter(meters, 0) {
+			n.add(place{distance: meters})
+		}
+		for i, p := range n.sorted() {
+			if p.turn != count-1-i {
+				t.Fatalf("place %d of %d comes as number %d", p.turn, count, i)
+			}
+		}
+	}
+}

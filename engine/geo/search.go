@@ -2,6 +2,7 @@ package geo
 
 import (
 	"cmp"
+	"math"
 	"slices"
 	"strings"
 	"sync"
@@ -443,10 +444,41 @@ func (n *nearest) sink(i int) {
 
 // sorted returns what was collected, in order.
 func (n *nearest) sorted() []ranked {
-	if n.order != unordered || n.max > 0 {
+	if (n.order != unordered || n.max > 0) && !n.sortFew() {
 		slices.SortFunc(n.places, func(a, b ranked) int { return n.compare(&a, &b) })
 	}
 	return n.places
+}
+
+// fewPlacesBits is how many of the lowest bits of a distance make way for an index in sortFew.
+const fewPlacesBits = 7
+
+// sortFew sorts a few places in ascending order. It sorts plain numbers, which is quicker than comparing and moving places,
+// and then mends the order of nearly equal distances.
+func (n *nearest) sortFew() (done bool) {
+	const most = 1 << fewPlacesBits
+	count := len(n.places)
+	if n.order != ascending || count > most {
+		return false
+	}
+	var space [most]uint64
+	keys := space[:count]
+	for i := range keys {
+		keys[i] = math.Float64bits(n.places[i].distance)&^(most-1) | uint64(i)
+	}
+	slices.Sort(keys)
+	places := append(n.places, n.places...)
+	unsorted := places[count:]
+	for i, key := range keys {
+		next := &unsorted[key%most]
+		for ; i > 0 && n.compare(next, &places[i-1]) < 0; i-- {
+			places[i] = places[i-1]
+		}
+		places[i] = *next
+	}
+	clear(unsorted)
+	n.places = places[:count]
+	return true
 }
 
 // reply answers the places that were found.

@@ -108,6 +108,9 @@ func turnFor(x float64, wantSin, wantCos bool) (sin, cos pair) {
 	// sin r - r, and cos r - 1 + r²/2.
 	odd := float64(r*r2) * (-1.0/6 + float64(r2*(1.0/120-float64(r2*(1.0/5040)))))
 	even := float64(r2*r2) * (1.0/24 - float64(r2*(1.0/720-float64(r2*(1.0/40320)))))
+	if i == 0 { // as for half of any distance up to 50 km. The bits are those of the sums below.
+		return quick(r, float64(odd)), pair{1, 0}.plus(half.negative()).plus(pair{float64(even), 0})
+	}
 	if wantSin {
 		sin = a.sin.plus(a.cos.times(r)).plus(a.sin.timesPair(half).negative()).
 			plus(pair{float64(a.cos.hi*odd) + float64(a.sin.hi*even), 0})
