@@ -38,7 +38,7 @@ func (s *sorter) sort() {
 	if o.descending {
 		sign, flip = -1, math.MaxUint64
 	}
-	places := make([]place, len(s.rows))
+	places := slices.Grow(s.few.places[:0], len(s.rows))[:len(s.rows)]
 	for i := range places {
 		first := uint64(0)
 		if !o.alpha {
@@ -63,7 +63,7 @@ func (s *sorter) sort() {
 		}
 		return a.row - b.row
 	})
-	wanted := make([]row, s.count)
+	wanted := s.few.takeRows(s.count)
 	for i := range wanted {
 		wanted[i] = s.rows[places[s.from+i].row]
 	}
@@ -78,6 +78,7 @@ func common(n int, text func(i int) []byte) int {
 		case t == nil:
 		case first == nil:
 			first = t
+		case bytes.HasPrefix(t, first):
 		default:
 			same := 0
 			for same < min(len(t), len(first)) && t[same] == first[same] {

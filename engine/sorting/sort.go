@@ -63,7 +63,8 @@ func run(c *shard.Call, readOnly bool) error {
 			return err
 		}
 	}
-	s := sorter{c: c, options: &o}
+	s := sorter{c: c, options: &o, few: idleRooms.Get().(*fewRoom)}
+	defer s.few.release()
 	if err := s.load(c.Key()); err != nil {
 		return err
 	}
@@ -83,6 +84,7 @@ func run(c *shard.Call, readOnly bool) error {
 type sorter struct {
 	c       *shard.Call
 	options *options
+	few     *fewRoom
 	rows    []row
 	weights [][]byte // what the rows are sorted by, if these are texts of other keys
 	// from and count say which of the rows are wanted, as soon as they are in order.
@@ -115,7 +117,7 @@ func (s *sorter) load(key []byte) error {
 		return nil
 	}
 	o := s.options
-	var texts copies
+	texts := copies{s.few.texts[:0]}
 	add := func(e object.Element) bool {
 		s.rows = append(s.rows, row{element: texts.add(e)})
 		return true
@@ -134,7 +136,7 @@ func (s *sorter) load(key []byte) error {
 		}
 		return from, from + count
 	}
-	expect := func(from, to int) { s.rows = make([]row, 0, to-from) }
+	expect := func(from, to int) { s.rows = s.few.takeRows(to - from)[:0] }
 	limits := s.c.Limits()
 	switch e.Type() {
 	case object.List:
