@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"os"
 	"strconv"
+	"sync/atomic"
 	"syscall"
 
 	"golang.org/x/sys/unix"
@@ -11,15 +12,22 @@ import (
 
 const multiplexer = "epoll"
 
+// statm is a descriptor that stays open, because opening the file costs more than reading it.
+var statm atomic.Pointer[int]
+
 // residentBytes is how much memory of the machine the process occupies.
 func residentBytes() int64 {
-	file, err := syscall.Open("/proc/self/statm", syscall.O_RDONLY|syscall.O_CLOEXEC, 0) // os.ReadFile makes three times the system calls
-	if err != nil {
-		return 0
+	if statm.Load() == nil {
+		file, err := syscall.Open("/proc/self/statm", syscall.O_RDONLY|syscall.O_CLOEXEC, 0)
+		if err != nil {
+			return 0
+		}
+		if !statm.CompareAndSwap(nil, &file) {
+			_ = syscall.Close(file)
+		}
 	}
-	defer syscall.Close(file)
 	var text [64]byte
-	n, _ := syscall.Read(file, text[:]) // an error leaves no fields
+	n, _ := syscall.Pread(*statm.Load(), text[:], 0) // an error leaves no fields
 	fields := bytes.Fields(text[:max(n, 0)])
 	if len(fields) < 2 {
 		return 0
