@@ -19,6 +19,7 @@ type conn struct {
 	index   int
 	records *records      // nil without TLS
 	keys    *leaderPicker // nil outside a cluster
+	pooled  bool          // only its connPool closes it
 
 	out     []byte // rendered requests
 	sent    int    // bytes of what is leaving that the socket took
@@ -98,7 +99,11 @@ func dialConn(ctx context.Context, t Target, index int, first ...string) (*conn,
 	return &conn{fd: fd, index: index, records: r, out: make([]byte, 0, outBytesMin)}, nil
 }
 
-func (c *conn) close() { unix.Close(c.fd) }
+func (c *conn) close() {
+	if !c.pooled {
+		unix.Close(c.fd)
+	}
+}
 
 // lost names what became of a connection; err is nil when the server closed it.
 func (c *conn) lost(err error) error {

@@ -118,7 +118,7 @@ func runRoutes(ctx context.Context, routes []route, w Workload, p probe) (Result
 	}
 	for i := range w.Connections {
 		wk, to := workers[i%len(workers)], i/len(workers)%len(routes)
-		c, err := dialConn(ctx, routes[to].target, i, routes[to].greeting()...)
+		c, err := w.conns.dial(ctx, routes[to].target, i, routes[to].greeting()...)
 		if err != nil {
 			return Result{}, fmt.Errorf("connection %d: %w", i+1, err)
 		}

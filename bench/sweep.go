@@ -190,6 +190,7 @@ func commitOf(info string) string {
 
 func (s *sweeper) stop() {
 	for _, r := range s.running {
+		r.conns.close()
 		r.process.kill()
 	}
 	s.running = nil

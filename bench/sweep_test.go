@@ -124,6 +124,39 @@ func TestAPeerSitsOutWhatItLacks(t *testing.T) {
 	}
 }
 
+func TestTheTurnsOfALoadShareItsConnections(t *testing.T) {
+	plan := tinySweep(t).withDefaults()
+	p, err := start(t.Context(), plan.Peers[0])
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer p.stop()
+	r := &loadRunner{process: p, plan: plan}
+	defer r.conns.close()
+	accepted := func() int64 {
+		c, err := p.control(t.Context())
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer c.Close()
+		n, err := infoNumber(c, "stats", "total_connections_received")
+		if err != nil {
+			t.Fatal(err)
+		}
+		return int64(n)
+	}
+	for _, l := range loads.All()[:2] {
+		err := r.begin(t.Context(), l)
+		before := accepted()
+		for turn := 0; turn < 3 && err == nil; turn++ {
+			_, err = r.turn(t.Context(), r.bounded(0), firstTurnSeed)
+		}
+		if opened := accepted() - before - 1; err != nil || opened != int64(plan.Connections) {
+			t.Errorf("%s: three turns have opened %d connections: %v", l.Name, opened, err)
+		}
+	}
+}
+
 // A load that misses its keys, or whose writes change nothing, would measure an early return.
 func TestEachLoadDoesItsWork(t *testing.T) {
 	plan := tinySweep(t).withDefaults()
@@ -146,6 +179,7 @@ func TestEachLoadDoesItsWork(t *testing.T) {
 			return int64(n)
 		}
 		r := &loadRunner{process: p, plan: plan}
+		defer r.conns.close()
 		for _, l := range slices.DeleteFunc(loads.All(), func(l loads.Load) bool { return l.Server.Replica }) {
 			err := r.begin(t.Context(), l)
 			changes, misses, requests := count("persistence", "rdb_changes_since_last_save"), count("stats", "keyspace_misses"), r.bounded(0)

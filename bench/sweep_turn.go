@@ -14,8 +14,9 @@ type loadRunner struct {
 	process *process
 	plan    Plan
 
-	load loads.Load
-	ops  []Op
+	load  loads.Load
+	ops   []Op
+	conns connPool // of the load
 	// untouched is the dataset that the server has, if no load has changed it.
 	untouched *loads.Dataset
 }
@@ -34,6 +35,7 @@ func (r *loadRunner) begin(ctx context.Context, l loads.Load) error {
 	l.Dataset = l.Dataset.Scaled(float64(r.plan.Keys) / sweepKeyspace)
 	l.Connections = cmp.Or(l.Connections, r.plan.Connections)
 	r.load, r.ops = l, nil
+	r.conns.close()
 	if err := r.build(ctx); err != nil {
 		return err
 	}
@@ -155,6 +157,7 @@ func (r *loadRunner) turn(ctx context.Context, requests int64, seed uint64) (Res
 	}
 	w, commands := r.workload(pattern, keys, items, r.ops...), len(r.ops)
 	w.Connections, w.Pipeline, w.Requests, w.Seed = l.Connections, l.Pipeline*commands, requests*int64(commands), seed
+	w.conns = &r.conns
 	result, err := measure(ctx, r.process, w)
 	result.Requests, result.Rate, result.ServerMicros = result.Requests/int64(commands), result.Rate/float64(commands), result.ServerMicros*float64(commands)
 	return result, err

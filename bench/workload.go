@@ -71,6 +71,8 @@ type Workload struct {
 	audience [][]string
 	// cpus has a CPU for each thread to be pinned to; nil pins none.
 	cpus []int
+	// conns are those of the last run; with nil each run has its own.
+	conns *connPool
 	// Timeout is how long a run survives without a single reply while some
 	// are outstanding.
 	Timeout time.Duration
