@@ -30,6 +30,8 @@ type socketOutlet interface {
 	Uncommitted() int
 	// WriteWithoutCommit is Write for replies that neither promise nor show any data.
 	WriteWithoutCommit(p []byte)
+	// NoteReplicaWait says that the next reply waits for replicas.
+	NoteReplicaWait()
 }
 
 // backpressure is the state of a session's reading. Owned by the session's loop.

@@ -9,6 +9,7 @@ import (
 // A socketPeer is a peer whose input stays unread while reading is paused.
 type socketPeer struct {
 	*peer
+	replicaWaits               int
 	paused                     bool
 	uncommitted, withoutCommit int
 }
@@ -19,6 +20,7 @@ func connectSocket(t *testing.T, e *Engine) *socketPeer {
 	return p
 }
 
+func (p *socketPeer) NoteReplicaWait() { p.replicaWaits++ }
 func (p *socketPeer) PauseReading()    { p.paused = true }
 func (p *socketPeer) ResumeReading()   { p.paused = false }
 func (p *socketPeer) Uncommitted() int { return p.uncommitted }

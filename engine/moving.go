@@ -7,7 +7,9 @@ package engine
 // Leave lets go of a session that is to go on on another loop, if it can: nothing of what it
 // has sent may be under way or left over. On its loop.
 func (s *Session) Leave(to *Loop) bool {
-	if !s.idle() || s.yielded || s.collected || s.multi != nil || s.client.Watch != nil || s.info.flags.Load()&flagsOfPushes != 0 ||
+	// A replica is only reached by post, which follows it. It moves to the clients that WAIT for it, and so keep it busy.
+	const boundToLoop = flagsOfPushes &^ flagReplica
+	if !s.idle() || s.yielded || s.collected || s.multi != nil || s.client.Watch != nil || s.info.flags.Load()&boundToLoop != 0 ||
 		s.subscriber != nil && s.subscriber.listed || s.cluster.isListed() {
 		return false
 	}

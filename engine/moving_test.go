@@ -36,6 +36,31 @@ func TestMovingSession(t *testing.T) {
 	p.wait("the end", func() bool { return p.closed })
 }
 
+func TestTheStreamFollowsAReplicaThatMoves(t *testing.T) {
+	e := newEngine(t, Options{}, onShards(1))
+	p, stream := connect(t, e), &faucet{left: 3}
+	from := p.session.loop
+	other, wake := loopOf(e)
+	p.session.SendFrom(stream)
+	p.expect("\x00\x00\x00")
+	stream.left = 2
+	p.session.Wake()
+	if !p.move(other, wake) {
+		t.Fatal("a replica stays")
+	}
+	from.Woken()
+	p.expect("\x00\x00")
+}
+
+func TestTheSocketHearsOfAWaitThatBlocks(t *testing.T) {
+	p := connectSocket(t, newEngine(t, Options{}, onShards(1)))
+	p.ask(":0\r\n", "WAIT", "0", "0")
+	p.ask(":0\r\n", "WAIT", "1", "1")
+	if p.replicaWaits != 1 {
+		t.Errorf("it has heard of %d", p.replicaWaits)
+	}
+}
+
 // What is under way or left over keeps a session where it is.
 func TestWhatKeepsSession(t *testing.T) {
 	e := newEngine(t, Options{}, onShards(2))

@@ -69,6 +69,9 @@ func awaitReplicas(s *Session, c *Command, timeout time.Duration, measure func()
 		s.Later(c)(func(w *resp.Writer) error { answer(w, n); return nil })
 		return nil
 	}
+	if s.socket != nil {
+		s.socket.NoteReplicaWait()
+	}
 	// found is what was enough: who had it may be gone when the loop comes to the answer.
 	var found atomic.Pointer[counts]
 	forget := func() {}

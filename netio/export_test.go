@@ -8,19 +8,20 @@ import (
 // What tests of circumstances need beyond what a backend does: to bring these about, and
 // where they begin and end.
 const (
-	ReadsPerTurn     = readsPerTurn
-	OutboxWorth      = outboxWorth
-	OutboxPatience   = outboxPatience
-	OutboxRetry      = outboxRetry
-	OutboxTimeMax    = outboxTimeMax
-	GatherPatience   = gatherPatience
-	LingerMax        = lingerMax
-	DescriptorsSpare = 4 * openingMax
-	JoinReads        = joinReads
-	SilentTicks      = silentTicks
-	BusyReads        = busyReads
-	BusyTicks        = busyTicks
-	PushTicks        = pushTicks
+	ReadsPerTurn       = readsPerTurn
+	OutboxWorth        = outboxWorth
+	OutboxPatience     = outboxPatience
+	OutboxRetry        = outboxRetry
+	OutboxTimeMax      = outboxTimeMax
+	GatherPatience     = gatherPatience
+	LingerMax          = lingerMax
+	DescriptorsSpare   = 4 * openingMax
+	JoinReads          = joinReads
+	SilentTicks        = silentTicks
+	GatherReplicaWaits = gatherReplicaWaits
+	BusyReads          = busyReads
+	BusyTicks          = busyTicks
+	PushTicks          = pushTicks
 )
 
 // RingMembers is how many connections are in the rings of all loops.

@@ -16,7 +16,8 @@ import (
 // many find twice as much, sync half as often, and leave the same replies. While replies
 // wait for nothing it is better to have more loops than processors: those who read what
 // one loop has answered are busy while the next one works. That is not so with rings, whose loops
-// have a thread each: they are gathered too, and so sleep less often.
+// have a thread each: they are gathered too, and so sleep less often. Without a spare processor each change of the
+// number costs the connections that move some milliseconds, which shows in p99.
 //
 // New connections are placed on all loops. A connection that speaks often on a loop which is not in use
 // moves, as does one that speaks on a loop that has much more to do than the rest. With a fixed number of
@@ -34,6 +35,8 @@ const (
 	gatherPatience = 5
 	// gatherCalm is for how many ticks no reply must have waited for all loops to be used.
 	gatherCalm = 20
+	// gatherReplicaWaits is from how many waits for replicas between two ticks they count. A rare one is not worth the moves.
+	gatherReplicaWaits = 32
 	// A loop has too many if it has a gatherSlack-th more than its share, and gatherLeast
 	// more.
 	gatherSlack = 4
@@ -47,9 +50,10 @@ const (
 
 // gathering is a loop's part in it. Owned by the loop, but for what is atomic.
 type gathering struct {
-	window    uint32 // number of the time between two ticks
-	activeNow int32  // connections that have sent something in it
-	waited    bool   // replies had to wait in it
+	window       uint32 // number of the time between two ticks
+	activeNow    int32  // connections that have sent something in it
+	waited       bool   // replies had to wait in it
+	replicaWaits int    // calls of NoteReplicaWait in it
 
 	active           atomic.Int32 // of the window before, with those that have moved since
 	coming           atomic.Int32 // connections on their way here, which have sent something elsewhere
@@ -68,12 +72,16 @@ func (l *loop) noteActivity(c *Conn) bool {
 	return l.window-before <= 1
 }
 
+// NoteReplicaWait says that the next reply waits for what a replica sends on its own connection. If that happens often, busy
+// connections are gathered as for a log: the way to a replica on another loop and back wakes two threads.
+func (c *Conn) NoteReplicaWait() { c.loop.replicaWaits++ }
+
 // turn begins the next window.
 func (g *gathering) turn() {
 	g.active.Store(g.activeNow + g.coming.Load())
-	g.waitedBefore.Store(g.waited)
+	g.waitedBefore.Store(g.waited || g.replicaWaits >= gatherReplicaWaits)
 	g.window++
-	g.activeNow, g.waited = 0, false
+	g.activeNow, g.waited, g.replicaWaits = 0, false, 0
 }
 
 // gather decides how many loops are used, and how many connections each is to give away.

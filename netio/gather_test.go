@@ -227,6 +227,27 @@ func TestGather(t *testing.T) {
 	}
 }
 
+func TestFrequentWaitsForReplicasGather(t *testing.T) {
+	clock := newHandClock()
+	backend := &toy{feed: func(s *toySession, data []byte) {
+		s.c.NoteReplicaWait()
+		s.c.Write(data)
+	}}
+	s := serve(t, backend, netio.Options{Loops: 2, Clock: clock, Engine: netio.Epoll})
+	s.ShareProcessors(1, 1)
+	c := dial(t, s)
+	for _, step := range []struct{ waits, loops int }{{netio.GatherReplicaWaits - 1, 2}, {1, 2}, {netio.GatherReplicaWaits, 1}} {
+		for range step.waits {
+			ask(t, c, "x", "x")
+		}
+		clock.tick(t, s, backend.loops) // ends the loop's window
+		clock.tick(t, s, backend.loops)
+		if got := s.LoopsInUse(); got != step.loops {
+			t.Errorf("after %d waits %d loops are in use, want %d", step.waits, got, step.loops)
+		}
+	}
+}
+
 // A loop that has more busy connections than the others shares them, with some patience, and
 // then they stay where they are.
 func TestUnevenLoops(t *testing.T) {
