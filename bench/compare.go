@@ -573,7 +573,7 @@ func measure(ctx context.Context, p *process, w Workload) (Result, error) {
 		Begin: func() { from = takeSnapshot(p.pids()...) },
 		End:   func() { to = takeSnapshot(p.pids()...) },
 	})
-	if err == nil && p.replica != nil {
+	if err == nil && p.replica != nil && !w.waitsForReplica {
 		loadEnded := to.at
 		err = p.awaitReplica(ctx)
 		to = takeSnapshot(p.pids()...)

@@ -71,6 +71,8 @@ const (
 	sweepRounds = 15
 	sweepTurn   = 200 * time.Millisecond
 	sweepShards = 2
+	// mainTurnFactor is how much longer the turns of a main path are, whose latencies need more samples.
+	mainTurnFactor = 3
 	// sweepKeyspace is the Plan.Keys at which the datasets have the sizes in their names, and sweepKeyspaceMax the most.
 	sweepKeyspace, sweepKeyspaceMax = 1_000_000, 5_000_000
 )
@@ -213,8 +215,12 @@ func (s *sweeper) measure(ctx context.Context, l loads.Load) (SweepLoad, error) 
 			able, rates = append(able, i), append(rates, rate)
 		}
 	}
+	seconds := s.plan.Duration.Seconds()
+	if l.Main {
+		seconds *= mainTurnFactor
+	}
 	// A server that is far slower than the others gets longer turns, within a bound.
-	measured.Requests = s.running[0].bounded(int64(min(median(rates), 3*slices.Min(rates)) * s.plan.Duration.Seconds()))
+	measured.Requests = s.running[0].bounded(int64(min(median(rates), 3*slices.Min(rates)) * seconds))
 	for round := range s.plan.Rounds {
 		for place := range able {
 			i := able[(round+place)%len(able)]

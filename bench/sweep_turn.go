@@ -124,13 +124,18 @@ func (r *loadRunner) warmUp(ctx context.Context, l loads.Load) (rate float64, er
 		result, err := r.turn(ctx, r.bounded(8*requests), 2)
 		return result.Rate, err
 	}
-	for seed := uint64(2); ; seed++ {
+	for seed, longTurns := uint64(2), 0; longTurns < 2; seed++ { // one turn may only be long because of a stall
 		result, err := r.turn(ctx, requests, seed)
-		if err != nil || result.Seconds >= r.plan.Duration.Seconds()/4 || r.bounded(requests+1) == requests {
-			return result.Rate, err
+		if rate = max(rate, result.Rate); err != nil || r.bounded(requests+1) == requests {
+			return rate, err
 		}
-		requests = r.bounded(4 * requests)
+		if result.Seconds >= r.plan.Duration.Seconds()/4 {
+			longTurns++
+		} else {
+			requests = r.bounded(4 * requests)
+		}
 	}
+	return rate, nil
 }
 
 // turn sends so many requests. The Result counts a request of several commands once.
@@ -157,7 +162,7 @@ func (r *loadRunner) turn(ctx context.Context, requests int64, seed uint64) (Res
 	}
 	w, commands := r.workload(pattern, keys, items, r.ops...), len(r.ops)
 	w.Connections, w.Pipeline, w.Requests, w.Seed = l.Connections, l.Pipeline*commands, requests*int64(commands), seed
-	w.conns = &r.conns
+	w.conns, w.waitsForReplica = &r.conns, l.Server.Replica
 	result, err := measure(ctx, r.process, w)
 	result.Requests, result.Rate, result.ServerMicros = result.Requests/int64(commands), result.Rate/float64(commands), result.ServerMicros*float64(commands)
 	return result, err

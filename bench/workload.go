@@ -73,6 +73,8 @@ type Workload struct {
 	cpus []int
 	// conns are those of the last run; with nil each run has its own.
 	conns *connPool
+	// waitsForReplica says that a replica has all writes by the last reply, so that the run ends there.
+	waitsForReplica bool
 	// Timeout is how long a run survives without a single reply while some
 	// are outstanding.
 	Timeout time.Duration
