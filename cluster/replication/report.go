@@ -68,12 +68,12 @@ func (l *link) report() (stop func()) {
 	}
 }
 
-// say tells the primary how far this server has come, and reports whether a log keeps that.
-func (r *report) say() (logged bool) {
+// say tells the primary how far this server has come.
+func (r *report) say() {
 	r.saying.Lock()
 	defer r.saying.Unlock()
 	if r.ended {
-		return false
+		return
 	}
 	applied := r.link.applied.Load()
 	words := []string{"REPLCONF", "ACK", strconv.FormatInt(applied, 10)}
@@ -89,14 +89,14 @@ func (r *report) say() (logged bool) {
 	}
 	// An error will be found by whoever reads.
 	_ = r.link.write(resp.AppendCommandString(nil, words...))
-	return logged
 }
 
 // answer tells the primary how far this server has come because it asks, and again when
 // that is durable.
 func (r *report) answer() {
 	r.asked.Store(r.link.applied.Load())
-	if logged := r.say(); logged && r.durable.Load() < r.asked.Load() {
+	r.say()
+	if r.durable.Load() < r.asked.Load() {
 		r.want()
 	}
 }
