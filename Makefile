@@ -152,9 +152,10 @@ lint:
 api:
 	GO="$(GO)" .ci/api
 
-# Compares with the peers in REDIS8 and VALKEY9, or else on PATH, and writes the figures down.
+# Compares with the peers in REDIS8 and VALKEY9, or else on PATH, and writes the figures down. It needs a quiet machine for 90 minutes.
+bench: export GOFLAGS += -buildvcs=auto
 bench: build
-	$(BIN) bench --compare --out bench/RESULTS.md --raw bench/results.json --html bench/report.html
+	$(BIN) bench --sweep --test-time 50ms --out bench/RESULTS.md --raw bench/sweep.json
 
 FUZZTIME ?= 10m
 # Random commands against redis-server until FUZZTIME is over.

@@ -8,7 +8,7 @@ import (
 	"hyperkv/bench/internal/numfmt"
 )
 
-// WriteMarkdown writes a comparison as the RESULTS.md of a repository: charts, what was missed, tables,
+// WriteMarkdown writes a comparison as a page: charts, what was missed, tables,
 // and then how it was measured. raw and page are the names of the files beside it; empty when they
 // were not written.
 func WriteMarkdown(w io.Writer, c *Comparison, raw, page string) error {

@@ -60,9 +60,10 @@ func (s *Sweep) method() string {
 		}
 		servers = append(servers, server.Name+" "+server.Version)
 	}
-	text := fmt.Sprintf("%s on %s.\nEach load ran %d rounds of turns of up to about %g s. Unless it says otherwise, it has %d connections, pipelines of 16,\n"+
-		"%d shards and no AOF. A ratio is the median over the rounds, with its quartiles. The control is a second %s against the first.\n",
-		strings.Join(servers, ", "), s.Environment.Line(), s.Rounds, s.TurnSeconds, s.Connections, sweepShards, s.Servers[s.ControlOf].Name)
+	text := fmt.Sprintf("%s on %s.\nThe servers took turns with the same requests, in %d rounds for each load. A turn lasted up to about %g s, and %.3g s on a main path.\n"+
+		"Unless a load says otherwise, it has %d connections, pipelines of 16, %d shards and no AOF. Peers run without io-threads.\n"+
+		"A ratio is the median over the rounds, with its quartiles. The control is a second %s against the first, and shows the noise.\n",
+		strings.Join(servers, ", "), s.Environment.Line(), s.Rounds, s.TurnSeconds, s.TurnSeconds*mainTurnFactor, s.Connections, sweepShards, s.Servers[s.ControlOf].Name)
 	if s.Keyspace != sweepKeyspace {
 		text += fmt.Sprintf("The datasets are scaled by %g.\n", float64(s.Keyspace)/sweepKeyspace)
 	}

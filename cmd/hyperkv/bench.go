@@ -86,8 +86,8 @@ on request: "targets" has just the main performance targets, "redis8" the comman
 since 7.4, and "scaling" compares HyperKV on 1, 2, 4... cores with the same number of single-core servers.
 
 --sweep compares the servers' CPU time on a load for each command, in many short paired turns. A control
-shows the noise, and --out is not written if that is above 5%. A load takes about 15 seconds, and all
-of them about two hours. Beside --out NAME.md it writes the chart NAME.svg.
+shows the noise, and --out is not written if that is above 5%. A load takes about 20 seconds, and all
+of them about three hours. Beside --out NAME.md it writes the chart NAME.svg.
 
 The cluster-* sections compare three nodes with Redis Cluster, a single HyperKV, and etcd if it is on
 PATH. They also measure how long a client stalls while nodes fail and restart.
@@ -103,12 +103,12 @@ the limit (while twice --big-keys keys are written). A profile fails if it misse
   hyperkv bench --mix get:70,set:30 --rate 100000 --test-time 30s --html report.html
   hyperkv bench --command 'HSET __key__ __field__ __data__' -r 100000
   hyperkv bench --cluster -p 7001 -t set,get -P 16 --fill
-  hyperkv bench --compare --out bench/RESULTS.md --raw bench/results.json --html bench/report.html
+  hyperkv bench --compare --out report.md --raw results.json --html report.html
   hyperkv bench --compare --sections messages,scripts,tls --raw again.json
   hyperkv bench --compare --sections targets --rounds 3 --test-time 1500ms
   hyperkv bench --compare --sections targets --no-peers --previous /usr/bin/hyperkv
   hyperkv bench --compare --sections scaling --out scaling.md --html scaling.html
-  hyperkv bench --from bench/results.json --from again.json --out bench/RESULTS.md
+  hyperkv bench --from results.json --from again.json --out report.md
   hyperkv bench --sweep --loads '^Z.*100000'
   hyperkv bench --sweep --loads '^main' --no-peers --previous /usr/bin/hyperkv
   hyperkv bench --profile seed
