@@ -177,6 +177,7 @@ var allowed = []struct {
 	{"internal/config", []string{"internal/glob", "internal/openfiles", "internal/processors", "internal/replace", "internal/tlsconfig", "resp"}},
 	// The tools of tests know the protocol and nothing of what they test.
 	{"internal/testkit", []string{"resp", "internal/client", "internal/invariant", "internal/slot", "internal/topology", "internal/uring"}},
+	{"internal/clustertest", []string{"cmd/hyperkv/server", "internal/config", "internal/testkit", "internal/topology"}},
 	{"internal/difftest", []string{"internal/testkit", "internal/rdb", "resp", "internal/invariant"}},
 	// But for the one that runs the families, which its user hands in.
 	{"internal/familykit", []string{"engine", "shard", "shard/object", "resp", "internal/..."}},
@@ -189,7 +190,7 @@ var allowed = []struct {
 
 // forTests are imported by tests only.
 var forTests = []string{"internal/testkit", "internal/difftest", "internal/familykit", "internal/lua/luatest", "persist/disk/frail", "shard/crdt/crdttest",
-	"internal/systemtest", "bench/internal/toy"}
+	"internal/clustertest", "internal/systemtest", "bench/internal/toy"}
 
 // doors names for each third-party library the one package that lets it in. Tests
 // may use what they like.

@@ -1,0 +1,69 @@
+package clustertest
+
+import (
+	"context"
+	"net"
+	"sync"
+	"sync/atomic"
+	"time"
+)
+
+// nodesMax bounds the numbers of nodes.
+const nodesMax = 16
+
+// A network says which node's bytes do not reach which other. It has no lock, which would order the nodes' goroutines and
+// hide their races. Safe for concurrent use.
+type network struct {
+	cut [nodesMax][nodesMax]atomic.Bool // by sender and receiver
+}
+
+// relay passes a listener's connections on to the address of a node. It returns when ctx has ended and they are all closed.
+func (n *network) relay(ctx context.Context, listener net.Listener, to int, address string) {
+	var running sync.WaitGroup
+	defer running.Wait()
+	running.Go(func() {
+		<-ctx.Done()
+		_ = listener.Close()
+	})
+	for {
+		caller, err := listener.Accept()
+		if err != nil {
+			return
+		}
+		running.Go(func() { n.connect(ctx, caller, to, address) })
+	}
+}
+
+func (n *network) connect(ctx context.Context, caller net.Conn, to int, address string) {
+	defer caller.Close()
+	source := caller.RemoteAddr().(*net.TCPAddr).IP.To4()
+	from := int(source[3]) - 1 // see Cluster.host
+	called, err := (&net.Dialer{LocalAddr: &net.TCPAddr{IP: source}}).DialContext(ctx, "tcp", address)
+	if err != nil {
+		return
+	}
+	defer called.Close()
+	defer context.AfterFunc(ctx, func() { _, _ = caller.Close(), called.Close() })()
+	var back sync.WaitGroup
+	back.Go(func() { pass(ctx, called, caller, &n.cut[to][from]) })
+	pass(ctx, caller, called, &n.cut[from][to])
+	back.Wait()
+}
+
+// pass copies one direction of a connection, and then closes it. During a cut, the bytes and the end wait; none is dropped.
+func pass(ctx context.Context, from, to net.Conn, cut *atomic.Bool) {
+	defer to.Close()
+	buffer := make([]byte, 32<<10)
+	for {
+		n, err := from.Read(buffer)
+		for cut.Load() && ctx.Err() == nil {
+			time.Sleep(5 * time.Millisecond)
+		}
+		if err != nil || ctx.Err() != nil {
+			return
+		}
+		if _, err := to.Write(buffer[:n]); err != nil {
+			return
+		}
+	}
+}
