@@ -39,6 +39,13 @@ func (s story) sentinel(node int) client {
 	return client{s, conn}
 }
 
+// awaitsMaster asks a Sentinel port for the address once there is a master. Before that, the question would end the connection.
+func (c client) awaitsMaster(name, address string) {
+	c.Helper()
+	c.awaits("SENTINEL MASTER "+name, "[… flags master …]")
+	c.awaits("SENTINEL get-master-addr-by-name "+name, address)
+}
+
 // master is the node that leads the keys.
 func (s story) master() int {
 	s.Helper()
@@ -177,7 +184,7 @@ func TestStaleNodeAnnouncesNoMaster(t *testing.T) {
 		port, subscriber := s.sentinel(stale), s.client(stale)
 		subscriber.expect("SUBSCRIBE news", "[subscribe news 1]")
 		s.signal(syscall.SIGSTOP, master, other)
-		port.awaits("SENTINEL get-master-addr-by-name mymaster", "(nil)")
+		s.sentinel(stale).awaits("SENTINEL get-master-addr-by-name mymaster", "(closed)")
 		port.expect("SENTINEL MASTERS; INFO sentinel", "[[name mymaster … flags s_down,o_down,master …]]; …status=odown…")
 		port.awaits("SENTINEL CKQUORUM mymaster", "NOQUORUM 1 usable…")
 		port.expect("SENTINEL FAILOVER mymaster", "NOGOODSLAVE …")
@@ -188,7 +195,7 @@ func TestStaleNodeAnnouncesNoMaster(t *testing.T) {
 		s.client(stale).expect("ROLE; CLUSTER INFO; READWRITE; GET k", "[slave ? 0 connect -1]; …cluster_state:fail…; OK; CLUSTERDOWN …")
 
 		s.signal(syscall.SIGCONT, master, other)
-		port.awaits("SENTINEL get-master-addr-by-name mymaster", "[127.… 7411]")
+		port.awaitsMaster("mymaster", "[127.… 7411]")
 	})
 }
 
@@ -211,7 +218,7 @@ func TestSentinelPortWithTLSAndPassword(t *testing.T) {
 	defer conn.Close()
 	port := client{s, testkit.NewConn(conn)}
 	port.expect("SENTINEL MASTERS; AUTH sesame; AUTH watcher wrong; AUTH watcher sesame", "NOAUTH …; WRONGPASS …; WRONGPASS …; OK")
-	port.awaits("SENTINEL get-master-addr-by-name shop", "["+s.Host(a)+" 7414]")
+	port.awaitsMaster("shop", "["+s.Host(a)+" 7414]")
 }
 
 func TestSentinelPortIsRefusedWhereItCannotWork(t *testing.T) {
@@ -258,7 +265,7 @@ func TestLocalClusterForSentinelClients(t *testing.T) {
 	systemtest.Contains(t, run("SENTINEL=yes", "start"), "Sentinel ports of mymaster: 7413 to 7415")
 	run("SENTINEL=", "kill", "a")
 	run("SENTINEL=", "start")
-	s.sentinel(a).awaits("SENTINEL get-master-addr-by-name mymaster", "["+s.Host(a)+" 700…]")
+	s.sentinel(a).awaitsMaster("mymaster", "["+s.Host(a)+" 700…]")
 }
 
 // What docs/sentinel.md says to type under "Coming from Sentinel" does what it says.
@@ -313,8 +320,9 @@ func TestComingFromSentinel(t *testing.T) {
 	if !matches(before, "127.…\n7411") || after != "" {
 		t.Fatalf("the drill prints %q and %q", before, after)
 	}
-	port := s.sentinel(a)
 	testkit.Eventually(t, "the data at another master", func() bool {
+		port := s.sentinel(a)
+		defer port.Close()
 		address := strings.Fields(strings.Trim(port.ask("SENTINEL get-master-addr-by-name mymaster"), "[]"))
 		conn, err := testkit.Dial("tcp", strings.Join(address, ":"))
 		if err != nil {

@@ -21,11 +21,13 @@ const (
 )
 
 var clientCommands = map[string]command{
-	"id":      {arity: 2, run: func(c *client, _ [][]byte) error { return c.reply.Int(c.id) }},
-	"getname": {arity: 2, run: (*client).getName},
-	"setname": {arity: 3, run: (*client).setName},
-	"setinfo": {arity: 4, run: (*client).setInfo},
-	"help":    {arity: 2, run: help("CLIENT", "GETNAME", "ID", "SETINFO <option> <value>", "SETNAME <name>")},
+	"id":       {arity: 2, run: func(c *client, _ [][]byte) error { return c.reply.Int(c.id) }},
+	"getname":  {arity: 2, run: (*client).getName},
+	"setname":  {arity: 3, run: (*client).setName},
+	"setinfo":  {arity: 4, run: (*client).setInfo},
+	"tracking": {arity: -3, run: (*client).acceptSwitch},
+	"no-evict": {arity: 3, run: (*client).acceptSwitch},
+	"help":     {arity: 2, run: help("CLIENT", "GETNAME", "ID", "NO-EVICT (ON|OFF)", "SETINFO <option> <value>", "SETNAME <name>", "TRACKING (ON|OFF) [<option> ...]")},
 }
 
 // AUTH [username] password
@@ -122,6 +124,17 @@ func (c *client) getName([][]byte) error {
 		return c.reply.Null()
 	}
 	return c.reply.BulkString(c.name)
+}
+
+// CLIENT TRACKING ON|OFF [option ...]
+// CLIENT NO-EVICT ON|OFF
+//
+// The port has no keys to track, and evicts no client. rueidis sends both on every connection, and gives up at an error.
+func (c *client) acceptSwitch(args [][]byte) error {
+	if !resp.WordIs(args[2], "ON") && !resp.WordIs(args[2], "OFF") {
+		return resp.ErrSyntax
+	}
+	return c.reply.OK()
 }
 
 // QUIT

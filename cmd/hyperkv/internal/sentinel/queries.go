@@ -38,7 +38,7 @@ const (
 	errNoSuchMaster  resp.Error = "ERR No such master with that name"
 	errNoGoodReplica resp.Error = "NOGOODSLAVE No suitable replica to promote"
 	errNotASentinel  resp.Error = "ERR This subcommand is not available: Raft elects the master of a HyperKV cluster. See hyperkv cluster --help"
-	errRemoteAdmin   resp.Error = "NOPERM Without sentinel_password, SENTINEL FAILOVER is accepted only from the loopback interface"
+	errRemoteAdmin   resp.Error = "NOPERM Without sentinel_password, SENTINEL FAILOVER is accepted only from the node's own machine"
 )
 
 // named is the handler of a subcommand whose argument has to be the name of the master.
@@ -57,8 +57,9 @@ func (c *client) masterAddress(args [][]byte) error {
 		return c.reply.NullArray()
 	}
 	v := c.awaitView()
-	if v.masterDown {
-		return c.reply.NullArray()
+	if v.masterDown { // a null would say that the name is unknown, and Predis would ask no other Sentinel
+		c.closing = true
+		return nil
 	}
 	if err := c.steerGoRedis(v); err != nil {
 		return err
@@ -121,7 +122,7 @@ func (c *client) checkQuorum() error {
 //
 // The leadership is pinned to the next ready follower, as by hyperkv cluster transfer. The reply does not wait for the transfer.
 func (c *client) failover() error {
-	if remote, ok := c.conn.RemoteAddr().(*net.TCPAddr); c.server.o.Password == "" && (!ok || !remote.IP.IsLoopback()) {
+	if c.server.o.Password == "" && !isFromThisMachine(c.conn) {
 		return errRemoteAdmin
 	}
 	v := c.awaitView()
@@ -147,4 +148,12 @@ func (c *client) failover() error {
 		return refusal
 	}
 	return resp.Error("ERR " + err.Error())
+}
+
+// isFromThisMachine does not rely on loopback, where a node need not listen. A program that connects to another address of its
+// machine has that same address as its source.
+func isFromThisMachine(conn net.Conn) bool {
+	remote, isTCP := conn.RemoteAddr().(*net.TCPAddr)
+	local, _ := conn.LocalAddr().(*net.TCPAddr)
+	return isTCP && (remote.IP.IsLoopback() || local != nil && remote.IP.Equal(local.IP))
 }

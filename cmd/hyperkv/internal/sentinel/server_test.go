@@ -59,8 +59,9 @@ func TestLookupWaitsForAnElection(t *testing.T) {
 	c.hears("b.example 6379")
 
 	p.cluster.with(func() { p.cluster.leader, p.cluster.down = "", true })
-	c.expect("SENTINEL get-master-addr-by-name mymaster", "(nil)")
 	c.expect("SENTINEL MASTERS", "flags s_down,o_down,master")
+	c.expect("SENTINEL get-master-addr-by-name other", "(nil)")
+	c.expect("SENTINEL get-master-addr-by-name mymaster", "(closed)")
 }
 
 type clusterToBe struct{ *scriptedCluster }
@@ -91,6 +92,25 @@ func TestFailoverWithoutPasswordIsLocal(t *testing.T) {
 	defer other.Close()
 	p.admit(remote)
 	caller{testkit.NewConn(other), t}.expect("SENTINEL FAILOVER mymaster", "NOPERM")
+}
+
+// A connFrom seems to come from an address to node a.
+type connFrom struct {
+	net.Conn
+	source string
+}
+
+func (connFrom) LocalAddr() net.Addr    { return &net.TCPAddr{IP: net.ParseIP("10.0.0.1")} }
+func (c connFrom) RemoteAddr() net.Addr { return &net.TCPAddr{IP: net.ParseIP(c.source)} }
+
+func TestFailoverFromTheNodesOwnAddress(t *testing.T) {
+	p := startPort(t)
+	for source, want := range map[string]string{"10.0.0.1": "OK", "10.0.0.2": "NOPERM"} {
+		ours, theirs := net.Pipe()
+		defer theirs.Close()
+		p.admit(connFrom{ours, source})
+		caller{testkit.NewConn(theirs), t}.expect("SENTINEL FAILOVER mymaster", want)
+	}
 }
 
 func TestLimits(t *testing.T) {
