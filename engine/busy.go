@@ -3,6 +3,7 @@ package engine
 import (
 	"sync"
 
+	"hyperkv/engine/users"
 	"hyperkv/internal/longcopy"
 	"hyperkv/resp"
 )
@@ -78,31 +79,43 @@ func (t *longTask) runs(kind scriptKind) bool { return t.kind.Load() == uint32(k
 // KillScript ends a script of one kind that takes long, and takes back what it has changed. answer is
 // called once, by any goroutine, and must not wait; an error says why none was ended. The script itself
 // answers, between two commands: the one under way may yet change more than can be taken back.
-func (e *Engine) KillScript(function bool, answer func(error)) { e.killScript(function, false, answer) }
+func (e *Engine) KillScript(function bool, answer func(error)) {
+	e.killScript(function, killScope{}, answer)
+}
 
 // KillBusyScript is KillScript for a script that makes the server BUSY, and leaves all others alone.
 func (e *Engine) KillBusyScript(function bool, answer func(error)) {
-	e.killScript(function, true, answer)
+	e.killScript(function, killScope{onlyBusy: true}, answer)
 }
 
-func (e *Engine) killScript(function, onlyBusy bool, answer func(error)) {
+// A killScope says which scripts may be ended. The zero value allows any.
+type killScope struct {
+	onlyBusy bool
+	onlyOf   *users.Account
+}
+
+func (e *Engine) killScript(function bool, scope killScope, answer func(error)) {
 	kind := scriptEval
 	if function {
 		kind = scriptFunction
 	}
-	if err := e.scripts.askToEnd(kind, onlyBusy, answer); err != nil {
+	if err := e.scripts.askToEnd(kind, scope, answer); err != nil {
 		answer(err)
 	}
 }
 
 // askToEnd leaves answer with the script that is meant, or says why there is none.
-func (l *scripts) askToEnd(kind scriptKind, onlyBusy bool, answer func(error)) error {
+func (l *scripts) askToEnd(kind scriptKind, scope killScope, answer func(error)) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	err := error(resp.ErrNotBusy)
 	for t := range l.away {
 		switch {
-		case (onlyBusy || l.blocked > 0) && !t.busy: // it is not the one that is meant
+		case (scope.onlyBusy || l.blocked > 0) && !t.busy: // it is not the one that is meant
+		case scope.onlyOf != nil && scope.onlyOf != t.session.Account():
+			if t.busy {
+				err = errOthersScript
+			}
 		case !t.runs(kind) && err == resp.ErrNotBusy:
 			err = busyError(t.runs(scriptFunction))
 		case !t.runs(kind):
@@ -131,8 +144,9 @@ func (l *scripts) answerKillers(t *longTask, err error) {
 
 const (
 	// errKilled is also what becomes of functions, in the words of Redis.
-	errKilled     resp.Error = "ERR Script killed by user with SCRIPT KILL..."
-	errUnkillable resp.Error = "UNKILLABLE Sorry the script already executed write commands against the dataset. You can either wait the script termination or kill the server in a hard way using the SHUTDOWN NOSAVE command."
+	errKilled       resp.Error = "ERR Script killed by user with SCRIPT KILL..."
+	errOthersScript resp.Error = "NOPERM The script belongs to another user"
+	errUnkillable   resp.Error = "UNKILLABLE Sorry the script already executed write commands against the dataset. You can either wait the script termination or kill the server in a hard way using the SHUTDOWN NOSAVE command."
 )
 
 func busyError(function bool) resp.Error {

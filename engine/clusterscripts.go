@@ -58,16 +58,21 @@ func (cs *clusterSession) awaitsScripts(c *Command) bool {
 }
 
 // KillScriptFor is KillScript for a client. A client that does not follow MOVED sees the cluster as one server, so a script
-// that keeps another node BUSY comes before one that has only just begun on this node.
+// that keeps another node BUSY comes before one that has only just begun on this node. Of this node's scripts, a user who is
+// confined to some databases ends only its own.
 func (e *Engine) KillScriptFor(s *Session, function bool, answer func(error)) {
+	var scope killScope
+	if account := s.Account(); account != nil && account.User().Confined() {
+		scope.onlyOf = account
+	}
 	shared := e.SharedScripts()
 	if shared == nil || s.cluster.clusterAware || e.Busy() {
-		e.KillScript(function, answer)
+		e.killScript(function, scope, answer)
 		return
 	}
 	shared.KillBusy(function, func(err error) {
 		if err == resp.ErrNotBusy {
-			e.KillScript(function, answer)
+			e.killScript(function, scope, answer)
 		} else {
 			answer(err)
 		}

@@ -50,7 +50,7 @@ func channels(kind engine.ChannelKind) func(c *engine.Context) error {
 		}
 		at, n := c.Reply.Deferred(), 0
 		c.Engine.EachChannel(kind, func(name string) {
-			if len(c.Args) == 2 || glob.Match(c.Args[2], []byte(name)) {
+			if (len(c.Args) == 2 || glob.Match(c.Args[2], []byte(name))) && isVisible(c, []byte(name)) {
 				c.Reply.BulkString(name)
 				n++
 			}
@@ -70,8 +70,18 @@ func numSub(kind engine.ChannelKind) func(c *engine.Context) error {
 		c.Reply.Array(2 * len(names))
 		for _, name := range names {
 			c.Reply.Bulk(name)
-			c.Reply.Int(int64(c.Engine.Subscribers(kind, name)))
+			subscribers := 0
+			if isVisible(c, name) {
+				subscribers = c.Engine.Subscribers(kind, name)
+			}
+			c.Reply.Int(int64(subscribers))
 		}
 		return nil
 	}
+}
+
+// isVisible hides its neighbours' channels from a user who is confined to some databases. Others see all channels, as in Redis.
+func isVisible(c *engine.Context, channel []byte) bool {
+	account := c.Session.Account()
+	return account == nil || !account.User().Confined() || account.User().MayHear(channel, false)
 }

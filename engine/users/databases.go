@@ -78,6 +78,11 @@ func (u *User) HasDatabaseRules() bool {
 	return slices.ContainsFunc(u.selectors, func(s *selector) bool { return s.confined })
 }
 
+// Confined reports whether no selector of the user allows all databases.
+func (u *User) Confined() bool {
+	return !slices.ContainsFunc(u.selectors, func(s *selector) bool { return !s.confined })
+}
+
 // MayUseDatabase reports whether a selector of the user allows a database.
 func (u *User) MayUseDatabase(number int) bool {
 	return slices.ContainsFunc(u.selectors, func(s *selector) bool {
