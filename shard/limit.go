@@ -50,6 +50,16 @@ func (set *Set) SetLimit(l Limit) {
 // Evicts says that there is a limit for which keys are evicted. Safe for concurrent use.
 func (set *Set) Evicts() bool { return set.limit.Load().Bytes > 0 }
 
+// EvictionThreshold returns above which Used keys are evicted, and how much of Used is not data. Both are 0 unless the set
+// Evicts. Safe for concurrent use.
+func (set *Set) EvictionThreshold() (bytes, otherBytes int64) {
+	l := set.limit.Load()
+	if l.Bytes == 0 {
+		return 0, 0
+	}
+	return l.Background, set.otherBytes()
+}
+
 // mayEvict says that keys may be evicted at this moment.
 func (set *Set) mayEvict() bool {
 	if set.disk.Load() != nil { // which loses nothing

@@ -11,6 +11,7 @@ import (
 	"syscall"
 	"time"
 
+	"hyperkv/cluster/peer"
 	"hyperkv/internal/topology"
 )
 
@@ -59,6 +60,8 @@ type contact struct {
 	heard, since time.Time
 	reachable    bool
 	refused      bool          // the last hello found its port closed: the process has ended
+	mismatched   bool          // see topology.Report
+	displaced    bool          // see topology.Report
 	trouble      string        // why the last hello has failed
 	clockOff     bool          // against this node's
 	pushing      bool          // a topology is on its way there
@@ -186,7 +189,7 @@ func (n *Node) sayHello(id string) bool {
 	n.contacts.mu.Lock()
 	defer n.contacts.mu.Unlock()
 	c := n.contacts.of(id)
-	c.refused = errors.Is(err, syscall.ECONNREFUSED)
+	c.refused, c.mismatched, c.displaced = errors.Is(err, syscall.ECONNREFUSED), peer.IsMismatch(err, id), peer.IsMisdirected(err, id)
 	if c.trouble = ""; err != nil {
 		c.trouble = fmt.Sprintf("%.300s", err)
 	}

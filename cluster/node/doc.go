@@ -14,6 +14,6 @@
 //
 // Start with Node in node.go. joining.go says which node bootstraps a cluster and which nodes may join; then read
 // meta.go and steering.go. What nodes say to each other beside Raft is in message.go and contact.go, and links.go
-// says what becomes of half-broken networks. recovery.go and outcasts.go are for a cluster that has lost a majority, and
-// rivals.go for two clusters of one name.
+// says what becomes of half-broken networks. recovery.go, liveness.go and outcasts.go are for a cluster that has lost a
+// majority, and rivals.go for two clusters of one name.
 package node

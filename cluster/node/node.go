@@ -44,8 +44,12 @@ type Options struct {
 	ForClients func() topology.ClientCard
 	// Memory, if set, returns the DataBytes and MaxBytes of the node's Report. It must not block.
 	Memory func() (dataBytes, maxBytes int64)
+	// Usage, if set, returns that of the node's Report. It must not block.
+	Usage func() topology.Usage
 	// ReachClientPort, if set, connects to a member's port for clients, as forwarding does.
 	ReachClientPort func(ctx context.Context, id string) (port int, err error)
+	// Probe, if set, returns an address for clients at which a node answers, or "".
+	Probe func(context.Context, topology.Node) (address string)
 	// CutOff, if set, is called when a replica with keys has heard no leader for a while, and so may miss changes. It must not block.
 	CutOff func()
 }
@@ -116,6 +120,7 @@ func New(o Options) *Node {
 	Answer(n, "join", n.answerJoin)
 	Answer(n, "transfer", n.answerTransfer)
 	Answer(n, "survey", n.answerSurvey)
+	Answer(n, "liveness", n.answerLiveness)
 	Answer(n, "recover", n.answerRecover)
 	n.Handle("topology", n.answerTopology)
 	n.Handle("propose", n.meta.answerProposal)

@@ -86,15 +86,16 @@ func (n *Node) dismiss(t *topology.Topology, h hello) {
 	}()
 }
 
-// seekOutcasts greets the addresses of lost nodes. It does not introduce this node, so a new cluster that is bootstrapped at
-// these addresses is left alone.
+// seekOutcasts greets the addresses of lost nodes, and the seeds that are no members. It does not introduce this node, so a new
+// cluster that is bootstrapped at these addresses is left alone.
 func (n *Node) seekOutcasts() {
 	for Tick(n.ctx, seekOutcastsEvery, nil) {
 		t := n.Topology()
-		if t == nil {
+		if t == nil || len(t.Recoveries) == 0 {
 			continue
 		}
-		var addresses []string
+		addresses, _ := n.resolveSeeds()
+		addresses = slices.DeleteFunc(addresses, func(address string) bool { _, err := t.Find(address); return err == nil })
 		for _, r := range t.Recoveries {
 			if n.o.Now().Sub(time.UnixMilli(r.AtMillis)) < seekOutcastsFor {
 				addresses = append(addresses, r.Addresses...)
@@ -102,8 +103,8 @@ func (n *Node) seekOutcasts() {
 		}
 		answers, _ := n.greetAll(addresses, hello{}) // silence is what is hoped for
 		for _, h := range answers {
-			if !n.isRival(&h) && isOutcast(t, &h) {
-				n.dismiss(t, h)
+			if h.Cluster == t.ID && (n.isRival(&h) || isOutcast(t, &h)) {
+				n.hear(h)
 			}
 		}
 	}

@@ -27,7 +27,10 @@ type recoveryOrder topology.RecoveryRequest
 // Recover plans how the cluster goes on without some nodes. With Force it also begins that recovery, which then goes on by
 // itself, and returns when this node has heard of it. An error that is topology.ErrUnsettled has changed nothing, and is worth another try.
 func (n *Node) Recover(ctx context.Context, q topology.RecoveryRequest) (*topology.RecoveryPlan, error) {
-	_, plan, err := n.planRecovery(ctx, q, nil)
+	base, plan, err := n.planRecovery(ctx, q, nil)
+	if err == nil {
+		err = n.checkLost(ctx, base, plan)
+	}
 	if err != nil || plan.Repeated || !q.Force {
 		return plan, err
 	}

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -158,7 +159,7 @@ func TestBothSidesRecovered(t *testing.T) {
 		restart(machines[:2]...)
 		time.Sleep(time.Minute)
 		for _, m := range machines[:2] {
-			if m.removed.Load() || !m.shares(m.name) || !m.Status().Settled() {
+			if m.removed.Load() || !m.shares(m.name) || !m.Status().Settled() || len(m.Status().Rivals) != 1 {
 				t.Errorf("%s: %s", m.name, m.Topology().Encode())
 			}
 		}
@@ -263,6 +264,26 @@ func TestRecoveryKilledAtEachStep(t *testing.T) {
 				restart(machines[:2]...)
 				machines[0].share("afterwards")
 			})
+		})
+	}
+}
+
+func TestNodeBehindABrokenLinkIsNotLost(t *testing.T) {
+	for sign, blocked := range map[string][][2]int{
+		"it calls node n0":   {{0, 2}, {1, 2}, {2, 1}},
+		"node n1 reaches it": {{0, 2}, {2, 0}, {2, 1}},
+	} {
+		simulate(t, 5, func(t *testing.T, machines []*machine) {
+			startFive(t, machines)
+			for _, link := range blocked {
+				machines[0].w.blocked.Store(direction{fmt.Sprint("192.0.2.", link[0]), fmt.Sprint("192.0.2.", link[1])}, true)
+			}
+			restart(machines[2])
+			time.Sleep(5 * time.Second)
+			_, err := machines[0].Recover(t.Context(), topology.RecoveryRequest{Force: true, Lost: []string{"n2", "n3", "n4"}})
+			if !strings.Contains(fmt.Sprint(err), sign) || machines[0].Topology().Recovering() {
+				t.Errorf("%s: %v", sign, err)
+			}
 		})
 	}
 }

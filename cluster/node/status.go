@@ -80,6 +80,9 @@ func (n *Node) report() topology.Report {
 		if n.o.Memory != nil {
 			report.DataBytes, report.MaxBytes = n.o.Memory()
 		}
+		if n.o.Usage != nil {
+			report.Usage = n.o.Usage()
+		}
 	}
 	for log := range n.byLog {
 		r := n.byLog[log].running.Load()
@@ -151,6 +154,8 @@ func (n *Node) Status() *topology.Status {
 			r := t.ByPosition(c.hello.Report)
 			r.Reachable, r.SinceMillis, r.HeardMillis = c.reachable, c.since.UnixMilli(), max(c.heard.UnixMilli(), 0)
 			r.Level, r.Trouble, r.Links = c.hello.Node.Level, c.trouble, c.links()
+			r.Mismatched, r.Displaced = c.mismatched, c.displaced
+			r.Lost = !c.reachable && n.o.ReplaceAfter != nil && n.o.ReplaceAfter() > 0 && time.Since(c.since) > n.o.ReplaceAfter()
 			s.Reports[member.ID] = r
 		}
 	}

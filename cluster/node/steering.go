@@ -1,8 +1,8 @@
 package node
 
 import (
-	"cmp"
 	"context"
+	"errors"
 	"math/rand/v2"
 	"reflect"
 	"slices"
@@ -72,16 +72,15 @@ func (n *Node) changeMembers(r *group.Replica, log int) error {
 		return err
 	}
 	var wanted []string
-	replicas := slices.Clone(g.Replicas) // those that are up first: a new one that is down must not hold up the others
-	slices.SortStableFunc(replicas, func(a, b string) int { return cmp.Compare(n.health(a), n.health(b)) })
-	for _, id := range replicas {
+	up, down := partition(g.Replicas, n.isUp)
+	for _, id := range slices.Concat(up, down) { // a new one that is down must not hold up the others
 		wanted = append(wanted, memberOf(&g, id))
 		if err := r.SetRole(ctx, memberOf(&g, id), group.Voter); err != nil {
 			return err
 		}
 	}
 	if !slices.Contains(g.Replicas, n.id) {
-		return r.Transfer(ctx, wanted[rand.N(len(wanted))])
+		return r.Transfer(ctx, wanted[rand.N(max(len(up), 1))])
 	}
 	var others []string
 	for _, m := range r.Status().Members {
@@ -90,10 +89,8 @@ func (n *Node) changeMembers(r *group.Replica, log int) error {
 	for _, id := range g.Retiring { // whose removal may be in the log, and not committed
 		others = append(others, memberOf(&g, id))
 	}
-	for _, member := range slices.DeleteFunc(others, func(m string) bool { return slices.Contains(wanted, m) }) {
-		if err := r.SetRole(ctx, member, group.Absent); err != nil {
-			return err
-		}
+	if err := n.removeMembers(ctx, r, slices.DeleteFunc(others, func(m string) bool { return slices.Contains(wanted, m) }), g.Replicas); err != nil {
+		return err
 	}
 	return n.Change(ctx, func(t *topology.Topology) error {
 		if reflect.DeepEqual(*groupIn(t), g) {
@@ -103,9 +100,44 @@ func (n *Node) changeMembers(r *group.Replica, log int) error {
 	})
 }
 
+// removeMembers removes the members that are down first, and the others only if a majority of the staying nodes answers. Raft
+// counts by a new configuration at once, so a group that removes a voter which it needs cannot even take that step back.
+func (n *Node) removeMembers(ctx context.Context, r *group.Replica, members, staying []string) error {
+	if len(members) == 0 {
+		return nil
+	}
+	nodes := slices.Clone(staying)
+	for _, member := range members {
+		nodes = append(nodes, group.NodeOf(member))
+	}
+	nodes, _ = partition(nodes, n.isUp)
+	answered := n.rollCall(ctx, nodes) // a node may have died since its last hello
+	up, down := partition(members, func(member string) bool { return answered[group.NodeOf(member)] })
+	for i, member := range slices.Concat(down, up) {
+		if live, _ := partition(staying, func(id string) bool { return answered[id] }); i == len(down) && 2*len(live) <= len(staying) {
+			return errors.New("no majority of the replicas that stay is up")
+		}
+		if err := r.SetRole(ctx, member, group.Absent); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func partition(all []string, test func(string) bool) (passed, failed []string) {
+	for _, one := range all {
+		if test(one) {
+			passed = append(passed, one)
+		} else {
+			failed = append(failed, one)
+		}
+	}
+	return passed, failed
+}
+
 // govern keeps the node's card in the topology. While the node leads the meta group, it places replicas, leads and slots.
 func (n *Node) govern() {
-	for Tick(n.ctx, steerEvery, nil) {
+	for waiting := 0; Tick(n.ctx, steerEvery, nil); {
 		t := n.Topology()
 		if t == nil {
 			continue
@@ -123,27 +155,42 @@ func (n *Node) govern() {
 			continue
 		}
 		s := n.Status()
-		if t.Next().PlacePaced(n.health, s.Filling) {
-			_ = n.Change(n.ctx, func(t *topology.Topology) error { t.PlacePaced(n.health, s.Filling); return nil })
+		c := s.Conditions()
+		if c.Filling = s.Filling; s.Topology.Next().PlaceUnder(c) {
+			n.changeFrom(s, func(t *topology.Topology) error { t.PlaceUnder(c); return nil })
 			s = n.Status()
 		}
 		n.transferAll(n.ctx, s.Topology, slices.DeleteFunc(s.Transfers(), func(t topology.Transfer) bool { return !s.Reports[t.From].Reachable }))
 		if s.ReshardDue() {
-			_ = n.Change(n.ctx, (*topology.Topology).ContinueReshard) // it is tried again
+			n.changeFrom(s, func(t *topology.Topology) error { return t.ContinueReshardUnder(c) })
+		} else if s.ForceIsOver() {
+			n.changeFrom(s, func(t *topology.Topology) error { t.ForcedSlots = 0; return nil })
 		}
+		waits := s.Waits()
+		if len(waits) > 0 && len(waits) != waiting {
+			n.log.Warn("copies or slots wait for room: "+waits.Remedy(), "count", len(waits), "first", waits[0].String())
+		}
+		waiting = len(waits)
 	}
 }
 
-func (n *Node) health(id string) topology.Health {
+// changeFrom makes a change that was decided from a status, unless the nodes or an operator's wishes have changed since. govern
+// tries again, also after an error.
+func (n *Node) changeFrom(s *topology.Status, change func(*topology.Topology) error) {
+	_ = n.Change(n.ctx, func(t *topology.Topology) error {
+		if was := s.Topology; !slices.Equal(t.Nodes, was.Nodes) || t.Rules != was.Rules || t.Resharding != was.Resharding || t.ForcedSlots != was.ForcedSlots {
+			return nil
+		}
+		return change(t)
+	})
+}
+
+// isUp reports whether a node has answered its last hello, and is not stopping.
+func (n *Node) isUp(id string) bool {
 	n.contacts.mu.Lock()
 	defer n.contacts.mu.Unlock()
-	switch c, patience := n.contacts.byID[id], n.o.ReplaceAfter(); {
-	case id == n.id, c != nil && c.reachable && !c.hello.Report.Stopping:
-		return topology.Up
-	case c != nil && !c.reachable && patience > 0 && time.Since(c.since) > patience:
-		return topology.Lost
-	}
-	return topology.Down
+	c := n.contacts.byID[id]
+	return id == n.id || c != nil && c.reachable && !c.hello.Report.Stopping
 }
 
 func (n *Node) transferAll(ctx context.Context, t *topology.Topology, transfers []topology.Transfer) {
@@ -172,7 +219,7 @@ func (n *Node) answerTransfer(ctx context.Context, wish topology.Transfer) (none
 		return none, errMalformed
 	}
 	r := n.replicaOf(t, number).running.Load()
-	if r == nil || n.health(wish.To) != topology.Up {
+	if r == nil || !n.isUp(wish.To) {
 		return none, group.ErrNoSuccessor
 	}
 	return none, r.Transfer(ctx, memberOf(&t.Groups[number], wish.To))

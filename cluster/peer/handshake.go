@@ -66,7 +66,7 @@ func (n *Network) check(g note, anybody bool) error {
 		return errors.New("a node has no ID")
 	case anybody:
 	case g.To != n.o.ID:
-		return fmt.Errorf("node %q is at the address of node %q", n.o.ID, g.To)
+		return fmt.Errorf("node %q"+misdirectedText+"%q", n.o.ID, g.To)
 	case g.From == n.o.ID:
 		return fmt.Errorf("two nodes have the ID %q", n.o.ID)
 	}
@@ -198,7 +198,7 @@ func readNote(r io.Reader) (theirs note, err error) {
 	case errPassword.Error():
 		return theirs, errPassword
 	}
-	return theirs, errors.New(theirs.Refusal)
+	return theirs, refusalError(theirs.Refusal)
 }
 
 // An Identity is the ID and the Instance of the other end of a connection, as in its Options.

@@ -23,7 +23,8 @@ func newClusterCommand() *cobra.Command {
 		Example: "  hyperkv cluster status -h 10.0.0.1\n  hyperkv cluster drain node3\n  hyperkv cluster move 100-199 --to 2",
 		RunE:    func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
-	var asJSON, wait, undo bool
+	const forceUsage = "Make the change even if the data would not fit into max_memory."
+	var asJSON, wait, undo, force bool
 	var to int
 	status := clusterCommand(cmd, "status", "Show nodes and Raft groups, with leaders and replication lag", cobra.NoArgs,
 		func(ctx context.Context, t *clustertools.Tool, _ []string) error { return t.Status(ctx, asJSON, wait) })
@@ -38,13 +39,16 @@ func newClusterCommand() *cobra.Command {
 			if undo {
 				return t.Undrain(args[0])
 			}
+			t.Force = force
 			return t.Drain(ctx, args[0])
 		})
+	drain.Flags().BoolVar(&force, "force", false, forceUsage)
 	drain.Flags().BoolVar(&undo, "undo", false, "Let the node take leaders and replicas again.")
 	clusterCommand(cmd, "remove NODE", "Remove a node from the cluster, whether it is up or down", cobra.ExactArgs(1),
-		func(ctx context.Context, t *clustertools.Tool, args []string) error { return t.Remove(ctx, args[0]) })
-	var force bool
-	const forceUsage = "Make the change even if the data would not fit into max_memory."
+		func(ctx context.Context, t *clustertools.Tool, args []string) error {
+			t.Force = force
+			return t.Remove(ctx, args[0])
+		}).Flags().BoolVar(&force, "force", false, forceUsage)
 	clusterCommand(cmd, "reshard SHARDS", "Spread the hash slots evenly over fewer or more shards", cobra.ExactArgs(1),
 		func(ctx context.Context, t *clustertools.Tool, args []string) error {
 			return t.Reshard(ctx, args[0], force)
@@ -64,8 +68,10 @@ func newClusterCommand() *cobra.Command {
 				}
 				ranges = append(ranges, r)
 			}
+			t.Force = force
 			return t.Move(ctx, ranges, to)
 		})
+	move.Flags().BoolVar(&force, "force", false, forceUsage)
 	move.Flags().IntVar(&to, "to", 0, "Destination shard.")
 	_ = move.MarkFlagRequired("to") // which is there
 	return cmd

@@ -251,6 +251,15 @@ groups:
           description: >-
             "hyperkv cluster status" names the direction and the port. Check the firewalls on that path.
 
+      - alert: HyperKVClusterOutOfRoom
+        expr: hyperkv_cluster_unplaced_replicas > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} sees {{ $value }} replicas for which no node has room"
+          description: >-
+            "hyperkv cluster status" says which shards wait, and which node or how much max_memory to add.
+
       - alert: HyperKVTwoClusters
         expr: hyperkv_cluster_rival_nodes > 0
         for: 1m

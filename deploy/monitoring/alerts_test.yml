@@ -237,6 +237,9 @@ tests:
       # HyperKVClusterLinkBroken
       - {series: 'hyperkv_cluster_isolation{job="hyperkv",instance="bad"}', values: 0x49 1x10}
       - {series: 'hyperkv_cluster_isolation{job="hyperkv",instance="good"}', values: 0x58 1x1}
+      # HyperKVClusterOutOfRoom
+      - {series: 'hyperkv_cluster_unplaced_replicas{job="hyperkv",instance="bad"}', values: 0x49 1x10}
+      - {series: 'hyperkv_cluster_unplaced_replicas{job="hyperkv",instance="good"}', values: 0x58 1x1}
       # HyperKVTwoClusters
       - {series: 'hyperkv_cluster_rival_nodes{job="hyperkv",instance="bad"}', values: 0x49 1x10}
       - {series: 'hyperkv_cluster_rival_nodes{job="hyperkv",instance="good"}', values: 0x60}
@@ -262,6 +265,10 @@ tests:
         exp_samples:
           - {labels: '{instance="bad"}', value: 1}
       - expr: count by (instance) (ALERTS{alertname="HyperKVClusterLinkBroken",alertstate="firing"})
+        eval_time: 1h
+        exp_samples:
+          - {labels: '{instance="bad"}', value: 1}
+      - expr: count by (instance) (ALERTS{alertname="HyperKVClusterOutOfRoom",alertstate="firing"})
         eval_time: 1h
         exp_samples:
           - {labels: '{instance="bad"}', value: 1}

@@ -21,6 +21,9 @@ var _ engine.Cluster = (*Dataset)(nil)
 // Status implements engine.Cluster.
 func (d *Dataset) Status() *topology.Status { return d.node.Status() }
 
+// FreshStatus is Status for an operator's command; see node.Node.FreshStatus.
+func (d *Dataset) FreshStatus(ctx context.Context) *topology.Status { return d.node.FreshStatus(ctx) }
+
 // ClientCard is what a node announces to clients; see engine.Session.Endpoint.
 func (d *Dataset) ClientCard(id string) topology.ClientCard { return d.node.ClientCard(id) }
 

@@ -7,6 +7,7 @@ import (
 	"hyperkv/cluster/group"
 	"hyperkv/cluster/node"
 	"hyperkv/engine"
+	"hyperkv/internal/slot"
 	"hyperkv/internal/topology"
 	"hyperkv/shard"
 )
@@ -115,6 +116,22 @@ func (d *Dataset) memory() (dataBytes, maxBytes int64) {
 		return 0, 0
 	}
 	return dataBytes, maxBytes
+}
+
+// usage is node.Options.Usage.
+func (d *Dataset) usage() (u topology.Usage) {
+	shards := d.engine.Shards
+	hosted := shards.Hosted.Load()
+	dataBytes, limited := shards.UsedByShare()
+	if !limited || hosted == 0 {
+		return u
+	}
+	hosted = min(hosted, shards.Hosted.Load()) // if a topology has come in between, too much is safer than too little
+	u.KeyspaceBytes = int64(float64(dataBytes) * float64(slot.Count*len(d.states[0].shards)) / float64(hosted))
+	if u.LimitBytes, u.OverheadBytes = shards.EvictionThreshold(); u.LimitBytes == 0 {
+		u.LimitBytes = d.o.Params.Int("maxmemory")
+	}
+	return u
 }
 
 // moves says that slots come to a group, or leave it.

@@ -70,6 +70,7 @@ func (d *Dataset) WriteMetrics(w io.Writer) {
 	single("nodes_reachable", "Members in reach, this one included.", reachable)
 	single("copies", "Ready replicas of the shard that has the fewest.", uint64(s.ReadyCopies()))
 	single("replication_factor", "Replicas that each shard is to have.", uint64(s.ReplicationFactor(d.o.Config.ReplicationFactor)))
+	single("unplaced_replicas", "Replicas for which no node has room, and one for a reshard that waits for room.", uint64(len(s.Waits())))
 	single("clock_off", "Whether the clock of this node differs from most others.", count(own.ClockOff))
 	single("isolation", "Running members with which this node has a broken link, in either direction.", uint64(s.Isolation(s.Self.ID)))
 	single("rival_nodes", "Nodes in touch with this one that belong to another cluster of the same name.", uint64(len(s.Rivals)))

@@ -9,6 +9,7 @@ import (
 
 	"hyperkv/cluster/group"
 	"hyperkv/cluster/node"
+	"hyperkv/internal/nodeprobe"
 	"hyperkv/internal/topology"
 	"hyperkv/shard"
 )
@@ -27,6 +28,11 @@ func (d *Dataset) Recover(ctx context.Context, q topology.RecoveryRequest) (*top
 			"min-replicas-to-write is %d, so writes get NOREPLICAS until more nodes join, or CONFIG SET lowers it.", needed))
 	}
 	return plan, nil
+}
+
+// probe is node.Options.Probe.
+func (d *Dataset) probe(ctx context.Context, n topology.Node) string {
+	return nodeprobe.Answers(ctx, d.o.Params.SourceAddress(), n, topology.ClientCard{})
 }
 
 // tendRecovery takes the steps of a recovery that fall to this node as a leader.

@@ -41,6 +41,8 @@ func (d *Dataset) nodeOptions(card topology.Card) node.Options {
 		ReplaceAfter:  func() time.Duration { return p.Duration("cluster_replace_after") },
 		Now:           d.clock.Now, Logger: d.log,
 		Memory:          d.memory,
+		Usage:           d.usage,
+		Probe:           d.probe,
 		Confirmed:       func() { d.engine.ReviewLogins() },
 		CutOff:          func() { d.engine.InvalidateCaches() },
 		ReachClientPort: d.reachClientPort,

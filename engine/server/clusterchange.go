@@ -31,6 +31,33 @@ func changing(change func(r *request, t *topology.Topology) error) func(*request
 	}
 }
 
+// A rollCaller is an engine.Cluster that can ask all its nodes how they are now.
+type rollCaller interface {
+	FreshStatus(context.Context) *topology.Status
+}
+
+// vetted is changing for a command that is refused if it could not come to its end: see topology.Status.Vet. If FORCE follows
+// so many words, change does not see it; with 0, the command cannot be forced.
+func vetted(words int, change func(r *request, t *topology.Topology) error) func(*request, *resp.Writer) error {
+	return func(r *request, w *resp.Writer) error {
+		force := words > 0 && len(r.words) == words+1 && strings.EqualFold(r.words[words], "FORCE")
+		if force {
+			r.words = r.words[:words]
+		}
+		s := r.engine.Cluster().Status()
+		if cluster, able := r.engine.Cluster().(rollCaller); able {
+			s = cluster.FreshStatus(context.Background())
+		}
+		return changing(func(r *request, t *topology.Topology) error {
+			before := t.Next()
+			if err := change(r, t); err != nil || s.Topology == nil {
+				return err
+			}
+			return s.Vet(before, t, force)
+		})(r, w)
+	}
+}
+
 // CLUSTER TRANSFER node | AUTO [group ...]
 func clusterTransfer(r *request, t *topology.Topology) error {
 	var groups []int
@@ -59,17 +86,23 @@ func clusterFailover(r *request, t *topology.Topology) error {
 	return t.Pin(t.Node(r.engine.Cluster().Status().Self.ID), nil)
 }
 
-// CLUSTER DRAIN node [UNDO]
-func clusterDrain(r *request, t *topology.Topology) error {
-	undo := len(r.words) > 1
-	if undo && (len(r.words) > 2 || !strings.EqualFold(r.words[1], "UNDO")) {
-		return resp.ErrSyntax
+// CLUSTER DRAIN node [UNDO | FORCE]
+func clusterDrain(r *request, w *resp.Writer) error {
+	undo := len(r.words) == 2 && strings.EqualFold(r.words[1], "UNDO")
+	drain := func(r *request, t *topology.Topology) error {
+		if !undo && len(r.words) > 1 {
+			return resp.ErrSyntax
+		}
+		n, err := t.Find(r.words[0])
+		if err == nil {
+			n.Draining, n.Leaving = !undo, n.Leaving && !undo
+		}
+		return err
 	}
-	n, err := t.Find(r.words[0])
-	if err == nil {
-		n.Draining, n.Leaving = !undo, n.Leaving && !undo
+	if undo {
+		return changing(drain)(r, w)
 	}
-	return err
+	return vetted(1, drain)(r, w)
 }
 
 // CLUSTER FORGET node
@@ -86,7 +119,7 @@ func clusterForget(r *request, w *resp.Writer) error {
 		}
 		id = n.ID
 	}
-	return changing(func(_ *request, t *topology.Topology) error {
+	return vetted(0, func(_ *request, t *topology.Topology) error {
 		if n := t.Node(id); n != nil {
 			return t.Remove(n)
 		}
@@ -94,8 +127,11 @@ func clusterForget(r *request, w *resp.Writer) error {
 	})(r, w)
 }
 
-// CLUSTER MOVE slots shard
+// CLUSTER MOVE slots shard [FORCE]
 func clusterMove(r *request, t *topology.Topology) error {
+	if len(r.words) > 2 {
+		return resp.ErrSyntax
+	}
 	slots, err := slot.ParseRange(r.words[0])
 	if err != nil {
 		return err

@@ -14,7 +14,7 @@ import (
 
 // CLUSTER RESHARD shards [FORCE]
 func clusterReshard(r *request, t *topology.Topology) error {
-	return reshape(r, t, r.words, t.Reshard)
+	return reshape(r.words, func(shards int) error { return t.Reshard(shards, r.engine.Cluster().Status().Reports) })
 }
 
 // CLUSTER SET REPLICATION-FACTOR copies [FORCE]
@@ -22,22 +22,17 @@ func clusterSet(r *request, t *topology.Topology) error {
 	if !strings.EqualFold(strings.ReplaceAll(r.words[0], "_", "-"), "replication-factor") {
 		return fmt.Errorf("there is no cluster setting %.32q: only replication-factor can be set", r.words[0])
 	}
-	return reshape(r, t, r.words[1:], func(copies int, _ map[string]topology.Report) error { return t.SetReplicationFactor(copies) })
+	return reshape(r.words[1:], t.SetReplicationFactor)
 }
 
-// reshape reads the words "number [FORCE]", and calls change, which alters t.
-func reshape(r *request, t *topology.Topology, words []string, change func(number int, reports map[string]topology.Report) error) error {
-	force := len(words) > 1
-	if force && (len(words) > 2 || !strings.EqualFold(words[1], "FORCE")) {
+// reshape calls change with the number that is the only word.
+func reshape(words []string, change func(number int) error) error {
+	if len(words) > 1 {
 		return resp.ErrSyntax
 	}
 	number, err := strconv.Atoi(words[0])
 	if err != nil {
 		return resp.ErrNotInteger
 	}
-	before, reports := t.Next(), r.engine.Cluster().Status().Reports
-	if err := change(number, reports); err != nil || force {
-		return err
-	}
-	return topology.CheckMemory(before, t, reports)
+	return change(number)
 }

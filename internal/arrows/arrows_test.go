@@ -49,7 +49,7 @@ var allowed = []struct {
 		"internal/progress", "internal/quantity", "internal/shell"}},
 	{"cmd/hyperkv/importexport", []string{"cmd/hyperkv/datatools", "engine", "engine/durable", "engine/embedded", "engine/interchange", "engine/snapshot",
 		"migrate", "persist/backend", "persist/datadir", "internal/shell", "internal/aof", "internal/config", "internal/origin", "internal/progress", "internal/quantity", "internal/rdb", "internal/replace", "resp"}},
-	{"cmd/hyperkv/clustertools", []string{"internal/client", "internal/quantity", "internal/shell", "internal/slot", "internal/topology", "resp"}},
+	{"cmd/hyperkv/clustertools", []string{"internal/client", "internal/nodeprobe", "internal/quantity", "internal/shell", "internal/slot", "internal/topology", "resp"}},
 	{"cmd/hyperkv/doctor", []string{"cmd/hyperkv/process", "cmd/hyperkv/remote", "cluster/node", "engine", "engine/replicated", "persist/backend", "persist/datadir", "persist/disk",
 		"resp", "internal/client", "internal/config", "internal/openfiles", "internal/quantity", "internal/shell", "internal/topology"}},
 	// The console and top are clients: they know no engine.
@@ -150,6 +150,7 @@ var allowed = []struct {
 	{"internal/effect", []string{"internal/longcopy"}},
 	{"internal/slot", nil},
 	{"internal/scancursor", nil},
+	{"internal/nodeprobe", []string{"internal/topology"}},
 	{"internal/topology", []string{"internal/quantity", "internal/slot"}},
 	{"internal/quantity", nil},
 	{"internal/progress", []string{"internal/quantity"}},
@@ -177,7 +178,7 @@ var allowed = []struct {
 	{"internal/config", []string{"internal/glob", "internal/openfiles", "internal/processors", "internal/replace", "internal/tlsconfig", "resp"}},
 	// The tools of tests know the protocol and nothing of what they test.
 	{"internal/testkit", []string{"resp", "internal/client", "internal/invariant", "internal/slot", "internal/topology", "internal/uring"}},
-	{"internal/clustertest", []string{"cmd/hyperkv/server", "internal/config", "internal/testkit", "internal/topology"}},
+	{"internal/clustertest", []string{"cmd/hyperkv/clustertools", "internal/client", "cmd/hyperkv/server", "internal/config", "internal/testkit", "internal/topology"}},
 	{"internal/difftest", []string{"internal/testkit", "internal/rdb", "resp", "internal/invariant"}},
 	// But for the one that runs the families, which its user hands in.
 	{"internal/familykit", []string{"engine", "shard", "shard/object", "resp", "internal/..."}},

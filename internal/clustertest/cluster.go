@@ -28,6 +28,7 @@ type Cluster struct {
 	t           testing.TB
 	subnet, dir string
 	settings    map[string]string
+	ownSettings [nodesMax]map[string]string
 	network     network
 	logs        [nodesMax]logBuffer
 	stops       []func() // by node; nil while it is down
@@ -78,18 +79,26 @@ func (c *Cluster) address(node, port int) string { return c.host(node) + ":" + s
 // Address is where clients reach a node. No cut applies to them. Safe for concurrent use.
 func (c *Cluster) Address(node int) string { return c.address(node, clientPort) }
 
+// Dir is a path that is removed after the nodes have stopped. With a node's name, it is the node's data directory.
+func (c *Cluster) Dir(name string) string { return filepath.Join(c.dir, name) }
+
 // Dial connects to a node until the test ends.
 func (c *Cluster) Dial(node int) *testkit.Conn {
 	c.t.Helper()
 	return testkit.ConnectTo(c.t, "tcp", c.Address(node))
 }
 
+// Configure gives a node settings beside those of Start, from its next start on, in the place of those of an earlier call.
+func (c *Cluster) Configure(node int, settings map[string]string) { c.ownSettings[node] = settings }
+
 // Restart stops a node if it runs, and starts it on its data directory.
 func (c *Cluster) Restart(node int) {
 	c.t.Helper()
 	c.Stop(node)
 	name, settings := testkit.NodeName(node), maps.Clone(c.settings)
-	maps.Copy(settings, map[string]string{"node_id": name, "host": c.host(node), "bind_source_addr": c.host(node), "data_dir": filepath.Join(c.dir, name)})
+	maps.Copy(settings, map[string]string{"node_id": name, "host": c.host(node), "bind_source_addr": c.host(node), "data_dir": c.Dir(name)})
+	maps.Copy(settings, c.ownSettings[node])
+	c.network.dead[node].Store(false)
 	cfg, err := config.FromMap(settings)
 	if err != nil {
 		c.t.Fatal(err)
@@ -102,6 +111,9 @@ func (c *Cluster) Restart(node int) {
 	}
 	c.stops[node] = func() {
 		defer stopRelays()
+		if c.network.dead[node].Load() {
+			stopRelays()
+		}
 		ctx, cancel := context.WithTimeout(context.Background(), testkit.Patience)
 		defer cancel()
 		if err := s.Shutdown(ctx); err != nil {
@@ -132,12 +144,18 @@ func (c *Cluster) startRelays(node int) (stop func()) {
 	return stop
 }
 
-// Stop shuts a node down as SIGTERM does. After Isolate, the others take that for a crash.
+// Stop shuts a node down as SIGTERM does.
 func (c *Cluster) Stop(node int) {
 	if stop := c.stops[node]; stop != nil {
 		c.stops[node] = nil
 		stop()
 	}
+}
+
+// Kill ends a node without a word to the others, which see what they see after kill -9. The node's files are closed in order.
+func (c *Cluster) Kill(node int) {
+	c.network.dead[node].Store(true)
+	c.Stop(node)
 }
 
 // Cut stalls what one node sends to another, on old and new connections, until Heal.
@@ -174,6 +192,16 @@ func (c *Cluster) Await(node int, what string, reached func(*topology.Status) bo
 		return s != nil && reached(s)
 	})
 }
+
+// Status is what a node sees.
+func (c *Cluster) Status(node int) (status *topology.Status) {
+	c.t.Helper()
+	c.Await(node, "a status", func(s *topology.Status) bool { status = s; return true })
+	return status
+}
+
+// Log is what a node has logged, in all its runs.
+func (c *Cluster) Log(node int) string { return c.logs[node].String() }
 
 // Settle waits until each node that runs sees all replicas ready, and them and the leaders where they belong.
 func (c *Cluster) Settle() {

@@ -6,6 +6,6 @@
 //	node a ──► relay of b's cluster port ──► node b ◄── the test's clients
 //	       └─► relay of b's client port  ──►
 //
-// A relay's kernel still accepts and acknowledges during a cut, so the timeouts of TCP itself never fire. Those, kill -9 and
-// power loss need the processes of internal/systemtest. So does max_memory, which counts the overhead of the whole process.
+// A relay's kernel still accepts and acknowledges during a cut, so the timeouts of TCP itself never fire. Those, half-written
+// files and power loss need the processes of internal/systemtest. So does eviction by max_memory, which counts the overhead of the whole process.
 package clustertest

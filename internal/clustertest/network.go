@@ -11,10 +11,14 @@ import (
 // nodesMax bounds the numbers of nodes.
 const nodesMax = 16
 
+// outsider is the number of a caller that is no node, such as a tool.
+const outsider = nodesMax - 1
+
 // A network says which node's bytes do not reach which other. It has no lock, which would order the nodes' goroutines and
 // hide their races. Safe for concurrent use.
 type network struct {
-	cut [nodesMax][nodesMax]atomic.Bool // by sender and receiver
+	cut  [nodesMax][nodesMax]atomic.Bool // by sender and receiver
+	dead [nodesMax]atomic.Bool           // what such a node sends ends its connection
 }
 
 // relay passes a listener's connections on to the address of a node. It returns when ctx has ended and they are all closed.
@@ -38,6 +42,9 @@ func (n *network) connect(ctx context.Context, caller net.Conn, to int, address 
 	defer caller.Close()
 	source := caller.RemoteAddr().(*net.TCPAddr).IP.To4()
 	from := int(source[3]) - 1 // see Cluster.host
+	if source[1] == 0 {
+		from = outsider
+	}
 	called, err := (&net.Dialer{LocalAddr: &net.TCPAddr{IP: source}}).DialContext(ctx, "tcp", address)
 	if err != nil {
 		return
@@ -45,13 +52,13 @@ func (n *network) connect(ctx context.Context, caller net.Conn, to int, address 
 	defer called.Close()
 	defer context.AfterFunc(ctx, func() { _, _ = caller.Close(), called.Close() })()
 	var back sync.WaitGroup
-	back.Go(func() { pass(ctx, called, caller, &n.cut[to][from]) })
-	pass(ctx, caller, called, &n.cut[from][to])
+	back.Go(func() { pass(ctx, called, caller, &n.cut[to][from], &n.dead[to]) })
+	pass(ctx, caller, called, &n.cut[from][to], &n.dead[from])
 	back.Wait()
 }
 
 // pass copies one direction of a connection, and then closes it. During a cut, the bytes and the end wait; none is dropped.
-func pass(ctx context.Context, from, to net.Conn, cut *atomic.Bool) {
+func pass(ctx context.Context, from, to net.Conn, cut, dead *atomic.Bool) {
 	defer to.Close()
 	buffer := make([]byte, 32<<10)
 	for {
@@ -59,7 +66,7 @@ func pass(ctx context.Context, from, to net.Conn, cut *atomic.Bool) {
 		for cut.Load() && ctx.Err() == nil {
 			time.Sleep(5 * time.Millisecond)
 		}
-		if err != nil || ctx.Err() != nil {
+		if err != nil || ctx.Err() != nil || dead.Load() {
 			return
 		}
 		if _, err := to.Write(buffer[:n]); err != nil {

@@ -19,7 +19,7 @@ func TestIncrementsThroughACutLeaderAndARestart(t *testing.T) {
 	t.Parallel()
 	cluster := clustertest.Start(t, nodes, nil)
 	cluster.Lead(a)
-	n := startCounter(t, cluster, "n")
+	n := startCounter(t, cluster, "b") // in the first shard
 	n.advancesAt(a, b, c)
 	cluster.Isolate(a)
 	cluster.Await(b, "another leader", func(s *topology.Status) bool { return topology.Name(s.Leaders[0]) > "a" })

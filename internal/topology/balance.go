@@ -1,10 +1,8 @@
 package topology
 
 import (
-	"fmt"
 	"slices"
 
-	"hyperkv/internal/quantity"
 	"hyperkv/internal/slot"
 )
 
@@ -87,49 +85,13 @@ func (t *Topology) MemoryWeight(group int) int {
 }
 
 // HostedMax is the part of all keys that the fullest node holds, in slots.
-func (t *Topology) HostedMax() int { return t.hostedMax(t.weight) }
-
-func (t *Topology) hostedMax(weight func(group int) int) (most int) {
+func (t *Topology) HostedMax() (most int) {
 	hosted := map[string]int{}
 	for group, g := range t.Groups[:t.Meta()] {
 		for _, id := range g.Replicas {
-			hosted[id] += weight(group)
+			hosted[id] += t.weight(group)
 			most = max(most, hosted[id])
 		}
 	}
 	return most
-}
-
-// plannedHostedMax is HostedMax once replicas and slots are where they belong, with all nodes up.
-func (t *Topology) plannedHostedMax() int {
-	planned := t.Next()
-	for steps := len(t.Groups) * len(t.Nodes); steps > 0 && planned.Place(allUp); steps-- {
-		for group := range planned.Groups {
-			planned.Groups[group].ForgetRetiring()
-		}
-	}
-	b := planned.balance()
-	return planned.hostedMax(func(group int) int { return b[group] })
-}
-
-// memoryPercentMax is how much of max_memory a change may fill with data. The rest is left for clients and their replies.
-const memoryPercentMax = 90
-
-// CheckMemory returns an error if a change of the topology gives nodes more data than their max_memory has room for, by their
-// last reports. They would evict keys or refuse writes.
-func CheckMemory(before, after *Topology, reports map[string]Report) error {
-	planned := after.plannedHostedMax()
-	if planned <= before.plannedHostedMax() {
-		return nil
-	}
-	for _, n := range before.Nodes {
-		r := reports[n.ID]
-		needed := int64(float64(r.DataBytes) * float64(planned) / float64(before.HostedMax()))
-		if r.MaxBytes > 0 && needed > r.MaxBytes/100*memoryPercentMax {
-			return fmt.Errorf("a node would hold about %s of data, which is over %d%% of the max_memory of node %s (%s): "+
-				"raise max_memory or add nodes first, or force the change, and nodes evict keys or refuse writes",
-				quantity.Bytes(needed), memoryPercentMax, Name(n.ID), quantity.Bytes(r.MaxBytes))
-		}
-	}
-	return nil
 }

@@ -27,7 +27,7 @@ func (t *Topology) SetReplicationFactor(copies int) error {
 		return fmt.Errorf("the replication factor is a number from 1 to %d", replicasMax)
 	case copies == t.Rules.Replicas:
 		return nil
-	case t.Recovering(): // no replica is placed meanwhile, so CheckMemory could not tell what the change needs
+	case t.Recovering(): // no replica is placed meanwhile, so Vet could not tell what the change needs
 		return ErrRecovering
 	}
 	err := t.RaiseLevel(ThirdLevel)

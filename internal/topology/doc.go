@@ -2,7 +2,8 @@
 // belong. It is data and pure functions, for nodes, commands and tools alike.
 //
 // A Topology is what the nodes have agreed on. A Report is what one node says of itself at a moment, and a Status
-// is both, as one node sees them. Start with topology.go; placement.go, leaders.go and reshard.go plan.
+// is both, as one node sees them. Start with topology.go; placement.go, leaders.go and reshard.go plan,
+// within the memory that capacity.go allows. vetting.go, waits.go and risks.go play these plans through for an operator.
 // recovery.go tells how a cluster goes on after the loss of a majority.
 //
 // Formats grow by feature levels (level.go), which makes rolling upgrades safe. Each node announces its Level. A new kind

@@ -1,6 +1,7 @@
 package topology
 
 import (
+	"iter"
 	"maps"
 	"math"
 	"slices"
@@ -28,22 +29,52 @@ const (
 	costOfUnwanted = 1 << 24
 )
 
-// Place takes the next steps towards replicas that are on wanted nodes, in different zones, and for equally many
-// slots everywhere, in that order. It also forgets nodes that have left, and lets Site follow the cards. It says
-// whether anything has changed.
+// Conditions are what placement knows of the nodes, beside the topology.
+type Conditions struct {
+	Health func(id string) Health
+	// Filling reports whether a node's replica of a group has yet to catch up. No replica is added to a group with keys while
+	// balancingMax others are being filled. With nil, all missing replicas are added at once.
+	Filling  func(id string, group int) bool
+	capacity capacity
+}
+
+// Conditions are those of the reports, without Filling.
+func (s *Status) Conditions() Conditions {
+	return Conditions{capacity: s.capacity(), Health: func(id string) Health {
+		if s.Reports[id].Lost {
+			return Lost
+		}
+		return s.Health(id)
+	}}
+}
+
+// Place is PlaceUnder for nodes without a limit on memory.
 func (t *Topology) Place(health func(id string) Health) (changed bool) {
 	return t.PlacePaced(health, nil)
 }
 
-// PlacePaced is Place that adds no replica to a group with keys while balancingMax others are being filled. filling reports
-// whether a node's replica of a group has yet to catch up. With nil, all missing replicas are added at once.
+// PlacePaced is Place with Conditions.Filling.
 func (t *Topology) PlacePaced(health func(id string) Health, filling func(id string, group int) bool) (changed bool) {
+	return t.PlaceUnder(Conditions{Health: health, Filling: filling})
+}
+
+// PlaceUnder takes the next steps towards replicas that are on wanted nodes, in different zones, and for equally many
+// slots everywhere, in that order, as far as nodes have room: see capacity.go. It also forgets nodes that have left, and
+// lets Site follow the cards. It says whether anything has changed.
+func (t *Topology) PlaceUnder(c Conditions) (changed bool) {
 	if t.RecoveryPending() {
 		return false
 	}
-	p := placement{Topology: t, health: health, filling: filling, weights: t.balance()}
-	for number := range t.Groups {
-		changed = p.grow(number) || p.shrink(number) || p.swap(number) || changed
+	p := t.placement(c)
+	var sound []int
+	for number := range t.Groups { // first, so that balancing takes no room from a repair
+		if !p.takeBack(number) && !p.grow(number) && !p.shrink(number) && !p.repair(number) {
+			sound = append(sound, number)
+		}
+	}
+	changed = len(sound) < len(t.Groups)
+	for _, number := range sound {
+		changed = p.rebalance(number) || changed
 	}
 	before := len(t.Nodes)
 	t.Nodes = slices.DeleteFunc(t.Nodes, func(n Node) bool {
@@ -65,9 +96,25 @@ func (t *Topology) Load(id string) (groups int) {
 
 type placement struct {
 	*Topology
-	health  func(id string) Health
-	filling func(id string, group int) bool // see PlacePaced
+	Conditions
 	weights balance
+	room    *room // as it was before the first step
+}
+
+func (t *Topology) placement(c Conditions) placement {
+	return placement{Topology: t, Conditions: c, weights: t.balance(), room: new(c.capacity.under(t))}
+}
+
+func (p placement) wanted(id string) bool { return !p.Node(id).Draining && p.Health(id) != Lost }
+
+func majorityUp(ids []string, health func(id string) Health) bool {
+	up := 0
+	for _, id := range ids {
+		if health(id) == Up {
+			up++
+		}
+	}
+	return 2*up > len(ids)
 }
 
 // size is how many replicas a group is to have. The meta group survives what the others do, and more where it can.
@@ -96,25 +143,47 @@ func (p placement) cost(number int, n *Node, but string) (cost int) {
 			cost += costOfZone
 		}
 	}
-	if n.Draining || p.health(n.ID) == Lost {
+	if n.Draining || p.Health(n.ID) == Lost {
 		cost += costOfUnwanted
 	}
 	return cost
 }
 
-// cheapest is where a new replica belongs that takes the place of another, or of none; "" if nowhere.
-func (p placement) cheapest(number int, instead string) (id string, cost int) {
-	cost = math.MaxInt32
-	for i := range p.Nodes {
-		n := &p.Nodes[(i+number)%len(p.Nodes)] // so that the same nodes are not always together
-		if n.Draining || p.health(n.ID) != Up || slices.Contains(p.Groups[number].Replicas, n.ID) {
-			continue
+// candidates are the nodes that could take a replica of a group, if they have room.
+func (p placement) candidates(number int) iter.Seq[*Node] {
+	return func(yield func(*Node) bool) {
+		for i := range p.Nodes {
+			n := &p.Nodes[(i+number)%len(p.Nodes)] // so that the same nodes are not always together
+			if !n.Draining && p.Health(n.ID) == Up && !slices.Contains(p.Groups[number].Replicas, n.ID) && !yield(n) {
+				return
+			}
 		}
-		if c := p.cost(number, n, instead); c < cost {
+	}
+}
+
+// cheapest is where a new replica belongs that takes the place of another, or of none; "" if nowhere. The replica may fill a
+// percentage of the node's memory.
+func (p placement) cheapest(number int, instead string, percent int) (id string, cost int) {
+	cost = math.MaxInt32
+	for n := range p.candidates(number) {
+		c := p.cost(number, n, instead)
+		if c < cost && (number == p.Meta() || p.Groups[number].Hosts(n.ID) || p.room.takes(p.Topology, n.ID, p.MemoryWeight(number), percent)) {
 			id, cost = n.ID, c
 		}
 	}
 	return id, cost
+}
+
+// takeBack keeps a retiring replica in the place of one that is down, if the group would otherwise be left without a majority.
+func (p placement) takeBack(number int) bool {
+	g := &p.Groups[number]
+	back := slices.IndexFunc(g.Retiring, func(id string) bool { return p.wanted(id) && p.Health(id) == Up })
+	if back < 0 || majorityUp(g.Replicas, p.Health) {
+		return false
+	}
+	g.add(g.Retiring[back], p.Epoch)
+	g.retire(g.Replicas[slices.IndexFunc(g.Replicas, func(id string) bool { return p.Health(id) != Up })])
+	return true
 }
 
 func (p placement) grow(number int) bool {
@@ -122,7 +191,7 @@ func (p placement) grow(number int) bool {
 	if len(g.Replicas) >= p.size(number) || number != p.Meta() && !p.mayGrow() {
 		return false
 	}
-	id, _ := p.cheapest(number, "")
+	id, _ := p.cheapest(number, "", repairPercentMax)
 	if id != "" {
 		g.add(id, p.Epoch)
 	}
@@ -131,13 +200,13 @@ func (p placement) grow(number int) bool {
 
 // mayGrow reports whether fewer than balancingMax added replicas are being filled. Nodes that are not up fill none.
 func (p placement) mayGrow() bool {
-	if p.filling == nil {
+	if p.Filling == nil {
 		return true
 	}
 	count := 0
 	for number, g := range p.Groups[:p.Meta()] {
 		for _, id := range g.Replicas {
-			if g.Added[id] != 0 && p.health(id) == Up && p.filling(id, number) {
+			if g.Added[id] != 0 && p.Health(id) == Up && p.Filling(id, number) {
 				count++
 			}
 		}
@@ -150,21 +219,36 @@ func (p placement) shrink(number int) bool {
 	if len(g.Replicas) <= p.size(number) {
 		return false
 	}
-	cost := func(id string) int { return p.cost(number, p.Node(id), id) + int(p.health(id))*costOfUnwanted }
+	cost := func(id string) int { return p.cost(number, p.Node(id), id) + int(p.Health(id))*costOfUnwanted }
 	g.retire(slices.MaxFunc(g.Replicas, func(a, b string) int { return cost(a) - cost(b) }))
 	return true
 }
 
-func (p placement) swap(number int) bool {
+// repair moves a replica off a node that is not wanted. For a lost node's replica, which nobody has asked to move, a node with
+// memory to spare goes before one in the right zone.
+func (p placement) repair(number int) bool {
+	return p.swap(number, balancePercentMax, func(id string) bool { return p.Health(id) == Lost && !p.Node(id).Draining }) ||
+		p.swap(number, repairPercentMax, func(id string) bool { return !p.wanted(id) })
+}
+
+func (p placement) rebalance(number int) bool {
+	return !p.moves(number) && p.mayBalance(&p.Groups[number]) && p.swap(number, balancePercentMax, p.wanted)
+}
+
+// swap moves the one of some replicas whose move lowers the cost most.
+func (p placement) swap(number, percent int, movable func(id string) bool) bool {
 	g := &p.Groups[number]
 	from, to, gain := "", "", 0
 	for _, id := range g.Replicas {
-		other, cost := p.cheapest(number, id)
+		if !movable(id) {
+			continue
+		}
+		other, cost := p.cheapest(number, id, percent)
 		if saved := p.cost(number, p.Node(id), id) - cost; saved > gain {
 			from, to, gain = id, other, saved
 		}
 	}
-	if gain == 0 || gain < costOfUnwanted/2 && (p.moves(number) || !p.mayBalance(g)) {
+	if gain == 0 {
 		return false
 	}
 	g.retire(from)
@@ -177,7 +261,7 @@ func (p placement) mayBalance(g *Group) bool {
 	for _, other := range p.Groups {
 		moving += len(other.Retiring)
 	}
-	return moving < balancingMax && len(g.Retiring) == 0 && !slices.ContainsFunc(g.Replicas, func(id string) bool { return p.health(id) != Up })
+	return moving < balancingMax && len(g.Retiring) == 0 && !slices.ContainsFunc(g.Replicas, func(id string) bool { return p.Health(id) != Up })
 }
 
 func (g *Group) add(id string, epoch uint64) {

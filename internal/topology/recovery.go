@@ -211,10 +211,18 @@ func (t *Topology) validRecoveries() bool {
 	})
 }
 
-// LostMajority returns the names of the nodes that are out of reach, if a group has no leader because no majority of its replicas is
-// in reach. It returns nil otherwise.
+const (
+	// MismatchRemedy says what to do about a node that is Mismatched.
+	MismatchRemedy = "give all nodes the same cluster_password, cluster_name and tls_cluster, and valid certificates"
+	// NotLostRemedy says what to do about a node that is out of reach, and still answers.
+	NotLostRemedy = "It may be taking writes that a recovery would drop: mend the network, and " + MismatchRemedy +
+		". To give it up all the same, stop the server at that address first"
+)
+
+// LostMajority returns the names of the nodes that are silent, if a group has no leader because no majority of its replicas
+// answers. It returns nil otherwise.
 func (s *Status) LostMajority() (names []string) {
-	down := func(id string) bool { return !s.Reports[id].Reachable }
+	down := func(id string) bool { return !s.Reports[id].Reachable && !s.Reports[id].Mismatched }
 	lost := false
 	for number, g := range s.Topology.Groups {
 		lost = lost || s.Leaders[number] == "" && 2*len(slices.DeleteFunc(slices.Clone(g.Replicas), down)) <= len(g.Replicas)

@@ -261,6 +261,6 @@ func (t *Topology) warn(p *RecoveryPlan) {
 		most = max(most, t.Load(n.ID))
 	}
 	if load := (t.Meta()*copies + len(p.Survivors) - 1) / len(p.Survivors); load > most {
-		add("A survivor will hold up to %d groups instead of %d. If they do not fit into max_memory, keys are evicted or writes are refused.", load, most)
+		add("A survivor will hold up to %d groups instead of %d. Copies that do not fit into max_memory wait until nodes join.", load, most)
 	}
 }

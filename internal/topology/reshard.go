@@ -17,7 +17,8 @@ import (
 //  4. With no such Move left, ContinueReshard clears Resharding. Shards that were emptied stay, as Idle groups.
 
 // reshardSlotsMax is how many slots move at a time. Their keys take memory in both shards until the Move is over.
-const reshardSlotsMax = slot.Count / 16
+// Where memory is short, as few as reshardSlotsMin move.
+const reshardSlotsMax, reshardSlotsMin = slot.Count / 16, slot.Count / 128
 
 // Reshard begins a reshard, in the place of one that is under way. reports are the last of each member: more groups than the
 // cluster has ever had need room on all of them.
@@ -105,29 +106,44 @@ func (t *Topology) SlotsToReshard() int {
 	return t.surplus(t.Resharding)
 }
 
-// nextReshardMove returns false if the slots are spread evenly.
-func (t *Topology) nextReshardMove() (m Move, found bool) {
-	excess := make([]int, t.Meta())
+// nextReshardMove finds none without a reshard, during a Move, or if the slots are spread evenly. It prefers the first shards and
+// the most slots for which the nodes have room. If nothing fits, it returns the Move that it would prefer.
+func (t *Topology) nextReshardMove(c Conditions) (preferred Move, found, fits bool) {
+	if t.Resharding == 0 || t.Move != nil {
+		return preferred, false, false
+	}
+	excess, room := make([]int, t.Meta()), c.capacity.under(t)
 	for shard := range excess {
 		excess[shard] = t.SlotCount(shard) - t.quota(shard, t.Resharding)
 	}
-	m.From = slices.IndexFunc(excess, func(slots int) bool { return slots > 0 })
-	m.To = slices.IndexFunc(excess, func(slots int) bool { return slots < 0 })
-	if m.From < 0 {
-		return m, false
+	for most := reshardSlotsMax; most >= reshardSlotsMin; most /= 2 {
+		for pair := range len(excess) * len(excess) {
+			m := Move{From: pair / len(excess), To: pair % len(excess)}
+			if excess[m.From] <= 0 || excess[m.To] >= 0 {
+				continue
+			}
+			m.Slots = t.Slots[m.From][len(t.Slots[m.From])-1]
+			m.Slots.First = m.Slots.Last + 1 - min(m.Slots.Len(), excess[m.From], -excess[m.To], most)
+			if room.withoutRoomFor(t, m) == "" {
+				return m, true, true
+			} else if !found {
+				preferred, found = m, true
+			}
+		}
 	}
-	m.Slots = t.Slots[m.From][len(t.Slots[m.From])-1]
-	m.Slots.First = m.Slots.Last + 1 - min(m.Slots.Len(), excess[m.From], -excess[m.To], reshardSlotsMax)
-	return m, true
+	return preferred, found, false
 }
 
-// ContinueReshard takes the next step of a reshard, unless slots are moving.
-func (t *Topology) ContinueReshard() error {
-	if t.Resharding == 0 || t.Move != nil {
-		return nil
-	}
-	if m, found := t.nextReshardMove(); found {
+// ContinueReshard is ContinueReshardUnder for nodes without a limit on memory.
+func (t *Topology) ContinueReshard() error { return t.ContinueReshardUnder(Conditions{}) }
+
+// ContinueReshardUnder takes the next step of a reshard, unless slots are moving, or wait for room.
+func (t *Topology) ContinueReshardUnder(c Conditions) error {
+	switch m, found, fits := t.nextReshardMove(c); {
+	case fits:
 		return t.BeginMove(m.Slots, m.To)
+	case found || t.Move != nil:
+		return nil
 	}
 	t.Resharding = 0
 	return nil
@@ -140,9 +156,9 @@ func (s *Status) ReshardDue() bool {
 	if t.Resharding == 0 || t.Move != nil || t.TakesIn() || t.Recovering() {
 		return false
 	}
-	m, found := t.nextReshardMove()
+	m, found, fits := t.nextReshardMove(s.Conditions())
 	transfers := s.Transfers()
-	return !found || !slices.ContainsFunc([]int{m.From, m.To}, func(group int) bool {
+	return !found || fits && !slices.ContainsFunc([]int{m.From, m.To}, func(group int) bool {
 		return s.Leaders[group] == "" || len(t.Groups[group].Retiring) > 0 ||
 			slices.ContainsFunc(transfers, func(transfer Transfer) bool { return transfer.Group == group })
 	})

@@ -255,22 +255,3 @@ func TestNewReplicasAreFilledTwoAtATime(t *testing.T) {
 		t.Errorf("with older nodes: %v", err)
 	}
 }
-
-func TestChangeMustFitIntoMemory(t *testing.T) {
-	f := func(dataBytes, maxBytes int64, fits bool, change func(*topology.Topology) error) {
-		t.Helper()
-		before := upgraded(6, 1, 3).Topology
-		after := before.Next()
-		must(t, change(after))
-		err := topology.CheckMemory(before, after, map[string]topology.Report{"n1/1": {DataBytes: dataBytes, MaxBytes: maxBytes}})
-		if fits != (err == nil) {
-			t.Errorf("%d bytes of %d: %v", dataBytes, maxBytes, err)
-		}
-	}
-	triple := func(c *topology.Topology) error { return c.SetReplicationFactor(3) }
-	f(290, 1000, true, triple)
-	f(310, 1000, false, triple)
-	f(310, 0, true, triple)
-	f(310, 1000, false, func(c *topology.Topology) error { return c.Reshard(1, nil) })
-	f(1000, 1000, true, func(c *topology.Topology) error { return c.Reshard(3, nil) })
-}

@@ -36,14 +36,22 @@ type Report struct {
 	// is this node's limit for that. Both are 0 if no limit applies.
 	DataBytes int64 `json:"data_bytes,omitempty"`
 	MaxBytes  int64 `json:"max_bytes,omitempty"`
+	// Usage takes their place, which older versions still read and send.
+	Usage Usage `json:"usage,omitzero"`
 	// ForClients is in the report and not in the Card, because it changes while the node runs.
 	ForClients ClientCard `json:"for_clients,omitzero"`
 	// Links is nil if the node has not been heard lately, or has an older version.
 	Links *Links `json:"links,omitempty"`
 
 	Reachable bool `json:"reachable,omitempty"`
+	// Lost reports whether the node has been out of reach for cluster_replace_after.
+	Lost bool `json:"lost,omitempty"`
 	// Trouble is why the node is not Reachable.
 	Trouble string `json:"trouble,omitempty"`
+	// Mismatched reports whether the node runs, but it and this node do not accept each other's password, cluster name or
+	// certificate. Displaced reports whether another node has its address.
+	Mismatched bool `json:"mismatched,omitempty"`
+	Displaced  bool `json:"displaced,omitempty"`
 	// Level is that of the Card in the node's last hello.
 	Level int `json:"level,omitempty"`
 	// SinceMillis is from when on it has been reachable, or not, and HeardMillis when it last was; Unix times.
@@ -128,13 +136,7 @@ func (s *Status) CaughtUpWithout(skipped func(group int) bool) error {
 
 // Filled says which replica a node that has just joined is yet to get.
 func (s *Status) Filled() error {
-	placed := s.Topology.Next()
-	for steps := 0; steps == 0 || steps < len(placed.Groups)*placed.Rules.Replicas && placed.Place(s.Health); steps++ {
-		for number := range placed.Groups { // as their leaders will
-			placed.Groups[number].ForgetRetiring()
-		}
-	}
-	for number, g := range placed.Groups {
+	for number, g := range s.Projected().Groups {
 		if why := s.Replica(s.Self.ID, number).Unready; why != "" && slices.Contains(g.Replicas, s.Self.ID) {
 			return fmt.Errorf("the node has yet to get its replica of group %s: %s", s.Topology.GroupName(number), why)
 		}
@@ -238,7 +240,7 @@ func (s *Status) Settled() bool {
 			return false
 		}
 	}
-	return len(s.Transfers()) == 0 && !t.Next().Place(s.Health)
+	return len(s.Transfers()) == 0 && s.KnowsMemory() && !t.Next().PlaceUnder(s.Conditions())
 }
 
 // Health says whether a node is Up or Down.

@@ -27,6 +27,9 @@ type Topology struct {
 	Move   *Move          `json:"move,omitempty"`
 	// Resharding is over how many shards the slots are being spread, and 0 while no reshard is under way.
 	Resharding int `json:"resharding,omitempty"`
+	// ForcedSlots is how many slots a node may hold whatever its memory, until an operator's forced change has ended. It needs no
+	// feature level: if an older node drops it, that change waits for room.
+	ForcedSlots int `json:"forced_slots,omitempty"`
 	// MetaLog is the log number of the meta group once groups have been added, and 0 before: see LogOf.
 	MetaLog int `json:"meta_log,omitempty"`
 	// Handovers counts how often slots have changed their shard, so that SCAN can notice. The count needs no feature level: if an
@@ -94,7 +97,7 @@ func Found(id string, rules Rules, nodes []Node) *Topology {
 
 // foundGroups chooses the founders of the new groups from first to before end.
 func (t *Topology) foundGroups(first, end int) {
-	p := placement{Topology: t, health: allUp, weights: t.balance()}
+	p := t.placement(Conditions{Health: allUp})
 	for number := first; number < end; number++ {
 		for p.grow(number) {
 		}

@@ -23,7 +23,12 @@ const unsettledPatience = time.Minute
 // Recover says how the cluster would go on without lost nodes, and what that may lose. With force it has the cluster do
 // so, and returns when all slots are served. With empty, groups of which no replica survives begin again without keys.
 func (t *Tool) Recover(ctx context.Context, lost []string, force, empty bool) error {
-	plan, err := t.askPlan(ctx, lost, force, empty)
+	plan, err := t.askPlan(ctx, lost, false, empty)
+	if err == nil && !plan.Repeated {
+		if err = t.checkLost(ctx, plan); err == nil && force {
+			plan, err = t.askPlan(ctx, lost, true, empty)
+		}
+	}
 	if err != nil {
 		return err
 	}
@@ -45,6 +50,21 @@ func (t *Tool) Recover(ctx context.Context, lost []string, force, empty bool) er
 	return t.done(nil, "\nNothing has changed. If the lost nodes can be started, do that instead: it loses nothing.\n"+
 		"Otherwise switch them off for good: while they reach no survivor, they serve their own clients. Then run:\n"+
 		"  hyperkv cluster recover%s", shell.More(slices.Concat(again, []string{"--yes"}, t.Flags)...))
+}
+
+// checkLost returns an error if a node that the plan gives up answers this tool.
+func (t *Tool) checkLost(ctx context.Context, plan *topology.RecoveryPlan) error {
+	s, err := t.status()
+	if err != nil {
+		return err
+	}
+	lost := func(id string) bool {
+		return slices.ContainsFunc(plan.Lost, func(n topology.LostNode) bool { return n.ID == id })
+	}
+	if lines := stillAnswering(ctx, s, lost); len(lines) > 0 {
+		return fmt.Errorf("%s. %s", lines[0], topology.NotLostRemedy)
+	}
+	return nil
 }
 
 func (t *Tool) askPlan(ctx context.Context, lost []string, force, empty bool) (*topology.RecoveryPlan, error) {
@@ -164,8 +184,12 @@ func (t *Tool) describeOutcome(top *topology.Topology) {
 }
 
 // adviseRecovery is the last line of a status. It says nothing unless a majority is gone, or a recovery is under way.
-func (t *Tool) adviseRecovery(s *topology.Status) {
+func (t *Tool) adviseRecovery(ctx context.Context, s *topology.Status) {
 	if lost := s.LostMajority(); lost != nil {
+		if lines := stillAnswering(ctx, s, func(id string) bool { return !s.Reports[id].Reachable }); len(lines) > 0 {
+			fmt.Fprintf(t.Out, "\nA majority is out of reach, but:\n%s\nMend the network, and %s.\n", strings.Join(lines, "\n"), topology.MismatchRemedy)
+			return
+		}
 		fmt.Fprintf(t.Out, "\nA majority is out of reach. Start the nodes that are down. If they are lost for good, this shows how to go on without them:\n"+
 			"  hyperkv cluster recover%s\n", shell.More(slices.Concat([]string{"--lost", strings.Join(lost, ",")}, t.Flags)...))
 	} else if s.Topology.Recovering() {

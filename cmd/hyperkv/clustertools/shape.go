@@ -36,6 +36,8 @@ func (t *Tool) Set(ctx context.Context, name, value string, force bool) error {
 	switch shortage, ready := last.Topology.Shortage(), last.ReadyCopies(); {
 	case shortage != "":
 		fmt.Fprintf(t.Out, "%s: %s\n", shortage, last.Topology.ShortageRemedy())
+	case last.Waits() != nil:
+		fmt.Fprintf(t.Out, "%s: %s\n", last.Waits()[0], last.Waits().Remedy())
 	case ready < factor:
 		fmt.Fprintf(t.Out, "some shards have %d of %d replicas ready, because nodes are down or drained\n", ready, factor)
 	}
@@ -45,7 +47,7 @@ func (t *Tool) Set(ctx context.Context, name, value string, force bool) error {
 // replicasToGo counts the replicas that are still to be made or removed.
 func replicasToGo(s *topology.Status) (count int) {
 	planned := s.Topology.Next()
-	for steps := len(planned.Nodes); steps > 0 && planned.Place(s.Health); steps-- {
+	for steps := len(planned.Nodes); steps > 0 && planned.PlaceUnder(s.Conditions()); steps-- {
 	}
 	for number, g := range planned.Groups {
 		count += len(g.Retiring) + len(slices.DeleteFunc(g.Replicas, func(id string) bool {

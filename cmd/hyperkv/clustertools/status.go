@@ -36,7 +36,7 @@ func (t *Tool) Status(ctx context.Context, asJSON, wait bool) error {
 	if asJSON {
 		err = json.NewEncoder(t.Out).Encode(s)
 	} else if err = describe(t.Out, s); err == nil {
-		t.adviseRecovery(s)
+		t.adviseRecovery(ctx, s)
 	}
 	switch {
 	case !s.Serves():
@@ -54,19 +54,12 @@ func describe(out io.Writer, s *topology.Status) error {
 		state = "DOWN"
 	} else if len(s.Rivals) > 0 {
 		state = "TWO CLUSTERS"
-	} else if s.Settled() && downNode(s) == nil && s.BrokenLinks() == nil {
+	} else if s.Settled() && downNode(s) == nil && s.BrokenLinks() == nil && s.Waits() == nil {
 		state = "ok"
 	}
 	fmt.Fprintf(w, "%s: %s, %s, replication factor %d, epoch %d, as %s sees it\n", state,
 		quantity.Of(uint64(len(t.Nodes)), "node"), quantity.Of(uint64(t.Rules.Shards), "shard"), t.Rules.Replicas, t.Epoch, topology.Name(s.Self.ID))
-	for _, line := range s.BrokenLinks() {
-		fmt.Fprintln(w, line)
-	}
-	if len(s.Rivals) > 0 {
-		fmt.Fprintf(w, "%s: %s\n", s.RivalsLine(), topology.RivalsRemedy)
-	} else if shortage := t.Shortage(); shortage != "" {
-		fmt.Fprintf(w, "%s: %s\n", shortage, t.ShortageRemedy())
-	}
+	describeTroubles(w, s)
 	fmt.Fprintf(w, "feature level %d\n", t.Level)
 	site := "no site"
 	if t.Site.ID != 0 {
@@ -106,9 +99,38 @@ func describe(out io.Writer, s *topology.Status) error {
 	return w.Flush()
 }
 
+// describeTroubles has a line for each thing that the operator should act on.
+func describeTroubles(w io.Writer, s *topology.Status) {
+	t := s.Topology
+	for _, line := range s.BrokenLinks() {
+		fmt.Fprintln(w, line)
+	}
+	for _, n := range t.Nodes {
+		if r := s.Reports[n.ID]; r.Mismatched {
+			fmt.Fprintf(w, "node %s runs, but it and node %s refuse each other (%s): %s\n", topology.Name(n.ID), topology.Name(s.Self.ID), r.Trouble, topology.MismatchRemedy)
+		}
+	}
+	if len(s.Rivals) > 0 {
+		fmt.Fprintf(w, "%s: %s\n", s.RivalsLine(), topology.RivalsRemedy)
+	} else if shortage := t.Shortage(); shortage != "" {
+		fmt.Fprintf(w, "%s: %s\n", shortage, t.ShortageRemedy())
+	}
+	if waits := s.Waits(); waits != nil {
+		for _, wait := range waits {
+			fmt.Fprintln(w, wait)
+		}
+		fmt.Fprintln(w, "to make room,", waits.Remedy())
+	}
+	for _, risk := range s.Risks() {
+		fmt.Fprintf(w, "%s: %s\n", risk.What, risk.Remedy)
+	}
+}
+
 func nodeState(n *topology.Node, r *topology.Report) string {
 	state := "up"
 	switch {
+	case r.Mismatched:
+		state = "REFUSED"
 	case !r.Reachable:
 		state = "DOWN"
 	case r.Stopping:

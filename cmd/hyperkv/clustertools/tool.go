@@ -30,6 +30,8 @@ type Tool struct {
 	Out  io.Writer
 	// Flags reach the node. The commands that messages suggest repeat them.
 	Flags []string
+	// Force has Drain, Remove and Move go ahead even if nodes run out of memory.
+	Force bool
 
 	conn *client.Conn
 }
@@ -77,8 +79,13 @@ func (t *Tool) change(ctx context.Context, left func(*topology.Status) string, w
 			return fmt.Errorf("not over yet (%s): the cluster goes on with it", cmp.Or(told, "it has just begun"))
 		case err != nil || left(s) == "":
 			return err
-		case left(s) != told:
-			told = left(s)
+		}
+		line := left(s)
+		if waits := s.Waits(); waits != nil && s.KnowsMemory() {
+			line += fmt.Sprintf("; %s for want of room: %s", waits[0].What, waits.Remedy())
+		}
+		if line != told {
+			told = line
 			fmt.Fprintln(t.Out, told)
 		}
 	}
@@ -114,14 +121,17 @@ func (t *Tool) Drain(ctx context.Context, node string) error {
 		if err != nil {
 			return ""
 		}
-		planned := s.Topology.Next()
-		planned.Place(s.Health)
+		planned := s.Projected()
 		kept = planned.Load(n.ID)
-		s.Topology = planned
-		return toGo(countGroups(s, func(g *topology.Group, leader string) bool {
-			return slices.Contains(g.Retiring, n.ID) || leader == n.ID && len(g.Replicas) > 1
-		}), "group")
-	}, "DRAIN", node)
+		mayLead := func(id string) bool { return s.Health(id) == topology.Up && !s.Topology.Node(id).Draining }
+		left := 0
+		for number, g := range s.Topology.Groups {
+			if g.Hosts(n.ID) && (!planned.Groups[number].Hosts(n.ID) || !s.KnowsMemory()) || s.Leaders[number] == n.ID && slices.ContainsFunc(g.Replicas, mayLead) {
+				left++
+			}
+		}
+		return toGo(left, "group")
+	}, forced(t.Force, "DRAIN", node)...)
 	if kept > 0 {
 		return t.done(err, "%s is drained, but keeps %s: no other node can take more.", node, quantity.Of(uint64(kept), "replica"))
 	}
@@ -144,6 +154,9 @@ func (t *Tool) Remove(ctx context.Context, node string) error {
 	if err != nil {
 		return err
 	}
+	if err := t.forceDrain(s, n.ID); err != nil {
+		return err
+	}
 	namesake := slices.ContainsFunc(s.Topology.Nodes, func(o topology.Node) bool { return o.ID != n.ID && topology.Name(o.ID) == topology.Name(n.ID) })
 	other := slices.IndexFunc(s.Topology.Nodes, func(o topology.Node) bool { return o.ID != n.ID && s.Reports[o.ID].Reachable })
 	if n.ID == s.Self.ID && other >= 0 { // it will not live to tell
@@ -164,26 +177,74 @@ func (t *Tool) Remove(ctx context.Context, node string) error {
 	return t.done(err, "%s is removed. It stops by itself, and its data directory is of no more use.", node)
 }
 
+// forceDrain prepares a forced removal, because CLUSTER FORGET has no options. It drains no node whose removal would be refused.
+func (t *Tool) forceDrain(s *topology.Status, id string) error {
+	if !t.Force {
+		return nil
+	}
+	after := s.Topology.Next()
+	err := cmp.Or(after.Remove(after.Node(id)), s.Vet(s.Topology, after, true))
+	if err == nil {
+		_, err = t.ask("DRAIN", id, "FORCE")
+	}
+	return err
+}
+
 // Move gives ranges of slots to a shard, those of one shard after those of the other.
 func (t *Tool) Move(ctx context.Context, ranges []slot.Range, to int) error {
 	s, err := t.status()
 	if err != nil {
 		return err
 	}
+	var moves []topology.Move
 	for run, from := range s.Topology.Table().Runs() {
 		for _, r := range ranges {
-			part := slot.Range{First: max(r.First, run.First), Last: min(r.Last, run.Last)}
-			if err == nil && part.Valid() {
-				err = t.change(ctx, func(s *topology.Status) string {
-					if s.Topology.Move == nil {
-						return ""
-					}
-					return fmt.Sprintf("moving slots %v from shard %d", part, from)
-				}, "MOVE", part.String(), strconv.Itoa(to))
+			if part := (slot.Range{First: max(r.First, run.First), Last: min(r.Last, run.Last)}); part.Valid() {
+				moves = append(moves, topology.Move{Slots: part, From: from, To: to})
 			}
 		}
 	}
-	return t.done(err, "Shard %d has the slots.", to)
+	if err := t.vetMoves(s, moves); err != nil {
+		return err
+	}
+	for _, m := range moves {
+		if err := t.change(ctx, func(s *topology.Status) string {
+			if s.Topology.Move == nil {
+				return ""
+			}
+			return fmt.Sprintf("moving slots %v from shard %d", m.Slots, m.From)
+		}, forced(t.Force, "MOVE", m.Slots.String(), strconv.Itoa(to))...); err != nil {
+			return err
+		}
+	}
+	return t.done(nil, "Shard %d has the slots.", to)
+}
+
+// vetMoves plays several moves through, so that none is made if a later one would be refused. The node judges each one again.
+func (t *Tool) vetMoves(s *topology.Status, moves []topology.Move) error {
+	if len(moves) < 2 || s.Topology.Move != nil {
+		return nil
+	}
+	// A move to the slots' own shard changes nothing, but has the node find out which others are up.
+	_, err := t.ask("MOVE", moves[0].Slots.String(), strconv.Itoa(moves[0].From))
+	if err == nil {
+		s, err = t.status()
+	}
+	if err != nil {
+		return err
+	}
+	before := s.Topology
+	for _, m := range moves {
+		after := before.Next()
+		if err := cmp.Or(after.BeginMove(m.Slots, m.To), s.Vet(before, after, t.Force)); err != nil {
+			return err
+		}
+		if after.Move != nil {
+			after.HandOver()
+		}
+		before, after.Move = after, nil
+	}
+	return nil
 }
 
 func countGroups(s *topology.Status, counts func(g *topology.Group, leader string) bool) (n int) {

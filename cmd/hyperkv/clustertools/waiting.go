@@ -22,6 +22,12 @@ func (w *waiting) unsettled(s *topology.Status) error {
 	if n := downNode(s); n != nil {
 		return fmt.Errorf("%w: node %s is down", errUnsettled, topology.Name(n.ID))
 	}
+	if t := s.Topology; t.LastRecovery() != nil && t.Shortage() != "" { // the new nodes of a rescue may not have joined yet
+		return fmt.Errorf("%w: %s: %s", errUnsettled, t.Shortage(), t.ShortageRemedy())
+	}
+	if waits := s.Waits(); waits != nil {
+		return fmt.Errorf("%w: %s: %s", errUnsettled, waits[0], waits.Remedy())
+	}
 	if !s.Settled() {
 		return errUnsettled
 	}

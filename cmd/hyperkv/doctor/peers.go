@@ -112,8 +112,13 @@ func checkCluster(e *exam, f *findings) (seen []string) {
 		f.add(Warning, "A link is broken: %s.", line).advise("Check the firewalls and routes in that direction. Meanwhile leaderships go to the nodes with the fewest broken links.")
 	}
 	checkCrossSlot(e, f)
+	checkPlacement(s, f)
 	for _, n := range t.Nodes {
 		report := s.Reports[n.ID]
+		if report.Mismatched {
+			f.add(Problem, "This node and %s refuse each other, though both run.", nodeName(n.ID)).because(errors.New(report.Trouble)).advise("%s", sentence(topology.MismatchRemedy))
+			continue
+		}
 		if !report.Reachable && s.BlamesLink(s.Self.ID, n.ID) {
 			continue // its links are named above
 		}
@@ -158,6 +163,20 @@ func checkCluster(e *exam, f *findings) (seen []string) {
 			advise("Upgrade %s, or roll back the other nodes.", strings.Join(older.Nodes, ", "))
 	}
 	return []string{"a cluster of " + count(len(t.Nodes), "node") + " at feature level " + strconv.Itoa(t.Level)}
+}
+
+// checkPlacement reports what waits for room, and what a failure would cost.
+func checkPlacement(s *topology.Status, f *findings) {
+	if waits := s.Waits(); waits != nil {
+		var all []string
+		for _, w := range waits {
+			all = append(all, w.What)
+		}
+		f.add(Warning, "No node has room for more data: %s.", strings.Join(all, "; ")).because(errors.New(waits[0].Why)).advise("%s", sentence(waits.Remedy()))
+	}
+	for _, risk := range s.Risks() {
+		f.add(Warning, "%s", sentence(risk.What)).advise("%s", sentence(risk.Remedy))
+	}
 }
 
 // checkCrossSlot looks for clients that take the cluster for a single Redis, and use several slots at once.

@@ -43,6 +43,9 @@ func (w *Watcher) cluster(p *Picture) []Panel {
 	if shortage := t.Shortage(); shortage != "" {
 		p.Alerts = append(p.Alerts, "Too few nodes: "+shortage+".")
 	}
+	if waits := s.Waits(); waits != nil {
+		p.Alerts = append(p.Alerts, "No room: "+Printable(waits[0].What+"; "+waits.Remedy())+".")
+	}
 	if len(s.Rivals) > 0 {
 		p.Alerts = append(p.Alerts, "Two clusters: "+Printable(s.RivalsLine())+".")
 	}
@@ -67,6 +70,8 @@ func (w *Watcher) cluster(p *Picture) []Panel {
 
 func nodeState(n *topology.Node, r topology.Report) Cell {
 	switch {
+	case r.Mismatched:
+		return toned("refused", Bad)
 	case !r.Reachable:
 		return toned("down", Bad)
 	case r.ClockOff:

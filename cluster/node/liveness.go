@@ -1,0 +1,73 @@
+package node
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"sync"
+	"time"
+
+	"hyperkv/internal/topology"
+)
+
+// Nodes that merely cannot work with the survivors may have a majority, and acknowledge writes that a recovery would drop. So
+// before a recovery, each survivor looks for any sign of life from each node that the operator has named as lost.
+
+// checkLost returns an error if some survivor has a sign of life from a node that the plan gives up.
+func (n *Node) checkLost(ctx context.Context, base *topology.Topology, plan *topology.RecoveryPlan) error {
+	ctx, cancel := context.WithTimeout(ctx, surveyPatience)
+	defer cancel()
+	errs := make([]error, len(plan.Lost)*len(plan.Survivors))
+	var all sync.WaitGroup
+	for i := range errs {
+		lost, survivor := plan.Lost[i/len(plan.Survivors)].ID, plan.Survivors[i%len(plan.Survivors)].ID
+		all.Go(func() {
+			if sign, _ := Ask[string](ctx, n, survivor, "liveness", base.Node(lost)); sign != "" { // an older version cannot tell
+				errs[i] = fmt.Errorf("node %q answers, so it is not lost: %s. %s", topology.Name(lost), sign, topology.NotLostRemedy)
+			}
+		})
+	}
+	all.Wait()
+	return cmp.Or(errs...)
+}
+
+// answerLiveness describes a sign of life from a node, or returns "".
+func (n *Node) answerLiveness(ctx context.Context, other topology.Node) (sign string, _ error) {
+	if n.Topology() == nil {
+		return "", n.errWaiting()
+	}
+	ctx, cancel := context.WithTimeout(ctx, greetPatience)
+	defer cancel()
+	began, self, clientAddress := time.Now(), topology.Name(n.id), ""
+	if card, _ := n.Card(other.ID); card.Host != "" {
+		other.Card = card
+	}
+	var probing sync.WaitGroup
+	if n.o.Probe != nil {
+		probing.Go(func() { clientAddress = n.o.Probe(ctx, other) })
+	}
+	answered := n.rollCall(ctx, []string{other.ID})[other.ID]
+	if probing.Wait(); !answered && began.Sub(n.contactWith(other.ID).heard) < 2*helloEvery {
+		Pause(ctx, helloEvery*5/4, nil) // a node behind a one-way link calls again
+	}
+	_, rival := n.rivals.Load(other.ClusterAddress())
+	switch c := n.contactWith(other.ID); {
+	case rival, c.displaced: // the one has left this cluster for good, and the other has lost its data_dir or its address
+	case answered:
+		return "node " + self + " reaches it", nil
+	case c.mismatched:
+		return fmt.Sprintf("it and node %s refuse each other (%s)", self, c.trouble), nil
+	case c.heard.After(began.Add(helloEvery / 10)): // later than the last words of a node that has just died
+		return "it calls node " + self, nil
+	case clientAddress != "":
+		return fmt.Sprintf("node %s reaches it at %s, though not at its cluster_port (%s)", self, clientAddress, cmp.Or(c.trouble, errSilent.Error())), nil
+	}
+	return "", nil
+}
+
+// contactWith returns a copy.
+func (n *Node) contactWith(id string) contact {
+	n.contacts.mu.Lock()
+	defer n.contacts.mu.Unlock()
+	return *n.contacts.of(id)
+}

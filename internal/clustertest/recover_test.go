@@ -1,0 +1,64 @@
+package clustertest_test
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"hyperkv/cmd/hyperkv/clustertools"
+	"hyperkv/internal/clustertest"
+	"hyperkv/internal/testkit"
+	"hyperkv/internal/topology"
+)
+
+const recoverAlone = "recover --lost b,c --yes"
+
+func TestRecoveryKeepsNodesWithAnotherPassword(t *testing.T) {
+	t.Parallel()
+	cluster := clustertest.Start(t, nodes, map[string]string{"cluster_password": "right"})
+	cluster.Configure(a, map[string]string{"cluster_password": "rihgt"})
+	cluster.Restart(a)
+	operate(t, cluster, recoverAlone, "different passwords")
+	if out := operate(t, cluster, "status", "no leader"); strings.Contains(out, "recover") || !strings.Contains(out, "different passwords") {
+		t.Error(out)
+	}
+}
+
+func TestRecoveryKeepsNodesThatTheToolReaches(t *testing.T) {
+	testkit.Slow(t)
+	t.Parallel()
+	cluster := clustertest.Start(t, nodes, nil)
+	cluster.Isolate(a)
+	operate(t, cluster, recoverAlone, "this tool reaches it")
+	cluster.Await(a, "the partition", func(s *topology.Status) bool { return s.LostMajority() != nil && !s.Serves() })
+	if out := operate(t, cluster, "status", "no leader"); strings.Contains(out, "recover") || !strings.Contains(out, "this tool reaches it") {
+		t.Error(out)
+	}
+}
+
+// An orchestrator may have started an empty node at a lost node's address.
+func TestRecoveryBesideAReplacement(t *testing.T) {
+	testkit.Slow(t)
+	t.Parallel()
+	cluster := clustertest.Start(t, nodes, map[string]string{"cluster_password": "secret"})
+	cluster.Kill(b)
+	cluster.Kill(c)
+	cluster.Configure(b, map[string]string{"data_dir": cluster.Dir("new b"), "auth_password": "which hides its ID"})
+	cluster.Restart(b)
+	operate(t, cluster, recoverAlone, "")
+	cluster.Await(a, "two nodes", func(s *topology.Status) bool { return s.Settled() && len(s.Topology.Nodes) == 2 })
+	if _, err := cluster.Operate(a, func(ctx context.Context, tool *clustertools.Tool) error {
+		ctx, cancel := context.WithTimeout(ctx, time.Second)
+		defer cancel()
+		return tool.Status(ctx, false, true)
+	}); !strings.Contains(fmt.Sprint(err), "2 copies of 3") {
+		t.Errorf("status --wait: %v", err)
+	}
+	cluster.Configure(c, map[string]string{"data_dir": cluster.Dir("new c")})
+	cluster.Restart(c)
+	if operate(t, cluster, "status --wait", ""); cluster.Status(a).ReadyCopies() != 3 {
+		t.Error("status --wait has passed before the copies were made")
+	}
+}

@@ -1,0 +1,267 @@
+package topology_test
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+
+	"hyperkv/internal/slot"
+	"hyperkv/internal/topology"
+)
+
+const maxMemory = 100 << 20
+
+// A filled is a cluster with evenly filled slots, whose nodes report at once.
+type filled struct {
+	*topology.Status
+	t             *testing.T
+	keyspaceBytes int64
+	maxMemory     int64
+	ownMemory     map[string]int64 // of the nodes that differ
+	health        map[string]topology.Health
+	peakPercent   int64 // of the fullest node
+}
+
+// fill makes a cluster as found does, with its fullest node filled to a percentage.
+func fill(t *testing.T, shards, replicas int, zones string, percent int64) *filled {
+	c := found(shards, replicas, zones)
+	for i := range c.Nodes {
+		c.Nodes[i].Level = topology.Level
+	}
+	settle(t, c, up)
+	f := &filled{Status: &topology.Status{Topology: c}, t: t, maxMemory: maxMemory, ownMemory: map[string]int64{}, health: map[string]topology.Health{}}
+	f.keyspaceBytes = maxMemory / 100 * percent * slot.Count / int64(c.HostedMax())
+	f.report()
+	return f
+}
+
+func (f *filled) report() {
+	f.Reports = map[string]topology.Report{}
+	for _, n := range f.Topology.Nodes {
+		limit, differs := f.ownMemory[n.ID]
+		if !differs {
+			limit = f.maxMemory
+		}
+		r := topology.Report{
+			Epoch: f.Topology.Epoch, Room: slot.ShardsMax, Reachable: f.health[n.ID] == topology.Up, Lost: f.health[n.ID] == topology.Lost,
+			MaxBytes: limit, Usage: topology.Usage{KeyspaceBytes: f.keyspaceBytes, LimitBytes: limit},
+		}
+		for number, g := range f.Topology.Groups {
+			if g.Hosts(n.ID) {
+				r.Replicas = append(r.Replicas, topology.Replica{Group: number, LeadingMillis: 1})
+			}
+		}
+		f.Reports[n.ID] = r
+	}
+	f.peakPercent = max(f.peakPercent, f.keyspaceBytes*int64(f.Topology.HostedMax())/slot.Count*100/f.maxMemory)
+}
+
+// govern does what the leaders do until nothing is left.
+func (f *filled) govern() {
+	f.t.Helper()
+	for c, steps := f.Topology, 0; steps < 1000; steps++ {
+		f.report()
+		if !c.PlaceUnder(f.Conditions()) {
+			if must(f.t, c.ContinueReshardUnder(f.Conditions())); c.Move == nil {
+				return
+			}
+			c.HandOver()
+			c.Move = nil
+		}
+		for number := range c.Groups {
+			c.Groups[number].ForgetRetiring()
+		}
+	}
+	f.t.Fatal("placement does not end")
+}
+
+// command makes an operator's change, unless it is refused.
+func (f *filled) command(force bool, change func(*topology.Topology) error) error {
+	f.report()
+	after := f.Topology.Next()
+	err := change(after)
+	if err == nil {
+		err = f.Vet(f.Topology, after, force)
+	}
+	if err == nil {
+		f.Topology = after
+	}
+	return err
+}
+
+func (f *filled) join(id string, zone string) {
+	f.Topology.Add(topology.Node{ID: id, Card: topology.Card{Zone: zone, Level: topology.Level}})
+}
+
+func TestLostNodeIsRepairedAsFarAsThereIsRoom(t *testing.T) {
+	for percent, waiting := range map[int64]int{30: 0, 50: 0, 67: 1, 77: 4, 100: 4} {
+		f := fill(t, 8, 3, "xxyyzz", percent)
+		warned := strings.Contains(fmt.Sprint(f.Risks()), "could not be repaired")
+		f.health["n5/1"] = topology.Lost
+		f.govern()
+		waits := f.Waits()
+		if len(waits) != waiting || f.Topology.Load("n5/1") != waiting || f.peakPercent > max(percent, 90) || warned != (waiting > 0) {
+			t.Errorf("from %d%% to %d%%, with a warning: %v; loads %v; %v", percent, f.peakPercent, warned, loads(f.Topology), waits)
+		}
+		if waiting == 0 {
+			continue
+		}
+		if _, err := fmt.Sscanf(waits.Remedy(), "start node n5, add a node in zone z, or raise max_memory to %dmb", &f.maxMemory); err != nil {
+			t.Fatal(waits.Remedy())
+		}
+		f.maxMemory <<= 20
+		if f.govern(); f.Waits() != nil {
+			t.Errorf("at %d%%, after %q: %v", percent, waits.Remedy(), f.Waits())
+		}
+	}
+}
+
+func TestFullCacheReplacesAnyNode(t *testing.T) {
+	for _, zones := range []string{"---", "----", "-----", "xxyyzz", "xxxyyz"} {
+		for _, shards := range []int{1, 3, 7, 8, 64} {
+			for i := range zones {
+				f := fill(t, shards, 3, zones, 100)
+				old := f.Topology.Nodes[i]
+				f.health[old.ID] = topology.Down
+				f.join(topology.Name(old.ID)+"/2", old.Zone)
+				if f.govern(); f.Topology.Node(old.ID) != nil || f.peakPercent > 100 {
+					t.Errorf("%s, %d shards, node %d: %d%%; %v", zones, shards, i, f.peakPercent, f.Waits())
+				}
+			}
+		}
+	}
+}
+
+func TestWhoGetsNoReplica(t *testing.T) {
+	for name, spoil := range map[string]func(id string, r *topology.Report){
+		"": func(string, *topology.Report) {},
+		"a node with less memory": func(id string, r *topology.Report) {
+			if id == "new/1" {
+				r.MaxBytes, r.Usage.LimitBytes = maxMemory/2, maxMemory/2
+			}
+		},
+		"a node that has not learned its limit": func(id string, r *topology.Report) {
+			if id == "new/1" {
+				*r = topology.Report{Reachable: true}
+			}
+		},
+		"a node whose overhead leaves no room": func(_ string, r *topology.Report) { r.Usage.OverheadBytes = maxMemory / 3 },
+		"any node while shards load":           func(_ string, r *topology.Report) { r.Usage.KeyspaceBytes, r.Replicas = 0, nil },
+		"any node by the figures of an older version": func(_ string, r *topology.Report) {
+			r.Usage, r.DataBytes = topology.Usage{}, maxMemory
+		},
+	} {
+		f := fill(t, 8, 3, "---", 60)
+		f.join("new/1", "")
+		f.ownMemory["new/1"] = maxMemory - 1
+		f.report()
+		for id, r := range f.Reports {
+			spoil(id, &r)
+			f.Reports[id] = r
+		}
+		if load := f.Projected().Load("new/1"); (load > 0) != (name == "") {
+			t.Errorf("%q gets %d replicas", name, load)
+		}
+	}
+}
+
+// Whatever happens, no node is overfilled, placement ends, a command that is accepted comes to its end, and what waits has a reason.
+func TestRandomChangesStayWithinMemory(t *testing.T) {
+	for seed := range uint64(100) {
+		random := rand.New(rand.NewPCG(seed, 0))
+		percent := 20 + random.Int64N(81)
+		f := fill(t, 1+random.IntN(12), 3, []string{"----", "-----", "xxyyzz", "xxyyzzz", "xxyz"}[random.IntN(5)], percent)
+		for step := range 5 {
+			n, waited := f.Topology.Nodes[random.IntN(len(f.Topology.Nodes))], len(f.Waits())
+			commands := []func(*topology.Topology) error{
+				func(c *topology.Topology) error { return c.Remove(c.Node(n.ID)) },
+				func(c *topology.Topology) error { c.Node(n.ID).Draining = true; return nil },
+				func(c *topology.Topology) error { return c.SetReplicationFactor(1 + random.IntN(5)) },
+				func(c *topology.Topology) error { return c.Reshard(1+random.IntN(12), f.Reports) },
+				func(c *topology.Topology) error { return c.BeginMove(slot.Range{Last: 999}, random.IntN(c.Meta())) },
+			}
+			kind := random.IntN(len(commands) + 2)
+			switch kind {
+			case len(commands):
+				f.health = map[string]topology.Health{n.ID: topology.Lost}
+			case len(commands) + 1:
+				f.join(fmt.Sprintf("new%d/1", step), n.Zone)
+			default:
+				_ = f.command(false, commands[kind])
+			}
+			f.govern()
+			free := f.Topology.Next()
+			settle(t, free, f.Conditions().Health)
+			stuck := f.Topology.Resharding != 0 || slices.ContainsFunc(f.Topology.Nodes, func(n topology.Node) bool {
+				return (n.Draining || f.health[n.ID] == topology.Lost) && f.Topology.Load(n.ID) > free.Load(n.ID)
+			})
+			if waits := f.Waits(); f.peakPercent > max(percent, 90) || stuck && waits == nil || kind < len(commands) && len(f.health) == 0 && len(waits) > waited {
+				t.Fatalf("seed %d, step %d of kind %d: from %d%% to %d%%; stuck: %v; %v", seed, step, kind, percent, f.peakPercent, stuck, waits)
+			}
+		}
+	}
+}
+
+func TestChangeMustFitIntoMemory(t *testing.T) {
+	check := func(f *filled, refusal string, change func(*topology.Topology) error) {
+		t.Helper()
+		if err := f.command(false, change); (err == nil) != (refusal == "") || !strings.Contains(fmt.Sprint(err), refusal) {
+			t.Errorf("at %d%%: %v", f.peakPercent, err)
+		}
+		must(t, f.command(true, change))
+		if f.govern(); f.Waits() != nil || f.Topology.Resharding != 0 || f.ForceIsOver() != (f.Topology.ForcedSlots > 0) {
+			t.Errorf("after the forced change: %v", f.Waits())
+		}
+	}
+	const full = "over 90% of the max_memory of node"
+	triple := func(c *topology.Topology) error { return c.SetReplicationFactor(3) }
+	check(fill(t, 6, 1, "---", 29), "", triple)
+	check(fill(t, 6, 1, "---", 31), full, triple)
+	unlimited := fill(t, 6, 1, "---", 31)
+	unlimited.ownMemory = map[string]int64{"n0/1": 0, "n1/1": 0, "n2/1": 0}
+	check(unlimited, "", triple)
+	check(fill(t, 6, 1, "---", 31), full, func(c *topology.Topology) error { return c.Reshard(1, nil) })
+	check(fill(t, 6, 1, "---", 100), "", func(c *topology.Topology) error { return c.Reshard(3, nil) })
+	move := func(c *topology.Topology) error { return c.BeginMove(slot.Range{Last: 1999}, 1) }
+	check(fill(t, 3, 1, "---", 70), full, move)
+	check(fill(t, 3, 3, "---", 100), "", move)
+	remove := func(c *topology.Topology) error { return c.Remove(&c.Nodes[0]) }
+	check(fill(t, 8, 3, "xxyyzz", 44), "", remove)
+	check(fill(t, 8, 3, "xxyyzz", 50), "another zone would hold a majority", remove)
+	check(fill(t, 8, 3, "xxyyzz", 77), full, remove)
+}
+
+// The leader of the meta group may choose the replicas that stay before it knows that one of them has died.
+func TestRetiringReplicaStaysForOneThatIsDown(t *testing.T) {
+	for _, copies := range []int{1, 2} {
+		f := fill(t, 8, 3, "---", 10)
+		must(t, f.Topology.SetReplicationFactor(copies))
+		for f.Topology.Place(up) {
+		}
+		f.health["n2/1"] = topology.Down
+		if f.govern(); f.Topology.Load("n2/1") != 0 {
+			t.Errorf("with %d copies, the nodes have %v", copies, loads(f.Topology))
+		}
+	}
+}
+
+func TestRisks(t *testing.T) {
+	check := func(f *filled, want string) {
+		t.Helper()
+		f.report()
+		if got := fmt.Sprint(f.Risks()); !strings.Contains(got, want) {
+			t.Error(got)
+		}
+	}
+	check(fill(t, 8, 3, "xyz", 100), "[]")
+	check(fill(t, 8, 3, "xxx", 10), "[]")
+	check(fill(t, 8, 3, "xxy", 10), "the loss of zone x would leave 8 shard groups without a majority")
+	check(fill(t, 8, 3, "----", 80), "the loss of any node could not be repaired")
+	check(fill(t, 8, 3, strings.Repeat("-", 30), 10), "reshard to 10 shards")
+	small := fill(t, 8, 3, "---", 60)
+	small.join("new/1", "")
+	small.ownMemory["new/1"] = maxMemory / 2
+	check(small, "node new holds no data, because its max_memory is too low")
+}
