@@ -175,7 +175,7 @@ func attempt(ctx context.Context, s Server, once func() (*process, error)) (*pro
 			break
 		}
 	}
-	return nil, fmt.Errorf("start %s: %w", s.Name, err)
+	return nil, fmt.Errorf("start %s as %s: %w", s.Path, s.Name, err)
 }
 
 func startOnce(ctx context.Context, s Server, dir string, keep bool, timeout time.Duration) (_ *process, err error) {

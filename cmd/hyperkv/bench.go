@@ -170,7 +170,7 @@ the limit (while twice --big-keys keys are written). A profile fails if it misse
 	flags.StringVar(&f.subject, "subject", "", "Server executable under test. Default: this one.")
 	flags.StringSliceVar(&f.peers, "peers", nil, "Executables of the peers. Default: $REDIS8 and $VALKEY9, or redis-server and valkey-server on PATH.")
 	flags.IntVar(&f.ioThreads, "io-threads", 0, "io-threads for each peer's second run. 1 skips that run. 0 means all cores but one, from 2 to 8.")
-	flags.StringVar(&f.previous, "previous", "", "Executable of an earlier HyperKV, for a regression check: no workload may be more than 5% slower.")
+	flags.StringVar(&f.previous, "previous", "", "Executable of an earlier HyperKV to compare with. With --compare, a workload that is more than 5% slower misses its target.")
 	flags.BoolVar(&f.noPeers, "no-peers", false, "Run the comparison without peers.")
 	flags.StringSliceVar(&f.sections, "sections", nil, "Sections of the comparison to run: "+joinSections()+".")
 	flags.IntVar(&f.rounds, "rounds", 3, "Number of rounds in the comparison. With --sweep, 15 unless this is set.")
@@ -192,7 +192,7 @@ func (f *benchFlags) run(ctx context.Context, cmd *cobra.Command) error {
 	if err := f.check(); err != nil {
 		return err
 	}
-	if err := writable(f.json, f.html, f.hgrm, f.out, f.raw); err != nil {
+	if err := cmp.Or(f.sparesData(), writable(f.json, f.html, f.hgrm, f.out, f.raw)); err != nil {
 		return err
 	}
 	if f.sweep {
@@ -587,6 +587,27 @@ func joinSections() string {
 		names[i] = string(s)
 	}
 	return strings.Join(names, ", ") + ", or cache or cluster for all that begin so"
+}
+
+// sparesData refuses to write a report over the data that it is made of.
+func (f *benchFlags) sparesData() error {
+	for _, data := range append([]string{f.raw, f.json}, f.from...) {
+		for _, report := range []string{f.out, f.html, f.hgrm} {
+			if data != "" && report != "" && sameRegularFile(data, report) {
+				return fmt.Errorf("%s is named for both the data and the report", report)
+			}
+		}
+	}
+	return nil
+}
+
+func sameRegularFile(a, b string) bool {
+	first, missing := os.Stat(a)
+	if missing != nil {
+		return filepath.Clean(a) == filepath.Clean(b)
+	}
+	second, err := os.Stat(b)
+	return err == nil && first.Mode().IsRegular() && os.SameFile(first, second)
 }
 
 // writable finds out before a long run whether its result can be saved.

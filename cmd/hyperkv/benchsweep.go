@@ -35,7 +35,8 @@ func (f *benchFlags) runSweep(ctx context.Context, cmd *cobra.Command) error {
 	if sweep == nil {
 		return err
 	}
-	err = errors.Join(err, bench.WriteSweep(cmd.OutOrStdout(), sweep), save(raw, func(w io.Writer) error { return bench.WriteSweepJSON(w, sweep) }))
+	err = errors.Join(err, save(raw, func(w io.Writer) error { return bench.WriteSweepJSON(w, sweep) })) // first: a closed pipe ends the process
+	err = errors.Join(err, bench.WriteSweep(cmd.OutOrStdout(), sweep))
 	if f.out == "" {
 		return err
 	}

@@ -2,8 +2,10 @@ package main
 
 import (
 	"os"
+	"os/signal"
 	"runtime"
 	"strings"
+	"syscall"
 	"testing"
 
 	"hyperkv/internal/testkit"
@@ -50,6 +52,8 @@ func TestRefusedSweepWritesNoFile(t *testing.T) {
 	f("{", "#", again, "run.json: not the raw data of a sweep")
 	f("", "", again+" --from run.json", "one --from")
 	f("", "", again+" --rounds 3", "--rounds does not go with --from")
+	f("", "", again+" --out ./run.json", "both the data and the report")
+	f("", "", again+" --raw run.md", "both the data and the report")
 	f("", "", "--from run.json", "add --sweep")
 	f("", "", "--sweep -P 4", "--pipeline does not go with --sweep")
 }
@@ -66,5 +70,23 @@ func TestMeasuredSweepReadsBack(t *testing.T) {
 	}
 	if again, errs, _ := hyperkv(t, "bench", "--sweep", "--from", "run.json"); again != measured {
 		t.Errorf("measured:\n%s\nfrom the file:\n%s%s", measured, again, errs)
+	}
+}
+
+func TestHangupKeepsTheFinishedLoads(t *testing.T) {
+	if runtime.GOOS != "linux" || signal.Ignored(syscall.SIGHUP) {
+		t.Skip("a sweep needs the CPU clock of another process, and this test a SIGHUP that is not ignored")
+	}
+	dir := t.TempDir()
+	sweep := testkit.StartProcess(t, testkit.ProcessSpec{Dir: dir, Args: strings.Fields("bench --sweep --no-peers -r 1000 --rounds 2 --test-time 1ms --dir . --raw run.json")})
+	testkit.Eventually(t, "the first load", func() bool { return strings.Contains(sweep.Log(), "1/") })
+	if err := sweep.Signal(syscall.SIGHUP); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := sweep.Wait(testkit.Patience); err != nil {
+		t.Fatal(err)
+	}
+	if files, _ := os.ReadDir(dir); len(files) != 1 || files[0].Name() != "run.json" {
+		t.Errorf("the folder has %v:\n%s", files, sweep.Log())
 	}
 }

@@ -34,10 +34,14 @@ func main() {
 	}
 }
 
-// untilInterrupted is a context that ends when somebody wants the command to end. stop has to
+// untilInterrupted is a context that ends when somebody wants the command to end, or its terminal is gone. stop has to
 // be called.
 func untilInterrupted(cmd *cobra.Command) (ctx context.Context, stop func()) {
-	return signal.NotifyContext(cmd.Context(), os.Interrupt, syscall.SIGTERM)
+	signals := []os.Signal{os.Interrupt, syscall.SIGTERM}
+	if !signal.Ignored(syscall.SIGHUP) { // as under nohup
+		signals = append(signals, syscall.SIGHUP)
+	}
+	return signal.NotifyContext(cmd.Context(), signals...)
 }
 
 // report prints an error; a configuration with several mistakes gets a list, and a usageError the usage.

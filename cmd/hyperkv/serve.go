@@ -6,7 +6,9 @@ import (
 	"fmt"
 	"log/slog"
 	"os"
+	"os/signal"
 	"strings"
+	"syscall"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -40,7 +42,7 @@ The exit code is 78 if the configuration is wrong, 69 if a port is taken, and 1 
 func serve(cmd *cobra.Command, o config.Options) error {
 	err := process.Serve(cmd.Context(), o, cmd.OutOrStdout(), cmd.ErrOrStderr(),
 		func(ctx context.Context, cfg *config.Config, params *config.Params, log *slog.Logger) (process.Server, error) {
-			copying, stop := untilInterrupted(cmd) // the process looks for signals only once there is a server
+			copying, stop := signal.NotifyContext(cmd.Context(), os.Interrupt, syscall.SIGTERM) // the process looks for signals only once there is a server
 			err := datatools.TakeOverNode(copying, cfg, log)
 			if stop(); err != nil {
 				return nil, err
