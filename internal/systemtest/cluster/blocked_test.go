@@ -153,6 +153,7 @@ type workQueue struct {
 	story
 	keys      []string
 	consuming sync.WaitGroup
+	finishing atomic.Bool // each consumer has a lastJob to come
 
 	mu       sync.Mutex // guards what follows
 	pushed   int
@@ -177,7 +178,7 @@ func (q *workQueue) consume(node int, key string, followsMoved, mayStop bool) {
 	q.consuming.Go(func() {
 		for {
 			_ = x.Send("BLPOP", key, "0") // the reply tells
-			reply := x.next()
+			reply := q.awaitJob(x)
 			words := strings.Fields(strings.Trim(reply, "[]"))
 			job, err := strconv.Atoi(words[len(words)-1])
 			switch {
@@ -195,6 +196,16 @@ func (q *workQueue) consume(node int, key string, followsMoved, mayStop bool) {
 			}
 		}
 	})
+}
+
+// awaitJob returns a consumer's next reply. A consumer is owed none before finish: there may be fewer jobs than consumers.
+func (q *workQueue) awaitJob(x client) string {
+	for {
+		owed := q.finishing.Load()
+		if reply := x.next(); reply != "(silence)" || owed {
+			return reply
+		}
+	}
 }
 
 // produce pushes jobs through a node until stop is called.
@@ -226,6 +237,7 @@ func (q *workQueue) finish(node, consumers int) {
 	for _, key := range q.keys {
 		testkit.Must(q, x, append([]string{"RPUSH", key}, slices.Repeat([]string{lastJob}, consumers)...)...)
 	}
+	q.finishing.Store(true)
 	q.consuming.Wait()
 	slices.Sort(q.received)
 	count := len(q.received)
