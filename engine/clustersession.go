@@ -53,8 +53,6 @@ type clusterSession struct {
 
 	sentinel sentinelClient
 
-	raise *levelRaise // that the command at hand has waited for
-
 	listed bool // in Loop.awaitingCluster
 	// stalledSince and stalledAt are when the session has first and last waited for this node to serve, as quietMillis counts.
 	stalledSince, stalledAt int64

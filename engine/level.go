@@ -14,15 +14,14 @@ import (
 // A cluster stays at its feature level until a command needs a higher one, so that an upgrade can be rolled back until then.
 // Command.Level says what a command needs. If the cluster is below that level:
 //
-//  1. The command is refused at once, with the names of the nodes to upgrade, if not all nodes know the level.
-//  2. Otherwise the meta group raises the level, and the command waits. A client's command waits with its session suspended.
-//     EXEC waits for all queued commands, before any of them runs. A script's command waits inside the script.
-//  3. The command runs when this node has adopted the level. A leader that is forwarded the command checks for itself.
-//
-// Code that stores something of a higher level also asks CheckLevel, in case no Command.Level has foreseen it.
+//  1. The command is refused before it runs if the level cannot rise: a node does not know it, an operator holds it, or the meta
+//     group has no leader. EXEC is refused as a whole.
+//  2. Otherwise the command runs, and calls RaiseLevel behind its last check, so a command that fails raises nothing. A command
+//     on keys keeps its turns and its event loop for that one commit. For a command that Shares, the cluster raises the level
+//     once the command has succeeded on the Scratch.
 
 const (
-	// raisePatience bounds a raise. raisePoll is how often a raise looks at cards that lag, and a script at the raise.
+	// raisePatience bounds a raise. raisePoll is how often a raise looks at cards that lag.
 	raisePatience = 10 * time.Second
 	raisePoll     = 5 * time.Millisecond
 
@@ -45,17 +44,8 @@ type levelRaise struct {
 	err   error
 }
 
-func (r *levelRaise) over() bool {
-	select {
-	case <-r.done:
-		return true
-	default:
-		return false
-	}
-}
-
 // RaiseLevel returns nil once the cluster is at a feature level or above, and at once on a single server. An error is a reply
-// for a client. RaiseLevel blocks, so the caller must not be an event loop or hold a turn.
+// for a client. RaiseLevel blocks for a commit of the meta group, at most for raisePatience.
 func (e *Engine) RaiseLevel(ctx context.Context, level int) error {
 	raise, err := e.beginRaise(level)
 	if raise == nil {
@@ -99,22 +89,30 @@ func AtLevel(level int) func(*Engine, [][]byte) int {
 	return func(*Engine, [][]byte) int { return level }
 }
 
-// beginRaise returns the raise to wait for. Without a raise, the error is the refusal, or nil if the level is reached.
-func (e *Engine) beginRaise(level int) (*levelRaise, error) {
+// needsRaise reports whether the cluster is below a level that it may rise to. If it may not, the error is the refusal.
+func (e *Engine) needsRaise(level int) (bool, error) {
 	if level <= topology.FirstLevel || e.cluster == nil || int(e.cluster.levels.reached.Load()) >= level {
-		return nil, nil
+		return false, nil
 	}
 	l, status := &e.cluster.levels, e.cluster.Status()
+	if status.Topology == nil {
+		return true, nil
+	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if t := status.Topology; t != nil {
-		if l.reached.Store(max(l.reached.Load(), int64(t.Level))); t.Level >= level {
-			return nil, nil
-		}
-		if err := status.CheckLevel(level); err != nil {
-			return nil, levelReply(err)
-		}
+	l.reached.Store(max(l.reached.Load(), int64(status.Topology.Level)))
+	err := levelReply(status.CheckRaise(level))
+	return err == nil && status.Topology.Level < level, err
+}
+
+// beginRaise returns the raise to wait for. Without a raise, the error is the refusal, or nil if the level is reached.
+func (e *Engine) beginRaise(level int) (*levelRaise, error) {
+	if needed, err := e.needsRaise(level); !needed {
+		return nil, err
 	}
+	l := &e.cluster.levels
+	l.mu.Lock()
+	defer l.mu.Unlock()
 	if l.raising == nil {
 		l.raising = map[int]*levelRaise{}
 	}
@@ -141,11 +139,6 @@ func (e *Engine) runRaise(r *levelRaise) {
 	l.mu.Unlock()
 	r.err = levelReply(err)
 	close(r.done)
-	select {
-	case <-e.shutdown:
-	default:
-		e.ClusterChanged()
-	}
 }
 
 // levelReply is what a client hears of a raise that has failed.
@@ -153,52 +146,36 @@ func levelReply(err error) error {
 	switch {
 	case err == nil:
 		return nil
-	case errors.As(err, new(*topology.LevelError)):
+	case errors.As(err, new(*topology.LevelError)), errors.Is(err, topology.ErrLevelHeld):
 		return resp.Error("ERR " + err.Error())
 	}
 	return resp.Error("CLUSTERDOWN the feature level cannot be raised: " + err.Error())
 }
 
-// awaitLevel lets the command at hand proceed if the cluster has the level that the command needs, and otherwise has the
-// command wait or refuses it.
+// admitLevel is step 1. electing reports whether the level has to rise while the meta group elects a leader.
+func (e *Engine) admitLevel(level int) (electing bool, refusal error) {
+	if needed, err := e.needsRaise(level); !needed {
+		return false, err
+	}
+	guarantor, err := e.cluster.Sharing()
+	return guarantor == nil && err == nil, levelReply(err)
+}
+
+// awaitLevel is step 1 for a client's command, which waits for the end of an election.
 func (cs *clusterSession) awaitLevel(c *Command, args [][]byte) outcome {
-	e, last := cs.engine, cs.raise
+	e := cs.engine
 	level := e.LevelOf(c, args)
 	if m := cs.session.multi; c.aborts && m != nil && !m.failed {
 		level = m.level
 	}
-	if cs.raise = nil; level == 0 {
+	if level == 0 {
 		return commandProceeds
 	}
 	seen := e.cluster.changes.Load()
-	if last != nil && last.level == level && last.over() && last.err != nil {
-		return cs.reject(c, last.err)
-	}
-	raise, err := e.beginRaise(level)
-	if raise == nil {
+	if electing, err := e.admitLevel(level); !electing {
 		return cs.reject(c, err)
-	}
-	if cs.raise = raise; !cs.drain() {
+	} else if !cs.drain() {
 		return waitFor(waitPipeline)
 	}
 	return cs.retryLater(seen)
-}
-
-// awaitLevel waits until the cluster has the level that a command of the script needs. The script cannot begin again in every
-// case, so it keeps its turns meanwhile, as a slow script does. refusal is the reply of the command; err ends the script.
-func (r *ScriptRun) awaitLevel(c *Command, args [][]byte) (refusal, err error) {
-	level := r.Engine.LevelOf(c, args)
-	raise, refusal := r.Engine.beginRaise(level)
-	for raise != nil {
-		if err := r.Pause(); err != nil {
-			return nil, err
-		}
-		if r.task.away { // Pause leaves the event loop after loopShare
-			time.Sleep(raisePoll)
-		}
-		if raise.over() {
-			return raise.err, nil
-		}
-	}
-	return refusal, nil
 }

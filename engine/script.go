@@ -153,9 +153,7 @@ func (r *ScriptRun) Do(c *Command, args [][]byte, proto int, rights ScriptRight)
 		return w.Buf, nil
 	}
 	if c.Level != nil {
-		if refusal, err := r.awaitLevel(c, args); err != nil {
-			return nil, err
-		} else if refusal != nil {
+		if _, refusal := r.Engine.admitLevel(r.Engine.LevelOf(c, args)); refusal != nil {
 			r.reject(c, refusal)
 			w.Error(refusal)
 			return w.Buf, nil

@@ -22,6 +22,8 @@ import (
 // A SharedChange is commands that change the settings, users or libraries of a cluster.
 type SharedChange struct {
 	Commands [][][]byte
+	// Level is the feature level that the commands need, unless they fail.
+	Level int
 	// RanAhead reports whether the commands have changed their node already.
 	RanAhead bool
 	// FromPrimary reports whether the commands are those of a server whose data the cluster takes in.
@@ -80,7 +82,7 @@ func (cs *clusterSession) handToCluster(to sharer, c *Command, args [][]byte) {
 	s, l := cs.session, cs.session.loop
 	s.show(c, args)
 	s.info.commands.Add(1)
-	change, began := &SharedChange{Commands: [][][]byte{cloneArgs(args)}}, clock.TakeStamp()
+	change, began := &SharedChange{Commands: [][][]byte{cloneArgs(args)}, Level: cs.engine.LevelOf(c, args)}, clock.TakeStamp()
 	wait := &pending{session: s}
 	var failure error
 	wait.finished = func() {
@@ -149,6 +151,7 @@ func (cs *clusterSession) noteAhead(c *Command, args [][]byte, reply []byte) {
 		return
 	}
 	a := cs.ahead
+	a.change.Level = max(a.change.Level, cs.engine.LevelOf(c, args))
 	a.change.Commands, a.replies = append(a.change.Commands, cloneArgs(c.sharedPart(args))), append(a.replies, bytes.Clone(reply))
 }
 

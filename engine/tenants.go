@@ -213,5 +213,6 @@ func (e *Engine) checkUser(u *users.User, by *Session) error {
 	if by == nil {
 		return nil
 	}
-	return e.CheckLevel(UserLevel(u))
+	_, err := e.needsRaise(UserLevel(u))
+	return err
 }

@@ -20,6 +20,7 @@ type Options struct {
 	Self              topology.Node
 	Cluster, Password string
 	PreviousPassword  string // see peer.Options
+	PasswordOptional  bool   // see peer.Options
 	Rules             topology.Rules
 	// DefaultTimeout says that nobody has set the election timeout of the Rules, so that a cluster's higher one replaces it.
 	DefaultTimeout bool
@@ -109,8 +110,8 @@ func New(o Options) *Node {
 	n.links.report.Store(new(topology.Links))
 	n.network = peer.New(peer.Options{
 		ID: n.id, Cluster: o.Cluster, Password: o.Password, Dial: n.dial, Handle: n.handle, Logger: o.Logger,
-		PreviousPassword: o.PreviousPassword,
-		Misdirected:      func() { n.quietRounds.Store(0) },
+		PreviousPassword: o.PreviousPassword, PasswordOptional: o.PasswordOptional,
+		Misdirected: func() { n.quietRounds.Store(0) },
 	})
 	n.groups = group.NewNode(group.NodeOptions{ID: n.id, Network: n.network, Timeout: o.Rules.ElectionTimeout(), Logger: o.Logger})
 	n.contacts.byID, n.messages.handlers, n.meta.node = map[string]*contact{}, map[string]Handler{}, n

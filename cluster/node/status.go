@@ -141,7 +141,7 @@ func (n *Node) Status() *topology.Status {
 		return s
 	}
 	s.Topology, s.Leaders = new(*t), make([]string, len(t.Groups))
-	s.Topology.Shared, s.Rivals = nil, n.recentRivals()
+	s.Topology.Shared, s.Rivals, s.LevelHeld = nil, n.recentRivals(), t.LevelHeld()
 	for number := range t.Groups {
 		if id := n.leaderOf(t, number); t.Node(id) != nil {
 			s.Leaders[number] = id

@@ -82,10 +82,14 @@ func proof(password, end string, caller, callee note) []byte {
 
 // passwords are those that the node accepts, the current one first.
 func (n *Network) passwords() []string {
-	if n.o.PreviousPassword == "" || n.o.PreviousPassword == n.o.Password {
-		return []string{n.o.Password}
+	all := []string{n.o.Password}
+	if n.o.PreviousPassword != "" && n.o.PreviousPassword != n.o.Password {
+		all = append(all, n.o.PreviousPassword)
 	}
-	return []string{n.o.Password, n.o.PreviousPassword}
+	if n.o.PasswordOptional && n.o.Password != "" {
+		all = append(all, "")
+	}
+	return all
 }
 
 // dialCallee returns a connection on which the caller's part is done. It dials once for each password that it tries.

@@ -120,7 +120,7 @@ func (l *link) giveUp(call uint64) {
 // closes the connection, and does not try the PreviousPassword.
 func (n *Network) Ask(ctx context.Context, conn net.Conn, request []byte) (answer []byte, err error) {
 	once := &Network{o: n.o}
-	once.o.PreviousPassword = ""
+	once.o.PreviousPassword, once.o.PasswordOptional = "", false
 	return once.DialAndAsk(ctx, func() (net.Conn, error) { return conn, nil }, request)
 }
 

@@ -15,6 +15,8 @@ type Options struct {
 	ID, Cluster, Password string
 	// PreviousPassword, if set, is accepted too, and is tried with a node that refuses the Password.
 	PreviousPassword string
+	// PasswordOptional does the same for no password at all.
+	PasswordOptional bool
 	// Dial connects to where a node is at present.
 	Dial func(ctx context.Context, id string) (net.Conn, error)
 	// Handle answers a request, whose bytes it may keep. Many run at once; ctx ends with the connection.

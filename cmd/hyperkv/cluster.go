@@ -53,7 +53,7 @@ func newClusterCommand() *cobra.Command {
 		func(ctx context.Context, t *clustertools.Tool, args []string) error {
 			return t.Reshard(ctx, args[0], force)
 		}).Flags().BoolVar(&force, "force", false, forceUsage)
-	clusterCommand(cmd, "set replication-factor COPIES", "Change the number of replicas of each shard", cobra.ExactArgs(2),
+	clusterCommand(cmd, "set replication-factor COPIES | feature-level hold|auto", "Change the number of replicas of each shard, or hold the feature level during an upgrade", cobra.ExactArgs(2),
 		func(ctx context.Context, t *clustertools.Tool, args []string) error {
 			return t.Set(ctx, args[0], args[1], force)
 		}).Flags().BoolVar(&force, "force", false, forceUsage)

@@ -230,7 +230,7 @@ groups:
           summary: "{{ $labels.instance }} sees no leader for some slots"
           description: >-
             Commands on these slots fail with CLUSTERDOWN. "hyperkv cluster status" shows the Raft groups: bring back a
-            majority of each group's nodes. If they are lost for good, see "hyperkv cluster recover" in docs/cluster.md.
+            majority of each group's nodes. If they are lost for good, see "hyperkv cluster recover" in docs/cluster-runbook.md.
 
       - alert: HyperKVClusterNodeUnreachable
         expr: hyperkv_cluster_nodes - hyperkv_cluster_nodes_reachable > 0

@@ -85,12 +85,20 @@ func (d *Dataset) bringData() error {
 	} else if _, err := data.Play(d.ctx); err != nil {
 		return fmt.Errorf("%w; \"hyperkv check %s\" says what is there", err, shell.QuoteAbs(d.o.Config.DataDir))
 	}
+	users, level, err := d.inheritedUsers(e)
+	if err != nil {
+		return err
+	}
 	in, err := d.beginIntake(d.ctx, AllSlots, true)
 	for err != nil && err != errInherited && node.Pause(d.ctx, intakeRetry, nil) {
 		in, err = d.beginIntake(d.ctx, AllSlots, true)
 	}
 	if err == errInherited {
 		return nil
+	}
+	if err == nil {
+		in.level = level
+		err = in.raiseLevel(d.ctx)
 	}
 	if err == nil {
 		_, err = snapshot.Take(d.ctx, e, snapshot.Options{Native: true, Reuse: true}, &blockLoader{to: in})
@@ -104,6 +112,7 @@ func (d *Dataset) bringData() error {
 	return d.changeAtLast(func(t *topology.Topology) {
 		if t.Heir != "" {
 			t.Heir = ""
+			d.sharing.enter(users, t) // with the topology that lets clients at the keys
 			t.EndIntake(d.node.ID())
 		}
 	})

@@ -147,7 +147,7 @@ func (in *Intake) noteLevel(c *engine.Command, args [][]byte) {
 func (in *Intake) raiseLevel(ctx context.Context) error {
 	for {
 		err := in.d.engine.RaiseLevel(ctx, in.level)
-		if err == nil || in.d.Status().CheckLevel(in.level) != nil || !node.Pause(ctx, intakeRetry, nil) {
+		if err == nil || in.d.Status().CheckRaise(in.level) != nil || !node.Pause(ctx, intakeRetry, nil) {
 			return err
 		}
 	}

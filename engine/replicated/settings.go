@@ -24,9 +24,10 @@ func (d *Dataset) nodeOptions(card topology.Card) node.Options {
 	c, p := d.o.Config, d.o.Params
 	policy := p.Int64("appendfsync")
 	const always = 1 // its place among the words of the setting
+	passwordOptional, _ := c.Securing()
 	return node.Options{
 		Self: topology.Node{ID: d.files.identity.id(), Card: card, Brings: d.files.brings}, Cluster: c.ClusterName, Password: d.password(),
-		PreviousPassword: p.String("cluster_password_previous"),
+		PreviousPassword: p.String("cluster_password_previous"), PasswordOptional: passwordOptional,
 		Rules: topology.Rules{
 			Shards: int(p.Int("cluster_shards")), Replicas: c.ReplicationFactor, CrossSlot: p.Bool("cluster_allow_cross_slot"),
 			Databases: c.Databases, ElectionMillis: p.Duration("cluster_election_timeout").Milliseconds(),

@@ -4,9 +4,11 @@ import (
 	"bytes"
 	"context"
 	"crypto/rand"
+	"errors"
 	"maps"
 	"net/url"
 	"reflect"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -150,12 +152,15 @@ func (s *sharing) commit(request []waitingChange) {
 		return
 	}
 	id, idKey := []byte(rand.Text()), kindRequest+url.PathEscape(s.files.identity.Node)
-	proposed, setsSettings := false, false
+	proposed, setsSettings, tooNew := false, false, -1
 	err := s.Change(s.ctx, func(t *topology.Topology) error {
 		if bytes.Equal(t.Shared[idKey], id) {
 			return nil
 		}
 		changes, err := s.try(request, t.Shared)
+		if tooNew = slices.IndexFunc(request, func(c waitingChange) bool { return c.Level > t.Level && c.succeeded() }); tooNew >= 0 {
+			return errTooNew
+		}
 		if len(changes) > 0 {
 			s.enter(changes, t)
 			t.Shared[idKey], proposed = id, true
@@ -166,6 +171,13 @@ func (s *sharing) commit(request []waitingChange) {
 		return err
 	})
 	switch {
+	case errors.Is(err, errTooNew): // under the newest topology, which does not have the ID
+		if err := s.engine.RaiseLevel(s.ctx, request[tooNew].Level); err != nil {
+			s.finish(request[tooNew], err)
+			request = slices.Delete(request, tooNew, tooNew+1)
+		}
+		s.commit(request)
+		return
 	case err != nil && proposed:
 		s.log.Warn("a change of settings, users or libraries is not confirmed, and may or may not take effect", "err", err)
 	case err != nil:
@@ -174,11 +186,22 @@ func (s *sharing) commit(request []waitingChange) {
 		s.engine.MakeRoom() // a limit may have been lowered
 	}
 	for _, change := range request {
-		if change.RanAhead {
-			s.resynchronize()
-		}
-		change.done(err)
+		s.finish(change, err)
 	}
+}
+
+// errTooNew ends an attempt in which a command has succeeded that needs a higher feature level.
+var errTooNew = errors.New("the feature level has to rise first")
+
+func (c waitingChange) succeeded() bool {
+	return slices.ContainsFunc(c.Replies, func(reply []byte) bool { return !bytes.HasPrefix(reply, []byte("-")) })
+}
+
+func (s *sharing) finish(change waitingChange, err error) {
+	if change.RanAhead {
+		s.resynchronize()
+	}
+	change.done(err)
 }
 
 // try is step 2. It returns the entries that the commands have changed.

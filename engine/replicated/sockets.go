@@ -15,6 +15,11 @@ func (d *Dataset) listen() error {
 	if d.o.Params.String("cluster_password_previous") != "" {
 		d.log.Warn("cluster_password_previous is accepted too: remove it once all nodes have the new cluster_password")
 	}
+	passwordOptional, tlsOptional := d.o.Config.Securing()
+	if passwordOptional || tlsOptional {
+		d.log.Warn("cluster_securing lets other nodes do without the password or TLS: remove it once all nodes have been restarted")
+	}
+	secure := &tls.Config{GetConfigForClient: d.serverTLS}
 	for _, h := range d.o.Config.ListenHosts() {
 		if err := d.guard(h); err != nil {
 			return config.Invalid(err)
@@ -24,8 +29,10 @@ func (d *Dataset) listen() error {
 		case err != nil:
 			return fmt.Errorf("cluster_port: %w", err)
 		case ln == nil:
+		case d.secure && tlsOptional:
+			d.listeners = append(d.listeners, optionalTLSListener{ln, secure})
 		case d.secure:
-			d.listeners = append(d.listeners, tls.NewListener(ln, &tls.Config{GetConfigForClient: d.serverTLS}))
+			d.listeners = append(d.listeners, tls.NewListener(ln, secure))
 		default:
 			d.listeners = append(d.listeners, ln)
 		}
@@ -62,7 +69,10 @@ func (d *Dataset) serverTLS(*tls.ClientHelloInfo) (*tls.Config, error) {
 func (d *Dataset) dial(ctx context.Context, address string) (net.Conn, error) {
 	dialer := &net.Dialer{LocalAddr: d.o.Params.SourceAddress()}
 	if d.secure {
-		return (&tls.Dialer{NetDialer: dialer, Config: d.o.ClientTLS()}).DialContext(ctx, "tcp", address)
+		conn, err := (&tls.Dialer{NetDialer: dialer, Config: d.o.ClientTLS()}).DialContext(ctx, "tcp", address)
+		if _, optional := d.o.Config.Securing(); !optional || !knowsNoTLS(err) {
+			return conn, err
+		}
 	}
 	return dialer.DialContext(ctx, "tcp", address)
 }

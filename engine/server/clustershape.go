@@ -1,6 +1,7 @@
 package server
 
 import (
+	"errors"
 	"fmt"
 	"strconv"
 	"strings"
@@ -18,11 +19,20 @@ func clusterReshard(r *request, t *topology.Topology) error {
 }
 
 // CLUSTER SET REPLICATION-FACTOR copies [FORCE]
+// CLUSTER SET FEATURE-LEVEL HOLD | AUTO
 func clusterSet(r *request, t *topology.Topology) error {
-	if !strings.EqualFold(strings.ReplaceAll(r.words[0], "_", "-"), "replication-factor") {
-		return fmt.Errorf("there is no cluster setting %.32q: only replication-factor can be set", r.words[0])
+	switch strings.ToLower(strings.ReplaceAll(r.words[0], "_", "-")) {
+	case "replication-factor":
+		return reshape(r.words[1:], t.SetReplicationFactor)
+	case "feature-level":
+		mode := strings.ToLower(strings.Join(r.words[1:], " "))
+		if mode != "hold" && mode != "auto" {
+			return errors.New("the feature level can be set to hold or auto")
+		}
+		t.HoldLevel(mode == "hold")
+		return nil
 	}
-	return reshape(r.words[1:], t.SetReplicationFactor)
+	return fmt.Errorf("there is no cluster setting %.32q: only replication-factor and feature-level can be set", r.words[0])
 }
 
 // reshape calls change with the number that is the only word.

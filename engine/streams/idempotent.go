@@ -1,6 +1,7 @@
 package streams
 
 import (
+	"cmp"
 	"encoding/binary"
 	"math/bits"
 
@@ -84,12 +85,19 @@ func xaddLevel(_ *engine.Engine, args [][]byte) int {
 	return 0
 }
 
-// admitIdempotency refuses idempotency state where it cannot be kept.
+// admitIdempotency refuses idempotency state where it cannot be kept. It may raise a cluster's level, so it is a command's last check.
 func admitIdempotency(c *shard.Call) error {
+	if err := refuseAtSite(c); err != nil {
+		return err
+	}
+	return datatype.AdmitStreamAnnex(c)
+}
+
+func refuseAtSite(c *shard.Call) error {
 	if c.Site(c.Key()) != 0 {
 		return errIDMPAtSite
 	}
-	return datatype.AdmitStreamAnnex(c)
+	return nil
 }
 
 // contentIID is the IID of IDMPAUTO, which does not depend on the order of the fields. It has the same bytes as in
@@ -247,11 +255,11 @@ func xidmprecord(c *shard.Call) error {
 	if err != nil {
 		return err
 	}
+	if !replayed(c) && !s.Has(id) { // in a replay, the entry's own XADD may have trimmed it
+		return cmp.Or(refuseAtSite(c), error(errNoSuchEntry))
+	}
 	if err := admitIdempotency(c); err != nil {
 		return err
-	}
-	if !replayed(c) && !s.Has(id) { // in a replay, the entry's own XADD may have trimmed it
-		return errNoSuchEntry
 	}
 	var first object.StreamID
 	annex, found := s.Annex()

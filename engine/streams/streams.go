@@ -171,7 +171,7 @@ func xadd(c *shard.Call) error {
 	}
 	idempotent := a.idempotency.producer != nil
 	if idempotent {
-		if err := admitIdempotency(c); err != nil {
+		if err := refuseAtSite(c); err != nil {
 			return err
 		}
 		if a.idempotency.iid == nil {
@@ -211,6 +211,11 @@ func xadd(c *shard.Call) error {
 	}
 	if size > elementsBytesMax {
 		return errTooLarge
+	}
+	if idempotent {
+		if err := admitIdempotency(c); err != nil {
+			return err
+		}
 	}
 	if !found {
 		s = create(c, c.Key())

@@ -37,6 +37,17 @@ type Cluster struct {
 // Start starts so many nodes with two shards, and waits until they have settled. The settings may be nil.
 func Start(t testing.TB, nodes int, settings map[string]string) *Cluster {
 	t.Helper()
+	c := New(t, nodes, settings)
+	for node := range nodes {
+		c.Restart(node)
+	}
+	c.Settle()
+	return c
+}
+
+// New makes a cluster whose nodes are all down, for a test that prepares them first.
+func New(t testing.TB, nodes int, settings map[string]string) *Cluster {
+	t.Helper()
 	if runtime.GOOS != "linux" {
 		t.Skip("only Linux has a loopback address for each node")
 	}
@@ -65,10 +76,6 @@ func Start(t testing.TB, nodes int, settings map[string]string) *Cluster {
 			t.Logf("node %s:\n%s", testkit.NodeName(node), &c.logs[node])
 		}
 	})
-	for node := range nodes {
-		c.Restart(node)
-	}
-	c.Settle()
 	return c
 }
 

@@ -244,6 +244,8 @@ func ownKeys() []Key {
 			Meaning: "Password with which nodes authenticate each other. Defaults to the node's auth_password at startup."},
 		{Name: "cluster_password_previous", Section: secCluster, Immutable: true, Secret: true, Sensitive: true, syntax: text{binary: true},
 			Meaning: "A second password between nodes, for the time in which rolling restarts change cluster_password."},
+		{Name: "cluster_securing", Section: secCluster, Default: "no", Immutable: true, syntax: choice{words: []string{"no", "password", "tls", "both"}},
+			Meaning: "Also work with nodes that have no `password` or no `tls` yet, for the time in which rolling restarts give a cluster its first cluster_password or tls_cluster."},
 		{Name: "cluster_shards", Section: secCluster, Default: "0", Immutable: true, syntax: integer{max: 64},
 			Meaning: "Number of shards, set at bootstrap. 0 is as many as the cluster has, and 8 for a new cluster. Afterwards, a number above the cluster's makes room for `hyperkv cluster reshard`."},
 		{Name: "cluster_allow_cross_slot", Section: secCluster, Default: "no", Immutable: true, syntax: yesNo{},

@@ -78,7 +78,7 @@ var declared = []struct {
 	{acts, refused, refused, refused, `cluster_join sentinel_port`},
 	{acts, idle, idle, idle, `
 		node_zone cluster_name cluster_port cluster_password cluster_shards cluster_allow_cross_slot cluster_proxy
-		cluster_password_previous cluster_slot_stats_enabled sentinel_name sentinel_user sentinel_password sentinel_tls
+		cluster_password_previous cluster_securing cluster_slot_stats_enabled sentinel_name sentinel_user sentinel_password sentinel_tls
 		cluster_election_timeout cluster_replace_after read_level max_staleness replication_factor
 		cluster_preferred_endpoint_type cluster_announce_ip cluster_announce_hostname cluster_announce_port
 		cluster_announce_tls_port cluster_announce_bus_port cluster_announce_client_port cluster_announce_client_tls_port

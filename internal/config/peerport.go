@@ -51,10 +51,17 @@ var (
 // certificate there.
 func (p PeerPort) TakesAnybody(c *Config) bool {
 	opened := c.EnableClustering
+	noPassword, noTLS := c.Securing()
 	if p == SitePort {
-		opened = c.Text("site_id") != "0"
+		opened, noPassword, noTLS = c.Text("site_id") != "0", false, false
 	}
-	return opened && c.AuthPassword == "" && c.Text(p.password) == "" && c.Text(p.tls) != "yes"
+	return opened && (noPassword || c.AuthPassword == "" && c.Text(p.password) == "") && (noTLS || c.Text(p.tls) != "yes")
+}
+
+// Securing reports what cluster_securing lets other nodes do without.
+func (c *Config) Securing() (password, tls bool) {
+	word := c.Text("cluster_securing")
+	return word == "password" || word == "both", word == "tls" || word == "both"
 }
 
 // Warning is what is said of a port that TakesAnybody on a server with users.

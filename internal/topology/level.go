@@ -1,6 +1,8 @@
 package topology
 
 import (
+	"cmp"
+	"errors"
 	"fmt"
 	"strings"
 )
@@ -33,11 +35,44 @@ func (e *LevelError) Error() string {
 		e.Needed, e.Current, noun, strings.Join(e.Nodes, ", "))
 }
 
-// RaiseLevel raises the topology's level to at least the given one, or returns a *LevelError and changes nothing. It is the
+// ErrLevelHeld says that an operator keeps the cluster at its level.
+var ErrLevelHeld = errors.New(`an operator holds the level, so that the upgrade can be rolled back: "hyperkv cluster set feature-level auto" accepts the upgrade`)
+
+// keyLevelHeld is an entry of Shared, because older nodes keep the entries that they do not know.
+const keyLevelHeld = "hold/level"
+
+// LevelHeld reports whether an operator holds the level. Status.LevelHeld says it for the Topology of a Status.
+func (t *Topology) LevelHeld() bool { return t.Shared[keyLevelHeld] != nil }
+
+// HoldLevel keeps the level from rising, or lets it rise again.
+func (t *Topology) HoldLevel(held bool) {
+	switch {
+	case !held:
+		delete(t.Shared, keyLevelHeld)
+	case t.Shared == nil:
+		t.Shared = map[string][]byte{keyLevelHeld: {1}}
+	default:
+		t.Shared[keyLevelHeld] = []byte{1}
+	}
+}
+
+func (t *Topology) checkHold(level int, held bool) error {
+	if held && level > t.Level {
+		return fmt.Errorf("feature level %d is required, and the cluster is at level %d: %w", level, t.Level, ErrLevelHeld)
+	}
+	return nil
+}
+
+// CheckRaise is CheckLevel that also heeds a hold.
+func (s *Status) CheckRaise(level int) error {
+	return cmp.Or(s.CheckLevel(level), s.Topology.checkHold(level, s.LevelHeld))
+}
+
+// RaiseLevel raises the topology's level to at least the given one, or returns an error and changes nothing. It is the
 // only way in which the level rises. A change of the topology that older nodes would misread calls RaiseLevel first, so
 // that the level and the change are committed together.
 func (t *Topology) RaiseLevel(level int) error {
-	err := t.checkLevel(level, func(n *Node) int { return n.Level })
+	err := cmp.Or(t.checkLevel(level, func(n *Node) int { return n.Level }), t.checkHold(level, t.LevelHeld()))
 	if err == nil {
 		t.Level = max(t.Level, level)
 	}

@@ -129,6 +129,7 @@ func (t *Topology) Recover(p *RecoveryPlan, id string, atMillis int64) error {
 			g.Pinned = ""
 		}
 	}
+	t.HoldLevel(false) // which the operator could not do without a majority
 	return t.RaiseLevel(ThirdLevel)
 }
 

@@ -243,6 +243,9 @@ func (t *Topology) warn(p *RecoveryPlan) {
 	if p.MetaLost {
 		add("Users, passwords, settings and functions are those of epoch %d, the newest that the survivors know. Later changes are undone.", t.Epoch)
 	}
+	if t.LevelHeld() {
+		add("The hold on the feature level ends: a recovery needs level %d.", ThirdLevel)
+	}
 	if t.Move != nil {
 		add("The move of slots %v is cancelled. The slots go to the group that has their keys.", t.Move.Slots)
 	}

@@ -18,6 +18,8 @@ type Status struct {
 	Leaders []string `json:"leaders"`
 	// Reports are the last of each node, by its ID.
 	Reports map[string]Report `json:"reports"`
+	// LevelHeld is that of the topology.
+	LevelHeld bool `json:"level_held,omitempty"`
 	// Rivals are the addresses of nodes that were heard lately, and belong to another cluster of the same name.
 	Rivals []string `json:"rivals,omitempty"`
 }

@@ -5,8 +5,10 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
 	"hyperkv/internal/quantity"
+	"hyperkv/internal/shell"
 	"hyperkv/internal/topology"
 )
 
@@ -24,6 +26,13 @@ func (t *Tool) Reshard(ctx context.Context, shards string, force bool) error {
 
 // Set changes a rule of the cluster, and waits until the nodes that are up have the replicas that the rule asks for.
 func (t *Tool) Set(ctx context.Context, name, value string, force bool) error {
+	if strings.EqualFold(strings.ReplaceAll(name, "_", "-"), "feature-level") {
+		_, err := t.ask("SET", name, value)
+		if strings.EqualFold(value, "auto") {
+			return t.done(err, "The feature level rises when a command needs that.")
+		}
+		return t.done(err, "The feature level is held, until: hyperkv cluster set feature-level auto%s", shell.More(t.Flags...))
+	}
 	var last *topology.Status
 	err := t.change(ctx, func(s *topology.Status) string {
 		last = s

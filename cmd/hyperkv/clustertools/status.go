@@ -60,7 +60,10 @@ func describe(out io.Writer, s *topology.Status) error {
 	fmt.Fprintf(w, "%s: %s, %s, replication factor %d, epoch %d, as %s sees it\n", state,
 		quantity.Of(uint64(len(t.Nodes)), "node"), quantity.Of(uint64(t.Rules.Shards), "shard"), t.Rules.Replicas, t.Epoch, topology.Name(s.Self.ID))
 	describeTroubles(w, s)
-	fmt.Fprintf(w, "feature level %d\n", t.Level)
+	if fmt.Fprintf(w, "feature level %d", t.Level); s.LevelHeld {
+		fmt.Fprint(w, ", held")
+	}
+	fmt.Fprintln(w)
 	site := "no site"
 	if t.Site.ID != 0 {
 		site = fmt.Sprint("site ", t.Site.ID)

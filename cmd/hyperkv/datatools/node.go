@@ -84,7 +84,7 @@ func (s *Source) saveNode(ctx context.Context, node *datadir.Holder, folder stri
 func (s *Source) saveCluster(ctx context.Context, node *client.Conn, folder string) (gaps Gaps, err error) {
 	s.Meter.Begin("receiving the cluster's data", 0)
 	node.SetPatience(clusterPatience)
-	err = writeSnapshot(s.Meter, folder, func(t migrate.Target) (err error) {
+	err = writeSnapshot(s.Meter, s.Dir, folder, func(t migrate.Target) (err error) {
 		if s.Partial {
 			gaps.Missing, gaps.Unconfirmed, err = migrate.CopyPartial(ctx, node, t)
 		} else if err = migrate.CopyNative(ctx, node, t); err != nil && strings.HasSuffix(err.Error(), "has no leader") {
@@ -95,8 +95,12 @@ func (s *Source) saveCluster(ctx context.Context, node *client.Conn, folder stri
 	return gaps, err
 }
 
-// writeSnapshot writes what a function gives to a target as a snapshot of one shard.
-func writeSnapshot(meter *progress.Meter, folder string, fill func(migrate.Target) error) error {
+// writeSnapshot writes the users of a node's directory, and what a function gives to a target, as a snapshot of one shard.
+func writeSnapshot(meter *progress.Meter, nodeDir, folder string, fill func(migrate.Target) error) error {
+	users, err := replicated.UsersBlock(nodeDir)
+	if err != nil {
+		return err
+	}
 	store, err := snapshots.Open(snapshots.Options{Disk: disk.OS{}, Dir: folder, Compress: true, Log: slog.New(slog.DiscardHandler)})
 	if err != nil {
 		return err
@@ -105,7 +109,13 @@ func writeSnapshot(meter *progress.Meter, folder string, fill func(migrate.Targe
 	if t.file, err = store.Begin(1); err != nil {
 		return err
 	}
-	if err = fill(t); err == nil {
+	if len(users) > 0 {
+		err = t.file.Write(0, users, 0)
+	}
+	if err == nil {
+		err = fill(t)
+	}
+	if err == nil {
 		err = t.End()
 	}
 	if err != nil {

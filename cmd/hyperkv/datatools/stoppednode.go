@@ -74,9 +74,9 @@ func (n StoppedNode) Copy(ctx context.Context, t migrate.Target) error {
 	})
 }
 
-// save writes the node's data as the snapshot of a single server.
-func (n StoppedNode) save(ctx context.Context, meter *progress.Meter, folder string) error {
-	return writeSnapshot(meter, folder, func(t migrate.Target) error { return n.Copy(ctx, t) })
+// save writes the data of the node in dir as the snapshot of a single server.
+func (n StoppedNode) save(ctx context.Context, meter *progress.Meter, dir, folder string) error {
+	return writeSnapshot(meter, dir, folder, func(t migrate.Target) error { return n.Copy(ctx, t) })
 }
 
 // saveStoppedNode is OpenStoppedNode and save, for a partial backup.
@@ -86,7 +86,7 @@ func saveStoppedNode(ctx context.Context, meter *progress.Meter, dir, folder str
 		return Gaps{}, err
 	}
 	defer n.Close()
-	return n.Gaps, n.save(ctx, meter, folder)
+	return n.Gaps, n.save(ctx, meter, dir, folder)
 }
 
 // takeOverFolder is where the snapshot of TakeOverNode is written, in the data directory.
@@ -140,7 +140,7 @@ func (n StoppedNode) becomeStandalone(ctx context.Context, dir string) error {
 	defer os.RemoveAll(folder)
 	meter := progress.Start(io.Discard)
 	defer meter.Stop()
-	if err := n.save(ctx, meter, folder); err != nil {
+	if err := n.save(ctx, meter, dir, folder); err != nil {
 		return err
 	}
 	if err := datadir.MarkStandalone(dir, folder); err != nil {

@@ -103,7 +103,7 @@ func checkCluster(e *exam, f *findings) (seen []string) {
 				e.clusterCommand("recover", "--lost", strings.Join(lost, ",")))
 	} else if !s.Serves() {
 		f.add(Problem, "Some slots have no leader, so their commands fail with CLUSTERDOWN.").
-			advise("Restore a majority of the nodes of each Raft group. \"%s\" shows the groups, and docs/cluster.md how to repair them.", e.clusterCommand("status"))
+			advise("Restore a majority of the nodes of each Raft group. \"%s\" shows the groups, and docs/cluster-runbook.md how to repair them.", e.clusterCommand("status"))
 	}
 	if len(s.Rivals) > 0 {
 		f.add(Problem, "There are two clusters of one name: %s.", s.RivalsLine()).advise("%s", sentence(topology.RivalsRemedy))
@@ -113,6 +113,9 @@ func checkCluster(e *exam, f *findings) (seen []string) {
 	}
 	checkCrossSlot(e, f)
 	checkPlacement(s, f)
+	if e.settings != nil && e.settings.Text("cluster_securing") != "no" {
+		f.add(Warning, "cluster_securing is set, so other nodes can do without the password or TLS.").advise("Once all nodes have them, restart each without cluster_securing.")
+	}
 	for _, n := range t.Nodes {
 		report := s.Reports[n.ID]
 		if report.Mismatched {

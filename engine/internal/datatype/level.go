@@ -1,6 +1,7 @@
 package datatype
 
 import (
+	"context"
 	"slices"
 
 	"hyperkv/engine"
@@ -16,16 +17,16 @@ import (
 //  2. a Builder, for RESTORE,
 //  3. a change from another site, which the site sends again later.
 //
-// Commands declare the level, so that the engine raises it before they run; see engine.Command.Level. All three ways also ask
-// engine.Engine.CheckLevel. Logs and snapshots are not asked about, because their values were admitted when they were written.
+// Commands declare the level, so that the engine can refuse them before they run; see engine.Command.Level. All three ways
+// raise the level. Logs and snapshots are not asked about, because their values were admitted when they were written.
 
 const firstLevel = topology.FirstLevel
 
-// admit returns the error for a command that needs a level which the cluster lacks. Only the commands of sessions are refused.
+// admit raises the cluster's level for a command that is about to need it, or returns the refusal. It ignores all but sessions.
 func admit(c *shard.Call, level int) error {
 	if level > firstLevel && c.Client != nil {
 		if session, ok := c.Client.Session.(*engine.Session); ok {
-			return session.Engine().CheckLevel(level)
+			return session.Engine().RaiseLevel(context.Background(), level)
 		}
 	}
 	return nil

@@ -13,7 +13,7 @@ import (
 const StreamAnnexLevel = topology.SecondLevel
 
 // AdmitStreamAnnex returns the error for a command that would give a stream idempotency state or released entries,
-// or nil if the cluster is at StreamAnnexLevel.
+// or nil once the cluster has risen to StreamAnnexLevel.
 func AdmitStreamAnnex(c *shard.Call) error { return admit(c, StreamAnnexLevel) }
 
 // IdempotencyLimits returns the limits of a stream, which are those of the settings unless own is true.

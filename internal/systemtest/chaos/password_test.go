@@ -12,7 +12,7 @@ import (
 	"hyperkv/internal/topology"
 )
 
-// The steps are those of "Changing the password" in docs/cluster.md. The first restarts also upgrade the nodes, so nodes with two
+// The steps are those of "Changing the password" in docs/cluster-runbook.md. The first restarts also upgrade the nodes, so nodes with two
 // passwords serve beside the release, which knows one.
 func TestOldPasswordIsRefusedAfterRotation(t *testing.T) {
 	t.Parallel()

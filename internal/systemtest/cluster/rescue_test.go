@@ -23,7 +23,7 @@ const rescueFlags = "--cluster-proxy all --cluster-election-timeout 1000"
 
 // rescueCommands are those of the manual's story, in their order, with the addresses of the test's nodes.
 func (s story) rescueCommands() (commands [][]string) {
-	manual, err := os.ReadFile("../../../docs/cluster.md")
+	manual, err := os.ReadFile("../../../docs/cluster-runbook.md")
 	if err != nil {
 		s.Fatal(err)
 	}

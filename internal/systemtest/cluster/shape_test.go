@@ -25,7 +25,7 @@ func (s story) refuses(node int, words, text string) {
 func TestStoryGrow(t *testing.T) {
 	t.Parallel()
 	s := story{t, testkit.NewCluster(t, 0, "--cluster-election-timeout", "1000", "--cluster-proxy", "all")}
-	_, section, _ := strings.Cut(systemtest.Read(t, "../../../docs/cluster.md"), "\n### From one node to three\n")
+	_, section, _ := strings.Cut(systemtest.Read(t, "../../../docs/cluster-runbook.md"), "\n### From one node to three\n")
 	section, _, _ = strings.Cut(section, "\n### ")
 	hosts := strings.NewReplacer("10.0.0.1", s.Host(a), "10.0.0.2", s.Host(b), "10.0.0.3", s.Host(c))
 	stop, commands := func() {}, 0

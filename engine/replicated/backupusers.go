@@ -1,0 +1,89 @@
+package replicated
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"maps"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"hyperkv/engine"
+	"hyperkv/internal/rdb"
+	"hyperkv/persist/datadir"
+	"hyperkv/persist/disk"
+	snapshots "hyperkv/persist/snapshot"
+)
+
+// A backup's snapshot begins with a block of auxiliary fields, one for each user of the topology. The name is auxSharedPrefix and the
+// entry's key, and the value is empty for a deleted user. Only a bootstrap reads these fields; older versions skip them.
+//
+// The users come from a node's files and not through SYNC, so the right to SYNC shows no password hashes.
+const auxSharedPrefix = "hyperkv-"
+
+// UsersBlock returns the first block of a backup that is taken through the node of a data directory. It is empty without users.
+func UsersBlock(dataDir string) (block []byte, err error) {
+	f := &files{dir: filepath.Join(dataDir, datadir.Cluster)}
+	if err := f.readIdentity(); err != nil {
+		return nil, fmt.Errorf("read the cluster's users: %w", err)
+	}
+	t, err := f.readTopologyOfLogs()
+	if errors.Is(err, fs.ErrNotExist) { // the node belongs to no cluster, and says so itself
+		return nil, nil
+	} else if err != nil {
+		return nil, fmt.Errorf("read the cluster's users: %w", err)
+	}
+	for _, key := range slices.Sorted(maps.Keys(t.Shared)) {
+		if strings.HasPrefix(key, kindUser) {
+			block = append(block, rdb.AuxField(auxSharedPrefix+key, string(t.Shared[key]))...)
+		}
+	}
+	return block, nil
+}
+
+// usersOfBackup returns the users in the newest snapshot of a data directory, if that is a cluster's backup.
+func usersOfBackup(dataDir string) (entries, error) {
+	folder, users := filepath.Join(dataDir, datadir.Snapshots), entries{}
+	all, _, err := snapshots.List(disk.OS{}, folder)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return nil, err
+	} else if len(all) == 0 || all[0].Shards != 1 || all[0].Journal != nil {
+		return nil, nil
+	}
+	err = snapshots.Read(disk.OS{}, folder, &all[0], 0, func(block []byte, keys int, _ int64) error {
+		body := rdb.Body{Reader: rdb.NewBytesReader(block), Aux: func(name, value string) error {
+			if strings.HasPrefix(name, auxSharedPrefix+kindUser) {
+				users[strings.TrimPrefix(name, auxSharedPrefix)] = append([]byte(nil), value...)
+			}
+			return nil
+		}}
+		if _, err := body.Next(); err != nil && keys == 0 {
+			return err
+		}
+		return io.EOF
+	})
+	if errors.Is(err, io.EOF) {
+		err = nil
+	}
+	return users, err
+}
+
+// inheritedUsers returns the users that a new cluster takes from its heir's data directory, and the feature level that they need.
+// It tries them on a scratch engine. If the node's own configuration protects the default user, that configuration holds.
+func (d *Dataset) inheritedUsers(scratch *engine.Engine) (users entries, level int, err error) {
+	if users, err = usersOfBackup(d.o.Config.DataDir); err != nil {
+		return nil, 0, fmt.Errorf("read the backup's users: %w", err)
+	}
+	if !d.engine.Accounts.Free() {
+		delete(users, keyDefaultUser)
+	}
+	for key, err := range users.write(scratch) {
+		return nil, 0, fmt.Errorf("the backup's %s: %w", key, err)
+	}
+	for name := range scratch.Accounts.Lines() {
+		level = max(level, engine.UserLevel(scratch.Accounts.Find(name).User()))
+	}
+	return users, level, nil
+}
