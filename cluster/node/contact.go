@@ -98,7 +98,7 @@ func (n *Node) answerHello(_ context.Context, theirs hello) (hello, error) {
 	}
 	mine := n.hello()
 	if t := n.Topology(); t != nil && theirs.Cluster == t.ID && theirs.Report.Epoch < t.Epoch && t.Node(theirs.Node.ID) != nil && mine.Report.Links.Misses(theirs.Node.ID) {
-		if text := t.Encode(); len(text) <= answeredTopologyBytesMax {
+		if text := n.encodeFor(&theirs, t); len(text) <= answeredTopologyBytesMax {
 			mine.Topology = text
 		}
 	}
@@ -147,15 +147,16 @@ func (n *Node) hear(h hello) {
 	}
 	if t != nil && h.Report.Epoch < t.Epoch && (h.Cluster != "" || t.Node(id) != nil) && !c.pushing {
 		c.pushing = true
-		go n.push(id, t)
+		go n.push(&h, t)
 	}
 }
 
 // push gives a node a newer topology. If that fails, its next hello brings another try.
-func (n *Node) push(to string, t *topology.Topology) {
+func (n *Node) push(h *hello, t *topology.Topology) {
+	to := h.Node.ID
 	ctx, cancel := context.WithTimeout(n.ctx, changePatience)
 	defer cancel()
-	_, _ = n.Call(ctx, to, "topology", t.Encode())
+	_, _ = n.Call(ctx, to, "topology", n.encodeFor(h, t))
 	n.contacts.mu.Lock()
 	defer n.contacts.mu.Unlock()
 	c := n.contacts.of(to)

@@ -4,7 +4,7 @@
 //	                             ▲                 │
 //	         meta group ◄─ Change┘      reports ◄──┘──► who leads, who is in reach
 //
-// The topology is one document. The meta group commits whole topologies, each on top of the one before. Every node
+// The topology is one document. The meta group commits topologies, each on top of the one before. Every node
 // keeps the newest topology that it knows in a file, and passes it to any node that reports an older one. So commands
 // never wait for the meta group, and a node that starts knows its shards and users before any election. The leader of
 // the meta group says where replicas and leaderships belong, and the leader of each group brings its members there.

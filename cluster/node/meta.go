@@ -8,7 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"reflect"
+	"slices"
 	"sync"
 	"time"
 
@@ -47,7 +47,7 @@ func (n *Node) Change(ctx context.Context, change func(*topology.Topology) error
 			s.Topology.Nodes = next.Nodes // without those that a recovery drops
 			refused = s.CheckLevel(next.Level)
 		}
-		same := refused != nil || reflect.DeepEqual(next, t.Next())
+		same := refused != nil || next.SameBesideShared(t) && topology.ChangedKeys(t.Shared, next.Shared) == nil
 		if same {
 			next = nil // but is t the newest?
 		}
@@ -72,7 +72,11 @@ func (n *Node) propose(ctx context.Context, t, next *topology.Topology) (verdict
 	}
 	ctx, cancel := context.WithTimeout(ctx, changePatience/3)
 	defer cancel()
-	return Ask[verdict](ctx, n, leader, "propose", next)
+	var proposal json.RawMessage
+	if next != nil {
+		proposal = next.EncodeOn(t)
+	}
+	return Ask[verdict](ctx, n, leader, "propose", proposal)
 }
 
 // offer takes note of a topology that is committed.
@@ -83,27 +87,52 @@ func (n *Node) offer(t *topology.Topology) {
 			return
 		}
 		if n.offered.CompareAndSwap(old, t) {
+			n.recent[t.Epoch%recentMax].Store(t)
 			ring(n.wake)
 			return
 		}
 	}
 }
 
+// recentMax is how many topologies a node keeps as bases of deltas. A node that is further behind is sent a whole topology.
+const recentMax = 8
+
+// bases are the committed topologies on which the node can read and write deltas. Some are nil.
+func (n *Node) bases() []*topology.Topology {
+	bases := []*topology.Topology{n.Topology()}
+	for i := range n.recent {
+		bases = append(bases, n.recent[i].Load())
+	}
+	return bases
+}
+
+// encodeFor encodes a topology for the sender of a hello.
+func (n *Node) encodeFor(h *hello, t *topology.Topology) []byte {
+	for _, base := range n.bases() {
+		if base != nil && base.Epoch == h.Report.Epoch && slices.Equal(base.Lineage(), h.Lineage) {
+			return t.EncodeOn(base)
+		}
+	}
+	return t.Encode()
+}
+
 func (n *Node) answerTopology(_ context.Context, _ string, text []byte) ([]byte, error) {
-	t, err := topology.Decode(text)
+	t, err := topology.DecodeOn(text, n.bases()...)
 	if err == nil {
 		n.offer(t)
 	}
 	return nil, err
 }
 
-// meta is the group.State of the meta group. Its effects are topologies, one in a line. Safe for concurrent use.
+// meta is the group.State of the meta group. Its effects are topologies, one in a line, each whole or a delta on the one
+// before it. The first of a log, and a snapshot, are whole. Safe for concurrent use.
 type meta struct {
-	node *Node
+	node    *Node
+	applied *topology.Topology // the last that is committed, or nil; owned by the goroutine that applies
 
 	mu    sync.Mutex
 	lead  *group.Leadership
-	text  []byte // of the last; nil for that of the founding, or of the recovery with which the log begins
+	last  *topology.Topology // nil for that of the founding, or of the recovery with which the log begins
 	epoch uint64
 }
 
@@ -111,7 +140,8 @@ func (m *meta) answerProposal(ctx context.Context, _ string, text []byte) ([]byt
 	var next *topology.Topology
 	if string(text) != "null" {
 		var err error
-		if next, err = topology.Decode(text); err != nil {
+		// Without its base, the proposal is on an older topology than the newest, which the verdict says.
+		if next, err = topology.DecodeOn(text, m.node.bases()...); err != nil && !errors.Is(err, topology.ErrNoBase) {
 			return nil, err
 		}
 	}
@@ -129,8 +159,8 @@ func (m *meta) record(next *topology.Topology) (*group.Leadership, verdict) {
 	defer m.mu.Unlock()
 	taken := m.lead != nil && next != nil && next.Epoch == m.epoch+1 && next.ID == m.node.offered.Load().ID
 	if taken {
-		m.text, m.epoch = append(next.Encode(), '\n'), next.Epoch
-		m.lead.Record(0, 0, m.text)
+		m.lead.Record(0, 0, append(next.EncodeOn(m.last), '\n'))
+		m.last, m.epoch = next, next.Epoch
 	}
 	return m.lead, verdict{m.epoch, taken}
 }
@@ -145,35 +175,39 @@ func (m *meta) Follow() { m.Lead(nil) }
 
 func (m *meta) Apply(b group.Batch) error {
 	for text := range bytes.Lines(b.Effects) {
-		t, err := topology.Decode(text)
+		t, err := topology.DecodeOn(text, m.applied)
 		if err != nil {
 			return err
 		}
+		m.applied = t
 		if m.node.offer(t); !b.Own {
-			m.set(text, t.Epoch)
+			m.set(t, t.Epoch)
 		}
 	}
 	return nil
 }
 
-func (m *meta) set(text []byte, epoch uint64) {
+func (m *meta) set(last *topology.Topology, epoch uint64) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.text, m.epoch = text, epoch
+	m.last, m.epoch = last, epoch
 }
 
 func (m *meta) Cut(atCut func()) func(io.Writer) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	atCut()
-	text := m.text
-	return func(w io.Writer) error {
-		_, err := w.Write(text)
+	last := m.last
+	return func(w io.Writer) (err error) {
+		if last != nil {
+			_, err = w.Write(append(last.Encode(), '\n'))
+		}
 		return err
 	}
 }
 
 func (m *meta) Load(snapshot io.Reader) error {
+	m.applied = nil
 	if m.set(nil, m.node.offered.Load().MetaEpoch()); snapshot == nil {
 		return nil
 	}

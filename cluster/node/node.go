@@ -93,8 +93,9 @@ type Node struct {
 
 	// offered is the newest topology that the node has heard of, and topology the one that it has adopted.
 	offered, topology atomic.Pointer[topology.Topology]
-	wake              chan struct{}          // of steer
-	waiting           atomic.Pointer[string] // why there is no topology
+	recent            [recentMax]atomic.Pointer[topology.Topology] // offered ones, by their epochs
+	wake              chan struct{}                                // of steer
+	waiting           atomic.Pointer[string]                       // why there is no topology
 	stopping          atomic.Bool
 	recovering        chan struct{} // has an element while the node begins a recovery
 	slowestMillis     atomic.Int64  // the longest election timeout of the other members: see Timeout

@@ -203,7 +203,7 @@ func (n *Node) answerSurvey(context.Context, struct{}) (topology.Survey, error) 
 		if err := group.Replay(log, tail.Incarnation, &last); err != nil { // the topology file will do
 			n.log.Warn("the log of the meta group cannot be read to its end", "err", err)
 		}
-		if logged, err := topology.Decode(last.text); err == nil && logged.Epoch > t.Epoch && logged.Lineage().Continues(t.Lineage()) {
+		if logged := last.topology; logged != nil && logged.Epoch > t.Epoch && logged.Lineage().Continues(t.Lineage()) {
 			s.Topology, s.Logged = logged, true
 		}
 	}
@@ -222,18 +222,26 @@ func describeReplica(state *topology.LogState, r *group.Replica) {
 }
 
 // lastTopology is a group.Replayer that finds the last topology in a log of the meta group.
-type lastTopology struct{ text []byte }
+type lastTopology struct{ topology *topology.Topology }
 
-func (l *lastTopology) Load(snapshot io.Reader) (err error) {
-	if snapshot != nil {
-		l.text, err = io.ReadAll(snapshot)
+func (l *lastTopology) Load(snapshot io.Reader) error {
+	if snapshot == nil {
+		return nil
 	}
-	return err
+	text, err := io.ReadAll(snapshot)
+	if err != nil {
+		return err
+	}
+	return l.Apply(group.Batch{Effects: text})
 }
 
 func (l *lastTopology) Apply(b group.Batch) error {
 	for line := range bytes.Lines(b.Effects) {
-		l.text = line
+		t, err := topology.DecodeOn(line, l.topology)
+		if err != nil {
+			return err
+		}
+		l.topology = t
 	}
 	return nil
 }

@@ -43,6 +43,17 @@ func entriesOf(e *engine.Engine) entries {
 	return all
 }
 
+// only returns the entries of some keys.
+func (all entries) only(keys []string) entries {
+	some := entries{}
+	for _, key := range keys {
+		if value, has := all[key]; has {
+			some[key] = value
+		}
+	}
+	return some
+}
+
 // changesTo returns the entries that another set has otherwise, or lacks.
 func (from entries) changesTo(to entries) entries {
 	changes := entries{}

@@ -32,6 +32,7 @@ const (
 	identityFile = datadir.NodeIdentity
 	logFolder    = datadir.RaftLog
 	topologyFile = datadir.Topology
+	changesFile  = "topology-changes.json" // see topologyfile.go
 	// memberFile is the last topologyFile in which the node was a member. Only a node that was removed has it.
 	memberFile = "topology-as-member.json"
 )
@@ -54,6 +55,7 @@ type files struct {
 	redis    *redisfiles.Source // what the node brings instead; nil as a rule
 	room     int                // the identity.Room that a new node has found at its start
 	store    *raftlog.Store
+	kept     keptTopology
 }
 
 // An identity ties a data directory to a node and its cluster.
@@ -121,12 +123,9 @@ func (f *files) identify(c *config.Config) error {
 		return refuseStandalone(c.DataDir)
 	}
 	f.brings = datadir.HoldsData(c.DataDir)
-	text, err := os.ReadFile(f.path(topologyFile))
-	if errors.Is(err, fs.ErrNotExist) {
+	var err error
+	if f.known, err = f.readTopology(); errors.Is(err, fs.ErrNotExist) {
 		return f.begin(c)
-	}
-	if err == nil {
-		f.known, err = topology.Decode(text)
 	}
 	if err == nil {
 		err = f.readIdentity()
@@ -188,22 +187,19 @@ func (f *files) keep(t *topology.Topology) error {
 			return err
 		}
 	}
-	return disk.Replace(f.disk, f.path(topologyFile), t.Encode())
+	return f.writeTopology(t)
 }
 
 // readTopologyOfLogs returns the topology that says which groups and slots the node's logs are of. A node that was removed keeps
 // its logs, and the topology that has told it to stop may have other log numbers, slots and libraries: see Topology.Farewell.
 // The identity must have been read.
 func (f *files) readTopologyOfLogs() (*topology.Topology, error) {
-	text, err := os.ReadFile(f.path(topologyFile))
-	if err != nil {
-		return nil, err
-	}
-	t, err := topology.Decode(text)
+	t, err := f.readTopology()
 	if err != nil || t.Node(f.identity.id()) != nil {
 		return t, err
 	}
-	if text, err = os.ReadFile(f.path(memberFile)); errors.Is(err, fs.ErrNotExist) { // the node ran an older version
+	text, err := os.ReadFile(f.path(memberFile))
+	if errors.Is(err, fs.ErrNotExist) { // the node ran an older version
 		return t, nil
 	} else if err != nil {
 		return nil, err

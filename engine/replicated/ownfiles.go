@@ -24,7 +24,7 @@ var raftFileName = regexp.MustCompile(`^(wal-\d+-(\d+\.log|spare-\d+)|group-\d+\
 
 func isNodeFile(path string) bool {
 	name := strings.TrimSuffix(filepath.Base(path), ".tmp")
-	return name == identityFile || name == topologyFile || name == memberFile || raftFileName.MatchString(name)
+	return name == identityFile || name == topologyFile || name == changesFile || name == memberFile || raftFileName.MatchString(name)
 }
 
 func (f *files) newGuard() *fileguard.Guard {

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"maps"
 	"net/url"
-	"reflect"
 	"slices"
 	"strings"
 	"sync"
@@ -41,6 +40,7 @@ type sharing struct {
 	mu      sync.Mutex // held while the node's engine is written
 	shared  entries    // of the adopted topology
 	written entries    // what the engine has been given
+	refused []string   // the keys that the engine has not taken, which each change tries again
 }
 
 type waitingChange struct {
@@ -51,6 +51,9 @@ type waitingChange struct {
 const (
 	// kindRequest, with the name of a node, is the entry that has the ID of the node's last request. No version adopts it.
 	kindRequest = "request/"
+	// deltaEntriesMin is from how many entries on a change raises the level for deltas, where it can. A cluster with fewer
+	// loses little by whole topologies, and keeps its way back from an upgrade.
+	deltaEntriesMin = 1000
 	// scratchKept is for how long an unused scratch engine is kept.
 	scratchKept = 10 * time.Second
 
@@ -164,6 +167,9 @@ func (s *sharing) commit(request []waitingChange) {
 		if len(changes) > 0 {
 			s.enter(changes, t)
 			t.Shared[idKey], proposed = id, true
+			if t.Level < topology.FourthLevel && len(t.Shared) > deltaEntriesMin && s.Status().CheckRaise(topology.FourthLevel) == nil {
+				_ = t.RaiseLevel(topology.FourthLevel) // or a later change does
+			}
 		}
 		for key := range changes {
 			setsSettings = setsSettings || strings.HasPrefix(key, kindSetting)
@@ -212,7 +218,7 @@ func (s *sharing) try(request []waitingChange, shared entries) (changes entries,
 		}
 	}
 	e := s.scratch.Engine()
-	entriesOf(e).changesTo(s.wanted(shared)).write(e) // adopt logs what the node cannot follow
+	entriesOf(e).changesTo(s.wanted(shared, concernedKeys(request, s.configured, shared))).write(e) // adopt logs what the node cannot follow
 	before := entriesOf(e)
 	for _, change := range request {
 		change.Replies = nil
@@ -221,6 +227,32 @@ func (s *sharing) try(request []waitingChange, shared entries) (changes entries,
 		}
 	}
 	return before.changesTo(entriesOf(e)), nil
+}
+
+// concernedKeys leaves out the users that no command of a request names, so that their number does not matter to the scratch engine.
+func concernedKeys(request []waitingChange, all ...entries) []string {
+	keys, allUsers := []string{keyDefaultUser}, false
+	for _, change := range request {
+		for _, args := range change.Commands {
+			switch {
+			case !resp.WordIs(args[0], "ACL"):
+			case resp.WordIs(args[1], "SETUSER"), resp.WordIs(args[1], "DELUSER"):
+				for _, name := range args[2:] {
+					keys = append(keys, kindUser+url.PathEscape(string(name)))
+				}
+			default:
+				allUsers = true
+			}
+		}
+	}
+	for _, some := range all {
+		for key := range some {
+			if allUsers || !strings.HasPrefix(key, kindUser) {
+				keys = append(keys, key)
+			}
+		}
+	}
+	return keys
 }
 
 // enter puts changes into a topology. A setting that was unset leaves the topology, so that each node returns to its own files;
@@ -242,10 +274,10 @@ func (s *sharing) enter(changes entries, t *topology.Topology) {
 	}
 }
 
-// wanted is what the node is to have under a topology with these shared entries.
-func (s *sharing) wanted(shared entries) entries {
-	all := maps.Clone(s.configured)
-	for key, value := range shared {
+// wanted is what the node is to have of some keys, under a topology with these shared entries.
+func (s *sharing) wanted(shared entries, keys []string) entries {
+	all := s.configured.only(keys)
+	for key, value := range shared.only(keys) {
 		name, isSetting := strings.CutPrefix(key, kindSetting)
 		if isSetting && !s.o.Params.Declines(name, string(value)) || strings.HasPrefix(key, kindUser) || strings.HasPrefix(key, kindLibrary) {
 			all[key] = value
@@ -261,9 +293,9 @@ func (s *sharing) wanted(shared entries) entries {
 func (s *sharing) adopt(shared entries) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if !reflect.DeepEqual(shared, s.shared) {
+	if changed := topology.ChangedKeys(s.shared, shared); changed != nil {
 		s.shared = shared
-		s.follow(s.written)
+		s.follow(s.written, slices.Concat(changed, s.refused, []string{keyPassword, keyDefaultUser}))
 	}
 }
 
@@ -271,15 +303,23 @@ func (s *sharing) adopt(shared entries) {
 func (s *sharing) resynchronize() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.follow(entriesOf(s.engine))
+	has := entriesOf(s.engine)
+	var keys []string
+	for _, some := range []entries{has, s.configured, s.shared} {
+		keys = slices.AppendSeq(keys, maps.Keys(some))
+	}
+	s.follow(has, keys)
 }
 
-// follow brings the node's engine from some entries to the wanted ones. It is called under the lock.
-func (s *sharing) follow(from entries) {
-	to := s.wanted(s.shared)
-	for key, err := range from.changesTo(to).write(s.engine) {
+// follow brings some keys of the node's engine from some entries to the wanted ones. It is called under the lock.
+func (s *sharing) follow(from entries, keys []string) {
+	to := s.wanted(s.shared, keys)
+	s.refused = nil
+	for key, err := range from.only(keys).changesTo(to).write(s.engine) {
 		s.log.Error("this node cannot follow the cluster", "in", key, "err", err)
-		to[key] = from[key] // so that the next topology brings another try
+		to[key], s.refused = from[key], append(s.refused, key)
 	}
-	s.written = to
+	for _, key := range keys {
+		s.written[key] = to[key]
+	}
 }

@@ -72,7 +72,7 @@ var allowed = []struct {
 		"shard", "resp", "internal/..."}},
 	// Where it meets a cluster.
 	{"engine/replicated", []string{"engine", "engine/internal/redisload", "engine/internal/storage", "engine/durable", "engine/linking", "engine/merging", "engine/proxy", "engine/snapshot", "engine/values", "cluster/node", "cluster/group",
-		"engine/tiering", "persist/backend", "persist/raftlog", "persist/datadir", "persist/disk", "shard", "shard/keyspace", "resp", "internal/..."}},
+		"engine/tiering", "persist/backend", "persist/raftlog", "persist/snapshot", "persist/datadir", "persist/disk", "shard", "shard/keyspace", "resp", "internal/..."}},
 	// Where it meets other sites.
 	{"engine/linking", []string{"engine", "engine/merging", "cluster/sitelink", "shard", "internal/..."}},
 	{"engine/merging", []string{"engine/internal/datatype", "engine", "engine/hyperloglog", "shard", "shard/keyspace", "shard/ledger", "shard/object", "resp", "internal/..."}},

@@ -29,9 +29,9 @@ func TestBackupHoldsTheUsers(t *testing.T) {
 		restored.Restart(a)
 		testkit.Eventually(t, "the bootstrap", func() bool { return strings.Contains(restored.Log(a), "the cluster has the data") })
 		for commands, want := range map[string]string{
-			"AUTH shop secret;SELECT 1;GET k": "v", "AUTH shop secret;SELECT 2": "NOPERM", "AUTH former secret": "WRONGPASS", "KEYS *": ofStrangers,
+			"AUTH shop secret;SELECT 1;GET k": `"v"`, "AUTH shop secret;SELECT 2": "NOPERM", "AUTH former secret": "WRONGPASS", "KEYS *": ofStrangers,
 		} {
-			if got := lastReply(t, restored.Dial(a), commands); !strings.HasPrefix(got, want) {
+			if got := lastReply(t, restored.Dial(a), commands); !strings.Contains(got, want) {
 				t.Errorf("with the password %q, %s: %s", password, commands, got)
 			}
 		}

@@ -16,8 +16,10 @@ const (
 	SecondLevel = 2
 	// ThirdLevel has changes to the rules of a running cluster, and recoveries.
 	ThirdLevel = 3
+	// FourthLevel has topologies that are deltas: see delta.go.
+	FourthLevel = 4
 	// Level is the highest level that this version knows.
-	Level = ThirdLevel
+	Level = FourthLevel
 )
 
 // A LevelError says that a cluster cannot go to a level, because some nodes run an older version.

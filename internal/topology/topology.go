@@ -216,19 +216,20 @@ func (t *Topology) Encode() []byte {
 }
 
 // Decode reads a topology, and makes sure that all its numbers and names lead somewhere.
-func Decode(text []byte) (*Topology, error) {
-	t := new(Topology)
-	err := json.Unmarshal(text, t)
+func Decode(text []byte) (*Topology, error) { return DecodeOn(text) }
+
+// check returns what is wrong with a topology whose JSON was read with some error, or with none.
+func (t *Topology) check(err error) error {
 	if t.Level > Level {
-		return nil, fmt.Errorf("the cluster is at feature level %d, and this HyperKV knows %d: upgrade it", t.Level, Level)
+		return fmt.Errorf("the cluster is at feature level %d, and this HyperKV knows %d: upgrade it", t.Level, Level)
 	}
 	if err == nil && !t.valid() {
 		err = errors.New("its parts do not fit together")
 	}
 	if err != nil {
-		return nil, fmt.Errorf("the topology is damaged: %w", err)
+		return fmt.Errorf("the topology is damaged: %w", err)
 	}
-	return t, nil
+	return nil
 }
 
 func (t *Topology) valid() bool {

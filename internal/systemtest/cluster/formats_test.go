@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"strconv"
 	"testing"
 
 	"hyperkv/internal/testkit"
@@ -32,4 +33,16 @@ func TestDataOfLevelOneOpens(t *testing.T) {
 	s.Settle(t)
 	s.client(a).expect("GET a;PEXPIRETIME a;HGETALL b;XLEN c;LRANGE d 0 -1;DBSIZE;SELECT 3;GET b;CONFIG GET timeout;ACL USERS;FCALL f 0",
 		"saved; 99999999999999; [f v]; 1; [x y]; 4; OK; 1; [timeout 900]; [ann default]; 7")
+
+	// With many users, deltas follow the whole topologies of the fixture.
+	x := s.client(a)
+	x.expect("MULTI", "OK")
+	for i := range 1000 {
+		x.expect("ACL SETUSER user"+strconv.Itoa(i), "QUEUED")
+	}
+	x.expect("EXEC;ACL SETUSER last on >secret;CLUSTER STATUS", `…; OK; …"level":4,"rules"…`)
+	s.Kill(t, a)
+	s.Start(t, a)
+	s.Settle(t)
+	s.client(a).expect("GET a;CONFIG GET timeout;ACL USERS;FCALL f 0;AUTH last secret", "saved; [timeout 900]; [ann default last user0 …]; 7; OK")
 }
