@@ -59,6 +59,11 @@ func (cs *clusterSession) admitCommand(c *Command, args [][]byte) outcome {
 	if err != nil {
 		return cs.reject(c, err)
 	}
+	if e.servesSentinelClients() {
+		if result := cs.admitForSentinel(c); result != commandProceeds {
+			return result
+		}
+	}
 	if seen := e.cluster.changes.Load(); cs.awaitsScripts(c) {
 		return cs.retryLater(seen)
 	}

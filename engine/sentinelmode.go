@@ -2,6 +2,7 @@ package engine
 
 import (
 	"context"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -14,9 +15,9 @@ import (
 // asks for the master's address only when it connects, and most error replies do not make it reconnect. So the node closes
 // the connection wherever the client has to ask again:
 //
-//	another node is the master     sessions that have used keys on this node as the master, once all their commands are answered
+//	another node is the master     sessions that have used keys or channels on this node as the master, once their commands are answered
 //	the master counts as down      the same sessions, at once
-//	commands stop waiting for one  subscribers too; and a command on keys closes its connection instead of getting CLUSTERDOWN
+//	commands stop waiting for one  all subscribers too; and a command on keys closes its connection instead of getting CLUSTERDOWN
 //	a command would get MOVED      the command gets READONLY, and then its connection is closed
 //
 // Connections of other nodes, of cluster clients and of the console are never closed for these reasons.
@@ -157,7 +158,8 @@ func (e *Engine) WatchMaster(ctx context.Context, changed func()) {
 type sentinelClient struct {
 	// cameForMaster reports whether the client has connected while this node could be named as the master.
 	cameForMaster bool
-	// needsMaster reports whether the client has used keys here while this node was the leader, or came for the master and writes.
+	// needsMaster reports whether the client has used keys or channels here while this node was the leader, or came for
+	// the master and writes or uses channels.
 	needsMaster bool
 }
 
@@ -169,6 +171,30 @@ func (m *sentinelMode) newClient() sentinelClient {
 // noteFollower is called for each command that cannot run on this node, because the node does not lead.
 func (c *sentinelClient) noteFollower(flags Flags) {
 	c.needsMaster = c.needsMaster || c.cameForMaster && !onlyReads(flags)
+}
+
+// admitForSentinel is the part of admission that only a node with sentinel_port has.
+func (cs *clusterSession) admitForSentinel(c *Command) outcome {
+	if c.Is(PubSub) && cs.mayFollowSentinel() {
+		return cs.admitChannelUser(c)
+	}
+	return commandProceeds
+}
+
+// admitChannelUser ties subscribers and publishers to the master. Messages reach every node, but PUBLISH and PUBSUB count the
+// subscribers of one node, and Socket.IO awaits as many answers as PUBSUB NUMSUB says.
+func (cs *clusterSession) admitChannelUser(c *Command) outcome {
+	client, counts := &cs.sentinel, strings.HasPrefix(c.fullName, "pubsub|")
+	if client.needsMaster && !counts {
+		return commandProceeds
+	}
+	leader, self, _ := cs.engine.cluster.Leader(0)
+	client.needsMaster = client.needsMaster || client.cameForMaster || self
+	if counts && client.needsMaster && leader != nil && !self && cs.session.multi == nil && !cs.watch.any() {
+		cs.dismiss() // the subscribers have left, so the count would be wrong
+		return commandDone
+	}
+	return commandProceeds
 }
 
 // mayFollowSentinel reports whether the client could be one of Sentinel. It accepts a nil session.
@@ -196,7 +222,7 @@ func (cs *clusterSession) reviewMaster() {
 	if master, state := cs.engine.findMaster(); state == masterHere || master != nil && m.current() >= masterDown {
 		return // WatchMaster is a moment behind
 	}
-	concerned := cs.sentinel.needsMaster && !s.isSubscriber()
+	concerned := cs.sentinel.needsMaster
 	switch state := m.current(); {
 	case state >= masterDown && concerned, state == masterLost && s.isSubscriber():
 		cs.abandonClient()

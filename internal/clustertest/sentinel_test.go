@@ -1,0 +1,72 @@
+package clustertest_test
+
+import (
+	"net"
+	"strings"
+	"testing"
+
+	"hyperkv/internal/clustertest"
+	"hyperkv/internal/testkit"
+)
+
+const sentinelPort = "7433"
+
+// startForSentinel starts a cluster with Sentinel ports, whose master is a.
+func startForSentinel(t *testing.T) *clustertest.Cluster {
+	cluster := clustertest.Start(t, nodes, map[string]string{"cluster_allow_cross_slot": "yes", "sentinel_port": sentinelPort})
+	cluster.Lead(a)
+	testkit.AwaitReply(t, testkit.ConnectTo(t, "tcp", sentinelAddress(cluster, a)), "status=ok", "INFO")
+	return cluster
+}
+
+func sentinelAddress(cluster *clustertest.Cluster, node int) string {
+	host, _, _ := net.SplitHostPort(cluster.Address(node))
+	return net.JoinHostPort(host, sentinelPort)
+}
+
+// dialAndSend connects from a loopback address, and sends commands that must succeed.
+func dialAndSend(t *testing.T, from, to string, commands ...string) *testkit.Conn {
+	t.Helper()
+	socket, err := (&net.Dialer{LocalAddr: &net.TCPAddr{IP: net.ParseIP(from)}}).Dial("tcp", to)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = socket.Close() })
+	conn := testkit.NewConn(socket)
+	for _, command := range commands {
+		testkit.Must(t, conn, strings.Fields(command)...)
+	}
+	return conn
+}
+
+func TestFormerMasterClosesClientsOfChannels(t *testing.T) {
+	t.Parallel()
+	cluster := startForSentinel(t)
+	atMaster := func(commands ...string) *testkit.Conn {
+		return dialAndSend(t, "127.0.0.1", cluster.Address(a), commands...)
+	}
+	closed := map[string]*testkit.Conn{}
+	for _, command := range []string{"SUBSCRIBE news", "PSUBSCRIBE n*", "SSUBSCRIBE news", "PUBLISH other x", "PUBSUB NUMSUB news"} {
+		closed[command] = atMaster(command)
+	}
+	lateCounter, latePublisher, clusterAware := atMaster("PING"), atMaster("PING"), atMaster("READONLY", "SUBSCRIBE news")
+
+	cluster.Lead(b)
+	if v, err := lateCounter.Do("PUBSUB", "NUMSUB", "news"); !testkit.IsClosed(err) {
+		t.Fatalf("the former master counts for a client of the master: %v, %v", v, err)
+	}
+	testkit.Must(t, latePublisher, "PUBLISH", "other", "x")
+	closed["a late PUBLISH"] = latePublisher
+	for command, conn := range closed {
+		if v, err := conn.Receive(testkit.Patience); !testkit.IsClosed(err) {
+			t.Fatalf("the connection stays after %s: %v, %v", command, v, err)
+		}
+	}
+	testkit.Must(t, clusterAware, "PING")
+	testkit.Eventually(t, "a subscriber that has chosen a follower to stay there", func() bool {
+		conn := dialAndSend(t, "127.0.0.1", cluster.Address(c), "SUBSCRIBE news")
+		defer conn.Close()
+		_, err := conn.Do("PING")
+		return err == nil
+	})
+}
