@@ -2,6 +2,7 @@ package engine
 
 import (
 	"context"
+	"net/netip"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -52,6 +53,8 @@ type elector interface {
 	// HasMajority reports whether this node leads the group, and a majority has just answered it.
 	HasMajority(group int) bool
 	ElectionTimeout() time.Duration
+	// FindSentinelClient tells, on another goroutine, whether a host uses the Sentinel port of any node.
+	FindSentinelClient(host netip.Addr, tell func(found bool))
 }
 
 // sentinelMode is the engine's part in serving clients of Sentinel. Safe for concurrent use; only WatchMaster changes it.
@@ -161,6 +164,8 @@ type sentinelClient struct {
 	// needsMaster reports whether the client has used keys or channels here while this node was the leader, or came for
 	// the master and writes or uses channels.
 	needsMaster bool
+	// inquiry is the one for which the command at hand waits; see stackexchange.go.
+	inquiry *hostInquiry
 }
 
 // newClient accepts a nil mode.
@@ -175,8 +180,11 @@ func (c *sentinelClient) noteFollower(flags Flags) {
 
 // admitForSentinel is the part of admission that only a node with sentinel_port has.
 func (cs *clusterSession) admitForSentinel(c *Command) outcome {
-	if c.Is(PubSub) && cs.mayFollowSentinel() {
+	switch s := cs.session; {
+	case c.Is(PubSub) && cs.mayFollowSentinel():
 		return cs.admitChannelUser(c)
+	case c.fullName == "cluster|nodes" && s.multi == nil && s.isStackExchange():
+		return cs.admitClusterProbe(c)
 	}
 	return commandProceeds
 }

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"net/netip"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -74,6 +75,8 @@ type Dataset struct {
 	failure atomic.Pointer[error]
 
 	restarts atomic.Bool // see restartForRoom
+
+	sentinelClients atomic.Pointer[func(netip.Addr) bool] // see SetSentinelClients
 }
 
 // undecidedTimeouts is for how many election timeouts a reply waits for a lead that has ended.
@@ -139,6 +142,7 @@ func (d *Dataset) Start(e *engine.Engine) (err error) {
 	d.answerPartialBackups()
 	node.Answer(d.node, "holdings", d.answerHoldings)
 	node.Answer(d.node, "progress", d.answerProgress)
+	node.Answer(d.node, "sentinel client", d.answerSentinelClient)
 	if err := d.node.Start(host{d}, d.listeners...); err != nil {
 		return err
 	}

@@ -70,3 +70,35 @@ func TestFormerMasterClosesClientsOfChannels(t *testing.T) {
 		return err == nil
 	})
 }
+
+func TestStackExchangeSeesAClusterUnlessItUsesSentinel(t *testing.T) {
+	t.Parallel()
+	const (
+		viaSentinel, direct, besideJedis = "127.0.0.101", "127.0.0.102", "127.0.0.103"
+		byLibrary, byName                = "CLIENT SETINFO lib-name SE.Redis", "CLIENT SETNAME web(SE.Redis-v2.6.96)"
+		lookup                           = "SENTINEL GET-MASTER-ADDR-BY-NAME mymaster"
+		standalone, clustered            = "cluster support disabled", "myself"
+	)
+	cluster := startForSentinel(t)
+	dialAndSend(t, viaSentinel, sentinelAddress(cluster, b), lookup)
+	dialAndSend(t, besideJedis, sentinelAddress(cluster, b), "CLIENT SETINFO lib-name jedis", lookup)
+	cluster.Restart(c)
+	cluster.Settle()
+	for node := range nodes {
+		f := func(host, handshake, want string) {
+			t.Helper()
+			testkit.AwaitReply(t, dialAndSend(t, host, cluster.Address(node), handshake), want, "CLUSTER", "NODES")
+		}
+		f(viaSentinel, byLibrary, standalone)
+		f(viaSentinel, byName, standalone)
+		f(viaSentinel, "CLIENT SETINFO lib-name Lettuce", clustered)
+		f(viaSentinel, "PING", clustered)
+		f(direct, byLibrary, clustered)
+		f(besideJedis, byLibrary, clustered)
+	}
+
+	// The handshake ends with a GET, also on a follower. The refused client is no cluster client, and gets no MOVED.
+	conn := dialAndSend(t, viaSentinel, cluster.Address(b), byLibrary)
+	testkit.Ask(t, conn, "CLUSTER", "NODES")
+	testkit.Expect(t, conn, "(nil)", "GET", "tiebreaker")
+}

@@ -62,6 +62,7 @@ func (s *Server) serveSentinel(log *slog.Logger) (*sentinelPort, error) {
 		Hostnames: func() bool { return params.String("cluster-preferred-endpoint-type") == "hostname" },
 		Admit:     s.admit, RedisVersion: cfg.RedisVersion, Log: log,
 	}, port.listeners...)
+	node.SetSentinelClients(port.server.HasClientOn)
 	var ctx context.Context
 	ctx, port.stopWatch = context.WithCancel(context.Background())
 	port.watching.Go(func() { e.WatchMaster(ctx, port.server.Changed) })

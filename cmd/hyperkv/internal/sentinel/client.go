@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/tls"
 	"net"
+	"net/netip"
 	"slices"
 	"strings"
 	"sync"
@@ -40,6 +41,9 @@ type client struct {
 	subscriptions subscriptions
 	// isGoRedis and hasLookedUp are for goredis.go.
 	isGoRedis, hasLookedUp bool
+	// isOtherLibrary and countedHost are for hosts.go.
+	isOtherLibrary bool
+	countedHost    netip.Addr
 }
 
 func newClient(s *Server, socket net.Conn, id int64) *client {
@@ -54,6 +58,7 @@ func newClient(s *Server, socket net.Conn, id int64) *client {
 
 // serve returns when the connection has ended.
 func (c *client) serve() {
+	defer c.releaseHost()
 	defer c.hangUp()
 	defer c.conn.Close()
 	if !c.shakeHands() {

@@ -72,7 +72,8 @@ func (s *Server) publishEvents() {
 		}
 		select {
 		case <-s.changed:
-		case <-ticker.C:
+		case now := <-ticker.C:
+			s.hosts.expire(now)
 		case <-s.ctx.Done():
 			return
 		}

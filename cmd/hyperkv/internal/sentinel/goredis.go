@@ -35,6 +35,7 @@ const (
 func (c *client) setInfo(args [][]byte) error {
 	if resp.WordIs(args[2], "LIB-NAME") {
 		c.isGoRedis = bytes.HasPrefix(args[3], []byte("go-redis"))
+		c.isOtherLibrary = !bytes.Contains(args[3], []byte("SE.Redis"))
 	}
 	return c.reply.OK()
 }

@@ -18,6 +18,7 @@ const electionPoll = 5 * time.Millisecond
 
 // awaitView returns when there is a master that has just answered, or when the master counts as down.
 func (c *client) awaitView() view {
+	c.countHost()
 	s := c.server
 	var greeted *topology.Node
 	var greetingEnded <-chan struct{}

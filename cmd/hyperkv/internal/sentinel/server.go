@@ -5,6 +5,7 @@ import (
 	"crypto/tls"
 	"log/slog"
 	"net"
+	"net/netip"
 	"sync"
 	"time"
 
@@ -45,6 +46,7 @@ type Server struct {
 	o       Options
 	started time.Time
 	changed chan struct{} // wakes publishEvents
+	hosts   clientHosts
 
 	ctx     context.Context
 	cancel  context.CancelFunc
@@ -64,7 +66,7 @@ const acceptPause = 100 * time.Millisecond
 // Serve serves clients on the listeners until Close, which closes the listeners too.
 func Serve(o Options, listeners ...net.Listener) *Server {
 	s := &Server{
-		o: o, started: time.Now(), changed: make(chan struct{}, 1),
+		o: o, started: time.Now(), changed: make(chan struct{}, 1), hosts: clientHosts{uses: map[netip.Addr]hostUse{}},
 		clients: map[*client]struct{}{}, greetings: map[string]chan struct{}{}, refusalsLeft: map[*client]int{},
 	}
 	s.ctx, s.cancel = context.WithCancel(context.Background())

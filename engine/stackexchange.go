@@ -1,0 +1,56 @@
+package engine
+
+import (
+	"net/netip"
+	"strings"
+	"sync/atomic"
+
+	"hyperkv/resp"
+)
+
+// StackExchange.Redis has no option for clusters. It sends CLUSTER NODES to every server, and one list of nodes makes it refuse
+// commands over several slots, and all databases but 0. So an application that is set up for Sentinel needs an error, from the
+// master and from each replica. An application that is given a node's address needs the list, to find the leader.
+//
+// Both send the same handshake. They differ in that the first keeps a connection to a Sentinel port, of any node. So
+// CLUSTER NODES of this library waits until the nodes have told whether the client's host uses their Sentinel port.
+
+// A hostInquiry is that question to the nodes. usesSentinel may be read once answered is set.
+type hostInquiry struct {
+	answered     atomic.Bool
+	usesSentinel bool
+}
+
+// isStackExchange also knows the default client name, since older versions send no library name, and wrappers replace it.
+func (s *Session) isStackExchange() bool {
+	return strings.Contains(*s.info.libName.Load(), "SE.Redis") || strings.Contains(s.Name(), "(SE.Redis-v")
+}
+
+// admitClusterProbe admits a CLUSTER NODES of StackExchange.Redis.
+func (cs *clusterSession) admitClusterProbe(c *Command) outcome {
+	e := cs.engine
+	remote, err := netip.ParseAddrPort(cs.session.info.conn.RemoteAddr)
+	if err != nil { // Sentinel names no Unix socket
+		return commandProceeds
+	}
+	if !cs.drain() {
+		return waitFor(waitPipeline)
+	}
+	seen, inquiry := e.cluster.changes.Load(), cs.sentinel.inquiry
+	if inquiry == nil {
+		inquiry = new(hostInquiry)
+		cs.sentinel.inquiry = inquiry
+		e.cluster.sentinel.raft.FindSentinelClient(remote.Addr().Unmap(), func(found bool) {
+			inquiry.usesSentinel = found
+			inquiry.answered.Store(true)
+			e.ClusterChanged()
+		})
+	}
+	if !inquiry.answered.Load() {
+		return cs.retryLater(seen)
+	}
+	if cs.sentinel.inquiry = nil; inquiry.usesSentinel {
+		return cs.reject(c, resp.ErrNoCluster)
+	}
+	return commandProceeds
+}
