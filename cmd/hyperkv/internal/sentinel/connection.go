@@ -129,7 +129,8 @@ func (c *client) getName([][]byte) error {
 // CLIENT TRACKING ON|OFF [option ...]
 // CLIENT NO-EVICT ON|OFF
 //
-// The port has no keys to track, and evicts no client. rueidis sends both on every connection, and gives up at an error.
+// The port has no keys to track, and evicts no client. rueidis sends TRACKING on every connection, NO-EVICT only with
+// its option ClientNoEvict, and gives up at an error.
 func (c *client) acceptSwitch(args [][]byte) error {
 	if !resp.WordIs(args[2], "ON") && !resp.WordIs(args[2], "OFF") {
 		return resp.ErrSyntax

@@ -12,8 +12,8 @@ import (
 
 const (
 	// eventsMax is how many events may wait for a subscriber. At the next one the subscriber is closed, and so asks anew.
-	eventsMax = 16
-	// reviewEvery is how often the server looks for replicas that have come, gone down or returned.
+	eventsMax = 64
+	// reviewEvery is how often the server looks for replicas and Sentinels that have come, gone down or returned.
 	reviewEvery = 500 * time.Millisecond
 )
 
@@ -21,11 +21,20 @@ const (
 type event struct {
 	channel string
 	status  *topology.Status
-	// subject is the old master or the replica that the event is about.
+	// subject is the node that the event is about in its role: for switchMaster, the old master.
 	master, subject *topology.Node
+	role            string
 }
 
-const switchMaster = "+switch-master"
+const (
+	switchMaster, wentDown, cameBack = "+switch-master", "+sdown", "-sdown"
+
+	roleMaster, roleReplica, roleSentinel = "master", "slave", "sentinel"
+)
+
+// closesSubscribers reports whether the node has lost the master. The node may be cut off, and would then never announce the
+// next master. A client that listens to one Sentinel only, as rueidis does, goes to another when its connection ends.
+func (e event) closesSubscribers() bool { return e.role == roleMaster && e.channel == wentDown }
 
 // text is empty if the event means nothing to the client: a new master has the address of the old one.
 func (e event) text(c *client) string {
@@ -33,8 +42,13 @@ func (e event) text(c *client) string {
 	host, port := v.address(e.subject)
 	masterHost, masterPort := v.address(e.master)
 	switch {
+	case e.role == roleReplica:
+		return strings.Join([]string{e.role, net.JoinHostPort(host, port), host, port, "@", name, masterHost, masterPort}, " ")
+	case e.role == roleSentinel:
+		port = number(v.Reports[e.subject.ID].ForClients.SentinelPort)
+		return strings.Join([]string{e.role, topology.Hex(e.subject.ID), host, port, "@", name, masterHost, masterPort}, " ")
 	case e.channel != switchMaster:
-		return strings.Join([]string{"slave", net.JoinHostPort(host, port), host, port, "@", name, masterHost, masterPort}, " ")
+		return strings.Join([]string{e.role, name, host, port}, " ")
 	case host == masterHost && port == masterPort:
 		return ""
 	}
@@ -63,13 +77,9 @@ func (s *Server) lastMaster() *topology.Node {
 func (s *Server) publishEvents() {
 	ticker := time.NewTicker(reviewEvery)
 	defer ticker.Stop()
-	replicasUp := map[string]bool{} // by node ID, as subscribers were told
+	told := health{replicasUp: map[string]bool{}, sentinelsUp: map[string]bool{}}
 	for {
-		if master, _ := s.o.Cluster.Master(); master != nil {
-			if status := s.o.Cluster.Status(); status.Topology != nil && s.announceMaster(status, master) {
-				s.announceReplicas(view{Status: status, master: master}, replicasUp)
-			}
-		}
+		s.announceChanges(&told)
 		select {
 		case <-s.changed:
 		case now := <-ticker.C:
@@ -78,6 +88,32 @@ func (s *Server) publishEvents() {
 			return
 		}
 	}
+}
+
+// health is what subscribers were told of the servers. Owned by publishEvents.
+type health struct {
+	masterDown              bool
+	replicasUp, sentinelsUp map[string]bool // by node ID
+}
+
+// announceChanges publishes how the cluster differs from told, and updates told.
+func (s *Server) announceChanges(told *health) {
+	master, down := s.o.Cluster.Master()
+	status, last := s.o.Cluster.Status(), s.lastMaster()
+	if master == nil && down && last != nil && !told.masterDown {
+		told.masterDown = true
+		s.publish(event{channel: wentDown, status: status, master: last, subject: last, role: roleMaster})
+	}
+	if master == nil || status.Topology == nil || !s.announceMaster(status, master) {
+		return
+	}
+	if told.masterDown && master.ID == last.ID {
+		s.publish(event{channel: cameBack, status: status, master: master, subject: master, role: roleMaster})
+	}
+	told.masterDown = false
+	v := view{Status: status, master: master}
+	s.announceNodes(v, roleReplica, v.replicas(), told.replicasUp, func(id string) bool { return v.Ready(id, shardGroup) })
+	s.announceNodes(v, roleSentinel, v.otherSentinels(), told.sentinelsUp, func(id string) bool { return v.Reports[id].Reachable })
 }
 
 // announceMaster publishes a change of the master. It reports false if the master is older than the announced one.
@@ -92,30 +128,29 @@ func (s *Server) announceMaster(status *topology.Status, master *topology.Node) 
 	s.mu.Unlock()
 	if isCurrent && old.master != nil && (old.master.ID != master.ID || old.master.Card != master.Card) {
 		s.o.Log.Info("clients of Sentinel are sent to a new master", "node", topology.Name(master.ID), "term", next.term)
-		s.publish(event{channel: switchMaster, status: status, master: master, subject: old.master})
+		s.publish(event{channel: switchMaster, status: status, master: master, subject: old.master, role: roleMaster})
 	}
 	return isCurrent
 }
 
-// announceReplicas publishes how the replicas differ from up, and updates up.
-func (s *Server) announceReplicas(v view, up map[string]bool) {
-	replicas := v.replicas()
+// announceNodes publishes how the nodes in a role differ from up, and updates up.
+func (s *Server) announceNodes(v view, role string, nodes []*topology.Node, up map[string]bool, isUp func(id string) bool) {
 	maps.DeleteFunc(up, func(id string, _ bool) bool {
-		return !slices.ContainsFunc(replicas, func(n *topology.Node) bool { return n.ID == id })
+		return !slices.ContainsFunc(nodes, func(n *topology.Node) bool { return n.ID == id })
 	})
-	for _, n := range replicas {
+	for _, n := range nodes {
 		tell := func(channel string) {
-			s.publish(event{channel: channel, status: v.Status, master: v.master, subject: n})
+			s.publish(event{channel: channel, status: v.Status, master: v.master, subject: n, role: role})
 		}
 		wasUp, known := up[n.ID]
 		if !known {
 			wasUp = true
-			tell("+slave")
+			tell("+" + role)
 		}
-		if up[n.ID] = v.Ready(n.ID, shardGroup); wasUp && !up[n.ID] {
-			tell("+sdown")
+		if up[n.ID] = isUp(n.ID); wasUp && !up[n.ID] {
+			tell(wentDown)
 		} else if !wasUp && up[n.ID] {
-			tell("-sdown")
+			tell(cameBack)
 		}
 	}
 }

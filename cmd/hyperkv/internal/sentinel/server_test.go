@@ -38,6 +38,7 @@ func TestReplicaThatIsDown(t *testing.T) {
 	p.cluster.with(func() { p.cluster.unreachable = "b/1" })
 	p.Changed()
 	events.hears("pmessage ?sdown +sdown slave 10.0.0.2:6379 10.0.0.2 6379 @ mymaster 10.0.0.1 6379")
+	events.hears("+sdown sentinel " + topology.Hex("b/1") + " 10.0.0.2 26379 @ mymaster 10.0.0.1 6379")
 	c.expect("SENTINEL REPLICAS mymaster", "flags s_down,slave,disconnected")
 	c.expect("SENTINEL SENTINELS mymaster", "flags s_down,sentinel,disconnected")
 	c.expect("SENTINEL FAILOVER mymaster", "OK")
@@ -171,4 +172,57 @@ func TestGoRedisIsSentAwayFromANewMaster(t *testing.T) {
 	}
 	connect("go-redis(,go1.26)").expect("SUBSCRIBE "+goRedisChannel, "subscribe") // it has found no follower
 	goRedis.expect(lookup, "10.0.0.1")
+}
+
+// rueidis avoids a replica by the field, not by the flag.
+func TestEntriesTellHowLongAServerIsDown(t *testing.T) {
+	p := startPort(t)
+	c := dial(t, p.address)
+	f := func(query, field string, want int) {
+		t.Helper()
+		if reply := testkit.Ask(t, c, "SENTINEL", query, "mymaster"); strings.Count(reply, field) != want {
+			t.Errorf("want %d times %s in %s", want, field, reply)
+		}
+	}
+	p.cluster.with(func() { p.cluster.unreachable = "b/1" })
+	f("REPLICAS", "s-down-time", 1)
+	f("SENTINELS", "s-down-time", 1)
+	f("MASTER", "down-time", 0)
+	p.cluster.with(func() { p.cluster.leader, p.cluster.down = "", true })
+	f("MASTER", "s-down-time", 1)
+	f("MASTER", "o-down-time", 1)
+}
+
+func TestNewSentinelIsAnnounced(t *testing.T) {
+	t.Parallel()
+	p := startPort(t)
+	p.elect("a/1", 5)
+	events := dial(t, p.address)
+	events.expect("SUBSCRIBE +sentinel", "subscribe")
+	p.cluster.with(func() {
+		next := p.cluster.topology.Next()
+		next.Nodes = append(next.Nodes, topology.Node{ID: "d/1", Card: topology.Card{Host: "10.0.0.4", Port: 6379}})
+		p.cluster.topology = next
+	})
+	events.hears("+sentinel sentinel " + topology.Hex("d/1") + " 10.0.0.4 26379 @ mymaster 10.0.0.1 6379")
+}
+
+func TestSubscribersLeaveANodeWithoutAMaster(t *testing.T) {
+	t.Parallel()
+	p := startPort(t)
+	p.elect("a/1", 5)
+	switches, downs, late := dial(t, p.address), dial(t, p.address), dial(t, p.address)
+	switches.expect("SUBSCRIBE +switch-master", "subscribe")
+	downs.expect("SUBSCRIBE +sdown", "subscribe")
+	p.elect("", 5)
+	switches.expect("PING", "pong") // an election is no reason
+	p.cluster.with(func() { p.cluster.down = true })
+	switches.hears("(closed)")
+	downs.hears("+sdown master mymaster 10.0.0.1 6379")
+	downs.hears("(closed)")
+
+	p.elect("", 5)
+	late.expect("SUBSCRIBE -sdown", "subscribe")
+	p.cluster.with(func() { p.cluster.leader, p.cluster.down = "a/1", false })
+	late.hears("-sdown master mymaster 10.0.0.1 6379")
 }

@@ -106,6 +106,7 @@ func (c *client) deliverEvents() {
 }
 
 func (c *client) writeEvent(e event) {
+	c.closing = c.closing || e.closesSubscribers() && c.subscriptions.count() > 0
 	text := e.text(c)
 	if text == "" {
 		return

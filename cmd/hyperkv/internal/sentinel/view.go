@@ -5,6 +5,7 @@ import (
 	"net"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"hyperkv/internal/topology"
@@ -109,11 +110,17 @@ func millisSince(unixMillis int64) string {
 // commonFields are those with which every entry begins.
 func (v view) commonFields(n *topology.Node, name, host, port, flags string) entry {
 	heard := millisSince(v.Reports[n.ID].HeardMillis)
-	return entry{
+	fields := entry{
 		"name", name, "ip", host, "port", port, "runid", topology.Hex(n.ID), "flags", flags,
 		"link-pending-commands", "0", "link-refcount", "1", "last-ping-sent", "0", "last-ok-ping-reply", heard, "last-ping-reply", heard,
-		"down-after-milliseconds", number(v.electionMillis()),
 	}
+	if strings.Contains(flags, "s_down") { // rueidis looks for this field, and not at the flags
+		fields = append(fields, "s-down-time", heard)
+	}
+	if strings.Contains(flags, "o_down") {
+		fields = append(fields, "o-down-time", heard)
+	}
+	return append(fields, "down-after-milliseconds", number(v.electionMillis()))
 }
 
 func (v view) roleFields(n *topology.Node, role string) entry {
