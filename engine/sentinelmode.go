@@ -19,9 +19,10 @@ import (
 //	another node is the master     sessions that have used keys or channels on this node as the master, once their commands are answered
 //	the master counts as down      the same sessions, at once
 //	commands stop waiting for one  all subscribers too; and a command on keys closes its connection instead of getting CLUSTERDOWN
+//	this node changes its role     sessions of StackExchange.Redis, once their commands are answered; see stackexchange.go
 //	a command would get MOVED      the command gets READONLY, and then its connection is closed
 //
-// Connections of other nodes, of cluster clients and of the console are never closed for these reasons.
+// Connections of other nodes, of the console, and of cluster clients but StackExchange.Redis, are never closed for these reasons.
 
 const (
 	// The master counts as down after downTimeouts election timeouts without one, which is enough for a split vote. A node that
@@ -141,7 +142,7 @@ func (e *Engine) WatchMaster(ctx context.Context, changed func()) {
 			m.stateSince.Store(now)
 			m.state.Store(int32(state))
 			changed()
-			if state >= masterElsewhere {
+			if state != masterAwaited {
 				e.eachSession(func(s *Session) { s.cluster.reviewMaster() })
 			}
 		}
@@ -164,13 +165,16 @@ type sentinelClient struct {
 	// needsMaster reports whether the client has used keys or channels here while this node was the leader, or came for
 	// the master and writes or uses channels.
 	needsMaster bool
+	// metMaster reports whether this node was the master when the client connected. misinformed reports whether the client
+	// remembers something from its handshake that is wrong now, and rechecks whether recheckHost has begun.
+	metMaster, misinformed, rechecks bool
 	// inquiry is the one for which the command at hand waits; see stackexchange.go.
 	inquiry *hostInquiry
 }
 
 // newClient accepts a nil mode.
 func (m *sentinelMode) newClient() sentinelClient {
-	return sentinelClient{cameForMaster: m != nil && quietMillis() < m.namedUntil.Load()}
+	return sentinelClient{cameForMaster: m != nil && quietMillis() < m.namedUntil.Load(), metMaster: m.current() == masterHere}
 }
 
 // noteFollower is called for each command that cannot run on this node, because the node does not lead.
@@ -216,7 +220,7 @@ func (cs *clusterSession) mayFollowSentinel() bool {
 
 // reviewMasterSoon is called whenever the session has sent replies. It accepts a nil session.
 func (cs *clusterSession) reviewMasterSoon() {
-	if cs != nil && cs.sentinel.needsMaster && cs.engine.cluster.sentinel.current() >= masterElsewhere {
+	if cs != nil && (cs.sentinel.misinformed || cs.sentinel.needsMaster && cs.engine.cluster.sentinel.current() >= masterElsewhere) {
 		cs.session.post(cs.reviewMaster) // the caller may be in the middle of the input
 	}
 }
@@ -224,17 +228,21 @@ func (cs *clusterSession) reviewMasterSoon() {
 // reviewMaster closes the connection if the client has to look for the master again. On the loop, between commands.
 func (cs *clusterSession) reviewMaster() {
 	s, m := cs.session, cs.engine.cluster.sentinel
-	if s.closed || s.closing || s.suspended == waitTransaction || !cs.mayFollowSentinel() {
+	state := m.current()
+	cs.noteRole(state)
+	if s.closed || s.closing || s.suspended == waitTransaction {
 		return // a transaction owns the session, and its reply brings another review
 	}
-	if master, state := cs.engine.findMaster(); state == masterHere || master != nil && m.current() >= masterDown {
+	if !cs.sentinel.misinformed && (state == masterHere || !cs.mayFollowSentinel()) {
+		return
+	}
+	if master, now := cs.engine.findMaster(); now == masterHere && state != masterHere || master != nil && state >= masterDown {
 		return // WatchMaster is a moment behind
 	}
-	concerned := cs.sentinel.needsMaster
-	switch state := m.current(); {
+	switch concerned := cs.sentinel.needsMaster; {
 	case state >= masterDown && concerned, state == masterLost && s.isSubscriber():
 		cs.abandonClient()
-	case state == masterElsewhere && concerned && cs.mayDismiss(quietMillis()-m.stateSince.Load()):
+	case (state == masterElsewhere && concerned || cs.sentinel.misinformed) && cs.mayDismiss(quietMillis()-m.stateSince.Load()):
 		if cs.dismiss(); s.pipeline.empty() {
 			s.hangUp()
 		}

@@ -4,6 +4,7 @@ import (
 	"net/netip"
 	"strings"
 	"sync/atomic"
+	"time"
 
 	"hyperkv/resp"
 )
@@ -14,6 +15,9 @@ import (
 //
 // Both send the same handshake. They differ in that the first keeps a connection to a Sentinel port, of any node. So
 // CLUSTER NODES of this library waits until the nodes have told whether the client's host uses their Sentinel port.
+
+// The question is repeated after recheckPauseMin, and then after pauses that double up to recheckPauseMax; see recheckHost.
+const recheckPauseMin, recheckPauseMax = 500 * time.Millisecond, 32 * time.Second
 
 // A hostInquiry is that question to the nodes. usesSentinel may be read once answered is set.
 type hostInquiry struct {
@@ -52,5 +56,37 @@ func (cs *clusterSession) admitClusterProbe(c *Command) outcome {
 	if cs.sentinel.inquiry = nil; inquiry.usesSentinel {
 		return cs.reject(c, resp.ErrNoCluster)
 	}
+	if !cs.sentinel.rechecks {
+		cs.sentinel.rechecks = true
+		cs.recheckHost(remote.Addr().Unmap(), recheckPauseMin)
+	}
 	return commandProceeds
+}
+
+// recheckHost closes the connection of a client that has got the list of nodes, if its host turns out to use Sentinel. After an
+// outage the library reconnects to its servers and Sentinels in any order, and would keep the list until the next handshake.
+func (cs *clusterSession) recheckHost(host netip.Addr, pause time.Duration) {
+	s := cs.session
+	conclude := func(usesSentinel bool) {
+		switch {
+		case s.closed:
+		case usesSentinel:
+			cs.sentinel.misinformed = true
+			cs.reviewMaster()
+		case pause < recheckPauseMax:
+			cs.recheckHost(host, 2*pause)
+		}
+	}
+	time.AfterFunc(pause, func() {
+		cs.engine.cluster.sentinel.raft.FindSentinelClient(host, func(found bool) { s.post(func() { conclude(found) }) })
+	})
+}
+
+// noteRole is called when the node's role may have changed. StackExchange.Redis is connected to the master and to all replicas,
+// and reads their roles when it connects, and then once a minute. Meanwhile it sends no write to a promoted replica. It relies
+// on Redis Sentinel, which closes the clients of each server that it reconfigures.
+func (cs *clusterSession) noteRole(state masterState) {
+	client := &cs.sentinel
+	changed := state == masterHere && !client.metMaster || state == masterElsewhere && client.metMaster
+	client.misinformed = client.misinformed || changed && !cs.proxy.on && cs.session.isStackExchange()
 }

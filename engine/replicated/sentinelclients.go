@@ -22,8 +22,11 @@ func (d *Dataset) answerSentinelClient(_ context.Context, host netip.Addr) (bool
 }
 
 // FindSentinelClient finds out whether a host uses the Sentinel port of any node in reach, and calls tell on another goroutine.
-// A node of an older version does not know the question, which counts as no.
+// A node of an older version does not know the question, which counts as no. After Close, tell is not called.
 func (d *Dataset) FindSentinelClient(host netip.Addr, tell func(found bool)) {
+	if d.ctx.Err() != nil {
+		return
+	}
 	go func() {
 		ctx, cancel := context.WithTimeout(d.ctx, sentinelClientPatience)
 		defer cancel()
@@ -40,7 +43,8 @@ func (d *Dataset) FindSentinelClient(host netip.Addr, tell func(found bool)) {
 				}
 			})
 		}
-		asking.Wait()
-		tell(found.Load())
+		if asking.Wait(); d.ctx.Err() == nil {
+			tell(found.Load())
+		}
 	}()
 }

@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/redis/rueidis"
+
 	"hyperkv/internal/clustertest"
 	"hyperkv/internal/testkit"
 )
@@ -101,4 +103,51 @@ func TestStackExchangeSeesAClusterUnlessItUsesSentinel(t *testing.T) {
 	conn := dialAndSend(t, viaSentinel, cluster.Address(b), byLibrary)
 	testkit.Ask(t, conn, "CLUSTER", "NODES")
 	testkit.Expect(t, conn, "(nil)", "GET", "tiebreaker")
+
+	// After an outage, the client may be back at a port for data before it is back at a Sentinel port.
+	early := dialAndSend(t, direct, cluster.Address(a), byLibrary, "CLUSTER NODES")
+	dialAndSend(t, direct, sentinelAddress(cluster, c), "SENTINEL MASTERS")
+	if v, err := early.Receive(testkit.Patience); !testkit.IsClosed(err) {
+		t.Errorf("the client keeps its list of nodes: %v, %v", v, err)
+	}
+}
+
+// rueidis listens to one Sentinel, and changes its master only when that Sentinel announces another or hangs up.
+func TestRueidisLeavesACutOffMasterAndItsSentinel(t *testing.T) {
+	t.Parallel()
+	cluster := startForSentinel(t)
+	var client rueidis.Client
+	var err error
+	testkit.Eventually(t, testkit.Last(func() string { return "rueidis to connect: " + err.Error() }), func() bool {
+		client, err = rueidis.NewClient(rueidis.ClientOption{
+			InitAddress: []string{sentinelAddress(cluster, a)}, Sentinel: rueidis.SentinelOption{MasterSet: "mymaster"},
+		})
+		return err == nil
+	})
+	defer client.Close()
+	writes := func() bool { return client.Do(t.Context(), client.B().Incr().Key("n").Build()).Error() == nil }
+	testkit.Eventually(t, "a write", writes)
+	cluster.Isolate(a)
+	testkit.Eventually(t, "a write at the next master", writes)
+}
+
+func TestStackExchangeReconnectsWhereTheRoleChanges(t *testing.T) {
+	t.Parallel()
+	const handshake = "CLIENT SETINFO lib-name SE.Redis"
+	cluster := startForSentinel(t)
+	at := func(node int, commands ...string) *testkit.Conn {
+		return dialAndSend(t, "127.0.0.1", cluster.Address(node), commands...)
+	}
+	promoted, demoted, inTransaction := at(b, handshake), at(a, handshake, "CLUSTER NODES"), at(b, handshake, "MULTI")
+	staying := []*testkit.Conn{at(b, "PING"), at(a, "CLUSTER NODES")}
+	cluster.Lead(b)
+	testkit.Must(t, inTransaction, "EXEC")
+	for i, conn := range []*testkit.Conn{promoted, demoted, inTransaction} {
+		if v, err := conn.Receive(testkit.Patience); !testkit.IsClosed(err) {
+			t.Fatalf("connection %d stays: %v, %v", i, v, err)
+		}
+	}
+	for _, conn := range staying {
+		testkit.Must(t, conn, "PING")
+	}
 }
