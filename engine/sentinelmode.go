@@ -36,6 +36,9 @@ const (
 	// dismissalPatienceMillis is how long a former master waits for a gap in a client's pipeline. After that the former master
 	// answers the commands that have begun, and drops the rest.
 	dismissalPatienceMillis = 200
+	// subscriberGraceMillis is how long a former master keeps its subscribers. A Celery worker whose subscription ends drops all
+	// its connections, and with them the task that a BRPOP has just taken. That BRPOP lasts a second, and has to end first.
+	subscriberGraceMillis = 2000
 )
 
 // A masterState is what a node knows of the master.
@@ -125,6 +128,7 @@ func (e *Engine) WatchMaster(ctx context.Context, changed func()) {
 	ticker := time.NewTicker(masterCheckEvery)
 	defer ticker.Stop()
 	var lastID string
+	var inGrace bool // subscribers are still to be reviewed
 	for downAt := quietMillis() + downTimeouts*m.raft.ElectionTimeout().Milliseconds(); ; time.Sleep(masterCheckGap) {
 		master, state := e.findMaster()
 		now, timeoutMillis, id := quietMillis(), m.raft.ElectionTimeout().Milliseconds(), ""
@@ -138,13 +142,16 @@ func (e *Engine) WatchMaster(ctx context.Context, changed func()) {
 			state = masterDown
 		}
 		if state != m.current() || id != lastID {
-			lastID = id
+			lastID, inGrace = id, state == masterElsewhere
 			m.stateSince.Store(now)
 			m.state.Store(int32(state))
 			changed()
 			if state != masterAwaited {
 				e.eachSession(func(s *Session) { s.cluster.reviewMaster() })
 			}
+		} else if inGrace && now-m.stateSince.Load() >= subscriberGraceMillis {
+			inGrace = false
+			e.eachSession(func(s *Session) { s.cluster.reviewMaster() })
 		}
 		if state == masterAwaited {
 			m.wake()
@@ -203,7 +210,7 @@ func (cs *clusterSession) admitChannelUser(c *Command) outcome {
 	leader, self, _ := cs.engine.cluster.Leader(0)
 	client.needsMaster = client.needsMaster || client.cameForMaster || self
 	if counts && client.needsMaster && leader != nil && !self && cs.session.multi == nil && !cs.watch.any() {
-		cs.dismiss() // the subscribers have left, so the count would be wrong
+		cs.dismiss() // the subscribers are leaving, so the count would be wrong
 		return commandDone
 	}
 	return commandProceeds
@@ -256,6 +263,9 @@ func (cs *clusterSession) mayDismiss(waitedMillis int64) bool {
 	last := s.info.command.Load() // a forwarded WATCH is not in cs.watch until its reply is there
 	if s.multi != nil || cs.watch.any() || last != nil && last.watches || s.blocked.waitsForOthers() || cs.blocksElsewhere() {
 		return false
+	}
+	if s.isSubscriber() && !cs.sentinel.misinformed {
+		return waitedMillis >= subscriberGraceMillis
 	}
 	return s.idle() || waitedMillis > dismissalPatienceMillis
 }
