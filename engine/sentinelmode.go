@@ -2,6 +2,8 @@ package engine
 
 import (
 	"context"
+	"net/netip"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -14,12 +16,13 @@ import (
 // asks for the master's address only when it connects, and most error replies do not make it reconnect. So the node closes
 // the connection wherever the client has to ask again:
 //
-//	another node is the master     sessions that have used keys on this node as the master, once all their commands are answered
+//	another node is the master     sessions that have used keys or channels on this node as the master, once their commands are answered
 //	the master counts as down      the same sessions, at once
-//	commands stop waiting for one  subscribers too; and a command on keys closes its connection instead of getting CLUSTERDOWN
+//	commands stop waiting for one  all subscribers too; and a command on keys closes its connection instead of getting CLUSTERDOWN
+//	this node changes its role     sessions of StackExchange.Redis, once their commands are answered; see stackexchange.go
 //	a command would get MOVED      the command gets READONLY, and then its connection is closed
 //
-// Connections of other nodes, of cluster clients and of the console are never closed for these reasons.
+// Connections of other nodes, of the console, and of cluster clients but StackExchange.Redis, are never closed for these reasons.
 
 const (
 	// The master counts as down after downTimeouts election timeouts without one, which is enough for a split vote. A node that
@@ -33,6 +36,9 @@ const (
 	// dismissalPatienceMillis is how long a former master waits for a gap in a client's pipeline. After that the former master
 	// answers the commands that have begun, and drops the rest.
 	dismissalPatienceMillis = 200
+	// subscriberGraceMillis is how long a former master keeps its subscribers. A Celery worker whose subscription ends drops all
+	// its connections, and with them the task that a BRPOP has just taken. That BRPOP lasts a second, and has to end first.
+	subscriberGraceMillis = 2000
 )
 
 // A masterState is what a node knows of the master.
@@ -51,6 +57,8 @@ type elector interface {
 	// HasMajority reports whether this node leads the group, and a majority has just answered it.
 	HasMajority(group int) bool
 	ElectionTimeout() time.Duration
+	// FindSentinelClient tells, on another goroutine, whether a host uses the Sentinel port of any node.
+	FindSentinelClient(host netip.Addr, tell func(found bool))
 }
 
 // sentinelMode is the engine's part in serving clients of Sentinel. Safe for concurrent use; only WatchMaster changes it.
@@ -120,6 +128,7 @@ func (e *Engine) WatchMaster(ctx context.Context, changed func()) {
 	ticker := time.NewTicker(masterCheckEvery)
 	defer ticker.Stop()
 	var lastID string
+	var inGrace bool // subscribers are still to be reviewed
 	for downAt := quietMillis() + downTimeouts*m.raft.ElectionTimeout().Milliseconds(); ; time.Sleep(masterCheckGap) {
 		master, state := e.findMaster()
 		now, timeoutMillis, id := quietMillis(), m.raft.ElectionTimeout().Milliseconds(), ""
@@ -133,13 +142,16 @@ func (e *Engine) WatchMaster(ctx context.Context, changed func()) {
 			state = masterDown
 		}
 		if state != m.current() || id != lastID {
-			lastID = id
+			lastID, inGrace = id, state == masterElsewhere
 			m.stateSince.Store(now)
 			m.state.Store(int32(state))
 			changed()
-			if state >= masterElsewhere {
+			if state != masterAwaited {
 				e.eachSession(func(s *Session) { s.cluster.reviewMaster() })
 			}
+		} else if inGrace && now-m.stateSince.Load() >= subscriberGraceMillis {
+			inGrace = false
+			e.eachSession(func(s *Session) { s.cluster.reviewMaster() })
 		}
 		if state == masterAwaited {
 			m.wake()
@@ -157,18 +169,51 @@ func (e *Engine) WatchMaster(ctx context.Context, changed func()) {
 type sentinelClient struct {
 	// cameForMaster reports whether the client has connected while this node could be named as the master.
 	cameForMaster bool
-	// needsMaster reports whether the client has used keys here while this node was the leader, or came for the master and writes.
+	// needsMaster reports whether the client has used keys or channels here while this node was the leader, or came for
+	// the master and writes or uses channels.
 	needsMaster bool
+	// metMaster reports whether this node was the master when the client connected. misinformed reports whether the client
+	// remembers something from its handshake that is wrong now, and rechecks whether recheckHost has begun.
+	metMaster, misinformed, rechecks bool
+	// inquiry is the one for which the command at hand waits; see stackexchange.go.
+	inquiry *hostInquiry
 }
 
 // newClient accepts a nil mode.
 func (m *sentinelMode) newClient() sentinelClient {
-	return sentinelClient{cameForMaster: m != nil && quietMillis() < m.namedUntil.Load()}
+	return sentinelClient{cameForMaster: m != nil && quietMillis() < m.namedUntil.Load(), metMaster: m.current() == masterHere}
 }
 
 // noteFollower is called for each command that cannot run on this node, because the node does not lead.
 func (c *sentinelClient) noteFollower(flags Flags) {
 	c.needsMaster = c.needsMaster || c.cameForMaster && !onlyReads(flags)
+}
+
+// admitForSentinel is the part of admission that only a node with sentinel_port has.
+func (cs *clusterSession) admitForSentinel(c *Command) outcome {
+	switch s := cs.session; {
+	case c.Is(PubSub) && cs.mayFollowSentinel():
+		return cs.admitChannelUser(c)
+	case c.fullName == "cluster|nodes" && s.multi == nil && s.isStackExchange():
+		return cs.admitClusterProbe(c)
+	}
+	return commandProceeds
+}
+
+// admitChannelUser ties subscribers and publishers to the master. Messages reach every node, but PUBLISH and PUBSUB count the
+// subscribers of one node, and Socket.IO awaits as many answers as PUBSUB NUMSUB says.
+func (cs *clusterSession) admitChannelUser(c *Command) outcome {
+	client, counts := &cs.sentinel, strings.HasPrefix(c.fullName, "pubsub|")
+	if client.needsMaster && !counts {
+		return commandProceeds
+	}
+	leader, self, _ := cs.engine.cluster.Leader(0)
+	client.needsMaster = client.needsMaster || client.cameForMaster || self
+	if counts && client.needsMaster && leader != nil && !self && cs.session.multi == nil && !cs.watch.any() {
+		cs.dismiss() // the subscribers are leaving, so the count would be wrong
+		return commandDone
+	}
+	return commandProceeds
 }
 
 // mayFollowSentinel reports whether the client could be one of Sentinel. It accepts a nil session.
@@ -182,7 +227,7 @@ func (cs *clusterSession) mayFollowSentinel() bool {
 
 // reviewMasterSoon is called whenever the session has sent replies. It accepts a nil session.
 func (cs *clusterSession) reviewMasterSoon() {
-	if cs != nil && cs.sentinel.needsMaster && cs.engine.cluster.sentinel.current() >= masterElsewhere {
+	if cs != nil && (cs.sentinel.misinformed || cs.sentinel.needsMaster && cs.engine.cluster.sentinel.current() >= masterElsewhere) {
 		cs.session.post(cs.reviewMaster) // the caller may be in the middle of the input
 	}
 }
@@ -190,17 +235,21 @@ func (cs *clusterSession) reviewMasterSoon() {
 // reviewMaster closes the connection if the client has to look for the master again. On the loop, between commands.
 func (cs *clusterSession) reviewMaster() {
 	s, m := cs.session, cs.engine.cluster.sentinel
-	if s.closed || s.closing || s.suspended == waitTransaction || !cs.mayFollowSentinel() {
+	state := m.current()
+	cs.noteRole(state)
+	if s.closed || s.closing || s.suspended == waitTransaction {
 		return // a transaction owns the session, and its reply brings another review
 	}
-	if master, state := cs.engine.findMaster(); state == masterHere || master != nil && m.current() >= masterDown {
+	if !cs.sentinel.misinformed && (state == masterHere || !cs.mayFollowSentinel()) {
+		return
+	}
+	if master, now := cs.engine.findMaster(); now == masterHere && state != masterHere || master != nil && state >= masterDown {
 		return // WatchMaster is a moment behind
 	}
-	concerned := cs.sentinel.needsMaster && !s.isSubscriber()
-	switch state := m.current(); {
+	switch concerned := cs.sentinel.needsMaster; {
 	case state >= masterDown && concerned, state == masterLost && s.isSubscriber():
 		cs.abandonClient()
-	case state == masterElsewhere && concerned && cs.mayDismiss(quietMillis()-m.stateSince.Load()):
+	case (state == masterElsewhere && concerned || cs.sentinel.misinformed) && cs.mayDismiss(quietMillis()-m.stateSince.Load()):
 		if cs.dismiss(); s.pipeline.empty() {
 			s.hangUp()
 		}
@@ -214,6 +263,9 @@ func (cs *clusterSession) mayDismiss(waitedMillis int64) bool {
 	last := s.info.command.Load() // a forwarded WATCH is not in cs.watch until its reply is there
 	if s.multi != nil || cs.watch.any() || last != nil && last.watches || s.blocked.waitsForOthers() || cs.blocksElsewhere() {
 		return false
+	}
+	if s.isSubscriber() && !cs.sentinel.misinformed {
+		return waitedMillis >= subscriberGraceMillis
 	}
 	return s.idle() || waitedMillis > dismissalPatienceMillis
 }

@@ -1,0 +1,165 @@
+package clustertest_test
+
+import (
+	"net"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/redis/rueidis"
+
+	"hyperkv/internal/clustertest"
+	"hyperkv/internal/testkit"
+)
+
+const sentinelPort = "7433"
+
+// startForSentinel starts a cluster with Sentinel ports, whose master is a.
+func startForSentinel(t *testing.T) *clustertest.Cluster {
+	cluster := clustertest.Start(t, nodes, map[string]string{"cluster_allow_cross_slot": "yes", "sentinel_port": sentinelPort})
+	cluster.Lead(a)
+	testkit.AwaitReply(t, testkit.ConnectTo(t, "tcp", sentinelAddress(cluster, a)), "status=ok", "INFO")
+	return cluster
+}
+
+func sentinelAddress(cluster *clustertest.Cluster, node int) string {
+	host, _, _ := net.SplitHostPort(cluster.Address(node))
+	return net.JoinHostPort(host, sentinelPort)
+}
+
+// dialAndSend connects from a loopback address, and sends commands that must succeed.
+func dialAndSend(t *testing.T, from, to string, commands ...string) *testkit.Conn {
+	t.Helper()
+	socket, err := (&net.Dialer{LocalAddr: &net.TCPAddr{IP: net.ParseIP(from)}}).Dial("tcp", to)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = socket.Close() })
+	conn := testkit.NewConn(socket)
+	for _, command := range commands {
+		testkit.Must(t, conn, strings.Fields(command)...)
+	}
+	return conn
+}
+
+func TestFormerMasterClosesClientsOfChannels(t *testing.T) {
+	t.Parallel()
+	cluster := startForSentinel(t)
+	atMaster := func(commands ...string) *testkit.Conn {
+		return dialAndSend(t, "127.0.0.1", cluster.Address(a), commands...)
+	}
+	closed := map[string]*testkit.Conn{}
+	for _, command := range []string{"SUBSCRIBE news", "PSUBSCRIBE n*", "SSUBSCRIBE news", "PUBLISH other x", "PUBSUB NUMSUB news"} {
+		closed[command] = atMaster(command)
+	}
+	lateCounter, latePublisher, clusterAware := atMaster("PING"), atMaster("PING"), atMaster("READONLY", "SUBSCRIBE news")
+
+	cluster.Lead(b)
+	if v, err := lateCounter.Do("PUBSUB", "NUMSUB", "news"); !testkit.IsClosed(err) {
+		t.Fatalf("the former master counts for a client of the master: %v, %v", v, err)
+	}
+	testkit.Must(t, latePublisher, "PUBLISH", "other", "x")
+	closed["a late PUBLISH"] = latePublisher
+	for command, conn := range closed {
+		if v, err := conn.Receive(testkit.Patience); !testkit.IsClosed(err) {
+			t.Fatalf("the connection stays after %s: %v, %v", command, v, err)
+		}
+	}
+	testkit.Must(t, clusterAware, "PING")
+	testkit.Eventually(t, "a subscriber that has chosen a follower to stay there", func() bool {
+		conn := dialAndSend(t, "127.0.0.1", cluster.Address(c), "SUBSCRIBE news")
+		defer conn.Close()
+		_, err := conn.Do("PING")
+		return err == nil
+	})
+}
+
+func TestStackExchangeSeesAClusterUnlessItUsesSentinel(t *testing.T) {
+	t.Parallel()
+	const (
+		viaSentinel, direct, besideJedis = "127.0.0.101", "127.0.0.102", "127.0.0.103"
+		byLibrary, byName                = "CLIENT SETINFO lib-name SE.Redis", "CLIENT SETNAME web(SE.Redis-v2.6.96)"
+		lookup                           = "SENTINEL GET-MASTER-ADDR-BY-NAME mymaster"
+		standalone, clustered            = "cluster support disabled", "myself"
+	)
+	cluster := startForSentinel(t)
+	dialAndSend(t, viaSentinel, sentinelAddress(cluster, b), lookup)
+	dialAndSend(t, besideJedis, sentinelAddress(cluster, b), "CLIENT SETINFO lib-name jedis", lookup)
+	cluster.Restart(c)
+	cluster.Settle()
+	for node := range nodes {
+		f := func(host, handshake, want string) {
+			t.Helper()
+			testkit.AwaitReply(t, dialAndSend(t, host, cluster.Address(node), handshake), want, "CLUSTER", "NODES")
+		}
+		f(viaSentinel, byLibrary, standalone)
+		f(viaSentinel, byName, standalone)
+		f(viaSentinel, "CLIENT SETINFO lib-name Lettuce", clustered)
+		f(viaSentinel, "PING", clustered)
+		f(direct, byLibrary, clustered)
+		f(besideJedis, byLibrary, clustered)
+	}
+
+	// The handshake ends with a GET, also on a follower. The refused client is no cluster client, and gets no MOVED.
+	conn := dialAndSend(t, viaSentinel, cluster.Address(b), byLibrary)
+	testkit.Ask(t, conn, "CLUSTER", "NODES")
+	testkit.Expect(t, conn, "(nil)", "GET", "tiebreaker")
+
+	// After an outage, the client may be back at a port for data before it is back at a Sentinel port.
+	early := dialAndSend(t, direct, cluster.Address(a), byLibrary, "CLUSTER NODES")
+	dialAndSend(t, direct, sentinelAddress(cluster, c), "SENTINEL MASTERS")
+	if v, err := early.Receive(testkit.Patience); !testkit.IsClosed(err) {
+		t.Errorf("the client keeps its list of nodes: %v, %v", v, err)
+	}
+}
+
+// rueidis listens to one Sentinel, and changes its master only when that Sentinel announces another or hangs up.
+func TestRueidisLeavesACutOffMasterAndItsSentinel(t *testing.T) {
+	t.Parallel()
+	cluster := startForSentinel(t)
+	var client rueidis.Client
+	var err error
+	testkit.Eventually(t, testkit.Last(func() string { return "rueidis to connect: " + err.Error() }), func() bool {
+		client, err = rueidis.NewClient(rueidis.ClientOption{
+			InitAddress: []string{sentinelAddress(cluster, a)}, Sentinel: rueidis.SentinelOption{MasterSet: "mymaster"},
+		})
+		return err == nil
+	})
+	defer client.Close()
+	writes := func() bool { return client.Do(t.Context(), client.B().Incr().Key("n").Build()).Error() == nil }
+	testkit.Eventually(t, "a write", writes)
+	cluster.Isolate(a)
+	testkit.Eventually(t, "a write at the next master", writes)
+}
+
+func TestStackExchangeReconnectsWhereTheRoleChanges(t *testing.T) {
+	t.Parallel()
+	const handshake = "CLIENT SETINFO lib-name SE.Redis"
+	cluster := startForSentinel(t)
+	at := func(node int, commands ...string) *testkit.Conn {
+		return dialAndSend(t, "127.0.0.1", cluster.Address(node), commands...)
+	}
+	promoted, demoted, inTransaction := at(b, handshake), at(a, handshake, "CLUSTER NODES"), at(b, handshake, "MULTI")
+	staying := []*testkit.Conn{at(b, "PING"), at(a, "CLUSTER NODES")}
+	cluster.Lead(b)
+	testkit.Must(t, inTransaction, "EXEC")
+	for i, conn := range []*testkit.Conn{promoted, demoted, inTransaction} {
+		if v, err := conn.Receive(testkit.Patience); !testkit.IsClosed(err) {
+			t.Fatalf("connection %d stays: %v, %v", i, v, err)
+		}
+	}
+	for _, conn := range staying {
+		testkit.Must(t, conn, "PING")
+	}
+}
+
+// A Celery worker drops the reply of its BRPOP if its subscription ends first. A slow machine only makes this test pass.
+func TestSubscribersOutlastABlockedPop(t *testing.T) {
+	t.Parallel()
+	cluster := startForSentinel(t)
+	subscriber, began := dialAndSend(t, "127.0.0.1", cluster.Address(a), "SUBSCRIBE control"), time.Now()
+	testkit.AwaitReply(t, cluster.Dial(b), "OK", "CLUSTER", "TRANSFER", "b")
+	if _, err := subscriber.Receive(testkit.Patience); !testkit.IsClosed(err) || time.Since(began) < 1500*time.Millisecond {
+		t.Errorf("after %v: %v", time.Since(began), err)
+	}
+}
