@@ -41,6 +41,9 @@ func (m *sessionMemory) charge() {
 
 // limitClients is called when what the session holds has changed.
 func (m *sessionMemory) limitClients() {
+	if m.tenant.payer.Load() != nil {
+		m.chargePayer()
+	}
 	e := m.session.engine
 	if limit := e.limits.clientsMax(); limit > 0 {
 		if m.charge(); e.clients.charged.Load() > limit {

@@ -310,6 +310,9 @@ func (l *Loop) runHere(s *Session, c *Command, args [][]byte) {
 	if s.tenancy.db != s.commandDatabase() { // after SELECT or RESET
 		s.tenancy.leaveSeat()
 	}
+	if c.Is(NoAuth) {
+		s.isTenant() // a login may change the payer
+	}
 }
 
 // contextWithReply is a Context with what its Reply points to.

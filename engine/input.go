@@ -224,6 +224,13 @@ func (in *sessionInput) distrust() {
 	in.trusted = 0
 }
 
+// dropIdleBuffer gives up a buffer that is mostly empty, unless its room is for a command that is arriving.
+func (in *sessionInput) dropIdleBuffer() {
+	if max(len(in.buffer), in.parser.Need()) < cap(in.buffer)/2 {
+		in.trim(inputIdle)
+	}
+}
+
 // trim fits the buffer to what the client has needed of late.
 func (in *sessionInput) trim(idle time.Duration) {
 	peak := in.peak

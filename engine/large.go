@@ -20,6 +20,10 @@ type largeCommand struct {
 	// known. hashes are those of the arguments so far, 0 for what is no key.
 	step   int
 	hashes []uint64
+	// refusal is the reply to a command that is being discarded, because its tenant has no room for it. refused is nil for an
+	// unknown command.
+	refusal error
+	refused *Command
 }
 
 // largeBytes is from which size on a command is large.
@@ -48,6 +52,14 @@ func (in *sessionInput) continueLarge(r *requestReader) (done bool) {
 			return false
 		}
 		r.used += n
+		if c.refusal == nil {
+			if c.refusal = s.refuseLarge(c); c.refusal != nil && c.Whole() > 0 {
+				c.refused = s.engine.Table.Lookup(c.Args()[0])
+			}
+		}
+		if c.refusal != nil {
+			return in.discardLarge()
+		}
 		s.memory.occupy(roomLarge, c.Bytes())
 		if in.exceeds(c.Bytes()) {
 			return false
@@ -77,6 +89,22 @@ func (in *sessionInput) continueLarge(r *requestReader) (done bool) {
 		}
 	}
 	return done
+}
+
+// discardLarge is continueLarge for a command that is refused. The reply leaves when all of the command has arrived.
+func (in *sessionInput) discardLarge() (done bool) {
+	s, c := in.session, in.large
+	c.Discard()
+	c.hashes = nil
+	if s.memory.occupy(roomLarge, 0); !c.Complete() {
+		return false
+	}
+	if s.Refuse(c.refused, c.refusal); c.refused != nil && !c.refused.metered {
+		s.CloseAfterReply() // the commands behind it rely on the state that it would have set
+	}
+	s.flush()
+	in.dropLarge()
+	return true
 }
 
 // freeze lets the Raft log share the command's huge arguments instead of copying them, and reports whether there are any.

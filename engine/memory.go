@@ -46,6 +46,7 @@ type sessionMemory struct {
 	charged atomic.Int64
 	// pending is its part of shard.Hooks.PendingBytes.
 	pending atomic.Int64
+	tenant  bufferCharge
 }
 
 // occupy publishes how much of a kind the session holds now. By its loop, or by the

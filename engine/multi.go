@@ -49,6 +49,8 @@ type multi struct {
 	common   Flags // that all of them have
 	failed   bool  // a command was refused, so EXEC must be, too
 	db       int   // that is selected after the last of them
+	// overflow is the reply to all further commands, once the queue has outgrown its tenant's allowance.
+	overflow error
 
 	// In a cluster: where they belong, whether that is more than one slot, and whether one Shares.
 	slot                 int
@@ -169,6 +171,14 @@ func (m *multi) queue(s *Session, c *Command, args [][]byte) {
 	w := s.here()
 	w.Simple("QUEUED")
 	s.keepHere(&w, s.takeDrop())
+}
+
+// dropQueue frees the commands of a transaction that has failed.
+func (m *multi) dropQueue(s *Session) {
+	m.commands, m.bytes, m.room = nil, 0, 0
+	s.info.multi.Store(0)
+	s.info.multiBytes.Store(0)
+	s.memory.occupy(roomMulti, 0)
 }
 
 // EXEC

@@ -149,6 +149,9 @@ func (w *replyWriter) throttle() {
 	case s.out.Unsent() > outputHoldBytes || w.uncommitted() > outputHoldBytes:
 		s.suspend(waitOutput)
 		s.out.NotifyDrained(outputResumeBytes, w.drained)
+	case s.memory.payerIsShort() && s.out.Unsent() > bufferStepBytes: // better to slow a tenant's reader than to close it
+		s.suspend(waitOutput)
+		s.out.NotifyDrained(bufferStepBytes, w.drained)
 	}
 }
 

@@ -226,6 +226,7 @@ func (s *Session) Closed(error) {
 func (s *Session) forget() {
 	s.Untrack()
 	s.tenancy.leaveSeat()
+	s.memory.setPayer(nil)
 	s.dropWatch()
 	s.engine.Monitors.remove(s)
 	s.subscriber.unsubscribeAll()
@@ -373,6 +374,9 @@ func (s *Session) tick(millis int64) {
 		!s.cluster.holdsReplies() && !s.Proxied() && millis-s.info.lastActive.Load() > timeout*1000 {
 		s.out.Close()
 		return
+	}
+	if s.suspended != waitTransaction {
+		s.isTenant() // a subscriber gets a new limit without a command
 	}
 	s.replies.checkLimits(millis)
 	s.memory.limitClients()

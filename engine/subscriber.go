@@ -40,6 +40,9 @@ func (s *Session) Subscribe(kind ChannelKind, name []byte) error {
 	if sub.subscriptions[kind][string(name)] != nil {
 		return nil
 	}
+	if err := s.memory.refuseMore(int64(subscriptionRoom + len(name))); err != nil {
+		return err
+	}
 	added, err := s.engine.channels.add(kind, s, name)
 	if err != nil {
 		return err

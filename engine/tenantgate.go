@@ -16,6 +16,8 @@ type tenancy struct {
 	account        *users.Account
 	db             int
 	user, database *tenant
+	// any reports whether the session has one of these, or a payer.
+	any bool
 
 	// seated reports whether the session counts as a connection of database.
 	seated bool
@@ -54,8 +56,11 @@ func (s *Session) findTenants(table *tenantTable) bool {
 			t.leaveSeat()
 			t.database = database
 		}
+		payer := t.choosePayer()
+		t.any = t.user != nil || t.database != nil || payer != nil
+		s.memory.setPayer(payer)
 	}
-	return t.user != nil || t.database != nil
+	return t.any
 }
 
 func (t *tenancy) leaveSeat() {
@@ -105,6 +110,9 @@ func (a attempt) checkTenant() error {
 		if err := a.engine.Shards.OversizeRefusal(db, argumentBytes(a.args)); err != nil {
 			return err
 		}
+	}
+	if err := a.checkBuffers(); err != nil {
+		return err
 	}
 	if t.paid || !a.command.metered || s.Proxied() { // the node of its client has counted a forwarded command
 		return nil

@@ -18,6 +18,7 @@ import (
 // A tenant is a user or a database that has a limit. Users get limits by ACL rules, and databases by the setting database_limits.
 //
 //	memory                a shard.Quota on the database, or on the databases that the user is confined to
+//	buffers               an allowance for what its connections hold, if it has a limit on memory (tenantbuffers.go)
 //	connections           of a user: counted at the login. Of a database: a seat, taken by the first command on its keys
 //	commands per second   a rateLimiter, asked by the gate (tenantgate.go)
 //
@@ -30,6 +31,7 @@ type tenant struct {
 	rate  rateLimiter
 	seats atomic.Int64 // connections that use the database
 
+	buffers            tenantBuffers
 	memory             shard.QuotaCounts
 	connectionsRefused atomic.Uint64
 }
@@ -39,8 +41,8 @@ type tenantTerms struct {
 	config.TenantLimits
 	quota *shard.Quota // nil without a limit on memory
 	// databases hold the tenant's keys. There are none for a user who is not confined.
-	databases               []int
-	errRate, errConnections error
+	databases                           []int
+	errRate, errConnections, errBuffers error
 }
 
 // tenantTable is all tenants of a moment. Immutable.
@@ -146,6 +148,7 @@ var noTenants tenantTable
 
 func (e *Engine) newTenant(account *users.Account, database int) *tenant {
 	t := &tenant{account: account, database: database}
+	t.buffers.holders = map[*Session]int64{}
 	t.rate.stripes = make([]rateStripe, LoopCount(e.config))
 	return t
 }
@@ -160,6 +163,7 @@ func (e *Engine) setTerms(t *tenant, limits config.TenantLimits, databases []int
 		TenantLimits: limits, databases: databases,
 		errRate:        resp.Error(fmt.Sprintf("RATELIMIT %s is limited to %d commands per second", who, limits.CommandsPerSecond)),
 		errConnections: resp.Error(fmt.Sprintf("ERR max number of clients reached for %s", who)),
+		errBuffers:     resp.Error("OOM the connections of " + who + " hold more memory than its 'maxmemory' allows."),
 	}
 	switch old := t.terms.Load(); {
 	case limits.MemoryBytes == 0 || !e.hasQuotaSupport():
@@ -173,6 +177,11 @@ func (e *Engine) setTerms(t *tenant, limits config.TenantLimits, databases []int
 		}
 	}
 	t.terms.Store(terms)
+	if limits.MemoryBytes > 0 {
+		t.buffers.allowance.Store(limits.MemoryBytes + bufferSlackBytes)
+	} else {
+		t.buffers.allowance.Store(0)
+	}
 	t.rate.setRate(limits.CommandsPerSecond)
 }
 
@@ -186,6 +195,9 @@ func (e *Engine) publishTenants(table *tenantTable) {
 	}
 	e.Shards.SetQuotas(quotas)
 	if len(table.users)+len(table.databases) == 0 {
+		for t := range e.tenants.current().all { // without a table, no session looks for another payer
+			t.buffers.allowance.Store(0)
+		}
 		table = nil
 	}
 	e.tenants.table.Store(table)

@@ -26,6 +26,8 @@ type Collector struct {
 	// made is the longest that was made for this command.
 	spare, made []byte
 	lent        bool
+	// discards reports whether Discard was called.
+	discards bool
 }
 
 const (
@@ -58,6 +60,17 @@ func (c *Collector) Spare() int { return cap(c.spare) + cap(c.shared) + argBytes
 // Bytes is how much memory the command occupies so far.
 func (c *Collector) Bytes() int { return c.bytes }
 
+// AnnouncedBytes is about what Bytes will be when the argument under way has arrived.
+func (c *Collector) AnnouncedBytes() int {
+	if last := len(c.args) - 1; c.missing > 0 && last >= 0 && cap(c.args[last]) < c.parser.bulk {
+		return c.bytes + c.missing
+	}
+	return c.bytes
+}
+
+// Discard frees the arguments of a command that has begun. Take then only looks for the command's end.
+func (c *Collector) Discard() { *c = Collector{parser: c.parser, missing: c.missing, discards: true} }
+
 // Args are the arguments that are there; the last one may be under way. The slice and
 // what it leads to stay as they are once the command is complete.
 func (c *Collector) Args() [][]byte { return c.args }
@@ -71,7 +84,7 @@ func (c *Collector) Whole() int {
 }
 
 // Complete says that the whole command is there.
-func (c *Collector) Complete() bool { return c.parser.left == 0 && len(c.args) > 0 }
+func (c *Collector) Complete() bool { return c.parser.left == 0 && (len(c.args) > 0 || c.discards) }
 
 // Take takes what it can of data, which is borrowed, and returns how much that was: less
 // than all of it when the command is complete, or when data ends within a line, which
@@ -109,13 +122,15 @@ func (c *Collector) Take(data []byte, lim *Limits) (n int, err error) {
 
 // begin makes room for an argument of the given size.
 func (c *Collector) begin(size int) {
+	if c.missing = size + len("\r\n"); c.discards {
+		return
+	}
 	if len(c.args) == cap(c.args) {
 		// Two gigabytes of arguments may have been announced.
 		grown := make([][]byte, len(c.args), len(c.args)+min(c.parser.left, max(len(c.args), 64)))
 		copy(grown, c.args)
 		c.args = grown
 	}
-	c.missing = size + len("\r\n")
 	c.bytes += argBytes
 	switch {
 	case size < sharedMax:
@@ -151,7 +166,7 @@ func (c *Collector) make(size int) []byte {
 // fill adds to the last argument, or skips its line end unseen, and returns how much of
 // data that took.
 func (c *Collector) fill(data []byte) (n int) {
-	if rest := c.missing - len("\r\n"); rest > 0 {
+	if rest := c.missing - len("\r\n"); rest > 0 && !c.discards {
 		n = min(len(data), rest)
 		c.missing -= n
 		if last := &c.args[len(c.args)-1]; cap(*last) >= c.parser.bulk {

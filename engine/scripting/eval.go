@@ -98,7 +98,7 @@ func (m *machine) eval(r *engine.ScriptRun, p prepared, keys int) error {
 	if readOnly {
 		rights &^= engine.MayWrite
 	}
-	m.begin(r, rights)
+	m.begin(r, rights, r.Session.WithinAllowance(m.keeper.memoryMax.Load()))
 	m.fill(m.keys, r.Args[3:3+keys])
 	m.fill(m.argv, r.Args[3+keys:])
 	m.lua.Renew(p.function)

@@ -46,7 +46,7 @@ func (m *machine) fcall(r *engine.ScriptRun) error {
 			return err
 		}
 	}
-	m.begin(r, rights)
+	m.begin(r, rights, m.keeper.memoryMax.Load()) // not a tenant's allowance: the machine holds everybody's libraries
 	return m.perform(f.name, f.callback, m.list(r.Args[3:3+keys]), m.list(r.Args[3+keys:]))
 }
 

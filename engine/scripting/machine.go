@@ -109,11 +109,11 @@ func (m *machine) end(c *lua.Call, err error) error {
 }
 
 // begin prepares the machine for a script.
-func (m *machine) begin(r *engine.ScriptRun, rights engine.ScriptRight) {
+func (m *machine) begin(r *engine.ScriptRun, rights engine.ScriptRight, memoryMax int64) {
 	m.run, m.rights, m.proto = r, rights, 2
 	m.chance = m.chance*chanceFactor + chanceIncrement
 	m.random.Seed(int32(m.chance >> 32))
-	m.limitMemory(m.keeper.memoryMax.Load())
+	m.limitMemory(memoryMax)
 }
 
 // limitMemory bounds what the machine may use; 0 is no limit.

@@ -1,0 +1,126 @@
+package server_test
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+
+	"hyperkv/engine/embedded"
+	"hyperkv/internal/familykit"
+	"hyperkv/internal/testkit"
+)
+
+// addTenant is the user of docs/tenants.md. With a maxmemory of 1 MiB, its connections are refused at 5 MiB and closed at 9 MiB.
+const addTenant = "ACL SETUSER shop on nopass db=1 ~* &shop:* +@all -@admin -@dangerous maxmemory=1mb"
+
+var page = strings.Repeat(kilobyte, 100)
+
+func serveTenant(t *testing.T) (s *familykit.Server, operator, shop caller) {
+	s = familykit.Serve(t, map[string]string{"worker_threads": "2", "eviction_policy": "noeviction"}, embedded.Families()...)
+	return s, dial(t, s, addTenant), dialShop(t, s)
+}
+
+func dialShop(t *testing.T, s *familykit.Server) caller { return dial(t, s, "AUTH shop x", "SELECT 1") }
+
+// untilOOM sends a line at most so many times, with a number in place of #, and returns how many replies came before an OOM.
+func (c caller) untilOOM(times int, line string) int {
+	c.t.Helper()
+	for i := range times {
+		if strings.HasPrefix(c.ask(strings.ReplaceAll(line, "#", strconv.Itoa(i))), "(error) OOM") {
+			return i
+		}
+	}
+	return times
+}
+
+func TestTransactionsOfATenantShareItsAllowance(t *testing.T) {
+	s, operator, _ := serveTenant(t)
+	testkit.Must(t, operator, "CONFIG", "SET", "database-limits", "db=2 maxmemory=1mb")
+	operator.expect("ACL SETUSER bank on nopass db=2 +@all", "OK")
+	for _, login := range []string{"AUTH shop x", "SELECT 2", "AUTH bank x"} {
+		first, second := dial(t, s, login, "MULTI"), dial(t, s, login, "MULTI")
+		if one, two := first.untilOOM(30, "ECHO "+page), second.untilOOM(100, "ECHO "+page); one != 30 || two < 15 || two > 25 {
+			t.Fatalf("%s: %d and %d pages were queued", login, one, two)
+		}
+		second.expect("PING", "OOM")
+		if more := first.untilOOM(10, "ECHO "+page); more != 10 {
+			t.Errorf("%s: the refused transaction still holds memory", login)
+		}
+		second.expect("EXEC", "EXECABORT")
+		second.expect("PING", "PONG")
+		first.expect("DISCARD", "OK")
+	}
+	shop := dial(t, s, "AUTH shop x", "MULTI")
+	if operator.expect("ACL SETUSER shop resetlimits", "OK"); shop.untilOOM(100, "ECHO "+page) != 100 {
+		t.Error("a limit that was lifted still holds")
+	}
+}
+
+func TestALargeCommandOfATenantIsDiscarded(t *testing.T) {
+	_, _, shop := serveTenant(t)
+	for _, command := range [][]string{
+		{"SET", "k", strings.Repeat(page, 120)}, {"GET", strings.Repeat(page, 120)}, append([]string{"MGET"}, slices.Repeat([]string{kilobyte}, 12000)...),
+	} {
+		if got := testkit.Ask(t, shop, command...); !strings.Contains(got, "OOM this command alone needs more") {
+			t.Errorf("%s: %.80s", command[0], got)
+		}
+		shop.expect("PING", "PONG")
+	}
+}
+
+func TestWatchesAndSubscriptionsOfATenantAreBounded(t *testing.T) {
+	for _, command := range []string{"WATCH", "SUBSCRIBE", "SSUBSCRIBE"} {
+		_, _, shop := serveTenant(t)
+		if n := shop.untilOOM(100, command+" shop:#"+page); n < 40 || n > 55 {
+			t.Errorf("%s has taken %d pages", command, n)
+		}
+		// Without its watch, the transaction behind a WATCH must not run.
+		if _, err := shop.Do("PING"); (err != nil) != (command == "WATCH") {
+			t.Errorf("after a refused %s: %v", command, err)
+		}
+	}
+}
+
+func TestConnectionsOfATenantThatHoldTooMuchAreClosed(t *testing.T) {
+	for _, line := range []string{"CLIENT SETNAME %s", "CLIENT SETINFO lib-name %s", "CLIENT TRACKING ON BCAST PREFIX %s", "BLPOP %s 0"} {
+		s, neighbour, modest := serveTenant(t)
+		neighbour.expect("CLIENT SETNAME "+strings.Repeat(page, 30), "OK")
+		for range 14 {
+			_ = dialShop(t, s).Send(strings.Fields(fmt.Sprintf(line, strings.Repeat(page, 9)))...) // it may be closed meanwhile
+		}
+		testkit.Eventually(t, line+" closes connections", func() bool { return s.Totals.EvictedClients.Load() >= 3 })
+		neighbour.expect("PING", "PONG")
+		modest.expect("PING", "PONG")
+	}
+}
+
+func TestIdleBuffersCloseNoConnectionOfATenant(t *testing.T) {
+	s, _, _ := serveTenant(t)
+	var pool []caller
+	for i := range 20 {
+		pool = append(pool, dialShop(t, s))
+		pool[i].expect("EXISTS "+strings.Repeat(page, 9), "0")
+	}
+	for _, c := range pool {
+		c.expect("PING", "PONG")
+	}
+}
+
+func TestRepliesAndScriptsOfATenantAreBounded(t *testing.T) {
+	_, operator, shop := serveTenant(t)
+	operator.expect("SELECT 1", "OK")
+	shop.expect("SET k "+page, "OK")
+	shop.expect("SADD s "+page, "1")
+	for _, command := range [][]string{
+		strings.Fields("MGET" + strings.Repeat(" k", 80)), {"SRANDMEMBER", "s", "-80"},
+		{"EVAL", "return #string.rep('x', 8e6)", "0"},
+		{"EVAL", "for i = 1, 80 do redis.call('publish', 'shop:c', ARGV[1]) end", "0", page},
+	} {
+		if v, err := shop.Do(command...); err != nil || v.Err() == nil {
+			t.Errorf("%.20q is not refused: %v", command[:2], err)
+		}
+		testkit.Must(t, operator, command...)
+	}
+}

@@ -1,0 +1,273 @@
+package engine
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"sync"
+	"sync/atomic"
+)
+
+// What connections hold (memory.go) counts towards max_memory, for which any tenant's keys are evicted. So the connections of a
+// tenant with a limit on memory have an allowance together, beside the quota of the tenant's keys:
+//
+//  1. Each session charges what it holds to one tenant, its payer, in whole steps. A connection that holds little is free.
+//  2. What can be refused is refused at the allowance: a command for the queue of MULTI, a large command, WATCH, a subscription.
+//  3. Growth above half of the allowance starts a review. Each session that is charged gives up its idle input buffer, and measures
+//     its output again, on its own loop. Otherwise a pool of connections would pay for what it has held a moment ago.
+//  4. If the sessions still hold bufferSlackBytes more than the allowance, those that hold most are closed.
+
+const (
+	bufferStepBytes = 32 << 10
+	// bufferSlackBytes is what the allowance has beyond the tenant's maxmemory, so that a small tenant can use pipelines too.
+	bufferSlackBytes = outputHoldBytes
+)
+
+// tenantBuffers is what the connections of a tenant hold. Safe for concurrent use.
+type tenantBuffers struct {
+	allowance atomic.Int64 // 0 without a limit on memory
+	bytes     atomic.Int64 // the sum of holders
+
+	mu      sync.Mutex // guards what follows, and changes of bytes
+	holders map[*Session]int64
+	// awaited are the holders that have yet to answer the review under way, and reviewed is what the others have answered.
+	awaited, reviewed map[*Session]int64
+}
+
+// A bufferCharge is a session's part of the tenantBuffers of its payer. Safe for concurrent use.
+type bufferCharge struct {
+	mu    sync.Mutex // held for changes; taken before the lock of the tenantBuffers
+	payer atomic.Pointer[tenant]
+	bytes atomic.Int64
+}
+
+// choosePayer returns whichever of the session's user and database has the lower limit on memory; nil if neither has one. A
+// confined user does not escape its database's limit by staying in database 0.
+func (t *tenancy) choosePayer() (payer *tenant) {
+	consider := func(other *tenant) {
+		if allowance := other.allowance(); allowance > 0 && (payer == nil || allowance < payer.allowance()) {
+			payer = other
+		}
+	}
+	consider(t.user)
+	if t.account == nil || t.account.User().MayUseDatabase(t.db) {
+		consider(t.database)
+		return payer
+	}
+	databases, _ := t.account.User().Databases()
+	for _, number := range databases {
+		consider(t.table.databases[number])
+	}
+	return payer
+}
+
+// allowance is 0 for no limit. t may be nil.
+func (t *tenant) allowance() int64 {
+	if t == nil {
+		return 0
+	}
+	return t.buffers.allowance.Load()
+}
+
+// payer is the tenant for which the session's memory counts, or nil. Safe for concurrent use.
+func (s *Session) payer() *tenant {
+	if t := s.memory.tenant.payer.Load(); t.allowance() > 0 {
+		return t
+	}
+	return nil
+}
+
+// WithinAllowance lowers a limit on the memory of one command to what the connections of the client's tenant may hold. A limit of
+// 0 is none. Safe for concurrent use.
+func (s *Session) WithinAllowance(limitBytes int64) int64 {
+	if allowance := s.memory.tenant.payer.Load().allowance(); allowance > 0 && (limitBytes == 0 || allowance < limitBytes) {
+		return allowance
+	}
+	return limitBytes
+}
+
+// setPayer moves what the session holds to another tenant, or to none.
+func (m *sessionMemory) setPayer(payer *tenant) {
+	c := &m.tenant
+	if c.payer.Load() == payer {
+		return
+	}
+	c.mu.Lock()
+	if old := c.payer.Swap(payer); c.bytes.Swap(0) > 0 {
+		old.buffers.set(m.session, 0)
+	}
+	c.mu.Unlock()
+	m.chargePayer()
+}
+
+// isExempt reports whether the session is the server's own or an operator's, whichever database it has selected.
+func (m *sessionMemory) isExempt() bool {
+	s := m.session
+	return s.repliesOnly || s.info.flags.Load()&(flagNoEvict|flagReplica|flagPrimary|flagMonitor) != 0
+}
+
+// owed is what the session would owe its payer with so many bytes more.
+func (m *sessionMemory) owed(more int64) int64 {
+	switch s := m.session; {
+	case m.isExempt() || s.info.gone.Load():
+		return 0
+	case s.info.deputy.Load(): // the node of its clients counts all else
+		more += m.rooms[roomWatch].Load()
+	default:
+		more += m.held()
+	}
+	return more / bufferStepBytes * bufferStepBytes
+}
+
+// chargePayer is step 1.
+func (m *sessionMemory) chargePayer() {
+	c := &m.tenant
+	if m.owed(0) == c.bytes.Load() {
+		return
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if payer := c.payer.Load(); payer != nil {
+		c.bytes.Store(m.owed(0))
+		payer.buffers.set(m.session, c.bytes.Load())
+	}
+}
+
+// refuseMore is step 2. It returns nil if the session may hold so many bytes more, and otherwise counts the refusal.
+func (m *sessionMemory) refuseMore(bytes int64) error {
+	payer := m.session.payer()
+	if payer == nil {
+		return nil
+	}
+	if owed := m.owed(bytes); owed == 0 || payer.buffers.bytes.Load()-m.tenant.bytes.Load()+owed <= payer.allowance() {
+		return nil
+	}
+	payer.memory.Refused.Add(1)
+	return payer.terms.Load().errBuffers
+}
+
+// payerIsShort reports whether the session is charged to a tenant that uses more than half of its allowance.
+func (m *sessionMemory) payerIsShort() bool {
+	if m.tenant.bytes.Load() == 0 {
+		return false
+	}
+	payer := m.session.payer()
+	return payer != nil && payer.buffers.bytes.Load() > payer.allowance()/2
+}
+
+// checkBuffers refuses a command whose arguments the session would keep, if the session's payer has no room for them.
+func (a attempt) checkBuffers() error {
+	s := a.session
+	arriving := s.memory.rooms[roomLarge].Load() // which the queue or the watch replaces
+	switch m := s.multi; {
+	case m != nil && !a.command.Is(Transparent) && !s.Proxied():
+		if m.overflow == nil {
+			m.overflow = s.memory.refuseMore(int64(commandRoom+argsRoom(a.args)) - arriving)
+		}
+		if m.overflow != nil {
+			m.dropQueue(s)
+		}
+		return m.overflow
+	case m == nil && a.command.watches:
+		err := s.memory.refuseMore(int64(watchRoom*len(a.args)+argumentBytes(a.args)) - arriving)
+		if err != nil {
+			s.CloseAfterReply() // a transaction behind it in the pipeline must not run unguarded
+		}
+		return err
+	}
+	return nil
+}
+
+// refuseLarge returns why a large command that is arriving is to be discarded, or nil.
+func (s *Session) refuseLarge(c *largeCommand) error {
+	if !s.isTenant() || s.Proxied() {
+		return nil
+	}
+	payer, bytes := s.payer(), int64(c.AnnouncedBytes())
+	err := s.memory.refuseMore(bytes - s.memory.rooms[roomLarge].Load())
+	if err != nil && payer != nil {
+		if q := payer.terms.Load().quota; q != nil && bytes > q.Bytes {
+			return q.Oversize
+		}
+	}
+	return err
+}
+
+// set notes what a session holds.
+func (b *tenantBuffers) set(s *Session, bytes int64) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	more := bytes - b.holders[s]
+	b.bytes.Add(more)
+	if bytes == 0 {
+		delete(b.holders, s)
+		b.noteAnswer(s)
+		return
+	}
+	if b.holders[s] = bytes; more > 0 {
+		b.reviewAbove(b.allowance.Load() / 2)
+	}
+}
+
+// reviewAbove is step 3, if the sessions hold more than so many bytes and no review is under way. mu is held.
+func (b *tenantBuffers) reviewAbove(bytes int64) {
+	if b.allowance.Load() == 0 || b.bytes.Load() <= bytes || len(b.awaited) > 0 {
+		return
+	}
+	b.awaited, b.reviewed = maps.Clone(b.holders), map[*Session]int64{}
+	for s := range b.awaited {
+		s.post(func() {
+			if !s.closed {
+				s.input.dropIdleBuffer()
+				s.replies.checkLimits(quietMillis())
+			}
+			s.memory.chargePayer()
+			b.mu.Lock()
+			defer b.mu.Unlock()
+			b.noteAnswer(s)
+		})
+	}
+}
+
+// noteAnswer takes a session off the review under way, which ends with the last session. mu is held.
+func (b *tenantBuffers) noteAnswer(s *Session) {
+	if _, awaited := b.awaited[s]; !awaited {
+		return
+	}
+	b.reviewed[s] = b.holders[s]
+	if delete(b.awaited, s); len(b.awaited) > 0 {
+		return
+	}
+	if allowance := b.allowance.Load(); allowance > 0 {
+		b.closeLargest(allowance + bufferSlackBytes)
+		b.reviewAbove(allowance + bufferSlackBytes) // sessions may have grown meanwhile
+	}
+}
+
+// closeLargest is step 4. mu is held.
+func (b *tenantBuffers) closeLargest(limit int64) {
+	held, sum := b.reviewed, int64(0)
+	b.reviewed = nil
+	for s := range held {
+		held[s] = min(held[s], b.holders[s])
+		sum += held[s]
+	}
+	for _, s := range slices.SortedFunc(maps.Keys(held), func(x, y *Session) int { return cmp.Compare(held[y], held[x]) }) {
+		if sum <= limit {
+			return
+		}
+		sum -= held[s]
+		s.post(s.closeForTenant)
+	}
+}
+
+func (s *Session) closeForTenant() {
+	if s.closed || s.Killed() {
+		return
+	}
+	s.engine.Log.Warn("the connections of a tenant hold more than its maxmemory allows: closing the one that holds most",
+		"client", s.ID(), "user", s.UserName(), "db", s.info.db.Load(), "bytes", s.memory.held())
+	s.engine.Totals.EvictedClients.Add(1)
+	s.Kill(nil)
+	s.post(s.replies.drop)
+}
