@@ -88,6 +88,7 @@ func (e *Engine) SetReplica(on bool) {
 		e.Shards.ExpiryHeld.Add(1)
 		e.eviction.replica.Store(true)
 	} else {
+		e.Shards.InheritExcess()
 		e.eviction.replica.Store(false)
 		e.Shards.ExpiryHeld.Add(-1)
 	}

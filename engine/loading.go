@@ -68,7 +68,10 @@ func (e *Engine) Loaded(bytes int64) {
 }
 
 // EndLoading opens the server again.
-func (e *Engine) EndLoading() { e.closed.set(closedLoading, false) }
+func (e *Engine) EndLoading() {
+	e.Shards.InheritExcess()
+	e.closed.set(closedLoading, false)
+}
 
 // Loading says whether a dataset is being loaded, and how far that has come.
 func (e *Engine) Loading() (s LoadingState, yes bool) {

@@ -8,6 +8,7 @@ import (
 	"golang.org/x/sys/cpu"
 
 	"hyperkv/internal/clock"
+	"hyperkv/internal/slot"
 	"hyperkv/resp"
 	"hyperkv/shard/evict"
 )
@@ -23,8 +24,11 @@ import (
 //     unit's writes are refused as well.
 //  4. A write that alone is larger than the limit is refused. Else one SETRANGE could fill the server, and evict for max_memory the
 //     keys of all other databases.
+//  5. An excess that no write has caused is a backlog: after a lowered limit, SWAPDB, a load or a change of leaders. While keys can be
+//     evicted, the backlog does not count towards twice the limit, so writes go on while the keepers catch up.
 //
-// In a cluster, the limit is for all groups together. A node counts the shards that it leads, against their share of the limit.
+// In a cluster, the limit is for all groups together. A node counts the shards that it leads, against the share of the limit that
+// their slots have. Slots that move count for both of their shards, as their keys do.
 //
 // Safe for concurrent use. The exported fields are immutable once SetQuotas has the quota.
 type Quota struct {
@@ -39,7 +43,8 @@ type Quota struct {
 	accounts []quotaAccount // by the index of the shard
 	_        cpu.CacheLinePad
 	used     atomic.Int64 // the sum of the accounts' published bytes
-	led      atomic.Int64 // how many accounts lead
+	led      atomic.Int64 // the sum of the accounts' weights
+	backlog  atomic.Int64 // in bytes
 }
 
 // QuotaCounts are the keys that were evicted for a quota, and the writes that were refused.
@@ -48,7 +53,8 @@ type QuotaCounts struct{ Evicted, Refused atomic.Uint64 }
 // A quotaAccount is one shard's part of a Quota. Owned by the shard's turn, but for threshold.
 type quotaAccount struct {
 	bytes, published int64
-	leads            bool
+	weight           int64          // see quotaWeight
+	inherits         bool           // the next change of bytes is backlog
 	chooser          *evict.Chooser // nil until the shard evicts for the quota
 	// threshold is that of the chooser, askFirst, or evict.NoRank if the shard has nothing to evict.
 	threshold atomic.Int64
@@ -60,6 +66,9 @@ const (
 	// quotaAheadParts is the part of a quota that a write frees beyond what is needed, up to quotaAheadBytesMax.
 	quotaAheadParts    = 256
 	quotaAheadBytesMax = 16 << 10
+	// New names are refused one quotaNameParts above the limit, and new pending entries one quotaPendingParts.
+	quotaNameParts    = 16
+	quotaPendingParts = 2
 )
 
 // quotaTable is all quotas of a set. Immutable.
@@ -94,7 +103,7 @@ func (q *Quota) open(set *Set) {
 	for i, s := range set.Shards {
 		a := &q.accounts[i]
 		a.threshold.Store(evict.NoRank)
-		if a.leads = !s.role.follows.Load(); !a.leads {
+		if a.weight, a.inherits = s.quotaWeight(), true; a.weight == 0 {
 			continue
 		}
 		for _, number := range q.Databases {
@@ -104,18 +113,36 @@ func (q *Quota) open(set *Set) {
 			a.threshold.Store(askFirst)
 		}
 		q.used.Add(a.bytes)
-		q.led.Add(1)
+		q.led.Add(a.weight)
 	}
+	q.backlog.Store(max(q.excess(nil), 0))
+}
+
+// quotaWeight is for how many slots the shard keeps quotas; 0 on a follower.
+func (s *Shard) quotaWeight() int64 {
+	switch {
+	case s.role.follows.Load():
+		return 0
+	case s.set.Router.Partitioned():
+		return s.role.weight.Load()
+	}
+	return slot.Count
 }
 
 // Usage returns the bytes that count towards the quota on this node, and how many may.
 func (q *Quota) Usage() (used, limit int64) { return q.used.Load(), q.limit() }
 
 func (q *Quota) limit() int64 {
-	if led, all := q.led.Load(), int64(len(q.accounts)); led < all {
-		return q.Bytes / all * led
+	led := q.led.Load()
+	if !q.set.Router.Partitioned() { // all shards have one leader
+		led = min(led, slot.Count)
 	}
-	return q.Bytes
+	return q.shareOf(led)
+}
+
+// shareOf is the part of the limit that so many slots have.
+func (q *Quota) shareOf(slots int64) int64 {
+	return q.Bytes/slot.Count*slots + q.Bytes%slot.Count*slots/slot.Count
 }
 
 // quotasOf returns the quotas that cover a database.
@@ -183,24 +210,29 @@ func (c *Call) obeysQuotas() bool {
 // account brings the shard's account up to date with its footprint. exact publishes even a change of less than a step.
 func (s *Shard) account(q *Quota, exact bool) {
 	a := &q.accounts[s.Index]
-	if leads := !s.role.follows.Load(); leads != a.leads {
-		if a.leads, exact = leads, true; leads {
-			q.led.Add(1)
-		} else {
-			q.led.Add(-1)
-		}
+	// The limit rises before the sum does, and falls after it, so that other shards see no excess in between.
+	gained := s.quotaWeight() - a.weight
+	if a.weight += gained; gained > 0 {
+		q.led.Add(gained)
 	}
 	var sum size
-	for i := 0; a.leads && i < len(q.Databases); i++ {
+	for i := 0; a.weight > 0 && i < len(q.Databases); i++ {
 		is := &s.footprint.databases[q.Databases[i]]
 		sum.bytes, sum.keys, sum.volatile, sum.sweeping = sum.bytes+is.bytes, sum.keys+is.keys, sum.volatile+is.volatile, sum.sweeping+is.sweeping
 	}
 	// What a snapshot still holds of deleted keys does not count, or eviction would go on until all keys were gone.
 	a.bytes = max(sum.bytes-s.withheldBytes(), 0)
+	if a.inherits || gained != 0 {
+		a.inherits, exact = false, true
+		q.backlog.Add(max(a.bytes-a.published-q.shareOf(gained), 0))
+	}
 	// A tenant above its limit is refused by the sum, so it learns of each deletion at once.
 	if more := a.bytes - a.published; more != 0 && (exact || !within(more, q.step) || more < 0 && q.used.Load() > q.limit()) {
 		a.published = a.bytes
 		q.used.Add(more)
+	}
+	if gained < 0 {
+		q.led.Add(gained)
 	}
 	rules := s.set.Rules()
 	if a.chooser != nil && a.chooser.Rules() != rules {
@@ -260,8 +292,66 @@ func (c *Call) makeRoomFor(q *Quota) (fits bool) {
 	if evicts && poorest != nil {
 		poorest.eviction.call(poorest)
 	}
-	mayExceed := c.effects.units > 0 || l.Rules.Order != evict.None && poorest != nil
-	return excess <= 0 || mayExceed && excess <= q.limit()
+	if l.Rules.Order != evict.None && poorest != nil {
+		return excess <= q.limit()+q.backlog.Load()
+	}
+	return excess <= 0 || c.effects.units > 0 && excess <= q.limit()
+}
+
+// CheckNewName refuses to store a name of so many bytes in a database that is well above a quota. It is for commands that run
+// although memory is short, such as RENAME and XREADGROUP, and is called before their first change. It evicts nothing itself.
+func (c *Call) CheckNewName(bytes int) error { return c.checkMargin(bytes, quotaNameParts) }
+
+// CheckNewPending is CheckNewName for pending entries of a stream. Their margin is wider, because consumers empty a full stream.
+func (c *Call) CheckNewPending() error { return c.checkMargin(0, quotaPendingParts) }
+
+func (c *Call) checkMargin(bytes int, parts int64) error {
+	if !c.obeysQuotas() {
+		return nil
+	}
+	for _, q := range c.set.quotasOf(c.DB.Number) {
+		for _, s := range c.shards {
+			s.measure()
+		}
+		excess, margin := q.excess(c.shards)+int64(bytes), q.limit()/parts
+		if excess <= 0 {
+			continue
+		}
+		if poorest, _ := q.poorest(nil); poorest != nil && c.set.Rules().Order != evict.None {
+			poorest.eviction.call(poorest)
+			margin += q.backlog.Load()
+		}
+		if excess > margin {
+			q.Counts.Refused.Add(1)
+			return q.Refusal
+		}
+	}
+	return nil
+}
+
+// inheritDatabase says that a database has got other contents.
+func (s *Shard) inheritDatabase(number int) {
+	for _, q := range s.set.quotasOf(number) {
+		q.accounts[s.Index].inherits = true
+	}
+}
+
+// InheritExcess makes a backlog of all that exceeds the quotas. It is called when a dataset has been loaded, or the server stops
+// following a primary. Safe for concurrent use.
+func (set *Set) InheritExcess() {
+	if table := set.quotas.Load(); table != nil {
+		for _, q := range table.all {
+			q.backlog.Store(max(q.excess(nil), 0))
+		}
+	}
+}
+
+// reviewBacklog lowers the backlog to what is left of the excess.
+func (q *Quota) reviewBacklog() {
+	was := q.backlog.Load()
+	if excess := max(q.excess(nil), 0); excess < was {
+		q.backlog.CompareAndSwap(was, excess)
+	}
 }
 
 // excess is by how much the quota is exceeded, for a caller who holds the turns of some shards and has measured them.
@@ -379,6 +469,7 @@ func (s *Shard) reviewQuotas() {
 		if s.account(q, true); evicts && q.excess(nil) > 0 && q.accounts[s.Index].threshold.Load() != evict.NoRank {
 			s.eviction.call(s)
 		}
+		q.reviewBacklog()
 	}
 }
 

@@ -69,6 +69,8 @@ func (s *Shard) swap(c *Call, a, b int) {
 	s.setDatabase(b, one)
 	s.stats.touch(a)
 	s.stats.touch(b)
+	s.inheritDatabase(a)
+	s.inheritDatabase(b)
 }
 
 // DatabaseUsage adds up what the keyspace of the call's shards occupies.

@@ -179,6 +179,11 @@ func renameTo(c *shard.Call, replace bool) (renamed bool, err error) {
 		return false, nil
 	}
 	was, replaces := typeIfExists(c.DB.Peek(newKey))
+	if longer := len(newKey) - len(key); longer > 0 && !replaces {
+		if err := c.CheckNewName(longer); err != nil {
+			return false, err
+		}
+	}
 	if err := relocate(c, c.DB, key, c.DB, newKey); err != nil {
 		return false, err
 	}

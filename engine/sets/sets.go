@@ -237,6 +237,11 @@ func smove(c *shard.Call) error {
 	if err != nil {
 		return err
 	}
+	if there == nil && source.Has(member) {
+		if err := c.CheckNewName(len(to)); err != nil {
+			return err
+		}
+	}
 	if !source.Remove(member) {
 		return c.Reply.Int(0)
 	}

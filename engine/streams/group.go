@@ -294,6 +294,21 @@ func xgroupDelConsumer(c *shard.Call) error {
 	return c.Reply.Int(int64(pending))
 }
 
+// checkQuota refuses a read or a claim that would add to a database which is well above a quota: a new consumer, in at most so many
+// streams, or pending entries.
+func checkQuota(c *shard.Call, g *object.StreamGroup, consumer []byte, streams int, addsPending bool) error {
+	if !c.Set().HasQuotas() {
+		return nil
+	}
+	if _, found := g.Consumer(consumer); !found {
+		return c.CheckNewName(streams * len(consumer))
+	}
+	if addsPending {
+		return c.CheckNewPending()
+	}
+	return nil
+}
+
 // consumerFor is a consumer that reads or claims: it was seen now, and is made,
 // recorded, and counted, if it is not there.
 func consumerFor(c *shard.Call, key []byte, g *object.StreamGroup, name []byte) object.StreamConsumer {

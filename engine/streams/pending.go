@@ -252,6 +252,9 @@ func xclaim(c *shard.Call) error {
 	if err := o.parse(c, at); err != nil {
 		return err
 	}
+	if err := checkQuota(c, &g, c.Args[3], 1, o.force); err != nil {
+		return err
+	}
 	moved := g.LastID().Less(o.last)
 	if moved {
 		g.SetRead(o.last, g.Read())
@@ -389,6 +392,9 @@ func xautoclaim(c *shard.Call) error {
 	var s object.StreamView
 	g, err := openClaim(c, &s)
 	if err != nil {
+		return err
+	}
+	if err := checkQuota(c, &g, c.Args[3], 1, false); err != nil {
 		return err
 	}
 	d := newClaims(c, &g, max(minIdle, 0))

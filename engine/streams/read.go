@@ -315,6 +315,9 @@ func xreadgroup(c *shard.Call) error {
 				return err
 			}
 		}
+		if err := checkQuota(c, &g, r.consumer, r.streams, r.fresh(i) && !r.noAck); err != nil {
+			return err
+		}
 		waits = waits && r.fresh(i) && !unread(&s, &g) && len(r.claimable(c, &g, 1)) == 0
 	}
 	if waits {
