@@ -169,7 +169,7 @@ func (cs *clusterSession) isBatchable(c *Command, e *Errand) bool {
 
 // errandOf encodes a command for its leader. EXEC brings its whole transaction.
 func (cs *clusterSession) errandOf(c *Command, args [][]byte, at int) (Errand, error) {
-	e, m := cs.engine, cs.session.multi
+	s, m := cs.session, cs.session.multi
 	errand := Errand{Slot: at}
 	switch {
 	case c.aborts && !m.portable():
@@ -177,7 +177,7 @@ func (cs *clusterSession) errandOf(c *Command, args [][]byte, at int) (Errand, e
 	case c.aborts:
 		errand.Kind = ErrandExec
 		for _, q := range m.commands {
-			e.bringScript(&errand, q.command, q.args)
+			s.bringScript(&errand, q.command, q.args)
 		}
 		errand.addWords("MULTI")
 		for _, q := range m.commands {
@@ -188,7 +188,7 @@ func (cs *clusterSession) errandOf(c *Command, args [][]byte, at int) (Errand, e
 	case onlyReads(c.Flags) && !c.Is(Blocking):
 		errand.Kind = ErrandRead
 	}
-	if !e.bringScript(&errand, c, args) {
+	if !s.bringScript(&errand, c, args) {
 		return errand, resp.ErrNoScript
 	}
 	errand.add(args...)
@@ -197,12 +197,12 @@ func (cs *clusterSession) errandOf(c *Command, args [][]byte, at int) (Errand, e
 
 // bringScript lets the scripts of this node count for its clients, wherever they run. False says that the command
 // names one that is not here.
-func (e *Engine) bringScript(errand *Errand, c *Command, args [][]byte) bool {
+func (s *Session) bringScript(errand *Errand, c *Command, args [][]byte) bool {
 	switch c.fullName {
 	case "eval", "eval_ro":
-		e.Scripting().Remember(args[1])
+		s.RememberScript(args[1])
 	case "evalsha", "evalsha_ro":
-		source, known := e.Scripting().Source(args[1])
+		source, known := s.engine.Scripting().Source(args[1])
 		if known {
 			errand.addWords("CLUSTER", "PROXY", "SCRIPT", source)
 		}

@@ -3,6 +3,7 @@ package engine
 import (
 	"time"
 
+	"hyperkv/engine/internal/tenantshare"
 	"hyperkv/internal/clock"
 )
 
@@ -36,6 +37,31 @@ type ScriptStats struct {
 func (e *Engine) Scripting() Scripting {
 	s, _ := e.states["scripting"].(Scripting)
 	return s
+}
+
+// A tenant's share of the script cache is one scriptShareParts of its maxmemory, or scriptShareBytesMin if that is more.
+const (
+	scriptShareParts    = 4
+	scriptShareBytesMin = 1 << 20
+)
+
+// ScriptShare is the share of the script cache for which the client's scripts count. Safe for concurrent use.
+func (s *Session) ScriptShare() tenantshare.Share {
+	payer := s.payer()
+	if payer == nil {
+		return tenantshare.Share{}
+	}
+	terms := payer.terms.Load()
+	return tenantshare.Share{Tenant: terms.who, Bytes: int(max(terms.MemoryBytes/scriptShareParts, scriptShareBytesMin)), CompileBytes: payer.allowance()}
+}
+
+// RememberScript is Scripting.Remember for a script of the client.
+func (s *Session) RememberScript(source []byte) {
+	if cache, knowsShares := s.engine.Scripting().(tenantshare.Cache); knowsShares {
+		cache.RememberFor(s.ScriptShare(), source)
+	} else {
+		s.engine.Scripting().Remember(source)
+	}
 }
 
 // RunningScript is a script that takes long.

@@ -39,6 +39,7 @@ type tenant struct {
 // tenantTerms are a tenant's limits, with what follows from them. Immutable.
 type tenantTerms struct {
 	config.TenantLimits
+	who   string       // "user shop" or "database 1"
 	quota *shard.Quota // nil without a limit on memory
 	// databases hold the tenant's keys. There are none for a user who is not confined.
 	databases                           []int
@@ -160,7 +161,7 @@ func (e *Engine) setTerms(t *tenant, limits config.TenantLimits, databases []int
 		who = "user " + t.account.Name()
 	}
 	terms := &tenantTerms{
-		TenantLimits: limits, databases: databases,
+		TenantLimits: limits, who: who, databases: databases,
 		errRate:        resp.Error(fmt.Sprintf("RATELIMIT %s is limited to %d commands per second", who, limits.CommandsPerSecond)),
 		errConnections: resp.Error(fmt.Sprintf("ERR max number of clients reached for %s", who)),
 		errBuffers:     resp.Error("OOM the connections of " + who + " hold more memory than its 'maxmemory' allows."),

@@ -149,6 +149,7 @@ type trackingTable struct {
 	engine  *Engine
 	stop    func(*shard.Call)
 	readers map[string][]int64 // identifiers of clients, ascending
+	tenants tenantKeys
 	// flushed and changed are what the unit at hand has done: the latter are the keys under each
 	// prefix that somebody has asked for.
 	flushed bool
@@ -162,6 +163,7 @@ type trackingTable struct {
 // it has read a key.
 type laterReader struct {
 	client      int64
+	payer       *tenant
 	first, last int
 }
 
@@ -176,18 +178,22 @@ func (e *Engine) remember(c *shard.Call) {
 	if err != nil {
 		return
 	}
+	var payer *tenant
+	if s, is := c.Client.Session.(*Session); is {
+		payer = s.payer()
+	}
 	for _, at := range positions {
 		key := c.Args[at]
 		t := e.tracking.tables[e.Shards.Router.IndexOf(key, shard.Hash(key))]
 		if change := c.ChangeOf(key); change != nil {
-			t.addLater(string(key), c.Client.ID, change.Moment())
+			t.addLater(string(key), c.Client.ID, payer, change.Moment())
 			continue
 		}
-		t.add(string(key), c.Client.ID)
+		t.add(string(key), c.Client.ID, payer)
 	}
 }
 
-func (t *trackingTable) add(key string, client int64) {
+func (t *trackingTable) add(key string, client int64, payer *tenant) {
 	all := &t.engine.tracking
 	readers, known := t.readers[key]
 	at, found := slices.BinarySearch(readers, client)
@@ -205,6 +211,9 @@ func (t *trackingTable) add(key string, client int64) {
 	all.items.Add(1)
 	if known {
 		return
+	}
+	if payer != nil {
+		t.chargeKey(key, payer)
 	}
 	if most := t.engine.limits.trackedKeysMax.Load(); all.keys.Add(1) > most && most > 0 {
 		all.keys.Add(-1)
@@ -243,13 +252,13 @@ func (t *trackingTable) sweep(readers []int64) []int64 {
 }
 
 // addLater is add for a key that has changed in the unit at hand, at the given moment so far.
-func (t *trackingTable) addLater(key string, client int64, moment int) {
+func (t *trackingTable) addLater(key string, client int64, payer *tenant, moment int) {
 	if t.later == nil {
 		t.later = make(map[string]laterReader)
 	}
 	r, known := t.later[key]
 	if !known {
-		r = laterReader{client: client, first: moment}
+		r = laterReader{client: client, payer: payer, first: moment}
 	}
 	r.last = moment
 	t.later[key] = r
@@ -266,10 +275,15 @@ func (t *trackingTable) dropAny() {
 
 // drop tells the readers of a key that it has changed, and forgets them.
 func (t *trackingTable) drop(key string, readers []int64, by *shard.Client) {
-	delete(t.readers, key)
-	t.engine.tracking.keyBytes.Add(-int64(len(key)))
+	t.remove(key)
 	t.engine.tracking.items.Add(-int64(len(readers)))
 	t.tell(key, readers, by)
+}
+
+func (t *trackingTable) remove(key string) {
+	delete(t.readers, key)
+	t.tenants.remove(key)
+	t.engine.tracking.keyBytes.Add(-int64(len(key)))
 }
 
 func (t *trackingTable) tell(key string, clients []int64, by *shard.Client) {
@@ -288,7 +302,7 @@ func (t *trackingTable) forget() {
 		t.engine.tracking.items.Add(-int64(len(readers)))
 	}
 	t.engine.tracking.keys.Add(-int64(len(t.readers)))
-	t.readers = nil
+	t.readers, t.tenants = nil, tenantKeys{}
 }
 
 // Before implements shard.Observer.
@@ -301,8 +315,7 @@ func (t *trackingTable) After(c *shard.Change) {
 		t.flushed = t.flushed || c.Visible
 	case c.Visible || c.Expired:
 		if readers, known := t.readers[string(c.Key)]; known {
-			t.engine.tracking.keys.Add(-1)
-			t.drop(string(c.Key), readers, c.By)
+			t.tellReaders(c, readers)
 		}
 		if r, reads := t.later[string(c.Key)]; reads {
 			if r.first < c.Moment() {
@@ -344,7 +357,7 @@ func (t *trackingTable) settle() {
 	}
 	if len(t.later) > 0 {
 		for key, r := range t.later {
-			t.add(key, r.client)
+			t.add(key, r.client, r.payer)
 		}
 		t.later = nil
 	}

@@ -32,7 +32,7 @@ func (o *trackingOptions) parse(c *engine.Context) error {
 			if !ok {
 				return resp.ErrNotInteger
 			}
-			if c.Engine.Client(id) == nil {
+			if to := c.Engine.Client(id); to == nil || !mayRedirect(c.Session, to) {
 				return resp.Error("ERR The client ID you want redirect to does not exist")
 			}
 			o.redirect = id
@@ -119,6 +119,20 @@ func clientTracking(c *engine.Context) error {
 		Prefixes: options.allPrefixes(had),
 	})
 	return c.Reply.OK()
+}
+
+// mayRedirect keeps a confined user from sending messages to a neighbour's connection: the receiver has to be confined too, with a
+// database in common.
+func mayRedirect(from, to *engine.Session) bool {
+	sender, receiver := from.Account(), to.Account()
+	switch {
+	case sender == nil || sender == receiver || !sender.User().Confined():
+		return true
+	case receiver == nil:
+		return false
+	}
+	databases, _ := receiver.User().Databases()
+	return slices.ContainsFunc(databases, sender.User().MayUseDatabase)
 }
 
 // fits refuses options that are against those in force.

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"hyperkv/engine/internal/tenantshare"
 	"hyperkv/resp"
 )
 
@@ -21,12 +22,16 @@ type cache struct {
 	evicted  uint64
 	// passingBytes is the part of bytes that the passing scripts have.
 	passingBytes int
-	maxMemory    *atomic.Int64 // of the server
+	maxMemory    *atomic.Int64     // of the server
+	owners       map[string]*usage // by Share.Tenant
 
 	// clock goes on with each new script. To note when one was used costs nothing while no new
 	// ones come.
 	clock atomic.Uint64
 }
+
+// usage is what one tenant has in the cache, or all other clients together. Guarded by the cache.
+type usage struct{ loadedBytes, passingBytes, passing int }
 
 const (
 	// passingMax is how many scripts are kept that only EVAL has brought, as in Redis 7.4.
@@ -42,7 +47,7 @@ const (
 const errCacheFull resp.Error = "OOM the scripts of SCRIPT LOAD would take more than a quarter of max_memory: remove them with SCRIPT FLUSH"
 
 func newCache(total, maxMemory *atomic.Int64) *cache {
-	c := &cache{total: total, maxMemory: maxMemory}
+	c := &cache{total: total, maxMemory: maxMemory, owners: map[string]*usage{}}
 	c.flush(keepNone)
 	return c
 }
@@ -91,6 +96,10 @@ func (c *cache) written(source []byte, load bool, bounds compileBounds) (*script
 	if load && (there == nil || !there.loaded) && c.loadedBytes()+s.bytes > c.share() {
 		return nil, errCacheFull
 	}
+	owner := c.usageOf(bounds.share)
+	if most := bounds.share.Bytes; load && (there == nil || !there.loaded) && most > 0 && owner.loadedBytes+s.bytes > most {
+		return nil, resp.Error("OOM the scripts of SCRIPT LOAD would take more than a quarter of 'maxmemory' of " + bounds.share.Tenant + ": use EVAL")
+	}
 	if there != nil && there.program == nil {
 		c.remove(there)
 		there = nil
@@ -101,20 +110,27 @@ func (c *cache) written(source []byte, load bool, bounds compileBounds) (*script
 		if s.gone.Load() { // it was forgotten meanwhile
 			s = &script{source: s.source, sha: s.sha, program: s.program, bytes: s.bytes, flags: s.flags, declared: s.declared}
 		}
-		c.add(s)
+		c.add(s, owner)
 	}
 	if load && !s.loaded {
-		s.loaded = true
-		delete(c.passing, s)
-		c.passingBytes -= s.bytes
+		c.endPassing(s)
+		s.loaded, s.owner = true, owner
+		owner.loadedBytes += s.bytes + scriptRoom
 	}
-	c.trim(s)
+	c.trim(s, bounds.share)
 	return s, nil
+}
+
+func (c *cache) usageOf(share tenantshare.Share) *usage {
+	if c.owners[share.Tenant] == nil {
+		c.owners[share.Tenant] = new(usage)
+	}
+	return c.owners[share.Tenant]
 }
 
 // addUncompiled keeps a source as one that EVAL has brought, without compiling it. written replaces the script by one
 // with a program.
-func (c *cache) addUncompiled(source []byte) {
+func (c *cache) addUncompiled(source []byte, share tenantshare.Share) {
 	c.mu.RLock()
 	known := c.bySource[string(source)] != nil
 	c.mu.RUnlock()
@@ -128,15 +144,21 @@ func (c *cache) addUncompiled(source []byte) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.bySource[s.source] == nil {
-		c.add(s)
-		c.trim(s)
+		c.add(s, c.usageOf(share))
+		c.trim(s, share)
 	}
 }
 
-// trim evicts the scripts that are too many, other than the one to keep.
-func (c *cache) trim(keep *script) {
-	for len(c.passing) > passingMax || len(c.passing) > 1 && c.passingBytes > min(c.share(), passingBytesMax) {
-		c.evict(keep)
+// trim evicts the scripts that are too many, other than the one to keep. Whoever has most loses its scripts first.
+func (c *cache) trim(keep *script, share tenantshare.Share) {
+	for own := c.usageOf(share); share.Bytes > 0 && own.passing > 1 && own.passingBytes > share.Bytes; {
+		c.evict(keep, func(u, than *usage) bool { return u == own })
+	}
+	for len(c.passing) > passingMax {
+		c.evict(keep, func(u, than *usage) bool { return u.passing > than.passing })
+	}
+	for len(c.passing) > 1 && c.passingBytes > min(c.share(), passingBytesMax) {
+		c.evict(keep, func(u, than *usage) bool { return u.passingBytes > than.passingBytes })
 	}
 }
 
@@ -145,12 +167,23 @@ func (c *cache) loadedBytes() int {
 	return c.bytes - c.passingBytes + (len(c.bySHA)-len(c.passing))*scriptRoom
 }
 
-func (c *cache) add(s *script) {
+func (c *cache) add(s *script, owner *usage) {
 	s.used.Store(c.clock.Add(1))
 	c.bySource[s.source], c.bySHA[s.sha] = s, s
 	c.occupy(s.bytes, 1)
 	c.passing[s] = struct{}{}
 	c.passingBytes += s.bytes
+	s.owner = owner
+	owner.passing++
+	owner.passingBytes += s.bytes
+}
+
+// endPassing takes a script off those that only EVAL has brought.
+func (c *cache) endPassing(s *script) {
+	delete(c.passing, s)
+	c.passingBytes -= s.bytes
+	s.owner.passing--
+	s.owner.passingBytes -= s.bytes
 }
 
 // occupy counts scripts that come or go.
@@ -159,11 +192,14 @@ func (c *cache) occupy(bytes, scripts int) {
 	c.total.Add(int64(bytes + scripts*scriptRoom))
 }
 
-// evict lets go of the script that was not used for longest, other than the one to keep.
-func (c *cache) evict(keep *script) {
+// evict lets go of a script other than the one to keep: of the owner that loses sooner than all others, the script that was not
+// used for longest.
+func (c *cache) evict(keep *script, losesSooner func(u, than *usage) bool) {
 	var oldest *script
 	for s := range c.passing {
-		if s != keep && (oldest == nil || s.used.Load() < oldest.used.Load()) {
+		switch {
+		case s == keep:
+		case oldest == nil, s.owner == oldest.owner && s.used.Load() < oldest.used.Load(), s.owner != oldest.owner && losesSooner(s.owner, oldest.owner):
 			oldest = s
 		}
 	}
@@ -175,8 +211,7 @@ func (c *cache) evict(keep *script) {
 func (c *cache) remove(s *script) {
 	delete(c.bySource, s.source)
 	delete(c.bySHA, s.sha)
-	delete(c.passing, s)
-	c.passingBytes -= s.bytes
+	c.endPassing(s)
 	c.occupy(-s.bytes, -1)
 	s.gone.Store(true)
 }
@@ -197,11 +232,15 @@ func (c *cache) flush(keep func(sha string) bool) {
 	all := c.bySHA
 	c.occupy(-c.bytes, -len(c.bySHA))
 	c.passingBytes = 0
+	for _, owner := range c.owners {
+		*owner = usage{}
+	}
 	c.bySource, c.bySHA, c.passing = map[string]*script{}, map[string]*script{}, map[*script]struct{}{}
 	for sha, s := range all {
 		if s.loaded && keep(sha) {
 			c.bySource[s.source], c.bySHA[sha] = s, s
 			c.occupy(s.bytes, 1)
+			s.owner.loadedBytes += s.bytes + scriptRoom
 		} else {
 			s.gone.Store(true)
 		}

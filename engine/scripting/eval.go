@@ -57,7 +57,7 @@ func (m *machine) find(r *engine.ScriptRun, named bool) (prepared, error) {
 	}
 	if !named || p.script.program == nil {
 		var err error
-		if p.script, err = m.keeper.cache.written(source, false, m.keeper.bounds(r.Pause)); err != nil {
+		if p.script, err = m.keeper.cache.written(source, false, m.keeper.bounds(r.Pause).within(r.Session.ScriptShare())); err != nil {
 			return p, err
 		}
 	}

@@ -25,6 +25,8 @@ type script struct {
 	gone atomic.Bool
 	// loaded says that SCRIPT LOAD has brought it, so that it stays. Guarded by the cache.
 	loaded bool
+	// owner is the usage for which it counts. Guarded by the cache.
+	owner *usage
 }
 
 // flags are what scripts and functions may say of themselves.

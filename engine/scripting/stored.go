@@ -2,13 +2,14 @@ package scripting
 
 import (
 	"hyperkv/engine"
+	"hyperkv/engine/internal/tenantshare"
 	"hyperkv/resp"
 )
 
 // SCRIPT LOAD script
 func scriptLoad(c *engine.Context) error {
 	k := keeperOf(c.Engine)
-	s, err := k.cache.written(c.Args[2], true, k.bounds(engine.CompilePause(c.Session.Shard())))
+	s, err := k.cache.written(c.Args[2], true, k.bounds(engine.CompilePause(c.Session.Shard())).within(c.Session.ScriptShare()))
 	if err != nil {
 		return err
 	}
@@ -105,15 +106,21 @@ func (k *keeper) Source(sha []byte) (source string, known bool) {
 }
 
 // Remember implements engine.Scripting.
-func (k *keeper) Remember(source []byte) {
+func (k *keeper) Remember(source []byte) { k.RememberFor(tenantshare.Share{}, source) }
+
+// RememberFor implements tenantshare.Cache.
+func (k *keeper) RememberFor(share tenantshare.Share, source []byte) {
 	if len(source) <= rememberCompilesBytes {
-		_, _ = k.cache.written(source, false, k.bounds(nil))
+		_, _ = k.cache.written(source, false, k.bounds(nil).within(share))
 	} else {
-		k.cache.addUncompiled(source)
+		k.cache.addUncompiled(source, share)
 	}
 }
 
-var _ engine.ScriptCache = (*keeper)(nil)
+var (
+	_ engine.ScriptCache = (*keeper)(nil)
+	_ tenantshare.Cache  = (*keeper)(nil)
+)
 
 // Load implements engine.ScriptCache.
 func (k *keeper) Load(source string) error {

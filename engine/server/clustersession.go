@@ -47,7 +47,7 @@ func clusterProxy(c *engine.Context) error {
 		ok = actFor(c, word == "ANEW")
 	case !s.Proxied():
 	case word == "SCRIPT":
-		c.Engine.Scripting().Remember(c.Args[3])
+		s.RememberScript(c.Args[3])
 		ok = true
 	case word == "GROUP":
 		group, err := strconv.Atoi(string(c.Args[3]))
