@@ -18,6 +18,19 @@ type DatabaseSpec struct {
 	Selected bool
 	// Every reports whether the command uses all databases.
 	Every bool
+	// Common reports whether the command changes or shows what all databases have in common, although it is not in @admin or
+	// @dangerous. See withholdsCommon.
+	Common bool
+}
+
+// withholdsCommon reports whether a user is refused a Common command that its rules allow: a confined user gets such a command
+// only by name. Nothing is withheld from a user who could change its own rules.
+func (e *Engine) withholdsCommon(u *users.User, c *Command) bool {
+	if !u.Confined() || u.NamesCommand(c.fullName) {
+		return false
+	}
+	setUser := e.Table.Find("acl|setuser")
+	return setUser == nil || !u.AllowsCommand(setUser.id)
 }
 
 // noDatabase stands for the selected database where there is none.

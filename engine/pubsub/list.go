@@ -2,6 +2,7 @@ package pubsub
 
 import (
 	"hyperkv/engine"
+	"hyperkv/engine/users"
 	"hyperkv/internal/glob"
 	"hyperkv/resp"
 )
@@ -48,9 +49,9 @@ func channels(kind engine.ChannelKind) func(c *engine.Context) error {
 		if len(c.Args) > 3 {
 			return resp.SubcommandSyntax("pubsub", c.Args[1])
 		}
-		at, n := c.Reply.Deferred(), 0
+		at, n, viewer := c.Reply.Deferred(), 0, confinedUser(c)
 		c.Engine.EachChannel(kind, func(name string) {
-			if (len(c.Args) == 2 || glob.Match(c.Args[2], []byte(name))) && isVisible(c, []byte(name)) {
+			if (len(c.Args) == 2 || glob.Match(c.Args[2], []byte(name))) && isVisible(viewer, []byte(name)) {
 				c.Reply.BulkString(name)
 				n++
 			}
@@ -61,17 +62,28 @@ func channels(kind engine.ChannelKind) func(c *engine.Context) error {
 }
 
 // PUBSUB NUMPAT
-func numPat(c *engine.Context) error { return c.Reply.Int(c.Engine.ChannelCount(engine.Pattern)) }
+func numPat(c *engine.Context) error {
+	viewer, n := confinedUser(c), int64(0)
+	if viewer == nil {
+		return c.Reply.Int(c.Engine.ChannelCount(engine.Pattern))
+	}
+	c.Engine.EachChannel(engine.Pattern, func(pattern string) {
+		if viewer.MayHear([]byte(pattern), true) {
+			n++
+		}
+	})
+	return c.Reply.Int(n)
+}
 
 // PUBSUB NUMSUB [channel [channel ...]]
 func numSub(kind engine.ChannelKind) func(c *engine.Context) error {
 	return func(c *engine.Context) error {
-		names := c.Args[2:]
+		names, viewer := c.Args[2:], confinedUser(c)
 		c.Reply.Array(2 * len(names))
 		for _, name := range names {
 			c.Reply.Bulk(name)
 			subscribers := 0
-			if isVisible(c, name) {
+			if isVisible(viewer, name) {
 				subscribers = c.Engine.Subscribers(kind, name)
 			}
 			c.Reply.Int(int64(subscribers))
@@ -81,7 +93,14 @@ func numSub(kind engine.ChannelKind) func(c *engine.Context) error {
 }
 
 // isVisible hides its neighbours' channels from a user who is confined to some databases. Others see all channels, as in Redis.
-func isVisible(c *engine.Context, channel []byte) bool {
-	account := c.Session.Account()
-	return account == nil || !account.User().Confined() || account.User().MayHear(channel, false)
+func isVisible(confined *users.User, channel []byte) bool {
+	return confined == nil || confined.MayHear(channel, false)
+}
+
+// confinedUser is the client's user if that is confined, and otherwise nil.
+func confinedUser(c *engine.Context) *users.User {
+	if account := c.Session.Account(); account != nil && account.User().Confined() {
+		return account.User()
+	}
+	return nil
 }

@@ -21,18 +21,20 @@ var memory = engine.Command{
 		Since:   "4.0.0", Complexity: "O(1)",
 	}, {
 		Name: "MALLOC-STATS", Arity: 2, Run: memoryMallocStats, Scope: engine.ScopeAll,
-		Tips:    []string{"nondeterministic_output", "request_policy:all_shards", "response_policy:special"},
-		Summary: "Shows where in the arenas the dataset is.",
-		Since:   "4.0.0", Complexity: "O(N) with the number of databases",
+		Tips:      []string{"nondeterministic_output", "request_policy:all_shards", "response_policy:special"},
+		Databases: engine.DatabaseSpec{Common: true},
+		Summary:   "Shows where in the arenas the dataset is.",
+		Since:     "4.0.0", Complexity: "O(N) with the number of databases",
 	}, {
 		Name: "PURGE", Arity: 2, Session: memoryPurge, Tips: everyNodeOf("all_shards"),
 		Summary: "Gives memory that is not in use back to the system.",
 		Since:   "4.0.0", Complexity: "Depends on how much there is to give back",
 	}, {
 		Name: "STATS", Arity: 2, Session: memoryStats,
-		Tips:    []string{"nondeterministic_output", "request_policy:all_shards", "response_policy:special"},
-		Summary: "Answers what memory is used for, in numbers.",
-		Since:   "4.0.0", Complexity: "O(1)",
+		Tips:      []string{"nondeterministic_output", "request_policy:all_shards", "response_policy:special"},
+		Databases: engine.DatabaseSpec{Common: true},
+		Summary:   "Answers what memory is used for, in numbers.",
+		Since:     "4.0.0", Complexity: "O(1)",
 	}, keys.MemoryUsage, helpRow("", "4.0.0")},
 }
 

@@ -23,6 +23,10 @@ func TestAConfinedUserSeesOnlyItsChannels(t *testing.T) {
 		unconfined.expect("PUBSUB "+kind+"CHANNELS", "bank:news")
 		unconfined.expect("PUBSUB "+kind+"NUMSUB bank:news", "(integer) 1")
 	}
+	dial(t, s).expect("PSUBSCRIBE shop:*", "subscribe")
+	dial(t, s).expect("PSUBSCRIBE bank:*", "subscribe")
+	shop.expect("PUBSUB NUMPAT", "(integer) 1")
+	unconfined.expect("PUBSUB NUMPAT", "(integer) 2")
 }
 
 func TestAConfinedUserEndsOnlyItsScripts(t *testing.T) {

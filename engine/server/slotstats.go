@@ -15,9 +15,10 @@ import (
 
 var slotStatsCommand = engine.Command{
 	Name: "SLOT-STATS", Arity: -4, Start: startSlotStats, Session: inCluster(refuseInside), Flags: engine.Loading | engine.Stale,
-	Tips:    []string{"nondeterministic_output", "request_policy:all_shards"},
-	Summary: "Answers the keys, memory, CPU time and traffic of the node's slots.",
-	Since:   "8.2.0", Complexity: "O(N) with the number of keys in the shards of the slots",
+	Tips:      []string{"nondeterministic_output", "request_policy:all_shards"},
+	Databases: engine.DatabaseSpec{Common: true},
+	Summary:   "Answers the keys, memory, CPU time and traffic of the node's slots.",
+	Since:     "8.2.0", Complexity: "O(N) with the number of keys in the shards of the slots",
 	Syntax: "filter(SLOTSRANGE slotsrange(start-slot:integer end-slot:integer) | ORDERBY orderby(metric:string [LIMIT limit:integer] order[ASC | DESC]))",
 }
 

@@ -83,6 +83,20 @@ func (u *User) Confined() bool {
 	return !slices.ContainsFunc(u.selectors, func(s *selector) bool { return !s.confined })
 }
 
+// AllowsCommand reports whether a selector of the user allows the command at a place of the catalogue, whatever it says of keys,
+// channels and databases.
+func (u *User) AllowsCommand(command int) bool {
+	return slices.ContainsFunc(u.selectors, func(s *selector) bool { return s.commands.has(command) })
+}
+
+// NamesCommand reports whether a rule of the user grants a command by its full name or that of its container, not by a category.
+func (u *User) NamesCommand(name string) bool {
+	container, _, _ := strings.Cut(name, "|")
+	return slices.ContainsFunc(u.selectors, func(s *selector) bool {
+		return slices.Contains(s.rules, "+"+name) || slices.Contains(s.rules, "+"+container)
+	})
+}
+
 // MayUseDatabase reports whether a selector of the user allows a database.
 func (u *User) MayUseDatabase(number int) bool {
 	return slices.ContainsFunc(u.selectors, func(s *selector) bool {
@@ -94,10 +108,10 @@ func (u *User) MayUseDatabase(number int) bool {
 // Databases returns the databases that the user's selectors allow, in ascending order. confined is false if a selector allows
 // all databases.
 func (u *User) Databases() (numbers []int, confined bool) {
+	if !u.Confined() {
+		return nil, false
+	}
 	for _, s := range u.selectors {
-		if !s.confined {
-			return nil, false
-		}
 		numbers = append(numbers, s.databases...)
 	}
 	slices.Sort(numbers)
