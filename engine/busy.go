@@ -88,6 +88,15 @@ func (e *Engine) KillBusyScript(function bool, answer func(error)) {
 	e.killScript(function, killScope{onlyBusy: true}, answer)
 }
 
+// KillBusyScriptOf is KillBusyScript for the scripts of one user.
+func (e *Engine) KillBusyScriptOf(user string, function bool, answer func(error)) {
+	if account := e.Accounts.Find(user); account != nil {
+		e.killScript(function, killScope{onlyBusy: true, onlyOf: account}, answer)
+	} else {
+		answer(resp.ErrNotBusy)
+	}
+}
+
 // A killScope says which scripts may be ended. The zero value allows any.
 type killScope struct {
 	onlyBusy bool

@@ -58,7 +58,7 @@ func (cs *clusterSession) awaitsScripts(c *Command) bool {
 }
 
 // KillScriptFor is KillScript for a client. A client that does not follow MOVED sees the cluster as one server, so a script
-// that keeps another node BUSY comes before one that has only just begun on this node. Of this node's scripts, a user who is
+// that keeps another node BUSY comes before one that has only just begun on this node. A user who is
 // confined to some databases ends only its own.
 func (e *Engine) KillScriptFor(s *Session, function bool, answer func(error)) {
 	var scope killScope
@@ -70,11 +70,24 @@ func (e *Engine) KillScriptFor(s *Session, function bool, answer func(error)) {
 		e.killScript(function, scope, answer)
 		return
 	}
-	shared.KillBusy(function, func(err error) {
+	orHere := func(err error) {
 		if err == resp.ErrNotBusy {
 			e.killScript(function, scope, answer)
 		} else {
 			answer(err)
 		}
-	})
+	}
+	switch killer, knowsUsers := shared.(ownScriptKiller); {
+	case scope.onlyOf == nil:
+		shared.KillBusy(function, orHere)
+	case knowsUsers:
+		killer.KillBusyOf(scope.onlyOf.Name(), function, orHere)
+	default:
+		e.killScript(function, scope, answer)
+	}
+}
+
+// An ownScriptKiller is a SharedScripts that can run Engine.KillBusyScriptOf on all other nodes.
+type ownScriptKiller interface {
+	KillBusyOf(user string, function bool, answer func(error))
 }

@@ -69,6 +69,7 @@ func (s *scripts) start(d *Dataset) {
 	node.Answer(d.node, "scripts", s.answerScripts)
 	node.Answer(d.node, "compare scripts", s.answerComparison)
 	node.Answer(d.node, "kill script", s.answerKill)
+	node.Answer(d.node, "kill own script", s.answerOwnKill)
 	d.running.Go(s.sendChanges)
 }
 
@@ -250,14 +251,29 @@ func (s *scripts) answerComparison(_ context.Context, c scriptsComparison) (comp
 	return complete, s.send(ctx, c.From, nil) // the last flush, should there be no script
 }
 
-// KillBusy implements engine.SharedScripts. The answer is nil if any node has ended a script. A node that does not answer counts
-// as one that is not busy.
+// KillBusy implements engine.SharedScripts.
 func (s *scripts) KillBusy(function bool, answer func(error)) {
+	s.askToKill("kill script", function, answer)
+}
+
+// An ownKill asks to end a script of one user. It is a message of its own kind, so that an older node ends nothing.
+type ownKill struct {
+	User     []byte `json:"user"`
+	Function bool   `json:"function"`
+}
+
+// KillBusyOf is KillBusy for the scripts of one user.
+func (s *scripts) KillBusyOf(user string, function bool, answer func(error)) {
+	s.askToKill("kill own script", ownKill{[]byte(user), function}, answer)
+}
+
+// askToKill answers nil if any node has ended a script. A node that does not answer counts as one that is not busy.
+func (s *scripts) askToKill(kind string, question any, answer func(error)) {
 	go func() {
 		var mu sync.Mutex
 		result := error(resp.ErrNotBusy)
 		s.askEach(s.peers(), func(ctx context.Context, id string) {
-			refusal, err := node.Ask[resp.Error](ctx, s.node, id, "kill script", function)
+			refusal, err := node.Ask[resp.Error](ctx, s.node, id, kind, question)
 			mu.Lock()
 			defer mu.Unlock()
 			switch {
@@ -272,10 +288,18 @@ func (s *scripts) KillBusy(function bool, answer func(error)) {
 	}()
 }
 
-// answerKill answers with the error reply of KILL, or with "" if a script was ended.
-func (s *scripts) answerKill(ctx context.Context, function bool) (refusal resp.Error, _ error) {
+func (s *scripts) answerKill(ctx context.Context, function bool) (resp.Error, error) {
+	return awaitKill(ctx, func(answer func(error)) { s.engine.KillBusyScript(function, answer) })
+}
+
+func (s *scripts) answerOwnKill(ctx context.Context, k ownKill) (resp.Error, error) {
+	return awaitKill(ctx, func(answer func(error)) { s.engine.KillBusyScriptOf(string(k.User), k.Function, answer) })
+}
+
+// awaitKill returns the error reply of KILL, or "" if a script was ended.
+func awaitKill(ctx context.Context, kill func(answer func(error))) (refusal resp.Error, _ error) {
 	answered := make(chan error, 1)
-	s.engine.KillBusyScript(function, func(err error) { answered <- err })
+	kill(func(err error) { answered <- err })
 	select {
 	case err := <-answered:
 		if err != nil {
