@@ -50,7 +50,12 @@ type Errand struct {
 	Wait *ForwardedWait
 	// Unreached reports whether the Reply is an error because the leader's port for clients is out of this node's reach.
 	Unreached bool
+	// Epilogue is nil as a rule.
+	Epilogue *Epilogue
 }
+
+// An Epilogue is one command that follows an Errand on its connection. Its Reply is nil if the connection has failed in between.
+type Epilogue struct{ Request, Reply []byte }
 
 // An ErrandKind says what an errand does at the leader. One that is neither a read nor a write is alone in its job.
 type ErrandKind uint8
@@ -140,7 +145,7 @@ func (cs *clusterSession) forwardCommand(c *Command, args [][]byte, at int) outc
 	if f.blocks {
 		errand.Wait = f.expectWait(c, args)
 	}
-	if c.standsAlone() {
+	if awaitsCalls := errand.Epilogue != nil && s.tenancy.expectCalls(); awaitsCalls || c.standsAlone() {
 		s.suspend(waitPipeline)
 	}
 	cs.addErrand(c, &errand)
@@ -192,6 +197,9 @@ func (cs *clusterSession) errandOf(c *Command, args [][]byte, at int) (Errand, e
 		return errand, resp.ErrNoScript
 	}
 	errand.add(args...)
+	if s.isTenant() && s.runsScript(c) {
+		errand.Epilogue = &Epilogue{Request: askCalls}
+	}
 	return errand, nil
 }
 
@@ -262,6 +270,9 @@ func (f *forwardBatch) finish() {
 		f.replies[i].start = len(f.reply)
 		f.reply = longcopy.AppendOrKeep(f.reply, cs.replyOf(&f.job.Errands[i]))
 		f.replies[i].end = len(f.reply)
+		if report := f.job.Errands[i].Epilogue; report != nil {
+			s.chargeReportedCalls(f.job.Caller.User, report.Reply)
+		}
 	}
 	if first.Kind == ErrandExec && first.Reply[0] == '*' && first.Reply[1] != '-' {
 		s.Select(f.selects)
@@ -303,6 +314,7 @@ func (s *Session) ActFor(c Caller, anew bool) bool {
 	s.SetProto(c.Proto)
 	s.SetNoTouch(c.NoTouch)
 	s.client.Forwards = true
+	clear(s.tenancy.calls.unreported)
 	cs := s.cluster
 	cs.confirmLogin()
 	if cs.Reading, cs.proxy.on = (Reading{Level: c.Level}), true; anew {

@@ -69,17 +69,23 @@ func (r *rateLimiter) spend(loop int) {
 }
 
 // charge counts a command that cannot be refused. What the stripe owes is taken from the bucket a lease at a time, and may overdraw it.
-func (r *rateLimiter) charge(loop int, now func() int64) {
-	r.spend(loop)
+func (r *rateLimiter) charge(loop int, now func() int64) { r.chargeMany(loop, 1, now) }
+
+// chargeMany is charge for a number of commands.
+func (r *rateLimiter) chargeMany(loop int, commands int64, now func() int64) {
 	rate, s := r.perSecond.Load(), r.stripe(loop)
-	if rate == 0 || s.tokens.Load() > -r.lease(rate) {
+	if s.commands.Add(uint64(commands)); rate == 0 {
 		return
 	}
-	cost, present := r.lease(rate)*secondNanos/rate, now()
+	owed := -s.tokens.Add(-commands)
+	if owed < r.lease(rate) {
+		return
+	}
+	cost, present := min(owed, (1+debtSecondsMax)*rate)*secondNanos/rate, now()
 	for {
 		at := r.fullAt.Load()
 		if r.fullAt.CompareAndSwap(at, min(max(at, present)+cost, present+(1+debtSecondsMax)*secondNanos)) {
-			s.tokens.Add(r.lease(rate))
+			s.tokens.Add(owed)
 			return
 		}
 	}

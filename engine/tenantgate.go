@@ -25,6 +25,8 @@ type tenancy struct {
 	seatless bool
 	// paid reports whether the command at hand has been counted before it had to wait.
 	paid bool
+
+	calls forwardedCalls
 }
 
 // isMetered reports whether a command counts towards a limit on commands per second. A command that changes the state of its
@@ -144,12 +146,12 @@ func spendToken(loop int, charged ...*tenant) error {
 
 // countScriptCall charges a script's command to its tenants. The script is not stopped halfway: its tenants' next commands pay.
 func (a attempt) countScriptCall() error {
-	table, loop := a.engine.tenants.current(), a.script.task.loop.index
-	if t := table.users[a.session.Account()]; t != nil && a.command.metered {
-		t.rate.charge(loop, clock.Monotonic)
+	table := a.engine.tenants.current()
+	if a.command.metered {
+		a.script.chargeCall(table.users[a.session.Account()])
 	}
-	if t := table.databases[a.script.Database]; t != nil && a.command.usesDatabase {
-		t.rate.charge(loop, clock.Monotonic)
+	if a.command.usesDatabase {
+		a.script.chargeCall(table.databases[a.script.Database])
 	}
 	return nil
 }

@@ -165,6 +165,9 @@ func (l *link) converse(caller engine.Caller, errands []*engine.Errand) error {
 			request = appendWait(request, e.Wait)
 		}
 		request = longcopy.Append(request, e.Request)
+		if e.Epilogue != nil {
+			request = append(request, e.Epilogue.Request...)
+		}
 	}
 	l.conn.SetPatience(l.proxy.patience())
 	if _, err := l.conn.Write(request); err != nil {
@@ -198,6 +201,13 @@ func (l *link) converse(caller engine.Caller, errands []*engine.Errand) error {
 			e.Reply = longcopy.Keep(reply)
 		}
 		l.clean = l.clean && e.Reply != nil && e.Kind != engine.ErrandExec // which may select a database
+		if e.Epilogue != nil {
+			reply, err := l.receive(e)
+			if err != nil {
+				return err
+			}
+			e.Epilogue.Reply, l.clean = bytes.Clone(reply), l.clean && reply[0] != '-'
+		}
 	}
 	return nil
 }

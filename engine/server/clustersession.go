@@ -6,6 +6,7 @@ import (
 	"strconv"
 
 	"hyperkv/engine"
+	"hyperkv/engine/internal/proxynote"
 	"hyperkv/resp"
 )
 
@@ -35,7 +36,7 @@ func readFollowers(on bool) func(*engine.Context) error {
 
 // CLUSTER PROXY ANEW | AS token user database protocol level notouch
 // CLUSTER PROXY SCRIPT source
-// CLUSTER PROXY GROUP group
+// CLUSTER PROXY GROUP group [note]
 // CLUSTER PROXY PAGE handovers
 // CLUSTER PROXY WAIT milliseconds
 //
@@ -49,6 +50,8 @@ func clusterProxy(c *engine.Context) error {
 	case word == "SCRIPT":
 		s.RememberScript(c.Args[3])
 		ok = true
+	case word == "GROUP" && len(c.Args) > proxynote.At:
+		return answerNote(c, c.Args[proxynote.At:])
 	case word == "GROUP":
 		group, err := strconv.Atoi(string(c.Args[3]))
 		if ok = err == nil && group >= 0 && group < len(c.Engine.Shards.Shards); ok {
@@ -68,6 +71,15 @@ func clusterProxy(c *engine.Context) error {
 	if !ok {
 		s.CloseAfterReply()
 		return resp.Error("NOPERM CLUSTER PROXY is for other nodes, and for users that this one has too")
+	}
+	return c.Reply.OK()
+}
+
+// answerNote ignores a note that it does not know, as an older node does.
+func answerNote(c *engine.Context, note [][]byte) error {
+	switch string(note[0]) {
+	case proxynote.Calls:
+		return c.ReportScriptCalls()
 	}
 	return c.Reply.OK()
 }
