@@ -2,6 +2,7 @@ package engine
 
 import (
 	"hyperkv/engine/users"
+	"hyperkv/internal/clock"
 	"hyperkv/resp"
 )
 
@@ -34,7 +35,7 @@ func (e *Engine) Background(work, stop func()) bool {
 }
 
 // NewClientAs is NewClient for a job that acts for a user in a database. CLIENT LIST shows the client under the name. The
-// client does not count towards the connections of a tenant.
+// client does not count towards the connections of a tenant, and deletes nothing once SWAPDB has exchanged the database.
 func (e *Engine) NewClientAs(account *users.Account, db int, name string) (*Client, error) {
 	c, err := e.NewClient()
 	if err != nil {
@@ -42,6 +43,7 @@ func (e *Engine) NewClientAs(account *users.Account, db int, name string) (*Clie
 	}
 	c.session.info.deputy.Store(true)
 	c.session.tenancy.seatless = true
+	c.session.client.PinnedAt = clock.Monotonic()
 	c.session.Login(account)
 	c.session.Select(db)
 	c.session.SetName(name)
@@ -52,8 +54,17 @@ func (e *Engine) NewClientAs(account *users.Account, db int, name string) (*Clie
 // is at its limit on commands per second, and that the command has to wait. Safe for concurrent use.
 func (e *Engine) ChargeJob(account *users.Account, db int) bool {
 	table := e.tenants.current()
+	if isOperator(account) {
+		return spendToken(0, table.users[account]) == nil
+	}
 	return spendToken(0, table.users[account], table.databases[db]) == nil
 }
+
+// isOperator reports whether the jobs of a user are spared the limits of their database, which are there for its tenant.
+func isOperator(account *users.Account) bool { return account == nil || !account.User().Confined() }
+
+// startsJob reports whether the command is BULKDEL.
+func (c *Command) startsJob() bool { return c.parent != nil && c.parent.fullName == "bulkdel" }
 
 // BlockFor is Block without a timeout, for a command that counts in the statistics and whose reply may be an error.
 func (s *Session) BlockFor(c *Command, reply func(w *resp.Writer) error, over func()) (wake func()) {

@@ -313,7 +313,7 @@ func (s *Session) ActFor(c Caller, anew bool) bool {
 	s.Select(c.Database)
 	s.SetProto(c.Proto)
 	s.SetNoTouch(c.NoTouch)
-	s.client.Forwards = true
+	s.client.Forwards, s.client.PinnedAt = true, 0
 	clear(s.tenancy.calls.unreported)
 	cs := s.cluster
 	cs.confirmLogin()

@@ -119,7 +119,7 @@ func (a attempt) checkTenant() error {
 	if t.paid || !a.command.metered || s.Proxied() { // the node of its client has counted a forwarded command
 		return nil
 	}
-	if t.database == nil || !a.command.usesDatabase {
+	if t.database == nil || !a.command.usesDatabase || (t.seatless || a.command.startsJob()) && isOperator(t.account) {
 		return spendToken(s.loop.index, t.user)
 	}
 	if err := t.takeSeat(); err != nil {

@@ -29,6 +29,8 @@ type Client struct {
 	NoTouch bool
 	// ImportSource marks a tool that replays another server's writes. While Set.Importing is set, nothing has expired for the tool.
 	ImportSource bool
+	// PinnedAt, unless it is 0, is the monotonic time since which a job relies on the contents of its database: see CheckPin.
+	PinnedAt int64
 	// Watch is the current set of watched keys, nil when there is none.
 	Watch *WatchSet
 	// Session is the client's state in the engine, for commands that belong to it.

@@ -161,6 +161,8 @@ type Set struct {
 	// because a count or a list of names says how often: a few bytes could ask for more than there is
 	// memory. What is longer is refused. It is changed before the set is used, if at all.
 	RepeatedBytesMax int
+	// swappedAt is the monotonic time of each database's last SWAPDB, 0 for none.
+	swappedAt []atomic.Int64
 	// TransferBytes is how many bytes of a large collection a Transfer copies at a time. It is
 	// changed before the set is used, if at all.
 	TransferBytes int
@@ -239,6 +241,7 @@ func NewSet(o Options) *Set {
 func newSet(o Options) *Set {
 	invariant.Assert(o.Shards > 0 && o.Databases > 0, "a set needs shards and databases")
 	set := &Set{Router: Router{shards: o.Shards, byPartition: o.Site}, clock: o.Clock, hooks: o.Hooks, effects: o.Hooks.Effects, inline: o.Inline, closed: make(chan struct{}), RepeatedBytesMax: repeatedBytesMax, TransferBytes: transferBytes}
+	set.swappedAt = make([]atomic.Int64, o.Databases)
 	set.SetProcessors(runtime.GOMAXPROCS(0))
 	if set.EventClasses = o.EventClasses; set.EventClasses == nil {
 		set.EventClasses = new(atomic.Int64)

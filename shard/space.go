@@ -1,6 +1,10 @@
 package shard
 
-import "hyperkv/shard/keyspace"
+import (
+	"hyperkv/internal/clock"
+	"hyperkv/resp"
+	"hyperkv/shard/keyspace"
+)
 
 // Flush empties one database of the call's shards. The memory goes back at
 // once, or, with async, on another goroutine: a detached database is nobody's.
@@ -57,6 +61,20 @@ func (c *Call) SwapDB(a, b int) {
 	for _, s := range c.shards {
 		s.swap(c, a, b)
 	}
+	now := clock.Monotonic()
+	c.set.swappedAt[a].Store(now)
+	c.set.swappedAt[b].Store(now)
+}
+
+const errSwapped resp.Error = "ERR SWAPDB has exchanged the database since the job began"
+
+// CheckPin returns an error if SWAPDB has exchanged a database since a Client.PinnedAt. The answer holds while the caller has a
+// turn. Safe for concurrent use.
+func (set *Set) CheckPin(database int, pinnedAt int64) error {
+	if pinnedAt != 0 && set.swappedAt[database].Load() > max(pinnedAt, 0) {
+		return errSwapped
+	}
+	return nil
 }
 
 func (s *Shard) swap(c *Call, a, b int) {

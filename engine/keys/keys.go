@@ -96,6 +96,11 @@ var named = []engine.Command{{
 // One handler for both: what takes time about a deletion, the return of the
 // memory, is bounded for either.
 func del(c *shard.Call) error {
+	if c.Client != nil {
+		if err := c.Set().CheckPin(c.DB.Number, c.Client.PinnedAt); err != nil {
+			return err
+		}
+	}
 	n := int64(0)
 	for _, key := range c.Args[1:] {
 		e := c.DB.Shallow().Peek(key)

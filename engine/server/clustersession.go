@@ -7,6 +7,7 @@ import (
 
 	"hyperkv/engine"
 	"hyperkv/engine/internal/proxynote"
+	"hyperkv/internal/clock"
 	"hyperkv/resp"
 )
 
@@ -77,9 +78,17 @@ func clusterProxy(c *engine.Context) error {
 
 // answerNote ignores a note that it does not know, as an older node does.
 func answerNote(c *engine.Context, note [][]byte) error {
-	switch string(note[0]) {
+	switch client := c.Session.Shard(); string(note[0]) {
 	case proxynote.Calls:
 		return c.ReportScriptCalls()
+	case proxynote.Pin:
+		ageNanos, _ := resp.ParseInt(note[len(note)-1])
+		client.PinnedAt = clock.Monotonic() - ageNanos
+	case proxynote.Unpin:
+		err := c.Engine.Shards.CheckPin(c.Session.DB(), client.PinnedAt)
+		if client.PinnedAt = 0; err != nil {
+			return err
+		}
 	}
 	return c.Reply.OK()
 }

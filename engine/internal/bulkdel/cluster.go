@@ -8,6 +8,8 @@ import (
 	"strconv"
 
 	"hyperkv/engine"
+	"hyperkv/engine/internal/proxynote"
+	"hyperkv/internal/clock"
 	"hyperkv/internal/slot"
 	"hyperkv/internal/topology"
 	"hyperkv/resp"
@@ -83,6 +85,19 @@ func (t *clusterTarget) pace(ctx context.Context) error {
 	return nil
 }
 
+// forward has the leaders run commands. Where a cluster allows SWAPDB, the leader checks for it: this node may lag, or have no replica.
+func (t *clusterTarget) forward(ctx context.Context, commands *engine.Job) error {
+	if t.rules.CrossSlot {
+		pin := proxynote.Append(nil, proxynote.Pin, strconv.FormatInt(clock.Monotonic()-t.job.pinnedAt, 10))
+		unpin := proxynote.Append(nil, proxynote.Unpin)
+		for i := range commands.Errands {
+			e := &commands.Errands[i]
+			e.Request, e.Commands, e.Epilogue = slices.Concat(pin, e.Request), e.Commands+1, &engine.Epilogue{Request: unpin}
+		}
+	}
+	return t.cluster.Proxy(ctx, commands)
+}
+
 func (t *clusterTarget) scan(ctx context.Context, cursor uint64, command [][]byte) (page resp.Value, err error) {
 	if err := t.pace(ctx); err != nil {
 		return page, err
@@ -97,7 +112,7 @@ func (t *clusterTarget) scan(ctx context.Context, cursor uint64, command [][]byt
 	forwarded := engine.Job{Caller: t.caller, Errands: []engine.Errand{{
 		Kind: engine.ErrandRead, Slot: -1, Group: group, Request: resp.AppendCommand(request, command...), Commands: 2,
 	}}}
-	if err := t.cluster.Proxy(ctx, &forwarded); err != nil {
+	if err := t.forward(ctx, &forwarded); err != nil {
 		return page, passingError{err}
 	}
 	switch leader, err := t.leaderOf(group); {
@@ -108,6 +123,11 @@ func (t *clusterTarget) scan(ctx context.Context, cursor uint64, command [][]byt
 	}
 	if now := t.cluster.Status().Topology; now != nil {
 		t.noteSlots(now)
+	}
+	if unpin := forwarded.Errands[0].Epilogue; unpin != nil {
+		if reply, _, _ := resp.ReadValue(unpin.Reply); reply.Err() != nil {
+			return reply, nil
+		}
 	}
 	page, _, err = resp.ReadValue(forwarded.Errands[0].Reply)
 	return page, err
@@ -134,7 +154,7 @@ func (t *clusterTarget) unlink(ctx context.Context, keys [][]byte, together bool
 			forwarded.Errands = append(forwarded.Errands, engine.Errand{Kind: engine.ErrandWrite, Slot: at, Request: request, Commands: 1})
 		}
 	}
-	if undecided := t.cluster.Proxy(ctx, &forwarded); undecided != nil {
+	if undecided := t.forward(ctx, &forwarded); undecided != nil {
 		err = passingError{undecided} // the next SCAN shows which keys are left
 	}
 	for _, errand := range forwarded.Errands {

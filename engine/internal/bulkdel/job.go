@@ -43,6 +43,7 @@ type job struct {
 	userName string
 	database int
 	started  time.Time
+	pinnedAt int64 // the same by the monotonic clock: a later SWAPDB fails the job
 	// stop asks the job to end. The first reason counts.
 	stop context.CancelCauseFunc
 

@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"hyperkv/engine"
+	"hyperkv/internal/clock"
 	"hyperkv/resp"
 )
 
@@ -36,7 +37,7 @@ func (g *registry) start(s *engine.Session, r request) (*job, error) {
 	e := g.engine
 	j := &job{
 		request: r, engine: e, account: s.Account(), userName: s.UserName(), database: s.DB(),
-		started: e.Now(), progress: progress{state: stateRunning},
+		started: e.Now(), pinnedAt: clock.Monotonic(), progress: progress{state: stateRunning},
 	}
 	rights := rightsOf(j)
 	if refusal := rights.refusal(); refusal != nil {

@@ -49,3 +49,31 @@ func TestJobsOfOtherDatabasesAreHidden(t *testing.T) {
 	do(t, c, "ACL SETUSER tenant db=0,1")
 	reportOf(do(t, tenant, "BULKDEL STOP "+id)).has(t, "state=stopped")
 }
+
+func TestAnOperatorsJobLeavesTheRateToTheTenant(t *testing.T) {
+	t.Parallel()
+	s, c := serve(t, 2)
+	fill(t, c, "old:", 100)
+	testkit.Must(t, c, "CONFIG", "SET", "database-limits", "db=0 maxops=1000")
+	reportOf(do(t, c, "BULKDEL MATCH old:*")).has(t, "state=done deleted=100")
+	says(t, c, "INFO tenants", ",commands=0,")
+	do(t, login(t, s, "tenant", "~* +@all db=0"), "BULKDEL MATCH old:*")
+	if u := s.Tenants()[0]; u.Commands < 2 {
+		t.Errorf("the tenant's own job does not count: %+v", u)
+	}
+}
+
+func TestSwapEndsAJob(t *testing.T) {
+	t.Parallel()
+	for _, fresh := range []string{"old:", "other:"} {
+		_, c := serve(t, 2)
+		do(t, c, "SELECT 1")
+		fill(t, c, fresh, 100)
+		do(t, c, "SELECT 0")
+		id := startSlow(t, c)
+		do(t, c, "SWAPDB 1 0")
+		await(t, c, id, ended).has(t, "state=failed")
+		says(t, c, "DBSIZE", "(integer) 100")
+		reportOf(do(t, c, "BULKDEL MATCH o*")).has(t, "state=done deleted=100")
+	}
+}

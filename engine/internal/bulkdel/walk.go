@@ -176,6 +176,9 @@ func (w *walk) slice(ctx context.Context) (last bool, err error) {
 	if err != nil {
 		return false, err
 	}
+	if err := j.engine.Shards.CheckPin(j.database, j.pinnedAt); err != nil { // UNLINK checks again, under its turns
+		return false, err
+	}
 	next, keys, err := parsePage(page)
 	if err != nil {
 		return false, err

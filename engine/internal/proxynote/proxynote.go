@@ -12,6 +12,10 @@ const (
 	// Calls asks how many commands scripts have called since the last such note. The reply is pairs of a database and a count;
 	// database -1 stands for the user.
 	Calls = "CALLS"
+	// Pin, with a number of nanoseconds, has deletions refused if SWAPDB has exchanged the database since so long ago.
+	Pin = "PIN"
+	// Unpin ends a Pin. The reply is the error that a deletion would have got.
+	Unpin = "UNPIN"
 )
 
 // At is the position of a note's word among the arguments of CLUSTER PROXY.
