@@ -86,7 +86,7 @@ func (a *Accounts) configured(lines string) (all []*users.User, err error) {
 		if mistake := new(users.Mistake); errors.As(wrong, &mistake) {
 			err = errors.Join(err, fmt.Errorf("user %s: %s: %w", name, mistake.Rule, mistake.Why))
 		} else {
-			err = errors.Join(err, a.engine.checkUser(u, nil))
+			err = errors.Join(err, a.engine.checkUser(nil, u, nil))
 		}
 		all = append(all, u)
 	}
@@ -131,6 +131,7 @@ func (a *Accounts) passwordChanges() func(password string) error {
 // Set applies rules to a user, who begins to exist if there is none of that name. by is who asks
 // for it.
 func (a *Accounts) Set(name string, rules []string, by *Session) error {
+	account := a.Find(name)
 	return a.change(name, by, func(u *users.User) (*users.User, error) {
 		if u == nil {
 			u = a.Rules().New(name)
@@ -139,7 +140,7 @@ func (a *Accounts) Set(name string, rules []string, by *Session) error {
 		if err != nil {
 			return nil, err
 		}
-		return u, a.engine.checkUser(u, by)
+		return u, a.engine.checkUser(account, u, by)
 	})
 }
 
@@ -321,7 +322,7 @@ func (a *Accounts) Load(by *Session) error {
 		all = append(all, a.Rules().SetPassword(a.Rules().Default(), a.engine.Params.String("requirepass")))
 	}
 	for _, u := range all {
-		if err := a.engine.checkUser(u, by); err != nil {
+		if err := a.engine.checkUser(a.Find(u.Name()), u, by); err != nil {
 			return err
 		}
 	}

@@ -40,6 +40,8 @@ var errSharesNothing = errors.New("the command changes no settings, users or lib
 // Run runs a command that Shares, and returns its reply in RESP. The node's gate has passed the command.
 func (s *Scratch) Run(args [][]byte, fromPrimary bool) []byte {
 	e, session := s.engine, s.client.session
+	e.tenants.triesCommand.Store(true)
+	defer e.tenants.triesCommand.Store(false)
 	var w resp.Writer
 	c, err := e.Table.Resolve(args)
 	switch {

@@ -56,12 +56,26 @@ type tenantTable struct {
 type tenants struct {
 	table atomic.Pointer[tenantTable] // nil while there is no tenant
 	mu    sync.Mutex                  // held by whoever replaces the table
+	// triesCommand reports whether the engine is a Scratch that runs a client's command.
+	triesCommand atomic.Bool
 }
 
 var errQuotaWithBackend = errors.New("maxmemory= of a tenant cannot be used with a storage_backend, which moves values between memory and disk")
 
 // hasQuotaSupport goes by the configuration, since the backend is attached after the engine is built.
 func (e *Engine) hasQuotaSupport() bool { return e.config.StorageBackend == "memory" }
+
+// checkQuotaSupport refuses a new limit on memory where there is a storage backend. t has the limit so far, and may be nil. A node
+// refuses only its own clients: a limit that the cluster has must not keep the node from the other limits and rules beside it.
+func (e *Engine) checkQuotaSupport(t *tenant, memoryBytes int64, byClient bool) error {
+	switch {
+	case memoryBytes == 0 || e.hasQuotaSupport():
+	case e.config.EnableClustering && (!byClient || t != nil && t.terms.Load().MemoryBytes == memoryBytes):
+	default:
+		return errQuotaWithBackend
+	}
+	return nil
+}
 
 // followTenants makes the tenants of the configuration, and follows database_limits.
 func (e *Engine) followTenants() error {
@@ -82,8 +96,8 @@ func (e *Engine) setDatabaseLimits(text string) error {
 		if number >= e.config.Databases {
 			return fmt.Errorf("there is no database %d: the setting databases is %d", number, e.config.Databases)
 		}
-		if limits.MemoryBytes > 0 && !e.hasQuotaSupport() {
-			return errQuotaWithBackend
+		if err := e.checkQuotaSupport(e.tenants.current().databases[number], limits.MemoryBytes, e.tenants.triesCommand.Load()); err != nil {
+			return err
 		}
 	}
 	e.tenants.mu.Lock()
@@ -167,7 +181,11 @@ func (e *Engine) setTerms(t *tenant, limits config.TenantLimits, databases []int
 		errBuffers:     resp.Error("OOM the connections of " + who + " hold more memory than its 'maxmemory' allows."),
 	}
 	switch old := t.terms.Load(); {
-	case limits.MemoryBytes == 0 || !e.hasQuotaSupport():
+	case limits.MemoryBytes == 0:
+	case !e.hasQuotaSupport():
+		if old == nil || old.MemoryBytes == 0 {
+			e.Log.Warn("this node has a storage_backend, so a tenant's maxmemory= does not limit the keys of the shards that it leads", "tenant", who)
+		}
 	case old != nil && old.MemoryBytes == limits.MemoryBytes && slices.Equal(old.databases, databases):
 		terms.quota = old.quota
 	default:
@@ -219,9 +237,10 @@ func (table *tenantTable) all(yield func(*tenant) bool) {
 }
 
 // checkUser refuses a user whose rules cannot act on this server. by is the client who changes the user, nil at the start.
-func (e *Engine) checkUser(u *users.User, by *Session) error {
-	if u.Limits().MemoryBytes > 0 && !e.hasQuotaSupport() {
-		return fmt.Errorf("user %s: %w", u.Name(), errQuotaWithBackend)
+// account is nil for a new user.
+func (e *Engine) checkUser(account *users.Account, u *users.User, by *Session) error {
+	if err := e.checkQuotaSupport(e.tenants.current().users[account], u.Limits().MemoryBytes, by != nil); err != nil {
+		return fmt.Errorf("user %s: %w", u.Name(), err)
 	}
 	if by == nil {
 		return nil
