@@ -25,7 +25,8 @@ type Accounts struct {
 	// saving is held by whoever writes or reads the file.
 	saving sync.Mutex
 	// warned says that warnOfPeerPorts has.
-	warned atomic.Bool
+	warned     atomic.Bool
+	restricted restrictedUsers
 }
 
 // newAccounts makes the users that the configuration names.
@@ -123,6 +124,7 @@ func (a *Accounts) passwordChanges() func(password string) error {
 			before = a.Default().User()
 			a.setPassword(password)
 		}
+		a.warnOfOpenDefault()
 		a.note()
 		return nil
 	}

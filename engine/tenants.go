@@ -121,6 +121,8 @@ func (e *Engine) reviewUsers(accounts ...*users.Account) {
 	if e.Shards == nil { // followTenants will come
 		return
 	}
+	e.Accounts.restricted.review(accounts)
+	e.Accounts.warnOfOpenDefault()
 	e.tenants.mu.Lock()
 	defer e.tenants.mu.Unlock()
 	old := e.tenants.current()

@@ -64,8 +64,12 @@ func (changes entries) write(e *engine.Engine) (refused map[string]error) {
 	refused = map[string]error{}
 	for _, kind := range []string{kindSetting, kindUser, kindLibrary} {
 		var failed []string
+		// The default user comes first, or the node would warn of tenants beside a default user that is about to be locked.
+		if value, changed := changes[keyDefaultUser]; changed && kind == kindUser && writeEntry(e, keyDefaultUser, value) != nil {
+			failed = append(failed, keyDefaultUser)
+		}
 		for key, value := range changes {
-			if strings.HasPrefix(key, kind) && writeEntry(e, key, value) != nil {
+			if strings.HasPrefix(key, kind) && key != keyDefaultUser && writeEntry(e, key, value) != nil {
 				failed = append(failed, key)
 			}
 		}

@@ -36,6 +36,7 @@ func (r *report) hyperKV() {
 	r.int("expire_lag_p99_msec", lagPercentile(stats, 99))
 	r.int("expire_lag_max_msec", lagPercentile(stats, 100))
 	r.bool("active_expiry", r.e.Shards.ActiveExpiry.Load())
+	r.bool("default_user_bypasses_tenants", r.e.Accounts.DefaultBypassesTenants())
 	r.int("slowlog_entries", int64(r.e.Slowlog.Len()))
 	actions, left := r.e.PauseInfo()
 	if !r.hasPause {

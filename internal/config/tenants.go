@@ -107,3 +107,9 @@ func (databaseLimits) parse(in input) (value, error) {
 	}
 	return value{text: strings.Join(words, " ")}, err
 }
+
+// What the server log and the doctor say of tenants beside a default user that is open.
+const (
+	OpenDefaultWarning = "users have db= rules or limits, but the user default needs no password, so they can escape by RESET or by not logging in"
+	OpenDefaultRemedy  = "set auth_password, or switch the user default off"
+)

@@ -3,10 +3,13 @@ package doctor
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"hyperkv/cmd/hyperkv/process"
 	"hyperkv/cmd/hyperkv/remote"
+	"hyperkv/engine"
+	"hyperkv/engine/embedded"
 	"hyperkv/internal/client"
 	"hyperkv/internal/config"
 )
@@ -34,6 +37,9 @@ func checkAccess(ctx context.Context, e *exam, f *findings) {
 		if e.server == nil && p.TakesAnybody(e.settings) && e.usersGuard(ctx) {
 			f.add(Warning, "%s.", p.Warning()).advise("%s", sentence(p.Remedy()))
 		}
+	}
+	if e.defaultBypassesTenants() {
+		f.add(Warning, "%s", sentence(config.OpenDefaultWarning)).advise("%s", sentence(config.OpenDefaultRemedy))
 	}
 	for _, s := range e.nodes {
 		of := "the server"
@@ -64,6 +70,28 @@ func checkAccess(ctx context.Context, e *exam, f *findings) {
 		}
 	}
 	f.otherwise("The server is not open to the network, and no certificate in use is about to expire.")
+}
+
+// defaultBypassesTenants asks the running servers, or else an engine with the configured users.
+func (e *exam) defaultBypassesTenants() bool {
+	if e.server != nil {
+		return slices.ContainsFunc(e.nodes, func(s *server) bool { return s.info.is("default_user_bypasses_tenants") })
+	}
+	if e.Config.Text("users")+e.Config.Text("aclfile") == "" {
+		return false
+	}
+	onlyUsers, err := config.FromMap(map[string]string{
+		"users": e.Config.Text("users"), "aclfile": e.Config.Text("aclfile"), "auth_password": e.Config.AuthPassword, "worker_threads": "1",
+	})
+	if err != nil {
+		return false
+	}
+	trial, err := engine.New(engine.Options{Config: onlyUsers, Families: embedded.Families()})
+	if err != nil {
+		return false // no server starts with these users
+	}
+	defer trial.Close()
+	return trial.Accounts.DefaultBypassesTenants()
 }
 
 // usersGuard says that the rules of users keep out who has no password. A server is simply asked without one.

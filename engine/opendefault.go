@@ -1,0 +1,60 @@
+package engine
+
+import (
+	"slices"
+	"sync"
+
+	"hyperkv/engine/users"
+	"hyperkv/internal/config"
+)
+
+// restrictedUsers are the enabled users that are confined or have limits, but for the default user. Safe for concurrent use.
+type restrictedUsers struct {
+	mu       sync.Mutex
+	accounts map[*users.Account]struct{}
+	warned   bool // since the default user was last found locked
+}
+
+// review takes in users that may have changed, or are deleted.
+func (r *restrictedUsers) review(accounts []*users.Account) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.accounts == nil {
+		r.accounts = map[*users.Account]struct{}{}
+	}
+	for _, account := range accounts {
+		if u := account.User(); u.Enabled() && u.Name() != users.DefaultName && (u.Confined() || u.Limits() != users.Limits{}) {
+			r.accounts[account] = struct{}{}
+		} else {
+			delete(r.accounts, account)
+		}
+	}
+}
+
+// DefaultBypassesTenants reports whether some users are confined or have limits, while anybody can reach keys or settings as the
+// default user.
+func (a *Accounts) DefaultBypassesTenants() bool {
+	a.restricted.mu.Lock()
+	defer a.restricted.mu.Unlock()
+	return a.defaultBypassesTenants()
+}
+
+// defaultBypassesTenants is called under the lock of the restricted users.
+func (a *Accounts) defaultBypassesTenants() bool {
+	if len(a.restricted.accounts) == 0 || !a.Free() {
+		return false
+	}
+	u := a.Default().User()
+	return slices.ContainsFunc(a.engine.Table.all, func(c *Command) bool { return (c.usesDatabase || c.Is(Admin)) && u.AllowsCommand(c.Ruled().id) })
+}
+
+// warnOfOpenDefault warns each time that DefaultBypassesTenants becomes true.
+func (a *Accounts) warnOfOpenDefault() {
+	a.restricted.mu.Lock()
+	defer a.restricted.mu.Unlock()
+	open := a.defaultBypassesTenants()
+	if open && !a.restricted.warned {
+		a.engine.Log.Warn(config.OpenDefaultWarning + ": " + config.OpenDefaultRemedy)
+	}
+	a.restricted.warned = open
+}
