@@ -54,6 +54,10 @@ func dial(ctx context.Context, a Address) (*client.Conn, error) {
 // runCommand runs a command and returns its reply; an error reply is an error.
 func runCommand(c *client.Conn, args ...string) (resp.Value, error) {
 	v, err := c.Do(args...)
+	for isRateLimit(err) {
+		time.Sleep(ratePause)
+		v, err = c.Do(args...)
+	}
 	return v, whatServerDid(err)
 }
 

@@ -36,15 +36,19 @@ type Server struct {
 	options [][]byte
 	// piecemeal says that a key has gone as commands since the last End that has succeeded.
 	piecemeal bool
+	// mayLimitRate and limitsConnections report whether some tenant of the server has maxops, or maxclients.
+	mayLimitRate, limitsConnections bool
 
-	database int
-	unsent   []pending    // whose commands are in the connection's buffer
-	pending  chan pending // whose commands were sent
-	over     sync.WaitGroup
+	database    int
+	unsent      []pending    // whose commands are in the connection's buffer
+	unsentBytes int          // of those commands
+	pending     chan pending // whose commands were sent
+	over        sync.WaitGroup
 
-	mu     sync.Mutex
-	err    error         // the first
-	failed chan struct{} // closed with it
+	mu      sync.Mutex
+	err     error         // the first
+	failed  chan struct{} // closed with it
+	limited []pending     // see putOff
 }
 
 // A Left is a library that was left out.
@@ -60,6 +64,8 @@ type pending struct {
 	database int
 	key      string
 	reply    chan<- resp.Value // who waits for it; nil for nobody
+	command  []byte            // nil unless it may be sent again
+	barrier  bool              // nothing was sent: it is answered behind the replies before it
 }
 
 // aboutKey is a pending command about a key, of which it keeps as much as is shown.
@@ -106,7 +112,7 @@ func NewServer(ctx context.Context, a Address, o ServerOptions) (*Server, error)
 	if s.command.annexes {
 		s.writer.KeepAnnexes()
 	}
-	s.command.emit = func(command []byte) error { return s.send(aboutKey(s.command.key), command) }
+	s.command.emit = func(command []byte) error { return s.sendPiece(s.command.key, command) }
 	s.over.Go(s.receive)
 	if o.Flush {
 		if err := s.empty(); err != nil {
@@ -126,9 +132,13 @@ func (s *Server) begin() error {
 	var refused resp.Error
 	switch {
 	case err == nil:
-		s.meet(info.Text())
+		if s.meet(info.Text()); s.own {
+			s.askLimits()
+		}
 	case !errors.As(err, &refused): // who may not ask is content with the usual version
 		return fmt.Errorf("INFO: %w", err)
+	default:
+		s.mayLimitRate = true // a tenant may not ask
 	}
 	return nil
 }
@@ -220,6 +230,10 @@ func (s *Server) receive() {
 		if s.failure() != nil {
 			continue
 		}
+		if p.barrier {
+			p.reply <- resp.Value{}
+			continue
+		}
 		v, err := s.conn.Receive()
 		if err != nil {
 			s.fail(lostError{whatServerDid(err)})
@@ -227,11 +241,18 @@ func (s *Server) receive() {
 		}
 		if p.reply != nil {
 			p.reply <- v
-		} else if err := v.Err(); err != nil {
-			s.refused(p, err)
-		} else if p.absent && v.Int != 0 {
-			s.refused(p, resp.ErrBusyKey)
+		} else if !s.putOff(p, v.Err()) {
+			s.judge(p, v)
 		}
+	}
+}
+
+// judge looks at the reply to a command about a key or a library.
+func (s *Server) judge(p pending, v resp.Value) {
+	if err := v.Err(); err != nil {
+		s.refused(p, err)
+	} else if p.absent && v.Int != 0 {
+		s.refused(p, resp.ErrBusyKey)
 	}
 }
 
@@ -249,14 +270,24 @@ func (s *Server) refused(p pending, err error) {
 	}
 }
 
-// send sends a command whose reply is read later, together with others.
+// send sends a command whose reply is read later, together with others. It keeps the command, in case of a rate limit.
 func (s *Server) send(p pending, command []byte) error {
+	p.command = command
+	if err := s.enqueue(p, command); err != nil || !s.isLimited() {
+		return err
+	}
+	return s.repeatLimited()
+}
+
+// enqueue is send for a command that is borrowed.
+func (s *Server) enqueue(p pending, command []byte) error {
+	s.unsentBytes += len(command)
 	p.database = s.database
 	s.unsent = append(s.unsent, p)
 	if _, err := s.out.Write(command); err != nil {
 		return s.broken(err)
 	}
-	if len(s.unsent) >= unsentMax || s.out.Buffered() >= unsentBytesMax {
+	if len(s.unsent) >= unsentMax || s.unsentBytes >= unsentBytesMax {
 		return s.flush()
 	}
 	return s.failure()
@@ -274,7 +305,8 @@ func (s *Server) flush() error {
 			return s.failure()
 		}
 	}
-	s.unsent = s.unsent[:0]
+	clear(s.unsent)
+	s.unsent, s.unsentBytes = s.unsent[:0], 0
 	return nil
 }
 
@@ -290,18 +322,28 @@ func (s *Server) broken(err error) error {
 
 // ask sends a command and waits for its reply, and so for all before it.
 func (s *Server) ask(args ...[]byte) (v resp.Value, err error) {
-	reply := make(chan resp.Value, 1)
-	if err := s.send(pending{reply: reply}, encode(args...)); err != nil {
+	if err := s.repeatLimited(); err != nil {
 		return v, err
 	}
-	if err := s.flush(); err != nil {
-		return v, err
-	}
-	select {
-	case v = <-reply:
-		return v, s.failure()
-	case <-s.failed:
-		return v, s.failure()
+	return s.roundTrip(encode(args...))
+}
+
+// roundTrip sends a command until no rate limit refuses it, and returns its reply. Without a command it only waits for all replies.
+func (s *Server) roundTrip(command []byte) (v resp.Value, err error) {
+	for reply := make(chan resp.Value, 1); ; time.Sleep(ratePause) {
+		if err := s.enqueue(pending{reply: reply, barrier: command == nil}, command); err != nil {
+			return v, err
+		}
+		if err := s.flush(); err != nil {
+			return v, err
+		}
+		select {
+		case v = <-reply:
+		case <-s.failed:
+		}
+		if err := s.failure(); err != nil || !isRateLimit(v.Err()) {
+			return v, err
+		}
 	}
 }
 
@@ -371,7 +413,12 @@ func (s *Server) Key(k *rdb.Key, raw []byte) error {
 func (s *Server) byCommands(k *rdb.Key, raw []byte) error {
 	s.piecemeal = true
 	if s.replace {
-		if err := s.send(aboutKey(k.Name), encode([]byte("DEL"), k.Name)); err != nil {
+		if s.mayLimitRate {
+			if err := s.repeatLimited(); err != nil {
+				return err
+			}
+		}
+		if err := s.sendPiece(k.Name, encode([]byte("DEL"), k.Name)); err != nil {
 			return err
 		}
 	} else {

@@ -2,8 +2,8 @@ package migrate
 
 import (
 	"context"
+	"fmt"
 	"hash/maphash"
-	"slices"
 
 	"hyperkv/internal/rdb"
 )
@@ -15,18 +15,26 @@ type Spread struct {
 	seed    maphash.Seed
 }
 
-// NewSpread makes so many connections to a server. Close it when done.
+// NewSpread makes so many connections to a server, or one if the server limits those of a tenant. Close it when done.
 func NewSpread(ctx context.Context, a Address, o ServerOptions, connections int) (*Spread, error) {
 	t := &Spread{seed: maphash.MakeSeed()}
 	flush := o.Flush
-	for i := range connections {
-		o.Flush = flush && i == connections-1 // once, and only when the server has taken all connections
+	o.Flush = false
+	for range connections {
 		s, err := NewServer(ctx, a, o)
 		if err != nil {
 			t.Close()
 			return nil, err
 		}
-		t.servers = slices.Insert(t.servers, 0, s) // the one that has flushed takes the libraries
+		if t.servers = append(t.servers, s); s.limitsConnections {
+			break
+		}
+	}
+	if flush { // only when the server has taken all connections, and on the one that takes the libraries
+		if err := t.servers[0].empty(); err != nil {
+			t.Close()
+			return nil, fmt.Errorf("%s: %w", a.Host, err)
+		}
 	}
 	return t, nil
 }

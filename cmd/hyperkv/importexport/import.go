@@ -62,7 +62,7 @@ func Import(ctx context.Context, o ImportOptions) error {
 	}
 	if o.Flush || !o.SinglePass {
 		var release func()
-		if sources, release, err = o.preflight(ctx, sources, r); err != nil {
+		if sources, release, err = o.preflight(ctx, to, sources, r); err != nil {
 			return err
 		}
 		defer release()

@@ -3,6 +3,7 @@ package importexport
 import (
 	"context"
 	"fmt"
+	"time"
 
 	"hyperkv/internal/rdb"
 	"hyperkv/migrate"
@@ -13,11 +14,11 @@ import (
 //
 // Files are read a second time. The dataset of a server is kept in a spool, since a second SYNC can fail
 // where the first did not, and since that server may be a replica of the one that is flushed.
-func (o *ImportOptions) preflight(ctx context.Context, sources []migrate.Source, r reporter) (checked []migrate.Source, done func(), err error) {
+func (o *ImportOptions) preflight(ctx context.Context, to *migrate.Survey, sources []migrate.Source, r reporter) (checked []migrate.Source, done func(), err error) {
 	r.progress.Begin("checking the source", 0)
 	values := newDatasetCheck(r)
 	defer values.close()
-	check := &databaseCheck{Target: r.count(values)}
+	check := &databaseCheck{Target: r.count(values), bytes: map[int]int64{}, nowMillis: time.Now().UnixMilli()}
 	checked, done = append(checked, sources...), func() {}
 	for i, s := range sources {
 		var t migrate.Target = check
@@ -38,6 +39,9 @@ func (o *ImportOptions) preflight(ctx context.Context, sources []migrate.Source,
 	if err = o.reportUnsupported(r, err); err == nil {
 		err = migrate.HasDatabase(ctx, o.To, check.highest)
 	}
+	if err == nil {
+		err = to.CheckRoom(ctx, check.bytes)
+	}
 	if err != nil {
 		done()
 		if o.Flush {
@@ -49,13 +53,18 @@ func (o *ImportOptions) preflight(ctx context.Context, sources []migrate.Source,
 	return checked, done, nil
 }
 
-// A databaseCheck notes the highest database that has a key.
+// A databaseCheck notes the highest database that has a key, and the size of the keys that have not expired.
 type databaseCheck struct {
 	migrate.Target
-	highest int
+	highest   int
+	bytes     map[int]int64 // by database
+	nowMillis int64
 }
 
 func (c *databaseCheck) Key(k *rdb.Key, raw []byte) error {
 	c.highest = max(c.highest, k.Database)
+	if k.Deadline == 0 || k.Deadline > c.nowMillis {
+		c.bytes[k.Database] += int64(len(k.Name) + len(raw))
+	}
 	return c.Target.Key(k, raw)
 }
