@@ -61,7 +61,8 @@
 //
 // What clients hold counts towards max_memory, beside the dataset. Each session publishes the size of its input, queued
 // commands, work that waits for a busy shard or for keys, unread replies and watches (memory.go, eviction.go).
-// clienteviction.go chooses which client is evicted. Users and databases can have limits of their own (tenants.go).
+// clienteviction.go chooses which client is evicted. Users and databases can have limits of their own (tenants.go),
+// which also bound what their connections hold (tenantbuffers.go).
 //
 // A slow reader gets backpressure, not a buffer. With outputHoldBytes of replies unread, a session stops taking
 // commands until only outputResumeBytes are left. What the client may send meanwhile is bounded too (replies.go, input.go).
