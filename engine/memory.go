@@ -55,6 +55,9 @@ func (m *sessionMemory) occupy(r room, bytes int) {
 	held := &m.rooms[r]
 	if now := int64(bytes); held.Load() != now {
 		more := now - held.Swap(now)
+		if more > 0 && m.tenant.payer.Load() != nil {
+			m.chargePayer() // first, so that an overdraft never counts
+		}
 		m.count(more)
 		if more <= -workBytes {
 			m.session.engine.clients.released.Add(uint64(-more))
@@ -178,5 +181,5 @@ func (e *Engine) otherBytes() int64 { return e.heldBytes() + e.countedOverhead()
 
 // heldBytes is what clients occupy with what they hold, and the sources of scripts and functions.
 func (e *Engine) heldBytes() int64 {
-	return max(e.clients.bytes.Load(), 0) + e.clients.count.Load()*SessionBytes + e.SourceBytes.Load()
+	return max(e.clients.bytes.Load()-e.clients.overdraft.Load(), 0) + e.clients.count.Load()*SessionBytes + e.SourceBytes.Load()
 }

@@ -403,6 +403,11 @@ func (t *execution) run(call *shard.Call, w *resp.Writer, counter *shard.Command
 		} else {
 			at = call.Execute(run, at)
 		}
+		if w.Len()-mark > writeReplyBytesFree && s.payer() != nil && call.Repeats(mark-begin) { // a write such as GETEX, which has run
+			w.Buf = w.Buf[:mark]
+			w.Error(shard.ErrRepeats)
+			errors.count(shard.ErrRepeats)
+		}
 		s.cluster.noteAhead(q.command, q.args, w.Buf[mark:])
 		s.show(q.command, q.args)
 	}
@@ -427,6 +432,9 @@ func (t *execution) runScript(call *shard.Call, q *queued, w *resp.Writer, start
 	countScript(t.session, call.Shards()[0].CommandCounter(), q.command, r.scriptOutcome, q.args, end.Since(start))
 	return end
 }
+
+// writeReplyBytesFree is how long the reply of a write may be in a tenant's transaction whose replies exceed the allowance already.
+const writeReplyBytesFree = 256
 
 // refuseRepetition is what becomes of a command that only reads when the replies of a
 // transaction, which leave as one, are longer than any data.

@@ -28,6 +28,7 @@ type registry struct {
 	pendingBytes atomic.Int64  // the part of it that is commands on their way; see sessionMemory.countPending
 	released     atomic.Uint64 // what they have held and given up, as far as it came in large pieces
 	charged      atomic.Int64  // what counts towards maxmemory-clients
+	overdraft    atomic.Int64  // what the connections of tenants hold and are being closed for; see tenantbuffers.go
 	evicting     sync.Mutex    // held by who disconnects clients for that
 }
 

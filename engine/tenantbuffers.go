@@ -15,7 +15,8 @@ import (
 //  2. What can be refused is refused at the allowance: a command for the queue of MULTI, a large command, WATCH, a subscription.
 //  3. Growth above half of the allowance starts a review. Each session that is charged gives up its idle input buffer, and measures
 //     its output again, on its own loop. Otherwise a pool of connections would pay for what it has held a moment ago.
-//  4. If the sessions still hold bufferSlackBytes more than the allowance, those that hold most are closed.
+//  4. If the sessions still hold bufferSlackBytes more than the allowance, those that hold most are closed. Until they are gone,
+//     that overdraft does not count towards max_memory.
 
 const (
 	bufferStepBytes = 32 << 10
@@ -32,6 +33,9 @@ type tenantBuffers struct {
 	holders map[*Session]int64
 	// awaited are the holders that have yet to answer the review under way, and reviewed is what the others have answered.
 	awaited, reviewed map[*Session]int64
+	// changed reports whether a holder has changed since the last review began.
+	changed   bool
+	overdraft int64 // the tenant's part of registry.overdraft
 }
 
 // A bufferCharge is a session's part of the tenantBuffers of its payer. Safe for concurrent use.
@@ -109,7 +113,7 @@ func (m *sessionMemory) isExempt() bool {
 // owed is what the session would owe its payer with so many bytes more.
 func (m *sessionMemory) owed(more int64) int64 {
 	switch s := m.session; {
-	case m.isExempt() || s.info.gone.Load():
+	case m.isExempt():
 		return 0
 	case s.info.deputy.Load(): // the node of its clients counts all else
 		more += m.rooms[roomWatch].Load()
@@ -198,23 +202,30 @@ func (b *tenantBuffers) set(s *Session, bytes int64) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	more := bytes - b.holders[s]
-	b.bytes.Add(more)
+	sum, overdraft := b.bytes.Add(more), int64(0)
+	if allowance := b.allowance.Load(); allowance > 0 {
+		overdraft = max(sum-allowance-bufferSlackBytes, 0)
+	}
+	if overdraft != b.overdraft {
+		s.engine.clients.overdraft.Add(overdraft - b.overdraft)
+	}
+	b.overdraft, b.changed = overdraft, true
 	if bytes == 0 {
 		delete(b.holders, s)
 		b.noteAnswer(s)
 		return
 	}
-	if b.holders[s] = bytes; more > 0 {
+	if b.holders[s] = bytes; more > 0 || overdraft > 0 {
 		b.reviewAbove(b.allowance.Load() / 2)
 	}
 }
 
 // reviewAbove is step 3, if the sessions hold more than so many bytes and no review is under way. mu is held.
 func (b *tenantBuffers) reviewAbove(bytes int64) {
-	if b.allowance.Load() == 0 || b.bytes.Load() <= bytes || len(b.awaited) > 0 {
+	if b.allowance.Load() == 0 || b.bytes.Load() <= bytes || len(b.awaited) > 0 || !b.changed {
 		return
 	}
-	b.awaited, b.reviewed = maps.Clone(b.holders), map[*Session]int64{}
+	b.awaited, b.reviewed, b.changed = maps.Clone(b.holders), map[*Session]int64{}, false
 	for s := range b.awaited {
 		s.post(func() {
 			if !s.closed {
@@ -262,6 +273,7 @@ func (b *tenantBuffers) closeLargest(limit int64) {
 }
 
 func (s *Session) closeForTenant() {
+	defer s.post(s.replies.drop) // also if it was killed before, and its output still waits
 	if s.closed || s.Killed() {
 		return
 	}
@@ -269,5 +281,4 @@ func (s *Session) closeForTenant() {
 		"client", s.ID(), "user", s.UserName(), "db", s.info.db.Load(), "bytes", s.memory.held())
 	s.engine.Totals.EvictedClients.Add(1)
 	s.Kill(nil)
-	s.post(s.replies.drop)
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"hyperkv/engine"
 	"hyperkv/engine/embedded"
 	"hyperkv/internal/familykit"
 	"hyperkv/internal/testkit"
@@ -123,4 +124,40 @@ func TestRepliesAndScriptsOfATenantAreBounded(t *testing.T) {
 		}
 		testkit.Must(t, operator, command...)
 	}
+}
+
+func TestRepliesOfWritesInATransactionOfATenantAreBounded(t *testing.T) {
+	_, _, shop := serveTenant(t)
+	shop.expect("SET k "+page, "OK")
+	shop.expect("MULTI", "OK")
+	shop.untilOOM(80, "GETEX k")
+	shop.expect("INCR n", "QUEUED")
+	if replies := testkit.Must(t, shop, "EXEC").Elems; replies[0].Err() != nil || replies[79].Err() == nil || replies[80].Int != 1 {
+		t.Errorf("%.20s, %.20s, %s", replies[0], replies[79], replies[80])
+	}
+}
+
+// A stalledOutlet is a connection whose client reads nothing.
+type stalledOutlet struct{ unsent int }
+
+func (o *stalledOutlet) Write(p []byte)            { o.unsent += len(p) }
+func (o *stalledOutlet) WriteAnyway(p []byte)      { o.Write(p) }
+func (o *stalledOutlet) Unsent() int               { return o.unsent }
+func (o *stalledOutlet) NotifyDrained(int, func()) {}
+func (o *stalledOutlet) Close()                    {}
+
+func TestNoKeyIsEvictedForAConnectionOfATenantThatIsBeingClosed(t *testing.T) {
+	s := familykit.Serve(t, map[string]string{"max_memory": "64mb", "eviction_policy": "allkeys-lru", "database_limits": "db=0 maxmemory=1mb"}, embedded.Families()...)
+	loop := s.NewLoop(0, func() {})
+	defer loop.Close()
+	session, err := loop.Open(&stalledOutlet{unsent: 100 << 20}, engine.ConnInfo{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer session.Closed(nil)
+	session.Feed([]byte("PING\r\n"))
+	loop.Woken()
+	neighbour := dial(t, s, "SELECT 1")
+	neighbour.fill("k", 10)
+	neighbour.expect("DBSIZE", "(integer) 10")
 }
