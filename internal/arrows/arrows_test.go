@@ -62,7 +62,7 @@ var allowed = []struct {
 	{"cmd/hyperkv/remote", []string{"internal/client", "resp"}},
 
 	// The server family shows what the family of keys knows about a key, and that of connections about a client.
-	{"engine/server", []string{"engine/internal/datatype", "engine/users", "engine/connection", "engine/keys", "engine/snapshot", "engine", "shard", "shard/evict", "shard/keyspace", "shard/object", "resp", "internal/..."}},
+	{"engine/server", []string{"engine/internal/proxynote", "engine/internal/datatype", "engine/users", "engine/connection", "engine/keys", "engine/snapshot", "engine", "shard", "shard/evict", "shard/keyspace", "shard/object", "resp", "internal/..."}},
 	{"engine/embedded", []string{"engine/internal/bulkdel", "engine/internal/datatype", "engine/*", "engine", "resp", "internal/..."}},
 	// Where the engine meets what keeps its data.
 	{"engine/tiering", []string{"engine", "persist/backend", "persist/journal", "internal/shell", "shard", "shard/keyspace", "shard/object"}},
@@ -77,7 +77,7 @@ var allowed = []struct {
 	{"engine/linking", []string{"engine", "engine/merging", "cluster/sitelink", "shard", "internal/..."}},
 	{"engine/merging", []string{"engine/internal/datatype", "engine", "engine/hyperloglog", "shard", "shard/keyspace", "shard/ledger", "shard/object", "resp", "internal/..."}},
 	{"engine/sites", []string{"engine/internal/datatype", "engine", "engine/hyperloglog", "engine/merging", "shard", "shard/object", "resp", "internal/..."}},
-	{"engine/internal/bulkdel", []string{"engine", "engine/users", "shard", "shard/object", "resp", "internal/scancursor", "internal/slot", "internal/topology"}},
+	{"engine/internal/bulkdel", []string{"engine", "engine/internal/proxynote", "internal/clock", "engine/users", "shard", "shard/object", "resp", "internal/scancursor", "internal/slot", "internal/topology"}},
 	{"engine/proxy", []string{"engine", "shard", "resp", "internal/client", "internal/longcopy", "internal/slot"}},
 	// Each type of value, declared once for files, digests and sites.
 	{"engine/internal/datatype", []string{"engine", "shard", "shard/keyspace", "shard/ledger", "shard/object", "resp", "internal/..."}},
@@ -95,8 +95,12 @@ var allowed = []struct {
 	// Who may do what, without commands and sessions.
 	{"engine/users", []string{"resp", "internal/..."}},
 	{"engine/connection", []string{"engine/users", "engine", "shard", "resp", "internal/..."}},
+	{"engine/pubsub", []string{"engine/users", "engine", "shard", "resp", "internal/..."}},
+	{"engine/scripting", []string{"engine/internal/tenantshare", "engine", "shard", "resp", "internal/..."}},
+	{"engine/internal/proxynote", []string{"resp"}},
+	{"engine/internal/tenantshare", nil},
 	{"engine/*", []string{"engine/expiring", "engine/random", "engine", "shard", "shard/keyspace", "shard/object", "resp", "internal/..."}},
-	{"engine", []string{"engine/users", "shard", "shard/evict", "resp", "internal/..."}},
+	{"engine", []string{"engine/internal/proxynote", "engine/internal/tenantshare", "engine/users", "shard", "shard/evict", "resp", "internal/..."}},
 	{"shard", []string{"shard/evict", "shard/keyspace", "shard/object", "resp", "internal/..."}},
 	{"shard/evict", []string{"shard/keyspace", "shard/ds"}},
 	{"shard/keyspace", []string{"shard/object", "shard/ds", "internal/..."}},
