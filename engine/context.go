@@ -59,5 +59,5 @@ func (c *Context) Time() time.Time {
 // Repeats says whether so many bytes are more than a reply about the server itself can have without
 // saying the same again and again.
 func (c *Context) Repeats(bytes int) bool {
-	return int64(bytes) > c.Session.WithinAllowance(int64(c.Engine.Shards.RepeatedBytesMax))
+	return int64(bytes) > WithinAllowance(c.Session, int64(c.Engine.Shards.RepeatedBytesMax))
 }

@@ -243,7 +243,8 @@ func New(o Options) (*Engine, error) {
 		EventClasses: e.events.classes,
 		Hooks: shard.Hooks{
 			Effects: o.Effects, Slow: e.slow, Measured: e.measured, Read: e.remember, Event: e.events.happened, FieldEvent: e.events.fieldsChanged,
-			OtherBytes: e.otherBytes, PendingBytes: e.clients.pendingBytes.Load, MayEvict: e.mayEvict, Writes: table.Writes, Scattered: e.scattered,
+			OtherBytes:      e.otherBytes,
+			WithinAllowance: clientWithinAllowance, PendingBytes: e.clients.pendingBytes.Load, MayEvict: e.mayEvict, Writes: table.Writes, Scattered: e.scattered,
 		},
 	})
 	e.foreignOnly = !e.Params.Bool("shard-inline")

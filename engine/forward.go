@@ -182,7 +182,7 @@ func (cs *clusterSession) errandOf(c *Command, args [][]byte, at int) (Errand, e
 	case c.aborts:
 		errand.Kind = ErrandExec
 		for _, q := range m.commands {
-			s.bringScript(&errand, q.command, q.args)
+			bringScript(s, &errand, q.command, q.args)
 		}
 		errand.addWords("MULTI")
 		for _, q := range m.commands {
@@ -193,11 +193,11 @@ func (cs *clusterSession) errandOf(c *Command, args [][]byte, at int) (Errand, e
 	case onlyReads(c.Flags) && !c.Is(Blocking):
 		errand.Kind = ErrandRead
 	}
-	if !s.bringScript(&errand, c, args) {
+	if !bringScript(s, &errand, c, args) {
 		return errand, resp.ErrNoScript
 	}
 	errand.add(args...)
-	if s.isTenant() && s.runsScript(c) {
+	if s.isTenant() && runsScript(s, c) {
 		errand.Epilogue = &Epilogue{Request: askCalls}
 	}
 	return errand, nil
@@ -205,10 +205,10 @@ func (cs *clusterSession) errandOf(c *Command, args [][]byte, at int) (Errand, e
 
 // bringScript lets the scripts of this node count for its clients, wherever they run. False says that the command
 // names one that is not here.
-func (s *Session) bringScript(errand *Errand, c *Command, args [][]byte) bool {
+func bringScript(s *Session, errand *Errand, c *Command, args [][]byte) bool {
 	switch c.fullName {
 	case "eval", "eval_ro":
-		s.RememberScript(args[1])
+		RememberScript(s, args[1])
 	case "evalsha", "evalsha_ro":
 		source, known := s.engine.Scripting().Source(args[1])
 		if known {
@@ -271,7 +271,7 @@ func (f *forwardBatch) finish() {
 		f.reply = longcopy.AppendOrKeep(f.reply, cs.replyOf(&f.job.Errands[i]))
 		f.replies[i].end = len(f.reply)
 		if report := f.job.Errands[i].Epilogue; report != nil {
-			s.chargeReportedCalls(f.job.Caller.User, report.Reply)
+			chargeReportedCalls(s, f.job.Caller.User, report.Reply)
 		}
 	}
 	if first.Kind == ErrandExec && first.Reply[0] == '*' && first.Reply[1] != '-' {

@@ -370,7 +370,7 @@ func (a attempt) checkScriptPermission() error {
 func (a attempt) checkScriptSlot() error { return a.script.beyondGroup(a.command, a.args) }
 
 func (a attempt) checkScriptMessages() error {
-	if int64(a.script.messageBytes+argsRoom(a.args)) > a.session.WithinAllowance(a.engine.limits.scriptMemory.Load()) {
+	if int64(a.script.messageBytes+argsRoom(a.args)) > WithinAllowance(a.session, a.engine.limits.scriptMemory.Load()) {
 		return errScriptMessages
 	}
 	return nil

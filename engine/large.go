@@ -53,7 +53,7 @@ func (in *sessionInput) continueLarge(r *requestReader) (done bool) {
 		}
 		r.used += n
 		if c.refusal == nil {
-			if c.refusal = s.refuseLarge(c); c.refusal != nil && c.Whole() > 0 {
+			if c.refusal = in.refuseLarge(); c.refusal != nil && c.Whole() > 0 {
 				c.refused = s.engine.Table.Lookup(c.Args()[0])
 			}
 		}

@@ -403,7 +403,7 @@ func (t *execution) run(call *shard.Call, w *resp.Writer, counter *shard.Command
 		} else {
 			at = call.Execute(run, at)
 		}
-		if w.Len()-mark > writeReplyBytesFree && s.payer() != nil && call.Repeats(mark-begin) { // a write such as GETEX, which has run
+		if w.Len()-mark > writeReplyBytesFree && s.memory.payer() != nil && call.Repeats(mark-begin) { // a write such as GETEX, which has run
 			w.Buf = w.Buf[:mark]
 			w.Error(shard.ErrRepeats)
 			errors.count(shard.ErrRepeats)

@@ -282,7 +282,7 @@ func (r *ScriptRun) mayRecord(args [][]byte) bool {
 	for _, arg := range args {
 		bytes += len(arg)
 	}
-	if int64(bytes) > r.Session.WithinAllowance(r.Engine.limits.scriptMemory.Load()) && r.call.RepeatsWrites(r.recordBytes) {
+	if int64(bytes) > WithinAllowance(r.Session, r.Engine.limits.scriptMemory.Load()) && r.call.RepeatsWrites(r.recordBytes) {
 		return false
 	}
 	r.recordBytes = bytes

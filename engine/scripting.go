@@ -46,8 +46,8 @@ const (
 )
 
 // ScriptShare is the share of the script cache for which the client's scripts count. Safe for concurrent use.
-func (s *Session) ScriptShare() tenantshare.Share {
-	payer := s.payer()
+func ScriptShare(s *Session) tenantshare.Share {
+	payer := s.memory.payer()
 	if payer == nil {
 		return tenantshare.Share{}
 	}
@@ -56,9 +56,9 @@ func (s *Session) ScriptShare() tenantshare.Share {
 }
 
 // RememberScript is Scripting.Remember for a script of the client.
-func (s *Session) RememberScript(source []byte) {
+func RememberScript(s *Session, source []byte) {
 	if cache, knowsShares := s.engine.Scripting().(tenantshare.Cache); knowsShares {
-		cache.RememberFor(s.ScriptShare(), source)
+		cache.RememberFor(ScriptShare(s), source)
 	} else {
 		s.engine.Scripting().Remember(source)
 	}

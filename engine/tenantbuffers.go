@@ -6,6 +6,8 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+
+	"hyperkv/shard"
 )
 
 // What connections hold (memory.go) counts towards max_memory, for which any tenant's keys are evicted. So the connections of a
@@ -74,8 +76,8 @@ func (t *tenant) allowance() int64 {
 }
 
 // payer is the tenant for which the session's memory counts, or nil. Safe for concurrent use.
-func (s *Session) payer() *tenant {
-	if t := s.memory.tenant.payer.Load(); t.allowance() > 0 {
+func (m *sessionMemory) payer() *tenant {
+	if t := m.tenant.payer.Load(); t.allowance() > 0 {
 		return t
 	}
 	return nil
@@ -83,9 +85,17 @@ func (s *Session) payer() *tenant {
 
 // WithinAllowance lowers a limit on the memory of one command to what the connections of the client's tenant may hold. A limit of
 // 0 is none. Safe for concurrent use.
-func (s *Session) WithinAllowance(limitBytes int64) int64 {
+func WithinAllowance(s *Session, limitBytes int64) int64 {
 	if allowance := s.memory.tenant.payer.Load().allowance(); allowance > 0 && (limitBytes == 0 || allowance < limitBytes) {
 		return allowance
+	}
+	return limitBytes
+}
+
+// clientWithinAllowance is shard.Hooks.WithinAllowance.
+func clientWithinAllowance(c *shard.Client, limitBytes int) int {
+	if s, is := c.Session.(*Session); is {
+		return int(WithinAllowance(s, int64(limitBytes)))
 	}
 	return limitBytes
 }
@@ -139,7 +149,7 @@ func (m *sessionMemory) chargePayer() {
 
 // refuseMore is step 2. It returns nil if the session may hold so many bytes more, and otherwise counts the refusal.
 func (m *sessionMemory) refuseMore(bytes int64) error {
-	payer := m.session.payer()
+	payer := m.payer()
 	if payer == nil {
 		return nil
 	}
@@ -155,7 +165,7 @@ func (m *sessionMemory) payerIsShort() bool {
 	if m.tenant.bytes.Load() == 0 {
 		return false
 	}
-	payer := m.session.payer()
+	payer := m.payer()
 	return payer != nil && payer.buffers.bytes.Load() > payer.allowance()/2
 }
 
@@ -183,11 +193,12 @@ func (a attempt) checkBuffers() error {
 }
 
 // refuseLarge returns why a large command that is arriving is to be discarded, or nil.
-func (s *Session) refuseLarge(c *largeCommand) error {
+func (in *sessionInput) refuseLarge() error {
+	s, c := in.session, in.large
 	if !s.isTenant() || s.Proxied() {
 		return nil
 	}
-	payer, bytes := s.payer(), int64(c.AnnouncedBytes())
+	payer, bytes := s.memory.payer(), int64(c.AnnouncedBytes())
 	err := s.memory.refuseMore(bytes - s.memory.rooms[roomLarge].Load())
 	if err != nil && payer != nil {
 		if q := payer.terms.Load().quota; q != nil && bytes > q.Bytes {
@@ -268,11 +279,12 @@ func (b *tenantBuffers) closeLargest(limit int64) {
 			return
 		}
 		sum -= held[s]
-		s.post(s.closeForTenant)
+		s.post(s.memory.closeForTenant)
 	}
 }
 
-func (s *Session) closeForTenant() {
+func (m *sessionMemory) closeForTenant() {
+	s := m.session
 	defer s.post(s.replies.drop) // also if it was killed before, and its output still waits
 	if s.closed || s.Killed() {
 		return

@@ -25,7 +25,7 @@ const underWayParts = 10
 var askCalls = proxynote.Append(nil, proxynote.Calls)
 
 // runsScript reports whether the command at hand is a script, or the EXEC of one.
-func (s *Session) runsScript(c *Command) bool {
+func runsScript(s *Session, c *Command) bool {
 	return c.Script != nil || c.aborts && slices.ContainsFunc(s.multi.commands, func(q queued) bool { return q.command.Script != nil })
 }
 
@@ -69,7 +69,7 @@ func (c *Context) ReportScriptCalls() error {
 }
 
 // chargeReportedCalls takes in the reply of ReportScriptCalls. That of an older leader has no counts.
-func (s *Session) chargeReportedCalls(user string, reply []byte) {
+func chargeReportedCalls(s *Session, user string, reply []byte) {
 	table, calls := s.engine.tenants.current(), &s.tenancy.calls
 	report, _, _ := resp.ReadValue(reply)
 	calls.last, calls.expected = 1, 0

@@ -180,7 +180,7 @@ func (e *Engine) remember(c *shard.Call) {
 	}
 	var payer *tenant
 	if s, is := c.Client.Session.(*Session); is {
-		payer = s.payer()
+		payer = s.memory.payer()
 	}
 	for _, at := range positions {
 		key := c.Args[at]

@@ -8,18 +8,13 @@ const repeatedBytesMax = 256 << 20
 // ErrRepeats refuses a reply that Repeats.
 const ErrRepeats resp.Error = "ERR the reply would be too long: the same data is in it again and again"
 
-// A limitedSession is a Client.Session that may belong to a tenant with a limit on memory.
-type limitedSession interface{ WithinAllowance(limitBytes int64) int64 }
-
 // allowanceBytesMin is less than any tenant's allowance. Nobody asks about a shorter reply.
 const allowanceBytesMin = 1 << 20
 
 // withinAllowance lowers a limit to what the connections of the client's tenant may hold.
 func (c *Call) withinAllowance(limitBytes int) int {
-	if c.obeysQuotas() {
-		if s, limited := c.Client.Session.(limitedSession); limited {
-			return int(s.WithinAllowance(int64(limitBytes)))
-		}
+	if c.obeysQuotas() && c.set.hooks.WithinAllowance != nil {
+		return c.set.hooks.WithinAllowance(c.Client, limitBytes)
 	}
 	return limitBytes
 }

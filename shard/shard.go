@@ -110,6 +110,8 @@ type Hooks struct {
 	Writes func(command int) bool
 	// Scattered says whether a node sends the command with that identifier to each group, and counts it itself.
 	Scattered func(command int) bool
+	// WithinAllowance lowers a limit on a reply to what the connections of the client's tenant may hold.
+	WithinAllowance func(c *Client, limitBytes int) int
 	// OtherBytes is what counts towards the Limit beside the dataset. It is also called without a turn.
 	OtherBytes func() int64
 	// PendingBytes is the part of OtherBytes that is freed when waiting commands have run. With a Backend it is no reason to

@@ -57,7 +57,7 @@ func (m *machine) find(r *engine.ScriptRun, named bool) (prepared, error) {
 	}
 	if !named || p.script.program == nil {
 		var err error
-		if p.script, err = m.keeper.cache.written(source, false, m.keeper.bounds(r.Pause).within(r.Session.ScriptShare())); err != nil {
+		if p.script, err = m.keeper.cache.written(source, false, m.keeper.bounds(r.Pause).within(engine.ScriptShare(r.Session))); err != nil {
 			return p, err
 		}
 	}
@@ -98,7 +98,7 @@ func (m *machine) eval(r *engine.ScriptRun, p prepared, keys int) error {
 	if readOnly {
 		rights &^= engine.MayWrite
 	}
-	m.begin(r, rights, r.Session.WithinAllowance(m.keeper.memoryMax.Load()))
+	m.begin(r, rights, engine.WithinAllowance(r.Session, m.keeper.memoryMax.Load()))
 	m.fill(m.keys, r.Args[3:3+keys])
 	m.fill(m.argv, r.Args[3+keys:])
 	m.lua.Renew(p.function)

@@ -9,7 +9,7 @@ import (
 // SCRIPT LOAD script
 func scriptLoad(c *engine.Context) error {
 	k := keeperOf(c.Engine)
-	s, err := k.cache.written(c.Args[2], true, k.bounds(engine.CompilePause(c.Session.Shard())).within(c.Session.ScriptShare()))
+	s, err := k.cache.written(c.Args[2], true, k.bounds(engine.CompilePause(c.Session.Shard())).within(engine.ScriptShare(c.Session)))
 	if err != nil {
 		return err
 	}

@@ -49,7 +49,7 @@ func clusterProxy(c *engine.Context) error {
 		ok = actFor(c, word == "ANEW")
 	case !s.Proxied():
 	case word == "SCRIPT":
-		s.RememberScript(c.Args[3])
+		engine.RememberScript(s, c.Args[3])
 		ok = true
 	case word == "GROUP" && len(c.Args) > proxynote.At:
 		return answerNote(c, c.Args[proxynote.At:])
