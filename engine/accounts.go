@@ -25,7 +25,8 @@ type Accounts struct {
 	// saving is held by whoever writes or reads the file.
 	saving sync.Mutex
 	// warned says that warnOfPeerPorts has.
-	warned atomic.Bool
+	warned     atomic.Bool
+	restricted restrictedUsers
 }
 
 // newAccounts makes the users that the configuration names.
@@ -86,7 +87,7 @@ func (a *Accounts) configured(lines string) (all []*users.User, err error) {
 		if mistake := new(users.Mistake); errors.As(wrong, &mistake) {
 			err = errors.Join(err, fmt.Errorf("user %s: %s: %w", name, mistake.Rule, mistake.Why))
 		} else {
-			err = errors.Join(err, a.engine.checkUser(u, nil))
+			err = errors.Join(err, a.engine.checkUser(nil, u, nil))
 		}
 		all = append(all, u)
 	}
@@ -123,6 +124,7 @@ func (a *Accounts) passwordChanges() func(password string) error {
 			before = a.Default().User()
 			a.setPassword(password)
 		}
+		a.warnOfOpenDefault()
 		a.note()
 		return nil
 	}
@@ -131,6 +133,7 @@ func (a *Accounts) passwordChanges() func(password string) error {
 // Set applies rules to a user, who begins to exist if there is none of that name. by is who asks
 // for it.
 func (a *Accounts) Set(name string, rules []string, by *Session) error {
+	account := a.Find(name)
 	return a.change(name, by, func(u *users.User) (*users.User, error) {
 		if u == nil {
 			u = a.Rules().New(name)
@@ -139,7 +142,7 @@ func (a *Accounts) Set(name string, rules []string, by *Session) error {
 		if err != nil {
 			return nil, err
 		}
-		return u, a.engine.checkUser(u, by)
+		return u, a.engine.checkUser(account, u, by)
 	})
 }
 
@@ -321,7 +324,7 @@ func (a *Accounts) Load(by *Session) error {
 		all = append(all, a.Rules().SetPassword(a.Rules().Default(), a.engine.Params.String("requirepass")))
 	}
 	for _, u := range all {
-		if err := a.engine.checkUser(u, by); err != nil {
+		if err := a.engine.checkUser(a.Find(u.Name()), u, by); err != nil {
 			return err
 		}
 	}

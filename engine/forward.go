@@ -50,7 +50,12 @@ type Errand struct {
 	Wait *ForwardedWait
 	// Unreached reports whether the Reply is an error because the leader's port for clients is out of this node's reach.
 	Unreached bool
+	// Epilogue is nil as a rule.
+	Epilogue *Epilogue
 }
+
+// An Epilogue is one command that follows an Errand on its connection. Its Reply is nil if the connection has failed in between.
+type Epilogue struct{ Request, Reply []byte }
 
 // An ErrandKind says what an errand does at the leader. One that is neither a read nor a write is alone in its job.
 type ErrandKind uint8
@@ -140,7 +145,7 @@ func (cs *clusterSession) forwardCommand(c *Command, args [][]byte, at int) outc
 	if f.blocks {
 		errand.Wait = f.expectWait(c, args)
 	}
-	if c.standsAlone() {
+	if awaitsCalls := errand.Epilogue != nil && s.tenancy.expectCalls(); awaitsCalls || c.standsAlone() {
 		s.suspend(waitPipeline)
 	}
 	cs.addErrand(c, &errand)
@@ -169,7 +174,7 @@ func (cs *clusterSession) isBatchable(c *Command, e *Errand) bool {
 
 // errandOf encodes a command for its leader. EXEC brings its whole transaction.
 func (cs *clusterSession) errandOf(c *Command, args [][]byte, at int) (Errand, error) {
-	e, m := cs.engine, cs.session.multi
+	s, m := cs.session, cs.session.multi
 	errand := Errand{Slot: at}
 	switch {
 	case c.aborts && !m.portable():
@@ -177,7 +182,7 @@ func (cs *clusterSession) errandOf(c *Command, args [][]byte, at int) (Errand, e
 	case c.aborts:
 		errand.Kind = ErrandExec
 		for _, q := range m.commands {
-			e.bringScript(&errand, q.command, q.args)
+			bringScript(s, &errand, q.command, q.args)
 		}
 		errand.addWords("MULTI")
 		for _, q := range m.commands {
@@ -188,21 +193,24 @@ func (cs *clusterSession) errandOf(c *Command, args [][]byte, at int) (Errand, e
 	case onlyReads(c.Flags) && !c.Is(Blocking):
 		errand.Kind = ErrandRead
 	}
-	if !e.bringScript(&errand, c, args) {
+	if !bringScript(s, &errand, c, args) {
 		return errand, resp.ErrNoScript
 	}
 	errand.add(args...)
+	if s.isTenant() && runsScript(s, c) {
+		errand.Epilogue = &Epilogue{Request: askCalls}
+	}
 	return errand, nil
 }
 
 // bringScript lets the scripts of this node count for its clients, wherever they run. False says that the command
 // names one that is not here.
-func (e *Engine) bringScript(errand *Errand, c *Command, args [][]byte) bool {
+func bringScript(s *Session, errand *Errand, c *Command, args [][]byte) bool {
 	switch c.fullName {
 	case "eval", "eval_ro":
-		e.Scripting().Remember(args[1])
+		RememberScript(s, args[1])
 	case "evalsha", "evalsha_ro":
-		source, known := e.Scripting().Source(args[1])
+		source, known := s.engine.Scripting().Source(args[1])
 		if known {
 			errand.addWords("CLUSTER", "PROXY", "SCRIPT", source)
 		}
@@ -262,6 +270,9 @@ func (f *forwardBatch) finish() {
 		f.replies[i].start = len(f.reply)
 		f.reply = longcopy.AppendOrKeep(f.reply, cs.replyOf(&f.job.Errands[i]))
 		f.replies[i].end = len(f.reply)
+		if report := f.job.Errands[i].Epilogue; report != nil {
+			chargeReportedCalls(s, f.job.Caller.User, report.Reply)
+		}
 	}
 	if first.Kind == ErrandExec && first.Reply[0] == '*' && first.Reply[1] != '-' {
 		s.Select(f.selects)
@@ -302,7 +313,8 @@ func (s *Session) ActFor(c Caller, anew bool) bool {
 	s.Select(c.Database)
 	s.SetProto(c.Proto)
 	s.SetNoTouch(c.NoTouch)
-	s.client.Forwards = true
+	s.client.Forwards, s.client.PinnedAt = true, 0
+	clear(s.tenancy.calls.unreported)
 	cs := s.cluster
 	cs.confirmLogin()
 	if cs.Reading, cs.proxy.on = (Reading{Level: c.Level}), true; anew {

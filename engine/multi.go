@@ -49,6 +49,8 @@ type multi struct {
 	common   Flags // that all of them have
 	failed   bool  // a command was refused, so EXEC must be, too
 	db       int   // that is selected after the last of them
+	// overflow is the reply to all further commands, once the queue has outgrown its tenant's allowance.
+	overflow error
 
 	// In a cluster: where they belong, whether that is more than one slot, and whether one Shares.
 	slot                 int
@@ -169,6 +171,14 @@ func (m *multi) queue(s *Session, c *Command, args [][]byte) {
 	w := s.here()
 	w.Simple("QUEUED")
 	s.keepHere(&w, s.takeDrop())
+}
+
+// dropQueue frees the commands of a transaction that has failed.
+func (m *multi) dropQueue(s *Session) {
+	m.commands, m.bytes, m.room = nil, 0, 0
+	s.info.multi.Store(0)
+	s.info.multiBytes.Store(0)
+	s.memory.occupy(roomMulti, 0)
 }
 
 // EXEC
@@ -393,6 +403,11 @@ func (t *execution) run(call *shard.Call, w *resp.Writer, counter *shard.Command
 		} else {
 			at = call.Execute(run, at)
 		}
+		if w.Len()-mark > writeReplyBytesFree && s.memory.payer() != nil && call.Repeats(mark-begin) { // a write such as GETEX, which has run
+			w.Buf = w.Buf[:mark]
+			w.Error(shard.ErrRepeats)
+			errors.count(shard.ErrRepeats)
+		}
 		s.cluster.noteAhead(q.command, q.args, w.Buf[mark:])
 		s.show(q.command, q.args)
 	}
@@ -417,6 +432,9 @@ func (t *execution) runScript(call *shard.Call, q *queued, w *resp.Writer, start
 	countScript(t.session, call.Shards()[0].CommandCounter(), q.command, r.scriptOutcome, q.args, end.Since(start))
 	return end
 }
+
+// writeReplyBytesFree is how long the reply of a write may be in a tenant's transaction whose replies exceed the allowance already.
+const writeReplyBytesFree = 256
 
 // refuseRepetition is what becomes of a command that only reads when the replies of a
 // transaction, which leave as one, are longer than any data.

@@ -16,6 +16,8 @@ type tenancy struct {
 	account        *users.Account
 	db             int
 	user, database *tenant
+	// any reports whether the session has one of these, or a payer.
+	any bool
 
 	// seated reports whether the session counts as a connection of database.
 	seated bool
@@ -23,6 +25,8 @@ type tenancy struct {
 	seatless bool
 	// paid reports whether the command at hand has been counted before it had to wait.
 	paid bool
+
+	calls forwardedCalls
 }
 
 // isMetered reports whether a command counts towards a limit on commands per second. A command that changes the state of its
@@ -54,8 +58,11 @@ func (s *Session) findTenants(table *tenantTable) bool {
 			t.leaveSeat()
 			t.database = database
 		}
+		payer := t.choosePayer()
+		t.any = t.user != nil || t.database != nil || payer != nil
+		s.memory.setPayer(payer)
 	}
-	return t.user != nil || t.database != nil
+	return t.any
 }
 
 func (t *tenancy) leaveSeat() {
@@ -106,10 +113,13 @@ func (a attempt) checkTenant() error {
 			return err
 		}
 	}
+	if err := a.checkBuffers(); err != nil {
+		return err
+	}
 	if t.paid || !a.command.metered || s.Proxied() { // the node of its client has counted a forwarded command
 		return nil
 	}
-	if t.database == nil || !a.command.usesDatabase {
+	if t.database == nil || !a.command.usesDatabase || (t.seatless || a.command.startsJob()) && isOperator(t.account) {
 		return spendToken(s.loop.index, t.user)
 	}
 	if err := t.takeSeat(); err != nil {
@@ -136,12 +146,12 @@ func spendToken(loop int, charged ...*tenant) error {
 
 // countScriptCall charges a script's command to its tenants. The script is not stopped halfway: its tenants' next commands pay.
 func (a attempt) countScriptCall() error {
-	table, loop := a.engine.tenants.current(), a.script.task.loop.index
-	if t := table.users[a.session.Account()]; t != nil && a.command.metered {
-		t.rate.charge(loop, clock.Monotonic)
+	table := a.engine.tenants.current()
+	if a.command.metered {
+		a.script.chargeCall(table.users[a.session.Account()])
 	}
-	if t := table.databases[a.script.Database]; t != nil && a.command.usesDatabase {
-		t.rate.charge(loop, clock.Monotonic)
+	if a.command.usesDatabase {
+		a.script.chargeCall(table.databases[a.script.Database])
 	}
 	return nil
 }

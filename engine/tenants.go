@@ -18,6 +18,7 @@ import (
 // A tenant is a user or a database that has a limit. Users get limits by ACL rules, and databases by the setting database_limits.
 //
 //	memory                a shard.Quota on the database, or on the databases that the user is confined to
+//	buffers               an allowance for what its connections hold, if it has a limit on memory (tenantbuffers.go)
 //	connections           of a user: counted at the login. Of a database: a seat, taken by the first command on its keys
 //	commands per second   a rateLimiter, asked by the gate (tenantgate.go)
 //
@@ -30,6 +31,7 @@ type tenant struct {
 	rate  rateLimiter
 	seats atomic.Int64 // connections that use the database
 
+	buffers            tenantBuffers
 	memory             shard.QuotaCounts
 	connectionsRefused atomic.Uint64
 }
@@ -37,10 +39,11 @@ type tenant struct {
 // tenantTerms are a tenant's limits, with what follows from them. Immutable.
 type tenantTerms struct {
 	config.TenantLimits
+	who   string       // "user shop" or "database 1"
 	quota *shard.Quota // nil without a limit on memory
 	// databases hold the tenant's keys. There are none for a user who is not confined.
-	databases               []int
-	errRate, errConnections error
+	databases                           []int
+	errRate, errConnections, errBuffers error
 }
 
 // tenantTable is all tenants of a moment. Immutable.
@@ -53,12 +56,26 @@ type tenantTable struct {
 type tenants struct {
 	table atomic.Pointer[tenantTable] // nil while there is no tenant
 	mu    sync.Mutex                  // held by whoever replaces the table
+	// triesCommand reports whether the engine is a Scratch that runs a client's command.
+	triesCommand atomic.Bool
 }
 
 var errQuotaWithBackend = errors.New("maxmemory= of a tenant cannot be used with a storage_backend, which moves values between memory and disk")
 
 // hasQuotaSupport goes by the configuration, since the backend is attached after the engine is built.
 func (e *Engine) hasQuotaSupport() bool { return e.config.StorageBackend == "memory" }
+
+// checkQuotaSupport refuses a new limit on memory where there is a storage backend. t has the limit so far, and may be nil. A node
+// refuses only its own clients: a limit that the cluster has must not keep the node from the other limits and rules beside it.
+func (e *Engine) checkQuotaSupport(t *tenant, memoryBytes int64, byClient bool) error {
+	switch {
+	case memoryBytes == 0 || e.hasQuotaSupport():
+	case e.config.EnableClustering && (!byClient || t != nil && t.terms.Load().MemoryBytes == memoryBytes):
+	default:
+		return errQuotaWithBackend
+	}
+	return nil
+}
 
 // followTenants makes the tenants of the configuration, and follows database_limits.
 func (e *Engine) followTenants() error {
@@ -79,8 +96,8 @@ func (e *Engine) setDatabaseLimits(text string) error {
 		if number >= e.config.Databases {
 			return fmt.Errorf("there is no database %d: the setting databases is %d", number, e.config.Databases)
 		}
-		if limits.MemoryBytes > 0 && !e.hasQuotaSupport() {
-			return errQuotaWithBackend
+		if err := e.checkQuotaSupport(e.tenants.current().databases[number], limits.MemoryBytes, e.tenants.triesCommand.Load()); err != nil {
+			return err
 		}
 	}
 	e.tenants.mu.Lock()
@@ -104,6 +121,8 @@ func (e *Engine) reviewUsers(accounts ...*users.Account) {
 	if e.Shards == nil { // followTenants will come
 		return
 	}
+	e.Accounts.restricted.review(accounts)
+	e.Accounts.warnOfOpenDefault()
 	e.tenants.mu.Lock()
 	defer e.tenants.mu.Unlock()
 	old := e.tenants.current()
@@ -146,6 +165,7 @@ var noTenants tenantTable
 
 func (e *Engine) newTenant(account *users.Account, database int) *tenant {
 	t := &tenant{account: account, database: database}
+	t.buffers.holders = map[*Session]int64{}
 	t.rate.stripes = make([]rateStripe, LoopCount(e.config))
 	return t
 }
@@ -157,12 +177,17 @@ func (e *Engine) setTerms(t *tenant, limits config.TenantLimits, databases []int
 		who = "user " + t.account.Name()
 	}
 	terms := &tenantTerms{
-		TenantLimits: limits, databases: databases,
+		TenantLimits: limits, who: who, databases: databases,
 		errRate:        resp.Error(fmt.Sprintf("RATELIMIT %s is limited to %d commands per second", who, limits.CommandsPerSecond)),
 		errConnections: resp.Error(fmt.Sprintf("ERR max number of clients reached for %s", who)),
+		errBuffers:     resp.Error("OOM the connections of " + who + " hold more memory than its 'maxmemory' allows."),
 	}
 	switch old := t.terms.Load(); {
-	case limits.MemoryBytes == 0 || !e.hasQuotaSupport():
+	case limits.MemoryBytes == 0:
+	case !e.hasQuotaSupport():
+		if old == nil || old.MemoryBytes == 0 {
+			e.Log.Warn("this node has a storage_backend, so a tenant's maxmemory= does not limit the keys of the shards that it leads", "tenant", who)
+		}
 	case old != nil && old.MemoryBytes == limits.MemoryBytes && slices.Equal(old.databases, databases):
 		terms.quota = old.quota
 	default:
@@ -173,6 +198,11 @@ func (e *Engine) setTerms(t *tenant, limits config.TenantLimits, databases []int
 		}
 	}
 	t.terms.Store(terms)
+	if limits.MemoryBytes > 0 {
+		t.buffers.allowance.Store(limits.MemoryBytes + bufferSlackBytes)
+	} else {
+		t.buffers.allowance.Store(0)
+	}
 	t.rate.setRate(limits.CommandsPerSecond)
 }
 
@@ -186,6 +216,9 @@ func (e *Engine) publishTenants(table *tenantTable) {
 	}
 	e.Shards.SetQuotas(quotas)
 	if len(table.users)+len(table.databases) == 0 {
+		for t := range e.tenants.current().all { // without a table, no session looks for another payer
+			t.buffers.allowance.Store(0)
+		}
 		table = nil
 	}
 	e.tenants.table.Store(table)
@@ -206,9 +239,10 @@ func (table *tenantTable) all(yield func(*tenant) bool) {
 }
 
 // checkUser refuses a user whose rules cannot act on this server. by is the client who changes the user, nil at the start.
-func (e *Engine) checkUser(u *users.User, by *Session) error {
-	if u.Limits().MemoryBytes > 0 && !e.hasQuotaSupport() {
-		return fmt.Errorf("user %s: %w", u.Name(), errQuotaWithBackend)
+// account is nil for a new user.
+func (e *Engine) checkUser(account *users.Account, u *users.User, by *Session) error {
+	if err := e.checkQuotaSupport(e.tenants.current().users[account], u.Limits().MemoryBytes, by != nil); err != nil {
+		return fmt.Errorf("user %s: %w", u.Name(), err)
 	}
 	if by == nil {
 		return nil

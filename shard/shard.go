@@ -110,6 +110,8 @@ type Hooks struct {
 	Writes func(command int) bool
 	// Scattered says whether a node sends the command with that identifier to each group, and counts it itself.
 	Scattered func(command int) bool
+	// WithinAllowance lowers a limit on a reply to what the connections of the client's tenant may hold.
+	WithinAllowance func(c *Client, limitBytes int) int
 	// OtherBytes is what counts towards the Limit beside the dataset. It is also called without a turn.
 	OtherBytes func() int64
 	// PendingBytes is the part of OtherBytes that is freed when waiting commands have run. With a Backend it is no reason to
@@ -161,6 +163,8 @@ type Set struct {
 	// because a count or a list of names says how often: a few bytes could ask for more than there is
 	// memory. What is longer is refused. It is changed before the set is used, if at all.
 	RepeatedBytesMax int
+	// swappedAt is the monotonic time of each database's last SWAPDB, 0 for none.
+	swappedAt []atomic.Int64
 	// TransferBytes is how many bytes of a large collection a Transfer copies at a time. It is
 	// changed before the set is used, if at all.
 	TransferBytes int
@@ -239,6 +243,7 @@ func NewSet(o Options) *Set {
 func newSet(o Options) *Set {
 	invariant.Assert(o.Shards > 0 && o.Databases > 0, "a set needs shards and databases")
 	set := &Set{Router: Router{shards: o.Shards, byPartition: o.Site}, clock: o.Clock, hooks: o.Hooks, effects: o.Hooks.Effects, inline: o.Inline, closed: make(chan struct{}), RepeatedBytesMax: repeatedBytesMax, TransferBytes: transferBytes}
+	set.swappedAt = make([]atomic.Int64, o.Databases)
 	set.SetProcessors(runtime.GOMAXPROCS(0))
 	if set.EventClasses = o.EventClasses; set.EventClasses == nil {
 		set.EventClasses = new(atomic.Int64)

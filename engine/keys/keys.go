@@ -96,6 +96,11 @@ var named = []engine.Command{{
 // One handler for both: what takes time about a deletion, the return of the
 // memory, is bounded for either.
 func del(c *shard.Call) error {
+	if c.Client != nil {
+		if err := c.Set().CheckPin(c.DB.Number, c.Client.PinnedAt); err != nil {
+			return err
+		}
+	}
 	n := int64(0)
 	for _, key := range c.Args[1:] {
 		e := c.DB.Shallow().Peek(key)
@@ -179,6 +184,11 @@ func renameTo(c *shard.Call, replace bool) (renamed bool, err error) {
 		return false, nil
 	}
 	was, replaces := typeIfExists(c.DB.Peek(newKey))
+	if longer := len(newKey) - len(key); longer > 0 && !replaces {
+		if err := c.CheckNewName(longer); err != nil {
+			return false, err
+		}
+	}
 	if err := relocate(c, c.DB, key, c.DB, newKey); err != nil {
 		return false, err
 	}

@@ -6,6 +6,8 @@ import (
 	"strconv"
 
 	"hyperkv/engine"
+	"hyperkv/engine/internal/proxynote"
+	"hyperkv/internal/clock"
 	"hyperkv/resp"
 )
 
@@ -35,7 +37,7 @@ func readFollowers(on bool) func(*engine.Context) error {
 
 // CLUSTER PROXY ANEW | AS token user database protocol level notouch
 // CLUSTER PROXY SCRIPT source
-// CLUSTER PROXY GROUP group
+// CLUSTER PROXY GROUP group [note]
 // CLUSTER PROXY PAGE handovers
 // CLUSTER PROXY WAIT milliseconds
 //
@@ -47,8 +49,10 @@ func clusterProxy(c *engine.Context) error {
 		ok = actFor(c, word == "ANEW")
 	case !s.Proxied():
 	case word == "SCRIPT":
-		c.Engine.Scripting().Remember(c.Args[3])
+		engine.RememberScript(s, c.Args[3])
 		ok = true
+	case word == "GROUP" && len(c.Args) > proxynote.At:
+		return answerNote(c, c.Args[proxynote.At:])
 	case word == "GROUP":
 		group, err := strconv.Atoi(string(c.Args[3]))
 		if ok = err == nil && group >= 0 && group < len(c.Engine.Shards.Shards); ok {
@@ -68,6 +72,23 @@ func clusterProxy(c *engine.Context) error {
 	if !ok {
 		s.CloseAfterReply()
 		return resp.Error("NOPERM CLUSTER PROXY is for other nodes, and for users that this one has too")
+	}
+	return c.Reply.OK()
+}
+
+// answerNote ignores a note that it does not know, as an older node does.
+func answerNote(c *engine.Context, note [][]byte) error {
+	switch client := c.Session.Shard(); string(note[0]) {
+	case proxynote.Calls:
+		return c.ReportScriptCalls()
+	case proxynote.Pin:
+		ageNanos, _ := resp.ParseInt(note[len(note)-1])
+		client.PinnedAt = clock.Monotonic() - ageNanos
+	case proxynote.Unpin:
+		err := c.Engine.Shards.CheckPin(c.Session.DB(), client.PinnedAt)
+		if client.PinnedAt = 0; err != nil {
+			return err
+		}
 	}
 	return c.Reply.OK()
 }
