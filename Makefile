@@ -35,13 +35,13 @@ SYSTEM := $(addprefix internal/systemtest/,chaos cluster limits migration packag
 SYSTEMTEST = $(filter-out %/storage %/limits,$(shell $(GO) list -e ./internal/systemtest/...))
 
 # The stages of the tests, each as its flags and packages. QUICK is `make test`; `make test-all` adds the others.
-QUICK      = $(filter-out $(SYSTEM:%=hyperkv/%),$(shell $(GO) list -e ./...))
+QUICK      = $(filter-out $(SYSTEM:%=hyperkv/%) hyperkv/internal/clustertest,$(shell $(GO) list -e ./...))
 # A package whose tests all run with invariants or with a backend's tag does not run them without.
 PLAIN      = ./shard ./engine/embedded $(SYSTEMTEST) $(filter-out hyperkv/shard% hyperkv/engine% hyperkv/internal/systemtest%,$(shell $(GO) list -e ./...))
-RACE       = -race $(filter-out $(SERIAL:%=hyperkv/%) hyperkv/internal/systemtest%,$(shell $(GO) list -e ./engine/... ./shard/... ./netio/... ./persist/... ./cluster/... ./internal/...))
+RACE       = -race $(filter-out $(SERIAL:%=hyperkv/%) hyperkv/internal/systemtest%,$(shell $(GO) list -e ./engine/... ./shard/... ./netio/... ./persist/... ./cluster/... ./cmd/... ./internal/...))
 INVARIANTS = ./shard/... ./engine/...
 
-.PHONY: run cluster cluster-kill cluster-stop build profile test test-processes test-all test-plain test-others test-race test-invariants test-backends test-storage test-limits test-arm64 check lint api bench fuzz docs clean
+.PHONY: run cluster cluster-kill cluster-stop build profile test test-cluster test-processes test-all test-plain test-others test-race test-invariants test-backends test-storage test-limits test-arm64 check lint api bench fuzz docs clean
 
 run: build
 	$(BIN) serve --port $(PORT)
@@ -88,6 +88,10 @@ go-test = GO="$(GO)" .ci/go-test -tags "$(strip $(LMDB_TAG) $(1))"
 test:
 	@HYPERKV_TEST_TIER=quick $(call go-test) -short -p $$(($$(getconf _NPROCESSORS_ONLN) + 1)) $(QUICK)
 	@$(if $(LMDB),,echo "NOT TESTED: persist/backend/lmdb, internal/liblmdb, and the cases of internal/systemtest/storage that need lmdb")
+
+# Whole clusters in one process, under the race detector. They mostly wait for elections, so more run at once than there are cores.
+test-cluster:
+	HYPERKV_TEST_TIER=quick $(call go-test) -short -race -parallel 4 ./internal/clustertest
 
 # The tests of real processes that .ci/run has: kill -9 in memory and on each backend, more data than memory,
 # a failover of three nodes, two sites, three sites with a kill, and a replica of Redis. `make test-all` has them too.

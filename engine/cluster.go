@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"hyperkv/engine/internal/clusternode"
 	"hyperkv/internal/slot"
 	"hyperkv/internal/topology"
 	"hyperkv/resp"
@@ -113,15 +114,13 @@ func (e *Engine) explainToNode(command []byte, unknown error) error {
 	return resp.Error(fmt.Sprint("ERR this port is for clients: cluster_port is ", e.cluster.Status().Self.ClusterPort))
 }
 
-// An announcer is a Cluster whose nodes may announce other addresses to clients than to each other.
-type announcer interface {
-	ClientCard(id string) topology.ClientCard
-}
+// A clusterNode is a Cluster with all that a real node offers.
+type clusterNode = clusternode.Node[Job, SharedChange, SharedScripts]
 
 // Endpoint is where the client of the session is told to find a node.
 func (s *Session) Endpoint(n *topology.Node) (host string, port int) {
 	var forClients topology.ClientCard
-	if a, ok := s.engine.cluster.Cluster.(announcer); ok {
+	if a, ok := s.engine.cluster.Cluster.(clusterNode); ok {
 		forClients = a.ClientCard(n.ID)
 	}
 	switch s.engine.Params.String("cluster-preferred-endpoint-type") {

@@ -32,12 +32,9 @@ type ScriptCache interface {
 	Flush(keep func(sha string) bool)
 }
 
-// A scriptSharer is a Cluster that has SharedScripts.
-type scriptSharer interface{ SharedScripts() SharedScripts }
-
 // SharedScripts is nil on a single server.
 func (e *Engine) SharedScripts() SharedScripts {
-	if sharer, shares := e.Cluster().(scriptSharer); shares {
+	if sharer, shares := e.Cluster().(clusterNode); shares {
 		return sharer.SharedScripts()
 	}
 	return nil

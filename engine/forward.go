@@ -235,16 +235,11 @@ func (f *forwardBatch) start() {
 		f.err = err
 		l.complete(&f.pending)
 	}
-	if starter, can := l.engine.cluster.Cluster.(proxyStarter); can {
+	if starter, can := l.engine.cluster.Cluster.(clusterNode); can {
 		starter.StartProxy(ctx, &f.job, done)
 	} else {
 		go func() { done(l.engine.cluster.Proxy(ctx, &f.job)) }()
 	}
-}
-
-// A proxyStarter is a Cluster that can run a job without a goroutine of the job's own. StartProxy does not block.
-type proxyStarter interface {
-	StartProxy(ctx context.Context, job *Job, done func(error))
 }
 
 // finish takes in the replies of the leaders. On the loop.

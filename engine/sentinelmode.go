@@ -2,7 +2,6 @@ package engine
 
 import (
 	"context"
-	"net/netip"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -52,18 +51,9 @@ const (
 	masterLost // there has been none for so long that commands do not wait any more
 )
 
-// An elector is a Cluster that tells how its elections stand.
-type elector interface {
-	// HasMajority reports whether this node leads the group, and a majority has just answered it.
-	HasMajority(group int) bool
-	ElectionTimeout() time.Duration
-	// FindSentinelClient tells, on another goroutine, whether a host uses the Sentinel port of any node.
-	FindSentinelClient(host netip.Addr, tell func(found bool))
-}
-
 // sentinelMode is the engine's part in serving clients of Sentinel. Safe for concurrent use; only WatchMaster changes it.
 type sentinelMode struct {
-	raft    elector
+	raft    clusterNode
 	changed chan struct{} // wakes WatchMaster
 	state   atomic.Int32  // a masterState
 	// stateSince is when the state has changed last, and namedUntil is until when other nodes may still name this node as
@@ -73,7 +63,7 @@ type sentinelMode struct {
 
 // newSentinelMode returns nil without sentinel_port.
 func newSentinelMode(cluster Cluster, params *config.Params) *sentinelMode {
-	raft, ok := cluster.(elector)
+	raft, ok := cluster.(clusterNode)
 	if !ok || params.Int("sentinel_port") == 0 {
 		return nil
 	}

@@ -32,18 +32,12 @@ type SharedChange struct {
 	Replies [][]byte
 }
 
-// A sharer is a Cluster that runs SharedChanges. Share does not block, and calls done once, on any goroutine. After a resp.Error
-// the cluster is unchanged, and after any other error nobody knows.
-type sharer interface {
-	Share(change *SharedChange, done func(error))
-}
-
 // admitShared is the last step of admission for a command that Shares, or for the EXEC of such commands.
 func (cs *clusterSession) admitShared(c *Command, args [][]byte) outcome {
 	cluster := cs.engine.cluster
 	seen := cluster.changes.Load()
 	guarantor, err := cluster.Sharing()
-	to, runsChanges := cluster.Cluster.(sharer)
+	to, runsChanges := cluster.Cluster.(clusterNode)
 	switch {
 	case err != nil:
 		return cs.reject(c, err)
@@ -78,7 +72,7 @@ const (
 )
 
 // handToCluster is step 1.
-func (cs *clusterSession) handToCluster(to sharer, c *Command, args [][]byte) {
+func (cs *clusterSession) handToCluster(to clusterNode, c *Command, args [][]byte) {
 	s, l := cs.session, cs.session.loop
 	s.show(c, args)
 	s.info.commands.Add(1)
@@ -121,7 +115,7 @@ func (cs *clusterSession) killAfterSharedChange() bool {
 // An aheadChange is the commands that run ahead in one EXEC or CONFIG SET, and the Guarantor of their replies. The Guarantor is
 // safe for concurrent use; the rest belongs to whoever runs the commands.
 type aheadChange struct {
-	to      sharer
+	to      clusterNode
 	change  SharedChange
 	replies [][]byte // of this node
 

@@ -250,16 +250,13 @@ type copiesAtEpoch struct {
 	voters int
 }
 
-// An epochReader is a Cluster that tells the epoch of its topology without making a Status.
-type epochReader interface{ TopologyEpoch() uint64 }
-
 // certainCopies is how many there are of whatever was acknowledged: a majority of the voters. A group may have fewer voters
 // than it is to have, as in a cluster that began with one node. Once it has all of them, only a new topology takes any away.
 func (e *Engine) certainCopies(synced bool) int64 {
 	if synced { // each node syncs as its own settings say
 		return 0
 	}
-	if r, ok := e.cluster.Cluster.(epochReader); ok {
+	if r, ok := e.cluster.Cluster.(clusterNode); ok {
 		if known := e.cluster.allCopies.Load(); known != nil && known.epoch == r.TopologyEpoch() {
 			return int64(known.voters/2 + 1)
 		}

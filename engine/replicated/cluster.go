@@ -10,13 +10,17 @@ import (
 	"hyperkv/cluster/group"
 	"hyperkv/cluster/node"
 	"hyperkv/engine"
+	"hyperkv/engine/internal/clusternode"
 	"hyperkv/engine/proxy"
 	"hyperkv/internal/client"
 	"hyperkv/internal/topology"
 	"hyperkv/resp"
 )
 
-var _ engine.Cluster = (*Dataset)(nil)
+var _ interface {
+	engine.Cluster
+	clusternode.Node[engine.Job, engine.SharedChange, engine.SharedScripts]
+} = (*Dataset)(nil)
 
 // Status implements engine.Cluster.
 func (d *Dataset) Status() *topology.Status { return d.node.Status() }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"hyperkv/engine"
+	"hyperkv/engine/internal/clusternode"
 	"hyperkv/internal/slot"
 	"hyperkv/internal/topology"
 	"hyperkv/resp"
@@ -31,11 +32,6 @@ func changing(change func(r *request, t *topology.Topology) error) func(*request
 	}
 }
 
-// A rollCaller is an engine.Cluster that can ask all its nodes how they are now.
-type rollCaller interface {
-	FreshStatus(context.Context) *topology.Status
-}
-
 // vetted is changing for a command that is refused if it could not come to its end: see topology.Status.Vet. If FORCE follows
 // so many words, change does not see it; with 0, the command cannot be forced.
 func vetted(words int, change func(r *request, t *topology.Topology) error) func(*request, *resp.Writer) error {
@@ -45,7 +41,7 @@ func vetted(words int, change func(r *request, t *topology.Topology) error) func
 			r.words = r.words[:words]
 		}
 		s := r.engine.Cluster().Status()
-		if cluster, able := r.engine.Cluster().(rollCaller); able {
+		if cluster, able := r.engine.Cluster().(clusternode.Operated); able {
 			s = cluster.FreshStatus(context.Background())
 		}
 		return changing(func(r *request, t *topology.Topology) error {

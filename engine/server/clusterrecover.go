@@ -6,14 +6,10 @@ import (
 	"errors"
 	"strings"
 
+	"hyperkv/engine/internal/clusternode"
 	"hyperkv/internal/topology"
 	"hyperkv/resp"
 )
-
-// A recoverer is an engine.Cluster that can go on after the loss of a majority.
-type recoverer interface {
-	Recover(context.Context, topology.RecoveryRequest) (*topology.RecoveryPlan, error)
-}
 
 // CLUSTER RECOVER DRYRUN | FORCE [EMPTY] LOST node [node ...]
 //
@@ -34,7 +30,7 @@ func clusterRecover(r *request, w *resp.Writer) error {
 	if q.Empty = take("EMPTY"); !take("LOST") || len(words) == 0 {
 		return resp.ErrSyntax
 	}
-	cluster, able := r.engine.Cluster().(recoverer)
+	cluster, able := r.engine.Cluster().(clusternode.Operated)
 	if q.Lost = words; !able {
 		return resp.ErrNoCluster
 	}

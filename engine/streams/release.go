@@ -86,13 +86,13 @@ func xnack(c *shard.Call) error {
 	if err != nil {
 		return err
 	}
-	if err := datatype.AdmitStreamAnnex(c); err != nil {
-		return err
-	}
 	if r.force {
 		if err := c.CheckNewPending(); err != nil {
 			return err
 		}
+	}
+	if err := datatype.AdmitStreamAnnex(c); err != nil {
+		return err
 	}
 	released := 0
 	for _, id := range ids {

@@ -62,7 +62,7 @@ var allowed = []struct {
 	{"cmd/hyperkv/remote", []string{"internal/client", "resp"}},
 
 	// The server family shows what the family of keys knows about a key, and that of connections about a client.
-	{"engine/server", []string{"engine/internal/proxynote", "engine/internal/datatype", "engine/users", "engine/connection", "engine/keys", "engine/snapshot", "engine", "shard", "shard/evict", "shard/keyspace", "shard/object", "resp", "internal/..."}},
+	{"engine/server", []string{"engine/internal/clusternode", "engine/internal/proxynote", "engine/internal/datatype", "engine/users", "engine/connection", "engine/keys", "engine/snapshot", "engine", "shard", "shard/evict", "shard/keyspace", "shard/object", "resp", "internal/..."}},
 	{"engine/embedded", []string{"engine/internal/bulkdel", "engine/internal/datatype", "engine/*", "engine", "resp", "internal/..."}},
 	// Where the engine meets what keeps its data.
 	{"engine/tiering", []string{"engine", "persist/backend", "persist/journal", "internal/shell", "shard", "shard/keyspace", "shard/object"}},
@@ -71,7 +71,7 @@ var allowed = []struct {
 	{"engine/durable", []string{"engine", "engine/internal/redisload", "engine/internal/storage", "engine/snapshot", "engine/tiering", "persist/backend", "persist/journal", "persist/snapshot", "persist/datadir", "persist/disk",
 		"shard", "resp", "internal/..."}},
 	// Where it meets a cluster.
-	{"engine/replicated", []string{"engine", "engine/internal/redisload", "engine/internal/storage", "engine/durable", "engine/linking", "engine/merging", "engine/proxy", "engine/snapshot", "engine/values", "cluster/node", "cluster/group",
+	{"engine/replicated", []string{"engine/internal/clusternode", "engine", "engine/internal/redisload", "engine/internal/storage", "engine/durable", "engine/linking", "engine/merging", "engine/proxy", "engine/snapshot", "engine/values", "cluster/node", "cluster/group",
 		"engine/tiering", "persist/backend", "persist/raftlog", "persist/snapshot", "persist/datadir", "persist/disk", "shard", "shard/keyspace", "resp", "internal/..."}},
 	// Where it meets other sites.
 	{"engine/linking", []string{"engine", "engine/merging", "cluster/sitelink", "shard", "internal/..."}},
@@ -97,10 +97,11 @@ var allowed = []struct {
 	{"engine/connection", []string{"engine/users", "engine", "shard", "resp", "internal/..."}},
 	{"engine/pubsub", []string{"engine/users", "engine", "shard", "resp", "internal/..."}},
 	{"engine/scripting", []string{"engine/internal/tenantshare", "engine", "shard", "resp", "internal/..."}},
+	{"engine/internal/clusternode", []string{"internal/topology"}},
 	{"engine/internal/proxynote", []string{"resp"}},
 	{"engine/internal/tenantshare", nil},
 	{"engine/*", []string{"engine/expiring", "engine/random", "engine", "shard", "shard/keyspace", "shard/object", "resp", "internal/..."}},
-	{"engine", []string{"engine/internal/proxynote", "engine/internal/tenantshare", "engine/users", "shard", "shard/evict", "resp", "internal/..."}},
+	{"engine", []string{"engine/internal/clusternode", "engine/internal/proxynote", "engine/internal/tenantshare", "engine/users", "shard", "shard/evict", "resp", "internal/..."}},
 	{"shard", []string{"shard/evict", "shard/keyspace", "shard/object", "resp", "internal/..."}},
 	{"shard/evict", []string{"shard/keyspace", "shard/ds"}},
 	{"shard/keyspace", []string{"shard/object", "shard/ds", "internal/..."}},

@@ -1,0 +1,39 @@
+package clusternode
+
+import (
+	"context"
+	"net/netip"
+	"time"
+
+	"hyperkv/internal/topology"
+)
+
+// A Node is safe for concurrent use. Its parameters are the engine's types of these names, which this package cannot import.
+type Node[Job, SharedChange, SharedScripts any] interface {
+	Operated
+
+	// ClientCard has the addresses that a node announces to clients, where they differ from those for other nodes.
+	ClientCard(id string) topology.ClientCard
+	// TopologyEpoch costs far less than a Status.
+	TopologyEpoch() uint64
+	SharedScripts() SharedScripts
+	// StartProxy runs a job without a goroutine of the job's own. It does not block.
+	StartProxy(ctx context.Context, job *Job, done func(error))
+	// Share does not block, and calls done once, on any goroutine. After a resp.Error the cluster is unchanged, and after any
+	// other error nobody knows.
+	Share(change *SharedChange, done func(error))
+
+	// HasMajority reports whether this node leads the group, and a majority has just answered it.
+	HasMajority(group int) bool
+	ElectionTimeout() time.Duration
+	// FindSentinelClient tells, on another goroutine, whether a host uses the Sentinel port of any node.
+	FindSentinelClient(host netip.Addr, tell func(found bool))
+}
+
+// Operated is the part of a Node that an operator's commands use.
+type Operated interface {
+	// FreshStatus asks all nodes how they are now.
+	FreshStatus(context.Context) *topology.Status
+	// Recover plans how the cluster goes on after the loss of a majority, or begins to.
+	Recover(context.Context, topology.RecoveryRequest) (*topology.RecoveryPlan, error)
+}
