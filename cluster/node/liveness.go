@@ -38,13 +38,13 @@ func (n *Node) answerLiveness(ctx context.Context, other topology.Node) (sign st
 	}
 	ctx, cancel := context.WithTimeout(ctx, greetPatience)
 	defer cancel()
-	began, self, clientAddress := time.Now(), topology.Name(n.id), ""
+	began, self, answersAt := time.Now(), topology.Name(n.id), ""
 	if card, _ := n.Card(other.ID); card.Host != "" {
 		other.Card = card
 	}
 	var probing sync.WaitGroup
 	if n.o.Probe != nil {
-		probing.Go(func() { clientAddress = n.o.Probe(ctx, other) })
+		probing.Go(func() { answersAt = n.o.Probe(ctx, other) })
 	}
 	answered := n.rollCall(ctx, []string{other.ID})[other.ID]
 	if probing.Wait(); !answered && began.Sub(n.contactWith(other.ID).heard) < 2*helloEvery {
@@ -59,8 +59,8 @@ func (n *Node) answerLiveness(ctx context.Context, other topology.Node) (sign st
 		return fmt.Sprintf("it and node %s refuse each other (%s)", self, c.trouble), nil
 	case c.heard.After(began.Add(helloEvery / 10)): // later than the last words of a node that has just died
 		return "it calls node " + self, nil
-	case clientAddress != "":
-		return fmt.Sprintf("node %s reaches it at %s, though not at its cluster_port (%s)", self, clientAddress, cmp.Or(c.trouble, errSilent.Error())), nil
+	case answersAt != "":
+		return fmt.Sprintf("node %s reaches it at %s, but cannot work with it (%s)", self, answersAt, cmp.Or(c.trouble, errSilent.Error())), nil
 	}
 	return "", nil
 }

@@ -49,7 +49,7 @@ type Options struct {
 	Usage func() topology.Usage
 	// ReachClientPort, if set, connects to a member's port for clients, as forwarding does.
 	ReachClientPort func(ctx context.Context, id string) (port int, err error)
-	// Probe, if set, returns an address for clients at which a node answers, or "".
+	// Probe, if set, returns an address at which a node answers a stranger, or "".
 	Probe func(context.Context, topology.Node) (address string)
 	// CutOff, if set, is called when a replica with keys has heard no leader for a while, and so may miss changes. It must not block.
 	CutOff func()

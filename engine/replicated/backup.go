@@ -40,6 +40,8 @@ const (
 	// An attempt that has failed before its first block is repeated after backupRetry, for backupPatience.
 	backupRetry    = 250 * time.Millisecond
 	backupPatience = 15 * time.Second
+	// partialTimeouts is after how many election timeouts a lost group surely counts as one without a leader.
+	partialTimeouts = 16
 )
 
 // BackupOptions say how a backup is taken, and where it goes.
@@ -72,7 +74,11 @@ type backup struct {
 
 // Backup writes the keys and libraries that the whole cluster had at one moment during the call.
 func (d *Dataset) Backup(ctx context.Context, o BackupOptions) error {
-	for end := time.Now().Add(backupPatience); ; {
+	patience := backupPatience
+	if o.Partial {
+		patience = max(patience, partialTimeouts*d.node.Timeout())
+	}
+	for end := time.Now().Add(patience); ; {
 		b := &backup{Dataset: d, BackupOptions: o, number: rand.Uint64(), arrived: make(chan struct{})}
 		if begun, err := b.take(ctx); begun || time.Now().After(end) || !node.Pause(ctx, backupRetry, nil) {
 			return err

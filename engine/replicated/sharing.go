@@ -161,7 +161,7 @@ func (s *sharing) commit(request []waitingChange) {
 			return nil
 		}
 		changes, err := s.try(request, t.Shared)
-		if tooNew = slices.IndexFunc(request, func(c waitingChange) bool { return c.Level > t.Level && c.succeeded() }); tooNew >= 0 {
+		if tooNew = slices.IndexFunc(request, func(c waitingChange) bool { return c.Level > t.Level && c.succeeded() }); tooNew >= 0 && len(changes) > 0 {
 			return errTooNew
 		}
 		if len(changes) > 0 {

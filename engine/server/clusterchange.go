@@ -21,12 +21,20 @@ import (
 // changing is the body of such a command.
 func changing(change func(r *request, t *topology.Topology) error) func(*request, *resp.Writer) error {
 	return func(r *request, w *resp.Writer) error {
-		err := r.engine.Cluster().Change(context.Background(), func(t *topology.Topology) error { return change(r, t) })
+		var refusal error
+		proposed := false
+		err := r.engine.Cluster().Change(context.Background(), func(t *topology.Topology) error {
+			refusal = change(r, t)
+			proposed = proposed || refusal == nil
+			return refusal
+		})
 		switch {
 		case err == nil:
 			return w.OK()
 		case errors.As(err, new(resp.Error)):
 			return err
+		case proposed && err != refusal && !errors.As(err, new(*topology.LevelError)):
+			return resp.Error("ERR " + err.Error() + ". It may still take effect: see \"hyperkv cluster status\"")
 		}
 		return resp.Error("ERR " + err.Error())
 	}

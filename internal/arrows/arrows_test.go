@@ -155,7 +155,7 @@ var allowed = []struct {
 	{"internal/effect", []string{"internal/longcopy"}},
 	{"internal/slot", nil},
 	{"internal/scancursor", nil},
-	{"internal/nodeprobe", []string{"internal/topology"}},
+	{"internal/nodeprobe", []string{"cluster/peer", "internal/topology"}},
 	{"internal/topology", []string{"internal/quantity", "internal/slot"}},
 	{"internal/quantity", nil},
 	{"internal/progress", []string{"internal/quantity"}},

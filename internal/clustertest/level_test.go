@@ -43,7 +43,7 @@ func TestLevelStaysThroughFailuresAndAHold(t *testing.T) {
 		"XADD text IDMPAUTO p * f v": "WRONGTYPE", "XADD missing NOMKSTREAM IDMPAUTO p * f v": "(nil)", "MULTI;XCFGSET text IDMP-MAXSIZE 5;EXEC": "WRONGTYPE",
 		"EVAL return(redis.call('XCFGSET',KEYS[1],'IDMP-MAXSIZE',5)) 1 text": "WRONGTYPE", "ACL SETUSER shop db=1 nonsense": "ERR",
 		"CONFIG SET maxmemory-policy allkeys-lrm timeout soon": "ERR", "MULTI;CONFIG SET maxmemory-policy allkeys-lrm timeout soon;EXEC": "ERR",
-		"CONFIG UNSET timeout nonsense": "ERR", "CLUSTER RESHARD 9": "room",
+		"CONFIG UNSET timeout nonsense": "ERR", "CONFIG UNSET timeout": "OK", "CLUSTER RESHARD 9": "room",
 	} {
 		refuses(commands, want)
 	}

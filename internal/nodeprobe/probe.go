@@ -7,11 +7,13 @@ import (
 	"crypto/tls"
 	"io"
 	"net"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
 	"time"
 
+	"hyperkv/cluster/peer"
 	"hyperkv/internal/topology"
 )
 
@@ -28,51 +30,67 @@ func Answers(ctx context.Context, source net.Addr, n topology.Node, forClients t
 	defer cancel()
 	announced := forClients.Over(n.Card)
 	announced.Host = cmp.Or(forClients.IPv4, forClients.IPv6, n.Host)
-	secureByAddress := map[string]bool{}
-	for _, card := range []topology.Card{n.Card, announced} {
-		for port, secure := range map[int]bool{card.Port: false, card.TLSPort: true} {
-			if port != 0 {
-				secureByAddress[net.JoinHostPort(card.Host, strconv.Itoa(port))] = secure
-			}
-		}
-	}
 	var first sync.Once
 	var probes sync.WaitGroup
-	for at, secure := range secureByAddress {
-		probes.Go(func() {
-			conn, err := (&net.Dialer{LocalAddr: source}).DialContext(ctx, "tcp", at)
-			if err != nil {
-				return
+	probe := func(host string, port int, ask question) {
+		at := net.JoinHostPort(host, strconv.Itoa(port))
+		for _, ask := range []question{ask, ask.overTLS} { // the node may have been restarted with or without TLS
+			probes.Go(func() {
+				conn, err := (&net.Dialer{LocalAddr: source}).DialContext(ctx, "tcp", at)
+				if err != nil {
+					return
+				}
+				context.AfterFunc(ctx, func() { _ = conn.Close() })
+				if answered, another := ask(conn, n.ID); answered && !another {
+					first.Do(func() { address = at })
+					cancel()
+				}
+			})
+		}
+	}
+	if n.ClusterPort != 0 {
+		probe(n.Host, n.ClusterPort, askAsNode)
+	}
+	for _, card := range slices.Compact([]topology.Card{n.Card, announced}) {
+		for _, port := range []int{card.Port, card.TLSPort} {
+			if port != 0 {
+				probe(card.Host, port, askAsClient)
 			}
-			context.AfterFunc(ctx, func() { _ = conn.Close() })
-			if mayBe(conn, secure, topology.Hex(n.ID)) {
-				first.Do(func() { address = at })
-				cancel()
-			}
-		})
+		}
 	}
 	probes.Wait()
 	return address
 }
 
-// mayBe reports whether the other end answers, and does not show that it is another than the node with a CLUSTER MYID.
-func mayBe(conn net.Conn, secure bool, id string) (answered bool) {
-	if secure {
-		// A server that wants a client's certificate has shown its own by then.
-		conn = tls.Client(conn, &tls.Config{InsecureSkipVerify: true, VerifyConnection: func(tls.ConnectionState) error { answered = true; return nil }})
-	}
+// A question finds out whether the other end answers, and whether it shows that it is another than the node with an ID.
+type question func(conn net.Conn, id string) (answered, another bool)
+
+// overTLS takes a certificate for an answer: a server that wants the client's certificate says no more.
+func (ask question) overTLS(conn net.Conn, id string) (answered, another bool) {
+	shown := func(tls.ConnectionState) error { answered = true; return nil }
+	_, another = ask(tls.Client(conn, &tls.Config{InsecureSkipVerify: true, VerifyConnection: shown}), id)
+	return answered, another
+}
+
+// askAsNode greets in the name of no real cluster. A node's refusal has its ID.
+func askAsNode(conn net.Conn, id string) (answered, another bool) {
+	err := peer.Introduce(conn, peer.Options{ID: "probe", Cluster: "(a probe before a recovery)"}, id)
+	return peer.IsMismatch(err, id), peer.IsMisdirected(err, id)
+}
+
+func askAsClient(conn net.Conn, id string) (answered, another bool) {
 	if _, err := io.WriteString(conn, "PING\r\nCLUSTER MYID\r\n"); err != nil {
-		return answered
+		return false, false
 	}
 	lines := bufio.NewScanner(io.LimitReader(conn, replyBytesMax))
 	if !lines.Scan() {
-		return answered
+		return false, false
 	}
 	if pong := lines.Text(); !strings.HasPrefix(pong, "+") && !strings.HasPrefix(pong, "-") {
-		return false
+		return true, true
 	}
 	if lines.Scan() && strings.HasPrefix(lines.Text(), "$") && lines.Scan() {
-		return lines.Text() == id
+		return true, lines.Text() != topology.Hex(id)
 	}
-	return !strings.Contains(lines.Text(), "cluster support disabled")
+	return true, strings.Contains(lines.Text(), "cluster support disabled")
 }

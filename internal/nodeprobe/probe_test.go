@@ -8,6 +8,7 @@ import (
 	"net/http/httptest"
 	"testing"
 
+	"hyperkv/cluster/peer"
 	"hyperkv/internal/nodeprobe"
 	"hyperkv/internal/topology"
 	"hyperkv/resp"
@@ -27,9 +28,9 @@ func TestWhatCountsAsAnAnswer(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+		t.Cleanup(func() { _ = listener.Close() })
 		go func() {
-			defer listener.Close()
-			if conn, err := listener.Accept(); err == nil {
+			for conn, err := listener.Accept(); err == nil; conn, err = listener.Accept() {
 				_, _ = conn.Read(make([]byte, 100))
 				_, _ = io.WriteString(conn, reply)
 				_ = conn.Close()
@@ -47,8 +48,27 @@ func TestServerThatWantsACertificateAnswers(t *testing.T) {
 	server.TLS, server.Config.ErrorLog = &tls.Config{ClientAuth: tls.RequireAnyClientCert}, log.New(io.Discard, "", 0)
 	server.StartTLS()
 	defer server.Close()
-	n := topology.Node{Card: topology.Card{Host: "127.0.0.1", TLSPort: server.Listener.Addr().(*net.TCPAddr).Port}}
-	if got := nodeprobe.Answers(t.Context(), nil, n, topology.ClientCard{}); got != server.Listener.Addr().String() {
-		t.Errorf("%q", got)
+	port := server.Listener.Addr().(*net.TCPAddr).Port
+	for _, card := range []topology.Card{{TLSPort: port}, {Port: port}, {ClusterPort: port}} {
+		card.Host = "127.0.0.1"
+		if got := nodeprobe.Answers(t.Context(), nil, topology.Node{Card: card}, topology.ClientCard{}); got != server.Listener.Addr().String() {
+			t.Errorf("%+v: %q", card, got)
+		}
+	}
+}
+
+func TestClusterPortTellsWhoAnswers(t *testing.T) {
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	network := peer.New(peer.Options{ID: "b/1", Cluster: "shop", Password: "secret"})
+	defer network.Close()
+	network.Serve(listener)
+	for id, want := range map[string]string{"b/1": listener.Addr().String(), "b/2": ""} {
+		n := topology.Node{ID: id, Card: topology.Card{Host: "127.0.0.1", ClusterPort: listener.Addr().(*net.TCPAddr).Port}}
+		if got := nodeprobe.Answers(t.Context(), nil, n, topology.ClientCard{}); got != want {
+			t.Errorf("%s: %q", id, got)
+		}
 	}
 }

@@ -233,6 +233,32 @@ func TestChangeMustFitIntoMemory(t *testing.T) {
 	check(fill(t, 8, 3, "xxyyzz", 77), full, remove)
 }
 
+func TestAdvisedMemorySufficesAndLowersNoLimit(t *testing.T) {
+	small := fill(t, 8, 3, "---", 60)
+	small.join("new/1", "")
+	small.ownMemory["new/1"] = maxMemory / 4
+	for f, change := range map[*filled]func(*topology.Topology) error{
+		fill(t, 4, 3, "----", 85): func(c *topology.Topology) error { return c.Reshard(1, nil) },
+		small:                     func(c *topology.Topology) error { return c.Remove(&c.Nodes[0]) },
+	} {
+		_, advice, _ := strings.Cut(fmt.Sprint(f.command(false, change)), "raise max_memory to ")
+		if _, err := fmt.Sscanf(advice, "%dmb", &f.maxMemory); err != nil || f.maxMemory<<20 < maxMemory {
+			t.Fatal(advice)
+		}
+		f.maxMemory, f.ownMemory = f.maxMemory<<20, nil
+		must(t, f.command(false, change))
+	}
+}
+
+// A leader that has just lost its followers would still log the change, and commit it when they return.
+func TestNothingIsProposedWithoutAMajority(t *testing.T) {
+	f := fill(t, 2, 3, "---", 10)
+	f.health = map[string]topology.Health{"n1/1": topology.Down, "n2/1": topology.Down}
+	if err := f.command(false, func(c *topology.Topology) error { c.Nodes[1].Draining = true; return nil }); err == nil {
+		t.Error("the change passes")
+	}
+}
+
 // The leader of the meta group may choose the replicas that stay before it knows that one of them has died.
 func TestRetiringReplicaStaysForOneThatIsDown(t *testing.T) {
 	for _, copies := range []int{1, 2} {

@@ -14,7 +14,7 @@ func (s *Status) Vet(before, after *Topology, force bool) error {
 	unlimited := Conditions{Health: s.Health}
 	from, _ := before.project(unlimited)
 	to, peak := after.project(unlimited)
-	if err := cmp.Or(s.vetPins(before, after), s.vetMajorities(before, from, to), s.vetRemovals(before, to)); err != nil {
+	if err := cmp.Or(s.needMajority(before, before.Meta()), s.vetPins(before, after), s.vetMajorities(before, from, to), s.vetRemovals(before, to)); err != nil {
 		return err
 	}
 	limited := Conditions{Health: s.Health, capacity: s.capacity()}

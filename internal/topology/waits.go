@@ -44,7 +44,9 @@ func (t *Topology) waits(c Conditions) (waits Waits) {
 	}
 	p := t.Next().placement(c)
 	if m, found, fits := t.nextReshardMove(c); found && !fits {
-		waits = append(waits, p.waitAt(p.room.withoutRoomFor(t, m), m.Slots.Len(), fmt.Sprintf("slots %v cannot move to shard %d", m.Slots, m.To)))
+		id := p.room.withoutRoomFor(t, m)
+		_, peak := t.project(Conditions{Health: c.Health}) // the remedy has to last until the end
+		waits = append(waits, p.waitAt(id, max(m.Slots.Len(), peak-t.heldBy(id)), fmt.Sprintf("slots %v cannot move to shard %d", m.Slots, m.To)))
 	}
 	for number, g := range t.Groups[:t.Meta()] {
 		leaving := slices.DeleteFunc(slices.Clone(g.Replicas), p.wanted)
@@ -79,7 +81,11 @@ func (p placement) waitAt(id string, more int, what string) Wait {
 	}
 	why := fmt.Sprintf("node %s would hold about %s of data, which is over %d%% of the max_memory of node %s (%s)",
 		Name(id), quantity.Bytes(needed), repairPercentMax, Name(l.id), memory)
-	return Wait{What: what, Why: why, maxMemory: l.maxMemoryFor(needed)}
+	w := Wait{What: what, Why: why, maxMemory: l.maxMemoryFor(needed)}
+	for _, other := range p.room.limits { // CONFIG SET is for all nodes, and must lower the limit of none
+		w.maxMemory = max(w.maxMemory, other.maxMemory)
+	}
+	return w
 }
 
 // Remedy says how all the Waits end.
@@ -101,5 +107,5 @@ func (waits Waits) Remedy() string {
 	if zone != "" {
 		zone = " in zone " + zone
 	}
-	return strings.Join(append(choices, "add a node"+zone, fmt.Sprintf("or raise max_memory to %dmb", maxMemory>>20)), ", ")
+	return strings.Join(append(choices, "add a node"+zone, fmt.Sprintf("or raise max_memory to %dmb", (maxMemory+1<<20-1)>>20)), ", ")
 }

@@ -22,7 +22,7 @@ func stillAnswering(ctx context.Context, s *topology.Status, missing func(id str
 		}
 		probes.Go(func() {
 			if address := nodeprobe.Answers(context.WithoutCancel(ctx), nil, n, r.ForClients); address != "" {
-				lines[i] = fmt.Sprintf("node %q answers, so it is not lost: this tool reaches it at %s, though node %s does not (%s)",
+				lines[i] = fmt.Sprintf("node %q answers, so it is not lost: this tool reaches it at %s, but node %s cannot work with it (%s)",
 					topology.Name(n.ID), address, topology.Name(s.Self.ID), cmp.Or(r.Trouble, "no answer"))
 			}
 		})

@@ -115,14 +115,16 @@ func (t *Tool) Transfer(ctx context.Context, node string, groups []string) error
 
 // Drain takes the leads of a node, and its replicas as far as other nodes can have them.
 func (t *Tool) Drain(ctx context.Context, node string) error {
-	kept := 0
+	kept, while := 0, ""
 	err := t.change(ctx, func(s *topology.Status) string {
 		n, err := s.Topology.Find(node)
 		if err != nil {
 			return ""
 		}
 		planned := s.Projected()
-		kept = planned.Load(n.ID)
+		if kept, while = planned.Load(n.ID), ""; downNode(s) != nil {
+			while = " while node " + topology.Name(downNode(s).ID) + " is down"
+		}
 		mayLead := func(id string) bool { return s.Health(id) == topology.Up && !s.Topology.Node(id).Draining }
 		left := 0
 		for number, g := range s.Topology.Groups {
@@ -133,7 +135,7 @@ func (t *Tool) Drain(ctx context.Context, node string) error {
 		return toGo(left, "group")
 	}, forced(t.Force, "DRAIN", node)...)
 	if kept > 0 {
-		return t.done(err, "%s is drained, but keeps %s: no other node can take more.", node, quantity.Of(uint64(kept), "replica"))
+		return t.done(err, "%s is drained, but keeps %s: no other node can take more%s.", node, quantity.Of(uint64(kept), "replica"), while)
 	}
 	return t.done(err, "%s is drained.", node)
 }
