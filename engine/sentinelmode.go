@@ -194,7 +194,7 @@ func (cs *clusterSession) admitForSentinel(c *Command) outcome {
 	switch s := cs.session; {
 	case c.Is(PubSub) && cs.mayFollowSentinel():
 		return cs.admitChannelUser(c)
-	case c.fullName == "cluster|nodes" && s.multi == nil && s.isStackExchange():
+	case c.fullName == "cluster|nodes" && s.multi == nil && cs.isStackExchange():
 		return cs.admitClusterProbe(c)
 	}
 	return commandProceeds

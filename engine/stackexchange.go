@@ -26,7 +26,8 @@ type hostInquiry struct {
 }
 
 // isStackExchange also knows the default client name, since older versions send no library name, and wrappers replace it.
-func (s *Session) isStackExchange() bool {
+func (cs *clusterSession) isStackExchange() bool {
+	s := cs.session
 	return strings.Contains(*s.info.libName.Load(), "SE.Redis") || strings.Contains(s.Name(), "(SE.Redis-v")
 }
 
@@ -88,5 +89,5 @@ func (cs *clusterSession) recheckHost(host netip.Addr, pause time.Duration) {
 func (cs *clusterSession) noteRole(state masterState) {
 	client := &cs.sentinel
 	changed := state == masterHere && !client.metMaster || state == masterElsewhere && client.metMaster
-	client.misinformed = client.misinformed || changed && !cs.proxy.on && cs.session.isStackExchange()
+	client.misinformed = client.misinformed || changed && !cs.proxy.on && cs.isStackExchange()
 }
