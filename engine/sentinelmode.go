@@ -167,7 +167,7 @@ func (e *Engine) WatchMaster(ctx context.Context, changed func()) {
 
 // A sentinelClient is what a session has had to do with the master. Owned by the session's loop.
 type sentinelClient struct {
-	// cameForMaster reports whether the client has connected while this node could be named as the master.
+	// cameForMaster reports whether the client has been connected while this node could be named as the master.
 	cameForMaster bool
 	// needsMaster reports whether the client has used keys or channels here while this node was the leader, or came for
 	// the master and writes or uses channels.
@@ -237,6 +237,9 @@ func (cs *clusterSession) reviewMaster() {
 	s, m := cs.session, cs.engine.cluster.sentinel
 	state := m.current()
 	cs.noteRole(state)
+	if state == masterHere { // another node may have named this one before WatchMaster knew
+		cs.sentinel.cameForMaster = true
+	}
 	if s.closed || s.closing || s.suspended == waitTransaction {
 		return // a transaction owns the session, and its reply brings another review
 	}

@@ -163,3 +163,20 @@ func TestSubscribersOutlastABlockedPop(t *testing.T) {
 		t.Errorf("after %v: %v", time.Since(began), err)
 	}
 }
+
+// Another node's Sentinel port may name a new master a moment before that node knows its role.
+func TestClientThatCameBeforeThePromotionLeavesToo(t *testing.T) {
+	t.Parallel()
+	cluster := startForSentinel(t)
+	cluster.Restart(b) // which may have led before a
+	cluster.Settle()
+	early := dialAndSend(t, "127.0.0.1", cluster.Address(b), "PING")
+	closedByPromotion := dialAndSend(t, "127.0.0.1", cluster.Address(b), "CLIENT SETINFO lib-name SE.Redis")
+	cluster.Lead(b)
+	_, _ = closedByPromotion.Receive(testkit.Patience)
+	testkit.Must(t, early, "PING")
+	cluster.Lead(a)
+	if v, err := early.Do("PUBSUB", "NUMSUB", "news"); !testkit.IsClosed(err) {
+		t.Errorf("the former master counts: %v, %v", v, err)
+	}
+}
