@@ -59,8 +59,8 @@ func (cs *clusterSession) admitCommand(c *Command, args [][]byte) outcome {
 	if err != nil {
 		return cs.reject(c, err)
 	}
-	if e.servesSentinelClients() {
-		if result := cs.admitForSentinel(c); result != commandProceeds {
+	if e.servesSentinelClients() && c.fullName == "cluster|nodes" && s.multi == nil && cs.isStackExchange() {
+		if result := cs.admitClusterProbe(c); result != commandProceeds {
 			return result
 		}
 	}

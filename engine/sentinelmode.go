@@ -2,7 +2,6 @@ package engine
 
 import (
 	"context"
-	"strings"
 	"sync/atomic"
 	"time"
 
@@ -15,9 +14,9 @@ import (
 // asks for the master's address only when it connects, and most error replies do not make it reconnect. So the node closes
 // the connection wherever the client has to ask again:
 //
-//	another node is the master     sessions that have used keys or channels on this node as the master, once their commands are answered
+//	another node is the master     sessions that have used keys on this node as the master, once all their commands are answered
 //	the master counts as down      the same sessions, at once
-//	commands stop waiting for one  all subscribers too; and a command on keys closes its connection instead of getting CLUSTERDOWN
+//	commands stop waiting for one  subscribers too; and a command on keys closes its connection instead of getting CLUSTERDOWN
 //	this node changes its role     sessions of StackExchange.Redis, once their commands are answered; see stackexchange.go
 //	a command would get MOVED      the command gets READONLY, and then its connection is closed
 //
@@ -35,9 +34,6 @@ const (
 	// dismissalPatienceMillis is how long a former master waits for a gap in a client's pipeline. After that the former master
 	// answers the commands that have begun, and drops the rest.
 	dismissalPatienceMillis = 200
-	// subscriberGraceMillis is how long a former master keeps its subscribers. A Celery worker whose subscription ends drops all
-	// its connections, and with them the task that a BRPOP has just taken. That BRPOP lasts a second, and has to end first.
-	subscriberGraceMillis = 2000
 )
 
 // A masterState is what a node knows of the master.
@@ -118,7 +114,6 @@ func (e *Engine) WatchMaster(ctx context.Context, changed func()) {
 	ticker := time.NewTicker(masterCheckEvery)
 	defer ticker.Stop()
 	var lastID string
-	var inGrace bool // subscribers are still to be reviewed
 	for downAt := quietMillis() + downTimeouts*m.raft.ElectionTimeout().Milliseconds(); ; time.Sleep(masterCheckGap) {
 		master, state := e.findMaster()
 		now, timeoutMillis, id := quietMillis(), m.raft.ElectionTimeout().Milliseconds(), ""
@@ -132,16 +127,13 @@ func (e *Engine) WatchMaster(ctx context.Context, changed func()) {
 			state = masterDown
 		}
 		if state != m.current() || id != lastID {
-			lastID, inGrace = id, state == masterElsewhere
+			lastID = id
 			m.stateSince.Store(now)
 			m.state.Store(int32(state))
 			changed()
 			if state != masterAwaited {
 				e.eachSession(func(s *Session) { s.cluster.reviewMaster() })
 			}
-		} else if inGrace && now-m.stateSince.Load() >= subscriberGraceMillis {
-			inGrace = false
-			e.eachSession(func(s *Session) { s.cluster.reviewMaster() })
 		}
 		if state == masterAwaited {
 			m.wake()
@@ -159,8 +151,7 @@ func (e *Engine) WatchMaster(ctx context.Context, changed func()) {
 type sentinelClient struct {
 	// cameForMaster reports whether the client has been connected while this node could be named as the master.
 	cameForMaster bool
-	// needsMaster reports whether the client has used keys or channels here while this node was the leader, or came for
-	// the master and writes or uses channels.
+	// needsMaster reports whether the client has used keys here while this node was the leader, or came for the master and writes.
 	needsMaster bool
 	// metMaster reports whether this node was the master when the client connected. misinformed reports whether the client
 	// remembers something from its handshake that is wrong now, and rechecks whether recheckHost has begun.
@@ -177,33 +168,6 @@ func (m *sentinelMode) newClient() sentinelClient {
 // noteFollower is called for each command that cannot run on this node, because the node does not lead.
 func (c *sentinelClient) noteFollower(flags Flags) {
 	c.needsMaster = c.needsMaster || c.cameForMaster && !onlyReads(flags)
-}
-
-// admitForSentinel is the part of admission that only a node with sentinel_port has.
-func (cs *clusterSession) admitForSentinel(c *Command) outcome {
-	switch s := cs.session; {
-	case c.Is(PubSub) && cs.mayFollowSentinel():
-		return cs.admitChannelUser(c)
-	case c.fullName == "cluster|nodes" && s.multi == nil && cs.isStackExchange():
-		return cs.admitClusterProbe(c)
-	}
-	return commandProceeds
-}
-
-// admitChannelUser ties subscribers and publishers to the master. Messages reach every node, but PUBLISH and PUBSUB count the
-// subscribers of one node, and Socket.IO awaits as many answers as PUBSUB NUMSUB says.
-func (cs *clusterSession) admitChannelUser(c *Command) outcome {
-	client, counts := &cs.sentinel, strings.HasPrefix(c.fullName, "pubsub|")
-	if client.needsMaster && !counts {
-		return commandProceeds
-	}
-	leader, self, _ := cs.engine.cluster.Leader(0)
-	client.needsMaster = client.needsMaster || client.cameForMaster || self
-	if counts && client.needsMaster && leader != nil && !self && cs.session.multi == nil && !cs.watch.any() {
-		cs.dismiss() // the subscribers are leaving, so the count would be wrong
-		return commandDone
-	}
-	return commandProceeds
 }
 
 // mayFollowSentinel reports whether the client could be one of Sentinel. It accepts a nil session.
@@ -239,7 +203,8 @@ func (cs *clusterSession) reviewMaster() {
 	if master, now := cs.engine.findMaster(); now == masterHere && state != masterHere || master != nil && state >= masterDown {
 		return // WatchMaster is a moment behind
 	}
-	switch concerned := cs.sentinel.needsMaster; {
+	concerned := cs.sentinel.needsMaster && !s.isSubscriber()
+	switch {
 	case state >= masterDown && concerned, state == masterLost && s.isSubscriber():
 		cs.abandonClient()
 	case (state == masterElsewhere && concerned || cs.sentinel.misinformed) && cs.mayDismiss(quietMillis()-m.stateSince.Load()):
@@ -256,9 +221,6 @@ func (cs *clusterSession) mayDismiss(waitedMillis int64) bool {
 	last := s.info.command.Load() // a forwarded WATCH is not in cs.watch until its reply is there
 	if s.multi != nil || cs.watch.any() || last != nil && last.watches || s.blocked.waitsForOthers() || cs.blocksElsewhere() {
 		return false
-	}
-	if s.isSubscriber() && !cs.sentinel.misinformed {
-		return waitedMillis >= subscriberGraceMillis
 	}
 	return s.idle() || waitedMillis > dismissalPatienceMillis
 }

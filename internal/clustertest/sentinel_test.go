@@ -42,38 +42,6 @@ func dialAndSend(t *testing.T, from, to string, commands ...string) *testkit.Con
 	return conn
 }
 
-func TestFormerMasterClosesClientsOfChannels(t *testing.T) {
-	t.Parallel()
-	cluster := startForSentinel(t)
-	atMaster := func(commands ...string) *testkit.Conn {
-		return dialAndSend(t, "127.0.0.1", cluster.Address(a), commands...)
-	}
-	closed := map[string]*testkit.Conn{}
-	for _, command := range []string{"SUBSCRIBE news", "PSUBSCRIBE n*", "SSUBSCRIBE news", "PUBLISH other x", "PUBSUB NUMSUB news"} {
-		closed[command] = atMaster(command)
-	}
-	lateCounter, latePublisher, clusterAware := atMaster("PING"), atMaster("PING"), atMaster("READONLY", "SUBSCRIBE news")
-
-	cluster.Lead(b)
-	if v, err := lateCounter.Do("PUBSUB", "NUMSUB", "news"); !testkit.IsClosed(err) {
-		t.Fatalf("the former master counts for a client of the master: %v, %v", v, err)
-	}
-	testkit.Must(t, latePublisher, "PUBLISH", "other", "x")
-	closed["a late PUBLISH"] = latePublisher
-	for command, conn := range closed {
-		if v, err := conn.Receive(testkit.Patience); !testkit.IsClosed(err) {
-			t.Fatalf("the connection stays after %s: %v, %v", command, v, err)
-		}
-	}
-	testkit.Must(t, clusterAware, "PING")
-	testkit.Eventually(t, "a subscriber that has chosen a follower to stay there", func() bool {
-		conn := dialAndSend(t, "127.0.0.1", cluster.Address(c), "SUBSCRIBE news")
-		defer conn.Close()
-		_, err := conn.Do("PING")
-		return err == nil
-	})
-}
-
 func TestStackExchangeSeesAClusterUnlessItUsesSentinel(t *testing.T) {
 	t.Parallel()
 	const (
@@ -176,7 +144,8 @@ func TestClientThatCameBeforeThePromotionLeavesToo(t *testing.T) {
 	_, _ = closedByPromotion.Receive(testkit.Patience)
 	testkit.Must(t, early, "PING")
 	cluster.Lead(a)
-	if v, err := early.Do("PUBSUB", "NUMSUB", "news"); !testkit.IsClosed(err) {
-		t.Errorf("the former master counts: %v, %v", v, err)
+	testkit.Must(t, early, "SET", "k", "v")
+	if v, err := early.Receive(testkit.Patience); !testkit.IsClosed(err) {
+		t.Errorf("the former master keeps a client that writes: %v, %v", v, err)
 	}
 }

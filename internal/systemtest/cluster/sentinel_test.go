@@ -102,7 +102,7 @@ func TestSentinelRolesAndTools(t *testing.T) {
 func TestSentinelPortShowsNoApplicationMessages(t *testing.T) {
 	tell(t, 3, sentinelFlags, func(s story) {
 		s.lead(a, "")
-		events, everything, application := s.sentinel(c), s.sentinel(c), s.followerClient(c)
+		events, everything, application := s.sentinel(c), s.sentinel(c), s.client(c)
 		events.expect("SUBSCRIBE +switch-master", "[subscribe +switch-master 1]")
 		everything.expect("PSUBSCRIBE *", "[psubscribe * 1]")
 		application.expect("PSUBSCRIBE *", "[psubscribe * 1]")
@@ -161,8 +161,8 @@ func TestFormerMasterClosesItsClients(t *testing.T) {
 		s.client(b).expect("GET n", <-lastReply)
 		operator.expect("PING", "PONG")
 		clusterAware.expect("GET k", "MOVED …")
-		viaFollower.expect("GET k", "v")
-		subscriber.hears("(closed)")
+		viaFollower.expect("PUBLISH news still; GET k", "0; v")
+		subscriber.hears("[message news still]")
 		watcher.expect("EXEC", "(nil)")
 		watcher.hears("(closed)")
 
