@@ -19,6 +19,7 @@ func (cs *clusterSession) forwardSingleKey(c *Command, args [][]byte) bool {
 	if group := cs.groupOf(at); !cs.barred.has(group) && !cs.isLedElsewhere(group, at, c.Flags) {
 		return false
 	}
+	cs.sentinel.noteFollower(c.Flags)
 	if cs.forward == nil {
 		cs.forward = cs.newForwardBatch()
 	}
