@@ -40,7 +40,10 @@ func TestDataOfLevelOneOpens(t *testing.T) {
 	for i := range 1000 {
 		x.expect("ACL SETUSER user"+strconv.Itoa(i), "QUEUED")
 	}
-	x.expect("EXEC;ACL SETUSER last on >secret;CLUSTER STATUS", `…; OK; …"level":4,"rules"…`)
+	x.expect("EXEC;ACL SETUSER last on >secret", "[OK …]; OK")
+	if level := s.Settle(t).Topology.Level; level != 4 {
+		t.Errorf("the cluster is at level %d", level)
+	}
 	s.Kill(t, a)
 	s.Start(t, a)
 	s.Settle(t)

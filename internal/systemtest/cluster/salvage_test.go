@@ -118,14 +118,18 @@ func TestSalvageNamesMissingSlots(t *testing.T) {
 			lost, lostGroup = node, number
 		}
 	}
-	slots, lostKeys := top.SlotsOf(lostGroup)[0], 0
+	slots, lostKeys, lostKey := top.SlotsOf(lostGroup)[0], 0, ""
 	for i := range 300 {
-		if slots.Has(slot.Of([]byte("key:" + strconv.Itoa(i)))) {
-			lostKeys++
+		if key := "key:" + strconv.Itoa(i); slots.Has(slot.Of([]byte(key))) {
+			lostKeys, lostKey = lostKeys+1, key
 		}
 	}
-	s.Kill(t, lost)
+	// A move to a dead node is refused, so a script keeps the keys from arriving until the node dies.
+	s.client(lost).expect("CONFIG SET busy-reply-threshold 10", "OK")
+	s.client(lost).send(`EVAL "while true do end" 1 ` + lostKey)
+	s.client(lost).awaits("PING", "BUSY…")
 	s.client(kept).expect(fmt.Sprint("CLUSTER MOVE ", top.SlotsOf(keptGroup)[0], " ", lostGroup), "OK")
+	s.Kill(t, lost)
 	backup, file := filepath.Join(t.TempDir(), "backup"), filepath.Join(t.TempDir(), "dump.rdb")
 	runsPartial(t, "backup "+s.Dir(kept)+" "+backup+" --partial", fmt.Sprint(300-lostKeys, " keys"), "missing slots: "+slots.String()+" (")
 
