@@ -26,7 +26,7 @@ type Accounts struct {
 	saving sync.Mutex
 	// warned says that warnOfPeerPorts has.
 	warned     atomic.Bool
-	restricted restrictedUsers
+	restricted *restrictedUsers
 }
 
 // newAccounts makes the users that the configuration names.
@@ -43,7 +43,7 @@ func newAccounts(e *Engine) (*Accounts, error) {
 		}
 	}
 	a := &Accounts{
-		engine: e, catalogue: users.NewCatalogue(commands),
+		engine: e, catalogue: users.NewCatalogue(commands), restricted: new(restrictedUsers),
 		allChannels: p.Int64("acl-pubsub-default"), file: p.String("aclfile"),
 	}
 	a.Accounts = users.NewAccounts(a.Rules())
