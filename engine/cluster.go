@@ -115,7 +115,7 @@ func (e *Engine) explainToNode(command []byte, unknown error) error {
 }
 
 // A clusterNode is a Cluster with all that a real node offers.
-type clusterNode = clusternode.Node[Job, SharedChange, SharedScripts]
+type clusterNode = clusternode.Node[Job, SharedChange, SharedScripts, ChannelKind]
 
 // Endpoint is where the client of the session is told to find a node.
 func (s *Session) Endpoint(n *topology.Node) (host string, port int) {

@@ -381,4 +381,9 @@ func (e *Engine) defaultReading() Reading {
 func (s *Session) Reading() *Reading { return &s.cluster.Reading }
 
 // SpeakCluster notes that the client of a cluster finds the leaders itself.
-func (s *Session) SpeakCluster() { s.cluster.clusterAware = true }
+func (s *Session) SpeakCluster() {
+	if s.cluster.mayFollowSentinel() {
+		s.engine.cluster.sentinel.raft.NoteClusterClient(s.host())
+	}
+	s.cluster.clusterAware = true
+}

@@ -23,6 +23,8 @@ type Context struct {
 	InTransaction bool
 	transaction   *execution // it, then
 	script        *ScriptRun // that calls the command, if one does
+	// remoteSubscribers is set when the body runs again; see RemoteSubscribers.
+	remoteSubscribers map[string]int
 }
 
 // Unsettled says that what the command has begun inside EXEC or a script goes on behind its back:

@@ -267,12 +267,14 @@ func (l *Loop) runSessionCommand(s *Session, c *Command, args [][]byte) outcome 
 	}
 	l.runHere(s, c, args)
 	s.show(c, args) // SELECT is shown in the database that it has chosen
+	s.cluster.queueRemoteReply()
 	return commandDone
 }
 
 // nothingBefore reports whether every command of the session before the command at hand has run.
 func (l *Loop) nothingBefore(s *Session) bool {
-	return len(l.burst.touched) == 0 && l.burst.crossing.count == 0 && s.pipeline.empty() && s.cluster.forwardedCommands() == 0
+	return len(l.burst.touched) == 0 && l.burst.crossing.count == 0 && s.cluster.forwardedCommands() == 0 &&
+		(s.pipeline.empty() || s.cluster.awaitsOnlyCounts())
 }
 
 // show shows a command to monitors, if there are any. They see a script before what it calls, which

@@ -126,7 +126,8 @@ var messageHeads = [channelKinds]string{
 const push = '>'
 
 // Publish delivers a message to the subscribers of a channel, and to those of patterns that it
-// fits, and says how many there are. Replicas of the server get it, too.
+// fits, and says how many there are. Replicas of the server get it, too. If the count has to include other nodes, a later reply
+// takes the place of the command's own; see remotesubscribers.go.
 func (c *Context) Publish(kind ChannelKind, channel, message []byte) (receivers int) {
 	if c.script != nil {
 		return c.script.publish(kind, c.Args)
@@ -149,7 +150,11 @@ func (c *Context) Publish(kind ChannelKind, channel, message []byte) (receivers 
 		l.postParcels()
 		crowded.awaitTasks(s)
 	}
-	c.Engine.propagateMessage(s, kind, c.Args)
+	if nodes := c.nodesToCount(); nodes != nil {
+		c.publishAndCount(kind, channel, message, nodes, receivers)
+	} else {
+		c.Engine.propagateMessage(s, kind, c.Args)
+	}
 	return receivers
 }
 

@@ -55,6 +55,8 @@ type sentinelMode struct {
 	// stateSince is when the state has changed last, and namedUntil is until when other nodes may still name this node as
 	// the master; both as quietMillis counts.
 	stateSince, namedUntil atomic.Int64
+	// subscriberNodes are the other nodes whose subscribers count here; see remotesubscribers.go.
+	subscriberNodes atomic.Pointer[[]string]
 }
 
 // newSentinelMode returns nil without sentinel_port.
@@ -116,6 +118,7 @@ func (e *Engine) WatchMaster(ctx context.Context, changed func()) {
 	var lastID string
 	for downAt := quietMillis() + downTimeouts*m.raft.ElectionTimeout().Milliseconds(); ; time.Sleep(masterCheckGap) {
 		master, state := e.findMaster()
+		e.listSubscriberNodes(master)
 		now, timeoutMillis, id := quietMillis(), m.raft.ElectionTimeout().Milliseconds(), ""
 		switch {
 		case state == masterHere:
@@ -158,6 +161,8 @@ type sentinelClient struct {
 	metMaster, misinformed, rechecks bool
 	// inquiry is the one for which the command at hand waits; see stackexchange.go.
 	inquiry *hostInquiry
+	// lastRemote is the last reply that has needed the counts of other nodes.
+	lastRemote *remoteReply
 }
 
 // newClient accepts a nil mode.

@@ -34,8 +34,8 @@ func (cs *clusterSession) isStackExchange() bool {
 // admitClusterProbe admits a CLUSTER NODES of StackExchange.Redis.
 func (cs *clusterSession) admitClusterProbe(c *Command) outcome {
 	e := cs.engine
-	remote, err := netip.ParseAddrPort(cs.session.info.conn.RemoteAddr)
-	if err != nil { // Sentinel names no Unix socket
+	host := cs.session.host()
+	if !host.IsValid() { // Sentinel names no Unix socket
 		return commandProceeds
 	}
 	if !cs.drain() {
@@ -45,7 +45,7 @@ func (cs *clusterSession) admitClusterProbe(c *Command) outcome {
 	if inquiry == nil {
 		inquiry = new(hostInquiry)
 		cs.sentinel.inquiry = inquiry
-		e.cluster.sentinel.raft.FindSentinelClient(remote.Addr().Unmap(), func(found bool) {
+		e.cluster.sentinel.raft.FindSentinelClient(host, func(found bool) {
 			inquiry.usesSentinel = found
 			inquiry.answered.Store(true)
 			e.ClusterChanged()
@@ -59,7 +59,7 @@ func (cs *clusterSession) admitClusterProbe(c *Command) outcome {
 	}
 	if !cs.sentinel.rechecks {
 		cs.sentinel.rechecks = true
-		cs.recheckHost(remote.Addr().Unmap(), recheckPauseMin)
+		cs.recheckHost(host, recheckPauseMin)
 	}
 	return commandProceeds
 }

@@ -47,6 +47,8 @@ type Options struct {
 	Memory func() (dataBytes, maxBytes int64)
 	// Usage, if set, returns that of the node's Report. It must not block.
 	Usage func() topology.Usage
+	// MasterSubscribers, if set, returns that of the node's Report. It must not block.
+	MasterSubscribers func() bool
 	// ReachClientPort, if set, connects to a member's port for clients, as forwarding does.
 	ReachClientPort func(ctx context.Context, id string) (port int, err error)
 	// Probe, if set, returns an address at which a node answers a stranger, or "".

@@ -83,6 +83,7 @@ func (n *Node) report() topology.Report {
 		if n.o.Usage != nil {
 			report.Usage = n.o.Usage()
 		}
+		report.MasterSubscribers = n.o.MasterSubscribers != nil && n.o.MasterSubscribers()
 	}
 	for log := range n.byLog {
 		r := n.byLog[log].running.Load()

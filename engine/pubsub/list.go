@@ -49,9 +49,17 @@ func channels(kind engine.ChannelKind) func(c *engine.Context) error {
 		if len(c.Args) > 3 {
 			return resp.SubcommandSyntax("pubsub", c.Args[1])
 		}
+		pattern := anyName
+		if len(c.Args) == 3 {
+			pattern = c.Args[2]
+		}
+		remote, known := c.RemoteSubscribers(kind, nil, pattern)
+		if !known {
+			return nil
+		}
 		at, n, viewer := c.Reply.Deferred(), 0, confinedUser(c)
-		c.Engine.EachChannel(kind, func(name string) {
-			if (len(c.Args) == 2 || glob.Match(c.Args[2], []byte(name))) && isVisible(viewer, []byte(name)) {
+		eachChannel(c, kind, remote, func(name string) {
+			if (len(c.Args) == 2 || glob.Match(pattern, []byte(name))) && isVisible(viewer, []byte(name)) {
 				c.Reply.BulkString(name)
 				n++
 			}
@@ -61,14 +69,31 @@ func channels(kind engine.ChannelKind) func(c *engine.Context) error {
 	}
 }
 
+var anyName = []byte("*")
+
+// eachChannel visits each name once that has subscribers here, or on other nodes. It changes remote.
+func eachChannel(c *engine.Context, kind engine.ChannelKind, remote map[string]int, visit func(name string)) {
+	c.Engine.EachChannel(kind, func(name string) {
+		delete(remote, name)
+		visit(name)
+	})
+	for name := range remote {
+		visit(name)
+	}
+}
+
 // PUBSUB NUMPAT
 func numPat(c *engine.Context) error {
+	remote, known := c.RemoteSubscribers(engine.Pattern, nil, anyName)
+	if !known {
+		return nil
+	}
 	viewer, n := confinedUser(c), int64(0)
-	if viewer == nil {
+	if viewer == nil && len(remote) == 0 {
 		return c.Reply.Int(c.Engine.ChannelCount(engine.Pattern))
 	}
-	c.Engine.EachChannel(engine.Pattern, func(pattern string) {
-		if viewer.MayHear([]byte(pattern), true) {
+	eachChannel(c, engine.Pattern, remote, func(pattern string) {
+		if viewer == nil || viewer.MayHear([]byte(pattern), true) {
 			n++
 		}
 	})
@@ -79,12 +104,16 @@ func numPat(c *engine.Context) error {
 func numSub(kind engine.ChannelKind) func(c *engine.Context) error {
 	return func(c *engine.Context) error {
 		names, viewer := c.Args[2:], confinedUser(c)
+		remote, known := c.RemoteSubscribers(kind, names, nil)
+		if !known {
+			return nil
+		}
 		c.Reply.Array(2 * len(names))
 		for _, name := range names {
 			c.Reply.Bulk(name)
 			subscribers := 0
 			if isVisible(viewer, name) {
-				subscribers = c.Engine.Subscribers(kind, name)
+				subscribers = c.Engine.Subscribers(kind, name) + remote[string(name)]
 			}
 			c.Reply.Int(int64(subscribers))
 		}

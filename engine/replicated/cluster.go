@@ -19,7 +19,7 @@ import (
 
 var _ interface {
 	engine.Cluster
-	clusternode.Node[engine.Job, engine.SharedChange, engine.SharedScripts]
+	clusternode.Node[engine.Job, engine.SharedChange, engine.SharedScripts, engine.ChannelKind]
 } = (*Dataset)(nil)
 
 // Status implements engine.Cluster.

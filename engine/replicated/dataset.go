@@ -77,6 +77,7 @@ type Dataset struct {
 	restarts atomic.Bool // see restartForRoom
 
 	sentinelClients atomic.Pointer[func(netip.Addr) bool] // see SetSentinelClients
+	clusterHosts    clusterHosts
 }
 
 // undecidedTimeouts is for how many election timeouts a reply waits for a lead that has ended.
@@ -143,6 +144,7 @@ func (d *Dataset) Start(e *engine.Engine) (err error) {
 	node.Answer(d.node, "holdings", d.answerHoldings)
 	node.Answer(d.node, "progress", d.answerProgress)
 	node.Answer(d.node, "sentinel client", d.answerSentinelClient)
+	node.Answer(d.node, "subscribers", d.answerSubscribers)
 	if err := d.node.Start(host{d}, d.listeners...); err != nil {
 		return err
 	}

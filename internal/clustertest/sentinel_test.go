@@ -1,6 +1,7 @@
 package clustertest_test
 
 import (
+	"fmt"
 	"net"
 	"strings"
 	"testing"
@@ -9,6 +10,7 @@ import (
 
 	"hyperkv/internal/clustertest"
 	"hyperkv/internal/testkit"
+	"hyperkv/resp"
 )
 
 const sentinelPort = "7433"
@@ -136,4 +138,88 @@ func TestClientThatCameBeforeThePromotionLeavesToo(t *testing.T) {
 	if v, err := early.Receive(testkit.Patience); !testkit.IsClosed(err) {
 		t.Errorf("the former master keeps a client that writes: %v, %v", v, err)
 	}
+}
+
+// Socket.IO waits for as many answers as PUBSUB counts subscribers, and its servers stay with the master that they have met.
+func TestSubscribersAreCountedAfterAFailover(t *testing.T) {
+	t.Parallel()
+	const application, clusterClient = "127.0.0.101", "127.0.0.102"
+	cluster := startForSentinel(t)
+	at := func(node int, commands ...string) *testkit.Conn {
+		return dialAndSend(t, application, cluster.Address(node), commands...)
+	}
+	stayed, early := at(a, "SUBSCRIBE both"), at(a, "PING")
+	at(a, "SUBSCRIBE old")
+	at(a, "PSUBSCRIBE bo*")
+	at(a, "SSUBSCRIBE sharded")
+	cluster.Lead(b)
+	at(b, "SUBSCRIBE both")
+	at(b, "PSUBSCRIBE bo*")
+	at(b, "PSUBSCRIBE new*")
+	late := at(b, "PING")
+	for _, conn := range []*testkit.Conn{late, early} {
+		for command, want := range map[string]string{
+			"PUBSUB NUMSUB both old old none": "both 2 old 1 old 1 none 0", "PUBSUB SHARDNUMSUB sharded": "sharded 1",
+			"PUBSUB CHANNELS o*": "old", "PUBSUB CHANNELS b*": "both", "PUBSUB SHARDCHANNELS": "sharded", "PUBSUB NUMPAT": "2",
+			"PUBLISH old x": "1", "PUBLISH news x": "1", "SPUBLISH sharded x": "1",
+		} {
+			awaitWords(t, conn, want, command)
+		}
+	}
+
+	// Replies and messages keep their order, also among commands that do not wait for other nodes.
+	const rounds = 1500 // more than a pipeline holds
+	pipeline := []string{"PUBLISH old x", "PING", "PUBLISH none x", "INCR n", "PUBSUB NUMSUB old"}
+	var requests strings.Builder
+	for i := range rounds {
+		fmt.Fprintf(&requests, "PUBLISH both %d\r\n", i)
+		if i%100 == 0 {
+			requests.WriteString(strings.Join(pipeline, "\r\n") + "\r\nCLIENT REPLY SKIP\r\nPUBLISH old x\r\n")
+		}
+	}
+	if err := late.Write([]byte(requests.String())); err != nil {
+		t.Fatal(err)
+	}
+	for i := range rounds {
+		want := []string{"4"}
+		if i%100 == 0 {
+			want = append(want, "1", "PONG", "0", fmt.Sprint(i/100+1), "old 1")
+		}
+		for _, want := range want {
+			if v, err := late.Receive(testkit.Patience); wordsOf(v) != want {
+				t.Fatalf("round %d: %q, %v instead of %q", i, wordsOf(v), err, want)
+			}
+		}
+		if v, err := stayed.Receive(testkit.Patience); wordsOf(v) != fmt.Sprint("message both ", i) {
+			t.Fatalf("message %d: %q, %v", i, wordsOf(v), err)
+		}
+	}
+
+	// A cluster client asks for the slots on one connection, and adds up the counts on others.
+	adder := dialAndSend(t, clusterClient, cluster.Address(b), "PING")
+	awaitWords(t, adder, "both 2", "PUBSUB NUMSUB both")
+	dialAndSend(t, clusterClient, cluster.Address(c), "CLUSTER SLOTS")
+	awaitWords(t, adder, "both 1", "PUBSUB NUMSUB both")
+
+	cluster.Isolate(a)
+	awaitWords(t, late, "2", "PUBLISH both x")
+	awaitWords(t, late, "both 1", "PUBSUB NUMSUB both")
+}
+
+// wordsOf is the elements of a reply, with blanks between them.
+func wordsOf(v resp.Value) string {
+	words := []string{v.Text()}
+	for _, element := range v.Elems {
+		words = append(words, wordsOf(element))
+	}
+	return strings.TrimSpace(strings.Join(words, " "))
+}
+
+func awaitWords(t *testing.T, conn *testkit.Conn, want, command string) {
+	t.Helper()
+	got := ""
+	testkit.Eventually(t, testkit.Last(func() string { return fmt.Sprintf("%q for %s, not %q", want, command, got) }), func() bool {
+		got = wordsOf(testkit.Must(t, conn, strings.Fields(command)...))
+		return got == want
+	})
 }

@@ -42,6 +42,8 @@ type Report struct {
 	Usage Usage `json:"usage,omitzero"`
 	// ForClients is in the report and not in the Card, because it changes while the node runs.
 	ForClients ClientCard `json:"for_clients,omitzero"`
+	// MasterSubscribers reports whether the node has subscribers, and has been the master for clients of Sentinel.
+	MasterSubscribers bool `json:"master_subscribers,omitempty"`
 	// Links is nil if the node has not been heard lately, or has an older version.
 	Links *Links `json:"links,omitempty"`
 

@@ -9,7 +9,7 @@ import (
 )
 
 // A Node is safe for concurrent use. Its parameters are the engine's types of these names, which this package cannot import.
-type Node[Job, SharedChange, SharedScripts any] interface {
+type Node[Job, SharedChange, SharedScripts, ChannelKind any] interface {
 	Operated
 
 	// ClientCard has the addresses that a node announces to clients, where they differ from those for other nodes.
@@ -28,6 +28,22 @@ type Node[Job, SharedChange, SharedScripts any] interface {
 	ElectionTimeout() time.Duration
 	// FindSentinelClient tells, on another goroutine, whether a host uses the Sentinel port of any node.
 	FindSentinelClient(host netip.Addr, tell func(found bool))
+
+	// PublishCounted is Publish, and tells, on another goroutine, how many receivers the message has had on some nodes.
+	// CountSubscribers likewise tells the sums of these nodes by channel: an empty map if the query's host has a cluster client.
+	// Both leave out a node that is silent for an election timeout.
+	PublishCounted(kind ChannelKind, channel, message []byte, nodes []string, tell func(receivers int))
+	CountSubscribers(q SubscriberQuery, nodes []string, tell func(counts map[string]int))
+	// NoteClusterClient remembers that a client on a host has acted as a client of Redis Cluster.
+	NoteClusterClient(host netip.Addr)
+}
+
+// A SubscriberQuery asks a node for the subscribers of some channels: those with the Names, or else those that match the Pattern.
+type SubscriberQuery struct {
+	Kind    uint8      `json:"kind"` // the engine's ChannelKind
+	Names   [][]byte   `json:"names,omitempty"`
+	Pattern []byte     `json:"pattern,omitempty"`
+	Host    netip.Addr `json:"host"` // of the client that asks
 }
 
 // Operated is the part of a Node that an operator's commands use.
