@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"strings"
 	"sync"
 	"time"
 
@@ -13,7 +14,7 @@ import (
 // Nodes that merely cannot work with the survivors may have a majority, and acknowledge writes that a recovery would drop. So
 // before a recovery, each survivor looks for any sign of life from each node that the operator has named as lost.
 
-// checkLost returns an error if some survivor has a sign of life from a node that the plan gives up.
+// checkLost returns an error if some survivor has a sign of life from a node that the plan gives up, or does not say.
 func (n *Node) checkLost(ctx context.Context, base *topology.Topology, plan *topology.RecoveryPlan) error {
 	ctx, cancel := context.WithTimeout(ctx, surveyPatience)
 	defer cancel()
@@ -22,8 +23,11 @@ func (n *Node) checkLost(ctx context.Context, base *topology.Topology, plan *top
 	for i := range errs {
 		lost, survivor := plan.Lost[i/len(plan.Survivors)].ID, plan.Survivors[i%len(plan.Survivors)].ID
 		all.Go(func() {
-			if sign, _ := Ask[string](ctx, n, survivor, "liveness", base.Node(lost)); sign != "" { // an older version cannot tell
+			switch sign, err := Ask[string](ctx, n, survivor, "liveness", base.Node(lost)); {
+			case sign != "":
 				errs[i] = fmt.Errorf("node %q answers, so it is not lost: %s. %s", topology.Name(lost), sign, topology.NotLostRemedy)
+			case err != nil && !strings.Contains(err.Error(), unknownMessage): // an older version cannot tell
+				errs[i] = fmt.Errorf("%w: node %s has not said whether it hears node %s (%v)", topology.ErrUnsettled, topology.Name(survivor), topology.Name(lost), err)
 			}
 		})
 	}
@@ -34,7 +38,7 @@ func (n *Node) checkLost(ctx context.Context, base *topology.Topology, plan *top
 // answerLiveness describes a sign of life from a node, or returns "".
 func (n *Node) answerLiveness(ctx context.Context, other topology.Node) (sign string, _ error) {
 	if n.Topology() == nil {
-		return "", n.errWaiting()
+		return "", nil // a new node, which knows no other
 	}
 	ctx, cancel := context.WithTimeout(ctx, greetPatience)
 	defer cancel()

@@ -29,6 +29,9 @@ const (
 	partPatience = 30 * time.Second
 )
 
+// unknownMessage is in the error with which every version answers a kind that it lacks.
+const unknownMessage = "knows no message"
+
 var errMalformed = errors.New("a message of another node is malformed")
 
 // A Handler answers messages of one kind, with at most some megabytes. Many run at once.
@@ -81,7 +84,7 @@ func (n *Node) handle(ctx context.Context, from string, request []byte) ([]byte,
 	kind, part, _ := bytes.Cut(request[1:], []byte("\n"))
 	h := n.messages.handlers[string(kind)]
 	if h == nil {
-		return nil, fmt.Errorf("node %s knows no message %.32q", topology.Name(n.id), kind)
+		return nil, fmt.Errorf("node %s %s %.32q", topology.Name(n.id), unknownMessage, kind)
 	}
 	message, whole, err := n.messages.assemble(part)
 	if !whole {

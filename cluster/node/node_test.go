@@ -99,6 +99,8 @@ type machine struct {
 	replicas int         // replication_factor; 0 for 3
 	level    int         // on its card; 0 for the highest
 	removed  atomic.Bool // a recovery has given it up
+
+	handlers map[string]node.Handler // in the place of the node's own, from its next start on
 }
 
 func (m *machine) Shards() int                      { return int(m.shards.Load()) }
@@ -147,6 +149,9 @@ func (m *machine) start(ip string, seeds ...string) {
 	n.Handle("sum", func(_ context.Context, _ string, p []byte) ([]byte, error) {
 		return fmt.Append(nil, crc32.ChecksumIEEE(p)), nil
 	})
+	for kind, h := range m.handlers {
+		n.Handle(kind, h)
+	}
 	l := &listener{conns: make(chan net.Conn)}
 	l.ctx, l.close = context.WithCancel(context.Background())
 	m.w.listeners.Store(ip+":7000", l)

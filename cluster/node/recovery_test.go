@@ -1,6 +1,7 @@
 package node_test
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -9,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"hyperkv/cluster/node"
 	"hyperkv/internal/testkit"
 	"hyperkv/internal/topology"
 	"hyperkv/persist/disk/frail"
@@ -283,6 +285,24 @@ func TestNodeBehindABrokenLinkIsNotLost(t *testing.T) {
 			_, err := machines[0].Recover(t.Context(), topology.RecoveryRequest{Force: true, Lost: []string{"n2", "n3", "n4"}})
 			if !strings.Contains(fmt.Sprint(err), sign) || machines[0].Topology().Recovering() {
 				t.Errorf("%s: %v", sign, err)
+			}
+		})
+	}
+}
+
+// The survivor that does not say may be the only one that hears a node. Only an older version is excused.
+func TestRecoveryWaitsForEachSurvivorsWord(t *testing.T) {
+	stalls := func(ctx context.Context, _ string, _ []byte) ([]byte, error) {
+		node.Pause(ctx, time.Minute, nil)
+		return nil, errors.New("too late")
+	}
+	for want, handler := range map[error]node.Handler{topology.ErrUnsettled: stalls, nil: nil} {
+		simulate(t, 5, func(t *testing.T, machines []*machine) {
+			machines[1].handlers = map[string]node.Handler{"liveness": handler}
+			startFive(t, machines)
+			time.Sleep(5 * time.Second)
+			if _, err := machines[0].Recover(t.Context(), topology.RecoveryRequest{Lost: []string{"n2", "n3", "n4"}}); !errors.Is(err, want) {
+				t.Errorf("%v instead of %v", err, want)
 			}
 		})
 	}

@@ -3,6 +3,7 @@ package clustertest_test
 import (
 	"context"
 	"fmt"
+	"net"
 	"strings"
 	"testing"
 	"time"
@@ -61,4 +62,27 @@ func TestRecoveryBesideAReplacement(t *testing.T) {
 	if operate(t, cluster, "status --wait", ""); cluster.Status(a).ReadyCopies() != 3 {
 		t.Error("status --wait has passed before the copies were made")
 	}
+}
+
+// All nodes announce one address to clients, where a survivor answers with NOAUTH.
+func TestRecoveryBehindALoadBalancer(t *testing.T) {
+	testkit.Slow(t)
+	t.Parallel()
+	balancer, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer balancer.Close()
+	go func() {
+		for conn, err := balancer.Accept(); err == nil; conn, err = balancer.Accept() {
+			_, _ = conn.Read(make([]byte, 100))
+			_, _ = conn.Write([]byte("-NOAUTH Authentication required.\r\n"))
+			_ = conn.Close()
+		}
+	}()
+	host, port, _ := net.SplitHostPort(balancer.Addr().String())
+	cluster := clustertest.Start(t, nodes, map[string]string{"cluster_announce_client_ipv4": host, "cluster_announce_client_port": port})
+	cluster.Kill(b)
+	cluster.Kill(c)
+	operate(t, cluster, recoverAlone, "")
 }

@@ -28,8 +28,6 @@ const (
 func Answers(ctx context.Context, source net.Addr, n topology.Node, forClients topology.ClientCard) (address string) {
 	ctx, cancel := context.WithTimeout(ctx, Patience)
 	defer cancel()
-	announced := forClients.Over(n.Card)
-	announced.Host = cmp.Or(forClients.IPv4, forClients.IPv6, n.Host)
 	var first sync.Once
 	var probes sync.WaitGroup
 	probe := func(host string, port int, ask question) {
@@ -51,7 +49,7 @@ func Answers(ctx context.Context, source net.Addr, n topology.Node, forClients t
 	if n.ClusterPort != 0 {
 		probe(n.Host, n.ClusterPort, askAsNode)
 	}
-	for _, card := range slices.Compact([]topology.Card{n.Card, announced}) {
+	for _, card := range slices.Compact([]topology.Card{n.Card, Announced(n, forClients)}) {
 		for _, port := range []int{card.Port, card.TLSPort} {
 			if port != 0 {
 				probe(card.Host, port, askAsClient)
@@ -60,6 +58,13 @@ func Answers(ctx context.Context, source net.Addr, n topology.Node, forClients t
 	}
 	probes.Wait()
 	return address
+}
+
+// Announced is a node's card with the address at which clients are told to find the node.
+func Announced(n topology.Node, forClients topology.ClientCard) topology.Card {
+	card := forClients.Over(n.Card)
+	card.Host = cmp.Or(forClients.IPv4, forClients.IPv6, n.Host)
+	return card
 }
 
 // A question finds out whether the other end answers, and whether it shows that it is another than the node with an ID.

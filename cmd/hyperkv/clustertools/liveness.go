@@ -21,7 +21,7 @@ func stillAnswering(ctx context.Context, s *topology.Status, missing func(id str
 			continue
 		}
 		probes.Go(func() {
-			if address := nodeprobe.Answers(context.WithoutCancel(ctx), nil, n, r.ForClients); address != "" {
+			if address := nodeprobe.Answers(context.WithoutCancel(ctx), nil, n, ownClientCard(s, n)); address != "" {
 				lines[i] = fmt.Sprintf("node %q answers, so it is not lost: this tool reaches it at %s, but node %s cannot work with it (%s)",
 					topology.Name(n.ID), address, topology.Name(s.Self.ID), cmp.Or(r.Trouble, "no answer"))
 			}
@@ -29,4 +29,19 @@ func stillAnswering(ctx context.Context, s *topology.Status, missing func(id str
 	}
 	probes.Wait()
 	return slices.DeleteFunc(lines, func(line string) bool { return line == "" })
+}
+
+// ownClientCard is what a node announces to clients, unless other nodes announce the same address. Such a load balancer answers
+// for the survivors.
+func ownClientCard(s *topology.Status, n topology.Node) topology.ClientCard {
+	announced := func(n topology.Node) [3]any {
+		card := nodeprobe.Announced(n, s.Reports[n.ID].ForClients)
+		return [3]any{card.Host, card.Port, card.TLSPort}
+	}
+	for _, other := range s.Topology.Nodes {
+		if other.ID != n.ID && announced(other) == announced(n) {
+			return topology.ClientCard{}
+		}
+	}
+	return s.Reports[n.ID].ForClients
 }
