@@ -142,6 +142,7 @@ func (d *Dataset) Start(e *engine.Engine) (err error) {
 	node.Answer(d.node, "backup", d.answerBackup)
 	d.answerPartialBackups()
 	node.Answer(d.node, "holdings", d.answerHoldings)
+	node.Answer(d.node, "slot bytes", d.answerSlotBytes)
 	node.Answer(d.node, "progress", d.answerProgress)
 	node.Answer(d.node, "sentinel client", d.answerSentinelClient)
 	node.Answer(d.node, "subscribers", d.answerSubscribers)

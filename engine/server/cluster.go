@@ -96,7 +96,7 @@ var cluster = []engine.Command{{
 			"8.4.0", "O(1)", "subcommand [arg [arg ...]]", "Carries a slot migration between nodes of Redis or Valkey.")),
 		governsCluster("ADMIT", 2, clusterAdmit, "HyperKV 0.1.0", "O(1)", "",
 			"Lets the replicas of the node vote after a loss of power, though a node is missing that may have had more."),
-		governsCluster("DRAIN", -3, clusterDrain, "HyperKV 0.1.0", "O(1)", "node [mode(UNDO | FORCE)]", "Moves a node's leaderships and replicas to other nodes."),
+		governsCluster("DRAIN", -3, clusterDrain, "HyperKV 0.1.0", "O(1)", "node [mode(UNDO | FORCE | removal(FORGET FORCE))]", "Moves a node's leaderships and replicas to other nodes."),
 		governsCluster("MOVE", -4, vetted(2, clusterMove), "HyperKV 0.1.0", "O(1)", "slots shard:integer [FORCE]", "Begins to move a range of slots to a shard."),
 		governsCluster("RESHARD", -3, vetted(1, clusterReshard), "HyperKV 0.1.0", "O(1)", "shards:integer [FORCE]",
 			"Begins to spread the slots evenly over a number of shards."),

@@ -51,6 +51,9 @@ func vetted(words int, change func(r *request, t *topology.Topology) error) func
 		s := r.engine.Cluster().Status()
 		if cluster, able := r.engine.Cluster().(clusternode.Operated); able {
 			s = cluster.FreshStatus(context.Background())
+			if err := vetSkew(cluster, s, force, func(t *topology.Topology) error { return change(r, t) }); err != nil {
+				return resp.Error("ERR " + err.Error())
+			}
 		}
 		return changing(func(r *request, t *topology.Topology) error {
 			before := t.Next()
@@ -60,6 +63,23 @@ func vetted(words int, change func(r *request, t *topology.Topology) error) func
 			return s.Vet(before, t, force)
 		})(r, w)
 	}
+}
+
+// vetSkew measures the slots that a change begins to move, which takes too long for the change itself. A leader of an older
+// version cannot measure them. The change's own errors are left to the change.
+func vetSkew(cluster clusternode.Operated, s *topology.Status, force bool, change func(*topology.Topology) error) error {
+	if force || s.Topology == nil || s.Topology.Move != nil {
+		return nil
+	}
+	t := s.Topology.Next()
+	if change(t) != nil || t.Resharding != 0 || !s.NeedsSlotBytes(t) || s.Vet(s.Topology, t, false) != nil {
+		return nil
+	}
+	bytes, err := cluster.SlotBytes(context.Background(), t.Move.From, t.Move.Slots)
+	if err != nil {
+		return nil
+	}
+	return s.VetSkew(t, bytes)
 }
 
 // CLUSTER TRANSFER node | AUTO [group ...]
@@ -90,8 +110,13 @@ func clusterFailover(r *request, t *topology.Topology) error {
 	return t.Pin(t.Node(r.engine.Cluster().Status().Self.ID), nil)
 }
 
-// CLUSTER DRAIN node [UNDO | FORCE]
+// CLUSTER DRAIN node [UNDO | [FORGET] FORCE]
+//
+// FORGET FORCE is a forced CLUSTER FORGET, which has no options.
 func clusterDrain(r *request, w *resp.Writer) error {
+	if len(r.words) == 3 && strings.EqualFold(r.words[1], "FORGET") && strings.EqualFold(r.words[2], "FORCE") {
+		return forget(2, r, w)
+	}
 	undo := len(r.words) == 2 && strings.EqualFold(r.words[1], "UNDO")
 	drain := func(r *request, t *topology.Topology) error {
 		if !undo && len(r.words) > 1 {
@@ -110,9 +135,11 @@ func clusterDrain(r *request, w *resp.Writer) error {
 }
 
 // CLUSTER FORGET node
-//
-// The name is resolved once: a later attempt of the change would find the node that has replaced the one that is meant.
-func clusterForget(r *request, w *resp.Writer) error {
+func clusterForget(r *request, w *resp.Writer) error { return forget(0, r, w) }
+
+// forget removes the node that the first word names; words is that of vetted. The name is resolved once: a later attempt of the
+// change would find the node that has replaced the one that is meant.
+func forget(words int, r *request, w *resp.Writer) error {
 	var id string
 	if s := r.engine.Cluster().Status(); s.Topology != nil {
 		n, err := s.FindToRemove(r.words[0])
@@ -123,7 +150,7 @@ func clusterForget(r *request, w *resp.Writer) error {
 		}
 		id = n.ID
 	}
-	return vetted(0, func(_ *request, t *topology.Topology) error {
+	return vetted(words, func(_ *request, t *topology.Topology) error {
 		if n := t.Node(id); n != nil {
 			return t.Remove(n)
 		}

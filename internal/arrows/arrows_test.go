@@ -97,7 +97,7 @@ var allowed = []struct {
 	{"engine/connection", []string{"engine/users", "engine", "shard", "resp", "internal/..."}},
 	{"engine/pubsub", []string{"engine/users", "engine", "shard", "resp", "internal/..."}},
 	{"engine/scripting", []string{"engine/internal/tenantshare", "engine", "shard", "resp", "internal/..."}},
-	{"engine/internal/clusternode", []string{"internal/topology"}},
+	{"engine/internal/clusternode", []string{"internal/slot", "internal/topology"}},
 	{"engine/internal/proxynote", []string{"resp"}},
 	{"engine/internal/tenantshare", nil},
 	{"engine/*", []string{"engine/expiring", "engine/random", "engine", "shard", "shard/keyspace", "shard/object", "resp", "internal/..."}},

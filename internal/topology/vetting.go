@@ -7,6 +7,8 @@ import (
 	"strings"
 )
 
+const orForce = "If you force the change, nodes evict keys or refuse writes"
+
 // Vet returns an error if an operator's change, from before to after, could not come to its end with the nodes as they are now.
 // With force, memory is no obstacle, and after records that. Vet judges only what the change adds, so the same command passes
 // when it is given again.
@@ -24,7 +26,6 @@ func (s *Status) Vet(before, after *Topology, force bool) error {
 		after.ForcedSlots = peak
 		return nil
 	}
-	const orForce = "If you force the change, nodes evict keys or refuse writes"
 	unforced := after.Next()
 	unforced.ForcedSlots = 0 // which was given for another change
 	limitedTo, _ := unforced.project(limited)

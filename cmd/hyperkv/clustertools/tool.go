@@ -156,8 +156,9 @@ func (t *Tool) Remove(ctx context.Context, node string) error {
 	if err != nil {
 		return err
 	}
-	if err := t.forceDrain(s, n.ID); err != nil {
-		return err
+	command := []string{"FORGET", n.ID}
+	if t.Force {
+		command = []string{"DRAIN", n.ID, "FORGET", "FORCE"}
 	}
 	namesake := slices.ContainsFunc(s.Topology.Nodes, func(o topology.Node) bool { return o.ID != n.ID && topology.Name(o.ID) == topology.Name(n.ID) })
 	other := slices.IndexFunc(s.Topology.Nodes, func(o topology.Node) bool { return o.ID != n.ID && s.Reports[o.ID].Reachable })
@@ -172,24 +173,11 @@ func (t *Tool) Remove(ctx context.Context, node string) error {
 			return ""
 		}
 		return cmp.Or(toGo(countGroups(s, func(g *topology.Group, _ string) bool { return g.Hosts(n.ID) }), "replica"), "all replicas have moved")
-	}, "FORGET", n.ID)
+	}, command...)
 	if namesake {
 		return t.done(err, "%s is removed. The other node of that name stays.", n.ID)
 	}
 	return t.done(err, "%s is removed. It stops by itself, and its data directory is of no more use.", node)
-}
-
-// forceDrain prepares a forced removal, because CLUSTER FORGET has no options. It drains no node whose removal would be refused.
-func (t *Tool) forceDrain(s *topology.Status, id string) error {
-	if !t.Force {
-		return nil
-	}
-	after := s.Topology.Next()
-	err := cmp.Or(after.Remove(after.Node(id)), s.Vet(s.Topology, after, true))
-	if err == nil {
-		_, err = t.ask("DRAIN", id, "FORCE")
-	}
-	return err
 }
 
 // Move gives ranges of slots to a shard, those of one shard after those of the other.

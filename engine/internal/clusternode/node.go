@@ -5,6 +5,7 @@ import (
 	"net/netip"
 	"time"
 
+	"hyperkv/internal/slot"
 	"hyperkv/internal/topology"
 )
 
@@ -50,6 +51,8 @@ type SubscriberQuery struct {
 type Operated interface {
 	// FreshStatus asks all nodes how they are now.
 	FreshStatus(context.Context) *topology.Status
+	// SlotBytes has the leader of a group measure the keys of some of the group's slots.
+	SlotBytes(ctx context.Context, group int, slots slot.Range) (int64, error)
 	// Recover plans how the cluster goes on after the loss of a majority, or begins to.
 	Recover(context.Context, topology.RecoveryRequest) (*topology.RecoveryPlan, error)
 }
