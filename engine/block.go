@@ -193,7 +193,7 @@ func tryBlocking(s *Session, call *shard.Call, c *Command, p part, w *resp.Write
 func (b *blocking) register(wait shard.Wait, args [][]byte, shards []*shard.Shard) {
 	s := b.pending.session
 	e := s.engine
-	s.memory.engage(&b.pending, argsRoom(args))
+	s.memory.engage(&b.pending, argsRoom(args)+waitRoom*len(wait.Keys)+argumentBytes(wait.Keys))
 	waiter := &shard.Waiter{
 		Run: whilePermitted(s, b.command), Command: b.command.id, Args: args, Database: s.db,
 		Client: &s.client, Proto: s.proto, Shards: shards,

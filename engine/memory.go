@@ -31,6 +31,8 @@ const (
 	argRoom     = 24
 	commandRoom = 64
 	watchRoom   = shard.WatchedKeyBytes
+	// waitRoom is the same for a key that a blocked command waits for: its queue, lane and entry, and their place in a map.
+	waitRoom = 352
 	// workRoomMin is the least work that is counted: a client may have no more than
 	// pipelineMax pieces of it under way.
 	workRoomMin = 4 << 10

@@ -14,7 +14,8 @@ import (
 // tenant with a limit on memory have an allowance together, beside the quota of the tenant's keys:
 //
 //  1. Each session charges what it holds to one tenant, its payer, in whole steps. A connection that holds little is free.
-//  2. What can be refused is refused at the allowance: a command for the queue of MULTI, a large command, WATCH, a subscription.
+//  2. What can be refused is refused at the allowance: a command for the queue of MULTI, a large command, WATCH, a subscription,
+//     a wait for many keys.
 //  3. Growth above half of the allowance starts a review. Each session that is charged gives up its idle input buffer, and measures
 //     its output again, on its own loop. Otherwise a pool of connections would pay for what it has held a moment ago.
 //  4. If the sessions still hold bufferSlackBytes more than the allowance, those that hold most are closed. Until they are gone,
@@ -188,6 +189,10 @@ func (a attempt) checkBuffers() error {
 			s.CloseAfterReply() // a transaction behind it in the pipeline must not run unguarded
 		}
 		return err
+	case m == nil && waitRoom*len(a.args) >= bufferStepBytes && a.command.Is(Blocking) && !s.Proxied():
+		if a.command.Waits == nil || a.command.Waits(a.args) {
+			return s.memory.refuseMore(int64(waitRoom*len(a.args)+argsRoom(a.args)) - arriving)
+		}
 	}
 	return nil
 }

@@ -66,9 +66,11 @@ const (
 	// quotaAheadParts is the part of a quota that a write frees beyond what is needed, up to quotaAheadBytesMax.
 	quotaAheadParts    = 256
 	quotaAheadBytesMax = 16 << 10
-	// New names are refused one quotaNameParts above the limit, and new pending entries one quotaPendingParts.
+	// New names are refused one quotaNameParts above the limit, and new pending entries and TTLs of members one quotaPendingParts.
 	quotaNameParts    = 16
 	quotaPendingParts = 2
+	// memberDeadlineBytes is about what a member's first TTL takes.
+	memberDeadlineBytes = 48
 )
 
 // quotaTable is all quotas of a set. Immutable.
@@ -304,6 +306,11 @@ func (c *Call) CheckNewName(bytes int) error { return c.checkMargin(bytes, quota
 
 // CheckNewPending is CheckNewName for pending entries of a stream. Their margin is wider, because consumers empty a full stream.
 func (c *Call) CheckNewPending() error { return c.checkMargin(0, quotaPendingParts) }
+
+// CheckNewDeadlines is CheckNewPending for so many members that get their first TTL, by which a full tenant frees memory later.
+func (c *Call) CheckNewDeadlines(members int) error {
+	return c.checkMargin(members*memberDeadlineBytes, quotaPendingParts)
+}
 
 func (c *Call) checkMargin(bytes int, parts int64) error {
 	if !c.obeysQuotas() {

@@ -1,6 +1,10 @@
 package shard
 
-import "hyperkv/resp"
+import (
+	"math"
+
+	"hyperkv/resp"
+)
 
 // repeatedBytesMax is the default of Set.RepeatedBytesMax.
 const repeatedBytesMax = 256 << 20
@@ -21,6 +25,10 @@ func (c *Call) withinAllowance(limitBytes int) int {
 
 // RepeatedBytesMax is that of the set, or the allowance of the client's tenant if that is less.
 func (c *Call) RepeatedBytesMax() int { return c.withinAllowance(c.set.RepeatedBytesMax) }
+
+// DeliveryBytesMax is how long a reply should get whose command also changes what it answers with, as XREADGROUP does. A tenant's
+// connection would be closed for a much longer reply, and the changes would stay.
+func (c *Call) DeliveryBytesMax() int { return c.withinAllowance(math.MaxInt) / 2 }
 
 // Repeats says whether so many bytes are more than all data together and RepeatedBytesMax besides,
 // so that most of them must be repetition. It is for replies of which honest clients may want

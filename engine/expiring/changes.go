@@ -32,6 +32,23 @@ func (d *Dialect) Change(c *shard.Call, of Collection, at int64) Changes {
 	return Changes{c: c, dialect: d, of: of, at: at}
 }
 
+// CheckQuota refuses to give members their first deadline in a database that is well above a quota. It is called before any change.
+func (x *Changes) CheckQuota(members [][]byte) error {
+	if !x.c.Set().HasQuotas() || x.at <= x.c.Now {
+		return nil
+	}
+	first := 0
+	for _, member := range members {
+		if deadline, ok := x.of.Deadline(member); ok && deadline == 0 {
+			first++
+		}
+	}
+	if first == 0 {
+		return nil
+	}
+	return x.c.CheckNewDeadlines(first)
+}
+
 // Remove takes a member out, if it is there.
 func (x *Changes) Remove(member []byte) {
 	if x.of.Remove(member) {

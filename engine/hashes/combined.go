@@ -67,6 +67,9 @@ func hgetex(c *shard.Call) error {
 	start := c.Reply.Len()
 	c.Reply.Array(len(o.fields))
 	changes := dialect.Change(c, &h, o.at)
+	if err := changes.CheckQuota(o.fields); err != nil {
+		return err
+	}
 	for _, field := range o.fields {
 		if !c.Changed() && c.Repeats(c.Reply.Len()-start) {
 			return shard.ErrRepeats

@@ -123,6 +123,9 @@ func expire(c *shard.Call, form shard.DeadlineOption, command string) error {
 		return err
 	}
 	changes := dialect.Change(c, &h, at)
+	if err := changes.CheckQuota(fields); err != nil {
+		return err
+	}
 	changes.ReplyExpire(fields, when)
 	h.settle()
 	changes.Tell()

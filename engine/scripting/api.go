@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"strconv"
 	"strings"
+	"time"
 
 	"hyperkv/engine"
 	"hyperkv/internal/lua"
@@ -213,7 +214,14 @@ func (m *machine) log(c *lua.Call) error {
 	if err := c.Reserve(bytes); err != nil { // one string may be among them many times
 		return err
 	}
-	log.Log(context.Background(), logLevels[int(level)], "a script says", "text", strings.Join(words, " "))
+	text := strings.Join(words, " ")
+	if m.runsConfined() {
+		if !m.keeper.confinedLog.admits(time.Now()) {
+			return nil
+		}
+		text = text[:min(len(text), confinedLineBytesMax)]
+	}
+	log.Log(context.Background(), logLevels[int(level)], "a script says", "text", text)
 	return nil
 }
 

@@ -15,6 +15,7 @@ type keeper struct {
 	// evals are the machines for scripts, callers those for functions: these see other
 	// globals while a library is loaded.
 	evals, callers pool
+	confinedLog    logBudget
 }
 
 func attach(e *engine.Engine) any {

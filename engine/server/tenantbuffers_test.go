@@ -84,6 +84,24 @@ func TestWatchesAndSubscriptionsOfATenantAreBounded(t *testing.T) {
 	}
 }
 
+func TestWaitsOfATenantAreBounded(t *testing.T) {
+	var keys string
+	for i := range 6000 { // which take about 2 MiB while a command waits for them
+		keys += " k" + strconv.Itoa(i)
+	}
+	for _, line := range []string{"BLPOP" + keys + " 0", "BZMPOP 0 6000" + keys + " MIN"} {
+		s, operator, third := serveTenant(t)
+		for _, blocked := range []string{"1", "2"} {
+			_ = dialShop(t, s).Send(strings.Fields(line)...) // INFO tells
+			testkit.AwaitReply(t, operator, "blocked_clients:"+blocked, "INFO", "clients")
+		}
+		third.expect(line, "OOM")
+		third.expect("XREAD BLOCK 0 STREAMS"+keys+strings.Repeat(" 0", 6000), "OOM")
+		third.expect("XREAD STREAMS"+keys+strings.Repeat(" 0", 6000), "nil")
+		third.expect("BLPOP k 0.001", "nil")
+	}
+}
+
 func TestConnectionsOfATenantThatHoldTooMuchAreClosed(t *testing.T) {
 	for _, line := range []string{"CLIENT SETNAME %s", "CLIENT SETINFO lib-name %s", "CLIENT TRACKING ON BCAST PREFIX %s", "BLPOP %s 0"} {
 		s, neighbour, modest := serveTenant(t)

@@ -44,6 +44,57 @@ func TestPendingEntriesKeepToTheQuota(t *testing.T) {
 	}
 }
 
+func TestDeadlinesOfMembersKeepToTheQuota(t *testing.T) {
+	var members, pairs string
+	for i := range 120 {
+		members, pairs = members+" "+strconv.Itoa(i), pairs+" "+strconv.Itoa(i)+" 1"
+	}
+	for line, add := range map[string]string{
+		"SEXPIRE k# 9999 MEMBERS 120": "SADD k#" + members, "SPEXPIREAT k# 9999999999999 MEMBERS 120": "SADD k#" + members,
+		"HEXPIRE k# 9999 FIELDS 120": "HSET k#" + pairs, "HGETEX k# EX 9999 FIELDS 120": "HSET k#" + pairs,
+	} {
+		s, _, shop := serveTenant(t)
+		keys := shop.untilOOM(10000, add)
+		if n := shop.untilOOM(keys, line+members); n == 0 || n == keys || s.Tenants()[0].MemoryBytes > 1600<<10 {
+			t.Errorf("%s has changed %d of %d keys: %+v", line, n, keys, s.Tenants()[0])
+		}
+		if shop.untilOOM(1, line+members) == 0 || shop.untilOOM(keys, "EXPIRE k# 9999") != keys {
+			t.Errorf("%s: a TTL is refused that takes no more room, or is a key's", line)
+		}
+	}
+}
+
+// A reply of all entries would cost the tenant its connection, and leave them pending.
+func TestReadOfAWholeStreamComesInParts(t *testing.T) {
+	const entries = 120_000
+	_, _, shop := serveTenant(t)
+	testkit.Must(t, shop, "EVAL", "for i = 1, ARGV[1] do redis.call('xadd', 'x', '1-'..i, string.rep('f', 50), 1) end", "0", strconv.Itoa(entries))
+	shop.expect("XGROUP CREATE x g 0", "OK")
+	read := func(words string) int {
+		v := testkit.Must(t, shop, strings.Fields("XREADGROUP GROUP g c "+words)...)
+		if v.Null {
+			return 0
+		}
+		return len(v.Elems[0].Elems[1].Elems)
+	}
+	first := read("STREAMS x >")
+	if pending := testkit.Must(t, shop, "XPENDING", "x", "g").Elems[0].Int; first == 0 || first > entries/2 || pending != int64(first) {
+		t.Fatalf("%d entries were delivered, and %d are pending", first, pending)
+	}
+	all := first + read("STREAMS x >")
+	for _, again := range []string{"STREAMS x 0", "NOACK CLAIM 0 STREAMS x >"} {
+		if n := read(again); n == 0 || n >= all {
+			t.Errorf("%s has delivered %d of %d entries", again, n, all)
+		}
+	}
+	for n := 1; n > 0; all += n {
+		n = read("NOACK STREAMS x >")
+	}
+	if all != entries {
+		t.Errorf("%d entries were delivered", all)
+	}
+}
+
 func TestAFullTenantDrainsItsStream(t *testing.T) {
 	_, _, shop := serveTenant(t)
 	shop.expect("XGROUP CREATE x g 0 MKSTREAM", "OK")

@@ -336,6 +336,9 @@ func expire(c *shard.Call, form shard.DeadlineOption, command string) error {
 		return err
 	}
 	changes := dialect.Change(c, &s, at)
+	if err := changes.CheckQuota(members); err != nil {
+		return err
+	}
 	changes.ReplyExpire(members, when)
 	changes.Tell()
 	return nil

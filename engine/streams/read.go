@@ -66,6 +66,7 @@ type reading struct {
 	claims          bool  // CLAIM, with minIdle
 	minIdle         int64
 	retryMillis     int64 // with claims, after how long a wait runs the command again
+	replyEnd        int   // the length of the reply's buffer at which XREADGROUP delivers no more
 	blocks          bool
 	until           int64
 	first           int // position of the first key
@@ -334,6 +335,7 @@ func xreadgroup(c *shard.Call) error {
 		return c.Block(w)
 	}
 	reply := replies{w: c.Reply}
+	r.replyEnd = c.Reply.Len() + c.DeliveryBytesMax()
 	for i := range r.streams {
 		key := r.key(c, i)
 		if r.streams > 1 { // a single one is still open
@@ -385,12 +387,18 @@ func unread(s *object.StreamView, g *object.StreamGroup) bool {
 	return s.Len() > 0 && g.LastID().Less(s.LastEntryID())
 }
 
+// takesMore reports whether the reply has room for another entry of a stream, behind so many.
+func (r *reading) takesMore(w *resp.Writer, entries int64) bool {
+	return entries != r.count && w.Len() < r.replyEnd
+}
+
 // deliver answers the claimed entries, and then what the group has not read, which becomes
 // pending for the consumer unless it needs no acknowledgement.
 func (r *reading) deliver(d *delivery, s *object.StreamView, claimed []object.StreamPending) {
 	w := d.c.Reply
-	at, n := w.Deferred(), int64(len(claimed))
-	if d.claim(s, claimed); n > 0 && (n == r.count || !unread(s, d.group)) {
+	at := w.Deferred()
+	n := d.claim(s, claimed, r.replyEnd)
+	if n > 0 && (!r.takesMore(w, n) || !unread(s, d.group)) {
 		w.SetArray(at, int(n))
 		d.flush()
 		return
@@ -409,7 +417,7 @@ func (r *reading) deliver(d *delivery, s *object.StreamView, claimed []object.St
 			d.to.SetActive(d.c.Clock)
 		}
 		n++
-		return n != r.count
+		return r.takesMore(w, n)
 	})
 	w.SetArray(at, int(n))
 	d.flush()
@@ -435,7 +443,7 @@ func (r *reading) history(d *delivery, s *object.StreamView, after object.Stream
 			delivered = append(delivered, *p)
 		}
 		n++
-		return n != r.count
+		return r.takesMore(w, n)
 	})
 	w.SetArray(at, int(n))
 	for i := range delivered {

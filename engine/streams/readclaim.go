@@ -63,11 +63,12 @@ func (r *reading) claimable(c *shard.Call, g *object.StreamGroup, count int64) (
 	return entries
 }
 
-// claim delivers pending entries again, and writes each with its idle time and its earlier deliveries.
-func (d *delivery) claim(s *object.StreamView, entries []object.StreamPending) {
+// claim delivers pending entries again, and writes each with its idle time and its earlier deliveries. It stops once the
+// reply's buffer has the length replyEnd, and returns the number of entries.
+func (d *delivery) claim(s *object.StreamView, entries []object.StreamPending, replyEnd int) (n int64) {
 	c := d.c
-	for i := range entries {
-		p := &entries[i]
+	for ; n < int64(len(entries)) && (n == 0 || c.Reply.Len() < replyEnd); n++ {
+		p := &entries[n]
 		s.Range(p.ID, p.ID, func(e *object.StreamEntry) bool {
 			replyClaimedEntry(c.Reply, e, max(c.Clock-p.DeliveredAt(), 0), p.Count)
 			return false
@@ -75,6 +76,7 @@ func (d *delivery) claim(s *object.StreamView, entries []object.StreamPending) {
 		d.add(p.ID, c.Clock, p.NextCount())
 		d.to.SetActive(c.Clock)
 	}
+	return n
 }
 
 // replyClaimedEntry writes an entry in the form that CLAIM asks for.
