@@ -67,6 +67,10 @@ type contact struct {
 	pushing      bool          // a topology is on its way there
 	bell         chan struct{} // of keepInTouch; nil unless that runs
 
+	// turnedAway is when this node has last refused a call in the node's name, and turnedAwayFor why.
+	turnedAway    time.Time
+	turnedAwayFor string
+
 	missedClientPort int       // that the last probe has not reached; 0 for none
 	brokenSince      time.Time // see findLinks; zero while the link works both ways
 }

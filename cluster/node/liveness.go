@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"net"
 	"strings"
 	"sync"
 	"time"
@@ -51,11 +52,14 @@ func (n *Node) answerLiveness(ctx context.Context, other topology.Node) (sign st
 		probing.Go(func() { answersAt = n.o.Probe(ctx, other) })
 	}
 	answered := n.rollCall(ctx, []string{other.ID})[other.ID]
-	if probing.Wait(); !answered && began.Sub(n.contactWith(other.ID).heard) < 2*helloEvery {
-		Pause(ctx, helloEvery*5/4, nil) // a node behind a one-way link calls again
+	probing.Wait()
+	if c := n.contactWith(other.ID); !answered && (began.Sub(c.heard) < 2*helloEvery || began.Sub(c.turnedAway) < turnedAwayKept) {
+		Pause(ctx, helloEvery*5/4, nil) // a node behind a one-way link, or at another address, calls again
 	}
 	_, rival := n.rivals.Load(other.ClusterAddress())
 	switch c := n.contactWith(other.ID); {
+	case c.turnedAway.After(began.Add(helloEvery / 10)): // whoever has its former address
+		return fmt.Sprintf("node %s refuses its calls (%s)", self, c.turnedAwayFor), nil
 	case rival, c.displaced: // the one has left this cluster for good, and the other has lost its data_dir or its address
 	case answered:
 		return "node " + self + " reaches it", nil
@@ -67,6 +71,21 @@ func (n *Node) answerLiveness(ctx context.Context, other topology.Node) (sign st
 		return fmt.Sprintf("node %s reaches it at %s, but cannot work with it (%s)", self, answersAt, cmp.Or(c.trouble, errSilent.Error())), nil
 	}
 	return "", nil
+}
+
+// turnedAwayKept is for how long a member counts as running after a refused call. A running node calls more often.
+const turnedAwayKept = 3 * helloEvery
+
+// noteRefusedCaller is peer.Options.Refused. A member that has a new address and is refused gives no other sign of life.
+func (n *Node) noteRefusedCaller(from string, address net.Addr, why error) {
+	if t := n.Topology(); t == nil || t.Node(from) == nil || from == n.id {
+		return
+	}
+	host, _, _ := net.SplitHostPort(address.String())
+	n.contacts.mu.Lock()
+	defer n.contacts.mu.Unlock()
+	c := n.contacts.of(from)
+	c.turnedAway, c.turnedAwayFor = time.Now(), fmt.Sprintf("it calls from %s: %.300s", host, why)
 }
 
 // contactWith returns a copy.

@@ -114,7 +114,7 @@ func New(o Options) *Node {
 	n.network = peer.New(peer.Options{
 		ID: n.id, Cluster: o.Cluster, Password: o.Password, Dial: n.dial, Handle: n.handle, Logger: o.Logger,
 		PreviousPassword: o.PreviousPassword, PasswordOptional: o.PasswordOptional,
-		Misdirected: func() { n.quietRounds.Store(0) },
+		Misdirected: func() { n.quietRounds.Store(0) }, Refused: n.noteRefusedCaller,
 	})
 	n.groups = group.NewNode(group.NodeOptions{ID: n.id, Network: n.network, Timeout: o.Rules.ElectionTimeout(), Logger: o.Logger})
 	n.contacts.byID, n.messages.handlers, n.meta.node = map[string]*contact{}, map[string]Handler{}, n

@@ -156,6 +156,9 @@ func (n *Node) Status() *topology.Status {
 			r.Reachable, r.SinceMillis, r.HeardMillis = c.reachable, c.since.UnixMilli(), max(c.heard.UnixMilli(), 0)
 			r.Level, r.Trouble, r.Links = c.hello.Node.Level, c.trouble, c.links()
 			r.Mismatched, r.Displaced = c.mismatched, c.displaced
+			if !c.reachable && !c.mismatched && time.Since(c.turnedAway) < turnedAwayKept {
+				r.Mismatched, r.Trouble = true, c.turnedAwayFor
+			}
 			r.Lost = !c.reachable && n.o.ReplaceAfter != nil && n.o.ReplaceAfter() > 0 && time.Since(c.since) > n.o.ReplaceAfter()
 			s.Reports[member.ID] = r
 		}

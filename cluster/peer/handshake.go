@@ -140,7 +140,7 @@ func (n *Network) admit(conn net.Conn) (Identity, error) {
 		n.o.Misdirected()
 	}
 	if err := n.check(caller, caller.To == ""); err != nil {
-		return Identity{}, refuse(conn, err)
+		return Identity{}, n.refuse(conn, caller, err)
 	}
 	callee := n.greeting(caller.From)
 	last, err := exchange(conn, callee)
@@ -153,10 +153,13 @@ func (n *Network) admit(conn net.Conn) (Identity, error) {
 			return Identity{caller.From, caller.Instance}, errors.Join(err, conn.SetDeadline(time.Time{}))
 		}
 	}
-	return Identity{}, refuse(conn, errPassword)
+	return Identity{}, n.refuse(conn, caller, errPassword)
 }
 
-func refuse(conn net.Conn, why error) error {
+func (n *Network) refuse(conn net.Conn, caller note, why error) error {
+	if n.o.Refused != nil {
+		n.o.Refused(caller.From, conn.RemoteAddr(), why)
+	}
 	_ = writeNote(conn, note{Refusal: why.Error()}) // it is closed anyway
 	return why
 }

@@ -24,6 +24,8 @@ type Options struct {
 	Logger *slog.Logger
 	// Misdirected, if set, is called when a node of a cluster of this name asks for another node at this address.
 	Misdirected func()
+	// Refused, if set, is called when a caller that has named itself is turned away. The caller has not proved its ID.
+	Refused func(from string, address net.Addr, why error)
 	// Instance, if set, tells apart two that have the same ID. The handshake only carries it.
 	Instance string
 }

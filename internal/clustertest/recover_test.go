@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -25,6 +26,27 @@ func TestRecoveryKeepsNodesWithAnotherPassword(t *testing.T) {
 	if out := operate(t, cluster, "status", "no leader"); strings.Contains(out, "recover") || !strings.Contains(out, "different passwords") {
 		t.Error(out)
 	}
+}
+
+// Nothing answers at the addresses that the survivor knows.
+func TestRecoveryKeepsRefusedNodesThatHaveMoved(t *testing.T) {
+	testkit.Slow(t)
+	t.Parallel()
+	cluster := clustertest.Start(t, nodes, map[string]string{"cluster_password": "right"})
+	cluster.Kill(a)
+	for _, node := range []int{b, c} {
+		cluster.Configure(node, map[string]string{"port": "7451", "cluster_port": "7452", "cluster_announce_bus_port": "7452"})
+		cluster.Restart(node)
+	}
+	cluster.Configure(a, map[string]string{"cluster_password": "rihgt"})
+	cluster.Restart(a)
+	cluster.Await(a, "refused calls", func(s *topology.Status) bool {
+		return !slices.ContainsFunc(s.Topology.Nodes, func(n topology.Node) bool { return n.ID != s.Self.ID && !s.Reports[n.ID].Mismatched })
+	})
+	operate(t, cluster, recoverAlone, "different passwords")
+	cluster.Kill(b)
+	cluster.Kill(c)
+	operate(t, cluster, recoverAlone, "")
 }
 
 func TestRecoveryKeepsNodesThatTheToolReaches(t *testing.T) {
