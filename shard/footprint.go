@@ -10,6 +10,7 @@ import (
 type size struct {
 	keys, volatile, stubs int64
 	bytes                 int64
+	stubBytes             int64 // of the values that are only on disk
 	free                  int64 // bytes of free slots
 	sweeping              int64 // databases in which deleted collections are still to be freed
 }
@@ -18,19 +19,20 @@ func sizeOf(db *keyspace.DB) size {
 	if db == nil {
 		return size{}
 	}
-	is := size{keys: int64(db.Len()), volatile: int64(db.Volatile()), stubs: int64(db.Stubs()), bytes: db.Bytes(), free: db.Free()}
+	is := size{keys: int64(db.Len()), volatile: int64(db.Volatile()), stubs: int64(db.Stubs()), stubBytes: db.StubBytes(), bytes: db.Bytes(), free: db.Free()}
 	if db.Sweeping() {
 		is.sweeping = 1
 	}
 	return is
 }
 
-// footprint is the size of a shard as of the last measure. Owned by the turn but for publicBytes.
+// footprint is the size of a shard as of the last measure. Owned by the turn but for the public fields.
 type footprint struct {
 	size
-	databases   []size
-	publicBytes atomic.Int64
-	rough       int64 // the shard's part of Used, less than roughStep ago
+	databases       []size
+	publicBytes     atomic.Int64
+	publicStubBytes atomic.Int64
+	rough           int64 // the shard's part of Used, less than roughStep ago
 }
 
 // roughStep is by how much a shard may grow before it tells all others.
@@ -54,6 +56,7 @@ func (s *Shard) measure() {
 		f.keys += is.keys - was.keys
 		f.volatile += is.volatile - was.volatile
 		f.stubs += is.stubs - was.stubs
+		f.stubBytes += is.stubBytes - was.stubBytes
 		f.bytes += is.bytes - was.bytes
 		f.free += is.free - was.free
 		f.sweeping += is.sweeping - was.sweeping
@@ -71,6 +74,7 @@ func (s *Shard) publishFootprint() {
 	s.measure()
 	storeChanged(&s.footprint.publicBytes, s.footprint.bytes)
 	if s.publishEviction(); s.disk != nil {
+		storeChanged(&s.footprint.publicStubBytes, s.footprint.stubBytes)
 		s.publishDisk()
 	}
 	f := &s.footprint

@@ -46,12 +46,13 @@ func (set *Set) UsedByShare() (bytes int64, counts bool) {
 }
 
 // usedByShare is what the data would occupy if all slots of the fullest node were as full as those that this
-// one leads. So each leader keeps its shards to their share of a limit, and all replicas fit everywhere.
+// one leads. So each leader keeps its shards to their share of a limit, and all replicas fit everywhere. Values on
+// the disk of a storage backend count too, for the sake of nodes that have none.
 func (set *Set) usedByShare() int64 {
 	var bytes, led int64
 	for _, s := range set.Shards {
 		if weight := s.role.weight.Load(); weight > 0 && !s.role.follows.Load() {
-			bytes += s.footprint.publicBytes.Load() + s.eviction.needed.Load()
+			bytes += s.footprint.publicBytes.Load() + s.footprint.publicStubBytes.Load() + s.eviction.needed.Load()
 			led += weight
 		}
 	}

@@ -123,11 +123,14 @@ func (d *Dataset) usage() (u topology.Usage) {
 	shards := d.engine.Shards
 	hosted := shards.Hosted.Load()
 	dataBytes, limited := shards.UsedByShare()
-	if !limited || hosted == 0 {
+	if hosted == 0 {
 		return u
 	}
 	hosted = min(hosted, shards.Hosted.Load()) // if a topology has come in between, too much is safer than too little
 	u.KeyspaceBytes = int64(float64(dataBytes) * float64(slot.Count*len(d.states[0].shards)) / float64(hosted))
+	if !limited {
+		return u
+	}
 	if u.LimitBytes, u.OverheadBytes = shards.EvictionThreshold(); u.LimitBytes == 0 {
 		u.LimitBytes = d.o.Params.Int("maxmemory")
 	}

@@ -26,7 +26,7 @@ const (
 	repairPercentMax = 90
 )
 
-// Usage is what a node reports of its memory. It is zero with a storage backend.
+// Usage is what a node reports of its memory. A node with a storage backend has no limit.
 type Usage struct {
 	// KeyspaceBytes is what all slots would take if they were as full as those that the node leads.
 	KeyspaceBytes int64 `json:"keyspace_bytes,omitempty"`

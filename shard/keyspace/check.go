@@ -43,15 +43,15 @@ func (d *DB) checkAlways() {
 			entries += x.count
 		}
 	}
-	stubs := 0
+	stubs, stubBytes := 0, int64(0)
 	for cursor, more := uint64(0), d.tagged; more; more = cursor != 0 {
 		cursor = d.Scan(cursor, func(e Entry) {
 			if e.IsStub() {
-				stubs++
+				stubs, stubBytes = stubs+1, stubBytes+int64(e.ValueBytes())
 			}
 		})
 	}
-	invariant.Assert(stubs == d.stubs, "stubs are counted wrongly")
+	invariant.Assert(stubs == d.stubs && stubBytes == d.stubBytes, "stubs are counted wrongly")
 	records := d.records.Stats()
 	invariant.Assert(records.Objects == int64(entries+d.withheld), "records that no entry refers to")
 	invariant.Assert(records.Requested == requested, "the arena's count of record bytes is wrong")

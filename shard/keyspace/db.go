@@ -29,9 +29,10 @@ type DB struct {
 	walk nodeWalk // of TightenNodes
 	hand hand     // of Candidates
 
-	tagged bool
-	owner  Owner
-	stubs  int
+	tagged    bool
+	owner     Owner
+	stubs     int
+	stubBytes int64 // the sizes of their values
 
 	undo *UndoLog // nil unless what happens may be undone
 }

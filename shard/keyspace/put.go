@@ -111,7 +111,7 @@ func (d *DB) put(hash uint64, key []byte, c *content, deadline int64, access uin
 // vacate is called before the record of a key loses its value.
 func (d *DB) vacate(e Entry) {
 	if e.r.isStub() {
-		d.stubs--
+		d.countStub(-1, e.r.integer())
 	} else if e.r.typ() != object.String {
 		d.release(e)
 	}

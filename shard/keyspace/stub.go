@@ -34,6 +34,15 @@ func (d *DB) Owner() Owner { return d.owner }
 // Stubs is how many records are.
 func (d *DB) Stubs() int { return d.stubs }
 
+// StubBytes is the size of the values that only the disk has.
+func (d *DB) StubBytes() int64 { return d.stubBytes }
+
+// countStub counts a stub that comes, with a sign of 1, or goes, with -1.
+func (d *DB) countStub(sign int, valueBytes int64) {
+	d.stubs += sign
+	d.stubBytes += int64(sign) * valueBytes
+}
+
 // tag is the field, which must be present.
 func (r record) tag() *[tagBytes]byte {
 	offset, _ := r.keyAt()
@@ -73,7 +82,7 @@ const StubKeyBytesMax = ds.SlotBytesMax / 2
 // PutStub sets key to the stub of a value of so many bytes. Otherwise it is like PutBytes.
 func (d *DB) PutStub(hash uint64, key []byte, t object.Type, bytes int, deadline int64, access uint32) Entry {
 	c := content{n: int64(bytes), width: intBytes(int64(bytes)), typ: t, encoding: onDisk}
-	d.stubs++
+	d.countStub(1, int64(bytes))
 	return d.put(hash, key, &c, deadline, access)
 }
 

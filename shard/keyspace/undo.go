@@ -220,7 +220,7 @@ func (d *DB) strip(hash uint64, e Entry) {
 		d.removeMembers(at, e)
 	}
 	if e.r.isStub() {
-		d.stubs--
+		d.countStub(-1, e.r.integer())
 	}
 	d.unfile(hash, e)
 	d.records.Free(e.ref, e.r.size())
@@ -249,7 +249,7 @@ func (d *DB) revive(hash uint64, record []byte) Entry {
 	e := d.entry(d.records.Alloc(len(record)))
 	copy(e.r.bytes(0, len(record)), record)
 	if d.file(hash, e); e.r.isStub() {
-		d.stubs++
+		d.countStub(1, e.r.integer())
 	}
 	if at := e.r.memberDeadline(); at != 0 {
 		d.insertMembers(at, e)

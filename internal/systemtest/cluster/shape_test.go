@@ -164,3 +164,22 @@ func TestShardsAreAddedToABackend(t *testing.T) {
 		s.client(a).expect("DBSIZE;DEBUG DIGEST", "1000; "+digest)
 	})
 }
+
+// The operator has forgotten the backend of a new node, which would evict what does not fit.
+func TestNodeWithoutABackendGetsNoCopiesThatItCannotHold(t *testing.T) {
+	t.Parallel()
+	s := story{t, testkit.NewCluster(t, 3, "--cluster-election-timeout", "1500", "--max-memory", "24mb", "--eviction-policy", "allkeys-lru")}
+	for node := a; node <= c; node++ {
+		s.Start(t, node, "--storage-backend", "lmdb")
+	}
+	s.Settle(t)
+	s.client(a).fill("key", 3000, strings.Repeat("v", 20_000))
+	s.Start(t, d)
+	testkit.Eventually(t, "a warning", func() bool {
+		out, _ := s.tool(a, "status")
+		return strings.Contains(out, "node d holds no data, because its max_memory is too low")
+	})
+	for i, reader := 0, s.client(d); i < 3000; i++ {
+		reader.expect(fmt.Sprint("EXISTS key", i), "1")
+	}
+}
