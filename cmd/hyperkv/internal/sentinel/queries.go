@@ -70,11 +70,21 @@ func (c *client) masterAddress(args [][]byte) error {
 // SENTINEL MASTERS
 func (c *client) masters([][]byte) error {
 	c.reply.Array(1)
-	return c.master()
+	return c.writeEntry(c.awaitView().masterEntry())
 }
 
 // SENTINEL MASTER name
-func (c *client) master() error { return c.writeEntry(c.awaitView().masterEntry()) }
+//
+// node-redis finds the master this way, and asks no other Sentinel after a reply that says s_down. A client that names no
+// library, such as an operator's, sees the flags.
+func (c *client) master() error {
+	v := c.awaitView()
+	if v.masterDown && c.isOtherLibrary {
+		c.closing = true
+		return nil
+	}
+	return c.writeEntry(v.masterEntry())
+}
 
 // SENTINEL REPLICAS name
 func (c *client) replicas() error {

@@ -62,7 +62,12 @@ func TestLookupWaitsForAnElection(t *testing.T) {
 	p.cluster.with(func() { p.cluster.leader, p.cluster.down = "", true })
 	c.expect("SENTINEL MASTERS", "flags s_down,o_down,master")
 	c.expect("SENTINEL get-master-addr-by-name other", "(nil)")
+	c.expect("SENTINEL MASTER mymaster", "flags s_down,o_down,master")
 	c.expect("SENTINEL get-master-addr-by-name mymaster", "(closed)")
+
+	nodeRedis := dial(t, p.address)
+	nodeRedis.expect("CLIENT SETINFO LIB-NAME node-redis", "OK")
+	nodeRedis.expect("SENTINEL MASTER mymaster", "(closed)")
 }
 
 type clusterToBe struct{ *scriptedCluster }
