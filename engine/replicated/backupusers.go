@@ -43,6 +43,12 @@ func UsersBlock(dataDir string) (block []byte, err error) {
 	return block, nil
 }
 
+// HoldsUsers reports whether a cluster that is bootstrapped from a data directory gets users from the directory.
+func HoldsUsers(dataDir string) bool {
+	users, _ := usersOfBackup(dataDir) // the bootstrap reports the error
+	return len(users) > 0
+}
+
 // usersOfBackup returns the users in the newest snapshot of a data directory, if that is a cluster's backup.
 func usersOfBackup(dataDir string) (entries, error) {
 	folder, users := filepath.Join(dataDir, datadir.Snapshots), entries{}

@@ -39,8 +39,14 @@ func (d *Dataset) TopologyEpoch() uint64 {
 	return 0
 }
 
-// Freshness is engine.Options.ClusterFreshness.
-func (d *Dataset) Freshness() topology.Freshness { return d.node.Freshness() }
+// Freshness is engine.Options.ClusterFreshness. A cluster that waits for a backup's data has yet to get the backup's users.
+func (d *Dataset) Freshness() topology.Freshness {
+	freshness := d.node.Freshness()
+	if t := d.topology.Load(); t != nil && t.Heir != "" && freshness <= topology.Unconfirmed {
+		return topology.Absent
+	}
+	return freshness
+}
 
 // Leader implements engine.Cluster.
 func (d *Dataset) Leader(group int) (leader *topology.Node, self bool, err error) {

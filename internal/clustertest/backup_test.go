@@ -40,3 +40,31 @@ func TestBackupHoldsTheUsers(t *testing.T) {
 		}
 	}
 }
+
+// The first client connects while the cluster waits for the backup's data.
+func TestRestoredClusterLetsNobodyInBeforeItsUsers(t *testing.T) {
+	t.Parallel()
+	old := clustertest.Start(t, 1, map[string]string{"replication_factor": "1"})
+	lastReply(t, old.Dial(a), "DEBUG POPULATE 20000;SET k v;ACL SETUSER app on >secret +@all ~*;ACL SETUSER default off")
+	if err := datatools.Backup(t.Context(), io.Discard, nil, old.Dir("a"), old.Dir("backup"), remote.Login{User: "app", Password: "secret"}, nil); err != nil {
+		t.Fatal(err)
+	}
+	restored := clustertest.New(t, nodes, nil)
+	var advice strings.Builder
+	if err := datatools.Restore(t.Context(), &advice, nil, old.Dir("backup"), restored.Dir("b"), false); err != nil || !strings.Contains(advice.String(), "users of a cluster") {
+		t.Fatal(err, advice.String())
+	}
+	restored.Restart(a)
+	early := restored.Dial(a)
+	restored.Restart(b)
+	restored.Restart(c)
+	testkit.Eventually(t, "the users", func() bool {
+		got := testkit.Ask(t, early, "GET", "k")
+		if !strings.Contains(got, "CLUSTERDOWN") && !strings.Contains(got, "NOAUTH") {
+			t.Fatalf("a client without a password gets %s", got)
+		}
+		return strings.Contains(got, "NOAUTH")
+	})
+	testkit.AwaitReply(t, early, "OK", "AUTH", "app", "secret")
+	testkit.AwaitReply(t, early, "v", "GET", "k")
+}

@@ -12,6 +12,6 @@ const (
 	Awaited
 	// Bootstrapping: the node has no topology, and is about to make the first one by itself.
 	Bootstrapping
-	// Absent: the node has no topology, and cannot get one now.
+	// Absent: the node has no topology, and cannot get one now; or the cluster has yet to get its first data and users.
 	Absent
 )

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"hyperkv/engine/durable"
+	"hyperkv/engine/replicated"
 	"hyperkv/internal/origin"
 	"hyperkv/internal/progress"
 	"hyperkv/persist/backend"
@@ -88,6 +89,10 @@ func RestoreWith(out io.Writer, meter *progress.Meter, dir string, force bool, w
 		what += "\nwhat was there before is in " + t.aside
 	}
 	what += describeVolumes(t.dir, t.volumes) + t.nodeBackendNote
+	if replicated.HoldsUsers(t.dir) {
+		what += "\nthe backup has the users of a cluster. To keep them, bootstrap the new cluster from this directory: --enable-clustering" +
+			"\na single server drops these users, and lets anybody in unless it is given its own. For such a server,"
+	}
 	t.settings.Backend = cmp.Or(t.settings.Backend, t.backend)
 	fmt.Fprintf(out, "%s: %s\n%s\n", t.dir, what, t.settings.Advice(t.dir))
 	return nil
