@@ -83,8 +83,12 @@ func TestATenantGetsSharedCommandsOnlyByName(t *testing.T) {
 	_, operator, shop := serveTenant(t)
 	for _, line := range sharedByAll {
 		shop.expect(line, "NOPERM")
+		for _, rules := range []string{"db=1 ~* +@all -@admin (+ping)", "(db=1 ~* +@all -@admin)"} {
+			operator.expect("ACL SETUSER other reset "+rules, "OK")
+			operator.expect("ACL DRYRUN other "+line, "no permissions")
+		}
 		words := strings.Fields(line)
-		for _, rules := range []string{"+" + words[0], "+" + words[0] + "|" + words[1], "alldbs", "+@all"} {
+		for _, rules := range []string{"(~* +ping)", "+" + words[0], "+" + words[0] + "|" + words[1], "alldbs", "+@all"} {
 			operator.expect("ACL SETUSER other reset db=0 +@all -@admin "+rules, "OK")
 			operator.expect("ACL DRYRUN other "+line, "OK")
 		}

@@ -78,9 +78,10 @@ func (u *User) HasDatabaseRules() bool {
 	return slices.ContainsFunc(u.selectors, func(s *selector) bool { return s.confined })
 }
 
-// Confined reports whether no selector of the user allows all databases.
+// Confined reports whether the user has database rules, and no selector that allows keys in all databases. A selector without
+// keys, such as (+ping), or the user's own rules beside (db=1 ~* +@all), lifts no confinement.
 func (u *User) Confined() bool {
-	return !slices.ContainsFunc(u.selectors, func(s *selector) bool { return !s.confined })
+	return u.HasDatabaseRules() && !slices.ContainsFunc(u.selectors, func(s *selector) bool { return !s.confined && (s.everyKey || len(s.keys) > 0) })
 }
 
 // AllowsCommand reports whether a selector of the user allows the command at a place of the catalogue, whatever it says of keys,
@@ -97,16 +98,15 @@ func (u *User) NamesCommand(name string) bool {
 	})
 }
 
-// MayUseDatabase reports whether a selector of the user allows a database.
+// MayUseDatabase reports whether the user is not Confined, or a selector lists a database.
 func (u *User) MayUseDatabase(number int) bool {
-	return slices.ContainsFunc(u.selectors, func(s *selector) bool {
+	return !u.Confined() || slices.ContainsFunc(u.selectors, func(s *selector) bool {
 		_, listed := slices.BinarySearch(s.databases, number)
-		return listed || !s.confined
+		return listed
 	})
 }
 
-// Databases returns the databases that the user's selectors allow, in ascending order. confined is false if a selector allows
-// all databases.
+// Databases returns the databases that the user's selectors allow, in ascending order. confined is as Confined reports.
 func (u *User) Databases() (numbers []int, confined bool) {
 	if !u.Confined() {
 		return nil, false

@@ -1,6 +1,9 @@
 package users
 
-import "hyperkv/internal/config"
+import (
+	"hyperkv/internal/config"
+	"slices"
+)
 
 // Limits are the most that a user may use. Zero is no limit. Package users only keeps them: see engine/tenants.go.
 type Limits = config.TenantLimits
@@ -17,7 +20,7 @@ func (u *User) Limits() Limits { return u.limits }
 // the last one.
 func (u *User) checkLimits() *Mistake {
 	if u.limits.MemoryBytes > 0 {
-		if _, confined := u.Databases(); !confined {
+		if slices.ContainsFunc(u.selectors, func(s *selector) bool { return !s.confined }) {
 			return &Mistake{Limits{MemoryBytes: u.limits.MemoryBytes}.String(), errMemoryNeedsDatabases}
 		}
 	}
