@@ -27,7 +27,7 @@ func TestBackupHoldsTheUsers(t *testing.T) {
 			t.Fatal(err)
 		}
 		restored.Restart(a)
-		testkit.Eventually(t, "the bootstrap", func() bool { return strings.Contains(restored.Log(a), "the cluster has the data") })
+		testkit.Eventually(t, "the bootstrap", func() bool { return strings.Contains(restored.ServerLog(a), "the cluster has the data") })
 		for commands, want := range map[string]string{
 			"AUTH shop secret;SELECT 1;GET k": `"v"`, "AUTH shop secret;SELECT 2": "NOPERM", "AUTH former secret": "WRONGPASS", "KEYS *": ofStrangers,
 		} {

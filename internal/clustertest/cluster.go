@@ -207,8 +207,8 @@ func (c *Cluster) Status(node int) (status *topology.Status) {
 	return status
 }
 
-// Log is what a node has logged, in all its runs.
-func (c *Cluster) Log(node int) string { return c.logs[node].String() }
+// ServerLog is what a node has logged, in all its runs.
+func (c *Cluster) ServerLog(node int) string { return c.logs[node].String() }
 
 // Settle waits until each node that runs sees all replicas ready, and them and the leaders where they belong.
 func (c *Cluster) Settle() {

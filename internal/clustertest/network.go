@@ -2,6 +2,7 @@ package clustertest
 
 import (
 	"context"
+	"io"
 	"net"
 	"sync"
 	"sync/atomic"
@@ -59,12 +60,16 @@ func (n *network) connect(ctx context.Context, caller net.Conn, to int, address 
 
 // pass copies one direction of a connection, and then closes it. During a cut, the bytes and the end wait; none is dropped.
 func pass(ctx context.Context, from, to net.Conn, cut, dead *atomic.Bool) {
-	defer to.Close()
+	end := to.Close
+	defer func() { _ = end() }()
 	buffer := make([]byte, 32<<10)
 	for {
 		n, err := from.Read(buffer)
 		for cut.Load() && ctx.Err() == nil {
 			time.Sleep(5 * time.Millisecond)
+		}
+		if err == io.EOF && !dead.Load() { // a node that withdraws a forwarded command still reads its reply
+			end = to.(*net.TCPConn).CloseWrite
 		}
 		if err != nil || ctx.Err() != nil || dead.Load() {
 			return

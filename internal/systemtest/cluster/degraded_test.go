@@ -35,27 +35,6 @@ func TestMinReplicasCountsTheFollowersOfTheGroup(t *testing.T) {
 	})
 }
 
-func TestShardChannelOnceAfterTransfer(t *testing.T) {
-	tell(t, 3, slowToNotice, func(s story) {
-		s.lead(a, "")
-		byMap, staying := s.client(a), s.client(a)
-		byMap.expect("SSUBSCRIBE "+k3, "[ssubscribe a 1]")
-		staying.expect("SSUBSCRIBE "+k0, "[ssubscribe b 1]")
-		s.lead(b, "3")
-		byMap.hears("[sunsubscribe a 0]")
-		byMap.expect("READWRITE;SSUBSCRIBE "+k3, "OK; MOVED 15495 "+s.Nodes[b].Addr)
-
-		// A client that has no map subscribes wherever the slot has a replica.
-		plain := s.client(a)
-		plain.expect("SSUBSCRIBE "+k3, "[ssubscribe a 1]")
-		s.lead(c, "3")
-		s.client(c).expect("SPUBLISH a once;SPUBLISH b once", "0; 0")
-		plain.hears("[smessage a once]")
-		staying.hears("[smessage b once]")
-		byMap.expect("PING", "PONG")
-	})
-}
-
 func TestLostGroupKeepsNoClientFromTheOthers(t *testing.T) {
 	tell(t, 3, "--replication-factor 2 --cluster-require-full-coverage no", func(s story) {
 		s.lead(a, "") // shard 0 with b, and shard 2 with c

@@ -111,21 +111,6 @@ func TestNodeServesWithoutLeadsDuringShutdownDelay(t *testing.T) {
 	})
 }
 
-func TestNodeWithAWrongClockLeadsNothing(t *testing.T) {
-	tell(t, 3, "", func(s story) {
-		s.lead(a, "")
-		x := s.client(a)
-		x.expect("DEBUG CLOCK-OFFSET 86400000;SET a 1", "OK; OK")
-		s.logs(a, "the clock of this node is off")
-		x.awaits("INFO cluster", "…cluster_groups_led:0…")
-		// Time does not stand still until tomorrow.
-		x.expect("PEXPIRE a 20", "1")
-		x.awaits("GET a", "(nil)")
-		x.expect("DEBUG CLOCK-OFFSET 0", "OK")
-		x.awaits("INFO cluster", "…cluster_groups_led:4…")
-	})
-}
-
 func TestLostDataDirectory(t *testing.T) {
 	tell(t, 3, "--auto-aof-rewrite-min-size 1kb", func(s story) {
 		s.client(a).fill("k", 1000, "v")
@@ -205,7 +190,7 @@ func TestNodesShowCertificates(t *testing.T) {
 		waiter := s.client(b) // whose node withdraws the command by closing one side of a TLS connection
 		id := waiter.ask("CLIENT ID")
 		waiter.send("BLPOP q 0")
-		s.awaitBlocked(a, 1)
+		s.client(a).inline().AwaitBlocked(1)
 		s.client(b).expect("CLIENT UNBLOCK "+id, "1")
 		waiter.hears("(nil)")
 		s.Start(s, d, "--tls-cert", stranger.CertFile, "--tls-key", stranger.KeyFile)

@@ -3,8 +3,6 @@ package cluster
 import (
 	"fmt"
 	"strconv"
-	"sync"
-	"sync/atomic"
 	"syscall"
 	"testing"
 
@@ -63,13 +61,13 @@ func TestScanWhileSlotsMoveBackwards(t *testing.T) {
 
 		// A balancer sends each page to another node.
 		w := beginScan(x)
-		x.move("15000-16383", 0)
+		x.inline().Move("15000-16383", 0)
 		w.finish(keys, s.client(b), s.client(c), s.client(a))
 
 		// The stamp of the cursor is the same after seven moves.
 		w = beginScan(x)
 		for i := range 7 {
-			x.move(fmt.Sprintf("%d-%d", 13000+100*i, 13099+100*i), 0)
+			x.inline().Move(fmt.Sprintf("%d-%d", 13000+100*i, 13099+100*i), 0)
 		}
 		w.finish(keys, x)
 		x.expect("SCAN 0 COUNT 0", "ERR syntax error")
@@ -85,7 +83,7 @@ func TestScanAtNodeWithOldTopology(t *testing.T) {
 		x.fill("k", keys, "v")
 		w := beginScan(late)
 		s.signal(syscall.SIGSTOP, c)
-		x.move("15000-16383", 0)
+		x.inline().Move("15000-16383", 0)
 		late.send("SCAN " + w.cursor + " COUNT 10000")
 		s.signal(syscall.SIGCONT, c)
 		page, err := late.Receive(patience)
@@ -94,29 +92,5 @@ func TestScanAtNodeWithOldTopology(t *testing.T) {
 		}
 		w.note(page)
 		w.finish(keys, late)
-	})
-}
-
-func TestKeysWhileSlotsMove(t *testing.T) {
-	tell(t, 3, "--cluster-proxy all", func(s story) {
-		const keys = 300
-		x, reader := s.client(a), s.client(b)
-		x.fill("k", keys, "v")
-		var reading sync.WaitGroup
-		var moved atomic.Bool
-		defer reading.Wait()
-		defer moved.Store(true)
-		reading.Go(func() {
-			for !moved.Load() {
-				reply, err := reader.Do("KEYS", "*")
-				if err != nil || len(reply.Elems) != keys {
-					s.Errorf("KEYS has returned %d keys of %d: %v, %v", len(reply.Elems), keys, err, reply.Err())
-					return
-				}
-			}
-		})
-		for i := range 8 {
-			x.move("15000-16383", 3*(i%2))
-		}
 	})
 }

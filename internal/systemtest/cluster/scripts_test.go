@@ -34,7 +34,7 @@ func TestNodeThatWasCutOffLearnsScripts(t *testing.T) {
 		x := s.client(a)
 		flushed := x.ask(`SCRIPT LOAD "return 1"`)
 		s.signal(syscall.SIGSTOP, c)
-		x.awaitStatus("node c to be out of reach", func(st *topology.Status) bool {
+		x.inline().AwaitStatus("node c to be out of reach", func(st *topology.Status) bool {
 			n, _ := st.Topology.Find("c")
 			return !st.Reports[n.ID].Reachable
 		})
@@ -43,34 +43,6 @@ func TestNodeThatWasCutOffLearnsScripts(t *testing.T) {
 		s.signal(syscall.SIGCONT, c)
 		for _, node := range []int{c, b, a} {
 			s.client(node).awaits("SCRIPT EXISTS "+flushed+" "+sha, "[0 1]")
-		}
-	})
-}
-
-func TestKillReachesTheBusyNode(t *testing.T) {
-	tell(t, 3, "--busy-reply-threshold 3600000", func(s story) {
-		s.lead(a, "")
-		runner, killer, aware := s.client(b), s.client(c), s.client(c)
-		aware.expect("ASKING", "OK")
-		runner.expect(`FUNCTION LOAD "#!lua name=lib\nredis.register_function('spin', function() while true do end end)"`, "lib")
-
-		// A function that keeps nobody BUSY is not killed from another node.
-		runner.send("FCALL spin 1 a")
-		leader := s.client(a)
-		leader.awaits("FUNCTION STATS", "…spin…")
-		killer.expect("FUNCTION KILL", "NOTBUSY…")
-		leader.expect("FUNCTION KILL", "OK")
-		runner.hears("…killed…")
-
-		killer.expect("CONFIG SET busy-reply-threshold 10", "OK")
-		for family, script := range map[string]string{"SCRIPT": `EVAL "redis.call('set', 'a', 1) while true do end" 1 a`, "FUNCTION": "FCALL spin 1 a"} {
-			runner.send(script)
-			leader.awaits("PING", "BUSY…")
-			aware.expect(family+" KILL", "NOTBUSY…")
-			killer.expect(map[string]string{"SCRIPT": "FUNCTION", "FUNCTION": "SCRIPT"}[family]+" KILL", "BUSY…"+family+" KILL…")
-			killer.expect(family+" KILL", "OK")
-			runner.hears("…killed…")
-			killer.expect("GET a;"+family+" KILL", "(nil); NOTBUSY…")
 		}
 	})
 }

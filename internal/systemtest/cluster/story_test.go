@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"bytes"
-	"crypto/rand"
 	"errors"
 	"fmt"
 	"io"
@@ -10,19 +9,14 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
-	"strconv"
 	"strings"
-	"sync"
-	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
 
 	"hyperkv/internal/systemtest"
 	"hyperkv/internal/testkit"
-	"hyperkv/resp"
 )
 
 func init() { systemtest.ClearSettings() }
@@ -121,14 +115,13 @@ func (s story) page(node int, path string) (status int, text string) {
 // agree waits until some nodes have the same data.
 func (s story) agree(nodes ...int) {
 	s.Helper()
-	first := s.client(nodes[0])
+	first := s.client(nodes[0]).inline()
 	for _, node := range nodes[1:] {
-		other := s.client(node)
-		testkit.Eventually(s, "equal digests", func() bool { return first.ask("DEBUG DIGEST") == other.ask("DEBUG DIGEST") })
+		first.AwaitSameData(s.client(node).inline())
 	}
 }
 
-// A client sends inline commands, several at once if semicolons are between them, and shows replies on one line.
+// A client is a testkit.Inline within its story.
 type client struct {
 	story
 	*testkit.Conn
@@ -136,103 +129,19 @@ type client struct {
 
 func (s story) client(node int) client { return client{s, s.Dial(s, node)} }
 
-func (c client) send(commands string) {
-	c.Helper()
-	if err := c.Write([]byte(strings.ReplaceAll(commands, ";", "\r\n") + "\r\n")); err != nil {
-		c.Fatal(err)
-	}
-}
+func (c client) inline() testkit.Inline { return testkit.Inline{TB: c.TB, Conn: c.Conn} }
 
-func (c client) next() string {
-	v, err := c.Receive(patience)
-	if errors.Is(err, os.ErrDeadlineExceeded) {
-		return "(silence)"
-	} else if err != nil {
-		return "(closed)"
-	}
-	return show(v)
-}
-
-func show(v resp.Value) string {
-	if len(v.Elems) == 0 {
-		return strings.NewReplacer("(integer) ", "", "(error) ", "", `"`, "").Replace(v.String())
-	}
-	var all []string
-	for _, e := range v.Elems {
-		all = append(all, show(e))
-	}
-	return fmt.Sprint(all)
-}
-
-func (c client) ask(commands string) string {
-	c.Helper()
-	c.send(commands)
-	var replies []string
-	for range strings.Count(commands, ";") + 1 {
-		replies = append(replies, c.next())
-	}
-	return strings.Join(replies, "; ")
-}
-
-// expect compares the replies; … stands for any text.
-func (c client) expect(commands, want string) {
-	c.Helper()
-	if got := c.ask(commands); !matches(got, want) {
-		c.Fatalf("%s\n got: %.2000s\nwant: %s", commands, got, want)
-	}
-}
-
-func (c client) hears(want string) {
-	c.Helper()
-	if got := c.next(); !matches(got, want) {
-		c.Fatalf("got %.2000s, want %s", got, want)
-	}
-}
-
-func (c client) awaits(commands, want string) {
-	c.Helper()
-	testkit.Eventually(c, commands+" to answer "+want, func() bool { return matches(c.ask(commands), want) })
-}
-
-func matches(text, pattern string) bool {
-	return regexp.MustCompile("(?s)^" + strings.ReplaceAll(regexp.QuoteMeta(pattern), "…", ".*") + "$").MatchString(text)
-}
-
-// fill sets so many keys.
+func (c client) send(commands string)         { c.Helper(); c.inline().Post(commands) }
+func (c client) next() string                 { return c.inline().Next() }
+func (c client) ask(commands string) string   { c.Helper(); return c.inline().Ask(commands) }
+func (c client) expect(commands, want string) { c.Helper(); c.inline().Expect(commands, want) }
+func (c client) hears(want string)            { c.Helper(); c.inline().Hears(want) }
+func (c client) awaits(commands, want string) { c.Helper(); c.inline().Awaits(commands, want) }
 func (c client) fill(prefix string, keys int, value string) {
 	c.Helper()
-	for i := 0; i < keys; i += 100 {
-		var commands []string
-		for n := i; n < min(i+100, keys); n++ {
-			commands = append(commands, fmt.Sprintf("SET %s%d %s", prefix, n, value))
-		}
-		if got := c.ask(strings.Join(commands, ";")); strings.Trim(got, "OK; ") != "" {
-			c.Fatal(got)
-		}
-	}
+	c.inline().Fill(prefix, keys, value)
 }
 
-// count has a client of a node raise counters in all shards, in pipelines, until stop is called. Any reply but the next
-// number fails the test: so nothing is refused, lost, doubled or overtaken.
-func (s story) count(node int) (stop func()) {
-	c, name := s.client(node), rand.Text()
-	var stopped atomic.Bool
-	var running sync.WaitGroup
-	running.Go(func() {
-		for n, last := 1, false; !last; n += 2 {
-			last = stopped.Load()
-			keys := []string{k0, k1, k2, k3, k0, k1, k2, k3}
-			_ = c.Write([]byte("INCR {" + strings.Join(keys, "}"+name+"\r\nINCR {") + "}" + name + "\r\n")) // the replies tell
-			for i, key := range keys {
-				if got := c.next(); got != strconv.Itoa(n+i/4) {
-					s.Errorf("the counter in the shard of %s: %s, want %d", key, got, n+i/4)
-					return
-				}
-			}
-			time.Sleep(time.Millisecond)
-		}
-	})
-	stop = func() { stopped.Store(true); running.Wait() }
-	s.Cleanup(stop)
-	return stop
-}
+func (s story) count(node int) (stop func()) { return s.client(node).inline().Count() }
+
+var show, matches = testkit.Show, testkit.Matches

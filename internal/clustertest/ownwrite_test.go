@@ -1,4 +1,4 @@
-package cluster
+package clustertest_test
 
 import (
 	"net"
@@ -12,18 +12,18 @@ import (
 // A tracking client reads from its cache as soon as it has the reply to its write, so the invalidation must not come later.
 // The server writes both at once, and on loopback one read gets them.
 func TestOwnInvalidationComesWithTheReply(t *testing.T) {
-	tell(t, 3, "", func(s story) {
+	tell(t, "", func(s story) {
 		s.lead(b, "")
 		s.lead(a, "0")
 		for _, options := range []string{"", "BCAST"} {
-			conn, err := net.Dial("tcp", s.Nodes[a].Addr)
+			conn, err := net.Dial("tcp", s.Address(a))
 			if err != nil {
 				s.Fatal(err)
 			}
 			defer conn.Close()
 			// until sends commands, and returns all that was read up to the read that has brought a reply.
 			until := func(commands, reply string) (read string) {
-				_ = conn.SetDeadline(time.Now().Add(patience))
+				_ = conn.SetDeadline(time.Now().Add(testkit.Patience))
 				_, err := conn.Write([]byte(strings.ReplaceAll(commands, ";", "\r\n") + "\r\n"))
 				for buffer, n := make([]byte, 64<<10), 0; err == nil && !strings.Contains(read, reply); read += string(buffer[:n]) {
 					n, err = conn.Read(buffer)

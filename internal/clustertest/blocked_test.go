@@ -1,4 +1,4 @@
-package cluster
+package clustertest_test
 
 import (
 	"fmt"
@@ -8,7 +8,6 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
-	"syscall"
 	"testing"
 	"time"
 
@@ -17,50 +16,19 @@ import (
 	"hyperkv/internal/topology"
 )
 
-// awaitBlocked waits until so many commands are blocked at a node, forwarded ones included.
-func (s story) awaitBlocked(node, count int) {
-	s.Helper()
-	x := s.client(node)
-	defer x.Close()
-	x.awaits("INFO clients", fmt.Sprintf(`…blocked_clients:%d\r…`, count))
-}
-
-// transfer has a node lead a group, and asks no other node.
-func (c client) transfer(node, group int) {
-	c.Helper()
-	name := testkit.NodeName(node)
-	c.expect(fmt.Sprint("CLUSTER TRANSFER ", name, " ", group), "OK")
-	c.awaitStatus("a transfer", func(s *topology.Status) bool { return topology.Name(s.Leaders[group]) == name })
-}
-
-// move gives slots to a shard, and waits until the move is over.
-func (c client) move(slots string, shard int) {
-	c.Helper()
-	c.expect(fmt.Sprint("CLUSTER MOVE ", slots, " ", shard), "OK")
-	c.awaitStatus("a move", func(s *topology.Status) bool { return s.Topology.Move == nil })
-}
-
-func (c client) awaitStatus(what string, reached func(*topology.Status) bool) {
-	c.Helper()
-	testkit.Eventually(c, what, func() bool {
-		s, err := topology.DecodeStatus([]byte(testkit.Must(c, c, "CLUSTER", "STATUS").Text()))
-		return err == nil && reached(s)
-	})
-}
-
 // Transfers follow each other faster than the timeout runs, so a timeout that began anew with each would never end.
 func TestBlockedPopKeepsItsDeadline(t *testing.T) {
-	tell(t, 3, "", func(s story) {
+	tell(t, "", func(s story) {
 		const timeout = 2 * time.Second
 		operator := s.client(c)
-		operator.transfer(a, 3)
+		operator.Transfer(a, 3)
 		var waiting sync.WaitGroup
 		var answered atomic.Int64
 		for node := range 3 {
 			x, began := s.client(node), time.Now()
-			x.send(fmt.Sprint("BLPOP a ", timeout.Seconds()))
+			x.Post(fmt.Sprint("BLPOP a ", timeout.Seconds()))
 			waiting.Go(func() {
-				if got, took := x.next(), time.Since(began); got != "(nil)" || took < timeout-10*time.Millisecond {
+				if got, took := x.Next(), time.Since(began); got != "(nil)" || took < timeout-10*time.Millisecond {
 					s.Errorf("%s after %v at node %d", got, took, node)
 				}
 				answered.Add(1)
@@ -68,83 +36,83 @@ func TestBlockedPopKeepsItsDeadline(t *testing.T) {
 		}
 		defer waiting.Wait()
 		for i := 1; answered.Load() < 3; i++ {
-			operator.transfer(i%3, 3)
+			operator.Transfer(i%3, 3)
 		}
 	})
 }
 
 func TestXreadDollarMissesNothing(t *testing.T) {
-	tell(t, 3, "", func(s story) {
+	tell(t, "", func(s story) {
 		s.lead(a, "")
 		x := s.client(b)
-		x.expect("XADD a 1 f old", "1-0")
+		x.Expect("XADD a 1 f old", "1-0")
 		direct, forwarded, aware, tracking := s.client(a), s.client(c), s.client(a), s.client(a)
-		aware.expect("ASKING", "OK")
-		tracking.expect("CLIENT TRACKING ON", "OK")
+		aware.Expect("ASKING", "OK")
+		tracking.Expect("CLIENT TRACKING ON", "OK")
 		for _, reader := range []client{direct, forwarded, aware, tracking} {
-			reader.send("XREAD BLOCK 0 STREAMS a $")
+			reader.Post("XREAD BLOCK 0 STREAMS a $")
 		}
-		s.awaitBlocked(a, 4)
+		s.client(a).AwaitBlocked(4)
 
 		// The pause keeps the readers at the old leader until the new leader has an entry.
-		s.client(a).expect("CLIENT PAUSE 1500", "OK")
-		x.transfer(b, 3)
-		x.expect("XADD a 2 f new", "2-0")
+		s.client(a).Expect("CLIENT PAUSE 1500", "OK")
+		x.Transfer(b, 3)
+		x.Expect("XADD a 2 f new", "2-0")
 		for _, reader := range []client{direct, forwarded, aware} {
-			reader.hears("[[a [[2-0 [f new]]]]]")
+			reader.Hears("[[a [[2-0 [f new]]]]]")
 		}
-		tracking.hears("UNBLOCKED…")
-		aware.expect("XLEN a", "MOVED …")
+		tracking.Hears("UNBLOCKED…")
+		aware.Expect("XLEN a", "MOVED …")
 	})
 }
 
 func TestBlockedCommandGoesOn(t *testing.T) {
-	tell(t, 3, "", func(s story) {
+	tell(t, "", func(s story) {
 		s.lead(a, "")
 		x := s.client(a)
 
 		// While the node leads, waiters keep their order, also if their slot moves. Each command counts once.
-		x.expect("CONFIG RESETSTAT", "OK")
+		x.Expect("CONFIG RESETSTAT", "OK")
 		var queue []client
 		for i := range 6 {
 			queue = append(queue, s.client(i%3))
-			queue[i].send("BLPOP a 0")
-			s.awaitBlocked(a, i+1)
+			queue[i].Post("BLPOP a 0")
+			s.client(a).AwaitBlocked(i + 1)
 		}
-		x.move("16000", 0)
-		x.move("15495", 1)
-		s.awaitBlocked(a, len(queue))
-		x.expect("RPUSH a 0 1 2 3 4 5", "6")
+		x.Move("16000", 0)
+		x.Move("15495", 1)
+		s.client(a).AwaitBlocked(len(queue))
+		x.Expect("RPUSH a 0 1 2 3 4 5", "6")
 		for i, waiter := range queue {
-			waiter.hears(fmt.Sprintf("[a %d]", i))
+			waiter.Hears(fmt.Sprintf("[a %d]", i))
 		}
-		x.awaits("INFO commandstats", "…cmdstat_blpop:calls=6,…")
-		x.expect("INFO errorstats", `# Errorstats\r\n`)
+		x.Awaits("INFO commandstats", "…cmdstat_blpop:calls=6,…")
+		x.Expect("INFO errorstats", `# Errorstats\r\n`)
 
 		// What the client has sent behind the command stays behind, and a skipped reply stays skipped.
 		piped, silent, unblocked, failed, gone := s.client(a), s.client(a), s.client(a), s.client(c), s.client(a)
-		ids := []string{unblocked.ask("CLIENT ID"), failed.ask("CLIENT ID")}
-		piped.send("BLMOVE {b}from {b}to LEFT LEFT 0;LLEN {b}to")
-		silent.send("CLIENT REPLY SKIP;BLPOP {b}skip 0;PING")
+		ids := []string{unblocked.Ask("CLIENT ID"), failed.Ask("CLIENT ID")}
+		piped.Post("BLMOVE {b}from {b}to LEFT LEFT 0;LLEN {b}to")
+		silent.Post("CLIENT REPLY SKIP;BLPOP {b}skip 0;PING")
 		for _, waiter := range []client{unblocked, failed, gone} {
-			waiter.send("BZPOPMIN {b}z 0")
+			waiter.Post("BZPOPMIN {b}z 0")
 		}
-		s.awaitBlocked(a, 5)
-		x.transfer(b, 0)
-		s.awaitBlocked(b, 5)
-		x.expect("RPUSH {b}from job;RPUSH {b}skip job", "1; 1")
-		piped.hears("job")
-		piped.hears("1")
-		silent.hears("PONG")
+		s.client(a).AwaitBlocked(5)
+		x.Transfer(b, 0)
+		s.client(b).AwaitBlocked(5)
+		x.Expect("RPUSH {b}from job;RPUSH {b}skip job", "1; 1")
+		piped.Hears("job")
+		piped.Hears("1")
+		silent.Hears("PONG")
 
-		x.expect("CLIENT LIST ID "+ids[0]+";CLIENT UNBLOCK "+ids[0], "… flags=b …; 1")
-		unblocked.hears("(nil)")
-		x.expect("CLIENT LIST ID "+ids[0]+";CLIENT UNBLOCK "+ids[0], "… flags=N …; 0")
-		s.client(c).expect("CLIENT UNBLOCK "+ids[1]+" ERROR", "1")
-		failed.hears("UNBLOCKED client unblocked via CLIENT UNBLOCK")
+		x.Expect("CLIENT LIST ID "+ids[0]+";CLIENT UNBLOCK "+ids[0], "… flags=b …; 1")
+		unblocked.Hears("(nil)")
+		x.Expect("CLIENT LIST ID "+ids[0]+";CLIENT UNBLOCK "+ids[0], "… flags=N …; 0")
+		s.client(c).Expect("CLIENT UNBLOCK "+ids[1]+" ERROR", "1")
+		failed.Hears("UNBLOCKED client unblocked via CLIENT UNBLOCK")
 		gone.Close()
-		s.awaitBlocked(b, 0)
-		failed.expect("ZADD {b}z 1 m;ZCARD {b}z", "1; 1")
+		s.client(b).AwaitBlocked(0)
+		failed.Expect("ZADD {b}z 1 m;ZCARD {b}z", "1; 1")
 	})
 }
 
@@ -166,15 +134,15 @@ const lastJob = "last"
 // unless the consumer's node may stop. A consumer that follows MOVED goes to the node that is named.
 func (q *workQueue) consume(node int, key string, followsMoved, mayStop bool) {
 	conns := map[string]client{}
-	for i := range q.Nodes {
+	for i := range nodes {
 		if i == node || followsMoved {
-			conns[q.Nodes[i].Addr] = q.client(i)
+			conns[q.Address(i)] = q.client(i)
 		}
 		if followsMoved {
-			conns[q.Nodes[i].Addr].expect("ASKING", "OK")
+			conns[q.Address(i)].Expect("ASKING", "OK")
 		}
 	}
-	x := conns[q.Nodes[node].Addr]
+	x := conns[q.Address(node)]
 	q.consuming.Go(func() {
 		for {
 			_ = x.Send("BLPOP", key, "0") // the reply tells
@@ -202,7 +170,7 @@ func (q *workQueue) consume(node int, key string, followsMoved, mayStop bool) {
 func (q *workQueue) awaitJob(x client) string {
 	for {
 		owed := q.finishing.Load()
-		if reply := x.next(); reply != "(silence)" || owed {
+		if reply := x.Next(); reply != "(silence)" || owed {
 			return reply
 		}
 	}
@@ -249,7 +217,7 @@ func (q *workQueue) finish(node, consumers int) {
 
 // Each of 20 rounds transfers all five groups, and moves the slot of a list.
 func TestBlockedClientsAcrossTransfersAndMoves(t *testing.T) {
-	tell(t, 3, "--cluster-shards 5", func(s story) {
+	tell(t, "--cluster-shards 5", func(s story) {
 		const lists = 20
 		consumers, moves := testkit.Size(1000, 100), testkit.Size(20, 3)
 		q := &workQueue{story: s}
@@ -261,7 +229,7 @@ func TestBlockedClientsAcrossTransfersAndMoves(t *testing.T) {
 		}
 		stop := q.produce(b)
 		x := s.client(a)
-		status := s.Settle(s)
+		status := s.Status(a)
 		table, leaders := status.Topology.Table(), make([]int, status.Topology.Meta())
 		for group := range leaders {
 			leaders[group] = int(status.Leaders[group][0] - 'a')
@@ -269,13 +237,13 @@ func TestBlockedClientsAcrossTransfersAndMoves(t *testing.T) {
 		for _, key := range q.keys[:moves] {
 			for group := range leaders {
 				leaders[group] = (leaders[group] + 1 + rand.N(2)) % 3
-				x.expect(fmt.Sprint("CLUSTER TRANSFER ", testkit.NodeName(leaders[group]), " ", group), "OK")
+				x.Expect(fmt.Sprint("CLUSTER TRANSFER ", testkit.NodeName(leaders[group]), " ", group), "OK")
 			}
-			x.awaitStatus("five transfers", func(st *topology.Status) bool {
+			x.AwaitStatus("five transfers", func(st *topology.Status) bool {
 				return slices.EqualFunc(st.Leaders[:len(leaders)], leaders, func(id string, node int) bool { return topology.Name(id) == testkit.NodeName(node) })
 			})
 			at := slot.Of([]byte(key))
-			x.move(strconv.Itoa(at), (int(table[at])+1+rand.N(len(leaders)-1))%len(leaders))
+			x.Move(strconv.Itoa(at), (int(table[at])+1+rand.N(len(leaders)-1))%len(leaders))
 		}
 		stop()
 		q.finish(a, consumers/lists)
@@ -284,7 +252,7 @@ func TestBlockedClientsAcrossTransfersAndMoves(t *testing.T) {
 
 // The leader may be serving a forwarded command at the moment at which the client's node stops.
 func TestStoppingNodeLosesNoPoppedElement(t *testing.T) {
-	tell(t, 3, "", func(s story) {
+	tell(t, "", func(s story) {
 		s.lead(a, "0 1")
 		s.lead(b, "2 3")
 		q := &workQueue{story: s, keys: []string{k0, k1, k2, k3}}
@@ -296,8 +264,7 @@ func TestStoppingNodeLosesNoPoppedElement(t *testing.T) {
 			q.consume(c, key, false, false)
 		}
 		stops := []func(){q.produce(b), q.produce(b), q.produce(c), q.produce(c)}
-		s.signal(syscall.SIGTERM, a)
-		s.ends(a, 0, "")
+		s.Stop(a)
 		for _, stop := range stops {
 			stop()
 		}
