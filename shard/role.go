@@ -40,6 +40,11 @@ func (s *Shard) hides(c *Call, key []byte) bool {
 	return s.role.strays && !c.repeats() && s.set.Of(key, 0) != s
 }
 
+// DataBytes is the size of the shard's keys, with the values that are only on disk. Safe for concurrent use.
+func (s *Shard) DataBytes() int64 {
+	return s.footprint.publicBytes.Load() + s.footprint.publicStubBytes.Load()
+}
+
 // UsedByShare is usedByShare, and whether that is what counts towards the limit on memory. Safe for concurrent use.
 func (set *Set) UsedByShare() (bytes int64, counts bool) {
 	return set.usedByShare(), set.limitsByShare()
@@ -52,7 +57,7 @@ func (set *Set) usedByShare() int64 {
 	var bytes, led int64
 	for _, s := range set.Shards {
 		if weight := s.role.weight.Load(); weight > 0 && !s.role.follows.Load() {
-			bytes += s.footprint.publicBytes.Load() + s.footprint.publicStubBytes.Load() + s.eviction.needed.Load()
+			bytes += s.DataBytes() + s.eviction.needed.Load()
 			led += weight
 		}
 	}

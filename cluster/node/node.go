@@ -47,6 +47,8 @@ type Options struct {
 	Memory func() (dataBytes, maxBytes int64)
 	// Usage, if set, returns that of the node's Report. It must not block.
 	Usage func() topology.Usage
+	// ShardBytes, if set, returns those of the node's Report. It must not block.
+	ShardBytes func() []int64
 	// MasterSubscribers, if set, returns that of the node's Report. It must not block.
 	MasterSubscribers func() bool
 	// ReachClientPort, if set, connects to a member's port for clients, as forwarding does.

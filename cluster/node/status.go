@@ -83,6 +83,9 @@ func (n *Node) report() topology.Report {
 		if n.o.Usage != nil {
 			report.Usage = n.o.Usage()
 		}
+		if n.o.ShardBytes != nil {
+			report.ShardBytes = n.o.ShardBytes()
+		}
 		report.MasterSubscribers = n.o.MasterSubscribers != nil && n.o.MasterSubscribers()
 	}
 	for log := range n.byLog {

@@ -137,6 +137,16 @@ func (d *Dataset) usage() (u topology.Usage) {
 	return u
 }
 
+// shardBytes is node.Options.ShardBytes. A single group is as full as the whole keyspace, which usage tells.
+func (d *Dataset) shardBytes() (bytes []int64) {
+	if t := d.topology.Load(); t != nil && !t.Rules.CrossSlot {
+		for _, s := range d.engine.Shards.Shards[:t.Meta()] {
+			bytes = append(bytes, s.DataBytes())
+		}
+	}
+	return bytes
+}
+
 // moves says that slots come to a group, or leave it.
 func moves(t *topology.Topology, group int) bool {
 	return t.Move != nil && (t.Move.From == group || t.Move.To == group)

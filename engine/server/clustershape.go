@@ -23,7 +23,13 @@ func clusterReshard(r *request, t *topology.Topology) error {
 func clusterSet(r *request, t *topology.Topology) error {
 	switch strings.ToLower(strings.ReplaceAll(r.words[0], "_", "-")) {
 	case "replication-factor":
-		return reshape(r.words[1:], t.SetReplicationFactor)
+		return reshape(r.words[1:], func(copies int) error {
+			params := r.engine.Params
+			if needed := params.Int("min-replicas-to-write"); 0 < copies && copies < t.Rules.Replicas && int64(copies) <= needed && params.Int("min-replicas-max-lag") > 0 {
+				return fmt.Errorf("min-replicas-to-write is %d, so all writes would get NOREPLICAS: lower that setting first", needed)
+			}
+			return t.SetReplicationFactor(copies)
+		})
 	case "feature-level":
 		mode := strings.ToLower(strings.Join(r.words[1:], " "))
 		if mode != "hold" && mode != "auto" {

@@ -155,6 +155,8 @@ func TestWrongNamesChangeNothing(t *testing.T) {
 	} {
 		operate(t, cluster, line, refusal)
 	}
+	testkit.Expect(t, cluster.Dial(a), "OK", "CONFIG", "SET", "min-replicas-to-write", "2")
+	operate(t, cluster, "set replication-factor 2", "lower that setting first")
 }
 
 func TestLostNodeDoesNotFillTheOthers(t *testing.T) {
@@ -166,7 +168,9 @@ func TestLostNodeDoesNotFillTheOthers(t *testing.T) {
 	testkit.Expect(t, cluster.Dial(a), "OK", "CONFIG", "SET", "cluster-replace-after", "1")
 	cluster.Kill(fourth)
 	cluster.Await(a, "copies that wait", func(s *topology.Status) bool { return s.Serves() && s.KnowsMemory() && len(s.Waits()) == 3 })
-	testkit.Eventually(t, "a warning", func() bool { return strings.Contains(cluster.Log(a)+cluster.Log(b)+cluster.Log(c), "wait for room") })
+	testkit.Eventually(t, "a warning", func() bool {
+		return strings.Contains(cluster.ServerLog(a)+cluster.ServerLog(b)+cluster.ServerLog(c), "wait for room")
+	})
 	checkFillers(t, cluster)
 	testkit.Eventually(t, "the remedy", func() bool {
 		out, _ := cluster.Operate(a, operation("status"))

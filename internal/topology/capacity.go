@@ -17,6 +17,7 @@ import (
 //     a full cache replace a node. Or
 //   - an operator has forced the change: see Topology.ForcedSlots.
 //
+// That goes by slots, as the leaders do. Shards may be unevenly full, so a replica must also fit by its own size: see skew.go.
 // Later growth is not foreseen, and nor is the disk of a storage backend.
 
 const (
@@ -40,6 +41,8 @@ type Usage struct {
 type capacity struct {
 	keyspaceBytes int64
 	limits        map[string]limit // by ID, of the nodes that have one
+	// slotBytes is how full the slots of each shard group are; 0 where no node has said.
+	slotBytes []float64
 	// unknown says why keyspaceBytes may be too low; it is empty if nothing is missing.
 	unknown string
 	// joining nodes have no topology yet, and so do not know the cluster's max_memory.
@@ -77,6 +80,7 @@ func (s *Status) capacity() capacity {
 			c.joining = append(c.joining, n.ID)
 		}
 		c.keyspaceBytes = max(c.keyspaceBytes, usage.KeyspaceBytes)
+		c.noteShardBytes(t, n.ID, &r)
 		for _, replica := range r.Replicas {
 			if current && replica.LeadingMillis != 0 && replica.Group >= 0 && replica.Group < t.Meta() && !t.Idle(replica.Group) {
 				measured[replica.Group] = true

@@ -21,7 +21,8 @@ type filled struct {
 	maxMemory     int64
 	ownMemory     map[string]int64 // of the nodes that differ
 	health        map[string]topology.Health
-	peakPercent   int64 // of the fullest node
+	shardBytes    []int64 // of each shard, where they differ
+	peakPercent   int64   // of the fullest node
 }
 
 // fill makes a cluster as found does, with its fullest node filled to a percentage.
@@ -46,7 +47,7 @@ func (f *filled) report() {
 		}
 		r := topology.Report{
 			Epoch: f.Topology.Epoch, Room: slot.ShardsMax, Reachable: f.health[n.ID] == topology.Up, Lost: f.health[n.ID] == topology.Lost,
-			MaxBytes: limit, Usage: topology.Usage{KeyspaceBytes: f.keyspaceBytes, LimitBytes: limit},
+			MaxBytes: limit, Usage: topology.Usage{KeyspaceBytes: f.keyspaceBytes, LimitBytes: limit}, ShardBytes: f.shardBytes,
 		}
 		for number, g := range f.Topology.Groups {
 			if g.Hosts(n.ID) {
@@ -290,4 +291,40 @@ func TestRisks(t *testing.T) {
 	small.join("new/1", "")
 	small.ownMemory["new/1"] = maxMemory / 2
 	check(small, "node new holds no data, because its max_memory is too low")
+}
+
+// Each node has one full shard and two empty ones, so by slots all nodes are 60% full.
+func TestUnevenShardsMoveByTheirSize(t *testing.T) {
+	for pick := range 3 {
+		f := fill(t, 6, 1, "--", 60)
+		f.shardBytes = make([]int64, 6)
+		full := map[int]bool{}
+		for _, n := range f.Topology.Nodes {
+			var held []int
+			for number := range 6 {
+				if f.Topology.Groups[number].Hosts(n.ID) {
+					held = append(held, number)
+				}
+			}
+			f.shardBytes[held[pick]], full[held[pick]] = maxMemory*6/10, true
+		}
+		apart := func(when string) {
+			t.Helper()
+			f.govern()
+			holders := map[string]bool{}
+			for number := range full {
+				holders[f.Topology.Groups[number].Replicas[0]] = true
+			}
+			if len(holders) != len(full) {
+				t.Errorf("%s, one node has both full shards: %s", when, f.Topology.Encode())
+			}
+		}
+		f.join("new/1", "")
+		apart("after a join")
+		for _, n := range f.Topology.Nodes {
+			_ = f.command(false, func(c *topology.Topology) error { c.Node(n.ID).Draining = true; return nil }) // which may be refused
+			apart("after a drain of " + n.ID)
+			f.Topology.Node(n.ID).Draining = false
+		}
+	}
 }

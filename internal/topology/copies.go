@@ -42,10 +42,17 @@ func (t *Topology) Shortage() string {
 	copies, noun := t.Copies(), "copies"
 	if copies == t.Rules.Replicas {
 		return ""
-	} else if copies == 1 {
+	}
+	subject := "each key has"
+	for number, g := range t.Groups[:t.Meta()] {
+		if len(g.Replicas) < copies && !t.Idle(number) { // the others wait for room
+			subject, copies = "some keys have", len(g.Replicas)
+		}
+	}
+	if copies == 1 {
 		noun = "copy"
 	}
-	return fmt.Sprintf("each key has %d %s of %d (replication_factor)", copies, noun, t.Rules.Replicas)
+	return fmt.Sprintf("%s %d %s of %d (replication_factor)", subject, copies, noun, t.Rules.Replicas)
 }
 
 // ShortageRemedy says how a Shortage ends.

@@ -22,6 +22,12 @@ func TestClusterThatIsShortOfNodes(t *testing.T) {
 		t.Error("the only node can be removed")
 	}
 	c.Add(Node{ID: "b/1", Card: Card{Level: Level}})
+	if got := c.Shortage(); got != "some keys have 1 copy of 3 (replication_factor)" {
+		t.Errorf("before the copies are placed: %q", got)
+	}
+	if c.Next().Pin(c.Node("b/1"), nil) == nil {
+		t.Error("a node without replicas is to lead")
+	}
 	if c.Place(up); len(c.Groups[0].Replicas) != 2 || c.Copies() != 2 {
 		t.Errorf("%+v", c)
 	}

@@ -73,6 +73,9 @@ func (s *Status) successor(number int, leaders []string, weights balance) string
 
 // Pin has a node lead some groups, or all that it has if none are named. Nil is no node in particular.
 func (t *Topology) Pin(n *Node, groups []int) error {
+	if n != nil && !n.Draining && groups == nil && !slices.ContainsFunc(t.Groups, func(g Group) bool { return slices.Contains(g.Replicas, n.ID) }) {
+		return fmt.Errorf("node %q has no replica, and can lead nothing", Name(n.ID))
+	}
 	for number := range t.Groups {
 		switch g := &t.Groups[number]; {
 		case groups != nil && !slices.Contains(groups, number):

@@ -167,7 +167,7 @@ func (p placement) cheapest(number int, instead string, percent int) (id string,
 	cost = math.MaxInt32
 	for n := range p.candidates(number) {
 		c := p.cost(number, n, instead)
-		if c < cost && (number == p.Meta() || p.Groups[number].Hosts(n.ID) || p.room.takes(p.Topology, n.ID, p.MemoryWeight(number), percent)) {
+		if c < cost && (number == p.Meta() || p.Groups[number].Hosts(n.ID) || p.room.takesReplica(p.Topology, n.ID, number, percent)) {
 			id, cost = n.ID, c
 		}
 	}

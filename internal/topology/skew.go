@@ -2,6 +2,7 @@ package topology
 
 import (
 	"fmt"
+	"slices"
 
 	"hyperkv/internal/quantity"
 	"hyperkv/internal/slot"
@@ -12,6 +13,47 @@ import (
 
 // skewPercentMax is by how much a move may raise the fullest leader's bytes per slot, and still count as a move of even slots.
 const skewPercentMax = 5
+
+// evenPercentMax is by how much a node of a full cache may exceed the data of the fullest node. Eviction keeps shards only about even.
+const evenPercentMax = 25
+
+// noteShardBytes takes the sizes of a node's replicas from a report.
+func (c *capacity) noteShardBytes(t *Topology, id string, r *Report) {
+	if c.slotBytes == nil {
+		c.slotBytes = make([]float64, t.Meta())
+	}
+	for number, bytes := range r.ShardBytes[:min(len(r.ShardBytes), t.Meta())] {
+		if weight := t.MemoryWeight(number); weight > 0 && t.Groups[number].Hosts(id) {
+			c.slotBytes[number] = max(c.slotBytes[number], float64(bytes)/float64(weight))
+		}
+	}
+}
+
+// bytesWith is the data that a node holds, by the sizes of its shards, with a replica of one more group; -1 for none.
+func (c *capacity) bytesWith(t *Topology, id string, more int) int64 {
+	bytes := 0.0
+	for number, perSlot := range c.slotBytes {
+		if number == more || t.Groups[number].Hosts(id) {
+			bytes += perSlot * float64(t.MemoryWeight(number))
+		}
+	}
+	return int64(bytes)
+}
+
+// takesReplica is takes for a replica of a group, which must also fit by its size.
+func (r *room) takesReplica(t *Topology, id string, number, percent int) bool {
+	weight := t.MemoryWeight(number)
+	if !r.takes(t, id, weight, percent) {
+		return false
+	}
+	l, limited := r.limits[id]
+	if !limited || weight == 0 || t.heldBy(id)+weight <= r.forced {
+		return true
+	}
+	bytes := r.bytesWith(t, id, number)
+	return bytes <= l.dataBytes()/100*int64(percent) ||
+		slices.ContainsFunc(t.Nodes, func(n Node) bool { return bytes <= r.bytesWith(t, n.ID, -1)/100*(100+evenPercentMax) })
+}
 
 // NeedsSlotBytes reports whether VetSkew can refuse the Move of a topology.
 func (s *Status) NeedsSlotBytes(t *Topology) bool {
@@ -47,5 +89,5 @@ func (s *Status) VetSkew(t *Topology, movedBytes int64) error {
 	return fmt.Errorf("slots %v hold %s. With its slots as full as they would be then, leader %s would count as holding %s of data, "+
 		"which is over %d%% of the max_memory of node %s: move other slots, or raise max_memory to %dmb. %s",
 		m.Slots, quantity.Bytes(movedBytes), Name(fullest), quantity.Bytes(p.room.bytesAt(0)), repairPercentMax, Name(l.id),
-		p.waitAt(fullest, 0, "").maxMemory>>20, orForce)
+		p.waitAt(fullest, 0, -1, "").maxMemory>>20, orForce)
 }

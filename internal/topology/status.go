@@ -40,6 +40,8 @@ type Report struct {
 	MaxBytes  int64 `json:"max_bytes,omitempty"`
 	// Usage takes their place, which older versions still read and send.
 	Usage Usage `json:"usage,omitzero"`
+	// ShardBytes is the data of the node's replicas, by shard group. Older versions report none.
+	ShardBytes []int64 `json:"shard_bytes,omitempty"`
 	// ForClients is in the report and not in the Card, because it changes while the node runs.
 	ForClients ClientCard `json:"for_clients,omitzero"`
 	// MasterSubscribers reports whether the node has subscribers, and has been the master for clients of Sentinel.

@@ -38,7 +38,7 @@ func (s *Status) Vet(before, after *Topology, force bool) error {
 	}
 	if m, p := after.Move, unforced.placement(limited); m != nil && before.Move == nil {
 		if id := p.room.withoutRoomFor(before, *m); id != "" {
-			waits = Waits{p.waitAt(id, m.Slots.Len(), "")}
+			waits = Waits{p.waitAt(id, m.Slots.Len(), -1, "")}
 		}
 	}
 	switch {

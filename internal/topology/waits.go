@@ -46,7 +46,7 @@ func (t *Topology) waits(c Conditions) (waits Waits) {
 	if m, found, fits := t.nextReshardMove(c); found && !fits {
 		id := p.room.withoutRoomFor(t, m)
 		_, peak := t.project(Conditions{Health: c.Health}) // the remedy has to last until the end
-		waits = append(waits, p.waitAt(id, max(m.Slots.Len(), peak-t.heldBy(id)), fmt.Sprintf("slots %v cannot move to shard %d", m.Slots, m.To)))
+		waits = append(waits, p.waitAt(id, max(m.Slots.Len(), peak-t.heldBy(id)), -1, fmt.Sprintf("slots %v cannot move to shard %d", m.Slots, m.To)))
 	}
 	for number, g := range t.Groups[:t.Meta()] {
 		leaving := slices.DeleteFunc(slices.Clone(g.Replicas), p.wanted)
@@ -57,7 +57,7 @@ func (t *Topology) waits(c Conditions) (waits Waits) {
 				break // for want of nodes
 			}
 			to := slices.MinFunc(receivers, func(a, b *Node) int { return p.heldBy(a.ID) - p.heldBy(b.ID) }).ID
-			w := p.waitAt(to, t.MemoryWeight(number), fmt.Sprintf("shard %d has %d of %d copies", number, copies, p.size(number)))
+			w := p.waitAt(to, t.MemoryWeight(number), number, fmt.Sprintf("shard %d has %d of %d copies", number, copies, p.size(number)))
 			if w.instead = t.Node(from); from != "" && c.Health(from) == Up {
 				w.What = fmt.Sprintf("the copy of shard %d cannot leave node %s", number, Name(from))
 			}
@@ -69,12 +69,12 @@ func (t *Topology) waits(c Conditions) (waits Waits) {
 	return waits
 }
 
-// waitAt describes why a node cannot get more slots.
-func (p placement) waitAt(id string, more int, what string) Wait {
+// waitAt describes why a node cannot get more slots: those of a group's replica, or with a group of -1 those of a move.
+func (p placement) waitAt(id string, more, group int, what string) Wait {
 	if p.room.unknown != "" {
 		return Wait{What: what, Why: p.room.unknown}
 	}
-	l, needed := p.room.tightestWith(id), p.room.bytesAt(p.heldBy(id)+more)
+	l, needed := p.room.tightestWith(id), max(p.room.bytesAt(p.heldBy(id)+more), p.room.bytesWith(p.Topology, id, group))
 	memory := quantity.Bytes(l.maxMemory)
 	if l.dataBytes() < l.maxMemory {
 		memory += ", of which " + quantity.Bytes(l.dataBytes()) + " is left for data"
