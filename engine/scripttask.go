@@ -144,7 +144,7 @@ func (t *scriptTask) runAll(s *Session) (taken int) {
 		if tenure := s.cluster.currentTenure(); tenure != nil {
 			some = tenure.Shards
 		}
-		x.shards = append(x.shards, some[l.index%len(some)])
+		x.shards = append(x.shards, some[max(l.index, 0)%len(some)]) // a client inside the process has no index
 	}
 	t.next, t.retried, t.delivered, t.grownBytes = 0, false, 0, 0
 	over := t.start(s, x.shards, t.keep)
