@@ -40,7 +40,7 @@ func (c Inline) Next() string {
 	} else if err != nil {
 		return "(closed)"
 	}
-	return Show(v)
+	return show(v)
 }
 
 // Ask sends commands, and returns their replies with semicolons between them.
@@ -139,14 +139,14 @@ func (c Inline) Count() (stop func()) {
 	return stop
 }
 
-// Show is a reply on one line.
-func Show(v resp.Value) string {
+// show is a reply on one line.
+func show(v resp.Value) string {
 	if len(v.Elems) == 0 {
 		return strings.NewReplacer("(integer) ", "", "(error) ", "", `"`, "").Replace(v.String())
 	}
 	var all []string
 	for _, e := range v.Elems {
-		all = append(all, Show(e))
+		all = append(all, show(e))
 	}
 	return fmt.Sprint(all)
 }

@@ -144,4 +144,4 @@ func (c client) fill(prefix string, keys int, value string) {
 
 func (s story) count(node int) (stop func()) { return s.client(node).inline().Count() }
 
-var show, matches = testkit.Show, testkit.Matches
+var matches = testkit.Matches
