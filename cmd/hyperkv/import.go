@@ -78,6 +78,7 @@ func newImportCommand() *cobra.Command {
 
 SOURCE is one of:
   an RDB file         dump.rdb
+  JSON lines          what "export --format jsonl" writes
   an AOF              appendonlydir or its manifest, or an appendonly.aof from before Redis 7
   a redis.conf        imports the data that Redis would load at startup, and prints the settings
                       as a HyperKV configuration. Without --to, it only prints the settings

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"bufio"
 	"bytes"
 	"fmt"
 	"io"
@@ -67,6 +68,19 @@ func decodeText(data []byte) (text []byte, ok bool) {
 		data = bytes.ReplaceAll(data, []byte("\r"), []byte("\n"))
 	}
 	return data, true
+}
+
+// TextReader is decodeText for a file of any length. It leaves the ends of lines and NUL bytes as they are.
+func TextReader(file io.Reader) io.Reader {
+	r := bufio.NewReader(file)
+	head, _ := r.Peek(2) // the next read has the error
+	if endian, ok := utf16Order(head); ok {
+		return unicode.UTF16(endian, unicode.UseBOM).NewDecoder().Reader(r)
+	}
+	if head, _ = r.Peek(3); string(head) == "\ufeff" {
+		_, _ = r.Discard(len(head))
+	}
+	return r
 }
 
 // utf16Order finds UTF-16 by its mark, or by the zero bytes that it puts beside ASCII letters.

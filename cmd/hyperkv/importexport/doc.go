@@ -1,6 +1,6 @@
 // Package importexport carries datasets between servers and files.
 //
-//	RDB file, append-only file, redis.conf, data directory ─► openSource ─► migrate.Source ─┐
+//	RDB file, AOF, JSON lines, redis.conf, data directory ──► openSource ─► migrate.Source ─┐
 //	running server ─► serverSource ─► migrate.Source ───────────────────────────────────────┤
 //	                                                                                        ▼
 //	a server (Import), an RDB file, commands or JSON (Export), nowhere (Check) ◄─ migrate.Target

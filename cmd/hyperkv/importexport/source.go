@@ -19,8 +19,8 @@ type rdbWriter interface {
 	writeRDB(ctx context.Context, out io.Writer) error
 }
 
-// openSource finds out what is at a path: an RDB file or an append-only file of a Redis, or a
-// data directory of ours.
+// openSource finds out what is at a path: an RDB file or an append-only file of a Redis, a
+// data directory of ours, or an export in JSON.
 func openSource(path string, r reporter) (migrate.Source, error) {
 	info, err := os.Stat(path)
 	if err != nil {
@@ -51,6 +51,8 @@ func openSource(path string, r reporter) (migrate.Source, error) {
 		return &rdbFileSource{migrate.RDB{Path: path, Wrap: r.progress.Reader, Note: r.leftOut, Unsupported: r.unsupported.AddKey}, info.Size(), r}, nil
 	case bytes.HasPrefix(start, []byte("*")) || bytes.HasPrefix(start, []byte("#TS:")) || strings.HasSuffix(path, ".aof"):
 		return openLog(path, true, r)
+	case isJSON(path):
+		return &jsonSource{path, info.Size(), r}, nil
 	}
 	return nil, fmt.Errorf("%s is neither an RDB file nor an append-only file: it begins with %q", path, start)
 }

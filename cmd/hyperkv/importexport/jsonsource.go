@@ -1,0 +1,175 @@
+package importexport
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"strings"
+	"unicode/utf8"
+
+	"hyperkv/internal/config"
+	"hyperkv/internal/rdb"
+	"hyperkv/migrate"
+)
+
+// A jsonSource is a file of the records that migrate.JSON writes. White space between and inside the records does not matter, and
+// they may stand in one array, as jq leaves them.
+type jsonSource struct {
+	path string
+	size int64
+	r    reporter
+}
+
+// A jsonRecord is a key or a library.
+type jsonRecord struct {
+	Database  jsonInteger     `json:"database"`
+	Key       *jsonText       `json:"key"`
+	Type      string          `json:"type"`
+	ExpiresAt jsonDeadline    `json:"expires_at"`
+	Idle      *jsonInteger    `json:"idle"`
+	Frequency *jsonInteger    `json:"frequency"`
+	Value     json.RawMessage `json:"value"`
+	Library   *jsonText       `json:"library"`
+}
+
+// jsonHeadBytes is how far firstMark looks.
+const jsonHeadBytes = 4 << 10
+
+// firstMark is the first byte of a text file that is no white space; 0 if there is none.
+func firstMark(path string) byte {
+	file, err := os.Open(path)
+	if err != nil {
+		return 0
+	}
+	defer file.Close()
+	head, _ := io.ReadAll(io.LimitReader(config.TextReader(file), jsonHeadBytes)) // Copy reports an error
+	if head = bytes.TrimSpace(head); len(head) == 0 {
+		return 0
+	}
+	return head[0]
+}
+
+// isJSON also takes a file by its name: the export of an empty dataset has no byte.
+func isJSON(path string) bool {
+	mark := firstMark(path)
+	return mark == '{' || mark == '[' || strings.HasSuffix(strings.ToLower(path), ".jsonl")
+}
+
+// Copy implements migrate.Source.
+func (s *jsonSource) Copy(ctx context.Context, t migrate.Target) error {
+	file, err := os.Open(s.path)
+	if err != nil {
+		return err
+	}
+	defer file.Close()
+	s.r.progress.Expect(s.size)
+	lines := &lineCounter{Reader: config.TextReader(s.r.progress.Reader(file))}
+	decoder, encoder := json.NewDecoder(lines), newValueEncoder()
+	inArray := firstMark(s.path) == '['
+	if inArray {
+		_, _ = decoder.Token() // the bracket
+	}
+	for ctx.Err() == nil {
+		if inArray && !decoder.More() {
+			if _, err := decoder.Token(); err != nil {
+				return fmt.Errorf("%s: the array of records has no end", s.path)
+			}
+			inArray = false
+		}
+		decoder.More() // which skips the white space before the record
+		line := lines.lineAt(decoder.InputOffset())
+		var text json.RawMessage
+		if err := decoder.Decode(&text); err == io.EOF {
+			return nil
+		} else if err != nil {
+			return fmt.Errorf("%s:%d: the record is no JSON: %w", s.path, line, err)
+		}
+		hand, err := encoder.encodeRecord(text)
+		if err != nil {
+			return fmt.Errorf("%s:%d: %w", s.path, lines.lineAt(decoder.InputOffset()-int64(len(text))), err)
+		}
+		if err := hand(t); err != nil {
+			return err
+		}
+	}
+	return context.Cause(ctx)
+}
+
+// writeRDB implements rdbWriter: the file is read twice, because the version comes first.
+func (s *jsonSource) writeRDB(ctx context.Context, out io.Writer) error {
+	version, err := migrate.Version(ctx, s)
+	if err != nil {
+		return err
+	}
+	t := newRDBFile(out, version)
+	if err := s.Copy(ctx, s.r.count(t)); err != nil {
+		return err
+	}
+	return t.End()
+}
+
+// databaseMax is the highest number that a database of any server can have.
+const databaseMax = 1<<16 - 1
+
+// encodeRecord checks a record, and returns what hands it to a target. That is valid until the next record.
+func (e *valueEncoder) encodeRecord(text []byte) (hand func(migrate.Target) error, err error) {
+	if !utf8.Valid(text) { // encoding/json would replace the bytes without a word
+		return nil, errors.New(`the record is not UTF-8: save the file as UTF-8, and write other bytes as {"base64": string}`)
+	}
+	var r jsonRecord
+	switch err := decodeStrictly(text, &r); {
+	case err != nil:
+		return nil, err
+	case r.Library != nil && r.Key == nil && r.Value == nil:
+		return func(t migrate.Target) error { return t.Library(*r.Library) }, nil
+	case r.Library != nil || r.Key == nil || r.Type == "" || r.Value == nil || string(r.Value) == "null":
+		return nil, errors.New(`a record needs "key", "type" and "value", or only "library"`)
+	case r.Database > databaseMax:
+		return nil, fmt.Errorf("there is no database %d", r.Database)
+	}
+	k := &rdb.Key{Database: int(r.Database), Name: *r.Key, Deadline: int64(r.ExpiresAt), Idle: r.Idle.or(-1), Frequency: int(min(r.Frequency.or(-1), 255))}
+	var raw []byte
+	if k.Type, raw, err = e.encodeValue(strings.ToLower(r.Type), r.Value); err != nil {
+		return nil, fmt.Errorf("the key %.64q: %w", k.Name, err)
+	}
+	return func(t migrate.Target) error {
+		if raw == nil {
+			return nil // an empty collection is no key
+		}
+		return t.Key(k, raw)
+	}, nil
+}
+
+// A lineCounter knows the lines of what has been read through it.
+type lineCounter struct {
+	io.Reader
+	read   int64
+	ends   []int64 // the offsets of the line ends that lineAt has not passed
+	passed int
+}
+
+func (c *lineCounter) Read(p []byte) (int, error) {
+	n, err := c.Reader.Read(p)
+	for at := 0; ; at++ {
+		next := bytes.IndexByte(p[at:n], '\n')
+		if next < 0 {
+			break
+		}
+		at += next
+		c.ends = append(c.ends, c.read+int64(at))
+	}
+	c.read += int64(n)
+	return n, err
+}
+
+// lineAt is the number of the line of an offset. The offsets must not fall.
+func (c *lineCounter) lineAt(offset int64) int {
+	for len(c.ends) > 0 && c.ends[0] < offset {
+		c.ends, c.passed = c.ends[1:], c.passed+1
+	}
+	return c.passed + 1
+}
