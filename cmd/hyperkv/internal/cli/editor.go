@@ -53,7 +53,7 @@ func newEditor(table *engine.Table, past *history) *editor {
 	e.shell.Completer = e.complete
 	insertFirst := e.shell.Keymap.Commands()["self-insert"]
 	e.shell.Keymap.Register(map[string]func(){"self-insert": func() { e.insertCharacter(insertFirst) }})
-	editorInput = wholeRunes{os.Stdin}
+	editorInput = &pasteMarker{wholeRunes: wholeRunes{os.Stdin}}
 	return e
 }
 
