@@ -181,8 +181,13 @@ func alerts(info fields) (all []string) {
 	when(info["master_link_status"] == "down", "The replication link to the primary is down.")
 	when(info["replica_diverged"] == "1", "This replica has diverged: it could not apply some writes of its primary.")
 	when(info["cluster_state"] == "fail", "Some slots of the cluster have no leader.")
-	when(share(countedMemory(info), info.number("maxmemory")) >= nearlyFull && info["maxmemory_policy"] == "noeviction" &&
-		cmp.Or(info["storage_backend"], "memory") == "memory", "Memory is nearly full and eviction is off: writes will be refused at max_memory.")
-	when(share(info.number("connected_clients"), info.number("maxclients")) >= nearlyFull, "The number of clients is close to max_connections.")
+	if info["maxmemory_policy"] == "noeviction" && cmp.Or(info["storage_backend"], "memory") == "memory" {
+		used := share(countedMemory(info), info.number("maxmemory"))
+		when(used >= 1, "Memory is full and eviction is off: writes that need memory are refused.")
+		when(used >= nearlyFull && used < 1, "Memory is nearly full and eviction is off: writes will be refused at max_memory.")
+	}
+	clients := share(info.number("connected_clients"), info.number("maxclients"))
+	when(clients >= 1, "The number of clients is at max_connections: new connections are refused.")
+	when(clients >= nearlyFull && clients < 1, "The number of clients is close to max_connections.")
 	return all
 }

@@ -21,6 +21,17 @@ func TestShareOfMemoryIsWhatCounts(t *testing.T) {
 	f("used_memory:1200 mem_not_counted_for_evict:1000", "20% of", 0)
 }
 
+func TestAlertsTellFullFromNearlyFull(t *testing.T) {
+	for info, want := range map[string]string{
+		"used_memory_counted:950": "nearly full", "used_memory_counted:1001": "is full", "connected_clients:9": "close to", "connected_clients:10": "is at",
+	} {
+		got := alerts(parseFields("maxmemory:1000 maxmemory_policy:noeviction maxclients:10 "+info, " ", ":"))
+		if len(got) != 1 || !strings.Contains(got[0], want) {
+			t.Errorf("%s: %q", info, got)
+		}
+	}
+}
+
 func TestOwnCommandsAreNotInTheSlowLog(t *testing.T) {
 	s := testkit.StartBinary(t)
 	c := testkit.Connect(t, s)
