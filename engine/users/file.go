@@ -3,12 +3,13 @@ package users
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 )
 
 // Read makes users of the lines of a file, as String writes them. Blank lines and those that begin
 // with # say nothing. name is the file's, for its mistakes: the error names all lines that have
-// some, in Redis' words.
+// some, in Redis' words, and points at the rule with a syntax error.
 func (r Rules) Read(name, text string) ([]*User, error) {
 	var all []*User
 	var mistakes strings.Builder
@@ -42,13 +43,15 @@ func (r Rules) Read(name, text string) ([]*User, error) {
 			continue
 		}
 		u, others := r.New(userName), 0
-		for _, rule := range rules {
+		for at, rule := range rules {
 			switch err := r.apply(u, rule); {
 			case err == ErrUnknown:
 				mistake(": Error in applying operation '%s': %v. ", rule, err)
 			case err != nil && others == 0: // what follows may be due to it
 				mistake(": %v. ", err)
-				others++
+				if others++; err == errSyntax {
+					mistakes.WriteString(pointAt(rules, at))
+				}
 			}
 		}
 		if wrong := u.checkLimits(); wrong != nil && others == 0 {
@@ -61,6 +64,32 @@ func (r Rules) Read(name, text string) ([]*User, error) {
 		return nil, errors.New(mistakes.String())
 	}
 	return all, nil
+}
+
+// pointAt says which rule of a line is wrong. A rule that may be a password without its mark, or the rest of a password with a
+// space, is named only by its position.
+func pointAt(rules []string, at int) string {
+	rule := rules[at]
+	behindPassword := at > 0 && strings.IndexAny(rules[at-1], "><") == 0
+	if isMistypedWord(rule) || !behindPassword && !strings.ContainsAny(rule, "><#!") && (rule[0] == '%' || rule[0] == '(' || strings.HasPrefix(lower(rule), "db=")) {
+		return fmt.Sprintf("See '%.64s'. ", rule)
+	}
+	return fmt.Sprintf("See rule %d behind the user's name, which is not shown: if it is a password, it needs a > in front and no spaces. ", at+1)
+}
+
+// isMistypedWord reports whether a rule is one of the rules' words with one byte more, less or different.
+func isMistypedWord(rule string) bool {
+	rule = lower(rule)
+	return slices.ContainsFunc(strings.Fields(`on off nopass resetpass reset allkeys resetkeys allchannels resetchannels allcommands nocommands
+		alldbs resetdbs resetlimits clearselectors sanitize-payload skip-sanitize-payload`), func(word string) bool {
+		same := 0
+		for same < min(len(rule), len(word)) && rule[same] == word[same] {
+			same++
+		}
+		a, b := rule[same:], word[same:]
+		restOfA, restOfB := a[min(1, len(a)):], b[min(1, len(b)):]
+		return restOfA == restOfB || restOfA == b || a == restOfB
+	})
 }
 
 // wordsOf divides a line of a file at each space. Other white space, such as U+00A0, is part of a word.

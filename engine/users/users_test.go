@@ -165,6 +165,18 @@ func TestAccepts(t *testing.T) {
 	f("on #2bb80d537b1da3e38bd30361aa855686bde0eacd7162fef6a25fe97bf527a25b", "secret", true)
 }
 
+func TestSyntaxErrorShowsNoPassword(t *testing.T) {
+	for rules, want := range map[string]string{
+		"on allkey": "'allkey'", ">x nopas": "'nopas'", "on %X~a": "'%X~a'", "on (~a typo)": "'(~a typo)'", "Onn": "'Onn'",
+		"on hunter2": "rule 2 ", "on >my hunter2": "rule 3 ", ">my %hunter2": "rule 2 ", "on (>hunter2)": "rule 2 ", "password=hunter2": "rule 1 ",
+	} {
+		_, err := testRules.Read("f", "\nuser app "+rules)
+		if err == nil || !strings.HasPrefix(err.Error(), "f:2: Syntax error. See "+want) || strings.Contains(err.Error(), "hunter2") {
+			t.Errorf("%s: %v", rules, err)
+		}
+	}
+}
+
 func TestRead(t *testing.T) {
 	all, err := testRules.Read("f", "# the users\r\n\r\nuser a on\t >x  ~*\r\n\tuser b ( ~a\t+get )\n")
 	if err != nil || len(all) != 2 || all[1].String() != "user b off sanitize-payload resetchannels -@all (~a resetchannels -@all +get)" || !all[0].Accepts([]byte("x")) {
@@ -172,7 +184,7 @@ func TestRead(t *testing.T) {
 	}
 	// All mistakes are told, and none repeats a password.
 	_, err = testRules.Read("f", "user a >secret +nope on% >more\n\nusr b\nuser\nuser a\nuser c (+get\nuser d +get +no +@no")
-	want := "f:1: Error in applying operation '+nope': Unknown command or category name in ACL. f:1: Syntax error. " +
+	want := "f:1: Error in applying operation '+nope': Unknown command or category name in ACL. f:1: Syntax error. See 'on%'. " +
 		"f:3 should start with user keyword followed by the username. f:4 should start with user keyword followed by the username. " +
 		"WARNING: Duplicate user 'a' found on line 5. f:6: Unmatched parenthesis in selector definition." +
 		"f:7: Error in applying operation '+no': Unknown command or category name in ACL. " +
