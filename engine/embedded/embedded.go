@@ -14,6 +14,7 @@
 package embedded
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -64,7 +65,7 @@ type Options struct {
 	// not there have their defaults. The data is kept in data_dir, and in memory only if that
 	// is not set. Settings of listeners, logs and metrics have no effect.
 	Settings map[string]string
-	Log      *slog.Logger // nil: discard
+	Log      *slog.Logger // nil: discard, but for the warning that replicaof is ignored
 }
 
 // Open is OpenContext with settings alone; nil means the defaults.
@@ -103,6 +104,9 @@ func OpenContext(ctx context.Context, o Options) (*KV, error) {
 	}
 	if cfg.Text("site_id") != "0" {
 		return nil, errors.New("site_id: only a server can be a site")
+	}
+	if cfg.Text("replicaof") != "" { // the program expects a primary's data, so it is told even without a log of its own
+		cmp.Or(o.Log, slog.Default()).Warn("an embedded HyperKV has no network, and ignores this setting", "setting", "replicaof")
 	}
 	if keep { // the program may change its working directory
 		if cfg.DataDir, err = filepath.Abs(cfg.DataDir); err != nil {
