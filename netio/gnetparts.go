@@ -1,6 +1,7 @@
 package netio
 
 import (
+	"fmt"
 	"reflect"
 	"sync/atomic"
 
@@ -11,7 +12,36 @@ import (
 )
 
 // These are the parts of gnet that it offers no way to ask for. TestDozing, TestHalfClose, TestOnRings and
-// TestLoopWaitsWithoutYielding fail with a gnet that keeps them elsewhere.
+// TestLoopWaitsWithoutYielding fail with a gnet that keeps them elsewhere. A program that embeds the server may be built with
+// such a gnet, and gets the error of checkGnetParts at the start.
+
+// checkGnetParts finds out whether a loop and a connection of gnet have the private fields that this file reads.
+func checkGnetParts(loop, conn reflect.Type) error {
+	pollerType, queueType := reflect.TypeFor[*netpoll.Poller](), reflect.TypeFor[queue.AsyncTaskQueue]()
+	for _, part := range []struct {
+		owner reflect.Type
+		name  string
+		want  reflect.Type
+	}{
+		{loop, "poller", pollerType},
+		{pollerType, "fd", reflect.TypeFor[int]()},
+		{pollerType, "wakeupCall", reflect.TypeFor[int32]()},
+		{pollerType, "asyncTaskQueue", queueType},
+		{pollerType, "urgentAsyncTaskQueue", queueType},
+		{conn, "pollAttachment", reflect.TypeFor[netpoll.PollAttachment]()},
+		{conn, "outboundBuffer", reflect.TypeFor[elastic.Buffer]()},
+	} {
+		var field reflect.StructField
+		if part.owner.Kind() == reflect.Pointer && part.owner.Elem().Kind() == reflect.Struct {
+			field, _ = part.owner.Elem().FieldByName(part.name)
+		}
+		if field.Type != part.want {
+			return fmt.Errorf("this version of gnet has no field %s of type %v in %v: "+
+				"build with the version of github.com/panjf2000/gnet/v2 that HyperKV's go.mod names", part.name, part.want, part.owner)
+		}
+	}
+	return nil
+}
 
 // poller is what a loop of gnet waits in.
 type poller struct {

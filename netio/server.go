@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"net"
 	"os"
+	"reflect"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -151,6 +152,9 @@ func (s *Server) learnLoops(n int) error {
 		s.loops = append(s.loops, l)
 		gc, err := s.client.EnrollContext(theirs, l)
 		if err != nil {
+			return err
+		}
+		if err := checkGnetParts(reflect.TypeOf(gc.EventLoop()), reflect.TypeOf(gc)); err != nil {
 			return err
 		}
 		l.el, l.poller = gc.EventLoop(), pollerOf(gc.EventLoop())
