@@ -54,8 +54,9 @@ var allowed = []struct {
 		"resp", "internal/client", "internal/config", "internal/openfiles", "internal/quantity", "internal/shell", "internal/topology"}},
 	// The console and top are clients: they know no engine.
 	{"cmd/hyperkv/watch", []string{"internal/client", "internal/quantity", "internal/topology", "resp"}},
-	{"cmd/hyperkv/console", []string{"cmd/hyperkv/console/internal/browse", "cmd/hyperkv/watch", "internal/client", "internal/quantity", "internal/topology", "resp"}},
+	{"cmd/hyperkv/console", []string{"cmd/hyperkv/console/internal/browse", "cmd/hyperkv/console/internal/decoding", "cmd/hyperkv/watch", "internal/client", "internal/quantity", "internal/topology", "resp"}},
 	{"cmd/hyperkv/console/internal/browse", []string{"internal/client", "internal/quantity", "internal/slot", "internal/topology", "resp"}},
+	{"cmd/hyperkv/console/internal/decoding", []string{"internal/quantity"}},
 	{"cmd/hyperkv/top", []string{"cmd/hyperkv/watch"}},
 	{"cmd/hyperkv/internal/cli", []string{"cmd/hyperkv/remote", "cmd/hyperkv/watch", "engine", "internal/client", "resp"}},
 	{"cmd/hyperkv/internal/sentinel", []string{"internal/glob", "internal/topology", "resp"}},
@@ -215,6 +216,7 @@ var doors = map[string]string{
 	"github.com/bmatsuo/lmdb-go":               "persist/backend/lmdb",
 	"golang.org/x/term":                        "cmd/hyperkv/top",
 	"github.com/reeflective/readline":          "cmd/hyperkv/internal/cli",
+	"github.com/tinylib/msgp":                  "cmd/hyperkv/console/internal/decoding",
 	"github.com/spf13/cobra":                   "cmd/hyperkv",
 	"github.com/coreos/go-systemd/v22":         "cmd/hyperkv/process",
 	"github.com/KimMachineGun/automemlimit":    "internal/config",
