@@ -26,22 +26,12 @@ func listCommands(c *browse.Client, _ struct{}) ([]commandHelp, error) {
 	return commands, err
 }
 
-// field returns the value of a name in an array of names and values.
-func field(v resp.Value, name string) resp.Value {
-	for i := 0; i+1 < len(v.Elems); i += 2 {
-		if string(v.Elems[i].Str) == name {
-			return v.Elems[i+1]
-		}
-	}
-	return resp.Value{}
-}
-
 func appendCommands(commands []commandHelp, docs resp.Value) []commandHelp {
 	for i := 0; i+1 < len(docs.Elems); i += 2 {
 		name, doc := strings.ToUpper(strings.ReplaceAll(docs.Elems[i].Text(), "|", " ")), docs.Elems[i+1]
-		commands = append(commands, commandHelp{name, syntax(field(doc, "arguments"), " "), field(doc, "summary").Text(),
-			field(doc, "group").Text(), field(doc, "complexity").Text()})
-		commands = appendCommands(commands, field(doc, "subcommands"))
+		commands = append(commands, commandHelp{name, syntax(browse.Field(doc, "arguments"), " "), browse.Field(doc, "summary").Text(),
+			browse.Field(doc, "group").Text(), browse.Field(doc, "complexity").Text()})
+		commands = appendCommands(commands, browse.Field(doc, "subcommands"))
 	}
 	return commands
 }
@@ -51,16 +41,16 @@ func syntax(arguments resp.Value, between string) string {
 	var parts []string
 	for _, a := range arguments.Elems {
 		has := func(flag string) bool {
-			return slices.ContainsFunc(field(a, "flags").Elems, func(v resp.Value) bool { return v.Text() == flag })
+			return slices.ContainsFunc(browse.Field(a, "flags").Elems, func(v resp.Value) bool { return v.Text() == flag })
 		}
-		text, token := cmp.Or(field(a, "display_text").Text(), field(a, "name").Text()), field(a, "token").Text()
-		switch field(a, "type").Text() {
+		text, token := cmp.Or(browse.Field(a, "display_text").Text(), browse.Field(a, "name").Text()), browse.Field(a, "token").Text()
+		switch browse.Field(a, "type").Text() {
 		case "pure-token":
 			text, token = token, ""
 		case "block":
-			text = syntax(field(a, "arguments"), " ")
+			text = syntax(browse.Field(a, "arguments"), " ")
 		case "oneof":
-			if text = syntax(field(a, "arguments"), " | "); !has("optional") || token != "" {
+			if text = syntax(browse.Field(a, "arguments"), " | "); !has("optional") || token != "" {
 				text = "<" + text + ">"
 			}
 		}

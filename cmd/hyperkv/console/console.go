@@ -37,7 +37,8 @@ type Console struct {
 	failures  failures
 	proofPort proofPort
 	recorder  *watch.Recorder
-	examining sync.Mutex // held while the doctor runs
+	examining sync.Mutex    // held while the doctor runs
+	transfers chan struct{} // has a token for each upload, download or decoding
 }
 
 // New returns the console of a server, for browsers that know it by an IP address, as localhost, or by one of
@@ -47,7 +48,7 @@ func New(server Server, hosts []string) *Console {
 	if !ok {
 		inspector = noInspector{server}
 	}
-	c := &Console{server: inspector, recorder: watch.StartRecorder(inspector.Counters)}
+	c := &Console{server: inspector, recorder: watch.StartRecorder(inspector.Counters), transfers: make(chan struct{}, transfersMax)}
 	for _, host := range hosts {
 		c.hosts = append(c.hosts, hostName(host))
 	}
@@ -70,6 +71,13 @@ type refusal struct {
 }
 
 func (r refusal) Error() string { return r.text }
+
+// A failure is the body of an answer other than 200.
+type failure struct {
+	Error string `json:"error"`
+	// Changed reports that the user may repeat the edit for the key as it is now.
+	Changed bool `json:"changed,omitempty"`
+}
 
 const (
 	// requestBytesMax bounds a request, and so a command line.
@@ -114,7 +122,7 @@ func (c *Console) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		}
 		errors.As(err, &refused)
 		w.WriteHeader(refused.status)
-		answer = map[string]string{"error": watch.Printable(refused.text)}
+		answer = failure{watch.Printable(refused.text), errors.Is(err, browse.ErrKeyChanged)}
 	}
 	_ = json.NewEncoder(w).Encode(answer) // it fails when the browser has gone
 }
@@ -160,6 +168,8 @@ var actions = map[string]action{
 	"page":     handle(requestBytesMax, (*session).page),
 	"doctor":   handle(requestBytesMax, (*session).doctor),
 	"run":      handle(requestBytesMax, (*session).run),
+	"split":    handle(requestBytesMax, (*session).splitCommands),
+	"profile":  handle(requestBytesMax, (*session).profile),
 	"tail":     handle(requestBytesMax, (*session).tail),
 	"commands": handle(requestBytesMax, withClient(listCommands)),
 	"snapshot": handle(requestBytesMax, withClient(saveSnapshot)),
@@ -167,6 +177,11 @@ var actions = map[string]action{
 	"scan":     handle(requestBytesMax, withClient(browse.Scan)),
 	"key":      handle(requestBytesMax, withClient(browse.Read)),
 	"edit":     handle(editBytesMax, withClient(browse.Edit)),
+	"groups":   handle(requestBytesMax, withClient(browse.ReadGroups)),
+	"bulk":     handle(requestBytesMax, withClient(browse.BulkDelete)),
+	"upload":   transfer(handle(uploadRequestBytesMax, withClient(browse.Upload))),
+	"download": transfer(handle(editBytesMax, withClient(browse.Fetch))),
+	"decode":   transfer(handle(editBytesMax, withClient(decodeValue))),
 }
 
 // handle makes an action of a function that takes a decoded request.

@@ -15,5 +15,8 @@
 // The admin port may be reachable for people who cannot reach the data port. So admit in guard.go decides who gets a
 // session, at the login and again with every request.
 //
+// A request names its target as the page shows it: the database, the state of the prompt, the version of a key. The server
+// keeps no such choice for the page, because a reload, a restart or another tab would part the two.
+//
 // Start with ServeHTTP in console.go. The key browser is package browse, and the page is in the folder web.
 package console

@@ -3,7 +3,6 @@ package console
 import (
 	"context"
 	"crypto/rand"
-	"net"
 	"net/http"
 	"sync"
 	"time"
@@ -33,13 +32,15 @@ type session struct {
 	console   *Console
 	who       *identity
 	began     time.Time
-	// ctx is cancelled when the session ends.
+	// ctx is cancelled when the session ends, which closes its connections.
 	ctx    context.Context
 	cancel context.CancelFunc
 	// clients has a token for each request that has a browse.Client.
 	clients chan struct{}
-	nodes   *watch.ClusterWatcher
-	tails   tails
+	// transferring has a token while the session uploads, downloads or decodes a value.
+	transferring chan struct{}
+	nodes        *watch.ClusterWatcher
+	tails        tails
 	// used and idle are guarded by the mutex of the sessions.
 	used time.Time
 	idle *time.Timer
@@ -49,35 +50,34 @@ type session struct {
 	picture *watch.Picture
 	looked  time.Time
 
-	running sync.Mutex // guards prompt
-	prompt  *watch.Prompt
-
-	mu      sync.Mutex  // guards what follows
-	sockets [2]net.Conn // the latest of watcher and prompt
-	ended   bool
+	prompts prompts
 }
 
 func (c *Console) newSession(who *identity) *session {
-	s := &session{id: rand.Text(), token: rand.Text(), console: c, who: who, began: time.Now(), clients: make(chan struct{}, clientsMax)}
+	s := &session{id: rand.Text(), token: rand.Text(), console: c, who: who, began: time.Now(), clients: make(chan struct{}, clientsMax),
+		transferring: make(chan struct{}, 1)}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.nodes = watch.NewClusterWatcher(func(node string) (*client.Conn, error) { return c.server.ConnectNode(s.ctx, node, who.user, 0) })
-	dialer := func(index int) watch.Dialer {
-		return func() (*client.Conn, error) {
-			conn, socket, err := c.connect(who)
-			if err != nil {
-				return nil, err
-			}
-			s.mu.Lock()
-			defer s.mu.Unlock()
-			if s.sockets[index] = socket; s.ended {
-				conn.Close()
-				return nil, errNoSession
-			}
-			return conn, nil
-		}
-	}
-	s.watcher, s.prompt = watch.NewWatcher(dialer(0)), watch.NewPrompt(dialer(1))
+	s.watcher = watch.NewWatcher(s.dialer(s.ctx))
 	return s
+}
+
+// dialer is for an owner that has one connection at a time. The latest connection is closed when ctx ends.
+func (s *session) dialer(ctx context.Context) watch.Dialer {
+	forget := func() bool { return false }
+	return func() (*client.Conn, error) {
+		conn, socket, err := s.console.connect(s.who)
+		if err != nil {
+			return nil, err
+		}
+		if ctx.Err() != nil {
+			conn.Close()
+			return nil, errNoSession
+		}
+		forget()
+		forget = context.AfterFunc(ctx, func() { socket.Close() })
+		return conn, nil
+	}
 }
 
 func (s *session) look(ctx context.Context, _ struct{}) (*watch.Picture, error) {
@@ -94,20 +94,6 @@ func (s *session) look(ctx context.Context, _ struct{}) (*watch.Picture, error) 
 		s.picture, s.looked = picture, time.Now()
 	}
 	return picture, err
-}
-
-// A commandLine is the request to run a line.
-type commandLine struct {
-	Line      string
-	Confirmed bool
-}
-
-func (s *session) run(_ context.Context, q commandLine) (watch.Answer, error) {
-	if !s.running.TryLock() {
-		return watch.Answer{}, refusal{http.StatusConflict, "Another command of this session is still running."}
-	}
-	defer s.running.Unlock()
-	return s.prompt.Run(q.Line, q.Confirmed), nil
 }
 
 // allows reports whether the session's user may run a command.
@@ -141,19 +127,6 @@ func withClient[Request, Answer any](f func(*browse.Client, Request) (Answer, er
 				return server.ConnectNode(ctx, node, s.who.user, database)
 			},
 		}), q)
-	}
-}
-
-// hangUp ends the connections, and what waits on them.
-func (s *session) hangUp() {
-	s.cancel()
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.ended = true
-	for _, socket := range s.sockets {
-		if socket != nil {
-			socket.Close()
-		}
 	}
 }
 
@@ -231,5 +204,5 @@ func (all *sessions) isClosed() bool {
 func (all *sessions) remove(s *session) {
 	delete(all.byID, s.id)
 	s.idle.Stop()
-	s.hangUp()
+	s.cancel()
 }

@@ -80,6 +80,15 @@ func (h *consoleHost) Refusal(user string, words ...string) error {
 // Databases implements console.Server.
 func (h *consoleHost) Databases() int { return h.engine.Config().Databases }
 
+// UserDatabases tells the console where a tenant begins.
+func (h *consoleHost) UserDatabases(user string) (databases []int, confined bool) {
+	account := h.engine.Accounts.Find(user)
+	if account == nil {
+		return nil, true
+	}
+	return account.User().Databases()
+}
+
 // Site implements console.Server.
 func (h *consoleHost) Site() bool { return h.engine.Sites() != nil }
 

@@ -89,7 +89,7 @@ func (l leader) connect() (conn *client.Conn, err error) {
 	}
 	context.AfterFunc(l.ctx, func() { conn.Close() })
 	conn.SetPatience(patience)
-	conn.SetReplyBytesMax(replyBytesMax)
+	conn.SetReplyBytesMax(replyBytesMax + 1<<10) // a value of that size has a header too
 	if l.node == "" && l.database != 0 {
 		_, err = conn.Do("SELECT", strconv.Itoa(l.database))
 	}
@@ -183,6 +183,16 @@ func (c *Client) use(database int) error {
 func at(v resp.Value, i int) resp.Value {
 	if i < len(v.Elems) {
 		return v.Elems[i]
+	}
+	return resp.Value{}
+}
+
+// Field returns the value of a name in an array of names and values.
+func Field(v resp.Value, name string) resp.Value {
+	for i := 0; i+1 < len(v.Elems); i += 2 {
+		if string(v.Elems[i].Str) == name {
+			return v.Elems[i+1]
+		}
 	}
 	return resp.Value{}
 }

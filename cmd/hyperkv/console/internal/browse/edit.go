@@ -1,10 +1,13 @@
 package browse
 
 import (
+	"cmp"
 	"crypto/rand"
 	"fmt"
+	"slices"
 	"strconv"
 
+	"hyperkv/internal/quantity"
 	"hyperkv/resp"
 )
 
@@ -15,12 +18,12 @@ const attemptsMax = 8
 type EditRequest struct {
 	Database int
 	Key      []byte
-	// Action is "create", "expire" or "delete" for the key, or "add", "change" or "remove" for an element. A string has
-	// only "change".
+	// Action is "create", "expire", "rename" or "delete" for the key, or "add", "change", "expire-element" or "remove" for an
+	// element. A string has "change", and "replace" for a value that the user has seen only in part.
 	Action string
 	Type   string
 	// Name is the field of a hash or a stream entry, the index in a list, the member of a sorted set, or the ID of a
-	// stream entry that is removed. For a set, Name is the old member.
+	// stream entry that is removed. For a set, Name is the old member. For "rename", Name is the key's new name.
 	Name []byte
 	// Value is the new value, element, member of a set, or score.
 	Value []byte
@@ -28,6 +31,11 @@ type EditRequest struct {
 	Seen string
 	// Seconds is the new TTL; 0 removes the TTL.
 	Seconds int64
+	// ExpiresAtMillis is the element's expiry time that "expire-element" replaces, as the user has seen it; 0 if unknown.
+	ExpiresAtMillis int64
+	// Version is the state of the key that "expire", "rename", "replace" and "delete" expect. Without a Version, the key
+	// only needs to have the Type.
+	Version *Version
 }
 
 var (
@@ -37,43 +45,29 @@ var (
 	errBusy    = fmt.Errorf("%w: other clients keep changing this key", ErrConflict)
 )
 
-// Edit makes a change. The key's TTL stays, and so does the TTL of a hash field.
-func Edit(c *Client, q EditRequest) (done struct{}, err error) {
-	l, err := c.open(q.Database, q.Key)
-	if err != nil {
-		return done, err
-	}
-	key := string(q.Key)
-	switch {
-	case len(q.Value) > ValueBytesMax:
-		err = fmt.Errorf("%w: the value is longer than %d KiB", ErrRequest, ValueBytesMax>>10)
-	case q.Action == "delete" && l.Allows("UNLINK", key):
-		_, err = l.do("UNLINK", key)
-	case q.Action == "delete":
-		_, err = l.do("DEL", key)
-	case q.Action == "expire":
-		err = l.expire(key, q.Seconds)
-	case q.Type == "string":
-		err = l.editString(&q)
-	default:
-		err = l.editCollection(&q)
-	}
-	return done, err
+// Edit makes a change. The key's TTL stays, and so does the TTL of a hash field or of a set's member.
+func Edit(c *Client, q EditRequest) (struct{}, error) { return struct{}{}, edit(c, &q, ValueBytesMax) }
+
+// Upload is Edit for a value from a file, which may have up to TransferBytesMax.
+func Upload(c *Client, q EditRequest) (struct{}, error) {
+	return struct{}{}, edit(c, &q, TransferBytesMax)
 }
 
-func (l leader) expire(key string, seconds int64) error {
-	if seconds < 0 {
-		return fmt.Errorf("%w: a TTL cannot be negative", ErrRequest)
-	}
-	if seconds == 0 {
-		_, err := l.do("PERSIST", key)
+func edit(c *Client, q *EditRequest, valueBytesMax int64) error {
+	l, err := c.open(q.Database, q.Key)
+	switch {
+	case err != nil:
 		return err
+	case int64(len(q.Value)) > valueBytesMax:
+		return fmt.Errorf("%w: the value is longer than %s", ErrRequest, quantity.Bytes(valueBytesMax))
+	case q.Seconds < 0:
+		return fmt.Errorf("%w: a TTL cannot be negative", ErrRequest)
+	case q.Action == "delete", q.Action == "expire", q.Action == "rename", q.Action == "replace":
+		return l.editKey(q)
+	case q.Type == "string":
+		return l.editString(q)
 	}
-	v, err := l.do("EXPIRE", key, itoa(seconds))
-	if err == nil && v.Int == 0 {
-		return errGone
-	}
-	return err
+	return l.editCollection(q)
 }
 
 // editString needs no transaction: SET compares by itself.
@@ -104,6 +98,8 @@ func (l leader) editString(q *EditRequest) error {
 type plan struct {
 	conditions []condition
 	commands   [][]string
+	// inherits is the member of a set whose TTL the member heir gets.
+	inherits, heir *string
 }
 
 // A condition is a read whose reply must be as expected.
@@ -122,6 +118,24 @@ func planOf(q *EditRequest) (p plan, err error) {
 	unchanged := func(v resp.Value) bool { return !v.Null && digest(v.Str) == q.Seen }
 	absent := func(v resp.Value) bool { return v.Null || v.Kind == resp.KindInt && v.Int == 0 }
 	present := func(v resp.Value) bool { return !absent(v) }
+	requireField := func() {
+		if q.Seen == "" { // a value that is too long to be shown has no digest
+			require(errChanged, present, "HEXISTS", key, name)
+		} else {
+			require(errChanged, unchanged, "HGET", key, name)
+		}
+	}
+	expireElement := func() {
+		commands := memberCommands[q.Type]
+		if q.ExpiresAtMillis != 0 {
+			require(errChanged, func(v resp.Value) bool { return at(v, 0).Int == q.ExpiresAtMillis }, commands.expiry, key, commands.keyword, "1", name)
+		}
+		if q.Seconds == 0 {
+			run(commands.persist, key, commands.keyword, "1", name)
+		} else {
+			run(commands.expire, key, itoa(q.Seconds), commands.keyword, "1", name)
+		}
+	}
 
 	action := q.Action
 	if action == "create" {
@@ -134,14 +148,15 @@ func planOf(q *EditRequest) (p plan, err error) {
 	case "hash add":
 		require(errExists, absent, "HEXISTS", key, name)
 		run("HSET", key, name, value)
-	case "hash change":
+	case "hash change": // FXX, or a field that expires just now would come back without a TTL
 		require(errChanged, unchanged, "HGET", key, name)
-		run("HSETEX", key, "KEEPTTL", "FIELDS", "1", name, value)
+		run("HSETEX", key, "FXX", "KEEPTTL", "FIELDS", "1", name, value)
 	case "hash remove":
-		if q.Seen != "" { // a value that is too long to be shown has no digest
-			require(errChanged, unchanged, "HGET", key, name)
-		}
+		requireField()
 		run("HDEL", key, name)
+	case "hash expire-element":
+		requireField()
+		expireElement()
 	case "list add":
 		run("RPUSH", key, value)
 	case "list change":
@@ -161,9 +176,14 @@ func planOf(q *EditRequest) (p plan, err error) {
 			require(errExists, absent, "SISMEMBER", key, value)
 			run("SADD", key, value)
 			run("SREM", key, name)
+			p.inherits, p.heir = &name, &value
 		}
 	case "set remove":
+		require(errChanged, present, "SISMEMBER", key, name)
 		run("SREM", key, name)
+	case "set expire-element":
+		require(errChanged, present, "SISMEMBER", key, name)
+		expireElement()
 	case "zset add":
 		require(errExists, absent, "ZSCORE", key, name)
 		run("ZADD", key, value, name)
@@ -188,39 +208,67 @@ func (l leader) editCollection(q *EditRequest) error {
 	if err != nil {
 		return err
 	}
-	for range attemptsMax {
-		if ran, err := l.attempt(string(q.Key), p); ran || err != nil {
-			return err
-		}
+	key := string(q.Key)
+	reply, err := l.transact(key, func() ([][]string, error) { return l.prepare(key, p) })
+	if err == nil && reply.Kind == resp.KindInt && reply.Int == 0 && (q.Type == "hash" && q.Action == "change" || q.Action == "remove") {
+		return errChanged
 	}
-	return errBusy
+	return err
 }
 
-// attempt reports false if the key has changed between WATCH and EXEC. After an error the connection is not used again, so
-// an open transaction needs no DISCARD.
-func (l leader) attempt(key string, p plan) (ran bool, err error) {
-	if _, err := l.do("WATCH", key); err != nil {
-		return false, err
-	}
+// prepare checks the conditions of a plan, and returns its commands.
+func (l leader) prepare(key string, p plan) ([][]string, error) {
 	for _, c := range p.conditions {
 		v, err := l.do(c.read...)
 		if err != nil {
-			return false, err
+			return nil, err
 		}
 		if !c.holds(v) {
-			return false, c.failure
+			return nil, c.failure
 		}
 	}
-	for _, command := range append([][]string{{"MULTI"}}, p.commands...) {
-		if _, err := l.do(command...); err != nil {
-			return false, err
+	if p.inherits == nil {
+		return p.commands, nil
+	}
+	v, err := l.do("SPEXPIRETIME", key, "MEMBERS", "1", *p.inherits)
+	switch expiry := at(v, 0).Int; {
+	case err != nil:
+		return nil, err
+	case expiry > 0:
+		return append(slices.Clip(p.commands), []string{"SPEXPIREAT", key, itoa(expiry), "MEMBERS", "1", *p.heir}), nil
+	case expiry != -1: // the member has expired just now
+		return nil, errChanged
+	}
+	return p.commands, nil
+}
+
+// transact calls prepare under WATCH, runs the commands in a transaction, and returns the reply to the first. After an error
+// the connection is not used again, so an open transaction needs no DISCARD.
+func (l leader) transact(key string, prepare func() ([][]string, error)) (first resp.Value, err error) {
+	for range attemptsMax {
+		if _, err := l.do("WATCH", key); err != nil {
+			return first, err
+		}
+		watching := l.conns[l.node]
+		commands, err := prepare()
+		if err != nil {
+			return first, err
+		}
+		if l.conns[l.node] != watching { // an optional read has lost the connection, and with it the WATCH
+			continue
+		}
+		for _, command := range append([][]string{{"MULTI"}}, commands...) {
+			if _, err := l.do(command...); err != nil {
+				return first, err
+			}
+		}
+		replies, err := l.do("EXEC")
+		for _, reply := range replies.Elems {
+			err = cmp.Or(err, reply.Err())
+		}
+		if err != nil || !replies.Null {
+			return at(replies, 0), err
 		}
 	}
-	replies, err := l.do("EXEC")
-	for _, reply := range replies.Elems {
-		if err := reply.Err(); err != nil {
-			return true, err
-		}
-	}
-	return !replies.Null, err
+	return first, errBusy
 }

@@ -7,7 +7,6 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
-	"slices"
 	"strconv"
 
 	"hyperkv/internal/slot"
@@ -26,6 +25,8 @@ const (
 	previewBytes  = 256
 	// streamFieldsMax bounds the fields that are shown of a stream entry.
 	streamFieldsMax = 100
+	// namesMax bounds the Names of a request.
+	namesMax = 4
 )
 
 // A ReadRequest asks for one page of a key's value.
@@ -34,6 +35,12 @@ type ReadRequest struct {
 	Key      []byte
 	// Cursor is the Next of the page before, empty for the first page.
 	Cursor string
+	// Pattern searches the fields of a hash, or the members of a set or a sorted set. Names are found too, whether or not they
+	// match the Pattern. In a stream, the first name is the ID of the entry to read.
+	Pattern []byte
+	Names   [][]byte
+	// TypeOnly asks only whether the key exists.
+	TypeOnly bool
 }
 
 // A Key is what is known of a key, with one page of its value.
@@ -50,12 +57,19 @@ type Key struct {
 	Slot   *int   `json:"slot,omitempty"`
 	Leader string `json:"leader,omitempty"`
 	Merge  *Merge `json:"merge,omitempty"`
+	// Version is what an edit of the whole key names.
+	Version Version `json:"version"`
 
 	// Rows are, by type: string [page]; hash [field, value]; list [index, element]; set [member]; zset [member, score];
 	// stream [ID, field, value, …].
 	Rows [][]Cell `json:"rows"`
 	// Next is the cursor of the next page, empty after the last page.
 	Next string `json:"next"`
+	// Matches counts the rows of all pages, if the members were sorted. Otherwise members are Unordered, and about Scanned
+	// of them were visited for this page.
+	Matches   *int64 `json:"matches,omitempty"`
+	Unordered bool   `json:"unordered,omitempty"`
+	Scanned   int64  `json:"scanned,omitempty"`
 	// Problem says why the page is missing.
 	Problem string `json:"problem,omitempty"`
 }
@@ -72,6 +86,9 @@ type Cell struct {
 	Data   []byte `json:"data"`
 	Bytes  int64  `json:"bytes"`
 	Digest string `json:"digest,omitempty"`
+	// ExpiresAtMillis and TTLMillis are set for a field or a member of a set. ExpiresAtMillis is -1 without a TTL.
+	ExpiresAtMillis int64 `json:"expiresAtMillis,omitempty"`
+	TTLMillis       int64 `json:"ttlMillis,omitempty"`
 }
 
 func digest(data []byte) string {
@@ -84,6 +101,8 @@ type reader struct {
 	leader
 	Key
 	name, cursor string
+	pattern      []byte
+	names        [][]byte
 	count        int64 // rows that are asked for
 	shownBytes   int
 }
@@ -96,25 +115,29 @@ var kinds = map[string]struct {
 	"string": {"STRLEN", (*reader).stringPage},
 	"hash":   {"HLEN", (*reader).hashPage},
 	"list":   {"LLEN", (*reader).listPage},
-	"set":    {"SCARD", (*reader).setPage},
+	"set":    {"SCARD", (*reader).memberRows},
 	"zset":   {"ZCARD", (*reader).sortedSetPage},
 	"stream": {"XLEN", (*reader).streamPage},
 }
 
 // Read describes a key. A value that the user may not read is a Problem of the answer, not an error.
 func Read(c *Client, q ReadRequest) (*Key, error) {
+	if len(q.Pattern) > patternBytesMax || len(q.Names) > namesMax {
+		return nil, fmt.Errorf("%w: a search has up to %d bytes and %d names", ErrRequest, patternBytesMax, namesMax)
+	}
 	l, err := c.open(q.Database, q.Key)
 	if err != nil {
 		return nil, err
 	}
-	r := &reader{leader: l, name: string(q.Key), cursor: q.Cursor}
+	r := &reader{leader: l, name: string(q.Key), cursor: q.Cursor, pattern: q.Pattern, names: q.Names}
 	v, err := l.do("TYPE", r.name)
 	if err != nil {
 		return nil, err
 	}
-	if r.Type = v.Text(); r.Type == "none" {
+	if r.Type = v.Text(); r.Type == "none" || q.TypeOnly {
 		return &r.Key, nil
 	}
+	r.Version = r.version(r.name, r.Type) // before the page, so that a change in between fails an edit
 	r.describe()
 	if err := r.readPage(); err != nil {
 		r.Rows, r.Problem = nil, "The value cannot be shown: "+err.Error()
@@ -213,6 +236,9 @@ func (r *reader) listPage() error {
 }
 
 func (r *reader) sortedSetPage() error {
+	if len(r.pattern) > 0 || len(r.names) > 0 {
+		return r.memberRows()
+	}
 	_, from, to, err := r.span(r.count)
 	if err != nil {
 		return err
@@ -224,24 +250,9 @@ func (r *reader) sortedSetPage() error {
 	return err
 }
 
-// scanMembers makes a row of each member of a page of SSCAN or HSCAN.
-func (r *reader) scanMembers(command string, options ...string) error {
-	v, err := r.do(append([]string{command, r.name, cmp.Or(r.cursor, "0"), "COUNT", itoa(r.count)}, options...)...)
-	if r.Next = at(v, 0).Text(); r.Next == "0" {
-		r.Next = ""
-	}
-	for _, member := range at(v, 1).Elems {
-		r.Rows = append(r.Rows, []Cell{r.cell(member.Str)})
-	}
-	slices.SortFunc(r.Rows, func(a, b []Cell) int { return bytes.Compare(a[0].Data, b[0].Data) })
-	return err
-}
-
-func (r *reader) setPage() error { return r.scanMembers("SSCAN") }
-
 // hashPage asks for the length of each value first, so that a huge value is never copied.
 func (r *reader) hashPage() error {
-	if err := r.scanMembers("HSCAN", "NOVALUES"); err != nil {
+	if err := r.memberRows(); err != nil {
 		return err
 	}
 	for i, row := range r.Rows {
@@ -263,11 +274,14 @@ func (r *reader) hashPage() error {
 
 // streamPage goes from the newest entry to the oldest.
 func (r *reader) streamPage() error {
-	end := "+"
+	end, start := "+", "-"
+	if len(r.names) > 0 {
+		end, start = string(r.names[0]), string(r.names[0])
+	}
 	if r.cursor != "" {
 		end = "(" + r.cursor
 	}
-	v, err := r.do("XREVRANGE", r.name, end, "-", "COUNT", itoa(r.count))
+	v, err := r.do("XREVRANGE", r.name, end, start, "COUNT", itoa(r.count))
 	for _, entry := range v.Elems {
 		row, pairs := []Cell{r.cell(at(entry, 0).Str)}, at(entry, 1).Elems
 		for _, e := range pairs[:min(len(pairs), 2*streamFieldsMax)] {

@@ -100,7 +100,7 @@ func Scan(c *Client, q ScanRequest) (*Slice, error) {
 		q.Pattern = prefixPattern(q.Prefix)
 	}
 	s := &scanner{Client: c, ScanRequest: q, entries: map[string]*Entry{}}
-	s.slice.Measured = c.Allows("SAMPLE", "NAMES", "0", "0", "1", "*")
+	s.slice.Measured = c.Allows("SAMPLE", "NAMES", strconv.Itoa(q.Database), "0", "1", "*")
 	if cursor == 0 {
 		s.slice.Total = s.databaseSize()
 	}
