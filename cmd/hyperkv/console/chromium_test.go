@@ -70,7 +70,14 @@ func startBrowser(t *testing.T) *browser {
 			t.Errorf("the browser says: %s", complaint)
 		}
 	})
+	b.newTab()
+	return b
+}
+
+// newTab opens a tab, which b then drives. To go back to a tab, set b.session to what it was.
+func (b *browser) newTab() {
 	var made struct{ TargetID, SessionID string }
+	b.session = ""
 	b.call("Target.createTarget", object{"url": "about:blank"}, &made)
 	b.call("Target.attachToTarget", object{"targetId": made.TargetID, "flatten": true}, &made)
 	b.session = made.SessionID
@@ -79,7 +86,6 @@ func startBrowser(t *testing.T) *browser {
 	}
 	b.call("Emulation.setFocusEmulationEnabled", object{"enabled": true}, nil)
 	b.resize(1360, 900)
-	return b
 }
 
 type object = map[string]any
@@ -217,4 +223,92 @@ func (b *browser) turnTo(page string) {
 	b.t.Helper()
 	b.click("nav a", page)
 	b.sees("nav [aria-current]", page)
+}
+
+// step runs a part of a test in this browser.
+func (b *browser) step(name string, f func(*testing.T, *browser)) {
+	outer := b.t
+	outer.Run(name, func(t *testing.T) {
+		b.t = t
+		defer func() { b.t = outer }()
+		f(t, b)
+	})
+}
+
+// reload waits until the page is logged in again.
+func (b *browser) reload() {
+	b.t.Helper()
+	b.value("window.old = true")
+	b.call("Page.reload", nil, nil)
+	b.await("!window.old && document.body.classList.contains('in')", "true")
+}
+
+// paste replaces the text of an input by way of the clipboard.
+func (b *browser) paste(selector, text string) {
+	b.t.Helper()
+	b.call("Browser.grantPermissions", object{"permissions": []string{"clipboardReadWrite", "clipboardSanitizedWrite"}}, nil)
+	b.await(fmt.Sprintf("(e => e.checkVisibility() && (e.focus(), e.select(), true))(document.querySelector(%q))", selector), "true")
+	literal, _ := json.Marshal(text)
+	b.value(fmt.Sprintf("window.copied = false, navigator.clipboard.writeText(%s).then(() => { window.copied = true; })", literal))
+	b.await("window.copied", "true")
+	b.call("Input.dispatchKeyEvent", object{"type": "keyDown", "key": "v", "modifiers": 2, "commands": []string{"paste"}}, nil)
+}
+
+// chooseFile gives the file input of the dialog a file with this content.
+func (b *browser) chooseFile(content string) {
+	b.t.Helper()
+	path := filepath.Join(b.t.TempDir(), "upload")
+	if err := os.WriteFile(path, []byte(content), 0o600); err != nil {
+		b.t.Fatal(err)
+	}
+	b.await("document.querySelector('#dialog input[type=file]').checkVisibility()", "true")
+	var found struct{ Result struct{ ObjectID string } }
+	b.call("Runtime.evaluate", object{"expression": "document.querySelector('#dialog input[type=file]')"}, &found)
+	b.call("DOM.setFileInputFiles", object{"objectId": found.Result.ObjectID, "files": []string{path}}, nil)
+}
+
+// download clicks a Download button, and returns the content of the file, which must have the name.
+func (b *browser) download(selector, name string) string {
+	b.t.Helper()
+	folder := b.t.TempDir()
+	b.call("Browser.setDownloadBehavior", object{"behavior": "allow", "downloadPath": folder}, nil)
+	b.click(selector, "Download")
+	var content []byte
+	testkit.Eventually(b.t, "the file "+name, func() bool {
+		b.value("0") // the browser stops when nobody reads its events
+		content, _ = os.ReadFile(filepath.Join(folder, name))
+		return len(content) > 0
+	})
+	return string(content)
+}
+
+// accept submits the dialog, and waits until the dialog has closed.
+func (b *browser) accept(action string) {
+	b.t.Helper()
+	b.click("#dialog-accept", action)
+	b.await("document.getElementById('dialog').open", "false")
+}
+
+// refuses submits the dialog, and waits for the reason why the dialog stays open.
+func (b *browser) refuses(action, why string) {
+	b.t.Helper()
+	b.click("#dialog-accept", action)
+	b.sees("#dialog-problem", why)
+}
+
+// run pastes text into the command line, and waits until all of it is answered.
+func (b *browser) run(text string) {
+	b.t.Helper()
+	b.paste("#line", text)
+	b.press("Enter")
+	b.await("document.getElementById('line').readOnly", "false")
+}
+
+// openKey searches for a name as it is printed, and waits for the key's title.
+func (b *browser) openKey(printed string) {
+	b.t.Helper()
+	b.paste("#pattern", printed)
+	b.value("document.querySelector('#key h2')?.remove()")
+	b.press("Enter")
+	b.sees("#key h2", printed)
 }

@@ -75,19 +75,11 @@ func dwell() {
 func TestPage(t *testing.T) {
 	t.Parallel()
 	b := startBrowser(t)
-	step := func(name string, f func(*testing.T, *browser)) {
-		t.Run(name, func(t *testing.T) {
-			outer := b.t
-			b.t = t
-			defer func() { b.t = outer }()
-			f(t, b)
-		})
-	}
-	step("single server", pageOfSingleServer)
-	step("key browser", pageOfKeyBrowser)
-	step("site", pageOfSite)
-	step("login", pageWithPassword)
-	step("cluster", pageOfCluster)
+	b.step("single server", pageOfSingleServer)
+	b.step("key browser", pageOfKeyBrowser)
+	b.step("site", pageOfSite)
+	b.step("login", pageWithPassword)
+	b.step("cluster", pageOfCluster)
 	for _, url := range b.requests {
 		if !strings.HasPrefix(url, "http://127.") && !strings.HasPrefix(url, "data:") {
 			t.Errorf("the page has asked for %s", url)

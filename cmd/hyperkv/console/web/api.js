@@ -8,21 +8,33 @@ export function dropAnswers() {
   logins++;
 }
 
-export async function post(action, request = {}) {
+// profile is the console.profile of the user whom this tab shows, with the token of the session.
+export const profile = {};
+
+// usableDatabase returns a database that was kept as text, if the user may use it, and otherwise the user's first.
+export const usableDatabase = text => profile.databases.find(n => String(n) === text) ?? profile.databases[0];
+
+const timeoutMillis = {upload: 120000, download: 120000, decode: 60000};
+
+// The tabs share one cookie, so another tab can change whom a request would act for. A tab therefore sends the token with
+// which it has got its profile, and the server refuses that token with any other session's cookie.
+export async function post(action, request = {}, token = profile.token ?? '') {
   const login = logins;
   let response, answer;
   try {
     response = await fetch(`console/${action}`, {
-      method: 'POST', body: JSON.stringify(request), signal: AbortSignal.timeout(30000),
-      headers: {'Content-Type': 'application/json', 'X-Console-Token': kept.get('token')},
+      method: 'POST', body: JSON.stringify(request), signal: AbortSignal.timeout(timeoutMillis[action] ?? 30000),
+      headers: {'Content-Type': 'application/json', 'X-Console-Token': token},
     });
     answer = await response.json();
   } catch {
     throw new Error('The server does not answer.');
   }
   if (login !== logins) throw new Error('The session has ended.');
-  if (!response.ok) throw Object.assign(new Error(answer.error[0].toUpperCase() + answer.error.slice(1)), {loggedOut: response.status === 401});
-  return answer;
+  if (response.ok) return answer;
+  const loggedOut = response.status === 401;
+  if (loggedOut && token === profile.token) dispatchEvent(new Event('sessionended'));
+  throw Object.assign(new Error(answer.error[0].toUpperCase() + answer.error.slice(1)), {answered: true, loggedOut, changed: answer.changed});
 }
 
 // logIn proves that the browser is on the server's machine, if it can. Without credentials it tries only a login that needs none.
@@ -34,6 +46,6 @@ export async function logIn(credentials) {
     pass = await fetch(hello.proofPort, {method: 'POST', signal: AbortSignal.timeout(5000)}).then(r => r.text(), () => '');
   }
   const session = await post('login', {...credentials, pass});
-  for (const name of ['token', 'user', 'databases']) kept.set(name, session[name]);
+  kept.set('token', session.token);
   return true;
 }

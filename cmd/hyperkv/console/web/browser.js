@@ -1,8 +1,11 @@
 // The left half of the key browser: the search, and the tree of prefixes and keys.
-import {post} from './api.js';
-import {escaped, utf8} from './bytes.js';
-import {$, amount, button, counted, duration, element, kept, pages, say} from './dom.js';
-import {closeKey, createKey, openKey, typeBadge} from './value.js';
+import {post, profile, usableDatabase} from './api.js';
+import {deleteByPattern, followDeletion, forgetDeletion} from './bulkdelete.js';
+import {listedName, printedName, unescaped, utf8} from './bytes.js';
+import {$, amount, button, counted, duration, element, keptInTab, pages, say} from './dom.js';
+import {createKey} from './edits.js';
+import {attempt, namesMeant, readSearch} from './typed.js';
+import {closeKey, openKey, typeBadge} from './value.js';
 
 // entriesMax is browse.EntriesMax: see browse.Slice for why the sums are exact.
 const entriesMax = 200;
@@ -94,14 +97,14 @@ class Level {
 
   row(entry) {
     const name = entry.id.slice(1), isPrefix = entry.id[0] === 'p', below = this.children.get(entry.id), whole = this.prefix + name;
-    const row = button(isPrefix ? element('span', 'twist') : typeBadge(entry.type || 'key'), () => isPrefix ? this.toggle(entry) : choose(whole, row), 'entry');
-    row.append(element('span', 'name', escaped(name.slice(0, 300)) || '(empty)'),
+    const row = button(isPrefix ? element('span', 'twist') : typeBadge(entry.type || 'key'), () => isPrefix ? this.toggle(entry) : choose(whole), 'entry');
+    row.append(element('span', 'name', listedName(name.slice(0, 300)) || '(empty)'),
       element('span', 'note', isPrefix ? counted(entry.keys, 'key') : entry.ttlMillis && `TTL ${duration(entry.ttlMillis)}` || ''),
       element('span', 'note size', this.measured && amount(entry.bytes, 'bytes')));
-    Object.assign(row, {title: entry.cut ? 'The name is longer than 8 KiB. Use a client to read this key.' : escaped(whole), disabled: Boolean(entry.cut)});
+    Object.assign(row, {title: entry.cut ? 'The name is longer than 8 KiB. Use a client to read this key.' : printedName(whole), disabled: Boolean(entry.cut)});
     row.dataset.id = btoa(entry.id);
     if (isPrefix) row.ariaExpanded = Boolean(below);
-    else if (whole === selected) row.ariaCurrent = 'true';
+    else nameRow(row, whole);
     return element('li', '', row, below?.list);
   }
 
@@ -118,7 +121,7 @@ class Level {
       more && this.done && turn('Next', [...this.pageStarts, {after: this.entries.at(-1).id, before: listed}]),
       more && element('span', 'note', `${counted(this.keys - listed, 'more key')}`),
       !this.done && !this.run && button('Incomplete: continue the scan', () => this.scan()),
-      this.done && !this.keys && element('span', 'note', 'No keys match.'),
+      this.done && !this.keys && element('span', 'note', $('exact').firstChild ? 'No other keys match.' : 'No keys match.'),
     ].filter(Boolean);
     this.list.replaceChildren(...this.entries.filter(entry => entry.keys > 0).map(entry => this.row(entry)), ...footer.length ? [element('li', 'bar', ...footer)] : []);
     if (focused) [...this.list.children].find(li => li.firstChild.dataset.id === focused)?.firstChild.focus();
@@ -142,51 +145,92 @@ function stopScan() {
   scanning.draw();
 }
 
-function choose(name, row) {
+// nameRow makes a row that of a key, and marks the row if that key is open.
+function nameRow(row, name) {
+  row.keyName = name;
+  row.ariaCurrent = name === selected ? 'true' : null;
+  return row;
+}
+
+function markSelected(name) {
   selected = name;
-  $('tree').querySelector('[aria-current]')?.removeAttribute('aria-current');
-  row.ariaCurrent = 'true';
+  for (const row of $('finder').querySelectorAll('.entry:not([aria-expanded])')) nameRow(row, row.keyName);
+}
+
+function choose(name) {
+  markSelected(name);
   openKey(query.database, name);
 }
 
-// globOf lets \x and two hex digits stand for any byte. A word without wildcards is searched for anywhere in a name.
-function globOf(text) {
-  const glob = utf8(text).replace(/\\(x[0-9a-f]{2}|.)/gi, (all, code) => code.length === 3 ? `\\${String.fromCharCode(Number.parseInt(code.slice(1), 16))}` : all);
-  return glob && !/[*?[]/.test(text.replace(/\\./g, '')) ? `*${glob}*` : glob;
+// findExact lists the keys that have exactly the name that was searched for, and may open the only one. It needs no scan.
+async function findExact(text, open) {
+  const asked = query, names = namesMeant(text);
+  const answers = await Promise.all(names.map(name => post('key', {database: asked.database, key: btoa(name), typeOnly: true}).catch(() => ({type: 'none'}))));
+  if (query !== asked) return;
+  const found = names.map((name, i) => ({name, type: answers[i].type})).filter(({type}) => type !== 'none');
+  $('exact').replaceChildren(...found.map(({name, type}) => {
+    const row = nameRow(button(typeBadge(type), () => choose(name), 'entry'), name);
+    row.append(element('span', 'name', listedName(name.slice(0, 300))), element('span', 'note', 'exact name'));
+    return row;
+  }));
+  root.draw();
+  if (open && found.length === 1) choose(found[0].name);
 }
 
-function search(keysMax) {
+function search(keysMax, openExact = false) {
   stopScan();
-  const database = Number($('database').value);
-  if (query?.database !== database) closeKey();
-  query = {database, pattern: btoa(globOf($('pattern').value)), type: $('type').value, separator: btoa(utf8($('separator').value))};
+  const database = Number($('database').value), text = $('pattern').value, separator = $('separator').value;
+  if (query?.database !== database) {
+    selected = null;
+    closeKey();
+  }
+  keptInTab.set('browser database', database);
+  query = {database, pattern: btoa(readSearch(text)), type: $('type').value, separator: btoa(attempt(unescaped, separator) ?? utf8(separator))};
   root = new Level('');
+  $('exact').replaceChildren();
   $('tree').replaceChildren(root.list);
   root.scan(keysMax);
+  findExact(text, openExact);
 }
 
 $('search').onsubmit = event => {
   event.preventDefault();
-  search();
+  search(Infinity, true);
 };
 $('database').onchange = $('type').onchange = () => search(unaskedKeysMax);
 $('stop').onclick = () => scanning.run ? stopScan() : scanning.scan();
-$('new-key').onclick = () => createKey(Number($('database').value));
-$('browser').addEventListener('keycreated', () => search(unaskedKeysMax));
-$('browser').addEventListener('keyread', ({detail: key}) => key.database === query?.database && root.update(key));
+$('new-key').onclick = () => createKey(query.database);
+$('delete-keys').onclick = () => deleteByPattern(query.database, readSearch($('pattern').value), query.type);
+$('browser').addEventListener('keysdeleted', () => search(unaskedKeysMax));
+$('browser').addEventListener('keyedited', ({detail: {key, request}}) => {
+  if (!query || request.action !== 'create' && request.action !== 'rename') return;
+  selected = request.action === 'create' ? key.name : atob(request.name);
+  search(unaskedKeysMax);
+});
+$('browser').addEventListener('keyread', ({detail: key}) => {
+  if (key.database !== query?.database) return;
+  if (key.type === 'none') [...$('exact').children].find(row => row.keyName === key.name)?.remove();
+  root.update(key);
+});
 
 pages.browser = {
+  // begin keeps the database, unless the user may no longer use it.
+  begin() {
+    const database = usableDatabase(keptInTab.get('browser database'));
+    $('database').replaceChildren(...profile.databases.map(n => new Option(`db${n}`, n, n === database, n === database)));
+    if (query && query.database !== database) search(unaskedKeysMax);
+  },
   show() {
     if (root) return;
-    const databases = Math.min(Number(kept.get('databases')) || 16, 1024);
-    $('database').replaceChildren(...Array.from({length: databases}, (_, n) => new Option(`db${n}`, n)));
     search(unaskedKeysMax);
+    followDeletion();
   },
   hide: stopScan,
   forget() {
     stopScan();
+    forgetDeletion();
     query = root = scanning = selected = null;
-    for (const id of ['tree', 'found']) $(id).replaceChildren();
+    for (const id of ['tree', 'exact', 'found']) $(id).replaceChildren();
     $('search').reset();
     closeKey();
   },

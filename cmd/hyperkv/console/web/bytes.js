@@ -1,14 +1,25 @@
 // Names and values are arbitrary bytes. The page holds them as binary strings, one character per byte, as atob returns them.
+import {amount} from './dom.js';
 
-export function utf8(text) {
-  return Array.from(new TextEncoder().encode(text), byte => String.fromCharCode(byte)).join('');
+export function binaryString(array) {
+  const parts = [];
+  for (let i = 0; i < array.length; i += 8192) parts.push(String.fromCharCode.apply(null, array.subarray(i, i + 8192)));
+  return parts.join('');
 }
+
+export function byteArray(bytes) {
+  const array = new Uint8Array(bytes.length);
+  for (let i = 0; i < bytes.length; i++) array[i] = bytes.charCodeAt(i);
+  return array;
+}
+
+export const utf8 = text => binaryString(new TextEncoder().encode(text));
 
 const strictDecoder = new TextDecoder('utf-8', {fatal: true, ignoreBOM: true});
 
 // decoded returns null for bytes that are not UTF-8.
 function decoded(bytes) {
-  try { return strictDecoder.decode(Uint8Array.from(bytes, c => c.charCodeAt(0))); } catch { return null; }
+  try { return strictDecoder.decode(byteArray(bytes)); } catch { return null; }
 }
 
 const hexOf = c => c.charCodeAt(0).toString(16).padStart(2, '0');
@@ -36,6 +47,30 @@ export function unescaped(text) {
   });
 }
 
+const quotedName = text => `"${text.replaceAll('"', '\\"')}"`;
+
+// escapedName also escapes the spaces that look like the plain one.
+export const escapedName = (bytes, keep) => escaped(bytes, keep).replace(/(?! )\p{Zs}/gu, space => hexEscapes(utf8(space)));
+
+// listedName is for lists. It has quotes only if the name would not be read back without them.
+export const listedName = bytes => /^[ "]| $/.test(bytes) ? quotedName(escapedName(bytes)) : escapedName(bytes);
+
+// printedName is also one word for the command line.
+export function printedName(bytes) {
+  const text = escapedName(bytes);
+  return /^$|^#$|[ "'\\]/.test(text) ? quotedName(text) : text;
+}
+
+const previewBytes = 200;
+
+// cellBytes and cellPreview take a browse.Cell.
+export const cellBytes = cell => atob(cell.data || '');
+
+export function cellPreview(cell, isName = false) {
+  const text = (isName ? listedName : escaped)(cellBytes(cell).slice(0, previewBytes));
+  return cell.bytes > previewBytes ? `${text}… (${amount(cell.bytes, 'bytes')})` : text;
+}
+
 // plainText returns null for bytes that a text area would change or hide.
 export function plainText(bytes) {
   const text = decoded(bytes);
@@ -45,12 +80,6 @@ export function plainText(bytes) {
 export const readable = bytes => plainText(bytes) ?? escaped(bytes, '\n\t');
 
 export const hex = bytes => Array.from(bytes, hexOf).join(' ');
-
-export function unhex(text) {
-  const digits = text.replace(/\s/g, '');
-  if (/[^0-9a-f]/i.test(digits) || digits.length % 2) throw new Error('Hex needs two digits for each byte.');
-  return digits.replace(/../g, pair => String.fromCharCode(Number.parseInt(pair, 16)));
-}
 
 export function hexDump(bytes, offset, width) {
   const lines = [];
@@ -63,6 +92,12 @@ export function hexDump(bytes, offset, width) {
 
 const jsonIndentsMax = 20;
 
+const escapeInvisible = json => json.replace(new RegExp(`(?!\\n)${invisible.source}`, 'gu'),
+  c => c.split('').map(half => `\\u${half.charCodeAt(0).toString(16).padStart(4, '0')}`).join(''));
+
+// visibleJSON is for a page that the server has indented.
+export const visibleJSON = bytes => escapeInvisible(decoded(bytes) ?? escaped(bytes, '\n'));
+
 // indentedJSON returns null for what is not JSON. It copies the tokens, because parsing would round large numbers.
 export function indentedJSON(bytes) {
   const text = decoded(bytes);
@@ -72,7 +107,7 @@ export function indentedJSON(bytes) {
   return text.replace(/"[^"\\]*(?:\\.[^"\\]*)*"|\{\s*\}|\[\s*\]|[{}[\],:]|\s+/g, token => {
     if (token === '{' || token === '[') depth++;
     if (token === '}' || token === ']') depth--;
-    if (token[0] === '"') return token.replace(new RegExp(invisible, 'gu'), c => c.split('').map(half => `\\u${half.charCodeAt(0).toString(16).padStart(4, '0')}`).join(''));
+    if (token[0] === '"') return escapeInvisible(token);
     if (token === ':') return ': ';
     if ('{[,'.includes(token) && token.length === 1) return token + newLine();
     return token === '}' || token === ']' ? newLine() + token : token.replace(/\s/g, '');

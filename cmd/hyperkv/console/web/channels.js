@@ -1,8 +1,10 @@
 // The page of pub/sub channels, with a live tail.
 import {post} from './api.js';
-import {escaped, utf8} from './bytes.js';
+import {escaped, listedName, printedName} from './bytes.js';
 import {$, amount, counted, element, pages, say} from './dom.js';
+import {bytesField} from './editor.js';
 import {loadPanels} from './panels.js';
+import {printedGlob, readGlob, readName} from './typed.js';
 
 const tailEveryMillis = 400;
 const tailRowsMax = 500;
@@ -13,7 +15,7 @@ let tail = null;
 function drawMessage({millis, channel, data, bytes}) {
   const text = atob(data || ''), cut = bytes > text.length ? `… (${amount(bytes, 'bytes')})` : '';
   $('messages').prepend(element('li', '', element('time', '', new Date(millis).toLocaleTimeString('en-GB')),
-    element('b', '', escaped(atob(channel || ''))), element('span', '', escaped(text) + cut)));
+    element('b', '', listedName(atob(channel || ''))), element('span', '', escaped(text) + cut)));
 }
 
 function stopTail(why = '') {
@@ -31,7 +33,8 @@ async function follow() {
   $('messages').replaceChildren();
   say($('tail-problem'), '');
   try {
-    own.id = (await post('tail', {kind: $('tail-kind').value, channel: btoa(utf8($('tail-channel').value))})).id;
+    const kind = $('tail-kind').value, [read, print] = kind === 'pattern' ? [readGlob, printedGlob] : [readName, printedName], channel = read($('tail-channel').value);
+    own.id = (await post('tail', {kind, channel: btoa(channel)})).id;
     while (tail === own) {
       const {messages, dropped, ended} = await post('tail', {id: own.id});
       if (tail !== own) return;
@@ -39,7 +42,7 @@ async function follow() {
       while ($('messages').children.length > tailRowsMax) $('messages').lastChild.remove();
       own.dropped += dropped;
       own.received += dropped + (messages?.length || 0);
-      $('tail-state').textContent = `subscribed: ${counted(own.received, 'message')}${own.dropped ? `, ${own.dropped} too fast to show` : ''}`;
+      $('tail-state').textContent = `subscribed to ${print(channel)}: ${counted(own.received, 'message')}${own.dropped ? `, ${own.dropped} too fast to show` : ''}`;
       if (ended) throw new Error(ended);
       await new Promise(resolve => setTimeout(resolve, tailEveryMillis));
     }
@@ -55,10 +58,23 @@ $('tail').onsubmit = event => {
   else follow();
 };
 
+const messageField = bytesField('Message', '', 2);
+messageField.input.id = 'publish-message';
+messageField.input.addEventListener('keydown', event => {
+  if (event.key !== 'Enter' || event.defaultPrevented || event.shiftKey || event.isComposing) return;
+  event.preventDefault();
+  $('publish').requestSubmit();
+});
+$('publish-channel').after(messageField);
+
 $('publish').onsubmit = async event => {
   event.preventDefault();
-  const request = {channel: btoa(utf8($('publish-channel').value)), message: btoa(utf8($('publish-message').value))};
-  $('published').textContent = await post('publish', request).then(n => `received by ${counted(n, 'subscriber')} of this server`, error => error.message);
+  try {
+    const channel = readName($('publish-channel').value), receivers = await post('publish', {channel: btoa(channel), message: btoa(messageField.read())});
+    $('published').textContent = `published to ${printedName(channel)}: received by ${counted(receivers, 'subscriber')} of this server`;
+  } catch (error) {
+    $('published').textContent = error.message;
+  }
 };
 
 pages.channels = {
@@ -68,5 +84,6 @@ pages.channels = {
     stopTail();
     for (const id of ['messages', 'published']) $(id).replaceChildren();
     for (const id of ['tail', 'publish']) $(id).reset();
+    messageField.clear();
   },
 };

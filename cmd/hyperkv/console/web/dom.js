@@ -18,6 +18,11 @@ export function select(label, options) {
   return Object.assign(element('select', '', ...choices), {ariaLabel: label});
 }
 
+export const textInput = label => Object.assign(element('input'), {type: 'text', ariaLabel: label, autocomplete: 'off', autocapitalize: 'none', spellcheck: false});
+
+// checkbox returns the label, whose control is the input.
+export const checkbox = text => element('label', 'bar', Object.assign(element('input'), {type: 'checkbox'}), text);
+
 // say shows a text in an element, and hides the element if there is no text.
 export function say(e, text) {
   e.textContent = text;
@@ -33,19 +38,23 @@ export function redraw(parent, content, children) {
   parent.replaceChildren(...children());
 }
 
-// kept is shared by the tabs. A browser without local storage keeps the values for this page only.
-export const kept = {
-  fallback: new Map(),
-  name: name => `hyperkv ${location.pathname} ${name}`,
-  get(name) {
-    try { return localStorage.getItem(this.name(name)) || ''; } catch { return this.fallback.get(name) || ''; }
-  },
-  set(name, value) {
-    try { localStorage.setItem(this.name(name), value); } catch { this.fallback.set(name, value); }
-  },
-};
+// storage keeps values for this page only in a browser that has no such area.
+function storage(area) {
+  const fallback = new Map(), fullName = name => `hyperkv ${location.pathname} ${name}`;
+  return {
+    get(name) {
+      try { return window[area].getItem(fullName(name)) || ''; } catch { return fallback.get(name) || ''; }
+    },
+    set(name, value) {
+      try { window[area].setItem(fullName(name), value); } catch { fallback.set(name, String(value)); }
+    },
+  };
+}
 
-// pages are by the fragment of their URL. A page may have show(), hide(), refresh() for each second in which it is
+// kept is shared by the tabs. keptInTab outlasts a reload of one tab.
+export const kept = storage('localStorage'), keptInTab = storage('sessionStorage');
+
+// pages are by the fragment of their URL. A page may have begin() for each login, show(), hide(), refresh() for each second in which it is
 // visible, and forget(), which drops all data at a logout.
 export const pages = {};
 
@@ -71,4 +80,10 @@ export function duration(millis) {
   const s = Math.ceil(millis / 1000), [m, h, d] = [60, 3600, 86400].map(unit => Math.floor(s / unit));
   const parts = d ? [`${d}d`, `${h % 24}h`] : h ? [`${h}h`, `${m % 60}m`] : m ? [`${m}m`, `${s % 60}s`] : [`${s}s`];
   return parts.filter((part, i) => i === 0 || part[0] !== '0').join(' ');
+}
+
+// exactDuration writes all units, down to seconds.
+export function exactDuration(millis) {
+  const s = Math.ceil(millis / 1000), parts = {d: s / 86400, h: s / 3600 % 24, m: s / 60 % 60, s: s % 60};
+  return Object.entries(parts).filter(([, n]) => n >= 1).map(([unit, n]) => Math.floor(n) + unit).join(' ');
 }

@@ -1,91 +1,139 @@
-// The dialog in which names and values are viewed and edited.
-import {escaped, hex, hexDump, indentedJSON, plainText, readable, unescaped, unhex, utf8} from './bytes.js';
-import {$, button, element, say, select} from './dom.js';
+// The fields in which names, values, scores and TTLs are entered. The read() of a field throws if its input is malformed.
+import {binaryString, escaped, hex, indentedJSON, listedName, plainText, unescaped, utf8} from './bytes.js';
+import {amount, button, element, exactDuration, say, select, textInput} from './dom.js';
+import {attempt, readHex, readName, readScore, readTTL} from './typed.js';
 
-const hexPageBytes = 4096;
-
-// viewer shows bytes as text, JSON or hex. offset is their position in the whole value.
-export function viewer(bytes, offset = 0) {
-  const json = indentedJSON(bytes), text = element('pre', 'content'), pager = element('div', 'bar');
-  const showHex = from => {
-    text.textContent = hexDump(bytes.slice(from, from + hexPageBytes), offset + from, innerWidth < 760 ? 8 : 16);
-    if (bytes.length <= hexPageBytes) return;
-    pager.replaceChildren(Object.assign(button('Previous 4 KiB', () => showHex(from - hexPageBytes)), {disabled: from === 0}),
-      Object.assign(button('Next 4 KiB', () => showHex(from + hexPageBytes)), {disabled: from + hexPageBytes >= bytes.length}));
-  };
-  const choose = format => {
-    for (const tab of tabs) tab.ariaPressed = tab.textContent === format;
-    text.dataset.format = format;
-    pager.replaceChildren();
-    if (format === 'Hex') showHex(0);
-    else text.textContent = format === 'JSON' ? json : readable(bytes);
-  };
-  const tabs = ['Text', 'JSON', 'Hex'].map(format => Object.assign(button(format, () => choose(format)), {disabled: format === 'JSON' && json === null}));
-  choose(/^[[{]/.test(json) ? 'JSON' : 'Text');
-  return element('div', 'viewer', element('div', 'formats', ...tabs), text, pager);
-}
+// transferBytesMax is browse.TransferBytesMax.
+export const transferBytesMax = 16 << 20;
 
 const codecs = {
   text: {write: plainText, read: utf8},
-  escaped: {write: bytes => escaped(bytes, '\n'), read: unescaped},
-  hex: {write: hex, read: unhex},
+  escaped: {write: (bytes, oneLine) => escaped(bytes, oneLine ? '' : '\n'), read: unescaped},
+  hex: {write: hex, read: readHex},
 };
 
-// bytesField edits bytes in a format that loses none of them. Its read() throws if the input is malformed.
-export function bytesField(label, bytes = '', rows = 1) {
-  const format = select(`Format of ${label}`, {text: 'Text', escaped: 'Text with \\x escapes', hex: 'Hex'});
+// doubtAbout returns a question, and the other meaning, if text may not be meant as it is typed.
+function doubtAbout(text, isName) {
+  const typed = utf8(text), printed = attempt(isName || text.startsWith('"') ? readName : unescaped, text);
+  if (isName && text !== text.trim()) return {question: 'The name begins or ends with white space.', answer: 'Remove it', bytes: utf8(text.trim()), again: true};
+  if (printed !== null && printed !== typed && (isName || indentedJSON(typed) === null)) {
+    return {question: `This may be written as the console prints it, with ${text.includes('\\') ? 'escapes' : 'quotes'}.`, answer: 'Read it as printed', bytes: printed};
+  }
+  if (isName && listedName(typed.replace(/[\\"]/g, '_')) !== text.replace(/[\\"]/g, '_')) return {question: `The name has invisible characters: ${listedName(typed)}`};
+  return null;
+}
+
+function textArea(label, rows) {
   const input = Object.assign(element('textarea'), {rows, spellcheck: false, ariaLabel: label, autocapitalize: 'none'});
-  let current;
-  const write = (value, wanted) => {
-    current = format.value = codecs[wanted].write(value) === null ? 'escaped' : wanted;
-    input.value = codecs[current].write(value);
-  };
-  const read = () => codecs[current].read(input.value);
-  format.onchange = () => {
-    try {
-      write(read(), format.value);
-    } catch (error) {
-      format.value = current;
-      say($('dialog-problem'), error.message);
-    }
-  };
   input.onkeydown = event => {
-    if (event.key !== 'Enter' || rows > 1 && !event.ctrlKey && !event.metaKey) return;
+    if (event.key !== 'Enter' || event.isComposing || rows > 1 && !event.ctrlKey && !event.metaKey) return;
     event.preventDefault();
     input.form.requestSubmit();
   };
-  write(bytes, 'text');
-  return Object.assign(element('div', 'field', element('div', 'bar', element('span', 'label', label), format), input), {read});
+  return input;
 }
 
-// openDialog stays open, with the user's input, if submit throws. Without submit the dialog only shows something.
-export function openDialog(title, content, action, submit) {
-  const accept = $('dialog-accept');
-  $('dialog-title').textContent = title;
-  $('dialog-content').replaceChildren(...content.filter(Boolean));
-  say($('dialog-problem'), '');
-  say(accept, action);
-  accept.className = /^(Delete|Remove)/.test(action) ? 'primary danger' : 'primary';
-  $('dialog-cancel').textContent = submit ? 'Cancel' : 'Close';
-  $('dialog-form').onsubmit = async event => {
-    event.preventDefault();
-    if (!submit || accept.disabled) return;
-    accept.disabled = true;
-    try {
-      await submit();
-      closeDialog();
-    } catch (error) {
-      say($('dialog-problem'), error.message);
-    }
-    accept.disabled = false;
+// bytesField edits bytes in a format that loses none of them. A field of one row is for a name.
+export function bytesField(label, bytes = '', rows = 1) {
+  const format = select(`Format of ${label}`, {text: 'Text', escaped: 'Text with \\x escapes', hex: 'Hex'});
+  const input = textArea(label, rows), notice = element('div', 'bar caution'), isName = rows === 1;
+  // meantAsTyped is set once the user has said so, or if the stored value itself looks printed.
+  let current, meantAsTyped = false;
+  const doubt = () => current === 'text' && !meantAsTyped ? doubtAbout(input.value, isName) : null;
+  const write = (value, wanted) => {
+    current = format.value = codecs[wanted].write(value) === null || wanted === 'text' && isName && value.includes('\n') ? 'escaped' : wanted;
+    input.value = codecs[current].write(value, isName);
+    meantAsTyped = false;
+    meantAsTyped = doubt() !== null;
+    notice.replaceChildren();
   };
-  $('dialog').showModal();
-  ($('dialog-content').querySelector('textarea, input') || $('dialog-cancel')).focus();
+  const settle = change => () => {
+    change();
+    notice.replaceChildren();
+    input.focus();
+  };
+  const read = () => {
+    const open = doubt();
+    if (!open) return codecs[current].read(input.value);
+    const takeOther = () => {
+      write(open.bytes, 'text');
+      if (open.again) meantAsTyped = false;
+    };
+    notice.replaceChildren(element('span', 'grow', open.question), ...open.answer ? [button(open.answer, settle(takeOther))] : [],
+      button('Keep it as typed', settle(() => { meantAsTyped = true; })));
+    throw new Error(`Say how the ${label.toLowerCase()} is meant.`);
+  };
+  format.onchange = () => {
+    try {
+      write(codecs[current].read(input.value), format.value);
+    } catch (error) {
+      format.value = current;
+      notice.replaceChildren(error.message);
+    }
+  };
+  input.oninput = () => notice.replaceChildren();
+  // A text area would turn CR and CR LF into LF.
+  input.onpaste = event => {
+    const pasted = event.clipboardData.getData('text/plain');
+    if (current === 'hex' || isName || !pasted.includes('\r')) return;
+    event.preventDefault();
+    const shown = text => current === 'text' ? escaped(utf8(text), '\n') : text.replaceAll('\r', '\\r');
+    const before = shown(input.value.slice(0, input.selectionStart) + pasted);
+    input.value = before + shown(input.value.slice(input.selectionEnd));
+    input.setSelectionRange(before.length, before.length);
+    current = format.value = 'escaped';
+  };
+  write(bytes, 'text');
+  const head = element('div', 'bar', element('span', 'label', label), format);
+  return Object.assign(element('div', 'field', head, input, notice), {read, input, format, head, clear: () => write('', 'text')});
 }
 
-export function closeDialog() {
-  $('dialog').close();
-  for (const id of ['dialog-title', 'dialog-content']) $(id).replaceChildren();
+// fileField reads a file as it is, byte for byte.
+export function fileField(label) {
+  const input = Object.assign(element('input'), {type: 'file', ariaLabel: label});
+  const read = async () => {
+    const [file] = input.files;
+    if (!file) throw new Error('Choose a file.');
+    if (file.size > transferBytesMax) throw new Error(`The file is larger than ${amount(transferBytesMax, 'bytes')}. Use hyperkv cli -x.`);
+    return binaryString(new Uint8Array(await file.arrayBuffer()));
+  };
+  return Object.assign(element('div', 'field', input), {read, input});
 }
 
-$('dialog-cancel').onclick = closeDialog;
+// valueField is a bytesField that also takes a file. Its read() may return a promise.
+export function valueField(label, bytes, rows) {
+  const typed = bytesField(label, bytes, rows), file = fileField(`${label} from a file`);
+  const useFile = wanted => {
+    file.hidden = !wanted;
+    typed.input.hidden = typed.format.hidden = wanted;
+    toggle.textContent = wanted ? 'Type instead' : 'Upload a file';
+  };
+  const toggle = button('', () => useFile(file.hidden), 'quiet');
+  typed.head.insertBefore(toggle, typed.format);
+  file.input.onchange = () => useFile(true);
+  useFile(false);
+  return Object.assign(element('div', 'field', typed, file), {read: () => file.hidden ? typed.read() : file.read()});
+}
+
+export function scoreField(score = '') {
+  const input = Object.assign(textArea('Score', 1), {value: score});
+  return Object.assign(element('label', 'field', element('span', 'label', 'Score'), input), {read: () => readScore(input.value)});
+}
+
+// ttlField's read() returns seconds, 0 for no TTL, and null if the user has left the field as it was.
+export function ttlField(millisLeft) {
+  const input = Object.assign(textInput('TTL'), {placeholder: 'no TTL', value: millisLeft > 0 ? exactDuration(millisLeft) : ''}), meaning = element('span', 'note');
+  let touched = false;
+  const explain = () => {
+    const seconds = attempt(readTTL, input.value);
+    say(meaning, seconds ? `Expires on ${new Date(Date.now() + 1000 * seconds).toLocaleString()}.` : 'Seconds, or a time such as 1d 2h 30m. Leave it empty for no TTL.');
+  };
+  input.oninput = () => {
+    touched = true;
+    explain();
+  };
+  const initial = input.value;
+  explain();
+  return Object.assign(element('label', 'field', element('span', 'label', 'TTL from now'), input, meaning),
+    {input, read: () => touched || input.value !== initial ? readTTL(input.value) : null});
+}

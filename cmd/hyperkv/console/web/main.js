@@ -1,8 +1,8 @@
 // The login, the navigation, and the loop that refreshes the page that is shown.
-import {dropAnswers, logIn, post} from './api.js';
+import {dropAnswers, logIn, post, profile} from './api.js';
 import {setPicture} from './dashboard.js';
-import {$, element, kept, pages, redraw, say} from './dom.js';
-import {closeDialog} from './editor.js';
+import {closeDialog} from './dialog.js';
+import {$, element, kept, keptInTab, pages, redraw, say} from './dom.js';
 
 const lookEveryMillis = 1000;
 // Pages that do not show the picture need it only for the alerts.
@@ -10,27 +10,42 @@ const quietLookEveryMillis = 5000;
 const livePages = ['overview', 'keys', 'clients', 'cluster', 'persistence'];
 
 const links = [...document.querySelectorAll('nav a')];
-let loggedIn = false, paused = false, looking = false, nextLook = 0, picture = null, trouble = '', view = '';
+let loggedIn = false, paused = false, looking = false, nextLook = 0, picture = null, trouble = '', view = '', resuming = false;
 
-function enter() {
+// enter shows the session whose token is kept. Nothing that another user has seen or prepared stays.
+async function enter() {
+  const token = kept.get('token'), next = await post('profile', {}, token);
+  if (profile.user && profile.user !== next.user) forgetAll();
+  if (keptInTab.get('user') !== next.user) forgetChoices(next.user);
+  Object.assign(profile, next, {token});
   loggedIn = true;
   $('login').hidden = true;
   $('password').value = '';
-  $('who').textContent = kept.get('user');
+  $('who').textContent = profile.user;
+  for (const page of Object.values(pages)) page.begin?.();
   document.body.classList.add('in');
   showView();
+}
+
+function forgetChoices(user) {
+  for (const name of ['browser database', 'command database', 'deletion']) keptInTab.set(name, '');
+  keptInTab.set('user', user);
+}
+
+function forgetAll() {
+  picture = profile.user = profile.token = null;
+  dropAnswers();
+  setPicture(null);
+  closeDialog();
+  for (const page of Object.values(pages)) page.forget?.();
+  for (const e of document.querySelectorAll('.panels, #name, #facts')) e.replaceChildren();
 }
 
 // leave forgets all that was shown, and asks for a login.
 function leave(why) {
   loggedIn = false;
-  picture = null;
-  dropAnswers();
-  setPicture(null);
-  closeDialog();
   document.body.classList.remove('in');
-  for (const page of Object.values(pages)) page.forget?.();
-  for (const e of document.querySelectorAll('.panels, #name, #facts')) e.replaceChildren();
+  forgetAll();
   $('login').hidden = false;
   say($('refused'), why);
   $('password').focus();
@@ -38,10 +53,32 @@ function leave(why) {
 
 async function arrive(why) {
   try {
-    if (await logIn()) enter();
+    if (await logIn()) await enter();
     else leave(why);
   } catch (error) {
     leave(error.message);
+  }
+}
+
+// resume goes on with the session that is kept, which another tab may have begun, or else begins one. The tabs take turns,
+// because each login ends the session before it.
+async function resume(why) {
+  if (resuming) return;
+  const join = async () => {
+    const token = kept.get('token');
+    try {
+      await (token ? enter() : arrive(why));
+    } catch (error) {
+      if (!error.loggedOut) return loggedIn || leave(error.message);
+      if (token === kept.get('token')) kept.set('token', '');
+      await join();
+    }
+  };
+  resuming = true;
+  try {
+    await (navigator.locks?.request('hyperkv login', join) ?? join());
+  } finally {
+    resuming = false;
   }
 }
 
@@ -49,7 +86,7 @@ async function arrive(why) {
 async function look() {
   clearTimeout(nextLook);
   if (!loggedIn || looking || document.hidden || paused && picture) return;
-  const began = performance.now();
+  const began = performance.now(), {token} = profile;
   looking = true;
   try {
     const next = await post('look');
@@ -60,13 +97,7 @@ async function look() {
       pages[view].refresh?.();
     }
   } catch (error) {
-    trouble = loggedIn ? error.message : '';
-    if (error.loggedOut && loggedIn) {
-      const why = picture ? trouble : '';
-      trouble = '';
-      kept.set('token', '');
-      await arrive(why);
-    }
+    trouble = loggedIn && !error.loggedOut && profile.token === token ? error.message : '';
   }
   looking = false;
   drawHeader();
@@ -75,7 +106,7 @@ async function look() {
 
 function showView() {
   if (!loggedIn) return;
-  const next = (links.find(a => a.hash === location.hash) || links[0]).hash.slice(1);
+  const next = links.find(a => a.hash === location.hash)?.hash.slice(1) ?? (profile.monitors ? 'overview' : 'browser');
   if (next !== view) pages[view]?.hide?.();
   view = next;
   for (const a of links) {
@@ -101,8 +132,8 @@ function drawHeader() {
 $('login').onsubmit = async event => {
   event.preventDefault();
   try {
-    await logIn({user: $('user').value, password: $('password').value});
-    enter();
+    await logIn({user: $('user').value.trim(), password: $('password').value});
+    await enter();
   } catch (error) {
     leave(error.message);
     $('password').select();
@@ -139,7 +170,8 @@ document.onkeydown = event => {
 
 window.onhashchange = showView;
 document.onvisibilitychange = look;
+addEventListener('sessionended', () => loggedIn && resume(picture ? 'The session has ended. Log in again.' : ''));
+addEventListener('storage', () => loggedIn && kept.get('token') && kept.get('token') !== profile.token && resume(''));
 document.documentElement.dataset.theme = kept.get('theme');
 $('unencrypted').hidden = isSecureContext;
-if (kept.get('token')) enter();
-else arrive('');
+resume('');

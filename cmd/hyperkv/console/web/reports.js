@@ -23,8 +23,9 @@ function settingRow(s) {
 }
 
 function drawSettings() {
-  const word = $('settings-filter').value.trim().toLowerCase();
-  const wanted = s => word ? `${s.name} ${s.configName} ${s.meaning}`.toLowerCase().includes(word) : !s.inert || s.origin !== 'default';
+  // A setting is also found as its flag or its environment variable, which is how its origin is printed.
+  const plain = text => text.toLowerCase().replaceAll('-', '_'), word = plain($('settings-filter').value.trim());
+  const wanted = s => word ? plain(`--${s.name} hyperkv_${s.name} --${s.configName} ${s.meaning} ${s.origin}`).includes(word) : !s.inert || s.origin !== 'default';
   const shown = settings.filter(s => wanted(s) && (!$('settings-changed').checked || s.origin !== 'default'));
   shown.sort((a, b) => (a.origin === 'default') - (b.origin === 'default'));
   $('settings-rows').replaceChildren(...shown.map(settingRow));

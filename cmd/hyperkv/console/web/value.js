@@ -1,22 +1,16 @@
-// The right half of the key browser: one key, a page of its value, and the edits.
+// The right half of the key browser: one key, and a page of its value.
 import {post} from './api.js';
-import {escaped} from './bytes.js';
-import {$, amount, button, counted, duration, element, select} from './dom.js';
-import {bytesField, openDialog, viewer} from './editor.js';
+import {cellBytes, cellPreview, printedName} from './bytes.js';
+import {openDialog} from './dialog.js';
+import {$, amount, button, counted, duration, element, textInput} from './dom.js';
+import {transferBytesMax} from './editor.js';
+import {addElement, changeValue, databaseBadge, deleteKey, removeRow, renameKey, setRowTTL, setTTL, types, uploadString} from './edits.js';
+import {groupsView} from './groups.js';
+import {namesMeant, readSearch} from './typed.js';
+import {downloadButton, viewer} from './viewer.js';
 
-const previewCharacters = 200;
-
-// types has, for each type, what its length counts, its columns, and the labels of a new element's name and value.
-const types = {
-  string: {noun: 'byte', added: ['', 'Value']},
-  hash: {noun: 'field', columns: ['Field', 'Value'], added: ['Field', 'Value']},
-  list: {noun: 'element', columns: ['Index', 'Element'], added: ['', 'Element']},
-  set: {noun: 'member', columns: ['Member'], added: ['', 'Member']},
-  zset: {noun: 'member', columns: ['Member', 'Score'], added: ['Member', 'Score']},
-  stream: {noun: 'entry', columns: ['ID', 'Fields'], added: ['Field', 'Value']},
-};
-
-// opened is the key that is shown: its database, its name, and the cursors of the pages up to the one that is shown.
+// opened is the key that is shown: its database, its name, the cursors of the pages up to the one that is shown, the text
+// that is searched for in it, and the choice in its consumer groups if those are shown.
 let opened = null;
 
 export const typeBadge = type => element('span', `badge ${type}`, type);
@@ -27,36 +21,56 @@ export function closeKey() {
   $('key').replaceChildren(element('p', 'empty', 'Select a key to see its value.'));
 }
 
-export async function openKey(database, name, cursors = ['']) {
-  const key = {database, name, cursors};
+export async function openKey(database, name, {cursors = [''], sought = '', groups = null} = {}) {
+  const key = {database, name, cursors, sought, groups};
   opened = key;
   let content;
   try {
-    Object.assign(key, await post('key', {database, key: btoa(name), cursor: cursors.at(-1)}));
+    await loadPage(key);
+    if (opened !== key) return;
     announce(key);
     content = key.type === 'none' ? [element('p', 'empty', 'This key does not exist. It may have expired or been deleted.')] :
-      [keyFacts(key), mergeState(key.merge), keyActions(key), valuePage(key), valuePager(key)];
+      [keyFacts(key), mergeState(key.merge), ...keyActions(key), streamTabs(key),
+        ...key.groups && key.type === 'stream' ? [groupsView(key, key.groups, id => viewEntry(key, id))] : [memberSearch(key), valuePage(key), valuePager(key)]];
   } catch (error) {
-    content = [element('p', 'caution', error.message)];
+    content = [element('p', 'caution', error.message), element('div', 'bar', button('Reload', () => reopen(key, {cursors: [''], sought: ''})))];
   }
   if (opened !== key) return;
-  const title = element('div', 'bar title', button('‹ Keys', closeKey, 'back'), types[key.type] && typeBadge(key.type), element('h2', '', escaped(name) || '(empty name)'));
+  const searching = document.activeElement.id === 'member-search';
+  const title = element('div', 'bar title', button('‹ Keys', closeKey, 'back'), types[key.type] && typeBadge(key.type), element('h2', '', printedName(name)), databaseBadge(database));
   $('key').replaceChildren(title, ...content.filter(Boolean));
   $('browser').classList.add('opened');
+  if (searching) $('member-search')?.focus();
 }
 
-const reopen = (key, cursors = key.cursors) => openKey(key.database, key.name, cursors);
+// loadPage goes on while a search in a huge collection has found nothing, until another key is opened.
+async function loadPage(key) {
+  const request = {database: key.database, key: btoa(key.name), pattern: btoa(readSearch(key.sought)), names: namesMeant(key.sought).map(name => btoa(name))};
+  let page = await post('key', {...request, cursor: key.cursors.at(-1)}), scanned = 0;
+  while (opened === key && page.unordered && !page.rows && page.next && !page.problem) {
+    scanned += page.scanned;
+    $('member-count')?.replaceChildren(`searching: ${Math.min(Math.floor(100 * scanned / page.length), 99)}%`);
+    page = await post('key', {...request, cursor: page.next});
+  }
+  Object.assign(key, page, {loadedAt: Date.now()});
+}
+
+const reopen = (key, change) => openKey(key.database, key.name, {...key, ...change});
 
 // announce tells the tree what is now known of a key.
 const announce = key => $('browser').dispatchEvent(new CustomEvent('keyread', {detail: key}));
 
-async function edit(key, request) {
-  await post('edit', {database: key.database, key: btoa(key.name), type: key.type, ...request});
-  if (request.action === 'create') $('browser').dispatchEvent(new Event('keycreated'));
-  if (request.action !== 'delete') return reopen(key);
-  announce({...key, type: 'none'});
-  closeKey();
+function showEdited({key, request}) {
+  if (request.action === 'create') return openKey(key.database, key.name);
+  if (request.action === 'delete') announce({...key, type: 'none'});
+  if (opened?.database !== key.database || opened.name !== key.name) return;
+  if (request.action === 'delete') return closeKey();
+  if (request.action === 'rename') return openKey(key.database, atob(request.name));
+  return reopen(key, request.action === 'replace' ? {cursors: ['']} : {});
 }
+
+$('browser').addEventListener('keyedited', ({detail}) => { detail.shown = showEdited(detail); });
+$('browser').addEventListener('keysdeleted', () => opened && reopen(opened));
 
 function keyFacts(key) {
   const facts = {
@@ -75,85 +89,80 @@ function mergeState(merge) {
   return element('details', 'merge', element('summary', '', `Merge state: ${state}`), element('pre', 'content', merge.metadata.join('\n')));
 }
 
+// sourceOf is the browse.FetchRequest for a value that the page has not loaded whole.
+const sourceOf = (key, bytes, name = '') => ({database: key.database, key: btoa(key.name), type: key.type, name, bytes, version: key.version});
+const stringSource = key => key.rows[0][0].bytes === key.length ? null : sourceOf(key, key.length);
+
 function keyActions(key) {
-  const page = key.rows?.[0]?.[0], whole = key.type === 'string' && page?.bytes === key.length;
-  const change = key.type === 'string' ? button('Edit', () => changeValue(key, [page]), 'primary') : button(`Add ${types[key.type]?.noun}`, () => addElement(key), 'primary');
-  if (key.type === 'string' && !whole) Object.assign(change, {disabled: true, title: 'Strings of up to 512 KiB can be edited here.'});
-  return element('div', 'bar actions', types[key.type] && change, button('Set TTL', () => setTTL(key)), button('Reload', () => reopen(key)),
-    button('Delete', () => openDialog('Delete this key?', [element('pre', 'content', escaped(key.name))], 'Delete', () => edit(key, {action: 'delete'})), 'danger'));
+  const problem = Object.assign(element('p', 'caution'), {hidden: true}), page = key.rows?.[0]?.[0];
+  const own = key.type !== 'string' ? [types[key.type] && button(`Add ${types[key.type].noun}`, () => addElement(key), 'primary')] : [
+    Object.assign(button('Edit', () => changeValue(key, [page]), 'primary'), page && !stringSource(key) ? {} : {disabled: true, title: 'Strings of up to 512 KiB can be edited here.'}),
+    page && downloadButton([key.name], cellBytes(page), stringSource(key), problem), button('Upload', () => uploadString(key))];
+  return [element('div', 'bar actions', ...own, button('Set TTL', () => setTTL(key)), button('Rename', () => renameKey(key)), button('Reload', () => reopen(key)),
+    button('Delete', () => deleteKey(key), 'danger')), problem];
 }
 
-const bytesOf = cell => atob(cell.data || '');
+function streamTabs(key) {
+  if (key.type !== 'stream') return null;
+  const tab = (label, groups) => Object.assign(button(label, () => reopen(key, {groups})), {ariaPressed: !groups === !key.groups});
+  return element('div', 'formats', tab('Entries', null), tab('Consumer groups', {}));
+}
 
-function preview(cell) {
-  const bytes = bytesOf(cell), text = escaped(bytes.slice(0, previewCharacters));
-  return cell.bytes > previewCharacters ? `${text}… (${amount(cell.bytes, 'bytes')})` : text;
+function memberSearch(key) {
+  if (!['hash', 'set', 'zset'].includes(key.type)) return null;
+  const noun = types[key.type].noun;
+  const input = Object.assign(textInput(`Search ${noun}s`), {id: 'member-search', type: 'search', className: 'grow', value: key.sought, placeholder: `A ${noun}, a word or a pattern`});
+  const count = key.unordered ? 'too large to sort' : key.sought.trim() && key.matches !== undefined ? `${key.matches.toLocaleString('en')} found` : '';
+  const onsubmit = event => {
+    event.preventDefault();
+    reopen(key, {sought: input.value, cursors: ['']});
+  };
+  return Object.assign(element('form', 'bar', input, Object.assign(element('span', 'note', count), {id: 'member-count'}), element('button', '', 'Find')), {onsubmit});
 }
 
 function valuePage(key) {
   if (key.problem) return element('p', 'caution', key.problem);
-  if (key.type === 'string') return viewer(bytesOf(key.rows[0][0]), Number(key.cursors.at(-1)));
-  if (!key.rows) return element('p', 'empty', 'This page is empty.');
-  const fields = row => row.slice(1).map((cell, i) => (i % 2 ? ': ' : i ? ', ' : '') + preview(cell)).join('');
+  if (key.type === 'string') return viewer(cellBytes(key.rows[0][0]), Number(key.cursors.at(-1)), stringSource(key));
+  if (!key.rows) return element('p', 'empty', key.sought.trim() ? `No ${key.cursors.length > 1 ? 'more ' : ''}${types[key.type].noun}s match.` : 'This page is empty.');
+  const expiring = key.type === 'hash' || key.type === 'set', withTTLs = key.rows.some(row => row[0].ttlMillis);
+  const fields = row => row.slice(1).map((cell, i) => (i % 2 ? ': ' : i ? ', ' : '') + cellPreview(cell)).join('');
   const tableRow = row => {
-    const texts = key.type === 'stream' ? [preview(row[0]), fields(row)] : row.map(preview), whole = row.every(cell => cell.digest);
-    return element('tr', '', ...texts.map(text => element('td', 'data', text)), element('td', 'number',
-      button('View', () => viewRow(key, row)),
-      key.type !== 'stream' && Object.assign(button('Edit', () => changeValue(key, row)), {disabled: !whole}),
-      Object.assign(button('Remove', () => removeRow(key, row), 'danger'), {disabled: key.type === 'list' ? !whole : !row[0].digest})));
+    const texts = key.type === 'stream' ? [cellPreview(row[0]), fields(row)] : row.map((cell, i) => cellPreview(cell, i === 0)), whole = row.every(cell => cell.digest);
+    return element('tr', '', ...texts.map(text => element('td', 'data', text)),
+      withTTLs && element('td', 'number ttl', row[0].ttlMillis ? duration(row[0].ttlMillis) : 'none'),
+      element('td', 'number row-actions',
+        button('View', () => viewRow(key, row)),
+        key.type !== 'stream' && Object.assign(button('Edit', () => changeValue(key, row)), {disabled: !whole}),
+        expiring && Object.assign(button('TTL', () => setRowTTL(key, row)), {disabled: !row[0].digest}),
+        Object.assign(button('Remove', () => removeRow(key, row), 'danger'), {disabled: key.type === 'list' ? !whole : !row[0].digest})));
   };
-  return element('table', `rows of-${key.type}`, element('thead', '', element('tr', '', ...[...types[key.type].columns, ''].map(name => element('th', '', name)))),
-    element('tbody', '', ...key.rows.map(tableRow)));
+  const head = element('tr', '', ...types[key.type].columns.map(name => element('th', '', name)), withTTLs && element('th', 'number', 'TTL'), element('th'));
+  return element('table', `rows of-${key.type}`, element('thead', '', head), element('tbody', '', ...key.rows.map(tableRow)));
 }
 
 function valuePager(key) {
   if (!key.next && key.cursors.length === 1) return null;
-  return element('div', 'bar pager', Object.assign(button('Previous', () => reopen(key, key.cursors.slice(0, -1))), {disabled: key.cursors.length === 1}),
-    element('span', 'note', `Page ${key.cursors.length}`), Object.assign(button('Next', () => reopen(key, [...key.cursors, key.next])), {disabled: !key.next}));
+  const turn = (label, cursors, disabled) => Object.assign(button(label, () => reopen(key, {cursors})), {disabled});
+  return element('div', `bar pager of-${key.type}`, turn('Previous', key.cursors.slice(0, -1), key.cursors.length === 1),
+    element('span', 'note', `Page ${key.cursors.length}`), turn('Next', [...key.cursors, key.next], !key.next));
 }
 
 function viewRow(key, row) {
-  const view = cell => [!cell.digest && element('p', 'caution', `Too large to load here: ${amount(cell.bytes, 'bytes')}.`), viewer(bytesOf(cell))];
-  const content = key.type === 'stream' ? row.slice(1).flatMap((cell, i) => i % 2 ? view(cell) : element('p', 'label', preview(cell))) :
+  const view = cell => {
+    const fetchable = !cell.digest && row[0].digest && (key.type === 'hash' || key.type === 'list') && cell.bytes <= transferBytesMax;
+    const source = fetchable ? sourceOf(key, cell.bytes, row[0].data) : null, problem = Object.assign(element('p', 'caution'), {hidden: true});
+    const names = row.length > 1 && key.type !== 'zset' ? [key.name, cellBytes(row[0])] : [key.name];
+    return [!cell.digest && element('p', 'caution', `Too large to show here${source ? ' as text or hex' : ''}: ${amount(cell.bytes, 'bytes')}.`), viewer(cellBytes(cell), 0, source),
+      (cell.digest || source) && element('div', 'bar', downloadButton(names, cellBytes(cell), source, problem)), problem];
+  };
+  const content = key.type === 'stream' ? row.slice(1).flatMap((cell, i) => i % 2 ? view(cell) : element('p', 'label', cellPreview(cell))) :
     view(key.type === 'zset' ? row[0] : row.at(-1));
-  openDialog(key.type === 'set' || key.type === 'zset' ? 'Member' : preview(row[0]), content, '');
+  openDialog(key.type === 'set' || key.type === 'zset' ? 'Member' : cellPreview(row[0], true), content, '');
 }
 
-const nameOfRow = (key, row) => key.type === 'string' ? '' : row[0].data;
-
-function changeValue(key, row) {
-  const old = row.at(-1), field = bytesField(types[key.type].added[1], bytesOf(old), key.type === 'zset' ? 1 : 10);
-  openDialog(`Edit ${row.length > 1 ? preview(row[0]) : escaped(key.name)}`, [field, element('p', 'note', 'The TTL is kept. Saving fails if another client has changed this value.')],
-    'Save', () => edit(key, {action: 'change', name: nameOfRow(key, row), value: btoa(field.read()), seen: old.digest}));
-}
-
-function removeRow(key, row) {
-  openDialog(`Remove this ${types[key.type].noun}?`, [element('pre', 'content', preview(key.type === 'list' ? row[1] : row[0]))], 'Remove',
-    () => edit(key, {action: 'remove', name: row[0].data, seen: row.at(-1).digest}));
-}
-
-// elementFields are the inputs for a new element, and read() their part of the request.
-function elementFields(type) {
-  const [nameLabel, valueLabel] = types[type].added, name = nameLabel && bytesField(nameLabel), value = bytesField(valueLabel, '', type === 'zset' ? 1 : 6);
-  return Object.assign(element('div', 'fields', name, value), {read: () => ({name: btoa(name ? name.read() : ''), value: btoa(value.read())})});
-}
-
-function addElement(key) {
-  const fields = elementFields(key.type);
-  openDialog(`Add to ${escaped(key.name)}`, [fields], 'Add', () => edit(key, {action: 'add', ...fields.read()}));
-}
-
-export function createKey(database) {
-  const name = bytesField('Name'), type = select('Type', Object.fromEntries(Object.keys(types).map(t => [t, t]))), first = element('div');
-  type.onchange = () => first.replaceChildren(elementFields(type.value));
-  type.onchange();
-  openDialog(`New key in database ${database}`, [name, element('label', 'bar', element('span', 'label', 'Type'), type), first], 'Create',
-    () => edit({database, name: name.read(), type: type.value, cursors: ['']}, {action: 'create', ...first.firstChild.read()}));
-}
-
-function setTTL(key) {
-  const input = Object.assign(element('input'), {type: 'number', min: 1, step: 1, placeholder: 'no TTL', value: key.ttlMillis > 0 ? Math.ceil(key.ttlMillis / 1000) : ''});
-  openDialog(`TTL of ${escaped(key.name)}`, [element('label', 'field', element('span', 'label', 'Seconds from now'), input), element('p', 'note', 'Leave it empty to remove the TTL.')],
-    'Save', () => edit(key, {action: 'expire', seconds: Number(input.value)}));
-  input.select();
+async function viewEntry(key, id) {
+  const page = await post('key', {database: key.database, key: btoa(key.name), names: [btoa(id)]}).catch(error => ({problem: error.message}));
+  if (opened !== key || $('dialog').open) return;
+  if (page.type === 'stream' && page.rows) viewRow(key, page.rows[0]);
+  else openDialog(id, [element('p', 'caution', page.problem || 'This entry has been deleted from the stream.')], '');
 }

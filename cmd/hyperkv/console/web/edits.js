@@ -1,0 +1,112 @@
+// The dialogs that change a key. Each names its key, and sends what the user has seen of it, so that the server can refuse.
+import {post} from './api.js';
+import {cellBytes, cellPreview, printedName} from './bytes.js';
+import {openDialog} from './dialog.js';
+import {$, checkbox, element, select} from './dom.js';
+import {bytesField, fileField, scoreField, ttlField, valueField} from './editor.js';
+
+// types has, for each type, what its length counts, its columns, and the labels of a new element's name and value.
+export const types = {
+  string: {noun: 'byte', added: ['', 'Value']},
+  hash: {noun: 'field', columns: ['Field', 'Value'], added: ['Field', 'Value']},
+  list: {noun: 'element', columns: ['Index', 'Element'], added: ['', 'Element']},
+  set: {noun: 'member', columns: ['Member'], added: ['', 'Member']},
+  zset: {noun: 'member', columns: ['Member', 'Score'], added: ['Member', 'Score']},
+  stream: {noun: 'entry', columns: ['ID', 'Fields'], added: ['Field', 'Value']},
+};
+
+// editedBase64Max is browse.ValueBytesMax in base64. A longer value is an upload.
+const editedBase64Max = Math.floor((512 << 10) / 3) * 4;
+
+export const databaseBadge = database => element('span', 'badge database', `db${database}`);
+const target = key => element('p', 'target', databaseBadge(key.database), element('code', '', printedName(key.name)));
+
+async function edit(key, request) {
+  await post(request.value?.length > editedBase64Max ? 'upload' : 'edit', {database: key.database, key: btoa(key.name), type: key.type, ...request});
+  const detail = {key, request, shown: null};
+  $('browser').dispatchEvent(new CustomEvent('keyedited', {detail}));
+  await detail.shown; // until then, the buttons behind the dialog would name the key as it was before the edit
+}
+
+// editWholeKey asks for an action that the server refuses if the key has changed. A key that never stops changing needs a way out.
+function editWholeKey(key, title, content, action, request) {
+  const anyway = Object.assign(checkbox(`${action} even though the key has changed`), {hidden: true});
+  openDialog(title, [target(key), ...content, anyway], action, async () => {
+    const fields = await request();
+    try {
+      if (fields) await edit(key, {...fields, version: anyway.control.checked ? null : key.version});
+    } catch (error) {
+      if (error.changed) anyway.hidden = false;
+      throw error;
+    }
+  });
+}
+
+export const deleteKey = key => editWholeKey(key, 'Delete this key?', [], 'Delete', () => ({action: 'delete'}));
+
+export function renameKey(key) {
+  const name = bytesField('New name', key.name);
+  editWholeKey(key, 'Rename this key', [name, element('p', 'note', 'The TTL is kept. An existing key is never overwritten.')], 'Rename', () => {
+    const renamed = name.read();
+    return renamed !== key.name && {action: 'rename', name: btoa(renamed)};
+  });
+}
+
+export function uploadString(key) {
+  const file = fileField('File');
+  editWholeKey(key, 'Replace this value with a file', [file, element('p', 'note', 'Up to 16 MiB. The TTL is kept.')], 'Upload',
+    async () => ({action: 'replace', value: btoa(await file.read())}));
+}
+
+const millisLeft = (key, ttlMillis) => ttlMillis > 0 ? Math.max(ttlMillis - (Date.now() - key.loadedAt), 1) : 0;
+
+export function setTTL(key) {
+  const ttl = ttlField(millisLeft(key, key.ttlMillis));
+  editWholeKey(key, 'TTL of this key', [ttl], 'Save', () => ttl.read() !== null && {action: 'expire', seconds: ttl.read()});
+  ttl.input.select();
+}
+
+// rowTarget shows the element of a row. The index alone would not say which element of a list that is.
+const rowTarget = (key, row) => element('pre', 'content', key.type === 'list' ? `${cellPreview(row[0])}: ${cellPreview(row[1])}` : cellPreview(row[0], true));
+
+export function setRowTTL(key, row) {
+  const ttl = ttlField(millisLeft(key, row[0].ttlMillis));
+  openDialog(`TTL of this ${types[key.type].noun}`, [target(key), rowTarget(key, row), ttl], 'Save', () => ttl.read() === null ||
+    edit(key, {action: 'expire-element', name: row[0].data, seen: row.at(-1).digest, expiresAtMillis: row[0].expiresAtMillis, seconds: ttl.read()}));
+  ttl.input.select();
+}
+
+export function changeValue(key, row) {
+  const old = row.at(-1), label = types[key.type].added[1], field = key.type === 'zset' ? scoreField(cellBytes(old)) : valueField(label, cellBytes(old), 10);
+  const note = element('p', 'note', 'The TTL is kept. Saving fails if another client has changed this value.');
+  openDialog(`Edit this ${label.toLowerCase()}`, [target(key), row.length > 1 && rowTarget(key, row), field, note], 'Save',
+    async () => edit(key, {action: 'change', name: key.type === 'string' ? '' : row[0].data, value: btoa(await field.read()), seen: old.digest}));
+}
+
+export function removeRow(key, row) {
+  const last = key.length === 1 && key.type !== 'stream' && element('p', 'note', 'It is the last one, so the key is deleted too.');
+  openDialog(`Remove this ${types[key.type].noun}?`, [target(key), rowTarget(key, row), last], 'Remove',
+    () => edit(key, {action: 'remove', name: row[0].data, seen: row.at(-1).digest}));
+}
+
+// elementFields are the inputs for a new element, and read() their part of the request.
+function elementFields(type) {
+  const [nameLabel, valueLabel] = types[type].added, name = nameLabel && bytesField(nameLabel), value = type === 'zset' ? scoreField() : valueField(valueLabel, '', 6);
+  return Object.assign(element('div', 'fields', name, value), {read: async () => ({name: btoa(name ? name.read() : ''), value: btoa(await value.read())})});
+}
+
+export function addElement(key) {
+  const fields = elementFields(key.type);
+  openDialog(`Add ${types[key.type].noun}`, [target(key), fields], 'Add', async () => edit(key, {action: 'add', ...await fields.read()}));
+}
+
+export function createKey(database) {
+  const name = bytesField('Name'), type = select('Type', Object.fromEntries(Object.keys(types).map(t => [t, t]))), first = element('div');
+  type.onchange = () => first.replaceChildren(elementFields(type.value));
+  type.onchange();
+  openDialog(`New key in database ${database}`, [name, element('label', 'bar', element('span', 'label', 'Type'), type), first], 'Create', async () => {
+    const key = {database, name: name.read(), type: type.value};
+    if (!key.name) throw new Error('The key needs a name.');
+    await edit(key, {action: 'create', ...await first.firstChild.read()});
+  });
+}
