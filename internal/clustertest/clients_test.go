@@ -60,7 +60,7 @@ func TestClientOfASingleServer(t *testing.T) {
 			s.Fatal(err)
 		}
 		defer socket.Close()
-		half := client{s, testkit.NewConn(socket)}
+		half := client{TB: s.TB, Conn: testkit.NewConn(socket)}
 		half.Post("XADD {a}s 1 f v;XREAD STREAMS {a}s 0")
 		socket.(*net.TCPConn).CloseWrite()
 		half.Hears("1-0")
