@@ -70,6 +70,9 @@ func hgetex(c *shard.Call) error {
 	if err := changes.CheckQuota(o.fields); err != nil {
 		return err
 	}
+	if (o.option.IsTime() || o.option == shard.RemoveDeadline) && repeatsValues(c, &h, o.fields) {
+		return shard.ErrRepeats
+	}
 	for _, field := range o.fields {
 		if !c.Changed() && c.Repeats(c.Reply.Len()-start) {
 			return shard.ErrRepeats
@@ -90,6 +93,20 @@ func hgetex(c *shard.Call) error {
 	h.settle()
 	changes.Tell()
 	return nil
+}
+
+// repeatsValues reports whether a reply with the values of some fields would be too long. A command that changes the fields has to
+// know that beforehand.
+func repeatsValues(c *shard.Call, h *hash, fields [][]byte) bool {
+	if h.home == nil || len(fields) == 1 {
+		return false
+	}
+	bytes := 0
+	for _, field := range fields {
+		value, _, _ := h.Get(field)
+		bytes += value.Len()
+	}
+	return c.Repeats(bytes)
 }
 
 // HSETEX key [NX | XX] [FNX | FXX] [EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT unix-time-milliseconds | KEEPTTL] FIELDS numfields field value [field value ...]

@@ -132,8 +132,16 @@ func TestRepliesAndScriptsOfATenantAreBounded(t *testing.T) {
 	operator.expect("SELECT 1", "OK")
 	shop.expect("SET k "+page, "OK")
 	shop.expect("SADD s "+page, "1")
+	shop.expect("HSET h f "+page, "1")
+	shop.expect("RPUSH l"+strings.Repeat(" k", 80), "80")
+	shop.untilOOM(80, "XADD x * f v")
+	shop.expect("XGROUP CREATE x g 0", "OK")
+	shop.expect("XREADGROUP GROUP g "+page+" STREAMS x >", "f")
+	operator.expect("ACL SETUSER shop +sort", "OK")
 	for _, command := range [][]string{
 		strings.Fields("MGET" + strings.Repeat(" k", 80)), {"SRANDMEMBER", "s", "-80"},
+		strings.Fields("HGETEX h EX 999 FIELDS 80" + strings.Repeat(" f", 80)), strings.Fields("XPENDING x g - + 80"),
+		strings.Fields("XINFO STREAM x FULL COUNT 0"), strings.Fields("SORT l BY * ALPHA LIMIT 0 1"),
 		{"EVAL", "return #string.rep('x', 8e6)", "0"},
 		{"EVAL", "for i = 1, 80 do redis.call('publish', 'shop:c', ARGV[1]) end", "0", page},
 	} {

@@ -195,7 +195,7 @@ func (s *sorter) weigh() error {
 	if o.alpha && o.by == nil {
 		return nil // by the elements themselves
 	}
-	wrong := false
+	wrong, bytes := false, 0
 	var texts copies
 	if o.alpha {
 		s.weights = make([][]byte, len(s.rows))
@@ -216,6 +216,9 @@ func (s *sorter) weigh() error {
 		case o.alpha && f.isInt:
 			s.weights[i] = texts.add(object.IntElement(f.n))
 		case o.alpha:
+			if bytes += len(f.text); s.c.Repeats(bytes) {
+				return shard.ErrRepeats
+			}
 			s.weights[i] = texts.add(object.ElementOf(f.text))
 		case f.isInt:
 			r.score = float64(f.n)

@@ -178,10 +178,14 @@ func xinfoStream(c *shard.Call) error {
 		w.SetArray(at, int(n))
 		w.BulkString("groups")
 		w.Array(s.Groups())
+		nameBytes := 0
 		s.EachGroup(func(g *object.StreamGroup) bool {
-			replyFullGroup(w, g, count)
-			return true
+			replyFullGroup(c, g, count, &nameBytes)
+			return !c.Repeats(nameBytes)
 		})
+		if c.Repeats(nameBytes) {
+			return shard.ErrRepeats
+		}
 		return nil
 	}
 	w.BulkString("groups")
@@ -201,8 +205,10 @@ func replyOrNull(w *resp.Writer, s *object.StreamView, id object.StreamID) {
 }
 
 // replyFullGroup answers a group with the first of what is pending, and its
-// consumers with theirs; a count of 0 is all.
-func replyFullGroup(w *resp.Writer, g *object.StreamGroup, count int64) {
+// consumers with theirs; a count of 0 is all. Each pending entry adds its consumer's name to nameBytes, and
+// the entries end where that Repeats.
+func replyFullGroup(c *shard.Call, g *object.StreamGroup, count int64, nameBytes *int) {
+	w := c.Reply
 	w.Map(8)
 	w.BulkString("name")
 	w.Bulk(g.Name())
@@ -216,11 +222,13 @@ func replyFullGroup(w *resp.Writer, g *object.StreamGroup, count int64) {
 	g.EachPending(object.StreamID{}, func(p *object.StreamPending) bool {
 		w.Array(4)
 		replyID(w, p.ID)
-		w.Bulk(consumerName(g, p))
+		name := consumerName(g, p)
+		w.Bulk(name)
 		w.Int(p.DeliveredAt())
 		w.Int(p.Count)
 		n++
-		return n != count
+		*nameBytes += len(name)
+		return n != count && !c.Repeats(*nameBytes)
 	})
 	w.SetArray(at, int(n))
 	w.BulkString("consumers")

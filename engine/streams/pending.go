@@ -84,6 +84,7 @@ func (q *pendingQuery) reply(c *shard.Call, g *object.StreamGroup) error {
 	at, n := w.Deferred(), int64(0)
 	var name []byte // of the consumer that was answered last
 	var number uint32
+	nameBytes := 0
 	if q.count > 0 {
 		each(q.from, func(p *object.StreamPending) bool {
 			if q.to.Less(p.ID) {
@@ -106,8 +107,12 @@ func (q *pendingQuery) reply(c *shard.Call, g *object.StreamGroup) error {
 			}
 			w.Int(p.Count)
 			n++
-			return n < q.count
+			nameBytes += len(name)
+			return n < q.count && !c.Repeats(nameBytes)
 		})
+	}
+	if c.Repeats(nameBytes) {
+		return shard.ErrRepeats
 	}
 	w.SetArray(at, int(n))
 	return nil
