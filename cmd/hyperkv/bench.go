@@ -92,7 +92,7 @@ of them about three hours. Beside --out NAME.md it writes the chart NAME.svg.
 The cluster-* sections compare three nodes with Redis Cluster, a single HyperKV, and etcd if it is on
 PATH. They also measure how long a client stalls while nodes fail and restart.
 
-The "seed" profile runs SET, GET and a mix of both at target rates, followed by eight scenarios,
+The "standard" profile, or "seed", runs SET, GET and a mix of both at target rates, and eight scenarios,
 covering expiry, 10 and 50 clients, large values, eviction and memory pressure. The last two are
 skipped for a server that is given by its address.
 
@@ -111,7 +111,7 @@ the limit (while twice --big-keys keys are written). A profile fails if it misse
   hyperkv bench --from results.json --from again.json --out report.md
   hyperkv bench --sweep --loads '^Z.*100000'
   hyperkv bench --sweep --loads '^main' --no-peers --previous /usr/bin/hyperkv
-  hyperkv bench --profile seed
+  hyperkv bench --profile standard
   hyperkv bench --profile cache --trace requests.txt.gz
   hyperkv bench --profile cache --sections cache-hits -r 100000`,
 		Args:         cobra.NoArgs,
@@ -165,7 +165,7 @@ the limit (while twice --big-keys keys are written). A profile fails if it misse
 	flags.BoolVar(&f.sweep, "sweep", false, "Start HyperKV and its peers, and compare their CPU time for each command.")
 	flags.StringVar(&f.loads, "loads", "", "Sweep only the loads whose names match this regular expression, such as '^HGET,' or '^main'.")
 	flags.BoolVar(&f.memory, "memory", false, "Compare only resident memory per key.")
-	flags.StringVar(&f.profile, "profile", "", "Check the targets of a profile: seed or cache.")
+	flags.StringVar(&f.profile, "profile", "", "Check the targets of a profile: standard or cache.")
 	flags.StringArrayVar(&f.traces, "trace", nil, "Also measure hit rates on this trace file: one key per line, plain or gzip. Can be repeated.")
 	flags.StringVar(&f.subject, "subject", "", "Server executable under test. Default: this one.")
 	flags.StringSliceVar(&f.peers, "peers", nil, "Executables of the peers. Default: $REDIS8 and $VALKEY9, or redis-server and valkey-server on PATH.")
@@ -538,8 +538,8 @@ func (f *benchFlags) runComparison(ctx context.Context, cmd *cobra.Command) erro
 }
 
 func (f *benchFlags) runProfile(ctx context.Context, cmd *cobra.Command) error {
-	if f.profile != "seed" {
-		return fmt.Errorf("unknown profile %q: seed or cache", f.profile)
+	if f.profile != "standard" && f.profile != "seed" {
+		return fmt.Errorf("unknown profile %q: standard or cache", f.profile)
 	}
 	plan, err := f.plan(cmd)
 	if err != nil {

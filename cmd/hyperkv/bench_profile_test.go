@@ -35,7 +35,7 @@ func needsFullServer(r bench.ProfileResult) bool {
 }
 
 func TestProfileSeedHasElevenScenarios(t *testing.T) {
-	results, text := profileSeed(t, "--subject", testkit.Binary(t))
+	results, text := profileSeed(t, "--profile", "standard", "--subject", testkit.Binary(t)) // the other tests use the older name
 	for _, r := range results[3:] {
 		if !strings.Contains(text, r.Name) {
 			t.Errorf("%q is not in\n%s", r.Name, text)

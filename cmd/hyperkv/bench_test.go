@@ -79,7 +79,7 @@ func TestCacheProfileChecksItsFlags(t *testing.T) {
 			t.Errorf("%s: %q, want %q", args, errs, want)
 		}
 	}
-	f("--profile cash", "seed or cache")
+	f("--profile cash", "standard or cache")
 	f("--profile cache --socket absent.sock", "starts its own servers")
 	f("--profile cache --sections speed", "no part of the profile")
 	f("--profile cache --sections cache-memory --trace keys.txt", "--trace needs")
