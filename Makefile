@@ -41,7 +41,7 @@ PLAIN      = ./shard ./engine/embedded $(SYSTEMTEST) $(filter-out hyperkv/shard%
 RACE       = -race $(filter-out $(SERIAL:%=hyperkv/%) hyperkv/internal/systemtest%,$(shell $(GO) list -e ./engine/... ./shard/... ./netio/... ./persist/... ./cluster/... ./cmd/... ./internal/...))
 INVARIANTS = ./shard/... ./engine/...
 
-.PHONY: run cluster cluster-kill cluster-stop build profile test test-cluster test-processes test-all test-plain test-others test-race test-invariants test-backends test-storage test-limits test-arm64 check lint api bench fuzz docs clean
+.PHONY: run cluster cluster-kill cluster-stop build profile test test-cluster test-processes test-all test-plain test-others test-race test-invariants test-backends test-storage test-limits test-arm64 test-fuzz check lint api bench fuzz docs clean
 
 run: build
 	$(BIN) serve --port $(PORT)
@@ -114,7 +114,7 @@ test-all: check api test test-plain test-others
 test-plain:
 	$(call go-test) $(PLAIN)
 
-test-others: test-race test-invariants test-backends test-storage test-limits test-arm64
+test-others: test-race test-invariants test-backends test-storage test-limits test-arm64 test-fuzz
 
 # Left to itself, each process with the race detector sleeps for a second before it ends.
 test-race:
@@ -141,6 +141,10 @@ test-limits:
 test-arm64:
 	GOARCH=arm64 CGO_ENABLED=0 $(GO) test -vet=asmdecl -exec qemu-aarch64 ./internal/vector
 
+# Each Fuzz function, briefly. `.ci/fuzz 2m` looks for longer.
+test-fuzz:
+	GO="$(GO)" TAGS="$(LMDB_TAG)" .ci/fuzz 5s
+
 check: lint
 	@unformatted=$$(gofmt -l .); if [ -n "$$unformatted" ]; then echo "not gofmt-clean:"; echo "$$unformatted"; exit 1; fi
 	$(GO) vet -tags $(LMDB_TAG) ./...
@@ -148,7 +152,7 @@ check: lint
 	for binding in $(LMDB_BINDINGS); do $(GO) vet -tags "$$binding $(ROCKSDB)" ./persist/backend/... || exit; done
 	GOOS=darwin GOARCH=arm64 CGO_ENABLED=0 $(GO) build -tags "$(TAGS)" -o /dev/null ./cmd/hyperkv
 
-# staticcheck, ruff, mypy and Biome, of all files but those that are older than these checks.
+# staticcheck, ruff, mypy, Biome, shellcheck and actionlint, of all files but those that are older than these checks.
 lint:
 	GO="$(GO)" LMDB="$(LMDB_TAG)" LMDB_BINDINGS="$(LMDB_BINDINGS)" ROCKSDB="$(ROCKSDB)" .ci/lint
 

@@ -1,0 +1,30 @@
+# Checked with actionlint, but not yet run on GitHub.
+name: CI
+
+on:
+  push:
+    branches: [main]
+  pull_request:
+
+permissions:
+  contents: read
+
+concurrency:
+  group: ${{ github.workflow }}-${{ github.ref }}
+  cancel-in-progress: true
+
+jobs:
+  gate:
+    runs-on: ubuntu-latest
+    timeout-minutes: 90
+    # The scripts need root on Debian 12, and their tests make network namespaces.
+    container:
+      image: golang:1.26-bookworm
+      options: --privileged --init
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0 # the check of the Go API builds the last release from the history
+          persist-credentials: false
+      - uses: ./.github/actions/prepare
+      - run: .ci/run
