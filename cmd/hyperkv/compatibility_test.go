@@ -293,8 +293,8 @@ const examplesMax = 2
 
 func writeDifferences(p *bytes.Buffer, all []difference) {
 	fmt.Fprint(p, "## Replies that differ\n\n"+
-		"Every test transcript also runs against a real redis-server (currently 7.0). These are the cases where its\n"+
-		"reply differs from HyperKV's, and why.\n\n| for example | what differs | transcript |\n|---|---|---|\n")
+		"The test transcripts also run against [Redis 8.8 and Valkey 9.1](testing.md#the-judges). These are the cases where a\n"+
+		"reply of Redis differs from HyperKV's, and why. A row that names an older version, such as Redis 7.0, is about that version.\n\n| for example | what differs | transcript |\n|---|---|---|\n")
 	for _, d := range all {
 		var examples []string
 		for _, command := range d.commands {
