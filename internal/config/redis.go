@@ -155,7 +155,7 @@ func redisKeys() []Key {
 	num("socket-mark-id", "0", 0, maxUint, "Mark on sockets, for packet filters.", immutable)
 	span("watchdog-period", "0", time.Millisecond, 0, maxInt, "Interval of Redis' software watchdog.", hidden)
 	flag("extended-redis-compatibility", "no", "Make Valkey name itself Redis.")
-	word("availability-zone", "", "Zone that HELLO, INFO, CLUSTER SLOTS and CLUSTER SHARDS report, so that clients can read from a nearby server. Replicas are placed by node_zone.", replication, acts)
+	word("availability-zone", "", "Zone that HELLO, INFO, CLUSTER SLOTS and CLUSTER SHARDS report, so that clients can read from a nearby server. Copies of shards are placed by node_zone.", replication, acts)
 	flag("enable-debug-assert", "no", "Assertions for Redis' own tests.", hidden, immutable)
 	word("debug-context", "", "Note for crash reports.", hidden)
 	flag("lua-enable-deprecated-api lua-enable-insecure-api", "no", "Give scripts getfenv, setfenv and newproxy.", hidden, immutable, needless("scripts always have getfenv, setfenv and newproxy"))
