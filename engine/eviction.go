@@ -57,6 +57,8 @@ func (e *Engine) setLimit(value func(name string) string) {
 		Batch: int(number("eviction-batch-size")),
 		Nanos: int64(evictionPatience(number("maxmemory-eviction-tenacity"))),
 		Lazy:  value("lazyfree-lazy-eviction") == "yes",
+
+		MaxMemory: number("maxmemory"),
 	}
 	keepsAllKeys := e.meansImportMode(value("import-mode")) && !e.hasBackend() // a backend loses no key
 	if l.Rules.Order != evict.None && !keepsAllKeys {

@@ -25,6 +25,7 @@ type Limit struct {
 	Batch      int   // keys of one step
 	Nanos      int64 // how long a write works on an excess that no write has caused
 	Lazy       bool  // the effect is UNLINK and not DEL
+	MaxMemory  int64 // the setting, also where nothing is evicted
 }
 
 const (

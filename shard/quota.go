@@ -26,6 +26,8 @@ import (
 //     keys of all other databases.
 //  5. An excess that no write has caused is a backlog: after a lowered limit, SWAPDB, a load or a change of leaders. While keys can be
 //     evicted, the backlog does not count towards twice the limit, so writes go on while the keepers catch up.
+//  6. At a site, the CRDT metadata of the databases is counted apart, by the keepers' reviews. Eviction would only add tombstones. So
+//     once the metadata is larger than the limit too, and the server is half full, writes are refused until other sites have caught up.
 //
 // In a cluster, the limit is for all groups together. A node counts the shards that it leads, against the share of the limit that
 // their slots have. Slots that move count for both of their shards, as their keys do.
@@ -45,6 +47,7 @@ type Quota struct {
 	used     atomic.Int64 // the sum of the accounts' published bytes
 	led      atomic.Int64 // the sum of the accounts' weights
 	backlog  atomic.Int64 // in bytes
+	metadata atomic.Int64 // the sum of the accounts' metadata
 }
 
 // QuotaCounts are the keys that were evicted for a quota, and the writes that were refused.
@@ -53,6 +56,7 @@ type QuotaCounts struct{ Evicted, Refused atomic.Uint64 }
 // A quotaAccount is one shard's part of a Quota. Owned by the shard's turn, but for threshold.
 type quotaAccount struct {
 	bytes, published int64
+	metadata         int64          // bytes in the ledger, at the last review
 	weight           int64          // see quotaWeight
 	inherits         bool           // the next change of bytes is backlog
 	chooser          *evict.Chooser // nil until the shard evicts for the quota
@@ -165,8 +169,31 @@ func (set *Set) QuotaRefusal(database int) error {
 	if q == nil {
 		return nil
 	}
-	q.Counts.Refused.Add(1)
+	if q.Counts.Refused.Add(1); q.hasTooMuchMetadata() {
+		return q.Refusal + " Its CRDT metadata waits for another site."
+	}
 	return q.Refusal
+}
+
+// hasTooMuchMetadata is step 6.
+func (q *Quota) hasTooMuchMetadata() bool {
+	if q.metadata.Load() <= q.limit() {
+		return false
+	}
+	limit := q.set.limit.Load().MaxMemory
+	return limit > 0 && q.set.Used() > limit/2
+}
+
+// accountMetadata brings the shard's part of a quota's metadata up to date.
+func (s *Shard) accountMetadata(q *Quota) {
+	a, bytes := &q.accounts[s.Index], int64(0)
+	for i := 0; a.weight > 0 && s.ledger.scribe != nil && i < LedgerTables*len(q.Databases); i++ {
+		bytes += sizeOf(s.database(LedgerFirst + q.Databases[i/LedgerTables]*LedgerTables + i%LedgerTables)).bytes
+	}
+	if bytes != a.metadata {
+		q.metadata.Add(bytes - a.metadata)
+		a.metadata = bytes
+	}
 }
 
 // IsQuotaExhausted reports whether QuotaRefusal would refuse. Safe for concurrent use.
@@ -174,6 +201,9 @@ func (set *Set) IsQuotaExhausted(database int) bool { return set.exhaustedQuota(
 
 func (set *Set) exhaustedQuota(database int) *Quota {
 	for _, q := range set.quotasOf(database) {
+		if q.hasTooMuchMetadata() {
+			return q
+		}
 		if used, limit := q.Usage(); used <= limit {
 			continue
 		}
@@ -476,6 +506,7 @@ func (s *Shard) reviewQuotas() {
 		if s.account(q, true); evicts && q.excess(nil) > 0 && q.accounts[s.Index].threshold.Load() != evict.NoRank {
 			s.eviction.call(s)
 		}
+		s.accountMetadata(q)
 		q.reviewBacklog()
 	}
 }
