@@ -1,10 +1,12 @@
 """A randomized check that a type's merge() is commutative, associative and idempotent."""
 
+import functools
 import json
 import random
 from collections.abc import Callable
 
-from ._crdt_value import CRDTValue, V, changed, check_class, copied, empty, merged
+from . import _crdt_identity as identity
+from ._crdt_value import CRDTValue, V, check_class, copied, empty, merged
 
 _SITES = 3
 _STEPS = 12  # changes and merges in one round
@@ -33,7 +35,8 @@ def check_laws(
     """Raises LawError unless merge() is commutative, associative and idempotent, and keeps each change.
 
     In each round, three sites make random changes by change(value, rng) and merge each other's states. Values are equal
-    if observe(value) is equal, which is the whole state by default. All values pass through their encoding.
+    if observe(value) is equal, which is the whole state by default. All values pass through their encoding,
+    and each change runs as in crdt_update() at a site. Two sites that would count under one ID raise LawError too.
     """
     check_class(cls)
     if rounds < 1:
@@ -48,14 +51,29 @@ def check_laws(
             states = "".join(f"\n  {name} = {value.serialize()}" for name, value in zip("abc", operands, strict=False))
             raise LawError(f"{cls.__name__}: {law}{states}\n  left:  {observe(left)!r}\n  right: {observe(right)!r}")
 
+    def change_at(site: int, before: V, start: V, counting: dict[object, int]) -> V:
+        """counting has the site that has first counted under each replica ID."""
+        draws = rng.getstate()
+
+        def repeatable(value: V) -> object:
+            rng.setstate(draws)
+            return change(value, rng)
+
+        update = identity.change_at_site(before, repeatable, f"site{site}", functools.partial(copied, start))
+        for path, own in update.caller_ids.items():
+            if counting.setdefault(own, site) != site:
+                raise LawError(str(identity.SharedIDError.of(cls, path, own)))
+        return update.after
+
     for _ in range(rounds):
-        sites = [empty(cls, initial) for _ in range(_SITES)]
-        history = list(sites)
+        starts = [empty(cls, initial) for _ in range(_SITES)]
+        sites, history = list(starts), list(starts)
+        counting: dict[object, int] = {}
         for _ in range(_STEPS):
             site = rng.randrange(_SITES)
             before = sites[site]
             if changing := rng.random() < 0.7:
-                after = changed(copied(before), lambda value: change(value, rng), f"site{site}")
+                after = change_at(site, before, starts[site], counting)
                 require("the state does not survive to_dict() and from_dict()", copied(after), after, after)
             else:
                 after = join(before, rng.choice(history))

@@ -30,7 +30,8 @@ from typing import Any, NamedTuple
 
 import redis
 
-from ._crdt_value import SHIPPED, CRDTValue, V, changed, check_class, copied, empty, merged
+from . import _crdt_identity as identity
+from ._crdt_value import SHIPPED, CRDTValue, V, check_class, empty, merged, merged_in, needs_no_arguments, storable
 from ._steps import Key, Pause, Steps, ttl_millis
 
 ATTEMPTS = 100
@@ -133,7 +134,7 @@ def _merge_fields(key: Key, fields: list[_Field], cls: type[V]) -> V | None:
     return functools.reduce(merged, states) if states else None
 
 
-def _write(key: Key, cls: type[V], next_value: Callable[[V | None, str], V], millis: int, attempts: int) -> Steps[V]:
+def _write(key: Key, cls: type[V], next_value: Callable[[V | None, identity.Site], V], millis: int, attempts: int) -> Steps[V]:
     if attempts < 1:
         raise ValueError(f"attempts must be 1 or more, not {attempts}")
     backoff = _BACKOFF_SECONDS_MIN
@@ -146,13 +147,18 @@ def _write(key: Key, cls: type[V], next_value: Callable[[V | None, str], V], mil
         site = int(info.get("crdt_site_id", 0))
         lineage = next((field.lineage for field in fields if field.site == site), secrets.token_hex(8))
         digest = hashlib.sha256(f"{lineage}:{info['run_id'] if site else ''}".encode()).hexdigest()
-        value = next_value(_merge_fields(key, fields, cls), f"{site}-{digest[:16]}")
-        state = value.serialize()
-        value = cls.deserialize(state)  # what cannot be read back is not stored
+        here = identity.Site(
+            number=site,
+            writer=f"{site}-{digest[:16]}",
+            own_states=[field.state for field in fields if field.site in (site, 0)],
+            other_states=[field.state for field in fields if field.site not in (site, 0)],
+        )
+        state, value = storable(next_value(_merge_fields(key, fields, cls), here))
         prefix, content = f"crdt:{site}:", f"json {json.dumps(cls.crdt_name)} {state}"
         name = f"{prefix}{lineage}:{secrets.token_hex(8)}"
         replaced = [field.name for field in fields if field.site in (site, 0)]
         if (yield ("EVAL", _REPLACE, 1, key, prefix, name, content, millis, int(bool(fields)), *replaced)):
+            identity.note_read(value, [state])
             return value
     raise ContentionError(f"key {key!r} was changed by other clients during each of {attempts} attempts")
 
@@ -160,7 +166,10 @@ def _write(key: Key, cls: type[V], next_value: Callable[[V | None, str], V], mil
 def crdt_get(key: Key, cls: type[V]) -> Steps[V | None]:
     """The merge of all writes that this site has received, or None if there is no such key."""
     check_class(cls)
-    return _merge_fields(key, (yield from _read(key)), cls)
+    fields = yield from _read(key)
+    if (value := _merge_fields(key, fields, cls)) is not None:
+        identity.note_read(value, [field.state for field in fields])
+    return value
 
 
 def crdt_merge(key: Key, value: V, ttl: float | None = None, *, attempts: int = ATTEMPTS) -> Steps[V]:
@@ -184,10 +193,19 @@ def crdt_update(
     """
     check_class(cls)
 
-    def next_value(stored: V | None, writer: str) -> V:
+    def own_copy() -> V | None:
+        return empty(cls, initial) if initial or needs_no_arguments(cls) else None
+
+    def next_value(stored: V | None, site: identity.Site) -> V:
         before = empty(cls, initial) if stored is None else stored
+        if site.number:
+            update = identity.change_at_site(before, change, site.writer, own_copy)
+            identity.require_own(cls, update.caller_ids, site, update.taken_over)
+        else:
+            update = identity.change_on_single_server(before, change, site.writer, None if stored is None else initial)
+        storable(update.after)  # the merge could hide what the encoding loses
         # The merge drops a change that merge() would undo, whether or not another site has a field.
-        return merged(before, changed(copied(before), change, writer))
+        return merged_in(update.before, update.after)
 
     return (yield from _write(key, cls, next_value, ttl_millis(ttl) or _KEEP_TTL, attempts))
 
@@ -200,12 +218,23 @@ def set_value(key: Key, value: CRDTValue, ttl: float | None) -> Steps[CRDTValue]
 def _merge_into(key: Key, value: V, millis: int, attempts: int) -> Steps[V]:
     if not isinstance(value, CRDTValue):
         raise TypeError(f"expected a CRDTValue, not {type(value).__name__}")
-    cls, state = type(value), value.serialize()
+    cls, (state, written) = type(value), storable(value)
+    borrowed = identity.borrowed(value)
 
-    def next_value(stored: V | None, _: str) -> V:
-        return cls.deserialize(state) if stored is None else merged(stored, cls.deserialize(state))
+    def next_value(stored: V | None, site: identity.Site) -> V:
+        if stored is None:
+            return cls.deserialize(state)
+        identity.require_own(cls, borrowed.ids, site)
+        if borrowed.overtaken(stored):
+            raise ContentionError(
+                f"another client has counted under the ID in key {key!r} since this {cls.__name__} was read: use crdt_update()"
+            )
+        return merged_in(stored, cls.deserialize(state))
 
-    return (yield from _write(key, cls, next_value, millis, attempts))
+    result = yield from _write(key, cls, next_value, millis, attempts)
+    identity.note_merged(value, state)
+    identity.copy_node_ids(written, result)
+    return result
 
 
 def shipped_value(key: Key) -> Steps[Any]:

@@ -1,13 +1,17 @@
 """The shipped CRDTs: clocks, a register, sets and counters.
 
 Each merge() changes self and returns it. An object counts and tags its changes under its node_id, which is random unless
-given and is not part of the state. Inside crdt_update() the writer ID of the site replaces the node_id.
+given and is not part of the state. Inside crdt_update() the writer ID of the site replaces the node_id. A copy of an
+object, made by the copy module, pickle or fork, is a new writer: it draws its own random IDs.
 """
 
 import abc
+import copy
 import dataclasses
 import functools
+import inspect
 import math
+import os
 import secrets
 import threading
 import time
@@ -22,6 +26,16 @@ Stamp = tuple[float, int, str]  # logical time, counter, writer
 
 # Guards the state of all shipped values. With one lock, a merge of two values cannot deadlock, and values can be copied.
 _lock = threading.RLock()
+_process = object()  # another one in a forked child, and in a deep copy
+
+
+def _after_fork_in_child() -> None:
+    global _process
+    _process = object()
+    _lock.release()
+
+
+os.register_at_fork(before=_lock.acquire, after_in_parent=_lock.release, after_in_child=_after_fork_in_child)
 
 
 def _locked(method: Callable[P, T]) -> Callable[P, T]:
@@ -66,13 +80,39 @@ def _nonzero(counts: Mapping[str, int]) -> dict[str, int]:
     return {writer: count for writer, count in counts.items() if count}
 
 
+@functools.lru_cache(maxsize=256)
+def _accepts(cls: type, count: int) -> bool:
+    """Reports whether a constructor takes so many positional arguments."""
+    try:
+        inspect.signature(cls).bind(*[None] * count)
+    except (TypeError, ValueError):
+        return False
+    return True
+
+
 class _Shipped(CRDTValue):
     """What the shipped types share. Safe for concurrent use."""
+
+    # For an object that was pickled without these attributes.
+    _drawn_id: str | None = None
+    _owner: tuple[object, int] | None = None
 
     def __init__(self, node_id: str | None = None) -> None:
         if not isinstance(node_id, str | None):
             raise TypeError(f"node_id is a str, not {type(node_id).__name__}")
         self.node_id = node_id or secrets.token_hex(8)
+        self._drawn_id = None if node_id else self.node_id
+        self._owner = _process, id(self)
+
+    @classmethod
+    def _blank(cls, shipped: type["_Shipped"], *arguments: Any) -> Self:
+        """An empty value for from_dict(). The constructor of a subclass may take other arguments than that of shipped."""
+        for given in arguments, ():
+            if cls is shipped or _accepts(cls, len(given)):
+                return cls(*given)
+        value = cls.__new__(cls)
+        shipped.__init__(value, *arguments)
+        return value
 
     @abc.abstractmethod
     def value(self) -> Any:
@@ -83,7 +123,18 @@ class _Shipped(CRDTValue):
         return {"type": self.crdt_name, **self.to_dict()}
 
     def _writer(self) -> str:
-        return current_writer.get() or self.node_id
+        if self._owner != (_process, id(self)):
+            self._owner = _process, id(self)
+            self._draw_ids()
+        return current_writer.get() or self._own_id()
+
+    def _own_id(self) -> str:
+        return self.node_id
+
+    def _draw_ids(self) -> None:
+        """Replaces the random IDs that a copy has from its original."""
+        if self.node_id == self._drawn_id:
+            self.node_id = self._drawn_id = secrets.token_hex(8)
 
     def _peer(self, other: object) -> Self:
         if isinstance(other, dict):
@@ -154,7 +205,9 @@ class VectorClock(Clock):
 
     @classmethod
     def from_dict(cls, data: dict[str, Any], node_id: str | None = None) -> Self:
-        return cls(node_id, data)
+        clock = cls._blank(VectorClock, node_id, data)
+        clock.update(data)
+        return clock
 
 
 @dataclasses.dataclass(frozen=True, order=True)
@@ -218,7 +271,7 @@ class HybridLogicalClock(Clock):
 
     @classmethod
     def from_dict(cls, data: dict[str, Any], node_id: str | None = None) -> Self:
-        clock = cls(node_id)
+        clock = cls._blank(HybridLogicalClock, node_id)
         clock._observe(_seconds(data["logical"]), _count(data["counter"]))
         return clock
 
@@ -233,17 +286,31 @@ def _stamp_after(seen: Stamp, writer: str) -> Stamp:
 
 
 class LWWRegister(_Shipped):
-    """One value. A write replaces the writes that it has seen; of concurrent writes, the last one wins."""
+    """One value. A write replaces the writes that it has seen; of concurrent writes, the last one wins.
+
+    Changing the value in place is a write too. It gets its timestamp when the register is next merged or stored.
+    """
+
+    _stamped: str | None = None  # for an object that was pickled without it
 
     def __init__(self, node_id: str | None = None) -> None:
         super().__init__(node_id)
         self._stamp = _NEVER
         self._value: Any = None
+        self._stamped = canonical(None)  # the value as it was at _stamp
 
     @_locked
     def set(self, value: Any) -> None:
-        canonical(value)  # raises TypeError for what cannot be stored
+        self._stamped = canonical(value)  # raises TypeError for what cannot be stored
         self._stamp, self._value = _stamp_after(self._stamp, self._writer()), value
+
+    def _current(self) -> tuple[Stamp, str]:
+        """The timestamp and the encoding of the value, after stamping a change that was made in place."""
+        text = canonical(self._value)
+        if self._stamped not in (text, None):
+            self._stamp = _stamp_after(self._stamp, self._writer())
+        self._stamped = text
+        return self._stamp, text
 
     def value(self) -> Any:
         return self._value
@@ -251,18 +318,19 @@ class LWWRegister(_Shipped):
     @_locked
     def merge(self, other: Self | dict[str, Any]) -> Self:
         peer = self._peer(other)
-        if peer._stamp > self._stamp or peer._stamp == self._stamp and canonical(peer._value) > canonical(self._value):
-            self._stamp, self._value = peer._stamp, peer._value
+        if peer._current() > self._current():
+            self._stamp, self._stamped, self._value = peer._stamp, peer._stamped, copy.deepcopy(peer._value)
         return self
 
     @_locked
     def to_dict(self) -> dict[str, Any]:
-        return {"stamp": list(self._stamp), "value": self._value}
+        return {"stamp": list(self._current()[0]), "value": copy.deepcopy(self._value)}
 
     @classmethod
     def from_dict(cls, data: dict[str, Any], node_id: str | None = None) -> Self:
-        register = cls(node_id)
+        register = cls._blank(LWWRegister, node_id)
         register._stamp, register._value = _stamp(data["stamp"]), data["value"]
+        register._stamped = canonical(register._value)
         return register
 
 
@@ -339,7 +407,7 @@ class LWWElementSet(_Set):
 
     @classmethod
     def from_dict(cls, data: dict[str, Any], clock: Clock | None = None, node_id: str | None = None) -> Self:
-        result = cls(clock, node_id)
+        result = cls._blank(LWWElementSet, clock, node_id)
         result.elements = {element: (_stamp(stamp), bool(present)) for element, (stamp, present) in data["elements"].items()}
         result._latest = max((stamp for stamp, _ in result.elements.values()), default=_NEVER)
         return result
@@ -361,9 +429,16 @@ class ORSet(_Set):
         self._dots: dict[Any, dict[str, int]] = {}
         self._seen: dict[str, int] = {}
 
+    def _own_id(self) -> str:
+        return self._instance
+
+    def _draw_ids(self) -> None:
+        super()._draw_ids()
+        self._instance = secrets.token_hex(8)
+
     @_locked
     def add(self, element: Hashable) -> None:
-        writer = current_writer.get() or self._instance
+        writer = self._writer()
         count = self._seen.get(writer, 0) + 1
         self._dots[element] = {writer: count}
         self._seen[writer] = count
@@ -401,7 +476,7 @@ class ORSet(_Set):
 
     @classmethod
     def from_dict(cls, data: dict[str, Any], node_id: str | None = None) -> Self:
-        result = cls(node_id)
+        result = cls._blank(ORSet, node_id)
         result._seen = _counts(data["seen"])
         result._dots = {element: _counts(held) for element, held in data["dots"].items()}
         for held in result._dots.values():
@@ -445,7 +520,7 @@ class GCounter(_Shipped):
 
     @classmethod
     def from_dict(cls, data: dict[str, Any], node_id: str | None = None) -> Self:
-        counter = cls(node_id)
+        counter = cls._blank(GCounter, node_id)
         counter.counters = _counts(data["counters"])
         return counter
 
@@ -458,7 +533,13 @@ class PNCounter(_Shipped):
         self.p_counter = GCounter(self.node_id)
         self.n_counter = GCounter(self.node_id)
 
+    def _draw_ids(self) -> None:
+        super()._draw_ids()
+        self.p_counter.node_id = self.n_counter.node_id = self.node_id
+
+    @_locked
     def increment(self, amount: int = 1) -> None:
+        self._writer()  # a copy draws its ID here, for both halves
         (self.p_counter if _amount(amount) >= 0 else self.n_counter).increment(abs(amount))
 
     def decrement(self, amount: int = 1) -> None:
@@ -481,7 +562,7 @@ class PNCounter(_Shipped):
 
     @classmethod
     def from_dict(cls, data: dict[str, Any], node_id: str | None = None) -> Self:
-        counter = cls(node_id)
+        counter = cls._blank(PNCounter, node_id)
         counter.p_counter.counters = _counts(data["increments"])
         counter.n_counter.counters = _counts(data["decrements"])
         return counter

@@ -11,7 +11,8 @@
     server.crdt_get("record", Highest).score
 
 _crdt_value.py has the base class and its encoding, _crdt_store.py the protocol with the server, _crdt_types.py the
-types, _crdt_factories.py makes types by name, and _crdt_laws.py checks a type. Start with _crdt_value.py.
+types, _crdt_factories.py makes types by name, and _crdt_laws.py checks a type. _crdt_attributes.py reads what an instance
+holds, and _crdt_identity.py keeps writers from sharing an ID. Start with _crdt_value.py.
 """
 
 from ._crdt_factories import CRDTManager, create_crdt, create_crdt_value

@@ -1,0 +1,298 @@
+"""No count is lost because two writers share a replica ID: each style of a textbook counter, at two sites and at one."""
+
+import contextlib
+import dataclasses
+import functools
+import itertools
+import os
+import tempfile
+import unittest
+from collections.abc import Callable
+from typing import Any
+
+from kvstore import HyperKVConfig, SyncHyperKVServer
+from kvstore._process import free_port
+from kvstore.crdt import ContentionError, CRDTValue, LawError, check_laws, writer_id
+
+from kit import eventually  # isort: skip
+
+
+class Visits(CRDTValue):
+    def __init__(self, node_id: Any) -> None:
+        self.node_id = node_id
+        self.counts: Any = {}
+
+    def me(self) -> Any:
+        return self.node_id
+
+    def increment(self) -> None:
+        self.counts[self.me()] = self.counts.get(self.me(), 0) + 1
+
+    def total(self) -> int:
+        return int(sum(self.counts.values()))
+
+    def merge(self, other: Any) -> Any:
+        for who, count in other.counts.items():
+            self.counts[who] = max(count, self.counts.get(who, 0))
+
+
+class WithDefault(Visits):
+    def __init__(self) -> None:
+        super().__init__("local")
+
+
+class Seeded(Visits):
+    def __init__(self, node_id: str) -> None:
+        self.node_id, self.counts = node_id, {node_id: 0}
+
+    def increment(self) -> None:
+        self.counts[self.node_id] += 1
+
+
+class FixedMembers(Visits):
+    def merge(self, other: Any) -> None:
+        self.counts = {who: max(self.counts.get(who, 0), other.counts.get(who, 0)) for who in ("n0", "n1", "n2")}
+
+
+class Functional(Visits):
+    def merge(self, other: Any) -> Any:
+        result = Functional("merged")
+        for source in self, other:
+            Visits.merge(result, source)
+        return result
+
+
+class NotStored(Visits):
+    def to_dict(self) -> dict[str, Any]:
+        return {"counts": self.counts}
+
+    @classmethod
+    def from_dict(cls, data: dict[str, Any]) -> Any:
+        value = cls("restored")
+        value.counts = data["counts"]
+        return value
+
+
+class Renamed(Visits):
+    def __init__(self, replica: Any) -> None:
+        self.replica, self.counts = replica, {}
+
+    def me(self) -> Any:
+        return self.replica
+
+
+class Vector(Renamed):
+    def __init__(self, replica: int) -> None:
+        self.replica, self.counts = replica, [0, 0, 0]
+
+    def increment(self) -> None:
+        self.counts[self.replica] += 1
+
+    def total(self) -> int:
+        return int(sum(self.counts))
+
+    def merge(self, other: Any) -> None:
+        self.counts = list(map(max, self.counts, other.counts))
+
+
+@dataclasses.dataclass(slots=True)
+class Tagged(CRDTValue):
+    site: str
+    tags: set[str] = dataclasses.field(default_factory=set)
+
+    def increment(self) -> None:
+        self.tags.add(f"{self.site}:{len(self.tags)}")
+
+    def total(self) -> int:
+        return len(self.tags)
+
+    def merge(self, other: Any) -> None:
+        self.tags |= other.tags
+
+
+class Pages(CRDTValue):
+    """A map whose merge() takes over the other side's counters, with their IDs."""
+
+    nested_types = (Visits, Renamed)
+
+    def __init__(self, replica: str, renamed: bool) -> None:
+        self.replica, self.renamed = replica, renamed
+        self.pages: dict[str, Visits] = {}
+
+    def increment(self) -> None:
+        self.pages.setdefault("home", (Renamed if self.renamed else Visits)(self.replica)).increment()
+
+    def total(self) -> int:
+        return sum(page.total() for page in self.pages.values())
+
+    def merge(self, other: Any) -> None:
+        for name, page in other.pages.items():
+            self.pages.setdefault(name, page).merge(page)
+
+
+STYLES: dict[str, Callable[[int], Any]] = {
+    "node_id": lambda n: Visits(f"n{n}"),
+    "the same node_id": lambda _: Visits("same"),
+    "a random node_id": lambda _: Visits(os.urandom(4).hex()),
+    "a default node_id": lambda _: WithDefault(),
+    "a number": Visits,
+    "a count from the start": lambda n: Seeded(f"n{n}"),
+    "fixed members": lambda n: FixedMembers(f"n{n}"),
+    "a merge that returns a value": lambda n: Functional(f"n{n}"),
+    "an ID that is not stored": lambda n: NotStored(f"n{n}"),
+    "another name": lambda n: Renamed(f"n{n}"),
+    "an index": Vector,
+    "tags": lambda n: Tagged(f"n{n}"),
+    "nested": lambda n: Pages(f"n{n}", renamed=False),
+    "nested, with another name": lambda n: Pages(f"n{n}", renamed=True),
+}
+
+
+class Room(CRDTValue):
+    """Has settings that merge() ignores and that label its state, but no replica ID."""
+
+    def __init__(self, name: str = "", step: int = 0) -> None:
+        self.name, self.step = name, step
+        self.words: set[str] = set()
+        self.counts: dict[tuple[str, str], int] = {}
+
+    def greet(self) -> None:
+        self.words.add(f"welcome to {self.name}")
+
+    def count(self) -> None:
+        self.counts[self.name, writer_id()] = self.counts.get((self.name, writer_id()), 0) + self.step
+
+    def merge(self, other: Any) -> None:
+        self.words |= other.words
+        Visits.merge(self, other)  # type: ignore[arg-type]
+
+
+def increment(value: Any, *_: object) -> None:
+    value.increment()
+
+
+class Laws(unittest.TestCase):
+    def check(self, make: Callable[[int], Any]) -> None:
+        def total(value: Any) -> int:
+            return int(value.total())
+
+        sites = itertools.cycle(range(3))
+        check_laws(type(make(0)), increment, initial=map(make, sites).__next__, observe=total, rounds=2)
+
+    def test_each_style_passes(self) -> None:
+        for style, make in STYLES.items():
+            with self.subTest(style):
+                self.check(make)
+
+    def test_one_id_for_all_sites_is_found(self) -> None:
+        for style in "a number", "a count from the start", "another name", "an index", "tags":
+            with self.subTest(style), self.assertRaisesRegex(LawError, "at more than one site"):
+                self.check(functools.partial(lambda make, _: make(1), STYLES[style]))
+
+
+class TwoSites(unittest.TestCase):
+    sites: dict[int, SyncHyperKVServer]
+
+    @classmethod
+    def setUpClass(cls) -> None:
+        folder, ports = cls.enterClassContext(tempfile.TemporaryDirectory()), {1: free_port(), 2: free_port()}
+        cls.sites = {}
+        for n in ports:
+            peer = f"{3 - n}=127.0.0.1:{ports[3 - n]}"
+            config = HyperKVConfig(port=0, data_dir=f"{folder}/{n}", worker_threads=1)
+            config.settings = {"site_id": n, "site_port": ports[n], "site_peers": peer}
+            cls.sites[n] = cls.enterClassContext(SyncHyperKVServer(config))
+
+    def converge(self, *keys: str) -> None:
+        eventually(lambda: all(self.sites[1].client.hgetall(key) == self.sites[2].client.hgetall(key) for key in keys))
+
+    def count(self, site: int, style: str, times: int) -> None:
+        make = STYLES[style]
+        for _ in range(times):
+            self.sites[site].crdt_update(style, type(make(site)), increment, initial=lambda: make(site))
+
+    def test_concurrent_counts_add_up(self) -> None:
+        for style in STYLES:
+            self.count(1, style, 1)
+        self.converge(*STYLES)
+        for _ in range(2):  # the second time, both sites have a field
+            with contextlib.ExitStack() as paused:
+                for n, site in self.sites.items():
+                    site.client.execute_command("CRDT.PAUSE", 3 - n)
+                    paused.callback(site.client.execute_command, "CRDT.RESUME", 3 - n)
+                for n, style in itertools.product(self.sites, STYLES):
+                    self.count(n, style, 5)
+            self.converge(*STYLES)
+        for site in self.sites.values():
+            totals = {style: site.crdt_get(style, type(make(1))) for style, make in STYLES.items()}
+            self.assertEqual({style: value and value.total() for style, value in totals.items()}, dict.fromkeys(STYLES, 21))
+
+    def test_the_id_of_another_site_is_refused(self) -> None:
+        one, two = self.sites.values()
+        one.crdt_update("taken", Renamed, increment, initial=lambda: Renamed("a"))
+        one.crdt_update("taken", Renamed, increment)
+        self.converge("taken")
+        for initial in None, lambda: Renamed("a"):
+            with self.assertRaisesRegex(TypeError, "Renamed.replica is 'a' at more than one site"):
+                two.crdt_update("taken", Renamed, increment, initial=initial)
+        read = two.crdt_get("taken", Renamed)
+        assert read is not None
+        two.crdt_merge("other key", read)
+        read.increment()
+        with self.assertRaisesRegex(TypeError, "at more than one site"):
+            two.crdt_merge("taken", read)
+        read = two.crdt_get("taken", Renamed)
+        assert read is not None
+        read.replica = "b"
+        read.increment()
+        self.assertEqual(two.crdt_merge("taken", read).counts, {"a": 2, "b": 1})
+
+    def test_settings_and_replicated_ids_are_left_alone(self) -> None:
+        class Leader(Visits):
+            def merge(self, other: Any) -> None:
+                self.node_id = max(self.node_id, other.node_id)
+                super().merge(other)
+
+        self.sites[1].set("room", Room("hall", 2))
+        self.sites[1].set("leader", Leader("a"))
+        for site in self.sites.values():
+            self.converge("room", "leader")
+            site.crdt_update("room", Room, Room.greet)
+            room = site.crdt_update("room", Room, Room.count)
+            leader = site.crdt_update("leader", Leader, increment)
+        self.assertEqual((room.name, room.words, list(room.counts.values())), ("hall", {"welcome to hall"}, [2, 2]))
+        self.assertEqual(leader.counts, {"a": 2})
+
+
+class OneServer(unittest.TestCase):
+    def setUp(self) -> None:
+        folder = self.enterContext(tempfile.TemporaryDirectory())
+        self.server = self.enterContext(SyncHyperKVServer(HyperKVConfig(port=0, data_dir=folder, worker_threads=1)))
+
+    def test_readers_that_count_and_merge_back(self) -> None:
+        for cls in Visits, Renamed:
+            self.server.set(key := cls.__name__, cls("a"))
+            first, second = (self.server.crdt_get(key, cls) for _ in range(2))
+            assert first is not None and second is not None
+            for total in 1, 2:
+                first.increment()
+                self.assertEqual(self.server.crdt_merge(key, first).counts, {"a": total})
+            self.server.crdt_merge(key, second)  # which has counted nothing
+            second.increment()
+            with self.assertRaises(ContentionError):
+                self.server.crdt_merge(key, second)
+
+    def test_each_writer_keeps_its_id(self) -> None:
+        self.server.crdt_update("k", Visits, increment, initial=lambda: Visits("ann"))
+        self.assertEqual(self.server.crdt_update("k", Visits, increment, initial=lambda: Visits("ann")).counts, {"ann": 2})
+        ann = Visits("ann")
+        ann.counts["ann"] = 3
+        self.server.crdt_update("k", Visits, increment, initial=lambda: Visits("bob"))
+        self.assertEqual(self.server.crdt_merge("k", ann).total(), 4)
+        cyd = self.server.crdt_merge("k", Visits("cyd"))
+        cyd.increment()
+        self.assertEqual(self.server.crdt_merge("k", cyd).counts["cyd"], 1)
+
+
+if __name__ == "__main__":
+    unittest.main()
