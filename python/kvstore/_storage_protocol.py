@@ -3,7 +3,6 @@
 import asyncio
 import contextlib
 import errno
-import logging
 import os
 import socket
 import stat
@@ -11,10 +10,10 @@ import struct
 from collections.abc import AsyncIterator
 from typing import TYPE_CHECKING
 
+from ._storage_probe import Probe, log
+
 if TYPE_CHECKING:
     from .storage import StorageBackend
-
-log = logging.getLogger("kvstore.storage")
 
 _VERSION = b"1"
 _FIELDS_MAX = 4096  # a message beyond these two bounds ends the connection
@@ -34,8 +33,8 @@ class _ProtocolError(Exception):
 
 
 @contextlib.asynccontextmanager
-async def listening(backend: "StorageBackend", path: str, mode: int) -> AsyncIterator[None]:
-    """Opens a backend and serves it at a path. At the exit an open batch is rolled back, and the backend is closed."""
+async def listening(backend: "StorageBackend", probe: Probe, path: str, mode: int) -> AsyncIterator[None]:
+    """Opens, probes and serves a backend at a path. At the exit an open batch is rolled back, and the backend is closed."""
     owner = asyncio.Lock()  # held by the connection that may use the store, until its last batch is over
     connections: dict[asyncio.Task[None], asyncio.StreamWriter] = {}
 
@@ -47,8 +46,7 @@ async def listening(backend: "StorageBackend", path: str, mode: int) -> AsyncIte
     async with contextlib.AsyncExitStack() as stack:
         listener = stack.enter_context(_listen(path, mode))
         stack.callback(_remove, path)
-        await backend.open()
-        stack.push_async_callback(backend.close)
+        await stack.enter_async_context(probe.opened())
         server = await asyncio.start_unix_server(accept, sock=listener, limit=1 << 20)
         try:
             yield

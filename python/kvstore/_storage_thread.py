@@ -12,7 +12,8 @@ import time
 from collections.abc import Iterator
 
 from ._process import ServerError
-from ._storage_protocol import listening, log
+from ._storage_probe import BackendError, Probe, log
+from ._storage_protocol import listening
 from .config import variable
 from .storage import StorageBackend
 
@@ -61,6 +62,7 @@ class _Thread(threading.Thread):
         super().__init__(name="kvstore-storage", daemon=True)
         self.path = path
         self.backend = backend
+        self._probe = Probe(backend)
         self._opened: concurrent.futures.Future[None] = concurrent.futures.Future()
         self._stopping: concurrent.futures.Future[None] = concurrent.futures.Future()
 
@@ -79,7 +81,7 @@ class _Thread(threading.Thread):
                 self._opened.set_exception(error)
 
     async def _serve(self) -> None:
-        async with listening(self.backend, self.path, 0o600):
+        async with listening(self.backend, self._probe, self.path, 0o600):
             self._opened.set_result(None)
             await asyncio.wrap_future(self._stopping)
 
@@ -88,9 +90,13 @@ class _Thread(threading.Thread):
         while not concurrent.futures.wait([self._opened], 0.05).done:
             if cancelled.is_set():
                 raise ServerError("the start was cancelled")
+            if hanging := self._probe.hanging():
+                raise hanging
             if time.monotonic() > deadline:
                 raise ServerError(f"the storage backend {name} was not open after {timeout:g} s")
-        if error := self._opened.exception():
+        if isinstance(error := self._opened.exception(), BackendError):
+            raise error
+        if error:
             raise ServerError(f"the storage backend {name} cannot be opened: {type(error).__name__}: {error}") from error
 
     def stop(self) -> None:

@@ -2,23 +2,28 @@
 
     HyperKVConfig(storage_backend=MyBackend())   in this process, on a thread of its own    _storage_thread
     serve(MyBackend(), "/run/store.sock")        as a process of its own
+    check_backend(MyBackend())                   tests it, without a server                 _storage_probe
 
-Both speak docs/storage-protocol.md (_storage_protocol). storage_sqlite.py is a complete backend.
+The first two probe the backend, and then speak docs/storage-protocol.md (_storage_protocol).
+storage_sqlite.py is a complete backend.
 """
 
 import abc
 import asyncio
+import concurrent.futures
 import contextlib
 import os
 import signal
 import subprocess
 import tempfile
+import threading
 from collections.abc import Sequence
 
 from ._process import ServerError, find_binary
+from ._storage_probe import CALL_SECONDS, BackendError, Probe
 from ._storage_protocol import listening
 
-__all__ = ["StorageBackend", "serve"]
+__all__ = ["BackendError", "StorageBackend", "check_backend", "serve"]
 
 
 class StorageBackend(abc.ABC):
@@ -73,18 +78,52 @@ class StorageBackend(abc.ABC):
 
 
 def serve(backend: StorageBackend, path: str | os.PathLike[str], *, mode: int = 0o600) -> None:
-    """Serves a backend on a Unix socket until SIGTERM or SIGINT. Whoever mode lets connect has all the data."""
+    """Serves a backend on a Unix socket until SIGTERM or SIGINT. Whoever mode lets connect has all the data.
+
+    Raises BackendError if the backend fails the probe that precedes the first request.
+    """
 
     async def run() -> None:
         stop = asyncio.Event()
         for number in signal.SIGTERM, signal.SIGINT:
             asyncio.get_running_loop().add_signal_handler(number, stop.set)
-        async with listening(backend, os.fspath(path), mode):
+        async with listening(backend, Probe(backend), os.fspath(path), mode):
             await stop.wait()
 
+    _require_instance(backend)
+    asyncio.run(run())
+
+
+def check_backend(backend: StorageBackend, *, timeout: float = CALL_SECONDS) -> None:
+    """Tests a backend against the whole contract, and raises BackendError with the name of the first method that is wrong.
+
+    The backend is opened and closed twice, on a thread of its own, and must not be in use. The test writes a few keys
+    that the server does not use, and deletes them again. timeout is the seconds that one call may take.
+    """
+    _require_instance(backend)
+    probe = Probe(backend, strict=True, call_seconds=timeout)
+    outcome: concurrent.futures.Future[None] = concurrent.futures.Future()
+
+    async def check() -> None:
+        async with probe.opened():
+            pass
+
+    def run() -> None:
+        try:
+            outcome.set_result(asyncio.run(check()))
+        except BaseException as error:
+            outcome.set_exception(error)
+
+    threading.Thread(target=run, name="kvstore-storage-check", daemon=True).start()
+    while not concurrent.futures.wait([outcome], 0.05).done:
+        if error := probe.hanging():
+            raise error
+    outcome.result()
+
+
+def _require_instance(backend: object) -> None:
     if not isinstance(backend, StorageBackend):
         raise TypeError(f"backend is an instance of a StorageBackend, not {backend!r}")
-    asyncio.run(run())
 
 
 ROCKSDB_AVAILABLE: bool

@@ -11,7 +11,7 @@ import sqlite3
 import sys
 from collections.abc import AsyncIterator
 
-from .storage import StorageBackend, serve
+from .storage import BackendError, StorageBackend, serve
 
 
 class SQLiteBackend(StorageBackend):
@@ -75,7 +75,7 @@ def main() -> None:
         serve(SQLiteBackend(arguments.database), arguments.socket)
     except sqlite3.Error as error:
         sys.exit(f"kvstore: {arguments.database}: {error}")
-    except OSError as error:
+    except (OSError, BackendError) as error:
         sys.exit(f"kvstore: {error}")
 
 
