@@ -6,6 +6,7 @@
 //	messages, and their bounds                                    wire.go
 //	one connection, with a timeout for each request               conn.go
 //	whether the store is the one that this data directory needs   link.go
+//	the probe of a new store                                      probe.go
 //	outages, and the recovery from them                           store.go
 //	batches, also those whose outcome is unknown                  write.go
 //	views, and reads beside a batch                               read.go, epoch.go

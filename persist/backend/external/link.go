@@ -117,7 +117,10 @@ func readStamp(c *conn) (found stamp, err error) {
 		}
 		return found, nil
 	}
-	some, err := c.scan([]byte(keyPrefix), []byte(keysEnd), 1)
+	some, err := c.scan([]byte(keyPrefix), []byte(probePrefix), 1) // a failed probe may have left its keys
+	if err == nil && len(some) == 0 {
+		some, err = c.scan([]byte(probeEnd), []byte(keysEnd), 1)
+	}
 	if err == nil && len(some) > 0 {
 		err = fmt.Errorf("its store has keys of HyperKV, and has lost the key %s", stampKey)
 	}

@@ -106,6 +106,9 @@ func (s *store) start() error {
 	case o.ReadOnly:
 		return nil
 	case o.Discard:
+		if err := probe(c); err != nil {
+			return fmt.Errorf("the backend process fails its probe: %w", err)
+		}
 		return s.erase(c)
 	}
 	_ = s.saveLink() // so that tools find the socket; the first batch reports a failure

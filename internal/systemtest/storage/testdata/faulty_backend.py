@@ -20,6 +20,12 @@ def hold_commit() -> None:
 
 
 class FaultyBackend(SQLiteBackend):
+    stamped = False  # the batches of a probe have no stamp, and are not held
+
+    async def put(self, key: str, value: bytes) -> None:
+        self.stamped |= key == "hyperkv:stamp"
+        await super().put(key, value)
+
     async def get(self, key: str) -> bytes | None:
         if (folder / "fail-reads").exists():
             raise ConnectionError("the database\r\n+is gone")
@@ -27,11 +33,13 @@ class FaultyBackend(SQLiteBackend):
 
     @contextlib.asynccontextmanager
     async def batch(self) -> AsyncIterator[None]:
+        self.stamped = False
         async with super().batch():
             yield
             if (folder / "fail-commit").exists():
                 raise RuntimeError("the quota is used up")
-            hold_commit()
+            if self.stamped:
+                hold_commit()
 
 
 serve(FaultyBackend(database), socket)
