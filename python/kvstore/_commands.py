@@ -2,7 +2,7 @@
 
 import builtins
 import re
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 from typing import Any, Literal
 
 import redis
@@ -19,7 +19,7 @@ def set(
     """Replaces a key, which then lives for ttl seconds, or for ever.
 
     crdt_type says what it becomes, and so how sites merge it: "lww" a string, "orset" a set of the
-    items of value, "counter" an integer for crdt_increment. A CRDTValue is merged into the stored one.
+    items of value or of that one value, "counter" an integer for crdt_increment. A CRDTValue is merged into the stored one.
     """
     if isinstance(value, CRDTValue):
         yield from _crdt_store.set_value(key, value, ttl)
@@ -31,9 +31,9 @@ def set(
         yield command if millis is None else (*command, "PX", millis)
         return True
     if crdt_type == "orset":
-        if isinstance(value, (str, bytes, dict)) or not isinstance(value, Iterable):
-            raise TypeError(f"an orset is made of a list or a set, not of {type(value).__name__}")
-        members = [_value(member) for member in value]
+        if isinstance(value, (Mapping, bytearray, memoryview)) or not isinstance(value, (Iterable, int, float)):
+            raise TypeError(f"an orset is made of a list or a set, or of one value, not of {type(value).__name__}")
+        members = [_value(member) for member in ([value] if isinstance(value, (str, bytes, int, float)) else value)]
         command = ("CRDT.SET", key, "ORSET", *members) if members else ("DEL", key)
     elif crdt_type == "counter":
         command = ("CRDT.SET", key, "COUNTER", _integer(value))
@@ -131,7 +131,8 @@ def crdt_value(key: Key) -> Steps[Any]:
 def _value(value: object) -> Value:
     if isinstance(value, bool) or not isinstance(value, (str, bytes, int, float)):
         raise TypeError(f"a value is str, bytes, int or float, not {type(value).__name__}: encode it, for example as JSON")
-    return value
+    # redis-py sends the repr() of a number, which for a subclass such as an IntEnum is no number.
+    return int(value) if isinstance(value, int) else float(value) if isinstance(value, float) else value
 
 
 def _integer(value: object) -> int:
@@ -139,4 +140,4 @@ def _integer(value: object) -> int:
         raise TypeError(f"a counter takes int, not {type(value).__name__}")
     if not -(2**63) <= value < 2**63:
         raise ValueError(f"a counter has 64 bits, too few for {value}")
-    return value
+    return int(value)

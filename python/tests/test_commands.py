@@ -1,6 +1,7 @@
 """The methods of both servers."""
 
 import asyncio
+import http
 import inspect
 import logging
 import threading
@@ -79,6 +80,16 @@ class Both:
         await expect(s.crdt_contains("k", "x"), True)
         await expect(s.crdt_contains("k", "y"), False)
 
+    async def test_one_value_is_one_member(self):
+        for value, member in ("['a', 'b']", "['a', 'b']"), ("", ""), (b"ab", "ab"), (7, "7"), (1.5, "1.5"):
+            await self.expect(self.server.set("k", value, crdt_type="orset"), True)
+            await self.expect(self.server.get("k"), {member})
+
+    async def test_a_subclass_of_a_number_is_stored_as_the_number(self):
+        for kind, want in ("lww", "200"), ("orset", {"200"}), ("counter", "200"):
+            await self.expect(self.server.set("k", http.HTTPStatus.OK, crdt_type=kind), True)
+            await self.expect(self.server.get("k"), want)
+
     async def test_bad_input_changes_nothing(self):
         s = self.server
         await done(s.set("k", "old"))
@@ -86,7 +97,8 @@ class Both:
             (ValueError, '"lww", "orset" or "counter"', ("v", None, "gcounter")),
             (TypeError, "JSON", ({"a": 1},)),
             (TypeError, "NoneType", (None,)),
-            (TypeError, "list or a set", ("abc", None, "orset")),
+            (TypeError, "list or a set", ({"a": 1}, None, "orset")),
+            (TypeError, "list or a set", (bytearray(b"ab"), None, "orset")),
             (TypeError, "takes int", ("1", None, "counter")),
             (ValueError, "64 bits", (2**63, 5, "counter")),
             (ValueError, "above 0", ("v", 0)),
