@@ -7,8 +7,10 @@ import urllib.parse
 from typing import Any
 
 import redis
+import redis.asyncio
 
 from . import stats
+from ._loop_pool import LoopPool
 from ._process import Process, ServerError, free_port
 from ._storage_thread import hosting
 from ._subscribers import Subscribers
@@ -35,6 +37,7 @@ class Link:
     ) -> None:
         self.options = _OPTIONS | options
         self.process: Process | None = None
+        self._async_clients: list[redis.asyncio.Redis] = []  # if threads race to make one, the first counts
         self._backend = contextlib.ExitStack()  # a StorageBackend is served until the server has stopped
         if isinstance(target, str):
             self.url = target
@@ -59,6 +62,17 @@ class Link:
                 with self._backend:
                     self.process.stop(timeout)
             raise
+
+    @property
+    def async_client(self) -> "redis.asyncio.Redis":
+        """Made at its first use, because some options suit only the blocking client."""
+        if not self._async_clients:
+            self._async_clients.append(redis.asyncio.Redis(connection_pool=LoopPool.from_url(self.url, **self.options)))
+        return self._async_clients[0]
+
+    async def close_async_client(self) -> None:
+        if self._async_clients:
+            await self.async_client.connection_pool.close_all()
 
     def info(self) -> stats.Info:
         return stats.parse(self._verbatim.execute_command("INFO", "ALL"))

@@ -2,9 +2,11 @@
 
 import contextvars
 import logging
+import os
 import queue
 import threading
 import time
+import weakref
 from collections.abc import Callable, Iterable
 from concurrent.futures import Future
 from typing import Any, NamedTuple
@@ -39,6 +41,7 @@ class Subscribers:
         self._new_connection = new_connection
         self._lock = threading.Lock()  # guards _all, and the channels of each
         self._all: dict[str, _Subscriber] = {}
+        _instances.add(self)
 
     def subscribe(self, client_id: str, channels: Iterable[str], handler: Handler, patterns: bool = False) -> bool:
         names = _topics(channels, patterns)
@@ -91,6 +94,18 @@ class Subscribers:
                 del self._all[client_id]
                 subscriber.end()
             return subscriber, done
+
+
+_instances: weakref.WeakSet[Subscribers] = weakref.WeakSet()
+
+
+def _disown_all() -> None:
+    """A forked child has none of the subscribers' threads, and must not wait for them."""
+    for subscribers in _instances:
+        subscribers._lock, subscribers._all = threading.Lock(), {}
+
+
+os.register_at_fork(after_in_child=_disown_all)
 
 
 def _topics(channels: Iterable[str], patterns: bool) -> list[_Topic]:

@@ -1,6 +1,7 @@
 """A server as an object: with asyncio, and without."""
 
 import asyncio
+import concurrent.futures
 import contextlib
 import inspect
 import threading
@@ -22,6 +23,7 @@ P = ParamSpec("P")
 T = TypeVar("T")
 
 _TIMEOUT_SECONDS = 600.0  # to load or to save the data
+_LOOP_CHECK_SECONDS = 0.05  # how long a message waits for an event loop that has been closed meanwhile
 
 
 class _Server:
@@ -163,18 +165,36 @@ def _plain(callback: Handler) -> Handler:
 
 
 def _in_this_loop(callback: Handler) -> Handler:
-    """A handler for a subscriber's thread, which runs the callback in the current event loop and waits for it."""
+    """A handler for a subscriber's thread, which runs the callback in the current event loop and waits for it.
+
+    Once that loop is closed, the callback runs in the subscriber's thread, in a loop of its own.
+    """
     if not callable(callback):
         raise TypeError(f"callback must be a function, not {type(callback).__name__}")
     loop = asyncio.get_running_loop()
 
-    async def call(channel: str, message: str) -> None:
-        if inspect.isawaitable(result := callback(channel, message)):
-            await result
-
     def handle(channel: str, message: str) -> None:
-        if not loop.is_closed():
-            asyncio.run_coroutine_threadsafe(call(channel, message), loop).result()
+        begun = threading.Event()
+
+        async def call() -> None:
+            begun.set()
+            if inspect.isawaitable(result := callback(channel, message)):
+                await result
+
+        delivery = call()
+        try:
+            delivered = asyncio.run_coroutine_threadsafe(delivery, loop)
+        except RuntimeError:  # the loop is closed
+            asyncio.run(delivery)
+            return
+        while not delivered.done() and not loop.is_closed():
+            with contextlib.suppress(TimeoutError, concurrent.futures.CancelledError):
+                delivered.exception(_LOOP_CHECK_SECONDS)
+        if not begun.is_set():  # the loop has ended before it came to the message
+            delivery.close()
+            asyncio.run(call())
+        elif delivered.done():
+            delivered.result()
 
     return handle
 
@@ -241,9 +261,7 @@ class SyncHyperKVServer(_Server):
 
 
 class HyperKVServer(_Server):
-    """A server for programs with asyncio. From start() to stop() it belongs to one event loop."""
-
-    _client: "redis.asyncio.Redis | None" = None
+    """A server for programs with asyncio. Any event loop may use it, such as one asyncio.run() for each call."""
 
     async def start(self, timeout: float = _TIMEOUT_SECONDS) -> None:
         """Returns when the server has loaded its data. ServerError has its own words if it cannot."""
@@ -262,13 +280,10 @@ class HyperKVServer(_Server):
         """Lets the handlers finish with what was published, and stops the server if it was started here."""
         try:
             await asyncio.to_thread(self._end_subscriptions)
-            if self._client is not None:
-                await self._client.connection_pool.disconnect()
+            if link := self._link:
+                await link.close_async_client()
         finally:
-            try:
-                await asyncio.to_thread(self._stop, timeout)
-            finally:
-                self._client = None
+            await asyncio.to_thread(self._stop, timeout)
 
     async def __aenter__(self) -> Self:
         await self.start()
@@ -280,11 +295,7 @@ class HyperKVServer(_Server):
     @property
     def client(self) -> "redis.asyncio.Redis":
         """The client of redis-py, for all other commands."""
-        link = self._linked()
-        if self._client is None:
-            pool = redis.asyncio.BlockingConnectionPool.from_url(link.url, **link.options)
-            self._client = redis.asyncio.Redis(connection_pool=pool)
-        return self._client
+        return self._linked().async_client
 
     async def subscribe(self, client_id: str, channels: Iterable[str], callback: Handler) -> bool:
         """Has callback(channel, message) called in this event loop, and awaited, for each message from now on."""
