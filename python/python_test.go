@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"hyperkv/engine"
 	"hyperkv/internal/testkit"
 )
 
@@ -42,6 +43,23 @@ func TestTypes(t *testing.T) {
 	cmd.Env = append(cmd.Env, "PYTHONPATH=") // or mypy takes the package for an installed one
 	if out, err := cmd.CombinedOutput(); err != nil {
 		t.Errorf("%v\n%s", err, out)
+	}
+}
+
+// The wheel and the chart have the server's version, each in its own notation.
+func TestOneVersion(t *testing.T) {
+	t.Parallel()
+	code := "import sys; from kvstore_build.project import *; print(source_version(), wheel_version(sys.argv[1]))"
+	out, err := testkit.Python(t, nil, "-c", code, engine.Version).CombinedOutput()
+	release, _, _ := strings.Cut(engine.Version, "-")
+	if v := strings.Fields(string(out)); err != nil || len(v) != 2 || v[0] != v[1] || !strings.HasPrefix(v[0], release) {
+		t.Errorf("the server is %s, and the wheels from source and from a binary are %s%v", engine.Version, out, err)
+	}
+	chart, err := os.ReadFile("../deploy/helm/Chart.yaml")
+	for _, line := range []string{"version: " + strings.Replace(engine.Version, "-dev", "+dev", 1), "appVersion: " + engine.Version} {
+		if !strings.Contains(string(chart), "\n"+line+"\n") {
+			t.Errorf("the chart lacks %q: %v", line, err)
+		}
 	}
 }
 

@@ -41,19 +41,24 @@ def source_time() -> int | None:
 
 
 def source_version() -> str:
-    """The version in pyproject.toml with the time of the commit as its local part, so that a later commit is an upgrade."""
+    """The version in pyproject.toml, which is the server's."""
     if (sdist := TOP / "PKG-INFO").exists() and (line := re.search(rb"^Version: (\S+)", sdist.read_bytes(), re.MULTILINE)):
         return line[1].decode()
+    version: str = _PROJECT["version"]
+    return _dated(version) if version.endswith(".dev0") else version
+
+
+def _dated(version: str) -> str:
+    """Adds the time of the commit as the local part, so that a later commit is an upgrade."""
     seconds = source_time()
-    local = "" if seconds is None else time.strftime("+%Y%m%d%H%M%S", time.gmtime(seconds))
-    return f"{_PROJECT['version']}{local}"
+    return version if seconds is None else version + time.strftime("+%Y%m%d%H%M%S", time.gmtime(seconds))
 
 
 def wheel_version(server_version: str) -> str:
     """A version of the server, such as 1.2.3-rc1, in the form of PEP 440."""
     release, _, suffix = server_version.lower().partition("-")
     if suffix == "dev":
-        return source_version()
+        return _dated(f"{release}.dev0")
     if early := re.fullmatch(r"(alpha|a|beta|b|rc)\.?([0-9]*)", suffix):
         return release + {"alpha": "a", "beta": "b"}.get(early[1], early[1]) + str(int(early[2] or 0))
     local = ".".join(part for part in suffix.split(".") if part)

@@ -250,6 +250,6 @@ func TestWheelVersions(t *testing.T) {
 	testkit.DependOnTree(t)
 	out := run(t, tree+"/python", "env", "SOURCE_DATE_EPOCH=86400", systemPython(t), "-B", "-c",
 		"import sys; from kvstore_build.project import wheel_version; print(*map(wheel_version, sys.argv[1:]))",
-		"1.2.3", "1.2.3-rc1", "1.2.3-beta.2", "1.2.3-Acme.7", "0.1.0-dev")
-	systemtest.Contains(t, out, "1.2.3 1.2.3rc1 1.2.3b2 1.2.3+acme.7 ", "+19700102000000\n")
+		"1.2.3", "1.2.3-rc1", "1.2.3-beta.2", "1.2.3-Acme.7", "1.2.3-dev")
+	systemtest.Contains(t, out, "1.2.3 1.2.3rc1 1.2.3b2 1.2.3+acme.7 1.2.3.dev0+19700102000000\n")
 }
