@@ -153,19 +153,35 @@ def _mentioned(ids: IDs, old: CRDTValue, new: CRDTValue) -> IDs:
     return {path: item for path, item in ids.items() if (item in texts if item and type(item) is str else item in labels)}
 
 
+def _counts(item: Any, replica_id: object) -> Iterator[Any]:
+    """The numbers that the state has under an ID as their key or index."""
+    if isinstance(item, CRDTValue):
+        for inner in _own_attributes(item).values():
+            yield from _counts(inner, replica_id)
+    elif isinstance(item, dict | list):
+        for key, inner in item.items() if isinstance(item, dict) else enumerate(item):
+            if key == replica_id and isinstance(inner, int | float):
+                yield inner
+            else:
+                yield from _counts(inner, replica_id)
+
+
 def _counted_under(before: V, after: V, change: Change[V], writer: str) -> IDs:
     """The stored attributes under which a change has counted. Runs the change again only if one of them labels its result."""
     now = _ids(after)
     unchanged = {path: item for path, item in _ids(before).items() if now.get(path) == item}
     if not unchanged or not (suspects := _unreplicated(before, _mentioned(unchanged, before, after))):
         return {}
-    # A change is lost if another site gets the same result from it, although making it twice has a further effect.
-    result = after.serialize()
-    if changed(copied(before), change, writer + "'").serialize() != result:
-        return {}
+    elsewhere, twice = changed(copied(before), change, writer + "'"), before
     with contextlib.suppress(Exception):  # a change may refuse to be made twice
-        if changed(copied(after), change, writer).serialize() == result:
-            return {}
+        twice = changed(copied(after), change, writer)
+
+    def collides(replica_id: object) -> bool:
+        """A change is lost if another site gets the same result from it, although making it twice has a further effect."""
+        old, new, theirs, again = (list(_counts(value, replica_id)) for value in (before, after, elsewhere, twice))
+        if old != new:  # whatever else the change does, such as noting the time
+            return theirs == new != again
+        return elsewhere.serialize() == after.serialize() != twice.serialize()
 
     def moves_with(path: Path) -> bool:
         other = _other({path: suspects[path]}, 1)
@@ -178,7 +194,7 @@ def _counted_under(before: V, after: V, change: Change[V], writer: str) -> IDs:
             return True  # the type has fixed members
         return bool(_mentioned(other, trial, moved)) and not _mentioned(other, before, after)
 
-    return {path: item for path, item in suspects.items() if moves_with(path)}
+    return {path: item for path, item in suspects.items() if collides(item) and moves_with(path)}
 
 
 def _under_writer_id(before: V, change: Change[V], writer: str, node_ids: IDs) -> V | None:

@@ -31,7 +31,7 @@ from typing import Any, NamedTuple
 import redis
 
 from . import _crdt_identity as identity
-from ._crdt_value import SHIPPED, CRDTValue, V, check_class, empty, merged, merged_in, needs_no_arguments, storable
+from ._crdt_value import SHIPPED, CRDTValue, V, check_class, converts_itself, empty, merged, merged_in, needs_no_arguments, storable
 from ._steps import Key, Pause, Steps, ttl_millis
 
 ATTEMPTS = 100
@@ -203,7 +203,8 @@ def crdt_update(
             identity.require_own(cls, update.caller_ids, site, update.taken_over)
         else:
             update = identity.change_on_single_server(before, change, site.writer, None if stored is None else initial)
-        storable(update.after)  # the merge could hide what the encoding loses
+        if converts_itself(cls):
+            storable(update.after)  # the merge could hide what the encoding loses
         # The merge drops a change that merge() would undo, whether or not another site has a field.
         return merged_in(update.before, update.after)
 

@@ -183,11 +183,17 @@ def copied(value: V) -> V:
     return type(value).deserialize(value.serialize())
 
 
+def converts_itself(cls: type[CRDTValue]) -> bool:
+    """Reports whether the state may pass through a to_dict() or a from_dict() of the user."""
+    authors = {defining_class(cls, "to_dict"), defining_class(cls, "from_dict")}
+    return bool(cls.nested_types) or not authors <= {CRDTValue, *SHIPPED.values()}
+
+
 def storable(value: V) -> tuple[str, V]:
     """The encoding of a value, and the value as another process would read it. Raises TypeError if state would be lost."""
     cls, text = type(value), value.serialize()
     copy = cls.deserialize(text)
-    if (again := copy.serialize()) != text:
+    if converts_itself(cls) and (again := copy.serialize()) != text:
         # A part that differs from one call of to_dict() to the next, such as the time, is no state.
         first, second, read = (json.loads(state) for state in (text, value.serialize(), again))
         for name in first.keys() - {"node_id"}:

@@ -2,10 +2,10 @@
 
 import contextlib
 import dataclasses
-import functools
 import itertools
 import os
 import tempfile
+import time
 import unittest
 from collections.abc import Callable
 from typing import Any
@@ -81,6 +81,18 @@ class Renamed(Visits):
         return self.replica
 
 
+class Dated(Renamed):
+    updated = 0
+
+    def increment(self) -> None:
+        super().increment()
+        self.updated = time.monotonic_ns()
+
+    def merge(self, other: Any) -> None:
+        super().merge(other)
+        self.updated = max(self.updated, other.updated)
+
+
 class Vector(Renamed):
     def __init__(self, replica: int) -> None:
         self.replica, self.counts = replica, [0, 0, 0]
@@ -141,6 +153,8 @@ STYLES: dict[str, Callable[[int], Any]] = {
     "a merge that returns a value": lambda n: Functional(f"n{n}"),
     "an ID that is not stored": lambda n: NotStored(f"n{n}"),
     "another name": lambda n: Renamed(f"n{n}"),
+    "another name, and a random ID": lambda _: Renamed(os.urandom(4).hex()),
+    "another name, and a time": lambda n: Dated(f"n{n}"),
     "an index": Vector,
     "tags": lambda n: Tagged(f"n{n}"),
     "nested": lambda n: Pages(f"n{n}", renamed=False),
@@ -172,12 +186,12 @@ def increment(value: Any, *_: object) -> None:
 
 
 class Laws(unittest.TestCase):
-    def check(self, make: Callable[[int], Any]) -> None:
+    def check(self, make: Callable[[int], Any], numbers: tuple[int, ...] = (0, 1, 2)) -> None:
         def total(value: Any) -> int:
             return int(value.total())
 
-        sites = itertools.cycle(range(3))
-        check_laws(type(make(0)), increment, initial=map(make, sites).__next__, observe=total, rounds=2)
+        sites = itertools.cycle(numbers)
+        check_laws(type(make(0)), increment, initial=lambda: make(next(sites)), observe=total, rounds=2)
 
     def test_each_style_passes(self) -> None:
         for style, make in STYLES.items():
@@ -187,7 +201,7 @@ class Laws(unittest.TestCase):
     def test_one_id_for_all_sites_is_found(self) -> None:
         for style in "a number", "a count from the start", "another name", "an index", "tags":
             with self.subTest(style), self.assertRaisesRegex(LawError, "at more than one site"):
-                self.check(functools.partial(lambda make, _: make(1), STYLES[style]))
+                self.check(STYLES[style], (1, 1, 1))
 
 
 class TwoSites(unittest.TestCase):
