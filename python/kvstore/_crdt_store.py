@@ -31,7 +31,18 @@ from typing import Any, NamedTuple
 import redis
 
 from . import _crdt_identity as identity
-from ._crdt_value import SHIPPED, CRDTValue, V, check_class, converts_itself, empty, merged, merged_in, needs_no_arguments, storable
+from ._crdt_value import (
+    SHIPPED,
+    CRDTValue,
+    V,
+    check_class,
+    converts_itself,
+    empty,
+    merged,
+    merged_in,
+    needs_no_arguments,
+    storable,
+)
 from ._steps import Key, Pause, Steps, ttl_millis
 
 ATTEMPTS = 100
