@@ -383,7 +383,7 @@ func (s *Session) Reading() *Reading { return &s.cluster.Reading }
 // SpeakCluster notes that the client of a cluster finds the leaders itself.
 func (s *Session) SpeakCluster() {
 	if s.cluster.mayFollowSentinel() {
-		s.engine.cluster.sentinel.raft.NoteClusterClient(s.host())
+		s.engine.cluster.sentinel.raft.NoteClusterClient(s.cluster.host())
 	}
 	s.cluster.clusterAware = true
 }

@@ -57,9 +57,10 @@ func (c *Context) nodesToCount() []string {
 
 // replyLater drops the reply of the command at hand. Any goroutine calls the result once, with the function that then writes the
 // reply on the loop.
-func (s *Session) replyLater() (finish func(write func(*resp.Writer))) {
+func (cs *clusterSession) replyLater() (finish func(write func(*resp.Writer))) {
+	s := cs.session
 	r, loop, proto := &remoteReply{pending: pending{session: s, forwarded: true}}, s.loop, s.proto
-	s.muted, s.cluster.sentinel.lastRemote = true, r
+	s.muted, cs.sentinel.lastRemote = true, r
 	return func(write func(*resp.Writer)) {
 		r.finished = func() {
 			w := resp.Writer{Proto: proto}
@@ -94,7 +95,7 @@ func (cs *clusterSession) awaitsOnlyCounts() bool {
 
 // publishAndCount sends a message to the other nodes, and answers with the receivers here and on some of those nodes.
 func (c *Context) publishAndCount(kind ChannelKind, channel, message []byte, nodes []string, here int) {
-	finish := c.Session.replyLater()
+	finish := c.Session.cluster.replyLater()
 	c.Engine.cluster.sentinel.raft.PublishCounted(kind, channel, message, nodes, func(elsewhere int) {
 		finish(func(w *resp.Writer) { _ = w.Int(int64(here + elsewhere)) })
 	})
@@ -112,8 +113,8 @@ func (c *Context) RemoteSubscribers(kind ChannelKind, names [][]byte, pattern []
 		return nil, true
 	}
 	again := &Context{Engine: c.Engine, Session: c.Session, Args: cloneArgs(c.Args), Command: c.Command}
-	query := clusternode.SubscriberQuery{Kind: uint8(kind), Names: cloneArgs(names), Pattern: append([]byte{}, pattern...), Host: c.Session.host()}
-	finish := c.Session.replyLater()
+	query := clusternode.SubscriberQuery{Kind: uint8(kind), Names: cloneArgs(names), Pattern: append([]byte{}, pattern...), Host: c.Session.cluster.host()}
+	finish := c.Session.cluster.replyLater()
 	c.Engine.cluster.sentinel.raft.CountSubscribers(query, nodes, func(counts map[string]int) {
 		finish(func(w *resp.Writer) {
 			again.Reply, again.remoteSubscribers = w, counts
@@ -126,7 +127,7 @@ func (c *Context) RemoteSubscribers(kind ChannelKind, names [][]byte, pattern []
 }
 
 // host is the client's IP address. It is not valid for a Unix socket, or a client inside the process.
-func (s *Session) host() netip.Addr {
-	remote, _ := netip.ParseAddrPort(s.info.conn.RemoteAddr)
+func (cs *clusterSession) host() netip.Addr {
+	remote, _ := netip.ParseAddrPort(cs.session.info.conn.RemoteAddr)
 	return remote.Addr().Unmap()
 }

@@ -34,7 +34,7 @@ func (cs *clusterSession) isStackExchange() bool {
 // admitClusterProbe admits a CLUSTER NODES of StackExchange.Redis.
 func (cs *clusterSession) admitClusterProbe(c *Command) outcome {
 	e := cs.engine
-	host := cs.session.host()
+	host := cs.host()
 	if !host.IsValid() { // Sentinel names no Unix socket
 		return commandProceeds
 	}
