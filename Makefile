@@ -41,7 +41,7 @@ PLAIN      = ./shard ./engine/embedded $(SYSTEMTEST) $(filter-out hyperkv/shard%
 RACE       = -race $(filter-out $(SERIAL:%=hyperkv/%) hyperkv/internal/systemtest%,$(shell $(GO) list -e ./engine/... ./shard/... ./netio/... ./persist/... ./cluster/... ./cmd/... ./internal/...))
 INVARIANTS = ./shard/... ./engine/...
 
-.PHONY: run cluster cluster-kill cluster-stop build profile test test-cluster test-processes test-all test-plain test-others test-race test-invariants test-backends test-storage test-limits test-arm64 test-fuzz check lint api bench fuzz docs clean
+.PHONY: run cluster cluster-kill cluster-stop build profile test test-cluster test-processes test-python test-all test-plain test-others test-race test-invariants test-backends test-storage test-limits test-arm64 test-fuzz check lint api bench fuzz docs clean
 
 run: build
 	$(BIN) serve --port $(PORT)
@@ -105,6 +105,10 @@ test-processes:
 		{ echo "PROCESS_TESTS names $$test, which does not exist"; exit 1; }; done
 	$(call go-test,$(ROCKSDB)) -run "^($$(echo $(notdir $(PROCESS_TESTS)) | tr ' ' '|'))$$" \
 		$(addprefix ./internal/systemtest/,$(sort $(dir $(PROCESS_TESTS))))
+
+# The Python package's own tests, against a real server. Those of its processes, programs and manual are in `make test-all`.
+test-python:
+	$(call go-test) -run '^TestPackage$$/^test_[cls]|^TestOneVersion$$' ./python
 
 # Everything: the checks; all tests in full, with processes and other servers; those of the concurrent
 # packages under the race detector (with fewer stories and smaller sizes); the structures and schedules
