@@ -1,6 +1,6 @@
 """Runs eleven scenarios through HyperKVServer, each on a new server.
 
-The figures are mostly those of Python. "hyperkv bench --profile seed" measures the server itself.
+The figures are mostly those of Python. "hyperkv bench --profile standard" measures the server itself.
 """
 
 import argparse
