@@ -211,6 +211,24 @@ func pageOfFields(t *testing.T, b *browser) {
 	b.sees("#key h2", "cart2")
 	testkit.Expect(t, c, expiry, "PEXPIRETIME", "cart2")
 
+	// An empty TTL says that there is none.
+	testkit.Must(t, c, "PERSIST", "cart2")
+	b.click(".actions button", "Reload")
+	b.sees("#key", "none")
+	testkit.Must(t, c, "EXPIRE", "cart2", "1000")
+	b.click(".actions button", "Set TTL")
+	b.refuses("Save", "changed")
+	b.click("#dialog button", "Cancel")
+
+	// Of a field that is too long to be shown, the length is compared.
+	testkit.Must(t, c, "DEL", "cart2")
+	testkit.Must(t, c, "HSET", "cart2", "long", strings.Repeat("x", 700_000))
+	b.click(".actions button", "Reload")
+	b.click("#key button", "Remove")
+	testkit.Must(t, c, "HSET", "cart2", "long", "of another client")
+	b.refuses("Remove", "changed")
+	b.click("#dialog button", "Cancel")
+
 	// Channels are printed and read as keys are.
 	b.turnTo("Channels")
 	b.paste("#tail-channel", `a\xff*`)

@@ -120,7 +120,7 @@ export function scoreField(score = '') {
   return Object.assign(element('label', 'field', element('span', 'label', 'Score'), input), {read: () => readScore(input.value)});
 }
 
-// ttlField's read() returns seconds, 0 for no TTL, and null if the user has left the field as it was.
+// ttlField's read() returns seconds, 0 for no TTL, and null if the user has left a TTL as it was.
 export function ttlField(millisLeft) {
   const input = Object.assign(textInput('TTL'), {placeholder: 'no TTL', value: millisLeft > 0 ? exactDuration(millisLeft) : ''}), meaning = element('span', 'note');
   let touched = false;
@@ -135,5 +135,5 @@ export function ttlField(millisLeft) {
   const initial = input.value;
   explain();
   return Object.assign(element('label', 'field', element('span', 'label', 'TTL from now'), input, meaning),
-    {input, read: () => touched || input.value !== initial ? readTTL(input.value) : null});
+    {input, read: () => touched || !initial || input.value !== initial ? readTTL(input.value) : null});
 }

@@ -69,10 +69,12 @@ export function setTTL(key) {
 // rowTarget shows the element of a row. The index alone would not say which element of a list that is.
 const rowTarget = (key, row) => element('pre', 'content', key.type === 'list' ? `${cellPreview(row[0])}: ${cellPreview(row[1])}` : cellPreview(row[0], true));
 
+const seenRow = row => ({name: row[0].data, seen: row.at(-1).digest, seenBytes: row.at(-1).bytes});
+
 export function setRowTTL(key, row) {
   const ttl = ttlField(millisLeft(key, row[0].ttlMillis));
   openDialog(`TTL of this ${types[key.type].noun}`, [target(key), rowTarget(key, row), ttl], 'Save', () => ttl.read() === null ||
-    edit(key, {action: 'expire-element', name: row[0].data, seen: row.at(-1).digest, expiresAtMillis: row[0].expiresAtMillis, seconds: ttl.read()}));
+    edit(key, {action: 'expire-element', ...seenRow(row), expiresAtMillis: row[0].expiresAtMillis, seconds: ttl.read()}));
   ttl.input.select();
 }
 
@@ -86,7 +88,7 @@ export function changeValue(key, row) {
 export function removeRow(key, row) {
   const last = key.length === 1 && key.type !== 'stream' && element('p', 'note', 'It is the last one, so the key is deleted too.');
   openDialog(`Remove this ${types[key.type].noun}?`, [target(key), rowTarget(key, row), last], 'Remove',
-    () => edit(key, {action: 'remove', name: row[0].data, seen: row.at(-1).digest}));
+    () => edit(key, {action: 'remove', ...seenRow(row)}));
 }
 
 // elementFields are the inputs for a new element, and read() their part of the request.

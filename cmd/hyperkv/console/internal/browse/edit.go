@@ -29,6 +29,8 @@ type EditRequest struct {
 	Value []byte
 	// Seen is the Digest of the value that is changed or removed, as the user has seen it.
 	Seen string
+	// SeenBytes is the length of a field's value that was too long to have a Digest; 0 if unknown.
+	SeenBytes int64
 	// Seconds is the new TTL; 0 removes the TTL.
 	Seconds int64
 	// ExpiresAtMillis is the element's expiry time that "expire-element" replaces, as the user has seen it; 0 if unknown.
@@ -121,6 +123,9 @@ func planOf(q *EditRequest) (p plan, err error) {
 	requireField := func() {
 		if q.Seen == "" { // a value that is too long to be shown has no digest
 			require(errChanged, present, "HEXISTS", key, name)
+			if q.SeenBytes != 0 {
+				require(errChanged, func(v resp.Value) bool { return v.Int == q.SeenBytes }, "HSTRLEN", key, name)
+			}
 		} else {
 			require(errChanged, unchanged, "HGET", key, name)
 		}
