@@ -30,6 +30,7 @@ type editor struct {
 	shell  *readline.Shell
 	table  *engine.Table
 	prompt string
+	input  *pasteMarker
 }
 
 func newEditor(table *engine.Table, past *history) *editor {
@@ -53,7 +54,8 @@ func newEditor(table *engine.Table, past *history) *editor {
 	e.shell.Completer = e.complete
 	insertFirst := e.shell.Keymap.Commands()["self-insert"]
 	e.shell.Keymap.Register(map[string]func(){"self-insert": func() { e.insertCharacter(insertFirst) }})
-	editorInput = &pasteMarker{wholeRunes: wholeRunes{os.Stdin}}
+	e.input = &pasteMarker{wholeRunes: wholeRunes{os.Stdin}}
+	editorInput = e.input
 	return e
 }
 
@@ -77,6 +79,10 @@ func (e *editor) read(prompt string) (string, error) {
 		if line == "" {
 			return "", io.EOF
 		}
+		return "", nil
+	}
+	if err == nil && e.input.sawOtherEncoding && strings.ContainsRune(line, utf8.RuneError) {
+		fmt.Println(`(error) Nothing has run. Write bytes that are not UTF-8 as "\xe9", in double quotes`)
 		return "", nil
 	}
 	return line, err

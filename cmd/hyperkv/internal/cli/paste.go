@@ -27,6 +27,8 @@ type pasteMarker struct {
 	// bracketed reports whether the terminal's own brackets are open. tail is the last bytes, with which one may have begun.
 	bracketed bool
 	tail      []byte
+	// sawOtherEncoding reports whether any input was not UTF-8. The editor shows such bytes of a paste as U+FFFD.
+	sawOtherEncoding bool
 }
 
 // Read needs room for some hundred bytes.
@@ -40,14 +42,15 @@ func (m *pasteMarker) Read(p []byte) (int, error) {
 func (m *pasteMarker) mark(input []byte, continues func() bool) (marked []byte) {
 	for len(input) > 0 || m.open {
 		text := 0
-		for text < len(input) && input[text] >= ' ' && input[text] != 0x7f {
+		for text < len(input) && (input[text] >= ' ' && input[text] != 0x7f || input[text] == '\t') {
 			text++
 		}
 		// Behind an escape, the text begins with the rest of a key's sequence.
 		if bytes.IndexByte(m.tail, '\x1b') >= 0 || text == 0 && !m.open {
 			_, text = utf8.DecodeRune(input)
 		}
-		if !m.open && !m.bracketed && text >= pastedBytesMin {
+		m.sawOtherEncoding = m.sawOtherEncoding || !utf8.Valid(input[:text])
+		if !m.open && !m.bracketed && looksPasted(input[:text], input[text:]) {
 			marked, m.open = append(marked, pasteBegin...), true
 		}
 		marked = append(marked, input[:text]...)
@@ -60,6 +63,14 @@ func (m *pasteMarker) mark(input []byte, continues func() bool) (marked []byte) 
 		}
 	}
 	return marked
+}
+
+// looksPasted reports whether a run of text needs brackets, given the rest of its read. Without them the editor would take a
+// tab for the key that completes, and drop bytes that are not UTF-8.
+func looksPasted(text, rest []byte) bool {
+	tab := bytes.IndexByte(text, '\t')
+	return len(text) >= pastedBytesMin || !utf8.Valid(text) ||
+		tab >= 0 && (bytes.ContainsAny(text[:tab], `"'`) || tab < len(text)-1 && bytes.IndexAny(rest, "\r\n") == 0)
 }
 
 // note follows the terminal's own brackets.

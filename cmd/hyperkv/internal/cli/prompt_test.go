@@ -101,6 +101,13 @@ func TestPromptKeepsEveryCharacter(t *testing.T) {
 	stored("pasted", "pasted", long)
 	term.press("OK\n" + prompt)
 
+	term.tmux("set-buffer", "set tab 'a\tb'\n")
+	term.tmux("paste-buffer")
+	stored("a pasted tab", "tab", "a\tb")
+	term.press("OK\n" + prompt)
+	term.tmux("send-keys", "-H", "67", "65", "74", "20", "e9", "20") // "get", and a letter of Latin-1
+	term.press("in double quotes\n"+prompt, "Enter")
+
 	// A character may be two columns wide, or none.
 	for _, key := range []string{"set inside ab", "Left", "日", "e", "\u0301", "x", "Enter"} {
 		term.tmux("send-keys", key)
