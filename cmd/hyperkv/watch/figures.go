@@ -181,13 +181,28 @@ func alerts(info fields) (all []string) {
 	when(info["master_link_status"] == "down", "The replication link to the primary is down.")
 	when(info["replica_diverged"] == "1", "This replica has diverged: it could not apply some writes of its primary.")
 	when(info["cluster_state"] == "fail", "Some slots of the cluster have no leader.")
-	if info["maxmemory_policy"] == "noeviction" && cmp.Or(info["storage_backend"], "memory") == "memory" {
+	if why := whyNothingIsEvicted(info); why != "" && cmp.Or(info["storage_backend"], "memory") == "memory" {
 		used := share(countedMemory(info), info.number("maxmemory"))
-		when(used >= 1, "Memory is full and eviction is off: writes that need memory are refused.")
-		when(used >= nearlyFull && used < 1, "Memory is nearly full and eviction is off: writes will be refused at max_memory.")
+		when(used >= 1, "Memory is full and "+why+": writes that need memory are refused.")
+		when(used >= nearlyFull && used < 1, "Memory is nearly full and "+why+": writes will be refused at max_memory.")
 	}
 	clients := share(info.number("connected_clients"), info.number("maxclients"))
 	when(clients >= 1, "The number of clients is at max_connections: new connections are refused.")
 	when(clients >= nearlyFull && clients < 1, "The number of clients is close to max_connections.")
 	return all
+}
+
+// whyNothingIsEvicted is empty if the server has keys to evict.
+func whyNothingIsEvicted(info fields) string {
+	if policy := info["maxmemory_policy"]; policy == "noeviction" {
+		return "eviction is off"
+	} else if !strings.HasPrefix(policy, "volatile-") {
+		return ""
+	}
+	for name := range info {
+		if strings.HasPrefix(name, "db") && info.line(name).number("expires") > 0 {
+			return ""
+		}
+	}
+	return "the policy evicts only keys with a TTL, which none has"
 }

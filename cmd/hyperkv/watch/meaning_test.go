@@ -24,6 +24,8 @@ func TestShareOfMemoryIsWhatCounts(t *testing.T) {
 func TestAlertsTellFullFromNearlyFull(t *testing.T) {
 	for info, want := range map[string]string{
 		"used_memory_counted:950": "nearly full", "used_memory_counted:1001": "is full", "connected_clients:9": "close to", "connected_clients:10": "is at",
+		"used_memory_counted:1001 maxmemory_policy:volatile-lru db3:keys=5,expires=0":                     "only keys with a TTL",
+		"used_memory_counted:1001 maxmemory_policy:volatile-lru db3:keys=5,expires=1 connected_clients:9": "close to",
 	} {
 		got := alerts(parseFields("maxmemory:1000 maxmemory_policy:noeviction maxclients:10 "+info, " ", ":"))
 		if len(got) != 1 || !strings.Contains(got[0], want) {
