@@ -46,6 +46,9 @@ func (r Rules) Read(name, text string) ([]*User, error) {
 		for at, rule := range rules {
 			switch err := r.apply(u, rule); {
 			case err == ErrUnknown:
+				if mark := strings.IndexAny(rule, "><"); mark >= 0 { // a password has lost the space before it
+					rule = rule[:mark+1] + "..."
+				}
 				mistake(": Error in applying operation '%s': %v. ", rule, err)
 			case err != nil && others == 0: // what follows may be due to it
 				mistake(": %v. ", err)
@@ -77,7 +80,7 @@ func pointAt(rules []string, at int) string {
 	return fmt.Sprintf("See rule %d behind the user's name, which is not shown: if it is a password, it needs a > in front and no spaces. ", at+1)
 }
 
-// isMistypedWord reports whether a rule is one of the rules' words with one byte more, less or different.
+// isMistypedWord reports whether a rule is one of the rules' words with one byte more, less, different or swapped with the next.
 func isMistypedWord(rule string) bool {
 	rule = lower(rule)
 	return slices.ContainsFunc(strings.Fields(`on off nopass resetpass reset allkeys resetkeys allchannels resetchannels allcommands nocommands
@@ -88,7 +91,7 @@ func isMistypedWord(rule string) bool {
 		}
 		a, b := rule[same:], word[same:]
 		restOfA, restOfB := a[min(1, len(a)):], b[min(1, len(b)):]
-		return restOfA == restOfB || restOfA == b || a == restOfB
+		return restOfA == restOfB || restOfA == b || a == restOfB || len(a) > 1 && a[1:2]+a[:1]+a[2:] == b
 	})
 }
 

@@ -167,13 +167,16 @@ func TestAccepts(t *testing.T) {
 
 func TestSyntaxErrorShowsNoPassword(t *testing.T) {
 	for rules, want := range map[string]string{
-		"on allkey": "'allkey'", ">x nopas": "'nopas'", "on %X~a": "'%X~a'", "on (~a typo)": "'(~a typo)'", "Onn": "'Onn'",
+		"on allkey": "'allkey'", ">x nopas": "'nopas'", "on %X~a": "'%X~a'", "on (~a typo)": "'(~a typo)'", "Onn": "'Onn'", ">x allkyes": "'allkyes'",
 		"on hunter2": "rule 2 ", "on >my hunter2": "rule 3 ", ">my %hunter2": "rule 2 ", "on (>hunter2)": "rule 2 ", "password=hunter2": "rule 1 ",
 	} {
 		_, err := testRules.Read("f", "\nuser app "+rules)
 		if err == nil || !strings.HasPrefix(err.Error(), "f:2: Syntax error. See "+want) || strings.Contains(err.Error(), "hunter2") {
 			t.Errorf("%s: %v", rules, err)
 		}
+	}
+	if _, err := testRules.Read("f", "user app +@all\u00a0>hunter2"); err == nil || strings.Contains(err.Error(), "hunter2") {
+		t.Error(err)
 	}
 }
 
