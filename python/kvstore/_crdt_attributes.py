@@ -94,6 +94,14 @@ def set_attribute(value: object, name: str, item: Any) -> None:
         vars(value)[name] = item
 
 
+def remove_attribute(value: object, name: str) -> None:
+    cls: type = type(value)
+    if name in slots(cls):
+        object.__delattr__(value, name)
+    else:
+        del vars(value)[name]
+
+
 def alike(one: Any, other: Any, depth: int = 0) -> bool:
     """Equality for objects that may lack __eq__. Two locks are alike, and so are two functions."""
     if type(one) is not type(other):

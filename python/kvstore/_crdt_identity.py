@@ -1,9 +1,9 @@
 """Keeps two writers from counting under one replica ID.
 
-A textbook CRDT has an attribute that says whose copy it is, and files its counts or tags under that replica ID. The
-attribute is stored with the state, so every reader would take over the ID of the first writer, and a merge would keep only
-the greater of their counts. An attribute is a replica ID if merge() does not replicate it, and if either it is named
-node_id or the change function is seen to count under it.
+A textbook CRDT has a part that says whose copy it is, and files its counts or tags under that replica ID. The ID is stored
+with the state, or set by from_dict(), so every reader would have the same ID, and a merge would keep only the greater of
+their counts. A part is a replica ID if merge() does not replicate it, and if either it is an attribute named node_id or the
+change function is seen to count under it. The part may be an attribute, or lie in a dict or a sequence.
 
 At a site, a change runs under the first of these that works:
 
@@ -15,22 +15,24 @@ The write is refused if the ID is another site's. A value that was read and is m
 is also refused if another client has counted under them meanwhile.
 """
 
-import collections
 import contextlib
 import functools
+import re
+import uuid
 import weakref
 from collections.abc import Callable, Hashable, Iterable, Iterator
 from typing import Any, Generic, NamedTuple, Self
 
-from ._crdt_attributes import CONTENT, attributes, set_attribute
-from ._crdt_value import SHIPPED, CRDTValue, V, attribute_names, changed, copied, merged
+from ._crdt_attributes import CONTENT
+from ._crdt_paths import ABSENT, SEQUENCES, Above, Path, assign, ends_walk, own_attributes, part, show, split, walk
+from ._crdt_value import CRDTValue, V, changed, copied, merged
 
-Path = tuple[Hashable, ...]  # the attribute names, keys and indexes that lead to an attribute
 IDs = dict[Path, Any]
 Change = Callable[[V], object]
 
 _NODE_ID = "node_id"
-_SEQUENCES = (list, tuple, collections.deque)
+_SCALARS = (str, int, float, bytes, uuid.UUID)
+_DIGITS = re.compile("[0-9]+")
 
 
 class SharedIDError(TypeError):
@@ -38,7 +40,7 @@ class SharedIDError(TypeError):
 
     @classmethod
     def of(cls, value_class: type, path: Path, replica_id: object) -> Self:
-        name = ".".join([value_class.__name__, *map(str, path)])
+        name = show(value_class, path)
         return cls(
             f"{name} is {replica_id!r} at more than one site, so a merge would lose changes: count under writer_id() in "
             "crdt_update(), or pass an initial= that gives each site its own ID"
@@ -63,52 +65,83 @@ class Update(NamedTuple, Generic[V]):
     """Whether one of these IDs is the stored one, because initial() names none."""
 
 
-def _own_attributes(value: CRDTValue) -> dict[str, Any]:
-    """The attributes without those of a shipped base class, which looks after its own ID."""
-    shipped = next((attribute_names(base) for base in type(value).__mro__ if base in SHIPPED.values()), None) or frozenset()
-    return {name: item for name, item in attributes(value).items() if name not in shipped}
+def _is_id(item: object) -> bool:
+    """Reports whether an item has the type of a replica ID. A flat tuple is one ID."""
+    if isinstance(item, tuple) and not isinstance(item, CRDTValue):
+        return bool(item) and all(inner is None or type(inner) in _SCALARS for inner in item)
+    return type(item) in _SCALARS
 
 
-def _candidates(item: Any, path: Path = ()) -> Iterator[tuple[Path, CRDTValue, Any]]:
-    """Each attribute that could be a replica ID, nested ones too, with the object that has it."""
-    if isinstance(item, CRDTValue):
-        for name, inner in _own_attributes(item).items():
-            if name != CONTENT and (type(inner) in (str, int) or name == _NODE_ID and isinstance(inner, Hashable)):
-                yield (*path, name), item, inner
-            else:
-                yield from _candidates(inner, (*path, name))
-    elif isinstance(item, (dict, *_SEQUENCES)):
-        for key, inner in item.items() if isinstance(item, dict) else enumerate(item):
-            if not isinstance(inner, str | int | float):
-                yield from _candidates(inner, (*path, key))
+def _candidates(value: CRDTValue) -> Iterator[tuple[Path, Any]]:
+    """Each part that could be a replica ID."""
+    for path, item in walk(value, _is_id):
+        if path[-1] != CONTENT and _is_id(item) or path[-1] == _NODE_ID and isinstance(item, Hashable):
+            yield path, item
 
 
 def _ids(value: CRDTValue) -> IDs:
-    return {path: item for path, _, item in _candidates(value)}
+    return dict(_candidates(value))
 
 
-def _assign(value: V, ids: IDs) -> V:
-    for path, holder, _ in list(_candidates(value)):
-        if path in ids:
-            set_attribute(holder, str(path[-1]), ids[path])
-    return value
+def _copy_with(value: V, ids: IDs) -> V:
+    """A copy that has these IDs, whether or not they are stored."""
+    return assign(copied(value), ids)
+
+
+def _other_id(item: Any, step: int) -> Any:
+    if isinstance(item, tuple):
+        return tuple.__new__(type(item), [_other_id(inner, step) for inner in item])
+    if isinstance(item, uuid.UUID):
+        return uuid.UUID(int=item.int ^ step)
+    if type(item) in (int, float):
+        return item + step
+    return b"other%d" % step if type(item) is bytes else f"other{step}"
 
 
 def _other(ids: IDs, step: int) -> IDs:
     """Different IDs of the same types."""
-    return {path: item + step if type(item) is int else f"other{step}" for path, item in ids.items()}
+    return {path: _other_id(item, step) for path, item in ids.items()}
 
 
-def _unreplicated(value: CRDTValue, ids: IDs) -> IDs:
-    """Those of the attributes that merge() does not carry from one copy to another."""
+def _unreplicated(value: CRDTValue, ids: IDs, newer: CRDTValue | None = None) -> IDs:
+    """Those of the parts that merge() does not carry from one copy to another. newer is the value after a change.
+
+    A merge of two equal states may keep either side's data. So a part of a container, which is data as a rule, must also
+    stay behind when the other side lacks its entry, and when the other side is older.
+    """
+    entries = {path: item for path, item in ids.items() if not isinstance(path[-1], str)}
+    local = _not_restored(value, entries)
+    if newer is not None:
+        local = _left_alone(value, newer, local)
+    return _left_alone(value, value, {path: item for path, item in ids.items() if path in local or path not in entries})
+
+
+def _not_restored(value: CRDTValue, entries: IDs) -> IDs:
+    """Those of the parts that merge() does not bring to a copy that lacks them, or lacks a container around them."""
+    for depth in range(1, max((len(split(path)[1]) for path in entries), default=0)):
+        removals: IDs = {}
+        for path in entries:
+            if (end := len(split(path)[0]) + depth) < len(path):
+                container = part(value, path[:end])
+                removals |= {path[: end + 1]: ABSENT} if isinstance(container, dict) else {path[:end]: []}
+        with contextlib.suppress(Exception):  # merge() is the user's, and may need the entry
+            if removals:
+                lacking = [_copy_with(value, removals) for _ in range(3)]
+                given, alone = _ids(merged(lacking[0], copied(value))), _ids(merged(lacking[1], lacking[2]))
+                entries = {path: item for path, item in entries.items() if given.get(path) != item or alone.get(path) == item}
+    return entries
+
+
+def _left_alone(value: CRDTValue, peer: CRDTValue, ids: IDs) -> IDs:
+    """Those of the parts on which two values that differ in them do not agree after a merge."""
     if not ids:
         return {}
     one, two = _other(ids, 1), _other(ids, 2)
     try:
-        left = _ids(merged(_assign(copied(value), one), _assign(copied(value), two)))
-        right = _ids(merged(_assign(copied(value), two), _assign(copied(value), one)))
+        left = _ids(merged(_copy_with(value, one), _copy_with(peer, two)))
+        right = _ids(merged(_copy_with(peer, two), _copy_with(value, one)))
     except Exception:  # merge() is the user's, and may insist that two copies agree on a setting
-        return {} if len(ids) == 1 else {path: item for path, item in ids.items() if _unreplicated(value, {path: item})}
+        return {} if len(ids) == 1 else {path: item for path, item in ids.items() if _left_alone(value, peer, {path: item})}
     replicated = {path for path in ids if left.get(path) == right.get(path) and left.get(path) in (one[path], two[path])}
     return {path: item for path, item in ids.items() if path not in replicated}
 
@@ -117,82 +150,94 @@ def _node_ids(value: CRDTValue) -> IDs:
     return _unreplicated(value, {path: item for path, item in _ids(value).items() if path[-1] == _NODE_ID})
 
 
-def _labels(old: Any, new: Any) -> Iterator[Any]:
+def _labels(old: Any, new: Any, above: Above = ()) -> Iterator[Any]:
     """The keys, indexes and tags under which the new state differs from the old one."""
+    if ends_walk(new, above):
+        return
+    above = (*above, id(new))
     if isinstance(new, CRDTValue):
-        had = _own_attributes(old) if isinstance(old, CRDTValue) else {}
-        for name, item in _own_attributes(new).items():
-            yield from _labels(had.get(name), item)
+        had = own_attributes(old) if isinstance(old, CRDTValue) else {}
+        for name, item in own_attributes(new).items():
+            yield from _labels(had.get(name), item, above)
     elif old == new:
         return
     elif isinstance(new, dict):
         for key, item in new.items():
             if not isinstance(old, dict) or key not in old or old[key] != item:
                 yield key
-                yield from _labels(None, key)
-                yield from _labels(old.get(key) if isinstance(old, dict) else None, item)
+                yield from _labels(None, key, above)
+                yield from _labels(old.get(key) if isinstance(old, dict) else None, item, above)
     elif isinstance(new, set | frozenset):
         for item in new - old if isinstance(old, set | frozenset) else new:
-            yield from _labels(None, item)
-    elif isinstance(new, _SEQUENCES):
-        olds = list(old) if isinstance(old, _SEQUENCES) else []
+            yield from _labels(None, item, above)
+    elif isinstance(new, SEQUENCES):
+        olds = list(old) if isinstance(old, SEQUENCES) else []
         for index, item in enumerate(new):
             if len(olds) == len(new) and olds[index] != item:
                 yield index
             if isinstance(new, tuple):
                 yield item
-            yield from _labels(olds[index] if index < len(olds) else None, item)
-    elif isinstance(new, str):
+            yield from _labels(olds[index] if index < len(olds) else None, item, above)
+    elif isinstance(new, str | bytes | uuid.UUID):
         yield new
 
 
+def _mentions(ids: IDs, old: CRDTValue, new: CRDTValue) -> set[tuple[Path, int]]:
+    """Each ID that labels a difference, with the index if it is a tuple. An ID may also be within a tag such as "node-1:7"."""
+    labels = {label for label in _labels(old, new) if type(label) in _SCALARS}
+    words = [label.decode("latin-1") if type(label) is bytes else label for label in labels if type(label) in (str, bytes)]
+    texts = "\0".join(words)
+    numbers = set(_DIGITS.findall(texts))
+
+    def is_mentioned(item: Any) -> bool:
+        if type(item) is int:
+            return item in labels or item.bit_length() <= 128 and str(item) in numbers
+        spellings = [item.hex(), item.decode("latin-1")] if type(item) is bytes else [str(item)]
+        spellings += [item.hex] if type(item) is uuid.UUID else []
+        return item in labels or item is not None and any(text and text in texts for text in spellings)
+
+    pieces = ((path, enumerate(item if isinstance(item, tuple) else [item])) for path, item in ids.items())
+    return {(path, index) for path, items in pieces for index, item in items if is_mentioned(item)}
+
+
 def _mentioned(ids: IDs, old: CRDTValue, new: CRDTValue) -> IDs:
-    """Those of the IDs that label a difference. A str may also be a part of a tag, such as "node-1:7"."""
-    labels = {label for label in _labels(old, new) if type(label) in (str, int)}
-    texts = "\0".join(label for label in labels if type(label) is str)
-    return {path: item for path, item in ids.items() if (item in texts if item and type(item) is str else item in labels)}
+    paths = {path for path, _ in _mentions(ids, old, new)}
+    return {path: item for path, item in ids.items() if path in paths}
 
 
-def _counts(item: Any, replica_id: object) -> Iterator[Any]:
+def _counts(value: CRDTValue, replica_id: object) -> list[Any]:
     """The numbers that the state has under an ID as their key or index."""
-    if isinstance(item, CRDTValue):
-        for inner in _own_attributes(item).values():
-            yield from _counts(inner, replica_id)
-    elif isinstance(item, dict | list):
-        for key, inner in item.items() if isinstance(item, dict) else enumerate(item):
-            if key == replica_id and isinstance(inner, int | float):
-                yield inner
-            else:
-                yield from _counts(inner, replica_id)
+    return [item for path, item in walk(value, _is_id) if path[-1] == (replica_id,) and isinstance(item, int | float)]
 
 
-def _counted_under(before: V, after: V, change: Change[V], writer: str) -> IDs:
-    """The stored attributes under which a change has counted. Runs the change again only if one of them labels its result."""
+def _counted_under(before: V, after: V, change: Change[V], writer: str, own: IDs) -> IDs:
+    """The parts under which a change has counted, given the IDs that were assigned for it.
+
+    Runs the change again only if one of the parts labels its result.
+    """
     now = _ids(after)
     unchanged = {path: item for path, item in _ids(before).items() if now.get(path) == item}
-    if not unchanged or not (suspects := _unreplicated(before, _mentioned(unchanged, before, after))):
+    if not unchanged or not (suspects := _unreplicated(before, _mentioned(unchanged, before, after), after)):
         return {}
-    elsewhere, twice = changed(copied(before), change, writer + "'"), before
+    elsewhere, twice = changed(_copy_with(before, own), change, writer + "'"), before
     with contextlib.suppress(Exception):  # a change may refuse to be made twice
-        twice = changed(copied(after), change, writer)
+        twice = changed(_copy_with(after, own), change, writer)
 
     def collides(replica_id: object) -> bool:
         """A change is lost if another site gets the same result from it, although making it twice has a further effect."""
-        old, new, theirs, again = (list(_counts(value, replica_id)) for value in (before, after, elsewhere, twice))
+        old, new, theirs, again = (_counts(value, replica_id) for value in (before, after, elsewhere, twice))
         if old != new:  # whatever else the change does, such as noting the time
             return theirs == new != again
         return elsewhere.serialize() == after.serialize() != twice.serialize()
 
     def moves_with(path: Path) -> bool:
         other = _other({path: suspects[path]}, 1)
-        trial = copied(_assign(copied(before), other))
-        if _ids(trial).get(path) != other[path]:
-            return False  # the ID is not stored: from_dict() sets it
+        trial = _copy_with(_copy_with(before, own | other), own | other)  # from_dict() may derive more from the ID
         try:
-            moved = changed(copied(trial), change, writer)
+            moved = changed(_copy_with(trial, own | other), change, writer)
         except (LookupError, ValueError):
             return True  # the type has fixed members
-        return bool(_mentioned(other, trial, moved)) and not _mentioned(other, before, after)
+        return bool(_mentions(other, trial, moved) - _mentions(other, before, after))
 
     return {path: item for path, item in suspects.items() if collides(item) and moves_with(path)}
 
@@ -202,10 +247,10 @@ def _under_writer_id(before: V, change: Change[V], writer: str, node_ids: IDs) -
     if not all(item is None or type(item) is str for item in node_ids.values()):
         return None
     try:
-        after = changed(_assign(copied(before), dict.fromkeys(node_ids, writer)), change, writer)
+        after = changed(_copy_with(before, dict.fromkeys(node_ids, writer)), change, writer)
     except (LookupError, ValueError):
         return None  # if the change itself is at fault, it raises again under the caller's ID
-    _assign(after, {path: node_ids[path] for path, item in _ids(after).items() if path in node_ids and item == writer})
+    assign(after, {path: node_ids[path] for path, item in _ids(after).items() if path in node_ids and item == writer})
     if writer in after.serialize() and writer not in merged(copied(before), copied(after)).serialize():
         return None  # merge() takes only the members that it knows
     return after
@@ -215,24 +260,24 @@ def _under_caller_ids(before: V, change: Change[V], writer: str, ids: IDs, initi
     start = initial()
     given = {} if start is None else _ids(start)
     # An object that initial() lacks, such as a counter in a map, takes the ID that initial() has under the same name.
-    by_name = {path[-1]: item for path, item in reversed(given.items())}
-    own = {path: given.get(path, by_name.get(path[-1], item)) for path, item in ids.items()}
+    by_name = {split(path)[1]: item for path, item in reversed(given.items())}
+    own = {path: given.get(path, by_name.get(split(path)[1], item)) for path, item in ids.items()}
     if start is not None and own != ids:
-        before = _assign(merged(copied(before), start), own)
-    after = changed(_assign(copied(before), own), change, writer)
-    counted = _counted_under(before, after, change, writer)
-    return Update(before, after, counted, taken_over=any(path[-1] not in by_name for path in counted))
+        before = assign(merged(copied(before), copied(start)), own)
+    after = changed(_copy_with(before, own), change, writer)
+    counted = _counted_under(before, after, change, writer, own)
+    return Update(before, after, counted, taken_over=any(split(path)[1] not in by_name for path in counted))
 
 
 def change_at_site(before: V, change: Change[V], writer: str, initial: Callable[[], V | None]) -> Update[V]:
-    """Makes a change under an ID of this site's own. initial returns a new copy of the caller's empty value, if there is one."""
+    """Makes a change under an ID of this site's own. initial returns the caller's empty value, if there is one."""
     if node_ids := _node_ids(before):
         after = _under_writer_id(before, change, writer, node_ids)
         if after is None:
             return _under_caller_ids(before, change, writer, node_ids, initial)
     else:
         after = changed(copied(before), change, writer)
-    if ids := _counted_under(before, after, change, writer):
+    if ids := _counted_under(before, after, change, writer, {}):
         return _under_caller_ids(before, change, writer, node_ids | ids, initial)
     return Update(before, after, {})
 
@@ -242,27 +287,59 @@ def change_on_single_server(before: V, change: Change[V], writer: str, initial: 
     if initial is not None and (node_ids := _node_ids(before)):
         start = initial()
         if type(start) is type(before) and any(node_ids.get(path, item) != item for path, item in _ids(start).items()):
-            return change_at_site(before, change, writer, functools.partial(copied, start))
+            return change_at_site(before, change, writer, lambda: start)
     return Update(before, changed(copied(before), change, writer), {})
 
 
-def require_own(cls: type[CRDTValue], ids: IDs, site: Site, taken_over: bool = False) -> None:
-    """Raises SharedIDError for an ID that the field of another site has, and no field of this site."""
+def require_own(cls: type[V], ids: IDs, site: Site, start: Callable[[], V | None], taken_over: bool = False) -> None:
+    """Raises SharedIDError for an ID that is another site's. start returns the caller's empty value, if there is one.
+
+    A stored ID is another site's if the field of another site has it, and no field of this site. An ID that is not stored
+    is another site's if that site has counts under it that this site has never written.
+    """
     if not ids or not site.other_states:
         return
-    if taken_over:
-        raise SharedIDError.of(cls, *next(iter(ids.items())))
-    own, others = ([_ids(cls.deserialize(state)) for state in states] for states in (site.own_states, site.other_states))
+    own, others = ([cls.deserialize(state) for state in states] for states in (site.own_states, site.other_states))
+    stored = _stored(functools.reduce(merged, map(copied, own + others)), ids)
     for path, item in ids.items():
-        if any(field.get(path) == item for field in others) and not any(field.get(path) == item for field in own):
+        if path in stored:
+            ours, theirs = (any(part(field, path) == item for field in fields) for fields in (own, others))
+            shared = taken_over or theirs and not ours
+        else:
+            known = own if (blank := start()) is None else [*own, blank]
+            shared = _has_more_under(item, known, others)
+        if shared:
             raise SharedIDError.of(cls, path, item)
+
+
+def _stored(value: CRDTValue, ids: IDs) -> IDs:
+    """Those of the IDs that the encoding keeps. from_dict() sets the others."""
+    other = _other(ids, 1)
+    try:
+        restored = copied(_copy_with(value, other))
+    except Exception:  # to_dict() is the user's, and may need an ID of the original type
+        return ids
+    return {path: item for path, item in ids.items() if part(restored, path) in (other[path], ABSENT)}
+
+
+def _has_more_under(replica_id: object, known: list[V], others: list[V]) -> bool:
+    """Reports whether the other values add something under an ID to the known values."""
+    old = functools.reduce(merged, map(copied, known)) if known else None
+    new = functools.reduce(merged, map(copied, known + others))
+    if counts := _counts(new, replica_id):
+        return list(filter(None, counts)) != list(filter(None, [] if old is None else _counts(old, replica_id)))
+    # A tag may have the ID as a word. "node-1" is no word of "node-10:7".
+    word = re.compile(rf"(?<![^\W_]){re.escape(str(replica_id))}(?![^\W_])")
+    holders = {path: ABSENT for path, item in _candidates(new) if item == replica_id and isinstance(path[-1], str)}
+    labels = _labels(old, assign(new, holders))
+    return any(label == replica_id or type(replica_id) is str and type(label) is str and word.search(label) for label in labels)
 
 
 def copy_node_ids(source: V, target: V) -> None:
     """Makes the result of a merge the copy of the writer who has merged, so that the writer can go on counting in it."""
     have = _ids(target)
     differing = {path: item for path, item in _ids(source).items() if path[-1] == _NODE_ID and have.get(path, item) != item}
-    _assign(target, _unreplicated(source, differing))
+    assign(target, _unreplicated(source, differing))
 
 
 # The encoded states from which each living value was read, by id(value). Single operations on a dict need no lock.
@@ -300,7 +377,7 @@ class Borrowed(NamedTuple):
 
 
 def _keyed_by(ids: IDs, old: CRDTValue, new: CRDTValue) -> IDs:
-    labels = list(_labels(old, new))
+    labels = {label for label in _labels(old, new) if _is_id(label)}
     return {path: item for path, item in ids.items() if item in labels}
 
 
@@ -310,10 +387,5 @@ def borrowed(value: CRDTValue) -> Borrowed:
     read, now = _merge_all(type(value), states), _ids(value)
     kept = {path: item for path, item in _ids(read).items() if now.get(path) == item}
     # A number may equal a key by chance, so it counts only as a node_id.
-    kept = {path: item for path, item in kept.items() if type(item) is str or path[-1] == _NODE_ID}
-    ids = _unreplicated(read, _keyed_by(kept, read, value))
-    other = _other(ids, 1)
-    with contextlib.suppress(Exception):  # to_dict() is the user's, and may need an ID of the original type
-        restored = _ids(copied(_assign(copied(read), other)))
-        ids = {path: item for path, item in ids.items() if restored.get(path) == other[path]}  # else from_dict() sets the ID
-    return Borrowed(ids, read)
+    kept = {path: item for path, item in kept.items() if type(item) not in (int, float) or path[-1] == _NODE_ID}
+    return Borrowed(_unreplicated(read, _keyed_by(kept, read, value), value), read)

@@ -1,12 +1,11 @@
 """A randomized check that a type's merge() is commutative, associative and idempotent."""
 
-import functools
 import json
 import random
 from collections.abc import Callable
 
 from . import _crdt_identity as identity
-from ._crdt_value import CRDTValue, V, check_class, copied, empty, merged
+from ._crdt_value import CRDTValue, V, check_class, constructed, copied, merged, storable
 
 _SITES = 3
 _STEPS = 12  # changes and merges in one round
@@ -59,15 +58,16 @@ def check_laws(
             rng.setstate(draws)
             return change(value, rng)
 
-        update = identity.change_at_site(before, repeatable, f"site{site}", functools.partial(copied, start))
+        update = identity.change_at_site(before, repeatable, f"site{site}", lambda: start)
         for path, own in update.caller_ids.items():
             if counting.setdefault(own, site) != site:
                 raise LawError(str(identity.SharedIDError.of(cls, path, own)))
         return update.after
 
     for _ in range(rounds):
-        starts = [empty(cls, initial) for _ in range(_SITES)]
-        sites, history = list(starts), list(starts)
+        starts = [constructed(cls, initial) for _ in range(_SITES)]
+        sites = [storable(start)[1] for start in starts]
+        history = list(sites)
         counting: dict[object, int] = {}
         for _ in range(_STEPS):
             site = rng.randrange(_SITES)

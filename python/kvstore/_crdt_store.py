@@ -36,6 +36,7 @@ from ._crdt_value import (
     CRDTValue,
     V,
     check_class,
+    constructed,
     converts_itself,
     empty,
     merged,
@@ -203,15 +204,13 @@ def crdt_update(
     must have no other effects. Without ttl, the key keeps its TTL.
     """
     check_class(cls)
-
-    def own_copy() -> V | None:
-        return empty(cls, initial) if initial or needs_no_arguments(cls) else None
+    start = _start(cls, initial)
 
     def next_value(stored: V | None, site: identity.Site) -> V:
         before = empty(cls, initial) if stored is None else stored
         if site.number:
-            update = identity.change_at_site(before, change, site.writer, own_copy)
-            identity.require_own(cls, update.caller_ids, site, update.taken_over)
+            update = identity.change_at_site(before, change, site.writer, start)
+            identity.require_own(cls, update.caller_ids, site, start, update.taken_over)
         else:
             update = identity.change_on_single_server(before, change, site.writer, None if stored is None else initial)
         if converts_itself(cls):
@@ -220,6 +219,11 @@ def crdt_update(
         return merged_in(update.before, update.after)
 
     return (yield from _write(key, cls, next_value, ttl_millis(ttl) or _KEEP_TTL, attempts))
+
+
+def _start(cls: type[V], initial: Callable[[], V] | None) -> Callable[[], V | None]:
+    """A function that returns the caller's empty value, if there is one."""
+    return functools.cache(lambda: constructed(cls, initial) if initial or needs_no_arguments(cls) else None)
 
 
 def set_value(key: Key, value: CRDTValue, ttl: float | None) -> Steps[CRDTValue]:
@@ -236,7 +240,7 @@ def _merge_into(key: Key, value: V, millis: int, attempts: int) -> Steps[V]:
     def next_value(stored: V | None, site: identity.Site) -> V:
         if stored is None:
             return cls.deserialize(state)
-        identity.require_own(cls, borrowed.ids, site)
+        identity.require_own(cls, borrowed.ids, site, _start(cls, None))
         if borrowed.overtaken(stored):
             raise ContentionError(
                 f"another client has counted under the ID in key {key!r} since this {cls.__name__} was read: use crdt_update()"

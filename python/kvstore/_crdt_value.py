@@ -170,12 +170,17 @@ def check_class(cls: object) -> None:
 
 def empty(cls: type[V], initial: Callable[[], V] | None) -> V:
     """The value that a first change starts from."""
+    return storable(constructed(cls, initial))[1]
+
+
+def constructed(cls: type[V], initial: Callable[[], V] | None) -> V:
+    """The caller's empty value, with what its encoding would leave out. The caller may still hold it, so it is only read."""
     if initial is None and not needs_no_arguments(cls):
         raise TypeError(f"{cls.__name__}() needs arguments: pass initial=, a function that returns the empty value")
     value = cls() if initial is None else initial()
     if type(value) is not cls:
         raise TypeError(f"initial must return {cls.__name__}, not {type(value).__name__}")
-    return storable(value)[1]
+    return value
 
 
 def copied(value: V) -> V:

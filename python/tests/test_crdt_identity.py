@@ -2,11 +2,13 @@
 
 import contextlib
 import dataclasses
+import functools
 import itertools
 import os
 import tempfile
 import time
 import unittest
+import uuid
 from collections.abc import Callable
 from typing import Any
 
@@ -79,6 +81,58 @@ class Renamed(Visits):
 
     def me(self) -> Any:
         return self.replica
+
+
+class RenamedNotStored(Renamed):
+    def to_dict(self) -> dict[str, Any]:
+        return {"counts": self.counts}
+
+    @classmethod
+    def from_dict(cls, data: dict[str, Any]) -> Any:
+        value = cls("restored")
+        value.counts = data["counts"]
+        return value
+
+
+class Spelled(Renamed):
+    """Counts under the text of its ID."""
+
+    def me(self) -> Any:
+        return str(self.replica)
+
+
+class Converted(Spelled):
+    def to_dict(self) -> dict[str, Any]:
+        return {"id": self.replica.hex, "counts": self.counts}
+
+    @classmethod
+    def from_dict(cls, data: dict[str, Any]) -> Any:
+        value = cls(uuid.UUID(data["id"]))
+        value.counts = data["counts"]
+        return value
+
+
+class Configured(Renamed):
+    def __init__(self, replica: Any) -> None:
+        super().__init__({"step": 1, "cluster": [{"id": replica}]})
+
+    def me(self) -> Any:
+        return self.replica["cluster"][0]["id"]
+
+
+class AllInOne(dict[str, Any], CRDTValue):
+    def __init__(self, replica: str) -> None:
+        super().__init__(id=replica, counts={})
+
+    def increment(self) -> None:
+        self["counts"][self["id"]] = self["counts"].get(self["id"], 0) + 1
+
+    def total(self) -> int:
+        return int(sum(self["counts"].values()))
+
+    def merge(self, other: Any) -> None:
+        for who, count in other["counts"].items():
+            self["counts"][who] = max(count, self["counts"].get(who, 0))
 
 
 class Dated(Renamed):
@@ -155,11 +209,45 @@ STYLES: dict[str, Callable[[int], Any]] = {
     "another name": lambda n: Renamed(f"n{n}"),
     "another name, and a random ID": lambda _: Renamed(os.urandom(4).hex()),
     "another name, and a time": lambda n: Dated(f"n{n}"),
+    "another name, not stored": lambda n: RenamedNotStored(f"n{n}"),
+    "a number that is not stored": RenamedNotStored,
+    "a tuple": lambda n: Renamed(("dc", f"n{n}")),
+    "a tuple as node_id": lambda n: Visits(("dc", n)),
+    "bytes": lambda n: Renamed(b"n%d" % n),
+    "a number as text": Spelled,
+    "a UUID": lambda n: Converted(uuid.UUID(int=1000 * n)),
+    "in a dict": lambda n: Configured(f"n{n}"),
+    "in one dict with the counts": lambda n: AllInOne(f"n{n}"),
     "an index": Vector,
     "tags": lambda n: Tagged(f"n{n}"),
     "nested": lambda n: Pages(f"n{n}", renamed=False),
     "nested, with another name": lambda n: Pages(f"n{n}", renamed=True),
 }
+
+
+# The styles in which the caller must give each site an ID.
+CALLERS = [
+    "a number", "a count from the start", "another name", "an index", "tags", "another name, not stored",
+    "a number that is not stored", "a tuple", "bytes", "a UUID", "in a dict", "in one dict with the counts",
+]
+
+
+class Document(CRDTValue):
+    """Has data that labels its changes, and that a merge of equal versions leaves alone, but no replica ID."""
+
+    def __init__(self) -> None:
+        self.version, self.body = 0, {"owner": "ann"}
+        self.authors: dict[int, tuple[str, str]] = {}
+
+    def edit(self) -> None:
+        self.version += 1
+        self.body[f"editor {self.version}"] = self.body["owner"]
+        self.authors[self.version] = self.authors.get(1, ("ann", "eu"))
+
+    def merge(self, other: Any) -> None:
+        self.authors = other.authors | self.authors
+        if other.version > self.version:
+            self.version, self.body = other.version, other.body
 
 
 class Room(CRDTValue):
@@ -199,7 +287,7 @@ class Laws(unittest.TestCase):
                 self.check(make)
 
     def test_one_id_for_all_sites_is_found(self) -> None:
-        for style in "a number", "a count from the start", "another name", "an index", "tags":
+        for style in CALLERS:
             with self.subTest(style), self.assertRaisesRegex(LawError, "at more than one site"):
                 self.check(STYLES[style], (1, 1, 1))
 
@@ -261,6 +349,40 @@ class TwoSites(unittest.TestCase):
         read.increment()
         self.assertEqual(two.crdt_merge("taken", read).counts, {"a": 2, "b": 1})
 
+    def test_one_id_for_both_sites_is_refused(self) -> None:
+        for style in CALLERS:
+            make, key = functools.partial(STYLES[style], 1), f"one ID: {style}"
+            self.sites[1].crdt_update(key, type(make()), increment, initial=make)
+            self.converge(key)
+            with self.subTest(style), self.assertRaisesRegex(TypeError, "at more than one site"):
+                self.sites[2].crdt_update(key, type(make()), increment, initial=make)
+
+    def test_an_id_that_from_dict_takes_from_the_process(self) -> None:
+        class Hosted(RenamedNotStored):
+            @classmethod
+            def from_dict(cls, data: dict[str, Any]) -> Any:
+                value = super().from_dict(data)
+                value.replica = host
+                return value
+
+        host = "none"
+        self.sites[1].set("hosted", Hosted(host))
+        for n in 1, 2, 1, 2:
+            self.converge("hosted")
+            host = f"host{n}"
+            value = self.sites[n].crdt_update("hosted", Hosted, increment)
+        self.assertEqual(value.counts, {"host1": 2, "host2": 2})
+
+    def test_data_in_containers_is_no_id(self) -> None:
+        for n in 1, 2, 1, 2:
+            self.sites[n].crdt_update("document", Document, Document.edit)
+            read = self.sites[n].crdt_get("document", Document)
+            assert read is not None
+            read.edit()
+            last = self.sites[n].crdt_merge("document", read)
+            self.converge("document")
+        self.assertEqual((last.version, set(last.body.values())), (8, {"ann"}))
+
     def test_settings_and_replicated_ids_are_left_alone(self) -> None:
         class Leader(Visits):
             def merge(self, other: Any) -> None:
@@ -295,6 +417,17 @@ class OneServer(unittest.TestCase):
             second.increment()
             with self.assertRaises(ContentionError):
                 self.server.crdt_merge(key, second)
+
+    def test_two_readers_with_one_id_of_any_form(self) -> None:
+        for style in "another name, not stored", "a tuple", "bytes", "in a dict", "in one dict with the counts":
+            self.server.set(style, value := STYLES[style](1))
+            first, second = (self.server.crdt_get(style, type(value)) for _ in range(2))
+            assert first is not None and second is not None
+            first.increment()
+            second.increment()
+            self.server.crdt_merge(style, first)
+            with self.subTest(style), self.assertRaises(ContentionError):
+                self.server.crdt_merge(style, second)
 
     def test_each_writer_keeps_its_id(self) -> None:
         self.server.crdt_update("k", Visits, increment, initial=lambda: Visits("ann"))
