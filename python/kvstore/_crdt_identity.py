@@ -63,6 +63,8 @@ class Update(NamedTuple, Generic[V]):
     """The IDs under which the change has counted, other than the writer ID."""
     taken_over: bool = False
     """Whether one of these IDs is the stored one, because initial() names none."""
+    is_only_replica: bool = False
+    """Whether the change has run in the stored copy of a single server, so that local state belongs to that copy."""
 
 
 def _is_id(item: object) -> bool:
@@ -288,7 +290,7 @@ def change_on_single_server(before: V, change: Change[V], writer: str, initial: 
         start = initial()
         if type(start) is type(before) and any(node_ids.get(path, item) != item for path, item in _ids(start).items()):
             return change_at_site(before, change, writer, lambda: start)
-    return Update(before, changed(copied(before), change, writer), {})
+    return Update(before, changed(copied(before), change, writer), {}, is_only_replica=True)
 
 
 def require_own(cls: type[V], ids: IDs, site: Site, start: Callable[[], V | None], taken_over: bool = False) -> None:
@@ -335,11 +337,17 @@ def _has_more_under(replica_id: object, known: list[V], others: list[V]) -> bool
     return any(label == replica_id or type(replica_id) is str and type(label) is str and word.search(label) for label in labels)
 
 
-def copy_node_ids(source: V, target: V) -> None:
-    """Makes the result of a merge the copy of the writer who has merged, so that the writer can go on counting in it."""
+def copy_node_ids(source: V, target: V) -> bool:
+    """Makes the result of a merge the copy of the writer who has merged, so that the writer can go on counting in it.
+
+    Reports whether the result had another node_id.
+    """
     have = _ids(target)
     differing = {path: item for path, item in _ids(source).items() if path[-1] == _NODE_ID and have.get(path, item) != item}
-    assign(target, _unreplicated(source, differing))
+    assign(target, ids := _unreplicated(source, differing))
+    if ids:
+        _read_from.pop(id(target), None)  # its IDs are no longer those of the store
+    return bool(ids)
 
 
 # The encoded states from which each living value was read, by id(value). Single operations on a dict need no lock.
@@ -355,10 +363,10 @@ def note_read(value: CRDTValue, states: list[str]) -> None:
 
 
 def note_merged(value: CRDTValue, state: str) -> None:
-    """Remembers that the store has what a value has counted so far."""
+    """Remembers that the store has what a value has counted so far, and its local state."""
     if states := _read_from.get(id(value)):
         cls = type(value)
-        _read_from[id(value)] = [merged(_merge_all(cls, states), cls.deserialize(state)).serialize()]
+        _read_from[id(value)] = [_merge_all(cls, [state, *states]).serialize()]
 
 
 def _merge_all(cls: type[V], states: Iterable[str]) -> V:
@@ -384,8 +392,23 @@ def _keyed_by(ids: IDs, old: CRDTValue, new: CRDTValue) -> IDs:
 def borrowed(value: CRDTValue) -> Borrowed:
     if not (states := _read_from.get(id(value))):
         return Borrowed({})
-    read, now = _merge_all(type(value), states), _ids(value)
-    kept = {path: item for path, item in _ids(read).items() if now.get(path) == item}
-    # A number may equal a key by chance, so it counts only as a node_id.
-    kept = {path: item for path, item in kept.items() if type(item) not in (int, float) or path[-1] == _NODE_ID}
-    return Borrowed(_unreplicated(read, _keyed_by(kept, read, value), value), read)
+    read = _merge_all(type(value), states)
+    return Borrowed(_unreplicated(read, _keyed_by(_common_ids(read, value), read, value), value), read)
+
+
+def continues(stored: V, written: V, result: V) -> bool:
+    """Reports whether a value has added to the stored one under the stored ID. result is the merge of the two."""
+    return bool(_unreplicated(stored, _mentioned(_common_ids(stored, written), stored, result), written))
+
+
+def has_id(parts: IDs, old: V, new: V) -> bool:
+    """Reports whether one of the parts is a node_id, or labels a difference."""
+    ids = {path: item for path, item in parts.items() if _is_id(item)}
+    return any(path[-1] == _NODE_ID for path in parts) or bool(_mentioned(ids, old, _copy_with(new, dict.fromkeys(ids))))
+
+
+def _common_ids(old: V, new: V) -> IDs:
+    """A number may equal a key by chance, so it counts only as a node_id."""
+    now = _ids(new)
+    common = {path: item for path, item in _ids(old).items() if now.get(path) == item}
+    return {path: item for path, item in common.items() if type(item) not in (int, float) or path[-1] == _NODE_ID}

@@ -5,6 +5,7 @@ import random
 from collections.abc import Callable
 
 from . import _crdt_identity as identity
+from . import _crdt_local as local
 from ._crdt_value import CRDTValue, V, check_class, constructed, copied, merged, storable
 
 _SITES = 3
@@ -62,6 +63,10 @@ def check_laws(
         for path, own in update.caller_ids.items():
             if counting.setdefault(own, site) != site:
                 raise LawError(str(identity.SharedIDError.of(cls, path, own)))
+        try:
+            local.after_change(update.before, update.after, repeatable, f"site{site}", lambda: start, keeps=False)
+        except local.LocalStateError as error:
+            raise LawError(str(error)) from None
         return update.after
 
     for _ in range(rounds):

@@ -26,11 +26,13 @@ import random
 import re
 import secrets
 from collections.abc import Callable, Mapping
-from typing import Any, NamedTuple
+from typing import Any, NamedTuple, cast
 
 import redis
 
 from . import _crdt_identity as identity
+from . import _crdt_local as local
+from ._crdt_paths import ABSENT, assign, part
 from ._crdt_value import (
     SHIPPED,
     CRDTValue,
@@ -40,7 +42,6 @@ from ._crdt_value import (
     converts_itself,
     empty,
     merged,
-    merged_in,
     needs_no_arguments,
     storable,
 )
@@ -216,7 +217,9 @@ def crdt_update(
         if converts_itself(cls):
             storable(update.after)  # the merge could hide what the encoding loses
         # The merge drops a change that merge() would undo, whether or not another site has a field.
-        return merged_in(update.before, update.after)
+        if cls in SHIPPED.values():  # which have no local state
+            return merged(update.before, update.after)
+        return local.after_change(update.before, update.after, change, site.writer, start, update.is_only_replica)
 
     return (yield from _write(key, cls, next_value, ttl_millis(ttl) or _KEEP_TTL, attempts))
 
@@ -235,21 +238,40 @@ def _merge_into(key: Key, value: V, millis: int, attempts: int) -> Steps[V]:
     if not isinstance(value, CRDTValue):
         raise TypeError(f"expected a CRDTValue, not {type(value).__name__}")
     cls, (state, written) = type(value), storable(value)
-    borrowed = identity.borrowed(value)
+    borrowed, start = identity.borrowed(value), _start(cls, None)
+    read = cast("V | None", borrowed.read)
+
+    def overtaken() -> ContentionError:
+        return ContentionError(
+            f"another client has counted under the ID in key {key!r} since this {cls.__name__} was read: use crdt_update()"
+        )
 
     def next_value(stored: V | None, site: identity.Site) -> V:
         if stored is None:
             return cls.deserialize(state)
-        identity.require_own(cls, borrowed.ids, site, _start(cls, None))
+        identity.require_own(cls, borrowed.ids, site, start)
         if borrowed.overtaken(stored):
-            raise ContentionError(
-                f"another client has counted under the ID in key {key!r} since this {cls.__name__} was read: use crdt_update()"
-            )
-        return merged_in(stored, cls.deserialize(state))
+            raise overtaken()
+        if cls in SHIPPED.values():  # which have no local state
+            return merged(stored, cls.deserialize(state))
+        outcome = local.merge(stored, written, start)
+        # Local state belongs to the stored copy if the value was read from that copy, or has counted under the stored ID.
+        if read is not None:
+            edits = local.edits(read, written, start)
+            if site.number or edits.has_new_id:
+                edits.drop(cls)
+                return outcome.result
+            if any(part(stored, path) not in (part(read, path), ABSENT) for path in edits.numbers):
+                raise overtaken()
+            return assign(outcome.result, edits.parts)
+        if not site.number and outcome.left_alone and identity.continues(stored, written, outcome.result):
+            return assign(outcome.result, outcome.left_alone)
+        return outcome.result
 
     result = yield from _write(key, cls, next_value, millis, attempts)
     identity.note_merged(value, state)
-    identity.copy_node_ids(written, result)
+    if identity.copy_node_ids(written, result):
+        assign(result, local.merge(result, written, start).left_alone)
     return result
 
 

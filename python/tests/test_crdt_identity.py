@@ -232,6 +232,103 @@ CALLERS = [
 ]
 
 
+class Log(CRDTValue):
+    """Tags with a local sequence number, as a textbook OR-Set does."""
+
+    def __init__(self, node_id: str = "x") -> None:
+        self.node_id = node_id
+        self.seq: Any = 0
+        self.tags: dict[Any, Any] = {}
+
+    def next(self) -> Any:
+        self.seq += 1
+        return self.seq
+
+    def increment(self) -> None:
+        self.tags[self.node_id, self.next()] = True
+
+    def total(self) -> int:
+        return len(self.tags)
+
+    def merge(self, other: Any) -> Any:
+        for tag, item in other.tags.items():
+            self.tags[tag] = max(item, self.tags.get(tag, item))
+
+
+class TimedLog(Log):
+    def increment(self) -> None:
+        self.tags[f"{self.node_id}:{self.next()}"] = time.monotonic_ns()
+
+
+class LogWithDict(Log):
+    def __init__(self, node_id: str = "x") -> None:
+        super().__init__(node_id)
+        self.seq = {}
+
+    def next(self) -> Any:
+        self.seq["last"] = self.seq.get("last", 0) + 1
+        return self.seq["last"]
+
+
+class OwnCount(Log):
+    def increment(self) -> None:
+        self.tags[self.node_id] = self.next()
+
+    def total(self) -> int:
+        return int(sum(self.tags.values()))
+
+
+class Logs(CRDTValue):
+    nested_types = (Log,)
+
+    def __init__(self) -> None:
+        self.logs: dict[str, Log] = {}
+
+    def increment(self) -> None:
+        self.logs.setdefault("a", Log()).increment()
+
+    def total(self) -> int:
+        return sum(log.total() for log in self.logs.values())
+
+    def merge(self, other: Any) -> None:
+        for name, log in other.logs.items():
+            self.logs.setdefault(name, Log()).merge(log)
+
+
+class ResetByMerge(Log):
+    def merge(self, other: Any) -> None:
+        super().merge(other)
+        self.seq = 0
+
+
+class ResetByEncoding(Log):
+    def to_dict(self) -> dict[str, Any]:
+        return {"tags": self.tags}
+
+
+class Noted(Visits):
+    """Has local state on which nothing depends, and state whose first write wins."""
+
+    def __init__(self) -> None:
+        super().__init__("x")
+        self.calls = 0
+        self.first: int | None = None
+
+    def increment(self) -> None:
+        super().increment()
+        self.calls += 1
+        self.first = self.total()
+
+    def merge(self, other: Any) -> None:
+        super().merge(other)
+        self.first = self.first or other.first
+
+
+SEQUENCED: list[Any] = [Log, TimedLog, LogWithDict, OwnCount, Logs]
+RESET: list[Any] = [ResetByMerge, ResetByEncoding]
+LEFT_OUT = r"\.seq.* is changed, but merge"
+
+
 class Document(CRDTValue):
     """Has data that labels its changes, and that a merge of equal versions leaves alone, but no replica ID."""
 
@@ -290,6 +387,11 @@ class Laws(unittest.TestCase):
         for style in CALLERS:
             with self.subTest(style), self.assertRaisesRegex(LawError, "at more than one site"):
                 self.check(STYLES[style], (1, 1, 1))
+
+    def test_a_local_sequence_number_is_found(self) -> None:
+        for cls in SEQUENCED + RESET:
+            with self.subTest(cls), self.assertRaisesRegex(LawError, LEFT_OUT):
+                check_laws(cls, increment, observe=cls.total, rounds=2)
 
 
 class TwoSites(unittest.TestCase):
@@ -383,6 +485,26 @@ class TwoSites(unittest.TestCase):
             self.converge("document")
         self.assertEqual((last.version, set(last.body.values())), (8, {"ann"}))
 
+    def test_a_local_sequence_number_is_refused(self) -> None:
+        site = self.sites[1]
+        for cls in SEQUENCED + RESET:
+            with self.subTest(cls):
+                site.set(key := cls.__name__, cls())
+                if cls is Logs:
+                    site.crdt_update(key, cls, increment)  # which makes the nested log
+                with self.assertRaisesRegex(TypeError, LEFT_OUT):
+                    site.crdt_update(key, cls, increment)
+                if cls in SEQUENCED:
+                    increment(read := site.crdt_get(key, cls))
+                    with self.assertRaisesRegex(TypeError, LEFT_OUT):
+                        site.crdt_merge(key, read)  # type: ignore[type-var]
+
+    def test_other_local_state_is_reported(self) -> None:
+        with self.assertLogs("kvstore", "WARNING") as logs:
+            values = [self.sites[1].crdt_update("noted", Noted, increment) for _ in range(2)]
+        self.assertEqual((values[1].total(), values[1].first), (2, 1))
+        self.assertRegex(" ".join(logs.output), r"^WARNING:kvstore:a change of Noted.calls is not stored[^:]*: merge it$")
+
     def test_settings_and_replicated_ids_are_left_alone(self) -> None:
         class Leader(Visits):
             def merge(self, other: Any) -> None:
@@ -428,6 +550,42 @@ class OneServer(unittest.TestCase):
             self.server.crdt_merge(style, first)
             with self.subTest(style), self.assertRaises(ContentionError):
                 self.server.crdt_merge(style, second)
+
+    def test_local_state_is_stored(self) -> None:
+        s: Any = self.server
+        for cls in SEQUENCED:
+            with self.subTest(cls):
+                key, mine = cls.__name__, cls()
+                for _ in range(2):
+                    increment(mine)
+                    s.crdt_merge(key, mine)
+                for _ in range(2):
+                    s.crdt_update(key, cls, increment)
+                    increment(read := s.crdt_get(key, cls))
+                    s.crdt_merge(key, read)
+                s.crdt_merge(key, mine)  # whose sequence number is behind
+                self.assertEqual(s.crdt_update(key, cls, increment).total(), 7)
+                first, second = (s.crdt_get(key, cls) for _ in range(2))
+                increment(second)
+                for total in 8, 9:
+                    increment(first)
+                    self.assertEqual(s.crdt_merge(key, first).total(), total)
+                with self.assertRaises(ContentionError):
+                    s.crdt_merge(key, second)
+        other = Log("other")
+        for _ in range(3):
+            other.increment()
+            other = s.crdt_merge("Log", other)
+        self.assertEqual(s.crdt_update("Log", Log, increment).total(), 13)
+        self.assertEqual(s.crdt_get("Log", Log).node_id, "x")
+        noted = [s.crdt_update("noted", Noted, increment) for _ in range(3)][-1]
+        self.assertEqual((noted.calls, noted.first), (3, 1))
+
+    def test_local_state_that_cannot_be_stored_is_refused(self) -> None:
+        for cls in RESET:
+            with self.subTest(cls), self.assertRaisesRegex(TypeError, LEFT_OUT):
+                self.server.crdt_update("k", cls, increment)
+        self.assertFalse(self.server.exists("k"))
 
     def test_each_writer_keeps_its_id(self) -> None:
         self.server.crdt_update("k", Visits, increment, initial=lambda: Visits("ann"))
