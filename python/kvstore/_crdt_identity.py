@@ -148,7 +148,12 @@ def _left_alone(value: CRDTValue, peer: CRDTValue, ids: IDs) -> IDs:
     return {path: item for path, item in ids.items() if path not in replicated}
 
 
-def _node_ids(value: CRDTValue) -> IDs:
+def local_parts(value: CRDTValue) -> IDs:
+    """The IDs and settings of a value: the parts that could be an ID, and that merge() does not replicate."""
+    return _unreplicated(value, _ids(value))
+
+
+def find_node_ids(value: CRDTValue) -> IDs:
     return _unreplicated(value, {path: item for path, item in _ids(value).items() if path[-1] == _NODE_ID})
 
 
@@ -273,7 +278,7 @@ def _under_caller_ids(before: V, change: Change[V], writer: str, ids: IDs, initi
 
 def change_at_site(before: V, change: Change[V], writer: str, initial: Callable[[], V | None]) -> Update[V]:
     """Makes a change under an ID of this site's own. initial returns the caller's empty value, if there is one."""
-    if node_ids := _node_ids(before):
+    if node_ids := find_node_ids(before):
         after = _under_writer_id(before, change, writer, node_ids)
         if after is None:
             return _under_caller_ids(before, change, writer, node_ids, initial)
@@ -286,7 +291,7 @@ def change_at_site(before: V, change: Change[V], writer: str, initial: Callable[
 
 def change_on_single_server(before: V, change: Change[V], writer: str, initial: Callable[[], V] | None) -> Update[V]:
     """A single server serializes all changes, so they may share the stored ID, unless initial() names another node_id."""
-    if initial is not None and (node_ids := _node_ids(before)):
+    if initial is not None and (node_ids := find_node_ids(before)):
         start = initial()
         if type(start) is type(before) and any(node_ids.get(path, item) != item for path, item in _ids(start).items()):
             return change_at_site(before, change, writer, lambda: start)

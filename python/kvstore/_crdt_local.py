@@ -38,7 +38,7 @@ class LocalStateError(TypeError):
     def __str__(self) -> str:
         return (
             f"{self._name} is changed, but merge() or to_dict() leaves it out, so the next change would start from its old "
-            "value: store it and merge it, for example with max(), or keep it in a dict under writer_id()"
+            "value: keep it in a merged dict under writer_id(), or store and merge a sequence number with max()"
         )
 
 

@@ -7,6 +7,7 @@ import itertools
 import os
 import tempfile
 import time
+import types
 import unittest
 import uuid
 from collections.abc import Callable
@@ -382,6 +383,38 @@ class Laws(unittest.TestCase):
         for style, make in STYLES.items():
             with self.subTest(style):
                 self.check(make)
+
+    def test_each_style_passes_without_observe(self) -> None:
+        for style, make in STYLES.items():
+            sites = map(make, itertools.cycle((0, 1, 2)))
+            if style == "fixed members":
+                continue  # its merge() adds zeros, so its states differ
+            with self.subTest(style):
+                check_laws(type(make(0)), increment, initial=sites.__next__, rounds=2)
+
+    def test_a_part_that_merge_forgets_is_compared(self) -> None:
+        class Forgetful(Renamed):
+            def __init__(self) -> None:
+                super().__init__(os.urandom(4).hex())
+                self.last = {"by": ""}
+
+            def increment(self) -> None:
+                super().increment()
+                self.last["by"] = writer_id()
+
+        with self.assertLogs("kvstore"), self.assertRaisesRegex(LawError, "not commutative|undoes the change"):
+            check_laws(Forgetful, increment, rounds=2)
+
+    def test_a_hidden_id_is_found(self) -> None:
+        class Hidden(RenamedNotStored):
+            def __init__(self, replica: Any) -> None:
+                super().__init__(types.SimpleNamespace(name=replica))
+
+            def me(self) -> Any:
+                return self.replica.name
+
+        with self.assertRaisesRegex(LawError, "cannot find.*writer_id"):
+            self.check(lambda n: Hidden(f"n{n}"))
 
     def test_one_id_for_all_sites_is_found(self) -> None:
         for style in CALLERS:
