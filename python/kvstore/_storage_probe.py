@@ -5,7 +5,8 @@ store may hold a dataset meanwhile. There are two levels:
 
 - Each start refuses the mistakes that would damage data, or that would stop every checkpoint.
 - check_backend() is strict. It also finds what the server survives while nothing else goes wrong, such as a batch that
-  is not rolled back.
+  is not rolled back. It also reads the records back after close() and open(). A cache can answer those reads, so with a
+  factory it reads through new objects: first without close(), as after a crash, and then after close().
 """
 
 import asyncio
@@ -62,8 +63,13 @@ def _numbers(keys: list[str]) -> str:
 class Probe:
     """One probe of a backend. It runs on the backend's loop; any thread may call hanging()."""
 
-    def __init__(self, backend: "StorageBackend", strict: bool = False, call_seconds: float = CALL_SECONDS) -> None:
-        self._backend, self._strict, self._call_seconds = backend, strict, call_seconds
+    def __init__(
+        self, backend: "StorageBackend", strict: bool = False, call_seconds: float = CALL_SECONDS,
+        factory: Callable[[], "StorageBackend"] | None = None,
+    ) -> None:
+        """factory makes another object for the same store."""
+        self._backend, self._strict, self._call_seconds, self._factory = backend, strict, call_seconds, factory
+        self._written: set[tuple[str, bytes]] = set()  # each record that was ever committed
         self._records: dict[str, bytes] = {}  # what the store should have under the prefix
         self._calling: tuple[str, float] | None = None
         self._is_open = False
@@ -117,8 +123,8 @@ class Probe:
         if self._strict:
             await self._check_rollback(_Cancel, "asyncio.CancelledError")
             await self._check_reads_during_batch()
-            await self._reopen()
-            await self._require_durable()
+            await self._check_durable({_KEYS[5]: b"", _KEYS[6]: _LARGE})
+            await self._check_durable({_KEYS[3]: None})
         await self._commit(dict.fromkeys(self._records))
         await self._verify("delete", "does not remove a key")
 
@@ -243,17 +249,59 @@ class Probe:
         await self._batch({_KEYS[0]: b"beside reads"}, read)
         self._note({_KEYS[0]: b"beside reads"})
 
+    async def _check_durable(self, changes: Changes) -> None:
+        await self._commit(changes)
+        unclosed = await self._read_without_close()
+        await self._reopen()
+        await self._require_durable()
+        if unclosed:
+            raise unclosed
+
+    async def _read_without_close(self) -> BackendError | None:
+        """The error for a new object that does not see the committed records while the first object is open."""
+        first = self._backend
+        if self._factory is None or (second := self._factory()) is first:
+            return None
+        self._backend = second
+        try:
+            try:
+                await self._call("open")
+            except BackendError as error:  # a store may be locked by the object that has it open
+                log.warning("a second object cannot open the store, so a commit that waits for close() is not found: %s", error)
+                return None
+            try:
+                found = {key: value for key in _KEYS if (value := await self._get(key)) is not None}
+            finally:
+                await self._call("close")
+        finally:
+            self._backend = first
+        if found == self._records:
+            return None
+        return self._wrong("batch", "does not commit before close(): a new object lacks the batch, so a crash would lose it")
+
     async def _reopen(self) -> None:
         self._is_open = False
         with self._tolerated():  # the server is done with the store by then
             await self._call("close")
+        if self._factory:
+            self._backend = self._factory()
         await self._call("open")
         self._is_open = True
 
     async def _require_durable(self) -> None:
+        """Compares a store that was opened again with the changes so far."""
         for key in _KEYS:
-            if await self._get(key) != self._records.get(key):
-                raise self._wrong("batch", "does not commit, or open() empties the store: close() and open() have lost records")
+            if (value := await self._get(key)) == (want := self._records.get(key)):
+                continue
+            seen = f"after close() and open(), {key} should have {_show(want)}, and has {_show(value)}"
+            if value is None:
+                raise self._wrong("batch", f"does not commit, or open() empties the store or does not load it: {seen}")
+            if want is None:
+                raise self._wrong("delete", f"does not reach the store, or batch() does not commit it: {seen}")
+            if (key, value) in self._written:
+                raise self._wrong("batch", f"does not commit a new value of a key: {seen}")
+            raise self._wrong("put", f"changes a value on its way to the store, or open() does on its way back: {seen}")
+        await self._require_scan(_PREFIX, _END, 100)
 
     async def _remove_leftovers(self) -> None:
         """Deletes the records of a probe that has failed, also those whose keys the store has altered."""
@@ -310,6 +358,7 @@ class Probe:
                 self._records.pop(key, None)
             else:
                 self._records[key] = value
+                self._written.add((key, value))
 
     async def _batch(self, changes: Changes, before_commit: Callable[[], Any] | None = None) -> None:
         failure: BackendError | None = None  # which batch() may swallow, or wrap in another exception
@@ -373,7 +422,8 @@ class Probe:
         return self._wrong(method, f"raises {type(error).__name__}: {error}")
 
     def _late(self, method: str) -> BackendError:
-        return self._wrong(method, f"has not returned after {self._call_seconds:g} s: does it wait for a lock of batch()?")
+        holder = "another object" if method == "open" and self._factory else "batch()"
+        return self._wrong(method, f"has not returned after {self._call_seconds:g} s: does it wait for a lock of {holder}?")
 
     def _wrong(self, method: str, mistake: str) -> BackendError:
         error = BackendError(f"{type(self._backend).__name__}.{method}() {mistake}")

@@ -2,7 +2,7 @@
 
     HyperKVConfig(storage_backend=MyBackend())   in this process, on a thread of its own    _storage_thread
     serve(MyBackend(), "/run/store.sock")        as a process of its own
-    check_backend(MyBackend())                   tests it, without a server                 _storage_probe
+    check_backend(MyBackend)                     tests it, without a server                 _storage_probe
 
 The first two probe the backend, and then speak docs/storage-protocol.md (_storage_protocol).
 storage_sqlite.py is a complete backend.
@@ -17,7 +17,7 @@ import signal
 import subprocess
 import tempfile
 import threading
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 
 from ._process import ServerError, find_binary
 from ._storage_probe import CALL_SECONDS, BackendError, Probe
@@ -94,14 +94,22 @@ def serve(backend: StorageBackend, path: str | os.PathLike[str], *, mode: int = 
     asyncio.run(run())
 
 
-def check_backend(backend: StorageBackend, *, timeout: float = CALL_SECONDS) -> None:
+def check_backend(backend: StorageBackend | Callable[[], StorageBackend], *, timeout: float = CALL_SECONDS) -> None:
     """Tests a backend against the whole contract, and raises BackendError with the name of the first method that is wrong.
 
-    The backend is opened and closed twice, on a thread of its own, and must not be in use. The test writes a few keys
-    that the server does not use, and deletes them again. timeout is the seconds that one call may take.
+    backend is an object, or better a class or a function that makes a new object for the same store at each call. Only
+    new objects show what a cache hides: an open() that does not load, or a batch that is saved only by close().
+
+    The backend is opened and closed several times, on a thread of its own, and must not be in use. The test writes a few
+    keys that the server does not use, and deletes them again. timeout is the seconds that one call may take.
     """
-    _require_instance(backend)
-    probe = Probe(backend, strict=True, call_seconds=timeout)
+
+    def new() -> StorageBackend:
+        made = backend if isinstance(backend, StorageBackend) or not callable(backend) else backend()
+        _require_instance(made)
+        return made
+
+    probe = Probe(new(), strict=True, call_seconds=timeout, factory=None if isinstance(backend, StorageBackend) else new)
     outcome: concurrent.futures.Future[None] = concurrent.futures.Future()
 
     async def check() -> None:

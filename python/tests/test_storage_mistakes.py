@@ -3,6 +3,7 @@
 import asyncio
 import contextlib
 import errno
+import functools
 import logging
 import os
 import pathlib
@@ -188,6 +189,46 @@ HARMLESS: Table = [
 ]
 
 
+class Cached(Right):
+    """Answers from memory, and saves all records at each commit. The dict file stands for a file."""
+
+    def __init__(self, file: dict[str, bytes]) -> None:
+        super().__init__()
+        self.file = file
+
+    async def open(self) -> None:
+        self.restore(self.file)
+
+    def save(self) -> None:
+        self.file.clear()
+        self.file.update(self.records)
+
+    @contextlib.asynccontextmanager
+    async def batch(self) -> AsyncIterator[None]:
+        async with super().batch():
+            yield
+        self.save()
+
+
+def saving(convert: Callable[[bytes], bytes]) -> Callable[..., Any]:
+    def save(self: Cached) -> None:
+        self.file.clear()
+        self.file.update({key: convert(value) for key, value in self.records.items()})
+
+    return save
+
+
+# What a cache hides: the method, the words of the error, whether one object shows the mistake, and the wrong methods.
+HIDDEN: list[tuple[str, str, bool, dict[str, Any]]] = [
+    ("batch", "does not load", False, {"open": awaited(lambda s: None)}),
+    ("batch", "before close", False, {"save": lambda s: None, "close": awaited(Cached.save)}),
+    ("delete", "does not reach the store", True, {"save": lambda s: s.file.update(s.records)}),
+    ("batch", "a new value", True, {"save": lambda s: s.file.update(s.records | s.file)}),
+    ("put", "changes a value", True, {"save": saving(lambda value: value.decode(errors="replace").encode())}),
+    ("put", "changes a value", True, {"save": saving(lambda value: value[:65535])}),
+]
+
+
 def wrong(method: str, function: Callable[..., Any], records: dict[str, bytes] | None = None) -> Right:
     backend: Right = type("Mine", (Right,), {method: function})(records)
     return backend
@@ -239,7 +280,34 @@ class Mistakes(unittest.TestCase):
             self.assertEqual(backend.records, before)
         check_backend(SQLiteBackend(self.folder / "db"))
         with self.assertRaisesRegex(TypeError, "instance"):
-            check_backend(Right)  # type: ignore[arg-type]
+            check_backend(dict)  # type: ignore[arg-type]
+
+    def test_what_a_cache_hides(self) -> None:
+        for method, words, one_object_shows, members in HIDDEN:
+            cls = type("Mine", (Cached,), members)
+            for backend in [functools.partial(cls, {}), cls({})][: 1 + one_object_shows]:
+                with self.subTest(words, backend=backend), self.assertRaisesRegex(BackendError, rf"\.{method}\(\) .*{words}"):
+                    check_backend(backend)
+
+    def test_right_factories_pass(self) -> None:
+        file, lock, same = {"other": b"1"}, threading.Lock(), Right()
+
+        class Exclusive(Cached):
+            def __init__(self) -> None:
+                super().__init__(file)
+
+            async def open(self) -> None:
+                if not lock.acquire(blocking=False):
+                    raise OSError("locked")
+                await super().open()
+
+            async def close(self) -> None:
+                lock.release()
+
+        factories: list[Any] = [Exclusive, lambda: Cached(file), lambda: same, lambda: SQLiteBackend(self.folder / "db")]
+        for factory in factories:
+            check_backend(factory)
+        self.assertEqual((file, lock.locked()), ({"other": b"1"}, False))
 
     def test_transactions_of_a_real_store(self) -> None:
         class NeverCommits(SQLiteBackend):
