@@ -6,7 +6,7 @@ import contextlib
 import inspect
 import threading
 import time
-from collections.abc import Callable, Coroutine, Iterable
+from collections.abc import Awaitable, Callable, Coroutine, Iterable
 from typing import Any, Concatenate, ParamSpec, Self, TypeVar
 
 import redis
@@ -16,7 +16,7 @@ from . import _commands, _crdt_store, stats
 from ._link import Link
 from ._process import ServerError
 from ._steps import Command, Pause, Steps
-from ._subscribers import Handler
+from ._subscribers import Handler, log
 from .config import HyperKVConfig
 
 P = ParamSpec("P")
@@ -167,11 +167,19 @@ def _plain(callback: Handler) -> Handler:
 def _in_this_loop(callback: Handler) -> Handler:
     """A handler for a subscriber's thread, which runs the callback in the current event loop and waits for it.
 
-    Once that loop is closed, the callback runs in the subscriber's thread, in a loop of its own.
+    Once that loop is closed, the callback runs in the subscriber's thread: a plain one outside any loop, and an async one
+    in a loop of its own. A callback that the loop's end cancels is not run again, because it may have had effects.
     """
     if not callable(callback):
         raise TypeError(f"callback must be a function, not {type(callback).__name__}")
     loop = asyncio.get_running_loop()
+
+    def call_in_this_thread(channel: str, message: str) -> None:
+        async def finish(result: Awaitable[object]) -> None:
+            await result
+
+        if inspect.isawaitable(result := callback(channel, message)):
+            asyncio.run(finish(result))
 
     def handle(channel: str, message: str) -> None:
         begun = threading.Event()
@@ -185,16 +193,22 @@ def _in_this_loop(callback: Handler) -> Handler:
         try:
             delivered = asyncio.run_coroutine_threadsafe(delivery, loop)
         except RuntimeError:  # the loop is closed
-            asyncio.run(delivery)
+            delivery.close()
+            call_in_this_thread(channel, message)
             return
         while not delivered.done() and not loop.is_closed():
             with contextlib.suppress(TimeoutError, concurrent.futures.CancelledError):
                 delivered.exception(_LOOP_CHECK_SECONDS)
         if not begun.is_set():  # the loop has ended before it came to the message
             delivery.close()
-            asyncio.run(call())
-        elif delivered.done():
+            call_in_this_thread(channel, message)
+        elif delivered.done() and not delivered.cancelled():
             delivered.result()
+        else:
+            log.warning(
+                "a callback on channel %r was cancelled, or cut off by the end of its event loop: "
+                "await unsubscribe() or stop() before the loop ends", channel,
+            )
 
     return handle
 

@@ -75,6 +75,34 @@ class Loops(unittest.TestCase):
         asyncio.run(self.server.unsubscribe("reader"))
         self.assertEqual(heard, [("a", 1), ("b", 2)])
 
+    def test_a_plain_callback_starts_a_loop_of_its_own(self) -> None:
+        s = self.server
+        asyncio.run(s.subscribe("reader", ["news"], lambda _, message: asyncio.run(s.set("last", message))))
+        asyncio.run(s.publish("news", "a"))
+        asyncio.run(s.unsubscribe("reader"))
+        self.assertEqual(asyncio.run(s.get("last")), "a")
+
+    def test_a_callback_that_its_loop_cuts_off_is_reported(self) -> None:
+        heard, begun = [], asyncio.Event()
+
+        async def callback(_: str, message: str) -> None:
+            if message == "a":
+                begun.set()
+                await asyncio.Event().wait()
+            heard.append(message)
+
+        async def subscribe() -> None:
+            await self.server.subscribe("reader", ["news"], callback)
+            for message in "ab":
+                await self.server.publish("news", message)
+            await begun.wait()
+
+        with self.assertLogs("kvstore", "WARNING") as logs:
+            asyncio.run(subscribe())
+            asyncio.run(self.server.unsubscribe("reader"))
+        self.assertEqual(heard, ["b"])
+        self.assertIn("await unsubscribe() or stop() before the loop ends", logs.output[0])
+
     def test_a_message_that_waits_for_a_loop_that_closes(self) -> None:
         heard, scheduled = [], threading.Event()
 
