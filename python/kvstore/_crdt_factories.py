@@ -33,7 +33,8 @@ def create_crdt(
 ) -> Any:
     """An "lww" set with one element, an "orset" with the items of a list or a set, or a "counter" at a number.
 
-    The changes of an "lww" set are stamped later than timestamp, which is in seconds since the Unix epoch.
+    A tuple is one element of an "orset". The changes of an "lww" set are stamped later than timestamp, which is in
+    seconds since the Unix epoch.
     """
     clock = HybridLogicalClock(node_id)
     if timestamp is not None:

@@ -11,14 +11,16 @@ value's extension, and are stored beside the state: {"$extended": [state, extens
 import abc
 import base64
 import collections
+import contextlib
 import contextvars
 import functools
 import inspect
 import json
 import math
 import re
+import sys
 import weakref
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from typing import Any, ClassVar, Self, TypeVar, cast
 
 from ._crdt_attributes import CONTENT, alike, attributes, builtin_base, is_immutable, set_attribute, slots
@@ -93,7 +95,8 @@ class CRDTValue(abc.ABC):
 
     def serialize(self) -> str:
         """The state as JSON."""
-        return _dumps(_encode_state(self, type(self).__name__))
+        with _bounded(type(self).__name__):
+            return _dumps(_encode_state(self, type(self).__name__))
 
     @classmethod
     def deserialize(cls, text: str | bytes) -> Self:
@@ -185,7 +188,8 @@ def constructed(cls: type[V], initial: Callable[[], V] | None) -> V:
 
 def copied(value: V) -> V:
     """The value as another process would read it."""
-    return type(value).deserialize(value.serialize())
+    with _bounded(type(value).__name__):
+        return type(value).deserialize(value.serialize())
 
 
 def converts_itself(cls: type[CRDTValue]) -> bool:
@@ -197,7 +201,8 @@ def converts_itself(cls: type[CRDTValue]) -> bool:
 def storable(value: V) -> tuple[str, V]:
     """The encoding of a value, and the value as another process would read it. Raises TypeError if state would be lost."""
     cls, text = type(value), value.serialize()
-    copy = cls.deserialize(text)
+    with _bounded(cls.__name__):
+        copy = cls.deserialize(text)
     if converts_itself(cls) and (again := copy.serialize()) != text:
         # A part that differs from one call of to_dict() to the next, such as the time, is no state.
         first, second, read = (json.loads(state) for state in (text, value.serialize(), again))
@@ -290,7 +295,16 @@ def _close(result: object) -> None:
 
 def canonical(item: object) -> str:
     """A text that is equal for equal data, and orders any two items the same way in every process."""
-    return _dumps(_encode(item, SHIPPED, "the value"))
+    with _bounded("the value"):
+        return _dumps(_encode(item, SHIPPED, "the value"))
+
+
+@contextlib.contextmanager
+def _bounded(where: str) -> Iterator[None]:
+    try:
+        yield
+    except RecursionError:
+        raise TypeError(f"{where} contains itself or is nested too deeply, so it cannot be stored") from None
 
 
 def _dumps(data: object) -> str:
@@ -298,6 +312,7 @@ def _dumps(data: object) -> str:
 
 
 _EXTENDED = "$extended"
+_INT_BITS_SAFE = 2000  # fewer digits than the lowest limit that Python allows for converting an int
 _SURROGATE_PAIR = re.compile("[\ud800-\udbff][\udc00-\udfff]")  # JSON reads the two as one character
 _COLLECTIONS: dict[str, Callable[[Iterable[Any]], Any]] = {"$tuple": tuple, "$set": set, "$frozenset": frozenset}
 _DEFAULTS: dict[str, Any] = {kind.__name__: kind for kind in (int, float, str, bool, list, set, dict)}
@@ -360,6 +375,8 @@ def _encode(item: Any, classes: Classes, where: str) -> Any:
 
     if kind is str and _SURROGATE_PAIR.search(item):
         raise TypeError(f"{where} contains a str with a surrogate pair, which cannot be stored: encode it to bytes")
+    if kind is int and item.bit_length() > _INT_BITS_SAFE and (limit := sys.get_int_max_str_digits()) and abs(item) >= 10**limit:
+        raise TypeError(f"{where} contains an int of over {limit} digits, which cannot be stored: convert it to bytes")
     if item is None or kind in (bool, int, str):
         return item
     if kind is float:

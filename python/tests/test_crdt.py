@@ -118,6 +118,7 @@ class Types(unittest.TestCase):
         self.assertEqual((two.get_crdt("n").value(), two.get_crdt("s").get_value()), (2, "x"))
         made = [crdt.create_crdt(*args, "one").value() for args in [("lww", "a"), ("orset", ["a", "b"]), ("counter", 7)]]
         self.assertEqual(made, [{"a"}, {"a", "b"}, 7])
+        self.assertEqual(crdt.create_crdt("orset", ("a", "b")).value(), {("a", "b")})
         self.assertEqual([two.clock.compare({"a": 1}, other) for other in ({"a": 0}, {"a": 2}, {"b": 1})], [1, -1, 0])
 
 

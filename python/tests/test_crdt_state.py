@@ -192,6 +192,20 @@ class Blocking(unittest.TestCase):
         hiding.value = 5
         self.require_refused("Derived.value cannot be stored", hiding)
 
+    def test_cyclic_deep_and_huge_values(self) -> None:
+        cyclic: list[Any] = []
+        cyclic += cyclic, cyclic
+        box = Box()
+        box.content = box
+        deep = [functools.reduce(wrap, range(2000), 0) for wrap in (lambda item, _: [item], lambda item, _: {"a": item})]
+        for number, content in enumerate([cyclic, box, *deep, 10**5000, {10**5000: 1}]):
+            with self.subTest(number):
+                self.require_refused("cannot be stored", Box(content))
+                with self.assertRaisesRegex(TypeError, "cannot be stored"):
+                    self.call("crdt_update", "k", Box, lambda stored, content=content: setattr(stored, "content", content))
+                if content is not box:
+                    self.assertRaisesRegex(TypeError, "cannot be stored", LWWRegister().set, content)
+
     def test_a_class_attribute_in_place_of_state(self) -> None:
         class Shared(CRDTValue):
             ranks = {"low": 0}
