@@ -24,6 +24,7 @@ T = TypeVar("T")
 
 _TIMEOUT_SECONDS = 600.0  # to load or to save the data
 _LOOP_CHECK_SECONDS = 0.05  # how long a message waits for an event loop that has been closed meanwhile
+_LOOP_END_SECONDS = 5.0  # how long the next message waits for the end of a loop that has cancelled a callback
 
 
 class _Server:
@@ -182,12 +183,17 @@ def _in_this_loop(callback: Handler) -> Handler:
             asyncio.run(finish(result))
 
     def handle(channel: str, message: str) -> None:
-        begun = threading.Event()
+        begun, interrupted = threading.Event(), threading.Event()
 
         async def call() -> None:
             begun.set()
-            if inspect.isawaitable(result := callback(channel, message)):
-                await result
+            try:
+                if inspect.isawaitable(result := callback(channel, message)):
+                    await result
+            except asyncio.CancelledError:
+                if (task := asyncio.current_task()) and task.cancelling():
+                    interrupted.set()
+                raise
 
         delivery = call()
         try:
@@ -209,6 +215,10 @@ def _in_this_loop(callback: Handler) -> Handler:
                 "a callback on channel %r was cancelled, or cut off by the end of its event loop: "
                 "await unsubscribe() or stop() before the loop ends", channel,
             )
+            # asyncio.run() cancels all tasks and then runs a little longer, which would cut off the next message too.
+            deadline = time.monotonic() + _LOOP_END_SECONDS
+            while interrupted.is_set() and not loop.is_closed() and time.monotonic() < deadline:
+                time.sleep(_LOOP_CHECK_SECONDS)
 
     return handle
 

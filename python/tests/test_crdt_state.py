@@ -197,7 +197,9 @@ class Blocking(unittest.TestCase):
         cyclic += cyclic, cyclic
         box = Box()
         box.content = box
-        deep = [functools.reduce(wrap, range(2000), 0) for wrap in (lambda item, _: [item], lambda item, _: {"a": item})]
+        deep: list[Any] = [0, 0]
+        for _ in range(2000):
+            deep = [[deep[0]], {"a": deep[1]}]
         for number, content in enumerate([cyclic, box, *deep, 10**5000, {10**5000: 1}]):
             with self.subTest(number):
                 self.require_refused("cannot be stored", Box(content))

@@ -89,6 +89,7 @@ class Loops(unittest.TestCase):
             if message == "a":
                 begun.set()
                 await asyncio.Event().wait()
+            await self.server.get("k")
             heard.append(message)
 
         async def subscribe() -> None:
