@@ -24,7 +24,7 @@ from collections.abc import Callable, Hashable, Iterable, Iterator
 from typing import Any, Generic, NamedTuple, Self
 
 from ._crdt_attributes import CONTENT
-from ._crdt_paths import ABSENT, SEQUENCES, Above, Path, assign, ends_walk, own_attributes, part, show, split, walk
+from ._crdt_paths import ABSENT, SEQUENCES, Above, Path, assign, ends_walk, objects, own_attributes, part, show, split, walk
 from ._crdt_value import CRDTValue, V, changed, copied, merged
 
 IDs = dict[Path, Any]
@@ -69,7 +69,7 @@ class Update(NamedTuple, Generic[V]):
 
 def _is_id(item: object) -> bool:
     """Reports whether an item has the type of a replica ID. A flat tuple is one ID."""
-    if isinstance(item, tuple) and not isinstance(item, CRDTValue):
+    if type(item) is tuple or isinstance(item, tuple) and not isinstance(item, CRDTValue):
         return bool(item) and all(inner is None or type(inner) in _SCALARS for inner in item)
     return type(item) in _SCALARS
 
@@ -154,12 +154,17 @@ def local_parts(value: CRDTValue) -> IDs:
 
 
 def find_node_ids(value: CRDTValue) -> IDs:
-    return _unreplicated(value, {path: item for path, item in _ids(value).items() if path[-1] == _NODE_ID})
+    return _unreplicated(value, _named_node_id(value))
+
+
+def _named_node_id(value: CRDTValue) -> IDs:
+    found = {(*path, _NODE_ID): own_attributes(holder).get(_NODE_ID, ABSENT) for path, holder in objects(value)}
+    return {path: item for path, item in found.items() if item is not ABSENT and isinstance(item, Hashable)}
 
 
 def _labels(old: Any, new: Any, above: Above = ()) -> Iterator[Any]:
     """The keys, indexes and tags under which the new state differs from the old one."""
-    if ends_walk(new, above):
+    if type(new) in (int, float) or ends_walk(new, above):
         return
     above = (*above, id(new))
     if isinstance(new, CRDTValue):
@@ -191,11 +196,14 @@ def _labels(old: Any, new: Any, above: Above = ()) -> Iterator[Any]:
 
 def _mentions(ids: IDs, old: CRDTValue, new: CRDTValue) -> set[tuple[Path, int]]:
     """Each ID that labels a difference, with the index if it is a tuple. An ID may also be within a tag such as "node-1:7"."""
+    if not ids:
+        return set()
     labels = {label for label in _labels(old, new) if type(label) in _SCALARS}
     words = [label.decode("latin-1") if type(label) is bytes else label for label in labels if type(label) in (str, bytes)]
     texts = "\0".join(words)
     numbers = set(_DIGITS.findall(texts))
 
+    @functools.lru_cache(maxsize=None, typed=True)
     def is_mentioned(item: Any) -> bool:
         if type(item) is int:
             return item in labels or item.bit_length() <= 128 and str(item) in numbers
@@ -222,9 +230,8 @@ def _counted_under(before: V, after: V, change: Change[V], writer: str, own: IDs
 
     Runs the change again only if one of the parts labels its result.
     """
-    now = _ids(after)
-    unchanged = {path: item for path, item in _ids(before).items() if now.get(path) == item}
-    if not unchanged or not (suspects := _unreplicated(before, _mentioned(unchanged, before, after), after)):
+    unchanged = {path: item for path, item in _mentioned(_ids(before), before, after).items() if part(after, path) == item}
+    if not (suspects := _unreplicated(before, unchanged, after)):
         return {}
     elsewhere, twice = changed(_copy_with(before, own), change, writer + "'"), before
     with contextlib.suppress(Exception):  # a change may refuse to be made twice
@@ -347,8 +354,9 @@ def copy_node_ids(source: V, target: V) -> bool:
 
     Reports whether the result had another node_id.
     """
-    have = _ids(target)
-    differing = {path: item for path, item in _ids(source).items() if path[-1] == _NODE_ID and have.get(path, item) != item}
+    if not (mine := _named_node_id(source)):
+        return False
+    differing = {path: item for path, item in mine.items() if part(target, path) not in (item, ABSENT)}
     assign(target, ids := _unreplicated(source, differing))
     if ids:
         _read_from.pop(id(target), None)  # its IDs are no longer those of the store
@@ -361,7 +369,7 @@ _read_from: dict[int, list[str]] = {}
 
 def note_read(value: CRDTValue, states: list[str]) -> None:
     """Remembers that a value has its IDs from the store."""
-    if next(_candidates(value), None):
+    if own_attributes(value):
         with contextlib.suppress(TypeError):  # a subclass of tuple or int has no weak references
             weakref.finalize(value, functools.partial(_read_from.pop, id(value), [])).atexit = False
             _read_from[id(value)] = states
@@ -398,12 +406,12 @@ def borrowed(value: CRDTValue) -> Borrowed:
     if not (states := _read_from.get(id(value))):
         return Borrowed({})
     read = _merge_all(type(value), states)
-    return Borrowed(_unreplicated(read, _keyed_by(_common_ids(read, value), read, value), value), read)
+    return Borrowed(_unreplicated(read, _common_ids(_keyed_by(_ids(read), read, value), value), value), read)
 
 
 def continues(stored: V, written: V, result: V) -> bool:
     """Reports whether a value has added to the stored one under the stored ID. result is the merge of the two."""
-    return bool(_unreplicated(stored, _mentioned(_common_ids(stored, written), stored, result), written))
+    return bool(_unreplicated(stored, _common_ids(_mentioned(_ids(stored), stored, result), written), written))
 
 
 def has_id(parts: IDs, old: V, new: V) -> bool:
@@ -412,8 +420,7 @@ def has_id(parts: IDs, old: V, new: V) -> bool:
     return any(path[-1] == _NODE_ID for path in parts) or bool(_mentioned(ids, old, _copy_with(new, dict.fromkeys(ids))))
 
 
-def _common_ids(old: V, new: V) -> IDs:
-    """A number may equal a key by chance, so it counts only as a node_id."""
-    now = _ids(new)
-    common = {path: item for path, item in _ids(old).items() if now.get(path) == item}
-    return {path: item for path, item in common.items() if type(item) not in (int, float) or path[-1] == _NODE_ID}
+def _common_ids(ids: IDs, value: CRDTValue) -> IDs:
+    """Those of the IDs that a value has too. A number may equal a key by chance, so it counts only as a node_id."""
+    named = {path: item for path, item in ids.items() if type(item) not in (int, float) or path[-1] == _NODE_ID}
+    return {path: item for path, item in named.items() if part(value, path) == item}

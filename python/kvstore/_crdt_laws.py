@@ -8,7 +8,7 @@ from collections.abc import Callable
 
 from . import _crdt_identity as identity
 from . import _crdt_local as local
-from ._crdt_paths import ABSENT, Parts, assign, part, split, walk
+from ._crdt_paths import ABSENT, Parts, assign, objects, part, split
 from ._crdt_value import CRDTValue, V, changed, check_class, constructed, copied, merged, storable
 
 _SITES = 3
@@ -44,9 +44,7 @@ class _State:
     def __call__(self, value: CRDTValue) -> object:
         if self._ids or self._constants:
             value = copied(value)
-            paths = (path for path, _ in walk(value, lambda _: False))
-            holders = {path[:end] for path in paths for end, step in enumerate(path) if isinstance(step, str)}
-            ids = {(*holder, *name): item for holder in holders for name, item in self._ids.items()}
+            ids = {(*holder, *name): item for holder, _ in objects(value) for name, item in self._ids.items()}
             assign(value, {path: item for path, item in (ids | self._constants).items() if part(value, path) is not ABSENT})
         state = json.loads(value.serialize())
         state.pop("node_id", None)

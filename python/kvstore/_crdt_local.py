@@ -20,7 +20,7 @@ from typing import Any, Generic, NamedTuple
 
 from . import _crdt_identity as identity
 from ._crdt_attributes import alike
-from ._crdt_paths import ABSENT, SEQUENCES, Above, Parts, Path, assign, children, ends_walk, part, show, split, walk
+from ._crdt_paths import ABSENT, SCALARS, SEQUENCES, Above, Parts, Path, assign, children, ends_walk, part, show, split, walk
 from ._crdt_value import CRDTValue, V, changed, converts_itself, copied, merged, merged_in, needs_no_arguments
 
 log = logging.getLogger("kvstore")
@@ -113,6 +113,8 @@ def _warn_once(class_name: str, names: tuple[str, ...]) -> None:
 
 
 def _equal(one: Any, other: Any) -> bool:
+    if type(one) in SCALARS:
+        return type(one) is type(other) and (one == other or one != one and other != other)  # NaN too
     if isinstance(one, CRDTValue) and type(one) is type(other):
         with contextlib.suppress(TypeError):  # the value need not be storable, if its parent's to_dict() leaves it out
             return bool(one.serialize() == other.serialize())
@@ -125,7 +127,7 @@ def _equal(one: Any, other: Any) -> bool:
 
 def _dropped(before: Any, after: Any, result: Any, path: Path = (), above: Above = ()) -> Iterator[tuple[Path, Any]]:
     """Each part that differs between before and after, and that the result has as it was before."""
-    if ends_walk(after, above):
+    if ends_walk(after, above) or type(after) in (dict, list, tuple, set) and _is_plainly_equal(after, result):
         return
     if before is ABSENT and isinstance(after, CRDTValue):
         before = result  # a new object, which merge() has made for itself
@@ -136,6 +138,13 @@ def _dropped(before: Any, after: Any, result: Any, path: Path = (), above: Above
                 yield from _dropped(old.get(step, ABSENT), item, have.get(step, ABSENT), (*path, step), (*above, id(after)))
     elif not _equal(after, result) and _equal(before, result):
         yield path, after
+
+
+def _is_plainly_equal(one: object, other: object) -> bool:
+    try:
+        return (one == other) is True
+    except Exception:  # an item's __eq__ is the user's, and a cycle has no end
+        return False
 
 
 def _is_parent(item: object) -> bool:
@@ -162,9 +171,24 @@ def _not_carried(parts: Parts, before: V, after: V, start: Start[V]) -> Parts:
 
     def is_carried(holder: Path, rest: Path) -> bool:
         found = [part(value, rest) for value in merges(holder)]
+        if not found:
+            return _is_decided_by_merge(part(before, holder), part(after, holder), rest)
         return any(not _equal(item, found[0]) for item in found[1:])
 
     return {path: item for path, item in parts.items() if not is_carried(*split(path))}
+
+
+def _is_decided_by_merge(old: Any, new: Any, path: Path) -> bool:
+    """For a class without an empty value. Reports whether merge() takes a part once a tie is broken, or the part is unset."""
+    if not isinstance(old, CRDTValue):
+        return False
+    numbers = {other: item for other, item in walk(old, lambda _: False) if type(item) in (int, float) and other != path}
+    variants: list[Parts] = [{other: item + step for other, item in numbers.items()} for step in (-1, 1)]
+    for variant in *variants, {path: None if isinstance(path[-1], str) else ABSENT}:
+        with contextlib.suppress(Exception):  # merge() is the user's, and may refuse the variant
+            if _equal(part(merged(assign(copied(old), variant), copied(new)), path), part(new, path)):
+                return True
+    return False
 
 
 def _depends_on(local: Parts, before: V, change: Callable[[V], object], writer: str) -> bool:

@@ -18,6 +18,7 @@ Parts = dict[Path, Any]
 Above = tuple[int, ...]  # the id() of each object that a walk is inside of
 
 ABSENT: Any = object()  # stands for a part that a value lacks
+SCALARS = frozenset({str, int, float, bool, bytes, type(None)})
 SEQUENCES = (list, tuple, collections.deque)
 _DEPTH_MAX = 500  # a walk goes no deeper, and the encoding refuses such a state
 
@@ -29,7 +30,7 @@ def own_attributes(value: CRDTValue) -> dict[str, Any]:
 
 
 def children(item: Any) -> dict[Step, Any]:
-    if isinstance(item, CRDTValue):
+    if type(item) not in (dict, list, tuple) and isinstance(item, CRDTValue):
         return {name: inner for name, inner in own_attributes(item).items()}
     if isinstance(item, dict):
         return {(key,): inner for key, inner in item.items()}
@@ -41,21 +42,40 @@ def ends_walk(item: object, above: Above) -> bool:
     return id(item) in above or len(above) > _DEPTH_MAX
 
 
-def walk(item: Any, is_whole: Callable[[Any], bool], path: Path = (), above: Above = ()) -> Iterator[tuple[Path, Any]]:
-    """Each part that has no children, or that is_whole() accepts."""
-    if not isinstance(item, (CRDTValue, dict, *SEQUENCES)) or is_whole(item):
-        yield path, item
-    elif not ends_walk(item, above):
-        above = (*above, id(item))
+def walk(value: CRDTValue, is_whole: Callable[[Any], bool]) -> list[tuple[Path, Any]]:
+    """Each part that can have no children, or that is_whole() accepts."""
+    found: list[tuple[Path, Any]] = []
+
+    def visit(item: Any, path: Path, above: Above) -> None:
         for step, inner in children(item).items():
-            yield from walk(inner, is_whole, (*path, step), above)
+            if type(inner) in SCALARS or is_whole(inner) or not isinstance(inner, (dict, *SEQUENCES, CRDTValue)):
+                found.append(((*path, step), inner))
+            elif not ends_walk(inner, above):
+                visit(inner, (*path, step), (*above, id(inner)))
+
+    visit(value, (), (id(value),))
+    return found
+
+
+def objects(item: Any, path: Path = (), above: Above = ()) -> Iterator[tuple[Path, CRDTValue]]:
+    """Each CRDTValue, nested ones too. Quicker than walk(), since it makes no path for plain data."""
+    if ends_walk(item, above):
+        return
+    if is_object := type(item) not in (dict, list, tuple) and isinstance(item, CRDTValue):
+        yield path, item
+    if is_object or not SCALARS.issuperset(map(type, item.values() if isinstance(item, dict) else item)):
+        for step, inner in children(item).items():
+            if type(inner) not in SCALARS and isinstance(inner, (dict, *SEQUENCES, CRDTValue)):
+                yield from objects(inner, (*path, step), (*above, id(item)))
 
 
 def part(item: Any, path: Path) -> Any:
     """The part at a path, or ABSENT."""
     for step in path:
         if isinstance(step, str):
-            item = attributes(item).get(step, ABSENT) if isinstance(item, CRDTValue) else ABSENT
+            if not isinstance(item, CRDTValue):
+                return ABSENT
+            item = vars(item)[step] if step in vars(item) else attributes(item).get(step, ABSENT)
         elif isinstance(item, dict):
             item = item.get(step[0], ABSENT)
         else:

@@ -614,6 +614,18 @@ class OneServer(unittest.TestCase):
         noted = [s.crdt_update("noted", Noted, increment) for _ in range(3)][-1]
         self.assertEqual((noted.calls, noted.first), (3, 1))
 
+    def test_a_tie_is_no_local_state(self) -> None:
+        @dataclasses.dataclass
+        class Register(CRDTValue):
+            text: str
+            time: int
+
+            def merge(self, other: Any) -> Any:
+                return other if other.time > self.time else self
+
+        self.server.set("k", Register("first", 1))
+        self.assertEqual(self.server.crdt_update("k", Register, lambda _: Register("second", 1)).text, "first")
+
     def test_local_state_that_cannot_be_stored_is_refused(self) -> None:
         for cls in RESET:
             with self.subTest(cls), self.assertRaisesRegex(TypeError, LEFT_OUT):

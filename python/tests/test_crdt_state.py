@@ -235,6 +235,8 @@ class Blocking(unittest.TestCase):
                 value.items = set(sorted(data["items"]))
                 return value
 
+        cyclic = derived(Converted, __init__=lambda self: self.__dict__.update(items=set(), cache=[self]))
+        self.assertEqual(self.call("crdt_update", "k", cyclic, lambda stored: stored.items.add(1)).items, {1})
         value = derived(Converted)()
         value.items, value.cache, value.added = {8, 0}, 1j, "kept"
         back = self.stored(value)
