@@ -71,6 +71,7 @@ class Probe:
         self._backend, self._strict, self._call_seconds, self._factory = backend, strict, call_seconds, factory
         self._written: set[tuple[str, bytes]] = set()  # each record that was ever committed
         self._records: dict[str, bytes] = {}  # what the store should have under the prefix
+        self._is_exclusive = False  # whether an open object keeps others out of the store
         self._calling: tuple[str, float] | None = None
         self._is_open = False
 
@@ -260,14 +261,15 @@ class Probe:
     async def _read_without_close(self) -> BackendError | None:
         """The error for a new object that does not see the committed records while the first object is open."""
         first = self._backend
-        if self._factory is None or (second := self._factory()) is first:
+        if self._factory is None or self._is_exclusive or (second := self._factory()) is first:
             return None
         self._backend = second
         try:
             try:
                 await self._call("open")
             except BackendError as error:  # a store may be locked by the object that has it open
-                log.warning("a second object cannot open the store, so a commit that waits for close() is not found: %s", error)
+                log.info("a second object cannot open the store, so a commit that waits for close() is not found: %s", error)
+                self._is_exclusive = True
                 return None
             try:
                 found = {key: value for key in _KEYS if (value := await self._get(key)) is not None}

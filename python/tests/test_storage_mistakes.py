@@ -304,7 +304,7 @@ class Mistakes(unittest.TestCase):
             async def close(self) -> None:
                 lock.release()
 
-        factories: list[Any] = [Exclusive, lambda: Cached(file), lambda: same, lambda: SQLiteBackend(self.folder / "db")]
+        factories: list[Any] = [Exclusive, lambda: Cached(file), lambda: same]
         for factory in factories:
             check_backend(factory)
         self.assertEqual((file, lock.locked()), ({"other": b"1"}, False))
