@@ -2,11 +2,14 @@
 
 import contextlib
 import dataclasses
+import functools
 import itertools
 import os
 import tempfile
 import time
+import types
 import unittest
+import uuid
 from collections.abc import Callable
 from typing import Any
 
@@ -79,6 +82,58 @@ class Renamed(Visits):
 
     def me(self) -> Any:
         return self.replica
+
+
+class RenamedNotStored(Renamed):
+    def to_dict(self) -> dict[str, Any]:
+        return {"counts": self.counts}
+
+    @classmethod
+    def from_dict(cls, data: dict[str, Any]) -> Any:
+        value = cls("restored")
+        value.counts = data["counts"]
+        return value
+
+
+class Spelled(Renamed):
+    """Counts under the text of its ID."""
+
+    def me(self) -> Any:
+        return str(self.replica)
+
+
+class Converted(Spelled):
+    def to_dict(self) -> dict[str, Any]:
+        return {"id": self.replica.hex, "counts": self.counts}
+
+    @classmethod
+    def from_dict(cls, data: dict[str, Any]) -> Any:
+        value = cls(uuid.UUID(data["id"]))
+        value.counts = data["counts"]
+        return value
+
+
+class Configured(Renamed):
+    def __init__(self, replica: Any) -> None:
+        super().__init__({"step": 1, "cluster": [{"id": replica}]})
+
+    def me(self) -> Any:
+        return self.replica["cluster"][0]["id"]
+
+
+class AllInOne(dict[str, Any], CRDTValue):
+    def __init__(self, replica: str) -> None:
+        super().__init__(id=replica, counts={})
+
+    def increment(self) -> None:
+        self["counts"][self["id"]] = self["counts"].get(self["id"], 0) + 1
+
+    def total(self) -> int:
+        return int(sum(self["counts"].values()))
+
+    def merge(self, other: Any) -> None:
+        for who, count in other["counts"].items():
+            self["counts"][who] = max(count, self["counts"].get(who, 0))
 
 
 class Dated(Renamed):
@@ -155,11 +210,142 @@ STYLES: dict[str, Callable[[int], Any]] = {
     "another name": lambda n: Renamed(f"n{n}"),
     "another name, and a random ID": lambda _: Renamed(os.urandom(4).hex()),
     "another name, and a time": lambda n: Dated(f"n{n}"),
+    "another name, not stored": lambda n: RenamedNotStored(f"n{n}"),
+    "a number that is not stored": RenamedNotStored,
+    "a tuple": lambda n: Renamed(("dc", f"n{n}")),
+    "a tuple as node_id": lambda n: Visits(("dc", n)),
+    "bytes": lambda n: Renamed(b"n%d" % n),
+    "a number as text": Spelled,
+    "a UUID": lambda n: Converted(uuid.UUID(int=1000 * n)),
+    "in a dict": lambda n: Configured(f"n{n}"),
+    "in one dict with the counts": lambda n: AllInOne(f"n{n}"),
     "an index": Vector,
     "tags": lambda n: Tagged(f"n{n}"),
     "nested": lambda n: Pages(f"n{n}", renamed=False),
     "nested, with another name": lambda n: Pages(f"n{n}", renamed=True),
 }
+
+
+# The styles in which the caller must give each site an ID.
+CALLERS = [
+    "a number", "a count from the start", "another name", "an index", "tags", "another name, not stored",
+    "a number that is not stored", "a tuple", "bytes", "a UUID", "in a dict", "in one dict with the counts",
+]
+
+
+class Log(CRDTValue):
+    """Tags with a local sequence number, as a textbook OR-Set does."""
+
+    def __init__(self, node_id: str = "x") -> None:
+        self.node_id = node_id
+        self.seq: Any = 0
+        self.tags: dict[Any, Any] = {}
+
+    def next(self) -> Any:
+        self.seq += 1
+        return self.seq
+
+    def increment(self) -> None:
+        self.tags[self.node_id, self.next()] = True
+
+    def total(self) -> int:
+        return len(self.tags)
+
+    def merge(self, other: Any) -> Any:
+        for tag, item in other.tags.items():
+            self.tags[tag] = max(item, self.tags.get(tag, item))
+
+
+class TimedLog(Log):
+    def increment(self) -> None:
+        self.tags[f"{self.node_id}:{self.next()}"] = time.monotonic_ns()
+
+
+class LogWithDict(Log):
+    def __init__(self, node_id: str = "x") -> None:
+        super().__init__(node_id)
+        self.seq = {}
+
+    def next(self) -> Any:
+        self.seq["last"] = self.seq.get("last", 0) + 1
+        return self.seq["last"]
+
+
+class OwnCount(Log):
+    def increment(self) -> None:
+        self.tags[self.node_id] = self.next()
+
+    def total(self) -> int:
+        return int(sum(self.tags.values()))
+
+
+class Logs(CRDTValue):
+    nested_types = (Log,)
+
+    def __init__(self) -> None:
+        self.logs: dict[str, Log] = {}
+
+    def increment(self) -> None:
+        self.logs.setdefault("a", Log()).increment()
+
+    def total(self) -> int:
+        return sum(log.total() for log in self.logs.values())
+
+    def merge(self, other: Any) -> None:
+        for name, log in other.logs.items():
+            self.logs.setdefault(name, Log()).merge(log)
+
+
+class ResetByMerge(Log):
+    def merge(self, other: Any) -> None:
+        super().merge(other)
+        self.seq = 0
+
+
+class ResetByEncoding(Log):
+    def to_dict(self) -> dict[str, Any]:
+        return {"tags": self.tags}
+
+
+class Noted(Visits):
+    """Has local state on which nothing depends, and state whose first write wins."""
+
+    def __init__(self) -> None:
+        super().__init__("x")
+        self.calls = 0
+        self.first: int | None = None
+
+    def increment(self) -> None:
+        super().increment()
+        self.calls += 1
+        self.first = self.total()
+
+    def merge(self, other: Any) -> None:
+        super().merge(other)
+        self.first = self.first or other.first
+
+
+SEQUENCED: list[Any] = [Log, TimedLog, LogWithDict, OwnCount, Logs]
+RESET: list[Any] = [ResetByMerge, ResetByEncoding]
+LEFT_OUT = r"\.seq.* is changed, but merge"
+
+
+class Document(CRDTValue):
+    """Has data that labels its changes, and that a merge of equal versions leaves alone, but no replica ID."""
+
+    def __init__(self) -> None:
+        self.version, self.body = 0, {"owner": "ann"}
+        self.authors: dict[int, tuple[str, str]] = {}
+
+    def edit(self) -> None:
+        self.version += 1
+        self.body[f"editor {self.version}"] = self.body["owner"]
+        self.authors[self.version] = self.authors.get(1, ("ann", "eu"))
+
+    def merge(self, other: Any) -> None:
+        self.authors = other.authors | self.authors
+        if other.version > self.version:
+            self.version, self.body = other.version, other.body
 
 
 class Room(CRDTValue):
@@ -198,10 +384,47 @@ class Laws(unittest.TestCase):
             with self.subTest(style):
                 self.check(make)
 
+    def test_each_style_passes_without_observe(self) -> None:
+        for style, make in STYLES.items():
+            sites = map(make, itertools.cycle((0, 1, 2)))
+            if style == "fixed members":
+                continue  # its merge() adds zeros, so its states differ
+            with self.subTest(style):
+                check_laws(type(make(0)), increment, initial=sites.__next__, rounds=2)
+
+    def test_a_part_that_merge_forgets_is_compared(self) -> None:
+        class Forgetful(Renamed):
+            def __init__(self) -> None:
+                super().__init__(os.urandom(4).hex())
+                self.last = {"by": ""}
+
+            def increment(self) -> None:
+                super().increment()
+                self.last["by"] = writer_id()
+
+        with self.assertLogs("kvstore"), self.assertRaisesRegex(LawError, "not commutative|undoes the change"):
+            check_laws(Forgetful, increment, rounds=2)
+
+    def test_a_hidden_id_is_found(self) -> None:
+        class Hidden(RenamedNotStored):
+            def __init__(self, replica: Any) -> None:
+                super().__init__(types.SimpleNamespace(name=replica))
+
+            def me(self) -> Any:
+                return self.replica.name
+
+        with self.assertRaisesRegex(LawError, "cannot find.*writer_id"):
+            self.check(lambda n: Hidden(f"n{n}"))
+
     def test_one_id_for_all_sites_is_found(self) -> None:
-        for style in "a number", "a count from the start", "another name", "an index", "tags":
+        for style in CALLERS:
             with self.subTest(style), self.assertRaisesRegex(LawError, "at more than one site"):
                 self.check(STYLES[style], (1, 1, 1))
+
+    def test_a_local_sequence_number_is_found(self) -> None:
+        for cls in SEQUENCED + RESET:
+            with self.subTest(cls), self.assertRaisesRegex(LawError, LEFT_OUT):
+                check_laws(cls, increment, observe=cls.total, rounds=2)
 
 
 class TwoSites(unittest.TestCase):
@@ -261,6 +484,60 @@ class TwoSites(unittest.TestCase):
         read.increment()
         self.assertEqual(two.crdt_merge("taken", read).counts, {"a": 2, "b": 1})
 
+    def test_one_id_for_both_sites_is_refused(self) -> None:
+        for style in CALLERS:
+            make, key = functools.partial(STYLES[style], 1), f"one ID: {style}"
+            self.sites[1].crdt_update(key, type(make()), increment, initial=make)
+            self.converge(key)
+            with self.subTest(style), self.assertRaisesRegex(TypeError, "at more than one site"):
+                self.sites[2].crdt_update(key, type(make()), increment, initial=make)
+
+    def test_an_id_that_from_dict_takes_from_the_process(self) -> None:
+        class Hosted(RenamedNotStored):
+            @classmethod
+            def from_dict(cls, data: dict[str, Any]) -> Any:
+                value = super().from_dict(data)
+                value.replica = host
+                return value
+
+        host = "none"
+        self.sites[1].set("hosted", Hosted(host))
+        for n in 1, 2, 1, 2:
+            self.converge("hosted")
+            host = f"host{n}"
+            value = self.sites[n].crdt_update("hosted", Hosted, increment)
+        self.assertEqual(value.counts, {"host1": 2, "host2": 2})
+
+    def test_data_in_containers_is_no_id(self) -> None:
+        for n in 1, 2, 1, 2:
+            self.sites[n].crdt_update("document", Document, Document.edit)
+            read = self.sites[n].crdt_get("document", Document)
+            assert read is not None
+            read.edit()
+            last = self.sites[n].crdt_merge("document", read)
+            self.converge("document")
+        self.assertEqual((last.version, set(last.body.values())), (8, {"ann"}))
+
+    def test_a_local_sequence_number_is_refused(self) -> None:
+        site = self.sites[1]
+        for cls in SEQUENCED + RESET:
+            with self.subTest(cls):
+                site.set(key := cls.__name__, cls())
+                if cls is Logs:
+                    site.crdt_update(key, cls, increment)  # which makes the nested log
+                with self.assertRaisesRegex(TypeError, LEFT_OUT):
+                    site.crdt_update(key, cls, increment)
+                if cls in SEQUENCED:
+                    increment(read := site.crdt_get(key, cls))
+                    with self.assertRaisesRegex(TypeError, LEFT_OUT):
+                        site.crdt_merge(key, read)  # type: ignore[type-var]
+
+    def test_other_local_state_is_reported(self) -> None:
+        with self.assertLogs("kvstore", "WARNING") as logs:
+            values = [self.sites[1].crdt_update("noted", Noted, increment) for _ in range(2)]
+        self.assertEqual((values[1].total(), values[1].first), (2, 1))
+        self.assertRegex(" ".join(logs.output), r"^WARNING:kvstore:a change of Noted.calls is not stored[^:]*: merge it$")
+
     def test_settings_and_replicated_ids_are_left_alone(self) -> None:
         class Leader(Visits):
             def merge(self, other: Any) -> None:
@@ -295,6 +572,65 @@ class OneServer(unittest.TestCase):
             second.increment()
             with self.assertRaises(ContentionError):
                 self.server.crdt_merge(key, second)
+
+    def test_two_readers_with_one_id_of_any_form(self) -> None:
+        for style in "another name, not stored", "a tuple", "bytes", "in a dict", "in one dict with the counts":
+            self.server.set(style, value := STYLES[style](1))
+            first, second = (self.server.crdt_get(style, type(value)) for _ in range(2))
+            assert first is not None and second is not None
+            first.increment()
+            second.increment()
+            self.server.crdt_merge(style, first)
+            with self.subTest(style), self.assertRaises(ContentionError):
+                self.server.crdt_merge(style, second)
+
+    def test_local_state_is_stored(self) -> None:
+        s: Any = self.server
+        for cls in SEQUENCED:
+            with self.subTest(cls):
+                key, mine = cls.__name__, cls()
+                for _ in range(2):
+                    increment(mine)
+                    s.crdt_merge(key, mine)
+                for _ in range(2):
+                    s.crdt_update(key, cls, increment)
+                    increment(read := s.crdt_get(key, cls))
+                    s.crdt_merge(key, read)
+                s.crdt_merge(key, mine)  # whose sequence number is behind
+                self.assertEqual(s.crdt_update(key, cls, increment).total(), 7)
+                first, second = (s.crdt_get(key, cls) for _ in range(2))
+                increment(second)
+                for total in 8, 9:
+                    increment(first)
+                    self.assertEqual(s.crdt_merge(key, first).total(), total)
+                with self.assertRaises(ContentionError):
+                    s.crdt_merge(key, second)
+        other = Log("other")
+        for _ in range(3):
+            other.increment()
+            other = s.crdt_merge("Log", other)
+        self.assertEqual(s.crdt_update("Log", Log, increment).total(), 13)
+        self.assertEqual(s.crdt_get("Log", Log).node_id, "x")
+        noted = [s.crdt_update("noted", Noted, increment) for _ in range(3)][-1]
+        self.assertEqual((noted.calls, noted.first), (3, 1))
+
+    def test_a_tie_is_no_local_state(self) -> None:
+        @dataclasses.dataclass
+        class Register(CRDTValue):
+            text: str
+            time: int
+
+            def merge(self, other: Any) -> Any:
+                return other if other.time > self.time else self
+
+        self.server.set("k", Register("first", 1))
+        self.assertEqual(self.server.crdt_update("k", Register, lambda _: Register("second", 1)).text, "first")
+
+    def test_local_state_that_cannot_be_stored_is_refused(self) -> None:
+        for cls in RESET:
+            with self.subTest(cls), self.assertRaisesRegex(TypeError, LEFT_OUT):
+                self.server.crdt_update("k", cls, increment)
+        self.assertFalse(self.server.exists("k"))
 
     def test_each_writer_keeps_its_id(self) -> None:
         self.server.crdt_update("k", Visits, increment, initial=lambda: Visits("ann"))

@@ -192,6 +192,22 @@ class Blocking(unittest.TestCase):
         hiding.value = 5
         self.require_refused("Derived.value cannot be stored", hiding)
 
+    def test_cyclic_deep_and_huge_values(self) -> None:
+        cyclic: list[Any] = []
+        cyclic += cyclic, cyclic
+        box = Box()
+        box.content = box
+        deep: list[Any] = [0, 0]
+        for _ in range(2000):
+            deep = [[deep[0]], {"a": deep[1]}]
+        for number, content in enumerate([cyclic, box, *deep, 10**5000, {10**5000: 1}]):
+            with self.subTest(number):
+                self.require_refused("cannot be stored", Box(content))
+                with self.assertRaisesRegex(TypeError, "cannot be stored"):
+                    self.call("crdt_update", "k", Box, lambda stored, content=content: setattr(stored, "content", content))
+                if content is not box:
+                    self.assertRaisesRegex(TypeError, "cannot be stored", LWWRegister().set, content)
+
     def test_a_class_attribute_in_place_of_state(self) -> None:
         class Shared(CRDTValue):
             ranks = {"low": 0}
@@ -219,6 +235,8 @@ class Blocking(unittest.TestCase):
                 value.items = set(sorted(data["items"]))
                 return value
 
+        cyclic = derived(Converted, __init__=lambda self: self.__dict__.update(items=set(), cache=[self]))
+        self.assertEqual(self.call("crdt_update", "k", cyclic, lambda stored: stored.items.add(1)).items, {1})
         value = derived(Converted)()
         value.items, value.cache, value.added = {8, 0}, 1j, "kept"
         back = self.stored(value)
