@@ -26,6 +26,7 @@ log = logging.getLogger("kvstore.storage")
 
 CALL_SECONDS = 30.0  # a call that takes longer counts as hanging
 
+_STAMP = "hyperkv:stamp"  # which a store has once it holds a dataset
 _PREFIX, _END = "hyperkv:p:", "hyperkv:p;"
 _KEYS = [f"{_PREFIX}{number:024x}" for number in (1, 2, 9, 10, 16, 256, 2**64, 2**95)]
 _MISSING = f"{_PREFIX}{3:024x}"
@@ -65,9 +66,10 @@ class Probe:
 
     def __init__(
         self, backend: "StorageBackend", strict: bool = False, call_seconds: float = CALL_SECONDS,
-        factory: Callable[[], "StorageBackend"] | None = None,
+        factory: Callable[[], "StorageBackend"] | None = None, spares_dataset: bool = False,
     ) -> None:
-        """factory makes another object for the same store."""
+        """factory makes another object for the same store. With spares_dataset, a store that has a dataset is only read."""
+        self._spares_dataset = spares_dataset
         self._backend, self._strict, self._call_seconds, self._factory = backend, strict, call_seconds, factory
         self._written: set[tuple[str, bytes]] = set()  # each record that was ever committed
         self._records: dict[str, bytes] = {}  # what the store should have under the prefix
@@ -93,7 +95,13 @@ class Probe:
                 await closing
 
     async def _run(self) -> None:
-        has_dataset = await self._get("hyperkv:stamp") is not None
+        stamp = await self._get(_STAMP)
+        has_dataset = stamp is not None
+        if has_dataset and self._spares_dataset:
+            await self._check_missing()
+            if (await self._scan(_STAMP, _STAMP + "0", 1))[:1] != [(_STAMP, stamp)]:
+                raise self._wrong("scan", f"does not return what get() returns for {_STAMP}")
+            return
         try:
             await self._check_all()
         except BackendError as error:
@@ -129,9 +137,12 @@ class Probe:
         await self._commit(dict.fromkeys(self._records))
         await self._verify("delete", "does not remove a key")
 
-    async def _check_empty(self) -> None:
+    async def _check_missing(self) -> None:
         if (found := await self._get(_MISSING)) is not None:
             raise self._wrong("get", f"must return None for a missing key, and returns {_show(found)}")
+
+    async def _check_empty(self) -> None:
+        await self._check_missing()
         await self._remove_leftovers()
         await self._verify("delete", "does not remove a key")
 

@@ -87,7 +87,8 @@ def serve(backend: StorageBackend, path: str | os.PathLike[str], *, mode: int = 
         stop = asyncio.Event()
         for number in signal.SIGTERM, signal.SIGINT:
             asyncio.get_running_loop().add_signal_handler(number, stop.set)
-        async with listening(backend, Probe(backend), os.fspath(path), mode):
+        probe = Probe(backend, spares_dataset=True)  # the client may be a tool that must change nothing
+        async with listening(backend, probe, os.fspath(path), mode):
             await stop.wait()
 
     _require_instance(backend)
