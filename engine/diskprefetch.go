@@ -85,7 +85,8 @@ func (p *diskPrefetch) dispatch(args [][]byte) (c *Command, result outcome) {
 		p.growth.lastBytes = 0 // the command will be estimated again, or is a script
 		return c, result
 	}
-	if s.multi == nil && s.cluster.forwardedCommands() <= forwarded {
+	// An EXEC that waits for its shards owns s.multi, and ends the transaction on another goroutine.
+	if (s.suspended == waitTransaction || s.multi == nil) && s.cluster.forwardedCommands() <= forwarded {
 		p.growth.add(e.Shards, mayStore)
 	}
 	p.passed(1)
