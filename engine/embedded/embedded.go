@@ -63,9 +63,10 @@ var ErrClosed = errors.New("the store is closed")
 type Options struct {
 	// Settings are named as in the configuration file ("max_memory": "512MB"); those that are
 	// not there have their defaults. The data is kept in data_dir, and in memory only if that
-	// is not set. Settings of listeners, logs and metrics have no effect.
+	// is not set. Settings of listeners, logs and metrics have no effect. Nor has replicaof,
+	// of which Open warns in Log, or else in the default logger.
 	Settings map[string]string
-	Log      *slog.Logger // nil: discard, but for the warning that replicaof is ignored
+	Log      *slog.Logger // nil: discard
 }
 
 // Open is OpenContext with settings alone; nil means the defaults.
