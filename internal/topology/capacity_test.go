@@ -328,3 +328,29 @@ func TestUnevenShardsMoveByTheirSize(t *testing.T) {
 		}
 	}
 }
+
+// The shards that a new node would get by their slots hold all the data, and each is small beside the node's memory.
+func TestSmallShardsDoNotAddUpBeyondTheLimit(t *testing.T) {
+	even := fill(t, 64, 1, "--", 40)
+	even.join("new/1", "")
+	even.govern()
+
+	f := fill(t, 64, 1, "--", 84)
+	f.shardBytes = make([]int64, 64)
+	for number := range f.shardBytes {
+		if even.Topology.Groups[number].Hosts("new/1") {
+			f.shardBytes[number] = maxMemory * 8 / 100
+		}
+	}
+	f.join("new/1", "")
+	f.govern()
+	var held int64
+	for number, bytes := range f.shardBytes {
+		if f.Topology.Groups[number].Hosts("new/1") {
+			held += bytes
+		}
+	}
+	if held == 0 || held > maxMemory {
+		t.Errorf("the new node is %d%% full", held*100/maxMemory)
+	}
+}

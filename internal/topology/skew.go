@@ -14,7 +14,7 @@ import (
 // skewPercentMax is by how much a move may raise the fullest leader's bytes per slot, and still count as a move of even slots.
 const skewPercentMax = 5
 
-// evenPercentMax is by how much a node of a full cache may exceed the data of the fullest node. Eviction keeps shards only about even.
+// evenPercentMax is by how much a node of a full cache may exceed the data of the fullest other node. Eviction keeps shards only about even.
 const evenPercentMax = 25
 
 // noteShardBytes takes the sizes of a node's replicas from a report.
@@ -52,13 +52,15 @@ func (r *room) takesReplica(t *Topology, id string, number, percent int) bool {
 	}
 	bytes := r.bytesWith(t, id, number)
 	return bytes <= l.dataBytes()/100*int64(percent) ||
-		slices.ContainsFunc(t.Nodes, func(n Node) bool { return bytes <= r.bytesWith(t, n.ID, -1)/100*(100+evenPercentMax) })
+		slices.ContainsFunc(t.Nodes, func(n Node) bool {
+			return n.ID != id && bytes <= r.bytesWith(t, n.ID, -1)/100*(100+evenPercentMax)
+		})
 }
 
 // NeedsSlotBytes reports whether VetSkew can refuse the Move of a topology.
 func (s *Status) NeedsSlotBytes(t *Topology) bool {
 	return t.Move != nil && len(s.capacity().limits) > 0 && max(t.Move.From, t.Move.To) < len(s.Leaders) &&
-		s.Leaders[t.Move.From] != s.Leaders[t.Move.To]
+		(s.Leaders[t.Move.From] != s.Leaders[t.Move.To] || s.Leaders[t.Move.From] == "")
 }
 
 // VetSkew returns an error if the Move that begins in a topology would overfill a leader, given the memory of the Move's keys.
