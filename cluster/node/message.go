@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"strings"
 	"sync"
 	"time"
 
@@ -31,6 +32,11 @@ const (
 
 // unknownMessage is in the error with which every version answers a kind that it lacks.
 const unknownMessage = "knows no message"
+
+// An unsupportedError is the answer of a version that lacks a kind. It is errors.ErrUnsupported.
+type unsupportedError struct{ error }
+
+func (e unsupportedError) Unwrap() []error { return []error{e.error, errors.ErrUnsupported} }
 
 var errMalformed = errors.New("a message of another node is malformed")
 
@@ -135,6 +141,8 @@ func Ask[A any](ctx context.Context, n *Node, to, kind string, question any) (an
 	}
 	if err == nil {
 		err = json.Unmarshal(text, &answer)
+	} else if strings.Contains(err.Error(), unknownMessage) {
+		err = unsupportedError{err}
 	}
 	return answer, err
 }

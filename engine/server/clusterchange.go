@@ -50,8 +50,8 @@ func vetted(words int, change func(r *request, t *topology.Topology) error) func
 		}
 		s := r.engine.Cluster().Status()
 		if cluster, able := r.engine.Cluster().(clusternode.Operated); able {
-			s = cluster.FreshStatus(context.Background())
-			if err := vetSkew(cluster, s, force, func(t *topology.Topology) error { return change(r, t) }); err != nil {
+			var err error
+			if s, err = vetSkew(cluster, force, func(t *topology.Topology) error { return change(r, t) }); err != nil {
 				return resp.Error("ERR " + err.Error())
 			}
 		}
@@ -65,21 +65,34 @@ func vetted(words int, change func(r *request, t *topology.Topology) error) func
 	}
 }
 
-// vetSkew measures the slots that a change begins to move, which takes too long for the change itself. A leader of an older
-// version cannot measure them. The change's own errors are left to the change.
-func vetSkew(cluster clusternode.Operated, s *topology.Status, force bool, change func(*topology.Topology) error) error {
-	if force || s.Topology == nil || s.Topology.Move != nil {
-		return nil
+// measurePatience is for how long a move waits for leaders to measure its slots. It covers an election.
+const measurePatience = 10 * time.Second
+
+// vetSkew measures the slots that a change begins to move, which takes too long for the change itself, and returns the status by
+// which it has judged. The change's own errors are left to the change.
+func vetSkew(cluster clusternode.Operated, force bool, change func(*topology.Topology) error) (*topology.Status, error) {
+	for began := time.Now(); ; time.Sleep(measurePatience / 100) {
+		s := cluster.FreshStatus(context.Background())
+		if force || s.Topology == nil || s.Topology.Move != nil {
+			return s, nil
+		}
+		t := s.Topology.Next()
+		if change(t) != nil || t.Resharding != 0 || !s.NeedsSlotBytes(t) || s.Vet(s.Topology, t, false) != nil {
+			return s, nil
+		}
+		bytes, err := int64(0), errors.New("a shard has no leader")
+		if s.Leaders[t.Move.From] != "" && s.Leaders[t.Move.To] != "" {
+			bytes, err = cluster.SlotBytes(context.Background(), t.Move.From, t.Move.Slots)
+		}
+		switch {
+		case err == nil:
+			return s, s.VetSkew(t, bytes)
+		case errors.Is(err, errors.ErrUnsupported):
+			return s, nil
+		case time.Since(began) > measurePatience:
+			return s, fmt.Errorf("it is not known whether there is room for slots %v (%w): try again, or force the move", t.Move.Slots, err)
+		}
 	}
-	t := s.Topology.Next()
-	if change(t) != nil || t.Resharding != 0 || !s.NeedsSlotBytes(t) || s.Vet(s.Topology, t, false) != nil {
-		return nil
-	}
-	bytes, err := cluster.SlotBytes(context.Background(), t.Move.From, t.Move.Slots)
-	if err != nil {
-		return nil
-	}
-	return s.VetSkew(t, bytes)
 }
 
 // CLUSTER TRANSFER node | AUTO [group ...]
