@@ -25,6 +25,7 @@ type tracking struct {
 	keys     atomic.Int64     // in all of them
 	keyBytes atomic.Int64     // of their names
 	items    atomic.Int64     // clients of those keys
+	confined atomic.Int64     // clients whose mode is confined
 	// prefixes are those that somebody has asked for.
 	prefixes prefixTree[trackedPrefix]
 
@@ -150,9 +151,9 @@ type trackingTable struct {
 	stop    func(*shard.Call)
 	readers map[string][]int64 // identifiers of clients, ascending
 	tenants tenantKeys
-	// flushed and changed are what the unit at hand has done: the latter are the keys under each
-	// prefix that somebody has asked for.
-	flushed bool
+	// flushed and changed are what the unit at hand has done: the databases that it has emptied or exchanged, and the keys
+	// under each prefix that somebody has asked for.
+	flushed []int
 	changed map[*trackedPrefix][]invalidation
 	// later are keys that were read after they had changed in the unit at hand. Their readers are noted
 	// when it is over.
@@ -312,7 +313,9 @@ func (t *trackingTable) Before(*shard.Change) {}
 func (t *trackingTable) After(c *shard.Change) {
 	switch {
 	case c.All:
-		t.flushed = t.flushed || c.Visible
+		if c.Visible {
+			t.flushed = append(t.flushed, c.Database, c.Exchanged)
+		}
 	case c.Visible || c.Expired:
 		if readers, known := t.readers[string(c.Key)]; known {
 			t.tellReaders(c, readers)
@@ -348,12 +351,14 @@ func (t *trackingTable) notePrefixes(c *shard.Change) {
 
 // settle tells of what belongs together, when the unit is over.
 func (t *trackingTable) settle() {
-	if t.flushed {
-		t.flushed = false
-		t.forget()
-		if t.engine.tracking.tables[0] == t {
-			t.engine.tracking.tellAll()
+	if all := &t.engine.tracking; t.flushed != nil {
+		if all.confined.Load() == 0 { // a client that is not told has to stay a reader
+			t.forget()
 		}
+		if all.tables[0] == t {
+			all.tellAll(t.flushed)
+		}
+		t.flushed = nil
 	}
 	if len(t.later) > 0 {
 		for key, r := range t.later {
@@ -383,20 +388,22 @@ func (t *trackingTable) settle() {
 // changedKeptMax is for how many prefixes trackingTable.changed keeps its memory from one unit to the next.
 const changedKeptMax = 8
 
-// tellAll tells all clients that everything has changed. The first shard has that done for all of them,
-// which may come to it earlier or later: what a client reads there before, it has asked for before, and
-// so gets before it is told.
-func (t *tracking) tellAll() {
+// tellAll tells clients that everything has changed: all, or with databases all but those that are confined to others.
+// The first shard has that done for all of them, which may come to it earlier or later: what a client reads there before,
+// it has asked for before, and so gets before it is told.
+func (t *tracking) tellAll(databases []int) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for s := range t.clients {
-		s.tracking.invalidate(invalidation{})
+		if databases == nil || s.tracking.concerns(databases) {
+			s.tracking.invalidate(invalidation{})
+		}
 	}
 }
 
 // InvalidateCaches tells all tracking clients that everything may have changed, because the node no longer hears of changes.
 // Safe for concurrent use.
-func (e *Engine) InvalidateCaches() { e.tracking.tellAll() }
+func (e *Engine) InvalidateCaches() { e.tracking.tellAll(nil) }
 
 // trim drops keys until there are no more than tracking-table-max-keys.
 func (t *tracking) trim(e *Engine) {

@@ -33,6 +33,8 @@ type trackingMode struct {
 	TrackingOptions
 	broken  atomic.Bool // the client of Redirect is gone
 	pending *pendingInvalidations
+	// confined says that the session's user was confined to databases when tracking began.
+	confined bool
 }
 
 // tracks says whether what the client reads is noted, unless CLIENT CACHING says otherwise.
@@ -77,7 +79,10 @@ func (s *Session) Track(o TrackingOptions) {
 	t := &s.tracking
 	m := &trackingMode{TrackingOptions: o, pending: new(pendingInvalidations)}
 	if old := t.mode.Load(); old != nil {
-		m.pending = old.pending
+		m.pending, m.confined = old.pending, old.confined
+	} else if account := s.Account(); account != nil && account.User().Confined() {
+		m.confined = true
+		s.engine.tracking.confined.Add(1)
 	}
 	t.mode.Store(m)
 	t.caching, s.client.Tracks = cachingAsUsual, m.tracks()
@@ -88,8 +93,10 @@ func (s *Session) Track(o TrackingOptions) {
 
 // Untrack ends it.
 func (s *Session) Untrack() {
-	if s.tracking.mode.Swap(nil) == nil {
+	if m := s.tracking.mode.Swap(nil); m == nil {
 		return
+	} else if m.confined {
+		s.engine.tracking.confined.Add(-1)
 	}
 	s.tracking.caching, s.client.Tracks = cachingAsUsual, false
 	s.setFlag(flagTracking, false)
@@ -108,6 +115,12 @@ func (s *Session) Tracking() (o *TrackingOptions, broken bool) {
 }
 
 func (t *trackingClient) on() bool { return t.mode.Load() != nil }
+
+// concerns reports whether the client may have cached keys of some databases. Safe for concurrent use.
+func (t *trackingClient) concerns(databases []int) bool {
+	m, account := t.mode.Load(), t.session.info.account.Load()
+	return m == nil || !m.confined || account == nil || slices.ContainsFunc(databases, account.User().MayUseDatabase)
+}
 
 // caching says for which command CLIENT CACHING holds.
 type caching uint8

@@ -39,6 +39,29 @@ func TestATenantHasAShareOfTheTrackingTable(t *testing.T) {
 	}
 }
 
+func TestNeighboursFlushLeavesATenantsCache(t *testing.T) {
+	for line, emptied := range map[string]bool{"FLUSHDB": false, "SWAPDB 0 5": false, "SWAPDB 0 1": true, "SWAPDB 1 5": true, "FLUSHALL": true} {
+		for _, mode := range []string{"ON", "ON BCAST"} {
+			s, neighbour, shop := serveTenant(t)
+			writer, operator := dialShop(t, s), dial(t, s)
+			neighbour.expect("SET foreign v", "OK")
+			for _, c := range []caller{shop, operator} {
+				c.ask("HELLO 3")
+				c.expect("CLIENT TRACKING "+mode, "OK")
+				c.ask("GET own")
+			}
+			neighbour.expect(line, "OK")
+			if v, err := operator.Receive(testkit.Patience); !strings.Contains(v.String(), "invalidate") {
+				t.Fatalf("%s, %s: the operator gets %v, %v", line, mode, v, err)
+			}
+			writer.expect("SET own v", "OK")
+			if v, err := shop.Receive(testkit.Patience); err != nil || strings.Contains(v.String(), "own") == emptied {
+				t.Errorf("%s, %s: the tenant gets %v, %v", line, mode, v, err)
+			}
+		}
+	}
+}
+
 func TestTrackingDoesNotCrossToANeighbour(t *testing.T) {
 	s, neighbour, shop := serveTenant(t)
 	redirectTo := func(c caller) string {
