@@ -49,6 +49,8 @@ var (
 	errStranger = errors.New("the other end is no node of a HyperKV cluster: check the port, and that both or neither use TLS")
 	// The text of errPassword is part of the protocol: a caller recognises the refusal by it.
 	errPassword = errors.New("the nodes have different passwords")
+	// The text of errOneSidedTLS is part of the protocol too. It names no node, because it is sent without TLS.
+	errOneSidedTLS = errors.New("only one of the two uses TLS: check that both or neither use TLS")
 )
 
 func (n *Network) greeting(to string) note {
@@ -95,7 +97,9 @@ func (n *Network) passwords() []string {
 // dialCallee returns a connection on which the caller's part is done. It dials once for each password that it tries.
 func (n *Network) dialCallee(dial func() (net.Conn, error), to string) (conn net.Conn, callee Identity, err error) {
 	for _, password := range n.passwords() {
-		if conn, err = dial(); err != nil {
+		if conn, err = dial(); IsOneSidedTLS(err) {
+			return nil, Identity{}, errOneSidedTLS
+		} else if err != nil {
 			break
 		}
 		if callee, err = n.introduce(conn, to, password); err == nil {
@@ -133,7 +137,10 @@ func (n *Network) introduce(conn net.Conn, to, password string) (Identity, error
 func (n *Network) admit(conn net.Conn) (Identity, error) {
 	_ = conn.SetDeadline(time.Now().Add(handshakePatience))
 	caller, err := readNote(conn)
-	if err != nil {
+	if socket := withoutTLS(conn, err); socket != nil {
+		_ = writeNote(socket, note{Refusal: errOneSidedTLS.Error()}) // it is closed anyway
+		return Identity{}, errOneSidedTLS
+	} else if err != nil {
 		return Identity{}, err
 	}
 	if caller.Cluster == n.o.Cluster && caller.To != "" && caller.To != n.o.ID && n.o.Misdirected != nil {
@@ -187,6 +194,8 @@ func readNote(r io.Reader) (theirs note, err error) {
 	}
 	if header[0] == '-' {
 		return theirs, readClientPortError(r)
+	} else if header[0] == tlsHandshakeRecord {
+		return theirs, errOneSidedTLS
 	}
 	length := binary.LittleEndian.Uint16(header[len(magic):])
 	if string(header[:len(magic)]) != magic || length > noteBytesMax {
@@ -204,6 +213,8 @@ func readNote(r io.Reader) (theirs note, err error) {
 		return theirs, nil
 	case errPassword.Error():
 		return theirs, errPassword
+	case errOneSidedTLS.Error():
+		return theirs, errOneSidedTLS
 	}
 	return theirs, refusalError(theirs.Refusal)
 }

@@ -9,6 +9,7 @@ import (
 
 	"hyperkv/internal/clustertest"
 	"hyperkv/internal/testkit"
+	"hyperkv/internal/topology"
 )
 
 func TestFirstPasswordAndTLSOneNodeAtATime(t *testing.T) {
@@ -42,6 +43,17 @@ func TestFirstPasswordAndTLSOneNodeAtATime(t *testing.T) {
 			}
 			if cluster.Status(a).ServesSome() {
 				t.Error("the node is let in")
+			}
+			for node, refused := range map[int]int{a: 2, b: 1} {
+				cluster.Await(node, "why the nodes refuse each other", func(s *topology.Status) bool {
+					explained := 0
+					for _, r := range s.Reports {
+						if r.Mismatched && (strings.Contains(r.Trouble, "uses TLS") || strings.Contains(r.Trouble, "different passwords")) {
+							explained++
+						}
+					}
+					return explained == refused
+				})
 			}
 		})
 	}
