@@ -1,6 +1,7 @@
 package clustertest_test
 
 import (
+	"errors"
 	"io"
 	"strings"
 	"testing"
@@ -67,4 +68,21 @@ func TestRestoredClusterLetsNobodyInBeforeItsUsers(t *testing.T) {
 	})
 	testkit.AwaitReply(t, early, "OK", "AUTH", "app", "secret")
 	testkit.AwaitReply(t, early, "v", "GET", "k")
+}
+
+// With so long an election timeout, a group counts as leaderless only after an ordinary backup has given up.
+func TestPartialBackupWaitsOutALongElectionTimeout(t *testing.T) {
+	testkit.Slow(t)
+	t.Parallel()
+	cluster := clustertest.Start(t, nodes, map[string]string{"cluster_election_timeout": "4000"})
+	cluster.Lead(a)
+	lastReply(t, cluster.Dial(a), "SET "+k0+" v;SET "+k3+" v")
+	cluster.Kill(b)
+	cluster.Kill(c)
+	cluster.Await(a, "the loss of its leads", func(s *topology.Status) bool { return !s.ServesSome() })
+	var out strings.Builder
+	source := datatools.Source{Dir: cluster.Dir("a"), Partial: true}
+	if err := source.Backup(t.Context(), &out, cluster.Dir("backup")); !errors.Is(err, datatools.ErrPartial) || !strings.Contains(out.String(), "2 keys") {
+		t.Fatal(err, out.String())
+	}
 }
