@@ -7,25 +7,24 @@ change function is seen to count under it. The part may be an attribute, or lie 
 
 At a site, a change runs under the first of these that works:
 
-1. The site's writer ID, in place of each node_id. That ID is also safe after a restore.
+1. The site's writer ID, in place of each node_id. That ID is also safe after a restore. A change that has no further effect
+   when it is made twice counts nothing, so a node_id that the state knows may be data, and is kept.
 2. The IDs of the caller's initial() value, into which the stored state is merged. This serves a type with fixed members,
    an ID that is no str, and an ID of another name, whose meaning is the caller's.
 
-The write is refused if the ID is another site's. A value that was read and is merged back has the stored IDs, so that write
-is also refused if another client has counted under them meanwhile.
+The write is refused if the ID is another site's. _crdt_reads.py does the same for a value that was read and is merged back.
 """
 
 import contextlib
 import functools
 import re
 import uuid
-import weakref
-from collections.abc import Callable, Hashable, Iterable, Iterator
+from collections.abc import Callable, Hashable, Iterator
 from typing import Any, Generic, NamedTuple, Self
 
 from ._crdt_attributes import CONTENT
 from ._crdt_paths import ABSENT, SEQUENCES, Above, Path, assign, ends_walk, objects, own_attributes, part, show, split, walk
-from ._crdt_value import CRDTValue, V, changed, copied, merged
+from ._crdt_value import CRDTValue, V, changed, copied, merged, needs_no_arguments
 
 IDs = dict[Path, Any]
 Change = Callable[[V], object]
@@ -33,6 +32,8 @@ Change = Callable[[V], object]
 _NODE_ID = "node_id"
 _SCALARS = (str, int, float, bytes, uuid.UUID)
 _DIGITS = re.compile("[0-9]+")
+_NO_MEMBER = (LookupError, ValueError, AttributeError)  # what a type with fixed members raises for another ID
+_ID_LENGTH_MAX = 64  # of a label that is cut from an ID
 
 
 class SharedIDError(TypeError):
@@ -163,13 +164,15 @@ def _named_node_id(value: CRDTValue) -> IDs:
 
 
 def _labels(old: Any, new: Any, above: Above = ()) -> Iterator[Any]:
-    """The keys, indexes and tags under which the new state differs from the old one."""
+    """The keys, indexes, tags and names of numbers under which the new state differs from the old one."""
     if type(new) in (int, float) or ends_walk(new, above):
         return
     above = (*above, id(new))
     if isinstance(new, CRDTValue):
         had = own_attributes(old) if isinstance(old, CRDTValue) else {}
         for name, item in own_attributes(new).items():
+            if type(item) in (int, float) and item != had.get(name):
+                yield name
             yield from _labels(had.get(name), item, above)
     elif old == new:
         return
@@ -195,13 +198,17 @@ def _labels(old: Any, new: Any, above: Above = ()) -> Iterator[Any]:
 
 
 def _mentions(ids: IDs, old: CRDTValue, new: CRDTValue) -> set[tuple[Path, int]]:
-    """Each ID that labels a difference, with the index if it is a tuple. An ID may also be within a tag such as "node-1:7"."""
+    """Each ID that labels a difference, with the index if it is a tuple.
+
+    An ID may also be within a tag such as "node-1:7", and a label may be the beginning of an ID, in any case.
+    """
     if not ids:
         return set()
     labels = {label for label in _labels(old, new) if type(label) in _SCALARS}
     words = [label.decode("latin-1") if type(label) is bytes else label for label in labels if type(label) in (str, bytes)]
     texts = "\0".join(words)
-    numbers = set(_DIGITS.findall(texts))
+    numbers, beginnings = set(_DIGITS.findall(texts)), {word.lower() for word in words if 0 < len(word) <= _ID_LENGTH_MAX}
+    lengths = set(map(len, beginnings))
 
     @functools.lru_cache(maxsize=None, typed=True)
     def is_mentioned(item: Any) -> bool:
@@ -209,7 +216,9 @@ def _mentions(ids: IDs, old: CRDTValue, new: CRDTValue) -> set[tuple[Path, int]]
             return item in labels or item.bit_length() <= 128 and str(item) in numbers
         spellings = [item.hex(), item.decode("latin-1")] if type(item) is bytes else [str(item)]
         spellings += [item.hex] if type(item) is uuid.UUID else []
-        return item in labels or item is not None and any(text and text in texts for text in spellings)
+        if item in labels or item is not None and any(text and text in texts for text in spellings):
+            return True
+        return type(item) is str and any(item[:length].lower() in beginnings for length in lengths)
 
     pieces = ((path, enumerate(item if isinstance(item, tuple) else [item])) for path, item in ids.items())
     return {(path, index) for path, items in pieces for index, item in items if is_mentioned(item)}
@@ -249,7 +258,7 @@ def _counted_under(before: V, after: V, change: Change[V], writer: str, own: IDs
         trial = _copy_with(_copy_with(before, own | other), own | other)  # from_dict() may derive more from the ID
         try:
             moved = changed(_copy_with(trial, own | other), change, writer)
-        except (LookupError, ValueError):
+        except _NO_MEMBER:
             return True  # the type has fixed members
         return bool(_mentions(other, trial, moved) - _mentions(other, before, after))
 
@@ -262,12 +271,41 @@ def _under_writer_id(before: V, change: Change[V], writer: str, node_ids: IDs) -
         return None
     try:
         after = changed(_copy_with(before, dict.fromkeys(node_ids, writer)), change, writer)
-    except (LookupError, ValueError):
+    except _NO_MEMBER:
         return None  # if the change itself is at fault, it raises again under the caller's ID
     assign(after, {path: node_ids[path] for path, item in _ids(after).items() if path in node_ids and item == writer})
     if writer in after.serialize() and writer not in merged(copied(before), copied(after)).serialize():
         return None  # merge() takes only the members that it knows
     return after
+
+
+def _counts_nothing(before: V, after: V, change: Change[V], writer: str, node_ids: IDs) -> bool:
+    """Reports whether a change gives the same result when it is tried again, and when it is made twice."""
+    state = after.serialize()
+    with contextlib.suppress(Exception):  # a change may refuse to be made twice
+        results = (_under_writer_id(value, change, writer, node_ids) for value in (after, before))
+        return all(result is not None and result.serialize() == state for result in results)
+    return False
+
+
+def _is_filed_by_merge(before: V, after: V, writer: str, node_ids: IDs) -> bool:
+    """Reports whether merge() files the other side's change under its node_id, as for an own count that is kept apart."""
+
+    def received(value: V) -> str:
+        return assign(merged(copied(before), _copy_with(value, dict.fromkeys(node_ids, writer))), node_ids).serialize()
+
+    with contextlib.suppress(Exception):  # merge() is the user's, and may refuse the ID
+        state = received(after)
+        return writer in state and state != received(before)
+    return False
+
+
+def _unless_default(start: V | None, node_ids: IDs) -> V | None:
+    """The caller's empty value, unless each of its class has the same node_id, which then names nobody."""
+    if start is None or not needs_no_arguments(type(start)):
+        return start
+    default = type(start)()
+    return None if all(part(default, path) == part(start, path) for path in node_ids) else start
 
 
 def _under_caller_ids(before: V, change: Change[V], writer: str, ids: IDs, initial: Callable[[], V | None]) -> Update[V]:
@@ -289,6 +327,14 @@ def change_at_site(before: V, change: Change[V], writer: str, initial: Callable[
         after = _under_writer_id(before, change, writer, node_ids)
         if after is None:
             return _under_caller_ids(before, change, writer, node_ids, initial)
+        if writer not in after.serialize():
+            if _is_filed_by_merge(before, after, writer, node_ids):
+                return Update(before, after, node_ids)
+        elif writer not in before.serialize() and _counts_nothing(before, after, change, writer, node_ids):
+            start = _unless_default(initial(), node_ids)
+            given = node_ids if start is None else {path: part(start, path) for path in node_ids}
+            if given == node_ids or labels_state(given, before):  # an ID that is new may be another at each call
+                return _under_caller_ids(before, change, writer, node_ids, lambda: start)
     else:
         after = changed(copied(before), change, writer)
     if ids := _counted_under(before, after, change, writer, {}):
@@ -342,71 +388,20 @@ def _has_more_under(replica_id: object, known: list[V], others: list[V]) -> bool
     new = functools.reduce(merged, map(copied, known + others))
     if counts := _counts(new, replica_id):
         return list(filter(None, counts)) != list(filter(None, [] if old is None else _counts(old, replica_id)))
-    # A tag may have the ID as a word. "node-1" is no word of "node-10:7".
-    word = re.compile(rf"(?<![^\W_]){re.escape(str(replica_id))}(?![^\W_])")
     holders = {path: ABSENT for path, item in _candidates(new) if item == replica_id and isinstance(path[-1], str)}
-    labels = _labels(old, assign(new, holders))
-    return any(label == replica_id or type(replica_id) is str and type(label) is str and word.search(label) for label in labels)
+    return any(has_word(label, replica_id) for label in _labels(old, assign(new, holders)))
 
 
-def copy_node_ids(source: V, target: V) -> bool:
-    """Makes the result of a merge the copy of the writer who has merged, so that the writer can go on counting in it.
-
-    Reports whether the result had another node_id.
-    """
-    if not (mine := _named_node_id(source)):
-        return False
-    differing = {path: item for path, item in mine.items() if part(target, path) not in (item, ABSENT)}
-    assign(target, ids := _unreplicated(source, differing))
-    if ids:
-        _read_from.pop(id(target), None)  # its IDs are no longer those of the store
-    return bool(ids)
+def differing_node_ids(source: V, target: V) -> IDs:
+    """The node_id attributes of source in whose place target has another."""
+    differing = {path: item for path, item in _named_node_id(source).items() if part(target, path) not in (item, ABSENT)}
+    return _unreplicated(source, differing)
 
 
-# The encoded states from which each living value was read, by id(value). Single operations on a dict need no lock.
-_read_from: dict[int, list[str]] = {}
-
-
-def note_read(value: CRDTValue, states: list[str]) -> None:
-    """Remembers that a value has its IDs from the store."""
-    if own_attributes(value):
-        with contextlib.suppress(TypeError):  # a subclass of tuple or int has no weak references
-            weakref.finalize(value, functools.partial(_read_from.pop, id(value), [])).atexit = False
-            _read_from[id(value)] = states
-
-
-def note_merged(value: CRDTValue, state: str) -> None:
-    """Remembers that the store has what a value has counted so far, and its local state."""
-    if states := _read_from.get(id(value)):
-        cls = type(value)
-        _read_from[id(value)] = [_merge_all(cls, [state, *states]).serialize()]
-
-
-def _merge_all(cls: type[V], states: Iterable[str]) -> V:
-    return functools.reduce(merged, map(cls.deserialize, states))
-
-
-class Borrowed(NamedTuple):
-    """The stored IDs under which a value has counted since it was read."""
-
-    ids: IDs
-    read: CRDTValue | None = None
-
-    def overtaken(self, stored: CRDTValue) -> bool:
-        """Reports whether the store has other counts under these IDs by now."""
-        return self.read is not None and bool(_keyed_by(self.ids, self.read, stored))
-
-
-def _keyed_by(ids: IDs, old: CRDTValue, new: CRDTValue) -> IDs:
-    labels = {label for label in _labels(old, new) if _is_id(label)}
-    return {path: item for path, item in ids.items() if item in labels}
-
-
-def borrowed(value: CRDTValue) -> Borrowed:
-    if not (states := _read_from.get(id(value))):
-        return Borrowed({})
-    read = _merge_all(type(value), states)
-    return Borrowed(_unreplicated(read, _common_ids(_keyed_by(_ids(read), read, value), value), value), read)
+def unreplicated_ids(read: V, written: V, accepts: Callable[[Path, Any], bool]) -> IDs:
+    """The parts that both values have, that accepts() takes for a replica ID, and that merge() does not replicate."""
+    common = {path: item for path, item in _candidates(read) if accepts(path, item) and part(written, path) == item}
+    return _unreplicated(read, common, written)
 
 
 def continues(stored: V, written: V, result: V) -> bool:
@@ -418,6 +413,20 @@ def has_id(parts: IDs, old: V, new: V) -> bool:
     """Reports whether one of the parts is a node_id, or labels a difference."""
     ids = {path: item for path, item in parts.items() if _is_id(item)}
     return any(path[-1] == _NODE_ID for path in parts) or bool(_mentioned(ids, old, _copy_with(new, dict.fromkeys(ids))))
+
+
+def labels_state(parts: IDs, value: CRDTValue) -> bool:
+    """Reports whether a value has something under one of the parts, other than the parts themselves."""
+    ids = {path: item for path, item in parts.items() if _is_id(item)}
+    labels = set(filter(_is_id, _labels(None, _copy_with(value, dict.fromkeys(ids)))))
+    return any(has_word(label, item) for item in ids.values() for label in labels)
+
+
+def has_word(label: object, replica_id: object) -> bool:
+    """Reports whether a label is an ID, or a tag with the ID as a word. "node-1" is no word of "node-10:7"."""
+    if type(label) is str and type(replica_id) is str and replica_id and replica_id in label:
+        return bool(re.search(rf"(?<![^\W_]){re.escape(replica_id)}(?![^\W_])", label))
+    return label == replica_id
 
 
 def _common_ids(ids: IDs, value: CRDTValue) -> IDs:

@@ -15,12 +15,28 @@ import contextlib
 import copy
 import functools
 import logging
+import re
 from collections.abc import Callable, Iterator
 from typing import Any, Generic, NamedTuple
 
 from . import _crdt_identity as identity
 from ._crdt_attributes import alike
-from ._crdt_paths import ABSENT, SCALARS, SEQUENCES, Above, Parts, Path, assign, children, ends_walk, part, show, split, walk
+from ._crdt_paths import (
+    ABSENT,
+    SCALARS,
+    SEQUENCES,
+    Above,
+    Parts,
+    Path,
+    assign,
+    children,
+    ends_walk,
+    leaves,
+    part,
+    show,
+    split,
+    walk,
+)
 from ._crdt_value import CRDTValue, V, changed, converts_itself, copied, merged, merged_in, needs_no_arguments
 
 log = logging.getLogger("kvstore")
@@ -80,7 +96,7 @@ class Edits(NamedTuple):
 
     parts: Parts
     numbers: list[Path]
-    """The parts that may be sequence numbers. There is no change function to try, so any int may be one."""
+    """The parts that may be sequence numbers. With no change function to try, that is any int that recurs in the state."""
     has_new_id: bool
     """Whether the writer has assigned an ID, which makes the value another replica than the stored one."""
 
@@ -95,11 +111,17 @@ class Edits(NamedTuple):
 def edits(read: V, written: V, start: Start[V]) -> Edits:
     if not (local := merge(read, written, start).left_alone):
         return Edits({}, [], False)
-    old, leaves = _leaves(read, {}), _leaves(written, local).items()
-    count_keys = {path[-1] for path, item in leaves if type(item) in (int, float) and old.get(path) != item}
+    old, new = leaves(read, {}), leaves(written, local)
+    changes = {path: item for path, item in new.items() if path not in old or not _equal(old[path], item)}
+    count_keys = {path[-1] for path, item in changes.items() if type(item) in (int, float)}
     numbers = [path for path, item in local.items() if type(item) is int and (item,) not in count_keys and path[-1] != "node_id"]
     rest = {path: item for path, item in local.items() if path not in numbers}
-    return Edits(local, numbers, identity.has_id(rest, read, written))
+    # A stale sequence number makes a tag again, so nothing else may have changed.
+    used = set(re.findall("[0-9]+", repr(changes or new))) if numbers else set()
+    numbers = [path for path in numbers if not used.isdisjoint(str(abs(local[path] - back)) for back in (0, 1))]
+    has_new_id = identity.has_id(rest, read, written)
+    # Under an ID that has made no tag yet, any sequence number will do.
+    return Edits(local, [] if has_new_id and not identity.labels_state(rest, read) else numbers, has_new_id)
 
 
 def _warn_of_loss(cls: type, lost: Parts) -> None:
@@ -195,7 +217,7 @@ def _depends_on(local: Parts, before: V, change: Callable[[V], object], writer: 
     """Reports whether a change has another effect on the rest of the state, once the value has the new local state."""
 
     def effect(parts: Parts) -> Parts:
-        return _leaves(copied(changed(assign(copied(before), parts), change, writer)), local)
+        return leaves(copied(changed(assign(copied(before), parts), change, writer)), local)
 
     try:
         first, trial, second = effect({}), effect(_detached(local)), effect({})
@@ -205,15 +227,6 @@ def _depends_on(local: Parts, before: V, change: Callable[[V], object], writer: 
         return trial != first
     # What differs between the two plain runs, such as the time, says nothing.
     return any(path not in trial or item == second[path] != trial[path] for path, item in first.items() if path in second)
-
-
-def _leaves(value: CRDTValue, without: Parts) -> Parts:
-    """The parts that have no children. A member of a set counts as a key."""
-    found: Parts = {}
-    for path, item in walk(value, lambda _: False):
-        if not any(path[:end] in without for end in range(1, len(path) + 1)):
-            found |= {(*path, (member,)): True for member in item} if isinstance(item, set | frozenset) else {path: item}
-    return found
 
 
 def _detached(parts: Parts) -> Parts:

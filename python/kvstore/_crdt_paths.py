@@ -57,6 +57,15 @@ def walk(value: CRDTValue, is_whole: Callable[[Any], bool]) -> list[tuple[Path, 
     return found
 
 
+def leaves(value: CRDTValue, without: Parts) -> Parts:
+    """The parts that have no children. A member of a set counts as a key."""
+    found: Parts = {}
+    for path, item in walk(value, lambda _: False):
+        if not any(path[:end] in without for end in range(1, len(path) + 1)):
+            found |= {(*path, (member,)): True for member in item} if isinstance(item, set | frozenset) else {path: item}
+    return found
+
+
 def objects(item: Any, path: Path = (), above: Above = ()) -> Iterator[tuple[Path, CRDTValue]]:
     """Each CRDTValue, nested ones too. Quicker than walk(), since it makes no path for plain data."""
     if ends_walk(item, above):

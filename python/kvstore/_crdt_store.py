@@ -32,6 +32,7 @@ import redis
 
 from . import _crdt_identity as identity
 from . import _crdt_local as local
+from . import _crdt_reads as reads
 from ._crdt_paths import ABSENT, assign, part
 from ._crdt_value import (
     SHIPPED,
@@ -171,7 +172,7 @@ def _write(key: Key, cls: type[V], next_value: Callable[[V | None, identity.Site
         name = f"{prefix}{lineage}:{secrets.token_hex(8)}"
         replaced = [field.name for field in fields if field.site in (site, 0)]
         if (yield ("EVAL", _REPLACE, 1, key, prefix, name, content, millis, int(bool(fields)), *replaced)):
-            identity.note_read(value, [state])
+            reads.note_read(value, [state])
             return value
     raise ContentionError(f"key {key!r} was changed by other clients during each of {attempts} attempts")
 
@@ -181,7 +182,7 @@ def crdt_get(key: Key, cls: type[V]) -> Steps[V | None]:
     check_class(cls)
     fields = yield from _read(key)
     if (value := _merge_fields(key, fields, cls)) is not None:
-        identity.note_read(value, [field.state for field in fields])
+        reads.note_read(value, [field.state for field in fields])
     return value
 
 
@@ -238,8 +239,9 @@ def _merge_into(key: Key, value: V, millis: int, attempts: int) -> Steps[V]:
     if not isinstance(value, CRDTValue):
         raise TypeError(f"expected a CRDTValue, not {type(value).__name__}")
     cls, (state, written) = type(value), storable(value)
-    borrowed, start = identity.borrowed(value), _start(cls, None)
+    borrowed, start = reads.borrowed(value), _start(cls, None)
     read = cast("V | None", borrowed.read)
+    edits = None if read is None or cls in SHIPPED.values() else local.edits(read, written, start)
 
     def overtaken() -> ContentionError:
         return ContentionError(
@@ -249,15 +251,13 @@ def _merge_into(key: Key, value: V, millis: int, attempts: int) -> Steps[V]:
     def next_value(stored: V | None, site: identity.Site) -> V:
         if stored is None:
             return cls.deserialize(state)
-        identity.require_own(cls, borrowed.ids, site, start)
-        if borrowed.overtaken(stored):
+        if borrowed.is_overtaken(stored, site, start):
             raise overtaken()
         if cls in SHIPPED.values():  # which have no local state
             return merged(stored, cls.deserialize(state))
         outcome = local.merge(stored, written, start)
         # Local state belongs to the stored copy if the value was read from that copy, or has counted under the stored ID.
-        if read is not None:
-            edits = local.edits(read, written, start)
+        if read is not None and edits is not None:
             if site.number or edits.has_new_id:
                 edits.drop(cls)
                 return outcome.result
@@ -269,8 +269,12 @@ def _merge_into(key: Key, value: V, millis: int, attempts: int) -> Steps[V]:
         return outcome.result
 
     result = yield from _write(key, cls, next_value, millis, attempts)
-    identity.note_merged(value, state)
-    if identity.copy_node_ids(written, result):
+    reads.note_merged(value, state)
+    if edits is not None and edits.has_new_id:
+        reads.note_own_id(value)
+    # The result becomes the copy of the writer who has merged, so that the writer can go on counting in it.
+    if ids := identity.differing_node_ids(written, result):
+        reads.note_own_id(assign(result, ids))
         assign(result, local.merge(result, written, start).left_alone)
     return result
 

@@ -16,6 +16,7 @@ import contextvars
 import functools
 import inspect
 import json
+import logging
 import math
 import re
 import sys
@@ -203,9 +204,9 @@ def storable(value: V) -> tuple[str, V]:
     cls, text = type(value), value.serialize()
     with _bounded(cls.__name__):
         copy = cls.deserialize(text)
-    if converts_itself(cls) and (again := copy.serialize()) != text:
+    if converts_itself(cls) and copy.serialize() != text:
         # A part that differs from one call of to_dict() to the next, such as the time, is no state.
-        first, second, read = (json.loads(state) for state in (text, value.serialize(), again))
+        first, second, read = (json.loads(state) for state in (text, value.serialize(), _sharing_with(value, text).serialize()))
         for name in first.keys() - {"node_id"}:
             if first[name] == second.get(name) and _essence(first[name]) != _essence(read.get(name)):
                 raise TypeError(f"{cls.__name__}.from_dict() does not restore {name!r} as to_dict() has returned it")
@@ -214,6 +215,17 @@ def storable(value: V) -> tuple[str, V]:
             if declared.get(name, content) != content and name not in attributes(value):
                 raise TypeError(f"{cls.__name__}.{name} is a class attribute, which is not stored: assign it in __init__")
     return text, copy
+
+
+def _sharing_with(value: V, text: str) -> V:
+    """The decoded value, with the value's own objects where they are equal: two equal sets may differ in their order."""
+    cls = type(value)
+    copy = cls.deserialize(text)
+    restored = attributes(copy)
+    for name, item in attributes(value).items():
+        if name != CONTENT and name in restored and _same(item, restored[name], _classes(cls)):
+            set_attribute(copy, name, item)
+    return copy
 
 
 def _class_containers(cls: type[CRDTValue]) -> dict[str, str]:
@@ -244,9 +256,28 @@ def merged_in(stored: V, written: V) -> V:
     result = merged(stored, written)
     have = _extension(result)
     for name, item in wanted.items():
-        if name not in have or have[name] != item:
+        if (name not in have or have[name] != item) and not _is_made_anew(written, name):
             raise TypeError(f"{cls.__name__} inherits merge(), which drops {name!r}: override merge() to merge that attribute")
     return result
+
+
+def _is_made_anew(value: CRDTValue, name: str) -> bool:
+    """Reports whether an attribute belongs to the object, as the time of its construction does, and warns if so.
+
+    The constructor gives each object another, and merge() is inherited, so the attribute cannot be shared state.
+    """
+    cls = type(value)
+    if defining_class(cls, "merge") not in SHIPPED.values():
+        return False
+    one, other = (attributes(cls.from_dict(value.to_dict())) for _ in range(2))
+    if is_made_anew := name in one and name in other and not _same(one[name], other[name], _classes(cls)):
+        _warn_once(f"{cls.__name__}.{name}")
+    return is_made_anew
+
+
+@functools.lru_cache(maxsize=256)
+def _warn_once(name: str) -> None:
+    logging.getLogger("kvstore").warning("%s is not kept, because each new object has another and merge() is inherited", name)
 
 
 def _extension(value: CRDTValue) -> dict[str, Any]:
@@ -332,9 +363,15 @@ def _encode_state(value: CRDTValue, where: str) -> Any:
         return encoded
     restored = attributes(_decode_state(cls, encoded))
     extension = {name: item for name, item in unknown.items() if name not in restored or not _same(item, restored[name], classes)}
-    for name in extension:
+    for name, item in list(extension.items()):
         if not _may_extend(cls, name):
             raise TypeError(f"{where}.{name} cannot be stored, since a method or Python itself has that name: rename it")
+        try:
+            _encode(item, classes, f"{where}.{name}")
+        except TypeError:
+            if not _is_made_anew(value, name):
+                raise
+            del extension[name]
     return {_EXTENDED: [encoded, _encode(extension, classes, where)]} if extension else encoded
 
 

@@ -5,6 +5,7 @@ import dataclasses
 import functools
 import itertools
 import os
+import re
 import tempfile
 import time
 import types
@@ -100,6 +101,33 @@ class Spelled(Renamed):
 
     def me(self) -> Any:
         return str(self.replica)
+
+
+class Shortened(Renamed):
+    def me(self) -> Any:
+        return self.replica.split(".")[0].lower()
+
+
+class Prefixed(Renamed):
+    def me(self) -> Any:
+        return f"{self.replica}:likes"
+
+
+class Columns(CRDTValue):
+    """Has an attribute for each member."""
+
+    def __init__(self, replica: str) -> None:
+        self.replica = replica
+        self.n0 = self.n1 = self.n2 = 0
+
+    def increment(self) -> None:
+        setattr(self, self.replica, getattr(self, self.replica) + 1)
+
+    def total(self) -> int:
+        return self.n0 + self.n1 + self.n2
+
+    def merge(self, other: Any) -> None:
+        self.n0, self.n1, self.n2 = max(self.n0, other.n0), max(self.n1, other.n1), max(self.n2, other.n2)
 
 
 class Converted(Spelled):
@@ -216,6 +244,9 @@ STYLES: dict[str, Callable[[int], Any]] = {
     "a tuple as node_id": lambda n: Visits(("dc", n)),
     "bytes": lambda n: Renamed(b"n%d" % n),
     "a number as text": Spelled,
+    "the beginning, in lower case": lambda n: Shortened(f"N{n}.example"),
+    "a part of the key": lambda n: Prefixed(f"n{n}"),
+    "an attribute for each member": lambda n: Columns(f"n{n}"),
     "a UUID": lambda n: Converted(uuid.UUID(int=1000 * n)),
     "in a dict": lambda n: Configured(f"n{n}"),
     "in one dict with the counts": lambda n: AllInOne(f"n{n}"),
@@ -365,6 +396,87 @@ class Room(CRDTValue):
     def merge(self, other: Any) -> None:
         self.words |= other.words
         Visits.merge(self, other)  # type: ignore[arg-type]
+
+
+class OwnApart(Visits):
+    """Keeps its own count apart from those of the others."""
+
+    def __init__(self, node_id: str) -> None:
+        super().__init__(node_id)
+        self.mine = 0
+
+    def increment(self) -> None:
+        self.mine += 1
+
+    def merge(self, other: Any) -> None:
+        super().merge(types.SimpleNamespace(counts=other.counts | {other.node_id: other.mine}))
+        self.mine = max(self.mine, self.counts.pop(self.node_id, 0))
+
+
+class Peaks(Visits):
+    """Its node_id is data."""
+
+    def __init__(self, node_id: str = "") -> None:
+        super().__init__(node_id)
+
+    def put(self, number: int) -> None:
+        self.counts[self.me()] = max(number, self.counts.get(self.me(), 0))
+
+
+def new_peaks(node_id: Callable[[int], str], site: int) -> Peaks:
+    return Peaks(node_id(site))
+
+
+class Best(Peaks):
+    def __init__(self) -> None:
+        self.room, self.counts = "hall", {}
+
+    def me(self) -> Any:
+        return self.room
+
+
+class Stamped(CRDTValue):
+    def __init__(self) -> None:
+        self.me, self.number, self.stamp = "a", 0, (0, "")
+
+    def put(self, number: int) -> None:
+        self.number, self.stamp = number, (time.monotonic_ns(), self.me)
+
+    def total(self) -> int:
+        return self.number
+
+    def merge(self, other: Any) -> Any:
+        return other if other.stamp > self.stamp else self
+
+
+class Cart(CRDTValue):
+    def __init__(self) -> None:
+        self.client, self.touched = "ann", 0
+        self.items: set[tuple[str, str]] = set()
+
+    def put(self, number: int) -> None:
+        self.items.add((self.client, "x" * number))
+        self.touched = time.time_ns()
+
+    def total(self) -> int:
+        return len(self.items)
+
+    def merge(self, other: Any) -> None:
+        self.items |= other.items
+
+
+def merge_back_concurrently(cls: Any, one: Any, two: Any, converge: Callable[[str], object]) -> int:
+    """Puts 1, and then 2 and 3 through two readers."""
+    key, first = f"readers of {cls.__name__}", cls()
+    first.put(1)
+    one.crdt_merge(key, first)
+    converge(key)
+    readers = [(server, server.crdt_get(key, cls)) for server in (one, two)]
+    for number, (server, read) in enumerate(readers, 2):
+        read.put(number)
+        server.crdt_merge(key, read)
+    converge(key)
+    return int(one.crdt_get(key, cls).total())
 
 
 def increment(value: Any, *_: object) -> None:
@@ -518,6 +630,52 @@ class TwoSites(unittest.TestCase):
             self.converge("document")
         self.assertEqual((last.version, set(last.body.values())), (8, {"ann"}))
 
+    def test_a_node_id_that_is_data_is_kept(self) -> None:
+        self.sites[1].set("set first", Peaks("sensor"))
+        for key, initial in ("named", lambda: Peaks("sensor")), ("set first", None):
+            for n, site in self.sites.items():
+                self.converge(key)
+                peaks = site.crdt_update(key, Peaks, functools.partial(Peaks.put, number=n), initial=initial)
+            self.assertEqual(peaks.counts, {"sensor": 2})
+
+    def test_a_gauge_has_one_entry_for_each_site(self) -> None:
+        for key, node_id in ("named gauge", lambda n: f"n{n}"), ("random gauge", lambda _: os.urandom(4).hex()):
+            for number, n in enumerate((1, 2, 1, 2), 1):
+                self.converge(key)
+                put = functools.partial(Peaks.put, number=number)
+                gauge = self.sites[n].crdt_update(key, Peaks, put, initial=functools.partial(new_peaks, node_id, n))
+            self.assertEqual(sorted(gauge.counts.values()), [3, 4])
+
+    def test_an_own_count_that_is_kept_apart_stays_with_its_site(self) -> None:
+        for total in 1, 2:
+            self.assertEqual(self.sites[1].crdt_update("apart", OwnApart, increment, initial=lambda: OwnApart("a")).mine, total)
+        self.converge("apart")
+        with self.assertRaisesRegex(TypeError, "at more than one site"):
+            self.sites[2].crdt_update("apart", OwnApart, increment, initial=lambda: OwnApart("b"))
+
+    def test_readers_that_count_nothing_merge_back(self) -> None:
+        with self.assertLogs("kvstore", "WARNING") as logs:
+            for cls in Stamped, Cart, Best:
+                with self.subTest(cls):
+                    self.assertEqual(merge_back_concurrently(cls, self.sites[1], self.sites[2], self.converge), 3)
+        self.assertEqual(re.findall(r"(\w+\.\w+)", " ".join(logs.output)), ["Cart.touched", "Best.room"])
+
+    def test_a_sequence_number_goes_on_under_a_new_id(self) -> None:
+        site: Any = self.sites[1]
+        site.set("new IDs", Log())
+        for node_id in "a", "b":
+            read = site.crdt_get("new IDs", Log)
+            read.node_id = node_id
+            for _ in range(2):
+                read.increment()
+                result = site.crdt_merge("new IDs", read)
+        self.assertEqual(result.total(), 4)
+        read = site.crdt_get("new IDs", Log)
+        read.node_id = "a"
+        read.increment()
+        with self.assertRaisesRegex(TypeError, LEFT_OUT):
+            site.crdt_merge("new IDs", read)
+
     def test_a_local_sequence_number_is_refused(self) -> None:
         site = self.sites[1]
         for cls in SEQUENCED + RESET:
@@ -574,7 +732,8 @@ class OneServer(unittest.TestCase):
                 self.server.crdt_merge(key, second)
 
     def test_two_readers_with_one_id_of_any_form(self) -> None:
-        for style in "another name, not stored", "a tuple", "bytes", "in a dict", "in one dict with the counts":
+        styles = "another name, not stored", "a tuple", "bytes", "in a dict", "in one dict with the counts"
+        for style in *styles, "a number as text", "an index", "a part of the key", "tags":
             self.server.set(style, value := STYLES[style](1))
             first, second = (self.server.crdt_get(style, type(value)) for _ in range(2))
             assert first is not None and second is not None
@@ -583,6 +742,19 @@ class OneServer(unittest.TestCase):
             self.server.crdt_merge(style, first)
             with self.subTest(style), self.assertRaises(ContentionError):
                 self.server.crdt_merge(style, second)
+
+    def test_readers_that_count_nothing_merge_back(self) -> None:
+        for cls in Stamped, Cart, type("BestOfOne", (Best,), {}):
+            with self.subTest(cls):
+                self.assertEqual(merge_back_concurrently(cls, self.server, self.server, lambda _: None), 3)
+
+    def test_two_readers_with_one_lamport_timestamp(self) -> None:
+        class Lamport(Stamped):
+            def put(self, number: int) -> None:
+                self.number, self.stamp = number, (self.stamp[0] + 1, self.me)
+
+        with self.assertRaises(ContentionError):
+            merge_back_concurrently(Lamport, self.server, self.server, lambda _: None)
 
     def test_local_state_is_stored(self) -> None:
         s: Any = self.server

@@ -15,6 +15,7 @@ import threading
 import time
 import types
 import unittest
+import uuid
 from collections.abc import Callable
 from typing import Any, Generic, TypeVar
 
@@ -153,6 +154,29 @@ class Blocking(unittest.TestCase):
 
         self.assertEqual(derived(ORSet, __init__=with_helpers)().serialize(), '{"dots":{},"seen":{}}')
         self.assertEqual(derived(ORSet).deserialize('{"dots":{"x":{"w":1}},"seen":{"w":1}}').value(), {"x"})
+
+    def test_what_each_object_of_a_subclass_makes_anew(self) -> None:
+        for make in uuid.uuid4, time.monotonic_ns:
+            def born(self: Any, *, make: Any = make) -> None:
+                ORSet.__init__(self)
+                self.born = make()
+
+            cls = derived(ORSet, __init__=born)
+            self.call("delete", "k")
+            for item in "ab":
+                (value := cls()).add(item)
+                self.call("crdt_merge", "k", value)
+            self.assertEqual(self.call("crdt_get", "k", cls).value(), {"a", "b"})
+        merging = derived(ORSet, __init__=lambda self: born(self, make=uuid.uuid4), merge=lambda self, other: other)
+        self.require_refused("UUID", merging())
+
+    def test_a_set_in_a_text_has_no_order(self) -> None:
+        joined = derived(
+            Box, to_dict=lambda self: {"items": ",".join(map(str, self.content))},
+            from_dict=classmethod(lambda cls, data: cls(set(sorted(map(int, data["items"].split(",")))))),
+        )
+        self.assertEqual(self.stored(joined({8, 0})).content, {0, 8})
+        self.require_refused("does not restore 'items'", joined({"08"}))
 
     def test_slots_dataclasses_and_descriptors(self) -> None:
         @dataclasses.dataclass(frozen=True, slots=True)
