@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -78,6 +79,9 @@ func (s *Server) awaitPong(patience time.Duration) error {
 			return errors.New("ended before it answered PING")
 		}
 		err := Ping(s.Network, s.Addr, time.Second)
+		if err == nil && s.loadsBehindPassword() {
+			err = errors.New("still loading")
+		}
 		if err == nil {
 			// Somebody else's server may have taken the port, and ours not have come to it yet.
 			if pid := processID(s.Network, s.Addr); !s.Running() || pid != 0 && pid != s.PID {
@@ -90,6 +94,22 @@ func (s *Server) awaitPong(patience time.Duration) error {
 		}
 		time.Sleep(5 * time.Millisecond)
 	}
+}
+
+// loadsBehindPassword reports whether a server with a password in its flags is still loading. Without the password it says only NOAUTH.
+func (s *Server) loadsBehindPassword() bool {
+	at := slices.IndexFunc(s.spec.Args, func(arg string) bool { return arg == "--requirepass" || arg == "--auth-password" })
+	if at < 0 || at+1 == len(s.spec.Args) {
+		return false
+	}
+	conn, err := Dial(s.Network, s.Addr)
+	if err != nil {
+		return false
+	}
+	defer conn.Close()
+	_, _ = conn.Do("AUTH", s.spec.Args[at+1]) // PING shows the outcome
+	v, _ := conn.Do("PING")
+	return strings.HasPrefix(v.Text(), "LOADING")
 }
 
 var errPortTaken = errors.New("somebody else has taken the port")
