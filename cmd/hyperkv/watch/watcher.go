@@ -129,7 +129,8 @@ func (w *Watcher) ask(command string, args ...string) (v resp.Value, problem str
 	}
 	problem = Printable(err.Error())
 	switch answer, answered := errors.AsType[resp.Error](err); {
-	case !answered, strings.HasPrefix(string(answer), "NOAUTH"), strings.HasPrefix(string(answer), "DENIED"):
+	case !answered, strings.HasPrefix(string(answer), "NOAUTH"), strings.HasPrefix(string(answer), "DENIED"),
+		strings.HasPrefix(string(answer), "ERR max number of clients"):
 		w.broken = err
 	case strings.HasPrefix(string(answer), "ERR unknown"):
 		problem = "This server has no " + command + "."

@@ -213,3 +213,12 @@ func TestRecordingIsBounded(t *testing.T) {
 		t.Errorf("times %v, clients %v", h.Times, clients)
 	}
 }
+
+func TestServerWithoutRoomForAClientSaysSo(t *testing.T) {
+	t.Parallel()
+	s := testkit.StartBinary(t)
+	testkit.Must(t, testkit.Connect(t, s), "CONFIG", "SET", "maxclients", "1")
+	if _, err := watching(t, s, "", "").Look(t.Context()); err == nil || !strings.Contains(err.Error(), "max number of clients") {
+		t.Error(err)
+	}
+}
