@@ -41,8 +41,8 @@ func runPrompt(ctx context.Context, s *session) error {
 	}
 }
 
-// runTyped runs one typed line, or several pasted lines. Ctrl-C stops the running command. Whatever would end a
-// script also drops the remaining lines.
+// runTyped runs one typed line, or several pasted lines. Ctrl-C stops the running command. Any error drops the remaining
+// lines, which may rely on a SELECT or a MULTI that has failed.
 func (s *session) runTyped(ctx context.Context, past *history, text string) error {
 	ctx, stop := signal.NotifyContext(ctx, os.Interrupt)
 	defer stop()
@@ -50,7 +50,7 @@ func (s *session) runTyped(ctx context.Context, past *history, text string) erro
 	for i, line := range lines {
 		past.add(line)
 		err := s.runLine(ctx, line)
-		if !s.endsScript(err) {
+		if err == nil {
 			continue
 		}
 		interrupted := errors.Is(err, errInterrupted)

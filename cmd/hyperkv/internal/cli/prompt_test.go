@@ -64,6 +64,9 @@ func TestPromptEditing(t *testing.T) {
 	if have := testkit.Must(t, c, "GET", "text").Text(); have != text {
 		t.Errorf("typed %q, stored %q", text, have)
 	}
+	term.tmux("set-buffer", "select 99\ndel a")
+	term.tmux("paste-buffer", "-p")
+	term.press("out of range\nPasted lines that were not run: 1\n"+prompt, "Enter")
 	term.tmux("set-buffer", "set a 'x\ty'\nstrlen a")
 	term.tmux("paste-buffer", "-p")
 	term.press("OK\n(integer) 3\n"+prompt, "Enter")
