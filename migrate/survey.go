@@ -25,6 +25,9 @@ type Survey struct {
 	doubt   error    // why it is not known whether it is one
 }
 
+// IsHyperKV reports whether the server can keep all that another HyperKV has.
+func (s *Survey) IsHyperKV() bool { return s.own }
+
 // A member is a line of CLUSTER NODES.
 type member struct {
 	id, primary  string

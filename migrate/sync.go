@@ -25,11 +25,22 @@ type Sync struct {
 	Note func(what string)
 	// Unsupported, if set, is told of each array and module value, which is then skipped. Otherwise such a value is an error.
 	Unsupported func(k *rdb.Key, what string)
+	// Native asks a HyperKV also for what no Redis knows, such as the TTLs of set members. Other servers ignore it.
+	Native bool
 }
 
 // Copy implements Source.
 func (s Sync) Copy(ctx context.Context, t Target) error {
-	return s.stream(ctx, func(src io.Reader) error { return copyRDB(ctx, src, t, s.Note, s.Unsupported) })
+	return s.stream(ctx, func(src io.Reader) error { return s.copyStream(ctx, src, t, s.Note) })
+}
+
+func (s Sync) copyStream(ctx context.Context, src io.Reader, t Target, note func(what string)) error {
+	f, err := rdb.OpenFile(src)
+	if err != nil {
+		return err
+	}
+	f.PassedOver, f.Unsupported, f.Native = note, s.Unsupported, s.Native
+	return copyFile(ctx, f, t)
 }
 
 // Save writes the RDB file that the server sends as it is, and looks whether it is whole.
@@ -39,7 +50,7 @@ func (s Sync) Save(ctx context.Context, out io.Writer, t Target) error {
 			s.Note(what)
 		}
 	}
-	return s.stream(ctx, func(src io.Reader) error { return copyRDB(ctx, io.TeeReader(src, out), t, note, s.Unsupported) })
+	return s.stream(ctx, func(src io.Reader) error { return s.copyStream(ctx, io.TeeReader(src, out), t, note) })
 }
 
 func (s Sync) stream(ctx context.Context, read func(src io.Reader) error) error {
@@ -48,7 +59,11 @@ func (s Sync) stream(ctx context.Context, read func(src io.Reader) error) error 
 		return err
 	}
 	defer c.Close()
-	src, size, err := requestDataset(c)
+	var wishes [][]string
+	if s.Native {
+		wishes = append(wishes, []string{"REPLCONF", "capa", "hyperkv"})
+	}
+	src, size, err := requestDataset(c, wishes...)
 	if err == nil {
 		if s.Wrap != nil {
 			src = s.Wrap(src, size)
@@ -106,11 +121,11 @@ func copyNative(ctx context.Context, c *client.Conn, t Target, aux func(name, va
 // markBytes is the length of the mark that ends a stream of unknown length.
 const markBytes = 40
 
-// requestDataset asks for the dataset, and returns the stream that it comes in.
-func requestDataset(c *client.Conn) (src io.Reader, size int64, err error) {
+// requestDataset asks for the dataset, and returns the stream that it comes in. The server may refuse the options.
+func requestDataset(c *client.Conn, options ...[]string) (src io.Reader, size int64, err error) {
 	// Who sends from memory asks for a mark, and who sends nothing behind the file saves
 	// the trouble of collecting it. Old servers do not know the second.
-	options := [][]string{{"REPLCONF", "capa", "eof"}, {"REPLCONF", "rdb-only", "1"}}
+	options = append(options, []string{"REPLCONF", "capa", "eof"}, []string{"REPLCONF", "rdb-only", "1"})
 	if keyspace, err := c.Do("INFO", "keyspace"); err == nil && membersExpire(keyspace.Text()) {
 		options = append(options, []string{"REPLCONF", "version", valkeyVersion})
 	}

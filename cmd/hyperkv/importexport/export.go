@@ -43,7 +43,7 @@ func Export(ctx context.Context, o ExportOptions) error {
 	}()
 	var source migrate.Source
 	if o.From.Host != "" {
-		source = newServerSource(o.From, r)
+		source = newServerSource(o.From, o.Format == "jsonl", r)
 	} else {
 		var err error
 		if source, err = o.openSource(o.Path, r); err != nil {

@@ -122,7 +122,7 @@ func (o *ImportOptions) openServer(ctx context.Context, to *migrate.Survey, r re
 	if from.Same(to) {
 		return nil, errors.New("--from and --to are the same server or cluster")
 	}
-	return from.Source(ctx, newServerSource(o.From, r).Sync)
+	return from.Source(ctx, newServerSource(o.From, to.IsHyperKV(), r).Sync)
 }
 
 // open finds out what the paths are, before anything is done. Of a redis.conf the settings are

@@ -13,8 +13,9 @@ type serverSource struct {
 	r reporter
 }
 
-func newServerSource(a migrate.Address, r reporter) *serverSource {
-	return &serverSource{migrate.Sync{Address: a, Wrap: func(src io.Reader, size int64) io.Reader {
+// newServerSource makes a source. native says that the target keeps what only HyperKV knows.
+func newServerSource(a migrate.Address, native bool, r reporter) *serverSource {
+	return &serverSource{migrate.Sync{Address: a, Native: native, Wrap: func(src io.Reader, size int64) io.Reader {
 		r.progress.Expect(size)
 		return r.progress.Reader(src)
 	}, Note: r.leftOut, Unsupported: r.unsupported.AddKey}, r}

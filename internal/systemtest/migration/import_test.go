@@ -3,6 +3,7 @@ package migration
 import (
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -93,5 +94,30 @@ func TestImport(t *testing.T) {
 	}
 	if _, errs, failed := hyperkv(t, "import", conf, "--to", to.Addr, "--flush"); !failed || !strings.Contains(errs, "ends in the middle") {
 		t.Errorf("%v %s", failed, errs)
+	}
+}
+
+// A running HyperKV gives the TTLs of set members to whoever can keep them, and to nobody else.
+func TestMemberTTLsOfARunningServer(t *testing.T) {
+	from, to := systemtest.StartWithDebug(t, 3), systemtest.StartWithDebug(t, 1)
+	const deadline = 4_000_000_000_000
+	c := testkit.Connect(t, from)
+	testkit.Must(t, c, "SADD", "s", "a", "b")
+	testkit.Must(t, c, "SPEXPIREAT", "s", strconv.Itoa(deadline), "MEMBERS", "1", "a")
+	for format, kept := range map[string]bool{"jsonl": true, "resp": false} {
+		if out, errs, failed := hyperkv(t, "export", "--from", from.Addr, "--format", format); failed || strings.Contains(out, strconv.Itoa(deadline)) != kept {
+			t.Errorf("%s: %q, %s", format, out, errs)
+		}
+	}
+	for _, way := range []string{"--flush", "--single-pass"} {
+		testkit.Must(t, testkit.Connect(t, to), "FLUSHALL")
+		if _, errs, failed := hyperkv(t, "import", "--from", from.Addr, "--to", to.Addr, way); failed || digest(t, to) != digest(t, from) {
+			t.Errorf("%s: the data differs: %s", way, errs)
+		}
+		testkit.AwaitReply(t, testkit.Connect(t, to), strconv.Itoa(deadline), "SPEXPIRETIME", "s", "MEMBERS", "1", "a")
+	}
+	redis := systemtest.StartRedisIn(t, t.TempDir())
+	if _, errs, failed := hyperkv(t, "import", "--from", from.Addr, "--to", redis.Addr); failed {
+		t.Error(errs)
 	}
 }
