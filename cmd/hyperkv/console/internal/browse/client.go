@@ -57,22 +57,24 @@ func NewClient(ctx context.Context, t Target) *Client {
 }
 
 // Local runs a command on the console's own server. The reply is valid until the next command.
-func (c *Client) Local(args ...string) (resp.Value, error) { return leader{c, ""}.do(args...) }
+func (c *Client) Local(args ...string) (resp.Value, error) { return leader{Client: c}.do(args...) }
 
 // A leader is the server that has the keys of a Raft group, or the single server.
 type leader struct {
 	*Client
 	node string
+	// observed, if not nil, gets each command that succeeds.
+	observed *observed
 }
 
 func (c *Client) leaderOf(group int) (leader, error) {
 	switch {
 	case c.Cluster == nil:
-		return leader{c, ""}, nil
+		return leader{Client: c}, nil
 	case group >= len(c.Cluster.Leaders) || c.Cluster.Leaders[group] == "":
 		return leader{}, fmt.Errorf("shard %d has no leader", group)
 	}
-	return leader{c, c.Cluster.Leaders[group]}, nil
+	return leader{Client: c, node: c.Cluster.Leaders[group]}, nil
 }
 
 func (l leader) connect() (conn *client.Conn, err error) {
@@ -133,6 +135,8 @@ func (l leader) doRaw(args ...string) (reply []byte, err error) {
 		return nil, errLeaderChanged
 	case reply[0] == '-':
 		return nil, resp.Error(bytes.TrimSpace(reply[1:]))
+	case l.observed != nil:
+		l.observed.add(args, reply)
 	}
 	return reply, nil
 }

@@ -1,18 +1,13 @@
 package browse
 
 import (
-	"cmp"
 	"crypto/rand"
 	"fmt"
-	"slices"
 	"strconv"
 
 	"hyperkv/internal/quantity"
 	"hyperkv/resp"
 )
-
-// attemptsMax is how often an edit is tried while other clients change other elements of the key.
-const attemptsMax = 8
 
 // An EditRequest is one change of a key.
 type EditRequest struct {
@@ -96,12 +91,12 @@ func (l leader) editString(q *EditRequest) error {
 	return err
 }
 
-// A plan is an edit of a collection: the conditions are checked under WATCH, and the commands run in a transaction.
+// A plan is an edit of a collection: the commands run if the conditions hold. See transact.go.
 type plan struct {
 	conditions []condition
 	commands   [][]string
-	// inherits is the member of a set whose TTL the member heir gets.
-	inherits, heir *string
+	// replaces reports that the commands add the Value to a set, which gets the TTL of the Name, and remove the Name.
+	replaces bool
 }
 
 // A condition is a read whose reply must be as expected.
@@ -181,7 +176,7 @@ func planOf(q *EditRequest) (p plan, err error) {
 			require(errExists, absent, "SISMEMBER", key, value)
 			run("SADD", key, value)
 			run("SREM", key, name)
-			p.inherits, p.heir = &name, &value
+			p.replaces = true
 		}
 	case "set remove":
 		require(errChanged, present, "SISMEMBER", key, name)
@@ -214,7 +209,19 @@ func (l leader) editCollection(q *EditRequest) error {
 		return err
 	}
 	key := string(q.Key)
-	reply, err := l.transact(key, func() ([][]string, error) { return l.prepare(key, p) })
+	prepare := func(l leader) ([][]string, error) { return l.prepare(q, p) }
+	var reply resp.Value
+	if p.replaces {
+		reply, err = l.transactReplacement(key, prepare)
+	} else {
+		reply, err = l.transact(key, prepare)
+	}
+	if isOOM(err) && (q.Action == "remove" || q.Action == "expire-element") {
+		if q.Type == "list" {
+			prepare = func(l leader) ([][]string, error) { return l.prepareRemovalByValue(q, p) }
+		}
+		reply, err = l.transactWhenFull(key, prepare, err)
+	}
 	if err == nil && reply.Kind == resp.KindInt && reply.Int == 0 && (q.Type == "hash" && q.Action == "change" || q.Action == "remove") {
 		return errChanged
 	}
@@ -222,7 +229,7 @@ func (l leader) editCollection(q *EditRequest) error {
 }
 
 // prepare checks the conditions of a plan, and returns its commands.
-func (l leader) prepare(key string, p plan) ([][]string, error) {
+func (l leader) prepare(q *EditRequest, p plan) ([][]string, error) {
 	for _, c := range p.conditions {
 		v, err := l.do(c.read...)
 		if err != nil {
@@ -232,48 +239,42 @@ func (l leader) prepare(key string, p plan) ([][]string, error) {
 			return nil, c.failure
 		}
 	}
-	if p.inherits == nil {
+	if !p.replaces {
 		return p.commands, nil
 	}
-	v, err := l.do("SPEXPIRETIME", key, "MEMBERS", "1", *p.inherits)
+	key := string(q.Key)
+	v, err := l.do("SPEXPIRETIME", key, "MEMBERS", "1", string(q.Name))
 	switch expiry := at(v, 0).Int; {
 	case err != nil:
 		return nil, err
-	case expiry > 0:
-		return append(slices.Clip(p.commands), []string{"SPEXPIREAT", key, itoa(expiry), "MEMBERS", "1", *p.heir}), nil
+	case expiry > 0: // in one command, because a tenant may have room for the member and then none for its TTL
+		return [][]string{{"SADDEX", key, "PXAT", itoa(expiry), "MEMBERS", "1", string(q.Value)}, p.commands[1]}, nil
 	case expiry != -1: // the member has expired just now
 		return nil, errChanged
 	}
 	return p.commands, nil
 }
 
-// transact calls prepare under WATCH, runs the commands in a transaction, and returns the reply to the first. After an error
-// the connection is not used again, so an open transaction needs no DISCARD.
-func (l leader) transact(key string, prepare func() ([][]string, error)) (first resp.Value, err error) {
-	for range attemptsMax {
-		if _, err := l.do("WATCH", key); err != nil {
-			return first, err
-		}
-		watching := l.conns[l.node]
-		commands, err := prepare()
-		if err != nil {
-			return first, err
-		}
-		if l.conns[l.node] != watching { // an optional read has lost the connection, and with it the WATCH
-			continue
-		}
-		for _, command := range append([][]string{{"MULTI"}}, commands...) {
-			if _, err := l.do(command...); err != nil {
-				return first, err
-			}
-		}
-		replies, err := l.do("EXEC")
-		for _, reply := range replies.Elems {
-			err = cmp.Or(err, reply.Err())
-		}
-		if err != nil || !replies.Null {
-			return at(replies, 0), err
+// prepareRemovalByValue is prepare for a list that has no room for a marker. LREM alone removes the first or the last of
+// equal elements; any other still needs the marker.
+func (l leader) prepareRemovalByValue(q *EditRequest, p plan) ([][]string, error) {
+	commands, err := l.prepare(q, p)
+	if err != nil {
+		return nil, err
+	}
+	key, index := string(q.Key), string(q.Name)
+	v, err := l.do("LINDEX", key, index)
+	if err != nil {
+		return nil, err
+	}
+	if digest(v.Str) != q.Seen {
+		return nil, errChanged
+	}
+	element := v.Text()
+	for _, end := range []string{"1", "-1"} {
+		if found, ok := l.optional("LPOS", key, element, "RANK", end); ok && !found.Null && itoa(found.Int) == index {
+			return [][]string{{"LREM", key, end, element}}, nil
 		}
 	}
-	return first, errBusy
+	return commands, nil
 }

@@ -21,10 +21,13 @@ func (l leader) editKey(q *EditRequest) error {
 	if err != nil {
 		return err
 	}
-	prepare := func() ([][]string, error) { return [][]string{command}, l.checkKey(q) }
+	prepare := func(l leader) ([][]string, error) { return [][]string{command}, l.checkKey(q) }
 	var reply resp.Value
 	if q.Version != nil && l.Allows("WATCH", key) && l.Allows("MULTI") && l.Allows("EXEC") {
-		if reply, err = l.transact(key, prepare); err == errBusy {
+		if reply, err = l.transact(key, prepare); isOOM(err) && q.Action != "replace" {
+			reply, err = l.transactWhenFull(key, prepare, err)
+		}
+		if err == errBusy {
 			err = ErrKeyChanged
 		}
 	} else if err = l.checkKey(q); err == nil {
