@@ -38,6 +38,13 @@ func pageOfCommandLine(t *testing.T, b *browser) {
 	b.sees(lastOutput, "1 line did not run:\nDEL a")
 	b.run("DEL a\ndb9> DEL b")
 	b.sees(lastOutput, "Nothing has run. Line 2 has the prompt of db9")
+	b.run("db0(TX)> DEL a")
+	b.sees(lastOutput, "Line 1 has the prompt of a transaction")
+	b.run("DEL a; get keep")
+	b.sees(lastOutput, "Line 1 has a ; before get")
+	b.run("MULTI")
+	b.run("db0(TX)> DEL a; b\ndb0(TX)> DISCARD")
+	b.sees("#output", "QUEUED")
 
 	// A confirmation is for one text in one database.
 	b.run("DEL a\nFLUSHDB")

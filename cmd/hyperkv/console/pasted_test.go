@@ -7,9 +7,11 @@ import (
 )
 
 func TestSplitCommands(t *testing.T) {
+	multi := false
+	isCommand := func(name string) bool { return strings.EqualFold(name, "GET") }
 	f := func(database int, text, want string) {
 		t.Helper()
-		commands, err := new(session).splitCommands(t.Context(), pastedText{text, database})
+		commands, err := splitText(pastedText{text, database, &multi}, isCommand)
 		got := strings.Join(commands.Lines, "|") + fmt.Sprint(commands.Drastic)
 		if err != nil {
 			got = err.Error()
@@ -23,7 +25,14 @@ func TestSplitCommands(t *testing.T) {
 	f(3, "flushdb\nSELECT 4\nFLUSHDB\n'FLUSHALL'", "flushdb|SELECT 4|FLUSHDB|'FLUSHALL'[FLUSHDB in db3 FLUSHDB in db4 FLUSHALL]")
 
 	// Copied sessions.
-	f(9, "db9> GET a\n\"FLUSHALL\"\ndb9> SELECT 2\nOK\ndb2(TX)> MGET a\n1) (nil)\ndb2>", "GET a|SELECT 2|MGET a[]")
+	f(9, "db9> GET a\n\"FLUSHALL\"\ndb9> SELECT 2\nOK\ndb2> MULTI\ndb2(TX)> MGET a\n1) (nil)\ndb2>", "GET a|SELECT 2|MULTI|MGET a[]")
+	f(0, "db0(TX)> DEL a\nQUEUED\ndb0(TX)> DISCARD", "Line 1 has the prompt of a transaction")
+	f(0, "MULTI\nEXEC\n127.0.0.1:6379(TX)> DEL a", "Line 3 has the prompt of a transaction")
+	f(0, "MULTI\nSELECT 2\nDISCARD\ndb2> DEL a", "Line 4 has the prompt of db2")
+	multi = true
+	f(0, "db0(TX)> DEL a\ndb0(TX)> DISCARD\ndb0(TX)>", "DEL a|DISCARD[]")
+	f(0, "db0(TX)> DISCARD\ndb0(TX)> DEL a", "Line 2 has the prompt of a transaction")
+	multi = false
 	f(2, "127.0.0.1:6379[2]> PING\nredis> PING\n> PING", "PING|PING|PING[]")
 	f(0, "db9> DEL a", "Line 1 has the prompt of db9, but would run in db0")
 	f(9, "127.0.0.1:6379> DEL a", "Line 1 has the prompt of db0, but would run in db9")
@@ -37,6 +46,13 @@ func TestSplitCommands(t *testing.T) {
 	f(0, `DEL a\xff`, `Line 1 has \xff outside quotes`)
 	f(0, "DEL “a b”", "Line 1 has a typographic quote")
 	f(0, "DEL old # keep stays", "Line 1 has a # after the command")
+	f(0, "DEL old // keep stays", "Line 1 has a // outside quotes")
+	for _, line := range []string{"DEL a; GET keep", "DEL a ; get keep", "DEL a;GET keep", "DEL a; b; GET;"} {
+		f(0, line, "Line 1 has a ; before")
+	}
+	for _, line := range []string{`DEL "//" http://a //b`, `DEL "a;" GET`, `DEL a; "GET"`, "RPUSH l a; b;", "SET k a;get"} {
+		f(0, line, line+"[]")
+	}
 	f(0, "DEL a \\\n  b", "Line 1 ends in a backslash")
 	f(0, strings.Repeat("PING\n", commandsMax+1), "Line 10001 is beyond the limit")
 }

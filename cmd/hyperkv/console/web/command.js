@@ -116,7 +116,7 @@ async function runLine(line, confirmed, own) {
 async function runText(text, own) {
   const prompt = $('prompt').textContent, confirmed = toConfirm === prompt + text;
   toConfirm = null;
-  const {lines, drastic, problem} = await post('split', {text, database: promptState.database}).catch(error => ({problem: error.message}));
+  const {lines, drastic, problem} = await post('split', {text, database: promptState.database, multi: promptState.multi}).catch(error => ({problem: error.message}));
   if (running !== own) return;
   if (problem || drastic && !confirmed) {
     printOutput('said', `${prompt} ${text}`);
