@@ -77,6 +77,30 @@ func namedTargets(t *testing.T, c *testkit.Conn, v *visitor) {
 	}
 	testkit.Must(t, c, "XADD", "entries", "*", "f", "v")
 	has(t, v.edit("entries", "stream remove", "4-0", "", ""), "409 ")
+
+	// The key has the element that was seen, but is another key.
+	for _, commands := range [][2]string{{"HSET k a 1 b 1", "HSET k a 1 b 2"}, {"RPUSH k a b", "RPUSH k a c"}, {"SADD k a b", "SADD k a c"},
+		{"ZADD k 1 a 2 b", "ZADD k 1 a 2 c"}, {"XADD k 1 f seen", "XADD k 1 f other"}} {
+		testkit.Must(t, c, strings.Fields(commands[0])...)
+		seen := v.key("k", "")
+		testkit.Must(t, c, "DEL", "k")
+		testkit.Must(t, c, strings.Fields(commands[1])...)
+		row := seen.Rows[0]
+		removal := object{"name": row[0].Data, "seen": row[len(row)-1].Digest, "seenRow": row[0].RowDigest}
+		has(t, v.editKey("k", seen, "add", object{"name": []byte("new"), "value": []byte("1")}), "409 ", `"changed":true`)
+		has(t, v.editKey("k", seen, "remove", removal), "409 ")
+		removal["version"] = nil
+		has(t, v.editKey("k", seen, "remove", removal), map[bool]string{true: "409 ", false: "200 "}[seen.Type == "stream"])
+		testkit.Must(t, c, "DEL", "k")
+	}
+
+	// A new consumer group changes a stream, and reading in that group does not.
+	seen := v.key("entries", "")
+	testkit.Must(t, c, "XGROUP", "CREATE", "entries", "group", "0")
+	has(t, v.editKey("entries", seen, "delete", nil), "409 ", `"changed":true`)
+	seen = v.key("entries", "")
+	testkit.Must(t, c, "XREADGROUP", "GROUP", "group", "consumer", "STREAMS", "entries", ">")
+	has(t, v.editKey("entries", seen, "delete", nil), "200 ")
 }
 
 // finish waits for the end of a job.

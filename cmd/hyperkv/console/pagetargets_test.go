@@ -236,6 +236,29 @@ func pageOfFields(t *testing.T, b *browser) {
 	b.refuses("Remove", "changed")
 	b.click("#dialog button", "Cancel")
 
+	// The field is the one that is shown, but SWAPDB has brought another key.
+	testkit.Must(t, c, "HSET", "user", "admin", "yes", "name", "ada")
+	testkit.Must(t, testkit.Connect(t, s.Server), "HSET", "user", "admin", "yes", "name", "bob")
+	b.openKey("user")
+	b.click("#key button", "Remove")
+	testkit.Must(t, c, "SWAPDB", "0", "3")
+	b.refuses("Remove", "changed this key")
+	b.click("#dialog label", "even though")
+	b.accept("Remove")
+	testkit.Expect(t, c, "(integer) 1", "HLEN", "user")
+
+	// A list element that is too long to be shown is compared whole.
+	long := strings.Repeat("x", 700_000)
+	testkit.Must(t, c, "RPUSH", "queue", long+"a", "short")
+	b.openKey("queue")
+	b.await("document.querySelector('.rows button:disabled').title", "too large")
+	b.click("#key tbody tr:first-child button", "Remove")
+	testkit.Must(t, c, "LSET", "queue", "0", long+"b")
+	b.refuses("Remove", "changed this value")
+	testkit.Must(t, c, "LSET", "queue", "0", long+"a")
+	b.accept("Remove")
+	testkit.Expect(t, c, `1) "short"`, "LRANGE", "queue", "0", "-1")
+
 	// Channels are printed and read as keys are.
 	b.turnTo("Channels")
 	b.paste("#tail-channel", `a\xff*`)

@@ -28,8 +28,8 @@ async function edit(key, request) {
   await detail.shown; // until then, the buttons behind the dialog would name the key as it was before the edit
 }
 
-// editWholeKey asks for an action that the server refuses if the key has changed. A key that never stops changing needs a way out.
-function editWholeKey(key, title, content, action, request) {
+// editSeenKey asks for an action that the server refuses if the key has changed. A key that never stops changing needs a way out.
+function editSeenKey(key, title, content, action, request) {
   const anyway = Object.assign(checkbox(`${action} even though the key has changed`), {hidden: true});
   openDialog(title, [target(key), ...content, anyway], action, async () => {
     const fields = await request();
@@ -42,11 +42,11 @@ function editWholeKey(key, title, content, action, request) {
   });
 }
 
-export const deleteKey = key => editWholeKey(key, 'Delete this key?', [], 'Delete', () => ({action: 'delete'}));
+export const deleteKey = key => editSeenKey(key, 'Delete this key?', [], 'Delete', () => ({action: 'delete'}));
 
 export function renameKey(key) {
   const name = bytesField('New name', key.name);
-  editWholeKey(key, 'Rename this key', [name, element('p', 'note', 'The TTL is kept. An existing key is never overwritten.')], 'Rename', () => {
+  editSeenKey(key, 'Rename this key', [name, element('p', 'note', 'The TTL is kept. An existing key is never overwritten.')], 'Rename', () => {
     const renamed = name.read();
     return renamed !== key.name && {action: 'rename', name: btoa(renamed)};
   });
@@ -54,7 +54,7 @@ export function renameKey(key) {
 
 export function uploadString(key) {
   const file = fileField('File');
-  editWholeKey(key, 'Replace this value with a file', [file, element('p', 'note', 'Up to 16 MiB. The TTL is kept.')], 'Upload',
+  editSeenKey(key, 'Replace this value with a file', [file, element('p', 'note', 'Up to 16 MiB. The TTL is kept.')], 'Upload',
     async () => ({action: 'replace', value: btoa(await file.read())}));
 }
 
@@ -62,33 +62,32 @@ const millisLeft = (key, ttlMillis) => ttlMillis > 0 ? Math.max(ttlMillis - (Dat
 
 export function setTTL(key) {
   const ttl = ttlField(millisLeft(key, key.ttlMillis));
-  editWholeKey(key, 'TTL of this key', [ttl], 'Save', () => ttl.read() !== null && {action: 'expire', seconds: ttl.read()});
+  editSeenKey(key, 'TTL of this key', [ttl], 'Save', () => ttl.read() !== null && {action: 'expire', seconds: ttl.read()});
   ttl.input.select();
 }
 
 // rowTarget shows the element of a row. The index alone would not say which element of a list that is.
 const rowTarget = (key, row) => element('pre', 'content', key.type === 'list' ? `${cellPreview(row[0])}: ${cellPreview(row[1])}` : cellPreview(row[0], true));
 
-const seenRow = row => ({name: row[0].data, seen: row.at(-1).digest, seenBytes: row.at(-1).bytes});
+const seenRow = row => ({name: row[0].data, seen: row.at(-1).digest, seenBytes: row.at(-1).bytes, seenRow: row[0].rowDigest});
 
 export function setRowTTL(key, row) {
   const ttl = ttlField(millisLeft(key, row[0].ttlMillis));
-  openDialog(`TTL of this ${types[key.type].noun}`, [target(key), rowTarget(key, row), ttl], 'Save', () => ttl.read() === null ||
-    edit(key, {action: 'expire-element', ...seenRow(row), expiresAtMillis: row[0].expiresAtMillis, seconds: ttl.read()}));
+  editSeenKey(key, `TTL of this ${types[key.type].noun}`, [rowTarget(key, row), ttl], 'Save', () => ttl.read() !== null &&
+    {action: 'expire-element', ...seenRow(row), expiresAtMillis: row[0].expiresAtMillis, seconds: ttl.read()});
   ttl.input.select();
 }
 
 export function changeValue(key, row) {
   const old = row.at(-1), label = types[key.type].added[1], field = key.type === 'zset' ? scoreField(cellBytes(old)) : valueField(label, cellBytes(old), 10);
   const note = element('p', 'note', 'The TTL is kept. Saving fails if another client has changed this value.');
-  openDialog(`Edit this ${label.toLowerCase()}`, [target(key), row.length > 1 && rowTarget(key, row), field, note], 'Save',
-    async () => edit(key, {action: 'change', name: key.type === 'string' ? '' : row[0].data, value: btoa(await field.read()), seen: old.digest}));
+  editSeenKey(key, `Edit this ${label.toLowerCase()}`, [row.length > 1 && rowTarget(key, row), field, note], 'Save',
+    async () => ({action: 'change', name: key.type === 'string' ? '' : row[0].data, value: btoa(await field.read()), seen: old.digest}));
 }
 
 export function removeRow(key, row) {
   const last = key.length === 1 && key.type !== 'stream' && element('p', 'note', 'It is the last one, so the key is deleted too.');
-  openDialog(`Remove this ${types[key.type].noun}?`, [target(key), rowTarget(key, row), last], 'Remove',
-    () => edit(key, {action: 'remove', ...seenRow(row)}));
+  editSeenKey(key, `Remove this ${types[key.type].noun}?`, [rowTarget(key, row), last], 'Remove', () => ({action: 'remove', ...seenRow(row)}));
 }
 
 // elementFields are the inputs for a new element, and read() their part of the request.
@@ -99,7 +98,7 @@ function elementFields(type) {
 
 export function addElement(key) {
   const fields = elementFields(key.type);
-  openDialog(`Add ${types[key.type].noun}`, [target(key), fields], 'Add', async () => edit(key, {action: 'add', ...await fields.read()}));
+  editSeenKey(key, `Add ${types[key.type].noun}`, [fields], 'Add', async () => ({action: 'add', ...await fields.read()}));
 }
 
 export function createKey(database) {

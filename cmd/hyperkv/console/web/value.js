@@ -120,6 +120,8 @@ function memberSearch(key) {
   return Object.assign(element('form', 'bar', input, Object.assign(element('span', 'note', count), {id: 'member-count'}), element('button', '', 'Find')), {onsubmit});
 }
 
+const disabledUnless = whole => whole ? {} : {disabled: true, title: 'This needs the whole name or value, which is too large to be loaded here.'};
+
 function valuePage(key) {
   if (key.problem) return element('p', 'caution', key.problem);
   if (key.type === 'string') return viewer(cellBytes(key.rows[0][0]), Number(key.cursors.at(-1)), stringSource(key));
@@ -132,9 +134,9 @@ function valuePage(key) {
       withTTLs && element('td', 'number ttl', row[0].ttlMillis ? duration(row[0].ttlMillis) : 'none'),
       element('td', 'number row-actions',
         button('View', () => viewRow(key, row)),
-        key.type !== 'stream' && Object.assign(button('Edit', () => changeValue(key, row)), {disabled: !whole}),
-        expiring && Object.assign(button('TTL', () => setRowTTL(key, row)), {disabled: !row[0].digest}),
-        Object.assign(button('Remove', () => removeRow(key, row), 'danger'), {disabled: key.type === 'list' ? !whole : !row[0].digest})));
+        key.type !== 'stream' && Object.assign(button('Edit', () => changeValue(key, row)), disabledUnless(whole)),
+        expiring && Object.assign(button('TTL', () => setRowTTL(key, row)), disabledUnless(row[0].digest)),
+        Object.assign(button('Remove', () => removeRow(key, row), 'danger'), disabledUnless(row[0].digest))));
   };
   const head = element('tr', '', ...types[key.type].columns.map(name => element('th', '', name)), withTTLs && element('th', 'number', 'TTL'), element('th'));
   return element('table', `rows of-${key.type}`, element('thead', '', head), element('tbody', '', ...key.rows.map(tableRow)));

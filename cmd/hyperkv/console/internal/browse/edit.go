@@ -1,6 +1,7 @@
 package browse
 
 import (
+	"cmp"
 	"crypto/rand"
 	"fmt"
 	"strconv"
@@ -24,15 +25,22 @@ type EditRequest struct {
 	Value []byte
 	// Seen is the Digest of the value that is changed or removed, as the user has seen it.
 	Seen string
+	// SeenRow is the RowDigest of the list element or the stream entry that is removed; empty if unknown.
+	SeenRow string
 	// SeenBytes is the length of a field's value that was too long to have a Digest; 0 if unknown.
 	SeenBytes int64
 	// Seconds is the new TTL; 0 removes the TTL.
 	Seconds int64
 	// ExpiresAtMillis is the element's expiry time that "expire-element" replaces, as the user has seen it; 0 if unknown.
 	ExpiresAtMillis int64
-	// Version is the state of the key that "expire", "rename", "replace" and "delete" expect. Without a Version, the key
-	// only needs to have the Type.
+	// Version is the state of the key that the action expects; "create" and a string's "change" need none. Without a
+	// Version, the key only needs to have the Type.
 	Version *Version
+}
+
+// hasSeen reports whether an element is the one that the user has seen.
+func (q *EditRequest) hasSeen(element []byte) bool {
+	return digest(element) == cmp.Or(q.SeenRow, q.Seen)
 }
 
 var (
@@ -112,7 +120,7 @@ func planOf(q *EditRequest) (p plan, err error) {
 		p.conditions = append(p.conditions, condition{read, holds, failure})
 	}
 	run := func(command ...string) { p.commands = append(p.commands, command) }
-	unchanged := func(v resp.Value) bool { return !v.Null && digest(v.Str) == q.Seen }
+	unchanged := func(v resp.Value) bool { return !v.Null && q.hasSeen(v.Str) }
 	absent := func(v resp.Value) bool { return v.Null || v.Kind == resp.KindInt && v.Int == 0 }
 	present := func(v resp.Value) bool { return !absent(v) }
 	requireField := func() {
@@ -196,6 +204,9 @@ func planOf(q *EditRequest) (p plan, err error) {
 	case "stream add":
 		run("XADD", key, "*", name, value)
 	case "stream remove":
+		if q.SeenRow != "" {
+			require(errChanged, func(v resp.Value) bool { return entryDigest(at(v, 0)) == q.SeenRow }, "XREVRANGE", key, name, name)
+		}
 		run("XDEL", key, name)
 	default:
 		err = fmt.Errorf("%w: the type %q has no action %q", ErrRequest, q.Type, q.Action)
@@ -222,6 +233,9 @@ func (l leader) editCollection(q *EditRequest) error {
 		}
 		reply, err = l.transactWhenFull(key, prepare, err)
 	}
+	if err == errBusy && q.Version != nil {
+		return ErrKeyChanged
+	}
 	if err == nil && reply.Kind == resp.KindInt && reply.Int == 0 && (q.Type == "hash" && q.Action == "change" || q.Action == "remove") {
 		return errChanged
 	}
@@ -239,10 +253,14 @@ func (l leader) prepare(q *EditRequest, p plan) ([][]string, error) {
 			return nil, c.failure
 		}
 	}
+	key := string(q.Key)
+	// The Version comes last: the user may go on despite another Version, but not despite another element.
+	if q.Version != nil && l.version(key, q.Type).Value != q.Version.Value {
+		return nil, ErrKeyChanged
+	}
 	if !p.replaces {
 		return p.commands, nil
 	}
-	key := string(q.Key)
 	v, err := l.do("SPEXPIRETIME", key, "MEMBERS", "1", string(q.Name))
 	switch expiry := at(v, 0).Int; {
 	case err != nil:
@@ -267,7 +285,7 @@ func (l leader) prepareRemovalByValue(q *EditRequest, p plan) ([][]string, error
 	if err != nil {
 		return nil, err
 	}
-	if digest(v.Str) != q.Seen {
+	if !q.hasSeen(v.Str) {
 		return nil, errChanged
 	}
 	element := v.Text()

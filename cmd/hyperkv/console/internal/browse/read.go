@@ -86,6 +86,8 @@ type Cell struct {
 	Data   []byte `json:"data"`
 	Bytes  int64  `json:"bytes"`
 	Digest string `json:"digest,omitempty"`
+	// RowDigest is set for the index of a list element and the ID of a stream entry. It identifies the whole element or entry, cut or not.
+	RowDigest string `json:"rowDigest,omitempty"`
 	// ExpiresAtMillis and TTLMillis are set for a field or a member of a set. ExpiresAtMillis is -1 without a TTL.
 	ExpiresAtMillis int64 `json:"expiresAtMillis,omitempty"`
 	TTLMillis       int64 `json:"ttlMillis,omitempty"`
@@ -94,6 +96,15 @@ type Cell struct {
 func digest(data []byte) string {
 	sum := sha256.Sum256(data)
 	return hex.EncodeToString(sum[:16])
+}
+
+// entryDigest identifies the fields and values of a stream entry.
+func entryDigest(entry resp.Value) string {
+	var digests []byte
+	for _, e := range at(entry, 1).Elems {
+		digests = append(digests, digest(e.Str)...)
+	}
+	return digest(digests)
 }
 
 // A reader reads one page.
@@ -230,7 +241,9 @@ func (r *reader) listPage() error {
 	}
 	v, err := r.do("LRANGE", r.name, from, to)
 	for i, element := range v.Elems {
-		r.Rows = append(r.Rows, []Cell{r.cell([]byte(itoa(first + int64(i)))), r.cell(element.Str)})
+		index := r.cell([]byte(itoa(first + int64(i))))
+		index.RowDigest = digest(element.Str)
+		r.Rows = append(r.Rows, []Cell{index, r.cell(element.Str)})
 	}
 	return err
 }
@@ -284,6 +297,7 @@ func (r *reader) streamPage() error {
 	v, err := r.do("XREVRANGE", r.name, end, start, "COUNT", itoa(r.count))
 	for _, entry := range v.Elems {
 		row, pairs := []Cell{r.cell(at(entry, 0).Str)}, at(entry, 1).Elems
+		row[0].RowDigest = entryDigest(entry)
 		for _, e := range pairs[:min(len(pairs), 2*streamFieldsMax)] {
 			row = append(row, r.cell(e.Str))
 		}

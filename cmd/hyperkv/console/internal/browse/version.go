@@ -7,7 +7,8 @@ import (
 	"strconv"
 )
 
-// A collection within both bounds is read whole for its Version. Of a larger collection, only the length counts.
+// A collection within both bounds is read whole for its Version. Of a larger collection, only the length counts, and of
+// a stream the newest entry too.
 const (
 	comparedBytesMax    = 4 << 20
 	comparedElementsMax = 50_000
@@ -32,19 +33,19 @@ func (l leader) version(key, kind string) Version {
 }
 
 func (l leader) valueDigest(key, kind string, length int64) string {
-	switch kind {
-	case "string":
+	if kind == "string" {
 		if v, ok := l.optional("DIGEST", key); ok {
 			return v.Text()
 		}
 		v, _ := l.optional("GETRANGE", key, "0", strconv.Itoa(ValueBytesMax-1))
 		return digest(v.Str)
-	case "stream": // entries never change, and IDs only grow
-		v, _ := l.optional("XREVRANGE", key, "+", "-", "COUNT", "1")
-		return at(at(v, 0), 0).Text()
 	}
 	size, measured := l.optional("MEMORY", "USAGE", key)
-	if length > comparedElementsMax || size.Int > comparedBytesMax || !measured && length > rowsMax {
+	large := length > comparedElementsMax || size.Int > comparedBytesMax || !measured && length > rowsMax
+	switch {
+	case kind == "stream" && large:
+		return l.streamDigest(key, 1)
+	case large:
 		return ""
 	}
 	switch kind {
@@ -56,8 +57,20 @@ func (l leader) valueDigest(key, kind string, length int64) string {
 		return l.orderedDigest("LRANGE", key, "0", itoa(length))
 	case "zset":
 		return l.orderedDigest("ZRANGE", key, "0", itoa(length), "WITHSCORES")
+	case "stream":
+		return l.streamDigest(key, max(length, 1))
 	}
 	return ""
+}
+
+// streamDigest covers the newest entries, and the names of the consumer groups. What the consumers have read is left out.
+func (l leader) streamDigest(key string, entries int64) string {
+	digests := []byte(l.orderedDigest("XREVRANGE", key, "+", "-", "COUNT", itoa(entries)))
+	groups, _ := l.optional("XINFO", "GROUPS", key)
+	for _, group := range groups.Elems {
+		digests = append(digests, digest(Field(group, "name").Str)...)
+	}
+	return digest(digests)
 }
 
 // optionalRaw returns nil if the command is refused or fails.
