@@ -174,7 +174,7 @@ func (b *browser) sees(selector, want string) {
 // press presses keys, as they are named in events.
 func (b *browser) press(keys ...string) {
 	for _, key := range keys {
-		down := object{"type": "keyDown", "key": key, "windowsVirtualKeyCode": map[string]int{"Enter": 13, "Tab": 9}[key]}
+		down := object{"type": "keyDown", "key": key, "windowsVirtualKeyCode": map[string]int{"Enter": 13, "Tab": 9, "Escape": 27}[key]}
 		if len(key) == 1 {
 			down["text"] = key
 		} else if key == "Enter" {

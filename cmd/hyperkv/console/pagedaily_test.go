@@ -17,7 +17,7 @@ func TestPageForDailyWork(t *testing.T) {
 	c := testkit.Connect(t, s.Server)
 	b.prefer("light")
 	for name, f := range map[string]func(*testing.T, *browser, *testkit.Conn){"collections": pageOfCollections, "streams": pageOfStreams,
-		"files": pageOfFiles, "decoding": pageOfDecoding, "deletion": pageOfDeletion} {
+		"files": pageOfFiles, "decoding": pageOfDecoding, "deletion": pageOfDeletion, "under way": pageOfActionUnderWay} {
 		b.step(name, func(t *testing.T, b *browser) {
 			testkit.Must(t, c, "FLUSHALL")
 			b.open("about:blank")
@@ -186,4 +186,34 @@ func pageOfDeletion(t *testing.T, b *browser, c *testkit.Conn) {
 	b.click("#deletion-stop", "Stop")
 	b.sees("#deletion", "stopped")
 	equal(t, "keys are left", testkit.Must(t, c, "DBSIZE").Int > 2, true)
+}
+
+func pageOfActionUnderWay(t *testing.T, b *browser, c *testkit.Conn) {
+	testkit.Must(t, c, "SET", "key", "v")
+	testkit.Must(t, c, "DEBUG", "POPULATE", "3000", "old")
+	b.openKey("key")
+	b.click(".actions button", "Delete")
+	testkit.Must(t, c, "CLIENT", "PAUSE", "60000", "WRITE")
+	b.click("#dialog-accept", "Delete")
+	b.sees("#dialog-state", "Under way")
+	b.press("Escape", "Escape")
+	equal(t, "open, and without Cancel", b.value("[document.getElementById('dialog').open, document.getElementById('dialog-cancel').disabled]"), "true,true")
+	testkit.Must(t, c, "CLIENT", "UNPAUSE")
+	b.await("document.getElementById('dialog').open", "false")
+	testkit.Expect(t, c, "(integer) 0", "EXISTS", "key")
+
+	// Stop reaches a job whose ID has not arrived yet. The page gets the answer only when the test lets it.
+	b.click("#delete-keys", "Delete")
+	b.fill("#dialog input", "old:*")
+	b.press("Enter")
+	b.sees("#dialog-accept", "Delete 3,000 keys")
+	slow := testkit.Must(t, c, "BULKDEL", "MATCH", "old:*", "RATE", "1", "ASYNC").Text()
+	b.value(fmt.Sprintf(`(real => window.fetch = (url, request) => !request.body.includes('"delete"') ? real(url, request) :
+		new Promise(resolve => { window.answer = () => resolve(Response.json({id: %q})); }))(fetch)`, slow))
+	b.value("document.querySelector('#dialog [type=checkbox]').checked = true") // the job changes the keys that match
+	b.click("#dialog-accept", "Delete")
+	b.click("#dialog-cancel", "Stop")
+	b.sees("#dialog-state", "Stopping")
+	b.value("answer()")
+	b.sees("#deletion", "stopped")
 }

@@ -37,6 +37,14 @@ export async function post(action, request = {}, token = profile.token ?? '') {
   throw Object.assign(new Error(answer.error[0].toUpperCase() + answer.error.slice(1)), {answered: true, loggedOut, changed: answer.changed});
 }
 
+// postChange is post for a request that changes data, which the server may carry out although no answer arrives.
+export function postChange(action, request) {
+  return post(action, request).catch(error => {
+    if (!error.answered) error.message += ' The change may have been made, or may still be made.';
+    throw error;
+  });
+}
+
 // logIn proves that the browser is on the server's machine, if it can. Without credentials it tries only a login that needs none.
 export async function logIn(credentials) {
   const hello = await post('hello');

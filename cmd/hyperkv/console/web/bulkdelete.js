@@ -1,7 +1,7 @@
 // Deleting by pattern: the dialog that counts the keys first, and the progress of the deletion.
-import {post} from './api.js';
+import {post, postChange} from './api.js';
 import {printedName} from './bytes.js';
-import {offerAction, openDialog} from './dialog.js';
+import {offerAction, openDialog, showUnderWay} from './dialog.js';
 import {$, checkbox, counted, element, keptInTab, say, textInput} from './dom.js';
 import {databaseBadge} from './edits.js';
 import {printedGlob, readGlob} from './typed.js';
@@ -60,14 +60,18 @@ export function deleteByPattern(database, glob, type) {
       anyway.hidden = false;
       throw new Error(`Nothing was deleted: ${counted(job.matched, 'key')} match now, not ${agreed.matched.toLocaleString('en')}.`);
     }
-    followDeletion((await post('bulk', {action: 'delete', database, id: job.id})).id);
+    let stopped = false;
+    showUnderWay(() => { stopped = true; });
+    const {id} = await postChange('bulk', {action: 'delete', database, id: job.id});
+    if (stopped) stopDeletion(id);
+    followDeletion(id);
   };
   // Enter in the field only counts: the key that has asked for the count must not also confirm it.
   input.onkeydown = event => {
     if (event.key === 'Enter') show(null);
   };
   openDialog('Delete keys by pattern', [element('p', 'target', databaseBadge(database), type ? `keys of the type ${type}` : 'keys of all types'),
-    element('label', 'field', element('span', 'label', 'Pattern'), input, element('span', 'note', 'A prefix needs its *, because the whole name must match.')), result, anyway], 'Count', submit);
+    element('label', 'field', element('span', 'label', 'Pattern'), input, element('span', 'note', 'A prefix needs its *, because the whole name must match.')), result, anyway], 'Count', submit, {cancellable: true});
 }
 
 function countReport({matched, denied, sample}) {
@@ -115,4 +119,6 @@ export function forgetDeletion() {
   $('deletion-state').replaceChildren();
 }
 
-$('deletion-stop').onclick = () => deletion ? post('bulk', {action: 'stop', id: deletion}).catch(error => say($('scan-problem'), error.message)) : forgetDeletion();
+const stopDeletion = id => post('bulk', {action: 'stop', id}).catch(error => say($('scan-problem'), error.message));
+
+$('deletion-stop').onclick = () => deletion ? stopDeletion(deletion) : forgetDeletion();

@@ -1,5 +1,5 @@
 // The dialogs that change a key. Each names its key, and sends what the user has seen of it, so that the server can refuse.
-import {post} from './api.js';
+import {postChange} from './api.js';
 import {cellBytes, cellPreview, printedName} from './bytes.js';
 import {openDialog} from './dialog.js';
 import {$, checkbox, element, select} from './dom.js';
@@ -22,7 +22,7 @@ export const databaseBadge = database => element('span', 'badge database', `db${
 const target = key => element('p', 'target', databaseBadge(key.database), element('code', '', printedName(key.name)));
 
 async function edit(key, request) {
-  await post(request.value?.length > editedBase64Max ? 'upload' : 'edit', {database: key.database, key: btoa(key.name), type: key.type, ...request});
+  await postChange(request.value?.length > editedBase64Max ? 'upload' : 'edit', {database: key.database, key: btoa(key.name), type: key.type, ...request});
   const detail = {key, request, shown: null};
   $('browser').dispatchEvent(new CustomEvent('keyedited', {detail}));
   await detail.shown; // until then, the buttons behind the dialog would name the key as it was before the edit
