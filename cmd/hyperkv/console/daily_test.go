@@ -119,6 +119,8 @@ func deletionByPattern(t *testing.T, c *testkit.Conn, v *visitor) {
 	testkit.Must(t, c, "SADD", "old:set", "m")
 	count := v.finish(object{"action": "count", "pattern": []byte("old:*"), "type": "string"})
 	equal(t, "the count and its sample", fmt.Sprint(count.Matched, len(count.Sample)), "300 10")
+	again := v.finish(object{"action": "count", "pattern": []byte("old:*"), "type": "string"})
+	equal(t, "the sample of a second count, which the page compares", fmt.Sprint(again.Sample), fmt.Sprint(count.Sample))
 	has(t, v.post("bulk", object{"action": "delete", "id": count.ID, "database": 1}, nil), "409 ")
 	has(t, v.post("bulk", object{"action": "delete", "id": "unknown-1", "pattern": []byte("*")}, nil), "409 ", "Count them again")
 	has(t, v.post("bulk", object{"action": "count"}, nil), "400 ")

@@ -177,6 +177,18 @@ func pageOfDeletion(t *testing.T, b *browser, c *testkit.Conn) {
 	b.sees("#found", "1 key,")
 	testkit.Expect(t, c, "(integer) 2", "DBSIZE")
 
+	// As many keys match, but not those that were listed.
+	testkit.Must(t, c, "MSET", "job:old1", "v", "job:old2", "v")
+	b.click("#delete-keys", "Delete")
+	b.fill("#dialog input", "job:*")
+	b.press("Enter")
+	b.sees("#dialog-accept", "Delete 2 keys")
+	testkit.Must(t, c, "RENAME", "job:old2", "job:live")
+	b.refuses("Delete", "did not have before")
+	b.sees("#dialog .content", "job:live")
+	testkit.Expect(t, c, "(integer) 2", "DEL", "job:old1", "job:live")
+	b.click("#dialog-cancel", "Cancel")
+
 	// The progress outlasts a reload. Only a job with a RATE is slow enough to show that.
 	testkit.Must(t, c, "DEBUG", "POPULATE", "3000", "slow")
 	b.value(fmt.Sprintf("followDeletion(%q)", testkit.Must(t, c, "BULKDEL", "MATCH", "slow:*", "RATE", "1", "ASYNC").Text()))

@@ -24,7 +24,7 @@ async function followJob(first, show) {
 
 export function deleteByPattern(database, glob, type) {
   const input = Object.assign(textInput('Pattern'), {value: printedGlob(glob), placeholder: 'session:*'}), result = element('div', 'fields');
-  const anyway = Object.assign(checkbox('Delete even though more keys match by then'), {hidden: true});
+  const anyway = Object.assign(checkbox('Delete even though more or other keys match by then'), {hidden: true});
   // shown is the count that the user sees, for the pattern that is in the field.
   let shown = null;
   const show = job => {
@@ -56,9 +56,10 @@ export function deleteByPattern(database, glob, type) {
     if (!job) return false;
     show(job);
     if (!agreed || !job.matched || agreed.pattern !== job.pattern) return false;
-    if (job.matched > agreed.matched && !anyway.control.checked) {
+    const difference = !anyway.control.checked && countDifference(agreed, job);
+    if (difference) {
       anyway.hidden = false;
-      throw new Error(`Nothing was deleted: ${counted(job.matched, 'key')} match now, not ${agreed.matched.toLocaleString('en')}.`);
+      throw new Error(`Nothing was deleted: ${difference}.`);
     }
     let stopped = false;
     showUnderWay(() => { stopped = true; });
@@ -72,6 +73,12 @@ export function deleteByPattern(database, glob, type) {
   };
   openDialog('Delete keys by pattern', [element('p', 'target', databaseBadge(database), type ? `keys of the type ${type}` : 'keys of all types'),
     element('label', 'field', element('span', 'label', 'Pattern'), input, element('span', 'note', 'A prefix needs its *, because the whole name must match.')), result, anyway], 'Count', submit, {cancellable: true});
+}
+
+// countDifference says what a count has found beyond the count that the user has agreed to. Scans of the same keys name the same sample.
+function countDifference(agreed, job) {
+  if (job.matched > agreed.matched) return `${counted(job.matched, 'key')} match now, not ${agreed.matched.toLocaleString('en')}`;
+  return job.sample.every(name => agreed.sample.includes(name)) ? '' : 'the list now has keys that it did not have before';
 }
 
 function countReport({matched, denied, sample}) {
