@@ -4,7 +4,7 @@ import {deleteByPattern, followDeletion, forgetDeletion} from './bulkdelete.js';
 import {listedName, printedName, unescaped, utf8} from './bytes.js';
 import {$, amount, button, counted, duration, element, keptInTab, pages, say} from './dom.js';
 import {createKey} from './edits.js';
-import {attempt, namesMeant, readSearch} from './typed.js';
+import {attempt, literalGlob, namesMeant, readSearch} from './typed.js';
 import {closeKey, openKey, typeBadge} from './value.js';
 
 // entriesMax is browse.EntriesMax: see browse.Slice for why the sums are exact.
@@ -200,7 +200,10 @@ $('search').onsubmit = event => {
 $('database').onchange = $('type').onchange = () => search(unaskedKeysMax);
 $('stop').onclick = () => scanning.run ? stopScan() : scanning.scan();
 $('new-key').onclick = () => createKey(query.database);
-$('delete-keys').onclick = () => deleteByPattern(query.database, readSearch($('pattern').value), query.type);
+$('delete-keys').onclick = () => {
+  const text = $('pattern').value, exact = namesMeant(text).find(name => name === selected || [...$('exact').children].some(row => row.keyName === name));
+  deleteByPattern(query.database, exact === undefined ? readSearch(text) : literalGlob(exact), query.type);
+};
 $('browser').addEventListener('keysdeleted', () => search(unaskedKeysMax));
 $('browser').addEventListener('keyedited', ({detail: {key, request}}) => {
   if (!query || request.action !== 'create' && request.action !== 'rename') return;

@@ -19,7 +19,7 @@ export function namesMeant(text) {
   return text.trim() ? [...new Set([attempt(readName, text), utf8(text), utf8(text.trim())])].filter(name => name !== null) : [];
 }
 
-const literalGlob = bytes => bytes.replace(/[*?[\]\\]/g, '\\$&');
+export const literalGlob = bytes => bytes.replace(/[*?[\]\\]/g, '\\$&');
 
 // readGlob returns a pattern of SCAN. Text in double quotes has no wildcards. A backslash that begins no escape, and a
 // bracket that is not closed, stand for themselves.
