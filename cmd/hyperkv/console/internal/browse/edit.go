@@ -227,10 +227,11 @@ func (l leader) editCollection(q *EditRequest) error {
 	} else {
 		reply, err = l.transact(key, prepare)
 	}
+	if isOOM(err) && q.Type == "list" && q.Action == "remove" { // a full tenant has transactions, but no room for the marker
+		prepare = func(l leader) ([][]string, error) { return l.prepareRemovalByValue(q, p) }
+		reply, err = l.transact(key, prepare)
+	}
 	if isOOM(err) && (q.Action == "remove" || q.Action == "expire-element") {
-		if q.Type == "list" {
-			prepare = func(l leader) ([][]string, error) { return l.prepareRemovalByValue(q, p) }
-		}
 		reply, err = l.transactWhenFull(key, prepare, err)
 	}
 	if err == errBusy && q.Version != nil {
