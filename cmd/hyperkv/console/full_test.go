@@ -31,6 +31,9 @@ func freeingMemory(t *testing.T, c *testkit.Conn, v *visitor, fill func()) {
 			has(t, v.edit(name, kind+" remove", string(row[0].Data), "", row[len(row)-1].Digest), "409 ")
 			has(t, v.editKey(name, before, "delete", nil), "409 ")
 		}
+		if t.Failed() { // the key may be gone
+			return
+		}
 		if kind == "list" {
 			has(t, v.edit(name, "list remove", "2", "", v.seen(name)), "200 ")
 			equal(t, "the list without its last b", testkit.Ask(t, c, "LRANGE", name, "0", "-1"), "1) \"b\"\n2) \"a\"\n3) \"a\"")
