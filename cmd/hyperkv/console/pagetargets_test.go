@@ -38,6 +38,13 @@ func pageOfCommandLine(t *testing.T, b *browser) {
 	b.sees(lastOutput, "1 line did not run:\nDEL a")
 	b.run("DEL a\ndb9> DEL b")
 	b.sees(lastOutput, "Nothing has run. Line 2 has the prompt of db9")
+	b.run("db0(TX)> DEL a")
+	b.sees(lastOutput, "Line 1 has the prompt of a transaction")
+	b.run("DEL a; get keep")
+	b.sees(lastOutput, "Line 1 has a ; before get")
+	b.run("MULTI")
+	b.run("db0(TX)> DEL a; b\ndb0(TX)> DISCARD")
+	b.sees("#output", "QUEUED")
 
 	// A confirmation is for one text in one database.
 	b.run("DEL a\nFLUSHDB")
@@ -150,6 +157,10 @@ func pageOfFields(t *testing.T, b *browser) {
 	b.sees("#key .title", "db3")
 	b.sees("#tree", "cart1")
 	b.photograph("exact-name")
+	b.click("#delete-keys", "Delete")
+	b.press("Enter")
+	b.sees("#dialog .content", "cart[12]")
+	b.click("#dialog-cancel", "Cancel")
 	b.paste("#pattern", "cart1\ncart2")
 	b.await("document.getElementById('pattern').validationMessage", "takes one line")
 	b.paste("#pattern", `App\new`+"\n")
@@ -228,6 +239,29 @@ func pageOfFields(t *testing.T, b *browser) {
 	testkit.Must(t, c, "HSET", "cart2", "long", "of another client")
 	b.refuses("Remove", "changed")
 	b.click("#dialog button", "Cancel")
+
+	// The field is the one that is shown, but SWAPDB has brought another key.
+	testkit.Must(t, c, "HSET", "user", "admin", "yes", "name", "ada")
+	testkit.Must(t, testkit.Connect(t, s.Server), "HSET", "user", "admin", "yes", "name", "bob")
+	b.openKey("user")
+	b.click("#key button", "Remove")
+	testkit.Must(t, c, "SWAPDB", "0", "3")
+	b.refuses("Remove", "changed this key")
+	b.click("#dialog label", "even though")
+	b.accept("Remove")
+	testkit.Expect(t, c, "(integer) 1", "HLEN", "user")
+
+	// A list element that is too long to be shown is compared whole.
+	long := strings.Repeat("x", 700_000)
+	testkit.Must(t, c, "RPUSH", "queue", long+"a", "short")
+	b.openKey("queue")
+	b.await("document.querySelector('.rows button:disabled').title", "too large")
+	b.click("#key tbody tr:first-child button", "Remove")
+	testkit.Must(t, c, "LSET", "queue", "0", long+"b")
+	b.refuses("Remove", "changed this value")
+	testkit.Must(t, c, "LSET", "queue", "0", long+"a")
+	b.accept("Remove")
+	testkit.Expect(t, c, `1) "short"`, "LRANGE", "queue", "0", "-1")
 
 	// Channels are printed and read as keys are.
 	b.turnTo("Channels")

@@ -1,7 +1,7 @@
 // Deleting by pattern: the dialog that counts the keys first, and the progress of the deletion.
-import {post} from './api.js';
+import {post, postChange} from './api.js';
 import {printedName} from './bytes.js';
-import {offerAction, openDialog} from './dialog.js';
+import {offerAction, openDialog, showUnderWay} from './dialog.js';
 import {$, checkbox, counted, element, keptInTab, say, textInput} from './dom.js';
 import {databaseBadge} from './edits.js';
 import {printedGlob, readGlob} from './typed.js';
@@ -24,7 +24,7 @@ async function followJob(first, show) {
 
 export function deleteByPattern(database, glob, type) {
   const input = Object.assign(textInput('Pattern'), {value: printedGlob(glob), placeholder: 'session:*'}), result = element('div', 'fields');
-  const anyway = Object.assign(checkbox('Delete even though more keys match by then'), {hidden: true});
+  const anyway = Object.assign(checkbox('Delete even though more or other keys match by then'), {hidden: true});
   // shown is the count that the user sees, for the pattern that is in the field.
   let shown = null;
   const show = job => {
@@ -56,18 +56,29 @@ export function deleteByPattern(database, glob, type) {
     if (!job) return false;
     show(job);
     if (!agreed || !job.matched || agreed.pattern !== job.pattern) return false;
-    if (job.matched > agreed.matched && !anyway.control.checked) {
+    const difference = !anyway.control.checked && countDifference(agreed, job);
+    if (difference) {
       anyway.hidden = false;
-      throw new Error(`Nothing was deleted: ${counted(job.matched, 'key')} match now, not ${agreed.matched.toLocaleString('en')}.`);
+      throw new Error(`Nothing was deleted: ${difference}.`);
     }
-    followDeletion((await post('bulk', {action: 'delete', database, id: job.id})).id);
+    let stopped = false;
+    showUnderWay(() => { stopped = true; });
+    const {id} = await postChange('bulk', {action: 'delete', database, id: job.id});
+    if (stopped) stopDeletion(id);
+    followDeletion(id);
   };
   // Enter in the field only counts: the key that has asked for the count must not also confirm it.
   input.onkeydown = event => {
     if (event.key === 'Enter') show(null);
   };
   openDialog('Delete keys by pattern', [element('p', 'target', databaseBadge(database), type ? `keys of the type ${type}` : 'keys of all types'),
-    element('label', 'field', element('span', 'label', 'Pattern'), input, element('span', 'note', 'A prefix needs its *, because the whole name must match.')), result, anyway], 'Count', submit);
+    element('label', 'field', element('span', 'label', 'Pattern'), input, element('span', 'note', 'A prefix needs its *, because the whole name must match.')), result, anyway], 'Count', submit, {cancellable: true});
+}
+
+// countDifference says what a count has found beyond the count that the user has agreed to. Scans of the same keys name the same sample.
+function countDifference(agreed, job) {
+  if (job.matched > agreed.matched) return `${counted(job.matched, 'key')} match now, not ${agreed.matched.toLocaleString('en')}`;
+  return job.sample.every(name => agreed.sample.includes(name)) ? '' : 'the list now has keys that it did not have before';
 }
 
 function countReport({matched, denied, sample}) {
@@ -115,4 +126,6 @@ export function forgetDeletion() {
   $('deletion-state').replaceChildren();
 }
 
-$('deletion-stop').onclick = () => deletion ? post('bulk', {action: 'stop', id: deletion}).catch(error => say($('scan-problem'), error.message)) : forgetDeletion();
+const stopDeletion = id => post('bulk', {action: 'stop', id}).catch(error => say($('scan-problem'), error.message));
+
+$('deletion-stop').onclick = () => deletion ? stopDeletion(deletion) : forgetDeletion();
