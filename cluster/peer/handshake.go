@@ -97,7 +97,7 @@ func (n *Network) passwords() []string {
 // dialCallee returns a connection on which the caller's part is done. It dials once for each password that it tries.
 func (n *Network) dialCallee(dial func() (net.Conn, error), to string) (conn net.Conn, callee Identity, err error) {
 	for _, password := range n.passwords() {
-		if conn, err = dial(); IsOneSidedTLS(err) {
+		if conn, err = dial(); isOneSidedTLS(err) {
 			return nil, Identity{}, errOneSidedTLS
 		} else if err != nil {
 			break

@@ -29,23 +29,23 @@ func IsMismatch(err error, to string) bool {
 	if op, is := errors.AsType[*net.OpError](err); is && op.Op == "remote error" { // an alert of TLS
 		return true
 	}
-	return errors.Is(err, errPassword) || IsOneSidedTLS(err) || errors.As(err, new(*tls.CertificateVerificationError)) ||
+	return errors.Is(err, errPassword) || isOneSidedTLS(err) || errors.As(err, new(*tls.CertificateVerificationError)) ||
 		errors.As(err, new(refusalError)) && !IsMisdirected(err, to)
 }
 
 // tlsHandshakeRecord is the first byte that a client of TLS sends.
 const tlsHandshakeRecord = 0x16
 
-// IsOneSidedTLS reports whether an error of a handshake, that of TLS included, says that only one of two nodes uses TLS.
+// isOneSidedTLS reports whether an error of a handshake, that of TLS included, says that only one of two nodes uses TLS.
 // An older version just hangs up.
-func IsOneSidedTLS(err error) bool {
+func isOneSidedTLS(err error) bool {
 	record, isRecord := errors.AsType[tls.RecordHeaderError](err)
 	return errors.Is(err, errOneSidedTLS) || isRecord && strings.HasPrefix(magic, string(record.RecordHeader[:]))
 }
 
 // withoutTLS returns the socket below a connection whose first note could not be read because only one end uses TLS, and otherwise nil.
 func withoutTLS(conn net.Conn, err error) net.Conn {
-	if !IsOneSidedTLS(err) {
+	if !isOneSidedTLS(err) {
 		return nil
 	} else if record, isRecord := errors.AsType[tls.RecordHeaderError](err); isRecord {
 		return record.Conn

@@ -8,8 +8,6 @@ import (
 	"net"
 	"sync"
 	"syscall"
-
-	"hyperkv/cluster/peer"
 )
 
 // While cluster_securing names TLS, a node works with nodes that do not have tls_cluster yet: its cluster_port takes both kinds
@@ -58,5 +56,5 @@ func (c peekedConn) Read(p []byte) (int, error) { return c.reader.Read(p) }
 // knowsNoTLS reports whether a handshake has failed as it does with a node without tls_cluster, which says so or hangs up.
 // A bad certificate is no such failure: it has to show while the cluster can still do without TLS.
 func knowsNoTLS(err error) bool {
-	return peer.IsOneSidedTLS(err) || errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET)
+	return errors.As(err, new(tls.RecordHeaderError)) || errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET)
 }
