@@ -303,7 +303,7 @@ func TestPasswordAndTLS(t *testing.T) {
 	for want, flags := range map[string][]string{
 		"different passwords (site_password)": secure(b, ours, "guess"),
 		"who is not trusted here":             secure(b, testkit.NewAuthority(t, "another"), "secret"),
-		"no greeting from the other end":      {"--site-password", "secret"},
+		"only one of the two uses TLS":        {"--site-password", "secret"},
 	} {
 		b.start(flags...)
 		b.await(want, "CRDT.STATUS")
