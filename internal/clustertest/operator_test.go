@@ -212,3 +212,17 @@ func TestFewerCopiesAsTheLeaderDies(t *testing.T) {
 	operate(t, cluster, "set replication-factor 1", "")
 	cluster.Await(a, "leaders", (*topology.Status).Serves)
 }
+
+// The other nodes take the silent node for up, and give it copies that it never fills.
+func TestDrainEndsWhenItsReceiverFallsSilent(t *testing.T) {
+	testkit.Slow(t)
+	t.Parallel()
+	cluster := startFour(t, "3", false)
+	testkit.Expect(t, cluster.Dial(a), "OK", "CLUSTER", "DRAIN", "b")
+	cluster.Isolate(fourth)
+	cluster.Await(a, "the loss of a node", func(s *topology.Status) bool { return s.Health(s.Topology.Nodes[fourth].ID) != topology.Up })
+	operate(t, cluster, "drain b", "")
+	checkFillers(t, cluster)
+	cluster.Heal()
+	cluster.Await(a, "the rest of the drain", func(s *topology.Status) bool { return s.Settled() && s.Topology.Load(s.Topology.Nodes[b].ID) == 0 })
+}

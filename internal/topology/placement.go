@@ -1,6 +1,7 @@
 package topology
 
 import (
+	"cmp"
 	"iter"
 	"maps"
 	"math"
@@ -68,7 +69,7 @@ func (t *Topology) PlaceUnder(c Conditions) (changed bool) {
 	p := t.placement(c)
 	var sound []int
 	for number := range t.Groups { // first, so that balancing takes no room from a repair
-		if !p.takeBack(number) && !p.grow(number) && !p.shrink(number) && !p.repair(number) {
+		if !p.callOff(number) && !p.takeBack(number) && !p.grow(number) && !p.shrink(number) && !p.repair(number) {
 			sound = append(sound, number)
 		}
 	}
@@ -172,6 +173,22 @@ func (p placement) cheapest(number int, instead string, percent int) (id string,
 		}
 	}
 	return id, cost
+}
+
+// callOff ends a move whose receiver has gone down before it was filled. The move would wait for that node, with the giver kept meanwhile.
+func (p placement) callOff(number int) bool {
+	g := &p.Groups[number]
+	giver := slices.IndexFunc(g.Retiring, func(id string) bool { return p.Health(id) == Up })
+	if giver < 0 || p.Filling == nil {
+		return false
+	}
+	receiver := slices.MaxFunc(g.Replicas, func(a, b string) int { return cmp.Compare(g.Added[a], g.Added[b]) })
+	if g.Added[receiver] == 0 || p.Health(receiver) == Up || !p.Filling(receiver, number) {
+		return false
+	}
+	g.add(g.Retiring[giver], p.Epoch)
+	g.retire(receiver)
+	return true
 }
 
 // takeBack keeps a retiring replica in the place of one that is down, if the group would otherwise be left without a majority.

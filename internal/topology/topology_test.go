@@ -149,3 +149,27 @@ func TestFormat(t *testing.T) {
 		}
 	}
 }
+
+func TestMoveIsCalledOffWhenItsReceiverGoesDown(t *testing.T) {
+	for reason, begin := range map[string]func(*topology.Topology){
+		"a drain":   func(c *topology.Topology) { c.Nodes[0].Draining = true },
+		"a removal": func(c *topology.Topology) { c.Nodes[0].Draining, c.Nodes[0].Leaving = true, true },
+		"a join":    func(c *topology.Topology) { c.Add(nodeIn(9, '-')) },
+	} {
+		for _, filled := range []bool{false, true} {
+			c := found(8, 3, "-----")
+			settle(t, c, up)
+			begin(c)
+			c.Epoch++
+			c.Place(up)
+			number := slices.IndexFunc(c.Groups, func(g topology.Group) bool { return len(g.Retiring) > 0 })
+			receiver := c.Groups[number].Replicas[2]
+			c.Epoch++
+			c.PlacePaced(func(id string) topology.Health { return map[string]topology.Health{receiver: topology.Down}[id] },
+				func(id string, _ int) bool { return id == receiver && !filled })
+			if g := c.Groups[number]; slices.Contains(g.Replicas, receiver) != filled || len(g.Replicas) != 3 {
+				t.Errorf("%s, filled: %v: %+v", reason, filled, g)
+			}
+		}
+	}
+}
