@@ -211,7 +211,10 @@ func pageOfKeyBrowser(t *testing.T, b *browser) {
 	c := testkit.Connect(t, s.Server)
 	fill(t, c)
 	testkit.Must(t, c, "DEL", markup)
-	testkit.Must(t, c, "DEBUG", "POPULATE", "1300000", "cache")
+	testkit.Inline{TB: t, Conn: c}.Post("DEBUG POPULATE 1300000 cache")
+	if v, err := c.Receive(testkit.Patience); v.Text() != "OK" { // under the race detector, this takes longer than a reply may
+		t.Fatal(v, err)
+	}
 
 	// The scan that the page has started by itself pauses.
 	b.open(s.url + "/#browser")
