@@ -41,7 +41,7 @@ PLAIN      = ./shard ./engine/embedded $(SYSTEMTEST) $(filter-out hyperkv/shard%
 RACE       = -race $(filter-out $(SERIAL:%=hyperkv/%) hyperkv/internal/systemtest%,$(shell $(GO) list -e ./engine/... ./shard/... ./netio/... ./persist/... ./cluster/... ./cmd/... ./internal/...))
 INVARIANTS = ./shard/... ./engine/...
 
-.PHONY: run cluster cluster-kill cluster-stop build profile test test-cluster test-processes test-python test-all test-plain test-others test-race test-invariants test-backends test-storage test-limits test-arm64 test-fuzz check lint api bench fuzz docs clean
+.PHONY: run cluster cluster-kill cluster-stop build profile test test-cluster test-processes test-python test-all test-plain test-others test-race test-invariants test-backends test-storage test-limits test-arm64 test-fuzz check lint api bench bench-disk fuzz docs clean
 
 run: build
 	$(BIN) serve --port $(PORT)
@@ -164,10 +164,16 @@ lint:
 api:
 	GO="$(GO)" .ci/api
 
-# Compares with the peers in REDIS8 and VALKEY9, or else on PATH, and writes the figures down. It needs a quiet machine for 90 minutes.
+# Compares with the peers in REDIS8 and VALKEY9, or else on PATH, and writes the figures down. It needs a quiet machine for two hours.
 bench: export GOFLAGS += -buildvcs=auto
 bench: build
 	$(BIN) bench --sweep --test-time 50ms --out bench/RESULTS.md --raw bench/sweep.json
+	$(MAKE) bench-disk
+
+# The same for the storage backends, beside the Kvrocks in KVROCKS or on PATH. It needs 30 minutes and 8 GB of disk.
+bench-disk: export GOFLAGS += -buildvcs=auto
+bench-disk: build
+	$(BIN) bench --sweep --disk --test-time 100ms --out bench/DISK.md
 
 FUZZTIME ?= 10m
 # Random commands against redis-server until FUZZTIME is over.

@@ -63,6 +63,7 @@
 //
 // [RunSweep] compares only CPU time, but of every command (package loads), and precisely enough to judge an
 // optimisation. Start with Sweep in sweep.go; sweep_turn.go runs one turn, and sweep_ratios.go has the statistics.
+// [RunDiskSweep] does the same for the storage backends, beside Kvrocks (sweep_disk.go).
 //
 // # The reports
 //

@@ -29,6 +29,9 @@ func WriteSweepMarkdown(w io.Writer, s *Sweep, chartPath, dataPath string) error
 		return err
 	}
 	parts := []string{"# CPU time per command\n", s.summary(), fmt.Sprintf("![All loads, by family of commands](%s)\n", &url.URL{Path: chartPath}), s.method()}
+	if s.MemoryBytes > 0 {
+		parts = []string{"# CPU time with a storage backend\n", s.summary(), s.method()}
+	}
 	if dataPath != "" {
 		parts = append(parts, fmt.Sprintf("[The data file](%s) has every turn. `hyperkv bench --sweep --from FILE` lists all its loads.\n", &url.URL{Path: dataPath}))
 	}
@@ -60,6 +63,9 @@ func (s *Sweep) method() string {
 		}
 		servers = append(servers, server.Name+" "+server.Version)
 	}
+	if s.MemoryBytes > 0 {
+		return s.diskMethod(strings.Join(servers, ", "))
+	}
 	text := fmt.Sprintf("%s on %s.\nThe servers took turns with the same requests, in %d rounds for each load. A turn lasted up to about %g s, and %.3g s on a main path.\n"+
 		"Unless a load says otherwise, it has %d connections, pipelines of 16, %d shards and no AOF. Peers run without io-threads.\n"+
 		"A ratio is the median over the rounds, with its quartiles. The control is a second %s against the first, and shows the noise.\n",
@@ -68,6 +74,16 @@ func (s *Sweep) method() string {
 		text += fmt.Sprintf("The datasets are scaled by %g.\n", float64(s.Keyspace)/sweepKeyspace)
 	}
 	return text
+}
+
+func (s *Sweep) diskMethod(servers string) string {
+	return fmt.Sprintf("%s on %s.\nEach server had %s keys of about %d random bytes, %d MiB of memory, %d threads, its default log, and its files in the page cache.\n"+
+		"The servers took turns with the same requests, from %d connections, in pipelines of 16 unless a load says otherwise.\n"+
+		"Reads had %d rounds of about %.3g s. Loading had a turn for each slice of the keys, which includes the flushes and compactions behind it.\n"+
+		"A ratio is the median over the rounds, with its quartiles. The control is a second %s against the first, and shows the noise.\n"+
+		"Memory is what is resident without mapped files.\n",
+		servers, s.Environment.Line(), numfmt.Thousands(float64(s.Keyspace)), diskValueBytes, s.MemoryBytes>>20, sweepShards, s.Connections,
+		s.Rounds, s.TurnSeconds*mainTurnFactor, s.Servers[s.ControlOf].Name)
 }
 
 func (s *Sweep) summary() (text string) {
@@ -115,19 +131,22 @@ func (s *Sweep) tables(title string, commands []SweepLoad) []table {
 		return append(cells, s.control(l).String())
 	}
 	mainPaths := table{title: "Main paths", header: slices.Concat(header, []string{"requests/s", "the rival's", "p99 ms", "the rival's"})}
+	if s.MemoryBytes > 0 {
+		mainPaths.title, mainPaths.header = "Loads", append(mainPaths.header, "memory MiB", "the rival's")
+	}
 	for _, l := range s.Loads {
 		if !l.Main {
 			continue
 		}
-		speed := func(server int) (rate, p99 string) {
-			return numfmt.Thousands(median(l.Turns[server].Rate)), numfmt.Millis(median(l.Turns[server].P99Micros))
+		figures := func(t SweepTurns) (rate, p99, memory string) {
+			return numfmt.Thousands(median(t.Rate)), numfmt.Millis(median(t.P99Micros)), fmt.Sprint(t.AnonymousBytes >> 20)
 		}
-		rate, p99 := speed(0)
-		rivalRate, rivalP99 := "–", "–"
+		rate, p99, memory := figures(l.Turns[0])
+		rivalRate, rivalP99, rivalMemory := "–", "–", "–"
 		if c := cmp.Or(s.againstBest(l, false), s.againstBest(l, true)); c.median > 0 {
-			rivalRate, rivalP99 = speed(c.rival)
+			rivalRate, rivalP99, rivalMemory = figures(l.Turns[c.rival])
 		}
-		mainPaths.add(append(row(l), rate, rivalRate, p99, rivalP99)...)
+		mainPaths.add(append(row(l), rate, rivalRate, p99, rivalP99, memory, rivalMemory)[:len(mainPaths.header)]...)
 	}
 	others := table{title: title, header: header}
 	for _, l := range commands {

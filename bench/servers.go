@@ -27,6 +27,8 @@ const (
 	HyperKV Brand = "hyperkv"
 	Redis   Brand = "redis"
 	Valkey  Brand = "valkey"
+	// Kvrocks takes part only in RunDiskSweep.
+	Kvrocks Brand = "kvrocks"
 )
 
 // Server is a program that can be started for a comparison.
@@ -57,6 +59,8 @@ func ServerAt(path string) Server {
 		return Server{Name: "Redis", Brand: Redis, Path: path}
 	case strings.Contains(base, "valkey"):
 		return Server{Name: "Valkey", Brand: Valkey, Path: path}
+	case strings.Contains(base, "kvrocks"):
+		return Server{Name: "Kvrocks", Brand: Kvrocks, Path: path}
 	}
 	return Server{Name: "HyperKV", Brand: HyperKV, Path: path}
 }

@@ -28,11 +28,13 @@ type Sweep struct {
 	// Servers begin with the subject and end with the control.
 	Servers []SweepServer `json:"servers"`
 	// ControlOf is the index of the server that the control repeats.
-	ControlOf   int         `json:"control_of"`
-	Connections int         `json:"connections"`
-	Keyspace    uint64      `json:"keyspace"`
-	Rounds      int         `json:"rounds"`
-	TurnSeconds float64     `json:"turn_seconds"`
+	ControlOf   int     `json:"control_of"`
+	Connections int     `json:"connections"`
+	Keyspace    uint64  `json:"keyspace"`
+	Rounds      int     `json:"rounds"`
+	TurnSeconds float64 `json:"turn_seconds"`
+	// MemoryBytes is what each server of RunDiskSweep may use, and 0 in any other sweep.
+	MemoryBytes int64       `json:"memory_bytes,omitempty"`
 	Loads       []SweepLoad `json:"loads"`
 }
 
@@ -65,6 +67,8 @@ type SweepTurns struct {
 	Rate       []float64 `json:"requests_per_second,omitempty"`
 	P99Micros  []float64 `json:"p99_us,omitempty"`
 	P999Micros []float64 `json:"p999_us,omitempty"`
+	// AnonymousBytes is the resident memory without mapped files after the last turn. Only RunDiskSweep measures it.
+	AnonymousBytes int64 `json:"anonymous_bytes,omitempty"`
 }
 
 const (

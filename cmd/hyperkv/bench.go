@@ -51,7 +51,7 @@ type benchFlags struct {
 	json, hgrm, html, out, raw string
 	from                       []string
 	compare, memory, strict    bool
-	sweep                      bool
+	sweep, disk                bool
 	loads                      string
 	profile, subject, previous string
 	peers, sections, traces    []string
@@ -163,6 +163,7 @@ the limit (while twice --big-keys keys are written). A profile fails if it misse
 
 	flags.BoolVar(&f.compare, "compare", false, "Start HyperKV and its peers, and compare them.")
 	flags.BoolVar(&f.sweep, "sweep", false, "Start HyperKV and its peers, and compare their CPU time for each command.")
+	flags.BoolVar(&f.disk, "disk", false, "Sweep the storage backends beside Kvrocks, with ten times as much data as memory.")
 	flags.StringVar(&f.loads, "loads", "", "Sweep only the loads whose names match this regular expression, such as '^HGET,' or '^main'.")
 	flags.BoolVar(&f.memory, "memory", false, "Compare only resident memory per key.")
 	flags.StringVar(&f.profile, "profile", "", "Check the targets of a profile: standard or cache.")
@@ -199,6 +200,8 @@ func (f *benchFlags) run(ctx context.Context, cmd *cobra.Command) error {
 		return f.runSweep(ctx, cmd)
 	} else if f.loads != "" {
 		return errors.New("--loads needs --sweep")
+	} else if f.disk {
+		return errors.New("--disk needs --sweep")
 	}
 	if f.cluster && (f.compare || f.memory || f.profile != "" || len(f.from) > 0) {
 		return errors.New("--cluster runs tests on a cluster that is there; clusters are compared by --compare --sections cluster")

@@ -20,12 +20,12 @@ import (
 // The flags that go with --sweep. The loads themselves say what the others would.
 var (
 	sweepReportFlags  = []string{"sweep", "from", "out", "raw", "json"}
-	sweepMeasureFlags = []string{"loads", "subject", "peers", "no-peers", "previous", "rounds", "test-time", "clients", "keyspace", "dir"}
+	sweepMeasureFlags = []string{"disk", "loads", "subject", "peers", "no-peers", "previous", "rounds", "test-time", "clients", "keyspace", "dir"}
 )
 
 func (f *benchFlags) runSweep(ctx context.Context, cmd *cobra.Command) error {
 	chart, raw := "", cmp.Or(f.raw, f.json)
-	if f.out != "" {
+	if f.out != "" && !f.disk {
 		chart = strings.TrimSuffix(f.out, ".md") + ".svg"
 	}
 	if err := cmp.Or(f.checkSweepFlags(cmd), writable(chart)); err != nil {
@@ -45,6 +45,9 @@ func (f *benchFlags) runSweep(ctx context.Context, cmd *cobra.Command) error {
 	}
 	if raw == "" && len(f.from) > 0 {
 		raw = f.from[0]
+	}
+	if sweep.MemoryBytes > 0 { // a disk sweep has no chart
+		chart = ""
 	}
 	return errors.Join(save(chart, func(w io.Writer) error { return bench.WriteSweepChart(w, sweep) }),
 		save(f.out, func(w io.Writer) error {
@@ -79,7 +82,15 @@ func (f *benchFlags) measureOrReadSweep(ctx context.Context, cmd *cobra.Command)
 	if !cmd.Flags().Changed("rounds") {
 		plan.Rounds = 0 // a sweep has its own default
 	}
-	return bench.RunSweep(ctx, plan, f.loads)
+	if !f.disk {
+		return bench.RunSweep(ctx, plan, f.loads)
+	}
+	if !f.noPeers && len(f.peers) == 0 {
+		if plan.Peers, err = bench.FindDiskPeers(); err != nil {
+			return nil, err
+		}
+	}
+	return bench.RunDiskSweep(ctx, plan, f.loads)
 }
 
 func readSweep(path string) (*bench.Sweep, error) {

@@ -55,6 +55,8 @@ func TestRefusedSweepWritesNoFile(t *testing.T) {
 	f("", "", again+" --out ./run.json", "both the data and the report")
 	f("", "", again+" --raw run.md", "both the data and the report")
 	f("", "", "--from run.json", "add --sweep")
+	f("", "", "--disk", "--disk needs --sweep")
+	f("", "", "--sweep --disk --no-peers --loads none", `no load matches "none"`)
 	f("", "", "--sweep -P 4", "--pipeline does not go with --sweep")
 }
 
@@ -88,5 +90,29 @@ func TestHangupKeepsTheFinishedLoads(t *testing.T) {
 	}
 	if files, _ := os.ReadDir(dir); len(files) != 1 || files[0].Name() != "run.json" {
 		t.Errorf("the folder has %v:\n%s", files, sweep.Log())
+	}
+}
+
+func TestDiskSweepComparesWithKvrocks(t *testing.T) {
+	if runtime.GOOS != "linux" {
+		t.Skip("a sweep needs the CPU time of other processes")
+	}
+	kvrocks, subject := testkit.NamedProgram(t, "KVROCKS"), testkit.Binary(t)
+	t.Chdir(t.TempDir())
+	out, errs, failed := hyperkv(t, "bench", "--sweep", "--disk", "--subject", subject, "--peers", kvrocks, "--raw", "run.json", "-r", "500",
+		"--rounds", "2", "--test-time", "5ms", "--loads", "^lmdb: (loading, strings|HGETALL, zipf)")
+	if failed {
+		t.Fatal(out, errs)
+	}
+	sweep, err := readSweep("run.json")
+	if err != nil || len(sweep.Loads) != 2 || !strings.Contains(out, "Kvrocks 2.") || !strings.Contains(out, "lmdb: HGETALL, zipf, hashes of 16") {
+		t.Fatal(err, out)
+	}
+	for i, turns := range []int{5, 2} { // the slices of the keys, and the rounds
+		for server, measured := range sweep.Loads[i].Turns {
+			if len(measured.CPUMicros) != turns || measured.CPUMicros[0] <= 0 || measured.AnonymousBytes == 0 {
+				t.Errorf("%s on server %d: %+v", sweep.Loads[i].Name, server, measured)
+			}
+		}
 	}
 }
