@@ -30,6 +30,7 @@ type Chooser struct {
 	victims   []candidate // the worst first
 	threshold int64
 	keys      int // that may be evicted
+	spared    int // of those that it has looked at
 
 	seen       []keyspace.Candidate // memory for surveys
 	candidates []candidate

@@ -22,6 +22,9 @@ const (
 	samplesMax = 64
 	// looksMin is among how many keys one goes where all rank the same: the index is to stay evenly filled.
 	looksMin = 8
+	// Where a survey spares this many keys for each candidate, as among values on disk, a candidate costs as many cache misses. A
+	// victim is then chosen among this part of the usual number. The surveys still go round all keys in turn.
+	sparseParts = 3
 )
 
 // looksPerVictim is among how many keys one victim is chosen. Neighbours in the index are cheap to look
@@ -90,6 +93,9 @@ func (c *Chooser) moveTaken(all []candidate) (n int) {
 // choose finds the victims and the threshold among at least one candidate.
 func (c *Chooser) choose(all []candidate) {
 	looks := c.rules.looksPerVictim()
+	if len(all) < c.spared/sparseParts {
+		looks = max(looks/sparseParts, min(looks, sparseParts))
+	}
 	n, last := max(len(all)/looks, 1), min(2*len(all)/looks, len(all)-1)
 	partition(all, last)
 	c.threshold = all[last].rank
@@ -144,7 +150,7 @@ func (c *Chooser) listDatabases() {
 // gather ranks keys of all databases, of each by its share.
 func (c *Chooser) gather(now int64) []candidate {
 	c.listDatabases()
-	c.keys = 0
+	c.keys, c.spared = 0, 0
 	for _, number := range c.numbers {
 		c.keys += c.rules.evictable(c.databases[number])
 	}
@@ -167,7 +173,7 @@ func (c *Chooser) gather(now int64) []candidate {
 		}
 		for _, k := range c.seen {
 			if c.Spared != nil && c.Spared(number, db.EntryAt(k.Place)) {
-				c.fruitless++
+				c.fruitless, c.spared = c.fruitless+1, c.spared+1
 				continue
 			}
 			c.fruitless = 0
