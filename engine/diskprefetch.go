@@ -10,7 +10,7 @@ import (
 //
 //  1. It collects the keys of the command at hand, and of the commands behind it that will run without a stop.
 //  2. If values of these keys are on disk, or writers have to wait for room, it suspends the session and fetches the values
-//     on another goroutine. A lease keeps them in memory.
+//     on another goroutine. A few short values that the page cache has are read on the loop instead. A lease keeps them in memory.
 //  3. The commands are dispatched. None of them had begun, so none has overtaken another, and nothing behind dispatch knows of disks.
 //
 // Owned by the session's loop.
@@ -32,8 +32,9 @@ type diskPrefetch struct {
 
 // lookahead is a loop's scratch memory for step 1.
 type lookahead struct {
-	keys  keyFinder
-	needs shard.Needs
+	keys   keyFinder
+	needs  shard.Needs
+	cached shard.CachedFetcher
 	// database is the one that will be selected, and grows reports whether a command may need memory.
 	database int
 	grows    bool
@@ -115,15 +116,25 @@ func (p *diskPrefetch) prefetch(args [][]byte) outcome {
 	}
 	defer l.needs.Reset()
 	crowded := l.grows && e.Shards.Crowded() && e.writeRefusal(true) == nil
-	if e.closed.load()&(closedLoading|closedBusy) != 0 || !crowded && e.Shards.InMemory(l.needs) { // the gate refuses the first
+	var cached *shard.CachedFetch
+	ready := e.closed.load()&(closedLoading|closedBusy) != 0 // the gate refuses the first
+	if !ready && !crowded {
+		cached, ready = l.cached.Find(e.Shards, l.needs)
+	}
+	if ready {
 		p.ready = commands
 		return commandProceeds
 	}
 	needs := l.needs.Clone()
 	if !s.fence() { // so that the session has one lease at a time
+		cached.Discard()
 		return waitFor(waitPipeline)
 	}
 	p.endLease()
+	if p.lease = l.cached.Lease(e.Shards, needs, cached); p.lease != nil {
+		p.ready = commands
+		return commandProceeds
+	}
 	p.fetches++
 	p.fetch(needs, crowded, commands)
 	return waitFor(waitDisk)

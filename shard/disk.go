@@ -112,6 +112,8 @@ type setDisk struct {
 	awaited atomic.Pointer[awaitedCheckpoint]
 	// recovering says that a log is being repeated.
 	recovering atomic.Bool
+	// cached is the Backend as a CachedReader, or nil.
+	cached CachedReader
 	// reads go to the goroutines that do them.
 	reads chan readJob
 	// requestedBytesMax is that of a Requester, or 0.
@@ -211,6 +213,7 @@ func (c *Call) SetBackend(b Backend) {
 	if r, can := b.(Requester); can {
 		d.requestedBytesMax = r.RequestedBytesMax()
 	}
+	d.cached, _ = b.(CachedReader)
 	for range readsMax {
 		go d.read(c.set.closed)
 	}

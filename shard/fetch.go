@@ -44,14 +44,20 @@ func (n Needs) Reset() {
 
 // Clone borrows nothing.
 func (n Needs) Clone() Needs {
-	all := make(Needs, len(n))
-	var keys []byte
-	for i := range n {
-		for _, need := range n[i] {
+	count, keyBytes := 0, 0
+	for _, some := range n {
+		for i := range some {
+			count, keyBytes = count+1, keyBytes+len(some[i].Key)
+		}
+	}
+	all, needs, keys := make(Needs, len(n)), make([]Need, 0, count), make([]byte, 0, keyBytes)
+	for i, some := range n {
+		for _, need := range some {
 			keys = append(keys, need.Key...)
 			need.Key = keys[len(keys)-len(need.Key):]
-			all[i] = append(all[i], need)
+			needs = append(needs, need)
 		}
+		all[i] = slices.Clip(needs[len(needs)-len(some):])
 	}
 	return all
 }
@@ -68,7 +74,7 @@ func (set *Set) InMemory(needs Needs) bool {
 			return false
 		}
 		found := false
-		s.eachStub(some, func(Need, keyspace.Entry) { found = true })
+		s.eachStub(some, func(int, keyspace.Entry) { found = true })
 		if s.Exit(); found {
 			return false
 		}
@@ -76,8 +82,8 @@ func (set *Set) InMemory(needs Needs) bool {
 	return true
 }
 
-// eachStub visits the needs whose values are on disk, and have not expired for everybody.
-func (s *Shard) eachStub(needs []Need, visit func(Need, keyspace.Entry)) {
+// eachStub visits the needs whose values are on disk, by their indexes.
+func (s *Shard) eachStub(needs []Need, visit func(need int, stub keyspace.Entry)) {
 	for i := 0; i < len(needs); i += KeysNear {
 		some := needs[i:min(i+KeysNear, len(needs))]
 		for _, n := range some {
@@ -90,10 +96,10 @@ func (s *Shard) eachStub(needs []Need, visit func(Need, keyspace.Entry)) {
 				db.PrefetchRecord(n.Hash)
 			}
 		}
-		for _, n := range some {
+		for j, n := range some {
 			if db := s.database(n.Database); db != nil {
 				if e := db.Find(n.Hash, n.Key); e.Exists() && e.IsStub() {
-					visit(n, e)
+					visit(i+j, e)
 				}
 			}
 		}
@@ -280,11 +286,9 @@ func (s *Shard) visit(f func()) {
 // begin is beginLease for one shard.
 func (p *leasePart) begin() {
 	d, shortBytesMax := p.shard.disk, p.shard.set.disk.Load().requestedBytesMax
-	for _, n := range p.needs {
-		d.pinned[n.Hash]++
-	}
+	p.pin()
 	mine := map[*read]bool{}
-	p.shard.eachStub(p.needs, func(_ Need, e keyspace.Entry) {
+	p.shard.eachStub(p.needs, func(_ int, e keyspace.Entry) {
 		at := tagOf(e).address()
 		r := d.reads[at.Number]
 		if r == nil {
@@ -332,14 +336,25 @@ func (p *leasePart) load() {
 			values[r.Number] = r.value
 		}
 	}
-	s.eachStub(p.needs, func(n Need, e keyspace.Entry) {
+	s.eachStub(p.needs, func(need int, e keyspace.Entry) {
 		if value, was := values[tagOf(e).address().Number]; was {
-			if e, err := s.load(n.Database, n.Hash, e, value); err == nil && !s.admit(e) {
-				p.guests = append(p.guests, n)
-			}
+			p.loadValue(p.needs[need], e, value)
 		}
 	})
 	p.forgetReads()
+}
+
+func (p *leasePart) loadValue(n Need, stub keyspace.Entry, value Segments) {
+	if e, err := p.shard.load(n.Database, n.Hash, stub, value); err == nil && !p.shard.admit(e) {
+		p.guests = append(p.guests, n)
+	}
+}
+
+// pin keeps the values of the part's keys from being demoted, until RunOn.
+func (p *leasePart) pin() {
+	for _, n := range p.needs {
+		p.shard.disk.pinned[n.Hash]++
+	}
 }
 
 func (p *leasePart) forgetReads() {

@@ -78,6 +78,24 @@ func (s *Store) ReadPrefix(at shard.Address, lastSegment uint32) (shard.Segments
 	return value, err
 }
 
+// ReadCached implements shard.CachedReader.
+func (s *Store) ReadCached(number uint64, dst []byte) (head []byte, found bool) {
+	getter, can := s.backend.(backend.CachedGetter)
+	if !can {
+		return dst, false
+	}
+	k := backend.Key{Number: number}
+	all, found := getter.GetCached(backend.Values, k, dst)
+	if !found {
+		return dst, false
+	}
+	if _, err := unseal(k, all[len(dst):]); err != nil { // which ReadValue is going to report
+		return dst, false
+	}
+	s.counts.cachedReads.Add(1)
+	return all[:len(all)-sumBytes], true
+}
+
 // RequestedBytesMax implements shard.Requester.
 func (s *Store) RequestedBytesMax() int {
 	if _, can := s.backend.(backend.Requester); can {

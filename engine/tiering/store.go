@@ -46,7 +46,7 @@ type Store struct {
 
 // counts are safe for concurrent use.
 type counts struct {
-	checkpoints, writtenBytes, readFailures atomic.Int64
+	checkpoints, writtenBytes, cachedReads, readFailures atomic.Int64
 }
 
 // Options say which backend to open.
@@ -303,6 +303,7 @@ func (s *Store) Status() engine.StorageStatus {
 		fact("written_bytes_total", "Bytes of the records in them.", s.counts.writtenBytes.Load()),
 		fact("demotions_total", "Values that have left memory.", int64(values.Demoted)),
 		fact("loads_total", "Values that have come into it.", int64(values.Loaded)),
+		fact("cached_reads_total", "Values that an event loop has read from the page cache, without waiting.", s.counts.cachedReads.Load()),
 		fact("blocking_reads_total", "Values that were read while their shard had to wait.", int64(values.ReadUnderTurn)),
 		fact("read_failures_total", "Reads that have failed.", s.counts.readFailures.Load()),
 	}}

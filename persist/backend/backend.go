@@ -45,6 +45,13 @@ type Requester interface {
 	Request(t Table, keys []Key)
 }
 
+// A CachedGetter is a Backend that can read a record without waiting for the disk. It is optional.
+type CachedGetter interface {
+	// GetCached is Get for a record that the backend's caches and the system's page cache have. It reports false for any
+	// other record, and for any error: Get tells more. It may use the spare capacity of dst. Safe for concurrent use.
+	GetCached(t Table, k Key, dst []byte) (record []byte, found bool)
+}
+
 // An Interrupter is a Backend whose batches may take longer than a shutdown can wait. It is optional.
 type Interrupter interface {
 	// Interrupt has the batch that is under way, and all later calls but Flush and Close, fail with ErrUnavailable. It does

@@ -41,6 +41,7 @@ var parts = []struct {
 	{"Closed", testClosed},
 	{"CloseWaits", testCloseWaits},
 	{"DiskBytes", testDiskBytes},
+	{"GetCached", testGetCached},
 }
 
 // patience is how long the suite waits for what a backend does by itself.

@@ -32,3 +32,16 @@ func writtenBytes() (written int64, err error) {
 	}
 	return written, err
 }
+
+// readsWithoutWaiting reports whether the file system of some files takes RWF_NOWAIT.
+func readsWithoutWaiting(files []string) bool {
+	for _, name := range files {
+		if f, err := os.Open(name); err == nil {
+			_, err = unix.Preadv2(int(f.Fd()), [][]byte{{0}}, 0, unix.RWF_NOWAIT)
+			if _ = f.Close(); err == nil || err == unix.EAGAIN {
+				return true
+			}
+		}
+	}
+	return false
+}

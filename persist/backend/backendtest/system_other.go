@@ -13,3 +13,5 @@ func mountSmallDisk(testing.TB, string, int) error { return errors.ErrUnsupporte
 func uncache(*os.File) error { return errors.ErrUnsupported }
 
 func writtenBytes() (int64, error) { return 0, errors.ErrUnsupported }
+
+func readsWithoutWaiting([]string) bool { return false }

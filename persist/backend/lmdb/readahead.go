@@ -166,6 +166,11 @@ func (s *store) readBranch(page int64, b branch) (count int) {
 	if _, err := s.file.ReadAt(b, page*s.pageBytes); err != nil {
 		return 0
 	}
+	return b.count()
+}
+
+// count is how many nodes the page has.
+func (b branch) count() int {
 	return max(min(int(binary.NativeEndian.Uint16(b[offsetsEndAt:])), len(b))-offsetsAt, 0) / 2
 }
 

@@ -78,6 +78,10 @@ func (d *deferredStore) Get(t backend.Table, k backend.Key, dst []byte) ([]byte,
 	}
 }
 
+func (d *deferredStore) GetCached(t backend.Table, k backend.Key, dst []byte) ([]byte, bool) {
+	return d.current.Load().GetCached(t, k, dst)
+}
+
 func (d *deferredStore) Iterate(t backend.Table, from backend.Key, visit func(backend.Key, []byte) bool) error {
 	for {
 		s := d.current.Load()

@@ -22,14 +22,6 @@ using rocksdb::Status;
 extern "C" void hyperkvRocksDBLog(uintptr_t log, char *message);
 extern "C" void hyperkvRocksDBCloseLog(uintptr_t log);
 
-// The handles of the C interface, as RocksDB defines them in db/c.cc.
-struct rocksdb_t {
-	rocksdb::DB *rep;
-};
-struct rocksdb_options_t {
-	rocksdb::Options rep;
-};
-
 namespace {
 
 // ResumableErrors lowers background errors from "fatal", which only a restart ends, to "hard", which DB::Resume ends.

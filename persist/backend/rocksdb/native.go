@@ -31,6 +31,21 @@ func makeErrorsResumable(options dbOptions) {
 	C.hyperkv_make_errors_resumable(options.handle)
 }
 
+// allowCachedReads lets getCached work on a database that is opened with the options.
+func allowCachedReads(options dbOptions) { C.hyperkv_allow_cached_reads(options.handle) }
+
+// getCached appends the value of a key to dst, unless that would take a read from the disk, or the opening of a file. The key may
+// lie in the spare capacity of dst.
+func getCached(db database, o readOptions, key, dst []byte) (value []byte, found bool) {
+	pinned := C.hyperkv_get_cached(db.handle, o.handle, address(key), C.size_t(len(key)))
+	if pinned.slice == nil {
+		return dst, false
+	}
+	value = append(dst, borrow(pinned.data, pinned.length)...)
+	C.rocksdb_pinnableslice_destroy(pinned.slice)
+	return value, true
+}
+
 // logTo sends RocksDB's warnings to a logger, in place of its file LOG. A RocksDB that was built with assertions, as
 // Debian's is, aborts the process at the second line that it cannot write to that file.
 func logTo(options dbOptions, log *slog.Logger) {

@@ -3,6 +3,16 @@
 #include <rocksdb/c.h>
 
 #ifdef __cplusplus
+#include <rocksdb/db.h>
+
+// The handles of the C interface, as RocksDB defines them in db/c.cc.
+struct rocksdb_t {
+	rocksdb::DB *rep;
+};
+struct rocksdb_options_t {
+	rocksdb::Options rep;
+};
+
 extern "C" {
 #endif
 
@@ -11,6 +21,16 @@ char *hyperkv_library_version(void); // the caller frees the text
 
 void hyperkv_make_errors_resumable(rocksdb_options_t *options);
 void hyperkv_log_to(rocksdb_options_t *options, uintptr_t log);
+
+// A hyperkv_value is a value that RocksDB keeps until its slice is destroyed. There is none if the slice is NULL.
+typedef struct {
+	rocksdb_pinnableslice_t *slice;
+	char *data;
+	size_t length;
+} hyperkv_value;
+
+void hyperkv_allow_cached_reads(rocksdb_options_t *options);
+hyperkv_value hyperkv_get_cached(rocksdb_t *db, const rocksdb_readoptions_t *options, const char *key, size_t key_bytes);
 
 void hyperkv_keep_files(rocksdb_t *db);
 char *hyperkv_live_files(rocksdb_t *db, uint64_t *manifest_bytes); // the caller frees the text

@@ -53,6 +53,11 @@ func newOptions(b budget, create bool, log *slog.Logger) (dbOptions, error) {
 		// Each shard of the cache of open files rounds its capacity up, so there are few.
 		fmt.Sprint("max_open_files=", cachedFilesMax()), "table_cache_numshardbits=2",
 
+		// A value that is read is seldom in a memtable. The blocks of a memtable are below the size that malloc maps anew each time.
+		"memtable_prefix_bloom_size_ratio=0.02", "memtable_whole_key_filtering=true", "arena_block_size=65536",
+		// An event loop may be the last to let go of a file, and must not wait for its deletion.
+		"avoid_unnecessary_blocking_io=true",
+
 		// Values of a usual size are in blob files, and records of the directory are not.
 		"enable_blob_files=true", "min_blob_size=256", "blob_file_size=67108864",
 		"enable_blob_garbage_collection=true", "blob_garbage_collection_age_cutoff=0", "blob_compaction_readahead_size=0",
@@ -63,12 +68,13 @@ func newOptions(b budget, create bool, log *slog.Logger) (dbOptions, error) {
 		fmt.Sprint("max_bytes_for_level_base=", 2*b.memtableBytes), "target_file_size_base=16777216",
 
 		// Indexes and filters are in the cache, in small parts, so memory does not grow with the data. What is asked for
-		// is nearly always there, so the last level needs no filter. Newer versions of RocksDB would by default write a format
-		// of tables that 7.8 calls corrupt.
+		// is nearly always there, so the last level needs no filter. Each read asks the filters of all first-level files, which
+		// are therefore pinned. Newer versions of RocksDB would by default write a format of tables
+		// that 7.8 calls corrupt.
 		"optimize_filters_for_hits=true",
 		fmt.Sprintf("block_based_table_factory={block_cache={capacity=%d;num_shard_bits=3};", b.cacheBytes) +
 			"cache_index_and_filter_blocks=true;index_type=kTwoLevelIndexSearch;partition_filters=true;" +
-			"filter_policy=bloomfilter:10:false;format_version=5}",
+			"pin_l0_filter_and_index_blocks_in_cache=true;filter_policy=bloomfilter:10:false;format_version=5}",
 
 		"stats_dump_period_sec=0", "stats_persist_period_sec=0", fmt.Sprint("max_manifest_file_size=", manifestBytesMax),
 
@@ -78,6 +84,7 @@ func newOptions(b budget, create bool, log *slog.Logger) (dbOptions, error) {
 	options, err := parseOptions(strings.Join(settings, ";"))
 	if err == nil {
 		makeErrorsResumable(options)
+		allowCachedReads(options)
 		logTo(options, log)
 	}
 	return options, err

@@ -16,6 +16,17 @@ func (s *store) Get(t backend.Table, k backend.Key, dst []byte) (record []byte, 
 	return record, found, err
 }
 
+// GetCached implements backend.CachedGetter.
+func (s *store) GetCached(t backend.Table, k backend.Key, dst []byte) (record []byte, found bool) {
+	record = dst
+	_ = s.guard.Do(func() error { // Get says that the store is closed
+		key := appendKey(dst, t, k)[len(dst):]
+		record, found = getCached(s.db, s.live.cached, key, dst)
+		return nil
+	})
+	return record, found
+}
+
 func (s *store) Iterate(t backend.Table, from backend.Key, visit func(backend.Key, []byte) bool) error {
 	return s.guard.Do(func() error { return s.live.Iterate(t, from, visit) })
 }

@@ -44,9 +44,15 @@ func (s *store) apply(b *backend.Batch) error {
 	}
 	w := writer{store: s, batch: newWriteBatch(), divided: map[number]bool{}}
 	defer w.batch.close()
-	for _, c := range b.Changes() {
-		if err := w.add(c); err != nil {
-			return err
+	// A memtable inserts a key far faster behind the one before it, so each table's changes go in a row.
+	for table := range backend.Table(backend.Tables) {
+		for _, c := range b.Changes() {
+			if c.Table != table {
+				continue
+			}
+			if err := w.add(c); err != nil {
+				return err
+			}
 		}
 	}
 	w.batch.put(progressKey, binary.BigEndian.AppendUint64([]byte(s.opening), b.Sequence))

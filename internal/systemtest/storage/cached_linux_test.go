@@ -1,0 +1,114 @@
+package storage
+
+import (
+	"fmt"
+	"os"
+	"strconv"
+	"strings"
+	"sync"
+	"testing"
+
+	"golang.org/x/sys/unix"
+
+	"hyperkv/internal/testkit"
+)
+
+const cachedReads = "storage_cached_reads_total"
+
+// startCached has values on disk that the page cache has, or RocksDB's memtable.
+func startCached(t *testing.T, name string, settings ...string) inside {
+	t.Helper()
+	s := start(t, name, append([]string{"storage_checkpoint_interval=3600", "appendonly=no"}, settings...)...)
+	s.do("SET probe value", "DEBUG DEMOTE")
+	if s.during(cachedReads, func() { s.do("GET probe") }) == 0 && !readsWithoutWaiting(t) {
+		t.Skip("the file system cannot read without waiting")
+	}
+	return s
+}
+
+func TestCachedValuesAreReadOnTheLoop(t *testing.T) {
+	eachReal(t, func(t *testing.T, name string) {
+		s := startCached(t, name, "worker_threads=1")
+		s.everything()
+		s.fill("k", 40)
+		digest := s.ask("DEBUG DIGEST")
+		f := func(want int64, commands ...string) {
+			t.Helper()
+			// A shard that is busy at that moment leaves the read to another goroutine, so the most of some rounds counts.
+			var most int64
+			for range 3 {
+				s.do("DEBUG DEMOTE")
+				most = max(most, s.during(cachedReads, func() {
+					s.send(commands...)
+					s.hears(make([]string, len(commands))...)
+				}))
+			}
+			if most != want || s.fact(blocking) != 0 {
+				t.Errorf("%.40q: %d values were read on the loop, and %d under the turn", commands, most, s.fact(blocking))
+			}
+		}
+		keys := func(count int) (list string) {
+			for i := range count {
+				list += " k" + strconv.Itoa(i)
+			}
+			return list
+		}
+		f(1, "GET k1")
+		f(6, "HGET hash f", "LRANGE list 0 -1", "SMEMBERS set", "ZSCORE zset a", "XLEN stream", "SCARD set600")
+		f(32, "MGET"+keys(32))
+		f(0, "MGET"+keys(33))
+		f(0, "GETRANGE long 0 1")
+		f(0, "TTL k1", "GET number")
+		s.expect("DEBUG DIGEST", digest)
+	})
+}
+
+// Each value is its own history, so a value that was loaded too late, or for another key, shows.
+func TestCachedReadsBringNoOldValue(t *testing.T) {
+	eachReal(t, func(t *testing.T, name string) {
+		s := startCached(t, name, "storage_checkpoint_interval=0.001")
+		const keys, rounds = 8, 150
+		over := make(chan struct{})
+		var others sync.WaitGroup
+		for _, command := range []string{"DEBUG DEMOTE", "MGET k0 k1 k2 k3 k4 k5 k6 k7", "MGET k7 k5 k3 k1"} {
+			c := s.dial(t)
+			others.Go(func() {
+				for {
+					select {
+					case <-over:
+						return
+					default:
+						if v, err := c.Do(words(command)...); err != nil || v.Err() != nil {
+							t.Error(v, err)
+							return
+						}
+					}
+				}
+			})
+		}
+		defer others.Wait()
+		defer close(over)
+		for round := 1; round <= rounds || s.fact(cachedReads) < rounds; round++ {
+			for i := range keys {
+				key := "k" + strconv.Itoa(i)
+				testkit.Must(t, s, "APPEND", key, fmt.Sprint(i))
+				if got := testkit.Must(t, s, "GET", key).Text(); got != strings.Repeat(fmt.Sprint(i), round) {
+					t.Fatalf("after %d appends, %s is %q", round, key, got)
+				}
+			}
+			if round == 100*rounds {
+				t.Fatal("no value is read on the loop")
+			}
+		}
+	})
+}
+
+func readsWithoutWaiting(t *testing.T) bool {
+	f, err := os.CreateTemp(t.TempDir(), "")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer f.Close()
+	_, err = unix.Preadv2(int(f.Fd()), [][]byte{{0}}, 0, unix.RWF_NOWAIT)
+	return err == nil
+}
