@@ -41,9 +41,12 @@ func (e *Engine) setLimit(value func(name string) string) {
 		return n
 	}
 	policy := evict.PolicyNamed(value("maxmemory-policy"))
+	keyPolicy, importing := policy, e.meansImportMode(value("import-mode"))
+	evictsFromDisk := e.IsDiskCache() && policy.Order != evict.None && !importing
 	if e.hasBackend() {
-		// Any value may be demoted. LRM would demote a value that is read often again after each load.
-		if policy.Volatile = false; policy.Order == evict.None || policy.Order == evict.TTL || policy.Order == evict.LRM {
+		// Any value may be demoted. LRM would demote a value that is read often again after each load, so it stays only where
+		// keys are evicted by the same access words.
+		if policy.Volatile = false; policy.Order == evict.None || policy.Order == evict.TTL || policy.Order == evict.LRM && !evictsFromDisk {
 			policy.Order = evict.LRU
 		}
 	}
@@ -60,7 +63,7 @@ func (e *Engine) setLimit(value func(name string) string) {
 
 		MaxMemory: number("maxmemory"),
 	}
-	keepsAllKeys := e.meansImportMode(value("import-mode")) && !e.hasBackend() // a backend loses no key
+	keepsAllKeys := importing && !e.hasBackend() // demotion loses no key
 	if l.Rules.Order != evict.None && !keepsAllKeys {
 		l.Bytes = min(number("maxmemory"), math.MaxInt64/2) // so that something can be added to it
 		l.Background = l.Bytes
@@ -69,6 +72,13 @@ func (e *Engine) setLimit(value func(name string) string) {
 		}
 	}
 	e.Shards.SetLimit(l)
+	var keyRules *evict.Rules
+	if evictsFromDisk {
+		settings := l.Rules.Settings
+		settings.Policy = keyPolicy
+		keyRules = l.Rules.With(settings, e.NowMillis())
+	}
+	e.Shards.SetKeyRules(keyRules)
 }
 
 // evictionPatience is how long a command evicts with a maxmemory-eviction-tenacity: Redis' figures.

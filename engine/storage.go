@@ -64,6 +64,11 @@ func (e *Engine) SetStorage(s Storage) {
 	e.setLimit(e.Params.String)
 }
 
+// IsDiskCache reports whether the engine has a backend from which keys are evicted, if the eviction policy names any.
+func (e *Engine) IsDiskCache() bool {
+	return e.hasBackend() && e.Params.String("storage_when_full") == "evict"
+}
+
 // Storage is nil if all values are in memory.
 func (e *Engine) Storage() Storage {
 	s, _ := e.Shards.Backend().(Storage)

@@ -9,8 +9,9 @@ import (
 	"hyperkv/shard/keyspace"
 )
 
-// With a Backend nothing is evicted. The same policies choose values that the backend has, and those are demoted: their
-// records become stubs. What has changed has to wait for a checkpoint, and writers do if that is much.
+// With a Backend no key is evicted to make room for values. The same policies choose values that the backend has, and those are
+// demoted: their records become stubs. What has changed has to wait for a checkpoint, and writers do if that is much.
+// diskeviction.go says when a cache deletes keys all the same.
 
 const (
 	// A checkpoint is asked for when this part of the limit has changed, or changedBytesMax. Writers wait at twice that.
@@ -159,16 +160,26 @@ func (s *Shard) admit(e keyspace.Entry) bool {
 }
 
 func (set *Set) changedMax() int64 {
+	most := int64(changedBytesMax)
 	if limit := set.limit.Load().Bytes; limit > 0 {
-		return min(max(limit/changedParts, changedBytesMin), changedBytesMax)
+		most = min(most, max(limit/changedParts, changedBytesMin))
 	}
-	return changedBytesMax
+	if bound := set.disk.Load().changedBound.Load(); bound > 0 {
+		return min(most, bound)
+	}
+	return most
 }
+
+// BoundCheckpoints has a checkpoint asked for when so many bytes have changed, if that is sooner than usual. 0 ends the bound.
+// Safe for concurrent use.
+func (set *Set) BoundCheckpoints(bytes int64) { set.disk.Load().changedBound.Store(bytes) }
 
 // publishDisk shows others what follows from the footprint.
 func (s *Shard) publishDisk() {
 	d, most := s.disk, s.set.changedMax()/int64(len(s.set.Shards))
 	storeChanged(&d.counts.stubs, s.footprint.stubs)
+	storeChanged(&d.counts.keys, s.footprint.keys)
+	storeChanged(&d.counts.volatile, s.footprint.volatile)
 	storeChanged(&d.publicHeld, d.heldBytes)
 	if was := d.publicChanged.Load(); was != d.changedBytes {
 		if d.publicChanged.Store(d.changedBytes); was < most && d.changedBytes >= most {
@@ -196,6 +207,7 @@ func (set *Set) heldBytes() int64 {
 }
 
 // demotionMakesRoom reports whether memory can come within a limit once waiting commands have run and checkpoints are written.
+// In a cache that includes the keys which are evicted before a checkpoint.
 //
 // Meanwhile bytes move from a client's input to a changed value, and on to a value that may be demoted. So that none is missed
 // on its way, the stages are read in that order, and also before the total.
@@ -203,8 +215,10 @@ func (set *Set) demotionMakesRoom(limit int64) bool {
 	pending, transient := set.transientBytes()
 	used, other := set.Used(), set.otherBytes()
 	pendingAfter, transientAfter := set.transientBytes()
+	other -= max(pending, pendingAfter)
 	return used-max(transient, transientAfter) <= limit ||
-		other-max(pending, pendingAfter) <= limit && slices.ContainsFunc(set.Shards, (*Shard).hasVictims)
+		other <= limit && slices.ContainsFunc(set.Shards, (*Shard).hasVictims) ||
+		other <= limit-limit/keptKeyParts && set.hasKeysToEvict()
 }
 
 // transientBytes returns Hooks.PendingBytes, and all memory that cannot be freed now but will be.

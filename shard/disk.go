@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 
 	"hyperkv/internal/invariant"
+	"hyperkv/shard/evict"
 	"hyperkv/shard/keyspace"
 	"hyperkv/shard/object"
 )
@@ -112,6 +113,10 @@ type setDisk struct {
 	awaited atomic.Pointer[awaitedCheckpoint]
 	// recovering says that a log is being repeated.
 	recovering atomic.Bool
+	// keyRules choose the keys that EvictKeys deletes; nil unless the backend is a cache.
+	keyRules atomic.Pointer[evict.Rules]
+	// changedBound is that of BoundCheckpoints.
+	changedBound atomic.Int64
 	// cached is the Backend as a CachedReader, or nil.
 	cached CachedReader
 	// reads go to the goroutines that do them.
@@ -147,7 +152,8 @@ type shardDisk struct {
 	barrenAt uint64
 	// surveyOutdated says the same as a barrenAt of 0, for those who do not hold the turn.
 	surveyOutdated atomic.Bool
-	reviews        int // of the keeper
+	reviews        int            // of the keeper
+	keyChooser     *evict.Chooser // nil until EvictKeys needs it
 	counts         diskCounts
 }
 
@@ -380,7 +386,7 @@ func (d *shardDisk) grown(bytes int64) {
 
 // diskCounts are written under the turn, and read by anybody.
 type diskCounts struct {
-	stubs                          atomic.Int64
+	stubs, keys, volatile          atomic.Int64
 	demoted, loaded, readUnderTurn atomic.Uint64
 }
 

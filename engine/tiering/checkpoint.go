@@ -135,7 +135,7 @@ func (s *Store) apply(b *backend.Batch) error {
 	err := s.withRoom(func() error { return s.backend.Apply(b) })
 	if errors.Is(err, backend.ErrFull) && !b.Beyond { // or deletions could never follow, which make room
 		b.Beyond = true
-		if err = s.backend.Apply(b); err == nil {
+		if err = s.backend.Apply(b); err == nil && !s.cache.makesRoom() {
 			s.setFull(true)
 		}
 	}

@@ -4,6 +4,7 @@
 //	shards ◄─ values ◄─────────────────────────────────────────────── backend      reader.go
 //	shards ◄─ the directory, at a start ◄──────────────────────────── backend      load.go
 //	                    keys of databases that were emptied go by and by            sweep.go
+//	                    a cache evicts keys before each checkpoint                   cache.go
 //
 // The owner of the log is the Anchor of the checkpoints: it names the log position from which a start replays. While a
 // dataset is being loaded there is no such position, and a checkpoint only makes room in memory. Such a checkpoint

@@ -12,9 +12,10 @@ import (
 // An arrival is a key of the directory on its way to its shard.
 type arrival struct {
 	shard.StoredKey
-	database int
-	hash     uint64
-	value    shard.Segments
+	database   int
+	hash       uint64
+	value      shard.Segments
+	idleMillis int64 // see loader.idleMillis
 }
 
 const (
@@ -92,7 +93,7 @@ func (s *Store) loadDirectory(state *State, shards map[int]bool, progress func(b
 	})
 	defer s.presize(state.Keys, kept)()
 	found, err := walkDirectory(s.backend, state, max(loadersMin, runtime.NumCPU()), func() visitor {
-		return &loader{store: s, kept: kept, shards: state.Shards, progress: progress, filling: make([][]arrival, len(set.Shards))}
+		return &loader{store: s, state: state, kept: kept, shards: state.Shards, progress: progress, filling: make([][]arrival, len(set.Shards))}
 	})
 	if err != nil {
 		return err
@@ -107,6 +108,7 @@ func (s *Store) loadDirectory(state *State, shards map[int]bool, progress func(b
 // A loader hands keys to their shards.
 type loader struct {
 	store    *Store
+	state    *State
 	kept     map[uint64]int // identities
 	shards   map[uint64]int // nil if the name of a key tells
 	progress func(bytes int) error
@@ -128,7 +130,7 @@ func (l *loader) visit(k *shard.StoredKey, database int) error {
 		l.names = make([]byte, 0, max(namesBytes, len(k.Name)))
 	}
 	l.names = append(l.names, k.Name...)
-	a := arrival{StoredKey: *k, database: database, hash: shard.Hash(k.Name)}
+	a := arrival{StoredKey: *k, database: database, hash: shard.Hash(k.Name), idleMillis: l.idleMillis(k.Number)}
 	a.Name = l.names[len(l.names)-len(k.Name):]
 	i, placed := l.shards[k.Identity]
 	if !placed {
@@ -138,6 +140,19 @@ func (l *loader) visit(k *shard.StoredKey, database int) error {
 		return nil
 	}
 	return l.hand(i)
+}
+
+// turnoverMillis is for how long a key counts as idle after which as many values were written as there are keys.
+const turnoverMillis = 256_000
+
+// idleMillis is for how long a key counts as idle. A backend does not store when keys were used, so after a start a cache
+// evicts them in the order in which they were written.
+func (l *loader) idleMillis(number uint64) int64 {
+	if l.store.cache == nil || number >= l.state.LastNumber {
+		return 0
+	}
+	turnovers := float64(l.state.LastNumber-number) / float64(max(l.state.Keys, 1))
+	return int64(min(turnovers, 1000) * turnoverMillis)
 }
 
 func (l *loader) hand(i int) error {
@@ -170,7 +185,7 @@ func (s *Store) enter(sh *shard.Shard, some []arrival) (err error) {
 				sh.PrefetchStored(some[i+near].database, some[i+near].hash, some[min(i+2*near, len(some)-1)].hash)
 			}
 			a := &some[i]
-			if err = sh.EnterStored(a.database, a.hash, &a.StoredKey, a.value, now); err != nil {
+			if err = sh.EnterStored(a.database, a.hash, &a.StoredKey, a.value, now-a.idleMillis); err != nil {
 				err = fmt.Errorf("the key %.64q: %w", a.Name, err)
 				return
 			}

@@ -158,3 +158,11 @@ func (s *Store) giveUpViews() (some bool) {
 	}
 	return some
 }
+
+// hasViews reports whether a snapshot may be keeping deleted records.
+func (s *Store) hasViews() bool {
+	for range s.views.Range {
+		return true
+	}
+	return false
+}

@@ -38,10 +38,13 @@ type Store struct {
 	hurry     chan struct{}
 	stop      func()
 
+	advised advised
+
 	mu      sync.Mutex // held during a checkpoint; guards what follows
 	anchor  Anchor
 	writer  writer
 	sweeper sweeper
+	cache   *cache // nil unless storage_when_full is evict; the pointer does not change
 }
 
 // counts are safe for concurrent use.
@@ -87,7 +90,10 @@ func Open(e *engine.Engine, o Options) (*Store, error) {
 		return nil, fmt.Errorf("open the %s backend in %s: %w", o.Name, o.Dir, err)
 	}
 	s.roundOver.Store(&noRound)
-	e.SetStorage(s)
+	if e.SetStorage(s); e.IsDiskCache() && !o.ReadOnly {
+		s.cache = &cache{limitBytes: options.DiskBytes}
+		s.reviewBudget()
+	}
 	return s, nil
 }
 
@@ -160,7 +166,9 @@ const (
 func (s *Store) run(stop <-chan struct{}) {
 	tick := time.NewTicker(tickEvery)
 	defer tick.Stop()
+	defer s.cache.releaseBallast()
 	for {
+		s.advise()
 		hurry, hurried := s.hurry, false
 		if s.Failed() != nil {
 			hurry = nil
@@ -171,6 +179,10 @@ func (s *Store) run(stop <-chan struct{}) {
 		case <-hurry:
 			hurried = true
 		case <-tick.C:
+		}
+		if s.cache != nil {
+			s.keepBallast()
+			s.awaitCollection(stop)
 		}
 		if s.round(hurried) {
 			close(*s.roundOver.Swap(new(make(chan struct{}))))
@@ -190,8 +202,13 @@ func (s *Store) round(hurried bool) (taken bool) {
 	default:
 		taken = (since >= s.engine.Params.Duration("storage_checkpoint_interval") || s.full.Load()) && s.hasNews() || s.engine.Shards.Crowded()
 	}
+	if s.cache != nil && (taken || time.Since(s.cache.reviewed) >= reviewEvery) {
+		s.evictKeys()
+	}
 	if taken {
-		_ = s.checkpoint(s.anchor, s.flushDue.Swap(false)) // see Failed
+		if err := s.checkpoint(s.anchor, s.flushDue.Swap(false)); err == nil && s.cache != nil { // see Failed
+			s.cache.storedBytes = s.cache.liveBytes
+		}
 	}
 	switch until := time.Now().Add(tickEvery / 4); {
 	case s.Failed() == nil:

@@ -66,7 +66,7 @@ var allowed = []struct {
 	{"engine/server", []string{"engine/internal/clusternode", "engine/internal/proxynote", "engine/internal/datatype", "engine/users", "engine/connection", "engine/keys", "engine/snapshot", "engine", "shard", "shard/evict", "shard/keyspace", "shard/object", "resp", "internal/..."}},
 	{"engine/embedded", []string{"engine/internal/bulkdel", "engine/internal/datatype", "engine/*", "engine", "resp", "internal/..."}},
 	// Where the engine meets what keeps its data.
-	{"engine/tiering", []string{"engine", "persist/backend", "persist/journal", "internal/shell", "shard", "shard/keyspace", "shard/object"}},
+	{"engine/tiering", []string{"engine", "persist/backend", "persist/journal", "internal/diskspace", "internal/shell", "shard", "shard/keyspace", "shard/object"}},
 	{"engine/internal/storage", []string{"engine", "engine/tiering", "persist/backend", "persist/datadir", "persist/disk", "persist/snapshot", "resp", "internal/shell"}},
 	{"engine/internal/redisload", []string{"engine", "engine/interchange", "internal/..."}},
 	{"engine/durable", []string{"engine", "engine/internal/redisload", "engine/internal/storage", "engine/snapshot", "engine/tiering", "persist/backend", "persist/journal", "persist/snapshot", "persist/datadir", "persist/disk",

@@ -67,7 +67,7 @@ var declared = []struct {
 	{acts, acts, ignored, acts, `snapshot_interval=60`},
 	{acts, acts, acts, acts, `auto_aof_rewrite_min_size=1mb`},
 	{ignored, acts, acts, acts, `auto_aof_rewrite_percentage`},
-	{idle, idle, acts, idle, `storage_checkpoint_interval storage_max_disk storage_socket storage_timeout`},
+	{idle, idle, acts, idle, `storage_checkpoint_interval storage_max_disk storage_socket storage_timeout storage_when_full`},
 
 	{refused, refused, acts, acts, `replicaof`},
 	{acts, idle, idle, acts, `masterauth masteruser replica_announce_ip replica_announce_port propagation_error_behavior rdb_version_check`}, // a node after REPLICAOF

@@ -52,6 +52,12 @@ type CachedGetter interface {
 	GetCached(t Table, k Key, dst []byte) (record []byte, found bool)
 }
 
+// A Collector is a Backend that gives back the room of deleted records only some time later. It is optional.
+type Collector interface {
+	// Collect asks for that room soon, even if it is little. It does not wait. Safe for concurrent use.
+	Collect()
+}
+
 // An Interrupter is a Backend whose batches may take longer than a shutdown can wait. It is optional.
 type Interrupter interface {
 	// Interrupt has the batch that is under way, and all later calls but Flush and Close, fail with ErrUnavailable. It does

@@ -16,6 +16,7 @@ import (
 
 // enter files a new record in the first index that has a place for it.
 func (d *DB) enter(hash uint64, e Entry) {
+	d.countName(1, e)
 	if !d.index.insert(hash, e.ref, &d.records) {
 		d.join(e.ref)
 	}
@@ -84,6 +85,7 @@ func (d *DB) substitute(hash uint64, from, to Entry) {
 
 // leave removes a record from the index.
 func (d *DB) leave(hash uint64, e Entry) {
+	d.countName(-1, e)
 	if d.index.count > 0 && d.index.remove(hash, e.ref, &d.records) {
 		d.settle()
 		return

@@ -33,6 +33,7 @@ type DB struct {
 	owner     Owner
 	stubs     int
 	stubBytes int64 // the sizes of their values
+	nameBytes int64 // the lengths of all keys, if tagged
 
 	undo *UndoLog // nil unless what happens may be undone
 }

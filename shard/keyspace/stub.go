@@ -43,6 +43,30 @@ func (d *DB) countStub(sign int, valueBytes int64) {
 	d.stubBytes += int64(sign) * valueBytes
 }
 
+// countName counts a key that enters the index, with a sign of 1, or leaves it, with -1.
+func (d *DB) countName(sign int64, e Entry) {
+	if d.tagged {
+		d.nameBytes += sign * int64(len(e.Key()))
+	}
+}
+
+// stubOverheadBytes is about what the slot of a stub takes beside its key and its deadline.
+const stubOverheadBytes = fixedBytes + tagBytes + 5
+
+// KeyBytes is about what Bytes of a tagged database would be if all its records were stubs.
+func (d *DB) KeyBytes() int64 {
+	records := d.nameBytes + int64(d.Len())*stubOverheadBytes + int64(d.Volatile())*deadlineBytes
+	return min(records+d.indexBytes()+d.deadlines.bytes(), d.Bytes())
+}
+
+// KeyBytes is about the entry's part of DB.KeyBytes, without its part of the index.
+func (e Entry) KeyBytes() int64 {
+	if e.Deadline() != 0 {
+		return int64(len(e.Key())) + stubOverheadBytes + deadlineBytes
+	}
+	return int64(len(e.Key())) + stubOverheadBytes
+}
+
 // tag is the field, which must be present.
 func (r record) tag() *[tagBytes]byte {
 	offset, _ := r.keyAt()

@@ -97,6 +97,13 @@ func startCollector(s *store) *collector {
 	return c
 }
 
+// Collect implements backend.Collector.
+func (s *store) Collect() {
+	if s.collector != nil {
+		s.collector.needRoom()
+	}
+}
+
 // wrote is told of each batch.
 func (c *collector) wrote(freedBytes int64) {
 	c.freedBytes.Add(freedBytes)
@@ -108,7 +115,7 @@ func (c *collector) noteChange() {
 	c.look()
 }
 
-// needRoom is told of each batch that is refused.
+// needRoom is told of each batch that is refused, and of Collect.
 func (c *collector) needRoom() {
 	c.refused.Store(true)
 	c.look()

@@ -120,6 +120,7 @@ func (v countedView) Close() {
 	v.release()
 }
 
+func (d *deferredStore) Collect()             { d.current.Load().Collect() }
 func (d *deferredStore) VerifyFiles() error   { return d.current.Load().VerifyFiles() }
 func (d *deferredStore) Flushed() uint64      { return d.current.Load().Flushed() }
 func (d *deferredStore) Flush() error         { return d.current.Load().Flush() }

@@ -18,18 +18,23 @@ const (
 	memoryBytesMin     = 4 << 20
 	// memtableBytesMax bounds how far Flushed is behind, which is two memtables at most.
 	memtableBytesMax = 32 << 20
+	// Memtables count towards Options.DiskBytes. So each is at most this part of those, unless that is less than memtableBytesMin.
+	memtableDiskParts, memtableBytesMin = 32, 256 << 10
 )
 
 // A budget divides Options.MemoryBytes: two memtables, the cache, and a quarter for the buffers of compactions and for
 // the files that are open.
 type budget struct{ memtableBytes, cacheBytes int64 }
 
-func divide(memoryBytes int64) budget {
+func divide(memoryBytes, diskBytes int64) budget {
 	if memoryBytes == 0 {
 		memoryBytes = memoryBytesDefault
 	}
 	memoryBytes = max(memoryBytes, memoryBytesMin)
 	memtableBytes := min(memoryBytes/4, memtableBytesMax)
+	if diskBytes > 0 {
+		memtableBytes = min(memtableBytes, max(diskBytes/memtableDiskParts, memtableBytesMin))
+	}
 	return budget{memtableBytes, memoryBytes*3/4 - 2*memtableBytes}
 }
 

@@ -89,7 +89,7 @@ func openStore(o backend.Options) (_ *store, err error) {
 		o.Log = slog.New(slog.DiscardHandler)
 	}
 	boundMalloc()
-	s := &store{options: o, budget: divide(o.MemoryBytes), opening: rand.Text()}
+	s := &store{options: o, budget: divide(o.MemoryBytes, o.DiskBytes), opening: rand.Text()}
 	if s.folder, err = os.Open(o.Dir); err != nil {
 		return nil, s.failure("open", err)
 	}
