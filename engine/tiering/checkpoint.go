@@ -92,7 +92,8 @@ func (s *Store) checkpoint(a Anchor, flush bool) (err error) {
 	s.counts.checkpoints.Add(1)
 	s.engine.Shards.CheckpointWritten(w.cuts...)
 	s.sweeper.learn(w.cuts, a != nil)
-	if w.pending, w.cuts, w.anchored = (backend.Batch{}), nil, false; a != nil {
+	w.pending.Recycle()
+	if w.cuts, w.anchored = nil, false; a != nil {
 		w.libraries, w.unflushed = libraries, append(w.unflushed, unflushed{w.sequence, state.Place, time.Now()})
 		w.librariesUnsure = false
 	}

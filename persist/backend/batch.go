@@ -1,6 +1,9 @@
 package backend
 
-import "slices"
+import (
+	"slices"
+	"sync"
+)
 
 // A Batch is changes that are made together, in the order in which they were added. The zero Batch is empty.
 type Batch struct {
@@ -13,6 +16,8 @@ type Batch struct {
 	changes []Change
 	piece   []byte // backs the records that were added last
 	bytes   int
+	// pooled are the pieces that Recycle gives back.
+	pooled []*[pieceBytes]byte
 
 	freedBytes int64
 }
@@ -39,13 +44,30 @@ const (
 // pieceBytes is how much memory a batch takes at a time, so that it copies nothing as it grows.
 const pieceBytes = 256 << 10
 
+// pieces spares a busy writer the garbage, and the page faults, of as many bytes as it writes.
+var pieces = sync.Pool{New: func() any { return new([pieceBytes]byte) }}
+
+// Recycle empties the batch, and lets other batches use its memory. That includes the memory of batches that were appended, which
+// must not be used afterwards.
+func (b *Batch) Recycle() {
+	for _, piece := range b.pooled {
+		pieces.Put(piece)
+	}
+	*b = Batch{}
+}
+
 // Put adds a record, which is a copy of its parts in a row.
 func (b *Batch) Put(t Table, k Key, parts ...[]byte) {
 	n := 0
 	for _, p := range parts {
 		n += len(p)
 	}
-	if len(b.piece)+n > cap(b.piece) {
+	switch {
+	case len(b.piece)+n <= cap(b.piece):
+	case n <= pieceBytes && b.bytes >= pieceBytes:
+		piece := pieces.Get().(*[pieceBytes]byte)
+		b.piece, b.pooled = piece[:0], append(b.pooled, piece)
+	default:
 		b.piece = make([]byte, 0, max(n, min(b.bytes, pieceBytes)))
 	}
 	at := len(b.piece)
@@ -68,7 +90,7 @@ func (b *Batch) DeleteSegments(t Table, number uint64) {
 // Append adds the changes of another, whose memory it shares from then on.
 func (b *Batch) Append(other *Batch) {
 	b.changes, b.bytes = append(b.changes, other.changes...), b.bytes+other.bytes
-	b.freedBytes += other.freedBytes
+	b.freedBytes, b.pooled = b.freedBytes+other.freedBytes, append(b.pooled, other.pooled...)
 }
 
 // AddFreed notes about how long the records are that some of the batch's deletes remove. It is a hint for a backend
