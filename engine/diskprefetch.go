@@ -144,7 +144,7 @@ func (p *diskPrefetch) prefetch(args [][]byte) outcome {
 func (p *diskPrefetch) fetch(needs shard.Needs, awaitRoom bool, commands int) {
 	s, number := p.session, p.fetches
 	set := s.engine.Shards
-	s.engine.fetches.Go(func() {
+	s.engine.fetchers.run(&s.engine.fetches, s.engine.shutdown, func() {
 		if awaitRoom {
 			set.AwaitRoom()
 		}

@@ -82,6 +82,7 @@ type Engine struct {
 
 	transfers transfers
 	fetches   sync.WaitGroup // for sessions
+	fetchers  fetchers
 	tracking  tracking
 	scripts   scripts
 	// errorKinds bounds the kinds of errors that scripts make up.
