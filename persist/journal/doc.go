@@ -8,7 +8,7 @@
 // The journal knows nothing about commands, and shards are numbers to it. Start with
 // Journal in journal.go; recording is in record.go, playing in play.go.
 //
-// position.go says from which position the logs are replayed.
+// position.go says from which position the logs are replayed, and cursor.go at which position a running replay is.
 //
 // # Units
 //

@@ -1,6 +1,7 @@
 package journal
 
 import (
+	"errors"
 	"fmt"
 	"sync"
 )
@@ -19,8 +20,9 @@ type jointUnits struct {
 // A jointUnit is one that some of its logs have reached.
 type jointUnit struct {
 	arrived int
-	logs    int          // 0 until the log with the effects has arrived
-	play    func() error // that log's
+	logs    int                         // 0 until the log with the effects has arrived
+	play    func(markers []place) error // that log's
+	markers []place                     // of the other logs that have arrived
 	played  chan struct{}
 }
 
@@ -30,9 +32,9 @@ func newJointUnits(logs int) *jointUnits {
 	return &jointUnits{stopped: make(chan struct{}), running: logs, waiting: map[place]*jointUnit{}}
 }
 
-// arrive returns when a unit has been played, which the last log to arrive does. The log with the effects says how
-// many logs the unit has and how to play it; the others pass 0 and nil.
-func (m *jointUnits) arrive(first place, logs int, play func() error) error {
+// arrive returns when a unit has been played, which the last log to arrive does. own is the record of the arriving log.
+// The log with the effects says how many logs the unit has and how to play it; the others pass 0 and nil.
+func (m *jointUnits) arrive(first, own place, logs int, play func(markers []place) error) error {
 	m.mu.Lock()
 	u := m.waiting[first]
 	if u == nil {
@@ -41,13 +43,15 @@ func (m *jointUnits) arrive(first place, logs int, play func() error) error {
 	}
 	if u.arrived++; play != nil {
 		u.logs, u.play = logs, play
+	} else {
+		u.markers = append(u.markers, own)
 	}
 	if m.err == nil && u.arrived == u.logs {
 		delete(m.waiting, first)
 		m.running += u.logs - 1
 		m.mu.Unlock()
 		defer close(u.played)
-		return m.stopOn(u.play())
+		return m.stopOn(u.play(u.markers))
 	}
 	m.pause()
 	m.mu.Unlock()
@@ -94,10 +98,12 @@ func (m *jointUnits) stopOn(err error) error {
 	return err
 }
 
-// stop needs mu.
+// stop needs mu. A Cursor may stop a log before the log that has failed gets here, so a cause replaces errStopped.
 func (m *jointUnits) stop(err error) {
 	if m.err == nil {
-		m.err = err
 		close(m.stopped)
+	}
+	if m.err == nil || errors.Is(m.err, errStopped) && err != errUnitsDisagree {
+		m.err = err
 	}
 }

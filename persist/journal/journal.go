@@ -57,6 +57,8 @@ type Options struct {
 	Loaded, Newest uint64
 	// Player makes what plays one log: number log of a generation of so many shards.
 	Player func(log, shards int, byPartition bool) Player
+	// Cursor, if set, follows a Replay. All players must be CursorPlayers then.
+	Cursor *Cursor
 	// Progress is told what has been played, in bytes, by several goroutines; an error of
 	// it ends that. Nil if nobody wants to know.
 	Progress func(bytes int) error

@@ -337,6 +337,7 @@ func (j *Journal) play(g generation, rules replayRules, open bool, found *Recove
 	if err != nil {
 		return replayed{}, err
 	}
+	j.o.Cursor.enter(fmt.Sprintf("%016x", j.identity), g, from)
 	copies, ends, held := plan.copies, plan.ends, plan.held
 	meet, joints := newMeeting(g.Shards, rules.cuts), newJointUnits(g.Shards)
 	tails := make([]DroppedTail, g.Shards)
@@ -344,7 +345,7 @@ func (j *Journal) play(g generation, rules replayRules, open bool, found *Recove
 	cut := len(found.Cut)
 	var mu sync.Mutex
 	err = each(g.Shards, func(i int) error {
-		p := &part{log: i, from: from[i], progress: j.o.Progress, player: j.o.Player(i, g.Shards, g.ByPartition),
+		p := &part{log: i, from: from[i], progress: j.o.Progress, cursor: j.o.Cursor, player: j.o.Player(i, g.Shards, g.ByPartition),
 			end: math.MaxUint64, held: math.MaxUint64}
 		if ends != nil {
 			p.joints, p.end, p.held = joints, ends[i], held[i]
@@ -428,6 +429,7 @@ type part struct {
 	from     uint64 // what was recorded before is left out
 	read     int    // bytes since the last report
 	progress func(bytes int) error
+	cursor   *Cursor // nil as a rule
 	// The log meets others in meet if its generation is not Linked, and otherwise in joints, unless it is the only log.
 	meet   *meeting
 	joints *jointUnits
@@ -465,7 +467,7 @@ func (p *part) replay(r wal.Record) (err error) {
 	d := decoder{p: r.Payload}
 	switch {
 	case r.Kind == kindUnit:
-		return p.play(&d, false)
+		return p.play(&d, false, r.LSN, nil)
 	case isLinked(r.Kind) && p.joints != nil:
 		return p.replayLinked(r)
 	case r.Kind == kindShared && p.meet != nil:
@@ -484,7 +486,7 @@ func (p *part) replay(r wal.Record) (err error) {
 		if err := p.finish(); err != nil {
 			return err
 		}
-		cut, err := p.meet.arrive(p.log, r.LSN, number, p.places, func() error { return p.play(&d, true) })
+		cut, err := p.meet.arrive(p.log, r.LSN, number, p.places, func() error { return p.play(&d, true, r.LSN, nil) })
 		if cut {
 			p.dropped, p.droppedFrom = 1, r.LSN
 		}
@@ -499,16 +501,17 @@ func (p *part) replayLinked(r wal.Record) error {
 		return err
 	}
 	if r.Kind == kindPart {
-		return p.play(&d, false)
+		return p.play(&d, false, r.LSN, nil)
 	}
 	if err := p.finish(); err != nil {
 		return err
 	}
+	own := place{p.log, r.LSN}
 	if r.Kind == kindMarker {
-		return p.joints.arrive(h.first, 0, nil)
+		return p.joints.arrive(h.first, own, 0, nil)
 	}
 	effects := d // only this escapes to the heap
-	return p.joints.arrive(place{p.log, r.LSN}, h.logs, func() error { return p.play(&effects, true) })
+	return p.joints.arrive(own, own, h.logs, func(markers []place) error { return p.play(&effects, true, own.lsn, markers) })
 }
 
 func (p *part) finish() error {
@@ -518,12 +521,16 @@ func (p *part) finish() error {
 	return nil
 }
 
-func (p *part) play(d *decoder, shared bool) error {
+// play plays the record with an LSN. markers are the other records of a joint unit.
+func (p *part) play(d *decoder, shared bool, lsn uint64, markers []place) error {
 	effects, err := d.effects(&p.space)
 	if err != nil {
 		return err
 	}
 	p.units++
 	p.effects += uint64(len(effects))
+	if p.cursor != nil {
+		return p.player.(CursorPlayer).PlayStep(effects, shared, Step{p.cursor, place{p.log, lsn}, markers})
+	}
 	return p.player.Play(effects, shared)
 }
