@@ -1,0 +1,29 @@
+package shard
+
+// A ValueSize says how large the value of a key is, and where it is. A key that does not exist has the zero ValueSize.
+type ValueSize struct {
+	Bytes  int64
+	OnDisk bool
+}
+
+// ValueSizes returns the size of each needed value, by the hash of its key. Of keys with one hash, as in different
+// databases, the largest value counts. ValueSizes reads no value. The caller holds no turn.
+func (set *Set) ValueSizes(needs Needs) map[uint64]ValueSize {
+	sizes := map[uint64]ValueSize{}
+	for i, some := range needs {
+		if len(some) == 0 {
+			continue
+		}
+		s := set.Shards[i]
+		s.visit(func() {
+			for _, n := range some {
+				if db := s.database(n.Database); db != nil {
+					if e := db.Find(n.Hash, n.Key); e.Exists() && int64(e.ValueBytes()) > sizes[n.Hash].Bytes {
+						sizes[n.Hash] = ValueSize{int64(e.ValueBytes()), e.IsStub()}
+					}
+				}
+			}
+		})
+	}
+	return sizes
+}
