@@ -161,5 +161,10 @@ func (e *Engine) countedOverhead() int64 {
 		return 0
 	}
 	half := e.limits.maxMemory.Load() / 2
+	// A load fills memory within a second, and the buffers of the log and the backend grow with the data. SetOverhead
+	// would tell of those buffers too late. With a backend this reserve loses nothing: values are demoted earlier.
+	if e.closed.load()&closedLoading != 0 && e.hasBackend() {
+		return half
+	}
 	return min(max(e.eviction.overhead.Load()-max(processBytes-half, 0), 0), half)
 }
