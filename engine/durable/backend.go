@@ -89,6 +89,9 @@ func (d *Data) anchorBackend() error {
 	if err := d.backend.Anchor(); err != nil {
 		return fmt.Errorf("move the data into the %s backend: %w", d.backend.Name(), err)
 	}
+	if d.replayCheckpointed.Load() { // that checkpoint is no point in time, and has dropped nothing of the log
+		d.backend.HurryFlush()
+	}
 	return nil
 }
 

@@ -76,6 +76,8 @@ type Data struct {
 	onRejected func(err error)
 
 	backend *storage.Backend // nil without a storage_backend
+	// replayCheckpointed says that a checkpoint was taken in the middle of the replay: see replaylimit.go.
+	replayCheckpointed atomic.Bool
 	// backendDeleted says that the backend has lost its files, so that no start finds it.
 	backendDeleted atomic.Bool
 	// base is the tiering.Place.Base of the next checkpoint. The saver's; it changes only while the backend is unanchored.
@@ -271,6 +273,7 @@ func (d *Data) folder(name string) string { return filepath.Join(d.o.Config.Data
 
 // journalOptions are those of a journal for this engine.
 func (d *Data) journalOptions() journal.Options {
+	budget := newLoadBudget(d.engine.Shards)
 	return journal.Options{
 		Disk: d.files, Dir: d.folder(datadir.Journal), Shards: len(d.engine.Shards.Shards), Log: d.log,
 		Policy:       journal.Policy(d.policy.Load()),
@@ -282,7 +285,8 @@ func (d *Data) journalOptions() journal.Options {
 			if !byPartition {
 				d.dropLedger() // it knows nothing of what was done while the server was no site
 			}
-			return &player{replayer: d.engine.NewReplayerOf(log, shard.StoredRouter(shards, byPartition)), engine: d.engine, refused: d.onRejected}
+			return &player{replayer: d.engine.NewReplayerOf(log, shard.StoredRouter(shards, byPartition)), engine: d.engine, refused: d.onRejected,
+				budget: budget, gatherBytes: budget.gatherBytes(shards)}
 		},
 		Committed: d.roundEnded,
 		Blocks: func() {

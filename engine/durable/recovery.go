@@ -80,10 +80,16 @@ func (d *Data) recoverOnce(ctx context.Context, cramped bool) error {
 	}
 	var j *journal.Journal
 	var found journal.Recovery
-	if cramped = cramped || diskspace.Free(options.Dir) < d.roomToOpen(); cramped {
+	if cramped = cramped || diskspace.Free(options.Dir) < d.roomToOpen(); !cramped {
+		if cursor := d.replayCursor(options); cursor != nil {
+			j, found, err = d.openWithinLimit(options, cursor)
+			cramped = err == errNoRoomToOpen // nothing has been replayed
+		} else if j, found, err = journal.Open(options); diskspace.Exhausted(err) && !d.checkpointed() {
+			return errNoRoomToOpen
+		}
+	}
+	if cramped {
 		found, err = journal.Replay(options)
-	} else if j, found, err = journal.Open(options); diskspace.Exhausted(err) && !d.checkpointed() {
-		return errNoRoomToOpen
 	}
 	if err != nil {
 		return d.refused(b.Explain(d.o.Config.DataDir, err))

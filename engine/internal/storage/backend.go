@@ -25,7 +25,8 @@ import (
 //  5. Stop ends the checkpoints in the background. A last Checkpoint spares the next start the replay of the log.
 //  6. Close closes the backend and unlocks the folder.
 //
-// A single server replays its snapshot and AOF between steps 3 and 4, because half a replay has no position in the log.
+// A single server replays its snapshot and AOF between steps 3 and 4. If its backend resumes, the server may anchor the
+// checkpoints at the position of that replay meanwhile, with AnchorReplay.
 // A node takes step 4 before step 3: each of its checkpoints says how far each group has come.
 //
 // A nil Backend is that of an engine with all values in memory: its methods do nothing, and return zero values.
@@ -161,6 +162,9 @@ func (b *Backend) Anchor() error {
 	b.store.SetAnchor(b.anchor)
 	return nil
 }
+
+// AnchorReplay anchors the checkpoints of a backend that has Resumed, until Anchor is called.
+func (b *Backend) AnchorReplay(anchor tiering.Anchor) { b.store.SetReplayAnchor(anchor) }
 
 // Unanchor undoes Anchor until again is called, for a user who replaces the log. Calls may nest, on one goroutine.
 func (b *Backend) Unanchor() (again func()) {

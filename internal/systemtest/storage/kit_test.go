@@ -92,6 +92,11 @@ func start(t testing.TB, name string, settings ...string) inside {
 }
 
 func tryStart(t testing.TB, name string, settings ...string) (inside, error) {
+	return tryStartWatched(t, name, func(*server.Server) {}, settings...)
+}
+
+// tryStartWatched shows the server to watch while the data is being loaded.
+func tryStartWatched(t testing.TB, name string, watch func(*server.Server), settings ...string) (inside, error) {
 	all := map[string]string{"host": "127.0.0.1", "metrics_port": "0", "port": strconv.Itoa(testkit.FreePort(t)), "worker_threads": "3",
 		"enable_debug_command": "yes", "storage_backend": name, "data_dir": t.TempDir()}
 	for _, setting := range settings {
@@ -121,6 +126,7 @@ func tryStart(t testing.TB, name string, settings ...string) (inside, error) {
 			t.Errorf("shutdown: %v", err)
 		}
 	})
+	watch(s)
 	if err := <-s.Loaded(); err != nil {
 		_ = stop()
 		return inside{}, err
