@@ -7,7 +7,7 @@
 //	                    a cache evicts keys before each checkpoint                   cache.go
 //
 // The owner of the log is the Anchor of the checkpoints: it names the log position from which a start replays. While a
-// dataset is being loaded there is no such position, and a checkpoint only makes room in memory. Such a checkpoint
+// new backend is being filled there is no such position, and a checkpoint only makes room in memory. Such a checkpoint
 // leaves alone everything that the last anchored checkpoint has stored. A start finds the last anchored checkpoint, and
 // treats what later ones wrote as garbage (checkpoint.go).
 //
