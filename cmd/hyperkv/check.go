@@ -34,7 +34,8 @@ starting on this machine, such as a missing directory or a port in use.
 
 For the data directory of a stopped server, read every snapshot and the whole AOF. Report what is
 there, what is corrupt, and what the server would load and replay, or why it would refuse to start.
-Replaying the AOF takes as much memory as starting the server.
+Replaying the AOF takes memory for the dataset or, with a storage backend, for the keys and for
+the values that the AOF changes.
 
 For an RDB file, an AOF or an appendonlydir from Redis or Valkey, report what "hyperkv import" would:
 whether it can be imported, and all that is unsupported or would be skipped.
