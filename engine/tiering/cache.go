@@ -131,8 +131,8 @@ func (s *Store) keepBallast() {
 	bytes := min(total/ballastParts, ballastBytesMax)
 	switch {
 	case c.ballast != nil && (free < bytes/2 || errors.Is(s.Failed(), backend.ErrFull)):
-		s.log.Warn("the disk of the storage backend is full: its reserve is released, and keys are evicted", "reserve_bytes", bytes)
 		c.releaseBallast()
+		s.log.Warn("the disk of the storage backend is full: its reserve is released, and keys are evicted", "reserve_bytes", bytes)
 	case c.ballast == nil && total > 0 && free > 3*bytes && s.Failed() == nil && time.Now().After(c.ballastAfter):
 		var err error
 		if c.ballast, err = diskspace.Hold(s.dir, bytes); err != nil {

@@ -8,12 +8,14 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
 
 	"hyperkv/internal/systemtest"
 	"hyperkv/internal/testkit"
+	"hyperkv/persist/backend"
 	"hyperkv/persist/datadir"
 )
 
@@ -203,6 +205,53 @@ func TestDiskCacheWithNothingToEvictRefuses(t *testing.T) {
 	}
 }
 
+// A collecting backend has garbage until it is told otherwise.
+type collecting struct {
+	backend.Backend
+	garbageBytes, asked atomic.Int64
+}
+
+func (c *collecting) Collect() { c.asked.Add(1) }
+
+func (c *collecting) Stats() backend.Stats { return backend.Stats{DiskBytes: c.garbageBytes.Load()} }
+
+func TestCheckpointsOfACacheWaitForGarbageCollection(t *testing.T) {
+	disk := new(collecting)
+	s := startCache(t, pretendWrapped(func(inner backend.Backend) backend.Backend {
+		disk.Backend = inner
+		return disk
+	}), "allkeys-lru")
+	awaitAsks := func(count int64) {
+		t.Helper()
+		before := disk.asked.Load()
+		testkit.Eventually(t, "requests for a collection", func() bool { return disk.asked.Load() >= before+count })
+	}
+	disk.garbageBytes.Store(2_000_000)
+	awaitAsks(1)
+	s.fill("k", 1000) // writers do not wait yet
+
+	disk.garbageBytes.Store(2_500_000)
+	awaitAsks(3)
+	if checkpoints := s.during("storage_checkpoints_total", func() {
+		s.do("SET k v")
+		awaitAsks(30)
+	}); checkpoints != 0 {
+		t.Errorf("%d checkpoints were written beside the garbage", checkpoints)
+	}
+	disk.garbageBytes.Store(0)
+	s.fill("k", 1000)
+}
+
+// pretendWrapped is pretend for a backend with further methods.
+func pretendWrapped(wrap func(backend.Backend) backend.Backend) (name string) {
+	m, name := pretend()
+	backend.Register(name+"-wrapped", func(o backend.Options) (backend.Backend, error) {
+		inner, err := m.Open(o)
+		return wrap(inner), err
+	})
+	return name + "-wrapped"
+}
+
 func TestRestartedDiskCacheEvictsTheOldestKeys(t *testing.T) {
 	_, name := pretend()
 	dir := "data_dir=" + quickDir(t)
@@ -291,8 +340,9 @@ func TestDiskCacheOnASmallDisk(t *testing.T) {
 		signal(syscall.SIGCONT)
 		testkit.Eventually(t, "the reserve to be released", func() bool { return strings.Contains(p.Log(), "its reserve is released") })
 		p.await("DEL none", "(integer) 0")
-		last := fmt.Sprint("k", 3*diskBytes/2000-1)
-		p.expect("DEL "+last, "(integer) 1")
+		p.write("SET more$ @", 2000, 2000, ascending) // more than the AOF's files have room for
+		p.do("DEBUG DEMOTE")
+		p.expect("DEL more1999", "(integer) 1")
 		p.do("FLUSHALL", "SET k v", "DEBUG DEMOTE")
 		p.Kill()
 		launchCache(t, name, dir, "--max-memory", "16mb", "--worker-threads", "2").expect("KEYS *", `1) "k"`)

@@ -1,16 +1,20 @@
 package storage
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 
 	"golang.org/x/sys/unix"
 
+	"hyperkv/engine"
 	"hyperkv/internal/testkit"
+	"hyperkv/persist/backend"
 )
 
 const cachedReads = "storage_cached_reads_total"
@@ -61,6 +65,50 @@ func TestCachedValuesAreReadOnTheLoop(t *testing.T) {
 		f(0, "TTL k1", "GET number")
 		s.expect("DEBUG DIGEST", digest)
 	})
+}
+
+// An overtaken backend has every record cached, and runs a function once after a cached read.
+type overtaken struct {
+	backend.Backend
+	after atomic.Pointer[func()]
+}
+
+func (o *overtaken) GetCached(t backend.Table, k backend.Key, dst []byte) ([]byte, bool) {
+	record, found, _ := o.Get(t, k, dst) // an error finds nothing
+	if f := o.after.Swap(nil); f != nil {
+		(*f)()
+	}
+	return record, found
+}
+
+func TestCachedReadCountsOnlyWhileTheKeyHasThatValue(t *testing.T) {
+	for change, want := range map[string]string{"SET k new": `"new"`, "DEL k": "(nil)", "FLUSHALL": "(nil)", "SWAPDB 0 1": `"of 1"`} {
+		disk := new(overtaken)
+		s := start(t, pretendWrapped(func(inner backend.Backend) backend.Backend {
+			disk.Backend = inner
+			return disk
+		}))
+		s.do("SET k old", "SELECT 1", `SET k "of 1"`, "SELECT 0")
+		e := s.server.Engine()
+		var args [][]byte
+		for _, word := range words(change) {
+			args = append(args, []byte(word))
+		}
+		disk.after.Store(new(func() {
+			if err := errors.Join(e.NewApplier().Apply([]engine.Change{{Args: args}}, func() {}), e.Storage().DemoteAll()); err != nil {
+				t.Error(err)
+			}
+		}))
+		var got string
+		testkit.Eventually(t, "a read on the loop", func() bool {
+			s.do("DEBUG DEMOTE")
+			got = s.ask("GET k")
+			return disk.after.Load() == nil
+		})
+		if got != want {
+			t.Errorf("after %s, GET answers %s", change, got)
+		}
+	}
 }
 
 // Each value is its own history, so a value that was loaded too late, or for another key, shows.
