@@ -78,7 +78,7 @@ func (s *Shard) publishEviction() {
 	keys, chooser := s.evictable(l), s.chooser(l.Rules)
 	chooser.Fit(keys, s.footprint.bytes, false)
 	needed, taken := chooser.Bytes(keys, s.footprint.bytes)
-	storeChanged(&x.needed, needed-min(s.withheldBytes(), s.footprint.bytes)) // its database may have been flushed
+	storeChanged(&x.needed, needed-min(s.withheldBytes()+s.exemptBytes(), s.footprint.bytes)) // its database may have been flushed
 	storeChanged(&x.resident, taken+s.looseBytes())
 	if keys > 0 && x.threshold.Load() == evict.NoRank || s.footprint.sweeping > 0 {
 		storeChanged(&x.threshold, askFirst)
@@ -162,13 +162,13 @@ func (s *Shard) evictKeys(most int64, l *Limit, bytes int64) (done bool) {
 func (s *Shard) prepareSurvey(chooser *evict.Chooser, l *Limit) {
 	chooser.SparePending(s.cutIsBehind(l))
 	switch {
-	case s.disk == nil && (!s.role.strays || s.ledger.scribe == nil):
+	case s.disk == nil && (!s.role.strays || s.ledger.scribe == nil) && !s.ledgerCrowds():
 		chooser.Spared = nil
 	case chooser.Spared != nil:
 	case s.disk != nil:
 		chooser.Spared = func(database int, e keyspace.Entry) bool { return !s.mayDemote(database, e) }
 	default:
-		chooser.Spared = func(_ int, e keyspace.Entry) bool { return s.spares(e.Key()) }
+		chooser.Spared = func(database int, e keyspace.Entry) bool { return s.spares(e.Key()) || s.sparesSettled(database, e) }
 	}
 }
 

@@ -70,6 +70,7 @@ type ledger struct {
 	kept    keptArgs
 	touched bool
 	size    size
+	room    ledgerRoom
 }
 
 // Scribed says that a shard has a Scribe. Whoever has the turn of one that has is told so. Safe for concurrent use.
@@ -84,6 +85,8 @@ func (s *Shard) SetScribe(scribe Scribe) {
 		s.set.scribes.Add(1)
 	}
 	s.listen(listenScribe, scribe != nil)
+	s.ExemptLedger(false)
+	s.SetCutOff(false)
 }
 
 // Scribe is who writes it at present. Owned by the turn.
