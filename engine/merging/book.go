@@ -34,6 +34,11 @@ type Book struct {
 	sender  uint8 // the site whose changes are being merged
 	// ignoresLateWrites makes merges those of the first release, without expiry.go. Only tests set it, to mix releases.
 	ignoresLateWrites bool
+	// isCache says that the site evicts keys: see unsent.go. catchUpLeft counts down from catchUpSteps.
+	isCache     bool
+	catchUpLeft int
+	// gathered says that a link has gathered changes since the last Tick.
+	gathered bool
 
 	notes     notes
 	key       key
@@ -72,10 +77,12 @@ type partition struct {
 	writer ledger.Writer
 	// closed are the dots behind which no run is continued.
 	closed ledger.Vector
+	// exposed is the number up to which other sites may know the dots of this site.
+	exposed uint64
 
 	// These count up: changes with any change of keys or seen, news with all that a report says, risen with the horizon.
 	changes, news, risen uint64
-	merges               uint64 // messages that have changed it
+	merges               uint64 // messages that have changed it, and removals of unsent keys
 	// awaited is the inlet that has asked for all of it, if one has.
 	awaited *Inlet
 	digest  digest
@@ -126,6 +133,8 @@ func Open(e *engine.Engine, s *shard.Shard, o Options) (*Book, error) {
 		b.store(b.partitions[number])
 	}
 	b.adopt(fresh)
+	b.followPolicy()
+	s.SetCutOff(b.isCache)
 	b.sweepWanted = true
 	return b, nil
 }

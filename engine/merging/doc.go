@@ -32,6 +32,7 @@
 // receiver lacks of one partition. So there is no backlog to run out of, no message waits for another, a hot key is
 // sent once per batch, and any site can pass on what it has of a third site. The price is a tombstone for each removal
 // until the removal is causally stable ("settled"). A collection that is removed as a whole leaves one tombstone.
+// In a cache, a key that was never sent leaves none (unsent.go), and a backlog evicts little (catchup.go).
 //
 // Nothing of a link is stored: a new link searches the ledger for what the other site has not seen. A site that lacks
 // settled changes, as a new site does, is sent whole partitions (inlet.go). With a storage backend, each end prefetches

@@ -16,6 +16,8 @@ type Inlet struct {
 	book       *Book
 	site       uint8
 	partitions PartitionSet
+	// beganMillis is when the link was made. Earlier changes are its backlog.
+	beganMillis int64
 	// reported is up to which news of each partition it has reported.
 	reported [slot.Partitions]uint64
 	digests  map[int]digest // the last of the other site
@@ -48,7 +50,7 @@ type checkedKey struct {
 
 // NewInlet makes one for some of the Book's partitions. Its first Report begins the link.
 func (b *Book) NewInlet(site int, partitions PartitionSet) *Inlet {
-	in := &Inlet{book: b, site: uint8(site), partitions: partitions, digests: map[int]digest{}}
+	in := &Inlet{book: b, site: uint8(site), partitions: partitions, beganMillis: b.engine.NowMillis(), digests: map[int]digest{}}
 	b.inlets = append(b.inlets, in)
 	return in
 }
@@ -174,10 +176,16 @@ func (in *Inlet) takeChanges(r *ledger.Reader, p *partition, token uint64) error
 	if !m.seen.Covers(p.horizon.Floor) || m.hasHorizon && !p.seen.Covers(m.horizon.Floor) {
 		return ErrStale
 	}
+	in.recoverRemovals(p)
 	in.hear(p, token)
 	x := meeting{Meeting: in.meet(p)}
 	for in.next(r) {
-		in.book.openHashed(in.key.database, in.key.key, in.checked.keys[in.taken-1].hash, p).merge(&in.key, x)
+		k := in.book.openHashed(in.key.database, in.key.key, in.checked.keys[in.taken-1].hash, p)
+		if k.isCache {
+			in.mergeInCache(k, x)
+		} else {
+			k.merge(&in.key, x)
+		}
 	}
 	in.finish(p)
 	return nil
@@ -276,6 +284,7 @@ func (in *Inlet) takeWhole(r *ledger.Reader, p *partition, token uint64) error {
 	}
 	b.counts.Transfers++
 	p.seen.AddAll(m.seen)
+	p.expose() // any key may have got settled content, which has no notes
 	in.hear(p, token)
 	in.finish(p)
 	return nil

@@ -88,8 +88,11 @@ func (o *oracle) work(serial int) {
 	case 20, 21:
 		one("*", '-', 0, "DEL", pick(o.world, oracleKeys...))
 	default:
+		all := func(string) []deed { return []deed{{member: "*", what: '-'}} }
 		if o.random.IntN(3) == 0 {
-			o.do(s, []string{"FLUSHALL"}, func(string) []deed { return []deed{{member: "*", what: '-'}} }, oracleKeys...)
+			o.do(s, []string{"FLUSHALL"}, all, oracleKeys...)
+		} else if o.policy != "" {
+			o.do(s, []string{"EVICT"}, all, oracleKeys...)
 		}
 	}
 }

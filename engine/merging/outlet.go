@@ -32,6 +32,11 @@ type Outlet struct {
 	needs   shard.Needs
 	fetched int
 
+	// awaitsReport says that changes were gathered since the last report, for silentTicks. See holdsBack.
+	awaitsReport bool
+	silentTicks  int
+	mayProbe     bool
+
 	// mayHoldOverdue is that of the Book, as of the beginning of this Gather.
 	mayHoldOverdue bool
 
@@ -127,6 +132,7 @@ func (o *Outlet) makeDue(number int) {
 func (o *Outlet) Hear(frame []byte) error {
 	r := ledger.Reader{Bytes: frame}
 	o.token = r.Word()
+	o.endSilence()
 	for r.More() {
 		kind, number := r.Byte(), r.Number(slot.Partitions-1)
 		to := o.peers[number]
@@ -167,6 +173,7 @@ func (o *Outlet) tick(backlogBytes int) {
 	if !o.heard {
 		return
 	}
+	o.countSilence()
 	if o.search == nil && o.changed.bytes > backlogBytes+o.searched {
 		o.overflow, o.changed = true, roll{}
 		o.wake()
@@ -200,7 +207,7 @@ func (o *Outlet) Gather(dst []byte) (frame []byte, more bool, err error) {
 	if o.overflow {
 		return dst, false, ErrOverflow
 	}
-	if !o.heard {
+	if !o.heard || o.holdsBack() {
 		return dst, false, nil
 	}
 	if o.searchOn() && !o.search.partitions.IsEmpty() {
@@ -232,6 +239,9 @@ func (o *Outlet) searchOn() (more bool) {
 	}
 	before := o.changed.bytes
 	more = o.search.step(o.book, &o.changed, func(number int, d ledger.Dot) bool { return !o.peers[number].seen.Has(d) })
+	if o.changed.bytes > before {
+		o.book.catchUp()
+	}
 	if o.searched += o.changed.bytes - before; !more {
 		for number := range o.search.whole.All {
 			o.peers[number].searched = true
@@ -288,6 +298,8 @@ func (o *Outlet) say(dst []byte, p *partition, to *peer) []byte {
 		}
 		dst = o.appendKeys(dst, p, to)
 	}
+	p.expose()
+	o.noteGathered()
 	to.seen.AddAll(p.seen)
 	to.risen = p.risen
 	return o.appendDigest(dst, p, to)

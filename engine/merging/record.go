@@ -18,7 +18,11 @@ func (b *Book) Close() {
 		return
 	}
 	for _, n := range b.notes.all[:b.notes.count] {
-		if p := b.partitions[slot.PartitionOf(n.key)]; p != nil { // or it is on its way, with its notes
+		switch p := b.partitions[slot.PartitionOf(n.key)]; {
+		case p == nil: // it is on its way, with its notes
+		case b.isCache:
+			b.openHashed(n.database, n.key, n.hash, p).recordInCache(n)
+		default:
 			b.openHashed(n.database, n.key, n.hash, p).record(n)
 		}
 	}

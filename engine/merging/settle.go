@@ -15,6 +15,9 @@ type Peer struct {
 
 // Tick lets the links find what is to be said without a change of this site. It is called some times a second.
 func (b *Book) Tick(backlogBytes int) {
+	b.followPolicy()
+	b.shard.SetCutOff(b.isCache && !b.gathered)
+	b.gathered = false
 	for _, o := range b.outlets {
 		o.tick(backlogBytes)
 	}
@@ -26,6 +29,7 @@ func (b *Book) Tick(backlogBytes int) {
 // Advance moves the horizons by one step, as far as the reports of all other sites allow. A change is settled three
 // steps after all have it. With a step a second, that is after a log with everysec has made it durable everywhere.
 func (b *Book) Advance(peers []Peer) {
+	b.countCatchUp()
 	reports, quiet := make([]ledger.Report, len(peers)), true
 	for _, p := range b.mine {
 		if p.writer.Life() == 0 && p.horizon.Settled.Covers(p.seen) && p.progress.Closed.Covers(p.seen.Of(b.site)) {

@@ -15,6 +15,8 @@ type Status struct {
 	// Keys is how many entries of the ledger wait to be settled, and Bytes what all of it occupies.
 	Keys  int
 	Bytes int64
+	// UnsettledBytes is what those entries occupy: the part of Bytes that settling frees.
+	UnsettledBytes int64
 	// Unsettled is how many partitions have changes that are not, and Awaited how many are being taken whole.
 	Unsettled, Awaited int
 }
@@ -22,6 +24,7 @@ type Status struct {
 // Add adds that of another.
 func (s *Status) Add(other Status) {
 	s.Counts.add(other.Counts)
+	s.UnsettledBytes += other.UnsettledBytes
 	s.Keys, s.Bytes, s.Unsettled, s.Awaited = s.Keys+other.Keys, s.Bytes+other.Bytes, s.Unsettled+other.Unsettled, s.Awaited+other.Awaited
 }
 
@@ -35,7 +38,7 @@ func (b *Book) Status() Status {
 	s := Status{Counts: b.counts}
 	for number, db := range b.shard.LedgerDatabases() {
 		if s.Bytes += db.Bytes(); (number-shard.LedgerFirst)%shard.LedgerTables <= membersTable {
-			s.Keys += db.Len()
+			s.Keys, s.UnsettledBytes = s.Keys+db.Len(), s.UnsettledBytes+db.Bytes()
 		}
 	}
 	for _, p := range b.mine {

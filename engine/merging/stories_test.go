@@ -23,6 +23,14 @@ func eachStory(t *testing.T, keys []string, tell func(w *world)) {
 	for seed := *firstStory; seed < *firstStory+count; seed++ {
 		tellStory(t, seed, keys, tell)
 	}
+	t.Run("caches", func(t *testing.T) {
+		for seed := *firstStory; seed < *firstStory+count/2; seed++ {
+			tellStory(t, seed, keys, func(w *world) {
+				w.makeCaches(pick(w, "allkeys-lru", "allkeys-lrm", "allkeys-lfu"))
+				tell(w)
+			})
+		}
+	})
 }
 
 func tellStory(t *testing.T, seed uint64, keys []string, tell func(w *world)) {
@@ -119,6 +127,8 @@ func (w *world) someCommands() []string {
 func (w *world) work(from []string) {
 	s := w.anySite()
 	switch n := w.random.IntN(100); {
+	case n < 6 && w.policy != "":
+		s.do("EVICT")
 	case n < 75:
 		s.do(w.anyCommand(from)...)
 	case n < 79:

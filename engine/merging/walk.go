@@ -161,6 +161,7 @@ func (w *ledgerWalk) stepMembers(b *Book, visit func(*partition, *noted)) (met i
 	}
 	if len(forgotten) > 0 {
 		k.dropMembers(forgotten...)
+		k.unmark() // under LRM the change has set the access word
 	}
 	if w.memberCursor == 0 {
 		w.keys = w.keys[:len(w.keys)-1]

@@ -64,9 +64,12 @@ type world struct {
 	// backlog is site_backlog.
 	backlog int
 	grows   bool // sites may come
-	story   []string
-	log     bytes.Buffer
-	counts  Counts // of books that are gone
+	// policy makes the sites caches, with more memory than they need: see evict.
+	policy    string
+	shardsMin int
+	story     []string
+	log       bytes.Buffer
+	counts    Counts // of books that are gone
 }
 
 type site struct {
@@ -132,7 +135,7 @@ func (w *world) addSite() *site {
 
 // start makes an engine with some number of shards of the records, and lets before change it before it is a site.
 func (s *site) start(before func()) {
-	c, err := config.FromMap(map[string]string{"site_id": strconv.Itoa(s.number), "worker_threads": strconv.Itoa(1 + s.random.IntN(3)), "databases": "2",
+	c, err := config.FromMap(map[string]string{"site_id": strconv.Itoa(s.number), "worker_threads": strconv.Itoa(max(1+s.random.IntN(3), s.shardsMin)), "databases": "2",
 		"hash-max-listpack-entries": strconv.Itoa(s.random.IntN(4)), "stream-node-max-entries": "2"})
 	if err == nil {
 		s.engine, err = engine.New(engine.Options{Config: c, Families: families, Clock: s.clock, Seed: 1 + s.random.Uint64N(1000)})
@@ -140,6 +143,7 @@ func (s *site) start(before func()) {
 	if err != nil {
 		s.t.Fatal(err)
 	}
+	s.applyPolicy()
 	set := s.engine.Shards
 	set.ActiveExpiry.Store(false)
 	replayer := s.engine.NewReplayer(0, 1000)
@@ -244,6 +248,9 @@ func (s *site) do(words ...string) string {
 }
 
 func (s *site) ask(words ...string) string {
+	if words[0] == "EVICT" {
+		return s.evict()
+	}
 	v, err := s.client.Do(words...)
 	if err != nil {
 		return err.Error()
