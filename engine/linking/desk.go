@@ -25,6 +25,8 @@ type Desk struct {
 	cancel     context.CancelFunc
 
 	book *merging.Book // nil once it has ended; owned by the turn
+	// ledgerBytes is what countLedger has counted; owned by the turn.
+	ledgerBytes int64
 
 	mu     sync.Mutex // guards what follows
 	status merging.Status
@@ -64,6 +66,7 @@ func (s *Site) Begin(sh *shard.Shard, partitions merging.PartitionSet, commit fu
 func (d *Desk) End() {
 	d.cancel()
 	counts := d.book.Counts()
+	d.countLedger(0)
 	d.book.End()
 	d.book = nil
 	s := d.site
@@ -179,9 +182,20 @@ func (d *Desk) publish(b *merging.Book, peers []merging.Peer) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.status = b.Status()
+	if b.IsCache() && d.shard.Set().Backend() == nil { // with a backend the policy evicts no key
+		d.countLedger(d.status.UnsettledBytes)
+	} else {
+		d.countLedger(0)
+	}
 	for _, p := range peers {
 		d.peer(p.Site).unconfirmed = b.Unconfirmed(p.Site)
 	}
+}
+
+// countLedger sets the desk's part of peers.cacheLedgerBytes. It needs the turn.
+func (d *Desk) countLedger(bytes int64) {
+	d.site.peers.cacheLedgerBytes.Add(bytes - d.ledgerBytes)
+	d.ledgerBytes = bytes
 }
 
 // peer needs mu.

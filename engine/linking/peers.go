@@ -23,6 +23,9 @@ type peers struct {
 	params *config.Params
 	log    *slog.Logger
 
+	// cacheLedgerBytes is how much memory settling would free, if the site is a cache.
+	cacheLedgerBytes atomic.Int64
+
 	mu      sync.Mutex // guards what follows, and the same in each peer
 	setting string     // site_peers, as all has it
 	all     [256]peer
@@ -41,7 +44,9 @@ type peer struct {
 	// exist by another site, as named is.
 	heard, alive, named time.Time
 	leftBehind          bool
-	identity            identity
+	// crowdedOut is the value of alive when the peer was last left behind to make room in a cache.
+	crowdedOut time.Time
+	identity   identity
 	// trouble is why it is not connected. troubleStands is until when only the same cause, or a link, replaces that.
 	trouble       string
 	troubleStands time.Time
@@ -168,15 +173,35 @@ func (ps *peers) current() (all []merging.Peer) {
 		}
 	}
 	decides := 2*heard > len(all)+1 || 2*heard == len(all)+1 && lowest
+	crowded := ps.crowded(heard > 1)
 	for i := range all {
 		p := &ps.all[all[i].Site]
-		all[i].LeftBehind = decides && patience > 0 && !recent(p.alive) && time.Since(p.alive) > patience
-		if all[i].LeftBehind && !p.leftBehind {
+		mayLeave, overdue := decides && patience > 0 && !recent(p.alive), time.Since(p.alive) > patience
+		if mayLeave && crowded {
+			p.crowdedOut = p.alive
+		}
+		all[i].LeftBehind = mayLeave && (overdue || p.crowdedOut.Equal(p.alive))
+		switch {
+		case !all[i].LeftBehind || p.leftBehind:
+		case overdue:
 			ps.log.Warn("a site has been silent for longer than peer_max_lag: changes settle without it", "site", all[i].Site)
+		default:
+			ps.log.Warn("the CRDT metadata for a silent site takes too much of max_memory: changes settle without it", "site", all[i].Site)
 		}
 		p.leftBehind = all[i].LeftBehind
 	}
 	return all
+}
+
+// crowded reports whether a cache has so much CRDT metadata that it stops waiting for silent sites. While some peer is
+// heard, every key is sent and leaves a tombstone, so the metadata grows without bound. Otherwise it stops growing by
+// itself, and leaving a site behind is the last resort, as for very small values.
+func (ps *peers) crowded(someHeard bool) bool {
+	share := ps.params.Int("maxmemory") / 2
+	if someHeard {
+		share /= 2
+	}
+	return share > 0 && ps.cacheLedgerBytes.Load() > share
 }
 
 // tell notes why a link has ended or was not made, or, with nil, that one was. What is new of it is logged.
