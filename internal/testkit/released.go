@@ -23,29 +23,53 @@ cp "$2/persist/backend/lmdb/binding_system.go" persist/backend/lmdb/binding_powe
 sed -i.orig /SetSafeContext/d netio/transit.go
 go build -buildvcs=false -pgo=off -tags poll_opt,lmdb_system -gcflags 'hyperkv/...=-N -l -dwarf=false' -ldflags '-s -w' -o hyperkv ./cmd/hyperkv`
 
-var buildReleasedOnce = sync.OnceValues(buildReleased)
+// LastReleaseCommit is release 0.4.0.
+const LastReleaseCommit = "55302a5"
+
+// lastReleaseBuild is releasedBuild for LastReleaseCommit, with the tag $3 of an LMDB binding.
+const lastReleaseBuild = `
+git -C "$2" archive -o "$PWD/source.tar" "$1"
+tar -xf source.tar
+cp "$2/go.mod" "$2/go.sum" .
+go build -buildvcs=false -pgo=off -tags "poll_opt,$3" -gcflags 'hyperkv/...=-N -l -dwarf=false' -ldflags '-s -w' -o hyperkv ./cmd/hyperkv`
+
+var (
+	buildReleasedOnce    = sync.OnceValues(func() (string, error) { return buildCommit(ReleasedCommit, releasedBuild) })
+	buildLastReleaseOnce = sync.OnceValues(func() (string, error) { return buildCommit(LastReleaseCommit, lastReleaseBuild) })
+)
 
 // ReleasedBinary returns the path of a hyperkv built from ReleasedCommit. The file lies beside that of Binary, and is built only
 // if it is not there. The test is Lacking in a shallow clone.
 func ReleasedBinary(t testing.TB) string {
 	t.Helper()
+	return binaryOfCommit(t, ReleasedCommit, buildReleasedOnce)
+}
+
+// LastReleaseBinary is ReleasedBinary for LastReleaseCommit.
+func LastReleaseBinary(t testing.TB) string {
+	t.Helper()
+	return binaryOfCommit(t, LastReleaseCommit, buildLastReleaseOnce)
+}
+
+func binaryOfCommit(t testing.TB, commit string, build func() (string, error)) string {
+	t.Helper()
 	Slow(t)
-	if err := exec.Command("git", "cat-file", "-e", ReleasedCommit+"^{commit}").Run(); err != nil {
-		Lacking(t, "the test needs a clone with commit", ReleasedCommit, err)
+	if err := exec.Command("git", "cat-file", "-e", commit+"^{commit}").Run(); err != nil {
+		Lacking(t, "the test needs a clone with commit", commit, err)
 	}
-	path, err := buildReleasedOnce()
+	path, err := build()
 	if err != nil {
 		t.Fatal(err)
 	}
 	return path
 }
 
-func buildReleased() (string, error) {
+func buildCommit(commit, script string) (string, error) {
 	dir, err := binaryDir()
 	if err != nil {
 		return "", err
 	}
-	path := filepath.Join(dir, "hyperkv-"+ReleasedCommit)
+	path := filepath.Join(dir, "hyperkv-"+commit)
 	if _, err := os.Stat(path); err == nil {
 		return path, nil
 	}
@@ -58,10 +82,10 @@ func buildReleased() (string, error) {
 		return "", err
 	}
 	defer os.RemoveAll(source)
-	build := exec.Command("sh", "-ec", releasedBuild, "sh", ReleasedCommit, tree)
+	build := exec.Command("sh", "-ec", script, "sh", commit, tree, LMDBTag())
 	build.Dir = source
 	if out, err := build.CombinedOutput(); err != nil {
-		return "", fmt.Errorf("build hyperkv %s: %w\n%s", ReleasedCommit, err, out)
+		return "", fmt.Errorf("build hyperkv %s: %w\n%s", commit, err, out)
 	}
 	return path, os.Rename(filepath.Join(source, "hyperkv"), path)
 }
