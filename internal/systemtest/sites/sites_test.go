@@ -24,6 +24,7 @@ type site struct {
 	dir     string
 	peers   string
 	server  *testkit.Server
+	program string // unless it is today's
 }
 
 // newSites makes some that name each other, and starts none. Each has a loopback address of its own, so that nobody
@@ -69,7 +70,11 @@ func (s *site) start(flags ...string) { s.startWith(s.flags(flags...)) }
 
 func (s *site) startWith(flags []string) {
 	s.t.Helper()
-	s.server = testkit.StartBinary(s.t, flags...)
+	if s.program == "" {
+		s.server = testkit.StartBinary(s.t, flags...)
+	} else {
+		s.server = startProgram(s.t, s.program, flags)
+	}
 	s.Conn = testkit.Connect(s.t, s.server)
 	s.await("loading:0", "INFO", "persistence")
 }
