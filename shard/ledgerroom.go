@@ -6,7 +6,7 @@ import "hyperkv/shard/keyspace"
 //
 // Evicting a key that has no entry in the ledger, a settled key, adds a tombstone, which stays until the other sites
 // have it. With values of 100 bytes the tombstones of all keys would take a third of the memory. So while no site takes
-// changes and the ledger has a third of the shard's memory, settled keys are spared. They are spared only up to a share
+// changes and the ledger has much of the shard's memory, settled keys are spared. They are spared only up to a share
 // of the keys, so that the cache still has room for new ones.
 type ledgerRoom struct {
 	exempt, cutOff bool // see ExemptLedger and SetCutOff
@@ -16,12 +16,13 @@ type ledgerRoom struct {
 }
 
 const (
-	// ledgerCrowdsParts is the part of a shard's memory from which on its ledger crowds the keys.
-	ledgerCrowdsParts = 3
+	// The ledger crowds the keys from crowdsPercent of a shard's memory on, until it is below roomyPercent. A higher
+	// share would leave more room for new keys, but less than 60 % of the keys after a restart, with 100-byte values.
+	crowdsPercent, roomyPercent = 25, 18
 	// ledgerExemptParts is the part of a shard's memory that can be exempt: a quarter of what counts.
 	ledgerExemptParts = 5
 	// sparedPercentMax is the share of the keys beyond which settled keys are evicted all the same.
-	sparedPercentMax = 67
+	sparedPercentMax = 75
 	// surveyedMax is where the counts of ledgerRoom are halved.
 	surveyedMax = 1024
 	// noteTables is how many of a database's LedgerTables, from the first on, have entries only until they settle.
@@ -51,11 +52,11 @@ func (s *Shard) exemptBytes() int64 {
 
 // ledgerCrowds reports whether settled keys are spared, as of the last measure.
 func (s *Shard) ledgerCrowds() bool {
-	r, parts := &s.ledger.room, int64(ledgerCrowdsParts)
+	r, percent := &s.ledger.room, int64(crowdsPercent)
 	if r.crowded { // a shard's size wavers, and each settled key that goes meanwhile is gone for good
-		parts++
+		percent = roomyPercent
 	}
-	r.crowded = r.cutOff && s.ledger.size.bytes > s.footprint.bytes/parts
+	r.crowded = r.cutOff && 100*s.ledger.size.bytes > percent*s.footprint.bytes
 	return r.crowded
 }
 

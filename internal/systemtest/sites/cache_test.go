@@ -126,8 +126,8 @@ func TestCacheStaysFullDuringACut(t *testing.T) {
 		{name: "LFU", flags: []string{"--eviction-policy", "allkeys-lfu"}},
 		{name: "killed peer", cut: killed},
 		{name: "hung peer", cut: hung},
-		// After a restart nobody knows which keys were sent, so all that were there then need tombstones. This misses 60 %.
-		{name: "restart", restarts: true, during: 50},
+		// After a restart nobody knows which keys were sent, so all that were there then need tombstones.
+		{name: "restart", restarts: true},
 		{name: "both sites written", both: true},
 		// A backend evicts no key, but tombstones would fill its memory.
 		{name: "backend", write: "SET K V; DEL K", flags: []string{"--storage-backend", "lmdb"}, during: 100, after: 100},
