@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -35,13 +36,21 @@ func newSites(t testing.TB, count int) (all []*site) {
 	}
 	network := fmt.Sprintf("127.%d.%d.", 1+rand.N(250), rand.N(250))
 	for i := range count {
-		all = append(all, &site{t: t, number: i + 1, address: fmt.Sprint(network, i+1, ":", 20000+rand.N(9000)), dir: filepath.Join(t.TempDir(), "data")})
+		all = append(all, &site{t: t, number: i + 1, address: fmt.Sprint(network, i+1, ":", nextSitePort()), dir: filepath.Join(t.TempDir(), "data")})
 	}
 	for _, s := range all {
 		s.peers = peersOf(s, all)
 	}
 	return all
 }
+
+var (
+	firstSitePort = rand.N(9000)
+	sitePorts     atomic.Int64 // given out
+)
+
+// nextSitePort gives each site of this process another port, since all of them also listen on 127.0.0.1.
+func nextSitePort() int { return 20000 + (firstSitePort+int(sitePorts.Add(1)))%9000 }
 
 func peersOf(s *site, all []*site) (peers string) {
 	for _, other := range all {
