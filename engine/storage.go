@@ -69,6 +69,14 @@ func (e *Engine) IsDiskCache() bool {
 	return e.hasBackend() && e.Params.String("storage_when_full") == "evict"
 }
 
+// IsCache reports whether the settings have keys evicted. With a backend a policy alone does not: it only chooses what is demoted.
+func (e *Engine) IsCache() bool {
+	if e.Params.String("maxmemory-policy") == "noeviction" {
+		return false
+	}
+	return e.IsDiskCache() || !e.hasBackend() && e.Params.Int("maxmemory") > 0
+}
+
 // Storage is nil if all values are in memory.
 func (e *Engine) Storage() Storage {
 	s, _ := e.Shards.Backend().(Storage)

@@ -182,7 +182,7 @@ func (d *Desk) publish(b *merging.Book, peers []merging.Peer) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.status = b.Status()
-	if b.IsCache() && d.shard.Set().Backend() == nil { // with a backend the policy evicts no key
+	if b.IsCache() {
 		d.countLedger(d.status.UnsettledBytes)
 	} else {
 		d.countLedger(0)

@@ -30,8 +30,7 @@ const unsentMark = 1
 
 // followPolicy finds out whether the site is a cache.
 func (b *Book) followPolicy() {
-	params := b.engine.Params
-	if is := params.Int("maxmemory") > 0 && params.String("maxmemory-policy") != "noeviction"; is != b.isCache {
+	if is := b.engine.IsCache(); is != b.isCache {
 		b.isCache = is
 		for _, p := range b.mine { // marks are kept up only in a cache
 			p.expose()
@@ -39,7 +38,7 @@ func (b *Book) followPolicy() {
 	}
 }
 
-// IsCache reports whether the site had a memory limit and an evicting policy at the last Tick.
+// IsCache reports whether the site was set up to evict keys at the last Tick.
 func (b *Book) IsCache() bool { return b.isCache }
 
 // expose notes that other sites may learn of all that this site has written to the partition so far.

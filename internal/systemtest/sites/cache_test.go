@@ -129,8 +129,8 @@ func TestCacheStaysFullDuringACut(t *testing.T) {
 		// After a restart nobody knows which keys were sent, so all that were there then need tombstones.
 		{name: "restart", restarts: true},
 		{name: "both sites written", both: true},
-		// A backend evicts no key, but tombstones would fill its memory.
-		{name: "backend", write: "SET K V; DEL K", flags: []string{"--storage-backend", "lmdb"}, during: 100, after: 100},
+		// This backend has room for all keys, but tombstones would fill its memory.
+		{name: "backend", write: "SET K V; DEL K", flags: []string{"--storage-backend", "lmdb", "--storage-when-full", "evict"}, during: 100, after: 100},
 	} {
 		t.Run(row.name, func(t *testing.T) {
 			all := newSites(t, 2)

@@ -349,6 +349,19 @@ func TestDiskCacheOnASmallDisk(t *testing.T) {
 	})
 }
 
+// A site that is a cache resolves some conflicts in another way, which a policy that only demotes must not bring about.
+func TestBackendIsACacheOnlyIfItEvicts(t *testing.T) {
+	for settings, want := range map[string]bool{
+		"max_memory=1gb eviction_policy=lru":          false,
+		"max_memory=1gb storage_when_full=evict":      false,
+		"eviction_policy=lru storage_when_full=evict": true,
+	} {
+		if _, name := pretend(); start(t, name, strings.Fields(settings)...).server.Engine().IsCache() != want {
+			t.Errorf("%s: want %v", settings, want)
+		}
+	}
+}
+
 func TestLogWarnsOfSettingsThatDoLess(t *testing.T) {
 	const unlimited, keepsKeys, noPolicy = "holds every value in memory", "set storage_when_full to evict", "eviction_policy is noeviction"
 	f := func(want string, flags ...string) process {
