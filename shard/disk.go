@@ -117,6 +117,8 @@ type setDisk struct {
 	keyRules atomic.Pointer[evict.Rules]
 	// changedBound is that of BoundCheckpoints.
 	changedBound atomic.Int64
+	// pageBytes is that of CountPageCopies, or 0.
+	pageBytes atomic.Int64
 	// cached is the Backend as a CachedReader, or nil.
 	cached CachedReader
 	// reads go to the goroutines that do them.
@@ -141,6 +143,8 @@ type shardDisk struct {
 	deferredBytes, deferredHeld int64
 	checkpoint                  *checkpoint // nil unless one is being taken
 	buffer                      []byte
+	// copiedPages are the pages of the backend that the next checkpoint is expected to copy; see pagecopies.go.
+	copiedPages map[page]struct{}
 
 	reads  map[uint64]*read // under way, by number
 	pinned map[uint64]int   // how many leases have a key, by its hash
@@ -269,6 +273,7 @@ func (backendListener) beforeChange(s *Shard, n *notice) {
 	if n.op != opDeadline && (p == nil || n.op == opDelete || n.op == opExpire || creates) {
 		d.noteFreed(e, p)
 	}
+	s.notePageCopies(e, n.op)
 	switch {
 	case n.op == opDelete || n.op == opExpire:
 		if stored.forgetParts(t); t&tagNumber != 0 {

@@ -90,7 +90,11 @@ func Open(e *engine.Engine, o Options) (*Store, error) {
 		return nil, fmt.Errorf("open the %s backend in %s: %w", o.Name, o.Dir, err)
 	}
 	s.roundOver.Store(&noRound)
-	if e.SetStorage(s); e.IsDiskCache() && !o.ReadOnly {
+	e.SetStorage(s)
+	if copier, copies := s.backend.(backend.PageCopier); copies {
+		e.Shards.CountPageCopies(copier.PageBytes())
+	}
+	if e.IsDiskCache() && !o.ReadOnly {
 		s.cache = &cache{limitBytes: options.DiskBytes}
 		s.reviewBudget()
 	}

@@ -58,6 +58,13 @@ type Collector interface {
 	Collect()
 }
 
+// A PageCopier is a Backend that keeps, until a batch is committed, a copy in memory of each page in which the batch replaces
+// or deletes a record. It is optional.
+type PageCopier interface {
+	// PageBytes is the size of a page. It does not change.
+	PageBytes() int64
+}
+
 // An Interrupter is a Backend whose batches may take longer than a shutdown can wait. It is optional.
 type Interrupter interface {
 	// Interrupt has the batch that is under way, and all later calls but Flush and Close, fail with ErrUnavailable. It does

@@ -70,7 +70,10 @@ func (s *store) Flushed() uint64 { return s.flushed.Load() }
 // Flush has nothing to do, as each commit is synced.
 func (s *store) Flush() error { return s.guard.Do(func() error { return nil }) }
 
-// Stats counts no memory: between batches LMDB has little but the page cache.
+// PageBytes implements backend.PageCopier. LMDB keeps the memory of its largest transaction for the later ones.
+func (s *store) PageBytes() int64 { return s.pageBytes }
+
+// Stats counts no memory, because LMDB does not tell how many copies of pages it keeps.
 func (s *store) Stats() backend.Stats { return backend.Stats{DiskBytes: s.fileBytes.Load()} }
 
 func (s *store) Close() error { return s.guard.Close(s.release) }
