@@ -94,6 +94,21 @@ func (set *Set) makeRoomToLoad(bytes int64, mayWait bool) {
 	}
 }
 
+// LeaveRoom demotes values until so many bytes of the limit are free, as far as it can without a checkpoint. It is for a caller
+// that is about to need memory which is measured only later. The bytes count as leased, so no write is refused for them.
+// The set has a Backend, and the caller holds no turn.
+func (set *Set) LeaveRoom(bytes int64) {
+	if set.UsedAtMost()+bytes <= set.limit.Load().Bytes {
+		return
+	}
+	d := set.disk.Load()
+	d.leasedBytes.Add(bytes)
+	set.incomingBytes.Add(bytes)
+	set.demoteFor(bytes)
+	set.incomingBytes.Add(-bytes)
+	d.leasedBytes.Add(-bytes)
+}
+
 // demoteFor demotes until memory is within the limit, or so many bytes are freed, or nothing more is found. Unlike
 // evictFor it waits for busy shards. The caller holds no turn.
 func (set *Set) demoteFor(bytes int64) (freed int64) {

@@ -66,6 +66,7 @@ type Dataset struct {
 	backend        *storage.Backend // nil without a storage_backend
 	backendStarted sync.Once        // see awaitBackend
 	backendErr     error
+	heavyBatch     sync.Mutex // held while a group applies a heavy batch; see heavybatch.go
 
 	changed chan struct{} // wakes watchListing
 

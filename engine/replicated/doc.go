@@ -47,7 +47,8 @@
 // A node's checkpoint waits for no majority, so a group without a majority keeps no other group from making room in
 // memory. The checkpoint has a bookmark of each group: the group's log position and, for a leader, the last batch that
 // it has run. A start goes on from the bookmark, and loads the snapshot only if the log shows that this batch was not
-// committed (backend.go, cluster/group/bookmark.go).
+// committed (backend.go, cluster/group/bookmark.go). A batch whose values do not fit into memory together is applied in
+// runs, and its group has no bookmark meanwhile (heavybatch.go).
 //
 // # A cluster that is a site
 //

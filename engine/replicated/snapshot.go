@@ -125,6 +125,7 @@ func (s *state) Load(from io.Reader) (err error) {
 		return err
 	}
 	s.exclusive(func(*shard.Call) { s.unmark() })
+	s.halfApplied.Store(false)
 	s.adoptFence(h.Fence)
 	s.adoptSite(h.Site)
 	s.exclusive(func(c *shard.Call) { s.receipts, err = h.Receipts, s.applier.Repeat(c, flushAll) })

@@ -33,10 +33,12 @@ type state struct {
 	scribes   scribes
 	// receipts are the last of each node that had an Intake, by its name. Owned by the turns.
 	receipts map[string]receipt
-	// With a backend, bookmark says what the shards have; nil while they are loaded. It changes under the turns if they
-	// do. Until there is one, kept is that of the checkpoint which they came from. Owned by the turns.
+	// With a backend, bookmark says what the shards have; nil while they are loaded, or have half a batch. It changes under the
+	// turns if they do. Until there is one, kept is that of the checkpoint which they came from. Owned by the turns.
 	bookmark atomic.Pointer[group.Bookmark]
 	kept     []byte
+	// halfApplied reports whether the shards may have only a part of a batch; see heavybatch.go.
+	halfApplied atomic.Bool
 
 	// Of the goroutine that calls the group.State.
 	lastLead *lead // whose batches may still come
@@ -93,7 +95,7 @@ func (s *state) catchUp() {
 
 func (s *state) fresh(staleness time.Duration) bool {
 	r := s.node.Replica(s.group)
-	return r != nil && r.ServesStale(staleness)
+	return r != nil && !s.halfApplied.Load() && r.ServesStale(staleness)
 }
 
 // exclusive runs f with the turns of the group's shards.
@@ -173,14 +175,12 @@ func (s *state) apply(b *group.Batch) error {
 	}
 	defer s.decoder.Reset()
 	changes, err := decodeBatch(&s.decoder, b.Effects)
-	defer s.engine.Fetch(changes).End()
 	switch {
 	case err != nil:
-	case b.Origin == originEffects:
-		s.exclusive(func(c *shard.Call) { err = s.repeat(c, changes, b) })
-	case b.Origin == originIntake:
-		s.exclusive(func(c *shard.Call) { err = s.repeat(c, s.takeReceipts(changes), b) })
+	case b.Origin == originEffects, b.Origin == originIntake:
+		err = s.applyChanges(changes, b)
 	case b.Origin == originSamples:
+		defer s.engine.Fetch(changes).End()
 		s.compare(b.Index, changes)
 	default:
 		err = unknownOrigin(b.Origin)
@@ -200,12 +200,7 @@ func (s *state) repeat(c *shard.Call, changes []engine.Change, of *group.Batch) 
 	if len(of.Effects) > parallelBatchBytes {
 		repeat = s.applier.RepeatInParallel
 	}
-	if err := repeat(c, changes); err != nil {
-		s.unmark()
-		return err
-	}
-	s.Mark(of.Bookmark)
-	return nil
+	return repeat(c, changes)
 }
 
 func eachLine[T any](lines []byte, adopt func(T)) error {

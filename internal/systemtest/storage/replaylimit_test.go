@@ -164,7 +164,7 @@ func TestReplayIntoAnExternalBackendStaysWithinLimit(t *testing.T) {
 	c.expect("DEBUG DIGEST", digest)
 }
 
-// Each change is a batch of its own here. A node applies a batch whole, whatever its values need.
+// Each change is a batch of its own here. heavybatch_test.go has batches of many changes.
 func TestRaftReplayStaysWithinLimit(t *testing.T) {
 	cluster := testkit.StartCluster(t, 1, "--replication-factor", "1", "--storage-backend", anyReal(t), "--storage-checkpoint-interval", "3600")
 	c := client{cluster.Dial(t, 0), t}
