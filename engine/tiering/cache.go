@@ -129,11 +129,14 @@ func (s *Store) keepBallast() {
 	c := s.cache
 	free, total := s.measureDisk()
 	bytes := min(total/ballastParts, ballastBytesMax)
+	if c.ballast == nil && total > 0 && free <= 2*bytes { // the AOF is dropped only behind a flush, and would use up the ballast's room
+		s.flushDue.Store(true)
+	}
 	switch {
 	case c.ballast != nil && (free < bytes/2 || errors.Is(s.Failed(), backend.ErrFull)):
 		c.releaseBallast()
 		s.log.Warn("the disk of the storage backend is full: its reserve is released, and keys are evicted", "reserve_bytes", bytes)
-	case c.ballast == nil && total > 0 && free > 3*bytes && s.Failed() == nil && time.Now().After(c.ballastAfter):
+	case c.ballast == nil && total > 0 && free > 2*bytes && s.Failed() == nil && time.Now().After(c.ballastAfter):
 		var err error
 		if c.ballast, err = diskspace.Hold(s.dir, bytes); err != nil {
 			s.log.Debug("no space can be reserved for a full disk", "err", err)

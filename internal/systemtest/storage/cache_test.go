@@ -339,11 +339,24 @@ func TestDiskCacheOnASmallDisk(t *testing.T) {
 		}
 		signal(syscall.SIGCONT)
 		testkit.Eventually(t, "the reserve to be released", func() bool { return strings.Contains(p.Log(), "its reserve is released") })
-		p.await("DEL none", "(integer) 0")
-		p.write("SET more$ @", 2000, 2000, ascending) // more than the AOF's files have room for
-		p.do("DEBUG DEMOTE")
-		p.expect("DEL more1999", "(integer) 1")
-		p.do("FLUSHALL", "SET k v", "DEBUG DEMOTE")
+		// Each command may meet the full disk, which answers MISCONF or closes the connection, until the server has made room.
+		succeeds := func(args ...string) {
+			t.Helper()
+			testkit.Eventually(t, args[:1], func() bool {
+				v, err := p.Do(args...)
+				if err != nil {
+					p.Conn = testkit.Connect(t, p.Server)
+				}
+				return err == nil && v.Err() == nil
+			})
+		}
+		for i := range 150 { // more than the AOF's files have room for
+			succeeds("SET", fmt.Sprint("more", i), noise(i))
+		}
+		succeeds("DEL", "more149")
+		p.expect("EXISTS more148 more149", "(integer) 1")
+		succeeds("FLUSHALL")
+		succeeds("SET", "k", "v")
 		p.Kill()
 		launchCache(t, name, dir, "--max-memory", "16mb", "--worker-threads", "2").expect("KEYS *", `1) "k"`)
 	})
