@@ -124,6 +124,12 @@ type diskSweeper struct {
 	fleet fleet
 }
 
+// readSeed is the seed of a round of the load that is being measured; the warm-up is round -1. The keys of seed n+1 are those of
+// seed n without the first, so seeds lie far apart. Otherwise each turn would find the keys of the last one in memory.
+func (s *diskSweeper) readSeed(round int) uint64 {
+	return uint64(len(s.sweep.Loads)*(s.plan.Rounds+1)+round+2) << 32
+}
+
 // diskArguments give a server the sweep's memory. HyperKV keeps its default AOF, and Kvrocks its default write-ahead log.
 func diskArguments(s Server, backend string, memoryBytes int64) []string {
 	if s.Brand == HyperKV {
@@ -233,7 +239,7 @@ func (s *diskSweeper) read(ctx context.Context, r diskRead) error {
 	least := int64(s.plan.Connections * r.pipeline)
 	var rates []float64
 	for _, p := range s.fleet {
-		result, err := turn(p, max(int64(s.plan.Keys/diskMemoryParts), least), 1)
+		result, err := turn(p, max(int64(s.plan.Keys/diskMemoryParts), least), s.readSeed(-1))
 		if err != nil {
 			return err
 		}
@@ -241,7 +247,7 @@ func (s *diskSweeper) read(ctx context.Context, r diskRead) error {
 	}
 	requests := max(int64(median(rates)*s.plan.Duration.Seconds()*mainTurnFactor), least)
 	return s.takeTurns(r.name, requests, s.plan.Rounds, func(p *process, round int) (Result, error) {
-		return turn(p, requests, uint64(round)+firstTurnSeed)
+		return turn(p, requests, s.readSeed(round))
 	})
 }
 
