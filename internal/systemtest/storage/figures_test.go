@@ -175,6 +175,7 @@ func BenchmarkReads(b *testing.B) {
 			_, alone := tiered.run(length, 0, hits)
 			figures["ms-p99-hits"] = append(figures["ms-p99-hits"], p99(beside[0]))
 			figures["×-p99-hits-alone"] = append(figures["×-p99-hits-alone"], p99(beside[0])/p99(alone[0]))
+			figures["×-p99-misses"] = append(figures["×-p99-misses"], p99(beside[1])/p99(beside[0]))
 			figures["×-p99-memory"] = append(figures["×-p99-memory"], p99(beside[0])/p99(all[0]))
 		}
 		for unit, rounds := range figures {
