@@ -164,13 +164,13 @@ lint:
 api:
 	GO="$(GO)" .ci/api
 
-# Compares with the peers in REDIS8 and VALKEY9, or else on PATH, and writes the figures down. It needs a quiet machine for two hours.
+# Compares with the peers in REDIS8 and VALKEY9, or else on PATH, and writes the figures down. It needs a quiet machine for about two hours.
 bench: export GOFLAGS += -buildvcs=auto
 bench: build
 	$(BIN) bench --sweep --test-time 50ms --out bench/RESULTS.md --raw bench/sweep.json
 	$(MAKE) bench-disk
 
-# The same for the storage backends, beside the Kvrocks in KVROCKS or on PATH. It needs 30 minutes and 8 GB of disk.
+# The same for the storage backends, beside the Kvrocks in KVROCKS or on PATH. It needs about 8 GB of disk.
 bench-disk: export GOFLAGS += -buildvcs=auto
 bench-disk: build
 	$(BIN) bench --sweep --disk --test-time 100ms --out bench/DISK.md
