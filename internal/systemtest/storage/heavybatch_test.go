@@ -119,10 +119,10 @@ func TestLeaveRoomDemotesValues(t *testing.T) {
 	s.flushCheckpoint()
 	set := s.server.Engine().Shards
 	const leftBytes = 4 << 20
-	before := set.Used()
-	set.LeaveRoom(64<<20 - before + leftBytes)
-	if freed := before - set.Used(); freed < leftBytes*3/4 {
-		t.Errorf("%d bytes were freed of %d", freed, leftBytes)
+	before := set.Bytes() // not Used, which has the overhead of the test's whole process
+	set.LeaveRoom(64<<20 - leftBytes)
+	if after := set.Bytes(); before < leftBytes*3/2 || after > leftBytes {
+		t.Errorf("the data took %d bytes, and then %d", before, after)
 	}
 	s.read("k", 0, 8000)
 }
