@@ -54,14 +54,6 @@ func (set *Set) hasKeysToEvict() bool {
 	})
 }
 
-// mayDeleteKeys is false while a replica, a paused or a loading server has to keep all keys.
-func (set *Set) mayDeleteKeys() bool {
-	if set.hooks.MayEvict != nil {
-		return set.hooks.MayEvict()
-	}
-	return set.ExpiryHeld.Load() == 0
-}
-
 // EvictKeys evicts until the live data is within a budget on the disk, 0 for none, and the keys fit into memory. It returns the
 // size of the live data then. A node of a cluster evicts only from the shards that it leads, down to their share. One goroutine
 // at a time calls it, which holds no turn.

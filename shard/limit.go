@@ -61,11 +61,11 @@ func (set *Set) EvictionThreshold() (bytes, otherBytes int64) {
 	return l.Background, set.otherBytes()
 }
 
-// mayEvict says that keys may be evicted at this moment.
-func (set *Set) mayEvict() bool {
-	if set.disk.Load() != nil { // which loses nothing
-		return true
-	}
+// mayEvict says that room may be made at this moment. With a Backend that is demotion, which loses nothing.
+func (set *Set) mayEvict() bool { return set.disk.Load() != nil || set.mayDeleteKeys() }
+
+// mayDeleteKeys is false while a replica, a paused or a loading server has to keep all keys.
+func (set *Set) mayDeleteKeys() bool {
 	if set.hooks.MayEvict != nil {
 		return set.hooks.MayEvict()
 	}
