@@ -88,12 +88,8 @@ func RunSweep(ctx context.Context, plan Plan, pattern string) (*Sweep, error) {
 	if err != nil {
 		return nil, err
 	}
-	if _, err := processCPU(os.Getpid()); err != nil {
+	if plan, err = plan.forSweep(); err != nil {
 		return nil, err
-	}
-	plan.Rounds, plan.Duration = cmp.Or(plan.Rounds, sweepRounds), cmp.Or(plan.Duration, sweepTurn)
-	if plan = plan.withDefaults(); plan.Rounds < 0 || plan.Duration < 0 || plan.Keys > sweepKeyspaceMax {
-		return nil, fmt.Errorf("a sweep needs a positive number of rounds and length of a turn, and a keyspace of at most %d", sweepKeyspaceMax)
 	}
 	s := newSweeper(plan)
 	defer s.stop()
@@ -108,6 +104,18 @@ func RunSweep(ctx context.Context, plan Plan, pattern string) (*Sweep, error) {
 		plan.Progress("%d/%d  %s", i+1, len(chosen), s.sweep.line(measured))
 	}
 	return s.sweep, nil
+}
+
+// forSweep returns the plan with the defaults of a sweep, or why no sweep can run with it.
+func (p Plan) forSweep() (Plan, error) {
+	if _, err := processCPU(os.Getpid()); err != nil {
+		return p, err
+	}
+	p.Rounds, p.Duration = cmp.Or(p.Rounds, sweepRounds), cmp.Or(p.Duration, sweepTurn)
+	if p = p.withDefaults(); p.Rounds < 0 || p.Duration < 0 || p.Keys > sweepKeyspaceMax {
+		return p, fmt.Errorf("a sweep needs a positive number of rounds and length of a turn, and a keyspace of at most %d", sweepKeyspaceMax)
+	}
+	return p, nil
 }
 
 func chooseLoads(pattern string) ([]loads.Load, error) {
@@ -232,15 +240,20 @@ func (s *sweeper) measure(ctx context.Context, l loads.Load) (SweepLoad, error) 
 			if err != nil {
 				return measured, err
 			}
-			t := &measured.Turns[i]
-			t.CPUMicros = append(t.CPUMicros, fourDigits(result.ServerMicros))
-			if l.Main {
-				t.Rate = append(t.Rate, fourDigits(result.Rate))
-				t.P99Micros, t.P999Micros = append(t.P99Micros, fourDigits(result.Latency.P99)), append(t.P999Micros, fourDigits(result.Latency.P999))
-			}
+			measured.record(i, result)
 		}
 	}
 	return measured, nil
+}
+
+// record adds a turn of a server.
+func (l *SweepLoad) record(server int, result Result) {
+	t := &l.Turns[server]
+	t.CPUMicros = append(t.CPUMicros, fourDigits(result.ServerMicros))
+	if l.Main {
+		t.Rate = append(t.Rate, fourDigits(result.Rate))
+		t.P99Micros, t.P999Micros = append(t.P99Micros, fourDigits(result.Latency.P99)), append(t.P999Micros, fourDigits(result.Latency.P999))
+	}
 }
 
 // fourDigits keeps the data file short.

@@ -90,12 +90,8 @@ func RunDiskSweep(ctx context.Context, plan Plan, pattern string) (*Sweep, error
 	if err != nil {
 		return nil, fmt.Errorf("choose loads: %w", err)
 	}
-	if _, err := processCPU(os.Getpid()); err != nil {
+	if plan, err = plan.forSweep(); err != nil {
 		return nil, err
-	}
-	plan.Rounds, plan.Duration = cmp.Or(plan.Rounds, sweepRounds), cmp.Or(plan.Duration, sweepTurn)
-	if plan = plan.withDefaults(); plan.Rounds < 0 || plan.Duration < 0 || plan.Keys > sweepKeyspaceMax {
-		return nil, fmt.Errorf("a sweep needs a positive number of rounds and length of a turn, and a keyspace of at most %d", sweepKeyspaceMax)
 	}
 	if i := slices.IndexFunc(plan.Peers, func(s Server) bool { return s.Brand != HyperKV && s.Brand != Kvrocks }); i >= 0 {
 		return nil, fmt.Errorf("%s keeps no values on disk: the peer of a storage backend is Kvrocks", plan.Peers[i].Name)
@@ -181,10 +177,9 @@ func (s *diskSweeper) takeTurns(name string, requests int64, rounds int, turn fu
 			if err != nil {
 				return err
 			}
-			t := &l.Turns[slices.Index(s.fleet, p)]
-			t.CPUMicros, t.Rate = append(t.CPUMicros, fourDigits(result.ServerMicros)), append(t.Rate, fourDigits(result.Rate))
-			t.P99Micros, t.P999Micros = append(t.P99Micros, fourDigits(result.Latency.P99)), append(t.P999Micros, fourDigits(result.Latency.P999))
-			if t.AnonymousBytes, err = processAnonymous(p.pid); err != nil {
+			server := slices.Index(s.fleet, p)
+			l.record(server, result)
+			if l.Turns[server].AnonymousBytes, err = processAnonymous(p.pid); err != nil {
 				return err
 			}
 		}
