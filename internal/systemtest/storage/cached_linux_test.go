@@ -3,14 +3,11 @@ package storage
 import (
 	"errors"
 	"fmt"
-	"os"
 	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
-
-	"golang.org/x/sys/unix"
 
 	"hyperkv/engine"
 	"hyperkv/internal/testkit"
@@ -24,7 +21,7 @@ func startCached(t *testing.T, name string, settings ...string) inside {
 	t.Helper()
 	s := start(t, name, append([]string{"storage_checkpoint_interval=3600", "appendonly=no"}, settings...)...)
 	s.do("SET probe value", "DEBUG DEMOTE")
-	if s.during(cachedReads, func() { s.do("GET probe") }) == 0 && !readsWithoutWaiting(t) {
+	if s.during(cachedReads, func() { s.do("GET probe") }) == 0 && !testkit.ReadsWithoutWaiting(t) {
 		t.Skip("the file system cannot read without waiting")
 	}
 	return s
@@ -149,14 +146,4 @@ func TestCachedReadsBringNoOldValue(t *testing.T) {
 			}
 		}
 	})
-}
-
-func readsWithoutWaiting(t *testing.T) bool {
-	f, err := os.CreateTemp(t.TempDir(), "")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer f.Close()
-	_, err = unix.Preadv2(int(f.Fd()), [][]byte{{0}}, 0, unix.RWF_NOWAIT)
-	return err == nil
 }
