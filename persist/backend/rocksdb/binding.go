@@ -22,13 +22,16 @@ func borrow(data *C.char, length C.size_t) []byte {
 }
 
 // dbOptions are the settings of a database.
-type dbOptions struct{ handle *C.rocksdb_options_t }
+type dbOptions struct {
+	handle *C.rocksdb_options_t
+	files  fileSystem
+}
 
 // parseOptions reads settings in RocksDB's form name=value;name=value. The other settings have their defaults.
 func parseOptions(settings string) (dbOptions, error) {
 	text := C.CString(settings)
 	defer C.free(unsafe.Pointer(text))
-	defaults, o := dbOptions{C.rocksdb_options_create()}, dbOptions{C.rocksdb_options_create()}
+	defaults, o := dbOptions{handle: C.rocksdb_options_create()}, dbOptions{handle: C.rocksdb_options_create()}
 	defer defaults.close()
 	var failure *C.char
 	if C.rocksdb_get_options_from_string(defaults.handle, text, o.handle, &failure); failure != nil {
@@ -38,7 +41,10 @@ func parseOptions(settings string) (dbOptions, error) {
 	return o, nil
 }
 
-func (o dbOptions) close() { C.rocksdb_options_destroy(o.handle) }
+func (o dbOptions) close() {
+	C.rocksdb_options_destroy(o.handle)
+	o.files.close()
+}
 
 // A database is an open RocksDB whose own log is not written. Safe for concurrent use, except for close.
 type database struct {
@@ -200,5 +206,8 @@ func (b writeBatch) delete(key []byte) {
 func (b writeBatch) deleteRange(first, end []byte) {
 	C.rocksdb_writebatch_delete_range(b.handle, address(first), C.size_t(len(first)), address(end), C.size_t(len(end)))
 }
+
+// clear empties the batch, and keeps its memory.
+func (b writeBatch) clear() { C.rocksdb_writebatch_clear(b.handle) }
 
 func (b writeBatch) close() { C.rocksdb_writebatch_destroy(b.handle) }

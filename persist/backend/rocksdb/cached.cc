@@ -2,6 +2,7 @@
 
 // Reads that do not wait for the disk. RocksDB can confine a read to its own block cache, but knows nothing of the system's page
 // cache, which has far more. So it is given files that pass RWF_NOWAIT to the kernel while their thread is in hyperkv_get_cached.
+// The blob files among them can also be read past RocksDB, for as long as RocksDB has them open.
 
 #include "native.h"
 
@@ -11,7 +12,10 @@
 #include <cstdlib>
 #include <cstring>
 #include <memory>
+#include <mutex>
+#include <shared_mutex>
 #include <string>
+#include <unordered_map>
 
 #include <fcntl.h>
 #include <sys/syscall.h>
@@ -32,17 +36,68 @@ const long noWait = 0x8;
 
 thread_local bool cachedOnly = false;
 
+long readWithoutWaiting(int fd, char *buffer, size_t bytes, uint64_t offset) {
+	iovec into{buffer, bytes};
+	return syscall(SYS_preadv2, fd, &into, 1L, offset, 0L, noWait);
+}
+
+// OpenBlobFiles has the descriptors of the open blob files, by their numbers. RocksDB may open a file twice at the same time.
+class OpenBlobFiles {
+public:
+	void add(uint64_t number, int fd) {
+		std::unique_lock<std::shared_mutex> lock(mutex);
+		descriptors.emplace(number, fd);
+	}
+
+	// remove returns when nobody reads the descriptor any more.
+	void remove(uint64_t number, int fd) {
+		std::unique_lock<std::shared_mutex> lock(mutex);
+		for (auto [at, end] = descriptors.equal_range(number); at != end; ++at) {
+			if (at->second == fd) {
+				descriptors.erase(at);
+				return;
+			}
+		}
+	}
+
+	long read(uint64_t number, uint64_t offset, char *buffer, size_t bytes) {
+		std::shared_lock<std::shared_mutex> lock(mutex);
+		auto at = descriptors.find(number);
+		return at == descriptors.end() ? HYPERKV_NOT_OPEN : readWithoutWaiting(at->second, buffer, bytes, offset);
+	}
+
+private:
+	std::shared_mutex mutex;
+	std::unordered_multimap<uint64_t, int> descriptors;
+};
+
+// blobFileNumber is 0 for a file of another kind.
+uint64_t blobFileNumber(const std::string &name) {
+	char *extension;
+	uint64_t number = strtoull(name.c_str() + (name.rfind('/') + 1), &extension, 10);
+	return strcmp(extension, ".blob") == 0 ? number : 0;
+}
+
 // File is a table or a blob file. RocksDB's own class does not show its descriptor.
 class File : public rocksdb::FSRandomAccessFile {
 public:
-	File(const std::string &name, int fd) : name(name), fd(fd) {}
-	~File() override { close(fd); }
+	File(const std::string &name, int fd, OpenBlobFiles &blobFiles) : name(name), fd(fd), blobNumber(blobFileNumber(name)), blobFiles(blobFiles) {
+		if (blobNumber != 0) {
+			blobFiles.add(blobNumber, fd);
+		}
+	}
+
+	~File() override {
+		if (blobNumber != 0) {
+			blobFiles.remove(blobNumber, fd);
+		}
+		close(fd);
+	}
 
 	IOStatus Read(uint64_t offset, size_t n, const IOOptions &, rocksdb::Slice *result, char *scratch, IODebugContext *) const override {
 		size_t done = 0;
 		while (done < n) {
-			iovec rest{scratch + done, n - done};
-			long got = cachedOnly ? syscall(SYS_preadv2, fd, &rest, 1L, offset + done, 0L, noWait) : pread(fd, rest.iov_base, rest.iov_len, offset + done);
+			long got = cachedOnly ? readWithoutWaiting(fd, scratch + done, n - done, offset + done) : pread(fd, scratch + done, n - done, offset + done);
 			if (got > 0) {
 				done += got;
 			} else if (got == 0) {
@@ -73,6 +128,8 @@ public:
 private:
 	const std::string name;
 	const int fd;
+	const uint64_t blobNumber;
+	OpenBlobFiles &blobFiles;
 };
 
 class Files : public rocksdb::FileSystemWrapper {
@@ -88,7 +145,7 @@ public:
 		}
 		int fd = open(name.c_str(), O_RDONLY | O_CLOEXEC);
 		if (fd >= 0) {
-			file->reset(new File(name, fd));
+			file->reset(new File(name, fd, blobFiles));
 			return IOStatus::OK();
 		}
 		int cause = errno;
@@ -98,13 +155,27 @@ public:
 		std::string act = "While open a file for random read: " + name;
 		return cause == ENOENT ? IOStatus::PathNotFound(act, strerror(cause)) : IOStatus::IOError(act, strerror(cause));
 	}
+
+	OpenBlobFiles blobFiles;
 };
 
 } // namespace
 
-void hyperkv_allow_cached_reads(rocksdb_options_t *options) {
-	static rocksdb::Env *env = rocksdb::NewCompositeEnv(std::make_shared<Files>()).release(); // it has to outlast every database
-	options->rep.env = env;
+struct hyperkv_files {
+	std::shared_ptr<Files> system = std::make_shared<Files>();
+	std::unique_ptr<rocksdb::Env> env = rocksdb::NewCompositeEnv(system);
+};
+
+hyperkv_files *hyperkv_allow_cached_reads(rocksdb_options_t *options) {
+	hyperkv_files *files = new hyperkv_files;
+	options->rep.env = files->env.get();
+	return files;
+}
+
+void hyperkv_close_files(hyperkv_files *files) { delete files; }
+
+long hyperkv_read_blob_file(hyperkv_files *files, uint64_t number, uint64_t offset, char *buffer, size_t bytes) {
+	return files->system->blobFiles.read(number, offset, buffer, bytes);
 }
 
 hyperkv_value hyperkv_get_cached(rocksdb_t *db, const rocksdb_readoptions_t *options, const char *key, size_t key_bytes) {
@@ -122,7 +193,11 @@ hyperkv_value hyperkv_get_cached(rocksdb_t *db, const rocksdb_readoptions_t *opt
 
 #else
 
-void hyperkv_allow_cached_reads(rocksdb_options_t *) {}
+hyperkv_files *hyperkv_allow_cached_reads(rocksdb_options_t *) { return nullptr; }
+
+void hyperkv_close_files(hyperkv_files *) {}
+
+long hyperkv_read_blob_file(hyperkv_files *, uint64_t, uint64_t, char *, size_t) { return HYPERKV_NOT_OPEN; }
 
 hyperkv_value hyperkv_get_cached(rocksdb_t *, const rocksdb_readoptions_t *, const char *, size_t) { return {}; }
 

@@ -14,6 +14,7 @@
 // interface cannot resume a database, so native.go calls a little C++.
 //
 // Start with Apply in write.go; options.go has the settings and their reasons, binding.go the calls of the C
-// interface, and native.go the calls that need C++. cached.cc reads without waiting for the disk. verify.go notices what other programs do to the files, and fulldisk.go
-// serves reads from a disk that has no room to open the database.
+// interface, and native.go the calls that need C++. cached.cc reads without waiting for the disk, and locator.go
+// lets such a read go straight to a blob. verify.go notices what other programs do to the files, and fulldisk.go serves reads
+// from a disk that has no room to open the database.
 package rocksdb

@@ -5,6 +5,7 @@
 #include "native.h"
 
 #include <cstdio>
+#include <cstdlib>
 #include <cstring>
 #include <memory>
 #include <string>
@@ -13,6 +14,7 @@
 #include <rocksdb/db.h>
 #include <rocksdb/env.h>
 #include <rocksdb/listener.h>
+#include <rocksdb/utilities/debug.h>
 #include <rocksdb/version.h>
 
 using rocksdb::BackgroundErrorReason;
@@ -76,6 +78,24 @@ void hyperkv_make_errors_resumable(rocksdb_options_t *options) {
 }
 
 void hyperkv_log_to(rocksdb_options_t *options, uintptr_t log) { options->rep.info_log = std::make_shared<ServerLog>(log); }
+
+char *hyperkv_list_blobs(rocksdb_t *db, const char *first, const char *last, size_t key_bytes, size_t versions_max, size_t *length) {
+	const int blobIndexType = 0x11; // kTypeBlobIndex, which is part of the format of tables
+	std::vector<rocksdb::KeyVersion> versions; // the newest of each key comes first
+	std::string listed;
+	if (rocksdb::GetAllKeyVersions(db->rep, rocksdb::Slice(first, key_bytes), rocksdb::Slice(last, key_bytes), versions_max, &versions).ok()) {
+		for (size_t i = 0; i < versions.size(); i++) {
+			const rocksdb::KeyVersion &v = versions[i];
+			bool newest = i == 0 || versions[i - 1].user_key != v.user_key;
+			if (newest && v.type == blobIndexType && v.user_key.size() == key_bytes && v.value.size() <= UINT8_MAX) {
+				listed.append(v.user_key).append(1, static_cast<char>(v.value.size())).append(v.value);
+			}
+		}
+	}
+	char *copy = static_cast<char *>(malloc(listed.size()));
+	*length = copy == nullptr ? 0 : listed.copy(copy, listed.size());
+	return copy;
+}
 
 void hyperkv_keep_files(rocksdb_t *db) { db->rep->DisableFileDeletions().PermitUncheckedError(); }
 

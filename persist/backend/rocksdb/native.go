@@ -31,8 +31,18 @@ func makeErrorsResumable(options dbOptions) {
 	C.hyperkv_make_errors_resumable(options.handle)
 }
 
-// allowCachedReads lets getCached work on a database that is opened with the options.
-func allowCachedReads(options dbOptions) { C.hyperkv_allow_cached_reads(options.handle) }
+// A fileSystem has the open files of one database. It is closed after the database and its options.
+type fileSystem struct{ handle *C.hyperkv_files }
+
+// allowCachedReads lets getCached and readBlob work on a database that is opened with the options.
+func allowCachedReads(options dbOptions) fileSystem {
+	return fileSystem{C.hyperkv_allow_cached_reads(options.handle)}
+}
+
+// readsCached is false on a system whose reads cannot be told not to wait.
+func (f fileSystem) readsCached() bool { return f.handle != nil }
+
+func (f fileSystem) close() { C.hyperkv_close_files(f.handle) }
 
 // getCached appends the value of a key to dst, unless that would take a read from the disk, or the opening of a file. The key may
 // lie in the spare capacity of dst.
@@ -84,6 +94,8 @@ func resumeDB(db database) error {
 func compactDB(db database, blobShare float64) error {
 	return nativeError(C.hyperkv_compact(db.handle, C.double(blobShare)))
 }
+
+func freeText(text *C.char) { C.free(unsafe.Pointer(text)) }
 
 func nativeError(text *C.char) error {
 	if text == nil {

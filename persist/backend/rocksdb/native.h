@@ -29,8 +29,18 @@ typedef struct {
 	size_t length;
 } hyperkv_value;
 
-void hyperkv_allow_cached_reads(rocksdb_options_t *options);
+// A hyperkv_files is the file system of one database, and has to outlast it. It is NULL where reads cannot be told not to wait.
+typedef struct hyperkv_files hyperkv_files;
+
+hyperkv_files *hyperkv_allow_cached_reads(rocksdb_options_t *options);
+void hyperkv_close_files(hyperkv_files *files);
 hyperkv_value hyperkv_get_cached(rocksdb_t *db, const rocksdb_readoptions_t *options, const char *key, size_t key_bytes);
+
+// hyperkv_read_blob_file is pread with RWF_NOWAIT, for a blob file that the database has open.
+#define HYPERKV_NOT_OPEN -2
+long hyperkv_read_blob_file(hyperkv_files *files, uint64_t number, uint64_t offset, char *buffer, size_t bytes);
+// hyperkv_list_blobs returns for each blob its key, the length of its blob index in one byte, and that index. The caller frees them.
+char *hyperkv_list_blobs(rocksdb_t *db, const char *first, const char *last, size_t key_bytes, size_t versions_max, size_t *length);
 
 void hyperkv_keep_files(rocksdb_t *db);
 char *hyperkv_live_files(rocksdb_t *db, uint64_t *manifest_bytes); // the caller frees the text

@@ -23,8 +23,8 @@ const (
 )
 
 // A budget divides Options.MemoryBytes: two memtables, the cache, and a quarter for the buffers of compactions and for
-// the files that are open.
-type budget struct{ memtableBytes, cacheBytes int64 }
+// the files that are open. The locator may take a quarter more, but seldom needs over three bytes for each value.
+type budget struct{ memtableBytes, cacheBytes, locatorBytes int64 }
 
 func divide(memoryBytes, diskBytes int64) budget {
 	if memoryBytes == 0 {
@@ -35,7 +35,7 @@ func divide(memoryBytes, diskBytes int64) budget {
 	if diskBytes > 0 {
 		memtableBytes = min(memtableBytes, max(diskBytes/memtableDiskParts, memtableBytesMin))
 	}
-	return budget{memtableBytes, memoryBytes*3/4 - 2*memtableBytes}
+	return budget{memtableBytes, memoryBytes*3/4 - 2*memtableBytes, memoryBytes / 4}
 }
 
 // uncachedFiles is how many files may be open beyond max_open_files: those that the reads under way keep open after
@@ -70,7 +70,10 @@ func newOptions(b budget, create bool, log *slog.Logger) (dbOptions, error) {
 
 		// Without its values a memtable makes a small file, so many are merged at a time, into a small first level.
 		"level_compaction_dynamic_level_bytes=true", "level0_file_num_compaction_trigger=8",
-		fmt.Sprint("max_bytes_for_level_base=", 2*b.memtableBytes), "target_file_size_base=16777216",
+		fmt.Sprint("max_bytes_for_level_base=", b.memtableBytes), "target_file_size_base=16777216",
+		// New numbers are the highest of their table. A file that has only one table's keys therefore overlaps no older file, and goes
+		// down through the levels without being rewritten. A smaller first level would leave too many such files.
+		"sst_partitioner_factory={id=SstPartitionerFixedPrefixFactory;length=1}",
 
 		// Indexes and filters are in the cache, in small parts, so memory does not grow with the data. What is asked for
 		// is nearly always there, so the last level needs no filter. Each read asks the filters of all first-level files, which
@@ -89,7 +92,7 @@ func newOptions(b budget, create bool, log *slog.Logger) (dbOptions, error) {
 	options, err := parseOptions(strings.Join(settings, ";"))
 	if err == nil {
 		makeErrorsResumable(options)
-		allowCachedReads(options)
+		options.files = allowCachedReads(options)
 		logTo(options, log)
 	}
 	return options, err

@@ -20,11 +20,22 @@ func (s *store) Get(t backend.Table, k backend.Key, dst []byte) (record []byte, 
 func (s *store) GetCached(t backend.Table, k backend.Key, dst []byte) (record []byte, found bool) {
 	record = dst
 	_ = s.guard.Do(func() error { // Get says that the store is closed
-		key := appendKey(dst, t, k)[len(dst):]
-		record, found = getCached(s.db, s.live.cached, key, dst)
+		record, found = s.getCached(t, k, dst)
 		return nil
 	})
 	return record, found
+}
+
+func (s *store) getCached(t backend.Table, k backend.Key, dst []byte) (record []byte, found bool) {
+	if t == backend.Values && k.Segment == 0 && s.dbOptions.files.readsCached() {
+		if at, located := s.locator.find(k.Number); located {
+			if record, outcome := readBlob(s.dbOptions.files, at, k.Number, dst); outcome != blobAbsent {
+				return record, outcome == blobFound
+			}
+		}
+		s.locator.missed(k.Number)
+	}
+	return getCached(s.db, s.live.cached, appendKey(dst, t, k)[len(dst):], dst)
 }
 
 func (s *store) Iterate(t backend.Table, from backend.Key, visit func(backend.Key, []byte) bool) error {

@@ -51,6 +51,7 @@ type store struct {
 	opening   string // tells the batches since Open from earlier ones, whose Sequence may have been any
 	guard     backend.Guard
 	collector *collector // nil if it is open for reading only
+	locator   *locator
 
 	folder *os.File
 	path   string // by which RocksDB reaches the folder
@@ -62,6 +63,9 @@ type store struct {
 	onDisk    readOptions // passes the memtables by
 
 	applied atomic.Uint64 // the Sequence of the last batch; written by Apply
+	// batch keeps its memory from one Apply to the next, until a Flush: new memory would cost a page fault for every four values.
+	// Owned by the caller of Apply and Flush.
+	batch writeBatch
 
 	mu      sync.Mutex // guards flushed
 	flushed uint64
@@ -102,6 +106,7 @@ func openStore(o backend.Options) (_ *store, err error) {
 	s.live = s.newView(snapshot{})
 	s.onDisk = newReadOptions(snapshot{})
 	s.onDisk.skipMemtables()
+	s.locator = startLocator(s.db, s.budget.locatorBytes)
 	if !o.ReadOnly {
 		s.collector = startCollector(s)
 	}
@@ -153,7 +158,7 @@ func (s *store) Stats() (stats backend.Stats) {
 	_ = s.guard.Do(func() error { // a closed store has nothing to tell
 		stats.DiskBytes = s.fileBytes()
 		stats.MemoryBytes = s.property("size-all-mem-tables") + s.property("block-cache-usage") +
-			s.property("estimate-table-readers-mem")
+			s.property("estimate-table-readers-mem") + s.locator.memoryBytes()
 		return nil
 	})
 	return stats
@@ -165,6 +170,7 @@ func (s *store) Close() error {
 			s.collector.stop()
 			err = s.flush()
 		}
+		s.locator.stop()
 		s.live.Close()
 		s.db.close()
 		s.onDisk.close()

@@ -5,6 +5,7 @@ package rocksdb
 import (
 	"bytes"
 	"crypto/rand"
+	"fmt"
 	"os"
 	"os/signal"
 	"path/filepath"
@@ -230,4 +231,37 @@ func TestWhatARoundGains(t *testing.T) {
 	f("only short values, all deleted", usage{tableBytes: 10 * mib}, 12*mib, 12*mib)
 	f("less than the keys take", usage{tableBytes: 1000 * mib, blobBytes: 2 * mib, garbageBytes: 2 * mib}, 100*mib, 0)
 	f("a tiny store", usage{tableBytes: 1000, blobBytes: 5000}, 6000, 0)
+}
+
+func writtenBytes(t *testing.T) (written int64) {
+	t.Helper()
+	counts, err := os.ReadFile("/proc/self/io")
+	must(t, err)
+	_, err = fmt.Sscanf(string(counts), "rchar: %d\nwchar: %d", new(int64), &written)
+	must(t, err)
+	return written
+}
+
+// Each batch has the highest keys of two tables, so each flush spans nearly all keys. The test counts for the whole process.
+func TestNewNumbersAreSeldomRewritten(t *testing.T) {
+	s, err := openStore(backend.Options{Dir: t.TempDir(), MemoryBytes: memoryBytesMin})
+	must(t, err)
+	defer func() { must(t, s.Close()) }()
+	const batches, keys = 120, 1000
+	before, record := writtenBytes(t), make([]byte, 100)
+	for i := range uint64(batches) {
+		b := &backend.Batch{Sequence: i + 1}
+		for n := i * keys; n < (i+1)*keys; n++ {
+			for _, table := range []backend.Table{backend.Directory, backend.Values} {
+				_, _ = rand.Read(record)
+				b.Put(table, backend.Key{Number: n}, record)
+			}
+		}
+		must(t, s.Apply(b))
+		must(t, s.Flush())
+		testkit.Eventually(t, "compactions end", func() bool { return s.property("compaction-pending")+s.property("num-running-compactions") == 0 })
+	}
+	if times := float64(writtenBytes(t)-before) / float64(s.fileBytes()); times > 3 {
+		t.Errorf("the data is written %.1f times", times)
+	}
 }

@@ -42,8 +42,14 @@ func (s *store) apply(b *backend.Batch) error {
 		s.collector.needRoom()
 		return err
 	}
-	w := writer{store: s, batch: newWriteBatch(), divided: map[number]bool{}}
-	defer w.batch.close()
+	if s.batch == (writeBatch{}) {
+		s.batch = newWriteBatch()
+	}
+	if batchBytes > s.budget.memtableBytes {
+		defer s.freeBatch()
+	}
+	s.batch.clear()
+	w := writer{store: s, batch: s.batch, divided: map[number]bool{}}
 	// A memtable inserts a key far faster behind the one before it, so each table's changes go in a row.
 	for table := range backend.Table(backend.Tables) {
 		for _, c := range b.Changes() {
@@ -59,6 +65,7 @@ func (s *store) apply(b *backend.Batch) error {
 	if err := s.resuming(func() error { return s.db.write(w.batch) }); err != nil {
 		return err
 	}
+	s.locator.forget(b.Changes())
 	s.applied.Store(b.Sequence)
 	s.collector.wrote(b.FreedBytes() + w.deletes*changeBytes)
 	if batchBytes >= s.budget.memtableBytes {
@@ -66,6 +73,13 @@ func (s *store) apply(b *backend.Batch) error {
 		_ = s.db.flushMemtables(false)
 	}
 	return nil
+}
+
+func (s *store) freeBatch() {
+	if s.batch != (writeBatch{}) {
+		s.batch.close()
+		s.batch = writeBatch{}
+	}
 }
 
 // resuming runs a write or a flush. RocksDB refuses those, without doing any part, after a background error: then
@@ -197,6 +211,7 @@ func (s *store) flush() error {
 	if s.options.ReadOnly {
 		return nil
 	}
+	s.freeBatch()
 	if err := s.verify(false); err != nil {
 		return err
 	}
