@@ -93,6 +93,12 @@ func digitsOf(n uint64) int { return len(strconv.FormatUint(n, 10)) }
 // random is splitmix64: eight bytes of state, two multiplications per number.
 type random struct{ state uint64 }
 
+// newRandom returns the numbers of one worker. The seed is mixed, since states that lie few steps apart give the same numbers.
+func newRandom(seed uint64, part int) random {
+	mixed := random{state: seed}
+	return random{state: mixed.next() + uint64(part)*0xd1342543de82ef95}
+}
+
 func (r *random) next() uint64 {
 	r.state += 0x9e3779b97f4a7c15
 	z := r.state
@@ -127,7 +133,7 @@ type picker struct {
 func newPicker(k Keys, seed uint64, part, parts int) picker {
 	p := picker{
 		pattern: k.Pattern, count: k.Count,
-		rng:    random{state: seed*0x9e3779b97f4a7c15 + uint64(part)*0xd1342543de82ef95},
+		rng:    newRandom(seed, part),
 		median: k.Median, stddev: k.Stddev,
 	}
 	p.first = share(k.Count, part, parts)

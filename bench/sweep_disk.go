@@ -120,10 +120,10 @@ type diskSweeper struct {
 	fleet fleet
 }
 
-// readSeed is the seed of a round of the load that is being measured; the warm-up is round -1. The keys of seed n+1 are those of
-// seed n without the first, so seeds lie far apart. Otherwise each turn would find the keys of the last one in memory.
+// readSeed is the seed of a round of the load that is being measured; the warm-up is round -1. A turn that repeated the keys
+// of an earlier one would find them in memory.
 func (s *diskSweeper) readSeed(round int) uint64 {
-	return uint64(len(s.sweep.Loads)*(s.plan.Rounds+1)+round+2) << 32
+	return uint64(len(s.sweep.Loads)*(s.plan.Rounds+1) + round + 2)
 }
 
 // diskArguments give a server the sweep's memory. HyperKV keeps its default AOF, and Kvrocks its default write-ahead log.
