@@ -299,6 +299,7 @@ func (e *Engine) Close() {
 	e.Shards.EndFetches()
 	if !e.Busy() { // or they wait for a script that nobody ends
 		e.fetches.Wait()
+		e.Shards.EndBackgroundReads()
 	}
 	e.posting.Lock()
 	defer e.posting.Unlock()

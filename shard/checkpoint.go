@@ -57,8 +57,10 @@ type StoredKey struct {
 	// Size is keyspace.Entry.ValueBytes. Of a string that IsInt it is the value, which has no segments.
 	Size  int64
 	IsInt bool
-	// Stays says that its value cannot be left on disk.
+	// Stays says that the record is not enough to make a stub: the name is too long for one, or members of the value expire.
 	Stays bool
+	// MemberDeadline is not in the directory. Whoever enters a key that Stays without its value takes it from MemberDeadlineIn.
+	MemberDeadline int64
 }
 
 // A Checkpoint is what is known of one at its cut.
@@ -229,21 +231,16 @@ func (s *Shard) takeIfDue(e keyspace.Entry) {
 		t = t.at(s.storeValue(e, p))
 	}
 	e.SetTag(uint64(t &^ (tagLists | tagChanged)))
-	key := StoredKey{Address: t.address(), Identity: stored.identities[0], Name: e.Key(), Type: e.Type(), Deadline: e.Deadline(), Stays: mustStay(e)}
+	key := StoredKey{Address: t.address(), Identity: stored.identities[0], Name: e.Key(), Type: e.Type(), Deadline: e.Deadline()}
+	key.Stays = mustStay(e) || e.MemberDeadline() != 0
 	if key.Size, key.IsInt = e.Int(); !key.IsInt {
 		key.Size = int64(e.ValueBytes())
 	}
 	p.sink.Key(&key)
 }
 
-// mustStay says that there can be no stub of a key: when its members expire is only known in memory.
-func mustStay(e keyspace.Entry) bool {
-	if e.IsString() || e.IsStub() {
-		return len(e.Key()) > keyspace.StubKeyBytesMax
-	}
-	v := e.DB().Value(0, e)
-	return v.MemberDeadline() != 0 || len(e.Key()) > keyspace.StubKeyBytesMax
-}
+// mustStay says that there can be no stub of a key, because its name is too long.
+func mustStay(e keyspace.Entry) bool { return len(e.Key()) > keyspace.StubKeyBytesMax }
 
 // ResumeCheckpoints tells a set without keys which is the last checkpoint that its backend has, and the highest number
 // there. The call has all shards.
@@ -286,8 +283,8 @@ func (s *Shard) PrefetchStored(database int, soonHash, laterHash uint64) {
 	db.PrefetchInsert(soonHash)
 }
 
-// EnterStored makes a key of the directory one of a database. One that Stays, or is the ledger's, has to be given its
-// value. Nobody hears of it. Owned by the turn.
+// EnterStored makes a key of the directory one of a database. One that is the ledger's, or whose name is too long for a
+// stub, has to be given its value. Nobody hears of it. Owned by the turn.
 func (s *Shard) EnterStored(database int, hash uint64, k *StoredKey, value Segments, now int64) (err error) {
 	db, access := s.databaseForWrite(database), s.set.Rules().Word(now)
 	var e keyspace.Entry
@@ -295,7 +292,7 @@ func (s *Shard) EnterStored(database int, hash uint64, k *StoredKey, value Segme
 	if k.IsInt {
 		e = db.PutInt(hash, k.Name, k.Size, k.Deadline, access)
 	} else {
-		e = db.PutStub(hash, k.Name, k.Type, int(k.Size), k.Deadline, access)
+		e = db.PutExpiringStub(hash, k.Name, k.Type, int(k.Size), k.Deadline, k.MemberDeadline, access)
 	}
 	if db.Len() == had {
 		return errTwice
@@ -304,6 +301,9 @@ func (s *Shard) EnterStored(database int, hash uint64, k *StoredKey, value Segme
 	s.disk.moved += db.Bytes() - before
 	if k.Deadline != 0 {
 		s.expiry.arm(s, k.Deadline)
+	}
+	if k.MemberDeadline != 0 {
+		s.expiry.arm(s, k.MemberDeadline)
 	}
 	if s.touch(database); value.Head != nil {
 		_, err = s.load(database, hash, e, value)

@@ -255,11 +255,17 @@ func (d DB) EachOf(s *Shard, visit func(e keyspace.Entry)) {
 }
 
 // EachWithMembers visits the collections on the call's shards that have members that expire,
-// for one who only reads.
+// for one who only reads. A value on disk stays there, and is left out if it cannot be read.
 func (d DB) EachWithMembers(visit func(*Collection)) {
+	var bench Bench
+	defer bench.Close()
 	for _, s := range d.call.shards {
 		if db := s.database(d.Number); db != nil {
 			db.EachWithMembers(func(e keyspace.Entry) {
+				if e.IsStub() {
+					s.showIfReadable(&bench, e, visit)
+					return
+				}
 				v := s.collectionOf(d.Number, e)
 				visit(&v)
 			})

@@ -26,6 +26,9 @@ func (s *Shard) isStored(database int, e keyspace.Entry) bool {
 	if _, isInt := e.Int(); isInt || e.IsStub() || t&tagChanged != 0 || t.address().Number > written || mustStay(e) {
 		return false
 	}
+	if at := e.MemberDeadline(); at != 0 && at < s.set.Now()+memberLeadMillis {
+		return false
+	}
 	if p := diskOf(e.DB()).partsOf(t); p != nil && p.takenBy > written {
 		return false
 	}
@@ -56,7 +59,7 @@ func (s *Shard) demote(database int, hash uint64, e keyspace.Entry) (freed int64
 	db := e.DB()
 	before := db.Bytes()
 	diskOf(db).forgetParts(tagOf(e))
-	db.PutStub(hash, e.Key(), e.Type(), e.ValueBytes(), e.Deadline(), e.Access())
+	db.PutExpiringStub(hash, e.Key(), e.Type(), e.ValueBytes(), e.Deadline(), e.MemberDeadline(), e.Access())
 	freed = before - db.Bytes()
 	s.disk.moved -= freed
 	s.disk.counts.demoted.Add(1)

@@ -121,6 +121,8 @@ type setDisk struct {
 	pageBytes atomic.Int64
 	// cached is the Backend as a CachedReader, or nil.
 	cached CachedReader
+	// background has the reads that the shards have begun by themselves.
+	background backgroundReads
 	// reads go to the goroutines that do them.
 	reads chan readJob
 	// requestedBytesMax is that of a Requester, or 0.
@@ -149,6 +151,8 @@ type shardDisk struct {
 	reads  map[uint64]*read // under way, by number
 	pinned map[uint64]int   // how many leases have a key, by its hash
 	inUse  valueInUse
+	// fetchesMembers says that collections are being loaded whose members are due; see coldmembers.go.
+	fetchesMembers bool
 	// loadedBytes is how much was ever loaded. A value counts for one loadedStep at most, or a large one would never
 	// have been loaded a short while ago.
 	loadedBytes int64

@@ -26,6 +26,10 @@ func (s *Shard) expireDueMembers(number int, db *keyspace.DB, now, start int64) 
 		if !e.Exists() || s.spares(e.Key()) {
 			return false, e.Exists()
 		}
+		if e.IsStub() {
+			s.fetchDueMembers(number, db, now)
+			return false, true
+		}
 		key := bytes.Clone(e.Key())
 		hash := Hash(key)
 		v := Collection{Value: db.Value(hash, e), shard: s, database: number, hash: hash, key: key}

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"maps"
+	"math"
 	"slices"
 
 	"hyperkv/shard/keyspace"
@@ -125,6 +126,15 @@ func parseHead(t object.Type, head []byte) (encoding object.Encoding, memberDead
 		return 0, 0, nil, errMalformed
 	}
 	return encoding, memberDeadline, head[1+n:], nil
+}
+
+// MemberDeadlineIn returns when the first member of a value expires according to its head, 0 for never.
+func MemberDeadlineIn(t object.Type, head []byte) (int64, error) {
+	_, at, _, err := parseHead(t, head)
+	if err == nil && (at > math.MaxInt64 || at != 0 && t.Layout().Expiry == nil) {
+		return 0, errMalformed
+	}
+	return int64(at), err
 }
 
 // fill gives a stub the value that some segments have. p is nil unless that is parted. After an error the stub is

@@ -42,7 +42,7 @@ func (k *key) expireOverdue() bool {
 	}
 	passed := func(deadline int64) bool { return deadline != 0 && deadline <= c.Clock }
 	whole := passed(e.Deadline())
-	if !whole && (e.IsStub() || e.IsString() || !passed(k.collection(k.database, e.Type()).MemberDeadline())) {
+	if !whole && !passed(e.MemberDeadline()) {
 		return false
 	}
 	// The Book records the expiry as this site's change.

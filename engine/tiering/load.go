@@ -7,6 +7,7 @@ import (
 	"runtime"
 
 	"hyperkv/shard"
+	"hyperkv/shard/keyspace"
 )
 
 // An arrival is a key of the directory on its way to its shard.
@@ -169,12 +170,25 @@ func (l *loader) end() (err error) {
 	return err
 }
 
+// complete reads what a key needs beside its record: its value if it can have no stub, or when its first member expires.
+func (s *Store) complete(a *arrival) (err error) {
+	switch {
+	case a.IsInt:
+	case a.database >= shard.LedgerFirst || len(a.Name) > keyspace.StubKeyBytesMax:
+		a.value, err = readValue(s.backend, a.Address)
+	case a.Stays:
+		var prefix shard.Segments
+		if prefix, err = readPrefix(s.backend, a.Address, 0); err == nil {
+			a.MemberDeadline, err = shard.MemberDeadlineIn(a.Type, prefix.Head)
+		}
+	}
+	return err
+}
+
 func (s *Store) enter(sh *shard.Shard, some []arrival) (err error) {
 	for i := range some {
-		if a := &some[i]; !a.IsInt && (a.Stays || a.database >= shard.LedgerFirst) {
-			if a.value, err = readValue(s.backend, a.Address); err != nil {
-				return fmt.Errorf("the key %.64q: %w", a.Name, err)
-			}
+		if err = s.complete(&some[i]); err != nil {
+			return fmt.Errorf("the key %.64q: %w", some[i].Name, err)
 		}
 	}
 	now := s.engine.NowMillis()

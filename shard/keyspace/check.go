@@ -24,7 +24,9 @@ func (d *DB) checkNodes() {
 	}
 	for cursor, first := uint64(0), true; first || cursor != 0; first = false {
 		cursor = d.Scan(cursor, func(e Entry) {
-			if e.r.typ() != object.String && !e.r.isStub() {
+			if e.r.isStub() {
+				d.setStubMembers(e, 0)
+			} else if e.r.typ() != object.String {
 				d.release(e)
 			}
 		})

@@ -20,11 +20,13 @@ type content struct {
 	width    int // of the integer n; 0: bytes count
 	typ      object.Type
 	encoding object.Encoding
+	// memberRoom is what a stub keeps behind its integer for the deadline of a member.
+	memberRoom uint8
 }
 
 func (c *content) tail() int {
 	if c.width != 0 {
-		return c.width
+		return c.width + int(c.memberRoom)
 	}
 	return varintBytes(len(c.bytes)) + len(c.bytes)
 }
@@ -45,7 +47,7 @@ func (c *content) write(r record, offset int) {
 
 func (c *content) flags() uint8 {
 	if c.width != 0 {
-		return uint8(c.width-1) << intWidthAt
+		return uint8(c.width-1)<<intWidthAt | c.memberRoom/memberBytes*flagMembers
 	}
 	return 0
 }
@@ -112,6 +114,7 @@ func (d *DB) put(hash uint64, key []byte, c *content, deadline int64, access uin
 func (d *DB) vacate(e Entry) {
 	if e.r.isStub() {
 		d.countStub(-1, e.r.integer())
+		d.setStubMembers(e, 0)
 	} else if e.r.typ() != object.String {
 		d.release(e)
 	}

@@ -32,7 +32,7 @@ const (
 	flagTag      = 1 << 1
 	flagsOptions = flagDeadline | flagTag
 	intWidthAt   = 2      // three bits: bytes of the integer, less one
-	flagMembers  = 1 << 5 // of a collection: its value begins with the earliest deadline of a member
+	flagMembers  = 1 << 5 // of a collection: its value begins, and its stub ends, with the earliest deadline of a member
 	flagCut      = 1 << 6 // equal to DB.cut: the record is not of the cut that is being taken (cut.go)
 
 	fixedBytes    = 5 // before the key length
@@ -182,7 +182,7 @@ func (r record) valueAt() (offset, length int) {
 func (r record) size() int {
 	offset, length := r.keyAt()
 	if r.isInt() || r.isStub() {
-		return offset + length + r.intWidth()
+		return offset + length + r.intWidth() + r.memberRoom()
 	}
 	length, offset = r.varint(offset + length)
 	return offset + length

@@ -10,7 +10,8 @@ import (
 
 // Where values are also on a disk, each record has a tag: eight bytes that mean nothing here, and stay with the key for
 // as long as that is there. And a record may be a stub, which has key, type and deadline, and in the place of
-// the value its size, as an integer has its number.
+// the value its size, as an integer has its number. The stub of a collection whose members expire has the earliest of
+// their deadlines behind its size, and keeps its place in the order of such collections.
 
 // onDisk is the encoding of a stub.
 const onDisk object.Encoding = 15
@@ -81,7 +82,8 @@ func (e Entry) SetTag(tag uint64) { binary.LittleEndian.PutUint64(e.r.tag()[:], 
 
 func (r record) isStub() bool { return r.encoding() == onDisk }
 
-// IsStub says that the value is not here. Then nothing may be asked of it but its type, StringLen and ValueBytes.
+// IsStub says that the value is not here. Then nothing may be asked of it but its type, StringLen, ValueBytes and
+// MemberDeadline.
 func (e Entry) IsStub() bool { return e.r.isStub() }
 
 // ValueBytes is about how much memory the value takes, or would if it were here; of a string, its length.
@@ -105,10 +107,42 @@ const StubKeyBytesMax = ds.SlotBytesMax / 2
 
 // PutStub sets key to the stub of a value of so many bytes. Otherwise it is like PutBytes.
 func (d *DB) PutStub(hash uint64, key []byte, t object.Type, bytes int, deadline int64, access uint32) Entry {
-	c := content{n: int64(bytes), width: intBytes(int64(bytes)), typ: t, encoding: onDisk}
-	d.countStub(1, int64(bytes))
-	return d.put(hash, key, &c, deadline, access)
+	return d.PutExpiringStub(hash, key, t, bytes, deadline, 0, access)
 }
+
+// PutExpiringStub is PutStub for a collection whose first member expires at memberDeadline; 0 is never.
+func (d *DB) PutExpiringStub(hash uint64, key []byte, t object.Type, bytes int, deadline, memberDeadline int64, access uint32) Entry {
+	c := content{n: int64(bytes), width: intBytes(int64(bytes)), typ: t, encoding: onDisk}
+	if memberDeadline != 0 {
+		c.memberRoom = memberBytes
+	}
+	d.countStub(1, int64(bytes))
+	e := d.put(hash, key, &c, deadline, access)
+	if memberDeadline != 0 {
+		clear(e.r.stubMembers())
+		d.setStubMembers(e, memberDeadline)
+	}
+	return e
+}
+
+// stubMembers is the field for the deadline of a member, which the stub must have.
+func (r record) stubMembers() []byte { return r.bytes(r.size()-memberBytes, memberBytes) }
+
+// setStubMembers moves a stub in the order of expiring members; 0 takes the stub out. The record keeps its size.
+func (d *DB) setStubMembers(stub Entry, at int64) {
+	if stub.r.memberRoom() == 0 {
+		return
+	}
+	if before := stub.r.memberDeadline(); before != 0 {
+		d.removeMembers(before, stub)
+	}
+	if binary.LittleEndian.PutUint64(stub.r.stubMembers(), uint64(at)); at != 0 {
+		d.insertMembers(at, stub)
+	}
+}
+
+// PostponeMembers has a stub whose members are due come up again at a later time. Its value keeps the true deadlines.
+func (d *DB) PostponeMembers(stub Entry, at int64) { d.setStubMembers(stub, at) }
 
 // StubSaves says that the stub of e would take less memory than e does.
 func (e Entry) StubSaves() bool {
@@ -117,7 +151,7 @@ func (e Entry) StubSaves() bool {
 	}
 	offset, length := e.r.keyAt()
 	size := e.r.size()
-	return size > ds.SlotBytesMax || ds.SlotBytes(offset+length+2) < ds.SlotBytes(size)
+	return size > ds.SlotBytesMax || ds.SlotBytes(offset+length+2+e.r.memberRoom()) < ds.SlotBytes(size)
 }
 
 // Fill gives a stub its value: the bytes of a string that is no integer, or the root of a collection whose nodes

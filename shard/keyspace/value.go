@@ -157,9 +157,15 @@ func (r record) memberDeadline() int64 {
 	if r.flags()&flagMembers == 0 || r.typ() == object.String {
 		return 0
 	}
+	if r.isStub() {
+		return int64(binary.LittleEndian.Uint64(r.stubMembers()))
+	}
 	offset, _ := r.valueAt()
 	return int64(binary.LittleEndian.Uint64(r.bytes(offset, memberBytes)))
 }
+
+// MemberDeadline is when the first member of a collection expires, or 0. A stub knows it too.
+func (e Entry) MemberDeadline() int64 { return e.r.memberDeadline() }
 
 // PutValue sets key to a collection with the given root, which is copied. Nothing
 // of an earlier value remains. Otherwise it is like PutBytes.
@@ -291,7 +297,20 @@ func (d *DB) NextMemberDue(now int64) Entry {
 	return Entry{d, record{d.records.At(ref)}, ref}
 }
 
-// EachWithMembers visits the collections that have members that expire. visit must not mutate.
+// EachMemberDue visits the collections among the first few in the order whose members are due, stubs as they are. visit
+// must not mutate.
+func (d *DB) EachMemberDue(now int64, visit func(Entry)) {
+	if d.members.count == 0 {
+		return
+	}
+	for _, ref := range d.members.leaf(d.members.at(position{}).below) {
+		if e := d.entry(ref); e.MemberDeadline() <= now {
+			visit(e)
+		}
+	}
+}
+
+// EachWithMembers visits the collections that have members that expire, stubs as they are. visit must not mutate.
 func (d *DB) EachWithMembers(visit func(Entry)) {
 	d.members.each(func(ref ds.Ref) { visit(d.entry(ref)) })
 }

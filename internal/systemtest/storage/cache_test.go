@@ -140,7 +140,7 @@ func TestKeysThatFillTheMemoryAreEvicted(t *testing.T) {
 	long := strings.Repeat("k", 100)
 	f("values on disk", "SET "+long+"$ @", 130)
 	f("counters", "INCR "+long+"$", 130)
-	f("fields that expire", "HSETEX k$ EX 10000 FIELDS 2 a @ b @", 270)
+	f("fields that expire", "HSETEX "+long+"$ EX 10000 FIELDS 2 a @ b @", 150)
 }
 
 // startCache has room for about 1,000 keys of fill.

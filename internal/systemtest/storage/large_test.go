@@ -236,6 +236,7 @@ func startSite(t *testing.T, name string) inside {
 			command := []string{"RPUSH list%d %d-%s", "SADD set%d %d-%s", "ZADD zset%d %d %[2]d-%s", "HSET hash%d %d %s", "XADD stream%d * %d %s"}[i%5]
 			return strings.Fields(fmt.Sprintf(command, members, i, "a-member-that-makes-it-long"))
 		})
+		s.do(fmt.Sprint("HEXPIRE hash", members, " 9999 FIELDS 1 3"))
 	}
 	return s
 }

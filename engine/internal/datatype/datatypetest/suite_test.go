@@ -228,9 +228,7 @@ func testDemotion(t *testing.T) {
 				for cursor, more := uint64(0), true; more; more = cursor != 0 {
 					cursor = db.Scan(cursor, func(e keyspace.Entry) {
 						if !e.IsStub() && !e.IsString() {
-							if v := db.Value(0, e); v.MemberDeadline() == 0 { // members that expire keep a value in memory
-								inMemory++
-							}
+							inMemory++
 						}
 					})
 				}

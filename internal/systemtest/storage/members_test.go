@@ -1,0 +1,125 @@
+package storage
+
+import (
+	"errors"
+	"fmt"
+	"strconv"
+	"testing"
+	"time"
+
+	"hyperkv/internal/testkit"
+	"hyperkv/shard"
+)
+
+// expiringSizes give a packed collection, one with trees, and one that is stored in several segments.
+var expiringSizes = []int{2, 600, 6000}
+
+// expiring makes a hash and a set of each size, whose member "0" expires at a time, and says how many keys those are.
+func (c client) expiring(at time.Time) int64 {
+	for _, size := range expiringSizes {
+		testkit.Load(c.t, c.Conn, 2*size, func(i int) []string {
+			return words(fmt.Sprintf([]string{"HSET hash%d %d value", "SADD set%d %d"}[i%2], size, i/2))
+		})
+		c.do(fmt.Sprintf("HPEXPIREAT hash%d %d FIELDS 1 0", size, at.UnixMilli()), fmt.Sprintf("SPEXPIREAT set%d %d MEMBERS 1 0", size, at.UnixMilli()))
+	}
+	return int64(2 * len(expiringSizes))
+}
+
+func (c client) wantFact(name string, want int64) {
+	c.t.Helper()
+	if got := c.fact(name); got != want {
+		c.t.Errorf("%s is %d, want %d", name, got, want)
+	}
+}
+
+func TestCollectionsWithExpiringMembersAreDemoted(t *testing.T) {
+	t.Parallel()
+	eachReal(t, func(t *testing.T, name string) {
+		dir, at := "data_dir="+quickDir(t), time.Now().Add(time.Hour)
+		s := start(t, name, dir)
+		keys := s.expiring(at)
+		digest := s.ask("DEBUG DIGEST")
+		s.do("DEBUG DEMOTE", "EXPIRE hash2 9999", "PERSIST hash2", "DEBUG DEMOTE") // which stores the record of a stub
+		for _, when := range []string{"demoted", "restarted"} {
+			s.wantFact(onDisk, keys)
+			s.expect("INFO keyspace", "subexpiry=6")
+			s.expect("DEBUG DIGEST", digest)
+			visited := 0 // as for a replica that is told the deadlines behind its snapshot
+			s.server.Engine().Shards.NewExclusive().Run(false, func(c *shard.Call) {
+				c.DBAt(0).EachWithMembers(func(v *shard.Collection) {
+					if v.MemberDeadline() == at.UnixMilli() {
+						visited++
+					}
+				})
+			})
+			if s.wantFact(onDisk, keys); int64(visited) != keys {
+				t.Errorf("%s: %d of %d collections show their deadlines", when, visited, keys)
+			}
+			if when == "demoted" {
+				_ = s.stop()
+				s = start(t, name, dir, "worker_threads=2")
+			}
+		}
+		s.expect("HPEXPIRETIME hash6000 FIELDS 1 0", strconv.FormatInt(at.UnixMilli(), 10))
+		s.do("DEL hash2", "SET hash600 text", "HPEXPIRE hash6000 3000 FIELDS 1 1", "DEBUG DEMOTE")
+		s.expect("INFO keyspace", "subexpiry=4")
+		s.wantFact(onDisk, keys-2) // one is gone, and one is about to lose a field
+	})
+}
+
+func TestMembersOnDiskExpireWithoutACommand(t *testing.T) {
+	t.Parallel()
+	testkit.Slow(t)
+	const lead = 9 * time.Second
+	expired := func(s inside, keys int64) {
+		s.await("INFO stats", fmt.Sprint("expired_subkeys:", keys, "\\r"))
+		s.wantFact(blocking, 0)
+		for _, size := range expiringSizes {
+			s.expect(fmt.Sprint("HLEN hash", size), fmt.Sprint("(integer) ", size-1))
+			s.expect(fmt.Sprint("SCARD set", size), fmt.Sprint("(integer) ", size-1))
+		}
+	}
+	f := func(row string, test func(t *testing.T)) {
+		t.Run(row, func(t *testing.T) {
+			t.Parallel()
+			test(t)
+		})
+	}
+	for _, name := range real {
+		f("after a restart with "+name, func(t *testing.T) {
+			dir := "data_dir=" + quickDir(t)
+			s := start(t, name, dir)
+			keys := s.expiring(time.Now().Add(lead))
+			_ = s.stop()
+			expired(start(t, name, dir), keys)
+		})
+	}
+	f("on a replica", func(t *testing.T) {
+		_, first := pretend()
+		_, second := pretend()
+		s, replica := start(t, first, "repl_diskless_sync_delay=0"), start(t, second)
+		replica.follow(s)
+		replica.await("INFO replication", "master_link_status:up")
+		keys := s.expiring(time.Now().Add(lead))
+		s.do("WAIT 1 0", "DEBUG DEMOTE")
+		replica.do("DEBUG DEMOTE")
+		s.wantFact(onDisk, keys)
+		replica.wantFact(onDisk, keys)
+		expired(s, keys)
+		replica.await("INFO keyspace", "subexpiry=0")
+		replica.expect("DEBUG DIGEST", s.ask("DEBUG DIGEST"))
+	})
+	f("while the disk fails for a time", func(t *testing.T) {
+		disk, name := pretend()
+		s := start(t, name)
+		keys := s.expiring(time.Now().Add(lead))
+		s.do("DEBUG DEMOTE")
+		s.wantFact(onDisk, keys)
+		disk.FailReads(errors.New("bad sector"))
+		testkit.Eventually(t, "a failed read of each value", func() bool { return s.fact("storage_read_failures_total") >= keys })
+		s.do("HSETEX warm PX 1 FIELDS 1 f v") // which the others do not hold up
+		s.await("EXISTS warm", "0")
+		disk.FailReads(nil)
+		expired(s, keys+1)
+	})
+}
