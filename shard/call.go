@@ -102,7 +102,8 @@ type Call struct {
 
 	used uint64 // the hash of the key that the command has used last
 
-	reserved int // of Reserve, until the command is over
+	reserved   int // of Reserve, until the command is over
+	pagedReads pagedReads
 
 	changes int // how many mutations this command made so far
 	counted int // how many of them the statistics need not count any more

@@ -54,7 +54,7 @@ type StoredKey struct {
 	Name     []byte
 	Type     object.Type
 	Deadline int64
-	// Size is keyspace.Entry.ValueBytes. Of a string that IsInt it is the value, which has no segments.
+	// Size is keyspace.Entry.ValueBytes, with absent leaves. Of a string that IsInt it is the value, which has no segments.
 	Size  int64
 	IsInt bool
 	// Stays says that the record is not enough to make a stub: the name is too long for one, or members of the value expire.
@@ -167,6 +167,7 @@ func (set *Set) CheckpointWritten(cuts ...Checkpoint) {
 	d := set.disk.Load()
 	d.written.Store(cuts[len(cuts)-1].LastNumber)
 	for _, s := range set.Shards {
+		s.pageOut()
 		s.Do(s.publishFootprint) // there is more to demote
 	}
 	for _, cut := range cuts {
@@ -234,7 +235,7 @@ func (s *Shard) takeIfDue(e keyspace.Entry) {
 	key := StoredKey{Address: t.address(), Identity: stored.identities[0], Name: e.Key(), Type: e.Type(), Deadline: e.Deadline()}
 	key.Stays = mustStay(e) || e.MemberDeadline() != 0
 	if key.Size, key.IsInt = e.Int(); !key.IsInt {
-		key.Size = int64(e.ValueBytes())
+		key.Size = wholeBytes(e)
 	}
 	p.sink.Key(&key)
 }

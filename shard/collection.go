@@ -22,6 +22,7 @@ type Collection struct {
 	key      []byte
 	changes  announced
 	members  object.MemberObserver // who is told of members, once it changes
+	paging   *paging               // nil unless it had absent leaves when it was opened
 }
 
 // announced says to whom it was announced that a collection changes.
@@ -101,6 +102,9 @@ func (d DB) collection(s *Shard, hash uint64, key []byte, e keyspace.Entry) *Col
 	// Field by field: a whole one would be made elsewhere and copied (BenchmarkBursts).
 	v.Open(s.database(d.Number), hash, e)
 	v.call, v.shard, v.database, v.hash, v.key, v.changes, v.members = c, s, d.Number, hash, key, 0, nil
+	if s.disk != nil {
+		v.attachPaging()
+	}
 	return v
 }
 
@@ -192,6 +196,7 @@ func (d DB) Drop(v *Collection) { d.Delete(v.key, v.Entry()) }
 // CopyTo makes newKey of database to a copy of the collection, with the given
 // deadline; it replaces what newKey was, and is not the same key.
 func (d DB) CopyTo(v *Collection, to DB, newKey []byte, deadline int64) keyspace.Entry {
+	v.pageInAll()
 	m := mutation{op: opCopyValue, key: newKey, from: &v.Value, deadline: deadline}
 	m.twin = d.takeTwin(v, to, newKey)
 	return to.mutate(m)
@@ -201,6 +206,7 @@ func (d DB) CopyTo(v *Collection, to DB, newKey []byte, deadline int64) keyspace
 // one shard nothing but its root is copied.
 func (d DB) MoveTo(v *Collection, to DB, newKey []byte, deadline int64) {
 	if d.call.shardOf(newKey, d.call.hashOf(newKey)) == v.shard && to.Number == v.database {
+		v.pageInAll()
 		v.shard.announceMove(v.database, v.hash, v.key)
 		to.mutate(mutation{op: opMoveValue, key: newKey, from: &v.Value, deadline: deadline})
 	} else {

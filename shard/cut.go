@@ -42,7 +42,7 @@ type Taker interface {
 	// Take takes a key, which is borrowed as everything of a database; v is its value if
 	// it is a collection. Keys and members whose time has come may be among what is taken.
 	Take(database int, e keyspace.Entry, v *Collection)
-	// TakeStub takes a key whose value is on disk, and was when the cut began.
+	// TakeStub takes a key whose value is on disk, at least in part, and was when the cut began.
 	TakeStub(database int, stub Stub)
 	// Large says that a collection is better taken in parts. Begin puts one behind the values
 	// that have been begun, and BeginText a string. Continue goes on with the first of them for
@@ -167,7 +167,11 @@ func (s *Shard) take(number int, e keyspace.Entry) {
 		return
 	}
 	if e.IsStub() {
-		s.cut.taker.TakeStub(number, StubOf(e))
+		s.cut.taker.TakeStub(number, s.set.stubOf(e))
+		return
+	}
+	if g := pagingOf(e); g != nil {
+		s.cut.taker.TakeStub(number, pagedStubOf(e, g))
 		return
 	}
 	if e.IsString() {
@@ -178,7 +182,7 @@ func (s *Shard) take(number int, e keyspace.Entry) {
 	s.cut.taker.Take(number, e, &v)
 }
 
-// takeForCut takes a key that is about to be loaded or demoted, and is not large in memory.
+// takeForCut takes a key that is about to be loaded or demoted, or is paged, and so is not large in memory.
 func (s *Shard) takeForCut(e keyspace.Entry) {
 	if s.cut == nil {
 		return
@@ -197,7 +201,7 @@ func (c *cut) needs(s *Shard, number int, e keyspace.Entry) bool {
 func (s *Shard) collectionOf(number int, e keyspace.Entry) Collection {
 	key := e.Key()
 	hash := Hash(key)
-	return Collection{Value: e.DB().Value(hash, e), shard: s, database: number, hash: hash, key: key}
+	return Collection{Value: e.DB().Value(hash, e), shard: s, database: number, hash: hash, key: key, paging: pagingOf(e)}
 }
 
 // snapshotListener is the copy-on-write of a cut: it takes what is about to change, or keeps it if it is large. It is

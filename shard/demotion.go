@@ -57,9 +57,9 @@ func (s *Shard) demote(database int, hash uint64, e keyspace.Entry) (freed int64
 		s.set.disk.Load().endUse(s)
 	}
 	db := e.DB()
-	before := db.Bytes()
+	before, valueBytes := db.Bytes(), wholeBytes(e)
 	diskOf(db).forgetParts(tagOf(e))
-	db.PutExpiringStub(hash, e.Key(), e.Type(), e.ValueBytes(), e.Deadline(), e.MemberDeadline(), e.Access())
+	db.PutExpiringStub(hash, e.Key(), e.Type(), int(valueBytes), e.Deadline(), e.MemberDeadline(), e.Access())
 	freed = before - db.Bytes()
 	s.disk.moved -= freed
 	s.disk.counts.demoted.Add(1)
@@ -130,6 +130,7 @@ const barrenReviews = 10
 
 func (s *Shard) reviewDisk() {
 	d := s.disk
+	s.reviewLeaves()
 	if d.reviews++; d.reviews%barrenReviews == 0 {
 		d.barrenAt = 0
 	}

@@ -61,6 +61,8 @@ type Address struct {
 type Segments struct {
 	Head []byte
 	Rest map[uint32][]byte
+	// paged says that leaves are left out; see paging.go.
+	paged bool
 }
 
 // A tag is what a record knows of the disk:
@@ -121,6 +123,8 @@ type setDisk struct {
 	pageBytes atomic.Int64
 	// cached is the Backend as a CachedReader, or nil.
 	cached CachedReader
+	// segments is the Backend as a SegmentReader, or nil.
+	segments SegmentReader
 	// background has the reads that the shards have begun by themselves.
 	background backgroundReads
 	// reads go to the goroutines that do them.
@@ -151,6 +155,7 @@ type shardDisk struct {
 	reads  map[uint64]*read // under way, by number
 	pinned map[uint64]int   // how many leases have a key, by its hash
 	inUse  valueInUse
+	leaves leafCache
 	// fetchesMembers says that collections are being loaded whose members are due; see coldmembers.go.
 	fetchesMembers bool
 	// loadedBytes is how much was ever loaded. A value counts for one loadedStep at most, or a large one would never
@@ -176,6 +181,8 @@ type diskDatabase struct {
 	list        tag // that they are on
 	// parts are those of large values in memory, by number. One that has none is stored whole when it changes.
 	parts map[uint64]*parts
+	// pageable has the paging of those parts that have one.
+	pageable map[uint64]*paging
 }
 
 // parts says what has changed of a large value since a checkpoint took it.
@@ -186,6 +193,7 @@ type parts struct {
 	takenBy uint64
 	// storedBytes is how large the value was then.
 	storedBytes int64
+	paging      *paging // nil unless the value may have absent leaves
 }
 
 func diskOf(db *keyspace.DB) *diskDatabase { return db.Owner().(*diskDatabase) }
@@ -207,14 +215,17 @@ func (d *diskDatabase) partsOf(t tag) *parts {
 
 func (d *diskDatabase) setParts(number uint64, p *parts) {
 	if d.parts == nil {
-		d.parts = map[uint64]*parts{}
+		d.parts, d.pageable = map[uint64]*parts{}, map[uint64]*paging{}
 	}
-	d.parts[number] = p
+	if d.parts[number] = p; p.paging != nil {
+		d.pageable[number] = p.paging
+	}
 }
 
 func (d *diskDatabase) forgetParts(t tag) {
 	if t&tagParted != 0 {
 		delete(d.parts, t.address().Number)
+		delete(d.pageable, t.address().Number)
 	}
 }
 
@@ -228,6 +239,7 @@ func (c *Call) SetBackend(b Backend) {
 		d.requestedBytesMax = r.RequestedBytesMax()
 	}
 	d.cached, _ = b.(CachedReader)
+	d.segments, _ = b.(SegmentReader)
 	for range readsMax {
 		go d.read(c.set.closed)
 	}
@@ -239,6 +251,7 @@ func (c *Call) SetBackend(b Backend) {
 			db.Close()
 		}
 		s.disk = &shardDisk{reads: map[uint64]*read{}, pinned: map[uint64]int{}}
+		s.disk.leaves.counts = &s.disk.counts
 		s.listen(listenBackend, true)
 	}
 	c.set.disk.Store(d)
@@ -271,7 +284,12 @@ func (backendListener) beforeChange(s *Shard, n *notice) {
 	if !e.Exists() {
 		return
 	}
-	s.takeIfDue(e)
+	if s.takeIfDue(e); s.undoes() {
+		s.keepPaging(e)
+	}
+	if s.cut != nil && pagingOf(e) != nil { // while the value has its parts, which it may be about to lose
+		s.takeForCut(e)
+	}
 	t, stored := tagOf(e), diskOf(n.db)
 	p, creates := stored.partsOf(t), n.op.creates(n.entry.Exists())
 	if n.op != opDeadline && (p == nil || n.op == opDelete || n.op == opExpire || creates) {
@@ -397,14 +415,17 @@ func (d *shardDisk) grown(bytes int64) {
 type diskCounts struct {
 	stubs, keys, volatile          atomic.Int64
 	demoted, loaded, readUnderTurn atomic.Uint64
+	pagedOut, leafReads            atomic.Uint64
 }
 
 // DiskStats say how values come and go.
 type DiskStats struct {
 	// Stubs is how many values are only on disk, and UnwrittenBytes about how much is only in memory.
 	Stubs, UnwrittenBytes int64
-	// ReadUnderTurn are those of the Loaded for which a shard has waited.
+	// ReadUnderTurn are those of the Loaded and of the LeafReads for which a shard has waited.
 	Demoted, Loaded, ReadUnderTurn uint64
+	// PagedOut counts leaves of lists and streams that have left memory, and LeafReads those that commands have read since.
+	PagedOut, LeafReads uint64
 }
 
 // DiskStats are those of a set with a Backend. Safe for concurrent use.
@@ -413,6 +434,7 @@ func (set *Set) DiskStats() DiskStats {
 	for _, s := range set.Shards {
 		c := &s.disk.counts
 		sum.Stubs += c.stubs.Load()
+		sum.PagedOut, sum.LeafReads = sum.PagedOut+c.pagedOut.Load(), sum.LeafReads+c.leafReads.Load()
 		sum.Demoted, sum.Loaded, sum.ReadUnderTurn = sum.Demoted+c.demoted.Load(), sum.Loaded+c.loaded.Load(), sum.ReadUnderTurn+c.readUnderTurn.Load()
 	}
 	return sum

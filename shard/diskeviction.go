@@ -108,7 +108,7 @@ func (s *Shard) measureCache() (size cacheSize) {
 			sweeping = false
 			for number := range s.existing.all {
 				db := s.databases[number]
-				size.diskBytes += db.StubBytes() + int64(db.Len())*storedKeyBytes
+				size.diskBytes += db.StubBytes() + diskOf(db).absentBytes() + int64(db.Len())*storedKeyBytes
 				size.keyBytes, size.memoryBytes = size.keyBytes+db.KeyBytes(), size.memoryBytes+db.Bytes()
 			}
 			size.memoryBytes = max(size.memoryBytes-s.withheldBytes(), 0)
@@ -176,7 +176,7 @@ func (s *Shard) evictForDebt(debt *evictionDebt, most int64) (threshold int64, d
 			break
 		}
 		keyBytes, valueBytes := v.Entry.KeyBytes(), int64(v.Entry.ValueBytes())
-		debt.diskBytes, debt.keyBytes = debt.diskBytes-keyBytes-valueBytes-storedKeyBytes, debt.keyBytes-keyBytes
+		debt.diskBytes, debt.keyBytes = debt.diskBytes-keyBytes-wholeBytes(v.Entry)-storedKeyBytes, debt.keyBytes-keyBytes
 		if debt.memoryBytes -= keyBytes; !v.Entry.IsStub() {
 			debt.memoryBytes -= valueBytes
 		}

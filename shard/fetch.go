@@ -9,6 +9,7 @@ import (
 
 	"hyperkv/resp"
 	"hyperkv/shard/keyspace"
+	"hyperkv/shard/object"
 )
 
 // Whoever knows which keys it is going to need fetches their values before it takes a turn. One who meets a stub all
@@ -110,6 +111,8 @@ func (s *Shard) eachStub(needs []Need, visit func(need int, stub keyspace.Entry)
 type read struct {
 	Address
 	short bool // enough to be requested
+	// paged is the type of a value that is read without its leaves, and otherwise object.None.
+	paged object.Type
 	once  sync.Once
 	value Segments
 	err   error
@@ -139,13 +142,29 @@ func (d *setDisk) read(closed <-chan struct{}) {
 				d.Backend.(Requester).Request(addresses)
 			}
 			for _, r := range j.reads {
-				r.once.Do(func() { r.value, r.err = d.ReadValue(r.Address) })
+				r.once.Do(func() { r.value, r.err = d.readValue(r.Address, r.paged) })
 			}
 			j.waiting.Done()
 		case <-closed:
 			return
 		}
 	}
+}
+
+// readValue reads a value, or only its nodes and ends; paged is as in a read.
+func (d *setDisk) readValue(at Address, paged object.Type) (Segments, error) {
+	if paged != object.None {
+		return readPaged(d.segments, at.Number, paged)
+	}
+	return d.ReadValue(at)
+}
+
+// pagedType is read.paged for a stub.
+func (set *Set) pagedType(stub keyspace.Entry) object.Type {
+	if set.loadsPaged(stub) {
+		return stub.Type()
+	}
+	return object.None
 }
 
 // A Lease keeps values in memory until End.
@@ -292,11 +311,11 @@ func (p *leasePart) begin() {
 		at := tagOf(e).address()
 		r := d.reads[at.Number]
 		if r == nil {
-			r = &read{Address: at, short: !at.Parted && e.ValueBytes() < shortBytesMax}
+			r = &read{Address: at, short: !at.Parted && e.ValueBytes() < shortBytesMax, paged: p.shard.set.pagedType(e)}
 			d.reads[at.Number] = r
 		}
 		if !mine[r] {
-			bytes := int64(e.ValueBytes())
+			bytes := bytesToLoad(e, r.paged != object.None)
 			mine[r], p.reads = true, append(p.reads, r)
 			p.valueBytes, p.largestBytes = p.valueBytes+bytes, max(p.largestBytes, bytes)
 		}
@@ -408,14 +427,18 @@ func (s *Shard) load(database int, hash uint64, stub keyspace.Entry, value Segme
 		s.keepKey(db, hash, stub.Key(), stub)
 	}
 	s.takeForCut(stub)
-	before := db.Bytes()
+	before, storedBytes := db.Bytes(), int64(stub.ValueBytes())
 	e, p, err := fill(hash, stub, value, at.Parted)
 	if err != nil {
 		return e, err
 	}
 	if p != nil {
-		p.storedBytes = int64(e.ValueBytes())
-		diskOf(db).setParts(at.Number, p)
+		if p.storedBytes = int64(e.ValueBytes()); value.paged {
+			p.storedBytes = max(p.storedBytes, storedBytes)
+		}
+		if diskOf(db).setParts(at.Number, p); p.marks != nil {
+			s.notePageable(e, at.Number, p)
+		}
 	}
 	if !e.IsString() {
 		v := db.Value(hash, e)
@@ -440,10 +463,10 @@ func (f readFailure) Error() string {
 	return fmt.Sprintf("the value of %.64q cannot be read from the storage backend: %v", f.key, f.err)
 }
 
-// readNow reads the value of a stub while the shard waits.
-func (s *Shard) readNow(stub keyspace.Entry) Segments {
+// readNow reads the value of a stub while the shard waits; paged is as in a read.
+func (s *Shard) readNow(stub keyspace.Entry, paged object.Type) Segments {
 	s.disk.counts.readUnderTurn.Add(1)
-	value, err := s.set.disk.Load().ReadValue(tagOf(stub).address())
+	value, err := s.set.disk.Load().readValue(tagOf(stub).address(), paged)
 	if err != nil {
 		panic(readFailure{stub.Key(), err})
 	}
@@ -451,17 +474,20 @@ func (s *Shard) readNow(stub keyspace.Entry) Segments {
 }
 
 func (s *Shard) loadNow(database int, hash uint64, stub keyspace.Entry) keyspace.Entry {
-	e, err := s.load(database, hash, stub, s.readNow(stub))
+	e, err := s.load(database, hash, stub, s.readNow(stub, s.set.pagedType(stub)))
 	if err != nil {
 		panic(readFailure{stub.Key(), err})
 	}
 	return e
 }
 
-// runReading runs a handler that may meet a readFailure.
+// runReading runs a handler that may meet a readFailure or a refusedRead.
 func (c *Call) runReading(h Handler) (err error) {
 	returned := false
 	defer func() {
+		if c.pagedReads.leaves > 0 {
+			c.endPagedReads()
+		}
 		if returned || c.changes > 0 {
 			return
 		}
@@ -469,6 +495,8 @@ func (c *Call) runReading(h Handler) (err error) {
 		case nil: // the goroutine ends
 		case readFailure:
 			err = resp.Error("IOERR " + thrown.Error())
+		case refusedRead:
+			err = thrown.reply
 		default:
 			panic(thrown)
 		}
@@ -482,10 +510,19 @@ func (c *Call) runReading(h Handler) (err error) {
 func (d DB) EachValue(s *Shard, visit func(e keyspace.Entry, v *Collection)) {
 	var bench Bench
 	defer bench.Close()
+	d.call.pagedReads.walks = true
+	defer func() { d.call.pagedReads.walks = false }()
 	d.EachOf(s, func(e keyspace.Entry) {
+		var err error
 		if !e.IsStub() {
 			visit(e, d.OpenCollection(e.Key(), e))
-		} else if err := bench.Show(new(StubOf(e)), s.readNow(e), visit); err != nil {
+		} else if stub := s.set.stubOf(e); stub.Paged {
+			s.disk.counts.readUnderTurn.Add(1)
+			err = bench.ShowPaged(&stub, s.set.disk.Load().segments, visit)
+		} else {
+			err = bench.Show(&stub, s.readNow(e, object.None), visit)
+		}
+		if err != nil {
 			panic(readFailure{e.Key(), err})
 		}
 	})

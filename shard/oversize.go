@@ -12,6 +12,8 @@ import (
 //     fetched. So a client that pages through a value larger than the limit does not load it for each page.
 //  3. No write is refused for the memory that the value in use takes.
 //  4. Any value can be loaded, or it could never be trimmed. But clients cannot grow one beyond half of the limit.
+//
+// Lists and streams escape these rules where they are paged; see paging.go.
 
 const (
 	// A value of more than this part of the limit is bulky.
@@ -137,11 +139,16 @@ const errOversize resp.Error = "OOM the value would grow beyond half of max_memo
 
 // mayGrowTo reports whether the call may make a value so large. What a primary or a log brings cannot be refused.
 func (c *Call) mayGrowTo(valueBytes int) bool {
-	if c.set.disk.Load() == nil || c.Client == nil || c.Client.Primary || c.Client.Exact || c.Client.Loads {
+	if c.set.disk.Load() == nil || !c.isRefusable() {
 		return true
 	}
 	limit := c.set.limit.Load().Bytes
 	return limit == 0 || int64(valueBytes) <= limit/2
+}
+
+// isRefusable reports whether the call is a client's, and not that of a primary, a log or the server itself.
+func (c *Call) isRefusable() bool {
+	return c.Client != nil && !c.Client.Primary && !c.Client.Exact && !c.Client.Loads
 }
 
 // CheckGrowth returns the error of a command that would make the collection under a key too large for a Backend by
@@ -160,6 +167,11 @@ func (c *Call) CheckGrowth(key []byte) error {
 		return nil
 	}
 	bytes := e.ValueBytes()
+	if c.set.mayPage(e) { // only the groups of a stream have to fit
+		if bytes -= e.TreeBytes(); e.IsStub() {
+			bytes = 0
+		}
+	}
 	for _, arg := range c.Args {
 		bytes += len(arg)
 	}

@@ -58,7 +58,7 @@ func (s *Shard) storeValue(e keyspace.Entry, to *checkpoint) Address {
 		}
 	}
 	if at.Parted {
-		bytes := int64(e.ValueBytes())
+		bytes := wholeBytes(e)
 		to.freedBytes += max(p.storedBytes-bytes, 0)
 		p.takenBy, p.storedBytes = to.last, bytes
 	}
@@ -107,6 +107,7 @@ func (s *Shard) storeCollection(e keyspace.Entry, at Address, p *parts, head []b
 				sink.Segment(at.Number, segment, bytes)
 			}
 		}, func(segment uint32) { sink.DropSegment(at.Number, segment) })
+		s.notePageable(e, at.Number, p)
 	case object.HasTrees(v.Type(), v.Encoding()):
 		s.disk.buffer = object.AppendWhole(s.disk.buffer[:0], v.Type(), &v)
 		sink.Segment(at.Number, 0, head, s.disk.buffer)
@@ -151,7 +152,11 @@ func fill(hash uint64, stub keyspace.Entry, from Segments, parted bool) (e keysp
 		all := map[uint32][]byte{0: body} // others may read the same segments
 		maps.Copy(all, from.Rest)
 		p = new(parts)
-		body, p.marks, err = object.Load(t, encoding, all, db.Nodes())
+		load := object.Load
+		if from.paged {
+			load = object.LoadPaged
+		}
+		body, p.marks, err = load(t, encoding, all, db.Nodes())
 	default:
 		body, err = object.LoadWhole(t, encoding, body, db.Nodes())
 	}
@@ -192,11 +197,15 @@ type Stub struct {
 	Deadline int64
 	Access   uint32
 	Bytes    int
+	// Paged says that the value is to be shown by Bench.ShowPaged, because it may be larger than memory.
+	Paged bool
+	// resident is nil, or what memory had of a value that is not a stub, but has absent leaves.
+	resident *Segments
 }
 
 // StubOf is that of an entry which IsStub. Its Name is borrowed.
 func StubOf(e keyspace.Entry) Stub {
-	return Stub{tagOf(e).address(), e.Key(), e.Type(), e.Deadline(), e.Access(), e.ValueBytes()}
+	return Stub{Address: tagOf(e).address(), Name: e.Key(), Type: e.Type(), Deadline: e.Deadline(), Access: e.Access(), Bytes: e.ValueBytes()}
 }
 
 // A Bench is where values are looked at that stay on disk. It belongs to one goroutine, which closes it.
@@ -204,15 +213,27 @@ type Bench struct{ db *keyspace.DB }
 
 // Show shows a key with its value, borrowed; v is nil for a string.
 func (b *Bench) Show(stub *Stub, value Segments, visit func(e keyspace.Entry, v *Collection)) error {
+	return b.show(stub, value, nil, visit)
+}
+
+// show reads absent leaves from a reader, which is nil if the value is whole.
+func (b *Bench) show(stub *Stub, value Segments, from SegmentReader, visit func(e keyspace.Entry, v *Collection)) error {
 	if b.db == nil {
 		b.db = keyspace.New()
 	}
 	hash := Hash(stub.Name)
-	e, _, err := fill(hash, b.db.PutStub(hash, stub.Name, stub.Type, stub.Bytes, stub.Deadline, stub.Access), value, stub.Parted)
+	e, p, err := fill(hash, b.db.PutStub(hash, stub.Name, stub.Type, stub.Bytes, stub.Deadline, stub.Access), value, stub.Parted)
 	switch {
 	case err != nil:
 	case e.IsString():
 		visit(e, nil)
+	case p != nil && from != nil:
+		g := &paging{key: stub.Name, number: stub.Number, marks: p.marks, from: from, cache: new(leafCache)}
+		g.estimateLeaves(int64(stub.Bytes - e.ValueBytes()))
+		err = CatchReadFailure(func() error {
+			visit(e, &Collection{Value: b.db.Value(hash, e), hash: hash, key: stub.Name, paging: g})
+			return nil
+		})
 	default:
 		visit(e, &Collection{Value: b.db.Value(hash, e), hash: hash, key: stub.Name})
 	}

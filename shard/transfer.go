@@ -89,7 +89,7 @@ func (s *Shard) isLong(p *Passage) bool {
 		return false
 	}
 	e := db.Find(Hash(p.Key), p.Key)
-	return e.Exists() && e.TreeBytes() >= s.set.TransferBytes*transferSlices
+	return e.Exists() && e.TreeBytes() >= s.set.TransferBytes*transferSlices && pagingOf(e) == nil
 }
 
 // Worthwhile reports whether the collection is long enough to be copied ahead. The caller holds the turns of Shards.

@@ -43,6 +43,7 @@ type shardUndo struct {
 	emptied   []emptiedDatabase
 	watches   []keptWatch
 	large     []keptLarge
+	pagings   []keptPaging
 	dirty     uint64
 	dropped   int // how many the disk had
 	random    uint64
@@ -106,6 +107,9 @@ func (s *Shard) endUndo() {
 	u := &s.undo
 	for _, log := range u.logs {
 		log.End()
+	}
+	for _, k := range u.pagings {
+		k.parts.marks.EndUndo()
 	}
 	for _, e := range u.emptied {
 		s.discard(e.db, e.async)
@@ -188,6 +192,7 @@ func (s *Shard) undoDatabases() {
 	if s.disk != nil {
 		revived = map[uint64]bool{}
 		defer s.disk.undrop(u.dropped, revived)
+		s.undoPagings()
 	}
 	for _, log := range u.logs {
 		db := log.DB()
@@ -351,8 +356,8 @@ func (s *Shard) keepEmptied(db *keyspace.DB, async bool) bool {
 func (u *shardUndo) forget() {
 	u.spare = append(u.spare, u.logs...)
 	u.of, u.logs = nil, u.logs[:0]
-	if len(u.databases)+len(u.watches)+len(u.large) > 0 { // which is rare
-		u.databases, u.emptied, u.watches, u.large = nil, nil, nil, nil
+	if len(u.databases)+len(u.watches)+len(u.large)+len(u.pagings) > 0 { // which is rare
+		u.databases, u.emptied, u.watches, u.large, u.pagings = nil, nil, nil, nil, nil
 	}
 }
 

@@ -1,6 +1,9 @@
 package shard
 
-// A ValueSize says how large the value of a key is, and where it is. A key that does not exist has the zero ValueSize.
+import "hyperkv/shard/keyspace"
+
+// A ValueSize says how much memory the value of a key takes once it is loaded, and where it is. A key that does not exist
+// has the zero ValueSize.
 type ValueSize struct {
 	Bytes  int64
 	OnDisk bool
@@ -18,12 +21,19 @@ func (set *Set) ValueSizes(needs Needs) map[uint64]ValueSize {
 		s.visit(func() {
 			for _, n := range some {
 				if db := s.database(n.Database); db != nil {
-					if e := db.Find(n.Hash, n.Key); e.Exists() && int64(e.ValueBytes()) > sizes[n.Hash].Bytes {
-						sizes[n.Hash] = ValueSize{int64(e.ValueBytes()), e.IsStub()}
+					if size := set.valueSize(db.Find(n.Hash, n.Key)); size.Bytes > sizes[n.Hash].Bytes {
+						sizes[n.Hash] = size
 					}
 				}
 			}
 		})
 	}
 	return sizes
+}
+
+func (set *Set) valueSize(e keyspace.Entry) ValueSize {
+	if !e.Exists() {
+		return ValueSize{}
+	}
+	return ValueSize{bytesToLoad(e, e.IsStub() && set.loadsPaged(e)), e.IsStub()}
 }

@@ -3,6 +3,7 @@ package durable
 import (
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -108,21 +109,32 @@ func (e *LostJournalError) Error() string {
 // ReadSnapshot shows the blocks of a snapshot, those of all shards at once, each to its
 // own visitor. What that finds wrong with a block is damage of the file.
 func ReadSnapshot(d disk.Disk, dir string, m *snapshots.Manifest, visitor func(shard int) func(block []byte, keys int, end int64) error) error {
+	return ReadSnapshotInParts(d, dir, m, func(shard int) (func([]byte, int, int64) error, snapshots.LongVisitor) { return visitor(shard), nil })
+}
+
+// ReadSnapshotInParts is ReadSnapshot with the two visitors of snapshots.ReadInParts.
+func ReadSnapshotInParts(d disk.Disk, dir string, m *snapshots.Manifest,
+	visitors func(shard int) (func(block []byte, keys int, end int64) error, snapshots.LongVisitor)) error {
 	errs := make([]error, m.Shards)
 	var wg sync.WaitGroup
 	for i := range m.Shards {
 		wg.Add(1)
 		go func() {
 			defer wg.Done()
-			visit := visitor(i)
-			errs[i] = snapshots.Read(d, dir, m, i, func(block []byte, keys int, at int64) error {
-				err := visit(block, keys, at)
-				var bad *snapshot.BlockError
-				if errors.As(err, &bad) {
+			asDamage := func(err error, at int64) error {
+				if bad := (*snapshot.BlockError)(nil); errors.As(err, &bad) {
 					return &snapshots.DamageError{Path: filepath.Join(dir, m.Files[i].Name), Offset: at, Reason: bad.Error()}
 				}
 				return err
-			})
+			}
+			visit, visitLong := visitors(i)
+			var long snapshots.LongVisitor
+			if visitLong != nil {
+				long = func(block io.Reader, bytes int64, keys int, at int64) error {
+					return asDamage(visitLong(block, bytes, keys, at), at)
+				}
+			}
+			errs[i] = snapshots.ReadInParts(d, dir, m, i, func(block []byte, keys int, at int64) error { return asDamage(visit(block, keys, at), at) }, long)
 		}()
 	}
 	wg.Wait()

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"time"
@@ -302,15 +303,28 @@ func (d *Data) loadSnapshot(ctx context.Context, files disk.Disk) (Basis, error)
 	dir := d.folder(datadir.Snapshots)
 	b, err := ChooseBasis(files, d.o.Config.DataDir, func(m *snapshots.Manifest) error {
 		began := time.Now()
-		err := ReadSnapshot(files, dir, m, func(index int) func([]byte, int, int64) error {
+		err := ReadSnapshotInParts(files, dir, m, func(index int) (func([]byte, int, int64) error, snapshots.LongVisitor) {
 			loader, last := snapshot.NewLoader(d.engine, index, shard.StoredRouter(m.Shards, m.ByPartition)), int64(0)
 			loader.Expect(int(m.Keys)/len(d.engine.Shards.Shards) + 1)
-			return func(block []byte, keys int, end int64) error {
-				if err := d.progress(ctx, int(end-last)); err != nil {
+			reached := func(at int64) error {
+				bytes := int(at - last)
+				last = at
+				return d.progress(ctx, bytes)
+			}
+			visit := func(block []byte, keys int, at int64) error {
+				if err := reached(at); err != nil {
 					return err
 				}
-				last = end
 				return loader.Load(block, keys)
+			}
+			if !d.engine.Shards.Pages() {
+				return visit, nil
+			}
+			return visit, func(block io.Reader, bytes int64, keys int, at int64) error {
+				if err := reached(at); err != nil {
+					return err
+				}
+				return loader.LoadLong(ctx, block, bytes, keys)
 			}
 		})
 		var damage *snapshots.DamageError

@@ -497,14 +497,17 @@ func (k sink) Write(shard int, b snapshot.Block) error {
 	return k.w.Write(shard, b.Bytes, b.Keys)
 }
 
+// OpenParts implements snapshot.PartSink.
+func (k sink) OpenParts(shard int) io.WriteCloser {
+	k.keys.Add(1)
+	return k.w.Open(shard)
+}
+
 // idleSink is the sink for a dataset that nobody changes. It has no long value in memory a second time.
 type idleSink struct{ sink }
 
 // OpenUnsized implements snapshot.UnsizedSink.
-func (k idleSink) OpenUnsized(shard int) io.WriteCloser {
-	k.keys.Add(1)
-	return k.w.Open(shard)
-}
+func (k idleSink) OpenUnsized(shard int) io.WriteCloser { return k.OpenParts(shard) }
 
 // sinkFor returns the sink that suits the next snapshot.
 func (s *saver) sinkFor(w *snapshots.Writer) snapshot.Sink {

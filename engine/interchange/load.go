@@ -36,7 +36,7 @@ type Loaded struct {
 
 // Load loads the rest of an RDB file into an engine that may serve clients meanwhile; what
 // the file says beside its keys goes to the functions of f. After an error some keys may be
-// there. Nothing of it is recorded as an effect. It is not called by a goroutine that holds a turn.
+// there. With a storage backend, clients may see a part of a long list or stream. Nothing of it is recorded as an effect. It is not called by a goroutine that holds a turn.
 func Load(ctx context.Context, e *engine.Engine, f *rdb.File, o LoadOptions) (Loaded, error) {
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
@@ -133,10 +133,19 @@ func (l *loading) read(ctx context.Context, f *rdb.File) error {
 // rawValue takes the next value out of the file, unless the value is long and nobody needs its bytes.
 func (l *loading) rawValue(f *rdb.File) (raw []byte, short bool, err error) {
 	if l.o.Pass == nil {
-		return f.RawIfShort(shortBytesMax)
+		return f.RawIfShort(l.shortBytes())
 	}
 	raw, err = f.Raw()
 	return raw, true, err
+}
+
+// shortBytes is the longest value that is copied into a batch. Where lists and streams are paged, it is no more than a writer
+// may add before it looks for room.
+func (l *loading) shortBytes() int {
+	if most := l.e.Shards.UncheckedBytesMax(); most > 0 && l.e.Shards.Pages() {
+		return int(min(most, shortBytesMax))
+	}
+	return shortBytesMax
 }
 
 const (
@@ -248,6 +257,9 @@ func (w *loader) run(stop func(error)) {
 				w.shard.Set().AwaitRoom()
 				w.shard.Do(func() { err = w.load(b) })
 			}
+			if err == nil && w.inSteps(b, len(b.items)-1) {
+				err = w.loadInSteps(b)
+			}
 			if err != nil {
 				failed = true
 				stop(err)
@@ -298,15 +310,15 @@ func (w *loader) load(b *batch) error {
 	w.build.Call = c
 	for i := range b.items {
 		it := &b.items[i]
-		if it.leave {
+		if it.leave || w.inSteps(b, i) {
 			continue
 		}
 		key := b.bytes[it.name:it.value:it.value]
 		w.args[1] = key
 		c.Begin(it.database, w.args[:])
 		c.FirstKey, c.FirstHash = 1, it.hash
-		if !w.o.Replace && c.DB.Shallow().Peek(key).Exists() {
-			return fmt.Errorf("the key %.64q is there already, in database %d", key, it.database)
+		if err := w.requireAbsent(c, key); err != nil {
+			return err
 		}
 		w.build.Key, w.build.Deadline = key, it.deadline
 		switch err := w.buildValue(b, i); {
@@ -327,6 +339,42 @@ func (w *loader) load(b *batch) error {
 		w.sum.Keys++
 		c.CountChanges(1)
 		c.DB.SetUsage(key, it.idle, it.frequency)
+	}
+	return nil
+}
+
+func (w *loader) requireAbsent(c *shard.Call, key []byte) error {
+	if !w.o.Replace && c.DB.Shallow().Peek(key).Exists() {
+		return fmt.Errorf("the key %.64q is there already, in database %d", key, c.DB.Number)
+	}
+	return nil
+}
+
+// inSteps reports whether an item is a list or stream that may be larger than memory.
+func (w *loader) inSteps(b *batch, item int) bool {
+	if !b.inFile(item) || !w.shard.Set().Pages() {
+		return false
+	}
+	kind := b.items[item].form.Kind()
+	return kind == rdb.List || kind == rdb.Stream
+}
+
+// loadInSteps builds the last key of a batch. The shard's turn is not held.
+func (w *loader) loadInSteps(b *batch) error {
+	it := &b.items[len(b.items)-1]
+	key := b.bytes[it.name:it.value:it.value]
+	to := datatype.Target{Key: rdb.Key{Database: it.database, Name: key, Deadline: it.deadline, Type: it.form}, Shard: w.shard, Client: &w.client}
+	err := b.file.ReadValue(func(r *rdb.Reader) error {
+		return w.build.BuildInSteps(r, to, func(c *shard.Call) error { return w.requireAbsent(c, key) }, func(c *shard.Call) {
+			w.sum.Keys++
+			c.CountChanges(1)
+			c.DB.SetUsage(key, it.idle, it.frequency)
+		})
+	})
+	if errors.Is(err, rdb.ErrEmpty) {
+		w.sum.Empty++
+	} else if err != nil {
+		return named(key, err)
 	}
 	return nil
 }

@@ -101,6 +101,11 @@ func (w *writing) Write(_ int, b snapshot.Block) error {
 	return w.file.Block(b.Bytes)
 }
 
+// OpenParts implements snapshot.PartSink.
+func (w *writing) OpenParts(shard int) io.WriteCloser {
+	return snapshot.PartWriter(func(part []byte) error { return w.Write(shard, snapshot.Block{Bytes: part}) })
+}
+
 // begin writes what stands before the keys, once.
 func (w *writing) begin() {
 	if w.file != nil {

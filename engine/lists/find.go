@@ -86,6 +86,9 @@ func lpos(c *shard.Call) error {
 	return nil
 }
 
+// positionBytes is about how long a position is in a reply.
+const positionBytes = 12
+
 // reply answers where the elements are, and returns how many there are.
 func (s *search) reply(w *resp.Writer, l *object.ListView, e object.Element) (found int) {
 	from, to := 0, l.Len()
@@ -106,6 +109,7 @@ func (s *search) reply(w *resp.Writer, l *object.ListView, e object.Element) (fo
 			return true
 		}
 		w.Int(int64(number))
+		l.Charge(positionBytes)
 		found++
 		return int64(found) != wanted
 	})

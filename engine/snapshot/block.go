@@ -3,6 +3,7 @@ package snapshot
 import (
 	"errors"
 	"fmt"
+	"io"
 
 	"hyperkv/internal/rdb"
 	"hyperkv/shard"
@@ -27,6 +28,15 @@ func CheckBlock(block []byte, keys, index int, router shard.Router) error {
 
 // InspectBlock is CheckBlock that also returns the lowest setting of databases that the keys of the block need.
 func InspectBlock(block []byte, keys, index int, router shard.Router) (databases int, err error) {
+	return inspect(rdb.NewBytesReader(block), keys, index, router)
+}
+
+// InspectLongBlock is InspectBlock for a block that is read in parts.
+func InspectLongBlock(block io.Reader, keys, index int, router shard.Router) (databases int, err error) {
+	return inspect(rdb.NewBodyReader(block), keys, index, router)
+}
+
+func inspect(block *rdb.Reader, keys, index int, router shard.Router) (databases int, err error) {
 	there, err := each(block, nil, func(body *rdb.Body, key *rdb.Key) error {
 		databases = max(databases, shard.DatabasesFor(key.Database))
 		if router.IndexOf(key.Name, shard.Hash(key.Name)) != index {
@@ -41,7 +51,12 @@ func InspectBlock(block []byte, keys, index int, router shard.Router) (databases
 }
 
 // HasClientKey reports whether a block has a key that is no CRDT metadata.
-func HasClientKey(block []byte) (bool, error) {
+func HasClientKey(block []byte) (bool, error) { return hasClientKey(rdb.NewBytesReader(block)) }
+
+// LongHasClientKey is HasClientKey for a block that is read in parts.
+func LongHasClientKey(block io.Reader) (bool, error) { return hasClientKey(rdb.NewBodyReader(block)) }
+
+func hasClientKey(block *rdb.Reader) (bool, error) {
 	found := errors.New("found")
 	_, err := each(block, nil, func(body *rdb.Body, key *rdb.Key) error {
 		if key.Database < shard.LedgerFirst {
@@ -57,8 +72,8 @@ func HasClientKey(block []byte) (bool, error) {
 
 // each calls visit for each key of a block, which reads the key's value, and says how many
 // there are. library, if it is set, is shown the sources of functions.
-func each(block []byte, library func(source []byte) error, visit func(body *rdb.Body, key *rdb.Key) error) (keys int, err error) {
-	body := rdb.Body{Reader: rdb.NewBytesReader(block), Function: library}
+func each(block *rdb.Reader, library func(source []byte) error, visit func(body *rdb.Body, key *rdb.Key) error) (keys int, err error) {
+	body := rdb.Body{Reader: block, Function: library}
 	for {
 		key, err := body.Next()
 		if err != nil {

@@ -1,7 +1,11 @@
 package snapshot
 
 import (
+	"cmp"
+	"context"
+	"errors"
 	"fmt"
+	"io"
 
 	"hyperkv/engine"
 	"hyperkv/engine/internal/datatype"
@@ -76,14 +80,10 @@ func (l *Loader) load(block []byte, s *shard.Shard) (keys int, err error) {
 	if scripting := l.e.Scripting(); scripting != nil {
 		library = scripting.AddLibrary
 	}
-	return each(block, library, func(body *rdb.Body, key *rdb.Key) error {
-		ofLedger := key.Database >= shard.LedgerFirst
-		if key.Database >= l.databases && !ofLedger {
-			return fmt.Errorf("a key in database %d, and there are %d", key.Database, l.databases)
-		}
-		hash := shard.Hash(key.Name)
-		if !l.belongs(key.Name, hash) {
-			return strange(key, l.index)
+	return each(rdb.NewBytesReader(block), library, func(body *rdb.Body, key *rdb.Key) error {
+		ofLedger, hash := key.Database >= shard.LedgerFirst, shard.Hash(key.Name)
+		if err := l.vet(key, hash); err != nil {
+			return err
 		}
 		if l.owner == nil && l.e.Shards.Of(key.Name, hash) != s || ofLedger && !l.e.Shards.KeepsLedger() {
 			return wrong(key, body.Value(key.Type, rdb.Nothing{}))
@@ -100,6 +100,59 @@ func (l *Loader) load(block []byte, s *shard.Shard) (keys int, err error) {
 		c.DB.SetUsage(key.Name, key.Idle, key.Frequency)
 		return wrong(key, err)
 	})
+}
+
+// LoadLong is Load for a block of so many bytes that is read in parts, where the engine's shards page lists and streams.
+// Those need not fit into memory.
+func (l *Loader) LoadLong(ctx context.Context, block io.Reader, bytes int64, keys int) error {
+	there, err := each(rdb.NewBodyReader(cancellable{ctx, block}), nil, func(body *rdb.Body, key *rdb.Key) error {
+		hash := shard.Hash(key.Name)
+		if err := l.vet(key, hash); err != nil {
+			return err
+		}
+		if key.Database >= shard.LedgerFirst { // which such shards do not keep
+			return wrong(key, body.Value(key.Type, rdb.Nothing{}))
+		}
+		if kind := key.Type.Kind(); kind != rdb.List && kind != rdb.Stream && !shard.AffordsBytes(2*int(bytes)) {
+			return resp.ErrNoMemory
+		}
+		to := datatype.Target{Key: *key, Shard: l.e.Shards.Of(key.Name, hash), Client: &l.client}
+		err := l.build.BuildInSteps(body.Reader, to, func(*shard.Call) error { return nil }, func(c *shard.Call) {
+			c.DB.SetUsage(key.Name, key.Idle, key.Frequency)
+		})
+		if errors.Is(err, datatype.ErrStorage) {
+			return fmt.Errorf("the key %.64q: %w", key.Name, err)
+		}
+		return wrong(key, err)
+	})
+	if err != nil {
+		return cmp.Or(ctx.Err(), err)
+	}
+	return counted(there, keys)
+}
+
+// cancellable is a reader that ends with a context.
+type cancellable struct {
+	ctx context.Context
+	io.Reader
+}
+
+func (r cancellable) Read(p []byte) (int, error) {
+	if err := r.ctx.Err(); err != nil {
+		return 0, err
+	}
+	return r.Reader.Read(p)
+}
+
+// vet returns an error if a key cannot be one of the block, or of this server.
+func (l *Loader) vet(key *rdb.Key, hash uint64) error {
+	if key.Database >= l.databases && key.Database < shard.LedgerFirst {
+		return fmt.Errorf("a key in database %d, and there are %d", key.Database, l.databases)
+	}
+	if !l.belongs(key.Name, hash) {
+		return strange(key, l.index)
+	}
+	return nil
 }
 
 // belongs says that the shard can have taken a key. Where slots move between shards, it can have had any.

@@ -29,7 +29,10 @@ const (
 
 // TakeStub implements shard.Taker.
 func (t *taker) TakeStub(database int, s shard.Stub) {
-	s.Name = bytes.Clone(s.Name)
+	if s.Name = bytes.Clone(s.Name); s.Paged {
+		t.paged = append(t.paged, stub{Stub: s, database: database})
+		return
+	}
 	t.stubs, t.stubBytes = append(t.stubs, stub{Stub: s, database: database}), t.stubBytes+s.Bytes
 }
 

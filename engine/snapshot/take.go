@@ -180,13 +180,18 @@ func (c *Cut) Store(ctx context.Context, sink Sink) (keys uint64, err error) {
 		}()
 	}
 	wg.Wait()
-	for i, t := range takers {
-		keys += t.total
+	for i := range takers {
 		if errs[i] != nil && (err == nil || errors.Is(err, context.Canceled)) {
 			err = errs[i]
 		}
 	}
 	if err = cmp.Or(c.failed, err); err == nil {
+		err = c.writePaged(ctx, sink)
+	}
+	for _, t := range takers {
+		keys += t.total
+	}
+	if err == nil {
 		err = c.tellAnnexesLeftOut(sink)
 	}
 	return keys, err
@@ -224,7 +229,8 @@ type taker struct {
 	large     []*large // that have been begun; the first is being written
 	parts     []part   // of them, that were written
 	stubs     []stub
-	stubBytes int // of their values
+	stubBytes int    // of their values
+	paged     []stub // that are written last; see paged.go
 	// unbounded says that all of it is to stay in memory.
 	unbounded bool
 	// annexesLeftOut counts streams. It is atomic because run writes values outside the turn.

@@ -241,9 +241,12 @@ func xgroupSetID(c *shard.Call) error {
 		}
 	}
 	limited := o.limit(c, &s)
+	recounts := c.Client.Session == nil && !c.Exact() // a log of Redis or a primary may have counted wrongly
+	if recounts {
+		s.PinBehind(last, 1)
+	}
 	g.SetRead(last, o.read)
-	// A log of Redis or a primary may have counted wrongly.
-	if c.Client.Session == nil && !c.Exact() && g.Recount() || limited {
+	if recounts && g.Recount() || limited {
 		c.Effect(wordXGroup, wordSetID, c.Args[2], c.Args[3], idText(c, last), wordEntriesRead, c.Int(g.Read()))
 	}
 	c.Event(shard.EventStream, "xgroup-setid", c.Args[2])

@@ -260,6 +260,7 @@ func xclaim(c *shard.Call) error {
 	if err := checkQuota(c, &g, c.Args[3], 1, o.force); err != nil {
 		return err
 	}
+	s.PinIDs(ids)
 	moved := g.LastID().Less(o.last)
 	if moved {
 		g.SetRead(o.last, g.Read())
@@ -401,6 +402,9 @@ func xautoclaim(c *shard.Call) error {
 	}
 	if err := checkQuota(c, &g, c.Args[3], 1, false); err != nil {
 		return err
+	}
+	if s.Paged() {
+		pinAutoClaim(c, &s, &g, from, count, max(minIdle, 0))
 	}
 	d := newClaims(c, &g, max(minIdle, 0))
 	w := c.Reply

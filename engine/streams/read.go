@@ -73,6 +73,8 @@ type reading struct {
 	streams         int
 	few             [idsSpace]object.StreamID
 	many            []object.StreamID // instead of few
+	// pinned has for each paged stream, by its position, the last ID that XREADGROUP may deliver; see pin.go.
+	pinned map[int]object.StreamID
 }
 
 // from is behind which ID the entries of a stream are asked for; the last ID for those
@@ -319,6 +321,9 @@ func xreadgroup(c *shard.Call) error {
 		if err := checkQuota(c, &g, r.consumer, r.streams, r.fresh(i) && !r.noAck); err != nil {
 			return err
 		}
+		if s.Paged() {
+			r.pin(c, i, &s, &g)
+		}
 		waits = waits && r.fresh(i) && !unread(&s, &g) && len(r.claimable(c, &g, 1)) == 0
 	}
 	if waits {
@@ -350,16 +355,16 @@ func xreadgroup(c *shard.Call) error {
 				continue // other streams may have delivered by now: it is too late for an error
 			}
 			reply.begin(key)
-			r.history(&d, &s, *r.from(i))
+			r.history(&d, &s, *r.from(i), r.pinnedUntil(i))
 			c.CountChanges(1)
 		default:
 			var claimed []object.StreamPending
 			if r.claims && !reply.repeats(c, r.keys(c)[:i], key) {
 				claimed = r.claimable(c, &g, r.count)
 			}
-			if len(claimed) > 0 || unread(&s, &g) {
+			if until := r.pinnedUntil(i); len(claimed) > 0 || unread(&s, &g) && g.LastID().Less(until) {
 				reply.begin(key)
-				r.deliver(&d, &s, claimed)
+				r.deliver(&d, &s, claimed, until)
 				c.CountChanges(1)
 			}
 		}
@@ -392,9 +397,9 @@ func (r *reading) takesMore(w *resp.Writer, entries int64) bool {
 	return entries != r.count && w.Len() < r.replyEnd
 }
 
-// deliver answers the claimed entries, and then what the group has not read, which becomes
+// deliver answers the claimed entries, and then what the group has not read up to an ID, which becomes
 // pending for the consumer unless it needs no acknowledgement.
-func (r *reading) deliver(d *delivery, s *object.StreamView, claimed []object.StreamPending) {
+func (r *reading) deliver(d *delivery, s *object.StreamView, claimed []object.StreamPending, until object.StreamID) {
 	w := d.c.Reply
 	at := w.Deferred()
 	n := d.claim(s, claimed, r.replyEnd)
@@ -405,7 +410,7 @@ func (r *reading) deliver(d *delivery, s *object.StreamView, claimed []object.St
 	}
 	// Delivering changes only the group, never the entries.
 	from, _ := d.group.LastID().Next()
-	s.Range(from, object.MaxStreamID, func(e *object.StreamEntry) bool {
+	s.Range(from, until, func(e *object.StreamEntry) bool {
 		d.group.Deliver(e.ID)
 		if r.claims {
 			replyClaimedEntry(w, e, 0, 0)
@@ -427,14 +432,17 @@ func (r *reading) deliver(d *delivery, s *object.StreamView, claimed []object.St
 	d.c.Effect(wordXGroup, wordSetID, d.key, r.group, idText(d.c, d.group.LastID()), wordEntriesRead, d.c.Int(d.group.Read()))
 }
 
-// history answers what is pending for the consumer, which counts as delivered once
+// history answers what is pending for the consumer up to an ID, which counts as delivered once
 // more; of entries that are gone only the ID is left.
-func (r *reading) history(d *delivery, s *object.StreamView, after object.StreamID) {
+func (r *reading) history(d *delivery, s *object.StreamView, after, until object.StreamID) {
 	w := d.c.Reply
 	at, n := w.Deferred(), int64(0)
 	from, _ := after.Next()
 	var delivered []object.StreamPending
 	d.to.EachPending(from, func(p *object.StreamPending) bool {
+		if until.Less(p.ID) {
+			return false
+		}
 		if !replyExisting(w, s, p.ID) {
 			w.Array(2)
 			replyID(w, p.ID)

@@ -108,6 +108,7 @@ func xdelex(c *shard.Call) error {
 	if !found {
 		return replyMissing(c.Reply, len(d.ids))
 	}
+	s.PinIDs(d.ids)
 	w := c.Reply
 	deleted := 0
 	w.Array(len(d.ids))
@@ -152,6 +153,7 @@ func xackdel(c *shard.Call) error {
 	if !found {
 		return replyMissing(c.Reply, len(d.ids))
 	}
+	s.PinIDs(d.ids)
 	w := c.Reply
 	acknowledged, deleted := [][]byte{wordXAck, c.Key(), c.Args[2]}, false
 	w.Array(len(d.ids))

@@ -94,6 +94,9 @@ func xnack(c *shard.Call) error {
 	if err := datatype.AdmitStreamAnnex(c); err != nil {
 		return err
 	}
+	if r.force {
+		s.PinIDs(ids)
+	}
 	released := 0
 	for _, id := range ids {
 		p, pending := g.FindPending(id)

@@ -219,6 +219,8 @@ func xadd(c *shard.Call) error {
 	}
 	if !found {
 		s = create(c, c.Key())
+	} else if a.trims {
+		s.PinTrim(&a.trim.StreamTrim)
 	}
 	if late {
 		s.Insert(id, pairs)
@@ -328,6 +330,7 @@ func xdel(c *shard.Call) error {
 	if err != nil {
 		return err
 	}
+	s.PinIDs(ids)
 	deleted := 0
 	for _, id := range ids {
 		if s.Delete(id) {
@@ -351,6 +354,7 @@ func xtrim(c *shard.Call) error {
 	if err != nil || !found {
 		return orZero(c, err)
 	}
+	s.PinTrim(&a.trim.StreamTrim)
 	removed := trim(c, s, &a.trim)
 	c.CountChanges(removed)
 	if removed > 0 && a.trim.Approx {

@@ -8,6 +8,7 @@ import (
 	"hyperkv/persist/backend"
 	"hyperkv/shard"
 	"hyperkv/shard/keyspace"
+	"hyperkv/shard/object"
 )
 
 // A Report is what Check has found.
@@ -70,10 +71,7 @@ func (c *checker) visit(k *shard.StoredKey, database int) error {
 	if k.IsInt {
 		return nil
 	}
-	value, err := readValue(c.backend, k.Address)
-	if err == nil {
-		err = c.bench.Show(&shard.Stub{Address: k.Address, Type: k.Type}, value, func(keyspace.Entry, *shard.Collection) {})
-	}
+	err := c.read(&shard.Stub{Address: k.Address, Type: k.Type, Bytes: int(k.Size)})
 	if err == nil {
 		return nil
 	}
@@ -84,6 +82,18 @@ func (c *checker) visit(k *shard.StoredKey, database int) error {
 		c.report.Examples = append(c.report.Examples, err)
 	}
 	return nil
+}
+
+// read reads all of a value, and keeps no more in memory than a server has kept of it.
+func (c *checker) read(stub *shard.Stub) error {
+	if stub.WasPaged() {
+		return c.bench.ShowPaged(stub, segmentReader{c.backend}, func(_ keyspace.Entry, v *shard.Collection) { object.ScanAbsent(v.Type(), v) })
+	}
+	value, err := readValue(c.backend, stub.Address)
+	if err != nil {
+		return err
+	}
+	return c.bench.Show(stub, value, func(keyspace.Entry, *shard.Collection) {})
 }
 
 func (*checker) end() error { return nil }

@@ -62,8 +62,40 @@ func (s *Store) ReadValue(at shard.Address) (shard.Segments, error) {
 // ReadPrefix implements shard.PrefixReader.
 func (s *Store) ReadPrefix(at shard.Address, lastSegment uint32) (shard.Segments, error) {
 	value, err := readPrefix(s.backend, at, lastSegment)
+	s.noteRead(err)
+	return value, err
+}
+
+// ReadSegment implements shard.SegmentReader.
+func (s *Store) ReadSegment(number uint64, segment uint32) ([]byte, error) {
+	record, err := segmentReader{s.backend}.ReadSegment(number, segment)
+	if !errors.Is(err, backend.ErrClosed) { // nobody waits for what is read ahead
+		s.noteRead(err)
+	}
+	return record, err
+}
+
+// segmentReader is the shard.SegmentReader of a backend or a view.
+type segmentReader struct{ backend.Reader }
+
+func (r segmentReader) ReadSegment(number uint64, segment uint32) ([]byte, error) {
+	k := backend.Key{Number: number, Segment: segment}
+	record, found, err := r.Get(backend.Values, k, nil)
+	if found {
+		record, err = unseal(k, record)
+	} else if err == nil {
+		err = errMissing
+	}
+	if err != nil {
+		return nil, fmt.Errorf("segment %d of value %d: %w", segment, number, err)
+	}
+	return record, nil
+}
+
+// noteRead counts and logs a read that has failed.
+func (s *Store) noteRead(err error) {
 	if err == nil || errors.Is(err, errMissing) { // a key may go while it is read
-		return value, err
+		return
 	}
 	s.counts.readFailures.Add(1)
 	if !errors.Is(err, backend.ErrUnavailable) && !s.damaged.Swap(true) { // an outage is no damage, and SetOutage logs it
@@ -75,7 +107,6 @@ func (s *Store) ReadPrefix(at shard.Address, lastSegment uint32) (shard.Segments
 				shell.QuoteAbs(filepath.Dir(s.dir)), "err", err)
 		}
 	}
-	return value, err
 }
 
 // ReadCached implements shard.CachedReader.
@@ -135,10 +166,20 @@ func (s *Store) View() (shard.View, error) {
 
 func (v *view) ReadValue(at shard.Address) (shard.Segments, error) {
 	value, err := readValue(v.of, at)
+	return value, explainClosedView(err)
+}
+
+// ReadSegment implements shard.SegmentReader.
+func (v *view) ReadSegment(number uint64, segment uint32) ([]byte, error) {
+	record, err := segmentReader{v.of}.ReadSegment(number, segment)
+	return record, explainClosedView(err)
+}
+
+func explainClosedView(err error) error {
 	if errors.Is(err, backend.ErrClosed) {
-		err = errors.New("the snapshot was given up, because the storage backend needs its room")
+		return errors.New("the snapshot was given up, because the storage backend needs its room")
 	}
-	return value, err
+	return err
 }
 
 func (v *view) Close() {

@@ -1,9 +1,11 @@
 package rdb
 
 import (
+	"bytes"
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"io"
 )
 
 // The body of an RDB file is a sequence of keys with their values, and of what
@@ -63,6 +65,11 @@ type Body struct {
 	ended  bool
 	passed map[string]bool // what PassedOver was told of
 	valkey bool            // types have the numbers of Valkey
+}
+
+// NewBodyReader reads a Body that ends with its source, and has no opcode for that.
+func NewBodyReader(src io.Reader) *Reader {
+	return NewReader(io.MultiReader(src, bytes.NewReader([]byte{opEnd})))
 }
 
 // Next reads up to the next value, which the caller reads with Value; nil at the end.

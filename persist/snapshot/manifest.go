@@ -86,6 +86,11 @@ func (s *Store) hasEnd(name string) bool {
 	}
 	r := &reader{file: f, size: size, at: size - blockHeader - endBytes}
 	defer r.close()
-	_, _, end, _ := r.block()
+	start := r.at
+	head, err := r.next(blockHeader)
+	if err != nil {
+		return false
+	}
+	_, _, end, _ := r.block([blockHeader]byte(head), start)
 	return end
 }

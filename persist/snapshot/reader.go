@@ -18,6 +18,11 @@ import (
 // error of visit ends it. A *DamageError says that the file is not what was written;
 // what was shown before was.
 func Read(d disk.Disk, dir string, m *Manifest, shard int, visit func(block []byte, keys int, at int64) error) error {
+	return ReadInParts(d, dir, m, shard, visit, nil)
+}
+
+// ReadInParts is Read that shows long blocks to visitLong instead, unless that is nil. They need not fit into memory.
+func ReadInParts(d disk.Disk, dir string, m *Manifest, shard int, visit func(block []byte, keys int, at int64) error, visitLong LongVisitor) error {
 	want := m.Files[shard]
 	path := filepath.Join(dir, want.Name)
 	f, err := d.Open(path)
@@ -47,7 +52,19 @@ func Read(d disk.Disk, dir string, m *Manifest, shard int, visit func(block []by
 	var blocks, keys uint64
 	for {
 		at := r.at
-		block, count, end, err := r.block()
+		p, err := r.next(blockHeader)
+		if err != nil {
+			return err
+		}
+		head := [blockHeader]byte(p)
+		if h := readBlockHead(p); visitLong != nil && h.isLong() {
+			if err := r.long(head[:], at, visitLong); err != nil {
+				return err
+			}
+			blocks, keys = blocks+1, keys+uint64(h.keys)
+			continue
+		}
+		block, count, end, err := r.block(head, at)
 		switch {
 		case err != nil:
 			return err
@@ -114,15 +131,8 @@ const (
 	decoderSlack = 2 * windowBytes
 )
 
-// block reads the next block, or the end.
-func (r *reader) block() (block []byte, keys int, end bool, err error) {
-	start := r.at
-	var head [blockHeader]byte
-	p, err := r.next(blockHeader)
-	if err != nil {
-		return nil, 0, false, err
-	}
-	copy(head[:], p)
+// block reads the block behind a head, which began at start, or the end.
+func (r *reader) block(head [blockHeader]byte, start int64) (block []byte, keys int, end bool, err error) {
 	h := readBlockHead(head[:])
 	stored, err := r.next(h.stored)
 	if err != nil {

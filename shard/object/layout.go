@@ -36,6 +36,7 @@ type Layout struct {
 
 	leaves   [treesMax]leafKind // of each tree
 	prefetch prefetching
+	pageable bool // leaves of tree 0 may be absent; see paged.go
 }
 
 // A MemberExpiry says how members of one type are removed when their deadlines pass.
@@ -72,7 +73,7 @@ func init() {
 		Name: "list", Packed: []Encoding{Listpack},
 		TreeEncoding: Quicklist, Trees: 1, SnapshotTrees: 1,
 		Len:    func(h Home, l *Limits, _ int64) int { v := ListOf(h, l); return v.Len() },
-		leaves: [treesMax]leafKind{listLeaves}, prefetch: prefetching{by: byEnd},
+		leaves: [treesMax]leafKind{listLeaves}, prefetch: prefetching{by: byEnd}, pageable: true,
 	})
 	Declare(Set, Layout{
 		Name: "set", Packed: []Encoding{Intset, Listpack},
@@ -103,7 +104,7 @@ func init() {
 		TreeEncoding: StreamTree, Trees: 2, SnapshotTrees: 2, // entries, groups
 		HeaderBytes: streamRootBytes - streamLastAt,
 		Len:         func(h Home, l *Limits, _ int64) int { v := StreamOf(h, l); return v.Len() },
-		leaves:      [treesMax]leafKind{opaqueLeaves, groupLeaves},
+		leaves:      [treesMax]leafKind{opaqueLeaves, groupLeaves}, pageable: true,
 	})
 }
 

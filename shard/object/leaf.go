@@ -59,6 +59,10 @@ func (t *Tree) setUsed(ref ds.Ref, n int) {
 
 // FreeLeaf frees a leaf that the tree no longer refers to.
 func (t *Tree) FreeLeaf(ref ds.Ref) {
+	if isAbsent(ref) {
+		t.drop(ref)
+		return
+	}
 	if t.held() {
 		t.hold.past.keep(ref)
 	}

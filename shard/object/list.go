@@ -7,6 +7,7 @@ import (
 
 	"hyperkv/internal/invariant"
 	"hyperkv/resp"
+	"hyperkv/shard/ds"
 )
 
 // A ListView is the elements of a list in their order. Small, its root holds them
@@ -23,7 +24,7 @@ import (
 // that is full and whose elements are texts of one length becomes a plain one, which
 // has nothing but them; before it is changed it becomes an ordinary one again.
 //
-// The layout of leaves is on disk as well: see stored.go before changing it.
+// The layout of leaves is on disk as well: see stored.go before changing it. Some leaves may be only there: listpin.go.
 //
 // It is a view: it is made for a command and forgotten with it. Owned by the
 // shard's turn.
@@ -87,7 +88,7 @@ func (l *ListView) save() {
 
 // pieces visits the entries from one number up to another, piece by piece: as a
 // few runs of whole entries, the last piece first if it goes back.
-func (l *ListView) pieces(from, to int, back bool, visit func(r listRun) (more bool)) {
+func (l *ListView) pieces(from, to int, back bool, use LeafUse, visit func(r listRun) (more bool)) {
 	invariant.Assert(from >= 0 && to <= l.Len(), "a range beyond a list")
 	if from >= to {
 		return
@@ -100,7 +101,7 @@ func (l *ListView) pieces(from, to int, back bool, visit func(r listRun) (more b
 	if back {
 		c, at := l.tree.AtRank(to - 1)
 		for left := to - from; ; at = c.Count() - 1 {
-			r, n := l.leafRun(c.Leaf()), min(at+1, left)
+			r, n := l.runAt(&c, use), min(at+1, left)
 			if left -= n; n < c.Count() {
 				r = r.part(c.Count(), at+1-n, at+1)
 			}
@@ -112,7 +113,7 @@ func (l *ListView) pieces(from, to int, back bool, visit func(r listRun) (more b
 	}
 	c, at := l.tree.AtRank(from)
 	for left := to - from; ; at = 0 {
-		r, n := l.leafRun(c.Leaf()), min(c.Count()-at, left)
+		r, n := l.runAt(&c, use), min(c.Count()-at, left)
 		if left -= n; n < c.Count() {
 			r = r.part(c.Count(), at, at+n)
 		}
@@ -130,7 +131,7 @@ func (l *ListView) Index(number int) Element {
 		run = l.home.Root()[l.rootAt(number):]
 	} else {
 		c, at := l.tree.AtRank(number)
-		r := l.leafRun(c.Leaf())
+		r := l.runAt(&c, LeafNeeded)
 		if r.size > 0 {
 			return textElement(r.bytes[at*r.size : (at+1)*r.size])
 		}
@@ -143,7 +144,7 @@ func (l *ListView) Index(number int) Element {
 // Each visits the elements from one number up to another, that one excluded, until
 // visit returns false.
 func (l *ListView) Each(from, to int, visit func(e Element) (more bool)) {
-	l.pieces(from, to, false, func(r listRun) bool {
+	l.pieces(from, to, false, LeafRead, func(r listRun) bool {
 		run := r.bytes
 		if r.size > 0 {
 			for ; len(run) > 0; run = run[r.size:] {
@@ -165,7 +166,7 @@ func (l *ListView) Each(from, to int, visit func(e Element) (more bool)) {
 // Reply answers the same elements as an array; if it goes back, the last first.
 func (l *ListView) Reply(w *resp.Writer, from, to int, back bool) {
 	w.Array(max(to-from, 0))
-	l.pieces(from, to, back, func(r listRun) bool {
+	l.pieces(from, to, back, LeafRead, func(r listRun) bool {
 		run := r.bytes
 		if r.size > 0 {
 			replyTexts(w, run, r.size, back)
@@ -240,7 +241,7 @@ func (l *ListView) Find(e Element, from, to int, back bool, visit func(number in
 	needle := e.AppendPacked(short[:0])
 	if back {
 		number := to
-		l.pieces(from, to, true, func(r listRun) bool {
+		l.pieces(from, to, true, LeafScanned, func(r listRun) bool {
 			run := r.bytes
 			if r.size > 0 {
 				if r.size != e.Len() {
@@ -267,7 +268,7 @@ func (l *ListView) Find(e Element, from, to int, back bool, visit func(number in
 		return
 	}
 	number := from
-	l.pieces(from, to, false, func(r listRun) bool {
+	l.pieces(from, to, false, LeafScanned, func(r listRun) bool {
 		run := r.bytes
 		if r.size > 0 {
 			if r.size != e.Len() {
@@ -348,7 +349,7 @@ func (l *ListView) put(e Element, front bool) {
 		return
 	}
 	var end edge
-	if ref := end.find(&l.tree, front); l.fits(ref, size, front) {
+	if ref := end.find(&l.tree, front); !isAbsent(ref) && l.fits(ref, size, front) {
 		e.putEntry(l.extend(ref, size, front))
 		end.add(&l.tree, 1)
 		return
@@ -378,8 +379,8 @@ func (l *ListView) PopFront() { l.pop(true) }
 func (l *ListView) PopBack() { l.pop(false) }
 
 func (l *ListView) pop(front bool) {
-	o := l.home.Change()
-	if !l.packed {
+	if !l.packed && !l.tree.paged() {
+		o := l.home.Change()
 		var end edge
 		if ref := end.find(&l.tree, front); end.count(&l.tree) > 1 {
 			if o != nil && front {
@@ -412,6 +413,9 @@ func (l *ListView) pop(front bool) {
 // Insert puts an element before the one with the given number, or, if that is the
 // length, behind all.
 func (l *ListView) Insert(number int, e Element) {
+	if l.tree.paged() && number > 0 && number < l.Len() {
+		l.pinAt(number, LeafNeeded)
+	}
 	l.changeComes(number, 1, false)
 	l.expect(1, e.Len(), e.entrySize())
 	switch count := l.Len(); {
@@ -431,6 +435,9 @@ func (l *ListView) Insert(number int, e Element) {
 
 // Set replaces the element with the given number.
 func (l *ListView) Set(number int, e Element) {
+	if l.tree.paged() {
+		l.pinAt(number, LeafNeeded)
+	}
 	if o := l.home.Change(); o != nil {
 		o.Element(number, l.Index(number), Changes)
 	}
@@ -453,6 +460,9 @@ func (l *ListView) Remove(from, n int) {
 	}
 	count := l.Len()
 	invariant.Assert(from >= 0 && from+n <= count, "a removal beyond a list")
+	if l.tree.paged() {
+		l.pinCuts(from, from+n)
+	}
 	l.changeGoes(from, n)
 	if l.packed {
 		at, end := l.rootAt(from), l.rootAt(from+n)
@@ -488,6 +498,9 @@ func (l *ListView) Remove(from, n int) {
 
 // Trim removes all elements but those from one number up to another.
 func (l *ListView) Trim(from, to int) {
+	if l.tree.paged() {
+		l.pinCuts(from, to)
+	}
 	l.Remove(to, l.Len()-to)
 	l.Remove(0, from)
 }
@@ -505,6 +518,10 @@ func (l *ListView) RemoveEqual(e Element, limit int, back bool) (removed int) {
 	if from < 0 {
 		return 0
 	}
+	var matching map[ds.Ref]bool // absent leaves
+	if l.tree.paged() {
+		matching = l.pinEqual(e, from, limit)
+	}
 	l.changeEqual(e, limit, back)
 	if l.packed {
 		root := l.home.Root()
@@ -517,6 +534,11 @@ func (l *ListView) RemoveEqual(e Element, limit int, back bool) (removed int) {
 	for removed < limit && from < l.tree.Len() {
 		c, at := l.tree.AtRank(from)
 		before := c.Rank()
+		if isAbsent(c.Leaf()) && !matching[c.Leaf()] {
+			from = before + c.Count()
+			continue
+		}
+		c.pageIn(l.home, listLeaves)
 		if r := l.leafRun(c.Leaf()); r.size > 0 {
 			if !r.has(e, at) {
 				from = before + c.Count()

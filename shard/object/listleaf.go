@@ -88,8 +88,14 @@ type listRun struct {
 	size  int
 }
 
-func (l *ListView) leafRun(ref ds.Ref) listRun {
-	leaf := l.tree.Leaf(ref)
+func (l *ListView) leafRun(ref ds.Ref) listRun { return runOf(l.tree.Leaf(ref)) }
+
+// runAt is leafRun for the cursor's leaf, which may be absent.
+func (l *ListView) runAt(c *Cursor, use LeafUse) listRun {
+	return runOf(c.leaf(l.home, listLeaves, use))
+}
+
+func runOf(leaf []byte) listRun {
 	if size := plainSize(leaf); size > 0 {
 		return listRun{leaf[listLeafHeader:], size}
 	}
@@ -211,8 +217,9 @@ func (l *ListView) seal(c *Cursor, front bool) (another bool) {
 	return len(rest) > 0
 }
 
-// unfold makes an ordinary leaf of the cursor's, if that is plain. It fits: it was one.
+// unfold makes an ordinary leaf of the cursor's, if that is absent or plain. It fits: it was one.
 func (l *ListView) unfold(c *Cursor) {
+	c.pageIn(l.home, listLeaves)
 	r := l.leafRun(c.Leaf())
 	if r.size == 0 {
 		return
@@ -370,8 +377,11 @@ func (l *ListView) insertBefore(c *Cursor, leaf ds.Ref, count int) {
 
 // openEnd returns size more bytes at one end of the cursor's leaf, or of another there
 // that the cursor is moved to, or nil if they do not fit; what the leaf has to spare is
-// given back then.
+// given back then. An absent leaf counts as full, so a push never waits for the disk.
 func (l *ListView) openEnd(c *Cursor, size int, front bool) []byte {
+	if isAbsent(c.Leaf()) {
+		return nil
+	}
 	leaf := l.tree.Leaf(c.Leaf())
 	if plainSize(leaf) > 0 {
 		return nil
@@ -505,6 +515,9 @@ func (l *ListView) tidy(c *Cursor) {
 
 // join makes one leaf of two neighbours, unless it would be too full.
 func (l *ListView) join(left, right *Cursor) bool {
+	if isAbsent(left.Leaf()) || isAbsent(right.Leaf()) {
+		return false
+	}
 	if l.leafRun(left.Leaf()).size > 0 || l.leafRun(right.Leaf()).size > 0 {
 		return false // a plain leaf is full
 	}
@@ -615,6 +628,9 @@ func (l *ListView) shrink() {
 	}
 	content := 0
 	for c := l.tree.First(); ; {
+		if isAbsent(c.Leaf()) {
+			return
+		}
 		content += l.leafRun(c.Leaf()).entriesBytes(c.Count())
 		if content+listpackHeader > bytes {
 			return
@@ -627,7 +643,7 @@ func (l *ListView) shrink() {
 	root := make([]byte, listRootHeader, listRootHeader+content)
 	binary.LittleEndian.PutUint16(root, uint16(total))
 	setListFirst(root[2:], listRootHeader)
-	l.pieces(0, total, false, func(r listRun) bool {
+	l.pieces(0, total, false, LeafRead, func(r listRun) bool {
 		root = r.appendEntries(root)
 		return true
 	})

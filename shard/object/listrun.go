@@ -15,8 +15,10 @@ func (l *ListView) AppendEntries(run []byte) (count, size int) {
 	if l.tree.depth == 0 {
 		return 0, 0
 	}
+	l.home.Change()
 	for size < len(run) {
 		c := l.tree.Last()
+		c.pageIn(l.home, listLeaves)
 		leaf := l.tree.Leaf(c.Leaf())
 		room, plain := listLeafMax, plainSize(leaf) > 0
 		if !plain {
@@ -70,7 +72,7 @@ func (l *ListView) appendPacked(run []byte) (count, size int) {
 // EachEntry is Each for all elements, and shows them as entries as well.
 func (l *ListView) EachEntry(visit func(e Element, entry []byte) (more bool)) {
 	var entry []byte // of a plain leaf's element
-	l.pieces(0, l.Len(), false, func(r listRun) bool {
+	l.pieces(0, l.Len(), false, LeafRead, func(r listRun) bool {
 		run := r.bytes
 		if r.size > 0 {
 			entry = listRun{bytes: run[:r.size], size: r.size}.appendEntries(entry[:0])

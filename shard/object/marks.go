@@ -1,7 +1,6 @@
 package object
 
 import (
-	"cmp"
 	"slices"
 
 	"hyperkv/shard/ds"
@@ -32,6 +31,9 @@ type Marks struct {
 	// Numbers are given again, so that they never run out.
 	last   uint32      // none above it was given
 	unused []numberRun // below it
+
+	absent int        // leaves; see pageout.go
+	undo   *marksUndo // nil unless absent leaves may come back
 }
 
 // A mark is what is known of a node or leaf that is stored.
@@ -47,18 +49,24 @@ type numberRun struct{ first, last uint32 }
 // NewMarks are the Marks of a collection of which nothing is stored.
 func NewMarks() *Marks { return new(Marks) }
 
-// marksOf are the Marks of a collection that was loaded.
-func marksOf(all []loaded) *Marks {
-	m := &Marks{stored: make(map[ds.Ref]mark, len(all))}
-	slices.SortFunc(all, func(a, b loaded) int { return cmp.Compare(a.segment, b.segment) })
+// marksOf are the Marks of a collection that was loaded, but for the segments of its absent leaves.
+func marksOf(all []loaded, absent []uint32) (*Marks, error) {
+	m := &Marks{stored: make(map[ds.Ref]mark, len(all)), absent: len(absent)}
+	numbers := slices.Grow(absent, len(all))
 	for _, l := range all {
-		m.stored[l.ref] = l.mark
-		if l.segment > m.last+1 {
-			m.unused = append(m.unused, numberRun{m.last + 1, l.segment - 1})
-		}
-		m.last = l.segment
+		m.stored[l.ref], numbers = l.mark, append(numbers, l.segment)
 	}
-	return m
+	slices.Sort(numbers)
+	for _, number := range numbers {
+		if number == m.last {
+			return nil, damaged(number, "is referred to twice")
+		}
+		if number > m.last+1 {
+			m.unused = append(m.unused, numberRun{m.last + 1, number - 1})
+		}
+		m.last = number
+	}
+	return m, nil
 }
 
 // Mark makes the collection of this Hold tell its Marks what it changes; nil ends that. It has to
@@ -143,7 +151,9 @@ func (m *Marks) touch(ref ds.Ref) {
 
 // drop notes that what was at a place has gone, or is something else by now.
 func (m *Marks) drop(ref ds.Ref) {
-	if known, ok := m.stored[ref]; ok {
+	if isAbsent(ref) {
+		m.dropAbsent(segmentOf(ref))
+	} else if known, ok := m.stored[ref]; ok {
 		delete(m.stored, ref)
 		m.gone = append(m.gone, known.segment)
 	}
@@ -163,7 +173,7 @@ func (m *Marks) move(from, to ds.Ref) {
 // lose notes that a collection has lost trees at once. That cannot wait: their places are about to be
 // given to others.
 func (m *Marks) lose(r *Remains) {
-	if len(m.stored) == 0 {
+	if len(m.stored)+m.absent == 0 {
 		return
 	}
 	for i := range r.count {

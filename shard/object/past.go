@@ -56,6 +56,7 @@ type audience struct {
 	followed bool // there is a twin, or there are marks: one question for the paths that have neither
 	reader   bool
 	undo     bool // the arena may be undone
+	paged    bool // some leaves are absent
 }
 
 // tell says who follows the changes of all trees.

@@ -140,6 +140,9 @@ func (p *Path) step() (more bool) {
 		ds.Prefetch(p.nodes.At(p.ref), min(p.nodes.Room(p.ref), leafHeader+orderedLeafMax))
 		return false
 	}
+	if p.touched = isAbsent(p.ref); p.touched {
+		return false
+	}
 	ds.Prefetch(p.nodes.At(p.ref), 1)
 	return true
 }

@@ -63,7 +63,7 @@ func (c *Cursor) relocate(m *Marks) (leaves, elements int) {
 	branches := t.node(last.node).all()[last.index:]
 	for i := range branches {
 		b := &branches[i]
-		if t.arena.Leaving(b.child) {
+		if !isAbsent(b.child) && t.arena.Leaving(b.child) {
 			b.child = t.relocated(b.child, t.arena.Room(b.child), m)
 		}
 		elements += int(b.count)

@@ -85,7 +85,7 @@ func (t *Tree) measure(ref ds.Ref, level int) (bytes, leaves int) {
 	all := t.node(ref).all()
 	if level == t.depth-1 {
 		for i := range all {
-			bytes += t.arena.Occupied(all[i].child)
+			bytes += t.occupied(all[i].child)
 		}
 		return bytes, len(all)
 	}

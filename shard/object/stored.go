@@ -61,8 +61,8 @@ type segmentWriter struct {
 	arena *ds.Arena
 	out   []byte
 
-	// With marks, only what has no segment yet is written, and each segment is handed to put. Without,
-	// all is written, and stays in out.
+	// With marks, only what has no segment yet is written, and otherwise all that is in memory. Each segment is handed
+	// to put, or stays in out if that is nil.
 	marks *Marks
 	put   func(segment uint32, bytes []byte)
 	last  uint32 // the last number that was given, without marks
@@ -93,6 +93,10 @@ func (w *segmentWriter) top(state []byte, leaves leafKind) uint32 {
 
 // segment is the number of the segment of a node or leaf, which is written if there is none.
 func (w *segmentWriter) segment(ref ds.Ref, p part) (number uint32) {
+	if isAbsent(ref) {
+		invariant.Assert(w.put != nil, "a value with absent leaves is stored as one record")
+		return segmentOf(ref)
+	}
 	if w.marks == nil {
 		w.last++
 		number = w.last
@@ -176,7 +180,7 @@ func (w *segmentWriter) append(p []byte) []byte {
 func (w *segmentWriter) end(begin int) {
 	segment := w.out[begin:]
 	binary.LittleEndian.PutUint32(segment, uint32(len(segment)))
-	if w.marks != nil {
+	if w.put != nil {
 		w.put(binary.LittleEndian.Uint32(segment[segmentNumberAt:]), segment)
 		w.out = w.out[:0]
 	}

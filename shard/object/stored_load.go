@@ -36,10 +36,44 @@ func LoadWhole(t Type, e Encoding, record []byte, to *ds.Arena) (root []byte, er
 // their Marks, with nothing changed.
 func Load(t Type, e Encoding, segments map[uint32][]byte, to *ds.Arena) (root []byte, m *Marks, err error) {
 	l := loader{arena: to, left: maps.Clone(segments), made: make([]loaded, 0, len(segments))}
+	return l.loadMarked(t, e)
+}
+
+// LoadPaged is Load for a Pageable type. Leaves of the first tree whose segments are not given are absent.
+func LoadPaged(t Type, e Encoding, segments map[uint32][]byte, to *ds.Arena) (root []byte, m *Marks, err error) {
+	l := loader{arena: to, left: maps.Clone(segments), made: make([]loaded, 0, len(segments)), pages: Pageable(t)}
+	return l.loadMarked(t, e)
+}
+
+// ReadForPaging reads the segments that LoadPaged needs beside the head: all but the leaves of the first tree between its
+// first and its last.
+func ReadForPaging(t Type, e Encoding, head []byte, read func(segment uint32) ([]byte, error)) (map[uint32][]byte, error) {
+	var scratch ds.Arena
+	defer scratch.Close()
+	segments := map[uint32][]byte{}
+	l := loader{arena: &scratch, left: map[uint32][]byte{headNumber: head}, pages: Pageable(t)}
+	l.read = func(number uint32) (segment []byte, err error) {
+		if _, twice := segments[number]; twice || number == headNumber {
+			return nil, damaged(number, "is referred to twice")
+		}
+		segment, err = read(number)
+		segments[number] = segment
+		return segment, err
+	}
+	_, err := l.head(t, e)
+	return segments, err
+}
+
+func (l *loader) loadMarked(t Type, e Encoding) (root []byte, m *Marks, err error) {
 	if root, err = l.load(t, e); err != nil {
 		return nil, nil, err
 	}
-	return root, marksOf(l.made), nil
+	if m, err = marksOf(l.made, l.absent); err != nil {
+		remains, _ := Release(t, e, root, l.arena)
+		remains.Free(math.MaxInt)
+		return nil, nil, err
+	}
+	return root, m, nil
 }
 
 // A loader builds trees from segments. It checks all that holds them together, but not the elements
@@ -50,6 +84,13 @@ type loader struct {
 	// a leaf with two nodes is loaded.
 	left map[uint32][]byte
 	made []loaded
+
+	// read, if set, is asked for the segments that are not in left.
+	read func(segment uint32) ([]byte, error)
+	// pages says that leaves of the tree at work may be absent, and rank how many elements of it were loaded.
+	pages  bool
+	rank   int
+	absent []uint32
 }
 
 // A loaded is a node or leaf that a loader has made.
@@ -92,14 +133,26 @@ func (l *loader) free() {
 func (l *loader) take(number uint32, kind byte) (room int, body []byte, err error) {
 	segment, ok := l.left[number]
 	switch {
-	case !ok:
+	case ok:
+		delete(l.left, number)
+	case l.read == nil:
 		return 0, nil, damaged(number, "is missing, or referred to twice")
+	default:
+		if segment, err = l.read(number); err != nil {
+			return 0, nil, err
+		}
+	}
+	return openSegment(segment, number, kind)
+}
+
+// openSegment takes a segment apart, which has to have a number and a kind.
+func openSegment(segment []byte, number uint32, kind byte) (room int, body []byte, err error) {
+	switch {
 	case len(segment) < segmentHeader || int(binary.LittleEndian.Uint32(segment)) != len(segment):
 		return 0, nil, damaged(number, "has another length than it says")
 	case binary.LittleEndian.Uint32(segment[segmentNumberAt:]) != number || segment[segmentKindAt] != kind:
 		return 0, nil, damaged(number, "belongs elsewhere")
 	}
-	delete(l.left, number)
 	return int(binary.LittleEndian.Uint16(segment[segmentRoomAt:])), segment[segmentHeader:], nil
 }
 
@@ -113,6 +166,7 @@ func (l *loader) head(t Type, e Encoding) (root []byte, err error) {
 		if err := l.tree(headNumber, root[i*TreeStateBytes:], leavesOf(t, i)); err != nil {
 			return nil, err
 		}
+		l.pages = false // only the first tree is paged
 	}
 	return root, nil
 }
@@ -212,6 +266,9 @@ func readBranch(p []byte) (b branch, child uint32, size int) {
 // child loads what an entry of a node leads to.
 func (l *loader) child(t *Tree, number uint32, p part, b *branch) (ds.Ref, error) {
 	if p.height == 0 {
+		if l.pages && l.leavesAbsent(t, number, int(b.count)) {
+			return absentLeaf(number), nil
+		}
 		return l.leaf(t, number, p, int(b.count))
 	}
 	ref, err := l.node(t, number, p, int(b.count))
@@ -221,18 +278,37 @@ func (l *loader) child(t *Tree, number uint32, p part, b *branch) (ds.Ref, error
 	return ref, err
 }
 
+// leavesAbsent reports whether the next leaf of a paged tree, of so many elements, stays on disk.
+func (l *loader) leavesAbsent(t *Tree, number uint32, elements int) bool {
+	atEnd := l.rank == 0 || l.rank+elements == t.count
+	l.rank += elements
+	if _, given := l.left[number]; given || number > absentSegmentMax || atEnd && l.read != nil {
+		return false
+	}
+	l.absent = append(l.absent, number)
+	return true
+}
+
+// leafSpare checks the size of a stored leaf of so many elements, and returns how much room it had to spare.
+func leafSpare(number uint32, kind leafKind, room int, body []byte, elements int) (spare int, err error) {
+	if room > 0 {
+		spare = room - leafHeader - len(body)
+	}
+	if spare < 0 || room > ds.SlotBytesMax || !kind.allows(body, elements) {
+		return 0, damaged(number, "is a leaf of an impossible size")
+	}
+	return spare, nil
+}
+
 // leaf loads a leaf of so many elements, and the trees that it has.
 func (l *loader) leaf(t *Tree, number uint32, p part, elements int) (ds.Ref, error) {
 	room, body, err := l.take(number, p.kind())
 	if err != nil {
 		return 0, err
 	}
-	spare := 0
-	if room > 0 {
-		spare = room - leafHeader - len(body)
-	}
-	if spare < 0 || room > ds.SlotBytesMax || !p.leaves.allows(body, elements) {
-		return 0, damaged(number, "is a leaf of an impossible size")
+	spare, err := leafSpare(number, p.leaves, room, body, elements)
+	if err != nil {
+		return 0, err
 	}
 	ref := t.NewLeaf(len(body), spare)
 	l.made = append(l.made, loaded{ref, mark{segment: number, part: p}})

@@ -177,8 +177,9 @@ func (s *StreamView) EntriesBehind(id StreamID) int {
 func (s *StreamView) check() {
 	blocks := 0
 	s.entries.check(func(ref ds.Ref, key Key, count int) {
-		blocks++
-		checkBlock(s.entries.Leaf(ref), key.streamID(), count)
+		if blocks++; !isAbsent(ref) {
+			checkBlock(s.entries.Leaf(ref), key.streamID(), count)
+		}
 	})
 	invariant.Assert(blocks == s.Blocks(), "a stream counts its blocks wrongly")
 	s.groups.check(func(ref ds.Ref, key Key, count int) {

@@ -210,6 +210,10 @@ func (s *StreamView) full(b *block, count, bytes int) bool {
 // LastID, which it becomes.
 func (s *StreamView) Append(id StreamID, pairs [][]byte) {
 	invariant.Assert(s.LastID().Less(id), "an entry is added before the end of a stream")
+	if s.Paged() {
+		last := s.entries.Last()
+		s.pin(&last, LeafNeeded)
+	}
 	if o := s.changeEntries(true); o != nil {
 		o.Entry(&StreamEntry{ID: id}, Comes)
 	}
@@ -222,6 +226,7 @@ func (s *StreamView) Append(id StreamID, pairs [][]byte) {
 	t := &s.entries
 	c := t.Last()
 	if t.depth > 0 {
+		c.pageIn(s.home, opaqueLeaves)
 		b := openBlock(t.Leaf(c.Leaf()), c.Key().streamID())
 		if !s.full(&b, c.Count(), bytes) {
 			s.extend(&c, &b, packed, id, pairs)
@@ -354,8 +359,9 @@ func (s *StreamView) LastEntryID() StreamID {
 	return b.idAt(b.number(blockLastAt))
 }
 
+// block is the cursor's. It is paged in before it is changed.
 func (s *StreamView) block(c *Cursor) block {
-	return openBlock(s.entries.Leaf(c.Leaf()), c.Key().streamID())
+	return openBlock(c.leaf(s.home, opaqueLeaves, LeafRead), c.Key().streamID())
 }
 
 // find is the place of an entry, and of the one behind it.
@@ -412,7 +418,7 @@ func (s *StreamView) Range(from, to StreamID, f func(e *StreamEntry) bool) {
 				return
 			}
 		}
-		if !c.Next() {
+		if !c.Next() || to.key().Less(c.Key()) {
 			return
 		}
 	}
@@ -472,6 +478,7 @@ func (s *StreamView) cut(c *Cursor, at, end, entries int) {
 		s.addBlocks(-1)
 		return
 	}
+	c.pageIn(s.home, opaqueLeaves)
 	b := s.block(c)
 	last := b.number(blockLastAt) - (end - at)
 	if end == len(b.bytes) {

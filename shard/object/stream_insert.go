@@ -68,6 +68,7 @@ func (s *StreamView) takeBack(c *Cursor, at int, last []looseEntry) {
 // follow adds an entry that belongs at the end of a block.
 func (s *StreamView) follow(e looseEntry) {
 	c := s.entries.Seek(e.id.key(), nil)
+	c.pageIn(s.home, opaqueLeaves)
 	bytes := 0
 	for _, text := range e.pairs {
 		bytes += len(text)

@@ -28,7 +28,7 @@ const (
 	KeepReferenced
 )
 
-// Trim removes entries from the front and returns how many.
+// Trim removes entries from the front and returns how many. PinTrim comes before it.
 func (s *StreamView) Trim(t *StreamTrim) (removed int) {
 	if t.References != KeepReferences && s.Groups() > 0 {
 		return s.trimReferenced(t)
@@ -85,8 +85,7 @@ func (s *StreamView) trimBlocks(t *StreamTrim) int {
 	}
 	end := s.Len()
 	if t.ByID {
-		c := s.entries.Seek(t.MinID.key(), nil)
-		end = c.Rank()
+		end = s.rankOfBlock(t.MinID)
 	} else {
 		end -= int(t.MaxLen)
 	}
@@ -116,6 +115,10 @@ func (s *StreamView) trimsAll(t *StreamTrim, c *Cursor) bool {
 // at entry by entry.
 func (s *StreamView) trimReferenced(t *StreamTrim) (removed int) {
 	var space [128]StreamID
+	until := MaxStreamID
+	if t.References == KeepReferenced {
+		until = s.readByAll()
+	}
 	for from, passed := (StreamID{}), 0; s.Len() > passed && !s.trimmed(t); {
 		// The block behind those that are done with, and the IDs in it.
 		c := s.entries.Seek(from.key(), nil)
@@ -139,7 +142,7 @@ func (s *StreamView) trimReferenced(t *StreamTrim) (removed int) {
 			return removed
 		}
 		for _, id := range ids {
-			if t.ByID && !id.Less(t.MinID) || s.trimmed(t) {
+			if t.ByID && !id.Less(t.MinID) || s.trimmed(t) || until.Less(id) {
 				return removed
 			}
 			if s.deleteTrimmed(id, t.References) {
@@ -151,6 +154,18 @@ func (s *StreamView) trimReferenced(t *StreamTrim) (removed int) {
 		from, _ = ids[len(ids)-1].Next()
 	}
 	return removed
+}
+
+// readByAll is the ID up to which all groups have read.
+func (s *StreamView) readByAll() StreamID {
+	until := MaxStreamID
+	s.EachGroup(func(g *StreamGroup) bool {
+		if g.LastID().Less(until) {
+			until = g.LastID()
+		}
+		return true
+	})
+	return until
 }
 
 // deleteTrimmed removes an entry unless references forbid it. Trimming, other

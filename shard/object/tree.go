@@ -649,7 +649,7 @@ func (t *Tree) check(leaf func(ref ds.Ref, key Key, count int)) {
 				invariant.Assert(b.key == *low, "a branch has another key than what is below it")
 			}
 			if level == t.depth-1 {
-				bytes += t.arena.Occupied(b.child)
+				bytes += t.occupied(b.child)
 				leaf(b.child, b.key, int(b.count))
 				elements += int(b.count)
 				continue

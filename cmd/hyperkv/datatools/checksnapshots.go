@@ -3,6 +3,7 @@ package datatools
 import (
 	"errors"
 	"fmt"
+	"io"
 	"maps"
 	"slices"
 	"time"
@@ -28,11 +29,17 @@ func (c *checker) readSnapshots() {
 		c.say("snapshot %d, of %s by %s: %s, %s, %s; %s", m.Number, time.UnixMilli(m.Created).UTC().Format("2006-01-02T15:04:05.000Z"), m.By,
 			quantity.Of(uint64(m.Shards), "shard"), quantity.Of(m.Keys, "key"), quantity.Bytes(m.Bytes), logBehind((*journal.Position)(m.Journal)))
 		var databases databaseCounter
-		err := durable.ReadSnapshot(c.disk, dir, m, func(index int) func([]byte, int, int64) error {
-			return func(block []byte, keys int, _ int64) error {
-				needed, err := snapshot.InspectBlock(block, keys, index, shard.StoredRouter(m.Shards, m.ByPartition))
-				databases.need(needed)
-				return err
+		router := shard.StoredRouter(m.Shards, m.ByPartition)
+		note := func(needed int, err error) error {
+			databases.need(needed)
+			return err
+		}
+		err := durable.ReadSnapshotInParts(c.disk, dir, m, func(index int) (func([]byte, int, int64) error, snapshots.LongVisitor) {
+			visit := func(block []byte, keys int, _ int64) error {
+				return note(snapshot.InspectBlock(block, keys, index, router))
+			}
+			return visit, func(block io.Reader, _ int64, keys int, _ int64) error {
+				return note(snapshot.InspectLongBlock(block, keys, index, router))
 			}
 		})
 		c.snapshotDatabases[m.Number] = databases.needed

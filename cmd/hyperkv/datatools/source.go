@@ -199,9 +199,14 @@ func (s *Snapshot) Check(ctx context.Context, meter *progress.Meter) error {
 	meter.Begin("checking the snapshot", s.Bytes)
 	for shard, f := range s.Open {
 		d := meteredDisk{oneFile{file: f}, meter}
-		err := snapshots.Read(d, datadir.Snapshots, &s.Manifest, shard, func(block []byte, _ int, _ int64) (err error) {
+		err := snapshots.ReadInParts(d, datadir.Snapshots, &s.Manifest, shard, func(block []byte, _ int, _ int64) (err error) {
 			if !s.HasKeys {
 				s.HasKeys, err = snapshot.HasClientKey(block)
+			}
+			return cmp.Or(err, ctx.Err())
+		}, func(block io.Reader, _ int64, _ int, _ int64) (err error) {
+			if !s.HasKeys {
+				s.HasKeys, err = snapshot.LongHasClientKey(block)
 			}
 			return cmp.Or(err, ctx.Err())
 		})

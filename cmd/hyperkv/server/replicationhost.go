@@ -77,6 +77,9 @@ type blockWriter func(p []byte) error
 
 func (w blockWriter) Write(_ int, b snapshot.Block) error { return w(b.Bytes) }
 
+// OpenParts implements snapshot.PartSink.
+func (w blockWriter) OpenParts(int) io.WriteCloser { return snapshot.PartWriter(w) }
+
 // WithFields implements replication.Host.
 func (h replicationHost) WithFields() bool {
 	c := h.r.call

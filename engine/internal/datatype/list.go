@@ -43,6 +43,7 @@ type listLoader struct {
 	BaseLoader
 	b    *Builder
 	list object.ListView
+	err  error // of a step that ListEntries has ended
 }
 
 // open stages the list, if that has not happened yet.
@@ -54,19 +55,37 @@ func (l *listLoader) open() *object.ListView {
 }
 
 func (l *listLoader) ListElement(text []byte) error {
-	l.open().PushBack(object.ElementOf(text))
-	return nil
+	if l.err == nil {
+		l.open().PushBack(object.ElementOf(text))
+		l.added(len(text) + 2)
+	}
+	return l.err
+}
+
+// added ends a step of Builder.BuildInSteps when that is due.
+func (l *listLoader) added(bytes int) {
+	if !l.b.stepIsOver(bytes) {
+		return
+	}
+	var home object.Home
+	if home, l.err = l.b.nextStep(); l.err == nil {
+		l.list = object.ListOf(home, l.b.Call.Limits())
+	}
 }
 
 // ListEntries implements rdb.EntryTaker.
 func (l *listLoader) ListEntries(run []byte) (count, size int) {
-	if len(run) == 0 {
+	if len(run) == 0 || l.err != nil {
 		return 0, 0
 	}
-	return l.open().AppendEntries(run)
+	count, size = l.open().AppendEntries(run)
+	l.added(size)
+	return count, size
 }
 
-func (l *listLoader) Reset() { l.list = object.ListView{} }
+func (l *listLoader) End() error { return l.err }
+
+func (l *listLoader) Reset() { *l = listLoader{b: l.b} }
 
 // digestOfList chains each element.
 func digestOfList(d *Digest, v Value) bool {

@@ -35,6 +35,7 @@ type Builder struct {
 	staging bool // staged holds a collection
 	staged  object.Loose
 	loaders []Loader // by object.Type, each made when it is first needed
+	steps   steps
 }
 
 // Build reads a value in the given form. After an error, the key is as it was. A resp.Error says that the cluster lacks the Level.
@@ -83,6 +84,7 @@ func (b *Builder) End() error {
 	if b.staging {
 		b.Call.DB.Settle(b.Key, b.current.ID, &b.staged, b.Deadline)
 	}
+	b.endSteps(true)
 	b.finish()
 	return nil
 }
@@ -93,6 +95,7 @@ func (b *Builder) Abandon() {
 	if b.finish(); staging {
 		b.Call.DB.Discard(b.Key, t.ID, &b.staged)
 	}
+	b.endSteps(false)
 	b.built = false
 }
 

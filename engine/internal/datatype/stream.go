@@ -110,9 +110,23 @@ func (l *streamLoader) open() *object.StreamView {
 	return &l.stream
 }
 
+// entryOverheadBytes is about what an entry takes beside its texts.
+const entryOverheadBytes = 8
+
 func (l *streamLoader) StreamEntry(id rdb.StreamID, fields [][]byte) error {
 	l.open().Append(object.StreamID(id), fields)
-	return nil
+	bytes := entryOverheadBytes
+	for _, text := range fields {
+		bytes += len(text)
+	}
+	if !l.b.stepIsOver(bytes) {
+		return nil
+	}
+	home, err := l.b.nextStep()
+	if err == nil {
+		l.stream = object.StreamOf(home, l.b.Call.Limits())
+	}
+	return err
 }
 
 func (l *streamLoader) StreamState(s rdb.StreamState) error {

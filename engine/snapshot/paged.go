@@ -1,0 +1,107 @@
+package snapshot
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+
+	"hyperkv/engine/values"
+	"hyperkv/shard"
+	"hyperkv/shard/keyspace"
+)
+
+// A paged list or stream may be larger than memory, and takes long to write. The cut takes it as a stub, which is written
+// when all shards have ended their cuts. So nothing else waits for the sink meanwhile, and no shard keeps old values.
+
+// A PartSink takes the block of a paged value in parts. Any other Sink gets the block whole.
+type PartSink interface {
+	Sink
+	// OpenParts begins a block of one key. Until it is closed, the sink is given nothing else, by any shard. The sink may keep
+	// the parts. A block is closed early only if the snapshot fails.
+	OpenParts(shard int) io.WriteCloser
+}
+
+// PartWriter is the block of a PartSink that needs no end.
+type PartWriter func(part []byte) error
+
+func (w PartWriter) Write(part []byte) (int, error) { return len(part), w(part) }
+
+// Close does nothing.
+func (PartWriter) Close() error { return nil }
+
+// writePaged writes the paged values that the takers have put off.
+func (c *Cut) writePaged(ctx context.Context, sink Sink) error {
+	var bench shard.Bench
+	defer bench.Close()
+	for _, t := range c.takers {
+		for i := range t.paged {
+			if err := t.writePaged(ctx, &bench, c.view.(shard.SegmentReader), &t.paged[i], sink); err != nil {
+				return err
+			}
+			t.paged[i] = stub{}
+		}
+	}
+	return nil
+}
+
+func (t *taker) writePaged(ctx context.Context, bench *shard.Bench, from shard.SegmentReader, s *stub, sink Sink) error {
+	var err error
+	if parts, can := sink.(PartSink); can && t.o.Unreadable == nil { // a value that was begun cannot be left out
+		out := parts.OpenParts(t.shard.Index)
+		err = t.encodePaged(ctx, bench, from, s, out)
+		err = cmp.Or(err, out.Close())
+	} else {
+		var whole bytes.Buffer
+		if !shard.AffordsBytes(2 * s.Bytes) {
+			return ErrNoMemory
+		}
+		if err = t.encodePaged(ctx, bench, from, s, &whole); err == nil {
+			err = sink.Write(t.shard.Index, Block{Bytes: whole.Bytes(), Keys: 1})
+		}
+	}
+	if errors.Is(err, ErrUnreadable) && t.o.Unreadable != nil {
+		t.o.Unreadable(err)
+		return nil
+	}
+	t.total++
+	return err
+}
+
+// encodePaged writes the block of a value, a part at a time.
+func (t *taker) encodePaged(ctx context.Context, bench *shard.Bench, from shard.SegmentReader, s *stub, out io.Writer) (err error) {
+	w := t.writer()
+	flush := func() {
+		if _, err = out.Write(w.Take(nil)); err == nil {
+			err = ctx.Err()
+		}
+	}
+	unreadable := bench.ShowPaged(&s.Stub, from, func(e keyspace.Entry, v *shard.Collection) {
+		defer func() {
+			if r := recover(); r != nil && r != any(abandoned{}) {
+				panic(r)
+			}
+		}()
+		w.SelectDB(s.database)
+		w.Key(e.Key(), e.Deadline())
+		w.Usage(t.usage(e))
+		steps := 0
+		values.WriteCollection(w, v, e.Type(), t.limits, t.now, t.o.Native, func() {
+			if steps++; w.Len() >= partBytes {
+				flush()
+			} else if steps%largeDefault == 0 { // a list is counted before any of it is written
+				err = ctx.Err()
+			}
+			if err != nil {
+				panic(abandoned{})
+			}
+		})
+		flush()
+	})
+	if unreadable != nil {
+		return fmt.Errorf("%w of %.64q: %w", ErrUnreadable, s.Name, unreadable)
+	}
+	return err
+}

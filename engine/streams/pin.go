@@ -1,0 +1,57 @@
+package streams
+
+import (
+	"hyperkv/shard"
+	"hyperkv/shard/object"
+)
+
+// With a storage backend, blocks of a large stream may be only on disk, and a command ends where it cannot read one. The
+// commands of groups read entries between their changes. So they go through those entries once before, which pins their
+// blocks.
+
+// pin pins the entries that XREADGROUP is going to deliver from its ith stream. They may be fewer than were asked for.
+func (r *reading) pin(c *shard.Call, i int, s *object.StreamView, g *object.StreamGroup) {
+	if r.pinned == nil {
+		r.pinned = map[int]object.StreamID{}
+	}
+	if r.fresh(i) {
+		r.claimable(c, g, r.count)
+		r.pinned[i] = s.PinBehind(g.LastID(), r.count)
+		return
+	}
+	consumer, found := g.Consumer(r.consumer)
+	if !found {
+		return
+	}
+	from, _ := r.from(i).Next()
+	n := int64(0)
+	consumer.EachPending(from, func(p *object.StreamPending) bool {
+		if !s.PinEntry(p.ID, n == 0) {
+			r.pinned[i], _ = p.ID.Prev()
+			return false
+		}
+		n++
+		return n != r.count
+	})
+}
+
+// pinnedUntil is the last ID that XREADGROUP may deliver from its ith stream.
+func (r *reading) pinnedUntil(i int) object.StreamID {
+	if until, paged := r.pinned[i]; paged {
+		return until
+	}
+	return object.MaxStreamID
+}
+
+// pinAutoClaim pins the entries that XAUTOCLAIM is going to look at.
+func pinAutoClaim(c *shard.Call, s *object.StreamView, g *object.StreamGroup, from object.StreamID, count, minIdle int64) {
+	d, tries := claims{minIdle: minIdle}, count*autoClaimTries
+	d.c = c
+	g.EachPending(from, func(p *object.StreamPending) bool {
+		if !s.Has(p.ID) || d.idle(p) {
+			count--
+		}
+		tries--
+		return tries > 0 && count > 0
+	})
+}

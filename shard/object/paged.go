@@ -1,0 +1,186 @@
+package object
+
+import (
+	"hyperkv/internal/invariant"
+	"hyperkv/shard/ds"
+)
+
+// A list or stream that is stored in segments can be paged: leaves of its first tree are then absent from memory. The
+// entry of the node has the number of the leaf's segment in the place of a ds.Ref, so an absent leaf costs nothing else.
+//
+//	root ──► node ──► leaf, #17, #18, #19, leaf      in memory
+//	                         ┊    ┊    ┊
+//	                         17   18   19            segments on disk
+//
+// Counts and keys stay in the nodes. So lengths, ranks and IDs are found without the disk, and leaves that are trimmed
+// away are never read.
+//
+//	read     Cursor.leaf gets the bytes from the home's Pager, and leaves the tree as it is
+//	change   Cursor.pageIn makes the leaf resident first
+//	fail     a Pager panics if it cannot read. So a command pins the leaves that it needs before its first change
+//	leave    Marks.PageOut makes leaves absent that have not changed since they were stored (pageout.go)
+//
+// Invariant: the backend has the segment of each absent leaf, and no checkpoint writes that segment while the leaf is
+// absent. A collection with absent leaves has Marks, has no Twin, and gets no new Past.
+
+// absentFlag is in the place of a leaf that is absent. An arena has far fewer large objects than it would take to set
+// both bits.
+const absentFlag = ds.Ref(3) << 30
+
+// absentSegmentMax is the highest segment that can be absent.
+const absentSegmentMax = uint32(^absentFlag)
+
+func isAbsent(ref ds.Ref) bool { return ref >= absentFlag }
+
+func absentLeaf(segment uint32) ds.Ref { return absentFlag | ds.Ref(segment) }
+
+func segmentOf(absent ds.Ref) uint32 { return uint32(absent &^ absentFlag) }
+
+// Pageable reports whether the values of a type can have absent leaves.
+func Pageable(t Type) bool { return layouts[t%typesMax].pageable }
+
+// A LeafUse says what a command does with an absent leaf.
+type LeafUse uint8
+
+const (
+	// LeafScanned is a leaf of which the command keeps nothing. It may scan any number of them.
+	LeafScanned LeafUse = iota
+	// LeafRead is a leaf that may go into the reply, or change. It is pinned until the command ends, and the command is
+	// refused if it reads too many.
+	LeafRead
+	// LeafNeeded is LeafRead for one of the few leaves without which the command could do nothing. It is never refused.
+	LeafNeeded
+)
+
+// A Pager reads the absent leaves of one collection. Its methods do not return if the command has to end.
+type Pager interface {
+	// Segment returns a segment, which nobody changes. first reports that it was not asked for lately.
+	Segment(number uint32, use LeafUse) (segment []byte, first bool)
+	// Used reports whether a segment was asked for lately.
+	Used(number uint32) bool
+	// ReadAhead says that segments are likely to be asked for next, in this order.
+	ReadAhead(numbers []uint32)
+	// Charge counts bytes that the command keeps of leaves that it has scanned.
+	Charge(bytes int)
+	// Spent reports whether a command that can stop early has read enough.
+	Spent() bool
+	// Fail says that a segment is not the leaf that it should be.
+	Fail(error)
+}
+
+// A PagedHome is the Home of a collection that may have absent leaves.
+type PagedHome interface {
+	Home
+	Pager() Pager
+}
+
+func pagerOf(h Home) Pager { return h.(PagedHome).Pager() }
+
+// Paged says that the collection of this Hold has absent leaves. Its views pin leaves only then.
+func (h *Hold) Paged() { h.paged = true }
+
+func (t *Tree) paged() bool { return t.hold != nil && t.hold.paged }
+
+// occupied is what a leaf takes in the arena.
+func (t *Tree) occupied(leaf ds.Ref) int {
+	if isAbsent(leaf) {
+		return 0
+	}
+	return t.arena.Occupied(leaf)
+}
+
+// leaf returns the bytes of the cursor's leaf, which may be absent. Those of an absent leaf must not be changed.
+func (c *Cursor) leaf(h Home, kind leafKind, use LeafUse) []byte {
+	if ref := c.Leaf(); !isAbsent(ref) {
+		return c.tree.Leaf(ref)
+	}
+	_, body := c.readAbsent(pagerOf(h), kind, use)
+	return body
+}
+
+// pin makes sure that the cursor's leaf can be read and changed without the disk until the command ends.
+func (c *Cursor) pin(h Home, kind leafKind, use LeafUse) {
+	if isAbsent(c.Leaf()) {
+		c.readAbsent(pagerOf(h), kind, use)
+	}
+}
+
+// readAbsent returns the cursor's absent leaf, and how much room it had to spare.
+func (c *Cursor) readAbsent(p Pager, kind leafKind, use LeafUse) (spare int, body []byte) {
+	number := segmentOf(c.Leaf())
+	segment, first := p.Segment(number, use)
+	room, body, err := openSegment(segment, number, part{leaves: kind}.kind())
+	if err == nil {
+		spare, err = leafSpare(number, kind, room, body, c.Count())
+	}
+	if err != nil {
+		p.Fail(err)
+	}
+	if first {
+		c.readAhead(p, 1)
+		c.readAhead(p, -1)
+	}
+	return spare, body
+}
+
+// readAheadLeaves is how far a Pager is told to read ahead. It may do less.
+const readAheadLeaves = 32
+
+// readAhead tells the Pager of the absent leaves in one direction, if the reader seems to come from the other.
+func (c *Cursor) readAhead(p Pager, by int) {
+	bottom := c.tree.depth - 1
+	if behind := *c; behind.move(bottom, -by) && isAbsent(behind.Leaf()) && !p.Used(segmentOf(behind.Leaf())) {
+		return
+	}
+	var numbers []uint32
+	for ahead := *c; len(numbers) < readAheadLeaves && ahead.move(bottom, by) && isAbsent(ahead.Leaf()); {
+		if numbers == nil {
+			numbers = make([]uint32, 0, readAheadLeaves)
+		}
+		numbers = append(numbers, segmentOf(ahead.Leaf()))
+	}
+	if len(numbers) > 0 && !p.Used(numbers[0]) {
+		p.ReadAhead(numbers)
+	}
+}
+
+// pageIn makes the cursor's leaf resident, after Home.Change.
+func (c *Cursor) pageIn(h Home, kind leafKind) {
+	if isAbsent(c.Leaf()) {
+		c.install(pagerOf(h), c.tree.hold.marks, kind)
+	}
+}
+
+// install gives the cursor's absent leaf a place in the arena. Its node has the same segment as before.
+func (c *Cursor) install(p Pager, m *Marks, kind leafKind) (bytes int) {
+	invariant.Assert(m != nil, "a leaf is paged in without Marks")
+	t, segment := c.tree, segmentOf(c.Leaf())
+	spare, body := c.readAbsent(p, kind, LeafScanned)
+	ref := t.NewLeaf(len(body), spare)
+	copy(leafBytes(t.arena, nil, ref), body)
+	parent := c.path[t.depth-1].node
+	t.arena.Keep(parent, nodeBytes(t.node(parent).count()))
+	c.branch().child = ref
+	m.pageIn(segment, ref, part{leaves: kind})
+	return len(body)
+}
+
+// PageInAll makes all leaves of a collection resident. That is no change of the collection, and may end at any leaf.
+func (m *Marks) PageInAll(t Type, h PagedHome) {
+	tree, p := LoadTree(h.Nodes(), h.Root()), h.Pager()
+	for c := tree.First(); m.absent > 0 && c.Valid(); c.Next() {
+		if isAbsent(c.Leaf()) {
+			bytes := c.install(p, m, leavesOf(t, 0))
+			tree.Save(h.Root())
+			p.Charge(bytes)
+		}
+	}
+}
+
+// ScanAbsent reads each absent leaf of a collection, to find out whether that can be done.
+func ScanAbsent(t Type, h PagedHome) {
+	tree := LoadTree(h.Nodes(), h.Root())
+	for c := tree.First(); c.Valid(); c.Next() {
+		c.pin(h, leavesOf(t, 0), LeafScanned)
+	}
+}

@@ -1,0 +1,141 @@
+package object
+
+import (
+	"slices"
+
+	"hyperkv/shard/ds"
+)
+
+// How Marks keep track of absent leaves; paged.go has the idea. An absent leaf is not in Marks.stored, but its segment
+// counts as given.
+
+// Absent is how many leaves of the collection are only on disk.
+func (m *Marks) Absent() int { return m.absent }
+
+const (
+	// endBytes is about how much stays resident at each end of a tree, where pushes and pops would soon need it again.
+	endBytes = 32 << 10
+	// absentLeafBytes is what an absent leaf counts for in that.
+	absentLeafBytes = 4 << 10
+)
+
+// PageOut makes leaves absent that are as they were stored. The backend has to have all that Store has told. PageOut looks
+// at about budget leaves from a rank on, and calls left for each that has left memory. It returns the rank to go on
+// with, 0 at the end. It is called between commands; past is that of the collection, if it has one.
+func (m *Marks) PageOut(h reading, past *Past, rank, budget int, left func(segment uint32, bytes int)) (next int) {
+	t := LoadTree(h.Nodes(), h.Root())
+	if t.depth == 0 {
+		return 0
+	}
+	t.hold = &audience{past: past}
+	rank, end := max(rank, t.endElements(1)), t.count-t.endElements(-1)
+	if rank >= end {
+		return 0
+	}
+	c, offset := t.AtRank(rank)
+	for rank -= offset; rank < end && budget > 0; budget-- {
+		b := c.branch()
+		if known, stored := m.residentMark(b.child); stored && !known.changed && known.segment <= absentSegmentMax {
+			left(known.segment, t.arena.Occupied(b.child))
+			delete(m.stored, b.child)
+			t.FreeLeaf(b.child)
+			b.child = absentLeaf(known.segment)
+			m.absent++
+			budget -= pageOutWork
+		}
+		rank += int(b.count)
+		c.Next()
+	}
+	if t.Save(h.Root()); rank >= end {
+		return 0
+	}
+	return rank
+}
+
+// pageOutWork is how many leaves can be looked at in the time that one takes to leave.
+const pageOutWork = 16
+
+func (m *Marks) residentMark(ref ds.Ref) (known mark, stored bool) {
+	if !isAbsent(ref) {
+		known, stored = m.stored[ref]
+	}
+	return known, stored
+}
+
+// endElements is how many elements stay resident at the front, going by 1, or at the back, going by -1.
+func (t *Tree) endElements(by int) (elements int) {
+	c := t.First()
+	if by < 0 {
+		c = t.Last()
+	}
+	for bytes, more := 0, true; bytes < endBytes && more; more = c.move(t.depth-1, by) {
+		bytes, elements = bytes+max(t.occupied(c.Leaf()), absentLeafBytes), elements+c.Count()
+	}
+	return elements
+}
+
+// pageIn notes that an absent leaf is at a place now, and like its segment.
+func (m *Marks) pageIn(segment uint32, ref ds.Ref, p part) {
+	m.stored[ref] = mark{segment: segment, part: p}
+	if m.endAbsence(segment); m.undo != nil {
+		m.undo.pagedIn = append(m.undo.pagedIn, ref)
+	}
+}
+
+// dropAbsent notes that an absent leaf has gone.
+func (m *Marks) dropAbsent(segment uint32) {
+	m.gone = append(m.gone, segment)
+	m.endAbsence(segment)
+}
+
+func (m *Marks) endAbsence(segment uint32) {
+	if m.absent--; m.undo != nil {
+		m.undo.wereAbsent = append(m.undo.wereAbsent, segment)
+	}
+}
+
+// A marksUndo is what Marks have to take back when their collection is undone. A resident leaf that comes back needs
+// nothing: it is stored anew. But the segment of an absent leaf is all that there is of the leaf.
+type marksUndo struct {
+	gone       int      // how many segments had gone before
+	wereAbsent []uint32 // segments of leaves that have been paged in or have gone
+	pagedIn    []ds.Ref
+}
+
+// BeginUndo says that what follows may be undone, until Undo or EndUndo. It reports false if that was said before.
+func (m *Marks) BeginUndo() (begun bool) {
+	if m.undo != nil {
+		return false
+	}
+	m.undo = &marksUndo{gone: len(m.gone)}
+	return true
+}
+
+// EndUndo lets all that has happened stay.
+func (m *Marks) EndUndo() { m.undo = nil }
+
+// Undo says that the leaves are absent again that were at BeginUndo.
+func (m *Marks) Undo() {
+	u := m.undo
+	slices.Sort(u.wereAbsent)
+	isBack := func(segment uint32) bool {
+		_, found := slices.BinarySearch(u.wereAbsent, segment)
+		return found
+	}
+	for _, ref := range u.pagedIn {
+		if known, stored := m.stored[ref]; stored && isBack(known.segment) {
+			delete(m.stored, ref)
+		}
+	}
+	m.gone = m.gone[:u.gone+len(slices.DeleteFunc(m.gone[u.gone:], isBack))]
+	m.absent, m.undo = m.absent+len(u.wereAbsent), nil
+}
+
+// Resident returns copies of all that memory has of a collection, as segments for LoadPaged. Absent leaves have their
+// numbers on disk, and the others have numbers above those.
+func (m *Marks) Resident(t Type, h reading) map[uint32][]byte {
+	segments := map[uint32][]byte{}
+	w := segmentWriter{arena: h.Nodes(), last: m.last, put: func(segment uint32, bytes []byte) { segments[segment] = slices.Clone(bytes) }}
+	w.writeHead(t, h)
+	return segments
+}

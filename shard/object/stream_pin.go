@@ -1,0 +1,108 @@
+package object
+
+import "hyperkv/shard/ds"
+
+// A command on a paged stream pins the blocks that it is going to read or change, before its first change; see paged.go.
+// Whatever reads a block pins it too. So these methods are for commands that change something first, and do nothing for
+// a stream that is all in memory.
+
+// Paged reports whether some blocks of the stream are only on disk.
+func (s *StreamView) Paged() bool { return s.entries.paged() && s.Len() > 0 }
+
+func (s *StreamView) pin(c *Cursor, use LeafUse) { c.pin(s.home, opaqueLeaves, use) }
+
+// PinIDs pins the blocks in which some entries are, or would be.
+func (s *StreamView) PinIDs(ids []StreamID) {
+	if !s.Paged() {
+		return
+	}
+	named := map[ds.Ref]int{}
+	for _, id := range ids {
+		c := s.entries.Seek(id.key(), nil)
+		s.pin(&c, LeafRead)
+		if named[c.Leaf()]++; named[c.Leaf()] != c.Count() {
+			continue
+		}
+		// The block may go, and then a search for its IDs ends in a neighbour.
+		for _, by := range [...]int{-1, 1} {
+			if other := c; other.move(c.tree.depth-1, by) {
+				s.pin(&other, LeafRead)
+			}
+		}
+	}
+}
+
+// PinEntry is PinIDs for a command that only reads the entry, and can stop before it. It reports false, and pins
+// nothing, if the command has read enough and the entry is not its first.
+func (s *StreamView) PinEntry(id StreamID, first bool) (pinned bool) {
+	if !s.Paged() {
+		return true
+	}
+	if !first && pagerOf(s.home).Spent() {
+		return false
+	}
+	c := s.entries.Seek(id.key(), nil)
+	s.pin(&c, LeafNeeded)
+	return true
+}
+
+// PinBehind pins what a group needs to read count entries behind an ID, or any number for 0. It pins fewer if the command
+// has read enough, but at least one entry. The entries up to until are pinned.
+func (s *StreamView) PinBehind(id StreamID, count int64) (until StreamID) {
+	if !s.Paged() {
+		return MaxStreamID
+	}
+	first, last := s.entries.First(), s.entries.Last()
+	s.pin(&first, LeafNeeded)
+	s.pin(&last, LeafNeeded)
+	from, _ := id.Next()
+	c := s.entries.Seek(from.key(), nil)
+	s.pin(&c, LeafNeeded) // of whose entries there may be none behind the ID
+	for entries := int64(0); c.Next(); entries += int64(c.Count()) {
+		if entries > 0 && (count > 0 && entries >= count || pagerOf(s.home).Spent()) {
+			until, _ = c.Key().streamID().Prev()
+			return until
+		}
+		s.pin(&c, LeafNeeded)
+	}
+	return MaxStreamID
+}
+
+// PinTrim pins what Trim needs, also if one more entry is added before.
+func (s *StreamView) PinTrim(t *StreamTrim) {
+	referenced := t.References != KeepReferences && s.Groups() > 0
+	if !s.Paged() || !t.ByID && (int64(s.Len()) < t.MaxLen || t.Approx && !referenced) {
+		return
+	}
+	end := s.Len() - int(t.MaxLen)
+	if t.ByID {
+		end = s.rankOfBlock(t.MinID)
+	}
+	if t.Limit > 0 {
+		end = int(min(int64(end), t.Limit))
+	}
+	if referenced && t.References == KeepReferenced { // what is pending stays, and other entries may go instead
+		s.EachGroup(func(g *StreamGroup) bool {
+			end += g.Pending()
+			return true
+		})
+		end = min(end, s.rankOfBlock(s.readByAll()))
+	}
+	end = min(end, s.Len()-1)
+	c, offset := s.entries.AtRank(end)
+	if referenced { // each entry is looked at
+		for each, rank := s.entries.First(), 0; rank < end-offset; each.Next() {
+			s.pin(&each, LeafRead)
+			rank += each.Count()
+		}
+	}
+	if s.pin(&c, LeafNeeded); c.Next() {
+		s.pin(&c, LeafNeeded)
+	}
+}
+
+// rankOfBlock is how many entries there are before the block in which an ID is, or would be.
+func (s *StreamView) rankOfBlock(id StreamID) int {
+	c := s.entries.Seek(id.key(), nil)
+	return c.Rank()
+}

@@ -1,0 +1,134 @@
+package shard
+
+import (
+	"hyperkv/resp"
+	"hyperkv/shard/object"
+)
+
+// A command reads the absent leaves of a paged value under the turn, from the shard's leafCache. Readers that go from leaf
+// to leaf find them there, because the next are read ahead.
+//
+// What a command reads for its reply, or in order to change it, is pinned in the cache until the command ends. So a read
+// fails before the first change or not at all. The same bytes are bounded, so that no reply is larger than memory.
+
+const (
+	// A command may read this part of the limit from values that could not be loaded whole.
+	pagedReadParts = 16
+	// pagedLeavesMin is how many leaves a command may read whatever their size.
+	pagedLeavesMin = 4
+	// pagedReadBytesDefault is what a command pins without a limit.
+	pagedReadBytesDefault = 64 << 20
+)
+
+const (
+	errReadsTooMuch resp.Error = "OOM the command would load too much of a list or stream that is larger than half of max_memory: " +
+		"ask for a sixteenth of max_memory at most"
+	errNeedsWhole resp.Error = "OOM the command needs all of a list or stream that is larger than half of max_memory"
+)
+
+// A refusedRead is the panic that ends a command which has changed nothing, and would read too much.
+type refusedRead struct{ reply resp.Error }
+
+// pagedReads is what the running command has read of absent leaves.
+type pagedReads struct {
+	bytes  int64
+	leaves int
+	// walks says that the command goes through whole databases, and keeps none of their values.
+	walks bool
+}
+
+// mayRefuseReads reports whether the running command can be refused. What a primary or a log brings cannot. The call may
+// be nil.
+func (c *Call) mayRefuseReads() bool {
+	return c != nil && c.changes == 0 && c.isRefusable() && c.set.limit.Load().Bytes > 0
+}
+
+// endPagedReads unpins what the command has read.
+func (c *Call) endPagedReads() {
+	for _, s := range c.shards {
+		s.disk.leaves.unpin()
+	}
+	c.pagedReads = pagedReads{}
+}
+
+// attachPaging is called when a collection is opened on a shard with a Backend.
+func (v *Collection) attachPaging() {
+	if v.paging = pagingOf(v.Entry()); v.paging != nil {
+		v.Hold().Paged()
+	}
+}
+
+// Pager implements object.PagedHome.
+func (v *Collection) Pager() object.Pager { return (*pager)(v) }
+
+// pager is a Collection as the object.Pager of its absent leaves.
+type pager Collection
+
+func (p *pager) Segment(number uint32, use object.LeafUse) (segment []byte, first bool) {
+	leaf, first, err := p.paging.cache.read(p.paging, number)
+	if err != nil {
+		p.Fail(err)
+	}
+	c := p.call
+	if use == object.LeafScanned || leaf.pinned || c == nil || c.pagedReads.walks {
+		return leaf.segment, first
+	}
+	if use == object.LeafRead {
+		if p.refuseExcess(); p.Spent() && !c.mayRefuseReads() {
+			return leaf.segment, first // nothing else would bound what is pinned
+		}
+	}
+	c.pagedReads.bytes, c.pagedReads.leaves = c.pagedReads.bytes+int64(len(leaf.segment)), c.pagedReads.leaves+1
+	p.paging.cache.pin(leaf)
+	return leaf.segment, first
+}
+
+func (p *pager) Used(number uint32) bool { return p.paging.cache.used(leafKey{p.paging, number}) }
+
+func (p *pager) ReadAhead(numbers []uint32) { p.paging.cache.readAhead(p.paging, numbers) }
+
+func (p *pager) Charge(bytes int) {
+	if c := p.call; c != nil {
+		c.pagedReads.bytes += int64(bytes)
+		c.pagedReads.leaves++
+		p.refuseExcess()
+	}
+}
+
+func (p *pager) Spent() bool {
+	if p.call == nil || p.call.pagedReads.leaves < pagedLeavesMin {
+		return false
+	}
+	if limit := p.call.set.limit.Load().Bytes; limit > 0 {
+		return p.call.pagedReads.bytes > limit/pagedReadParts
+	}
+	return p.call.pagedReads.bytes > pagedReadBytesDefault
+}
+
+// refuseExcess ends a command that has read too much. Of a value that could have been loaded whole it may read all.
+func (p *pager) refuseExcess() {
+	if !p.Spent() || !p.call.mayRefuseReads() {
+		return
+	}
+	limit := p.call.set.limit.Load().Bytes
+	if wholeBytes(p.Entry()) > limit/2 || p.call.pagedReads.bytes > limit/2+limit/pagedReadParts { // the size is an estimate
+		panic(refusedRead{errReadsTooMuch})
+	}
+}
+
+func (p *pager) Fail(err error) { panic(readFailure{p.paging.key, err}) }
+
+// CatchReadFailure runs f, which uses values outside a command. If f needs a value that cannot be read, it ends there, and
+// CatchReadFailure returns the error.
+func CatchReadFailure(f func() error) (err error) {
+	defer func() {
+		switch thrown := recover().(type) {
+		case nil:
+		case readFailure:
+			err = thrown.err
+		default:
+			panic(thrown)
+		}
+	}()
+	return f()
+}
