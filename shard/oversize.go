@@ -167,16 +167,15 @@ func (c *Call) CheckGrowth(key []byte) error {
 		return nil
 	}
 	bytes := e.ValueBytes()
-	if c.set.mayPage(e) { // only the groups of a stream have to fit
-		if bytes -= e.TreeBytes(); e.IsStub() {
-			bytes = 0
-		}
+	refusal := errOversize
+	if c.set.mayPage(e) {
+		bytes, refusal = unpageableBytes(e), errOversizePaged
 	}
 	for _, arg := range c.Args {
 		bytes += len(arg)
 	}
 	if !c.mayGrowTo(bytes) {
-		return errOversize
+		return refusal
 	}
 	return nil
 }

@@ -46,7 +46,7 @@ func (c *Call) mayRefuseReads() bool {
 // endPagedReads unpins what the command has read.
 func (c *Call) endPagedReads() {
 	for _, s := range c.shards {
-		s.disk.leaves.unpin()
+		s.disk.leaves.endCommand()
 	}
 	c.pagedReads = pagedReads{}
 }
@@ -64,23 +64,23 @@ func (v *Collection) Pager() object.Pager { return (*pager)(v) }
 // pager is a Collection as the object.Pager of its absent leaves.
 type pager Collection
 
-func (p *pager) Segment(number uint32, use object.LeafUse) (segment []byte, first bool) {
-	leaf, first, err := p.paging.cache.read(p.paging, number)
+func (p *pager) Segment(number uint32, use object.LeafUse) (segment []byte, readsAhead bool) {
+	leaf, readsAhead, err := p.paging.cache.read(p.paging, number)
 	if err != nil {
 		p.Fail(err)
 	}
 	c := p.call
 	if use == object.LeafScanned || leaf.pinned || c == nil || c.pagedReads.walks {
-		return leaf.segment, first
+		return leaf.segment, readsAhead
 	}
 	if use == object.LeafRead {
 		if p.refuseExcess(); p.Spent() && !c.mayRefuseReads() {
-			return leaf.segment, first // nothing else would bound what is pinned
+			return leaf.segment, readsAhead // nothing else would bound what is pinned
 		}
 	}
 	c.pagedReads.bytes, c.pagedReads.leaves = c.pagedReads.bytes+int64(len(leaf.segment)), c.pagedReads.leaves+1
 	p.paging.cache.pin(leaf)
-	return leaf.segment, first
+	return leaf.segment, readsAhead
 }
 
 func (p *pager) Used(number uint32) bool { return p.paging.cache.used(leafKey{p.paging, number}) }

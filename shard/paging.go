@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 
+	"hyperkv/resp"
 	"hyperkv/shard/keyspace"
 	"hyperkv/shard/object"
 )
@@ -26,7 +27,8 @@ import (
 
 // A SegmentReader is a Backend, or a View of it, that can read one segment of a value. Safe for concurrent use.
 type SegmentReader interface {
-	ReadSegment(number uint64, segment uint32) ([]byte, error)
+	// ReadSegment may use the memory of an empty buffer.
+	ReadSegment(number uint64, segment uint32, buffer []byte) ([]byte, error)
 }
 
 // paging is what it takes to read the absent leaves of one value. Owned by the turn, or by the goroutine of a Bench.
@@ -104,6 +106,23 @@ func wholeBytes(e keyspace.Entry) int64 {
 	return int64(e.ValueBytes())
 }
 
+const errOversizePaged resp.Error = "OOM the part of the list or stream that has to stay in memory would grow beyond half of max_memory"
+
+// absentLeafBytes is what an absent leaf takes at most in a node, which may be half empty.
+const absentLeafBytes = 64
+
+// unpageableBytes is about how much of a list or stream has to stay in memory: its nodes, and the groups of a stream.
+func unpageableBytes(e keyspace.Entry) int {
+	if e.IsStub() {
+		return e.ValueBytes() / nodeParts
+	}
+	bytes := e.ValueBytes() - e.TreeBytes()
+	if g := pagingOf(e); g != nil {
+		bytes += g.marks.Absent() * absentLeafBytes
+	}
+	return bytes
+}
+
 // absentBytes is about how much of the database's values in memory is only on disk.
 func (d *diskDatabase) absentBytes() (n int64) {
 	for _, g := range d.pageable {
@@ -173,6 +192,7 @@ func (s *Shard) pageOutSlice(g *paging, rank int) (next int) {
 			past = s.cut.past(db, g.key)
 		}
 	}
+	g.cache.endCommand() // of a loader, so that nothing is pinned
 	v, before, absentBytes := db.Value(0, e), db.Bytes(), g.absentBytes()
 	next = g.marks.PageOut(&v, past, rank, pageOutLeaves, func(segment uint32, bytes int) {
 		absentBytes += int64(bytes)
@@ -262,7 +282,7 @@ func (s *Stub) WasPaged() bool { return s.Parted && object.Pageable(s.Type) && s
 
 // readPaged reads a list or stream without the leaves between its ends.
 func readPaged(from SegmentReader, number uint64, t object.Type) (value Segments, err error) {
-	if value.Head, err = from.ReadSegment(number, 0); err != nil {
+	if value.Head, err = from.ReadSegment(number, 0, nil); err != nil {
 		return value, err
 	}
 	encoding, _, body, err := parseHead(t, value.Head)
@@ -270,7 +290,7 @@ func readPaged(from SegmentReader, number uint64, t object.Type) (value Segments
 		return value, err
 	}
 	value.paged = true
-	value.Rest, err = object.ReadForPaging(t, encoding, body, func(segment uint32) ([]byte, error) { return from.ReadSegment(number, segment) })
+	value.Rest, err = object.ReadForPaging(t, encoding, body, func(segment uint32) ([]byte, error) { return from.ReadSegment(number, segment, nil) })
 	return value, err
 }
 

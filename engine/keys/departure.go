@@ -99,7 +99,7 @@ type journey struct {
 	// valkey is set once the other server has refused a hash with field TTLs in Redis' format. From then on, such
 	// hashes are sent in Valkey's format.
 	valkey bool
-	// refusal is the first error of the other server. What it refuses stays here, and the other keys go on.
+	// refusal is the first error of the other server or of the storage backend. What is refused stays here, and the other keys go on.
 	refusal error
 }
 
@@ -247,7 +247,8 @@ func (j *journey) pack(c *shard.Call, key []byte) (payload []byte, ok bool) {
 	return w.Payload(), true
 }
 
-// onShard runs f as the command DEL key, which is what is recorded if it changes something.
+// onShard runs f as the command DEL key, which is what is recorded if it changes something. If the storage backend
+// cannot give f the value, the key stays here, and that is the journey's refusal.
 func (j *journey) onShard(key []byte, long bool, client *shard.Client, f shard.Handler) {
 	set := j.engine.Shards
 	s := set.Of(key, shard.Hash(key))
@@ -262,6 +263,9 @@ func (j *journey) onShard(key []byte, long bool, client *shard.Client, f shard.H
 		c.Begin(j.from, [][]byte{wordDel, key})
 		c.Part = true // MIGRATE is what is counted
 		c.Execute(f, clock.TakeStamp())
+		if text, failed := bytes.CutPrefix(w.Buf, []byte("-")); failed && j.refusal == nil {
+			j.refusal = resp.Error(bytes.TrimSpace(text))
+		}
 		c.EndClient()
 		s.Publish()
 	})

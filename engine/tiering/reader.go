@@ -67,8 +67,8 @@ func (s *Store) ReadPrefix(at shard.Address, lastSegment uint32) (shard.Segments
 }
 
 // ReadSegment implements shard.SegmentReader.
-func (s *Store) ReadSegment(number uint64, segment uint32) ([]byte, error) {
-	record, err := segmentReader{s.backend}.ReadSegment(number, segment)
+func (s *Store) ReadSegment(number uint64, segment uint32, buffer []byte) ([]byte, error) {
+	record, err := segmentReader{s.backend}.ReadSegment(number, segment, buffer)
 	if !errors.Is(err, backend.ErrClosed) { // nobody waits for what is read ahead
 		s.noteRead(err)
 	}
@@ -78,9 +78,9 @@ func (s *Store) ReadSegment(number uint64, segment uint32) ([]byte, error) {
 // segmentReader is the shard.SegmentReader of a backend or a view.
 type segmentReader struct{ backend.Reader }
 
-func (r segmentReader) ReadSegment(number uint64, segment uint32) ([]byte, error) {
+func (r segmentReader) ReadSegment(number uint64, segment uint32, buffer []byte) ([]byte, error) {
 	k := backend.Key{Number: number, Segment: segment}
-	record, found, err := r.Get(backend.Values, k, nil)
+	record, found, err := r.Get(backend.Values, k, buffer)
 	if found {
 		record, err = unseal(k, record)
 	} else if err == nil {
@@ -170,8 +170,8 @@ func (v *view) ReadValue(at shard.Address) (shard.Segments, error) {
 }
 
 // ReadSegment implements shard.SegmentReader.
-func (v *view) ReadSegment(number uint64, segment uint32) ([]byte, error) {
-	record, err := segmentReader{v.of}.ReadSegment(number, segment)
+func (v *view) ReadSegment(number uint64, segment uint32, buffer []byte) ([]byte, error) {
+	record, err := segmentReader{v.of}.ReadSegment(number, segment, buffer)
 	return record, explainClosedView(err)
 }
 

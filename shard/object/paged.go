@@ -54,8 +54,8 @@ const (
 
 // A Pager reads the absent leaves of one collection. Its methods do not return if the command has to end.
 type Pager interface {
-	// Segment returns a segment, which nobody changes. first reports that it was not asked for lately.
-	Segment(number uint32, use LeafUse) (segment []byte, first bool)
+	// Segment returns a segment, borrowed until the command ends. readsAhead asks for a call of ReadAhead.
+	Segment(number uint32, use LeafUse) (segment []byte, readsAhead bool)
 	// Used reports whether a segment was asked for lately.
 	Used(number uint32) bool
 	// ReadAhead says that segments are likely to be asked for next, in this order.
@@ -108,7 +108,7 @@ func (c *Cursor) pin(h Home, kind leafKind, use LeafUse) {
 // readAbsent returns the cursor's absent leaf, and how much room it had to spare.
 func (c *Cursor) readAbsent(p Pager, kind leafKind, use LeafUse) (spare int, body []byte) {
 	number := segmentOf(c.Leaf())
-	segment, first := p.Segment(number, use)
+	segment, readsAhead := p.Segment(number, use)
 	room, body, err := openSegment(segment, number, part{leaves: kind}.kind())
 	if err == nil {
 		spare, err = leafSpare(number, kind, room, body, c.Count())
@@ -116,7 +116,7 @@ func (c *Cursor) readAbsent(p Pager, kind leafKind, use LeafUse) (spare int, bod
 	if err != nil {
 		p.Fail(err)
 	}
-	if first {
+	if readsAhead {
 		c.readAhead(p, 1)
 		c.readAhead(p, -1)
 	}
@@ -124,7 +124,7 @@ func (c *Cursor) readAbsent(p Pager, kind leafKind, use LeafUse) (spare int, bod
 }
 
 // readAheadLeaves is how far a Pager is told to read ahead. It may do less.
-const readAheadLeaves = 32
+const readAheadLeaves = 64
 
 // readAhead tells the Pager of the absent leaves in one direction, if the reader seems to come from the other.
 func (c *Cursor) readAhead(p Pager, by int) {
@@ -132,16 +132,15 @@ func (c *Cursor) readAhead(p Pager, by int) {
 	if behind := *c; behind.move(bottom, -by) && isAbsent(behind.Leaf()) && !p.Used(segmentOf(behind.Leaf())) {
 		return
 	}
-	var numbers []uint32
-	for ahead := *c; len(numbers) < readAheadLeaves && ahead.move(bottom, by) && isAbsent(ahead.Leaf()); {
-		if numbers == nil {
-			numbers = make([]uint32, 0, readAheadLeaves)
-		}
+	ahead := *c
+	if !ahead.move(bottom, by) || !isAbsent(ahead.Leaf()) || p.Used(segmentOf(ahead.Leaf())) {
+		return
+	}
+	numbers := make([]uint32, 0, readAheadLeaves)
+	for more := true; more && len(numbers) < readAheadLeaves && isAbsent(ahead.Leaf()); more = ahead.move(bottom, by) {
 		numbers = append(numbers, segmentOf(ahead.Leaf()))
 	}
-	if len(numbers) > 0 && !p.Used(numbers[0]) {
-		p.ReadAhead(numbers)
-	}
+	p.ReadAhead(numbers)
 }
 
 // pageIn makes the cursor's leaf resident, after Home.Change.

@@ -28,12 +28,14 @@ type queue struct {
 	// take removes count elements from the front, and answers them in its first reply. The last of them has a number.
 	take   func(count, last int) [][]string
 	length string
+	// push, with an element behind it, adds one, and pop takes one.
+	push, pop string
 	// at reads one element.
 	at func(number int) string
 }
 
 var queues = []queue{{
-	name: "list", length: "LLEN q",
+	name: "list", length: "LLEN q", push: "RPUSH q", pop: "LPOP q",
 	add: func(from, to, bytes int) [][]string {
 		command := []string{"RPUSH", "q"}
 		for n := from; n < to; n++ {
@@ -45,6 +47,7 @@ var queues = []queue{{
 	at:   func(number int) string { return fmt.Sprint("LINDEX q ", number-1) },
 }, {
 	name: "stream", length: "XLEN q", create: []string{"XGROUP CREATE q g 0 MKSTREAM"},
+	push: "XADD q * f", pop: "XREADGROUP GROUP g c COUNT 1 NOACK STREAMS q >",
 	add: func(from, to, bytes int) (commands [][]string) {
 		for n := from; n < to; n++ {
 			commands = append(commands, []string{"XADD", "q", strconv.Itoa(n), "f", element(n, bytes)})

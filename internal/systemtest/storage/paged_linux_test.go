@@ -12,12 +12,13 @@ import (
 	"time"
 
 	"hyperkv/internal/testkit"
+	"hyperkv/resp"
 )
 
 var queueLimit = flag.Int("queue-limit", 64<<20, "max_memory of the servers whose queues are eight times as large")
 
 // watchMemory follows the memory of a process that is not the page cache's, until wantWithin is called.
-func (p process) watchMemory() (wantWithin func(limit int, when string)) {
+func watchMemory(t *testing.T, p *testkit.Process) (wantWithin func(limit int, when string)) {
 	var most int
 	var stopped atomic.Bool
 	var watching sync.WaitGroup
@@ -32,12 +33,12 @@ func (p process) watchMemory() (wantWithin func(limit int, when string)) {
 	})
 	began := time.Now()
 	return func(limit int, when string) {
-		p.t.Helper()
+		t.Helper()
 		stopped.Store(true)
 		watching.Wait()
-		p.t.Logf("%s: %.2f of the limit, in %.1f s", when, float64(most)/float64(limit), time.Since(began).Seconds())
+		t.Logf("%s: %.2f of the limit, in %.1f s", when, float64(most)/float64(limit), time.Since(began).Seconds())
 		if most > limit*11/10 && !testkit.RaceEnabled {
-			p.t.Errorf("%s: the process has taken %d bytes of %d", when, most, limit)
+			t.Errorf("%s: the process has taken %d bytes of %d", when, most, limit)
 		}
 	}
 }
@@ -49,31 +50,35 @@ func TestQueueLargerThanMemory(t *testing.T) {
 	for _, q := range queues {
 		t.Run(q.name, func(t *testing.T) {
 			eachReal(t, func(t *testing.T, name string) {
-				// begin does not wait until the data is loaded.
-				begin := func(dir string, flags ...string) process {
-					s := testkit.StartBinary(t, append([]string{"--storage-backend", name, "--data-dir", dir, "--enable-debug-command", "yes",
-						"--max-memory", fmt.Sprint(limit), "--worker-threads", "2", "--repl-diskless-sync-delay", "0"}, flags...)...)
-					return process{client{testkit.Connect(t, s), t}, s}
-				}
 				during := func(p process, when string, f func()) {
 					t.Helper()
-					wantWithin := p.watchMemory()
-					p.await("INFO persistence", "loading:0")
+					wantWithin := watchMemory(t, p.Process)
 					f()
 					wantWithin(limit, when)
 				}
+				// begin watches the server while it loads its data.
+				begin := func(when, dir, shards string) process {
+					port := fmt.Sprint(testkit.FreePort(t))
+					s := &testkit.Server{Network: "tcp", Addr: "127.0.0.1:" + port, Process: testkit.StartProcess(t, testkit.ProcessSpec{Args: []string{
+						"serve", "--host", "127.0.0.1", "--port", port, "--metrics-port", "0", "--storage-backend", name, "--data-dir", dir, "--enable-debug-command", "yes",
+						"--max-memory", fmt.Sprint(limit), "--worker-threads", shards, "--repl-diskless-sync-delay", "0"}})}
+					during(process{Server: s}, when, func() {
+						testkit.Eventually(t, "the data to be loaded", func() bool { return testkit.Ping(s.Network, s.Addr, time.Second) == nil })
+					})
+					return process{client{testkit.Connect(t, s), t}, s}
+				}
 				dir, backup, digest := t.TempDir(), filepath.Join(t.TempDir(), "backup"), ""
-				p := begin(dir)
+				p := begin("started", dir, "2")
 				during(p, "pushed", func() { p.produce(q, 1, end, bytes) })
 				p.Kill()
-				p = begin(dir)
-				during(p, "started after a kill", func() {
+				p = begin("started after a kill", dir, "2")
+				during(p, "digested", func() {
 					p.expect(q.length, fmt.Sprint("(integer) ", end-1))
 					digest = p.ask("DEBUG DIGEST")
 				})
 				during(p, "saved", func() { mustSay(t, "in snapshot", "backup", dir, backup) })
 
-				replica := begin(t.TempDir())
+				replica := begin("started as a replica", t.TempDir(), "2")
 				during(p, "sent to a replica", func() {
 					during(replica, "received by a replica", func() {
 						replica.do("REPLICAOF " + strings.Replace(p.Addr, ":", " ", 1))
@@ -88,16 +93,85 @@ func TestQueueLargerThanMemory(t *testing.T) {
 				replica.Kill()
 				p.Kill()
 				mustSay(t, ": ok", "check", dir)
-				p = begin(dir)
+				p = begin("started after pops and a kill", dir, "2")
 				during(p, "popped after a kill", func() { p.consume(q, end/2, end, bytes) })
 				p.expect(q.length, "(integer) 0")
 				p.Kill()
 
 				dir = t.TempDir()
 				mustSay(t, "all checksums and contents are right", "restore", backup, dir)
-				p = begin(dir, "--worker-threads", "3")
-				during(p, "restored", func() { p.expect("DEBUG DIGEST", digest) })
+				p = begin("restored", dir, "3")
+				p.expect("DEBUG DIGEST", digest)
 			})
 		})
 	}
+}
+
+// BenchmarkQueue fills a queue to eight times -queue-limit and drains it, in turn on a server with a backend and on one
+// that has it all in memory. Both write an AOF. It reports the medians of their ratios.
+func BenchmarkQueue(b *testing.B) {
+	const depth = 100
+	for _, q := range queues {
+		for _, bytes := range []int{100, 1000} {
+			batches := 8 * *queueLimit / bytes / depth
+			var produce, consume []byte // one element for each command
+			for range depth {
+				produce = resp.AppendCommandString(produce, append(words(q.push), element(0, bytes))...)
+				consume = resp.AppendCommandString(consume, words(q.pop)...)
+			}
+			// run returns the seconds, and those of the server's CPU, for each of the two phases.
+			run := func(b *testing.B, name string, flags ...string) (seconds []float64) {
+				dir := b.TempDir()
+				defer os.RemoveAll(dir)
+				p := launch(b, name, dir, append(flags, "--worker-threads", "2", "--save", "", "--auto-aof-rewrite-percentage", "0")...)
+				defer p.Kill()
+				p.do(q.create...)
+				for _, batch := range [][]byte{produce, consume} {
+					began, cpu := time.Now(), p.cpuSeconds()
+					for range batches {
+						err := p.Write(batch)
+						for i := 0; i < depth && err == nil; i++ {
+							var v resp.Value
+							if v, err = p.Receive(patience); err == nil {
+								err = v.Err()
+							}
+						}
+						if err != nil {
+							b.Fatal(err)
+						}
+					}
+					seconds = append(seconds, time.Since(began).Seconds(), p.cpuSeconds()-cpu)
+				}
+				return seconds
+			}
+			b.Run(fmt.Sprint(q.name, "/", bytes), func(b *testing.B) {
+				benchEach(b, func(b *testing.B, name string) {
+					var ratios [4][]float64
+					for b.Loop() {
+						plain, paged := run(b, "memory"), run(b, name, "--max-memory", fmt.Sprint(*queueLimit))
+						b.Logf("seconds in memory %.2f, paged %.2f", plain, paged)
+						for i := range ratios {
+							ratios[i] = append(ratios[i], plain[i]/paged[i])
+						}
+					}
+					for i, unit := range []string{"push-speed", "push-per-cpu", "pop-speed", "pop-per-cpu"} {
+						b.ReportMetric(median(ratios[i]), unit)
+					}
+				})
+			})
+		}
+	}
+}
+
+func (p process) cpuSeconds() (seconds float64) {
+	info := testkit.Must(p.t, p.client, "INFO", "cpu").Text()
+	for _, name := range []string{"used_cpu_sys:", "used_cpu_user:"} {
+		var part float64
+		_, after, _ := strings.Cut(info, name)
+		if _, err := fmt.Sscan(after, &part); err != nil {
+			p.t.Fatal(name, err)
+		}
+		seconds += part
+	}
+	return seconds
 }

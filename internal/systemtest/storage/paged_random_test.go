@@ -27,9 +27,9 @@ type pagedTrial struct {
 	paged, plain inside
 	disk         *backendtest.Memory
 	lastID       int
-	mu        sync.Mutex // guards readsLeft, and the failure that follows from it
-	readsLeft int
-	failed    int
+	mu           sync.Mutex // guards readsLeft, and the failure that follows from it
+	readsLeft    int
+	failed       int
 }
 
 // failAfter lets so many reads succeed before the disk fails, or all for -1.
