@@ -148,6 +148,10 @@
 // Any stored value can be demoted to a stub, whatever its size (demotion.go). Values over a sixteenth of the limit are
 // fetched one at a time, into room that is made first, and only the one that was used last is spared from demotion
 // (oversize.go, leasegate.go). The audit of a site reads only the beginning of a value, and loads nothing (preview.go).
+// A collection whose members expire is fetched when the first is due (coldmembers.go).
+//
+// A large list or stream is paged: only its nodes and its ends stay in memory (paging.go). Its other leaves are read
+// under the turn (pager.go), from a cache that reads ahead (leafcache.go).
 //
 // # Active-active replication
 //

@@ -16,5 +16,5 @@
 // no keys. So a snapshot is an RDB file in pieces; where it is stored, and how, is the Sink's
 // business.
 //
-// Start with Take in take.go; block.go says what a block has to be.
+// Start with Take in take.go; block.go says what a block has to be, and paged.go writes values that are larger than memory.
 package snapshot

@@ -68,6 +68,9 @@ func (l *ListView) check() {
 	invariant.Assert(l.home.Encoding() == Quicklist && len(root) == TreeStateBytes, "a tree with another root")
 	invariant.Assert(LoadTree(l.home.Nodes(), root) == l.tree, "the state is not what was saved")
 	l.tree.check(func(ref ds.Ref, key Key, count int) {
+		if isAbsent(ref) {
+			return
+		}
 		if r := l.leafRun(ref); r.size > 0 {
 			invariant.Assert(len(r.bytes) == count*r.size && count >= plainMin && r.entriesBytes(count) <= listLeafMax, "a plain leaf counts wrongly")
 			entries(r.appendEntries(nil), count)

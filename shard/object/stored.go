@@ -94,7 +94,7 @@ func (w *segmentWriter) top(state []byte, leaves leafKind) uint32 {
 // segment is the number of the segment of a node or leaf, which is written if there is none.
 func (w *segmentWriter) segment(ref ds.Ref, p part) (number uint32) {
 	if isAbsent(ref) {
-		invariant.Assert(w.put != nil, "a value with absent leaves is stored as one record")
+		invariant.Assert(w.put != nil && (w.marks == nil || w.marks.absent > 0), "absent leaves are stored without their Marks")
 		return segmentOf(ref)
 	}
 	if w.marks == nil {
