@@ -160,6 +160,30 @@ func TestLeafThatWasStoredAgainIsNotReadStale(t *testing.T) {
 	s.expect("LINDEX q 5000", label(0))
 }
 
+func TestLongQueueIsUndone(t *testing.T) {
+	changes := map[string][]string{
+		"list":   {"'ltrim', 'q', 5001, 9001", "'lset', 'q', 5000, 'v'"},
+		"stream": {"'xtrim', 'q', 'maxlen', 5001", "'xdel', 'q', 5000"},
+	}
+	eachQueue(t, func(t *testing.T, q queue) {
+		_, name := pretend()
+		s := startLong(t, name, q, "busy-reply-threshold=1")
+		end := longElements + 1
+		for _, change := range append(changes[q.name], "'del', 'q'", "'set', 'q', 'v'", "'flushall'") {
+			a := s.dial(t)
+			a.send(`EVAL "redis.call(` + change + `) while true do end" 1 q`)
+			s.await("EXISTS q", "BUSY")
+			s.do("SCRIPT KILL")
+			a.hears("killed")
+			s.produce(q, end, end+200, longBytes) // whose leaves take the numbers of any that were dropped
+			end += 200
+			s.checkpoint()
+		}
+		s.do("DEBUG DEMOTE")
+		s.consume(q, 1, end, longBytes)
+	})
+}
+
 // The snapshot has a copy-on-write view of a queue that was in memory at its moment.
 func TestQueueOutgrowsMemoryDuringASnapshot(t *testing.T) {
 	eachQueue(t, func(t *testing.T, q queue) {
