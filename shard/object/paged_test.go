@@ -28,9 +28,9 @@ func (h *pagedLoose) Fail(err error)     { panic(leafFailure{err}) }
 
 type leafFailure struct{ error }
 
-// loadPaged loads a fixture without the leaves between its ends.
+// loadPaged loads a fixture without the leaves between its first and its last.
 func (f fixture) loadPaged(all map[uint32][]byte, arena *ds.Arena) (*pagedLoose, *Marks, error) {
-	some, err := ReadForPaging(f.kind, f.encoding, all[headNumber], func(number uint32) ([]byte, error) {
+	some, err := readForPaging(f.kind, f.encoding, all[headNumber], 1, func(number uint32) ([]byte, error) {
 		if all[number] == nil {
 			return nil, errors.New("it is missing")
 		}

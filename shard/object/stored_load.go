@@ -46,8 +46,12 @@ func LoadPaged(t Type, e Encoding, segments map[uint32][]byte, to *ds.Arena) (ro
 }
 
 // ReadForPaging reads the segments that LoadPaged needs beside the head: all but the leaves of the first tree between its
-// first and its last.
+// two ends.
 func ReadForPaging(t Type, e Encoding, head []byte, read func(segment uint32) ([]byte, error)) (map[uint32][]byte, error) {
+	return readForPaging(t, e, head, endBytes, read)
+}
+
+func readForPaging(t Type, e Encoding, head []byte, eachEndBytes int, read func(segment uint32) ([]byte, error)) (map[uint32][]byte, error) {
 	var scratch ds.Arena
 	defer scratch.Close()
 	segments := map[uint32][]byte{}
@@ -61,6 +65,14 @@ func ReadForPaging(t Type, e Encoding, head []byte, read func(segment uint32) ([
 		return segment, err
 	}
 	_, err := l.head(t, e)
+	for range 2 { // the front, and then the back
+		for bytes := 0; bytes < eachEndBytes && len(l.absent) > 0 && err == nil; l.absent = l.absent[1:] {
+			var leaf []byte
+			leaf, err = l.read(l.absent[0])
+			bytes += max(len(leaf), absentLeafBytes)
+		}
+		slices.Reverse(l.absent)
+	}
 	return segments, err
 }
 
@@ -87,9 +99,8 @@ type loader struct {
 
 	// read, if set, is asked for the segments that are not in left.
 	read func(segment uint32) ([]byte, error)
-	// pages says that leaves of the tree at work may be absent, and rank how many elements of it were loaded.
+	// pages says that leaves of the tree at work may be absent, and absent has the segments of those that are, in order.
 	pages  bool
-	rank   int
 	absent []uint32
 }
 
@@ -266,7 +277,8 @@ func readBranch(p []byte) (b branch, child uint32, size int) {
 // child loads what an entry of a node leads to.
 func (l *loader) child(t *Tree, number uint32, p part, b *branch) (ds.Ref, error) {
 	if p.height == 0 {
-		if l.pages && l.leavesAbsent(t, number, int(b.count)) {
+		if _, given := l.left[number]; l.pages && !given && number <= absentSegmentMax {
+			l.absent = append(l.absent, number)
 			return absentLeaf(number), nil
 		}
 		return l.leaf(t, number, p, int(b.count))
@@ -276,17 +288,6 @@ func (l *loader) child(t *Tree, number uint32, p part, b *branch) (ds.Ref, error
 		err = damaged(number, "begins with another key than is noted above it")
 	}
 	return ref, err
-}
-
-// leavesAbsent reports whether the next leaf of a paged tree, of so many elements, stays on disk.
-func (l *loader) leavesAbsent(t *Tree, number uint32, elements int) bool {
-	atEnd := l.rank == 0 || l.rank+elements == t.count
-	l.rank += elements
-	if _, given := l.left[number]; given || number > absentSegmentMax || atEnd && l.read != nil {
-		return false
-	}
-	l.absent = append(l.absent, number)
-	return true
 }
 
 // leafSpare checks the size of a stored leaf of so many elements, and returns how much room it had to spare.

@@ -55,7 +55,7 @@ func TestValuesThatAReplayHasChangedLeaveMemory(t *testing.T) {
 				store.SetAnchor(anchorWithoutLog{})
 
 				s.do("SET small 1")
-				testkit.Eventually(t, "the values to leave memory", func() bool { return s.fact("storage_values_on_disk") > int64(keys/2) })
+				testkit.Eventually(t, "the values to leave memory", func() bool { return s.server.Engine().Shards.Bytes() <= limit })
 			})
 		}
 	}

@@ -132,10 +132,17 @@ func TestStreamsThatClientsWaitOnLeaveMemory(t *testing.T) {
 	}
 }
 
+// startUnpaged starts a site, which loads lists whole like all other values.
+func startUnpaged(t *testing.T) inside {
+	_, name := pretend()
+	s := start(t, name, "data_dir="+quickDir(t), "appendonly=no", "site_id=1", fmt.Sprint("site_port=", testkit.FreePort(t)))
+	s.await("CRDT.DIGEST", "integer")
+	return s
+}
+
 func TestOversizedValueCanBeTrimmed(t *testing.T) {
 	t.Parallel()
-	_, name := pretend()
-	s := start(t, name, "data_dir="+quickDir(t), "appendonly=no")
+	s := startUnpaged(t)
 	s.push("queue", smallLimit*3/2)
 	s.do(fmt.Sprint("SETRANGE text ", smallLimit, " end"), "DEBUG DEMOTE", fmt.Sprint("CONFIG SET maxmemory ", smallLimit))
 
@@ -174,8 +181,7 @@ func TestOversizedValueCanBeTrimmed(t *testing.T) {
 
 func TestSmallValueIsLoadedBesideAnOversizedOne(t *testing.T) {
 	t.Parallel()
-	_, name := pretend()
-	s := start(t, name, "data_dir="+quickDir(t), "appendonly=no")
+	s := startUnpaged(t)
 	s.push("queue", smallLimit*3/2)
 	s.push("bulky", smallLimit/8)
 	s.do("RPUSH small a", "DEBUG DEMOTE", fmt.Sprint("CONFIG SET maxmemory ", smallLimit))

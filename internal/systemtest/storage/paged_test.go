@@ -36,6 +36,7 @@ func startLong(t *testing.T, name string, q queue, settings ...string) inside {
 }
 
 func TestCommandsThatNeedAllOfALongQueueAreRefused(t *testing.T) {
+	testkit.Slow(t)
 	refused := map[string][]string{
 		"list": {"LRANGE q 0 -1", "LPOP q 15000", "RPOP q 99999", "LMPOP 1 q LEFT COUNT 15000", "LMOVEM q other LEFT LEFT COUNT 15000 BULK",
 			"SORT q ALPHA LIMIT 0 1", "SORT q BY nosort STORE other"},
@@ -61,6 +62,7 @@ func TestCommandsThatNeedAllOfALongQueueAreRefused(t *testing.T) {
 }
 
 func TestSearchesOfALongListStayWithinLimit(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	_, name := pretend()
 	s := startLong(t, name, queues[0])
@@ -80,6 +82,7 @@ func TestSearchesOfALongListStayWithinLimit(t *testing.T) {
 }
 
 func TestLongQueueIsReadOnceAndTrimmedUnread(t *testing.T) {
+	testkit.Slow(t)
 	eachQueue(t, func(t *testing.T, q queue) {
 		disk, name := pretend()
 		s := startLong(t, name, q)
@@ -102,6 +105,7 @@ func TestLongQueueIsReadOnceAndTrimmedUnread(t *testing.T) {
 }
 
 func TestLeavesAreReadAheadOfAConsumer(t *testing.T) {
+	testkit.Slow(t)
 	eachQueue(t, func(t *testing.T, q queue) {
 		disk, name := pretend()
 		s := startLong(t, name, q)
@@ -186,6 +190,7 @@ func TestLongQueueIsUndone(t *testing.T) {
 
 // The snapshot has a copy-on-write view of a queue that was in memory at its moment.
 func TestQueueOutgrowsMemoryDuringASnapshot(t *testing.T) {
+	testkit.Slow(t)
 	eachQueue(t, func(t *testing.T, q queue) {
 		_, name := pretend()
 		s := start(t, name, "data_dir="+quickDir(t), "appendonly=no", withinSmallLimit)
@@ -203,6 +208,7 @@ func TestQueueOutgrowsMemoryDuringASnapshot(t *testing.T) {
 }
 
 func TestLongQueueKeepsItsDeadlineOnAReplica(t *testing.T) {
+	testkit.Slow(t)
 	eachQueue(t, func(t *testing.T, q queue) {
 		_, first := pretend()
 		_, second := pretend()
