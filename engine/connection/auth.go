@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"hyperkv/engine"
+	"hyperkv/engine/internal/builtin"
 	"hyperkv/engine/users"
 	"hyperkv/resp"
 )
@@ -138,7 +139,7 @@ func describeServer(c *engine.Context) error {
 		w.BulkString("master")
 	}
 	w.BulkString("modules")
-	w.Array(0)
+	builtin.Reply(w, c.Engine)
 	if zone != "" {
 		w.BulkString("availability_zone")
 		w.BulkString(zone)

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"hyperkv/engine"
+	"hyperkv/engine/internal/builtin"
 	"hyperkv/internal/glob"
 	"hyperkv/resp"
 	"hyperkv/shard"
@@ -160,7 +161,8 @@ func commandList(c *engine.Context) error {
 	case len(c.Args) != 5 || !resp.WordIs(c.Args[2], "FILTERBY"):
 		return resp.ErrSyntax
 	case resp.WordIs(c.Args[3], "MODULE"):
-		keep = func(*engine.Command) bool { return false }
+		module := builtin.Named(c.Engine, string(c.Args[4]))
+		keep = func(command *engine.Command) bool { return module != nil && command.Family() == module.Family }
 	case resp.WordIs(c.Args[3], "ACLCAT"):
 		category := strings.ToLower(string(c.Args[4]))
 		keep = func(command *engine.Command) bool { return slices.Contains(command.ACLCategories(), category) }

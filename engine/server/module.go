@@ -2,20 +2,21 @@ package server
 
 import (
 	"hyperkv/engine"
+	"hyperkv/engine/internal/builtin"
 	"hyperkv/resp"
 )
 
-// There are no modules. What stands here is what clients and test suites send without wanting to
-// load anything: it answers as Redis does that has none.
+// No module can be loaded. What stands here is what clients and test suites send to learn what is built in: see
+// package builtin.
 var modules = []engine.Command{{
 	Name: "MODULE", Arity: -2,
-	Summary: "Manages loadable modules, of which HyperKV has none.",
+	Summary: "Manages modules, which HyperKV cannot load.",
 	Since:   "4.0.0", Complexity: "Depends on the subcommand",
 	Subcommands: []engine.Command{{
 		Name: "LIST", Arity: 2, Session: moduleList,
 		Flags:   engine.Admin | engine.NoScript,
 		Tips:    []string{"nondeterministic_output_order"},
-		Summary: "Lists the modules.",
+		Summary: "Lists the modules of Redis whose commands are built in.",
 		Since:   "4.0.0", Complexity: "O(N) with the number of modules",
 	}, {
 		Name: "LOAD", Arity: -3, Session: moduleLoad, Flags: ofModules,
@@ -27,7 +28,7 @@ var modules = []engine.Command{{
 		Since:   "7.0.0", Complexity: "O(1)", Syntax: "path [configs(CONFIG name value) [configs(CONFIG name value) ...]] [ARGS args(arg) [args(arg) ...]]",
 	}, {
 		Name: "UNLOAD", Arity: 3, Session: moduleUnload, Flags: ofModules,
-		Summary: "Says that there is no such module.",
+		Summary: "Says that the module cannot be unloaded.",
 		Since:   "4.0.0", Complexity: "O(1)", Syntax: "name",
 	}},
 }}
@@ -35,7 +36,7 @@ var modules = []engine.Command{{
 const ofModules = engine.NoAsyncLoading | engine.Admin | engine.NoScript | engine.Protected
 
 // MODULE LIST
-func moduleList(c *engine.Context) error { return c.Reply.Array(0) }
+func moduleList(c *engine.Context) error { return builtin.Reply(c.Reply, c.Engine) }
 
 // MODULE LOAD path [arg ...], MODULE LOADEX path [CONFIG name value ...] [ARGS arg ...]
 func moduleLoad(c *engine.Context) error {
@@ -44,6 +45,9 @@ func moduleLoad(c *engine.Context) error {
 }
 
 // MODULE UNLOAD name
-func moduleUnload(*engine.Context) error {
+func moduleUnload(c *engine.Context) error {
+	if builtin.Named(c.Engine, string(c.Args[2])) != nil {
+		return resp.Error("ERR Error unloading module: the module exports one or more module-side data types, can't unload")
+	}
 	return resp.Error("ERR Error unloading module: no such module with that name")
 }

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"hyperkv/engine"
+	"hyperkv/engine/internal/builtin"
 	"hyperkv/shard"
 	"hyperkv/shard/evict"
 )
@@ -410,7 +411,11 @@ func (r *report) cpu() {
 	r.float("used_cpu_user_main_thread", user, 6)
 }
 
-func (r *report) modules() {}
+func (r *report) modules() {
+	for _, m := range builtin.Modules(r.e) {
+		r.text("module", "name="+m.Name+",ver="+strconv.Itoa(m.Version)+",api=1,filters=0,usedby=[],using=[],options=[]")
+	}
+}
 
 // each calls visit for every command and subcommand that was ever asked for. The
 // statistics are borrowed until visit returns.

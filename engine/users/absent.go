@@ -22,6 +22,9 @@ var (
 // isAbsent reports whether the name of a command, or of a category with its @, is one that only other servers have.
 func isAbsent(c *Catalogue, name string) bool {
 	_, found := c.find(name)
+	if category, ok := strings.CutPrefix(name, "@"); ok {
+		found = CategoryNamed(category) != 0
+	}
 	return !found && !hasSpaces(name) && isAbsentName(name)
 }
 

@@ -5,7 +5,7 @@ import "strings"
 // Categories are all categories of commands, in the order of Redis' replies.
 var Categories = []string{
 	"keyspace", "read", "write", "set", "sortedset", "list", "hash", "string", "array", "bitmap", "hyperloglog", "geo",
-	"stream", "pubsub", "admin", "fast", "slow", "blocking", "dangerous", "connection", "transaction", "scripting",
+	"stream", "pubsub", "admin", "fast", "slow", "blocking", "dangerous", "connection", "transaction", "scripting", "json",
 }
 
 // A CategorySet has a bit for each of the Categories, in their order.

@@ -48,7 +48,7 @@ var allowed = []struct {
 	{"cmd/hyperkv/archiving", []string{"cmd/hyperkv/datatools", "persist/archive", "persist/journal", "persist/wal", "persist/snapshot", "persist/datadir", "persist/disk",
 		"internal/progress", "internal/quantity", "internal/shell"}},
 	{"cmd/hyperkv/importexport", []string{"cmd/hyperkv/datatools", "engine", "engine/durable", "engine/embedded", "engine/interchange", "engine/snapshot",
-		"migrate", "persist/backend", "persist/datadir", "internal/shell", "internal/aof", "internal/config", "internal/origin", "internal/progress", "internal/quantity", "internal/rdb", "internal/replace", "resp", "shard/object"}},
+		"migrate", "persist/backend", "persist/datadir", "internal/shell", "internal/aof", "internal/config", "internal/json/jsonrdb", "internal/origin", "internal/progress", "internal/quantity", "internal/rdb", "internal/replace", "resp", "shard/object"}},
 	{"cmd/hyperkv/clustertools", []string{"internal/client", "internal/nodeprobe", "internal/quantity", "internal/shell", "internal/slot", "internal/topology", "resp"}},
 	{"cmd/hyperkv/doctor", []string{"cmd/hyperkv/process", "cmd/hyperkv/remote", "cluster/node", "engine", "engine/embedded", "engine/replicated", "persist/backend", "persist/datadir", "persist/disk",
 		"resp", "internal/client", "internal/config", "internal/openfiles", "internal/quantity", "internal/shell", "internal/topology"}},
@@ -63,7 +63,7 @@ var allowed = []struct {
 	{"cmd/hyperkv/remote", []string{"internal/client", "resp"}},
 
 	// The server family shows what the family of keys knows about a key, and that of connections about a client.
-	{"engine/server", []string{"engine/internal/clusternode", "engine/internal/proxynote", "engine/internal/datatype", "engine/users", "engine/connection", "engine/keys", "engine/snapshot", "engine", "shard", "shard/evict", "shard/keyspace", "shard/object", "resp", "internal/..."}},
+	{"engine/server", []string{"engine/internal/builtin", "engine/internal/clusternode", "engine/internal/proxynote", "engine/internal/datatype", "engine/users", "engine/connection", "engine/keys", "engine/snapshot", "engine", "shard", "shard/evict", "shard/keyspace", "shard/object", "resp", "internal/..."}},
 	{"engine/embedded", []string{"engine/internal/bulkdel", "engine/internal/datatype", "engine/*", "engine", "resp", "internal/..."}},
 	// Where the engine meets what keeps its data.
 	{"engine/tiering", []string{"engine", "persist/backend", "persist/journal", "internal/diskspace", "internal/shell", "shard", "shard/keyspace", "shard/object"}},
@@ -81,8 +81,11 @@ var allowed = []struct {
 	{"engine/internal/bulkdel", []string{"engine", "engine/internal/proxynote", "internal/clock", "engine/users", "shard", "shard/object", "resp", "internal/scancursor", "internal/slot", "internal/topology"}},
 	{"engine/proxy", []string{"engine", "shard", "resp", "internal/client", "internal/longcopy", "internal/slot"}},
 	// Each type of value, declared once for files, digests and sites.
-	{"engine/internal/datatype", []string{"engine", "shard", "shard/keyspace", "shard/ledger", "shard/object", "resp", "internal/..."}},
+	{"engine/internal/datatype", []string{"engine/internal/json", "engine/internal/json/document", "engine", "shard", "shard/keyspace", "shard/ledger", "shard/object", "resp", "internal/..."}},
 	{"engine/internal/datatype/datatypetest", nil},
+	{"engine/internal/json", []string{"engine", "shard", "shard/object", "resp", "engine/internal/json/*", "internal/json/packed"}},
+	{"engine/internal/json/jsonpath", []string{"engine/internal/json/document", "internal/json/packed"}},
+	{"engine/internal/json/document", []string{"internal/json/*", "shard/object", "shard/ds", "internal/invariant", "internal/longcopy", "internal/rdb"}},
 	// What keys and snapshots share: values in the format of RDB files.
 	{"engine/values", []string{"engine/internal/datatype", "shard", "shard/keyspace", "shard/object", "internal/rdb"}},
 	{"engine/keys", []string{"engine/internal/datatype", "engine", "engine/values", "shard", "shard/evict", "shard/keyspace", "shard/object", "resp", "internal/..."}},
@@ -95,12 +98,13 @@ var allowed = []struct {
 	{"engine/random", []string{"shard", "resp"}},
 	// Who may do what, without commands and sessions.
 	{"engine/users", []string{"resp", "internal/..."}},
-	{"engine/connection", []string{"engine/users", "engine", "shard", "resp", "internal/..."}},
+	{"engine/connection", []string{"engine/internal/builtin", "engine/users", "engine", "shard", "resp", "internal/..."}},
 	{"engine/pubsub", []string{"engine/users", "engine", "shard", "resp", "internal/..."}},
 	{"engine/scripting", []string{"engine/internal/tenantshare", "engine", "shard", "resp", "internal/..."}},
 	{"engine/internal/clusternode", []string{"internal/slot", "internal/topology"}},
 	{"engine/internal/proxynote", []string{"resp"}},
 	{"engine/internal/tenantshare", nil},
+	{"engine/internal/builtin", []string{"engine", "resp"}},
 	{"engine/*", []string{"engine/expiring", "engine/random", "engine", "shard", "shard/keyspace", "shard/object", "resp", "internal/..."}},
 	{"engine", []string{"engine/internal/clusternode", "engine/internal/proxynote", "engine/internal/tenantshare", "engine/users", "shard", "shard/evict", "resp", "internal/..."}},
 	{"shard", []string{"shard/evict", "shard/keyspace", "shard/object", "resp", "internal/..."}},
@@ -178,6 +182,9 @@ var allowed = []struct {
 	{"internal/client", []string{"internal/longcopy", "internal/openfiles", "internal/tlsconfig", "resp"}},
 	{"internal/rdb", []string{"internal/longcopy", "internal/vector"}},
 	{"internal/vector", nil},
+	{"internal/json/jsontest", nil},
+	{"internal/json/packed", []string{"internal/longcopy"}},
+	{"internal/json/jsonrdb", []string{"internal/json/packed", "internal/longcopy", "internal/rdb"}},
 	{"internal/xxh3", []string{"internal/longcopy"}},
 	{"internal/aof", []string{"internal/rdb", "resp"}},
 	// redis.conf is split into words as a client's line is.

@@ -8,6 +8,8 @@ import (
 	"math"
 	"slices"
 	"strings"
+
+	"hyperkv/internal/longcopy"
 )
 
 // A value of a module, TypeModule2, is a sequence of tagged numbers and texts, so that a reader which does not know
@@ -275,6 +277,21 @@ func (m ModuleWriter) Double(f float64) {
 func (m ModuleWriter) Text(text []byte) {
 	m.w.Byte(byte(ModuleText))
 	m.w.Text(text)
+}
+
+// TextBytesMax is the length of the longest text that can be read again.
+const TextBytesMax = textBytesMax
+
+// BeginText begins a text of a known length, which is not compressed. Calls of Piece bring its bytes.
+func (m ModuleWriter) BeginText(length int) {
+	m.w.Byte(byte(ModuleText))
+	m.w.Length(uint64(length))
+}
+
+// Piece writes the next bytes of a text.
+func (m ModuleWriter) Piece(p []byte) {
+	m.w.buf = longcopy.Append(m.w.buf, p)
+	m.w.more()
 }
 
 // End ends the value.

@@ -18,8 +18,10 @@ const (
 	ThirdLevel = 3
 	// FourthLevel has topologies that are deltas: see delta.go.
 	FourthLevel = 4
+	// FifthLevel has JSON documents.
+	FifthLevel = 5
 	// Level is the highest level that this version knows.
-	Level = FourthLevel
+	Level = FifthLevel
 )
 
 // A LevelError says that a cluster cannot go to a level, because some nodes run an older version.

@@ -11,6 +11,7 @@
 //	hash          listpack, listpackex             hashtable    by hash, by deadline
 //	sorted set    listpack                         skiplist     by score, by member
 //	stream                                         stream       by ID, groups by name
+//	JSON          raw                              raw          by container, by name
 //
 //	root ──► node ──► node ──► leaf: item │ item │ item …
 //	           │        └────► leaf: item │ item …

@@ -1,9 +1,12 @@
 package object
 
 import (
+	"encoding/binary"
 	"fmt"
 	"slices"
 	"strings"
+
+	"hyperkv/internal/json/packed"
 )
 
 // A Layout says how the values of one type lie in memory. It is all that freeing, copying, undo, snapshots,
@@ -22,7 +25,7 @@ type Layout struct {
 	Packed []Encoding
 	// TreeEncoding is the encoding of a value that has trees. It means nothing if Trees is 0.
 	TreeEncoding Encoding
-	// Trees is how many trees such a value has, at most 4. Tree 0 counts the same elements as Len.
+	// Trees is how many trees such a value has, at most 4. Tree 0 counts the same elements as Len, unless lenInHeader.
 	Trees int
 	// SnapshotTrees is how many of the trees, from the first on, a snapshot reads. The others are indexes, and a
 	// Past has them empty.
@@ -37,6 +40,12 @@ type Layout struct {
 	leaves   [treesMax]leafKind // of each tree
 	prefetch prefetching
 	pageable bool // leaves of tree 0 may be absent; see paged.go
+	// lenInHeader reports whether Len is the first 8 bytes of the header, and not the count of tree 0.
+	lenInHeader bool
+}
+
+func (l *Layout) headerLen(root []byte) int {
+	return int(binary.LittleEndian.Uint64(root[l.Trees*TreeStateBytes:]))
 }
 
 // A MemberExpiry says how members of one type are removed when their deadlines pass.
@@ -105,6 +114,17 @@ func init() {
 		HeaderBytes: streamRootBytes - streamLastAt,
 		Len:         func(h Home, l *Limits, _ int64) int { v := StreamOf(h, l); return v.Len() },
 		leaves:      [treesMax]leafKind{opaqueLeaves, groupLeaves}, pageable: true,
+	})
+	Declare(JSON, Layout{ // package engine/internal/json/document has the format
+		Name: "ReJSON-RL", Packed: []Encoding{Raw},
+		TreeEncoding: JSONTree, Trees: 2, SnapshotTrees: 1, // chunks, names
+		HeaderBytes: 16, lenInHeader: true,
+		Len: func(h Home, _ *Limits, _ int64) int {
+			if h.Encoding() == JSONTree {
+				return layouts[JSON].headerLen(h.Root())
+			}
+			return packed.Of(h.Root()).Nodes()
+		},
 	})
 }
 

@@ -12,6 +12,7 @@ const (
 	ZSet
 	Hash
 	Stream
+	JSON
 )
 
 // String returns the name that TYPE answers.
@@ -32,7 +33,7 @@ type Encoding uint8
 const (
 	Int    Encoding = iota // a string that is a 64-bit integer, stored as one
 	Embstr                 // a string of at most EmbstrBytesMax bytes
-	Raw                    // any other string
+	Raw                    // any other string, or a packed JSON document
 	Listpack
 	Quicklist
 	Intset
@@ -40,9 +41,10 @@ const (
 	Skiplist
 	StreamTree
 	ListpackEx // a hash that is packed, with deadlines of fields
+	JSONTree   // a JSON document in trees; a packed one is Raw
 )
 
-var encodingNames = [...]string{"int", "embstr", "raw", "listpack", "quicklist", "intset", "hashtable", "skiplist", "stream", "listpackex"}
+var encodingNames = [...]string{"int", "embstr", "raw", "listpack", "quicklist", "intset", "hashtable", "skiplist", "stream", "listpackex", "raw"}
 
 // String returns the name that OBJECT ENCODING answers.
 func (e Encoding) String() string {

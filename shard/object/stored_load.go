@@ -190,7 +190,10 @@ func StoredLen(t Type, e Encoding, head []byte) (int, error) {
 	if err != nil {
 		return 0, err
 	}
-	return LoadTree(nil, root).count, nil // the first tree of each type has all members
+	if l := t.Layout(); l.lenInHeader {
+		return l.headerLen(root), nil
+	}
+	return LoadTree(nil, root).count, nil // the first tree has all members
 }
 
 // storedRoot is the root as the head has it, borrowed.

@@ -9,8 +9,8 @@
 //	Members   the parts that merge one by one         active-active replication                        members.go
 //	Level     the feature level that brought it       writes during a rolling upgrade of a cluster     level.go
 //
-// string.go, list.go, set.go, zset.go, hash.go and stream.go each hold one type. Nothing has a default: Register panics
-// if a part is missing, Families if a layout has no Type, and Of if it is asked for an unknown type.
+// string.go, list.go, set.go, zset.go, hash.go, stream.go and json.go each hold one type. Nothing has a default: Register
+// panics if a part is missing, Families if a layout has no Type, and Of if it is asked for an unknown type.
 //
 // # Adding a type
 //

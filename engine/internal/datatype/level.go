@@ -32,6 +32,14 @@ func admit(c *shard.Call, level int) error {
 	return nil
 }
 
+// admit is for a command that is about to write a value of the type, which a site may refuse as well.
+func (t *Type) admit(c *shard.Call) error {
+	if t.Members.Refusal != "" && c.Client != nil && c.Client.Session != nil && (c.Set().Scribed() || c.Set().Router.ByPartition()) {
+		return t.Members.Refusal
+	}
+	return admit(c, t.Level)
+}
+
 // PayloadLevel is the level that a cluster needs to hold the value of a DUMP payload. A damaged payload needs the first level.
 func PayloadLevel(payload []byte) int {
 	if len(payload) == 0 {
@@ -69,7 +77,7 @@ func (t *Type) gated(commands []engine.Command) []engine.Command {
 				command.Level = engine.AtLevel(t.Level)
 			}
 			command.Run = func(c *shard.Call) error {
-				if err := admit(c, t.Level); err != nil {
+				if err := t.admit(c); err != nil {
 					return err
 				}
 				return run(c)

@@ -52,7 +52,7 @@ func (b *Builder) Build(r *rdb.Reader, form rdb.Type) error {
 	if t == nil {
 		return rdb.ErrUnsupported
 	}
-	if err := admit(b.Call, t.Level); err != nil {
+	if err := t.admit(b.Call); err != nil {
 		return err
 	}
 	if err := r.Value(form, b.Begin(t, form)); err != nil {

@@ -16,6 +16,7 @@ import (
 
 	"hyperkv/cmd/hyperkv/importexport"
 	"hyperkv/cmd/hyperkv/watch"
+	"hyperkv/engine/internal/datatype"
 	"hyperkv/engine/snapshot"
 	respclient "hyperkv/internal/client"
 	"hyperkv/internal/rdb"
@@ -51,6 +52,7 @@ func TestSuite(t *testing.T) {
 	t.Run("demotion", testDemotion)
 	t.Run("slot move", testSlotMove)
 	t.Run("sites", testSites)
+	t.Run("documents at sites", testDocumentsAtSites)
 	t.Run("export", testExport)
 	t.Run("census", testCensus)
 }
@@ -286,12 +288,19 @@ func testSites(t *testing.T) {
 		}),
 			func() bool { got = n.read(s, s.name); return got.shared == want.shared })
 	}
-	a.filled()
-	eachSample(func(s *sample, key string) {
+	eachMerged := func(f func(s *sample, key string)) {
+		eachSample(func(s *sample, key string) {
+			if datatype.Of(s.of).Members.Refusal == "" {
+				f(s, key)
+			}
+		})
+	}
+	eachMerged(func(s *sample, key string) { a.run(key, s.build) })
+	eachMerged(func(s *sample, key string) {
 		await(b, s, expected[key].built)
 		b.run(key, s.change)
 	})
-	eachSample(func(s *sample, key string) { await(a, s, expected[key].changed) })
+	eachMerged(func(s *sample, key string) { await(a, s, expected[key].changed) })
 
 	// While the sites are apart, both change one toy, and give another key two types.
 	a.must("CRDT.PAUSE", "2")
@@ -308,6 +317,30 @@ func testSites(t *testing.T) {
 		return testkit.Ask(t, a, "CRDT.DIGEST") == testkit.Ask(t, b, "CRDT.DIGEST") && a.must("DEBUG", "DIGEST") == b.must("DEBUG", "DIGEST")
 	})
 	testkit.Expect(t, a, "(integer) 1", "EXISTS", "conflict")
+}
+
+// A server that becomes a site shares the documents that it has, and its clients can only read, rename and delete them.
+func testDocumentsAtSites(t *testing.T) {
+	testkit.Slow(t)
+	dir := "data_dir=" + t.TempDir()
+	start(t, dir).filled().stop()
+	portA, portB := freePort(t), freePort(t)
+	a := start(t, dir, "site_id=1", "site_port="+portA, "site_peers=2=127.0.0.1:"+portB)
+	b := start(t, "site_id=2", "site_port="+portB, "site_peers=1=127.0.0.1:"+portA)
+	eachSample(func(s *sample, key string) {
+		refusal := string(datatype.Of(s.of).Members.Refusal)
+		if refusal == "" {
+			return
+		}
+		testkit.Eventually(t, key+" to arrive", func() bool { return b.read(s, key) == expected[key].built })
+		testkit.Expect(t, b, "(error) "+refusal, words(key, s.change[0])...)
+		testkit.Expect(t, b, "(error) "+refusal, "RESTORE", "restored", "0", b.must("DUMP", key))
+		b.must("RENAME", key, "renamed")
+		testkit.AwaitReply(t, a, "(integer) 0", "EXISTS", key)
+		testkit.Eventually(t, "the new name to arrive", func() bool { return a.read(s, "renamed") == expected[key].built })
+		a.must("DEL", "renamed")
+		testkit.AwaitReply(t, b, "(integer) 0", "EXISTS", "renamed")
+	})
 }
 
 func testExport(t *testing.T) {
