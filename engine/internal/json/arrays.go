@@ -130,11 +130,14 @@ func arrPop(r *request) error {
 			rank, gone.to = gone.to, gone.to+1
 		}
 		r.plan(document.Remove(r.inside(r.search.Location(m), rank), 1))
-		_, element := r.doc.Child(m.Value, rank)
+		children := r.search.Children(m.Value, rank)
+		_, element := children.Next()
+		steps := 0
 		if r.path.Legacy { // whose earlier replies are dropped, and so escape the limit on replies
-			if err := r.search.Spend(r.doc.BytesOf(element)); err != nil {
-				return err
-			}
+			steps = r.doc.BytesOf(element)
+		}
+		if err := r.search.Spend(steps); err != nil {
+			return err
 		}
 		return r.replyAs(format, element)
 	})

@@ -85,6 +85,7 @@ func TestLimitsRefuseAndChangeNothing(t *testing.T) {
 	f("ERR the path would copy the value", "JSON.MERGE", "k", "$.wide[*]", long)
 	f("ERR the path would copy the value", "JSON.MSET", "k", "$.wide[:2000]", long, "k", "$.wide[2000:4000]", long)
 	f("ERR the path needs too many steps", "JSON.DEL", "k", "$..*..*..*..*..*..*")
+	f("ERR the path needs too many steps", slices.Concat([]string{"JSON.MGET"}, slices.Repeat([]string{"k"}, 100), []string{"$..*..*..*.none"})...)
 	f("ERR the reply would be too large", "JSON.GET", "k", "INDENT", long)
 	f("ERR recursion limit exceeded", "JSON.ARRAPPEND", "k", "$..*", nested(27))
 	f("(nil)", "JSON.SET", "k", innermost, nested(28))

@@ -100,7 +100,7 @@ func (op *arithmetic) run(r *request) error {
 		r.planScalar(&matches[i], grown)
 		last = i
 	}
-	if err = r.replyNumbers(matches, last); err == nil && op.variesByProcessor && r.limited {
+	if err = r.replyNumbers(matches, last); err == nil && op.variesByProcessor {
 		err = r.nameResults(matches)
 	}
 	return r.finish(err, op.event)

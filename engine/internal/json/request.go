@@ -2,6 +2,7 @@ package json
 
 import (
 	"cmp"
+	"math"
 	"slices"
 	"strings"
 	"sync"
@@ -58,7 +59,9 @@ func handler(run func(*request) error) shard.Handler {
 	return func(c *shard.Call) error {
 		r := requests.Get().(*request)
 		r.Call, r.limited = c, c.Client != nil && !c.Client.Primary && !c.Client.Loads
-		r.replyEnd = c.Reply.Len() + replyBytesFree
+		if r.replyEnd = c.Reply.Len() + replyBytesFree; !r.limited {
+			r.replyEnd = math.MaxInt / 2
+		}
 		err := run(r)
 		r.reset()
 		requests.Put(r)

@@ -140,7 +140,7 @@ func triplesComplete(args [][]byte) error {
 // JSON.MSET key path value [key path value ...]
 //
 // All triples are checked against the keys as they were, and then applied one after the other. Where a key repeats, an earlier
-// triple may leave a later one nothing to set. Each triple that sets something is an effect of its own.
+// triple may leave a later one nothing to set, or too much. Each triple that sets something is an effect of its own.
 func mset(r *request) error {
 	if err := triplesComplete(r.Args); err != nil {
 		return err
@@ -158,6 +158,7 @@ func mset(r *request) error {
 		r.dropEdits()
 	}
 	copied = 0
+	r.search.End() // so that the same searches have the same limit again
 	for i, value := range values {
 		triple := r.Args[1+3*i:][:3]
 		_, _ = r.openForWrite(triple[0]) // the type was checked

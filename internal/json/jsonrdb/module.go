@@ -3,6 +3,7 @@ package jsonrdb
 import (
 	"errors"
 	"fmt"
+	"math"
 	"unicode/utf8"
 
 	"hyperkv/internal/json/packed"
@@ -37,11 +38,7 @@ func init() {
 func Read(dst []byte, m *rdb.ModuleReader) (_ []byte, err error) {
 	switch {
 	case m.Type == PiecesModule:
-		var text []byte
-		for item, ok := m.Next(); ok; item, ok = m.Next() {
-			text = longcopy.Append(text, item.Text)
-		}
-		dst, err = packed.Parse(dst, text, packed.Exact)
+		dst, err = readPieces(dst, m)
 	case m.Version == versionNodes:
 		dst, err = readNode(dst, m, 0)
 	case m.Version == versionIndexedText:
@@ -60,6 +57,26 @@ func Read(dst []byte, m *rdb.ModuleReader) (_ []byte, err error) {
 		return dst, fmt.Errorf("%w: a JSON document: %v", rdb.ErrCorrupt, err)
 	}
 	return dst, m.Err()
+}
+
+// piecesBytesMax is more than the text of any document that a client can make, and packedBytesMax keeps ranks within 31 bits.
+const piecesBytesMax, packedBytesMax = 8 << 30, math.MaxInt32
+
+var errSize = errors.New("it is too large")
+
+func readPieces(dst []byte, m *rdb.ModuleReader) ([]byte, error) {
+	var text []byte
+	for item, ok := m.Next(); ok; item, ok = m.Next() {
+		if int64(len(text))+int64(len(item.Text)) > piecesBytesMax {
+			return dst, errSize
+		}
+		text = longcopy.Append(text, item.Text)
+	}
+	grown, err := packed.Parse(dst, text, packed.Exact)
+	if len(grown)-len(dst) > packedBytesMax {
+		return dst, errSize
+	}
+	return grown, err
 }
 
 // The types of nodes in versionNodes.

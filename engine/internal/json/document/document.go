@@ -145,12 +145,6 @@ func (d *Document) Member(v packed.Value, name []byte) (member packed.Value, ran
 	return d.findMember(v.Reference(), name)
 }
 
-// Child returns the item of a container that has a rank below Len.
-func (d *Document) Child(v packed.Value, rank int) (name []byte, child packed.Value) {
-	children := d.Children(v, rank)
-	return children.Next()
-}
-
 // Children walks the items of a container in either form.
 type Children struct {
 	d     *Document

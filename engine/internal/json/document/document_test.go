@@ -53,7 +53,8 @@ func (d *Document) check(t *testing.T, v packed.Value, model *jsontest.Node, par
 		t.Fatalf("%d items, want %d", d.Len(v), len(model.Items))
 	}
 	for rank, item := range model.Items {
-		_, child := d.Child(v, rank)
+		children := d.Children(v, rank)
+		_, child := children.Next()
 		if model.IsObject() {
 			if _, at, found := d.Member(v, []byte(model.Names[rank])); !found || at != rank {
 				t.Fatalf("%s is found at %d (%v), want %d", model.Names[rank], at, found, rank)

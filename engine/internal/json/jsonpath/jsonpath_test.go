@@ -49,7 +49,8 @@ func selected(t *testing.T, d *document.Document, text string) string {
 	for _, m := range matches {
 		v := d.Root()
 		for _, rank := range s.Location(m)[1:] {
-			_, v = d.Child(v, int(rank))
+			children := d.Children(v, int(rank))
+			_, v = children.Next()
 		}
 		if texts = append(texts, textOf(d, m.Value)); textOf(d, v) != texts[len(texts)-1] {
 			t.Fatalf("%s: a match is not at %v", text, s.Location(m))

@@ -47,14 +47,18 @@ type Search struct {
 	matches []Match
 }
 
-// Begin prepares for searches in a document, which share one limit. A command that a log or a primary brings has run before,
-// and so is not limited.
+// Begin turns to a document. All searches until End share one limit, to which each document adds. A command that a log or a
+// primary brings has run before, and so is not limited.
 func (s *Search) Begin(d *document.Document, limited bool) {
-	s.d, s.steps, s.matchesMax = d, math.MaxInt, math.MaxInt
-	if limited {
-		if s.steps, s.matchesMax = stepsFree+stepsPerByte*d.Bytes(), matchesFree; d.IsLarge() {
-			s.matchesMax += matchesPerNode * d.Nodes()
-		}
+	if s.d == nil {
+		s.steps = stepsFree
+	}
+	if s.d = d; !limited {
+		s.steps, s.matchesMax = math.MaxInt, math.MaxInt
+		return
+	}
+	if s.steps, s.matchesMax = s.steps+stepsPerByte*d.Bytes(), matchesFree; d.IsLarge() {
+		s.matchesMax += matchesPerNode * d.Nodes()
 	}
 }
 
@@ -64,7 +68,7 @@ const matchesKept = 1 << 10
 // End lets go of the document, and of the memory that many matches have needed.
 func (s *Search) End() {
 	clear(s.matches)
-	if s.root, s.matches = (packed.Value{}), s.matches[:0]; cap(s.matches) > matchesKept || cap(s.locations) > 8*matchesKept {
+	if s.d, s.root, s.matches = nil, (packed.Value{}), s.matches[:0]; cap(s.matches) > matchesKept || cap(s.locations) > 8*matchesKept {
 		s.matches, s.locations = nil, nil
 	}
 }
