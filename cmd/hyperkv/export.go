@@ -14,6 +14,7 @@ import (
 type exportFlags struct {
 	serverFlags
 	from, format, out string
+	withoutJSON       bool
 	read              importexport.ReadOptions
 }
 
@@ -51,12 +52,14 @@ Formats:
 	f.add(cmd)
 	flags.StringVar(&f.format, "format", "rdb", "Output format: rdb, valkey, resp or jsonl.")
 	flags.StringVarP(&f.out, "output", "o", "", "Output file. It appears only when it is complete. Default: standard output.")
+	flags.BoolVar(&f.withoutJSON, "without-json", false, "Leave out JSON documents, which a server without the JSON module cannot load.")
 	addReadFlags(flags, &f.read)
 	return cmd
 }
 
 func (f *exportFlags) run(ctx context.Context, cmd *cobra.Command, args []string) error {
-	o := importexport.ExportOptions{ReadOptions: f.read, Format: f.format, Output: f.out, Stdout: cmd.OutOrStdout(), Messages: cmd.ErrOrStderr()}
+	o := importexport.ExportOptions{ReadOptions: f.read, Format: f.format, Output: f.out, WithoutJSON: f.withoutJSON,
+		Stdout: cmd.OutOrStdout(), Messages: cmd.ErrOrStderr()}
 	switch server := f.from != "" || f.named() || f.check() != nil; {
 	case len(args) == 0 && !server:
 		return usageError{cmd, errors.New("export what? Name a SOURCE or --from HOST:PORT")}

@@ -24,6 +24,8 @@ type ExportOptions struct {
 
 	Format string // rdb, valkey, resp or jsonl
 	Output string // path of the file that is written; empty for Stdout
+	// WithoutJSON leaves out JSON documents, for a server that lacks them.
+	WithoutJSON bool
 
 	Stdout, Messages io.Writer
 }
@@ -51,7 +53,12 @@ func Export(ctx context.Context, o ExportOptions) error {
 		}
 	}
 	err := writeWhole(o.Output, o.Stdout, func(out io.Writer) error {
-		return o.reportUnsupported(r, export(ctx, source, o.Format, out, r))
+		spotter := &documentSpotter{Writer: out}
+		err := o.reportUnsupported(r, o.export(ctx, source, spotter, r))
+		if err == nil && spotter.spotted && !o.WithoutJSON {
+			r.note("the data has JSON documents, which Redis and Valkey load only with their JSON module; --without-json leaves them out")
+		}
+		return err
 	})
 	if done = err == nil; !done {
 		return err
@@ -59,8 +66,8 @@ func Export(ctx context.Context, o ExportOptions) error {
 	return partialError(source)
 }
 
-func export(ctx context.Context, source migrate.Source, format string, out io.Writer, r reporter) error {
-	if s, ok := source.(rdbWriter); ok && format == "rdb" {
+func (o *ExportOptions) export(ctx context.Context, source migrate.Source, out io.Writer, r reporter) error {
+	if s, ok := source.(rdbWriter); ok && o.Format == "rdb" && !o.WithoutJSON {
 		file := &headerWriter{Writer: out}
 		err := s.writeRDB(ctx, file)
 		if err == nil && rdb.OnlyForRedis(file.header) {
@@ -69,7 +76,9 @@ func export(ctx context.Context, source migrate.Source, format string, out io.Wr
 		return err
 	}
 	var t migrate.Target
-	switch format {
+	switch o.Format {
+	case "rdb":
+		t = newRDBFile(out, rdb.Version)
 	case "valkey":
 		t = newRDBFile(out, rdb.VersionValkey9)
 	case "resp":
@@ -77,10 +86,18 @@ func export(ctx context.Context, source migrate.Source, format string, out io.Wr
 	case "jsonl":
 		t = migrate.NewJSON(out)
 	default:
-		return errors.New("this source cannot be written as an RDB file")
+		return fmt.Errorf("the format %q is unknown", o.Format)
 	}
-	if err := source.Copy(ctx, r.count(r.withoutAnnexes(t))); err != nil {
+	t = r.count(r.withoutAnnexes(t))
+	documentless := &documentlessTarget{Target: t}
+	if o.WithoutJSON {
+		t = documentless
+	}
+	if err := source.Copy(ctx, t); err != nil {
 		return err
+	}
+	if documentless.leftOut > 0 {
+		r.leftOut(fmt.Sprintf("%d JSON documents", documentless.leftOut))
 	}
 	return t.End()
 }

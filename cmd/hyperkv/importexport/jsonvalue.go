@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 
+	"hyperkv/internal/json/jsonrdb"
 	"hyperkv/internal/rdb"
 	"hyperkv/shard/object"
 )
@@ -38,8 +39,13 @@ func (e *valueEncoder) encodeValue(kind string, text []byte) (form rdb.Type, raw
 		if form, err = rdb.TypeStream3, decodeStrictly(text, &stream); err == nil {
 			err = stream.write(e.w.Stream())
 		}
+	case jsonrdb.RedisModule.Name:
+		var document jsonModule
+		if form, err = rdb.TypeModule2, decodeStrictly(text, &document); err == nil {
+			err = document.write(e.w, *jsonrdb.RedisModule)
+		}
 	default:
-		err = fmt.Errorf("the type %.32q is none of string, list, set, zset, hash, stream", kind)
+		err = fmt.Errorf("the type %.32q is none of string, list, set, zset, hash, stream, ReJSON-RL", kind)
 	}
 	if err != nil {
 		return 0, nil, err

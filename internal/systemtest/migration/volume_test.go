@@ -154,7 +154,7 @@ func TestWhichFilesOfAVolumeAreLoaded(t *testing.T) {
 		{"empty dump", volume{"dump.rdb": ""}, "", "", "dump.rdb"},
 		{"damaged dump", volume{"dump.rdb": strings.Replace(dump, "value", "vAlue", 1)}, "", "", "checksum"},
 		{"module type", volume{"dump.rdb": module}, "", "", `"doc"`},
-		{"module command", volume{"appendonly.aof": log + aofOf("JSON.SET doc $ {}")}, "", "", "JSON.SET"},
+		{"module command", volume{"appendonly.aof": log + aofOf("BF.ADD seen a")}, "", "", "BF.ADD"},
 		{"few databases", volume{"dump.rdb": dump}, "--databases 4", "", "(databases)"},
 		{"few databases, AOF", volume{"appendonly.aof": aofOf("SELECT 9") + log}, "--databases 4", "", "(databases)"},
 	} {

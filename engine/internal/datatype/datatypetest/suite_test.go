@@ -53,6 +53,8 @@ func TestSuite(t *testing.T) {
 	t.Run("slot move", testSlotMove)
 	t.Run("sites", testSites)
 	t.Run("documents at sites", testDocumentsAtSites)
+	t.Run("replica", testReplica)
+	t.Run("export of documents", testExportOfDocuments)
 	t.Run("export", testExport)
 	t.Run("census", testCensus)
 }
@@ -341,6 +343,48 @@ func testDocumentsAtSites(t *testing.T) {
 		a.must("DEL", "renamed")
 		testkit.AwaitReply(t, b, "(integer) 0", "EXISTS", "renamed")
 	})
+}
+
+// A replica gets the samples by a full sync, and their changes as effects.
+func testReplica(t *testing.T) {
+	primary, replica := start(t).filled(), start(t)
+	host, port, _ := net.SplitHostPort(primary.address())
+	replica.must("REPLICAOF", host, port)
+	testkit.AwaitReply(t, replica, "master_link_status:up", "INFO", "replication")
+	eachSample(primary.expectIntact)
+	testkit.Eventually(t, "the replica to catch up", func() bool { return replica.must("DEBUG", "DIGEST") == primary.must("DEBUG", "DIGEST") })
+	eachSample(replica.expectChanged)
+}
+
+func testExportOfDocuments(t *testing.T) {
+	from := start(t)
+	from.must("SET", "text", "1")
+	from.must("JSON.SET", "document", "$", `{"a":[1.0]}`)
+	for _, c := range []struct {
+		format      string
+		withoutJSON bool
+		note        string
+	}{{"rdb", false, "--without-json"}, {"resp", false, "--without-json"}, {"jsonl", false, ""}, {"rdb", true, "left out: 1 JSON"}} {
+		var messages strings.Builder
+		path, to, want := filepath.Join(t.TempDir(), "export."+c.format), start(t), `"{\"a\":[1.0]}"`
+		err := importexport.Export(t.Context(), importexport.ExportOptions{
+			From: migrate.Address{Host: from.address()}, Format: c.format, WithoutJSON: c.withoutJSON, Output: path, Messages: &messages,
+		})
+		if err == nil {
+			err = importexport.Import(t.Context(), importexport.ImportOptions{
+				Paths: []string{path}, To: migrate.Address{Host: to.address()}, Settings: io.Discard, Messages: io.Discard,
+			})
+		}
+		if err != nil || !strings.Contains(messages.String(), c.note) {
+			t.Fatalf("%+v: %v, %s", c, err, &messages)
+		}
+		if c.withoutJSON {
+			want = "(nil)"
+		}
+		testkit.Expect(t, to, want, "JSON.GET", "document")
+		testkit.Expect(t, to, `"1"`, "GET", "text")
+		to.stop()
+	}
 }
 
 func testExport(t *testing.T) {
