@@ -17,7 +17,7 @@ func TestPageForDailyWork(t *testing.T) {
 	c := testkit.Connect(t, s.Server)
 	b.prefer("light")
 	for name, f := range map[string]func(*testing.T, *browser, *testkit.Conn){"collections": pageOfCollections, "streams": pageOfStreams,
-		"files": pageOfFiles, "decoding": pageOfDecoding, "deletion": pageOfDeletion, "under way": pageOfActionUnderWay} {
+		"documents": pageOfDocuments, "files": pageOfFiles, "decoding": pageOfDecoding, "deletion": pageOfDeletion, "under way": pageOfActionUnderWay} {
 		b.step(name, func(t *testing.T, b *browser) {
 			testkit.Must(t, c, "FLUSHALL")
 			b.open("about:blank")
@@ -69,6 +69,19 @@ func pageOfCollections(t *testing.T, b *browser, c *testkit.Conn) {
 	b.press("Enter")
 	b.sees("#key tbody tr", "player149999")
 	b.sees("#member-count", "too large to sort")
+}
+
+func pageOfDocuments(t *testing.T, b *browser, c *testkit.Conn) {
+	testkit.Must(t, c, "JSON.SET", "profile", "$", fmt.Sprintf(`{"id":9007199254740993,"score":1.0,"note":%q}`, markup))
+	b.openKey("profile")
+	b.sees("#key .badge", "JSON")
+	b.sees("#key .viewer", `"id": 9007199254740993`)
+	b.photographBoth("document")
+	b.click(".actions button", "Edit")
+	b.fill("#dialog textarea", `{"id": 9007199254740995}`)
+	b.accept("Save")
+	b.sees("#key .viewer", "9007199254740995")
+	equal(t, "the document", testkit.Must(t, c, "JSON.GET", "profile").Text(), `{"id":9007199254740995}`)
 }
 
 func pageOfStreams(t *testing.T, b *browser, c *testkit.Conn) {

@@ -13,7 +13,10 @@ export const types = {
   set: {noun: 'member', columns: ['Member'], added: ['', 'Member']},
   zset: {noun: 'member', columns: ['Member', 'Score'], added: ['Member', 'Score']},
   stream: {noun: 'entry', columns: ['ID', 'Fields'], added: ['Field', 'Value']},
+  'ReJSON-RL': {label: 'JSON', noun: 'byte', added: ['', 'Document']},
 };
+
+export const isDocument = key => key.type === 'ReJSON-RL';
 
 // editedBase64Max is browse.ValueBytesMax in base64. A longer value is an upload.
 const editedBase64Max = Math.floor((512 << 10) / 3) * 4;
@@ -82,7 +85,7 @@ export function changeValue(key, row) {
   const old = row.at(-1), label = types[key.type].added[1], field = key.type === 'zset' ? scoreField(cellBytes(old)) : valueField(label, cellBytes(old), 10);
   const note = element('p', 'note', 'The TTL is kept. Saving fails if another client has changed this value.');
   editSeenKey(key, `Edit this ${label.toLowerCase()}`, [row.length > 1 && rowTarget(key, row), field, note], 'Save',
-    async () => ({action: 'change', name: key.type === 'string' ? '' : row[0].data, value: btoa(await field.read()), seen: old.digest}));
+    async () => ({action: 'change', name: key.type === 'string' || isDocument(key) ? '' : row[0].data, value: btoa(await field.read()), seen: old.digest}));
 }
 
 export function removeRow(key, row) {
@@ -102,7 +105,7 @@ export function addElement(key) {
 }
 
 export function createKey(database) {
-  const name = bytesField('Name'), type = select('Type', Object.fromEntries(Object.keys(types).map(t => [t, t]))), first = element('div');
+  const name = bytesField('Name'), type = select('Type', Object.fromEntries(Object.keys(types).map(t => [t, types[t].label || t]))), first = element('div');
   type.onchange = () => first.replaceChildren(elementFields(type.value));
   type.onchange();
   openDialog(`New key in database ${database}`, [name, element('label', 'bar', element('span', 'label', 'Type'), type), first], 'Create', async () => {

@@ -4,7 +4,7 @@ import {cellBytes, cellPreview, printedName} from './bytes.js';
 import {openDialog} from './dialog.js';
 import {$, amount, button, counted, duration, element, textInput} from './dom.js';
 import {transferBytesMax} from './editor.js';
-import {addElement, changeValue, databaseBadge, deleteKey, removeRow, renameKey, setRowTTL, setTTL, types, uploadString} from './edits.js';
+import {addElement, changeValue, databaseBadge, deleteKey, isDocument, removeRow, renameKey, setRowTTL, setTTL, types, uploadString} from './edits.js';
 import {groupsView} from './groups.js';
 import {namesMeant, readSearch} from './typed.js';
 import {downloadButton, viewer} from './viewer.js';
@@ -13,7 +13,7 @@ import {downloadButton, viewer} from './viewer.js';
 // that is searched for in it, and the choice in its consumer groups if those are shown.
 let opened = null;
 
-export const typeBadge = type => element('span', `badge ${type}`, type);
+export const typeBadge = type => element('span', `badge ${type}`, types[type]?.label || type);
 
 export function closeKey() {
   opened = null;
@@ -95,7 +95,8 @@ const stringSource = key => key.rows[0][0].bytes === key.length ? null : sourceO
 
 function keyActions(key) {
   const problem = Object.assign(element('p', 'caution'), {hidden: true}), page = key.rows?.[0]?.[0];
-  const own = key.type !== 'string' ? [types[key.type] && button(`Add ${types[key.type].noun}`, () => addElement(key), 'primary')] : [
+  const own = isDocument(key) ? [page && button('Edit', () => changeValue(key, [page]), 'primary')] :
+    key.type !== 'string' ? [types[key.type] && button(`Add ${types[key.type].noun}`, () => addElement(key), 'primary')] : [
     Object.assign(button('Edit', () => changeValue(key, [page]), 'primary'), page && !stringSource(key) ? {} : {disabled: true, title: 'Strings of up to 512 KiB can be edited here.'}),
     page && downloadButton([key.name], cellBytes(page), stringSource(key), problem), button('Upload', () => uploadString(key))];
   return [element('div', 'bar actions', ...own, button('Set TTL', () => setTTL(key)), button('Rename', () => renameKey(key)), button('Reload', () => reopen(key)),
@@ -124,6 +125,7 @@ const disabledUnless = whole => whole ? {} : {disabled: true, title: 'This needs
 
 function valuePage(key) {
   if (key.problem) return element('p', 'caution', key.problem);
+  if (isDocument(key)) return viewer(cellBytes(key.rows[0][0]), 0, null);
   if (key.type === 'string') return viewer(cellBytes(key.rows[0][0]), Number(key.cursors.at(-1)), stringSource(key));
   if (!key.rows) return element('p', 'empty', key.sought.trim() ? `No ${key.cursors.length > 1 ? 'more ' : ''}${types[key.type].noun}s match.` : 'This page is empty.');
   const expiring = key.type === 'hash' || key.type === 'set', withTTLs = key.rows.some(row => row[0].ttlMillis);

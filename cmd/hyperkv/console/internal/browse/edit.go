@@ -71,6 +71,8 @@ func edit(c *Client, q *EditRequest, valueBytesMax int64) error {
 		return l.editKey(q)
 	case q.Type == "string":
 		return l.editString(q)
+	case q.Type == documentType:
+		return l.editDocument(q)
 	}
 	return l.editCollection(q)
 }

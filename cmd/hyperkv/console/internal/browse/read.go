@@ -50,7 +50,7 @@ type Key struct {
 	TTLMillis *int64 `json:"ttlMillis"`
 	Bytes     *int64 `json:"bytes"`
 	Encoding  string `json:"encoding,omitempty"`
-	// Length counts the bytes of a string, or the elements of a collection.
+	// Length counts the bytes of a string or of a document's text, or the elements of a collection.
 	Length int64 `json:"length"`
 	Shard  int   `json:"shard"`
 	// Slot and Leader are set in a cluster, and Merge at a site.
@@ -61,7 +61,7 @@ type Key struct {
 	Version Version `json:"version"`
 
 	// Rows are, by type: string [page]; hash [field, value]; list [index, element]; set [member]; zset [member, score];
-	// stream [ID, field, value, …].
+	// stream [ID, field, value, …]; JSON document [text].
 	Rows [][]Cell `json:"rows"`
 	// Next is the cursor of the next page, empty after the last page.
 	Next string `json:"next"`
@@ -180,6 +180,9 @@ func (r *reader) describe() {
 }
 
 func (r *reader) readPage() error {
+	if r.Type == documentType {
+		return r.documentPage()
+	}
 	kind, known := kinds[r.Type]
 	if !known {
 		return fmt.Errorf("the console has no view for the type %s", r.Type)
