@@ -1,6 +1,7 @@
 """What the methods of both servers send, and what they make of the replies. _steps.py has the form."""
 
 import builtins
+import json
 import re
 from collections.abc import Iterable, Mapping
 from typing import Any, Literal
@@ -11,15 +12,20 @@ from . import _crdt_store, _steps
 from ._crdt_value import CRDTValue
 from ._steps import Command, Key, Steps, Value
 
+Document = Mapping[str, Any] | list[Any] | None
+_DOCUMENT_DEPTH_MAX = 127
+_NO_DOCUMENT = "Existing key has wrong Redis type"
+
 
 def set(
-    key: Key, value: Value | Iterable[Value] | CRDTValue, ttl: float | None = None,
-    crdt_type: Literal["lww", "orset", "counter"] = "lww",
+    key: Key, value: Value | Iterable[Value] | CRDTValue | Document, ttl: float | None = None,
+    crdt_type: Literal["lww", "orset", "counter", "json"] = "lww",
 ) -> Steps[bool]:
     """Replaces a key, which then lives for ttl seconds, or for ever.
 
     crdt_type says what it becomes, and so how sites merge it: "lww" a string, "orset" a set of the
-    items of value or of that one value, "counter" an integer for crdt_increment. A CRDTValue is merged into the stored one.
+    items of value or of that one value, "counter" an integer for crdt_increment, "json" a JSON document.
+    A CRDTValue is merged into the stored one.
     """
     if isinstance(value, CRDTValue):
         yield from _crdt_store.set_value(key, value, ttl)
@@ -30,6 +36,9 @@ def set(
         command = ("SET", key, _value(value))
         yield command if millis is None else (*command, "PX", millis)
         return True
+    if crdt_type == "json":
+        yield from _set_document(key, value, millis)
+        return True
     if crdt_type == "orset":
         if isinstance(value, (Mapping, bytearray, memoryview)) or not isinstance(value, (Iterable, int, float)):
             raise TypeError(f"an orset is made of a list or a set, or of one value, not of {type(value).__name__}")
@@ -38,13 +47,49 @@ def set(
     elif crdt_type == "counter":
         command = ("CRDT.SET", key, "COUNTER", _integer(value))
     else:
-        raise ValueError(f'crdt_type must be "lww", "orset" or "counter", not {crdt_type!r}')
+        raise ValueError(f'crdt_type must be "lww", "orset", "counter" or "json", not {crdt_type!r}')
     yield command if millis is None else [command, ("PEXPIRE", key, millis)]
     return True
 
 
-def get(key: Key) -> Steps[str | builtins.set[str] | None]:
-    """The text of a string or a counter, the members of a set, or None if there is no such key."""
+def _set_document(key: Key, value: object, millis: int | None) -> Steps[None]:
+    text = json.dumps(value, allow_nan=False, ensure_ascii=False, separators=(",", ":")).encode()
+    if _depth(value) > _DOCUMENT_DEPTH_MAX:
+        raise ValueError(f"a document is nested at most {_DOCUMENT_DEPTH_MAX} deep")
+    try:  # This deletes nothing. A server that refuses JSON writes says so here, before the transaction has deleted the key.
+        yield ("JSON.DEL", key, "$[0:0]")
+    except redis.ResponseError as error:
+        if str(error) != _NO_DOCUMENT:
+            raise
+    commands: list[Command] = [("DEL", key), ("JSON.SET", key, "$", text)]
+    yield commands if millis is None else [*commands, ("PEXPIRE", key, millis)]
+
+
+def _depth(value: object) -> int:
+    if isinstance(value, dict):
+        value = list(value.values())
+    return 1 + max(map(_depth, value), default=0) if isinstance(value, (list, tuple)) else 0
+
+
+def get(key: Key) -> Steps[str | builtins.set[str] | Any | None]:
+    """The text of a string or a counter, the members of a set, a JSON document, or None if there is no such key."""
+    try:
+        return (yield from _get_text_or_members(key))
+    except redis.ResponseError as error:
+        if str(error).startswith("WRONGTYPE") and (text := (yield from _document_text(key))) is not None:
+            return json.loads(text)
+        raise
+
+
+def _document_text(key: Key) -> Steps[str | None]:
+    try:  # The name is bytes, so that the decoder which client.json() installs leaves the reply alone.
+        text: str | None = yield (b"JSON.GET", key)
+    except redis.ResponseError:  # another type, or an older server
+        return None
+    return text
+
+
+def _get_text_or_members(key: Key) -> Steps[str | builtins.set[str] | None]:
     try:
         text: str | None = yield ("GET", key)
         return text
@@ -55,7 +100,7 @@ def get(key: Key) -> Steps[str | builtins.set[str] | None]:
         return builtins.set((yield ("SMEMBERS", key))) or None
     except redis.ResponseError as error:
         if str(error).startswith("WRONGTYPE"):
-            error.add_note("get() reads strings and sets. A CRDTValue is read with crdt_get(key, its class).")
+            error.add_note("get() reads strings, sets and JSON documents. A CRDTValue is read with crdt_get(key, its class).")
         raise
 
 
@@ -117,14 +162,16 @@ def crdt_decrement(key: Key, amount: int = 1) -> Steps[int]:
 
 
 def crdt_value(key: Key) -> Steps[Any]:
-    """What a key shows: a counter as int, a string, the members of a set, value() of a type of kvstore.crdt, or None."""
+    """What a key shows: a counter as int, a string, the members of a set, a document, value() of a type of kvstore.crdt, or None."""
     try:
-        value = yield from get(key)
+        value = yield from _get_text_or_members(key)
     except redis.ResponseError as error:
         if not str(error).startswith("WRONGTYPE"):
             raise
     else:
         return int(value) if isinstance(value, str) and re.fullmatch(r"0|-?[1-9][0-9]{0,39}", value) else value
+    if (text := (yield from _document_text(key))) is not None:
+        return json.loads(text)
     return (yield from _crdt_store.shipped_value(key))
 
 

@@ -80,6 +80,27 @@ class Both:
         await expect(s.crdt_contains("k", "x"), True)
         await expect(s.crdt_contains("k", "y"), False)
 
+    async def test_json(self) -> None:
+        s, expect = self.server, self.expect
+        await done(s.set("k", "a string", 1000))
+        for document in "7", [1.0, None], {"id": 2**64 - 1, "name": "é", "tags": []}:
+            await expect(s.set("k", document, crdt_type="json"), True)
+            await expect(s.get("k"), document)
+            await expect(s.crdt_value("k"), document)
+            await expect(s.ttl("k"), None)
+            s.client.json()  # which changes how the client decodes replies
+        await done(s.client.json().arrappend("k", "$.tags", "new"))
+        await expect(s.client.json().get("k", "$.tags"), [["new"]])
+        deep: list[object] = []
+        for _ in range(127):
+            deep = [deep]
+        for wrong in deep, float("nan"), "\udc80":
+            with self.assertRaises(ValueError):
+                await done(s.set("k", wrong, crdt_type="json"))
+        await expect(s.exists("k"), True)
+        await done(s.set("k", {}, 1000, "json"))
+        self.assertIsNotNone(await done(s.ttl("k")))
+
     async def test_one_value_is_one_member(self):
         for value, member in ("['a', 'b']", "['a', 'b']"), ("", ""), (b"ab", "ab"), (7, "7"), (1.5, "1.5"):
             await self.expect(self.server.set("k", value, crdt_type="orset"), True)
@@ -94,7 +115,7 @@ class Both:
         s = self.server
         await done(s.set("k", "old"))
         for error, words, arguments in [
-            (ValueError, '"lww", "orset" or "counter"', ("v", None, "gcounter")),
+            (ValueError, '"lww", "orset", "counter" or "json"', ("v", None, "gcounter")),
             (TypeError, "JSON", ({"a": 1},)),
             (TypeError, "NoneType", (None,)),
             (TypeError, "list or a set", ({"a": 1}, None, "orset")),

@@ -1,13 +1,14 @@
 """Read by mypy --strict, and never run. It also complains of an "ignore" where there is no mistake."""
 
-from typing import assert_type
+from typing import Any, assert_type
 
 from kvstore import HyperKVConfig, HyperKVServer, ORSet, SyncHyperKVServer
 
 
 async def awaited(server: HyperKVServer) -> None:
     assert_type(await server.set("k", "v", ttl=1.5, crdt_type="lww"), bool)
-    assert_type(await server.get("k"), str | set[str] | None)
+    assert_type(await server.get("k"), str | set[str] | Any | None)
+    assert_type(await server.set("k", {"a": [1, None]}, crdt_type="json"), bool)
     assert_type(await server.scan(pattern="a*"), tuple[int, list[str]])
     assert_type(server.get_info()["cache"]["hit_rate"], float)
     assert_type(server.storage.get_stats()["backend"], str)
