@@ -34,7 +34,9 @@ func (d *Document) rankOf(container uint64) int {
 
 // span returns the rank in the tree of a container's first item, and the number of its items.
 func (d *Document) span(container uint64) (first, count int) {
-	first = d.rankOf(container)
+	if first = d.rankOf(container); container == d.lastContainer {
+		return first, d.chunks.Len() - first
+	}
 	return first, d.rankOf(container+1) - first
 }
 

@@ -137,12 +137,12 @@ func (d *Document) Len(v packed.Value) int {
 	return count
 }
 
-// Member finds a member of an object, and its rank among the members.
-func (d *Document) Member(v packed.Value, name []byte) (member packed.Value, rank int, found bool) {
+// Member finds a member of an object, and its rank among the members. Behind a reference the rank is 0, unless ranked asks for it.
+func (d *Document) Member(v packed.Value, name []byte, ranked bool) (member packed.Value, rank int, found bool) {
 	if !v.IsReference() {
 		return v.Member(name)
 	}
-	return d.findMember(v.Reference(), name)
+	return d.findMember(v.Reference(), name, ranked)
 }
 
 // Children walks the items of a container in either form.

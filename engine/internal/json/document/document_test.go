@@ -56,7 +56,7 @@ func (d *Document) check(t *testing.T, v packed.Value, model *jsontest.Node, par
 		children := d.Children(v, rank)
 		_, child := children.Next()
 		if model.IsObject() {
-			if _, at, found := d.Member(v, []byte(model.Names[rank])); !found || at != rank {
+			if _, at, found := d.Member(v, []byte(model.Names[rank]), true); !found || at != rank {
 				t.Fatalf("%s is found at %d (%v), want %d", model.Names[rank], at, found, rank)
 			}
 		}

@@ -85,7 +85,11 @@ func (d *Document) Apply(edits []Edit) {
 	d.home.Change()
 	if d.large {
 		d.scratch = slices.Grow(d.scratch[:0], 8*chunkBytesMax)
-		d.editChunks(d.scratch, 0, packed.Array, edits, 0)
+		if root := d.Root(); root.IsReference() && len(edits) > 0 && !edits[0].endsAt(0) {
+			d.editChunks(d.scratch, root.Reference(), root.Kind(), edits, 1) // and container 0 stays as it is
+		} else {
+			d.editChunks(d.scratch, 0, packed.Array, edits, 0)
+		}
 		d.save()
 		return
 	}

@@ -40,9 +40,15 @@ func lowerBound(leaf []byte, e object.Key) int {
 	return sort.Search(len(leaf)/entryBytes, func(i int) bool { return !entryAt(leaf, i).Less(e) })
 }
 
-func (d *Document) findMember(container uint64, name []byte) (member packed.Value, rank int, found bool) {
+// prefetch asks for a leaf at once, which a search would wait for line by line (BenchmarkLargeObject in package jsonpath).
+func (d *Document) prefetch(c *object.Cursor, bytes int) {
+	ds.Prefetch(d.home.Nodes().At(c.Leaf()), bytes)
+}
+
+func (d *Document) findMember(container uint64, name []byte, ranked bool) (member packed.Value, rank int, found bool) {
 	sought := entryOf(object.Key{Hi: container}, name)
 	for c := d.names.Seek(sought, nil); c.Valid(); c.Next() {
+		d.prefetch(&c, c.Count()*entryBytes)
 		leaf := d.names.Leaf(c.Leaf())
 		for i := lowerBound(leaf, sought); i < c.Count(); i++ {
 			e := entryAt(leaf, i)
@@ -50,8 +56,11 @@ func (d *Document) findMember(container uint64, name []byte) (member packed.Valu
 				return member, 0, false
 			}
 			at := d.chunks.Seek(object.Key{Hi: container, Lo: e.Lo & sequenceMask}, nil)
-			if member, rank, found = d.chunk(&at).Member(name); found {
+			d.prefetch(&at, chunkBytesMax)
+			if member, rank, found = d.chunk(&at).Member(name); found && ranked {
 				return member, at.Rank() - d.rankOf(container) + rank, true
+			} else if found {
+				return member, 0, true
 			}
 		}
 	}

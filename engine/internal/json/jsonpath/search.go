@@ -161,9 +161,9 @@ func (s *Search) Children(v packed.Value, from int) document.Children {
 	return s.d.Children(v, from)
 }
 
-// Member is Document.Member, with its cost.
+// Member is Document.Member, with its cost. The rank is valid after Locate.
 func (s *Search) Member(v packed.Value, name []byte) (member packed.Value, rank int, found bool) {
-	if member, rank, found = s.d.Member(v, name); v.IsReference() {
+	if member, rank, found = s.d.Member(v, name, s.locates); v.IsReference() {
 		s.spend(2*lookupSteps + len(name)/bytesPerStep)
 	} else {
 		s.spend(rank + len(name)/bytesPerStep)
