@@ -87,8 +87,8 @@ SOURCE is one of:
 
 --from imports from a running server. If --from or --to names a cluster node, the whole cluster is used.
 
-The whole source is checked before anything is written. If it has arrays, vector sets, module values or
-unknown commands, they are listed and nothing is imported, unless you pass --skip-unsupported.
+The whole source is checked before anything is written. If it has arrays, vector sets, unknown commands or
+module values other than JSON, they are listed and nothing is imported, unless you pass --skip-unsupported.
 
 Keys keep their database numbers and TTLs. A key that already exists is an error, unless you pass
 --replace. An AOF is replayed in this process, which needs memory for the keys that the AOF touches.`,

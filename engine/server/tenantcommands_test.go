@@ -37,9 +37,9 @@ var tenantCommands = []struct {
 	{"only its own database", "cluster|countkeysinslot cluster|getkeysinslot", TestDatabaseRules},
 	{"frees memory", `del delex delifeq getdel hdel hgetdel hpersist lmpop lpop lrem ltrim persist rpop spersist spop srem unlink xack xackdel
 		xdel xdelex xgroup|delconsumer xgroup|destroy xtrim zmpop zpopmax zpopmin zrem zremrangebylex zremrangebyrank zremrangebyscore
-		discard unwatch unsubscribe punsubscribe sunsubscribe memory|purge`, nil},
+		discard unwatch unsubscribe punsubscribe sunsubscribe memory|purge json.arrpop json.arrtrim json.clear json.del json.forget json.toggle`, nil},
 	{"adds a fixed size to a key or member, once, which counts", `expire expireat getex hexpire hexpireat hgetex hpexpire hpexpireat pexpire
-		pexpireat sexpire sexpireat spexpire spexpireat xcfgset xgroup|setid`, nil},
+		pexpireat sexpire sexpireat spexpire spexpireat xcfgset xgroup|setid json.numincrby json.nummultby json.numpowby`, nil},
 	{"only about its connection", `acl|whoami asking auth client|capa client|getname client|getredir client|id client|import-source client|info
 		client|no-touch client|readlevel client|reply client|trackinginfo echo ping quit readonly readwrite reset script|debug`, nil},
 	{"about the server as a whole", `acl|cat acl|genpass cluster|info cluster|keyslot cluster|links cluster|myid cluster|myshardid cluster|nodes

@@ -39,7 +39,7 @@ func (e *valueEncoder) encodeValue(kind string, text []byte) (form rdb.Type, raw
 		if form, err = rdb.TypeStream3, decodeStrictly(text, &stream); err == nil {
 			err = stream.write(e.w.Stream())
 		}
-	case jsonrdb.RedisModule.Name:
+	case "rejson-rl":
 		var document jsonModule
 		if form, err = rdb.TypeModule2, decodeStrictly(text, &document); err == nil {
 			err = document.write(e.w, *jsonrdb.RedisModule)

@@ -141,6 +141,9 @@ func arrPop(r *request) error {
 		}
 		return r.replyAs(format, element)
 	})
+	if err == nil && pathAt > 2 && len(r.edits) > 0 {
+		r.EffectOf(r.Args[:2], r.Args[pathAt:]) // logs and replicas speak RESP2, which has no FORMAT
+	}
 	return r.finish(err, "json.arrpop")
 }
 
@@ -151,7 +154,7 @@ func (r *request) popFormat() (format replyFormat, pathAt int, err error) {
 	}
 	if format = replyFormats[string(r.Args[3])]; format == asOneText {
 		return 0, 0, errReplyFormat
-	} else if r.Reply.Proto != 3 {
+	} else if r.Reply.Proto != 3 && r.limited { // a Redis primary sends the option on
 		return 0, 0, errFormatRESP2
 	}
 	return format, 4, nil

@@ -7,8 +7,10 @@ import (
 	"testing"
 
 	"hyperkv/engine/embedded"
+	"hyperkv/engine/internal/json"
 	"hyperkv/internal/familykit"
 	"hyperkv/internal/testkit"
+	"hyperkv/resp"
 )
 
 func serve(t *testing.T, settings ...string) *familykit.Server {
@@ -59,6 +61,8 @@ func TestEffectsAndEvents(t *testing.T) {
 	f("JSON.ARRAPPEND k $.a 4", "d json.arrappend k")
 	f("JSON.ARRINSERT k $.a 0 4", "d json.arrinsert k")
 	f("JSON.ARRPOP k $.a", "d json.arrpop k")
+	c.Must("HELLO", "3")
+	f("JSON.ARRPOP k FORMAT EXPAND $.a 1", "d json.arrpop k", "JSON.ARRPOP k $.a 1")
 	f("JSON.ARRTRIM k $.a 1 2", "d json.arrtrim k")
 	f("JSON.MERGE k $.b 1", "d json.merge k")
 	f("JSON.MSET k $.x.y 1 k $.x 2 l $ 3", "d json.mset k, d json.mset l", "JSON.MSET k $.x 2", "JSON.MSET l $ 3")
@@ -122,6 +126,39 @@ func TestOneMemberNeedsNoAllocation(t *testing.T) {
 			t.Errorf("%s: %v allocations", line, n)
 		}
 	}
+}
+
+// A command that fails changes nothing, and whatever a command leaves can be saved and loaded. Arguments are lines.
+func FuzzCommands(f *testing.F) {
+	for i, seed := range []string{
+		"$..a\n{\"a\":null,\"b\":[1]}", "$..*\n-1\n2", ".a[0,0]\n1e308", "$.b[?@>1]\n0\n\"x\"", "FORMAT\nEXPAND\n$..*\n1", "$.n\n[0.1]\nFPHA\nFP16\nNX", "$[*,*]",
+	} {
+		for command := i % 2; command < len(json.Family.Commands); command += 2 {
+			f.Add(uint8(command), i%3 == 0, seed)
+		}
+	}
+	const small = `{"a":[1,[2.5,true],{"a":"s"}],"b":[0.1,0.2,0.3,0.4,0.5,0.6,0.7,1.8],"c":{"a":{"a":[]}},"n":9223372036854775807}`
+	large := `{"long":"` + strings.Repeat("x", 33_000) + `","d":[` + strings.Repeat(small+",", 60) + "1]," + small[1:]
+	c := familykit.NewHandlers(f, familykit.Options{}, embedded.Families()...).Client(f)
+	f.Fuzz(func(t *testing.T, command uint8, isLarge bool, lines string) {
+		do := func(args ...string) resp.Value {
+			v, err := c.Do(args...)
+			if err != nil {
+				t.Fatal(err)
+			}
+			return v
+		}
+		before := map[bool]string{false: small, true: large}[isLarge]
+		do("JSON.SET", "k", "$", before)
+		reply := do(append([]string{json.Family.Commands[int(command)%len(json.Family.Commands)].Name, "k"}, strings.Split(lines, "\n")...)...)
+		after := do("JSON.GET", "k")
+		if reply.Err() != nil && after.Text() != before {
+			t.Fatalf("%v, and the document has changed", reply)
+		}
+		if !after.Null && (do("RESTORE", "copy", "0", do("DUMP", "k").Text(), "REPLACE").Err() != nil || do("JSON.GET", "copy").Text() != after.Text()) {
+			t.Fatalf("%.200s does not survive DUMP", after.Text())
+		}
+	})
 }
 
 func TestDigestIgnoresOrderAndForm(t *testing.T) {

@@ -1,6 +1,7 @@
 package json
 
 import (
+	"cmp"
 	"math"
 	"math/big"
 	"slices"
@@ -73,6 +74,9 @@ func (op *arithmetic) appendResult(dst []byte, a, b packed.Value, limited bool) 
 	return nil, errOverflow
 }
 
+// numberBytesMax is the most that a number grows by.
+const numberBytesMax = 8
+
 // JSON.NUMINCRBY key path value, and JSON.NUMMULTBY and JSON.NUMPOWBY
 func (op *arithmetic) run(r *request) error {
 	matches, err := r.locateInKey(r.Args[2])
@@ -100,7 +104,8 @@ func (op *arithmetic) run(r *request) error {
 		r.planScalar(&matches[i], grown)
 		last = i
 	}
-	if err = r.replyNumbers(matches, last); err == nil && op.variesByProcessor {
+	err = cmp.Or(r.replyNumbers(matches, last), r.checkGrowth(numberBytesMax, len(r.edits)))
+	if err == nil && op.variesByProcessor {
 		err = r.nameResults(matches)
 	}
 	return r.finish(err, op.event)

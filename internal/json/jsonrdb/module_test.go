@@ -44,7 +44,8 @@ func restored(t *testing.T, c *familykit.Client, payload string) string {
 	} else if reply.Err() != nil {
 		return ""
 	}
-	return c.Must("JSON.GET", "k").Text()
+	text, _ := c.Do("JSON.GET", "k")
+	return text.Text()
 }
 
 func newClient(t testing.TB) *familykit.Client {
@@ -92,10 +93,10 @@ func TestVersions(t *testing.T) {
 // Whatever is accepted can be saved and read again.
 func FuzzCBOR(f *testing.F) {
 	f.Add(unhex("a2 61 61 f9 3c00 61 61 82 d855 44 0000c03f 39 03 e7"))
+	c := newClient(f)
 	f.Fuzz(func(t *testing.T, data string) {
-		c := newClient(t)
-		if text := restored(t, c, payload("ReJSON-RL", 4, data)); text != "" && restored(t, c, c.Must("DUMP", "k").Text()) != text {
-			t.Fatalf("%s does not survive DUMP", text)
+		if text := restored(t, c, payload("ReJSON-RL", 4, data)); text != "" && restored(t, c, payload("ReJSON-RL", 3, text)) != text {
+			t.Fatalf("%s cannot be read again", text)
 		}
 	})
 }

@@ -28,7 +28,7 @@ var multiKeyWrites = []string{
 	"BZPOPMIN zset:1 zset:2 0", "BZPOPMAX zset:1 zset:2 0", "ZMPOP 2 zset:1 zset:2 MIN", "BZMPOP 0 2 zset:1 zset:2 MIN",
 	"GEORADIUS zset:1 13 38 100 km STORE zset:2", "GEORADIUSBYMEMBER zset:1 1 100 km STORE zset:2",
 	"GEOSEARCHSTORE zset:1 zset:2 FROMLONLAT 13 38 BYRADIUS 100 km",
-	"XREADGROUP GROUP readers ann STREAMS stream:1 stream:2 > >",
+	"XREADGROUP GROUP readers ann STREAMS stream:1 stream:2 > >", "JSON.MSET json:1 $[0] 7 json:2 $[0] 8",
 }
 
 // create stores a value of the type that the key names, large enough to be demoted.
@@ -49,6 +49,8 @@ func (c client) create(key string) {
 		c.do("SADD " + key + " " + number + " " + long)
 	case "zset":
 		c.do("GEOADD " + key + " 13 38 " + number + " 13 38 " + long)
+	case "json":
+		c.do("JSON.SET " + key + " $ [" + strings.Repeat(number+",", 1000) + "0]")
 	case "stream":
 		c.do("XADD "+key+" 1-1 field "+long, "XGROUP CREATE "+key+" readers 0")
 	}

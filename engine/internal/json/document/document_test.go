@@ -194,6 +194,41 @@ func TestLargeFormIsCompact(t *testing.T) {
 	}
 }
 
+// A heldHome is the home of a document that a snapshot reads.
+type heldHome struct {
+	object.Home
+	hold object.Hold
+}
+
+func (h *heldHome) Hold() *object.Hold { return &h.hold }
+
+// The document changes whenever the snapshot is about to look at a leaf, also in the middle of a chunk with references.
+func TestSnapshotSeesOneMoment(t *testing.T) {
+	for seed := range uint64(6) {
+		r, fresh := rand.New(rand.NewPCG(seed, 2)), 0
+		model := &jsontest.Node{Text: "["}
+		for len(model.Items) < 20 {
+			model.Items = append(model.Items, jsontest.Random(r, 2000), jsontest.Random(r, 1))
+		}
+		want := model.String()
+		d, arena := create(t, want)
+		home, halts := &heldHome{Home: d.home}, 0
+		d.Open(home)
+		past := object.NewPast(home, object.JSON, func() {
+			halts++
+			d.Apply(editAtRandom(r, model, Location{0}, &fresh))
+		})
+		home.hold.Keep(past)
+		var then Document
+		if then.Open(past); then.text() != want || halts < 10 {
+			t.Errorf("seed %d: after %d halts, the snapshot has another text", seed, halts)
+		}
+		for past.Free(100) {
+		}
+		d.checkAll(t, model, arena)
+	}
+}
+
 type moduleReader struct {
 	rdb.Nothing
 	module *rdb.ModuleType
