@@ -119,6 +119,9 @@ func TestMemory(t *testing.T) {
 }
 
 func TestOneMemberNeedsNoAllocation(t *testing.T) {
+	if testkit.RaceEnabled {
+		t.Skip("under the race detector, a sync.Pool drops what it is given")
+	}
 	c := familykit.NewHandlers(t, familykit.Options{}, embedded.Families()...).Client(t)
 	c.Must("JSON.SET", "k", "$", profile)
 	for _, line := range []string{"JSON.GET k $.address.city", `JSON.SET k $.name '"Ada"'`, "JSON.NUMINCRBY k $.visits 1"} {

@@ -128,7 +128,8 @@ func TestWhichFilesOfAVolumeAreLoaded(t *testing.T) {
 	const manifest, incr = "appendonlydir/appendonly.aof.manifest", "appendonlydir/appendonly.aof.1.incr.aof"
 	log := aofOf("SET k aof")
 	both := volume{"dump.rdb": dump, manifest: "file appendonly.aof.1.incr.aof seq 1 type i\n", incr: log}
-	module := "REDIS0011\x00\x01k\x01v\x07\x03doc\x81\x45\xe2\x52\x38\xdf\x91\x2c\x03\x05\x02{}\x00\xff" + strings.Repeat("\x00", 8)
+	document := "REDIS0011\x00\x01k\x01v\x07\x03doc\x81\x45\xe2\x52\x38\xdf\x91\x2c\x03\x05\x02{}\x00\xff" + strings.Repeat("\x00", 8)
+	module := strings.Replace(document, "\x45\xe2\x52\x38\xdf\x91\x2c\x03", "\x30\x16\xe5\xa2\x89\xbe\xf8\x04", 1) // a Bloom filter
 	for _, c := range []struct {
 		name           string
 		files          volume
@@ -153,6 +154,7 @@ func TestWhichFilesOfAVolumeAreLoaded(t *testing.T) {
 		{"truncated dump", volume{"dump.rdb": dump[:len(dump)-12]}, "", "", "dump.rdb"},
 		{"empty dump", volume{"dump.rdb": ""}, "", "", "dump.rdb"},
 		{"damaged dump", volume{"dump.rdb": strings.Replace(dump, "value", "vAlue", 1)}, "", "", "checksum"},
+		{"JSON", volume{"dump.rdb": document, "appendonly.aof": document + aofOf("JSON.SET doc $.a 1")}, "", `"v"`, ""},
 		{"module type", volume{"dump.rdb": module}, "", "", `"doc"`},
 		{"module command", volume{"appendonly.aof": log + aofOf("BF.ADD seen a")}, "", "", "BF.ADD"},
 		{"few databases", volume{"dump.rdb": dump}, "--databases 4", "", "(databases)"},
