@@ -15,6 +15,7 @@ import (
 type eviction struct {
 	replica        atomic.Bool
 	replicaIgnores *atomic.Int64
+	isCache        atomic.Bool // see IsCache
 	// overhead is what the process occupies that nobody else answers for: see Overhead.
 	overhead atomic.Int64
 }
@@ -43,6 +44,7 @@ func (e *Engine) setLimit(value func(name string) string) {
 	policy := evict.PolicyNamed(value("maxmemory-policy"))
 	keyPolicy, importing := policy, e.meansImportMode(value("import-mode"))
 	evictsFromDisk := e.IsDiskCache() && policy.Order != evict.None && !importing
+	e.eviction.isCache.Store(policy.Order != evict.None && (e.IsDiskCache() || !e.hasBackend() && number("maxmemory") > 0))
 	if e.hasBackend() {
 		// Any value may be demoted. LRM would demote a value that is read often again after each load, so it stays only where
 		// keys are evicted by the same access words.

@@ -70,12 +70,7 @@ func (e *Engine) IsDiskCache() bool {
 }
 
 // IsCache reports whether the settings have keys evicted. With a backend a policy alone does not: it only chooses what is demoted.
-func (e *Engine) IsCache() bool {
-	if e.Params.String("maxmemory-policy") == "noeviction" {
-		return false
-	}
-	return e.IsDiskCache() || !e.hasBackend() && e.Params.Int("maxmemory") > 0
-}
+func (e *Engine) IsCache() bool { return e.eviction.isCache.Load() }
 
 // Storage is nil if all values are in memory.
 func (e *Engine) Storage() Storage {

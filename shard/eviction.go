@@ -78,7 +78,7 @@ func (s *Shard) publishEviction() {
 	keys, chooser := s.evictable(l), s.chooser(l.Rules)
 	chooser.Fit(keys, s.footprint.bytes, false)
 	needed, taken := chooser.Bytes(keys, s.footprint.bytes)
-	storeChanged(&x.needed, needed-min(s.withheldBytes()+s.exemptBytes(), s.footprint.bytes)) // its database may have been flushed
+	storeChanged(&x.needed, needed+s.reservedBytes()-min(s.withheldBytes()+s.exemptBytes(), s.footprint.bytes)) // its database may have been flushed
 	storeChanged(&x.resident, taken+s.looseBytes())
 	if keys > 0 && x.threshold.Load() == evict.NoRank || s.footprint.sweeping > 0 {
 		storeChanged(&x.threshold, askFirst)
@@ -168,7 +168,7 @@ func (s *Shard) prepareSurvey(chooser *evict.Chooser, l *Limit) {
 	case s.disk != nil:
 		chooser.Spared = func(database int, e keyspace.Entry) bool { return !s.mayDemote(database, e) }
 	default:
-		chooser.Spared = func(database int, e keyspace.Entry) bool { return s.spares(e.Key()) || s.sparesSettled(database, e) }
+		chooser.Spared = func(database int, e keyspace.Entry) bool { return s.spares(e.Key()) || s.sparesForLedger(database, e) }
 	}
 }
 
@@ -210,6 +210,7 @@ func (s *Shard) evict(v evict.Victim, l *Limit) (bytes int64) {
 	s.event(nil, v.Database, EventEvicted, "evicted", key)
 	s.apply(v.Database, v.Hash, &mutation{op: opDelete, evicts: true, key: key, entry: v.Entry}, 0)
 	s.stats.evicted++
+	s.ledger.room.evictionsToCutOff--
 	if bytes = had - db.Bytes(); pending {
 		s.cut.evicted += bytes
 	}

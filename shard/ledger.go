@@ -71,6 +71,7 @@ type ledger struct {
 	touched bool
 	size    size
 	room    ledgerRoom
+	reserve tombstoneReserve
 }
 
 // Scribed says that a shard has a Scribe. Whoever has the turn of one that has is told so. Safe for concurrent use.
@@ -86,7 +87,7 @@ func (s *Shard) SetScribe(scribe Scribe) {
 	}
 	s.listen(listenScribe, scribe != nil)
 	s.ExemptLedger(false)
-	s.SetCutOff(false)
+	s.ledger.room.evictionsToCutOff = 0
 }
 
 // Scribe is who writes it at present. Owned by the turn.

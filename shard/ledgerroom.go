@@ -7,13 +7,38 @@ import "hyperkv/shard/keyspace"
 // Evicting a key that has no entry in the ledger, a settled key, adds a tombstone, which stays until the other sites
 // have it. With values of 100 bytes the tombstones of all keys would take a third of the memory. So while no site takes
 // changes and the ledger has much of the shard's memory, settled keys are spared. They are spared only up to a share
-// of the keys, so that the cache still has room for new ones.
+// of the keys, so that the cache still has room for new ones. Keys that may have been sent are spared next, within the same
+// share: the entry of such a key stays when the key goes.
+//
+// Whether a site takes changes is told by counting evictions, not by a clock: a small cache turns over between two ticks.
 type ledgerRoom struct {
-	exempt, cutOff bool // see ExemptLedger and SetCutOff
-	crowded        bool // the last answer of ledgerCrowds
-	// surveyed counts the keys that recent surveys have met, and settled those of them that were settled.
-	surveyed, settled int
+	exempt  bool // see ExemptLedger
+	crowded bool // the last answer of ledgerCrowds
+	// evictionsToCutOff is after how many more evictions the shard is cut off, unless changes are sent before.
+	evictionsToCutOff int64
+	// surveyed counts the keys that recent surveys have met. Of those, settled had no entry, and sent had none with UnsentMark.
+	surveyed      int
+	settled, sent keyClass
 }
+
+// A keyClass is the surveyed keys whose eviction has some cost, and whether they are spared.
+type keyClass struct {
+	count  int
+	spared bool
+}
+
+// decide spares the class or not, by its share of the surveyed keys. The share is sampled and wavers with the buffers of clients,
+// and a key that goes at a peak is gone for good. So a class that is spared stays so up to a higher share.
+func (c *keyClass) decide(surveyed int) {
+	percent := sparedPercent
+	if c.spared {
+		percent = sparedPercentMax
+	}
+	c.spared = 100*c.count <= percent*surveyed
+}
+
+// UnsentMark is the access word of the ledger entries of a key that leaves no tombstone. Eviction does not rank ledger entries.
+const UnsentMark = 1
 
 const (
 	// The ledger crowds the keys from crowdsPercent of a shard's memory on, until it is below roomyPercent. A higher
@@ -21,16 +46,18 @@ const (
 	crowdsPercent, roomyPercent = 25, 18
 	// ledgerExemptParts is the part of a shard's memory that can be exempt: a quarter of what counts.
 	ledgerExemptParts = 5
-	// sparedPercentMax is the share of the keys beyond which settled keys are evicted all the same.
-	sparedPercentMax = 75
-	// surveyedMax is where the counts of ledgerRoom are halved.
+	// A keyClass is spared once it is down to sparedPercent of the keys, until it is above sparedPercentMax.
+	sparedPercent, sparedPercentMax = 75, 90
+	// A shard is cut off once it has evicted this part of its keys without sending a change.
+	cutOffParts = 32
+	// surveyedMax is where the counts of ledgerRoom decide, and are halved.
 	surveyedMax = 1024
 	// noteTables is how many of a database's LedgerTables, from the first on, have entries only until they settle.
 	noteTables = 2
 )
 
-// SetCutOff says whether no other site takes the shard's changes at present. Owned by the turn.
-func (s *Shard) SetCutOff(on bool) { s.ledger.room.cutOff = on }
+// NoteChangesSent says that another site takes the shard's changes at present. Owned by the turn.
+func (s *Shard) NoteChangesSent() { s.ledger.room.evictionsToCutOff = s.footprint.keys/cutOffParts + 1 }
 
 // ExemptLedger says whether the ledger may exceed the limit, by up to a quarter, without causing eviction. It is for a
 // ledger that is about to shrink. Owned by the turn.
@@ -56,25 +83,41 @@ func (s *Shard) ledgerCrowds() bool {
 	if r.crowded { // a shard's size wavers, and each settled key that goes meanwhile is gone for good
 		percent = roomyPercent
 	}
-	r.crowded = r.cutOff && 100*s.ledger.size.bytes > percent*s.footprint.bytes
+	cutOff := s.ledger.scribe != nil && r.evictionsToCutOff <= 0
+	r.crowded = cutOff && 100*s.ledger.size.bytes > percent*s.footprint.bytes
 	return r.crowded
 }
 
-// sparesSettled reports whether a survey is to leave out a key because evicting the key would enlarge the ledger.
-func (s *Shard) sparesSettled(database int, e keyspace.Entry) bool {
+// sparesForLedger reports whether a survey is to leave out a key because evicting the key would leave a tombstone.
+func (s *Shard) sparesForLedger(database int, e keyspace.Entry) bool {
 	if !s.ledgerCrowds() {
 		return false
 	}
 	r := &s.ledger.room
-	if r.surveyed++; r.surveyed == surveyedMax {
-		r.surveyed, r.settled = r.surveyed/2, r.settled/2
+	if r.surveyed == surveyedMax {
+		r.settled.decide(r.surveyed)
+		r.sent.decide(r.surveyed)
+		r.surveyed, r.settled.count, r.sent.count = r.surveyed/2, r.settled.count/2, r.sent.count/2
 	}
-	hash := Hash(e.Key())
-	for table := range noteTables {
-		if db := s.database(LedgerFirst + database*LedgerTables + table); db != nil && db.Find(hash, e.Key()).Exists() {
-			return false
+	r.surveyed++
+	entry := s.ledgerEntry(database, e.Key())
+	if entry.Exists() && entry.Access() == UnsentMark {
+		return false
+	}
+	if r.sent.count++; entry.Exists() {
+		return r.sent.spared
+	}
+	r.settled.count++
+	return r.settled.spared
+}
+
+// ledgerEntry returns the first entry that the ledger has for an unsettled key.
+func (s *Shard) ledgerEntry(database int, key []byte) (entry keyspace.Entry) {
+	hash := Hash(key)
+	for table := 0; table < noteTables && !entry.Exists(); table++ {
+		if db := s.database(LedgerFirst + database*LedgerTables + table); db != nil {
+			entry = db.Find(hash, key)
 		}
 	}
-	r.settled++
-	return 100*r.settled <= sparedPercentMax*r.surveyed
+	return entry
 }

@@ -37,8 +37,8 @@ type Book struct {
 	// isCache says that the site evicts keys: see unsent.go. catchUpLeft counts down from catchUpSteps.
 	isCache     bool
 	catchUpLeft int
-	// gathered says that a link has gathered changes since the last Tick.
-	gathered bool
+	// backlogBytes is site_backlog as of the last Tick.
+	backlogBytes int
 
 	notes     notes
 	key       key
@@ -102,6 +102,7 @@ type Options struct {
 // this site, which takes long.
 func Open(e *engine.Engine, s *shard.Shard, o Options) (*Book, error) {
 	b := &Book{engine: e, shard: s, log: o.Log, site: uint8(o.Site), token: o.Random, client: shard.Client{Primary: true, Exact: true, NoTouch: true}}
+	b.backlogBytes = int(e.Params.Int("site_backlog"))
 	b.key.Book, b.key.merger.SiteKey = b, siteKey{&b.key}
 	for _, c := range []*shard.Call{&b.reader, &b.runner} {
 		c.Bind(e.Shards, s)
@@ -134,7 +135,6 @@ func Open(e *engine.Engine, s *shard.Shard, o Options) (*Book, error) {
 	}
 	b.adopt(fresh)
 	b.followPolicy()
-	s.SetCutOff(b.isCache)
 	b.sweepWanted = true
 	return b, nil
 }

@@ -26,8 +26,10 @@ type Outlet struct {
 	search   *search
 	searched int          // bytes that searches have put on the roll
 	asked    PartitionSet // whole, and not searched for yet
-	overflow bool
-	due      []int // partitions of which there is something to say
+	// backlogBytes is how much else the roll may have at a tick. With more, overflow ends the link.
+	backlogBytes int
+	overflow     bool
+	due          []int // partitions of which there is something to say
 	// needs are the keys of the first fetched of those, where values are on disk.
 	needs   shard.Needs
 	fetched int
@@ -89,7 +91,7 @@ func (s *search) step(b *Book, r *roll, lacks func(partition int, d ledger.Dot) 
 
 // Why a link cannot go on. Another one can.
 var (
-	ErrOverflow = errors.New("more has changed than site_backlog allows to wait")
+	ErrOverflow = errors.New("more has changed than site_backlog or max_memory allows to wait")
 	ErrStale    = errors.New("it has sent changes that were made without what is settled here")
 )
 
@@ -100,6 +102,7 @@ func (b *Book) NewOutlet(site int, partitions PartitionSet, wake func()) *Outlet
 	for number := range partitions.All {
 		o.peers[number] = new(peer)
 	}
+	o.backlogBytes = b.backlogBytesFor(partitions)
 	b.outlets = append(b.outlets, o)
 	return o
 }
@@ -109,13 +112,20 @@ func (o *Outlet) Close() {
 	o.book.outlets = slices.DeleteFunc(o.book.outlets, func(other *Outlet) bool { return other == o })
 }
 
+// sentParts is the part of its bound up to which a roll also takes values. A roll that is longer waits for a slow or silent peer.
+const sentParts = 4
+
 // note puts a name on the roll.
 func (o *Outlet) note(number int, n *named, own bool) {
 	to := o.peers[number]
 	if to == nil || !o.heard || o.overflow || !own && !to.wanted && to.seen.Has(n.dot) {
 		return
 	}
-	if o.changed.add(number, *n); own {
+	entry := *n
+	if o.changed.bytes > o.backlogBytes/sentParts {
+		entry.sent = nil
+	}
+	if o.changed.add(number, entry); own {
 		o.makeDue(number)
 	}
 }
@@ -169,12 +179,12 @@ func (o *Outlet) Hear(frame []byte) error {
 const relayTicks = 3
 
 // tick finds what is to be said without a change of this site.
-func (o *Outlet) tick(backlogBytes int) {
-	if !o.heard {
+func (o *Outlet) tick() {
+	if o.backlogBytes = o.book.backlogBytesFor(o.partitions); !o.heard {
 		return
 	}
 	o.countSilence()
-	if o.search == nil && o.changed.bytes > backlogBytes+o.searched {
+	if (o.search == nil || o.isSilent()) && o.changed.bytes > o.backlogBytes+o.searched {
 		o.overflow, o.changed = true, roll{}
 		o.wake()
 	}

@@ -17,6 +17,7 @@ func (b *Book) Close() {
 	if b.notes.increments = false; b.notes.count == 0 {
 		return
 	}
+	b.followPolicy()
 	for _, n := range b.notes.all[:b.notes.count] {
 		switch p := b.partitions[slot.PartitionOf(n.key)]; {
 		case p == nil: // it is on its way, with its notes

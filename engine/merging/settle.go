@@ -16,10 +16,9 @@ type Peer struct {
 // Tick lets the links find what is to be said without a change of this site. It is called some times a second.
 func (b *Book) Tick(backlogBytes int) {
 	b.followPolicy()
-	b.shard.SetCutOff(b.isCache && !b.gathered)
-	b.gathered = false
+	b.backlogBytes = backlogBytes
 	for _, o := range b.outlets {
-		o.tick(backlogBytes)
+		o.tick()
 	}
 	for _, in := range b.inlets {
 		in.compare()

@@ -25,9 +25,6 @@ import (
 // A site that is no cache keeps every tombstone, because a tombstone also decides conflicts: a removal wins over a
 // concurrent PFADD, and an expiry removes the earlier increments of other sites.
 
-// unsentMark is the access word of the ledger entries of an unsent key. Eviction does not rank ledger entries.
-const unsentMark = 1
-
 // followPolicy finds out whether the site is a cache.
 func (b *Book) followPolicy() {
 	if is := b.engine.IsCache(); is != b.isCache {
@@ -38,7 +35,7 @@ func (b *Book) followPolicy() {
 	}
 }
 
-// IsCache reports whether the site was set up to evict keys at the last Tick.
+// IsCache reports whether the site was set up to evict keys at the last Tick or write.
 func (b *Book) IsCache() bool { return b.isCache }
 
 // expose notes that other sites may learn of all that this site has written to the partition so far.
@@ -57,7 +54,7 @@ func (k *key) isUnsent(was object.Type) bool {
 	if !head.Exists() && !members.Exists() {
 		return was == object.None
 	}
-	if head.Exists() && head.Access() != unsentMark || members.Exists() && members.Access() != unsentMark {
+	if head.Exists() && head.Access() != shard.UnsentMark || members.Exists() && members.Access() != shard.UnsentMark {
 		return false
 	}
 	unexposed := func(dots func(func(ledger.Dot) bool)) (is bool) {
@@ -88,7 +85,7 @@ func (k *key) isUnsent(was object.Type) bool {
 func (k *key) markUnsent(unsent bool) {
 	var word uint32
 	if unsent {
-		word = unsentMark
+		word = shard.UnsentMark
 	}
 	for _, table := range [...]int{headsTable, membersTable} {
 		if e := k.ledgerEntry(table); e.Exists() {
@@ -135,18 +132,19 @@ func (in *Inlet) recoverRemovals(p *partition) {
 // probeTicks, until the peer reports again.
 const holdBackTicks, probeTicks = 5, 10
 
+func (o *Outlet) isSilent() bool { return o.silentTicks >= holdBackTicks }
+
 // holdsBack reports whether this Gather is to leave everything on the roll.
 func (o *Outlet) holdsBack() bool {
-	holds := o.book.isCache && o.silentTicks >= holdBackTicks && !o.mayProbe
+	holds := o.book.isCache && o.isSilent() && !o.mayProbe
 	o.mayProbe = false
 	return holds
 }
 
 // noteGathered is called when changes leave. A probe does not show that anybody takes them.
 func (o *Outlet) noteGathered() {
-	if o.awaitsReport = true; o.silentTicks < holdBackTicks {
-		o.book.gathered = true
-		o.book.shard.SetCutOff(false)
+	if o.awaitsReport = true; !o.isSilent() {
+		o.book.shard.NoteChangesSent()
 	}
 }
 
@@ -163,7 +161,7 @@ func (o *Outlet) countSilence() {
 
 // endSilence is called for each frame of the other end.
 func (o *Outlet) endSilence() {
-	if o.silentTicks >= holdBackTicks {
+	if o.isSilent() {
 		o.wake()
 	}
 	o.awaitsReport, o.silentTicks = false, 0

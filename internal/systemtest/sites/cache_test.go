@@ -106,15 +106,19 @@ func TestCacheStaysFullDuringACut(t *testing.T) {
 	for _, row := range []struct {
 		name string
 		// fill makes the keys that are there before the cut, and write those of the cut. Both are SET unless given.
-		fill, write    string
-		cut            cut
-		flags          []string
-		both, restarts bool
+		fill, write             string
+		cut                     cut
+		flags                   []string
+		both, restarts, limited bool
 		// during and after are the least shares of keys during and after the cut: 60 and 50 unless given.
 		during, after int64
 	}{
 		{name: "strings"},
 		{name: "counters", write: "INCR K"},
+		// A limit from the start makes used_memory include the reserve for tombstones.
+		{name: "counters alone", fill: "INCR K", limited: true},
+		{name: "counters with a TTL", fill: "SET K 0 EX 1000; INCR K", limited: true},
+		{name: "short strings", fill: "SET K short", limited: true},
 		{name: "hashes", fill: "HSET K f V"},
 		{name: "lists", fill: "RPUSH K V"},
 		{name: "streams", fill: "XADD K * f V"},
@@ -136,6 +140,9 @@ func TestCacheStaysFullDuringACut(t *testing.T) {
 			all := newSites(t, 2)
 			// Nor does site 1 leave site 2 behind, which would give it an easier time.
 			flags := []string{"--eviction-policy", "allkeys-lru", "--peer-max-lag", "0"}
+			if row.limited {
+				flags = append(flags, "--max-memory", "8mb")
+			}
 			all[0].start(flags...)
 			flags = append(flags, row.flags...)
 			all[1].start(flags...)
@@ -158,7 +165,9 @@ func TestCacheStaysFullDuringACut(t *testing.T) {
 				}
 				for range cacheKeys / 1000 {
 					c.write(cmp.Or(row.write, fill), 1000)
-					c.await("expires=0", "INFO", "keyspace") // keys that wait for their expiry would evict others
+					if row.name == "expiry" { // keys that wait for their expiry would evict others
+						c.await("expires=0", "INFO", "keyspace")
+					}
 				}
 				if row.both {
 					away.write(fill, cacheKeys)
