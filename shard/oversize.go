@@ -100,15 +100,21 @@ func (set *Set) makeRoomToLoad(bytes int64, mayWait bool) {
 // that is about to need memory which is measured only later. The bytes count as leased, so no write is refused for them.
 // The set has a Backend, and the caller holds no turn.
 func (set *Set) LeaveRoom(bytes int64) {
-	if set.UsedAtMost()+bytes <= set.limit.Load().Bytes {
-		return
+	if set.UsedAtMost()+bytes > set.limit.Load().Bytes {
+		set.HoldRoom(bytes)()
 	}
+}
+
+// HoldRoom is LeaveRoom for as long as release has not been called: the bytes stay free of values that are loaded or written.
+func (set *Set) HoldRoom(bytes int64) (release func()) {
 	d := set.disk.Load()
 	d.leasedBytes.Add(bytes)
 	set.incomingBytes.Add(bytes)
 	set.demoteFor(bytes)
-	set.incomingBytes.Add(-bytes)
-	d.leasedBytes.Add(-bytes)
+	return func() {
+		set.incomingBytes.Add(-bytes)
+		d.leasedBytes.Add(-bytes)
+	}
 }
 
 // demoteFor demotes until memory is within the limit, or so many bytes are freed, or nothing more is found. Unlike

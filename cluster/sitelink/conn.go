@@ -3,11 +3,14 @@ package sitelink
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"net"
+	"slices"
 	"sync"
 	"time"
 
@@ -23,15 +26,21 @@ type Conn struct {
 	Instance string
 	raw      net.Conn
 
-	in              *bufio.Reader
-	received, plain bytes.Buffer
+	in *bufio.Reader
+	// own are the buffers of Receive and Send.
+	own Buffers
 
-	sending sync.Mutex // guards out, and writing
-	out     []byte
+	sending sync.Mutex // guards own.out, and writing
 
 	closed  chan struct{}
 	closing sync.Once
 	beating sync.WaitGroup
+}
+
+// Buffers are the memory for one frame in each direction. Connections that take turns at long frames can share them.
+type Buffers struct {
+	received, plain bytes.Buffer
+	out             []byte
 }
 
 // The kinds of frames.
@@ -60,7 +69,7 @@ func newConn(raw net.Conn, site int, instance string, beat func() []byte) *Conn 
 		tick := time.NewTicker(beatEvery)
 		defer tick.Stop()
 		for {
-			if _, err := c.send(kindBeat, beat()); err != nil {
+			if _, err := c.send(&c.own, kindBeat, beat()); err != nil {
 				return
 			}
 			select {
@@ -87,26 +96,29 @@ func (p patient) Read(into []byte) (int, error) {
 }
 
 // Send sends a frame, and says how many bytes that took. It waits for as long as the other end does not read.
-func (c *Conn) Send(frame []byte) (sent int, err error) {
-	if len(frame) < compressMin || len(frame) > compressMax {
-		return c.send(kindPlain, frame)
+func (c *Conn) Send(frame []byte) (sent int, err error) { return c.SendWith(nil, frame) }
+
+// SendWith is Send with the caller's buffers, unless those are nil.
+func (c *Conn) SendWith(b *Buffers, frame []byte) (sent int, err error) {
+	if b = cmp.Or(b, &c.own); len(frame) < compressMin || len(frame) > compressMax {
+		return c.send(b, kindPlain, frame)
 	}
-	return c.send(kindCompressed, frame)
+	return c.send(b, kindCompressed, frame)
 }
 
-func (c *Conn) send(kind byte, frame []byte) (sent int, err error) {
+func (c *Conn) send(b *Buffers, kind byte, frame []byte) (sent int, err error) {
 	const headerMax = 1 + binary.MaxVarintLen64
 	c.sending.Lock()
 	defer c.sending.Unlock()
-	out := append(c.out[:0], make([]byte, headerMax)...)
+	out := append(b.out[:0], make([]byte, headerMax)...)
 	if kind == kindCompressed {
-		out = append(out, make([]byte, s2.MaxEncodedLen(len(frame)))...)
-		out = out[:headerMax+len(s2.Encode(out[headerMax:], frame))]
+		out = slices.Grow(out, s2.MaxEncodedLen(len(frame)))
+		out = out[:headerMax+len(s2.Encode(out[headerMax:cap(out)], frame))]
 	} else {
 		out = append(out, frame...)
 	}
-	if c.out = out; cap(out) > bufferKept {
-		c.out = nil
+	if b.out = out; b == &c.own && cap(out) > bufferKept {
+		b.out = nil
 	}
 	header := binary.AppendUvarint(append(make([]byte, 0, headerMax), kind), uint64(len(out)-headerMax))
 	out = out[headerMax-len(header):]
@@ -117,10 +129,31 @@ func (c *Conn) send(kind byte, frame []byte) (sent int, err error) {
 // Receive returns the next frame, which is borrowed until the one after it, and how many bytes it took. beat says
 // that it is what the other end says every second.
 func (c *Conn) Receive() (frame []byte, beat bool, received int, err error) {
-	for _, b := range []*bytes.Buffer{&c.received, &c.plain} {
-		if b.Reset(); b.Cap() > bufferKept {
-			*b = bytes.Buffer{}
+	return c.ReceiveWith(nil)
+}
+
+// AwaitFrame waits until the next frame begins to arrive, and reports whether it is a beat. It belongs to the goroutine that receives.
+func (c *Conn) AwaitFrame() (beat bool, err error) {
+	c.own.resetReceived(bufferKept)
+	kind, err := c.in.Peek(1)
+	return err == nil && kind[0] == kindBeat, err
+}
+
+func (b *Buffers) resetReceived(keptBytes int) {
+	for _, buffer := range []*bytes.Buffer{&b.received, &b.plain} {
+		if buffer.Reset(); buffer.Cap() > keptBytes {
+			*buffer = bytes.Buffer{}
 		}
+	}
+}
+
+// ReceiveWith is Receive into the caller's buffers, unless those are nil. The frame is borrowed until their next use.
+func (c *Conn) ReceiveWith(b *Buffers) (frame []byte, beat bool, received int, err error) {
+	if b == nil {
+		b = &c.own
+		b.resetReceived(bufferKept)
+	} else {
+		b.resetReceived(math.MaxInt)
 	}
 	kind, err := c.in.ReadByte()
 	if err != nil {
@@ -128,25 +161,25 @@ func (c *Conn) Receive() (frame []byte, beat bool, received int, err error) {
 	}
 	length, err := binary.ReadUvarint(c.in)
 	if err == nil {
-		_, err = io.CopyN(&c.received, c.in, int64(length)) // which takes no more memory than there are bytes
+		_, err = io.CopyN(&b.received, c.in, int64(length)) // which takes no more memory than there are bytes
 	}
-	switch frame = c.received.Bytes(); {
+	switch frame = b.received.Bytes(); {
 	case err != nil:
 	case kind > kindBeat || uint64(len(frame)) != length:
 		err = errors.New("a frame is malformed")
 	case kind == kindCompressed:
-		frame, err = c.expand(frame)
+		frame, err = b.expand(frame)
 	}
-	return frame, kind == kindBeat, c.received.Len(), err
+	return frame, kind == kindBeat, b.received.Len(), err
 }
 
-func (c *Conn) expand(compressed []byte) ([]byte, error) {
+func (b *Buffers) expand(compressed []byte) ([]byte, error) {
 	length, err := s2.DecodedLen(compressed)
 	if err != nil || length > compressMax {
 		return nil, s2.ErrCorrupt
 	}
-	c.plain.Grow(length)
-	return s2.Decode(c.plain.AvailableBuffer()[:length], compressed)
+	b.plain.Grow(length)
+	return s2.Decode(b.plain.AvailableBuffer()[:length], compressed)
 }
 
 // RemoteAddr is that of the other end.

@@ -43,41 +43,63 @@ func (d *Desk) newLink(reach context.Context, conn *sitelink.Conn) (l *link, clo
 
 // receive returns the next frame that is no beat.
 func (s *Site) receive(conn *sitelink.Conn, heard bool) ([]byte, error) {
+	if err := s.awaitFrame(conn, heard); err != nil {
+		return nil, err
+	}
+	return s.receiveWith(conn, nil)
+}
+
+// awaitFrame takes beats until another frame begins to arrive.
+func (s *Site) awaitFrame(conn *sitelink.Conn, heard bool) error {
 	for {
-		frame, beat, bytes, err := conn.Receive()
-		s.peers.all[conn.Site].received.Add(int64(bytes))
-		switch {
-		case err == io.EOF:
-			return nil, errors.New("it has closed the connection")
-		case err != nil || !beat:
-			return frame, err
-		case heard:
-			s.peers.hear(conn.Site, frame)
+		isBeat, err := conn.AwaitFrame()
+		if err != nil || !isBeat {
+			return describeEOF(err)
+		}
+		beat, err := s.receiveWith(conn, nil)
+		if err != nil {
+			return err
+		}
+		if heard {
+			s.peers.hear(conn.Site, beat)
 		}
 	}
 }
 
-// send sends what the shard has said, once that is committed.
-func (l *link) send(frame []byte) error {
+func (s *Site) receiveWith(conn *sitelink.Conn, buffers *sitelink.Buffers) ([]byte, error) {
+	frame, _, bytes, err := conn.ReceiveWith(buffers)
+	s.peers.all[conn.Site].received.Add(int64(bytes))
+	return frame, describeEOF(err)
+}
+
+func describeEOF(err error) error {
+	if err == io.EOF {
+		return errors.New("it has closed the connection")
+	}
+	return err
+}
+
+// send sends what the shard has said, once that is committed. The buffers may be nil.
+func (l *link) send(frame []byte, buffers *sitelink.Buffers) error {
 	if err := context.Cause(l.reach); err != nil {
 		return err
 	}
 	if err := l.desk.commit(l.ctx); err != nil {
 		return err
 	}
-	bytes, err := l.conn.Send(frame)
+	bytes, err := l.conn.SendWith(buffers, frame)
 	l.peer.sent.Add(int64(bytes))
 	return err
 }
 
-// run has both directions go on until either fails, and says why.
-func (l *link) run(speak func() error, hear func(frame []byte) error) error {
+// run has both directions go on until either fails, and says why. hear receives one frame, which has begun to arrive.
+func (l *link) run(speak, hear func() error) error {
 	var speaking sync.WaitGroup
 	speaking.Go(func() { l.fail(speak()) })
 	for l.ctx.Err() == nil {
-		frame, err := l.desk.site.receive(l.conn, true)
+		err := l.desk.site.awaitFrame(l.conn, true)
 		if err == nil {
-			err = hear(frame)
+			err = hear()
 		}
 		if err != nil {
 			l.fail(err)
@@ -142,41 +164,58 @@ func (l *link) takeChanges(partitions merging.PartitionSet) error {
 		return err
 	}
 	defer func() { _ = d.do(func(*merging.Book) { in.Close() }) }()
-	return l.run(func() error { return l.report(in) }, func(frame []byte) error {
-		err := in.Check(frame)
-		if err != nil {
+	user := laneUser{transfers: &d.site.transfers, lane: d.site.transfers.incoming}
+	defer user.end()
+	return l.run(func() error { return l.report(in) }, func() error {
+		user.follow(in.Transfers())
+		if err := user.enter(l.ctx); err != nil {
 			return err
 		}
-		set := d.shard.Set()
-		d.site.engine.AwaitJournal(l.reach)
-		set.AwaitRoom()
-		if in.NeedsOwn() {
-			if ended := d.do(func(*merging.Book) { in.AddOwnNeeds() }); ended != nil {
-				return ended
-			}
+		frame, err := d.site.receiveWith(l.conn, user.connBuffers())
+		if err == nil {
+			err = l.takeFrame(in, frame)
 		}
-		defer set.Lease(in.Needs()).End()
-		var millis int64
-		take := func() {
-			if d.book == nil {
-				err = errEnded
-			} else if err = context.Cause(l.reach); err == nil {
-				millis, err = in.Take(frame)
-			}
-		}
-		if len(frame) > longFrameBytes {
-			d.shard.DoLong(take)
-		} else if ended := d.do(func(*merging.Book) { take() }); ended != nil {
-			return ended
-		}
-		if millis > 0 {
-			lag := d.site.engine.NowMillis() - millis
-			if l.peer.lagMillis.Store(lag); -lag > aheadMillisMax {
-				d.site.peers.warnOfClock(l.conn.Site, time.Duration(-lag)*time.Millisecond)
-			}
-		}
+		user.leave()
+		user.follow(in.Transfers())
 		return err
 	})
+}
+
+func (l *link) takeFrame(in *merging.Inlet, frame []byte) error {
+	d := l.desk
+	err := in.Check(frame)
+	if err != nil {
+		return err
+	}
+	set := d.shard.Set()
+	d.site.engine.AwaitJournal(l.reach)
+	set.AwaitRoom()
+	if in.NeedsOwn() {
+		if ended := d.do(func(*merging.Book) { in.AddOwnNeeds() }); ended != nil {
+			return ended
+		}
+	}
+	defer set.Lease(in.Needs()).End()
+	var millis int64
+	take := func() {
+		if d.book == nil {
+			err = errEnded
+		} else if err = context.Cause(l.reach); err == nil {
+			millis, err = in.Take(frame)
+		}
+	}
+	if len(frame) > longFrameBytes {
+		d.shard.DoLong(take)
+	} else if ended := d.do(func(*merging.Book) { take() }); ended != nil {
+		return ended
+	}
+	if millis > 0 {
+		lag := d.site.engine.NowMillis() - millis
+		if l.peer.lagMillis.Store(lag); -lag > aheadMillisMax {
+			d.site.peers.warnOfClock(l.conn.Site, time.Duration(-lag)*time.Millisecond)
+		}
+	}
+	return err
 }
 
 func (l *link) report(in *merging.Inlet) error {
@@ -184,7 +223,7 @@ func (l *link) report(in *merging.Inlet) error {
 	for more := true; more || pause(l.ctx, tickEvery); runtime.Gosched() {
 		err := l.desk.do(func(*merging.Book) { frame, more = in.Report(frame[:0]) })
 		if err == nil && len(frame) > 0 {
-			err = l.send(frame)
+			err = l.send(frame, nil)
 		}
 		if err != nil || l.ctx.Err() != nil {
 			return err
@@ -239,7 +278,11 @@ func (l *link) giveChanges(partitions merging.PartitionSet) {
 		return
 	}
 	defer func() { _ = d.do(func(*merging.Book) { out.Close() }) }()
-	err := l.run(func() error { return l.pump(out, woken) }, func(frame []byte) (err error) {
+	err := l.run(func() error { return l.pump(out, woken) }, func() error {
+		frame, err := d.site.receiveWith(l.conn, nil)
+		if err != nil {
+			return err
+		}
 		if ended := d.do(func(*merging.Book) { err = out.Hear(frame) }); ended != nil {
 			return ended
 		}
@@ -260,8 +303,10 @@ const (
 // frameKept is the largest frame whose memory a link keeps.
 const frameKept = 1 << 20
 
-func (l *link) pump(out *merging.Outlet, woken <-chan struct{}) (err error) {
-	var frame []byte
+func (l *link) pump(out *merging.Outlet, woken <-chan struct{}) error {
+	var own []byte
+	user := laneUser{transfers: &l.desk.site.transfers, lane: l.desk.site.transfers.outgoing}
+	defer user.end()
 	for more := false; l.ctx.Err() == nil; {
 		if !more {
 			select {
@@ -269,26 +314,41 @@ func (l *link) pump(out *merging.Outlet, woken <-chan struct{}) (err error) {
 			case <-l.ctx.Done():
 			}
 		}
-		began := time.Now()
-		lease := l.desk.shard.Set().Lease(out.Needs())
-		ended := l.desk.do(func(*merging.Book) { frame, more, err = out.Gather(frame[:0]) })
-		if lease.End(); ended != nil {
-			return ended
+		began, frame := time.Now(), &own
+		err := user.enter(l.ctx)
+		if user.buffers != nil {
+			frame = &user.buffers.frame
 		}
-		if err == nil && len(frame) > 0 {
-			err = l.send(frame)
+		if err == nil {
+			more, err = l.giveFrame(out, frame, user.connBuffers())
 		}
+		frameBytes := len(*frame)
+		user.leave()
+		user.follow(out.Transfers())
 		switch {
 		case err != nil:
 			return err
 		case more:
 			runtime.Gosched()
-		case len(frame) > 0:
-			time.Sleep(time.Duration(min(1+len(frame)/gatherBytes, 3))*gatherEvery - time.Since(began))
+		case frameBytes > 0:
+			time.Sleep(time.Duration(min(1+frameBytes/gatherBytes, 3))*gatherEvery - time.Since(began))
 		}
-		if cap(frame) > frameKept {
-			frame = nil
+		if cap(own) > frameKept {
+			own = nil
 		}
 	}
 	return nil
+}
+
+// giveFrame gathers the next frame in the memory of the last, and sends it unless it is empty.
+func (l *link) giveFrame(out *merging.Outlet, frame *[]byte, buffers *sitelink.Buffers) (more bool, err error) {
+	lease := l.desk.shard.Set().Lease(out.Needs())
+	ended := l.desk.do(func(*merging.Book) { *frame, more, err = out.Gather((*frame)[:0]) })
+	if lease.End(); ended != nil {
+		return false, ended
+	}
+	if err == nil && len(*frame) > 0 {
+		err = l.send(*frame, buffers)
+	}
+	return more, err
 }

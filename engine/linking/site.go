@@ -26,6 +26,7 @@ type Site struct {
 	links     sitelink.Options
 	listeners []net.Listener
 	peers     peers
+	transfers transfers
 
 	ctx     context.Context
 	cancel  context.CancelFunc
@@ -60,6 +61,7 @@ func Open(e *engine.Engine, o Options) (*Site, error) {
 	s := &Site{engine: e, log: e.Log}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.peers.begin(id, p, e.Log)
+	s.transfers.begin(e)
 	s.links = sitelink.Options{Site: id, Password: cmp.Or(p.String("site_password"), e.Config().AuthPassword), Beat: s.peers.beat}
 	if s.links.PreviousPassword = p.String("site_password_previous"); s.links.PreviousPassword != "" {
 		s.log.Warn("site_password_previous is accepted too: remove it once all sites have the new site_password")

@@ -34,6 +34,8 @@ type Book struct {
 	sender  uint8 // the site whose changes are being merged
 	// ignoresLateWrites makes merges those of the first release, without expiry.go. Only tests set it, to mix releases.
 	ignoresLateWrites bool
+	// waveBytes replaces the bound of waves.go unless it is 0. Only tests set it, to have waves with few keys.
+	waveBytes int
 	// isCache says that the site evicts keys: see unsent.go. catchUpLeft counts down from catchUpSteps.
 	isCache     bool
 	catchUpLeft int

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"slices"
+	"sync/atomic"
 
 	"hyperkv/internal/slot"
 	"hyperkv/resp"
@@ -24,9 +25,12 @@ type Inlet struct {
 
 	// Partitions that are to be taken whole are first missed, then searched for the keys that they have here, and
 	// then asked for. healing are those of them that have differed.
-	missed, healing PartitionSet
-	search          *search
-	keys            roll
+	missed  waves
+	healing PartitionSet
+	// awaitedCount counts all of them. Any goroutine reads it.
+	awaitedCount atomic.Int32
+	search       *search
+	keys         roll
 
 	message message
 	key     keyMessage
@@ -72,15 +76,7 @@ func (in *Inlet) Report(dst []byte) (frame []byte, more bool) {
 	before := len(dst)
 	dst = binary.LittleEndian.AppendUint64(dst, in.book.token)
 	empty := len(dst)
-	if in.search == nil && !in.missed.IsEmpty() {
-		in.search, in.missed = &search{whole: in.missed}, PartitionSet{}
-	}
-	if in.search != nil && !in.search.step(in.book, &in.keys, nil) {
-		for number := range in.search.whole.All {
-			dst = binary.AppendUvarint(append(dst, kindWant), uint64(number))
-		}
-		in.search = nil
-	}
+	dst = in.searchOn(dst)
 	for number := range in.partitions.All {
 		if p := in.book.partitions[number]; in.reported[number] != p.news {
 			dst = binary.AppendUvarint(append(dst, kindReport), uint64(number))
@@ -91,6 +87,25 @@ func (in *Inlet) Report(dst []byte) (frame []byte, more bool) {
 		dst = dst[:before]
 	}
 	return dst, in.search != nil
+}
+
+// searchOn takes a step of the search for missed partitions, and appends the requests for those that are searched.
+func (in *Inlet) searchOn(dst []byte) []byte {
+	bytesMax := in.book.waveBytesFor(in.partitions)
+	if in.search == nil {
+		if in.missed.waiting.IsEmpty() || bytesMax > 0 && in.keys.bytes > bytesMax/2 {
+			return dst
+		}
+		in.search = in.missed.next()
+	}
+	more := in.search.step(in.book, &in.keys, nil)
+	if in.missed.trim(in.search, &in.keys, bytesMax); !more {
+		for number := range in.search.whole.All {
+			dst = binary.AppendUvarint(append(dst, kindWant), uint64(number))
+		}
+		in.search = nil
+	}
+	return dst
 }
 
 // Check says what is wrong with a frame of the Outlet at the other end. It needs no turn, and belongs to one goroutine.
@@ -247,19 +262,21 @@ func (in *Inlet) takeOffer(p *partition) {
 func (in *Inlet) miss(p *partition) {
 	if p.awaited == nil {
 		p.awaited = in
-		in.missed.Add(p.number)
+		in.awaitedCount.Add(1)
+		in.missed.waiting.Add(p.number)
 	}
 }
 
 // takeWhole joins all keys of a partition, also those that the other site does not have.
 func (in *Inlet) takeWhole(r *ledger.Reader, p *partition, token uint64) error {
 	b, m := in.book, &in.message
-	if p.awaited != in || in.missed.Has(p.number) || in.search != nil && in.search.whole.Has(p.number) {
+	if p.awaited != in || in.missed.waiting.Has(p.number) || in.search != nil && in.search.whole.Has(p.number) {
 		return fmt.Errorf("it has sent all of partition %d without being asked", p.number)
 	}
 	healing := in.healing.Has(p.number)
 	in.healing.Remove(p.number)
 	p.awaited = nil
+	in.awaitedCount.Add(-1)
 	mine := in.keys.take(nil, p.number, nil)
 	if !m.seen.Covers(p.horizon.Floor) { // then what it does not have need not be gone
 		if healing || b.site < in.site {

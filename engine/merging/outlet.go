@@ -24,8 +24,11 @@ type Outlet struct {
 	// changed has the names of all that the other site may lack, once search is over.
 	changed  roll
 	search   *search
-	searched int          // bytes that searches have put on the roll
-	asked    PartitionSet // whole, and not searched for yet
+	searched int   // bytes that searches have put on the roll
+	asked    waves // whole, and not searched for yet
+	// wave counts the partitions that are searched, and not sent yet.
+	wave      int
+	transfers bool // see Transfers
 	// backlogBytes is how much else the roll may have at a tick. With more, overflow ends the link.
 	backlogBytes int
 	overflow     bool
@@ -118,7 +121,7 @@ const sentParts = 4
 // note puts a name on the roll.
 func (o *Outlet) note(number int, n *named, own bool) {
 	to := o.peers[number]
-	if to == nil || !o.heard || o.overflow || !own && !to.wanted && to.seen.Has(n.dot) {
+	if to == nil || !o.heard || o.overflow || o.asked.waiting.Has(number) || !own && !to.wanted && to.seen.Has(n.dot) {
 		return
 	}
 	entry := *n
@@ -151,7 +154,7 @@ func (o *Outlet) Hear(frame []byte) error {
 		}
 		if kind == kindWant {
 			to.wanted = true
-			o.asked.Add(number)
+			o.asked.waiting.Add(number)
 			o.wake()
 			continue
 		}
@@ -220,6 +223,9 @@ func (o *Outlet) Gather(dst []byte) (frame []byte, more bool, err error) {
 	if !o.heard || o.holdsBack() {
 		return dst, false, nil
 	}
+	defer func() {
+		o.transfers = o.wave > 0 || !o.asked.waiting.IsEmpty() || o.search != nil && !o.search.whole.IsEmpty()
+	}()
 	if o.searchOn() && !o.search.partitions.IsEmpty() {
 		return dst, true, nil
 	}
@@ -236,23 +242,25 @@ func (o *Outlet) Gather(dst []byte) (frame []byte, more bool, err error) {
 		frame = dst
 	}
 	o.searched = min(o.searched, o.changed.bytes)
-	return frame, len(o.due) > 0 || o.search != nil || !o.asked.IsEmpty(), nil
+	return frame, len(o.due) > 0 || o.search != nil || !o.asked.waiting.IsEmpty(), nil
 }
 
 // searchOn takes a step of the search that is needed, and says whether there is more of it.
 func (o *Outlet) searchOn() (more bool) {
 	if o.search == nil {
-		if o.asked.IsEmpty() {
+		if o.wave > 0 || o.asked.waiting.IsEmpty() {
 			return false
 		}
-		o.search, o.asked = &search{whole: o.asked}, PartitionSet{}
+		o.search = o.asked.next()
 	}
 	before := o.changed.bytes
 	more = o.search.step(o.book, &o.changed, func(number int, d ledger.Dot) bool { return !o.peers[number].seen.Has(d) })
 	if o.changed.bytes > before {
 		o.book.catchUp()
 	}
-	if o.searched += o.changed.bytes - before; !more {
+	o.asked.trim(o.search, &o.changed, o.book.waveBytesFor(o.partitions))
+	if o.searched = max(o.searched+o.changed.bytes-before, 0); !more {
+		o.wave = o.search.whole.Len()
 		for number := range o.search.whole.All {
 			o.peers[number].searched = true
 			o.makeDue(number)
@@ -298,6 +306,7 @@ func (o *Outlet) say(dst []byte, p *partition, to *peer) []byte {
 		begin(kindWhole, p.seen)
 		dst = o.appendKeys(p.horizon.Append(append(dst, 1)), p, nil)
 		to.wanted, to.searched = false, false
+		o.wave--
 	case kindDigest:
 		return o.appendDigest(dst, p, to)
 	case kindChanges:

@@ -56,6 +56,16 @@ func (s *PartitionSet) Len() (n int) {
 	return n
 }
 
+// first is the n lowest ones.
+func (s PartitionSet) first(n int) (some PartitionSet) {
+	for number := range s.All {
+		if n--; n >= 0 {
+			some.Add(number)
+		}
+	}
+	return some
+}
+
 // All yields them in their order.
 func (s PartitionSet) All(yield func(int) bool) {
 	for i, eight := range s {

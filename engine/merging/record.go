@@ -294,7 +294,7 @@ func (k *key) announce(member []byte, dot ledger.Dot, sent []byte, own bool) {
 	for _, o := range k.outlets {
 		o.note(k.partition.number, &n, own)
 	}
-	if in := k.partition.awaited; in != nil {
+	if in := k.partition.awaited; in != nil && !in.missed.waiting.Has(k.partition.number) {
 		in.keys.add(k.partition.number, named{database: k.database, key: k.name})
 	}
 }

@@ -39,6 +39,9 @@ func tellStory(t *testing.T, seed uint64, keys []string, tell func(w *world)) {
 		if seed%5 == 0 {
 			w.backlog = 40
 		}
+		if seed%3 == 0 {
+			w.searchInWaves()
+		}
 		defer func() {
 			if r := recover(); r != nil {
 				w.fail("%v\n%s", r, debug.Stack())
@@ -47,6 +50,14 @@ func tellStory(t *testing.T, seed uint64, keys []string, tell func(w *world)) {
 		tell(w)
 		w.close()
 	})
+}
+
+// searchInWaves has the sites transfer one partition with keys at a time, also those that start later.
+func (w *world) searchInWaves() {
+	w.waveBytes = 1
+	for _, s := range w.sites {
+		s.each(func(b *Book) { b.waveBytes = w.waveBytes })
+	}
 }
 
 func (w *world) anySite() *site { return w.sites[w.random.IntN(len(w.sites))] }

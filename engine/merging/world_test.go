@@ -62,8 +62,9 @@ type world struct {
 	sites  []*site
 	links  map[[2]*site][]*link // from, to
 	// backlog is site_backlog.
-	backlog int
-	grows   bool // sites may come
+	backlog   int
+	waveBytes int  // see Book.waveBytes
+	grows     bool // sites may come
 	// policy makes the sites caches, with more memory than they need: see evict.
 	policy    string
 	shardsMin int
@@ -170,7 +171,7 @@ func (s *site) start(before func()) {
 		if err != nil {
 			s.fail("open: %v", err)
 		}
-		s.books[sh.Index].ignoresLateWrites = s.firstRelease
+		s.books[sh.Index].ignoresLateWrites, s.books[sh.Index].waveBytes = s.firstRelease, s.waveBytes
 	}
 }
 

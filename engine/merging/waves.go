@@ -1,0 +1,66 @@
+package merging
+
+import "hyperkv/internal/slot"
+
+// Before a partition is transferred, both ends search their keys for the partition's names. The names of all partitions would take
+// about as much memory as the stubs of a storage backend. So where max_memory limits the process, partitions are searched in waves:
+//
+//  1. A wave begins with as many of the waiting partitions as the last wave ended with, and at first with all.
+//  2. Whenever the wave's names exceed the link's share of 1/waveParts of max_memory, half of its partitions wait again.
+//  3. The next wave begins when the last has been sent, or when most of its names are done with at the receiver.
+//
+// Each wave walks all keys of the shard. The keys fit into max_memory, so the number of waves is in the order of waveParts.
+
+const waveParts = 32
+
+// waves are the partitions of one end of a link that wait for their search.
+type waves struct {
+	waiting PartitionSet
+	size    int // of the last wave that was halved, 0 if none was
+}
+
+// waveBytesFor is how many bytes of names a wave of a link may have, 0 for any number.
+func (b *Book) waveBytesFor(partitions PartitionSet) int {
+	if b.waveBytes > 0 || !b.shard.Set().Evicts() {
+		return b.waveBytes
+	}
+	return max(shareOf(b.engine.MaxMemory()/waveParts, partitions), slot.Partitions)
+}
+
+// next is step 1.
+func (w *waves) next() *search {
+	s := &search{whole: w.waiting}
+	if w.size > 0 {
+		s.whole = w.waiting.first(w.size)
+	}
+	if w.waiting = w.waiting.Without(s.whole); w.waiting.IsEmpty() {
+		w.size = 0
+	}
+	return s
+}
+
+// trim is step 2.
+func (w *waves) trim(s *search, r *roll, bytesMax int) {
+	if bytesMax == 0 || r.bytes <= bytesMax {
+		return
+	}
+	var bytes int
+	for number := range s.whole.All {
+		bytes += len(r.names[number])
+	}
+	if size := s.whole.Len(); bytes > bytesMax && size > 1 {
+		w.size = size / 2
+		for number := range s.whole.Without(s.whole.first(w.size)).All {
+			r.set(number, nil)
+			s.whole.Remove(number)
+			w.waiting.Add(number)
+		}
+	}
+}
+
+// Transfers reports whether whole partitions were still to be sent after the last Gather. It needs no turn, and belongs to the
+// goroutine that calls Gather.
+func (o *Outlet) Transfers() bool { return o.transfers }
+
+// Transfers reports whether whole partitions are awaited. Safe for concurrent use.
+func (in *Inlet) Transfers() bool { return in.awaitedCount.Load() > 0 }
