@@ -11,4 +11,5 @@
 //
 // Start with Site in site.go. desk.go is the replicator of a shard, and link.go one connection. peers.go says which
 // sites count, and when a site is left behind. duplicate.go refuses a server because another server has its site_id.
+// transfers.go keeps the transfer of whole partitions within max_memory.
 package linking

@@ -28,11 +28,13 @@ type transfers struct {
 	release func()     // ends the reserve
 }
 
-// reserveFor is the reserve under a limit: a quarter for the buffers that grow with the limit, and up to fixedReserveBytes for
-// the buffers that do not.
-func reserveFor(maxMemory int64) int64 { return maxMemory/4 + min(maxMemory*3/8, fixedReserveBytes) }
+// reserveFor is the reserve under a limit: a quarter for the buffers that grow with the limit, and up to a half for the buffers that
+// the process and each shard have under any limit.
+func reserveFor(maxMemory int64, shards int) int64 {
+	return maxMemory/4 + min(maxMemory/2, processReserveBytes+int64(shards)*shardReserveBytes)
+}
 
-const fixedReserveBytes = 24 << 20
+const processReserveBytes, shardReserveBytes = 20 << 20, 2 << 20
 
 // A lane holds its buffers while no link is in the lane.
 type lane chan *laneBuffers
@@ -53,7 +55,8 @@ func (t *transfers) count(links int) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.links == 0 {
-		t.release = t.engine.Shards.HoldRoom(reserveFor(t.engine.MaxMemory()))
+		set := t.engine.Shards
+		t.release = set.HoldRoom(reserveFor(t.engine.MaxMemory(), len(set.Shards)))
 	}
 	if t.links += links; t.links == 0 {
 		t.release()

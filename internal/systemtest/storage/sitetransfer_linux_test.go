@@ -17,9 +17,6 @@ import (
 	"hyperkv/internal/testkit"
 )
 
-// transferLimit is the least max_memory of which all of a process's overhead counts.
-const transferLimit = 64 << 20
-
 // watchProcess follows the anonymous memory of a server until peak is called. It may miss a peak, but never reports too much.
 func watchProcess(p process) (peak func() int64) {
 	var most int64
@@ -60,7 +57,7 @@ func (c client) awaitSettled() {
 	c.awaitFact("crdt_ledger_keys", 0)
 }
 
-// A new site receives five to ten times max_memory. Then it is left behind, and joins all partitions again with the keys that it has.
+// A new site receives four to ten times max_memory. Then it is left behind, and joins all partitions again with the keys that it has.
 func TestSiteTransferStaysWithinLimit(t *testing.T) {
 	testkit.Slow(t)
 	noise := make([]byte, 1<<20)
@@ -72,13 +69,15 @@ func TestSiteTransferStaysWithinLimit(t *testing.T) {
 		add                        string
 		keys, commands, valueBytes int
 		shards                     [2]int
+		// limitMiB is max_memory. From 64 MiB on, all of a process's overhead counts towards it.
+		limitMiB int
 	}{
-		{"small strings", "rocksdb", "SET $ @", 200_000, 200_000, 1600, [2]int{2, 2}},
-		{"small strings", "lmdb", "SET $ @", 200_000, 200_000, 1600, [2]int{2, 3}},
-		{"large strings", "rocksdb", "SET $ @", 2500, 2500, 256 << 10, [2]int{3, 2}},
-		{"large strings", "lmdb", "SET $ @", 2500, 2500, 256 << 10, [2]int{2, 2}},
-		{"hashes", "lmdb", "HSET $ # @", 2500, 80_000, 4000, [2]int{2, 2}},
-		{"64 shards", "lmdb", "SET $ @", 20_000, 20_000, 16_000, [2]int{64, 64}},
+		{"small strings", "rocksdb", "SET $ @", 200_000, 200_000, 1600, [2]int{2, 2}, 64},
+		{"small strings", "lmdb", "SET $ @", 200_000, 200_000, 1600, [2]int{2, 3}, 64},
+		{"large strings", "rocksdb", "SET $ @", 2500, 2500, 256 << 10, [2]int{3, 2}, 64},
+		{"large strings", "lmdb", "SET $ @", 2500, 2500, 256 << 10, [2]int{2, 2}, 64},
+		{"hashes", "lmdb", "HSET $ # @", 2500, 80_000, 4000, [2]int{2, 2}, 64},
+		{"64 shards", "lmdb", "SET $ @", 64_000, 64_000, 16_000, [2]int{64, 64}, 256},
 	} {
 		t.Run(row.name+"/"+row.backend, func(t *testing.T) {
 			if row.backend == "rocksdb" {
@@ -91,10 +90,10 @@ func TestSiteTransferStaysWithinLimit(t *testing.T) {
 				return launch(t, row.backend, dirs[i], slices.Concat(flags, []string{"--site-id", strconv.Itoa(1 + i),
 					"--site-port", strconv.Itoa(ports[i]), "--worker-threads", strconv.Itoa(row.shards[i])})...)
 			}
-			limited := []string{"--max-memory", strconv.Itoa(transferLimit)}
-			key := func(i int) string { return fmt.Sprintf("session:%032d", i%row.keys) }
+			limited := []string{"--max-memory", strconv.Itoa(row.limitMiB << 20)}
+			key := func(i int) string { return fmt.Sprintf("session:%032d", i/(row.commands/row.keys)) }
 
-			sender := site(0, "--max-memory", "256mb")
+			sender := site(0, "--max-memory", "512mb")
 			testkit.Load(t, sender.Conn, row.commands, func(i int) []string {
 				words := strings.Fields(strings.NewReplacer("$", key(i), "#", strconv.Itoa(i)).Replace(row.add))
 				words[len(words)-1] = text[rand.N(len(text)-row.valueBytes):][:row.valueBytes]
@@ -116,7 +115,7 @@ func TestSiteTransferStaysWithinLimit(t *testing.T) {
 				receiver.do(fmt.Sprint("CONFIG SET site_peers 1=127.0.0.1:", ports[0]))
 				receiver.awaitFact("crdt_transfers_total", slot.Partitions)
 				for end, peak := range peaks {
-					share := float64(peak()) / transferLimit
+					share := float64(peak()) / float64(row.limitMiB<<20)
 					if t.Logf("the %s has taken %.2f times max_memory", end, share); share > 1.1 {
 						t.Errorf("the %s has exceeded 1.1 times max_memory", end)
 					}

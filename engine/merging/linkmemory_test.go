@@ -1,0 +1,108 @@
+package merging
+
+import (
+	"fmt"
+	"strconv"
+	"strings"
+	"testing"
+
+	"hyperkv/internal/slot"
+)
+
+func newWideWorld(t *testing.T) (w *world, first, second *site) {
+	w = newWorld(t, 1, 0)
+	for number := range slot.Partitions {
+		w.used.Add(number)
+	}
+	return w, w.addSite(), w.addSite()
+}
+
+// rollBytes is what the rolls of all links of a site have.
+func (s *site) rollBytes() (n int) {
+	s.each(func(b *Book) {
+		for _, o := range b.outlets {
+			n += o.changed.bytes
+		}
+		for _, in := range b.inlets {
+			n += in.keys.bytes
+		}
+	})
+	return n
+}
+
+func (s *site) setKeys(from, count, valueBytes int) {
+	for i := range count {
+		if reply := s.ask("SET", fmt.Sprintf("key:%012d", from+i), strings.Repeat("v", valueBytes)); reply != "OK" {
+			s.t.Fatal(reply)
+		}
+	}
+}
+
+// The links stay open, and the peer takes nothing.
+func TestChangesForAHungPeerStayWithinTheirShare(t *testing.T) {
+	const keysPerTick = 2000
+	w, first, _ := newWideWorld(t)
+	w.backlog = 16 << 20
+	w.makeCaches("allkeys-lru")
+	first.configure("maxmemory", "4mb")
+	w.exchange(w.sites...)
+	for tick := range 40 {
+		first.setKeys(tick*keysPerTick, keysPerTick, 100)
+		if first.tick(); first.rollBytes() > backlogBytesMin {
+			t.Fatalf("after %d keys the rolls have %d bytes", (tick+1)*keysPerTick, first.rollBytes())
+		}
+	}
+	w.close()
+}
+
+// Site 2 is left behind with all keys, so both ends search for their names.
+func TestNamesOfATransferComeInWaves(t *testing.T) {
+	const keys, limit = 30_000, 8 << 20
+	w, first, second := newWideWorld(t)
+	first.setKeys(0, keys, 10)
+	w.settle(w.sites...)
+	w.cut(first, second)
+	w.cut(second, first)
+	first.dropped[second] = true
+	first.setKeys(keys/2, keys, 20)
+	w.settle(first)
+	first.dropped[second] = false
+	w.makeCaches("allkeys-lru")
+	for _, s := range w.sites {
+		s.configure("maxmemory", strconv.Itoa(limit))
+	}
+	for rounds := 0; second.bookCounts().Transfers < slot.Partitions; rounds++ {
+		first.tick()
+		for _, step := range []int{stepReport, stepHear, stepGather, stepTake} {
+			w.carry(first, second, step)
+			for _, s := range w.sites {
+				if n := s.rollBytes(); n > 2*limit/waveParts || rounds > 100_000 {
+					t.Fatalf("after %d rounds the rolls of site %d have %d bytes", rounds, s.number, n)
+				}
+			}
+		}
+	}
+	if n := second.ask("DBSIZE"); n != strconv.Itoa(keys*3/2) {
+		t.Errorf("site 2 has %s keys", n)
+	}
+	w.finish()
+}
+
+// No tick comes between the last frame, the new settings and the writes, as on a machine that is busy.
+func TestCacheStaysFullBetweenTwoTicks(t *testing.T) {
+	const keys = 20_000
+	w, first, second := newWideWorld(t)
+	first.setKeys(0, keys, 100)
+	w.settle(w.sites...)
+	first.configure("maxmemory-policy", "allkeys-lru")
+	first.configure("maxmemory-eviction-tenacity", "100")
+	first.ask("SET", "last", "frame")
+	w.carry(first, second, allSteps)
+	w.cut(first, second)
+	first.configure("maxmemory", strconv.FormatInt(first.engine.Shards.Used()*101/100, 10))
+	first.setKeys(keys, 3*keys, 100)
+	if n, _ := strconv.Atoi(first.ask("DBSIZE")); 100*n < 70*keys {
+		t.Errorf("%d %% of the keys are left", 100*n/keys)
+	}
+	w.close()
+}
