@@ -294,10 +294,11 @@ func (l *link) giveChanges(partitions merging.PartitionSet) {
 }
 
 // Behind a frame of changes that were not waiting lies a pause, so that they come in batches: gatherEvery, and up to
-// three times that behind long ones, since then CPU time is what is short.
+// gatherTimesMax times that behind long ones, since then CPU time is what is short.
 const (
-	gatherEvery = time.Millisecond
-	gatherBytes = 2 << 10
+	gatherEvery    = time.Millisecond
+	gatherBytes    = 2 << 10
+	gatherTimesMax = 8
 )
 
 // frameKept is the largest frame whose memory a link keeps.
@@ -331,7 +332,7 @@ func (l *link) pump(out *merging.Outlet, woken <-chan struct{}) error {
 		case more:
 			runtime.Gosched()
 		case frameBytes > 0:
-			time.Sleep(time.Duration(min(1+frameBytes/gatherBytes, 3))*gatherEvery - time.Since(began))
+			time.Sleep(time.Duration(min(1+frameBytes/gatherBytes, gatherTimesMax))*gatherEvery - time.Since(began))
 		}
 		if cap(own) > frameKept {
 			own = nil

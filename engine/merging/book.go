@@ -34,6 +34,8 @@ type Book struct {
 	sender  uint8 // the site whose changes are being merged
 	// ignoresLateWrites makes merges those of the first release, without expiry.go. Only tests set it, to mix releases.
 	ignoresLateWrites bool
+	// neverDirect has all keys merged, without direct.go. Only tests set it, to compare the two.
+	neverDirect bool
 	// waveBytes replaces the bound of waves.go unless it is 0. Only tests set it, to have waves with few keys.
 	waveBytes int
 	// isCache says that the site evicts keys: see unsent.go. catchUpLeft counts down from catchUpSteps.
@@ -72,6 +74,7 @@ type partition struct {
 	number   int
 	seen     ledger.Vector
 	horizon  ledger.Horizon
+	room     [3]vectorRoom // of these
 	progress ledger.Progress
 	// reports are the last of each site since the book was opened.
 	reports []ledger.Report
@@ -89,6 +92,10 @@ type partition struct {
 	awaited *Inlet
 	digest  digest
 }
+
+// vectorRoom is the memory of a short vector, next to its owner. A frame has about one key of each partition, so each cache miss for
+// a partition's vectors is one for each write.
+type vectorRoom [4]ledger.Dot
 
 // Options say what a Book is for.
 type Options struct {
@@ -116,6 +123,7 @@ func Open(e *engine.Engine, s *shard.Shard, o Options) (*Book, error) {
 			continue
 		}
 		p := &partition{number: number, changes: 1, news: 1, risen: 1}
+		p.seen, p.horizon.Settled, p.horizon.Floor = p.room[0][:0], p.room[1][:0], p.room[2][:0]
 		found, err := b.load(p)
 		if err != nil {
 			return nil, err
@@ -177,7 +185,7 @@ func (b *Book) load(p *partition) (found bool, err error) {
 	if version := r.Byte(); version != storedVersion {
 		return false, fmt.Errorf("the ledger has version %d, and this HyperKV knows %d: start the HyperKV that wrote it", version, storedVersion)
 	}
-	p.seen = r.Vector(nil)
+	p.seen = r.Vector(p.seen)
 	r.Horizon(&p.horizon)
 	return true, r.Err()
 }

@@ -14,11 +14,11 @@ import "hyperkv/shard/ledger"
 const catchUpSteps = 10
 
 // mergeInCache merges the key that was read last, and applies both rules if the key is of the backlog.
-func (in *Inlet) mergeInCache(k *key, x meeting) {
+func (in *Inlet) mergeInCache(k *key, x *meeting) {
 	latest := in.key.latestDot()
 	backlog := latest != ledger.Settled && latest.Millis() < in.beganMillis
 	absent := backlog && !k.shallowEntry().Exists()
-	k.merge(&in.key, x)
+	k.mergeChange(&in.key, x)
 	k.unmark()
 	if backlog {
 		k.catchUp()

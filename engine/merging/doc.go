@@ -36,13 +36,14 @@
 //
 // Nothing of a link is stored: a new link searches the ledger for what the other site has not seen. A site that lacks
 // settled changes, as a new site does, is sent whole partitions (inlet.go). With a storage backend, each end prefetches
-// the values that a frame needs (fetch.go).
+// the values that a frame needs (fetch.go). Under max_memory, rolls are bounded (linkmemory.go), and whole partitions
+// are searched in waves (waves.go).
 //
 // # A merge runs ordinary commands
 //
 // A merge joins the received state with the ledger, and then changes the data by ordinary commands (show.go). Each
 // type declares its members and those commands in datatype.Members. Only XADD has a special case for merges: it can
-// insert an entry before the last.
+// insert an entry before the last. A SET that conflicts with nothing needs no join (direct.go).
 //
 // What the data cannot show becomes a change of the merging site, so the ledger hides nothing (merge.go). When sites
 // have given a key different types, the content of the losing type is removed. A key that has expired elsewhere, but

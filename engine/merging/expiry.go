@@ -67,11 +67,11 @@ func expireDueMembers(c *shard.Call) error {
 // content to a key that it has given a new life, and later rescue that content from the expiry.
 func (o *Outlet) expireBeforeSending(p *partition) {
 	b := o.book
-	if len(o.changed.names[p.number]) == 0 || !o.mayHoldOverdue {
+	if len(o.changed.names(p.number)) == 0 || !o.mayHoldOverdue {
 		return
 	}
 	var overdue []named
-	for r := (ledger.Reader{Bytes: o.changed.names[p.number]}); r.More(); {
+	for r := (ledger.Reader{Bytes: o.changed.names(p.number)}); r.More(); {
 		n := readNamed(&r)
 		if at := deadlineOf(b.shallowEntry(n)); at != 0 && at <= b.runner.Clock {
 			overdue = append(overdue, named{database: n.database, key: bytes.Clone(n.key)}) // an expiry changes the roll

@@ -45,7 +45,7 @@ func (o *Outlet) eachRead(number int, visit func(named)) {
 	if kind != kindWhole && kind != kindChanges {
 		return
 	}
-	for r := (ledger.Reader{Bytes: o.changed.names[number]}); r.More(); {
+	for r := (ledger.Reader{Bytes: o.changed.names(number)}); r.More(); {
 		n := readNamed(&r)
 		if kind == kindWhole || !to.seen.Has(n.dot) && (len(n.sent) == 0 || to.merges != p.merges) {
 			visit(n)
@@ -63,7 +63,7 @@ func (in *Inlet) NeedsOwn() bool { return len(in.checked.whole) > 0 }
 // AddOwnNeeds adds these keys to Needs.
 func (in *Inlet) AddOwnNeeds() {
 	for _, number := range in.checked.whole {
-		for r := (ledger.Reader{Bytes: in.keys.names[number]}); r.More(); {
+		for r := (ledger.Reader{Bytes: in.keys.names(number)}); r.More(); {
 			n := readNamed(&r)
 			in.checked.needs.Add(in.book.shard.Set(), n.database, bytes.Clone(n.key))
 		}

@@ -48,8 +48,8 @@ type Inlet struct {
 
 // A checkedKey is what is needed to bring a key near ahead of its merge.
 type checkedKey struct {
-	database int
-	hash     uint64
+	database, partition int
+	hash                uint64
 }
 
 // NewInlet makes one for some of the Book's partitions. Its first Report begins the link.
@@ -133,7 +133,7 @@ func (in *Inlet) Check(frame []byte) error {
 			if err := key.admit(in.book.engine); err != nil {
 				return err
 			}
-			in.checked.keys = append(in.checked.keys, checkedKey{key.database, shard.Hash(key.key)})
+			in.checked.keys = append(in.checked.keys, checkedKey{key.database, m.partition, shard.Hash(key.key)})
 			if in.book.mayReadDisk() {
 				in.checked.needs.Add(set, key.database, key.key)
 			}
@@ -142,39 +142,53 @@ func (in *Inlet) Check(frame []byte) error {
 	return r.Err()
 }
 
-// Take takes the frame that has passed Check last, as one unit. It returns the time of the last change that it has of
-// the other site, 0 if there is none.
+// Take takes the frame that has passed Check last. A partition's keys and its vector are in one unit, or a restart would
+// revive replaced writes. Take returns the time of the last change that it has of the other site, 0 if there is none.
 func (in *Inlet) Take(frame []byte) (millis int64, err error) {
 	b := in.book
 	c := &b.runner
 	c.BeginClient(&b.client, &b.reply)
 	c.MakeRoom()
-	c.BeginUnit()
-	b.merging, b.sender, in.taken = true, in.site, 0
-	r, m := ledger.Reader{Bytes: frame}, &in.message
+	b.sender, in.taken = in.site, 0
+	r := ledger.Reader{Bytes: frame}
 	for token := r.Word(); r.More() && err == nil; {
-		m.read(&r)
+		c.BeginUnit()
+		b.merging = true
+		err = in.takeUnit(&r, token, &millis)
+		b.merging = false
+		c.EndUnit()
+	}
+	if millis > c.Clock+skewMillis {
+		b.counts.Early++
+	}
+	return millis, err
+}
+
+// unitBytes is from how many bytes of a frame on a unit takes no more partitions. The copies of its effects then fit into the memory
+// that a shard.Call keeps, and stay in the processor's cache.
+const unitBytes = 8 << 10
+
+// takeUnit takes the next messages of a frame, and raises millis to the time of their last change.
+func (in *Inlet) takeUnit(r *ledger.Reader, token uint64, millis *int64) (err error) {
+	b, m := in.book, &in.message
+	for end := len(r.Bytes) - unitBytes; r.More() && len(r.Bytes) > end && err == nil; {
+		m.read(r)
 		p := b.partitions[m.partition]
 		switch m.kind {
 		case kindChanges:
 			if !p.seen.Covers(m.seen.Of(in.site)) {
-				millis = max(millis, ledger.DotOf(0, m.seen.Last(in.site)).Millis())
+				*millis = max(*millis, ledger.DotOf(0, m.seen.Last(in.site)).Millis())
 			}
-			err = in.takeChanges(&r, p, token)
+			err = in.takeChanges(r, p, token)
 		case kindWhole:
-			err = in.takeWhole(&r, p, token)
+			err = in.takeWhole(r, p, token)
 		case kindOffer:
 			in.takeOffer(p)
 		case kindDigest:
 			in.digests[p.number] = digest{seen: slices.Clone(m.seen), sum: m.sum}
 		}
 	}
-	if millis > c.Clock+skewMillis {
-		b.counts.Early++
-	}
-	b.merging = false
-	c.EndUnit()
-	return millis, err
+	return err
 }
 
 // skewMillis is how far the clock of another site may be ahead before that is counted.
@@ -197,9 +211,9 @@ func (in *Inlet) takeChanges(r *ledger.Reader, p *partition, token uint64) error
 	for in.next(r) {
 		k := in.book.openHashed(in.key.database, in.key.key, in.checked.keys[in.taken-1].hash, p)
 		if k.isCache {
-			in.mergeInCache(k, x)
+			in.mergeInCache(k, &x)
 		} else {
-			k.merge(&in.key, x)
+			k.mergeChange(&in.key, &x)
 		}
 	}
 	in.finish(p)
@@ -220,6 +234,9 @@ func (in *Inlet) next(r *ledger.Reader) bool {
 		for _, k := range some {
 			c.PrefetchRecord(k.database, nil, k.hash)
 		}
+	}
+	if keys, next := in.checked.keys, in.taken+partitionsAhead; next < len(keys) && keys[next].partition != keys[next-1].partition {
+		in.book.prefetchForMerge(keys[next].partition)
 	}
 	in.taken++
 	return true

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"hyperkv/engine/internal/datatype"
+	"hyperkv/internal/slot"
 	"hyperkv/shard"
 	"hyperkv/shard/keyspace"
 	"hyperkv/shard/ledger"
@@ -20,10 +21,11 @@ type notes struct {
 
 // A note is what the command does to one key, and the object.MemberObserver of that.
 type note struct {
-	deed     shard.Deed
-	database int
-	key      []byte
-	hash     uint64
+	deed      shard.Deed
+	database  int
+	key       []byte
+	hash      uint64
+	partition int
 	// The key was of a type, had a deadline, and, if the command counts, a text.
 	was      object.Type
 	deadline int64
@@ -65,6 +67,8 @@ func (b *Book) Before(deed shard.Deed, database int, key []byte, hash uint64, e 
 	n := b.notes.find(deed, database, key, hash)
 	if n == nil {
 		n = b.notes.add(deed, database, key, hash, e)
+		n.partition = slot.PartitionOf(key)
+		b.prefetchForWrite(n.partition)
 	}
 	switch {
 	case deed == shard.Removes && n.deed == shard.Edits && b.emptiedByExpiry(n, e):

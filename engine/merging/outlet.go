@@ -32,7 +32,10 @@ type Outlet struct {
 	// backlogBytes is how much else the roll may have at a tick. With more, overflow ends the link.
 	backlogBytes int
 	overflow     bool
-	due          []int // partitions of which there is something to say
+	due          []int        // partitions of which there is something to say
+	isDue        PartitionSet // the same
+	// sorted is how many of due keep their places until they are sent, so that no partition waits for ever.
+	sorted int
 	// needs are the keys of the first fetched of those, where values are on disk.
 	needs   shard.Needs
 	fetched int
@@ -58,10 +61,11 @@ type peer struct {
 	// risen and digests are as far as the partition had counted when its horizon and its digest were sent.
 	risen, digests uint64
 	// merges is the same for when its roll was last empty: what a roll has to be sent holds until a merge.
-	merges     uint64
-	due, offer bool
+	merges uint64
+	offer  bool
 	// wanted says that it has asked for all of it, and searched that the roll has all.
 	wanted, searched bool
+	room             [2]vectorRoom // of seen and floor
 }
 
 // A search puts on a roll what the ledger has of some partitions, and of those that are wanted whole also the data.
@@ -102,8 +106,11 @@ var (
 // under the turn, and must not block.
 func (b *Book) NewOutlet(site int, partitions PartitionSet, wake func()) *Outlet {
 	o := &Outlet{book: b, site: uint8(site), partitions: partitions, wake: wake, search: &search{partitions: partitions}}
+	peers := make([]peer, 0, partitions.Len())
 	for number := range partitions.All {
-		o.peers[number] = new(peer)
+		peers = append(peers, peer{})
+		to := &peers[len(peers)-1]
+		o.peers[number], to.seen, to.floor = to, to.room[0][:0], to.room[1][:0]
 	}
 	o.backlogBytes = b.backlogBytesFor(partitions)
 	b.outlets = append(b.outlets, o)
@@ -118,24 +125,28 @@ func (o *Outlet) Close() {
 // sentParts is the part of its bound up to which a roll also takes values. A roll that is longer waits for a slow or silent peer.
 const sentParts = 4
 
-// note puts a name on the roll.
-func (o *Outlet) note(number int, n *named, own bool) {
-	to := o.peers[number]
-	if to == nil || !o.heard || o.overflow || o.asked.waiting.Has(number) || !own && !to.wanted && to.seen.Has(n.dot) {
+// note puts a name on the roll. hash is that of its key.
+func (o *Outlet) note(number int, n *named, hash uint64, own bool) {
+	if !o.partitions.Has(number) || !o.heard || o.overflow || o.asked.waiting.Has(number) {
 		return
 	}
-	entry := *n
-	if o.changed.bytes > o.backlogBytes/sentParts {
-		entry.sent = nil
+	if !own {
+		if to := o.peers[number]; !to.wanted && to.seen.Has(n.dot) {
+			return
+		}
 	}
-	if o.changed.add(number, entry); own {
+	if o.changed.bytes > o.backlogBytes/sentParts {
+		n = &named{dot: n.dot, database: n.database, key: n.key, member: n.member}
+	}
+	if o.changed.addHashed(number, n, hash); own {
 		o.makeDue(number)
 	}
 }
 
 func (o *Outlet) makeDue(number int) {
-	if to := o.peers[number]; !to.due {
-		if to.due, o.due = true, append(o.due, number); len(o.due) == 1 {
+	if !o.isDue.Has(number) {
+		o.isDue.Add(number)
+		if o.due = append(o.due, number); len(o.due) == 1 {
 			o.wake()
 		}
 	}
@@ -193,10 +204,10 @@ func (o *Outlet) tick() {
 	}
 	for number := range o.partitions.All {
 		p, to := o.book.partitions[number], o.peers[number]
-		if !to.due && !to.wanted {
+		if !o.isDue.Has(number) && !to.wanted {
 			o.changed.prune(number, to.seen)
 		}
-		if len(o.changed.names[number]) == 0 {
+		if len(o.changed.names(number)) == 0 {
 			to.merges = p.merges
 		}
 		if to.owedTicks++; to.seen.Covers(to.owed) {
@@ -231,13 +242,21 @@ func (o *Outlet) Gather(dst []byte) (frame []byte, more bool, err error) {
 	}
 	frame = binary.LittleEndian.AppendUint64(dst, o.book.token)
 	empty, done := len(frame), 0
+	if o.sorted == 0 { // both ends then walk their partitions' memory in one direction
+		slices.Sort(o.due)
+		o.sorted = len(o.due)
+	}
 	o.mayHoldOverdue = len(o.due) > 0 && o.book.mayHoldOverdue()
 	for ; done < len(o.due) && len(frame)-empty < frameBytes; done++ {
 		if done >= fetched && o.lookAhead(o.due[done:]) {
 			break
 		}
+		if next := done + partitionsAhead; next < len(o.due) {
+			o.prefetchForGather(o.due[next])
+		}
 		frame = o.say(frame, o.book.partitions[o.due[done]], o.peers[o.due[done]])
 	}
+	o.sorted = max(o.sorted-done, o.fetched, 0)
 	if o.due = o.due[:copy(o.due, o.due[done:])]; len(frame) == empty {
 		frame = dst
 	}
@@ -291,7 +310,7 @@ func (to *peer) nextKind(p *partition) byte {
 // say appends what is to be said of a partition.
 func (o *Outlet) say(dst []byte, p *partition, to *peer) []byte {
 	o.expireBeforeSending(p)
-	to.due = false
+	o.isDue.Remove(p.number)
 	begin := func(kind byte, seen ledger.Vector) {
 		dst = seen.Append(binary.AppendUvarint(append(dst, kind), uint64(p.number)))
 	}

@@ -5,7 +5,6 @@ import (
 
 	"hyperkv/engine/hyperloglog"
 	"hyperkv/engine/internal/datatype"
-	"hyperkv/internal/slot"
 	"hyperkv/shard"
 	"hyperkv/shard/keyspace"
 	"hyperkv/shard/ledger"
@@ -19,7 +18,7 @@ func (b *Book) Close() {
 	}
 	b.followPolicy()
 	for _, n := range b.notes.all[:b.notes.count] {
-		switch p := b.partitions[slot.PartitionOf(n.key)]; {
+		switch p := b.partitions[n.partition]; {
 		case p == nil: // it is on its way, with its notes
 		case b.isCache:
 			b.openHashed(n.database, n.key, n.hash, p).recordInCache(n)
@@ -292,7 +291,7 @@ func (k *key) sendable(shown ledger.Value) bool {
 func (k *key) announce(member []byte, dot ledger.Dot, sent []byte, own bool) {
 	n := named{dot, k.database, k.name, member, sent}
 	for _, o := range k.outlets {
-		o.note(k.partition.number, &n, own)
+		o.note(k.partition.number, &n, k.reader.FirstHash, own)
 	}
 	if in := k.partition.awaited; in != nil && !in.missed.waiting.Has(k.partition.number) {
 		in.keys.add(k.partition.number, named{database: k.database, key: k.name})

@@ -14,12 +14,20 @@ import (
 
 // A roll is names by partition, some of which may be there twice.
 type roll struct {
-	// names are (dot │ database │ key │ member │ sent) …
-	names [slot.Partitions][]byte
-	// last is where the last of each begins.
-	last  [slot.Partitions]int
+	lists [slot.Partitions]nameList
 	bytes int
 }
+
+// A nameList is the names of one partition.
+type nameList struct {
+	// names are (dot │ database │ key │ member │ sent) …
+	names []byte
+	// lastBytes is the length of the last name, 0 if that is not known, and lastHash the hash of its key. With the hash, most
+	// additions need not read the names, which have left the processor's cache.
+	lastBytes, lastHash uint32
+}
+
+func (r *roll) names(partition int) []byte { return r.lists[partition].names }
 
 // A named is the head of a key, or a member, and the dot for which it is on a roll.
 type named struct {
@@ -33,7 +41,7 @@ type named struct {
 // rollBytesKept is how much memory the names of a partition keep when there are none.
 const rollBytesKept = 1 << 10
 
-func (n named) append(dst []byte) []byte {
+func (n *named) append(dst []byte) []byte {
 	dst = binary.AppendUvarint(ledger.AppendDot(dst, n.dot), uint64(n.database))
 	return ledger.AppendBytes(ledger.AppendBytes(ledger.AppendBytes(dst, n.key), n.member), n.sent)
 }
@@ -42,29 +50,37 @@ func readNamed(r *ledger.Reader) named {
 	return named{ledger.Dot(r.Word()), r.Number(shard.LedgerFirst), r.Text(), r.Text(), r.Text()}
 }
 
-func (r *roll) add(partition int, n named) {
-	all := r.names[partition]
-	if last := r.last[partition]; last < len(all) { // a key may change again and again
+func (r *roll) add(partition int, n named) { r.addHashed(partition, &n, 0) }
+
+// addHashed is add for a caller that has the hash of the key.
+func (r *roll) addHashed(partition int, n *named, hash uint64) {
+	l := &r.lists[partition]
+	all := l.names
+	if l.lastBytes > 0 && l.lastHash == uint32(hash) { // a key may change again and again
+		last := len(all) - int(l.lastBytes)
 		was := readNamed(&ledger.Reader{Bytes: all[last:]})
-		if was.dot.Writer() == n.dot.Writer() && was.dot <= n.dot && compareNamed(was, n) == 0 {
+		if was.dot.Writer() == n.dot.Writer() && was.dot <= n.dot && compareNamed(was, *n) == 0 {
 			all = all[:last]
 		}
 	}
 	r.set(partition, n.append(all))
-	r.last[partition] = len(all)
+	if bytes := len(l.names) - len(all); bytes <= math.MaxInt32 {
+		l.lastBytes, l.lastHash = uint32(bytes), uint32(hash)
+	}
 }
 
 func (r *roll) set(partition int, names []byte) {
-	r.bytes += len(names) - len(r.names[partition])
+	l := &r.lists[partition]
+	r.bytes += len(names) - len(l.names)
 	if len(names) == 0 && cap(names) > rollBytesKept {
 		names = nil
 	}
-	r.names[partition], r.last[partition] = names, math.MaxInt
+	l.names, l.lastBytes = names, 0
 }
 
 // prune removes those whose dots a site has seen.
 func (r *roll) prune(partition int, seen ledger.Vector) {
-	all := r.names[partition]
+	all := r.names(partition)
 	kept := all[:0]
 	for in := (ledger.Reader{Bytes: all}); in.More(); {
 		from := in.Bytes
@@ -78,12 +94,12 @@ func (r *roll) prune(partition int, seen ledger.Vector) {
 // take removes those of a partition, and appends them in their order, each once with its last dot. They are borrowed until the next
 // is added. Those whose dots are in skipped are left out, if that is not nil.
 func (r *roll) take(dst []named, partition int, skipped ledger.Vector) []named {
-	for in := (ledger.Reader{Bytes: r.names[partition]}); in.More(); {
+	for in := (ledger.Reader{Bytes: r.names(partition)}); in.More(); {
 		if n := readNamed(&in); skipped == nil || !skipped.Has(n.dot) {
 			dst = append(dst, n)
 		}
 	}
-	r.set(partition, r.names[partition][:0])
+	r.set(partition, r.names(partition)[:0])
 	if len(dst) > 1 {
 		slices.Reverse(dst) // of two with one dot the later counts
 		slices.SortStableFunc(dst, func(a, b named) int { return cmp.Or(compareNamed(a, b), cmp.Compare(b.dot.Number(), a.dot.Number())) })

@@ -57,9 +57,18 @@ func (b *Book) Advance(peers []Peer) {
 		quiet = quiet && p.horizon.Settled.Covers(p.seen)
 	}
 	// A sweep meets all that is not settled too, so with one at each step it would meet each note three times.
-	if b.sweepSteps++; b.sweep == nil && b.sweepWanted && (quiet || b.sweepSteps >= 3) {
+	if b.sweepSteps++; b.sweep == nil && b.sweepWanted && (quiet || b.sweepSteps >= 3 && b.isSweepDue()) {
 		b.sweep, b.sweepWanted, b.sweepSteps = new(ledgerWalk), false, 0
 	}
+}
+
+// While writes go on, a sweep waits until the entries that it could remove have 1/sweepParts of the size of the data, or for
+// sweepStepsMax. Meanwhile keys that are written again and again replace their entries in place.
+const sweepParts, sweepStepsMax = 32, 60
+
+func (b *Book) isSweepDue() bool {
+	s := b.Status()
+	return b.sweepSteps >= sweepStepsMax || s.UnsettledBytes*sweepParts > b.reader.DataBytes()-s.Bytes
 }
 
 // risen is called when the horizon of a partition has.

@@ -46,7 +46,7 @@ func (w *waves) trim(s *search, r *roll, bytesMax int) {
 	}
 	var bytes int
 	for number := range s.whole.All {
-		bytes += len(r.names[number])
+		bytes += len(r.names(number))
 	}
 	if size := s.whole.Len(); bytes > bytesMax && size > 1 {
 		w.size = size / 2

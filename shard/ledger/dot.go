@@ -123,6 +123,10 @@ func (v Vector) Of(site uint8) Vector {
 
 // Add adds a dot.
 func (v *Vector) Add(d Dot) {
+	if last := v.soleOf(d.Site()); last != nil && last.Writer() == d.Writer() {
+		*last = max(*last, d)
+		return
+	}
 	if v.Has(d) {
 		return
 	}
@@ -135,6 +139,19 @@ func (v *Vector) Add(d Dot) {
 		}
 	}
 	*v = slices.Insert(kept, at, d)
+}
+
+// soleOf is the dot of a site if the vector has exactly one, as it has but for a short while after a start.
+func (v Vector) soleOf(site uint8) (sole *Dot) {
+	for i := range v {
+		if v[i].Site() == site {
+			if sole != nil {
+				return nil
+			}
+			sole = &v[i]
+		}
+	}
+	return sole
 }
 
 // AddAll adds the dots of another.
