@@ -14,15 +14,19 @@ import (
 // expiringSizes give a packed collection, one with trees, and one that is stored in several segments.
 var expiringSizes = []int{2, 600, 6000}
 
-// expiring makes a hash and a set of each size, whose member "0" expires at a time, and says how many keys those are.
-func (c client) expiring(at time.Time) int64 {
+// expiring makes a hash and a set of each size, whose member "0" expires a while after all are filled. It says how many
+// keys those are, and when that is.
+func (c client) expiring(after time.Duration) (keys int64, at time.Time) {
 	for _, size := range expiringSizes {
 		testkit.Load(c.t, c.Conn, 2*size, func(i int) []string {
 			return words(fmt.Sprintf([]string{"HSET hash%d %d value", "SADD set%d %d"}[i%2], size, i/2))
 		})
+	}
+	at = time.Now().Add(after)
+	for _, size := range expiringSizes {
 		c.do(fmt.Sprintf("HPEXPIREAT hash%d %d FIELDS 1 0", size, at.UnixMilli()), fmt.Sprintf("SPEXPIREAT set%d %d MEMBERS 1 0", size, at.UnixMilli()))
 	}
-	return int64(2 * len(expiringSizes))
+	return int64(2 * len(expiringSizes)), at
 }
 
 func (c client) wantFact(name string, want int64) {
@@ -35,9 +39,9 @@ func (c client) wantFact(name string, want int64) {
 func TestCollectionsWithExpiringMembersAreDemoted(t *testing.T) {
 	t.Parallel()
 	eachReal(t, func(t *testing.T, name string) {
-		dir, at := "data_dir="+quickDir(t), time.Now().Add(time.Hour)
+		dir := "data_dir=" + quickDir(t)
 		s := start(t, name, dir)
-		keys := s.expiring(at)
+		keys, at := s.expiring(time.Hour)
 		digest := s.ask("DEBUG DIGEST")
 		s.do("DEBUG DEMOTE", "EXPIRE hash2 9999", "PERSIST hash2", "DEBUG DEMOTE") // which stores the record of a stub
 		for _, when := range []string{"demoted", "restarted"} {
@@ -70,7 +74,7 @@ func TestCollectionsWithExpiringMembersAreDemoted(t *testing.T) {
 func TestMembersOnDiskExpireWithoutACommand(t *testing.T) {
 	t.Parallel()
 	testkit.Slow(t)
-	const lead = 9 * time.Second
+	const lead = 15 * time.Second // of which the last five keep a value in memory
 	expired := func(s inside, keys int64) {
 		s.await("INFO stats", fmt.Sprint("expired_subkeys:", keys, "\\r"))
 		s.wantFact(blocking, 0)
@@ -89,7 +93,7 @@ func TestMembersOnDiskExpireWithoutACommand(t *testing.T) {
 		f("after a restart with "+name, func(t *testing.T) {
 			dir := "data_dir=" + quickDir(t)
 			s := start(t, name, dir)
-			keys := s.expiring(time.Now().Add(lead))
+			keys, _ := s.expiring(lead)
 			_ = s.stop()
 			expired(start(t, name, dir), keys)
 		})
@@ -100,7 +104,9 @@ func TestMembersOnDiskExpireWithoutACommand(t *testing.T) {
 		s, replica := start(t, first, "repl_diskless_sync_delay=0"), start(t, second)
 		replica.follow(s)
 		replica.await("INFO replication", "master_link_status:up")
-		keys := s.expiring(time.Now().Add(lead))
+		s.expiring(time.Hour)
+		s.do("WAIT 1 0") // so that the replica is not behind when the time begins
+		keys, _ := s.expiring(lead)
 		s.do("WAIT 1 0", "DEBUG DEMOTE")
 		replica.do("DEBUG DEMOTE")
 		s.wantFact(onDisk, keys)
@@ -112,7 +118,7 @@ func TestMembersOnDiskExpireWithoutACommand(t *testing.T) {
 	f("while the disk fails for a time", func(t *testing.T) {
 		disk, name := pretend()
 		s := start(t, name)
-		keys := s.expiring(time.Now().Add(lead))
+		keys, _ := s.expiring(lead)
 		s.do("DEBUG DEMOTE")
 		s.wantFact(onDisk, keys)
 		disk.FailReads(errors.New("bad sector"))
