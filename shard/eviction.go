@@ -78,7 +78,7 @@ func (s *Shard) publishEviction() {
 	keys, chooser := s.evictable(l), s.chooser(l.Rules)
 	chooser.Fit(keys, s.footprint.bytes, false)
 	needed, taken := chooser.Bytes(keys, s.footprint.bytes)
-	storeChanged(&x.needed, needed+s.reservedBytes()-min(s.withheldBytes()+s.exemptBytes(), s.footprint.bytes)) // its database may have been flushed
+	storeChanged(&x.needed, needed+s.reservedBytes(keys)-min(s.withheldBytes()+s.exemptBytes(), s.footprint.bytes)) // its database may have been flushed
 	storeChanged(&x.resident, taken+s.looseBytes())
 	if keys > 0 && x.threshold.Load() == evict.NoRank || s.footprint.sweeping > 0 {
 		storeChanged(&x.threshold, askFirst)

@@ -15,7 +15,7 @@ type tombstoneReserve struct {
 const (
 	// tombstoneBytes is about what a tombstone occupies beside its name.
 	tombstoneBytes = 31
-	// With tombstoneTimes, over 60 % of the keys stay during an outage of any length.
+	// With tombstoneTimes, about 60 % or more of the keys stay during an outage of any length.
 	tombstoneTimes = 2
 	// The names are sampled again when 1/resampleParts of the footprint has come or gone, and each sample is of about namesSampled
 	// keys of a database.
@@ -23,16 +23,18 @@ const (
 	namesSampled  = 64
 )
 
-// reservedBytes is the reserve, as of the last measure. Only a site that evicts keys from memory has one.
-func (s *Shard) reservedBytes() int64 {
-	if s.ledger.scribe == nil || s.disk != nil || s.set.limit.Load().Bytes == 0 {
+// reservedBytes is the reserve for so many keys that the policy may evict, as of the last measure. Only a site that evicts keys from
+// memory has one.
+func (s *Shard) reservedBytes(evictable int64) int64 {
+	if s.ledger.scribe == nil || s.disk != nil || evictable == 0 {
 		return 0
 	}
 	r, f := &s.ledger.reserve, &s.footprint
 	if moved := s.arrived() - r.sampledAt; max(moved, -moved) > max(f.bytes/resampleParts, roughStep) {
 		r.nameBytes, r.sampledAt = s.sampleNameBytes(), s.arrived()
 	}
-	return max(tombstoneTimes*f.keys*(r.nameBytes+tombstoneBytes)-(f.bytes-s.ledger.size.bytes), 0)
+	all := max(tombstoneTimes*f.keys*(r.nameBytes+tombstoneBytes)-(f.bytes-s.ledger.size.bytes), 0)
+	return int64(float64(all) * float64(evictable) / float64(f.keys))
 }
 
 // sampleNameBytes estimates the mean length of the keys' names. A scan meets keys in the order of their hashes.

@@ -106,3 +106,23 @@ func TestCacheStaysFullBetweenTwoTicks(t *testing.T) {
 	}
 	w.close()
 }
+
+// The tombstone of a counter is larger than the counter. A volatile policy evicts none of these counters.
+func TestOnlyKeysThatMayBeEvictedReserveTombstones(t *testing.T) {
+	for policy, reserves := range map[string]bool{"allkeys-lru": true, "volatile-lru": false} {
+		w, first, _ := newWideWorld(t)
+		w.makeCaches(policy)
+		for i := range 10_000 {
+			first.ask("INCR", fmt.Sprintf("key:%012d", i))
+		}
+		w.settle(w.sites...)
+		for range catchUpSteps {
+			first.advance(true)
+		}
+		first.each(func(b *Book) { b.shard.Publish() })
+		if set := first.engine.Shards; (set.Used() > 2*set.Bytes()) != reserves {
+			t.Errorf("under %s, %d bytes count for data of %d", policy, set.Used(), set.Bytes())
+		}
+		w.close()
+	}
+}

@@ -117,7 +117,7 @@ func TestCacheStaysFullDuringACut(t *testing.T) {
 		{name: "counters", write: "INCR K"},
 		// A limit from the start makes used_memory include the reserve for tombstones.
 		{name: "counters alone", fill: "INCR K", limited: true},
-		{name: "counters with a TTL", fill: "SET K 0 EX 1000; INCR K", limited: true},
+		{name: "counters with a TTL", fill: "SET K 0 EX 1000; INCR K", limited: true, during: 55},
 		{name: "short strings", fill: "SET K short", limited: true},
 		{name: "hashes", fill: "HSET K f V"},
 		{name: "lists", fill: "RPUSH K V"},
