@@ -6,16 +6,14 @@ import (
 	"hyperkv/shard/keyspace"
 )
 
-// A collection whose members expire is demoted like any other, unless the first of them is about to. Its stub keeps that
-// deadline. When the deadline has passed:
+// A collection whose members expire is demoted like any other, however soon the first of them does: any number of
+// collections may be about to. Its stub keeps that first deadline. When the deadline has passed:
 //
 //  1. The keeper meets the stub, and has it fetched on another goroutine, with the next few stubs that are due.
 //  2. A value that is due is not demoted, so the next slice of expiry finds it in memory, and removes the members.
 //  3. A value that cannot be read comes up again later, so that it holds up no other.
 
 const (
-	// memberLeadMillis is how far away the first deadline of a member has to be for its collection to be demoted.
-	memberLeadMillis = 5000
 	// memberRetryMillis is after how long a value that could not be read is tried again.
 	memberRetryMillis = 10_000
 	// dueBytesParts is the part of the limit that one fetch loads, unless its first value is larger.

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
+	"strings"
 	"testing"
 	"time"
 
@@ -65,9 +66,9 @@ func TestCollectionsWithExpiringMembersAreDemoted(t *testing.T) {
 			}
 		}
 		s.expect("HPEXPIRETIME hash6000 FIELDS 1 0", strconv.FormatInt(at.UnixMilli(), 10))
-		s.do("DEL hash2", "SET hash600 text", "HPEXPIRE hash6000 3000 FIELDS 1 1", "DEBUG DEMOTE")
+		s.do("DEL hash2", "SET hash600 text", "HEXPIRE hash6000 3000 FIELDS 1 1", "DEBUG DEMOTE")
 		s.expect("INFO keyspace", "subexpiry=4")
-		s.wantFact(onDisk, keys-2) // one is gone, and one is about to lose a field
+		s.wantFact(onDisk, keys-1)
 	})
 }
 
@@ -127,5 +128,24 @@ func TestMembersOnDiskExpireWithoutACommand(t *testing.T) {
 		s.await("EXISTS warm", "0")
 		disk.FailReads(nil)
 		expired(s, keys+1)
+	})
+}
+
+func TestCollectionsWhoseMembersExpireSoonFillNoMemory(t *testing.T) {
+	t.Parallel()
+	testkit.Slow(t)
+	s := start(t, anyReal(t), "data_dir="+quickDir(t), "appendonly=no", withinSmallLimit)
+	const hashes, valueBytes = 2 * smallLimit / 8000, 8000
+	testkit.Load(t, s.Conn, 2*hashes, func(i int) []string {
+		key := strconv.Itoa(i / 2)
+		if i%2 == 0 {
+			return []string{"HSET", key, "data", strings.Repeat("v", valueBytes), "soon", "1"}
+		}
+		return []string{"HPEXPIRE", key, "4000", "FIELDS", "1", "soon"}
+	})
+	testkit.Eventually(t, "all fields have expired", func() bool {
+		s.do("SET other value")
+		s.wantWithinLimit("while fields expire")
+		return s.fact("expired_subkeys") == hashes
 	})
 }
