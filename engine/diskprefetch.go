@@ -148,7 +148,13 @@ func (p *diskPrefetch) fetch(needs shard.Needs, awaitRoom bool, commands int) {
 		if awaitRoom {
 			set.AwaitRoom()
 		}
-		lease, err := set.Fetch(needs, true)
+		var lease *shard.Lease
+		var err error
+		if commands > 1 {
+			lease, err = set.FetchTogether(needs)
+		} else {
+			lease, err = set.Fetch(needs, true)
+		}
 		s.post(func() {
 			if s.suspended == waitDisk && p.fetches == number {
 				p.fetched(lease, err, commands)
@@ -214,6 +220,13 @@ func (k *keyFinder) addNeeds(needs *shard.Needs, set *shard.Set, c *Command, dat
 	if c.Is(Shallow) && (c.Deep == nil || !c.Deep(args)) {
 		return
 	}
+	for _, at := range k.find(c, args) {
+		needs.Add(set, database, args[at])
+	}
+}
+
+// find returns the positions of a command's keys, which last until the next call.
+func (k *keyFinder) find(c *Command, args [][]byte) []int {
 	switch *k = (*k)[:0]; {
 	case c.simpleKey > 0:
 		*k = append(*k, c.simpleKey)
@@ -225,9 +238,7 @@ func (k *keyFinder) addNeeds(needs *shard.Needs, set *shard.Set, c *Command, dat
 			*k = c.Keys[i].positions(args, *k)
 		}
 	}
-	for _, at := range *k {
-		needs.Add(set, database, args[at])
-	}
+	return *k
 }
 
 // Fetch is shard.Set.Fetch for changes that are about to be applied, after AwaitRoom. The lease is nil if none is

@@ -354,14 +354,18 @@ func (t *execution) run(call *shard.Call, w *resp.Writer, counter *shard.Command
 	begin := w.Len()
 	w.Array(len(t.commands))
 	call.BeginUnit()
-	at := start
+	at, unread := start, unreadKeys(nil)
 	for i := range t.commands {
 		if i%bundleWindow == 0 {
 			prefetchQueued(call, s.db, t.commands[i:min(i+bundleWindow, len(t.commands))])
 		}
 		q := &t.commands[i]
 		w.Proto = s.proto
-		if err := stillPermitted(s, q.command, q.args); err != nil {
+		err := stillPermitted(s, q.command, q.args)
+		if err == nil && unread != nil {
+			err = unread.refusal(s.db, q)
+		}
+		if err != nil {
 			w.Error(err)
 			counter.Rejected(q.command.id)
 			errors.count(err)
@@ -402,6 +406,9 @@ func (t *execution) run(call *shard.Call, w *resp.Writer, counter *shard.Command
 			t.task.compile(q.command, func() { at = call.Execute(run, at) })
 		} else {
 			at = call.Execute(run, at)
+		}
+		if call.ReadRefused() {
+			unread = unread.with(s.db, q)
 		}
 		if w.Len()-mark > writeReplyBytesFree && s.memory.payer() != nil && call.Repeats(mark-begin) { // a write such as GETEX, which has run
 			w.Buf = w.Buf[:mark]

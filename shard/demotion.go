@@ -231,7 +231,11 @@ func (set *Set) transientBytes() (pending, all int64) {
 		pending = set.hooks.PendingBytes()
 	}
 	d := set.disk.Load()
-	return pending, pending + set.unwrittenBytes() + set.heldBytes() + d.leasedBytes.Load() + d.bytesInUse()
+	all = pending + set.unwrittenBytes() + set.heldBytes() + d.leasedBytes.Load() + d.bytesInUse()
+	for _, s := range set.Shards {
+		all += s.disk.publicPinned.Load()
+	}
+	return pending, all
 }
 
 // Crowded says that who is about to write should AwaitRoom. Safe for concurrent use.

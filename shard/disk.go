@@ -154,8 +154,11 @@ type shardDisk struct {
 
 	reads  map[uint64]*read // under way, by number
 	pinned map[uint64]int   // how many leases have a key, by its hash
-	inUse  valueInUse
-	leaves leafCache
+	// pinnedBytes has the sizes of those values that were in memory when they were pinned, and publicPinned their sum.
+	pinnedBytes  map[uint64]int64
+	publicPinned atomic.Int64
+	inUse        valueInUse
+	leaves       leafCache
 	// fetchesMembers says that collections are being loaded whose members are due; see coldmembers.go.
 	fetchesMembers bool
 	// loadedBytes is how much was ever loaded. A value counts for one loadedStep at most, or a large one would never
@@ -250,7 +253,7 @@ func (c *Call) SetBackend(b Backend) {
 			s.setDatabase(number, nil)
 			db.Close()
 		}
-		s.disk = &shardDisk{reads: map[uint64]*read{}, pinned: map[uint64]int{}}
+		s.disk = &shardDisk{reads: map[uint64]*read{}, pinned: map[uint64]int{}, pinnedBytes: map[uint64]int64{}}
 		s.disk.leaves.counts = &s.disk.counts
 		s.listen(listenBackend, true)
 	}

@@ -85,6 +85,15 @@ func (set *Set) InMemory(needs Needs) bool {
 
 // eachStub visits the needs whose values are on disk, by their indexes.
 func (s *Shard) eachStub(needs []Need, visit func(need int, stub keyspace.Entry)) {
+	s.eachNeeded(needs, func(need int, e keyspace.Entry) {
+		if e.IsStub() {
+			visit(need, e)
+		}
+	})
+}
+
+// eachNeeded visits the needs whose keys exist, by their indexes.
+func (s *Shard) eachNeeded(needs []Need, visit func(need int, e keyspace.Entry)) {
 	for i := 0; i < len(needs); i += KeysNear {
 		some := needs[i:min(i+KeysNear, len(needs))]
 		for _, n := range some {
@@ -99,7 +108,7 @@ func (s *Shard) eachStub(needs []Need, visit func(need int, stub keyspace.Entry)
 		}
 		for j, n := range some {
 			if db := s.database(n.Database); db != nil {
-				if e := db.Find(n.Hash, n.Key); e.Exists() && e.IsStub() {
+				if e := db.Find(n.Hash, n.Key); e.Exists() {
 					visit(i+j, e)
 				}
 			}
@@ -175,6 +184,8 @@ type Lease struct {
 	// values is how many are on disk, with valueBytes in all. bytes is its part of setDisk.leasedBytes.
 	values                          int
 	valueBytes, largestBytes, bytes int64
+	// residentBytes is the size of the values that were in memory already.
+	residentBytes int64
 }
 
 // A leasePart is that of one shard, and the job that ends it.
@@ -185,6 +196,7 @@ type leasePart struct {
 	reads []*read
 	// valueBytes is the size of all the values that are read, and largestBytes that of the largest.
 	valueBytes, largestBytes int64
+	residentBytes            int64
 	// guests go back to disk in the end.
 	guests []Need
 }
@@ -198,8 +210,16 @@ const leasedParts = 4
 // Fetch returns when the values are in memory, but for those that cannot be read: the command finds that out. With
 // mustFit, values that are tooMuch are ErrTooMuch. The keys stay as they are until End. The caller holds no turn.
 func (set *Set) Fetch(needs Needs, mustFit bool) (*Lease, error) {
+	return set.fetch(needs, mustFit, false)
+}
+
+// FetchTogether is Fetch with mustFit, for commands that could also run one by one. It is also ErrTooMuch if the lease would
+// pin so many values that are in memory already that no others could be demoted. The caller holds no turn.
+func (set *Set) FetchTogether(needs Needs) (*Lease, error) { return set.fetch(needs, true, true) }
+
+func (set *Set) fetch(needs Needs, mustFit, divisible bool) (*Lease, error) {
 	l, limit := set.beginLease(needs), set.limit.Load().Bytes
-	if mustFit && l.tooMuch(limit) {
+	if mustFit && l.tooMuch(limit) || divisible && limit > 0 && l.residentBytes > limit/leasedParts {
 		l.End()
 		return nil, ErrTooMuch
 	}
@@ -238,6 +258,7 @@ func (set *Set) beginLease(needs Needs) *Lease {
 			p.shard.visit(p.begin)
 			l.parts, l.values = append(l.parts, p), l.values+len(p.reads)
 			l.valueBytes, l.largestBytes = l.valueBytes+p.valueBytes, max(l.largestBytes, p.largestBytes)
+			l.residentBytes += p.residentBytes
 		}
 	}
 	return l
@@ -306,8 +327,15 @@ func (s *Shard) visit(f func()) {
 func (p *leasePart) begin() {
 	d, shortBytesMax := p.shard.disk, p.shard.set.disk.Load().requestedBytesMax
 	p.pin()
-	mine := map[*read]bool{}
-	p.shard.eachStub(p.needs, func(_ int, e keyspace.Entry) {
+	mine, resident := map[*read]bool{}, map[uint64]bool{}
+	p.shard.eachNeeded(p.needs, func(need int, e keyspace.Entry) {
+		if !e.IsStub() {
+			if hash, bytes := p.needs[need].Hash, int64(e.ValueBytes()); bytes >= pinnedBytesMin && !resident[hash] {
+				resident[hash], p.residentBytes = true, p.residentBytes+bytes
+				d.setPinnedBytes(hash, bytes)
+			}
+			return
+		}
 		at := tagOf(e).address()
 		r := d.reads[at.Number]
 		if r == nil {
@@ -376,6 +404,21 @@ func (p *leasePart) pin() {
 	}
 }
 
+// pinnedBytesMin is the size from which a pinned value is counted.
+const pinnedBytesMin = 1 << 10
+
+// setPinnedBytes counts a value that a lease has found in memory, or with 0 no longer.
+func (d *shardDisk) setPinnedBytes(hash uint64, bytes int64) {
+	if change := bytes - d.pinnedBytes[hash]; change != 0 {
+		d.publicPinned.Add(change)
+	}
+	if bytes == 0 {
+		delete(d.pinnedBytes, hash)
+	} else {
+		d.pinnedBytes[hash] = bytes
+	}
+}
+
 func (p *leasePart) forgetReads() {
 	for _, r := range p.reads {
 		if reads := p.shard.disk.reads; reads[r.Number] == r {
@@ -401,10 +444,13 @@ func (l *Lease) End() {
 // RunOn implements Job.
 func (p *leasePart) RunOn(s *Shard) {
 	d := s.disk
-	p.forgetReads()
+	if p.forgetReads(); max(p.largestBytes, p.residentBytes) > wholeBytesMax {
+		s.lookAgain() // first, so that Exhausted sees either the pinned values or something to demote
+	}
 	for _, n := range p.needs {
 		if d.pinned[n.Hash]--; d.pinned[n.Hash] == 0 {
 			delete(d.pinned, n.Hash)
+			d.setPinnedBytes(n.Hash, 0)
 		}
 	}
 	for _, n := range p.guests {
@@ -414,9 +460,7 @@ func (p *leasePart) RunOn(s *Shard) {
 			}
 		}
 	}
-	if d.barrenAt = 0; p.largestBytes > wholeBytesMax {
-		s.lookAgain()
-	}
+	d.barrenAt = 0
 }
 
 // load gives a stub its value. For all who hear of changes there is none.
@@ -484,6 +528,7 @@ func (s *Shard) loadNow(database int, hash uint64, stub keyspace.Entry) keyspace
 // runReading runs a handler that may meet a readFailure or a refusedRead.
 func (c *Call) runReading(h Handler) (err error) {
 	returned := false
+	c.readRefused = false
 	defer func() {
 		if c.pagedReads.leaves > 0 {
 			c.endPagedReads()
@@ -496,7 +541,7 @@ func (c *Call) runReading(h Handler) (err error) {
 		case readFailure:
 			err = resp.Error("IOERR " + thrown.Error())
 		case refusedRead:
-			err = thrown.reply
+			err, c.readRefused = thrown.reply, true
 		default:
 			panic(thrown)
 		}

@@ -1,6 +1,7 @@
 package shard
 
 import (
+	"math"
 	"sync"
 	"sync/atomic"
 
@@ -72,9 +73,9 @@ func (c *CachedFetcher) Find(set *Set, needs Needs) (f *CachedFetch, inMemory bo
 		}
 		return nil, inMemory
 	}
-	bytesMax := int64(cachedBytesMax)
-	if limit := set.limit.Load().Bytes; limit > 0 { // for more, room is made before the read
-		bytesMax = min(bytesMax, limit/graceParts)
+	bytesMax, residentBytesLeft := int64(cachedBytesMax), int64(math.MaxInt64)
+	if limit := set.limit.Load().Bytes; limit > 0 { // for more, room is made before the read, and pinned values are counted
+		bytesMax, residentBytesLeft = min(bytesMax, limit/graceParts), limit/graceParts
 	}
 	for i, some := range needs {
 		s := set.Shards[i]
@@ -86,7 +87,11 @@ func (c *CachedFetcher) Find(set *Set, needs Needs) (f *CachedFetch, inMemory bo
 			fits = set.EnterSoon(set.Shards[i : i+1])
 		}
 		if fits {
-			s.eachStub(some, func(need int, e keyspace.Entry) {
+			s.eachNeeded(some, func(need int, e keyspace.Entry) {
+				if !e.IsStub() {
+					residentBytesLeft -= int64(e.ValueBytes())
+					return
+				}
 				if f == nil {
 					f = cachedFetches.Get().(*CachedFetch)
 				}
@@ -102,6 +107,10 @@ func (c *CachedFetcher) Find(set *Set, needs Needs) (f *CachedFetch, inMemory bo
 			f.Discard()
 			return nil, false
 		}
+	}
+	if f != nil && residentBytesLeft < 0 {
+		f.Discard()
+		return nil, false
 	}
 	return f, f == nil
 }

@@ -29,6 +29,9 @@ const (
 // A refusedRead is the panic that ends a command which has changed nothing, and would read too much.
 type refusedRead struct{ reply resp.Error }
 
+// ReadRefused reports whether the last command has failed because it would have read too much of a paged value.
+func (c *Call) ReadRefused() bool { return c.readRefused }
+
 // pagedReads is what the running command has read of absent leaves.
 type pagedReads struct {
 	bytes  int64

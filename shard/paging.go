@@ -10,12 +10,12 @@ import (
 	"hyperkv/shard/object"
 )
 
-// A bulky list or stream can be paged: its nodes and its ends stay in memory, and the leaves between are only on disk
+// A list or stream that isWorthPaging can be paged: its nodes and its ends stay in memory, and the leaves between are only on disk
 // (shard/object/paged.go). So it may be larger than the limit. This file decides when leaves go, and pager.go reads them.
 //
-//  1. A bulky list or stream gets a paging when a checkpoint takes it, or when it is loaded.
+//  1. Such a list or stream gets a paging when a checkpoint takes it, or when it is loaded.
 //  2. After each checkpoint its stored leaves are paged out, if it exceeds half of the limit, if memory is nearly full,
-//     or if it has absent leaves already. Until then it is like any other bulky value.
+//     or if it has absent leaves already. Until then it is like any other value.
 //  3. A paged value that is idle is demoted like any other. Its stub is loaded without the leaves, and so is that of a
 //     value which step 2 would page at once.
 //  4. A snapshot copies what memory has of a paged value, and reads the rest from its View.
@@ -61,10 +61,18 @@ func (set *Set) mayPage(e keyspace.Entry) bool {
 	return object.Pageable(e.Type()) && !mustStay(e) && set.Pages()
 }
 
+// pageableBytes is the size beyond which a value is worth paging under any limit. Otherwise each push to one of many queues that
+// fill memory together could load a sixteenth of the limit. Smaller lists are often read whole, which is faster without paging.
+const pageableBytes = 4 << 20
+
+func isWorthPaging(valueBytes, limit int64) bool {
+	return isBulky(valueBytes, limit) || limit > 0 && valueBytes > pageableBytes
+}
+
 // shouldPage reports whether a value of so many bytes should be paged, of which memory has yet to take some.
 func (set *Set) shouldPage(valueBytes, comingBytes int64) bool {
 	limit := set.limit.Load().Bytes
-	return isBulky(valueBytes, limit) && (valueBytes > limit/2 || set.Used()+comingBytes > limit-limit/loadedParts)
+	return isWorthPaging(valueBytes, limit) && (valueBytes > limit/2 || set.Used()+comingBytes > limit-limit/loadedParts)
 }
 
 // loadsPaged reports whether a stub is to be loaded without its leaves.
@@ -134,7 +142,7 @@ func (d *diskDatabase) absentBytes() (n int64) {
 // notePageable is step 1, for a parted collection. storedBytes is its whole size.
 func (s *Shard) notePageable(e keyspace.Entry, number uint64, p *parts) {
 	if p.paging == nil {
-		if !s.set.mayPage(e) || p.marks.Absent() == 0 && !isBulky(p.storedBytes, s.set.limit.Load().Bytes) {
+		if !s.set.mayPage(e) || p.marks.Absent() == 0 && !isWorthPaging(p.storedBytes, s.set.limit.Load().Bytes) {
 			return
 		}
 		p.paging = &paging{key: bytes.Clone(e.Key()), number: number, marks: p.marks, from: s.set.disk.Load().segments, cache: &s.disk.leaves}
@@ -212,7 +220,7 @@ func (s *Shard) shouldPageOut(g *paging, e keyspace.Entry) bool {
 		return false
 	}
 	if g.marks.Absent() > 0 {
-		return isBulky(wholeBytes(e), s.set.limit.Load().Bytes)
+		return isWorthPaging(wholeBytes(e), s.set.limit.Load().Bytes)
 	}
 	return s.set.shouldPage(int64(e.ValueBytes()), 0)
 }
@@ -273,7 +281,7 @@ func pagedStubOf(e keyspace.Entry, g *paging) Stub {
 // stubOf is StubOf for one who is going to read all of the value.
 func (set *Set) stubOf(e keyspace.Entry) Stub {
 	stub := StubOf(e)
-	stub.Paged = stub.Parted && set.mayPage(e) && (stub.WasPaged() || isBulky(int64(stub.Bytes), set.limit.Load().Bytes))
+	stub.Paged = stub.Parted && set.mayPage(e) && (stub.WasPaged() || isWorthPaging(int64(stub.Bytes), set.limit.Load().Bytes))
 	return stub
 }
 

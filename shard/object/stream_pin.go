@@ -68,7 +68,7 @@ func (s *StreamView) PinBehind(id StreamID, count int64) (until StreamID) {
 	return MaxStreamID
 }
 
-// PinTrim pins what Trim needs, also if one more entry is added before.
+// PinTrim pins what Trim needs, also if one more entry is added before. An approximate trim is shortened if it would read too much.
 func (s *StreamView) PinTrim(t *StreamTrim) {
 	referenced := t.References != KeepReferences && s.Groups() > 0
 	if !s.Paged() || !t.ByID && (int64(s.Len()) < t.MaxLen || t.Approx && !referenced) {
@@ -92,7 +92,12 @@ func (s *StreamView) PinTrim(t *StreamTrim) {
 	c, offset := s.entries.AtRank(end)
 	if referenced { // each entry is looked at
 		for each, rank := s.entries.First(), 0; rank < end-offset; each.Next() {
-			s.pin(&each, LeafRead)
+			if !t.Approx {
+				s.pin(&each, LeafRead)
+			} else if s.pin(&each, LeafNeeded); rank > 0 && pagerOf(s.home).Spent() {
+				t.unreadFrom = each.Key().streamID()
+				return
+			}
 			rank += each.Count()
 		}
 	}

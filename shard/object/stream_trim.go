@@ -12,6 +12,9 @@ type StreamTrim struct {
 	Limit int64
 	// References is what becomes of entries that groups refer to.
 	References References
+
+	// unreadFrom is the first ID of the block before which PinTrim has the trim stop, or zero.
+	unreadFrom StreamID
 }
 
 // References says what happens to what groups refer to when entries are deleted.
@@ -138,7 +141,7 @@ func (s *StreamView) trimReferenced(t *StreamTrim) (removed int) {
 			continue
 		}
 		all := s.trimsAll(t, &c)
-		if t.Limit > 0 && int64(removed+c.Count()) > t.Limit || t.Approx && !all {
+		if t.Limit > 0 && int64(removed+c.Count()) > t.Limit || t.Approx && !all || t.unreadFrom != (StreamID{}) && !ids[0].Less(t.unreadFrom) {
 			return removed
 		}
 		for _, id := range ids {

@@ -293,3 +293,26 @@ func TestAuditLoadsNothing(t *testing.T) {
 		t.Errorf("%d partitions differ", n)
 	}
 }
+
+// No value is bulky, and each pipeline names them all. They grow until they fill memory, and a few are on disk.
+func TestPipelineOverAllValuesInMemoryIsNotRefused(t *testing.T) {
+	t.Parallel()
+	const limitBytes, values, pieceBytes = 16 << 20, 40, 40_000
+	piece := strings.Repeat("p", pieceBytes)
+	for name, grow := range map[string]string{"string": "APPEND k%d %d%s", "list": "RPUSH k%d %d%s", "hash": "HSET k%d %d x%s"} {
+		t.Run(name, func(t *testing.T) {
+			p := launch(t, anyReal(t), quickDir(t), "--disable-aof", "--max-memory", fmt.Sprint(limitBytes))
+			for round := range limitBytes * 5 / 4 / values / pieceBytes {
+				var commands, wants []string
+				for i := range values {
+					p.do(fmt.Sprintf(grow, i, round, piece))
+					commands, wants = append(commands, fmt.Sprintf(grow, i, -1, "")), append(wants, "(integer)")
+				}
+				for range 3 {
+					p.send(commands...)
+					p.hears(wants...)
+				}
+			}
+		})
+	}
+}

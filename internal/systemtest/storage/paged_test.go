@@ -282,3 +282,73 @@ func TestLongQueueInAnExternalBackend(t *testing.T) {
 		store.launch(dir, flags...).consume(q, 1001, longElements+1, longBytes)
 	})
 }
+
+// Each queue is below a sixteenth of the limit, and together they exceed the limit.
+func TestPushesToManyQueuesLoadNone(t *testing.T) {
+	testkit.Slow(t)
+	t.Parallel()
+	const lists, listBytes = 22, 4_800_000
+	s := start(t, anyReal(t), "data_dir="+quickDir(t), "appendonly=no", "max_memory=96mb")
+	pushToEach := func() {
+		for i := range lists {
+			s.do(fmt.Sprint("RPUSH list", i, " more"))
+		}
+		s.checkpoint()
+	}
+	for i := range lists {
+		s.push(fmt.Sprint("list", i), listBytes)
+	}
+	pushToEach()
+	pushToEach()
+	if loaded := s.during(loads, pushToEach); loaded > 0 {
+		t.Errorf("a push to each list loads %d of them", loaded)
+	}
+}
+
+func TestTransactionRemovesNothingThatItCouldNotRead(t *testing.T) {
+	testkit.Slow(t)
+	removals := map[string][]string{
+		"list":   {"LRANGE q 0 1999", "LTRIM q 2000 -1"},
+		"stream": {"XRANGE q - + COUNT 2000", "XTRIM q MAXLEN 1"},
+	}
+	eachQueue(t, func(t *testing.T, q queue) {
+		_, name := pretend()
+		s := startLong(t, name, q)
+		digest := s.ask("DEBUG DIGEST")
+		for _, removal := range []string{removals[q.name][1], "DEL other q", "SET q v", "EXPIRE q 0", `EVAL "return redis.call('del', KEYS[1])" 1 q`} {
+			s.do("MULTI", removals[q.name][0], removal, "EXISTS q", "INCR other", "SELECT 1", "DEL q", "SELECT 0")
+			replies := testkit.Must(t, s, "EXEC").Elems
+			for i, reply := range replies {
+				if refused := reply.Err() != nil; refused != (i < 2) {
+					t.Errorf("with %s, reply %d is %.100s", removal, i, reply.String())
+				}
+			}
+		}
+		s.do("DEL other")
+		s.expect("DEBUG DIGEST", digest)
+		s.do("MULTI", "DEL q")
+		s.expect("EXEC", "(integer) 1")
+	})
+}
+
+func TestApproximateTrimOfALongStreamIsNeverRefused(t *testing.T) {
+	testkit.Slow(t)
+	t.Parallel()
+	for _, command := range []string{"XADD q ACKED MAXLEN ~ 100 * f v", "XTRIM q MAXLEN ~ 100 LIMIT 0 DELREF", "XTRIM q MINID ~ 15900 ACKED"} {
+		_, name := pretend()
+		s, replica := startLong(t, name, queues[1], "repl_diskless_sync_delay=0"), start(t, "memory")
+		s.do("XGROUP CREATE q read $")
+		for _, group := range testkit.Must(t, s, "XINFO", "GROUPS", "q").Elems {
+			s.do("XGROUP SETID q " + group.Elems[1].Text() + " $")
+		}
+		replica.follow(s)
+		replica.await("INFO replication", "master_link_status:up")
+		for range 50 {
+			s.do(command)
+		}
+		if left := testkit.Must(t, s, "XLEN", "q").Int; left > 200 {
+			t.Errorf("%s leaves %d entries", command, left)
+		}
+		replica.await("DEBUG DIGEST", s.ask("DEBUG DIGEST"))
+	}
+}
