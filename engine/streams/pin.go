@@ -55,3 +55,8 @@ func pinAutoClaim(c *shard.Call, s *object.StreamView, g *object.StreamGroup, fr
 		return tries > 0 && count > 0
 	})
 }
+
+// pinTrim takes a copy of the view, which PinTrim moves to the heap: the caller's view would go there for every XADD.
+//
+//go:noinline
+func pinTrim(s object.StreamView, t *trimming) { s.PinTrim(&t.StreamTrim) }

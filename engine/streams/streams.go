@@ -219,8 +219,8 @@ func xadd(c *shard.Call) error {
 	}
 	if !found {
 		s = create(c, c.Key())
-	} else if a.trims {
-		s.PinTrim(&a.trim.StreamTrim)
+	} else if a.trims && s.Paged() {
+		pinTrim(s, &a.trim)
 	}
 	if late {
 		s.Insert(id, pairs)
@@ -354,7 +354,9 @@ func xtrim(c *shard.Call) error {
 	if err != nil || !found {
 		return orZero(c, err)
 	}
-	s.PinTrim(&a.trim.StreamTrim)
+	if s.Paged() {
+		pinTrim(s, &a.trim)
+	}
 	removed := trim(c, s, &a.trim)
 	c.CountChanges(removed)
 	if removed > 0 && a.trim.Approx {
