@@ -35,12 +35,15 @@ func TestInfoHasAllFieldsOfRedis(t *testing.T) {
 	}
 	for _, line := range []string{
 		"MODULE LOAD /nosuch.so", "MODULE LOAD /nosuch.so a b", "MODULE LOADEX /nosuch.so", "MODULE LOADEX /nosuch.so CONFIG a b ARGS c",
-		"MODULE UNLOAD x", "MODULE LOAD", "MODULE LIST",
+		"MODULE UNLOAD x", "MODULE LOAD",
 	} {
 		words := strings.Fields(line)
 		if want, got := testkit.Ask(t, redis, words...), testkit.Ask(t, ours, words...); got != want {
 			t.Errorf("%s: %q, want %q", line, got, want)
 		}
+	}
+	if modules := testkit.Must(t, ours, "MODULE", "LIST").Elems; len(modules) != 1 || modules[0].Elems[1].Text() != "ReJSON" {
+		t.Errorf("MODULE LIST has %v, want only ReJSON", modules)
 	}
 }
 
