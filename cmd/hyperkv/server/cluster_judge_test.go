@@ -115,6 +115,7 @@ var incidental = []*regexp.Regexp{
 	regexp.MustCompile(`(?s)("(?:id|replication-offset|create-time|send-buffer-\w+)"[^"]*?\(integer\) )\d+`),
 	regexp.MustCompile(`("(?:version|events)"[^"]*")[^"]*`),
 	regexp.MustCompile(`("cluster"\n6# "role").*`), // in HELLO a follower is a master too, for it takes writes
+	regexp.MustCompile(`(?s)("modules").*`),        // this Redis has no JSON
 }
 
 // answers are those of a node, without what is incidental.

@@ -24,8 +24,8 @@ var absentNames = map[string][]string{
 		"command VADD", "command VCARD", "command VDIM", "command VEMB", "command VGETATTR", "command VINFO", "command VISMEMBER",
 		"command VLINKS", "command VRANDMEMBER", "command VRANGE", "command VREM", "command VSETATTR", "command VSIM",
 	},
-	"there are no modules, and Lua is the only scripting engine": {
-		"info modules module", "info scripting-engines",
+	"Lua is the only scripting engine": {
+		"info scripting-engines",
 	},
 	"clients would take the server for Valkey; server_name and hyperkv_version say what it is": {
 		"info server valkey_version", "info server valkey_release_stage",

@@ -94,7 +94,7 @@ var Family = engine.Family{Name: "json", Commands: []engine.Command{{
 }, {
 	Name: "JSON.ARRINDEX", Arity: -4, Run: handler(arrIndex), Flags: engine.Read, Keys: reads,
 	Summary: "Returns where a value first occurs in the arrays at a path.",
-	Since:   "1.0.0", Complexity: perValue, Syntax: "key path value [range(start:int [stop:int])]",
+	Since:   "1.0.0", Complexity: perValue, Syntax: "key path value [range(start [stop])]",
 }, {
 	Name: "JSON.ARRAPPEND", Arity: -3, Run: handler(arrAppend), Flags: grows, Keys: engine.OneKey("RW insert"),
 	Summary: "Appends values to the arrays at a path.",
@@ -102,15 +102,15 @@ var Family = engine.Family{Name: "json", Commands: []engine.Command{{
 }, {
 	Name: "JSON.ARRINSERT", Arity: -5, Run: handler(arrInsert), Flags: grows, Keys: engine.OneKey("RW insert"),
 	Summary: "Inserts values before an element of the arrays at a path.",
-	Since:   "1.0.0", Complexity: perValue, Syntax: "key path index:int value [value ...]",
+	Since:   "1.0.0", Complexity: perValue, Syntax: "key path index value [value ...]",
 }, {
 	Name: "JSON.ARRPOP", Arity: -2, Run: handler(arrPop), Flags: engine.Write, Keys: engine.OneKey("RW access delete"),
 	Summary: "Removes and returns an element, by default the last, of the arrays at a path.",
-	Since:   "1.0.0", Complexity: perValue, Syntax: "key [FORMAT format(STRINGS | EXPAND1 | EXPAND)] [element(path [index:int])]",
+	Since:   "1.0.0", Complexity: perValue, Syntax: "key [FORMAT format(STRINGS | EXPAND1 | EXPAND)] [element(path [index])]",
 }, {
 	Name: "JSON.ARRTRIM", Arity: 5, Run: handler(arrTrim), Flags: engine.Write, Keys: engine.OneKey("RW delete"),
 	Summary: "Keeps only a range of the arrays at a path.",
-	Since:   "1.0.0", Complexity: perValue, Syntax: "key path start:int stop:int",
+	Since:   "1.0.0", Complexity: perValue, Syntax: "key path start stop",
 }, {
 	Name: "JSON.DEBUG", Arity: -2, Flags: engine.Read, Categories: "json", Words: true,
 	Summary: "Inspects documents.",
