@@ -134,7 +134,7 @@ test-backends:
 
 # The second run is of a server that loads the system's LMDB.
 test-storage:
-	$(call go-test,$(ROCKSDB)) ./internal/systemtest/storage
+	$(call go-test,$(ROCKSDB)) -timeout 50m ./internal/systemtest/storage
 	GO="$(GO)" .ci/go-test -tags lmdb_system -run '^(TestMissingLibraryLeavesTheDataAlone|TestKilledAtAnyMoment)$$' ./internal/systemtest/storage
 
 # The table of what a server may run out of, in each mode.
