@@ -227,16 +227,10 @@ func (k *keyFinder) addNeeds(needs *shard.Needs, set *shard.Set, c *Command, dat
 
 // find returns the positions of a command's keys, which last until the next call.
 func (k *keyFinder) find(c *Command, args [][]byte) []int {
-	switch *k = (*k)[:0]; {
-	case c.simpleKey > 0:
+	if *k = (*k)[:0]; c.simpleKey > 0 {
 		*k = append(*k, c.simpleKey)
-	case c.Find != nil:
-		found, _ := c.Find(args) // the command says what is wrong
-		*k = append(*k, found...)
-	default:
-		for i := range c.Keys {
-			*k = c.Keys[i].positions(args, *k)
-		}
+	} else {
+		*k, _ = c.appendKeyPositions(*k, args) // the command says what is wrong
 	}
 	return *k
 }
