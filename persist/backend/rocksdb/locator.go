@@ -3,7 +3,6 @@
 package rocksdb
 
 import (
-	"encoding/binary"
 	"math"
 	"math/bits"
 	"slices"
@@ -142,8 +141,8 @@ func (l *locator) list(index uint64) {
 	last := backend.Key{Number: first.Number + pageNumbers - 1}
 	var end blobLocation
 	for key, at := range listBlobs(l.db, appendKey(nil, backend.Values, first), appendKey(nil, backend.Values, last), versionsMax) {
-		if binary.BigEndian.Uint32(key[len(key)-4:]) == 0 {
-			end = p.add(uint(binary.BigEndian.Uint64(key[1:])%pageNumbers), at, end)
+		if k, err := backend.ParseKey(key[1:]); err == nil && k.Segment == 0 {
+			end = p.add(uint(k.Number%pageNumbers), at, end)
 		}
 	}
 	p.sizes, p.runs = slices.Clone(p.sizes), slices.Clone(p.runs)
