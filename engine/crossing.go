@@ -94,17 +94,11 @@ func (x *crossingScratch) include(e *Engine, c *Command, args [][]byte) error {
 		x.addAll()
 	}
 	from := len(x.keys)
-	if c.Find != nil {
-		found, err := c.Find(args)
-		if err != nil {
-			return err
-		}
-		x.keys = append(x.keys, found...)
-	} else {
-		for i := range c.Keys {
-			x.keys = c.Keys[i].positions(args, x.keys)
-		}
+	keys, err := c.appendKeyPositions(x.keys, args)
+	if err != nil {
+		return err
 	}
+	x.keys = keys
 	for _, at := range x.keys[from:] {
 		key := args[at]
 		hash := uint64(0)

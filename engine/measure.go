@@ -145,15 +145,9 @@ func (m *Measurement) HasKeys() bool { return !m.Command.routesByOtherThanKeys()
 // AppendKeyPositions appends the positions in Args of the arguments that route the command: as a rule its keys; see HasKeys.
 func (m *Measurement) AppendKeyPositions(to []int) []int {
 	c := m.Command
-	switch {
-	case c.simpleKey > 0 && c.simpleKey < len(m.Args):
+	if c.simpleKey > 0 && c.simpleKey < len(m.Args) {
 		return append(to, c.simpleKey)
-	case c.Find != nil:
-		found, _ := c.Find(m.Args) // a command with bad arguments has no keys
-		return append(to, found...)
 	}
-	for i := range c.Keys {
-		to = c.Keys[i].positions(m.Args, to)
-	}
+	to, _ = c.appendKeyPositions(to, m.Args) // a command with bad arguments has no keys
 	return to
 }

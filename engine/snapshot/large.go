@@ -137,11 +137,7 @@ func (t *taker) write(l *large) {
 		}
 	}
 	l.next, l.stop = iter.Pull(func(yield func(struct{}) bool) {
-		defer func() {
-			if r := recover(); r != nil && r != any(abandoned{}) {
-				panic(r)
-			}
-		}()
+		defer recoverAbandoned()
 		l.yield = yield
 		l.any = values.WriteCollection(l.w, l.past, l.kind, t.limits, t.now, t.o.Native, step)
 	})
@@ -171,6 +167,13 @@ func (t *taker) Halt() {
 
 // abandoned unwinds the writing of what is not wanted any more.
 type abandoned struct{}
+
+// recoverAbandoned is deferred where that unwinding ends. Any other panic goes on.
+func recoverAbandoned() {
+	if r := recover(); r != nil && r != any(abandoned{}) {
+		panic(r)
+	}
+}
 
 // copyText copies pieces of a string until the time is over, and tells whether there are more.
 func (l *large) copyText() (more bool) {

@@ -79,11 +79,7 @@ func (t *taker) encodePaged(ctx context.Context, bench *shard.Bench, from shard.
 		}
 	}
 	unreadable := bench.ShowPaged(&s.Stub, from, func(e keyspace.Entry, v *shard.Collection) {
-		defer func() {
-			if r := recover(); r != nil && r != any(abandoned{}) {
-				panic(r)
-			}
-		}()
+		defer recoverAbandoned()
 		w.SelectDB(s.database)
 		w.Key(e.Key(), e.Deadline())
 		w.Usage(t.usage(e))

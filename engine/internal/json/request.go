@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"math"
 	"slices"
-	"strings"
 	"sync"
 	"unicode/utf8"
 
@@ -95,9 +94,7 @@ func emptied[S ~[]E, E any](s S, kept int) S {
 	return s[:0]
 }
 
-func (r *request) errArity() error {
-	return resp.Error("ERR wrong number of arguments for '" + strings.ToLower(string(r.Args[0])) + "' command")
-}
+func (r *request) errArity() error { return resp.WrongArity(string(r.Args[0])) }
 
 var legacyRoot = []byte(".")
 

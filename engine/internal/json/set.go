@@ -132,7 +132,7 @@ func (r *request) planAdd(value []byte, matched bool) error {
 
 func triplesComplete(args [][]byte) error {
 	if len(args)%3 != 1 {
-		return resp.Error("ERR wrong number of arguments for 'json.mset' command")
+		return resp.WrongArity("json.mset")
 	}
 	return nil
 }
