@@ -15,7 +15,7 @@ import (
 //  1. The live data exceeds its budget on the disk. The size of the files is never the reason: LMDB's file does not shrink and
 //     RocksDB frees late, so eviction would go on until no key was left.
 //  2. The keys alone leave too little memory for values.
-//  3. Memory is above the limit, and demotion finds nothing, as with collections whose members expire.
+//  3. Memory is above the limit, and demotion finds nothing.
 //
 // No command evicts. The goroutine that takes the checkpoints evicts before each of them, so a checkpoint brings its own
 // deletions. Writers wait for checkpoints, and therefore cannot outrun eviction.

@@ -36,7 +36,8 @@ type Loaded struct {
 
 // Load loads the rest of an RDB file into an engine that may serve clients meanwhile; what
 // the file says beside its keys goes to the functions of f. After an error some keys may be
-// there. With a storage backend, clients may see a part of a long list or stream. Nothing of it is recorded as an effect. It is not called by a goroutine that holds a turn.
+// there. With a storage backend, clients may see a part of a long list or stream. Nothing of it is
+// recorded as an effect. It is not called by a goroutine that holds a turn.
 func Load(ctx context.Context, e *engine.Engine, f *rdb.File, o LoadOptions) (Loaded, error) {
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)

@@ -75,7 +75,7 @@ func TestCollectionsWithExpiringMembersAreDemoted(t *testing.T) {
 func TestMembersOnDiskExpireWithoutACommand(t *testing.T) {
 	t.Parallel()
 	testkit.Slow(t)
-	const lead = 15 * time.Second // of which the last five keep a value in memory
+	const lead = 15 * time.Second
 	expired := func(s inside, keys int64) {
 		s.await("INFO stats", fmt.Sprint("expired_subkeys:", keys, "\\r"))
 		s.wantFact(blocking, 0)
