@@ -1,7 +1,6 @@
 package archiving
 
 import (
-	"archive/zip"
 	"fmt"
 	"os"
 	"os/exec"
@@ -189,11 +188,7 @@ func TestArchivesWithoutDatasets(t *testing.T) {
 	} {
 		open := func(t *testing.T) *story {
 			s := newStory(t)
-			fixture, err := zip.OpenReader("testdata/219e053.zip")
-			s.must(err)
-			defer fixture.Close()
-			root := t.TempDir()
-			s.must(os.CopyFS(root, fixture))
+			root := testkit.Unzip(t, "testdata/219e053.zip", t.TempDir())
 			s.dir, s.archive = filepath.Join(root, name, "data"), filepath.Join(root, name, "archive")
 			return s
 		}

@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"archive/zip"
 	"crypto/sha256"
 	"fmt"
 	"io/fs"
@@ -224,15 +223,7 @@ func TestSalvageAtASiteWithABackend(t *testing.T) {
 // The fixture is that of TestDataOfLevelOneOpens.
 func TestSalvageOfLevelOneWithADamagedSnapshot(t *testing.T) {
 	t.Parallel()
-	fixture, err := zip.OpenReader("testdata/level1.zip")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer fixture.Close()
-	dir := t.TempDir()
-	if err := os.CopyFS(dir, fixture); err != nil {
-		t.Fatal(err)
-	}
+	dir := testkit.Unzip(t, "testdata/level1.zip", t.TempDir())
 	client{story{TB: t}, exported(t, dir)}.expect("GET a;PEXPIRETIME a;HGETALL b;XLEN c;LRANGE d 0 -1;DBSIZE;SELECT 3;GET b;FCALL f 0",
 		"saved; 99999999999999; [f v]; 1; [x y]; 4; OK; 1; 7")
 	systemtest.FlipBit(t, systemtest.Files(t, dir, "cluster/raft/*snap*")[0], 60)

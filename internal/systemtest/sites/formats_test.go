@@ -1,8 +1,6 @@
 package sites
 
 import (
-	"archive/zip"
-	"os"
 	"testing"
 
 	"hyperkv/internal/testkit"
@@ -13,14 +11,7 @@ import (
 func TestDataOfVersionTwoOpens(t *testing.T) {
 	all := newSites(t, 2)
 	a, b := all[0], all[1]
-	fixture, err := zip.OpenReader("testdata/version2.zip")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer fixture.Close()
-	if err := os.CopyFS(a.dir, fixture); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Unzip(t, "testdata/version2.zip", a.dir)
 	b.start()
 	b.do("INCRBY n 100", "SET text later", "SADD s gone", "RPUSH l last", "ZINCRBY z 1 m")
 	a.start("--site-peers", "2=127.0.0.1:1")

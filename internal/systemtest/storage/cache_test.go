@@ -230,7 +230,7 @@ func TestCheckpointsOfACacheWaitForGarbageCollection(t *testing.T) {
 	awaitAsks(1)
 	s.fill("k", 1000) // writers do not wait yet
 	// Behind a backlog of changes, the SET below would wait until the collection is given up and a checkpoint is written.
-	s.awaitCheckpoint()
+	s.checkpoint()
 
 	disk.garbageBytes.Store(2_500_000)
 	awaitAsks(3)

@@ -15,7 +15,7 @@ func TestValuesAreDemotedOnceTheLimitAllowsIt(t *testing.T) {
 	for i := range 24 {
 		s.do(fmt.Sprint("SETRANGE k", i, " 900000 x"))
 	}
-	s.awaitCheckpoint()
+	testkit.Eventually(t, "the checkpoint", func() bool { return s.fact("storage_unwritten_bytes") == 0 })
 	const probe = "SET none v XX"    // which needs room, and changes nothing
 	s.do("CONFIG SET maxmemory 8mb") // each value is over a sixteenth of that
 	s.await(probe, "(nil)")

@@ -1,10 +1,8 @@
 package storage
 
 import (
-	"archive/zip"
 	"fmt"
 	"math/rand/v2"
-	"os"
 	"strconv"
 	"strings"
 	"testing"
@@ -103,15 +101,7 @@ func TestDocumentsAreEvictedAndExpire(t *testing.T) {
 func TestStoredDocumentsOpen(t *testing.T) {
 	t.Parallel()
 	needLMDB(t)
-	fixture, err := zip.OpenReader("testdata/json.zip")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer fixture.Close()
-	dir := t.TempDir()
-	if err := os.CopyFS(dir, fixture); err != nil {
-		t.Fatal(err)
-	}
+	dir := testkit.Unzip(t, "testdata/json.zip", t.TempDir())
 	const kinds = `[null,true,false,7,-70000,18446744073709551615,1.0,2.25,0.10000000149011612,1e-30,0.12345678901234568,"é",` +
 		`[0.5,1.5,2.5,3.5,4.5,5.5,6.5,7.5],[0.1,0.2,0.3,0.4,0.6,0.7,0.8,0.9],[0.12345678901234568,1.5,2.5,3.5,4.5,5.5,6.5,7.5],{"":{}}]`
 	s := start(t, "lmdb", "data_dir="+dir)

@@ -223,12 +223,6 @@ func (c client) during(name string, f func()) int64 {
 	return c.fact(name) - before
 }
 
-// awaitCheckpoint returns when the backend has every change.
-func (c client) awaitCheckpoint() {
-	c.t.Helper()
-	testkit.Eventually(c.t, "the checkpoint", func() bool { return c.fact("storage_unwritten_bytes") == 0 })
-}
-
 // valueOf is 1,000 bytes that tell their key.
 func valueOf(key string) string { return (strings.Repeat(key+" ", 1000/len(key)))[:1000] }
 

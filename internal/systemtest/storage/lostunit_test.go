@@ -1,7 +1,6 @@
 package storage
 
 import (
-	"archive/zip"
 	"bytes"
 	"fmt"
 	"os"
@@ -124,11 +123,7 @@ func TestNothingIsReplayedBehindALostUnit(t *testing.T) {
 // The fixture is from a version that skipped a lost unit, replayed "RPUSH {a}behind x" behind it, and has then recorded
 // "LSET {a}behind 0 built-upon" in a second generation. It is never written anew.
 func TestOldLossReplaysAsBefore(t *testing.T) {
-	fixture, err := zip.OpenReader("testdata/skipped-unit.zip")
-	must(t, err)
-	defer fixture.Close()
-	dir := quickDir(t)
-	must(t, os.CopyFS(dir, fixture))
+	dir := testkit.Unzip(t, "testdata/skipped-unit.zip", quickDir(t))
 	for range 2 {
 		s := start(t, "memory", "data_dir="+dir)
 		s.expect("LINDEX {a}behind 0", "built-upon")

@@ -6,8 +6,6 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"sync"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -16,32 +14,6 @@ import (
 )
 
 var queueLimit = flag.Int("queue-limit", 64<<20, "max_memory of the servers whose queues are eight times as large")
-
-// watchMemory follows the memory of a process that is not the page cache's, until wantWithin is called.
-func watchMemory(t *testing.T, p *testkit.Process) (wantWithin func(limit int, when string)) {
-	var most int
-	var stopped atomic.Bool
-	var watching sync.WaitGroup
-	watching.Go(func() {
-		for ; !stopped.Load() && p.Running(); time.Sleep(2 * time.Millisecond) {
-			status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", p.PID))
-			_, after, _ := strings.Cut(string(status), "RssAnon:")
-			var kibibytes int
-			_, _ = fmt.Sscan(after, &kibibytes) // the process may have ended
-			most = max(most, kibibytes<<10)
-		}
-	})
-	began := time.Now()
-	return func(limit int, when string) {
-		t.Helper()
-		stopped.Store(true)
-		watching.Wait()
-		t.Logf("%s: %.2f of the limit, in %.1f s", when, float64(most)/float64(limit), time.Since(began).Seconds())
-		if most > limit*11/10 && !testkit.RaceEnabled {
-			t.Errorf("%s: the process has taken %d bytes of %d", when, most, limit)
-		}
-	}
-}
 
 func TestQueueLargerThanMemory(t *testing.T) {
 	const bytes = 1000
@@ -52,9 +24,13 @@ func TestQueueLargerThanMemory(t *testing.T) {
 			eachReal(t, func(t *testing.T, name string) {
 				during := func(p process, when string, f func()) {
 					t.Helper()
-					wantWithin := watchMemory(t, p.Process)
+					began, peak := time.Now(), watchProcess(t, p.Process)
 					f()
-					wantWithin(limit, when)
+					most := peak()
+					t.Logf("%s: %.2f of the limit, in %.1f s", when, float64(most)/float64(limit), time.Since(began).Seconds())
+					if most > int64(limit)*11/10 && !testkit.RaceEnabled {
+						t.Errorf("%s: the process has taken %d bytes of %d", when, most, limit)
+					}
 				}
 				// begin watches the server while it loads its data.
 				begin := func(when, dir, shards string) process {

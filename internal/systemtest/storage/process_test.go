@@ -1,7 +1,6 @@
 package storage
 
 import (
-	"archive/zip"
 	"bytes"
 	"fmt"
 	"math/rand/v2"
@@ -222,15 +221,7 @@ func TestClusterWithABackend(t *testing.T) {
 // written anew.
 func TestDataOfVersionThreeOpens(t *testing.T) {
 	eachReal(t, func(t *testing.T, name string) {
-		fixture, err := zip.OpenReader("testdata/" + name + ".zip")
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer fixture.Close()
-		dir := t.TempDir()
-		if err := os.CopyFS(dir, fixture); err != nil {
-			t.Fatal(err)
-		}
+		dir := testkit.Unzip(t, "testdata/"+name+".zip", t.TempDir())
 		twin := start(t, "memory")
 		twin.everything()
 		twin.do("INCR number")

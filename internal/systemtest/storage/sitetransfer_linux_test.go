@@ -18,12 +18,12 @@ import (
 )
 
 // watchProcess follows the anonymous memory of a server until peak is called. It may miss a peak, but never reports too much.
-func watchProcess(p process) (peak func() int64) {
+func watchProcess(t testing.TB, p *testkit.Process) (peak func() int64) {
 	var most int64
 	var stopped atomic.Bool
 	var watching sync.WaitGroup
 	watching.Go(func() {
-		for ; !stopped.Load(); time.Sleep(2 * time.Millisecond) {
+		for ; !stopped.Load() && p.Running(); time.Sleep(2 * time.Millisecond) {
 			status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", p.PID))
 			_, after, _ := strings.Cut(string(status), "RssAnon:")
 			var kib int64
@@ -36,7 +36,7 @@ func watchProcess(p process) (peak func() int64) {
 		watching.Wait()
 		return most
 	}
-	p.t.Cleanup(func() { peak() })
+	t.Cleanup(func() { peak() })
 	return peak
 }
 
@@ -110,7 +110,7 @@ func TestSiteTransferStaysWithinLimit(t *testing.T) {
 
 			for _, who := range []string{"new", "left behind"} {
 				receiver := site(1, limited...)
-				peaks := map[string]func() int64{"sender": watchProcess(sender), who + " receiver": watchProcess(receiver)}
+				peaks := map[string]func() int64{"sender": watchProcess(t, sender.Process), who + " receiver": watchProcess(t, receiver.Process)}
 				sender.do(fmt.Sprint("CONFIG SET site_peers 2=127.0.0.1:", ports[1]))
 				receiver.do(fmt.Sprint("CONFIG SET site_peers 1=127.0.0.1:", ports[0]))
 				receiver.awaitFact("crdt_transfers_total", slot.Partitions)

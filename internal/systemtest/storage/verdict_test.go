@@ -1,7 +1,6 @@
 package storage
 
 import (
-	"archive/zip"
 	"fmt"
 	"maps"
 	"os"
@@ -23,11 +22,7 @@ import (
 // The fixture is from a version whose repair has cut "RPUSH lostlist x" off the first generation without marking the gap.
 // The second generation has "LSET lostlist 0 y" and "SET later 1". It is never written anew.
 func TestCheckFindsTheGapOfAnOldRepair(t *testing.T) {
-	fixture, err := zip.OpenReader("testdata/unmarked-gap.zip")
-	must(t, err)
-	defer fixture.Close()
-	dir := quickDir(t)
-	must(t, os.CopyFS(dir, fixture))
+	dir := testkit.Unzip(t, "testdata/unmarked-gap.zip", quickDir(t))
 	before := filesIn(t, filepath.Join(dir, datadir.Journal))
 	checkSays(t, dir, false, false, "a start would be refused", "LSET", "--repair would let a start skip 1 write")
 	said, err := tool(func(out *strings.Builder, meter *progress.Meter) error {
