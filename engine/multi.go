@@ -407,8 +407,8 @@ func (t *execution) run(call *shard.Call, w *resp.Writer, counter *shard.Command
 		} else {
 			at = call.Execute(run, at)
 		}
-		if call.ReadRefused() {
-			unread = unread.with(s.db, q)
+		if cause := call.ReadErr(); cause != "" {
+			unread = unread.with(s.db, q, cause)
 		}
 		if w.Len()-mark > writeReplyBytesFree && s.memory.payer() != nil && call.Repeats(mark-begin) { // a write such as GETEX, which has run
 			w.Buf = w.Buf[:mark]

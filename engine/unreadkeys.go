@@ -1,26 +1,30 @@
 package engine
 
-import "hyperkv/resp"
+import (
+	"strings"
 
-// unreadKeys are the keys of a transaction's commands that were refused for reading too much of a paged list or stream. Redis never
-// refuses a read, so clients take a batch by LRANGE and LTRIM in one transaction. The rest of the transaction must not remove what its
+	"hyperkv/resp"
+)
+
+// unreadKeys are the keys of a transaction's commands that could not read from the storage backend, each with the error for a later write.
+// No read of Redis fails, so clients take a batch by LRANGE and LTRIM in one transaction. The rest of the transaction must not remove what its
 // client has not received. Owned by the goroutine that runs the transaction.
-type unreadKeys map[keyInDatabase]bool
+type unreadKeys map[keyInDatabase]resp.Error
 
 type keyInDatabase struct {
 	database int
 	key      string
 }
 
-const errUnreadKey resp.Error = "OOM an earlier command of the transaction could not read this key, so the key stays unchanged"
-
-// with adds the keys of a command.
-func (u unreadKeys) with(database int, q *queued) unreadKeys {
+// with adds the keys of a command that has failed. The error for a later write has the code of the cause.
+func (u unreadKeys) with(database int, q *queued, cause resp.Error) unreadKeys {
 	if u == nil {
 		u = unreadKeys{}
 	}
+	code, _, _ := strings.Cut(string(cause), " ")
+	refusal := resp.Error(code + " an earlier command of the transaction could not read this key, so the key stays unchanged")
 	for _, at := range new(keyFinder).find(q.command, q.args) {
-		u[keyInDatabase{database, string(q.args[at])}] = true
+		u[keyInDatabase{database, string(q.args[at])}] = refusal
 	}
 	return u
 }
@@ -31,8 +35,8 @@ func (u unreadKeys) refusal(database int, q *queued) error {
 		return nil
 	}
 	for _, at := range new(keyFinder).find(q.command, q.args) {
-		if u[keyInDatabase{database, string(q.args[at])}] {
-			return errUnreadKey
+		if refusal, isUnread := u[keyInDatabase{database, string(q.args[at])}]; isUnread {
+			return refusal
 		}
 	}
 	return nil

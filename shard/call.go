@@ -102,9 +102,9 @@ type Call struct {
 
 	used uint64 // the hash of the key that the command has used last
 
-	reserved    int // of Reserve, until the command is over
-	pagedReads  pagedReads
-	readRefused bool // see ReadRefused
+	reserved   int // of Reserve, until the command is over
+	pagedReads pagedReads
+	readErr    resp.Error // see ReadErr
 
 	changes int // how many mutations this command made so far
 	counted int // how many of them the statistics need not count any more

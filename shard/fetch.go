@@ -528,7 +528,7 @@ func (s *Shard) loadNow(database int, hash uint64, stub keyspace.Entry) keyspace
 // runReading runs a handler that may meet a readFailure or a refusedRead.
 func (c *Call) runReading(h Handler) (err error) {
 	returned := false
-	c.readRefused = false
+	c.readErr = ""
 	defer func() {
 		if c.pagedReads.leaves > 0 {
 			c.endPagedReads()
@@ -538,13 +538,15 @@ func (c *Call) runReading(h Handler) (err error) {
 		}
 		switch thrown := recover().(type) {
 		case nil: // the goroutine ends
+			return
 		case readFailure:
-			err = resp.Error("IOERR " + thrown.Error())
+			c.readErr = resp.Error("IOERR " + thrown.Error())
 		case refusedRead:
-			err, c.readRefused = thrown.reply, true
+			c.readErr = thrown.reply
 		default:
 			panic(thrown)
 		}
+		err = c.readErr
 	}()
 	err = h(c)
 	returned = true

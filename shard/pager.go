@@ -29,8 +29,9 @@ const (
 // A refusedRead is the panic that ends a command which has changed nothing, and would read too much.
 type refusedRead struct{ reply resp.Error }
 
-// ReadRefused reports whether the last command has failed because it would have read too much of a paged value.
-func (c *Call) ReadRefused() bool { return c.readRefused }
+// ReadErr is the error of the last command if the command could not read a value: OOM if it would have read too much of a paged value,
+// and IOERR if the backend has failed. Otherwise it is empty.
+func (c *Call) ReadErr() resp.Error { return c.readErr }
 
 // pagedReads is what the running command has read of absent leaves.
 type pagedReads struct {

@@ -127,6 +127,31 @@ func TestReadError(t *testing.T) {
 	s.expect("GET k", `"v"`)
 }
 
+// A client takes a value by a read and a removal in one transaction. If the disk fails for a moment, the value must not be lost.
+func TestTransactionKeepsWhatItCouldNotRead(t *testing.T) {
+	disk, name := pretend()
+	s := start(t, name)
+	for _, row := range [][3]string{
+		{"SET k v", "GET k", "DEL k"},
+		{"SET k v", "GET k", "SET k new"},
+		{"HSET k f v", "HGETALL k", "UNLINK k"},
+		{"RPUSH k a b", "LRANGE k 0 -1", "EXPIRE k 0"},
+		{"JSON.SET k $ [1]", "JSON.GET k", "DEL k"},
+	} {
+		s.do("FLUSHALL", row[0], "DEBUG DEMOTE")
+		before := s.ask("DEBUG DIGEST")
+		disk.FailReads(errors.New("input/output error"))
+		s.do("MULTI", row[1], row[2])
+		if reply := s.ask("EXEC"); !strings.Contains(reply, "IOERR an earlier command") {
+			t.Errorf("%s, %s: %s", row[1], row[2], reply)
+		}
+		disk.FailReads(nil)
+		if s.ask("DEBUG DIGEST") != before {
+			t.Errorf("%s has changed the value that %s could not read", row[2], row[1])
+		}
+	}
+}
+
 // The server is a process: inside the test's, the memory of other tests would count towards the limit, and push values out.
 func TestFourTimesTheMemory(t *testing.T) {
 	eachReal(t, func(t *testing.T, name string) {
