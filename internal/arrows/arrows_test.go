@@ -182,6 +182,7 @@ var allowed = []struct {
 	{"internal/client", []string{"internal/longcopy", "internal/openfiles", "internal/tlsconfig", "resp"}},
 	{"internal/rdb", []string{"internal/longcopy", "internal/vector"}},
 	{"internal/vector", nil},
+	{"internal/search/knn", []string{"internal/prefetch", "internal/vector"}},
 	{"internal/json/jsontest", nil},
 	{"internal/json/packed", []string{"internal/longcopy"}},
 	{"internal/json/jsonrdb", []string{"internal/json/packed", "internal/longcopy", "internal/rdb"}},

@@ -1,5 +1,5 @@
 // Package vector has the loops over long runs of bytes that gain most from vector instructions: those of bitmaps, of
-// HyperLogLog registers, and of checksums.
+// HyperLogLog registers, of checksums, and of the distances between vectors.
 //
 // Each function gives whole blocks to a kernel in assembly, for AVX2 or NEON, if the processor has one. Plain Go does the
 // rest, does everything on other processors, and judges the kernels in the tests. Go cannot preempt assembly, so no kernel
