@@ -48,7 +48,7 @@ func (e Element) first(blob []byte) float64 {
 	case Float32:
 		return float64(math.Float32frombits(binary.LittleEndian.Uint32(blob)))
 	case Float64:
-		return math.Float64frombits(binary.LittleEndian.Uint64(blob))
+		return float64At(blob)
 	case Float16:
 		return float64(fromFloat16(binary.LittleEndian.Uint16(blob)))
 	case BFloat16:
@@ -144,17 +144,18 @@ func isFinite(x float64) bool { return math.Abs(x) <= math.MaxFloat64 }
 // Distance returns the distance between two blobs, over the numbers that both have. It computes in float64, and rounds
 // the result to float32 unless e is Float64. A distance that is not defined is +Inf, so that all distances can be sorted.
 func Distance(m Metric, e Element, a, b []byte) float64 {
-	n := min(len(a), len(b))
+	n := min(len(a), len(b)) &^ (e.Bytes() - 1)
 	a, b = a[:n], b[:n]
-	var distance float64
-	switch m {
-	case L2:
-		distance = e.squaredDistance(a, b)
-	case IP:
-		distance = 1 - e.dot(a, b, 1, 1)
+	s := sums{metric: m}
+	switch e {
+	case Float64:
+		s.addFloat64(a, b)
+	case Float32:
+		s.addFloat32(a, b)
 	default:
-		distance = 1 - e.cosine(a, b)
+		s.addNarrow(e, a, b)
 	}
+	distance := s.distance()
 	switch {
 	case math.IsNaN(distance):
 		return math.Inf(1)
@@ -164,45 +165,95 @@ func Distance(m Metric, e Element, a, b []byte) float64 {
 	return float64(float32(distance))
 }
 
-func (e Element) squaredDistance(a, b []byte) (sum float64) {
-	if e == Float32 {
-		return vector.SquaredDistanceFloat32(a, b)
-	}
-	for size := e.Bytes(); len(a) >= size; a, b = a[size:], b[size:] {
-		difference := e.first(a) - e.first(b)
-		sum += difference * difference
-	}
-	return sum
+// sums has the sums over two vectors a and b that a metric needs.
+type sums struct {
+	metric                  Metric
+	differences, ab, aa, bb float64 // the differences are squared
 }
 
-// dot returns the dot product of a times scaleA and b times scaleB.
-func (e Element) dot(a, b []byte, scaleA, scaleB float64) (sum float64) {
-	if e == Float32 {
-		return vector.DotFloat32(a, b) * scaleA * scaleB
-	}
-	for size := e.Bytes(); len(a) >= size; a, b = a[size:], b[size:] {
-		sum += (e.first(a) * scaleA) * (e.first(b) * scaleB)
-	}
-	return sum
-}
-
-func (e Element) cosine(a, b []byte) float64 {
-	scaleA, scaleB := e.safeScale(a), e.safeScale(b)
-	squares := e.dot(a, a, scaleA, scaleA) * e.dot(b, b, scaleB, scaleB)
-	if squares == 0 {
-		return 0
-	}
-	return min(max(e.dot(a, b, scaleA, scaleB)/math.Sqrt(squares), -1), 1)
-}
-
-// safeScale returns a power of two that keeps the fourth powers of the largest numbers of blob within float64.
-func (e Element) safeScale(blob []byte) float64 {
-	if e != Float64 {
+func (s *sums) distance() float64 {
+	switch {
+	case s.metric == L2:
+		return s.differences
+	case s.metric == IP:
+		return 1 - s.ab
+	case s.aa*s.bb == 0:
 		return 1
 	}
+	return 1 - min(max(s.ab/math.Sqrt(s.aa*s.bb), -1), 1)
+}
+
+func (s *sums) addFloat32(a, b []byte) {
+	switch s.metric {
+	case L2:
+		s.differences += vector.SquaredDistanceFloat32(a, b)
+	case IP:
+		s.ab += vector.DotFloat32(a, b)
+	default:
+		s.ab += vector.DotFloat32(a, b)
+		s.aa += vector.DotFloat32(a, a)
+		s.bb += vector.DotFloat32(b, b)
+	}
+}
+
+// addNarrow takes a type whose numbers float32 holds exactly through the kernels for float32, a piece at a time.
+func (s *sums) addNarrow(e Element, a, b []byte) {
+	const pieceNumbers = 128
+	var wideA, wideB [4 * pieceNumbers]byte
+	for len(a) > 0 {
+		n := min(len(a), pieceNumbers*e.Bytes())
+		s.addFloat32(e.widen(wideA[:0], a[:n]), e.widen(wideB[:0], b[:n]))
+		a, b = a[n:], b[n:]
+	}
+}
+
+// widen appends the numbers of a narrow type as Float32.
+func (e Element) widen(wide, blob []byte) []byte {
+	order := binary.LittleEndian
+	switch e {
+	case Float16:
+		for ; len(blob) >= 2; blob = blob[2:] {
+			wide = order.AppendUint32(wide, math.Float32bits(fromFloat16(order.Uint16(blob))))
+		}
+	case BFloat16:
+		for ; len(blob) >= 2; blob = blob[2:] {
+			wide = order.AppendUint32(wide, uint32(order.Uint16(blob))<<16)
+		}
+	case Int8:
+		for _, x := range blob {
+			wide = order.AppendUint32(wide, math.Float32bits(float32(int8(x))))
+		}
+	default:
+		for _, x := range blob {
+			wide = order.AppendUint32(wide, math.Float32bits(float32(x)))
+		}
+	}
+	return wide
+}
+
+func (s *sums) addFloat64(a, b []byte) {
+	scaleA, scaleB := 1.0, 1.0
+	if s.metric == Cosine {
+		scaleA, scaleB = safeScale(a), safeScale(b)
+	}
+	var differences, ab, aa, bb float64
+	for ; len(a) >= 8; a, b = a[8:], b[8:] {
+		x, y := float64At(a)*scaleA, float64At(b)*scaleB
+		differences += (x - y) * (x - y)
+		ab += x * y
+		aa += x * x
+		bb += y * y
+	}
+	*s = sums{s.metric, differences, ab, aa, bb}
+}
+
+func float64At(blob []byte) float64 { return math.Float64frombits(binary.LittleEndian.Uint64(blob)) }
+
+// safeScale returns a power of two that keeps the fourth power of the largest Float64 of blob within range.
+func safeScale(blob []byte) float64 {
 	largest := 0x1p-1000
 	for ; len(blob) >= 8; blob = blob[8:] {
-		if x := math.Abs(e.first(blob)); x > largest {
+		if x := math.Abs(float64At(blob)); x > largest {
 			largest = x
 		}
 	}

@@ -96,6 +96,7 @@ func TestDistance(t *testing.T) {
 		f(Cosine, e, []float64{3, 7}, []float64{3, 7}, 0)
 		f(Cosine, e, []float64{3, 4}, []float64{0, 0}, 1)
 		f(L2, e, []float64{3, 4}, []float64{5}, 4)
+		f(L2, e, slices.Repeat([]float64{1, 2, 3}, 100), slices.Repeat([]float64{2, 4, 6}, 100), 1400)
 	}
 	f(Cosine, Float64, []float64{3e300, 4e300}, []float64{5e-300, 12e-300}, 2.0/65)
 	f(L2, Float32, []float64{math.NaN()}, []float64{1}, math.Inf(1))

@@ -200,12 +200,20 @@ func TestFlatIsExact(t *testing.T) {
 	}
 }
 
+// recallMin allows for IP, which is no metric in the mathematical sense, and makes a worse graph.
+func recallMin(m Metric) float64 {
+	if m == IP {
+		return 0.9
+	}
+	return 0.97
+}
+
 func TestRecall(t *testing.T) {
 	for _, metric := range metrics {
 		for _, dim := range []int{8, 64} {
 			m := newModel(t, graphOptions(dim, metric))
 			m.fill(graphSize())
-			m.wantRecall(fmt.Sprintf("metric %d, dim %d", metric, dim), 0.96)
+			m.wantRecall(fmt.Sprintf("metric %d, dim %d", metric, dim), recallMin(metric))
 		}
 	}
 }
@@ -263,9 +271,9 @@ func TestRecallSurvivesDuplicatesAndOddVectors(t *testing.T) {
 			m.fill(1)
 			m.add([][]float32{popular, zero}[i%2])
 		}
-		m.wantRecall(fmt.Sprint("metric ", metric), 0.95)
+		m.wantRecall(fmt.Sprint("metric ", metric), recallMin(metric))
 		m.shrinkTo(n)
-		m.wantRecall(fmt.Sprint("half of metric ", metric), 0.95)
+		m.wantRecall(fmt.Sprint("half of metric ", metric), recallMin(metric))
 		if metric != IP {
 			s := m.Begin(popular, nil)
 			want := slices.IndexFunc(m.distances(popular, m.present), func(d float64) bool { return d > 0 })

@@ -8,7 +8,7 @@ import (
 const (
 	// A sweep begins when the index has one newly removed slot for this many live ones. A sweep visits every slot, so
 	// this trades memory for work.
-	livePerRemoved = 8
+	livePerRemoved = 16
 
 	// A graph with more removed slots than this for each live one is built anew. That is cheaper than mending it, and the
 	// few survivors might not find each other.
