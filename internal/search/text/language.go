@@ -1,0 +1,99 @@
+package text
+
+import (
+	"strings"
+
+	"github.com/blevesearch/snowballstem"
+	"github.com/blevesearch/snowballstem/arabic"
+	"github.com/blevesearch/snowballstem/danish"
+	"github.com/blevesearch/snowballstem/dutch"
+	"github.com/blevesearch/snowballstem/english"
+	"github.com/blevesearch/snowballstem/finnish"
+	"github.com/blevesearch/snowballstem/french"
+	"github.com/blevesearch/snowballstem/german"
+	"github.com/blevesearch/snowballstem/hungarian"
+	"github.com/blevesearch/snowballstem/irish"
+	"github.com/blevesearch/snowballstem/italian"
+	"github.com/blevesearch/snowballstem/norwegian"
+	"github.com/blevesearch/snowballstem/portuguese"
+	"github.com/blevesearch/snowballstem/romanian"
+	"github.com/blevesearch/snowballstem/russian"
+	"github.com/blevesearch/snowballstem/spanish"
+	"github.com/blevesearch/snowballstem/swedish"
+	"github.com/blevesearch/snowballstem/tamil"
+	"github.com/blevesearch/snowballstem/turkish"
+)
+
+// A Language chooses a Snowball stemmer. Its number is never stored.
+type Language uint8
+
+// Unstemmed is the Language of words that have no stems, and English the default of an index.
+const (
+	Unstemmed Language = iota
+	English
+)
+
+var languages = [...]struct {
+	name string
+	stem func(*snowballstem.Env) bool
+}{
+	Unstemmed: {}, English: {"english", english.Stem},
+	{"arabic", arabic.Stem}, {"danish", danish.Stem}, {"dutch", dutch.Stem}, {"finnish", finnish.Stem}, {"french", french.Stem},
+	{"german", german.Stem}, {"hungarian", hungarian.Stem}, {"irish", irish.Stem}, {"italian", italian.Stem},
+	{"norwegian", norwegian.Stem}, {"portuguese", portuguese.Stem}, {"romanian", romanian.Stem}, {"russian", russian.Stem},
+	{"spanish", spanish.Stem}, {"swedish", swedish.Stem}, {"tamil", tamil.Stem}, {"turkish", turkish.Stem},
+}
+
+// LanguageNamed returns the language of a name in any case.
+func LanguageNamed(name string) (_ Language, known bool) {
+	for l := English; int(l) < len(languages); l++ {
+		if strings.EqualFold(languages[l].name, name) {
+			return l, true
+		}
+	}
+	return Unstemmed, false
+}
+
+// String returns the language's name in English.
+func (l Language) String() string { return languages[l].name }
+
+// Shorter words are not stemmed, as in Redis. Longer ones are no words of a language, and would take a stemmer long.
+const stemmedBytesMin, stemmedBytesMax = 4, 128
+
+// Stem returns the stem of a word in lower case, which may be the word itself.
+func (l Language) Stem(word string) (stem string) {
+	if l == Unstemmed || len(word) < stemmedBytesMin || len(word) > stemmedBytesMax {
+		return word
+	}
+	defer func() { // the stemmers index a word as if it were valid UTF-8 of their alphabet
+		if recover() != nil || stem == "" {
+			stem = word
+		}
+	}()
+	env := snowballstem.NewEnv(word)
+	languages[l].stem(env)
+	return env.Current()
+}
+
+// StopWords are words that are neither indexed nor searched for. Immutable.
+type StopWords struct {
+	words    map[string]bool
+	bytesMax int
+}
+
+// DefaultStopWords are those of an index that names none.
+var DefaultStopWords = NewStopWords(strings.Fields(
+	"a an and are as at be but by for if in into is it no not of on or such that the their then there these they this to was will with"))
+
+// NewStopWords takes words in any case.
+func NewStopWords(words []string) StopWords {
+	s := StopWords{words: make(map[string]bool, len(words))}
+	for _, word := range words {
+		word = Lower(word)
+		s.words[word], s.bytesMax = true, max(s.bytesMax, len(word))
+	}
+	return s
+}
+
+// Has reports whether a word in lower case is a stop word.
+func (s StopWords) Has(word []byte) bool { return len(word) <= s.bytesMax && s.words[string(word)] }
