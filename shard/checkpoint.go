@@ -285,7 +285,7 @@ func (s *Shard) PrefetchStored(database int, soonHash, laterHash uint64) {
 }
 
 // EnterStored makes a key of the directory one of a database. One that is the ledger's, or whose name is too long for a
-// stub, has to be given its value. Nobody hears of it. Owned by the turn.
+// stub, has to be given its value. Only the Indexer hears of it. Owned by the turn.
 func (s *Shard) EnterStored(database int, hash uint64, k *StoredKey, value Segments, now int64) (err error) {
 	db, access := s.databaseForWrite(database), s.set.Rules().Word(now)
 	var e keyspace.Entry
@@ -308,6 +308,10 @@ func (s *Shard) EnterStored(database int, hash uint64, k *StoredKey, value Segme
 	}
 	if s.touch(database); value.Head != nil {
 		_, err = s.load(database, hash, e, value)
+	}
+	if s.observing&observeIndexer != 0 && database < LedgerFirst {
+		s.indexing.indexer.Refresh(database, k.Name, false)
+		s.indexing.indexer.EndUnit()
 	}
 	return err
 }

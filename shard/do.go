@@ -70,6 +70,8 @@ type Holder struct {
 	txn  Transaction
 	call Call
 	held chan struct{}
+	// isGranted reports whether the turns have come by the transaction.
+	isGranted bool
 }
 
 // NewHolder makes a Holder.
@@ -85,15 +87,26 @@ func (set *Set) NewHolder() *Holder {
 
 // Run waits for the turns of the shards, which are in ascending order, and runs f with a call that is bound to them.
 func (h *Holder) Run(shards []*Shard, f func(c *Call)) {
-	h.call.Bind(h.set, shards...)
-	if h.set.EnterAll(shards) {
-		f(&h.call)
-		h.set.ExitAll(shards)
-		return
-	}
-	h.txn.Shards = shards
-	h.set.Submit(&h.txn)
-	<-h.held
+	h.Enter(shards)
 	f(&h.call)
-	h.txn.End()
+	h.Exit()
+}
+
+// Enter is the first half of Run. Exit has to follow.
+func (h *Holder) Enter(shards []*Shard) {
+	h.call.Bind(h.set, shards...)
+	if h.isGranted = !h.set.EnterAll(shards); h.isGranted {
+		h.txn.Shards = shards
+		h.set.Submit(&h.txn)
+		<-h.held
+	}
+}
+
+// Exit gives the turns back.
+func (h *Holder) Exit() {
+	if h.isGranted {
+		h.txn.End()
+	} else {
+		h.set.ExitAll(h.call.shards)
+	}
 }

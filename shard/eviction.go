@@ -115,6 +115,7 @@ func (s *Shard) evictStep(most int64, l *Limit, step int64) (done bool) {
 	} else if s.evicts() {
 		done = s.evictKeys(most, l, step)
 	}
+	s.RefreshIndexes() // so that the victims' part of the indexes counts as freed
 	s.publishFootprint()
 	x.freed += before - f.bytes
 	x.paidFor = min(x.paidFor, f.bytes)
@@ -214,7 +215,8 @@ func (s *Shard) evict(v evict.Victim, l *Limit) (bytes int64) {
 	if bytes = had - db.Bytes(); pending {
 		s.cut.evicted += bytes
 	}
-	return bytes + s.withheldBytes() - withheld
+	indexShare := s.indexBytes(v.Database) / int64(db.Len()+1) // which is freed when the unit ends
+	return bytes + indexShare + s.withheldBytes() - withheld
 }
 
 // sweepOnce frees a part of what deleted collections have left.

@@ -48,7 +48,7 @@ func (s *Shard) measure() {
 	for n := range s.stats.touched.all {
 		s.steps.databases++
 		was, is := f.databases[n], sizeOf(s.databases[n])
-		if is == was {
+		if is.bytes += s.indexBytes(n); is == was {
 			continue
 		}
 		s.upkeep.due.add(n)

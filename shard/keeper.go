@@ -62,6 +62,7 @@ func (s *Shard) keep() {
 		case <-s.keeper.wake:
 			s.sweepMailbox()
 			s.eviction.post(s)
+			s.indexing.post(s)
 			if s.upkeep.rounds.Load() > 0 {
 				giveWay()
 				s.upkeep.post(s)
@@ -150,7 +151,9 @@ func (u *upkeep) post(s *Shard) {
 func (u *upkeep) RunOn(s *Shard) {
 	if u.rounds.Load() == upkeepRounds {
 		s.reviewEviction()
-		u.rotate(&s.existing)
+		if u.rotate(&s.existing); s.observing&observeIndexer != 0 {
+			s.CallIndexer()
+		}
 	}
 	if s.forgetWatches() || s.compact() {
 		u.rounds.Add(-1)

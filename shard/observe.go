@@ -59,6 +59,8 @@ type Change struct {
 
 	// visible and awaited are in which round it became so, see shardUndo; 0 for not at all.
 	visible, awaited uint32
+	// changesValue says that more than the key's deadline has changed, and isEvicted that the key went to make room.
+	changesValue, isEvicted bool
 
 	now    int64 // for the unit, of a whole database
 	shard  *Shard
@@ -184,6 +186,7 @@ type observerSet uint64
 const (
 	observeWatchers observerSet = 1 << iota
 	observeWaiters
+	observeIndexer
 	observeOthers // the first of those that Observe has added
 )
 
@@ -199,7 +202,7 @@ func (s *Shard) round() uint32 {
 }
 
 // observersMax is how many observers Observe adds to a shard at most.
-const observersMax = 64 - 2
+const observersMax = 64 - 3
 
 // setObserving lets an observer join or leave. All observers together are one listener.
 func (s *Shard) setObserving(who observerSet, active bool) {
@@ -245,6 +248,8 @@ func (s *Shard) eachObserver(f func(Observer)) {
 			f(&s.watched)
 		case observeWaiters:
 			f(&s.waiting)
+		case observeIndexer:
+			f(&s.indexing)
 		default:
 			f(s.observers[bits.TrailingZeros64(uint64(who/observeOthers))])
 		}
@@ -253,7 +258,7 @@ func (s *Shard) eachObserver(f func(Observer)) {
 
 // eachCloseObserver calls f for the CloseObservers among them.
 func (s *Shard) eachCloseObserver(f func(CloseObserver)) {
-	if s.observing < observeOthers { // watchers and waiters are none
+	if s.observing < observeOthers { // watchers, waiters and the Indexer are none
 		return
 	}
 	s.eachObserver(func(o Observer) {
@@ -267,10 +272,11 @@ func (s *Shard) eachCloseObserver(f func(CloseObserver)) {
 type observersListener struct{}
 
 func (observersListener) beforeChange(s *Shard, n *notice) {
-	if !n.concernsClients() {
+	if !n.concernsClients() || s.observing == observeIndexer && !s.indexing.indexer.Covers(n.database, n.key) {
 		return
 	}
 	c := s.begin(n.db, n.database, n.hash, n.key, n.op == opExpire)
+	c.changesValue, c.isEvicted = c.changesValue || n.op != opDeadline, n.evicts
 	if c.visible == 0 && !n.unwatched && n.op != opExpire {
 		c.visible = s.round()
 	}

@@ -458,6 +458,7 @@ func (s *Shard) evictForQuota(q *Quota, l *Limit, most, excess int64) (done bool
 	} else {
 		done = s.evictQuotaKeys(q, l, most, excess+min(q.limit()/quotaAheadParts, quotaAheadBytesMax))
 	}
+	s.RefreshIndexes() // so that the victims' part of the indexes counts as freed
 	s.publishFootprint()
 	s.account(q, true)
 	s.stats.evictedNanos += uint64(clock.Monotonic() - start)

@@ -44,6 +44,7 @@ type Shard struct {
 	waiting   waitTable
 	expiry    expiry
 	eviction  eviction
+	indexing  indexing
 	footprint footprint
 	stats     stats
 	random    uint64 // state of the generator behind Call.Random
@@ -305,6 +306,9 @@ func (set *Set) Close() {
 	}
 	for _, s := range set.Shards {
 		s.eviction.chooser.Close()
+		if s.indexing.indexer != nil {
+			s.indexing.indexer.Close()
+		}
 		for _, db := range s.AllDatabases {
 			db.Close()
 		}

@@ -1,0 +1,222 @@
+package shard
+
+import (
+	"sync/atomic"
+
+	"hyperkv/internal/clock"
+	"hyperkv/resp"
+	"hyperkv/shard/keyspace"
+)
+
+// An Indexer keeps indexes that are derived from the keys of one shard. No log, snapshot or undo covers them: the Indexer is told
+// which keys may have changed, and looks at what those have now. Its methods run under the turn, and change no key.
+type Indexer interface {
+	// Covers reports whether any index may have a key.
+	Covers(database int, key []byte) bool
+	// Refresh says that the value of a key may have changed. isEvicted demands that a key's memory is freed at once.
+	Refresh(database int, key []byte, isEvicted bool)
+	// Rebuild says that all keys of a database may have changed.
+	Rebuild(database int)
+	// EndUnit follows the last Refresh or Rebuild of a unit.
+	EndUnit()
+	// Work goes on with what is left to do, up to a reading of the monotonic clock. It reports whether it wants another slice at
+	// once. Otherwise it is called after Shard.CallIndexer, and with each tick of upkeep while it observes.
+	Work(end int64) (more bool)
+	// Close is called when the set is closed.
+	Close()
+}
+
+// indexing is a shard's Indexer, and the job in which its keeper gives it slices. Owned by the turn but for its atomics.
+type indexing struct {
+	Node
+	indexer Indexer // immutable once the set is used
+	// bytes is the memory of the indexes, by database; nil until there is any.
+	bytes []int64
+	// toldMoment and toldChanges are how far RefreshIndexes has come in the unit.
+	toldMoment, toldChanges int
+	// wanted says that the keeper is to run a slice, posted that one is in the mailbox or running.
+	wanted, posted atomic.Bool
+}
+
+// SetIndexer is called once, before the set is used.
+func (s *Shard) SetIndexer(x Indexer) { s.indexing.indexer = x }
+
+// Indexer is nil unless one was set. Safe for concurrent use.
+func (s *Shard) Indexer() Indexer { return s.indexing.indexer }
+
+// ObserveForIndexer says whether the Indexer has any index, and hears of changes. Unlike an Observer it may begin in the middle of
+// a unit, since a new index looks at all keys. Owned by the turn.
+func (s *Shard) ObserveForIndexer(active bool) {
+	if s.indexing.toldMoment, s.indexing.toldChanges = 0, 0; active {
+		s.observing |= observeIndexer
+	}
+	s.setObserving(observeIndexer, active)
+}
+
+// CallIndexer has the keeper call Indexer.Work. Safe for concurrent use.
+func (s *Shard) CallIndexer() {
+	if x := &s.indexing; !x.wanted.Load() && !x.wanted.Swap(true) {
+		s.wakeKeeper()
+	}
+}
+
+// post runs a slice now if one is wanted, or leaves it in the mailbox of a busy shard. Called by the keeper.
+func (x *indexing) post(s *Shard) {
+	if x.wanted.Load() && x.posted.CompareAndSwap(false, true) {
+		giveWay()
+		s.Post(&x.Node, x)
+	}
+}
+
+// RunOn implements Job: one slice.
+func (x *indexing) RunOn(s *Shard) {
+	x.wanted.Store(false)
+	if x.indexer.Work(clock.Monotonic() + upkeepSliceNanos) {
+		x.wanted.Store(true)
+		s.set.LongAhead()
+	}
+	if x.posted.Store(false); x.wanted.Load() {
+		s.wakeKeeper()
+	}
+}
+
+// Before implements Observer.
+func (*indexing) Before(*Change) {}
+
+// After implements Observer.
+func (x *indexing) After(c *Change) {
+	if x.tell(c); c.Last() {
+		x.toldMoment, x.toldChanges = 0, 0
+		x.indexer.EndUnit()
+	}
+}
+
+func (x *indexing) tell(c *Change) {
+	switch {
+	case c.All:
+		if x.indexer.Rebuild(c.Database); c.Exchanged >= 0 {
+			x.indexer.Rebuild(c.Exchanged)
+		}
+	case c.changesValue:
+		x.indexer.Refresh(c.Database, c.Key, c.isEvicted)
+	}
+}
+
+// RefreshIndexes tells the Indexer what the unit under way has changed so far, as a query inside the unit needs. Owned by the turn.
+func (s *Shard) RefreshIndexes() {
+	x := &s.indexing
+	if s.observing&observeIndexer == 0 {
+		return
+	}
+	for i := range s.unit.changes {
+		if c := &s.unit.changes[i]; i >= x.toldChanges || c.moment > x.toldMoment {
+			x.tell(c)
+		}
+	}
+	x.toldMoment, x.toldChanges = s.unit.moment, len(s.unit.changes)
+}
+
+// AddIndexBytes counts memory of a database's indexes as that of the database: for max_memory, quotas and INFO. Owned by the turn.
+func (s *Shard) AddIndexBytes(database int, bytes int64) {
+	if s.indexing.bytes == nil {
+		s.indexing.bytes = make([]int64, len(s.databases))
+	}
+	s.indexing.bytes[database] += bytes
+	if s.touch(database); s.disk != nil {
+		s.disk.moved += bytes // no checkpoint has to write it
+	}
+}
+
+func (s *Shard) indexBytes(database int) int64 {
+	if s.indexing.bytes == nil {
+		return 0
+	}
+	return s.indexing.bytes[database]
+}
+
+// indexGraceParts is the part of max_memory or a quota by which indexes may pass it. Writes are refused at the limit itself, and
+// those before still have to be indexed.
+const indexGraceParts = 16
+
+// MayGrowIndexes reports whether the indexes of a database may take more memory. A server that cannot make room by itself, such as
+// a replica, always may. Owned by the turn.
+func (s *Shard) MayGrowIndexes(database int) bool {
+	if s.role.follows.Load() || !s.set.mayDeleteKeys() {
+		return true
+	}
+	for _, q := range s.set.quotasOf(database) {
+		if used, limit := q.Usage(); used > limit+limit/indexGraceParts && s.set.IsQuotaExhausted(database) {
+			return false
+		}
+	}
+	l := s.set.limit.Load()
+	if l.MaxMemory == 0 || s.set.UsedAtMost() <= l.MaxMemory {
+		return true
+	}
+	if l.Bytes > 0 {
+		s.set.callPoorest()
+	}
+	return s.set.Used() <= l.MaxMemory+l.MaxMemory/indexGraceParts || l.Bytes > 0 && !s.set.Exhausted()
+}
+
+// Stored returns what the shard has under a key: also a stub, a key whose time has come, or a stray. Owned by the turn.
+func (s *Shard) Stored(database int, key []byte) keyspace.Entry {
+	if db := s.databases[database]; db != nil {
+		return db.Find(Hash(key), key)
+	}
+	return keyspace.Entry{}
+}
+
+// ScanStored is a step of a scan over all that Stored finds, and returns how many keys that is. Owned by the turn.
+func (s *Shard) ScanStored(database int, cursor uint64, visit func(keyspace.Entry)) (next uint64, keys int) {
+	if db := s.databases[database]; db != nil {
+		return db.Scan(cursor, visit), db.Len()
+	}
+	return 0, 0
+}
+
+// OpenStored opens the collection of an entry for reading. A stub is loaded while the shard waits, and the error is the IOERR
+// reply. Owned by the turn.
+func (s *Shard) OpenStored(database int, e keyspace.Entry) (Collection, error) {
+	if e.IsStub() {
+		stub := e
+		if err := CatchReadFailure(func() error { e = s.loadNow(database, stub.Hash(), stub); return nil }); err != nil {
+			return Collection{}, resp.Error("IOERR " + readFailure{stub.Key(), err}.Error())
+		}
+	}
+	return s.collectionOf(database, e), nil
+}
+
+// MayHideKeys reports whether a database may have keys or members that clients must not see at a time: those whose time has come,
+// and strays. Owned by the turn.
+func (s *Shard) MayHideKeys(database int, now int64) bool {
+	db := s.databases[database]
+	if db == nil {
+		return false
+	}
+	keysAt, hasKeys := db.NextDeadline()
+	membersAt, hasMembers := db.NextMemberDeadline()
+	return s.role.strays || hasKeys && keysAt <= now || hasMembers && membersAt <= now
+}
+
+// Hides reports whether clients must not see a stored key at a time. Owned by the turn.
+func (s *Shard) Hides(e keyspace.Entry, now int64) bool {
+	at := e.Deadline()
+	return !e.Exists() || at != 0 && at <= now || s.role.strays && s.set.Of(e.Key(), 0) != s
+}
+
+// FetchInBackground has the values of some of the shard's keys loaded on another goroutine. use then runs under the turn, again
+// and again until it returns false, and the values stay in memory meanwhile. A value that cannot be read stays a stub. Nothing
+// happens if the set is being closed. Owned by the turn.
+func (s *Shard) FetchInBackground(some []Need, use func() (more bool)) {
+	s.set.disk.Load().background.start(func() {
+		needs := make(Needs, len(s.set.Shards))
+		needs[s.Index] = some
+		s.set.AwaitRoom()
+		lease, _ := s.set.Fetch(needs, false)
+		for more := true; more; giveWay() {
+			s.Do(func() { more = use() })
+		}
+		lease.End()
+	})
+}
