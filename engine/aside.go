@@ -57,6 +57,20 @@ func (j *shardJob) RunOn(*shard.Shard) {
 	close(j.over)
 }
 
+// Query is AsideWithShards for a command that counts in the statistics and the slow log, with the time until its reply.
+func (s *Session) Query(c *Command, args [][]byte, work func(w *resp.Writer) error) {
+	fetches, answer, own := &s.engine.fetches, s.Later(c, cloneArgs(args)...), resp.Writer{Proto: s.proto}
+	fetches.Go(func() {
+		err := work(&own)
+		answer(func(w *resp.Writer) error {
+			if err == nil {
+				w.Buf = own.Buf
+			}
+			return err
+		})
+	})
+}
+
 // AsideWithShards is Aside for short work that takes turns of shards: the engine is not closed under it.
 func (s *Session) AsideWithShards(c *Command, work func(w *resp.Writer) error) {
 	fetches := &s.engine.fetches

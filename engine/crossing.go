@@ -252,7 +252,7 @@ func cloneArgs(args [][]byte) [][]byte {
 func (t *crossing) plan(e *Engine) {
 	c := t.command
 	// Each part of a write is a record of its own. That will only do for emptying shards that have their own logs.
-	if c.Merge == MergeNone || c.Scope != ScopeAll || len(t.txn.Shards) == 1 || c.Is(Write) && !e.logsPerShard() {
+	if c.Merge == MergeNone || c.Scope != ScopeAll || len(t.txn.Shards) == 1 || c.Is(Write) && !e.flushesPerShard() {
 		t.txn.Body = t.runUndivided
 		return
 	}

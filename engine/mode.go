@@ -1,6 +1,9 @@
 package engine
 
-import "hyperkv/shard"
+import (
+	"hyperkv/engine/internal/indexes"
+	"hyperkv/shard"
+)
 
 // A server runs in one or more modes: as a node of a cluster, as a replica, with a storage backend. This file has the places
 // at which a mode changes what the engine does for all clients, each as a question with a name. The caller asks that question,
@@ -19,8 +22,8 @@ func (e *Engine) shardsAreGroups() bool { return !e.Shards.SpansShards() }
 // routesByKey reports whether the key alone says where a command runs, without admission.
 func (e *Engine) routesByKey() bool { return e.cluster == nil }
 
-// logsPerShard reports whether each shard records its writes by itself, so that a flush may run shard by shard.
-func (e *Engine) logsPerShard() bool { return e.cluster == nil }
+// flushesPerShard reports whether a flush may run shard by shard: each shard records its writes by itself, and no index has to go.
+func (e *Engine) flushesPerShard() bool { return e.cluster == nil && len(indexes.All(e.Shards)) == 0 }
 
 // followsPrimary reports whether the server is a replica by REPLICAOF. A node of a cluster never is, whatever INFO shows.
 func (e *Engine) followsPrimary() bool {

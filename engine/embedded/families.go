@@ -9,6 +9,7 @@ import (
 	"hyperkv/engine/hyperloglog"
 	"hyperkv/engine/internal/bulkdel"
 	"hyperkv/engine/internal/datatype"
+	"hyperkv/engine/internal/search"
 	"hyperkv/engine/keys"
 	"hyperkv/engine/lists"
 	"hyperkv/engine/pubsub"
@@ -35,6 +36,7 @@ func Families() []engine.Family {
 		geo.Family,
 		keys.Family,
 		bulkdel.Family,
+		search.Family,
 		sorting.Family,
 		scripting.Family,
 		streams.Family,

@@ -4,6 +4,7 @@ import (
 	"math"
 
 	"hyperkv/engine"
+	"hyperkv/engine/internal/indexes"
 	"hyperkv/resp"
 	"hyperkv/shard"
 )
@@ -65,6 +66,7 @@ func flushDB(c *shard.Call) error {
 	}
 	c.Effect(c.Args...)
 	c.Flush(c.DB.Number, async)
+	indexes.Flushed(c, c.DB.Number)
 	return c.Reply.OK()
 }
 
@@ -76,6 +78,7 @@ func flushAll(c *shard.Call) error {
 	}
 	c.Effect(c.Args...)
 	c.FlushAll(async)
+	indexes.Flushed(c, indexes.AllDatabases)
 	return c.Reply.OK()
 }
 

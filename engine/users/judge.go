@@ -88,6 +88,25 @@ func (u *User) ReadsAnyKey(q *Request) bool {
 	})
 }
 
+// CoversPrefixes reports whether one selector allows a command in a database, and some access to every key that has one of the
+// prefixes.
+func (u *User) CoversPrefixes(command, database int, prefixes []string, access Access) bool {
+	q := Request{Command: command, Databases: []Database{{Number: database}}}
+	return u.everything || slices.ContainsFunc(u.selectors, func(s *selector) bool {
+		why, _ := s.judge(&q)
+		return why == Allowed && (s.everyKey || !slices.ContainsFunc(prefixes, func(prefix string) bool { return !s.coversPrefix(prefix, access) }))
+	})
+}
+
+// coversPrefix looks for a pattern that matches the prefix itself, and ends in a star that can be neither escaped nor in brackets.
+func (s *selector) coversPrefix(prefix string, access Access) bool {
+	return slices.ContainsFunc(s.keys, func(k keyPattern) bool {
+		head, endsInStar := bytes.CutSuffix(k.pattern, []byte("*"))
+		isPlain := !bytes.ContainsRune(head, '[') && !bytes.HasSuffix(head, []byte(`\`))
+		return k.access&access == access && endsInStar && isPlain && (glob.IsAll(k.pattern) || glob.Match(k.pattern, []byte(prefix)))
+	})
+}
+
 func (s *selector) judge(q *Request) (why Reason, at int) {
 	if at, refuses := s.refusesDatabase(q); refuses {
 		return NoDatabase, at

@@ -64,7 +64,7 @@ var allowed = []struct {
 
 	// The server family shows what the family of keys knows about a key, and that of connections about a client.
 	{"engine/server", []string{"engine/internal/builtin", "engine/internal/clusternode", "engine/internal/proxynote", "engine/internal/datatype", "engine/users", "engine/connection", "engine/keys", "engine/snapshot", "engine", "shard", "shard/evict", "shard/keyspace", "shard/object", "resp", "internal/..."}},
-	{"engine/embedded", []string{"engine/internal/bulkdel", "engine/internal/datatype", "engine/*", "engine", "resp", "internal/..."}},
+	{"engine/embedded", []string{"engine/internal/bulkdel", "engine/internal/search", "engine/internal/datatype", "engine/*", "engine", "resp", "internal/..."}},
 	// Where the engine meets what keeps its data.
 	{"engine/tiering", []string{"engine", "persist/backend", "persist/journal", "internal/diskspace", "internal/shell", "shard", "shard/keyspace", "shard/object"}},
 	{"engine/internal/storage", []string{"engine", "engine/tiering", "persist/backend", "persist/datadir", "persist/disk", "persist/snapshot", "resp", "internal/shell"}},
@@ -86,9 +86,14 @@ var allowed = []struct {
 	{"engine/internal/json", []string{"engine", "shard", "shard/object", "resp", "engine/internal/json/*", "internal/json/packed"}},
 	{"engine/internal/json/jsonpath", []string{"engine/internal/json/document", "internal/json/packed"}},
 	{"engine/internal/json/document", []string{"internal/json/*", "shard/object", "shard/ds", "internal/invariant", "internal/longcopy", "internal/rdb"}},
+	// Search: the commands and the upkeep of indexes, one shard's part of an index, and what others know of indexes.
+	{"engine/internal/search", []string{"engine", "engine/users", "engine/internal/indexes", "engine/internal/json/*", "engine/internal/search/inverted",
+		"shard", "shard/keyspace", "shard/object", "resp", "internal/..."}},
+	{"engine/internal/search/inverted", []string{"shard/ds", "internal/invariant", "internal/search/*"}},
+	{"engine/internal/indexes", []string{"shard"}},
 	// What keys and snapshots share: values in the format of RDB files.
 	{"engine/values", []string{"engine/internal/datatype", "shard", "shard/keyspace", "shard/object", "internal/rdb"}},
-	{"engine/keys", []string{"engine/internal/datatype", "engine", "engine/values", "shard", "shard/evict", "shard/keyspace", "shard/object", "resp", "internal/..."}},
+	{"engine/keys", []string{"engine/internal/indexes", "engine/internal/datatype", "engine", "engine/values", "shard", "shard/evict", "shard/keyspace", "shard/object", "resp", "internal/..."}},
 	{"engine/streams", []string{"engine/internal/datatype", "engine", "shard", "shard/object", "resp", "internal/..."}},
 	{"engine/snapshot", []string{"engine/internal/datatype", "engine", "engine/values", "shard", "shard/keyspace", "shard/object", "resp", "internal/..."}},
 	// What comes from Redis and goes there; snapshots are what it writes.
@@ -106,7 +111,7 @@ var allowed = []struct {
 	{"engine/internal/tenantshare", nil},
 	{"engine/internal/builtin", []string{"engine", "resp"}},
 	{"engine/*", []string{"engine/expiring", "engine/random", "engine", "shard", "shard/keyspace", "shard/object", "resp", "internal/..."}},
-	{"engine", []string{"engine/internal/clusternode", "engine/internal/proxynote", "engine/internal/tenantshare", "engine/users", "shard", "shard/evict", "resp", "internal/..."}},
+	{"engine", []string{"engine/internal/clusternode", "engine/internal/indexes", "engine/internal/proxynote", "engine/internal/tenantshare", "engine/users", "shard", "shard/evict", "resp", "internal/..."}},
 	{"shard", []string{"shard/evict", "shard/keyspace", "shard/object", "resp", "internal/..."}},
 	{"shard/evict", []string{"shard/keyspace", "shard/ds"}},
 	{"shard/keyspace", []string{"shard/object", "shard/ds", "internal/..."}},
@@ -183,6 +188,11 @@ var allowed = []struct {
 	{"internal/rdb", []string{"internal/longcopy", "internal/vector"}},
 	{"internal/vector", nil},
 	{"internal/search/knn", []string{"internal/prefetch", "internal/vector"}},
+	{"internal/search/text", nil},
+	{"internal/search/ranking", nil},
+	{"internal/search/schema", []string{"internal/search/knn", "internal/search/text", "resp"}},
+	{"internal/search/query", []string{"internal/search/knn", "internal/search/schema", "internal/search/text"}},
+	{"internal/search/aggregate", []string{"internal/search/ranking", "internal/search/schema", "internal/search/text", "resp"}},
 	{"internal/json/jsontest", nil},
 	{"internal/json/packed", []string{"internal/longcopy"}},
 	{"internal/json/jsonrdb", []string{"internal/json/packed", "internal/longcopy", "internal/rdb"}},
@@ -212,6 +222,7 @@ var forTests = []string{"internal/testkit", "internal/difftest", "internal/famil
 var doors = map[string]string{
 	"github.com/panjf2000/gnet/v2":             "netio",
 	"github.com/cespare/xxhash/v2":             "shard/ds",
+	"github.com/blevesearch/snowballstem":      "internal/search/text",
 	"github.com/zeebo/xxh3":                    "internal/xxh3",
 	"github.com/VictoriaMetrics/metrics":       "netio/admin",
 	"github.com/knadh/koanf/v2":                "internal/config",

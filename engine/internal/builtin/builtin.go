@@ -16,7 +16,10 @@ type Module struct {
 	command []byte
 }
 
-var modules = []*Module{{Name: "ReJSON", Version: 80000, Family: "json", command: []byte("JSON.SET")}}
+var modules = []*Module{
+	{Name: "ReJSON", Version: 80000, Family: "json", command: []byte("JSON.SET")},
+	{Name: "search", Version: 80000, Family: "search", command: []byte("FT.SEARCH")},
+}
 
 // Modules returns the modules whose commands a server has.
 func Modules(e *engine.Engine) (present []*Module) {

@@ -1,0 +1,79 @@
+package indexes
+
+import "hyperkv/shard"
+
+// A Definition is all that is stored of an index. Immutable.
+type Definition struct {
+	Database int
+	Name     string
+	// Args are those of FT.CREATE behind the name.
+	Args    []string
+	Aliases []string
+}
+
+// Commands returns the commands that make the index in its database.
+func (d Definition) Commands() [][][]byte {
+	create := [][]byte{[]byte("FT.CREATE"), []byte(d.Name)}
+	for _, arg := range d.Args {
+		create = append(create, []byte(arg))
+	}
+	commands := [][][]byte{create}
+	for _, alias := range d.Aliases {
+		commands = append(commands, [][]byte{[]byte("FT.ALIASUPDATE"), []byte(alias), []byte(d.Name)})
+	}
+	return commands
+}
+
+// A Catalog has the definitions of one server. Its methods need no turn, and record no effect. Safe for concurrent use.
+type Catalog interface {
+	// Definitions are ordered by database and name. The list is immutable.
+	Definitions() []Definition
+	// Define adds an index, in the place of one with its name. An index with the same Args goes on as it is, with the new aliases.
+	Define(Definition) error
+	// Remove drops the indexes that a function chooses.
+	Remove(chosen func(Definition) bool)
+}
+
+// Of returns nil for a server without the commands of search.
+func Of(set *shard.Set) Catalog {
+	if x, is := set.Shards[0].Indexer().(interface{ Catalog() Catalog }); is {
+		return x.Catalog()
+	}
+	return nil
+}
+
+// All returns the definitions of a server, also of one without search.
+func All(set *shard.Set) []Definition {
+	if c := Of(set); c != nil {
+		return c.Definitions()
+	}
+	return nil
+}
+
+// AllDatabases stands for the database of FLUSHALL.
+const AllDatabases = -1
+
+// Flushed is called by FLUSHALL and FLUSHDB, behind their effects. As in Redis, those commands drop indexes too. There are
+// three exceptions:
+//
+//   - In a cluster, definitions belong to the topology, and a follower that reloads its group also runs FLUSHALL.
+//   - A flush of some of the shards was planned while there was no index, and so counts as earlier than any index.
+//   - A script could be undone. Whoever repeats its FLUSHALL drops the indexes, so its effects make them again.
+func Flushed(c *shard.Call, database int) {
+	catalog := Of(c.Set())
+	if catalog == nil || c.Set().Router.Clustered() || len(c.Shards()) < len(c.Set().Shards) {
+		return
+	}
+	isFlushed := func(d Definition) bool { return database == AllDatabases || d.Database == database }
+	if !c.InScript {
+		catalog.Remove(isFlushed)
+		return
+	}
+	for _, d := range catalog.Definitions() {
+		if isFlushed(d) {
+			for _, command := range d.Commands() {
+				c.EffectIn(d.Database, command...)
+			}
+		}
+	}
+}

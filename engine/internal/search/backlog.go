@@ -1,0 +1,235 @@
+package search
+
+import (
+	"errors"
+	"math"
+	"slices"
+
+	"hyperkv/engine/internal/search/inverted"
+	"hyperkv/internal/clock"
+	"hyperkv/internal/search/schema"
+	"hyperkv/shard"
+	"hyperkv/shard/keyspace"
+)
+
+const (
+	// walkAhead is how many documents a walk puts on the backlog before it waits for them.
+	walkAhead = 128
+	// One fetch loads at most fetchDocumentsMax values, and no more once they have fetchBytesMax.
+	fetchDocumentsMax = 128
+	fetchBytesMax     = 1 << 20
+	// retryNanos is after how long a value that could not be read is tried again.
+	retryNanos = 1e9
+
+	// everything is a ticket that no document reaches.
+	everything = math.MaxUint64
+)
+
+// backlog is how far a part is from having all keys as they are.
+type backlog struct {
+	walk walk
+	// sliced is the memory of the updates of the backlog.
+	sliced *inverted.Update
+	// isStarved reports whether the oldest document of the backlog waits for memory.
+	isStarved  bool
+	isFetching bool
+	// unreadable is the key of a value that the last fetch could not read, and retryAt the monotonic time of the next try.
+	unreadable []byte
+	retryAt    int64
+}
+
+// A walk goes through the keys that a database had before the part was begun.
+type walk struct {
+	isUnderWay bool
+	cursor     uint64
+	// ticket is that of the last document that the walk has waited or is waiting for, and ahead how many it has added since.
+	ticket uint64
+	ahead  int
+	// seen of about so many keys.
+	seen, keys int
+}
+
+var (
+	errSliceOver = errors.New("the slice is over")
+	errFetching  = errors.New("a value is being read from the storage backend")
+)
+
+// isBuilding reports whether the part lacks keys that are older than itself.
+func (p *part) isBuilding() bool { return p.walk.isUnderWay || !p.HasReached(p.walk.ticket) }
+
+// hasWork reports whether advance could go on at once.
+func (p *part) hasWork() bool {
+	return (p.isBuilding() || !p.HasReached(everything)) && !p.isStarved && !p.isFetching && clock.Monotonic() >= p.retryAt
+}
+
+// advance builds the part, and works off its backlog up to a ticket. It returns nil once that is done, errSliceOver at a reading of
+// the monotonic clock, errFetching, or the reply for a query that needs the backlog. With mayBlock it reads stubs under the turn.
+func (x *indexer) advance(p *part, ticket uint64, end int64, mayBlock bool) (err error) {
+	defer x.charge(p)
+	for steps := 0; err == nil; steps++ {
+		switch {
+		case !p.isBuilding() && p.HasReached(ticket):
+			return nil
+		case steps > 0 && clock.Monotonic() > end:
+			return errSliceOver
+		case p.HasUpdate():
+			x.resume(p, 32)
+		case p.walk.isUnderWay && p.HasReached(p.walk.ticket):
+			x.walk(p)
+		default:
+			err = x.beginNext(p, mayBlock)
+		}
+	}
+	return err
+}
+
+func (x *indexer) resume(p *part, steps int) {
+	p.noteFailure(nil, p.Resume(steps))
+}
+
+// walk takes one step of the walk.
+func (x *indexer) walk(p *part) {
+	w := &p.walk
+	for range 4 {
+		w.cursor, w.keys = x.shard.ScanStored(p.index.database, w.cursor, func(e keyspace.Entry) {
+			if w.seen++; p.index.isDocument(e) && p.Covers(e.Key()) {
+				p.Enqueue(p.Admit(e.Key()))
+				w.ahead++
+			}
+		})
+		if w.isUnderWay = w.cursor != 0; !w.isUnderWay || w.ahead >= walkAhead {
+			w.ticket, w.ahead = p.Ticket(), 0
+			return
+		}
+	}
+}
+
+// beginNext takes up the oldest document of the backlog.
+func (x *indexer) beginNext(p *part, mayBlock bool) error {
+	var key []byte
+	for document := range p.Backlog {
+		key = p.Key(document)
+		break
+	}
+	if p.sliced == nil {
+		p.sliced = new(inverted.Update)
+	}
+	e, u := x.shard.Stored(p.index.database, key), p.sliced
+	if p.isStarved = false; !p.index.isDocument(e) {
+		u.Reset(p.Index)
+		p.BeginNext(u, true)
+		return nil
+	}
+	if p.isStarved = !x.shard.MayGrowIndexes(p.index.database); p.isStarved {
+		return errIndexMemory
+	}
+	if e.IsStub() && !mayBlock {
+		return x.fetch(p, key)
+	}
+	e, err := x.inMemory(p, e)
+	if err != nil {
+		return err
+	}
+	wrong := x.read(p, e, u, documentBytesMax)
+	if p.isStarved = !affords(u); p.isStarved {
+		return errIndexMemory
+	}
+	p.noteFailure(key, wrong)
+	p.BeginNext(u, wrong != nil)
+	return nil
+}
+
+// inMemory loads a stub while the shard waits.
+func (x *indexer) inMemory(p *part, e keyspace.Entry) (keyspace.Entry, error) {
+	if !e.IsStub() {
+		return e, nil
+	}
+	v, err := x.shard.OpenStored(p.index.database, e)
+	if err != nil {
+		return e, err
+	}
+	return v.Entry(), nil
+}
+
+// fetch has the first values of the backlog loaded, and indexed while they are in memory. first is the key of the first.
+func (x *indexer) fetch(p *part, first []byte) error {
+	switch {
+	case p.isFetching:
+		return errFetching
+	case clock.Monotonic() < p.retryAt && string(first) == string(p.unreadable):
+		return schema.Errorf("IOERR the value of %.64q cannot be read from the storage backend, so the index is incomplete", first)
+	}
+	var b batch
+	for document := range p.Backlog {
+		if !b.add(x.shard, p.index.database, p.Key(document)) {
+			break
+		}
+	}
+	p.isFetching = true
+	ticket, isFirstSlice := p.Ticket(), true
+	x.shard.FetchInBackground(b.needs, func() (more bool) {
+		if p.isClosed {
+			return false
+		}
+		if key := b.needs[0].Key; isFirstSlice {
+			if e := x.shard.Stored(p.index.database, key); e.Exists() && e.IsStub() {
+				p.unreadable, p.retryAt = key, clock.Monotonic()+retryNanos
+			}
+		}
+		isFirstSlice = false
+		more = x.advance(p, ticket, clock.Monotonic()+sliceNanos, false) == errSliceOver && p.needsAnyOf(&b)
+		if p.isFetching = more; !more {
+			x.shard.CallIndexer()
+		}
+		return more
+	})
+	return errFetching
+}
+
+// needsAnyOf reports whether a document of a batch is still on the backlog.
+func (p *part) needsAnyOf(b *batch) bool {
+	document, found := p.Find(b.needs[len(b.needs)-1].Key)
+	return found && p.IsPending(document)
+}
+
+// A batch is the stubs among some keys of one shard, for one fetch.
+type batch struct {
+	needs       []shard.Need
+	keys, bytes int
+}
+
+// add reports whether the batch takes further keys.
+func (b *batch) add(s *shard.Shard, database int, key []byte) bool {
+	if e := s.Stored(database, key); e.Exists() && e.IsStub() {
+		b.needs, b.bytes = append(b.needs, shard.Need{Database: database, Key: slices.Clone(key), Hash: shard.Hash(key)}), b.bytes+e.ValueBytes()
+	}
+	b.keys++
+	return b.keys < fetchDocumentsMax && b.bytes < fetchBytesMax
+}
+
+// updateNow brings one document in line with its key, whatever that takes. It is for a query that is about to show the document.
+func (x *indexer) updateNow(p *part, document uint32) error {
+	defer x.charge(p)
+	key := slices.Clone(p.Key(document))
+	if p.IsUpdating(document) {
+		x.resume(p, math.MaxInt)
+	}
+	document, found := p.Find(key)
+	if !found {
+		return nil
+	}
+	e := x.shard.Stored(p.index.database, key)
+	if !p.index.isDocument(e) {
+		x.update.Reset(p.Index)
+		return p.Apply(&x.update, document, true)
+	}
+	e, err := x.inMemory(p, e)
+	if err != nil {
+		return err
+	}
+	wrong := x.read(p, e, &x.update, documentBytesMax)
+	if !affords(&x.update) || p.Apply(&x.update, document, wrong != nil) != nil {
+		return errIndexMemory
+	}
+	return nil
+}

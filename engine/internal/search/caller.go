@@ -1,0 +1,35 @@
+package search
+
+import (
+	"hyperkv/engine"
+	"hyperkv/engine/users"
+	"hyperkv/internal/search/schema"
+	"hyperkv/shard"
+)
+
+// A caller is who has sent a command, as far as a query needs to know while its session waits. Immutable.
+type caller struct {
+	// session is nil for a log or a primary, and account for whoever may do everything.
+	session  *engine.Session
+	account  *users.Account
+	database int
+	command  int
+	// call is nil unless the command holds all turns.
+	call *shard.Call
+}
+
+func callerOf(c *shard.Call) *caller {
+	by := &caller{database: c.DB.Number, command: c.Command, call: c}
+	if c.Client != nil && !c.Client.Primary && !c.Client.Loads {
+		if by.session, _ = c.Client.Session.(*engine.Session); by.session != nil {
+			by.account = by.session.Account()
+		}
+	}
+	return by
+}
+
+// mayUse reports whether the caller's rules cover every key that an index may have. So no reply, count or score can tell of a key
+// that the user may not read.
+func (by *caller) mayUse(definition *schema.Index, access users.Access) bool {
+	return by.account == nil || by.account.User().CoversPrefixes(by.command, by.database, definition.Prefixes, access)
+}

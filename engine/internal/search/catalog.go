@@ -1,0 +1,207 @@
+package search
+
+import (
+	"cmp"
+	"runtime"
+	"slices"
+	"sync"
+	"sync/atomic"
+
+	"hyperkv/engine"
+	"hyperkv/engine/internal/indexes"
+	"hyperkv/engine/internal/search/inverted"
+	"hyperkv/internal/search/aggregate"
+	"hyperkv/internal/search/schema"
+	"hyperkv/shard"
+)
+
+// A server is what the family keeps for one engine. It is the indexes.Catalog. Safe for concurrent use.
+type server struct {
+	engine *engine.Engine
+	// changing is held while the catalog is replaced.
+	changing sync.Mutex
+	catalog  atomic.Pointer[catalog]
+	cursors  cursors
+	// processors has a token for each query that computes. Queries take turns at it, a slice at a time.
+	processors chan struct{}
+	// queryBytes is the memory of all queries and cursors.
+	queryBytes atomic.Int64
+}
+
+func attach(e *engine.Engine) any {
+	s := &server{engine: e, processors: make(chan struct{}, runtime.NumCPU())}
+	s.catalog.Store(new(catalog))
+	for _, sh := range e.Shards.Shards {
+		sh.SetIndexer(&indexer{server: s, shard: sh, catalog: s.catalog.Load()})
+	}
+	return s
+}
+
+func serverOf(set *shard.Set) *server { return indexerOf(set.Shards[0]).server }
+
+// An index is one definition at work. FT.ALTER makes another. Immutable but for its atomics.
+type index struct {
+	*inverted.Layout
+	database int
+	name     string
+	filter   *aggregate.Condition // nil for none
+	// holders counts the catalog, the parts and the queries that use the vector indexes. The last one closes them.
+	holders atomic.Int32
+	queries atomic.Int64
+}
+
+func newIndex(database int, name string, definition *schema.Index) (*index, error) {
+	x := &index{database: database, name: name}
+	if definition.Filter != "" {
+		var err error
+		if x.filter, err = aggregate.ParseCondition(definition.Filter); err != nil {
+			return nil, err
+		}
+	}
+	if _, err := newSources(definition, x.filter); err != nil {
+		return nil, err
+	}
+	x.Layout = inverted.NewLayout(definition)
+	x.holders.Store(1)
+	return x, nil
+}
+
+// hold reports false if the index is closed. Otherwise release has to follow.
+func (x *index) hold() bool {
+	for {
+		if n := x.holders.Load(); n == 0 || x.holders.CompareAndSwap(n, n+1) {
+			return n > 0
+		}
+	}
+}
+
+func (x *index) release() {
+	if x.holders.Add(-1) == 0 {
+		x.Layout.Close()
+	}
+}
+
+// A catalog is all indexes at one time, by database and name. Immutable once published.
+type catalog struct {
+	definitions []indexes.Definition
+	indexes     []*index // beside the definitions
+}
+
+// position returns where an index is or would be.
+func (c *catalog) position(database int, name string) (at int, exists bool) {
+	return slices.BinarySearchFunc(c.definitions, name, func(d indexes.Definition, name string) int {
+		return cmp.Or(cmp.Compare(d.Database, database), cmp.Compare(d.Name, name))
+	})
+}
+
+// in returns the definitions of one database.
+func (c *catalog) in(database int) (first int, some []indexes.Definition) {
+	first, _ = c.position(database, "")
+	end, _ := c.position(database+1, "")
+	return first, c.definitions[first:end]
+}
+
+// aliased returns the position of the index that has an alias, or -1.
+func (c *catalog) aliased(database int, alias string) int {
+	first, some := c.in(database)
+	if at := slices.IndexFunc(some, func(d indexes.Definition) bool { return slices.Contains(d.Aliases, alias) }); at >= 0 {
+		return first + at
+	}
+	return -1
+}
+
+// find returns the position of the index with a name or an alias, or -1.
+func (c *catalog) find(database int, name string) int {
+	if at, exists := c.position(database, name); exists {
+		return at
+	}
+	return c.aliased(database, name)
+}
+
+// put adds an index, or replaces the one with its name. Other indexes lose its aliases.
+func (c *catalog) put(x *index, aliases []string) {
+	for _, alias := range aliases {
+		c.dropAlias(x.database, alias)
+	}
+	d := indexes.Definition{Database: x.database, Name: x.name, Args: x.Args, Aliases: slices.Sorted(slices.Values(aliases))}
+	if at, exists := c.position(x.database, x.name); exists {
+		c.definitions[at], c.indexes[at] = d, x
+	} else {
+		c.definitions, c.indexes = slices.Insert(c.definitions, at, d), slices.Insert(c.indexes, at, x)
+	}
+}
+
+func (c *catalog) dropAlias(database int, alias string) {
+	if at := c.aliased(database, alias); at >= 0 {
+		d := &c.definitions[at]
+		d.Aliases = slices.DeleteFunc(slices.Clone(d.Aliases), func(other string) bool { return other == alias })
+	}
+}
+
+func (c *catalog) remove(at int) {
+	c.definitions, c.indexes = slices.Delete(c.definitions, at, at+1), slices.Delete(c.indexes, at, at+1)
+}
+
+func (c *catalog) has(x *index) bool {
+	at, exists := c.position(x.database, x.name)
+	return exists && c.indexes[at] == x
+}
+
+// change edits a copy of the catalog, and publishes the copy unless there is an error. The shards follow when they come to it.
+func (s *server) change(edit func(*catalog) error) error {
+	s.changing.Lock()
+	defer s.changing.Unlock()
+	old := s.catalog.Load()
+	next := &catalog{slices.Clone(old.definitions), slices.Clone(old.indexes)}
+	if err := edit(next); err != nil || len(old.indexes)+len(next.indexes) == 0 {
+		return err
+	}
+	s.catalog.Store(next)
+	for _, x := range old.indexes {
+		if !next.has(x) {
+			s.cursors.endAll(x)
+			x.release()
+		}
+	}
+	for _, sh := range s.engine.Shards.Shards {
+		sh.CallIndexer()
+	}
+	return nil
+}
+
+// Definitions implements indexes.Catalog.
+func (s *server) Definitions() []indexes.Definition { return s.catalog.Load().definitions }
+
+// Define implements indexes.Catalog.
+func (s *server) Define(d indexes.Definition) error {
+	if d.Database < 0 || d.Database >= s.engine.Config().Databases {
+		return schema.Errorf("ERR the index %.128s is of database %d, which this server lacks", d.Name, d.Database)
+	}
+	return s.change(func(c *catalog) error {
+		if at, exists := c.position(d.Database, d.Name); exists && slices.Equal(c.definitions[at].Args, d.Args) {
+			c.put(c.indexes[at], d.Aliases)
+			return nil
+		}
+		definition, err := schema.Parse(d.Args)
+		if err != nil {
+			return err
+		}
+		x, err := newIndex(d.Database, d.Name, definition)
+		if err == nil {
+			c.put(x, d.Aliases)
+		}
+		return err
+	})
+}
+
+// Remove implements indexes.Catalog.
+func (s *server) Remove(chosen func(indexes.Definition) bool) {
+	_ = s.change(func(c *catalog) error { // it cannot fail
+		for at := len(c.definitions) - 1; at >= 0; at-- {
+			if chosen(c.definitions[at]) {
+				c.remove(at)
+			}
+		}
+		return nil
+	})
+}

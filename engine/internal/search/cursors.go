@@ -1,0 +1,158 @@
+package search
+
+import (
+	"math"
+	"math/rand/v2"
+	"sync"
+	"time"
+
+	"hyperkv/engine"
+	"hyperkv/engine/users"
+	"hyperkv/internal/search/schema"
+	"hyperkv/resp"
+)
+
+const (
+	// These three are Redis' defaults.
+	pageRowsDefault    = 1000
+	cursorIdleMax      = 5 * time.Minute
+	cursorsPerIndexMax = 128
+
+	errNoCursor resp.Error = "Cursor not found"
+)
+
+// cursors are the results of FT.AGGREGATE that clients read in pages. A cursor has finished rows, so later writes do not change
+// it. Its memory counts as that of a query. Safe for concurrent use.
+type cursors struct {
+	mu   sync.Mutex // guards byID and the cursors in it
+	byID map[int64]*cursor
+}
+
+type cursor struct {
+	*result
+	server *server
+	index  *index
+	// account is the only user who may read the cursor.
+	account  *users.Account
+	pageRows int
+	bytes    int64
+	idleMax  time.Duration
+	idle     *time.Timer
+}
+
+// begin answers with the first page, and keeps the other rows with the run's memory.
+func (all *cursors) begin(r *run, rows *result, pageRows int, idleMax time.Duration, w *resp.Writer) error {
+	w.Array(2)
+	if rows.reply(w, pageRows); len(rows.rows) == 0 {
+		return w.Int(0)
+	}
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	if all.of(r.index) >= cursorsPerIndexMax {
+		return schema.Errorf("INDEX_CURSOR_LIMIT of %d has been reached for an index", cursorsPerIndexMax)
+	}
+	if all.byID == nil {
+		all.byID = map[int64]*cursor{}
+	}
+	id := int64(0)
+	for id == 0 || all.byID[id] != nil {
+		id = rand.Int64N(1 << 53) // JavaScript reads these exactly
+	}
+	c := &cursor{result: rows, server: r.server, index: r.index, account: r.account, pageRows: pageRows, bytes: r.counted, idleMax: idleMax}
+	c.idle = time.AfterFunc(idleMax, func() {
+		all.mu.Lock()
+		defer all.mu.Unlock()
+		all.end(id)
+	})
+	all.byID[id], r.counted = c, 0
+	return w.Int(id)
+}
+
+// of counts the cursors of an index. It and end are called with mu held.
+func (all *cursors) of(x *index) (n int) {
+	for _, c := range all.byID {
+		if c.index == x {
+			n++
+		}
+	}
+	return n
+}
+
+func (all *cursors) end(id int64) {
+	if c := all.byID[id]; c != nil {
+		c.idle.Stop()
+		c.server.queryBytes.Add(-c.bytes)
+		delete(all.byID, id)
+	}
+}
+
+// endAll is called when an index is dropped.
+func (all *cursors) endAll(x *index) {
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	for id, c := range all.byID {
+		if c.index == x {
+			all.end(id)
+		}
+	}
+}
+
+// count returns how many cursors the server has, and how many of those are of an index.
+func (all *cursors) count(x *index) (total, ofIndex int) {
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	return len(all.byID), all.of(x)
+}
+
+// withCursor calls use with the cursor that a command names, unless that is of another user or database.
+func withCursor(c *engine.Context, use func(all *cursors, id int64) error) error {
+	id, ok := resp.ParseInt(c.Args[3])
+	if !ok {
+		return schema.Errorf("Bad cursor ID")
+	}
+	all := &serverOf(c.Engine.Shards).cursors
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	by := caller{account: c.Session.Account(), database: c.Session.DB(), command: c.Command.Ruled().ID()}
+	if cursor := all.byID[id]; cursor == nil || cursor.account != by.account || cursor.index.database != by.database {
+		return errNoCursor
+	} else if !by.mayUse(cursor.index.Index, users.Read) {
+		return errNoPermission
+	}
+	return use(all, id)
+}
+
+// FT.CURSOR READ index cursor-id [COUNT count]
+func cursorRead(c *engine.Context) error {
+	a, count := &schema.Args{Rest: schema.Strings(c.Args[4:])}, 0
+	if a.Is("COUNT") {
+		count = a.Int(0, math.MaxInt32)
+	}
+	if a.More() {
+		a.Fail(schema.Errorf("Unknown argument `%.64s`", a.Text()))
+	}
+	if a.Err != nil {
+		return a.Err
+	}
+	return withCursor(c, func(all *cursors, id int64) error {
+		cursor := all.byID[id]
+		if count > 0 {
+			cursor.pageRows = count
+		}
+		cursor.idle.Reset(cursor.idleMax)
+		c.Reply.Array(2)
+		if cursor.reply(c.Reply, cursor.pageRows); len(cursor.rows) == 0 {
+			all.end(id)
+			id = 0
+		}
+		return c.Reply.Int(id)
+	})
+}
+
+// FT.CURSOR DEL index cursor-id
+func cursorDelete(c *engine.Context) error {
+	return withCursor(c, func(all *cursors, id int64) error {
+		all.end(id)
+		return c.Reply.OK()
+	})
+}

@@ -1,0 +1,202 @@
+package search
+
+import (
+	"cmp"
+	"math"
+	"slices"
+
+	"hyperkv/engine/internal/search/inverted"
+	"hyperkv/internal/search/query"
+)
+
+// A finder takes one query through the shards. Owned by its run.
+type finder struct {
+	*run
+	query  *query.Query
+	search *inverted.Search
+	// keys, unless nil, are the only ones that may be found.
+	keys     map[string]bool
+	matchers []*inverted.Matcher // beside run.shards
+	reader   reader
+	vectors  []*vectorSearch // beside query.Vectors
+}
+
+// A found names a document that has matched.
+type found struct {
+	at  int // the position of its shard
+	key string
+}
+
+// newFinder returns when the parts of all shards have what was written before.
+func (r *run) newFinder(q *query.Query, scorer inverted.Scorer, keys map[string]bool) *finder {
+	r.index.queries.Add(1)
+	f := &finder{run: r, query: q, keys: keys, matchers: make([]*inverted.Matcher, len(r.shards))}
+	f.search = inverted.NewSearch(r.index.Layout, q.Root, scorer, r)
+	f.search.Distance = f.distanceInRange
+	r.ends = append(r.ends, f.search.End)
+	if !f.search.NeedsStatistics() && len(q.Vectors) == 0 {
+		return f // each shard is visited once
+	}
+	for at := range r.shards {
+		if f.search.NeedsStatistics() || q.Root.Kind != query.Everything {
+			f.on(at)
+		} else {
+			r.catchUp(at)
+		}
+	}
+	f.search.Weigh()
+	f.beginVectors()
+	return f
+}
+
+// on enters a shard, and returns its matcher.
+func (f *finder) on(at int) *inverted.Matcher {
+	if f.parts[at] == nil {
+		f.catchUp(at)
+	}
+	if p := f.enter(at); f.matchers[at] == nil {
+		f.matchers[at] = f.search.On(p.Part)
+	}
+	return f.matchers[at]
+}
+
+// each visits all documents that the query finds, with their shards' turns. visit may pause, and must not use the Match after that.
+func (f *finder) each(visit func(*inverted.Match)) {
+	if f.query.Nearest == nil {
+		f.eachMatch(visit)
+		return
+	}
+	neighbors := f.nearest()
+	slices.SortStableFunc(neighbors, func(a, b found) int { return cmp.Compare(a.at, b.at) })
+	for _, n := range neighbors {
+		m := f.on(n.at)
+		if document, exists := f.parts[n.at].Find([]byte(n.key)); exists {
+			if d := f.visible(m.Test(document)); d != nil {
+				visit(d)
+			}
+		}
+		f.Pause(50)
+	}
+}
+
+// eachMatch is each without KNN.
+func (f *finder) eachMatch(visit func(*inverted.Match)) {
+	for at := range f.shards {
+		f.on(at).Each(func(d *inverted.Match) {
+			if d = f.visible(d); d != nil {
+				visit(d)
+			}
+		})
+	}
+}
+
+// visible returns nil for a match that the client must not see. A replica keeps keys and fields beyond their time, until its
+// primary removes them. d may be nil.
+func (f *finder) visible(d *inverted.Match) *inverted.Match {
+	if d == nil || f.keys != nil && !f.keys[string(d.Key())] {
+		return nil
+	}
+	if !f.mayHide {
+		return d
+	}
+	f.work += 10
+	s := f.shards[f.at]
+	switch e := s.Stored(f.database, d.Key()); {
+	case s.Hides(e, f.now):
+		return nil
+	case f.index.isDocument(e) && !e.IsStub() && e.MemberDeadline() != 0 && e.MemberDeadline() <= f.now:
+		return f.retested(d.Document)
+	}
+	return d
+}
+
+// retested indexes a document of the shard that the run is on as its key is now, and tests it.
+func (f *finder) retested(document uint32) *inverted.Match {
+	f.check(indexerOf(f.shards[f.at]).updateNow(f.parts[f.at], document))
+	f.work += workPerLook
+	return f.matchers[f.at].Test(document)
+}
+
+// eachValue opens the values of some documents in f.reader, and visits those that still match. The index of a document is its
+// position in the list. visit must not pause, but after may: it follows each visit, when the value is closed.
+func (f *finder) eachValue(documents []found, visit func(i int, d *inverted.Match), after func()) {
+	order := make([]int, len(documents))
+	for i := range order {
+		order[i] = i
+	}
+	slices.SortStableFunc(order, func(a, b int) int { return cmp.Compare(documents[a].at, documents[b].at) })
+	hasBackend, fetched := f.server.engine.Shards.Backend() != nil, 0
+	for n, i := range order {
+		at := documents[i].at
+		if f.on(at); hasBackend && n == fetched {
+			var b batch
+			for more := true; more && fetched < len(order) && documents[order[fetched]].at == at; fetched++ {
+				more = b.add(f.shards[at], f.database, []byte(documents[order[fetched]].key))
+			}
+			f.fetch(&b)
+		}
+		if d := f.open(documents[i]); d != nil {
+			visit(i, d)
+			if f.reader.close(); after != nil {
+				after()
+			}
+		}
+		f.Pause(100)
+	}
+}
+
+// open returns nil, and opens nothing, unless the document matches as its key is now.
+func (f *finder) open(wanted found) (d *inverted.Match) {
+	p, s, key := f.parts[wanted.at], f.shards[wanted.at], []byte(wanted.key)
+	document, exists := p.Find(key)
+	if !exists {
+		return nil
+	}
+	if p.IsPending(document) {
+		d = f.retested(document)
+	} else {
+		d = f.matchers[wanted.at].Test(document)
+	}
+	if d = f.visible(d); d == nil {
+		return nil
+	}
+	e := s.Stored(f.database, key)
+	if !f.index.isDocument(e) {
+		return nil
+	}
+	f.check(f.reader.open(s, f.index, e, f.now))
+	return d
+}
+
+// valueBatch is for how many matches eachWithValue reads the values at a time.
+const valueBatch = fetchDocumentsMax
+
+// eachWithValue is each with the document open in f.reader; see eachValue.
+func (f *finder) eachWithValue(visit func(*inverted.Match), after func()) {
+	var documents []found
+	flush := func() {
+		at := f.at
+		f.eachValue(documents, func(_ int, d *inverted.Match) { visit(d) }, after)
+		if documents = documents[:0]; at >= 0 {
+			f.enter(at)
+		}
+	}
+	f.each(func(d *inverted.Match) {
+		if documents = append(documents, found{f.at, string(d.Key())}); len(documents) == valueBatch {
+			flush()
+		}
+	})
+	flush()
+}
+
+// distanceOf returns the distance of a match from the vector of a clause, or NaN if it has none.
+func (f *finder) distanceOf(d *inverted.Match, v *query.VectorClause) float64 {
+	if v == f.query.Nearest {
+		if distance, known := f.vectors[v.Number].nearest[string(d.Key())]; known {
+			return distance
+		}
+	} else if distance, known := f.distanceInRange(d, v); known && distance <= v.Radius {
+		return distance
+	}
+	return math.NaN()
+}

@@ -1,0 +1,158 @@
+package search
+
+import (
+	"math"
+	"slices"
+	"time"
+
+	"hyperkv/engine/internal/search/inverted"
+	"hyperkv/internal/search/aggregate"
+	"hyperkv/internal/search/schema"
+	"hyperkv/resp"
+)
+
+// An aggregateRequest is one FT.AGGREGATE.
+type aggregateRequest struct {
+	request
+	plan       *aggregate.Plan
+	addsScores bool
+	// pageRows is 0 without WITHCURSOR.
+	pageRows int
+	idleMax  time.Duration
+}
+
+// FT.AGGREGATE index query [option ...] [step ...]
+func aggregation(r *run, args []string, w *resp.Writer) {
+	q := r.newAggregateRequest(args)
+	scorer := inverted.Unscored
+	if q.addsScores {
+		scorer = q.scorer
+	}
+	pipeline := q.plan.Begin(r)
+	q.eachRow(r.newFinder(q.query, scorer, nil), func(row *aggregate.Row) { r.check(pipeline.Push(row)) })
+	r.endLease()
+	r.leave()
+	rows, total, err := pipeline.Finish()
+	r.check(err)
+	result := &result{columns: q.plan.Columns, rows: rows, total: total}
+	if q.pageRows == 0 {
+		result.reply(w, len(rows))
+		return
+	}
+	r.check(r.server.cursors.begin(r, result, q.pageRows, q.idleMax, w))
+}
+
+func (r *run) newAggregateRequest(args []string) *aggregateRequest {
+	q := &aggregateRequest{request: r.newRequest(args[0]), plan: aggregate.NewPlan(r.index.Index)}
+	a := &schema.Args{Rest: args[1:]}
+	for a.More() {
+		switch {
+		case a.Is("ADDSCORES"):
+			q.addsScores = true
+		case a.Is("WITHCURSOR"):
+			q.readCursor(a)
+		case !q.plan.Read(a):
+			q.readOption(a)
+		}
+	}
+	q.parse(a)
+	var given []string
+	for _, v := range q.query.Vectors {
+		if v.Name != "" {
+			given = append(given, v.Name)
+		}
+	}
+	if q.addsScores {
+		given = append(given, aggregate.ScoreProperty)
+	}
+	r.check(q.plan.Resolve(given, q.options.Params))
+	return q
+}
+
+func (q *aggregateRequest) readCursor(a *schema.Args) {
+	for q.pageRows, q.idleMax = pageRowsDefault, cursorIdleMax; ; {
+		if a.Is("COUNT") {
+			q.pageRows = a.Int(1, math.MaxInt32)
+		} else if a.Is("MAXIDLE") {
+			q.idleMax = min(time.Duration(a.Int(1, math.MaxInt32))*time.Millisecond, cursorIdleMax)
+		} else {
+			return
+		}
+	}
+}
+
+// eachRow loads the row of each document that the query finds. push may pause.
+func (q *aggregateRequest) eachRow(f *finder, push func(*aggregate.Row)) {
+	plan := q.plan
+	columns, needsValues := make([]column, len(plan.Loads)), plan.LoadsAll
+	for i, load := range plan.Loads {
+		if columns[i].isScore = q.addsScores && load.Identifier == aggregate.ScoreProperty; !columns[i].isScore {
+			columns[i] = q.newColumn(load.Identifier, load.IsImplicit)
+		}
+		needsValues = needsValues || columns[i].needsValue()
+	}
+	root := q.newColumn("$", false)
+	var row *aggregate.Row
+	load := func(d *inverted.Match) {
+		row = &aggregate.Row{Values: make([]aggregate.Value, plan.Width), Key: string(d.Key())}
+		bytes := 0
+		for i, load := range plan.Loads {
+			row.Values[load.Column] = q.valueOf(f, d, &columns[i], q.options.Dialect >= arrayDialect && !load.IsImplicit)
+			bytes += len(row.Values[load.Column].Text)
+			q.Charge(len(row.Values[load.Column].Text))
+		}
+		if plan.LoadsAll {
+			row.Rest = q.appendAll(f, nil, &root, func(name string) bool { return slices.Contains(plan.Columns, name) })
+		}
+		q.Charge(-bytes) // the pipeline charges what it keeps
+		q.work += 20 + plan.Width
+	}
+	if needsValues {
+		f.eachWithValue(load, func() { push(row) })
+		return
+	}
+	f.each(func(d *inverted.Match) {
+		load(d)
+		push(row)
+	})
+}
+
+// A result is the rows of an FT.AGGREGATE that were not sent yet.
+type result struct {
+	columns []string
+	rows    []*aggregate.Row
+	total   int
+}
+
+// reply takes so many rows, or all that are left.
+func (r *result) reply(w *resp.Writer, count int) {
+	rows := r.rows[:min(count, len(r.rows))]
+	r.rows = r.rows[len(rows):]
+	defer clear(rows)
+	var properties []aggregate.Property
+	replyRow := func(i int) {
+		properties = properties[:0]
+		for column, name := range r.columns {
+			if v := rows[i].Values[column]; v.Kind != aggregate.Missing {
+				properties = append(properties, aggregate.Property{Name: name, Value: v})
+			}
+		}
+		properties = append(properties, rows[i].Rest...)
+		replyProperties(w, properties)
+	}
+	if w.Proto >= 3 {
+		replyResults(w, len(rows), r.total, func(i int) {
+			w.Map(2)
+			w.Simple("extra_attributes")
+			replyRow(i)
+			w.Simple("values")
+			w.Array(0)
+		})
+		return
+	}
+	w.Array(1 + len(rows))
+	w.Int(int64(r.total))
+	for i := range rows {
+		replyRow(i)
+	}
+}

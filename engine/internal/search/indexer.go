@@ -1,0 +1,295 @@
+package search
+
+import (
+	"slices"
+
+	"hyperkv/engine/internal/indexes"
+	"hyperkv/engine/internal/search/inverted"
+	"hyperkv/internal/clock"
+	"hyperkv/shard"
+	"hyperkv/shard/keyspace"
+)
+
+const (
+	// sliceNanos is how long indexing or a query holds a turn at a time.
+	sliceNanos = 200_000
+	// A document is indexed at the end of its unit if it has at most so many words, tags and numbers, and bytes.
+	immediateStepsMax = 512
+	immediateBytesMax = 64 << 10
+	// immediateRecordBytesMax is the same bound for the record that has to go.
+	immediateRecordBytesMax = 4 << 10
+	// From a backlog of backlogDocumentsFree on, each unit that adds to it also works off a slice, so writers cannot outrun indexing.
+	backlogDocumentsFree = 512
+)
+
+// An indexer is the shard.Indexer: one shard's part of each index. Owned by the shard's turn, but for server and shard.
+type indexer struct {
+	server *server
+	shard  *shard.Shard
+	// catalog is the one that parts follow, in its order.
+	catalog *catalog
+	parts   []*part
+	// byDatabase has slices of parts.
+	byDatabase [][]*part
+	// retiring are parts that were replaced, and whose vectors are still to be removed.
+	retiring []*part
+	// nextPart is where Work goes on.
+	nextPart int
+
+	reader reader
+	update inverted.Update
+	// unitEnd is when the unit's time for indexing is over; 0 until the unit has indexed something.
+	unitEnd int64
+	// crowded is a part whose backlog the unit has made too long.
+	crowded *part
+}
+
+// A part is an index on one shard. Owned by the shard's turn.
+type part struct {
+	*inverted.Part
+	index   *index
+	sources sources
+	backlog
+	// chargedBytes is what the shard counts for the part.
+	chargedBytes int64
+	// isClosed tells a query that has paused to begin again.
+	isClosed bool
+	// isProvisional marks a part that was begun inside a script. It may have keys of which an undo tells nobody.
+	isProvisional bool
+
+	failures                   int64
+	lastFailure, lastFailedKey string
+}
+
+func indexerOf(s *shard.Shard) *indexer { return s.Indexer().(*indexer) }
+
+// Catalog is for indexes.Of.
+func (x *indexer) Catalog() indexes.Catalog { return x.server }
+
+// follow gives the shard a part of each index of the newest catalog, and no other.
+func (x *indexer) follow(inScript bool) {
+	newest := x.server.catalog.Load()
+	if newest == x.catalog {
+		return
+	}
+	old := map[*index]*part{}
+	for _, p := range x.parts {
+		if newest.has(p.index) && !p.isProvisional {
+			old[p.index] = p
+		} else {
+			x.retire(p)
+		}
+	}
+	x.catalog, x.parts, x.byDatabase = newest, make([]*part, 0, len(newest.indexes)), nil
+	for _, index := range newest.indexes {
+		p := old[index]
+		if p == nil && index.hold() {
+			if p = x.newPart(index); inScript {
+				p.isProvisional, x.catalog = true, nil
+			}
+		}
+		if p == nil {
+			continue
+		}
+		x.parts = append(x.parts, p)
+		x.byDatabase = append(x.byDatabase, make([][]*part, index.database+1-len(x.byDatabase))...)
+		x.byDatabase[index.database] = x.parts[len(x.parts)-len(x.byDatabase[index.database])-1:]
+	}
+	x.shard.ObserveForIndexer(len(x.parts) > 0)
+}
+
+// newPart takes over a hold on the index.
+func (x *indexer) newPart(index *index) *part {
+	p := &part{Part: inverted.NewPart(index.Layout, x.shard.Index), index: index}
+	p.sources, _ = newSources(index.Index, index.filter) // newIndex has checked them
+	p.walk.isUnderWay = true
+	x.shard.CallIndexer()
+	return p
+}
+
+// retire ends a part. If its index goes on, the part's vectors leave the vector indexes first, in slices.
+func (x *indexer) retire(p *part) {
+	p.isClosed = true
+	if p.chargedBytes != 0 {
+		x.shard.AddIndexBytes(p.index.database, -p.chargedBytes)
+	}
+	x.retiring = append(x.retiring, p)
+	x.shard.CallIndexer()
+}
+
+func (p *part) close() {
+	p.Part.Close()
+	p.index.release()
+}
+
+func (x *indexer) in(database int) []*part {
+	if database >= len(x.byDatabase) {
+		return nil
+	}
+	return x.byDatabase[database]
+}
+
+// partOf returns nil if the index was dropped.
+func (x *indexer) partOf(index *index) *part {
+	parts := x.in(index.database)
+	if at := slices.IndexFunc(parts, func(p *part) bool { return p.index == index }); at >= 0 {
+		return parts[at]
+	}
+	return nil
+}
+
+// charge tells the shard how the size of a part has changed.
+func (x *indexer) charge(p *part) {
+	if bytes := p.Bytes(); bytes != p.chargedBytes {
+		x.shard.AddIndexBytes(p.index.database, bytes-p.chargedBytes)
+		p.chargedBytes = bytes
+	}
+}
+
+// Covers implements shard.Indexer.
+func (x *indexer) Covers(database int, key []byte) bool {
+	for _, p := range x.in(database) {
+		if p.Covers(key) {
+			return true
+		}
+	}
+	return false
+}
+
+// Refresh implements shard.Indexer.
+func (x *indexer) Refresh(database int, key []byte, isEvicted bool) {
+	var e keyspace.Entry
+	for _, p := range x.in(database) {
+		if !p.Covers(key) {
+			continue
+		}
+		if !e.Exists() {
+			e = x.shard.Stored(database, key)
+		}
+		if p.index.isDocument(e) {
+			x.refresh(p, p.Admit(key), e)
+		} else if document, found := p.Find(key); found {
+			x.remove(p, document, isEvicted || p.isStarved)
+		} else {
+			continue
+		}
+		x.charge(p)
+	}
+}
+
+// hasTime reports whether the unit may index one more document.
+func (x *indexer) hasTime() bool {
+	now := clock.Monotonic()
+	if x.unitEnd == 0 {
+		x.unitEnd = now + sliceNanos
+	}
+	return now < x.unitEnd
+}
+
+func (x *indexer) refresh(p *part, document uint32, e keyspace.Entry) {
+	if !e.IsStub() && !p.IsPending(document) && p.RecordBytes(document) <= immediateRecordBytesMax && x.hasTime() {
+		u := &x.update
+		wrong := x.read(p, e, u, immediateBytesMax)
+		if wrong != errTooLong && u.Work(p.Index) <= immediateStepsMax && affords(u) {
+			p.noteFailure(e.Key(), wrong)
+			p.noteFailure(e.Key(), p.Apply(u, document, wrong != nil))
+			return
+		}
+	}
+	x.enqueue(p, document)
+}
+
+// affords reports whether the system has memory for all that a document may add to an index.
+func affords(u *inverted.Update) bool { return shard.AffordsBytes(32 * u.Bytes()) }
+
+func (x *indexer) remove(p *part, document uint32, isUrgent bool) {
+	if p.IsUpdating(document) || p.RecordBytes(document) > immediateRecordBytesMax || !isUrgent && !x.hasTime() {
+		x.enqueue(p, document)
+		return
+	}
+	x.update.Reset(p.Index)
+	_ = p.Apply(&x.update, document, true) // only adding fails
+}
+
+func (x *indexer) enqueue(p *part, document uint32) {
+	if p.Enqueue(document); p.BacklogLen() > backlogDocumentsFree {
+		x.crowded = p
+	}
+	x.shard.CallIndexer()
+}
+
+// read fills an update with the document of an entry that is in memory. The error says why the document stays out of the index.
+func (x *indexer) read(p *part, e keyspace.Entry, u *inverted.Update, bytesMax int) error {
+	u.Reset(p.Index)
+	if err := x.reader.open(x.shard, p.index, e, x.shard.Set().Now()); err != nil {
+		return err
+	}
+	defer x.reader.close()
+	return x.reader.extract(p.index, &p.sources, e.Key(), &u.Document, bytesMax)
+}
+
+// noteFailure keeps for FT.INFO why a document stays out of the index. wrong may be nil.
+func (p *part) noteFailure(key []byte, wrong error) {
+	if wrong != nil && wrong != errFiltered {
+		p.failures, p.lastFailure, p.lastFailedKey = p.failures+1, wrong.Error(), string(key[:min(len(key), 256)])
+	}
+}
+
+// Rebuild implements shard.Indexer.
+func (x *indexer) Rebuild(database int) {
+	parts := x.in(database)
+	for i, old := range parts {
+		old.index.hold() // the old part holds it, so it is not closed
+		x.retire(old)
+		parts[i] = x.newPart(old.index)
+		parts[i].isProvisional = old.isProvisional
+	}
+}
+
+// EndUnit implements shard.Indexer.
+func (x *indexer) EndUnit() {
+	if p := x.crowded; p != nil && !p.isClosed {
+		_ = x.advance(p, p.Ticket(), clock.Monotonic()+sliceNanos, false) // the keeper meets the same obstacle
+	}
+	x.unitEnd, x.crowded = 0, nil
+}
+
+// Work implements shard.Indexer.
+func (x *indexer) Work(end int64) (more bool) {
+	x.follow(false)
+	for len(x.retiring) > 0 {
+		last := len(x.retiring) - 1
+		if p := x.retiring[last]; !x.server.catalog.Load().has(p.index) || !p.Retire() {
+			go p.close() // giving much memory back takes long
+			x.retiring = slices.Delete(x.retiring, last, last+1)
+		}
+		if clock.Monotonic() > end {
+			return true
+		}
+	}
+	for range x.parts {
+		x.nextPart = (x.nextPart + 1) % len(x.parts)
+		p := x.parts[x.nextPart]
+		if x.advance(p, everything, end, false) == errSliceOver {
+			return true
+		}
+		for more = true; more && clock.Monotonic() <= end; {
+			more = p.Compact()
+		}
+		if x.charge(p); more {
+			return p.Compact() || slices.ContainsFunc(x.parts, (*part).hasWork)
+		}
+	}
+	return false
+}
+
+// Close implements shard.Indexer. The first shard also ends the catalog.
+func (x *indexer) Close() {
+	if x.shard.Index == 0 {
+		x.server.Remove(func(indexes.Definition) bool { return true })
+	}
+	for _, p := range slices.Concat(x.parts, x.retiring) {
+		p.close()
+	}
+	x.parts, x.byDatabase, x.retiring = nil, nil, nil
+}

@@ -1,0 +1,224 @@
+package inverted
+
+import (
+	"math"
+	"slices"
+
+	"hyperkv/internal/search/query"
+	"hyperkv/internal/search/schema"
+)
+
+// gapWords is how far apart two fields are, and two values of one field, so that no phrase reaches from one into the other.
+const gapWords = 100
+
+// noteTerms goes through the words and tags of a document once, and notes at each leaf what fits it. It returns the document's
+// length: its words, each with the weight of its field.
+func (m *Matcher) noteTerms(d *Match) (length float64) {
+	s := m.search
+	for _, c := range s.touched {
+		c.isTouched, c.frequencies, c.positions = false, [2]float64{}, c.positions[:0]
+	}
+	s.touched = s.touched[:0]
+	position := int32(0)
+	for _, field := range s.termFields {
+		f, column, words := &s.layout.Fields[field], d.columns[field], 0
+		for at := 0; at < len(column); {
+			code := uint64(column[at])
+			if at++; code >= 0x80 {
+				code, at = uvarintAt(column, at-1)
+			}
+			if code == 0 {
+				position += gapWords
+				continue
+			}
+			if number := uint32(code - 1); m.filter[number/64%filterWords]>>(number%64)&1 != 0 {
+				s.note(m.uses[number], field, position+int32(words))
+			}
+			words++
+		}
+		if f.Type == schema.Text && words > 0 {
+			position, length = position+int32(words)+gapWords, length+f.Weight*float64(words)
+		}
+	}
+	return length
+}
+
+func (s *Search) note(uses []use, field int, position int32) {
+	weight := s.layout.Fields[field].Weight
+	for _, u := range uses {
+		c := u.leaf
+		if !c.Searches(field) {
+			continue
+		}
+		if !c.isTouched {
+			c.isTouched, s.touched = true, append(s.touched, c)
+		}
+		if u.itself {
+			c.frequencies[0] += weight
+		}
+		if u.byStem {
+			c.frequencies[1] += weight
+		}
+		if c.needsPositions && c.Kind == query.Word {
+			c.positions = append(c.positions, position)
+		}
+	}
+}
+
+// evaluate tests the document at hand. A condition that needs positions has them afterwards, if it matches.
+func (s *Search) evaluate(c *condition, length float64) (matches bool, score float64) {
+	switch d := &s.match; c.Kind {
+	case query.Everything:
+		return true, 0
+	case query.And, query.Or:
+		matches, score = s.evaluateChildren(c, length)
+	case query.Not:
+		matches, _ = s.evaluate(c.children[0], length)
+		return !matches, 0
+	case query.Optional:
+		if matches, score = s.evaluate(c.children[0], length); !matches {
+			score = 0
+		}
+		matches = true
+	case query.Word:
+		if matches = c.isTouched; matches {
+			score = s.wordScore(c, length)
+		}
+	case query.Tags:
+		return c.isTouched, 0
+	case query.NumericRange:
+		for column := d.columns[c.Field]; len(column) > 0 && !matches; column = column[numberBytes:] {
+			matches = c.Least <= floatAt(column) && floatAt(column) <= c.Most
+		}
+	case query.GeoRadius:
+		for column := d.columns[c.Field]; len(column) > 0 && !matches; column = column[pointBytes:] {
+			matches = c.Center.MetersTo(pointAt(column)) <= c.Meters
+		}
+	case query.Missing:
+		return d.columns[c.Field] == nil, 0
+	case query.VectorRange:
+		distance, known := s.Distance(d, c.Vector)
+		return known && distance <= c.Vector.Radius, 0
+	}
+	return matches, score * c.Weight
+}
+
+func (s *Search) evaluateChildren(c *condition, length float64) (matches bool, score float64) {
+	c.positions = c.positions[:0]
+	for _, child := range c.children {
+		holds, part := s.evaluate(child, length)
+		switch {
+		case !holds && c.Kind == query.And:
+			return false, 0
+		case !holds:
+			continue
+		case c.Kind == query.Or && s.scorer == DisMax:
+			score = max(score, part)
+		default:
+			score += part
+		}
+		if matches = true; c.needsPositions {
+			c.positions = append(c.positions, child.positions...)
+		} else if c.Kind == query.Or && (s.scorer == Unscored || s.scorer == DocumentScore) {
+			break
+		}
+	}
+	slices.Sort(c.positions)
+	if c.Kind == query.And && (c.Slop != query.AnySlop || c.InOrder) {
+		matches = s.areClose(c)
+	}
+	return matches, score
+}
+
+// areClose reports whether each child that has positions can be given one, so that at most Slop other words lie between them.
+// It moves one cursor for each child from the front to the back, and so takes linear time.
+func (s *Search) areClose(c *condition) bool {
+	var space [8][]int32
+	lists := space[:0]
+	for _, child := range c.children {
+		if len(child.positions) > 0 {
+			lists = append(lists, child.positions)
+		}
+	}
+	slop := int64(c.Slop)
+	if c.Slop == query.AnySlop {
+		slop = math.MaxInt32
+	}
+	for len(lists) > 1 {
+		lowest, least, most := 0, lists[0][0], lists[0][0]
+		for i := 1; i < len(lists); i++ {
+			for c.InOrder && lists[i][0] <= most {
+				if lists[i] = lists[i][1:]; len(lists[i]) == 0 {
+					return false
+				}
+			}
+			if most = max(most, lists[i][0]); lists[i][0] < least {
+				lowest, least = i, lists[i][0]
+			}
+		}
+		if most > least && int64(most-least)+1-int64(len(lists)) <= slop {
+			return true
+		}
+		if lists[lowest] = lists[lowest][1:]; len(lists[lowest]) == 0 {
+			return false
+		}
+	}
+	return true
+}
+
+// The constants of BM25: how soon more occurrences stop counting, and how much the length of a document does.
+const saturation, lengthShare = 1.2, 0.75
+
+// wordScore adds the score of the word itself to that of its stem, so that the very word ranks above its other forms.
+func (s *Search) wordScore(c *condition, length float64) (score float64) {
+	for class, frequency := range c.frequencies {
+		switch weight := c.weights[class]; {
+		case frequency == 0:
+		case s.scorer == BM25Standard:
+			score += weight * frequency * (saturation + 1) / (frequency + saturation*(1-lengthShare+lengthShare*length/max(s.averageLength, math.SmallestNonzeroFloat32)))
+		case s.scorer == BM25Legacy: // Redis has it so, with a 32-bit constant and without the document's length
+			score += weight * frequency / (frequency + float64(float32(saturation))*(0.5+0.5*s.averageLength))
+		case s.scorer == DisMax:
+			score = max(score, frequency)
+		default:
+			score += weight * frequency
+		}
+	}
+	return score
+}
+
+func (s *Search) finishScore(score, length float64) float64 {
+	own := s.layout.Score
+	if column := s.layout.scoreColumn; column >= 0 {
+		own = floatAt(s.match.columns[column])
+	}
+	switch {
+	case s.scorer == Unscored:
+		return 0
+	case s.scorer == DocumentScore:
+		return own
+	case s.scorer == DisMax || score == 0:
+		return score
+	case s.scorer == TFIDF:
+		return own * score / s.highestFrequency()
+	case s.scorer == TFIDFByLength:
+		return own * score / length
+	}
+	return own * score
+}
+
+// highestFrequency is the weighted frequency of the most frequent word of the document at hand.
+func (s *Search) highestFrequency() (highest float64) {
+	frequencies := map[uint64]float64{}
+	for _, field := range s.termFields {
+		f, column := &s.layout.Fields[field], s.match.columns[field]
+		for at := 0; at < len(column) && f.Type == schema.Text; {
+			var code uint64
+			if code, at = uvarintAt(column, at); code > 0 {
+				frequencies[code] += f.Weight
+				highest = max(highest, frequencies[code])
+			}
+		}
+	}
+	return highest
+}

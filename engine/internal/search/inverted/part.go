@@ -1,0 +1,246 @@
+package inverted
+
+import (
+	"encoding/binary"
+	"slices"
+
+	"hyperkv/internal/search/knn"
+	"hyperkv/internal/search/schema"
+	"hyperkv/shard/ds"
+)
+
+// A Layout is what all Parts of an index share. Immutable, but for the vector indexes, which are safe for concurrent use.
+type Layout struct {
+	*schema.Index
+	// Vectors has the vector index of each VECTOR field, and nil for the other fields.
+	Vectors []*knn.Index
+
+	columns int
+	// sortColumns has the column of each field's sort key, and scoreColumn and payloadColumn are those of the record. -1 is none.
+	sortColumns                []int
+	scoreColumn, payloadColumn int
+}
+
+// NewLayout makes the vector indexes of a definition. Close it after its Parts.
+func NewLayout(definition *schema.Index) *Layout {
+	l := &Layout{Index: definition, Vectors: make([]*knn.Index, len(definition.Fields)), columns: len(definition.Fields)}
+	column := func(isWanted bool) int {
+		if !isWanted {
+			return -1
+		}
+		l.columns++
+		return l.columns - 1
+	}
+	for number, f := range definition.Fields {
+		l.sortColumns = append(l.sortColumns, column(f.Sortable && (f.Type == schema.Text || f.Type == schema.Tag)))
+		if f.Type == schema.Vector {
+			l.Vectors[number] = knn.New(f.Vector)
+		}
+	}
+	l.scoreColumn, l.payloadColumn = column(l.ScoreField != ""), column(l.PayloadField != "")
+	return l
+}
+
+// Close gives the memory of the vector indexes back.
+func (l *Layout) Close() {
+	for _, vectors := range l.Vectors {
+		if vectors != nil {
+			vectors.Close()
+		}
+	}
+}
+
+// Owner returns the shard and the document of a knn.Candidate.
+func Owner(owner uint64) (shard int, document uint32) { return int(owner >> 32), uint32(owner) }
+
+// A Part is the documents of one index on one shard. Owned by the shard's turn.
+type Part struct {
+	*Layout
+	shard int
+	arena ds.Arena
+
+	documents, terms table
+	// These trees have pairs of:
+	documentsByHash tree   // the hash of a key, and its document
+	termsByHash     tree   // the hash of a term's text, and the term
+	termsByStem     tree   // the hash of a stem, and a word that has the stem and differs from it
+	words           tree   // the first bytes of a word, and its term
+	postings        tree   // a term, and a document
+	backlog         tree   // a ticket, and a document that may differ from its key's value
+	values          []tree // by field: the first bytes of a tag and its term, or a number or point and its document
+	trees           []*tree
+
+	indexed int
+	// wordCounts has the number of words in each field, over all documents.
+	wordCounts []int64
+	// vectorBytes is what the documents' slots in the vector indexes are charged.
+	vectorBytes int64
+	tickets     uint64
+	// sliced is the update that takes several slices, if one is under way.
+	sliced   *Update
+	matchers []*Matcher
+	// retired is how many documents Retire has gone through.
+	retired uint32
+}
+
+// NewPart makes an empty Part for the shard with an index.
+func NewPart(l *Layout, shard int) *Part {
+	p := &Part{Layout: l, shard: shard, values: make([]tree, len(l.Fields)), wordCounts: make([]int64, len(l.Fields))}
+	p.trees = []*tree{&p.documents.free, &p.terms.free, &p.documentsByHash, &p.termsByHash, &p.termsByStem, &p.words, &p.postings, &p.backlog}
+	for i := range p.values {
+		p.trees = append(p.trees, &p.values[i])
+	}
+	for number, t := range p.trees {
+		t.arena, t.number = &p.arena, uint16(number)
+	}
+	return p
+}
+
+// Counts are the size of a Part, or of several.
+type Counts struct {
+	Documents, Terms, Postings, Words, Backlog int64
+	PostingBytes, VectorBytes, Bytes           int64
+}
+
+// Count adds the size of the part.
+func (p *Part) Count(c *Counts) {
+	c.Documents += int64(p.indexed)
+	c.Terms += int64(p.words.count)
+	c.Postings += int64(p.postings.count)
+	c.Backlog += int64(p.backlog.count)
+	c.PostingBytes += int64(p.postings.leaves) * (leafBytes + branchBytes)
+	c.VectorBytes += p.vectorBytes
+	c.Bytes += p.Bytes()
+	for _, n := range p.wordCounts {
+		c.Words += n
+	}
+}
+
+// Bytes is the memory of the part, with its share of the vector indexes.
+func (p *Part) Bytes() int64 {
+	leaves := 0
+	for _, t := range p.trees {
+		leaves += t.leaves
+	}
+	return p.arena.Bytes() + p.vectorBytes + int64(leaves)*branchBytes + 4*(int64(p.documents.end)+int64(p.terms.end))
+}
+
+// Find returns the number of a key that is indexed or on the backlog.
+func (p *Part) Find(key []byte) (document uint32, found bool) {
+	hash := hashIn(0, key)
+	for c := p.documentsByHash.seek(pair{high: hash}); c.upTo(hash); c.next() {
+		if string(p.recordOf(c.low).key()) == string(key) {
+			return c.low, true
+		}
+	}
+	return 0, false
+}
+
+// Admit is Find that gives a new key a number. An Update or Enqueue has to follow.
+func (p *Part) Admit(key []byte) (document uint32) {
+	document, found := p.Find(key)
+	if found {
+		return document
+	}
+	document = p.documents.take()
+	var space [keyAt + 64]byte
+	*p.documents.at(document) = p.store(appendRecordHead(space[:0], 0, document, 0, 0, key), nil)
+	p.documentsByHash.insert(pair{hashIn(0, key), document})
+	return document
+}
+
+// Key returns the key of a document, borrowed until the part changes.
+func (p *Part) Key(document uint32) []byte { return p.recordOf(document).key() }
+
+// RecordBytes is about how long it takes to remove a document: each byte may be a posting.
+func (p *Part) RecordBytes(document uint32) int { return len(p.recordOf(document)) }
+
+// Enqueue puts a document on the backlog, where it keeps its ticket if it has one.
+func (p *Part) Enqueue(document uint32) {
+	if r := p.recordOf(document); !r.has(isQueued) {
+		r[flagsAt] |= isQueued
+		p.tickets++
+		p.backlog.insert(pair{p.tickets, document})
+	}
+}
+
+// IsPending reports whether a document is on the backlog, or is being updated in slices.
+func (p *Part) IsPending(document uint32) bool {
+	return p.recordOf(document).has(isQueued) || p.IsUpdating(document)
+}
+
+// Ticket is that of the last document that has joined the backlog.
+func (p *Part) Ticket() uint64 { return p.tickets }
+
+// HasReached reports whether all documents up to a ticket are updated.
+func (p *Part) HasReached(ticket uint64) bool {
+	first, exists := p.backlog.first()
+	return (!exists || first.high > ticket) && (p.sliced == nil || p.sliced.ticket > ticket)
+}
+
+// BacklogLen is how many documents wait.
+func (p *Part) BacklogLen() int { return p.backlog.count }
+
+// Backlog yields the documents that wait, the oldest first. The part must not change meanwhile.
+func (p *Part) Backlog(yield func(document uint32) bool) {
+	for c := p.backlog.seek(pair{}); c.tree != nil && yield(c.low); c.next() {
+	}
+}
+
+// Compact takes one step in giving back the memory of removed documents, and reports whether there is more to do.
+func (p *Part) Compact() (more bool) {
+	const objects = 32
+	return p.documents.trim() || p.terms.trim() || p.arena.Compact(objects, p.relocate)
+}
+
+func (p *Part) relocate(ref ds.Ref) {
+	switch object := p.object(ref); objectKind(object[0]) {
+	case leafObject:
+		p.trees[p.postings.leafAt(ref).tree].relocate(ref)
+	case recordObject:
+		*p.documents.at(binary.LittleEndian.Uint32(object[numberAt:])) = p.arena.Relocate(ref, len(object))
+	case termObject:
+		*p.terms.at(binary.LittleEndian.Uint32(object[numberAt:])) = p.arena.Relocate(ref, len(object))
+	}
+}
+
+// Retire takes one step in removing the part's vectors from vector indexes that go on without the part, and reports whether there
+// is more to do. Only Close may follow.
+func (p *Part) Retire() (more bool) {
+	if p.sliced != nil {
+		_ = p.Resume(64) // a document that fails is not indexed
+		return true
+	}
+	columns := make([][]byte, len(p.Fields))
+	for end := p.retired + 64; p.retired < end && p.vectorBytes > 0; p.retired++ {
+		p.recordOf(p.retired).columns(columns)
+		for field, column := range columns {
+			for ; p.Vectors[field] != nil && len(column) > 0; column = column[vectorBytes:] {
+				p.removeVector(field, column)
+			}
+		}
+	}
+	return p.vectorBytes > 0
+}
+
+func (p *Part) removeVector(field int, entry []byte) {
+	p.Vectors[field].Remove(knn.Slot(binary.LittleEndian.Uint32(entry)))
+	p.vectorBytes -= int64(p.Vectors[field].SlotBytes())
+}
+
+// Close gives the part's memory back.
+func (p *Part) Close() {
+	p.documents.close()
+	p.terms.close()
+	p.arena.Close()
+}
+
+// eachMatcher visits the matchers whose queries go on, and forgets the others.
+func (p *Part) eachMatcher(visit func(*Matcher)) {
+	if len(p.matchers) > 0 {
+		p.matchers = slices.DeleteFunc(p.matchers, func(m *Matcher) bool { return m.search.hasEnded.Load() })
+	}
+	for _, m := range p.matchers {
+		visit(m)
+	}
+}

@@ -1,0 +1,146 @@
+package inverted
+
+import (
+	"math"
+	"sync/atomic"
+
+	"hyperkv/internal/search/query"
+	"hyperkv/internal/search/schema"
+)
+
+// A Pacer divides the work of a query into slices.
+type Pacer interface {
+	// Pause counts work, in units of about ten nanoseconds. It may give the shard's turn away for a while, and reports whether it has.
+	// It ends the query by a panic, which passes through this package.
+	Pause(work int) (hasPaused bool)
+	// Charge counts memory that the query keeps, and ends the query likewise.
+	Charge(bytes int)
+}
+
+// A Scorer is a way to rank the documents that match words.
+type Scorer uint8
+
+// The scorers. Unscored gives each document 0.
+const (
+	Unscored Scorer = iota
+	BM25Standard
+	BM25Legacy
+	TFIDF
+	TFIDFByLength
+	DisMax
+	DocumentScore
+)
+
+// NeedsStatistics reports whether scores depend on the other documents.
+func (s Scorer) NeedsStatistics() bool { return s >= BM25Standard && s <= TFIDFByLength }
+
+// Statistics are what scores need to know of all documents. They are sums, so they do not depend on how the documents are divided.
+type Statistics struct {
+	Documents int64
+	// Words has the number of words in each field.
+	Words []int64
+	// Frequencies has, for each Word of the query, how many documents have the word itself, and how many have a word of its stem.
+	// A document counts once for each word that fits.
+	Frequencies [][2]int64
+}
+
+// A Search is a query on its way through the Parts of an index. Owned by the query's goroutine, but for hasEnded.
+type Search struct {
+	Statistics Statistics
+	// Distance returns how far a document is from the vector of a VectorRange, or false if the document is out of reach.
+	Distance func(d *Match, v *query.VectorClause) (float64, bool)
+
+	layout *Layout
+	pacer  Pacer
+	scorer Scorer
+	root   *condition
+	// leaves are the conditions of the kinds Word and Tags.
+	leaves []*condition
+	// termFields are the fields that the leaves look at. A scorer needs all text fields, for the length of a document.
+	termFields []int
+	// size is the number of conditions, and averageLength the weighted number of words of an average document.
+	size          int
+	averageLength float64
+	hasEnded      atomic.Bool
+
+	match   Match
+	touched []*condition
+}
+
+// A condition is a node of the query with its state.
+type condition struct {
+	*query.Node
+	children []*condition
+	// leaf is the position in Search.leaves.
+	leaf int
+	// needsPositions reports whether the condition or one above it has a slop or an order.
+	needsPositions bool
+	// weights are the inverse document frequencies of a word and of its stem.
+	weights [2]float64
+
+	// Of the document at hand: the weighted frequencies of a word and of its stem, and the positions of what has matched.
+	isTouched   bool
+	frequencies [2]float64
+	positions   []int32
+}
+
+// NewSearch prepares a query. End has to follow.
+func NewSearch(l *Layout, root *query.Node, scorer Scorer, pacer Pacer) *Search {
+	s := &Search{layout: l, pacer: pacer, scorer: scorer}
+	s.match = Match{layout: l, columns: make([][]byte, l.columns)}
+	s.root = s.prepare(root, false)
+	hasWords := false
+	isSearched := make([]bool, len(l.Fields))
+	for _, c := range s.leaves {
+		if c.Kind == query.Tags {
+			isSearched[c.Field] = true
+		}
+		hasWords = hasWords || c.Kind == query.Word
+	}
+	for field := range l.Fields {
+		if isSearched[field] || hasWords && l.Fields[field].Type == schema.Text {
+			s.termFields = append(s.termFields, field)
+		}
+	}
+	if !hasWords && scorer != Unscored {
+		s.scorer = DocumentScore
+	}
+	s.Statistics = Statistics{Words: make([]int64, len(l.Fields)), Frequencies: make([][2]int64, len(s.leaves))}
+	return s
+}
+
+func (s *Search) prepare(n *query.Node, needsPositions bool) *condition {
+	c := &condition{Node: n, needsPositions: needsPositions || n.Kind == query.And && (n.Slop != query.AnySlop || n.InOrder)}
+	if s.size++; n.Kind == query.Word || n.Kind == query.Tags {
+		c.leaf, s.leaves = len(s.leaves), append(s.leaves, c)
+	}
+	for _, child := range n.Children {
+		c.children = append(c.children, s.prepare(child, c.needsPositions))
+	}
+	return c
+}
+
+// NeedsStatistics reports whether all Parts have to be counted, and Weigh called, before the first document is tested.
+func (s *Search) NeedsStatistics() bool { return s.scorer.NeedsStatistics() }
+
+// Weigh takes in the Statistics.
+func (s *Search) Weigh() {
+	documents := float64(max(s.Statistics.Documents, 1))
+	s.averageLength = 0
+	for field, words := range s.Statistics.Words {
+		s.averageLength += s.layout.Fields[field].Weight * float64(words) / documents
+	}
+	for i, c := range s.leaves {
+		for class, frequency := range s.Statistics.Frequencies[i] {
+			n := min(float64(max(frequency, 1)), documents)
+			if s.scorer == BM25Standard {
+				c.weights[class] = math.Log(1 + (documents-n+0.5)/(n+0.5))
+			} else {
+				c.weights[class] = math.Logb(1 + (documents+1)/n)
+			}
+		}
+	}
+}
+
+// End lets the Parts forget the search. Any goroutine may call it, without a turn.
+func (s *Search) End() { s.hasEnded.Store(true) }

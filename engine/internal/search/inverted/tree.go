@@ -1,0 +1,316 @@
+package inverted
+
+import (
+	"encoding/binary"
+	"math"
+	"slices"
+
+	"hyperkv/shard/ds"
+)
+
+// A pair is an item of a tree: a term, a hash or a value, and the number of a document or term.
+type pair struct {
+	high uint64
+	low  uint32
+}
+
+func (p pair) less(q pair) bool { return p.high < q.high || p.high == q.high && p.low < q.low }
+
+// A tree is an ordered set of pairs.
+//
+//	chunks ──► branch │ branch │ …      in the Go heap, without pointers: about a tenth of the tree
+//	              └──► leaf: kind 1 │ length 1 │ tree 2 │ pair │ pair │ …
+//
+// A pair is coded by its difference from the pair before it. With the same high, that is the uvarint 2 × (low - last low).
+// Otherwise it is the uvarints 2 × low + 1 and high - last high. So most postings take one byte, and rare terms share a leaf.
+//
+// Invariant: no leaf is empty, and the first pair of a leaf is at least its branch's and below the next branch's.
+type tree struct {
+	arena  *ds.Arena
+	number uint16
+	chunks [][]branch
+	leaves int
+	count  int
+}
+
+type branch struct {
+	high uint64
+	low  uint32
+	leaf ds.Ref
+}
+
+func (b *branch) first() pair { return pair{b.high, b.low} }
+
+const (
+	leafBytes     = 256
+	leafBodyBytes = leafBytes - 4
+	// pairBytesMax is the longest code of a pair.
+	pairBytesMax = binary.MaxVarintLen32 + binary.MaxVarintLen64
+	// chunkBranchesMax is the length at which a chunk is split.
+	chunkBranchesMax = 256
+	// branchBytes is what a branch is charged, with its chunk's spare room.
+	branchBytes = 24
+)
+
+type leaf struct {
+	kind   objectKind
+	length uint8
+	tree   uint16
+	body   [leafBodyBytes]byte
+}
+
+func (t *tree) leafAt(ref ds.Ref) *leaf { return (*leaf)(t.arena.Slot(ref)) }
+
+func (l *leaf) pairs() []byte { return l.body[:l.length] }
+
+func appendPair(dst []byte, last, p pair) []byte {
+	if p.high == last.high {
+		return binary.AppendUvarint(dst, uint64(p.low-last.low)<<1)
+	}
+	return binary.AppendUvarint(binary.AppendUvarint(dst, uint64(p.low)<<1|1), p.high-last.high)
+}
+
+// nextPair decodes the pair at a position, and returns the position behind it.
+func nextPair(body []byte, at int, last pair) (pair, int) {
+	if c := body[at]; c&0x81 == 0 {
+		return pair{last.high, last.low + uint32(c>>1)}, at + 1
+	}
+	return nextLongPair(body, at, last)
+}
+
+func nextLongPair(body []byte, at int, last pair) (pair, int) {
+	code, at := uvarintAt(body, at)
+	if code&1 == 0 {
+		return pair{last.high, last.low + uint32(code>>1)}, at
+	}
+	step, at := uvarintAt(body, at)
+	return pair{last.high + step, uint32(code >> 1)}, at
+}
+
+// uvarintAt reads a uvarint that this package has written, and returns the position behind it.
+func uvarintAt(b []byte, at int) (n uint64, _ int) {
+	for shift := 0; ; shift += 7 {
+		c := b[at]
+		if at, n = at+1, n|uint64(c&0x7f)<<(shift&63); c < 0x80 {
+			return n, at
+		}
+	}
+}
+
+// A spot is the position of a branch.
+type spot struct{ chunk, index int }
+
+func (t *tree) branchAt(s spot) *branch { return &t.chunks[s.chunk][s.index] }
+
+func (t *tree) after(s spot) (_ spot, exists bool) {
+	if s.index+1 < len(t.chunks[s.chunk]) {
+		return spot{s.chunk, s.index + 1}, true
+	}
+	return spot{s.chunk + 1, 0}, s.chunk+1 < len(t.chunks)
+}
+
+// spotOf returns the branch under which a pair belongs. The tree is not empty.
+func (t *tree) spotOf(p pair) (s spot) {
+	for n := len(t.chunks); n > 1; n -= n / 2 {
+		if !p.less(t.chunks[s.chunk+n/2][0].first()) {
+			s.chunk += n / 2
+		}
+	}
+	chunk := t.chunks[s.chunk]
+	for n := len(chunk); n > 1; n -= n / 2 {
+		if !p.less(chunk[s.index+n/2].first()) {
+			s.index += n / 2
+		}
+	}
+	return s
+}
+
+// locate finds the first pair of a leaf that is not below p. That pair lies from at up to end, behind the pair last. If there is
+// none, at and end are the leaf's length.
+func locate(body []byte, p pair) (last, found pair, at, end int) {
+	for ; at < len(body); last, at = found, end {
+		if found, end = nextPair(body, at, last); !found.less(p) {
+			return last, found, at, end
+		}
+	}
+	return last, last, at, at
+}
+
+// insert reports false if the tree has the pair already.
+func (t *tree) insert(p pair) bool {
+	var space [leafBodyBytes + 2*pairBytesMax]byte
+	if t.count == 0 {
+		t.chunks, t.count = [][]branch{{t.newLeaf(p, appendPair(space[:0], pair{}, p))}}, 1
+		return true
+	}
+	s := t.spotOf(p)
+	b := t.branchAt(s)
+	l := t.leafAt(b.leaf)
+	last, next, at, end := locate(l.pairs(), p)
+	if end > at && next == p {
+		return false
+	}
+	if t.count++; p.less(b.first()) {
+		b.high, b.low = p.high, p.low
+	}
+	tail := appendPair(space[:0], last, p)
+	if end > at {
+		tail = append(appendPair(tail, p, next), l.pairs()[end:]...)
+	}
+	if at+len(tail) <= leafBodyBytes {
+		l.length = uint8(at + copy(l.body[at:], tail))
+		return true
+	}
+	keep := leafBodyBytes / 2
+	if end == at { // pairs often arrive in their order
+		keep = leafBodyBytes * 7 / 8
+	}
+	var whole [leafBodyBytes + 2*pairBytesMax]byte
+	t.split(s, append(append(whole[:0], l.body[:at]...), tail...), keep)
+	return true
+}
+
+// split divides a body that is too long between its leaf, which keeps about so many bytes, and a new leaf.
+func (t *tree) split(s spot, body []byte, keep int) {
+	at := 0
+	first, end := nextPair(body, 0, pair{})
+	for end <= keep {
+		at = end
+		first, end = nextPair(body, at, first)
+	}
+	l := t.leafAt(t.branchAt(s).leaf)
+	l.length = uint8(copy(l.body[:], body[:at]))
+	var space [leafBodyBytes]byte
+	chunk := slices.Insert(t.chunks[s.chunk], s.index+1, t.newLeaf(first, append(appendPair(space[:0], pair{}, first), body[end:]...)))
+	if t.chunks[s.chunk] = chunk; len(chunk) == chunkBranchesMax {
+		t.chunks[s.chunk] = slices.Clone(chunk[:len(chunk)/2])
+		t.chunks = slices.Insert(t.chunks, s.chunk+1, slices.Clone(chunk[len(chunk)/2:]))
+	}
+}
+
+func (t *tree) newLeaf(first pair, body []byte) branch {
+	ref := t.arena.Alloc(leafBytes)
+	l := t.leafAt(ref)
+	l.kind, l.tree, l.length = leafObject, t.number, uint8(copy(l.body[:], body))
+	t.leaves++
+	return branch{first.high, first.low, ref}
+}
+
+// remove reports false if the tree lacks the pair.
+func (t *tree) remove(p pair) bool {
+	if t.count == 0 {
+		return false
+	}
+	s := t.spotOf(p)
+	l := t.leafAt(t.branchAt(s).leaf)
+	body := l.pairs()
+	last, found, at, end := locate(body, p)
+	if end == at || found != p {
+		return false
+	}
+	if t.count--; end < len(body) { // the next pair's code is no longer than the two codes that it replaces
+		next, behind := nextPair(body, end, p)
+		at = len(appendPair(body[:at], last, next))
+		at += copy(body[at:], body[behind:])
+	}
+	if l.length = uint8(at); at == 0 {
+		t.dropLeaf(s)
+	} else if at < leafBodyBytes/3 && len(t.chunks[s.chunk]) > 1 {
+		t.merge(spot{s.chunk, min(s.index, len(t.chunks[s.chunk])-2)})
+	}
+	return true
+}
+
+// merge moves the pairs of the next leaf into a leaf, if they fit.
+func (t *tree) merge(s spot) {
+	nextSpot := spot{s.chunk, s.index + 1}
+	l, next := t.leafAt(t.branchAt(s).leaf), t.leafAt(t.branchAt(nextSpot).leaf)
+	if int(l.length)+int(next.length) > leafBodyBytes-2*pairBytesMax {
+		return
+	}
+	first, end := nextPair(next.pairs(), 0, pair{})
+	last, _, _, _ := locate(l.pairs(), first)
+	l.length = uint8(len(append(appendPair(l.pairs(), last, first), next.pairs()[end:]...)))
+	t.dropLeaf(nextSpot)
+}
+
+func (t *tree) dropLeaf(s spot) {
+	t.arena.Free(t.branchAt(s).leaf, leafBytes)
+	t.leaves--
+	switch chunk := slices.Delete(t.chunks[s.chunk], s.index, s.index+1); {
+	case len(chunk) == 0:
+		t.chunks = slices.Delete(t.chunks, s.chunk, s.chunk+1)
+	case len(chunk) < cap(chunk)/4:
+		t.chunks[s.chunk] = slices.Clone(chunk)
+	default:
+		t.chunks[s.chunk] = chunk
+	}
+}
+
+// relocate gives a leaf another slot of the arena.
+func (t *tree) relocate(ref ds.Ref) {
+	first, _ := nextPair(t.leafAt(ref).pairs(), 0, pair{})
+	t.branchAt(t.spotOf(first)).leaf = t.arena.Relocate(ref, leafBytes)
+}
+
+// A cursor is at a pair of a tree, or beyond the last. It is valid until the tree changes.
+type cursor struct {
+	pair
+	tree *tree // nil beyond the last pair
+	spot spot
+	body []byte
+	end  int
+}
+
+// seek returns a cursor at the first pair that is not below p.
+func (t *tree) seek(p pair) (c cursor) {
+	if t.count == 0 {
+		return c
+	}
+	c.tree, c.spot = t, t.spotOf(p)
+	c.body = t.leafAt(t.branchAt(c.spot).leaf).pairs()
+	var at int
+	if _, c.pair, at, c.end = locate(c.body, p); at == c.end {
+		c.next()
+	}
+	return c
+}
+
+// upTo reports whether the cursor is at a pair whose high is at most so much.
+func (c *cursor) upTo(high uint64) bool { return c.tree != nil && c.high <= high }
+
+func (c *cursor) next() {
+	if c.end == len(c.body) {
+		var exists bool
+		if c.spot, exists = c.tree.after(c.spot); !exists {
+			c.tree = nil
+			return
+		}
+		c.body, c.end, c.pair = c.tree.leafAt(c.tree.branchAt(c.spot).leaf).pairs(), 0, pair{}
+	}
+	c.pair, c.end = nextPair(c.body, c.end, c.pair)
+}
+
+// first returns the lowest pair.
+func (t *tree) first() (_ pair, exists bool) {
+	c := t.seek(pair{})
+	return c.pair, c.tree != nil
+}
+
+// estimate returns about how many pairs have a high between two bounds, and 0 only if there is none.
+func (t *tree) estimate(least, most uint64) (n int) {
+	const countedMax = 64
+	c := t.seek(pair{high: least})
+	for ; c.upTo(most) && n < countedMax; c.next() {
+		n++
+	}
+	if !c.upTo(most) {
+		return n
+	}
+	end := t.spotOf(pair{most, math.MaxUint32})
+	leaves := end.index - c.spot.index
+	for _, chunk := range t.chunks[c.spot.chunk:end.chunk] {
+		leaves += len(chunk)
+	}
+	return n + leaves*t.count/t.leaves
+}

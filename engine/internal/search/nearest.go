@@ -1,0 +1,240 @@
+package search
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"hyperkv/engine/internal/search/inverted"
+	"hyperkv/internal/search/knn"
+	"hyperkv/internal/search/query"
+	"hyperkv/internal/search/schema"
+)
+
+// A vector index is shared by all shards, and is searched without a turn. So it only proposes documents. Their shards test them,
+// and compute the distances from the documents' own numbers.
+
+// A vectorSearch is the state of one query.VectorClause.
+type vectorSearch struct {
+	*knn.Search
+	field  *schema.Field
+	source source
+	// nearest has the exact distances of the candidates for KNN that match, by key.
+	nearest map[string]float64
+	// inRange has those of the documents within the radius of a VectorRange.
+	inRange map[rangeKey]float64
+	reader  reader
+}
+
+// A rangeKey names one version of a document.
+type rangeKey struct {
+	shard    int
+	document uint32
+	version  uint64
+}
+
+// candidateBytes is about what a query keeps for a candidate, beside its key.
+const candidateBytes = 96
+
+// beginVectors begins the search of each clause, and gives the matchers the candidates of ranges.
+func (f *finder) beginVectors() {
+	f.leave()
+	for _, clause := range f.query.Vectors {
+		v := &vectorSearch{field: &f.index.Fields[clause.Field], nearest: map[string]float64{}, inRange: map[rangeKey]float64{}}
+		v.source, _ = newSource(f.index.Index, v.field.Identifier) // newIndex has checked it
+		v.Search = f.index.Vectors[clause.Field].Begin(v.field.Element.Decode(nil, clause.Vector), func() bool { return f.isLate() != nil })
+		f.vectors, f.ends = append(f.vectors, v), append(f.ends, v.End)
+	}
+	for _, clause := range f.query.Vectors {
+		if clause != f.query.Nearest {
+			f.proposeRange(clause)
+		}
+	}
+}
+
+func (f *finder) checkWalk(err error) {
+	if err != nil {
+		f.fail(cmp.Or(f.isLate(), schema.Errorf("ERR %s", err)))
+	}
+}
+
+// byShard returns the documents of candidates, by the positions of their shards.
+func (f *finder) byShard(candidates []knn.Candidate) map[int][]uint32 {
+	documents := map[int][]uint32{}
+	for _, c := range candidates {
+		if shard, document := inverted.Owner(c.Owner); shard < len(f.shards) {
+			documents[shard] = append(documents[shard], document)
+		}
+	}
+	return documents
+}
+
+func (f *finder) proposeRange(clause *query.VectorClause) {
+	f.leave()
+	candidates, err := f.vectors[clause.Number].Within(clause.Radius, clause.Epsilon)
+	f.checkWalk(err)
+	f.Charge(len(candidates) * candidateBytes)
+	for at, documents := range f.byShard(candidates) {
+		f.on(at).Propose(clause, documents)
+		if f.server.engine.Shards.Backend() != nil {
+			f.measureStubs(clause, at, documents)
+		}
+	}
+}
+
+// measureStubs notes the distances of the candidates for a range while their values are in memory.
+func (f *finder) measureStubs(clause *query.VectorClause, at int, documents []uint32) {
+	for len(documents) > 0 {
+		var b batch
+		for more := true; more && b.keys < len(documents); {
+			var key []byte
+			if d := f.matchers[at].Open(documents[b.keys]); d != nil {
+				key = d.Key()
+			}
+			more = b.add(f.shards[at], f.database, key)
+		}
+		f.fetch(&b)
+		for _, document := range documents[:b.keys] {
+			if d := f.matchers[at].Open(document); d != nil {
+				f.measure(d, clause, true)
+			}
+			f.Pause(100)
+		}
+		documents = documents[b.keys:]
+	}
+}
+
+// distanceInRange is inverted.Search.Distance. A value on disk that was no candidate is out of reach.
+func (f *finder) distanceInRange(d *inverted.Match, clause *query.VectorClause) (float64, bool) {
+	return f.measure(d, clause, false)
+}
+
+func (f *finder) measure(d *inverted.Match, clause *query.VectorClause, mayBlock bool) (distance float64, known bool) {
+	v, s, key := f.vectors[clause.Number], f.shards[f.at], rangeKey{d.Shard, d.Document, d.Version()}
+	if distance, known = v.inRange[key]; known {
+		return distance, true
+	}
+	e := s.Stored(f.database, d.Key())
+	if !f.index.isDocument(e) || e.IsStub() && !mayBlock {
+		return 0, false
+	}
+	f.check(v.reader.open(s, f.index, e, f.now))
+	defer v.reader.close()
+	f.work += 20 + v.field.Vector.Dim/4
+	if distance, known = v.reader.distance(&v.source, v.field, clause.Vector); known && distance <= clause.Radius {
+		f.Charge(candidateBytes)
+		v.inRange[key] = distance
+	}
+	return distance, known
+}
+
+// nearest returns the K nearest documents that match. With a narrow filter it looks at the vectors of all matches. Otherwise the
+// vector index proposes more and more documents, until enough of those match or that has cost as much.
+func (f *finder) nearest() []found {
+	clause := f.query.Nearest
+	v, all := f.vectors[clause.Number], f.index.Vectors[clause.Field].Len()
+	if clause.K == 0 {
+		return nil
+	}
+	matches := f.estimate(all)
+	propose := func(k int) ([]knn.Candidate, bool, error) { return v.Nearest(k, clause.EF) }
+	r := ranked{seen: map[uint64]bool{}}
+	for k, isAmong := clause.K*all/max(matches, 1), false; ; k *= 4 {
+		if !isAmong && f.scansFilter(k, matches, all) {
+			slots := f.slotsOfMatches(clause.Field)
+			propose = func(k int) ([]knn.Candidate, bool, error) {
+				candidates, err := v.NearestAmong(k, slots)
+				return candidates, len(candidates) >= len(slots) || k >= len(slots), err
+			}
+			k, isAmong = clause.K, true
+		}
+		f.leave()
+		k = max(k, clause.K)
+		candidates, isExhausted, err := propose(k)
+		f.checkWalk(err)
+		f.rank(&r, candidates)
+		if isExhausted || len(candidates) < k || len(r.neighbors) == clause.K && v.nearest[r.neighbors[clause.K-1].key] <= reach(candidates, k) {
+			return r.neighbors
+		}
+	}
+}
+
+// estimate returns about how many of all vectors belong to documents that match.
+func (f *finder) estimate(all int) (matches int) {
+	if f.keys != nil {
+		return min(len(f.keys), all)
+	} else if f.query.Root.Kind == query.Everything {
+		return all
+	}
+	for at := range f.shards {
+		matches += f.on(at).Estimate()
+	}
+	return min(matches, all)
+}
+
+// scansFilter reports whether testing all matches is cheaper than asking the vector index for k candidates. A walk through a
+// graph costs about as much for each candidate as eight matches do.
+func (f *finder) scansFilter(k, matches, all int) bool {
+	if f.query.Root.Kind == query.Everything && f.keys == nil {
+		return false
+	}
+	return f.query.Nearest.ScansFilter || !f.index.Fields[f.query.Nearest.Field].Vector.Graph || 8*k >= matches || 16*k >= all
+}
+
+func (f *finder) slotsOfMatches(field int) (slots []knn.Slot) {
+	f.eachMatch(func(d *inverted.Match) {
+		slots = d.AppendSlots(slots, field)
+		f.Charge(8)
+	})
+	return slots
+}
+
+// reach returns a distance within which k candidates surely lie. A vector that was not proposed lies beyond it.
+func reach(candidates []knn.Candidate, k int) float64 {
+	bounds := make([]float64, len(candidates))
+	for i, c := range candidates {
+		bounds[i] = c.Most
+	}
+	slices.Sort(bounds)
+	return bounds[k-1]
+}
+
+// ranked is the best documents among the candidates so far.
+type ranked struct {
+	seen      map[uint64]bool // owners
+	neighbors []found         // at most K, the nearest first
+}
+
+// rank tests the candidates that are new, and takes those that match among the neighbors.
+func (f *finder) rank(r *ranked, candidates []knn.Candidate) {
+	clause := f.query.Nearest
+	v := f.vectors[clause.Number]
+	fresh := slices.DeleteFunc(slices.Clone(candidates), func(c knn.Candidate) bool {
+		isKnown := r.seen[c.Owner]
+		r.seen[c.Owner] = true
+		return isKnown
+	})
+	f.Charge(len(fresh) * candidateBytes)
+	var matches []found
+	for at, documents := range f.byShard(fresh) {
+		for _, document := range documents {
+			if d := f.visible(f.on(at).Test(document)); d != nil {
+				matches = append(matches, found{at, string(d.Key())})
+				f.Charge(len(d.Key()))
+			}
+			f.Pause(30)
+		}
+	}
+	f.eachValue(matches, func(i int, _ *inverted.Match) {
+		f.work += v.field.Vector.Dim / 4
+		_, isKnown := v.nearest[matches[i].key]
+		if distance, exists := f.reader.distance(&v.source, v.field, clause.Vector); exists && !isKnown {
+			v.nearest[matches[i].key], r.neighbors = distance, append(r.neighbors, matches[i])
+		}
+	}, nil)
+	f.leave()
+	slices.SortFunc(r.neighbors, func(a, b found) int {
+		return cmp.Or(cmp.Compare(v.nearest[a.key], v.nearest[b.key]), strings.Compare(a.key, b.key))
+	})
+	r.neighbors = r.neighbors[:min(len(r.neighbors), clause.K)]
+}

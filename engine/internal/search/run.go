@@ -1,0 +1,336 @@
+package search
+
+import (
+	"errors"
+	"math"
+	"runtime"
+	"time"
+
+	"hyperkv/engine"
+	"hyperkv/engine/users"
+	"hyperkv/internal/clock"
+	"hyperkv/internal/search/schema"
+	"hyperkv/resp"
+	"hyperkv/shard"
+)
+
+const (
+	// timeoutDefault is far above Redis' 500 ms, because a time-out is an error here, and never a shorter answer.
+	timeoutDefault = 10 * time.Second
+	never          = math.MaxInt64
+	// workPerLook is after how much work a query looks at the clock: about 20 µs.
+	workPerLook = 2000
+	// fetchPoll is how often a query looks whether the backlog's values have been read.
+	fetchPoll = 200 * time.Microsecond
+
+	// All queries and cursors together may have an eighth of max_memory, within these bounds. They count it in steps.
+	queryBytesMin, queryBytesMax = 16 << 20, 1 << 30
+	queryBytesStep               = 64 << 10
+)
+
+// A reading is the body of a command that reads the index in its first argument. It ends early by run.fail.
+type reading func(r *run, args []string, w *resp.Writer)
+
+// start runs the command on a goroutine of its own.
+func (body reading) start(s *engine.Session, c *engine.Command, args [][]byte) bool {
+	by, own := &caller{session: s, account: s.Account(), database: s.DB(), command: c.ID()}, schema.Strings(args)
+	server := serverOf(s.Engine().Shards)
+	s.Engine().Shards.LongAhead()
+	s.Query(c, args, func(w *resp.Writer) error { return body.on(server, by, own, w) })
+	return true
+}
+
+// inUnit runs the command inside MULTI or a script.
+func (body reading) inUnit(c *shard.Call) error {
+	return body.on(serverOf(c.Set()), callerOf(c), schema.Strings(c.Args), c.Reply)
+}
+
+func (body reading) on(s *server, by *caller, args []string, w *resp.Writer) error {
+	missing, mark := errNoSuchIndex(args[1]), w.Len()
+	if resp.WordIs([]byte(args[0]), "FT.INFO") {
+		missing = errUnknownIndex
+	}
+	return s.execute(by, args[1], missing, func(r *run) {
+		w.Buf = w.Buf[:mark]
+		body(r, args[2:], w)
+	})
+}
+
+// A run is one attempt at a query: its hold on an index, its turn, its time and its memory. It is the inverted.Pacer and the
+// aggregate.Meter. Owned by the query's goroutine.
+type run struct {
+	*caller
+	server *server
+	index  *index
+	shards []*shard.Shard
+
+	// holder is nil for a caller that holds all turns.
+	holder *shard.Holder
+	// parts has the part of each shard that the run has been on. at is the position of the shard that it is on, or -1.
+	parts []*part
+	at    int
+	// now is the time of the slice, and mayHide what Shard.MayHideKeys has said of that time.
+	now     int64
+	mayHide bool
+	lease   *shard.Lease
+
+	began, deadline, sliceEnd int64
+	work                      int
+	// bytes is the run's memory, of which the server has been told counted.
+	bytes, counted, bytesMax int64
+	// ends are called when the run is over, without a turn.
+	ends []func()
+}
+
+// An abort is the panic that ends a run.
+type abort struct{ err error }
+
+func (r *run) fail(err error) { panic(abort{err}) }
+
+func (r *run) check(err error) {
+	if err != nil {
+		r.fail(err)
+	}
+}
+
+// errAgain has a query begin again, because the index has been rebuilt or replaced under it.
+var errAgain = errors.New("the query begins again")
+
+// execute runs a query on the index with a name or an alias. missing is the error if there is none.
+func (s *server) execute(by *caller, name string, missing error, query func(*run)) error {
+	for began := clock.Monotonic(); ; {
+		all := s.catalog.Load()
+		at := all.find(by.database, name)
+		if at < 0 {
+			return missing
+		}
+		x := all.indexes[at]
+		if !by.mayUse(x.Index, users.Read) {
+			return errNoPermission
+		}
+		if !x.hold() {
+			continue
+		}
+		shards := s.engine.Shards.Shards
+		r := &run{caller: by, server: s, index: x, shards: shards, parts: make([]*part, len(shards)), at: -1, began: began}
+		if err := r.attempt(query); err != errAgain {
+			return err
+		}
+	}
+}
+
+func (r *run) attempt(query func(*run)) (err error) {
+	r.setTimeout(timeoutDefault)
+	if r.bytesMax = r.server.memoryMax(); r.session != nil {
+		r.bytesMax = engine.WithinAllowance(r.session, r.bytesMax)
+	}
+	if r.call == nil {
+		r.holder = r.server.engine.Shards.NewHolder()
+		r.server.processors <- struct{}{}
+	}
+	r.sliceEnd = clock.Monotonic() + sliceNanos
+	defer func() {
+		thrown := recover()
+		a, isAbort := thrown.(abort)
+		if thrown != nil && !isAbort {
+			panic(thrown)
+		}
+		err = a.err
+		r.end()
+	}()
+	query(r)
+	return nil
+}
+
+func (r *run) end() {
+	r.endLease()
+	if r.leave(); r.holder != nil {
+		<-r.server.processors
+	}
+	for _, end := range r.ends {
+		end()
+	}
+	r.server.queryBytes.Add(-r.counted)
+	r.index.release()
+}
+
+// setTimeout counts from the arrival of the command. 0 is no limit.
+func (r *run) setTimeout(d time.Duration) {
+	if r.deadline = r.began + int64(d); d == 0 {
+		r.deadline = never
+	}
+}
+
+// isLate returns why the run has to end, or nil.
+func (r *run) isLate() error {
+	select {
+	case <-r.server.engine.ShutdownRequested():
+		return errShutdown
+	default:
+	}
+	if clock.Monotonic() > r.deadline {
+		return errTimeout
+	}
+	return nil
+}
+
+// enter takes the turn of the shard at a position, in place of the one that the run has, and returns the shard's part.
+func (r *run) enter(at int) *part {
+	if r.at == at {
+		return r.parts[at]
+	}
+	r.leave()
+	s := r.shards[at]
+	if r.now = s.Set().Now(); r.holder != nil {
+		r.holder.Enter(r.shards[at : at+1])
+	} else {
+		r.now = r.call.Now
+	}
+	r.at, r.mayHide = at, s.MayHideKeys(r.database, r.now)
+	if r.parts[at] == nil {
+		x := indexerOf(s)
+		if x.follow(r.call != nil && r.call.InScript); r.call != nil {
+			s.RefreshIndexes()
+		}
+		r.parts[at] = x.partOf(r.index)
+	}
+	if p := r.parts[at]; p == nil || p.isClosed {
+		r.check(r.isLate())
+		r.fail(errAgain)
+	}
+	return r.parts[at]
+}
+
+func (r *run) leave() {
+	if r.at >= 0 && r.holder != nil {
+		r.holder.Exit()
+	}
+	r.at = -1
+}
+
+// aside gives the turn and the processor away while wait runs, and then begins another slice on the same shard.
+func (r *run) aside(wait func()) {
+	at := r.at
+	r.leave()
+	<-r.server.processors
+	wait()
+	r.server.processors <- struct{}{}
+	if at >= 0 {
+		r.enter(at)
+	}
+	r.sliceEnd = clock.Monotonic() + sliceNanos
+}
+
+// Pause implements inverted.Pacer.
+func (r *run) Pause(work int) (hasPaused bool) {
+	if r.work += work; r.work < workPerLook {
+		return false
+	}
+	if r.work = 0; clock.Monotonic() < r.sliceEnd {
+		return false
+	}
+	r.check(r.isLate())
+	return r.endSlice()
+}
+
+func (r *run) endSlice() (hasPaused bool) {
+	if r.holder == nil {
+		r.sliceEnd = clock.Monotonic() + sliceNanos
+		return false
+	}
+	r.server.engine.Shards.LongAhead()
+	r.aside(runtime.Gosched)
+	return true
+}
+
+// Spend implements aggregate.Meter. A row is the run's own, so the run may pause beside it.
+func (r *run) Spend(work int) { r.Pause(work) }
+
+// Charge implements inverted.Pacer and aggregate.Meter.
+func (r *run) Charge(bytes int) {
+	if r.bytes += int64(bytes); r.bytes <= r.counted+queryBytesStep {
+		return
+	}
+	all := r.server.queryBytes.Add(r.bytes - r.counted)
+	if r.counted = r.bytes; r.bytes > r.bytesMax || all > r.server.memoryMax() && r.bytesMax != never {
+		r.fail(errQueryMemory)
+	}
+}
+
+// bytesLeft is how much more the run may have.
+func (r *run) bytesLeft() int { return int(max(r.bytesMax-r.bytes, 0)) }
+
+func (s *server) memoryMax() int64 {
+	if limit := s.engine.Params.Int("max_memory"); limit > 0 {
+		return max(queryBytesMin, min(limit/8, queryBytesMax))
+	}
+	return queryBytesMax
+}
+
+// catchUp enters a shard, and returns when its part has all that was written before.
+func (r *run) catchUp(at int) *part {
+	p := r.enter(at)
+	r.check(r.awaitBacklog(p))
+	return p
+}
+
+// awaitBacklog works off the backlog of the shard that the run is on. The error is a reply.
+func (r *run) awaitBacklog(p *part) error {
+	x := indexerOf(r.shards[r.at])
+	for ticket := p.Ticket(); ; {
+		err := x.advance(p, ticket, r.sliceEnd, r.holder == nil)
+		if err != errSliceOver && err != errFetching {
+			return err
+		}
+		switch late := r.isLate(); {
+		case late == errTimeout && p.isBuilding():
+			return schema.Errorf("LOADING the index is being built, and has %.0f %% of the keys", 100*r.progress())
+		case late != nil:
+			return late
+		case err == errFetching:
+			r.aside(func() { time.Sleep(fetchPoll) })
+		default:
+			r.endSlice()
+		}
+	}
+}
+
+// progress is the part of the keys that the walks of all shards have seen. It is 1 only if the index is built.
+func (r *run) progress() float64 {
+	seen, keys, isBuilding := 0, 0, false
+	for at := range r.shards {
+		p := r.enter(at)
+		if keys += p.walk.keys; p.walk.isUnderWay {
+			seen += min(p.walk.seen, p.walk.keys)
+		} else {
+			seen += p.walk.keys
+		}
+		isBuilding = isBuilding || p.isBuilding()
+	}
+	if !isBuilding {
+		return 1
+	}
+	return min(float64(seen)/float64(max(keys, 1)), 0.99)
+}
+
+// fetch loads the values of a batch of the shard that the run is on. They stay in memory until the next fetch or endLease.
+func (r *run) fetch(b *batch) {
+	if len(b.needs) == 0 || r.holder == nil {
+		return
+	}
+	set := r.server.engine.Shards
+	needs := make(shard.Needs, len(set.Shards))
+	needs[r.shards[r.at].Index] = b.needs
+	r.aside(func() {
+		r.lease.End()
+		r.lease, _ = set.Fetch(needs, false) // without mustFit there is no error
+	})
+}
+
+func (r *run) endLease() {
+	if r.lease != nil {
+		r.leave()
+		r.lease.End()
+		r.lease = nil
+	}
+}
