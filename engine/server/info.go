@@ -44,6 +44,7 @@ var sections = []section{
 	{"cluster", "Cluster", true, (*report).cluster},
 	{"crdt", "CRDT", false, (*report).site},
 	{"storage", "Storage", false, (*report).storage},
+	{"search", "Search", false, (*report).search},
 	{"tenants", "Tenants", false, (*report).tenants},
 	{"keyspace", "Keyspace", true, (*report).keyspace},
 	{"keysizes", "Keysizes", false, (*report).keySizes},

@@ -14,6 +14,7 @@ import (
 
 	"hyperkv/engine"
 	"hyperkv/engine/internal/builtin"
+	"hyperkv/engine/internal/indexes"
 	"hyperkv/shard"
 	"hyperkv/shard/evict"
 )
@@ -415,6 +416,22 @@ func (r *report) modules() {
 	for _, m := range builtin.Modules(r.e) {
 		r.text("module", "name="+m.Name+",ver="+strconv.Itoa(m.Version)+",api=1,filters=0,usedby=[],using=[],options=[]")
 	}
+}
+
+// search has Redis' names where Redis has the figure.
+func (r *report) search() {
+	catalog := indexes.Of(r.e.Shards)
+	if catalog == nil {
+		return
+	}
+	t := catalog.Totals()
+	r.int("search_number_of_indexes", t.Indexes)
+	r.int("search_number_of_active_indexes_indexing", t.Building)
+	r.int("search_total_num_docs_in_indexes", t.Documents)
+	r.int("search_used_memory_indexes", t.Bytes)
+	r.int("search_used_memory_queries", t.QueryBytes)
+	r.int("search_backlog", t.Backlog)
+	r.int("search_unlinked_vectors", t.UnlinkedVectors)
 }
 
 // each calls visit for every command and subcommand that was ever asked for. The

@@ -63,7 +63,7 @@ var allowed = []struct {
 	{"cmd/hyperkv/remote", []string{"internal/client", "resp"}},
 
 	// The server family shows what the family of keys knows about a key, and that of connections about a client.
-	{"engine/server", []string{"engine/internal/builtin", "engine/internal/clusternode", "engine/internal/proxynote", "engine/internal/datatype", "engine/users", "engine/connection", "engine/keys", "engine/snapshot", "engine", "shard", "shard/evict", "shard/keyspace", "shard/object", "resp", "internal/..."}},
+	{"engine/server", []string{"engine/internal/builtin", "engine/internal/indexes", "engine/internal/clusternode", "engine/internal/proxynote", "engine/internal/datatype", "engine/users", "engine/connection", "engine/keys", "engine/snapshot", "engine", "shard", "shard/evict", "shard/keyspace", "shard/object", "resp", "internal/..."}},
 	{"engine/embedded", []string{"engine/internal/bulkdel", "engine/internal/search", "engine/internal/datatype", "engine/*", "engine", "resp", "internal/..."}},
 	// Where the engine meets what keeps its data.
 	{"engine/tiering", []string{"engine", "persist/backend", "persist/journal", "internal/diskspace", "internal/shell", "shard", "shard/keyspace", "shard/object"}},
@@ -190,6 +190,7 @@ var allowed = []struct {
 	{"internal/search/knn", []string{"internal/prefetch", "internal/vector"}},
 	{"internal/search/text", nil},
 	{"internal/search/ranking", nil},
+	{"internal/search/searchtest", []string{"internal/testkit", "resp"}},
 	{"internal/search/schema", []string{"internal/search/knn", "internal/search/text", "resp"}},
 	{"internal/search/query", []string{"internal/search/knn", "internal/search/schema", "internal/search/text"}},
 	{"internal/search/aggregate", []string{"internal/search/ranking", "internal/search/schema", "internal/search/text", "resp"}},
@@ -215,7 +216,7 @@ var allowed = []struct {
 
 // forTests are imported by tests only.
 var forTests = []string{"internal/testkit", "internal/difftest", "internal/familykit", "internal/lua/luatest", "persist/disk/frail", "shard/crdt/crdttest",
-	"internal/clustertest", "internal/systemtest", "bench/internal/toy"}
+	"internal/clustertest", "internal/search/searchtest", "internal/systemtest", "bench/internal/toy"}
 
 // doors names for each third-party library the one package that lets it in. Tests
 // may use what they like.

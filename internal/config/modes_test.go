@@ -36,6 +36,7 @@ var declared = []struct {
 		auth_password users aclfile acl_pubsub_default acllog_max_len enable_debug_command enable_protected_configs protected_mode
 		event_loops processor_governor cpu_affinity pipeline_order redis_version
 		worker_threads shard_inline netio_engine databases disable_thp script_memory_max script_undo_limit busy_reply_threshold
+		search_timeout search_default_dialect
 		max_memory maxmemory_clients storage_backend data_dir aof_fsync_policy save node_id site_id
 		load_redis_files dbfilename appendfilename appenddirname aof_load_truncated aof_load_corrupt_tail_max_size
 		enable_tls tls_port tls_cert tls_key tls_ca tls_cluster tls_replication tls_auth_clients tls_auth_clients_user

@@ -26,5 +26,6 @@ func (p *Params) Declines(name, text string) bool {
 // OfNode says that a setting is about a node's own files, addresses or process.
 func (k *Key) OfNode() bool {
 	return k.Immutable || k.Protected || k.Unlisted || k.Fixed != "" || k.Section == secTLS || k.Section == secLogs ||
-		strings.Contains(k.Name, "_announce_") || k.Name == "bind_source_addr" || k.Name == "availability_zone" || k.Name == "pipeline_order"
+		strings.Contains(k.Name, "_announce_") || k.Name == "bind_source_addr" || k.Name == "availability_zone" || k.Name == "pipeline_order" ||
+		strings.HasPrefix(k.Name, "search_")
 }

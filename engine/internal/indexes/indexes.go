@@ -32,6 +32,17 @@ type Catalog interface {
 	Define(Definition) error
 	// Remove drops the indexes that a function chooses.
 	Remove(chosen func(Definition) bool)
+	// Totals waits for no shard.
+	Totals() Totals
+}
+
+// Totals are sums over all indexes of a server.
+type Totals struct {
+	Indexes, Building int64
+	// Progress is that of the index which is farthest from being built, from 0 to 1.
+	Progress                            float64
+	Documents, Backlog, UnlinkedVectors int64
+	Bytes, QueryBytes                   int64
 }
 
 // Of returns nil for a server without the commands of search.

@@ -48,10 +48,11 @@ type index struct {
 	// holders counts the catalog, the parts and the queries that use the vector indexes. The last one closes them.
 	holders atomic.Int32
 	queries atomic.Int64
+	gauges  []gauges // by shard
 }
 
-func newIndex(database int, name string, definition *schema.Index) (*index, error) {
-	x := &index{database: database, name: name}
+func (s *server) newIndex(database int, name string, definition *schema.Index) (*index, error) {
+	x := &index{database: database, name: name, gauges: make([]gauges, len(s.engine.Shards.Shards))}
 	if definition.Filter != "" {
 		var err error
 		if x.filter, err = aggregate.ParseCondition(definition.Filter); err != nil {
@@ -186,7 +187,7 @@ func (s *server) Define(d indexes.Definition) error {
 		if err != nil {
 			return err
 		}
-		x, err := newIndex(d.Database, d.Name, definition)
+		x, err := s.newIndex(d.Database, d.Name, definition)
 		if err == nil {
 			c.put(x, d.Aliases)
 		}

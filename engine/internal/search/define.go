@@ -51,7 +51,7 @@ func create(c *shard.Call) error {
 			return errNoPermission
 		}
 		if err = checkName(name); err == nil {
-			x, err = newIndex(by.database, name, definition)
+			x, err = serverOf(c.Set()).newIndex(by.database, name, definition)
 		}
 		if err == nil {
 			all.put(x, nil)
@@ -99,7 +99,7 @@ func alter(c *shard.Call) error {
 		if err != nil {
 			return err
 		}
-		x, err := newIndex(old.database, old.name, definition)
+		x, err := serverOf(c.Set()).newIndex(old.database, old.name, definition)
 		if err == nil {
 			all.put(x, all.definitions[at].Aliases)
 		}

@@ -29,7 +29,12 @@ func aggregation(r *run, args []string, w *resp.Writer) {
 		scorer = q.scorer
 	}
 	pipeline := q.plan.Begin(r)
-	q.eachRow(r.newFinder(q.query, scorer, nil), func(row *aggregate.Row) { r.check(pipeline.Push(row)) })
+	f, push := r.newFinder(q.query, scorer, nil), func(row *aggregate.Row) { r.check(pipeline.Push(row)) }
+	if q.query.Nearest == nil {
+		q.eachRow(f, push)
+	} else {
+		q.eachNeighbor(f, push)
+	}
 	r.endLease()
 	r.leave()
 	rows, total, err := pipeline.Finish()
@@ -115,6 +120,22 @@ func (q *aggregateRequest) eachRow(f *finder, push func(*aggregate.Row)) {
 		load(d)
 		push(row)
 	})
+}
+
+// eachNeighbor is eachRow for KNN, whose rows come in the order of their distances.
+func (q *aggregateRequest) eachNeighbor(f *finder, push func(*aggregate.Row)) {
+	var rows []*aggregate.Row
+	q.eachRow(f, func(row *aggregate.Row) {
+		q.Charge(row.Bytes())
+		rows = append(rows, row)
+	})
+	f.leave()
+	v := f.vectors[q.query.Nearest.Number]
+	slices.SortFunc(rows, func(a, b *aggregate.Row) int { return v.compare(a.Key, b.Key) })
+	for _, row := range rows {
+		q.Charge(-row.Bytes())
+		push(row)
+	}
 }
 
 // A result is the rows of an FT.AGGREGATE that were not sent yet.

@@ -103,6 +103,7 @@ func (x *indexer) newPart(index *index) *part {
 	p := &part{Part: inverted.NewPart(index.Layout, x.shard.Index), index: index}
 	p.sources, _ = newSources(index.Index, index.filter) // newIndex has checked them
 	p.walk.isUnderWay = true
+	index.gauges[x.shard.Index].publish(p)
 	x.shard.CallIndexer()
 	return p
 }
@@ -138,8 +139,9 @@ func (x *indexer) partOf(index *index) *part {
 	return nil
 }
 
-// charge tells the shard how the size of a part has changed.
+// charge tells the shard and the gauges how the size of a part has changed.
 func (x *indexer) charge(p *part) {
+	p.index.gauges[x.shard.Index].publish(p)
 	if bytes := p.Bytes(); bytes != p.chargedBytes {
 		x.shard.AddIndexBytes(p.index.database, bytes-p.chargedBytes)
 		p.chargedBytes = bytes

@@ -28,6 +28,7 @@ func (r *run) takeCensus() (c census) {
 	var f *finder
 	for at := range r.shards {
 		p := r.enter(at)
+		_ = indexerOf(r.shards[at]).advance(p, 0, r.sliceEnd, false) // a small index is built at once; the keeper meets any obstacle too
 		if !p.isBuilding() {
 			if err := r.awaitBacklog(p); err != nil {
 				c.obstacle = err.Error()
@@ -51,7 +52,7 @@ func (r *run) takeCensus() (c census) {
 			}
 		})
 	}
-	c.progress = r.progress()
+	c.progress = r.index.progress()
 	r.leave()
 	return c
 }
@@ -66,11 +67,8 @@ func info(r *run, _ []string, w *resp.Writer) {
 	replyWords(m.field("index_options"), x.Options)
 	replyDefinition(m.field("index_definition"), x.Index)
 	m.field("attributes").Array(len(x.Fields))
-	unlinked := 0
 	for i := range x.Fields {
-		if replyField(w, &x.Fields[i]); x.Vectors[i] != nil {
-			unlinked += x.Vectors[i].Unlinked()
-		}
+		replyField(w, &x.Fields[i])
 	}
 	megabytes := func(name string, bytes int64) { m.field(name).Double(float64(bytes) / (1 << 20)) }
 	ratio := func(name string, a, b int64) { m.field(name).Double(float64(a) / float64(max(b, 1))) }
@@ -114,7 +112,7 @@ func info(r *run, _ []string, w *resp.Writer) {
 	errors.end()
 	m.field("field statistics").Array(0)
 	m.field("backlog").Int(c.Backlog)
-	m.field("unlinked_vectors").Int(int64(unlinked))
+	m.field("unlinked_vectors").Int(x.unlinkedVectors())
 	m.end()
 }
 

@@ -26,6 +26,11 @@ type vectorSearch struct {
 	reader  reader
 }
 
+// compare orders two candidates for KNN, by their keys.
+func (v *vectorSearch) compare(a, b string) int {
+	return cmp.Or(cmp.Compare(v.nearest[a], v.nearest[b]), strings.Compare(a, b))
+}
+
 // A rangeKey names one version of a document.
 type rangeKey struct {
 	shard    int
@@ -233,8 +238,6 @@ func (f *finder) rank(r *ranked, candidates []knn.Candidate) {
 		}
 	}, nil)
 	f.leave()
-	slices.SortFunc(r.neighbors, func(a, b found) int {
-		return cmp.Or(cmp.Compare(v.nearest[a.key], v.nearest[b.key]), strings.Compare(a.key, b.key))
-	})
+	slices.SortFunc(r.neighbors, func(a, b found) int { return v.compare(a.key, b.key) })
 	r.neighbors = r.neighbors[:min(len(r.neighbors), clause.K)]
 }

@@ -13,11 +13,8 @@ import (
 	"hyperkv/internal/search/schema"
 )
 
-const (
-	dialectDefault = 1
-	// From arrayDialect on, a JSON path returns all its values as an array. Later dialects only tune how Redis sorts.
-	arrayDialect, dialectMax = 3, 4
-)
+// From arrayDialect on, a JSON path returns all its values as an array. Later dialects only tune how Redis sorts.
+const arrayDialect, dialectMax = 3, 4
 
 // A request has the options that FT.SEARCH and FT.AGGREGATE share.
 type request struct {
@@ -31,7 +28,8 @@ type request struct {
 }
 
 func (r *run) newRequest(text string) request {
-	return request{run: r, text: text, scorer: inverted.BM25Standard, options: query.Options{Dialect: dialectDefault, Language: r.index.Language, Slop: query.AnySlop}}
+	options := query.Options{Dialect: int(r.server.engine.Params.Int("search_default_dialect")), Language: r.index.Language, Slop: query.AnySlop}
+	return request{run: r, text: text, scorer: inverted.BM25Standard, options: options}
 }
 
 var scorers = map[string]inverted.Scorer{

@@ -15,9 +15,7 @@ import (
 )
 
 const (
-	// timeoutDefault is far above Redis' 500 ms, because a time-out is an error here, and never a shorter answer.
-	timeoutDefault = 10 * time.Second
-	never          = math.MaxInt64
+	never = math.MaxInt64
 	// workPerLook is after how much work a query looks at the clock: about 20 µs.
 	workPerLook = 2000
 	// fetchPoll is how often a query looks whether the backlog's values have been read.
@@ -120,7 +118,7 @@ func (s *server) execute(by *caller, name string, missing error, query func(*run
 }
 
 func (r *run) attempt(query func(*run)) (err error) {
-	r.setTimeout(timeoutDefault)
+	r.setTimeout(r.server.engine.Params.Duration("search_timeout"))
 	if r.bytesMax = r.server.memoryMax(); r.session != nil {
 		r.bytesMax = engine.WithinAllowance(r.session, r.bytesMax)
 	}
@@ -156,7 +154,7 @@ func (r *run) end() {
 
 // setTimeout counts from the arrival of the command. 0 is no limit.
 func (r *run) setTimeout(d time.Duration) {
-	if r.deadline = r.began + int64(d); d == 0 {
+	if r.deadline = r.began + int64(d); r.deadline <= r.began {
 		r.deadline = never
 	}
 }
@@ -284,7 +282,7 @@ func (r *run) awaitBacklog(p *part) error {
 		}
 		switch late := r.isLate(); {
 		case late == errTimeout && p.isBuilding():
-			return schema.Errorf("LOADING the index is being built, and has %.0f %% of the keys", 100*r.progress())
+			return schema.Errorf("LOADING the index is being built, and has %.0f %% of the keys", 100*r.index.progress())
 		case late != nil:
 			return late
 		case err == errFetching:
@@ -293,24 +291,6 @@ func (r *run) awaitBacklog(p *part) error {
 			r.endSlice()
 		}
 	}
-}
-
-// progress is the part of the keys that the walks of all shards have seen. It is 1 only if the index is built.
-func (r *run) progress() float64 {
-	seen, keys, isBuilding := 0, 0, false
-	for at := range r.shards {
-		p := r.enter(at)
-		if keys += p.walk.keys; p.walk.isUnderWay {
-			seen += min(p.walk.seen, p.walk.keys)
-		} else {
-			seen += p.walk.keys
-		}
-		isBuilding = isBuilding || p.isBuilding()
-	}
-	if !isBuilding {
-		return 1
-	}
-	return min(float64(seen)/float64(max(keys, 1)), 0.99)
 }
 
 // fetch loads the values of a batch of the shard that the run is on. They stay in memory until the next fetch or endLease.

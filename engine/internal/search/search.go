@@ -90,6 +90,19 @@ var Family = engine.Family{Name: familyName, Attach: attach, Commands: []engine.
 		Since:   "1.1.0", Complexity: "O(1)", Syntax: "index:string cursor-id:integer",
 	}},
 }, {
+	Name: "FT.CONFIG", Arity: -2, Flags: engine.Admin, Categories: familyName, Words: true,
+	Summary: "Reads and changes the settings of search on this server.",
+	Since:   "1.0.0", Complexity: "O(1)",
+	Subcommands: []engine.Command{{
+		Name: "GET", Arity: 3, Session: configGet, Flags: engine.Admin | engine.NoScript,
+		Summary: "Returns the options whose names fit a pattern.",
+		Since:   "1.0.0", Complexity: "O(1)", Syntax: "option",
+	}, {
+		Name: "SET", Arity: 4, Session: configSet, Flags: engine.Admin | engine.NoScript,
+		Summary: "Sets TIMEOUT or DEFAULT_DIALECT.",
+		Since:   "1.0.0", Complexity: "O(1)", Syntax: "option value",
+	}},
+}, {
 	Name: "FT.TAGVALS", Arity: 3, Start: reading(tagValues).start, Run: reading(tagValues).inUnit, Scope: engine.ScopeAll, Flags: queries | engine.Dangerous, Databases: selected,
 	Summary: "Returns the different tags of a field.",
 	Since:   "1.0.0", Complexity: "O(N) with the number of tags", Syntax: "index:string field",

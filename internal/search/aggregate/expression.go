@@ -129,9 +129,17 @@ var operators = []operator{
 	{"+", 4, arithmetic(func(x, y float64) float64 { return x + y })},
 	{"-", 4, arithmetic(func(x, y float64) float64 { return x - y })},
 	{"*", 5, arithmetic(func(x, y float64) float64 { return x * y })},
-	{"/", 5, arithmetic(func(x, y float64) float64 { return x / y })},
+	{"/", 5, arithmetic(divide)},
 	{"%", 5, arithmetic(math.Mod)},
 	{"^", powerRank, arithmetic(math.Pow)},
+}
+
+// divide gives NaN for a division by zero, as Redis does.
+func divide(x, y float64) float64 {
+	if y == 0 {
+		return math.NaN()
+	}
+	return x / y
 }
 
 // arithmetic gives Null if an operand is absent.
@@ -149,7 +157,7 @@ func arithmetic(compute func(x, y float64) float64) func(a, b expression) expres
 
 func mustBeNumber(v Value) float64 {
 	n, ok := v.AsNumber()
-	if !ok {
+	if isEmpty := v.Kind == String && v.Text == ""; !ok && !isEmpty { // which is 0 in Redis
 		fail("Error converting string '%.64s' to number", v.Text)
 	}
 	return n

@@ -102,10 +102,12 @@ func substring(args []Value) Value {
 		if v.Kind != Number || v.Number != v.Number {
 			fail("Invalid type for an argument of substr: expected a number")
 		}
-		return int(max(-float64(len(whole)), min(v.Number, float64(len(whole)))))
+		return int(max(-float64(len(whole)+1), min(v.Number, float64(len(whole)))))
 	}
 	offset, count := bounded(args[1]), bounded(args[2])
-	if offset < 0 {
+	if offset < -len(whole) {
+		return StringOf("")
+	} else if offset < 0 {
 		offset += len(whole)
 	}
 	if count < 0 {

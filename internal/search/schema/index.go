@@ -126,13 +126,17 @@ func (a *Args) Language() text.Language {
 
 // WithFields returns the definition with the fields that FT.ALTER adds.
 func (x *Index) WithFields(fields []string) (*Index, error) {
-	if len(fields) == 0 {
+	if len(fields) < 2 {
 		return nil, Errorf("No fields provided")
 	}
-	if len(fields) > 1 && !strings.EqualFold(fields[1], "AS") { // or the identifier might read as an option of the field before it
+	if !strings.EqualFold(fields[1], "AS") { // or the identifier might read as an option of the field before it
 		fields = slices.Concat([]string{fields[0], "AS"}, fields)
 	}
-	return Parse(slices.Concat(x.Args, fields))
+	altered, err := Parse(slices.Concat(x.Args, fields))
+	if err == nil && (len(altered.Fields) == len(x.Fields) || !slices.Equal(altered.Fields[:len(x.Fields)], x.Fields)) {
+		err = Errorf("ERR the new fields cannot be told from the options of the last one")
+	}
+	return altered, err
 }
 
 // Field returns the number of the field with a name, or -1.

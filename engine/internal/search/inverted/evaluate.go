@@ -8,8 +8,9 @@ import (
 	"hyperkv/internal/search/schema"
 )
 
-// gapWords is how far apart two fields are, and two values of one field, so that no phrase reaches from one into the other.
-const gapWords = 100
+// Between two values of one field lie valueGap words, and between two fields fieldGap. So no phrase reaches from one into the
+// other. Redis has no gap between fields.
+const valueGap, fieldGap = 100, 1
 
 // noteTerms goes through the words and tags of a document once, and notes at each leaf what fits it. It returns the document's
 // length: its words, each with the weight of its field.
@@ -28,7 +29,7 @@ func (m *Matcher) noteTerms(d *Match) (length float64) {
 				code, at = uvarintAt(column, at-1)
 			}
 			if code == 0 {
-				position += gapWords
+				position += valueGap
 				continue
 			}
 			if number := uint32(code - 1); m.filter[number/64%filterWords]>>(number%64)&1 != 0 {
@@ -37,7 +38,7 @@ func (m *Matcher) noteTerms(d *Match) (length float64) {
 			words++
 		}
 		if f.Type == schema.Text && words > 0 {
-			position, length = position+int32(words)+gapWords, length+f.Weight*float64(words)
+			position, length = position+int32(words)+fieldGap, length+f.Weight*float64(words)
 		}
 	}
 	return length

@@ -1,0 +1,190 @@
+package search_test
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+
+	"hyperkv/internal/testkit"
+	"hyperkv/resp"
+)
+
+// article returns a text of 60 words, of which few are frequent and many are rare, as in a language.
+func article(r *rand.Rand) string {
+	words, zipf := make([]string, 60), rand.NewZipf(r, 1.1, 2, 50_000)
+	for i := range words {
+		words[i] = "w" + strconv.FormatUint(zipf.Uint64()*7919, 36)
+	}
+	return strings.Join(words, " ")
+}
+
+func fillArticles(t *testing.T, c testkit.Client, from, n int) {
+	r := rand.New(rand.NewPCG(1, uint64(from)))
+	fill(t, c, n, func(i int) []string { return []string{"HSET", fmt.Sprintf("article:%07d", from+i), "body", article(r)} })
+}
+
+func TestMemoryIsCountedAndGivenBack(t *testing.T) {
+	const documents = 4000
+	c := serve(t, 2).Dial(t)
+	fillArticles(t, c, 0, documents)
+	bare := fact(t, c, "memory", "used_memory_dataset")
+	do(t, c, "FT.CREATE ix SCHEMA body TEXT")
+	count(t, c, "ix", "*")
+	bytes := fact(t, c, "search", "search_used_memory_indexes")
+	if grown := fact(t, c, "memory", "used_memory_dataset") - bare; bytes < 200*documents || bytes > 800*documents || grown < bytes*9/10 {
+		t.Errorf("the index takes %d bytes for each document, and the dataset has grown by %d", bytes/documents, grown/documents)
+	}
+	fill(t, c, documents, func(i int) []string { return []string{"DEL", fmt.Sprintf("article:%07d", i)} })
+	testkit.Eventually(t, "the index to be empty", func() bool { return fact(t, c, "search", "search_used_memory_indexes") == 0 })
+}
+
+func TestIndexStaysWithinALimit(t *testing.T) {
+	const limit = 2 << 20
+	for name, settings := range map[string][]string{
+		"max_memory": {"max_memory", strconv.Itoa(limit), "eviction_policy", "allkeys-lru"},
+		"quota":      {"database_limits", fmt.Sprintf("db=0 maxmemory=%d", limit), "eviction_policy", "allkeys-lru"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			c := serve(t, 2, settings...).Dial(t)
+			do(t, c, "FT.CREATE ix SCHEMA body TEXT")
+			fillArticles(t, c, 0, 5000)
+			testkit.Eventually(t, "the index to have the keys that eviction has left", func() bool { return count(t, c, "ix", "*") == int(do(t, c, "DBSIZE").Int) })
+			if used := fact(t, c, "memory", "used_memory_dataset"); used > limit*11/10 || used < limit*6/10 {
+				t.Errorf("%d bytes are used", used)
+			}
+		})
+	}
+}
+
+func TestBuildWaitsForMemory(t *testing.T) {
+	const documents = 3000
+	c := serve(t, 2, "eviction_policy", "noeviction").Dial(t)
+	fillArticles(t, c, 0, documents)
+	limit := fact(t, c, "memory", "used_memory") + 200_000
+	do(t, c, "CONFIG SET maxmemory "+strconv.Itoa(limit))
+	do(t, c, "FT.CREATE ix SCHEMA body TEXT")
+	says(t, c, "FT.SEARCH ix *", "OOM the index lacks documents")
+	says(t, c, "FT.INFO ix", "OOM the index lacks documents")
+	if used := fact(t, c, "memory", "used_memory"); used > limit*12/10 || fact(t, c, "search", "search_number_of_active_indexes_indexing") != 1 {
+		t.Errorf("%d bytes of %d are used, or the index counts as built", used, limit)
+	}
+	do(t, c, "CONFIG SET maxmemory 0")
+	if found := count(t, c, "ix", "*"); found != documents {
+		t.Errorf("%d documents were found", found)
+	}
+}
+
+// The query would take hours. Another client is served while it runs, and a time-out or the end of its index ends it.
+func TestLongWorkLeavesTheShardToOthers(t *testing.T) {
+	s := serve(t, 1)
+	c, other := s.Dial(t), s.Dial(t)
+	fillArticles(t, c, 0, 3000)
+	do(t, c, "FT.CREATE ix SCHEMA body TEXT")
+	says(t, c, "FT.SEARCH ix * TIMEOUT 1", "LOADING the index is being built")
+	count(t, c, "ix", "*")
+	long := `FT.AGGREGATE ix * APPLY "split('` + strings.Repeat("x,", 100) + `')" AS a APPLY @a AS b APPLY @a AS c APPLY @a AS d GROUPBY 4 @a @b @c @d `
+	says(t, c, long+"TIMEOUT 20", "Timeout limit was reached")
+	words, _ := testkit.Split(long)
+	if err := c.Send(words...); err != nil {
+		t.Fatal(err)
+	}
+	testkit.Eventually(t, "the fourth query to begin", func() bool {
+		info := do(t, other, "FT.INFO ix").Elems
+		return info[1+slices.IndexFunc(info, func(v resp.Value) bool { return v.Text() == "number_of_uses" })].Int == 4
+	})
+	for i := range 50 {
+		do(t, other, "SET k "+strconv.Itoa(i))
+	}
+	do(t, other, "FT.DROPINDEX ix")
+	if reply, err := c.Receive(testkit.Patience); err != nil || !strings.Contains(reply.String(), "No such index") {
+		t.Errorf("the query has answered %v, %v", reply, err)
+	}
+}
+
+func TestQueryBeyondALimitIsRefused(t *testing.T) {
+	c := serve(t, 2, "max_memory", "100mb").Dial(t)
+	do(t, c, "FT.CREATE ix SCHEMA body TEXT")
+	do(t, c, "HSET long body "+strings.Repeat("x", 1<<20))
+	f := func(want string, args ...string) {
+		t.Helper()
+		if got := testkit.Ask(t, c, args...); !strings.Contains(got, want) {
+			t.Errorf("%.60q: %.200s, want %s", args, got, want)
+		}
+	}
+	f("longer than", "FT.SEARCH", "ix", strings.Repeat(" ", 1<<20+1))
+	f("nested", "FT.SEARCH", "ix", strings.Repeat("(", 100_000)+"x")
+	f("nested", "FT.SEARCH", "ix", strings.Repeat("-", 100_000)+"x")
+	f("conditions", "FT.SEARCH", "ix", strings.Repeat("x|", 5000)+"x")
+	f("patterns", "FT.SEARCH", "ix", strings.Repeat("x* ", 300))
+	f("parameters put", "FT.SEARCH", "ix", strings.Repeat("$p ", 100), "PARAMS", "2", "p", strings.Repeat("x", 1<<20), "DIALECT", "2")
+	f("LIMIT exceeds", "FT.SEARCH", "ix", "*", "LIMIT", "1", "1000000")
+	f("nested", "FT.AGGREGATE", "ix", "*", "APPLY", strings.Repeat("(", 1000))
+	returns := []string{"FT.SEARCH", "ix", "*", "RETURN", "90"}
+	for i := range 30 {
+		returns = append(returns, "body", "AS", strconv.Itoa(i))
+	}
+	f("OOM the query", returns...)
+	f("OOM the query", "FT.SEARCH", "ix", "xx*", "HIGHLIGHT", "TAGS", strings.Repeat("<", 9<<20), strings.Repeat(">", 9<<20))
+	if bytes := fact(t, c, "search", "search_used_memory_queries"); bytes != 0 {
+		t.Errorf("queries still count with %d bytes", bytes)
+	}
+}
+
+func TestCursorIsItsOwnersAlone(t *testing.T) {
+	s := serve(t, 3)
+	c, other := s.Dial(t), s.Dial(t)
+	do(t, c, "FT.CREATE ix SCHEMA n NUMERIC")
+	fill(t, c, 25, func(i int) []string { return []string{"HSET", strconv.Itoa(i), "n", strconv.Itoa(i)} })
+	const open = "FT.AGGREGATE ix * SORTBY 1 @n MAX 100 WITHCURSOR COUNT 10"
+	id := do(t, c, open).Elems[1].Text()
+	do(t, c, "DEL 10")
+	do(t, c, "ACL SETUSER other on nopass +@all ~*")
+	do(t, other, "AUTH other any")
+	says(t, other, "FT.CURSOR READ ix "+id, "Cursor not found")
+	says(t, c, "FT.CURSOR READ ix "+id+" COUNT 1", `"10"`)
+	if last := do(t, c, "FT.CURSOR READ ix "+id+" COUNT 100"); len(last.Elems[0].Elems) != 1+14 || last.Elems[1].Int != 0 {
+		t.Errorf("the last page is %v", last)
+	}
+	says(t, c, "FT.CURSOR DEL ix "+id, "Cursor not found")
+	do(t, c, open+" MAXIDLE 1")
+	testkit.AwaitReply(t, c, "index_total\n    8) (integer) 0", "FT.INFO", "ix")
+	for range 128 {
+		id = do(t, c, open).Elems[1].Text()
+	}
+	says(t, c, open, "INDEX_CURSOR_LIMIT")
+	do(t, c, "FT.DROPINDEX ix")
+	says(t, c, "FT.CURSOR READ ix "+id, "Cursor not found")
+}
+
+func TestUserNeedsAllKeysOfAnIndex(t *testing.T) {
+	s := serve(t, 2)
+	admin, c := s.Dial(t), s.Dial(t)
+	do(t, admin, "FT.CREATE ix PREFIX 2 a:1 a:2 SCHEMA tag TAG")
+	do(t, admin, "FT.ALIASADD name ix")
+	do(t, admin, "ACL SETUSER u on nopass +@all")
+	do(t, c, "AUTH u any")
+	for rules, isAllowed := range map[string]bool{
+		"~*": true, "~a:*": true, "%R~a:1* %R~a:2*": true, "~?:*": true,
+		"": false, "~a:1*": false, "~a:1 ~a:2": false, "%W~a:*": false, "~a:?": false, "~a:1*x ~a:2*": false, `'~a:[12*'`: false,
+		"~a:1* (+@all ~a:2*)": false, "(+get ~*)": false,
+	} {
+		do(t, admin, "ACL SETUSER u resetkeys clearselectors "+rules)
+		for _, line := range []string{"FT.SEARCH ix *", "FT.SEARCH name *", "FT.AGGREGATE ix *", "FT.INFO ix", "FT.TAGVALS ix tag", "FT.ALIASUPDATE name ix",
+			`EVAL "return redis.call('ft.search','ix','*')" 0`} {
+			words, _ := testkit.Split(line)
+			if got := testkit.Ask(t, c, words...); strings.Contains(got, "NOPERM") == isAllowed {
+				t.Errorf("%s with %s: %.100s", line, rules, got)
+			}
+		}
+	}
+	do(t, admin, "ACL SETUSER u resetkeys clearselectors %R~a:*")
+	says(t, c, "FT.DROPINDEX ix DD", "NOPERM")
+	says(t, c, "FT.CREATE all SCHEMA tag TAG", "NOPERM")
+	do(t, admin, "ACL SETUSER u resetkeys ~* db=1")
+	says(t, c, "FT.SEARCH ix *", "NOPERM")
+	do(t, c, "SELECT 1")
+	says(t, c, "FT.SEARCH ix *", "No such index")
+}
