@@ -138,10 +138,13 @@ var newWords = []string{"HPEXPIREAT", "HPERSIST", "HSETEX", "SPEXPIREAT", "SPERS
 // streamWords are commands of the stream that neither Valkey nor a Redis before 8.8 knows all of.
 var streamWords = []string{"XIDMPRECORD", "XCFGSET", "XNACK"}
 
+// searchWords are the commands of the stream that a server without the module of search does not know.
+var searchWords = []string{"FT.CREATE", "FT.ALTER", "FT.DROPINDEX", "FT.ALIASADD", "FT.ALIASUPDATE", "FT.ALIASDEL"}
+
 // splits reports whether effects that have happened at once are to be sent without MULTI and EXEC. A replica that does
 // not know one of the commands would leave out all that stands between them.
 func (f *Feed) splits(effects []Effect) bool {
-	return len(effects) > 1 && (f.plain.Load() && hasWord(effects, newWords) || f.foreign.Load() && hasWord(effects, streamWords))
+	return len(effects) > 1 && (f.plain.Load() && hasWord(effects, newWords) || f.foreign.Load() && (hasWord(effects, streamWords) || hasWord(effects, searchWords)))
 }
 
 func hasWord(effects []Effect, words []string) bool {

@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"hyperkv/engine"
+	"hyperkv/engine/internal/indexes"
+	"hyperkv/engine/internal/keyless"
 	"hyperkv/engine/internal/storage"
 	"hyperkv/engine/snapshot"
 	"hyperkv/internal/diskspace"
@@ -362,9 +364,7 @@ func (d *Data) Empty() {
 	d.dropLedger()
 	d.engine.Shards.NewExclusive().Run(true, func(c *shard.Call) {
 		c.FlushAll(false)
-		if s := d.engine.Scripting(); s != nil {
-			s.ClearLibraries()
-		}
+		keyless.Clear(d.engine)
 	})
 }
 
@@ -396,6 +396,9 @@ func (d *Data) reload() (err error) {
 		var all [][]snapshot.Block
 		if all, err = other.replay(); err == nil {
 			err = snapshot.Replace(c, d.engine, all)
+		}
+		if err == nil {
+			err = indexes.Replace(d.engine.Shards, indexes.All(e.Shards))
 		}
 	})
 	return err

@@ -8,6 +8,7 @@ import (
 
 	"hyperkv/engine"
 	"hyperkv/engine/internal/datatype"
+	"hyperkv/engine/internal/keyless"
 	"hyperkv/internal/longcopy"
 	"hyperkv/internal/rdb"
 	"hyperkv/resp"
@@ -67,6 +68,9 @@ func Load(ctx context.Context, e *engine.Engine, f *rdb.File, o LoadOptions) (Lo
 	}
 	return sum, nil
 }
+
+// AddIndex gives an engine a search index of a file, in the place of one with its name. No effect is recorded. An error names the index.
+func AddIndex(e *engine.Engine, x rdb.Index) error { return keyless.AddIndex(e, x) }
 
 // loading is the part of one goroutine: it reads the file, and divides it among shards.
 type loading struct {

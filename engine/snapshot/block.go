@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 
+	"hyperkv/engine/internal/keyless"
 	"hyperkv/internal/rdb"
 	"hyperkv/shard"
 )
@@ -37,7 +38,11 @@ func InspectLongBlock(block io.Reader, keys, index int, router shard.Router) (da
 }
 
 func inspect(block *rdb.Reader, keys, index int, router shard.Router) (databases int, err error) {
-	there, err := each(block, nil, func(body *rdb.Body, key *rdb.Key) error {
+	noteIndex := func(x rdb.Index) error {
+		databases = max(databases, x.Database+1)
+		return nil
+	}
+	there, err := each(&rdb.Body{Reader: block, Index: noteIndex}, func(body *rdb.Body, key *rdb.Key) error {
 		databases = max(databases, shard.DatabasesFor(key.Database))
 		if router.IndexOf(key.Name, shard.Hash(key.Name)) != index {
 			return strange(key, index)
@@ -58,7 +63,7 @@ func LongHasClientKey(block io.Reader) (bool, error) { return hasClientKey(rdb.N
 
 func hasClientKey(block *rdb.Reader) (bool, error) {
 	found := errors.New("found")
-	_, err := each(block, nil, func(body *rdb.Body, key *rdb.Key) error {
+	_, err := each(&rdb.Body{Reader: block}, func(body *rdb.Body, key *rdb.Key) error {
 		if key.Database < shard.LedgerFirst {
 			return found
 		}
@@ -71,9 +76,8 @@ func hasClientKey(block *rdb.Reader) (bool, error) {
 }
 
 // each calls visit for each key of a block, which reads the key's value, and says how many
-// there are. library, if it is set, is shown the sources of functions.
-func each(block *rdb.Reader, library func(source []byte) error, visit func(body *rdb.Body, key *rdb.Key) error) (keys int, err error) {
-	body := rdb.Body{Reader: block, Function: library}
+// there are.
+func each(body *rdb.Body, visit func(body *rdb.Body, key *rdb.Key) error) (keys int, err error) {
 	for {
 		key, err := body.Next()
 		if err != nil {
@@ -82,7 +86,7 @@ func each(block *rdb.Reader, library func(source []byte) error, visit func(body 
 		if key == nil {
 			return keys, nil
 		}
-		if err := visit(&body, key); err != nil {
+		if err := visit(body, key); err != nil {
 			return keys, err
 		}
 		keys++
@@ -113,7 +117,7 @@ func wrong(key *rdb.Key, err error) error {
 // unreadable makes an error of reading one about the block; but what a newer version may
 // have written is not wrong.
 func unreadable(err error) error {
-	if errors.Is(err, rdb.ErrUnsupported) {
+	if errors.Is(err, rdb.ErrUnsupported) || errors.As(err, new(*keyless.IndexError)) {
 		return err
 	}
 	return &BlockError{err}

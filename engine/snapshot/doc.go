@@ -12,7 +12,7 @@
 // transaction of the cut, so a later start loads the snapshot and replays the log from that position.
 //
 // A block is a piece of the body of an RDB file: whole keys with their values, behind
-// the number of their database. If there are libraries of functions, one block has these and
+// the number of their database. If there are libraries of functions or search indexes, one block has these and
 // no keys. So a snapshot is an RDB file in pieces; where it is stored, and how, is the Sink's
 // business.
 //

@@ -9,6 +9,7 @@ import (
 
 	"hyperkv/engine"
 	"hyperkv/engine/internal/datatype"
+	"hyperkv/engine/internal/keyless"
 	"hyperkv/internal/rdb"
 	"hyperkv/resp"
 	"hyperkv/shard"
@@ -65,6 +66,13 @@ func (l *Loader) Load(block []byte, keys int) (err error) {
 	return counted(there, keys)
 }
 
+// body reads a block, and gives the engine what is no key.
+func (l *Loader) body(block *rdb.Reader) *rdb.Body {
+	body := &rdb.Body{Reader: block}
+	keyless.Load(body, l.e)
+	return body
+}
+
 // load loads those keys of a block that are the shard's, and says how many there are in it.
 // The shard's turn is held.
 func (l *Loader) load(block []byte, s *shard.Shard) (keys int, err error) {
@@ -76,11 +84,7 @@ func (l *Loader) load(block []byte, s *shard.Shard) (keys int, err error) {
 	defer c.EndClient()
 	l.build.Call = c
 	database := -1
-	var library func(source []byte) error
-	if scripting := l.e.Scripting(); scripting != nil {
-		library = scripting.AddLibrary
-	}
-	return each(rdb.NewBytesReader(block), library, func(body *rdb.Body, key *rdb.Key) error {
+	return each(l.body(rdb.NewBytesReader(block)), func(body *rdb.Body, key *rdb.Key) error {
 		ofLedger, hash := key.Database >= shard.LedgerFirst, shard.Hash(key.Name)
 		if err := l.vet(key, hash); err != nil {
 			return err
@@ -105,7 +109,7 @@ func (l *Loader) load(block []byte, s *shard.Shard) (keys int, err error) {
 // LoadLong is Load for a block of so many bytes that is read in parts, where the engine's shards page lists and streams.
 // Those need not fit into memory.
 func (l *Loader) LoadLong(ctx context.Context, block io.Reader, bytes int64, keys int) error {
-	there, err := each(rdb.NewBodyReader(cancellable{ctx, block}), nil, func(body *rdb.Body, key *rdb.Key) error {
+	there, err := each(l.body(rdb.NewBodyReader(cancellable{ctx, block})), func(body *rdb.Body, key *rdb.Key) error {
 		hash := shard.Hash(key.Name)
 		if err := l.vet(key, hash); err != nil {
 			return err

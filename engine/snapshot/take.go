@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"hyperkv/engine"
+	"hyperkv/engine/internal/keyless"
 	"hyperkv/engine/values"
 	"hyperkv/internal/rdb"
 	"hyperkv/shard"
@@ -49,7 +50,7 @@ type Options struct {
 	// AtCut is called at the moment of the cut, under the turns of all shards. Waits says that it may take long.
 	AtCut func(c *shard.Call)
 	Waits bool
-	// Shards, if set, are the only ones that are taken, and libraries are not.
+	// Shards, if set, are the only ones that are taken, and libraries and indexes are not.
 	Shards []*shard.Shard
 	// Slice is how long a slice may hold a shard's turn; 0 for the default. Pause is called
 	// between two slices of a shard; nil for one that gives way to clients.
@@ -104,12 +105,12 @@ func Take(ctx context.Context, e *engine.Engine, o Options, sink Sink) (keys uin
 
 // A Cut is a snapshot whose moment has passed.
 type Cut struct {
-	takers    []*taker
-	pace      *pace
-	libraries Block
-	view      shard.View // nil without a backend
-	failed    error      // why there is none
-	log       *slog.Logger
+	takers  []*taker
+	pace    *pace
+	keyless Block
+	view    shard.View // nil without a backend
+	failed  error      // why there is none
+	log     *slog.Logger
 }
 
 // Begin is the first half of Take, and Store has to follow. The caller holds the engine's Cutting for both.
@@ -142,7 +143,7 @@ func Begin(e *engine.Engine, o Options) *Cut {
 			o.AtCut(c)
 		}
 		if o.Shards == nil {
-			cut.libraries = librariesOf(e)
+			cut.keyless.Bytes = keyless.Of(e).Block(o.Native)
 		}
 	})
 	cut.pace = newPace(len(cut.takers), e.Activity)
@@ -151,7 +152,7 @@ func Begin(e *engine.Engine, o Options) *Cut {
 
 // Store returns when the Sink has all of the snapshot.
 func (c *Cut) Store(ctx context.Context, sink Sink) (keys uint64, err error) {
-	takers, pace, libraries := c.takers, c.pace, c.libraries
+	takers, pace := c.takers, c.pace
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
 	if c.failed != nil {
@@ -166,8 +167,8 @@ func (c *Cut) Store(ctx context.Context, sink Sink) (keys uint64, err error) {
 		go func() {
 			defer wg.Done()
 			var failed error
-			if i == 0 && len(libraries.Bytes) > 0 {
-				if failed = sink.Write(t.shard.Index, libraries); failed != nil {
+			if i == 0 && len(c.keyless.Bytes) > 0 {
+				if failed = sink.Write(t.shard.Index, c.keyless); failed != nil {
 					stop()
 				}
 			}
@@ -195,18 +196,6 @@ func (c *Cut) Store(ctx context.Context, sink Sink) (keys uint64, err error) {
 		err = c.tellAnnexesLeftOut(sink)
 	}
 	return keys, err
-}
-
-// librariesOf is a block with the libraries of functions, empty if there are none.
-func librariesOf(e *engine.Engine) (b Block) {
-	if s := e.Scripting(); s != nil {
-		w := rdb.NewPlainWriter(portableVersion)
-		for _, source := range s.LibrarySources() {
-			w.Function(source)
-		}
-		b.Bytes = w.Take(nil)
-	}
-	return b
 }
 
 // taker takes the part of one shard. Owned by the shard's turn but for run.

@@ -39,8 +39,12 @@ func CheckShowing(name, dir string, progress func(bytes, total int64)) (r Report
 	if r.State, err = ReadState(b); err != nil {
 		return r, err
 	}
-	if _, err = readJSON(b, librariesKey, new([][]byte)); err != nil {
+	beside, err := readKeyless(b, r.State)
+	if err != nil {
 		return r, err
+	}
+	for _, x := range beside.Indexes {
+		r.Databases = max(r.Databases, x.Database+1)
 	}
 	r.DiskBytes = b.Stats().DiskBytes
 	c := &checker{backend: b, report: &r, progress: progress}

@@ -1,12 +1,12 @@
 package tiering
 
 import (
-	"bytes"
 	"errors"
 	"runtime"
 	"slices"
 	"time"
 
+	"hyperkv/engine/internal/keyless"
 	"hyperkv/persist/backend"
 	"hyperkv/shard"
 )
@@ -35,10 +35,8 @@ type writer struct {
 	deferred bool
 
 	sequence  uint64
-	libraries [][]byte // as the backend has them
-	// librariesUnsure says that a batch with other libraries has failed, and may be in the backend all the same.
-	librariesUnsure bool
-	unflushed       []unflushed
+	keyless   storedKeyless
+	unflushed []unflushed
 }
 
 // An unflushed is a checkpoint that a loss of power may take.
@@ -71,7 +69,7 @@ func (s *Store) checkpoint(a Anchor, flush bool) (err error) {
 			return err
 		}
 	}
-	state, libraries := s.take(a)
+	state, beside := s.take(a)
 	var last sink
 	last.batch.Append(&w.pending)
 	switch {
@@ -79,10 +77,8 @@ func (s *Store) checkpoint(a Anchor, flush bool) (err error) {
 		if err := a.Secure(); err != nil {
 			return err
 		}
-		if last.putJSON(stateKey, state); w.librariesUnsure || !slices.EqualFunc(libraries, w.libraries, bytes.Equal) {
-			last.putJSON(librariesKey, libraries)
-			w.librariesUnsure = true
-		}
+		last.putJSON(stateKey, state)
+		w.keyless.put(&last, beside)
 	case w.anchored:
 		return errUnanchored
 	}
@@ -94,14 +90,13 @@ func (s *Store) checkpoint(a Anchor, flush bool) (err error) {
 	s.sweeper.learn(w.cuts, a != nil)
 	w.pending.Recycle()
 	if w.cuts, w.anchored = nil, false; a != nil {
-		w.libraries, w.unflushed = libraries, append(w.unflushed, unflushed{w.sequence, state.Place, time.Now()})
-		w.librariesUnsure = false
+		w.keyless, w.unflushed = storedKeyless{State: beside}, append(w.unflushed, unflushed{w.sequence, state.Place, time.Now()})
 	}
 	return s.flush(flush)
 }
 
 // take cuts, and adds to what is pending.
-func (s *Store) take(a Anchor) (state State, libraries [][]byte) {
+func (s *Store) take(a Anchor) (state State, beside keyless.State) {
 	e, w := s.engine, &s.writer
 	sinks := make([]sink, len(e.Shards.Shards))
 	w.deferred = a == nil
@@ -112,8 +107,11 @@ func (s *Store) take(a Anchor) (state State, libraries [][]byte) {
 			return
 		}
 		state.Place, w.anchored = a.Cut(c), true
-		if scripting := e.Scripting(); scripting != nil {
-			libraries = scripting.LibrarySources()
+		if beside = keyless.Of(e); e.Shards.Router.Clustered() {
+			beside.Indexes = nil // the topology has them
+		}
+		if len(beside.Indexes) > 0 {
+			state.Version = stateVersionIndexed
 		}
 	})
 	for left := slices.Clone(e.Shards.Shards); len(left) > 0; runtime.Gosched() {
@@ -126,7 +124,7 @@ func (s *Store) take(a Anchor) (state State, libraries [][]byte) {
 	for i := range sinks {
 		w.pending.Append(&sinks[i].batch)
 	}
-	return state, libraries
+	return state, beside
 }
 
 func (s *Store) apply(b *backend.Batch) error {

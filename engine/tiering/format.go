@@ -17,7 +17,7 @@ import (
 
 // Each record ends with a CRC-32C of its key and itself.
 //
-//	State       0: a State, 1: the sources of libraries, both as JSON
+//	State       0: a State, 1: the sources of libraries, 2: the records of search indexes, all as JSON
 //	Directory   type and flags │ identity │ size │ deadline │ name, with varints
 //	Values      segments, as package shard makes them
 
@@ -44,9 +44,10 @@ type Place struct {
 	Groups json.RawMessage `json:"groups,omitempty"`
 }
 
-const stateVersion = 1
+// A checkpoint with search indexes has a version of its own, so that a HyperKV without search refuses the checkpoint.
+const stateVersion, stateVersionIndexed = 1, 2
 
-var stateKey, librariesKey = backend.Key{Number: 0}, backend.Key{Number: 1}
+var stateKey, librariesKey, indexesKey = backend.Key{Number: 0}, backend.Key{Number: 1}, backend.Key{Number: 2}
 
 const (
 	flagParted = 1 << (4 + iota)
@@ -177,8 +178,8 @@ func ReadState(r backend.Reader) (*State, error) {
 		return nil, err
 	case !found:
 		return nil, errNoCheckpoint
-	case state.Version != stateVersion:
-		return nil, fmt.Errorf("its checkpoint has version %d, and this HyperKV knows %d: start the HyperKV that wrote it", state.Version, stateVersion)
+	case state.Version != stateVersion && state.Version != stateVersionIndexed:
+		return nil, fmt.Errorf("its checkpoint has version %d, and this HyperKV knows %d: start the HyperKV that wrote it", state.Version, stateVersionIndexed)
 	}
 	return state, nil
 }

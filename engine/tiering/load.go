@@ -42,10 +42,13 @@ func (s *Store) Load(progress func(bytes int) error) (*State, error) {
 	s.replays.Store(true)
 	state, err := ReadState(s.backend)
 	if err == nil {
-		err = s.loadLibraries()
+		s.writer.keyless.State, err = readKeyless(s.backend, state)
 	}
 	if err == nil {
 		err = s.loadDirectory(state, nil, progress)
+	}
+	if err == nil { // only now: an index hears nothing of the directory's keys, and finds them by its walk
+		err = s.writer.keyless.AddTo(s.engine)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("the %s backend: %w", s.name, err)
@@ -68,16 +71,6 @@ func (s *Store) LoadShards(last *State, wanted map[int]bool, progress func(bytes
 		return fmt.Errorf("the %s backend: %w", s.name, err)
 	}
 	return nil
-}
-
-func (s *Store) loadLibraries() error {
-	_, err := readJSON(s.backend, librariesKey, &s.writer.libraries)
-	for _, source := range s.writer.libraries {
-		if scripting := s.engine.Scripting(); scripting != nil && err == nil {
-			err = scripting.AddLibrary(source)
-		}
-	}
-	return err
 }
 
 func (s *Store) loadDirectory(state *State, shards map[int]bool, progress func(bytes int) error) error {

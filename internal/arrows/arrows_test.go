@@ -66,10 +66,10 @@ var allowed = []struct {
 	{"engine/server", []string{"engine/internal/builtin", "engine/internal/indexes", "engine/internal/clusternode", "engine/internal/proxynote", "engine/internal/datatype", "engine/users", "engine/connection", "engine/keys", "engine/snapshot", "engine", "shard", "shard/evict", "shard/keyspace", "shard/object", "resp", "internal/..."}},
 	{"engine/embedded", []string{"engine/internal/bulkdel", "engine/internal/search", "engine/internal/datatype", "engine/*", "engine", "resp", "internal/..."}},
 	// Where the engine meets what keeps its data.
-	{"engine/tiering", []string{"engine", "persist/backend", "persist/journal", "internal/diskspace", "internal/shell", "shard", "shard/keyspace", "shard/object"}},
+	{"engine/tiering", []string{"internal/rdb", "engine/internal/keyless", "engine", "persist/backend", "persist/journal", "internal/diskspace", "internal/shell", "shard", "shard/keyspace", "shard/object"}},
 	{"engine/internal/storage", []string{"engine", "engine/tiering", "persist/backend", "persist/datadir", "persist/disk", "persist/snapshot", "resp", "internal/shell"}},
 	{"engine/internal/redisload", []string{"engine", "engine/interchange", "internal/..."}},
-	{"engine/durable", []string{"engine", "engine/internal/redisload", "engine/internal/storage", "engine/snapshot", "engine/tiering", "persist/backend", "persist/journal", "persist/snapshot", "persist/datadir", "persist/disk",
+	{"engine/durable", []string{"engine/internal/indexes", "engine/internal/keyless", "engine", "engine/internal/redisload", "engine/internal/storage", "engine/snapshot", "engine/tiering", "persist/backend", "persist/journal", "persist/snapshot", "persist/datadir", "persist/disk",
 		"shard", "resp", "internal/..."}},
 	// Where it meets a cluster.
 	{"engine/replicated", []string{"engine/internal/clusternode", "engine", "engine/internal/redisload", "engine/internal/storage", "engine/durable", "engine/linking", "engine/merging", "engine/proxy", "engine/snapshot", "engine/values", "cluster/node", "cluster/group",
@@ -90,14 +90,15 @@ var allowed = []struct {
 	{"engine/internal/search", []string{"engine", "engine/users", "engine/internal/indexes", "engine/internal/json/*", "engine/internal/search/inverted",
 		"shard", "shard/keyspace", "shard/object", "resp", "internal/..."}},
 	{"engine/internal/search/inverted", []string{"shard/ds", "internal/invariant", "internal/search/*"}},
-	{"engine/internal/indexes", []string{"shard"}},
+	{"engine/internal/indexes", []string{"internal/rdb", "shard"}},
+	{"engine/internal/keyless", []string{"engine", "engine/internal/indexes", "internal/rdb"}},
 	// What keys and snapshots share: values in the format of RDB files.
 	{"engine/values", []string{"engine/internal/datatype", "shard", "shard/keyspace", "shard/object", "internal/rdb"}},
 	{"engine/keys", []string{"engine/internal/indexes", "engine/internal/datatype", "engine", "engine/values", "shard", "shard/evict", "shard/keyspace", "shard/object", "resp", "internal/..."}},
 	{"engine/streams", []string{"engine/internal/datatype", "engine", "shard", "shard/object", "resp", "internal/..."}},
-	{"engine/snapshot", []string{"engine/internal/datatype", "engine", "engine/values", "shard", "shard/keyspace", "shard/object", "resp", "internal/..."}},
+	{"engine/snapshot", []string{"engine/internal/keyless", "engine/internal/datatype", "engine", "engine/values", "shard", "shard/keyspace", "shard/object", "resp", "internal/..."}},
 	// What comes from Redis and goes there; snapshots are what it writes.
-	{"engine/interchange", []string{"engine/internal/datatype", "engine", "engine/snapshot", "engine/values", "shard", "resp", "internal/..."}},
+	{"engine/interchange", []string{"engine/internal/keyless", "engine/internal/datatype", "engine", "engine/snapshot", "engine/values", "shard", "resp", "internal/..."}},
 	// What hashes, sets and sorted sets share.
 	{"engine/expiring", []string{"shard", "shard/object", "resp"}},
 	{"engine/random", []string{"shard", "resp"}},

@@ -50,6 +50,8 @@ type Body struct {
 	// Aux is told what the file says of itself, and Function the source of a library.
 	Aux      func(name, value string) error
 	Function func(source []byte) error
+	// Index is told the definition of a search index.
+	Index func(Index) error
 	// Resize is told how many keys the database has that follows, and how many of them
 	// expire, so that room can be made. It is a hint of whoever has written the file.
 	Resize func(keys, volatile uint64)
@@ -121,7 +123,7 @@ func (b *Body) Next() (*Key, error) {
 				return nil, err
 			}
 			k.Frequency = int(n)
-		case opAux, opFunction, opFunctionOld, opResizeDB, opSlotInfo, opModuleAux, opForeign:
+		case opAux, opFunction, opFunctionOld, opResizeDB, opSlotInfo, opModuleAux, opForeign, opIndex:
 			if err := b.beside(op); err != nil {
 				return nil, err
 			}
@@ -176,6 +178,9 @@ func (b *Body) beside(op byte) error {
 			return err
 		}
 		value, err := b.Text()
+		if err == nil && string(name) == auxIndex {
+			return b.showIndex(ParseIndex(value))
+		}
 		if err == nil && string(name) == AuxDiverged {
 			b.pass(fmt.Sprintf("writes that the source, a diverged replica, could not apply (%.300q)", value))
 		}
@@ -195,6 +200,8 @@ func (b *Body) beside(op byte) error {
 			return err
 		}
 		return b.Function(source)
+	case opIndex:
+		return b.showIndex(b.index())
 	case opFunctionOld:
 		return b.skipOldFunction()
 	case opResizeDB:

@@ -78,7 +78,8 @@ func (l *logCensus) Play(effects []journal.Effect, _ bool) error {
 
 // MayCreateKey reports whether an effect may put a key into a dataset that has none.
 func MayCreateKey(e journal.Effect) bool {
-	return e.Database < shard.LedgerFirst && !isNamed(e, "FLUSHALL", "FLUSHDB", "SWAPDB", "DEL", "UNLINK", "FUNCTION", "SCRIPT")
+	return e.Database < shard.LedgerFirst && !isNamed(e, "FLUSHALL", "FLUSHDB", "SWAPDB", "DEL", "UNLINK", "FUNCTION", "SCRIPT",
+		"FT.CREATE", "FT.ALTER", "FT.DROPINDEX", "FT.ALIASADD", "FT.ALIASUPDATE", "FT.ALIASDEL")
 }
 
 func isNamed(e journal.Effect, names ...string) bool {

@@ -18,19 +18,26 @@ func (r *replicator) loadDataset(ctx context.Context, file io.Reader) error {
 	if err != nil {
 		return err
 	}
-	r.readAsReplica(f, r.engine.Scripting().AddLibrary)
+	r.readAsReplica(f, r.engine.Scripting().AddLibrary, func(x rdb.Index) error { return interchange.AddIndex(r.engine, x) })
 	_, err = interchange.Load(ctx, r.engine, f, interchange.LoadOptions{KeepExpired: true, Replace: true})
 	return err
 }
 
 // readAsReplica says what becomes of all that is no key in the file of a primary.
-func (r *replicator) readAsReplica(f *rdb.File, addLibrary func(source []byte) error) {
+func (r *replicator) readAsReplica(f *rdb.File, addLibrary func(source []byte) error, addIndex func(rdb.Index) error) {
 	f.Native = true // the primary may be a HyperKV
 	f.Function = func(source []byte) error {
 		if err := addLibrary(source); err != nil {
 			name, _ := rdb.FunctionName(source)
 			r.log.Warn("a library of functions is left out", "library", name, "err", err)
 			r.node.LeftOutOfSnapshot(fmt.Errorf("library %.64q: %w", name, err))
+		}
+		return nil
+	}
+	f.Index = func(x rdb.Index) error {
+		if err := addIndex(x); err != nil {
+			r.log.Warn("a search index is left out", "index", x.Name, "database", x.Database, "err", err)
+			r.node.LeftOutOfSnapshot(err)
 		}
 		return nil
 	}

@@ -1,28 +1,14 @@
 package indexes
 
-import "hyperkv/shard"
+import (
+	"slices"
+
+	"hyperkv/internal/rdb"
+	"hyperkv/shard"
+)
 
 // A Definition is all that is stored of an index. Immutable.
-type Definition struct {
-	Database int
-	Name     string
-	// Args are those of FT.CREATE behind the name.
-	Args    []string
-	Aliases []string
-}
-
-// Commands returns the commands that make the index in its database.
-func (d Definition) Commands() [][][]byte {
-	create := [][]byte{[]byte("FT.CREATE"), []byte(d.Name)}
-	for _, arg := range d.Args {
-		create = append(create, []byte(arg))
-	}
-	commands := [][][]byte{create}
-	for _, alias := range d.Aliases {
-		commands = append(commands, [][]byte{[]byte("FT.ALIASUPDATE"), []byte(alias), []byte(d.Name)})
-	}
-	return commands
-}
+type Definition = rdb.Index
 
 // A Catalog has the definitions of one server. Its methods need no turn, and record no effect. Safe for concurrent use.
 type Catalog interface {
@@ -61,6 +47,23 @@ func All(set *shard.Set) []Definition {
 	return nil
 }
 
+// Replace gives a server these definitions and no others. An index that the server has already goes on as it is.
+func Replace(set *shard.Set, all []Definition) error {
+	catalog := Of(set)
+	if catalog == nil {
+		return nil
+	}
+	catalog.Remove(func(old Definition) bool {
+		return !slices.ContainsFunc(all, func(d Definition) bool { return d.Database == old.Database && d.Name == old.Name })
+	})
+	for _, d := range all {
+		if err := catalog.Define(d); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // AllDatabases stands for the database of FLUSHALL.
 const AllDatabases = -1
 
@@ -77,7 +80,9 @@ func Flushed(c *shard.Call, database int) {
 	}
 	isFlushed := func(d Definition) bool { return database == AllDatabases || d.Database == database }
 	if !c.InScript {
+		before := len(catalog.Definitions())
 		catalog.Remove(isFlushed)
+		c.CountChanges(before - len(catalog.Definitions())) // or else a flush without keys would be worth no snapshot
 		return
 	}
 	for _, d := range catalog.Definitions() {

@@ -115,7 +115,7 @@ func TestStoredDocumentsOpen(t *testing.T) {
 	}
 }
 
-// The last release must not start without the documents, as if they had never been written.
+// The last release must not start without the documents or the indexes, as if they had never been written.
 func TestLastReleaseOpensDataOnlyWithoutDocuments(t *testing.T) {
 	released := testkit.LastReleaseBinary(t)
 	t.Parallel()
@@ -150,6 +150,12 @@ func TestLastReleaseOpensDataOnlyWithoutDocuments(t *testing.T) {
 			}
 			if change("DEL document"); !releaseStarts() {
 				t.Error("it does not start once the document is deleted")
+			}
+			if change(createBooks); releaseStarts() {
+				t.Error("it starts on data with an index")
+			}
+			if change("FT.DROPINDEX books"); !releaseStarts() {
+				t.Error("it does not start once the index is dropped")
 			}
 		})
 	}

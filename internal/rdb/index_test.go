@@ -1,0 +1,38 @@
+package rdb
+
+import (
+	"slices"
+	"testing"
+)
+
+var someIndex = Index{Database: 3, Name: "\xff\x00", Args: []string{"PREFIX", "1", "", "SCHEMA", "12", "TEXT"}, Aliases: []string{"a"}}
+
+func TestIndexStandsBesideKeys(t *testing.T) {
+	w := NewPlainWriter(Version)
+	w.Index(someIndex)
+	w.NativeIndex(someIndex)
+	var read []Index
+	b := Body{Reader: NewBytesReader(w.Take(nil)), Index: func(x Index) error { read = append(read, x); return nil }}
+	if k, err := b.Next(); k != nil || err != nil || !slices.EqualFunc(read, []Index{someIndex, someIndex}, Index.Equal) {
+		t.Errorf("%v, %v, %#v", k, err, read)
+	}
+	record := someIndex.Record()
+	for length := range len(record) {
+		if _, err := ParseIndex(record[:length]); err == nil {
+			t.Errorf("%d of %d bytes pass for a record", length, len(record))
+		}
+	}
+}
+
+func FuzzParseIndex(f *testing.F) {
+	f.Add(someIndex.Record())
+	f.Fuzz(func(t *testing.T, record []byte) {
+		x, err := ParseIndex(record)
+		if err != nil {
+			return
+		}
+		if again, err := ParseIndex(x.Record()); err != nil || !again.Equal(x) {
+			t.Errorf("%#v comes back as %#v, %v", x, again, err)
+		}
+	})
+}

@@ -1,0 +1,141 @@
+package storage
+
+import (
+	"fmt"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"testing"
+
+	"hyperkv/internal/systemtest"
+)
+
+// indexesOf tells which indexes and aliases the first three databases have, and what each finds.
+func indexesOf(c client) string {
+	var b strings.Builder
+	for database := range 3 {
+		c.do(fmt.Sprint("SELECT ", database))
+		fmt.Fprintln(&b, c.ask("FT._LIST"))
+		for _, name := range []string{"books", "shelf", "documents", `"\xff\x00"`} {
+			fmt.Fprintln(&b, c.ask("FT.SEARCH "+name+" * NOCONTENT LIMIT 0 100"), c.ask("FT.SEARCH "+name+` "@year:[3 5]" NOCONTENT`))
+		}
+	}
+	c.do("SELECT 0")
+	return b.String()
+}
+
+func writeBooks(from int) (commands []string) {
+	for i := from; i < from+10; i++ {
+		commands = append(commands, fmt.Sprintf("HSET book:%d title title%[1]d year %d", i, i%7), fmt.Sprintf(`JSON.SET document:%d $ '{"year":%d}'`, i, i%7))
+	}
+	return commands
+}
+
+const createBooks = "FT.CREATE books PREFIX 1 book: SCHEMA title TEXT"
+
+// Each step changes the definitions. The last one leaves some.
+var definitionSteps = [][]string{
+	append(writeBooks(0), createBooks, "FT.ALIASADD shelf books", "FT.CREATE documents ON JSON SCHEMA $.year AS year NUMERIC"),
+	append(writeBooks(10), "FT.ALTER books SCHEMA ADD year NUMERIC", "SELECT 2", `FT.CREATE "\xff\x00" SCHEMA year NUMERIC`, "HSET other year 4", "SELECT 0"),
+	append([]string{`EVAL "redis.call('FLUSHALL')" 0`}, writeBooks(20)...),
+	{"FT.ALIASUPDATE shelf documents", "FT.DROPINDEX books DD"},
+	append(append([]string{"MULTI", "FLUSHDB", createBooks}, writeBooks(30)...), "EXEC"),
+	{"FLUSHALL"},
+	append(writeBooks(40), createBooks, "FT.ALIASADD shelf books"),
+}
+
+// A twin without a disk and without kills gets the same commands.
+func TestIndexesSurviveKills(t *testing.T) {
+	t.Parallel()
+	for _, name := range append([]string{"memory"}, real...) {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			dir, twin := t.TempDir(), start(t, "memory", "appendonly=no")
+			p, before := launch(t, name, dir), ""
+			restart := func(shards int, after string) {
+				p.Kill()
+				p = launch(t, name, dir, "--worker-threads", strconv.Itoa(shards))
+				if got, want := indexesOf(p.client), indexesOf(twin.client); got != want {
+					t.Fatalf("after %s:\n%s\nwant\n%s", after, got, want)
+				}
+			}
+			for i, step := range definitionSteps {
+				twin.do(step...)
+				if now := indexesOf(twin.client); now == before {
+					t.Fatalf("step %d changes nothing", i)
+				} else {
+					before = now
+				}
+				p.do(step...)
+				restart(1+i%3, fmt.Sprint("the AOF of step ", i))
+				if name == "memory" {
+					p.do("SAVE", "SAVE")
+				} else {
+					p.do("DEBUG DEMOTE")
+				}
+				restart(1+(i+i/3)%3, fmt.Sprint("the snapshot or checkpoint of step ", i))
+			}
+			p.Kill()
+			mustSay(t, ": ok", "check", dir)
+		})
+	}
+}
+
+func TestIndexesSurviveConversionsBackupsAndReloads(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	s := start(t, "memory", "data_dir="+dir)
+	s.do(definitionSteps[0]...)
+	s.do("SAVE")
+	s.do(definitionSteps[1]...)
+	want := indexesOf(s.client)
+	same := func(c client, after string) {
+		t.Helper()
+		if got := indexesOf(c); got != want {
+			t.Fatalf("after %s:\n%s\nwant\n%s", after, got, want)
+		}
+	}
+	for _, command := range []string{"DEBUG RELOAD", "DEBUG LOADAOF"} {
+		s.do(command)
+		same(s.client, command)
+	}
+	if err := s.stop(); err != nil {
+		t.Fatal(err)
+	}
+	for _, name := range append(real[:len(real):len(real)], "memory") {
+		systemtest.Succeeds(t, "convert", dir, "--to", name)
+		p := launch(t, name, dir)
+		same(p.client, "the conversion to "+name)
+		backup := filepath.Join(t.TempDir(), "backup")
+		systemtest.Succeeds(t, "backup", dir, backup)
+		restored := client{systemtest.StartRestored(t, backup, 3), t}
+		restored.await("INFO persistence", "loading:0")
+		same(restored, "a backup of "+name)
+		p.Stop()
+	}
+}
+
+// The data is not damaged, so no start may fall back on an older snapshot.
+func TestIndexOfAMissingDatabaseRefusesTheStart(t *testing.T) {
+	t.Parallel()
+	for _, name := range []string{"memory", anyReal(t)} {
+		dir := t.TempDir()
+		s := start(t, name, "data_dir="+dir, "appendonly=no")
+		s.do("SAVE", "SELECT 9", createBooks, "SAVE")
+		if err := s.stop(); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := tryStart(t, name, "data_dir="+dir, "appendonly=no", "databases=4"); err == nil || !strings.Contains(err.Error(), `"books" of database 9`) {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
+}
+
+func TestFlushOfOnlyAnIndexCountsAsAChange(t *testing.T) {
+	t.Parallel()
+	s := start(t, "memory", "appendonly=no")
+	s.do(createBooks, "SAVE", "FLUSHALL")
+	if changes := s.fact("rdb_changes_since_last_save"); changes == 0 {
+		t.Error("no snapshot would be due")
+	}
+}
