@@ -153,7 +153,7 @@ func compatibility(sources string, transcripts []string) ([]byte, error) {
 var groupNames = map[string]string{
 	"string": "Strings", "bitmap": "Bitmaps", "generic": "Keys", "connection": "Connection", "transactions": "Transactions",
 	"server": "Server", "list": "Lists", "hash": "Hashes", "set": "Sets", "sorted_set": "Sorted sets", "stream": "Streams",
-	"hyperloglog": "HyperLogLog", "geo": "Geo", "crdt": "Sites", "json": "JSON", "pubsub": "Publish and subscribe", "scripting": "Scripts and functions",
+	"hyperloglog": "HyperLogLog", "geo": "Geo", "crdt": "Sites", "json": "JSON", "search": "Search", "pubsub": "Publish and subscribe", "scripting": "Scripts and functions",
 	"cluster": "Cluster", "sentinel": "Sentinel",
 }
 

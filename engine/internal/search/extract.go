@@ -24,7 +24,7 @@ const documentBytesMax = 32 << 20
 // extract copies what an index has fields for. The error says why the document stays out of the index. Values of more than
 // bytesMax are errTooLong.
 func (r *reader) extract(x *index, all *sources, key []byte, into *inverted.Document, bytesMax int) error {
-	if !r.onJSON && r.hash.Expired() || x.filter != nil && !r.passes(x, all, key) {
+	if r.hasExpired() || x.filter != nil && !r.passes(x, all, key) {
 		return errFiltered
 	}
 	for number := range x.Fields {

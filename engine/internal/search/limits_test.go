@@ -63,12 +63,12 @@ func TestBuildWaitsForMemory(t *testing.T) {
 	const documents = 3000
 	c := serve(t, 2, "eviction_policy", "noeviction").Dial(t)
 	fillArticles(t, c, 0, documents)
-	limit := fact(t, c, "memory", "used_memory") + 200_000
+	limit := fact(t, c, "memory", "used_memory_dataset") + 300_000
 	do(t, c, "CONFIG SET maxmemory "+strconv.Itoa(limit))
 	do(t, c, "FT.CREATE ix SCHEMA body TEXT")
 	says(t, c, "FT.SEARCH ix *", "OOM the index lacks documents")
 	says(t, c, "FT.INFO ix", "OOM the index lacks documents")
-	if used := fact(t, c, "memory", "used_memory"); used > limit*12/10 || fact(t, c, "search", "search_number_of_active_indexes_indexing") != 1 {
+	if used := fact(t, c, "memory", "used_memory_dataset"); used > limit*12/10 || fact(t, c, "search", "search_number_of_active_indexes_indexing") != 1 {
 		t.Errorf("%d bytes of %d are used, or the index counts as built", used, limit)
 	}
 	do(t, c, "CONFIG SET maxmemory 0")

@@ -56,7 +56,7 @@ func TestAgreesWithAWalkOverTheKeys(t *testing.T) {
 				func() { do(t, c, "SELECT 1"); write(200); do(t, c, "SWAPDB 0 1"); do(t, c, "SELECT 0") },
 				func() { testkit.Ask(t, c, "MOVE", someKey(), "1") },
 				func() {
-					do(t, c, "CONFIG SET maxmemory-policy allkeys-random maxmemory "+strconv.Itoa(fact(t, c, "memory", "used_memory")*9/10))
+					do(t, c, "CONFIG SET maxmemory-policy allkeys-random maxmemory "+strconv.Itoa(fact(t, c, "memory", "used_memory_dataset")))
 					write(20)
 					do(t, c, "CONFIG SET maxmemory 0")
 				},

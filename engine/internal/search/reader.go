@@ -193,3 +193,11 @@ func (r *reader) eachField(visit func(name, content []byte) bool) {
 		return visit(name.Bytes(nameDigits[:]), content.Bytes(r.digits[:]))
 	})
 }
+
+// hasExpired reports whether the value is a hash whose fields have all expired.
+func (r *reader) hasExpired() (isEmpty bool) {
+	if isEmpty = !r.onJSON && r.hash.Expired(); isEmpty {
+		r.eachField(func(_, _ []byte) bool { isEmpty = false; return false })
+	}
+	return isEmpty
+}
