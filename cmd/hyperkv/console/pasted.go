@@ -105,10 +105,10 @@ func splitText(q pastedText, isCommand func(name string) bool) (commands pastedC
 		case name == "DISCARD":
 			inTransaction, database = false, databaseAtMulti
 		}
-		if !watch.NeedsConfirmation(name) {
+		if !watch.NeedsConfirmation(words) {
 			continue
 		}
-		if name == "FLUSHDB" {
+		if name == "FLUSHDB" || strings.HasPrefix(name, "FT.") {
 			name += " in db" + watch.Printable(database)
 		}
 		if !slices.Contains(commands.Drastic, name) {

@@ -23,6 +23,8 @@ func TestSplitCommands(t *testing.T) {
 	f(0, "\ufeffDEL old\r\n\r\n  # why\rGET keep \n", "DEL old|GET keep[]")
 	f(0, `SET "a\xff # “b”" 'C:\new'`+"\nKEYS a\\*\nSORT l GET #\nSET k \"\u00a0\"", `SET "a\xff # “b”" 'C:\new'|KEYS a\*|SORT l GET #|`+"SET k \"\u00a0\"[]")
 	f(3, "flushdb\nSELECT 4\nFLUSHDB\n'FLUSHALL'", "flushdb|SELECT 4|FLUSHDB|'FLUSHALL'[FLUSHDB in db3 FLUSHDB in db4 FLUSHALL]")
+	f(3, "FT.DROPINDEX a dd\nSELECT 4\nFT.DROP b", "FT.DROPINDEX a dd|SELECT 4|FT.DROP b[FT.DROPINDEX in db3 FT.DROP in db4]")
+	f(3, "FT.DROPINDEX a\nFT.DROP b KEEPDOCS", "FT.DROPINDEX a|FT.DROP b KEEPDOCS[]")
 
 	// Copied sessions.
 	f(9, "db9> GET a\n\"FLUSHALL\"\ndb9> SELECT 2\nOK\ndb2> MULTI\ndb2(TX)> MGET a\n1) (nil)\ndb2>", "GET a|SELECT 2|MULTI|MGET a[]")

@@ -111,7 +111,7 @@ func (p *Prompt) run(line string, confirmed bool) Answer {
 		return failure("This command needs a connection of its own: use redis-cli.")
 	case name == "SELECT" && p.inMulti:
 		return failure("Select the database before MULTI.")
-	case among(drastic) && !confirmed:
+	case NeedsConfirmation(split) && !confirmed:
 		return Answer{Lines: []string{name + " cannot be undone. Enter the line again to run it."}, Confirm: true}
 	}
 	if err := p.connect(); err != nil {

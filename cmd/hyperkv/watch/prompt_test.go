@@ -32,6 +32,10 @@ func TestPrompt(t *testing.T) {
 	f("EXEC", "1) 1) (nil)\n   2) (nil)\ndb2>")
 	f("client reply off", "use redis-cli")
 	f("FLUSHDB", "cannot be undone")
+	f("ft.dropindex books dd", "FT.DROPINDEX cannot be undone")
+	f("FT.DROP KEEPDOCS", "FT.DROP cannot be undone") // of an index with that name
+	f("FT.DROPINDEX DD", "Unknown index name")
+	f("FT.DROP books keepdocs", "Unknown index name")
 
 	// Long replies.
 	f("SETRANGE long 2000000 x", "2000001")

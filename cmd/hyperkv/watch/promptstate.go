@@ -45,6 +45,11 @@ func (p *Prompt) RunIn(shown PromptState, line string, confirmed bool) (a Answer
 }
 
 // NeedsConfirmation reports whether a Prompt runs a command only when the line is confirmed.
-func NeedsConfirmation(command string) bool {
-	return slices.Contains(drastic, strings.ToUpper(command))
+// Dropping an index needs a confirmation if that deletes the documents too.
+func NeedsConfirmation(words [][]byte) bool {
+	name, options := strings.ToUpper(string(words[0])), words[min(len(words), 2):]
+	has := func(option string) bool {
+		return slices.ContainsFunc(options, func(word []byte) bool { return strings.EqualFold(string(word), option) })
+	}
+	return slices.Contains(drastic, name) || name == "FT.DROPINDEX" && has("DD") || name == "FT.DROP" && !has("KEEPDOCS")
 }
