@@ -179,6 +179,8 @@ var actions = map[string]action{
 	"edit":     handle(editBytesMax, withClient(browse.Edit)),
 	"groups":   handle(requestBytesMax, withClient(browse.ReadGroups)),
 	"bulk":     handle(requestBytesMax, withClient(browse.BulkDelete)),
+	"indexes":  handle(requestBytesMax, withClient(browse.ListIndexes)),
+	"query":    handle(requestBytesMax, withClient(browse.Query)),
 	"upload":   transfer(handle(uploadRequestBytesMax, withClient(browse.Upload))),
 	"download": transfer(handle(editBytesMax, withClient(browse.Fetch))),
 	"decode":   transfer(handle(editBytesMax, withClient(decodeValue))),

@@ -22,7 +22,7 @@ var (
 
 // moduleOrder lists each module of the page after those that it imports.
 var moduleOrder = []string{"dom", "bytes", "typed", "api", "panels", "charts", "dashboard", "dialog", "editor", "viewer", "edits", "groups", "value",
-	"bulkdelete", "browser", "channels", "reports", "command", "main"}
+	"bulkdelete", "browser", "indexes", "channels", "reports", "command", "main"}
 
 // moduleSyntax matches the import lines and the export keywords of a module.
 var moduleSyntax = regexp.MustCompile(`(?m)^(import .*\n|export )`)

@@ -162,6 +162,15 @@ function choose(name) {
   openKey(query.database, name);
 }
 
+// browseKey turns from another page to a key.
+export function browseKey(database, name) {
+  $('database').value = database;
+  pages.browser.show();
+  if (query.database !== database) search(unaskedKeysMax);
+  choose(name);
+  location.hash = '#browser';
+}
+
 // findExact lists the keys that have exactly the name that was searched for, and may open the only one. It needs no scan.
 async function findExact(text, open) {
   const asked = query, names = namesMeant(text);

@@ -28,7 +28,7 @@ async function enter() {
 }
 
 function forgetChoices(user) {
-  for (const name of ['browser database', 'command database', 'deletion']) keptInTab.set(name, '');
+  for (const name of ['browser database', 'index database', 'command database', 'deletion']) keptInTab.set(name, '');
   keptInTab.set('user', user);
 }
 
