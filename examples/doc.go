@@ -1,4 +1,4 @@
-// Examples shows seven common uses of HyperKV, each in a file that has a twin in Python:
+// Examples shows eight common uses of HyperKV, each in a file that has a twin in Python:
 //
 //	go run ./examples leaderboard
 //
