@@ -4,11 +4,16 @@ import asyncio
 import http
 import inspect
 import logging
+import struct
 import threading
 import unittest
 
 import redis
 from kit import PATIENCE, config, eventually
+from redis.commands.search import reducers
+from redis.commands.search.aggregation import AggregateRequest
+from redis.commands.search.field import NumericField, TagField, TextField, VectorField
+from redis.commands.search.query import Query
 
 from kvstore import HyperKVServer, ServerError, SyncHyperKVServer
 from kvstore._process import free_port
@@ -100,6 +105,29 @@ class Both:
         await expect(s.exists("k"), True)
         await done(s.set("k", {}, 1000, "json"))
         self.assertIsNotNone(await done(s.ttl("k")))
+
+    async def test_search(self) -> None:
+        s = self.server
+        index = s.client.ft("books")
+        vector = VectorField("v", "HNSW", {"TYPE": "FLOAT32", "DIM": 2, "DISTANCE_METRIC": "L2"})
+        await done(index.create_index([TextField("title"), TagField("kind"), NumericField("year"), vector]))
+        for i, (title, kind) in enumerate([("Running foxes", "wild"), ("A fox runs", "wild"), ("Cats", "tame")]):
+            book = {"title": title, "kind": kind, "year": 2000 + i, "v": struct.pack("<2f", i, -1)}
+            await done(s.client.hset(f"book:{i}", mapping=book))
+        self.assertEqual(int((await done(index.info()))["num_docs"]), 3)
+
+        found = await done(index.search(Query("fox").sort_by("year", asc=False).paging(0, 1)))
+        self.assertEqual((found.total, [(d.id, d.title) for d in found.docs]), (2, [("book:1", "A fox runs")]))
+        nearest = Query("(@kind:{wild})=>[KNN 2 @v $v AS distance]").sort_by("distance").dialect(2)
+        found = await done(index.search(nearest, {"v": struct.pack("<2f", 3, -1)}))
+        self.assertEqual([(d.id, d.distance) for d in found.docs], [("book:1", "4"), ("book:0", "9")])
+        groups = await done(index.aggregate(AggregateRequest("*").group_by("@kind", reducers.count().alias("n"))))
+        self.assertCountEqual(groups.rows, [["kind", "tame", "n", "1"], ["kind", "wild", "n", "2"]])
+
+        await done(index.dropindex(delete_documents=True))
+        await self.expect(s.exists("book:0"), False)
+        with self.assertRaisesRegex(redis.ResponseError, "Unknown index name"):
+            await done(index.info())
 
     async def test_one_value_is_one_member(self):
         for value, member in ("['a', 'b']", "['a', 'b']"), ("", ""), (b"ab", "ab"), (7, "7"), (1.5, "1.5"):
