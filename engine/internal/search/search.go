@@ -129,4 +129,7 @@ const (
 	errQueryMemory  resp.Error = "OOM the query needs more memory than queries and cursors may have: narrow it, or load fewer fields"
 )
 
-func errNoSuchIndex(name string) error { return schema.Errorf("No such index %.128s", name) }
+// errNoSuchIndex has the words of Redis 8 and those of Redis Stack, since clients look for either.
+func errNoSuchIndex(name string) error {
+	return schema.Errorf("No such index %.128s: the selected database has no such index", name)
+}

@@ -52,6 +52,13 @@ func (p *parser) fieldCondition() *Node {
 		return p.tags(p.field(name, schema.Tag))
 	case len(names) == 1 && p.take('['):
 		return p.brackets(name)
+	case len(names) == 1 && p.token.kind == '(' && p.scan(p.token.end).kind == '{': // as LangChain.js writes a list of tags
+		p.advance()
+		n := p.alternatives(func() *Node { return p.tags(p.field(name, schema.Tag)) })
+		p.expect(')')
+		return n
+	case p.Dialect > 1 && p.token.kind == '(' && p.scan(p.token.end).kind == tokenField:
+		p.failAt(p.scan(p.token.end), "Syntax error")
 	}
 	outer, wasInField := p.fields, p.inField
 	defer func() { p.fields, p.inField = outer, wasInField }()
@@ -190,6 +197,9 @@ func (p *parser) missing() *Node {
 // tags reads {a | b}. Inside the braces only | and } need a backslash, and * and $ at the ends of a tag. Redis refuses or drops
 // other punctuation there.
 func (p *parser) tags(field int) *Node {
+	if p.token.kind != '{' {
+		p.syntaxError()
+	}
 	n := p.on(Tags, field)
 	f := &schema.Field{IndexEmpty: true}
 	if field >= 0 {

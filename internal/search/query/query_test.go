@@ -8,7 +8,7 @@ import (
 	"hyperkv/internal/search/text"
 )
 
-var index, _ = schema.Parse(strings.Fields("SCHEMA t TEXT u TEXT g TAG INDEXMISSING n NUMERIC p GEO v VECTOR FLAT 6 TYPE INT8 DIM 2 DISTANCE_METRIC L2"))
+var index, _ = schema.Parse(strings.Fields("SCHEMA t TEXT u TEXT g TAG INDEXMISSING m.c TAG n NUMERIC p GEO v VECTOR FLAT 6 TYPE INT8 DIM 2 DISTANCE_METRIC L2"))
 
 func parse(queryText string, dialect int) (*Query, error) {
 	return Parse(index, queryText, Options{Dialect: dialect, Language: text.English, Verbatim: true, Slop: AnySlop,
@@ -43,6 +43,7 @@ func TestTrees(t *testing.T) {
 	f(2, "$w", "INTERSECT { two words }")
 	f(2, `@g:{ A\|b | c d | e@f.g | "h}" | $w | i-j* | k\* }`, "TAG:@g { a|b c d e@f.g h} two words PREFIX{i-j*} k* }")
 	f(2, "@n:[-$x inf] @n<=-1.5e1", "INTERSECT { NUMERIC {-7.000000 <= @n <= +Inf} NUMERIC {-Inf <= @n <= -15.000000} }")
+	f(2, "@m.c:({x}|{y})", "UNION { TAG:@m.c { x } TAG:@m.c { y } }")
 	f(2, "@n:[2 1]", "<empty>")
 	f(2, "((*))", "<WILDCARD>")
 	f(2, "the", "<empty>")

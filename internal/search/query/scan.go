@@ -79,6 +79,7 @@ func (p *parser) scan(at int) token {
 		}
 		switch end := wordEnd(s, at+1); {
 		case c == '@' && end > at+1:
+			end = p.dottedEnd(at+1, end)
 			return token{kind: tokenField, begin: at, end: end, text: s[at+1 : end]}
 		case strings.HasPrefix(s[at:], "=>"):
 			return token{kind: tokenArrow, begin: at, end: at + 2}
@@ -87,6 +88,19 @@ func (p *parser) scan(at int) token {
 		}
 	}
 	return token{begin: len(p.text), end: len(p.text)}
+}
+
+// dottedEnd returns the end of a field's name that has dots, if the index has such a field, and otherwise the end of its first word.
+// Redis wants the dots escaped, and LangChain.js does not escape them.
+func (p *parser) dottedEnd(begin, firstEnd int) int {
+	s, end := p.text, firstEnd
+	for end < min(len(s), begin+schema.NameBytesMax) && s[end] == '.' && wordEnd(s, end+1) > end+1 {
+		end = wordEnd(s, end+1)
+	}
+	if end > firstEnd && p.index.Field(unescape(s[begin:end])) >= 0 {
+		return end
+	}
+	return firstEnd
 }
 
 // scanValue scans a word, number, parameter or quoted text, with the stars that make it a pattern.
