@@ -373,7 +373,7 @@ func (t *execution) run(call *shard.Call, w *resp.Writer, counter *shard.Command
 		}
 		mark := w.Len()
 		if q.command.Script != nil {
-			at = t.runScript(call, q, w, at)
+			at, unread = t.runScript(call, q, w, at, unread)
 			if w.Len()-mark > len(shard.ErrRepeats) && call.Repeats(mark-begin) { // the script has run, since it may write
 				w.Buf = w.Buf[:mark]
 				w.Error(shard.ErrRepeats)
@@ -428,16 +428,16 @@ func (t *execution) run(call *shard.Call, w *resp.Writer, counter *shard.Command
 	s.showExec(t.exec, t.word[:])
 }
 
-// runScript runs a script that was queued.
-func (t *execution) runScript(call *shard.Call, q *queued, w *resp.Writer, start clock.Stamp) (end clock.Stamp) {
+// runScript runs a script that was queued. It returns the transaction's unread keys, with those of the script.
+func (t *execution) runScript(call *shard.Call, q *queued, w *resp.Writer, start clock.Stamp, unread unreadKeys) (end clock.Stamp, _ unreadKeys) {
 	t.task.setKind(kindOf(q.command))
-	r := ScriptRun{time: &t.time}
+	r := ScriptRun{time: &t.time, reads: scriptReads{inTransaction: true, before: unread}}
 	_ = r.run(t.task, call, q.command, q.args, w, t.session.db)
 	t.messages = append(t.messages, r.messages...)
 	call.Reply = w
 	end = clock.TakeStamp()
 	countScript(t.session, call.Shards()[0].CommandCounter(), q.command, r.scriptOutcome, q.args, end.Since(start))
-	return end
+	return end, r.reads.all()
 }
 
 // writeReplyBytesFree is how long the reply of a write may be in a tenant's transaction whose replies exceed the allowance already.

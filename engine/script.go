@@ -44,6 +44,7 @@ type ScriptRun struct {
 	tooLarge                  []byte // the key with which it became too much for that
 	poor                      bool   // when it began, there was too little memory
 	called                    uint64 // commands, which count as those of the client
+	reads                     scriptReads
 	scriptOutcome
 	time *time.Time // that it sees; zero until it asks
 }
@@ -152,6 +153,13 @@ func (r *ScriptRun) Do(c *Command, args [][]byte, proto int, rights ScriptRight)
 		w.Error(refusal)
 		return w.Buf, nil
 	}
+	if r.reads.before != nil {
+		if refusal := r.reads.before.refusal(r.Database, &queued{command: c, args: args}); refusal != nil {
+			r.reject(c, refusal)
+			w.Error(refusal)
+			return w.Buf, nil
+		}
+	}
 	if c.Level != nil {
 		if _, refusal := r.Engine.admitLevel(r.Engine.LevelOf(c, args)); refusal != nil {
 			r.reject(c, refusal)
@@ -203,6 +211,9 @@ func (r *ScriptRun) Do(c *Command, args [][]byte, proto int, rights ScriptRight)
 		}
 	}
 	r.task.at = call.Execute(c.body(call), r.task.at)
+	if cause := call.ReadErr(); cause != "" && r.reads.inTransaction {
+		r.reads.own = r.reads.own.with(r.Database, &queued{command: c, args: args}, cause)
+	}
 	if r.undoes {
 		if ok, key := call.CanUndo(); !ok {
 			r.undoes, r.tooLarge = false, bytes.Clone(key)

@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"maps"
 	"strings"
 
 	"hyperkv/resp"
@@ -40,4 +41,20 @@ func (u unreadKeys) refusal(database int, q *queued) error {
 		}
 	}
 	return nil
+}
+
+// scriptReads are the unreadKeys of a script inside a transaction. The script cannot write to the keys that were unread before
+// it, even undeclared. Its own failed reads guard only against the commands behind it, because the script sees those errors.
+type scriptReads struct {
+	inTransaction bool
+	before, own   unreadKeys
+}
+
+// all returns the unread keys of the transaction once the script is over.
+func (r *scriptReads) all() unreadKeys {
+	if r.before == nil {
+		return r.own
+	}
+	maps.Copy(r.before, r.own)
+	return r.before
 }

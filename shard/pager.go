@@ -30,8 +30,17 @@ const (
 type refusedRead struct{ reply resp.Error }
 
 // ReadErr is the error of the last command if the command could not read a value: OOM if it would have read too much of a paged value,
-// and IOERR if the backend has failed. Otherwise it is empty.
+// and IOERR if the backend has failed. It is also OOM after ReadShort, although the command has succeeded. Otherwise it is empty.
 func (c *Call) ReadErr() resp.Error { return c.readErr }
+
+// ReadShort is called, before the first change, by a command that is going to answer less of a paged value than it was asked
+// for. In a script the command is refused instead, and ReadShort does not return: the script would take the part for the whole.
+func (c *Call) ReadShort() {
+	if c.InScript && c.mayRefuseReads() {
+		panic(refusedRead{errReadsTooMuch})
+	}
+	c.readErr = errReadsTooMuch
+}
 
 // pagedReads is what the running command has read of absent leaves.
 type pagedReads struct {
@@ -109,15 +118,22 @@ func (p *pager) Spent() bool {
 	return p.call.pagedReads.bytes > pagedReadBytesDefault
 }
 
+// ShortensReply lets a transaction or script read as much as any other command may, because a short reply fails the rest of it.
+func (p *pager) ShortensReply() bool {
+	return p.Spent() && (!p.call.InScript && p.call.effects.units == 0 || p.readsTooMuch())
+}
+
 // refuseExcess ends a command that has read too much. Of a value that could have been loaded whole it may read all.
 func (p *pager) refuseExcess() {
-	if !p.Spent() || !p.call.mayRefuseReads() {
-		return
-	}
-	limit := p.call.set.limit.Load().Bytes
-	if wholeBytes(p.Entry()) > limit/2 || p.call.pagedReads.bytes > limit/2+limit/pagedReadParts { // the size is an estimate
+	if p.Spent() && p.call.mayRefuseReads() && p.readsTooMuch() {
 		panic(refusedRead{errReadsTooMuch})
 	}
+}
+
+// readsTooMuch reports whether a command that is Spent must read no more.
+func (p *pager) readsTooMuch() bool {
+	limit := p.call.set.limit.Load().Bytes
+	return limit > 0 && (wholeBytes(p.Entry()) > limit/2 || p.call.pagedReads.bytes > limit/2+limit/pagedReadParts) // the size is an estimate
 }
 
 func (p *pager) Fail(err error) { panic(readFailure{p.paging.key, err}) }

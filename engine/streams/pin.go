@@ -15,8 +15,11 @@ func (r *reading) pin(c *shard.Call, i int, s *object.StreamView, g *object.Stre
 		r.pinned = map[int]object.StreamID{}
 	}
 	if r.fresh(i) {
-		r.claimable(c, g, r.count)
-		r.pinned[i] = s.PinBehind(g.LastID(), r.count)
+		claimed := r.claimable(c, g, r.count)
+		until, spent := s.PinBehind(g.LastID(), r.count)
+		if r.pinned[i] = until; spent && !r.reachesCount(s, g, len(claimed), until) {
+			c.ReadShort()
+		}
 		return
 	}
 	consumer, found := g.Consumer(r.consumer)
@@ -28,11 +31,26 @@ func (r *reading) pin(c *shard.Call, i int, s *object.StreamView, g *object.Stre
 	consumer.EachPending(from, func(p *object.StreamPending) bool {
 		if !s.PinEntry(p.ID, n == 0) {
 			r.pinned[i], _ = p.ID.Prev()
+			c.ReadShort()
 			return false
 		}
 		n++
 		return n != r.count
 	})
+}
+
+// reachesCount reports whether the claimed entries, and the group's new entries up to an ID, are as many as COUNT asks for.
+func (r *reading) reachesCount(s *object.StreamView, g *object.StreamGroup, claimed int, until object.StreamID) bool {
+	if r.count == 0 {
+		return false
+	}
+	entries := int64(claimed)
+	from, _ := g.LastID().Next()
+	s.Range(from, until, func(*object.StreamEntry) bool {
+		entries++
+		return entries < r.count
+	})
+	return entries >= r.count
 }
 
 // pinnedUntil is the last ID that XREADGROUP may deliver from its ith stream.

@@ -64,6 +64,8 @@ type Pager interface {
 	Charge(bytes int)
 	// Spent reports whether a command that can stop early has read enough.
 	Spent() bool
+	// ShortensReply is Spent for a command that would then answer less than it was asked for.
+	ShortensReply() bool
 	// Fail says that a segment is not the leaf that it should be.
 	Fail(error)
 }

@@ -24,7 +24,10 @@ func (h *pagedLoose) Used(uint32) bool   { return false }
 func (h *pagedLoose) ReadAhead([]uint32) {}
 func (h *pagedLoose) Charge(int)         {}
 func (h *pagedLoose) Spent() bool        { return false }
-func (h *pagedLoose) Fail(err error)     { panic(leafFailure{err}) }
+
+func (h *pagedLoose) ShortensReply() bool { return false }
+
+func (h *pagedLoose) Fail(err error) { panic(leafFailure{err}) }
 
 type leafFailure struct{ error }
 

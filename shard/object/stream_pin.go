@@ -38,7 +38,7 @@ func (s *StreamView) PinEntry(id StreamID, first bool) (pinned bool) {
 	if !s.Paged() {
 		return true
 	}
-	if !first && pagerOf(s.home).Spent() {
+	if !first && pagerOf(s.home).ShortensReply() {
 		return false
 	}
 	c := s.entries.Seek(id.key(), nil)
@@ -47,10 +47,10 @@ func (s *StreamView) PinEntry(id StreamID, first bool) (pinned bool) {
 }
 
 // PinBehind pins what a group needs to read count entries behind an ID, or any number for 0. It pins fewer if the command
-// has read enough, but at least one entry. The entries up to until are pinned.
-func (s *StreamView) PinBehind(id StreamID, count int64) (until StreamID) {
+// has read enough, but at least one entry. The entries up to until are pinned, and spent reports whether they may be too few.
+func (s *StreamView) PinBehind(id StreamID, count int64) (until StreamID, spent bool) {
 	if !s.Paged() {
-		return MaxStreamID
+		return MaxStreamID, false
 	}
 	first, last := s.entries.First(), s.entries.Last()
 	s.pin(&first, LeafNeeded)
@@ -59,13 +59,13 @@ func (s *StreamView) PinBehind(id StreamID, count int64) (until StreamID) {
 	c := s.entries.Seek(from.key(), nil)
 	s.pin(&c, LeafNeeded) // of whose entries there may be none behind the ID
 	for entries := int64(0); c.Next(); entries += int64(c.Count()) {
-		if entries > 0 && (count > 0 && entries >= count || pagerOf(s.home).Spent()) {
+		if enough := count > 0 && entries >= count; entries > 0 && (enough || pagerOf(s.home).ShortensReply()) {
 			until, _ = c.Key().streamID().Prev()
-			return until
+			return until, !enough
 		}
 		s.pin(&c, LeafNeeded)
 	}
-	return MaxStreamID
+	return MaxStreamID, false
 }
 
 // PinTrim pins what Trim needs, also if one more entry is added before. An approximate trim is shortened if it would read too much.
