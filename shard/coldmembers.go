@@ -3,6 +3,7 @@ package shard
 import (
 	"bytes"
 
+	"hyperkv/internal/clock"
 	"hyperkv/shard/keyspace"
 )
 
@@ -10,8 +11,11 @@ import (
 // collections may be about to. Its stub keeps that first deadline. When the deadline has passed:
 //
 //  1. The keeper meets the stub, and has it fetched on another goroutine, with the next few stubs that are due.
-//  2. A value that is due is not demoted, so the next slice of expiry finds it in memory, and removes the members.
+//  2. That goroutine removes the members while its lease keeps the values in memory. The keeper could not be left to do so:
+//     among equal deadlines a loaded value may come behind all stubs. The next fetch waits for room, like any writer.
 //  3. A value that cannot be read comes up again later, so that it holds up no other.
+//  4. Once a checkpoint has the changed values, a later fetch demotes them. No client has asked for them, so they are to
+//     displace no hot values.
 
 const (
 	// memberRetryMillis is after how long a value that could not be read is tried again.
@@ -47,6 +51,13 @@ func (s *Shard) loadDueMembers(due []Need) {
 	needs[s.Index] = due
 	s.set.AwaitRoom()
 	lease, _ := s.set.Fetch(needs, false)
+	for left := due; len(left) > 0; {
+		s.Do(func() {
+			left = s.expireFetched(left)
+			s.settleUnit()
+			serveReady(s.set.Shards[s.Index : s.Index+1])
+		})
+	}
 	s.Do(func() {
 		now := s.set.Now()
 		s.eachStub(due, func(_ int, e keyspace.Entry) {
@@ -54,10 +65,67 @@ func (s *Shard) loadDueMembers(due []Need) {
 				e.DB().PostponeMembers(e, now+memberRetryMillis)
 			}
 		})
+		s.demoteExpired(due)
 		s.disk.fetchesMembers = false
 		s.expiry.arm(s, now)
 	})
 	lease.End()
+}
+
+// expireFetched is one slice of step 2. It returns the collections for which there was no time.
+func (s *Shard) expireFetched(due []Need) (left []Need) {
+	if s.role.follows.Load() || !s.set.expiresActively() {
+		return nil
+	}
+	now, start := s.set.Now(), clock.Monotonic()
+	for len(due) > 0 {
+		n := due[0]
+		e := s.dueInMemory(n, now)
+		if !e.Exists() {
+			due = due[1:]
+			continue
+		}
+		v := Collection{Value: e.DB().Value(n.Hash, e), shard: s, database: n.Database, hash: n.Hash, key: n.Key}
+		if s.expireMembers(nil, &v, now, memberBatch); clock.Monotonic()-start > expireSliceNanos {
+			break
+		}
+	}
+	return due
+}
+
+// An expiredBatch is the collections of one fetch, whose members were removed while setDisk.lastNumber was number.
+type expiredBatch struct {
+	needs  []Need
+	number uint64
+}
+
+// demoteExpired is step 4 for the earlier fetches, and notes the collections of this one.
+func (s *Shard) demoteExpired(due []Need) {
+	d, shared := s.disk, s.set.disk.Load()
+	for ; len(d.expired) > 0 && d.expired[0].number < shared.written.Load(); d.expired = d.expired[1:] {
+		for _, n := range d.expired[0].needs {
+			if db := s.database(n.Database); db != nil {
+				if e := db.Find(n.Hash, n.Key); e.Exists() && s.mayDemote(n.Database, e) {
+					s.demote(n.Database, n.Hash, e)
+				}
+			}
+		}
+		d.expired[0] = expiredBatch{}
+	}
+	if s.set.Evicts() && d.changedBytes > 0 { // without a change, no checkpoint may come to end the batch
+		d.expired = append(d.expired, expiredBatch{due, shared.lastNumber})
+	}
+}
+
+// dueInMemory returns a collection that is loaded and has members to be removed now, or else the zero Entry.
+func (s *Shard) dueInMemory(n Need, now int64) keyspace.Entry {
+	if db := s.database(n.Database); db != nil {
+		e := db.Find(n.Hash, n.Key)
+		if e.Exists() && !e.IsStub() && e.MemberDeadline() != 0 && e.MemberDeadline() <= now && !s.spares(n.Key) {
+			return e
+		}
+	}
+	return keyspace.Entry{}
 }
 
 // showIfReadable shows the collection of a stub, which is read while the shard waits. The Backend reports a failure.

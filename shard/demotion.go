@@ -26,9 +26,6 @@ func (s *Shard) isStored(database int, e keyspace.Entry) bool {
 	if _, isInt := e.Int(); isInt || e.IsStub() || t&tagChanged != 0 || t.address().Number > written || mustStay(e) {
 		return false
 	}
-	if at := e.MemberDeadline(); at != 0 && at <= s.set.Now() {
-		return false
-	}
 	if p := diskOf(e.DB()).partsOf(t); p != nil && p.takenBy > written {
 		return false
 	}

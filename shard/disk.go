@@ -161,6 +161,8 @@ type shardDisk struct {
 	leaves       leafCache
 	// fetchesMembers says that collections are being loaded whose members are due; see coldmembers.go.
 	fetchesMembers bool
+	// expired are the collections of those fetches that wait for a checkpoint, the oldest first.
+	expired []expiredBatch
 	// loadedBytes is how much was ever loaded. A value counts for one loadedStep at most, or a large one would never
 	// have been loaded a short while ago.
 	loadedBytes int64

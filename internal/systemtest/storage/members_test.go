@@ -149,3 +149,29 @@ func TestCollectionsWhoseMembersExpireSoonFillNoMemory(t *testing.T) {
 		return s.fact("expired_subkeys") == hashes
 	})
 }
+
+func TestMembersThatExpireAtOneTimeFillNoMemory(t *testing.T) {
+	t.Parallel()
+	_, name := pretend()
+	s := start(t, name, "data_dir="+quickDir(t), "appendonly=no", withinSmallLimit)
+	const keys, valueBytes = 3 * smallLimit / 20_000, 20_000
+	s.do("DEBUG SET-ACTIVE-EXPIRE 0")
+	testkit.Load(t, s.Conn, keys, func(i int) []string {
+		if i%2 == 0 {
+			return []string{"SADD", strconv.Itoa(i), strings.Repeat("v", valueBytes), "soon"}
+		}
+		return []string{"HSET", strconv.Itoa(i), "data", strings.Repeat("v", valueBytes), "soon", "1"}
+	})
+	at := time.Now().Add(2 * time.Second) // on a slow machine, the last commands remove their members themselves
+	testkit.Load(t, s.Conn, keys, func(i int) []string {
+		return words(fmt.Sprintf([]string{"SPEXPIREAT %d %d MEMBERS 1 soon", "HPEXPIREAT %d %d FIELDS 1 soon"}[i%2], i, at.UnixMilli()))
+	})
+	s.do("DEBUG DEMOTE")
+	time.Sleep(time.Until(at))
+	s.do("DEBUG SET-ACTIVE-EXPIRE 1")
+	testkit.Eventually(t, "all members have expired", func() bool {
+		s.do("SET other value")
+		s.wantWithinLimit("while members expire")
+		return strings.Contains(s.ask("INFO keyspace"), "subexpiry=0")
+	})
+}
