@@ -74,19 +74,16 @@ func (s *StreamView) PinTrim(t *StreamTrim) {
 	if !s.Paged() || !t.ByID && (int64(s.Len()) < t.MaxLen || t.Approx && !referenced) {
 		return
 	}
+	if referenced && t.References == KeepReferenced {
+		s.pinUnreferenced(t)
+		return
+	}
 	end := s.Len() - int(t.MaxLen)
 	if t.ByID {
 		end = s.rankOfBlock(t.MinID)
 	}
 	if t.Limit > 0 {
 		end = int(min(int64(end), t.Limit))
-	}
-	if referenced && t.References == KeepReferenced { // what is pending stays, and other entries may go instead
-		s.EachGroup(func(g *StreamGroup) bool {
-			end += g.Pending()
-			return true
-		})
-		end = min(end, s.rankOfBlock(s.readByAll()))
 	}
 	end = min(end, s.Len()-1)
 	c, offset := s.entries.AtRank(end)
@@ -104,6 +101,50 @@ func (s *StreamView) PinTrim(t *StreamTrim) {
 	if s.pin(&c, LeafNeeded); c.Next() {
 		s.pin(&c, LeafNeeded)
 	}
+}
+
+// pinUnreferenced is PinTrim for KeepReferenced. It goes through the blocks as far as the trim can come, and pins those that lose
+// entries. A block whose entries are all pending is only scanned, and the trim passes it unread. The pending IDs alone cannot
+// tell such a block, because they may be those of deleted entries.
+func (s *StreamView) pinUnreferenced(t *StreamTrim) {
+	until, length := s.readByAll(), int64(s.Len())+1 // an entry may be added
+	c, last := s.entries.First(), s.entries.Last()
+	s.pin(&c, LeafNeeded)
+	for removed, ends := int64(0), false; ; {
+		if !t.ByID && (length-removed <= t.MaxLen || t.Approx && length-removed-int64(c.Count()) < t.MaxLen) ||
+			t.Limit > 0 && removed >= t.Limit || t.Approx && removed > 0 && pagerOf(s.home).Spent() || ends {
+			t.unreadFrom = c.Key().streamID()
+			return
+		}
+		var going int64
+		going, ends = s.countUnreferenced(&c, t, until)
+		switch removed += going; {
+		case going > 0 && !t.Approx:
+			s.pin(&c, LeafRead)
+		case going > 0 || ends || c.Leaf() == last.Leaf():
+			s.pin(&c, LeafNeeded)
+		case isAbsent(c.Leaf()):
+			t.pendingBlocks = append(t.pendingBlocks, c.Key().streamID())
+		}
+		if !c.Next() {
+			return
+		}
+	}
+}
+
+// countUnreferenced scans a block for the entries up to an ID that a trim may remove. ends reports whether the trim ends in the block.
+func (s *StreamView) countUnreferenced(c *Cursor, t *StreamTrim, until StreamID) (entries int64, ends bool) {
+	b := openBlock(c.leaf(s.home, opaqueLeaves, LeafScanned), c.Key().streamID())
+	for at := b.first; at < len(b.bytes); {
+		var e StreamEntry
+		if e, at = b.entry(at); t.ByID && !e.ID.Less(t.MinID) || until.Less(e.ID) {
+			return entries, true
+		}
+		if !s.Referenced(e.ID) {
+			entries++
+		}
+	}
+	return entries, false
 }
 
 // rankOfBlock is how many entries there are before the block in which an ID is, or would be.

@@ -1,5 +1,10 @@
 package object
 
+import (
+	"cmp"
+	"slices"
+)
+
 // A StreamTrim says which entries to remove from the front of a stream.
 type StreamTrim struct {
 	// ByID removes entries with IDs below MinID; otherwise all but the last MaxLen go.
@@ -15,6 +20,16 @@ type StreamTrim struct {
 
 	// unreadFrom is the first ID of the block before which PinTrim has the trim stop, or zero.
 	unreadFrom StreamID
+	// pendingBlocks are the first IDs, in order, of the absent blocks that PinTrim has found all pending, and has not pinned.
+	pendingBlocks []StreamID
+}
+
+// passesUnread reports whether a block is among the pendingBlocks.
+func (t *StreamTrim) passesUnread(first StreamID) bool {
+	_, found := slices.BinarySearchFunc(t.pendingBlocks, first, func(a, b StreamID) int {
+		return cmp.Or(cmp.Compare(a.Ms, b.Ms), cmp.Compare(a.Seq, b.Seq))
+	})
+	return found
 }
 
 // References says what happens to what groups refer to when entries are deleted.
@@ -125,6 +140,23 @@ func (s *StreamView) trimReferenced(t *StreamTrim) (removed int) {
 	for from, passed := (StreamID{}), 0; s.Len() > passed && !s.trimmed(t); {
 		// The block behind those that are done with, and the IDs in it.
 		c := s.entries.Seek(from.key(), nil)
+		first := c.Key().streamID()
+		if t.unreadFrom != (StreamID{}) && !first.Less(t.unreadFrom) {
+			return removed
+		}
+		if t.passesUnread(first) {
+			if !first.Less(from) { // otherwise it was passed before, and the block behind it has gone
+				if t.Limit > 0 && int64(removed+c.Count()) > t.Limit || t.Approx && !t.ByID && !s.trimsAll(t, &c) {
+					return removed
+				}
+				passed += c.Count()
+			}
+			if !c.Next() {
+				return removed
+			}
+			from = c.Key().streamID()
+			continue
+		}
 		b := s.block(&c)
 		ids := space[:0]
 		for at := b.first; at < len(b.bytes); {
@@ -141,7 +173,7 @@ func (s *StreamView) trimReferenced(t *StreamTrim) (removed int) {
 			continue
 		}
 		all := s.trimsAll(t, &c)
-		if t.Limit > 0 && int64(removed+c.Count()) > t.Limit || t.Approx && !all || t.unreadFrom != (StreamID{}) && !ids[0].Less(t.unreadFrom) {
+		if t.Limit > 0 && int64(removed+c.Count()) > t.Limit || t.Approx && !all {
 			return removed
 		}
 		for _, id := range ids {
