@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
@@ -170,8 +171,18 @@ func replyFailure(args [][]byte, reply []byte) error {
 	if len(reply) == 0 || reply[0] != '-' {
 		return nil
 	}
-	return fmt.Errorf("%.64q: %.200q", args[0], reply[1:])
+	err := fmt.Errorf("%.64q: %.200q", args[0], reply[1:])
+	if bytes.HasPrefix(reply, []byte("-IOERR")) {
+		return &UnreadableError{err}
+	}
+	return err
 }
+
+// An UnreadableError says that an effect needs a value which the storage backend cannot read. The effect has changed nothing.
+type UnreadableError struct{ error }
+
+// Unreadable marks the error for packages that do not know the engine.
+func (*UnreadableError) Unreadable() {}
 
 // Repeat does what the leader of a group has done, with a call that has the group's shards, and stops at the first
 // thing that fails. There are no keyspace events of it.

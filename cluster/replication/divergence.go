@@ -20,6 +20,8 @@ type Divergence struct {
 	Writes uint64
 	// Cause is why the first one has. It is one line that fits into INFO.
 	Cause string
+	// Unreadable says that a write has failed because this server could not read its own disk; see unreadable.go.
+	Unreadable bool
 }
 
 // Diverged reports whether there is a divergence.
@@ -80,7 +82,7 @@ func (n *Node) changeDivergence(change func(*Divergence)) (was Divergence) {
 	change(&n.divergence)
 	is := n.divergence
 	n.mu.Unlock()
-	if is.Cause != was.Cause && n.o.KeepDivergence != nil {
+	if (is.Cause != was.Cause || is.Unreadable != was.Unreadable) && n.o.KeepDivergence != nil {
 		n.o.KeepDivergence(is)
 	}
 	return was
@@ -124,7 +126,10 @@ func (n *Node) failedToApply(err error) {
 	s := n.o.Settings
 	fatal := strings.HasPrefix(s.String("propagation-error-behavior"), "panic") && s.Bool("replica-read-only")
 	n.leftOut.Add(1)
-	was := n.changeDivergence(func(d *Divergence) { d.add(err.Error()) })
+	was := n.changeDivergence(func(d *Divergence) {
+		d.add(err.Error())
+		d.Unreadable = d.Unreadable || isUnreadable(err)
+	})
 	if !was.Diverged() || since(&n.complained) > complainEvery {
 		n.complained.Store(clock.Monotonic())
 		n.log.Error("a command of the primary was left out: this replica has diverged until its next full resynchronization",

@@ -86,7 +86,8 @@ func (l *link) ask() (*fullSync, error) {
 	l.database = max(f.database, 0)
 	f.mu.Unlock()
 	args := []string{"PSYNC", history, strconv.FormatInt(position+1, 10)}
-	if none {
+	repairs := l.wantsRepair()
+	if none = none || repairs; none {
 		args = []string{"PSYNC", "?", "-1"}
 	}
 	if l.failover {
@@ -102,6 +103,9 @@ func (l *link) ask() (*fullSync, error) {
 		position, err := strconv.ParseInt(words[2], 10, 64)
 		if err != nil || position < 0 {
 			return nil, fmt.Errorf("PSYNC was answered with %q", reply)
+		}
+		if repairs {
+			l.countRepair()
 		}
 		return &fullSync{history: words[1], position: position}, nil
 	case words[0] == "+CONTINUE" && !none:

@@ -49,6 +49,7 @@ type link struct {
 
 	// failover says that the primary is to become one by this.
 	failover bool
+	repairs  repairs
 
 	conn     net.Conn
 	buf      []byte // buf[at:] has arrived and was not looked at
@@ -113,6 +114,9 @@ func (l *link) run(ctx context.Context) {
 		var a attempt
 		err := l.once(ctx, &a)
 		pause := a.pause(&retries, err)
+		if l.failsRepairs(err) {
+			pause = retryRepair
+		}
 		if ctx.Err() != nil {
 			l.down(!a.upSince.IsZero(), "")
 			return

@@ -84,7 +84,11 @@ func (r *report) say() {
 	if durable := r.durable.Load(); logged && durable != NotDurable {
 		words = append(words, "FACK", strconv.FormatInt(durable, 10))
 	}
-	if r.link.node.Divergence().Diverged() { // Redis and Valkey ignore further pairs
+	divergence := r.link.node.Divergence()
+	if divergence.Unreadable { // a primary keeps the highest offset that it was told
+		words = []string{"REPLCONF", "ACK", "0"}
+	}
+	if divergence.Diverged() { // Redis and Valkey ignore further pairs
 		words = append(words, "DIVERGED", "1")
 	}
 	// An error will be found by whoever reads.

@@ -54,6 +54,9 @@ func (l *link) follow(ctx context.Context) error {
 		if err = cmp.Or(l.deliver(ctx), err); err != nil {
 			return err
 		}
+		if l.wantsRepair() {
+			return errUnreadable
+		}
 		if s.asked {
 			s.asked = false
 			l.acknowledge()

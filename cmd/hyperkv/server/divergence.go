@@ -18,6 +18,8 @@ import (
 type savedDivergence struct {
 	Writes uint64 `json:"failed_writes"`
 	Cause  string `json:"cause"`
+
+	Unreadable bool `json:"unreadable,omitempty"`
 }
 
 const savedDivergenceName = "diverged.json"
@@ -57,7 +59,7 @@ func (r *replicator) resumeDivergence() (continues bool) {
 	}
 	var saved savedDivergence
 	if err != nil || json.Unmarshal(text, &saved) != nil || saved.Writes == 0 || saved.Cause == "" {
-		saved = savedDivergence{1, savedDivergenceName + " cannot be read"}
+		saved = savedDivergence{Writes: 1, Cause: savedDivergenceName + " cannot be read"}
 	}
 	if _, _, follows := configuredPrimary(r.engine.Params); !follows {
 		r.log.Error("a diverged replica starts as a primary: it lacks writes of its old primary", "failed_writes", saved.Writes, "cause", saved.Cause)

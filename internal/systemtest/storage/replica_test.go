@@ -105,3 +105,33 @@ func TestBatchOfReplicaStaysWithinLimit(t *testing.T) {
 		t.Errorf("the dataset has had %d bytes in memory, under a limit of %d", peak.bytes, smallLimit)
 	}
 }
+
+func TestReplicaThatCannotReadAValueResynchronizes(t *testing.T) {
+	t.Parallel()
+	const repairsMax = 3
+	primary := start(t, "memory", "repl-diskless-sync-delay=0")
+	primary.fill("k", 10)
+	disk, name := pretend()
+	replica := start(t, name)
+	replica.follow(primary)
+	replica.await("INFO replication", "master_link_status:up")
+	failWrite := func() {
+		replica.do("DEBUG DEMOTE")
+		disk.FailValueReads(errors.New("bad sector"))
+		primary.do("APPEND k1 more")
+	}
+	for round := range int64(repairsMax) {
+		failWrite()
+		testkit.Eventually(t, "a full resynchronization", func() bool { return primary.fact("sync_full") == round+2 })
+		disk.FailValueReads(nil)
+		primary.expect("WAIT 1 0", "1")
+		replica.expect("DEBUG DIGEST", primary.ask("DEBUG DIGEST"))
+	}
+	failWrite()
+	primary.await("INFO replication", "diverged=1")
+	primary.expect("WAIT 1 100", "(integer) 0")
+	primary.do("SET later v")
+	replica.await("EXISTS later", "1")
+	primary.wantFact("sync_full", 1+repairsMax)
+	disk.FailValueReads(nil)
+}

@@ -19,6 +19,7 @@ type Memory struct {
 	applyErr        error
 	flushErr        error
 	readErr         error
+	valueReadErr    error
 	beforeRead      func(backend.Table, backend.Key)
 	reads           int64
 }
@@ -51,6 +52,9 @@ func (m *Memory) FailFlush(err error) { m.locked(func() { m.flushErr = err }) }
 
 // FailReads makes each Get and Iterate, also of views, fail with err, until it is called with nil.
 func (m *Memory) FailReads(err error) { m.locked(func() { m.readErr = err }) }
+
+// FailValueReads is FailReads for the table of values alone.
+func (m *Memory) FailValueReads(err error) { m.locked(func() { m.valueReadErr = err }) }
 
 // BeforeRead has each Get and Iterate call f, which may sleep or block; nil ends that. The read returns the records as
 // they were before f, as a slow disk would, and Close waits for it.
@@ -233,7 +237,11 @@ func (v *memoryView) read(t backend.Table, k backend.Key, use func(*tree)) (err 
 	if before != nil {
 		before(t, k)
 	}
-	m.locked(func() { err = m.readErr })
+	m.locked(func() {
+		if err = m.readErr; err == nil && t == backend.Values {
+			err = m.valueReadErr
+		}
+	})
 	if err == nil {
 		use(table)
 	}
