@@ -141,6 +141,9 @@ type Replayer struct {
 	all    *shard.Exclusive // for what concerns more than one shard
 	caller shard.Client
 	w      resp.Writer
+
+	// Salvage, if set, lets the replay go on behind values that cannot be read.
+	Salvage *Salvage
 }
 
 // NewForeignReplayer makes a Replayer for a log of Redis.
@@ -216,6 +219,14 @@ var ledgerCommands = []string{"set", "hset", "del", "hdel", "rpush", "lpush", "l
 
 // run runs a command with a call whose shards' turns are held.
 func (r *Replayer) run(call *shard.Call, c *Command, database int, args [][]byte) error {
+	if r.Salvage != nil {
+		return r.Salvage.run(r, call, c, database, args)
+	}
+	return r.execute(call, c, database, args)
+}
+
+// execute is run without a Salvage.
+func (r *Replayer) execute(call *shard.Call, c *Command, database int, args [][]byte) error {
 	r.w.Buf = r.w.Buf[:0]
 	call.BeginClient(&r.caller, &r.w)
 	call.Begin(database, args)

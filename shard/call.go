@@ -104,7 +104,8 @@ type Call struct {
 
 	reserved   int // of Reserve, until the command is over
 	pagedReads pagedReads
-	readErr    resp.Error // see ReadErr
+	readErr    resp.Error  // see ReadErr
+	failedRead readFailure // see FailedRead
 
 	changes int // how many mutations this command made so far
 	counted int // how many of them the statistics need not count any more

@@ -541,6 +541,7 @@ func (c *Call) runReading(h Handler) (err error) {
 			return
 		case readFailure:
 			c.readErr = resp.Error("IOERR " + thrown.Error())
+			c.failedRead = readFailure{slices.Clone(thrown.key), thrown.err}
 		case refusedRead:
 			c.readErr = thrown.reply
 		default:
@@ -551,6 +552,12 @@ func (c *Call) runReading(h Handler) (err error) {
 	err = h(c)
 	returned = true
 	return err
+}
+
+// HoldsInMemory reports whether a key has a string in memory that equals value, which is no integer. It reads nothing from disk.
+func (d DB) HoldsInMemory(key, value []byte) bool {
+	e := d.Shallow().Peek(key)
+	return e.Exists() && e.IsString() && !e.IsStub() && slices.Equal(e.Text(nil), value)
 }
 
 // EachValue is EachOf for one who needs the values, and leaves on disk those that are there. v is nil for a string.

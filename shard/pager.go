@@ -33,6 +33,9 @@ type refusedRead struct{ reply resp.Error }
 // and IOERR if the backend has failed. It is also OOM after ReadShort, although the command has succeeded. Otherwise it is empty.
 func (c *Call) ReadErr() resp.Error { return c.readErr }
 
+// FailedRead returns the key whose value could not be read, and why. It is valid while ReadErr is an IOERR.
+func (c *Call) FailedRead() (key []byte, err error) { return c.failedRead.key, c.failedRead.err }
+
 // ReadShort is called, before the first change, by a command that is going to answer less of a paged value than it was asked
 // for. In a script the command is refused instead, and ReadShort does not return: the script would take the part for the whole.
 func (c *Call) ReadShort() {

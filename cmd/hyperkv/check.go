@@ -73,7 +73,7 @@ Copy the directory before you use --repair.`,
 			return checkConfig(cmd, args[0])
 		},
 	}
-	cmd.Flags().BoolVar(&o.Repair, "repair", false, "Truncate the AOF where it is corrupt, unless a snapshot covers that part. Delete unreadable snapshots that are not needed. Detach the newest snapshot from a missing AOF. Prints what is lost.")
+	cmd.Flags().BoolVar(&o.Repair, "repair", false, "Truncate the AOF where it is corrupt, unless a snapshot covers that part. Delete unreadable snapshots that are not needed. Detach the newest snapshot from a missing AOF. Give up keys whose corrupt values the AOF needs. Prints what is lost.")
 	cmd.Flags().BoolVar(&o.NoReplay, "no-replay", false, "Read the AOF without replaying it. This needs little memory, but misses commands that the server would reject.")
 	addReadFlags(cmd.Flags(), &read)
 	return cmd

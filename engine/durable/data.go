@@ -74,6 +74,8 @@ type Data struct {
 	directoryID string
 	// onRejected is nil but in a TrialReplay: see player.refused.
 	onRejected func(err error)
+	// salvage is nil but in a TrialReplay or Salvage behind AllowSalvage.
+	salvage *engine.Salvage
 
 	backend *storage.Backend // nil without a storage_backend
 	// replayCheckpointed says that a checkpoint was taken in the middle of the replay: see replaylimit.go.
@@ -285,7 +287,9 @@ func (d *Data) journalOptions() journal.Options {
 			if !byPartition {
 				d.dropLedger() // it knows nothing of what was done while the server was no site
 			}
-			return &player{replayer: d.engine.NewReplayerOf(log, shard.StoredRouter(shards, byPartition)), engine: d.engine, refused: d.onRejected,
+			replayer := d.engine.NewReplayerOf(log, shard.StoredRouter(shards, byPartition))
+			replayer.Salvage = d.salvage
+			return &player{replayer: replayer, engine: d.engine, refused: d.onRejected,
 				budget: budget, gatherBytes: budget.gatherBytes(shards)}
 		},
 		Committed: d.roundEnded,

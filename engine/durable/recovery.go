@@ -161,6 +161,10 @@ func (d *Data) refused(err error) error {
 	if errors.Is(err, context.Canceled) {
 		return fmt.Errorf("recovery: %w", err)
 	}
+	if _, unreadable := errors.AsType[*engine.UnreadableError](err); unreadable {
+		dir := shell.QuoteAbs(d.o.Config.DataDir)
+		return fmt.Errorf("recovery: %w\nif the value is damaged, \"hyperkv check %s\" names the keys that \"hyperkv check --repair %s\" would give up", err, dir, dir)
+	}
 	return fmt.Errorf("recovery: %w\n\"hyperkv check %s\" says what is there, and what --repair would save and lose", err, shell.QuoteAbs(d.o.Config.DataDir))
 }
 

@@ -2,9 +2,12 @@ package durable
 
 import (
 	"context"
+	"errors"
 	"sync"
 
+	"hyperkv/engine"
 	"hyperkv/engine/internal/storage"
+	"hyperkv/persist/backend"
 	"hyperkv/shard"
 )
 
@@ -15,6 +18,8 @@ type Trial struct {
 	// Rejected counts the other effects that do not fit the dataset. A start is refused at the first, FirstRejection.
 	Rejected       uint64
 	FirstRejection error
+	// Loss is what Salvage would give up. It is empty without AllowSalvage.
+	Loss engine.Loss
 }
 
 // TrialReplay is Play, but goes on behind effects that the dataset rejects, and counts them.
@@ -28,8 +33,34 @@ func (d *Data) TrialReplay(ctx context.Context) (t Trial, err error) {
 		}
 	}
 	_, found, err := d.play(ctx, storage.OpenToRead)
-	t.Skipped = found.Skipped
+	if t.Skipped = found.Skipped; err == nil && d.salvage != nil {
+		t.Loss = d.salvage.Finish()
+	}
 	return t, err
+}
+
+// AllowSalvage lets TrialReplay and Salvage go on behind damaged values. A backend's process that does not answer is no damage.
+func (d *Data) AllowSalvage() {
+	d.salvage = d.engine.NewSalvage(func(err error) bool { return !errors.Is(err, backend.ErrUnavailable) })
+}
+
+// Salvage replays the log without the keys that cannot be read, and stores the outcome as a checkpoint behind the whole log.
+// Until that one batch is written, nothing has changed. The caller has locked the data directory, and called AllowSalvage.
+func (d *Data) Salvage(ctx context.Context) (loss engine.Loss, err error) {
+	if err := d.files.Adopt(); err != nil {
+		return loss, err
+	}
+	_, _, err = d.play(ctx, func(e *engine.Engine, u storage.BackendUser) (*storage.Backend, error) {
+		return storage.Open(e, u, &anchor{data: d})
+	})
+	if err != nil {
+		return loss, err
+	}
+	loss = d.salvage.Finish()
+	if err := d.backend.Anchor(); err != nil {
+		return loss, err
+	}
+	return loss, d.backend.Checkpoint()
 }
 
 // DatabasesUsed returns the lowest setting of databases that has room for all keys of the engine.

@@ -51,10 +51,7 @@ func (c *checker) readBackend() {
 	for _, err := range r.Examples {
 		c.say("  %v", err)
 	}
-	if r.Unreadable > 0 {
-		c.unrepaired++
-		c.say("  %s cannot be read, which --repair does not mend: delete or set those keys, or restore a backup", quantity.Of(uint64(r.Unreadable), "value"))
-	}
+	c.unreadable = r.Unreadable
 }
 
 // basis is what a start would build on.

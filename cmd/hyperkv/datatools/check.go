@@ -104,6 +104,8 @@ type checker struct {
 	unloadable map[uint64]error
 	// unrepaired counts what is damaged and was not repaired.
 	unrepaired int
+	// unreadable counts the damaged values of the backend.
+	unreadable int
 	// rewritten says that a repair has changed which writes a start replays, and so begins an epoch.
 	rewritten bool
 	// newest is the newest snapshot that can be read, nil if there is none.
@@ -149,6 +151,7 @@ func (c *checker) run() expectedStart {
 		start = c.expectStart()
 		start.repeated.Skipped = skipped
 	}
+	c.reportUnreadable(start)
 	c.say("%s", start)
 	return start
 }

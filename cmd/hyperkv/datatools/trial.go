@@ -10,6 +10,7 @@ import (
 	"hyperkv/engine/embedded"
 	"hyperkv/internal/config"
 	"hyperkv/internal/quantity"
+	"hyperkv/persist/backend"
 	"hyperkv/persist/journal"
 )
 
@@ -38,22 +39,40 @@ func (c *checker) tryReplay(start *expectedStart) {
 			c.say("%s had lost records on which later writes depend, such as %v: that was noted in %s", o.Dir, trial.FirstRejection, journal.MetaName)
 		}
 	}
+	if start.err == nil && trial.Loss.Needed {
+		c.salvage(start, trial.Loss)
+	}
 }
 
 // replayInMemory recovers the directory in an engine of this process, which takes as much memory as a start.
 // look is shown the result.
-func (c *checker) replayInMemory(needed StartSettings, look func(*durable.Data)) (durable.Trial, error) {
+func (c *checker) replayInMemory(needed StartSettings, look func(*durable.Data)) (trial durable.Trial, err error) {
+	err = c.withEngine(needed, func(d *durable.Data) (err error) {
+		if trial, err = d.TrialReplay(context.Background()); err == nil {
+			look(d)
+		}
+		return err
+	})
+	return trial, err
+}
+
+// withEngine gives replay an empty engine for the directory.
+func (c *checker) withEngine(needed StartSettings, replay func(*durable.Data) error) error {
 	settings := map[string]string{"data_dir": c.dir, "databases": strconv.Itoa(max(needed.Databases, 1))}
 	if needed.Site { // any number replays the CRDT metadata
 		settings["site_id"] = "1"
 	}
+	salvages := c.unreadable > 0 && !needed.Site && needed.Backend != backend.External // a site's CRDT metadata would still have the keys
+	if salvages {
+		settings["storage_backend"] = needed.Backend
+	}
 	cfg, err := config.FromMap(settings)
 	if err != nil {
-		return durable.Trial{}, err
+		return err
 	}
 	e, err := engine.New(engine.Options{Config: cfg, Families: embedded.Families()})
 	if err != nil {
-		return durable.Trial{}, err
+		return err
 	}
 	defer e.Close()
 	e.Shards.ExpiryHeld.Add(1)
@@ -62,9 +81,8 @@ func (c *checker) replayInMemory(needed StartSettings, look func(*durable.Data))
 	c.meter.Begin("replaying", d.Size())
 	c.meter.Watch(d.Read)
 	defer c.meter.Watch(nil)
-	trial, err := d.TrialReplay(context.Background())
-	if err == nil {
-		look(d)
+	if salvages {
+		d.AllowSalvage()
 	}
-	return trial, err
+	return replay(d)
 }
