@@ -155,6 +155,17 @@ func (e *Engine) SetOverhead(bytes int64) { e.eviction.overhead.Store(bytes) }
 // processBytes is more than an empty server occupies under load.
 const processBytes = 32 << 20
 
+const (
+	// loadingBytes is what a process with a backend occupies beside its data while it loads, however low its limit: the Go heap,
+	// the backend's smallest buffers, and what the allocators have not returned yet.
+	loadingBytes = 48 << 20
+	// loadedBytesMin is what loadingBytes leave for the data at least.
+	loadedBytesMin = 16 << 20
+)
+
+// loadingReserve is the part of a limit that a load with a backend leaves to the process.
+func loadingReserve(limit int64) int64 { return max(limit/2, min(loadingBytes, limit-loadedBytesMin)) }
+
 // countedOverhead is what counts of the overhead. A limit below twice processBytes, which would leave
 // little for keys, is let off a part of it. And half of any limit stays for keys, so that one large reply
 // does not empty the cache.
@@ -166,7 +177,7 @@ func (e *Engine) countedOverhead() int64 {
 	// A load fills memory within a second, and the buffers of the log and the backend grow with the data. SetOverhead
 	// would tell of those buffers too late. With a backend this reserve loses nothing: values are demoted earlier.
 	if e.closed.load()&closedLoading != 0 && e.hasBackend() {
-		return half
+		return loadingReserve(e.limits.maxMemory.Load())
 	}
 	return min(max(e.eviction.overhead.Load()-max(processBytes-half, 0), 0), half)
 }

@@ -164,23 +164,24 @@ func (l *loader) end() (err error) {
 }
 
 // complete reads what a key needs beside its record: its value if it can have no stub, or when its first member expires.
-func (s *Store) complete(a *arrival) (err error) {
+// head is a buffer that it uses again for the next key.
+func (s *Store) complete(a *arrival, head *[]byte) (err error) {
 	switch {
 	case a.IsInt:
 	case a.database >= shard.LedgerFirst || len(a.Name) > keyspace.StubKeyBytesMax:
 		a.value, err = readValue(s.backend, a.Address)
 	case a.Stays:
-		var prefix shard.Segments
-		if prefix, err = readPrefix(s.backend, a.Address, 0); err == nil {
-			a.MemberDeadline, err = shard.MemberDeadlineIn(a.Type, prefix.Head)
+		if *head, err = (segmentReader{s.backend}).ReadSegment(a.Number, 0, (*head)[:0]); err == nil {
+			a.MemberDeadline, err = shard.MemberDeadlineIn(a.Type, *head)
 		}
 	}
 	return err
 }
 
 func (s *Store) enter(sh *shard.Shard, some []arrival) (err error) {
+	var head []byte // as garbage, the heads of all hashes with expiring members would outrun the collector
 	for i := range some {
-		if err = s.complete(&some[i]); err != nil {
+		if err = s.complete(&some[i], &head); err != nil {
 			return fmt.Errorf("the key %.64q: %w", some[i].Name, err)
 		}
 	}

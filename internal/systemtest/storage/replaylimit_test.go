@@ -316,4 +316,8 @@ func TestLoadingLeavesRoomForBuffers(t *testing.T) {
 	if used := e.Shards.Used(); used < smallLimit/2 {
 		t.Errorf("%d bytes of %d count as used", used, smallLimit)
 	}
+	s.do("CONFIG SET maxmemory 64mb") // of which half is less than RocksDB and the Go heap take
+	if used := e.Shards.Used(); used < 48<<20 {
+		t.Errorf("%d bytes of 64 MiB count as used", used)
+	}
 }
