@@ -38,6 +38,8 @@ type lookahead struct {
 	// database is the one that will be selected, and grows reports whether a command may need memory.
 	database int
 	grows    bool
+	// writes reports whether a command may change a value. A value that was loaded for it then stays until a checkpoint.
+	writes bool
 }
 
 const errTooMuch resp.Error = "OOM the values that the command needs do not fit into max_memory together"
@@ -107,7 +109,7 @@ func (p *diskPrefetch) prefetch(args [][]byte) outcome {
 	s := p.session
 	e, l := s.engine, &s.loop.lookahead
 	commands := 1
-	if l.database, l.grows = s.db, false; s.authenticated || e.Accounts.Free() {
+	if l.database, l.grows, l.writes = s.db, false, false; s.authenticated || e.Accounts.Free() {
 		limit := s.replies.burstLimit()
 		if p.singly > 0 {
 			limit = 1
@@ -124,6 +126,10 @@ func (p *diskPrefetch) prefetch(args [][]byte) outcome {
 	if ready {
 		p.ready = commands
 		return commandProceeds
+	}
+	if !crowded && l.writes && e.Shards.Crowded() && e.writeRefusal(true) == nil {
+		cached.Discard()
+		cached, crowded = nil, true
 	}
 	needs := l.needs.Clone()
 	if !s.fence() { // so that the session has one lease at a time
@@ -204,6 +210,7 @@ func (l *lookahead) add(s *Session, args [][]byte) (more bool) {
 }
 
 func (l *lookahead) addResolved(e *Engine, c *Command, args [][]byte) {
+	l.writes = l.writes || c.Is(Write)
 	if l.grows = l.grows || c.Is(DenyOOM) || c.Script != nil && !c.Is(Read); c.fullName == "select" {
 		if number, ok := resp.ParseInt(args[1]); ok && number >= 0 && number < int64(e.config.Databases) {
 			l.database = int(number)

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"hyperkv/engine/tiering"
 	"hyperkv/internal/testkit"
 	"hyperkv/shard"
 )
@@ -174,4 +175,39 @@ func TestMembersThatExpireAtOneTimeFillNoMemory(t *testing.T) {
 		s.wantWithinLimit("while members expire")
 		return strings.Contains(s.ask("INFO keyspace"), "subexpiry=0")
 	})
+}
+
+// SREM needs no memory of its own, but a value that it has loaded and changed stays until a checkpoint.
+func TestRemovalsFromValuesOnDiskWaitForCheckpoints(t *testing.T) {
+	t.Parallel()
+	s := start(t, anyReal(t), "data_dir="+quickDir(t), "appendonly=no", withinSmallLimit)
+	const keys, valueBytes = smallLimit / 20_000, 20_000
+	testkit.Load(t, s.Conn, keys, func(i int) []string { return []string{"SADD", strconv.Itoa(i), strings.Repeat("v", valueBytes), "m"} })
+	s.do("DEBUG DEMOTE")
+	set, anchor := s.server.Engine().Shards, heldAnchor{held: make(chan struct{}), release: make(chan struct{})}
+	go set.Backend().(*tiering.Store).Checkpoint(anchor)
+	<-anchor.held
+	defer close(anchor.release)
+	for i := range keys {
+		loaded := set.DiskStats().Loaded
+		s.send(fmt.Sprint("SREM ", i, " m"))
+		testkit.Eventually(t, "SREM to load or to wait", func() bool { return set.DiskStats().Loaded > loaded || set.WaitedForRoom() > 0 })
+		if set.WaitedForRoom() > 0 {
+			return
+		}
+		s.hears("1")
+	}
+	t.Errorf("no removal has waited, and %d bytes are unwritten", set.DiskStats().UnwrittenBytes)
+}
+
+// A heldAnchor keeps all checkpoints back until it is released, and then fails its own.
+type heldAnchor struct {
+	tiering.Anchor
+	held, release chan struct{}
+}
+
+func (a heldAnchor) Prepare() error {
+	close(a.held)
+	<-a.release
+	return errors.New("released")
 }
