@@ -106,7 +106,7 @@ func (s *Shard) Note(database int, args ...[]byte) {
 // Increments says that the command adds to the numbers that it changes in a key, so that what other sites add
 // at the same time counts too.
 func (c *Call) Increments(key []byte) {
-	if scribe := c.scribeOf(key); scribe != nil {
+	if scribe := c.ScribeOf(key); scribe != nil {
 		scribe.Increments()
 	}
 }
@@ -114,7 +114,7 @@ func (c *Call) Increments(key []byte) {
 // Again says that the command would have added a member if it were not there, so that it outlives a removal at
 // another site.
 func (c *Call) Again(key, member []byte) {
-	if scribe := c.scribeOf(key); scribe != nil {
+	if scribe := c.ScribeOf(key); scribe != nil {
 		scribe.Again(c.DB.Number, key, member)
 	}
 }
@@ -122,13 +122,14 @@ func (c *Call) Again(key, member []byte) {
 // Site is the number of the site that makes the command's changes of a key; 0 if there is none, or if they were
 // made elsewhere.
 func (c *Call) Site(key []byte) int {
-	if scribe := c.scribeOf(key); scribe != nil && !c.Exact() {
+	if scribe := c.ScribeOf(key); scribe != nil && !c.Exact() {
 		return scribe.Site()
 	}
 	return 0
 }
 
-func (c *Call) scribeOf(key []byte) Scribe {
+// ScribeOf is who records the changes of a key, nil for nobody.
+func (c *Call) ScribeOf(key []byte) Scribe {
 	if !c.set.Scribed() {
 		return nil
 	}

@@ -1,8 +1,7 @@
 package json
 
 import (
-	"strconv"
-
+	"hyperkv/engine/internal/json/document"
 	"hyperkv/engine/internal/json/jsonpath"
 	"hyperkv/internal/json/packed"
 )
@@ -16,9 +15,9 @@ func (r *request) definitePaths(matches []jsonpath.Match) ([][]byte, error) {
 			children := r.search.Children(v, int(rank))
 			name, child := children.Next()
 			if v.Kind() == packed.Array {
-				path = append(strconv.AppendInt(append(path, '['), int64(rank), 10), ']')
+				path = document.AppendElementPath(path, int(rank))
 			} else {
-				path = append(appendQuoted(append(path, '['), name), ']')
+				path = document.AppendMemberPath(path, name)
 			}
 			v = child
 		}
@@ -30,15 +29,4 @@ func (r *request) definitePaths(matches []jsonpath.Match) ([][]byte, error) {
 		}
 	}
 	return paths, nil
-}
-
-func appendQuoted(dst, name []byte) []byte {
-	dst = append(dst, '"')
-	for _, c := range name {
-		if c == '"' || c == '\\' {
-			dst = append(dst, '\\')
-		}
-		dst = append(dst, c)
-	}
-	return append(dst, '"')
 }

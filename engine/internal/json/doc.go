@@ -12,8 +12,8 @@
 // A path that begins with "$" gets a reply for each match, with null for a match of the wrong type. A legacy path gets one
 // reply, or an error if nothing fits.
 //
-// Effects are the commands as they were sent, but for JSON.MSET, JSON.NUMPOWBY and the FORMAT of JSON.ARRPOP. The limits on work
-// and size are for clients: a log or a primary is never refused.
+// Effects are the commands as they were sent, but for JSON.MSET, JSON.NUMPOWBY, the FORMAT of JSON.ARRPOP, and a JSON.NUMINCRBY at a
+// site that turns a float into an integer. The limits on work and size are for clients: a log or a primary is never refused.
 //
 // Start with the table in json.go, then read request.go. Package datatype declares the type for files and digests.
 package json

@@ -19,12 +19,14 @@ type arithmetic struct {
 	floats   func(a, b float64) float64
 	// variesByProcessor reports whether the float result may differ in its last bit, so that the effect has to name the result.
 	variesByProcessor bool
+	// counts reports whether the commands of all sites add up.
+	counts bool
 }
 
 var (
 	addition = arithmetic{
 		event: "json.numincrby", wide: (*big.Int).Add, floats: func(a, b float64) float64 { return a + b },
-		integers: func(a, b int64) (int64, bool) { return a + b, a+b > a == (b > 0) },
+		integers: func(a, b int64) (int64, bool) { return a + b, a+b > a == (b > 0) }, counts: true,
 	}
 	multiplication = arithmetic{
 		event: "json.nummultby", wide: (*big.Int).Mul, floats: func(a, b float64) float64 { return a * b },
@@ -85,7 +87,7 @@ func (op *arithmetic) run(r *request) error {
 	}
 	r.findRepeats(matches)
 	var operand packed.Value
-	last := -1
+	last, counts, namesResults := -1, op.counts && r.Site(r.Key()) != 0, op.variesByProcessor
 	for i, m := range matches {
 		if !m.Value.IsNumber() {
 			continue
@@ -101,14 +103,36 @@ func (op *arithmetic) run(r *request) error {
 		if err != nil {
 			return err
 		}
+		if counts {
+			var converted bool
+			grown, converted = wholeToInteger(grown, len(r.values))
+			namesResults = namesResults || converted
+		}
 		r.planScalar(&matches[i], grown)
 		last = i
 	}
 	err = cmp.Or(r.replyNumbers(matches, last), r.checkGrowth(numberBytesMax, len(r.edits)))
-	if err == nil && op.variesByProcessor {
+	if err == nil && namesResults {
 		err = r.nameResults(matches)
 	}
+	if err == nil && counts {
+		r.Increments(r.Key())
+	}
 	return r.finish(err, op.event)
+}
+
+// wholeToInteger makes an integer of the number that values has at its end, if that is a whole float within 64 bits. Sites add up
+// exact decimals, which do not say whether one of their terms was a float.
+func wholeToInteger(values []byte, at int) (_ []byte, converted bool) {
+	v := packed.Of(values[at:])
+	switch f := v.Float(); {
+	case v.Kind() != packed.Float || f != math.Trunc(f) || f < math.MinInt64 || f >= 1<<64:
+		return values, false
+	case f < 0:
+		return packed.AppendInt(values[:at], int64(f)), true
+	default:
+		return packed.AppendUint(values[:at], uint64(f)), true
+	}
 }
 
 // replyNumbers writes the new values of the matches, of which the one at last is the last number.

@@ -61,6 +61,7 @@ func handler(run func(*request) error) shard.Handler {
 		if r.replyEnd = c.Reply.Len() + replyBytesFree; !r.limited {
 			r.replyEnd = math.MaxInt / 2
 		}
+		r.path.AnyLength = !r.limited // a merge between sites spells out the path that a wildcard has matched
 		err := run(r)
 		r.reset()
 		requests.Put(r)
@@ -275,10 +276,26 @@ func (r *request) commit(event string) (changed bool) {
 
 func (r *request) apply() (changed bool) {
 	if changed = len(r.edits) > 0; changed {
-		r.doc.Apply(r.edits)
+		r.doc.Apply(r.tellSite(r.edits))
 		r.dropEdits()
 	}
 	return changed
+}
+
+// A siteRecorder is the shard.Scribe of a site, which merges documents by path.
+type siteRecorder interface {
+	// EditObserver returns who is to be told of the edits in a key, nil for nobody.
+	EditObserver(database int, key []byte) document.Observer
+}
+
+// tellSite tells a site of the edits that are about to be made in the open document, and returns them.
+func (r *request) tellSite(edits []document.Edit) []document.Edit {
+	if site, ok := r.ScribeOf(r.home.Key()).(siteRecorder); ok {
+		if o := site.EditObserver(r.DB.Number, r.home.Key()); o != nil {
+			return r.doc.Tell(o, edits)
+		}
+	}
+	return edits
 }
 
 // eventClass is that of modules.

@@ -239,7 +239,11 @@ func clearValues(r *request) error {
 		return !(v.IsContainer() && r.doc.Len(v) > 0 || v.IsNumber() && v.Float() != 0)
 	}))
 	for _, m := range matches {
-		r.plan(document.Set(r.search.Location(m), clearedValues[m.Value.Kind()]))
+		if at, cleared := r.search.Location(m), clearedValues[m.Value.Kind()]; m.Value.IsContainer() {
+			r.plan(document.Clear(at, cleared))
+		} else {
+			r.plan(document.Set(at, cleared))
+		}
 	}
 	r.commit("json.clear")
 	return r.Reply.Int(int64(len(matches)))

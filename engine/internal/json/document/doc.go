@@ -22,7 +22,7 @@
 // Both forms are formats on disk. They hold no identities and no times, and equal documents may differ in form.
 //
 // Every change is a list of Edits at definite locations, which Apply makes in one pass. A document is owned by the turn of
-// its shard.
+// its shard. A site hears of the edits beforehand, value by value (observe.go).
 //
 // Start with Document in document.go, then read edit.go. chunks.go and names.go are the two trees.
 package document

@@ -28,11 +28,20 @@ type Edit struct {
 	items         []byte
 	// replaces reports whether items is a value without a name, which takes the place of one value.
 	replaces bool
+	// clears reports whether that value is the emptied container that it replaces.
+	clears bool
 }
 
 // Set replaces a value by a packed one.
 func Set(at Location, value []byte) Edit {
 	return Edit{at: at, removes: 1, adds: 1, items: value, replaces: true}
+}
+
+// Clear is Set of an empty container in the place of one of its kind. An Observer hears that each item goes.
+func Clear(at Location, empty []byte) Edit {
+	e := Set(at, empty)
+	e.clears = true
+	return e
 }
 
 // Insert puts packed items before the item at a location, whose last rank may be the container's length. An object takes

@@ -21,6 +21,8 @@ const (
 type Path struct {
 	// Legacy reports whether the path lacks "$". Commands answer such a path with one value instead of all.
 	Legacy bool
+	// AnyLength lets Parse take a text beyond BytesMax.
+	AnyLength bool
 
 	segments  []segment
 	selectors []selector // of all segments
@@ -71,7 +73,7 @@ func (p *Path) Parse(text []byte) error {
 	p.Legacy = IsLegacy(text)
 	r := parser{text: text}
 	switch {
-	case len(text) > BytesMax:
+	case len(text) > BytesMax && !p.AnyLength:
 		return &SyntaxError{BytesMax, "the path is too long"}
 	case !utf8.Valid(text):
 		return &SyntaxError{0, "the path is not UTF-8"}
