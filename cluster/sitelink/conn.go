@@ -65,15 +65,16 @@ var errSilent = fmt.Errorf("nothing has arrived for %v", Silence)
 
 func newConn(raw net.Conn, site int, instance string, beat func() []byte) *Conn {
 	c := &Conn{Site: site, Instance: instance, raw: raw, in: bufio.NewReaderSize(patient{raw}, 16<<10), closed: make(chan struct{})}
+	c.sending.Lock() // until the first beat has left, so that it comes before any other frame
 	c.beating.Go(func() {
+		_, err := c.write(&c.own, kindBeat, beat())
+		c.sending.Unlock()
 		tick := time.NewTicker(beatEvery)
 		defer tick.Stop()
-		for {
-			if _, err := c.send(&c.own, kindBeat, beat()); err != nil {
-				return
-			}
+		for err == nil {
 			select {
 			case <-tick.C:
+				_, err = c.send(&c.own, kindBeat, beat())
 			case <-c.closed:
 				return
 			}
@@ -107,9 +108,14 @@ func (c *Conn) SendWith(b *Buffers, frame []byte) (sent int, err error) {
 }
 
 func (c *Conn) send(b *Buffers, kind byte, frame []byte) (sent int, err error) {
-	const headerMax = 1 + binary.MaxVarintLen64
 	c.sending.Lock()
 	defer c.sending.Unlock()
+	return c.write(b, kind, frame)
+}
+
+// write needs sending.
+func (c *Conn) write(b *Buffers, kind byte, frame []byte) (sent int, err error) {
+	const headerMax = 1 + binary.MaxVarintLen64
 	out := append(b.out[:0], make([]byte, headerMax)...)
 	if kind == kindCompressed {
 		out = slices.Grow(out, s2.MaxEncodedLen(len(frame)))

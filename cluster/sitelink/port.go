@@ -22,7 +22,7 @@ type Options struct {
 	ClientTLS, ServerTLS func() *tls.Config
 	// Source, if set, is the local address of new connections.
 	Source func() net.Addr
-	// Beat is what is said every second. Any goroutine calls it.
+	// Beat is what is said first, and then every second. Any goroutine calls it.
 	Beat func() []byte
 	// Instance, if set, tells this server from another with the same Site. Any goroutine calls it.
 	Instance func() string
