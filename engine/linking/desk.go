@@ -52,6 +52,7 @@ func (s *Site) Begin(sh *shard.Shard, partitions merging.PartitionSet, commit fu
 	if d.book, err = merging.Open(s.engine, sh, merging.Options{Site: s.links.Site, Has: d.partitions.Has, Random: rand.Uint64(), Log: s.log}); err != nil {
 		return nil, fmt.Errorf("open the ledger of shard %d: %w", sh.Index, err)
 	}
+	d.book.SetPeers(s.peers.configured())
 	d.ctx, d.cancel = context.WithCancel(s.ctx)
 	d.status = d.book.Status()
 	s.mu.Lock()
@@ -134,14 +135,19 @@ func (d *Desk) keep() {
 		if !pause(d.ctx, tickEvery) {
 			return
 		}
-		backlog := int(d.site.engine.Params.Int("site_backlog"))
+		backlog, configured := int(d.site.engine.Params.Int("site_backlog")), d.site.peers.configured()
+		var reissues bool
 		_ = d.do(func(b *merging.Book) {
+			b.SetPeers(configured)
 			if b.Tick(backlog); ticks%advanceTicks == 0 {
 				b.Advance(peers)
 			}
 			d.publish(b, peers)
-			a.stale = !b.Audited()
+			a.stale, reissues = !b.Audited(), b.Reissue()
 		})
+		if reissues {
+			d.steps(time.Now().Add(sweepTime), (*merging.Book).Reissue)
+		}
 		d.steps(time.Now().Add(sweepTime), (*merging.Book).Sweep)
 		a.tick(d)
 	}

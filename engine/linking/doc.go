@@ -10,6 +10,6 @@
 // Nothing leaves before what the shard has done is committed.
 //
 // Start with Site in site.go. desk.go is the replicator of a shard, and link.go one connection. peers.go says which
-// sites count, and when a site is left behind. duplicate.go refuses a server because another server has its site_id.
-// transfers.go keeps the transfer of whole partitions within max_memory.
+// sites count, when a site is left behind, and how it names its feature level. duplicate.go refuses a server because another
+// server has its site_id. transfers.go keeps the transfer of whole partitions within max_memory.
 package linking

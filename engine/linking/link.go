@@ -19,6 +19,8 @@ type link struct {
 	desk *Desk
 	conn *sitelink.Conn
 	peer *peer
+	// level is the feature level that the other end has named. The link ends when that names another.
+	level int
 	// reach ends when there is to be no link with the site; ctx does a moment later.
 	reach context.Context
 	ctx   context.Context
@@ -41,29 +43,43 @@ func (d *Desk) newLink(reach context.Context, conn *sitelink.Conn) (l *link, clo
 	}
 }
 
-// receive returns the next frame that is no beat.
-func (s *Site) receive(conn *sitelink.Conn, heard bool) ([]byte, error) {
-	if err := s.awaitFrame(conn, heard); err != nil {
-		return nil, err
+// receiveFirst returns the first frame that is no beat, and the feature level of its sender.
+func (s *Site) receiveFirst(conn *sitelink.Conn) (frame []byte, level int, err error) {
+	level = levelOf(nil)
+	err = s.awaitFrame(conn, func(beat []byte) error {
+		level = levelOf(beat)
+		return nil
+	})
+	if err == nil {
+		frame, err = s.receiveWith(conn, nil)
 	}
-	return s.receiveWith(conn, nil)
+	return frame, level, err
 }
 
 // awaitFrame takes beats until another frame begins to arrive.
-func (s *Site) awaitFrame(conn *sitelink.Conn, heard bool) error {
+func (s *Site) awaitFrame(conn *sitelink.Conn, hear func(beat []byte) error) error {
 	for {
 		isBeat, err := conn.AwaitFrame()
 		if err != nil || !isBeat {
 			return describeEOF(err)
 		}
 		beat, err := s.receiveWith(conn, nil)
+		if err == nil {
+			err = hear(beat)
+		}
 		if err != nil {
 			return err
 		}
-		if heard {
-			s.peers.hear(conn.Site, beat)
-		}
 	}
+}
+
+var errOtherLevel = errors.New("its feature level has changed")
+
+func (l *link) hearBeat(beat []byte) error {
+	if l.desk.site.peers.hear(l.conn.Site, beat); levelOf(beat) != l.level {
+		return errOtherLevel
+	}
+	return nil
 }
 
 func (s *Site) receiveWith(conn *sitelink.Conn, buffers *sitelink.Buffers) ([]byte, error) {
@@ -97,7 +113,7 @@ func (l *link) run(speak, hear func() error) error {
 	var speaking sync.WaitGroup
 	speaking.Go(func() { l.fail(speak()) })
 	for l.ctx.Err() == nil {
-		err := l.desk.site.awaitFrame(l.conn, true)
+		err := l.desk.site.awaitFrame(l.conn, l.hearBeat)
 		if err == nil {
 			err = hear()
 		}
@@ -143,7 +159,8 @@ func (l *link) ask(wanted merging.PartitionSet) (given merging.PartitionSet, err
 	if _, err := l.conn.Send(wanted[:]); err != nil {
 		return given, err
 	}
-	answer, err := l.desk.site.receive(l.conn, false)
+	var answer []byte
+	answer, l.level, err = l.desk.site.receiveFirst(l.conn)
 	switch why := answer[copy(given[:], answer):]; {
 	case err != nil:
 	case len(why) > 0:
@@ -160,7 +177,7 @@ const longFrameBytes = 256 << 10
 func (l *link) takeChanges(partitions merging.PartitionSet) error {
 	d := l.desk
 	var in *merging.Inlet
-	if err := d.do(func(b *merging.Book) { in = b.NewInlet(l.conn.Site, partitions) }); err != nil {
+	if err := d.do(func(b *merging.Book) { in = b.NewInlet(l.conn.Site, l.level, partitions) }); err != nil {
 		return err
 	}
 	defer func() { _ = d.do(func(*merging.Book) { in.Close() }) }()
@@ -236,7 +253,7 @@ func (l *link) report(in *merging.Inlet) error {
 func (s *Site) serve(conn *sitelink.Conn) {
 	stop := context.AfterFunc(s.ctx, conn.Close)
 	var wanted, none merging.PartitionSet
-	request, err := s.receive(conn, false)
+	request, level, err := s.receiveFirst(conn)
 	if stop(); err != nil || copy(wanted[:], request) != len(request) {
 		return
 	}
@@ -256,6 +273,7 @@ func (s *Site) serve(conn *sitelink.Conn) {
 		if given := wanted.And(d.partitions); !given.IsEmpty() {
 			l, close := d.newLink(reach, conn)
 			defer close()
+			l.level = level
 			if _, err := conn.Send(given[:]); err == nil {
 				l.giveChanges(given)
 			}
@@ -274,7 +292,7 @@ func (l *link) giveChanges(partitions merging.PartitionSet) {
 		}
 	}
 	var out *merging.Outlet
-	if d.do(func(b *merging.Book) { out = b.NewOutlet(l.conn.Site, partitions, wake) }) != nil {
+	if d.do(func(b *merging.Book) { out = b.NewOutlet(l.conn.Site, l.level, partitions, wake) }) != nil {
 		return
 	}
 	defer func() { _ = d.do(func(*merging.Book) { out.Close() }) }()

@@ -15,6 +15,7 @@ import (
 	"hyperkv/cluster/sitelink"
 	"hyperkv/engine/merging"
 	"hyperkv/internal/config"
+	"hyperkv/internal/topology"
 )
 
 // peers are the other sites. Safe for concurrent use.
@@ -121,9 +122,11 @@ func (s *Site) Pause(site int, paused bool) error {
 	return nil
 }
 
-// A beat is two bytes for each site that its sender names: the number, and whether it is heard.
-func (ps *peers) beat() (beat []byte) {
+// A beat is two bytes for each site that its sender names: the number, and whether it is heard. Before them stand 0 and the
+// sender's feature level, which releases without levels take for a site that does not count.
+func (ps *peers) beat(level int) (beat []byte) {
 	defer ps.lock()()
+	beat = append(beat, 0, byte(level))
 	for site := range ps.all {
 		if p := &ps.all[site]; p.addresses != nil {
 			if beat = append(beat, byte(site), 0); recent(p.heard) {
@@ -132,6 +135,25 @@ func (ps *peers) beat() (beat []byte) {
 		}
 	}
 	return beat
+}
+
+// levelOf returns the feature level that a beat names.
+func levelOf(beat []byte) int {
+	if len(beat) < 2 || beat[0] != 0 {
+		return topology.FirstLevel
+	}
+	return max(int(beat[1]), topology.FirstLevel)
+}
+
+// configured returns the sites that site_peers names.
+func (ps *peers) configured() (sites []int) {
+	defer ps.lock()()
+	for site := range ps.all {
+		if ps.all[site].addresses != nil {
+			sites = append(sites, site)
+		}
+	}
+	return sites
 }
 
 func recent(t time.Time) bool { return time.Since(t) < sitelink.Silence }

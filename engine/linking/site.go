@@ -17,6 +17,7 @@ import (
 	"hyperkv/engine"
 	"hyperkv/engine/merging"
 	"hyperkv/internal/config"
+	"hyperkv/internal/topology"
 )
 
 // A Site is this server among the others. Safe for concurrent use.
@@ -43,6 +44,8 @@ type Options struct {
 	ClientTLS, ServerTLS func() *tls.Config
 	// ClusterID is set on a node of a cluster. It returns "" until the node has joined.
 	ClusterID func() string
+	// Level is set on a node of a cluster. It returns the highest feature level that the cluster has or can rise to.
+	Level func() int
 }
 
 const portOffset = 100
@@ -62,7 +65,11 @@ func Open(e *engine.Engine, o Options) (*Site, error) {
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.peers.begin(id, p, e.Log)
 	s.transfers.begin(e)
-	s.links = sitelink.Options{Site: id, Password: cmp.Or(p.String("site_password"), e.Config().AuthPassword), Beat: s.peers.beat}
+	s.links = sitelink.Options{Site: id, Password: cmp.Or(p.String("site_password"), e.Config().AuthPassword)}
+	if o.Level == nil {
+		o.Level = func() int { return topology.Level }
+	}
+	s.links.Beat = func() []byte { return s.peers.beat(o.Level()) }
 	if s.links.PreviousPassword = p.String("site_password_previous"); s.links.PreviousPassword != "" {
 		s.log.Warn("site_password_previous is accepted too: remove it once all sites have the new site_password")
 	}

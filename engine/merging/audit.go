@@ -18,6 +18,8 @@ import (
 type digest struct {
 	seen ledger.Vector
 	sum  uint64
+	// documents is the part of the sum that documents have.
+	documents uint64
 	// published counts up with each; 0 says that there is none.
 	published uint64
 	// changes is that of the partition at the time.
@@ -26,14 +28,31 @@ type digest struct {
 	last struct{ changes, sum uint64 }
 }
 
+// A peerDigest is the digest of another site.
+type peerDigest struct {
+	seen ledger.Vector
+	sum  uint64
+	// isFull says that the sum includes documents.
+	isFull bool
+	// published is that of this site's digest when the two were last compared.
+	published uint64
+}
+
 // An audit is one walk.
 type audit struct {
 	walk *dataWalk // nil between two
 	// changes are those of the partitions when it began.
-	changes, sums [slot.Partitions]uint64
+	changes, sums, documents [slot.Partitions]uint64
 	// cold are the keys that it has met on disk, of which ReadAudited has read the first so many.
 	cold []coldKey
 	read int
+}
+
+// add adds the sum of a key with a type.
+func (a *audit) add(partition int, t object.Type, sum uint64) {
+	if a.sums[partition] += sum; t == object.JSON {
+		a.documents[partition] += sum
+	}
 }
 
 // Of a large value, only so many members or bytes count, so that no key holds the turn for long: of a collection with
@@ -60,7 +79,7 @@ func (b *Book) Audit(needs *shard.Needs) (more bool) {
 	if a.walk == nil {
 		a.walk = new(dataWalk)
 		for _, p := range b.mine {
-			a.changes[p.number], a.sums[p.number] = p.changes, 0
+			a.changes[p.number], a.sums[p.number], a.documents[p.number] = p.changes, 0, 0
 		}
 	}
 	if len(a.cold) > 0 {
@@ -76,7 +95,7 @@ func (b *Book) Audit(needs *shard.Needs) (more bool) {
 		if e := k.shallowEntry(); e.Exists() && e.IsStub() {
 			a.postpone(k, e)
 		} else {
-			a.sums[p.number] += k.sumOf(e, nil)
+			a.add(p.number, typeOf(e), k.sumOf(e, nil))
 		}
 	}) {
 		return true
@@ -88,7 +107,7 @@ func (b *Book) Audit(needs *shard.Needs) (more bool) {
 			continue
 		}
 		if d.last.changes == p.changes && d.last.sum == sum && (d.changes != p.changes || d.sum != sum) {
-			d.seen, d.sum, d.changes = append(d.seen[:0], p.seen...), sum, p.changes
+			d.seen, d.sum, d.documents, d.changes = append(d.seen[:0], p.seen...), sum, a.documents[p.number], p.changes
 			d.published++
 		}
 		d.last.changes, d.last.sum = p.changes, sum
@@ -145,7 +164,10 @@ func sumText(sum uint64, length int, text []byte) uint64 {
 // sumMembers adds the key's collection to a sum.
 func (k *key) sumMembers(sum uint64, t object.Type) uint64 {
 	members := uint64(t.Layout().Len(k.collection(k.database, t), k.reader.Limits(), k.reader.Now))
-	if members <= auditMembersMax {
+	if members <= auditMembersMax && t == object.JSON {
+		d := k.openDocument()
+		members += sumOfNode(d, d.Root())
+	} else if members <= auditMembersMax {
 		k.eachShown(func(name []byte, v ledger.Value) {
 			if kindOf(name).Auxiliary { // a group is ahead where it is read
 				v.Bytes = nil
@@ -166,7 +188,11 @@ func (in *Inlet) compare() {
 			continue
 		}
 		theirs.published = mine.published // it is compared again when either is another
-		if in.digests[number] = theirs; theirs.sum == mine.sum {
+		sum := mine.sum
+		if !theirs.isFull {
+			sum -= mine.documents
+		}
+		if in.digests[number] = theirs; theirs.sum == sum || theirs.isFull && b.levels.withheld.Has(number) {
 			continue
 		}
 		b.counts.Divergences++

@@ -82,13 +82,14 @@ func (b *Book) auditCold(needs *shard.Needs) {
 		}
 		k := b.open(c.database, c.stub.Name, c.partition)
 		var sum uint64
-		switch e := k.shallowEntry(); {
+		e := k.shallowEntry()
+		switch {
 		case !e.Exists() || !e.IsStub():
 			sum, c.err = k.sumOf(e, nil), nil
 		case c.err == nil:
 			sum, c.err = k.sumPreview(e, &c.preview, &bench)
 		}
-		if a.sums[number] += sum; c.err != nil {
+		if a.add(number, typeOf(e), sum); c.err != nil {
 			a.changes[number] = 0 // no partition has that, so this walk gives it no digest
 		}
 	}

@@ -47,6 +47,7 @@ type Book struct {
 	notes     notes
 	key       key
 	positions ledger.Positions
+	levels    levels
 	outlets   []*Outlet
 	inlets    []*Inlet
 	sweep     *ledgerWalk // nil unless one is under way
@@ -131,6 +132,7 @@ func Open(e *engine.Engine, s *shard.Shard, o Options) (*Book, error) {
 		if b.partitions[number], b.mine = p, append(b.mine, p); !found {
 			fresh.Add(number)
 		}
+		b.loadLevels(p)
 	}
 	recalled, err := b.recall()
 	if err != nil {

@@ -197,7 +197,10 @@ func (k *key) latestWriteMillis(is object.Type, m firstMeeting) (latest int64) {
 	for i := range k.changes {
 		look(&k.changes[i].place)
 	}
-	if h, ok := k.members(); ok && m.newHere { // an arriving deadline meets members that the message does not name
+	if is == object.JSON { // an edit begins no new life of a document
+		k.loadMember(nameRoot, &k.place)
+		look(&k.place)
+	} else if h, ok := k.members(); ok && m.newHere { // an arriving deadline meets members that the message does not name
 		var stored []byte
 		h.Each(func(_, value object.Element, _ int64) bool {
 			if stored = value.Append(stored[:0]); k.place.Load(stored) == nil {

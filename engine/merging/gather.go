@@ -1,13 +1,19 @@
 package merging
 
 import (
+	"bytes"
 	"encoding/binary"
+	"slices"
 
+	"hyperkv/engine/internal/datatype"
 	"hyperkv/shard/ledger"
 )
 
 // appendNews appends what a site that has seen a vector lacks of the head and the members that are named.
 func (k *key) appendNews(dst []byte, names []named, seen ledger.Vector) []byte {
+	if first := names[:min(len(names), 2)]; !k.to.isOlder && slices.ContainsFunc(first, isReissue) { // which follows only the head
+		return k.appendWhole(dst)
+	}
 	h := &k.head
 	if h.Reset(); len(names[0].member) == 0 {
 		k.loadHead()
@@ -30,6 +36,8 @@ func (k *key) appendNews(dst []byte, names []named, seen ledger.Vector) []byte {
 	}
 	return k.appendMembers(k.appendHead(dst, someMembers), k.command, seen)
 }
+
+func isReissue(n named) bool { return bytes.Equal(n.member, nameReissue) }
 
 // appendSent is appendNews for names that all say what is to be sent, and need no look at the key.
 func appendSent(dst []byte, names []named) []byte {
@@ -89,13 +97,20 @@ func (k *key) appendMembers(dst []byte, names [][]byte, seen ledger.Vector) []by
 	const countBytes = 5
 	at, n, p := len(dst), 0, &k.place
 	dst = append(dst, make([]byte, countBytes)...)
+	reissued := false
 	for _, name := range names {
-		if k.loadMember(name, p); seen != nil && p.Within(seen) {
+		if k.loadMember(name, p); seen != nil && p.Within(seen) || k.to.isOlder && isOfDocument(name) {
 			continue
 		}
-		if p.Fill(k.shown(name), k.partition.horizon.Settled, kindOf(name).Rule); !p.IsZero() {
-			dst, n = p.Append(ledger.AppendBytes(dst, name)), n+1
+		if p.Fill(k.shown(name), k.partition.horizon.Settled, kindOf(name).Rule); p.IsZero() {
+			continue
 		}
+		if name[0] == datatype.TagReissue {
+			reissued = !p.Within(k.to.seen)
+		} else if name[0] == datatype.TagNode && k.to.needsContent(name, p, reissued) {
+			k.attachContent(name, p)
+		}
+		dst, n = p.Append(ledger.AppendBytes(dst, name)), n+1
 	}
 	for i := range countBytes {
 		dst[at+i] = byte(n>>(7*i)) | 0x80

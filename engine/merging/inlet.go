@@ -17,11 +17,13 @@ type Inlet struct {
 	book       *Book
 	site       uint8
 	partitions PartitionSet
+	// isOlder says that the other site cannot have documents.
+	isOlder bool
 	// beganMillis is when the link was made. Earlier changes are its backlog.
 	beganMillis int64
 	// reported is up to which news of each partition it has reported.
 	reported [slot.Partitions]uint64
-	digests  map[int]digest // the last of the other site
+	digests  map[int]peerDigest // the last of the other site
 
 	// Partitions that are to be taken whole are first missed, then searched for the keys that they have here, and
 	// then asked for. healing are those of them that have differed.
@@ -52,10 +54,11 @@ type checkedKey struct {
 	hash                uint64
 }
 
-// NewInlet makes one for some of the Book's partitions. Its first Report begins the link.
-func (b *Book) NewInlet(site int, partitions PartitionSet) *Inlet {
-	in := &Inlet{book: b, site: uint8(site), partitions: partitions, beganMillis: b.engine.NowMillis(), digests: map[int]digest{}}
-	b.inlets = append(b.inlets, in)
+// NewInlet makes one for some of the Book's partitions, and a site that has named a feature level. Its first Report begins the link.
+func (b *Book) NewInlet(site, level int, partitions PartitionSet) *Inlet {
+	in := &Inlet{book: b, site: uint8(site), partitions: partitions, beganMillis: b.engine.NowMillis(), digests: map[int]peerDigest{}}
+	b.inlets, in.isOlder = append(b.inlets, in), level < documentLevel
+	b.noteLevel(site, level, partitions)
 	return in
 }
 
@@ -184,8 +187,8 @@ func (in *Inlet) takeUnit(r *ledger.Reader, token uint64, millis *int64) (err er
 			err = in.takeWhole(r, p, token)
 		case kindOffer:
 			in.takeOffer(p)
-		case kindDigest:
-			in.digests[p.number] = digest{seen: slices.Clone(m.seen), sum: m.sum}
+		case kindDigest, kindFullDigest:
+			in.digests[p.number] = peerDigest{seen: slices.Clone(m.seen), sum: m.sum, isFull: m.kind == kindFullDigest}
 		}
 	}
 	return err
@@ -303,7 +306,7 @@ func (in *Inlet) takeWhole(r *ledger.Reader, p *partition, token uint64) error {
 			b.open(n.database, n.key, p).rewrite()
 		}
 	}
-	x := meeting{Meeting: in.meet(p), whole: true, healing: healing}
+	x := meeting{Meeting: in.meet(p), whole: true, healing: healing, fromOlder: in.isOlder}
 	var lacking keyMessage
 	for more := true; more; {
 		more = in.next(r)

@@ -16,7 +16,8 @@ import (
 //
 //	heads       a string: the ledger.Head, while that is not settled
 //	members     a hash: the ledger.Place of each member that is not settled
-//	positions   a list: the position of each element of a list, for as long as that is there
+//	positions   a list: the position of each element of a list, for as long as that is there. Or a sorted set: the index of a
+//	            document, see documentindex.go
 const (
 	headsTable = iota
 	membersTable
@@ -51,7 +52,10 @@ type key struct {
 	merger     datatype.Merger   // the key for its type
 	ran        uint64            // commands
 	// benched stands in for the data while that is on disk: see sumPreview.
-	benched *shard.Collection
+	benched  *shard.Collection
+	document openDocument
+	// to is who the key is gathered for.
+	to recipient
 }
 
 // open turns to a key, whose name is borrowed until the next.
@@ -214,8 +218,10 @@ func (k *key) storeMember(name []byte, p *ledger.Place) {
 		h = object.HashOf(k.reader.DBAt(table).Create(k.name, object.Hash, encoding, root, 0), k.reader.Limits(), k.reader.Now)
 	}
 	k.buffer = p.Store(k.buffer[:0])
-	h.Set(name, k.buffer, 0)
-	k.shard.Note(table, wordHSet, k.name, name, k.buffer)
+	created := h.Set(name, k.buffer, 0)
+	if k.shard.Note(table, wordHSet, k.name, name, k.buffer); created && isInner(name) {
+		k.indexNote(name)
+	}
 }
 
 func (k *key) dropMembers(names ...[]byte) {
@@ -223,15 +229,20 @@ func (k *key) dropMembers(names ...[]byte) {
 	if !ok {
 		return
 	}
-	dropped := false
+	dropped, indexed := false, false
 	for _, name := range names {
-		dropped = h.Delete(name) || dropped
+		if h.Delete(name) {
+			dropped, indexed = true, indexed || isInner(name)
+		}
 	}
 	if h.Len() == 0 {
 		k.drop(membersTable)
 	} else if dropped {
 		k.command = append(append(k.command[:0], wordHDel, k.name), names...)
 		k.shard.Note(tableOf(k.database, membersTable), k.command...)
+	}
+	if indexed {
+		k.removeEntries(names...)
 	}
 }
 

@@ -19,6 +19,8 @@ type meeting struct {
 	cleared bool
 	// rescues says that the other site has let the key expire, whose life this one has made longer.
 	rescues bool
+	// fromOlder says that the other site cannot have documents.
+	fromOlder bool
 }
 
 // A change is what a merge does to a member, or to the text.
@@ -29,6 +31,8 @@ type change struct {
 	was, is ledger.Value
 	// touched says that the place is to be stored.
 	touched bool
+	// shownDot is the write that the data shows, of a document's node.
+	shownDot ledger.Dot
 }
 
 // batchMembers is how many members one command on the ledger has at most.
@@ -40,6 +44,8 @@ func (k *key) mergeWhole(in *keyMessage, x meeting) {
 	h := k.loadHead()
 	lacks := in.key == nil
 	switch {
+	case x.fromOlder && typeOf(k.entry()) == object.JSON && !in.showsValue():
+		x.whole = false // the other site lacks the document because it was never sent it
 	case x.healing && lacks && k.entry().Exists() && h.Within(x.Theirs) && len(k.notedNames(nil)) == 0:
 		// Nobody knows whether it is lost there or has stayed here, and to keep it does less harm.
 		k.log.Error("a key that another site lacks is sent to it", "database", k.database, "key", shortName(k.name))
@@ -68,6 +74,9 @@ func (k *key) merge(in *keyMessage, x meeting) (changed bool) {
 		}
 		k.expireBeforeMerge(&x)
 	}
+	if k.missesReissued(in, &x) {
+		x.whole, x.Mine = true, nil
+	}
 	e := k.entry()
 	was, deadline := typeOf(e), deadlineOf(e)
 	cleared := in.all && !x.Mine.Covers(in.head.Clears)
@@ -81,12 +90,12 @@ func (k *key) merge(in *keyMessage, x meeting) (changed bool) {
 		k.liftSketchExpiry(&text)
 	}
 	for i := range in.members {
-		if m := &in.members[i]; x.whole || cleared || !m.place.Within(x.Mine) {
+		if m := &in.members[i]; (x.whole || cleared || !m.place.Within(x.Mine)) && !isInner(m.name) {
 			k.mergeMember(k.change(m.name), &m.place, &x)
 		}
 	}
 	// Those that it does not have are gone, unless it has not seen them.
-	complete := was <= object.String || x.whole || cleared && x.rescues
+	complete := was <= object.String || x.whole || cleared && (x.rescues || was == object.JSON)
 	if x.whole || cleared {
 		var none ledger.Place
 		k.extend(complete, func(c *change) { k.mergeMember(c, &none, &x) })
@@ -110,7 +119,13 @@ func (k *key) merge(in *keyMessage, x meeting) (changed bool) {
 	if text.touched {
 		k.storeHead()
 	}
-	changed = k.show(&text, was, is, wiped, deadline)
+	var plan rootPlan
+	if was == object.JSON || is == object.JSON {
+		plan = k.planRoot(in, &x, was, is)
+	}
+	if changed = k.show(&text, was, is, wiped, deadline); is == object.JSON {
+		changed = k.mergeInside(in, x, &plan) || changed
+	}
 	if was != object.None && deadline != 0 && !k.entry().Exists() && !ledger.Any(k.loadHead().Deadline.Writes, ledger.Expired) {
 		// Sites have emptied it between them. One that has added to it meanwhile must not keep what is lost here.
 		k.head.Deadline.Set(ledger.Write{Dot: k.ownDot(nil), State: ledger.Gone})
@@ -204,7 +219,9 @@ func (k *key) change(name []byte) *change {
 	c.name, c.was, c.touched = name, k.shown(name), false
 	c.is = c.was
 	k.loadMember(name, &c.place)
-	c.place.Fill(c.was, k.partition.horizon.Settled, kindOf(name).Rule)
+	if c.place.Fill(c.was, k.partition.horizon.Settled, kindOf(name).Rule); isRoot(name) {
+		c.shownDot = winnerOf(&c.place)
+	}
 	return c
 }
 
@@ -218,7 +235,11 @@ func (k *key) mergeMember(c *change, theirs *ledger.Place, x *meeting) {
 			c.place.Reset()
 		}
 	}
-	k.join(c.name, &c.place, theirs, kindOf(c.name).Rule, x)
+	if isRoot(c.name) {
+		k.joinRoot(c, theirs, x)
+	} else {
+		k.join(c.name, &c.place, theirs, kindOf(c.name).Rule, x)
+	}
 	c.is, c.touched = valueOf(c.name, &c.place), true
 	k.liftMemberDeadline(c, x)
 	k.rescue(c, &c.place, theirs, x)
@@ -234,7 +255,7 @@ func (k *key) rescue(c *change, mine, theirs *ledger.Place, x *meeting) {
 
 // extend adds the changes of all members that the ledger has, or the data too, and calls f with each that is new.
 func (k *key) extend(withData bool, f func(*change)) {
-	names := k.notedNames(nil)
+	names := slices.DeleteFunc(k.notedNames(nil), isInner)
 	if withData {
 		names = k.shownNames(names)
 	}

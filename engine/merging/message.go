@@ -6,6 +6,7 @@ import (
 	"math"
 
 	"hyperkv/engine"
+	"hyperkv/engine/internal/datatype"
 	"hyperkv/internal/slot"
 	"hyperkv/shard/ledger"
 )
@@ -19,7 +20,8 @@ import (
 //	changes   seen │ 0, or 1 │ horizon │ key … │ 0      the horizon if it has risen since the last
 //	whole     the same, with all keys of the partition
 //	offer     seen │ horizon                            the receiver lacks what is settled here
-//	digest    seen │ sum 8
+//	digest    seen │ sum 8                              of all keys but documents
+//	full      the same, of all keys                     unless documents are withheld: see levels.go
 //	key       1, or 2 if it has all members │ database │ name │ head │ how many │ (name │ place) …
 //
 // From an Inlet:
@@ -33,6 +35,7 @@ const (
 	kindDigest
 	kindReport
 	kindWant
+	kindFullDigest
 )
 
 const (
@@ -60,7 +63,7 @@ func (m *message) read(r *ledger.Reader) {
 			r.Require(m.seen.Covers(m.horizon.Floor) && m.seen.Covers(m.horizon.Settled))
 		}
 		r.Require(m.hasHorizon || m.kind == kindChanges)
-	case kindDigest:
+	case kindDigest, kindFullDigest:
 		m.sum = r.Word()
 	default:
 		r.Require(false)
@@ -80,6 +83,8 @@ type keyMessage struct {
 type member struct {
 	name  []byte
 	place ledger.Place
+	// content is that of a document's container, if it was sent: see documentsend.go.
+	content []byte
 }
 
 // read is false at the end of a message.
@@ -97,7 +102,9 @@ func (m *keyMessage) read(r *ledger.Reader) bool {
 		m.members = grow(m.members)
 		last := &m.members[len(m.members)-1]
 		last.name = r.Text()
-		r.Place(&last.place)
+		if r.Place(&last.place); len(last.name) > 0 && last.name[0] == datatype.TagNode {
+			last.detachContent()
+		}
 	}
 	return r.Err() == nil
 }
@@ -133,6 +140,7 @@ func (m *keyMessage) check(of *message, databases int) error {
 	}
 	for i := range m.members {
 		ok = ok && fits(m.members[i].name, &m.members[i].place) && (i == 0 || bytes.Compare(m.members[i-1].name, m.members[i].name) < 0)
+		ok = ok && (m.members[i].name[0] != datatype.TagNode || m.members[i].nodeFits())
 	}
 	if !ok {
 		return ledger.ErrMalformed

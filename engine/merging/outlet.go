@@ -16,6 +16,8 @@ type Outlet struct {
 	site       uint8
 	partitions PartitionSet
 	wake       func()
+	// isOlder says that the other site cannot read documents.
+	isOlder bool
 	// token is that of the Book at the other end, once heard says that it has reported.
 	token uint64
 	heard bool
@@ -102,9 +104,9 @@ var (
 	ErrStale    = errors.New("it has sent changes that were made without what is settled here")
 )
 
-// NewOutlet makes one for some of the Book's partitions. wake says that Gather may have something; it is called
-// under the turn, and must not block.
-func (b *Book) NewOutlet(site int, partitions PartitionSet, wake func()) *Outlet {
+// NewOutlet makes one for some of the Book's partitions, and a site that has named a feature level. wake says that Gather may have
+// something; it is called under the turn, and must not block.
+func (b *Book) NewOutlet(site, level int, partitions PartitionSet, wake func()) *Outlet {
 	o := &Outlet{book: b, site: uint8(site), partitions: partitions, wake: wake, search: &search{partitions: partitions}}
 	peers := make([]peer, 0, partitions.Len())
 	for number := range partitions.All {
@@ -113,13 +115,15 @@ func (b *Book) NewOutlet(site int, partitions PartitionSet, wake func()) *Outlet
 		o.peers[number], to.seen, to.floor = to, to.room[0][:0], to.room[1][:0]
 	}
 	o.backlogBytes = b.backlogBytesFor(partitions)
-	b.outlets = append(b.outlets, o)
+	b.outlets, o.isOlder = append(b.outlets, o), level < documentLevel
+	b.noteLevel(site, level, partitions)
 	return o
 }
 
 // Close ends it.
 func (o *Outlet) Close() {
 	o.book.outlets = slices.DeleteFunc(o.book.outlets, func(other *Outlet) bool { return other == o })
+	o.book.reviewLevels()
 }
 
 // sentParts is the part of its bound up to which a roll also takes values. A roll that is longer waits for a slow or silent peer.
@@ -345,8 +349,12 @@ func (o *Outlet) say(dst []byte, p *partition, to *peer) []byte {
 
 func (o *Outlet) appendDigest(dst []byte, p *partition, to *peer) []byte {
 	if d := &p.digest; to.digests != d.published {
-		dst = d.seen.Append(binary.AppendUvarint(append(dst, kindDigest), uint64(p.number)))
-		dst, to.digests = binary.LittleEndian.AppendUint64(dst, d.sum), d.published
+		kind, sum := byte(kindFullDigest), d.sum
+		if o.book.levels.withheld.Has(p.number) {
+			kind, sum = kindDigest, d.sum-d.documents
+		}
+		dst = d.seen.Append(binary.AppendUvarint(append(dst, kind), uint64(p.number)))
+		dst, to.digests = binary.LittleEndian.AppendUint64(dst, sum), d.published
 	}
 	return dst
 }
@@ -358,6 +366,7 @@ func (o *Outlet) appendKeys(dst []byte, p *partition, to *peer) []byte {
 	if to != nil {
 		seen, fresh, to.merges = to.seen, to.merges == p.merges, p.merges
 	}
+	o.book.key.to = recipient{seen: seen, whole: to == nil, isOlder: o.isOlder}
 	names := o.changed.take(o.names[:0], p.number, seen)
 	if o.names = names; cap(names) > batchMembers {
 		o.names = nil

@@ -36,6 +36,8 @@ func (k *key) record(n *note) {
 		e = k.entry()
 	}
 	switch {
+	case n.deed == shard.Edits && n.was == object.JSON:
+		k.recordNodes(n)
 	case n.deed == shard.Edits || n.emptied:
 		k.recordMembers(n)
 	case n.deed == shard.Times:
@@ -133,7 +135,9 @@ func (k *key) clear(expiredAt int64) {
 		h.Each(func(name, value object.Element, _ int64) bool {
 			stored = value.Append(stored[:0])
 			if k.place.Load(stored) == nil && len(k.place.Runs) > 0 {
-				counted = append(counted, k.keepElement(name), k.keep(stored))
+				if kept := k.keepElement(name); !isInner(kept) {
+					counted = append(counted, kept, k.keep(stored))
+				}
 			}
 			return true
 		})
@@ -162,6 +166,8 @@ func (k *key) rewrite() {
 	} else {
 		if _, placed := k.positionList(); datatype.Of(e.Type()).Members.Positioned && placed == 0 {
 			k.adoptList()
+		} else if e.Type() == object.JSON {
+			k.dropInside(nameRoot)
 		}
 		k.writeMembers(false)
 	}
@@ -239,7 +245,8 @@ func (k *key) recordMember(m memberNote, counts bool) {
 	}
 	k.storeMember(m.name, p)
 	var sent []byte
-	if len(k.outlets) > 0 && !kind.Type().Members.Positioned { // whose elements may not be in their places yet
+	// The elements of a list may not be in their places yet, and what is sent of a document depends on the peer.
+	if len(k.outlets) > 0 && !kind.Type().Members.Positioned && !isRoot(m.name) {
 		if shown := k.shown(m.name); k.sendable(shown) {
 			p.Fill(shown, k.partition.horizon.Settled, kind.Rule)
 			k.buffer = p.Append(k.buffer[:0])

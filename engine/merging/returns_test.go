@@ -206,7 +206,8 @@ func TestLargeCollectionsMergeInTheMiddle(t *testing.T) {
 
 // frames are some that an outlet and an inlet have made, with the ends that they are for.
 func frames(t testing.TB) (w *world, l *link, changes, reports [][]byte) {
-	w = newWorld(t, 13, 2, "{k}s", "{k}h", "{k}z", "{k}l", "{k}x", "{k}c")
+	w = newWorld(t, 13, 2, "{k}s", "{k}h", "{k}z", "{k}l", "{k}x", "{k}c", "{k}j")
+	w.tells(`1 JSON.SET {k}j $ {"l":[[1],2]}; 1 JSON.ARRINSERT {k}j $.l 1 {}; 1 JSON.NUMINCRBY {k}j $.l[0][0] 2`)
 	w.tells("1 SADD {k}s a; 1 HINCRBY {k}h f 1; 1 ZINCRBY {k}z 0.5 a; 1 RPUSH {k}l a b; 1 XADD {k}x 5 f a; 1 XGROUP CREATE {k}x g 0; 1 SET {k}c 5 PX 1000; 2 RPUSH {k}l c")
 	l = w.connect(w.sites[0], w.sites[1])[0]
 	for step := stepReport; len(changes) == 0; step = stepHear | stepGather {
@@ -230,6 +231,7 @@ func (w *world) use() {
 			s.show(key)
 			s.ask("LPUSH", key, "a")
 			s.ask("HINCRBY", key, "f", "1")
+			s.ask("JSON.ARRINSERT", key, "$..*", "1", "0")
 			s.describe(key)
 		}
 		s.audit()

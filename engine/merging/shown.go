@@ -17,6 +17,10 @@ func (k *key) shownText(e keyspace.Entry) ledger.Value {
 
 // shown is what the data shows of a member, kept.
 func (k *key) shown(name []byte) ledger.Value {
+	if isInner(name) {
+		n, _ := k.findNode(name, nil)
+		return k.shownOf(&n)
+	}
 	t := kindOf(name).Type()
 	if v, ok := k.value(t.ID); ok {
 		return t.Members.Get(&k.merger, v, name)

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strconv"
 
+	"hyperkv/engine/internal/datatype"
 	"hyperkv/internal/slot"
 	"hyperkv/shard"
 	"hyperkv/shard/ledger"
@@ -78,7 +79,11 @@ func (b *Book) Describe(database int, name []byte) []string {
 	names := sortNames(k.notedNames(nil))
 	for _, member := range names[:min(len(names), describedMembersMax)] {
 		c := k.change(member)
-		lines = describe(lines, fmt.Sprintf("%s %.64q", kindOf(member).Name, member[1:]), &c.place)
+		name := member[1:]
+		if member[0] == datatype.TagNode {
+			name = describeNode(member)
+		}
+		lines = describe(lines, fmt.Sprintf("%s %.64q", kindOf(member).Name, name), &c.place)
 	}
 	if len(names) > describedMembersMax {
 		lines = append(lines, fmt.Sprintf("and %d more members", len(names)-describedMembersMax))

@@ -119,6 +119,10 @@ func (w *world) anyCommand(from []string) []string {
 			words[i] = strconv.Itoa(w.random.IntN(9) - 2)
 		case "T":
 			words[i] = strconv.Itoa(1 + w.random.IntN(60))
+		case "P":
+			words[i] = w.anyPath()
+		case "V":
+			words[i] = w.anyValue(2)
 		}
 	}
 	return words
@@ -216,11 +220,13 @@ func TestSiteThatHasSettledAllStillClosesItsRuns(t *testing.T) {
 	}
 }
 
+func storyOfLosses(w *world) { w.tellOfLosses(w.someCommands) }
+
 // Here sites also come, lose the end of their logs or all of them, and are left behind.
-func storyOfLosses(w *world) {
+func (w *world) tellOfLosses(commands func() []string) {
 	w.skew()
 	w.grows = true
-	from := w.someCommands()
+	from := commands()
 	for range 250 {
 		switch s, n := w.anySite(), w.random.IntN(100); {
 		case n < 45:

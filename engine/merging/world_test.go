@@ -18,6 +18,7 @@ import (
 	"hyperkv/engine/geo"
 	"hyperkv/engine/hashes"
 	"hyperkv/engine/hyperloglog"
+	"hyperkv/engine/internal/datatype"
 	"hyperkv/engine/keys"
 	"hyperkv/engine/lists"
 	"hyperkv/engine/scripting"
@@ -29,13 +30,14 @@ import (
 	"hyperkv/internal/clock"
 	"hyperkv/internal/config"
 	"hyperkv/internal/slot"
+	"hyperkv/internal/topology"
 	"hyperkv/resp"
 	"hyperkv/shard"
 	"hyperkv/shard/ledger"
 )
 
-var families = withoutSyntax([]engine.Family{texts.Family, bitmap.Family, lists.Family, hashes.Family, sets.Family, zsets.Family, hyperloglog.Family,
-	geo.Family, sorting.Family, keys.Family, scripting.Family, streams.Family, connection.Family, engine.Transactions})
+var families = withoutSyntax(append(datatype.Families(), texts.Family, bitmap.Family, lists.Family, hashes.Family, sets.Family, zsets.Family, hyperloglog.Family,
+	geo.Family, sorting.Family, keys.Family, scripting.Family, streams.Family, connection.Family, engine.Transactions))
 
 // withoutSyntax saves the time in which each engine would parse that.
 func withoutSyntax(all []engine.Family) []engine.Family {
@@ -68,9 +70,11 @@ type world struct {
 	// policy makes the sites caches, with more memory than they need: see evict.
 	policy    string
 	shardsMin int
-	story     []string
-	log       bytes.Buffer
-	counts    Counts // of books that are gone
+	// learnsLevels makes sites begin without the levels of the others.
+	learnsLevels bool
+	story        []string
+	log          bytes.Buffer
+	counts       Counts // of books that are gone
 }
 
 type site struct {
@@ -84,6 +88,8 @@ type site struct {
 	lives   uint64
 	// firstRelease makes the site merge as the first release did, from its next start on.
 	firstRelease bool
+	// isOlder makes the site's links those of a release without documents.
+	isOlder bool
 
 	mu      sync.Mutex
 	records [][]shard.Effect
@@ -131,7 +137,27 @@ func (w *world) addSite() *site {
 	}
 	w.sites = append(w.sites, s)
 	s.start(nil)
+	for _, other := range w.sites {
+		other.tellOfPeers()
+	}
 	return s
+}
+
+func (s *site) tellOfPeers() {
+	var peers []int
+	for _, other := range s.sites {
+		if other != s {
+			peers = append(peers, other.number)
+		}
+	}
+	s.each(func(b *Book) {
+		for _, site := range peers {
+			if !s.learnsLevels && b.levels.named[site] == 0 {
+				b.levels.named[site] = topology.Level
+			}
+		}
+		b.SetPeers(peers)
+	})
 }
 
 // start makes an engine with some number of shards of the records, and lets before change it before it is a site.
@@ -173,6 +199,7 @@ func (s *site) start(before func()) {
 		}
 		s.books[sh.Index].ignoresLateWrites, s.books[sh.Index].waveBytes = s.firstRelease, s.waveBytes
 	}
+	s.tellOfPeers()
 }
 
 // newLife is never one that the site has had, as chance has it nearly always.
@@ -308,6 +335,8 @@ func (s *site) show(key string) (shown string) {
 		shown = s.ask("ZRANGE", key, "0", "-1", "WITHSCORES")
 	case "list":
 		shown = s.ask("LRANGE", key, "0", "-1")
+	case "ReJSON-RL":
+		shown = s.showDocument(key, ".")
 	case "stream":
 		shown = s.ask("XRANGE", key, "-", "+")
 		groups, _ := s.client.Do("XINFO", "GROUPS", key)
@@ -335,12 +364,16 @@ func (w *world) connect(from, to *site) []*link {
 		return links
 	}
 	var links []*link
+	level := topology.Level
+	if from.isOlder || to.isOlder {
+		level = topology.FirstLevel
+	}
 	for _, a := range from.books {
 		for _, b := range to.books {
 			if shared := a.has().And(b.has()); !shared.IsEmpty() {
 				l := new(link)
-				under(a, func() { l.outlet = a.NewOutlet(to.number, shared, func() {}) })
-				under(b, func() { l.inlet = b.NewInlet(from.number, shared) })
+				under(a, func() { l.outlet = a.NewOutlet(to.number, level, shared, func() {}) })
+				under(b, func() { l.inlet = b.NewInlet(from.number, level, shared) })
 				links = append(links, l)
 			}
 		}
@@ -408,7 +441,12 @@ func (l *link) carry(steps int) (arrived bool, err error) {
 	return arrived, err
 }
 
-func (s *site) tick() { s.each(func(b *Book) { b.Tick(s.backlog) }) }
+func (s *site) tick() {
+	s.each(func(b *Book) {
+		for b.Tick(s.backlog); b.Reissue(); {
+		}
+	})
+}
 
 func (s *site) advance(sweeps bool) {
 	var peers []Peer
@@ -502,8 +540,11 @@ func (w *world) end() map[string]string {
 		if counts.add(s.bookCounts()); s.noted() > 0 {
 			w.fail("site %d still has notes of %d keys", s.number, s.noted())
 		}
+		for _, key := range w.keys {
+			s.checkIndex(key)
+		}
 	}
-	if counts.Divergences+counts.Failures > 0 {
+	if counts.Divergences+counts.Failures > 0 || w.t.Failed() {
 		w.fail("%+v", counts)
 	}
 	return before

@@ -124,7 +124,7 @@ func (d *Dataset) Start(e *engine.Engine) (err error) {
 	if err := d.openBackend(e); err != nil {
 		return err
 	}
-	if d.site, err = linking.Open(e, linking.Options{ClientTLS: d.o.ClientTLS, ServerTLS: d.o.ServerTLS, ClusterID: d.clusterID}); err != nil {
+	if d.site, err = linking.Open(e, linking.Options{ClientTLS: d.o.ClientTLS, ServerTLS: d.o.ServerTLS, ClusterID: d.clusterID, Level: d.siteLevel}); err != nil {
 		return err
 	}
 	d.engine, d.recorders = e, make([]recorder, d.shards)

@@ -139,6 +139,18 @@ func (d *Dataset) clusterID() string {
 	return t.ID
 }
 
+// siteLevel implements linking.Options.Level.
+func (d *Dataset) siteLevel() int {
+	t, level := d.topology.Load(), topology.Level
+	if t == nil { // the node leads nothing yet, so no link gets as far as the level
+		return level
+	}
+	for status := (topology.Status{Topology: t, LevelHeld: t.LevelHeld()}); status.CheckRaise(level) != nil; {
+		level--
+	}
+	return level
+}
+
 // closeSite closes the links to other sites, if the node has any.
 func (d *Dataset) closeSite() {
 	if d.site != nil {

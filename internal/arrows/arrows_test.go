@@ -76,7 +76,7 @@ var allowed = []struct {
 		"engine/tiering", "persist/backend", "persist/raftlog", "persist/snapshot", "persist/datadir", "persist/disk", "shard", "shard/keyspace", "resp", "internal/..."}},
 	// Where it meets other sites.
 	{"engine/linking", []string{"engine", "engine/merging", "cluster/sitelink", "shard", "internal/..."}},
-	{"engine/merging", []string{"engine/internal/datatype", "engine", "engine/hyperloglog", "shard", "shard/keyspace", "shard/ledger", "shard/object", "resp", "internal/..."}},
+	{"engine/merging", []string{"engine/internal/datatype", "engine/internal/json/document", "engine", "engine/hyperloglog", "shard", "shard/keyspace", "shard/ledger", "shard/object", "resp", "internal/..."}},
 	{"engine/sites", []string{"engine/internal/datatype", "engine", "engine/hyperloglog", "engine/merging", "shard", "shard/object", "resp", "internal/..."}},
 	{"engine/internal/bulkdel", []string{"engine", "engine/internal/proxynote", "internal/clock", "engine/users", "shard", "shard/object", "resp", "internal/scancursor", "internal/slot", "internal/topology"}},
 	{"engine/proxy", []string{"engine", "shard", "resp", "internal/client", "internal/longcopy", "internal/slot"}},

@@ -1,6 +1,8 @@
 package datatype
 
 import (
+	"bytes"
+	"math"
 	"sync"
 
 	"hyperkv/engine/internal/json"
@@ -9,13 +11,17 @@ import (
 	"hyperkv/internal/json/packed"
 	"hyperkv/internal/rdb"
 	"hyperkv/internal/topology"
+	"hyperkv/shard"
 	"hyperkv/shard/ledger"
 	"hyperkv/shard/object"
 )
 
-// tagDocument is the whole name of a document's only member, whose bytes are the document's text. Sites refuse JSON writes,
-// so the member serves documents that a server had before it became a site.
-const tagDocument = 'j'
+// The tags of a document's members. Get, Each and Apply know only the root, whose name is TagNode alone. Package merging finds the
+// other nodes by their paths.
+const (
+	TagNode    = 'j' // the path follows; the bytes are those of AppendNodeText
+	TagReissue = '!' // nothing follows, and the member never exists. It sorts before all other tags
+)
 
 func init() {
 	Register(&Type{
@@ -23,10 +29,12 @@ func init() {
 		Level: topology.FifthLevel, Family: &json.Family,
 		Save: saveDocument, Loader: func(b *Builder) Loader { return &documentLoader{b: b} }, Digest: digestOfDocument,
 		Members: Members{
-			Name: "json", Get: getDocument, Each: eachDocument, Apply: applyDocument,
-			Kinds: []MemberKind{{Tag: tagDocument, Name: "document", Rule: ledger.Latest,
-				ValidName: func(name []byte) bool { return len(name) == 0 }, ValidBytes: isJSON}},
-			Refusal: "ERR JSON documents cannot be written at a site: active-active replication does not merge them",
+			Name: "json", Get: getRoot, Each: eachRoot, Apply: applyRoot, Refusal: refuseDocument,
+			Kinds: []MemberKind{
+				{Tag: TagNode, Name: "value", Rule: ledger.Latest, Counter: true, ValidBytes: isNodeText, Canonical: canonicalNode},
+				{Tag: TagReissue, Name: "reissue", Rule: ledger.Latest,
+					ValidName: func(name []byte) bool { return len(name) == 0 }, ValidBytes: func([]byte) bool { return false }},
+			},
 		},
 	})
 }
@@ -101,30 +109,68 @@ func chainNode(d *Digest, doc *document.Document, v packed.Value) {
 	d.Chain(items[:])
 }
 
-func isJSON(text []byte) bool {
-	_, err := packed.Parse(nil, text, packed.Exact)
-	return err == nil
-}
-
-func appendDocumentText(dst []byte, v Value) []byte {
+// AppendNodeText appends a value as sites exchange it: a scalar as JSON text, and of a container only its first character.
+func AppendNodeText(dst []byte, v packed.Value) []byte {
+	if v.IsContainer() {
+		return append(dst, "[{"[v.Kind()-packed.Array])
+	}
 	p := document.Printer{Text: dst}
-	withDocument(v, func(d *document.Document) { p.Value(d, d.Root()) })
+	p.Value(nil, v)
 	return p.Text
 }
 
-func getDocument(k *Merger, v Value, _ []byte) ledger.Value {
-	k.buffer = appendDocumentText(k.buffer[:0], v)
+func isNumberText(text []byte) bool {
+	return len(text) > 0 && (text[0] == '-' || text[0] >= '0' && text[0] <= '9')
+}
+
+// isNodeText reports whether a text is one of AppendNodeText, or a sum, which may be beyond the range of floats.
+func isNodeText(text []byte) bool {
+	if string(text) == "{" || string(text) == "[" {
+		return true
+	}
+	if value, err := packed.Parse(nil, text, packed.Exact); err == nil {
+		return !packed.Of(value).IsContainer()
+	}
+	digits := bytes.TrimPrefix(text, []byte{'-'})
+	return isNumberText(text) && len(bytes.Trim(digits, "0123456789.")) == 0
+}
+
+// canonicalNode rounds a sum to a number that a document can hold.
+func canonicalNode(text []byte) []byte {
+	if !isNumberText(text) {
+		return text
+	}
+	value, err := packed.Parse(nil, text, packed.Exact)
+	if err != nil && text[0] == '-' {
+		value = packed.AppendFloat(nil, -math.MaxFloat64)
+	} else if err != nil {
+		value = packed.AppendFloat(nil, math.MaxFloat64)
+	}
+	return packed.Of(value).AppendNumberText(nil)
+}
+
+func appendRootText(dst []byte, v Value) []byte {
+	withDocument(v, func(d *document.Document) { dst = AppendNodeText(dst, d.Root()) })
+	return dst
+}
+
+func getRoot(k *Merger, v Value, name []byte) ledger.Value {
+	if name[0] != TagNode {
+		return ledger.Value{}
+	}
+	k.buffer = appendRootText(k.buffer[:0], v)
 	return ledger.Value{Exists: true, Bytes: k.Keep(k.buffer)}
 }
 
-func eachDocument(_ *Merger, v Value, to *Visitor) {
-	to.bytes = appendDocumentText(to.bytes[:0], v)
-	to.Visit(tagDocument, object.ElementOf(nil), to.bytes, 0)
+func eachRoot(_ *Merger, v Value, to *Visitor) {
+	to.bytes = appendRootText(to.bytes[:0], v)
+	to.Visit(TagNode, object.ElementOf(nil), to.bytes, 0)
 }
 
 var wordJSONSet, wordJSONDel, wordJSONRoot = []byte("JSON.SET"), []byte("JSON.DEL"), []byte("$")
 
-func applyDocument(k *Merger, changes []Change) {
+// applyRoot is given the whole text of a new document.
+func applyRoot(k *Merger, changes []Change) {
 	for _, c := range changes {
 		if c.Is.Exists {
 			k.Run(wordJSONSet, wordJSONRoot, c.Is.Bytes)
@@ -132,4 +178,17 @@ func applyDocument(k *Merger, changes []Change) {
 			k.Run(wordJSONDel)
 		}
 	}
+}
+
+// A documentGate is the shard.Scribe of a site, which knows whether all other sites can read documents.
+type documentGate interface {
+	// DocumentRefusal returns the reply to a client that is about to write a document, nil if the client may.
+	DocumentRefusal() error
+}
+
+func refuseDocument(scribe shard.Scribe) error {
+	if gate, ok := scribe.(documentGate); ok {
+		return gate.DocumentRefusal()
+	}
+	return nil
 }

@@ -34,8 +34,12 @@ func admit(c *shard.Call, level int) error {
 
 // admit is for a command that is about to write a value of the type, which a site may refuse as well.
 func (t *Type) admit(c *shard.Call) error {
-	if t.Members.Refusal != "" && c.Client != nil && c.Client.Session != nil && (c.Set().Scribed() || c.Set().Router.ByPartition()) {
-		return t.Members.Refusal
+	if t.Members.Refusal != nil && c.Set().Scribed() && c.Client != nil && c.Client.Session != nil {
+		for _, s := range c.Shards() {
+			if err := t.Members.Refusal(s.Scribe()); err != nil {
+				return err
+			}
+		}
 	}
 	return admit(c, t.Level)
 }

@@ -1,7 +1,7 @@
 package datatype
 
 import (
-	"hyperkv/resp"
+	"hyperkv/shard"
 	"hyperkv/shard/ledger"
 	"hyperkv/shard/object"
 )
@@ -32,8 +32,8 @@ type Members struct {
 	// Apply makes the changes, which are in the order of their names. The key is of this type, or does not exist. For
 	// a string the one change has no name, and the deadline of the key.
 	Apply func(k *Merger, changes []Change)
-	// Refusal, if set, is the reply to a client that writes or restores a value of the type at a site.
-	Refusal resp.Error
+	// Refusal, if set, asks the Scribe of a site whether a client may write or restore a value of the type. An error is the reply.
+	Refusal func(shard.Scribe) error
 }
 
 // A MemberKind is one kind of members of a type.

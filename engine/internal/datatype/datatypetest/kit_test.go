@@ -75,12 +75,14 @@ func (n *node) filled() *node {
 	return n
 }
 
-// eachDatabase calls f with the databases of all shards, under their turns.
+// eachDatabase calls f with the clients' databases of all shards, under their turns.
 func (n *node) eachDatabase(f func(*keyspace.DB)) {
 	for _, s := range n.server.Engine().Shards.Shards {
 		s.Do(func() {
-			for _, db := range s.AllDatabases {
-				f(db)
+			for number, db := range s.AllDatabases {
+				if number < shard.LedgerFirst {
+					f(db)
+				}
 			}
 		})
 	}

@@ -50,8 +50,9 @@ var (
 	readHash, changeHash = []string{"HMGET $ f0 f1 f2 new", "HLEN $"}, []string{"HSET $ f0 other new 1", "HINCRBY $ new 4", "HDEL $ f1"}
 	readFields           = append([]string{"HPEXPIRETIME $ FIELDS 3 f0 f1 f2"}, readHash...)
 	readStream           = []string{"XRANGE $ - +"}
-	readDocument         = []string{"JSON.GET $", "JSON.GET $ $.map.m1 $.map.m2 $.map.new"}
-	changeDocument       = []string{"JSON.NUMINCRBY $ .n 2", "JSON.DEL $ .map.m1", "JSON.SET $ .map.new [7]", "JSON.ARRINSERT $ .list 1 true", "JSON.DEL $ $.floats"}
+	readDocument         = []string{"JSON.GET $ .n .list", "JSON.GET $ $.map.m1 $.map.m2 $.map.new"}
+	readInOrder          = []string{"JSON.GET $"} // sites may differ in the order of members
+	changeDocument       = []string{"JSON.NUMINCRBY $ .n 2.5", "JSON.DEL $ .map.m1", "JSON.SET $ .map.new [7]", "JSON.ARRINSERT $ .list 1 true", "JSON.DEL $ $.floats"}
 	readToys, changeToys = []string{"TOY.ALL $"}, []string{"TOY.SET $ 0 other", "TOY.DEL $ 1", "TOY.SET $ 77777 new"}
 )
 
@@ -88,8 +89,8 @@ var samples = []sample{
 		change: []string{"XTRIM $ MINID 4", "XDEL $ 900-1", "XACK $ g0 20-1 21-1", "XGROUP DELCONSUMER $ g1 c33", "XGROUP DESTROY $ g2"}},
 
 	{name: "small-document", of: object.JSON, encoding: "raw", build: []string{`JSON.SET $ . '{"n":1.0,"list":[1,"é\n"],"map":{"m1":null}}'`, "PEXPIREAT $" + far},
-		read: readDocument, change: changeDocument},
-	{name: "large-document", of: object.JSON, encoding: "raw", read: readDocument, change: changeDocument,
+		read: readDocument, readLocal: readInOrder, change: changeDocument},
+	{name: "large-document", of: object.JSON, encoding: "raw", read: readDocument, readLocal: readInOrder, change: changeDocument,
 		build: slices.Concat([]string{`JSON.SET $ . '{"n":1,"list":[],"map":{},"floats":[` + strings.Repeat("0.1,", many) + `0.5]}'`},
 			repeat(many, `JSON.SET $ .map.m# '["`+padding+`",#]'`), repeat(many, `JSON.ARRAPPEND $ .list '"#`+padding+padding+`"'`))},
 

@@ -16,7 +16,6 @@ import (
 
 	"hyperkv/cmd/hyperkv/importexport"
 	"hyperkv/cmd/hyperkv/watch"
-	"hyperkv/engine/internal/datatype"
 	"hyperkv/engine/snapshot"
 	respclient "hyperkv/internal/client"
 	"hyperkv/internal/rdb"
@@ -215,34 +214,41 @@ func testCompaction(t *testing.T) {
 
 var backends int
 
-func testDemotion(t *testing.T) {
+// newBackend registers a storage backend in memory, and returns the setting that chooses it.
+func newBackend() string {
 	backends++
 	name := fmt.Sprint("datatypetest", backends)
 	backend.Register(name, backendtest.NewMemory().Open)
-	settings := []string{"data_dir=" + t.TempDir(), "storage_backend=" + name}
-	n := start(t, settings...).filled()
-	demote := func() {
-		t.Helper()
-		testkit.Eventually(t, "all collections to be on disk", func() bool {
-			if err := n.server.Engine().Storage().DemoteAll(); err != nil {
-				t.Fatal(err)
+	return "storage_backend=" + name
+}
+
+// demote leaves no collection of clients in memory.
+func (n *node) demote() {
+	n.t.Helper()
+	testkit.Eventually(n.t, "all collections to be on disk", func() bool {
+		if err := n.server.Engine().Storage().DemoteAll(); err != nil {
+			n.t.Fatal(err)
+		}
+		inMemory := 0
+		n.eachDatabase(func(db *keyspace.DB) {
+			for cursor, more := uint64(0), true; more; more = cursor != 0 {
+				cursor = db.Scan(cursor, func(e keyspace.Entry) {
+					if !e.IsStub() && !e.IsString() {
+						inMemory++
+					}
+				})
 			}
-			inMemory := 0
-			n.eachDatabase(func(db *keyspace.DB) {
-				for cursor, more := uint64(0), true; more; more = cursor != 0 {
-					cursor = db.Scan(cursor, func(e keyspace.Entry) {
-						if !e.IsStub() && !e.IsString() {
-							inMemory++
-						}
-					})
-				}
-			})
-			return inMemory == 0
 		})
-	}
-	demote()
+		return inMemory == 0
+	})
+}
+
+func testDemotion(t *testing.T) {
+	settings := []string{"data_dir=" + t.TempDir(), newBackend()}
+	n := start(t, settings...).filled()
+	n.demote()
 	eachSample(n.expectIntact)
-	demote() // which stores only the changed segments
+	n.demote() // which stores only the changed segments
 	eachSample(n.expectChanged)
 	n.stop()
 	eachSample(start(t, settings...).expectChanged)
@@ -290,19 +296,14 @@ func testSites(t *testing.T) {
 		}),
 			func() bool { got = n.read(s, s.name); return got.shared == want.shared })
 	}
-	eachMerged := func(f func(s *sample, key string)) {
-		eachSample(func(s *sample, key string) {
-			if datatype.Of(s.of).Members.Refusal == "" {
-				f(s, key)
-			}
-		})
-	}
-	eachMerged(func(s *sample, key string) { a.run(key, s.build) })
-	eachMerged(func(s *sample, key string) {
+	a.awaitLevels()
+	b.awaitLevels()
+	eachSample(func(s *sample, key string) { a.run(key, s.build) })
+	eachSample(func(s *sample, key string) {
 		await(b, s, expected[key].built)
 		b.run(key, s.change)
 	})
-	eachMerged(func(s *sample, key string) { await(a, s, expected[key].changed) })
+	eachSample(func(s *sample, key string) { await(a, s, expected[key].changed) })
 
 	// While the sites are apart, both change one toy, and give another key two types.
 	a.must("CRDT.PAUSE", "2")
@@ -321,25 +322,39 @@ func testSites(t *testing.T) {
 	testkit.Expect(t, a, "(integer) 1", "EXISTS", "conflict")
 }
 
-// A server that becomes a site shares the documents that it has, and its clients can only read, rename and delete them.
+// awaitLevels waits until all shards of a site take JSON writes.
+func (n *node) awaitLevels() {
+	n.t.Helper()
+	other := n.keyOnOtherShard("probe")
+	testkit.AwaitReply(n.t, n, "OK", "JSON.MSET", "probe", "$", "1", other, "$", "1")
+	n.must("DEL", "probe", other)
+}
+
+// A server that becomes a site shares the documents that it has. Both sites keep them on disk between the edits.
 func testDocumentsAtSites(t *testing.T) {
 	testkit.Slow(t)
-	dir := "data_dir=" + t.TempDir()
-	start(t, dir).filled().stop()
+	stored := []string{"data_dir=" + t.TempDir(), newBackend()}
+	start(t, stored...).filled().stop()
 	portA, portB := freePort(t), freePort(t)
-	a := start(t, dir, "site_id=1", "site_port="+portA, "site_peers=2=127.0.0.1:"+portB)
-	b := start(t, "site_id=2", "site_port="+portB, "site_peers=1=127.0.0.1:"+portA)
+	a := start(t, append(stored, "site_id=1", "site_port="+portA, "site_peers=2=127.0.0.1:"+portB)...)
+	b := start(t, newBackend(), "site_id=2", "site_port="+portB, "site_peers=1=127.0.0.1:"+portA)
+	b.awaitLevels()
 	eachSample(func(s *sample, key string) {
-		refusal := string(datatype.Of(s.of).Members.Refusal)
-		if refusal == "" {
+		if s.of != object.JSON {
 			return
 		}
 		testkit.Eventually(t, key+" to arrive", func() bool { return b.read(s, key) == expected[key].built })
-		testkit.Expect(t, b, "(error) "+refusal, words(key, s.change[0])...)
-		testkit.Expect(t, b, "(error) "+refusal, "RESTORE", "restored", "0", b.must("DUMP", key))
+		a.must("CRDT.PAUSE", "2")
+		b.run(key, s.change)
+		a.demote()
+		b.demote()
+		a.must("CRDT.RESUME", "2")
+		testkit.Eventually(t, "the edits to arrive", func() bool { return a.read(s, key).shared == expected[key].changed.shared })
+		a.demote()
+		testkit.AwaitReply(t, a, testkit.Ask(t, b, "CRDT.DIGEST"), "CRDT.DIGEST")
 		b.must("RENAME", key, "renamed")
 		testkit.AwaitReply(t, a, "(integer) 0", "EXISTS", key)
-		testkit.Eventually(t, "the new name to arrive", func() bool { return a.read(s, "renamed") == expected[key].built })
+		testkit.Eventually(t, "the new name to arrive", func() bool { return a.read(s, "renamed") == expected[key].changed })
 		a.must("DEL", "renamed")
 		testkit.AwaitReply(t, b, "(integer) 0", "EXISTS", "renamed")
 	})
