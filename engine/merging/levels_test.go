@@ -109,12 +109,14 @@ func TestOlderSiteJoinsSitesWithDocuments(t *testing.T) {
 }
 
 func TestReissueDoesNotUndoARemoval(t *testing.T) {
-	w := newWorldOfLevels(t, 3, 3, 2)
-	w.sites[0].convert("JSON.SET k $ [1]")
-	w.tells("sync 1 3; settle")
-	w.sites[1].upgrade()
-	w.tells("3 DEL k; sync 1 2; 2 JSON.GET k → [1]; k = nil")
-	w.finish()
+	for _, shared := range []string{"sync", "settle"} {
+		w := newWorldOfLevels(t, 3, 3, 2)
+		w.sites[0].convert("JSON.SET k $ [1]")
+		w.tells("sync 1 3; " + shared)
+		w.sites[1].upgrade()
+		w.tells("3 DEL k; sync 1 2; 2 JSON.GET k → [1]; k = nil")
+		w.finish()
+	}
 }
 
 func TestRemovalOfTheOlderSiteEndsTheRefusal(t *testing.T) {

@@ -74,6 +74,24 @@ func TestDocumentsWaitForTheUpgradeOfTheLastRelease(t *testing.T) {
 	testkit.Expect(t, old, "(integer) 2", "DBSIZE")
 }
 
+func TestSiteGoesBackOnceItsDocumentsAreDeleted(t *testing.T) {
+	released := testkit.LastReleaseBinary(t)
+	all := startSites(t, 2)
+	a, b := all[0], all[1]
+	a.await("OK", "JSON.SET", "k", "$", "[1]")
+	b.await("2", "JSON.ARRAPPEND", "k", ".", "2")
+	b.do("DEL k", "SET text a")
+	agree(b, a)
+	b.do("CONFIG SET appendonly no", "SAVE", "SAVE")
+	b.server.Stop()
+	b.program = released
+	b.start()
+	a.await("upgrade site 2", "JSON.DEL", "k")
+	b.do("APPEND text b")
+	a.await(`"ab"`, "GET", "text")
+	agree(all...)
+}
+
 func TestDocumentsOfAClusterMoveWithTheirPositions(t *testing.T) {
 	c := newCluster(t)
 	c.found(c.asSite()...)
