@@ -74,7 +74,7 @@ func (cs *clusterSession) admitCommand(c *Command, args [][]byte) outcome {
 		return result
 	}
 	shares := cs.shares(c, args)
-	if c.standsAlone() || at == allSlots || shares || c.Session != nil && c.Flags&(Immediate|Follows) == 0 {
+	if c.standsAlone() || at == allSlots || shares || c.InCluster != nil || c.Session != nil && c.Flags&(Immediate|Follows) == 0 {
 		// The command may take long or change how the session reads, so the commands before it take their tickets first.
 		if !cs.drain() {
 			return waitFor(waitPipeline)
@@ -83,10 +83,15 @@ func (cs *clusterSession) admitCommand(c *Command, args [][]byte) outcome {
 	if c.countsCopies && cs.held.any() { // WAIT counts the copies of what is committed
 		return cs.retryLater(e.cluster.changes.Load())
 	}
+	if c.InCluster != nil {
+		if result := cs.offerToCommand(c, args, at); result != commandProceeds {
+			return result
+		}
+	}
 	result := commandProceeds
 	cs.current, s.loop.crossing.within = nil, nil
 	switch partitioned := e.shardsAreGroups(); {
-	case at == allSlots && partitioned && !cs.proxy.on:
+	case at == allSlots && !cs.proxy.on && (partitioned || dropsIndexes(e, c, s.db)):
 		return cs.scatter(c, args)
 	case at != noSlot:
 		result = cs.admitAt(c, args, at)
@@ -102,7 +107,27 @@ func (cs *clusterSession) admitCommand(c *Command, args [][]byte) outcome {
 	return result
 }
 
-// shares reports whether the command changes settings, users or libraries of the whole cluster.
+// offerToCommand calls Command.InCluster. A client of Sentinel is treated as for any other command on keys.
+func (cs *clusterSession) offerToCommand(c *Command, args [][]byte, at int) outcome {
+	s := cs.session
+	if !s.fence() {
+		return waitFor(waitPipeline)
+	}
+	if at == allSlots && cs.mayFollowSentinel() {
+		_, self, err := cs.engine.cluster.Leader(0)
+		if err != nil {
+			return cs.reject(c, err)
+		}
+		cs.sentinel.needsMaster = cs.sentinel.needsMaster || self
+	}
+	if !c.InCluster(s, c, args) {
+		return commandProceeds
+	}
+	s.show(c, args)
+	return commandDone
+}
+
+// shares reports whether the command changes settings, users, libraries or indexes of the whole cluster.
 func (cs *clusterSession) shares(c *Command, args [][]byte) bool {
 	m := cs.session.multi
 	return c.Shares != nil && c.Shares(args) || c.aborts && m != nil && m.shares

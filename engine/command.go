@@ -136,7 +136,7 @@ type Command struct {
 	Beyond func(args [][]byte) resp.Error
 	// Check, if set, refuses arguments before the command is split over shards.
 	Check func(args [][]byte) error
-	// Shares, if set, says that the command may change settings, users or libraries that are a cluster's.
+	// Shares, if set, says that the command may change settings, users, libraries or search indexes that are a cluster's.
 	Shares func(args [][]byte) bool
 	// SharedPart, if set, returns the command without the arguments that concern only its node.
 	SharedPart func(args [][]byte) [][]byte
@@ -177,6 +177,10 @@ type Command struct {
 	// Start, if set, starts a command that manages its own reply, when all commands before it are answered. False means that
 	// the command has done nothing, and is dispatched again.
 	Start func(s *Session, c *Command, args [][]byte) bool
+
+	// InCluster, if set, is offered the command on a node of a cluster, outside MULTI, and before admission to any group. It is
+	// otherwise like Start, but false means that the command goes on as it would without InCluster.
+	InCluster func(s *Session, c *Command, args [][]byte) bool
 
 	// aborts marks EXEC: when it is refused, the transaction is over.
 	aborts bool

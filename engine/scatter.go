@@ -86,6 +86,11 @@ func (x *scatterGather) gather(w *resp.Writer, groups []int) error {
 	if x.command.Is(Write) && slices.ContainsFunc(parts, func(p part) bool { return p.reply[0] != reply[0] }) {
 		return errPartly(string(bytes.TrimSpace(reply[1:])))
 	}
+	if reply[0] != '-' {
+		if err := x.dropIndexes(); err != nil {
+			return err
+		}
+	}
 	return w.Raw(reply)
 }
 

@@ -3,6 +3,7 @@ package engine
 import (
 	"errors"
 
+	"hyperkv/engine/internal/indexes"
 	"hyperkv/resp"
 	"hyperkv/shard"
 )
@@ -37,8 +38,25 @@ func (s *Scratch) Engine() *Engine { return s.engine }
 
 var errSharesNothing = errors.New("the command changes no settings, users or libraries")
 
+// RunChange runs the commands of a change, and gives the change their replies.
+func (s *Scratch) RunChange(change *SharedChange) {
+	if own := &s.client.session.info.account; change.account != nil {
+		defer own.Store(own.Swap(change.account))
+	}
+	change.Replies = nil
+	for i, args := range change.Commands {
+		database := 0
+		if i < len(change.Databases) {
+			database = change.Databases[i]
+		}
+		change.Replies = append(change.Replies, s.run(database, args, change.FromPrimary))
+	}
+}
+
 // Run runs a command that Shares, and returns its reply in RESP. The node's gate has passed the command.
-func (s *Scratch) Run(args [][]byte, fromPrimary bool) []byte {
+func (s *Scratch) Run(args [][]byte, fromPrimary bool) []byte { return s.run(0, args, fromPrimary) }
+
+func (s *Scratch) run(database int, args [][]byte, fromPrimary bool) []byte {
 	e, session := s.engine, s.client.session
 	e.tenants.triesCommand.Store(true)
 	defer e.tenants.triesCommand.Store(false)
@@ -46,13 +64,18 @@ func (s *Scratch) Run(args [][]byte, fromPrimary bool) []byte {
 	c, err := e.Table.Resolve(args)
 	switch {
 	case err != nil:
+	case flushedIndexes(c, database) != nil: // see sharedflush.go
+		if catalog := indexes.Of(e.Shards); catalog != nil {
+			catalog.Remove(flushedIndexes(c, database))
+		}
+		w.OK()
 	case c.Shares == nil:
 		err = errSharesNothing
 	case c.Session != nil:
 		err = c.Session(&Context{Engine: e, Session: session, Args: args, Reply: &w, Command: c, InTransaction: true})
 	default:
 		client := shard.Client{Primary: fromPrimary, Session: session}
-		e.Shards.NewExclusive().Run(true, func(call *shard.Call) { runOn(call, c, part{args: args}, 0, &client, &w) })
+		e.Shards.NewExclusive().Run(true, func(call *shard.Call) { runOn(call, c, part{args: args}, database, &client, &w) })
 	}
 	if err != nil {
 		w.Reset()

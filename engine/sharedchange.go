@@ -5,6 +5,7 @@ import (
 	"errors"
 	"sync/atomic"
 
+	"hyperkv/engine/users"
 	"hyperkv/internal/clock"
 	"hyperkv/resp"
 )
@@ -19,9 +20,11 @@ import (
 // settings of the node must set all or none. These two run ahead: at once on their node, and then as above, while their replies
 // are held. If the cluster answers otherwise or not at all, the connection is closed, and the node returns to what the cluster has.
 
-// A SharedChange is commands that change the settings, users or libraries of a cluster.
+// A SharedChange is commands that change the settings, users, libraries or search indexes of a cluster.
 type SharedChange struct {
 	Commands [][][]byte
+	// Databases has the selected database of each command. Nil stands for database 0.
+	Databases []int
 	// Level is the feature level that the commands need, unless they fail.
 	Level int
 	// RanAhead reports whether the commands have changed their node already.
@@ -30,6 +33,9 @@ type SharedChange struct {
 	FromPrimary bool
 	// Replies are those of the Commands, in RESP, once the cluster has agreed.
 	Replies [][]byte
+
+	// account is the user whose rules on keys apply to the commands; nil for the default user.
+	account *users.Account
 }
 
 // admitShared is the last step of admission for a command that Shares, or for the EXEC of such commands.
@@ -77,6 +83,7 @@ func (cs *clusterSession) handToCluster(to clusterNode, c *Command, args [][]byt
 	s.show(c, args)
 	s.info.commands.Add(1)
 	change, began := &SharedChange{Commands: [][][]byte{cloneArgs(args)}, Level: cs.engine.LevelOf(c, args)}, clock.TakeStamp()
+	change.Databases, change.account = []int{s.db}, s.Account()
 	wait := &pending{session: s}
 	var failure error
 	wait.finished = func() {
@@ -145,6 +152,7 @@ func (cs *clusterSession) noteAhead(c *Command, args [][]byte, reply []byte) {
 		return
 	}
 	a := cs.ahead
+	a.change.Databases, a.change.account = append(a.change.Databases, cs.session.db), cs.session.Account()
 	a.change.Level = max(a.change.Level, cs.engine.LevelOf(c, args))
 	a.change.Commands, a.replies = append(a.change.Commands, cloneArgs(c.sharedPart(args))), append(a.replies, bytes.Clone(reply))
 }

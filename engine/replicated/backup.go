@@ -9,7 +9,6 @@ import (
 	"maps"
 	"math/rand/v2"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -72,7 +71,7 @@ type backup struct {
 	writing sync.Mutex
 }
 
-// Backup writes the keys and libraries that the whole cluster had at one moment during the call.
+// Backup writes the keys, libraries and indexes that the whole cluster had at one moment during the call.
 func (d *Dataset) Backup(ctx context.Context, o BackupOptions) error {
 	patience := backupPatience
 	if o.Partial {
@@ -136,6 +135,10 @@ func (b *backup) take(ctx context.Context) (begun bool, err error) {
 	if err != nil {
 		return false, err
 	}
+	beside, err := entries(t.Shared).keyless()
+	if err != nil {
+		return false, err
+	}
 	salvaged := b.planSalvage(ctx, t, leaderless)
 	kind := "backup"
 	if t.Move != nil {
@@ -161,7 +164,7 @@ func (b *backup) take(ctx context.Context) (begun bool, err error) {
 	}
 	if begun = b.pass(stageReady, len(leads)) && b.pass(stageHeld, len(leads)); begun {
 		b.Begin(b.fields.Load())
-		if err := b.write(append(salvaged.gaps.auxFields(), librariesOf(t)...)); err != nil {
+		if err := b.write(append(salvaged.gaps.auxFields(), beside.Block(b.Native)...)); err != nil {
 			fail(err)
 		}
 		close(b.open[stageConfirmed])
@@ -193,16 +196,6 @@ func (b *backup) await(count int) bool {
 func (b *backup) pass(stage, count int) bool {
 	close(b.open[stage])
 	return b.await(count)
-}
-
-func librariesOf(t *topology.Topology) []byte {
-	w := rdb.NewPlainWriter(rdb.Version)
-	for _, key := range slices.Sorted(maps.Keys(t.Shared)) {
-		if strings.HasPrefix(key, kindLibrary) && t.Shared[key] != nil {
-			w.Function(t.Shared[key])
-		}
-	}
-	return w.Take(nil)
 }
 
 func (b *backup) write(piece []byte) error {

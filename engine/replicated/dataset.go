@@ -53,6 +53,7 @@ type Dataset struct {
 	site      *linking.Site // nil unless the node has a site_id
 	sharing   sharing
 	scripts   scripts
+	errands   errands
 	courier   courier
 	saver     saver
 	topology  atomic.Pointer[topology.Topology]
@@ -142,6 +143,7 @@ func (d *Dataset) Start(e *engine.Engine) (err error) {
 	d.node.Handle("backup stage", d.answerStage)
 	node.Answer(d.node, "backup", d.answerBackup)
 	d.answerPartialBackups()
+	d.answerErrands()
 	node.Answer(d.node, "holdings", d.answerHoldings)
 	node.Answer(d.node, "slot bytes", d.answerSlotBytes)
 	node.Answer(d.node, "progress", d.answerProgress)

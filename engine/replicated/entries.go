@@ -4,15 +4,21 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"maps"
 	"net/url"
 	"path"
+	"slices"
+	"strconv"
 	"strings"
 
 	"hyperkv/engine"
+	"hyperkv/engine/internal/indexes"
+	"hyperkv/engine/internal/keyless"
 	"hyperkv/internal/config"
+	"hyperkv/internal/rdb"
 )
 
-// entries are settings, users and libraries, as Topology.Shared has them. Each is named by its kind and its escaped name. Nil is
+// entries are settings, users, libraries and indexes, as Topology.Shared has them. Each is named by its kind and its escaped name. Nil is
 // an entry that is not there.
 type entries map[string][]byte
 
@@ -21,6 +27,7 @@ const (
 	kindSetting = "setting/"
 	kindUser    = "user/"
 	kindLibrary = "library/"
+	kindIndex   = "index/" // see indexKey
 )
 
 // The two entries that CONFIG SET of the password changes, always in one topology. The user says who may log in. The setting is
@@ -40,7 +47,33 @@ func entriesOf(e *engine.Engine) entries {
 			all[kind+url.PathEscape(name)] = append([]byte{}, text...)
 		}
 	}
+	for _, x := range indexes.All(e.Shards) {
+		all[indexKey(x)] = x.Record()
+	}
 	return all
+}
+
+// indexKey names the entry of a search index, whose value is the index's record.
+func indexKey(x rdb.Index) string {
+	return kindIndex + url.PathEscape(strconv.Itoa(x.Database)+":"+x.Name)
+}
+
+// keyless returns the libraries and indexes among the entries.
+func (all entries) keyless() (s keyless.State, err error) {
+	for _, key := range slices.Sorted(maps.Keys(all)) {
+		switch {
+		case all[key] == nil:
+		case strings.HasPrefix(key, kindLibrary):
+			s.Libraries = append(s.Libraries, all[key])
+		case strings.HasPrefix(key, kindIndex):
+			x, err := rdb.ParseIndex(all[key])
+			if err != nil {
+				return s, fmt.Errorf("the topology's %.128s: %w", key, err)
+			}
+			s.Indexes = append(s.Indexes, x)
+		}
+	}
+	return s, nil
 }
 
 // only returns the entries of some keys.
@@ -73,7 +106,7 @@ func (from entries) changesTo(to entries) entries {
 // write gives an engine some entries, and returns why it could not take each of the others.
 func (changes entries) write(e *engine.Engine) (refused map[string]error) {
 	refused = map[string]error{}
-	for _, kind := range []string{kindSetting, kindUser, kindLibrary} {
+	for _, kind := range []string{kindSetting, kindUser, kindLibrary, kindIndex} {
 		var failed []string
 		// The default user comes first, or the node would warn of tenants beside a default user that is about to be locked.
 		if value, changed := changes[keyDefaultUser]; changed && kind == kindUser && writeEntry(e, keyDefaultUser, value) != nil {
@@ -117,10 +150,26 @@ func writeEntry(e *engine.Engine, key string, value []byte) error {
 		e.Accounts.Remove([]string{name}, nil)
 	case kind == kindUser:
 		return e.Accounts.Define(name, string(value))
+	case kind == kindIndex:
+		return writeIndex(e, key, value)
 	case value == nil:
 		e.Scripting().RemoveLibrary(name)
 	default:
 		return e.Scripting().AddLibrary(value)
 	}
 	return nil
+}
+
+func writeIndex(e *engine.Engine, key string, record []byte) error {
+	if record == nil {
+		if catalog := indexes.Of(e.Shards); catalog != nil {
+			catalog.Remove(func(x rdb.Index) bool { return indexKey(x) == key })
+		}
+		return nil
+	}
+	x, err := rdb.ParseIndex(record)
+	if err != nil {
+		return err
+	}
+	return keyless.AddIndex(e, x)
 }

@@ -61,7 +61,11 @@ func (l *lead) commit(ctx context.Context) error { return l.await(ctx, engine.Re
 
 // await returns when a reply could leave that was read at a level.
 func (l *lead) await(ctx context.Context, level engine.ReadLevel) error {
-	for ticket := l.Ticket(level); ctx.Err() == nil; {
+	return l.awaitTicket(ctx, l.Ticket(level))
+}
+
+func (l *lead) awaitTicket(ctx context.Context, ticket engine.Ticket) error {
+	for ctx.Err() == nil {
 		if decided, kept := l.Outcome(ticket); kept {
 			return nil
 		} else if decided {
@@ -106,7 +110,7 @@ type recorder struct {
 // recorderKeepBytes is the largest buffer that one keeps.
 const recorderKeepBytes = 64 << 10
 
-// record is the shard.EffectSink. Libraries of functions are in no group's log: see sharing.
+// record is the shard.EffectSink. Libraries of functions and search indexes are in no group's log: see sharing.
 func (d *Dataset) record(shards []*shard.Shard, effects []shard.Effect) {
 	r := &d.recorders[shards[0].Index]
 	if r.lead == nil {
@@ -117,7 +121,7 @@ func (d *Dataset) record(shards []*shard.Shard, effects []shard.Effect) {
 		batch.Tail, origin, r.lead.receipt = append(batch.Tail, r.lead.receipt...), originIntake, nil
 	}
 	for i := range effects {
-		if !resp.WordIs(effects[i].Args[0], "FUNCTION") {
+		if name := effects[i].Args[0]; !resp.WordIs(name, "FUNCTION") && !isOfSearch(name) {
 			batch.Append(effects[i].Database, effects[i].Args)
 		}
 		if r.departure != nil && effects[i].Database >= shard.LedgerFirst {
@@ -138,6 +142,11 @@ func (d *Dataset) record(shards []*shard.Shard, effects []shard.Effect) {
 	if cap(batch.Tail) <= recorderKeepBytes {
 		r.buffer = batch.Tail
 	}
+}
+
+// isOfSearch reports whether the name of a command begins with FT.
+func isOfSearch(name []byte) bool {
+	return len(name) > 3 && name[2] == '.' && resp.WordIs(name[:2], "FT")
 }
 
 // WhenTaken implements engine.Cluster.

@@ -117,10 +117,14 @@ func (s *Salvage) copyOf(ctx context.Context, number int) (*groupCopy, error) {
 	return s.last, nil
 }
 
-// Write gives the libraries and then all keys to a function, as pieces of the body of an RDB file with HyperKV's own
+// Write gives the libraries, the indexes and then all keys to a function, as pieces of the body of an RDB file with HyperKV's own
 // types. Keys that have expired are among them.
 func (s *Salvage) Write(ctx context.Context, write func(piece []byte) error) error {
-	if err := write(librariesOf(s.topology)); err != nil {
+	beside, err := entries(s.topology.Shared).keyless()
+	if err == nil {
+		err = write(beside.Block(true))
+	}
+	if err != nil {
 		return err
 	}
 	for _, number := range slices.Backward(slices.Sorted(maps.Keys(s.slots))) { // the last group is still loaded

@@ -17,7 +17,7 @@ import (
 	"hyperkv/resp"
 )
 
-// sharing keeps settings, users and libraries the same on all nodes. A node has what its own files say, overridden by
+// sharing keeps settings, users, libraries and indexes the same on all nodes. A node has what its own files say, overridden by
 // Topology.Shared, and only adopt writes that. A change goes through the meta group (engine/sharedchange.go has the session's part):
 //
 //  1. One goroutine takes all changes that wait, as one request with a random ID.
@@ -221,10 +221,7 @@ func (s *sharing) try(request []waitingChange, shared entries) (changes entries,
 	entriesOf(e).changesTo(s.wanted(shared, concernedKeys(request, s.configured, shared))).write(e) // adopt logs what the node cannot follow
 	before := entriesOf(e)
 	for _, change := range request {
-		change.Replies = nil
-		for _, args := range change.Commands {
-			change.Replies = append(change.Replies, s.scratch.Run(args, change.FromPrimary))
-		}
+		s.scratch.RunChange(change.SharedChange)
 	}
 	return before.changesTo(entriesOf(e)), nil
 }
@@ -263,7 +260,9 @@ func (s *sharing) enter(changes entries, t *topology.Topology) {
 	}
 	mayUnset := t.Level >= topology.ThirdLevel // which CONFIG UNSET has waited for
 	for key, value := range changes {
-		if value != nil || !strings.HasPrefix(key, kindSetting) {
+		if value == nil && strings.HasPrefix(key, kindIndex) { // no node has an index of its own, which nil would have to override
+			delete(t.Shared, key)
+		} else if value != nil || !strings.HasPrefix(key, kindSetting) {
 			t.Shared[key] = value
 		} else if mayUnset {
 			delete(t.Shared, key)
@@ -279,7 +278,7 @@ func (s *sharing) wanted(shared entries, keys []string) entries {
 	all := s.configured.only(keys)
 	for key, value := range shared.only(keys) {
 		name, isSetting := strings.CutPrefix(key, kindSetting)
-		if isSetting && !s.o.Params.Declines(name, string(value)) || strings.HasPrefix(key, kindUser) || strings.HasPrefix(key, kindLibrary) {
+		if isSetting && !s.o.Params.Declines(name, string(value)) || strings.HasPrefix(key, kindUser) || strings.HasPrefix(key, kindLibrary) || strings.HasPrefix(key, kindIndex) {
 			all[key] = value
 		}
 	}
@@ -320,6 +319,8 @@ func (s *sharing) follow(from entries, keys []string) {
 		to[key], s.refused = from[key], append(s.refused, key)
 	}
 	for _, key := range keys {
-		s.written[key] = to[key]
+		if s.written[key] = to[key]; to[key] == nil && strings.HasPrefix(key, kindIndex) {
+			delete(s.written, key)
+		}
 	}
 }

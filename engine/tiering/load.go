@@ -70,6 +70,15 @@ func (s *Store) LoadShards(last *State, wanted map[int]bool, progress func(bytes
 	if err := s.loadDirectory(last, wanted, progress); err != nil {
 		return fmt.Errorf("the %s backend: %w", s.name, err)
 	}
+	for _, sh := range s.engine.Shards.Shards {
+		if indexer := sh.Indexer(); indexer != nil && wanted[sh.Index] { // its indexes are older than the keys, and have heard of none
+			sh.Do(func() {
+				for database := range s.engine.Config().Databases {
+					indexer.Rebuild(database)
+				}
+			})
+		}
+	}
 	return nil
 }
 

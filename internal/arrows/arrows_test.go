@@ -72,7 +72,7 @@ var allowed = []struct {
 	{"engine/durable", []string{"engine/internal/indexes", "engine/internal/keyless", "engine", "engine/internal/redisload", "engine/internal/storage", "engine/snapshot", "engine/tiering", "persist/backend", "persist/journal", "persist/snapshot", "persist/datadir", "persist/disk",
 		"shard", "resp", "internal/..."}},
 	// Where it meets a cluster.
-	{"engine/replicated", []string{"engine/internal/clusternode", "engine", "engine/internal/redisload", "engine/internal/storage", "engine/durable", "engine/linking", "engine/merging", "engine/proxy", "engine/snapshot", "engine/values", "cluster/node", "cluster/group",
+	{"engine/replicated", []string{"engine/internal/indexes", "engine/internal/keyless", "engine/internal/clusternode", "engine", "engine/internal/redisload", "engine/internal/storage", "engine/durable", "engine/linking", "engine/merging", "engine/proxy", "engine/snapshot", "engine/values", "cluster/node", "cluster/group",
 		"engine/tiering", "persist/backend", "persist/raftlog", "persist/snapshot", "persist/datadir", "persist/disk", "shard", "shard/keyspace", "resp", "internal/..."}},
 	// Where it meets other sites.
 	{"engine/linking", []string{"engine", "engine/merging", "cluster/sitelink", "shard", "internal/..."}},

@@ -18,7 +18,7 @@ const (
 	ThirdLevel = 3
 	// FourthLevel has topologies that are deltas: see delta.go.
 	FourthLevel = 4
-	// FifthLevel has JSON documents.
+	// FifthLevel has JSON documents and search indexes.
 	FifthLevel = 5
 	// Level is the highest level that this version knows.
 	Level = FifthLevel

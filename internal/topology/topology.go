@@ -35,7 +35,7 @@ type Topology struct {
 	// Handovers counts how often slots have changed their shard, so that SCAN can notice. The count needs no feature level: if an
 	// older node drops it, scans restart.
 	Handovers uint64 `json:"handovers,omitempty"`
-	// Shared are settings, users and libraries of functions. Nil stands for one that was deleted.
+	// Shared are settings, users, libraries of functions and search indexes. Nil stands for one that was deleted.
 	Shared map[string][]byte `json:"shared,omitempty"`
 	// Heir is the founder that Brings data, until the cluster has it. Intakes are by node.
 	Heir    string            `json:"heir,omitempty"`

@@ -16,6 +16,20 @@ type caller struct {
 	command  int
 	// call is nil unless the command holds all turns.
 	call *shard.Call
+	// In a cluster, gathering is set on the node of a query's client, and assignment on the nodes that run the query for that one.
+	gathering  *gathering
+	assignment *assignment
+}
+
+// shardsIn returns the shards whose documents the caller is to find.
+func (by *caller) shardsIn(set *shard.Set) []*shard.Shard {
+	switch {
+	case by.assignment != nil:
+		return by.assignment.shards
+	case by.call != nil && set.Router.Clustered(): // a node may have spare shards
+		return by.call.Shards()
+	}
+	return set.Shards
 }
 
 func callerOf(c *shard.Call) *caller {

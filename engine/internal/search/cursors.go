@@ -2,7 +2,6 @@ package search
 
 import (
 	"math"
-	"math/rand/v2"
 	"sync"
 	"time"
 
@@ -56,7 +55,7 @@ func (all *cursors) begin(r *run, rows *result, pageRows int, idleMax time.Durat
 	}
 	id := int64(0)
 	for id == 0 || all.byID[id] != nil {
-		id = rand.Int64N(1 << 53) // JavaScript reads these exactly
+		id = r.server.newCursorID()
 	}
 	c := &cursor{result: rows, server: r.server, index: r.index, account: r.account, pageRows: pageRows, bytes: r.counted, idleMax: idleMax}
 	c.idle = time.AfterFunc(idleMax, func() {
@@ -104,27 +103,33 @@ func (all *cursors) count(x *index) (total, ofIndex int) {
 	return len(all.byID), all.of(x)
 }
 
-// withCursor calls use with the cursor that a command names, unless that is of another user or database.
-func withCursor(c *engine.Context, use func(all *cursors, id int64) error) error {
-	id, ok := resp.ParseInt(c.Args[3])
+func callerOfCursor(c *engine.Context) caller {
+	return caller{account: c.Session.Account(), database: c.Session.DB(), command: c.Command.Ruled().ID()}
+}
+
+// with calls use with the cursor that a command names, unless that is of another user or database.
+func (all *cursors) with(by caller, args [][]byte, use func(id int64) error) error {
+	id, ok := resp.ParseInt(args[3])
 	if !ok {
 		return schema.Errorf("Bad cursor ID")
 	}
-	all := &serverOf(c.Engine.Shards).cursors
 	all.mu.Lock()
 	defer all.mu.Unlock()
-	by := caller{account: c.Session.Account(), database: c.Session.DB(), command: c.Command.Ruled().ID()}
 	if cursor := all.byID[id]; cursor == nil || cursor.account != by.account || cursor.index.database != by.database {
 		return errNoCursor
 	} else if !by.mayUse(cursor.index.Index, users.Read) {
 		return errNoPermission
 	}
-	return use(all, id)
+	return use(id)
 }
 
 // FT.CURSOR READ index cursor-id [COUNT count]
 func cursorRead(c *engine.Context) error {
-	a, count := &schema.Args{Rest: schema.Strings(c.Args[4:])}, 0
+	return serverOf(c.Engine.Shards).cursors.read(callerOfCursor(c), c.Args, c.Reply)
+}
+
+func (all *cursors) read(by caller, args [][]byte, w *resp.Writer) error {
+	a, count := &schema.Args{Rest: schema.Strings(args[4:])}, 0
 	if a.Is("COUNT") {
 		count = a.Int(0, math.MaxInt32)
 	}
@@ -134,25 +139,29 @@ func cursorRead(c *engine.Context) error {
 	if a.Err != nil {
 		return a.Err
 	}
-	return withCursor(c, func(all *cursors, id int64) error {
+	return all.with(by, args, func(id int64) error {
 		cursor := all.byID[id]
 		if count > 0 {
 			cursor.pageRows = count
 		}
 		cursor.idle.Reset(cursor.idleMax)
-		c.Reply.Array(2)
-		if cursor.reply(c.Reply, cursor.pageRows); len(cursor.rows) == 0 {
+		w.Array(2)
+		if cursor.reply(w, cursor.pageRows); len(cursor.rows) == 0 {
 			all.end(id)
 			id = 0
 		}
-		return c.Reply.Int(id)
+		return w.Int(id)
 	})
 }
 
 // FT.CURSOR DEL index cursor-id
 func cursorDelete(c *engine.Context) error {
-	return withCursor(c, func(all *cursors, id int64) error {
+	return serverOf(c.Engine.Shards).cursors.delete(callerOfCursor(c), c.Args, c.Reply)
+}
+
+func (all *cursors) delete(by caller, args [][]byte, w *resp.Writer) error {
+	return all.with(by, args, func(id int64) error {
 		all.end(id)
-		return c.Reply.OK()
+		return w.OK()
 	})
 }

@@ -1,6 +1,7 @@
 package search
 
 import (
+	"cmp"
 	"slices"
 
 	"hyperkv/engine"
@@ -39,6 +40,9 @@ func create(c *shard.Call) error {
 	if err != nil {
 		return err
 	}
+	if err := checkRoomInTopology(c); err != nil {
+		return err
+	}
 	var x *index
 	err = define(c, func(all *catalog, by *caller) (err error) {
 		_, others := all.in(by.database)
@@ -58,7 +62,7 @@ func create(c *shard.Call) error {
 		}
 		return err
 	})
-	if err == nil && definition.SkipInitialScan {
+	if err == nil && definition.SkipInitialScan && !c.Set().Router.Clustered() { // nodes adopt a definition at different moments
 		for _, s := range c.Shards() {
 			indexerOf(s).follow(false)
 			indexerOf(s).partOf(x).walk = walk{}
@@ -88,6 +92,8 @@ func alter(c *shard.Call) error {
 		return schema.Errorf("ALTER must be followed by SCHEMA")
 	} else if !a.Is("ADD") {
 		return schema.Errorf("Unknown action passed to ALTER SCHEMA")
+	} else if err := checkRoomInTopology(c); err != nil {
+		return err
 	}
 	return define(c, func(all *catalog, by *caller) error {
 		at, err := own(all, by, c.Args[1])
@@ -140,6 +146,9 @@ func dropWith(c *shard.Call, deletesDocuments bool) error {
 	}
 	x := all.indexes[at]
 	var keys [][]byte
+	if deletesDocuments && c.Set().Router.Clustered() { // outside MULTI, startDeletion has taken the command
+		return errDeletesInUnit
+	}
 	if deletesDocuments {
 		if !by.mayUse(x.Index, users.Read|users.Write) {
 			return errNoPermission
@@ -182,7 +191,7 @@ func aliasUpdate(c *shard.Call) error { return setAlias(c, true) }
 
 func setAlias(c *shard.Call, mayMove bool) error {
 	alias := string(c.Args[1])
-	if err := checkName(alias); err != nil {
+	if err := cmp.Or(checkName(alias), checkRoomInTopology(c)); err != nil {
 		return err
 	}
 	return define(c, func(all *catalog, by *caller) error {

@@ -44,6 +44,7 @@ func (r *run) newFinder(q *query.Query, scorer inverted.Scorer, keys map[string]
 			r.catchUp(at)
 		}
 	}
+	r.shareStatistics(f.search)
 	f.search.Weigh()
 	f.beginVectors()
 	return f

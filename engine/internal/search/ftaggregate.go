@@ -24,10 +24,11 @@ type aggregateRequest struct {
 // FT.AGGREGATE index query [option ...] [step ...]
 func aggregation(r *run, args []string, w *resp.Writer) {
 	q := r.newAggregateRequest(args)
-	scorer := inverted.Unscored
-	if q.addsScores {
-		scorer = q.scorer
+	if r.gathering != nil {
+		q.reply(q.gatherRows(args), w)
+		return
 	}
+	scorer := q.neededScorer()
 	pipeline := q.plan.Begin(r)
 	f, push := r.newFinder(q.query, scorer, nil), func(row *aggregate.Row) { r.check(pipeline.Push(row)) }
 	if q.query.Nearest == nil {
@@ -37,6 +38,19 @@ func aggregation(r *run, args []string, w *resp.Writer) {
 	}
 	r.endLease()
 	r.leave()
+	q.reply(pipeline, w)
+}
+
+func (q *aggregateRequest) neededScorer() inverted.Scorer {
+	if q.addsScores {
+		return q.scorer
+	}
+	return inverted.Unscored
+}
+
+// reply ends a pipeline that has been given all rows.
+func (q *aggregateRequest) reply(pipeline *aggregate.Run, w *resp.Writer) {
+	r := q.run
 	rows, total, err := pipeline.Finish()
 	r.check(err)
 	result := &result{columns: q.plan.Columns, rows: rows, total: total}

@@ -59,19 +59,31 @@ const hitBytes = 160
 // FT.SEARCH index query [option ...]
 func search(r *run, args []string, w *resp.Writer) {
 	q := r.newSearchRequest(args)
-	scorer := q.scorer
-	if !q.withScores && (q.sortBy != "" || q.count == 0) {
-		scorer = inverted.Unscored
+	if r.gathering != nil {
+		page, total := q.gatherPage(args)
+		q.reply(w, page, total)
+		return
 	}
-	f := r.newFinder(q.query, scorer, q.keys)
+	page, total := q.find(r.newFinder(q.query, q.neededScorer(), q.keys))
+	q.reply(w, page, total)
+}
+
+func (q *searchRequest) neededScorer() inverted.Scorer {
+	if !q.withScores && (q.sortBy != "" || q.count == 0) {
+		return inverted.Unscored
+	}
+	return q.scorer
+}
+
+// find returns the documents of the reply, and how many match in all. It leaves the run without a turn.
+func (q *searchRequest) find(f *finder) (page []*hit, total int) {
 	for spare := spareHits; ; spare *= 8 {
 		hits, total := q.rank(f, spare)
 		ranked := len(hits)
 		page, lost := q.load(f, hits[min(q.offset, ranked):])
 		if len(page) == q.count || ranked == total {
-			r.leave()
-			q.reply(w, page, total-lost)
-			return
+			q.leave()
+			return page, total - lost
 		}
 	}
 }

@@ -25,6 +25,9 @@ type census struct {
 // takeCensus waits for the backlog, since clients make the names of new keys from the count of documents. It does not wait for a
 // build, whose progress clients ask for.
 func (r *run) takeCensus() (c census) {
+	if r.gathering != nil {
+		return r.gatherCensus()
+	}
 	var f *finder
 	for at := range r.shards {
 		p := r.enter(at)
@@ -225,6 +228,9 @@ func (r *run) tagsOf(name string) map[string]bool {
 		r.fail(schema.Errorf("No such field"))
 	} else if r.index.Fields[field].Type != schema.Tag {
 		r.fail(schema.Errorf("Not a tag field"))
+	}
+	if r.gathering != nil {
+		return r.gatherTags(name)
 	}
 	all := &query.Node{Kind: query.Tags, Field: field, Terms: []query.Term{{Match: query.Prefix}}}
 	f, tags := r.newFinder(&query.Query{Root: all}, inverted.Unscored, nil), map[string]bool{}

@@ -9,6 +9,7 @@ import (
 	"hyperkv/internal/search/knn"
 	"hyperkv/internal/search/query"
 	"hyperkv/internal/search/schema"
+	"hyperkv/shard"
 )
 
 // A vector index is shared by all shards, and is searched without a turn. So it only proposes documents. Their shards test them,
@@ -67,8 +68,9 @@ func (f *finder) checkWalk(err error) {
 func (f *finder) byShard(candidates []knn.Candidate) map[int][]uint32 {
 	documents := map[int][]uint32{}
 	for _, c := range candidates {
-		if shard, document := inverted.Owner(c.Owner); shard < len(f.shards) {
-			documents[shard] = append(documents[shard], document)
+		owner, document := inverted.Owner(c.Owner)
+		if at, isSearched := slices.BinarySearchFunc(f.shards, owner, func(s *shard.Shard, index int) int { return s.Index - index }); isSearched {
+			documents[at] = append(documents[at], document)
 		}
 	}
 	return documents
@@ -164,11 +166,16 @@ func (f *finder) nearest() []found {
 	}
 }
 
+// wantsAllVectors reports whether there is no filter. The groups that a node only follows count as one.
+func (f *finder) wantsAllVectors() bool {
+	return f.query.Root.Kind == query.Everything && f.keys == nil && (f.assignment == nil || f.assignment.isOnly)
+}
+
 // estimate returns about how many of all vectors belong to documents that match.
 func (f *finder) estimate(all int) (matches int) {
 	if f.keys != nil {
 		return min(len(f.keys), all)
-	} else if f.query.Root.Kind == query.Everything {
+	} else if f.wantsAllVectors() {
 		return all
 	}
 	for at := range f.shards {
@@ -180,7 +187,7 @@ func (f *finder) estimate(all int) (matches int) {
 // scansFilter reports whether testing all matches is cheaper than asking the vector index for k candidates. A walk through a
 // graph costs about as much for each candidate as eight matches do.
 func (f *finder) scansFilter(k, matches, all int) bool {
-	if f.query.Root.Kind == query.Everything && f.keys == nil {
+	if f.wantsAllVectors() {
 		return false
 	}
 	return f.query.Nearest.ScansFilter || !f.index.Fields[f.query.Nearest.Field].Vector.Graph || 8*k >= matches || 16*k >= all

@@ -109,7 +109,7 @@ func (s *server) execute(by *caller, name string, missing error, query func(*run
 		if !x.hold() {
 			continue
 		}
-		shards := s.engine.Shards.Shards
+		shards := by.shardsIn(s.engine.Shards)
 		r := &run{caller: by, server: s, index: x, shards: shards, parts: make([]*part, len(shards)), at: -1, began: began}
 		if err := r.attempt(query); err != errAgain {
 			return err
@@ -165,6 +165,9 @@ func (r *run) isLate() error {
 	case <-r.server.engine.ShutdownRequested():
 		return errShutdown
 	default:
+	}
+	if r.assignment != nil && r.assignment.isGivenUp() {
+		return errGivenUp
 	}
 	if clock.Monotonic() > r.deadline {
 		return errTimeout

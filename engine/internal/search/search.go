@@ -3,6 +3,7 @@ package search
 import (
 	"hyperkv/engine"
 	"hyperkv/internal/search/schema"
+	"hyperkv/internal/topology"
 	"hyperkv/resp"
 )
 
@@ -10,8 +11,8 @@ const (
 	familyName = "search"
 
 	// A change of a definition takes all turns, which gives its effect one place in the logs of all shards. No script could undo it.
-	defines = engine.Write | engine.NoScript | engine.Solitary
-	queries = engine.Read | engine.Long | engine.Solitary
+	defines = engine.Write | engine.NoScript
+	queries = engine.Read | engine.Long
 
 	perMatch = "O(N) with the number of documents that the most selective condition leaves"
 )
@@ -21,6 +22,7 @@ var selected = engine.DatabaseSpec{Selected: true}
 // Family is the table of the commands of search. Since names the version of Redis' search module.
 var Family = engine.Family{Name: familyName, Attach: attach, Commands: []engine.Command{{
 	Name: "FT.CREATE", Arity: -3, Run: create, Scope: engine.ScopeAll, Flags: defines | engine.DenyOOM, Databases: selected,
+	Shares: engine.Always, Level: engine.AtLevel(topology.FifthLevel),
 	Summary: "Makes an index of hashes or JSON documents.",
 	Since:   "1.0.0", Complexity: "O(1). The existing keys are indexed in the background",
 	Syntax: "index:string [ON data-type(HASH | JSON)] [PREFIX count prefix [prefix ...]] [FILTER filter] [LANGUAGE language] " +
@@ -28,28 +30,34 @@ var Family = engine.Family{Name: familyName, Attach: attach, Commands: []engine.
 		"[STOPWORDS count [stopword [stopword ...]]] [SKIPINITIALSCAN] SCHEMA field [field ...]",
 }, {
 	Name: "FT.ALTER", Arity: -5, Run: alter, Scope: engine.ScopeAll, Flags: defines | engine.DenyOOM, Databases: selected,
+	Shares:  engine.Always,
 	Summary: "Adds fields to an index, and builds it again.",
 	Since:   "1.0.0", Complexity: "O(1). The existing keys are indexed in the background",
 	Syntax: "index:string [SKIPINITIALSCAN] SCHEMA ADD field [field ...]",
 }, {
 	Name: "FT.DROPINDEX", Arity: -2, Run: dropIndex, Scope: engine.ScopeAll, Flags: defines | engine.Long | engine.Dangerous, Databases: selected,
+	Shares: engine.Always, InCluster: dropIndexInCluster,
 	Summary: "Drops an index, and with DD deletes its documents.",
 	Since:   "2.0.0", Complexity: "O(1), or O(N) with the number of documents that are deleted", Syntax: "index:string [DD]",
 }, {
 	Name: "FT.DROP", Arity: -2, Run: drop, Scope: engine.ScopeAll, Flags: defines | engine.Long | engine.Dangerous, Databases: selected,
+	Shares: engine.Always, InCluster: dropInCluster,
 	Summary: "Drops an index, and deletes its documents unless they are to be kept.",
 	Since:   "1.0.0", Complexity: "O(N) with the number of documents that are deleted", Syntax: "index:string [KEEPDOCS]",
 	Deprecated: "2.0.0", Replacement: "`FT.DROPINDEX`",
 }, {
 	Name: "FT.ALIASADD", Arity: 3, Run: aliasAdd, Scope: engine.ScopeAll, Flags: defines | engine.DenyOOM, Databases: selected,
+	Shares:  engine.Always,
 	Summary: "Gives an index another name.",
 	Since:   "1.0.0", Complexity: "O(1)", Syntax: "alias index:string",
 }, {
 	Name: "FT.ALIASUPDATE", Arity: 3, Run: aliasUpdate, Scope: engine.ScopeAll, Flags: defines | engine.DenyOOM, Databases: selected,
+	Shares:  engine.Always,
 	Summary: "Gives an index another name, which any other index loses.",
 	Since:   "1.0.0", Complexity: "O(1)", Syntax: "alias index:string",
 }, {
 	Name: "FT.ALIASDEL", Arity: 2, Run: aliasDelete, Scope: engine.ScopeAll, Flags: defines, Databases: selected,
+	Shares:  engine.Always,
 	Summary: "Removes an alias.",
 	Since:   "1.0.0", Complexity: "O(1)", Syntax: "alias",
 }, {
@@ -58,21 +66,24 @@ var Family = engine.Family{Name: familyName, Attach: attach, Commands: []engine.
 	Since:   "2.0.0", Complexity: "O(N) with the number of indexes",
 }, {
 	Name: "FT.INFO", Arity: 2, Start: reading(info).start, Run: reading(info).inUnit, Scope: engine.ScopeAll, Flags: queries, Databases: selected,
-	Tips:    []string{"nondeterministic_output"},
-	Summary: "Returns the definition of an index, its size, and how far it is built.",
-	Since:   "1.0.0", Complexity: "O(1)", Syntax: "index:string",
+	InCluster: reading(info).inCluster,
+	Tips:      []string{"nondeterministic_output"},
+	Summary:   "Returns the definition of an index, its size, and how far it is built.",
+	Since:     "1.0.0", Complexity: "O(1)", Syntax: "index:string",
 }, {
 	Name: "FT.SEARCH", Arity: -3, Start: reading(search).start, Run: reading(search).inUnit, Scope: engine.ScopeAll, Flags: queries, Databases: selected,
-	Summary: "Returns the documents that match a query.",
-	Since:   "1.0.0", Complexity: perMatch,
+	InCluster: reading(search).inCluster,
+	Summary:   "Returns the documents that match a query.",
+	Since:     "1.0.0", Complexity: perMatch,
 	Syntax: "index:string query [NOCONTENT] [VERBATIM] [NOSTOPWORDS] [WITHSCORES] [WITHPAYLOADS] [WITHSORTKEYS] " +
 		"[INKEYS count name [name ...]] [INFIELDS count field [field ...]] [RETURN count identifier [identifier ...]] " +
 		"[SUMMARIZE] [HIGHLIGHT] [SLOP slop:integer] [INORDER] [LANGUAGE language] [SCORER scorer] " +
 		"[SORTBY field [order(ASC | DESC)]] [LIMIT offset count] " + commonSyntax,
 }, {
 	Name: "FT.AGGREGATE", Arity: -3, Start: reading(aggregation).start, Run: reading(aggregation).inUnit, Scope: engine.ScopeAll, Flags: queries, Databases: selected,
-	Summary: "Groups, computes, filters and sorts the documents that match a query.",
-	Since:   "1.1.0", Complexity: perMatch,
+	InCluster: reading(aggregation).inCluster,
+	Summary:   "Groups, computes, filters and sorts the documents that match a query.",
+	Since:     "1.1.0", Complexity: perMatch,
 	Syntax: "index:string query [VERBATIM] [ADDSCORES] [SCORER scorer] [step [step ...]] " +
 		"[cursor(WITHCURSOR [COUNT count] [MAXIDLE milliseconds])] " + commonSyntax,
 }, {
@@ -80,12 +91,12 @@ var Family = engine.Family{Name: familyName, Attach: attach, Commands: []engine.
 	Summary: "Reads the result of FT.AGGREGATE in pages.",
 	Since:   "1.1.0", Complexity: "Depends on the subcommand",
 	Subcommands: []engine.Command{{
-		Name: "READ", Arity: -4, Session: cursorRead, Flags: engine.Read | engine.NoScript, Databases: selected,
+		Name: "READ", Arity: -4, Session: cursorRead, InCluster: cursorInCluster, Flags: engine.Read | engine.NoScript, Databases: selected,
 		Tips:    []string{"nondeterministic_output"},
 		Summary: "Returns the next rows of a cursor.",
 		Since:   "1.1.0", Complexity: "O(N) with the number of rows", Syntax: "index:string cursor-id:integer [COUNT count]",
 	}, {
-		Name: "DEL", Arity: 4, Session: cursorDelete, Flags: engine.Read | engine.NoScript, Databases: selected,
+		Name: "DEL", Arity: 4, Session: cursorDelete, InCluster: cursorInCluster, Flags: engine.Read | engine.NoScript, Databases: selected,
 		Summary: "Ends a cursor.",
 		Since:   "1.1.0", Complexity: "O(1)", Syntax: "index:string cursor-id:integer",
 	}},
@@ -104,16 +115,19 @@ var Family = engine.Family{Name: familyName, Attach: attach, Commands: []engine.
 	}},
 }, {
 	Name: "FT.TAGVALS", Arity: 3, Start: reading(tagValues).start, Run: reading(tagValues).inUnit, Scope: engine.ScopeAll, Flags: queries | engine.Dangerous, Databases: selected,
-	Summary: "Returns the different tags of a field.",
-	Since:   "1.0.0", Complexity: "O(N) with the number of tags", Syntax: "index:string field",
+	InCluster: reading(tagValues).inCluster,
+	Summary:   "Returns the different tags of a field.",
+	Since:     "1.0.0", Complexity: "O(N) with the number of tags", Syntax: "index:string field",
 }, {
 	Name: "FT.EXPLAIN", Arity: -3, Start: reading(explain).start, Run: reading(explain).inUnit, Scope: engine.ScopeAll, Flags: queries, Databases: selected,
-	Summary: "Returns how a query is understood.",
-	Since:   "1.0.0", Complexity: "O(N) with the length of the query", Syntax: "index:string query " + commonSyntax,
+	InCluster: reading(explain).inCluster,
+	Summary:   "Returns how a query is understood.",
+	Since:     "1.0.0", Complexity: "O(N) with the length of the query", Syntax: "index:string query " + commonSyntax,
 }, {
 	Name: "FT.EXPLAINCLI", Arity: -3, Start: reading(explainLines).start, Run: reading(explainLines).inUnit, Scope: engine.ScopeAll, Flags: queries, Databases: selected,
-	Summary: "Returns how a query is understood, line by line.",
-	Since:   "1.0.0", Complexity: "O(N) with the length of the query", Syntax: "index:string query " + commonSyntax,
+	InCluster: reading(explainLines).inCluster,
+	Summary:   "Returns how a query is understood, line by line.",
+	Since:     "1.0.0", Complexity: "O(N) with the length of the query", Syntax: "index:string query " + commonSyntax,
 }}}
 
 const commonSyntax = "[TIMEOUT milliseconds] [PARAMS count parameter(name value) [(name value) ...]] [DIALECT dialect:integer]"
