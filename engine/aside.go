@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"hyperkv/internal/clock"
 	"hyperkv/resp"
 	"hyperkv/shard"
 )
@@ -69,6 +70,39 @@ func (s *Session) Query(c *Command, args [][]byte, work func(w *resp.Writer) err
 			return err
 		})
 	})
+}
+
+const (
+	// A session's queries may have its loop for loopQueryNanosMax in a row. A gap of loopQueryGapNanos ends the row.
+	loopQueryNanosMax = 1_000_000
+	loopQueryGapNanos = 20_000
+)
+
+// loopQueries is how long a session's last queries have run on its loop, and when the last one ended.
+type loopQueries struct {
+	nanos int64
+	end   clock.Stamp
+}
+
+// QueryOnLoop tries a command on the loop, which saves a short one the cost of another goroutine. try must not wait, and reports
+// whether it has written the reply. If QueryOnLoop reports false, Query has to follow.
+func (s *Session) QueryOnLoop(c *Command, args [][]byte, try func(w *resp.Writer) (isAnswered bool)) bool {
+	q, start := &s.loopQueries, clock.TakeStamp()
+	if start.Since(q.end) > loopQueryGapNanos {
+		q.nanos = 0
+	}
+	w := s.answer()
+	mark := w.Len()
+	if s.engine.foreignOnly || q.nanos > loopQueryNanosMax || !try(&w) {
+		q.nanos = 0
+		return false
+	}
+	q.end = clock.TakeStamp()
+	q.nanos += q.end.Since(start)
+	s.info.commands.Add(1)
+	s.countParts(c, args, w.Buf[mark:], q.end.Since(start))
+	s.answered(&w, mark, s.takeDrop())
+	return true
 }
 
 // AsideWithShards is Aside for short work that takes turns of shards: the engine is not closed under it.

@@ -85,6 +85,8 @@ type Session struct {
 	tracking   trackingClient
 	tenancy    tenancy
 
+	loopQueries loopQueries
+
 	ticks  tickEntry
 	memory sessionMemory
 	info   sessionInfo

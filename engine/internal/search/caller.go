@@ -16,6 +16,8 @@ type caller struct {
 	command  int
 	// call is nil unless the command holds all turns.
 	call *shard.Call
+	// isOnLoop reports whether the command runs on its session's event loop, where it must not wait.
+	isOnLoop bool
 	// In a cluster, gathering is set on the node of a query's client, and assignment on the nodes that run the query for that one.
 	gathering  *gathering
 	assignment *assignment

@@ -48,7 +48,9 @@ type index struct {
 	// holders counts the catalog, the parts and the queries that use the vector indexes. The last one closes them.
 	holders atomic.Int32
 	queries atomic.Int64
-	gauges  []gauges // by shard
+	// loopSkips is how many more queries do not try their event loops.
+	loopSkips atomic.Int32
+	gauges    []gauges // by shard
 }
 
 func (s *server) newIndex(database int, name string, definition *schema.Index) (*index, error) {

@@ -7,7 +7,7 @@
 //	FT.CREATE, SWAPDB, a start ─► a walk over the keys ─┐     │ no
 //	                                                    └─► backlog ─► the keeper, or a query that waits for it, in slices
 //
-// A query runs on a goroutine of its own, and holds one shard's turn at a time, for one slice:
+// A short query runs on its event loop. Any other begins again on a goroutine of its own, and holds one shard's turn at a time, for one slice:
 //
 //	parse ─► work off the backlog that is there ─► statistics ─► match and rank ─► load the winners ─► reply
 //

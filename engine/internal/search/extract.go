@@ -1,6 +1,7 @@
 package search
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"math"
@@ -9,6 +10,7 @@ import (
 	"hyperkv/engine/internal/search/inverted"
 	"hyperkv/internal/json/packed"
 	"hyperkv/internal/search/aggregate"
+	"hyperkv/internal/search/knn"
 	"hyperkv/internal/search/schema"
 	"hyperkv/internal/search/text"
 )
@@ -76,10 +78,8 @@ type extraction struct {
 func (e *extraction) from(r *reader, s *source) (err error) {
 	switch {
 	case e.field.Type == schema.Vector:
-		if wrong := r.eachVector(s, e.field, func(vector []byte) { err = e.add(vector) }); wrong != nil {
-			return wrong
-		}
-		return err
+		wrong := r.eachVector(s, e.field, func(vector []byte) { err = cmp.Or(err, e.add(vector)) })
+		return cmp.Or(wrong, err)
 	case !r.onJSON:
 		if content, exists := r.field(s); exists {
 			return e.add(content)
@@ -138,6 +138,9 @@ func (e *extraction) add(content []byte) error {
 		}
 		e.into.AddPoint(e.number, p)
 	default:
+		if e.field.Type == schema.Vector && !knn.IsFinite(e.field.Element, content) {
+			return errors.New("the vector has a NaN or an infinity")
+		}
 		e.into.Add(e.number, content)
 	}
 	return nil

@@ -30,6 +30,7 @@ type found struct {
 // newFinder returns when the parts of all shards have what was written before.
 func (r *run) newFinder(q *query.Query, scorer inverted.Scorer, keys map[string]bool) *finder {
 	r.index.queries.Add(1)
+	r.isCounted = true
 	f := &finder{run: r, query: q, keys: keys, matchers: make([]*inverted.Matcher, len(r.shards))}
 	f.search = inverted.NewSearch(r.index.Layout, q.Root, scorer, r)
 	f.search.Distance = f.distanceInRange
@@ -119,7 +120,8 @@ func (f *finder) retested(document uint32) *inverted.Match {
 }
 
 // eachValue opens the values of some documents in f.reader, and visits those that still match. The index of a document is its
-// position in the list. visit must not pause, but after may: it follows each visit, when the value is closed.
+// position in the list. visit must not pause, but after may: it follows each visit, when the value is closed. The run may
+// have left its shard afterwards.
 func (f *finder) eachValue(documents []found, visit func(i int, d *inverted.Match), after func()) {
 	order := make([]int, len(documents))
 	for i := range order {
@@ -144,6 +146,7 @@ func (f *finder) eachValue(documents []found, visit func(i int, d *inverted.Matc
 		}
 		f.Pause(100)
 	}
+	f.endLease() // another fetch may have to wait for it
 }
 
 // open returns nil, and opens nothing, unless the document matches as its key is now.

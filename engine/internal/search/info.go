@@ -33,7 +33,9 @@ func (r *run) takeCensus() (c census) {
 		p := r.enter(at)
 		_ = indexerOf(r.shards[at]).advance(p, 0, r.sliceEnd, false) // a small index is built at once; the keeper meets any obstacle too
 		if !p.isBuilding() {
-			if err := r.awaitBacklog(p); err != nil {
+			if err := r.awaitBacklog(p); err == errLeavesLoop {
+				r.fail(err)
+			} else if err != nil {
 				c.obstacle = err.Error()
 			}
 		} else if p.isStarved {

@@ -82,19 +82,28 @@ func TestLongWorkLeavesTheShardToOthers(t *testing.T) {
 	s := serve(t, 1)
 	c, other := s.Dial(t), s.Dial(t)
 	fillArticles(t, c, 0, 3000)
+	do(t, c, "MULTI") // so that the build cannot be over before the query begins
 	do(t, c, "FT.CREATE ix SCHEMA body TEXT")
-	says(t, c, "FT.SEARCH ix * TIMEOUT 1", "LOADING the index is being built")
+	do(t, c, "FT.SEARCH ix * TIMEOUT 1")
+	says(t, c, "EXEC", "LOADING the index is being built")
 	count(t, c, "ix", "*")
 	long := `FT.AGGREGATE ix * APPLY "split('` + strings.Repeat("x,", 100) + `')" AS a APPLY @a AS b APPLY @a AS c APPLY @a AS d GROUPBY 4 @a @b @c @d `
 	says(t, c, long+"TIMEOUT 20", "Timeout limit was reached")
 	words, _ := testkit.Split(long)
+	do(t, c, "CONFIG SET search_timeout 20")
+	do(t, c, "MULTI")
+	do(t, c, long+"TIMEOUT 0")
+	says(t, c, "EXEC", "Timeout limit was reached")
+	do(t, c, "CONFIG SET search_timeout 0")
+	uses := func() int64 {
+		info := do(t, other, "FT.INFO ix").Elems
+		return info[1+slices.IndexFunc(info, func(v resp.Value) bool { return v.Text() == "number_of_uses" })].Int
+	}
+	before := uses()
 	if err := c.Send(words...); err != nil {
 		t.Fatal(err)
 	}
-	testkit.Eventually(t, "the fourth query to begin", func() bool {
-		info := do(t, other, "FT.INFO ix").Elems
-		return info[1+slices.IndexFunc(info, func(v resp.Value) bool { return v.Text() == "number_of_uses" })].Int == 4
-	})
+	testkit.Eventually(t, "the query to begin", func() bool { return uses() > before })
 	for i := range 50 {
 		do(t, other, "SET k "+strconv.Itoa(i))
 	}

@@ -109,6 +109,7 @@ func (f *finder) measureStubs(clause *query.VectorClause, at int, documents []ui
 		}
 		documents = documents[b.keys:]
 	}
+	f.endLease()
 }
 
 // distanceInRange is inverted.Search.Distance. A value on disk that was no candidate is out of reach.
@@ -140,7 +141,7 @@ func (f *finder) measure(d *inverted.Match, clause *query.VectorClause, mayBlock
 func (f *finder) nearest() []found {
 	clause := f.query.Nearest
 	v, all := f.vectors[clause.Number], f.index.Vectors[clause.Field].Len()
-	if clause.K == 0 {
+	if clear(v.nearest); clause.K == 0 {
 		return nil
 	}
 	matches := f.estimate(all)

@@ -1,7 +1,6 @@
 package search
 
 import (
-	"errors"
 	"fmt"
 	"math"
 	"strings"
@@ -126,8 +125,6 @@ func (r *reader) eachVector(s *source, f *schema.Field, visit func(vector []byte
 	check := func(vector []byte) error {
 		if len(vector) != f.VectorBytes() {
 			return fmt.Errorf("the vector has %d bytes instead of %d", len(vector), f.VectorBytes())
-		} else if !knn.IsFinite(f.Element, vector) {
-			return errors.New("the vector has a NaN or an infinity")
 		}
 		visit(vector)
 		return nil

@@ -18,6 +18,11 @@ const (
 	never = math.MaxInt64
 	// workPerLook is after how much work a query looks at the clock: about 20 µs.
 	workPerLook = 2000
+	// A query of up to loopArgBytesMax may have its event loop for loopNanos. If that is not enough, the next loopSkips queries of its
+	// index do not try.
+	loopArgBytesMax = 16 << 10
+	loopNanos       = 2 * sliceNanos
+	loopSkips       = 8
 	// fetchPoll is how often a query looks whether the backlog's values have been read.
 	fetchPoll = 200 * time.Microsecond
 
@@ -29,13 +34,33 @@ const (
 // A reading is the body of a command that reads the index in its first argument. It ends early by run.fail.
 type reading func(r *run, args []string, w *resp.Writer)
 
-// start runs the command on a goroutine of its own.
+// start tries the command on the event loop, and runs it again on a goroutine of its own if it would have to pause.
 func (body reading) start(s *engine.Session, c *engine.Command, args [][]byte) bool {
 	by, own := &caller{session: s, account: s.Account(), database: s.DB(), command: c.ID()}, schema.Strings(args)
 	server := serverOf(s.Engine().Shards)
+	if isShort(args) && s.QueryOnLoop(c, args, func(w *resp.Writer) bool {
+		onLoop, mark := *by, w.Len()
+		onLoop.isOnLoop = true
+		err := body.on(server, &onLoop, own, w)
+		if err != nil {
+			w.Buf = w.Buf[:mark]
+			w.Error(err)
+		}
+		return err != errLeavesLoop
+	}) {
+		return true
+	}
 	s.Engine().Shards.LongAhead()
 	s.Query(c, args, func(w *resp.Writer) error { return body.on(server, by, own, w) })
 	return true
+}
+
+func isShort(args [][]byte) bool {
+	bytes := 0
+	for _, arg := range args {
+		bytes += len(arg) + 32
+	}
+	return bytes <= loopArgBytesMax
 }
 
 // inUnit runs the command inside MULTI or a script.
@@ -62,7 +87,7 @@ type run struct {
 	index  *index
 	shards []*shard.Shard
 
-	// holder is nil for a caller that holds all turns.
+	// holder is nil for a caller that holds all turns, or is on its loop.
 	holder *shard.Holder
 	// parts has the part of each shard that the run has been on. at is the position of the shard that it is on, or -1.
 	parts []*part
@@ -74,6 +99,8 @@ type run struct {
 
 	began, deadline, sliceEnd int64
 	work                      int
+	// isCounted reports whether the index has counted the run as a query.
+	isCounted bool
 	// bytes is the run's memory, of which the server has been told counted.
 	bytes, counted, bytesMax int64
 	// ends are called when the run is over, without a turn.
@@ -94,6 +121,8 @@ func (r *run) check(err error) {
 // errAgain has a query begin again, because the index has been rebuilt or replaced under it.
 var errAgain = errors.New("the query begins again")
 
+var errLeavesLoop = errors.New("the query would have to wait on an event loop")
+
 // execute runs a query on the index with a name or an alias. missing is the error if there is none.
 func (s *server) execute(by *caller, name string, missing error, query func(*run)) error {
 	for began := clock.Monotonic(); ; {
@@ -105,6 +134,10 @@ func (s *server) execute(by *caller, name string, missing error, query func(*run
 		x := all.indexes[at]
 		if !by.mayUse(x.Index, users.Read) {
 			return errNoPermission
+		}
+		if by.isOnLoop && x.loopSkips.Load() > 0 {
+			x.loopSkips.Add(-1)
+			return errLeavesLoop
 		}
 		if !x.hold() {
 			continue
@@ -122,18 +155,20 @@ func (r *run) attempt(query func(*run)) (err error) {
 	if r.bytesMax = r.server.memoryMax(); r.session != nil {
 		r.bytesMax = engine.WithinAllowance(r.session, r.bytesMax)
 	}
-	if r.call == nil {
+	if r.sliceEnd = r.began + loopNanos; r.call == nil && !r.isOnLoop {
 		r.holder = r.server.engine.Shards.NewHolder()
 		r.server.processors <- struct{}{}
+		r.sliceEnd = clock.Monotonic() + sliceNanos
 	}
-	r.sliceEnd = clock.Monotonic() + sliceNanos
 	defer func() {
 		thrown := recover()
 		a, isAbort := thrown.(abort)
 		if thrown != nil && !isAbort {
 			panic(thrown)
 		}
-		err = a.err
+		if err = a.err; err == errLeavesLoop && r.isCounted {
+			r.index.queries.Add(-1)
+		}
 		r.end()
 	}()
 	query(r)
@@ -152,8 +187,14 @@ func (r *run) end() {
 	r.index.release()
 }
 
-// setTimeout counts from the arrival of the command. 0 is no limit.
+// setTimeout counts from the arrival of the command. 0 is no limit. A query that holds all turns cannot be killed, so it gets no
+// more than search_timeout.
 func (r *run) setTimeout(d time.Duration) {
+	if r.call != nil {
+		if most := r.server.engine.Params.Duration("search_timeout"); most > 0 && (d == 0 || d > most) {
+			d = most
+		}
+	}
 	if r.deadline = r.began + int64(d); r.deadline <= r.began {
 		r.deadline = never
 	}
@@ -169,8 +210,14 @@ func (r *run) isLate() error {
 	if r.assignment != nil && r.assignment.isGivenUp() {
 		return errGivenUp
 	}
-	if clock.Monotonic() > r.deadline {
+	switch now := clock.Monotonic(); {
+	case r.session != nil && r.call == nil && r.session.Killed():
+		return errGivenUp
+	case now > r.deadline:
 		return errTimeout
+	case r.isOnLoop && now > r.sliceEnd:
+		r.index.loopSkips.Store(loopSkips)
+		return errLeavesLoop
 	}
 	return nil
 }
@@ -182,10 +229,16 @@ func (r *run) enter(at int) *part {
 	}
 	r.leave()
 	s := r.shards[at]
-	if r.now = s.Set().Now(); r.holder != nil {
+	switch {
+	case r.holder != nil:
 		r.holder.Enter(r.shards[at : at+1])
-	} else {
+	case r.isOnLoop && !s.Set().EnterSoon(r.shards[at:at+1]):
+		r.fail(errLeavesLoop)
+	}
+	if r.call != nil {
 		r.now = r.call.Now
+	} else {
+		r.now = s.Set().Now()
 	}
 	r.at, r.mayHide = at, s.MayHideKeys(r.database, r.now)
 	if r.parts[at] == nil {
@@ -205,12 +258,17 @@ func (r *run) enter(at int) *part {
 func (r *run) leave() {
 	if r.at >= 0 && r.holder != nil {
 		r.holder.Exit()
+	} else if r.at >= 0 && r.isOnLoop {
+		r.shards[r.at].Exit()
 	}
 	r.at = -1
 }
 
 // aside gives the turn and the processor away while wait runs, and then begins another slice on the same shard.
 func (r *run) aside(wait func()) {
+	if r.isOnLoop {
+		r.fail(errLeavesLoop)
+	}
 	at := r.at
 	r.leave()
 	<-r.server.processors
@@ -235,7 +293,7 @@ func (r *run) Pause(work int) (hasPaused bool) {
 }
 
 func (r *run) endSlice() (hasPaused bool) {
-	if r.holder == nil {
+	if r.call != nil {
 		r.sliceEnd = clock.Monotonic() + sliceNanos
 		return false
 	}
@@ -279,7 +337,7 @@ func (r *run) catchUp(at int) *part {
 func (r *run) awaitBacklog(p *part) error {
 	x := indexerOf(r.shards[r.at])
 	for ticket := p.Ticket(); ; {
-		err := x.advance(p, ticket, r.sliceEnd, r.holder == nil)
+		err := x.advance(p, ticket, r.sliceEnd, r.call != nil)
 		if err != errSliceOver && err != errFetching {
 			return err
 		}
@@ -298,7 +356,7 @@ func (r *run) awaitBacklog(p *part) error {
 
 // fetch loads the values of a batch of the shard that the run is on. They stay in memory until the next fetch or endLease.
 func (r *run) fetch(b *batch) {
-	if len(b.needs) == 0 || r.holder == nil {
+	if len(b.needs) == 0 || r.call != nil {
 		return
 	}
 	set := r.server.engine.Shards

@@ -160,6 +160,7 @@ func (m *Matcher) Propose(v *query.VectorClause, documents []uint32) {
 // Each visits the documents that match, in the order of their numbers. visit may pause, and must not use the Match after that.
 func (m *Matcher) Each(visit func(*Match)) {
 	pacer := m.search.pacer
+	m.takeNewTerms()
 	candidates := m.candidates(m.search.root)
 	for next := uint32(0); ; next++ {
 		for _, document := range m.changed {
