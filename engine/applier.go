@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 
+	"hyperkv/engine/internal/indexes"
 	"hyperkv/internal/clock"
 	"hyperkv/resp"
 	"hyperkv/shard"
@@ -136,7 +137,7 @@ func (a *Applier) resolve(change Change) (*Command, error) {
 
 // resolveApplied is resolve for a command of a primary or of an AOF. A row with Applied is returned with that body.
 func resolveApplied(t *Table, args [][]byte) (*Command, error) {
-	c, err := resolve(t.Lookup(args[0]), args)
+	c, err := resolve(t.Lookup(indexes.CommandName(args[0])), args)
 	if err != nil || c.Applied == nil {
 		return c, err
 	}

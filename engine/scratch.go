@@ -40,16 +40,19 @@ var errSharesNothing = errors.New("the command changes no settings, users or lib
 
 // RunChange runs the commands of a change, and gives the change their replies.
 func (s *Scratch) RunChange(change *SharedChange) {
-	if own := &s.client.session.info.account; change.account != nil {
-		defer own.Store(own.Swap(change.account))
-	}
+	account := &s.client.session.info.account
+	own := account.Load()
 	change.Replies = nil
 	for i, args := range change.Commands {
 		database := 0
 		if i < len(change.Databases) {
 			database = change.Databases[i]
 		}
+		if indexes.IsCommand(args[0]) {
+			account.Store(change.account)
+		}
 		change.Replies = append(change.Replies, s.run(database, args, change.FromPrimary))
+		account.Store(own)
 	}
 }
 

@@ -34,7 +34,7 @@ type SharedChange struct {
 	// Replies are those of the Commands, in RESP, once the cluster has agreed.
 	Replies [][]byte
 
-	// account is the user whose rules on keys apply to the commands; nil for the default user.
+	// account is the client's, whose rules must cover the keys of an index that a command changes. Nil may change any index.
 	account *users.Account
 }
 

@@ -115,7 +115,7 @@ func (t *Cluster) Library(source []byte) error {
 	case libraryExists(err):
 		return fmt.Errorf("the library of functions %q is there already: %w", name, err)
 	default:
-		t.left = append(t.left, Left{name, err})
+		t.left = append(t.left, Left{Library: name, Why: err})
 		return nil
 	}
 }

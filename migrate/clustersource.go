@@ -47,7 +47,7 @@ func (c *redisCluster) check(ctx context.Context) error {
 
 // Copy implements Source.
 func (c *redisCluster) Copy(ctx context.Context, t Target) error {
-	t = librariesOnce{t, map[string]string{}}
+	t = librariesOnce{indexesOnce{t, map[string]bool{}}, map[string]string{}}
 	for _, m := range c.primaries {
 		primary := c.like
 		primary.Address = primary.Address.at(m.host)

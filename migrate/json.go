@@ -22,6 +22,7 @@ import (
 //	frequency   how often it was used, as OBJECT FREQ; missing if that is not known
 //	value       text │ [text, …] │ [member, …] │ [[member, score], …] │ [[field, value], …] │ object
 //
+// and one for each search index: {"database": number, "index": text, "arguments": [text, …], "aliases": [text, …]},
 // and one for each library: {"library": text}. A text is a string, or {"base64": string} if
 // it is not UTF-8. A score is a number, or "inf" or "-inf". A field that expires is [field,
 // value, expires_at], and such a member of a set [member, expires_at]. A stream is

@@ -18,7 +18,7 @@ import (
 // Server is a server as a Target: keys go to it by RESTORE, many at a time. What is too
 // long for that, or of a kind that the server's RESTORE does not know, goes as commands.
 type Server struct {
-	// Left are the libraries of functions that the server would not have, each with its
+	// Left are the libraries and search indexes that the server would not have, each with its
 	// reason. It is there after End.
 	Left []Left
 	// Unflushed is why the server has kept its libraries in spite of Flush; nil as a rule.
@@ -51,10 +51,11 @@ type Server struct {
 	limited []pending     // see putOff
 }
 
-// A Left is a library that was left out.
+// A Left is a library or a search index that was left out.
 type Left struct {
 	Library string // its name
 	Why     error
+	Index   string // in the place of Library: words that name the index
 }
 
 // A pending is a command whose reply has not come.
@@ -262,7 +263,7 @@ func (s *Server) refused(p pending, err error) {
 	case p.library && libraryExists(err):
 		s.fail(fmt.Errorf("the library of functions %q is there already: %w", p.key, err))
 	case p.library:
-		s.Left = append(s.Left, Left{p.key, err})
+		s.Left = append(s.Left, Left{Library: p.key, Why: err})
 	case strings.HasPrefix(err.Error(), "BUSYKEY"):
 		s.fail(fmt.Errorf("the key %q in database %d is there already: %w", p.key, p.database, err))
 	default:

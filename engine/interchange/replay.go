@@ -5,8 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 
 	"hyperkv/engine"
+	"hyperkv/engine/internal/indexes"
+	"hyperkv/engine/internal/keyless"
 	"hyperkv/internal/aof"
 	"hyperkv/internal/rdb"
 	"hyperkv/resp"
@@ -82,7 +85,7 @@ type player struct {
 
 // RDB implements aof.Visitor.
 func (p *player) RDB(f *rdb.File) error {
-	f.Function = p.libraries.add
+	f.Function, f.Index = p.libraries.add, p.addIndex
 	f.PassedOver = func(what string) { p.sum.LeftOut = append(p.sum.LeftOut, what) }
 	if p.o.Unsupported != nil {
 		f.Unsupported = p.skipKey
@@ -96,6 +99,32 @@ func (p *player) RDB(f *rdb.File) error {
 	p.sum.Expired += loaded.Expired
 	p.sum.Empty += loaded.Empty
 	return err
+}
+
+// addIndex leaves out a definition that the engine cannot take.
+func (p *player) addIndex(x rdb.Index) error {
+	if err := keyless.AddIndex(p.e, x); err != nil {
+		p.sum.LeftOut = append(p.sum.LeftOut, err.Error())
+	}
+	return nil
+}
+
+// playOfSearch likewise leaves out a change of a definition.
+func (p *player) playOfSearch(row *engine.Command, c *aof.Command) error {
+	err := p.play(row, c.Database, c.Args)
+	if _, rejected := errors.AsType[*engine.RejectedError](err); !rejected {
+		return err
+	}
+	p.sum.LeftOut = append(p.sum.LeftOut, fmt.Sprintf("a change of a search index, %s: %v", indexes.Describe(c.Args), err))
+	return nil
+}
+
+// resolve is Table.Resolve for a command of an AOF.
+func resolve(e *engine.Engine, args [][]byte) (*engine.Command, error) {
+	if name := indexes.CommandName(args[0]); len(name) < len(args[0]) {
+		args = slices.Concat([][]byte{name}, args[1:])
+	}
+	return e.Table.Resolve(args)
 }
 
 func (p *player) pass(k *rdb.Key, raw []byte) (bool, error) {
@@ -114,7 +143,7 @@ func (p *player) Command(c *aof.Command) error {
 	if isMigrationState(c.Args) {
 		return nil
 	}
-	row, err := p.e.Table.Resolve(c.Args)
+	row, err := resolve(p.e, c.Args)
 	if p.o.Unsupported != nil && unknown(row, err) {
 		p.skipCommand(c, "the unknown command %q")
 		return nil
@@ -132,6 +161,9 @@ func (p *player) Command(c *aof.Command) error {
 		shards.AwaitRoom()
 	}
 	p.sum.Commands++
+	if name := indexes.CommandName(c.Args[0]); indexes.IsCommand(name) && !indexes.IsDrop(name) {
+		return p.playOfSearch(row, c)
+	}
 	if p.o.Unsupported != nil {
 		return p.playSkipping(row, c)
 	}
@@ -205,7 +237,7 @@ func (t *touched) Command(c *aof.Command) error {
 	if isLibrary(c.Args) || isMigrationState(c.Args) || t.all {
 		return nil
 	}
-	row, err := t.e.Table.Resolve(c.Args)
+	row, err := resolve(t.e, c.Args)
 	if t.skips && unknown(row, err) {
 		return nil
 	}

@@ -143,7 +143,7 @@ type blockLoader struct {
 func (l *blockLoader) Write(_ int, b snapshot.Block) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.to.Load(l.to.d.ctx, &rdb.Body{Reader: rdb.NewBytesReader(b.Bytes), Function: l.to.AddLibrary})
+	return l.to.Load(l.to.d.ctx, &rdb.Body{Reader: rdb.NewBytesReader(b.Bytes), Function: l.to.AddLibrary, Index: l.to.AddIndex})
 }
 
 // setAside moves the files of a single server to a folder that is a data directory by itself.

@@ -13,6 +13,7 @@ import (
 
 	"hyperkv/cluster/node"
 	"hyperkv/engine"
+	"hyperkv/engine/internal/indexes"
 	"hyperkv/internal/effect"
 	"hyperkv/internal/slot"
 	"hyperkv/internal/topology"
@@ -27,16 +28,16 @@ import (
 //
 // After an error nobody knows what has arrived, and it is of no more use. It belongs to one goroutine.
 type Intake struct {
-	d         *Dataset
-	right     topology.Intake
-	layout    *shard.Layout
-	deeds     uint64     // so far
-	parcels   [][]byte   // effects by group
-	level     int        // the feature level that the parcels need
-	functions [][][]byte // the FUNCTION commands that have yet to be shared
-	messages  []published
-	leftOut   []error
-	scratch   *engine.Engine // for commands over several groups; nil before the first
+	d        *Dataset
+	right    topology.Intake
+	layout   *shard.Layout
+	deeds    uint64              // so far
+	parcels  [][]byte            // effects by group
+	level    int                 // the feature level that the parcels need
+	shared   engine.SharedChange // the commands on libraries and indexes that have yet to be shared
+	messages []published
+	leftOut  []error
+	scratch  *engine.Engine // for commands over several groups; nil before the first
 }
 
 // AllSlots are those of a server that is no node of a cluster.
@@ -167,22 +168,35 @@ func (in *Intake) Deliver(ctx context.Context) error {
 		return err
 	}
 	in.publish()
-	return in.shareFunctions(ctx)
+	return in.share(ctx)
 }
 
 // addFunctionCommand keeps FUNCTION with these arguments for Deliver.
 func (in *Intake) addFunctionCommand(args ...[]byte) {
-	command := [][]byte{[]byte("FUNCTION")}
+	in.addShared(0, slices.Concat([][]byte{[]byte("FUNCTION")}, args))
+}
+
+// addIndexCommand keeps a command on the definitions of search indexes for Deliver.
+func (in *Intake) addIndexCommand(database int, args [][]byte) {
+	args = indexes.Repeatable(args)
+	if c, err := in.d.engine.Table.Resolve(args); err == nil {
+		in.noteLevel(c, args)
+	}
+	in.addShared(database, args)
+}
+
+func (in *Intake) addShared(database int, args [][]byte) {
+	var command [][]byte
 	for _, arg := range args {
 		command = append(command, slices.Clone(arg))
 	}
-	in.functions = append(in.functions, command)
+	in.shared.Commands, in.shared.Databases = append(in.shared.Commands, command), append(in.shared.Databases, database)
 }
 
-// shareFunctions insists, as a primary's FUNCTION commands can be repeated.
-func (in *Intake) shareFunctions(ctx context.Context) error {
-	for len(in.functions) > 0 {
-		change := &engine.SharedChange{Commands: in.functions, FromPrimary: true}
+// share insists, as these commands can be repeated.
+func (in *Intake) share(ctx context.Context) error {
+	for len(in.shared.Commands) > 0 {
+		change := &engine.SharedChange{Commands: in.shared.Commands, Databases: in.shared.Databases, FromPrimary: true}
 		if in.d.shareAndWait(ctx, change) != nil {
 			if !node.Pause(ctx, intakeRetry, nil) {
 				return ctx.Err()
@@ -190,11 +204,15 @@ func (in *Intake) shareFunctions(ctx context.Context) error {
 			continue
 		}
 		for i, reply := range change.Replies {
-			if args := change.Commands[i]; reply[0] == '-' {
-				in.leftOut = append(in.leftOut, fmt.Errorf("%.64q: %s", args[:min(2, len(args))], bytes.TrimSpace(reply[1:])))
+			switch args, why := change.Commands[i], bytes.TrimSpace(reply[1:]); {
+			case reply[0] != '-':
+			case indexes.IsCommand(args[0]) && !indexes.IsDrop(args[0]): // the cluster has all keys
+				in.d.log.Warn("a change of a search index is left out", "command", indexes.Describe(args), "database", change.Databases[i], "err", string(why))
+			default:
+				in.leftOut = append(in.leftOut, fmt.Errorf("%.64q: %s", args[:min(2, len(args))], why))
 			}
 		}
-		in.functions = nil
+		in.shared = engine.SharedChange{}
 	}
 	return nil
 }

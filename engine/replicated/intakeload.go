@@ -76,6 +76,17 @@ func (in *Intake) AddLibrary(source []byte) error {
 	return nil
 }
 
+// AddIndex adds a search index, unless the cluster has one with its name. Loaded has to follow, and logs what is wrong with it.
+func (in *Intake) AddIndex(x rdb.Index) error {
+	if databases := in.d.o.Config.Databases; x.Database >= databases {
+		return fmt.Errorf("%v: there are %d databases", x, databases)
+	}
+	for _, command := range x.Commands() {
+		in.addIndexCommand(x.Database, command)
+	}
+	return nil
+}
+
 // Loaded is Deliver for what must arrive whole.
 func (in *Intake) Loaded(ctx context.Context) error {
 	if err := in.Deliver(ctx); err != nil {

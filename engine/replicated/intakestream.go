@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"hyperkv/engine"
+	"hyperkv/engine/internal/indexes"
 	"hyperkv/resp"
 )
 
@@ -28,7 +29,7 @@ type unfit struct{ error }
 
 func (in *Intake) route(ctx context.Context, change engine.Change) error {
 	e, args := in.d.engine, change.Args
-	c := e.Table.Lookup(args[0])
+	c := e.Table.Lookup(indexes.CommandName(args[0]))
 	if c != nil && len(c.Subcommands) > 0 && c.Name != "FUNCTION" && c.Name != "SCRIPT" && len(args) > 1 {
 		c = c.Subcommand(args[1]) // such as XGROUP CREATE
 	}
@@ -40,6 +41,11 @@ func (in *Intake) route(ctx context.Context, change engine.Change) error {
 	case c.Name == "SCRIPT":
 	case c.Arity > 0 && len(args) != c.Arity || len(args) < -c.Arity:
 		return unfit{resp.ErrSyntax}
+	case c.Shares != nil && indexes.IsCommand([]byte(c.Name)):
+		if databases := in.d.o.Config.Databases; change.Database < 0 || change.Database >= databases {
+			return unfit{resp.ErrDBIndex}
+		}
+		in.addIndexCommand(change.Database, args)
 	case c.Name == "PUBLISH":
 		in.messages = append(in.messages, published{engine.PlainChannel, slices.Clone(args[1]), slices.Clone(args[2])})
 	case c.Name == "SPUBLISH":
@@ -52,7 +58,9 @@ func (in *Intake) route(ctx context.Context, change engine.Change) error {
 		in.noteLevel(c, args)
 		return in.routeByKeys(ctx, c, change)
 	case in.right.Whole():
-		in.addToAll(change.Database, args...)
+		if in.addToAll(change.Database, args...); c.Name == "FLUSHALL" || c.Name == "FLUSHDB" {
+			in.addShared(change.Database, args[:1]) // which drops search indexes
+		}
 	case c.Name == "FLUSHALL":
 		return in.purge(ctx, 0, in.d.o.Config.Databases)
 	case c.Name == "FLUSHDB":

@@ -9,6 +9,7 @@ import (
 
 	"hyperkv/cluster/group"
 	"hyperkv/engine"
+	"hyperkv/engine/internal/indexes"
 	"hyperkv/internal/effect"
 	"hyperkv/internal/invariant"
 	"hyperkv/resp"
@@ -121,7 +122,7 @@ func (d *Dataset) record(shards []*shard.Shard, effects []shard.Effect) {
 		batch.Tail, origin, r.lead.receipt = append(batch.Tail, r.lead.receipt...), originIntake, nil
 	}
 	for i := range effects {
-		if name := effects[i].Args[0]; !resp.WordIs(name, "FUNCTION") && !isOfSearch(name) {
+		if name := effects[i].Args[0]; !resp.WordIs(name, "FUNCTION") && !indexes.IsCommand(name) {
 			batch.Append(effects[i].Database, effects[i].Args)
 		}
 		if r.departure != nil && effects[i].Database >= shard.LedgerFirst {
@@ -142,11 +143,6 @@ func (d *Dataset) record(shards []*shard.Shard, effects []shard.Effect) {
 	if cap(batch.Tail) <= recorderKeepBytes {
 		r.buffer = batch.Tail
 	}
-}
-
-// isOfSearch reports whether the name of a command begins with FT.
-func isOfSearch(name []byte) bool {
-	return len(name) > 3 && name[2] == '.' && resp.WordIs(name[:2], "FT")
 }
 
 // WhenTaken implements engine.Cluster.

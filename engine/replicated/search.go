@@ -45,6 +45,8 @@ const (
 	leaderCheckEvery = 20 * time.Millisecond
 	// gatherPatience is for how long a query begins again, counted from its first failure.
 	gatherPatience = 10 * time.Second
+	// gatherPauseMax bounds the pause between two attempts, which doubles: each attempt costs the healthy nodes a whole errand.
+	gatherPauseMax = 200 * time.Millisecond
 )
 
 // errands is the state of that. Safe for concurrent use.
@@ -82,7 +84,7 @@ func (d *Dataset) answerErrands() {
 // Gather has an errand of search run on all slots, and returns one answer for each node that has taken part. An error is a reply.
 func (d *Dataset) Gather(ctx context.Context, reading engine.Reading, errand []byte) (answers [][]byte, err error) {
 	var giveUpAt time.Time
-	for {
+	for pause := pollEvery; ; pause = min(2*pause, gatherPauseMax) {
 		answers, err = d.gatherOnce(ctx, reading, errand)
 		if _, isReply := err.(resp.Error); err == nil || isReply {
 			return answers, err
@@ -90,7 +92,7 @@ func (d *Dataset) Gather(ctx context.Context, reading engine.Reading, errand []b
 		if giveUpAt.IsZero() {
 			giveUpAt = time.Now().Add(gatherPatience)
 		}
-		switch goesOn := time.Now().Before(giveUpAt) && d.ctx.Err() == nil && node.Pause(ctx, pollEvery, nil); {
+		switch goesOn := time.Now().Before(giveUpAt) && d.ctx.Err() == nil && node.Pause(ctx, pause, nil); {
 		case goesOn:
 		case err == errElectionRuns:
 			return nil, resp.ErrClusterDown
@@ -122,6 +124,7 @@ func (d *Dataset) gatherOnce(ctx context.Context, reading engine.Reading, errand
 	}
 	ctx, fail := context.WithCancelCause(ctx)
 	defer fail(nil)
+	defer context.AfterFunc(d.ctx, func() { fail(errSharingStopped) })()
 	arrived := make(chan []byte, len(groups))
 	for id, some := range groups {
 		header := errandHeader{Groups: some, Handovers: t.Handovers, Reading: reading, IsOnly: len(groups) == 1}
@@ -156,11 +159,12 @@ func acceptsFollower(reading engine.Reading, t *engine.Tenure) bool {
 	return (reading.Followers || reading.Level == engine.ReadStale) && t.Fresh(reading.Staleness)
 }
 
-// stillLead reports whether some nodes lead their groups, apart from those that this node reads as a follower.
+// stillLead reports whether some nodes lead their groups, apart from those that this node reads as a follower. They may while
+// no other leader is known, which is also so for a moment after each change of the topology.
 func (d *Dataset) stillLead(groups map[string][]int, followed map[int]bool) bool {
 	for id, some := range groups {
 		for _, number := range some {
-			if leader, _, _ := d.Leader(number); !followed[number] && (leader == nil || leader.ID != id) {
+			if leader, _, err := d.Leader(number); !followed[number] && (err != nil || leader != nil && leader.ID != id) {
 				return false
 			}
 		}

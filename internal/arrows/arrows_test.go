@@ -98,7 +98,7 @@ var allowed = []struct {
 	{"engine/streams", []string{"engine/internal/datatype", "engine", "shard", "shard/object", "resp", "internal/..."}},
 	{"engine/snapshot", []string{"engine/internal/keyless", "engine/internal/datatype", "engine", "engine/values", "shard", "shard/keyspace", "shard/object", "resp", "internal/..."}},
 	// What comes from Redis and goes there; snapshots are what it writes.
-	{"engine/interchange", []string{"engine/internal/keyless", "engine/internal/datatype", "engine", "engine/snapshot", "engine/values", "shard", "resp", "internal/..."}},
+	{"engine/interchange", []string{"engine/internal/indexes", "engine/internal/keyless", "engine/internal/datatype", "engine", "engine/snapshot", "engine/values", "shard", "resp", "internal/..."}},
 	// What hashes, sets and sorted sets share.
 	{"engine/expiring", []string{"shard", "shard/object", "resp"}},
 	{"engine/random", []string{"shard", "resp"}},

@@ -3,6 +3,7 @@ package clustertest_test
 import (
 	"encoding/binary"
 	"fmt"
+	"io"
 	"math"
 	"math/rand/v2"
 	"strings"
@@ -10,6 +11,8 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"hyperkv/cmd/hyperkv/datatools"
+	"hyperkv/cmd/hyperkv/remote"
 	"hyperkv/engine/embedded"
 	"hyperkv/internal/clustertest"
 	"hyperkv/internal/testkit"
@@ -266,4 +269,54 @@ func TestNodeIndexesTheKeysOfItsBackend(t *testing.T) {
 	cluster.Restart(0)
 	cluster.Settle()
 	j.compare(t, cluster.Dial(0), allQueries)
+}
+
+// Definitions come from a primary, go into a backup, come from that into a new cluster, and are imported from there.
+func TestIndexesMoveIntoAndOutOfClusters(t *testing.T) {
+	testkit.Slow(t)
+	t.Parallel()
+	settings := map[string]string{"replication_factor": "1"}
+	single, first := testkit.StartBinary(t, "--repl-diskless-sync-delay", "0"), clustertest.Start(t, 1, settings)
+	primary, x := client{TB: t, Conn: testkit.Connect(t, single)}, client{TB: t, Conn: first.Dial(a)}
+	primary.Expect("SELECT 1;HSET k t word;FT.CREATE early SCHEMA t TEXT;FT.ALIASADD alias early", "OK; 1; OK; OK")
+	x.Expect("SELECT 1;FT.CREATE own SCHEMA t TEXT;REPLICAOF "+strings.Replace(single.Addr, ":", " ", 1), "OK; OK; OK")
+	x.Awaits("FT._LIST;FT.SEARCH alias word NOCONTENT", "[early]; [1 k]")
+	primary.Expect("MULTI;FT.CREATE brief SCHEMA t TEXT;FLUSHDB;FT.CREATE late SCHEMA t TEXT;EXEC;HSET l n 1;FT.ALTER late SCHEMA ADD n NUMERIC;FT.ALIASADD alias late", "…; OK")
+	const ask, want = `SELECT 1;FT._LIST;FT.SEARCH alias "@n:[1 1]" NOCONTENT`, "OK; [late]; [1 l]"
+	x.Awaits(ask, want)
+	x.Expect("INFO replication;REPLICAOF NO ONE", "…slave_priority:100…; OK") // which is 0 after a divergence
+
+	second := clustertest.New(t, 1, settings)
+	if err := datatools.Backup(t.Context(), io.Discard, nil, first.Dir("a"), first.Dir("backup"), remote.Login{}, nil); err != nil {
+		t.Fatal(err)
+	}
+	if err := datatools.Restore(t.Context(), io.Discard, nil, first.Dir("backup"), second.Dir("a"), false); err != nil {
+		t.Fatal(err)
+	}
+	second.Restart(a)
+	testkit.Eventually(t, "the bootstrap", func() bool { return strings.Contains(second.ServerLog(a), "the cluster has the data") })
+	client{TB: t, Conn: second.Dial(a)}.Expect(ask, want)
+
+	second.Stop(a)
+	x.Expect("FLUSHALL;FT._LIST", "OK; (empty array)")
+	if out, code := testkit.RunProcess(t, testkit.ProcessSpec{Args: []string{"import", second.Dir("a"), "--to", first.Address(a)}}); code != 0 {
+		t.Fatal(out)
+	}
+	x.Expect(ask, want)
+}
+
+func TestSearchForAClientOfSentinel(t *testing.T) {
+	testkit.Slow(t)
+	t.Parallel()
+	cluster := startForSentinel(t)
+	x, y := client{TB: t, Conn: cluster.Dial(a)}, client{TB: t, Conn: cluster.Dial(b)}
+	x.Expect("FT.CREATE i SCHEMA t TEXT;HSET k t word", "OK; 1")
+	reader := client{TB: t, Conn: cluster.Dial(a)}
+	for _, each := range []client{reader, y} {
+		each.Expect("FT.SEARCH i word NOCONTENT", "[1 k]")
+	}
+	// A client that has only searched on the master must look for the new master too.
+	cluster.Lead(b)
+	reader.Hears("(closed)")
+	y.Expect("FT.SEARCH i word NOCONTENT", "[1 k]")
 }

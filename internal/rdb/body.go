@@ -226,6 +226,9 @@ func (b *Body) beside(op byte) error {
 		if err != nil {
 			return err
 		}
+		if moduleName(id) == redisIndexModule && b.Index != nil {
+			return b.redisIndexes(int(id & moduleVersionMax))
+		}
 		b.pass("data beside the keys of the module " + moduleName(id))
 		return b.skipModuleValues()
 	case opForeign:

@@ -19,6 +19,9 @@ const (
 	indexTextsMax = 1 << 20
 )
 
+// IndexMark is how a definition begins that Writer.Index has written.
+const IndexMark = "\xfa\x0d" + auxIndex
+
 // An Index is all that is stored of a search index. Immutable.
 type Index struct {
 	Database int

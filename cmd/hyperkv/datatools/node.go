@@ -156,6 +156,11 @@ func (t *snapshotTarget) Library(source []byte) error {
 	return t.endBlock()
 }
 
+func (t *snapshotTarget) Index(x rdb.Index) error {
+	t.block.NativeIndex(x)
+	return t.endBlock()
+}
+
 func (t *snapshotTarget) endBlock() (err error) {
 	if t.block.Len() > 0 {
 		err, t.keys = t.file.Write(0, t.block.Take(nil), t.keys), 0

@@ -12,6 +12,7 @@ import (
 
 	"hyperkv/cmd/hyperkv/datatools"
 	"hyperkv/engine"
+	"hyperkv/engine/interchange"
 	"hyperkv/internal/progress"
 	"hyperkv/internal/rdb"
 	"hyperkv/persist/datadir"
@@ -64,7 +65,7 @@ type datasetCheck struct {
 	// annexed counts the streams that have an annex.
 	annexed int
 	note    func(format string, args ...any)
-	// scratch tries the function libraries. The first library makes it.
+	// scratch tries the function libraries and search indexes. The first of them makes it.
 	scratch *engine.Engine
 }
 
@@ -92,11 +93,9 @@ func (s *datasetCheck) Key(k *rdb.Key, raw []byte) error {
 
 // Library implements migrate.Target. A library that HyperKV cannot load is no error: an import goes on without it, and
 // another kind of server may load it.
-func (s *datasetCheck) Library(source []byte) (err error) {
-	if s.scratch == nil {
-		if s.scratch, _, err = newScratchEngine(map[string]string{}); err != nil {
-			return err
-		}
+func (s *datasetCheck) Library(source []byte) error {
+	if err := s.makeScratch(); err != nil {
+		return err
 	}
 	client, err := s.scratch.NewClient() // only a client's FUNCTION LOAD has limits of time and memory
 	if err != nil {
@@ -107,6 +106,24 @@ func (s *datasetCheck) Library(source []byte) (err error) {
 	if err == nil && reply.Kind == resp.KindError {
 		name, _ := rdb.FunctionName(source)
 		s.note("an import into HyperKV leaves out the function library %.64q: %.300q", name, reply.Text())
+	}
+	return err
+}
+
+// Index implements migrate.Target, as Library does.
+func (s *datasetCheck) Index(x rdb.Index) error {
+	if err := s.makeScratch(); err != nil {
+		return err
+	}
+	if err := interchange.AddIndex(s.scratch, x); err != nil {
+		s.note("an import into HyperKV leaves out %.400v", err)
+	}
+	return nil
+}
+
+func (s *datasetCheck) makeScratch() (err error) {
+	if s.scratch == nil {
+		s.scratch, _, err = newScratchEngine(map[string]string{})
 	}
 	return err
 }

@@ -34,18 +34,19 @@ var documentMark = func() []byte {
 	return id[:len(id)-2] // and without the version
 }()
 
-// A documentSpotter looks for documents in an output, which some sources write without showing their keys. A string that holds
-// the DUMP of a document is taken for one.
-type documentSpotter struct {
+// A spotter looks for the mark of documents, or of indexes, in an output, which some sources write without showing their keys.
+// A string that holds the DUMP of a document is taken for one.
+type spotter struct {
 	io.Writer
+	mark    []byte
 	spotted bool
 	tail    []byte // of the earlier writes, in which a mark may begin
 }
 
-func (w *documentSpotter) Write(p []byte) (int, error) {
-	if n := len(documentMark); !w.spotted {
+func (w *spotter) Write(p []byte) (int, error) {
+	if n := len(w.mark); !w.spotted {
 		w.tail = append(w.tail, p[:min(len(p), n)]...)
-		w.spotted = bytes.Contains(w.tail, documentMark) || bytes.Contains(p, documentMark)
+		w.spotted = bytes.Contains(w.tail, w.mark) || bytes.Contains(p, w.mark)
 		if len(p) > n {
 			w.tail = append(w.tail[:0], p[len(p)-n:]...)
 		}

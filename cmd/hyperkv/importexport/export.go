@@ -53,9 +53,13 @@ func Export(ctx context.Context, o ExportOptions) error {
 		}
 	}
 	err := writeWhole(o.Output, o.Stdout, func(out io.Writer) error {
-		spotter := &documentSpotter{Writer: out}
-		err := o.reportUnsupported(r, o.export(ctx, source, spotter, r))
-		if err == nil && spotter.spotted && !o.WithoutJSON {
+		indexes := &spotter{Writer: out, mark: []byte(rdb.IndexMark)}
+		documents := &spotter{Writer: indexes, mark: documentMark}
+		err := o.reportUnsupported(r, o.export(ctx, source, documents, r))
+		if err == nil && indexes.spotted {
+			r.note("the data has search indexes, which only HyperKV reads from this file: Redis and Valkey leave them out; --format resp has their FT.CREATE commands")
+		}
+		if err == nil && documents.spotted && !o.WithoutJSON {
 			r.note("the data has JSON documents, which Redis and Valkey load only with their JSON module; --without-json leaves them out")
 		}
 		return err

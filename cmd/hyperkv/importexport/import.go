@@ -92,6 +92,10 @@ func Import(ctx context.Context, o ImportOptions) error {
 		return err
 	}
 	for _, left := range server.Left() {
+		if left.Index != "" {
+			r.note("%s was left out: %s answers %q", left.Index, o.To.Host, left.Why)
+			continue
+		}
 		r.note("the library of functions %q was left out: %s answers %q", left.Library, o.To.Host, left.Why)
 	}
 	done = true

@@ -24,7 +24,7 @@ type jsonSource struct {
 	r    reporter
 }
 
-// A jsonRecord is a key or a library.
+// A jsonRecord is a key, a library or a search index.
 type jsonRecord struct {
 	Database  jsonInteger     `json:"database"`
 	Key       *jsonText       `json:"key"`
@@ -34,6 +34,9 @@ type jsonRecord struct {
 	Frequency *jsonInteger    `json:"frequency"`
 	Value     json.RawMessage `json:"value"`
 	Library   *jsonText       `json:"library"`
+	Index     *jsonText       `json:"index"`
+	Arguments []jsonText      `json:"arguments"`
+	Aliases   []jsonText      `json:"aliases"`
 }
 
 // jsonHeadBytes is how far firstMark looks.
@@ -124,6 +127,8 @@ func (e *valueEncoder) encodeRecord(text []byte) (hand func(migrate.Target) erro
 	switch err := decodeStrictly(text, &r); {
 	case err != nil:
 		return nil, err
+	case r.Index != nil || r.Arguments != nil || r.Aliases != nil:
+		return r.handIndex()
 	case r.Library != nil && r.Key == nil && r.Value == nil:
 		return func(t migrate.Target) error { return t.Library(*r.Library) }, nil
 	case r.Library != nil || r.Key == nil || r.Type == "" || r.Value == nil || string(r.Value) == "null":
@@ -142,6 +147,23 @@ func (e *valueEncoder) encodeRecord(text []byte) (hand func(migrate.Target) erro
 		}
 		return t.Key(k, raw)
 	}, nil
+}
+
+func (r *jsonRecord) handIndex() (func(migrate.Target) error, error) {
+	switch {
+	case r.Index == nil || len(r.Arguments) == 0 || r.Key != nil || r.Library != nil || r.Value != nil:
+		return nil, errors.New(`the record of a search index needs "index" and "arguments", and has no "key", "value" or "library"`)
+	case r.Database > databaseMax:
+		return nil, fmt.Errorf("there is no database %d", r.Database)
+	}
+	x := rdb.Index{Database: int(r.Database), Name: string(*r.Index)}
+	for _, arg := range r.Arguments {
+		x.Args = append(x.Args, string(arg))
+	}
+	for _, alias := range r.Aliases {
+		x.Aliases = append(x.Aliases, string(alias))
+	}
+	return func(t migrate.Target) error { return t.Index(x) }, nil
 }
 
 // A lineCounter knows the lines of what has been read through it.

@@ -22,11 +22,12 @@ type spool struct {
 	encoder *gob.Encoder
 }
 
-// A spooled is a library, or a key with its value. The value follows the record as it is: gob bounds a record's size.
+// A spooled is a library, an index, or a key with its value. The value follows the record as it is: gob bounds a record's size.
 type spooled struct {
 	Key        rdb.Key
 	ValueBytes int
 	Library    []byte
+	Index      *rdb.Index
 }
 
 const spoolBufferBytes = 256 << 10
@@ -72,6 +73,14 @@ func (s *spool) Library(source []byte) error {
 	return s.next.Library(source)
 }
 
+// Index implements migrate.Target.
+func (s *spool) Index(x rdb.Index) error {
+	if err := s.encoder.Encode(&spooled{Index: &x}); err != nil {
+		return spoolError(err)
+	}
+	return s.next.Index(x)
+}
+
 // End implements migrate.Target.
 func (s *spool) End() error {
 	if err := s.out.Flush(); err != nil {
@@ -96,6 +105,10 @@ func (s *spool) Copy(ctx context.Context, t migrate.Target) error {
 			return nil
 		} else if err != nil {
 			return spoolError(err)
+		}
+		if record.Index != nil {
+			err = t.Index(*record.Index)
+			continue
 		}
 		if record.ValueBytes < 0 {
 			err = t.Library(record.Library)

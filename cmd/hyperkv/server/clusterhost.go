@@ -100,7 +100,7 @@ func (h *clusterHost) Load(ctx context.Context, file io.Reader, _ int64) error {
 	if err != nil {
 		return err
 	}
-	h.r.readAsReplica(f, h.intake.AddLibrary, func(x rdb.Index) error { return fmt.Errorf("%v: a cluster has no search", x) })
+	h.r.readAsReplica(f, h.intake.AddLibrary, h.intake.AddIndex)
 	if err := h.intake.Load(ctx, f); err != nil {
 		return err
 	}

@@ -1,7 +1,6 @@
 package keyless
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 
@@ -93,16 +92,4 @@ func (s State) Block(native bool) []byte {
 func Load(body *rdb.Body, e *engine.Engine) {
 	body.Function = func(source []byte) error { return State{Libraries: [][]byte{source}}.AddTo(e) }
 	body.Index = func(x rdb.Index) error { return AddIndex(e, x) }
-}
-
-// Collect has a body add all that it meets of a State to s.
-func (s *State) Collect(body *rdb.Body) {
-	body.Function = func(source []byte) error {
-		s.Libraries = append(s.Libraries, bytes.Clone(source))
-		return nil
-	}
-	body.Index = func(x rdb.Index) error {
-		s.Indexes = append(s.Indexes, x)
-		return nil
-	}
 }

@@ -79,6 +79,12 @@ func read(ctx context.Context, e *engine.Engine, o Options, unsupported *rdb.Inv
 			done.Libraries = append(done.Libraries, append([]byte(nil), source...))
 			return nil
 		}
+		f.Index = func(x rdb.Index) error {
+			if err := interchange.AddIndex(e, x); err != nil {
+				done.LeftOut = append(done.LeftOut, err.Error())
+			}
+			return nil
+		}
 		done.Loaded, err = interchange.Load(ctx, e, f, interchange.LoadOptions{})
 	}
 	if err != nil {

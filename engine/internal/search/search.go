@@ -20,7 +20,7 @@ const (
 var selected = engine.DatabaseSpec{Selected: true}
 
 // Family is the table of the commands of search. Since names the version of Redis' search module.
-var Family = engine.Family{Name: familyName, Attach: attach, Commands: []engine.Command{{
+var Family = engine.Family{Name: familyName, Attach: attach, Commands: append([]engine.Command{{
 	Name: "FT.CREATE", Arity: -3, Run: create, Scope: engine.ScopeAll, Flags: defines | engine.DenyOOM, Databases: selected,
 	Shares: engine.Always, Level: engine.AtLevel(topology.FifthLevel),
 	Summary: "Makes an index of hashes or JSON documents.",
@@ -51,7 +51,7 @@ var Family = engine.Family{Name: familyName, Attach: attach, Commands: []engine.
 	Summary: "Gives an index another name.",
 	Since:   "1.0.0", Complexity: "O(1)", Syntax: "alias index:string",
 }, {
-	Name: "FT.ALIASUPDATE", Arity: 3, Run: aliasUpdate, Scope: engine.ScopeAll, Flags: defines | engine.DenyOOM, Databases: selected,
+	Name: "FT.ALIASUPDATE", Arity: 3, Run: forgiving(aliasUpdate), Scope: engine.ScopeAll, Flags: defines | engine.DenyOOM, Databases: selected,
 	Shares:  engine.Always,
 	Summary: "Gives an index another name, which any other index loses.",
 	Since:   "1.0.0", Complexity: "O(1)", Syntax: "alias index:string",
@@ -128,7 +128,7 @@ var Family = engine.Family{Name: familyName, Attach: attach, Commands: []engine.
 	InCluster: reading(explainLines).inCluster,
 	Summary:   "Returns how a query is understood, line by line.",
 	Since:     "1.0.0", Complexity: "O(N) with the length of the query", Syntax: "index:string query " + commonSyntax,
-}}}
+}}, repeatables...)}
 
 const commonSyntax = "[TIMEOUT milliseconds] [PARAMS count parameter(name value) [(name value) ...]] [DIALECT dialect:integer]"
 

@@ -7,7 +7,9 @@ import (
 	"strings"
 	"testing"
 
+	"hyperkv/engine/embedded"
 	"hyperkv/internal/systemtest"
+	"hyperkv/internal/testkit"
 )
 
 // indexesOf tells which indexes and aliases the first three databases have, and what each finds.
@@ -137,5 +139,23 @@ func TestFlushOfOnlyAnIndexCountsAsAChange(t *testing.T) {
 	s.do(createBooks, "SAVE", "FLUSHALL")
 	if changes := s.fact("rdb_changes_since_last_save"); changes == 0 {
 		t.Error("no snapshot would be due")
+	}
+}
+
+func TestLibraryKeepsIndexes(t *testing.T) {
+	t.Parallel()
+	settings := map[string]string{"data_dir": t.TempDir(), "aof_enabled": "no"}
+	for _, commands := range [][]string{{createBooks, "HSET book:1 title whale"}, nil} {
+		kv, err := embedded.Open(settings)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, command := range commands {
+			testkit.Must(t, kv, words(command)...)
+		}
+		systemtest.Contains(t, testkit.Ask(t, kv, "FT.SEARCH", "books", "whale"), "book:1")
+		if err := kv.Close(); err != nil {
+			t.Fatal(err)
+		}
 	}
 }
