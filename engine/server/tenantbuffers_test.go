@@ -187,3 +187,19 @@ func TestNoKeyIsEvictedForAConnectionOfATenantThatIsBeingClosed(t *testing.T) {
 	neighbour.fill("k", 10)
 	neighbour.expect("DBSIZE", "(integer) 10")
 }
+
+func TestDefinitionsOfIndexesKeepToTheQuota(t *testing.T) {
+	_, operator, shop := serveTenant(t)
+	var fields strings.Builder
+	for i := range 200 {
+		fmt.Fprintf(&fields, " field%d TAG", i)
+	}
+	if made := shop.untilOOM(100, "FT.CREATE ix# SCHEMA"+fields.String()); made < 4 || made > 20 {
+		t.Errorf("%d indexes were made", made)
+	}
+	shop.expect("FT.ALTER ix0 SCHEMA ADD more TEXT", "OOM")
+	for _, line := range []string{"SELECT 1", "FT.DROPINDEX ix0", "FT.DROPINDEX ix1"} {
+		operator.expect(line, "OK")
+	}
+	testkit.Eventually(t, "a write to be taken", func() bool { return shop.ask("SET k v") == "OK" })
+}

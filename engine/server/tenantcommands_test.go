@@ -30,6 +30,8 @@ var tenantCommands = []struct {
 	{"tracked keys count", "client|tracking client|caching", TestATenantHasAShareOfTheTrackingTable},
 	{"new names count", "rename renamenx smove xautoclaim", TestNewNamesKeepToTheQuota},
 	{"pending entries count", "xreadgroup xclaim xnack", TestPendingEntriesKeepToTheQuota},
+	{"definitions count, and aliases are few", "ft.create ft._createifnx ft.alter ft._alterifnx ft.aliasadd ft._aliasaddifnx ft.aliasupdate",
+		TestDefinitionsOfIndexesKeepToTheQuota},
 	{"only its own scripts", "script|kill function|kill", TestAConfinedUserEndsOnlyItsScripts},
 	{"only its own channels", "publish spublish pubsub|channels pubsub|numpat pubsub|numsub pubsub|shardchannels pubsub|shardnumsub",
 		TestAConfinedUserSeesOnlyItsChannels},
@@ -37,7 +39,8 @@ var tenantCommands = []struct {
 	{"only its own database", "cluster|countkeysinslot cluster|getkeysinslot", TestDatabaseRules},
 	{"frees memory", `del delex delifeq getdel hdel hgetdel hpersist lmpop lpop lrem ltrim persist rpop spersist spop srem unlink xack xackdel
 		xdel xdelex xgroup|delconsumer xgroup|destroy xtrim zmpop zpopmax zpopmin zrem zremrangebylex zremrangebyrank zremrangebyscore
-		discard unwatch unsubscribe punsubscribe sunsubscribe memory|purge json.arrpop json.arrtrim json.clear json.del json.forget json.toggle`, nil},
+		discard unwatch unsubscribe punsubscribe sunsubscribe memory|purge json.arrpop json.arrtrim json.clear json.del json.forget json.toggle
+		ft.aliasdel ft._aliasdelifx`, nil},
 	{"adds a fixed size to a key or member, once, which counts", `expire expireat getex hexpire hexpireat hgetex hpexpire hpexpireat pexpire
 		pexpireat sexpire sexpireat spexpire spexpireat xcfgset xgroup|setid json.numincrby json.nummultby json.numpowby`, nil},
 	{"only about its connection", `acl|whoami asking auth client|capa client|getname client|getredir client|id client|import-source client|info

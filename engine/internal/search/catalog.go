@@ -69,6 +69,29 @@ func (s *server) newIndex(database int, name string, definition *schema.Index) (
 	return x, nil
 }
 
+// emptyBytes estimates the memory that a part has before its first document. The part on the first shard pays for the definition.
+func (x *index) emptyBytes(shard int) int64 {
+	const partBytes, fieldBytes, sharedFieldBytes, vectorIndexBytes, argBytes, bytesPerPathByte = 1024, 128, 256, 512, 16, 24
+	bytes := partBytes
+	for _, f := range x.Fields {
+		if bytes += fieldBytes + len(f.Identifier); x.OnJSON {
+			bytes += bytesPerPathByte * len(f.Identifier)
+		}
+	}
+	if shard > 0 {
+		return int64(bytes)
+	}
+	for _, arg := range x.Args {
+		bytes += argBytes + len(arg)
+	}
+	for _, f := range x.Fields {
+		if bytes += sharedFieldBytes; f.Type == schema.Vector {
+			bytes += vectorIndexBytes
+		}
+	}
+	return int64(bytes)
+}
+
 // hold reports false if the index is closed. Otherwise release has to follow.
 func (x *index) hold() bool {
 	for {

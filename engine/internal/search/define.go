@@ -21,6 +21,9 @@ func define(c *shard.Call, edit func(*catalog, *caller) error) error {
 	if err := serverOf(c.Set()).change(func(all *catalog) error { return edit(all, callerOf(c)) }); err != nil {
 		return err
 	}
+	for _, s := range c.Shards() {
+		indexerOf(s).follow(false) // so that the next command meets the memory of this one
+	}
 	c.Effect(c.Args...)
 	c.CountChanges(1)
 	return c.Reply.OK()
@@ -64,7 +67,6 @@ func create(c *shard.Call) error {
 	})
 	if err == nil && definition.SkipInitialScan && !c.Set().Router.Clustered() { // nodes adopt a definition at different moments
 		for _, s := range c.Shards() {
-			indexerOf(s).follow(false)
 			indexerOf(s).partOf(x).walk = walk{}
 		}
 	}

@@ -50,8 +50,8 @@ type part struct {
 	index   *index
 	sources sources
 	backlog
-	// chargedBytes is what the shard counts for the part.
-	chargedBytes int64
+	// chargedBytes is what the shard counts for the part, emptyBytes included.
+	chargedBytes, emptyBytes int64
 	// isClosed tells a query that has paused to begin again.
 	isClosed bool
 	// isProvisional marks a part that was begun inside a script. It may have keys of which an undo tells nobody.
@@ -100,10 +100,10 @@ func (x *indexer) follow(inScript bool) {
 
 // newPart takes over a hold on the index.
 func (x *indexer) newPart(index *index) *part {
-	p := &part{Part: inverted.NewPart(index.Layout, x.shard.Index), index: index}
+	p := &part{Part: inverted.NewPart(index.Layout, x.shard.Index), index: index, emptyBytes: index.emptyBytes(x.shard.Index)}
 	p.sources, _ = newSources(index.Index, index.filter) // newIndex has checked them
 	p.walk.isUnderWay = true
-	index.gauges[x.shard.Index].publish(p)
+	x.charge(p)
 	x.shard.CallIndexer()
 	return p
 }
@@ -142,7 +142,7 @@ func (x *indexer) partOf(index *index) *part {
 // charge tells the shard and the gauges how the size of a part has changed.
 func (x *indexer) charge(p *part) {
 	p.index.gauges[x.shard.Index].publish(p)
-	if bytes := p.Bytes(); bytes != p.chargedBytes {
+	if bytes := p.emptyBytes + p.Bytes(); bytes != p.chargedBytes {
 		x.shard.AddIndexBytes(p.index.database, bytes-p.chargedBytes)
 		p.chargedBytes = bytes
 	}
