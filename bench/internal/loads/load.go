@@ -82,7 +82,8 @@ func (d Dataset) Scaled(factor float64) Dataset {
 func All() []Load {
 	return slices.Concat(mainPaths(), stringLoads().of("strings"), bitmapLoads().of("bitmaps"), hyperLogLogLoads().of("HyperLogLogs"),
 		hashLoads().of("hashes"), listLoads().of("lists"), setLoads().of("sets"), sortedSetLoads().of("sorted sets"), geoLoads().of("geo"),
-		streamLoads().of("streams"), jsonLoads().of("JSON"), keyLoads().of("keys"), serverLoads().of("server"))
+		streamLoads().of("streams"), jsonLoads().of("JSON"), searchLoads().of("search"),
+		keyLoads().of("keys"), serverLoads().of("server"))
 }
 
 // collections returns a Dataset of collections of a type, which a command fills item by item.
