@@ -42,8 +42,9 @@ func TestInfoHasAllFieldsOfRedis(t *testing.T) {
 			t.Errorf("%s: %q, want %q", line, got, want)
 		}
 	}
-	if modules := testkit.Must(t, ours, "MODULE", "LIST").Elems; len(modules) != 1 || modules[0].Elems[1].Text() != "ReJSON" {
-		t.Errorf("MODULE LIST has %v, want only ReJSON", modules)
+	if modules := testkit.Must(t, ours, "MODULE", "LIST").Elems; len(modules) != 2 || modules[0].Elems[1].Text() != "ReJSON" ||
+		modules[1].Elems[1].Text() != "search" {
+		t.Errorf("MODULE LIST has %v, want ReJSON and search", modules)
 	}
 }
 
