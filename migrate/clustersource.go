@@ -60,7 +60,7 @@ func (c *redisCluster) Copy(ctx context.Context, t Target) error {
 
 // librariesOnce passes over those that another primary has had.
 type librariesOnce struct {
-	Target
+	IndexTarget
 	seen map[string]string // by name
 }
 
@@ -69,7 +69,7 @@ func (l librariesOnce) Library(source []byte) error {
 	switch before, seen := l.seen[name]; {
 	case !seen:
 		l.seen[name] = string(source)
-		return l.Target.Library(source)
+		return l.IndexTarget.Library(source)
 	case before != string(source):
 		return fmt.Errorf("the primaries have different libraries of functions named %q", name)
 	}

@@ -6,18 +6,30 @@ import (
 	"hyperkv/internal/rdb"
 )
 
-// How each Target takes the definition of a search index. A server that refuses one goes on without it, since all keys are there.
+// An IndexTarget is a Target that also takes the definitions of search indexes. A server that refuses a definition goes on without
+// it, since all keys are there.
+type IndexTarget interface {
+	Target
+	Index(x rdb.Index) error
+}
 
-// Index implements Target.
-func (Nowhere) Index(rdb.Index) error { return nil }
+var _ = []IndexTarget{(*RDBFile)(nil), (*RESP)(nil), (*JSON)(nil), (*Server)(nil), (*Spread)(nil), (*Cluster)(nil)}
 
-// Index implements Target. Redis passes over the definition.
+// IndexTaker returns the Index of an IndexTarget. For another Target the function does nothing.
+func IndexTaker(t Target) func(rdb.Index) error {
+	if taker, takesIndexes := t.(IndexTarget); takesIndexes {
+		return taker.Index
+	}
+	return func(rdb.Index) error { return nil }
+}
+
+// Index implements IndexTarget. Redis passes over the definition.
 func (t *RDBFile) Index(x rdb.Index) error {
 	t.file.Index(x)
 	return nil
 }
 
-// Index implements Target.
+// Index implements IndexTarget.
 func (t *RESP) Index(x rdb.Index) error {
 	t.database = x.Database
 	commands := encode([]byte("SELECT"), number(int64(x.Database)))
@@ -27,7 +39,7 @@ func (t *RESP) Index(x rdb.Index) error {
 	return t.write(commands)
 }
 
-// Index implements Target.
+// Index implements IndexTarget.
 func (t *JSON) Index(x rdb.Index) error {
 	l := &t.line
 	list := func(name string, texts []string) {
@@ -50,7 +62,7 @@ func (t *JSON) Index(x rdb.Index) error {
 	return l.err
 }
 
-// Index implements Target.
+// Index implements IndexTarget.
 func (s *Server) Index(x rdb.Index) error {
 	refusal, err := s.createIndex(x, s.replace)
 	if refusal != nil {
@@ -83,10 +95,10 @@ func (s *Server) createIndex(x rdb.Index, replace bool) (refusal, err error) {
 	return v.Err(), err
 }
 
-// Index implements Target.
+// Index implements IndexTarget.
 func (t *Spread) Index(x rdb.Index) error { return t.servers[0].Index(x) }
 
-// Index implements Target. One node makes an index for all, also in a Redis Cluster.
+// Index implements IndexTarget. One node makes an index for all, also in a Redis Cluster.
 func (t *Cluster) Index(x rdb.Index) error {
 	return t.insist(func() error {
 		s, err := t.server(t.survey.self().host)
@@ -114,5 +126,5 @@ func (o indexesOnce) Index(x rdb.Index) error {
 		return nil
 	}
 	o.seen[x.Name] = true
-	return o.Target.Index(x)
+	return IndexTaker(o.Target)(x)
 }

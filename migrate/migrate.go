@@ -21,8 +21,6 @@ type Target interface {
 	Key(k *rdb.Key, raw []byte) error
 	// Library takes the source of a library of functions.
 	Library(source []byte) error
-	// Index takes the definition of a search index.
-	Index(x rdb.Index) error
 	// End returns when everything has arrived. After an error of any method it is not called.
 	End() error
 }
@@ -44,7 +42,7 @@ func copyRDB(ctx context.Context, src io.Reader, t Target, note func(what string
 }
 
 func copyFile(ctx context.Context, f *rdb.File, t Target) error {
-	f.Function, f.Index = t.Library, t.Index
+	f.Function, f.Index = t.Library, IndexTaker(t)
 	for ctx.Err() == nil {
 		k, err := f.Next()
 		if err != nil {

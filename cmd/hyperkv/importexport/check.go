@@ -110,7 +110,7 @@ func (s *datasetCheck) Library(source []byte) error {
 	return err
 }
 
-// Index implements migrate.Target, as Library does.
+// Index implements migrate.IndexTarget. As with a library, an index that HyperKV cannot take is no error.
 func (s *datasetCheck) Index(x rdb.Index) error {
 	if err := s.makeScratch(); err != nil {
 		return err

@@ -104,7 +104,7 @@ func Import(ctx context.Context, o ImportOptions) error {
 
 // A destination is a server or a cluster.
 type destination interface {
-	migrate.Target
+	migrate.IndexTarget
 	Left() []migrate.Left
 	Unflushed() error
 	Close()

@@ -163,7 +163,7 @@ func (r *jsonRecord) handIndex() (func(migrate.Target) error, error) {
 	for _, alias := range r.Aliases {
 		x.Aliases = append(x.Aliases, string(alias))
 	}
-	return func(t migrate.Target) error { return t.Index(x) }, nil
+	return func(t migrate.Target) error { return migrate.IndexTaker(t)(x) }, nil
 }
 
 // A lineCounter knows the lines of what has been read through it.

@@ -73,12 +73,12 @@ func (s *spool) Library(source []byte) error {
 	return s.next.Library(source)
 }
 
-// Index implements migrate.Target.
+// Index implements migrate.IndexTarget.
 func (s *spool) Index(x rdb.Index) error {
 	if err := s.encoder.Encode(&spooled{Index: &x}); err != nil {
 		return spoolError(err)
 	}
-	return s.next.Index(x)
+	return migrate.IndexTaker(s.next)(x)
 }
 
 // End implements migrate.Target.
@@ -107,7 +107,7 @@ func (s *spool) Copy(ctx context.Context, t migrate.Target) error {
 			return spoolError(err)
 		}
 		if record.Index != nil {
-			err = t.Index(*record.Index)
+			err = migrate.IndexTaker(t)(*record.Index)
 			continue
 		}
 		if record.ValueBytes < 0 {

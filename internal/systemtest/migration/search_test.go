@@ -74,6 +74,7 @@ func TestIndexesInTheAOFOfARedis(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(dir, "appendonly.aof"), log, 0o600); err != nil {
 		t.Fatal(err)
 	}
+	systemtest.Contains(t, succeeds(t, "export", filepath.Join(dir, "appendonly.aof"), "--format", "valkey", "--without-json", "-o", filepath.Join(t.TempDir(), "out")), "search indexes")
 	imported := systemtest.StartWithDebug(t, 2)
 	systemtest.Contains(t, succeeds(t, "import", filepath.Join(dir, "appendonly.aof"), "--to", imported.Addr), `"shapes"`, "GEOSHAPE")
 	started := systemtest.StartDurable(t, dir, "always", 2)
