@@ -47,7 +47,7 @@ func (s *Store) Load(progress func(bytes int) error) (*State, error) {
 	if err == nil {
 		err = s.loadDirectory(state, nil, progress)
 	}
-	if err == nil { // only now: an index hears nothing of the directory's keys, and finds them by its walk
+	if err == nil { // only now, so that the load waits for no index
 		err = s.writer.keyless.AddTo(s.engine)
 	}
 	if err != nil {
@@ -69,15 +69,6 @@ func (s *Store) Last() (*State, error) {
 func (s *Store) LoadShards(last *State, wanted map[int]bool, progress func(bytes int) error) error {
 	if err := s.loadDirectory(last, wanted, progress); err != nil {
 		return fmt.Errorf("the %s backend: %w", s.name, err)
-	}
-	for _, sh := range s.engine.Shards.Shards {
-		if indexer := sh.Indexer(); indexer != nil && wanted[sh.Index] { // its indexes are older than the keys, and have heard of none
-			sh.Do(func() {
-				for database := range s.engine.Config().Databases {
-					indexer.Rebuild(database)
-				}
-			})
-		}
 	}
 	return nil
 }

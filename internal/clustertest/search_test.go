@@ -257,7 +257,7 @@ func TestIndexesBelongToTheCluster(t *testing.T) {
 	}
 }
 
-// A node has its definitions before its keys, and no index hears of the keys of a checkpoint.
+// A node has its definitions before the keys of its checkpoint.
 func TestNodeIndexesTheKeysOfItsBackend(t *testing.T) {
 	testkit.Slow(t)
 	t.Parallel()
@@ -269,6 +269,9 @@ func TestNodeIndexesTheKeysOfItsBackend(t *testing.T) {
 	cluster.Restart(0)
 	cluster.Settle()
 	j.compare(t, cluster.Dial(0), allQueries)
+	if !strings.Contains(cluster.ServerLog(0), fmt.Sprint("groups=2 keys=", books)) {
+		t.Error("the start has loaded no checkpoint")
+	}
 }
 
 // Definitions come from a primary, go into a backup, come from that into a new cluster, and are imported from there.
