@@ -59,7 +59,7 @@ func (j *shardJob) RunOn(*shard.Shard) {
 }
 
 // Query is AsideWithShards for a command that counts in the statistics and the slow log, with the time until its reply.
-func (s *Session) Query(c *Command, args [][]byte, work func(w *resp.Writer) error) {
+func Query(s *Session, c *Command, args [][]byte, work func(w *resp.Writer) error) {
 	fetches, answer, own := &s.engine.fetches, s.Later(c, cloneArgs(args)...), resp.Writer{Proto: s.proto}
 	fetches.Go(func() {
 		err := work(&own)
@@ -86,7 +86,7 @@ type loopQueries struct {
 
 // QueryOnLoop tries a command on the loop, which saves a short one the cost of another goroutine. try must not wait, and reports
 // whether it has written the reply. If QueryOnLoop reports false, Query has to follow.
-func (s *Session) QueryOnLoop(c *Command, args [][]byte, try func(w *resp.Writer) (isAnswered bool)) bool {
+func QueryOnLoop(s *Session, c *Command, args [][]byte, try func(w *resp.Writer) (isAnswered bool)) bool {
 	q, start := &s.loopQueries, clock.TakeStamp()
 	if start.Since(q.end) > loopQueryGapNanos {
 		q.nanos = 0

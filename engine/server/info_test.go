@@ -40,7 +40,7 @@ func TestInfoSections(t *testing.T) {
 		}
 	}
 	preset := strings.Fields("Server Clients Memory Persistence Stats Replication CPU Modules Errorstats Cluster Keyspace HyperKV")
-	all := strings.Fields("Server Clients Memory Persistence Threads Stats Replication CPU Hotkeys Modules Commandstats Errorstats Latencystats Cluster CRDT Storage Tenants Keyspace Keysizes TLS HyperKV")
+	all := strings.Fields("Server Clients Memory Persistence Threads Stats Replication CPU Hotkeys Modules Commandstats Errorstats Latencystats Cluster CRDT Storage Search Tenants Keyspace Keysizes TLS HyperKV")
 	f("INFO", preset...)
 	f("INFO default", preset...)
 	f("INFO all", all...)

@@ -68,7 +68,7 @@ func startDeletion(s *engine.Session, c *engine.Command, args [][]byte) bool {
 		return true
 	}
 	by.gathering.reading = engine.Reading{Level: engine.ReadLinearizable}
-	s.Query(c, args, func(w *resp.Writer) error {
+	engine.Query(s, c, args, func(w *resp.Writer) error {
 		var reports []*report
 		err := server.execute(by, name, errUnknownIndex, func(r *run) {
 			if !by.mayUse(r.index.Index, users.Read|users.Write) {
@@ -148,7 +148,7 @@ func cursorInCluster(s *engine.Session, c *engine.Command, args [][]byte) bool {
 		return false
 	}
 	e := errand{kind: cursorErrand, database: s.DB(), args: schema.Strings(args), user: s.UserName(), proto: s.Proto()}
-	s.Query(c, args, func(w *resp.Writer) error {
+	engine.Query(s, c, args, func(w *resp.Writer) error {
 		ctx, cancel := context.WithTimeout(context.Background(), cursorPatience)
 		defer cancel()
 		status, failure := node.Status(), error(errNoCursor)

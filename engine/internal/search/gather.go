@@ -71,7 +71,7 @@ func callerInCluster(s *engine.Session, c *engine.Command) *caller {
 func (body reading) inCluster(s *engine.Session, c *engine.Command, args [][]byte) bool {
 	if by, own := callerInCluster(s, c), schema.Strings(args); by != nil {
 		server := serverOf(s.Engine().Shards)
-		s.Query(c, args, func(w *resp.Writer) error { return body.on(server, by, own, w) })
+		engine.Query(s, c, args, func(w *resp.Writer) error { return body.on(server, by, own, w) })
 	}
 	return true
 }

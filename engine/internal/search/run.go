@@ -38,7 +38,7 @@ type reading func(r *run, args []string, w *resp.Writer)
 func (body reading) start(s *engine.Session, c *engine.Command, args [][]byte) bool {
 	by, own := &caller{session: s, account: s.Account(), database: s.DB(), command: c.ID()}, schema.Strings(args)
 	server := serverOf(s.Engine().Shards)
-	if isShort(args) && s.QueryOnLoop(c, args, func(w *resp.Writer) bool {
+	if isShort(args) && engine.QueryOnLoop(s, c, args, func(w *resp.Writer) bool {
 		onLoop, mark := *by, w.Len()
 		onLoop.isOnLoop = true
 		err := body.on(server, &onLoop, own, w)
@@ -51,7 +51,7 @@ func (body reading) start(s *engine.Session, c *engine.Command, args [][]byte) b
 		return true
 	}
 	s.Engine().Shards.LongAhead()
-	s.Query(c, args, func(w *resp.Writer) error { return body.on(server, by, own, w) })
+	engine.Query(s, c, args, func(w *resp.Writer) error { return body.on(server, by, own, w) })
 	return true
 }
 
