@@ -54,8 +54,13 @@ type checkedKey struct {
 	hash                uint64
 }
 
-// NewInlet makes one for some of the Book's partitions, and a site that has named a feature level. Its first Report begins the link.
-func (b *Book) NewInlet(site, level int, partitions PartitionSet) *Inlet {
+// NewInlet is NewInletAt for a site that can read all data types.
+func (b *Book) NewInlet(site int, partitions PartitionSet) *Inlet {
+	return b.NewInletAt(site, documentLevel, partitions)
+}
+
+// NewInletAt makes one for some of the Book's partitions, and a site that has named a feature level. Its first Report begins the link.
+func (b *Book) NewInletAt(site, level int, partitions PartitionSet) *Inlet {
 	in := &Inlet{book: b, site: uint8(site), partitions: partitions, beganMillis: b.engine.NowMillis(), digests: map[int]peerDigest{}}
 	b.inlets, in.isOlder = append(b.inlets, in), level < documentLevel
 	b.noteLevel(site, level, partitions)

@@ -124,7 +124,10 @@ func (s *StreamView) pinUnreferenced(t *StreamTrim) {
 		case going > 0 || ends || c.Leaf() == last.Leaf():
 			s.pin(&c, LeafNeeded)
 		case isAbsent(c.Leaf()):
-			t.pendingBlocks = append(t.pendingBlocks, c.Key().streamID())
+			if t.pendingBlocks == nil {
+				t.pendingBlocks = new([]StreamID)
+			}
+			*t.pendingBlocks = append(*t.pendingBlocks, c.Key().streamID())
 		}
 		if !c.Next() {
 			return

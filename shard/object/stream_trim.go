@@ -21,12 +21,16 @@ type StreamTrim struct {
 	// unreadFrom is the first ID of the block before which PinTrim has the trim stop, or zero.
 	unreadFrom StreamID
 	// pendingBlocks are the first IDs, in order, of the absent blocks that PinTrim has found all pending, and has not pinned.
-	pendingBlocks []StreamID
+	// It is nil for none, and a pointer because programs may compare a StreamTrim.
+	pendingBlocks *[]StreamID
 }
 
 // passesUnread reports whether a block is among the pendingBlocks.
 func (t *StreamTrim) passesUnread(first StreamID) bool {
-	_, found := slices.BinarySearchFunc(t.pendingBlocks, first, func(a, b StreamID) int {
+	if t.pendingBlocks == nil {
+		return false
+	}
+	_, found := slices.BinarySearchFunc(*t.pendingBlocks, first, func(a, b StreamID) int {
 		return cmp.Or(cmp.Compare(a.Ms, b.Ms), cmp.Compare(a.Seq, b.Seq))
 	})
 	return found

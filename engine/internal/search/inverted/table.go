@@ -30,8 +30,6 @@ func (t *table) get(number uint32) ds.Ref {
 	return *t.at(number)
 }
 
-func (t *table) used() int { return int(t.end) - t.free.count }
-
 func (t *table) take() uint32 {
 	if p, exists := t.free.first(); exists {
 		t.free.remove(p)
