@@ -203,3 +203,22 @@ func TestDefinitionsOfIndexesKeepToTheQuota(t *testing.T) {
 	}
 	testkit.Eventually(t, "a write to be taken", func() bool { return shop.ask("SET k v") == "OK" })
 }
+
+func TestCursorsOfATenantShareItsAllowance(t *testing.T) {
+	_, _, shop := serveTenant(t)
+	shop.expect("FT.CREATE ix SCHEMA tag TAG", "OK")
+	for i := range 5 {
+		shop.expect(fmt.Sprint("HSET ", i, " page ", page), "1")
+	}
+	if made := shop.untilOOM(100, "FT.AGGREGATE ix * LOAD * WITHCURSOR COUNT 1"); made < 3 || made > 15 {
+		t.Errorf("%d cursors were made", made)
+	}
+	shop.expect("FT.SEARCH ix * LIMIT 0 0", "5")
+}
+
+func TestADocumentsReplyKeepsToTheAllowance(t *testing.T) {
+	_, _, shop := serveTenant(t)
+	shop.expect("JSON.SET k $ ["+strings.Repeat("0,", 6000)+"0]", "OK")
+	shop.expect("JSON.GET k INDENT "+kilobyte+kilobyte, "would be too large")
+	shop.expect("JSON.GET k INDENT x", "x0")
+}

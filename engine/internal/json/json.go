@@ -150,7 +150,7 @@ const (
 	errFormatLegacy resp.Error = "Legacy paths are supported only with FORMAT STRINGS"
 
 	errBSON         resp.Error = "ERR FORMAT BSON is not supported"
-	errReplySize    resp.Error = "ERR the reply would be too large for a document of this size"
+	errReplySize    resp.Error = "ERR the reply would be too large for a document of this size, or for the memory of a tenant"
 	errGrowth       resp.Error = "ERR the path would copy the value to more than 64 MiB"
 	errDocumentSize resp.Error = "ERR the document would be larger than 1 GiB"
 	errPathSize     resp.Error = "ERR the names on the way to a match are longer than a path may be"

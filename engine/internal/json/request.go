@@ -41,8 +41,9 @@ type request struct {
 	path    jsonpath.Path
 	search  jsonpath.Search
 	printer document.Printer
-	// replyEnd is the length of the reply buffer that the command may not pass.
-	replyEnd int
+	// replyEnd is the length of the reply buffer that the command may not pass. It grows with each document, up to replyEndMax,
+	// which is what the client's tenant may hold.
+	replyEnd, replyEndMax int
 
 	// values and locations back the edits. They only grow during a command, so slices of them stay valid.
 	values    []byte
@@ -58,8 +59,10 @@ func handler(run func(*request) error) shard.Handler {
 	return func(c *shard.Call) error {
 		r := requests.Get().(*request)
 		r.Call, r.limited = c, c.Client != nil && !c.Client.Primary && !c.Client.Loads
-		if r.replyEnd = c.Reply.Len() + replyBytesFree; !r.limited {
-			r.replyEnd = math.MaxInt / 2
+		r.replyEnd, r.replyEndMax = math.MaxInt/2, math.MaxInt/2
+		if r.limited {
+			r.replyEndMax = c.Reply.Len() + 2*min(c.DeliveryBytesMax(), math.MaxInt/4)
+			r.replyEnd = min(c.Reply.Len()+replyBytesFree, r.replyEndMax)
 		}
 		r.path.AnyLength = !r.limited // a merge between sites spells out the path that a wildcard has matched
 		err := run(r)
@@ -172,7 +175,7 @@ func (r *request) opened(home *shard.Collection, err error) (bool, error) {
 	if home != nil {
 		r.doc.Open(home)
 		r.search.Begin(&r.doc, r.limited)
-		r.replyEnd += replyFactor * r.doc.Bytes()
+		r.replyEnd = min(r.replyEnd+replyFactor*r.doc.Bytes(), r.replyEndMax)
 	}
 	return home != nil, nil
 }
