@@ -143,7 +143,7 @@ func (a *assignment) search(q *searchRequest) {
 
 func (a *assignment) noteDistance(f *finder, key string) {
 	if clause := f.query.Nearest; clause != nil {
-		a.report.distances = append(a.report.distances, f.vectors[clause.Number].nearest[key])
+		a.report.distances = append(a.report.distances, f.vectors[clause.Number].nearest[key].distance)
 	}
 }
 

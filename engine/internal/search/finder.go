@@ -150,18 +150,10 @@ func (f *finder) eachValue(documents []found, visit func(i int, d *inverted.Matc
 }
 
 // open returns nil, and opens nothing, unless the document matches as its key is now.
-func (f *finder) open(wanted found) (d *inverted.Match) {
-	p, s, key := f.parts[wanted.at], f.shards[wanted.at], []byte(wanted.key)
-	document, exists := p.Find(key)
-	if !exists {
-		return nil
-	}
-	if p.IsPending(document) {
-		d = f.retested(document)
-	} else {
-		d = f.matchers[wanted.at].Test(document)
-	}
-	if d = f.visible(d); d == nil {
+func (f *finder) open(wanted found) *inverted.Match {
+	s, key := f.shards[wanted.at], []byte(wanted.key)
+	d := f.testCurrent(key)
+	if d == nil {
 		return nil
 	}
 	e := s.Stored(f.database, key)
@@ -170,6 +162,30 @@ func (f *finder) open(wanted found) (d *inverted.Match) {
 	}
 	f.check(f.reader.open(s, f.index, e, f.now))
 	return d
+}
+
+// testCurrent tests the value that a key has now, on the shard that the run is on.
+func (f *finder) testCurrent(key []byte) (d *inverted.Match) {
+	for p, m := f.parts[f.at], f.matchers[f.at]; ; {
+		document, exists := p.Find(key)
+		if !exists {
+			return nil
+		}
+		pauses := f.pauses
+		if p.IsPending(document) {
+			d = f.retested(document)
+		} else {
+			d = m.Test(document)
+		}
+		if d = f.visible(d); d == nil || f.pauses == pauses || !p.IsPending(document) {
+			return d
+		}
+		version := d.Version() // the value may have changed during a pause of the test
+		f.check(indexerOf(f.shards[f.at]).updateNow(p, document))
+		if m.Open(document) != nil && d.Version() == version {
+			return d
+		}
+	}
 }
 
 // valueBatch is for how many matches eachWithValue reads the values at a time.
@@ -196,8 +212,10 @@ func (f *finder) eachWithValue(visit func(*inverted.Match), after func()) {
 // distanceOf returns the distance of a match from the vector of a clause, or NaN if it has none.
 func (f *finder) distanceOf(d *inverted.Match, v *query.VectorClause) float64 {
 	if v == f.query.Nearest {
-		if distance, known := f.vectors[v.Number].nearest[string(d.Key())]; known {
-			return distance
+		if n, known := f.vectors[v.Number].nearest[string(d.Key())]; known && n.version == d.Version() {
+			return n.distance
+		} else if known {
+			return f.measureAgain(d)
 		}
 	} else if distance, known := f.distanceInRange(d, v); known && distance <= v.Radius {
 		return distance

@@ -47,6 +47,7 @@ type returnedField struct {
 // A hit is a document of the reply.
 type hit struct {
 	found
+	version uint64
 	score   float64
 	sortKey aggregate.Value
 	payload []byte
@@ -228,7 +229,7 @@ func (q *searchRequest) rank(f *finder, spare int) (hits []*hit, total int) {
 			probe.key = ""
 			return
 		}
-		probe.key, probe.payload = string(key), slices.Clone(d.Payload())
+		probe.key, probe.version, probe.payload = string(key), d.Version(), slices.Clone(d.Payload())
 		q.Charge(probe.bytes())
 		q.work += 20
 		if dropped, hasDropped := best.Add(probe); hasDropped {
@@ -256,19 +257,29 @@ func (q *searchRequest) rank(f *finder, spare int) (hits []*hit, total int) {
 
 func (h *hit) bytes() int { return hitBytes + len(h.key) + len(h.sortKey.Text) + len(h.payload) }
 
-// load gives the first hits their fields. It passes over those that match no more, and counts them.
+// load gives the first hits their fields. It passes over those that match no more, and counts them. A document that has changed
+// since it was ranked stays on the page, and takes its place there anew.
 func (q *searchRequest) load(f *finder, hits []*hit) (page []*hit, lost int) {
 	if q.noContent {
 		return hits[:min(len(hits), q.count)], 0
 	}
-	fields, root := q.shownFields(), q.newColumn("$", false)
+	fields, root, hasChanged := q.shownFields(), q.newColumn("$", false), false
 	for len(page) < q.count && len(hits) > 0 {
 		some := hits[:min(len(hits), q.count-len(page))]
 		documents := make([]found, len(some))
 		for i, h := range some {
 			documents[i] = h.found
 		}
-		f.eachValue(documents, func(i int, d *inverted.Match) { some[i].fields = q.fieldsOf(f, d, fields, &root) }, nil)
+		f.eachValue(documents, func(i int, d *inverted.Match) {
+			h := some[i]
+			if h.fields = q.fieldsOf(f, d, fields, &root); h.version == d.Version() {
+				return
+			}
+			if h.score, h.payload, hasChanged = q.scoreOf(d), slices.Clone(d.Payload()), true; q.sortBy != "" {
+				by := q.newColumn(q.sortBy, true)
+				h.sortKey = q.valueOf(f, d, &by, false)
+			}
+		}, nil)
 		f.leave()
 		for _, h := range some {
 			if h.fields == nil {
@@ -279,6 +290,9 @@ func (q *searchRequest) load(f *finder, hits []*hit) (page []*hit, lost int) {
 			page = append(page, h)
 		}
 		hits = hits[len(some):]
+	}
+	if hasChanged {
+		slices.SortFunc(page, q.compare)
 	}
 	return page, lost
 }

@@ -197,3 +197,26 @@ func TestUserNeedsAllKeysOfAnIndex(t *testing.T) {
 	do(t, c, "SELECT 1")
 	says(t, c, "FT.SEARCH ix *", "No such index")
 }
+
+// The test of the one document would take minutes.
+func TestLongTestOfADocumentPauses(t *testing.T) {
+	s := serve(t, 1)
+	c, other := s.Dial(t), s.Dial(t)
+	do(t, c, "FT.CREATE ix SCHEMA body TEXT")
+	testkit.Must(t, c, "HSET", "k", "body", strings.Repeat("fox cat ", 20_000)+"owl dog")
+	if found := count(t, c, "ix", `"cat owl dog"`); found != 1 {
+		t.Fatalf("%d documents were found", found)
+	}
+	for _, query := range []string{`'"` + strings.Repeat("fox cat ", 1500) + `dog"'`, `'(` + strings.Repeat("(fox|cat) ", 500) + `) dog' SLOP 0`} {
+		says(t, c, "FT.SEARCH ix "+query+" TIMEOUT 20", "Timeout limit was reached")
+	}
+	if err := c.Send("FT.SEARCH", "ix", `"`+strings.Repeat("fox cat ", 100)+`owl dog"`, "RETURN", "1", "mark"); err != nil {
+		t.Fatal(err)
+	}
+	for i := range 20 {
+		testkit.Must(t, other, "HSET", "k", "body", strings.Repeat("fox cat ", 100+i)+"owl dog", "mark", "new")
+	}
+	if reply, err := c.Receive(testkit.Patience); err != nil || len(reply.Elems) != 3 {
+		t.Errorf("the document that has matched throughout: %v, %v", reply, err)
+	}
+}

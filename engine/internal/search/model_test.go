@@ -3,6 +3,7 @@ package search_test
 import (
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"strconv"
 	"sync"
 	"sync/atomic"
@@ -131,6 +132,20 @@ func TestDocumentThatMatchesThroughoutIsFoundOnce(t *testing.T) {
 			}
 			if reply.Elems[0].Int != documents || len(keys) != documents || len(reply.Elems) != 1+2*documents {
 				t.Fatalf("%s: %d documents were counted, and %d of %d shown are different and whole", query, reply.Elems[0].Int, len(keys), len(reply.Elems)/2)
+			}
+		}
+		for _, order := range []string{"n", "distance"} {
+			reply := testkit.Must(t, c, "FT.SEARCH", "ix", "*=>[KNN 3000 @v $v AS distance]", "SORTBY", order, "RETURN", "2", "n", "distance",
+				"LIMIT", "0", "3000", "PARAMS", "2", "v", "\x00\x00", "DIALECT", "2")
+			for i, last := 2, 0; i < len(reply.Elems); i += 2 {
+				row := map[string]int{}
+				for pair := range slices.Chunk(reply.Elems[i].Elems, 2) {
+					row[pair[0].Text()], _ = strconv.Atoi(pair[1].Text())
+				}
+				if x := row["n"] % 9; row["distance"] != x*x || row[order] < last {
+					t.Fatalf("by %s: %v comes after %d", order, row, last)
+				}
+				last = row[order]
 			}
 		}
 	}

@@ -2,6 +2,7 @@ package search
 
 import (
 	"cmp"
+	"math"
 	"slices"
 	"strings"
 
@@ -21,15 +22,21 @@ type vectorSearch struct {
 	field  *schema.Field
 	source source
 	// nearest has the exact distances of the candidates for KNN that match, by key.
-	nearest map[string]float64
+	nearest map[string]neighbor
 	// inRange has those of the documents within the radius of a VectorRange.
 	inRange map[rangeKey]float64
 	reader  reader
 }
 
+// A neighbor is the distance of one version of a document.
+type neighbor struct {
+	distance float64
+	version  uint64
+}
+
 // compare orders two candidates for KNN, by their keys.
 func (v *vectorSearch) compare(a, b string) int {
-	return cmp.Or(cmp.Compare(v.nearest[a], v.nearest[b]), strings.Compare(a, b))
+	return cmp.Or(cmp.Compare(v.nearest[a].distance, v.nearest[b].distance), strings.Compare(a, b))
 }
 
 // A rangeKey names one version of a document.
@@ -46,7 +53,7 @@ const candidateBytes = 96
 func (f *finder) beginVectors() {
 	f.leave()
 	for _, clause := range f.query.Vectors {
-		v := &vectorSearch{field: &f.index.Fields[clause.Field], nearest: map[string]float64{}, inRange: map[rangeKey]float64{}}
+		v := &vectorSearch{field: &f.index.Fields[clause.Field], nearest: map[string]neighbor{}, inRange: map[rangeKey]float64{}}
 		v.source, _ = newSource(f.index.Index, v.field.Identifier) // newIndex has checked it
 		v.Search = f.index.Vectors[clause.Field].Begin(v.field.Element.Decode(nil, clause.Vector), func() bool { return f.isLate() != nil })
 		f.vectors, f.ends = append(f.vectors, v), append(f.ends, v.End)
@@ -161,7 +168,7 @@ func (f *finder) nearest() []found {
 		candidates, isExhausted, err := propose(k)
 		f.checkWalk(err)
 		f.rank(&r, candidates)
-		if isExhausted || len(candidates) < k || len(r.neighbors) == clause.K && v.nearest[r.neighbors[clause.K-1].key] <= reach(candidates, k) {
+		if isExhausted || len(candidates) < k || len(r.neighbors) == clause.K && v.nearest[r.neighbors[clause.K-1].key].distance <= reach(candidates, k) {
 			return r.neighbors
 		}
 	}
@@ -238,14 +245,31 @@ func (f *finder) rank(r *ranked, candidates []knn.Candidate) {
 			f.Pause(30)
 		}
 	}
-	f.eachValue(matches, func(i int, _ *inverted.Match) {
+	f.eachValue(matches, func(i int, d *inverted.Match) {
 		f.work += v.field.Vector.Dim / 4
 		_, isKnown := v.nearest[matches[i].key]
 		if distance, exists := f.reader.distance(&v.source, v.field, clause.Vector); exists && !isKnown {
-			v.nearest[matches[i].key], r.neighbors = distance, append(r.neighbors, matches[i])
+			v.nearest[matches[i].key], r.neighbors = neighbor{distance, d.Version()}, append(r.neighbors, matches[i])
 		}
 	}, nil)
 	f.leave()
 	slices.SortFunc(r.neighbors, func(a, b found) int { return v.compare(a.key, b.key) })
 	r.neighbors = r.neighbors[:min(len(r.neighbors), clause.K)]
+}
+
+// measureAgain returns the distance of a neighbor that has changed since it was ranked, or NaN if it has no vector any more.
+func (f *finder) measureAgain(d *inverted.Match) float64 {
+	clause, s := f.query.Nearest, f.shards[f.at]
+	v, e := f.vectors[clause.Number], s.Stored(f.database, d.Key())
+	if !f.index.isDocument(e) {
+		return math.NaN()
+	}
+	f.check(v.reader.open(s, f.index, e, f.now))
+	defer v.reader.close()
+	distance, exists := v.reader.distance(&v.source, v.field, clause.Vector)
+	if !exists {
+		return math.NaN()
+	}
+	v.nearest[string(d.Key())] = neighbor{distance, d.Version()}
+	return distance
 }

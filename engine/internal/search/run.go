@@ -98,7 +98,7 @@ type run struct {
 	lease   *shard.Lease
 
 	began, deadline, sliceEnd int64
-	work                      int
+	work, pauses              int
 	// isCounted reports whether the index has counted the run as a query.
 	isCounted bool
 	// bytes is the run's memory, of which the server has been told counted.
@@ -270,6 +270,7 @@ func (r *run) aside(wait func()) {
 		r.fail(errLeavesLoop)
 	}
 	at := r.at
+	r.pauses++
 	r.leave()
 	<-r.server.processors
 	wait()

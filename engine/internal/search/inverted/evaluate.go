@@ -1,6 +1,7 @@
 package inverted
 
 import (
+	"cmp"
 	"math"
 	"slices"
 
@@ -11,6 +12,37 @@ import (
 // Between two values of one field lie valueGap words, and between two fields fieldGap. So no phrase reaches from one into the
 // other. Redis has no gap between fields.
 const valueGap, fieldGap = 100, 1
+
+// shortTestWorkMax bounds the bytes of a record times the conditions of the query, for a test that does not pause.
+const shortTestWorkMax = 32 << 10
+
+// beginTest copies a long record, since the part may free it during a pause.
+func (s *Search) beginTest() {
+	d := &s.match
+	if s.isLong, s.hasPaused = len(d.record)*s.size > shortTestWorkMax, false; s.isLong {
+		had := cap(s.longRecord)
+		s.longRecord = append(s.longRecord[:0], d.record...)
+		s.pacer.Charge(cap(s.longRecord) - had)
+		d.record = s.longRecord
+		d.record.columns(d.columns)
+	}
+}
+
+// spend counts work of a test, and may pause if the test is long.
+func (s *Search) spend(work int) {
+	if s.isLong && s.pacer.Pause(work) {
+		s.hasPaused = true
+	}
+}
+
+// addPositions counts the memory by which the positions of a condition grow.
+func (s *Search) addPositions(c *condition, positions ...int32) {
+	had := cap(c.positions)
+	if c.positions = append(c.positions, positions...); cap(c.positions) != had {
+		s.pacer.Charge(4 * (cap(c.positions) - had))
+		s.spend(had / 16)
+	}
+}
 
 // noteTerms goes through the words and tags of a document once, and notes at each leaf what fits it. It returns the document's
 // length: its words, each with the weight of its field.
@@ -36,6 +68,7 @@ func (m *Matcher) noteTerms(d *Match) (length float64) {
 				s.note(m.uses[number], field, position+int32(words))
 			}
 			words++
+			s.spend(1)
 		}
 		if f.Type == schema.Text && words > 0 {
 			position, length = position+int32(words)+fieldGap, length+f.Weight*float64(words)
@@ -61,9 +94,10 @@ func (s *Search) note(uses []use, field int, position int32) {
 			c.frequencies[1] += weight
 		}
 		if c.needsPositions && c.Kind == query.Word {
-			c.positions = append(c.positions, position)
+			s.addPositions(c, position)
 		}
 	}
+	s.spend(len(uses))
 }
 
 // evaluate tests the document at hand. A condition that needs positions has them afterwards, if it matches.
@@ -90,10 +124,12 @@ func (s *Search) evaluate(c *condition, length float64) (matches bool, score flo
 	case query.NumericRange:
 		for column := d.columns[c.Field]; len(column) > 0 && !matches; column = column[numberBytes:] {
 			matches = c.Least <= floatAt(column) && floatAt(column) <= c.Most
+			s.spend(1)
 		}
 	case query.GeoRadius:
 		for column := d.columns[c.Field]; len(column) > 0 && !matches; column = column[pointBytes:] {
 			matches = c.Center.MetersTo(pointAt(column)) <= c.Meters
+			s.spend(10)
 		}
 	case query.Missing:
 		return d.columns[c.Field] == nil, 0
@@ -119,12 +155,17 @@ func (s *Search) evaluateChildren(c *condition, length float64) (matches bool, s
 			score += part
 		}
 		if matches = true; c.needsPositions {
-			c.positions = append(c.positions, child.positions...)
+			s.addPositions(c, child.positions...)
+			s.spend(len(child.positions) / 16)
 		} else if c.Kind == query.Or && (s.scorer == Unscored || s.scorer == DocumentScore) {
 			break
 		}
 	}
-	slices.Sort(c.positions)
+	if s.isLong {
+		slices.SortFunc(c.positions, func(a, b int32) int { s.spend(1); return cmp.Compare(a, b) })
+	} else {
+		slices.Sort(c.positions)
+	}
 	if c.Kind == query.And && (c.Slop != query.AnySlop || c.InOrder) {
 		matches = s.areClose(c)
 	}
@@ -146,9 +187,11 @@ func (s *Search) areClose(c *condition) bool {
 		slop = math.MaxInt32
 	}
 	for len(lists) > 1 {
+		s.spend(len(lists))
 		lowest, least, most := 0, lists[0][0], lists[0][0]
 		for i := 1; i < len(lists); i++ {
 			for c.InOrder && lists[i][0] <= most {
+				s.spend(1)
 				if lists[i] = lists[i][1:]; len(lists[i]) == 0 {
 					return false
 				}
@@ -218,6 +261,7 @@ func (s *Search) highestFrequency() (highest float64) {
 			if code, at = uvarintAt(column, at); code > 0 {
 				frequencies[code] += f.Weight
 				highest = max(highest, frequencies[code])
+				s.spend(3)
 			}
 		}
 	}

@@ -1,6 +1,7 @@
 package inverted
 
 import (
+	"bytes"
 	"encoding/binary"
 	"slices"
 
@@ -193,22 +194,35 @@ func (m *Matcher) Open(document uint32) *Match {
 	return d
 }
 
-// Test is Open that returns nil unless the document matches, and gives it its score.
+// Test is Open that returns nil unless the document matches, and gives it its score. It may pause inside a long document. The
+// answer is for the record that the document has when Test returns.
 func (m *Matcher) Test(document uint32) *Match {
-	s, d := m.search, m.Open(document)
-	if d == nil {
-		return nil
+	for {
+		s, d := m.search, m.Open(document)
+		if d == nil {
+			return nil
+		}
+		if len(m.newTerms) > 0 {
+			m.takeNewTerms()
+		}
+		s.beginTest()
+		length := m.noteTerms(d)
+		matches, score := s.evaluate(s.root, length)
+		if matches {
+			d.Score = s.finishScore(score, length)
+		}
+		if s.hasPaused {
+			if r := m.part.recordOf(document); !r.has(isIndexed) || !bytes.Equal(r.key(), d.Key()) {
+				return nil
+			} else if r.hash() != d.Version() {
+				continue
+			}
+		}
+		if !matches {
+			return nil
+		}
+		return d
 	}
-	if len(m.newTerms) > 0 {
-		m.takeNewTerms()
-	}
-	length := m.noteTerms(d)
-	matches, score := s.evaluate(s.root, length)
-	if !matches {
-		return nil
-	}
-	d.Score = s.finishScore(score, length)
-	return d
 }
 
 // A Match is a document that matches, borrowed from its Part.

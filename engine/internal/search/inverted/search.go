@@ -65,6 +65,9 @@ type Search struct {
 
 	match   Match
 	touched []*condition
+	// isLong reports whether the test of the document at hand may pause. The match then has longRecord, a copy of its record.
+	isLong, hasPaused bool
+	longRecord        record
 }
 
 // A condition is a node of the query with its state.
