@@ -144,6 +144,7 @@ func (s *Shard) MayGrowIndexes(database int) bool {
 	if s.role.follows.Load() || !s.set.mayDeleteKeys() {
 		return true
 	}
+	s.measure() // a query inside a unit indexes many documents before the unit ends
 	for _, q := range s.set.quotasOf(database) {
 		if used, limit := q.Usage(); used > limit+limit/indexGraceParts && s.set.IsQuotaExhausted(database) {
 			return false

@@ -28,8 +28,6 @@ const (
 // backlog is how far a part is from having all keys as they are.
 type backlog struct {
 	walk walk
-	// sliced is the memory of the updates of the backlog.
-	sliced *inverted.Update
 	// isStarved reports whether the oldest document of the backlog waits for memory.
 	isStarved  bool
 	isFetching bool
@@ -72,8 +70,8 @@ func (x *indexer) advance(p *part, ticket uint64, end int64, mayBlock bool) (err
 			return nil
 		case steps > 0 && clock.Monotonic() > end:
 			return errSliceOver
-		case p.HasUpdate():
-			x.resume(p, 32)
+		case x.updating != nil && x.updating.HasUpdate():
+			x.resume(x.updating, 32)
 		case p.walk.isUnderWay && p.HasReached(p.walk.ticket):
 			x.walk(p)
 		default:
@@ -85,6 +83,7 @@ func (x *indexer) advance(p *part, ticket uint64, end int64, mayBlock bool) (err
 
 func (x *indexer) resume(p *part, steps int) {
 	p.noteFailure(nil, p.Resume(steps))
+	x.charge(p)
 }
 
 // walk takes one step of the walk.
@@ -111,10 +110,10 @@ func (x *indexer) beginNext(p *part, mayBlock bool) error {
 		key = p.Key(document)
 		break
 	}
-	if p.sliced == nil {
-		p.sliced = new(inverted.Update)
+	if x.updating = p; x.sliced == nil {
+		x.sliced = new(inverted.Update)
 	}
-	e, u := x.shard.Stored(p.index.database, key), p.sliced
+	e, u := x.shard.Stored(p.index.database, key), x.sliced
 	if p.isStarved = false; !p.index.isDocument(e) {
 		u.Reset(p.Index)
 		p.BeginNext(u, true)
@@ -144,6 +143,7 @@ func (x *indexer) inMemory(p *part, e keyspace.Entry) (keyspace.Entry, error) {
 	if !e.IsStub() {
 		return e, nil
 	}
+	x.loadedBytes += e.ValueBytes()
 	v, err := x.shard.OpenStored(p.index.database, e)
 	if err != nil {
 		return e, err

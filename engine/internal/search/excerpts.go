@@ -103,6 +103,9 @@ func wordsIn(q *request, field int) func(word []byte) bool {
 	return func(word []byte) bool {
 		q.Pause(50 + len(terms))
 		stem := language.Stem(string(word))
-		return slices.ContainsFunc(terms, func(t *query.Term) bool { return t.Fits(word) || t.Stem == stem })
+		return slices.ContainsFunc(terms, func(t *query.Term) bool {
+			fits, _ := t.Fits(word)
+			return fits || t.Stem == stem
+		})
 	}
 }

@@ -160,7 +160,7 @@ func (f *finder) open(wanted found) *inverted.Match {
 	if !f.index.isDocument(e) {
 		return nil
 	}
-	f.check(f.reader.open(s, f.index, e, f.now))
+	f.openValue(&f.reader, e)
 	return d
 }
 

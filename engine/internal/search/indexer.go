@@ -38,6 +38,12 @@ type indexer struct {
 
 	reader reader
 	update inverted.Update
+	// One document of all backlogs is indexed at a time, so that no more than that one passes a limit on memory. updating is its
+	// part, or nil, and sliced its memory.
+	updating *part
+	sliced   *inverted.Update
+	// loadedBytes counts the values that indexing has read from the backend while the shard waited.
+	loadedBytes int
 	// unitEnd is when the unit's time for indexing is over; 0 until the unit has indexed something.
 	unitEnd int64
 	// crowded is a part whose backlog the unit has made too long.
@@ -110,7 +116,9 @@ func (x *indexer) newPart(index *index) *part {
 
 // retire ends a part. If its index goes on, the part's vectors leave the vector indexes first, in slices.
 func (x *indexer) retire(p *part) {
-	p.isClosed = true
+	if p.isClosed = true; x.updating == p {
+		x.updating, x.sliced = nil, nil // the part keeps its update
+	}
 	if p.chargedBytes != 0 {
 		x.shard.AddIndexBytes(p.index.database, -p.chargedBytes)
 	}

@@ -1,7 +1,9 @@
 package search_test
 
 import (
+	"encoding/binary"
 	"fmt"
+	"math"
 	"math/rand/v2"
 	"slices"
 	"strconv"
@@ -218,5 +220,58 @@ func TestLongTestOfADocumentPauses(t *testing.T) {
 	}
 	if reply, err := c.Receive(testkit.Patience); err != nil || len(reply.Elems) != 3 {
 		t.Errorf("the document that has matched throughout: %v, %v", reply, err)
+	}
+}
+
+func TestLongDocumentPassesAQuotaInOneIndexOnly(t *testing.T) {
+	c := serve(t, 2, "database_limits", "db=0 maxmemory=1mb", "eviction_policy", "noeviction").Dial(t)
+	var body strings.Builder
+	for i := range 30_000 {
+		fmt.Fprintf(&body, "%x ", i)
+	}
+	for i := range 20 {
+		do(t, c, fmt.Sprint("FT.CREATE ix", i, " SCHEMA body TEXT"))
+	}
+	testkit.Must(t, c, "HSET", "k", "body", body.String())
+	refused := 0
+	for i := range 20 {
+		if strings.Contains(testkit.Ask(t, c, "FT.SEARCH", fmt.Sprint("ix", i), "*", "NOCONTENT"), "OOM the index lacks") {
+			refused++
+		}
+	}
+	if used := fact(t, c, "memory", "used_memory_dataset"); refused != 19 || used > 4<<20 {
+		t.Errorf("%d indexes lack the document, and %d bytes are used", refused, used)
+	}
+}
+
+func TestWildcardGivesUpOnAWordThatAlmostFitsEverywhere(t *testing.T) {
+	c := serve(t, 1).Dial(t)
+	do(t, c, "FT.CREATE ix SCHEMA body TEXT")
+	testkit.Must(t, c, "HSET", "k", "body", strings.Repeat("a", 200_000)+"b")
+	if found := count(t, c, "ix", "w'*a?aab*'"); found != 1 {
+		t.Errorf("%d documents were found", found)
+	}
+	says(t, c, `FT.SEARCH ix "w'*`+strings.Repeat("a?", 500)+`c*'" DIALECT 2`, "the wildcard needs too many steps")
+}
+
+func TestGraphOfALineSurvivesDeletions(t *testing.T) {
+	const points = 1000
+	c := serve(t, 2).Dial(t)
+	do(t, c, "FT.CREATE ix SCHEMA v VECTOR HNSW 6 TYPE FLOAT32 DIM 2 DISTANCE_METRIC L2")
+	at := func(x int) string {
+		return string(binary.LittleEndian.AppendUint64(nil, uint64(math.Float32bits(float32(x)))))
+	}
+	fill(t, c, points, func(i int) []string { return []string{"HSET", strconv.Itoa(i), "v", at(i)} })
+	count(t, c, "ix", "*")
+	testkit.Eventually(t, "all links", func() bool { return fact(t, c, "search", "search_unlinked_vectors") == 0 })
+	for i, x := range rand.New(rand.NewPCG(1, 2)).Perm(points)[:600] {
+		do(t, c, "DEL "+strconv.Itoa(x))
+		if i%20 > 0 {
+			continue
+		}
+		reply := testkit.Must(t, c, "FT.SEARCH", "ix", "@v:[VECTOR_RANGE 1e9 $v]", "LIMIT", "0", "0", "PARAMS", "2", "v", at(x), "DIALECT", "2")
+		if left := int64(points - i - 1); reply.Elems[0].Int < left*9/10 {
+			t.Fatalf("%d of %d points are in reach", reply.Elems[0].Int, left)
+		}
 	}
 }

@@ -133,7 +133,7 @@ func (f *finder) measure(d *inverted.Match, clause *query.VectorClause, mayBlock
 	if !f.index.isDocument(e) || e.IsStub() && !mayBlock {
 		return 0, false
 	}
-	f.check(v.reader.open(s, f.index, e, f.now))
+	f.openValue(&v.reader, e)
 	defer v.reader.close()
 	f.work += 20 + v.field.Vector.Dim/4
 	if distance, known = v.reader.distance(&v.source, v.field, clause.Vector); known && distance <= clause.Radius {
@@ -264,7 +264,7 @@ func (f *finder) measureAgain(d *inverted.Match) float64 {
 	if !f.index.isDocument(e) {
 		return math.NaN()
 	}
-	f.check(v.reader.open(s, f.index, e, f.now))
+	f.openValue(&v.reader, e)
 	defer v.reader.close()
 	distance, exists := v.reader.distance(&v.source, v.field, clause.Vector)
 	if !exists {

@@ -12,6 +12,7 @@ import (
 	"hyperkv/internal/search/schema"
 	"hyperkv/resp"
 	"hyperkv/shard"
+	"hyperkv/shard/keyspace"
 )
 
 const (
@@ -303,6 +304,9 @@ func (r *run) endSlice() (hasPaused bool) {
 	return true
 }
 
+// Fail implements inverted.Pacer.
+func (r *run) Fail(reply error) { r.fail(reply) }
+
 // Spend implements aggregate.Meter. A row is the run's own, so the run may pause beside it.
 func (r *run) Spend(work int) { r.Pause(work) }
 
@@ -338,7 +342,9 @@ func (r *run) catchUp(at int) *part {
 func (r *run) awaitBacklog(p *part) error {
 	x := indexerOf(r.shards[r.at])
 	for ticket := p.Ticket(); ; {
+		loaded := x.loadedBytes
 		err := x.advance(p, ticket, r.sliceEnd, r.call != nil)
+		r.Charge(x.loadedBytes - loaded)
 		if err != errSliceOver && err != errFetching {
 			return err
 		}
@@ -367,6 +373,15 @@ func (r *run) fetch(b *batch) {
 		r.lease.End()
 		r.lease, _ = set.Fetch(needs, false) // without mustFit there is no error
 	})
+}
+
+// openValue opens a document of the shard that the run is on. A value that is read from disk inside a unit stays in memory until
+// the unit ends, and so counts as the query's.
+func (r *run) openValue(into *reader, e keyspace.Entry) {
+	if r.call != nil && e.IsStub() {
+		r.Charge(e.ValueBytes())
+	}
+	r.check(into.open(r.shards[r.at], r.index, e, r.now))
 }
 
 func (r *run) endLease() {

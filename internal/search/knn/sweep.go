@@ -17,6 +17,9 @@ const (
 	// stepWork bounds a step of maintenance, in slots that are looked at. Mending the links of one level costs mendWork.
 	stepWork = 1024
 	mendWork = 128
+
+	// detourMax bounds the doomed nodes through which one node looks for new links.
+	detourMax = 512
 )
 
 // A sweep takes the slots that were removed before it began out of an index. Links have no way back, so only a visit to
@@ -196,6 +199,7 @@ func (b *builder) mend(s Slot, level int) (work int) {
 }
 
 // findDetours fills b.candidates with the surviving neighbours of the doomed nodes in b.detour, other than s and its links.
+// While it has few, it goes on through further doomed nodes: points on a line have only one link to each side.
 func (b *builder) findDetours(s Slot, kept []neighbour, level int) {
 	b.visited.clear()
 	b.visited.add(s)
@@ -203,12 +207,14 @@ func (b *builder) findDetours(s Slot, kept []neighbour, level int) {
 		b.visited.add(n.slot())
 	}
 	b.candidates = b.candidates[:0]
-	for _, doomed := range b.detour {
-		fresh := b.expand(doomed, level)
+	for next := 0; next < len(b.detour); next++ {
+		fresh := b.expand(b.detour[next], level)
 		for i, v := range fresh {
 			b.prefetchAfter(fresh, i)
 			if v.header.role != roleDoomed {
 				b.candidates = append(b.candidates, b.measure(v.slot, v.header))
+			} else if len(b.candidates) < b.x.options.M && len(b.detour) < detourMax {
+				b.detour = append(b.detour, v.slot)
 			}
 		}
 	}

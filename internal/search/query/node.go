@@ -91,21 +91,22 @@ type Term struct {
 	runes []rune
 }
 
-// Fits reports whether a word or tag is the term or fits its pattern. It does not look at stems.
-func (t *Term) Fits(word []byte) bool {
+// Fits reports whether a word or tag is the term or fits its pattern. It does not look at stems. A wildcard may leave that
+// undecided; see text.MatchWildcard.
+func (t *Term) Fits(word []byte) (fits, isDecided bool) {
 	switch n := len(t.Text); t.Match {
 	case Exact:
-		return string(word) == t.Text
+		return string(word) == t.Text, true
 	case Prefix:
-		return len(word) >= n && string(word[:n]) == t.Text
+		return len(word) >= n && string(word[:n]) == t.Text, true
 	case Suffix:
-		return len(word) >= n && string(word[len(word)-n:]) == t.Text
+		return len(word) >= n && string(word[len(word)-n:]) == t.Text, true
 	case Infix:
-		return bytes.Contains(word, []byte(t.Text))
+		return bytes.Contains(word, []byte(t.Text)), true
 	case Wildcard:
 		return text.MatchWildcard(t.Text, word)
 	}
-	return text.WithinEdits(t.runes, word, t.Edits)
+	return text.WithinEdits(t.runes, word, t.Edits), true
 }
 
 // Lead returns the bytes that every fitting word begins with.

@@ -3,10 +3,13 @@ package text
 import "unicode/utf8"
 
 // MatchWildcard reports whether a word fits a pattern, in which * stands for any characters, ? for one character, and a
-// backslash takes the next byte as it is.
-func MatchWildcard(pattern string, word []byte) bool {
+// backslash takes the next byte as it is. It gives up on a long word that almost fits again and again, so its time is linear.
+func MatchWildcard(pattern string, word []byte) (fits, isDecided bool) {
 	p, w, star, resume := 0, 0, -1, 0
-	for w < len(word) {
+	for steps := 16*len(word) + len(pattern) + 1<<16; w < len(word); steps-- {
+		if steps == 0 {
+			return false, false
+		}
 		literal := p
 		if p+1 < len(pattern) && pattern[p] == '\\' {
 			literal++
@@ -25,13 +28,13 @@ func MatchWildcard(pattern string, word []byte) bool {
 			resume += size
 			p, w = star, resume
 		default:
-			return false
+			return false, true
 		}
 	}
 	for p < len(pattern) && pattern[p] == '*' {
 		p++
 	}
-	return p == len(pattern)
+	return p == len(pattern), true
 }
 
 // FuzzyRunesMax is the length of the longest word that WithinEdits takes.

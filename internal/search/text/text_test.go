@@ -27,7 +27,7 @@ func TestPatterns(t *testing.T) {
 	for row, want := range map[[2]string]bool{
 		{"a*c", "abbc"}: true, {"a*c", "abcd"}: false, {"?b", "äb"}: true, {"??b", "äb"}: false, {`a\*`, "a*"}: true, {`a\*`, "ab"}: false, {"*a*a", "baba"}: true, {"*", ""}: true,
 	} {
-		if MatchWildcard(row[0], []byte(row[1])) != want {
+		if fits, isDecided := MatchWildcard(row[0], []byte(row[1])); fits != want || !isDecided {
 			t.Errorf("%s against %s", row[1], row[0])
 		}
 	}

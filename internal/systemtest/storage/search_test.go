@@ -159,3 +159,15 @@ func TestLibraryKeepsIndexes(t *testing.T) {
 		}
 	}
 }
+
+func TestQueryInsideAUnitKeepsToItsMemory(t *testing.T) {
+	t.Parallel()
+	s := start(t, anyReal(t), "data_dir="+quickDir(t), withinSmallLimit, "appendonly=no")
+	s.do("FT.CREATE ix SCHEMA tag TAG")
+	page := strings.Repeat("x", 50_000)
+	testkit.Load(t, s.Conn, 800, func(i int) []string { return []string{"HSET", strconv.Itoa(i), "tag", "a", "page", page} })
+	const query = "FT.AGGREGATE ix * GROUPBY 1 @tag REDUCE COUNT 0"
+	s.expect(query, `"800"`)
+	s.do("MULTI", query)
+	s.expect("EXEC", "OOM the query needs more memory")
+}

@@ -102,7 +102,11 @@ func (m *Matcher) consider(c *condition, wanted *query.Term, number uint32) {
 	if t == nil || t.space() != c.space() {
 		return
 	}
-	u := use{leaf: c, itself: wanted.Fits(t.text())}
+	fits, isDecided := wanted.Fits(t.text())
+	if !isDecided {
+		m.search.pacer.Fail(schema.Errorf("ERR the wildcard needs too many steps for the long word or tag that begins with %.32q", t.text()))
+	}
+	u := use{leaf: c, itself: fits}
 	if wanted.Stem != "" {
 		stem := t.stem()
 		u.byStem = stem == wanted.Stem || !u.itself && string(t.text()) == wanted.Stem

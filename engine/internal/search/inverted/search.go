@@ -15,6 +15,8 @@ type Pacer interface {
 	Pause(work int) (hasPaused bool)
 	// Charge counts memory that the query keeps, and ends the query likewise.
 	Charge(bytes int)
+	// Fail ends the query with a reply.
+	Fail(reply error)
 }
 
 // A Scorer is a way to rank the documents that match words.

@@ -15,6 +15,7 @@ import (
 type meter struct{ work int }
 
 func (m *meter) Pause(work int) bool { m.work += work; return false }
+func (*meter) Fail(reply error)      { panic(reply) }
 func (*meter) Charge(int)            {}
 
 type fixture struct {
