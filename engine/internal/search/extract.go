@@ -26,8 +26,10 @@ const documentBytesMax = 32 << 20
 // extract copies what an index has fields for. The error says why the document stays out of the index. Values of more than
 // bytesMax are errTooLong.
 func (r *reader) extract(x *index, all *sources, key []byte, into *inverted.Document, bytesMax int) error {
-	if r.hasExpired() || x.filter != nil && !r.passes(x, all, key) {
+	if r.hasExpired() {
 		return errFiltered
+	} else if err := r.filter(x, all, key, bytesMax); err != nil {
+		return err
 	}
 	for number := range x.Fields {
 		e := extraction{into: into, number: number, field: &x.Fields[number], bytesMax: bytesMax}
@@ -55,16 +57,28 @@ func (r *reader) extract(x *index, all *sources, key []byte, into *inverted.Docu
 	return nil
 }
 
-func (r *reader) passes(x *index, all *sources, key []byte) bool {
-	values := make([]aggregate.Value, len(all.filter))
+// filter returns nil if the index has no FILTER, or the document passes it.
+func (r *reader) filter(x *index, all *sources, key []byte, bytesMax int) error {
+	if x.filter == nil {
+		return nil
+	}
+	values, left := make([]aggregate.Value, len(all.filter)), bytesMax
 	for i := range values {
+		var err error
 		if x.filter.Properties[i] == aggregate.KeyProperty {
 			values[i] = aggregate.StringOf(string(key))
-		} else {
-			values[i], _ = r.value(&all.filter[i], false, documentBytesMax) // a value that cannot be had counts as missing
+		} else if values[i], err = r.value(&all.filter[i], false, left); err == errQueryMemory { // any other counts as missing
+			return errTooLong
 		}
+		left -= len(values[i].Text)
 	}
-	return x.filter.Holds(values)
+	switch holds, isTooLong := x.filter.Holds(values, bytesMax); {
+	case isTooLong:
+		return errTooLong
+	case !holds:
+		return errFiltered
+	}
+	return nil
 }
 
 // An extraction copies the values of one field.

@@ -144,6 +144,43 @@ func TestQueryBeyondALimitIsRefused(t *testing.T) {
 	}
 }
 
+// Each query would take gigabytes or minutes for its one document.
+func TestLongValueCountsEachTimeThatItIsNamed(t *testing.T) {
+	c := serve(t, 1, "max_memory", "100mb").Dial(t)
+	do(t, c, "FT.CREATE ix SCHEMA n NUMERIC")
+	testkit.Must(t, c, "HSET", "k", "n", "1", "s", strings.Repeat("a", 2<<20), "digits", "0."+strings.Repeat("1", 2<<20))
+	numbered := func(format string, n int) (all string) {
+		for i := range n {
+			all += fmt.Sprintf(format, i)
+		}
+		return all
+	}
+	const noMemory, noTime = "OOM the query", "Timeout limit was reached"
+	for _, query := range []struct{ steps, want string }{
+		{"APPLY format(@n" + strings.Repeat(",upper(@s)", 100) + ")", noMemory},
+		{"FILTER " + strings.Repeat("upper(@s)==(", 50) + "1" + strings.Repeat(")", 50), noMemory},
+		{numbered("APPLY upper(@s) AS a%d ", 100) + "FILTER 0", noMemory},
+		{numbered("APPLY @s AS a%d ", 100) + "FILTER 0", noMemory},
+		{"APPLY " + strings.Repeat("@digits+", 2000) + "1 FILTER 0 TIMEOUT 20", noTime},
+		{"GROUPBY 0 " + numbered("REDUCE SUM 1 @digits AS a%d ", 2000) + "TIMEOUT 20", noTime},
+		{"APPLY strlen(upper(@s))+strlen(upper(@s)) AS length GROUPBY 1 @length", "4194304"},
+	} {
+		says(t, c, "FT.AGGREGATE ix * LOAD 2 s digits "+query.steps, query.want)
+	}
+	if bytes := fact(t, c, "search", "search_used_memory_queries"); bytes != 0 {
+		t.Errorf("queries still count with %d bytes", bytes)
+	}
+	for filter, want := range map[string]int{"strlen(upper(@s))>strlen(@digits)-9": 1, strings.Repeat("strlen(@s)+", 100) + "1": 0} {
+		testkit.Must(t, c, "FT.CREATE", "filtered", "FILTER", filter, "SCHEMA", "n", "NUMERIC")
+		if found := count(t, c, "filtered", "*"); found != want {
+			t.Errorf("%.40s lets %d documents pass", filter, found)
+		} else if found == 0 {
+			says(t, c, "FT.INFO filtered", "longer than 32 MiB")
+		}
+		do(t, c, "FT.DROPINDEX filtered")
+	}
+}
+
 func TestCursorIsItsOwnersAlone(t *testing.T) {
 	s := serve(t, 3)
 	c, other := s.Dial(t), s.Dial(t)

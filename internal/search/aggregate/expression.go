@@ -2,6 +2,7 @@ package aggregate
 
 import (
 	"math"
+	"slices"
 	"strings"
 
 	"hyperkv/internal/search/schema"
@@ -16,7 +17,38 @@ const (
 )
 
 // An expression computes a value from a row. It may panic with a failure.
-type expression func(row []Value) Value
+type expression func(row *evaluation) Value
+
+// An evaluation is one row on its way through one expression. An expression may name a long value thousands of times, so the
+// meter hears of each operand.
+type evaluation struct {
+	values []Value
+	meter  Meter
+	// keptBytes is what the meter has been charged with.
+	keptBytes int
+}
+
+// bytesPerWork is about how many bytes a function gets through in one unit of work.
+const bytesPerWork = 8
+
+// read counts the work of whatever takes an operand.
+func (e *evaluation) read(v Value) Value {
+	e.meter.Spend(v.Bytes() / bytesPerWork)
+	return v
+}
+
+// keep is read for a new value.
+func (e *evaluation) keep(v Value) Value {
+	e.keptBytes += v.Bytes()
+	e.meter.Charge(v.Bytes())
+	return e.read(v)
+}
+
+// release gives back what has been kept.
+func (e *evaluation) release() {
+	e.meter.Charge(-e.keptBytes)
+	e.keptBytes = 0
+}
 
 // A failure is the panic that ends parsing or a run. The exported functions return its error.
 type failure struct{ err error }
@@ -46,16 +78,31 @@ func ParseCondition(text string) (c *Condition, err error) {
 	defer catch(&err)
 	c = new(Condition)
 	c.expression = parseExpression(text, nil, func(name string) int {
-		c.Properties = append(c.Properties, name)
-		return len(c.Properties) - 1
+		if !slices.Contains(c.Properties, name) {
+			c.Properties = append(c.Properties, name)
+		}
+		return slices.Index(c.Properties, name)
 	})
 	return c, nil
 }
 
-// Holds is false if the expression cannot be computed for the values.
-func (c *Condition) Holds(values []Value) bool {
+// Holds is false if the expression cannot be computed for the values. It gives up when its operands have more than bytesMax in all.
+func (c *Condition) Holds(values []Value, bytesMax int) (holds, isTooLong bool) {
+	left := workLeft(bytesMax / bytesPerWork)
+	defer func() { isTooLong = left < 0 }()
 	defer catch(new(error))
-	return c.expression(values).IsTrue()
+	return c.expression(&evaluation{values: values, meter: &left}).IsTrue(), false
+}
+
+// workLeft is the Meter of a Condition. Bounding the work bounds the memory too.
+type workLeft int
+
+func (*workLeft) Charge(int) {}
+
+func (left *workLeft) Spend(work int) {
+	if *left -= workLeft(work); *left < 0 {
+		fail("ERR the operands are too long")
+	}
 }
 
 type expressionParser struct {
@@ -115,10 +162,10 @@ const notRank, powerRank = 3, 6
 // operators has longer signs before those that they begin with. Immutable.
 var operators = []operator{
 	{"||", 1, func(a, b expression) expression {
-		return func(row []Value) Value { return truthOf(a(row).IsTrue() || b(row).IsTrue()) }
+		return func(row *evaluation) Value { return truthOf(a(row).IsTrue() || b(row).IsTrue()) }
 	}},
 	{"&&", 2, func(a, b expression) expression {
-		return func(row []Value) Value { return truthOf(a(row).IsTrue() && b(row).IsTrue()) }
+		return func(row *evaluation) Value { return truthOf(a(row).IsTrue() && b(row).IsTrue()) }
 	}},
 	{"==", 3, comparison(false, true, false)},
 	{"!=", 3, comparison(true, false, true)},
@@ -145,7 +192,7 @@ func divide(x, y float64) float64 {
 // arithmetic gives Null if an operand is absent.
 func arithmetic(compute func(x, y float64) float64) func(a, b expression) expression {
 	return func(a, b expression) expression {
-		return func(row []Value) Value {
+		return func(row *evaluation) Value {
 			x, y := a(row), b(row)
 			if x.IsAbsent() || y.IsAbsent() {
 				return null
@@ -167,7 +214,7 @@ func mustBeNumber(v Value) float64 {
 // value equals only another, and is neither less nor greater than anything.
 func comparison(ifLess, ifEqual, ifGreater bool) func(a, b expression) expression {
 	return func(a, b expression) expression {
-		return func(row []Value) Value {
+		return func(row *evaluation) Value {
 			x, y := a(row), b(row)
 			if x.IsAbsent() != y.IsAbsent() {
 				return truthOf(ifLess && ifGreater)
@@ -216,7 +263,7 @@ func (p *expressionParser) operatorAhead() *operator {
 	return nil
 }
 
-func constant(v Value) expression { return func([]Value) Value { return v } }
+func constant(v Value) expression { return func(row *evaluation) Value { return row.read(v) } }
 
 func (p *expressionParser) operand() expression {
 	switch {
@@ -226,14 +273,14 @@ func (p *expressionParser) operand() expression {
 		return e
 	case p.take("!"):
 		e := p.binary(notRank)
-		return func(row []Value) Value { return truthOf(!e(row).IsTrue()) }
+		return func(row *evaluation) Value { return truthOf(!e(row).IsTrue()) }
 	case p.take("-"): // as part of a number, so -2^2 is 4
 		return arithmetic(func(x, y float64) float64 { return x * y })(constant(NumberOf(-1)), p.binary(powerRank+1))
 	case p.take("+"):
 		return p.binary(powerRank + 1)
 	case p.take("@"):
 		column := p.column(p.name())
-		return func(row []Value) Value { return row[column] }
+		return func(row *evaluation) Value { return row.read(row.values[column]) }
 	case p.take("$"):
 		name := p.name()
 		value, known := p.params[name]
@@ -330,18 +377,18 @@ func (p *expressionParser) call(name string) expression {
 		fail("Function '%s' expects between %d and %d arguments, but got %d", name, f.argsMin, f.argsMax, len(args))
 	}
 	if name == "case" { // only the chosen branch is computed
-		return func(row []Value) Value {
+		return func(row *evaluation) Value {
 			if args[0](row).IsTrue() {
 				return args[1](row)
 			}
 			return args[2](row)
 		}
 	}
-	return func(row []Value) Value {
+	return func(row *evaluation) Value {
 		values := make([]Value, len(args))
 		for i, arg := range args {
 			values[i] = arg(row)
 		}
-		return f.compute(values)
+		return row.keep(f.compute(values))
 	}
 }

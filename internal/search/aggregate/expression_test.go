@@ -2,6 +2,7 @@ package aggregate
 
 import (
 	"fmt"
+	"math"
 	"strings"
 	"testing"
 )
@@ -15,7 +16,7 @@ func compute(text string) (result string, err error) {
 			return column
 		}
 		return 2
-	})(row)
+	})(&evaluation{values: row, meter: new(workLeft(math.MaxInt))})
 	if v.IsAbsent() {
 		return "null", nil
 	} else if v.Kind == List {

@@ -113,8 +113,11 @@ func substring(args []Value) Value {
 	if count < 0 {
 		count = max(len(whole)-offset+count, 0)
 	}
-	return StringOf(whole[offset:min(offset+count, len(whole))])
+	return pieceOf(whole[offset:min(offset+count, len(whole))])
 }
+
+// pieceOf copies a part of a string, which would otherwise keep the whole in memory.
+func pieceOf(text string) Value { return StringOf(strings.Clone(text)) }
 
 // splitPartsMax is how many parts split gives at most, as in Redis.
 const splitPartsMax = 1024
@@ -133,7 +136,7 @@ func split(args []Value) Value {
 	parts := Value{Kind: List}
 	for part := range strings.FieldsFuncSeq(args[0].String(), func(r rune) bool { return strings.ContainsRune(sets[0], r) }) {
 		if part = strings.Trim(part, sets[1]); part != "" && len(parts.List) < splitPartsMax {
-			parts.List = append(parts.List, StringOf(part))
+			parts.List = append(parts.List, pieceOf(part))
 		}
 	}
 	return parts

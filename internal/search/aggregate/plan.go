@@ -220,8 +220,10 @@ func (p *Plan) resolveSort(s *step) {
 		if !strings.HasPrefix(a.Rest[0], "@") {
 			fail("MISSING ASC or DESC after sort field (%.64s)", a.Rest[0])
 		}
-		s.columns = append(s.columns, p.property(a.Text()))
-		s.descending = append(s.descending, !a.Is("ASC") && a.Is("DESC"))
+		column, isDescending := p.property(a.Text()), !a.Is("ASC") && a.Is("DESC")
+		if !slices.Contains(s.columns, column) { // a second comparison would decide nothing
+			s.columns, s.descending = append(s.columns, column), append(s.descending, isDescending)
+		}
 	}
 	if s.count < 0 {
 		s.count = sortedRowsDefault

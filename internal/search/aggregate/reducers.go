@@ -78,6 +78,18 @@ func (c *reducerCall) resolve(p *Plan) {
 	}
 }
 
+// work is about what it takes to add a row.
+func (c *reducerCall) work(row []Value) int {
+	bytes := valueBytes
+	if len(c.args) > 0 {
+		bytes = row[c.column].Bytes()
+	}
+	if c.by >= 0 {
+		bytes += row[c.by].Bytes()
+	}
+	return bytes / bytesPerWork
+}
+
 // ofNumbers is a reducer that passes over values that are no numbers.
 func (c *reducerCall) ofNumbers(add func(float64), result func() float64) reducer {
 	return reducer{

@@ -63,7 +63,7 @@ func (p *Plan) Begin(meter Meter) *Run {
 	for _, s := range p.steps {
 		switch s.kind {
 		case applyStep, filterStep:
-			r.stages = append(r.stages, computing{s, meter})
+			r.stages = append(r.stages, &computing{s, evaluation{meter: meter}})
 		case groupStep:
 			r.stages = append(r.stages, &grouping{step: s, meter: meter, groups: map[string]*group{}})
 		case sortStep:
@@ -109,23 +109,24 @@ func (r *Run) Finish() (rows []*Row, total int, err error) {
 // computing is APPLY or FILTER.
 type computing struct {
 	*step
-	meter Meter
+	evaluation
 }
 
-func (c computing) push(row *Row, next func(*Row)) {
-	v := c.expression(row.Values)
-	c.meter.Spend(len(c.words[0]) + len(v.Text)/16)
-	switch {
-	case c.kind == filterStep && !v.IsTrue():
-		return
-	case c.kind == applyStep:
+func (c *computing) push(row *Row, next func(*Row)) {
+	c.values = row.Values
+	v := c.expression(&c.evaluation)
+	c.values = nil
+	if c.release(); c.kind == applyStep {
 		v.Kind = max(v.Kind, Null)
-		row.Values[c.columns[0]] = v
+		row.Values[c.columns[0]] = c.keep(v) // until a later step has kept the row, or dropped it
+		next(row)
+		c.release()
+	} else if v.IsTrue() {
+		next(row)
 	}
-	next(row)
 }
 
-func (computing) finish(func(*Row)) {}
+func (*computing) finish(func(*Row)) {}
 
 type limiting struct {
 	*step
@@ -217,6 +218,7 @@ func (g *grouping) spread(row *Row) {
 }
 
 func (g *grouping) add(row *Row) {
+	g.meter.Spend(len(g.identity) / bytesPerWork)
 	to := g.groups[string(g.identity)]
 	if to == nil {
 		to = &group{row: &Row{Values: make([]Value, g.width), Key: string(g.identity)}}
@@ -227,8 +229,8 @@ func (g *grouping) add(row *Row) {
 		g.meter.Charge(to.row.Bytes() + reducerBytes*(1+len(to.reducers)))
 		g.groups[to.row.Key] = to
 	}
-	g.meter.Spend(4 * len(to.reducers))
-	for _, r := range to.reducers {
+	for i, r := range to.reducers {
+		g.meter.Spend(g.reducers[i].work(row.Values))
 		r.add(row.Values)
 	}
 }
