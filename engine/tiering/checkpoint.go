@@ -24,7 +24,7 @@ type Anchor interface {
 
 // writer is what is on its way to the backend.
 type writer struct {
-	began, probed time.Time // the last checkpoint, and the last probe
+	began, probed time.Time // the last checkpoint or Start, and the last probe
 	dirty         uint64    // how many changes there had been then
 	// pending is what the cuts have taken, until the backend has it. anchored says that some of it changes what a start
 	// builds on, and so can only be written with a State.

@@ -131,6 +131,9 @@ func (s *Store) HurryFlush() {
 // Start has checkpoints taken from now on.
 func (s *Store) Start() {
 	s.roundOver.Store(new(make(chan struct{})))
+	s.mu.Lock()
+	s.writer.began = time.Now()
+	s.mu.Unlock()
 	stop, stopped := make(chan struct{}), make(chan struct{})
 	s.stop = sync.OnceFunc(func() {
 		close(stop)

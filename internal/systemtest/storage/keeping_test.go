@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"hyperkv/internal/testkit"
 	"hyperkv/persist/backend"
@@ -86,6 +87,18 @@ func TestLogIsDroppedOnlyBehindWhatIsFlushed(t *testing.T) {
 	s.read("k", 0, 15_000)
 	s.do("BGREWRITEAOF")
 	testkit.Eventually(t, "the log to be dropped", func() bool { return logBytes(dir) < before })
+}
+
+func TestFirstCheckpointWaitsForTheInterval(t *testing.T) {
+	t.Parallel()
+	s := start(t, anyReal(t), "data_dir="+quickDir(t), "storage_checkpoint_interval=3600")
+	taken := s.during("storage_checkpoints_total", func() {
+		s.do("SET k v")
+		time.Sleep(300 * time.Millisecond) // three looks at whether one is due
+	})
+	if taken != 0 {
+		t.Errorf("%d checkpoints were taken", taken)
+	}
 }
 
 func TestFullBackend(t *testing.T) {

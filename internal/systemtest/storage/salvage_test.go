@@ -20,7 +20,6 @@ func TestRepairGivesUpTheDamagedKeysThatTheLogNeeds(t *testing.T) {
 	s.fill("k", 10)
 	must(t, s.stop())
 	s = start(t, "lmdb", append(settings, "data_dir="+dir)...)
-	s.checkpoint() // the first after a start does not wait for the interval
 	s.do("LPOP q 100", "LMOVE q moved LEFT LEFT", "RPUSH q late", "RPUSH moved own",
 		"APPEND k1 x", "RENAME k1 renamed", "APPEND renamed y", "APPEND k2 x", "SET k2 anew", "APPEND k2 !", "SET k0 late")
 	crashed := copyOf(t, dir)
