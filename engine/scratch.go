@@ -36,7 +36,7 @@ func (e *Engine) NewScratch(families []Family) (*Scratch, error) {
 // Engine has the settings, users and libraries.
 func (s *Scratch) Engine() *Engine { return s.engine }
 
-var errSharesNothing = errors.New("the command changes no settings, users or libraries")
+var errSharesNothing = errors.New("the command changes no settings, users, libraries or indexes")
 
 // RunChange runs the commands of a change, and gives the change their replies.
 func (s *Scratch) RunChange(change *SharedChange) {

@@ -25,7 +25,11 @@ type finder struct {
 type found struct {
 	at  int // the position of its shard
 	key string
+	// document is the number that the key had then.
+	document uint32
 }
+
+func (f *finder) foundOf(d *inverted.Match) found { return found{f.at, string(d.Key()), d.Document} }
 
 // newFinder returns when the parts of all shards have what was written before.
 func (r *run) newFinder(q *query.Query, scorer inverted.Scorer, keys map[string]bool) *finder {
@@ -41,7 +45,7 @@ func (r *run) newFinder(q *query.Query, scorer inverted.Scorer, keys map[string]
 	for at := range r.shards {
 		if f.search.NeedsStatistics() || q.Root.Kind != query.Everything {
 			f.on(at)
-		} else {
+		} else if !r.isCurrent(at) {
 			r.catchUp(at)
 		}
 	}
@@ -72,7 +76,7 @@ func (f *finder) each(visit func(*inverted.Match)) {
 	slices.SortStableFunc(neighbors, func(a, b found) int { return cmp.Compare(a.at, b.at) })
 	for _, n := range neighbors {
 		m := f.on(n.at)
-		if document, exists := f.parts[n.at].Find([]byte(n.key)); exists {
+		if document, exists := f.parts[n.at].FindAgain([]byte(n.key), n.document); exists {
 			if d := f.visible(m.Test(document)); d != nil {
 				visit(d)
 			}
@@ -152,7 +156,7 @@ func (f *finder) eachValue(documents []found, visit func(i int, d *inverted.Matc
 // open returns nil, and opens nothing, unless the document matches as its key is now.
 func (f *finder) open(wanted found) *inverted.Match {
 	s, key := f.shards[wanted.at], []byte(wanted.key)
-	d := f.testCurrent(key)
+	d := f.testCurrent(key, wanted.document)
 	if d == nil {
 		return nil
 	}
@@ -165,9 +169,9 @@ func (f *finder) open(wanted found) *inverted.Match {
 }
 
 // testCurrent tests the value that a key has now, on the shard that the run is on.
-func (f *finder) testCurrent(key []byte) (d *inverted.Match) {
+func (f *finder) testCurrent(key []byte, earlier uint32) (d *inverted.Match) {
 	for p, m := f.parts[f.at], f.matchers[f.at]; ; {
-		document, exists := p.Find(key)
+		document, exists := p.FindAgain(key, earlier)
 		if !exists {
 			return nil
 		}
@@ -202,7 +206,7 @@ func (f *finder) eachWithValue(visit func(*inverted.Match), after func()) {
 		}
 	}
 	f.each(func(d *inverted.Match) {
-		if documents = append(documents, found{f.at, string(d.Key())}); len(documents) == valueBatch {
+		if documents = append(documents, f.foundOf(d)); len(documents) == valueBatch {
 			flush()
 		}
 	})

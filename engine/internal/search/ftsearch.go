@@ -221,7 +221,7 @@ func (q *searchRequest) rank(f *finder, spare int) (hits []*hit, total int) {
 	offer := func(d *inverted.Match) {
 		total++
 		key := d.Key()
-		probe.at, probe.key, probe.score = f.at, unsafe.String(unsafe.SliceData(key), len(key)), q.scoreOf(d)
+		probe.key, probe.score = unsafe.String(unsafe.SliceData(key), len(key)), q.scoreOf(d)
 		if q.sortBy != "" {
 			probe.sortKey = q.valueOf(f, d, &by, false)
 		}
@@ -229,7 +229,7 @@ func (q *searchRequest) rank(f *finder, spare int) (hits []*hit, total int) {
 			probe.key = ""
 			return
 		}
-		probe.key, probe.version, probe.payload = string(key), d.Version(), slices.Clone(d.Payload())
+		probe.found, probe.version, probe.payload = f.foundOf(d), d.Version(), slices.Clone(d.Payload())
 		q.Charge(probe.bytes())
 		q.work += 20
 		if dropped, hasDropped := best.Add(probe); hasDropped {

@@ -15,7 +15,9 @@ type gauges struct {
 	// seen of about so many keys were walked, and isBuilt reports whether the part has all of them.
 	seen, keys atomic.Int64
 	isBuilt    atomic.Bool
-	_          cpu.CacheLinePad
+	// isCurrent reports whether the part has all that was written, too.
+	isCurrent atomic.Bool
+	_         cpu.CacheLinePad
 }
 
 func (g *gauges) publish(p *part) {
@@ -31,6 +33,7 @@ func (g *gauges) publish(p *part) {
 	g.seen.Store(int64(seen))
 	g.keys.Store(int64(p.walk.keys))
 	g.isBuilt.Store(!p.isBuilding())
+	g.isCurrent.Store(!p.isBuilding() && p.HasReached(everything) && !p.isProvisional)
 }
 
 // progress is the part of the keys that the walks of all shards have seen. It is 1 only if the index is built.

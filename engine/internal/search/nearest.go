@@ -125,22 +125,27 @@ func (f *finder) distanceInRange(d *inverted.Match, clause *query.VectorClause) 
 }
 
 func (f *finder) measure(d *inverted.Match, clause *query.VectorClause, mayBlock bool) (distance float64, known bool) {
-	v, s, key := f.vectors[clause.Number], f.shards[f.at], rangeKey{d.Shard, d.Document, d.Version()}
+	v, key := f.vectors[clause.Number], rangeKey{d.Shard, d.Document, d.Version()}
 	if distance, known = v.inRange[key]; known {
 		return distance, true
 	}
-	e := s.Stored(f.database, d.Key())
+	if distance, known = f.exactDistance(d, clause, mayBlock); known && distance <= clause.Radius {
+		f.Charge(candidateBytes)
+		v.inRange[key] = distance
+	}
+	return distance, known
+}
+
+// exactDistance reads the vectors that the key of a match has now. Without mayBlock, a value on disk has none.
+func (f *finder) exactDistance(d *inverted.Match, clause *query.VectorClause, mayBlock bool) (distance float64, exists bool) {
+	v, e := f.vectors[clause.Number], f.shards[f.at].Stored(f.database, d.Key())
 	if !f.index.isDocument(e) || e.IsStub() && !mayBlock {
 		return 0, false
 	}
 	f.openValue(&v.reader, e)
 	defer v.reader.close()
 	f.work += 20 + v.field.Vector.Dim/4
-	if distance, known = v.reader.distance(&v.source, v.field, clause.Vector); known && distance <= clause.Radius {
-		f.Charge(candidateBytes)
-		v.inRange[key] = distance
-	}
-	return distance, known
+	return v.reader.distance(&v.source, v.field, clause.Vector)
 }
 
 // nearest returns the K nearest documents that match. With a narrow filter it looks at the vectors of all matches. Otherwise the
@@ -239,7 +244,7 @@ func (f *finder) rank(r *ranked, candidates []knn.Candidate) {
 	for at, documents := range f.byShard(fresh) {
 		for _, document := range documents {
 			if d := f.visible(f.on(at).Test(document)); d != nil {
-				matches = append(matches, found{at, string(d.Key())})
+				matches = append(matches, f.foundOf(d))
 				f.Charge(len(d.Key()))
 			}
 			f.Pause(30)
@@ -259,17 +264,10 @@ func (f *finder) rank(r *ranked, candidates []knn.Candidate) {
 
 // measureAgain returns the distance of a neighbor that has changed since it was ranked, or NaN if it has no vector any more.
 func (f *finder) measureAgain(d *inverted.Match) float64 {
-	clause, s := f.query.Nearest, f.shards[f.at]
-	v, e := f.vectors[clause.Number], s.Stored(f.database, d.Key())
-	if !f.index.isDocument(e) {
-		return math.NaN()
-	}
-	f.openValue(&v.reader, e)
-	defer v.reader.close()
-	distance, exists := v.reader.distance(&v.source, v.field, clause.Vector)
+	distance, exists := f.exactDistance(d, f.query.Nearest, true)
 	if !exists {
 		return math.NaN()
 	}
-	v.nearest[string(d.Key())] = neighbor{distance, d.Version()}
+	f.vectors[f.query.Nearest.Number].nearest[string(d.Key())] = neighbor{distance, d.Version()}
 	return distance
 }

@@ -338,6 +338,13 @@ func (r *run) catchUp(at int) *part {
 	return p
 }
 
+// isCurrent reports, without a turn, that catchUp would have nothing to do. The unit of a write that was answered may still be under
+// way, but not on a shard whose turn is free.
+func (r *run) isCurrent(at int) bool {
+	s := r.shards[at]
+	return s.Idle() && r.index.gauges[s.Index].isCurrent.Load()
+}
+
 // awaitBacklog works off the backlog of the shard that the run is on. The error is a reply.
 func (r *run) awaitBacklog(p *part) error {
 	x := indexerOf(r.shards[r.at])

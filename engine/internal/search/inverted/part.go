@@ -136,6 +136,14 @@ func (p *Part) Find(key []byte) (document uint32, found bool) {
 	return 0, false
 }
 
+// FindAgain is Find that first tries a number which the key has had.
+func (p *Part) FindAgain(key []byte, earlier uint32) (document uint32, found bool) {
+	if r := p.recordOf(earlier); r != nil && string(r.key()) == string(key) {
+		return earlier, true
+	}
+	return p.Find(key)
+}
+
 // Admit is Find that gives a new key a number. An Update or Enqueue has to follow.
 func (p *Part) Admit(key []byte) (document uint32) {
 	document, found := p.Find(key)
