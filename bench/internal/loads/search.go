@@ -8,7 +8,8 @@ func searchLoads() (t table) {
 	t.add(d, Reads, "FT.SEARCH for a word = FT.SEARCH ix word__int__",
 		`FT.SEARCH for a tag and a number = FT.SEARCH ix "@kind:{common} @number:[__int__ __int__]"`,
 		"FT.AGGREGATE ix word__int__ GROUPBY 1 @kind REDUCE COUNT 0", "FT.TAGVALS ix kind", "FT.EXPLAIN ix word__int__", "FT.EXPLAINCLI ix word__int__",
-		"FT.INFO ix", "FT._LIST")
+		"FT.INFO ix", "FT._LIST", "FT.GET ix __key__", "FT.MGET ix __key__ __key__")
 	t.add(d, Changes, "HSET __key__ title __data__")
+	t.add(d, UsesKeys, "FT.DEL ix __key__")
 	return t
 }

@@ -2,6 +2,7 @@ package search
 
 import (
 	"math"
+	"math/bits"
 	"strconv"
 	"strings"
 	"time"
@@ -22,9 +23,9 @@ type request struct {
 	text    string
 	options query.Options
 	scorer  inverted.Scorer
-	// squashes reports whether scores are mapped between 0 and 1, as the scorer BM25STD.TANH does.
-	squashes bool
-	query    *query.Query
+	// scorerName is in upper case. Two scorers are finished by scoreOf, and HAMMING compares with payload.
+	scorerName, payload string
+	query               *query.Query
 }
 
 func (r *run) newRequest(text string) request {
@@ -34,7 +35,7 @@ func (r *run) newRequest(text string) request {
 
 var scorers = map[string]inverted.Scorer{
 	"BM25STD": inverted.BM25Standard, "BM25STD.TANH": inverted.BM25Standard, "BM25": inverted.BM25Legacy, "TFIDF": inverted.TFIDF,
-	"TFIDF.DOCNORM": inverted.TFIDFByLength, "DISMAX": inverted.DisMax, "DOCSCORE": inverted.DocumentScore,
+	"TFIDF.DOCNORM": inverted.TFIDFByLength, "DISMAX": inverted.DisMax, "DOCSCORE": inverted.DocumentScore, "HAMMING": inverted.Unscored,
 }
 
 // readOption takes one option, or fails.
@@ -68,13 +69,15 @@ func (q *request) readOption(a *schema.Args) {
 		if q.scorer, known = scorers[name]; !known {
 			a.Fail(schema.Errorf("No such scorer %.64s", name))
 		}
-		q.squashes = name == "BM25STD.TANH"
+		q.scorerName = name
+	case a.Is("PAYLOAD"):
+		q.payload = a.Text()
 	case a.Is("WITHCOUNT"), a.Is("WITHOUTCOUNT"): // counts are always exact
 	case a.Is("FORMAT"):
 		if !a.Is("STRING") {
 			a.Fail(schema.Unsupported("another FORMAT than STRING"))
 		}
-	case a.Peek(0, "EXPLAINSCORE"), a.Peek(0, "EXPANDER"), a.Peek(0, "PAYLOAD"):
+	case a.Peek(0, "EXPLAINSCORE"), a.Peek(0, "EXPANDER"):
 		a.Fail(schema.Unsupported(strings.ToUpper(a.Text())))
 	default:
 		a.Fail(schema.Errorf("Unknown argument `%.64s`", a.Text()))
@@ -106,10 +109,26 @@ func (q *request) parse(a *schema.Args) {
 }
 
 func (q *request) scoreOf(d *inverted.Match) float64 {
-	if q.squashes {
+	switch q.scorerName {
+	case "BM25STD.TANH":
 		return math.Tanh(d.Score / 4)
+	case "HAMMING":
+		q.work += len(d.Payload()) / 8
+		return hammingScore(d.Payload(), q.payload)
 	}
 	return d.Score
+}
+
+// hammingScore is 1 for equal payloads, and falls with each bit in which they differ. It is 0 unless they have one length.
+func hammingScore(a []byte, b string) float64 {
+	if len(a) == 0 || len(a) != len(b) {
+		return 0
+	}
+	differing := 0
+	for i := range a {
+		differing += bits.OnesCount8(a[i] ^ b[i])
+	}
+	return 1 / float64(1+differing)
 }
 
 // A column is a value that a query wants of each document.

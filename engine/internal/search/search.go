@@ -1,6 +1,8 @@
 package search
 
 import (
+	"slices"
+
 	"hyperkv/engine"
 	"hyperkv/internal/search/schema"
 	"hyperkv/internal/topology"
@@ -20,7 +22,7 @@ const (
 var selected = engine.DatabaseSpec{Selected: true}
 
 // Family is the table of the commands of search. Since names the version of Redis' search module.
-var Family = engine.Family{Name: familyName, Attach: attach, Commands: append([]engine.Command{{
+var Family = engine.Family{Name: familyName, Attach: attach, Commands: slices.Concat([]engine.Command{{
 	Name: "FT.CREATE", Arity: -3, Run: create, Scope: engine.ScopeAll, Flags: defines | engine.DenyOOM, Databases: selected,
 	Shares: engine.Always, Level: engine.AtLevel(topology.FifthLevel),
 	Summary: "Makes an index of hashes or JSON documents.",
@@ -128,7 +130,7 @@ var Family = engine.Family{Name: familyName, Attach: attach, Commands: append([]
 	InCluster: reading(explainLines).inCluster,
 	Summary:   "Returns how a query is understood, line by line.",
 	Since:     "1.0.0", Complexity: "O(N) with the length of the query", Syntax: "index:string query " + commonSyntax,
-}}, repeatables...)}
+}}, documentCommands, repeatables)}
 
 const commonSyntax = "[TIMEOUT milliseconds] [PARAMS count parameter(name value) [(name value) ...]] [DIALECT dialect:integer]"
 
