@@ -127,6 +127,7 @@ func (r *request) getExpanded(paths [][]byte, format replyFormat) (err error) {
 func mget(r *request) error {
 	keys := r.Args[1 : len(r.Args)-1]
 	parsed := r.path.Parse(r.Args[len(r.Args)-1]) == nil
+	r.countedBytes = map[uint64]int{}
 	r.Reply.Array(len(keys))
 	for _, key := range keys {
 		if exists, _ := r.open(key); !exists || !parsed {

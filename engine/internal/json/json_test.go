@@ -90,6 +90,8 @@ func TestLimitsRefuseAndChangeNothing(t *testing.T) {
 	f("ERR the path would copy the value", "JSON.MSET", "k", "$.wide[:2000]", long, "k", "$.wide[2000:4000]", long)
 	f("ERR the path needs too many steps", "JSON.DEL", "k", "$..*..*..*..*..*..*")
 	f("ERR the path needs too many steps", slices.Concat([]string{"JSON.MGET"}, slices.Repeat([]string{"k"}, 100), []string{"$..*..*..*.none"})...)
+	f("ERR the path needs too many steps", slices.Concat([]string{"JSON.MSET"}, slices.Repeat([]string{"k", "$.wide[*]", "1"}, 200))...)
+	f("ERR the reply would be too large", slices.Concat([]string{"JSON.MGET"}, slices.Repeat([]string{"k"}, 5000), []string{"$"})...)
 	f("ERR the reply would be too large", "JSON.GET", "k", "INDENT", long)
 	f("ERR recursion limit exceeded", "JSON.ARRAPPEND", "k", "$..*", nested(27))
 	f("(nil)", "JSON.SET", "k", innermost, nested(28))

@@ -44,6 +44,9 @@ type request struct {
 	// replyEnd is the length of the reply buffer that the command may not pass. It grows with each document, up to replyEndMax,
 	// which is what the client's tenant may hold.
 	replyEnd, replyEndMax int
+	// countedBytes is nil unless the command has several keys. It has, by the hash of a key, how much of the document has raised the
+	// limits. So a key that repeats raises them once.
+	countedBytes map[uint64]int
 
 	// values and locations back the edits. They only grow during a command, so slices of them stay valid.
 	values    []byte
@@ -80,7 +83,7 @@ func (r *request) reset() {
 	r.path.Reset()
 	r.search.End()
 	r.dropEdits()
-	r.Call, r.home = nil, nil
+	r.Call, r.home, r.countedBytes = nil, nil, nil
 	r.printer = document.Printer{Text: emptied(r.printer.Text, bufferBytesKept)}
 	r.values, r.locations = emptied(r.values, bufferBytesKept), emptied(r.locations, itemsKept)
 	r.earlier = emptied(r.earlier, itemsKept)
@@ -174,8 +177,14 @@ func (r *request) opened(home *shard.Collection, err error) (bool, error) {
 	}
 	if home != nil {
 		r.doc.Open(home)
-		r.search.Begin(&r.doc, r.limited)
-		r.replyEnd = min(r.replyEnd+replyFactor*r.doc.Bytes(), r.replyEndMax)
+		newBytes := r.doc.Bytes()
+		if r.countedBytes != nil {
+			hash := shard.Hash(home.Key())
+			newBytes = max(newBytes-r.countedBytes[hash], 0)
+			r.countedBytes[hash] += newBytes
+		}
+		r.search.BeginAgain(&r.doc, r.limited, newBytes)
+		r.replyEnd = min(r.replyEnd+replyFactor*newBytes, r.replyEndMax)
 	}
 	return home != nil, nil
 }

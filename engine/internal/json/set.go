@@ -86,6 +86,9 @@ func (r *request) setOptions(all bool) (condition setCondition, precision packed
 	return condition, precision, nil
 }
 
+// stepsPerSet is what it costs to replace a match, in the steps of a path.
+const stepsPerSet = 8
+
 // planSet plans to replace the matches of a path, or else to add the member that the path names. As in Redis, a match at which
 // the value would lie too deep is passed over.
 func (r *request) planSet(path, value []byte, condition setCondition) error {
@@ -95,6 +98,9 @@ func (r *request) planSet(path, value []byte, condition setCondition) error {
 		return err
 	case condition == ifAbsent || len(matches) == 0 && condition == always:
 		return r.planAdd(value, len(matches) > 0)
+	}
+	if err := r.search.Spend(stepsPerSet * len(matches)); err != nil {
+		return err
 	}
 	depth := packed.Of(value).Depth()
 	for _, m := range r.outermost(matches) {
@@ -146,6 +152,7 @@ func mset(r *request) error {
 		return err
 	}
 	values, copied := make([][]byte, 0, len(r.Args)/3), 0
+	r.countedBytes = map[uint64]int{}
 	for triple := range slices.Chunk(r.Args[1:], 3) {
 		value, err := r.checkTriple(triple)
 		if err != nil {
@@ -159,6 +166,7 @@ func mset(r *request) error {
 	}
 	copied = 0
 	r.search.End() // so that the same searches have the same limit again
+	clear(r.countedBytes)
 	for i, value := range values {
 		triple := r.Args[1+3*i:][:3]
 		_, _ = r.openForWrite(triple[0]) // the type was checked

@@ -49,7 +49,10 @@ type Search struct {
 
 // Begin turns to a document. All searches until End share one limit, to which each document adds. A command that a log or a
 // primary brings has run before, and so is not limited.
-func (s *Search) Begin(d *document.Document, limited bool) {
+func (s *Search) Begin(d *document.Document, limited bool) { s.BeginAgain(d, limited, d.Bytes()) }
+
+// BeginAgain is Begin for a document of which only some bytes have not added to the limit yet.
+func (s *Search) BeginAgain(d *document.Document, limited bool, newBytes int) {
 	if s.d == nil {
 		s.steps = stepsFree
 	}
@@ -57,7 +60,7 @@ func (s *Search) Begin(d *document.Document, limited bool) {
 		s.steps, s.matchesMax = math.MaxInt, math.MaxInt
 		return
 	}
-	if s.steps, s.matchesMax = s.steps+stepsPerByte*d.Bytes(), matchesFree; d.IsLarge() {
+	if s.steps, s.matchesMax = s.steps+stepsPerByte*newBytes, matchesFree; d.IsLarge() {
 		s.matchesMax += matchesPerNode * d.Nodes()
 	}
 }
