@@ -255,7 +255,7 @@ func (t *blockingStart) done() {
 	t.session.post(func() {
 		if t.session.closed {
 			t.abandon()
-		} else if t.session.inputEnded {
+		} else if t.session.inputEnded.Load() {
 			t.session.closeIfAnswered()
 		}
 	})

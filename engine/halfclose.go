@@ -9,10 +9,13 @@ func (s *Session) InputEnded() {
 	s.loop.runCollected(s)
 	s.loop.enter()
 	s.catchUp()
-	s.inputEnded = true
+	s.inputEnded.Store(true)
 	s.closeIfAnswered()
 	s.loop.leave()
 }
+
+// MayBeGone reports whether a session's client sends nothing more, and so may not read its replies either. Safe for concurrent use.
+func MayBeGone(s *Session) bool { return s.inputEnded.Load() }
 
 // closeIfAnswered closes a session whose input has ended, unless replies are still to come. It is
 // called on the loop, between commands, whenever the session has got further.

@@ -116,7 +116,7 @@ func (w *replyWriter) send() {
 		s.hangUp()
 		return
 	}
-	if s.inputEnded {
+	if s.inputEnded.Load() {
 		s.post(s.closeIfAnswered) // the caller may be in the middle of the input
 	}
 	s.cluster.reviewMasterSoon()

@@ -53,10 +53,10 @@ type Session struct {
 
 	// suspended is why the session runs no commands at present. Only suspend.go changes it.
 	suspended  waitReason
-	yielded    bool // the loop will continue the input by itself
-	collected  bool // the session has input in the loop's round
-	inputEnded bool // see InputEnded
-	closing    bool // nothing more is read; closes once the replies are out
+	yielded    bool        // the loop will continue the input by itself
+	collected  bool        // the session has input in the loop's round
+	inputEnded atomic.Bool // see InputEnded and MayBeGone
+	closing    bool        // nothing more is read; closes once the replies are out
 	closed     bool
 
 	authenticated bool
@@ -209,6 +209,7 @@ func (s *Session) Closed(error) {
 	s.loop.runCollected(s)
 	s.loop.enter()
 	s.closed = true
+	s.inputEnded.Store(true)
 	s.memory.occupy(roomOutput, 0)
 	s.cancelWait()
 	s.disk.endLease()

@@ -138,26 +138,36 @@ func (s *Shard) indexBytes(database int) int64 {
 // those before still have to be indexed.
 const indexGraceParts = 16
 
-// MayGrowIndexes reports whether the indexes of a database may take more memory. A server that cannot make room by itself, such as
-// a replica, always may. Owned by the turn.
-func (s *Shard) MayGrowIndexes(database int) bool {
-	if s.role.follows.Load() || !s.set.mayDeleteKeys() {
-		return true
+// RoomForIndexes reports whether the indexes of a database may take more memory now, and if not, whether eviction or demotion is
+// making room. A server that has to keep all values in memory, such as a replica, always has room. Owned by the turn.
+func (s *Shard) RoomForIndexes(database int) (hasRoom, makesRoom bool) {
+	set, follows := s.set, s.role.follows.Load()
+	if !set.mayEvict() {
+		return true, false
 	}
 	s.measure() // a query inside a unit indexes many documents before the unit ends
-	for _, q := range s.set.quotasOf(database) {
-		if used, limit := q.Usage(); used > limit+limit/indexGraceParts && s.set.IsQuotaExhausted(database) {
-			return false
+	for _, q := range set.quotasOf(database) {
+		if used, limit := q.Usage(); used > limit+limit/indexGraceParts && !follows && set.mayDeleteKeys() && set.IsQuotaExhausted(database) {
+			return false, false
 		}
 	}
-	l := s.set.limit.Load()
-	if l.MaxMemory == 0 || s.set.UsedAtMost() <= l.MaxMemory {
-		return true
+	l := set.limit.Load()
+	most := l.MaxMemory + l.MaxMemory/indexGraceParts
+	switch {
+	case l.MaxMemory == 0:
+		return true, false
+	case follows && set.limitsByShare(): // Used does not count this shard, whose leader stops at a share of most
+		return set.Bytes() <= most+l.MaxMemory/indexGraceParts, false
+	case set.UsedAtMost() <= l.MaxMemory:
+		return true, false
+	case l.Bytes > 0:
+		set.callPoorest()
 	}
-	if l.Bytes > 0 {
-		s.set.callPoorest()
+	if set.disk.Load() != nil { // the values that indexing loads can always be demoted, but that frees no index
+		_, transient := set.transientBytes()
+		most += transient
 	}
-	return s.set.Used() <= l.MaxMemory+l.MaxMemory/indexGraceParts || l.Bytes > 0 && !s.set.Exhausted()
+	return set.Used() <= most, l.Bytes > 0 && !set.Exhausted()
 }
 
 // Stored returns what the shard has under a key: also a stub, a key whose time has come, or a stray. Owned by the turn.

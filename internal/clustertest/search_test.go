@@ -257,6 +257,28 @@ func TestIndexesBelongToTheCluster(t *testing.T) {
 	}
 }
 
+func TestSearchKeepsToItsLimitsInACluster(t *testing.T) {
+	tell(t, "--max-memory 16mb", func(s story) {
+		x := s.client(a)
+		x.Expect("SELECT 1", "OK")
+		long := " PREFIX 1 " + strings.Repeat("p", 60_000) + " SCHEMA t TAG"
+		for i := range 34 {
+			x.Expect(fmt.Sprint("FT.CREATE i", i, long), "OK")
+		}
+		x.Expect("FT.CREATE more"+long+";SELECT 0;FT.CREATE i SCHEMA t TEXT;HSET k t word", "ERR the definitions…; OK; OK; 1")
+
+		x.Expect("CONFIG SET search_timeout 50ms", "OK")
+		gone := s.Dial(a)
+		if err := gone.Send("FT.AGGREGATE", "i", "*", "APPLY", "split('"+strings.Repeat("x,", 1000)+"')", "AS", "a", "APPLY", "@a", "AS", "b",
+			"APPLY", "@a", "AS", "c", "APPLY", "@a", "AS", "d", "GROUPBY", "4", "@a", "@b", "@c", "@d", "TIMEOUT", "0"); err != nil {
+			s.Fatal(err)
+		}
+		gone.Close()
+		asker := s.Dial(a)
+		testkit.AwaitReply(s, asker, "cmdstat_ft.aggregate", "INFO", "commandstats")
+	})
+}
+
 // A node has its definitions before the keys of its checkpoint.
 func TestNodeIndexesTheKeysOfItsBackend(t *testing.T) {
 	testkit.Slow(t)

@@ -28,9 +28,9 @@ const (
 // backlog is how far a part is from having all keys as they are.
 type backlog struct {
 	walk walk
-	// isStarved reports whether the oldest document of the backlog waits for memory.
-	isStarved  bool
-	isFetching bool
+	// isStarved reports whether the oldest document of the backlog waits for memory, and awaitsRoom whether for eviction.
+	isStarved, awaitsRoom bool
+	isFetching            bool
 	// unreadable is the key of a value that the last fetch could not read, and retryAt the monotonic time of the next try.
 	unreadable []byte
 	retryAt    int64
@@ -48,8 +48,9 @@ type walk struct {
 }
 
 var (
-	errSliceOver = errors.New("the slice is over")
-	errFetching  = errors.New("a value is being read from the storage backend")
+	errSliceOver  = errors.New("the slice is over")
+	errFetching   = errors.New("a value is being read from the storage backend")
+	errMakingRoom = errors.New("eviction or demotion has to catch up")
 )
 
 // isBuilding reports whether the part lacks keys that are older than itself.
@@ -57,11 +58,12 @@ func (p *part) isBuilding() bool { return p.walk.isUnderWay || !p.HasReached(p.w
 
 // hasWork reports whether advance could go on at once.
 func (p *part) hasWork() bool {
-	return (p.isBuilding() || !p.HasReached(everything)) && !p.isStarved && !p.isFetching && clock.Monotonic() >= p.retryAt
+	return (p.isBuilding() || !p.HasReached(everything)) && !p.isStarved && !p.awaitsRoom && !p.isFetching && clock.Monotonic() >= p.retryAt
 }
 
 // advance builds the part, and works off its backlog up to a ticket. It returns nil once that is done, errSliceOver at a reading of
-// the monotonic clock, errFetching, or the reply for a query that needs the backlog. With mayBlock it reads stubs under the turn.
+// the monotonic clock, errFetching, errMakingRoom, or the reply for a query that needs the backlog. With mayBlock it reads stubs
+// under the turn.
 func (x *indexer) advance(p *part, ticket uint64, end int64, mayBlock bool) (err error) {
 	defer x.charge(p)
 	for steps := 0; err == nil; steps++ {
@@ -114,12 +116,16 @@ func (x *indexer) beginNext(p *part, mayBlock bool) error {
 		x.sliced = new(inverted.Update)
 	}
 	e, u := x.shard.Stored(p.index.database, key), x.sliced
-	if p.isStarved = false; !p.index.isDocument(e) {
+	if p.isStarved, p.awaitsRoom = false, false; !p.index.isDocument(e) {
 		u.Reset(p.Index)
 		p.BeginNext(u, true)
 		return nil
 	}
-	if p.isStarved = !x.shard.MayGrowIndexes(p.index.database); p.isStarved {
+	hasRoom, makesRoom := x.shard.RoomForIndexes(p.index.database)
+	p.isStarved = !hasRoom && !makesRoom
+	if p.awaitsRoom = !hasRoom && makesRoom && !mayBlock; p.awaitsRoom { // a unit cannot wait for the keepers
+		return errMakingRoom
+	} else if p.isStarved {
 		return errIndexMemory
 	}
 	if e.IsStub() && !mayBlock {

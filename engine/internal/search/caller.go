@@ -44,6 +44,11 @@ func callerOf(c *shard.Call) *caller {
 	return by
 }
 
+// hasAllowance reports whether the caller is a tenant with a limit on memory.
+func (by *caller) hasAllowance() bool {
+	return by.session != nil && engine.WithinAllowance(by.session, 0) > 0
+}
+
 // mayUse reports whether the caller's rules cover every key that an index may have. So no reply, count or score can tell of a key
 // that the user may not read.
 func (by *caller) mayUse(definition *schema.Index, access users.Access) bool {

@@ -24,13 +24,13 @@ type server struct {
 	cursors  cursors
 	// processors has a token for each query that computes. Queries take turns at it, a slice at a time.
 	processors chan struct{}
-	// queryBytes is the memory of all queries and cursors.
-	queryBytes atomic.Int64
+	queryBytes queryBytes
 }
 
 func attach(e *engine.Engine) any {
 	s := &server{engine: e, processors: make(chan struct{}, runtime.NumCPU())}
 	s.catalog.Store(new(catalog))
+	s.queryBytes.byDatabase = make([]atomic.Int64, e.Params.Int("databases"))
 	for _, sh := range e.Shards.Shards {
 		sh.SetIndexer(&indexer{server: s, shard: sh, catalog: s.catalog.Load()})
 	}

@@ -19,6 +19,7 @@ import (
 // What differs in a cluster beside queries: the size of definitions, FT.DROPINDEX DD, and cursors of other nodes.
 
 // sharedBytesMax bounds the definitions of a cluster together. They are part of its topology, which has to fit into one message.
+// A database may have half, so that one tenant leaves room for the others.
 const sharedBytesMax = 4 << 20
 
 // checkRoomInTopology refuses a command that may add to the definitions of a cluster beyond sharedBytesMax.
@@ -26,20 +27,22 @@ func checkRoomInTopology(c *shard.Call) error {
 	if !c.Set().Router.Clustered() {
 		return nil
 	}
-	bytes := 0
+	var own, others int
 	for _, arg := range c.Args {
-		bytes += len(arg) + 1
+		own += len(arg) + 1
 	}
 	for _, d := range serverOf(c.Set()).Definitions() {
-		bytes += 2*len(d.Name) + 64 // the name is also part of its entry's key
-		for _, texts := range [][]string{d.Args, d.Aliases} {
-			for _, text := range texts {
-				bytes += len(text) + 1
-			}
+		bytes := &others
+		if d.Database == c.DB.Number {
+			bytes = &own
+		}
+		*bytes += 2*len(d.Name) + 64 // the name is also part of its entry's key
+		for _, text := range slices.Concat(d.Args, d.Aliases) {
+			*bytes += len(text) + 1
 		}
 	}
-	if bytes > sharedBytesMax {
-		return schema.Errorf("ERR the definitions of a cluster's indexes are limited to %d bytes together", sharedBytesMax)
+	if own > sharedBytesMax/2 || own+others > sharedBytesMax {
+		return schema.Errorf("ERR the definitions of a cluster's indexes are limited to %d bytes together, and to half in one database", sharedBytesMax)
 	}
 	return nil
 }

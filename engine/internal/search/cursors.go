@@ -50,20 +50,16 @@ func (all *cursors) begin(r *run, rows *result, pageRows int, idleMax time.Durat
 	if all.of(r.index) >= cursorsPerIndexMax {
 		return schema.Errorf("INDEX_CURSOR_LIMIT of %d has been reached for an index", cursorsPerIndexMax)
 	}
-	bytes := max(r.bytes, 0)
-	if r.session != nil {
-		if held := bytes + all.bytesIn(r.database); engine.WithinAllowance(r.session, held) < held {
-			return errQueryMemory
-		}
-	}
-	if r.server.queryBytes.Add(bytes - r.counted); all.byID == nil {
+	if err := r.countBytes(); err != nil {
+		return err
+	} else if all.byID == nil {
 		all.byID = map[int64]*cursor{}
 	}
 	id := int64(0)
 	for id == 0 || all.byID[id] != nil {
 		id = r.server.newCursorID()
 	}
-	c := &cursor{result: rows, server: r.server, index: r.index, account: r.account, pageRows: pageRows, bytes: bytes, idleMax: idleMax}
+	c := &cursor{result: rows, server: r.server, index: r.index, account: r.account, pageRows: pageRows, bytes: r.counted, idleMax: idleMax}
 	c.idle = time.AfterFunc(idleMax, func() {
 		all.mu.Lock()
 		defer all.mu.Unlock()
@@ -73,7 +69,7 @@ func (all *cursors) begin(r *run, rows *result, pageRows int, idleMax time.Durat
 	return w.Int(id)
 }
 
-// of counts the cursors of an index. It, bytesIn and end are called with mu held.
+// of counts the cursors of an index. It and end are called with mu held.
 func (all *cursors) of(x *index) (n int) {
 	for _, c := range all.byID {
 		if c.index == x {
@@ -83,20 +79,10 @@ func (all *cursors) of(x *index) (n int) {
 	return n
 }
 
-// bytesIn is the memory of the cursors of a database.
-func (all *cursors) bytesIn(database int) (bytes int64) {
-	for _, c := range all.byID {
-		if c.index.database == database {
-			bytes += c.bytes
-		}
-	}
-	return bytes
-}
-
 func (all *cursors) end(id int64) {
 	if c := all.byID[id]; c != nil {
 		c.idle.Stop()
-		c.server.queryBytes.Add(-c.bytes)
+		c.server.queryBytes.add(c.index.database, -c.bytes)
 		delete(all.byID, id)
 	}
 }

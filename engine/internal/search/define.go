@@ -5,12 +5,11 @@ import (
 	"slices"
 
 	"hyperkv/engine"
-	"hyperkv/engine/internal/search/inverted"
 	"hyperkv/engine/users"
-	"hyperkv/internal/search/query"
 	"hyperkv/internal/search/schema"
 	"hyperkv/resp"
 	"hyperkv/shard"
+	"hyperkv/shard/keyspace"
 )
 
 // indexesMax bounds the indexes of one database, and aliasesMax the aliases of one index.
@@ -156,9 +155,12 @@ func dropWith(c *shard.Call, deletesDocuments bool) error {
 			return errNoPermission
 		}
 		err = s.execute(by, x.name, errUnknownIndex, func(r *run) {
-			r.deadline, r.bytesMax = never, never
-			f := r.newFinder(&query.Query{Root: &query.Node{Kind: query.Everything}}, inverted.Unscored, nil)
-			f.each(func(d *inverted.Match) { keys = append(keys, slices.Clone(d.Key())) })
+			if r.deadline = never; by.session == nil {
+				r.bytesMax = never
+			}
+			for at := range r.shards {
+				keys = append(keys, r.documentKeys(at)...)
+			}
 		})
 	}
 	if err != nil {
@@ -183,6 +185,37 @@ func dropWith(c *shard.Call, deletesDocuments bool) error {
 	}
 	c.CountChanges(1 + len(keys))
 	return c.Reply.OK()
+}
+
+// documentKeys returns the keys that a shard's part would have once it had caught up. It only reads the documents that the part
+// lacks, since indexing those would take far longer, and memory. The run holds all turns.
+func (r *run) documentKeys(at int) (keys [][]byte) {
+	p, s := r.enter(at), r.shards[at]
+	if p.walk.isUnderWay {
+		for cursor, more := uint64(0), true; more; more = cursor != 0 {
+			cursor, _ = s.ScanStored(r.database, cursor, func(e keyspace.Entry) {
+				if r.index.isDocument(e) && p.Covers(e.Key()) {
+					keys = append(keys, slices.Clone(e.Key()))
+				}
+			})
+		}
+	} else {
+		p.EachKey(func(key []byte) { keys = append(keys, slices.Clone(key)) })
+	}
+	return slices.DeleteFunc(keys, func(key []byte) bool {
+		e := s.Stored(r.database, key)
+		if !r.index.isDocument(e) || s.Hides(e, r.now) {
+			return true
+		} else if document, found := p.Find(key); found && !p.IsPending(document) {
+			return false
+		} else if e.IsStub() {
+			r.Charge(e.ValueBytes())
+		}
+		x := indexerOf(s)
+		e, err := x.inMemory(p, e)
+		r.check(err)
+		return x.read(p, e, &x.update, documentBytesMax) != nil
+	})
 }
 
 // FT.ALIASADD alias index

@@ -48,6 +48,8 @@ type gathering struct {
 const (
 	// reportGrace is how much longer than a query's time the sender waits, so that a node can say why it is late.
 	reportGrace = time.Second
+	// watchPoll is how often the sender looks at its client and its time meanwhile.
+	watchPoll = 100 * time.Millisecond
 	// A node that lacks a definition is asked again every definitionPoll, for definitionPatience.
 	definitionPoll, definitionPatience = 5 * time.Millisecond, 10 * time.Second
 	// loadedAheadMax is how many documents a node may load beyond the size of the page. Loading more costs more than another errand.
@@ -93,12 +95,10 @@ func (r *run) gather(e errand) []*report {
 }
 
 func (r *run) send(e *errand) (reports []*report) {
-	ctx, g := context.Background(), r.gathering
-	if e.nanosLeft != never {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeoutCause(ctx, time.Duration(e.nanosLeft)+reportGrace, errTimeout)
-		defer cancel()
-	}
+	ctx, cancel := context.WithCancelCause(context.Background())
+	defer cancel(nil)
+	r.watch(ctx, cancel, r.deadline)
+	g := r.gathering
 	var answers [][]byte
 	var err error
 	r.aside(func() { answers, err = g.node.Gather(ctx, g.reading, encode(e)) })
@@ -115,6 +115,21 @@ func (r *run) send(e *errand) (reports []*report) {
 		reports = append(reports, p)
 	}
 	return reports
+}
+
+// watch ends the wait for reports when nobody wants them any more, or reportGrace after the deadline.
+func (r *run) watch(ctx context.Context, cancel context.CancelCauseFunc, deadline int64) {
+	time.AfterFunc(watchPoll, func() {
+		switch now := clock.Monotonic(); {
+		case ctx.Err() != nil:
+		case r.session.Killed():
+			cancel(resp.Error("ERR " + errGivenUp.Error()))
+		case now-int64(reportGrace) > deadline || r.isAbandoned(now):
+			cancel(errTimeout)
+		default:
+			r.watch(ctx, cancel, deadline)
+		}
+	})
 }
 
 // awaitDefinition has the command begin again, by when this node or the other may have adopted the newest topology.

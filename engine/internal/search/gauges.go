@@ -60,7 +60,7 @@ func (x *index) unlinkedVectors() (n int64) {
 
 // Totals implements indexes.Catalog.
 func (s *server) Totals() indexes.Totals {
-	t := indexes.Totals{Progress: 1, QueryBytes: s.queryBytes.Load()}
+	t := indexes.Totals{Progress: 1, QueryBytes: s.queryBytes.all.Load()}
 	for _, x := range s.catalog.Load().indexes {
 		progress := x.progress()
 		if t.Indexes++; progress < 1 {

@@ -79,6 +79,27 @@ func TestBuildWaitsForMemory(t *testing.T) {
 	}
 }
 
+func TestDroppingWithDocumentsBuildsNothing(t *testing.T) {
+	const documents = 3000
+	for name, before := range map[string][]string{
+		"not begun": {"MULTI", "FT.CREATE ix FILTER !exists(@skip) SCHEMA body TEXT n NUMERIC"},
+		"starved":   {"FT.CREATE ix FILTER !exists(@skip) SCHEMA body TEXT n NUMERIC", "FT.SEARCH ix *"},
+	} {
+		c := serve(t, 2, "eviction_policy", "noeviction").Dial(t)
+		fillArticles(t, c, 0, documents)
+		for _, line := range []string{"HSET filtered skip 1", "HSET wrong n x", "SET string x"} {
+			do(t, c, line)
+		}
+		do(t, c, fmt.Sprint("CONFIG SET maxmemory ", fact(t, c, "memory", "used_memory_dataset")+300_000))
+		for _, line := range append(before, "FT.DROPINDEX ix DD", "EXEC") {
+			testkit.Ask(t, c, strings.Fields(line)...)
+		}
+		if left := do(t, c, "DBSIZE").Int; left != 3 || do(t, c, "EXISTS filtered wrong string").Int != 3 {
+			t.Errorf("%s: %d keys are left", name, left)
+		}
+	}
+}
+
 // The query would take hours. Another client is served while it runs, and a time-out or the end of its index ends it.
 func TestLongWorkLeavesTheShardToOthers(t *testing.T) {
 	s := serve(t, 1)
@@ -113,6 +134,44 @@ func TestLongWorkLeavesTheShardToOthers(t *testing.T) {
 	if reply, err := c.Receive(testkit.Patience); err != nil || !strings.Contains(reply.String(), "No such index") {
 		t.Errorf("the query has answered %v, %v", reply, err)
 	}
+}
+
+// endless takes hours, and little memory, for the one document of an index.
+var endless = `FT.AGGREGATE ix * APPLY "split('` + strings.Repeat("x,", 1000) + `')" AS a APPLY @a AS b APPLY @a AS c APPLY @a AS d GROUPBY 4 @a @b @c @d TIMEOUT 0`
+
+func TestQueryOfATenantOrOfAClientThatIsGoneKeepsToTheSetting(t *testing.T) {
+	s := serve(t, 2, "search_timeout", "50ms", "database_limits", "db=1 maxmemory=10mb")
+	c, gone := s.Dial(t), s.Dial(t)
+	for _, database := range []string{"1", "0"} {
+		do(t, c, "SELECT "+database)
+		do(t, c, "FT.CREATE ix SCHEMA n NUMERIC")
+		do(t, c, "HSET k n 1")
+	}
+	words, _ := testkit.Split(endless)
+	if err := gone.Send(words...); err != nil {
+		t.Fatal(err)
+	}
+	gone.Close()
+	testkit.Eventually(t, "the query to end with its client", func() bool { return fact(t, c, "clients", "connected_clients") == 1 })
+	do(t, c, "SELECT 1")
+	says(t, c, endless, "Timeout limit was reached")
+}
+
+func TestTenantLeavesMemoryForTheQueriesOfOthers(t *testing.T) {
+	s := serve(t, 2, "max_memory", "128mb", "database_limits", "db=1 maxmemory=20mb")
+	tenant, other := s.Dial(t), s.Dial(t)
+	do(t, tenant, "SELECT 1")
+	page := strings.Repeat("x", 100_000)
+	for _, c := range []testkit.Client{tenant, other} {
+		do(t, c, "FT.CREATE ix SCHEMA n NUMERIC")
+		fill(t, c, 30, func(i int) []string { return []string{"HSET", strconv.Itoa(i), "page", page} })
+	}
+	const query = "FT.AGGREGATE ix * LOAD 1 page WITHCURSOR COUNT 1"
+	for range 10 {
+		testkit.Ask(t, tenant, strings.Fields(query)...)
+	}
+	says(t, tenant, query, "OOM the query")
+	do(t, other, query)
 }
 
 func TestQueryBeyondALimitIsRefused(t *testing.T) {

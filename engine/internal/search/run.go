@@ -4,6 +4,7 @@ import (
 	"errors"
 	"math"
 	"runtime"
+	"sync/atomic"
 	"time"
 
 	"hyperkv/engine"
@@ -24,7 +25,7 @@ const (
 	loopArgBytesMax = 16 << 10
 	loopNanos       = 2 * sliceNanos
 	loopSkips       = 8
-	// fetchPoll is how often a query looks whether the backlog's values have been read.
+	// fetchPoll is how often a query looks whether the backlog's values have been read, or room has been made for them.
 	fetchPoll = 200 * time.Microsecond
 
 	// All queries and cursors together may have an eighth of max_memory, within these bounds. They count it in steps.
@@ -102,7 +103,7 @@ type run struct {
 	work, pauses              int
 	// isCounted reports whether the index has counted the run as a query.
 	isCounted bool
-	// bytes is the run's memory, of which the server has been told counted.
+	// bytes is the run's memory, of which the server has been told counted. bytesMax bounds that of its database.
 	bytes, counted, bytesMax int64
 	// ends are called when the run is over, without a turn.
 	ends []func()
@@ -153,8 +154,8 @@ func (s *server) execute(by *caller, name string, missing error, query func(*run
 
 func (r *run) attempt(query func(*run)) (err error) {
 	r.setTimeout(r.server.engine.Params.Duration("search_timeout"))
-	if r.bytesMax = r.server.memoryMax(); r.session != nil {
-		r.bytesMax = engine.WithinAllowance(r.session, r.bytesMax)
+	if r.bytesMax = r.server.memoryMax(); r.hasAllowance() {
+		r.bytesMax = engine.WithinAllowance(r.session, r.bytesMax/2)
 	}
 	if r.sliceEnd = r.began + loopNanos; r.call == nil && !r.isOnLoop {
 		r.holder = r.server.engine.Shards.NewHolder()
@@ -184,14 +185,14 @@ func (r *run) end() {
 	for _, end := range r.ends {
 		end()
 	}
-	r.server.queryBytes.Add(-r.counted)
+	r.server.queryBytes.add(r.database, -r.counted)
 	r.index.release()
 }
 
 // setTimeout counts from the arrival of the command. 0 is no limit. A query that holds all turns cannot be killed, so it gets no
-// more than search_timeout.
+// more than search_timeout. Nor does a tenant's.
 func (r *run) setTimeout(d time.Duration) {
-	if r.call != nil {
+	if r.call != nil || r.hasAllowance() {
 		if most := r.server.engine.Params.Duration("search_timeout"); most > 0 && (d == 0 || d > most) {
 			d = most
 		}
@@ -214,13 +215,23 @@ func (r *run) isLate() error {
 	switch now := clock.Monotonic(); {
 	case r.session != nil && r.call == nil && r.session.Killed():
 		return errGivenUp
-	case now > r.deadline:
+	case now > r.deadline, r.isAbandoned(now):
 		return errTimeout
 	case r.isOnLoop && now > r.sliceEnd:
 		r.index.loopSkips.Store(loopSkips)
 		return errLeavesLoop
 	}
 	return nil
+}
+
+// isAbandoned reports whether a query has passed search_timeout for a client that may be gone. A closed connection looks like a
+// half-closed one, whose client waits for the reply. Safe for concurrent use.
+func (r *run) isAbandoned(now int64) bool {
+	if r.session == nil || r.call != nil || !engine.MayBeGone(r.session) {
+		return false
+	}
+	most := r.server.engine.Params.Duration("search_timeout")
+	return most > 0 && now-r.began > int64(most)
 }
 
 // enter takes the turn of the shard at a position, in place of the one that the run has, and returns the shard's part.
@@ -312,13 +323,29 @@ func (r *run) Spend(work int) { r.Pause(work) }
 
 // Charge implements inverted.Pacer and aggregate.Meter.
 func (r *run) Charge(bytes int) {
-	if r.bytes += int64(bytes); r.bytes <= r.counted+queryBytesStep {
-		return
+	if r.bytes += int64(bytes); r.bytes > r.counted+queryBytesStep || r.bytes < r.counted-queryBytesStep {
+		r.check(r.countBytes())
 	}
-	all := r.server.queryBytes.Add(r.bytes - r.counted)
-	if r.counted = r.bytes; r.bytes > r.bytesMax || all > r.server.memoryMax() && r.bytesMax != never {
-		r.fail(errQueryMemory)
+}
+
+// countBytes tells the server of the run's memory. The error says that the run has grown too much.
+func (r *run) countBytes() error {
+	added := max(r.bytes, 0) - r.counted
+	inDatabase, all := r.server.queryBytes.add(r.database, added)
+	if r.counted += added; added > 0 && r.bytesMax != never && (inDatabase > r.bytesMax || all > r.server.memoryMax()) {
+		return errQueryMemory
 	}
+	return nil
+}
+
+// queryBytes is the memory of all queries and cursors. Safe for concurrent use.
+type queryBytes struct {
+	all        atomic.Int64
+	byDatabase []atomic.Int64
+}
+
+func (q *queryBytes) add(database int, bytes int64) (inDatabase, all int64) {
+	return q.byDatabase[database].Add(bytes), q.all.Add(bytes)
 }
 
 // bytesLeft is how much more the run may have.
@@ -352,7 +379,7 @@ func (r *run) awaitBacklog(p *part) error {
 		loaded := x.loadedBytes
 		err := x.advance(p, ticket, r.sliceEnd, r.call != nil)
 		r.Charge(x.loadedBytes - loaded)
-		if err != errSliceOver && err != errFetching {
+		if err != errSliceOver && err != errFetching && err != errMakingRoom {
 			return err
 		}
 		switch late := r.isLate(); {
@@ -360,7 +387,7 @@ func (r *run) awaitBacklog(p *part) error {
 			return schema.Errorf("LOADING the index is being built, and has %.0f %% of the keys", 100*r.index.progress())
 		case late != nil:
 			return late
-		case err == errFetching:
+		case err != errSliceOver:
 			r.aside(func() { time.Sleep(fetchPoll) })
 		default:
 			r.endSlice()

@@ -171,3 +171,26 @@ func TestQueryInsideAUnitKeepsToItsMemory(t *testing.T) {
 	s.do("MULTI", query)
 	s.expect("EXEC", "OOM the query needs more memory")
 }
+
+// Each value that a build loads can be demoted again, so there always seems to be a way to make room.
+func TestBuildStopsAtTheLimitOfABackend(t *testing.T) {
+	t.Parallel()
+	const documents, limit = 12_000, 8 << 20
+	for _, name := range real {
+		s := start(t, name, "data_dir="+quickDir(t), fmt.Sprint("max_memory=", limit), "appendonly=no", "search_timeout=0")
+		testkit.Load(t, s.Conn, documents, func(i int) []string {
+			var text strings.Builder
+			for word := range 30 {
+				fmt.Fprintf(&text, "w%dx%d ", i, word)
+			}
+			return []string{"HSET", strconv.Itoa(i), "body", text.String()}
+		})
+		s.do("FT.CREATE ix SCHEMA body TEXT")
+		s.expect("FT.SEARCH ix * LIMIT 0 0", "OOM the index lacks documents")
+		if bytes := s.fact("search_used_memory_indexes"); bytes > limit*11/10 {
+			t.Errorf("%s: the index has %d bytes", name, bytes)
+		}
+		s.do("CONFIG SET maxmemory 64mb")
+		s.expect("FT.SEARCH ix * LIMIT 0 0", strconv.Itoa(documents))
+	}
+}

@@ -160,6 +160,15 @@ func (p *Part) Admit(key []byte) (document uint32) {
 // Key returns the key of a document, borrowed until the part changes.
 func (p *Part) Key(document uint32) []byte { return p.recordOf(document).key() }
 
+// EachKey visits the keys that Find finds, borrowed.
+func (p *Part) EachKey(visit func(key []byte)) {
+	for document := range p.documents.end {
+		if r := p.recordOf(document); r != nil {
+			visit(r.key())
+		}
+	}
+}
+
 // RecordBytes is about how long it takes to remove a document: each byte may be a posting.
 func (p *Part) RecordBytes(document uint32) int { return len(p.recordOf(document)) }
 
