@@ -177,6 +177,7 @@ func TestTenantLeavesMemoryForTheQueriesOfOthers(t *testing.T) {
 func TestQueryBeyondALimitIsRefused(t *testing.T) {
 	c := serve(t, 2, "max_memory", "100mb").Dial(t)
 	do(t, c, "FT.CREATE ix SCHEMA body TEXT")
+	do(t, c, "FT.CREATE tags SCHEMA tag TAG")
 	do(t, c, "HSET long body "+strings.Repeat("x", 1<<20))
 	f := func(want string, args ...string) {
 		t.Helper()
@@ -190,6 +191,7 @@ func TestQueryBeyondALimitIsRefused(t *testing.T) {
 	f("conditions", "FT.SEARCH", "ix", strings.Repeat("x|", 5000)+"x")
 	f("patterns", "FT.SEARCH", "ix", strings.Repeat("x* ", 300))
 	f("parameters put", "FT.SEARCH", "ix", strings.Repeat("$p ", 100), "PARAMS", "2", "p", strings.Repeat("x", 1<<20), "DIALECT", "2")
+	f("OOM the query", "FT.SEARCH", "tags", "@tag:{"+strings.Repeat("x|", 200_000)+"x}")
 	f("LIMIT exceeds", "FT.SEARCH", "ix", "*", "LIMIT", "1", "1000000")
 	f("nested", "FT.AGGREGATE", "ix", "*", "APPLY", strings.Repeat("(", 1000))
 	returns := []string{"FT.SEARCH", "ix", "*", "RETURN", "90"}

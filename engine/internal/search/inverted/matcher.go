@@ -133,9 +133,16 @@ func (m *Matcher) consider(c *condition, wanted *query.Term, number uint32) {
 func (m *Matcher) takeNewTerms() {
 	for _, number := range m.newTerms {
 		delete(m.uses, number)
+		t := m.part.termOf(number)
+		if t == nil {
+			continue
+		}
 		for _, c := range m.search.leaves {
-			for i := range c.Terms {
-				m.consider(c, &c.Terms[i], number)
+			if wanted := c.tags[string(t.text())]; wanted != nil {
+				m.consider(c, wanted, number)
+			}
+			for _, wanted := range c.others {
+				m.consider(c, wanted, number)
 			}
 		}
 	}

@@ -78,6 +78,10 @@ type condition struct {
 	children []*condition
 	// leaf is the position in Search.leaves.
 	leaf int
+	// tags has the exact terms of a list of tags by their texts, and others the remaining terms of a leaf. So a long list is not gone
+	// through for each term that is new to a Part.
+	tags   map[string]*query.Term
+	others []*query.Term
 	// needsPositions reports whether the condition or one above it has a slop or an order.
 	needsPositions bool
 	// weights are the inverse document frequencies of a word and of its stem.
@@ -118,11 +122,29 @@ func (s *Search) prepare(n *query.Node, needsPositions bool) *condition {
 	c := &condition{Node: n, needsPositions: needsPositions || n.Kind == query.And && (n.Slop != query.AnySlop || n.InOrder)}
 	if s.size++; n.Kind == query.Word || n.Kind == query.Tags {
 		c.leaf, s.leaves = len(s.leaves), append(s.leaves, c)
+		s.divideTerms(c)
 	}
 	for _, child := range n.Children {
 		c.children = append(c.children, s.prepare(child, c.needsPositions))
 	}
 	return c
+}
+
+// tagBytes is about what a query keeps for each tag of a list.
+const tagBytes = 128
+
+func (s *Search) divideTerms(c *condition) {
+	if c.Kind == query.Tags {
+		s.pacer.Charge(tagBytes * len(c.Terms))
+		c.tags = make(map[string]*query.Term, len(c.Terms))
+	}
+	for i := range c.Terms {
+		if t := &c.Terms[i]; c.tags != nil && t.Match == query.Exact {
+			c.tags[t.Text] = t
+		} else {
+			c.others = append(c.others, t)
+		}
+	}
 }
 
 // NeedsStatistics reports whether all Parts have to be counted, and Weigh called, before the first document is tested.
