@@ -91,7 +91,9 @@ func TestLogIsDroppedOnlyBehindWhatIsFlushed(t *testing.T) {
 
 func TestFirstCheckpointWaitsForTheInterval(t *testing.T) {
 	t.Parallel()
-	s := start(t, anyReal(t), "data_dir="+quickDir(t), "storage_checkpoint_interval=3600")
+	settings := []string{"data_dir=" + quickDir(t), "storage_checkpoint_interval=3600"}
+	must(t, start(t, anyReal(t), settings...).stop()) // a new directory begins with a checkpoint
+	s := start(t, anyReal(t), settings...)
 	taken := s.during("storage_checkpoints_total", func() {
 		s.do("SET k v")
 		time.Sleep(300 * time.Millisecond) // three looks at whether one is due

@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"hyperkv/engine/embedded"
 	"hyperkv/internal/systemtest"
@@ -187,6 +188,7 @@ func TestBuildStopsAtTheLimitOfABackend(t *testing.T) {
 		})
 		s.do("FT.CREATE ix SCHEMA body TEXT")
 		s.expect("FT.SEARCH ix * LIMIT 0 0", "OOM the index lacks documents")
+		time.Sleep(time.Second) // the keepers try to go on with each tick
 		if bytes := s.fact("search_used_memory_indexes"); bytes > limit*11/10 {
 			t.Errorf("%s: the index has %d bytes", name, bytes)
 		}
