@@ -27,7 +27,7 @@ import (
 //     of handovers in the sender's topology. For a client that accepts stale reads, the sender's own followers take part.
 //  2. The receiver notes the tenures of the groups, and refuses under another count or with sealed slots, as for a page of SCAN.
 //     It enters no tenure, so a query delays no election and no move.
-//  3. It runs the errand, and gives up once one of the tenures has ended.
+//  3. It runs the errand, and gives up once one of the tenures has ended, or the sender says that it waits no more.
 //  4. If all tenures have lasted, it takes a ticket in each, and answers when the tickets are kept.
 //  5. After a refusal, a failure, or a change of a leader, the sender begins again with step 1.
 //
@@ -53,6 +53,7 @@ const (
 type errands struct {
 	underWay chan struct{} // has a token for each errand at another node
 	awaited  sync.Map      // by the number of an errand, a chan []byte for an answer that is sent ahead
+	running  sync.Map      // by the number of another node's errand, its context.CancelFunc
 }
 
 // An errandHeader is the first line of an errand.
@@ -79,6 +80,7 @@ func (d *Dataset) answerErrands() {
 	d.errands.underWay = make(chan struct{}, errandsMax)
 	d.node.Handle("search", d.answerErrand)
 	d.node.Handle("search answer", d.takeAnswerAhead)
+	d.node.Handle("search end", d.endErrand)
 }
 
 // Gather has an errand of search run on all slots, and returns one answer for each node that has taken part. An error is a reply.
@@ -194,6 +196,9 @@ func (d *Dataset) sendErrand(ctx context.Context, id string, header errandHeader
 	line, _ := json.Marshal(header) // numbers cannot fail
 	switch answer, err := d.node.Call(ctx, id, "search", append(append(line, '\n'), errand...)); {
 	case err != nil:
+		if ctx.Err() != nil {
+			go d.recallErrand(id, header.Number)
+		}
 		return nil, err
 	case len(answer) > 0 && answer[0] == answerInline:
 		return answer[1:], nil
@@ -209,6 +214,10 @@ func (d *Dataset) answerErrand(ctx context.Context, from string, message []byte)
 	if json.Unmarshal(line, &header) != nil || int(header.Reading.Level) >= len(readLevels) {
 		return nil, errMalformed
 	}
+	ctx, end := context.WithCancel(ctx)
+	defer end()
+	d.errands.running.Store(header.Number, end)
+	defer d.errands.running.Delete(header.Number)
 	answer, err := d.runErrand(ctx, header, errand)
 	if err != nil || len(answer) <= inlineBytesMax {
 		return append([]byte{answerInline}, answer...), err
@@ -217,6 +226,23 @@ func (d *Dataset) answerErrand(ctx context.Context, from string, message []byte)
 	defer cancel()
 	_, err = d.node.Call(ctx, from, "search answer", binary.LittleEndian.AppendUint64(answer, header.Number))
 	return []byte{answerSentAhead}, err
+}
+
+// recallErrand tries once. An errand that is not reached ends with its query's time.
+func (d *Dataset) recallErrand(id string, number uint64) {
+	ctx, cancel := context.WithTimeout(d.ctx, gatherPatience)
+	defer cancel()
+	_, _ = d.node.Call(ctx, id, "search end", binary.LittleEndian.AppendUint64(nil, number))
+}
+
+func (d *Dataset) endErrand(_ context.Context, _ string, message []byte) ([]byte, error) {
+	if len(message) != 8 {
+		return nil, errMalformed
+	}
+	if end, isRunning := d.errands.running.Load(binary.LittleEndian.Uint64(message)); isRunning {
+		end.(context.CancelFunc)()
+	}
+	return nil, nil
 }
 
 // takeAnswerAhead takes an answer, behind which stands the number of its errand.

@@ -267,15 +267,20 @@ func TestSearchKeepsToItsLimitsInACluster(t *testing.T) {
 		}
 		x.Expect("FT.CREATE more"+long+";SELECT 0;FT.CREATE i SCHEMA t TEXT;HSET k t word", "ERR the definitions…; OK; OK; 1")
 
+		// The query would take hours on the other node, and holds the memory of its list meanwhile.
+		s.lead(b, "")
 		x.Expect("CONFIG SET search_timeout 50ms", "OK")
-		gone := s.Dial(a)
+		gone, leader := s.Dial(a), s.Dial(b)
 		if err := gone.Send("FT.AGGREGATE", "i", "*", "APPLY", "split('"+strings.Repeat("x,", 1000)+"')", "AS", "a", "APPLY", "@a", "AS", "b",
 			"APPLY", "@a", "AS", "c", "APPLY", "@a", "AS", "d", "GROUPBY", "4", "@a", "@b", "@c", "@d", "TIMEOUT", "0"); err != nil {
 			s.Fatal(err)
 		}
+		isOver := func() bool {
+			return strings.Contains(testkit.Must(s, leader, "INFO", "search").Text(), "search_used_memory_queries:0\r")
+		}
+		testkit.Eventually(s, "the query to begin", func() bool { return !isOver() })
 		gone.Close()
-		asker := s.Dial(a)
-		testkit.AwaitReply(s, asker, "cmdstat_ft.aggregate", "INFO", "commandstats")
+		testkit.Eventually(s, "the query to end with its client", isOver)
 	})
 }
 
