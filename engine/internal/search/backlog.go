@@ -45,6 +45,19 @@ type walk struct {
 	ahead  int
 	// seen of about so many keys.
 	seen, keys int
+	// failed has short keys that could not be indexed since the walk began, up to failedKeysMax. The walk would count them again.
+	failed map[string]bool
+}
+
+const failedKeysMax, failedKeyBytesMax = 1024, 256
+
+func (w *walk) noteFailure(key []byte) {
+	if !w.isUnderWay || len(key) == 0 || len(key) > failedKeyBytesMax || len(w.failed) == failedKeysMax {
+		return
+	} else if w.failed == nil {
+		w.failed = map[string]bool{}
+	}
+	w.failed[string(key)] = true
 }
 
 var (
@@ -93,12 +106,15 @@ func (x *indexer) walk(p *part) {
 	w := &p.walk
 	for range 4 {
 		w.cursor, w.keys = x.shard.ScanStored(p.index.database, w.cursor, func(e keyspace.Entry) {
-			if w.seen++; p.index.isDocument(e) && p.Covers(e.Key()) {
+			if w.seen++; p.index.isDocument(e) && p.Covers(e.Key()) && !w.failed[string(e.Key())] {
 				p.Enqueue(p.Admit(e.Key()))
 				w.ahead++
 			}
 		})
-		if w.isUnderWay = w.cursor != 0; !w.isUnderWay || w.ahead >= walkAhead {
+		if w.isUnderWay = w.cursor != 0; !w.isUnderWay {
+			w.failed = nil
+		}
+		if !w.isUnderWay || w.ahead >= walkAhead {
 			w.ticket, w.ahead = p.Ticket(), 0
 			return
 		}

@@ -241,7 +241,8 @@ func (x *indexer) read(p *part, e keyspace.Entry, u *inverted.Update, bytesMax i
 // noteFailure keeps for FT.INFO why a document stays out of the index. wrong may be nil.
 func (p *part) noteFailure(key []byte, wrong error) {
 	if wrong != nil && wrong != errFiltered {
-		p.failures, p.lastFailure, p.lastFailedKey = p.failures+1, wrong.Error(), string(key[:min(len(key), 256)])
+		p.failures, p.lastFailure, p.lastFailedKey = p.failures+1, wrong.Error(), string(key[:min(len(key), failedKeyBytesMax)])
+		p.walk.noteFailure(key)
 	}
 }
 

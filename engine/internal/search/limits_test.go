@@ -79,6 +79,20 @@ func TestBuildWaitsForMemory(t *testing.T) {
 	}
 }
 
+func TestDocumentThatIsWrittenDuringABuildFailsOnce(t *testing.T) {
+	c := serve(t, 1).Dial(t)
+	for _, line := range []string{"MULTI", "FT.CREATE ix SCHEMA n NUMERIC", "HSET wrong n x", "HSET mended n x", "EXEC", "HSET mended n 1"} {
+		do(t, c, line)
+	}
+	if found := count(t, c, "ix", "*"); found != 1 {
+		t.Errorf("%d documents were found", found)
+	}
+	info := do(t, c, "FT.INFO ix").Elems
+	if failures := info[1+slices.IndexFunc(info, func(v resp.Value) bool { return v.Text() == "hash_indexing_failures" })].Int; failures != 2 {
+		t.Errorf("%d failures were counted", failures)
+	}
+}
+
 func TestDroppingWithDocumentsBuildsNothing(t *testing.T) {
 	const documents = 3000
 	for name, before := range map[string][]string{
