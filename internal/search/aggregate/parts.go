@@ -54,6 +54,9 @@ func (p *Plan) Merging() *Plan {
 	for i, whole := range s.reducers {
 		merging := *whole
 		merging.begin, merging.column, s.reducers[i] = dividedOf(whole).merge, len(s.columns)+i, &merging
+		if merging.by >= 0 { // the state also has what the value was chosen by
+			merging.by = merging.column
+		}
 	}
 	rest.steps[0], rest.Width = &s, s.width
 	return &rest
