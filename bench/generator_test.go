@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"net"
 	"path/filepath"
 	"runtime"
 	"strings"
@@ -190,12 +189,7 @@ func TestNonsenseIsAnError(t *testing.T) {
 }
 
 func TestRefusedConnectionIsAnError(t *testing.T) {
-	ours, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	ours.Close()
-	if _, err := Run(t.Context(), Target{Network: "tcp", Address: ours.Addr().String()}, tiny("set")); err == nil {
+	if _, err := Run(t.Context(), Target{Network: "tcp", Address: loopback(testkit.FreePort(t))}, tiny("set")); err == nil {
 		t.Error("no error")
 	}
 }

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"hyperkv/internal/client"
+	"hyperkv/internal/freeport"
 	"hyperkv/resp"
 )
 
@@ -186,7 +187,7 @@ func startOnce(ctx context.Context, s Server, dir string, keep bool, timeout tim
 	p := &process{
 		server: s, dir: dir, keep: keep, output: &tail{}, patience: stopTimeout,
 	}
-	port, err := freePort()
+	port, err := freeport.Reserve()
 	if err != nil {
 		p.leave()
 		return nil, err
@@ -320,16 +321,6 @@ func (p *process) leave() {
 // control opens a connection for commands beside the load.
 func (p *process) control(ctx context.Context) (*client.Conn, error) {
 	return dial(ctx, p.target, controlTimeout)
-}
-
-// freePort asks the kernel for a port that nobody uses now.
-func freePort() (int, error) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		return 0, err
-	}
-	defer l.Close()
-	return l.Addr().(*net.TCPAddr).Port, nil
 }
 
 // launcher starts all children from one thread that lives as long as the

@@ -5,14 +5,15 @@ import (
 	"errors"
 	"log/slog"
 	"maps"
-	"net"
 	"os"
+	"strconv"
 	"time"
 
 	"github.com/redis/go-redis/v9"
 
 	"hyperkv/cmd/hyperkv/server"
 	"hyperkv/internal/config"
+	"hyperkv/internal/freeport"
 )
 
 // withServer runs use with a new server, which has a free port and a temporary folder. Your program needs
@@ -51,13 +52,8 @@ func withServer(ctx context.Context, settings map[string]string, use func(*redis
 }
 
 func freePort() (string, error) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		return "", err
-	}
-	defer l.Close()
-	_, port, err := net.SplitHostPort(l.Addr().String())
-	return port, err
+	port, err := freeport.Reserve()
+	return strconv.Itoa(port), err
 }
 
 // until waits for something that happens in the background.

@@ -174,6 +174,7 @@ var allowed = []struct {
 	{"internal/shell", nil},
 	{"internal/processors", nil},
 	{"internal/openfiles", nil},
+	{"internal/freeport", nil},
 	{"internal/uring", nil},
 	{"internal/prefetch", nil},
 	{"internal/liblmdb", nil},
@@ -210,7 +211,7 @@ var allowed = []struct {
 	{"internal/familykit", []string{"engine", "shard", "shard/object", "resp", "internal/..."}},
 	{"internal/arrows", nil},
 	{"internal/systemtest/...", []string{"internal/testkit"}},
-	{"examples", []string{"cmd/hyperkv/server", "internal/config"}},
+	{"examples", []string{"cmd/hyperkv/server", "internal/config", "internal/freeport"}},
 	{"python", nil},
 	{"deploy/monitoring", nil},
 }

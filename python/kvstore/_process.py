@@ -69,8 +69,13 @@ def _installed_binary(site: pathlib.Path) -> str | None:
 
 
 def free_port() -> int:
-    """A TCP port that nobody uses at the moment."""
-    with socket.create_server(("127.0.0.1", 0)) as listener:
+    """An unused TCP port, reserved for a server that is yet to start.
+
+    A closed connection stays on the port in TIME_WAIT, for a minute on Linux. Meanwhile the kernel gives the port neither
+    to an outgoing connection nor to a listener that asks for any port. The server sets SO_REUSEADDR, and can bind it.
+    """
+    with socket.create_server(("127.0.0.1", 0)) as listener, socket.create_connection(listener.getsockname()):
+        listener.accept()[0].close()  # TIME_WAIT falls to the end that closes first
         return int(listener.getsockname()[1])
 
 

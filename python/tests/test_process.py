@@ -38,6 +38,13 @@ class Start(unittest.TestCase):
             self.refused(config(self, port=first.port, log_file=folder(self) + "/log"), "in use")
             self.refused(first.config, str(first.get_info()["server"]["process_id"]))
 
+    def test_free_port_is_kept_for_its_server(self) -> None:
+        # Linux draws from about 7,000 ports, so it would repeat a dozen of 400 that were merely closed.
+        ports = [_process.free_port() for _ in range(400)]
+        self.assertEqual(len(set(ports)), len(ports))
+        with SyncHyperKVServer(config(self, port=ports[0])) as server:
+            self.assertEqual(server.port, ports[0])
+
     def test_every_field_is_a_setting(self):
         here = pathlib.Path(folder(self))
         (here / "hyperkv.yaml").write_text("databases: 3\nmax_connections: 5\ntimeout: 6\n")
