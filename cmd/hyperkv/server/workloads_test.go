@@ -2,8 +2,10 @@ package server_test
 
 import (
 	"cmp"
+	"fmt"
 	"io"
 	"net"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -75,6 +77,14 @@ redis.register_function('take', function(keys, args)
   return redis.call('hincrby', keys[2], 'count', 1)
 end)`
 
+const (
+	// workloadVector is printable, and as FLOAT32 has 8 numbers within the range of the documents' vectors.
+	workloadVector   = "aaa@aaaAzzz@zzzA000@000AmmmAmmm@"
+	workloadDocument = `{"title":"word%d and term%d","kind":"kind%d","price":%d,"owner":{"name":"x"},"v":[%d,%d,%d,%d,%d,%d,%d,%d]}`
+	workloadIndex    = `FT.CREATE documents ON JSON PREFIX 1 doc: SCHEMA $.title AS title TEXT $.kind AS kind TAG $.price AS price NUMERIC
+		$.v AS v VECTOR HNSW 6 TYPE FLOAT32 DIM 8 DISTANCE_METRIC L2`
+)
+
 // BenchmarkWorkloads is what the server does most. `make profile` has the compiler learn from it.
 // Each workload runs for the same time, so the number of workloads on a path is its weight.
 func BenchmarkWorkloads(b *testing.B) {
@@ -113,6 +123,33 @@ func BenchmarkWorkloads(b *testing.B) {
 			return strings.Contains(testkit.Must(b, replica, "INFO", "replication").Text(), "master_link_status:up")
 		})
 		runWorkloads(b, primary, keys, append(builtinLoads("set", "mset"), collectionsLoad, transactionLoad)...)
+	})
+	b.Run("sites", func(b *testing.B) {
+		ports := []int{testkit.FreePort(b), testkit.FreePort(b)}
+		var sites []string
+		for i, port := range ports {
+			sites = append(sites, serve(b, 2, map[string]string{
+				"site_id": strconv.Itoa(1 + i), "site_port": strconv.Itoa(port), "site_peers": fmt.Sprintf("%d=127.0.0.1:%d", 2-i, ports[1-i]),
+			}))
+		}
+		for _, address := range sites {
+			testkit.AwaitReply(b, dial(b, "tcp", address), "state=connected", "INFO", "crdt")
+		}
+		runWorkloads(b, sites[0], keys, append(builtinLoads("set", "incr", "sadd", "hset"), mixedSizesLoad, collectionsLoad)...)
+	})
+	b.Run("documents", func(b *testing.B) {
+		address := serve(b, 2, nil)
+		c := dial(b, "tcp", address)
+		const documents = 10_000
+		for i := range documents {
+			testkit.Must(b, c, "JSON.SET", fmt.Sprintf("doc:%012d", i), "$", fmt.Sprintf(workloadDocument, i%97, i%1009, i%7, i, i%11, i%13, i%17, i%19, i%23, i%29, i%31, i%37))
+		}
+		runWorkloads(b, address, documents, mixLoad("members", "JSON.GET doc:__rand_int__ $.title", `JSON.SET doc:__rand_int__ $.owner.name '"__field__"'`, "JSON.GET doc:__rand_int__"))
+		testkit.Must(b, c, strings.Fields(workloadIndex)...)
+		testkit.Must(b, c, "FT.SEARCH", "documents", "*")
+		runWorkloads(b, address, documents,
+			mixLoad("search", `FT.SEARCH documents "word5 @kind:{kind3} @price:[100 9000]"`, "FT.SEARCH documents term77", "JSON.NUMINCRBY doc:__rand_int__ $.price 1"),
+			mixLoad("knn", `FT.SEARCH documents "*=>[KNN 10 @v $q EF_RUNTIME 40]" RETURN 1 __v_score DIALECT 2 PARAMS 2 q `+workloadVector))
 	})
 }
 
