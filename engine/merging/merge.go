@@ -90,6 +90,9 @@ func (k *key) merge(in *keyMessage, x meeting) (changed bool) {
 		k.liftSketchExpiry(&text)
 	}
 	for i := range in.members {
+		if i%membersAhead == 0 {
+			k.prefetchMembers(in.members[i:min(i+membersAhead, len(in.members))])
+		}
 		if m := &in.members[i]; (x.whole || cleared || !m.place.Within(x.Mine)) && !isInner(m.name) {
 			k.mergeMember(k.change(m.name), &m.place, &x)
 		}

@@ -4,6 +4,7 @@ import (
 	"unsafe"
 
 	"hyperkv/internal/prefetch"
+	"hyperkv/shard"
 )
 
 // Writes are spread over hundreds of partitions, and a frame has about one key of each. The state of a partition has left the
@@ -56,4 +57,20 @@ func (o *Outlet) prefetchForGather(partition int) {
 	prefetchAll(o.book.partitions[partition])
 	prefetchAll(o.peers[partition])
 	o.changed.prefetchStart(partition)
+}
+
+// membersAhead is how many members of a message are prefetched together. Each has a path into the data and one into the ledger.
+const membersAhead = shard.MembersNear / 2
+
+// prefetchMembers asks for what merging some members into a large collection reads.
+func (k *key) prefetchMembers(members []member) {
+	if len(members) < 2 {
+		return
+	}
+	c, hash := &k.reader, shard.Hash(k.name)
+	for i := 0; i < len(members) && c.PathToMember(k.database, k.name, hash, members[i].name[1:]); i++ {
+	}
+	for i := 0; i < len(members) && c.PathToMember(tableOf(k.database, membersTable), k.name, hash, members[i].name); i++ {
+	}
+	c.FollowPaths()
 }

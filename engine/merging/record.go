@@ -296,7 +296,7 @@ func (k *key) sendable(shown ledger.Value) bool {
 // announce tells the links that a member, or the head if there is no name, has a dot that others may not have seen.
 // Those of other sites are passed on only if they do not arrive otherwise.
 func (k *key) announce(member []byte, dot ledger.Dot, sent []byte, own bool) {
-	n := named{dot, k.database, k.name, member, sent}
+	n := named{dot: dot, database: k.database, key: k.name, member: member, sent: sent}
 	for _, o := range k.outlets {
 		o.note(k.partition.number, &n, k.reader.FirstHash, own)
 	}

@@ -36,6 +36,8 @@ type named struct {
 	key, member []byte
 	// sent is the head or the place as it was to be sent when it got the dot, if that was at hand.
 	sent []byte
+	// index is its place among the names that take has read.
+	index int
 }
 
 // rollBytesKept is how much memory the names of a partition keep when there are none.
@@ -47,7 +49,7 @@ func (n *named) append(dst []byte) []byte {
 }
 
 func readNamed(r *ledger.Reader) named {
-	return named{ledger.Dot(r.Word()), r.Number(shard.LedgerFirst), r.Text(), r.Text(), r.Text()}
+	return named{dot: ledger.Dot(r.Word()), database: r.Number(shard.LedgerFirst), key: r.Text(), member: r.Text(), sent: r.Text()}
 }
 
 func (r *roll) add(partition int, n named) { r.addHashed(partition, &n, 0) }
@@ -96,13 +98,18 @@ func (r *roll) prune(partition int, seen ledger.Vector) {
 func (r *roll) take(dst []named, partition int, skipped ledger.Vector) []named {
 	for in := (ledger.Reader{Bytes: r.names(partition)}); in.More(); {
 		if n := readNamed(&in); skipped == nil || !skipped.Has(n.dot) {
+			n.index = len(dst)
 			dst = append(dst, n)
 		}
 	}
 	r.set(partition, r.names(partition)[:0])
 	if len(dst) > 1 {
-		slices.Reverse(dst) // of two with one dot the later counts
-		slices.SortStableFunc(dst, func(a, b named) int { return cmp.Or(compareNamed(a, b), cmp.Compare(b.dot.Number(), a.dot.Number())) })
+		slices.SortFunc(dst, func(a, b named) int {
+			if order := compareNamed(a, b); order != 0 {
+				return order
+			}
+			return cmp.Or(cmp.Compare(b.dot.Number(), a.dot.Number()), b.index-a.index) // of two with one dot the later counts
+		})
 		dst = slices.CompactFunc(dst, func(a, b named) bool { return compareNamed(a, b) == 0 })
 	}
 	return dst
