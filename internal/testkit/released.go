@@ -23,10 +23,13 @@ cp "$2/persist/backend/lmdb/binding_system.go" persist/backend/lmdb/binding_powe
 sed -i.orig /SetSafeContext/d netio/transit.go
 go build -buildvcs=false -pgo=off -tags poll_opt,lmdb_system -gcflags 'hyperkv/...=-N -l -dwarf=false' -ldflags '-s -w' -o hyperkv ./cmd/hyperkv`
 
-// LastReleaseCommit is release 0.4.0.
-const LastReleaseCommit = "55302a5"
+// LastReleaseCommit is release 0.5.0.
+const LastReleaseCommit = "8aeb63b"
 
-// lastReleaseBuild is releasedBuild for LastReleaseCommit, with the tag $3 of an LMDB binding.
+// commitWithoutJSON is release 0.4.0, the last one that cannot read JSON documents.
+const commitWithoutJSON = "55302a5"
+
+// lastReleaseBuild is releasedBuild for 0.4.0 and later, with the tag $3 of an LMDB binding.
 const lastReleaseBuild = `
 git -C "$2" archive -o "$PWD/source.tar" "$1"
 tar -xf source.tar
@@ -36,6 +39,7 @@ go build -buildvcs=false -pgo=off -tags "poll_opt,$3" -gcflags 'hyperkv/...=-N -
 var (
 	buildReleasedOnce    = sync.OnceValues(func() (string, error) { return buildCommit(ReleasedCommit, releasedBuild) })
 	buildLastReleaseOnce = sync.OnceValues(func() (string, error) { return buildCommit(LastReleaseCommit, lastReleaseBuild) })
+	buildWithoutJSONOnce = sync.OnceValues(func() (string, error) { return buildCommit(commitWithoutJSON, lastReleaseBuild) })
 )
 
 // ReleasedBinary returns the path of a hyperkv built from ReleasedCommit. The file lies beside that of Binary, and is built only
@@ -49,6 +53,12 @@ func ReleasedBinary(t testing.TB) string {
 func LastReleaseBinary(t testing.TB) string {
 	t.Helper()
 	return binaryOfCommit(t, LastReleaseCommit, buildLastReleaseOnce)
+}
+
+// BinaryWithoutJSON is ReleasedBinary for release 0.4.0.
+func BinaryWithoutJSON(t testing.TB) string {
+	t.Helper()
+	return binaryOfCommit(t, commitWithoutJSON, buildWithoutJSONOnce)
 }
 
 func binaryOfCommit(t testing.TB, commit string, build func() (string, error)) string {

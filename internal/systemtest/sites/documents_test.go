@@ -37,8 +37,8 @@ func TestDocumentsMergeThroughAKill(t *testing.T) {
 	}
 }
 
-func TestDocumentsWaitForTheUpgradeOfTheLastRelease(t *testing.T) {
-	released := testkit.LastReleaseBinary(t)
+func TestDocumentsWaitForTheUpgradeOfAnOlderSite(t *testing.T) {
+	released := testkit.BinaryWithoutJSON(t)
 	all := newSites(t, 2)
 	today, old := all[0], all[1]
 	today.startWith([]string{"--data-dir", today.dir})
@@ -75,7 +75,7 @@ func TestDocumentsWaitForTheUpgradeOfTheLastRelease(t *testing.T) {
 }
 
 func TestSiteGoesBackOnceItsDocumentsAreDeleted(t *testing.T) {
-	released := testkit.LastReleaseBinary(t)
+	released := testkit.BinaryWithoutJSON(t)
 	all := startSites(t, 2)
 	a, b := all[0], all[1]
 	a.await("OK", "JSON.SET", "k", "$", "[1]")

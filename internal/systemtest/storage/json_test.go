@@ -116,8 +116,8 @@ func TestStoredDocumentsOpen(t *testing.T) {
 }
 
 // The last release must not start without the documents or the indexes, as if they had never been written.
-func TestLastReleaseOpensDataOnlyWithoutDocuments(t *testing.T) {
-	released := testkit.LastReleaseBinary(t)
+func TestOlderReleaseOpensDataOnlyWithoutDocuments(t *testing.T) {
+	released := testkit.BinaryWithoutJSON(t)
 	t.Parallel()
 	for _, name := range []string{"memory", anyReal(t)} {
 		t.Run(name, func(t *testing.T) {
