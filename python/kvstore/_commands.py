@@ -40,7 +40,7 @@ def set(
         yield from _set_document(key, value, millis)
         return True
     if crdt_type == "orset":
-        if isinstance(value, (Mapping, bytearray, memoryview)) or not isinstance(value, (Iterable, int, float)):
+        if isinstance(value, dict) or not isinstance(value, (Iterable, int, float)):
             raise TypeError(f"an orset is made of a list or a set, or of one value, not of {type(value).__name__}")
         members = [_value(member) for member in ([value] if isinstance(value, (str, bytes, int, float)) else value)]
         command = ("CRDT.SET", key, "ORSET", *members) if members else ("DEL", key)

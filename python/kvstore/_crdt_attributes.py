@@ -10,6 +10,8 @@ from typing import Any, NamedTuple
 CONTENT = "__content__"
 """The name under which the content of a built-in base class, such as the items of a dict, counts as an attribute."""
 
+SCALARS = frozenset({str, int, float, bool, bytes, type(None)})
+
 _IMMUTABLE_TYPE = 1 << 8  # the flag of a type that is written in C
 _DEPTH_MAX = 4  # of alike(); objects that differ only below that depth pass for alike
 
@@ -102,6 +104,13 @@ def remove_attribute(value: object, name: str) -> None:
         del vars(value)[name]
 
 
+def equal(one: object, other: object) -> bool:
+    try:
+        return (one == other) is True
+    except Exception:  # an item's __eq__ is the user's, and a cycle has no end
+        return False
+
+
 def alike(one: Any, other: Any, depth: int = 0) -> bool:
     """Equality for objects that may lack __eq__. Two locks are alike, and so are two functions."""
     if type(one) is not type(other):
@@ -113,6 +122,6 @@ def alike(one: Any, other: Any, depth: int = 0) -> bool:
     if type(one) in (list, tuple):
         return len(one) == len(other) and all(alike(a, b, depth + 1) for a, b in zip(one, other, strict=True))
     if any("__eq__" in vars(base) for base in type(one).__mro__[:-1]):
-        return (one == other) is True
+        return equal(one, other)
     names = [*getattr(one, "__dict__", ()), *slots(one.__class__)]
     return all(alike(getattr(one, name, None), getattr(other, name, None), depth + 1) for name in names)

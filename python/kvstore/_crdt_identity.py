@@ -1,435 +1,312 @@
-"""Keeps two writers from counting under one replica ID.
+"""Serves the classes that count under a replica ID of their own, instead of writer_id().
 
-A textbook CRDT has a part that says whose copy it is, and files its counts or tags under that replica ID. The ID is stored
-with the state, or set by from_dict(), so every reader would have the same ID, and a merge would keep only the greater of
-their counts. A part is a replica ID if merge() does not replicate it, and if either it is an attribute named node_id or the
-change function is seen to count under it. The part may be an attribute, or lie in a dict or a sequence.
+Such an ID is stored with the state, so every writer has the same ID, and a merge keeps only the greatest of their counts.
+But the same attribute may be plain data. So a change first runs on the value as it is stored, and that result stands, unless
+it conflicts with another writer:
 
-At a site, a change runs under the first of these that works:
+1. The change has written a number or a numbered tag under a part that merge() does not replicate.
+2. The part is not this writer's alone, and there is an ID to take its place: that of initial(), or for a node_id the writer ID.
+3. Further runs prove that the change counts under the part, so that one of two concurrent changes would be lost.
 
-1. The site's writer ID, in place of each node_id. That ID is also safe after a restore. A change that has no further effect
-   when it is made twice counts nothing, so a node_id that the state knows may be data, and is kept.
-2. The IDs of the caller's initial() value, into which the stored state is merged. This serves a type with fixed members,
-   an ID that is no str, and an ID of another name, whose meaning is the caller's.
-
-The write is refused if the ID is another site's. _crdt_reads.py does the same for a value that was read and is merged back.
+Then the result under the other ID is stored. An entry under a node_id need not be a count if initial() names another node_id.
+Nothing here refuses a write.
 """
 
 import contextlib
 import functools
 import re
 import uuid
-from collections.abc import Callable, Hashable, Iterator
-from typing import Any, Generic, NamedTuple, Self
+from collections.abc import Callable, Iterator
+from typing import Any, Generic, NamedTuple, TypeVar
 
 from ._crdt_attributes import CONTENT
-from ._crdt_paths import ABSENT, SEQUENCES, Above, Path, assign, ends_walk, objects, own_attributes, part, show, split, walk
-from ._crdt_value import CRDTValue, V, changed, copied, merged, needs_no_arguments
+from ._crdt_paths import ABSENT, Entries, Parts, Path, assign, children, entries, objects, part, show, split
+from ._crdt_value import CRDTValue, V, changed, constructed, copied, merged, needs_no_arguments, warn_once
 
-IDs = dict[Path, Any]
-Change = Callable[[V], object]
+T = TypeVar("T")
 
-_NODE_ID = "node_id"
-_SCALARS = (str, int, float, bytes, uuid.UUID)
-_DIGITS = re.compile("[0-9]+")
-_NO_MEMBER = (LookupError, ValueError, AttributeError)  # what a type with fixed members raises for another ID
-_ID_LENGTH_MAX = 64  # of a label that is cut from an ID
+NODE_ID = "node_id"
+_ID_TYPES = frozenset({str, int, float, bytes, uuid.UUID, type(None)})
+_SETTINGS_MAX, _SETTINGS_DEPTH_MAX = 32, 4  # a larger or deeper container is data, and is not searched for an ID
+_SEQUENCE_MAX = 10**9  # a greater number in a tag is a time or random, so no other writer makes the same tag
+_NUMBERED = re.compile(r"(?<![0-9])[0-9]{1,9}$|^[0-9]{1,9}[\W_]")
+_PROSE = re.compile(r"\s[^\W\d]|[^\W\d]\s")
 
 
-class SharedIDError(TypeError):
-    """A change would count under a replica ID that is not the writer's own."""
+def possible_ids(item: Any, path: Path = (), depth: int = 0) -> Iterator[tuple[Path, Any]]:
+    """Each part that has the type of a replica ID. A flat tuple is one ID."""
+    is_object = isinstance(item, CRDTValue)
+    if type(item) in _ID_TYPES or not is_object and isinstance(item, tuple) and _ID_TYPES.issuperset(map(type, item)):
+        if path[-1] != CONTENT:
+            yield path, item
+    elif depth <= _SETTINGS_DEPTH_MAX and (is_object or isinstance(item, dict | list | tuple) and len(item) <= _SETTINGS_MAX):
+        for step, inner in children(item).items():
+            yield from possible_ids(inner, (*path, step), depth + 1)
 
-    @classmethod
-    def of(cls, value_class: type, path: Path, replica_id: object) -> Self:
-        name = show(value_class, path)
-        return cls(
-            f"{name} is {replica_id!r} at more than one site, so a merge would lose changes: count under writer_id() in "
-            "crdt_update(), or pass an initial= that gives each site its own ID"
-        )
+
+def _other_id(item: Any, step: int = 1) -> Any:
+    if isinstance(item, tuple):
+        return tuple.__new__(type(item), [_other_id(inner, step) for inner in item])
+    if isinstance(item, uuid.UUID):
+        return uuid.UUID(int=item.int ^ step)
+    return item + step if type(item) in (int, float) else b"other%d" % step if type(item) is bytes else f"other{step}"
+
+
+def unreplicated(cls: type[CRDTValue], state: str, ids: Parts) -> Parts:
+    """Those of the parts on which two copies that differ in them do not agree after a merge."""
+
+    def is_replicated(path: Path, *items: Any) -> bool:
+        try:
+            pairs = ([assign(cls.deserialize(state), {path: item}) for item in order] for order in (items, items[::-1]))
+            left, right = (part(merged(*pair), path) for pair in pairs)
+        except Exception:  # merge() is the user's, and may insist that two copies agree on a setting
+            return True
+        return bool(left == right and left in items)
+
+    return {path: item for path, item in ids.items() if not is_replicated(path, _other_id(item), _other_id(item, 2))}
+
+
+def node_ids(value: CRDTValue) -> Parts:
+    found = {(*path, NODE_ID): children(holder).get(NODE_ID, ABSENT) for path, holder in objects(value)}
+    return {path: item for path, item in found.items() if type(item) in _ID_TYPES or isinstance(item, tuple)}
+
+
+def _spells(label: object, item: Any) -> bool:
+    """Reports whether a label is an ID, the ID's beginning, or a tag such as "node-1:7". A sentence is no tag."""
+    if isinstance(item, tuple):
+        return any(_spells(label, inner) for inner in item)
+    if type(label) is not str or not label or item in (None, "", b""):
+        return type(label) is type(item) and label == item
+    if type(item) in (int, float):
+        return str(item) in label and str(item) in re.findall(r"[0-9]+(?:\.[0-9]+)?", label)
+    for text in [item.hex(), item.decode("latin-1")] if type(item) is bytes else [str(item), str(item).replace("-", "") or "-"]:
+        if text in label and not _PROSE.search(label.replace(text, "")) or text.lower().startswith(label.lower()):
+            return True
+    return False
+
+
+def _is_number(label: Any) -> bool:
+    return abs(label) < _SEQUENCE_MAX if type(label) is int else type(label) is str and bool(_NUMBERED.search(label))
+
+
+def counts(written: Entries, item: Any) -> Parts:
+    """The numbers and numbered tags that lie under an ID."""
+    found = {}
+    for path, (leaf, labels) in written.items():
+        if any(_spells(label, item) for label in labels):
+            if type(leaf) in (int, float) or sum(map(_is_number, labels)) > (item in labels and _is_number(item)):
+                found[path] = leaf
+    return found
+
+
+def labelling(value: CRDTValue, written: Entries) -> Parts:
+    """The unchanged parts of a value under which the entries have counts."""
+    found: Parts = {}
+    for holder in {split(path)[0] for path in written} | {()} if written else ():
+        found.update(possible_ids(part(value, holder), holder))
+    # In a container that the change has written to, only an entry with a name can be an ID.
+    changing = {path[:-1] for path in written if not isinstance(path[-1], str)}
+    found = {path: item for path, item in found.items() if path[:-1] not in changing or type(path[-1][0]) is type(item) is str}
+    return {path: item for path, item in found.items() if path not in written and counts(written, item)}
+
+
+def warn_of_sharing(cls: type, ids: Parts) -> None:
+    for path in ids:
+        advice = "if several writers count under that ID, counts are lost, so count under writer_id() in crdt_update()"
+        warn_once(cls, f"numbers change under {show(cls, path)}: {advice}")
 
 
 class Site(NamedTuple):
-    """The site of a write, with the encoded states of the key's fields. A single server has the number 0."""
+    """The site of a write, with the encoded states of all fields of the key and of the site's own. A single server is site 0."""
 
     number: int
     writer: str
+    states: list[str]
     own_states: list[str]
-    other_states: list[str]
+
+    @property
+    def has_other_writers(self) -> bool:
+        return len(self.own_states) < len(self.states)
 
 
 class Update(NamedTuple, Generic[V]):
     before: V
     after: V
-    caller_ids: IDs
-    """The IDs under which the change has counted, other than the writer ID."""
-    taken_over: bool = False
-    """Whether one of these IDs is the stored one, because initial() names none."""
-    is_only_replica: bool = False
-    """Whether the change has run in the stored copy of a single server, so that local state belongs to that copy."""
+    replaced: Parts
+    """The IDs that the change has seen in place of the stored ones."""
+    suspects: Parts
+    """The stored parts under which the change may have counted."""
 
 
-def _is_id(item: object) -> bool:
-    """Reports whether an item has the type of a replica ID. A flat tuple is one ID."""
-    if type(item) is tuple or isinstance(item, tuple) and not isinstance(item, CRDTValue):
-        return bool(item) and all(inner is None or type(inner) in _SCALARS for inner in item)
-    return type(item) in _SCALARS
+class _Lazy(Generic[T]):
+    """functools.cached_property without the lock that all objects share in Python 3.11, and that a fork could leave held."""
+
+    def __init__(self, method: Callable[[Any], T]) -> None:
+        self._method = method
+
+    def __get__(self, holder: object, _: object = None) -> T:
+        result = vars(holder)[self._method.__name__] = self._method(holder)
+        return result
 
 
-def _candidates(value: CRDTValue) -> Iterator[tuple[Path, Any]]:
-    """Each part that could be a replica ID."""
-    for path, item in walk(value, _is_id):
-        if path[-1] != CONTENT and _is_id(item) or path[-1] == _NODE_ID and isinstance(item, Hashable):
-            yield path, item
+class Change(Generic[V]):
+    """One change of one stored value. Making the object runs the change once."""
 
+    def __init__(self, before: V, function: Callable[[V], object], site: Site, initial: Callable[[], V] | None) -> None:
+        self.before, self.function, self.site, self.writer, self.initial = before, function, site, site.writer, initial
+        self.cls, self.state = type(before), before.serialize()
+        self.after = self.run(self.state, {})
 
-def _ids(value: CRDTValue) -> IDs:
-    return dict(_candidates(value))
+    def run(self, state: str, ids: Parts) -> V:
+        return changed(assign(self.cls.deserialize(state), ids), self.function, self.writer)
 
+    @_Lazy
+    def _default(self) -> V | None:
+        return self.cls() if needs_no_arguments(self.cls) else None
 
-def _copy_with(value: V, ids: IDs) -> V:
-    """A copy that has these IDs, whether or not they are stored."""
-    return assign(copied(value), ids)
-
-
-def _other_id(item: Any, step: int) -> Any:
-    if isinstance(item, tuple):
-        return tuple.__new__(type(item), [_other_id(inner, step) for inner in item])
-    if isinstance(item, uuid.UUID):
-        return uuid.UUID(int=item.int ^ step)
-    if type(item) in (int, float):
-        return item + step
-    return b"other%d" % step if type(item) is bytes else f"other{step}"
-
-
-def _other(ids: IDs, step: int) -> IDs:
-    """Different IDs of the same types."""
-    return {path: _other_id(item, step) for path, item in ids.items()}
-
-
-def _unreplicated(value: CRDTValue, ids: IDs, newer: CRDTValue | None = None) -> IDs:
-    """Those of the parts that merge() does not carry from one copy to another. newer is the value after a change.
-
-    A merge of two equal states may keep either side's data. So a part of a container, which is data as a rule, must also
-    stay behind when the other side lacks its entry, and when the other side is older.
-    """
-    entries = {path: item for path, item in ids.items() if not isinstance(path[-1], str)}
-    local = _not_restored(value, entries)
-    if newer is not None:
-        local = _left_alone(value, newer, local)
-    return _left_alone(value, value, {path: item for path, item in ids.items() if path in local or path not in entries})
-
-
-def _not_restored(value: CRDTValue, entries: IDs) -> IDs:
-    """Those of the parts that merge() does not bring to a copy that lacks them, or lacks a container around them."""
-    for depth in range(1, max((len(split(path)[1]) for path in entries), default=0)):
-        removals: IDs = {}
-        for path in entries:
-            if (end := len(split(path)[0]) + depth) < len(path):
-                container = part(value, path[:end])
-                removals |= {path[: end + 1]: ABSENT} if isinstance(container, dict) else {path[:end]: []}
-        with contextlib.suppress(Exception):  # merge() is the user's, and may need the entry
-            if removals:
-                lacking = [_copy_with(value, removals) for _ in range(3)]
-                given, alone = _ids(merged(lacking[0], copied(value))), _ids(merged(lacking[1], lacking[2]))
-                entries = {path: item for path, item in entries.items() if given.get(path) != item or alone.get(path) == item}
-    return entries
-
-
-def _left_alone(value: CRDTValue, peer: CRDTValue, ids: IDs) -> IDs:
-    """Those of the parts on which two values that differ in them do not agree after a merge."""
-    if not ids:
-        return {}
-    one, two = _other(ids, 1), _other(ids, 2)
-    try:
-        left = _ids(merged(_copy_with(value, one), _copy_with(peer, two)))
-        right = _ids(merged(_copy_with(peer, two), _copy_with(value, one)))
-    except Exception:  # merge() is the user's, and may insist that two copies agree on a setting
-        return {} if len(ids) == 1 else {path: item for path, item in ids.items() if _left_alone(value, peer, {path: item})}
-    replicated = {path for path in ids if left.get(path) == right.get(path) and left.get(path) in (one[path], two[path])}
-    return {path: item for path, item in ids.items() if path not in replicated}
-
-
-def local_parts(value: CRDTValue) -> IDs:
-    """The IDs and settings of a value: the parts that could be an ID, and that merge() does not replicate."""
-    return _unreplicated(value, _ids(value))
-
-
-def find_node_ids(value: CRDTValue) -> IDs:
-    return _unreplicated(value, _named_node_id(value))
-
-
-def _named_node_id(value: CRDTValue) -> IDs:
-    found = {(*path, _NODE_ID): own_attributes(holder).get(_NODE_ID, ABSENT) for path, holder in objects(value)}
-    return {path: item for path, item in found.items() if item is not ABSENT and isinstance(item, Hashable)}
-
-
-def _labels(old: Any, new: Any, above: Above = ()) -> Iterator[Any]:
-    """The keys, indexes, tags and names of numbers under which the new state differs from the old one."""
-    if type(new) in (int, float) or ends_walk(new, above):
-        return
-    above = (*above, id(new))
-    if isinstance(new, CRDTValue):
-        had = own_attributes(old) if isinstance(old, CRDTValue) else {}
-        for name, item in own_attributes(new).items():
-            if type(item) in (int, float) and item != had.get(name):
-                yield name
-            yield from _labels(had.get(name), item, above)
-    elif old == new:
-        return
-    elif isinstance(new, dict):
-        for key, item in new.items():
-            if not isinstance(old, dict) or key not in old or old[key] != item:
-                yield key
-                yield from _labels(None, key, above)
-                yield from _labels(old.get(key) if isinstance(old, dict) else None, item, above)
-    elif isinstance(new, set | frozenset):
-        for item in new - old if isinstance(old, set | frozenset) else new:
-            yield from _labels(None, item, above)
-    elif isinstance(new, SEQUENCES):
-        olds = list(old) if isinstance(old, SEQUENCES) else []
-        for index, item in enumerate(new):
-            if len(olds) == len(new) and olds[index] != item:
-                yield index
-            if isinstance(new, tuple):
-                yield item
-            yield from _labels(olds[index] if index < len(olds) else None, item, above)
-    elif isinstance(new, str | bytes | uuid.UUID):
-        yield new
-
-
-def _mentions(ids: IDs, old: CRDTValue, new: CRDTValue) -> set[tuple[Path, int]]:
-    """Each ID that labels a difference, with the index if it is a tuple.
-
-    An ID may also be within a tag such as "node-1:7", and a label may be the beginning of an ID, in any case.
-    """
-    if not ids:
-        return set()
-    labels = {label for label in _labels(old, new) if type(label) in _SCALARS}
-    words = [label.decode("latin-1") if type(label) is bytes else label for label in labels if type(label) in (str, bytes)]
-    texts = "\0".join(words)
-    numbers, beginnings = set(_DIGITS.findall(texts)), {word.lower() for word in words if 0 < len(word) <= _ID_LENGTH_MAX}
-    lengths = set(map(len, beginnings))
-
-    @functools.lru_cache(maxsize=None, typed=True)
-    def is_mentioned(item: Any) -> bool:
-        if type(item) is int:
-            return item in labels or item.bit_length() <= 128 and str(item) in numbers
-        spellings = [item.hex(), item.decode("latin-1")] if type(item) is bytes else [str(item)]
-        spellings += [item.hex] if type(item) is uuid.UUID else []
-        if item in labels or item is not None and any(text and text in texts for text in spellings):
-            return True
-        return type(item) is str and any(item[:length].lower() in beginnings for length in lengths)
-
-    pieces = ((path, enumerate(item if isinstance(item, tuple) else [item])) for path, item in ids.items())
-    return {(path, index) for path, items in pieces for index, item in items if is_mentioned(item)}
-
-
-def _mentioned(ids: IDs, old: CRDTValue, new: CRDTValue) -> IDs:
-    paths = {path for path, _ in _mentions(ids, old, new)}
-    return {path: item for path, item in ids.items() if path in paths}
-
-
-def _counts(value: CRDTValue, replica_id: object) -> list[Any]:
-    """The numbers that the state has under an ID as their key or index."""
-    return [item for path, item in walk(value, _is_id) if path[-1] == (replica_id,) and isinstance(item, int | float)]
-
-
-def _counted_under(before: V, after: V, change: Change[V], writer: str, own: IDs) -> IDs:
-    """The parts under which a change has counted, given the IDs that were assigned for it.
-
-    Runs the change again only if one of the parts labels its result.
-    """
-    unchanged = {path: item for path, item in _mentioned(_ids(before), before, after).items() if part(after, path) == item}
-    if not (suspects := _unreplicated(before, unchanged, after)):
-        return {}
-    elsewhere, twice = changed(_copy_with(before, own), change, writer + "'"), before
-    with contextlib.suppress(Exception):  # a change may refuse to be made twice
-        twice = changed(_copy_with(after, own), change, writer)
-
-    def collides(replica_id: object) -> bool:
-        """A change is lost if another site gets the same result from it, although making it twice has a further effect."""
-        old, new, theirs, again = (_counts(value, replica_id) for value in (before, after, elsewhere, twice))
-        if old != new:  # whatever else the change does, such as noting the time
-            return theirs == new != again
-        return elsewhere.serialize() == after.serialize() != twice.serialize()
-
-    def moves_with(path: Path) -> bool:
-        other = _other({path: suspects[path]}, 1)
-        trial = _copy_with(_copy_with(before, own | other), own | other)  # from_dict() may derive more from the ID
-        try:
-            moved = changed(_copy_with(trial, own | other), change, writer)
-        except _NO_MEMBER:
-            return True  # the type has fixed members
-        return bool(_mentions(other, trial, moved) - _mentions(other, before, after))
-
-    return {path: item for path, item in suspects.items() if collides(item) and moves_with(path)}
-
-
-def _under_writer_id(before: V, change: Change[V], writer: str, node_ids: IDs) -> V | None:
-    """The changed value, or None if the type cannot count under the writer ID."""
-    if not all(item is None or type(item) is str for item in node_ids.values()):
+    @_Lazy
+    def start(self) -> V | None:
+        """The caller's empty value, if there is one."""
+        with contextlib.suppress(Exception):  # initial() may be there to refuse a missing key
+            return constructed(self.cls, self.initial) if self.initial else self._default
         return None
-    try:
-        after = changed(_copy_with(before, dict.fromkeys(node_ids, writer)), change, writer)
-    except _NO_MEMBER:
-        return None  # if the change itself is at fault, it raises again under the caller's ID
-    assign(after, {path: node_ids[path] for path, item in _ids(after).items() if path in node_ids and item == writer})
-    if writer in after.serialize() and writer not in merged(copied(before), copied(after)).serialize():
-        return None  # merge() takes only the members that it knows
-    return after
 
+    @_Lazy
+    def _written(self) -> Entries:
+        """What the change has written, other than under the writer ID."""
+        return {path: entry for path, entry in entries(self.before, self.after).items() if self.writer not in repr(entry[1])}
 
-def _counts_nothing(before: V, after: V, change: Change[V], writer: str, node_ids: IDs) -> bool:
-    """Reports whether a change gives the same result when it is tried again, and when it is made twice."""
-    state = after.serialize()
-    with contextlib.suppress(Exception):  # a change may refuse to be made twice
-        results = (_under_writer_id(value, change, writer, node_ids) for value in (after, before))
-        return all(result is not None and result.serialize() == state for result in results)
-    return False
+    def update(self) -> Update[V]:
+        """A single server serializes all changes, so they may share the stored ID, unless initial() names another node_id."""
+        if self.site.number:
+            return self._among_writers()
+        if self.initial and self.site.states and any(self._given(*found) != found[1] for found in node_ids(self.before).items()):
+            return self._among_writers()._replace(suspects={})
+        return Update(self.before, self.after, {}, {})
 
+    def _among_writers(self) -> Update[V]:
+        suspects = labelling(self.before, self._written)
+        # An earlier write has proved the conflict.
+        if suspects and all(path[-1] == NODE_ID and self._has_moved(item) for path, item in suspects.items()):
+            if update := self._counted_under(dict.fromkeys(suspects, self.writer)):
+                return update
+        filed = self._filed_under_another_node_id()
+        if not (ids := suspects | filed):
+            return Update(self.before, self.after, {}, {})
+        has_all = all(part(self.start, path) is not ABSENT for path in ids)  # then the empty value serves, and is smaller
+        ids = unreplicated(self.cls, self.start.serialize() if self.start is not None and has_all else self.state, ids)
+        suspects = {path: item for path, item in suspects.items() if path in ids}
+        shared = {path: item for path, item in suspects.items() if self._is_shared(path, item)}
+        given = {path: own for path, item in shared.items() if (own := self._given(path, item)) != item}
+        writers = {path: self.writer for path, item in shared.items() if path[-1] == NODE_ID and isinstance(item, str | None)}
+        for own in [given | writers, given] if writers else [given]:
+            if update := self._counted_under({path: item for path, item in own.items() if self.is_count(ids[path])}):
+                return update
+        if own := {path: self._stable_id(path) for path in filed if path in ids}:
+            with contextlib.suppress(Exception):  # a type with fixed members raises for another ID
+                return self._under(own)
+        return Update(self.before, self.after, {}, suspects)
 
-def _is_filed_by_merge(before: V, after: V, writer: str, node_ids: IDs) -> bool:
-    """Reports whether merge() files the other side's change under its node_id, as for an own count that is kept apart."""
+    def _given(self, path: Path, stored: Any) -> Any:
+        """The caller's ID. An object that initial() lacks, such as a counter in a map, takes the ID of the same name."""
+        found = (part(self.start, where) for where in (path, split(path)[1]))
+        return next((item for item in found if item not in (ABSENT, None, "")), stored)
 
-    def received(value: V) -> str:
-        return assign(merged(copied(before), _copy_with(value, dict.fromkeys(node_ids, writer))), node_ids).serialize()
+    def _has_moved(self, item: Any) -> bool:
+        """Reports whether each count under an ID lies beside one under a writer ID of this site, as after an earlier conflict."""
+        writer = re.compile(rf"(?<![0-9]){self.site.number}-[0-9a-f]{{16}}")
 
-    with contextlib.suppress(Exception):  # merge() is the user's, and may refuse the ID
-        state = received(after)
-        return writer in state and state != received(before)
-    return False
+        def has_writer(keys: object) -> bool:
+            return isinstance(keys, dict | set | list) and any(writer.search(str(key)) for key in keys)
 
+        paths = counts(self._written, item)
+        return all(any(has_writer(part(self.before, path[:end])) for end in range(1, len(path))) for path in paths)
 
-def _unless_default(start: V | None, node_ids: IDs) -> V | None:
-    """The caller's empty value, unless each of its class has the same node_id, which then names nobody."""
-    if start is None or not needs_no_arguments(type(start)):
-        return start
-    default = type(start)()
-    return None if all(part(default, path) == part(start, path) for path in node_ids) else start
+    def _is_shared(self, path: Path, item: Any) -> bool:
+        """Reports whether another writer may count under the stored value of a part."""
+        given, default = self._given(path, item), part(self._default, path)
+        if item == default or path[-1] == NODE_ID and self._has_moved(item):
+            return True
+        if given == item and self.site.has_other_writers and part(self.start, path) == item:
+            # The caller has named the ID, so it is the caller's until another site is seen to count under it.
+            own = [self.cls.deserialize(state) for state in self.site.own_states]
+            return bool(counts(entries(functools.reduce(merged, own) if own else self.start, self.before), item))
+        if given != item and self.start is not None and part(start := copied(self.start), path) == given:
+            alone, joined = (merged(copied(start), other) for other in (copied(start), self.cls.deserialize(self.state)))
+            if part(joined, path) == item != part(alone, path):
+                return False  # merge() has brought the part, as the data of a later version
+        return self.site.has_other_writers or given not in (item, default)
 
+    def _filed_under_another_node_id(self) -> Parts:
+        """Each node_id that is a key or a member in the state, or in a new tag, although initial() names another."""
+        return {
+            path: item for path, item in (node_ids(self.before) if self.initial else {}).items()
+            if self._given(path, item) not in (item, part(self._default, path))
+            and (counts(self._written, item) or any((item,) in key for key in self._written | entries(None, self.before)))
+        }
 
-def _under_caller_ids(before: V, change: Change[V], writer: str, ids: IDs, initial: Callable[[], V | None]) -> Update[V]:
-    start = initial()
-    given = {} if start is None else _ids(start)
-    # An object that initial() lacks, such as a counter in a map, takes the ID that initial() has under the same name.
-    by_name = {split(path)[1]: item for path, item in reversed(given.items())}
-    own = {path: given.get(path, by_name.get(split(path)[1], item)) for path, item in ids.items()}
-    if start is not None and own != ids:
-        before = assign(merged(copied(before), copied(start)), own)
-    after = changed(_copy_with(before, own), change, writer)
-    counted = _counted_under(before, after, change, writer, own)
-    return Update(before, after, counted, taken_over=any(split(path)[1] not in by_name for path in counted))
+    def _stable_id(self, path: Path) -> Any:
+        """The caller's ID, or the writer ID if each call of initial() draws another, which would add an entry per write."""
+        is_drawn = part(constructed(self.cls, self.initial), path) != part(self.start, path)
+        return self.writer if is_drawn and type(part(self.start, path)) is str else self._given(path, None)
 
+    @_Lazy
+    def _repeated(self) -> tuple[Entries, Entries]:
+        """What the change writes when it is tried again, and when it is made a second time."""
+        again, twice = {}, {}
+        with contextlib.suppress(Exception):  # a change may refuse to be made twice
+            state = self.after.serialize()
+            if twice := entries(self.after, merged(self.cls.deserialize(state), self.run(state, {}))):
+                again = entries(self.before, self.run(self.state, {}))
+        return again, twice
 
-def change_at_site(before: V, change: Change[V], writer: str, initial: Callable[[], V | None]) -> Update[V]:
-    """Makes a change under an ID of this site's own. initial returns the caller's empty value, if there is one."""
-    if node_ids := find_node_ids(before):
-        after = _under_writer_id(before, change, writer, node_ids)
-        if after is None:
-            return _under_caller_ids(before, change, writer, node_ids, initial)
-        if writer not in after.serialize():
-            if _is_filed_by_merge(before, after, writer, node_ids):
-                return Update(before, after, node_ids)
-        elif writer not in before.serialize() and _counts_nothing(before, after, change, writer, node_ids):
-            start = _unless_default(initial(), node_ids)
-            given = node_ids if start is None else {path: part(start, path) for path in node_ids}
-            if given == node_ids or labels_state(given, before):  # an ID that is new may be another at each call
-                return _under_caller_ids(before, change, writer, node_ids, lambda: start)
-    else:
-        after = changed(copied(before), change, writer)
-    if ids := _counted_under(before, after, change, writer, {}):
-        return _under_caller_ids(before, change, writer, node_ids | ids, initial)
-    return Update(before, after, {})
+    def is_count(self, item: Any) -> bool:
+        """Reports whether two writers would write the same under an ID, although one writer's second change adds to it."""
+        first, again, twice = (counts(written, item) for written in (self._written, *self._repeated))
+        has_new_tag = bool(twice.keys() - first.keys())
+        return any(first[path] == again[path] if path in twice else has_new_tag for path in first.keys() & again.keys())
 
+    def moves_with(self, path: Path, item: Any) -> bool:
+        """Reports whether the change reads the label of its count from a part, instead of matching the part by chance."""
+        try:
+            moved = entries(self.before, self.run(self.state, {path: _other_id(item)}))
+            return counts(moved, item) != counts(self._written, item)
+        except (LookupError, ValueError, AttributeError):  # the type has fixed members
+            return True
 
-def change_on_single_server(before: V, change: Change[V], writer: str, initial: Callable[[], V] | None) -> Update[V]:
-    """A single server serializes all changes, so they may share the stored ID, unless initial() names another node_id."""
-    if initial is not None and (node_ids := find_node_ids(before)):
-        start = initial()
-        if type(start) is type(before) and any(node_ids.get(path, item) != item for path, item in _ids(start).items()):
-            return change_at_site(before, change, writer, lambda: start)
-    return Update(before, changed(copied(before), change, writer), {}, is_only_replica=True)
+    def _under(self, own: Parts) -> Update[V]:
+        before, state = self.before, self.state
+        is_callers = any(item != self.writer for item in own.values())
+        if is_callers and self.start is not None and any(len(path) > 1 for path in entries(before, self.start)):
+            before = merged(self.cls.deserialize(state), copied(self.start))  # the constructor may have made the ID's entry
+            state = before.serialize()
+        after = self.run(state, own)
+        stored = {path: part(before, path) for path, item in own.items() if part(after, path) == item}
+        return Update(before, assign(after, stored), own, {})
 
+    def _counted_under(self, own: Parts) -> Update[V] | None:
+        """The change under other IDs, if the count moves to them. The writer ID must also leave all other data as it was."""
+        if not own:
+            return None
+        try:
+            update = self._under(own)
+            written = entries(update.before, update.after)
+            new = {path for item in own.values() for path in counts(written, item) if written[path] != self._written.get(path)}
+            if all(part(self.before, path) is ABSENT for path in new):  # merge() may take only the members that it knows
+                if new.isdisjoint(entries(update.before, merged(self.cls.deserialize(self.state), copied(update.after)))):
+                    return None
+        except Exception:  # a type with fixed members raises for another ID
+            return None
+        if self.writer not in own.values():
+            return update
+        # Entries without an ID in them must be the same under both IDs, unless they differ in each run, as a time does.
+        ids = [*own.values(), *(part(self.before, path) for path in own)]
 
-def require_own(cls: type[V], ids: IDs, site: Site, start: Callable[[], V | None], taken_over: bool = False) -> None:
-    """Raises SharedIDError for an ID that is another site's. start returns the caller's empty value, if there is one.
+        def data(found: Entries) -> Parts:
+            rest = {path: entry for path, entry in found.items() if not any(_spells(x, item) for x in entry[1] for item in ids)}
+            return {path: leaf if type(leaf) is str else None for path, (leaf, _) in rest.items()}
 
-    A stored ID is another site's if the field of another site has it, and no field of this site. An ID that is not stored
-    is another site's if that site has counts under it that this site has never written.
-    """
-    if not ids or not site.other_states:
-        return
-    own, others = ([cls.deserialize(state) for state in states] for states in (site.own_states, site.other_states))
-    stored = _stored(functools.reduce(merged, map(copied, own + others)), ids)
-    for path, item in ids.items():
-        if path in stored:
-            ours, theirs = (any(part(field, path) == item for field in fields) for fields in (own, others))
-            shared = taken_over or theirs and not ours
-        else:
-            known = own if (blank := start()) is None else [*own, blank]
-            shared = _has_more_under(item, known, others)
-        if shared:
-            raise SharedIDError.of(cls, path, item)
-
-
-def _stored(value: CRDTValue, ids: IDs) -> IDs:
-    """Those of the IDs that the encoding keeps. from_dict() sets the others."""
-    other = _other(ids, 1)
-    try:
-        restored = copied(_copy_with(value, other))
-    except Exception:  # to_dict() is the user's, and may need an ID of the original type
-        return ids
-    return {path: item for path, item in ids.items() if part(restored, path) in (other[path], ABSENT)}
-
-
-def _has_more_under(replica_id: object, known: list[V], others: list[V]) -> bool:
-    """Reports whether the other values add something under an ID to the known values."""
-    old = functools.reduce(merged, map(copied, known)) if known else None
-    new = functools.reduce(merged, map(copied, known + others))
-    if counts := _counts(new, replica_id):
-        return list(filter(None, counts)) != list(filter(None, [] if old is None else _counts(old, replica_id)))
-    holders = {path: ABSENT for path, item in _candidates(new) if item == replica_id and isinstance(path[-1], str)}
-    return any(has_word(label, replica_id) for label in _labels(old, assign(new, holders)))
-
-
-def differing_node_ids(source: V, target: V) -> IDs:
-    """The node_id attributes of source in whose place target has another."""
-    differing = {path: item for path, item in _named_node_id(source).items() if part(target, path) not in (item, ABSENT)}
-    return _unreplicated(source, differing)
-
-
-def unreplicated_ids(read: V, written: V, accepts: Callable[[Path, Any], bool]) -> IDs:
-    """The parts that both values have, that accepts() takes for a replica ID, and that merge() does not replicate."""
-    common = {path: item for path, item in _candidates(read) if accepts(path, item) and part(written, path) == item}
-    return _unreplicated(read, common, written)
-
-
-def continues(stored: V, written: V, result: V) -> bool:
-    """Reports whether a value has added to the stored one under the stored ID. result is the merge of the two."""
-    return bool(_unreplicated(stored, _common_ids(_mentioned(_ids(stored), stored, result), written), written))
-
-
-def has_id(parts: IDs, old: V, new: V) -> bool:
-    """Reports whether one of the parts is a node_id, or labels a difference."""
-    ids = {path: item for path, item in parts.items() if _is_id(item)}
-    return any(path[-1] == _NODE_ID for path in parts) or bool(_mentioned(ids, old, _copy_with(new, dict.fromkeys(ids))))
-
-
-def labels_state(parts: IDs, value: CRDTValue) -> bool:
-    """Reports whether a value has something under one of the parts, other than the parts themselves."""
-    ids = {path: item for path, item in parts.items() if _is_id(item)}
-    labels = set(filter(_is_id, _labels(None, _copy_with(value, dict.fromkeys(ids)))))
-    return any(has_word(label, item) for item in ids.values() for label in labels)
-
-
-def has_word(label: object, replica_id: object) -> bool:
-    """Reports whether a label is an ID, or a tag with the ID as a word. "node-1" is no word of "node-10:7"."""
-    if type(label) is str and type(replica_id) is str and replica_id and replica_id in label:
-        return bool(re.search(rf"(?<![^\W_]){re.escape(replica_id)}(?![^\W_])", label))
-    return label == replica_id
-
-
-def _common_ids(ids: IDs, value: CRDTValue) -> IDs:
-    """Those of the IDs that a value has too. A number may equal a key by chance, so it counts only as a node_id."""
-    named = {path: item for path, item in ids.items() if type(item) not in (int, float) or path[-1] == _NODE_ID}
-    return {path: item for path, item in named.items() if part(value, path) == item}
+        old, moved = data(self._written), data(written)
+        if self.writer in repr(moved) or old != moved and old == data(self._repeated[0]):
+            return None
+        return update

@@ -8,8 +8,19 @@ from collections.abc import Callable
 
 from . import _crdt_identity as identity
 from . import _crdt_local as local
-from ._crdt_paths import ABSENT, Parts, assign, objects, part, split
-from ._crdt_value import CRDTValue, V, changed, check_class, constructed, copied, merged, storable
+from ._crdt_paths import ABSENT, Parts, assign, entries, objects, part, show, split
+from ._crdt_value import (
+    CRDTValue,
+    V,
+    changed,
+    check_class,
+    class_attribute_message,
+    class_containers,
+    constructed,
+    copied,
+    ignored_value_message,
+    merged,
+)
 
 _SITES = 3
 _STEPS = 12  # changes and merges in one round
@@ -32,13 +43,14 @@ class _State:
         self._ids: Parts = {}  # by the path within the innermost CRDTValue, because a change may make more such objects
 
     def learn_empty(self, value: CRDTValue) -> None:
-        self._constants = identity.local_parts(value)
+        self._constants = identity.unreplicated(type(value), value.serialize(), dict(identity.possible_ids(value)))
 
-    def learn_change(self, update: identity.Update[V]) -> None:
+    def learn_change(self, update: identity.Update[V], ids: Parts) -> None:
         for path in list(self._constants):
             if part(update.before, path) != part(update.after, path):
                 del self._constants[path]
-        for path, item in (identity.find_node_ids(update.after) | update.caller_ids).items():
+        node_ids = identity.unreplicated(type(update.after), update.after.serialize(), identity.node_ids(update.after))
+        for path, item in (node_ids | ids).items():
             self._ids.setdefault(split(path)[1], item)
 
     def __call__(self, value: CRDTValue) -> object:
@@ -49,6 +61,11 @@ class _State:
         state = json.loads(value.serialize())
         state.pop("node_id", None)
         return state
+
+
+def _change_at(site: int, before: V, function: Callable[[V], object], start: V) -> identity.Change[V]:
+    """A change at a site that has received the whole value from other sites."""
+    return identity.Change(before, function, identity.Site(site + 1, f"site{site}", [before.serialize()], []), lambda: start)
 
 
 def _require_no_hidden_id(starts: list[V], change: Callable[[V], object]) -> None:
@@ -65,7 +82,7 @@ def _require_no_hidden_id(starts: list[V], change: Callable[[V], object]) -> Non
         return changed(merged(copy.deepcopy(starts[site]), copied(stored)), change, f"site{site}")
 
     def from_store(site: int, before: V) -> V:
-        return identity.change_at_site(copied(before), change, f"site{site}", lambda: starts[site]).after
+        return _change_at(site, before, change, starts[site]).update().after
 
     try:
         stored = join(*starts)
@@ -81,6 +98,32 @@ def _require_no_hidden_id(starts: list[V], change: Callable[[V], object]) -> Non
         f"{type(stored).__name__} has a replica ID that crdt_update() cannot find, so all sites would count under one ID and "
         "a merge would lose changes: count under writer_id()"
     )
+
+
+def _require_no_local_state(change: identity.Change[V], update: identity.Update[V]) -> None:
+    """Raises LawError if the next change has another effect without the parts that a site cannot keep, unlike with a cache."""
+    before, after = update.before, update.after
+    outcome = local.merge(copied(before), before.serialize(), after, copied(after), lambda: change.start)
+    state, lost = outcome.result.serialize(), outcome.left_alone | outcome.reset
+
+    def effect(parts: Parts) -> Parts:
+        kept = {path: item if item is ABSENT else copy.deepcopy(item) for path, item in parts.items()}
+        value = change.run(state, update.replaced | kept)
+        return dict(entries(outcome.result, copied(assign(value, {path: part(outcome.result, path) for path in lost}))))
+
+    for path in lost:
+        try:
+            first, without, second = effect(lost), effect({other: lost[other] for other in lost.keys() - {path}}), effect(lost)
+        except Exception:  # the change is the user's, and may refuse to be made again
+            continue
+        # What differs between two equal runs, such as the time, says nothing.
+        stable = first.keys() & second.keys()
+        if first == second != without or any(key not in without or first[key] == second[key] != without[key] for key in stable):
+            raise LawError(
+                f"{show(change.cls, path)} is changed, but merge() or to_dict() leaves it out, so the next change would start "
+                "from its old value: keep it in a merged dict under writer_id(), or store and merge a sequence number with max()"
+            )
+    local.warn_of_loss(change.cls, lost)
 
 
 def check_laws(
@@ -104,6 +147,7 @@ def check_laws(
         raise ValueError(f"rounds must be 1 or more, not {rounds}")
     rng, state = random.Random(seed), _State()
     seen = observe or state
+    declared = {name: repr(item) for name, item in class_containers(cls).items()}
 
     def join(a: V, b: V) -> V:
         return copied(merged(copied(a), copied(b)))
@@ -119,27 +163,35 @@ def check_laws(
 
         def repeatable(value: V) -> object:
             rng.setstate(draws)
-            return change(value, rng)
+            result = change(value, rng)
+            if message := ignored_value_message(value, result):
+                raise LawError(message)
+            return result
 
-        update = identity.change_at_site(before, repeatable, f"site{site}", lambda: start)
-        drawn = rng.getstate()
-        for path, own in update.caller_ids.items():
+        made = _change_at(site, before, repeatable, start)
+        drawn, update = rng.getstate(), made.update()
+        for name, item in class_containers(cls).items():
+            if declared.get(name) != repr(item) and part(update.after, (name,)) is ABSENT:
+                raise LawError(class_attribute_message(cls, name))
+        ids = {path: item for path, item in update.suspects.items() if made.is_count(item) and made.moves_with(path, item)}
+        ids |= {path: item for path, item in update.replaced.items() if item != made.writer and made.is_count(part(before, path))}
+        for path, own in ids.items():
             if counting.setdefault(own, site) != site:
-                raise LawError(str(identity.SharedIDError.of(cls, path, own)))
+                raise LawError(
+                    f"{show(cls, path)} is {own!r} at more than one site, so a merge would lose changes: count under "
+                    "writer_id() in crdt_update(), or pass an initial= that gives each site its own ID"
+                )
         if observe is None:
-            state.learn_change(update)
-        if site == 0 and not update.caller_ids and number < _HIDDEN_ID_ROUNDS:
+            state.learn_change(update, ids)
+        _require_no_local_state(made, update)
+        if site == 0 and not ids and number < _HIDDEN_ID_ROUNDS:
             _require_no_hidden_id(starts, repeatable)
-        try:
-            local.after_change(update.before, update.after, repeatable, f"site{site}", lambda: start, keeps=False)
-        except local.LocalStateError as error:
-            raise LawError(str(error)) from None
         rng.setstate(drawn)
         return update.after
 
     for number in range(rounds):
         starts = [constructed(cls, initial) for _ in range(_SITES)]
-        sites = [storable(start)[1] for start in starts]
+        sites = [copied(start) for start in starts]
         history = list(sites)
         if observe is None and number == 0:
             state.learn_empty(sites[0])

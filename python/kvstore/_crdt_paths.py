@@ -6,32 +6,37 @@ A path is the steps that lead to the part. A step is the name of an attribute, o
 """
 
 import collections
-from collections.abc import Callable, Hashable, Iterator, Mapping
+import functools
+import itertools
+from collections.abc import Hashable, Iterator, Mapping
 from typing import Any
 
-from ._crdt_attributes import CONTENT, attributes, is_immutable, remove_attribute, set_attribute
+from ._crdt_attributes import CONTENT, SCALARS, attributes, equal, is_immutable, remove_attribute, set_attribute
 from ._crdt_value import SHIPPED, CRDTValue, V, attribute_names
 
 Step = str | tuple[Hashable]
 Path = tuple[Step, ...]
 Parts = dict[Path, Any]
+Entries = dict[Path, tuple[Any, tuple[Any, ...]]]  # each with its labels: the keys above it, and the pieces of a tag
 Above = tuple[int, ...]  # the id() of each object that a walk is inside of
 
 ABSENT: Any = object()  # stands for a part that a value lacks
-SCALARS = frozenset({str, int, float, bool, bytes, type(None)})
 SEQUENCES = (list, tuple, collections.deque)
-_DEPTH_MAX = 500  # a walk goes no deeper, and the encoding refuses such a state
+_DEPTH_MAX = 200  # a walk goes no deeper
+_ENTRIES_MAX = 64  # entries() looks at so many differences in one container, and leaves out the rest
 
 
-def own_attributes(value: CRDTValue) -> dict[str, Any]:
-    """The attributes without those of a shipped base class, which looks after its own ID."""
-    shipped = next((attribute_names(base) for base in type(value).__mro__ if base in SHIPPED.values()), None) or frozenset()
-    return {name: item for name, item in attributes(value).items() if name not in shipped}
+@functools.lru_cache(maxsize=256)
+def _shipped_names(cls: type) -> frozenset[str]:
+    return frozenset(name for base in cls.__mro__ if base in SHIPPED.values() for name in attribute_names(base) or ())
 
 
 def children(item: Any) -> dict[Step, Any]:
-    if type(item) not in (dict, list, tuple) and isinstance(item, CRDTValue):
-        return {name: inner for name, inner in own_attributes(item).items()}
+    """The attributes of a shipped class are left out, since that class looks after its own ID."""
+    kind: type = type(item)
+    if kind not in (dict, list, tuple) and isinstance(item, CRDTValue):
+        shipped = _shipped_names(kind)
+        return {name: inner for name, inner in attributes(item).items() if name not in shipped}
     if isinstance(item, dict):
         return {(key,): inner for key, inner in item.items()}
     return {(index,): inner for index, inner in enumerate(item)} if isinstance(item, SEQUENCES) else {}
@@ -42,36 +47,55 @@ def ends_walk(item: object, above: Above) -> bool:
     return id(item) in above or len(above) > _DEPTH_MAX
 
 
-def walk(value: CRDTValue, is_whole: Callable[[Any], bool]) -> list[tuple[Path, Any]]:
-    """Each part that can have no children, or that is_whole() accepts."""
-    found: list[tuple[Path, Any]] = []
-
-    def visit(item: Any, path: Path, above: Above) -> None:
-        for step, inner in children(item).items():
-            if type(inner) in SCALARS or is_whole(inner) or not isinstance(inner, (dict, *SEQUENCES, CRDTValue)):
-                found.append(((*path, step), inner))
-            elif not ends_walk(inner, above):
-                visit(inner, (*path, step), (*above, id(inner)))
-
-    visit(value, (), (id(value),))
-    return found
+def differing(old: Any, new: Any) -> Iterator[tuple[Step, Any, Any]]:
+    """Each child of new that old lacks or has otherwise, as its step, its old value and its new value."""
+    if type(old) is type(new) is dict:  # without a step for each equal entry
+        for key, item in new.items():
+            if item != old.get(key, ABSENT) if type(item) in SCALARS else not equal(item, old.get(key, ABSENT)):
+                yield (key,), old.get(key, ABSENT), item
+        return
+    had = children(old)
+    for step, item in children(new).items():
+        if not equal(item, had.get(step, ABSENT)):
+            yield step, had.get(step, ABSENT), item
 
 
-def leaves(value: CRDTValue, without: Parts) -> Parts:
-    """The parts that have no children. A member of a set counts as a key."""
-    found: Parts = {}
-    for path, item in walk(value, lambda _: False):
-        if not any(path[:end] in without for end in range(1, len(path) + 1)):
-            found |= {(*path, (member,)): True for member in item} if isinstance(item, set | frozenset) else {path: item}
+def _pieces(item: Any) -> tuple[Any, ...]:
+    return tuple(piece for inner in item for piece in _pieces(inner)) if isinstance(item, tuple) else (item,)
+
+
+def entries(old: Any, new: Any) -> Entries:
+    """The numbers, texts, tuples, keys and members that new has and old has not. A member of a set counts as a key."""
+    found: Entries = {}
+
+    def visit(old: Any, new: Any, path: Path, labels: tuple[Any, ...], above: Above) -> None:
+        if type(new) in (int, float):
+            found[path] = new, (*labels, path[-1]) if isinstance(path[-1], str) else labels
+        elif type(new) in SCALARS:
+            found[path] = new, (*labels, new)
+        elif isinstance(new, set | frozenset) and not isinstance(new, CRDTValue):
+            for member in itertools.islice(new - old if isinstance(old, set | frozenset) else new, _ENTRIES_MAX):
+                found[*path, (member,)] = None, labels + _pieces(member)
+        elif not ends_walk(new, above):
+            if path and (old is ABSENT or type(new) is tuple):
+                tag = tuple(piece for piece in _pieces(new) if type(piece) in SCALARS)
+                found[path] = tag, labels + tag
+            for step, was, item in itertools.islice(differing(old, new), _ENTRIES_MAX):
+                key = () if isinstance(step, str) or type(new) is tuple and type(item) not in (int, float) else _pieces(step[0])
+                visit(was, item, (*path, step), labels + key, (*above, id(new)))
+
+    visit(old, new, (), (), ())
     return found
 
 
 def objects(item: Any, path: Path = (), above: Above = ()) -> Iterator[tuple[Path, CRDTValue]]:
-    """Each CRDTValue, nested ones too. Quicker than walk(), since it makes no path for plain data."""
+    """Each CRDTValue, with those that nested_types allows in it."""
     if ends_walk(item, above):
         return
     if is_object := type(item) not in (dict, list, tuple) and isinstance(item, CRDTValue):
         yield path, item
+        if not item.nested_types:
+            return
     if is_object or not SCALARS.issuperset(map(type, item.values() if isinstance(item, dict) else item)):
         for step, inner in children(item).items():
             if type(inner) not in SCALARS and isinstance(inner, (dict, *SEQUENCES, CRDTValue)):
@@ -131,4 +155,5 @@ def split(path: Path) -> tuple[Path, Path]:
 
 
 def show(cls: type, path: Path) -> str:
-    return cls.__name__ + "".join(f".{step}" if isinstance(step, str) else f"[{step[0]!r}]" for step in path if step != CONTENT)
+    """The attributes of a path. Keys are data, and stay out of messages."""
+    return ".".join([cls.__name__, *(step for step in path if isinstance(step, str) and step != CONTENT)])

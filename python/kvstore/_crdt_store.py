@@ -26,32 +26,20 @@ import random
 import re
 import secrets
 from collections.abc import Callable, Mapping
-from typing import Any, NamedTuple, cast
+from typing import Any, NamedTuple
 
 import redis
 
-from . import _crdt_identity as identity
-from . import _crdt_local as local
-from . import _crdt_reads as reads
-from ._crdt_paths import ABSENT, assign, part
-from ._crdt_value import (
-    SHIPPED,
-    CRDTValue,
-    V,
-    check_class,
-    constructed,
-    converts_itself,
-    empty,
-    merged,
-    needs_no_arguments,
-    storable,
-)
+from ._crdt_identity import Site
+from ._crdt_value import SHIPPED, CRDTValue, V, check_class, merged, storable
+from ._crdt_writes import Merging, note_read, updated
 from ._steps import Key, Pause, Steps, ttl_millis
 
 ATTEMPTS = 100
 _BACKOFF_SECONDS_MIN, _BACKOFF_SECONDS_MAX = 0.002, 0.25
 
 _FIELD = re.compile(r"crdt:([0-9]{1,3}):([0-9a-f]{16}):[0-9a-f]{16}")
+_INFO = re.compile(r"\n(run_id|crdt_site_id):(\w+)")
 _CONTENT = re.compile(r'json ("(?:[^"\\]|\\.)*") (.*)', re.DOTALL)
 
 # ARGV: the site's prefix, the new field, its content, the TTL in milliseconds (0 keeps, -1 removes), whether the key
@@ -148,7 +136,7 @@ def _merge_fields(key: Key, fields: list[_Field], cls: type[V]) -> V | None:
     return functools.reduce(merged, states) if states else None
 
 
-def _write(key: Key, cls: type[V], next_value: Callable[[V | None, identity.Site], V], millis: int, attempts: int) -> Steps[V]:
+def _write(key: Key, cls: type[V], next_value: Callable[[V | None, Site], V], millis: int, attempts: int) -> Steps[V]:
     if attempts < 1:
         raise ValueError(f"attempts must be 1 or more, not {attempts}")
     backoff = _BACKOFF_SECONDS_MIN
@@ -157,22 +145,18 @@ def _write(key: Key, cls: type[V], next_value: Callable[[V | None, identity.Site
             yield Pause(random.uniform(0, backoff))
             backoff = min(2 * backoff, _BACKOFF_SECONDS_MAX)
         fields = yield from _read(key)
-        info = yield ("INFO", "server", "crdt")  # after the read, so that restored data never gets an earlier run_id
+        # After the read, so that restored data never gets an earlier run_id. Under this name, redis-py leaves the reply unparsed.
+        info = dict(_INFO.findall(_text((yield ("INFO server", "crdt")))))
         site = int(info.get("crdt_site_id", 0))
         lineage = next((field.lineage for field in fields if field.site == site), secrets.token_hex(8))
         digest = hashlib.sha256(f"{lineage}:{info['run_id'] if site else ''}".encode()).hexdigest()
-        here = identity.Site(
-            number=site,
-            writer=f"{site}-{digest[:16]}",
-            own_states=[field.state for field in fields if field.site in (site, 0)],
-            other_states=[field.state for field in fields if field.site not in (site, 0)],
-        )
+        own = [field for field in fields if field.site in (site, 0)]
+        here = Site(site, f"{site}-{digest[:16]}", [field.state for field in fields], [field.state for field in own])
         state, value = storable(next_value(_merge_fields(key, fields, cls), here))
         prefix, content = f"crdt:{site}:", f"json {json.dumps(cls.crdt_name)} {state}"
         name = f"{prefix}{lineage}:{secrets.token_hex(8)}"
-        replaced = [field.name for field in fields if field.site in (site, 0)]
-        if (yield ("EVAL", _REPLACE, 1, key, prefix, name, content, millis, int(bool(fields)), *replaced)):
-            reads.note_read(value, [state])
+        if (yield ("EVAL", _REPLACE, 1, key, prefix, name, content, millis, int(bool(fields)), *(field.name for field in own))):
+            note_read(value, [state])
             return value
     raise ContentionError(f"key {key!r} was changed by other clients during each of {attempts} attempts")
 
@@ -182,7 +166,7 @@ def crdt_get(key: Key, cls: type[V]) -> Steps[V | None]:
     check_class(cls)
     fields = yield from _read(key)
     if (value := _merge_fields(key, fields, cls)) is not None:
-        reads.note_read(value, [field.state for field in fields])
+        note_read(value, [field.state for field in fields])
     return value
 
 
@@ -206,28 +190,8 @@ def crdt_update(
     must have no other effects. Without ttl, the key keeps its TTL.
     """
     check_class(cls)
-    start = _start(cls, initial)
-
-    def next_value(stored: V | None, site: identity.Site) -> V:
-        before = empty(cls, initial) if stored is None else stored
-        if site.number:
-            update = identity.change_at_site(before, change, site.writer, start)
-            identity.require_own(cls, update.caller_ids, site, start, update.taken_over)
-        else:
-            update = identity.change_on_single_server(before, change, site.writer, None if stored is None else initial)
-        if converts_itself(cls):
-            storable(update.after)  # the merge could hide what the encoding loses
-        # The merge drops a change that merge() would undo, whether or not another site has a field.
-        if cls in SHIPPED.values():  # which have no local state
-            return merged(update.before, update.after)
-        return local.after_change(update.before, update.after, change, site.writer, start, update.is_only_replica)
-
+    next_value = functools.partial(updated, cls, change, initial)
     return (yield from _write(key, cls, next_value, ttl_millis(ttl) or _KEEP_TTL, attempts))
-
-
-def _start(cls: type[V], initial: Callable[[], V] | None) -> Callable[[], V | None]:
-    """A function that returns the caller's empty value, if there is one."""
-    return functools.cache(lambda: constructed(cls, initial) if initial or needs_no_arguments(cls) else None)
 
 
 def set_value(key: Key, value: CRDTValue, ttl: float | None) -> Steps[CRDTValue]:
@@ -238,45 +202,8 @@ def set_value(key: Key, value: CRDTValue, ttl: float | None) -> Steps[CRDTValue]
 def _merge_into(key: Key, value: V, millis: int, attempts: int) -> Steps[V]:
     if not isinstance(value, CRDTValue):
         raise TypeError(f"expected a CRDTValue, not {type(value).__name__}")
-    cls, (state, written) = type(value), storable(value)
-    borrowed, start = reads.borrowed(value), _start(cls, None)
-    read = cast("V | None", borrowed.read)
-    edits = None if read is None or cls in SHIPPED.values() else local.edits(read, written, start)
-
-    def overtaken() -> ContentionError:
-        return ContentionError(
-            f"another client has counted under the ID in key {key!r} since this {cls.__name__} was read: use crdt_update()"
-        )
-
-    def next_value(stored: V | None, site: identity.Site) -> V:
-        if stored is None:
-            return cls.deserialize(state)
-        if borrowed.is_overtaken(stored, site, start):
-            raise overtaken()
-        if cls in SHIPPED.values():  # which have no local state
-            return merged(stored, cls.deserialize(state))
-        outcome = local.merge(stored, written, start)
-        # Local state belongs to the stored copy if the value was read from that copy, or has counted under the stored ID.
-        if read is not None and edits is not None:
-            if site.number or edits.has_new_id:
-                edits.drop(cls)
-                return outcome.result
-            if any(part(stored, path) not in (part(read, path), ABSENT) for path in edits.numbers):
-                raise overtaken()
-            return assign(outcome.result, edits.parts)
-        if not site.number and outcome.left_alone and identity.continues(stored, written, outcome.result):
-            return assign(outcome.result, outcome.left_alone)
-        return outcome.result
-
-    result = yield from _write(key, cls, next_value, millis, attempts)
-    reads.note_merged(value, state)
-    if edits is not None and edits.has_new_id:
-        reads.note_own_id(value)
-    # The result becomes the copy of the writer who has merged, so that the writer can go on counting in it.
-    if ids := identity.differing_node_ids(written, result):
-        reads.note_own_id(assign(result, ids))
-        assign(result, local.merge(result, written, start).left_alone)
-    return result
+    merging = Merging(value)
+    return merging.finish((yield from _write(key, type(value), merging.next_value, millis, attempts)))
 
 
 def shipped_value(key: Key) -> Steps[Any]:

@@ -12,12 +12,13 @@ import functools
 import inspect
 import math
 import os
-import secrets
+import pickle
 import threading
 import time
 from collections.abc import Callable, Hashable, Iterator, Mapping
 from typing import Any, ParamSpec, Self, TypeVar
 
+from ._crdt_attributes import SCALARS
 from ._crdt_value import SHIPPED, CRDTValue, canonical, current_writer
 
 P = ParamSpec("P")
@@ -54,9 +55,11 @@ def _count(item: object) -> int:
 
 
 def _counts(data: Mapping[str, int]) -> dict[str, int]:
-    if not all(isinstance(writer, str) for writer in data):
-        raise ValueError("a node ID is a str")
-    return {writer: _count(count) for writer, count in data.items()}
+    for writer, count in data.items():
+        if not isinstance(writer, str):
+            raise ValueError("a node ID is a str")
+        _count(count)
+    return dict(data)
 
 
 def _seconds(item: object) -> float:
@@ -77,7 +80,7 @@ def _raise_counts(counts: dict[str, int], other: Mapping[str, int]) -> None:
 
 
 def _nonzero(counts: Mapping[str, int]) -> dict[str, int]:
-    return {writer: count for writer, count in counts.items() if count}
+    return dict(counts) if all(counts.values()) else {writer: count for writer, count in counts.items() if count}
 
 
 @functools.lru_cache(maxsize=256)
@@ -98,9 +101,9 @@ class _Shipped(CRDTValue):
     _owner: tuple[object, int] | None = None
 
     def __init__(self, node_id: str | None = None) -> None:
-        if not isinstance(node_id, str | None):
+        if node_id is not None and not isinstance(node_id, str):
             raise TypeError(f"node_id is a str, not {type(node_id).__name__}")
-        self.node_id = node_id or secrets.token_hex(8)
+        self.node_id = node_id or os.urandom(8).hex()
         self._drawn_id = None if node_id else self.node_id
         self._owner = _process, id(self)
 
@@ -134,7 +137,7 @@ class _Shipped(CRDTValue):
     def _draw_ids(self) -> None:
         """Replaces the random IDs that a copy has from its original."""
         if self.node_id == self._drawn_id:
-            self.node_id = self._drawn_id = secrets.token_hex(8)
+            self.node_id = self._drawn_id = os.urandom(8).hex()
 
     def _peer(self, other: object) -> Self:
         if isinstance(other, dict):
@@ -285,32 +288,50 @@ def _stamp_after(seen: Stamp, writer: str) -> Stamp:
     return logical, counter, writer
 
 
+def _detached(item: Any) -> Any:
+    """copy.deepcopy(), several times quicker for plain data."""
+    if type(item) is dict:
+        return {key: inner if type(inner) in SCALARS else _detached(inner) for key, inner in item.items()}
+    if type(item) in (list, tuple, set):
+        return type(item)([inner if type(inner) in SCALARS else _detached(inner) for inner in item])
+    return copy.deepcopy(item)
+
+
+def _fingerprint(item: Any) -> bytes | str:
+    """Differs after any change of the item. A pickle is far quicker than the encoding, and is never stored."""
+    try:
+        return pickle.dumps(item)
+    except Exception:  # the encoding says what is wrong with the item
+        return canonical(item)
+
+
 class LWWRegister(_Shipped):
     """One value. A write replaces the writes that it has seen; of concurrent writes, the last one wins.
 
     Changing the value in place is a write too. It gets its timestamp when the register is next merged or stored.
     """
 
-    _stamped: str | None = None  # for an object that was pickled without it
+    _stamped: bytes | str | None = None  # for an object that was pickled without it
 
     def __init__(self, node_id: str | None = None) -> None:
         super().__init__(node_id)
         self._stamp = _NEVER
         self._value: Any = None
-        self._stamped = canonical(None)  # the value as it was at _stamp
+        self._stamped = _fingerprint(None)  # the value as it was at _stamp
 
     @_locked
     def set(self, value: Any) -> None:
-        self._stamped = canonical(value)  # raises TypeError for what cannot be stored
+        canonical(value)  # raises TypeError for what cannot be stored
+        self._stamped = _fingerprint(value)
         self._stamp, self._value = _stamp_after(self._stamp, self._writer()), value
 
-    def _current(self) -> tuple[Stamp, str]:
-        """The timestamp and the encoding of the value, after stamping a change that was made in place."""
-        text = canonical(self._value)
-        if self._stamped not in (text, None):
+    def _current(self) -> Stamp:
+        """The timestamp, after stamping a change that was made in place. A new order of a dict or a set is no change."""
+        old, new = self._stamped, _fingerprint(self._value)
+        if old not in (new, None) and canonical(self._value) != (canonical(pickle.loads(old)) if type(old) is bytes else old):
             self._stamp = _stamp_after(self._stamp, self._writer())
-        self._stamped = text
-        return self._stamp, text
+        self._stamped = new
+        return self._stamp
 
     def value(self) -> Any:
         return self._value
@@ -318,19 +339,22 @@ class LWWRegister(_Shipped):
     @_locked
     def merge(self, other: Self | dict[str, Any]) -> Self:
         peer = self._peer(other)
-        if peer._current() > self._current():
-            self._stamp, self._stamped, self._value = peer._stamp, peer._stamped, copy.deepcopy(peer._value)
+        theirs, ours = peer._current(), self._current()
+        is_tie = theirs == ours and peer._stamped != self._stamped
+        if theirs > ours or is_tie and canonical(peer._value) > canonical(self._value):
+            self._stamp, self._value = theirs, _detached(peer._value)
+            self._stamped = _fingerprint(self._value)
         return self
 
     @_locked
     def to_dict(self) -> dict[str, Any]:
-        return {"stamp": list(self._current()[0]), "value": copy.deepcopy(self._value)}
+        return {"stamp": list(self._current()), "value": _detached(self._value)}
 
     @classmethod
     def from_dict(cls, data: dict[str, Any], node_id: str | None = None) -> Self:
         register = cls._blank(LWWRegister, node_id)
         register._stamp, register._value = _stamp(data["stamp"]), data["value"]
-        register._stamped = canonical(register._value)
+        register._stamped = _fingerprint(register._value)
         return register
 
 
@@ -425,7 +449,7 @@ class ORSet(_Set):
         self.clock = node_id if isinstance(node_id, Clock) else None
         super().__init__(node_id.node_id if isinstance(node_id, Clock) else node_id)
         # A restarted program may use its node_id again. Its dots must be new, or they would pass for removed.
-        self._instance = secrets.token_hex(8)
+        self._instance = os.urandom(8).hex()
         self._dots: dict[Any, dict[str, int]] = {}
         self._seen: dict[str, int] = {}
 
@@ -434,7 +458,7 @@ class ORSet(_Set):
 
     def _draw_ids(self) -> None:
         super()._draw_ids()
-        self._instance = secrets.token_hex(8)
+        self._instance = os.urandom(8).hex()
 
     @_locked
     def add(self, element: Hashable) -> None:

@@ -13,6 +13,7 @@ import base64
 import collections
 import contextlib
 import contextvars
+import copy
 import functools
 import inspect
 import json
@@ -21,10 +22,10 @@ import math
 import re
 import sys
 import weakref
-from collections.abc import Callable, Iterable, Iterator, Mapping
+from collections.abc import Callable, Collection, Iterable, Mapping
 from typing import Any, ClassVar, Self, TypeVar, cast
 
-from ._crdt_attributes import CONTENT, alike, attributes, builtin_base, is_immutable, set_attribute, slots
+from ._crdt_attributes import CONTENT, SCALARS, alike, attributes, builtin_base, equal, is_immutable, set_attribute, slots
 
 V = TypeVar("V", bound="CRDTValue")
 Classes = Mapping[str, type["CRDTValue"]]
@@ -33,7 +34,10 @@ Classes = Mapping[str, type["CRDTValue"]]
 SHIPPED: dict[str, type["CRDTValue"]] = {}
 
 # The mutable class attributes of each subclass, as they were when the class was defined.
-_declared: weakref.WeakKeyDictionary[type, dict[str, str]] = weakref.WeakKeyDictionary()
+_declared: weakref.WeakKeyDictionary[type, dict[str, Any]] = weakref.WeakKeyDictionary()
+
+# The id() of each value whose extension is being encoded. An extension may lead back to its value.
+_extending: contextvars.ContextVar[tuple[int, ...]] = contextvars.ContextVar("crdt_extending", default=())
 
 current_writer: contextvars.ContextVar[str | None] = contextvars.ContextVar("crdt_writer", default=None)
 
@@ -46,6 +50,12 @@ def writer_id() -> str:
     if (writer := current_writer.get()) is None:
         raise RuntimeError("there is a writer ID only inside the change function of crdt_update() or check_laws()")
     return writer
+
+
+@functools.lru_cache(maxsize=4096)
+def warn_once(cls: type, message: str) -> None:
+    """Reports what may be a loss, once for each class. A correct program may look the same, so the write goes on."""
+    logging.getLogger("kvstore").warning("%s", message)
 
 
 class CRDTValue(abc.ABC):
@@ -65,7 +75,7 @@ class CRDTValue(abc.ABC):
         super().__init_subclass__(**options)
         if "crdt_name" not in vars(cls):
             cls.crdt_name = cls.__name__
-        _declared[cls] = _class_containers(cls)
+        _declared[cls] = {name: copy.copy(item) for name, item in class_containers(cls).items()}
 
     @abc.abstractmethod
     def merge(self, other: Any) -> "CRDTValue | None":
@@ -96,19 +106,25 @@ class CRDTValue(abc.ABC):
 
     def serialize(self) -> str:
         """The state as JSON."""
-        with _bounded(type(self).__name__):
+        try:
             return _dumps(_encode_state(self, type(self).__name__))
+        except RecursionError:
+            raise _too_deep(type(self).__name__) from None
 
     @classmethod
     def deserialize(cls, text: str | bytes) -> Self:
         """The value that serialize() has encoded."""
-        return _decode_state(cls, json.loads(text))
+        try:
+            return _decode_state(cls, json.loads(text), is_plain=isinstance(text, str) and '"$' not in text)
+        except RecursionError:
+            raise _too_deep(cls.__name__) from None
 
 
 def _code(function: object) -> object:
     return getattr(function, "__code__", function)
 
 
+@functools.lru_cache(maxsize=4096)
 def _is_state(cls: type, name: str) -> bool:
     """Reports whether stored data may set an attribute: not a method, a property or one of Python's own."""
     if name.startswith("__") or name in ("crdt_name", "nested_types"):
@@ -116,11 +132,13 @@ def _is_state(cls: type, name: str) -> bool:
     return name in slots(cls) or not hasattr(inspect.getattr_static(cls, name, None), "__get__")
 
 
+@functools.lru_cache(maxsize=4096)
 def _may_extend(cls: type, name: str) -> bool:
     """_is_state for an extension, which also has what a property or another data descriptor keeps under its own name."""
     return _is_state(cls, name) or not name.startswith("__") and hasattr(inspect.getattr_static(cls, name, None), "__set__")
 
 
+@functools.lru_cache(maxsize=4096)
 def _is_cache(cls: type, name: str) -> bool:
     """Reports whether an attribute is the result of a descriptor such as functools.cached_property."""
     member = inspect.getattr_static(cls, name, None)
@@ -128,6 +146,7 @@ def _is_cache(cls: type, name: str) -> bool:
     return hasattr(member, "__get__") and not hasattr(member, "__set__") and not is_method
 
 
+@functools.lru_cache(maxsize=1024)
 def defining_class(cls: type, method: str) -> type:
     return next(base for base in cls.__mro__ if method in vars(base))
 
@@ -144,9 +163,9 @@ def attribute_names(cls: type) -> frozenset[str] | None:
 def _unknown_to_to_dict(value: CRDTValue) -> dict[str, Any]:
     """The attributes that the author of the value's to_dict() has not decided about."""
     cls = type(value)
-    author, held = defining_class(cls, "to_dict"), attributes(value)
-    if author is cls:
+    if (author := defining_class(cls, "to_dict")) is cls:
         return {}
+    held = attributes(value)
     if (base := builtin_base(cls)) and CONTENT not in held and (author is CRDTValue or author in SHIPPED.values()):
         raise TypeError(f"{cls.__name__} is a {base.__name__}, which cannot be stored: convert it in to_dict() and from_dict()")
     if author is CRDTValue:
@@ -172,11 +191,6 @@ def check_class(cls: object) -> None:
         raise TypeError(f"expected a subclass of CRDTValue, not {cls!r}")
 
 
-def empty(cls: type[V], initial: Callable[[], V] | None) -> V:
-    """The value that a first change starts from."""
-    return storable(constructed(cls, initial))[1]
-
-
 def constructed(cls: type[V], initial: Callable[[], V] | None) -> V:
     """The caller's empty value, with what its encoding would leave out. The caller may still hold it, so it is only read."""
     if initial is None and not needs_no_arguments(cls):
@@ -189,8 +203,7 @@ def constructed(cls: type[V], initial: Callable[[], V] | None) -> V:
 
 def copied(value: V) -> V:
     """The value as another process would read it."""
-    with _bounded(type(value).__name__):
-        return type(value).deserialize(value.serialize())
+    return type(value).deserialize(value.serialize())
 
 
 def converts_itself(cls: type[CRDTValue]) -> bool:
@@ -200,90 +213,34 @@ def converts_itself(cls: type[CRDTValue]) -> bool:
 
 
 def storable(value: V) -> tuple[str, V]:
-    """The encoding of a value, and the value as another process would read it. Raises TypeError if state would be lost."""
+    """The encoding of a value, and the value as another process would read it. Warns of state that may be left behind."""
     cls, text = type(value), value.serialize()
-    with _bounded(cls.__name__):
-        copy = cls.deserialize(text)
-    if converts_itself(cls) and copy.serialize() != text:
-        # A part that differs from one call of to_dict() to the next, such as the time, is no state.
-        first, second, read = (json.loads(state) for state in (text, value.serialize(), _sharing_with(value, text).serialize()))
-        for name in first.keys() - {"node_id"}:
-            if first[name] == second.get(name) and _essence(first[name]) != _essence(read.get(name)):
-                raise TypeError(f"{cls.__name__}.from_dict() does not restore {name!r} as to_dict() has returned it")
-    if (declared := _declared.get(cls)) and defining_class(cls, "to_dict") is CRDTValue:
-        for name, content in _class_containers(cls).items():
-            if declared.get(name, content) != content and name not in attributes(value):
-                raise TypeError(f"{cls.__name__}.{name} is a class attribute, which is not stored: assign it in __init__")
-    return text, copy
+    read = cls.deserialize(text)
+    if converts_itself(cls) and not equal(first := value.to_dict(), restored := read.to_dict()) and read.serialize() != text:
+        second = value.to_dict()  # a part that differs from one call to the next, such as the time, is no state
+        for name, item in first.items():
+            if _essence(item, cls) == _essence(second.get(name), cls) != _essence(restored.get(name), cls):
+                warn_once(cls, f"{cls.__name__}.from_dict() does not restore all that to_dict() returns: see check_laws()")
+    for name, content in _declared.get(cls, {}).items():
+        if not equal(getattr(cls, name, None), content) and name not in attributes(value):
+            warn_once(cls, class_attribute_message(cls, name))
+    return text, read
 
 
-def _sharing_with(value: V, text: str) -> V:
-    """The decoded value, with the value's own objects where they are equal: two equal sets may differ in their order."""
-    cls = type(value)
-    copy = cls.deserialize(text)
-    restored = attributes(copy)
-    for name, item in attributes(value).items():
-        if name != CONTENT and name in restored and _same(item, restored[name], _classes(cls)):
-            set_attribute(copy, name, item)
-    return copy
+def _essence(item: object, cls: type[CRDTValue]) -> list[str]:
+    """The characters of an encoding. Their order means nothing, because to_dict() may have listed a set."""
+    return sorted(_dumps(_encode(item, _classes(cls), cls.__name__)))
 
 
-def _class_containers(cls: type[CRDTValue]) -> dict[str, str]:
-    """The repr() of each mutable class attribute that merge() names."""
-    names = getattr(_code(cls.merge), "co_names", ())
+def class_containers(cls: type[CRDTValue]) -> dict[str, Any]:
+    """Each mutable class attribute that merge() names, unless the user's to_dict() decides what the state is."""
+    names = getattr(_code(cls.merge), "co_names", ()) if cls.to_dict is CRDTValue.to_dict else ()
     members = {name: inspect.getattr_static(cls, name, None) for name in names if not name.startswith("__")}
-    return {name: repr(item) for name, item in members.items() if isinstance(item, dict | set | list)}
+    return {name: item for name, item in members.items() if isinstance(item, dict | set | list)}
 
 
-def _essence(data: Any) -> Any:
-    """Encoded data without what from_dict() may change harmlessly: order, types of containers, zeros, and a node_id."""
-    if isinstance(data, dict) and len(data) == 1 and (tag := min(data)) in (*_COLLECTIONS, "$dict", "$counter", "$defaultdict"):
-        items = data[tag][1] if tag == "$defaultdict" else data[tag]
-        return _essence(items if tag in _COLLECTIONS else [pair for pair in items if pair[1] != 0])
-    if isinstance(data, dict):
-        return _essence([[name, inner] for name, inner in data.items() if name != "node_id" and inner != 0])
-    if isinstance(data, list):
-        return sorted((_essence(inner) for inner in data), key=_dumps)
-    return int(data) if isinstance(data, float) and data.is_integer() else data
-
-
-def merged_in(stored: V, written: V) -> V:
-    """merged() for a write. Raises TypeError if an inherited merge() drops an attribute that the write has set."""
-    cls = type(stored)
-    if cls in SHIPPED.values() or defining_class(cls, "merge") not in SHIPPED.values():
-        return merged(stored, written)
-    wanted = _extension(written)
-    result = merged(stored, written)
-    have = _extension(result)
-    for name, item in wanted.items():
-        if (name not in have or have[name] != item) and not _is_made_anew(written, name):
-            raise TypeError(f"{cls.__name__} inherits merge(), which drops {name!r}: override merge() to merge that attribute")
-    return result
-
-
-def _is_made_anew(value: CRDTValue, name: str) -> bool:
-    """Reports whether an attribute belongs to the object, as the time of its construction does, and warns if so.
-
-    The constructor gives each object another, and merge() is inherited, so the attribute cannot be shared state.
-    """
-    cls = type(value)
-    if defining_class(cls, "merge") not in SHIPPED.values():
-        return False
-    one, other = (attributes(cls.from_dict(value.to_dict())) for _ in range(2))
-    if is_made_anew := name in one and name in other and not _same(one[name], other[name], _classes(cls)):
-        _warn_once(f"{cls.__name__}.{name}")
-    return is_made_anew
-
-
-@functools.lru_cache(maxsize=256)
-def _warn_once(name: str) -> None:
-    logging.getLogger("kvstore").warning("%s is not kept, because each new object has another and merge() is inherited", name)
-
-
-def _extension(value: CRDTValue) -> dict[str, Any]:
-    """The encoded attributes of a value's extension."""
-    extension: dict[str, Any] = json.loads(value.serialize()).get(_EXTENDED, [None, {}])[1]
-    return extension
+def class_attribute_message(cls: type, name: str) -> str:
+    return f"{cls.__name__}.{name} is a class attribute, which is not stored: if it is state, assign it in __init__"
 
 
 def merged(value: V, other: V) -> V:
@@ -311,12 +268,22 @@ def changed(value: V, change: Callable[[V], object], writer: str) -> V:
     cls: type = type(value)
     if type(result) is cls:
         return cast(V, result)
-    # Any other result is ignored, as that of dict.pop() must be, unless it was meant as the new value.
-    is_relative = isinstance(result, CRDTValue) and (isinstance(result, cls) or isinstance(value, type(result)))
+    # Any other result is ignored, as that of dict.pop() must be.
+    if result is not None and (message := ignored_value_message(value, result)):
+        if is_immutable(cls) and attributes(value).keys() == {CONTENT} and not equal(result, value):
+            raise TypeError(message)  # nothing in the argument can have changed
+        warn_once(cls, message)
+    return value
+
+
+def ignored_value_message(value: CRDTValue, result: object) -> str | None:
+    """A message if the result of a change function looks like a new value, but has another class."""
+    cls: type = type(value)
+    is_relative = isinstance(result, CRDTValue) and (isinstance(result, cls) != isinstance(value, type(result)))
     is_part = is_relative and any(result is item for item in attributes(value).values())
     if is_relative and not is_part or is_immutable(cls) and type(result) is builtin_base(cls):
-        raise TypeError(f"the change function must return {cls.__name__} or change its argument, not {type(result).__name__}")
-    return value
+        return f"the change function must return {cls.__name__} or change its argument, not {type(result).__name__}"
+    return None
 
 
 def _close(result: object) -> None:
@@ -326,23 +293,19 @@ def _close(result: object) -> None:
 
 def canonical(item: object) -> str:
     """A text that is equal for equal data, and orders any two items the same way in every process."""
-    with _bounded("the value"):
-        return _dumps(_encode(item, SHIPPED, "the value"))
-
-
-@contextlib.contextmanager
-def _bounded(where: str) -> Iterator[None]:
     try:
-        yield
+        return _dumps(_encode(item, SHIPPED, "the value"))
     except RecursionError:
-        raise TypeError(f"{where} contains itself or is nested too deeply, so it cannot be stored") from None
+        raise _too_deep("the value") from None
 
 
-def _dumps(data: object) -> str:
-    return json.dumps(data, separators=(",", ":"), sort_keys=True, allow_nan=False)
+def _too_deep(where: str) -> TypeError:
+    return TypeError(f"{where} contains itself or is nested too deeply, so it cannot be stored")
 
 
+_dumps = json.JSONEncoder(separators=(",", ":"), sort_keys=True, allow_nan=False, check_circular=False).encode
 _EXTENDED = "$extended"
+_STR = frozenset({str})
 _INT_BITS_SAFE = 2000  # fewer digits than the lowest limit that Python allows for converting an int
 _SURROGATE_PAIR = re.compile("[\ud800-\udbff][\udc00-\udfff]")  # JSON reads the two as one character
 _COLLECTIONS: dict[str, Callable[[Iterable[Any]], Any]] = {"$tuple": tuple, "$set": set, "$frozenset": frozenset}
@@ -350,6 +313,8 @@ _DEFAULTS: dict[str, Any] = {kind.__name__: kind for kind in (int, float, str, b
 
 
 def _classes(cls: type[CRDTValue]) -> Classes:
+    if SHIPPED.get(cls.crdt_name) is cls:
+        return SHIPPED
     return SHIPPED | {nested.crdt_name: nested for nested in (cls, *cls.nested_types)}
 
 
@@ -359,31 +324,61 @@ def _encode_state(value: CRDTValue, where: str) -> Any:
         raise TypeError(f"{type(value).__name__}.to_dict() must return a dict, not {type(state).__name__}")
     cls, classes = type(value), _classes(type(value))
     encoded = _encode(dict(state), classes, where)
-    if not (unknown := _unknown_to_to_dict(value)):
+    if classes is SHIPPED or not (unknown := _unknown_to_to_dict(value)):
         return encoded
-    restored = attributes(_decode_state(cls, encoded))
+    if id(value) in (above := _extending.get()):
+        raise RecursionError
+    token = _extending.set((*above, id(value)))
+    try:
+        return _extended(cls, encoded, unknown, where)
+    finally:
+        _extending.reset(token)
+
+
+def _extended(cls: type[CRDTValue], encoded: Any, unknown: dict[str, Any], where: str) -> Any:
+    """The encoded state with its extension. An attribute that cannot be stored, such as a list of listeners, is left out."""
+    classes, restored = _classes(cls), attributes(_decode_state(cls, encoded))
     extension = {name: item for name, item in unknown.items() if name not in restored or not _same(item, restored[name], classes)}
     for name, item in list(extension.items()):
-        if not _may_extend(cls, name):
-            raise TypeError(f"{where}.{name} cannot be stored, since a method or Python itself has that name: rename it")
         try:
+            if not _may_extend(cls, name):
+                raise TypeError(f"{where}.{name} cannot be stored, since a method or Python itself has that name: rename it")
             _encode(item, classes, f"{where}.{name}")
-        except TypeError:
-            if not _is_made_anew(value, name):
+        except (TypeError, RecursionError):
+            if _is_merged(cls, encoded, name, item):
                 raise
+            warn_once(cls, f"{cls.__name__}.{name} cannot be stored, and is left out: if it is state, convert it in to_dict()")
             del extension[name]
     return {_EXTENDED: [encoded, _encode(extension, classes, where)]} if extension else encoded
 
 
+def inherits_merge(cls: type) -> bool:
+    """Reports whether merge() is that of a shipped class, which knows no attribute of a subclass."""
+    return defining_class(cls, "merge") in SHIPPED.values()
+
+
+def _is_merged(cls: type[CRDTValue], encoded: Any, name: str, item: object) -> bool:
+    """Reports whether merge() carries an attribute to a copy that lacks it, which proves that the attribute is state."""
+    with contextlib.suppress(Exception):  # merge() is the user's, and may need the attribute
+        if not inherits_merge(cls):
+            lacking, having = _decode_state(cls, encoded), _decode_state(cls, encoded)
+            set_attribute(having, name, item)
+            return alike(attributes(merged(lacking, having))[name], item)
+    return False
+
+
 def _same(one: object, other: object, classes: Classes) -> bool:
+    if type(one) is type(other) and type(one) in (str, int, bool):
+        return one == other
     try:
         return _dumps(_encode(one, classes, "")) == _dumps(_encode(other, classes, ""))
-    except TypeError:
+    except (TypeError, RecursionError):
         return alike(one, other)
 
 
-def _decode_state(cls: type[V], data: Any) -> V:
-    if isinstance(data, dict) and data.keys() == {_EXTENDED}:
+def _decode_state(cls: type[V], data: Any, is_plain: bool = False) -> V:
+    """is_plain says that the data has no tag, and that the caller gives it up."""
+    if isinstance(data, dict) and _EXTENDED in data and len(data) == 1:
         encoded, extension = data[_EXTENDED]
         extended = _decode_state(cls, encoded)
         for name, item in _decode(extension, _classes(cls)).items():
@@ -391,7 +386,7 @@ def _decode_state(cls: type[V], data: Any) -> V:
                 raise ValueError(f"{name!r} cannot be an attribute of {cls.__name__}")
             set_attribute(extended, name, item)
         return extended
-    state = _decode(data, _classes(cls))
+    state = data if is_plain else _decode(data, _classes(cls))
     if not isinstance(state, dict):
         raise ValueError(f"the state is {type(state).__name__}, not a dict")
     value = cls.from_dict(state)
@@ -400,17 +395,39 @@ def _decode_state(cls: type[V], data: Any) -> V:
     return value
 
 
+def _is_flat(items: Iterable[Any]) -> bool:
+    """Reports whether JSON has each item as it is. Saves a call of _encode() for each, which is most of a write's cost."""
+    for item in items:
+        kind = type(item)
+        if not (kind is str and item.isascii() or (kind is int or kind is float) and -1e300 < item < 1e300 or kind is bool):
+            return False
+    return True
+
+
+def _each(items: Collection[Any], classes: Classes, where: str) -> list[Any]:
+    return list(items) if _is_flat(items) else [_encode(inner, classes, where) for inner in items]
+
+
+def _pairs(items: Mapping[Any, Any], classes: Classes, where: str) -> list[Any]:
+    return sorted((_each(pair, classes, where) for pair in items.items()), key=lambda pair: _dumps(pair[0]))
+
+
 def _encode(item: Any, classes: Classes, where: str) -> Any:
     """Matches exact types: a subclass, such as an enum or a named tuple, would come back as something else."""
     kind = type(item)
-
-    def each(items: Iterable[Any]) -> list[Any]:
-        return [_encode(inner, classes, where) for inner in items]
-
-    def pairs() -> list[Any]:
-        return sorted((each(pair) for pair in item.items()), key=lambda pair: _dumps(pair[0]))
-
-    if kind is str and _SURROGATE_PAIR.search(item):
+    if kind is dict:
+        names = "\0".join(item) if _STR.issuperset(map(type, item)) else "$"
+        has_tag = "$" in names and any(type(name) is not str or name.startswith("$") for name in item)
+        if has_tag or not names.isascii() and _SURROGATE_PAIR.search(names):
+            return {"$dict": _pairs(item, classes, where)}
+        if _is_flat(item.values()):
+            return dict(item)
+        return {name: _encode(inner, classes, f"{where}.{name}") for name, inner in item.items()}
+    if kind is list:
+        return _each(item, classes, where)
+    if kind is tuple:
+        return {"$tuple": _each(item, classes, where)}
+    if kind is str and not item.isascii() and _SURROGATE_PAIR.search(item):
         raise TypeError(f"{where} contains a str with a surrogate pair, which cannot be stored: encode it to bytes")
     if kind is int and item.bit_length() > _INT_BITS_SAFE and (limit := sys.get_int_max_str_digits()) and abs(item) >= 10**limit:
         raise TypeError(f"{where} contains an int of over {limit} digits, which cannot be stored: convert it to bytes")
@@ -420,22 +437,14 @@ def _encode(item: Any, classes: Classes, where: str) -> Any:
         return item if math.isfinite(item) else {"$float": repr(item)}
     if kind is bytes:
         return {"$bytes": base64.b64encode(item).decode()}
-    if kind is list:
-        return each(item)
-    if kind is tuple:
-        return {"$tuple": each(item)}
     if kind in (set, frozenset):
-        return {"$" + kind.__name__: sorted(each(item), key=_dumps)}
-    if kind is dict:
-        if all(type(name) is str and not name.startswith("$") and not _SURROGATE_PAIR.search(name) for name in item):
-            return {name: _encode(inner, classes, f"{where}.{name}") for name, inner in item.items()}
-        return {"$dict": pairs()}
+        return {"$" + kind.__name__: sorted(_each(item, classes, where), key=_dumps)}
     if kind is collections.Counter:
-        return {"$counter": pairs()}
+        return {"$counter": _pairs(item, classes, where)}
     if kind is collections.defaultdict:
         for name, factory in _DEFAULTS.items():
             if item.default_factory is factory:
-                return {"$defaultdict": [name, pairs()]}
+                return {"$defaultdict": [name, _pairs(item, classes, where)]}
     if isinstance(item, CRDTValue):
         if classes.get(item.crdt_name) is not kind:
             raise TypeError(f"{where} contains a {kind.__name__}: list that class in nested_types")
@@ -445,12 +454,16 @@ def _encode(item: Any, classes: Classes, where: str) -> Any:
 
 def _decode(data: Any, classes: Classes) -> Any:
     if isinstance(data, list):
-        return [_decode(inner, classes) for inner in data]
+        return [inner if type(inner) in SCALARS else _decode(inner, classes) for inner in data]
     if not isinstance(data, dict):
         return data
-    if not any(name.startswith("$") for name in data):
-        return {name: _decode(inner, classes) for name, inner in data.items()}
-    tag, body = min(data), data[min(data)]
+    if len(data) == 1 and type(items := data.get("$tuple")) is list:  # by far the most frequent tag
+        return tuple(_decode(items, classes))
+    if "$" not in "".join(data) or not any(name.startswith("$") for name in data):
+        if SCALARS.issuperset(map(type, data.values())):
+            return dict(data)
+        return {name: inner if type(inner) in SCALARS else _decode(inner, classes) for name, inner in data.items()}
+    body = data[tag := min(data)]
     if len(data) == 1 and isinstance(body, str):
         if tag == "$float":
             return float(body)

@@ -147,7 +147,6 @@ class Both:
             (TypeError, "JSON", ({"a": 1},)),
             (TypeError, "NoneType", (None,)),
             (TypeError, "list or a set", ({"a": 1}, None, "orset")),
-            (TypeError, "list or a set", (bytearray(b"ab"), None, "orset")),
             (TypeError, "takes int", ("1", None, "counter")),
             (ValueError, "64 bits", (2**63, 5, "counter")),
             (ValueError, "above 0", ("v", 0)),

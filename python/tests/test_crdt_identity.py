@@ -1,4 +1,4 @@
-"""No count is lost because two writers share a replica ID: each style of a textbook counter, at two sites and at one."""
+"""No count is lost silently because writers share a replica ID: each style of a textbook counter, at two sites and at one."""
 
 import contextlib
 import dataclasses
@@ -16,9 +16,10 @@ from typing import Any
 
 from kvstore import HyperKVConfig, SyncHyperKVServer
 from kvstore._process import free_port
-from kvstore.crdt import ContentionError, CRDTValue, LawError, check_laws, writer_id
+from kvstore.crdt import CRDTValue, LawError, check_laws, writer_id
 
 from kit import eventually  # isort: skip
+from warned import warned  # isort: skip
 
 
 class Visits(CRDTValue):
@@ -111,6 +112,18 @@ class Shortened(Renamed):
 class Prefixed(Renamed):
     def me(self) -> Any:
         return f"{self.replica}:likes"
+
+
+class Paired(Visits):
+    def increment(self) -> None:
+        self.counts.setdefault(self.node_id, [0, 0])[0] += 1
+
+    def total(self) -> int:
+        return int(sum(up - down for up, down in self.counts.values()))
+
+    def merge(self, other: Any) -> None:
+        for who, pair in other.counts.items():
+            self.counts[who] = list(map(max, pair, self.counts.get(who, pair)))
 
 
 class Columns(CRDTValue):
@@ -228,6 +241,7 @@ class Pages(CRDTValue):
 STYLES: dict[str, Callable[[int], Any]] = {
     "node_id": lambda n: Visits(f"n{n}"),
     "the same node_id": lambda _: Visits("same"),
+    "the same node_id, above pairs": lambda _: Paired("same"),
     "a random node_id": lambda _: Visits(os.urandom(4).hex()),
     "a default node_id": lambda _: WithDefault(),
     "a number": Visits,
@@ -358,6 +372,7 @@ class Noted(Visits):
 
 SEQUENCED: list[Any] = [Log, TimedLog, LogWithDict, OwnCount, Logs]
 RESET: list[Any] = [ResetByMerge, ResetByEncoding]
+NOT_STORED, SHARED = r"\.seq is not stored", "numbers change under.*writer_id"
 LEFT_OUT = r"\.seq.* is changed, but merge"
 
 
@@ -483,6 +498,36 @@ def increment(value: Any, *_: object) -> None:
     value.increment()
 
 
+class Machine(Visits):
+    """Its node_id is data."""
+
+    def __init__(self, node_id: str) -> None:
+        super().__init__(node_id)
+        self.notes: set[Any] = set()
+
+    def merge(self, other: Any) -> None:
+        super().merge(other)
+        self.notes |= other.notes
+
+
+class Cached(Visits):
+    def __init__(self) -> None:
+        self.counts, self.cache = {}, 0
+
+    def me(self) -> Any:
+        return writer_id()
+
+    def increment(self) -> None:
+        self.cache = self.cache or self.total()
+        if self.cache < 3:
+            super().increment()
+            self.cache += 1
+
+    def merge(self, other: Any) -> None:
+        super().merge(other)
+        self.cache = 0
+
+
 class Laws(unittest.TestCase):
     def check(self, make: Callable[[int], Any], numbers: tuple[int, ...] = (0, 1, 2)) -> None:
         def total(value: Any) -> int:
@@ -493,14 +538,15 @@ class Laws(unittest.TestCase):
 
     def test_each_style_passes(self) -> None:
         for style, make in STYLES.items():
-            with self.subTest(style):
-                self.check(make)
+            if "the same" not in style:
+                with self.subTest(style):
+                    self.check(make)
 
     def test_each_style_passes_without_observe(self) -> None:
         for style, make in STYLES.items():
             sites = map(make, itertools.cycle((0, 1, 2)))
-            if style == "fixed members":
-                continue  # its merge() adds zeros, so its states differ
+            if "the same" in style or style == "fixed members":
+                continue  # the merge() of fixed members adds zeros, so its states differ
             with self.subTest(style):
                 check_laws(type(make(0)), increment, initial=sites.__next__, rounds=2)
 
@@ -529,9 +575,16 @@ class Laws(unittest.TestCase):
             self.check(lambda n: Hidden(f"n{n}"))
 
     def test_one_id_for_all_sites_is_found(self) -> None:
-        for style in CALLERS:
+        for style in *CALLERS, "the same node_id":
             with self.subTest(style), self.assertRaisesRegex(LawError, "at more than one site"):
                 self.check(STYLES[style], (1, 1, 1))
+
+    def test_a_cache_is_no_sequence_number(self) -> None:
+        check_laws(Cached, increment, observe=Cached.total, rounds=5)
+
+    def test_an_own_count_that_is_kept_apart_is_found(self) -> None:
+        with self.assertRaises(LawError):
+            self.check(lambda n: OwnApart(f"n{n}"))
 
     def test_a_local_sequence_number_is_found(self) -> None:
         for cls in SEQUENCED + RESET:
@@ -576,32 +629,32 @@ class TwoSites(unittest.TestCase):
             totals = {style: site.crdt_get(style, type(make(1))) for style, make in STYLES.items()}
             self.assertEqual({style: value and value.total() for style, value in totals.items()}, dict.fromkeys(STYLES, 21))
 
-    def test_the_id_of_another_site_is_refused(self) -> None:
+    def test_the_id_of_another_site_is_reported(self) -> None:
         one, two = self.sites.values()
         one.crdt_update("taken", Renamed, increment, initial=lambda: Renamed("a"))
         one.crdt_update("taken", Renamed, increment)
         self.converge("taken")
         for initial in None, lambda: Renamed("a"):
-            with self.assertRaisesRegex(TypeError, "Renamed.replica is 'a' at more than one site"):
+            with warned(self, SHARED):
                 two.crdt_update("taken", Renamed, increment, initial=initial)
         read = two.crdt_get("taken", Renamed)
         assert read is not None
         two.crdt_merge("other key", read)
         read.increment()
-        with self.assertRaisesRegex(TypeError, "at more than one site"):
+        with warned(self, SHARED):
             two.crdt_merge("taken", read)
         read = two.crdt_get("taken", Renamed)
         assert read is not None
         read.replica = "b"
         read.increment()
-        self.assertEqual(two.crdt_merge("taken", read).counts, {"a": 2, "b": 1})
+        self.assertEqual(two.crdt_merge("taken", read).counts, {"a": 5, "b": 1})
 
-    def test_one_id_for_both_sites_is_refused(self) -> None:
+    def test_one_id_for_both_sites_is_reported(self) -> None:
         for style in CALLERS:
             make, key = functools.partial(STYLES[style], 1), f"one ID: {style}"
             self.sites[1].crdt_update(key, type(make()), increment, initial=make)
             self.converge(key)
-            with self.subTest(style), self.assertRaisesRegex(TypeError, "at more than one site"):
+            with self.subTest(style), warned(self, SHARED):
                 self.sites[2].crdt_update(key, type(make()), increment, initial=make)
 
     def test_an_id_that_from_dict_takes_from_the_process(self) -> None:
@@ -638,6 +691,55 @@ class TwoSites(unittest.TestCase):
                 peaks = site.crdt_update(key, Peaks, functools.partial(Peaks.put, number=n), initial=initial)
             self.assertEqual(peaks.counts, {"sensor": 2})
 
+    def test_a_change_that_reads_node_id_runs_once_as_written(self) -> None:
+        notes: dict[str, Callable[[str, int], object]] = {
+            "a look-up": lambda name, n: (n, {"web-1": "sda"}.get(name)),
+            "a sentence": lambda name, n: (n, f"{name} has started"),
+            "a time": lambda name, n: (10**12 + n, name),
+            "a path": lambda name, n: f"/srv/{name}/{'x' * n}",
+        }
+        for (kind, note), given in itertools.product(notes.items(), ("web-1", "unknown")):
+            runs = itertools.count()
+
+            def change(machine: Machine, note: Any = note, runs: Any = runs) -> None:
+                machine.notes.add(note(machine.node_id, next(runs)))
+
+            self.sites[1].set(key := f"{kind} {given}", Machine("web-1"))
+            for n in 1, 2, 1, 2:
+                self.converge(key)
+                stored = self.sites[n].crdt_update(key, Machine, change, initial=functools.partial(Machine, given))
+            self.assertEqual((stored.notes, next(runs)), ({note("web-1", n) for n in range(4)}, 4), key)
+
+    def test_the_only_site_that_counts_keeps_its_node_id(self) -> None:
+        for n in 2, 1, 2, 1:
+            self.converge("restarts")
+            change = Machine.increment if n == 1 else Machine.total
+            stored = self.sites[n].crdt_update("restarts", Machine, change, initial=lambda: Machine("web-1"))
+        self.assertEqual(stored.counts, {"web-1": 2})
+
+    def test_the_writer_id_never_gets_into_other_data(self) -> None:
+        notes: dict[str, Any] = {"sentence": "{} has started".format, "look-up": {"web-1": "sda"}.get}
+        for key, note in notes.items():
+            def change(machine: Machine, note: Any = note) -> None:
+                machine.increment()
+                machine.notes.add(note(machine.node_id))
+
+            for site in self.sites.values():
+                self.converge(key)
+                stored = site.crdt_update(key, Machine, change, initial=lambda: Machine("web-1"))
+            self.assertEqual((stored.notes, stored.total()), ({note("web-1")}, 2))
+
+    def test_initial_may_refuse_a_missing_key(self) -> None:
+        def refuse() -> Machine:
+            raise KeyError("no such machine")
+
+        self.sites[1].set("known", Machine("web-1"))
+        self.assertEqual(self.sites[1].crdt_update("known", Machine, increment, initial=refuse).counts, {"web-1": 1})
+        self.assertRaises(KeyError, self.sites[1].crdt_update, "unknown", Machine, increment, initial=refuse)
+
+    def test_a_cache_may_be_dropped(self) -> None:
+        self.assertEqual([self.sites[1].crdt_update("seats", Cached, increment).total() for _ in range(4)], [1, 2, 3, 3])
+
     def test_a_gauge_has_one_entry_for_each_site(self) -> None:
         for key, node_id in ("named gauge", lambda n: f"n{n}"), ("random gauge", lambda _: os.urandom(4).hex()):
             for number, n in enumerate((1, 2, 1, 2), 1):
@@ -646,11 +748,11 @@ class TwoSites(unittest.TestCase):
                 gauge = self.sites[n].crdt_update(key, Peaks, put, initial=functools.partial(new_peaks, node_id, n))
             self.assertEqual(sorted(gauge.counts.values()), [3, 4])
 
-    def test_an_own_count_that_is_kept_apart_stays_with_its_site(self) -> None:
+    def test_an_own_count_that_is_kept_apart_is_reported(self) -> None:
         for total in 1, 2:
             self.assertEqual(self.sites[1].crdt_update("apart", OwnApart, increment, initial=lambda: OwnApart("a")).mine, total)
         self.converge("apart")
-        with self.assertRaisesRegex(TypeError, "at more than one site"):
+        with warned(self, "the stored OwnApart.node_id"):
             self.sites[2].crdt_update("apart", OwnApart, increment, initial=lambda: OwnApart("b"))
 
     def test_readers_that_count_nothing_merge_back(self) -> None:
@@ -673,21 +775,21 @@ class TwoSites(unittest.TestCase):
         read = site.crdt_get("new IDs", Log)
         read.node_id = "a"
         read.increment()
-        with self.assertRaisesRegex(TypeError, LEFT_OUT):
+        with warned(self, NOT_STORED):
             site.crdt_merge("new IDs", read)
 
-    def test_a_local_sequence_number_is_refused(self) -> None:
+    def test_a_local_sequence_number_is_reported(self) -> None:
         site = self.sites[1]
         for cls in SEQUENCED + RESET:
             with self.subTest(cls):
                 site.set(key := cls.__name__, cls())
                 if cls is Logs:
                     site.crdt_update(key, cls, increment)  # which makes the nested log
-                with self.assertRaisesRegex(TypeError, LEFT_OUT):
+                with warned(self, NOT_STORED):
                     site.crdt_update(key, cls, increment)
                 if cls in SEQUENCED:
                     increment(read := site.crdt_get(key, cls))
-                    with self.assertRaisesRegex(TypeError, LEFT_OUT):
+                    with warned(self, NOT_STORED):
                         site.crdt_merge(key, read)  # type: ignore[type-var]
 
     def test_other_local_state_is_reported(self) -> None:
@@ -728,7 +830,7 @@ class OneServer(unittest.TestCase):
                 self.assertEqual(self.server.crdt_merge(key, first).counts, {"a": total})
             self.server.crdt_merge(key, second)  # which has counted nothing
             second.increment()
-            with self.assertRaises(ContentionError):
+            with warned(self, SHARED):
                 self.server.crdt_merge(key, second)
 
     def test_two_readers_with_one_id_of_any_form(self) -> None:
@@ -740,7 +842,7 @@ class OneServer(unittest.TestCase):
             first.increment()
             second.increment()
             self.server.crdt_merge(style, first)
-            with self.subTest(style), self.assertRaises(ContentionError):
+            with self.subTest(style), warned(self, SHARED):
                 self.server.crdt_merge(style, second)
 
     def test_readers_that_count_nothing_merge_back(self) -> None:
@@ -748,12 +850,19 @@ class OneServer(unittest.TestCase):
             with self.subTest(cls):
                 self.assertEqual(merge_back_concurrently(cls, self.server, self.server, lambda _: None), 3)
 
+    def test_two_readers_add_members_that_look_like_tags(self) -> None:
+        server: Any = self.server
+        server.set("k", Tagged("shop.example"))
+        for n, read in enumerate([server.crdt_get("k", Tagged) for _ in range(2)]):
+            read.tags.add(f"shop.example/item/{n}")
+            self.assertEqual(server.crdt_merge("k", read).total(), n + 1)
+
     def test_two_readers_with_one_lamport_timestamp(self) -> None:
         class Lamport(Stamped):
             def put(self, number: int) -> None:
                 self.number, self.stamp = number, (self.stamp[0] + 1, self.me)
 
-        with self.assertRaises(ContentionError):
+        with warned(self, SHARED):
             merge_back_concurrently(Lamport, self.server, self.server, lambda _: None)
 
     def test_local_state_is_stored(self) -> None:
@@ -775,7 +884,7 @@ class OneServer(unittest.TestCase):
                 for total in 8, 9:
                     increment(first)
                     self.assertEqual(s.crdt_merge(key, first).total(), total)
-                with self.assertRaises(ContentionError):
+                with warned(self, SHARED):
                     s.crdt_merge(key, second)
         other = Log("other")
         for _ in range(3):
@@ -798,11 +907,10 @@ class OneServer(unittest.TestCase):
         self.server.set("k", Register("first", 1))
         self.assertEqual(self.server.crdt_update("k", Register, lambda _: Register("second", 1)).text, "first")
 
-    def test_local_state_that_cannot_be_stored_is_refused(self) -> None:
+    def test_local_state_that_cannot_be_stored_is_reported(self) -> None:
         for cls in RESET:
-            with self.subTest(cls), self.assertRaisesRegex(TypeError, LEFT_OUT):
-                self.server.crdt_update("k", cls, increment)
-        self.assertFalse(self.server.exists("k"))
+            with self.subTest(cls), warned(self, NOT_STORED):
+                self.server.crdt_update(cls.__name__, cls, increment)
 
     def test_each_writer_keeps_its_id(self) -> None:
         self.server.crdt_update("k", Visits, increment, initial=lambda: Visits("ann"))

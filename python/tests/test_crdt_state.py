@@ -1,4 +1,4 @@
-"""What is stored comes back equal, or the write raises: each place in which a CRDTValue can keep its state."""
+"""What is stored comes back equal, or the write raises or warns: each place in which a CRDTValue can keep its state."""
 
 import array
 import asyncio
@@ -21,6 +21,8 @@ from typing import Any, Generic, TypeVar
 
 from kvstore import HyperKVConfig, HyperKVServer, SyncHyperKVServer, crdt
 from kvstore.crdt import CRDTValue, LWWRegister, ORSet, PNCounter
+
+from warned import warned  # isort: skip
 
 T = TypeVar("T")
 
@@ -117,8 +119,9 @@ class Blocking(unittest.TestCase):
         self.call("delete", "k")
         with self.assertRaisesRegex(TypeError, "must return Derived"):
             self.call("crdt_update", "k", immutable, lambda value: value | {1})
-        with self.assertRaisesRegex(TypeError, "must return Derived"):
+        with warned(self, "must return Derived"):
             self.call("crdt_update", "k", derived(Box), lambda _: Box(1))
+        self.assertRaisesRegex(crdt.LawError, "must return Derived", crdt.check_laws, derived(Box), lambda *_: Box(1))
 
     def test_subclasses_of_shipped_types(self) -> None:
         for base, change in SHIPPED.items():
@@ -140,12 +143,13 @@ class Blocking(unittest.TestCase):
                     self.assertEqual(nested.best, {"ann": 70})
                     self.stored(value)
                     value.best = {"bob": 90}
-                    with self.assertRaisesRegex(TypeError, "inherits merge.*'best'"):
+                    with warned(self, "Derived.best is not stored"):
                         self.call("set", "k", value)
-                    with self.assertRaisesRegex(TypeError, "inherits merge.*'best'"):
+                    with warned(self, "Derived.best is not stored"):
                         self.call("crdt_update", "k", type(value), lambda stored: stored.best.update(bob=90))
                     value.best = 1j
-                    self.require_refused("complex", value)
+                    with warned(self, "Derived.best cannot be stored"):
+                        self.stored(value)
 
     def test_a_subclass_without_more_state_keeps_the_encoding(self) -> None:
         def with_helpers(self: Any) -> None:
@@ -176,7 +180,8 @@ class Blocking(unittest.TestCase):
             from_dict=classmethod(lambda cls, data: cls(set(sorted(map(int, data["items"].split(",")))))),
         )
         self.assertEqual(self.stored(joined({8, 0})).content, {0, 8})
-        self.require_refused("does not restore 'items'", joined({"08"}))
+        with warned(self, "does not restore"):
+            self.stored(joined({"08"}))
 
     def test_slots_dataclasses_and_descriptors(self) -> None:
         @dataclasses.dataclass(frozen=True, slots=True)
@@ -242,7 +247,37 @@ class Blocking(unittest.TestCase):
 
         self.stored(Shared())
         Shared().best["ann"] = 70
-        self.require_refused("Shared.best is a class attribute", Shared())
+        with warned(self, "Shared.best is a class attribute"):
+            self.stored(Shared())
+        Shared.best.update(Shared.ranks)
+        crdt.check_laws(Shared, lambda shared, _: None, rounds=1)  # as with a table of rules that is filled beforehand
+        with self.assertRaisesRegex(crdt.LawError, "Shared.best is a class attribute"):
+            crdt.check_laws(Shared, lambda shared, _: shared.best.update(bob=90))
+
+    def test_helpers_that_merge_does_not_carry_are_left_out(self) -> None:
+        for cart in derived(ORSet)(), derived(ORSet, merge=lambda self, other: ORSet.merge(self, other))():
+            cart.listeners, cart.lock, cart.parents = [print], threading.Lock(), [cart]
+            cart.add("tea")
+            with warned(self, "Derived.listeners cannot be stored"):
+                self.stored(cart)
+                self.assertEqual(self.call("crdt_merge", "k", cart).value(), {"tea"})
+
+    def test_a_change_may_set_a_helper_that_merge_drops(self) -> None:
+        highest = derived(Box, merge=lambda self, other: setattr(self, "content", max(self.content, other.content)))
+        self.stored(highest(1))
+        with warned(self, "Derived.lock is not stored"):
+            box = self.call("crdt_update", "k", highest, lambda box: box.__dict__.update(content=2, lock=threading.Lock()))
+        self.assertEqual(vars(box), {"content": 2})
+
+    def test_an_orset_takes_the_items_of_any_iterable(self) -> None:
+        for items in bytearray([1, 2]), memoryview(bytes([1, 2])), types.MappingProxyType({1: "a", 2: "b"}):
+            self.call("set", "k", items, None, "orset")
+            self.assertEqual(self.call("get", "k"), {"1", "2"})
+
+    def test_from_dict_may_cut_the_state(self) -> None:
+        top = derived(Box, from_dict=classmethod(lambda cls, data: cls(sorted(data["content"])[-3:])))
+        self.stored(top([1, 2, 3]))
+        self.assertEqual(self.call("crdt_update", "k", top, lambda box: box.content.append(4)).content, [2, 3, 4])
 
     def test_to_dict_and_from_dict_of_the_user(self) -> None:
         class Converted(Last):
@@ -268,8 +303,9 @@ class Blocking(unittest.TestCase):
         converting = derived(Box, from_dict=classmethod(lambda cls, data: cls(+collections.Counter(data["content"]))))
         self.assertEqual(self.stored(converting({"a": 1, "b": 0})).content, {"a": 1})
         forgetful = derived(Box, from_dict=classmethod(lambda cls, data: cls()))
-        self.require_refused("does not restore 'content'", forgetful(1))
-        with self.assertRaisesRegex(TypeError, "does not restore 'content'"):
+        with warned(self, "does not restore"):
+            self.stored(forgetful(1))
+        with warned(self, "does not restore"):
             self.call("crdt_update", "k", forgetful, lambda box: setattr(box, "content", 1))
 
     def test_a_register_that_is_changed_in_place(self) -> None:
@@ -305,6 +341,12 @@ class Copies(unittest.TestCase):
         one.value().append(2)
         self.assertEqual([other.value() for other in copies], [[1], [1]])
         self.assertEqual([other.merge(one).value() for other in copies], [[1, 2], [1, 2]])
+
+    def test_a_new_order_is_no_write_of_a_register(self) -> None:
+        (register := LWWRegister()).set({"a": 1, "b": 2})
+        state = register.serialize()
+        register.value()["a"] = register.value().pop("a")
+        self.assertEqual(register.serialize(), state)
 
     def test_each_copy_is_a_new_writer(self) -> None:
         def in_child(value: Any, change: Callable[[], object]) -> Any:
