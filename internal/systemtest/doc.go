@@ -10,6 +10,7 @@
 //	limits                what a server may run out of, in each mode
 //	migration             import and export
 //	process               signals, sockets, memory and INFO of one server
+//	released              the transcripts, Python tests and examples of earlier releases
 //	packaging             each way to install; packaging/container has the image, manifests and chart
 //	chaos                 clusters and sites under partitions, crashes and failing disks
 //

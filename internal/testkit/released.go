@@ -26,8 +26,8 @@ go build -buildvcs=false -pgo=off -tags poll_opt,lmdb_system -gcflags 'hyperkv/.
 // LastReleaseCommit is release 0.5.0.
 const LastReleaseCommit = "8aeb63b"
 
-// commitWithoutJSON is release 0.4.0, the last one that cannot read JSON documents.
-const commitWithoutJSON = "55302a5"
+// CommitWithoutJSON is release 0.4.0, the last one that cannot read JSON documents.
+const CommitWithoutJSON = "55302a5"
 
 // lastReleaseBuild is releasedBuild for 0.4.0 and later, with the tag $3 of an LMDB binding.
 const lastReleaseBuild = `
@@ -39,7 +39,7 @@ go build -buildvcs=false -pgo=off -tags "poll_opt,$3" -gcflags 'hyperkv/...=-N -
 var (
 	buildReleasedOnce    = sync.OnceValues(func() (string, error) { return buildCommit(ReleasedCommit, releasedBuild) })
 	buildLastReleaseOnce = sync.OnceValues(func() (string, error) { return buildCommit(LastReleaseCommit, lastReleaseBuild) })
-	buildWithoutJSONOnce = sync.OnceValues(func() (string, error) { return buildCommit(commitWithoutJSON, lastReleaseBuild) })
+	buildWithoutJSONOnce = sync.OnceValues(func() (string, error) { return buildCommit(CommitWithoutJSON, lastReleaseBuild) })
 )
 
 // ReleasedBinary returns the path of a hyperkv built from ReleasedCommit. The file lies beside that of Binary, and is built only
@@ -58,15 +58,37 @@ func LastReleaseBinary(t testing.TB) string {
 // BinaryWithoutJSON is ReleasedBinary for release 0.4.0.
 func BinaryWithoutJSON(t testing.TB) string {
 	t.Helper()
-	return binaryOfCommit(t, commitWithoutJSON, buildWithoutJSONOnce)
+	return binaryOfCommit(t, CommitWithoutJSON, buildWithoutJSONOnce)
 }
 
-func binaryOfCommit(t testing.TB, commit string, build func() (string, error)) string {
+// SourceOfCommit returns a temporary folder with these paths of the tree as a commit has them.
+func SourceOfCommit(t testing.TB, commit string, paths ...string) string {
+	t.Helper()
+	needCommit(t, commit)
+	tree, err := moduleRoot()
+	if err != nil {
+		t.Fatal(err)
+	}
+	const script = `tree=$1; shift; git -C "$tree" archive -o "$PWD/source.tar" "$@"; tar -xf source.tar`
+	extract := exec.Command("sh", append([]string{"-ec", script, "sh", tree, commit}, paths...)...)
+	extract.Dir = t.TempDir()
+	if out, err := extract.CombinedOutput(); err != nil {
+		t.Fatalf("extract %s: %v\n%s", commit, err, out)
+	}
+	return extract.Dir
+}
+
+func needCommit(t testing.TB, commit string) {
 	t.Helper()
 	Slow(t)
 	if err := exec.Command("git", "cat-file", "-e", commit+"^{commit}").Run(); err != nil {
 		Lacking(t, "the test needs a clone with commit", commit, err)
 	}
+}
+
+func binaryOfCommit(t testing.TB, commit string, build func() (string, error)) string {
+	t.Helper()
+	needCommit(t, commit)
 	path, err := build()
 	if err != nil {
 		t.Fatal(err)

@@ -1,0 +1,66 @@
+package released
+
+import "hyperkv/internal/testkit"
+
+// commits are the releases, the newest first. When LastReleaseCommit moves on, add its old value here.
+var commits = []string{testkit.LastReleaseCommit, testkit.CommitWithoutJSON}
+
+// A correction replaces a passage of a release's transcript or test, whose other assertions then still run.
+type correction struct{ file, was, is string }
+
+// corrections are listed by commit.
+var corrections = map[string][]correction{
+	"8aeb63b": {
+		// The refusal broke programs of 0.4.0, which took the items of a bytearray.
+		{"python/tests/test_commands.py", `(TypeError, "list or a set", (bytearray(b"ab"), None, "orset")),`, ""},
+	},
+	"55302a5": {
+		// These replies list what the server has, and would be wrong without JSON and search.
+		{"engine/server/testdata/acl.txt", "22) \"scripting\"\n", "22) \"scripting\"\n23) \"json\"\n24) \"search\"\n"},
+		{"engine/server/testdata/scripting.txt", "MODULE LIST\n----\n(empty array)", "MODULE LIST\n----\n...\n~~.*\"ReJSON\"\n..."},
+		{"python/tests/test_commands.py", `"orset" or "counter"`, `"orset", "counter" or "json"`},
+		// One value was refused as an orset, and is now its one member.
+		{"python/tests/test_commands.py", `(TypeError, "list or a set", ("abc", None, "orset")),`, ""},
+		// No difference: on a busy machine, other commands pass the lower threshold too.
+		{"engine/server/testdata/latency.txt", "threshold 100\nDEBUG SLEEP 0.5", "threshold 490\nDEBUG SLEEP 0.5"},
+	},
+}
+
+const (
+	noTypeError  = "TypeError not raised"
+	noContention = "ContentionError not raised"
+)
+
+// pythonFailures are the Python tests that fail, by commit, file and name. Each failure of a test must match its expression.
+var pythonFailures = map[string]map[string]map[string]string{
+	// 0.5.0 refused these writes on a suspicion, and with them correct programs that a write cannot tell apart,
+	// which the comments name. The writes now warn.
+	"8aeb63b": {
+		"test_crdt_identity.py": {
+			// Two readers raise a maximum or add members under a name.
+			"test_local_state_is_stored":                  noContention,
+			"test_readers_that_count_and_merge_back":      noContention,
+			"test_two_readers_with_one_id_of_any_form":    noContention,
+			"test_two_readers_with_one_lamport_timestamp": noContention,
+			// A change keeps a cache.
+			"test_a_local_sequence_number_is_refused":           noTypeError,
+			"test_a_sequence_number_goes_on_under_a_new_id":     noTypeError,
+			"test_local_state_that_cannot_be_stored_is_refused": noTypeError + "|holds a 'ResetByMerge'|True is not false",
+			// Sites count under one name, but never at the same time.
+			"test_an_own_count_that_is_kept_apart_stays_with_its_site": noTypeError,
+			"test_one_id_for_both_sites_is_refused":                    noTypeError,
+			"test_the_id_of_another_site_is_refused":                   noTypeError,
+			// 0.5.0 replaced a node_id that was data. The one that initial() names now stays until another site
+			// has counted under it, so check_laws reports sites that are given the same.
+			"test_each_style_passes":                 "'same' at more than one site",
+			"test_each_style_passes_without_observe": "'same' at more than one site",
+		},
+		"test_crdt_state.py": {
+			"test_a_class_attribute_in_place_of_state": noTypeError, // a table of rules
+			"test_a_set_in_a_text_has_no_order":        noTypeError, // from_dict normalizes
+			"test_to_dict_and_from_dict_of_the_user":   noTypeError, // from_dict cuts a top three
+			"test_changes_of_a_builtin_base":           noTypeError, // a change returns a child that it has removed
+			"test_subclasses_of_shipped_types":         noTypeError, // a flag for unsaved changes
+		},
+	},
+}
