@@ -72,6 +72,16 @@ func TestEffectsAndEvents(t *testing.T) {
 	f("JSON.FORGET k", "d json.del k")
 }
 
+func TestASkippedMatchIsNotOK(t *testing.T) {
+	_, c := newHandlers(t)
+	deep := strings.Repeat("[", 126) + strings.Repeat("]", 126)
+	for _, command := range []string{"JSON.SET", "JSON.MSET", "JSON.MERGE"} {
+		c.Must("JSON.SET", "k", "$", `{"a":1,"b":{"a":2}}`)
+		testkit.Expect(t, c, "(nil)", command, "k", "$..a", deep)
+		testkit.Expect(t, c, `"[`+deep+`,2]"`, "JSON.GET", "k", "$..a")
+	}
+}
+
 func TestLimitsRefuseAndChangeNothing(t *testing.T) {
 	_, c := newHandlers(t)
 	nested := func(depth int) string { return strings.Repeat("[", depth) + strings.Repeat("]", depth) }

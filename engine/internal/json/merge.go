@@ -67,7 +67,7 @@ func (r *request) mergeInto(matches []jsonpath.Match, value []byte) error {
 		return err
 	}
 	r.Event(eventClass, "json.merge", r.Key())
-	return r.Reply.OK()
+	return r.okOrNull(len(fitting) == len(matches))
 }
 
 func (r *request) patchOneByOne(matches []jsonpath.Match, patch packed.Value) error {

@@ -54,6 +54,8 @@ type request struct {
 	edits     []document.Edit
 	// earlier has, for each match, the last match before it of the same value, or -1; see findRepeats.
 	earlier []int
+	// skipped reports whether a value was not stored at a match or path that the command names.
+	skipped bool
 }
 
 var requests = sync.Pool{New: func() any { return new(request) }}
@@ -83,7 +85,7 @@ func (r *request) reset() {
 	r.path.Reset()
 	r.search.End()
 	r.dropEdits()
-	r.Call, r.home, r.countedBytes = nil, nil, nil
+	r.Call, r.home, r.countedBytes, r.skipped = nil, nil, nil, false
 	r.printer = document.Printer{Text: emptied(r.printer.Text, bufferBytesKept)}
 	r.values, r.locations = emptied(r.values, bufferBytesKept), emptied(r.locations, itemsKept)
 	r.earlier = emptied(r.earlier, itemsKept)

@@ -47,8 +47,9 @@ func set(r *request) error {
 
 func isRoot(path []byte) bool { return len(path) == 1 && (path[0] == '$' || path[0] == '.') }
 
+// okOrNull answers OK only if the command has stored all its values.
 func (r *request) okOrNull(changed bool) error {
-	if changed {
+	if changed && !r.skipped {
 		return r.Reply.OK()
 	}
 	return r.Reply.Null()
@@ -106,6 +107,8 @@ func (r *request) planSet(path, value []byte, condition setCondition) error {
 	for _, m := range r.outermost(matches) {
 		if at := r.search.Location(m); at.Depth()+depth <= packed.DepthMax {
 			r.plan(document.Set(at, value))
+		} else {
+			r.skipped = true
 		}
 	}
 	return r.checkGrowth(len(value), len(r.edits))
@@ -146,7 +149,8 @@ func triplesComplete(args [][]byte) error {
 // JSON.MSET key path value [key path value ...]
 //
 // All triples are checked against the keys as they were, and then applied one after the other. Where a key repeats, an earlier
-// triple may leave a later one nothing to set, or too much. Each triple that sets something is an effect of its own.
+// triple may leave a later one nothing to set, or too much. Each triple that sets something is an effect of its own. As in
+// Redis, a triple that sets nothing does not stop the others, and makes the reply nil.
 func mset(r *request) error {
 	if err := triplesComplete(r.Args); err != nil {
 		return err
@@ -164,7 +168,7 @@ func mset(r *request) error {
 		values = append(values, value)
 		r.dropEdits()
 	}
-	copied = 0
+	copied, r.skipped = 0, false
 	r.search.End() // so that the same searches have the same limit again
 	clear(r.countedBytes)
 	for i, value := range values {
@@ -176,12 +180,13 @@ func mset(r *request) error {
 			err := r.planSet(triple[1], value, always)
 			if copied += len(value) * max(len(r.edits)-1, 0); err != nil || r.limited && copied > copiedBytesMax || !r.commit("json.mset") {
 				r.dropEdits()
+				r.skipped = true
 				continue
 			}
 		}
 		r.Effect(r.Args[0], triple[0], triple[1], triple[2])
 	}
-	return r.Reply.OK()
+	return r.okOrNull(true)
 }
 
 // checkTriple plans a triple of JSON.MSET, and returns its value.
