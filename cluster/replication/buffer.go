@@ -39,6 +39,8 @@ type entry struct {
 	// firstDatabase and lastDatabase are those of a unit's first and last effect.
 	firstDatabase, lastDatabase int32
 	kind                        entryKind
+	// discardedBy are the dialects whose replicas may discard a transactionEntry.
+	discardedBy Dialects
 }
 
 type entryKind uint8
@@ -46,6 +48,7 @@ type entryKind uint8
 const (
 	plainEntry       entryKind = iota
 	transactionEntry           // lacks MULTI too, which comes before the SELECT
+	jsonEntry                  // a transaction that a replica may discard, and with it the SELECT
 	messageEntry               // changes nothing, and needs no database
 )
 
@@ -68,7 +71,7 @@ func (f *Feed) RecordOn(shards []int, effects []Effect) {
 	}
 	b := &f.buffers[shards[0]]
 	s := f.beginEntry(b)
-	e := s.appendUnit(effects, f.splits(effects))
+	e := s.appendUnit(effects, f.framing(effects))
 	for _, i := range shards[1:] {
 		b.lastStamp = max(b.lastStamp, f.buffers[i].lastStamp)
 	}
@@ -88,7 +91,7 @@ func (f *Feed) Record(count int, at func(i int) (database int, args [][]byte)) {
 	effects := effect.Collect[Effect](count, at)
 	b := f.publisherBuffer(0)
 	s := f.beginEntry(b)
-	f.endEntry(b, s, s.appendUnit(effects, f.splits(effects)))
+	f.endEntry(b, s, s.appendUnit(effects, f.framing(effects)))
 	f.Flush()
 }
 
@@ -126,8 +129,8 @@ func (f *Feed) endEntry(b *buffer, s *segment, e entry) {
 	}
 }
 
-// appendUnit encodes effects as commands. With split, they do not stand between MULTI and EXEC.
-func (s *segment) appendUnit(effects []Effect, split bool) (e entry) {
+// appendUnit encodes effects as commands, and completes the entry that Feed.framing has begun.
+func (s *segment) appendUnit(effects []Effect, e entry) entry {
 	b := s.bytes
 	for i := range effects {
 		database, args := effects[i].Database, effects[i].Args
@@ -142,8 +145,8 @@ func (s *segment) appendUnit(effects []Effect, split bool) (e entry) {
 			b = resp.AppendCommand(b, second...)
 		}
 	}
-	if len(effects) > 1 && !split {
-		e.kind, b = transactionEntry, append(b, endUnit...)
+	if e.kind != plainEntry {
+		b = append(b, endUnit...)
 	}
 	s.bytes = b
 	return e

@@ -132,32 +132,6 @@ func withoutDefault(args [][]byte) [][]byte {
 	return args
 }
 
-// newWords are commands of the stream that Redis 7.0 does not know.
-var newWords = []string{"HPEXPIREAT", "HPERSIST", "HSETEX", "SPEXPIREAT", "SPERSIST", "SADDEX", "LMOVEM"}
-
-// streamWords are commands of the stream that neither Valkey nor a Redis before 8.8 knows all of.
-var streamWords = []string{"XIDMPRECORD", "XCFGSET", "XNACK"}
-
-// searchWords are the commands of the stream that a server without the module of search does not know.
-var searchWords = []string{"FT.CREATE", "FT.ALTER", "FT.DROPINDEX", "FT.ALIASADD", "FT.ALIASUPDATE", "FT.ALIASDEL"}
-
-// splits reports whether effects that have happened at once are to be sent without MULTI and EXEC. A replica that does
-// not know one of the commands would leave out all that stands between them.
-func (f *Feed) splits(effects []Effect) bool {
-	return len(effects) > 1 && (f.plain.Load() && hasWord(effects, newWords) || f.foreign.Load() && (hasWord(effects, streamWords) || hasWord(effects, searchWords)))
-}
-
-func hasWord(effects []Effect, words []string) bool {
-	for _, e := range effects {
-		for _, word := range words {
-			if resp.WordIs(e.Args[0], word) {
-				return true
-			}
-		}
-	}
-	return false
-}
-
 // A Deadlines is when fields of a hash expire: those in Fields all at once. It is borrowed.
 type Deadlines struct {
 	Database int

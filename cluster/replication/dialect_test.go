@@ -106,7 +106,9 @@ func TestOldWords(t *testing.T) {
 		{"XTRIM s MAXLEN 5 ACKED", "XTRIM s MAXLEN 5 ACKED"},
 	} {
 		for _, plain := range []bool{false, true} {
-			f.plain.Store(plain)
+			if f.served.Store(0); plain {
+				f.served.Store(1 << Plain)
+			}
 			want := test.want
 			if plain && strings.Contains(want, "HPEXPIREAT") {
 				want = strings.TrimSuffix(strings.TrimPrefix(want, "MULTI;"), ";EXEC")

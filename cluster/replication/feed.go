@@ -23,10 +23,9 @@ import (
 type Feed struct {
 	// on says that effects are taken. It changes while nothing else happens.
 	on atomic.Bool
-	// plain says that there was a replica of which it is not known what it reads.
-	plain atomic.Bool
-	// foreign says that there was a replica which is no HyperKV.
-	foreign atomic.Bool
+	// served are the Dialects of all replicas that there ever were. mayLack is Options.MayLack, and immutable.
+	served  atomic.Uint32
+	mayLack func(args [][]byte) Dialects
 	// paced says that a timer merges, so that writers need not. epoch counts merges. Both are written under mu.
 	paced atomic.Bool
 	epoch atomic.Uint64
@@ -54,6 +53,8 @@ type Feed struct {
 	// that behind the last question for acknowledgements.
 	changed, asked int64
 	told           told
+	// discardedEnd is, by dialect, the position behind the backlog's last transaction that a replica may discard.
+	discardedEnd [Native + 1]int64
 	// readers are woken when there is more; grown says that there is a new block since then.
 	readers []*Replica
 	grown   bool
@@ -86,7 +87,7 @@ func newHistory() string {
 }
 
 func newFeed(history string, backlogBytes int64, shards int) *Feed {
-	f := &Feed{history: history, old: noHistory, oldEnd: -1, database: -1, backlogBytes: backlogBytes}
+	f := &Feed{history: history, old: noHistory, oldEnd: -1, database: -1, backlogBytes: backlogBytes, mayLack: mayLackByName}
 	f.buffers = make([]buffer, shards+publisherBuffers)
 	if clockIsFine() {
 		f.merger.pause = mergePause
@@ -185,6 +186,7 @@ func (f *Feed) open() {
 	if f.last == nil {
 		f.first = &block{start: f.position, bytes: make([]byte, 0, f.room())}
 		f.last = f.first
+		clear(f.discardedEnd[:])
 	}
 }
 

@@ -212,7 +212,7 @@ func (f *Feed) appendEntry(s *segment, i int) {
 		return
 	}
 	prefix := f.merger.scratch[:0]
-	if e.kind == transactionEntry {
+	if e.kind != plainEntry {
 		prefix = append(prefix, beginUnit...)
 	}
 	if int(e.firstDatabase) != f.database {
@@ -224,4 +224,12 @@ func (f *Feed) appendEntry(s *segment, i int) {
 	}
 	f.appendBytes(s.bytes[start:e.end])
 	f.database, f.changed = int(e.lastDatabase), f.position
+	if e.kind == jsonEntry {
+		f.database = -1
+	}
+	for d := Plain; e.discardedBy>>d != 0; d++ {
+		if e.discardedBy&(1<<d) != 0 {
+			f.discardedEnd[d] = f.position
+		}
+	}
 }

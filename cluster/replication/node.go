@@ -29,6 +29,8 @@ type Options struct {
 	Shards int
 	// Panic, if set, ends the process because a write has failed and propagation-error-behavior asks for that.
 	Panic func(error)
+	// MayLack, if set, returns the dialects whose replicas may not know a command. Any goroutine may call it.
+	MayLack func(args [][]byte) Dialects
 }
 
 // A Node is a server's part in replication. Safe for concurrent use.
@@ -87,6 +89,9 @@ func New(o Options) *Node {
 		o: o, log: o.Log, feed: newFeed(o.History, o.Settings.Int("repl-backlog-size"), o.Shards),
 		tasks: make(chan func(), tasksMax), kick: make(chan struct{}, 1),
 		alone: time.Now(), lastPing: time.Now(),
+	}
+	if o.MayLack != nil {
+		n.feed.mayLack = o.MayLack
 	}
 	n.ctx, n.cancel = context.WithCancel(context.Background())
 	n.deliverer, _ = o.Host.(Deliverer)
@@ -285,11 +290,8 @@ func (n *Node) Serve(link Link, w Wishes) (*Replica, error) {
 	if w.WithoutKeys && !w.EOF {
 		return nil, ErrNeedsEOF
 	}
-	if w.Reads != Native && !w.SnapshotOnly {
-		n.feed.foreign.Store(true)
-	}
-	if w.Reads == Plain && !w.SnapshotOnly {
-		n.feed.plain.Store(true)
+	if !w.SnapshotOnly {
+		n.feed.served.Or(1 << w.Reads)
 	}
 	r := newReplica(n, link, w)
 	n.mu.Lock()
@@ -318,7 +320,7 @@ func (n *Node) Serve(link Link, w Wishes) (*Replica, error) {
 func (n *Node) resume(r *Replica) bool {
 	f := n.feed
 	f.lockMerged()
-	at, ok := cursor{}, f.continued(r.wishes.History, r.wishes.Position)
+	at, ok := cursor{}, f.continued(r.wishes.History, r.wishes.Position) && r.wishes.Position >= f.discardedEnd[r.wishes.Reads]
 	if ok {
 		at, ok = f.seek(r.wishes.Position)
 	}

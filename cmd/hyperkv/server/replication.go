@@ -73,7 +73,7 @@ func (r *replicator) nodeOptions(c *certificates) replication.Options {
 	p := r.engine.Params
 	return replication.Options{
 		Host: replicationHost{r}, Settings: p, Log: r.log, History: r.engine.RunID(), Shards: len(r.engine.Shards.Shards),
-		KeepDivergence: r.keepDivergence, Panic: r.exitOnFailedWrite,
+		KeepDivergence: r.keepDivergence, Panic: r.exitOnFailedWrite, MayLack: mayLackOf(r.engine.Table),
 		Folder: func() string {
 			if dir := p.String("dir"); isFolder(dir) {
 				return dir
