@@ -184,6 +184,8 @@ type Set struct {
 	// ExpiryHeld keeps expired keys in place, absent to readers, while it is
 	// above zero (CLIENT PAUSE WRITE: nothing may change), unless a write meets them.
 	ExpiryHeld atomic.Int32
+	// OnFlushAll, if set, is called by the command FLUSHALL under the turns of the shards that it has emptied. It must not block.
+	OnFlushAll atomic.Pointer[func()]
 	// Importing reports whether the server is in import mode; see Client.ImportSource.
 	Importing atomic.Bool
 	// Hosted is the weight of all shards that the fullest node of a cluster has: see Shard.SetWeight.

@@ -197,6 +197,7 @@ func (d *Data) Start(ctx context.Context) error {
 	e.Shards.ClockChanged()
 	e.Shards.NewExclusive().Run(false, e.ResetStats) // what was repeated is nobody's load
 	d.saver.begin()
+	e.Shards.OnFlushAll.Store(new(d.noteFlushAll))
 	e.Params.OnChange("appendonly", func(value string) error {
 		d.saver.switchLog(value == "yes")
 		return nil
@@ -359,9 +360,14 @@ func (d *Data) record(c *shard.Call, j *journal.Journal) {
 
 // Commit makes true what the replies that are about to leave promise, and says when they may:
 // Now; Never, and none of them may leave that promises anything; or a ticket, to be asked
-// about with Committed. With wait it is Now or Never. Any goroutine may call it.
+// about with Committed. With wait it is Now or Never, and does not cover the snapshot behind
+// a FLUSHALL: see AwaitFlushAll. Any goroutine may call it.
 func (d *Data) Commit(wait bool) Ticket {
-	return d.commit(func(j *journal.Journal) (journal.Ticket, error) { return j.Commit(wait) })
+	t := d.commit(func(j *journal.Journal) (journal.Ticket, error) { return j.Commit(wait) })
+	if t == Now && !wait {
+		return d.saver.commitFlush()
+	}
+	return t
 }
 
 // commitJob is engine.Durability.Commit, for goroutines that Options.Rounds does not wait for.
@@ -417,6 +423,9 @@ func (d *Data) Committed(t Ticket) Ticket {
 	if d.unkept.get() != nil {
 		d.applyRefusal()
 		return Never
+	}
+	if t != Never && t&flushTicket != 0 {
+		return d.saver.flushCommitted(t)
 	}
 	if j == nil { // it was switched off, and synced before
 		return Now

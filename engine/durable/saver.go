@@ -42,17 +42,19 @@ type saver struct {
 	deleted    deletions
 	rescue     rescue
 	repair     logRepair
+	flushes    flushSaves
 
 	mu    sync.Mutex // guards what follows
 	now   engine.SnapshotState
 	queue []wanted
 	// abort cancels the snapshot that is running; nil if there is none that may be cancelled.
-	abort   context.CancelCauseFunc
-	logWish *bool // the log is to be switched so
-	foreign *foreign
-	logDue  bool  // the log could not be switched on, and is to be
-	logSize int64 // of the log, when the last snapshot was complete
-	tried   time.Time
+	abort     context.CancelCauseFunc
+	scheduled bool  // that snapshot is wanted.scheduled
+	logWish   *bool // the log is to be switched so
+	foreign   *foreign
+	logDue    bool  // the log could not be switched on, and is to be
+	logSize   int64 // of the log, when the last snapshot was complete
+	tried     time.Time
 
 	wake    chan struct{}
 	ctx     context.Context
@@ -72,6 +74,8 @@ type wanted struct {
 	over chan error
 	// needed marks a snapshot that the server takes for its own safety, which nobody may cancel.
 	needed, cancelled bool
+	// scheduled marks a snapshot that the settings want, and no client.
+	scheduled bool
 }
 
 func newSaver(d *Data) *saver {
@@ -288,6 +292,7 @@ func (s *saver) run() {
 
 // next does one of the things that were asked for, and says whether there was any.
 func (s *saver) next() bool {
+	s.saveFlush()
 	ctx, abort := context.WithCancelCause(s.ctx)
 	defer abort(nil)
 	s.mu.Lock()
@@ -308,7 +313,7 @@ func (s *saver) next() bool {
 		if r.cancelled {
 			abort(engine.ErrSnapshotCancelled)
 		} else if r.cancellable() {
-			s.abort = abort
+			s.abort, s.scheduled = abort, r.scheduled
 		}
 		s.now.Scheduled = false
 		for _, other := range s.queue {
@@ -403,7 +408,7 @@ func (s *saver) rewriteIfDue() {
 
 func (s *saver) requestIfDue() {
 	if why, due := s.due(time.Now()); due {
-		_, _ = s.request(why, false) // another snapshot may have begun meanwhile
+		_, _ = s.enqueue(wanted{why: why, scheduled: true}, false) // another snapshot may have begun meanwhile
 	}
 }
 
@@ -437,8 +442,8 @@ func (s *saver) take(ctx context.Context, why engine.SnapshotReason, begin bool)
 	}
 	took := time.Since(began)
 	s.mu.Lock()
-	s.now.Running, s.abort = false, nil
-	if err != nil && s.repair.unasked { // a LastError would outlast the failure of the journal
+	s.now.Running, s.abort = s.flushes.running && len(s.queue) > 0, nil // a snapshot counts as running from its request on
+	if err != nil && s.repair.unasked {                                 // a LastError would outlast the failure of the journal
 		s.mu.Unlock()
 		s.d.log.Warn("no snapshot or checkpoint could replace the AOF that cannot be written", "err", err)
 		return err
@@ -587,7 +592,7 @@ func (s *saver) write(ctx context.Context, role logRole) (m snapshots.Manifest, 
 	var mark any
 	_, err = snapshot.Take(ctx, e, snapshot.Options{Native: true, Ledger: true, Reuse: true, AtCut: func(c *shard.Call) {
 		created, dirty = e.NowMillis(), c.Dirty()
-		mark = s.mark()
+		mark, s.flushes.covered = s.mark(), s.flushes.counted.Load()
 		s.mu.Lock()
 		s.now.KeysAtCut = c.KeyCount()
 		s.mu.Unlock()

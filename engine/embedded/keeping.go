@@ -40,6 +40,9 @@ func (kv *KV) kept(promises bool) error {
 	kv.commits.RLock()
 	ticket := kv.data.Commit(true)
 	kv.commits.RUnlock()
+	if promises {
+		kv.data.AwaitFlushAll()
+	}
 	switch {
 	case kv.lost.Load():
 		return ErrLost

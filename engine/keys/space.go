@@ -79,6 +79,9 @@ func flushAll(c *shard.Call) error {
 	c.Effect(c.Args...)
 	c.FlushAll(async)
 	indexes.Flushed(c, indexes.AllDatabases)
+	if notify := c.Set().OnFlushAll.Load(); notify != nil {
+		(*notify)()
+	}
 	return c.Reply.OK()
 }
 

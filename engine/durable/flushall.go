@@ -1,0 +1,94 @@
+package durable
+
+import (
+	"sync/atomic"
+	"time"
+
+	"hyperkv/engine"
+)
+
+// flushSaves makes FLUSHALL durable on a server that keeps its data without an AOF, as Redis does:
+//
+//  1. The handler counts the flush, whether a client, a transaction, a script or a primary has sent it.
+//  2. Commit gives replies to writes a ticket with that count, and wakes the saver. Reads go on.
+//  3. The saver takes a snapshot or checkpoint, after any that a client has begun. Then the replies leave, also after a
+//     failure, which is reported and retried as that of any snapshot.
+//
+// The counters are safe for concurrent use.
+type flushSaves struct {
+	counted, saved atomic.Uint64
+	// running says that step 3 is under way, and covered is the count that its snapshot has. Both are the saver's.
+	running bool
+	covered uint64
+}
+
+// flushTicket marks a Ticket as a count of flushSaves. The tickets of a journal stay far below.
+const flushTicket Ticket = 1 << 62
+
+// flushPoll is how often AwaitFlushAll looks at its ticket.
+const flushPoll = time.Millisecond
+
+// noteFlushAll is shard.Set.OnFlushAll.
+func (d *Data) noteFlushAll() {
+	if d.journal.Load() == nil && (d.checkpointed() || d.engine.SavesAtEnd()) {
+		d.saver.flushes.counted.Add(1)
+	}
+}
+
+// commitFlush returns the ticket of the last FLUSHALL, or Now. Any goroutine may call it.
+func (s *saver) commitFlush() Ticket {
+	t := s.flushCommitted(flushTicket | Ticket(s.flushes.counted.Load()))
+	if t == Now {
+		return Now
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.abort != nil && s.scheduled { // nobody waits for that snapshot of the flushed keys
+		s.abort(engine.ErrSnapshotCancelled)
+	}
+	s.kick()
+	return t
+}
+
+// flushCommitted is Data.Committed for a flushTicket.
+func (s *saver) flushCommitted(t Ticket) Ticket {
+	if s.flushes.saved.Load() >= uint64(t&^flushTicket) {
+		return Now
+	}
+	return t
+}
+
+// AwaitFlushAll returns when each FLUSHALL before it has been saved, or the saver has ended. The caller must hold nothing that
+// Options.Rounds waits for. Any goroutine may call it.
+func (d *Data) AwaitFlushAll() {
+	for t := d.saver.commitFlush(); t != Now; t = d.saver.flushCommitted(t) {
+		select {
+		case <-time.After(flushPoll):
+		case <-d.saver.stopped:
+			return
+		}
+	}
+}
+
+// saveFlush is step 3. INFO does not show the snapshot as running, so that a SAVE or BGSAVE behind FLUSHALL is not refused.
+func (s *saver) saveFlush() {
+	f := &s.flushes
+	if f.covered = f.counted.Load(); f.covered == f.saved.Load() {
+		return
+	}
+	why := engine.SnapshotSave
+	if s.d.checkpointed() {
+		why = engine.SnapshotRewrite
+	}
+	f.running = true
+	if s.kept.Load() == nil && s.mendFiles(why) == nil { // an AOF that was switched on meanwhile began behind the flush
+		_ = s.take(s.ctx, why, false) // which reports its failure
+	}
+	if f.running = false; s.ctx.Err() != nil {
+		return
+	}
+	f.saved.Store(f.covered)
+	if s.d.o.Committed != nil {
+		s.d.o.Committed()
+	}
+}
