@@ -9,7 +9,7 @@ import (
 )
 
 // Cluster is a cluster of HyperKV or of Redis as a Target. Leaders may change meanwhile, so keys go in batches, by
-// two steps that can each be repeated: see that none is there, and replace them all.
+// two steps that can each be repeated: see that none is there with another value, and write those that are missing.
 type Cluster struct {
 	routes
 	replace bool
@@ -26,6 +26,8 @@ type Cluster struct {
 type entry struct {
 	key rdb.Key
 	raw []byte
+	// exists says that the cluster has the key already.
+	exists bool
 }
 
 // A batch has so many keys, or about so many bytes, of one database.
@@ -60,7 +62,7 @@ func (t *Cluster) Key(k *rdb.Key, raw []byte) error {
 			return err
 		}
 	}
-	e := entry{*k, slices.Clone(raw)}
+	e := entry{key: *k, raw: slices.Clone(raw)}
 	e.key.Name = slices.Clone(k.Name)
 	t.batch, t.names[string(k.Name)] = append(t.batch, e), true
 	t.bytes += len(k.Name) + len(raw)
@@ -75,9 +77,10 @@ func (t *Cluster) End() (err error) {
 		})
 	}
 	if !t.replace {
-		err = t.step(func(s *Server, e *entry) error { return s.expectAbsent(&e.key) })
+		err = t.step((*Server).probe)
 	}
 	if err == nil {
+		t.batch = slices.DeleteFunc(t.batch, func(e entry) bool { return e.exists })
 		err = t.step(func(s *Server, e *entry) error { return s.Key(&e.key, e.raw) })
 	}
 	t.batch, t.bytes = nil, 0
@@ -109,7 +112,8 @@ func (t *Cluster) step(send func(*Server, *entry) error) error {
 // Library implements Target.
 func (t *Cluster) Library(source []byte) error {
 	name, _ := rdb.FunctionName(source)
-	switch err := t.tellAll(loadingLibrary(source, t.replace || t.flushed)...); {
+	load := func(s *Server) (refusal, err error) { return s.loadLibrary(source, t.replace || t.flushed) }
+	switch err := t.onAll(load); {
 	case err == nil || replyCode(err) == "" || passing(err):
 		return err
 	case libraryExists(err):
@@ -128,6 +132,14 @@ func (t *Cluster) Unflushed() error { return t.unflushed }
 
 // tellAll runs a command on each primary of a Redis Cluster. One node of a HyperKV runs it for all.
 func (t *Cluster) tellAll(args ...[]byte) error {
+	return t.onAll(func(s *Server) (refusal, err error) {
+		v, err := s.ask(args...)
+		return v.Err(), err
+	})
+}
+
+// onAll is tellAll for a function that sends the commands.
+func (t *Cluster) onAll(run func(*Server) (refusal, err error)) error {
 	return t.insist(func() error {
 		members := t.survey.primaries()
 		if t.survey.own {
@@ -138,9 +150,9 @@ func (t *Cluster) tellAll(args ...[]byte) error {
 			if err != nil {
 				return err
 			}
-			v, err := s.ask(args...)
+			refusal, err := run(s)
 			if err == nil {
-				err = v.Err()
+				err = refusal
 			}
 			if err != nil {
 				return err

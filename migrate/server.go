@@ -45,10 +45,11 @@ type Server struct {
 	pending     chan pending // whose commands were sent
 	over        sync.WaitGroup
 
-	mu      sync.Mutex
-	err     error         // the first
-	failed  chan struct{} // closed with it
-	limited []pending     // see putOff
+	mu       sync.Mutex
+	err      error         // the first
+	failed   chan struct{} // closed with it
+	limited  []pending     // see putOff
+	existing []*existing   // see compareExisting
 }
 
 // A Left is a library or a search index that was left out.
@@ -60,13 +61,15 @@ type Left struct {
 
 // A pending is a command whose reply has not come.
 type pending struct {
-	library  bool // it is not about a key, but the library that key names
-	absent   bool // it is an EXISTS that has to find nothing
-	database int
-	key      string
-	reply    chan<- resp.Value // who waits for it; nil for nobody
-	command  []byte            // nil unless it may be sent again
-	barrier  bool              // nothing was sent: it is answered behind the replies before it
+	library   bool                        // it is not about a key, but the library that key names
+	restore   bool                        // it is a RESTORE
+	probed    *entry                      // it is the EXISTS of this entry
+	identical func(reply resp.Value) bool // it compares an existing key
+	database  int
+	key       string
+	reply     chan<- resp.Value // who waits for it; nil for nobody
+	command   []byte            // nil unless it may be sent again
+	barrier   bool              // nothing was sent: it is answered behind the replies before it
 }
 
 // aboutKey is a pending command about a key, of which it keeps as much as is shown.
@@ -248,12 +251,20 @@ func (s *Server) receive() {
 	}
 }
 
-// judge looks at the reply to a command about a key or a library.
+// judge looks at the reply to a command about a key.
 func (s *Server) judge(p pending, v resp.Value) {
-	if err := v.Err(); err != nil {
+	switch err := v.Err(); {
+	case p.identical != nil:
+		s.judgeComparison(p, v)
+	case err != nil && p.restore && replyCode(err) == "BUSYKEY":
+		s.noteRefusedRestore(p.command)
+	case err != nil:
 		s.refused(p, err)
-	} else if p.absent && v.Int != 0 {
-		s.refused(p, resp.ErrBusyKey)
+	case p.probed != nil:
+		e := p.probed
+		if e.exists = v.Int != 0; e.exists {
+			s.noteExisting(e.key.Name, e.key.Deadline, rdb.RawPayload(e.key.Type, e.raw))
+		}
 	}
 }
 
@@ -273,6 +284,9 @@ func (s *Server) refused(p pending, err error) {
 
 // send sends a command whose reply is read later, together with others. It keeps the command, in case of a rate limit.
 func (s *Server) send(p pending, command []byte) error {
+	if _, err := s.compareExisting(); err != nil {
+		return err
+	}
 	p.command = command
 	if err := s.enqueue(p, command); err != nil || !s.isLimited() {
 		return err
@@ -326,6 +340,13 @@ func (s *Server) ask(args ...[]byte) (v resp.Value, err error) {
 	if err := s.repeatLimited(); err != nil {
 		return v, err
 	}
+	sent, err := s.compareExisting()
+	if sent && err == nil {
+		err = s.repeatLimited()
+	}
+	if err != nil {
+		return v, err
+	}
 	return s.roundTrip(encode(args...))
 }
 
@@ -371,13 +392,14 @@ func (s *Server) selectFor(k *rdb.Key) error {
 	return nil
 }
 
-// expectAbsent makes it an error that a key is there.
-func (s *Server) expectAbsent(k *rdb.Key) error {
+// probe sets e.exists by the next End, and makes it an error that the key is there with another value.
+func (s *Server) probe(e *entry) error {
+	k := &e.key
 	if err := s.selectFor(k); err != nil {
 		return err
 	}
 	p := aboutKey(k.Name)
-	p.absent = true
+	p.probed = e
 	return s.send(p, encode([]byte("EXISTS"), k.Name))
 }
 
@@ -407,7 +429,9 @@ func (s *Server) Key(k *rdb.Key, raw []byte) error {
 	case k.Idle >= 0:
 		s.options = append(s.options, wordIdleTime, number(k.Idle))
 	}
-	return s.send(aboutKey(k.Name), encode(s.options...))
+	p := aboutKey(k.Name)
+	p.restore = true
+	return s.send(p, encode(s.options...))
 }
 
 // byCommands makes a key by commands.
@@ -428,7 +452,8 @@ func (s *Server) byCommands(k *rdb.Key, raw []byte) error {
 			err = v.Err()
 		}
 		if err == nil && v.Int != 0 {
-			err = fmt.Errorf("the key %.64q in database %d is there already", k.Name, k.Database)
+			s.noteExisting(k.Name, k.Deadline, rdb.RawPayload(k.Type, raw))
+			return s.End()
 		}
 		if err != nil {
 			return err
@@ -445,8 +470,12 @@ func (s *Server) byCommands(k *rdb.Key, raw []byte) error {
 
 // Library implements Target.
 func (s *Server) Library(source []byte) error {
-	name, _ := rdb.FunctionName(source)
-	return s.send(pending{library: true, key: name}, encode(loadingLibrary(source, s.replace || s.flushed)...))
+	refusal, err := s.loadLibrary(source, s.replace || s.flushed)
+	if err == nil && refusal != nil {
+		name, _ := rdb.FunctionName(source)
+		s.refused(pending{library: true, key: name}, refusal)
+	}
+	return err
 }
 
 func loadingLibrary(source []byte, replace bool) [][]byte {

@@ -81,6 +81,7 @@ func TestServerRefuses(t *testing.T) {
 	}
 	many.names = append(many.names, "b")
 	f(many, ServerOptions{}, `"b"`)
+	do(t, c, "SET", "many0", "other")
 	f(many, ServerOptions{}, `"many0"`)
 
 	ctx := context.Background()

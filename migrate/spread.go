@@ -1,9 +1,11 @@
 package migrate
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"hash/maphash"
+	"time"
 
 	"hyperkv/internal/rdb"
 )
@@ -21,7 +23,7 @@ func NewSpread(ctx context.Context, a Address, o ServerOptions, connections int)
 	flush := o.Flush
 	o.Flush = false
 	for range connections {
-		s, err := NewServer(ctx, a, o)
+		s, err := newLoadedServer(ctx, a, o)
 		if err != nil {
 			t.Close()
 			return nil, err
@@ -37,6 +39,15 @@ func NewSpread(ctx context.Context, a Address, o ServerOptions, connections int)
 		}
 	}
 	return t, nil
+}
+
+// newLoadedServer is NewServer that waits, for as long as a server may be silent, while the server loads its data.
+func newLoadedServer(ctx context.Context, a Address, o ServerOptions) (*Server, error) {
+	for end := time.Now().Add(cmp.Or(max(a.Patience, 0), patienceDefault)); ; time.Sleep(retryMin) {
+		if s, err := NewServer(ctx, a, o); replyCode(err) != "LOADING" || time.Now().After(end) {
+			return s, err
+		}
+	}
 }
 
 // Close ends the connections.

@@ -43,6 +43,8 @@ func TestSpread(t *testing.T) {
 	whole()
 	for i := range 20 {
 		name := "key" + strconv.Itoa(i)
+		do(t, c, "SELECT", "0")
+		do(t, c, "SET", name, "other")
 		if err := move(ServerOptions{}, []string{name}); err == nil || !strings.Contains(err.Error(), strconv.Quote(name)) {
 			t.Errorf("%s once more: %v", name, err)
 		}

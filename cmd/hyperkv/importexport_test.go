@@ -67,7 +67,7 @@ func TestImportMistakes(t *testing.T) {
 // The process says by its exit code that something went wrong, and where.
 func TestImportExitCode(t *testing.T) {
 	to := systemtest.StartWithDebug(t, 2)
-	testkit.Must(t, testkit.Connect(t, to), "SET", "k", "v")
+	testkit.Must(t, testkit.Connect(t, to), "SET", "k", "other")
 	path := filepath.Join(t.TempDir(), "dump.rdb")
 	if err := os.WriteFile(path, []byte("REDIS0003\xfe\x00\x00\x01k\x01v\xff"), 0o600); err != nil {
 		t.Fatal(err)

@@ -23,7 +23,7 @@ func TestMoveInByImport(t *testing.T) {
 
 	// Nothing is touched unless it is wanted, and can be replaced.
 	systemtest.DoLines(t, c.Dial(t, 0), "CONFIG SET cluster_proxy no")
-	systemtest.Fails(t, "is there already", "import", file, "--to", a)
+	systemtest.Succeeds(t, "import", file, "--to", a)
 	systemtest.Fails(t, "the same server or cluster", "import", "--from", c.Nodes[1].Addr, "--to", a, "--flush")
 	systemtest.Fails(t, "WRONGPASS", "import", "--from", redis.Addr, "--from-user", "nobody", "--from-password", "x", "--to", a, "--flush")
 	systemtest.Fails(t, "no-such.pem", "import", "--from", redis.Addr, "--from-cacert", "no-such.pem", "--to", a, "--flush")
