@@ -50,7 +50,9 @@ func (d *Data) loadRedisFiles(ctx context.Context) error {
 	}
 	logged := e.Params.Bool("appendonly")
 	if !logged && !d.checkpointed() && !e.SavesAtEnd() {
-		return nil // nothing is kept, so each start loads the files, as that of Redis does
+		d.log.Warn("persistence is off, so each start loads Redis' files again, and deleted keys will return: remove the files, or set "+
+			redisfiles.Setting+" to no", "file", d.redis.Path)
+		return nil
 	}
 	b, err := d.saveFirstBasis(ctx)
 	if err != nil {

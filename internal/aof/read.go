@@ -7,6 +7,7 @@ import (
 	"io"
 	"io/fs"
 	"os"
+	"time"
 
 	"hyperkv/internal/rdb"
 	"hyperkv/resp"
@@ -39,6 +40,8 @@ type Options struct {
 	CorruptTailBytesMax int64
 	// Wrap, if set, comes between a file and its reader, to see how far it is.
 	Wrap func(io.Reader) io.Reader
+	// Timestamp, if set, is told each annotation that Redis writes under aof-timestamp-enabled.
+	Timestamp func(time.Time)
 }
 
 // A Cut is where the last file ends in the middle of a command or of a transaction, or where its corrupt tail begins.
@@ -115,6 +118,7 @@ func readFile(ctx context.Context, f File, o Options, v Visitor) (*Cut, error) {
 			return nil, fmt.Errorf("%s: %w", f.Path, err)
 		}
 	}
+	r.timestamp = o.Timestamp
 	u := unit{file: f.Path, v: v}
 	done := r.at
 	for ctx.Err() == nil {

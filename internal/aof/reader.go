@@ -2,10 +2,14 @@ package aof
 
 import (
 	"bufio"
+	"bytes"
 	"fmt"
 	"io"
 	"math"
 	"slices"
+	"time"
+
+	"hyperkv/resp"
 )
 
 const (
@@ -23,9 +27,10 @@ const (
 
 // A reader reads commands of a file one after the other.
 type reader struct {
-	src   *bufio.Reader
-	at    int64 // how much was read
-	begin int64 // where the command at hand begins
+	src       *bufio.Reader
+	at        int64           // how much was read
+	begin     int64           // where the command at hand begins
+	timestamp func(time.Time) // Options.Timestamp
 }
 
 func newReader(src io.Reader) *reader { return &reader{src: bufio.NewReaderSize(src, 256<<10)} }
@@ -44,10 +49,14 @@ func (r *reader) next(w *words) error {
 			return fmt.Errorf("no command begins with %q", c)
 		}
 		if c[0] == '#' {
-			if _, err := r.line(); err == io.ErrUnexpectedEOF {
+			line, err := r.line()
+			if err == io.ErrUnexpectedEOF {
 				return io.EOF // nothing is missing
 			} else if err != nil {
 				return err
+			}
+			if seconds, ok := resp.ParseInt(bytes.TrimPrefix(line, []byte("#TS:"))); ok && r.timestamp != nil {
+				r.timestamp(time.Unix(seconds, 0))
 			}
 			continue
 		}

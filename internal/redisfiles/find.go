@@ -8,14 +8,11 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 	"syscall"
-	"time"
 
 	"hyperkv/internal/aof"
 	"hyperkv/internal/config"
-	"hyperkv/internal/rdb"
 	"hyperkv/persist/datadir"
 	"hyperkv/persist/disk"
 	"hyperkv/persist/journal"
@@ -31,6 +28,11 @@ type Source struct {
 	Path  string
 	Bytes int64
 	AOF   *aof.Log // nil for an RDB file
+
+	// rival is the other of the two if the directory has both an AOF and an RDB file: see Choose.
+	rival *Source
+	// asked reports whether aof_enabled is set, and so decides between the two.
+	asked bool
 }
 
 // Explain adds to an error about Redis' files what the operator can do.
@@ -40,28 +42,34 @@ func Explain(err error) error {
 
 // Find returns what a start is to load; nil if the data directory has a single server's data, or none of Redis.
 func Find(c *config.Config) (*Source, error) {
-	if c.Text(Setting) != "yes" || hasOwnData(c.DataDir) {
+	if c.Text(Setting) != "yes" || HasOwnData(c.DataDir) {
 		return nil, nil
 	}
 	dump, err := findFile(filepath.Join(c.DataDir, c.Text("dbfilename")))
-	if err != nil || !c.AOFEnabled {
-		return dump, err
+	if err != nil || dump == nil && !c.AOFEnabled {
+		return nil, err
 	}
 	log, err := findAOF(c)
 	switch {
-	case err != nil:
+	case err != nil && c.AOFEnabled:
 		return nil, err
 	case log == nil:
 		return dump, nil
-	case dump != nil && c.Origin("aof_enabled").Layer == config.LayerDefault && isAbandoned(log, dump.Path):
-		return dump, nil
 	}
-	return &Source{Path: log.Name, Bytes: log.Size(), AOF: log}, nil
+	chosen, rival := &Source{Path: log.Name, Bytes: log.Size(), AOF: log}, dump
+	if !c.AOFEnabled {
+		chosen, rival = rival, chosen
+	}
+	chosen.rival, chosen.asked = rival, c.Origin("aof_enabled").Layer != config.LayerDefault
+	if rival != nil && !chosen.asked {
+		chosen.Bytes = max(chosen.Bytes, rival.Bytes) // either may be loaded
+	}
+	return chosen, nil
 }
 
-// hasOwnData reports whether HyperKV has ever completed a start with persistence, or a snapshot, in a directory. A load that
+// HasOwnData reports whether HyperKV has ever completed a start with persistence, or a snapshot, in a directory. A load that
 // was interrupted leaves neither a manifest, nor a journal, nor the name of a backend.
-func hasOwnData(dir string) bool {
+func HasOwnData(dir string) bool {
 	has := func(folder string, counts func(name string) bool) bool {
 		names, err := disk.OS{}.List(filepath.Join(dir, folder))
 		return slices.ContainsFunc(names, counts) || err != nil && !isAbsent(err) // the start reports the error
@@ -114,38 +122,4 @@ func findAOF(c *config.Config) (*aof.Log, error) {
 		}
 	}
 	return nil, nil
-}
-
-// abandonedAfter allows for clocks and file times that are a little off.
-const abandonedAfter = time.Minute
-
-// isAbandoned reports whether an RDB file was begun well after the last write to an AOF. Then Redis has either run without its
-// AOF, which is its default, or both have the same data.
-func isAbandoned(log *aof.Log, dump string) bool {
-	begun := begunAt(dump)
-	return !slices.ContainsFunc(log.Files, func(f aof.File) bool {
-		info, err := os.Stat(f.Path)
-		return err != nil || begun.Before(info.ModTime().Add(abandonedAfter))
-	})
-}
-
-// begunAt returns the time that an RDB file names as its own; the zero time if it names none.
-func begunAt(path string) (begun time.Time) {
-	file, err := os.Open(path)
-	if err != nil {
-		return begun
-	}
-	defer file.Close()
-	f, err := rdb.OpenFile(file)
-	if err != nil {
-		return begun
-	}
-	f.Aux = func(name, value string) error {
-		if seconds, err := strconv.ParseInt(value, 10, 64); err == nil && name == "ctime" {
-			begun = time.Unix(seconds, 0)
-		}
-		return nil
-	}
-	_, _ = f.Next() // the fields come before the first key
-	return begun
 }

@@ -43,7 +43,7 @@ type Ignored struct {
 // FindIgnored is called before the start changes any data.
 func FindIgnored(c *config.Config) Ignored {
 	paths := inDataDir(c)
-	if len(paths) == 0 || c.Text(Setting) != "yes" || !hasOwnData(c.DataDir) {
+	if len(paths) == 0 || c.Text(Setting) != "yes" || !HasOwnData(c.DataDir) {
 		return Ignored{}
 	}
 	var own int64

@@ -30,6 +30,7 @@ type Options struct {
 
 // Load gives an empty engine the whole dataset, and records nothing. After an error the engine must serve nobody.
 func Load(ctx context.Context, e *engine.Engine, o Options) error {
+	o.Source = o.Source.Choose(ctx, o.Log)
 	o.Log.Info("loading the data of a Redis", "file", o.Source.Path, "bytes", o.Source.Bytes)
 	began := time.Now()
 	var unsupported rdb.Inventory

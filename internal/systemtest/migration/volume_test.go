@@ -216,9 +216,7 @@ func TestAVolumeIsLoadedOnceInEachMode(t *testing.T) {
 			c := testkit.Connect(t, s)
 			testkit.Expect(t, c, fmt.Sprint("(integer) ", keys), "DBSIZE")
 			testkit.Expect(t, c, "(integer) 10000", "STRLEN", fmt.Sprint("key:", keys-1))
-			if testkit.Must(t, c, "FLUSHALL"); strings.Contains(mode, "appendonly no") {
-				s.Stop()
-			}
+			testkit.Must(t, c, "FLUSHALL")
 			s.Kill()
 			testkit.Expect(t, testkit.Connect(t, s.Restart(t)), "(integer) 0", "DBSIZE")
 		})
@@ -236,6 +234,7 @@ func TestAVolumeInEachRole(t *testing.T) {
 		if s.Stop(); !maps.Equal(files, readVolume(t, dir)) {
 			t.Error("a server without persistence has written files")
 		}
+		systemtest.Contains(t, s.Log(), "deleted keys will return")
 	})
 	t.Run("replica", func(t *testing.T) {
 		primary := testkit.StartBinary(t, "--repl-diskless-sync-delay", "0")
