@@ -90,8 +90,10 @@ SOURCE is one of:
 The whole source is checked before anything is written. If it has arrays, vector sets, unknown commands or
 module values other than JSON, they are listed and nothing is imported, unless you pass --skip-unsupported.
 
-Keys keep their database numbers and TTLs. A key that already exists is an error, unless you pass
---replace. An AOF is replayed in this process, which needs memory for the keys that the AOF touches.`,
+Keys keep their database numbers and TTLs. A key that already exists with another value or TTL is an
+error, unless you pass --replace. --flush refuses an export that is empty or was cut short.
+
+An AOF is replayed in this process, which needs memory for the keys that the AOF touches.`,
 		Example: `  hyperkv import /var/lib/redis/dump.rdb --to 127.0.0.1:6379
   hyperkv import /var/lib/redis/appendonlydir --to 127.0.0.1:6379 --replace
   hyperkv import --from old-redis:6379 --to 127.0.0.1:6379

@@ -17,6 +17,7 @@ import (
 	"hyperkv/engine/replicated"
 	"hyperkv/internal/origin"
 	"hyperkv/internal/progress"
+	"hyperkv/internal/redisfiles"
 	"hyperkv/persist/backend"
 	"hyperkv/persist/datadir"
 	"hyperkv/persist/disk"
@@ -57,6 +58,18 @@ func Restore(ctx context.Context, out io.Writer, meter *progress.Meter, from, di
 		}
 		return copyDatasetMark(from, to)
 	})
+}
+
+// RequireDataset returns an error if a directory is an unfinished backup, or has only the folders of a dataset, as an interrupted
+// copy leaves them. A start would take such a directory for an empty dataset.
+func RequireDataset(dir string) error {
+	if strings.HasSuffix(filepath.Clean(dir), partialSuffix) {
+		return fmt.Errorf("%s is a backup that was not completed", dir)
+	}
+	if !redisfiles.HasOwnData(dir) {
+		return fmt.Errorf("%s has no complete snapshot, no AOF and no storage backend", dir)
+	}
+	return nil
 }
 
 // wasMovedAside reports whether from is what an earlier restore has moved aside inside dir. A restore leaves that folder alone.

@@ -52,6 +52,9 @@ func Export(ctx context.Context, o ExportOptions) error {
 			return err
 		}
 	}
+	if err := raiseStake(o.stake(), source); err != nil {
+		return err
+	}
 	err := writeWhole(o.Output, o.Stdout, func(out io.Writer) error {
 		indexes := &spotter{Writer: out, mark: []byte(rdb.IndexMark)}
 		documents := &spotter{Writer: indexes, mark: documentMark}
@@ -123,14 +126,20 @@ func newRDBFile(out io.Writer, version int, more ...[2]string) *migrate.RDBFile 
 	return migrate.NewRDBFile(out, version, append(usual, more...)...)
 }
 
+const outputBufferBytes = 256 << 10
+
 // writeWhole writes a file that is there when all of it is, or, without a path, to out.
 func writeWhole(path string, out io.Writer, write func(io.Writer) error) error {
 	if path == "" {
-		buffered := bufio.NewWriterSize(out, 256<<10)
+		open := &openEndedWriter{out: out}
+		buffered := bufio.NewWriterSize(open, outputBufferBytes)
 		if err := write(buffered); err != nil {
 			return err
 		}
-		return buffered.Flush()
+		if err := buffered.Flush(); err != nil {
+			return err
+		}
+		return open.finish()
 	}
 	return replace.File(path, func(file io.Writer) error { return writeWhole("", file, write) })
 }

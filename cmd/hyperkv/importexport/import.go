@@ -49,6 +49,9 @@ func Import(ctx context.Context, o ImportOptions) error {
 	if o.To.Host == "" {
 		return errors.New("--to HOST:PORT is missing: where should the data go?")
 	}
+	if err := raiseStake(o.stake(), sources...); err != nil {
+		return fmt.Errorf("%w; nothing was deleted or written", err)
+	}
 	to, err := migrate.Look(ctx, o.To)
 	if err != nil {
 		return err

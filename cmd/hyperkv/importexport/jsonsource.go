@@ -19,9 +19,10 @@ import (
 // A jsonSource is a file of the records that migrate.JSON writes. White space between and inside the records does not matter, and
 // they may stand in one array, as jq leaves them.
 type jsonSource struct {
-	path string
-	size int64
-	r    reporter
+	path  string
+	size  int64
+	stake stake
+	r     reporter
 }
 
 // A jsonRecord is a key, a library or a search index.
@@ -76,7 +77,7 @@ func (s *jsonSource) Copy(ctx context.Context, t migrate.Target) error {
 	if inArray {
 		_, _ = decoder.Token() // the bracket
 	}
-	for ctx.Err() == nil {
+	for records := 0; ctx.Err() == nil; records++ {
 		if inArray && !decoder.More() {
 			if _, err := decoder.Token(); err != nil {
 				return fmt.Errorf("%s: the array of records has no end", s.path)
@@ -87,7 +88,7 @@ func (s *jsonSource) Copy(ctx context.Context, t migrate.Target) error {
 		line := lines.lineAt(decoder.InputOffset())
 		var text json.RawMessage
 		if err := decoder.Decode(&text); err == io.EOF {
-			return nil
+			return s.checkEnd(file, records)
 		} else if err != nil {
 			return fmt.Errorf("%s:%d: the record is no JSON: %w", s.path, line, err)
 		}
@@ -100,6 +101,17 @@ func (s *jsonSource) Copy(ctx context.Context, t migrate.Target) error {
 		}
 	}
 	return context.Cause(ctx)
+}
+
+// checkEnd is called at the end of the file.
+func (s *jsonSource) checkEnd(file *os.File, records int) error {
+	if info, err := file.Stat(); err == nil && info.Size() != s.size && s.stake != nothingAtStake {
+		return fmt.Errorf("%s has changed while it was read", s.path)
+	}
+	if records == 0 {
+		return s.stake.reportEmpty(s.path, s.r)
+	}
+	return nil
 }
 
 // writeRDB implements rdbWriter: the file is read twice, because the version comes first.

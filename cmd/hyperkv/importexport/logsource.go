@@ -2,6 +2,7 @@ package importexport
 
 import (
 	"context"
+	"fmt"
 	"io"
 
 	"hyperkv/engine"
@@ -16,6 +17,8 @@ import (
 type logSource struct {
 	log                 *aof.Log
 	truncated           bool // it may end in the middle of a command
+	mayBeExport         bool // nothing shows that Redis has written it
+	stake               stake
 	corruptTailBytesMax int64
 	r                   reporter
 }
@@ -76,8 +79,26 @@ func (s *logSource) replay(ctx context.Context, untouched func(*rdb.Key, []byte)
 	for _, what := range done.LeftOut {
 		s.r.leftOut(what)
 	}
-	if done.Cut != nil {
-		s.r.note("%v", done.Cut)
+	if err := s.checkEnd(done); err != nil {
+		return err
 	}
 	return then(e, done)
+}
+
+// checkEnd tells of an AOF that ends early, and returns an error if too much is at stake.
+func (s *logSource) checkEnd(done interchange.Replayed) error {
+	if cut := done.Cut; cut != nil {
+		if s.mayBeExport && s.stake != nothingAtStake && cut.Left >= s.corruptTailBytesMax {
+			return fmt.Errorf("%s ends in the middle of a command or transaction, as a failed export does: --aof-load-corrupt-tail-max-size %d accepts the file up to there",
+				cut.File, cut.Left+1)
+		}
+		s.r.note("%v", cut)
+	}
+	if done.Commands > 0 || len(done.Libraries) > 0 {
+		return nil
+	}
+	if start, err := firstBytes(s.log.Files[0].Path); err != nil || rdb.IsFile(start) {
+		return err
+	}
+	return s.stake.reportEmpty(s.log.Name, s.r)
 }

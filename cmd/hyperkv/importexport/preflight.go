@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"hyperkv/internal/fingerprint"
 	"hyperkv/internal/rdb"
 	"hyperkv/migrate"
 )
@@ -19,6 +20,9 @@ func (o *ImportOptions) preflight(ctx context.Context, to *migrate.Survey, sourc
 	values := newDatasetCheck(r)
 	defer values.close()
 	check := &databaseCheck{Target: r.count(values), bytes: map[int]int64{}, nowMillis: time.Now().UnixMilli()}
+	if _, isJSON := sources[0].(*jsonSource); o.Flush && !o.Replace && (isJSON || len(sources) > 1) {
+		check.seen = map[fingerprint.Sum]uint64{}
+	}
 	checked, done = append(checked, sources...), func() {}
 	for i, s := range sources {
 		var t migrate.Target = check
@@ -59,12 +63,29 @@ type databaseCheck struct {
 	highest   int
 	bytes     map[int]int64 // by database
 	nowMillis int64
+	// seen has a hash of each value and TTL, by a hash of its key and database. It is nil unless a key that repeats would stop
+	// the import after the flush.
+	seen map[fingerprint.Sum]uint64
 }
 
 func (c *databaseCheck) Key(k *rdb.Key, raw []byte) error {
 	c.highest = max(c.highest, k.Database)
 	if k.Deadline == 0 || k.Deadline > c.nowMillis {
 		c.bytes[k.Database] += int64(len(k.Name) + len(raw))
+		if c.seen != nil && c.conflicts(k, raw) {
+			return fmt.Errorf("the key %.64q in database %d comes twice, with different values or TTLs: --replace keeps the last", k.Name, k.Database)
+		}
 	}
 	return c.Target.Key(k, raw)
+}
+
+// conflicts notes a key, and reports whether the key has come before with other content.
+func (c *databaseCheck) conflicts(k *rdb.Key, raw []byte) bool {
+	name := fingerprint.OfString(k.Name)
+	name[0] += uint64(k.Database)
+	value, _ := fingerprint.Of(rdb.RawPayload(k.Type, raw), c.nowMillis) // the datasetCheck reports a corrupt value
+	content := value[0] + uint64(k.Deadline)
+	before, again := c.seen[name]
+	c.seen[name] = content
+	return again && before != content
 }

@@ -8,6 +8,7 @@ import (
 	"os"
 	"strings"
 
+	"hyperkv/internal/aof"
 	"hyperkv/internal/rdb"
 	"hyperkv/migrate"
 	"hyperkv/persist/datadir"
@@ -35,6 +36,9 @@ func openSource(path string, r reporter) (migrate.Source, error) {
 	if info.IsDir() || strings.HasSuffix(path, ".manifest") {
 		return openLog(path, true, r)
 	}
+	if !info.Mode().IsRegular() { // a second reading would find the rest, or nothing
+		return nil, fmt.Errorf("%s is a pipe or device, and a source is read more than once: save it to a file first", path)
+	}
 	start, err := firstBytes(path)
 	if err != nil {
 		return nil, err
@@ -50,9 +54,13 @@ func openSource(path string, r reporter) (migrate.Source, error) {
 		}
 		return &rdbFileSource{migrate.RDB{Path: path, Wrap: r.progress.Reader, Note: r.leftOut, Unsupported: r.unsupported.AddKey}, info.Size(), r}, nil
 	case bytes.HasPrefix(start, []byte("*")) || bytes.HasPrefix(start, []byte("#TS:")) || strings.HasSuffix(path, ".aof"):
-		return openLog(path, true, r)
+		log, err := aof.Open(path)
+		if err != nil {
+			return nil, err
+		}
+		return &logSource{log: log, truncated: true, mayBeExport: !isRedisAOF(path), r: r}, nil
 	case isJSON(path):
-		return &jsonSource{path, info.Size(), r}, nil
+		return &jsonSource{path: path, size: info.Size(), r: r}, nil
 	}
 	return nil, fmt.Errorf("%s is neither an RDB file nor an append-only file: it begins with %q", path, start)
 }

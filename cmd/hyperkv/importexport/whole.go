@@ -1,0 +1,101 @@
+package importexport
+
+import (
+	"bytes"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"hyperkv/cmd/hyperkv/datatools"
+	"hyperkv/migrate"
+)
+
+// An RDB file has an end mark. JSON lines and commands have none, and their readers expect none. So a failed export is known by
+// what it leaves: no record at all, or a part of one.
+
+// A stake is what a tool destroys in favour of its source. The higher the stake, the more the source has to prove.
+type stake int
+
+const (
+	nothingAtStake stake = iota
+	keysAtStake          // of the same names, by --replace
+	datasetAtStake       // by --flush, or by an export over a file
+)
+
+// raiseStake tells the sources what depends on them.
+func raiseStake(to stake, sources ...migrate.Source) error {
+	for _, source := range sources {
+		switch s := source.(type) {
+		case *jsonSource:
+			s.stake = to
+		case *logSource:
+			s.stake = to
+		case *datadirSource:
+			if to == datasetAtStake {
+				if err := datatools.RequireDataset(s.dir); err != nil {
+					return err
+				}
+			}
+		}
+	}
+	return nil
+}
+
+func (o *ImportOptions) stake() stake {
+	switch {
+	case o.Flush:
+		return datasetAtStake
+	case o.Replace:
+		return keysAtStake
+	}
+	return nothingAtStake
+}
+
+func (o *ExportOptions) stake() stake {
+	if info, err := os.Stat(o.Output); err == nil && info.Mode().IsRegular() && info.Size() > 0 {
+		return datasetAtStake
+	}
+	return nothingAtStake
+}
+
+// reportEmpty is for a source without an end mark and without a record.
+func (s stake) reportEmpty(path string, r reporter) error {
+	err := fmt.Errorf("%s is empty, as a failed export leaves it: only an RDB file can show that a dataset has no keys", path)
+	if s == datasetAtStake {
+		return err
+	}
+	r.note("%v", err)
+	return nil
+}
+
+// isRedisAOF reports whether a file of commands has Redis' own name. A crash may leave a part of a command at the end of that file.
+func isRedisAOF(path string) bool { return filepath.Base(path) == "appendonly.aof" }
+
+// An openEndedWriter holds back the end of the last record, so that an export which fails or is killed between two writes ends in
+// the middle of a record.
+type openEndedWriter struct {
+	out  io.Writer
+	held []byte
+}
+
+func (w *openEndedWriter) Write(p []byte) (int, error) {
+	for chunk := range slices.Chunk(p, outputBufferBytes) {
+		w.held = append(w.held, chunk...)
+		open := bytes.TrimSuffix(bytes.TrimSuffix(w.held, []byte("\n")), []byte("}"))
+		if _, err := w.out.Write(open); err != nil {
+			return 0, err
+		}
+		w.held = append(w.held[:0], w.held[len(open):]...)
+	}
+	return len(p), nil
+}
+
+// finish completes the last record.
+func (w *openEndedWriter) finish() (err error) {
+	if len(w.held) > 0 {
+		_, err = w.out.Write(w.held)
+	}
+	return err
+}
