@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"hyperkv/engine"
+	"hyperkv/shard"
 )
 
 // flushSaves makes FLUSHALL durable on a server that keeps its data without an AOF, as Redis does:
@@ -17,9 +18,8 @@ import (
 // The counters are safe for concurrent use.
 type flushSaves struct {
 	counted, saved atomic.Uint64
-	// running says that step 3 is under way, and covered is the count that its snapshot has. Both are the saver's.
+	// running says that step 3 is under way. It is the saver's.
 	running bool
-	covered uint64
 }
 
 // flushTicket marks a Ticket as a count of flushSaves. The tickets of a journal stay far below.
@@ -73,9 +73,10 @@ func (d *Data) AwaitFlushAll() {
 // saveFlush is step 3. INFO does not show the snapshot as running, so that a SAVE or BGSAVE behind FLUSHALL is not refused.
 func (s *saver) saveFlush() {
 	f := &s.flushes
-	if f.covered = f.counted.Load(); f.covered == f.saved.Load() {
+	if f.counted.Load() == f.saved.Load() || !s.awaitShards() {
 		return
 	}
+	covered := f.counted.Load()
 	why := engine.SnapshotSave
 	if s.d.checkpointed() {
 		why = engine.SnapshotRewrite
@@ -87,8 +88,21 @@ func (s *saver) saveFlush() {
 	if f.running = false; s.ctx.Err() != nil {
 		return
 	}
-	f.saved.Store(f.covered)
+	f.saved.Store(covered)
 	if s.d.o.Committed != nil {
 		s.d.o.Committed()
+	}
+}
+
+// awaitShards waits until the flush is over on all shards, and returns false if the server stops first. The flush may be part of a
+// script that never ends, and a snapshot that waits for its cut cannot be cancelled.
+func (s *saver) awaitShards() bool {
+	set, reached := s.d.engine.Shards, make(chan struct{})
+	set.Submit(&shard.Transaction{Shards: set.Shards, Part: func(int, *shard.Shard) {}, Done: func() { close(reached) }})
+	select {
+	case <-reached:
+		return true
+	case <-s.ctx.Done():
+		return false
 	}
 }

@@ -592,7 +592,7 @@ func (s *saver) write(ctx context.Context, role logRole) (m snapshots.Manifest, 
 	var mark any
 	_, err = snapshot.Take(ctx, e, snapshot.Options{Native: true, Ledger: true, Reuse: true, AtCut: func(c *shard.Call) {
 		created, dirty = e.NowMillis(), c.Dirty()
-		mark, s.flushes.covered = s.mark(), s.flushes.counted.Load()
+		mark = s.mark()
 		s.mu.Lock()
 		s.now.KeysAtCut = c.KeyCount()
 		s.mu.Unlock()

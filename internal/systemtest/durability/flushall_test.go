@@ -38,3 +38,17 @@ func TestFlushAllDoesNotMakeSaveFail(t *testing.T) {
 		}
 	}
 }
+
+func TestShutdownEndsAScriptThatHasFlushed(t *testing.T) {
+	s := testkit.StartBinary(t, "--data-dir", t.TempDir(), "--appendonly", "no", "--busy-reply-threshold", "1500")
+	script, c := testkit.Connect(t, s), testkit.Connect(t, s)
+	ended := make(chan struct{})
+	go func() {
+		defer close(ended)
+		_, _ = script.Do("EVAL", "redis.call('FLUSHALL') while true do end", "0")
+	}()
+	testkit.AwaitReply(t, c, "BUSY", "PING")
+	_, _ = c.Do("SHUTDOWN", "NOSAVE") // which closes the connection
+	systemtest.Exits(t, s, 0)
+	<-ended
+}
