@@ -50,6 +50,9 @@ func Restore(ctx context.Context, out io.Writer, meter *progress.Meter, from, di
 	if _, err := verify(out, meter, from); err != nil {
 		return err
 	}
+	if err := RequireDataset(from); err != nil {
+		return err
+	}
 	c := copier{ctx: ctx, meter: meter}
 	return RestoreWith(out, meter, dir, force, func(to string) error {
 		warnIfPartial(out, from)

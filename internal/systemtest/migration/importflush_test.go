@@ -44,12 +44,18 @@ func TestImportFlush(t *testing.T) {
 	must(err)
 	damaged := slices.Clone(whole)
 	damaged[len(damaged)-1] ^= 1 // the checksum, which is read last
+	halfCopied := filepath.Join(files, "half")
+	must(os.CopyFS(halfCopied, os.DirFS(backup)))
+	must(os.Remove(systemtest.Files(t, halfCopied, "snapshots/snapshot-*.json")[0]))
+	systemtest.Fails(t, "no complete snapshot", "restore", halfCopied, t.TempDir(), "--force")
 	unreadable := [][]string{
 		{file("cut.rdb", string(whole[:len(whole)-20]))},
 		{dump, file("damaged.rdb", string(damaged))},
 		{file("damaged.aof", "*3\r\n$3\r\nSET\r\n$1\r\na\r\n$1\r\n1\r\nrubbish\r\n*1\r\n$4\r\nPING\r\n")},
 		{dir}, // in use
 		{far},
+		{halfCopied},
+		{dump, file("empty.jsonl", "")},
 		{"--from", "redis://nosync:pw@" + source.Addr},
 	}
 
