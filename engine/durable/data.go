@@ -469,6 +469,7 @@ func (d *Data) watch() {
 		}
 		d.applyRefusal()
 		d.reviewLag()
+		d.reviewFlush()
 	}
 }
 

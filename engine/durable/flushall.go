@@ -15,11 +15,31 @@ import (
 //  3. The saver takes a snapshot or checkpoint, after any that a client has begun. Then the replies leave, also after a
 //     failure, which is reported and retried as that of any snapshot.
 //
-// The counters are safe for concurrent use.
+// Another snapshot can take minutes, as for a slow replica. Replies wait flushQueuedMax for such a snapshot, and then leave ahead
+// of step 3.
 type flushSaves struct {
-	counted, saved atomic.Uint64
-	// running says that step 3 is under way. It is the saver's.
-	running bool
+	// The counts of the last flush, of the last that is saved, and of the last whose replies have left ahead. Safe for concurrent use.
+	counted, saved, excused atomic.Uint64
+	// running says that the snapshot of step 3 is under way. The saver writes it.
+	running atomic.Bool
+	// queuedSince is when a flush began to wait for step 3, zero if none waits. Owned by Data.watch.
+	queuedSince time.Time
+}
+
+const flushQueuedMax = 3 * time.Second
+
+// reviewFlush enforces flushQueuedMax. Called by watch.
+func (d *Data) reviewFlush() {
+	f := &d.saver.flushes
+	switch counted := f.counted.Load(); {
+	case counted <= f.saved.Load() || f.running.Load():
+		f.queuedSince = time.Time{}
+	case f.queuedSince.IsZero():
+		f.queuedSince = time.Now()
+	case time.Since(f.queuedSince) >= flushQueuedMax && f.excused.Swap(counted) != counted:
+		d.log.Warn("FLUSHALL is saved only after the snapshot or script that is running: until then a crash brings the keys back")
+		d.roundEnded()
+	}
 }
 
 // flushTicket marks a Ticket as a count of flushSaves. The tickets of a journal stay far below.
@@ -52,13 +72,13 @@ func (s *saver) commitFlush() Ticket {
 
 // flushCommitted is Data.Committed for a flushTicket.
 func (s *saver) flushCommitted(t Ticket) Ticket {
-	if s.flushes.saved.Load() >= uint64(t&^flushTicket) {
+	if max(s.flushes.saved.Load(), s.flushes.excused.Load()) >= uint64(t&^flushTicket) {
 		return Now
 	}
 	return t
 }
 
-// AwaitFlushAll returns when each FLUSHALL before it has been saved, or the saver has ended. The caller must hold nothing that
+// AwaitFlushAll returns when the reply to each FLUSHALL before it may leave, or the saver has ended. The caller must hold nothing that
 // Options.Rounds waits for. Any goroutine may call it.
 func (d *Data) AwaitFlushAll() {
 	for t := d.saver.commitFlush(); t != Now; t = d.saver.flushCommitted(t) {
@@ -80,18 +100,18 @@ func (s *saver) saveFlush() {
 	why := engine.SnapshotSave
 	if s.d.checkpointed() {
 		why = engine.SnapshotRewrite
+	} else {
+		s.awaitOtherCuts()
 	}
-	f.running = true
+	f.running.Store(true)
 	if s.kept.Load() == nil && s.mendFiles(why) == nil { // an AOF that was switched on meanwhile began behind the flush
 		_ = s.take(s.ctx, why, false) // which reports its failure
 	}
-	if f.running = false; s.ctx.Err() != nil {
+	if f.running.Store(false); s.ctx.Err() != nil {
 		return
 	}
 	f.saved.Store(covered)
-	if s.d.o.Committed != nil {
-		s.d.o.Committed()
-	}
+	s.d.roundEnded()
 }
 
 // awaitShards waits until the flush is over on all shards, and returns false if the server stops first. The flush may be part of a
@@ -105,4 +125,10 @@ func (s *saver) awaitShards() bool {
 	case <-s.ctx.Done():
 		return false
 	}
+}
+
+// awaitOtherCuts waits for a snapshot that is not the saver's, as that of a replica.
+func (s *saver) awaitOtherCuts() {
+	s.d.engine.Cutting.Lock()
+	defer s.d.engine.Cutting.Unlock()
 }

@@ -442,8 +442,8 @@ func (s *saver) take(ctx context.Context, why engine.SnapshotReason, begin bool)
 	}
 	took := time.Since(began)
 	s.mu.Lock()
-	s.now.Running, s.abort = s.flushes.running && len(s.queue) > 0, nil // a snapshot counts as running from its request on
-	if err != nil && s.repair.unasked {                                 // a LastError would outlast the failure of the journal
+	s.now.Running, s.abort = s.flushes.running.Load() && len(s.queue) > 0, nil // a snapshot counts as running from its request on
+	if err != nil && s.repair.unasked {                                        // a LastError would outlast the failure of the journal
 		s.mu.Unlock()
 		s.d.log.Warn("no snapshot or checkpoint could replace the AOF that cannot be written", "err", err)
 		return err

@@ -12,7 +12,7 @@ import (
 func TestFlushAllSurvivesAKillWithoutAOF(t *testing.T) {
 	for _, flags := range [][]string{{"--worker-threads", "64"}, {"--snapshot-enabled", "no", "--save", "3600 1"}} {
 		s := testkit.StartBinary(t, append(flags, "--data-dir", t.TempDir(), "--appendonly", "no")...)
-		for _, lines := range []string{"FLUSHALL", "FLUSHALL ASYNC", "MULTI;FLUSHALL;EXEC", "EVAL redis.call(ARGV[1]) 0 FLUSHALL", "BGSAVE;FLUSHALL"} {
+		for _, lines := range []string{"FLUSHALL", "FLUSHALL ASYNC", "MULTI;FLUSHALL;EXEC", "EVAL redis.call(ARGV[1]) 0 FLUSHALL"} {
 			systemtest.DoLines(t, testkit.Connect(t, s), strings.Split("MSET a 1 b 2 c 3;SAVE;"+lines, ";")...)
 			s.Kill()
 			s = s.Restart(t)

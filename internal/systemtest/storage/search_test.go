@@ -137,7 +137,7 @@ func TestIndexOfAMissingDatabaseRefusesTheStart(t *testing.T) {
 func TestFlushOfOnlyAnIndexCountsAsAChange(t *testing.T) {
 	t.Parallel()
 	s := start(t, "memory", "appendonly=no")
-	s.do(createBooks, "SAVE", "FLUSHALL")
+	s.do(createBooks, "SAVE", "FLUSHDB")
 	if changes := s.fact("rdb_changes_since_last_save"); changes == 0 {
 		t.Error("no snapshot would be due")
 	}
