@@ -47,6 +47,9 @@ func (p *Progress) Advance(h *Horizon, site uint8, seen Vector, reports []Report
 		}
 	}
 	p.Closed.AddAll(common.Of(site))
+	if !floor.Covers(p.proposed.Floor) { // only a site that no longer counts had those changes, so they may never arrive
+		p.Withdraw()
+	}
 	if !common.Covers(p.proposed.Floor) {
 		return false
 	}
