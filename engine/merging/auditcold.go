@@ -105,10 +105,15 @@ func (k *key) sumPreview(stub keyspace.Entry, p *shard.Preview, bench *shard.Ben
 	case p.Members > 0:
 		return mix(sum, uint64(p.Members)), nil
 	}
-	err = p.Show(bench, func(v *shard.Collection) {
+	err = k.showPreview(p, bench, func() { sum = k.sumMembers(sum, p.Type) })
+	return sum, err
+}
+
+// showPreview lets the preview of a collection stand in for the key's data during a call.
+func (k *key) showPreview(p *shard.Preview, bench *shard.Bench, read func()) error {
+	return p.Show(bench, func(v *shard.Collection) {
 		k.benched = v
 		defer func() { k.benched = nil }()
-		sum = k.sumMembers(sum, p.Type)
+		read()
 	})
-	return sum, err
 }

@@ -3,6 +3,7 @@ package merging
 import (
 	"fmt"
 	"log/slog"
+	"math"
 	"slices"
 	"strconv"
 	"sync"
@@ -24,6 +25,9 @@ type Book struct {
 	// partitions are nil for those of other shards, and mine are the others.
 	partitions [slot.Partitions]*partition
 	mine       []*partition
+	// owned are the numbers of mine. Those that are isolated have baselines, of so many bytes together.
+	owned, isolated                 PartitionSet
+	baselineBytes, baselineBytesMax int
 
 	// reader reads the data and changes the ledger, and runner runs the commands by which merges change the data.
 	reader, runner shard.Call
@@ -50,10 +54,12 @@ type Book struct {
 	levels    levels
 	outlets   []*Outlet
 	inlets    []*Inlet
-	sweep     *ledgerWalk // nil unless one is under way
+	copied    [math.MaxUint8 + 1]*PartitionSet // by site: see noteCopy
+	sweep     *ledgerWalk                      // nil unless one is under way
 	// sweepWanted says that a horizon has risen since the last began, sweepSteps ago.
 	sweepWanted bool
 	sweepSteps  int
+	retention   retention
 	audit       audit
 	counts      Counts
 }
@@ -92,6 +98,13 @@ type partition struct {
 	// awaited is the inlet that has asked for all of it, if one has.
 	awaited *Inlet
 	digest  digest
+
+	baselines baselines
+	// tombstones is the second horizon of retain.go.
+	tombstones struct {
+		horizon  ledger.Horizon
+		progress ledger.Progress
+	}
 }
 
 // vectorRoom is the memory of a short vector, next to its owner. A frame has about one key of each partition, so each cache miss for
@@ -133,7 +146,9 @@ func Open(e *engine.Engine, s *shard.Shard, o Options) (*Book, error) {
 			fresh.Add(number)
 		}
 		b.loadLevels(p)
+		b.owned.Add(number)
 	}
+	b.isolated, b.baselineBytesMax = b.owned, b.baselineBound()
 	recalled, err := b.recall()
 	if err != nil {
 		return nil, err

@@ -35,7 +35,8 @@
 // In a cache, a key that was never sent leaves none (unsent.go), and a backlog evicts little (catchup.go).
 //
 // Nothing of a link is stored: a new link searches the ledger for what the other site has not seen. A site that lacks
-// settled changes, as a new site does, is sent whole partitions (inlet.go). With a storage backend, each end prefetches
+// settled changes, as a new site does, is sent whole partitions (inlet.go), and finds out which of their values its own
+// changes had seen (rejoin.go). With a storage backend, each end prefetches
 // the values that a frame needs (fetch.go). Under max_memory, rolls are bounded (linkmemory.go), and whole partitions
 // are searched in waves (waves.go).
 //

@@ -147,7 +147,7 @@ func (o *expiryOracle) work() {
 		o.pass(time.Duration(o.random.IntN(8)) * ms)
 	case n < 58:
 		o.do(timer, &o.deadlines, timer.clock.NowMillis()+1+o.random.Int64N(12), expire)
-	case n < 62 && o.absences: // what a returning site has removed or replaced is dated at its return
+	case n < 62 && o.absences && !o.retainsDots: // without dots, a value that was written again looks like the one that was removed
 	case n < 60:
 		o.do(timer, &o.deadlines, 0, persist)
 	case n < 62:

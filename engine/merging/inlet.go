@@ -195,6 +195,9 @@ func (in *Inlet) takeUnit(r *ledger.Reader, token uint64, millis *int64) (err er
 		case kindDigest, kindFullDigest:
 			in.digests[p.number] = peerDigest{seen: slices.Clone(m.seen), sum: m.sum, isFull: m.kind == kindFullDigest}
 		}
+		if m.kind != kindOffer && err == nil && (m.hasKeys() || p.seen.Covers(m.seen)) {
+			b.noteCopy(in.site, p)
+		}
 	}
 	return err
 }
@@ -312,6 +315,7 @@ func (in *Inlet) takeWhole(r *ledger.Reader, p *partition, token uint64) error {
 		}
 	}
 	x := meeting{Meeting: in.meet(p), whole: true, healing: healing, fromOlder: in.isOlder}
+	x.rejoin = rejoinOf(x.Mine, m.horizon.Settled)
 	var lacking keyMessage
 	for more := true; more; {
 		more = in.next(r)

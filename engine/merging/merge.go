@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"slices"
 
-	"hyperkv/engine/hyperloglog"
+	"hyperkv/engine/internal/datatype"
 	"hyperkv/shard/ledger"
 	"hyperkv/shard/object"
 )
@@ -21,6 +21,8 @@ type meeting struct {
 	rescues bool
 	// fromOlder says that the other site cannot have documents.
 	fromOlder bool
+	// rejoin is zero unless the partition is taken whole.
+	rejoin
 }
 
 // A change is what a merge does to a member, or to the text.
@@ -59,6 +61,7 @@ func (k *key) mergeWhole(in *keyMessage, x meeting) {
 	case !lacks:
 		k.yieldEarlierLife(&x)
 	}
+	x.incoming, x.adopted = in, k.adoptedElements(&x)
 	if k.merge(in, x) && x.healing && in.within(x.Mine) {
 		k.log.Error("a key has been given what another site has", "database", k.database, "key", shortName(k.name))
 	}
@@ -98,7 +101,7 @@ func (k *key) merge(in *keyMessage, x meeting) (changed bool) {
 		}
 	}
 	// Those that it does not have are gone, unless it has not seen them.
-	complete := was <= object.String || x.whole || cleared && (x.rescues || was == object.JSON)
+	complete := was <= object.String || x.whole || cleared && (x.rescues || was == object.JSON || in.keepsAny(x.Mine))
 	if x.whole || cleared {
 		var none ledger.Place
 		k.extend(complete, func(c *change) { k.mergeMember(c, &none, &x) })
@@ -126,8 +129,15 @@ func (k *key) merge(in *keyMessage, x meeting) (changed bool) {
 	if was == object.JSON || is == object.JSON {
 		plan = k.planRoot(in, &x, was, is)
 	}
+	var undelivered map[string][]byte
+	if was == object.Stream && is == object.Stream {
+		undelivered = k.undeliveredEntries(in)
+	}
 	if changed = k.show(&text, was, is, wiped, deadline); is == object.JSON {
 		changed = k.mergeInside(in, x, &plan) || changed
+	}
+	for group, entry := range undelivered {
+		datatype.DeliverFrom(&k.merger, []byte(group), entry)
 	}
 	if was != object.None && deadline != 0 && !k.entry().Exists() && !ledger.Any(k.loadHead().Deadline.Writes, ledger.Expired) {
 		// Sites have emptied it between them. One that has added to it meanwhile must not keep what is lost here.
@@ -147,8 +157,13 @@ func (k *key) ownDot(member []byte) ledger.Dot {
 // join joins two places, of a member or the head, and passes on what is new.
 func (k *key) join(member []byte, mine, theirs *ledger.Place, rule ledger.Rule, x *meeting) {
 	theirs.Settle(k.partition.horizon.Settled, rule)
-	if x.whole && (!x.cleared || member == nil) {
+	switch {
+	case !x.whole:
+		k.alignSettled(mine, theirs, x)
+	case mine == &k.head.Deadline:
 		mine.TakeSettled(theirs, x.Meeting)
+	default:
+		k.takeSettled(member, mine, theirs, rule, x)
 	}
 	for d := range theirs.Dots {
 		if !x.Mine.Has(d) {
@@ -169,9 +184,12 @@ func (k *key) mergeDeadline(in *keyMessage, x *meeting) (rescues bool) {
 	} else if theirs.Within(x.Mine) {
 		return false
 	}
+	unseen, isUnseen := k.unseenDeadline(x)
 	conflicts := k.counts.Conflicts // which the text has too
 	k.join(nil, mine, theirs, ledger.Longest, x)
-	k.counts.Conflicts = conflicts
+	if k.counts.Conflicts = conflicts; isUnseen {
+		k.keepDeadline(unseen)
+	}
 	var expiredAt int64
 	for _, w := range mine.Writes {
 		if w.State == ledger.Expired && !x.Mine.Has(w.Dot) {
@@ -196,22 +214,6 @@ func (k *key) mergeText(text *change, in *keyMessage, x *meeting) {
 		k.join(nil, &h.Text, &in.head.Text, ruleOfStrings, x)
 		text.is = h.Text.Show(ruleOfStrings)
 		k.rescue(text, &h.Text, &in.head.Text, x)
-	}
-	if x.whole {
-		k.uniteSettledSketch(text, &in.head.Text)
-	}
-}
-
-// uniteSettledSketch adds to a HyperLogLog that a returning site has written what the other sites have settled
-// meanwhile. The returning site's write would replace that, as any write replaces a settled value.
-func (k *key) uniteSettledSketch(text *change, theirs *ledger.Place) {
-	at := slices.IndexFunc(theirs.Writes, isSettled)
-	if at < 0 || !hyperloglog.IsSketch(text.is.Bytes) || slices.ContainsFunc(k.head.Text.Writes, isSettled) {
-		return
-	}
-	if united, ok := hyperloglog.Unite(text.is.Bytes, theirs.Writes[at].Value); ok {
-		k.head.Text.Set(ledger.Write{Dot: k.ownDot(nil), Value: united})
-		text.is.Bytes = united
 	}
 }
 

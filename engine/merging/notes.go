@@ -32,7 +32,7 @@ type note struct {
 	text     []byte
 	timed    bool
 	// emptied says that the key has gone with its last members, some of which had expired. They are recorded one by
-	// one: a clear would also remove what other sites have settled while this one was left behind.
+	// one, with their deadlines: see expiredUnseen.
 	emptied bool
 
 	members []memberNote
@@ -69,6 +69,9 @@ func (b *Book) Before(deed shard.Deed, database int, key []byte, hash uint64, e 
 		n = b.notes.add(deed, database, key, hash, e)
 		n.partition = slot.PartitionOf(key)
 		b.prefetchForWrite(n.partition)
+		if b.wantsBaselines(n.partition) {
+			b.openHashed(database, n.key, hash, b.partitions[n.partition]).takeBaseline(deed, e)
+		}
 	}
 	switch {
 	case deed == shard.Removes && n.deed == shard.Edits && b.emptiedByExpiry(n, e):

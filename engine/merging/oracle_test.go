@@ -18,6 +18,13 @@ type oracle struct {
 	// order has pairs of elements that some site has shown one before the other.
 	order map[[2]string]bool
 	seen  map[[2]any]ledger.Vector // by site and key, at the last check
+	// spares are commands that the story leaves out. isUnique says that no value is written twice.
+	spares   []string
+	isUnique bool
+}
+
+func newOracle(w *world) *oracle {
+	return &oracle{world: w, deeds: map[string][]deed{}, order: map[[2]string]bool{}, seen: map[[2]any]ledger.Vector{}}
 }
 
 type deed struct {
@@ -33,6 +40,9 @@ var oracleKeys = []string{"cell", "{cell}set", "hash", "zset", "list"}
 
 // do runs a command, and notes deeds if it has changed anything.
 func (o *oracle) do(s *site, words []string, deeds func(reply string) []deed, keys ...string) {
+	if slices.Contains(o.spares, words[0]) {
+		return
+	}
 	before := map[string]ledger.Vector{}
 	there := map[string]bool{}
 	for _, key := range keys {
@@ -53,6 +63,9 @@ func (o *oracle) do(s *site, words []string, deeds func(reply string) []deed, ke
 
 func (o *oracle) work(serial int) {
 	s, member, n := o.anySite(), pick(o.world, "a", "b"), 1+o.random.IntN(9)
+	if o.isUnique {
+		n = serial
+	}
 	number, element := strconv.Itoa(n), strconv.Itoa(serial)
 	one := func(member string, what byte, number int, words ...string) {
 		o.do(s, words, func(string) []deed { return []deed{{member: member, what: what, number: number}} }, words[1])
@@ -168,7 +181,7 @@ func (o *oracle) checkOrder(list []string) {
 // Sites show at each moment what the definitions say, however much is settled where.
 func TestSitesShowWhatTheOracleSays(t *testing.T) {
 	eachStory(t, oracleKeys, func(w *world) {
-		o := &oracle{w, map[string][]deed{}, map[[2]string]bool{}, map[[2]any]ledger.Vector{}}
+		o := newOracle(w)
 		w.skew()
 		busy := 1 + w.random.IntN(6)
 		for serial := range 250 {
@@ -185,5 +198,89 @@ func TestSitesShowWhatTheOracleSays(t *testing.T) {
 		for _, s := range w.sites {
 			o.check(s)
 		}
+	})
+}
+
+// tellOfAbsences is a story in which absence makes a site miss what the others settle, again and again. No audit may have to help.
+func (o *oracle) tellOfAbsences(absence func(s *site, work func())) {
+	serial := 0
+	work := func() {
+		serial++
+		o.work(serial)
+		o.pass(ms)
+	}
+	for range 4 {
+		for range 30 {
+			work()
+			o.weather()
+			o.check(o.anySite())
+		}
+		o.exchange(o.sites...)
+		absence(o.anySite(), work)
+		clear(o.seen)
+	}
+	o.end()
+	for _, s := range o.sites {
+		o.check(s)
+	}
+}
+
+func TestOracleHoldsForSitesThatAreLeftBehind(t *testing.T) {
+	eachStory(t, oracleKeys, func(w *world) {
+		w.retainsDots = true
+		w.skew()
+		newOracle(w).tellOfAbsences(func(s *site, work func()) {
+			for range 10 {
+				work()
+				w.weather()
+			}
+			w.leaveBehind(s, work)
+		})
+	})
+}
+
+// A settled number does not tell whether it was set or counted, so a story without dots does only one of the two.
+var settings, increments = []string{"SET", "HSET", "ZADD"}, []string{"INCRBY", "HINCRBY", "ZINCRBY"}
+
+func TestOracleHoldsForNewAndEmptySites(t *testing.T) {
+	eachStory(t, oracleKeys, func(w *world) {
+		o := newOracle(w)
+		o.spares = [][]string{settings, increments}[w.random.IntN(2)]
+		o.tellOfAbsences(func(s *site, work func()) {
+			for range 10 {
+				w.weather()
+			}
+			if w.random.IntN(2) == 0 {
+				w.settle(w.sites...)
+			}
+			if len(w.sites) < 4 && w.random.IntN(2) == 0 {
+				w.addSite()
+			} else {
+				s.restoreTo(0)
+			}
+			for range 60 {
+				work()
+			}
+		})
+	})
+}
+
+// A baseline does not tell a value from an equal one that was written later.
+func TestOracleHoldsForRestoredSites(t *testing.T) {
+	eachStory(t, oracleKeys, func(w *world) {
+		o := newOracle(w)
+		o.spares, o.isUnique = append([]string{"SADD"}, increments...), true
+		o.tellOfAbsences(func(s *site, work func()) {
+			backup := len(s.records)
+			for range 20 {
+				work()
+			}
+			w.settle(w.sites...)
+			s.restoreTo(backup)
+			for range 60 {
+				work()
+			}
+			w.exchange(w.sites...)
+		})
 	})
 }

@@ -129,6 +129,7 @@ func (b *Book) NewOutletAt(site, level int, partitions PartitionSet, wake func()
 func (o *Outlet) Close() {
 	o.book.outlets = slices.DeleteFunc(o.book.outlets, func(other *Outlet) bool { return other == o })
 	o.book.reviewLevels()
+	o.book.isolateUnlinked()
 }
 
 // sentParts is the part of its bound up to which a roll also takes values. A roll that is longer waits for a slow or silent peer.
@@ -190,7 +191,11 @@ func (o *Outlet) Hear(frame []byte) error {
 		}
 		if to.seen.AddAll(report.Seen); !o.heard { // it may have lost what it had reported before
 			p.progress.Withdraw()
+			p.tombstones.progress.Withdraw()
 			o.makeDue(number)
+		}
+		if r.Err() == nil && p.seen.Covers(report.Seen) {
+			o.book.noteCopy(o.site, p)
 		}
 	}
 	r.Require(o.heard || len(o.due) == o.partitions.Len())
@@ -207,6 +212,7 @@ func (o *Outlet) tick() {
 		return
 	}
 	o.countSilence()
+	o.endIsolation()
 	if (o.search == nil || o.isSilent()) && o.changed.bytes > o.backlogBytes+o.searched {
 		o.overflow, o.changed = true, roll{}
 		o.wake()

@@ -59,7 +59,7 @@ func TestExpiryAtAReturningSiteSparesSettledWrites(t *testing.T) {
 		// Site 2 writes again after the expiry.
 		{"SADD k a", "PEXPIRE k 10; wait 20; 2 SADD k c", "SADD k b", "{a b c}"},
 		{"SADD k a", "PEXPIRE k 10; wait 20; 2 SADD k c; 2 PEXPIRE k 10; wait 20; 2 SADD k d; 2 PEXPIREAT k 1800000050000", "SADD k b", "{a b d} until 50000"},
-		{"SADD k a", "PEXPIRE k 10; wait 20; 2 SADD k c; 2 DEL k; 2 SADD k d", "SADD k b", "{d}"}, // a DEL is dated at the return
+		{"SADD k a", "PEXPIRE k 10; wait 20; 2 SADD k c; 2 DEL k; 2 SADD k d", "SADD k b", "{b d}"},
 		{"HSET k f old", "PEXPIRE k 10; wait 20; 2 HSET k f mine", "HSET k g new", "{f=mine g=new}"},
 		{"HINCRBY k f 5", "PEXPIRE k 10; wait 20; 2 HINCRBY k f 100", "HINCRBY k f 2", "{f=107}"},
 		{"HINCRBY k f 5", "HINCRBY k f 20; 2 PEXPIRE k 10; wait 20; 2 HINCRBY k f 100", "HINCRBY k f 2", "{f=107}"},
@@ -73,12 +73,7 @@ func TestExpiryAtAReturningSiteSparesSettledWrites(t *testing.T) {
 			w := newWorld(t, 1, 3, "k")
 			w.tells("2 " + c.shared + "; settle")
 			steps := strings.Join([]string{"2 " + c.expires, "wait 20", sweep, "1 " + c.later}, "; ")
-			w.leaveBehind(w.sites[1], func() {
-				if steps != "" {
-					w.tells(steps)
-				}
-				steps = ""
-			})
+			w.settleWithout(w.sites[1], steps)
 			w.tells("sync; expire 1; expire 2; expire 3; k = " + c.want)
 			w.finish()
 		}

@@ -175,8 +175,8 @@ func (k *key) rewrite() {
 	k.announce(nil, k.dot(), nil, true)
 }
 
-// adoptList gives positions to a list that has none. It replaces what other sites have settled, or a site that was
-// none for a while would double all lists.
+// adoptList gives positions to a list that has none. Its clear removes equal elements that other sites have
+// settled: see adoptedElements.
 func (k *key) adoptList() {
 	l, length := k.list(k.database)
 	var sum uint64

@@ -11,12 +11,15 @@ type Peer struct {
 	Site int
 	// LeftBehind says that it has been silent for so long that changes settle without it.
 	LeftBehind bool
+	// RetainsDots says that only tombstones go without a site that is left behind: see retain.go.
+	RetainsDots bool
 }
 
 // Tick lets the links find what is to be said without a change of this site. It is called some times a second.
 func (b *Book) Tick(backlogBytes int) {
 	b.followPolicy()
 	b.backlogBytes = backlogBytes
+	b.baselineBytesMax = b.baselineBound()
 	for _, o := range b.outlets {
 		o.tick()
 	}
@@ -29,6 +32,9 @@ func (b *Book) Tick(backlogBytes int) {
 // steps after all have it. With a step a second, that is after a log with everysec has made it durable everywhere.
 func (b *Book) Advance(peers []Peer) {
 	b.countCatchUp()
+	if b.retention.follow(peers) {
+		b.sweepWanted = true
+	}
 	reports, quiet := make([]ledger.Report, len(peers)), true
 	for _, p := range b.mine {
 		if p.writer.Life() == 0 && p.horizon.Settled.Covers(p.seen) && p.progress.Closed.Covers(p.seen.Of(b.site)) {
@@ -40,7 +46,7 @@ func (b *Book) Advance(peers []Peer) {
 			if reports[i] = (ledger.Report{Site: uint8(peer.Site)}); known != nil {
 				reports[i] = *known
 			}
-			reports[i].LeftBehind = peer.LeftBehind
+			reports[i].LeftBehind = peer.LeftBehind && !peer.RetainsDots
 			sure = sure && (peer.LeftBehind || known != nil && p.seen.Covers(known.Seen.Of(b.site)))
 		}
 		if sure && p.writer.Life() != 0 {
@@ -54,10 +60,11 @@ func (b *Book) Advance(peers []Peer) {
 			p.closed.AddAll(p.progress.Closed)
 			p.news++
 		}
-		quiet = quiet && p.horizon.Settled.Covers(p.seen)
+		b.advanceTombstones(p, reports)
+		quiet = quiet && b.isCollected(p)
 	}
 	// A sweep meets all that is not settled too, so with one at each step it would meet each note three times.
-	if b.sweepSteps++; b.sweep == nil && b.sweepWanted && (quiet || b.sweepSteps >= 3 && b.isSweepDue()) {
+	if b.sweepSteps++; b.sweep == nil && b.sweepWanted && (quiet || b.sweepSteps >= 3 && b.isSweepDue()) && !b.retentionDelaysSweep() {
 		b.sweep, b.sweepWanted, b.sweepSteps = new(ledgerWalk), false, 0
 	}
 }
@@ -84,10 +91,11 @@ func (b *Book) Sweep() (more bool) {
 	if b.sweep == nil {
 		return false
 	}
-	if b.sweep.step(b, func(p *partition, n *noted) { n.forgotten = n.within(p.horizon.Settled) }) {
+	if b.sweep.step(b, func(p *partition, n *noted) { n.forgotten = n.within(p.horizon.Settled) || b.retention.sweeps(p, n) }) {
 		return true
 	}
 	b.sweep = nil
 	b.shard.DropLedger(false)
+	b.retention.endSweep(b.Status().UnsettledBytes)
 	return false
 }

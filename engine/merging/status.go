@@ -20,12 +20,15 @@ type Status struct {
 	UnsettledBytes int64
 	// Unsettled is how many partitions have changes that are not, and Awaited how many are being taken whole.
 	Unsettled, Awaited int
+	// Retained is how many entries the last sweep has kept for sites that are left behind. They count in UnsettledBytes, but not in Keys.
+	Retained int
 }
 
 // Add adds that of another.
 func (s *Status) Add(other Status) {
 	s.Counts.add(other.Counts)
 	s.UnsettledBytes += other.UnsettledBytes
+	s.Retained += other.Retained
 	s.Keys, s.Bytes, s.Unsettled, s.Awaited = s.Keys+other.Keys, s.Bytes+other.Bytes, s.Unsettled+other.Unsettled, s.Awaited+other.Awaited
 }
 
@@ -42,8 +45,10 @@ func (b *Book) Status() Status {
 			s.Keys, s.UnsettledBytes = s.Keys+db.Len(), s.UnsettledBytes+db.Bytes()
 		}
 	}
+	s.Retained = min(b.retention.swept.entries, s.Keys)
+	s.Keys -= s.Retained
 	for _, p := range b.mine {
-		if !p.horizon.Settled.Covers(p.seen) {
+		if !b.isCollected(p) {
 			s.Unsettled++
 		}
 		if p.awaited != nil {

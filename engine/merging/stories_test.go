@@ -39,6 +39,7 @@ func tellStory(t *testing.T, seed uint64, keys []string, tell func(w *world)) {
 		if seed%5 == 0 {
 			w.backlog = 40
 		}
+		w.retainsDots = seed%7 < 4
 		if seed%3 == 0 {
 			w.searchInWaves()
 		}

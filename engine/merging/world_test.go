@@ -70,6 +70,8 @@ type world struct {
 	// policy makes the sites caches, with more memory than they need: see evict.
 	policy    string
 	shardsMin int
+	// retainsDots is how sites leave others behind: see retain.go.
+	retainsDots bool
 	// learnsLevels makes sites begin without the levels of the others.
 	learnsLevels bool
 	story        []string
@@ -252,13 +254,6 @@ func (s *site) each(f func(*Book)) {
 	}
 }
 
-func (b *Book) has() (set PartitionSet) {
-	for _, p := range b.mine {
-		set.Add(p.number)
-	}
-	return set
-}
-
 func under(b *Book, f func()) {
 	if !b.shard.Enter() {
 		b.shard.Do(f)
@@ -370,7 +365,7 @@ func (w *world) connect(from, to *site) []*link {
 	}
 	for _, a := range from.books {
 		for _, b := range to.books {
-			if shared := a.has().And(b.has()); !shared.IsEmpty() {
+			if shared := a.owned.And(b.owned); !shared.IsEmpty() {
 				l := new(link)
 				under(a, func() { l.outlet = a.NewOutletAt(to.number, level, shared, func() {}) })
 				under(b, func() { l.inlet = b.NewInletAt(from.number, level, shared) })
@@ -452,7 +447,7 @@ func (s *site) advance(sweeps bool) {
 	var peers []Peer
 	for _, other := range s.sites {
 		if other != s {
-			peers = append(peers, Peer{Site: other.number, LeftBehind: s.dropped[other]})
+			peers = append(peers, Peer{Site: other.number, LeftBehind: s.dropped[other], RetainsDots: s.retainsDots})
 		}
 	}
 	s.tell("site %d advances", s.number)

@@ -215,9 +215,13 @@ func (p *Place) RemoveBefore(dot Dot, millis int64) {
 }
 
 // Withdraw removes some writes and adds none, which could win over a write elsewhere. An empty run carries the dot
-// of the change, so that other sites are sent the place.
+// of the change, so that other sites are sent the place. That run replaces earlier empty ones, which would pile up while a site is away.
 func (p *Place) Withdraw(dot Dot, which func(Write) bool) {
 	p.Writes = slices.DeleteFunc(p.Writes, which)
+	p.Runs = slices.DeleteFunc(p.Runs, func(r Run) bool {
+		total, isInteger := r.Total.Int64()
+		return r.First == r.Last && !r.counts() && isInteger && total == 0
+	})
 	p.Runs = append(p.Runs, Run{First: dot, Last: dot, Cleared: dot})
 }
 
@@ -320,17 +324,36 @@ func (p *Place) Join(theirs *Place, m Meeting) {
 // TakeSettled prepares a Join with a site that has settled without this one. What is settled there takes the
 // place of what is settled here, unless a write has replaced that which they have not seen.
 func (p *Place) TakeSettled(theirs *Place, m Meeting) {
-	if writes := (Place{Writes: p.Writes}); !writes.Within(m.Theirs) {
-		return
+	if writes := (Place{Writes: p.Writes}); writes.Within(m.Theirs) {
+		p.ReplaceSettled(theirs, nil)
 	}
-	p.Writes = slices.DeleteFunc(p.Writes, func(w Write) bool { return w.Dot == Settled })
+}
+
+// ReplaceSettled puts what another place has settled in the place of what this one has. A write counts as settled if it has no
+// dot, or one that the vector has.
+func (p *Place) ReplaceSettled(theirs *Place, settled Vector) {
+	p.Writes = slices.DeleteFunc(p.Writes, func(w Write) bool { return settled.Has(w.Dot) })
 	p.Runs = slices.DeleteFunc(p.Runs, func(r Run) bool { return r.First == Settled })
-	if w := theirs.write(Settled); w != nil {
-		p.Writes = append(p.Writes, *w)
+	for _, w := range theirs.Writes {
+		if settled.Has(w.Dot) {
+			p.Writes = append(p.Writes, w)
+		}
 	}
 	if r := theirs.run(Settled); r != nil {
 		p.Runs = append(p.Runs, *r)
 	}
+}
+
+// SettledPart returns the write and the run that have no dots.
+func (p *Place) SettledPart() (part Place) {
+	part.ReplaceSettled(p, nil)
+	return part
+}
+
+// ShowsAny reports whether the place has a value or an addition that is in a vector, and that nothing has removed.
+func (p *Place) ShowsAny(v Vector) bool {
+	return slices.ContainsFunc(p.Writes, func(w Write) bool { return w.State != Gone && v.Has(w.Dot) }) ||
+		slices.ContainsFunc(p.Runs, func(r Run) bool { return r.counts() && v.Has(r.Last) })
 }
 
 func (p *Place) write(d Dot) *Write {

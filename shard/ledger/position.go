@@ -53,6 +53,9 @@ func AppendAdopted(dst []byte, listSum uint64, number int) []byte {
 	return binary.BigEndian.AppendUint16(binary.BigEndian.AppendUint64(dst, digitMiddle+listSum>>8+uint64(number)), 0)
 }
 
+// IsAdopted reports whether a position is from AppendAdopted.
+func IsAdopted(p []byte) bool { return len(p) == stepBytes && binary.BigEndian.Uint16(p[8:]) == 0 }
+
 // IsPosition says that bytes are one.
 func IsPosition(p []byte) bool {
 	for at := 0; at+stepBytes <= len(p); at += stepBytes {

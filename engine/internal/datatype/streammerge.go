@@ -1,7 +1,9 @@
 package datatype
 
 import (
+	"bytes"
 	"encoding/binary"
+	"slices"
 
 	"hyperkv/internal/invariant"
 	"hyperkv/shard/keyspace"
@@ -132,7 +134,7 @@ func applyStream(k *Merger, changes []Change) {
 			k.command, _ = appendPairs(append(k.command[:0], wordXAdd, k.Name(), idText(k, idOf(c.Name[1:]))), c.Is.Bytes)
 			k.Execute(k.command, 1)
 		case c.Name[0] == TagGroup:
-			applyGroup(k, c)
+			applyGroup(k, c, changes)
 		case c.Name[0] == TagLastID && c.Is.Exists:
 			if stream := mergedStream(k); stream.LastID().Less(idOf(c.Is.Bytes)) {
 				k.Run(wordXSetID, idText(k, idOf(c.Is.Bytes)))
@@ -142,8 +144,9 @@ func applyStream(k *Merger, changes []Change) {
 }
 
 // applyGroup lets a group skip the entries that it is done with at another site. It stops at an entry that this site
-// has added: the other site may have got that entry late, behind where its own readers were.
-func applyGroup(k *Merger, c *Change) {
+// has added: the other site may have got that entry late, behind where its own readers were. An entry that comes with the
+// changes is one that this site had lost, together with the record of its delivery.
+func applyGroup(k *Merger, c *Change, changes []Change) {
 	name := c.Name[1:]
 	if !c.Is.Exists {
 		runXGroup(k, wordDestroy, name)
@@ -158,7 +161,7 @@ func applyGroup(k *Merger, c *Change) {
 	skipped, site := g.LastID(), k.Site()
 	if from, ok := skipped.Next(); ok {
 		stream.Range(from, done, func(e *object.StreamEntry) bool {
-			if uint8(e.ID.Seq) != site {
+			if uint8(e.ID.Seq) != site || hasEntry(changes, e.ID) {
 				skipped = e.ID
 			}
 			return skipped == e.ID
@@ -166,6 +169,25 @@ func applyGroup(k *Merger, c *Change) {
 	}
 	if skipped != g.LastID() {
 		runXGroup(k, wordSetID, name, idText(k, skipped))
+	}
+}
+
+func hasEntry(changes []Change, id object.StreamID) bool {
+	_, found := slices.BinarySearchFunc(changes, AppendID([]byte{TagEntry}, id), func(c Change, name []byte) int { return bytes.Compare(c.Name, name) })
+	return found
+}
+
+// IsEntryOf reports whether a member is a stream's entry that a site has added.
+func IsEntryOf(name []byte, site uint8) bool {
+	return name[0] == TagEntry && uint8(idOf(name[1:]).Seq) == site
+}
+
+// DeliverFrom moves a group of the key's stream back, if the group has passed an entry. The entry's ID is from AppendID.
+func DeliverFrom(k *Merger, group, entry []byte) {
+	stream := mergedStream(k)
+	before, _ := idOf(entry).Prev()
+	if g, found := stream.Group(group); found && before.Less(g.LastID()) {
+		runXGroup(k, wordSetID, group, idText(k, before))
 	}
 }
 

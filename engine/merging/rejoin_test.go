@@ -1,0 +1,251 @@
+package merging
+
+import (
+	"strings"
+	"testing"
+)
+
+// rejoinCases have, for each type, what all sites share, what site 1 then does without site 3, and what site 3 does later without having
+// seen that.
+var rejoinCases = []struct {
+	shared       string
+	missed, owns []string
+}{
+	{"SET k a", []string{"SET k b", "SET k b PXAT 1800000090000", "DEL k"},
+		[]string{"SET k c", "SET k b, DEL k", "APPEND k c, GETDEL k", "SET k c PXAT 1800000050000", "SET k c, RENAME k {k}l"}},
+	{"SADD k a b", []string{"SADD k c", "SREM k a", "SADD k c, PEXPIREAT k 1800000090000", "DEL k, SET k text"},
+		[]string{"SADD k g, SREM k g a b", "SADD k c g, SREM k c", "SADD k g, SPOP k 9, SADD k h", "SADD k g, SMOVE k {k}l g", "SADD {k}l g, SUNIONSTORE k {k}l",
+			"SADD k g, PEXPIREAT k 1800000050000", "SADD k g, PEXPIRE k 0"}},
+	{"HSET k f a g a", []string{"HSET k f b h b", "HDEL k g"},
+		[]string{"HSET k x c, HDEL k x f g", "HSET k f c x c, HDEL k f", "HINCRBY k n 1, DEL k", "HSET k x c, HGETDEL k FIELDS 2 x g", "HSET k x c, HPEXPIRE k 0 FIELDS 1 x"}},
+	{"ZADD k 1 a 2 b", []string{"ZADD k 3 a 4 c"},
+		[]string{"ZADD k 0 g, ZPOPMIN k 9", "ZADD k 0 g, ZREMRANGEBYSCORE k -inf inf", "ZINCRBY k 5 c", "ZADD k 9 c 9 g, ZREM k c b"}},
+	{"RPUSH k a b", []string{"RPUSH k c, LPUSH k d", "LSET k 0 x", "LPOP k"},
+		[]string{"RPUSH k g, LPOP k", "RPUSH k g, LPOP k 9, RPUSH k h", "RPUSH k g, LTRIM k 1 0", "RPUSH k g, LMOVE k {k}l RIGHT LEFT", "RPUSH k a, LREM k 0 a"}},
+	{"XADD k 5 f a", []string{"XADD k 9 f b, XGROUP CREATE k g $"},
+		[]string{"XADD k 7 f c, DEL k", "XADD k MAXLEN 0 7 f c", "XGROUP CREATE k g 0 MKSTREAM", "XGROUP CREATE k h 0 MKSTREAM, DEL k"}},
+	{"PFADD k a", []string{"PFADD k b"}, []string{"PFADD k c"}},
+	{`JSON.SET k $ {"a":1}`, []string{`JSON.SET k $ {"a":2}`, `JSON.SET k $ 5`}, []string{`JSON.SET k $ {"g":1}, JSON.DEL k $.g`, `JSON.SET k $ []`}},
+}
+
+// at turns commands, which commas separate, into the steps of a site.
+func at(site, commands string) string {
+	return site + " " + strings.ReplaceAll(commands, ", ", "; "+site+" ")
+}
+
+// absences are the ways in which site 3 comes to lack what the others settle. hasShared says that it keeps what all had shared.
+var absences = map[string]struct {
+	hasShared bool
+	play      func(w *world, shared, missed string)
+}{
+	"new": {false, func(w *world, shared, missed string) { w.settleWithout(w.sites[2], shared+"; "+missed) }},
+	"empty": {false, func(w *world, shared, missed string) {
+		w.tells(shared + "; " + missed + "; settle")
+		w.sites[2].restoreTo(0)
+	}},
+	"restored": {true, func(w *world, shared, missed string) {
+		w.tells(shared + "; settle")
+		backup := len(w.sites[2].records)
+		w.tells(missed + "; settle")
+		w.sites[2].restoreTo(backup)
+	}},
+	"left behind": {true, func(w *world, shared, missed string) {
+		w.tells(shared + "; settle")
+		w.settleWithout(w.sites[2], missed)
+	}},
+	"left behind with dots": {true, func(w *world, shared, missed string) {
+		w.retainsDots = true
+		w.tells(shared + "; settle")
+		w.settleWithout(w.sites[2], missed)
+	}},
+}
+
+// restoreTo starts the site again with so many of its first records.
+func (s *site) restoreTo(records int) { s.restart(len(s.records) - records) }
+
+// settleWithout plays steps while a site is left behind.
+func (w *world) settleWithout(away *site, steps string) {
+	w.leaveBehind(away, func() {
+		if steps != "" {
+			w.tells(steps)
+		}
+		steps = ""
+	})
+}
+
+// Each case ends as it does if nothing settles before the sites meet.
+func TestSettlingDoesNotChangeAMerge(t *testing.T) {
+	var seed uint64
+	outcome := func(t *testing.T, before func(*world), own string) (*world, string) {
+		w := newWorld(t, seed, 3, "k", "{k}l")
+		before(w)
+		w.tells(at("3", own))
+		shown := w.end()
+		for _, s := range w.sites {
+			shown["k"] += " " + s.ask("XREADGROUP", "GROUP", "g", "c", "STREAMS", "k", "0") + s.ask("XADD", "k", "NOMKSTREAM", "8", "f", "v")
+		}
+		w.close()
+		return w, shown["k"] + " and " + shown["{k}l"]
+	}
+	for _, c := range rejoinCases {
+		for _, missed := range append(c.missed, "PING") {
+			for _, own := range append(c.owns, "DEL k", c.owns[0]+", FLUSHALL") {
+				if seed++; testing.Short() && seed%7 != 0 {
+					continue
+				}
+				shared, missed := at("1", c.shared), at("1", missed+", SET {k}other v")
+				t.Run(shared+"; "+missed+"; "+own, func(t *testing.T) {
+					want := map[bool]string{}
+					_, want[false] = outcome(t, func(w *world) { w.tells(shared + "; " + missed) }, own)
+					_, want[true] = outcome(t, func(w *world) { w.tells(shared + "; sync; " + missed) }, own)
+					for name, a := range absences {
+						if w, got := outcome(t, func(w *world) { a.play(w, shared, missed) }, own); got != want[a.hasShared] {
+							w.fail("%s: the keys are %s, want %s", name, got, want[a.hasShared])
+						}
+					}
+				})
+			}
+		}
+	}
+}
+
+func TestRejoiningSiteRemovesOnlyNodesThatItHasSeen(t *testing.T) {
+	for name, a := range absences {
+		if a.hasShared {
+			t.Run(name, func(t *testing.T) {
+				w := newWorld(t, 1, 3, "k")
+				a.play(w, `1 JSON.SET k $ {"a":1,"b":{"x":1},"c":1,"d":{"x":[1]},"l":[1,2]}`, `1 JSON.SET k $.a 2; 1 JSON.SET k $.b {"x":2}; 1 JSON.ARRAPPEND k $.l 3`)
+				w.tells(`3 JSON.DEL k $["a","b","c","d"]; 3 JSON.CLEAR k $.l; k = {"a":2,"b":{"x":2},"l":[3]}`)
+				w.finish()
+			})
+		}
+	}
+}
+
+func TestRejoiningSiteRewindsNoGroupAndDropsNoPendingEntry(t *testing.T) {
+	const read = " XREADGROUP GROUP g c COUNT 1 STREAMS k > → "
+	for _, own := range []string{"PING", "DEL k", "XADD k 9 f d, XREADGROUP GROUP g c NOACK STREAMS k >"} {
+		w := newWorld(t, 1, 3, "k")
+		w.tells("3 XADD k 5 f a; 3 XADD k 6 f b; 3 XADD k 7 f c; 3 XGROUP CREATE k g 0; 3" + read + "[k [[5-3 [f a]]]]; 3 XACK k g 5-3; sync; 1" + read + "[k [[6-3 [f b]]]]; settle")
+		w.sites[2].restoreTo(0)
+		w.tells(at("3", "XGROUP CREATE k g 0 MKSTREAM, "+own) + "; sync; 3" + read + "[k [[6-3 [f b]]]]; 1 XACK k g 6-3 → 1")
+		w.finish()
+	}
+}
+
+// A restart loses the baselines.
+func TestRestoredSiteWithoutBaselinesRemovesOnlyWhatItNames(t *testing.T) {
+	w := newWorld(t, 1, 3, "k", "{k}l", "{k}m")
+	absences["restored"].play(w, "1 SADD k a b; 1 SADD {k}l a b; 1 SET {k}m a", "1 SADD k c; 1 SADD {k}l c")
+	w.tells("3 SREM k a; 3 DEL {k}l {k}m")
+	w.sites[2].restart(0)
+	w.tells("k = {b c}; {k}l = {a b c}; {k}m = nil")
+	w.finish()
+}
+
+func TestBaselinesAreBoundedAndEndWithTheIsolation(t *testing.T) {
+	w := newWorld(t, 1, 2, "k")
+	s := w.sites[0]
+	write := func() (bytes int) {
+		for i := range 3000 {
+			s.ask("SET", "{k}"+tokenName(i), "v")
+		}
+		s.each(func(b *Book) { bytes += b.baselineBytes })
+		return bytes
+	}
+	if bytes := write(); bytes != linkBacklogBytesMin {
+		t.Errorf("an isolated site has %d bytes of baselines", bytes)
+	}
+	if w.tells("sync"); write() != 0 {
+		t.Error("a linked site has baselines")
+	}
+	w.finish()
+}
+
+func TestConvertedServerKeepsElementsThatItHasNotSeen(t *testing.T) {
+	w := newWorld(t, 1, 2, "k")
+	w.tells("1 RPUSH k a b a c; settle")
+	s := w.sites[1]
+	s.stop()
+	s.records = nil
+	s.start(func() { s.do("RPUSH", "k", "a", "b", "x") })
+	w.tells("k = [a b x a c]")
+	w.finish()
+}
+
+// Site 2 has yet to settle what site 1 has, and gives it to site 3 as ordinary changes.
+func TestRejoinThroughAPeerThatHasNotSettled(t *testing.T) {
+	w := newWorld(t, 1, 3, "k", "l")
+	w.tells("1 SET k v PXAT 1800000090000; 1 SADD l a b; sync")
+	for range 3 {
+		w.sites[0].advance(true)
+	}
+	w.sites[2].restoreTo(0)
+	w.tells("3 SET k x PX 1000; 3 DEL k; 3 SADD l a g; 3 SREM l a; sync 2 3; k = v until 90000; l = {a b g}")
+	w.finish()
+}
+
+func TestRetainedDotsDecideByTimeAndLeaveNoTombstones(t *testing.T) {
+	w := newWorld(t, 1, 3, "k", "l", "gone")
+	w.retainsDots = true
+	w.tells("1 SADD l a b; 1 SET gone v; settle")
+	w.settleWithout(w.sites[2], "3 SET k stale; 1 SET k fresh; 1 SADD l a; 3 SREM l a b; 1 DEL gone; 2 INCR {k}n; 2 DEL {k}n; 2 SADD {k}s a; 2 SPOP {k}s")
+	var status Status
+	w.sites[0].each(func(b *Book) { status.Add(b.Status()) })
+	if status.Keys != 0 || status.Unsettled != 0 || status.Retained != 2 {
+		t.Errorf("site 1 has %+v", status)
+	}
+	w.sites[0].restart(0)
+	w.sites[2].restart(0)
+	w.tells("k = fresh; l = {a}; gone = nil")
+	w.finish()
+}
+
+// The lost site has reported changes that never arrive.
+func TestLostSiteStallsNoHorizon(t *testing.T) {
+	for _, fate := range []string{"removed", "left behind", "left behind with dots"} {
+		w := newWorld(t, 1, 3, "k")
+		lost := w.sites[2]
+		w.tells("1 SET k a; sync; 3 SET k b")
+		w.carry(w.sites[0], lost, allSteps)
+		w.sites[0].advance(true)
+		if w.retainsDots = fate == "left behind with dots"; fate == "removed" {
+			lost.stop()
+			w.sites = w.sites[:2]
+		}
+		if w.settleWithout(lost, "1 DEL k"); w.sites[0].noted() != 0 {
+			t.Errorf("%s: site 1 keeps its tombstone", fate)
+		}
+		w.close()
+	}
+}
+
+// No audit has to help when one site at a time rejoins.
+func TestSitesAgreeAfterARejoin(t *testing.T) {
+	eachStory(t, storyKeys, func(w *world) {
+		from := w.someCommands()
+		if w.random.IntN(5) == 0 {
+			from = documentCommands
+		}
+		work := func(times int) {
+			for range times {
+				w.work(from)
+			}
+		}
+		for range 3 {
+			s := w.anySite()
+			work(10)
+			if backup := len(s.records) * w.random.IntN(2); w.random.IntN(2) == 0 {
+				work(10)
+				w.settle(w.sites...)
+				s.restoreTo(backup)
+			} else {
+				w.leaveBehind(s, func() { work(1) })
+			}
+			work(20)
+			w.expireAll()
+			w.agree()
+		}
+		w.end()
+	})
+}
