@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"hyperkv/cluster/sitelink"
 	"hyperkv/engine/merging"
 	"hyperkv/internal/backoff"
 	"hyperkv/shard"
@@ -31,6 +32,10 @@ type Desk struct {
 	mu     sync.Mutex // guards what follows
 	status merging.Status
 	peers  map[int]*deskPeer
+	// stage is how far the desk has come since it began, and unready what Site.Ready says of it.
+	stage   stage
+	began   time.Time
+	unready error
 }
 
 // deskPeer is how a desk stands with another site.
@@ -38,6 +43,7 @@ type deskPeer struct {
 	// linked are the partitions of which it is getting changes.
 	linked      merging.PartitionSet
 	seeking     bool
+	contact     contact
 	unconfirmed int
 	// breaks spaces the links that are made and then break. None is made before notBefore.
 	breaks    backoff.Backoff
@@ -55,6 +61,7 @@ func (s *Site) Begin(sh *shard.Shard, partitions merging.PartitionSet, commit fu
 	d.book.SetPeers(s.peers.configured())
 	d.ctx, d.cancel = context.WithCancel(s.ctx)
 	d.status = d.book.Status()
+	d.beginStages(s.peers.configured())
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.desks = append(s.desks, d); s.ctx.Err() == nil {
@@ -140,9 +147,10 @@ func (d *Desk) keep() {
 		_ = d.do(func(b *merging.Book) {
 			b.SetPeers(configured)
 			if b.Tick(backlog); ticks%advanceTicks == 0 {
-				b.Advance(peers)
+				d.site.peers.lacksMemory.Store(!d.site.affordsRetention())
+				b.Advance(d.site.peers.withRetention(peers))
 			}
-			d.publish(b, peers)
+			d.publish(b, peers, configured)
 			a.stale, reissues = !b.Audited(), b.Reissue()
 		})
 		if reissues {
@@ -184,23 +192,21 @@ func (a *auditor) tick(d *Desk) {
 	a.took += time.Since(start)
 }
 
-func (d *Desk) publish(b *merging.Book, peers []merging.Peer) {
+func (d *Desk) publish(b *merging.Book, peers []merging.Peer, configured []int) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.status = b.Status()
-	if b.IsCache() {
-		d.countLedger(d.status.UnsettledBytes)
-	} else {
-		d.countLedger(0)
-	}
+	d.countLedger(d.status.UnsettledBytes)
+	d.site.peers.isCache.Store(b.IsCache())
+	d.reviewStage(configured)
 	for _, p := range peers {
 		d.peer(p.Site).unconfirmed = b.Unconfirmed(p.Site)
 	}
 }
 
-// countLedger sets the desk's part of peers.cacheLedgerBytes. It needs the turn.
+// countLedger sets the desk's part of peers.ledgerBytes. It needs the turn.
 func (d *Desk) countLedger(bytes int64) {
-	d.site.peers.cacheLedgerBytes.Add(bytes - d.ledgerBytes)
+	d.site.peers.ledgerBytes.Add(bytes - d.ledgerBytes)
 	d.ledgerBytes = bytes
 }
 
@@ -240,6 +246,7 @@ func (d *Desk) connect(site int) (done bool) {
 		return true
 	}
 	err = errNotLed
+	found := unreachable
 	for _, i := range rand.Perm(len(addresses)) { // so that not all wait for the same one that does not answer
 		var failed error
 		for failed == nil {
@@ -253,13 +260,16 @@ func (d *Desk) connect(site int) (done bool) {
 			if time.Now().Before(notBefore) {
 				return true // a link has just broken, and has told why
 			}
-			failed = d.pull(reach, site, addresses[i], missing)
+			var conn *sitelink.Conn
+			if conn, failed = d.site.links.Dial(d.ctx, site, addresses[i]); failed == nil {
+				found, failed = answering, d.pull(reach, conn, missing)
+			}
 		}
 		if failed != errNotLed {
 			err = failed
 		}
 	}
-	if d.ctx.Err() == nil {
+	if d.setContact(site, found); d.ctx.Err() == nil {
 		d.site.peers.tell(site, err)
 	}
 	return false

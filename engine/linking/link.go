@@ -126,11 +126,8 @@ func (l *link) run(speak, hear func() error) error {
 }
 
 // pull makes a link by which changes of some of the partitions arrive.
-func (d *Desk) pull(reach context.Context, site int, address string, wanted merging.PartitionSet) error {
-	conn, err := d.site.links.Dial(d.ctx, site, address)
-	if err != nil {
-		return err
-	}
+func (d *Desk) pull(reach context.Context, conn *sitelink.Conn, wanted merging.PartitionSet) error {
+	site := conn.Site
 	if err := d.site.peers.noteAnswer(conn); err != nil {
 		conn.Close()
 		return err
@@ -259,6 +256,7 @@ func (s *Site) serve(conn *sitelink.Conn) {
 	}
 	addresses, reach, err := s.peers.reach(conn.Site)
 	if err != nil {
+		s.peers.knock(conn.Site)
 		_, _ = conn.Send(append(none[:], err.Error()...))
 		return
 	}

@@ -24,8 +24,9 @@ type peers struct {
 	params *config.Params
 	log    *slog.Logger
 
-	// cacheLedgerBytes is how much memory settling would free, if the site is a cache.
-	cacheLedgerBytes atomic.Int64
+	// ledgerBytes is how much memory settling would free. lacksMemory says that the site cannot afford to retain dots.
+	ledgerBytes          atomic.Int64
+	isCache, lacksMemory atomic.Bool
 
 	mu      sync.Mutex // guards what follows, and the same in each peer
 	setting string     // site_peers, as all has it
@@ -47,6 +48,9 @@ type peer struct {
 	leftBehind          bool
 	// crowdedOut is the value of alive when the peer was last left behind to make room in a cache.
 	crowdedOut time.Time
+	// knocked is when it was last refused a link, and retainsFor are the sites for which it would retain dots.
+	knocked    time.Time
+	retainsFor []byte
 	identity   identity
 	// trouble is why it is not connected. troubleStands is until when only the same cause, or a link, replaces that.
 	trouble       string
@@ -123,7 +127,8 @@ func (s *Site) Pause(site int, paused bool) error {
 }
 
 // A beat is two bytes for each site that its sender names: the number, and whether it is heard. Before them stand 0 and the
-// sender's feature level, which releases without levels take for a site that does not count.
+// sender's feature level, which releases without levels take for a site that does not count. In the same way, 0 and a number
+// name a site for which the sender would retain dots.
 func (ps *peers) beat(level int) (beat []byte) {
 	defer ps.lock()()
 	beat = append(beat, 0, byte(level))
@@ -132,6 +137,9 @@ func (ps *peers) beat(level int) (beat []byte) {
 			if beat = append(beat, byte(site), 0); recent(p.heard) {
 				beat[len(beat)-1] = 1
 			}
+		}
+		if ps.wouldRetain(site) {
+			beat = append(beat, 0, byte(site))
 		}
 	}
 	return beat
@@ -162,8 +170,12 @@ func recent(t time.Time) bool { return time.Since(t) < sitelink.Silence }
 func (ps *peers) hear(from int, beat []byte) {
 	defer ps.lock()()
 	now := time.Now()
-	ps.all[from].heard, ps.all[from].alive = now, now
-	for ; len(beat) >= 2; beat = beat[2:] {
+	sender := &ps.all[from]
+	sender.heard, sender.alive, sender.retainsFor = now, now, sender.retainsFor[:0]
+	for isFirst := true; len(beat) >= 2; isFirst, beat = false, beat[2:] {
+		if beat[0] == 0 && !isFirst {
+			sender.retainsFor = append(sender.retainsFor, beat[1])
+		}
 		p := &ps.all[beat[0]]
 		if beat[1] == 1 || p.alive.IsZero() {
 			p.alive = now
@@ -223,7 +235,7 @@ func (ps *peers) crowded(someHeard bool) bool {
 	if someHeard {
 		share /= 2
 	}
-	return share > 0 && ps.cacheLedgerBytes.Load() > share
+	return share > 0 && ps.isCache.Load() && ps.ledgerBytes.Load() > share
 }
 
 // tell notes why a link has ended or was not made, or, with nil, that one was. What is new of it is logged.

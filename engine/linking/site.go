@@ -11,6 +11,7 @@ import (
 	"net"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"hyperkv/cluster/sitelink"
@@ -28,6 +29,10 @@ type Site struct {
 	listeners []net.Listener
 	peers     peers
 	transfers transfers
+	// isNode says that the server is a node of a cluster. hadData says that a desk has begun with data, and hasStarted that one has left
+	// the stage starting.
+	isNode              bool
+	hadData, hasStarted atomic.Bool
 
 	ctx     context.Context
 	cancel  context.CancelFunc
@@ -61,7 +66,7 @@ func Open(e *engine.Engine, o Options) (*Site, error) {
 	if id == 0 {
 		return nil, nil
 	}
-	s := &Site{engine: e, log: e.Log}
+	s := &Site{engine: e, log: e.Log, isNode: o.ClusterID != nil}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.peers.begin(id, p, e.Log)
 	s.transfers.begin(e)

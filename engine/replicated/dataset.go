@@ -217,7 +217,10 @@ func (d *Dataset) Ready() error {
 			return fmt.Errorf("the replica of group %d: %s", r.Group, r.Unready)
 		}
 	}
-	return s.Topology.Inheriting()
+	if err := s.Topology.Inheriting(); err != nil || d.site == nil {
+		return err
+	}
+	return d.site.Ready()
 }
 
 const (

@@ -58,7 +58,10 @@ func (s *single) Ready() error {
 	if !s.ready.Load() {
 		return nil // Started tells
 	}
-	return s.Unwritable()
+	if err := s.Unwritable(); err != nil || s.site == nil {
+		return err
+	}
+	return s.site.Ready()
 }
 
 func (*single) Withdraw(context.Context) {}

@@ -1,0 +1,103 @@
+package linking
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	"hyperkv/engine/merging"
+)
+
+// A site is not ready while it awaits its first copy from a peer that it reaches. Each desk goes through three stages.
+type stage uint8
+
+const (
+	// starting lasts until each peer has given a copy or has proved unreachable. A site that has data waits only for startPatience,
+	// in which a peer would offer what the site lacks.
+	starting stage = iota
+	// alone is ready, except while partitions are being taken whole.
+	alone
+	// established has had its first copy, or has settled data as a first site. It stays ready.
+	established
+)
+
+const startPatience = time.Second
+
+// A contact is what the last attempt to connect to a peer has found.
+type contact uint8
+
+const (
+	untried contact = iota
+	unreachable
+	// answering peers may still refuse links, as they do until their site_peers names this site.
+	answering
+)
+
+var errCopying = errors.New("the site is receiving its first copy of the data")
+
+// Ready returns why clients are better sent to another site, or nil.
+func (s *Site) Ready() error {
+	for _, d := range s.desksNow() {
+		d.mu.Lock()
+		err := d.unready
+		d.mu.Unlock()
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// beginStages is called for a new desk, under the turn. A change of leaders does not make a node start again.
+func (d *Desk) beginStages(configured []int) {
+	s := d.site
+	if d.began = time.Now(); !d.book.IsBlank() {
+		s.hadData.Store(true)
+	}
+	if s.isNode && (s.hadData.Load() || s.hasStarted.Load()) {
+		d.stage = alone
+	}
+	d.reviewStage(configured)
+}
+
+// reviewStage needs the turn and mu.
+func (d *Desk) reviewStage(configured []int) {
+	if d.unready = nil; d.stage == established {
+		return
+	}
+	if d.status.Awaited > 0 {
+		d.unready = errCopying
+		return
+	}
+	b, hasCopy := d.book, len(configured) == 0
+	waits := d.stage == starting && (!d.site.hadData.Load() || time.Since(d.began) < startPatience)
+	for _, site := range configured {
+		if b.HasCopyOf(site) {
+			hasCopy = true
+		} else if waits && d.expectsCopy(b, site) {
+			d.unready = fmt.Errorf("the site awaits its first copy of the data from site %d: see CRDT.STATUS", site)
+			return
+		}
+	}
+	if d.stage = alone; hasCopy && b.HasSettled() {
+		d.stage = established
+	}
+	if !d.partitions.IsEmpty() {
+		d.site.hasStarted.Store(true)
+	}
+}
+
+// expectsCopy reports whether a starting desk waits for a site. One that refuses links is waited for only until another has given a copy.
+func (d *Desk) expectsCopy(b *merging.Book, site int) bool {
+	if _, _, err := d.site.peers.reach(site); err != nil {
+		return false
+	}
+	p := d.peer(site)
+	return p.contact == untried || !p.linked.IsEmpty() || p.contact == answering && !b.HasSettled()
+}
+
+func (d *Desk) setContact(site int, c contact) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.peer(site).contact = c
+}
