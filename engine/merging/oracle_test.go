@@ -21,6 +21,8 @@ type oracle struct {
 	// spares are commands that the story leaves out. isUnique says that no value is written twice.
 	spares   []string
 	isUnique bool
+	// busiest does nearly all the work, unless it is nil, so that the values of the other sites stay settled.
+	busiest *site
 }
 
 func newOracle(w *world) *oracle {
@@ -63,6 +65,9 @@ func (o *oracle) do(s *site, words []string, deeds func(reply string) []deed, ke
 
 func (o *oracle) work(serial int) {
 	s, member, n := o.anySite(), pick(o.world, "a", "b"), 1+o.random.IntN(9)
+	if o.busiest != nil && o.random.IntN(10) > 0 {
+		s = o.busiest
+	}
 	if o.isUnique {
 		n = serial
 	}
@@ -218,6 +223,11 @@ func (o *oracle) tellOfAbsences(absence func(s *site, work func())) {
 		o.exchange(o.sites...)
 		absence(o.anySite(), work)
 		clear(o.seen)
+		o.busiest = nil
+		for range 20 {
+			o.weather()
+			o.check(o.anySite())
+		}
 	}
 	o.end()
 	for _, s := range o.sites {
@@ -254,10 +264,17 @@ func TestOracleHoldsForNewAndEmptySites(t *testing.T) {
 				w.settle(w.sites...)
 			}
 			if len(w.sites) < 4 && w.random.IntN(2) == 0 {
-				w.addSite()
+				s = w.addSite()
 			} else {
 				s.restoreTo(0)
 			}
+			if len(w.sites) < 5 && w.random.IntN(4) == 0 { // two at once
+				o.busiest = w.addSite()
+				for range 30 {
+					work()
+				}
+			}
+			o.busiest = s
 			for range 60 {
 				work()
 			}
@@ -277,6 +294,7 @@ func TestOracleHoldsForRestoredSites(t *testing.T) {
 			}
 			w.settle(w.sites...)
 			s.restoreTo(backup)
+			o.busiest = s
 			for range 60 {
 				work()
 			}

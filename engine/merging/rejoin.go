@@ -179,16 +179,27 @@ func (k *key) keepDeadline(deadline int64) {
 	}
 }
 
-// alignSettled prepares the join of a message with changes. A rejoining site may have got a value from a peer that had yet to
-// settle it, and then has the value with its dot beside a change of its own. Here that value has lost its dot, or has no note at all.
+// alignSettled prepares the join of a message with changes. A rejoining site may have got a value from a peer that had settled less, and
+// then has the value's dot or increments beside a change of its own. Elsewhere they are folded into one settled write, or have no
+// note at all. Both places get the same form, or the join would take one form for the removal of the other.
 func (k *key) alignSettled(mine, theirs *ledger.Place, x *meeting) {
 	h := &k.partition.horizon
+	isFolded := func(p *ledger.Place) bool { return len(p.Writes) == 1 && isSettled(p.Writes[0]) }
+	form := func(p *ledger.Place) []byte {
+		var part ledger.Place
+		if part.ReplaceSettled(p, h.Settled); part.IsZero() {
+			return nil
+		}
+		return part.Append(nil)
+	}
 	switch {
-	case len(mine.Writes) < 2 && len(theirs.Writes) < 2 && len(mine.Runs)+len(theirs.Runs) == 0:
-	case slices.ContainsFunc(mine.Writes, isSettled) && !slices.ContainsFunc(theirs.Writes, isSettled) && theirs.ShowsAny(h.Settled):
-		mine.ReplaceSettled(theirs, h.Settled)
-	case slices.ContainsFunc(theirs.Writes, isSettled) && !slices.ContainsFunc(mine.Writes, isSettled) && mine.ShowsAny(h.Settled):
-		theirs.ReplaceSettled(mine, h.Settled)
+	case isFolded(mine) && isFolded(theirs):
+	case slices.ContainsFunc(mine.Writes, isSettled) && theirs.ShowsAny(h.Settled), slices.ContainsFunc(theirs.Writes, isSettled) && mine.ShowsAny(h.Settled):
+		if isFolded(mine) || !isFolded(theirs) && bytes.Compare(form(mine), form(theirs)) < 0 {
+			mine.ReplaceSettled(theirs, h.Settled)
+		} else {
+			theirs.ReplaceSettled(mine, h.Settled)
+		}
 	case mine.IsZero() && len(theirs.Writes) > 1 && x.Theirs.Covers(k.loadHead().Clears):
 		for _, w := range theirs.Writes {
 			if h.Floor.Has(w.Dot) && (w.State != ledger.Holds || mine == &k.head.Deadline) {

@@ -175,13 +175,13 @@ func TestConvertedServerKeepsElementsThatItHasNotSeen(t *testing.T) {
 
 // Site 2 has yet to settle what site 1 has, and gives it to site 3 as ordinary changes.
 func TestRejoinThroughAPeerThatHasNotSettled(t *testing.T) {
-	w := newWorld(t, 1, 3, "k", "l")
-	w.tells("1 SET k v PXAT 1800000090000; 1 SADD l a b; sync")
+	w := newWorld(t, 1, 3, "k", "l", "n")
+	w.tells("1 INCRBY n 10; settle; 1 INCRBY n 5; 1 SET k v PXAT 1800000090000; 1 SADD l a b; sync")
 	for range 3 {
 		w.sites[0].advance(true)
 	}
 	w.sites[2].restoreTo(0)
-	w.tells("3 SET k x PX 1000; 3 DEL k; 3 SADD l a g; 3 SREM l a; sync 2 3; k = v until 90000; l = {a b g}")
+	w.tells("3 SET k x PX 1000; 3 DEL k; 3 SADD l a g; 3 SREM l a; 3 INCR n; 3 DEL n; sync 2 3; n = 15; k = v until 90000; l = {a b g}")
 	w.finish()
 }
 
@@ -242,7 +242,10 @@ func TestSitesAgreeAfterARejoin(t *testing.T) {
 			} else {
 				w.leaveBehind(s, func() { work(1) })
 			}
-			work(20)
+			for range 12 {
+				s.do(w.anyCommand(from)...)
+			}
+			work(4)
 			w.expireAll()
 			w.agree()
 		}

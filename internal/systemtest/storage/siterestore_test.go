@@ -11,15 +11,15 @@ import (
 
 // The values that the restored site removes are on disk.
 func TestRestoredSiteRemovesOnlyWhatItHadOnDisk(t *testing.T) {
-	for backend, removal := range map[string]string{"lmdb": "DEL {k}same {k}changed {k}set {k}list {k}doc", "rocksdb": "FLUSHALL"} {
-		t.Run(backend, func(t *testing.T) {
+	for _, removal := range []string{"DEL {k}same {k}changed {k}set {k}list {k}doc", "FLUSHALL"} {
+		eachReal(t, func(t *testing.T, backend string) {
 			ports, dir, backup := []int{testkit.FreePort(t), testkit.FreePort(t)}, t.TempDir(), t.TempDir()
 			site := func(i int, dir string) process {
 				return launch(t, backend, dir, "--site-id", strconv.Itoa(1+i), "--site-port", strconv.Itoa(ports[i]), "--site-peers", fmt.Sprint(2-i, "=127.0.0.1:", ports[1-i]))
 			}
 			a, b := site(0, t.TempDir()), site(1, dir)
 			long := fmt.Sprintf("%0500d", 0)
-			a.await(`JSON.SET {k}doc $ ["`+long+`"]`, "OK")
+			a.await(`JSON.SET {k}doc $ '["`+long+`"]'`, "OK")
 			a.do("SET {k}same "+long, "SET {k}changed "+long, "SADD {k}set "+long, "RPUSH {k}list "+long)
 			b.await("DBSIZE", "5")
 			b.Stop()
