@@ -14,6 +14,7 @@ func TestPageDoesWhatItShows(t *testing.T) {
 	b.step("command line", pageOfCommandLine)
 	b.step("readers", pageReadsWhatItPrints)
 	b.step("fields", pageOfFields)
+	b.step("backslashes", pageKeepsBackslashes)
 	b.step("tenant and two users", pageOfTenant)
 }
 
@@ -328,4 +329,41 @@ func pageOfTenant(t *testing.T, b *browser) {
 	b.await("window.refused", "The session has ended")
 	b.sees("#logout", "shop")
 	testkit.Expect(t, c, "(integer) 0", "EXISTS", "sent")
+}
+
+// The old values have an invisible character, which the editor has to escape.
+func pageKeepsBackslashes(t *testing.T, b *browser) {
+	const old, pasted, field = "[\"a\u200db\"]", `["C:\\new\\table","\n"]`, "#dialog textarea"
+	s := start(t)
+	c := testkit.Connect(t, s.Server)
+	b.open(s.url + "/#browser")
+	edit := func(create ...string) {
+		testkit.Must(t, c, create...)
+		b.openKey(create[1])
+		b.click(".actions button", "Edit")
+	}
+	saved := func(want string, read ...string) {
+		t.Helper()
+		b.accept("Save")
+		equal(t, read[1], testkit.Must(t, c, read...).Text(), want)
+	}
+	edit("JSON.SET", "untouched", "$", old)
+	saved(old, "JSON.GET", "untouched")
+	for i, text := range []string{pasted, pasted + "\r\n"} {
+		document, str := fmt.Sprint("document", i), fmt.Sprint("string", i)
+		edit("JSON.SET", document, "$", old)
+		b.paste(field, text)
+		saved(pasted, "JSON.GET", document)
+		edit("SET", str, old)
+		b.paste(field, text)
+		saved(text, "GET", str)
+	}
+	for answer, want := range map[string]string{"Keep": `C:\new`, "Read": "C:\new"} {
+		edit("SET", answer, old)
+		b.await("(e => (e.focus(), e.setSelectionRange(0, 0), e === document.activeElement))(document.querySelector('#dialog textarea'))", "true")
+		b.call("Input.insertText", object{"text": `C:\new`}, nil)
+		b.refuses("Save", "how the pasted text is meant")
+		b.click("#dialog button", answer)
+		saved(want+old, "GET", answer)
+	}
 }

@@ -1,5 +1,5 @@
 // The fields in which names, values, scores and TTLs are entered. The read() of a field throws if its input is malformed.
-import {binaryString, escaped, hex, indentedJSON, listedName, plainText, unescaped, utf8} from './bytes.js';
+import {binaryString, escaped, hex, indentedJSON, listedName, plainText, unescaped, utf8, visibleJSON} from './bytes.js';
 import {amount, button, element, exactDuration, say, select, textInput} from './dom.js';
 import {attempt, readHex, readName, readScore, readTTL} from './typed.js';
 
@@ -39,11 +39,14 @@ export function bytesField(label, bytes = '', rows = 1) {
   const input = textArea(label, rows), notice = element('div', 'bar caution'), isName = rows === 1;
   // meantAsTyped is set once the user has said so, or if the stored value itself looks printed.
   let current, meantAsTyped = false;
+  // chosen is the format that the user has asked for. The field uses escapes by itself where text would lose bytes.
+  // insertionWaits is set while the user is asked about pasted text.
+  let chosen = 'text', insertionWaits = false;
   const doubt = () => current === 'text' && !meantAsTyped ? doubtAbout(input.value, isName) : null;
   const write = (value, wanted) => {
     current = format.value = codecs[wanted].write(value) === null || wanted === 'text' && isName && value.includes('\n') ? 'escaped' : wanted;
     input.value = codecs[current].write(value, isName);
-    meantAsTyped = false;
+    meantAsTyped = insertionWaits = false;
     meantAsTyped = doubt() !== null;
     notice.replaceChildren();
   };
@@ -53,6 +56,7 @@ export function bytesField(label, bytes = '', rows = 1) {
     input.focus();
   };
   const read = () => {
+    if (insertionWaits) throw new Error('Say how the pasted text is meant.');
     const open = doubt();
     if (!open) return codecs[current].read(input.value);
     const takeOther = () => {
@@ -65,27 +69,61 @@ export function bytesField(label, bytes = '', rows = 1) {
   };
   format.onchange = () => {
     try {
-      write(codecs[current].read(input.value), format.value);
+      const wanted = format.value;
+      write(codecs[current].read(input.value), wanted);
+      chosen = wanted;
     } catch (error) {
       format.value = current;
       notice.replaceChildren(error.message);
     }
   };
-  input.oninput = () => notice.replaceChildren();
+  const clear = () => {
+    chosen = 'text';
+    write('', chosen);
+  };
+  const escapesUnasked = () => current === 'escaped' && chosen !== current;
+  const leaveEscapes = () => {
+    current = format.value = 'text';
+    meantAsTyped = false;
+  };
+  // holdBack is called before text replaces the selection. Escapes that the user has not asked for end with the value that needed
+  // them. Within that value, pasted backslashes may be meant either way, so the text waits for an answer.
+  const holdBack = text => {
+    const {selectionStart: start, selectionEnd: end} = input;
+    if (escapesUnasked() && end - start === input.value.length) leaveEscapes();
+    if (!escapesUnasked() || text.length < 2 || !text.includes('\\')) return false;
+    const insert = shown => settle(() => {
+      input.setRangeText(shown, start, end, 'end');
+      insertionWaits = false;
+    });
+    notice.replaceChildren(element('span', 'grow', 'This field shows escapes, and the pasted text has backslashes.'),
+      button('Keep the backslashes', insert(escaped(utf8(text), '\n'))), button('Read them as escapes', insert(text.replaceAll('\r', '\\r'))));
+    insertionWaits = true;
+    return true;
+  };
+  input.onbeforeinput = event => {
+    if (event.data && holdBack(event.data)) event.preventDefault();
+  };
+  input.oninput = () => {
+    insertionWaits = false;
+    notice.replaceChildren();
+  };
   // A text area would turn CR and CR LF into LF.
   input.onpaste = event => {
     const pasted = event.clipboardData.getData('text/plain');
     if (current === 'hex' || isName || !pasted.includes('\r')) return;
     event.preventDefault();
+    if (holdBack(pasted)) return;
     const shown = text => current === 'text' ? escaped(utf8(text), '\n') : text.replaceAll('\r', '\\r');
     const before = shown(input.value.slice(0, input.selectionStart) + pasted);
     input.value = before + shown(input.value.slice(input.selectionEnd));
     input.setSelectionRange(before.length, before.length);
     current = format.value = 'escaped';
+    input.oninput();
   };
   write(bytes, 'text');
   const head = element('div', 'bar', element('span', 'label', label), format);
-  return Object.assign(element('div', 'field', head, input, notice), {read, input, format, head, clear: () => write('', 'text')});
+  return Object.assign(element('div', 'field', head, input, notice), {read, input, format, head, clear});
 }
 
 // fileField reads a file as it is, byte for byte.
@@ -100,9 +138,16 @@ export function fileField(label) {
   return Object.assign(element('div', 'field', input), {read, input});
 }
 
-// valueField is a bytesField that also takes a file. Its read() may return a promise.
-export function valueField(label, bytes, rows) {
-  const typed = bytesField(label, bytes, rows), file = fileField(`${label} from a file`);
+// documentField edits JSON, which has escapes of its own and needs no format.
+function documentField(label, bytes, rows) {
+  const input = Object.assign(textArea(label, rows), {value: visibleJSON(bytes)}), format = element('span', 'note', 'JSON');
+  const head = element('div', 'bar', element('span', 'label', label), format);
+  return Object.assign(element('div', 'field', head, input), {read: () => utf8(input.value), input, format, head});
+}
+
+// valueField is a bytesField or a documentField that also takes a file. Its read() may return a promise.
+export function valueField(label, bytes, rows, isDocument) {
+  const typed = (isDocument ? documentField : bytesField)(label, bytes, rows), file = fileField(`${label} from a file`);
   const useFile = wanted => {
     file.hidden = !wanted;
     typed.input.hidden = typed.format.hidden = wanted;

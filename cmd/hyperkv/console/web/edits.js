@@ -82,7 +82,7 @@ export function setRowTTL(key, row) {
 }
 
 export function changeValue(key, row) {
-  const old = row.at(-1), label = types[key.type].added[1], field = key.type === 'zset' ? scoreField(cellBytes(old)) : valueField(label, cellBytes(old), 10);
+  const old = row.at(-1), label = types[key.type].added[1], field = key.type === 'zset' ? scoreField(cellBytes(old)) : valueField(label, cellBytes(old), 10, isDocument(key));
   const note = element('p', 'note', 'The TTL is kept. Saving fails if another client has changed this value.');
   editSeenKey(key, `Edit this ${label.toLowerCase()}`, [row.length > 1 && rowTarget(key, row), field, note], 'Save',
     async () => ({action: 'change', name: key.type === 'string' || isDocument(key) ? '' : row[0].data, value: btoa(await field.read()), seen: old.digest}));
@@ -95,7 +95,7 @@ export function removeRow(key, row) {
 
 // elementFields are the inputs for a new element, and read() their part of the request.
 function elementFields(type) {
-  const [nameLabel, valueLabel] = types[type].added, name = nameLabel && bytesField(nameLabel), value = type === 'zset' ? scoreField() : valueField(valueLabel, '', 6);
+  const [nameLabel, valueLabel] = types[type].added, name = nameLabel && bytesField(nameLabel), value = type === 'zset' ? scoreField() : valueField(valueLabel, '', 6, isDocument({type}));
   return Object.assign(element('div', 'fields', name, value), {read: async () => ({name: btoa(name ? name.read() : ''), value: btoa(await value.read())})});
 }
 
