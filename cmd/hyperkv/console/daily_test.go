@@ -50,7 +50,7 @@ func namedTargets(t *testing.T, c *testkit.Conn, v *visitor) {
 		testkit.Must(t, c, "DEL", renamed)
 		has(t, v.editKey(key, seen, "rename", object{"name": []byte(renamed)}), "200 ")
 		equal(t, "the TTL after renaming", testkit.Must(t, c, "TTL", renamed).Int > 800, true)
-		has(t, v.editKey(key, seen, "delete", object{"version": nil}), "409 ", "deleted or replaced")
+		has(t, v.editKey(key, seen, "delete", nil), "409 ", "deleted or replaced")
 		has(t, v.editKey(renamed, seen, "delete", nil), "200 ")
 		testkit.Expect(t, c, "(integer) 0", "EXISTS", renamed)
 	}
@@ -73,10 +73,10 @@ func namedTargets(t *testing.T, c *testkit.Conn, v *visitor) {
 		equal(t, kind+": the value and the expiry time after an edit", fmt.Sprint(string(edited[len(row)-1].Data), edited[0].ExpiresAtMillis), fmt.Sprint("b", row[0].ExpiresAtMillis))
 		has(t, expire(edited, 0), "200 ")
 		equal(t, kind+": without a TTL", v.key(name, "").Rows[0][0].ExpiresAtMillis, -1)
-		has(t, v.edit(name, kind+" remove", "gone", "", ""), "409 ")
+		has(t, v.editKey(name, v.key(name, ""), "remove", object{"name": []byte("gone")}), "409 ")
 	}
 	testkit.Must(t, c, "XADD", "entries", "*", "f", "v")
-	has(t, v.edit("entries", "stream remove", "4-0", "", ""), "409 ")
+	has(t, v.editKey("entries", v.key("entries", ""), "remove", object{"name": []byte("4-0")}), "409 ")
 
 	// The key has the element that was seen, but is another key.
 	for _, commands := range [][2]string{{"HSET k a 1 b 1", "HSET k a 1 b 2"}, {"RPUSH k a b", "RPUSH k a c"}, {"SADD k a b", "SADD k a c"},

@@ -28,7 +28,7 @@ func freeingMemory(t *testing.T, c *testkit.Conn, v *visitor, fill func()) {
 			}
 			has(t, v.edit(name, kind+" remove", string(row[0].Data), "", row[len(row)-1].Digest), "200 ")
 			equal(t, kind+": the length", v.key(name, "").Length, before.Length-1)
-			has(t, v.edit(name, kind+" remove", string(row[0].Data), "", row[len(row)-1].Digest), "409 ")
+			has(t, v.editKey(name, v.key(name, ""), "remove", object{"name": row[0].Data, "seen": row[len(row)-1].Digest}), "409 ")
 			has(t, v.editKey(name, before, "delete", nil), "409 ")
 		}
 		if t.Failed() { // the key may be gone
