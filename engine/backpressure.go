@@ -6,6 +6,7 @@ package engine
 //   - The server by itself, as for a busy shard, the disk or a majority: readAheadBytes.
 //   - The client by reading its replies, or a replica by answering WAIT: as much, but the bound doubles with each tick in which
 //     the client has taken no reply. A client that sends its whole pipeline before it reads would otherwise deadlock.
+//     Such a client waits for no tick while the server has memory to spare: see spareInputBytes.
 //   - Another client, as for BLPOP or CLIENT PAUSE: everything. The session has to notice when its client goes, and the end of
 //     a connection cannot be seen behind unread input.
 //
@@ -19,6 +20,10 @@ const (
 	readAheadParts    = 64
 	// stalledTicksMax is after how many doublings there is no bound.
 	stalledTicksMax = 12
+	// inputMarginBytes is for the input that still arrives when reading has been paused.
+	inputMarginBytes = 2 << 20
+	// spareCacheParts: a cache is always full, and lets its clients hold one such part of max_memory.
+	spareCacheParts = 8
 )
 
 // A socketOutlet is an Outlet that has a socket, as netio.Conn does.
@@ -75,12 +80,32 @@ func (in *sessionInput) readAheadBound() (bytes int, bounded bool) {
 		// Another node sends one batch at a time, and slows its own clients. It would take a full socket for a broken link.
 		return 0, false
 	case in.waitsForPeer():
-		return readAheadBytes << in.backpressure.stalledTicks, in.backpressure.stalledTicks < stalledTicksMax
+		return max(readAheadBytes<<in.backpressure.stalledTicks, in.spareInputBytes()), in.backpressure.stalledTicks < stalledTicksMax
 	}
 	if limit := s.engine.limits.maxMemory.Load(); limit > 0 && s.engine.clients.bytes.Load() > limit/readAheadParts {
 		return readAheadBytesMin, true
 	}
 	return readAheadBytes, true
+}
+
+// spareInputBytes is how much input may wait behind unread replies, whether or not the client reads. It stays clear of every limit
+// at which a client is closed or a write refused, since a slow reader that is paused instead meets none.
+func (in *sessionInput) spareInputBytes() int {
+	s, e := in.session, in.session.engine
+	if s.suspended != waitOutput {
+		return 0
+	}
+	held := e.clients.bytes.Load()
+	if limit := e.limits.clientsMax(); limit > 0 && held > limit/2 {
+		return 0
+	}
+	if payer := s.memory.payer(); payer != nil && payer.buffers.bytes.Load() > payer.allowance()/2 {
+		return 0
+	}
+	if limit := e.limits.maxMemory.Load(); limit > 0 && 2*held > limit-e.memory() && (!e.Shards.Evicts() || e.Shards.Exhausted() || held > limit/spareCacheParts) {
+		return 0
+	}
+	return int(in.limit() - s.memory.rooms[roomMulti].Load() - inputMarginBytes)
 }
 
 // waitsForPeer reports whether the session waits for its client to read, or in a command such as WAIT.

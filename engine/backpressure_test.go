@@ -80,9 +80,35 @@ func TestFastSenderIsPaused(t *testing.T) {
 	}
 }
 
-// A client that reads slowly stays paused. One that does not read at all is read from, so that it can come to its replies.
+// A client that sends a whole pipeline before it reads waits for no tick, and is paused before any limit would close it.
+func TestWholePipelineIsReadWhileMemoryIsSpare(t *testing.T) {
+	input := repeat(700, "SET", "a", strings.Repeat("v", 100_000))
+	f := func(leastMiB, mostMiB int, settings ...string) {
+		t.Helper()
+		e := newEngine(t, Options{}, onShards(1))
+		for i := 0; i < len(settings); i += 2 {
+			set(t, e, settings[i], settings[i+1])
+		}
+		p := connectSocket(t, e)
+		p.deaf = true
+		p.feed(repeat(50, "BIG", "100000"))
+		p.wait("a hold", func() bool { return p.session.suspended == waitOutput })
+		if taken := (len(input) - len(p.offer(input))) >> 20; taken < leastMiB || taken > mostMiB || p.session.closed || p.session.Killed() || e.outOfMemory() {
+			t.Errorf("%v: %d MiB were read; closed: %v", settings, taken, p.session.closed)
+		}
+	}
+	f(60, 63)
+	f(60, 63, "maxmemory", "1gb")
+	f(10, 22, "maxmemory", "64mb")
+	f(5, 7, "client-query-buffer-limit", "8mb")
+	f(5, 16, "maxmemory-clients", "32mb")
+	f(5, 18, "database-limits", "db=0 maxmemory=32mb")
+}
+
+// Without memory to spare, a client that reads slowly stays paused. One that does not read at all is read from, so that it can come to its replies.
 func TestPauseForOutputNeedsProgress(t *testing.T) {
 	p := connectSocket(t, newEngine(t, Options{}, onShards(1)))
+	set(t, p.session.engine, "maxmemory", "1mb")
 	p.deaf = true
 	p.feed(repeat(100, "BIG", "100000"))
 	p.wait("a hold", func() bool { return p.session.suspended == waitOutput })

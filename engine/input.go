@@ -158,9 +158,8 @@ func (in *sessionInput) discard() {
 	in.dropLarge()
 }
 
-// exceeds closes a client that has sent more than it may, and reports whether it has. bytes is what waits besides the parsed
-// commands and the queue of MULTI.
-func (in *sessionInput) exceeds(bytes int) bool {
+// limit is how much input may wait before the client is closed; 0 for no limit.
+func (in *sessionInput) limit() int64 {
 	s := in.session
 	limit := s.engine.limits.inputBytes.Load()
 	if s.suspended == waitOutput && (limit == 0 || limit > inputHeldBytes) {
@@ -169,7 +168,14 @@ func (in *sessionInput) exceeds(bytes int) bool {
 	if !s.authenticated && (limit == 0 || limit > inputStrangerBytes) {
 		limit = inputStrangerBytes
 	}
-	if limit == 0 || int64(bytes+in.parsedBytes)+s.memory.rooms[roomMulti].Load() <= limit {
+	return limit
+}
+
+// exceeds closes a client that has sent more than it may, and reports whether it has. bytes is what waits besides the parsed
+// commands and the queue of MULTI.
+func (in *sessionInput) exceeds(bytes int) bool {
+	s := in.session
+	if limit := in.limit(); limit == 0 || int64(bytes+in.parsedBytes)+s.memory.rooms[roomMulti].Load() <= limit {
 		return false
 	}
 	s.engine.Totals.InputLimitClosed.Add(1)
