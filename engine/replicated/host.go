@@ -2,6 +2,7 @@ package replicated
 
 import (
 	"errors"
+	"math"
 	"slices"
 
 	"hyperkv/cluster/group"
@@ -133,8 +134,25 @@ func (d *Dataset) usage() (u topology.Usage) {
 	}
 	if u.LimitBytes, u.OverheadBytes = shards.EvictionThreshold(); u.LimitBytes == 0 {
 		u.LimitBytes = d.o.Params.Int("maxmemory")
+	} else {
+		u.EvictablePercent = d.evictablePercent()
 	}
 	return u
+}
+
+// evictablePercent is for a node that evicts. Under a volatile policy, it takes the keys of a database for equally large.
+func (d *Dataset) evictablePercent() int64 {
+	if !d.engine.Shards.Rules().Volatile {
+		return 100
+	}
+	var all, kept float64
+	for _, db := range d.engine.Stats().Databases {
+		if db.Keys > 0 {
+			all += float64(db.Bytes)
+			kept += float64(db.Bytes) * float64(db.Keys-db.Volatile) / float64(db.Keys)
+		}
+	}
+	return 100 - int64(math.Round(100*kept/max(all, 1)))
 }
 
 // shardBytes is node.Options.ShardBytes. A single group is as full as the whole keyspace, which usage tells.

@@ -226,3 +226,19 @@ func TestDrainEndsWhenItsReceiverFallsSilent(t *testing.T) {
 	cluster.Heal()
 	cluster.Await(a, "the rest of the drain", func(s *topology.Status) bool { return s.Settled() && s.Topology.Load(s.Topology.Nodes[b].ID) == 0 })
 }
+
+func TestFullCacheShrinksWithoutForce(t *testing.T) {
+	t.Parallel()
+	for _, policy := range []string{"allkeys-lru", "volatile-lru"} {
+		t.Run(policy, func(t *testing.T) {
+			cluster := clustertest.Start(t, 2, map[string]string{"replication_factor": "1", "cluster_proxy": "all", "maxmemory-policy": policy, "maxmemory": "32mb"})
+			conn, value := cluster.Dial(a), strings.Repeat("x", 100_000)
+			for i := range 600 {
+				testkit.AwaitReply(t, conn, "OK", "SET", fmt.Sprint(i), value, "EX", "10000")
+			}
+			operate(t, cluster, "drain b", "")
+			operate(t, cluster, "remove b", "")
+			testkit.AwaitReply(t, cluster.Dial(a), "OK", "SET", "after", value, "EX", "10000")
+		})
+	}
+}

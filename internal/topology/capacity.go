@@ -15,7 +15,7 @@ import (
 //   - the fullest node then stays within a percentage of the smallest limit among the receiver and all nodes with data, or
 //   - the receiver then holds no more than the fullest node does now, and has no less memory than some node with data. This lets
 //     a full cache replace a node. Or
-//   - an operator has forced the change: see Topology.ForcedSlots.
+//   - an operator has forced the change, or has asked it of a cache: see Topology.ForcedSlots.
 //
 // That goes by slots, as the leaders do. Shards may be unevenly full, so a replica must also fit by its own size: see skew.go.
 // Later growth is not foreseen, and nor is the disk of a storage backend.
@@ -35,6 +35,8 @@ type Usage struct {
 	// beside the data.
 	LimitBytes    int64 `json:"limit_bytes,omitempty"`
 	OverheadBytes int64 `json:"overhead_bytes,omitempty"`
+	// EvictablePercent is how much of the node's data its eviction policy may delete. Older versions report none.
+	EvictablePercent int64 `json:"evictable_percent,omitempty"`
 }
 
 // A capacity is what the reports of the nodes in reach say about memory. The zero capacity has no limits. Immutable.
@@ -94,6 +96,19 @@ func (s *Status) capacity() capacity {
 		}
 	}
 	return c
+}
+
+// afterEviction is the capacity once the nodes have evicted all that their policy allows. evicts is false if that is nothing.
+func (c capacity) afterEviction() (_ capacity, evicts bool) {
+	var keptPercent int64
+	for _, l := range c.limits {
+		keptPercent = max(keptPercent, 100-l.EvictablePercent)
+	}
+	c.keyspaceBytes, c.slotBytes = c.keyspaceBytes*keptPercent/100, slices.Clone(c.slotBytes)
+	for number := range c.slotBytes {
+		c.slotBytes[number] *= float64(keptPercent) / 100
+	}
+	return c, keptPercent < 100
 }
 
 // usageIn also reads the report of a version without Usage, whose figure has a meaning only in the report's own epoch.

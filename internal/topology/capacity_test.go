@@ -16,13 +16,14 @@ const maxMemory = 100 << 20
 // A filled is a cluster with evenly filled slots, whose nodes report at once.
 type filled struct {
 	*topology.Status
-	t             *testing.T
-	keyspaceBytes int64
-	maxMemory     int64
-	ownMemory     map[string]int64 // of the nodes that differ
-	health        map[string]topology.Health
-	shardBytes    []int64 // of each shard, where they differ
-	peakPercent   int64   // of the fullest node
+	t                *testing.T
+	keyspaceBytes    int64
+	maxMemory        int64
+	ownMemory        map[string]int64 // of the nodes that differ
+	health           map[string]topology.Health
+	shardBytes       []int64 // of each shard, where they differ
+	evictablePercent int64
+	peakPercent      int64 // of the fullest node
 }
 
 // fill makes a cluster as found does, with its fullest node filled to a percentage.
@@ -47,7 +48,7 @@ func (f *filled) report() {
 		}
 		r := topology.Report{
 			Epoch: f.Topology.Epoch, Room: slot.ShardsMax, Reachable: f.health[n.ID] == topology.Up, Lost: f.health[n.ID] == topology.Lost,
-			MaxBytes: limit, Usage: topology.Usage{KeyspaceBytes: f.keyspaceBytes, LimitBytes: limit}, ShardBytes: f.shardBytes,
+			MaxBytes: limit, Usage: topology.Usage{KeyspaceBytes: f.keyspaceBytes, LimitBytes: limit, EvictablePercent: f.evictablePercent}, ShardBytes: f.shardBytes,
 		}
 		for number, g := range f.Topology.Groups {
 			if g.Hosts(n.ID) {
@@ -352,5 +353,36 @@ func TestSmallShardsDoNotAddUpBeyondTheLimit(t *testing.T) {
 	}
 	if held == 0 || held > maxMemory {
 		t.Errorf("the new node is %d%% full", held*100/maxMemory)
+	}
+}
+
+func TestCacheEvictsForAnOperatorsCommand(t *testing.T) {
+	remove := func(c *topology.Topology) error { return c.Remove(c.Node("n3/1")) }
+	for name, change := range map[string]func(*topology.Topology) error{
+		"drain":       func(c *topology.Topology) error { c.Node("n3/1").Draining = true; return nil },
+		"remove":      remove,
+		"more copies": func(c *topology.Topology) error { c.Rules.Replicas = 2; return nil },
+		"move":        func(c *topology.Topology) error { return c.BeginMove(slot.Range{Last: 4000}, 1) },
+	} {
+		for evictable, fits := range map[int64]bool{0: false, 10: false, 70: true, 100: true} {
+			f := fill(t, 4, 1, "xxxx", 100)
+			f.evictablePercent = evictable
+			err := f.command(false, change)
+			if f.govern(); (err == nil) != fits || f.Waits() != nil || (f.peakPercent > 150) != fits {
+				t.Errorf("%s with %d%% to evict: %v; up to %d%%; %v", name, evictable, err, f.peakPercent, f.Waits())
+			}
+		}
+	}
+
+	// The loss of a node evicts nothing, and nor does a command that moves nothing. The node's removal does.
+	f := fill(t, 4, 3, "xxxx", 100)
+	f.evictablePercent, f.health["n3/1"] = 100, topology.Lost
+	must(t, f.command(false, func(*topology.Topology) error { return nil }))
+	if f.govern(); f.Waits() == nil {
+		t.Error("the copies of a lost node have moved")
+	}
+	must(t, f.command(false, remove))
+	if f.govern(); f.Waits() != nil || f.Topology.Load("n3/1") > 0 {
+		t.Errorf("after the removal: %v", f.Waits())
 	}
 }

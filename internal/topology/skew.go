@@ -83,7 +83,8 @@ func (s *Status) VetSkew(t *Topology, movedBytes int64) error {
 			skewed.keyspaceBytes, fullest = int64(bytes*slot.Count/float64(led)), leader
 		}
 	}
-	p := handed.placement(Conditions{Health: s.Health, capacity: skewed})
+	evicted, _ := skewed.afterEviction()
+	p := handed.placement(Conditions{Health: s.Health, capacity: evicted})
 	l := p.room.tightestWith(fullest)
 	if skewed.keyspaceBytes <= c.keyspaceBytes/100*(100+skewPercentMax) || l.id == "" || p.room.bytesAt(0) <= l.dataBytes()/100*repairPercentMax {
 		return nil

@@ -10,8 +10,8 @@ import (
 const orForce = "If you force the change, nodes evict keys or refuse writes"
 
 // Vet returns an error if an operator's change, from before to after, could not come to its end with the nodes as they are now.
-// With force, memory is no obstacle, and after records that. Vet judges only what the change adds, so the same command passes
-// when it is given again.
+// With force, memory is no obstacle, and after records that. So it is for a cache that can make the room by eviction, which is
+// what its owner has asked for. Vet judges only what the change adds, so the same command passes when it is given again.
 func (s *Status) Vet(before, after *Topology, force bool) error {
 	unlimited := Conditions{Health: s.Health}
 	from, _ := before.project(unlimited)
@@ -26,6 +26,21 @@ func (s *Status) Vet(before, after *Topology, force bool) error {
 		after.ForcedSlots = peak
 		return nil
 	}
+	waiting, err := vetRoom(before, after, to, limited)
+	// Copies may have waited before the change, as those of a lost node do. The removal of that node needs their room too.
+	needsRoom := err != nil || waiting && !slices.Equal(before.Nodes, after.Nodes)
+	if evicted, evicts := limited.capacity.afterEviction(); evicts && needsRoom {
+		if waiting, err := vetRoom(before, after, to, Conditions{Health: s.Health, capacity: evicted}); err == nil && !waiting {
+			after.ForcedSlots = peak
+			return nil
+		}
+	}
+	return err
+}
+
+// vetRoom returns an error if a change, which leads to a topology where memory is no obstacle, lacks room. waiting reports
+// whether anything waits for room at the end, by this change or an earlier one.
+func vetRoom(before, after, to *Topology, limited Conditions) (waiting bool, err error) {
 	unforced := after.Next()
 	unforced.ForcedSlots = 0 // which was given for another change
 	limitedTo, _ := unforced.project(limited)
@@ -33,7 +48,7 @@ func (s *Status) Vet(before, after *Topology, force bool) error {
 	unforced.ForcedSlots = 0
 	limitedFrom, _ := unforced.project(limited)
 	waits := limitedTo.waits(limited)
-	if len(waits) <= len(limitedFrom.waits(limited)) {
+	if waiting = len(waits) > 0; len(waits) <= len(limitedFrom.waits(limited)) {
 		waits = nil
 	}
 	if m, p := after.Move, unforced.placement(limited); m != nil && before.Move == nil {
@@ -44,12 +59,12 @@ func (s *Status) Vet(before, after *Topology, force bool) error {
 	switch {
 	case waits != nil:
 		worst := slices.MaxFunc(waits, func(a, b Wait) int { return cmp.Compare(a.maxMemory, b.maxMemory) })
-		return fmt.Errorf("%s: first %s. %s", worst.Why, waits.Remedy(), orForce)
+		return true, fmt.Errorf("%s: first %s. %s", worst.Why, waits.Remedy(), orForce)
 	case limitedTo.zoneMajorities() > max(to.zoneMajorities(), limitedFrom.zoneMajorities()):
-		return fmt.Errorf("the nodes of some zone lack the memory for their copies, so another zone would hold a majority of some shards: "+
+		return true, fmt.Errorf("the nodes of some zone lack the memory for their copies, so another zone would hold a majority of some shards: "+
 			"first add a node, or raise max_memory. %s", orForce)
 	}
-	return nil
+	return waiting, nil
 }
 
 // vetPins refuses to give leaderships to a node that is down.
