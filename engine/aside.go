@@ -30,10 +30,14 @@ func (s *Session) Aside(c *Command, work func(w *resp.Writer) error) {
 // DoOnShard is shard.Shard.Do for a goroutine that may outlive the engine, and for an f that changes no key. It reports
 // false once the server stops. f may then still run, so the caller must leave alone what f touches.
 func (e *Engine) DoOnShard(s *shard.Shard, f func()) bool {
+	return e.doOnShardUntil(e.shutdown, s, f)
+}
+
+func (e *Engine) doOnShardUntil(end <-chan struct{}, s *shard.Shard, f func()) bool {
 	job := &shardJob{f: f, over: make(chan struct{})}
 	e.posting.RLock()
 	select {
-	case <-e.shutdown:
+	case <-end:
 	default:
 		s.Post(&job.Node, job)
 	}
@@ -41,7 +45,7 @@ func (e *Engine) DoOnShard(s *shard.Shard, f func()) bool {
 	select {
 	case <-job.over:
 		return true
-	case <-e.shutdown:
+	case <-end:
 		return false
 	}
 }

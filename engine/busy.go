@@ -2,6 +2,7 @@ package engine
 
 import (
 	"sync"
+	"sync/atomic"
 
 	"hyperkv/engine/users"
 	"hyperkv/internal/longcopy"
@@ -21,6 +22,8 @@ type scripts struct {
 	mu      sync.Mutex
 	away    map[*longTask]struct{}
 	blocked int // of them, those that others have been told of
+	// ending is the argument of EndScripts, once that has been called.
+	ending atomic.Pointer[func() bool]
 }
 
 func (l *scripts) add(t *longTask) {

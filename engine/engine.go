@@ -79,6 +79,8 @@ type Engine struct {
 	measuring                   measuring
 	// posting is read-locked while DoOnShard posts a job, and locked by Close before the shards go.
 	posting sync.RWMutex
+	// released is closed, under posting, when the shards are closed.
+	released chan struct{}
 
 	transfers transfers
 	fetches   sync.WaitGroup // for sessions
@@ -186,13 +188,13 @@ func New(o Options) (*Engine, error) {
 		return nil, err
 	}
 	e := &Engine{
-		Params:    o.Params,
-		Table:     table,
-		Log:       o.Log,
-		config:    o.Config,
-		clock:     o.Clock,
-		started:   time.Now(),
-		shutdown:  make(chan struct{}),
+		Params:   o.Params,
+		Table:    table,
+		Log:      o.Log,
+		config:   o.Config,
+		clock:    o.Clock,
+		started:  time.Now(),
+		released: make(chan struct{}), shutdown: make(chan struct{}),
 		stopped:   make(chan struct{}),
 		transfers: transfers{ending: make(chan struct{})},
 		retired:   shard.NewCommandCounter(len(table.all)),
@@ -304,6 +306,7 @@ func (e *Engine) Close() {
 	e.posting.Lock()
 	defer e.posting.Unlock()
 	e.Shards.Close()
+	close(e.released)
 }
 
 // RequestShutdown asks whoever runs the server to stop it (SHUTDOWN). It returns

@@ -42,6 +42,7 @@ type longTask struct {
 	away       bool        // from event loops
 	wantsAll   bool        // shards, for another beginning
 	again      bool        // there is more of the work, for when others have had the shards
+	inExec     bool        // the script is one command of a transaction
 	drop       bool        // the reply is unwanted
 	txn        *shard.Transaction
 
@@ -242,6 +243,9 @@ func (t *longTask) Pause() error {
 		}
 		t.ended = refusal == nil
 		t.session.engine.scripts.answerKillers(t, refusal)
+	}
+	if irreversible := t.session.engine.scripts.ending.Load(); irreversible != nil && !t.ended {
+		t.ended = t.endsForShutdown(*irreversible)
 	}
 	if t.ended {
 		return errKilled

@@ -385,6 +385,7 @@ func (t *execution) run(call *shard.Call, w *resp.Writer, counter *shard.Command
 		if q.command.Run == nil {
 			ctx := Context{Engine: e, Session: s, Args: q.args, Reply: w, Command: q.command, InTransaction: true, transaction: t}
 			if q.command.Is(Compiles) {
+				t.task.inExec = true
 				t.task.compile(q.command, func() { ctx.run(counter, errors, clock.TakeStamp()) })
 			} else {
 				ctx.run(counter, errors, clock.TakeStamp())
@@ -431,6 +432,7 @@ func (t *execution) run(call *shard.Call, w *resp.Writer, counter *shard.Command
 // runScript runs a script that was queued. It returns the transaction's unread keys, with those of the script.
 func (t *execution) runScript(call *shard.Call, q *queued, w *resp.Writer, start clock.Stamp, unread unreadKeys) (end clock.Stamp, _ unreadKeys) {
 	t.task.setKind(kindOf(q.command))
+	t.task.inExec = true
 	r := ScriptRun{time: &t.time, reads: scriptReads{inTransaction: true, before: unread}}
 	_ = r.run(t.task, call, q.command, q.args, w, t.session.db)
 	t.messages = append(t.messages, r.messages...)

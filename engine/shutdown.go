@@ -30,3 +30,36 @@ func (e *Engine) PrepareShutdown(o ShutdownOptions) error {
 
 // SaveRequested reports whether PrepareShutdown was asked for a snapshot at the end, whatever the settings say.
 func (e *Engine) SaveRequested() bool { return e.saveRequested.Load() }
+
+// EndScripts is for a server that stops. From now on, each script that takes long is ended and rolled back, as by SCRIPT KILL.
+// EndScripts does not wait for that.
+//
+// Ending some scripts would leave a part of a unit: a script that has outgrown script_undo_limit, and one inside EXEC. Such a
+// script makes the server BUSY, and calls irreversible, which reports whether the script is ended all the same. irreversible
+// may block: the script then keeps its shards, and nothing of its unit is logged.
+func (e *Engine) EndScripts(irreversible func() (end bool)) { e.scripts.ending.Store(&irreversible) }
+
+func (t *longTask) endsForShutdown(irreversible func() bool) bool {
+	e := t.session.engine
+	if !t.stays.Load() && !t.inExec {
+		e.Log.Warn("a script is ended and rolled back, because the server stops", "client", t.session.info.id)
+		return true
+	}
+	if !t.busy {
+		e.scripts.busy(t)
+	}
+	return irreversible()
+}
+
+// ShardsAnswer returns a channel that is closed when each shard has done the work that it has now, or the engine is closed.
+// Safe for concurrent use, also with Close.
+func (e *Engine) ShardsAnswer() <-chan struct{} {
+	answered := make(chan struct{})
+	go func() {
+		defer close(answered)
+		for _, s := range e.Shards.Shards {
+			e.doOnShardUntil(e.released, s, func() {})
+		}
+	}()
+	return answered
+}

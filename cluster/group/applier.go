@@ -21,9 +21,11 @@ type applier struct {
 
 func (a *applier) run() {
 	var err error
+	a.restoring.Add(1)
 	if !a.resume() {
 		err = a.load()
 	}
+	a.restoring.Add(-1)
 	for tick := time.NewTimer(a.timeout); err == nil; {
 		if err = a.catchUp(); err != nil {
 			break
@@ -181,6 +183,8 @@ func (a *applier) rebuild(why string) error {
 	a.logger.Warn("the state is loaded again", "reason", why)
 	a.loading.Store(true)
 	a.rebuilds.Add(1)
+	a.restoring.Add(1)
+	defer a.restoring.Add(-1)
 	a.decide()
 	a.saving.abandon()
 	if err := a.node.rebuilding.take(a.ctx); err != nil {

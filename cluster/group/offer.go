@@ -105,7 +105,12 @@ func (a *applier) beginFetch(o offered) {
 		return
 	}
 	a.beginSaving(func(ctx context.Context) {
-		if err := a.o.Log.SaveSnapshot(func(body io.Writer) ([]byte, error) { return in.fetch(ctx, o, body) }); err != nil {
+		if !a.fetchFailed.Load() {
+			a.restoring.Add(1)
+			defer a.restoring.Add(-1)
+		}
+		err := a.o.Log.SaveSnapshot(func(body io.Writer) ([]byte, error) { return in.fetch(ctx, o, body) })
+		if a.fetchFailed.Store(err != nil); err != nil {
 			a.logger.Warn("the leader's snapshot was not fetched", "leader", o.by, "error", err)
 			pause(ctx, a.timeout)
 			return

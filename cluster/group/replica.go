@@ -75,12 +75,14 @@ type Replica struct {
 	snapshot  atomic.Pointer[position] // of the newest one
 
 	// What the applier shows.
-	applied    atomic.Uint64
-	members    atomic.Pointer[[]Member] // as of applied
-	leadership atomic.Pointer[Leadership]
-	loading    atomic.Bool // the state has not caught up with a leader since it was loaded
-	rebuilds   atomic.Uint64
-	backlog    backlog
+	applied     atomic.Uint64
+	members     atomic.Pointer[[]Member] // as of applied
+	leadership  atomic.Pointer[Leadership]
+	loading     atomic.Bool // the state has not caught up with a leader since it was loaded
+	rebuilds    atomic.Uint64
+	restoring   atomic.Int32 // how many snapshots are being loaded or fetched
+	fetchFailed atomic.Bool  // the last fetch of a snapshot has failed
+	backlog     backlog
 
 	// What it is told.
 	claim          atomic.Pointer[claim] // of the opening that is to make it lead

@@ -42,3 +42,7 @@ func (r *Replica) Leader() string {
 	_, id := in.raft.LeaderWithID()
 	return string(id)
 }
+
+// Restoring reports whether the replica is loading a snapshot, or fetching one from the leader. The retries of a failed fetch
+// do not count: they may never end.
+func (r *Replica) Restoring() bool { return r.restoring.Load() > 0 }

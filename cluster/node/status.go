@@ -122,6 +122,16 @@ func (n *Node) ownClientCard() topology.ClientCard {
 	return n.o.ForClients()
 }
 
+// Restoring reports whether one of the node's replicas is loading or fetching a snapshot.
+func (n *Node) Restoring() bool {
+	for log := range n.byLog {
+		if r := n.byLog[log].running.Load(); r != nil && r.Restoring() {
+			return true
+		}
+	}
+	return false
+}
+
 // unready is topology.Replica.Unready.
 func unready(r *group.Replica, s group.Status) string {
 	switch {

@@ -143,6 +143,9 @@ func (kv *KV) Close() error {
 	all := kv.all
 	kv.all, kv.idle = nil, nil
 	kv.mu.Unlock()
+	// A script that cannot be rolled back is awaited: the process goes on, so its shards cannot be left to it.
+	endScripts := func() { kv.engine.EndScripts(func() bool { return false }) }
+	defer time.AfterFunc(kv.engine.Params.Duration("shutdown_timeout"), endScripts).Stop()
 	kv.disconnect() // whoever waits in a command, or blocks in one, is told
 	for _, c := range all {
 		c.Close()

@@ -140,6 +140,12 @@ func (s *Status) CaughtUpWithout(skipped func(group int) bool) error {
 	return nil
 }
 
+// ReachesMajority reports whether the node belongs to a cluster, and a majority of the meta group is up.
+func (s *Status) ReachesMajority() bool {
+	t := s.Topology
+	return t != nil && majorityUp(t.Groups[t.Meta()].Replicas, s.Health)
+}
+
 // Filled says which replica a node that has just joined is yet to get.
 func (s *Status) Filled() error {
 	for number, g := range s.Projected().Groups {

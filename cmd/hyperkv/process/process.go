@@ -157,7 +157,7 @@ func (p Process) runServer(ctx context.Context, cfg *config.Config, log *logs) e
 		return errRestart
 	}
 	log.Info("stopping", "reason", reason)
-	defer systemd.stopping()()
+	defer systemd.stopping(srv)()
 	stopped := make(chan struct{})
 	defer close(stopped)
 	go p.exitOnSignal(stopped, log)
@@ -190,6 +190,9 @@ func (p Process) wait(ctx context.Context, srv Server, params *config.Params, lo
 	tick := time.NewTicker(systemd.every())
 	defer tick.Stop()
 	var answered <-chan struct{} // while the server is asked whether it is alive
+	var started <-chan error
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
 	for {
 		select {
 		case <-tick.C:
@@ -207,6 +210,11 @@ func (p Process) wait(ctx context.Context, srv Server, params *config.Params, lo
 				return "the data cannot be loaded", err
 			}
 			log.Info("ready")
+			started = caughtUp(ctx, srv)
+		case err := <-started:
+			if err != nil {
+				log.Warn("systemd is told that the start is over, although the node is not ready", "err", err)
+			}
 			systemd.serving()
 		case s := <-p.Signals:
 			if s == syscall.SIGHUP {

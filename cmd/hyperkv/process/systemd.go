@@ -1,6 +1,7 @@
 package process
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -76,8 +77,28 @@ func (s *supervisor) reload(do func()) {
 	s.tell(daemon.SdNotifyReady)
 }
 
-// stopping asks for time until over is called: the last snapshot may take a while.
-func (s *supervisor) stopping() (over func()) {
+// A supervisedServer is a Server that tells more of its start and its stop.
+type supervisedServer interface {
+	// AwaitCaughtUp returns when a Loaded server has all its data. An error says why the server does not wait for that any longer.
+	AwaitCaughtUp(context.Context) error
+	// AnswerWhileStopping is Answer during Shutdown.
+	AnswerWhileStopping() <-chan struct{}
+}
+
+// caughtUp returns a channel that is told when a Loaded server counts as started.
+func caughtUp(ctx context.Context, srv Server) <-chan error {
+	over := make(chan error, 1)
+	if supervised, is := srv.(supervisedServer); is && os.Getenv("NOTIFY_SOCKET") != "" {
+		go func() { over <- supervised.AwaitCaughtUp(ctx) }()
+	} else {
+		over <- nil
+	}
+	return over
+}
+
+// stopping asks for time until over is called: the last snapshot may take a while. A server whose shards do not answer gets no
+// more time, so that systemd ends it.
+func (s *supervisor) stopping(srv Server) (over func()) {
 	const what = "Stopping, and keeping the data"
 	s.busy(daemon.SdNotifyStopping+"\n", what)
 	end, ended := make(chan struct{}), make(chan struct{})
@@ -88,11 +109,18 @@ func (s *supervisor) stopping() (over func()) {
 		for {
 			select {
 			case <-tick.C:
-				s.busy("", what)
-				s.alive()
 			case <-end:
 				return
 			}
+			if supervised, is := srv.(supervisedServer); is {
+				select {
+				case <-supervised.AnswerWhileStopping():
+				case <-end:
+					return
+				}
+			}
+			s.busy("", what)
+			s.alive()
 		}
 	}()
 	return func() {

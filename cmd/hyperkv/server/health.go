@@ -2,6 +2,7 @@ package server
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -74,4 +75,15 @@ func (s *Server) Answer() <-chan struct{} {
 		close(answered)
 	}()
 	return answered
+}
+
+// AnswerWhileStopping is Answer for the shards alone, which outlive the event loops. It may be called during Shutdown.
+func (s *Server) AnswerWhileStopping() <-chan struct{} { return s.engine.ShardsAnswer() }
+
+// AwaitCaughtUp follows Loaded. A cluster node loads its data in the background: see replicated.Dataset.AwaitCaughtUp.
+func (s *Server) AwaitCaughtUp(ctx context.Context) error {
+	if node, clustered := s.keeping.(*clusterNode); clustered {
+		return node.AwaitCaughtUp(ctx)
+	}
+	return nil
 }

@@ -237,6 +237,14 @@ func (s *Server) Withdraw(ctx context.Context) {
 // Shutdown stops accepting, lets what runs finish, and releases everything. When ctx ends
 // first it stops hard.
 func (s *Server) Shutdown(ctx context.Context) error {
+	scripts := s.newScriptStopper()
+	defer scripts.endBeforeDeadline(ctx)()
+	stopped := make(chan error, 1)
+	go func() { stopped <- s.shutDown(ctx, scripts) }()
+	return scripts.awaitStop(ctx, stopped)
+}
+
+func (s *Server) shutDown(ctx context.Context, scripts *scriptStopper) error {
 	s.stopLoading()
 	s.loading.Wait()
 	s.ready.Store(false)
@@ -257,6 +265,7 @@ func (s *Server) Shutdown(ctx context.Context) error {
 	if s.admin != nil {
 		err = errors.Join(err, s.admin.Shutdown(ctx))
 	}
+	scripts.awaitShards(ctx)
 	return errors.Join(err, s.close())
 }
 
