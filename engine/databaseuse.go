@@ -25,12 +25,24 @@ type DatabaseSpec struct {
 
 // withholdsCommon reports whether a user is refused a Common command that its rules allow: a confined user gets such a command
 // only by name. Nothing is withheld from a user who could change its own rules.
-func (e *Engine) withholdsCommon(u *users.User, c *Command) bool {
-	if !u.Confined() || u.NamesCommand(c.fullName) {
+func (e *Engine) withholdsCommon(u *users.User, fullName string) bool {
+	if !u.Confined() || u.NamesCommand(fullName) {
 		return false
 	}
 	setUser := e.Table.Find("acl|setuser")
 	return setUser == nil || !u.AllowsCommand(setUser.id)
+}
+
+// LimitedToOwn is for a command on what all databases have in common, such as "function|list", that can tell one tenant's part from
+// another's and so need not be Common. It returns the session's user if the command must keep to that user's part, and nil for a
+// user who would get a Common command.
+func LimitedToOwn(s *Session, fullName string) *users.User {
+	if account := s.Account(); account != nil {
+		if u := account.User(); s.engine.withholdsCommon(u, fullName) {
+			return u
+		}
+	}
+	return nil
 }
 
 // noDatabase stands for the selected database where there is none.

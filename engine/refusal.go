@@ -64,7 +64,7 @@ func (e *Engine) MayRunIn(account *users.Account, db int, c *Command, args [][]b
 		q.Databases, q.EveryDatabase = e.databasesFor(c, db, args, databases[:0]), ruled.Databases.Every
 	}
 	why, at := u.Judge(&q)
-	if ruled.Databases.Common && why == users.Allowed && e.withholdsCommon(u, ruled) {
+	if ruled.Databases.Common && why == users.Allowed && e.withholdsCommon(u, ruled.fullName) {
 		why = users.NoCommand
 	}
 	r := &Refusal{Why: why, User: account.Name()}

@@ -42,13 +42,15 @@ var errSharesNothing = errors.New("the command changes no settings, users, libra
 func (s *Scratch) RunChange(change *SharedChange) {
 	account := &s.client.session.info.account
 	own := account.Load()
+	s.engine.tenants.triedShare.Store(&change.share)
+	defer s.engine.tenants.triedShare.Store(nil)
 	change.Replies = nil
 	for i, args := range change.Commands {
 		database := 0
 		if i < len(change.Databases) {
 			database = change.Databases[i]
 		}
-		if indexes.IsCommand(args[0]) {
+		if indexes.IsCommand(args[0]) || resp.WordIs(args[0], "FUNCTION") {
 			account.Store(change.account)
 		}
 		change.Replies = append(change.Replies, s.run(database, args, change.FromPrimary))

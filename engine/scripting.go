@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"hyperkv/engine/internal/tenantshare"
+	"hyperkv/engine/users"
 	"hyperkv/internal/clock"
 )
 
@@ -13,7 +14,7 @@ type Scripting interface {
 	ScriptStats() ScriptStats
 	// LibrarySources are the libraries of functions, which belong to the dataset. AddLibrary adds
 	// one, in the place of one with the same name, and ClearLibraries removes all; they are called
-	// while a dataset is loaded.
+	// while a dataset is loaded. The source of a tenant's library ends in a comment that names its owners.
 	LibrarySources() [][]byte
 	AddLibrary(source []byte) error
 	ClearLibraries()
@@ -46,13 +47,19 @@ const (
 )
 
 // ScriptShare is the share of the script cache for which the client's scripts count. Safe for concurrent use.
-func ScriptShare(s *Session) tenantshare.Share {
-	payer := s.memory.payer()
-	if payer == nil {
-		return tenantshare.Share{}
+func ScriptShare(s *Session) (share tenantshare.Share) {
+	if tried := s.engine.tenants.triedShare.Load(); tried != nil {
+		return *tried
 	}
-	terms := payer.terms.Load()
-	return tenantshare.Share{Tenant: terms.who, Bytes: int(max(terms.MemoryBytes/scriptShareParts, scriptShareBytesMin)), CompileBytes: payer.allowance()}
+	if payer := s.memory.payer(); payer != nil {
+		terms := payer.terms.Load()
+		share = tenantshare.Share{Tenant: terms.who, Bytes: int(max(terms.MemoryBytes/scriptShareParts, scriptShareBytesMin)), CompileBytes: payer.allowance()}
+	}
+	// A node that forwards EVALSHA sends a source which its client may not know.
+	if account := s.Account(); account != nil && account.User().Confined() && !s.info.deputy.Load() {
+		share.Owner = tenantshare.OwnerOf(account.Name())
+	}
+	return share
 }
 
 // RememberScript is Scripting.Remember for a script of the client.
@@ -72,13 +79,19 @@ type RunningScript struct {
 
 // LongScript is the script that others wait for, or else the function that has run longest off its event loop; nil if there is
 // neither.
-func (e *Engine) LongScript() (running *RunningScript, isFunction bool) {
+func (e *Engine) LongScript() (running *RunningScript, isFunction bool) { return e.LongScriptOf(nil) }
+
+// LongScriptOf is LongScript among the scripts of one user, or with nil of all.
+func (e *Engine) LongScriptOf(user *users.User) (running *RunningScript, isFunction bool) {
 	l := &e.scripts
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for t := range l.away {
 		sent, function := t.sent.Load(), t.runs(scriptFunction)
 		if sent == nil || !t.busy && !function {
+			continue
+		}
+		if account := t.session.Account(); user != nil && (account == nil || account.Name() != user.Name()) {
 			continue
 		}
 		script := &RunningScript{Args: *sent, Took: time.Duration(clock.TakeStamp().Since(t.began))}

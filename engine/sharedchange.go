@@ -5,6 +5,7 @@ import (
 	"errors"
 	"sync/atomic"
 
+	"hyperkv/engine/internal/tenantshare"
 	"hyperkv/engine/users"
 	"hyperkv/internal/clock"
 	"hyperkv/resp"
@@ -34,8 +35,10 @@ type SharedChange struct {
 	// Replies are those of the Commands, in RESP, once the cluster has agreed.
 	Replies [][]byte
 
-	// account is the client's, whose rules must cover the keys of an index that a command changes. Nil may change any index.
+	// account is the client's, whose rules must cover the keys of an index that a command changes, and who may own a library.
+	// Nil may change any of them.
 	account *users.Account
+	share   tenantshare.Share // of the client
 }
 
 // admitShared is the last step of admission for a command that Shares, or for the EXEC of such commands.
@@ -83,7 +86,7 @@ func (cs *clusterSession) handToCluster(to clusterNode, c *Command, args [][]byt
 	s.show(c, args)
 	s.info.commands.Add(1)
 	change, began := &SharedChange{Commands: [][][]byte{cloneArgs(args)}, Level: cs.engine.LevelOf(c, args)}, clock.TakeStamp()
-	change.Databases, change.account = []int{s.db}, s.Account()
+	change.Databases, change.account, change.share = []int{s.db}, s.Account(), ScriptShare(s)
 	wait := &pending{session: s}
 	var failure error
 	wait.finished = func() {
@@ -153,6 +156,7 @@ func (cs *clusterSession) noteAhead(c *Command, args [][]byte, reply []byte) {
 	}
 	a := cs.ahead
 	a.change.Databases, a.change.account = append(a.change.Databases, cs.session.db), cs.session.Account()
+	a.change.share = ScriptShare(cs.session)
 	a.change.Level = max(a.change.Level, cs.engine.LevelOf(c, args))
 	a.change.Commands, a.replies = append(a.change.Commands, cloneArgs(c.sharedPart(args))), append(a.replies, bytes.Clone(reply))
 }

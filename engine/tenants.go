@@ -9,6 +9,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"hyperkv/engine/internal/tenantshare"
 	"hyperkv/engine/users"
 	"hyperkv/internal/config"
 	"hyperkv/resp"
@@ -58,6 +59,8 @@ type tenants struct {
 	mu    sync.Mutex                  // held by whoever replaces the table
 	// triesCommand reports whether the engine is a Scratch that runs a client's command.
 	triesCommand atomic.Bool
+	// triedShare is the ScriptShare of that client, whose user the Scratch may lack.
+	triedShare atomic.Pointer[tenantshare.Share]
 }
 
 var errQuotaWithBackend = errors.New("maxmemory= of a tenant cannot be used with a storage_backend, which moves values between memory and disk")

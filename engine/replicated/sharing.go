@@ -260,7 +260,8 @@ func (s *sharing) enter(changes entries, t *topology.Topology) {
 	}
 	mayUnset := t.Level >= topology.ThirdLevel // which CONFIG UNSET has waited for
 	for key, value := range changes {
-		if value == nil && strings.HasPrefix(key, kindIndex) { // no node has an index of its own, which nil would have to override
+		// No node has an index or a library of its own, which nil would have to override.
+		if value == nil && (strings.HasPrefix(key, kindIndex) || strings.HasPrefix(key, kindLibrary) && mayUnset) {
 			delete(t.Shared, key)
 		} else if value != nil || !strings.HasPrefix(key, kindSetting) {
 			t.Shared[key] = value
@@ -319,7 +320,7 @@ func (s *sharing) follow(from entries, keys []string) {
 		to[key], s.refused = from[key], append(s.refused, key)
 	}
 	for _, key := range keys {
-		if s.written[key] = to[key]; to[key] == nil && strings.HasPrefix(key, kindIndex) {
+		if s.written[key] = to[key]; to[key] == nil && (strings.HasPrefix(key, kindIndex) || strings.HasPrefix(key, kindLibrary)) {
 			delete(s.written, key)
 		}
 	}

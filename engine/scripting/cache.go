@@ -2,6 +2,7 @@ package scripting
 
 import (
 	"math"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -79,7 +80,7 @@ func (c *cache) named(sha []byte) *script {
 func (c *cache) written(source []byte, load bool, bounds compileBounds) (*script, error) {
 	c.mu.RLock()
 	s := c.bySource[string(source)]
-	known := s != nil && s.program != nil && (s.loaded || !load)
+	known := s != nil && s.program != nil && (s.loaded || !load) && slices.Contains(s.senders, bounds.share.Owner)
 	c.mu.RUnlock()
 	if known {
 		return s, nil
@@ -116,6 +117,9 @@ func (c *cache) written(source []byte, load bool, bounds compileBounds) (*script
 		c.endPassing(s)
 		s.loaded, s.owner = true, owner
 		owner.loadedBytes += s.bytes + scriptRoom
+	}
+	if !slices.Contains(s.senders, bounds.share.Owner) {
+		s.senders = append(s.senders, bounds.share.Owner)
 	}
 	c.trim(s, bounds.share)
 	return s, nil
@@ -207,11 +211,15 @@ func (c *cache) evict(keep *script, losesSooner func(u, than *usage) bool) {
 	c.evicted++
 }
 
-// remove forgets a script that SCRIPT LOAD has not brought.
+// remove forgets a script.
 func (c *cache) remove(s *script) {
 	delete(c.bySource, s.source)
 	delete(c.bySHA, s.sha)
-	c.endPassing(s)
+	if s.loaded {
+		s.owner.loadedBytes -= s.bytes + scriptRoom
+	} else {
+		c.endPassing(s)
+	}
 	c.occupy(-s.bytes, -1)
 	s.gone.Store(true)
 }
@@ -220,6 +228,26 @@ func (c *cache) remove(s *script) {
 func (c *cache) touch(s *script) {
 	if now := c.clock.Load(); s.used.Load() != now {
 		s.used.Store(now)
+	}
+}
+
+// sentBy reports whether a tenant has sent the source of a script.
+func (c *cache) sentBy(s *script, owner string) bool {
+	c.mu.RLock()
+	defer c.mu.RUnlock()
+	return slices.Contains(s.senders, owner)
+}
+
+// flushOf forgets the scripts that only one tenant has sent.
+func (c *cache) flushOf(owner string, keepLoaded bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, s := range c.bySHA {
+		if at := slices.Index(s.senders, owner); at >= 0 && !(s.loaded && keepLoaded) {
+			if s.senders = slices.Delete(s.senders, at, at+1); len(s.senders) == 0 {
+				c.remove(s)
+			}
+		}
 	}
 }
 

@@ -24,7 +24,7 @@
 //	eval.go       EVAL and its kin; cache.go, script.go: the scripts that are kept
 //	stored.go     SCRIPT
 //	fcall.go      FCALL; shelf.go, library.go: the libraries that are kept; loaded.go: those of one machine
-//	functions.go  FUNCTION
+//	functions.go  FUNCTION; owners.go: the libraries of tenants
 //	machine.go    what runs a script; pool.go: the machines of each event loop; sandbox.go: the globals
 //	api.go        redis.*; call.go: redis.call; register.go: redis.register_function
 //	values.go     replies become values of Lua; answer.go: and the other way round

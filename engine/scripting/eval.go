@@ -57,7 +57,11 @@ func (m *machine) find(r *engine.ScriptRun, named bool) (prepared, error) {
 	}
 	if !named || p.script.program == nil {
 		var err error
-		if p.script, err = m.keeper.cache.written(source, false, m.keeper.bounds(r.Pause).within(engine.ScriptShare(r.Session))); err != nil {
+		share := engine.ScriptShare(r.Session)
+		if named {
+			share.Owner = "" // the client has not sent the source
+		}
+		if p.script, err = m.keeper.cache.written(source, false, m.keeper.bounds(r.Pause).within(share)); err != nil {
 			return p, err
 		}
 	}

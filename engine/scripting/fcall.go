@@ -21,13 +21,20 @@ func fcall(r *engine.ScriptRun) error {
 
 const errNoFunction resp.Error = "ERR Function not found"
 
-// fcall runs a function. Only one whose library has yet to run in this machine is looked up on the shelf.
+// fcall runs a function. Only one whose library has yet to run in this machine is looked up on the shelf, as is
+// each function of a tenant, which runs in another machine.
 func (m *machine) fcall(r *engine.ScriptRun) error {
 	f, isLoaded := m.loaded.function(r.Args[1])
 	if !isLoaded {
 		if f.function = m.keeper.shelf.function(r.Args[1]); f.function == nil {
 			return errNoFunction
 		}
+	}
+	memoryMax := m.keeper.memoryMax.Load() // not a tenant's allowance: the machine holds all the operator's libraries
+	if owned := f.library.machines; owned != nil {
+		loop := r.LoopNumber()
+		m, memoryMax = owned.take(loop), engine.WithinAllowance(r.Session, memoryMax)
+		defer owned.give(loop, m)
 	}
 	keys, err := countKeys(r.Args, "ERR Bad number of keys provided")
 	if err != nil {
@@ -42,11 +49,11 @@ func (m *machine) fcall(r *engine.ScriptRun) error {
 		rights &^= engine.MayWrite
 	}
 	if !isLoaded {
-		if f.callback, err = m.loadFunction(f.function, r.Pause); err != nil {
+		if f.callback, err = m.loadFunction(f.function, memoryMax, r.Pause); err != nil {
 			return err
 		}
 	}
-	m.begin(r, rights, m.keeper.memoryMax.Load()) // not a tenant's allowance: the machine holds everybody's libraries
+	m.begin(r, rights, memoryMax)
 	return m.perform(f.name, f.callback, m.list(r.Args[3:3+keys]), m.list(r.Args[3+keys:]))
 }
 

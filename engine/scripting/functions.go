@@ -32,6 +32,7 @@ func boundsOf(c *shard.Call) *compileBounds {
 var (
 	wordFunction = []byte("FUNCTION")
 	wordLoad     = []byte("LOAD")
+	wordDelete   = []byte("DELETE")
 	wordRestore  = []byte("RESTORE")
 	wordReplace  = []byte("REPLACE")
 )
@@ -46,6 +47,13 @@ func functionLoad(c *shard.Call) error {
 		}
 		replace = true
 	}
+	if t := tenantChangeOf(c, "function|load"); t != nil {
+		name, err := t.load([]string{string(c.Args[last])}, false, replace)
+		if err != nil {
+			return err
+		}
+		return c.Reply.BulkString(name)
+	}
 	name, err := shelfOf(c).add(string(c.Args[last]), replace, boundsOf(c))
 	if err != nil {
 		return err
@@ -57,11 +65,17 @@ func functionLoad(c *shard.Call) error {
 
 // FUNCTION DELETE library
 func functionDelete(c *shard.Call) error {
+	if t := tenantChangeOf(c, "function|delete"); t != nil {
+		if err := t.delete(string(c.Args[2])); err != nil {
+			return err
+		}
+		return c.Reply.OK()
+	}
 	if !shelfOf(c).remove(string(c.Args[2])) {
 		if !hurried(c) || shelfOf(c).takesRepeats() {
 			return c.Reply.OK()
 		}
-		return resp.Error("ERR Library not found")
+		return errNoLibrary
 	}
 	c.Effect(c.Args...)
 	c.CountChanges(1)
@@ -75,6 +89,12 @@ func functionFlush(c *shard.Call) error {
 	}
 	if !isFlush(c.Args) {
 		return resp.Error("ERR FUNCTION FLUSH only supports SYNC|ASYNC option")
+	}
+	if t := tenantChangeOf(c, "function|flush"); t != nil {
+		if _, err := t.load(nil, true, false); err != nil {
+			return err
+		}
+		return c.Reply.OK()
 	}
 	shelfOf(c).clear()
 	c.Effect(c.Args...)
@@ -109,6 +129,12 @@ func functionRestore(c *shard.Call) error {
 	case err != nil:
 		return resp.Error("ERR given type is not a function")
 	}
+	if t := tenantChangeOf(c, "function|restore"); t != nil {
+		if _, err := t.load(sources, flush, replace); err != nil {
+			return err
+		}
+		return c.Reply.OK()
+	}
 	if err := shelfOf(c).restore(sources, flush, replace, boundsOf(c)); err != nil {
 		return err
 	}
@@ -123,11 +149,8 @@ func functionRestore(c *shard.Call) error {
 
 // FUNCTION DUMP
 func functionDump(c *engine.Context) error {
-	w := rdb.NewWriter(nil, dumpVersion)
-	for _, source := range keeperOf(c.Engine).LibrarySources() {
-		w.Function(source)
-	}
-	return c.Reply.Bulk(w.Payload())
+	owner := ownerFor(c.Session, "function|dump")
+	return c.Reply.Bulk(dump(keeperOf(c.Engine).shelf.seenBy(owner), owner == ""))
 }
 
 // dumpVersion is the version of RDB files that Redis 7.0 reads, the first with functions.
@@ -159,7 +182,7 @@ func functionList(c *engine.Context) error {
 	}
 	w := c.Reply
 	at, n := w.Deferred(), 0
-	for _, l := range keeperOf(c.Engine).shelf.sorted() {
+	for _, l := range keeperOf(c.Engine).shelf.seenBy(ownerFor(c.Session, "function|list")) {
 		if pattern != nil && !glob.MatchFold(pattern, []byte(l.name)) {
 			continue
 		}
@@ -214,7 +237,7 @@ func (f *function) describe(w *resp.Writer) {
 
 // FUNCTION STATS
 func functionStats(c *engine.Context) error {
-	running, isFunction := c.Engine.LongScript()
+	running, isFunction := c.Engine.LongScriptOf(engine.LimitedToOwn(c.Session, "function|stats"))
 	if running != nil && !isFunction {
 		return resp.ErrBusyScript
 	}
@@ -233,6 +256,12 @@ func functionStats(c *engine.Context) error {
 		w.Int(int64(running.Took / time.Millisecond))
 	}
 	libraries, functions, _ := keeperOf(c.Engine).shelf.counts()
+	if owner := ownerFor(c.Session, "function|stats"); owner != "" {
+		libraries, functions = 0, 0
+		for _, l := range keeperOf(c.Engine).shelf.seenBy(owner) {
+			libraries, functions = libraries+1, functions+len(l.functions)
+		}
+	}
 	w.BulkString("engines")
 	w.Map(1)
 	w.BulkString("LUA")

@@ -23,7 +23,7 @@ func attach(e *engine.Engine) any {
 	loops := engine.LoopCount(e.Config())
 	k.evals.init(loops, func() *machine { return newMachine(k) })
 	k.callers.init(loops, func() *machine { return newCaller(k) })
-	k.shelf.keeper = k
+	k.shelf.keeper, k.shelf.owned = k, map[string]*ownedMachines{}
 	k.shelf.clear()
 	e.Shards.Libraries = k
 	return k

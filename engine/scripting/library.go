@@ -12,7 +12,9 @@ import (
 
 // A library is a source that registers functions. Immutable once it is on the shelf, but for gone.
 type library struct {
-	name, source string
+	name, source string         // the source is without the line of the owners
+	owners       []string       // sorted; nil if only the operator has loaded the library. See owners.go
+	machines     *ownedMachines // nil if the library runs in the keeper's callers
 	program      *lua.Program
 	bytes        int         // of source and program
 	functions    []*function // by name
@@ -41,6 +43,7 @@ const (
 
 // compileLibrary reads the source of a library, whose first line is "#!lua name=NAME".
 func compileLibrary(source string) (*library, error) {
+	source, owners := cutOwners(source)
 	if !strings.HasPrefix(source, "#!") {
 		return nil, resp.Error("ERR Missing library metadata")
 	}
@@ -53,7 +56,7 @@ func compileLibrary(source string) (*library, error) {
 		return nil, resp.Error("ERR Invalid library metadata")
 	}
 	engine := string(words[0][2:])
-	l := &library{source: source}
+	l := &library{source: source, owners: owners}
 	named := false
 	for _, word := range words[1:] {
 		if len(word) < len("name=") || !resp.WordIs(word[:len("name=")], "NAME=") {

@@ -36,11 +36,11 @@ func (l *loadedLibraries) function(name []byte) (f loadedFunction, found bool) {
 }
 
 // loadFunction returns the callback of a function, after running its library unless the machine has done so.
-func (m *machine) loadFunction(f *function, pause func() error) (lua.Value, error) {
+func (m *machine) loadFunction(f *function, memoryMax int64, pause func() error) (lua.Value, error) {
 	m.tidy()
 	l := f.library
 	if m.loaded.libraries[l.name].library != l {
-		if err := m.loadLibrary(l, pause); err != nil {
+		if err := m.loadLibrary(l, memoryMax, pause); err != nil {
 			return lua.Nil, err
 		}
 	}
@@ -51,9 +51,9 @@ func (m *machine) loadFunction(f *function, pause func() error) (lua.Value, erro
 	return callback, nil
 }
 
-func (m *machine) loadLibrary(l *library, pause func() error) error {
+func (m *machine) loadLibrary(l *library, memoryMax int64, pause func() error) error {
 	m.unload(l.name)
-	m.limitMemory(m.keeper.memoryMax.Load())
+	m.limitMemory(memoryMax)
 	load, err := m.runLibrary(l, pause)
 	if err != nil && m.fatal == nil && len(m.loaded.libraries) > 0 { // it has fitted into an empty machine before
 		for name := range m.loaded.libraries {

@@ -27,6 +27,9 @@ type script struct {
 	loaded bool
 	// owner is the usage for which it counts. Guarded by the cache.
 	owner *usage
+	// senders are the Share.Owner of the clients that have sent the source. An EVAL that a machine has prepared before adds none.
+	// Guarded by the cache.
+	senders []string
 }
 
 // flags are what scripts and functions may say of themselves.

@@ -16,6 +16,8 @@ type shelf struct {
 	keeper *keeper
 	// changing is held through a whole change, while sources are compiled too. Its holder may read without mu.
 	changing sync.Mutex
+	// owned are by library.ownerList. Guarded by changing.
+	owned map[string]*ownedMachines
 
 	// mu guards what follows. A machine takes it only for a library that it has not run.
 	mu        sync.RWMutex
@@ -69,6 +71,7 @@ func (s *shelf) exchange(leaving, coming []*library) {
 	before := s.bytes
 	for _, l := range leaving {
 		l.gone.Store(true)
+		s.releaseMachines(l)
 		delete(s.libraries, l.name)
 		for _, f := range l.functions {
 			delete(s.functions, f.key)
@@ -81,6 +84,7 @@ func (s *shelf) exchange(leaving, coming []*library) {
 		s.libraries, s.functions = map[string]*library{}, map[string]*function{}
 	}
 	for _, l := range coming {
+		s.assignMachines(l)
 		s.libraries[l.name] = l
 		for _, f := range l.functions {
 			s.functions[f.key] = f
@@ -93,9 +97,9 @@ func (s *shelf) exchange(leaving, coming []*library) {
 	s.keeper.engine.SourceBytes.Add(int64(s.bytes - before))
 }
 
-// install adds libraries in the place of those with the same names, or with flush of all, unless two functions
+// install adds libraries in the place of those with the same names, and of the flushed ones, unless two functions
 // would have one name. s.changing is held.
-func (s *shelf) install(coming []*library, flush bool) error {
+func (s *shelf) install(coming, flushed []*library) error {
 	names, keys := map[string]bool{}, map[string]bool{}
 	var leaving []*library
 	for _, l := range coming {
@@ -106,16 +110,18 @@ func (s *shelf) install(coming []*library, flush bool) error {
 			leaving = append(leaving, s.libraries[l.name])
 		}
 	}
+	for _, l := range flushed {
+		if !names[l.name] {
+			names[l.name], leaving = true, append(leaving, l)
+		}
+	}
 	for _, l := range coming {
 		for _, f := range l.functions {
-			if old := s.functions[f.key]; keys[f.key] || old != nil && !flush && !names[old.library.name] {
+			if old := s.functions[f.key]; keys[f.key] || old != nil && !names[old.library.name] {
 				return resp.Error("ERR Function " + f.name + " already exists")
 			}
 			keys[f.key] = true
 		}
-	}
-	if flush {
-		leaving = slices.Collect(maps.Values(s.libraries))
 	}
 	s.exchange(leaving, coming)
 	return nil
@@ -156,7 +162,7 @@ func (s *shelf) add(source string, replace bool, bounds *compileBounds) (name st
 	if err := s.learn(bounds, l); err != nil {
 		return "", err
 	}
-	return l.name, s.install([]*library{l}, false)
+	return l.name, s.install([]*library{l}, nil)
 }
 
 // remove removes a library, and says whether it was there.
@@ -192,13 +198,16 @@ func (s *shelf) restore(sources []string, flush, replace bool, bounds *compileBo
 			}
 		}
 	}
-	return s.install(more, flush)
+	if flush {
+		return s.install(more, s.sorted())
+	}
+	return s.install(more, nil)
 }
 
 // LibrarySources implements engine.Scripting.
 func (k *keeper) LibrarySources() (sources [][]byte) {
 	for _, l := range k.shelf.sorted() {
-		sources = append(sources, []byte(l.source))
+		sources = append(sources, []byte(l.stored()))
 	}
 	return sources
 }
@@ -216,7 +225,7 @@ func (k *keeper) ClearLibraries() { k.shelf.clear() }
 func (k *keeper) Libraries() map[string]string {
 	sources := map[string]string{}
 	for _, l := range k.shelf.sorted() {
-		sources[l.name] = l.source
+		sources[l.name] = l.stored()
 	}
 	return sources
 }
@@ -227,5 +236,5 @@ func (k *keeper) RemoveLibrary(name string) { k.shelf.remove(name) }
 // clashes reports whether a library of that name keeps this one from being loaded.
 func (s *shelf) clashes(l *library) bool {
 	old := s.libraries[l.name]
-	return old != nil && (!s.takesRepeats() || old.source != l.source)
+	return old != nil && (!s.takesRepeats() || old.stored() != l.stored())
 }

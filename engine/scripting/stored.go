@@ -35,8 +35,9 @@ func scriptExists(c *engine.Context) error {
 
 // SCRIPT SHOW sha1
 func scriptShow(c *engine.Context) error {
-	s := keeperOf(c.Engine).cache.named(c.Args[2])
-	if s == nil {
+	cache, owner := keeperOf(c.Engine).cache, ownerFor(c.Session, "script|show")
+	s := cache.named(c.Args[2])
+	if s == nil || owner != "" && !cache.sentBy(s, owner) {
 		return resp.ErrNoScript
 	}
 	return c.Reply.BulkString(s.source)
@@ -47,7 +48,10 @@ func scriptFlush(c *engine.Context) error {
 	if !isFlush(c.Args) {
 		return resp.Error("ERR SCRIPT FLUSH only support SYNC|ASYNC option")
 	}
-	if shared := c.Engine.SharedScripts(); shared != nil {
+	shared := c.Engine.SharedScripts()
+	if owner := ownerFor(c.Session, "script|flush"); owner != "" {
+		keeperOf(c.Engine).cache.flushOf(owner, shared != nil) // a node does not know who has loaded a script at other nodes
+	} else if shared != nil {
 		shared.Flush()
 	} else {
 		keeperOf(c.Engine).Flush(keepNone)

@@ -7,6 +7,7 @@ import (
 
 	"hyperkv/engine"
 	"hyperkv/engine/keys"
+	"hyperkv/engine/users"
 	"hyperkv/shard"
 )
 
@@ -21,20 +22,18 @@ var memory = engine.Command{
 		Since:   "4.0.0", Complexity: "O(1)",
 	}, {
 		Name: "MALLOC-STATS", Arity: 2, Run: memoryMallocStats, Scope: engine.ScopeAll,
-		Tips:      []string{"nondeterministic_output", "request_policy:all_shards", "response_policy:special"},
-		Databases: engine.DatabaseSpec{Common: true},
-		Summary:   "Shows where in the arenas the dataset is.",
-		Since:     "4.0.0", Complexity: "O(N) with the number of databases",
+		Tips:    []string{"nondeterministic_output", "request_policy:all_shards", "response_policy:special"},
+		Summary: "Shows where in the arenas the dataset is.",
+		Since:   "4.0.0", Complexity: "O(N) with the number of databases",
 	}, {
 		Name: "PURGE", Arity: 2, Session: memoryPurge, Tips: everyNodeOf("all_shards"),
 		Summary: "Gives memory that is not in use back to the system.",
 		Since:   "4.0.0", Complexity: "Depends on how much there is to give back",
 	}, {
 		Name: "STATS", Arity: 2, Session: memoryStats,
-		Tips:      []string{"nondeterministic_output", "request_policy:all_shards", "response_policy:special"},
-		Databases: engine.DatabaseSpec{Common: true},
-		Summary:   "Answers what memory is used for, in numbers.",
-		Since:     "4.0.0", Complexity: "O(1)",
+		Tips:    []string{"nondeterministic_output", "request_policy:all_shards", "response_policy:special"},
+		Summary: "Answers what memory is used for, in numbers.",
+		Since:   "4.0.0", Complexity: "O(1)",
 	}, keys.MemoryUsage, helpRow("", "4.0.0")},
 }
 
@@ -45,7 +44,17 @@ func everyNodeOf(policy string) []string {
 // MEMORY STATS
 func memoryStats(c *engine.Context) error {
 	r := newReport(c.Engine)
-	m := r.memoryNumbers()
+	m, repl, scripts := r.memoryNumbers(), r.e.ReplicationState(), r.scripts()
+	tenant := engine.LimitedToOwn(c.Session, "memory|stats")
+	if tenant != nil { // as if the server had only the keys of its databases
+		m, repl.BacklogLength, repl.BufferBytes, scripts = memoryNumbers{}, 0, 0, engine.ScriptStats{}
+		for i, db := range r.statistics().Databases {
+			if tenant.MayUseDatabase(i) {
+				m.keys, m.data = m.keys+db.Keys, m.data+db.Bytes
+			}
+		}
+		m.used, m.peak, m.allocated, m.resident = m.data, m.data, m.data, m.data
+	}
 	w := c.Reply
 	at, n := w.Deferred(), 0
 	number := func(name string, value int64) {
@@ -61,17 +70,15 @@ func memoryStats(c *engine.Context) error {
 	number("peak.allocated", m.peak)
 	number("total.allocated", m.used)
 	number("startup.allocated", m.startup)
-	repl := r.e.ReplicationState()
 	number("replication.backlog", repl.BacklogLength)
 	number("clients.slaves", repl.BufferBytes)
 	number("clients.normal", m.clients)
 	number("cluster.links", 0)
 	number("aof.buffer", 0)
-	scripts := r.scripts()
 	number("lua.caches", int64(scripts.ScriptBytes))
 	number("functions.caches", int64(scripts.FunctionBytes))
 	for i, db := range r.statistics().Databases {
-		if db.Keys > 0 {
+		if db.Keys > 0 && (tenant == nil || tenant.MayUseDatabase(i)) {
 			w.BulkString(fmt.Sprintf("db.%d", i))
 			w.Map(2)
 			w.BulkString("bytes")
@@ -158,9 +165,13 @@ func memoryMallocStats(c *shard.Call) error {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s: %d shards\n", allocator, len(c.Shards()))
 	fmt.Fprintf(&b, "%4s %12s %12s %12s %12s %12s %14s\n", "db", "index", "records", "slack", "large", "expiry", "address space")
+	var tenant *users.User
+	if s, is := c.Client.Session.(*engine.Session); is {
+		tenant = engine.LimitedToOwn(s, "memory|malloc-stats")
+	}
 	for db := range c.Databases() {
 		u := c.DatabaseUsage(db)
-		if u.Mapped == 0 {
+		if u.Mapped == 0 || tenant != nil && !tenant.MayUseDatabase(db) {
 			continue
 		}
 		fmt.Fprintf(&b, "%4d %12d %12d %12d %12d %12d %14d\n", db, u.Index, u.Records, u.Slack, u.Large, u.Expiry, u.Mapped)

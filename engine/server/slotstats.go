@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 
 	"hyperkv/engine"
+	"hyperkv/engine/users"
 	"hyperkv/internal/slot"
 	"hyperkv/resp"
 	"hyperkv/shard/keyspace"
@@ -15,10 +16,9 @@ import (
 
 var slotStatsCommand = engine.Command{
 	Name: "SLOT-STATS", Arity: -4, Start: startSlotStats, Session: inCluster(refuseInside), Flags: engine.Loading | engine.Stale,
-	Tips:      []string{"nondeterministic_output", "request_policy:all_shards"},
-	Databases: engine.DatabaseSpec{Common: true},
-	Summary:   "Answers the keys, memory, CPU time and traffic of the node's slots.",
-	Since:     "8.2.0", Complexity: "O(N) with the number of keys in the shards of the slots",
+	Tips:    []string{"nondeterministic_output", "request_policy:all_shards"},
+	Summary: "Answers the keys, memory, CPU time and traffic of the node's slots.",
+	Since:   "8.2.0", Complexity: "O(N) with the number of keys in the shards of the slots",
 	Syntax: "filter(SLOTSRANGE slotsrange(start-slot:integer end-slot:integer) | ORDERBY orderby(metric:string [LIMIT limit:integer] order[ASC | DESC]))",
 }
 
@@ -123,6 +123,9 @@ func (s *slotSet) writeRanges(w *resp.Writer) {
 
 // A slotQuery is the arguments of CLUSTER SLOT-STATS.
 type slotQuery struct {
+	// tenant, unless nil, sees only the keys of its databases, and no CPU time or traffic, which are not counted by database.
+	tenant *users.User
+
 	metrics []int // that are enabled
 	slots   slot.Range
 	orderBy int // a metric, or -1 for the order of the slots
@@ -140,7 +143,7 @@ type slotRow struct {
 // CLUSTER SLOT-STATS SLOTSRANGE start-slot end-slot | ORDERBY metric [LIMIT limit] [ASC | DESC]
 func startSlotStats(s *engine.Session, c *engine.Command, args [][]byte) bool {
 	e := s.Engine()
-	q, err := parseSlotQuery(e.Params.String(slotStatsSetting), args)
+	q, err := parseSlotQuery(e.Params.String(slotStatsSetting), engine.LimitedToOwn(s, c.FullName()), args)
 	if e.Cluster() == nil {
 		err = resp.ErrNoCluster
 	}
@@ -159,8 +162,8 @@ func startSlotStats(s *engine.Session, c *engine.Command, args [][]byte) bool {
 	return true
 }
 
-func parseSlotQuery(setting string, args [][]byte) (*slotQuery, error) {
-	q := &slotQuery{slots: slot.Range{Last: slot.Count - 1}, orderBy: -1, limit: slot.Count}
+func parseSlotQuery(setting string, tenant *users.User, args [][]byte) (*slotQuery, error) {
+	q := &slotQuery{slots: slot.Range{Last: slot.Count - 1}, orderBy: -1, limit: slot.Count, tenant: tenant}
 	for metric, m := range slotMetrics {
 		if enablesSlotMetric(setting, m.word) {
 			q.metrics = append(q.metrics, metric)
@@ -229,7 +232,7 @@ func (q *slotQuery) answer(e *engine.Engine, w *resp.Writer) error {
 			continue
 		}
 		row := slotRow{slot: at}
-		if counters != nil {
+		if counters != nil && q.tenant == nil {
 			c := &counters[at]
 			row.values[slotMicros], row.values[slotBytesIn], row.values[slotBytesOut] = c.nanos.Load()/1000, c.bytesIn.Load(), c.bytesOut.Load()
 		}
@@ -284,7 +287,10 @@ func (q *slotQuery) countKeys(e *engine.Engine, rows []slotRow) error {
 		if !needed[s.Index] {
 			continue
 		}
-		err := walkKeys(e, s, 0, func(_ int, _ *keyspace.DB, entry keyspace.Entry) {
+		err := walkKeys(e, s, 0, func(db int, _ *keyspace.DB, entry keyspace.Entry) {
+			if q.tenant != nil && !q.tenant.MayUseDatabase(db) {
+				return
+			}
 			// While a slot moves, two shards have its keys.
 			if at := slot.Of(entry.Key()); bySlot[at] != nil && int(layout.Slots[at]) == s.Index {
 				bySlot[at].values[slotKeys]++

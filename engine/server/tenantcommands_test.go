@@ -9,12 +9,6 @@ import (
 	"hyperkv/internal/testkit"
 )
 
-// sharedByAll are the commands that change or show what all databases share. A tenant gets them only by name.
-var sharedByAll = []string{
-	"SCRIPT FLUSH", "SCRIPT SHOW sha", "FUNCTION LOAD code", "FUNCTION RESTORE payload", "FUNCTION DELETE library", "FUNCTION FLUSH",
-	"FUNCTION LIST", "FUNCTION DUMP", "FUNCTION STATS", "MEMORY STATS", "MEMORY MALLOC-STATS", "CLUSTER SLOT-STATS SLOTSRANGE 0 1",
-}
-
 // tenantCommands says of each command of the manual's tenant why it harms no neighbour, and which test shows that. Not listed are
 // HELP, and the commands on the selected database that only read, or that have DenyOOM and so meet the quota.
 var tenantCommands = []struct {
@@ -33,6 +27,10 @@ var tenantCommands = []struct {
 	{"definitions count, and aliases are few", "ft.create ft._createifnx ft.alter ft._alterifnx ft.aliasadd ft._aliasaddifnx ft.aliasupdate",
 		TestDefinitionsOfIndexesKeepToTheQuota},
 	{"only its own scripts", "script|kill function|kill", TestAConfinedUserEndsOnlyItsScripts},
+	{"only its own libraries", "function|load function|restore function|delete function|flush function|list function|dump function|stats",
+		TestATenantHasItsOwnLibraries},
+	{"only what it has sent", "script|flush script|show", TestATenantFlushesOnlyItsScripts},
+	{"only its own keys", "memory|stats memory|malloc-stats cluster|slot-stats", TestATenantSeesTheWholeServerOnlyByName},
 	{"only its own channels", "publish spublish pubsub|channels pubsub|numpat pubsub|numsub pubsub|shardchannels pubsub|shardnumsub",
 		TestAConfinedUserSeesOnlyItsChannels},
 	{"only its own jobs; tested in package bulkdel", "bulkdel|list bulkdel|status bulkdel|stop", nil},
@@ -79,21 +77,5 @@ func TestEveryCommandOfATenantIsAccountedFor(t *testing.T) {
 	}
 	for name := range listed {
 		t.Errorf("a tenant cannot run %s", name)
-	}
-}
-
-func TestATenantGetsSharedCommandsOnlyByName(t *testing.T) {
-	_, operator, shop := serveTenant(t)
-	for _, line := range sharedByAll {
-		shop.expect(line, "NOPERM")
-		for _, rules := range []string{"db=1 ~* +@all -@admin (+ping)", "(db=1 ~* +@all -@admin)"} {
-			operator.expect("ACL SETUSER other reset "+rules, "OK")
-			operator.expect("ACL DRYRUN other "+line, "no permissions")
-		}
-		words := strings.Fields(line)
-		for _, rules := range []string{"(~* +ping)", "+" + words[0], "+" + words[0] + "|" + words[1], "alldbs", "+@all"} {
-			operator.expect("ACL SETUSER other reset db=0 +@all -@admin "+rules, "OK")
-			operator.expect("ACL DRYRUN other "+line, "OK")
-		}
 	}
 }

@@ -108,3 +108,49 @@ func TestSwapEndsABulkDeleteAtANodeWithoutTheData(t *testing.T) {
 		testkit.Expect(t, conn, "(integer) 1", "UNLINK", "1")
 	}
 }
+
+func TestATenantOwnsItsLibraryOnEveryNode(t *testing.T) {
+	t.Parallel()
+	cluster := clustertest.Start(t, nodes, nil)
+	addShop(t, cluster, "maxmemory=1mb")
+	cluster.Lead(a)
+	library := func(name string, result int) string {
+		return "#!lua name=" + name + "\nredis.register_function('" + name + "', function() return " + strconv.Itoa(result) + " end)"
+	}
+	expect := func(conn *testkit.Conn, want string, args ...string) {
+		t.Helper()
+		if got := testkit.Ask(t, conn, args...); !strings.Contains(got, want) {
+			t.Errorf("%.60q: got %s, want %s", args, got, want)
+		}
+	}
+	operator := cluster.Dial(a)
+	testkit.Must(t, operator, "FUNCTION", "LOAD", library("common", 7))
+	testkit.Must(t, operator, "SET", "b", "of slot 3300")
+	expect(operator, "(integer) 1", "CLUSTER", "SLOT-STATS", "SLOTSRANGE", "3300", "3300")
+	expect(dialShop(t, cluster, a), "(integer) 0", "CLUSTER", "SLOT-STATS", "SLOTSRANGE", "3300", "3300")
+	sha := testkit.Must(t, operator, "SCRIPT", "LOAD", "return 5").Text()
+	for node := range nodes { // as a cluster client does
+		testkit.Must(t, dialShop(t, cluster, node), "FUNCTION", "LOAD", library("cart", 9))
+	}
+	cluster.Stop(b)
+	cluster.Restart(b)
+	cluster.Settle()
+	for node := range nodes {
+		shop := dialShop(t, cluster, node)
+		testkit.AwaitReply(t, shop, "(integer) 5", "EVALSHA", sha, "1", "k")
+		expect(dialShop(t, cluster, a), "NOSCRIPT", "SCRIPT", "SHOW", sha)
+		expect(shop, `"cart"`, "FUNCTION", "LOAD", "REPLACE", library("cart", node))
+		expect(shop, "NOPERM", "FUNCTION", "LOAD", "REPLACE", library("common", node))
+		expect(shop, "'maxmemory' of user shop", "FUNCTION", "LOAD", library("large", 0)+strings.Repeat(" ", 1<<20))
+		testkit.Must(t, shop, "MULTI")
+		testkit.Must(t, shop, "FUNCTION", "FLUSH")
+		testkit.Must(t, shop, "FUNCTION", "LOAD", library("cart", 8))
+		expect(shop, `"cart"`, "EXEC")
+		expect(shop, "(integer) 7", "FCALL", "common", "1", "k")
+	}
+	testkit.Must(t, operator, "ACL", "SETUSER", "shop", "resetlimits")
+	shop := dialShop(t, cluster, a)
+	expect(shop, "OOM in a cluster", "FUNCTION", "LOAD", library("large", 0)+strings.Repeat(" ", 1<<20))
+	testkit.Must(t, shop, "FUNCTION", "DELETE", "cart")
+	testkit.AwaitReply(t, cluster.Dial(c), "(empty", "FUNCTION", "LIST", "LIBRARYNAME", "cart")
+}
