@@ -2,10 +2,10 @@
 
 Such an ID is stored with the state, so every writer has the same ID, and a merge keeps only the greatest of their counts.
 But the same attribute may be plain data. So a change first runs on the value as it is stored, and that result stands, unless
-it conflicts with another writer:
+it may conflict with another writer:
 
 1. The change has written a number or a numbered tag under a part that merge() does not replicate.
-2. The part is not this writer's alone, and there is an ID to take its place: that of initial(), or for a node_id the writer ID.
+2. Another ID can take the part's place: the writer ID for a node_id, or else that of initial().
 3. Further runs prove that the change counts under the part, so that one of two concurrent changes would be lost.
 
 Then the result under the other ID is stored. An entry under a node_id need not be a count if initial() names another node_id.
@@ -13,7 +13,6 @@ Nothing here refuses a write.
 """
 
 import contextlib
-import functools
 import re
 import uuid
 from collections.abc import Callable, Iterator
@@ -186,19 +185,18 @@ class Change(Generic[V]):
 
     def _among_writers(self) -> Update[V]:
         suspects = labelling(self.before, self._written)
-        # An earlier write has proved the conflict.
-        if suspects and all(path[-1] == NODE_ID and self._has_moved(item) for path, item in suspects.items()):
-            if update := self._counted_under(dict.fromkeys(suspects, self.writer)):
-                return update
+        writers = {path: self.writer for path, item in suspects.items() if path[-1] == NODE_ID and isinstance(item, str | None)}
+        if writers and writers.keys() == suspects.keys() and all(map(self._has_moved, suspects.values())):
+            with contextlib.suppress(Exception):  # an earlier write has proved the count, but this change may need the stored ID
+                return self._under(writers)
         filed = self._filed_under_another_node_id()
         if not (ids := suspects | filed):
             return Update(self.before, self.after, {}, {})
         has_all = all(part(self.start, path) is not ABSENT for path in ids)  # then the empty value serves, and is smaller
         ids = unreplicated(self.cls, self.start.serialize() if self.start is not None and has_all else self.state, ids)
         suspects = {path: item for path, item in suspects.items() if path in ids}
-        shared = {path: item for path, item in suspects.items() if self._is_shared(path, item)}
-        given = {path: own for path, item in shared.items() if (own := self._given(path, item)) != item}
-        writers = {path: self.writer for path, item in shared.items() if path[-1] == NODE_ID and isinstance(item, str | None)}
+        given = {path: self._given(path, item) for path, item in suspects.items() if self._is_anothers(path, item)}
+        writers = {path: item for path, item in writers.items() if path in ids}
         for own in [given | writers, given] if writers else [given]:
             if update := self._counted_under({path: item for path, item in own.items() if self.is_count(ids[path])}):
                 return update
@@ -213,7 +211,7 @@ class Change(Generic[V]):
         return next((item for item in found if item not in (ABSENT, None, "")), stored)
 
     def _has_moved(self, item: Any) -> bool:
-        """Reports whether each count under an ID lies beside one under a writer ID of this site, as after an earlier conflict."""
+        """Reports whether each count under an ID lies beside one under a writer ID of this site."""
         writer = re.compile(rf"(?<![0-9]){self.site.number}-[0-9a-f]{{16}}")
 
         def has_writer(keys: object) -> bool:
@@ -222,20 +220,16 @@ class Change(Generic[V]):
         paths = counts(self._written, item)
         return all(any(has_writer(part(self.before, path[:end])) for end in range(1, len(path))) for path in paths)
 
-    def _is_shared(self, path: Path, item: Any) -> bool:
-        """Reports whether another writer may count under the stored value of a part."""
+    def _is_anothers(self, path: Path, item: Any) -> bool:
+        """Reports whether the caller has an ID of its own, and the stored one may be another writer's."""
         given, default = self._given(path, item), part(self._default, path)
-        if item == default or path[-1] == NODE_ID and self._has_moved(item):
-            return True
-        if given == item and self.site.has_other_writers and part(self.start, path) == item:
-            # The caller has named the ID, so it is the caller's until another site is seen to count under it.
-            own = [self.cls.deserialize(state) for state in self.site.own_states]
-            return bool(counts(entries(functools.reduce(merged, own) if own else self.start, self.before), item))
-        if given != item and self.start is not None and part(start := copied(self.start), path) == given:
+        if item in (given, default):
+            return bool(item != given)
+        if self.start is not None and part(start := copied(self.start), path) == given:
             alone, joined = (merged(copied(start), other) for other in (copied(start), self.cls.deserialize(self.state)))
             if part(joined, path) == item != part(alone, path):
                 return False  # merge() has brought the part, as the data of a later version
-        return self.site.has_other_writers or given not in (item, default)
+        return self.site.has_other_writers or given != default
 
     def _filed_under_another_node_id(self) -> Parts:
         """Each node_id that is a key or a member in the state, or in a new tag, although initial() names another."""
@@ -264,7 +258,15 @@ class Change(Generic[V]):
         """Reports whether two writers would write the same under an ID, although one writer's second change adds to it."""
         first, again, twice = (counts(written, item) for written in (self._written, *self._repeated))
         has_new_tag = bool(twice.keys() - first.keys())
-        return any(first[path] == again[path] if path in twice else has_new_tag for path in first.keys() & again.keys())
+        same = first.keys() & again.keys()
+        return any(first[path] == again[path] or self._adds_to(path) if path in twice else has_new_tag for path in same)
+
+    def _adds_to(self, path: Path) -> bool:
+        """Tells a sum of varying amounts from a reading, such as the time: only the sum grows from a far greater number."""
+        with contextlib.suppress(Exception):  # the part need not be a number, and the change may refuse this one
+            far = 1000 * (abs(part(self.after, path)) + 1000)
+            return bool(part(self.run(self.after.serialize(), {path: far}), path) > far)
+        return False
 
     def moves_with(self, path: Path, item: Any) -> bool:
         """Reports whether the change reads the label of its count from a part, instead of matching the part by chance."""

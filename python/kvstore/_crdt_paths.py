@@ -64,7 +64,7 @@ def _pieces(item: Any) -> tuple[Any, ...]:
     return tuple(piece for inner in item for piece in _pieces(inner)) if isinstance(item, tuple) else (item,)
 
 
-def entries(old: Any, new: Any) -> Entries:
+def entries(old: Any, new: Any, limit: int | None = _ENTRIES_MAX) -> Entries:
     """The numbers, texts, tuples, keys and members that new has and old has not. A member of a set counts as a key."""
     found: Entries = {}
 
@@ -74,13 +74,13 @@ def entries(old: Any, new: Any) -> Entries:
         elif type(new) in SCALARS:
             found[path] = new, (*labels, new)
         elif isinstance(new, set | frozenset) and not isinstance(new, CRDTValue):
-            for member in itertools.islice(new - old if isinstance(old, set | frozenset) else new, _ENTRIES_MAX):
+            for member in itertools.islice(new - old if isinstance(old, set | frozenset) else new, limit):
                 found[*path, (member,)] = None, labels + _pieces(member)
         elif not ends_walk(new, above):
             if path and (old is ABSENT or type(new) is tuple):
                 tag = tuple(piece for piece in _pieces(new) if type(piece) in SCALARS)
                 found[path] = tag, labels + tag
-            for step, was, item in itertools.islice(differing(old, new), _ENTRIES_MAX):
+            for step, was, item in itertools.islice(differing(old, new), limit):
                 key = () if isinstance(step, str) or type(new) is tuple and type(item) not in (int, float) else _pieces(step[0])
                 visit(was, item, (*path, step), labels + key, (*above, id(new)))
 

@@ -32,6 +32,8 @@ import redis
 
 from ._crdt_identity import Site
 from ._crdt_value import SHIPPED, CRDTValue, V, check_class, merged, storable
+from ._crdt_writes import ContentionError as ContentionError
+from ._crdt_writes import CRDTError as CRDTError
 from ._crdt_writes import Merging, note_read, updated
 from ._steps import Key, Pause, Steps, ttl_millis
 
@@ -67,10 +69,6 @@ return 1
 _KEEP_TTL, _REMOVE_TTL = 0, -1
 
 
-class CRDTError(Exception):
-    """A stored CRDT cannot be read or written. Nothing was changed."""
-
-
 class WrongTypeError(CRDTError):
     """The key holds another type than the one that was asked for."""
 
@@ -84,10 +82,6 @@ class DamagedFieldError(CRDTError):
 
     def __str__(self) -> str:
         return f"field {self.field!r} of key {self.key!r} cannot be decoded: {self._cause}"
-
-
-class ContentionError(CRDTError):
-    """Other clients of the site have written the key first, in every attempt."""
 
 
 class _Field(NamedTuple):

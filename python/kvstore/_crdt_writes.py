@@ -1,10 +1,14 @@
 """Computes the value that a write stores: the merge of the stored value with the changed or the given one.
 
-A write raises only for a loss that it can prove. A suspicion is a warning, and check_laws() is the strict place.
+A write raises only if it collides with another, or for a loss that it can prove.
+A suspicion is a warning, and check_laws() is the strict place.
 """
 
 import contextlib
+import dis
 import functools
+import inspect
+import re
 import weakref
 from collections.abc import Callable
 from typing import Generic
@@ -12,7 +16,7 @@ from typing import Generic
 from . import _crdt_identity as identity
 from . import _crdt_local as local
 from ._crdt_identity import Site
-from ._crdt_paths import ABSENT, assign, entries, part, show
+from ._crdt_paths import ABSENT, Entries, Parts, Path, assign, entries, part, show, split
 from ._crdt_value import (
     SHIPPED,
     CRDTValue,
@@ -29,6 +33,18 @@ from ._crdt_value import (
 
 # The encoded states from which each living value was read, by id(value). Single operations on a dict need no lock.
 _read_from: dict[int, list[str]] = {}
+
+# Programs rely on a ContentionError for a count under these names, and on none under others.
+_WRITERS = "node|replica|site|actor|writer|peer|process|worker|server|host|region|dc|instance|client|device|origin|me|my|self"
+_ID_NAME = re.compile(rf"(?:.*_)?(?:{_WRITERS})(?:_?(?:id|name|index|idx))?|_*(?:id|pid|i|idx|index)", re.IGNORECASE)
+
+
+class CRDTError(Exception):
+    """A stored CRDT cannot be read or written. Nothing was changed."""
+
+
+class ContentionError(CRDTError):
+    """Other clients have written first: in every attempt, or to a count that the value has changed since it was read."""
 
 
 def note_read(value: CRDTValue, states: list[str]) -> None:
@@ -68,6 +84,34 @@ def _warn_of_ignored_initial(change: identity.Change[V]) -> None:
         for path in identity.unreplicated(change.cls, change.state, own):
             name = show(change.cls, path)
             warn_once(change.cls, f"changes see the stored {name}, not that of initial(): if it is an ID, use writer_id()")
+
+
+def _keeps_maxima(cls: type, name: object) -> bool:
+    """Reports whether a class stores a max() under an attribute outside merge(), and none of its methods adds or subtracts."""
+    codes = {key: method.__code__ for key, method in inspect.getmembers(cls, inspect.isfunction)}
+    merging, found = ("merge", *getattr(codes.get("merge"), "co_names", ())), False
+    for key, code in codes.items():
+        words = {word for step in dis.get_instructions(code) for word in (step.opname, step.argrepr)}
+        if code.co_flags & inspect.CO_VARARGS or not words.isdisjoint({"+", "+=", "-", "-="}):  # a decorator may hide a sum
+            return False
+        found |= key not in merging and "STORE_SUBSCR" in words and {name, "max"} <= set(code.co_names)
+    return found
+
+
+def _may_be_id(value: CRDTValue, path: Path) -> bool:
+    holder, rest = split(path)
+    names = [name for step in rest if isinstance(name := step if isinstance(step, str) else step[0], str)]
+    return bool(_ID_NAME.fullmatch(names[-1])) and not _keeps_maxima(type(part(value, holder)), rest[0])
+
+
+def _require_no_collision(value: CRDTValue, ids: Parts, ours: Entries, theirs: Entries) -> None:
+    """Raises if two writers have changed one count, made one tag, or advanced one sequence number. A merge would keep one."""
+    both = {path: entry for path, entry in ours.items() if path in theirs}
+    has_sequence = any(type(old := part(value, path)) is int and old + 1 in (ours[path][0], theirs[path][0]) for path in both)
+    for path, item in ids.items():
+        if identity.counts(theirs if has_sequence else both, item) and _may_be_id(value, path):
+            name = show(type(value), path)
+            raise ContentionError(f"another client has counted under {name} meanwhile: read the key again, or use crdt_update()")
 
 
 class Merging(Generic[V]):
@@ -119,11 +163,11 @@ class Merging(Generic[V]):
         read = stored if is_current else self._decoded(states)
         written = entries(read, self._written)
         if site.has_other_writers or not is_current:
-            ids = identity.labelling(read, written)
-            if ids and not site.has_other_writers:
-                meanwhile = entries(read, stored)
-                ids = {path: item for path, item in ids.items() if identity.counts(meanwhile, item)}
-            identity.warn_of_sharing(cls, identity.unreplicated(cls, self._state, ids))
+            ids = identity.unreplicated(cls, self._state, identity.labelling(read, written))
+            meanwhile = entries(read, stored, limit=None) if ids else {}
+            _require_no_collision(read, ids, written, meanwhile)
+            shared = {path: item for path, item in ids.items() if site.has_other_writers or identity.counts(meanwhile, item)}
+            identity.warn_of_sharing(cls, shared)
         edits = self._into(read, states)
         result = edits.result if is_current else merged(stored, cls.deserialize(self._state))
         written = {path: entry for path, entry in written.items() if path not in edits.left_alone}

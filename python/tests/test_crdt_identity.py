@@ -6,6 +6,7 @@ import functools
 import itertools
 import os
 import re
+import shutil
 import tempfile
 import time
 import types
@@ -16,7 +17,7 @@ from typing import Any
 
 from kvstore import HyperKVConfig, SyncHyperKVServer
 from kvstore._process import free_port
-from kvstore.crdt import CRDTValue, LawError, check_laws, writer_id
+from kvstore.crdt import ContentionError, CRDTValue, LawError, check_laws, writer_id
 
 from kit import eventually  # isort: skip
 from warned import warned  # isort: skip
@@ -538,15 +539,14 @@ class Laws(unittest.TestCase):
 
     def test_each_style_passes(self) -> None:
         for style, make in STYLES.items():
-            if "the same" not in style:
-                with self.subTest(style):
-                    self.check(make)
+            with self.subTest(style):
+                self.check(make)
 
     def test_each_style_passes_without_observe(self) -> None:
         for style, make in STYLES.items():
             sites = map(make, itertools.cycle((0, 1, 2)))
-            if "the same" in style or style == "fixed members":
-                continue  # the merge() of fixed members adds zeros, so its states differ
+            if style == "fixed members":
+                continue  # its merge() adds zeros, so its states differ
             with self.subTest(style):
                 check_laws(type(make(0)), increment, initial=sites.__next__, rounds=2)
 
@@ -575,7 +575,7 @@ class Laws(unittest.TestCase):
             self.check(lambda n: Hidden(f"n{n}"))
 
     def test_one_id_for_all_sites_is_found(self) -> None:
-        for style in *CALLERS, "the same node_id":
+        for style in CALLERS:
             with self.subTest(style), self.assertRaisesRegex(LawError, "at more than one site"):
                 self.check(STYLES[style], (1, 1, 1))
 
@@ -710,12 +710,53 @@ class TwoSites(unittest.TestCase):
                 stored = self.sites[n].crdt_update(key, Machine, change, initial=functools.partial(Machine, given))
             self.assertEqual((stored.notes, next(runs)), ({note("web-1", n) for n in range(4)}, 4), key)
 
-    def test_the_only_site_that_counts_keeps_its_node_id(self) -> None:
-        for n in 2, 1, 2, 1:
-            self.converge("restarts")
-            change = Machine.increment if n == 1 else Machine.total
-            stored = self.sites[n].crdt_update("restarts", Machine, change, initial=lambda: Machine("web-1"))
-        self.assertEqual(stored.counts, {"web-1": 2})
+    def test_first_counts_under_one_node_id_add_up(self) -> None:
+        class Numbered(Machine):
+            def increment(self) -> None:
+                super().increment()
+                self.notes.add(f"visit {self.counts[self.node_id]}")
+
+        classes: dict[str, Any] = {f"first {cls.__name__}": cls for cls in (Visits, Paired, NotStored, Functional, Numbered)}
+        with contextlib.ExitStack() as paused:
+            for n, site in self.sites.items():
+                site.client.execute_command("CRDT.PAUSE", 3 - n)
+                paused.callback(site.client.execute_command, "CRDT.RESUME", 3 - n)
+            for site, (key, cls), _ in itertools.product(self.sites.values(), classes.items(), range(3)):
+                site.crdt_update(key, cls, increment, initial=functools.partial(cls, "same"))
+        self.converge(*classes)
+        reader: Any = self.sites[1]
+        self.assertEqual({key: reader.crdt_get(key, cls).total() for key, cls in classes.items()}, dict.fromkeys(classes, 6))
+
+    def test_a_sum_of_varying_amounts_is_a_count_and_a_time_is_not(self) -> None:
+        def add(value: Peaks) -> None:
+            value.put(value.counts.get(value.node_id, 0) + time.monotonic_ns())
+
+        def note(value: Peaks) -> None:
+            value.put(time.monotonic_ns())
+
+        for change in add, note:
+            stored = self.sites[1].crdt_update(change.__name__, Peaks, change, initial=lambda: Peaks("n1"))
+            self.assertEqual("n1" in stored.counts, change is note)
+
+    def test_a_restored_site_may_keep_its_node_id(self) -> None:
+        one, two = self.sites.values()
+        folder, backup = str(one.config.data_dir), self.enterContext(tempfile.TemporaryDirectory())
+        count: Any = functools.partial(one.crdt_update, "restored", Visits, increment, initial=lambda: Visits("n1"))
+        count()
+        one.stop()
+        shutil.copytree(folder, backup, dirs_exist_ok=True)
+        one.start()
+        count()
+        self.converge("restored")
+        one.stop()
+        two.stop()
+        shutil.rmtree(folder)
+        shutil.copytree(backup, folder)
+        one.start()
+        count()
+        two.start()
+        self.converge("restored")
+        self.assertEqual(count().total(), 4)
 
     def test_the_writer_id_never_gets_into_other_data(self) -> None:
         notes: dict[str, Any] = {"sentence": "{} has started".format, "look-up": {"web-1": "sda"}.get}
@@ -734,7 +775,7 @@ class TwoSites(unittest.TestCase):
             raise KeyError("no such machine")
 
         self.sites[1].set("known", Machine("web-1"))
-        self.assertEqual(self.sites[1].crdt_update("known", Machine, increment, initial=refuse).counts, {"web-1": 1})
+        self.assertEqual(self.sites[1].crdt_update("known", Machine, increment, initial=refuse).total(), 1)
         self.assertRaises(KeyError, self.sites[1].crdt_update, "unknown", Machine, increment, initial=refuse)
 
     def test_a_cache_may_be_dropped(self) -> None:
@@ -830,7 +871,7 @@ class OneServer(unittest.TestCase):
                 self.assertEqual(self.server.crdt_merge(key, first).counts, {"a": total})
             self.server.crdt_merge(key, second)  # which has counted nothing
             second.increment()
-            with warned(self, SHARED):
+            with self.assertRaises(ContentionError):
                 self.server.crdt_merge(key, second)
 
     def test_two_readers_with_one_id_of_any_form(self) -> None:
@@ -842,7 +883,7 @@ class OneServer(unittest.TestCase):
             first.increment()
             second.increment()
             self.server.crdt_merge(style, first)
-            with self.subTest(style), warned(self, SHARED):
+            with self.subTest(style), self.assertRaises(ContentionError):
                 self.server.crdt_merge(style, second)
 
     def test_readers_that_count_nothing_merge_back(self) -> None:
@@ -857,12 +898,24 @@ class OneServer(unittest.TestCase):
             read.tags.add(f"shop.example/item/{n}")
             self.assertEqual(server.crdt_merge("k", read).total(), n + 1)
 
+    def test_two_readers_raise_a_maximum_under_an_id(self) -> None:
+        class Load(CRDTValue):
+            def __init__(self) -> None:
+                self.host, self.counts = "web-1", dict[str, int]()
+
+            def put(self, number: int) -> None:
+                self.counts[self.host] = max(number, self.counts.get(self.host, 0))
+
+            total, merge = Visits.total, Visits.merge
+
+        self.assertEqual(merge_back_concurrently(Load, self.server, self.server, lambda _: None), 3)
+
     def test_two_readers_with_one_lamport_timestamp(self) -> None:
         class Lamport(Stamped):
             def put(self, number: int) -> None:
                 self.number, self.stamp = number, (self.stamp[0] + 1, self.me)
 
-        with warned(self, SHARED):
+        with self.assertRaises(ContentionError):
             merge_back_concurrently(Lamport, self.server, self.server, lambda _: None)
 
     def test_local_state_is_stored(self) -> None:
@@ -884,7 +937,7 @@ class OneServer(unittest.TestCase):
                 for total in 8, 9:
                     increment(first)
                     self.assertEqual(s.crdt_merge(key, first).total(), total)
-                with warned(self, SHARED):
+                with self.assertRaises(ContentionError):
                     s.crdt_merge(key, second)
         other = Log("other")
         for _ in range(3):

@@ -26,10 +26,7 @@ var corrections = map[string][]correction{
 	},
 }
 
-const (
-	noTypeError  = "TypeError not raised"
-	noContention = "ContentionError not raised"
-)
+const noTypeError = "TypeError not raised"
 
 // pythonFailures are the Python tests that fail, by commit, file and name. Each failure of a test must match its expression.
 var pythonFailures = map[string]map[string]map[string]string{
@@ -37,11 +34,6 @@ var pythonFailures = map[string]map[string]map[string]string{
 	// which the comments name. The writes now warn.
 	"8aeb63b": {
 		"test_crdt_identity.py": {
-			// Two readers raise a maximum or add members under a name.
-			"test_local_state_is_stored":                  noContention,
-			"test_readers_that_count_and_merge_back":      noContention,
-			"test_two_readers_with_one_id_of_any_form":    noContention,
-			"test_two_readers_with_one_lamport_timestamp": noContention,
 			// A change keeps a cache.
 			"test_a_local_sequence_number_is_refused":           noTypeError,
 			"test_a_sequence_number_goes_on_under_a_new_id":     noTypeError,
@@ -50,10 +42,6 @@ var pythonFailures = map[string]map[string]map[string]string{
 			"test_an_own_count_that_is_kept_apart_stays_with_its_site": noTypeError,
 			"test_one_id_for_both_sites_is_refused":                    noTypeError,
 			"test_the_id_of_another_site_is_refused":                   noTypeError,
-			// 0.5.0 replaced a node_id that was data. The one that initial() names now stays until another site
-			// has counted under it, so check_laws reports sites that are given the same.
-			"test_each_style_passes":                 "'same' at more than one site",
-			"test_each_style_passes_without_observe": "'same' at more than one site",
 		},
 		"test_crdt_state.py": {
 			"test_a_class_attribute_in_place_of_state": noTypeError, // a table of rules
