@@ -252,3 +252,32 @@ func TestSitesAgreeAfterARejoin(t *testing.T) {
 		w.end()
 	})
 }
+
+// A dot of life 0 stands for all earlier ones of its site, also for those that the site has lost.
+func TestEmptySiteThatRunsAloneClaimsNothingOfItsPast(t *testing.T) {
+	for _, peers := range [][]Peer{nil, {{Site: 2, LeftBehind: true}}, {{Site: 2, LeftBehind: true, RetainsDots: true}}} {
+		w := newWorld(t, 1, 2, "k", "{k}l")
+		w.tells("1 SADD k a; 1 SET {k}l v; settle")
+		s := w.sites[0]
+		s.restoreTo(0)
+		for range 5 {
+			s.each(func(b *Book) { b.Advance(peers) })
+			w.tells("1 SADD k g")
+		}
+		w.tells("k = {a g}; {k}l = v")
+		w.finish()
+	}
+}
+
+// Lives are drawn at random, so one start in 63 has the life in which the data was written.
+func TestEmptySiteMayDrawAnEarlierLife(t *testing.T) {
+	w := newWorld(t, 1, 2, "k")
+	w.shardsMin = 3
+	s := w.sites[0]
+	for _, steps := range []string{"1 SADD k a; settle", "1 SADD k g; 1 SREM k g; k = {a}"} {
+		s.lives = 0
+		s.restoreTo(0)
+		w.tells(steps)
+	}
+	w.finish()
+}

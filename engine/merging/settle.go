@@ -37,20 +37,18 @@ func (b *Book) Advance(peers []Peer) {
 	}
 	reports, quiet := make([]ledger.Report, len(peers)), true
 	for _, p := range b.mine {
-		if p.writer.Life() == 0 && p.horizon.Settled.Covers(p.seen) && p.progress.Closed.Covers(p.seen.Of(b.site)) {
+		if p.writer.Life() != 0 && b.hasAllOwnChanges(p, peers) {
+			b.beginLifeZero(p)
+		}
+		if p.horizon.Settled.Covers(p.seen) && p.progress.Closed.Covers(p.seen.Of(b.site)) {
 			continue
 		}
-		sure := true // that no site has a change of this one that is lost here
 		for i, peer := range peers {
 			known := p.report(uint8(peer.Site))
 			if reports[i] = (ledger.Report{Site: uint8(peer.Site)}); known != nil {
 				reports[i] = *known
 			}
 			reports[i].LeftBehind = peer.LeftBehind && !peer.RetainsDots
-			sure = sure && (peer.LeftBehind || known != nil && p.seen.Covers(known.Seen.Of(b.site)))
-		}
-		if sure && p.writer.Life() != 0 {
-			p.begin(ledger.WriterOf(b.site, 0))
 		}
 		closed := slices.Clone(p.progress.Closed)
 		if p.progress.Advance(&p.horizon, b.site, p.seen, reports) {
@@ -66,6 +64,25 @@ func (b *Book) Advance(peers []Peer) {
 	// A sweep meets all that is not settled too, so with one at each step it would meet each note three times.
 	if b.sweepSteps++; b.sweep == nil && b.sweepWanted && (quiet || b.sweepSteps >= 3 && b.isSweepDue()) && !b.retentionDelaysSweep() {
 		b.sweep, b.sweepWanted, b.sweepSteps = new(ledgerWalk), false, 0
+	}
+}
+
+// hasAllOwnChanges reports whether all peers confirm that they have no change of this site that is lost here. A site cannot know that
+// without a peer that it has left behind, or before it is given any peers.
+func (b *Book) hasAllOwnChanges(p *partition, peers []Peer) bool {
+	return len(peers) > 0 && !slices.ContainsFunc(peers, func(peer Peer) bool {
+		known := p.report(uint8(peer.Site))
+		return known == nil || !p.seen.Covers(known.Seen.Of(b.site))
+	})
+}
+
+// beginLifeZero also takes a dot that stands for the site's other lives, so that they leave all vectors. A later start may draw
+// one of them again, after the loss of its data.
+func (b *Book) beginLifeZero(p *partition) {
+	p.begin(ledger.WriterOf(b.site, 0))
+	if slices.ContainsFunc(p.seen, func(d ledger.Dot) bool { return d.Site() == b.site && d.Writer() != p.writer }) {
+		p.nextDot(b.engine.NowMillis())
+		b.store(p)
 	}
 }
 
