@@ -188,13 +188,14 @@ func New(o Options) (*Engine, error) {
 		return nil, err
 	}
 	e := &Engine{
-		Params:   o.Params,
-		Table:    table,
-		Log:      o.Log,
-		config:   o.Config,
-		clock:    o.Clock,
-		started:  time.Now(),
-		released: make(chan struct{}), shutdown: make(chan struct{}),
+		Params:    o.Params,
+		Table:     table,
+		Log:       o.Log,
+		config:    o.Config,
+		clock:     o.Clock,
+		started:   time.Now(),
+		released:  make(chan struct{}),
+		shutdown:  make(chan struct{}),
 		stopped:   make(chan struct{}),
 		transfers: transfers{ending: make(chan struct{})},
 		retired:   shard.NewCommandCounter(len(table.all)),
