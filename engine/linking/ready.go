@@ -3,9 +3,8 @@ package linking
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"time"
-
-	"hyperkv/engine/merging"
 )
 
 // A site is not ready while it awaits its first copy from a peer that it reaches. Each desk goes through three stages.
@@ -48,13 +47,10 @@ func (s *Site) Ready() error {
 	return nil
 }
 
-// beginStages is called for a new desk, under the turn. A change of leaders does not make a node start again.
+// beginStages is called for a new desk, under the turn. A change of leaders makes a node start again only in the middle of a copy.
 func (d *Desk) beginStages(configured []int) {
-	s := d.site
-	if d.began = time.Now(); !d.book.IsBlank() {
-		s.hadData.Store(true)
-	}
-	if s.isNode && (s.hadData.Load() || s.hasStarted.Load()) {
+	d.began = time.Now()
+	if s := d.site; s.isNode && (!d.book.IsNew() || s.hasStarted.Load() && !d.book.HasSettled()) {
 		d.stage = alone
 	}
 	d.reviewStage(configured)
@@ -69,17 +65,20 @@ func (d *Desk) reviewStage(configured []int) {
 		d.unready = errCopying
 		return
 	}
-	b, hasCopy := d.book, len(configured) == 0
-	waits := d.stage == starting && (!d.site.hadData.Load() || time.Since(d.began) < startPatience)
+	b := d.book
+	hasCopy := slices.ContainsFunc(configured, b.HasCopyOf)
+	hasData := (hasCopy || len(configured) == 0) && b.HasSettled()
+	waits := d.stage == starting && (b.IsNew() || time.Since(d.began) < startPatience)
 	for _, site := range configured {
-		if b.HasCopyOf(site) {
-			hasCopy = true
-		} else if waits && d.expectsCopy(b, site) {
+		if waits && !b.HasCopyOf(site) && d.expectsCopy(site, hasData) {
 			d.unready = fmt.Errorf("the site awaits its first copy of the data from site %d: see CRDT.STATUS", site)
 			return
 		}
 	}
-	if d.stage = alone; hasCopy && b.HasSettled() {
+	if hasCopy || hasData {
+		b.EndFirstCopy()
+	}
+	if d.stage = alone; hasData {
 		d.stage = established
 	}
 	if !d.partitions.IsEmpty() {
@@ -88,12 +87,12 @@ func (d *Desk) reviewStage(configured []int) {
 }
 
 // expectsCopy reports whether a starting desk waits for a site. One that refuses links is waited for only until another has given a copy.
-func (d *Desk) expectsCopy(b *merging.Book, site int) bool {
+func (d *Desk) expectsCopy(site int, hasData bool) bool {
 	if _, _, err := d.site.peers.reach(site); err != nil {
 		return false
 	}
 	p := d.peer(site)
-	return p.contact == untried || !p.linked.IsEmpty() || p.contact == answering && !b.HasSettled()
+	return p.contact == untried || !p.linked.IsEmpty() || p.contact == answering && !hasData
 }
 
 func (d *Desk) setContact(site int, c contact) {

@@ -33,10 +33,10 @@ func (ps *peers) wouldRetain(site int) bool {
 	return !ps.lacksMemory.Load() && (ps.counts(site) && !isCrowdedOut || ps.isNewcomer(site))
 }
 
-// isNewcomer needs mu.
+// isNewcomer needs mu. A site that was known before has been removed.
 func (ps *peers) isNewcomer(site int) bool {
-	knocked := ps.all[site].knocked
-	return !knocked.IsZero() && recent(knocked) && site != ps.site && !ps.counts(site)
+	p := &ps.all[site]
+	return !p.knocked.IsZero() && recent(p.knocked) && p.alive.IsZero() && !ps.counts(site)
 }
 
 // withRetention returns the sites that count, and the newcomers, as a Book is to treat them.

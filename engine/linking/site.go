@@ -29,10 +29,9 @@ type Site struct {
 	listeners []net.Listener
 	peers     peers
 	transfers transfers
-	// isNode says that the server is a node of a cluster. hadData says that a desk has begun with data, and hasStarted that one has left
-	// the stage starting.
-	isNode              bool
-	hadData, hasStarted atomic.Bool
+	// isNode says that the server is a node of a cluster. hasStarted says that a desk has left the stage starting.
+	isNode     bool
+	hasStarted atomic.Bool
 
 	ctx     context.Context
 	cancel  context.CancelFunc

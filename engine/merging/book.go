@@ -86,6 +86,8 @@ type partition struct {
 	// reports are the last of each site since the book was opened.
 	reports []ledger.Report
 
+	// isNew says that its shard began without data, and has yet to get its first copy.
+	isNew  bool
 	writer ledger.Writer
 	// closed are the dots behind which no run is continued.
 	closed ledger.Vector
@@ -190,7 +192,7 @@ var partitionKeys = sync.OnceValue(func() (keys *[slot.Partitions][]byte) {
 	return keys
 })
 
-// A partition is stored as version │ seen │ horizon.
+// A partition is stored as version │ seen │ horizon, and one more byte while it is new. Earlier releases ignore that byte.
 const storedVersion = 1
 
 func (b *Book) load(p *partition) (found bool, err error) {
@@ -204,13 +206,18 @@ func (b *Book) load(p *partition) (found bool, err error) {
 	}
 	p.seen = r.Vector(p.seen)
 	r.Horizon(&p.horizon)
+	p.isNew = r.More()
 	return true, r.Err()
 }
 
 // store records what is known of a partition. Dots of this site need not be: see recall.
 func (b *Book) store(p *partition) {
 	k := b.open(0, partitionKeys()[p.number], p)
-	k.put(partitionsTable, p.horizon.Append(p.seen.Append(append(k.buffer[:0], storedVersion))))
+	stored := p.horizon.Append(p.seen.Append(append(k.buffer[:0], storedVersion)))
+	if p.isNew {
+		stored = append(stored, 1)
+	}
+	k.put(partitionsTable, stored)
 }
 
 // recall finds the dots that this site has given out since its partitions were stored.
@@ -244,7 +251,9 @@ func (b *Book) adopt(fresh PartitionSet) {
 			}
 		})
 	}
+	isBlank := !slices.ContainsFunc(b.mine, func(p *partition) bool { return len(p.seen) > 0 })
 	for number := range fresh.All {
+		b.partitions[number].isNew = isBlank
 		b.store(b.partitions[number])
 	}
 	b.shard.Publish()

@@ -16,9 +16,19 @@ func (b *Book) HasCopyOf(site int) bool {
 	return len(b.mine) == 0 || copied != nil && *copied == b.owned
 }
 
-// IsBlank reports whether the Book has seen no change at all.
-func (b *Book) IsBlank() bool {
-	return !slices.ContainsFunc(b.mine, func(p *partition) bool { return len(p.seen) > 0 })
+// IsNew reports whether the shard began without data, and EndFirstCopy has not been called since. A restart or failover does not change that.
+func (b *Book) IsNew() bool {
+	return slices.ContainsFunc(b.mine, func(p *partition) bool { return p.isNew })
+}
+
+// EndFirstCopy records that the shard has its first copy, or needs none.
+func (b *Book) EndFirstCopy() {
+	for _, p := range b.mine {
+		if p.isNew {
+			p.isNew = false
+			b.store(p)
+		}
+	}
 }
 
 // HasSettled reports whether any change has settled.

@@ -281,3 +281,30 @@ func TestEmptySiteMayDrawAnEarlierLife(t *testing.T) {
 	}
 	w.finish()
 }
+
+// The sites sweep their tombstones at different times, and not all of them retain all the time.
+func TestSitesAgreeWhileTheyRetainDots(t *testing.T) {
+	eachStory(t, storyKeys, func(w *world) {
+		w.absent = []Peer{{Site: 9, LeftBehind: true, RetainsDots: true}}
+		from, busy := w.someCommands(), 1+w.random.IntN(4)
+		if w.random.IntN(5) == 0 {
+			from = documentCommands
+		}
+		for range 300 {
+			switch n := w.random.IntN(80); {
+			case n == 0:
+				w.absent[0].RetainsDots = w.random.IntN(3) > 0
+			case n < 4:
+				w.expireAll()
+				w.agree()
+			case n/10 < busy:
+				w.work(from)
+			default:
+				w.weather()
+			}
+		}
+		w.expireAll()
+		w.absent = nil
+		w.end()
+	})
+}

@@ -72,6 +72,7 @@ type world struct {
 	shardsMin int
 	// retainsDots is how sites leave others behind: see retain.go.
 	retainsDots bool
+	absent      []Peer // further peers, which never connect
 	// learnsLevels makes sites begin without the levels of the others.
 	learnsLevels bool
 	story        []string
@@ -444,7 +445,7 @@ func (s *site) tick() {
 }
 
 func (s *site) advance(sweeps bool) {
-	var peers []Peer
+	peers := slices.Clone(s.absent)
 	for _, other := range s.sites {
 		if other != s {
 			peers = append(peers, Peer{Site: other.number, LeftBehind: s.dropped[other], RetainsDots: s.retainsDots})

@@ -51,6 +51,8 @@ func TestNewSiteIsReadyWithItsFirstCopy(t *testing.T) {
 	readyz := added.startWithReadyz() // site 3 cannot be reached
 	added.await("site_peers does not name it", "CRDT.STATUS")
 	added.do("SET k0 earlier")
+	added.kill()
+	readyz = added.startWithReadyz()
 	first.fill("k", 1000)
 	first.do("SET k0 later")
 	agree(first)
@@ -171,4 +173,11 @@ func TestDotsAreRetainedForASilentSiteWhileAllHaveTheMemory(t *testing.T) {
 	b.do("CONFIG SET maxmemory 0")
 	rejoin()
 	testkit.Expect(t, silent, `1) "newer"`, "SMEMBERS", "s")
+
+	for _, s := range all[:2] { // the removed site goes on asking for links
+		testkit.Must(t, s, "CONFIG", "SET", "site_peers", peersOf(s, all[:2]))
+	}
+	a.do("SET k last")
+	agree(a, b)
+	a.await("crdt_ledger_keys_retained:0\r", "INFO", "crdt")
 }
