@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"hyperkv/internal/testkit"
 )
@@ -48,11 +49,11 @@ func TestNewSiteIsReadyWithItsFirstCopy(t *testing.T) {
 	first.fill("k", 20_000)
 	agree(first)
 
-	readyz := added.startWithReadyz() // site 3 cannot be reached
+	added.start() // site 3 cannot be reached
 	added.await("site_peers does not name it", "CRDT.STATUS")
 	added.do("SET k0 earlier")
 	added.kill()
-	readyz = added.startWithReadyz()
+	readyz := added.startWithReadyz()
 	first.fill("k", 1000)
 	first.do("SET k0 later")
 	agree(first)
@@ -148,14 +149,16 @@ func TestDotsAreRetainedForASilentSiteWhileAllHaveTheMemory(t *testing.T) {
 	a.do("SADD s old", "SET gone v")
 	agree(all...)
 	leave := func(own string) {
-		silent.do("CRDT.PAUSE 1", "CRDT.PAUSE 2", own, "DEL s")
+		silent.do("CRDT.PAUSE 1", "CRDT.PAUSE 2", own)
 		a.await("crdt_peer3:state=left-behind", "INFO", "crdt")
 	}
 	rejoin := func() {
 		silent.do("CRDT.RESUME 1", "CRDT.RESUME 2")
 		agree(all...)
 	}
-	leave("SET k earlier")
+	leave("DEL s")
+	silent.do("SET k earlier")
+	time.Sleep(2 * time.Millisecond) // timestamps have milliseconds
 	a.do("SET k later", "SADD s new", "DEL gone")
 	b.await("crdt_ledger_keys_retained:2\r", "INFO", "crdt")
 	agree(a, b)
@@ -164,6 +167,7 @@ func TestDotsAreRetainedForASilentSiteWhileAllHaveTheMemory(t *testing.T) {
 	testkit.Expect(t, silent, `1) "new"`, "SMEMBERS", "s")
 
 	leave("PING")
+	silent.do("DEL s") // without dots this needs a baseline, which a site takes once its links have ended
 	a.do("SADD s newer")
 	a.fill("k", 5000)
 	b.await("crdt_ledger_keys_retained:5001\r", "INFO", "crdt")
