@@ -44,13 +44,19 @@ func (s *Site) Ready() error {
 			return err
 		}
 	}
+	s.wasReady.Store(true)
 	return nil
 }
 
 // beginStages is called for a new desk, under the turn. A change of leaders makes a node start again only in the middle of a copy.
 func (d *Desk) beginStages(configured []int) {
 	d.began = time.Now()
-	if s := d.site; s.isNode && (!d.book.IsNew() || s.hasStarted.Load() && !d.book.HasSettled()) {
+	s := d.site
+	goesOn := s.hasStarted.Load() || s.wasReady.Load()
+	if d.book.IsNew() {
+		goesOn = s.hasStarted.Load() && !d.book.HasSettled()
+	}
+	if s.isNode && goesOn {
 		d.stage = alone
 	}
 	d.reviewStage(configured)

@@ -29,9 +29,10 @@ type Site struct {
 	listeners []net.Listener
 	peers     peers
 	transfers transfers
-	// isNode says that the server is a node of a cluster. hasStarted says that a desk has left the stage starting.
-	isNode     bool
-	hasStarted atomic.Bool
+	// isNode says that the server is a node of a cluster. hasStarted says that a desk has left the stage starting, and
+	// wasReady that Ready has returned nil, as it does on a node that leads nothing.
+	isNode               bool
+	hasStarted, wasReady atomic.Bool
 
 	ctx     context.Context
 	cancel  context.CancelFunc

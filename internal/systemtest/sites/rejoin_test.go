@@ -17,11 +17,15 @@ import (
 func (s *site) startWithReadyz(flags ...string) (readyz func() string) {
 	port := strconv.Itoa(testkit.FreePort(s.t))
 	s.start(append(flags, "--metrics-port", port)...)
+	return readyzAt(s.t, "127.0.0.1:"+port)
+}
+
+func readyzAt(t testing.TB, address string) func() string {
 	client := http.Client{Timeout: patience, Transport: &http.Transport{DisableKeepAlives: true}}
 	return func() string {
-		response, err := client.Get("http://127.0.0.1:" + port + "/readyz")
+		response, err := client.Get("http://" + address + "/readyz")
 		if err != nil {
-			s.t.Fatal(err)
+			t.Fatal(err)
 		}
 		defer response.Body.Close()
 		body, _ := io.ReadAll(response.Body) // a part of it fails the comparison
@@ -76,6 +80,23 @@ func TestNewSiteIsReadyWithItsFirstCopy(t *testing.T) {
 	first.kill()
 	added.loseVolume()
 	awaitReady(t, added.startWithReadyz())
+}
+
+func TestNodeIsReadyWithItsCopy(t *testing.T) {
+	server := newSites(t, 1)[0]
+	c := cluster{testkit.NewCluster(t, 1, "--replication-factor", "1"), t, server}
+	server.peers = "2=" + c.Host(0) + ":" + clusterSitePort
+	server.start("--peer-max-lag", "1")
+	readyz := readyzAt(t, fmt.Sprint(c.Host(0), ":", testkit.NodePort+1))
+	for i, volume := range []string{"empty", "old"} {
+		server.fill(volume, 20_000)
+		agree(server)
+		c.Start(t, 0, c.asSite()...)
+		awaitReady(t, readyz)
+		testkit.Expect(t, c.client(0), fmt.Sprint("(integer) ", 20_000*(i+1)), "DBSIZE")
+		c.agree()
+		c.Nodes[0].Stop()
+	}
 }
 
 // An application logs users in and out, and works off jobs, at each site. Site 3 serves it before, during and after its copy.
