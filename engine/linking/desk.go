@@ -146,6 +146,7 @@ func (d *Desk) keep() {
 		var reissues bool
 		_ = d.do(func(b *merging.Book) {
 			b.SetPeers(configured)
+			d.site.peers.shareLevels(b, configured)
 			if b.Tick(backlog); ticks%advanceTicks == 0 {
 				d.site.peers.lacksMemory.Store(!d.site.affordsRetention())
 				b.Advance(d.site.peers.withRetention(peers))

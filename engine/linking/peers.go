@@ -60,6 +60,8 @@ type peer struct {
 	sent, received atomic.Int64 // bytes
 	// lagMillis is how old its last change was when that arrived.
 	lagMillis atomic.Int64
+	// level is its feature level as a Book has stored it or another site has relayed it, or 0.
+	level atomic.Int32
 }
 
 var (
@@ -128,7 +130,7 @@ func (s *Site) Pause(site int, paused bool) error {
 
 // A beat is two bytes for each site that its sender names: the number, and whether it is heard. Before them stand 0 and the
 // sender's feature level, which releases without levels take for a site that does not count. In the same way, 0 and a number
-// name a site for which the sender would retain dots.
+// name a site for which the sender would retain dots. A site is named again with twice its feature level, which earlier releases read as unheard.
 func (ps *peers) beat(level int) (beat []byte) {
 	defer ps.lock()()
 	beat = append(beat, 0, byte(level))
@@ -137,6 +139,7 @@ func (ps *peers) beat(level int) (beat []byte) {
 			if beat = append(beat, byte(site), 0); recent(p.heard) {
 				beat[len(beat)-1] = 1
 			}
+			beat = append(beat, byte(site), byte(2*p.level.Load()))
 		}
 		if ps.wouldRetain(site) {
 			beat = append(beat, 0, byte(site))
@@ -180,7 +183,20 @@ func (ps *peers) hear(from int, beat []byte) {
 		if beat[1] == 1 || p.alive.IsZero() {
 			p.alive = now
 		}
+		if beat[1] > 1 {
+			p.level.Store(int32(beat[1] / 2))
+		}
 		p.named = now
+	}
+}
+
+// shareLevels exchanges the sites' feature levels with a Book, under its turn. It needs no lock.
+func (ps *peers) shareLevels(b *merging.Book, sites []int) {
+	for _, site := range sites {
+		known := &ps.all[site].level
+		if level := b.LevelOf(site, int(known.Load())); level != 0 {
+			known.Store(int32(level))
+		}
 	}
 }
 

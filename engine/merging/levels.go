@@ -18,7 +18,7 @@ import (
 // A site below documentLevel, an older site, ends a link at the first node of a document, which would stop all other keys too.
 //
 //  1. Each link says which feature level its other end has named. The Book stores that, so that a restart or a failover need not
-//     hear it again.
+//     hear it again. Until then a third site may say what the level is.
 //  2. Clients cannot write documents until every peer has named documentLevel. Documents may exist all the same: a server may have
 //     had them before it became a site, and an older site may join later.
 //  3. An older site is sent all but the nodes of documents, and digests without documents. Its vectors then claim documents that
@@ -104,6 +104,14 @@ func (b *Book) noteLevel(site, level int, partitions PartitionSet) {
 		b.storeLevels()
 	}
 	b.reviewLevels()
+}
+
+// LevelOf returns the feature level of a site, or 0. Until the site has named one, the Book takes the level that a third site has relayed.
+func (b *Book) LevelOf(site, relayed int) int {
+	if b.levels.named[site] == 0 && relayed >= documentLevel {
+		b.noteLevel(site, relayed, PartitionSet{})
+	}
+	return int(b.levels.named[site])
 }
 
 // SetPeers says which sites have to name their levels: those of site_peers. The Book keeps the slice.

@@ -131,7 +131,7 @@ func (k *key) merge(in *keyMessage, x meeting) (changed bool) {
 	}
 	var undelivered map[string][]byte
 	if was == object.Stream && is == object.Stream {
-		undelivered = k.undeliveredEntries(in)
+		undelivered = k.undeliveredEntries(in, x.missed && x.missedAll)
 	}
 	if changed = k.show(&text, was, is, wiped, deadline); is == object.JSON {
 		changed = k.mergeInside(in, x, &plan) || changed

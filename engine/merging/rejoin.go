@@ -216,7 +216,8 @@ func (m *keyMessage) keepsAny(seen ledger.Vector) bool {
 
 // undeliveredEntries returns, for each consumer group, the first entry that this site has added and lost, and that the sender's group
 // is not done with. The site's own group may have passed the entry meanwhile, and other sites leave the delivery to the entry's site.
-func (k *key) undeliveredEntries(in *keyMessage) (byGroup map[string][]byte) {
+// A site that began empty may have been the only reader, so there the entries of all sites count.
+func (k *key) undeliveredEntries(in *keyMessage, beganEmpty bool) (byGroup map[string][]byte) {
 	for i := range in.members {
 		group := &in.members[i]
 		if group.name[0] != datatype.TagGroup {
@@ -224,7 +225,8 @@ func (k *key) undeliveredEntries(in *keyMessage) (byGroup map[string][]byte) {
 		}
 		done := ledger.Greatest(group.place.Writes).Bytes
 		at := slices.IndexFunc(k.changes, func(c change) bool {
-			return datatype.IsEntryOf(c.name, k.site) && c.is.Exists && !c.was.Exists && bytes.Compare(c.name[1:], done) > 0
+			isDue := beganEmpty && c.name[0] == datatype.TagEntry || datatype.IsEntryOf(c.name, k.site)
+			return isDue && c.is.Exists && !c.was.Exists && bytes.Compare(c.name[1:], done) > 0
 		})
 		if at >= 0 {
 			if byGroup == nil {

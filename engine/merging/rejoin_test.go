@@ -133,6 +133,15 @@ func TestRejoiningSiteRewindsNoGroupAndDropsNoPendingEntry(t *testing.T) {
 	}
 }
 
+func TestEmptySiteDeliversTheBacklogOfOtherSites(t *testing.T) {
+	w := newWorld(t, 1, 3, "k")
+	w.tells("1 XADD k 5 f a; 1 XGROUP CREATE k g 0; settle")
+	w.sites[2].restoreTo(0)
+	w.tells(at("3", "XGROUP CREATE k g 0 MKSTREAM, XADD k 9 f b, XREADGROUP GROUP g c NOACK STREAMS k >"))
+	w.tells("sync; 3 XREADGROUP GROUP g c COUNT 1 STREAMS k > → [k [[5-1 [f a]]]]")
+	w.finish()
+}
+
 // A restart loses the baselines.
 func TestRestoredSiteWithoutBaselinesRemovesOnlyWhatItNames(t *testing.T) {
 	w := newWorld(t, 1, 3, "k", "{k}l", "{k}m")

@@ -99,6 +99,17 @@ func TestNodeIsReadyWithItsCopy(t *testing.T) {
 	}
 }
 
+func TestEmptySiteWritesDocumentsWhileAnotherIsDown(t *testing.T) {
+	all := startSites(t, 3)
+	all[0].await("OK", "JSON.SET", "d", "$", "{}")
+	agree(all...)
+	all[1].kill()
+	all[2].loseVolume()
+	all[2].start()
+	all[2].await("OK", "JSON.SET", "d", "$.n", "1")
+	all[0].await(`{"n":1}`, "JSON.GET", "d")
+}
+
 // An application logs users in and out, and works off jobs, at each site. Site 3 serves it before, during and after its copy.
 func TestApplicationSurvivesAnEmptyVolume(t *testing.T) {
 	for _, others := range []string{"today", "last release"} {
