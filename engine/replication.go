@@ -59,6 +59,8 @@ type ReplicaWishes struct {
 	SnapshotOnly, WithoutKeys bool
 	// Partial: it takes a cluster's snapshot even if some groups have no leader.
 	Partial bool
+	// Ledger: it takes the CRDT metadata with the snapshot of a cluster that is a site.
+	Ledger bool
 	// ShownAsPrimary: CLUSTER NODES has shown this node to the session as a primary. ShownSlots are the node's slots in
 	// the first such reply, as in "0-99 200-299".
 	ShownAsPrimary bool

@@ -45,8 +45,9 @@ const (
 
 // BackupOptions say how a backup is taken, and where it goes.
 type BackupOptions struct {
-	// Native and Fields are those of snapshot.Options.
+	// Native, Ledger and Fields are those of snapshot.Options. Leaders of 0.5.0 and older leave the ledger out.
 	Native bool
+	Ledger bool
 	Fields rdb.Type
 	// Partial lets the backup go on without the leaders of some groups, and while slots move: see backuppartial.go. It
 	// needs Native.
@@ -154,7 +155,7 @@ func (b *backup) take(ctx context.Context) (begun bool, err error) {
 	var parts sync.WaitGroup
 	// One after the other and in one order, so that two backups cannot wait for each other.
 	for _, id := range slices.Sorted(maps.Keys(leads)) {
-		wish := backupPart{For: b.node.ID(), Number: b.number, Epoch: t.Epoch, Groups: leads[id], Native: b.Native, Fields: b.Fields}
+		wish := backupPart{For: b.node.ID(), Number: b.number, Epoch: t.Epoch, Groups: leads[id], Native: b.Native, Ledger: b.Ledger, Fields: b.Fields}
 		parts.Go(func() {
 			if _, err := node.Ask[struct{}](b.attempt, b.node, id, kind, wish); err != nil {
 				fail(err)

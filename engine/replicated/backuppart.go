@@ -23,6 +23,7 @@ type backupPart struct {
 	Epoch  uint64   `json:"epoch"` // of the topology that says which group has each slot
 	Groups []int    `json:"groups"`
 	Native bool     `json:"native"`
+	Ledger bool     `json:"ledger,omitempty"`
 	Fields rdb.Type `json:"fields"`
 }
 
@@ -59,7 +60,8 @@ func (d *Dataset) answerBackup(ctx context.Context, wish backupPart) (none struc
 		return none, err
 	}
 	cut := snapshot.Begin(d.engine, snapshot.Options{
-		Native: wish.Native, Fields: wish.Fields, Reuse: true, Shards: shards, Waits: true, AtCut: func(c *shard.Call) { err = p.hold(c) },
+		Native: wish.Native, Ledger: wish.Ledger, Fields: wish.Fields, Reuse: true, Shards: shards,
+		Waits: true, AtCut: func(c *shard.Call) { err = p.hold(c) },
 	})
 	if err == nil {
 		err = p.confirm()

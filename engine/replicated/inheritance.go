@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"sync"
 
@@ -25,6 +26,13 @@ import (
 //	recover in a scratch engine ─► Intake of all slots ─► the topology has no heir ─► set the files aside
 //
 // After a crash the topology says whether all of it is done again, or only the last step.
+
+// inheritsAsSite reports whether a site waits for its heir's data. Meanwhile it has no links and records nothing, since it would send
+// the Intake's FLUSHALL and old values to other sites. Then it goes on with the heir's ledger, or adopts the keys if there is none.
+// Nodes of 0.5.0 do record, so all nodes do unless they have the same version.
+func inheritsAsSite(t *topology.Topology) bool {
+	return t.Heir != "" && t.Site.ID != 0 && !slices.ContainsFunc(t.Nodes, func(n topology.Node) bool { return n.Version != t.Nodes[0].Version })
+}
 
 // checkInheritance says why the data directory does not go with the first topology that the node adopts.
 func (d *Dataset) checkInheritance(t *topology.Topology) error {
@@ -71,7 +79,13 @@ func (d *Dataset) changeAtLast(change func(*topology.Topology)) error {
 
 func (d *Dataset) bringData() error {
 	d.log.Info("bringing the data of a single server into the cluster")
-	e, settings, err := d.newScratch()
+	site := 0
+	if t := d.topology.Load(); inheritsAsSite(t) {
+		if hasLedger, _ := durable.OfSite(d.o.Config.DataDir); hasLedger { // Play reports the error
+			site = t.Site.ID
+		}
+	}
+	e, settings, err := d.newScratchOfSite(site)
 	if err != nil {
 		return err
 	}
@@ -97,11 +111,11 @@ func (d *Dataset) bringData() error {
 		return nil
 	}
 	if err == nil {
-		in.level = level
+		in.level, in.takesLedger = level, site != 0
 		err = in.raiseLevel(d.ctx)
 	}
 	if err == nil {
-		_, err = snapshot.Take(d.ctx, e, snapshot.Options{Native: true, Reuse: true}, &blockLoader{to: in})
+		_, err = snapshot.Take(d.ctx, e, snapshot.Options{Native: true, Ledger: in.takesLedger, Reuse: true}, &blockLoader{to: in})
 	}
 	if err == nil {
 		err = in.Loaded(d.ctx)
@@ -122,8 +136,10 @@ func (d *Dataset) bringData() error {
 var errInherited = errors.New("the cluster has the data already")
 
 // newScratch makes an engine of a single server, in which nothing expires.
-func (d *Dataset) newScratch() (*engine.Engine, *config.Config, error) {
-	c, err := config.FromMap(map[string]string{"data_dir": d.o.Config.DataDir, "databases": strconv.Itoa(d.o.Config.Databases)})
+func (d *Dataset) newScratch() (*engine.Engine, *config.Config, error) { return d.newScratchOfSite(0) }
+
+func (d *Dataset) newScratchOfSite(site int) (*engine.Engine, *config.Config, error) {
+	c, err := config.FromMap(map[string]string{"data_dir": d.o.Config.DataDir, "databases": strconv.Itoa(d.o.Config.Databases), "site_id": strconv.Itoa(site)})
 	if err != nil {
 		return nil, nil, err
 	}

@@ -38,6 +38,8 @@ type Intake struct {
 	messages []published
 	leftOut  []error
 	scratch  *engine.Engine // for commands over several groups; nil before the first
+	// takesLedger says that the keys come with their CRDT metadata: see inheritsAsSite.
+	takesLedger bool
 }
 
 // AllSlots are those of a server that is no node of a cluster.

@@ -8,6 +8,7 @@ import (
 
 	"hyperkv/internal/rdb"
 	"hyperkv/internal/slot"
+	"hyperkv/shard"
 )
 
 // loadBytes is how large a parcel of keys becomes, and so how long its shard serves nobody else.
@@ -61,6 +62,9 @@ func restoring(k *rdb.Key, payload []byte) [][]byte {
 
 // admits says why a key is none of the Intake's.
 func (in *Intake) admits(database int, key []byte) error {
+	if in.takesLedger {
+		database = shard.DatabasesFor(database) - 1
+	}
 	if databases := in.d.o.Config.Databases; database < 0 || database >= databases {
 		return fmt.Errorf("it is in database %d, and there are %d (databases)", database, databases)
 	}

@@ -42,7 +42,7 @@ func (s *state) wantedTask() (task scribeTask, site topology.Site) {
 		return task, site
 	}
 	task = scribeTask{lead: l, site: site}
-	if t.Epoch < s.fence.Epoch || s.isHeld(t) {
+	if t.Epoch < s.fence.Epoch || s.isHeld(t) || inheritsAsSite(t) {
 		return task, site
 	}
 	for _, r := range t.SlotsOf(s.group) {

@@ -211,6 +211,7 @@ func replConf(c *engine.Context) error {
 			wishes.PSYNC2 = wishes.PSYNC2 || resp.WordIs(value, "PSYNC2")
 			wishes.Native = wishes.Native || resp.WordIs(value, "HYPERKV")
 			wishes.Partial = wishes.Partial || resp.WordIs(value, "HYPERKV-PARTIAL")
+			wishes.Ledger = wishes.Ledger || resp.WordIs(value, "HYPERKV-CRDT")
 			wishes.Modern = wishes.Modern || resp.WordIs(value, "RDB-CHANNEL-REPL")
 		case resp.WordIs(option, "ACK"):
 			acknowledged(c, value, c.Args[i+2:])

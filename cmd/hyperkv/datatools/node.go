@@ -21,6 +21,7 @@ import (
 	"hyperkv/persist/datadir"
 	"hyperkv/persist/disk"
 	snapshots "hyperkv/persist/snapshot"
+	"hyperkv/shard"
 )
 
 // RefuseNode is an error for the data directory of a cluster's node, which is no dataset.
@@ -84,6 +85,10 @@ func (s *Source) saveNode(ctx context.Context, node *datadir.Holder, folder stri
 func (s *Source) saveCluster(ctx context.Context, node *client.Conn, folder string) (gaps Gaps, err error) {
 	s.Meter.Begin("receiving the cluster's data", 0)
 	node.SetPatience(clusterPatience)
+	// Without its CRDT metadata, a restored site would send all its old values to the other sites as new writes.
+	if _, err := node.Do("REPLCONF", "capa", "hyperkv-crdt"); err != nil {
+		return gaps, fmt.Errorf("REPLCONF: %w", err)
+	}
 	err = writeSnapshot(s.Meter, s.Dir, folder, func(t migrate.Target) (err error) {
 		if s.Partial {
 			gaps.Missing, gaps.Unconfirmed, err = migrate.CopyPartial(ctx, node, t)
@@ -137,6 +142,9 @@ type snapshotTarget struct {
 const blockBytes = 64 << 10
 
 func (t *snapshotTarget) Key(k *rdb.Key, raw []byte) error {
+	if k.Database >= shard.LedgerFirst {
+		t.file.SetByPartition()
+	}
 	t.meter.AddKeys(1)
 	t.meter.Add(int64(len(k.Name) + len(raw)))
 	if t.keys++; t.keys == 1 || k.Database != t.database {

@@ -39,6 +39,7 @@ var (
 // The values of replication.Wishes.Subset.
 const (
 	subsetPartial = "partial" // all that can be had while groups have no leader
+	subsetLedger  = "ledger"  // all keys, and the CRDT metadata of a site
 	subsetSlots   = "slots "  // followed by engine.ReplicaWishes.ShownSlots
 )
 
@@ -54,6 +55,7 @@ func (h *clusterHost) SnapshotSubset(ctx context.Context, subset string, d repli
 		begun, h.fields = true, fields
 		atCut()
 	}}
+	o.Ledger = subset == subsetLedger
 	if ranges, only := strings.CutPrefix(subset, subsetSlots); only {
 		o.Slots = []slot.Range{} // a primary may have none
 		for text := range strings.FieldsSeq(ranges) {

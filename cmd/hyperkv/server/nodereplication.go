@@ -45,6 +45,8 @@ func (r nodeReplicator) Serve(s *engine.Session, w engine.ReplicaWishes) (engine
 		return nil, errNoStream
 	case w.Partial && w.Native:
 		subset = subsetPartial
+	case w.Ledger && w.Native:
+		subset = subsetLedger
 	}
 	return r.serveSubset(s, w, subset)
 }

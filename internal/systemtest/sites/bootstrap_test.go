@@ -1,0 +1,90 @@
+package sites
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+
+	"hyperkv/internal/systemtest"
+	"hyperkv/internal/testkit"
+)
+
+func writeOldValues(s *site) {
+	s.do("SET text old", "INCRBY n 10", "SET gone 1", "SADD s x y", "RPUSH jobs 1 2", "HSET h f old")
+	s.await("OK", "JSON.SET", "d", "$", "[1]")
+	s.do("JSON.ARRINSERT d $ 0 0")
+}
+
+func writeNewValues(s *site) {
+	s.do("SET text new", "INCRBY n 990", "DEL gone", "SREM s x", "LPOP jobs", "RPUSH jobs 3", "HSET h f new", "JSON.ARRPOP d $ 0")
+}
+
+func (c cluster) expectNewValues() {
+	c.client(1).await(`"new"`, "GET", "text")
+	c.agree()
+	testkit.Expect(c.t, c.server, "1) \"new\"\n2) \"1000\"\n3) (nil)", "MGET", "text", "n", "gone")
+	testkit.Expect(c.t, c.server, `1) "y"`, "SMEMBERS", "s")
+	testkit.Expect(c.t, c.server, "1) \"2\"\n2) \"3\"", "LRANGE", "jobs", "0", "-1")
+	testkit.Expect(c.t, c.server, `"new"`, "HGET", "h", "f")
+	testkit.Expect(c.t, c.server, `"[1]"`, "JSON.GET", "d")
+}
+
+func TestRestoredClusterRewindsNoOtherSite(t *testing.T) {
+	for _, form := range []string{"directory", "archive"} {
+		t.Run(form, func(t *testing.T) {
+			c := newCluster(t)
+			c.server.start()
+			c.found(c.asSite()...)
+			writeOldValues(c.server)
+			c.agree()
+			backup := filepath.Join(t.TempDir(), "backup")
+			if form == "archive" {
+				systemtest.Succeeds(t, "backup", c.Dir(1), "--to", backup)
+			} else {
+				systemtest.Succeeds(t, "backup", c.Dir(1), backup)
+			}
+			writeNewValues(c.server)
+			c.agree()
+			for i := range c.Nodes {
+				c.Kill(t, i)
+				if err := os.RemoveAll(c.Dir(i)); err != nil {
+					t.Fatal(err)
+				}
+			}
+			systemtest.Contains(t, systemtest.Succeeds(t, "restore", backup, c.Dir(0)), "the data of a site")
+			c.found(append(c.asSite(), "--cluster-shards", "3")...)
+			c.expectNewValues()
+		})
+	}
+}
+
+func TestSiteThatBecomesAClusterRewindsNoOtherSite(t *testing.T) {
+	for _, backend := range []string{"memory", "lmdb"} {
+		t.Run(backend, func(t *testing.T) {
+			c := newCluster(t, "--storage-backend", backend)
+			c.server.start()
+			c.Start(t, 0, append(c.asSite(), "--enable-clustering=no", "--join", "")...)
+			single := c.client(0)
+			writeOldValues(single)
+			agree(single, c.server)
+			single.do("CRDT.PAUSE 1", "INCRBY unsent 5")
+			c.Nodes[0].Stop()
+			writeNewValues(c.server)
+			c.found(c.asSite()...)
+			c.server.await(`"5"`, "GET", "unsent")
+			c.expectNewValues()
+		})
+	}
+}
+
+func TestClusterFromAPlainServerAddsItsKeysToTheOtherSite(t *testing.T) {
+	c := newCluster(t)
+	c.server.start()
+	c.server.fill("theirs", 1000)
+	c.Start(t, 0, "--enable-clustering=no", "--join", "")
+	c.client(0).fill("ours", 20_000)
+	c.Nodes[0].Stop()
+	c.found(c.asSite()...)
+	c.server.await("21000", "DBSIZE")
+	c.agree()
+}
