@@ -211,6 +211,8 @@ var allowed = []struct {
 	// But for the one that runs the families, which its user hands in.
 	{"internal/familykit", []string{"engine", "shard", "shard/object", "resp", "internal/..."}},
 	{"internal/arrows", nil},
+	{"internal/testkit/netns", nil},
+	{"internal/stress", nil},
 	{"internal/systemtest/...", []string{"internal/testkit"}},
 	{"examples", []string{"cmd/hyperkv/server", "internal/config", "internal/freeport"}},
 	{"python", nil},
@@ -219,7 +221,7 @@ var allowed = []struct {
 
 // forTests are imported by tests only.
 var forTests = []string{"internal/testkit", "internal/difftest", "internal/familykit", "internal/lua/luatest", "persist/disk/frail", "shard/crdt/crdttest",
-	"internal/clustertest", "internal/search/searchtest", "internal/systemtest", "bench/internal/toy"}
+	"internal/clustertest", "internal/search/searchtest", "internal/systemtest", "internal/testkit/netns", "bench/internal/toy"}
 
 // doors names for each third-party library the one package that lets it in. Tests
 // may use what they like.

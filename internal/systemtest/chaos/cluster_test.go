@@ -81,7 +81,7 @@ func newCluster(t *testing.T, s setup) *cluster {
 
 func (c *cluster) newNode(index int) *node {
 	name := testkit.NodeName(index)
-	host, enter := c.network.addHost(index)
+	host, enter := c.network.AddHost(index)
 	n := &node{t: c.t, name: name, host: host, disk: filepath.Join(c.dir, name), logPath: filepath.Join(c.dir, name+".log")}
 	n.words = slices.Concat(enter, []string{
 		cmp.Or(c.program, serverPath(c.t)), "serve", "--enable-clustering", "--node-id", name, "--host", host, "--port", clientPort, "--metrics-port", "0",
@@ -134,7 +134,7 @@ func (c *cluster) dump() {
 // heal ends all faults.
 func (c *cluster) heal() {
 	c.events.Print("heal")
-	c.network.heal()
+	c.network.Heal()
 	for _, n := range c.members {
 		n.repairDisk()
 		n.server.signal(syscall.SIGCONT)

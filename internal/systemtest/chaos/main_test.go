@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"hyperkv/internal/testkit"
+	"hyperkv/internal/testkit/netns"
 )
 
 var (
@@ -29,11 +30,7 @@ var (
 	keepAll     = flag.Bool("keep-all", false, "have runs that pass leave their files too")
 )
 
-const isolatedVariable = "HYPERKV_CHAOS_ISOLATED"
-
-// isolated says that the process has a network and mounts of its own. So nothing that it sends can leave the
-// machine, and all that it sets up ends with it.
-var isolated = os.Getenv(isolatedVariable) != ""
+var isolated = netns.Isolated
 
 func TestMain(m *testing.M) {
 	flag.Parse()
@@ -43,12 +40,8 @@ func TestMain(m *testing.M) {
 			log.Fatal(err)
 		}
 	}
-	if !isolated {
-		said, err := isolate("sh", "-ec", namespacesProbe).CombinedOutput()
-		if err == nil {
-			os.Exit(runIsolated())
-		}
-		fmt.Printf("no namespaces, so nodes run on loopback, without partitions: %v %s\n", err, said)
+	if err := netns.Isolate("-server", *server); err != nil {
+		fmt.Println("no namespaces, so nodes run on loopback, without partitions:", err)
 	}
 	m.Run()
 }
@@ -57,26 +50,6 @@ func TestMain(m *testing.M) {
 func serverPath(t testing.TB) string {
 	testkit.DependOnTree(t)
 	return *server
-}
-
-const namespacesProbe = `ip netns add probe; ip link add probe type bridge; ip link add near type veth peer name far netns probe
-ip netns exec probe nft 'add table ip probe; add chain ip probe in { type filter hook input priority 0; }'`
-
-// isolate makes a command that runs in new namespaces.
-func isolate(words ...string) *exec.Cmd {
-	cmd := command("sh", append([]string{"-ec", `mount -n -t tmpfs tmpfs /run; exec "$@"`, "sh"}, words...)...)
-	cmd.SysProcAttr.Unshareflags = syscall.CLONE_NEWNET | syscall.CLONE_NEWNS
-	return cmd
-}
-
-func runIsolated() (exitCode int) {
-	cmd := isolate(append(os.Args, "-server", *server)...)
-	cmd.Env, cmd.Stdout, cmd.Stderr = append(os.Environ(), isolatedVariable+"=1"), os.Stdout, os.Stderr
-	if err := cmd.Run(); err != nil {
-		fmt.Println(err)
-		return 1
-	}
-	return 0
 }
 
 // command makes one that does not outlive the tests.

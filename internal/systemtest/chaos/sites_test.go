@@ -57,7 +57,7 @@ func startSites(t *testing.T, counts []int) *sites {
 		w.nodes = append(w.nodes, nil)
 		for i := range count {
 			name := fmt.Sprintf("%d%c", site+1, 'a'+i)
-			host, enter := w.network.addHost(hosts)
+			host, enter := w.network.AddHost(hosts)
 			hosts++
 			n := &node{t: t, name: name, host: host, disk: filepath.Join(dir, name), logPath: filepath.Join(dir, name+".log")}
 			n.words = append(enter, serverPath(t), "serve", "--node-id", name, "--host", host, "--port", clientPort, "--metrics-port", "0", "--data-dir", n.disk,
@@ -108,13 +108,13 @@ func (w *sites) strike(r *rand.Rand) {
 		case 1: // so that a third has to pass changes on
 			w.network.drop(pick(r, allPackets, somePackets), here, w.nodes[(site+1)%len(w.nodes)])
 		case 2:
-			w.network.heal()
+			w.network.Heal()
 		default:
 			w.t.Logf("%v is killed", n)
 			n.start()
 		}
 	}
-	w.network.heal()
+	w.network.Heal()
 }
 
 // awaitAgreement waits until all sites lead all partitions, have the same, and have settled it.
