@@ -175,6 +175,11 @@ bench-disk: export GOFLAGS += -buildvcs=auto
 bench-disk: build
 	$(BIN) bench --sweep --disk --test-time 100ms --out bench/DISK.md
 
+# Random stories of set-ups, applications and events: see docs/stress.md.
+.PHONY: stress
+stress: $(if $(STRESS_BINARY),,build)
+	cd internal/stress && $(GO) test -tags $(LMDB_TAG) -run '^TestStories$$' -timeout 0 -binary "$(abspath $(or $(STRESS_BINARY),$(BIN)))" $(STRESS)
+
 FUZZTIME ?= 10m
 # Random commands against redis-server until FUZZTIME is over.
 fuzz:

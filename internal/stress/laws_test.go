@@ -1,0 +1,112 @@
+//go:build linux
+
+package stress
+
+import (
+	"fmt"
+	"slices"
+)
+
+// A symptom is one way to break a law, and begins with the law's number.
+type symptom string
+
+const (
+	// 1. Nothing vanishes. What was acknowledged stays until a client removes it, it expires, or the server is full and may evict.
+	vanished symptom = "1/vanished"
+	damaged  symptom = "1/damaged"
+
+	// 2. Nothing returns. Copies, sites, restores and indexes agree in the end.
+	returned       symptom = "2/returned"
+	deliveredTwice symptom = "2/delivered-twice"
+	copiesDiffer   symptom = "2/copies-differ"
+	indexDiffers   symptom = "2/index-differs"
+
+	// 3. It fits.
+	memoryExceeded symptom = "3/memory"
+	diskExceeded   symptom = "3/disk"
+
+	// 4. It serves. A server that says it is ready answers a bystander, and has its data.
+	refusesBystander symptom = "4/refuses"
+	delaysBystander  symptom = "4/delays"
+	lacksData        symptom = "4/lacks-data"
+	exited           symptom = "4/exited"
+	crashed          symptom = "4/crashed"
+
+	// 5. It recovers, without a restart. Deleting works, and gives back what the data took. SIGTERM ends it.
+	staysDown       symptom = "5/stays-down"
+	cannotDelete    symptom = "5/cannot-delete"
+	keepsMemory     symptom = "5/keeps-memory"
+	keepsTombstones symptom = "5/keeps-tombstones"
+	keepsDisk       symptom = "5/keeps-disk"
+	toolFails       symptom = "5/tool-fails"
+	ignoresSIGTERM  symptom = "5/ignores-sigterm"
+
+	// 6. Cost follows the request, not the data beside it.
+	costly symptom = "6/costly"
+
+	// vacuous says that the applications did too little for the laws to mean anything.
+	vacuous symptom = "0/vacuous"
+)
+
+const anonymousBytesMax = memoryBytes*5/4 + 48*mib
+
+// diskBytesMax is what production.md and storage.md advise for a dataset, and a quarter more for heavy writes.
+func diskBytesMax(s story, dataBytes int64) int64 {
+	if s.has("backend") {
+		return (9*dataBytes + 256*mib) * 5 / 4
+	}
+	return (6*min(dataBytes, memoryBytes) + 256*mib) * 5 / 4
+}
+
+// An exception is a sentence of the manual that limits a law. One with a symptom excuses that symptom in the stories that meet
+// its conditions. Any other puts the writes of a span of time in doubt, or excuses one exit.
+type exception struct {
+	symptom        symptom
+	in             string
+	page, sentence string
+}
+
+const (
+	unsaved = iota
+	unreplicated
+	flushed
+	resynchronized
+	exitOnFullDisk
+)
+
+var exceptions = []exception{
+	unsaved:        {"", "", "eviction.md", "If the cache may restart empty, add `--appendonly no`"},
+	unreplicated:   {"", "", "sites.md", "Replication is asynchronous"},
+	flushed:        {"", "", "sites.md", "like DEL of each key"},
+	resynchronized: {"", "", "replication.md", "Each full resync replaces the keys in the primary's slots"},
+	exitOnFullDisk: {"", "volume always|nodes", "durability.md", "a running server exits instead"},
+
+	{deliveredTwice, "sites queue|workers", "sites.md", "both may return the same element"},
+	{deliveredTwice, "sites orders", "sites.md", "delivered at its origin site, and possibly at others"},
+	{keepsDisk, "lmdb", "storage.md", "file never shrinks"},
+}
+
+// A finding is a symptom with what was seen.
+type finding struct {
+	symptom symptom
+	seen    string
+}
+
+// report keeps the first finding of each symptom. Any goroutine may call it.
+func (w *world) report(s symptom, format string, args ...any) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if !w.excuses(s) && !hasSymptom(w.findings, s) {
+		f := finding{s, fmt.Sprintf("%.400s", fmt.Sprintf(format, args...))}
+		w.findings = append(w.findings, f)
+		w.history.Println("FINDING", f.symptom, f.seen)
+	}
+}
+
+func (s story) excuses(found symptom) bool {
+	return slices.ContainsFunc(exceptions, func(e exception) bool { return e.symptom == found && s.has(e.in) })
+}
+
+func hasSymptom(findings []finding, s symptom) bool {
+	return slices.ContainsFunc(findings, func(f finding) bool { return f.symptom == s })
+}

@@ -1,0 +1,108 @@
+//go:build linux
+
+package stress
+
+import "strings"
+
+const (
+	kib = 1 << 10
+	mib = 1 << 20
+
+	// memoryBytes is every server's max_memory: the least for which law 3 holds, and so the quickest to fill.
+	memoryBytes    = 128 * mib
+	quotaBytes     = 96 * mib
+	tightDiskBytes = 128 * mib
+	fewConnections = 100
+)
+
+// lists are drawn in this order, so an entry needs only entries of earlier lists.
+var lists = []*list{
+	{"setup", 1, 1, []*entry{
+		{name: "single", weight: 3},
+		{name: "replica", traits: "replicated links"},
+		{name: "redis-replica", traits: "replicated links", weight: 0.5},
+		{name: "cluster", traits: "nodes slots links", weight: 3},
+		{name: "cross-slot", traits: "nodes links"},
+		{name: "two-sites", traits: "sites links", favours: "empty-volume add-site"},
+		{name: "three-sites", traits: "sites links", weight: 2, favours: "empty-volume old-volume loss firewall"},
+		{name: "cluster-site", traits: "nodes slots sites links"},
+	}},
+	{"backend", 1, 1, []*entry{
+		{name: "memory", weight: 3},
+		{name: "lmdb", traits: "backend", flags: "--storage-backend lmdb", favours: "400%"},
+		{name: "rocksdb", traits: "backend", flags: "--storage-backend rocksdb", favours: "400%"},
+	}},
+	{"policy", 1, 1, policies()},
+	{"full", 1, 1, []*entry{
+		{name: "refuse"},
+		{name: "evict", needs: "backend evicting", flags: "--storage-when-full evict", weight: 4, favours: "indexed"},
+	}},
+	{"persistence", 1, 1, []*entry{
+		{name: "everysec", traits: "aof", weight: 4},
+		{name: "always", traits: "aof", flags: "--aof-fsync-policy always"},
+		{name: "snapshots", needs: "!nodes !sites", flags: "--disable-aof"},
+		{name: "neither", needs: "!nodes !sites memory", flags: "--disable-aof --disable-snapshots"},
+	}},
+	{"shards", 1, 1, []*entry{
+		{name: "2", number: 2}, {name: "1", number: 1, weight: 0.5}, {name: "8", number: 8, weight: 2}, {name: "64", number: 64, weight: 0.5},
+	}},
+	{"disk", 1, 1, []*entry{
+		{name: "large", weight: 2},
+		{name: "advised", traits: "volume"},
+		{name: "tight", traits: "volume", needs: "backend", favours: "bulky"},
+	}},
+	{"limits", 0, 1, []*entry{
+		{name: "tenant"},
+		{name: "few-connections", favours: "workers"},
+		{name: "short-patience", needs: "nodes|sites", flags: "--peer-max-lag 2 --cluster-replace-after 3", favours: "loss"},
+	}},
+	// The traits of an application include the types that it stores.
+	{"apps", 1, 2, []*entry{
+		{name: "loader", traits: "string", start: newLoader},
+		{name: "sessions", traits: "string", start: newSessions},
+		{name: "queue", traits: "list", start: newQueue, weight: 2},
+		{name: "workers", traits: "list", start: newWorkers},
+		{name: "orders", traits: "stream", start: newOrders},
+		{name: "presence", traits: "set", start: newPresence},
+		{name: "leaderboard", traits: "zset", start: newLeaderboard},
+		{name: "carts", traits: "hash", start: newCarts},
+		{name: "counters", traits: "string", start: newCounters, weight: 0.5},
+		{name: "bank", traits: "string", start: newBank, weight: 0.5},
+		{name: "chat", start: newChat, weight: 0.3},
+		{name: "articles", traits: "hash indexed", start: newArticles},
+		{name: "embeddings", traits: "hash indexed", start: newEmbeddings},
+		{name: "products", traits: "ReJSON-RL indexed", start: newProducts, needs: "!redis-replica"},
+	}},
+	{"value", 1, 1, []*entry{
+		{name: "1KB", number: 1000},
+		{name: "10B", number: 10, weight: 0.5},
+		{name: "100B", number: 100, weight: 0.5},
+		{name: "10KB", number: 10_000, traits: "bulky"},
+		{name: "100KB", number: 100_000, traits: "bulky"},
+		{name: "1MiB", number: mib, traits: "bulky", weight: 0.5},
+	}},
+	{"collections", 1, 1, []*entry{{name: "some", number: 200}, {name: "few", number: 3}, {name: "many", number: 5000}}},
+	{"tags", 1, 1, []*entry{{name: "spread", weight: 2}, {name: "hot"}}},
+	{"fill", 1, 1, []*entry{{name: "10%", number: 10}, {name: "40%", number: 40}, {name: "100%", number: 100}, {name: "400%", number: 400}}},
+	{"events", 1, 4, events},
+	{"then", 0, 2, []*entry{
+		{name: "refill", weight: 3},
+		{name: "restart", needs: "!neither"},
+		{name: "restore", needs: "!tight"},
+		{name: "export"},
+	}},
+}
+
+func policies() []*entry {
+	all := []*entry{{name: "noeviction", weight: 9}}
+	for _, name := range strings.Fields("lru lfu random lrm arc ttl") {
+		all = append(all, &entry{name: "volatile-" + name, traits: "evicting", weight: 0.3, favours: "sessions"})
+		if name != "ttl" {
+			all = append(all, &entry{name: "allkeys-" + name, traits: "evicting allkeys", weight: 1.4})
+		}
+	}
+	for _, e := range all {
+		e.flags = "--eviction-policy " + e.name
+	}
+	return all
+}

@@ -1,0 +1,119 @@
+//go:build linux
+
+package stress
+
+import (
+	"cmp"
+	"flag"
+	"fmt"
+	"log"
+	"maps"
+	"math/rand/v2"
+	"os"
+	"slices"
+	"sync"
+	"testing"
+	"time"
+
+	"hyperkv/internal/testkit"
+	"hyperkv/internal/testkit/netns"
+)
+
+var (
+	binary     = flag.String("binary", "", "the absolute path of the hyperkv to test; without it no story is played")
+	length     = flag.Duration("time", 10*time.Minute, "for how long new stories begin")
+	seed       = flag.Uint64("seed", 0, "the seed from which the stories are drawn; 0 is any")
+	oneStory   = flag.String("story", "", "a story to play instead")
+	only       = flag.String("only", "", `conditions for the stories, such as "nodes lmdb|rocksdb !tight"`)
+	atOnce     = flag.Int("at-once", 2, "how many stories are played side by side")
+	shrinkTime = flag.Duration("shrink", 5*time.Minute, "for how long the first story that fails is shrunk")
+	patience   = flag.Duration("patience", testkit.Patience, "how long a server may take for what must happen in the end")
+	keep       = flag.String("keep", os.TempDir(), "where stories have their files, and failed ones leave their logs")
+)
+
+func TestMain(m *testing.M) {
+	if flag.Parse(); *binary != "" {
+		if err := netns.Isolate(); err != nil {
+			log.Fatal("stories need root, ip and nft: ", err)
+		}
+	}
+	m.Run()
+}
+
+// results are those of a run. Safe for concurrent use.
+type results struct {
+	mu             sync.Mutex
+	played, failed int
+	symptoms       map[symptom]int
+	first          story
+	firstSymptom   symptom
+}
+
+func (r *results) play(t *testing.T, s story) {
+	began := time.Now()
+	findings, dir := play(t, s)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.played++; len(findings) == 0 {
+		fmt.Printf("ok   %3.0fs %v\n", time.Since(began).Seconds(), s)
+		return
+	}
+	fmt.Printf("FAIL %3.0fs %v\n     logs: %s\n", time.Since(began).Seconds(), s, dir)
+	for _, f := range findings {
+		fmt.Printf("     %s: %s\n", f.symptom, f.seen)
+		r.symptoms[f.symptom]++
+	}
+	if r.failed++; r.failed == 1 {
+		r.first, r.firstSymptom = s, findings[0].symptom
+	}
+}
+
+func TestStories(t *testing.T) {
+	if *binary == "" {
+		t.Skip("runs in make stress")
+	}
+	r := &results{symptoms: map[symptom]int{}}
+	if *oneStory == "" {
+		r.playDrawn(t)
+	} else if s, err := parseStory(*oneStory); err != nil {
+		t.Fatal(err)
+	} else {
+		r.play(t, s)
+	}
+	fmt.Printf("%d of %d stories failed\n", r.failed, r.played)
+	for _, s := range slices.Sorted(maps.Keys(r.symptoms)) {
+		t.Errorf("%s in %d", s, r.symptoms[s])
+	}
+	if deadline := time.Now().Add(*shrinkTime); r.failed > 0 && *shrinkTime > 0 {
+		t.Error(r.firstSymptom, "needs no more than:", shrink(r.first, func(s story) bool {
+			if time.Now().After(deadline) {
+				return false
+			}
+			findings, _ := play(t, s)
+			return hasSymptom(findings, r.firstSymptom)
+		}))
+	}
+}
+
+func (r *results) playDrawn(t *testing.T) {
+	first := cmp.Or(*seed, rand.Uint64N(1_000_000_000))
+	fmt.Println("drawing stories with -seed", first)
+	g, places := newGenerator(first), make(chan struct{}, max(*atOnce, 1))
+	var playing sync.WaitGroup
+	for deadline := time.Now().Add(*length); ; {
+		if places <- struct{}{}; time.Now().After(deadline) {
+			break
+		}
+		s, found := g.next(*only)
+		if !found {
+			t.Errorf("no story has %q", *only)
+			break
+		}
+		playing.Go(func() {
+			r.play(t, s)
+			<-places
+		})
+	}
+	playing.Wait()
+	fmt.Println(len(g.met), "pairs of entries have met")
+}

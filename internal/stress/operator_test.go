@@ -1,0 +1,154 @@
+//go:build linux
+
+package stress
+
+import (
+	"path/filepath"
+	"strings"
+	"time"
+)
+
+// The events here are an operator's tasks, as the manual describes them. Other events may make a task fail, which breaks no law.
+
+// tell sends a command until the server takes it, and does not wait for that. Commands for one server keep their order.
+func (w *world) tell(s *server, words ...string) {
+	earlier, done := s.told, make(chan struct{})
+	s.told = done
+	w.operators.Go(func() {
+		defer close(done)
+		if earlier != nil {
+			<-earlier
+		}
+		for deadline := time.Now().Add(*patience); !s.isLost.Load() && time.Now().Before(deadline); time.Sleep(100 * time.Millisecond) {
+			if r := s.ask(words...); r.err == nil || strings.HasPrefix(r.Text(), "ERR") && !strings.Contains(r.Text(), "max number") || r.lacksIndex() || r.saysFull() {
+				w.history.Println(s, words, r.Value)
+				return
+			}
+		}
+	})
+}
+
+func send(words ...string) func(*world, *server) func() {
+	return func(w *world, s *server) func() {
+		w.tell(s.writable(), words...)
+		return nil
+	}
+}
+
+func (s *server) writable() *server {
+	if s.primary != nil {
+		return s.primary
+	}
+	return s
+}
+
+func backup(w *world, s *server) func() {
+	w.operators.Go(func() { _ = w.tool("backup", s.writable().dataDir(), "--to", filepath.Join(w.dir, "disks", "archive")) })
+	return nil
+}
+
+func flush(w *world, s *server) func() {
+	end := w.doubt(flushed, nil, 0)
+	w.operators.Go(func() {
+		sent, r := w.now(), s.writable().ask("FLUSHALL")
+		if w.history.Println(s, "FLUSHALL", r.err); r.err == nil && !w.has("sites disaster") { // such a site may lack its own writes
+			w.noteFlush(write{s.site.number, sent, w.now()})
+		}
+		if r.err == nil || r.isRefusal() {
+			end()
+		}
+	})
+	return nil
+}
+
+func alterIndex(w *world, s *server) func() {
+	for _, l := range w.workloads {
+		if l.query != nil {
+			w.tell(s.writable(), "FT.ALTER", l.name, "SCHEMA", "ADD", "$.colour", "AS", "colour", "TAG")
+		}
+	}
+	return nil
+}
+
+// upgrade is for a server that has begun with the last release.
+func upgrade(w *world, s *server) func() {
+	if !s.isRedis {
+		s.program = *binary
+	}
+	return stop(w, s)
+}
+
+func (w *world) announcePeers() {
+	for _, s := range w.members() {
+		if w.has("sites") {
+			w.tell(s, "CONFIG", "SET", "site_peers", w.peersOf(s.site))
+		}
+	}
+}
+
+func addSite(w *world, _ *server) func() {
+	w.startWorkers(w.addSite().servers[0])
+	return w.announcePeers
+}
+
+func pauseLink(w *world, s *server) func() {
+	tellOthers := func(name string) {
+		for _, other := range w.members() {
+			if other.site != s.site {
+				w.tell(other, name, itoa(s.site.number))
+			}
+		}
+	}
+	tellOthers("CRDT.PAUSE")
+	return func() { tellOthers("CRDT.RESUME") }
+}
+
+// nodeFor returns the server if it is a node, and otherwise the first node.
+func (w *world) nodeFor(s *server) *server {
+	if s.site.isCluster {
+		return s
+	}
+	return w.servers[0]
+}
+
+// clusterTool does not wait for the operation: interrupting the tool does not cancel that.
+func (w *world) clusterTool(words ...string) {
+	words = append(words, "--host", w.members()[0].host, "--port", clientPort)
+	w.operators.Go(func() { _ = w.toolWithin(10*time.Second, append([]string{"cluster"}, words...)...) })
+}
+
+func addNode(w *world, _ *server) func() {
+	w.startWorkers(w.addServer(w.sites[0]))
+	return w.announcePeers
+}
+
+func drain(w *world, s *server) func() {
+	w.clusterTool("drain", w.nodeFor(s).name)
+	return func() { w.clusterTool("drain", w.nodeFor(s).name, "--undo") }
+}
+
+func transfer(w *world, s *server) func() {
+	w.clusterTool("transfer", w.nodeFor(s).name)
+	return func() { w.clusterTool("transfer", "auto") }
+}
+
+func reshard(w *world, _ *server) func() {
+	w.clusterTool("reshard", itoa(w.number("shards")*3/4))
+	return nil
+}
+
+// follow lets a node replicate another server until the cutover.
+func follow(w *world, s *server) func() {
+	end := w.doubt(resynchronized, nil, 0)
+	w.tell(s, "REPLICAOF", w.addServer(nil).host, clientPort)
+	return func() {
+		for _, node := range w.members() {
+			w.tell(node, "REPLICAOF", "NO", "ONE")
+		}
+		cutOver := s.told
+		w.operators.Go(func() {
+			<-cutOver
+			end()
+		})
+	}
+}

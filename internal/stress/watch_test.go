@@ -1,0 +1,132 @@
+//go:build linux
+
+package stress
+
+import (
+	"syscall"
+	"time"
+)
+
+const (
+	// calmAfter is how long servers have to find each other after a disturbance.
+	calmAfter = 3 * time.Second
+	// A ready server may refuse a bystander so often in a row, and spend so much CPU while the bystander waits.
+	refusalsMax   = 30
+	waitingCPUMax = 3 * time.Second
+	canaries      = 16
+)
+
+// disturb suspends law 4 until calmAfter has passed since the call of end.
+func (w *world) disturb() (end func()) {
+	w.disturbances.Add(1)
+	return func() {
+		w.disturbedAt.Store(new(time.Now()))
+		w.disturbances.Add(-1)
+	}
+}
+
+func (w *world) isCalmSince(t time.Time) bool {
+	return w.disturbances.Load() == 0 && t.Sub(*w.disturbedAt.Load()) > calmAfter
+}
+
+// peakBytes estimates the most that the applications have stored.
+func (w *world) peakBytes() (sum int64) {
+	for _, l := range w.workloads {
+		if _, _, peak := l.counts(); !l.takesNoRoom {
+			sum += l.bytesOf(peak)
+		}
+	}
+	return sum
+}
+
+func (w *world) capacityBytes() int64 {
+	if w.has("tenant") {
+		return quotaBytes
+	}
+	return memoryBytes
+}
+
+// mayHaveEvicted reports whether the policy lets keys go, and a server has really been full.
+func (w *world) mayHaveEvicted(hasTTL bool) bool {
+	mayEvict := w.has("memory|evict|tenant") && (w.has("allkeys") || hasTTL && w.has("evicting"))
+	return mayEvict && (w.wasFull.Load() || w.peakBytes() > w.capacityBytes()*6/10 || w.has("evict tight|full-disk"))
+}
+
+// watchMemory applies law 3 to the server's peak.
+func (s *server) watchMemory() {
+	var peak, logged int64
+	for sleep(s.world.ctx, 20*time.Millisecond) {
+		if s.isJudged.Load() {
+			peak = max(peak, s.anonymousBytes())
+		}
+		if peak > max(anonymousBytesMax, logged*5/4) {
+			logged = peak
+			s.world.history.Println(s, "has", peak/mib, "MiB")
+		}
+		if peak > 16*memoryBytes { // as its container would
+			s.signal(syscall.SIGKILL)
+			break
+		}
+	}
+	if peak > anonymousBytesMax {
+		s.world.report(memoryExceeded, "%v had %d MiB of anonymous memory, and may have %d", s, peak/mib, anonymousBytesMax/mib)
+	}
+}
+
+func (s *server) watchFullness() {
+	w, c := s.world, s.connect(s.world.ctx)
+	defer c.close()
+	for sleep(w.ctx, 100*time.Millisecond) && !w.wasFull.Load() {
+		if used, _ := numberIn(c.do("INFO", "memory").Text(), "used_memory"); used > w.capacityBytes()*8/10 { // 0 while the server is down
+			w.history.Println(s, "is full")
+			w.wasFull.Store(true)
+		}
+	}
+}
+
+func canary(number int) string { return "canary:" + itoa(number%canaries) }
+
+// standBy applies law 4, as a client behind a load balancer that connects for each request.
+func (s *server) standBy() {
+	w := s.world
+	requests := []command{nil}
+	for _, l := range w.workloads {
+		if l.query != nil {
+			requests = append(requests, l.query)
+		}
+	}
+	refusals := make([]int, len(requests))
+	for round := 0; sleep(w.ctx, 100*time.Millisecond); round++ {
+		requests[0] = command{"GET", canary(round)}
+		for i, request := range requests {
+			process, hadCanaries := s.process.Load(), w.hasCanaries.Load()
+			if process == nil || !s.isJudged.Load() || s.ready() != nil {
+				continue
+			}
+			asked, cpuBefore := time.Now(), s.cpu()
+			r := s.ask(request...)
+			cpu := s.cpu() - cpuBefore
+			if i == 0 && r.Null && hadCanaries && process == s.process.Load() && w.needsCanaries(s) {
+				w.report(lacksData, "%v is ready without %s", s, request[1])
+			}
+			if !w.isCalmSince(asked) {
+				refusals[i] = 0
+				continue
+			}
+			if cpu > waitingCPUMax {
+				w.report(delaysBystander, "%v spent %v of CPU while %q waited", s, cpu, request)
+			}
+			if refusals[i]++; r.err == nil || r.lacksIndex() {
+				refusals[i] = 0
+			} else if refusals[i] > refusalsMax {
+				w.report(refusesBystander, "%v is ready, but answers %q with: %v", s, request, r.err)
+			}
+		}
+	}
+}
+
+func (w *world) needsCanaries(at *server) bool {
+	mayBeAlone := w.has("sites empty-volume|add-site outage") // a site that reaches no peer is ready
+	written := item{added: write{at.site.number, 1, 1}}
+	return w.hasCanaries.Load() && !mayBeAlone && !w.mayHaveEvicted(false) && w.fateOf(written) == present
+}
