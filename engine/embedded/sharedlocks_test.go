@@ -125,6 +125,9 @@ func TestCommandsTakeNoProcessWideLock(t *testing.T) {
 					for command := range strings.SplitSeq(strings.ReplaceAll(workload, "#", fmt.Sprint(i)), ";") {
 						input = resp.AppendCommandString(input, strings.Fields(command)...)
 					}
+					if workload == workloads[0] && i%25 == 0 { // so that what writes do every few milliseconds counts on any machine
+						time.Sleep(12 * time.Millisecond)
+					}
 					whileLocked(locks, func() { s.Feed(input) })
 					l.Woken()
 				}

@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"sync"
+	"sync/atomic"
 
 	"hyperkv/persist/disk"
 )
@@ -18,6 +19,18 @@ type Claim struct {
 	by   Holder
 	lock *Lock // nil until the directory is ours
 	dir  string
+	// expected is what LockName should say, or nil if Usurped has to find that out.
+	expected atomic.Pointer[ownLock]
+}
+
+type ownLock struct {
+	dir, runID string
+	pid        int
+}
+
+func (o *ownLock) isUsurped() bool {
+	h := ReadHolder(o.dir)
+	return h != nil && h.PID != 0 && (h.PID != o.pid || h.RunID != o.runID)
 }
 
 // NewClaim makes one that has taken nothing yet.
@@ -96,14 +109,19 @@ func (c *Claim) Holds(name string) bool {
 }
 
 // Usurped reports whether LockName names another process, as it does in the copy of a directory that was put back.
+// Writers of all shards ask, so it takes no lock while the file is unchanged.
 func (c *Claim) Usurped() bool {
+	if own := c.expected.Load(); own != nil && !own.isUsurped() {
+		return false
+	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.lock == nil || !c.lock.said {
 		return false
 	}
-	h := ReadHolder(c.dir)
-	return h != nil && h.PID != 0 && (h.PID != c.by.PID || h.RunID != c.by.RunID)
+	own := &ownLock{c.dir, c.by.RunID, c.by.PID}
+	c.expected.Store(own)
+	return own.isUsurped()
 }
 
 // Reached says where its user is reached from now on, whether it is taken already or later.
@@ -111,6 +129,7 @@ func (c *Claim) Reached(runID string, addresses []Address) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.by.RunID, c.by.Addresses = runID, addresses
+	c.expected.Store(nil)
 	if c.lock == nil {
 		return nil
 	}
@@ -124,5 +143,6 @@ func (c *Claim) Release() {
 	if c.lock != nil {
 		c.lock.Release()
 		c.lock = nil
+		c.expected.Store(nil)
 	}
 }
