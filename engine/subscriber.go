@@ -30,6 +30,9 @@ const (
 // tables of the session and of all channels.
 const subscriptionRoom = 256
 
+// subscribedBytesFree is how much a client may subscribe to on a full server, whose workers and monitors still have to connect.
+const subscribedBytesFree = 64 << 10
+
 // Subscribe makes the session a subscriber. It changes nothing if it is one. By its loop, or by
 // the transaction that it waits for.
 func (s *Session) Subscribe(kind ChannelKind, name []byte) error {
@@ -42,6 +45,9 @@ func (s *Session) Subscribe(kind ChannelKind, name []byte) error {
 	}
 	if err := s.memory.refuseMore(int64(subscriptionRoom + len(name))); err != nil {
 		return err
+	}
+	if sub.room+len(name) > subscribedBytesFree && s.engine.outOfMemory() {
+		return resp.ErrOOM
 	}
 	added, err := s.engine.channels.add(kind, s, name)
 	if err != nil {

@@ -252,7 +252,12 @@ const longExcessBytes = 8 << 20
 // RunOn implements Job: one slice.
 func (x *eviction) RunOn(s *Shard) {
 	x.wanted.Store(false)
-	if l := s.set.limit.Load(); l.Bytes > 0 && s.set.mayEvict() && s.evictSlice(l) {
+	switch l := s.set.limit.Load(); {
+	case l.Bytes == 0 || !s.set.mayEvict():
+		if l.MaxMemory > 0 && s.tighten(l, s.looseMax(l)/2, clock.Monotonic()+upkeepSliceNanos) {
+			x.wanted.Store(true)
+		}
+	case s.evictSlice(l):
 		if s.set.Used()-l.Background > longExcessBytes {
 			s.set.LongAhead()
 		}
@@ -294,6 +299,9 @@ func (s *Shard) reviewEviction() {
 	}
 	s.publishFootprint()
 	s.reviewQuotas()
+	if l.Bytes|l.MaxMemory != 0 && s.looseBytes() > s.looseMax(l) {
+		x.call(s)
+	}
 	if l.Bytes == 0 || !s.set.mayEvict() {
 		x.paidFor = s.footprint.bytes
 		s.set.exceeded.note(false)
@@ -313,7 +321,7 @@ func (s *Shard) reviewEviction() {
 	x.evictedHere, x.evictedAll = here, all
 	used := s.set.Used()
 	s.set.exceeded.note(used > l.Bytes)
-	if used > l.Background || s.looseBytes() > s.looseMax(l) {
+	if used > l.Background {
 		x.call(s)
 	}
 }

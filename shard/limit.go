@@ -109,10 +109,14 @@ func (set *Set) commonThreshold(but *Shard) (poorest *Shard, threshold int64) {
 // Inside a unit it does nothing. False means that the command is to be refused.
 func (c *Call) MakeRoom() bool {
 	l := c.set.limit.Load()
-	return l.Bytes == 0 || c.makeRoom(l)
+	return l.Bytes|l.MaxMemory == 0 || c.makeRoom(l)
 }
 
 func (c *Call) makeRoom(l *Limit) bool {
+	if l.Bytes == 0 {
+		c.tightenWithoutEviction(l)
+		return true
+	}
 	if c.effects.units > 0 || len(c.shards) > 0 && !c.shards[0].evicts() {
 		return true
 	}

@@ -2,8 +2,9 @@ package shard
 
 import "hyperkv/internal/clock"
 
-// An evicted key leaves a free slot, which only an object of the same size can use. When sizes change,
-// such slots are loose memory: under a Limit they are given back as fast as they come.
+// An evicted or deleted key leaves a free slot, which only an object of the same size can use. When sizes change,
+// such slots are loose memory: under a Limit they are given back as fast as they come. Where nothing is evicted, they may
+// take half of the room that the data leaves of max_memory.
 
 const (
 	// looseParts is the part of the limit that may be loose on all shards together before anybody compacts,
@@ -22,7 +23,20 @@ func (s *Shard) looseBytes() int64 {
 }
 
 func (s *Shard) looseMax(l *Limit) int64 {
-	return max(l.Bytes/looseParts/int64(len(s.set.Shards)), looseBytesMin)
+	most := l.Bytes / looseParts
+	if l.Bytes == 0 {
+		most = max(l.MaxMemory/looseParts, (l.MaxMemory-s.set.roughBytes.Load())/2)
+	}
+	return max(most/int64(len(s.set.Shards)), looseBytesMin)
+}
+
+// tightenWithoutEviction is MakeRoom under a max_memory for which nothing is evicted. The gate refuses what does not fit.
+func (c *Call) tightenWithoutEviction(l *Limit) {
+	for _, s := range c.shards {
+		if s.footprint.free > looseBytesMin && c.effects.units == 0 {
+			s.tightenForWrite(l, l.Nanos)
+		}
+	}
 }
 
 // tightenForWrite calls the keeper if much is loose, and compacts for about so long if it does not keep up.
