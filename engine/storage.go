@@ -37,6 +37,11 @@ func (e *Engine) SetStorageFull(full bool) {
 	e.growthRefused.Store(refusal)
 }
 
+// SetVolumeFull is SetStorageFull(true) for a backend that has reached the size which its disk allows.
+func (e *Engine) SetVolumeFull() {
+	e.growthRefused.Store(new(resp.Error("OOM The disk of the storage backend is nearly full: delete keys, or add space")))
+}
+
 // SetStorageOutage refuses writes from this moment on, until it is called with nil. A write that was let in after its
 // prefetch has failed could miss a value halfway through its changes, which ends the process.
 func (e *Engine) SetStorageOutage(cause error) {

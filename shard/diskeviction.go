@@ -14,7 +14,7 @@ import (
 //
 //  1. The live data exceeds its budget on the disk. The size of the files is never the reason: LMDB's file does not shrink and
 //     RocksDB frees late, so eviction would go on until no key was left.
-//  2. The keys alone leave too little memory for values.
+//  2. The keys and their search indexes leave too little memory for values.
 //  3. Memory is above the limit, and demotion finds nothing.
 //
 // No command evicts. The goroutine that takes the checkpoints evicts before each of them, so a checkpoint brings its own
@@ -93,7 +93,7 @@ func (set *Set) EvictKeys(budgetBytes int64) (liveBytes int64) {
 	return liveBytes - (before - debt.diskBytes)
 }
 
-// A cacheSize is what clients' databases take on the disk, for their keys alone in memory, and in memory altogether.
+// A cacheSize is what clients' databases take on the disk, for their keys and indexes in memory, and for keys and values in memory.
 type cacheSize struct{ diskBytes, keyBytes, memoryBytes int64 }
 
 // measureCache first frees what deleted collections have left, which would count as live data. The caller holds no turn.
@@ -109,7 +109,7 @@ func (s *Shard) measureCache() (size cacheSize) {
 			for number := range s.existing.all {
 				db := s.databases[number]
 				size.diskBytes += db.StubBytes() + diskOf(db).absentBytes() + int64(db.Len())*storedKeyBytes
-				size.keyBytes, size.memoryBytes = size.keyBytes+db.KeyBytes(), size.memoryBytes+db.Bytes()
+				size.keyBytes, size.memoryBytes = size.keyBytes+db.KeyBytes()+s.indexBytes(number), size.memoryBytes+db.Bytes()
 			}
 			size.memoryBytes = max(size.memoryBytes-s.withheldBytes(), 0)
 			size.diskBytes += size.memoryBytes
@@ -177,12 +177,15 @@ func (s *Shard) evictForDebt(debt *evictionDebt, most int64) (threshold int64, d
 		}
 		keyBytes, valueBytes := v.Entry.KeyBytes(), int64(v.Entry.ValueBytes())
 		debt.diskBytes, debt.keyBytes = debt.diskBytes-keyBytes-wholeBytes(v.Entry)-storedKeyBytes, debt.keyBytes-keyBytes
+		indexShare := s.indexBytes(v.Database) / int64(v.Entry.DB().Len()) // which is freed when the unit ends
+		debt.keyBytes, debt.memoryBytes = debt.keyBytes-indexShare, debt.memoryBytes-indexShare
 		if debt.memoryBytes -= keyBytes; !v.Entry.IsStub() {
 			debt.memoryBytes -= valueBytes
 		}
 		s.evict(v, l)
 		done = true
 	}
+	s.RefreshIndexes()
 	s.publishFootprint()
 	s.stats.evictedNanos += uint64(clock.Monotonic() - start)
 	s.settleUnit()

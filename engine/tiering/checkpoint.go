@@ -130,12 +130,12 @@ func (s *Store) take(a Anchor) (state State, beside keyless.State) {
 func (s *Store) apply(b *backend.Batch) error {
 	s.writer.sequence++
 	b.Sequence = s.writer.sequence
-	b.Beyond = s.full.Load()
+	b.Beyond, b.DiskBytes = s.full.Load(), s.volumeLimit()
 	err := s.withRoom(func() error { return s.backend.Apply(b) })
 	if errors.Is(err, backend.ErrFull) && !b.Beyond { // or deletions could never follow, which make room
 		b.Beyond = true
 		if err = s.backend.Apply(b); err == nil && !s.cache.makesRoom() {
-			s.setFull(true)
+			s.setFull(b.DiskBytes != 0)
 		}
 	}
 	if err == nil {
@@ -149,21 +149,24 @@ const probeBytes = 256 << 10
 
 // probe finds out whether a backend that was full has room again.
 func (s *Store) probe() {
-	var b backend.Batch
+	b := backend.Batch{DiskBytes: s.volumeLimit()}
 	b.Put(backend.Values, backend.Key{}, make([]byte, probeBytes)) // no value has that number
 	b.Delete(backend.Values, backend.Key{})
 	s.writer.sequence++
 	if b.Sequence, s.writer.probed = s.writer.sequence, time.Now(); s.withRoom(func() error { return s.backend.Apply(&b) }) == nil {
-		s.setFull(false)
+		s.full.Store(false)
+		s.engine.SetStorageFull(false)
+		s.log.Info("the storage backend has room again")
 	}
 }
 
-func (s *Store) setFull(full bool) {
-	s.full.Store(full)
-	if s.engine.SetStorageFull(full); full {
-		s.log.Error("the storage backend has reached storage_max_disk: writes that need more room are refused")
+func (s *Store) setFull(byVolume bool) {
+	if s.full.Store(true); byVolume {
+		s.engine.SetVolumeFull()
+		s.log.Error("the disk of the storage backend is nearly full: writes that need more room are refused")
 	} else {
-		s.log.Info("the storage backend has room again")
+		s.engine.SetStorageFull(true)
+		s.log.Error("the storage backend has reached storage_max_disk: writes that need more room are refused")
 	}
 }
 

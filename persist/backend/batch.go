@@ -12,6 +12,8 @@ type Batch struct {
 	// Beyond says that it is taken also beyond Options.DiskBytes, if the disk has room: it is how what was acknowledged
 	// gets there, and the last that adds until there is room again.
 	Beyond bool
+	// DiskBytes, unless 0, takes the place of Options.DiskBytes for this batch. It is never higher.
+	DiskBytes int64
 
 	changes []Change
 	piece   []byte // backs the records that were added last

@@ -195,7 +195,7 @@ func (s *store) explain(err error) error {
 // checkLimit refuses a batch that adds more than Options.DiskBytes have left. The map is larger than those, so that
 // deletes, which copy pages too, still get through.
 func (s *store) checkLimit(b *backend.Batch) error {
-	limit := s.options.DiskBytes
+	limit := cmp.Or(b.DiskBytes, s.options.DiskBytes)
 	if limit == 0 || b.Beyond || !b.Adds() {
 		return nil
 	}

@@ -4,6 +4,7 @@ package rocksdb
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -102,7 +103,7 @@ func (s *store) checkRoom(b *backend.Batch, batchBytes int64) error {
 		return nil
 	}
 	needBytes := s.property("cur-size-all-mem-tables") + batchBytes
-	if limit := s.options.DiskBytes; limit > 0 && !b.Beyond && s.fileBytes()+needBytes > limit {
+	if limit := cmp.Or(b.DiskBytes, s.options.DiskBytes); limit > 0 && !b.Beyond && s.fileBytes()+needBytes > limit {
 		return fmt.Errorf("%w: the limit of %d bytes is reached", backend.ErrFull, limit)
 	}
 	if freeBytes := s.freeBytes(); needBytes+spareBytes > freeBytes {
