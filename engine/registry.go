@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 
 	"hyperkv/engine/users"
+	"hyperkv/internal/openfiles"
 	"hyperkv/resp"
 )
 
@@ -22,6 +23,8 @@ type registry struct {
 	count    atomic.Int64
 	blocked  atomic.Int64
 	replicas atomic.Int64
+	// forwarded is how many carry the commands of other nodes' clients.
+	forwarded atomic.Int64
 	// subscribers is how many subscribe to something.
 	subscribers  atomic.Int64
 	bytes        atomic.Int64  // what all hold; see memory.go
@@ -49,6 +52,12 @@ func (r *registry) add(s *Session, max int64) error {
 	return nil
 }
 
+// ConnectionsMax is how many connections the server may have now. A client counts towards the max_connections of its own node only,
+// as far as descriptors allow. Otherwise the workers that wait at all nodes would fill their leader, and lock their producer out.
+func (e *Engine) ConnectionsMax() int64 {
+	return e.Params.Int("maxclients") + min(e.clients.forwarded.Load(), openfiles.ForwardedSockets())
+}
+
 func (r *registry) remove(s *Session) {
 	r.mu.Lock()
 	_, listed := r.sessions[s.info.id]
@@ -57,6 +66,9 @@ func (r *registry) remove(s *Session) {
 	r.mu.Unlock()
 	if listed {
 		r.count.Add(-1)
+		if s.cluster != nil && s.cluster.proxy.on {
+			r.forwarded.Add(-1)
+		}
 		s.info.gone.Store(true)
 		s.memory.charge()
 	}

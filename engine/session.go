@@ -184,7 +184,7 @@ func (l *Loop) Open(out Outlet, conn ConnInfo) (*Session, error) {
 	s.arrive()
 	err := s.refuseStranger()
 	if err == nil {
-		err = e.clients.add(s, e.Params.Int("maxclients"))
+		err = e.clients.add(s, e.ConnectionsMax())
 	}
 	if err != nil {
 		e.Totals.ConnectionsRejected.Add(1)

@@ -223,7 +223,7 @@ func (a *applier) loadSnapshot(body io.ReadCloser) error {
 	measured := &meter{ctx: a.ctx, to: io.Discard}
 	err := a.o.State.Load(io.TeeReader(body, measured))
 	_, damage := io.Copy(measured, body) // which only its end tells
-	a.saving.lastBytes.Store(measured.bytes)
+	a.snapshotBytes.Store(measured.bytes)
 	if err = errors.Join(damage, err); err != nil {
 		return fmt.Errorf("load the snapshot: %w", err)
 	}

@@ -42,7 +42,7 @@ func decodeBookmark(p []byte) (*Bookmark, error) {
 }
 
 func (a *applier) bookmark() Bookmark {
-	return Bookmark{a.referee.position, a.own, a.ahead, a.saving.logBytes, a.saving.lastBytes.Load()}
+	return Bookmark{a.referee.position, a.own, a.ahead, a.saving.logBytes, a.snapshotBytes.Load()}
 }
 
 func (a *applier) mark() {
@@ -74,7 +74,7 @@ func (a *applier) resume() bool {
 	}
 	a.standAt(&b.at)
 	a.ahead, a.saving.logBytes = b.ahead, b.logBytes
-	a.saving.lastBytes.Store(b.snapshotBytes)
+	a.snapshotBytes.Store(b.snapshotBytes)
 	a.mark()
 	return true
 }

@@ -138,4 +138,21 @@ func (p *proposer) compact() {
 		index = min(index, o.(*offer).at.index)
 	}
 	_ = p.stopFor(p.o.Log.DropBefore(index, p.o.SnapshotBytes/4))
+	if p.o.SpareBytes != nil {
+		_ = p.stopFor(p.o.Log.DropBefore(p.neededFrom(index), p.o.SpareBytes(p.snapshotBytes.Load())))
+	}
+}
+
+// neededFrom lowers an index to the last entry of each follower that answers.
+func (p *proposer) neededFrom(index uint64) uint64 {
+	if c := p.contacts.Load(); c != nil && c.leads() {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		for _, f := range c.followers {
+			if time.Since(f.sent) < writeSlow {
+				index = min(index, f.matched.index)
+			}
+		}
+	}
+	return index
 }

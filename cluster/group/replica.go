@@ -33,6 +33,8 @@ type Options struct {
 	SnapshotBytes int64
 	// SnapshotAfter, if set, says in place of that by how much the log grows after a snapshot of lastBytes.
 	SnapshotAfter func(lastBytes int64) int64
+	// SpareBytes, if set, says how much of the log before a snapshot of lastBytes stays while no follower needs it.
+	SpareBytes func(lastBytes int64) int64
 	// BaseTimeout is the same for all replicas of the group, and none uses a shorter timeout; default NodeOptions.Timeout.
 	// Leases and heartbeats go by BaseTimeout, so they are right for a follower with any timeout.
 	BaseTimeout time.Duration
@@ -66,13 +68,14 @@ type Replica struct {
 	stop    context.CancelCauseFunc
 	running sync.WaitGroup
 
-	storage   *storage
-	admission admission
-	freshness freshness
-	stalls    stalls
-	instance  atomic.Pointer[instance] // nil between two
-	committed atomic.Uint64
-	snapshot  atomic.Pointer[position] // of the newest one
+	storage       *storage
+	admission     admission
+	freshness     freshness
+	stalls        stalls
+	instance      atomic.Pointer[instance] // nil between two
+	committed     atomic.Uint64
+	snapshot      atomic.Pointer[position] // of the newest one
+	snapshotBytes atomic.Int64             // of its body
 
 	// What the applier shows.
 	applied     atomic.Uint64

@@ -22,9 +22,8 @@ type saving struct {
 	awaited uint64        // the number of the batch behind which it was cut
 	reached chan position // nil unless it waits for that
 
-	logBytes  int64 // applied since the last cut
-	lastBytes atomic.Int64
-	retryAt   atomic.Pointer[time.Time] // nil unless the last one has failed
+	logBytes int64                     // applied since the last cut
+	retryAt  atomic.Pointer[time.Time] // nil unless the last one has failed
 }
 
 func (s *saving) busy() bool {
@@ -103,9 +102,9 @@ func (a *applier) snapshotIsDue() bool {
 		return time.Now().After(*at)
 	}
 	if a.o.SnapshotAfter != nil {
-		return a.saving.logBytes >= a.o.SnapshotAfter(a.saving.lastBytes.Load())
+		return a.saving.logBytes >= a.o.SnapshotAfter(a.snapshotBytes.Load())
 	}
-	return a.saving.logBytes >= max(a.o.SnapshotBytes, a.saving.lastBytes.Load())
+	return a.saving.logBytes >= max(a.o.SnapshotBytes, a.snapshotBytes.Load())
 }
 
 // canBeCut says that the state is that of a position, or will be.
@@ -175,7 +174,7 @@ func (a *applier) saveCut(ctx context.Context, write func(io.Writer) error, reac
 		_ = write(measured) // so that the state ends its cut
 	}
 	if err == nil {
-		a.saving.lastBytes.Store(measured.bytes)
+		a.snapshotBytes.Store(measured.bytes)
 		a.snapshot.Store(&at)
 	}
 	return err

@@ -35,6 +35,7 @@ type Options struct {
 	Lax           func() bool                // of the groups with keys: see group.Options
 	SnapshotBytes int64
 	SnapshotAfter func(lastBytes int64) int64 // of the groups with keys: see group.Options
+	SpareBytes    func(lastBytes int64) int64 // likewise
 	// ReplaceAfter is for how long a node may be out of reach and keep its replicas; 0 is for ever.
 	ReplaceAfter func() time.Duration
 	Now          func() time.Time // as commands see it

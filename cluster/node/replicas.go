@@ -130,7 +130,7 @@ func (n *Node) place(t *topology.Topology, number int) error {
 	}
 	if number != t.Meta() {
 		o.State, o.Lax, o.SnapshotBytes = n.host.State(number), n.o.Lax, n.o.SnapshotBytes
-		o.SnapshotAfter = n.o.SnapshotAfter
+		o.SnapshotAfter, o.SpareBytes = n.o.SnapshotAfter, n.o.SpareBytes
 		o.Lasting, _ = o.State.(group.Lasting)
 	}
 	recovers := g.Recovered.Node == n.id

@@ -57,9 +57,10 @@ type Dataset struct {
 	courier   courier
 	saver     saver
 	topology  atomic.Pointer[topology.Topology]
-	states    []*state    // by group, also for groups that a reshard may add; there once topology is
-	recorders []recorder  // by shard
-	backups   sync.Map    // *backup by number, while this node takes it
+	states    []*state   // by group, also for groups that a reshard may add; there once topology is
+	recorders []recorder // by shard
+	backups   sync.Map   // *backup by number, while this node takes it
+	logBudget logBudget
 	takesIn   atomic.Bool // from BeginIntake to EndIntake
 	tookIn    atomic.Bool // likewise, once the cluster has agreed
 	caughtUp  atomic.Bool // at some time since the start: an election does not make all nodes unready at once
@@ -122,6 +123,7 @@ func (d *Dataset) Clock() clock.Clock { return &d.clock }
 
 // Start makes the engine a node, before it has clients. Its replicas are loaded in the background.
 func (d *Dataset) Start(e *engine.Engine) (err error) {
+	d.beginLogBudget()
 	if err := d.openBackend(e); err != nil {
 		return err
 	}

@@ -17,6 +17,7 @@ import (
 
 	"hyperkv/engine"
 	"hyperkv/internal/config"
+	"hyperkv/internal/diskspace"
 	"hyperkv/internal/fileguard"
 	"hyperkv/internal/origin"
 	"hyperkv/internal/redisfiles"
@@ -39,7 +40,7 @@ const (
 
 const (
 	nodeNameBytesMax = 80
-	// Segments of the log are as large as what it grows by between two snapshots, within these bounds.
+	// Segments of the log are a quarter of its budget, within these bounds.
 	segmentBytesMin, segmentBytesMax = 1 << 20, 64 << 20
 )
 
@@ -96,7 +97,7 @@ func openFiles(c *config.Config, snapshotBytes int64, log *slog.Logger) (f *file
 	if err == nil {
 		f.store, err = raftlog.Open(raftlog.Options{
 			Disk: f.disk, Dir: f.path(logFolder), Identity: f.identity.Number, Boot: disk.Boot(f.dir), Log: log,
-			SegmentBytes: int(min(max(snapshotBytes, segmentBytesMin), segmentBytesMax)),
+			SegmentBytes: int(min(max(min(snapshotBytes, diskspace.Free(f.dir)/logDiskParts)/4, segmentBytesMin), segmentBytesMax)),
 		})
 	}
 	if err != nil {

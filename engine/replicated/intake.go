@@ -105,10 +105,30 @@ func (d *Dataset) giveUpIntake() {
 	}
 }
 
-// tendIntake also ends one that the node had before it was started.
+// tendIntake also ends one that the node had before it was started, and those of lost nodes.
 func (d *Dataset) tendIntake() {
 	for node.Tick(d.ctx, time.Second, nil) {
 		d.giveUpIntake()
+		d.endIntakesOf(func(r topology.Report) bool { return r.Lost })
+	}
+}
+
+// EndUnreachableIntakes is REPLICAOF NO ONE for the nodes that cannot be told so.
+func (d *Dataset) EndUnreachableIntakes() {
+	d.endIntakesOf(func(r topology.Report) bool { return !r.Reachable })
+}
+
+func (d *Dataset) endIntakesOf(isGone func(topology.Report) bool) {
+	if t := d.topology.Load(); t == nil || !t.TakesIn() {
+		return
+	}
+	end := func(t *topology.Topology) bool {
+		s := d.Status()
+		return s.ReachesMajority() && t.EndIntakesOf(func(id string) bool { return isGone(s.Reports[id]) })
+	}
+	ended := end(d.topology.Load().Next())
+	if ended && d.Change(d.ctx, func(t *topology.Topology) error { ended = end(t); return nil }) == nil && ended {
+		d.log.Warn("a node that followed another server is out of reach: its import is ended, and keys expire and are evicted again")
 	}
 }
 

@@ -8,7 +8,7 @@ import (
 	"hyperkv/engine"
 )
 
-// A node takes snapshots for two reasons. Each group takes one when its Raft log has grown enough (snapshotAfter), and
+// A node takes snapshots for two reasons. Each group takes one when its Raft log has grown enough (logbudget.go), and
 // the node takes one of every group at the points of `save` and after snapshot_interval (schedule).
 
 const (
@@ -18,18 +18,10 @@ const (
 	retryAfter = 5 * time.Second
 )
 
-// snapshotAfter is node.Options.SnapshotAfter.
-func (d *Dataset) snapshotAfter() func(lastBytes int64) int64 {
-	least, percent := d.o.Params.Int64("auto-aof-rewrite-min-size"), d.o.Params.Int64("auto-aof-rewrite-percentage")
-	return func(lastBytes int64) int64 {
-		return max(least.Load(), lastBytes/100*cmp.Or(percent.Load(), 100), 1)
-	}
-}
-
 // schedule runs until the dataset is closed.
 func (s *saver) schedule() {
 	for node.Pause(s.ctx, schedulePeriod, nil) {
-		if s.topology.Load() != nil && s.due() {
+		if s.reviewLogBudget(); s.topology.Load() != nil && s.due() {
 			_, _ = s.request(engine.SnapshotSave, false) // INFO has the outcome, and the groups log their errors
 		}
 	}

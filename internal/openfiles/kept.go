@@ -16,6 +16,9 @@ import (
 // kept is how many of the highest descriptors are not for the sockets of clients; 0 unless the process is a server.
 var kept atomic.Int64
 
+// spareSockets is how many descriptors neither the server nor max_connections needs.
+var spareSockets atomic.Int64
+
 // adminSockets is AdminSockets; 0 unless the process is a server.
 var adminSockets atomic.Int64
 
@@ -34,8 +37,12 @@ var ErrKept = fmt.Errorf("%w: the last descriptors are kept for the data directo
 // Divide makes the process keep descriptors for the files of the server, and for so many clients under a limit.
 func (s Server) Divide(limit, clients int64) {
 	kept.Store(keptShared + keptPerShard*int64(s.Shards))
-	adminSockets.Store(adminSocketsMin + min(max(s.Clients(limit)-clients, 0), math.MaxInt16))
+	spareSockets.Store(max(s.Clients(limit)-clients, 0))
+	adminSockets.Store(adminSocketsMin + min(spareSockets.Load(), math.MaxInt16))
 }
+
+// ForwardedSockets is how many connections other nodes may have beyond max_connections. As many are left for this node's own forwarding.
+func ForwardedSockets() int64 { return spareSockets.Load() / 2 }
 
 // AdminSockets is how many idle connections the admin port may have without taking the descriptors of clients.
 func AdminSockets() int { return int(cmp.Or(adminSockets.Load(), math.MaxInt32)) }

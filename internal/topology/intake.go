@@ -59,6 +59,17 @@ func (t *Topology) EndIntake(id string) {
 	delete(t.Intakes, id)
 }
 
+// EndIntakesOf ends those of some nodes, and reports whether there were any. An heir's stays: the cluster has no data without it.
+func (t *Topology) EndIntakesOf(isGone func(id string) bool) (ended bool) {
+	for id := range t.Intakes {
+		if id != t.Heir && isGone(id) {
+			t.EndIntake(id)
+			ended = true
+		}
+	}
+	return ended
+}
+
 // TakesIn says that a member has an Intake.
 func (t *Topology) TakesIn() bool {
 	return slices.ContainsFunc(t.Nodes, func(n Node) bool { return t.Intakes[n.ID].Epoch != 0 })

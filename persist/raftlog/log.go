@@ -81,7 +81,7 @@ func (l *Log) append(index uint64, entries [][]byte) {
 		l.places = append(l.places, wal.Place{})
 		at := l.record(kindEntry, l.end()-1, entry)
 		l.places[len(l.places)-1] = at
-		l.store.liveBytes += int64(at.Bytes)
+		l.store.liveBytes.Add(int64(at.Bytes))
 	}
 }
 
@@ -89,7 +89,7 @@ func (l *Log) append(index uint64, entries [][]byte) {
 func (l *Log) keep(from, to int) {
 	for _, gone := range [][]wal.Place{l.places[:from], l.places[to:]} {
 		for _, at := range gone {
-			l.store.liveBytes -= int64(at.Bytes)
+			l.store.liveBytes.Add(-int64(at.Bytes))
 		}
 	}
 	l.first, l.places = l.first+uint64(from), l.places[from:to]

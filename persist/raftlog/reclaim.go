@@ -21,7 +21,7 @@ func (s *Store) tidy() error {
 	for began := s.wal.Appended(); ; {
 		end := s.wal.SecondSegment()
 		s.mu.Lock()
-		most, logs := wasteFactor*s.liveBytes+wasteSegments*int64(s.o.SegmentBytes), slices.Collect(maps.Values(s.logs))
+		most, logs := wasteFactor*s.Bytes()+wasteSegments*int64(s.o.SegmentBytes), slices.Collect(maps.Values(s.logs))
 		s.mu.Unlock()
 		if end == 0 || end > began || s.wal.Bytes() <= most {
 			if s.awaitedSyncs.Swap(0) >= preparingSyncs {

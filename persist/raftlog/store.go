@@ -45,16 +45,16 @@ type Store struct {
 	closing chan struct{}
 	upkeep  sync.WaitGroup
 
+	liveBytes    atomic.Int64              // of the records of all entries
 	awaitedSyncs atomic.Int64              // since the last tidying
 	syncBegan    atomic.Pointer[time.Time] // of the running sync, nil if there is none
 	reading      sync.RWMutex              // shared from looking up a place until it is read: no segment goes meanwhile
 
-	mu        sync.Mutex // guards what follows, the logs, and appending
-	logs      map[uint16]*Log
-	liveBytes int64         // of the records of all entries
-	syncOver  chan struct{} // closed at the end of the sync under way; nil if there is none
-	hungSync  chan struct{} // the syncOver of the last sync that has outlasted syncPatience
-	err       error
+	mu       sync.Mutex // guards what follows, the logs, and appending
+	logs     map[uint16]*Log
+	syncOver chan struct{} // closed at the end of the sync under way; nil if there is none
+	hungSync chan struct{} // the syncOver of the last sync that has outlasted syncPatience
+	err      error
 }
 
 // Open reads a store, or begins one. All that it has is durable then.
@@ -140,11 +140,7 @@ func (s *Store) Log(group uint16) *Log {
 }
 
 // Bytes is how much the entries of all groups occupy.
-func (s *Store) Bytes() int64 {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.liveBytes
-}
+func (s *Store) Bytes() int64 { return s.liveBytes.Load() }
 
 func (s *Store) path(name string) string { return filepath.Join(s.o.Dir, name) }
 

@@ -68,7 +68,7 @@ func (l *eventLoop) Open(c *netio.Conn) (netio.Session, error) {
 // maxclients. Any goroutine may call it.
 func (s *Server) admit(shaking int) bool {
 	e := s.engine
-	if e.ClientCount()+int64(shaking) < e.Params.Int("maxclients") {
+	if e.ClientCount()+int64(shaking) < e.ConnectionsMax() {
 		return true
 	}
 	e.Totals.ConnectionsReceived.Add(1)

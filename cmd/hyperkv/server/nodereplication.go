@@ -35,6 +35,17 @@ func (r nodeReplicator) close() {
 	r.host.closeIntake()
 }
 
+// Lead implements engine.Replication. At a node that follows nobody, it ends the imports of nodes that are down.
+func (r nodeReplicator) Lead(over func()) {
+	followed := r.State().Replica
+	r.replicator.Lead(func() {
+		if !followed {
+			r.host.data.EndUnreachableIntakes()
+		}
+		over()
+	})
+}
+
 // Serve implements engine.Replication.
 func (r nodeReplicator) Serve(s *engine.Session, w engine.ReplicaWishes) (engine.Replica, error) {
 	subset := ""
