@@ -56,6 +56,8 @@ type clusterSession struct {
 	listed bool // in Loop.awaitingCluster
 	// stalledSince and stalledAt are when the session has first and last waited for this node to serve, as quietMillis counts.
 	stalledSince, stalledAt int64
+
+	countsAsForwarded bool // guarded by registry.mu
 }
 
 // proxyState is that of a connection on which another node forwards the commands of its clients.

@@ -312,8 +312,8 @@ func (s *Session) ActFor(c Caller, anew bool) bool {
 	clear(s.tenancy.calls.unreported)
 	cs := s.cluster
 	cs.confirmLogin()
-	if !cs.proxy.on && !s.info.gone.Load() {
-		s.engine.clients.forwarded.Add(1)
+	if !cs.proxy.on {
+		s.engine.clients.noteForwarded(s)
 	}
 	if cs.Reading, cs.proxy.on = (Reading{Level: c.Level}), true; anew {
 		s.discard()

@@ -58,17 +58,26 @@ func (e *Engine) ConnectionsMax() int64 {
 	return e.Params.Int("maxclients") + min(e.clients.forwarded.Load(), openfiles.ForwardedSockets())
 }
 
+// noteForwarded is called once, when a session begins to act for another node's clients.
+func (r *registry) noteForwarded(s *Session) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if _, s.cluster.countsAsForwarded = r.sessions[s.info.id]; s.cluster.countsAsForwarded {
+		r.forwarded.Add(1)
+	}
+}
+
 func (r *registry) remove(s *Session) {
 	r.mu.Lock()
 	_, listed := r.sessions[s.info.id]
 	delete(r.sessions, s.info.id)
+	if listed && s.cluster != nil && s.cluster.countsAsForwarded {
+		r.forwarded.Add(-1)
+	}
 	r.unindex(s)
 	r.mu.Unlock()
 	if listed {
 		r.count.Add(-1)
-		if s.cluster != nil && s.cluster.proxy.on {
-			r.forwarded.Add(-1)
-		}
 		s.info.gone.Store(true)
 		s.memory.charge()
 	}

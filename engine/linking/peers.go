@@ -130,7 +130,8 @@ func (s *Site) Pause(site int, paused bool) error {
 
 // A beat is two bytes for each site that its sender names: the number, and whether it is heard. Before them stand 0 and the
 // sender's feature level, which releases without levels take for a site that does not count. In the same way, 0 and a number
-// name a site for which the sender would retain dots. A site is named again with twice its feature level, which earlier releases read as unheard.
+// name a site for which the sender would retain dots. Each site is named again with twice its feature level,
+// which earlier releases read as unheard.
 func (ps *peers) beat(level int) (beat []byte) {
 	defer ps.lock()()
 	beat = append(beat, 0, byte(level))

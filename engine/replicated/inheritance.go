@@ -80,7 +80,7 @@ func (d *Dataset) changeAtLast(change func(*topology.Topology)) error {
 func (d *Dataset) bringData() error {
 	d.log.Info("bringing the data of a single server into the cluster")
 	site := 0
-	if t := d.topology.Load(); inheritsAsSite(t) {
+	if t := d.node.Topology(); inheritsAsSite(t) {
 		if hasLedger, _ := durable.OfSite(d.o.Config.DataDir); hasLedger { // Play reports the error
 			site = t.Site.ID
 		}
