@@ -16,6 +16,7 @@ func TestTransactionWithACommandThatTheReplicaLacks(t *testing.T) {
 			s := testkit.StartBinary(t, "--repl-diskless-sync-delay", "0")
 			c := testkit.Connect(t, s)
 			systemtest.Follow(t, replica, s.Addr)
+			testkit.AwaitReply(t, replica, "master_link_status:up", "INFO", "replication") // a snapshot with a document would end the replica
 			arrives := func(order string) {
 				t.Helper()
 				testkit.Expect(t, c, "(integer) 1", "WAIT", "1", "0")
@@ -46,6 +47,7 @@ func TestOldPrimaryDoesNotResumeAheadOfSuchATransaction(t *testing.T) {
 	s := testkit.StartBinary(t, "--repl-diskless-sync-delay", "0")
 	old, c := testkit.Connect(t, redis), testkit.Connect(t, s)
 	systemtest.Follow(t, c, redis.Addr)
+	testkit.AwaitReply(t, c, "master_link_status:up", "INFO", "replication")
 	systemtest.DoLines(t, c, "REPLICAOF NO ONE", "MULTI", "SET order paid", "JSON.SET cart $ []", "EXEC", "DEL cart")
 	systemtest.Follow(t, old, s.Addr)
 	testkit.Expect(t, c, "(integer) 1", "WAIT", "1", "0")
