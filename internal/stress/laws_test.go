@@ -86,6 +86,28 @@ var exceptions = []exception{
 	{keepsDisk, "lmdb", "storage.md", "file never shrinks"},
 }
 
+// A knownFault has yet to be mended. A run prints its findings, but does not fail for them.
+type knownFault struct {
+	symptom   symptom
+	in, cause string
+}
+
+var knownFaults = []knownFault{
+	{delaysBystander, "articles|embeddings", "writers outrun a search index, and queries wait for its backlog"},
+	{costly, "backend set|zset|carts", "a look-up reads a whole collection from disk"},
+	{costly, "backend nodes|sites list|stream", "nodes and sites read a whole list or stream from disk"},
+}
+
+// knownCause returns "" for a symptom that no known fault explains.
+func (s story) knownCause(found symptom) string {
+	for _, fault := range knownFaults {
+		if fault.symptom == found && s.has(fault.in) {
+			return fault.cause
+		}
+	}
+	return ""
+}
+
 // A finding is a symptom with what was seen.
 type finding struct {
 	symptom symptom

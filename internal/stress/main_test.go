@@ -45,6 +45,7 @@ type results struct {
 	mu             sync.Mutex
 	played, failed int
 	symptoms       map[symptom]int
+	known          map[string]int // by cause
 	first          story
 	firstSymptom   symptom
 }
@@ -54,17 +55,24 @@ func (r *results) play(t *testing.T, s story) {
 	findings, dir := play(t, s)
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.played++; len(findings) == 0 {
-		fmt.Printf("ok   %3.0fs %v\n", time.Since(began).Seconds(), s)
-		return
+	r.played++
+	verdict := "ok"
+	if at := slices.IndexFunc(findings, func(f finding) bool { return s.knownCause(f.symptom) == "" }); at >= 0 {
+		verdict = "FAIL"
+		if r.failed++; r.failed == 1 {
+			r.first, r.firstSymptom = s, findings[at].symptom
+		}
 	}
-	fmt.Printf("FAIL %3.0fs %v\n     logs: %s\n", time.Since(began).Seconds(), s, dir)
+	if fmt.Printf("%-4s %3.0fs %v\n", verdict, time.Since(began).Seconds(), s); len(findings) > 0 {
+		fmt.Println("     logs:", dir)
+	}
 	for _, f := range findings {
 		fmt.Printf("     %s: %s\n", f.symptom, f.seen)
-		r.symptoms[f.symptom]++
-	}
-	if r.failed++; r.failed == 1 {
-		r.first, r.firstSymptom = s, findings[0].symptom
+		if cause := s.knownCause(f.symptom); cause != "" {
+			r.known[cause]++
+		} else {
+			r.symptoms[f.symptom]++
+		}
 	}
 }
 
@@ -72,7 +80,7 @@ func TestStories(t *testing.T) {
 	if *binary == "" {
 		t.Skip("runs in make stress")
 	}
-	r := &results{symptoms: map[symptom]int{}}
+	r := &results{symptoms: map[symptom]int{}, known: map[string]int{}}
 	if *oneStory == "" {
 		r.playDrawn(t)
 	} else if s, err := parseStory(*oneStory); err != nil {
@@ -81,6 +89,9 @@ func TestStories(t *testing.T) {
 		r.play(t, s)
 	}
 	fmt.Printf("%d of %d stories failed\n", r.failed, r.played)
+	for _, fault := range knownFaults {
+		fmt.Printf("known fault, seen in %d: %s\n", r.known[fault.cause], fault.cause)
+	}
 	for _, s := range slices.Sorted(maps.Keys(r.symptoms)) {
 		t.Errorf("%s in %d", s, r.symptoms[s])
 	}

@@ -113,6 +113,9 @@ func TestConditionsNameEntries(t *testing.T) {
 	for _, e := range exceptions {
 		conditions = append(conditions, e.in)
 	}
+	for _, fault := range knownFaults {
+		conditions = append(conditions, fault.in)
+	}
 	files, _ := filepath.Glob("*.go") // the pattern is valid
 	for _, name := range files {
 		source, err := os.ReadFile(name)
