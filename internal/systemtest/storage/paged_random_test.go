@@ -30,6 +30,7 @@ type pagedTrial struct {
 	mu           sync.Mutex // guards readsLeft, and the failure that follows from it
 	readsLeft    int
 	failed       int
+	killed       int
 }
 
 // failAfter lets so many reads succeed before the disk fails, or all for -1.
@@ -51,6 +52,9 @@ func (r *pagedTrial) beforeRead(backend.Table, backend.Key) {
 }
 
 const pagedTrialLimit = 4 << 20
+
+// The values that are too small to be paged can exceed the limit together.
+const tooMuchTogether = "OOM the values that the command needs do not fit"
 
 func (r *pagedTrial) text() string {
 	switch r.IntN(40) {
@@ -170,7 +174,7 @@ func (r *pagedTrial) onFailingDisk(args []string) {
 
 // repeat wants the same reply from the server without a backend, unless the command was refused.
 func (r *pagedTrial) repeat(args []string, got string) {
-	if strings.Contains(got, "OOM the command") {
+	if strings.Contains(got, tooMuch) || strings.Contains(got, tooMuchTogether) {
 		return
 	}
 	want := testkit.Ask(r.t, r.plain, args...)
@@ -199,9 +203,21 @@ func (r *pagedTrial) undone() {
 	a := r.paged.dial(r.t)
 	defer a.Close()
 	a.sendAll([][]string{script})
-	r.paged.await("EXISTS list0", "BUSY")
-	r.paged.do("SCRIPT KILL")
-	a.hears("killed")
+	reply := make(chan string, 1)
+	go func() {
+		v, err := a.Receive(patience)
+		reply <- fmt.Sprint(v.String(), err)
+	}()
+	testkit.Eventually(r.t, "the script to run", func() bool { return len(reply) > 0 || strings.Contains(r.paged.ask("EXISTS list0"), "BUSY") })
+	want := tooMuchTogether
+	if len(reply) == 0 {
+		r.paged.do("SCRIPT KILL")
+		want = "killed"
+		r.killed++
+	}
+	if got := <-reply; !strings.Contains(got, want) {
+		r.t.Fatalf("%.40q:\n%s\nwant %s", script, got, want)
+	}
 }
 
 func (r *pagedTrial) wantSame(s inside, when string) {
@@ -285,7 +301,7 @@ func TestPagedValuesBehaveAsInMemory(t *testing.T) {
 					r.wantSame(r.paged, "restarted")
 				}
 			}
-			if t.Log(leaves, "leaves read,", r.failed, "commands failed"); leaves < 1000 || r.failed < 10 {
+			if t.Log(leaves, "leaves read,", r.failed, "commands failed,", r.killed, "scripts killed"); leaves < 1000 || r.failed < 10 || r.killed < 5 {
 				t.Error("that is too few")
 			}
 		})
