@@ -2,18 +2,21 @@ package tiering
 
 // A deletion needs room before it frees any: in the AOF, for the pages that LMDB copies, and for the files that RocksDB rewrites. So
 // a backend leaves this part of the space that it could take, up to headroomBytesMax, and then counts as full.
-const headroomParts, headroomBytesMax = 3, 512 << 20
+const headroomParts, headroomBytesMax = 3, 64 << 20
+
+// roomyBytes of free space hold the AOF between two flushes of the backend.
+const roomyBytes = 1 << 30
 
 // volumeLimit returns how large the disk lets the files become, or 0 if the disk is roomy or another limit comes first. Near the
 // limit it has the next checkpoint flushed, so that the AOF is dropped. It needs mu.
 func (s *Store) volumeLimit() int64 {
 	free, _ := s.measureDisk()
-	if free > 2*headroomBytesMax || s.cache.makesRoom() {
+	if free > roomyBytes || s.cache.makesRoom() {
 		return 0
 	}
 	room := s.backend.Stats().DiskBytes + free
 	headroom := min(room/headroomParts, headroomBytesMax)
-	if free < 2*headroom {
+	if free < 2*room/headroomParts {
 		s.flushDue.Store(true)
 	}
 	if setting := s.engine.Params.Int("storage_max_disk"); setting > 0 && setting <= room-headroom {
