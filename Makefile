@@ -113,7 +113,9 @@ test-python:
 # Everything: the checks; all tests in full, with processes and other servers; those of the concurrent
 # packages under the race detector (with fewer stories and smaller sizes); the structures and schedules
 # with their invariants walked; and the backends that need a tag. .ci/install lists the programs that it needs.
-test-all: check api test test-plain test-others
+# `make test-all STAGES="race fuzz"` runs only those stages.
+test-all:
+	@.ci/stages $(STAGES)
 
 test-plain:
 	$(call go-test) $(PLAIN)
