@@ -239,6 +239,7 @@ func TestLedgerIsExemptOnlyWhileABacklogSettles(t *testing.T) {
 // Both sites are written. TestCacheStaysFullDuringACut in internal/systemtest/sites has the other cases, with servers.
 func TestCacheOf64ShardsStaysFullDuringACut(t *testing.T) {
 	testkit.Slow(t)
+	testkit.SkipSerial(t)
 	const keys = 40_000
 	w := newWorld(t, 1, 0)
 	for number := range slot.Partitions {

@@ -68,7 +68,9 @@ func TestDeadlinesOfMembersKeepToTheQuota(t *testing.T) {
 func TestReadOfAWholeStreamComesInParts(t *testing.T) {
 	const entries = 120_000
 	_, _, shop := serveTenant(t)
-	testkit.Must(t, shop, "EVAL", "for i = 1, ARGV[1] do redis.call('xadd', 'x', '1-'..i, string.rep('f', 50), 1) end", "0", strconv.Itoa(entries))
+	for from := 0; from < entries; from += 5000 { // under the race detector, one script could outlast the client's patience
+		testkit.Must(t, shop, "EVAL", "for i = ARGV[1] + 1, ARGV[1] + 5000 do redis.call('xadd', 'x', '1-'..i, string.rep('f', 50), 1) end", "0", strconv.Itoa(from))
+	}
 	shop.expect("XGROUP CREATE x g 0", "OK")
 	read := func(words string) int {
 		v := testkit.Must(t, shop, strings.Fields("XREADGROUP GROUP g c "+words)...)
