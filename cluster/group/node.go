@@ -30,9 +30,10 @@ type NodeOptions struct {
 
 // A Node is what the replicas of one process share. Safe for concurrent use.
 type Node struct {
-	o        NodeOptions
-	replicas sync.Map // *Replica by the number of its group
-	underWay sync.Map // *atomic.Int64 by node: bytes of calls that have not returned
+	o           NodeOptions
+	replicas    sync.Map     // *Replica by the number of its group
+	underWay    sync.Map     // *atomic.Int64 by node: bytes of calls that have not returned
+	recentBytes atomic.Int64 // see recent.nodeBytes
 	// One replica at a time takes a snapshot, and one is rebuilt.
 	snapshotting, rebuilding latch
 }

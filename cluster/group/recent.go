@@ -2,6 +2,7 @@ package group
 
 import (
 	"sync"
+	"sync/atomic"
 
 	"github.com/hashicorp/raft"
 )
@@ -10,6 +11,9 @@ import (
 const (
 	recentEntriesMax = 2 * entriesMax
 	recentBytesMax   = 4 * batchBytes
+	// While all logs of a node keep more than nodeRecentBytes, each keeps its newest write, or recentBytesMin.
+	nodeRecentBytes = 9 * recentBytesMax
+	recentBytesMin  = batchBytes / 4
 )
 
 // recent is the last entries of a log. Safe for concurrent use.
@@ -17,6 +21,8 @@ type recent struct {
 	mu      sync.Mutex
 	entries []*raft.Log // with consecutive indexes
 	bytes   int
+	// nodeBytes is the sum of bytes over the logs of the node.
+	nodeBytes *atomic.Int64
 }
 
 func (r *recent) get(index uint64) *raft.Log {
@@ -32,14 +38,25 @@ func (r *recent) get(index uint64) *raft.Log {
 func (r *recent) put(index uint64, entries []*raft.Log) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	before := r.bytes
 	if n := len(r.entries); n > 0 && r.entries[n-1].Index+1 != index {
 		r.entries, r.bytes = nil, 0
 	}
 	for _, e := range entries {
 		r.entries, r.bytes = append(r.entries, e), r.bytes+len(e.Data)
 	}
-	for len(r.entries) > recentEntriesMax || r.bytes > recentBytesMax {
+	spare := max(nodeRecentBytes-int(r.nodeBytes.Load())+before, recentBytesMin)
+	for len(r.entries) > recentEntriesMax || r.bytes > recentBytesMax || r.bytes > spare && len(r.entries) > len(entries) {
 		r.bytes -= len(r.entries[0].Data)
 		r.entries[0], r.entries = nil, r.entries[1:]
 	}
+	r.nodeBytes.Add(int64(r.bytes - before))
+}
+
+// detach takes the entries of a replica that has stopped out of the node's sum.
+func (r *recent) detach() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.nodeBytes.Add(int64(-r.bytes))
+	r.nodeBytes = new(atomic.Int64)
 }

@@ -1,6 +1,7 @@
 package group
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -36,7 +37,8 @@ type storage struct {
 }
 
 func openStorage(r *Replica) (*storage, error) {
-	s := &storage{replica: r, log: r.o.Log}
+	s := &storage{replica: r, log: r.o.Log, recent: recent{nodeBytes: &r.node.recentBytes}}
+	context.AfterFunc(r.ctx, s.recent.detach)
 	if err := s.ballot.load(s); err != nil {
 		return nil, err
 	}
