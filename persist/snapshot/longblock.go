@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"hash/crc32"
 	"io"
+
+	"github.com/klauspost/compress/zstd"
 )
 
 // Open begins a block of one key whose length is not known yet, and stores the bytes as they come. The shard writes
@@ -13,20 +15,23 @@ func (w *Writer) Open(shard int) io.WriteCloser {
 	f := w.files[shard]
 	b := &longBlock{file: f, headAt: f.made.Bytes, head: blockHead{keys: 1}}
 	_ = f.append(make([]byte, blockHeader)) // f.err keeps an error for the next write
-	if b.in = (*storedBytes)(b); f.encoder != nil {
-		f.encoder.Reset(b.in)
-		b.in, b.head.codec = f.encoder, codecZstd
+	if b.in = (*storedBytes)(b); f.encoder != nil && f.err == nil {
+		if b.encoder, f.err = newEncoder(1); f.err == nil {
+			b.encoder.Reset(b.in)
+			b.in, b.head.codec = b.encoder, codecZstd
+		}
 	}
 	return b
 }
 
 // A longBlock is a block whose head is written last. Owned by the goroutine of its file.
 type longBlock struct {
-	file   *fileWriter
-	in     io.Writer // the encoder, or the block's own storedBytes
-	headAt int64
-	head   blockHead
-	sum    uint32 // of the stored bytes alone
+	file    *fileWriter
+	in      io.Writer     // the encoder, or the block's own storedBytes
+	encoder *zstd.Encoder // a stream needs one of its own
+	headAt  int64
+	head    blockHead
+	sum     uint32 // of the stored bytes alone
 }
 
 func (b *longBlock) Write(p []byte) (int, error) {
@@ -48,8 +53,8 @@ func (b *storedBytes) Write(p []byte) (int, error) {
 
 func (b *longBlock) Close() error {
 	f := b.file
-	if f.encoder != nil && f.err == nil {
-		f.err = f.encoder.Close()
+	if b.encoder != nil && f.err == nil {
+		f.err = b.encoder.Close()
 	}
 	if f.err != nil {
 		return f.err

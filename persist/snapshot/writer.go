@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"runtime"
 
 	"github.com/klauspost/compress/zstd"
 
@@ -25,8 +26,15 @@ const syncBytes = 16 << 20
 func (s *Store) Begin(shards int) (*Writer, error) {
 	s.last++
 	w := &Writer{s: s, m: Manifest{Version: manifestVersion, Number: s.last, Shards: shards}}
+	var encoder *zstd.Encoder
+	if s.o.Compress {
+		var err error
+		if encoder, err = newEncoder(max(min(shards, runtime.NumCPU(), encodersMax), 1)); err != nil {
+			return nil, err
+		}
+	}
 	for i := range shards {
-		f, err := newFileWriter(s, s.last, i, shards)
+		f, err := newFileWriter(s, encoder, s.last, i, shards)
 		if err != nil {
 			_ = w.Abort()
 			return nil, err
@@ -99,7 +107,7 @@ func (w *Writer) Abort() error {
 type fileWriter struct {
 	file    disk.File
 	made    File
-	encoder *zstd.Encoder // nil: blocks are stored as they are
+	encoder *zstd.Encoder // shared by all files; nil: blocks are stored as they are
 	space   []byte
 	synced  int64
 	err     error
@@ -109,16 +117,17 @@ type fileWriter struct {
 // needs of memory, several times.
 const windowBytes = 128 << 10
 
-func newFileWriter(s *Store, number uint64, shard, shards int) (*fileWriter, error) {
-	w := &fileWriter{made: File{Name: fileName(number, shard)}}
+// encodersMax is how many blocks are compressed at once. Each encoder takes over 1 MiB.
+const encodersMax = 8
+
+func newEncoder(concurrency int) (*zstd.Encoder, error) {
+	return zstd.NewWriter(nil, zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithEncoderConcurrency(concurrency),
+		zstd.WithWindowSize(windowBytes), zstd.WithEncoderCRC(false))
+}
+
+func newFileWriter(s *Store, encoder *zstd.Encoder, number uint64, shard, shards int) (*fileWriter, error) {
+	w := &fileWriter{made: File{Name: fileName(number, shard)}, encoder: encoder}
 	var err error
-	if s.o.Compress {
-		w.encoder, err = zstd.NewWriter(nil, zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithEncoderConcurrency(1),
-			zstd.WithWindowSize(windowBytes), zstd.WithEncoderCRC(false))
-		if err != nil {
-			return nil, err
-		}
-	}
 	if w.file, err = s.o.Disk.Create(s.path(w.made.Name)); err != nil {
 		return nil, fmt.Errorf("write a snapshot: %w", err)
 	}
@@ -210,8 +219,5 @@ func (w *fileWriter) close() error {
 	}
 	f := w.file
 	w.file = nil
-	if w.encoder != nil {
-		_ = w.encoder.Close()
-	}
 	return f.Close()
 }
