@@ -191,6 +191,7 @@ docs: build
 	$(BIN) config docs > docs/configuration.md
 	$(BIN) docs commands > docs/commands.md
 	$(GO) test -tags $(LMDB_TAG) ./cmd/hyperkv -run '^TestCompatibilityPage$$' -count=1 -write
+	$(GO) test ./internal/accounts -count=1 -write
 
 clean:
 	rm -rf bin dist

@@ -1,5 +1,7 @@
 package engine
 
+import "hyperkv/internal/accounts"
+
 // A session that cannot run its commands stops reading them, and the kernel's flow control slows the client down. How much
 // input the session takes meanwhile depends on who ends its wait:
 //
@@ -15,15 +17,12 @@ package engine
 const (
 	// readAheadBytes is how much input may wait before reading is paused. Reading resumes below half of the bound.
 	readAheadBytes = 256 << 10
-	// readAheadBytesMin is the bound instead while all clients together hold more than one readAheadParts of max_memory.
+	// readAheadBytesMin is the bound instead while all clients together hold more than accounts.ReadAhead.
 	readAheadBytesMin = 16 << 10
-	readAheadParts    = 64
 	// stalledTicksMax is after how many doublings there is no bound.
 	stalledTicksMax = 12
 	// inputMarginBytes is for the input that still arrives when reading has been paused.
 	inputMarginBytes = 2 << 20
-	// spareCacheParts: a cache is always full, and lets its clients hold one such part of max_memory.
-	spareCacheParts = 8
 )
 
 // A socketOutlet is an Outlet that has a socket, as netio.Conn does.
@@ -82,7 +81,7 @@ func (in *sessionInput) readAheadBound() (bytes int, bounded bool) {
 	case in.waitsForPeer():
 		return max(readAheadBytes<<in.backpressure.stalledTicks, in.spareInputBytes()), in.backpressure.stalledTicks < stalledTicksMax
 	}
-	if limit := s.engine.limits.maxMemory.Load(); limit > 0 && s.engine.clients.bytes.Load() > limit/readAheadParts {
+	if limit := s.engine.limits.maxMemory.Load(); limit > 0 && s.engine.clients.bytes.Load() > accounts.ReadAhead.Of(limit) {
 		return readAheadBytesMin, true
 	}
 	return readAheadBytes, true
@@ -102,7 +101,7 @@ func (in *sessionInput) spareInputBytes() int {
 	if payer := s.memory.payer(); payer != nil && payer.buffers.bytes.Load() > payer.allowance()/2 {
 		return 0
 	}
-	if limit := e.limits.maxMemory.Load(); limit > 0 && 2*held > limit-e.memory() && (!e.Shards.Evicts() || e.Shards.Exhausted() || held > limit/spareCacheParts) {
+	if limit := e.limits.maxMemory.Load(); limit > 0 && 2*held > limit-e.memory() && (!e.Shards.Evicts() || e.Shards.Exhausted() || held > accounts.CacheInput.Of(limit)) {
 		return 0
 	}
 	return int(in.limit() - s.memory.rooms[roomMulti].Load() - inputMarginBytes)

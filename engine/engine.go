@@ -343,10 +343,12 @@ func (e *Engine) upkeep() {
 	defer close(e.stopped)
 	ticker := time.NewTicker(upkeepEvery)
 	defer ticker.Stop()
+	var full fullLog
 	for {
 		select {
 		case now := <-ticker.C:
 			e.sampler.sample(e, now)
+			full.tick(e, now)
 			if bytes := e.Shards.Bytes(); bytes > e.Totals.PeakBytes.Load() {
 				e.Totals.PeakBytes.Store(bytes)
 				e.Totals.PeakUnixSeconds.Store(now.Unix())

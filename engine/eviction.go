@@ -1,12 +1,12 @@
 package engine
 
 import (
-	"cmp"
 	"math"
 	"strconv"
 	"sync/atomic"
 	"time"
 
+	"hyperkv/internal/accounts"
 	"hyperkv/shard"
 	"hyperkv/shard/evict"
 )
@@ -18,6 +18,8 @@ type eviction struct {
 	isCache        atomic.Bool // see IsCache
 	// overhead is what the process occupies that nobody else answers for: see Overhead.
 	overhead atomic.Int64
+	// foundFull says that outOfMemory was true since fullLog last looked.
+	foundFull atomic.Bool
 }
 
 var evictionSettings = []string{
@@ -124,12 +126,16 @@ func (e *Engine) MakeRoom() {
 }
 
 // outOfMemory says that what needs more memory is refused.
-func (e *Engine) outOfMemory() bool {
+func (e *Engine) outOfMemory() (full bool) {
 	if e.Shards.Evicts() {
-		return e.Shards.Exhausted()
+		full = e.Shards.Exhausted()
+	} else if max := e.limits.maxMemory.Load(); max > 0 {
+		full = e.Shards.UsedAtMost() > max && e.memory() > max
 	}
-	max := e.limits.maxMemory.Load()
-	return max > 0 && e.Shards.UsedAtMost() > max && e.memory() > max
+	if full && !e.eviction.foundFull.Load() {
+		e.eviction.foundFull.Store(true)
+	}
+	return full
 }
 
 // surelyHasMemory says cheaply that max_memory is not exceeded. Near it the answer may be false all the same.
@@ -144,8 +150,7 @@ func (e *Engine) Overhead(resident int64) int64 { return max(resident-e.Accounte
 // AccountedBytes is the memory that counts towards max_memory anyway, and what waits for replicas. The latter is exempt,
 // as in Redis: evicting for it would add to it.
 func (e *Engine) AccountedBytes() int64 {
-	r := e.ReplicationState()
-	return e.Shards.Resident() + e.heldBytes() + max(cmp.Or(r.LongestBufferBytes, r.BufferBytes)-r.BacklogLength, 0)
+	return e.Shards.Resident() + e.heldBytes() + e.replicaBytes()
 }
 
 // SetOverhead has so many bytes count towards max_memory where keys are evicted. It is for who owns the
@@ -164,20 +169,21 @@ const (
 )
 
 // loadingReserve is the part of a limit that a load with a backend leaves to the process.
-func loadingReserve(limit int64) int64 { return max(limit/2, min(loadingBytes, limit-loadedBytesMin)) }
+func loadingReserve(limit int64) int64 {
+	return max(accounts.CountedBuffers.Of(limit), min(loadingBytes, limit-loadedBytesMin))
+}
 
 // countedOverhead is what counts of the overhead. A limit below twice processBytes, which would leave
-// little for keys, is let off a part of it. And half of any limit stays for keys, so that one large reply
-// does not empty the cache.
+// little for keys, is let off a part of it.
 func (e *Engine) countedOverhead() int64 {
 	if !e.Shards.Evicts() {
 		return 0
 	}
-	half := e.limits.maxMemory.Load() / 2
+	most := accounts.CountedBuffers.Of(e.limits.maxMemory.Load())
 	// A load fills memory within a second, and the buffers of the log and the backend grow with the data. SetOverhead
 	// would tell of those buffers too late. With a backend this reserve loses nothing: values are demoted earlier.
 	if e.closed.load()&closedLoading != 0 && e.hasBackend() {
 		return loadingReserve(e.limits.maxMemory.Load())
 	}
-	return min(max(e.eviction.overhead.Load()-max(processBytes-half, 0), 0), half)
+	return min(max(e.eviction.overhead.Load()-max(processBytes-most, 0), 0), most)
 }

@@ -4,6 +4,7 @@ import (
 	"sync/atomic"
 	"unsafe"
 
+	"hyperkv/internal/accounts"
 	"hyperkv/shard"
 )
 
@@ -84,17 +85,11 @@ func (m *sessionMemory) count(more int64) {
 	}
 }
 
-// A client's commands count as pending up to one pendingParts of max_memory, or pendingBytesMin if that is more.
-const (
-	pendingParts    = 4
-	pendingBytesMin = 2 << 20
-)
-
 // countPending publishes the size of the commands that the client has sent and that have not run. Writers that wait for room
 // would otherwise be refused because of their own input.
 func (m *sessionMemory) countPending() {
 	e := m.session.engine
-	most := max(e.limits.maxMemory.Load()/pendingParts, pendingBytesMin)
+	most := accounts.PendingInput.Of(e.limits.maxMemory.Load())
 	for {
 		now := min(m.rooms[roomInput].Load()+m.rooms[roomLarge].Load()+m.rooms[roomWork].Load(), most)
 		was := m.pending.Swap(now)

@@ -50,6 +50,7 @@ func (e *Engine) WriteMetrics(w io.Writer) {
 	m.value("hyperkv_expired_total", `kind="member"`, float64(stats.ExpiredMembers))
 	m.lag(&stats)
 	m.eviction(e, &stats)
+	m.balances(e)
 	m.lookups(stats.Databases)
 	m.errors(stats.Errors)
 	m.databases(stats.Databases)

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"hyperkv/internal/accounts"
 	"hyperkv/shard"
 )
 
@@ -223,19 +224,28 @@ func (t *trackingTable) add(key string, client int64, payer *tenant) {
 	t.limitKeyBytes(len(key))
 }
 
-// The names of tracked keys may take one trackedParts of max_memory, or trackedBytesMin if that is more.
-const (
-	trackedParts    = 4
-	trackedBytesMin = 8 << 20
-)
-
 // limitKeyBytes counts the name of a new key. Above the bound it invalidates keys, up to twice as many bytes as were added: so
 // the tables also come down to a lowered limit, without one long pause.
 func (t *trackingTable) limitKeyBytes(added int) {
+	t.engine.tracking.keyBytes.Add(int64(added))
+	t.trimNames(2 * int64(added))
+}
+
+// trimmedPerWrite is how many bytes of names a write invalidates at most, when the data needs their memory.
+const trimmedPerWrite = 64 << 10
+
+// trimNames invalidates keys with up to so many bytes of names, while all names exceed their share.
+func (t *trackingTable) trimNames(bytesMax int64) {
 	all, limit := &t.engine.tracking, t.engine.limits.maxMemory.Load()
-	now := all.keyBytes.Add(int64(added))
-	target := max(limit/trackedParts, trackedBytesMin, now-2*int64(added))
-	for limit > 0 && all.keyBytes.Load() > target && len(t.readers) > 0 {
+	kept := accounts.TrackedNamesFull.Of(limit)
+	if limit == 0 || all.keyBytes.Load() <= kept {
+		return
+	}
+	share := accounts.TrackedNames.Of(limit)
+	if set := t.engine.Shards; !set.Evicts() { // then the names do not count towards the limit
+		share = min(share, max(limit-set.UsedAtMost(), kept))
+	}
+	for target := max(share, all.keyBytes.Load()-bytesMax); all.keyBytes.Load() > target && len(t.readers) > 0; {
 		all.keys.Add(-1)
 		t.dropAny()
 	}
@@ -331,6 +341,7 @@ func (t *trackingTable) After(c *shard.Change) {
 		t.notePrefixes(c)
 	}
 	if c.Last() {
+		t.trimNames(trimmedPerWrite)
 		t.settle()
 	}
 }

@@ -25,7 +25,7 @@ func (s *Shard) countIndirect(c *Call, nanos int64) {
 		}
 		counter := st.applied.fromPrimary.Load()
 		if counter == nil {
-			counter = NewCommandCounter(len(st.commands.local))
+			counter = NewCommandCounter(len(st.commands.counts))
 			st.applied.fromPrimary.Store(counter)
 		}
 		counter.Ran(c.Command, nanos)

@@ -3,6 +3,7 @@ package shard
 import (
 	"bytes"
 
+	"hyperkv/internal/accounts"
 	"hyperkv/internal/clock"
 	"hyperkv/shard/keyspace"
 )
@@ -20,8 +21,6 @@ import (
 const (
 	// memberRetryMillis is after how long a value that could not be read is tried again.
 	memberRetryMillis = 10_000
-	// dueBytesParts is the part of the limit that one fetch loads, unless its first value is larger.
-	dueBytesParts = 64
 )
 
 // fetchDueMembers is step 1. A shard has one such fetch at a time.
@@ -31,7 +30,7 @@ func (s *Shard) fetchDueMembers(number int, db *keyspace.DB, now int64) {
 	}
 	var due []Need
 	limit := s.set.limit.Load().Bytes
-	left := limit / dueBytesParts / int64(len(s.set.Shards))
+	left := accounts.ExpiringLoad.Of(limit) / int64(len(s.set.Shards)) // unless the first value is larger
 	add := func(e keyspace.Entry) {
 		due, left = append(due, Need{number, bytes.Clone(e.Key()), e.Hash()}), left-int64(e.ValueBytes())
 	}

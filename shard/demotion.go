@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"hyperkv/internal/accounts"
 	"hyperkv/shard/evict"
 	"hyperkv/shard/keyspace"
 )
@@ -12,13 +13,6 @@ import (
 // With a Backend no key is evicted to make room for values. The same policies choose values that the backend has, and those are
 // demoted: their records become stubs. What has changed has to wait for a checkpoint, and writers do if that is much.
 // diskeviction.go says when a cache deletes keys all the same.
-
-const (
-	// A checkpoint is asked for when this part of the limit has changed, or changedBytesMax. Writers wait at twice that.
-	changedParts    = 32
-	changedBytesMin = 256 << 10
-	changedBytesMax = 64 << 20
-)
 
 // isStored says that the backend has the value of a key as it is, and that nobody needs it here.
 func (s *Shard) isStored(database int, e keyspace.Entry) bool {
@@ -81,39 +75,18 @@ func (s *Shard) DemoteAll() {
 	}
 }
 
-// demoteKeys is evictKeys with a Backend.
-func (s *Shard) demoteKeys(most int64, l *Limit, bytes int64) (done bool) {
-	chooser, now := s.chooser(l.Rules), s.set.Now()
+// beginDemotion reports whether a survey may find a value to demote.
+func (s *Shard) beginDemotion(l *Limit) bool {
 	if s.disk.surveyOutdated.Load() {
 		s.disk.surveyOutdated.Store(false)
 		s.disk.barrenAt = 0
-		chooser.Recount()
+		s.chooser(l.Rules).Recount()
 	}
 	if s.isBarren() {
 		storeChanged(&s.eviction.threshold, evict.NoRank)
 		return false
 	}
-	written := s.set.disk.Load().written.Load()
-	chooser.Fit(s.evictable(l), s.footprint.bytes, true)
-	s.prepareSurvey(chooser, l)
-	for n := 0; n < l.Batch && bytes > 0; n++ {
-		v, ok := chooser.Take(most, now)
-		if !ok {
-			break
-		}
-		if s.mayDemote(v.Database, v.Entry) { // as it was at the survey
-			db := v.Entry.DB()
-			if done, bytes = true, bytes-s.demote(v.Database, v.Hash, v.Entry); db.Sweeping() {
-				break
-			}
-		}
-	}
-	threshold := chooser.Threshold()
-	if chooser.Barren() {
-		s.disk.barrenAt, threshold = written+1, evict.NoRank
-	}
-	storeChanged(&s.eviction.threshold, threshold)
-	return done
+	return true
 }
 
 // isBarren says that nothing could be demoted, and that nothing has happened since that could change it.
@@ -137,21 +110,22 @@ func (s *Shard) reviewDisk() {
 }
 
 const (
-	// The time of loads counts up each time this part of the limit was loaded, and begins again at loadedTimes.
-	loadedParts = 8
+	// The time of loads counts up each time accounts.Admission was loaded, and begins again at loadedTimes.
 	loadedTimes = 1<<(64-loadedShift) - 1
 	// recentTimes is how long ago a load makes the next one a second.
 	recentTimes = 4
 )
 
 // loadedStep is how many bytes a shard loads until its time of loads counts up.
-func (set *Set) loadedStep(limit int64) int64 { return limit/loadedParts/int64(len(set.Shards)) + 1 }
+func (set *Set) loadedStep(limit int64) int64 {
+	return accounts.Admission.Of(limit)/int64(len(set.Shards)) + 1
+}
 
 // admit says whether a value that was just loaded is to stay: if there is room, or if it was loaded a short while ago
 // too. So a scan pushes nothing out.
 func (s *Shard) admit(e keyspace.Entry) bool {
 	limit := s.set.limit.Load().Bytes
-	if limit == 0 || s.set.Used() < limit-limit/loadedParts {
+	if limit == 0 || s.set.Used() < limit-accounts.Admission.Of(limit) {
 		return true
 	}
 	t := tagOf(e)
@@ -161,10 +135,7 @@ func (s *Shard) admit(e keyspace.Entry) bool {
 }
 
 func (set *Set) changedMax() int64 {
-	most := int64(changedBytesMax)
-	if limit := set.limit.Load().Bytes; limit > 0 {
-		most = min(most, max(limit/changedParts, changedBytesMin))
-	}
+	most := accounts.ChangedValues.OrCeiling(set.limit.Load().Bytes)
 	if bound := set.disk.Load().changedBound.Load(); bound > 0 {
 		return min(most, bound)
 	}
@@ -219,7 +190,7 @@ func (set *Set) demotionMakesRoom(limit int64) bool {
 	other -= max(pending, pendingAfter)
 	return used-max(transient, transientAfter) <= limit ||
 		other <= limit && slices.ContainsFunc(set.Shards, (*Shard).hasVictims) ||
-		other <= limit-limit/keptKeyParts && set.hasKeysToEvict()
+		other <= limit-accounts.KeptKeys.Of(limit) && set.hasKeysToEvict()
 }
 
 // transientBytes returns Hooks.PendingBytes, and all memory that cannot be freed now but will be.

@@ -1,10 +1,9 @@
 package shard
 
 import (
-	"math"
-	"runtime"
 	"slices"
 
+	"hyperkv/internal/accounts"
 	"hyperkv/internal/clock"
 	"hyperkv/shard/evict"
 	"hyperkv/shard/keyspace"
@@ -20,20 +19,8 @@ import (
 // No command evicts. The goroutine that takes the checkpoints evicts before each of them, so a checkpoint brings its own
 // deletions. Writers wait for checkpoints, and therefore cannot outrun eviction.
 
-const (
-	// storedKeyBytes is about what a backend needs for a key beside its value and beside what its stub takes in memory.
-	storedKeyBytes = 40
-	// valueParts is the part of the limit that keys leave to values, half of which may have changed.
-	valueParts = 8
-	// keptKeyParts is the part of the limit that stays with the data whatever clients and the process take. So one large
-	// reply does not empty a cache that has taken long to fill.
-	keptKeyParts = 4
-)
-
-// An evictionDebt is how many bytes are to be freed, for each of the three reasons.
-type evictionDebt struct{ diskBytes, keyBytes, memoryBytes int64 }
-
-func (d *evictionDebt) isPaid() bool { return max(d.diskBytes, d.keyBytes, d.memoryBytes) <= 0 }
+// storedKeyBytes is about what a backend needs for a key beside its value and beside what its stub takes in memory.
+const storedKeyBytes = 40
 
 // SetKeyRules says by which rules EvictKeys chooses; with nil it evicts nothing. The rules must read access words as those of
 // the Limit do. Safe for concurrent use.
@@ -55,20 +42,19 @@ func (set *Set) hasKeysToEvict() bool {
 }
 
 // EvictKeys evicts until the live data is within a budget on the disk, 0 for none, and the keys fit into memory. It returns the
-// size of the live data then. A node of a cluster evicts only from the shards that it leads, down to their share. One goroutine
+// size of the live data then. A node of a cluster evicts only from the shards that it leads, never below their share. One goroutine
 // at a time calls it, which holds no turn.
 func (set *Set) EvictKeys(budgetBytes int64) (liveBytes int64) {
-	var led cacheSize
+	var led, all weight
 	var ledWeight int64
 	for _, s := range set.Shards {
-		size := s.measureCache()
-		if liveBytes += size.diskBytes; !s.role.follows.Load() {
-			led = cacheSize{led.diskBytes + size.diskBytes, led.keyBytes + size.keyBytes, led.memoryBytes + size.memoryBytes}
-			ledWeight += s.role.weight.Load()
+		size := s.weighCache()
+		if all = all.plus(size); !s.role.follows.Load() {
+			led, ledWeight = led.plus(size), ledWeight+s.role.weight.Load()
 		}
 	}
 	if !set.hasKeysToEvict() {
-		return liveBytes
+		return all.diskBytes
 	}
 	share := func(bytes int64) int64 {
 		if hosted := set.Hosted.Load(); set.Router.Clustered() && hosted > ledWeight {
@@ -76,43 +62,46 @@ func (set *Set) EvictKeys(budgetBytes int64) (liveBytes int64) {
 		}
 		return bytes
 	}
-	var debt evictionDebt
+	// excessOver is what the led shards have beyond their share of a bound, as far as the fullest node needs the room.
+	excessOver := func(bound, ledBytes, allBytes int64) int64 {
+		fullest := allBytes + int64(float64(allBytes)*float64(set.surplus.Load())/float64(all.diskBytes+1))
+		return min(ledBytes-share(bound), fullest-bound+accounts.LeaderReserve.Of(bound))
+	}
+	var debt weight
 	if budgetBytes > 0 {
-		debt.diskBytes = led.diskBytes - share(budgetBytes)
+		debt.diskBytes = excessOver(budgetBytes, led.diskBytes, all.diskBytes)
 	}
 	if limit := set.limit.Load().Bytes; limit > 0 {
 		pending, _ := set.transientBytes()
-		keptBytes := limit / keptKeyParts
-		debt.keyBytes = led.keyBytes - share(max(limit-limit/valueParts-(set.otherBytes()-pending), keptBytes))
+		keptBytes, valueBytes := accounts.KeptKeys.Of(limit), accounts.HotValues.Of(limit)
+		debt.keyBytes = excessOver(max(limit-valueBytes-(set.otherBytes()-pending), keptBytes), led.keyBytes, all.keyBytes)
 		if excess := set.undemotableExcess(limit); excess > 0 {
-			debt.memoryBytes = min(share(excess+limit/valueParts/2), led.memoryBytes-share(keptBytes))
+			debt.memoryBytes = min(share(excess+valueBytes/2), led.memoryBytes-share(keptBytes))
 		}
 	}
-	before := debt.diskBytes
-	set.payDebt(&debt)
-	return liveBytes - (before - debt.diskBytes)
+	return all.diskBytes - set.payDebt(debt).diskBytes
 }
 
-// A cacheSize is what clients' databases take on the disk, for their keys and indexes in memory, and for keys and values in memory.
-type cacheSize struct{ diskBytes, keyBytes, memoryBytes int64 }
+// storedWeight weighs a database of a shard with a Backend, without its indexes.
+func storedWeight(db *keyspace.DB) weight {
+	bytes := db.Bytes()
+	return weight{bytes, bytes + db.StubBytes() + diskOf(db).absentBytes() + int64(db.Len())*storedKeyBytes, db.KeyBytes()}
+}
 
-// measureCache first frees what deleted collections have left, which would count as live data. The caller holds no turn.
-func (s *Shard) measureCache() (size cacheSize) {
+// weighCache weighs the clients' databases. It first frees what deleted collections have left, which would count as live data. The
+// caller holds no turn.
+func (s *Shard) weighCache() (size weight) {
 	for sweeping := true; sweeping; {
 		s.visit(func() {
-			if s.measure(); s.footprint.sweeping > 0 {
-				s.sweepOnce()
+			if sweeping = s.sweepFor(&claim{}); sweeping {
 				s.publishFootprint()
 				return
 			}
-			sweeping = false
 			for number := range s.existing.all {
-				db := s.databases[number]
-				size.diskBytes += db.StubBytes() + diskOf(db).absentBytes() + int64(db.Len())*storedKeyBytes
-				size.keyBytes, size.memoryBytes = size.keyBytes+db.KeyBytes()+s.indexBytes(number), size.memoryBytes+db.Bytes()
+				size = size.plus(storedWeight(s.databases[number])).plus(weight{keyBytes: s.indexBytes(number)})
 			}
-			size.memoryBytes = max(size.memoryBytes-s.withheldBytes(), 0)
-			size.diskBytes += size.memoryBytes
+			withheld := min(s.withheldBytes(), size.memoryBytes)
+			size = size.minus(weight{memoryBytes: withheld, diskBytes: withheld})
 		})
 	}
 	return size
@@ -133,62 +122,55 @@ func (set *Set) undemotableExcess(limit int64) int64 {
 	return min(before-set.demoteFor(before), excess())
 }
 
-// payDebt evicts the worst keys of all shards. As for a Limit, the shard with the lowest threshold evicts up to the next lowest.
-func (set *Set) payDebt(debt *evictionDebt) {
-	if debt.isPaid() {
-		return
+// payDebt evicts the worst keys of all shards, and returns what that has freed.
+func (set *Set) payDebt(debt weight) (paid weight) {
+	if debt.largest() <= 0 {
+		return paid
 	}
 	set.LongAhead()
-	thresholds := slices.Repeat([]int64{askFirst}, len(set.Shards))
-	// A shard is asked again after a step without a victim, because its next survey looks at other keys.
-	for fruitless := 0; !debt.isPaid() && fruitless < 4*len(thresholds); runtime.Gosched() {
-		poorest := slices.Index(thresholds, slices.Min(thresholds))
-		if thresholds[poorest] == evict.NoRank {
-			return
-		}
-		thresholds[poorest] = math.MaxInt64
-		s, most, done := set.Shards[poorest], slices.Min(thresholds), false
-		s.visit(func() { thresholds[poorest], done = s.evictForDebt(debt, most) })
-		if fruitless++; done {
-			fruitless = 0
-		}
-	}
+	b := &cacheBudget{set, debt, slices.Repeat([]int64{askFirst}, len(set.Shards))}
+	set.reclaimWaiting(b, 4*int64(len(set.Shards)), func(*Limit) int64 { return b.debt.largest() })
+	return debt.minus(b.debt)
 }
 
-// evictForDebt evicts, for one slice of time at most, keys that rank no higher than most. It returns the shard's threshold.
-func (s *Shard) evictForDebt(debt *evictionDebt, most int64) (threshold int64, done bool) {
-	d, l, rules := s.disk, s.set.limit.Load(), s.set.disk.Load().keyRules.Load()
+// A cacheBudget is the budget of one call of EvictKeys.
+type cacheBudget struct {
+	set        *Set
+	debt       weight
+	thresholds []int64 // by the index of the shard
+}
+
+func (b *cacheBudget) poorest(but *Shard) (poorest *Shard, threshold int64) {
+	threshold = evict.NoRank
+	for i, s := range b.set.Shards {
+		if b.thresholds[i] < threshold && s != but {
+			poorest, threshold = s, b.thresholds[i]
+		}
+	}
+	return poorest, threshold
+}
+
+// step goes on for a slice of time, because writers wait for the whole debt.
+func (b *cacheBudget) step(s *Shard, l *Limit, most, _ int64) (done bool) {
+	d, rules := s.disk, s.set.disk.Load().keyRules.Load()
 	if rules == nil || s.role.follows.Load() || !s.set.mayDeleteKeys() {
-		return evict.NoRank, false
+		b.thresholds[s.Index] = evict.NoRank
+		return false
 	}
 	if d.keyChooser == nil || d.keyChooser.Rules() != rules {
-		d.keyChooser = evict.NewChooser(rules, s.databases, len(s.set.Shards), s.random)
-		d.keyChooser.Existing, d.keyChooser.Forgets = s.existing.all, true
+		d.keyChooser = s.newPartChooser(rules, s.existing.all)
 	}
-	if d.keyChooser.Spared = nil; s.role.strays {
-		d.keyChooser.Spared = func(_ int, e keyspace.Entry) bool { return s.spares(e.Key()) }
-	}
-	start, now := clock.Monotonic(), s.set.Now()
-	for !debt.isPaid() && (!done || clock.Monotonic()-start < upkeepSliceNanos) {
-		d.keyChooser.SparePending(s.cutIsBehind(l))
-		v, ok := d.keyChooser.Take(most, now)
-		if !ok || s.spares(v.Entry.Key()) {
+	s.measure()
+	for more, end := true, clock.Monotonic()+upkeepSliceNanos; more; {
+		c := claim{chooser: d.keyChooser, most: most, debt: b.debt}
+		found := s.reclaim(&c, l)
+		done, b.debt, b.thresholds[s.Index] = done || found, c.debt, c.threshold()
+		if s.footprint.sweeping > 0 { // what the victim has left is freed after its unit, and before any other key goes
+			b.thresholds[s.Index] = askFirst
 			break
 		}
-		keyBytes, valueBytes := v.Entry.KeyBytes(), int64(v.Entry.ValueBytes())
-		debt.diskBytes, debt.keyBytes = debt.diskBytes-keyBytes-wholeBytes(v.Entry)-storedKeyBytes, debt.keyBytes-keyBytes
-		indexShare := s.indexBytes(v.Database) / int64(v.Entry.DB().Len()) // which is freed when the unit ends
-		debt.keyBytes, debt.memoryBytes = debt.keyBytes-indexShare, debt.memoryBytes-indexShare
-		if debt.memoryBytes -= keyBytes; !v.Entry.IsStub() {
-			debt.memoryBytes -= valueBytes
-		}
-		s.evict(v, l)
-		done = true
+		more = found && b.debt.largest() > 0 && clock.Monotonic() < end
 	}
-	s.RefreshIndexes()
-	s.publishFootprint()
-	s.stats.evictedNanos += uint64(clock.Monotonic() - start)
-	s.settleUnit()
-	serveReady(s.set.Shards[s.Index : s.Index+1])
-	return d.keyChooser.Threshold(), done
+	s.endReclaim()
+	return done
 }

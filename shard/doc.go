@@ -103,6 +103,7 @@
 // that it neither waits nor runs the mailbox, or else wakes that shard's keeper. Package evict makes ranks comparable
 // across shards. Between two readings of the other shards, a writer evicts as many bytes as it adds, against the
 // thresholds that it has cached (limitview.go). A Quota is a limit for some databases, which evicts only their keys (quota.go).
+// The limit, quotas and a cache on disk all reclaim by the loop in reclaim.go. Package accounts has the shares of the limit.
 //
 // The limit is on resident memory, which has three parts (Set.Used in footprint.go):
 //
@@ -166,7 +167,8 @@
 //	waiter.go, waitqueue.go  blocked clients; which of them are looked at after a change
 //	cursor.go, scan.go       the cursor of SCAN; the options of SCAN and its kin
 //	prefetch.go              prefetching keys and members into the processor's cache before commands run
-//	eviction.go              evicting the victims that package evict chooses
+//	eviction.go              a shard's part in keeping the limit
+//	balances.go              a shard's memory by account
 //	stats.go                 CountChanges: what counts as a change for "save" and INFO; the numbers for
 //	                         each command are in cmd/hyperkv/server/changes_test.go
 //	applied.go               the count of the writes that a shard applies for another server

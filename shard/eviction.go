@@ -4,9 +4,9 @@ import (
 	"math"
 	"sync/atomic"
 
+	"hyperkv/internal/accounts"
 	"hyperkv/internal/clock"
 	"hyperkv/shard/evict"
-	"hyperkv/shard/keyspace"
 )
 
 // eviction is a shard's part in keeping the Limit, and the job in which its keeper does it. Owned by the
@@ -29,6 +29,8 @@ type eviction struct {
 	// needed is what the shard adds to Set.Used beside its data, resident what to Set.Resident.
 	needed, resident atomic.Int64
 	trace            atomic.Pointer[evict.Trace] // nil until keys are evicted
+	// pinned says that the shard has keys, and that the policy may evict none of them.
+	pinned atomic.Bool
 	// wanted says that the keeper is to run a slice, posted that one is in the mailbox or running.
 	wanted, posted atomic.Bool
 }
@@ -80,19 +82,16 @@ func (s *Shard) publishEviction() {
 	needed, taken := chooser.Bytes(keys, s.footprint.bytes)
 	storeChanged(&x.needed, needed+s.reservedBytes(keys)-min(s.withheldBytes()+s.exemptBytes(), s.footprint.bytes)) // its database may have been flushed
 	storeChanged(&x.resident, taken+s.looseBytes())
+	if pinned := keys == 0 && s.footprint.keys > 0 && s.footprint.sweeping == 0 && l.Rules.Volatile; pinned != x.pinned.Load() {
+		x.pinned.Store(pinned)
+	}
 	if keys > 0 && x.threshold.Load() == evict.NoRank || s.footprint.sweeping > 0 {
 		storeChanged(&x.threshold, askFirst)
 	}
 }
 
-// evictShare is evictUpTo the threshold of the other shards.
-func (s *Shard) evictShare(l *Limit, excess int64) bool {
-	_, threshold := s.set.commonThreshold(s)
-	return s.evictUpTo(threshold, l, excess)
-}
-
-// evictUpTo takes one step against an excess, with keys that rank no higher than most.
-func (s *Shard) evictUpTo(most int64, l *Limit, excess int64) bool {
+// step implements budget, for the Limit.
+func (set *Set) step(s *Shard, l *Limit, most, excess int64) bool {
 	return s.evictStep(most, l, l.stepAgainst(excess))
 }
 
@@ -101,85 +100,42 @@ func (l *Limit) stepAgainst(excess int64) int64 {
 	return min(excess+l.Bytes/aheadParts, l.Bytes/graceParts+1)
 }
 
-// evictStep frees some of what deleted collections have left, or else evicts about step bytes of
-// keys that rank no higher than most. It says whether there was anything. It is a unit.
-func (s *Shard) evictStep(most int64, l *Limit, step int64) (done bool) {
-	x, f := &s.eviction, &s.footprint
-	start := clock.Monotonic()
+// evictStep reclaims about so many bytes for the Limit, and reports whether there was anything. It is a unit.
+func (s *Shard) evictStep(most int64, l *Limit, bytes int64) (done bool) {
 	s.measure()
-	before := f.bytes
-	if done = f.sweeping > 0; done {
-		s.sweepOnce()
-	} else if s.disk != nil {
-		done = s.demoteKeys(most, l, step)
-	} else if s.evicts() {
-		done = s.evictKeys(most, l, step)
+	c := claim{most: most, demotes: s.disk != nil, debt: weight{memoryBytes: bytes}}
+	var written uint64
+	if c.demotes {
+		written = s.set.disk.Load().written.Load()
 	}
-	s.RefreshIndexes() // so that the victims' part of the indexes counts as freed
-	s.publishFootprint()
-	x.freed += before - f.bytes
-	x.paidFor = min(x.paidFor, f.bytes)
-	s.stats.evictedNanos += uint64(clock.Monotonic() - start)
-	unsettled := f.bytes
-	if s.settleUnit(); s.ledger.scribe != nil {
-		// A site has noted the victims in its ledger. No write has added that, so evictAdded must not evict for it.
-		s.measure()
-		x.paidFor += f.bytes - unsettled
+	if s.footprint.sweeping == 0 && s.evicts() && (!c.demotes || s.beginDemotion(l)) {
+		c.chooser = s.chooser(l.Rules)
+		c.chooser.Fit(s.evictable(l), s.footprint.bytes, true)
 	}
-	serveReady(s.set.Shards[s.Index : s.Index+1])
-	return done
-}
-
-// evictKeys evicts one batch at most, and no more once so many bytes are free.
-func (s *Shard) evictKeys(most int64, l *Limit, bytes int64) (done bool) {
-	chooser, now := s.chooser(l.Rules), s.set.Now()
-	chooser.Fit(s.evictable(l), s.footprint.bytes, true)
-	var word uint32
-	for n := 0; n < l.Batch && bytes > 0; n++ {
-		s.prepareSurvey(chooser, l)
-		v, ok := chooser.Take(most, now)
-		if !ok {
-			break
-		}
-		if s.spares(v.Entry.Key()) { // since the survey
-			continue
-		}
-		word, done = v.Entry.Access(), true
-		if bytes -= s.evict(v, l); v.Entry.DB().Sweeping() {
-			break
-		}
+	done = s.reclaim(&c, l)
+	s.eviction.freed += c.freed
+	switch {
+	case c.chooser == nil:
+	case c.demotes && c.chooser.Barren():
+		s.disk.barrenAt = written + 1
+		storeChanged(&s.eviction.threshold, evict.NoRank)
+	default:
+		storeChanged(&s.eviction.threshold, c.chooser.Threshold())
 	}
-	storeChanged(&s.eviction.threshold, chooser.Threshold())
-	if done {
-		storeChanged(&s.set.victimIdle, l.Rules.Idle(word, now))
+	if c.victims > 0 && !c.demotes {
+		storeChanged(&s.set.victimIdle, l.Rules.Idle(c.lastAccess, s.set.Now()))
 		if trace := s.eviction.trace.Load(); trace == nil || !trace.Suits(s.footprint.keys) {
 			s.eviction.trace.Store(evict.NewTrace(s.footprint.keys))
 		}
 	}
+	s.endReclaim()
 	return done
 }
 
-// prepareSurvey tells the chooser which keys are not to go.
-func (s *Shard) prepareSurvey(chooser *evict.Chooser, l *Limit) {
-	chooser.SparePending(s.cutIsBehind(l))
-	switch {
-	case s.disk == nil && (!s.role.strays || s.ledger.scribe == nil) && !s.ledgerCrowds():
-		chooser.Spared = nil
-	case chooser.Spared != nil:
-	case s.disk != nil:
-		chooser.Spared = func(database int, e keyspace.Entry) bool { return !s.mayDemote(database, e) }
-	default:
-		chooser.Spared = func(database int, e keyspace.Entry) bool { return s.spares(e.Key()) || s.sparesForLedger(database, e) }
-	}
-}
-
 // A key that a cut has not taken stays in memory for it when it is evicted. That is not counted, or eviction
-// would go on until all such keys are gone. It is bounded instead: by this part of the limit, of which each
+// would go on until all such keys are gone. It is bounded instead: by accounts.WithheldValues, of which each
 // shard has its share, or by so many bytes.
-const (
-	cutBehindParts    = 128
-	cutBehindBytesMin = 1 << 20
-)
+const cutBehindBytesMin = 1 << 20
 
 func (s *Shard) withheldBytes() int64 {
 	if s.cut == nil {
@@ -189,13 +145,15 @@ func (s *Shard) withheldBytes() int64 {
 }
 
 func (s *Shard) cutIsBehind(l *Limit) bool {
-	return s.cut != nil && s.cut.withheld+s.cut.evicted > max(l.Bytes/cutBehindParts/int64(len(s.set.Shards)), cutBehindBytesMin)
+	return s.cut != nil && s.cut.withheld+s.cut.evicted > max(accounts.WithheldValues.Of(l.Bytes)/int64(len(s.set.Shards)), cutBehindBytesMin)
 }
 
-// evict removes a key, and says by how much that lowers what is used.
-func (s *Shard) evict(v evict.Victim, l *Limit) (bytes int64) {
+// evict removes a key.
+func (s *Shard) evict(v evict.Victim, l *Limit) {
 	key, db := v.Entry.Key(), v.Entry.DB()
-	had, withheld, pending := db.Bytes(), s.withheldBytes(), s.cut != nil && db.Pending(v.Entry)
+	if cut := s.cut; cut != nil && db.Pending(v.Entry) {
+		defer func(had int64) { cut.evicted += had - db.Bytes() }(db.Bytes())
+	}
 	if x := &s.eviction; s.set.effects != nil {
 		x.effectArgs = [2][]byte{effectDelete, key}
 		if l.Lazy {
@@ -212,22 +170,6 @@ func (s *Shard) evict(v evict.Victim, l *Limit) (bytes int64) {
 	s.apply(v.Database, v.Hash, &mutation{op: opDelete, evicts: true, key: key, entry: v.Entry}, 0)
 	s.stats.evicted++
 	s.ledger.room.evictionsToCutOff--
-	if bytes = had - db.Bytes(); pending {
-		s.cut.evicted += bytes
-	}
-	indexShare := s.indexBytes(v.Database) / int64(db.Len()+1) // which is freed when the unit ends
-	return bytes + indexShare + s.withheldBytes() - withheld
-}
-
-// sweepOnce frees a part of what deleted collections have left.
-func (s *Shard) sweepOnce() {
-	for number, db := range s.AllDatabases {
-		if db.Sweeping() {
-			s.sweep(db)
-			s.touch(number)
-			return
-		}
-	}
 }
 
 // call has the keeper run a slice. Any goroutine may call it.
@@ -279,7 +221,7 @@ func (s *Shard) evictSlice(l *Limit) (more bool) {
 		used := s.set.Used()
 		s.set.exceeded.note(used > l.Bytes)
 		if used > l.Background {
-			if s.evictShare(l, used-l.Background) {
+			if s.reclaimShare(s.set, l, used-l.Background) {
 				continue
 			}
 			s.set.callPoorest()
@@ -298,6 +240,7 @@ func (s *Shard) reviewEviction() {
 		s.reviewDisk()
 	}
 	s.publishFootprint()
+	s.publishBalances()
 	s.reviewQuotas()
 	if l.Bytes|l.MaxMemory != 0 && s.looseBytes() > s.looseMax(l) {
 		x.call(s)
@@ -314,7 +257,7 @@ func (s *Shard) reviewEviction() {
 	here := s.stats.evicted + s.demoted()
 	if all != x.evictedAll && here == x.evictedHere && s.evicts() && s.evictable(l) > 0 {
 		chooser := s.chooser(l.Rules)
-		s.prepareSurvey(chooser, l)
+		s.prepareSurvey(chooser, l, s.disk != nil)
 		chooser.Survey(s.set.Now())
 		x.threshold.Store(chooser.Threshold())
 	}

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"hyperkv/internal/accounts"
 	"hyperkv/resp"
 	"hyperkv/shard/keyspace"
 	"hyperkv/shard/object"
@@ -204,9 +205,6 @@ type leasePart struct {
 // ErrTooMuch says that the values do not fit into memory together.
 var ErrTooMuch = errors.New("the values that are needed do not fit into memory")
 
-// leasedParts is the part of the limit that all leases without a bulky value have together, unless one alone has more.
-const leasedParts = 4
-
 // Fetch returns when the values are in memory, but for those that cannot be read: the command finds that out. With
 // mustFit, values that are tooMuch are ErrTooMuch. The keys stay as they are until End. The caller holds no turn.
 func (set *Set) Fetch(needs Needs, mustFit bool) (*Lease, error) {
@@ -219,7 +217,7 @@ func (set *Set) FetchTogether(needs Needs) (*Lease, error) { return set.fetch(ne
 
 func (set *Set) fetch(needs Needs, mustFit, divisible bool) (*Lease, error) {
 	l, limit := set.beginLease(needs), set.limit.Load().Bytes
-	if mustFit && l.tooMuch(limit) || divisible && limit > 0 && l.residentBytes > limit/leasedParts {
+	if mustFit && l.tooMuch(limit) || divisible && limit > 0 && l.residentBytes > accounts.LeasedValues.Of(limit) {
 		l.End()
 		return nil, ErrTooMuch
 	}
@@ -267,14 +265,14 @@ func (set *Set) beginLease(needs Needs) *Lease {
 // tooMuch says that the values are more than half of the limit together. One value is loaded whatever its size, and
 // so is a little beside it: otherwise nothing could be moved out of a queue that is full.
 func (l *Lease) tooMuch(limit int64) bool {
-	return l.valueBytes > limit/2 && isBulky(l.valueBytes-l.largestBytes, limit)
+	return l.valueBytes > accounts.CommandValues.Of(limit) && isBulky(l.valueBytes-l.largestBytes, limit)
 }
 
 func (l *Lease) requestPass(limit int64) (pass *gatePass, granted bool) {
 	if isBulky(l.largestBytes, limit) {
 		return l.disk.bulkyGate.request(l.valueBytes, 0)
 	}
-	return l.disk.gate.request(l.valueBytes, limit/leasedParts)
+	return l.disk.gate.request(l.valueBytes, accounts.LeasedValues.Of(limit))
 }
 
 // loadLease makes room for the values of a lease, reads them, and gives them to their keys. mayWait is that of

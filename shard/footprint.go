@@ -112,7 +112,7 @@ func (set *Set) Bytes() (n int64) {
 // once, what eviction needs, values that are being loaded, and what Hooks.OtherBytes says. Safe for concurrent use.
 func (set *Set) Used() int64 {
 	if set.limitsByShare() {
-		return set.otherBytes() + set.usedByShare()
+		return set.otherBytes() + set.usedByLeader()
 	}
 	n := set.otherBytes() - set.Passing() + set.incomingBytes.Load()
 	for _, s := range set.Shards {

@@ -3,6 +3,7 @@ package shard
 import (
 	"sync/atomic"
 
+	"hyperkv/internal/accounts"
 	"hyperkv/internal/clock"
 	"hyperkv/resp"
 	"hyperkv/shard/keyspace"
@@ -122,6 +123,7 @@ func (s *Shard) AddIndexBytes(database int, bytes int64) {
 		s.indexing.bytes = make([]int64, len(s.databases))
 	}
 	s.indexing.bytes[database] += bytes
+	s.balances.indexBytes += bytes
 	if s.touch(database); s.disk != nil {
 		s.disk.moved += bytes // no checkpoint has to write it
 	}
@@ -134,10 +136,6 @@ func (s *Shard) indexBytes(database int) int64 {
 	return s.indexing.bytes[database]
 }
 
-// indexGraceParts is the part of max_memory or a quota by which indexes may pass it. Writes are refused at the limit itself, and
-// those before still have to be indexed.
-const indexGraceParts = 16
-
 // RoomForIndexes reports whether the indexes of a database may take more memory now, and if not, whether eviction or demotion is
 // making room. A server that has to keep all values in memory, such as a replica, always has room. Owned by the turn.
 func (s *Shard) RoomForIndexes(database int) (hasRoom, makesRoom bool) {
@@ -147,17 +145,17 @@ func (s *Shard) RoomForIndexes(database int) (hasRoom, makesRoom bool) {
 	}
 	s.measure() // a query inside a unit indexes many documents before the unit ends
 	for _, q := range set.quotasOf(database) {
-		if used, limit := q.Usage(); used > limit+limit/indexGraceParts && !follows && set.mayDeleteKeys() && set.IsQuotaExhausted(database) {
+		if used, limit := q.Usage(); used > limit+accounts.IndexGrace.Of(limit) && !follows && set.mayDeleteKeys() && set.IsQuotaExhausted(database) {
 			return false, false
 		}
 	}
 	l := set.limit.Load()
-	most := l.MaxMemory + l.MaxMemory/indexGraceParts
+	most := l.MaxMemory + accounts.IndexGrace.Of(l.MaxMemory)
 	switch {
 	case l.MaxMemory == 0:
 		return true, false
-	case follows && set.limitsByShare(): // Used does not count this shard, whose leader stops at a share of most
-		return set.Bytes() <= most+l.MaxMemory/indexGraceParts, false
+	case follows && set.limitsByShare(): // Used may not count this shard, whose leader stops within most
+		return set.Bytes() <= most+accounts.IndexGrace.Of(l.MaxMemory), false
 	case set.UsedAtMost() <= l.MaxMemory:
 		return true, false
 	case l.Bytes > 0:

@@ -3,6 +3,8 @@ package shard
 import (
 	"errors"
 	"sync"
+
+	"hyperkv/internal/accounts"
 )
 
 // A leafCache has segments of absent leaves that were read lately, or are being read ahead. When it is full, those go
@@ -47,8 +49,7 @@ type cachedLeaf struct {
 const (
 	// readAheadBytes is how far ahead of a reader leaves are read at most, which is two batches.
 	readAheadBytes = 256 << 10
-	// The caches of all shards have this part of the limit, within bounds for each.
-	leafCacheParts    = 64
+	// The caches of all shards have accounts.LeafCaches, within bounds for each.
 	leafCacheBytesMin = 3 * readAheadBytes
 	leafCacheBytesMax = 16 << 20
 	// Up to spareLeavesMax leaves are used again, if they are no longer than spareLeafBytesMax.
@@ -211,7 +212,7 @@ func (c *leafCache) endCommand() {
 // reviewLeaves fits the shard's cache to the limit, and empties it if no value is paged any more.
 func (s *Shard) reviewLeaves() {
 	c := &s.disk.leaves
-	c.bytesMax = min(s.set.limit.Load().Bytes/leafCacheParts/int64(len(s.set.Shards)), leafCacheBytesMax)
+	c.bytesMax = min(accounts.LeafCaches.Of(s.set.limit.Load().Bytes)/int64(len(s.set.Shards)), leafCacheBytesMax)
 	if c.leaves == nil {
 		return
 	}

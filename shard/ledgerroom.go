@@ -1,6 +1,9 @@
 package shard
 
-import "hyperkv/shard/keyspace"
+import (
+	"hyperkv/internal/accounts"
+	"hyperkv/shard/keyspace"
+)
 
 // ledgerRoom keeps the ledger of a site from crowding the keys out of a cache. Owned by the turn.
 //
@@ -44,8 +47,8 @@ const (
 	// The ledger crowds the keys from crowdsPercent of a shard's memory on, until it is below roomyPercent. A higher
 	// share would leave more room for new keys, but less than 60 % of the keys after a restart, with 100-byte values.
 	crowdsPercent, roomyPercent = 25, 18
-	// ledgerExemptParts is the part of a shard's memory that can be exempt: a quarter of what counts.
-	ledgerExemptParts = 5
+	// ledgerExemptParts is the part of a small limit that can be exempt, below the floor of accounts.ReturningPeer.
+	ledgerExemptParts = 4
 	// A keyClass is spared once it is down to sparedPercent of the keys, until it is above sparedPercentMax.
 	sparedPercent, sparedPercentMax = 75, 90
 	// A shard is cut off once it has evicted this part of its keys without sending a change.
@@ -59,7 +62,7 @@ const (
 // NoteChangesSent says that another site takes the shard's changes at present. Owned by the turn.
 func (s *Shard) NoteChangesSent() { s.ledger.room.evictionsToCutOff = s.footprint.keys/cutOffParts + 1 }
 
-// ExemptLedger says whether the ledger may exceed the limit, by up to a quarter, without causing eviction. It is for a
+// ExemptLedger says whether the ledger may exceed the limit, by accounts.ReturningPeer, without causing eviction. It is for a
 // ledger that is about to shrink. Owned by the turn.
 func (s *Shard) ExemptLedger(on bool) {
 	if r := &s.ledger.room; r.exempt != on {
@@ -74,7 +77,9 @@ func (s *Shard) exemptBytes() int64 {
 	if !s.ledger.room.exempt || s.disk != nil {
 		return 0
 	}
-	return min(s.ledger.size.bytes, s.footprint.bytes/ledgerExemptParts)
+	limit := s.set.limit.Load().Bytes
+	share := min(accounts.ReturningPeer.Of(limit), limit/ledgerExemptParts)
+	return min(s.ledger.size.bytes, int64(float64(s.footprint.bytes)*float64(share)/float64(limit+share+1)))
 }
 
 // ledgerCrowds reports whether settled keys are spared, as of the last measure.
@@ -83,7 +88,7 @@ func (s *Shard) ledgerCrowds() bool {
 	if r.crowded { // a shard's size wavers, and each settled key that goes meanwhile is gone for good
 		percent = roomyPercent
 	}
-	cutOff := s.ledger.scribe != nil && r.evictionsToCutOff <= 0
+	cutOff := s.ledger.scribe != nil && s.disk == nil && r.evictionsToCutOff <= 0
 	r.crowded = cutOff && 100*s.ledger.size.bytes > percent*s.footprint.bytes
 	return r.crowded
 }

@@ -93,9 +93,8 @@ func (set *Set) Exhausted() bool {
 // hasVictims reports whether the shard may have something to evict. Safe for concurrent use.
 func (s *Shard) hasVictims() bool { return s.eviction.threshold.Load() < evict.NoRank && s.evicts() }
 
-// commonThreshold is the lowest threshold of all shards but one, and whose it is; nil if none of them has
-// anything to evict.
-func (set *Set) commonThreshold(but *Shard) (poorest *Shard, threshold int64) {
+// poorest implements budget, for the Limit.
+func (set *Set) poorest(but *Shard) (poorest *Shard, threshold int64) {
 	threshold = evict.NoRank
 	for _, s := range set.Shards {
 		if t := s.eviction.threshold.Load(); t < threshold && s != but && s.evicts() {
@@ -199,24 +198,11 @@ func (set *Set) evictFor(held []*Shard, nanos int64) (used int64) {
 
 // evictOnce takes one step against an excess, and says whether another is worth trying.
 func (set *Set) evictOnce(held []*Shard, l *Limit, excess int64) bool {
-	for _, s := range held {
-		if s.evictShare(l, excess) {
-			return true
-		}
+	again, busy := reclaimBeside(held, set, l, excess)
+	if busy == nil {
+		return again
 	}
-	poorest, _ := set.commonThreshold(nil)
-	switch {
-	case poorest == nil:
-		return false
-	case slices.Contains(held, poorest): // it has become so meanwhile
-		return true
-	case poorest.borrowBeside(held):
-		poorest.evictShare(l, excess)
-		poorest.tightenForWrite(l, l.Nanos)
-		poorest.giveBackBeside(held)
-		return true
-	}
-	poorest.eviction.call(poorest)
+	busy.eviction.call(busy)
 	excess -= l.Bytes / graceParts
 	return excess > 0 && slices.ContainsFunc(held, func(s *Shard) bool { return s.evictAdded(l, excess) })
 }
@@ -238,7 +224,7 @@ func (s *Shard) addedBytes() int64 { return s.footprint.bytes - s.eviction.paidF
 
 // callPoorest has the keeper of the worst keys evict.
 func (set *Set) callPoorest() {
-	if s, _ := set.commonThreshold(nil); s != nil {
+	if s, _ := set.poorest(nil); s != nil {
 		s.eviction.call(s)
 	}
 }

@@ -55,8 +55,8 @@ func (set *Set) takeViews(held []*Shard, l *Limit, used int64, exceeded bool) {
 			continue
 		}
 		if !known {
-			poorest, lowest = set.commonThreshold(nil)
-			_, second = set.commonThreshold(poorest)
+			poorest, lowest = set.poorest(nil)
+			_, second = set.poorest(poorest)
 			known = true
 		}
 		if v.threshold = second; poorest != s {
@@ -115,10 +115,10 @@ func (s *Shard) evictByView(held []*Shard, l *Limit, added int64) (freed int64) 
 	return freed
 }
 
-// freeUpTo is evictUpTo, and returns by how much that has lowered Set.Used.
+// freeUpTo takes one step, and returns by how much that has lowered Set.Used.
 func (s *Shard) freeUpTo(most int64, l *Limit, excess int64) int64 {
 	s.publishFootprint()
 	before := s.footprint.bytes + s.eviction.needed.Load()
-	s.evictUpTo(most, l, excess)
+	s.set.step(s, l, most, excess)
 	return before - s.footprint.bytes - s.eviction.needed.Load()
 }

@@ -13,7 +13,7 @@ func (set *Set) SpansShards() bool { return !set.Router.Partitioned() }
 // slotsMove reports whether keys can change their shard, so that the name of a key does not say where it is stored.
 func (set *Set) slotsMove() bool { return set.Router.Clustered() }
 
-// limitsByShare reports whether each leader keeps its shards to their share of the memory limit: see usedByShare.
+// limitsByShare reports whether each leader limits its shards for the sake of their replicas: see usedByLeader.
 func (set *Set) limitsByShare() bool { return set.Router.Clustered() && set.disk.Load() == nil }
 
 // hasRoughUsed reports whether roughUsed bounds Used. In a cluster Used depends on which shards this node leads.

@@ -1,6 +1,7 @@
 package shard
 
 import (
+	"hyperkv/internal/accounts"
 	"hyperkv/resp"
 	"hyperkv/shard/keyspace"
 )
@@ -16,15 +17,15 @@ import (
 // Lists and streams escape these rules where they are paged; see paging.go.
 
 const (
-	// A value of more than this part of the limit is bulky.
-	bulkyParts = 16
 	// idleReviews is after how many reviews of the keeper without a use a value is no longer in use.
 	idleReviews = 10
 	// surveyedKeysMin is fewer keys than one step of demotion looks at.
 	surveyedKeysMin = 128
 )
 
-func isBulky(valueBytes, limit int64) bool { return limit > 0 && valueBytes > limit/bulkyParts }
+func isBulky(valueBytes, limit int64) bool {
+	return limit > 0 && valueBytes > accounts.BulkyValue.Of(limit)
+}
 
 // valueInUse is the bulky value that a shard has used last. It counts while setDisk.inUseShard is that shard.
 type valueInUse struct {
@@ -122,23 +123,27 @@ func (set *Set) HoldRoom(bytes int64) (release func()) {
 func (set *Set) demoteFor(bytes int64) (freed int64) {
 	// To find the last value among the stubs, surveys may have to go round all of them.
 	fruitlessMax := set.DiskStats().Stubs/surveyedKeysMin + 4*int64(len(set.Shards))
-	for fruitless := int64(0); freed < bytes && fruitless < fruitlessMax; {
-		l := set.limit.Load()
-		excess := set.Used() - l.Bytes
-		poorest, _ := set.commonThreshold(nil)
-		if l.Bytes == 0 || excess <= 0 || poorest == nil {
-			break
+	d := &countedDemotion{Set: set}
+	set.reclaimWaiting(d, fruitlessMax, func(l *Limit) int64 {
+		if l.Bytes == 0 || d.freed >= bytes {
+			return 0
 		}
-		poorest.visit(func() {
-			before := poorest.eviction.freed
-			if fruitless++; poorest.evictShare(l, excess) {
-				fruitless = 0
-			}
-			freed += poorest.eviction.freed - before
-			poorest.tightenForWrite(l, l.Nanos)
-		})
-	}
-	return freed
+		return set.Used() - l.Bytes
+	})
+	return d.freed
+}
+
+// A countedDemotion is the budget of the Limit, and counts what its own steps free.
+type countedDemotion struct {
+	*Set
+	freed int64
+}
+
+func (d *countedDemotion) step(s *Shard, l *Limit, most, excess int64) (done bool) {
+	before := s.eviction.freed
+	done = d.Set.step(s, l, most, excess)
+	d.freed += s.eviction.freed - before
+	return done
 }
 
 const errOversize resp.Error = "OOM the value would grow beyond half of max_memory, and a storage backend has to load each value whole"
@@ -149,7 +154,7 @@ func (c *Call) mayGrowTo(valueBytes int) bool {
 		return true
 	}
 	limit := c.set.limit.Load().Bytes
-	return limit == 0 || int64(valueBytes) <= limit/2
+	return limit == 0 || int64(valueBytes) <= accounts.CommandValues.Of(limit)
 }
 
 // isRefusable reports whether the call is a client's, and not that of a primary, a log or the server itself.

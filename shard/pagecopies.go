@@ -3,6 +3,7 @@ package shard
 import (
 	"math/bits"
 
+	"hyperkv/internal/accounts"
 	"hyperkv/shard/keyspace"
 )
 
@@ -13,9 +14,6 @@ import (
 // ordered by number, so keys with close numbers share a page, and a hot set of keys costs few pages however often it changes.
 
 const (
-	// Writers wait when the copies would take this part of the limit, or copiesBytesMin. A checkpoint is asked for at half of that.
-	copiesParts    = 8
-	copiesBytesMin = 16 << 20
 	// A page needs about so many bytes for a key beside its name, and for a value beside its bytes.
 	keyRecordBytes, valueRecordBytes = 48, 32
 )
@@ -58,5 +56,5 @@ func (s *Shard) notePageCopies(e keyspace.Entry, op op) {
 	}
 	// The copies are scaled, so that their bound weighs as much as the changed bytes at which writers wait.
 	copiedBytes := int64(len(d.copiedPages)-before) * pageBytes
-	d.changedBytes += copiedBytes * 2 * s.set.changedMax() / max(limit/copiesParts, copiesBytesMin)
+	d.changedBytes += copiedBytes * 2 * s.set.changedMax() / accounts.PageCopies.Of(limit)
 }

@@ -1,6 +1,7 @@
 package shard
 
 import (
+	"hyperkv/internal/accounts"
 	"hyperkv/resp"
 	"hyperkv/shard/object"
 )
@@ -12,8 +13,6 @@ import (
 // fails before the first change or not at all. The same bytes are bounded, so that no reply is larger than memory.
 
 const (
-	// A command may read this part of the limit from values that could not be loaded whole.
-	pagedReadParts = 16
 	// pagedLeavesMin is how many leaves a command may read whatever their size.
 	pagedLeavesMin = 4
 	// pagedReadBytesDefault is what a command pins without a limit.
@@ -116,7 +115,7 @@ func (p *pager) Spent() bool {
 		return false
 	}
 	if limit := p.call.set.limit.Load().Bytes; limit > 0 {
-		return p.call.pagedReads.bytes > limit/pagedReadParts
+		return p.call.pagedReads.bytes > accounts.PagedRead.Of(limit)
 	}
 	return p.call.pagedReads.bytes > pagedReadBytesDefault
 }
@@ -136,7 +135,8 @@ func (p *pager) refuseExcess() {
 // readsTooMuch reports whether a command that is Spent must read no more.
 func (p *pager) readsTooMuch() bool {
 	limit := p.call.set.limit.Load().Bytes
-	return limit > 0 && (wholeBytes(p.Entry()) > limit/2 || p.call.pagedReads.bytes > limit/2+limit/pagedReadParts) // the size is an estimate
+	most := accounts.CommandValues.Of(limit)
+	return limit > 0 && (wholeBytes(p.Entry()) > most || p.call.pagedReads.bytes > most+accounts.PagedRead.Of(limit)) // the size is an estimate
 }
 
 func (p *pager) Fail(err error) { panic(readFailure{p.paging.key, err}) }

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 
+	"hyperkv/internal/accounts"
 	"hyperkv/resp"
 	"hyperkv/shard/keyspace"
 	"hyperkv/shard/object"
@@ -72,7 +73,7 @@ func isWorthPaging(valueBytes, limit int64) bool {
 // shouldPage reports whether a value of so many bytes should be paged, of which memory has yet to take some.
 func (set *Set) shouldPage(valueBytes, comingBytes int64) bool {
 	limit := set.limit.Load().Bytes
-	return isWorthPaging(valueBytes, limit) && (valueBytes > limit/2 || set.Used()+comingBytes > limit-limit/loadedParts)
+	return isWorthPaging(valueBytes, limit) && (valueBytes > accounts.CommandValues.Of(limit) || set.Used()+comingBytes > limit-accounts.Admission.Of(limit))
 }
 
 // loadsPaged reports whether a stub is to be loaded without its leaves.
@@ -231,7 +232,7 @@ func (v *Collection) pageInAll() {
 	if g == nil || g.marks.Absent() == 0 {
 		return
 	}
-	if limit := s.set.limit.Load().Bytes; wholeBytes(e) > limit/2 && v.call.mayRefuseReads() {
+	if limit := s.set.limit.Load().Bytes; wholeBytes(e) > accounts.CommandValues.Of(limit) && v.call.mayRefuseReads() {
 		panic(refusedRead{errNeedsWhole})
 	}
 	s.takeIfDue(e)

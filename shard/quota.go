@@ -7,7 +7,7 @@ import (
 
 	"golang.org/x/sys/cpu"
 
-	"hyperkv/internal/clock"
+	"hyperkv/internal/accounts"
 	"hyperkv/internal/slot"
 	"hyperkv/resp"
 	"hyperkv/shard/evict"
@@ -40,14 +40,14 @@ type Quota struct {
 	Oversize  resp.Error   // the reply to a write that alone is larger than Bytes
 	Counts    *QuotaCounts // may outlast the quota
 
-	set      *Set
-	step     int64
-	accounts []quotaAccount // by the index of the shard
-	_        cpu.CacheLinePad
-	used     atomic.Int64 // the sum of the accounts' published bytes
-	led      atomic.Int64 // the sum of the accounts' weights
-	backlog  atomic.Int64 // in bytes
-	metadata atomic.Int64 // the sum of the accounts' metadata
+	set       *Set
+	stepBytes int64
+	accounts  []quotaAccount // by the index of the shard
+	_         cpu.CacheLinePad
+	used      atomic.Int64 // the sum of the accounts' published bytes
+	led       atomic.Int64 // the sum of the accounts' weights
+	backlog   atomic.Int64 // in bytes
+	metadata  atomic.Int64 // the sum of the accounts' metadata
 }
 
 // QuotaCounts are the keys that were evicted for a quota, and the writes that were refused.
@@ -105,7 +105,7 @@ func (set *Set) SetQuotas(quotas []*Quota) {
 // open begins the accounts with what the shards have last published.
 func (q *Quota) open(set *Set) {
 	q.set, q.accounts = set, make([]quotaAccount, len(set.Shards))
-	q.step = q.Bytes / quotaHiddenParts / int64(len(set.Shards))
+	q.stepBytes = q.Bytes / quotaHiddenParts / int64(len(set.Shards))
 	for i, s := range set.Shards {
 		a := &q.accounts[i]
 		a.threshold.Store(evict.NoRank)
@@ -181,7 +181,7 @@ func (q *Quota) hasTooMuchMetadata() bool {
 		return false
 	}
 	limit := q.set.limit.Load().MaxMemory
-	return limit > 0 && q.set.Used() > limit/2
+	return limit > 0 && q.set.Used() > accounts.MetadataRoom.Of(limit)
 }
 
 // accountMetadata brings the shard's part of a quota's metadata up to date.
@@ -259,7 +259,7 @@ func (s *Shard) account(q *Quota, exact bool) {
 		q.backlog.Add(max(a.bytes-a.published-q.shareOf(gained), 0))
 	}
 	// A tenant above its limit is refused by the sum, so it learns of each deletion at once.
-	if more := a.bytes - a.published; more != 0 && (exact || !within(more, q.step) || more < 0 && q.used.Load() > q.limit()) {
+	if more := a.bytes - a.published; more != 0 && (exact || !within(more, q.stepBytes) || more < 0 && q.used.Load() > q.limit()) {
 		a.published = a.bytes
 		q.used.Add(more)
 	}
@@ -268,7 +268,7 @@ func (s *Shard) account(q *Quota, exact bool) {
 	}
 	rules := s.set.Rules()
 	if a.chooser != nil && a.chooser.Rules() != rules {
-		a.chooser = nil // it has no ghosts, and so nothing to close
+		a.chooser = nil
 		a.threshold.Store(askFirst)
 	}
 	switch {
@@ -401,7 +401,7 @@ func (q *Quota) excess(held []*Shard) int64 {
 	return used - q.limit()
 }
 
-// poorest returns the shard with the lowest threshold, but for one. It is nil if no such shard has anything to evict.
+// poorest implements budget.
 func (q *Quota) poorest(but *Shard) (poorest *Shard, threshold int64) {
 	threshold = evict.NoRank
 	for i, s := range q.set.Shards {
@@ -420,80 +420,37 @@ func (q *Quota) evictFor(held []*Shard, l *Limit) (kept bool) {
 		if excess <= 0 {
 			return true
 		}
-		poorest, _ := q.poorest(nil)
-		switch {
-		case poorest == nil:
-			return false
-		case slices.ContainsFunc(held, func(s *Shard) bool { return s.evictQuotaShare(q, l, excess) }), slices.Contains(held, poorest):
-		case poorest.borrowBeside(held):
-			poorest.evictQuotaShare(q, l, excess)
-			poorest.giveBackBeside(held)
-		case excess <= q.limit()/quotaHiddenParts,
-			!slices.ContainsFunc(held, func(s *Shard) bool { return s.evictForQuota(q, l, math.MaxInt64, excess) }):
+		again, busy := reclaimBeside(held, q, l, excess)
+		if busy != nil && excess > q.limit()/quotaHiddenParts {
+			again = slices.ContainsFunc(held, func(s *Shard) bool { return q.step(s, l, math.MaxInt64, excess) })
+		}
+		if !again {
 			return false
 		}
 	}
 	return q.excess(held) <= 0
 }
 
-// evictQuotaShare is evictForQuota up to the threshold of the other shards.
-func (s *Shard) evictQuotaShare(q *Quota, l *Limit, excess int64) bool {
-	_, threshold := q.poorest(s)
-	return s.evictForQuota(q, l, threshold, excess)
-}
-
-// evictForQuota is evictUpTo for the databases of a quota.
-func (s *Shard) evictForQuota(q *Quota, l *Limit, most, excess int64) (done bool) {
-	start := clock.Monotonic()
+// step implements budget.
+func (q *Quota) step(s *Shard, l *Limit, most, excess int64) (done bool) {
 	s.measure()
 	s.account(q, false)
 	a := &q.accounts[s.Index]
 	if a.threshold.Load() == evict.NoRank {
 		return false
 	}
-	if i := slices.IndexFunc(q.Databases, func(number int) bool { return s.footprint.databases[number].sweeping > 0 }); i >= 0 {
-		s.sweep(s.databases[q.Databases[i]])
-		s.touch(q.Databases[i])
-		done = true
-	} else {
-		done = s.evictQuotaKeys(q, l, most, excess+min(q.limit()/quotaAheadParts, quotaAheadBytesMax))
-	}
-	s.RefreshIndexes() // so that the victims' part of the indexes counts as freed
-	s.publishFootprint()
-	s.account(q, true)
-	s.stats.evictedNanos += uint64(clock.Monotonic() - start)
-	s.settleUnit()
-	serveReady(s.set.Shards[s.Index : s.Index+1])
-	return done
-}
-
-// evictQuotaKeys evicts one batch at most, and no more once so many bytes are free.
-func (s *Shard) evictQuotaKeys(q *Quota, l *Limit, most, bytes int64) (done bool) {
-	a, now := &q.accounts[s.Index], s.set.Now()
 	if a.chooser == nil {
-		a.chooser = evict.NewChooser(l.Rules, s.databases, len(s.set.Shards), s.random)
-		a.chooser.Existing, a.chooser.Forgets = slices.Values(q.Databases), true
+		a.chooser = s.newPartChooser(l.Rules, slices.Values(q.Databases))
 	}
-	var evicted uint64
-	for n := 0; n < l.Batch && bytes > 0; n++ {
-		s.prepareSurvey(a.chooser, l)
-		v, ok := a.chooser.Take(most, now)
-		if !ok {
-			break
-		}
-		if s.spares(v.Entry.Key()) {
-			continue
-		}
-		evicted++
-		if bytes -= s.evict(v, l); v.Entry.DB().Sweeping() {
-			break
-		}
+	bytes := excess + min(q.limit()/quotaAheadParts, quotaAheadBytesMax)
+	c := claim{chooser: a.chooser, databases: q.Databases, most: most, debt: weight{memoryBytes: bytes}}
+	if done = s.reclaim(&c, l); c.victims > 0 {
+		q.Counts.Evicted.Add(uint64(c.victims))
 	}
-	storeChanged(&a.threshold, a.chooser.Threshold())
-	if evicted > 0 {
-		q.Counts.Evicted.Add(evicted)
-	}
-	return evicted > 0
+	storeChanged(&a.threshold, c.threshold())
+	s.account(q, true)
+	s.endReclaim()
+	return done
 }
 
 // reviewQuotas is the keeper's regular look at the quotas. The shard has been measured.
@@ -523,7 +480,7 @@ func (s *Shard) evictQuotasSlice() (more bool) {
 		if excess <= 0 {
 			continue
 		}
-		if s.evictQuotaShare(q, l, excess) {
+		if s.reclaimShare(q, l, excess) {
 			more = true
 		} else if poorest, threshold := q.poorest(s); threshold < q.accounts[s.Index].threshold.Load() {
 			poorest.eviction.call(poorest)

@@ -1,6 +1,10 @@
 package shard
 
-import "sync/atomic"
+import (
+	"sync/atomic"
+
+	"hyperkv/internal/accounts"
+)
 
 // role is a shard's part in a cluster. Written under the turn.
 type role struct {
@@ -45,21 +49,62 @@ func (s *Shard) DataBytes() int64 {
 	return s.footprint.publicBytes.Load() + s.footprint.publicStubBytes.Load()
 }
 
-// UsedByShare is usedByShare, and whether that is what counts towards the limit on memory. Safe for concurrent use.
+// SetSurplus says how much more data than this node the fullest node holds, or is about to, among those with a replica of a shard
+// that this node leads. Safe for concurrent use.
+func (set *Set) SetSurplus(bytes int64) { set.surplus.Store(bytes) }
+
+// UsedByShare is what the data would occupy if all slots of the fullest node were as full as those that this one leads, and whether
+// this node limits its shards for the sake of their replicas. Safe for concurrent use.
 func (set *Set) UsedByShare() (bytes int64, counts bool) {
-	return set.usedByShare(), set.limitsByShare()
+	return set.holdings().byShare, set.limitsByShare()
 }
 
-// usedByShare is what the data would occupy if all slots of the fullest node were as full as those that this
-// one leads. So each leader keeps its shards to their share of a limit, and all replicas fit everywhere. Values on
-// the disk of a storage backend count too, for the sake of nodes that have none.
-func (set *Set) usedByShare() int64 {
-	var bytes, led int64
+// holdings is the data of a node. Values on the disk of a storage backend count too, for the sake of nodes that have none.
+type holdings struct {
+	leads                  bool
+	led, byShare, followed int64
+	// pinned is the part of followed that no leader can evict.
+	pinned int64
+}
+
+func (set *Set) holdings() (h holdings) {
+	var ledWeight int64
 	for _, s := range set.Shards {
-		if weight := s.role.weight.Load(); weight > 0 && !s.role.follows.Load() {
-			bytes += s.DataBytes() + s.eviction.needed.Load()
-			led += weight
+		switch weight, bytes := s.role.weight.Load(), s.DataBytes()+s.eviction.needed.Load(); {
+		case weight == 0:
+		case !s.role.follows.Load():
+			h.led, ledWeight = h.led+bytes, ledWeight+weight
+		case s.eviction.pinned.Load():
+			h.followed, h.pinned = h.followed+bytes, h.pinned+bytes
+		default:
+			h.followed += bytes
 		}
 	}
-	return (bytes - set.Passing()) * max(set.Hosted.Load(), led) / max(led, 1)
+	h.leads, h.led = ledWeight > 0, h.led-set.Passing()
+	h.byShare = h.led * max(set.Hosted.Load(), ledWeight) / max(ledWeight, 1)
+	return h
+}
+
+// usedByLeader is the data that counts on a node of a cluster. Followers never evict, so leaders see to it that all replicas fit:
+//
+//  1. While all nodes have room, a leader may exceed the share of its slots.
+//  2. When a node is nearly full, the leaders above their shares evict or refuse. No other leader evicts for their excess, however
+//     late they are.
+//  3. Data that its own leader cannot evict takes room from the others. The second copy of data that moves does not.
+func (set *Set) usedByLeader() int64 {
+	h := set.holdings()
+	if !h.leads {
+		return 0
+	}
+	fullest := h.led + h.followed + set.surplus.Load()
+	var kept int64
+	if l := set.limit.Load(); l.Bytes == 0 {
+		kept = fullest
+	} else if l.Rules.Volatile {
+		kept = h.led + h.pinned
+	}
+	if hosted, moving := set.Hosted.Load(), set.Moving.Load(); moving > 0 {
+		kept = kept * hosted / (hosted + moving)
+	}
+	return max(accounts.CountedByLeader(h.byShare, fullest), kept)
 }

@@ -46,6 +46,7 @@ type Shard struct {
 	eviction  eviction
 	indexing  indexing
 	footprint footprint
+	balances  balances
 	stats     stats
 	random    uint64 // state of the generator behind Call.Random
 	keeper    keeper
@@ -190,6 +191,9 @@ type Set struct {
 	Importing atomic.Bool
 	// Hosted is the weight of all shards that the fullest node of a cluster has: see Shard.SetWeight.
 	Hosted atomic.Int64
+	// Moving is how much more weight a node has at most, while slots or replicas move.
+	Moving  atomic.Int64
+	surplus atomic.Int64 // see SetSurplus
 
 	// LazyExpiry and LazyRemoval say that the effect of a key whose time was up, and of one
 	// that a command has removed without having been asked for that, is UNLINK and not DEL.

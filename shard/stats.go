@@ -62,14 +62,18 @@ func (s *CommandStats) Subtract(earlier *CommandStats) {
 // others. Counting costs plain additions; Publish costs a few atomic stores for
 // the commands that ran since, so it is done once per turn and not per command.
 type CommandCounter struct {
-	local  []CommandStats
-	low    []uint8 // the range of latency buckets touched since Publish
-	high   []uint8
-	active []bool
-	dirty  []int
-	public []publicCommandStats
-	calls  atomic.Uint64 // the sum of those in public, which is asked for many times a second
+	// counts has nil for a command that has not run. All commands would take 1 MiB for each shard and loop.
+	counts []atomic.Pointer[commandCount]
+	dirty  []*commandCount
+	calls  atomic.Uint64 // the sum of the public calls, which is asked for many times a second
 	_      cpu.CacheLinePad
+}
+
+type commandCount struct {
+	active    bool
+	low, high uint8 // the range of latency buckets touched since Publish
+	CommandStats
+	public publicCommandStats
 }
 
 type publicCommandStats struct {
@@ -80,22 +84,22 @@ type publicCommandStats struct {
 // NewCommandCounter counts commands with identifiers below n.
 func NewCommandCounter(n int) *CommandCounter {
 	return &CommandCounter{
-		local:  make([]CommandStats, n),
-		low:    make([]uint8, n),
-		high:   make([]uint8, n),
-		active: make([]bool, n),
-		dirty:  make([]int, 0, 8), // a cache line of its own
-		public: make([]publicCommandStats, n),
+		counts: make([]atomic.Pointer[commandCount], n),
+		dirty:  make([]*commandCount, 0, 8), // a cache line of its own
 	}
 }
 
-func (c *CommandCounter) touch(id int) *CommandStats {
-	if !c.active[id] {
-		c.active[id] = true
-		c.low[id], c.high[id] = LatencyBuckets, 0
-		c.dirty = append(c.dirty, id)
+func (c *CommandCounter) touch(id int) *commandCount {
+	count := c.counts[id].Load()
+	if count == nil {
+		count = new(commandCount)
+		c.counts[id].Store(count)
 	}
-	return &c.local[id]
+	if !count.active {
+		count.active, count.low, count.high = true, LatencyBuckets, 0
+		c.dirty = append(c.dirty, count)
+	}
+	return count
 }
 
 // Ran counts a call. Owner only.
@@ -105,7 +109,7 @@ func (c *CommandCounter) Ran(id int, nanos int64) {
 	st.Nanos += uint64(nanos)
 	b := LatencyBucket(nanos)
 	st.Latency[b]++
-	c.low[id], c.high[id] = min(c.low[id], uint8(b)), max(c.high[id], uint8(b))
+	st.low, st.high = min(st.low, uint8(b)), max(st.high, uint8(b))
 }
 
 // Failed counts a call that ended in an error. Owner only.
@@ -120,10 +124,10 @@ func (c *CommandCounter) Rejected(id int) { c.touch(id).Rejected++ }
 // sees its time as well, and who sees it counted sees it in the histogram.
 func (c *CommandCounter) Publish() {
 	var calls uint64
-	for _, id := range c.dirty {
-		from, to := &c.local[id], &c.public[id]
+	for _, from := range c.dirty {
+		to := &from.public
 		to.nanos.Store(from.Nanos)
-		for b := int(c.low[id]); b <= int(c.high[id]); b++ {
+		for b := int(from.low); b <= int(from.high); b++ {
 			if to.latency[b].Load() != from.Latency[b] { // an atomic store waits for all stores before it
 				to.latency[b].Store(from.Latency[b])
 			}
@@ -133,7 +137,7 @@ func (c *CommandCounter) Publish() {
 			to.rejected.Store(from.Rejected)
 		}
 		calls += from.Calls - to.calls.Swap(from.Calls)
-		c.active[id] = false
+		from.active = false
 	}
 	if calls != 0 {
 		c.calls.Add(calls)
@@ -143,7 +147,11 @@ func (c *CommandCounter) Publish() {
 
 // Read adds the published counts of command id to sum. Safe for concurrent use.
 func (c *CommandCounter) Read(id int, sum *CommandStats) {
-	from := &c.public[id]
+	count := c.counts[id].Load()
+	if count == nil {
+		return
+	}
+	from := &count.public
 	calls := from.calls.Load()
 	sum.Failed += from.failed.Load()
 	sum.Rejected += from.rejected.Load()
@@ -161,19 +169,8 @@ func (c *CommandCounter) Read(id int, sum *CommandStats) {
 func (c *CommandCounter) Reset() {
 	c.Publish()
 	c.calls.Store(0)
-	for id := range c.local {
-		from, to := &c.local[id], &c.public[id]
-		if from.Calls == 0 && from.Failed == 0 && from.Rejected == 0 {
-			continue
-		}
-		*from = CommandStats{}
-		to.calls.Store(0)
-		to.failed.Store(0)
-		to.rejected.Store(0)
-		to.nanos.Store(0)
-		for b := range to.latency {
-			to.latency[b].Store(0)
-		}
+	for id := range c.counts {
+		c.counts[id].Store(nil)
 	}
 }
 
@@ -248,7 +245,8 @@ type publicDatabase struct {
 	keys, volatile, bytes, averageTTL, unswept atomic.Int64
 	withMembers, nodes                         atomic.Int64 // nodes: bytes of what large collections have
 
-	used bool // the database is in publicStats.used; owned by the turn
+	used     bool  // the database is in publicStats.used; owned by the turn
+	keyBytes int64 // its part of balances.keyBytes; owned by the turn
 }
 
 func (st *stats) init(commands int) { st.commands = NewCommandCounter(commands) }
@@ -376,7 +374,9 @@ func (s *Shard) publishDatabase(n int) {
 	s.noteDeadlines(n)
 	to := s.stats.public.database(n)
 	db := s.databases[n]
+	s.balances.keyBytes -= to.keyBytes
 	if db == nil {
+		to.keyBytes = 0
 		to.keys.Store(0)
 		to.volatile.Store(0)
 		to.withMembers.Store(0)
@@ -385,6 +385,10 @@ func (s *Shard) publishDatabase(n int) {
 		to.unswept.Store(0)
 		return
 	}
+	if to.keyBytes = db.TableBytes(); s.disk != nil {
+		to.keyBytes = db.KeyBytes()
+	}
+	s.balances.keyBytes += to.keyBytes
 	storeChanged(&to.keys, int64(db.Len()))
 	storeChanged(&to.volatile, int64(db.Volatile()))
 	storeChanged(&to.withMembers, int64(db.WithMembers()))
@@ -560,10 +564,13 @@ func (s *Shard) ResetStats() {
 // Merge adds the published counts of another counter, which nobody uses any
 // more. Owner only.
 func (c *CommandCounter) Merge(other *CommandCounter) {
-	for id := range c.local {
+	for id := range c.counts {
+		if other.counts[id].Load() == nil {
+			continue
+		}
 		st := c.touch(id)
-		other.Read(id, st)
-		c.low[id], c.high[id] = 0, LatencyBuckets-1
+		other.Read(id, &st.CommandStats)
+		st.low, st.high = 0, LatencyBuckets-1
 	}
 	c.Publish()
 }

@@ -1,18 +1,19 @@
 package shard
 
-import "hyperkv/internal/clock"
+import (
+	"hyperkv/internal/accounts"
+	"hyperkv/internal/clock"
+)
 
 // An evicted or deleted key leaves a free slot, which only an object of the same size can use. When sizes change,
 // such slots are loose memory: under a Limit they are given back as fast as they come. Where nothing is evicted, they may
 // take half of the room that the data leaves of max_memory.
 
 const (
-	// looseParts is the part of the limit that may be loose on all shards together before anybody compacts,
-	// and looseBytesMin what may be on each in any case.
-	looseParts    = 256
+	// looseBytesMin may be loose on each shard before anybody compacts, however small its part of accounts.LooseSlots.
 	looseBytesMin = 128 << 10
 	// looseUrgent is how many times that may be loose before writes wait for compaction.
-	looseUrgent = 3
+	looseUrgent = accounts.LooseSlotsTimes
 )
 
 // looseBytes is what free slots occupy beyond those that compaction could not give back, as of the last
@@ -23,9 +24,9 @@ func (s *Shard) looseBytes() int64 {
 }
 
 func (s *Shard) looseMax(l *Limit) int64 {
-	most := l.Bytes / looseParts
+	most := accounts.LooseSlots.Of(l.Bytes)
 	if l.Bytes == 0 {
-		most = max(l.MaxMemory/looseParts, (l.MaxMemory-s.set.roughBytes.Load())/2)
+		most = max(accounts.LooseSlots.Of(l.MaxMemory), (l.MaxMemory-s.set.roughBytes.Load())/2)
 	}
 	return max(most/int64(len(s.set.Shards)), looseBytesMin)
 }
@@ -41,6 +42,9 @@ func (c *Call) tightenWithoutEviction(l *Limit) {
 
 // tightenForWrite calls the keeper if much is loose, and compacts for about so long if it does not keep up.
 func (s *Shard) tightenForWrite(l *Limit, nanos int64) {
+	if l.Bytes|l.MaxMemory == 0 {
+		return
+	}
 	loose, most := s.looseBytes(), s.looseMax(l)
 	if loose > most {
 		s.eviction.call(s)

@@ -17,6 +17,7 @@ import (
 
 	"hyperkv/engine"
 	"hyperkv/engine/internal/storage"
+	"hyperkv/internal/accounts"
 	"hyperkv/internal/config"
 	"hyperkv/internal/fileguard"
 	"hyperkv/internal/origin"
@@ -310,19 +311,16 @@ func (d *Data) beginJournal(base uint64) (*journal.Journal, error) {
 	return journal.Begin(d.journalOptions(), base)
 }
 
-// After a crash, a start may hold the end of one segment of each shard's log in memory. Together the segments are to be this
-// part of max_memory, within bounds.
-const (
-	segmentParts                     = 8
-	segmentBytesMin, segmentBytesMax = 4 << 20, 64 << 20
-)
+// After a crash, a start may hold the end of one segment of each shard's log in memory. Together the segments are to be
+// accounts.LogSegments, within these bounds for each.
+const segmentBytesMin, segmentBytesMax = 4 << 20, 64 << 20
 
 func (d *Data) segmentBytes() int {
 	limit := d.engine.Params.Int("maxmemory")
 	if limit == 0 {
 		return segmentBytesMax
 	}
-	return int(min(max(limit/segmentParts/int64(len(d.engine.Shards.Shards)), segmentBytesMin), segmentBytesMax)) &^ (1<<20 - 1)
+	return int(min(max(accounts.LogSegments.Of(limit)/int64(len(d.engine.Shards.Shards)), segmentBytesMin), segmentBytesMax)) &^ (1<<20 - 1)
 }
 
 func (d *Data) dropLedger() {

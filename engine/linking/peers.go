@@ -14,6 +14,7 @@ import (
 
 	"hyperkv/cluster/sitelink"
 	"hyperkv/engine/merging"
+	"hyperkv/internal/accounts"
 	"hyperkv/internal/config"
 	"hyperkv/internal/topology"
 )
@@ -248,7 +249,7 @@ func (ps *peers) current() (all []merging.Peer) {
 // heard, every key is sent and leaves a tombstone, so the metadata grows without bound. Otherwise it stops growing by
 // itself, and leaving a site behind is the last resort, as for very small values.
 func (ps *peers) crowded(someHeard bool) bool {
-	share := ps.params.Int("maxmemory") / 2
+	share := accounts.CacheMetadata.Of(ps.params.Int("maxmemory"))
 	if someHeard {
 		share /= 2
 	}

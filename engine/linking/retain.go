@@ -5,19 +5,17 @@ import (
 	"time"
 
 	"hyperkv/engine/merging"
+	"hyperkv/internal/accounts"
 )
 
 // Sites retain the dots of live values for a peer that is left behind, and for a newcomer: a site that asks for links before site_peers
 // names it. Both take writes that have not seen those values. Package merging needs all connected sites to retain or none, so each
 // site's beat names the peers for which it would.
 
-// A site retains while less than half of max_memory is used, or while the ledger takes less than 1/retainedParts of it.
-const retainedParts = 32
-
 // affordsRetention needs no lock.
 func (s *Site) affordsRetention() bool {
 	limit := s.engine.MaxMemory()
-	return limit == 0 || s.peers.ledgerBytes.Load() < limit/retainedParts || s.engine.Shards.Used() < limit/2
+	return limit == 0 || s.peers.ledgerBytes.Load() < accounts.RetainedMetadata.Of(limit) || s.engine.Shards.Used() < accounts.MetadataRoom.Of(limit)
 }
 
 // knock notes that a site has asked for a link, and was refused.

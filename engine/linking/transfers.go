@@ -6,6 +6,7 @@ import (
 
 	"hyperkv/cluster/sitelink"
 	"hyperkv/engine"
+	"hyperkv/internal/accounts"
 )
 
 // transfers keeps the transfers of whole partitions within max_memory, at a site with a storage backend. Safe for concurrent use.
@@ -31,7 +32,7 @@ type transfers struct {
 // reserveFor is the reserve under a limit: a quarter for the buffers that grow with the limit, and up to a half for the buffers that
 // the process and each shard have under any limit.
 func reserveFor(maxMemory int64, shards int) int64 {
-	return maxMemory/4 + min(maxMemory/2, processReserveBytes+int64(shards)*shardReserveBytes)
+	return accounts.CatchUp.Of(maxMemory) + min(accounts.CountedBuffers.Of(maxMemory), processReserveBytes+int64(shards)*shardReserveBytes)
 }
 
 const processReserveBytes, shardReserveBytes = 20 << 20, 2 << 20

@@ -1,17 +1,15 @@
 package merging
 
-import "hyperkv/internal/slot"
+import (
+	"hyperkv/internal/accounts"
+	"hyperkv/internal/slot"
+)
 
 // The rolls of links lie on the Go heap. Where max_memory limits the whole process, keys are evicted or values demoted for them.
 // So the links to one peer have parts of max_memory together, and each link has the share of its partitions.
 
-const (
-	// The changes that wait for a peer take up to 1/backlogParts of max_memory. A burst of writes must not end a healthy link,
-	// so they may take backlogBytesMin in any case, and those of one link linkBacklogBytesMin.
-	backlogParts        = 16
-	backlogBytesMin     = 4 << 20
-	linkBacklogBytesMin = 64 << 10
-)
+// linkBacklogBytesMin is what the changes of one link may take, however small its part of accounts.PeerBacklog.
+const linkBacklogBytesMin = 64 << 10
 
 // shareOf is the part of so many bytes that goes with some partitions.
 func shareOf(bytes int64, partitions PartitionSet) int {
@@ -23,6 +21,6 @@ func (b *Book) backlogBytesFor(partitions PartitionSet) int {
 	if !b.shard.Set().Evicts() {
 		return b.backlogBytes
 	}
-	share := shareOf(max(b.engine.MaxMemory()/backlogParts, backlogBytesMin), partitions)
+	share := shareOf(accounts.PeerBacklog.Of(b.engine.MaxMemory()), partitions)
 	return min(b.backlogBytes, max(share, linkBacklogBytesMin))
 }

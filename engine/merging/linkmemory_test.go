@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"hyperkv/internal/accounts"
 	"hyperkv/internal/slot"
 )
 
@@ -48,7 +49,7 @@ func TestChangesForAHungPeerStayWithinTheirShare(t *testing.T) {
 	w.exchange(w.sites...)
 	for tick := range 40 {
 		first.setKeys(tick*keysPerTick, keysPerTick, 100)
-		if first.tick(); first.rollBytes() > backlogBytesMin {
+		if first.tick(); first.rollBytes() > int(accounts.PeerBacklog.Of(0)) {
 			t.Fatalf("after %d keys the rolls have %d bytes", (tick+1)*keysPerTick, first.rollBytes())
 		}
 	}
@@ -76,7 +77,7 @@ func TestNamesOfATransferComeInWaves(t *testing.T) {
 		for _, step := range []int{stepReport, stepHear, stepGather, stepTake} {
 			w.carry(first, second, step)
 			for _, s := range w.sites {
-				if n := s.rollBytes(); n > 2*limit/waveParts || rounds > 100_000 {
+				if n := s.rollBytes(); n > 2*int(accounts.PeerNames.Of(limit)) || rounds > 100_000 {
 					t.Fatalf("after %d rounds the rolls of site %d have %d bytes", rounds, s.number, n)
 				}
 			}

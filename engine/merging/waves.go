@@ -1,17 +1,18 @@
 package merging
 
-import "hyperkv/internal/slot"
+import (
+	"hyperkv/internal/accounts"
+	"hyperkv/internal/slot"
+)
 
 // Before a partition is transferred, both ends search their keys for the partition's names. The names of all partitions would take
 // about as much memory as the stubs of a storage backend. So where max_memory limits the process, partitions are searched in waves:
 //
 //  1. A wave begins with as many of the waiting partitions as the last wave ended with, and at first with all.
-//  2. Whenever the wave's names exceed the link's share of 1/waveParts of max_memory, half of its partitions wait again.
+//  2. Whenever the wave's names exceed the link's share of accounts.PeerNames, half of its partitions wait again.
 //  3. The next wave begins when the last has been sent, or when most of its names are done with at the receiver.
 //
-// Each wave walks all keys of the shard. The keys fit into max_memory, so the number of waves is in the order of waveParts.
-
-const waveParts = 32
+// Each wave walks all keys of the shard. The keys fit into max_memory, so there are a few dozen waves at most.
 
 // waves are the partitions of one end of a link that wait for their search.
 type waves struct {
@@ -24,7 +25,7 @@ func (b *Book) waveBytesFor(partitions PartitionSet) int {
 	if b.waveBytes > 0 || !b.shard.Set().Evicts() {
 		return b.waveBytes
 	}
-	return max(shareOf(b.engine.MaxMemory()/waveParts, partitions), slot.Partitions)
+	return max(shareOf(accounts.PeerNames.Of(b.engine.MaxMemory()), partitions), slot.Partitions)
 }
 
 // next is step 1.

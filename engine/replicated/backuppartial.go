@@ -12,6 +12,7 @@ import (
 
 	"hyperkv/cluster/group"
 	"hyperkv/cluster/node"
+	"hyperkv/internal/accounts"
 	"hyperkv/internal/rdb"
 	"hyperkv/internal/topology"
 )
@@ -32,8 +33,6 @@ const (
 	logEndPatience = 5 * time.Second
 	// keepaliveEvery is how often the receiver gets a piece without keys while a log is replayed.
 	keepaliveEvery = 5 * time.Second
-	// A node with a storage backend replays a log only while the copy stays within this part of max_memory.
-	backendCopyParts = 4
 )
 
 // A salvageRequest is the question of step 2, and with a backup and slots that of step 4.
@@ -200,7 +199,7 @@ func (r *replicaReader) withCopy(ctx context.Context, number int, read func(cont
 	}
 	var bytesMax int64
 	if r.backend != nil {
-		bytesMax = r.o.Params.Int("maxmemory") / backendCopyParts
+		bytesMax = accounts.BackupCopy.Of(r.o.Params.Int("maxmemory"))
 	}
 	if err := r.withReplayed(ctx, log, bytesMax, read); !errors.Is(err, errCopyTooLarge) || r.node.Replica(number) == nil {
 		return err

@@ -162,6 +162,7 @@ func (d *Dataset) Start(e *engine.Engine) (err error) {
 	d.running.Go(d.watchListing)
 	d.running.Go(d.tendIntake)
 	d.running.Go(d.watchFiles)
+	d.running.Go(d.watchSurplus)
 	if d.files.brings {
 		d.running.Go(d.inherit)
 	}

@@ -3,6 +3,7 @@ package replicated
 import (
 	"hyperkv/cluster/group"
 	"hyperkv/engine"
+	"hyperkv/internal/accounts"
 	"hyperkv/shard"
 )
 
@@ -18,18 +19,15 @@ import (
 // The buffers of the log and the backend grow faster than the process is measured. So values are demoted to leave a reserve
 // for those buffers, before each heavy batch or run, and before any batch while the replica catches up.
 
-// The budget and the reserve are these parts of max_memory.
-const batchBudgetParts, reserveParts = 16, 4
-
 // batchBudget is the budget in bytes. It is 0 if batches need none: without a backend or a limit.
 func (s *state) batchBudget() int64 {
 	if s.backend == nil {
 		return 0
 	}
-	return s.engine.MaxMemory() / batchBudgetParts
+	return accounts.RaftBatch.Of(s.engine.MaxMemory())
 }
 
-func (s *state) leaveReserve() { s.engine.Shards.LeaveRoom(s.engine.MaxMemory() / reserveParts) }
+func (s *state) leaveReserve() { s.engine.Shards.LeaveRoom(accounts.CatchUp.Of(s.engine.MaxMemory())) }
 
 // addedBytes is about how much memory the changes add if they are applied together.
 func (s *state) addedBytes(changes []engine.Change) int64 {

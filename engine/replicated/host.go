@@ -4,6 +4,7 @@ import (
 	"errors"
 	"math"
 	"slices"
+	"time"
 
 	"hyperkv/cluster/group"
 	"hyperkv/cluster/node"
@@ -107,7 +108,26 @@ func (h host) shareMemory(t *topology.Topology) {
 			sh.SetWeight(t.MemoryWeight(s.group))
 		}
 	}
-	h.engine.Shards.Hosted.Store(int64(t.HostedMax() * len(h.states[0].shards)))
+	set, perGroup := h.engine.Shards, len(h.states[0].shards)
+	set.SetSurplus(0) // which was of another placement
+	set.Hosted.Store(int64(t.HostedMax() * perGroup))
+	set.Moving.Store(int64((t.HeldMax() - t.HostedMax()) * perGroup))
+}
+
+// surplusEvery is how often the shards learn what the other nodes have reported.
+const surplusEvery = 250 * time.Millisecond
+
+// watchSurplus runs until the dataset is closed.
+func (d *Dataset) watchSurplus() {
+	for node.Tick(d.ctx, surplusEvery, nil) {
+		var bytes int64
+		if d.engine.MaxMemory() > 0 || d.engine.IsDiskCache() {
+			if s := d.node.Status(); s.Topology != nil {
+				bytes = s.Surplus()
+			}
+		}
+		d.engine.Shards.SetSurplus(bytes)
+	}
 }
 
 // memory is node.Options.Memory.
@@ -132,6 +152,7 @@ func (d *Dataset) usage() (u topology.Usage) {
 	if !limited {
 		return u
 	}
+	u.ByBytes = true
 	if u.LimitBytes, u.OverheadBytes = shards.EvictionThreshold(); u.LimitBytes == 0 {
 		u.LimitBytes = d.o.Params.Int("maxmemory")
 	} else {

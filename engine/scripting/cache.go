@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 
 	"hyperkv/engine/internal/tenantshare"
+	"hyperkv/internal/accounts"
 	"hyperkv/resp"
 )
 
@@ -39,8 +40,6 @@ const (
 	passingMax = 500
 	// passingBytesMax is how much they may occupy together.
 	passingBytesMax = 256 << 20
-	// shareBytesMin is the least share of a small max_memory.
-	shareBytesMin = 8 << 20
 	// scriptRoom is about what a script takes up beside its source and its program.
 	scriptRoom = 256
 )
@@ -53,11 +52,10 @@ func newCache(total, maxMemory *atomic.Int64) *cache {
 	return c
 }
 
-// share is how much the loaded scripts may occupy, and the passing ones too. They count towards max_memory, so
-// without a bound they would have all keys evicted.
+// share is how much the loaded scripts may occupy, and the passing ones too.
 func (c *cache) share() int {
 	if limit := c.maxMemory.Load(); limit > 0 {
-		return max(int(limit/4), shareBytesMin)
+		return int(accounts.CachedScripts.Of(limit))
 	}
 	return math.MaxInt
 }

@@ -15,6 +15,7 @@ import (
 	"hyperkv/engine"
 	"hyperkv/engine/internal/builtin"
 	"hyperkv/engine/internal/indexes"
+	"hyperkv/internal/accounts"
 	"hyperkv/shard"
 	"hyperkv/shard/evict"
 )
@@ -127,7 +128,7 @@ type memoryNumbers struct {
 	heap      int64 // objects in use on the Go heap
 	heapFree  int64 // what the Go heap keeps for later
 	used      int64 // data and heap; under a policy that evicts, what counts towards max_memory
-	counted   int64 // towards max_memory. A node scales the shards that it leads to all that it holds, so it may exceed used
+	counted   int64 // towards max_memory. A node counts for the fullest node, so it may exceed used
 	peak      int64
 	startup   int64
 	resident  int64 // of the whole process
@@ -210,6 +211,9 @@ func (r *report) memory() {
 	r.int("mem_clients_slaves", repl.BufferBytes)
 	r.int("mem_clients_normal", m.clients)
 	r.zeros("mem_cluster_links", "mem_aof_buffer")
+	for account, bytes := range e.Balances() {
+		r.int("mem_account_"+accounts.Table[account].Name, bytes)
+	}
 	r.text("mem_allocator", allocator)
 	r.zeros("active_defrag_running")
 	r.int("lazyfree_pending_objects", int64(r.statistics().LazyPending))

@@ -12,6 +12,7 @@ import (
 	"hyperkv/engine"
 	"hyperkv/engine/internal/keyless"
 	"hyperkv/engine/values"
+	"hyperkv/internal/accounts"
 	"hyperkv/internal/rdb"
 	"hyperkv/shard"
 	"hyperkv/shard/keyspace"
@@ -82,6 +83,8 @@ const (
 	// blockBytes is how long a block becomes before it is handed on; a single key may
 	// make it longer.
 	blockBytes = 64 << 10
+	// Blocks shrink to blockBytesMin where those of all shards would exceed accounts.SnapshotBlocks.
+	blockBytesMin = 8 << 10
 	// spareMax bounds how many blocks' memory a shard keeps for the next ones.
 	spareMax = 4
 	// behindBytesMax bounds what a shard has taken and the Sink has not.
@@ -133,6 +136,9 @@ func Begin(e *engine.Engine, o Options) *Cut {
 		}
 		begin(func(i int) shard.Taker {
 			t := newTaker(e.Shards.Shards[i], c.Limits(), now, &o)
+			if limit := e.MaxMemory(); limit > 0 {
+				t.blockBytes = min(max(accounts.SnapshotBlocks.Of(limit)/int64(len(c.Shards())), blockBytesMin), blockBytes)
+			}
 			cut.takers = append(cut.takers, t)
 			return t
 		})
@@ -200,11 +206,12 @@ func (c *Cut) Store(ctx context.Context, sink Sink) (keys uint64, err error) {
 
 // taker takes the part of one shard. Owned by the shard's turn but for run.
 type taker struct {
-	shard  *shard.Shard
-	limits *object.Limits
-	now    int64
-	began  int64 // the time of day, also where now is timeless
-	o      *Options
+	shard      *shard.Shard
+	limits     *object.Limits
+	now        int64
+	began      int64 // the time of day, also where now is timeless
+	o          *Options
+	blockBytes int64
 
 	w         *rdb.Writer
 	database  int // that the writer is in, -1 at the beginning of a block
@@ -227,7 +234,7 @@ type taker struct {
 }
 
 func newTaker(s *shard.Shard, limits *object.Limits, now int64, o *Options) *taker {
-	t := &taker{shard: s, limits: limits, now: now, began: s.Set().Now(), o: o, database: -1}
+	t := &taker{shard: s, limits: limits, now: now, began: s.Set().Now(), o: o, blockBytes: blockBytes, database: -1}
 	t.w = t.writer()
 	return t
 }
@@ -270,7 +277,7 @@ func (t *taker) Take(database int, e keyspace.Entry, v *shard.Collection) {
 	}
 	t.database = database
 	t.keys++
-	if t.w.Len() >= blockBytes {
+	if t.w.Len() >= t.blockBytes {
 		t.end()
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"hyperkv/engine"
+	"hyperkv/internal/accounts"
 	"hyperkv/persist/backend"
 	"hyperkv/shard"
 )
@@ -64,12 +65,6 @@ type Options struct {
 	OnDamage func()
 }
 
-// A backend gets this part of max_memory for its buffers, within bounds.
-const (
-	bufferParts                    = 8
-	bufferBytesMin, bufferBytesMax = 16 << 20, 512 << 20
-)
-
 // Open gives an engine without keys a backend.
 func Open(e *engine.Engine, o Options) (*Store, error) {
 	open, err := backend.Find(o.Name)
@@ -81,7 +76,7 @@ func Open(e *engine.Engine, o Options) (*Store, error) {
 	}
 	options := backend.Options{Dir: o.Dir, ReadOnly: o.ReadOnly, DiskBytes: e.Params.Int("storage_max_disk"), Log: o.Log}
 	if limit := e.Params.Int("maxmemory"); limit > 0 {
-		options.MemoryBytes = min(max(limit/bufferParts, bufferBytesMin), bufferBytesMax)
+		options.MemoryBytes = accounts.BackendBuffers.Of(limit)
 	}
 	s := &Store{engine: e, name: o.Name, dir: o.Dir, log: o.Log, onDamage: o.OnDamage, hurry: make(chan struct{}, 1), stop: func() {}}
 	options.Socket, options.Timeout = e.Params.String("storage_socket"), e.Params.Duration("storage_timeout")

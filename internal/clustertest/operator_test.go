@@ -180,7 +180,7 @@ func TestLostNodeDoesNotFillTheOthers(t *testing.T) {
 	cluster.Await(a, "the end of the force", func(s *topology.Status) bool { return s.Topology.ForcedSlots == 0 && s.ReadyCopies() == 3 })
 }
 
-// Every node has every shard, so no move changes what a node holds. But each leader has only its slots' share of the memory.
+// Every node has every shard, so no move changes what a node holds. But near the limit, each leader has only its slots' share.
 func TestMoveOfUnevenSlots(t *testing.T) {
 	t.Parallel()
 	cluster := clustertest.Start(t, nodes, map[string]string{"maxmemory-policy": "noeviction"})
@@ -194,11 +194,15 @@ func TestMoveOfUnevenSlots(t *testing.T) {
 		return min(s.Reports[s.Leaders[0]].Usage.KeyspaceBytes, s.Reports[s.Leaders[1]].Usage.KeyspaceBytes) > 6_000_000
 	})
 	s := cluster.Status(a)
-	testkit.Expect(t, conn, "OK", "CONFIG", "SET", "maxmemory", fmt.Sprint(s.Reports[s.Self.ID].Usage.KeyspaceBytes*100/70))
+	testkit.Expect(t, conn, "OK", "CONFIG", "SET", "maxmemory", fmt.Sprint(s.Reports[s.Self.ID].Usage.KeyspaceBytes*100/92))
 	operate(t, cluster, "move 3300-3300 --to 1", "leader b would count") // a full slot
 	operate(t, cluster, "move 3301-8191 --to 1", "leader a would count") // empty slots
 	operate(t, cluster, "move 8000-8191 --to 1", "")
 	testkit.Must(t, conn, "SETRANGE", "a", "0", "x")
+
+	testkit.Expect(t, conn, "OK", "CONFIG", "SET", "maxmemory", fmt.Sprint(s.Reports[s.Self.ID].Usage.KeyspaceBytes*100/70))
+	operate(t, cluster, "move 3301-7999 --to 1", "")
+	testkit.Must(t, conn, "SETRANGE", "b", "0", "x")
 	operate(t, cluster, "move 3300-3300 --to 1 --force", "")
 }
 

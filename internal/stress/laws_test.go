@@ -5,6 +5,8 @@ package stress
 import (
 	"fmt"
 	"slices"
+
+	"hyperkv/internal/accounts"
 )
 
 // A symptom is one way to break a law, and begins with the law's number.
@@ -48,7 +50,7 @@ const (
 	vacuous symptom = "0/vacuous"
 )
 
-const anonymousBytesMax = memoryBytes*5/4 + 48*mib
+var anonymousBytesMax = accounts.Bound(memoryBytes)
 
 // diskBytesMax is what production.md and storage.md advise for a dataset, and a quarter more for heavy writes.
 func diskBytesMax(s story, dataBytes int64) int64 {

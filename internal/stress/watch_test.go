@@ -5,6 +5,8 @@ package stress
 import (
 	"syscall"
 	"time"
+
+	"hyperkv/internal/accounts"
 )
 
 const (
@@ -62,6 +64,7 @@ func (s *server) watchMemory() {
 		if peak > max(anonymousBytesMax, logged*5/4) {
 			logged = peak
 			s.world.history.Println(s, "has", peak/mib, "MiB")
+			s.world.watchers.Go(s.logAccounts)
 		}
 		if peak > 16*memoryBytes { // as its container would
 			s.signal(syscall.SIGKILL)
@@ -71,6 +74,15 @@ func (s *server) watchMemory() {
 	if peak > anonymousBytesMax {
 		s.world.report(memoryExceeded, "%v had %d MiB of anonymous memory, and may have %d", s, peak/mib, anonymousBytesMax/mib)
 	}
+}
+
+func (s *server) logAccounts() {
+	var balances accounts.Balances
+	info := s.ask("INFO", "memory").Text()
+	for account, row := range accounts.Table {
+		balances[account], _ = numberIn(info, "mem_account_"+row.Name) // 0.5.0 has none
+	}
+	s.world.history.Println(s, "has", balances)
 }
 
 func (s *server) watchFullness() {

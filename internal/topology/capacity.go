@@ -9,15 +9,16 @@ import (
 	"hyperkv/internal/slot"
 )
 
-// Every leader keeps its shards to their share of max_memory on the fullest node. So one node that is given too much makes the
-// whole cluster evict keys or refuse writes, before any data has moved. A node therefore receives a replica or slots only if
+// Once a node is nearly full, every leader keeps its shards to their share of max_memory on the fullest node; older versions always
+// do. So one node that is given too much makes the whole cluster evict keys or refuse writes. A node therefore receives a replica or
+// slots only if
 //
 //   - the fullest node then stays within a percentage of the smallest limit among the receiver and all nodes with data, or
 //   - the receiver then holds no more than the fullest node does now, and has no less memory than some node with data. This lets
 //     a full cache replace a node. Or
 //   - an operator has forced the change, or has asked it of a cache: see Topology.ForcedSlots.
 //
-// That goes by slots, as the leaders do. Shards may be unevenly full, so a replica must also fit by its own size: see skew.go.
+// That goes by slots. Shards may be unevenly full, so skew.go goes by their own sizes where those are known.
 // Later growth is not foreseen, and nor is the disk of a storage backend.
 
 const (
@@ -37,6 +38,8 @@ type Usage struct {
 	OverheadBytes int64 `json:"overhead_bytes,omitempty"`
 	// EvictablePercent is how much of the node's data its eviction policy may delete. Older versions report none.
 	EvictablePercent int64 `json:"evictable_percent,omitempty"`
+	// ByBytes says that the node lets its shards exceed their share while all nodes have room. Older versions do not.
+	ByBytes bool `json:"by_bytes,omitempty"`
 }
 
 // A capacity is what the reports of the nodes in reach say about memory. The zero capacity has no limits. Immutable.
@@ -45,6 +48,8 @@ type capacity struct {
 	limits        map[string]limit // by ID, of the nodes that have one
 	// slotBytes is how full the slots of each shard group are; 0 where no node has said.
 	slotBytes []float64
+	// byShare says that some node with a limit lacks Usage.ByBytes, or reports no sizes.
+	byShare bool
 	// unknown says why keyspaceBytes may be too low; it is empty if nothing is missing.
 	unknown string
 	// joining nodes have no topology yet, and so do not know the cluster's max_memory.
@@ -78,6 +83,7 @@ func (s *Status) capacity() capacity {
 		usage, current := t.usageIn(&r)
 		if r.MaxBytes > 0 {
 			c.limits[n.ID] = limit{usage, n.ID, r.MaxBytes}
+			c.byShare = c.byShare || !usage.ByBytes || len(r.ShardBytes) == 0
 		} else if r.Epoch == 0 && len(r.Replicas) == 0 {
 			c.joining = append(c.joining, n.ID)
 		}
@@ -198,4 +204,12 @@ func (t *Topology) heldBy(id string) (slots int) {
 		}
 	}
 	return slots
+}
+
+// HeldMax is HostedMax with retiring replicas and slots that move.
+func (t *Topology) HeldMax() (most int) {
+	for _, n := range t.Nodes {
+		most = max(most, t.heldBy(n.ID))
+	}
+	return most
 }

@@ -23,6 +23,7 @@ type filled struct {
 	health           map[string]topology.Health
 	shardBytes       []int64 // of each shard, where they differ
 	evictablePercent int64
+	byBytes          bool
 	peakPercent      int64 // of the fullest node
 }
 
@@ -48,7 +49,7 @@ func (f *filled) report() {
 		}
 		r := topology.Report{
 			Epoch: f.Topology.Epoch, Room: slot.ShardsMax, Reachable: f.health[n.ID] == topology.Up, Lost: f.health[n.ID] == topology.Lost,
-			MaxBytes: limit, Usage: topology.Usage{KeyspaceBytes: f.keyspaceBytes, LimitBytes: limit, EvictablePercent: f.evictablePercent}, ShardBytes: f.shardBytes,
+			MaxBytes: limit, Usage: topology.Usage{KeyspaceBytes: f.keyspaceBytes, LimitBytes: limit, EvictablePercent: f.evictablePercent, ByBytes: f.byBytes}, ShardBytes: f.shardBytes,
 		}
 		for number, g := range f.Topology.Groups {
 			if g.Hosts(n.ID) {

@@ -8,8 +8,8 @@ import (
 	"hyperkv/internal/slot"
 )
 
-// Placement takes all slots for equally full, and a leader keeps to the limit as if all slots were as full as its own. A move of
-// slots that are fuller than the others, or emptier, therefore raises the usage of one of the two leaders, whatever the nodes hold.
+// In a cluster that is nearly full, a leader keeps to the limit as if all slots were as full as its own. There a move of slots that are
+// fuller than the others, or emptier, raises the usage of one of the two leaders. Otherwise only the bytes that nodes hold matter.
 
 // skewPercentMax is by how much a move may raise the fullest leader's bytes per slot, and still count as a move of even slots.
 const skewPercentMax = 5
@@ -40,17 +40,47 @@ func (c *capacity) bytesWith(t *Topology, id string, more int) int64 {
 	return int64(bytes)
 }
 
-// takesReplica is takes for a replica of a group, which must also fit by its size.
+// Surplus is how much more data than this node the fullest node holds once it has its replicas, among the nodes with a replica of a
+// shard that this node leads.
+func (s *Status) Surplus() (bytes int64) {
+	t, own := s.Topology, s.Reports[s.Self.ID]
+	var c capacity
+	for id, r := range s.Reports {
+		if r.Reachable && r.Epoch == t.Epoch {
+			c.noteShardBytes(t, id, &r)
+		}
+	}
+	var held int64
+	for _, r := range own.Replicas {
+		if r.Group < 0 || r.Group >= min(len(own.ShardBytes), len(c.slotBytes)) || t.MemoryWeight(r.Group) == 0 {
+			continue
+		}
+		if held += own.ShardBytes[r.Group]; r.Unready == "" { // the reports of other nodes are older
+			c.slotBytes[r.Group] = float64(own.ShardBytes[r.Group]) / float64(t.MemoryWeight(r.Group))
+		}
+	}
+	led := s.Led(s.Self.ID)
+	for _, n := range t.Nodes {
+		if slices.ContainsFunc(led, func(number int) bool { return t.Groups[number].Hosts(n.ID) }) {
+			bytes = max(bytes, c.bytesWith(t, n.ID, -1)-held)
+		}
+	}
+	return bytes
+}
+
+// takesReplica is takes for a replica of a group, which must fit by its size. Where no leader goes by its share alone, that is enough.
 func (r *room) takesReplica(t *Topology, id string, number, percent int) bool {
-	weight := t.MemoryWeight(number)
+	weight, bytes := t.MemoryWeight(number), r.bytesWith(t, id, number)
+	l, limited := r.limits[id]
+	if limited && !r.byShare && r.unknown == "" && bytes <= r.tightestWith(id).dataBytes()/100*int64(percent) {
+		return true
+	}
 	if !r.takes(t, id, weight, percent) {
 		return false
 	}
-	l, limited := r.limits[id]
 	if !limited || weight == 0 || t.heldBy(id)+weight <= r.forced {
 		return true
 	}
-	bytes := r.bytesWith(t, id, number)
 	return bytes <= l.dataBytes()/100*int64(percent) ||
 		slices.ContainsFunc(t.Nodes, func(n Node) bool {
 			return n.ID != id && bytes <= r.bytesWith(t, n.ID, -1)/100*(100+evenPercentMax)
@@ -59,17 +89,42 @@ func (r *room) takesReplica(t *Topology, id string, number, percent int) bool {
 
 // NeedsSlotBytes reports whether VetSkew can refuse the Move of a topology.
 func (s *Status) NeedsSlotBytes(t *Topology) bool {
-	return t.Move != nil && len(s.capacity().limits) > 0 && max(t.Move.From, t.Move.To) < len(s.Leaders) &&
-		(s.Leaders[t.Move.From] != s.Leaders[t.Move.To] || s.Leaders[t.Move.From] == "")
+	m := t.Move
+	return m != nil && len(s.capacity().limits) > 0 && max(m.From, m.To) < len(s.Leaders) &&
+		(s.Leaders[m.From] != s.Leaders[m.To] || s.Leaders[m.From] == "" ||
+			slices.ContainsFunc(t.Groups[m.To].Replicas, func(id string) bool { return !t.Groups[m.From].Hosts(id) }))
 }
 
-// VetSkew returns an error if the Move that begins in a topology would overfill a leader, given the memory of the Move's keys.
+// VetSkew returns an error if the Move that begins in a topology would overfill a node or a leader, given the memory of the Move's keys.
 func (s *Status) VetSkew(t *Topology, movedBytes int64) error {
+	m, c := t.Move, s.capacity()
+	roomy := !c.byShare
+	for _, n := range t.Nodes {
+		l, limited := c.limits[n.ID]
+		if !limited {
+			continue
+		}
+		bytes := c.bytesWith(s.Topology, n.ID, -1)
+		if t.Groups[m.To].Hosts(n.ID) {
+			if bytes += movedBytes; !t.Groups[m.From].Hosts(n.ID) && bytes/100*(100-l.EvictablePercent) > l.dataBytes() {
+				return fmt.Errorf("slots %v hold %s. Node %s would hold %s of data, which is over its max_memory: move other slots, or raise max_memory to %dmb. %s",
+					m.Slots, quantity.Bytes(movedBytes), Name(n.ID), quantity.Bytes(bytes), l.maxMemoryFor(bytes)>>20, orForce)
+			}
+		}
+		roomy = roomy && bytes <= l.dataBytes()/100*repairPercentMax
+	}
+	if roomy || s.Leaders[m.From] == s.Leaders[m.To] {
+		return nil
+	}
+	return s.vetShares(t, c, movedBytes)
+}
+
+// vetShares is VetSkew for two leaders that keep to their shares.
+func (s *Status) vetShares(t *Topology, c capacity, movedBytes int64) error {
 	m, handed := t.Move, t.Next()
 	handed.Move = new(*m)
 	handed.HandOver()
 	handed.Move = nil
-	c := s.capacity()
 	skewed, fullest := c, ""
 	for group, sign := range map[int]int64{m.From: -1, m.To: 1} {
 		leader, led := s.Leaders[group], int64(0)

@@ -44,6 +44,9 @@ func (d *DB) Bytes() int64 {
 	return d.indexBytes() + d.records.Bytes() + d.nodes.Bytes() + d.deadlines.bytes() + d.members.bytes()
 }
 
+// TableBytes is the part of Bytes that finds keys and orders their deadlines.
+func (d *DB) TableBytes() int64 { return d.indexBytes() + d.deadlines.bytes() + d.members.bytes() }
+
 func (d *DB) indexBytes() int64 {
 	if d.crowd != nil {
 		return d.index.bytes() + d.crowd.bytes()

@@ -284,6 +284,16 @@ func (d *DB) Sweeping() bool { return len(d.remains)+len(d.parts) > 0 }
 // Unswept is how many deleted collections Sweep has still to free.
 func (d *DB) Unswept() int { return len(d.remains) }
 
+// UnsweptBytes is the part of Bytes that Sweep has still to free, as far as object.Remains.Bytes knows.
+func (d *DB) UnsweptBytes() (bytes int64) {
+	for _, all := range [][]object.Remains{d.remains, d.parts} {
+		for i := range all {
+			bytes += int64(all[i].Bytes())
+		}
+	}
+	return bytes
+}
+
 // NextMemberDeadline is NextDeadline for the members of collections.
 func (d *DB) NextMemberDeadline() (at int64, ok bool) { return d.members.lowest, d.members.count > 0 }
 

@@ -94,6 +94,14 @@ func (r *Remains) Free(budget int) (more bool) {
 	return false
 }
 
+// Bytes is what Free has still to free, without the trees that are nested in leaves.
+func (r *Remains) Bytes() (bytes int) {
+	for i := range r.count {
+		bytes += r.trees[i].Bytes()
+	}
+	return bytes
+}
+
 // Copied gives the root of a value, which was copied byte by byte from a value
 // whose nodes are in another arena or the same, copies of its own of all that.
 func Copied(t Type, e Encoding, root []byte, nodes, from *ds.Arena) {

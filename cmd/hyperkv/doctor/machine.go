@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"hyperkv/internal/cgroup"
 	"hyperkv/persist/disk"
 )
 
@@ -107,39 +108,15 @@ func (p *processFiles) limit(name string) (soft, hard int64) {
 	return soft, hard
 }
 
-// cgroups are the folders of the process's cgroup and of those above it, whose limits hold too: of version 1 for a
-// controller, and of version 2. In a container, those that are not there are above its root.
-func (p *processFiles) cgroups(controller string) (dirs []string) {
-	for line := range strings.Lines(p.text(p.dir + "/cgroup")) {
-		parts := strings.SplitN(strings.TrimSpace(line), ":", 3)
-		if len(parts) != 3 || !strings.HasPrefix(parts[2], "/") || strings.HasPrefix(parts[2], "/..") {
-			continue
-		}
-		root := "sys/fs/cgroup"
-		if slices.Contains(strings.Split(parts[1], ","), controller) {
-			root += "/" + controller
-		} else if parts[1] != "" {
-			continue
-		}
-		for dir := parts[2]; dir != "/"; dir = path.Dir(dir) {
-			dirs = append(dirs, path.Join(root, dir))
-		}
-		dirs = append(dirs, root)
-	}
-	return dirs
-}
-
 // room is the memory that the process may use, and whether a cgroup bounds that. It is 0 if it is not known.
 func (p *processFiles) room() (bytes int64, ofCgroup bool) {
-	bytes = p.memory().number("MemTotal")
-	for _, dir := range p.cgroups("memory") {
-		for _, name := range []string{"memory.max", "memory.high", "memory.limit_in_bytes"} {
-			if n, ok := p.number(dir + "/" + name); ok && n < bytes {
-				bytes, ofCgroup = n, true
-			}
-		}
-	}
-	return bytes, ofCgroup
+	total := p.memory().number("MemTotal")
+	bytes = cgroup.LimitMemory(p.Files, p.dir, total)
+	return bytes, bytes < total
+}
+
+func (p *processFiles) cgroups(controller string) []string {
+	return cgroup.Dirs(p.Files, p.dir, controller)
 }
 
 // onMachine makes a check of one that reads what Linux knows of the machine and the process.

@@ -6,6 +6,7 @@ import (
 	"runtime/metrics"
 	"sync/atomic"
 
+	"hyperkv/internal/accounts"
 	"hyperkv/internal/longcopy"
 	"hyperkv/shard/ds"
 )
@@ -23,9 +24,6 @@ const (
 	// gcGrowthPerLoop takes its place where there are more than two event loops, since each makes garbage and each
 	// collection stops them all.
 	gcGrowthPerLoop = gcGrowth / 2
-	// gcGrowthParts is the part of max_memory that it is at most, where keys are evicted for it. Elsewhere that
-	// part bounds only what further loops add.
-	gcGrowthParts = 32
 	// heapMin is what the runtime applies the percentage to, however little is live.
 	heapMin = 4 << 20
 )
@@ -61,13 +59,14 @@ func (p *pace) adjust() {
 	runtime.SetFinalizer(&collected{p}, func(c *collected) { c.pace.adjust() })
 }
 
-// growthFor is how many bytes the heap may grow by, however little is live.
+// growthFor is how many bytes the heap may grow by, however little is live. Where keys are evicted, that is at most
+// accounts.Garbage. Elsewhere that share bounds only what further loops add.
 func growthFor(loops int, maxMemory int64) uint64 {
 	growth := int64(loops) * gcGrowthPerLoop
 	if maxMemory > 0 {
-		growth = min(growth, maxMemory/gcGrowthParts)
+		growth = min(growth, accounts.Garbage.Of(maxMemory))
 	}
-	return uint64(ds.WithinLimit(max(growth, gcGrowth), gcGrowthParts))
+	return uint64(ds.WithinLimit(max(growth, gcGrowth), accounts.Garbage.Parts()))
 }
 
 // percentFor is how far a heap may grow of which so many bytes are live. It has few values, because

@@ -125,7 +125,7 @@ func TestCountedMemoryIsWhatOOMGoesBy(t *testing.T) {
 		}
 	}
 	counted := []int{infoNumber(t, c, "used_memory_counted:"), infoNumber(t, cluster.Dial(t, 1), "used_memory_counted:")}
-	if max(counted[0], counted[1]) < limit*9/10 || min(counted[0], counted[1]) > limit/2 {
+	if max(counted[0], counted[1]) < limit*9/10 || min(counted[0], counted[1]) >= limit {
 		t.Errorf("the leader of the slot and its follower count %v of %d bytes", counted, limit)
 	}
 }

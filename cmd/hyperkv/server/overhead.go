@@ -1,14 +1,12 @@
 package server
 
 import (
-	"os"
 	"runtime"
 	"slices"
-	"strconv"
-	"strings"
 	"time"
 
 	"hyperkv/engine"
+	"hyperkv/internal/accounts"
 	"hyperkv/shard/ds"
 )
 
@@ -18,16 +16,13 @@ const (
 	// its way back to the system.
 	overheadReadings = 3
 	// A process grows in steps, such as a huge page or a ring, and to evict for one at once keeps writers busy for
-	// 10 ms and more. So a reserve counts too, the smaller of these: bytes, and a part of the limit. A step uses it
+	// 10 ms and more. So a reserve counts too: accounts.Headroom. A step uses it
 	// up, and it is regained by reserveRise with each reading.
-	reserveBytes = 2 << 20
-	reserveParts = 48
-	reserveRise  = 64 << 10
+	reserveRise = 64 << 10
 	// Overhead that no collection has confirmed may be garbage. It comes to count by reserveRise with each reading, up
-	// to about what the heap grows by between two collections. That is the largest of these: bytes, a part of the limit,
+	// to about what the heap grows by between two collections. That is the largest of these: bytes, accounts.Garbage,
 	// and a percentage of the confirmed overhead.
 	garbageBytes   = 2 << 20
-	garbageParts   = 32
 	garbagePercent = 40
 	// After a collection the next one waits collectionPauseTimes as long as that took, within bounds.
 	collectionPauseTimes = 10
@@ -74,7 +69,7 @@ func (m *overheadMeter) read() int64 {
 }
 
 func (m *overheadMeter) unconfirmedMax(limit int64) int64 {
-	return m.confirmed + max(garbageBytes, limit/garbageParts, m.confirmed*garbagePercent/100)
+	return m.confirmed + max(garbageBytes, accounts.Garbage.Of(limit), m.confirmed*garbagePercent/100)
 }
 
 // confirm collects the heap, and returns the overhead that is left.
@@ -97,7 +92,7 @@ func measureOverhead(stop <-chan struct{}, e *engine.Engine) {
 	defer ds.ExpectLimit(0)
 	meter := overheadMeter{accounted: e.AccountedBytes, now: time.Now}
 	meter.resident = func() int64 {
-		bytes, ok := anonymousMemory()
+		bytes, ok := accounts.AnonymousBytes()
 		if !ok {
 			bytes = runtimeMemory() + e.Shards.Resident()
 		}
@@ -129,20 +124,8 @@ func measureOverhead(stop <-chan struct{}, e *engine.Engine) {
 
 // followOverhead is what counts after another reading.
 func followOverhead(counted, measured, limit int64) int64 {
-	reserve := min(reserveBytes, limit/reserveParts)
+	reserve := accounts.Headroom.Of(limit)
 	return min(max(counted+reserveRise, measured), measured+reserve)
-}
-
-// anonymousMemory is what the process occupies that the system cannot drop, where it tells.
-func anonymousMemory() (bytes int64, ok bool) {
-	text, err := os.ReadFile("/proc/self/statm")
-	fields := strings.Fields(string(text))
-	if err != nil || len(fields) < 3 {
-		return 0, false
-	}
-	resident, _ := strconv.ParseInt(fields[1], 10, 64)
-	ofFiles, _ := strconv.ParseInt(fields[2], 10, 64)
-	return (resident - ofFiles) * int64(os.Getpagesize()), resident > 0
 }
 
 // runtimeMemory is what the Go runtime holds.

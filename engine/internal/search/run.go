@@ -9,6 +9,7 @@ import (
 
 	"hyperkv/engine"
 	"hyperkv/engine/users"
+	"hyperkv/internal/accounts"
 	"hyperkv/internal/clock"
 	"hyperkv/internal/search/schema"
 	"hyperkv/resp"
@@ -28,9 +29,8 @@ const (
 	// fetchPoll is how often a query looks whether the backlog's values have been read, or room has been made for them.
 	fetchPoll = 200 * time.Microsecond
 
-	// All queries and cursors together may have an eighth of max_memory, within these bounds. They count it in steps.
-	queryBytesMin, queryBytesMax = 16 << 20, 1 << 30
-	queryBytesStep               = 64 << 10
+	// All queries and cursors together may have accounts.AllQueries. They count it in steps.
+	queryBytesStep = 64 << 10
 )
 
 // A reading is the body of a command that reads the index in its first argument. It ends early by run.fail.
@@ -352,10 +352,7 @@ func (q *queryBytes) add(database int, bytes int64) (inDatabase, all int64) {
 func (r *run) bytesLeft() int { return int(max(r.bytesMax-r.bytes, 0)) }
 
 func (s *server) memoryMax() int64 {
-	if limit := s.engine.Params.Int("max_memory"); limit > 0 {
-		return max(queryBytesMin, min(limit/8, queryBytesMax))
-	}
-	return queryBytesMax
+	return accounts.AllQueries.OrCeiling(s.engine.MaxMemory())
 }
 
 // catchUp enters a shard, and returns when its part has all that was written before.
