@@ -58,7 +58,7 @@ func (s *server) flags() []string {
 	if s.isRedis {
 		return append(flags, "--dir", s.disk, "--save", "")
 	}
-	flags = append(flags, "--data-dir", s.dataDir(), "--metrics-host", s.host, "--metrics-port", adminPort)
+	flags = append(flags, "--data-dir", s.dataDir(), "--metrics-host", s.host, "--metrics-port", adminPort, "--enable-profiling")
 	if s.site == nil {
 		return flags
 	}
@@ -148,16 +148,23 @@ func (s *server) ready() error {
 	if s.isRedis {
 		return s.ask("PING").err
 	}
-	request, _ := http.NewRequestWithContext(s.world.ctx, http.MethodGet, "http://"+s.host+":"+adminPort+"/readyz", nil) // the URL is valid
+	_, err := s.page("/readyz")
+	return err
+}
+
+// page returns a page of the admin port.
+func (s *server) page(path string) ([]byte, error) {
+	request, _ := http.NewRequestWithContext(s.world.ctx, http.MethodGet, "http://"+s.host+":"+adminPort+path, nil) // the URL is valid
 	response, err := web.Do(request)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	defer response.Body.Close()
-	if body, _ := io.ReadAll(response.Body); response.StatusCode != http.StatusOK {
-		return fmt.Errorf("/readyz: %s", strings.TrimSpace(string(body)))
+	body, err := io.ReadAll(response.Body)
+	if response.StatusCode != http.StatusOK {
+		return nil, fmt.Errorf("%s: %s", path, strings.TrimSpace(string(body)))
 	}
-	return nil
+	return body, err
 }
 
 // proc returns a file of the process in /proc, which is empty while the server is down. So are the figures below.

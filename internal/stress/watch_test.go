@@ -3,6 +3,8 @@
 package stress
 
 import (
+	"os"
+	"path/filepath"
 	"syscall"
 	"time"
 
@@ -64,7 +66,7 @@ func (s *server) watchMemory() {
 		if peak > max(anonymousBytesMax, logged*5/4) {
 			logged = peak
 			s.world.history.Println(s, "has", peak/mib, "MiB")
-			s.world.watchers.Go(s.logAccounts)
+			s.world.watchers.Go(s.explainMemory)
 		}
 		if peak > 16*memoryBytes { // as its container would
 			s.signal(syscall.SIGKILL)
@@ -76,13 +78,21 @@ func (s *server) watchMemory() {
 	}
 }
 
-func (s *server) logAccounts() {
+// explainMemory leaves the accounts in the history, and a heap profile beside it.
+func (s *server) explainMemory() {
 	var balances accounts.Balances
 	info := s.ask("INFO", "memory").Text()
 	for account, row := range accounts.Table {
 		balances[account], _ = numberIn(info, "mem_account_"+row.Name) // 0.5.0 has none
 	}
 	s.world.history.Println(s, "has", balances)
+	profile, err := s.page("/debug/pprof/heap?gc=1")
+	if err == nil {
+		err = os.WriteFile(filepath.Join(s.world.dir, s.name+".heap"), profile, 0o600)
+	}
+	if err != nil {
+		s.world.history.Println(s, "leaves no heap profile:", err)
+	}
 }
 
 func (s *server) watchFullness() {
