@@ -92,3 +92,36 @@ func TestHugeStringIsStreamedAsItWasAtTheCut(t *testing.T) {
 		t.Error("the snapshot has a later value, or the value has not changed")
 	}
 }
+
+// blockSizes is a snapshot.Sink for one shard.
+type blockSizes struct{ used, allocated int }
+
+func (s *blockSizes) Write(_ int, b snapshot.Block) error {
+	s.used, s.allocated = s.used+len(b.Bytes), s.allocated+cap(b.Bytes)
+	return nil
+}
+
+func TestQueuedBlocksTakeAboutTheirSize(t *testing.T) {
+	const keys = 1000
+	l := newLab(t, 1, epoch)
+	defer l.Close()
+	c := l.client(t)
+	defer c.Close()
+	value := strings.Repeat("v", 10_000)
+	for i := range keys {
+		if must(t, c, "SET", strconv.Itoa(i), value); i < 90 {
+			must(t, c, "RPUSH", "long", value)
+		}
+	}
+	l.Engine.Cutting.Lock()
+	defer l.Engine.Cutting.Unlock()
+	cut := snapshot.Begin(l.Engine, snapshot.Options{Native: true})
+	must(t, c, "DEL", "long")
+	for i := range keys {
+		must(t, c, "DEL", strconv.Itoa(i))
+	}
+	var sizes blockSizes
+	if _, err := cut.Store(t.Context(), &sizes); err != nil || sizes.used < keys*len(value) || sizes.allocated > 2*sizes.used {
+		t.Errorf("%+v, %v", sizes, err)
+	}
+}

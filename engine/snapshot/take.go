@@ -301,6 +301,8 @@ func (t *taker) end() {
 	var next []byte
 	if n := len(t.spare); n > 0 {
 		next, t.spare = t.spare[n-1], t.spare[:n-1]
+	} else { // blocks may queue, and must not each take the room that one long value has needed
+		next = make([]byte, 0, min(t.w.Len()+t.w.Len()/4, rdb.RoomMax))
 	}
 	b := Block{Bytes: t.w.Take(next), Keys: t.keys}
 	t.database, t.keys = -1, 0

@@ -11,13 +11,15 @@ import (
 
 // Open begins a block of one key whose length is not known yet, and stores the bytes as they come. The shard writes
 // nothing else until the block is closed. In the file it is a block like any other.
-func (w *Writer) Open(shard int) io.WriteCloser {
-	f := w.files[shard]
-	b := &longBlock{file: f, headAt: f.made.Bytes, head: blockHead{keys: 1}}
-	_ = f.append(make([]byte, blockHeader)) // f.err keeps an error for the next write
-	if b.in = (*storedBytes)(b); f.encoder != nil && f.err == nil {
-		if b.encoder, f.err = newEncoder(1); f.err == nil {
-			b.encoder.Reset(b.in)
+func (w *Writer) Open(shard int) io.WriteCloser { return w.files[shard].open(1, -1) }
+
+// open begins a block of so many bytes, -1 if that is not known.
+func (w *fileWriter) open(keys int, bytes int64) *longBlock {
+	b := &longBlock{file: w, headAt: w.made.Bytes, head: blockHead{keys: uint32(keys)}}
+	_ = w.append(make([]byte, blockHeader)) // w.err keeps an error for the next write
+	if b.in = (*storedBytes)(b); w.encoder != nil && w.err == nil {
+		if b.encoder, w.err = newEncoder(1); w.err == nil {
+			b.encoder.ResetContentSize(b.in, bytes)
 			b.in, b.head.codec = b.encoder, codecZstd
 		}
 	}
@@ -67,7 +69,7 @@ func (b *longBlock) Close() error {
 		return f.err
 	}
 	f.made.Blocks++
-	f.made.Keys++
+	f.made.Keys += uint64(b.head.keys)
 	return nil
 }
 

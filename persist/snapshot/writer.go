@@ -1,6 +1,7 @@
 package snapshot
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -166,6 +167,11 @@ func (w *fileWriter) sizeMax(blockBytes int) int {
 }
 
 func (w *fileWriter) write(block []byte, keys int) error {
+	if len(block) > copiedBytesMax {
+		long := w.open(keys, int64(len(block)))
+		_, err := long.Write(block)
+		return cmp.Or(err, long.Close())
+	}
 	head := blockHead{raw: uint64(len(block)), keys: uint32(keys)}
 	if need := blockHeader + w.sizeMax(len(block)); cap(w.space) < need {
 		w.space = make([]byte, 0, need)
@@ -185,16 +191,13 @@ func (w *fileWriter) write(block []byte, keys int) error {
 	if err := w.append(w.space); err != nil {
 		return err
 	}
-	if cap(w.space) > spaceKeepBytes {
-		w.space = nil
-	}
 	w.made.Blocks++
 	w.made.Keys += uint64(keys)
 	return nil
 }
 
-// spaceKeepBytes is the largest buffer that is kept for the next block.
-const spaceKeepBytes = 4 << 20
+// copiedBytesMax is the longest block that is put together in memory. A longer one goes to the file in parts.
+const copiedBytesMax = 4 << 20
 
 // end writes the end of the file and makes it durable.
 func (w *fileWriter) end() error {

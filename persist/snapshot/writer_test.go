@@ -11,7 +11,7 @@ import (
 	"hyperkv/persist/disk"
 )
 
-// A long block is stored from a buffer that is made once, and does not grow.
+// A long block is stored without a copy.
 func TestLongBlock(t *testing.T) {
 	block := make([]byte, 16<<20)
 	r := rand.New(rand.NewPCG(1, 2))
@@ -32,7 +32,7 @@ func TestLongBlock(t *testing.T) {
 			t.Fatal(err)
 		}
 		runtime.ReadMemStats(&after)
-		if made := after.TotalAlloc - before.TotalAlloc; made > uint64(len(block))*5/4 {
+		if made := after.TotalAlloc - before.TotalAlloc; made > uint64(len(block))/4 {
 			t.Errorf("compress %v: %d bytes were allocated for a block of %d", compress, made, len(block))
 		}
 		if err := w.Abort(); err != nil {
@@ -51,7 +51,7 @@ func TestBlockInParts(t *testing.T) {
 			t.Fatal(err)
 		}
 		var want [][]byte
-		for _, size := range []int{1, 32 << 10, 1<<20 + 7} {
+		for _, size := range []int{1, 32 << 10, 1<<20 + 7, copiedBytesMax + 1} {
 			block := make([]byte, size)
 			for i := range block[:size/2] {
 				block[i] = byte(r.Uint32())
