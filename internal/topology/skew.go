@@ -40,6 +40,14 @@ func (c *capacity) bytesWith(t *Topology, id string, more int) int64 {
 	return int64(bytes)
 }
 
+// fullestBytes is the data of the fullest node. A leader compares that with its own limit, also if that node has a backend or more memory.
+func (c *capacity) fullestBytes(t *Topology) (bytes int64) {
+	for _, n := range t.Nodes {
+		bytes = max(bytes, c.bytesWith(t, n.ID, -1))
+	}
+	return bytes
+}
+
 // Surplus is how much more data than this node the fullest node holds once it has its replicas, among the nodes with a replica of a
 // shard that this node leads.
 func (s *Status) Surplus() (bytes int64) {
@@ -68,11 +76,11 @@ func (s *Status) Surplus() (bytes int64) {
 	return bytes
 }
 
-// takesReplica is takes for a replica of a group, which must fit by its size. Where no leader goes by its share alone, that is enough.
+// takesReplica is takes for a replica of a group, which must fit by its size. That is enough while all nodes have room.
 func (r *room) takesReplica(t *Topology, id string, number, percent int) bool {
 	weight, bytes := t.MemoryWeight(number), r.bytesWith(t, id, number)
 	l, limited := r.limits[id]
-	if limited && !r.byShare && r.unknown == "" && bytes <= r.tightestWith(id).dataBytes()/100*int64(percent) {
+	if limited && !r.byShare && r.unknown == "" && max(bytes, r.fullestBytes(t)) <= r.tightestWith(id).dataBytes()/100*int64(percent) {
 		return true
 	}
 	if !r.takes(t, id, weight, percent) {
@@ -98,21 +106,19 @@ func (s *Status) NeedsSlotBytes(t *Topology) bool {
 // VetSkew returns an error if the Move that begins in a topology would overfill a node or a leader, given the memory of the Move's keys.
 func (s *Status) VetSkew(t *Topology, movedBytes int64) error {
 	m, c := t.Move, s.capacity()
-	roomy := !c.byShare
+	var fullest int64
 	for _, n := range t.Nodes {
 		l, limited := c.limits[n.ID]
-		if !limited {
-			continue
-		}
 		bytes := c.bytesWith(s.Topology, n.ID, -1)
 		if t.Groups[m.To].Hosts(n.ID) {
-			if bytes += movedBytes; !t.Groups[m.From].Hosts(n.ID) && bytes/100*(100-l.EvictablePercent) > l.dataBytes() {
+			if bytes += movedBytes; limited && !t.Groups[m.From].Hosts(n.ID) && bytes/100*(100-l.EvictablePercent) > l.dataBytes() {
 				return fmt.Errorf("slots %v hold %s. Node %s would hold %s of data, which is over its max_memory: move other slots, or raise max_memory to %dmb. %s",
 					m.Slots, quantity.Bytes(movedBytes), Name(n.ID), quantity.Bytes(bytes), l.maxMemoryFor(bytes)>>20, orForce)
 			}
 		}
-		roomy = roomy && bytes <= l.dataBytes()/100*repairPercentMax
+		fullest = max(fullest, bytes)
 	}
+	roomy := !c.byShare && fullest <= c.under(t).tightest.dataBytes()/100*repairPercentMax
 	if roomy || s.Leaders[m.From] == s.Leaders[m.To] {
 		return nil
 	}

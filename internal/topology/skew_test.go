@@ -67,3 +67,13 @@ func TestMoveGoesByTheBytesOfItsReceiver(t *testing.T) {
 		}
 	}
 }
+
+// As a leader, the node would evict for the data of larger nodes.
+func TestSmallNodeGetsNoReplicaBesideFullerNodes(t *testing.T) {
+	f := withFullShard(t, 3)
+	f.join("new/1", "")
+	f.ownMemory["new/1"] = maxMemory / 4
+	if f.govern(); f.Topology.Load("new/1") > 0 {
+		t.Errorf("loads %v", loads(f.Topology))
+	}
+}
