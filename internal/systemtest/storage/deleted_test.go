@@ -78,6 +78,9 @@ func TestDeletedFilesAreSavedAnew(t *testing.T) {
 				deleteAll(t, dir, pattern)
 				testkit.Eventually(t, "the new snapshot or checkpoint", func() bool { return saves() > before })
 				p.await("INCRBY counter 1", "(integer) 16")
+				testkit.Eventually(t, "the end of the abandoned generation", func() bool { // which check would call damaged
+					return len(systemtest.Files(t, dir, "journal/00000[23]")) < 2
+				})
 				checkSays(t, dir, false, false, "another process uses it")
 				p.Kill()
 				if times := strings.Count(p.Log(), "has been deleted or moved"); times != 1 {
