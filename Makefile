@@ -94,10 +94,10 @@ test-cluster:
 	HYPERKV_TEST_TIER=quick $(call go-test) -short -race -parallel 4 ./internal/clustertest
 
 # The tests of real processes that .ci/run has: kill -9 in memory and on each backend, more data than memory,
-# a failover of three nodes, two sites, three sites with a kill, and a replica of Redis. `make test-all` has them too.
+# a failover and a change of leaders of three nodes, two sites, three sites with a kill, and a replica of Redis. `make test-all` has them too.
 PROCESS_TESTS := durability/TestKilled storage/TestKilledAtAnyMoment storage/TestExternalKilledAtAnyMoment \
 	chaos/TestRedisRaft14FailoverKeepsData sites/TestPauseAndResume sites/TestThirtyThousandIncrementsWithAKill \
-	replication/TestReplicationChain storage/TestFourTimesTheMemory
+	replication/TestReplicationChain storage/TestFourTimesTheMemory cluster/TestChangeOfLeadersCostsARoomyClusterNothing
 
 # go test passes when a name matches no test, so the names are looked up first.
 test-processes:
