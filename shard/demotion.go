@@ -41,8 +41,8 @@ func (s *Shard) mayDemote(database int, e keyspace.Entry) bool {
 	return !e.IsStub() && s.isStored(database, e) && e.StubSaves() && !s.isInUse(e)
 }
 
-// demote makes a stub of a key that isStored, and says how many bytes that has freed.
-func (s *Shard) demote(database int, hash uint64, e keyspace.Entry) (freed int64) {
+// demote makes a stub of a key that isStored.
+func (s *Shard) demote(database int, hash uint64, e keyspace.Entry) {
 	s.takeForCut(e)
 	if s.isInUse(e) {
 		s.set.disk.Load().endUse(s)
@@ -51,11 +51,9 @@ func (s *Shard) demote(database int, hash uint64, e keyspace.Entry) (freed int64
 	before, valueBytes := db.Bytes(), wholeBytes(e)
 	diskOf(db).forgetParts(tagOf(e))
 	db.PutExpiringStub(hash, e.Key(), e.Type(), int(valueBytes), e.Deadline(), e.MemberDeadline(), e.Access())
-	freed = before - db.Bytes()
-	s.disk.moved -= freed
+	s.disk.moved -= before - db.Bytes()
 	s.disk.counts.demoted.Add(1)
 	s.touch(database)
-	return freed
 }
 
 // DemoteAll demotes whatever can be, however little that frees. Owned by the turn.

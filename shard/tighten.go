@@ -9,12 +9,8 @@ import (
 // such slots are loose memory: under a Limit they are given back as fast as they come. Where nothing is evicted, they may
 // take half of the room that the data leaves of max_memory.
 
-const (
-	// looseBytesMin may be loose on each shard before anybody compacts, however small its part of accounts.LooseSlots.
-	looseBytesMin = 128 << 10
-	// looseUrgent is how many times that may be loose before writes wait for compaction.
-	looseUrgent = accounts.LooseSlotsTimes
-)
+// looseBytesMin may be loose on each shard before anybody compacts, however small its part of accounts.LooseSlots.
+const looseBytesMin = 128 << 10
 
 // looseBytes is what free slots occupy beyond those that compaction could not give back, as of the last
 // measure.
@@ -49,8 +45,8 @@ func (s *Shard) tightenForWrite(l *Limit, nanos int64) {
 	if loose > most {
 		s.eviction.call(s)
 	}
-	if loose > looseUrgent*most {
-		s.tighten(l, looseUrgent*most, clock.Monotonic()+nanos)
+	if loose > accounts.LooseSlotsTimes*most {
+		s.tighten(l, accounts.LooseSlotsTimes*most, clock.Monotonic()+nanos)
 	}
 }
 
