@@ -2,12 +2,9 @@ package config
 
 import (
 	"math"
-	"os"
 	"sync"
 
 	"github.com/KimMachineGun/automemlimit/memlimit"
-
-	"hyperkv/internal/cgroup"
 )
 
 // TotalMemory is the memory this process may use: the limit of its cgroup, or
@@ -17,6 +14,5 @@ var TotalMemory = sync.OnceValues(func() (int64, error) {
 	if limit, cgroupErr := memlimit.FromCgroup(); cgroupErr == nil && limit > 0 && (err != nil || limit < total) {
 		total, err = limit, nil
 	}
-	// memlimit finds a cgroup that is mounted anywhere, but does not know memory.high.
-	return cgroup.LimitMemory(os.DirFS("/"), "proc/self", int64(min(total, math.MaxInt64))), err
+	return int64(min(total, math.MaxInt64)), err
 })

@@ -2,17 +2,26 @@ package process
 
 import (
 	"log/slog"
+	"os"
 	"strconv"
 
+	"hyperkv/internal/cgroup"
 	"hyperkv/internal/config"
 	"hyperkv/internal/quantity"
 )
+
+// unthrottledMemory is config.TotalMemory, or systemd's MemoryHigh if that is lower. Percentages ignore MemoryHigh, so that an
+// upgrade lowers no max_memory.
+func unthrottledMemory() (int64, error) {
+	total, err := config.TotalMemory()
+	return cgroup.LimitMemory(os.DirFS("/"), "proc/self", total), err
+}
 
 // watchMemoryLimit warns of a max_memory that the process cannot reach, now and after each change.
 func watchMemoryLimit(params *config.Params, total func() (int64, error), log *slog.Logger) {
 	check := func(limit int64) {
 		if available, err := total(); err == nil && limit > available {
-			log.Warn("max_memory is above the memory of the machine or container: the server may be killed before it evicts or refuses a write",
+			log.Warn("max_memory is above the memory of the machine or container: the server may be throttled or killed before it evicts or refuses a write",
 				"max_memory", quantity.Bytes(limit), "available", quantity.Bytes(available))
 		}
 	}
