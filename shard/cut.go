@@ -106,7 +106,7 @@ func (s *Shard) TakeSlice(nanos int64) (more bool) {
 			for scans := 0; scans < cutScans && !at.all && len(c.met) == 0; scans++ {
 				at.cursor = at.db.Scan(at.cursor, func(e keyspace.Entry) { s.meet(at, e) })
 				at.all = at.cursor == 0
-				if nanos <= 0 {
+				if nanos <= 0 || c.taker.Full() {
 					break
 				}
 			}

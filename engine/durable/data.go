@@ -282,7 +282,7 @@ func (d *Data) journalOptions() journal.Options {
 		Disk: d.files, Dir: d.folder(datadir.Journal), Shards: len(d.engine.Shards.Shards), Log: d.log,
 		Policy:       journal.Policy(d.policy.Load()),
 		Staging:      stagings[d.engine.Params.String("aof_staging")],
-		SegmentBytes: d.segmentBytes(),
+		SegmentBytes: d.segmentBytes(), StagedBytes: d.stagedBytes(),
 		Checkpointed: d.checkpointed(),
 		ByPartition:  d.engine.Shards.Router.ByPartition(),
 		Player: func(log, shards int, byPartition bool) journal.Player {
@@ -316,11 +316,12 @@ func (d *Data) beginJournal(base uint64) (*journal.Journal, error) {
 const segmentBytesMin, segmentBytesMax = 4 << 20, 64 << 20
 
 func (d *Data) segmentBytes() int {
-	limit := d.engine.Params.Int("maxmemory")
-	if limit == 0 {
-		return segmentBytesMax
-	}
-	return int(min(max(accounts.LogSegments.Of(limit)/int64(len(d.engine.Shards.Shards)), segmentBytesMin), segmentBytesMax)) &^ (1<<20 - 1)
+	return accounts.LogSegments.Each(d.engine.Params.Int("maxmemory"), len(d.engine.Shards.Shards), segmentBytesMin, segmentBytesMax) &^ (1<<20 - 1)
+}
+
+// stagedBytes is how much a shard stages between two writes to its segment. The log's buffer grows as large.
+func (d *Data) stagedBytes() int {
+	return accounts.StagedRecords.Each(d.engine.Params.Int("maxmemory"), len(d.engine.Shards.Shards), 16<<10, math.MaxInt32)
 }
 
 func (d *Data) dropLedger() {

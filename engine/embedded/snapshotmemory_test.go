@@ -7,6 +7,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 	"weak"
 
 	"hyperkv/engine/snapshot"
@@ -47,5 +48,36 @@ func TestSnapshotLetsGoOfStoredValues(t *testing.T) {
 	taken, err := snapshot.Take(context.Background(), l.Engine, snapshot.Options{Native: true, Slice: -1, Pause: sync.OnceFunc(set)}, &sink)
 	if err != nil || taken != keys || sink.most > 2 {
 		t.Errorf("of %d values, %d stayed in memory: %v", taken, sink.most, err)
+	}
+}
+
+// sliceSink counts the keys that one slice has taken, at most.
+type sliceSink struct{ keys, most int }
+
+func (s *sliceSink) Write(_ int, b snapshot.Block) error {
+	s.keys += b.Keys
+	s.most = max(s.most, s.keys)
+	return nil
+}
+
+// Each value fills a block. A negative Slice takes one step of the scan, which is the least.
+func TestSnapshotSliceEndsWithItsFirstBlock(t *testing.T) {
+	l := newLab(t, 1, epoch)
+	defer l.Close()
+	c, value := l.client(t), strings.Repeat("x", 64<<10)
+	for i := range 200 {
+		if _, err := c.Do("SET", strconv.Itoa(i), value); err != nil {
+			t.Fatal(err)
+		}
+	}
+	most := func(slice time.Duration) int {
+		var sink sliceSink
+		if _, err := snapshot.Take(t.Context(), l.Engine, snapshot.Options{Native: true, Slice: slice, Pause: func() { sink.keys = 0 }}, &sink); err != nil {
+			t.Fatal(err)
+		}
+		return sink.most
+	}
+	if step, slice := most(-1), most(time.Hour); slice > step {
+		t.Errorf("a slice has taken %d values, and one step takes %d", slice, step)
 	}
 }

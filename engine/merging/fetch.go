@@ -27,7 +27,7 @@ func (o *Outlet) lookAhead(due []int) (waits bool) {
 		return false
 	}
 	o.eachRead(due[0], func(n named) { waits = waits || b.isOnDisk(n) })
-	for valueBytes := 0; waits && o.fetched < len(due) && valueBytes < frameBytes; o.fetched++ {
+	for valueBytes := 0; waits && o.fetched < len(due) && valueBytes < o.frameBytes(); o.fetched++ {
 		o.eachRead(due[o.fetched], func(n named) {
 			if e := b.shallowEntry(n); e.Exists() {
 				o.needs.Add(b.shard.Set(), n.database, bytes.Clone(n.key))

@@ -24,3 +24,10 @@ func (b *Book) backlogBytesFor(partitions PartitionSet) int {
 	share := shareOf(accounts.PeerBacklog.Of(b.engine.MaxMemory()), partitions)
 	return min(b.backlogBytes, max(share, linkBacklogBytesMin))
 }
+
+const frameBytesMin, frameBytesMax = 8 << 10, 64 << 10
+
+// frameBytes is from which size on a frame takes no more partitions. Both ends of the link keep buffers of that size.
+func (o *Outlet) frameBytes() int {
+	return accounts.LinkFrames.Each(o.book.engine.MaxMemory(), slot.Partitions/max(o.partitions.Len(), 1), frameBytesMin, frameBytesMax)
+}

@@ -235,9 +235,6 @@ func (o *Outlet) tick() {
 	}
 }
 
-// frameBytes is from which size on a frame takes no more partitions.
-const frameBytes = 64 << 10
-
 // Gather appends a frame if there is something to send, and says whether it is to be called again without a wake.
 // It stops before a partition whose values are on disk, and sends that the next time: see Needs.
 func (o *Outlet) Gather(dst []byte) (frame []byte, more bool, err error) {
@@ -262,7 +259,7 @@ func (o *Outlet) Gather(dst []byte) (frame []byte, more bool, err error) {
 		o.sorted = len(o.due)
 	}
 	o.mayHoldOverdue = len(o.due) > 0 && o.book.mayHoldOverdue()
-	for ; done < len(o.due) && len(frame)-empty < frameBytes; done++ {
+	for frameBytes := o.frameBytes(); done < len(o.due) && len(frame)-empty < frameBytes; done++ {
 		if done >= fetched && o.lookAhead(o.due[done:]) {
 			break
 		}

@@ -136,9 +136,7 @@ func Begin(e *engine.Engine, o Options) *Cut {
 		}
 		begin(func(i int) shard.Taker {
 			t := newTaker(e.Shards.Shards[i], c.Limits(), now, &o)
-			if limit := e.MaxMemory(); limit > 0 {
-				t.blockBytes = min(max(accounts.SnapshotBlocks.Of(limit)/int64(len(c.Shards())), blockBytesMin), blockBytes)
-			}
+			t.blockBytes = int64(accounts.SnapshotBlocks.Each(e.MaxMemory(), len(c.Shards()), blockBytesMin, blockBytes))
 			cut.takers = append(cut.takers, t)
 			return t
 		})
@@ -217,6 +215,7 @@ type taker struct {
 	database  int // that the writer is in, -1 at the beginning of a block
 	keys      int // in the writer
 	ready     []Block
+	changed   int      // blocks of ready that changes had made before this slice; they must not starve the scan
 	spare     [][]byte // memory for blocks
 	behind    int      // bytes of ready
 	held      int      // bytes of strings that no key has any more
@@ -290,7 +289,7 @@ func (t *taker) usage(e keyspace.Entry) (idle int64, frequency int) {
 
 // Full implements shard.Taker.
 func (t *taker) Full() bool {
-	return len(t.ready) > 0 || len(t.stubs) >= stubsMax || t.stubBytes >= stubBytesMax
+	return len(t.ready) > t.changed || len(t.stubs) >= stubsMax || t.stubBytes >= stubBytesMax
 }
 
 // end ends a block.
@@ -364,6 +363,7 @@ func (t *taker) run(ctx context.Context, p *pace, view shard.ValueReader, sink S
 			if err != nil || ctx.Err() != nil {
 				t.shard.AbandonCut()
 			}
+			t.changed = len(t.ready)
 			if more = t.shard.TakeSlice(int64(t.o.Slice)); !more {
 				t.end()
 			}

@@ -39,6 +39,14 @@ func (s *Share) OrCeiling(limit int64) int64 {
 	return s.Of(limit)
 }
 
+// Each divides the share among buffers, each of which takes between leastBytes and mostBytes. Without a limit each takes the most.
+func (s *Share) Each(limit int64, buffers, leastBytes, mostBytes int) int {
+	if limit == 0 {
+		return mostBytes
+	}
+	return int(min(max(s.Of(limit)/int64(max(buffers, 1)), int64(leastBytes)), int64(mostBytes)))
+}
+
 // Parts is by what the share divides the limit.
 func (s *Share) Parts() int64 { return s.parts }
 
@@ -96,6 +104,8 @@ var (
 	CatchUp        = share(Buffers, 4, 0, 0, never, "reserve while a node or site with a backend catches up")
 	LogSegments    = share(Buffers, 8, 0, 0, never, "AOF segments that a start holds")
 	SnapshotBlocks = share(Buffers, 256, mib/2, 0, refusing, "one block of a snapshot for each shard")
+	StagedRecords  = share(Buffers, 256, 2*mib, 0, refusing, "AOF records of all shards that are staged and not yet in a segment")
+	LinkFrames     = share(Buffers, 512, mib, 0, refusing, "one frame for each link to a site")
 	BackupCopy     = share(Buffers, 4, 0, 0, never, "a partial backup's copy of a shard group, with a backend")
 	// The floor of PeerBacklog keeps a burst of writes from ending a healthy link.
 	PeerBacklog = share(Buffers, 16, 4*mib, 0, never, "changes that wait for one site, with eviction or a backend")

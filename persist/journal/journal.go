@@ -49,7 +49,9 @@ type Options struct {
 	Policy       Policy
 	Staging      Staging
 	SegmentBytes int // of the logs; 0 for their default
-	Log          *slog.Logger
+	// StagedBytes is that of wal.Options.
+	StagedBytes int
+	Log         *slog.Logger
 	// From is what a snapshot that was loaded holds already; nil if there was none.
 	From *Position
 	// Loaded is the number of that snapshot, and Newest that of the newest that was ever

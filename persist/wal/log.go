@@ -29,6 +29,8 @@ type Options struct {
 	// process begins are shorter, so that little data takes little room; a single record
 	// may make one longer.
 	SegmentBytes int
+	// StagedBytes is how much of the staging file is used between two calls of Write; default and at most all of it.
+	StagedBytes int
 	// First is the LSN that a log which is not there begins with; default 1.
 	First uint64
 	// Begun says that the log was opened before: so its first segment is durable, and damaged

@@ -131,3 +131,19 @@ func TestFaultOfARealMapping(t *testing.T) {
 		t.Errorf("%+v, %v", found, err)
 	}
 }
+
+func TestStagedBytesBoundWhatWaitsForAWrite(t *testing.T) {
+	o := stagedOptions(frail.New())
+	o.StagedBytes = 16 << 10
+	l := openStaged(t, o)
+	writes := 0
+	for range 64 {
+		if l.Append(KindFirst, 0, make([]byte, 1000)) > l.Kept() {
+			must(t, l.Write())
+			writes++
+		}
+	}
+	if found, err := Check(o, nil, nil); err != nil || found.Last != l.Kept() || writes < 3 || writes > 4 {
+		t.Errorf("after %d writes and record %d: %+v, %v", writes, l.Kept(), found, err)
+	}
+}
