@@ -39,7 +39,7 @@ func (e *Engine) SetStorageFull(full bool) {
 
 // SetVolumeFull is SetStorageFull(true) for a backend that has reached the size which its disk allows.
 func (e *Engine) SetVolumeFull() {
-	e.growthRefused.Store(new(resp.Error("OOM The disk of the storage backend is nearly full: delete keys, or add space")))
+	e.growthRefused.Store(new(resp.Error("MISCONF The storage backend cannot be written: no space left on device, except for deletions: delete keys, or add space")))
 }
 
 // SetStorageOutage refuses writes from this moment on, until it is called with nil. A write that was let in after its

@@ -25,7 +25,7 @@ func TestBackendThatFillsItsVolumeCanBeEmptied(t *testing.T) {
 				for ; !strings.Contains(reply, "error"); jobs++ {
 					reply = testkit.Ask(t, p.Conn, "RPUSH", "jobs", noise(jobs))
 				}
-				if stored := jobs * len(noise(0)); stored < 24<<20 || !strings.Contains(reply, "OOM The disk") {
+				if stored := jobs * len(noise(0)); stored < 24<<20 || !strings.Contains(reply, "MISCONF The storage backend cannot be written: no space left on device, except") {
 					t.Fatalf("after %d MiB: %s", stored>>20, reply)
 				}
 				p.do("LPOP jobs", "DEL jobs")
