@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"syscall"
 	"time"
 
 	"hyperkv/internal/slot"
@@ -133,6 +134,11 @@ func (c *client) receive(conn *testkit.Conn, r *result) error {
 	case "CLUSTERDOWN", "TRYAGAIN", "LOADING", "EXECABORT", "UNBLOCKED":
 		r.outcome = refused
 		c.tryElsewhere()
+	case "MISCONF": // a backend's checkpoint may meet the fault of a disk before the Raft log does, which ends the node
+		if text := strings.ToLower(r.text); strings.Contains(text, syscall.EIO.Error()) || strings.Contains(text, syscall.ENOSPC.Error()) {
+			r.outcome = refused
+			c.tryElsewhere()
+		}
 	}
 	return nil
 }
