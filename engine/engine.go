@@ -124,6 +124,8 @@ type Engine struct {
 
 	// Cutting is held by whoever takes a snapshot.
 	Cutting sync.Mutex
+	// SpoolDir is where a snapshot may have a temporary file. It is nil for a server that keeps nothing on disk.
+	SpoolDir atomic.Pointer[string]
 
 	// Deprecated: OneProcessor has no effect. Loops prefetch on any number of processors.
 	OneProcessor atomic.Bool

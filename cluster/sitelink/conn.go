@@ -2,7 +2,6 @@ package sitelink
 
 import (
 	"bufio"
-	"bytes"
 	"cmp"
 	"encoding/binary"
 	"errors"
@@ -15,6 +14,8 @@ import (
 	"time"
 
 	"github.com/klauspost/compress/s2"
+
+	"hyperkv/internal/longcopy"
 )
 
 // A Conn is a connection to another site. One goroutine may Receive, and any may Send and Close.
@@ -39,8 +40,7 @@ type Conn struct {
 
 // Buffers are the memory for one frame in each direction. Connections that take turns at long frames can share them.
 type Buffers struct {
-	received, plain bytes.Buffer
-	out             []byte
+	received, plain, out []byte
 }
 
 // The kinds of frames.
@@ -60,6 +60,8 @@ const (
 	// bufferKept is the largest buffer that a connection keeps.
 	bufferKept = 1 << 20
 )
+
+var errMalformed = errors.New("a frame is malformed")
 
 var errSilent = fmt.Errorf("nothing has arrived for %v", Silence)
 
@@ -146,9 +148,9 @@ func (c *Conn) AwaitFrame() (beat bool, err error) {
 }
 
 func (b *Buffers) resetReceived(keptBytes int) {
-	for _, buffer := range []*bytes.Buffer{&b.received, &b.plain} {
-		if buffer.Reset(); buffer.Cap() > keptBytes {
-			*buffer = bytes.Buffer{}
+	for _, buffer := range []*[]byte{&b.received, &b.plain} {
+		if *buffer = (*buffer)[:0]; cap(*buffer) > keptBytes {
+			*buffer = nil
 		}
 	}
 }
@@ -167,16 +169,31 @@ func (c *Conn) ReceiveWith(b *Buffers) (frame []byte, beat bool, received int, e
 	}
 	length, err := binary.ReadUvarint(c.in)
 	if err == nil {
-		_, err = io.CopyN(&b.received, c.in, int64(length)) // which takes no more memory than there are bytes
+		err = b.read(c.in, length)
 	}
-	switch frame = b.received.Bytes(); {
+	switch frame = b.received; {
 	case err != nil:
-	case kind > kindBeat || uint64(len(frame)) != length:
-		err = errors.New("a frame is malformed")
+	case kind > kindBeat:
+		err = errMalformed
 	case kind == kindCompressed:
 		frame, err = b.expand(frame)
 	}
-	return frame, kind == kindBeat, b.received.Len(), err
+	return frame, kind == kindBeat, len(b.received), err
+}
+
+// read receives a frame of an announced length, and takes memory in proportion to the bytes that arrive.
+func (b *Buffers) read(in io.Reader, length uint64) error {
+	if length > math.MaxInt {
+		return errMalformed
+	}
+	for total := int(length); len(b.received) < total; {
+		b.received = longcopy.GrowToward(b.received, min(total-len(b.received), 64<<10), total)
+		n, err := in.Read(b.received[len(b.received):min(cap(b.received), total)])
+		if b.received = b.received[:len(b.received)+n]; err != nil && len(b.received) < total {
+			return err
+		}
+	}
+	return nil
 }
 
 func (b *Buffers) expand(compressed []byte) ([]byte, error) {
@@ -184,8 +201,12 @@ func (b *Buffers) expand(compressed []byte) ([]byte, error) {
 	if err != nil || length > compressMax {
 		return nil, s2.ErrCorrupt
 	}
-	b.plain.Grow(length)
-	return s2.Decode(b.plain.AvailableBuffer()[:length], compressed)
+	b.plain = longcopy.Grow(b.plain, length)
+	plain, err := s2.Decode(b.plain[:length], compressed)
+	if len(compressed) > bufferKept { // the merge that follows needs the memory
+		longcopy.Discard(b.received)
+	}
+	return plain, err
 }
 
 // RemoteAddr is that of the other end.

@@ -223,6 +223,7 @@ func (d *Data) take() error {
 		return err
 	}
 	d.openHome()
+	d.engine.SpoolDir.Store(new(d.o.Config.DataDir))
 	if why := d.claim.Unguarded(); why != nil {
 		d.log.Warn("the file system has no locks: see to it that no other server uses this data directory", "data_dir", d.o.Config.DataDir, "err", why)
 	}
@@ -323,14 +324,15 @@ func (d *Data) loadSnapshot(ctx context.Context, files disk.Disk) (Basis, error)
 				}
 				return loader.Load(block, keys)
 			}
-			if !d.engine.Shards.Pages() {
-				return visit, nil
+			loadLong := loader.LoadFrom
+			if d.engine.Shards.Pages() {
+				loadLong = loader.LoadLong
 			}
 			return visit, func(block io.Reader, bytes int64, keys int, at int64) error {
 				if err := reached(at); err != nil {
 					return err
 				}
-				return loader.LoadLong(ctx, block, bytes, keys)
+				return loadLong(ctx, block, bytes, keys)
 			}
 		})
 		var damage *snapshots.DamageError

@@ -17,7 +17,7 @@ import (
 // streamedBlocks is a snapshot.StreamingSink that takes one block at a time, as a file does.
 type streamedBlocks struct {
 	blocks
-	busy    sync.Mutex
+	busy    sync.RWMutex
 	open    bytes.Buffer
 	shard   int
 	missing []int  // for each block that was opened, by how many bytes it fell short

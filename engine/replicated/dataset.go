@@ -131,6 +131,7 @@ func (d *Dataset) Start(e *engine.Engine) (err error) {
 		return err
 	}
 	d.engine, d.recorders = e, make([]recorder, d.shards)
+	e.SpoolDir.Store(new(d.files.dir))
 	e.Shards.Router.SetLayout(&shard.Layout{Partitioned: !d.o.Params.Bool("cluster_allow_cross_slot")}) // until it has a topology
 	d.proxy = proxy.New(proxy.Options{Router: e.Shards.Router, Leader: d.target, TLS: d.o.ClientTLS, Source: d.o.Params.SourceAddress,
 		Patience: undecidedTimeouts * d.node.Timeout(), PatienceNow: func() time.Duration { return undecidedTimeouts * d.node.Timeout() },

@@ -165,13 +165,18 @@ func loadBlocks(e *engine.Engine, r *bufio.Reader, loaders map[uint64]*snapshot.
 		}
 		keys, err2 := binary.ReadUvarint(r)
 		length, err3 := binary.ReadUvarint(r)
-		if err = cmp.Or(err, err2, err3); err == nil {
-			block, err = readBlock(block[:0], r, int(min(length, math.MaxInt)))
+		if err = cmp.Or(err, err2, err3); err != nil || loaders[index] == nil || length > math.MaxInt/2 {
+			return cmp.Or(err, fmt.Errorf("it has a block of shard %d, with %d bytes", index, length))
 		}
-		if err != nil || loaders[index] == nil {
-			return cmp.Or(err, fmt.Errorf("it has a block of shard %d", index))
+		if keys > 0 && length >= longcopy.ChunkBytes {
+			rest := &io.LimitedReader{R: r, N: int64(length)}
+			if err = loaders[index].LoadFrom(context.Background(), rest, rest.N, int(keys)); err == nil && rest.N > 0 {
+				err = io.ErrUnexpectedEOF
+			}
+		} else if block, err = readBlock(block[:0], r, int(length)); err == nil {
+			err = loaders[index].Load(block, int(keys))
 		}
-		if err := loaders[index].Load(block, int(keys)); err != nil {
+		if err != nil {
 			return err
 		}
 		e.Shards.LongAhead()

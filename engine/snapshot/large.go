@@ -16,6 +16,8 @@ import (
 const (
 	// largeDefault is how many elements make a collection a large one.
 	largeDefault = 1024
+	// largeBytes makes a collection of fewer elements a large one.
+	largeBytes = 1 << 20
 	// looks is how often the clock is looked at, at least, while as many elements of a packed
 	// collection are written as make a large one.
 	looks = 16
@@ -25,7 +27,7 @@ const (
 
 // large is a large value that is being written, slice by slice. What a slice has written is
 // moved behind what others have without the turn, so that the memory that is touched under
-// the turn is always the same. Owned by the shard's turn, but for out.
+// the turn is always the same. Owned by the shard's turn, but for the fields of run.
 type large struct {
 	database  int
 	name      []byte
@@ -46,7 +48,10 @@ type large struct {
 	steps int
 	any   bool // something was written
 
-	out []byte // of all slices; of run
+	// Of run: all parts so far are in out, or in pieces if the value is spilled.
+	out                 []byte
+	pieces              []piece
+	isPlaced, isSpilled bool
 }
 
 // A part is what one slice has written of a large value.
@@ -58,7 +63,7 @@ type part struct {
 
 // Large implements shard.Taker.
 func (t *taker) Large(v *shard.Collection) bool {
-	return v.Type().Layout().Len(v, t.limits, timeless) >= t.o.Large
+	return v.Type().Layout().Len(v, t.limits, timeless) >= t.o.Large || v.Entry().ValueBytes() >= largeBytes
 }
 
 // Begin implements shard.Taker.

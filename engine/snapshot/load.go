@@ -25,10 +25,11 @@ type Loader struct {
 	databases int
 	expected  int // keys of a shard in the end; 0: unknown
 
-	client shard.Client
-	reply  resp.Writer
-	build  datatype.Builder
-	args   [2][]byte
+	client   shard.Client
+	reply    resp.Writer
+	build    datatype.Builder
+	args     [2][]byte
+	database int // of the last key under this turn
 }
 
 // NewLoader makes a Loader for what a shard has taken under a router.
@@ -79,31 +80,60 @@ func (l *Loader) load(block []byte, s *shard.Shard) (keys int, err error) {
 	if !shard.AffordsBytes(2 * len(block)) {
 		return 0, resp.ErrNoMemory
 	}
-	c := s.Call()
-	c.BeginClient(&l.client, &l.reply)
+	c := l.begin(s)
 	defer c.EndClient()
-	l.build.Call = c
-	database := -1
-	return each(l.body(rdb.NewBytesReader(block)), func(body *rdb.Body, key *rdb.Key) error {
-		ofLedger, hash := key.Database >= shard.LedgerFirst, shard.Hash(key.Name)
-		if err := l.vet(key, hash); err != nil {
-			return err
+	return each(l.body(rdb.NewBytesReader(block)), func(body *rdb.Body, key *rdb.Key) error { return l.loadKey(body, key, s) })
+}
+
+// begin needs the shard's turn. EndClient of the call has to follow.
+func (l *Loader) begin(s *shard.Shard) *shard.Call {
+	l.build.Call, l.database = s.Call(), -1
+	l.build.Call.BeginClient(&l.client, &l.reply)
+	return l.build.Call
+}
+
+// loadKey reads a value, and loads it if the key is the shard's.
+func (l *Loader) loadKey(body *rdb.Body, key *rdb.Key, s *shard.Shard) error {
+	c, ofLedger, hash := l.build.Call, key.Database >= shard.LedgerFirst, shard.Hash(key.Name)
+	if err := l.vet(key, hash); err != nil {
+		return err
+	}
+	if l.owner == nil && l.e.Shards.Of(key.Name, hash) != s || ofLedger && !l.e.Shards.KeepsLedger() {
+		return wrong(key, body.Value(key.Type, rdb.Nothing{}))
+	}
+	l.args[1] = key.Name
+	c.Begin(key.Database, l.args[:])
+	c.FirstKey, c.FirstHash = 1, hash
+	if key.Database != l.database && !ofLedger {
+		l.database = key.Database
+		c.DB.Expect(s, l.expected)
+	}
+	l.build.Key, l.build.Deadline = key.Name, key.Deadline
+	err := l.build.Build(body.Reader, key.Type)
+	c.DB.SetUsage(key.Name, key.Idle, key.Frequency)
+	return wrong(key, err)
+}
+
+// LoadFrom is Load for a block of so many bytes that is not in memory. It reads under the turn, so the block should be in a file.
+func (l *Loader) LoadFrom(ctx context.Context, block io.Reader, bytes int64, keys int) error {
+	if l.e.Shards.AwaitRoom(); !shard.AffordsBytes(2 * int(bytes)) {
+		return resp.ErrNoMemory
+	}
+	there, err := each(l.body(rdb.NewBodyReader(cancellable{ctx, block})), func(body *rdb.Body, key *rdb.Key) (err error) {
+		s := l.owner
+		if s == nil {
+			s = l.e.Shards.Of(key.Name, shard.Hash(key.Name))
 		}
-		if l.owner == nil && l.e.Shards.Of(key.Name, hash) != s || ofLedger && !l.e.Shards.KeepsLedger() {
-			return wrong(key, body.Value(key.Type, rdb.Nothing{}))
-		}
-		l.args[1] = key.Name
-		c.Begin(key.Database, l.args[:])
-		c.FirstKey, c.FirstHash = 1, hash
-		if key.Database != database && !ofLedger {
-			database = key.Database
-			c.DB.Expect(s, l.expected)
-		}
-		l.build.Key, l.build.Deadline = key.Name, key.Deadline
-		err := l.build.Build(body.Reader, key.Type)
-		c.DB.SetUsage(key.Name, key.Idle, key.Frequency)
-		return wrong(key, err)
+		s.Do(func() {
+			defer l.begin(s).EndClient()
+			err = l.loadKey(body, key, s)
+		})
+		return err
 	})
+	if err != nil {
+		return cmp.Or(ctx.Err(), err)
+	}
+	return counted(there, keys)
 }
 
 // LoadLong is Load for a block of so many bytes that is read in parts, where the engine's shards page lists and streams.

@@ -16,7 +16,7 @@ import (
 // A paged list or stream may be larger than memory, and takes long to write. The cut takes it as a stub, which is written
 // when all shards have ended their cuts. So nothing else waits for the sink meanwhile, and no shard keeps old values.
 
-// A PartSink takes the block of a paged value in parts. Any other Sink gets the block whole.
+// A PartSink takes the block of a paged or spilled value in parts. Any other Sink gets the block whole.
 type PartSink interface {
 	Sink
 	// OpenParts begins a block of one key. Until it is closed, the sink is given nothing else, by any shard. The sink may keep

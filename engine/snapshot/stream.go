@@ -32,6 +32,7 @@ var errStreamCut = errors.New("the snapshot has ended in the middle of a value")
 type outlet struct {
 	sink  Sink
 	shard int
+	spill *spill
 
 	open io.WriteCloser // the block that is being streamed, nil if there is none
 	// deferred are the blocks that wait until the open block is complete.
@@ -41,6 +42,8 @@ type outlet struct {
 
 func (o *outlet) write(b Block) error {
 	if o.open == nil {
+		o.spill.sinking.RLock()
+		defer o.spill.sinking.RUnlock()
 		return o.sink.Write(o.shard, b)
 	}
 	if o.deferredBytes += len(b.Bytes); o.deferredBytes > behindBytesMax && len(o.deferred) > 0 {
@@ -51,7 +54,7 @@ func (o *outlet) write(b Block) error {
 	return nil
 }
 
-// streams reports whether the parts of a value go to stream, and not to taker.gather.
+// streams reports whether the parts of a value go to stream, and not to keep.
 func (o *outlet) streams(t *taker, l *large) bool {
 	if t.o.Compress {
 		return false

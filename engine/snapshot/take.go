@@ -110,6 +110,7 @@ func Take(ctx context.Context, e *engine.Engine, o Options, sink Sink) (keys uin
 type Cut struct {
 	takers  []*taker
 	pace    *pace
+	spill   *spill
 	keyless Block
 	view    shard.View // nil without a backend
 	failed  error      // why there is none
@@ -124,7 +125,7 @@ func Begin(e *engine.Engine, o Options) *Cut {
 	if o.Large == 0 {
 		o.Large = largeDefault
 	}
-	cut := &Cut{log: e.Log}
+	cut := &Cut{log: e.Log, spill: &spill{engine: e}}
 	e.Shards.NewExclusive(o.Shards...).Run(o.Waits, func(c *shard.Call) {
 		now := int64(timeless)
 		if !o.Native {
@@ -134,10 +135,11 @@ func Begin(e *engine.Engine, o Options) *Cut {
 		if o.Ledger {
 			begin = c.BeginCutWithLedger
 		}
+		cut.spill.shards = int64(len(c.Shards()))
 		begin(func(i int) shard.Taker {
 			t := newTaker(e.Shards.Shards[i], c.Limits(), now, &o)
 			t.blockBytes = int64(accounts.SnapshotBlocks.Each(e.MaxMemory(), len(c.Shards()), blockBytesMin, blockBytes))
-			cut.takers = append(cut.takers, t)
+			t.spill, cut.takers = cut.spill, append(cut.takers, t)
 			return t
 		})
 		if b := e.Shards.Backend(); b != nil {
@@ -159,6 +161,7 @@ func (c *Cut) Store(ctx context.Context, sink Sink) (keys uint64, err error) {
 	takers, pace := c.takers, c.pace
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
+	defer c.spill.close()
 	if c.failed != nil {
 		stop()
 	} else if c.view != nil {
@@ -171,12 +174,13 @@ func (c *Cut) Store(ctx context.Context, sink Sink) (keys uint64, err error) {
 		go func() {
 			defer wg.Done()
 			var failed error
+			out := &outlet{sink: sink, shard: t.shard.Index, spill: c.spill}
 			if i == 0 && len(c.keyless.Bytes) > 0 {
-				if failed = sink.Write(t.shard.Index, c.keyless); failed != nil {
+				if failed = out.write(c.keyless); failed != nil {
 					stop()
 				}
 			}
-			if errs[i] = t.run(ctx, pace, c.view, sink); errs[i] != nil {
+			if errs[i] = t.run(ctx, pace, c.view, out); errs[i] != nil {
 				stop()
 			}
 			if failed != nil {
@@ -230,6 +234,12 @@ type taker struct {
 	unbounded bool
 	// annexesLeftOut counts streams. It is atomic because run writes values outside the turn.
 	annexesLeftOut atomic.Int64
+
+	spill *spill // nil if the taker is unbounded
+	// isSpilling says that spillQueue runs, which owns spilled until spiller is done.
+	isSpilling bool
+	spiller    sync.WaitGroup
+	spilled    []piece
 }
 
 func newTaker(s *shard.Shard, limits *object.Limits, now int64, o *Options) *taker {
@@ -315,7 +325,10 @@ func (t *taker) add(b Block) {
 		t.fail(ErrTooFar)
 		return
 	}
-	t.ready = append(t.ready, b)
+	if t.ready = append(t.ready, b); !t.isSpilling && t.queuesTooMuch() {
+		t.isSpilling = true
+		t.spiller.Go(t.spillQueue)
+	}
 }
 
 // fail ends the snapshot.
@@ -341,8 +354,7 @@ func (t *taker) recycle(blocks []Block, parts []part) {
 }
 
 // run takes slice after slice, and stores what was taken in between.
-func (t *taker) run(ctx context.Context, p *pace, view shard.ValueReader, sink Sink) (err error) {
-	out := outlet{sink: sink, shard: t.shard.Index}
+func (t *taker) run(ctx context.Context, p *pace, view shard.ValueReader, out *outlet) (err error) {
 	store := func(b Block) error {
 		t.total += uint64(b.Keys)
 		return out.write(b)
@@ -377,22 +389,23 @@ func (t *taker) run(ctx context.Context, p *pace, view shard.ValueReader, sink S
 				err = t.failed
 			}
 		})
-		for i := range parts {
-			if !out.streams(t, parts[i].of) {
-				t.gather(parts[i])
-			} else if err == nil {
+		for i := 0; i < len(parts) && err == nil; i++ {
+			if out.streams(t, parts[i].of) {
 				err = out.stream(t, parts[i])
+			} else {
+				err = out.keep(ctx, t, parts[i])
 			}
 		}
-		for i := range blocks {
-			if l := blocks[i].large; l != nil && out.streams(t, l) {
-				t.total++
-				continue
-			} else if l != nil && err == nil {
-				blocks[i].Bytes, blocks[i].large = t.bytes(l), nil
-			}
-			if err == nil {
+		for i := 0; i < len(blocks) && err == nil; i++ {
+			switch l := blocks[i].large; {
+			case l == nil:
 				err = store(blocks[i])
+			case l.isSpilled || out.streams(t, l):
+				t.total++
+			default:
+				blocks[i].Bytes, blocks[i].large = t.bytes(l), nil
+				err = store(blocks[i])
+				t.spill.gatheredBytes.Add(-int64(l.size))
 			}
 		}
 		if p.end(start, turn); err == nil && ctx.Err() == nil {
@@ -402,5 +415,9 @@ func (t *taker) run(ctx context.Context, p *pace, view shard.ValueReader, sink S
 			t.o.Pause()
 		}
 	}
-	return cmp.Or(err, ctx.Err(), out.abandon())
+	err = cmp.Or(err, ctx.Err(), out.abandon())
+	if t.spiller.Wait(); err == nil {
+		err = t.spill.replay(ctx, t.spilled, store)
+	}
+	return err
 }

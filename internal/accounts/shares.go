@@ -104,6 +104,7 @@ var (
 	CatchUp        = share(Buffers, 4, 0, 0, never, "reserve while a node or site with a backend catches up")
 	LogSegments    = share(Buffers, 8, 0, 0, never, "AOF segments that a start holds")
 	SnapshotBlocks = share(Buffers, 256, mib/2, 0, refusing, "one block of a snapshot for each shard")
+	SnapshotQueues = share(Buffers, 512, 4*mib, 0, refusing, "old values and copies of large values that a snapshot holds, beside half of the free memory")
 	StagedRecords  = share(Buffers, 256, 2*mib, 0, refusing, "AOF records of all shards that are staged and not yet in a segment")
 	LinkFrames     = share(Buffers, 512, mib, 0, refusing, "one frame for each link to a site")
 	BackupCopy     = share(Buffers, 4, 0, 0, never, "a partial backup's copy of a shard group, with a backend")

@@ -3,7 +3,9 @@
 package limits
 
 import (
+	"crypto/rand"
 	"fmt"
+	"os"
 	"strconv"
 	"strings"
 	"testing"
@@ -33,6 +35,37 @@ func TestMemoryStaysWithinThePromise(t *testing.T) {
 			check()
 		}
 	})
+}
+
+// Three lists nearly fill the memory, and go through a snapshot and a start with another number of shards or the same.
+func TestLargeCollectionsStayWithinThePromise(t *testing.T) {
+	const limit, elements, elementBytes = accounts.BoundFrom, 3 * 380, 100_000
+	dir := t.TempDir()
+	for i, shards := range []string{"8", "8", "3"} {
+		server := testkit.StartBinary(t, "--data-dir", dir, "--worker-threads", shards, "--max-memory", strconv.Itoa(limit))
+		conn := testkit.Connect(t, server)
+		if i == 0 {
+			element := make([]byte, elementBytes)
+			for n := range elements {
+				_, _ = rand.Read(element) // it never fails
+				testkit.Must(t, conn, "RPUSH", fmt.Sprint("list", n%3), string(element))
+			}
+		}
+		testkit.Eventually(t, "the lists", func() bool { return testkit.Ask(t, conn, "LLEN", "list2") == fmt.Sprint("(integer) ", elements/3) })
+		testkit.Eventually(t, "a snapshot", func() bool { return testkit.Ask(t, conn, "SAVE") == "OK" })
+		status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", server.PID))
+		kibibytes := func(name string) (n int64) {
+			_, rest, _ := strings.Cut(string(status), name+":")
+			if _, failed := fmt.Sscan(rest, &n); failed != nil {
+				t.Fatal(name, err, failed)
+			}
+			return n
+		}
+		if peak := (kibibytes("VmHWM") - kibibytes("RssFile")) << 10; peak > accounts.Bound(limit) {
+			t.Errorf("start %d: the server has taken %d MiB", i, peak/mib)
+		}
+		server.Kill()
+	}
 }
 
 func TestAccountsShowWhatFillsTheMemory(t *testing.T) {

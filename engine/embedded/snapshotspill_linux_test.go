@@ -1,0 +1,134 @@
+package embedded_test
+
+import (
+	"errors"
+	"io"
+	"runtime"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"testing"
+
+	"hyperkv/engine/snapshot"
+	"hyperkv/internal/spool"
+	"hyperkv/internal/testkit"
+)
+
+// fill makes the data take all of max_memory, and lets snapshots spill to a folder.
+func (l *lab) fill(t *testing.T, dir string) {
+	t.Helper()
+	if f, err := spool.Create(dir, 0); err == nil {
+		f.Close()
+	} else if errors.Is(err, errors.ErrUnsupported) {
+		t.Skip(err)
+	}
+	l.SpoolDir.Store(&dir)
+	must(t, l.client(t), "CONFIG", "SET", "maxmemory-policy", "noeviction", "maxmemory", strconv.FormatInt(l.Shards.Bytes(), 10))
+}
+
+func (b *blocks) requireDataset(t *testing.T, shards int, want []string) {
+	t.Helper()
+	loaded := newLab(t, shards, epoch)
+	defer loaded.Close()
+	if b.load(t, loaded, shards); !slices.Equal(withoutEncodings(loaded.dataset(t)), withoutEncodings(want)) {
+		t.Error("the snapshot differs from the dataset")
+	}
+}
+
+// partedBlocks is a snapshot.PartSink that refuses a block while another is open.
+type partedBlocks struct{ to *streamedBlocks }
+
+func (p partedBlocks) OpenParts(shard int) io.WriteCloser { return p.to.Open(shard, 0) }
+
+func (p partedBlocks) Write(shard int, b snapshot.Block) error {
+	if !p.to.busy.TryRLock() {
+		return errors.New("a block has come while another is open")
+	}
+	defer p.to.busy.RUnlock()
+	return p.to.blocks.Write(shard, b)
+}
+
+// The collections are large by their bytes alone.
+func TestFullServerSpillsLargeValues(t *testing.T) {
+	const shards, largeKeys, smallKeys = 3, 6, 2000
+	l := newLab(t, shards, epoch)
+	defer l.Close()
+	c := l.client(t)
+	for i := range 50 {
+		number := strconv.Itoa(i + 1)
+		element := number + strings.Repeat("e", 50_000)
+		must(t, c, "APPEND", "string", element)
+		must(t, c, "RPUSH", "list", element)
+		must(t, c, "HSET", "hash", number, element)
+		must(t, c, "SADD", "set", element)
+		must(t, c, "ZADD", "zset", number, element)
+		must(t, c, "XADD", "stream", number, "field", element)
+	}
+	for i := range smallKeys {
+		must(t, c, "SET", strconv.Itoa(i), strings.Repeat("s", 500))
+	}
+	want := l.dataset(t)
+	f := func(dir string, o snapshot.Options, isSized bool, wantOpened int) {
+		t.Helper()
+		l.fill(t, dir)
+		taken := &streamedBlocks{midway: runtime.Gosched}
+		var sink snapshot.Sink = partedBlocks{taken}
+		if isSized {
+			sink = taken
+		}
+		keys, err := snapshot.Take(t.Context(), l.Engine, o, sink)
+		if err != nil || keys != largeKeys+smallKeys || len(taken.missing) != wantOpened || isSized && !slices.Equal(taken.missing, make([]int, wantOpened)) {
+			t.Fatalf("%d keys, and blocks in parts that were short by %v: %v", keys, taken.missing, err)
+		}
+		taken.requireDataset(t, shards, want)
+	}
+	f(t.TempDir(), snapshot.Options{Native: true}, true, largeKeys)
+	f(t.TempDir(), snapshot.Options{Native: true, Compress: true}, false, largeKeys)
+	f(t.TempDir()+"/missing", snapshot.Options{Native: true}, false, 0)
+}
+
+func liveHeapBytes() int64 {
+	runtime.GC()
+	var stats runtime.MemStats
+	runtime.ReadMemStats(&stats)
+	return int64(stats.HeapAlloc)
+}
+
+// All keys are deleted while the snapshot stands still.
+func TestOldValuesWaitInTheSpool(t *testing.T) {
+	const keys, valueBytes = 3000, 10_000
+	f := func(dir string, queuedBytesMax int64) {
+		t.Helper()
+		l := newLab(t, 1, epoch)
+		defer l.Close()
+		c := l.client(t)
+		for i := range keys {
+			must(t, c, "SET", strconv.Itoa(i), strconv.Itoa(i)+strings.Repeat("v", valueBytes))
+		}
+		want := l.dataset(t)
+		l.fill(t, dir)
+		var taken blocks
+		paused, resume, ended := make(chan struct{}), make(chan struct{}), make(chan error, 1)
+		go func() {
+			_, err := snapshot.Take(t.Context(), l.Engine, snapshot.Options{Native: true, Slice: -1, Pause: sync.OnceFunc(func() {
+				close(paused)
+				<-resume
+			})}, &taken)
+			ended <- err
+		}()
+		<-paused
+		before := liveHeapBytes()
+		for i := range keys {
+			must(t, c, "DEL", strconv.Itoa(i))
+		}
+		testkit.Eventually(t, "the old values to leave memory", func() bool { return liveHeapBytes()-before < queuedBytesMax })
+		close(resume)
+		if err := <-ended; err != nil {
+			t.Fatal(err)
+		}
+		taken.requireDataset(t, 1, want)
+	}
+	f(t.TempDir(), keys*valueBytes/2)
+	f(t.TempDir()+"/missing", 2*keys*valueBytes)
+}

@@ -1,0 +1,182 @@
+package snapshot
+
+import (
+	"cmp"
+	"context"
+	"io"
+	"slices"
+	"sync"
+	"sync/atomic"
+
+	"hyperkv/engine"
+	"hyperkv/internal/accounts"
+	"hyperkv/internal/diskspace"
+	"hyperkv/internal/spool"
+)
+
+// A spill keeps a snapshot within max_memory. What has to wait for the sink, and finds no room in memory, waits in a spool:
+//
+//  1. The parts of a large value wait until the value is complete.
+//  2. Old values that queue behind a slow sink wait until the shard's cut has ended.
+//
+// What the spool refuses stays in memory, as without a limit. Safe for concurrent use.
+type spill struct {
+	engine *engine.Engine
+	shards int64
+	// gatheredBytes are those of the large values that are being put together in memory.
+	gatheredBytes atomic.Int64
+	// sinking is held for each call of the sink, and exclusively while a PartSink has an open block.
+	sinking sync.RWMutex
+
+	creating sync.Once
+	file     *spool.File // nil if none can be made
+}
+
+// spilledValueBytesMin is the size from which a value may be spilled.
+const spilledValueBytesMin = 2 * partBytes
+
+// exceeds reports whether so many bytes are to be spilled. Large values and old values each get half of the room.
+func (s *spill) exceeds(bytes int64) bool {
+	limit := s.engine.MaxMemory()
+	share := accounts.SnapshotQueues.Of(limit)
+	if limit == 0 || 2*bytes <= share || s.engine.SpoolDir.Load() == nil {
+		return false
+	}
+	used := max(s.engine.Shards.Used(), s.engine.Shards.Bytes()) // on a node, Used may leave out the shards that it follows
+	return 2*bytes > share+(limit-used)/2
+}
+
+// hasFile makes the spool at the first call. The spool leaves the disk room for the snapshot itself, and most of the rest for the log.
+func (s *spill) hasFile() bool {
+	s.creating.Do(func() {
+		dir := *s.engine.SpoolDir.Load()
+		room := diskspace.Free(dir)
+		for _, shard := range s.engine.Shards.Shards {
+			room -= shard.DataBytes()
+		}
+		if room > 0 {
+			s.file, _ = spool.Create(dir, room/4) // memory has to do
+		}
+	})
+	return s.file != nil
+}
+
+func (s *spill) close() {
+	if s.file != nil {
+		s.file.Close()
+	}
+}
+
+// A piece is a spilled block, or a part of one.
+type piece struct {
+	extent  spool.Extent
+	refused []byte // by the spool
+	keys    int
+}
+
+// put copies bytes. It needs the file.
+func (s *spill) put(p []byte, keys int) piece {
+	if extent, err := s.file.Put(p); err == nil {
+		return piece{extent: extent, keys: keys}
+	}
+	return piece{refused: slices.Clone(p), keys: keys}
+}
+
+// replay gives pieces to store, which may keep their bytes.
+func (s *spill) replay(ctx context.Context, pieces []piece, store func(Block) error) (err error) {
+	for i := 0; i < len(pieces) && err == nil; i++ {
+		b := Block{Bytes: pieces[i].refused, Keys: pieces[i].keys}
+		if pieces[i].refused = nil; b.Bytes == nil {
+			b.Bytes, err = s.file.Take(pieces[i].extent)
+		}
+		if err = cmp.Or(err, ctx.Err()); err == nil {
+			err = store(b)
+		}
+	}
+	return err
+}
+
+// place decides, at a large value's first part, whether the value is gathered or spilled.
+func (o *outlet) place(l *large) {
+	_, streams := o.sink.(StreamingSink)
+	_, takesParts := o.sink.(PartSink)
+	s, bytes := o.spill, int64(l.size)
+	l.isPlaced = true
+	if l.isSpilled = s.exceeds(s.gatheredBytes.Add(bytes)) && bytes >= spilledValueBytesMin && (streams || takesParts) && s.hasFile(); l.isSpilled {
+		s.gatheredBytes.Add(-bytes)
+	}
+}
+
+// keep keeps a part until its value is complete. A spilled value then goes to the sink; a spilled string is not compressed.
+func (o *outlet) keep(ctx context.Context, t *taker, p part) error {
+	l, s := p.of, o.spill
+	if !l.isPlaced {
+		if o.place(l); l.isSpilled && l.text != nil {
+			l.pieces = append(l.pieces, s.put(t.textHead(l), 0))
+		}
+	}
+	if !l.isSpilled {
+		if t.gather(p); p.last && !l.any {
+			s.gatheredBytes.Add(-int64(l.size))
+		}
+		return nil
+	}
+	if len(p.bytes) > 0 {
+		l.pieces = append(l.pieces, s.put(p.bytes, 0))
+	}
+	switch {
+	case !p.last:
+		return nil
+	case !l.any: // all members have expired
+		return s.replay(ctx, l.pieces, func(Block) error { return nil })
+	}
+	return o.writePieces(ctx, l.pieces)
+}
+
+// writePieces writes the block of one key.
+func (o *outlet) writePieces(ctx context.Context, pieces []piece) error {
+	var block io.WriteCloser
+	if sink, streams := o.sink.(StreamingSink); streams {
+		bytes := 0
+		for _, p := range pieces {
+			bytes += p.extent.Bytes + len(p.refused)
+		}
+		block = sink.Open(o.shard, bytes)
+	} else {
+		o.spill.sinking.Lock()
+		defer o.spill.sinking.Unlock()
+		block = o.sink.(PartSink).OpenParts(o.shard)
+	}
+	err := o.spill.replay(ctx, pieces, func(b Block) error {
+		_, err := block.Write(b.Bytes)
+		return err
+	})
+	return cmp.Or(err, block.Close())
+}
+
+// queuesTooMuch reports whether the blocks that wait for run exceed the shard's part of the room.
+func (t *taker) queuesTooMuch() bool {
+	return t.spill != nil && t.spill.exceeds(int64(t.behind)*t.spill.shards)
+}
+
+// spillQueue moves blocks to the spool while run is held up. It has a goroutine of its own. If the spool fails, isSpilling stays set, so that
+// no other goroutine is started.
+func (t *taker) spillQueue() {
+	for works := true; works; {
+		var blocks []Block
+		t.shard.Do(func() {
+			if t.isSpilling = t.queuesTooMuch(); t.isSpilling {
+				blocks = slices.DeleteFunc(slices.Clone(t.ready), func(b Block) bool { return b.large != nil })
+				t.ready, t.behind = slices.DeleteFunc(t.ready, func(b Block) bool { return b.large == nil }), 0
+			}
+		})
+		works = len(blocks) > 0 && t.spill.hasFile()
+		for i, b := range blocks {
+			p := piece{refused: b.Bytes, keys: b.Keys}
+			if works {
+				p = t.spill.put(b.Bytes, b.Keys)
+			}
+			t.spilled, blocks[i], works = append(t.spilled, p), Block{}, p.refused == nil
+		}
+	}
+}
