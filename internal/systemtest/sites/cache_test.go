@@ -147,6 +147,9 @@ func TestCacheStaysFullDuringACut(t *testing.T) {
 			flags = append(flags, row.flags...)
 			all[1].start(flags...)
 			away, c := &cache{site: all[0], name: "a"}, &cache{site: all[1], name: "b"}
+			for _, s := range all { // or the fill is a backlog, whose metadata is exempt from the limit for the next 10 s
+				s.await("connected=1,unconfirmed_partitions=0", "INFO", "crdt")
+			}
 			fill := cmp.Or(row.fill, "SET K V")
 			c.write(fill, cacheKeys)
 			agree(all...)
