@@ -79,8 +79,8 @@ func TestMemoryComesBack(t *testing.T) {
 	if u.Resident > u.Total()*14/10+256<<10 {
 		t.Errorf("after compaction %d keys hold %+v", left, u)
 	}
-	if now := residentBytes() - resident; !underRace && now > full/5 {
-		t.Errorf("the process holds %d bytes, and held %d with ten times the keys", now, full)
+	if !underRace { // another goroutine returns the freed pages to the system
+		testkit.Eventually(t, fmt.Sprintf("the process holds at most a fifth of its %d bytes", full), func() bool { return residentBytes()-resident <= full/5 })
 	}
 	if d.Compact(64) {
 		t.Error("compaction found more to do after it was done")
