@@ -16,7 +16,7 @@ func TestMinReplicasCountsTheFollowersOfTheGroup(t *testing.T) {
 	tell(t, 3, "--min-replicas-to-write 2 --cluster-shards 2"+slowToNotice, func(s story) {
 		s.lead(a, "")
 		x, forwarding := s.client(a), s.client(b)
-		forwarding.awaits("SET a 1", "OK")
+		forwarding.awaits("SET "+k0+" 1;SET a 1", "OK; OK") // one key of each group: INFO shows the group with the fewest followers
 		x.expect("INCR a;INFO replication", "2; …min_slaves_good_slaves:2…")
 
 		s.signal(syscall.SIGSTOP, c)
