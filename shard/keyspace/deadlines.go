@@ -411,6 +411,8 @@ func (t *deadlines) removeFence(p position) {
 		if len(a)+len(b) > mergedNode {
 			continue
 		}
+		// A node's first leaf has all that lies behind the node's fence, also below the leaf's own fence.
+		b[0].at, b[0].tie = t.top[left+1].at, t.top[left+1].tie
 		var room [nodeMax]fence
 		merged := t.newNode(append(append(room[:0], a...), b...), 1)
 		t.free(t.top[left].below)

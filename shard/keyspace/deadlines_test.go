@@ -127,3 +127,33 @@ func TestTTLsThatMove(t *testing.T) {
 	}
 	d.checkAlways()
 }
+
+// A node that loses its first leaf still takes the deadlines of that leaf. They must be found after the node is merged with its neighbour.
+func TestDeadlinesBeforeTheFirstLeafSurviveAMerge(t *testing.T) {
+	const keys = 2 * nodeMax * leafMax
+	d := filled(keys, func(i int) int64 { return int64(i + 1) })
+	defer d.Close()
+	var buf [16]byte
+	remove := func(i int) {
+		key := benchKey(&buf, uint64(i))
+		if e := d.Find(Hash(key), key); e.ref != 0 {
+			d.Delete(Hash(key), e)
+		}
+	}
+	first := d.deadlines.top[1].at
+	for i := range leafMax {
+		remove(int(first) - 1 + i)
+	}
+	late := []byte("late")
+	d.PutBytes(Hash(late), late, benchValue, first+1, 0)
+	for i := range keys {
+		if i%10 != 0 {
+			remove(i)
+		}
+	}
+	if len(d.deadlines.top) != 1 {
+		t.Fatalf("%d nodes are left, so they were not merged", len(d.deadlines.top))
+	}
+	d.Delete(Hash(late), d.Find(Hash(late), late))
+	d.checkAlways()
+}
