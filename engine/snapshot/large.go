@@ -23,6 +23,8 @@ const (
 	looks = 16
 	// partBytes is how much of a large value is written in a slice, at most.
 	partBytes = 128 << 10
+	// blocksPerPart makes parts shrink with blocks, where many shards share little memory.
+	blocksPerPart = 4
 )
 
 // large is a large value that is being written, slice by slice. What a slice has written is
@@ -36,6 +38,7 @@ type large struct {
 	frequency int
 	kind      object.Type
 	size      int // of a string; of a collection, in memory
+	partBytes int
 	past      *object.Past
 	text      *keyspace.Text
 
@@ -83,7 +86,7 @@ func (t *taker) begin(l *large, bytes int, database int, e keyspace.Entry) {
 		return
 	}
 	l.database, l.name, l.deadline, l.kind = database, slices.Clone(e.Key()), e.Deadline(), e.Type()
-	l.size = bytes
+	l.size, l.partBytes = bytes, min(partBytes, blocksPerPart*int(t.blockBytes))
 	l.idle, l.frequency = t.usage(e)
 	t.large = append(t.large, l)
 }
@@ -119,7 +122,7 @@ func (t *taker) cut(l *large) {
 	if n := len(t.spare); n > 0 {
 		room, t.spare = t.spare[n-1], t.spare[:n-1]
 	} else {
-		room = make([]byte, 0, partBytes)
+		room = make([]byte, 0, l.partBytes)
 	}
 	if l.text != nil {
 		t.parts = append(t.parts, part{of: l, bytes: l.buf})
@@ -165,7 +168,7 @@ func (t *taker) Hold(bytes int) {
 // Halt implements shard.Taker.
 func (t *taker) Halt() {
 	l := t.large[0]
-	if (l.w.Len() >= partBytes || clock.Monotonic() >= l.until) && !l.yield(struct{}{}) {
+	if (l.w.Len() >= int64(l.partBytes) || clock.Monotonic() >= l.until) && !l.yield(struct{}{}) {
 		panic(abandoned{})
 	}
 }
@@ -189,7 +192,7 @@ func (l *large) copyText() (more bool) {
 			return false
 		}
 		l.buf = append(l.buf, piece...)
-		if len(l.buf) >= partBytes || clock.Monotonic() >= l.until {
+		if len(l.buf) >= l.partBytes || clock.Monotonic() >= l.until {
 			return true
 		}
 	}

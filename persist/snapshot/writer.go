@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"runtime"
+	"sync"
 
 	"github.com/klauspost/compress/zstd"
 
@@ -109,7 +110,6 @@ type fileWriter struct {
 	file    disk.File
 	made    File
 	encoder *zstd.Encoder // shared by all files; nil: blocks are stored as they are
-	space   []byte
 	synced  int64
 	err     error
 }
@@ -173,28 +173,33 @@ func (w *fileWriter) write(block []byte, keys int) error {
 		return cmp.Or(err, long.Close())
 	}
 	head := blockHead{raw: uint64(len(block)), keys: uint32(keys)}
-	if need := blockHeader + w.sizeMax(len(block)); cap(w.space) < need {
-		w.space = make([]byte, 0, need)
+	buffer := blockBuffers.Get().(*[]byte)
+	defer blockBuffers.Put(buffer)
+	if need := blockHeader + w.sizeMax(len(block)); cap(*buffer) < need {
+		*buffer = make([]byte, 0, need)
 	}
-	w.space = append(w.space[:0], make([]byte, blockHeader)...)
+	space := append((*buffer)[:0], make([]byte, blockHeader)...)
 	if w.encoder != nil {
-		w.space = w.encoder.EncodeAll(block, w.space)
+		space = w.encoder.EncodeAll(block, space)
 		head.codec = codecZstd
 	}
-	if w.encoder == nil || len(w.space)-blockHeader >= len(block) {
-		w.space = append(w.space[:blockHeader], block...)
+	if w.encoder == nil || len(space)-blockHeader >= len(block) {
+		space = append(space[:blockHeader], block...)
 		head.codec = codecNone
 	}
-	stored := w.space[blockHeader:]
+	stored := space[blockHeader:]
 	head.stored = uint64(len(stored))
-	head.put(w.space, stored)
-	if err := w.append(w.space); err != nil {
+	head.put(space, stored)
+	if err := w.append(space); err != nil {
 		return err
 	}
 	w.made.Blocks++
 	w.made.Keys += uint64(keys)
 	return nil
 }
+
+// blockBuffers is shared by all files, so that one long block in each shard does not leave a long buffer for each.
+var blockBuffers = sync.Pool{New: func() any { return new([]byte) }}
 
 // copiedBytesMax is the longest block that is put together in memory. A longer one goes to the file in parts.
 const copiedBytesMax = 4 << 20

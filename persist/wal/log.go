@@ -30,6 +30,7 @@ type Options struct {
 	// may make one longer.
 	SegmentBytes int
 	// StagedBytes is how much of the staging file is used between two calls of Write; default and at most all of it.
+	// It also bounds the buffers that the log keeps for itself.
 	StagedBytes int
 	// First is the LSN that a log which is not there begins with; default 1.
 	First uint64
@@ -102,6 +103,7 @@ type Log struct {
 	mu       sync.Mutex // guards what follows
 	buffer   []byte     // records that were appended and not yet taken by Write
 	cuts     []cut      // where in it segments begin
+	setAside []byte     // the log's own buffer, while it uses a shared one
 	next     uint64     // LSN of the next record
 	position int        // where in its segment the next record will be
 	length   int        // of that segment
@@ -270,6 +272,9 @@ func (l *Log) beginRecord(kind Kind, group uint16, size int) (from int) {
 	}
 	l.reserved = false
 	from = len(l.buffer)
+	if needed := from + recordHeader + size + recordAlign; needed > cap(l.buffer) {
+		l.borrowBuffer(needed)
+	}
 	l.buffer = appendHeader(l.buffer, l.next, kind, group)
 	return from
 }
@@ -406,9 +411,6 @@ func (l *Log) take() bool {
 	return true
 }
 
-// bufferKeepBytes is the largest buffer that is kept for its next use.
-const bufferKeepBytes = 4 << 20
-
 // writeBatch writes what is left of the batch.
 func (l *Log) writeBatch() error {
 	b := &l.batch
@@ -438,24 +440,9 @@ func (l *Log) writeBatch() error {
 		l.written.Store(b.last)
 		l.writtenBytes.Store(b.appendedBytes)
 	}
-	b.cuts = nil
-	if b.bytes = b.bytes[:0]; cap(b.bytes) > bufferKeepBytes {
-		b.bytes = nil
-	}
-	b.done = 0
+	b.bytes, b.cuts, b.done = b.bytes[:0], nil, 0
 	l.reuseBatch()
 	return nil
-}
-
-// reuseBatch makes the memory of the written batch the buffer again, so that only one of the two grows large.
-func (l *Log) reuseBatch() {
-	if b := &l.batch; cap(b.bytes) > 0 {
-		l.mu.Lock()
-		defer l.mu.Unlock()
-		if len(l.buffer) == 0 && cap(l.buffer) < cap(b.bytes) {
-			l.buffer, b.bytes = b.bytes, l.buffer
-		}
-	}
 }
 
 // underName is an error about a file that was opened under another name.
