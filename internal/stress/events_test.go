@@ -37,6 +37,8 @@ var events = []*entry{
 	{name: "drain", needs: "nodes", begin: drain},
 	{name: "transfer", needs: "nodes", begin: transfer},
 	{name: "reshard", needs: "slots !1", begin: reshard},
+	{name: "fewer-copies", needs: "nodes !disaster", begin: fewerCopies, weight: 0.5},
+	{name: "failover", needs: "replica !outage !disaster", begin: failover, weight: 3},
 	{name: "follow", needs: "nodes !sites", begin: follow, favours: "loss"},
 }
 

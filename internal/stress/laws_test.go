@@ -52,6 +52,14 @@ const (
 
 var anonymousBytesMax = accounts.Bound(memoryBytes)
 
+// peakBytesMax is anonymousBytesMax with what the manual adds for this server.
+func (s *server) peakBytesMax() int64 {
+	if s.primary == nil && s.world.has(exceptions[slowReplica].in) {
+		return anonymousBytesMax + 256*mib // the default of client-output-buffer-limit
+	}
+	return anonymousBytesMax
+}
+
 // diskBytesMax is what production.md and storage.md advise for a dataset, and a quarter more for heavy writes.
 func diskBytesMax(s story, dataBytes int64) int64 {
 	if s.has("backend") {
@@ -61,7 +69,7 @@ func diskBytesMax(s story, dataBytes int64) int64 {
 }
 
 // An exception is a sentence of the manual that limits a law. One with a symptom excuses that symptom in the stories that meet
-// its conditions. Any other puts the writes of a span of time in doubt, or excuses one exit.
+// its conditions. Any other puts the writes of a span of time in doubt, excuses one exit, or raises a bound.
 type exception struct {
 	symptom        symptom
 	in             string
@@ -74,6 +82,8 @@ const (
 	flushed
 	resynchronized
 	exitOnFullDisk
+	exitOnLock
+	slowReplica
 )
 
 var exceptions = []exception{
@@ -82,6 +92,8 @@ var exceptions = []exception{
 	flushed:        {"", "", "sites.md", "like DEL of each key"},
 	resynchronized: {"", "", "replication.md", "Each full resync replaces the keys in the primary's slots"},
 	exitOnFullDisk: {"", "volume always|nodes", "durability.md", "a running server exits instead"},
+	exitOnLock:     {"", "backup", "troubleshooting.md", "another process uses it"},
+	slowReplica:    {"", "replicated outage|disaster", "memory.md", "output for slow replicas"},
 
 	{deliveredTwice, "sites queue|workers", "sites.md", "both may return the same element"},
 	{deliveredTwice, "sites orders", "sites.md", "delivered at its origin site, and possibly at others"},

@@ -52,7 +52,7 @@ var lists = []*list{
 		{name: "tight", traits: "volume", needs: "backend", favours: "bulky"},
 	}},
 	{"limits", 0, 1, []*entry{
-		{name: "tenant"},
+		{name: "tenant", needs: "memory"},
 		{name: "few-connections", favours: "workers"},
 		{name: "short-patience", needs: "nodes|sites", flags: "--peer-max-lag 2 --cluster-replace-after 3", favours: "loss"},
 	}},
@@ -86,6 +86,7 @@ var lists = []*list{
 	{"fill", 1, 1, []*entry{{name: "10%", number: 10}, {name: "40%", number: 40}, {name: "100%", number: 100}, {name: "400%", number: 400}}},
 	{"events", 1, 4, events},
 	{"then", 0, 2, []*entry{
+		{name: "churn", needs: "10%", weight: 12},
 		{name: "refill", weight: 3},
 		{name: "restart", needs: "!neither"},
 		{name: "restore", needs: "!tight"},

@@ -24,6 +24,7 @@ var (
 	length     = flag.Duration("time", 10*time.Minute, "for how long new stories begin")
 	seed       = flag.Uint64("seed", 0, "the seed from which the stories are drawn; 0 is any")
 	oneStory   = flag.String("story", "", "a story to play instead")
+	mended     = flag.Bool("mended", false, "play the stories of mended faults first")
 	only       = flag.String("only", "", `conditions for the stories, such as "nodes lmdb|rocksdb !tight"`)
 	atOnce     = flag.Int("at-once", 2, "how many stories are played side by side")
 	shrinkTime = flag.Duration("shrink", 5*time.Minute, "for how long the first story that fails is shrunk")
@@ -111,7 +112,18 @@ func (r *results) playDrawn(t *testing.T) {
 	fmt.Println("drawing stories with -seed", first)
 	g, places := newGenerator(first), make(chan struct{}, max(*atOnce, 1))
 	var playing sync.WaitGroup
-	for deadline := time.Now().Add(*length); ; {
+	start := func(s story) {
+		playing.Go(func() {
+			r.play(t, s)
+			<-places
+		})
+	}
+	deadline := time.Now().Add(*length)
+	for i := 0; *mended && i < len(mendedStories); i++ {
+		places <- struct{}{}
+		start(mustParse(t, mendedStories[i]))
+	}
+	for {
 		if places <- struct{}{}; time.Now().After(deadline) {
 			break
 		}
@@ -120,10 +132,7 @@ func (r *results) playDrawn(t *testing.T) {
 			t.Errorf("no story has %q", *only)
 			break
 		}
-		playing.Go(func() {
-			r.play(t, s)
-			<-places
-		})
+		start(s)
 	}
 	playing.Wait()
 	fmt.Println(len(g.met), "pairs of entries have met")

@@ -20,12 +20,16 @@ func (w *world) tell(s *server, words ...string) {
 			<-earlier
 		}
 		for deadline := time.Now().Add(*patience); !s.isLost.Load() && time.Now().Before(deadline); time.Sleep(100 * time.Millisecond) {
-			if r := s.ask(words...); r.err == nil || strings.HasPrefix(r.Text(), "ERR") && !strings.Contains(r.Text(), "max number") || r.lacksIndex() || r.saysFull() {
+			if r := s.ask(words...); r.err == nil || r.isFinalRefusal() || r.lacksIndex() || r.saysFull() {
 				w.history.Println(s, words, r.Value)
 				return
 			}
 		}
 	})
+}
+
+func (r reply) isFinalRefusal() bool {
+	return strings.HasPrefix(r.Text(), "ERR") && !strings.Contains(r.Text(), "max number") && !strings.Contains(r.Text(), "no majority")
 }
 
 func send(words ...string) func(*world, *server) func() {
@@ -42,8 +46,10 @@ func (s *server) writable() *server {
 	return s
 }
 
+// backup lets the server retain less AOF for the next run than the default, for which the disks have no room.
 func backup(w *world, s *server) func() {
-	w.operators.Go(func() { _ = w.tool("backup", s.writable().dataDir(), "--to", filepath.Join(w.dir, "disks", "archive")) })
+	archive := filepath.Join(w.dir, "disks", "archive")
+	w.operators.Go(func() { _ = w.tool("backup", s.writable().dataDir(), "--to", archive, "--hold-log", "32mb") })
 	return nil
 }
 
@@ -134,6 +140,31 @@ func transfer(w *world, s *server) func() {
 
 func reshard(w *world, _ *server) func() {
 	w.clusterTool("reshard", itoa(w.number("shards")*3/4))
+	return nil
+}
+
+// fewerCopies lowers the replication factor for a while, so that there are more nodes than copies.
+func fewerCopies(w *world, s *server) func() {
+	w.tell(w.nodeFor(s), "CLUSTER", "SET", "REPLICATION-FACTOR", "2")
+	return func() { w.tell(w.nodeFor(s), "CLUSTER", "SET", "REPLICATION-FACTOR", "3") }
+}
+
+// failover swaps primary and replica, and swaps them back. A restart in between would undo one half, since the flags name the roles.
+func failover(w *world, _ *server) func() {
+	pair, calm := w.servers[:2], w.disturb()
+	w.operators.Go(func() {
+		defer calm()
+		for i, primary := range pair {
+			next, deadline := pair[1-i], time.Now().Add(*patience)
+			for !strings.Contains(primary.ask("INFO", "replication").Text(), "master_link_status:up") && sleep(w.ctx, 200*time.Millisecond) {
+				r := primary.ask("FAILOVER")
+				if w.history.Println(primary, "FAILOVER", r); time.Now().After(deadline) {
+					w.report(toolFails, "%v does not hand over to %v: %v", primary, next, r)
+					return
+				}
+			}
+		}
+	})
 	return nil
 }
 

@@ -72,6 +72,7 @@ func (w *world) run(t *testing.T) {
 		{"preload", "", w.preload},
 		{"load", "", w.loadWithEvents},
 		{"recovery", "", w.recover},
+		{"churn", "churn", w.churn},
 		{"restart", "restart", w.restartAll},
 		{"checks", "", w.checkData},
 		{"restore", "restore", w.checkRestore},
@@ -91,10 +92,11 @@ func (w *world) run(t *testing.T) {
 	}
 }
 
-// saveInfo leaves each server's INFO beside its log.
+// saveInfo leaves each server's INFO and heap profile beside its log.
 func (w *world) saveInfo() {
 	for _, s := range w.members() {
 		w.must(os.WriteFile(filepath.Join(w.dir, s.name+".info"), s.ask("INFO", "everything").Str, 0o600))
+		s.explainMemory()
 	}
 }
 
@@ -148,6 +150,27 @@ func (w *world) loadWithEvents() bool {
 		}
 	}
 	return true
+}
+
+// churn stands for a long life: it overwrites a few keys until the logs have taken five times max_memory.
+func (w *world) churn() bool {
+	const keys, size = 32, 64 * kib
+	c := w.entrances()[0].connect(w.ctx)
+	defer c.close()
+	written := 0
+	for deadline := time.Now().Add(loadTimeMax); written*size < 5*memoryBytes && time.Now().Before(deadline); {
+		batch := make([]command, keys)
+		for i := range batch {
+			batch[i] = command{"SET", "churn:" + itoa(i), valueOf(written+i, size)}
+		}
+		if firstError(c.pipeline(batch...)) == nil {
+			written += keys
+		} else {
+			w.pass(100 * time.Millisecond)
+		}
+	}
+	w.history.Println("churn has written", written*size/mib, "MiB")
+	return w.recover()
 }
 
 func (w *world) playEvents() {

@@ -119,7 +119,10 @@ func (s *server) kill() {
 	mayExit := (s.hadFullDisk || w.has("tight")) && w.has(exceptions[exitOnFullDisk].in)
 	if !p.Running() && !s.isStopping && !mayExit && !s.isRedis {
 		text := strings.TrimSpace(p.Log())
-		w.report(exited, "%v, %v: %s", s, p.State(), text[max(0, len(text)-300):])
+		lastLine, locked := text[strings.LastIndex(text, "\n")+1:], exceptions[exitOnLock]
+		if !w.has(locked.in) || !strings.Contains(lastLine, locked.sentence) {
+			w.report(exited, "%v, %v: %s", s, p.State(), text[max(0, len(text)-300):])
+		}
 	}
 	state := p.Kill()
 	w.history.Println("ended", s, state)

@@ -73,8 +73,8 @@ func (s *server) watchMemory() {
 			break
 		}
 	}
-	if peak > anonymousBytesMax {
-		s.world.report(memoryExceeded, "%v had %d MiB of anonymous memory, and may have %d", s, peak/mib, anonymousBytesMax/mib)
+	if most := s.peakBytesMax(); peak > most {
+		s.world.report(memoryExceeded, "%v had %d MiB of anonymous memory, and may have %d", s, peak/mib, most/mib)
 	}
 }
 
