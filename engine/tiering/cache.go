@@ -63,7 +63,7 @@ func (s *Store) measureDisk() (freeBytes, totalBytes int64) {
 func (s *Store) reviewBudget() {
 	c := s.cache
 	c.fileBudget = c.limitBytes
-	if free, total := s.measureDisk(); total > 0 {
+	if free, total := s.unreservedDisk(); total > 0 {
 		if room := max((s.backend.Stats().DiskBytes+free)/4*3, liveParts); c.limitBytes == 0 || room < c.limitBytes {
 			c.fileBudget = room
 		}

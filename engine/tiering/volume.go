@@ -7,10 +7,25 @@ const headroomParts, headroomBytesMax = 3, 64 << 20
 // roomyBytes of free space hold the AOF between two flushes of the backend.
 const roomyBytes = 1 << 30
 
+// A reserver is an Anchor that needs free space to shorten its log.
+type reserver interface {
+	// ReservedBytes is how much it needs on the file system of a folder.
+	ReservedBytes(dir string) int64
+}
+
+// unreservedDisk is measureDisk without the space that the anchor needs. It needs mu.
+func (s *Store) unreservedDisk() (freeBytes, totalBytes int64) {
+	freeBytes, totalBytes = s.measureDisk()
+	if r, reserves := s.anchor.(reserver); reserves {
+		freeBytes -= r.ReservedBytes(s.dir)
+	}
+	return freeBytes, totalBytes
+}
+
 // volumeLimit returns how large the disk lets the files become, or 0 if the disk is roomy or another limit comes first. Near the
 // limit it has the next checkpoint flushed, so that the AOF is dropped. It needs mu.
 func (s *Store) volumeLimit() int64 {
-	free, _ := s.measureDisk()
+	free, _ := s.unreservedDisk()
 	if free > roomyBytes || s.cache.makesRoom() {
 		return 0
 	}

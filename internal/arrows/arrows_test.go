@@ -138,7 +138,7 @@ var allowed = []struct {
 	{"internal/origin", []string{"persist/datadir", "persist/disk", "persist/journal", "persist/snapshot"}},
 	{"persist/archive", []string{"persist/datadir", "persist/disk"}},
 	{"persist/archive/s3", []string{"persist/archive", "internal/tlsconfig"}},
-	{"persist/raftlog", []string{"persist/wal", "persist/disk", "internal/watchdog"}},
+	{"persist/raftlog", []string{"persist/wal", "persist/disk", "internal/diskspace", "internal/watchdog"}},
 	{"persist/wal", []string{"persist/disk", "internal/..."}},
 	{"persist/disk/frail", []string{"persist/disk"}},
 	{"persist/disk", []string{"internal/prefetch"}},

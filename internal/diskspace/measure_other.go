@@ -6,3 +6,6 @@ import "math"
 
 // Measure is Free, and also returns the size of the file system, which is 0 if unknown.
 func Measure(string) (freeBytes, totalBytes int64) { return math.MaxInt64, 0 }
+
+// Shared reports whether two paths are known to be on one file system.
+func Shared(_, _ string) bool { return false }

@@ -20,3 +20,9 @@ func Measure(path string) (freeBytes, totalBytes int64) {
 func bytesOf(system *unix.Statfs_t) (freeBytes, totalBytes int64) {
 	return int64(system.Bavail) * blockBytes(system), int64(system.Blocks) * blockBytes(system)
 }
+
+// Shared reports whether two paths are known to be on one file system.
+func Shared(path, other string) bool {
+	var a, b unix.Stat_t
+	return unix.Stat(path, &a) == nil && unix.Stat(other, &b) == nil && a.Dev == b.Dev
+}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"io/fs"
+	"sync/atomic"
 
 	"hyperkv/persist/wal"
 )
@@ -13,12 +14,16 @@ type Log struct {
 	store *Store
 	group uint16
 
+	// snapshotBytes is the size of the snapshot, once that was opened or saved. unfinishedBytes is that of one being written.
+	snapshotBytes, unfinishedBytes atomic.Int64
+
 	// Guarded by the store's lock.
-	first  uint64      // the index of places[0]
-	places []wal.Place // of the entries
-	head   wal.Place   // of the record that has the vote; zero until the group has any record
-	vote   []byte
-	lapsed bool
+	entryBytes int64
+	first      uint64      // the index of places[0]
+	places     []wal.Place // of the entries
+	head       wal.Place   // of the record that has the vote; zero until the group has any record
+	vote       []byte
+	lapsed     bool
 }
 
 func (l *Log) end() uint64 { return l.first + uint64(len(l.places)) }
@@ -81,15 +86,20 @@ func (l *Log) append(index uint64, entries [][]byte) {
 		l.places = append(l.places, wal.Place{})
 		at := l.record(kindEntry, l.end()-1, entry)
 		l.places[len(l.places)-1] = at
-		l.store.liveBytes.Add(int64(at.Bytes))
+		l.countEntry(int64(at.Bytes))
 	}
+}
+
+func (l *Log) countEntry(bytes int64) {
+	l.entryBytes += bytes
+	l.store.liveBytes.Add(bytes)
 }
 
 // keep forgets all places but those from one up to another.
 func (l *Log) keep(from, to int) {
 	for _, gone := range [][]wal.Place{l.places[:from], l.places[to:]} {
 		for _, at := range gone {
-			l.store.liveBytes.Add(-int64(at.Bytes))
+			l.countEntry(-int64(at.Bytes))
 		}
 	}
 	l.first, l.places = l.first+uint64(from), l.places[from:to]
@@ -155,6 +165,7 @@ func (l *Log) Erase() error {
 	} else if !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
+	l.snapshotBytes.Store(0)
 	if err := o.Disk.SyncDir(o.Dir); err != nil {
 		return err
 	}

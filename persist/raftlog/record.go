@@ -76,7 +76,7 @@ func (r *replayed) finish() error {
 			return fmt.Errorf("entry %d of group %d is missing: a segment has been removed", index, l.group)
 		}
 		l.places = append(l.places, at)
-		l.store.liveBytes.Add(int64(at.Bytes))
+		l.countEntry(int64(at.Bytes))
 	}
 	return nil
 }

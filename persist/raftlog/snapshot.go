@@ -9,6 +9,7 @@ import (
 	"io"
 	"io/fs"
 
+	"hyperkv/internal/diskspace"
 	"hyperkv/persist/disk"
 )
 
@@ -43,6 +44,7 @@ func (l *Log) snapshotPath() string { return l.store.path(fmt.Sprintf("group-%05
 func (l *Log) SaveSnapshot(write func(body io.Writer) (label []byte, err error)) error {
 	d, path, replaces := l.store.o.Disk, l.snapshotPath(), l.hasSnapshot()
 	l.removeUnfinished()
+	defer l.unfinishedBytes.Store(0)
 	f, err := d.Create(path + unfinished)
 	if err == nil {
 		err = errors.Join(l.writeSnapshot(f, write), f.Close())
@@ -57,7 +59,7 @@ func (l *Log) SaveSnapshot(write func(body io.Writer) (label []byte, err error))
 		l.removeUnfinished()
 		return fmt.Errorf("save %s: %w", path, err)
 	}
-	if replaces {
+	if l.snapshotBytes.Store(l.unfinishedBytes.Load()); replaces {
 		l.store.o.Log.Info("replaced a Raft snapshot by a newer one", "group", l.group, "file", path)
 	}
 	return nil
@@ -79,7 +81,7 @@ func (l *Log) hasSnapshot() bool {
 }
 
 func (l *Log) writeSnapshot(f disk.File, write func(io.Writer) ([]byte, error)) error {
-	w, sum := bufio.NewWriterSize(&syncingWriter{file: f}, 64<<10), crc32.New(castagnoli)
+	w, sum := bufio.NewWriterSize(&syncingWriter{log: l, file: f, logRoom: l.store.logRoom()}, 64<<10), crc32.New(castagnoli)
 	label, err := write(io.MultiWriter(w, sum))
 	if err != nil {
 		return err
@@ -96,12 +98,18 @@ func (l *Log) writeSnapshot(f disk.File, write func(io.Writer) ([]byte, error)) 
 }
 
 type syncingWriter struct {
+	log            *Log
 	file           disk.File
 	offset, synced int64
+	logRoom        int64
 }
 
 func (w *syncingWriter) Write(p []byte) (int, error) {
+	if end := w.offset + int64(len(p)); end/roomCheckBytes > w.offset/roomCheckBytes && diskspace.Free(w.log.store.o.Dir)-int64(len(p)) < w.logRoom {
+		return 0, errNoRoom
+	}
 	n, err := w.file.WriteAt(p, w.offset)
+	w.log.unfinishedBytes.Add(int64(n))
 	if w.offset += int64(n); err == nil && w.offset-w.synced >= snapshotSyncBytes {
 		w.synced, err = w.offset, w.file.Sync()
 	}
@@ -131,6 +139,7 @@ func (l *Log) readSnapshot(f disk.File) (label []byte, body io.ReadCloser, err e
 	if err != nil {
 		return nil, nil, err
 	}
+	l.snapshotBytes.CompareAndSwap(0, size)
 	end := make([]byte, min(size, labelBytesMax+trailerBytes+crc32.Size))
 	if _, err := f.ReadAt(end, size-int64(len(end))); err != nil && err != io.EOF {
 		return nil, nil, err

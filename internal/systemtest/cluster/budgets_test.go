@@ -103,3 +103,22 @@ func TestKeysExpireAfterTheImportingNodeHasDied(t *testing.T) {
 		})
 	}
 }
+
+func TestNodeWhoseBackendFillsItsVolumeCanStillTakeSnapshots(t *testing.T) {
+	testkit.Slow(t)
+	dir := systemtest.SmallDisk(t, "256m")
+	tell(t, 1, "--replication-factor 1 --storage-backend lmdb --max-memory 64mb --data-dir "+dir, func(s story) {
+		conn, random, value := s.Dial(t, a), rand.NewChaCha8([32]byte{}), make([]byte, 16<<10)
+		keys := 0
+		for reply := ""; !strings.Contains(reply, "MISCONF"); keys++ {
+			_, _ = random.Read(value) // never fails
+			reply = testkit.Ask(t, conn, "SET", fmt.Sprint("{one}", keys), string(value))
+		}
+		if stored := keys * len(value); stored < 24<<20 {
+			t.Errorf("full after %d MiB", stored>>20)
+		}
+		s.client(a).expect("SAVE", "OK")
+		testkit.Load(t, conn, keys, func(i int) []string { return []string{"DEL", fmt.Sprint("{one}", i)} })
+		testkit.AwaitReply(t, conn, "OK", "SET", "after", "room")
+	})
+}
