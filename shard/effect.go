@@ -165,11 +165,21 @@ func (c *Call) handOver() {
 	b.reset()
 }
 
+// reusedItemsMax is the capacity up to which a scratch slice is kept for its next use.
+const reusedItemsMax = 1 << 13
+
+// emptied returns a scratch slice for its next use. It keeps neither what the items point to nor the room of one huge use.
+func emptied[T any](items []T) []T {
+	if cap(items) > reusedItemsMax {
+		return nil
+	}
+	clear(items)
+	return items[:0]
+}
+
 // reset forgets the effects that were handed over.
 func (b *effectBuffer) reset() {
-	clear(b.list)
-	clear(b.args) // or a huge argument would stay in memory
-	b.list, b.command, b.args, b.permanent = b.list[:0], 0, b.args[:0], b.permanent[:0]
+	b.list, b.command, b.args, b.permanent = emptied(b.list), 0, emptied(b.args), b.permanent[:0]
 	if len(b.kept.args) > 0 {
 		clear(b.kept.args)
 		b.kept.reuse()

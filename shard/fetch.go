@@ -3,6 +3,7 @@ package shard
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -36,11 +37,10 @@ func (n *Needs) Add(set *Set, database int, key []byte) {
 	*at = append(*at, Need{database, key, hash})
 }
 
-// Reset forgets all, and keeps the memory.
+// Reset forgets all, and keeps the memory unless there were very many.
 func (n Needs) Reset() {
 	for i := range n {
-		clear(n[i])
-		n[i] = n[i][:0]
+		n[i] = emptied(n[i])
 	}
 }
 
@@ -450,6 +450,9 @@ func (p *leasePart) RunOn(s *Shard) {
 			delete(d.pinned, n.Hash)
 			d.setPinnedBytes(n.Hash, 0)
 		}
+	}
+	if len(p.needs) > reusedItemsMax { // a map never shrinks
+		d.pinned, d.pinnedBytes, d.reads = maps.Collect(maps.All(d.pinned)), maps.Collect(maps.All(d.pinnedBytes)), maps.Collect(maps.All(d.reads))
 	}
 	for _, n := range p.guests {
 		if db := s.database(n.Database); db != nil {
