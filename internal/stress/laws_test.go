@@ -3,8 +3,10 @@
 package stress
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 
 	"hyperkv/internal/accounts"
 )
@@ -54,10 +56,17 @@ var anonymousBytesMax = accounts.Bound(memoryBytes)
 
 // peakBytesMax is anonymousBytesMax with what the manual adds for this server.
 func (s *server) peakBytesMax() int64 {
-	if s.primary == nil && s.world.has(exceptions[slowReplica].in) {
-		return anonymousBytesMax + 256*mib // the default of client-output-buffer-limit
+	w, most := s.world, anonymousBytesMax
+	if s.primary == nil && w.has(exceptions[slowReplica].in) {
+		most += 256 * mib // the default of client-output-buffer-limit
 	}
-	return anonymousBytesMax
+	if w.has(exceptions[largeRecords].in) {
+		most += int64(w.number("shards") * w.number("value"))
+	}
+	if w.has(exceptions[largePartition].in) {
+		most += 6 * w.peakBytes()
+	}
+	return most
 }
 
 // diskBytesMax is what production.md and storage.md advise for a dataset, and a quarter more for heavy writes.
@@ -84,16 +93,22 @@ const (
 	exitOnFullDisk
 	exitOnLock
 	slowReplica
+	largeRecords
+	largePartition
+	joinedWithOldData
 )
 
 var exceptions = []exception{
-	unsaved:        {"", "", "eviction.md", "If the cache may restart empty, add `--appendonly no`"},
-	unreplicated:   {"", "", "sites.md", "Replication is asynchronous"},
-	flushed:        {"", "", "sites.md", "like DEL of each key"},
-	resynchronized: {"", "", "replication.md", "Each full resync replaces the keys in the primary's slots"},
-	exitOnFullDisk: {"", "volume always|nodes", "durability.md", "a running server exits instead"},
-	exitOnLock:     {"", "backup", "troubleshooting.md", "another process uses it"},
-	slowReplica:    {"", "replicated outage|disaster", "memory.md", "output for slow replicas"},
+	unsaved:           {"", "", "eviction.md", "If the cache may restart empty, add `--appendonly no`"},
+	unreplicated:      {"", "", "sites.md", "Replication is asynchronous"},
+	flushed:           {"", "", "sites.md", "like DEL of each key"},
+	resynchronized:    {"", "", "replication.md", "Each full resync replaces the keys in the primary's slots"},
+	exitOnFullDisk:    {"", "volume always|nodes", "durability.md", "a running server exits instead"},
+	exitOnLock:        {"", "backup", "troubleshooting.md", "another process uses it"},
+	slowReplica:       {"", "replicated outage|disaster", "memory.md", "output for slow replicas"},
+	largeRecords:      {"", "aof 1MiB restart|outage", "memory.md", "for each shard, its largest record"},
+	largePartition:    {"", "sites hot|few hot|list|set|zset|stream|carts outage|disaster|add-site", "memory.md", "a partition that is sent whole"},
+	joinedWithOldData: {"", "old-volume", "site-rejoin.md", "otherwise it stays whole"},
 
 	{deliveredTwice, "sites queue|workers", "sites.md", "both may return the same element"},
 	{deliveredTwice, "sites orders", "sites.md", "delivered at its origin site, and possibly at others"},
@@ -102,20 +117,22 @@ var exceptions = []exception{
 
 // A knownFault has yet to be mended. A run prints its findings, but does not fail for them.
 type knownFault struct {
-	symptom   symptom
-	in, cause string
+	symptom symptom // "" is any
+	// seen is a part of the finding's text.
+	in, seen, cause string
 }
 
 var knownFaults = []knownFault{
-	{delaysBystander, "articles|embeddings", "writers outrun a search index, and queries wait for its backlog"},
-	{costly, "backend set|zset|carts", "a look-up reads a whole collection from disk"},
-	{costly, "backend nodes|sites list|stream", "nodes and sites read a whole list or stream from disk"},
+	{delaysBystander, "articles|embeddings", "", "writers outrun a search index, and queries wait for its backlog"},
+	{"", "indexed", "the index lacks documents", "a full server accepts documents that it cannot index, and then refuses queries"},
+	{costly, "backend set|zset|carts", "", "a look-up reads a whole collection from disk"},
+	{costly, "backend nodes|sites list|stream", "", "nodes and sites read a whole list or stream from disk"},
 }
 
-// knownCause returns "" for a symptom that no known fault explains.
-func (s story) knownCause(found symptom) string {
+// knownCause returns "" for a finding that no known fault explains.
+func (s story) knownCause(f finding) string {
 	for _, fault := range knownFaults {
-		if fault.symptom == found && s.has(fault.in) {
+		if cmp.Or(fault.symptom, f.symptom) == f.symptom && strings.Contains(f.seen, fault.seen) && s.has(fault.in) {
 			return fault.cause
 		}
 	}

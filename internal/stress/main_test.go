@@ -58,7 +58,7 @@ func (r *results) play(t *testing.T, s story) {
 	defer r.mu.Unlock()
 	r.played++
 	verdict := "ok"
-	if at := slices.IndexFunc(findings, func(f finding) bool { return s.knownCause(f.symptom) == "" }); at >= 0 {
+	if at := slices.IndexFunc(findings, func(f finding) bool { return s.knownCause(f) == "" }); at >= 0 {
 		verdict = "FAIL"
 		if r.failed++; r.failed == 1 {
 			r.first, r.firstSymptom = s, findings[at].symptom
@@ -69,7 +69,7 @@ func (r *results) play(t *testing.T, s story) {
 	}
 	for _, f := range findings {
 		fmt.Printf("     %s: %s\n", f.symptom, f.seen)
-		if cause := s.knownCause(f.symptom); cause != "" {
+		if cause := s.knownCause(f); cause != "" {
 			r.known[cause]++
 		} else {
 			r.symptoms[f.symptom]++

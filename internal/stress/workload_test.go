@@ -39,8 +39,8 @@ type workload struct {
 	// itemBytes is the size of a value, which an application may change while it is made.
 	itemBytes, collections int
 	prefix                 string
-	// takesNoRoom says that the items are changes of a few keys.
-	hasTTLs, takesNoRoom bool
+	// takesNoRoom says that the items are changes of a few keys, and editsItems that any site may change an item.
+	hasTTLs, takesNoRoom, editsItems bool
 	// answers counts the writes that were acknowledged, or refused by a full server.
 	answers  atomic.Int64
 	errors   sync.Map // the beginnings of those that the history has
@@ -94,6 +94,11 @@ func (l *workload) bytesOf(items int) int64 { return int64(items) * int64(l.item
 // mayBeEvicted reports whether law 1 lets the items go.
 func (l *workload) mayBeEvicted() bool { return l.world.mayHaveEvicted(l.hasTTLs) }
 
+// mayOutliveRemoval reports whether a restored site may have removed an outdated version of the item.
+func (l *workload) mayOutliveRemoval(it item) bool {
+	return l.editsItems && l.world.has(exceptions[joinedWithOldData].in) && it.added.sent < l.world.restedAt
+}
+
 // judge applies laws 1 and 2 to some items. The workers have ended.
 func (l *workload) judge(at *server, ids []int, found map[int]bool) {
 	var missing, back, twice []int
@@ -101,7 +106,7 @@ func (l *workload) judge(at *server, ids []int, found map[int]bool) {
 		switch fate := l.world.fateOf(l.items[id]); {
 		case fate == present && !found[id]:
 			missing = append(missing, id)
-		case fate == absent && found[id]:
+		case fate == absent && found[id] && !l.mayOutliveRemoval(l.items[id]):
 			back = append(back, id)
 		case l.items[id].isTakenTwice && l.world.fateOf(item{removed: l.items[id].removed}) == absent:
 			twice = append(twice, id)
