@@ -123,16 +123,23 @@ type Options struct {
 	Log    *slog.Logger
 }
 
+// renewScratch drops the memory that is reused from key to key, and with it all that was borrowed. No unit is open.
+func (b *Book) renewScratch() {
+	b.key = key{Book: b}
+	b.key.merger.SiteKey = siteKey{&b.key}
+	for _, c := range []*shard.Call{&b.reader, &b.runner} {
+		*c = shard.Call{}
+		c.Bind(b.engine.Shards, b.shard)
+		c.BeginClient(&b.client, &b.reply)
+	}
+}
+
 // Open makes the Book of a shard, and makes it the shard's Scribe. Data that has no ledger yet becomes changes of
 // this site, which takes long.
 func Open(e *engine.Engine, s *shard.Shard, o Options) (*Book, error) {
 	b := &Book{engine: e, shard: s, log: o.Log, site: uint8(o.Site), token: o.Random, client: shard.Client{Primary: true, Exact: true, NoTouch: true}}
 	b.backlogBytes = int(e.Params.Int("site_backlog"))
-	b.key.Book, b.key.merger.SiteKey = b, siteKey{&b.key}
-	for _, c := range []*shard.Call{&b.reader, &b.runner} {
-		c.Bind(e.Shards, s)
-		c.BeginClient(&b.client, &b.reply)
-	}
+	b.renewScratch()
 	var fresh PartitionSet
 	for number := range slot.Partitions {
 		if !o.Has(number) {

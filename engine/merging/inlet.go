@@ -170,7 +170,8 @@ func (in *Inlet) Take(frame []byte) (millis int64, err error) {
 		b.counts.Early++
 	}
 	if len(frame) > borrowedFrameBytesMax {
-		in.key, in.checked.key, in.checked.keys, in.checked.needs, b.key.changes = keyMessage{}, keyMessage{}, nil, nil, nil
+		in.key, in.checked.key, in.checked.keys, in.checked.needs = keyMessage{}, keyMessage{}, nil, nil
+		b.renewScratch()
 	}
 	return millis, err
 }
