@@ -172,6 +172,7 @@ func (a *applier) resign() {
 func (a *applier) decide() {
 	if a.resign(); a.own != nil {
 		a.own.decided.Store(true)
+		a.own.dropQueue()
 		a.own = nil
 		a.leadership.Store(nil)
 		a.changed.raise()

@@ -162,6 +162,13 @@ func (l *Leadership) nextRecord() (record []byte, more bool) {
 	return p.encode(), len(l.queue) > 0
 }
 
+// dropQueue frees the batches of a decided leadership, which an idle client's ticket may keep in memory.
+func (l *Leadership) dropQueue() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.queue, l.open, l.spare = nil, false, nil
+}
+
 // landed says that a piece was committed.
 func (l *Leadership) landed() {
 	l.mu.Lock()

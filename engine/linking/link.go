@@ -25,6 +25,8 @@ type link struct {
 	reach context.Context
 	ctx   context.Context
 	fail  context.CancelCauseFunc
+	// uncommittedBytes counts the frames that were taken since the last wait for a commit. Owned by the goroutine that receives.
+	uncommittedBytes int
 }
 
 var errNotLed = errors.New("none of its addresses has some of the partitions: it is starting or electing, or site_peers lacks a node")
@@ -195,9 +197,24 @@ func (l *link) takeChanges(partitions merging.PartitionSet) error {
 	})
 }
 
+// uncommittedBytesMax is how far a link runs ahead of its shard's commits. A leader holds uncommitted changes in memory.
+const uncommittedBytesMax = 256 << 10
+
+// pace waits until a frame may be taken.
+func (l *link) pace(frameBytes int) (err error) {
+	if l.uncommittedBytes >= uncommittedBytesMax {
+		l.uncommittedBytes, err = 0, l.desk.commit(l.ctx)
+	}
+	l.uncommittedBytes += frameBytes
+	return err
+}
+
 func (l *link) takeFrame(in *merging.Inlet, frame []byte) error {
 	d := l.desk
 	err := in.Check(frame)
+	if err == nil {
+		err = l.pace(len(frame))
+	}
 	if err != nil {
 		return err
 	}
