@@ -13,6 +13,10 @@ var mendedStories = []string{
 	"seed=3 setup=cluster shards=8 apps=queue value=100KB collections=few fill=100% events=snapshot@0:4-4,kill@1:3-9 then=restart",
 	// An AOF buffer as large as a value for each shard.
 	"seed=6770171 shards=64 apps=sessions value=1MiB fill=100% events=snapshot@0:2-3",
+	// A backend that takes the room of the next Raft snapshot.
+	"seed=195700 setup=cluster backend=lmdb shards=8 disk=tight apps=queue,products value=100KB collections=few tags=hot fill=400% events=add-node@0:3-9,kill@0:7-10",
+	// A large frame of another site that stays in memory.
+	"seed=542716 setup=two-sites shards=1 apps=queue value=1MiB collections=few fill=400% events=empty-volume@0:7-10",
 }
 
 func TestMendedStoriesCanBeRead(t *testing.T) {
