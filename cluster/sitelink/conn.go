@@ -11,6 +11,7 @@ import (
 	"net"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/klauspost/compress/s2"
@@ -30,6 +31,8 @@ type Conn struct {
 	in *bufio.Reader
 	// own are the buffers of Receive and Send.
 	own Buffers
+	// keptBytes is the largest of those that stays for the next frame.
+	keptBytes atomic.Int64
 
 	sending sync.Mutex // guards own.out, and writing
 
@@ -57,7 +60,7 @@ const (
 	Silence = 5 * time.Second
 	// Frames between these sizes are compressed.
 	compressMin, compressMax = 1 << 10, 256 << 20
-	// bufferKept is the largest buffer that a connection keeps.
+	// bufferKept is the largest buffer that a connection keeps, until KeepBuffers is called.
 	bufferKept = 1 << 20
 )
 
@@ -67,6 +70,7 @@ var errSilent = fmt.Errorf("nothing has arrived for %v", Silence)
 
 func newConn(raw net.Conn, site int, instance string, beat func() []byte) *Conn {
 	c := &Conn{Site: site, Instance: instance, raw: raw, in: bufio.NewReaderSize(patient{raw}, 16<<10), closed: make(chan struct{})}
+	c.KeepBuffers(bufferKept)
 	c.sending.Lock() // until the first beat has left, so that it comes before any other frame
 	c.beating.Go(func() {
 		_, err := c.write(&c.own, kindBeat, beat())
@@ -84,6 +88,9 @@ func newConn(raw net.Conn, site int, instance string, beat func() []byte) *Conn 
 	})
 	return c
 }
+
+// KeepBuffers sets the size of the largest buffer that the connection keeps between frames. Any goroutine may call it.
+func (c *Conn) KeepBuffers(bytes int) { c.keptBytes.Store(int64(bytes)) }
 
 // patient reads for as long as something arrives.
 type patient struct{ net.Conn }
@@ -125,7 +132,7 @@ func (c *Conn) write(b *Buffers, kind byte, frame []byte) (sent int, err error) 
 	} else {
 		out = append(out, frame...)
 	}
-	if b.out = out; b == &c.own && cap(out) > bufferKept {
+	if b.out = out; b == &c.own && cap(out) > int(c.keptBytes.Load()) {
 		b.out = nil
 	}
 	header := binary.AppendUvarint(append(make([]byte, 0, headerMax), kind), uint64(len(out)-headerMax))
@@ -142,7 +149,7 @@ func (c *Conn) Receive() (frame []byte, beat bool, received int, err error) {
 
 // AwaitFrame waits until the next frame begins to arrive, and reports whether it is a beat. It belongs to the goroutine that receives.
 func (c *Conn) AwaitFrame() (beat bool, err error) {
-	c.own.resetReceived(bufferKept)
+	c.own.resetReceived(int(c.keptBytes.Load()))
 	kind, err := c.in.Peek(1)
 	return err == nil && kind[0] == kindBeat, err
 }
@@ -159,7 +166,7 @@ func (b *Buffers) resetReceived(keptBytes int) {
 func (c *Conn) ReceiveWith(b *Buffers) (frame []byte, beat bool, received int, err error) {
 	if b == nil {
 		b = &c.own
-		b.resetReceived(bufferKept)
+		b.resetReceived(int(c.keptBytes.Load()))
 	} else {
 		b.resetReceived(math.MaxInt)
 	}

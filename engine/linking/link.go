@@ -110,6 +110,13 @@ func (l *link) send(frame []byte, buffers *sitelink.Buffers) error {
 	return err
 }
 
+// fitBuffers bounds the buffers that the connection keeps by the link's share of max_memory, and returns the bound.
+func (l *link) fitBuffers(partitions merging.PartitionSet) int {
+	bytes := merging.BufferBytes(l.desk.site.engine.MaxMemory(), partitions)
+	l.conn.KeepBuffers(bytes)
+	return bytes
+}
+
 // run has both directions go on until either fails, and says why. hear receives one frame, which has begun to arrive.
 func (l *link) run(speak, hear func() error) error {
 	var speaking sync.WaitGroup
@@ -187,6 +194,7 @@ func (l *link) takeChanges(partitions merging.PartitionSet) error {
 		if err := user.enter(l.ctx); err != nil {
 			return err
 		}
+		l.fitBuffers(partitions)
 		frame, err := d.site.receiveWith(l.conn, user.connBuffers())
 		if err == nil {
 			err = l.takeFrame(in, frame)
@@ -311,7 +319,7 @@ func (l *link) giveChanges(partitions merging.PartitionSet) {
 		return
 	}
 	defer func() { _ = d.do(func(*merging.Book) { out.Close() }) }()
-	err := l.run(func() error { return l.pump(out, woken) }, func() error {
+	err := l.run(func() error { return l.pump(out, partitions, woken) }, func() error {
 		frame, err := d.site.receiveWith(l.conn, nil)
 		if err != nil {
 			return err
@@ -334,11 +342,9 @@ const (
 	gatherTimesMax = 8
 )
 
-// frameKept is the largest frame whose memory a link keeps.
-const frameKept = 1 << 20
-
-func (l *link) pump(out *merging.Outlet, woken <-chan struct{}) error {
+func (l *link) pump(out *merging.Outlet, partitions merging.PartitionSet, woken <-chan struct{}) error {
 	var own []byte
+	l.fitBuffers(partitions)
 	user := laneUser{transfers: &l.desk.site.transfers, lane: l.desk.site.transfers.outgoing}
 	defer user.end()
 	for more := false; l.ctx.Err() == nil; {
@@ -367,7 +373,7 @@ func (l *link) pump(out *merging.Outlet, woken <-chan struct{}) error {
 		case frameBytes > 0:
 			time.Sleep(time.Duration(min(1+frameBytes/gatherBytes, gatherTimesMax))*gatherEvery - time.Since(began))
 		}
-		if cap(own) > frameKept {
+		if cap(own) > l.fitBuffers(partitions) {
 			own = nil
 		}
 	}

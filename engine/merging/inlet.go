@@ -169,15 +169,12 @@ func (in *Inlet) Take(frame []byte) (millis int64, err error) {
 	if millis > c.Clock+skewMillis {
 		b.counts.Early++
 	}
-	if len(frame) > borrowedFrameBytesMax {
+	if cap(frame) > 2*frameBytesMin && cap(frame) > BufferBytes(b.engine.MaxMemory(), in.partitions) { // reused slices would keep the frame in memory
 		in.key, in.checked.key, in.checked.keys, in.checked.needs = keyMessage{}, keyMessage{}, nil, nil
 		b.renewScratch()
 	}
 	return millis, err
 }
-
-// borrowedFrameBytesMax is the largest frame that may stay in memory because reused slices still point into it.
-const borrowedFrameBytesMax = 1 << 20
 
 // unitBytes is from how many bytes of a frame on a unit takes no more partitions. The copies of its effects then fit into the memory
 // that a shard.Call keeps, and stay in the processor's cache.

@@ -46,6 +46,7 @@ type key struct {
 	place      ledger.Place // of whoever needs one
 	buffer     []byte       // likewise
 	kept       []byte       // see keep
+	keptInAll  int          // bytes that were allocated for kept. The other slices may still point into all of them
 	changes    []change     // of a merge
 	command    [][]byte
 	differing  []datatype.Change // see differences
@@ -82,6 +83,7 @@ const keptBytes = 16 << 10
 func (k *key) room(n int) []byte {
 	if len(k.kept)+n > cap(k.kept) {
 		k.kept = make([]byte, 0, max(n, keptBytes))
+		k.keptInAll += cap(k.kept)
 	}
 	at := len(k.kept)
 	k.kept = k.kept[:at+n]

@@ -13,7 +13,7 @@ func TestLargeFrameIsFreedAfterItsMerge(t *testing.T) {
 		t.Run(command, func(t *testing.T) {
 			w := newWorld(t, 13, 2, "{k}0")
 			for i := range 20 {
-				words := strings.NewReplacer("k", "{k}"+strconv.Itoa(i), "v", strings.Repeat("v", borrowedFrameBytesMax/10))
+				words := strings.NewReplacer("k", "{k}"+strconv.Itoa(i), "v", strings.Repeat("v", bufferBytesMax/10))
 				w.sites[0].ask(strings.Fields(words.Replace(command))...)
 			}
 			large := 0
@@ -23,7 +23,7 @@ func TestLargeFrameIsFreedAfterItsMerge(t *testing.T) {
 				}
 				frames := l.changes
 				for i := range frames {
-					frame, isLarge := weak.Make(&frames[i][0]), len(frames[i]) > borrowedFrameBytesMax
+					frame, isLarge := weak.Make(&frames[i][0]), len(frames[i]) > bufferBytesMax
 					if _, err := l.carry(stepTake); err != nil {
 						t.Fatal(err)
 					}

@@ -25,9 +25,19 @@ func (b *Book) backlogBytesFor(partitions PartitionSet) int {
 	return min(b.backlogBytes, max(share, linkBacklogBytesMin))
 }
 
-const frameBytesMin, frameBytesMax = 8 << 10, 64 << 10
+const frameBytesMin, frameBytesMax, bufferBytesMax = 8 << 10, 64 << 10, 1 << 20
 
-// frameBytes is from which size on a frame takes no more partitions. Both ends of the link keep buffers of that size.
+func frameShare(maxMemory int64, partitions PartitionSet) int {
+	return accounts.LinkFrames.Each(maxMemory, slot.Partitions/max(partitions.Len(), 1), frameBytesMin, bufferBytesMax)
+}
+
+// frameBytes is from which size on a frame takes no more partitions.
 func (o *Outlet) frameBytes() int {
-	return accounts.LinkFrames.Each(o.book.engine.MaxMemory(), slot.Partitions/max(o.partitions.Len(), 1), frameBytesMin, frameBytesMax)
+	return min(frameShare(o.book.engine.MaxMemory(), o.partitions), frameBytesMax)
+}
+
+// BufferBytes is the largest buffer that an end of a link keeps between frames. A frame is longer only for a large partition.
+func BufferBytes(maxMemory int64, partitions PartitionSet) int {
+	share := frameShare(maxMemory, partitions)
+	return max(share, 2*min(share, frameBytesMax))
 }

@@ -126,6 +126,7 @@ var knownFaults = []knownFault{
 	{delaysBystander, "articles|embeddings", "", "writers outrun a search index, and queries wait for its backlog"},
 	{"", "indexed", "the index lacks documents", "a full server accepts documents that it cannot index, and then refuses queries"},
 	{delaysBystander, exceptions[largePartition].in, "", "a site merges a large partition in one step"},
+	{cannotDelete, "tight cluster-site", "", "a node takes the changes of another site until its disk has no room to delete"},
 	{costly, "backend set|zset|carts", "", "a look-up reads a whole collection from disk"},
 	{costly, "backend nodes|sites list|stream", "", "nodes and sites read a whole list or stream from disk"},
 }

@@ -17,6 +17,8 @@ var mendedStories = []string{
 	"seed=195700 setup=cluster backend=lmdb shards=8 disk=tight apps=queue,products value=100KB collections=few tags=hot fill=400% events=add-node@0:3-9,kill@0:7-10",
 	// A large frame of another site that stays in memory.
 	"seed=542716 setup=two-sites shards=1 apps=queue value=1MiB collections=few fill=400% events=empty-volume@0:7-10",
+	// Buffers as large as a partition for each link.
+	"seed=403020 setup=two-sites policy=allkeys-lfu shards=64 apps=queue value=10KB fill=100% events=cut@2:4-8,add-site@0:3-6",
 }
 
 func TestMendedStoriesCanBeRead(t *testing.T) {
