@@ -131,10 +131,10 @@ func (s *Store) apply(b *backend.Batch) error {
 	s.writer.sequence++
 	b.Sequence = s.writer.sequence
 	b.Beyond, b.DiskBytes = s.full.Load(), s.volumeLimit()
-	err := s.withRoom(func() error { return s.backend.Apply(b) })
+	err := s.applyWithRoom(b)
 	if errors.Is(err, backend.ErrFull) && !b.Beyond { // or deletions could never follow, which make room
 		b.Beyond = true
-		if err = s.backend.Apply(b); err == nil && !s.cache.makesRoom() {
+		if err = s.applyWithRoom(b); err == nil && !s.cache.makesRoom() {
 			s.setFull(b.DiskBytes != 0)
 		}
 	}
@@ -153,7 +153,7 @@ func (s *Store) probe() {
 	b.Put(backend.Values, backend.Key{}, make([]byte, probeBytes)) // no value has that number
 	b.Delete(backend.Values, backend.Key{})
 	s.writer.sequence++
-	if b.Sequence, s.writer.probed = s.writer.sequence, time.Now(); s.withRoom(func() error { return s.backend.Apply(&b) }) == nil {
+	if b.Sequence, s.writer.probed = s.writer.sequence, time.Now(); s.applyWithRoom(&b) == nil {
 		s.full.Store(false)
 		s.engine.SetStorageFull(false)
 		s.log.Info("the storage backend has room again")

@@ -1,5 +1,7 @@
 package tiering
 
+import "hyperkv/persist/backend"
+
 // A deletion needs room before it frees any: in the AOF, for the pages that LMDB copies, and for the files that RocksDB rewrites. So
 // a backend leaves this part of the space that it could take, up to headroomBytesMax, and then counts as full.
 const headroomParts, headroomBytesMax = 3, 64 << 20
@@ -38,4 +40,14 @@ func (s *Store) volumeLimit() int64 {
 		return 0
 	}
 	return max(room-headroom, 1)
+}
+
+// applyWithRoom gives up snapshots for a batch that does not fit. It spares those of a reserver at the volumeLimit, which is there
+// to let them finish.
+func (s *Store) applyWithRoom(b *backend.Batch) error {
+	if _, reserves := s.anchor.(reserver); reserves && b.DiskBytes != 0 && !b.Beyond {
+		s.engine.Shards.LongAhead()
+		return s.backend.Apply(b)
+	}
+	return s.withRoom(func() error { return s.backend.Apply(b) })
 }
