@@ -287,6 +287,12 @@ func (d DB) Scan(s *Shard, cursor uint64, visit func(e keyspace.Entry)) uint64 {
 	})
 }
 
+// ScanRepeats reports whether a scan that continues at a cursor may visit keys again.
+func (d DB) ScanRepeats(s *Shard, cursor uint64) bool {
+	db := s.database(d.Number)
+	return db != nil && db.ScanRepeats(cursor)
+}
+
 // randomTries bounds how often Random passes over expired keys that have to stay.
 const randomTries = 100
 

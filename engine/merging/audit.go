@@ -100,13 +100,14 @@ func (b *Book) Audit(needs *shard.Needs) (more bool) {
 	}) {
 		return true
 	}
+	repeats := a.walk.repeats // two such walks tend to repeat the same keys
 	a.walk = nil
 	for _, p := range b.mine {
 		d, sum := &p.digest, a.sums[p.number]
 		if a.changes[p.number] != p.changes {
 			continue
 		}
-		if d.last.changes == p.changes && d.last.sum == sum && (d.changes != p.changes || d.sum != sum) {
+		if !repeats && d.last.changes == p.changes && d.last.sum == sum && (d.changes != p.changes || d.sum != sum) {
 			d.seen, d.sum, d.documents, d.changes = append(d.seen[:0], p.seen...), sum, a.documents[p.number], p.changes
 			d.published++
 		}

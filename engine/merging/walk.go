@@ -20,12 +20,15 @@ type scan struct {
 	cursor   uint64
 	keys     [][]byte
 	bytes    []byte
+	// repeats says that some keys may have come twice.
+	repeats bool
 }
 
 // next has the next keys, and says whether they are the last.
 func (s *scan) next(b *Book, also func(e keyspace.Entry) (wanted bool)) (last bool) {
 	s.keys, s.bytes = s.keys[:0], s.bytes[:0]
 	db := b.reader.DBAt(s.database)
+	s.repeats = s.repeats || db.ScanRepeats(b.shard, s.cursor)
 	for met := 0; met < stepKeys && !last; met, last = met+1, s.cursor == 0 {
 		s.cursor = db.Scan(b.shard, s.cursor, func(e keyspace.Entry) {
 			if met++; also == nil || also(e) {

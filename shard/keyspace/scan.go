@@ -47,6 +47,20 @@ func (d *DB) Scan(cursor uint64, visit func(Entry)) (next uint64) {
 	return next
 }
 
+// ScanRepeats reports whether the index has changed under a cursor in such a way that the scan may visit keys again.
+func (d *DB) ScanRepeats(cursor uint64) bool {
+	x := &d.index
+	if cursor&cursorCrowd != 0 {
+		x = d.crowd
+	}
+	if cursor &= cursorCrowd - 1; x == nil || len(x.directory) == 0 {
+		return false
+	}
+	tag, depth := cursor&tagMask, int(cursor>>cursorTagBits&(1<<depthBits-1))
+	s := x.atPlace(cursor >> (cursorTagBits + depthBits))
+	return s.depth() < depth || tag != 0 && (s.depth() > depth || s.firstTag(s.home(tag)) != tag)
+}
+
 // ScanProgress estimates which part of a database lies before a cursor, from 0 to 1. Keys are spread evenly over places
 // and tags.
 func ScanProgress(cursor uint64) float64 {
