@@ -15,10 +15,12 @@ import (
 type pace struct {
 	calls func() uint64 // how many commands have run so far
 
-	turns  chan struct{} // as many as may work while there are commands
-	busy   atomic.Bool
-	looked atomic.Int64  // when that was last found out
-	seen   atomic.Uint64 // calls, then
+	turns chan struct{} // as many as may work while there are commands
+	// workers are as many as may work at all, since each holds a block and its compressed copy.
+	workers chan struct{}
+	busy    atomic.Bool
+	looked  atomic.Int64  // when that was last found out
+	seen    atomic.Uint64 // calls, then
 }
 
 const (
@@ -28,10 +30,12 @@ const (
 	restMax = 5 * time.Millisecond
 	// shardsPerTurn is how many shards share one turn to work.
 	shardsPerTurn = 4
+	// workersPerCPU keeps the processors busy while some shards wait for the sink.
+	workersPerCPU = 4
 )
 
 func newPace(shards int, calls func() uint64) *pace {
-	return &pace{calls: calls, turns: make(chan struct{}, max(shards/shardsPerTurn, 1))}
+	return &pace{calls: calls, turns: make(chan struct{}, max(shards/shardsPerTurn, 1)), workers: make(chan struct{}, workersPerCPU*runtime.NumCPU())}
 }
 
 // begin waits until it is our turn to work, and returns when that was, and whether others
@@ -42,16 +46,16 @@ func (p *pace) begin() (start int64, turn bool) {
 		calls := p.calls()
 		p.busy.Store(calls != p.seen.Swap(calls))
 	}
-	if !p.busy.Load() {
-		return now, false
+	if turn = p.busy.Load(); turn {
+		p.turns <- struct{}{}
 	}
-	p.turns <- struct{}{}
-	return clock.Monotonic(), true
+	p.workers <- struct{}{}
+	return clock.Monotonic(), turn
 }
 
 // end ends the work that begin has let begin.
 func (p *pace) end(start int64, turn bool) {
-	if !turn {
+	if <-p.workers; !turn {
 		runtime.Gosched()
 		return
 	}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"runtime"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -139,6 +140,7 @@ func Begin(e *engine.Engine, o Options) *Cut {
 		begin(func(i int) shard.Taker {
 			t := newTaker(e.Shards.Shards[i], c.Limits(), now, &o)
 			t.blockBytes = int64(accounts.SnapshotBlocks.Each(e.MaxMemory(), len(c.Shards()), blockBytesMin, blockBytes))
+			t.roomMax = accounts.SnapshotQueues.Each(e.MaxMemory(), len(c.Shards()), blockBytes, rdb.RoomMax)
 			t.spill, cut.takers = cut.spill, append(cut.takers, t)
 			return t
 		})
@@ -214,6 +216,8 @@ type taker struct {
 	began      int64 // the time of day, also where now is timeless
 	o          *Options
 	blockBytes int64
+	// roomMax is the largest buffer that waits for the next block.
+	roomMax int
 
 	w         *rdb.Writer
 	database  int // that the writer is in, -1 at the beginning of a block
@@ -243,7 +247,7 @@ type taker struct {
 }
 
 func newTaker(s *shard.Shard, limits *object.Limits, now int64, o *Options) *taker {
-	t := &taker{shard: s, limits: limits, now: now, began: s.Set().Now(), o: o, blockBytes: blockBytes, database: -1}
+	t := &taker{shard: s, limits: limits, now: now, began: s.Set().Now(), o: o, blockBytes: blockBytes, roomMax: rdb.RoomMax, database: -1}
 	t.w = t.writer()
 	return t
 }
@@ -311,7 +315,7 @@ func (t *taker) end() {
 	if n := len(t.spare); n > 0 {
 		next, t.spare = t.spare[n-1], t.spare[:n-1]
 	} else { // blocks may queue, and must not each take the room that one long value has needed
-		next = make([]byte, 0, min(t.w.Len()+t.w.Len()/4, rdb.RoomMax))
+		next = make([]byte, 0, min(t.w.Len()+t.w.Len()/4, int64(t.roomMax)))
 	}
 	b := Block{Bytes: t.w.Take(next), Keys: t.keys}
 	t.database, t.keys = -1, 0
@@ -346,7 +350,7 @@ func (t *taker) recycle(blocks []Block, parts []part) {
 		parts[i] = part{}
 	}
 	for i := range blocks {
-		if p := blocks[i].Bytes; t.o.Reuse && cap(p) <= rdb.RoomMax && len(t.spare) < spareMax {
+		if p := blocks[i].Bytes; t.o.Reuse && cap(p) <= t.roomMax && len(t.spare) < spareMax {
 			t.spare = append(t.spare, p)
 		}
 		blocks[i] = Block{}
@@ -360,14 +364,14 @@ func (t *taker) run(ctx context.Context, p *pace, view shard.ValueReader, out *o
 		return out.write(b)
 	}
 	fromDisk := stubWriter{view: view, taker: newTaker(t.shard, t.limits, t.now, t.o)}
-	fromDisk.taker.unbounded = true
+	fromDisk.taker.unbounded, fromDisk.taker.roomMax = true, t.roomMax
 	defer fromDisk.bench.Close()
 	var stubs []stub
 	var blocks []Block
 	var parts []part
 	for more := true; more; {
-		start, turn := int64(0), false
-		if out.open == nil { // otherwise a shard that waits for the sink may have the pace's turn
+		start, turn, isPaced := int64(0), false, out.open == nil // otherwise a shard that waits for the sink may have the pace's turn
+		if isPaced {
 			start, turn = p.begin()
 		}
 		t.shard.Do(func() {
@@ -408,7 +412,12 @@ func (t *taker) run(ctx context.Context, p *pace, view shard.ValueReader, out *o
 				t.spill.gatheredBytes.Add(-int64(l.size))
 			}
 		}
-		if p.end(start, turn); err == nil && ctx.Err() == nil {
+		if isPaced {
+			p.end(start, turn)
+		} else {
+			runtime.Gosched()
+		}
+		if err == nil && ctx.Err() == nil {
 			err = fromDisk.write(stubs, store)
 		}
 		if more && t.o.Pause != nil {
