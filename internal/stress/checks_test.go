@@ -41,7 +41,7 @@ func (w *world) agreement() error {
 
 // checkData applies laws 1 and 2 to each dataset, and law 3 to each disk.
 func (w *world) checkData() bool {
-	if w.isOutOfDisk() {
+	if w.isOutOfDisk = w.has("tight links") && w.peakBytes() > tightDiskBytes/9 && w.await(*patience/4, w.agreement) != nil; w.isOutOfDisk {
 		return true
 	}
 	if !w.require(copiesDiffer, w.agreement) || !w.require(staysDown, onEach(w.entrances(), w.checkApplications)) {
@@ -52,11 +52,6 @@ func (w *world) checkData() bool {
 	}
 	w.require(diskExceeded, w.disksWithin(w.peakBytes()))
 	return true
-}
-
-// isOutOfDisk reports whether the data has outgrown a volume. Such a server cannot catch up with others.
-func (w *world) isOutOfDisk() bool {
-	return w.has("tight links") && w.peakBytes() > tightDiskBytes/9 && w.agreement() != nil
 }
 
 func (w *world) checkApplications(s *server) error {
@@ -118,7 +113,7 @@ func (w *world) checkExport() bool {
 }
 
 func (w *world) checkSpare(spare *server) {
-	if !w.isOutOfDisk() {
+	if !w.isOutOfDisk {
 		w.require(staysDown, func() error { return w.checkApplications(spare) })
 	}
 	spare.isLost.Store(true)

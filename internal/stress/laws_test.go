@@ -107,7 +107,7 @@ var exceptions = []exception{
 	exitOnLock:        {"", "backup", "troubleshooting.md", "another process uses it"},
 	slowReplica:       {"", "replicated outage|disaster", "memory.md", "output for slow replicas"},
 	largeRecords:      {"", "aof 1MiB restart|outage", "memory.md", "for each shard, its largest record"},
-	largePartition:    {"", "sites hot|few hot|list|set|zset|stream|carts outage|disaster|add-site", "memory.md", "a partition that is sent whole"},
+	largePartition:    {"", "sites hot|few|64 hot|list|set|zset|stream|carts outage|disaster|add-site", "memory.md", "a partition that is sent whole"},
 	joinedWithOldData: {"", "old-volume", "site-rejoin.md", "otherwise it stays whole"},
 
 	{deliveredTwice, "sites queue|workers", "sites.md", "both may return the same element"},

@@ -212,7 +212,7 @@ func (s *server) diskBytes() (sum int64) {
 func (s *server) checkLog() {
 	text, _ := os.ReadFile(s.logPath()) // none if the server has never run
 	for alarm, symptom := range map[string]symptom{"panic: ": crashed, "fatal error: ": crashed, "SIGSEGV": crashed, "DATA RACE": crashed,
-		"replica differs": copiesDiffer, "a change of another site was refused": copiesDiffer} {
+		"replica differs": copiesDiffer, "a partition differs": copiesDiffer, "a change of another site was refused": copiesDiffer} {
 		if _, after, found := strings.Cut(string(text), alarm); found {
 			s.world.report(symptom, "%v: %s%.300s", s, alarm, after)
 		}
