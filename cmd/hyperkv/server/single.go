@@ -1,11 +1,13 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
 	"log/slog"
 	"os"
+	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -14,6 +16,7 @@ import (
 	"hyperkv/engine/linking"
 	"hyperkv/engine/merging"
 	"hyperkv/internal/config"
+	"hyperkv/shard"
 )
 
 // single is the keeping of a server that is no node of a cluster.
@@ -59,9 +62,20 @@ func (s *single) Ready() error {
 		return nil // Started tells
 	}
 	if err := s.Unwritable(); err != nil || s.site == nil {
-		return err
+		return cmp.Or(err, s.hasFirstCopy())
 	}
 	return s.site.Ready()
+}
+
+// hasFirstCopy keeps a load balancer from an empty replica. Like a site, a replica that reaches nobody is ready.
+func (s *single) hasFirstCopy() error {
+	r := s.engine.ReplicationState()
+	reachesPrimary := r.DownCause == "" || r.Link == "handshake" || r.Link == "sync"
+	hasKeys := func(db shard.DatabaseStats) bool { return db.Keys > 0 }
+	if r.Replica && r.Link != "connected" && r.DownSince.IsZero() && reachesPrimary && !slices.ContainsFunc(s.engine.Stats().Databases, hasKeys) {
+		return errors.New("the replica awaits its first copy of the data")
+	}
+	return nil
 }
 
 func (*single) Withdraw(context.Context) {}
