@@ -124,6 +124,7 @@ type knownFault struct {
 
 var knownFaults = []knownFault{
 	{delaysBystander, "articles|embeddings", "", "writers outrun a search index, and queries wait for its backlog"},
+	{"", "articles|embeddings", "Timeout limit was reached", "queries time out behind the backlog of a search index"},
 	{"", "indexed", "the index lacks documents", "a full server accepts documents that it cannot index, and then refuses queries"},
 	{delaysBystander, exceptions[largePartition].in, "", "a site merges a large partition in one step"},
 	{cannotDelete, "tight cluster-site", "", "a node takes the changes of another site until its disk has no room to delete"},

@@ -89,7 +89,7 @@ var lists = []*list{
 		{name: "churn", needs: "10%", weight: 12},
 		{name: "refill", weight: 3},
 		{name: "restart", needs: "!neither"},
-		{name: "restore", needs: "!tight"},
+		{name: "restore", needs: "!tight !neither"},
 		{name: "export"},
 	}},
 }

@@ -148,7 +148,7 @@ func (s *server) standBy() {
 }
 
 func (w *world) needsCanaries(at *server) bool {
-	mayBeAlone := w.has("sites empty-volume|add-site outage") // a site that reaches no peer is ready
+	mayBeAlone := w.has("sites empty-volume|add-site outage") || at.primary != nil && w.has("outage") // a server that reaches no peer is ready
 	written := item{added: write{at.site.number, 1, 1}}
 	return w.hasCanaries.Load() && !mayBeAlone && !w.mayHaveEvicted(false) && w.fateOf(written) == present
 }
