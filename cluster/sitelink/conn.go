@@ -31,7 +31,7 @@ type Conn struct {
 	in *bufio.Reader
 	// own are the buffers of Receive and Send.
 	own Buffers
-	// keptBytes is the largest of those that stays for the next frame.
+	// keptBytes is the largest of those that stays for the next frame. None outlasts a beat, so an idle connection has none.
 	keptBytes atomic.Int64
 
 	sending sync.Mutex // guards own.out, and writing
@@ -69,7 +69,7 @@ var errMalformed = errors.New("a frame is malformed")
 var errSilent = fmt.Errorf("nothing has arrived for %v", Silence)
 
 func newConn(raw net.Conn, site int, instance string, beat func() []byte) *Conn {
-	c := &Conn{Site: site, Instance: instance, raw: raw, in: bufio.NewReaderSize(patient{raw}, 16<<10), closed: make(chan struct{})}
+	c := &Conn{Site: site, Instance: instance, raw: raw, in: bufio.NewReaderSize(patient{raw}, 4<<10), closed: make(chan struct{})}
 	c.KeepBuffers(bufferKept)
 	c.sending.Lock() // until the first beat has left, so that it comes before any other frame
 	c.beating.Go(func() {
@@ -132,7 +132,7 @@ func (c *Conn) write(b *Buffers, kind byte, frame []byte) (sent int, err error) 
 	} else {
 		out = append(out, frame...)
 	}
-	if b.out = out; b == &c.own && cap(out) > int(c.keptBytes.Load()) {
+	if b.out = out; b == &c.own && (kind == kindBeat || cap(out) > int(c.keptBytes.Load())) {
 		b.out = nil
 	}
 	header := binary.AppendUvarint(append(make([]byte, 0, headerMax), kind), uint64(len(out)-headerMax))
@@ -151,7 +151,10 @@ func (c *Conn) Receive() (frame []byte, beat bool, received int, err error) {
 func (c *Conn) AwaitFrame() (beat bool, err error) {
 	c.own.resetReceived(int(c.keptBytes.Load()))
 	kind, err := c.in.Peek(1)
-	return err == nil && kind[0] == kindBeat, err
+	if beat = err == nil && kind[0] == kindBeat; beat {
+		c.own.resetReceived(0)
+	}
+	return beat, err
 }
 
 func (b *Buffers) resetReceived(keptBytes int) {

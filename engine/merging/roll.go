@@ -14,8 +14,19 @@ import (
 
 // A roll is names by partition, some of which may be there twice.
 type roll struct {
-	lists [slot.Partitions]nameList
-	bytes int
+	// blocks are made when they are needed. With many shards there are many links, and each has few partitions.
+	blocks [slot.Partitions / rollBlock]*[rollBlock]nameList
+	bytes  int
+}
+
+const rollBlock = 32
+
+func (r *roll) list(partition int) *nameList {
+	block := &r.blocks[partition/rollBlock]
+	if *block == nil {
+		*block = new([rollBlock]nameList)
+	}
+	return &(*block)[partition%rollBlock]
 }
 
 // A nameList is the names of one partition.
@@ -27,7 +38,7 @@ type nameList struct {
 	lastBytes, lastHash uint32
 }
 
-func (r *roll) names(partition int) []byte { return r.lists[partition].names }
+func (r *roll) names(partition int) []byte { return r.list(partition).names }
 
 // A named is the head of a key, or a member, and the dot for which it is on a roll.
 type named struct {
@@ -56,7 +67,7 @@ func (r *roll) add(partition int, n named) { r.addHashed(partition, &n, 0) }
 
 // addHashed is add for a caller that has the hash of the key.
 func (r *roll) addHashed(partition int, n *named, hash uint64) {
-	l := &r.lists[partition]
+	l := r.list(partition)
 	all := l.names
 	if l.lastBytes > 0 && l.lastHash == uint32(hash) { // a key may change again and again
 		last := len(all) - int(l.lastBytes)
@@ -72,7 +83,7 @@ func (r *roll) addHashed(partition int, n *named, hash uint64) {
 }
 
 func (r *roll) set(partition int, names []byte) {
-	l := &r.lists[partition]
+	l := r.list(partition)
 	r.bytes += len(names) - len(l.names)
 	if len(names) == 0 && cap(names) > rollBytesKept {
 		names = nil
