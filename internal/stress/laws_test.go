@@ -91,6 +91,7 @@ const (
 	flushed
 	resynchronized
 	exitOnFullDisk
+	exitAtFirstStart
 	exitOnLock
 	slowReplica
 	largeRecords
@@ -104,6 +105,7 @@ var exceptions = []exception{
 	flushed:           {"", "", "sites.md", "like DEL of each key"},
 	resynchronized:    {"", "", "replication.md", "Each full resync replaces the keys in the primary's slots"},
 	exitOnFullDisk:    {"", "volume always|nodes", "durability.md", "a running server exits instead"},
+	exitAtFirstStart:  {"", "backend disaster full-disk", "durability.md", "A first start that cannot create its backend fails"},
 	exitOnLock:        {"", "backup", "troubleshooting.md", "another process uses it"},
 	slowReplica:       {"", "replicated outage|disaster", "memory.md", "output for slow replicas"},
 	largeRecords:      {"", "aof 1MiB restart|outage", "memory.md", "for each shard, its largest record"},

@@ -116,7 +116,7 @@ func (s *server) kill() {
 	if p == nil {
 		return
 	}
-	mayExit := (s.hadFullDisk || w.has("tight")) && w.has(exceptions[exitOnFullDisk].in)
+	mayExit := (s.hadFullDisk || w.has("tight")) && w.has(exceptions[exitOnFullDisk].in) || s.hadFullDisk && w.has(exceptions[exitAtFirstStart].in)
 	if !p.Running() && !s.isStopping && !mayExit && !s.isRedis {
 		text := strings.TrimSpace(p.Log())
 		lastLine, locked := text[strings.LastIndex(text, "\n")+1:], exceptions[exitOnLock]
