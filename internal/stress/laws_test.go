@@ -78,7 +78,7 @@ func diskBytesMax(s story, dataBytes int64) int64 {
 }
 
 // An exception is a sentence of the manual that limits a law. One with a symptom excuses that symptom in the stories that meet
-// its conditions. Any other puts the writes of a span of time in doubt, excuses one exit, or raises a bound.
+// its conditions. Any other puts the writes of a span of time in doubt, excuses one exit, raises a bound, or lets the operator act.
 type exception struct {
 	symptom        symptom
 	in             string
@@ -93,6 +93,7 @@ const (
 	exitOnFullDisk
 	exitAtFirstStart
 	exitOnLock
+	olderSnapshots
 	slowReplica
 	largeRecords
 	largePartition
@@ -107,6 +108,7 @@ var exceptions = []exception{
 	exitOnFullDisk:    {"", "volume always|nodes", "durability.md", "a running server exits instead"},
 	exitAtFirstStart:  {"", "backend disaster full-disk", "durability.md", "A first start that cannot create its backend fails"},
 	exitOnLock:        {"", "backup", "troubleshooting.md", "another process uses it"},
+	olderSnapshots:    {"", "advised aof memory !nodes", "durability.md", "deletes the older ones with their AOF"},
 	slowReplica:       {"", "replicated outage|disaster", "memory.md", "output for slow replicas"},
 	largeRecords:      {"", "aof 1MiB restart|outage", "memory.md", "for each shard, its largest record"},
 	largePartition:    {"", "sites hot|few|64 hot|list|set|zset|stream|carts outage|disaster|add-site", "memory.md", "a partition that is sent whole"},
