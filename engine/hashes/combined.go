@@ -129,17 +129,11 @@ func hsetex(c *shard.Call) error {
 		h.setExpired(s.pairs)
 		return nil
 	}
-	h.create()
 	kept := s.Option == shard.KeepDeadline
-	for i := 0; i < len(s.pairs); i += 2 {
-		field, value, at := s.pairs[i], s.pairs[i+1], s.At
-		if kept {
-			if _, deadline, ok := h.Get(field); ok {
-				at = deadline
-			}
-			dialect.RecordAdded(c, at, s.pairs[i:i+2], 1)
-		}
-		h.Set(field, value, at)
+	if kept {
+		h.setKeepingDeadlines(s.pairs)
+	} else {
+		h.setPairs(s.pairs, s.At)
 	}
 	c.CountChanges(len(s.pairs) / 2)
 	c.FieldEvent("hset", c.Key(), s.pairs, 2)
@@ -150,6 +144,19 @@ func hsetex(c *shard.Call) error {
 		dialect.RecordAdded(c, s.At, s.pairs, len(s.pairs)/2)
 	}
 	return nil
+}
+
+// setKeepingDeadlines is HSETEX with KEEPTTL.
+func (h *hash) setKeepingDeadlines(pairs [][]byte) {
+	h.create()
+	for i := 0; i < len(pairs); i += 2 {
+		_, at, ok := h.Get(pairs[i])
+		if !ok {
+			at = 0
+		}
+		dialect.RecordAdded(h.c, at, pairs[i:i+2], 1)
+		h.Set(pairs[i], pairs[i+1], at)
+	}
 }
 
 // setExpired is HSETEX with a deadline that has passed. The fields that exist are removed. The events report all fields

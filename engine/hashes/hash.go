@@ -1,6 +1,8 @@
 package hashes
 
 import (
+	"sync"
+
 	"hyperkv/shard"
 	"hyperkv/shard/object"
 )
@@ -48,22 +50,38 @@ func (h *hash) create() {
 	}
 }
 
-// setPairs sets fields to the values that follow them, lets none of them expire,
+// roots has the buffers in which new hashes are packed.
+var roots = sync.Pool{New: func() any { return new([]byte) }}
+
+// createPacked makes the key with all its fields at once, and reports whether it could.
+func (h *hash) createPacked(pairs [][]byte, deadline int64) bool {
+	buffer := roots.Get().(*[]byte)
+	defer roots.Put(buffer)
+	root, ok := object.AppendPackedHash(*buffer, h.c.Limits(), pairs, deadline)
+	if !ok {
+		return false
+	}
+	if *buffer = root[:0]; deadline == 0 {
+		h.use(h.c.DB.Create(h.c.Key(), object.Hash, object.Listpack, root, 0))
+	} else {
+		h.use(h.c.DB.Create(h.c.Key(), object.Hash, object.ListpackEx, root, 0))
+		h.home.SetMemberDeadline(deadline)
+	}
+	return true
+}
+
+// setPairs sets fields to the values that follow them, gives all of them a deadline, 0 for never,
 // and returns how many were not there.
-func (h *hash) setPairs(pairs [][]byte) (created int64) {
-	if h.home == nil && len(pairs) > 2 {
-		if root, ok := object.PackHash(h.c.Limits(), pairs); ok {
-			encoding, _ := object.EmptyHash(h.c.Limits())
-			h.use(h.c.DB.Create(h.c.Key(), object.Hash, encoding, root, 0))
-			return int64(len(pairs) / 2)
-		}
+func (h *hash) setPairs(pairs [][]byte, deadline int64) (created int64) {
+	if h.home == nil && len(pairs) > 2 && h.createPacked(pairs, deadline) {
+		return int64(len(pairs) / 2)
 	}
 	h.create()
 	for i := 0; i < len(pairs); i += 2 {
 		if i > 0 && i%(2*shard.MembersNear) == 0 {
 			h.c.BringMembersNear(h.c.Key(), pairs[i:], 2)
 		}
-		if h.Set(pairs[i], pairs[i+1], 0) {
+		if h.Set(pairs[i], pairs[i+1], deadline) {
 			created++
 		}
 	}

@@ -149,7 +149,7 @@ func setAll(c *shard.Call, name string) (created int64, err error) {
 	if err != nil {
 		return 0, err
 	}
-	created = h.setPairs(c.Args[2:])
+	created = h.setPairs(c.Args[2:], 0)
 	c.CountChanges(len(c.Args)/2 - 1)
 	c.FieldEvent("hset", c.Key(), c.Args[2:], 2)
 	return created, nil

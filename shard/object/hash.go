@@ -2,6 +2,7 @@ package object
 
 import (
 	"encoding/binary"
+	"slices"
 
 	"hyperkv/resp"
 )
@@ -22,6 +23,9 @@ type HashView struct {
 	limits *Limits
 	now    int64
 	dict   dict // if the encoding is Hashtable
+	// last is where the last search of a packed hash has ended, counted from the first entry. Clients mostly name fields in the
+	// order in which they wrote them, so the next search begins there.
+	last int
 }
 
 // EmptyHash is the encoding and the root of a hash without fields.
@@ -38,11 +42,22 @@ var emptyDict [2 * TreeStateBytes]byte
 // root of a new hash of the encoding of EmptyHash. ok is false when the hash will
 // not be a packed one, or a field stands there twice.
 func PackHash(l *Limits, pairs [][]byte) (root []byte, ok bool) {
+	return AppendPackedHash(nil, l, pairs, 0)
+}
+
+// AppendPackedHash is PackHash into the room of an empty buffer, with one deadline for all fields. Unless that is 0, the
+// encoding is ListpackEx.
+func AppendPackedHash(buffer []byte, l *Limits, pairs [][]byte, deadline int64) (root []byte, ok bool) {
 	count := len(pairs) / 2
 	if count > l.HashListpackEntries || count > packAtOnceMax {
 		return nil, false
 	}
-	size := binary.MaxVarintLen16
+	var space [1 + deadlineBytes]byte
+	when := space[:0]
+	if deadline != 0 {
+		when = space[:putWhen(space[:], deadline)]
+	}
+	size := binary.MaxVarintLen16 + count*len(when)
 	for _, text := range pairs {
 		if len(text) > l.HashListpackValue {
 			return nil, false
@@ -52,21 +67,25 @@ func PackHash(l *Limits, pairs [][]byte) (root []byte, ok bool) {
 	if size > packedBytesMax {
 		return nil, false
 	}
-	root = binary.AppendUvarint(make([]byte, 0, size), uint64(count))
-	p := packedHash{first: len(root)}
+	root = binary.AppendUvarint(slices.Grow(buffer, size), uint64(count))
+	p := packedHash{first: len(root), deadlines: deadline != 0}
+	var seen [32]uint32 // a filter of the fields so far
 	for i := 0; i < len(pairs); i += 2 {
-		field := ElementOf(pairs[i])
-		p.root = root
-		if _, twice := p.find(field); twice {
-			return nil, false
+		field, hash := ElementOf(pairs[i]), memberHash(pairs[i])
+		word, bit := &seen[hash>>16%32], uint32(1)<<(hash>>8%32)
+		if p.root = root; *word&bit != 0 {
+			if _, twice := p.find(field); twice {
+				return nil, false
+			}
 		}
-		root = ElementOf(pairs[i+1]).AppendPacked(field.AppendPacked(root))
+		*word |= bit
+		root = ElementOf(pairs[i+1]).AppendPacked(field.AppendPacked(append(root, when...)))
 	}
 	return root, true
 }
 
-// packAtOnceMax bounds the fields of PackHash, which compares each with all before.
-const packAtOnceMax = 64
+// packAtOnceMax bounds the fields of PackHash, whose filter for repeated fields fills up.
+const packAtOnceMax = 512
 
 // HashOf is the hash whose home is h, at the time now in Unix milliseconds.
 func HashOf(h Home, l *Limits, now int64) (hash HashView) {
@@ -117,12 +136,26 @@ func (h *HashView) find(field []byte) (value Element, deadline int64, ok bool) {
 		return h.dict.get(field)
 	}
 	p := h.packed()
-	at, ok := p.find(ElementOf(field))
+	at, ok := h.search(p, ElementOf(field))
 	if !ok {
 		return Element{}, 0, false
 	}
 	_, value, deadline, _ = p.entry(at)
 	return value, deadline, true
+}
+
+// search is packedHash.find from the last place on, and then up to there.
+func (h *HashView) search(p packedHash, field Element) (at int, ok bool) {
+	behind := p
+	behind.first += h.last
+	if at, ok = behind.find(field); !ok && h.last > 0 {
+		p.root = p.root[:behind.first]
+		if earlier, found := p.find(field); found {
+			at, ok = earlier, true
+		}
+	}
+	h.last = at - p.first
+	return at, ok
 }
 
 // Set gives a field a value and a deadline, 0 for never, and tells whether there
@@ -150,10 +183,10 @@ func (h *HashView) setPacked(field, value []byte, deadline int64) (created, ok b
 	}
 	p := h.packed()
 	f, v := ElementOf(field), ElementOf(value)
-	at, found := p.find(f)
-	old, size := 0, p.size(f, v, deadline)
+	at, found := h.search(p, f)
+	old, size, before := 0, p.size(f, v, deadline), int64(0)
 	if found {
-		old = p.len(at)
+		old, before = p.len(at), p.deadline(at)
 	} else if count, _ := h.count(); count >= h.limits.HashListpackEntries {
 		return false, false
 	}
@@ -164,9 +197,8 @@ func (h *HashView) setPacked(field, value []byte, deadline int64) (created, ok b
 		at += h.setCount(1)
 	}
 	gap := h.splice(at, old, size)
-	if p.pack(gap, f, v, deadline); p.deadlines {
-		h.noteDeadline()
-	}
+	p.pack(gap, f, v, deadline)
+	h.noteChangedDeadline(before, deadline)
 	return !found, true
 }
 
@@ -182,7 +214,7 @@ func (h *HashView) Expire(field []byte, deadline int64) {
 		h.makeRoomForDeadlines()
 	}
 	p := h.packed()
-	at, found := p.find(ElementOf(field))
+	at, found := h.search(p, ElementOf(field))
 	if !found || !p.deadlines {
 		return
 	}
@@ -190,12 +222,9 @@ func (h *HashView) Expire(field []byte, deadline int64) {
 	if deadline != 0 {
 		size += deadlineBytes
 	}
-	first := h.home.MemberDeadline()
-	wasFirst := old > 1 && deadlineAt(p.root[at+1:]) == first
+	before := p.deadline(at)
 	putWhen(h.splice(at, old, size), deadline)
-	if wasFirst || deadline != 0 && (first == 0 || deadline < first) {
-		h.noteDeadline()
-	}
+	h.noteChangedDeadline(before, deadline)
 }
 
 // Delete removes a field, also one whose deadline has come, and tells whether it
@@ -212,20 +241,21 @@ func (h *HashView) Delete(field []byte) bool {
 		return found
 	}
 	p := h.packed()
-	at, found := p.find(ElementOf(field))
+	at, found := h.search(p, ElementOf(field))
 	if !found {
 		return false
 	}
 	h.changeGone(field)
-	if h.cut(at); p.deadlines {
-		h.noteDeadline()
-	}
+	before := p.deadline(at)
+	h.cut(at)
+	h.noteChangedDeadline(before, 0)
 	return true
 }
 
 // cut takes the entry at an offset out of a packed hash.
 func (h *HashView) cut(at int) {
 	p := h.packed()
+	h.last = at - p.first
 	h.splice(at, p.len(at), 0)
 	h.setCount(-1)
 }
@@ -330,12 +360,33 @@ func (h *HashView) makeRoomForDeadlines() {
 	p.root = append([]byte(nil), p.root...)
 	root := h.home.Resize(len(p.root) + count)
 	h.home.SetEncoding(ListpackEx)
+	h.last = 0
 	to := copy(root, p.root[:p.first])
 	for at := p.first; at < len(p.root); {
 		size := p.len(at)
 		root[to] = 0
 		to += 1 + copy(root[to+1:], p.root[at:at+size])
 		at += size
+	}
+}
+
+// noteChangedDeadline is noteDeadline after the field at last has changed or gone. Fields often share a deadline, and then the next
+// field shows that the earliest one stays.
+func (h *HashView) noteChangedDeadline(before, after int64) {
+	if before == after {
+		return
+	}
+	switch first := h.home.MemberDeadline(); {
+	case after != 0 && (first == 0 || after < first):
+		h.home.SetMemberDeadline(after)
+	case before == first:
+		p := h.packed()
+		for at, left := p.first+h.last, 2; at < len(p.root) && left > 0; at, left = at+p.len(at), left-1 {
+			if p.deadline(at) == first {
+				return
+			}
+		}
+		h.noteDeadline()
 	}
 }
 
@@ -438,6 +489,14 @@ func (p *packedHash) entry(at int) (field, value Element, deadline int64, size i
 	n += size
 	value, size = Unpack(p.root[n:])
 	return field, value, deadline, n + size - at
+}
+
+// deadline is that of the entry at an offset, 0 for never.
+func (p *packedHash) deadline(at int) int64 {
+	if !p.deadlines || p.root[at] == 0 {
+		return 0
+	}
+	return deadlineAt(p.root[at+1:])
 }
 
 // len is the size of the entry at an offset.

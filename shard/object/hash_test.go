@@ -22,9 +22,12 @@ func TestHashModel(t *testing.T) {
 			h.encoding, root = EmptyHash(&l)
 			h.root = append(h.root, root...)
 			model := map[string]modelMember{}
+			hash := HashOf(h, &l, 0)
 			for step := range 3000 {
 				now := int64(step)
-				hash := HashOf(h, &l, now)
+				if hash.now = now; r.IntN(8) == 0 { // a command uses one view for many fields
+					hash = HashOf(h, &l, now)
+				}
 				field := fmt.Sprint("f", r.IntN(4<<seed))
 				if r.IntN(200) == 0 {
 					field = randomText(r, 500)
@@ -39,7 +42,7 @@ func TestHashModel(t *testing.T) {
 						m.value = "x"
 					}
 					if seed%2 == 1 && r.IntN(4) == 0 {
-						m.deadline = now + 1 + r.Int64N(1000)
+						m.deadline = (now + 1 + r.Int64N(1000)) | int64(seed/2%2*511) // also equal ones
 					}
 					if created := hash.Set([]byte(field), []byte(m.value), m.deadline); created == there {
 						t.Fatalf("step %d: Set says created %v", step, created)
@@ -51,7 +54,7 @@ func TestHashModel(t *testing.T) {
 					}
 					m.deadline = 0
 					if seed%2 == 1 && r.IntN(2) == 0 {
-						m.deadline = now + 1 + r.Int64N(1000)
+						m.deadline = (now + 1 + r.Int64N(1000)) | int64(seed/2%2*511) // also equal ones
 					}
 					hash.Expire([]byte(field), m.deadline)
 					model[field] = m
@@ -81,7 +84,7 @@ func TestHashModel(t *testing.T) {
 						delete(model, text)
 						removed++
 					})
-					if removed != min(due, budget) || left != len(model) {
+					if hash = HashOf(h, &l, now); removed != min(due, budget) || left != len(model) {
 						t.Fatalf("step %d: %d of %d expire, %d are left of %d", step, removed, due, left, len(model))
 					}
 					if removed == 0 && h.changes != changes {
@@ -98,7 +101,7 @@ func TestHashModel(t *testing.T) {
 				}
 			}
 			compareHash(t, h, &l, 0, model)
-			hash := HashOf(h, &l, 0)
+			hash = HashOf(h, &l, 0)
 			for field := range model {
 				hash.Delete([]byte(field))
 			}
@@ -244,6 +247,12 @@ func TestHashEncodings(t *testing.T) {
 		}
 		if ok && string(root) != string(h.root) {
 			t.Fatalf("%q packs as %q, want %q", words, root, h.root)
+		}
+		for i := 0; i < len(words); i += 2 {
+			hash.Expire([]byte(words[i]), 77)
+		}
+		if root, ok = AppendPackedHash(nil, &l, texts(words...), 77); ok != want || ok && string(root) != string(h.root) {
+			t.Fatalf("with a deadline, %q packs as %q, want %q", words, root, h.root)
 		}
 	}
 	pack(true, "a", "1", "", "", "3", "-77777")
