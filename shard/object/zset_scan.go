@@ -36,8 +36,10 @@ func (z *ZSetView) Scan(cursor uint64, count int, visit func(member Element, sco
 		return 0
 	}
 	found, next := z.scanHashes(cursor, count)
-	if !z.resolve(found, scanTies, visit) {
-		found, next = z.scanHashes(cursor, max(count, z.Len()/scanParts))
+	if more := z.Len() / scanParts; more <= count {
+		z.resolve(found, z.Len(), visit)
+	} else if !z.resolve(found, scanTies, visit) {
+		found, next = z.scanHashes(cursor, more)
 		z.resolve(found, z.Len(), visit)
 	}
 	return next
@@ -46,6 +48,7 @@ func (z *ZSetView) Scan(cursor uint64, count int, visit func(member Element, sco
 // scanHashes returns at least count items from a hash on, in the order of scores,
 // and the hash to continue with, 0 for none.
 func (z *ZSetView) scanHashes(from uint64, count int) (found []Key, next uint64) {
+	found = make([]Key, 0, min(count, z.Len()))
 	c := z.byMember.Seek(Key{Hi: from}, nil)
 	leaf := z.byMember.Leaf(c.Leaf())
 	for at := searchMember(leaf, Key{Hi: from}); ; at += memberItem {
@@ -80,7 +83,7 @@ func (z *ZSetView) resolve(found []Key, ties int, visit func(member Element, sco
 		for n < len(rest) && rest[n].Lo == bits {
 			n++
 		}
-		sought := rest[:n]
+		lowest, span := rest[0].Hi, rest[n-1].Hi-rest[0].Hi // all hashes between them were found
 		rest = rest[n:]
 		others := 0
 		c, at, _ := z.seekScore(bits)
@@ -98,7 +101,7 @@ func (z *ZSetView) resolve(found []Key, ties int, visit func(member Element, sco
 			member, size := Unpack(leaf[at+scoreBytes:])
 			at += scoreBytes + size
 			hash := uint64(memberHash(member.Bytes(scratch[:0])))
-			if _, ok := slices.BinarySearchFunc(sought, hash, func(k Key, h uint64) int { return cmp.Compare(k.Hi, h) }); ok {
+			if hash-lowest <= span {
 				members = append(members, member)
 				n--
 			} else if others++; others > ties {
