@@ -2,6 +2,7 @@ package object
 
 import (
 	"slices"
+	"sync"
 	"unsafe"
 
 	"hyperkv/internal/longcopy"
@@ -18,7 +19,18 @@ type Batch struct {
 	dict  dict
 	parts []batchPart // one, or 1<<partBits
 	bytes int         // of all items
+	start *batchStart
 }
+
+// A batchStart is all the memory that the batch of a small collection needs.
+type batchStart struct {
+	parts   [1]batchPart
+	chunks  [1][]byte
+	chunk   [batchChunk]byte
+	scratch [1024]batchItem
+}
+
+var batchStarts = sync.Pool{New: func() any { return new(batchStart) }}
 
 // A batchPart is chunks of items as the dict has them, one behind the other.
 type batchPart struct {
@@ -47,7 +59,9 @@ func (b *Batch) Begin(h Home, t Type) bool {
 	if h.Encoding() != Hashtable {
 		return false
 	}
-	b.dict, b.parts = loadDict(h, t == Hash), make([]batchPart, 1)
+	s := batchStarts.Get().(*batchStart)
+	s.parts[0].chunks = append(s.chunks[:0], s.chunk[:0])
+	b.dict, b.parts, b.start = loadDict(h, t == Hash), s.parts[:], s
 	return true
 }
 
@@ -78,6 +92,7 @@ func (b *Batch) partOf(hash uint32) *batchPart {
 
 func (b *Batch) split() {
 	whole := b.parts[0]
+	b.parts[0] = batchPart{}
 	b.parts = make([]batchPart, 1<<partBits)
 	for _, chunk := range whole.chunks {
 		for len(chunk) > 0 {
@@ -140,8 +155,14 @@ func (p *batchPart) sorted(d *dict, scratch []batchItem) (items []batchItem, twi
 // which it is not before: Add changes the tree of deadlines, and leaves the root behind.
 func (b *Batch) Abandon() {
 	if b.Begun() {
-		b.dict.save()
+		b.finish()
 	}
+}
+
+func (b *Batch) finish() {
+	b.dict.save()
+	b.start.parts[0] = batchPart{}
+	batchStarts.Put(b.start)
 	*b = Batch{}
 }
 
@@ -160,7 +181,7 @@ func (b *Batch) End() (twice bool) {
 	d.members = Tree{arena: old.arena, hold: old.hold}
 	leaves := leafBuilder{tree: &d.members, format: d.format()}
 	longest := slices.MaxFunc(b.parts, func(x, y batchPart) int { return x.count - y.count })
-	scratch := make([]batchItem, 2*longest.count)
+	scratch := slices.Grow(b.start.scratch[:0], 2*longest.count)[:2*longest.count]
 	for i := 0; i < len(b.parts) && !twice; i++ {
 		part := &b.parts[i]
 		var items []batchItem
@@ -182,7 +203,6 @@ func (b *Batch) End() (twice bool) {
 	}
 	leaves.flush()
 	freeTree(&old)
-	d.save()
-	*b = Batch{}
+	b.finish()
 	return twice
 }
