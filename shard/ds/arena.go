@@ -208,19 +208,18 @@ func (a *Arena) allocLarge(n, room int) Ref {
 		l.front = pageBytes
 	}
 	l.room = runBytes(l.front + uintptr(room))
-	addr, kept, ok := pages.reuse(l.front+uintptr(n), l.room)
-	if ok {
-		l.room = kept
-	} else {
-		addr, ok = pages.tryAlloc(l.room, dense)
+	l.charged = l.pages(n)
+	if addr, kept, ok := pages.reuse(l.front+uintptr(n), l.room); ok {
+		l.addr, l.room = addr, kept
+		return a.addLarge(l)
 	}
-	if !ok {
+	end, ok := l.front+l.charged, false
+	if l.addr, ok = pages.tryAlloc(l.room, densityOf(end, l.room)); !ok {
 		l.room = runBytes(l.front + uintptr(n))
-		addr = pages.alloc(l.room, dense)
+		l.addr = pages.alloc(l.room, densityOf(end, l.room))
 	}
-	l.addr, l.charged = addr, l.pages(n)
-	if end := l.front + l.charged; residentMax.Load() > 0 && l.room <= runBytesMax {
-		discardMemory(addr+end, l.room-end) // in a huge page, the rest of the run is resident
+	if residentMax.Load() > 0 && l.room <= runBytesMax {
+		discardMemory(l.addr+end, l.room-end) // in a huge page, the rest of the run is resident
 	}
 	return a.addLarge(l)
 }

@@ -33,7 +33,7 @@
 //
 // Small size classes stay out of transparent huge pages. Each size class of each database of each shard has a partly
 // used slab, and a huge page would make all of that slab resident. A class gets slabs in huge pages once it holds four
-// slabs' worth of objects (slab.go).
+// slabs' worth of objects (slab.go). A large object stays out of them too, unless it nearly fills its run.
 //
 // Start with Arena.Alloc and Arena.At in arena.go. reserve.go sets memory aside, so that a change that has begun cannot
 // fail. undo.go copies an object before its first change, so that a script can be rolled back.

@@ -1,8 +1,8 @@
 package ds
 
 import (
+	"slices"
 	"time"
-	"unsafe"
 )
 
 // Touching fresh memory costs several times what it costs to copy a value there, because the
@@ -32,7 +32,7 @@ type keptRun struct{ addr, bytes, used uintptr }
 func (p *pageSource) keep(addr, n, used uintptr) {
 	r := keptRun{addr, runBytes(n), used}
 	most := uintptr(WithinLimit(keptBytesMax, keptPerLimit))
-	if r.bytes <= releaseInlineMax || r.bytes > most {
+	if r.bytes > most {
 		p.release(addr, n)
 		return
 	}
@@ -90,28 +90,35 @@ func (p *pageSource) ageKept() {
 	}
 }
 
+// nearest returns the run with room for n to most bytes whose resident pages come nearest to n, or -1. The caller holds the lock.
+func (k *keptRuns) nearest(n, most uintptr) (best int) {
+	best, least := -1, ^uintptr(0)
+	for at := len(k.runs) - 1; at >= 0 && least > 0; at-- {
+		if r := k.runs[at]; r.bytes >= n && r.bytes <= most && max(r.used, n)-min(r.used, n) < least {
+			best, least = at, max(r.used, n)-min(r.used, n)
+		}
+	}
+	return best
+}
+
 // reuse returns a run that was kept and how long it is, for an object of n bytes that should be
-// able to grow to room. Its pages are zeroed. It says whether there is one.
+// able to grow to room. Its contents are arbitrary. It says whether there is one.
 func (p *pageSource) reuse(n, room uintptr) (addr, bytes uintptr, ok bool) {
 	p.mu.Lock()
 	k := &p.kept
-	at := len(k.runs) - 1
-	for at >= 0 && (k.runs[at].bytes < n || k.runs[at].bytes > 2*room) {
-		at--
-	}
+	at := k.nearest(roundUp(n, pageBytes), 2*room)
 	if at < 0 {
 		p.mu.Unlock()
 		return 0, 0, false
 	}
 	r := k.runs[at]
-	k.runs = append(k.runs[:at:at], k.runs[at+1:]...)
+	k.runs = slices.Delete(k.runs, at, at+1)
 	k.bytes -= r.bytes
 	if at < k.old {
 		k.old--
 	}
 	p.mu.Unlock()
 	needed := min(roundUp(n, pageBytes), r.used)
-	clear(unsafe.Slice((*byte)(pointer(r.addr)), needed))
 	discardMemory(r.addr+needed, r.used-needed)
 	return r.addr, r.bytes, true
 }

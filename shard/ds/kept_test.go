@@ -6,8 +6,8 @@ import (
 	"unsafe"
 )
 
-// The memory of a large object that was freed is there for another one of about its size, reads
-// as zero, and goes back to the system if there is none.
+// The memory of a large object that was freed is there for another one of about its size,
+// and goes back to the system if there is none.
 func TestKeptRuns(t *testing.T) {
 	var p pageSource
 	p.kept.aging = true // not before the end of the test
@@ -33,8 +33,8 @@ func TestKeptRuns(t *testing.T) {
 		if again != addr || length != runBytes(size) {
 			t.Errorf("%d bytes behind %d are at %x, want %x, and have room for %d", n, size, again, addr, length)
 		}
-		if memory := unsafe.Slice((*byte)(pointer(again)), length); bytes.Count(memory, []byte{0}) != len(memory) {
-			t.Errorf("%d bytes behind %d are not zeroed", n, size)
+		if memory := unsafe.Slice((*byte)(pointer(again)), length); uintptr(bytes.Count(memory, []byte{'x'})) != min(roundUp(n, pageBytes), size) {
+			t.Errorf("%d bytes behind %d do not have just the pages that they need", n, size)
 		}
 		p.release(again, length)
 	}
@@ -50,6 +50,7 @@ func TestKeptRuns(t *testing.T) {
 		}
 		f(size, 2*size, 2*size, false)
 	}
+	f(100_000, 90_000, 90_000, true)
 	f(keptBytesMax+1, keptBytesMax, keptBytesMax, false)
 
 	for range 30 {

@@ -109,6 +109,14 @@ const (
 	sparse density = true
 )
 
+// densityOf is that of a run of which so many bytes are used.
+func densityOf(used, run uintptr) density {
+	if run-used > used/16 {
+		return sparse
+	}
+	return dense
+}
+
 // MappedBytes returns the address space that the arenas of the process hold,
 // an upper bound of the memory they occupy.
 func MappedBytes() int64 { return pages.mapped.Load() }

@@ -53,3 +53,15 @@ func TestSlabsFillTheirRuns(t *testing.T) {
 		}
 	}
 }
+
+func TestHalfEmptyRunsLieInNoHugePage(t *testing.T) {
+	var a Arena
+	defer a.Close()
+	var halfEmpty, full Ref
+	for range (hugeTouchFromBytes + keptBytesMax + 8*chunkBytes) / unitBytes {
+		halfEmpty, full = a.Alloc(unitBytes+1), a.Alloc(unitBytes-1)
+	}
+	if inHugePage(&a, halfEmpty) || !inHugePage(&a, full) {
+		t.Errorf("in a huge page: a half empty run %v, a full one %v", inHugePage(&a, halfEmpty), inHugePage(&a, full))
+	}
+}
