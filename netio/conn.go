@@ -88,6 +88,7 @@ type Conn struct {
 	readsOnUnusedLoop uint8 // up to gatherReads
 
 	membership membership // in the loop's ring
+	eventKey   uintptr    // in the dozer of its loop, or 0
 
 	outboxReplies    int // replies in the outbox
 	outboxBytes      int // of them

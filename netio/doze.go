@@ -15,6 +15,9 @@ import (
 // server dozes at the end of its round: it waits in Go's own poller until gnet's has events. That costs
 // something for each event, so it only does while it is woken often (hyperkv bench --sections cluster).
 //
+// Under a light load all loops doze, so that one thread serves them and the monitor sleeps. Under a heavier one they
+// would be late: a busy processor looks into Go's poller only every 10 ms.
+//
 // Beside loops with rings an idle one dozes too: each time the monitor takes a processor from a system call, it
 // looks very often for a while. A pinned loop never dozes, because it would wake on any thread.
 //
@@ -27,6 +30,12 @@ type dozer struct {
 	posted       bool
 	reads, wakes int // since the last tick
 
+	events   dozeEvents
+	poll     func(poller uintptr) bool // of events
+	conns    map[uintptr]*Conn         // by eventKey; nil until the loop first dozes
+	buffer   []byte
+	ownReads uint64 // so far, without gnet
+
 	roused, asleep atomic.Bool
 	// vigils are reasons not to doze: gnet is about to give the loop tasks of its own.
 	vigils atomic.Int32
@@ -35,11 +44,30 @@ type dozer struct {
 // dozeReadsPerWake is how many reads there may be for each wake of a loop that dozes.
 const dozeReadsPerWake = 32
 
+// A processLoad says whether the process is lightly loaded. Owned by the server's tick, but for isLight.
+type processLoad struct {
+	cpuTime func() time.Duration // Options.CPUTime
+	used    time.Duration
+	at      time.Time
+	isLight atomic.Bool
+}
+
+// lightPercent is the part of one processor up to which a load is light.
+const lightPercent = 60
+
+func (p *processLoad) review(now time.Time) {
+	if p.cpuTime != nil {
+		used := p.cpuTime()
+		p.isLight.Store(used-p.used <= now.Sub(p.at)/100*lightPercent)
+		p.used, p.at = used, now
+	}
+}
+
 // reviewDozing is called with each tick.
 func (l *loop) reviewDozing() {
 	d := &l.dozer
-	switch worth := (l.cooperative || l.server.useRings.Load()) && l.pin == nil && l.ring.queues == nil && d.reads <= d.wakes*dozeReadsPerWake; {
-	case !worth:
+	switch worth := l.server.load.isLight.Load() || (l.cooperative || l.server.useRings.Load()) && d.reads <= d.wakes*dozeReadsPerWake; {
+	case !worth || l.pin != nil || l.ring.queues != nil:
 		d.close()
 	case d.poller.Load() == nil:
 		d.open(uintptr(l.poller.fd))
@@ -53,6 +81,9 @@ func (d *dozer) open(poller uintptr) {
 	fd, err := unix.FcntlInt(poller, unix.F_DUPFD_CLOEXEC, 0)
 	if err != nil {
 		return
+	}
+	if d.conns == nil {
+		d.conns, d.poll = map[uintptr]*Conn{}, d.events.poll
 	}
 	_ = unix.SetNonblock(fd, true) // the deadline tells
 	file := os.NewFile(uintptr(fd), "poller")
@@ -79,29 +110,40 @@ func (l *loop) dozeLater() {
 type dozeRun loop
 
 func (r *dozeRun) Run(context.Context) error {
-	d, file := &r.dozer, r.dozer.poller.Load()
-	if d.posted = false; file == nil {
+	l, d, file := (*loop)(r), &r.dozer, r.dozer.poller.Load()
+	if file == nil {
+		d.posted = false
 		return nil
 	}
 	_ = file.SetReadDeadline(time.Time{})
-	d.asleep.Store(true)
-	events := true
-	if d.roused.Load() || d.vigils.Load() > 0 || d.raw.Read(hasEvents) != nil {
-		_ = d.raw.Control(func(fd uintptr) { events = hasEvents(fd) })
+	needsGnet := false
+	for isRoused := false; !isRoused && !needsGnet; {
+		d.asleep.Store(true)
+		isRoused = d.roused.Load() || d.vigils.Load() > 0 || d.raw.Read(d.poll) != nil
+		if d.asleep.Store(false); isRoused { // tasks that keep coming must not keep the loop from its sockets
+			needsGnet = d.poll(uintptr(l.poller.fd))
+		} else {
+			needsGnet = !l.readDozing()
+		}
 	}
-	// Tasks that keep coming must not keep the loop from its sockets.
-	if d.asleep.Store(false); !events {
-		(*loop)(r).dozeLater()
+	if d.posted = false; !needsGnet {
+		l.dozeLater()
 	}
 	return nil
 }
 
-func hasEvents(fd uintptr) bool {
-	for {
-		if n, err := unix.Poll([]unix.PollFd{{Fd: int32(fd), Events: unix.POLLIN}}, 0); err != unix.EINTR {
-			return n != 0
-		}
+// learn lets a dozing loop find a connection by its events. gnet has just read from the connection.
+func (d *dozer) learn(c *Conn) {
+	if c.eventKey == 0 && d.conns != nil {
+		c.eventKey = eventKey(c)
+		d.conns[c.eventKey] = c
 	}
+}
+
+// forget is called when gnet lets go of a connection.
+func (d *dozer) forget(c *Conn) {
+	delete(d.conns, c.eventKey)
+	c.eventKey = 0
 }
 
 // rouse is called after a task was posted, by any goroutine.

@@ -33,8 +33,16 @@ func (*events) OnTraffic(gc gnet.Conn) gnet.Action {
 		return gnet.None
 	}
 	l := c.loop
+	l.dozer.learn(c)
+	l.receive(c, data)
+	l.waitAfterRead()
+	return gnet.None
+}
+
+// receive takes what was read from an open connection that gnet watches.
+func (l *loop) receive(c *Conn, data []byte) {
 	if l.noteActivity(c) && l.give.Load() > 0 && l.move(c, data) {
-		return gnet.None
+		return
 	}
 	l.read(c, data)
 	if l.server.engine != Epoll {
@@ -47,8 +55,6 @@ func (*events) OnTraffic(gc gnet.Conn) gnet.Action {
 			runtime.Gosched()
 		}
 	}
-	l.waitAfterRead()
-	return gnet.None
 }
 
 // read hands over what has come on an open connection.
@@ -84,6 +90,7 @@ func (*events) OnClose(gc gnet.Conn, err error) gnet.Action {
 	}
 	l := c.loop
 	l.closed = append(l.closed, gc)
+	l.dozer.forget(c)
 	l.dozeLater()
 	if c.state == connArriving { // elsewhere
 		return gnet.None

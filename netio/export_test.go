@@ -85,3 +85,18 @@ func (s *Server) UncommittedBytes() int {
 	})
 	return <-sum
 }
+
+// DozeNow does not wait for the tick that finds the load light.
+func (s *Server) DozeNow() {
+	s.load.isLight.Store(true)
+	for _, l := range s.loops {
+		_ = s.Execute(l.index, l.reviewDozing)
+	}
+}
+
+// DozingReads is how often the first loop has read without gnet.
+func (s *Server) DozingReads() uint64 {
+	count := make(chan uint64)
+	_ = s.Execute(0, func() { count <- s.loops[0].dozer.ownReads })
+	return <-count
+}

@@ -104,6 +104,8 @@ type Options struct {
 	// Pin, if set, is called by each loop before it sleeps, while the loop is locked to its thread. The loop then tries
 	// to stay on that thread, also on a Cooperative server. It needs more processors than loops.
 	Pin func(loop int)
+	// CPUTime, if set, returns what the process has used so far. Under a light load the loops then wait in a cheaper way.
+	CPUTime func() time.Duration
 
 	Hosts []string // addresses for TCP; "*" is every IPv4 address, "::*" every IPv6 address, "-" before one tolerates its absence
 	Port  int      // TCP port; 0 turns TCP off, below 0 lets the system choose

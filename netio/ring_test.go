@@ -30,6 +30,10 @@ func useRings(t *testing.T) {
 // What is true of connections is so on rings, too.
 func TestOnRings(t *testing.T) {
 	useRings(t)
+	testConnections(t)
+}
+
+func testConnections(t *testing.T) {
 	common := []named{
 		{"order", TestOrderUnderPartialWrites}, {"big", TestBigWrite}, {"half close", TestHalfClose},
 		{"lost", TestWriteToLostClient}, {"random", TestConnectionsAtRandom}, {"shutdown", TestShutdownFlushes},

@@ -34,6 +34,7 @@ type Server struct {
 	filesMax  atomic.Int64 // openfiles.SocketLimit as last seen
 	crowded   atomic.Bool  // there are fewer processors than loops
 	roomy     atomic.Bool  // there are more
+	load      processLoad
 
 	placing sync.Mutex // guards placed, and the choice of a loop
 	placed  uint       // connections so far
@@ -85,6 +86,7 @@ func Serve(ctx context.Context, backend Backend, o Options) (*Server, error) {
 		done:          make(chan struct{}),
 	}
 	s.handshakes.init()
+	s.load.cpuTime = o.CPUTime
 	lns, err := listen(ctx, o)
 	if err != nil {
 		return nil, err
@@ -204,6 +206,7 @@ func (s *Server) tick() {
 		case <-s.stopTicks:
 			return
 		case <-ticks:
+			s.load.review(s.clock.Now())
 			s.gathering.Lock()
 			s.calm++
 			s.reviewLoad()

@@ -253,6 +253,9 @@ func serve(t testing.TB, backend *toy, o netio.Options) *netio.Server {
 	if onRings && o.Engine == "" {
 		o.Engine = netio.Uring
 	}
+	if lightLoad {
+		o.Engine, o.CPUTime = netio.Epoll, func() time.Duration { return 0 }
+	}
 	o.FixedProcessors = o.FixedProcessors || fixedProcessors
 	var p *promiser
 	if promiseReplies {
@@ -269,6 +272,9 @@ func serve(t testing.TB, backend *toy, o netio.Options) *netio.Server {
 	}
 	if o.FixedProcessors {
 		s.ShareProcessors(s.Loops()+1, s.Loops())
+	}
+	if lightLoad {
+		s.DozeNow()
 	}
 	if holdReplies {
 		s.HoldReplies()

@@ -55,7 +55,7 @@ type Sharers interface {
 // matters.
 func Govern(workDone func() uint64, sharers Sharers) *Governor {
 	rememberCount()
-	g := &Governor{most: runtime.GOMAXPROCS(0), cpuTime: cpuTime, workDone: workDone, sharers: sharers}
+	g := &Governor{most: runtime.GOMAXPROCS(0), cpuTime: CPUTime, workDone: workDone, sharers: sharers}
 	if g.decided = os.Getenv("GOMAXPROCS") != ""; !g.decided {
 		g.available = availableProcessors
 	}
@@ -86,6 +86,7 @@ func (g *Governor) use(procs, loops int) {
 // beside the event loops. Any goroutine may call it; it does not block.
 func (g *Governor) NeedAll() {
 	if !g.allNeeded.Load() && !g.allNeeded.Swap(true) {
+		wakeMonitor()
 		select {
 		case g.wake <- struct{}{}:
 		default:

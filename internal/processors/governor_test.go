@@ -87,7 +87,7 @@ func TestGOMAXPROCSIsTheMost(t *testing.T) {
 }
 
 func TestCPUTime(t *testing.T) {
-	if cpuTime() <= 0 {
+	if CPUTime() <= 0 {
 		t.Error("no processor time")
 	}
 }

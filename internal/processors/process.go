@@ -19,11 +19,15 @@ func availableProcessors() int {
 	return available
 }
 
-// cpuTime is what the process has used so far.
-func cpuTime() time.Duration {
+// CPUTime is what the process has used so far.
+func CPUTime() time.Duration {
 	var u unix.Rusage
 	if err := unix.Getrusage(unix.RUSAGE_SELF, &u); err != nil {
 		return 0
 	}
 	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
 }
+
+// wakeMonitor makes a system call that the scheduler sees. The runtime's monitor may have slept since the process was last idle,
+// and would not preempt anything before the next timer.
+func wakeMonitor() { _, _ = unix.Poll(nil, 0) }

@@ -107,6 +107,7 @@ func Start(ctx context.Context, cfg *config.Config, params *config.Params, log *
 		Cooperative:      cfg.EnableClustering || e.Sites() != nil,
 		FixedProcessors:  !engine.Governed(cfg),
 		Pin:              pin,
+		CPUTime:          processors.CPUTime,
 		Hosts:            strings.Fields(cfg.Host),
 		Port:             plain,
 		TLSPorts:         secure,
