@@ -18,7 +18,7 @@ import (
 type cut struct {
 	taker Taker
 	left  []cutDatabase // those that have not come to their end; the first is at work
-	met   [][]byte      // names of large values that the scan of the first has met
+	met   [][]byte      // names that the scan of the first has left for takeLarge
 	large []*cutLarge   // values that are being taken, one after the other
 	named map[cutName]*cutLarge
 
@@ -131,7 +131,7 @@ func (s *Shard) TakeSlice(nanos int64) (more bool) {
 func (s *Shard) meet(at *cutDatabase, e keyspace.Entry) {
 	switch {
 	case !at.db.Pending(e):
-	case s.isLarge(at.number, e):
+	case s.isLarge(at.number, e), s.cut.taker.Full(): // one bucket may have a dozen values that are nearly large
 		s.cut.met = append(s.cut.met, bytes.Clone(e.Key()))
 	default:
 		s.take(at.number, e)

@@ -47,7 +47,7 @@ func (s *Shard) isLarge(number int, e keyspace.Entry) bool {
 	return s.cut.taker.Large(&v)
 }
 
-// takeLarge takes the large values that were met, until the end of the slice, and tells
+// takeLarge takes the values that meet has left, until the end of the slice, and tells
 // whether there is more of them.
 func (s *Shard) takeLarge(at *cutDatabase, end int64) (more bool) {
 	c := s.cut
@@ -80,8 +80,14 @@ func (s *Shard) takeLarge(at *cutDatabase, end int64) (more bool) {
 		name := c.met[0]
 		c.met = c.met[1:]
 		// It may be gone by now, or have been taken because it changed.
-		if e := at.db.Find(Hash(name), name); e.Exists() && at.db.Pending(e) {
+		switch e := at.db.Find(Hash(name), name); {
+		case !e.Exists() || !at.db.Pending(e):
+		case s.isLarge(at.number, e):
 			c.begin(s, at.number, e)
+		default:
+			if s.take(at.number, e); c.taker.Full() {
+				return true
+			}
 		}
 	}
 }

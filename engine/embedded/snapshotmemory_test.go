@@ -77,7 +77,7 @@ func TestSnapshotSliceEndsWithItsFirstBlock(t *testing.T) {
 		}
 		return sink.most
 	}
-	if step, slice := most(-1), most(time.Hour); slice > step {
+	if step, slice := most(-1), most(time.Hour); slice > step || step > 2 {
 		t.Errorf("a slice has taken %d values, and one step takes %d", slice, step)
 	}
 }
