@@ -41,8 +41,8 @@ func (w *world) agreement() error {
 
 // checkData applies laws 1 and 2 to each dataset, and law 3 to each disk.
 func (w *world) checkData() bool {
-	if w.isOutOfDisk = w.has("tight links") && w.peakBytes() > tightDiskBytes/9 && w.await(*patience/4, w.agreement) != nil; w.isOutOfDisk {
-		return true
+	if w.has(exceptions[fullCopy].in) && w.peakBytes() > tightDiskBytes/9 && w.await(*patience/4, w.agreement) != nil {
+		w.addDiskSpace()
 	}
 	if !w.require(copiesDiffer, w.agreement) || !w.require(staysDown, onEach(w.entrances(), w.checkApplications)) {
 		return false
@@ -113,9 +113,7 @@ func (w *world) checkExport() bool {
 }
 
 func (w *world) checkSpare(spare *server) {
-	if !w.isOutOfDisk {
-		w.require(staysDown, func() error { return w.checkApplications(spare) })
-	}
+	w.require(staysDown, func() error { return w.checkApplications(spare) })
 	spare.isLost.Store(true)
 	spare.kill()
 }

@@ -93,6 +93,7 @@ const (
 	exitOnFullDisk
 	exitAtFirstStart
 	exitOnLock
+	fullCopy
 	olderSnapshots
 	slowReplica
 	largeRecords
@@ -109,6 +110,7 @@ var exceptions = []exception{
 	exitAtFirstStart:  {"", "backend disaster full-disk", "durability.md", "A first start that cannot create its backend fails"},
 	exitOnLock:        {"", "backup", "troubleshooting.md", "another process uses it"},
 	olderSnapshots:    {"", "advised aof memory !nodes", "durability.md", "deletes the older ones with their AOF"},
+	fullCopy:          {"", "tight links", "storage.md", "replicas and followers still apply all writes"},
 	slowReplica:       {"", "replicated outage|disaster", "memory.md", "output for slow replicas"},
 	largeRecords:      {"", "aof 1MiB restart|outage", "memory.md", "for each shard, its largest record"},
 	largePartition:    {"", "sites hot|few|64 hot|list|set|zset|stream|carts outage|disaster|add-site", "memory.md", "a partition that is sent whole"},

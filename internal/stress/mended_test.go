@@ -19,6 +19,8 @@ var mendedStories = []string{
 	"seed=542716 setup=two-sites shards=1 apps=queue value=1MiB collections=few fill=400% events=empty-volume@0:7-10",
 	// Buffers as large as a partition for each link.
 	"seed=403020 setup=two-sites policy=allkeys-lfu shards=64 apps=queue value=10KB fill=100% events=cut@2:4-8,add-site@0:3-6",
+	// All values of a bucket in one slice of a snapshot.
+	"seed=307950 policy=allkeys-random shards=8 apps=queue fill=100% events=kill@3:1-8",
 }
 
 func TestMendedStoriesCanBeRead(t *testing.T) {

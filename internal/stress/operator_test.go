@@ -3,6 +3,7 @@
 package stress
 
 import (
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"time"
@@ -181,5 +182,13 @@ func follow(w *world, s *server) func() {
 			<-cutOver
 			end()
 		})
+	}
+}
+
+// addDiskSpace is for a replica or site whose data has outgrown its volume. Such a server cannot refuse the data.
+func (w *world) addDiskSpace() {
+	w.history.Println("the volumes are enlarged")
+	for _, s := range w.members() {
+		w.must(exec.Command("mount", "-o", "remount,size="+itoa(8*tightDiskBytes), s.disk).Run())
 	}
 }

@@ -47,8 +47,6 @@ type world struct {
 	// watchers run until ctx ends, and operators until their tools and commands have.
 	watchers, operators sync.WaitGroup
 	cuts                int
-	// isOutOfDisk says that the data had outgrown a volume at the checks. Such a server cannot catch up with others.
-	isOutOfDisk bool
 
 	timeline
 	// wasFull says that some server has been so full that it may have evicted.
