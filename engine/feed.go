@@ -125,7 +125,7 @@ func (s *Session) process(data []byte) (used int) {
 	requests.begin(s, data)
 	s.disk.begin()
 	s.replies.noData = len(l.output) == 0 && s.pipeline.empty()
-	for s.running() {
+	for sentBytes := 0; s.running(); {
 		if s.input.hasMuchUnderWay() {
 			s.suspend(waitPipeline)
 			break
@@ -144,11 +144,11 @@ func (s *Session) process(data []byte) (used int) {
 		if added := len(l.output) - before; added > 0 && count > 0 {
 			s.replies.learnSize(added / count)
 		}
-		sent := s.replies.pace()
+		sentBytes += s.replies.pace()
 		if !more && !s.input.beginLarge(len(data)-requests.used) {
 			break
 		}
-		if more && sent && s.running() {
+		if more && sentBytes >= outputBurstBytes && s.running() {
 			l.yield(s)
 			break
 		}
@@ -211,7 +211,7 @@ func (s *Session) execute(args [][]byte) (taken bool) {
 // endsBurstEarly reports whether the session has to be looked at before its next command: because commands that answer
 // outside the burst have made much output or posted much work, or because the burst may store more than there is room for.
 func (l *Loop) endsBurstEarly(s *Session) bool {
-	return len(l.output) >= outputBurstBytes || s.input.hasMuchUnderWay() || s.disk.growth.checkDue && l.burst.count > 0
+	return len(l.output) >= outputSendBytes || s.input.hasMuchUnderWay() || s.disk.growth.checkDue && l.burst.count > 0
 }
 
 // noteActive notes that the client has just sent something.

@@ -41,7 +41,9 @@ type Loop struct {
 	output   []byte // what the current Feed has to send
 	room     int    // how large output was when that was counted last
 	scratch  []byte // replies that are not yet in order
-	batches  *batch // free list
+	// sentLarge says that output and scratch have needed much room since the last tick.
+	sentLarge bool
+	batches   *batch // free list
 	// batchesFree is how long the list is.
 	batchesFree int
 	spareLarge  largeCommands
@@ -241,13 +243,14 @@ func (l *Loop) Tick(now time.Time) {
 	l.spareLarge.tick()
 	l.deliveries.trim()
 	l.reader.Trim()
-	if cap(l.output) > outputKeepBytes {
+	if cap(l.output) > outputKeepBytes && !l.sentLarge {
 		l.output = nil
 		l.noteRoom()
 	}
-	if cap(l.scratch) > outputKeepBytes {
+	if cap(l.scratch) > outputKeepBytes && !l.sentLarge {
 		l.scratch = nil
 	}
+	l.sentLarge = false
 	l.leave()
 }
 

@@ -10,16 +10,18 @@ const (
 	outputHoldBytes = 4 << 20
 	// outputResumeBytes is how little must be left unread to go on.
 	outputResumeBytes = 1 << 20
-	// outputBurstBytes is how much the replies of one burst should come to: bursts
-	// get smaller when replies are large.
+	// outputSendBytes is how much the replies of one burst should come to: bursts get smaller when replies are large. So many
+	// bytes are still in the core's cache when they are sent.
+	outputSendBytes = 128 << 10
+	// outputBurstBytes is how much a client is sent before the others of its loop go first.
 	outputBurstBytes = 1 << 20
 	// outputRoundBytes is the largest output buffer that a loop keeps from one
-	// send to the next, and outputKeepBytes beyond a tick.
+	// send to the next, and outputKeepBytes beyond a tick without a large send.
 	outputRoundBytes = 4 * outputBurstBytes
 	outputKeepBytes  = 256 << 10
 	// replySizeFirst is what the replies to a new client are taken for: its first
 	// bursts are short, in case it asks for much.
-	replySizeFirst = outputBurstBytes / 4
+	replySizeFirst = outputSendBytes / 4
 )
 
 // A replyWriter hands the replies and messages of a session to its connection. It applies backpressure to a client that
@@ -54,21 +56,21 @@ func showsNoData(c *Command) bool {
 func (w *replyWriter) learnSize(bytes int) { w.usualBytes = max(bytes, w.usualBytes/2) }
 
 // burstLimit is how many commands the next burst may have: as many as come to
-// outputBurstBytes of replies, judging by those before.
+// outputSendBytes of replies, judging by those before.
 func (w *replyWriter) burstLimit() int {
-	if w.usualBytes <= outputBurstBytes/burstMax {
+	if w.usualBytes <= outputSendBytes/burstMax {
 		return burstMax
 	}
-	return max(outputBurstBytes/w.usualBytes, 1)
+	return max(outputSendBytes/w.usualBytes, 1)
 }
 
-// pace sends large output before more is made, and so stops a client that does not read. It reports whether it has sent.
-func (w *replyWriter) pace() bool {
-	if s := w.session; len(s.loop.output) < outputBurstBytes || s.closing {
-		return false
+// pace sends large output before more is made, and so stops a client that does not read. It returns how much it has sent.
+func (w *replyWriter) pace() (sentBytes int) {
+	if s := w.session; len(s.loop.output) >= outputSendBytes && !s.closing {
+		sentBytes = len(s.loop.output)
+		w.send()
 	}
-	w.send()
-	return true
+	return sentBytes
 }
 
 // protocolError answers bytes that are no command and ends the connection.
@@ -101,6 +103,7 @@ func (w *replyWriter) send() {
 		if len(l.output) >= longcopy.HugeBytes {
 			longcopy.Freeze(l.output) // the buffer is dropped below, so the connection need not copy it
 		}
+		l.sentLarge = l.sentLarge || len(l.output) >= outputSendBytes
 		w.write(l.output)
 		l.output = l.output[:0]
 		l.noteRoom()

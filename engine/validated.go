@@ -15,11 +15,13 @@ const (
 	readBatchKeys = 128
 	// readKeysMax is the most keys of one validated read.
 	readKeysMax = 1024
+	// readReplyBytesMax is the longest reply that is worth the second copy of a validated read.
+	readReplyBytesMax = 32 << 10
 )
 
 // readsValidated reports whether the session may run a command as a validated read.
 func (l *Loop) readsValidated(s *Session, c *Command) bool {
-	return c.EachKey != nil && s.replies.usualBytes <= shard.ReadBytesMax/2 && s.engine.Shards.CanRead(&s.client)
+	return c.EachKey != nil && s.replies.usualBytes <= readReplyBytesMax && s.engine.Shards.CanRead(&s.client)
 }
 
 // runReads runs a batch of validated reads, from the given entry on, and returns the first entry behind the batch.
