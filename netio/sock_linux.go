@@ -8,9 +8,10 @@ import (
 )
 
 // rawSendMax is the most that is sent without telling the scheduler. Copying this
-// much to the kernel takes some ten microseconds; a longer call announces itself,
-// so that a collection or another goroutine need not wait for it.
-const rawSendMax = 64 << 10
+// much to the kernel takes some hundred microseconds; a longer call announces itself,
+// so that a collection or another goroutine need not wait for it. An announced call
+// often loses its processor to another thread, which costs more than the copy.
+const rawSendMax = 1 << 20
 
 // send writes p to a non-blocking socket. It does not block, so for short data the
 // bookkeeping of a blocking call (giving up the processor, taking it back, and the
