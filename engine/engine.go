@@ -372,6 +372,29 @@ func (e *Engine) CommandStats(id int) (sum shard.CommandStats) {
 	return sum
 }
 
+// CountedCommands lists the commands whose CommandStats may have anything, in the order of their IDs. Most have never run.
+func (e *Engine) CountedCommands() (commands []*Command) {
+	counted := make([]bool, len(e.Table.all))
+	for _, s := range e.Shards.Shards {
+		s.CommandCounter().MarkCounted(counted)
+		if counter := s.FromPrimary(); counter != nil {
+			counter.MarkCounted(counted)
+		}
+	}
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	for _, l := range e.loops {
+		l.counter.MarkCounted(counted)
+	}
+	e.retired.MarkCounted(counted)
+	for id, is := range counted {
+		if is {
+			commands = append(commands, e.Table.all[id])
+		}
+	}
+	return commands
+}
+
 // clientCommandStats is CommandStats without the writes that a replica has applied.
 func (e *Engine) clientCommandStats(id int) (sum shard.CommandStats) {
 	for _, s := range e.Shards.Shards {

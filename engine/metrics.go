@@ -193,7 +193,7 @@ func (m metricsWriter) commands(e *Engine) {
 		stats shard.CommandStats
 	}
 	var rows []row
-	for _, c := range e.Table.all {
+	for _, c := range e.CountedCommands() {
 		if st := e.clientCommandStats(c.id); st.Calls > 0 || st.Rejected > 0 || st.Failed > 0 {
 			rows = append(rows, row{c.fullName, st})
 		}

@@ -165,6 +165,15 @@ func (c *CommandCounter) Read(id int, sum *CommandStats) {
 	sum.Nanos += from.nanos.Load()
 }
 
+// MarkCounted sets counted[id] for each command of which Read may have anything. Safe for concurrent use.
+func (c *CommandCounter) MarkCounted(counted []bool) {
+	for id := range c.counts {
+		if c.counts[id].Load() != nil {
+			counted[id] = true
+		}
+	}
+}
+
 // Reset forgets all counts. Owner only.
 func (c *CommandCounter) Reset() {
 	c.Publish()

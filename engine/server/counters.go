@@ -13,7 +13,7 @@ func Info(e *engine.Engine, sections ...string) string { return infoText(e, sect
 func LatencyHistograms(e *engine.Engine) []byte {
 	w := resp.Writer{Proto: 2}
 	at, n := w.Deferred(), 0
-	for _, command := range e.Table.All() {
+	for _, command := range e.CountedCommands() {
 		if s := e.CommandStats(command.ID()); s.Calls > 0 {
 			w.BulkString(command.FullName())
 			writeHistogram(&w, &s)

@@ -6,6 +6,7 @@ import (
 	"os"
 	"runtime"
 	"runtime/debug"
+	"slices"
 	"sort"
 	"strconv"
 	"strings"
@@ -442,7 +443,13 @@ func (r *report) search() {
 // statistics are borrowed until visit returns.
 func (r *report) each(visit func(c *engine.Command, s *shard.CommandStats)) {
 	s := new(shard.CommandStats)
-	for _, c := range byName(r.e.Table) {
+	commands := r.e.CountedCommands()
+	slices.SortStableFunc(commands, func(a, b *engine.Command) int { // as byName does
+		first, _, _ := strings.Cut(a.FullName(), "|")
+		second, _, _ := strings.Cut(b.FullName(), "|")
+		return strings.Compare(first, second)
+	})
+	for _, c := range commands {
 		if *s = r.e.CommandStats(c.ID()); s.Calls > 0 || s.Failed > 0 || s.Rejected > 0 {
 			visit(c, s)
 		}
