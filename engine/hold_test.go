@@ -104,6 +104,19 @@ func TestLargeRepliesInTurns(t *testing.T) {
 	}
 }
 
+func TestLoopKeepsItsOutputBufferWhileRepliesAreLarge(t *testing.T) {
+	p := connect(t, newEngine(t, Options{}, onShards(1)))
+	l := p.session.loop
+	l.output = make([]byte, 0, 2*outputKeepBytes)
+	p.feed(repeat(4, "BIG", "100000"))
+	p.settle()
+	for tick, keeps := range []bool{true, false} {
+		if l.Tick(time.Now()); cap(l.output) > outputKeepBytes != keeps {
+			t.Errorf("after tick %d there is room for %d bytes", tick, cap(l.output))
+		}
+	}
+}
+
 // A client may not send without end what it does not let run.
 func TestHeldInputIsBounded(t *testing.T) {
 	e := newEngine(t, Options{}, onShards(1))

@@ -83,5 +83,5 @@
 // number, and the server passes it to Server.ShareProcessors. A loop that has a processor of its own sleeps at the end
 // of its own callbacks, because gnet would first yield, and so take the scheduler's global lock (wait.go). An idle loop
 // of a cluster node waits in Go's poller, because gnet's system call would keep the processor from Raft's goroutines
-// (doze.go).
+// (doze.go). Under a light load all loops wait there, and read their sockets without gnet (dozeread_linux.go).
 package netio

@@ -111,6 +111,32 @@ func TestHashModel(t *testing.T) {
 	}
 }
 
+// deadlineCounter counts how often a hash has told its earliest deadline, which may take a walk over all fields.
+type deadlineCounter struct {
+	memberHome
+	told int
+}
+
+func (h *deadlineCounter) SetMemberDeadline(at int64) {
+	h.told++
+	h.memberHome.SetMemberDeadline(at)
+}
+
+func TestOneDeadlineForAllFieldsIsToldOnce(t *testing.T) {
+	h := new(deadlineCounter)
+	h.encoding, h.root = Listpack, []byte{0}
+	for _, deadline := range []int64{200, 300, 100} {
+		hash := HashOf(h, &DefaultLimits, 0)
+		h.told = 0
+		for i := range 50 {
+			hash.Set(fmt.Append(nil, "field", i), []byte("v"), deadline)
+		}
+		if h.told != 1 || h.deadline != deadline {
+			t.Errorf("told %d times, and last %d for %d", h.told, h.deadline, deadline)
+		}
+	}
+}
+
 // compareHash compares everything that reads a hash with the model.
 func compareHash(t *testing.T, h *memberHome, l *Limits, now int64, model map[string]modelMember) {
 	t.Helper()
