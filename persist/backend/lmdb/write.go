@@ -29,6 +29,9 @@ func (s *store) Apply(b *backend.Batch) error {
 		if s.options.ReadOnly {
 			return errors.New("write to lmdb: it is open for reading only")
 		}
+		if budget := s.options.MemoryBytes; budget > 0 && int64(b.Bytes()) > budget {
+			defer trimHeap()
+		}
 		return s.verified(func() error { return s.applyOrReopen(b) })
 	})
 }
