@@ -99,22 +99,24 @@ const (
 	largeRecords
 	largePartition
 	joinedWithOldData
+	withoutFingerprints
 )
 
 var exceptions = []exception{
-	unsaved:           {"", "", "eviction.md", "If the cache may restart empty, add `--appendonly no`"},
-	unreplicated:      {"", "", "sites.md", "Replication is asynchronous"},
-	flushed:           {"", "", "sites.md", "like DEL of each key"},
-	resynchronized:    {"", "", "replication.md", "Each full resync replaces the keys in the primary's slots"},
-	exitOnFullDisk:    {"", "volume always|nodes", "durability.md", "a running server exits instead"},
-	exitAtFirstStart:  {"", "backend disaster full-disk", "durability.md", "A first start that cannot create its backend fails"},
-	exitOnLock:        {"", "backup", "troubleshooting.md", "another process uses it"},
-	olderSnapshots:    {"", "advised aof memory !nodes", "durability.md", "deletes the older ones with their AOF"},
-	fullCopy:          {"", "tight links", "storage.md", "replicas and followers still apply all writes"},
-	slowReplica:       {"", "replicated outage|disaster", "memory.md", "output for slow replicas"},
-	largeRecords:      {"", "aof 1MiB restart|outage", "memory.md", "for each shard, its largest record"},
-	largePartition:    {"", "sites hot|few|64 hot|list|set|zset|stream|carts outage|disaster|add-site", "memory.md", "a partition that is sent whole"},
-	joinedWithOldData: {"", "old-volume", "site-rejoin.md", "otherwise it stays whole"},
+	unsaved:             {"", "", "eviction.md", "If the cache may restart empty, add `--appendonly no`"},
+	unreplicated:        {"", "", "sites.md", "Replication is asynchronous"},
+	flushed:             {"", "", "sites.md", "like DEL of each key"},
+	resynchronized:      {"", "", "replication.md", "Each full resync replaces the keys in the primary's slots"},
+	exitOnFullDisk:      {"", "volume always|nodes", "durability.md", "a running server exits instead"},
+	exitAtFirstStart:    {"", "backend disaster full-disk", "durability.md", "A first start that cannot create its backend fails"},
+	exitOnLock:          {"", "backup", "troubleshooting.md", "another process uses it"},
+	olderSnapshots:      {"", "advised aof memory !nodes", "durability.md", "deletes the older ones with their AOF"},
+	fullCopy:            {"", "tight links", "storage.md", "replicas and followers still apply all writes"},
+	slowReplica:         {"", "replicated outage|disaster", "memory.md", "output for slow replicas"},
+	largeRecords:        {"", "aof 1MiB restart|outage", "memory.md", "for each shard, its largest record"},
+	largePartition:      {"", "sites hot|few|64 hot|list|set|zset|stream|carts outage|disaster|add-site", "memory.md", "a partition that is sent whole"},
+	joinedWithOldData:   {"", "old-volume", "site-rejoin.md", "otherwise it stays whole"},
+	withoutFingerprints: {"", "old-volume kill|stop|upgrade list|set|zset|carts", "site-rejoin.md", "a collection that it deleted or emptied comes back"},
 
 	{deliveredTwice, "sites queue|workers", "sites.md", "both may return the same element"},
 	{deliveredTwice, "sites orders", "sites.md", "delivered at its origin site, and possibly at others"},

@@ -94,9 +94,10 @@ func (l *workload) bytesOf(items int) int64 { return int64(items) * int64(l.item
 // mayBeEvicted reports whether law 1 lets the items go.
 func (l *workload) mayBeEvicted() bool { return l.world.mayHaveEvicted(l.hasTTLs) }
 
-// mayOutliveRemoval reports whether a restored site may have removed an outdated version of the item.
+// mayOutliveRemoval reports whether a restored site may have removed an outdated version of the item, or has forgotten which it had.
 func (l *workload) mayOutliveRemoval(it item) bool {
-	return l.editsItems && l.world.has(exceptions[joinedWithOldData].in) && it.added.sent < l.world.restedAt
+	w := l.world
+	return it.added.sent < w.restedAt && (l.editsItems && w.has(exceptions[joinedWithOldData].in) || w.has(exceptions[withoutFingerprints].in))
 }
 
 // judge applies laws 1 and 2 to some items. The workers have ended.
