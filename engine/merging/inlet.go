@@ -299,6 +299,13 @@ func (in *Inlet) miss(p *partition) {
 	}
 }
 
+// isOvertaken reports whether a whole partition lacks what is settled here only because it was long on its way. Meanwhile a third
+// site has brought what this site asked for, or the sender has reported more. Otherwise each has settled without the other.
+func (in *Inlet) isOvertaken(p *partition) bool {
+	report := p.report(in.site)
+	return p.seen.Covers(in.message.horizon.Floor) || report != nil && report.Seen.Covers(p.horizon.Floor)
+}
+
 // takeWhole joins all keys of a partition, also those that the other site does not have.
 func (in *Inlet) takeWhole(r *ledger.Reader, p *partition, token uint64) error {
 	b, m := in.book, &in.message
@@ -311,7 +318,7 @@ func (in *Inlet) takeWhole(r *ledger.Reader, p *partition, token uint64) error {
 	in.awaitedCount.Add(-1)
 	mine := in.keys.take(nil, p.number, nil)
 	if !m.seen.Covers(p.horizon.Floor) { // then what it does not have need not be gone
-		if healing || b.site < in.site {
+		if healing || b.site < in.site || in.isOvertaken(p) {
 			return ErrStale
 		}
 		for _, n := range mine {
