@@ -93,6 +93,7 @@ const (
 	exitOnFullDisk
 	exitAtFirstStart
 	exitOnLock
+	quotaBySlots
 	fullCopy
 	olderSnapshots
 	slowReplica
@@ -112,6 +113,7 @@ var exceptions = []exception{
 	exitOnLock:          {"", "backup", "troubleshooting.md", "another process uses it"},
 	olderSnapshots:      {"", "advised aof memory !nodes", "durability.md", "deletes the older ones with their AOF"},
 	fullCopy:            {"", "tight links", "storage.md", "replicas and followers still apply all writes"},
+	quotaBySlots:        {"", "tenant nodes hot|few", "tenants.md", "also if a hash tag puts all keys there"},
 	slowReplica:         {"", "replicated outage|disaster", "memory.md", "output for slow replicas"},
 	largeRecords:        {"", "aof 1MiB restart|outage", "memory.md", "for each shard, its largest record"},
 	largePartition:      {"", "sites hot|few|64 hot|list|set|zset|stream|carts outage|disaster|add-site", "memory.md", "a partition that is sent whole"},

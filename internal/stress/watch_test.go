@@ -44,6 +44,9 @@ func (w *world) peakBytes() (sum int64) {
 }
 
 func (w *world) capacityBytes() int64 {
+	if w.has(exceptions[quotaBySlots].in) {
+		return quotaBytes / 4 // at most four nodes lead
+	}
 	if w.has("tenant") {
 		return quotaBytes
 	}
