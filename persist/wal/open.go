@@ -94,6 +94,7 @@ func Open(o Options, repair bool, replay func(Record) error) (*Log, Recovery, er
 	if err != nil {
 		return nil, Recovery{}, err
 	}
+	defer s.window.release()
 	for _, read := range []func(func(Record) error) error{s.run, s.complete} {
 		err := read(replay)
 		var damage *DamageError

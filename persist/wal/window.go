@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 
+	"hyperkv/internal/longcopy"
 	"hyperkv/persist/disk"
 )
 
@@ -42,6 +43,13 @@ func (w *window) read(at, n int64) error {
 	}
 	w.start, w.bytes = at, w.bytes[:got]
 	return nil
+}
+
+// release gives back the pages of a long record. Whoever has replayed it may still point into the window.
+func (w *window) release() {
+	if cap(w.bytes) > bufferKeepBytes {
+		longcopy.Discard(w.bytes)
+	}
 }
 
 // from is what the window has from an offset on.
