@@ -139,6 +139,7 @@ var knownFaults = []knownFault{
 	{delaysBystander, exceptions[largePartition].in, "", "a site merges a large partition in one step"},
 	{cannotDelete, "tight cluster-site", "", "a node takes the changes of another site until its disk has no room to delete"},
 	{costly, "backend set|zset|carts", "", "a look-up reads a whole collection from disk"},
+	{memoryExceeded, "backend few set|zset|carts", "", "a large collection is in memory several times while it is read from disk"},
 	{costly, "backend nodes|sites list|stream", "", "nodes and sites read a whole list or stream from disk"},
 }
 
