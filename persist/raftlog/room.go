@@ -15,15 +15,17 @@ const roomCheckBytes = 1 << 20
 
 var errNoRoom = fmt.Errorf("%w, except for the Raft log", syscall.ENOSPC)
 
-// SnapshotRoom estimates the free space that any group needs to complete its next snapshot beside its last.
+// SnapshotRoom estimates the free space that any group needs to complete its next snapshot beside its last. That includes
+// what all snapshots will grow by, because the log's files shrink only later.
 func (s *Store) SnapshotRoom() (bytes int64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	var unfinished int64
+	var growth, unfinished int64
 	for _, l := range s.logs {
 		bytes, unfinished = max(bytes, l.snapshotBytes.Load()+l.entryBytes), unfinished+l.unfinishedBytes.Load()
+		growth += l.entryBytes
 	}
-	return max(bytes-unfinished, 0)
+	return max(bytes+growth-unfinished, 0)
 }
 
 // logRoom returns the free space that a snapshot which begins now leaves to the log. It is at most half of what is free, so

@@ -41,7 +41,7 @@ func TestSnapshotRoomIsThatOfTheLargestGroup(t *testing.T) {
 	must(t, saveMebibytes(s.Log(1), 5, func() { expect(0) }))
 	must(t, saveMebibytes(s.Log(2), 2, func() { expect(3) }))
 	must(t, s.Log(1).Append(1, make([]byte, 1<<20)))
-	expect(6)
+	expect(7)
 	must(t, s.Log(1).Erase())
 	expect(2)
 }

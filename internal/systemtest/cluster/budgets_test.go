@@ -117,7 +117,9 @@ func TestNodeWhoseBackendFillsItsVolumeCanStillTakeSnapshots(t *testing.T) {
 		if stored := keys * len(value); stored < 24<<20 {
 			t.Errorf("full after %d MiB", stored>>20)
 		}
-		s.client(a).expect("SAVE", "OK")
+		for range 2 { // the second has a whole snapshot beside it
+			s.client(a).expect("SAVE", "OK")
+		}
 		testkit.Load(t, conn, keys, func(i int) []string { return []string{"DEL", fmt.Sprint("{one}", i)} })
 		testkit.AwaitReply(t, conn, "OK", "SET", "after", "room")
 	})
