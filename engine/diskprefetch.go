@@ -10,7 +10,7 @@ import (
 //
 //  1. It collects the keys of the command at hand, and of the commands behind it that will run without a stop.
 //  2. If values of these keys are on disk, or writers have to wait for room, it suspends the session and fetches the values
-//     on another goroutine. A few short values that the page cache has are read on the loop instead. A lease keeps them in memory.
+//     on another goroutine. A few short values are read, or at least requested, on the loop instead. A lease keeps them in memory.
 //  3. The commands are dispatched. None of them had begun, so none has overtaken another, and nothing behind dispatch knows of disks.
 //
 // Owned by the session's loop.
@@ -137,13 +137,32 @@ func (p *diskPrefetch) prefetch(args [][]byte) outcome {
 		return waitFor(waitPipeline)
 	}
 	p.endLease()
-	if p.lease = l.cached.Lease(e.Shards, needs, cached); p.lease != nil {
+	var pending *shard.PendingFetch
+	if p.lease, pending = l.cached.Begin(e.Shards, needs, cached); p.lease != nil {
 		p.ready = commands
 		return commandProceeds
 	}
-	p.fetches++
-	p.fetch(needs, crowded, commands)
+	if p.fetches++; pending != nil {
+		p.await(pending, needs, commands)
+	} else {
+		p.fetch(needs, crowded, commands)
+	}
 	return waitFor(waitDisk)
+}
+
+// await resumes the session when the disk has done the reads that the loop has started.
+func (p *diskPrefetch) await(pending *shard.PendingFetch, needs shard.Needs, commands int) {
+	s, number := p.session, p.fetches
+	s.loop.diskWaiter.add(s.engine, diskWait{pending, s, func() {
+		switch lease := pending.Finish(); {
+		case s.suspended != waitDisk || p.fetches != number:
+			lease.End()
+		case lease == nil && !s.closed:
+			p.fetch(needs, false, commands)
+		default:
+			p.fetched(lease, nil, commands)
+		}
+	}})
 }
 
 // fetch reads the values for so many commands on another goroutine, and resumes the session.

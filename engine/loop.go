@@ -13,9 +13,10 @@ import (
 // network, or the caller of an embedded client. Its methods are called on that
 // goroutine only, except where they say otherwise.
 type Loop struct {
-	lookahead lookahead
-	engine    *Engine
-	index     int
+	lookahead  lookahead
+	diskWaiter diskWaiter
+	engine     *Engine
+	index      int
 	// wake makes Woken be called on the loop; safe for concurrent use.
 	wake func()
 

@@ -123,6 +123,10 @@ type setDisk struct {
 	pageBytes atomic.Int64
 	// cached is the Backend as a CachedReader, or nil.
 	cached CachedReader
+	// steps is the Backend as a StepReader, or nil.
+	steps StepReader
+	// pendingReads and pendingBytes are the sums over all PendingFetches.
+	pendingReads, pendingBytes atomic.Int64
 	// segments is the Backend as a SegmentReader, or nil.
 	segments SegmentReader
 	// background has the reads that the shards have begun by themselves.
@@ -244,6 +248,7 @@ func (c *Call) SetBackend(b Backend) {
 		d.requestedBytesMax = r.RequestedBytesMax()
 	}
 	d.cached, _ = b.(CachedReader)
+	d.steps, _ = b.(StepReader)
 	d.segments, _ = b.(SegmentReader)
 	for range readsMax {
 		go d.read(c.set.closed)

@@ -2,9 +2,11 @@ package shard
 
 import (
 	"math"
+	"slices"
 	"sync"
 	"sync/atomic"
 
+	"hyperkv/internal/accounts"
 	"hyperkv/shard/keyspace"
 )
 
@@ -15,7 +17,7 @@ import (
 //  2. Without a turn, it reads the values. A short value that changes gets another number, so no read can be outdated.
 //  3. It posts a job to each shard that loads the values. The commands come later, and so find them, even on a busy shard.
 //
-// If any of that fails, the caller uses Fetch.
+// Values that the page cache lacks come later: see fetchpending.go. If anything else fails, the caller uses Fetch.
 
 // A CachedReader is a Backend that can read some values without waiting.
 type CachedReader interface {
@@ -27,16 +29,16 @@ type CachedReader interface {
 const (
 	// A loop reads so many values at a time, of so many bytes together, while its other clients wait.
 	cachedValuesMax, cachedBytesMax = 32, 128 << 10
-	// cachedPauseMax is how many fetches in a row are left to Fetch after the cache has failed again and again.
-	cachedPauseMax = 63
+	// After cachedFailuresMax fetches in a row have failed, cachedPause are left to Fetch: the backend may have no such reads.
+	cachedFailuresMax, cachedPause = 8, 63
 	// cachedEnterTries lets a loop outwait another loop's job of step 3, which is far cheaper than to give up.
 	cachedEnterTries = 16
 )
 
 // A CachedFetcher takes these steps for one event loop, which owns it. The zero CachedFetcher is ready.
 type CachedFetcher struct {
-	// pause is how many fetches are not tried after the next failure, and paused how many are left of the last pause.
-	pause, paused int
+	// failures counts the fetches that have failed in a row, and paused is how many are left of the pause.
+	failures, paused int
 }
 
 // A CachedFetch is the stubs that step 1 has found, and later their values. Owned by the loop until step 3; then the shards' jobs
@@ -45,7 +47,9 @@ type CachedFetch struct {
 	stubs []cachedStub
 	heads []byte
 	bytes int
-	jobs  atomic.Int32
+	// residentBytes is the size of the needed values that are in memory already.
+	residentBytes int64
+	jobs          atomic.Int32
 }
 
 // A cachedStub is a key whose value is on disk. Its head lies between from and to in CachedFetch.heads.
@@ -53,11 +57,13 @@ type cachedStub struct {
 	shard, need int
 	number      uint64
 	from, to    int
+	// started says that the disk is reading what the value needs next.
+	started bool
 }
 
 var cachedFetches = sync.Pool{New: func() any { return new(CachedFetch) }}
 
-// Discard recycles a fetch that Lease is not going to get. It does nothing for nil.
+// Discard recycles a fetch that Begin is not going to get. It does nothing for nil.
 func (f *CachedFetch) Discard() {
 	if f != nil {
 		f.stubs, f.heads, f.bytes = f.stubs[:0], f.heads[:0], 0
@@ -73,9 +79,9 @@ func (c *CachedFetcher) Find(set *Set, needs Needs) (f *CachedFetch, inMemory bo
 		}
 		return nil, inMemory
 	}
-	bytesMax, residentBytesLeft := int64(cachedBytesMax), int64(math.MaxInt64)
+	bytesMax, residentBytesMax, residentBytes := int64(cachedBytesMax), int64(math.MaxInt64), int64(0)
 	if limit := set.limit.Load().Bytes; limit > 0 { // for more, room is made before the read, and pinned values are counted
-		bytesMax, residentBytesLeft = min(bytesMax, limit/graceParts), limit/graceParts
+		bytesMax, residentBytesMax = min(bytesMax, limit/graceParts), limit/graceParts
 	}
 	for i, some := range needs {
 		s := set.Shards[i]
@@ -89,7 +95,7 @@ func (c *CachedFetcher) Find(set *Set, needs Needs) (f *CachedFetch, inMemory bo
 		if fits {
 			s.eachNeeded(some, func(need int, e keyspace.Entry) {
 				if !e.IsStub() {
-					residentBytesLeft -= int64(e.ValueBytes())
+					residentBytes += int64(e.ValueBytes())
 					return
 				}
 				if f == nil {
@@ -108,32 +114,86 @@ func (c *CachedFetcher) Find(set *Set, needs Needs) (f *CachedFetch, inMemory bo
 			return nil, false
 		}
 	}
-	if f != nil && residentBytesLeft < 0 {
+	if f == nil {
+		return nil, true
+	}
+	if f.residentBytes = residentBytes; residentBytes > residentBytesMax {
 		f.Discard()
 		return nil, false
 	}
-	return f, f == nil
+	return f, false
 }
 
-// Lease is steps 2 and 3, for a Clone of the needs that Find was given. It returns nil for a nil fetch, and unless all values are
-// cached. The caller holds no turn.
+// Lease is Begin for a caller that cannot wait. It returns nil unless all values are cached.
 func (c *CachedFetcher) Lease(set *Set, needs Needs, f *CachedFetch) *Lease {
+	l, pending := c.Begin(set, needs, f)
+	if pending != nil {
+		pending.failed = true
+		return pending.Finish()
+	}
+	return l
+}
+
+// Begin is steps 2 and 3, for a Clone of the needs that Find was given. It returns a lease if all values are cached, a
+// PendingFetch if the disk has to read some, and neither for a nil fetch or a failure. The caller holds no turn.
+func (c *CachedFetcher) Begin(set *Set, needs Needs, f *CachedFetch) (*Lease, *PendingFetch) {
 	if f == nil {
-		return nil
+		return nil, nil
 	}
 	d := set.disk.Load()
-	for i := range f.stubs {
-		stub, found := &f.stubs[i], false
-		stub.from = len(f.heads)
-		if f.heads, found = d.cached.ReadCached(stub.number, f.heads); !found {
-			c.paused, c.pause = c.pause, min(2*c.pause+1, cachedPauseMax)
-			f.Discard()
-			return nil
-		}
-		stub.to = len(f.heads)
+	missing, ok := f.readCached(d)
+	if ok {
+		c.failures = 0
+	} else if c.failures++; c.failures >= cachedFailuresMax {
+		c.paused = cachedPause
 	}
-	c.pause /= 2
+	pinnedBytes := int64(f.bytes) + f.residentBytes
+	if !ok || len(missing) > 0 && d.pendingBytes.Load()+pinnedBytes > accounts.PendingValues.OrCeiling(set.limit.Load().Bytes) {
+		f.Discard() // Fetch has a queue for memory
+		return nil, nil
+	}
+	l := f.post(set, needs)
+	if len(missing) > 0 {
+		return nil, newPendingFetch(l, missing, pinnedBytes)
+	}
+	return l, nil
+}
 
+// readCached is step 2. It takes the stubs out of the fetch that have to wait for the disk.
+func (f *CachedFetch) readCached(d *setDisk) (missing []cachedStub, ok bool) {
+	stubs := f.stubs
+	f.stubs = f.stubs[:0]
+	if d.pendingReads.Load() >= loopReadsMax {
+		return slices.Clone(stubs), true
+	}
+	return f.readEach(d, stubs, nil, false)
+}
+
+// readEach adds the stubs that it can read to the fetch, and appends the others to missing. It stops at a failure. With wait it waits
+// once for each stub. Without, it skips the stubs that are started.
+func (f *CachedFetch) readEach(d *setDisk, stubs, missing []cachedStub, wait bool) (_ []cachedStub, ok bool) {
+	for _, stub := range stubs {
+		found := false
+		if stub.from = len(f.heads); d.steps == nil {
+			f.heads, found = d.cached.ReadCached(stub.number, f.heads)
+		} else if wait || !stub.started {
+			f.heads, found, stub.started = d.steps.ReadStep(stub.number, f.heads, wait)
+		}
+		switch stub.to = len(f.heads); {
+		case found:
+			f.stubs = append(f.stubs, stub)
+		case stub.started:
+			missing = append(missing, stub)
+		default:
+			return nil, false
+		}
+	}
+	return missing, true
+}
+
+// post is step 3.
+func (f *CachedFetch) post(set *Set, needs Needs) *Lease {
+	d := set.disk.Load()
 	l, shards := &Lease{disk: d, bytes: int64(f.bytes)}, 0
 	d.leasedBytes.Add(l.bytes)
 	for _, some := range needs {
@@ -141,19 +201,14 @@ func (c *CachedFetcher) Lease(set *Set, needs Needs, f *CachedFetch) *Lease {
 	}
 	l.parts = make([]*leasePart, 0, shards)
 	f.jobs.Store(int32(shards))
-	loads, left := make([]cachedLoad, shards), f.stubs
+	loads := make([]cachedLoad, shards)
 	for i, some := range needs {
-		if len(some) == 0 {
-			continue
+		if len(some) > 0 {
+			j := &loads[len(l.parts)]
+			j.part.shard, j.part.needs, j.fetch = set.Shards[i], some, f
+			l.parts = append(l.parts, &j.part)
+			j.part.shard.Post(&j.Node, j)
 		}
-		count := 0
-		for count < len(left) && left[count].shard == i {
-			count++
-		}
-		j := &loads[len(l.parts)]
-		j.part.shard, j.part.needs, j.fetch, j.stubs, left = set.Shards[i], some, f, left[:count], left[count:]
-		l.parts = append(l.parts, &j.part)
-		j.part.shard.Post(&j.Node, j)
 	}
 	return l
 }
@@ -163,25 +218,33 @@ type cachedLoad struct {
 	Node
 	part  leasePart
 	fetch *CachedFetch
-	stubs []cachedStub
 }
 
 // RunOn implements Job.
-func (j *cachedLoad) RunOn(s *Shard) {
-	p := &j.part
-	if p.pin(); len(j.stubs) > 0 {
-		s.call.MakeRoom()
-		p.guests = make([]Need, 0, len(j.stubs))
-	}
-	for _, stub := range j.stubs {
+func (j *cachedLoad) RunOn(*Shard) {
+	j.part.pin()
+	j.fetch.loadInto(&j.part)
+}
+
+// loadInto loads the values of one shard, and ends one of the fetch's jobs.
+func (f *CachedFetch) loadInto(p *leasePart) {
+	s, hasRoom := p.shard, false
+	for _, stub := range f.stubs {
+		if s.set.Shards[stub.shard] != s {
+			continue
+		}
+		if !hasRoom {
+			s.call.MakeRoom()
+			p.guests, hasRoom = slices.Grow(p.guests, min(len(p.needs), len(f.stubs))), true
+		}
 		n := p.needs[stub.need]
 		if db := s.database(n.Database); db != nil {
 			if e := db.Find(n.Hash, n.Key); e.Exists() && e.IsStub() && tagOf(e).address() == (Address{Number: stub.number}) {
-				p.loadValue(n, e, Segments{Head: j.fetch.heads[stub.from:stub.to]})
+				p.loadValue(n, e, Segments{Head: f.heads[stub.from:stub.to]})
 			}
 		}
 	}
-	if j.fetch.jobs.Add(-1) == 0 {
-		j.fetch.Discard()
+	if f.jobs.Add(-1) == 0 {
+		f.Discard()
 	}
 }

@@ -111,20 +111,29 @@ func (s *Store) noteRead(err error) {
 
 // ReadCached implements shard.CachedReader.
 func (s *Store) ReadCached(number uint64, dst []byte) (head []byte, found bool) {
-	getter, can := s.backend.(backend.CachedGetter)
-	if !can {
-		return dst, false
-	}
+	head, found, _ = s.ReadStep(number, dst, false)
+	return head, found
+}
+
+// ReadStep implements shard.StepReader.
+func (s *Store) ReadStep(number uint64, dst []byte, wait bool) (head []byte, found, started bool) {
 	k := backend.Key{Number: number}
-	all, found := getter.GetCached(backend.Values, k, dst)
+	switch getter := s.backend.(type) {
+	case backend.StepGetter:
+		head, found, started = getter.GetStep(backend.Values, k, dst, wait)
+	case backend.CachedGetter:
+		head, found = getter.GetCached(backend.Values, k, dst)
+	}
 	if !found {
-		return dst, false
+		return dst, false, started
 	}
-	if _, err := unseal(k, all[len(dst):]); err != nil { // which ReadValue is going to report
-		return dst, false
+	if _, err := unseal(k, head[len(dst):]); err != nil { // which ReadValue is going to report
+		return dst, false, false
 	}
-	s.counts.cachedReads.Add(1)
-	return all[:len(all)-sumBytes], true
+	if !wait {
+		s.counts.cachedReads.Add(1)
+	}
+	return head[:len(head)-sumBytes], true, false
 }
 
 // RequestedBytesMax implements shard.Requester.

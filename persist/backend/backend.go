@@ -52,6 +52,14 @@ type CachedGetter interface {
 	GetCached(t Table, k Key, dst []byte) (record []byte, found bool)
 }
 
+// A StepGetter is a CachedGetter that has the disk start the read that a record lacks, so that one goroutine can wait for many
+// records. It is optional.
+type StepGetter interface {
+	// GetStep is GetCached, and also reports whether it has stopped at a read that is now under way. With wait, it waits for
+	// the first such read, and stops only at the second. Safe for concurrent use.
+	GetStep(t Table, k Key, dst []byte, wait bool) (record []byte, found, started bool)
+}
+
 // A Collector is a Backend that gives back the room of deleted records only some time later. It is optional.
 type Collector interface {
 	// Collect asks for that room soon, even if it is little. It does not wait. Safe for concurrent use.

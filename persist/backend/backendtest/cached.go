@@ -58,6 +58,15 @@ func testGetCached(s *subject) {
 	if get(100); !cached(100, valueBytes) && !readsWithoutWaiting(files) {
 		s.Skip("the file system cannot read without waiting")
 	}
+	if getter, can := s.Backend.(backend.StepGetter); can {
+		waits := getInSteps(s, getter, keys+3, lengths[keys+3])
+		for number := uint64(350); number < keys; number += 500 {
+			waits += getInSteps(s, getter, number, valueBytes)
+		}
+		if _, found, started := getter.GetStep(backend.Values, backend.Key{Number: 2 * keys}, nil, true); waits < 10 || found || started {
+			s.Errorf("41 dropped records took %d waits; one that is not there: found %v, started %v", waits, found, started)
+		}
+	}
 	for number := uint64(1); number <= keys; number += 97 {
 		lengths[number] = valueBytes
 	}
@@ -72,4 +81,19 @@ func testGetCached(s *subject) {
 	if s.must(s.Close()); cached(1, valueBytes) {
 		s.Error("a closed backend is read")
 	}
+}
+
+// getInSteps reads a record, and returns how often it has had to wait.
+func getInSteps(s *subject, getter backend.StepGetter, number uint64, length int) (waits int) {
+	for ; waits < 8; waits++ {
+		record, found, started := getter.GetStep(backend.Values, backend.Key{Number: number}, []byte("head"), waits > 0)
+		if found && bytes.Equal(record, append([]byte("head"), noise(number, length)...)) {
+			return waits
+		}
+		if found || !started || string(record) != "head" {
+			break
+		}
+	}
+	s.Errorf("record %d is wrong or missing after %d waits", number, waits)
+	return waits
 }

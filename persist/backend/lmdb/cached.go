@@ -29,28 +29,50 @@ var pageBuffers = sync.Pool{New: func() any { return new([]byte) }}
 
 // GetCached implements backend.CachedGetter.
 func (s *store) GetCached(t backend.Table, k backend.Key, dst []byte) (record []byte, found bool) {
+	record, found, _ = s.GetStep(t, k, dst, false)
+	return record, found
+}
+
+// GetStep implements backend.StepGetter.
+func (s *store) GetStep(t backend.Table, k backend.Key, dst []byte, wait bool) (record []byte, found, started bool) {
 	buffer := pageBuffers.Get().(*[]byte)
 	defer pageBuffers.Put(buffer)
 	*buffer = slices.Grow((*buffer)[:0], int(s.pageBytes))[:s.pageBytes]
 	record = dst
+	step := readStep{store: s, mayWait: wait}
 	_ = s.read(func(v *view) error { // Get meets the same error
-		if leaf := v.cachedLeaf(t, k, *buffer); leaf != nil {
-			record, found = s.appendCached(dst, leaf, k)
+		if leaf := step.cachedLeaf(v, t, k, *buffer); leaf != nil {
+			record, found = step.appendCached(dst, leaf, k)
 		}
 		return nil
 	})
-	return record, found
+	return record, found, step.started
 }
 
-func (s *store) readCached(b []byte, offset int64) bool {
-	n, err := unix.Preadv2(int(s.file.Fd()), [][]byte{b}, offset, unix.RWF_NOWAIT)
+// A readStep is one call of GetStep.
+type readStep struct {
+	*store
+	mayWait, started bool
+}
+
+func (s *readStep) readCached(b []byte, offset int64) bool {
+	fd := int(s.file.Fd())
+	n, err := unix.Preadv2(fd, [][]byte{b}, offset, unix.RWF_NOWAIT)
+	switch isMissing := err == unix.EAGAIN || err == nil && n > 0 && n < len(b); {
+	case isMissing && s.mayWait:
+		s.mayWait = false
+		n, err = unix.Pread(fd, b, offset)
+	case isMissing:
+		requestRange(s.file, offset, int64(len(b))) // before Linux 5.9, the failed read has started nothing
+		s.started = true
+	}
 	return err == nil && n == len(b)
 }
 
 // cachedLeaf reads into b the leaf that would have a key, and returns b; nil if a page on the way is not cached.
-func (v *view) cachedLeaf(t backend.Table, k backend.Key, b branch) branch {
+func (s *readStep) cachedLeaf(v *view, t backend.Table, k backend.Key, b branch) branch {
 	page, height := v.root(t)
-	for ; height >= 0 && page > 0 && v.store.readCached(b, page*v.store.pageBytes) && b.count() > 0; height-- {
+	for ; height >= 0 && page > 0 && s.readCached(b, page*s.pageBytes) && b.count() > 0; height-- {
 		if height == 0 {
 			return b
 		}
@@ -60,7 +82,7 @@ func (v *view) cachedLeaf(t backend.Table, k backend.Key, b branch) branch {
 }
 
 // appendCached appends a leaf's record of a key.
-func (s *store) appendCached(dst []byte, leaf branch, k backend.Key) (record []byte, found bool) {
+func (s *readStep) appendCached(dst []byte, leaf branch, k backend.Key) (record []byte, found bool) {
 	const recordAt = nodeKeyAt + backend.KeyBytes
 	order := binary.NativeEndian
 	nodeOf := func(i int) []byte { return leaf[min(int(order.Uint16(leaf[offsetsAt+2*i:])), len(leaf)):] }

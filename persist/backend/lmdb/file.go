@@ -65,6 +65,7 @@ func (s *store) open() (err error) {
 	if s.file, err = os.OpenFile(path, access, 0); err != nil {
 		return err
 	}
+	disableReadahead(s.file)
 	if err := s.openTrees(flags); err != nil || s.options.ReadOnly {
 		return err
 	}

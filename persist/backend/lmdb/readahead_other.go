@@ -6,3 +6,5 @@ import "os"
 
 // requestRange does nothing where there is no posix_fadvise.
 func requestRange(*os.File, int64, int64) {}
+
+func disableReadahead(*os.File) {}

@@ -79,25 +79,29 @@ type blobRead int
 
 const (
 	blobFound blobRead = iota
-	// blobUncached says that the read would have to wait for the disk.
-	blobUncached
+	// blobStarted says that the disk has begun the read.
+	blobStarted
+	// blobFailed says that the file cannot be read, or not without waiting.
+	blobFailed
 	// blobAbsent says that the file is not open, or has something else there.
 	blobAbsent
 )
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// readBlob appends the head of a value to dst, from a file that RocksDB has open. It does not wait for the disk.
-func readBlob(files fileSystem, at blobLocation, number uint64, dst []byte) ([]byte, blobRead) {
+// readBlob appends the head of a value to dst, from a file that RocksDB has open.
+func readBlob(files fileSystem, at blobLocation, number uint64, dst []byte, wait bool) ([]byte, blobRead) {
 	// The blob is read behind dst, and decompressed behind itself.
 	storedBytes := blobPrefixBytes + int(at.size)
 	room := slices.Grow(dst, 2*storedBytes)
 	stored := room[len(dst):][:storedBytes]
-	switch n := C.hyperkv_read_blob_file(files.handle, C.uint64_t(at.file), C.uint64_t(at.offset-blobPrefixBytes), address(stored), C.size_t(storedBytes)); {
+	switch n := C.hyperkv_read_blob_file(files.handle, C.uint64_t(at.file), C.uint64_t(at.offset-blobPrefixBytes), address(stored), C.size_t(storedBytes), cBool(wait)); {
 	case n == C.HYPERKV_NOT_OPEN:
 		return dst, blobAbsent
+	case n == C.HYPERKV_STARTED:
+		return dst, blobStarted
 	case int(n) != storedBytes:
-		return dst, blobUncached
+		return dst, blobFailed
 	}
 
 	var key [recordKeyBytes]byte

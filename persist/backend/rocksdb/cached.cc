@@ -16,6 +16,7 @@
 #include <shared_mutex>
 #include <string>
 #include <unordered_map>
+#include <utility>
 
 #include <fcntl.h>
 #include <sys/syscall.h>
@@ -34,41 +35,77 @@ namespace {
 // noWait is RWF_NOWAIT, which older C libraries lack, as they do preadv2.
 const long noWait = 0x8;
 
-thread_local bool cachedOnly = false;
+// A Step is one call of hyperkv_get_cached.
+struct Step {
+	bool mayWait, started;
+};
 
-long readWithoutWaiting(int fd, char *buffer, size_t bytes, uint64_t offset) {
+thread_local Step *cachedOnly = nullptr;
+
+// readInStep is pread, but waits for the disk at most once in a step. Otherwise it starts the read, and fails.
+long readInStep(Step &step, int fd, char *buffer, size_t bytes, uint64_t offset) {
 	iovec into{buffer, bytes};
-	return syscall(SYS_preadv2, fd, &into, 1L, offset, 0L, noWait);
+	long got = syscall(SYS_preadv2, fd, &into, 1L, offset, 0L, noWait);
+	if (got >= 0 || errno != EAGAIN) {
+		return got;
+	}
+	if (std::exchange(step.mayWait, false)) {
+		return pread(fd, buffer, bytes, offset);
+	}
+	posix_fadvise(fd, offset, bytes, POSIX_FADV_WILLNEED); // before Linux 5.9, the failed read has started nothing
+	step.started = true;
+	return -1;
 }
+
+// A Descriptor is closed by the last of its file and the reads that wait for the disk.
+struct Descriptor {
+	explicit Descriptor(int fd) : fd(fd) {}
+	Descriptor(const Descriptor &) = delete;
+	~Descriptor() { close(fd); }
+	const int fd;
+};
 
 // OpenBlobFiles has the descriptors of the open blob files, by their numbers. RocksDB may open a file twice at the same time.
 class OpenBlobFiles {
 public:
-	void add(uint64_t number, int fd) {
+	void add(uint64_t number, std::shared_ptr<Descriptor> descriptor) {
 		std::unique_lock<std::shared_mutex> lock(mutex);
-		descriptors.emplace(number, fd);
+		descriptors.emplace(number, descriptor);
 	}
 
-	// remove returns when nobody reads the descriptor any more.
 	void remove(uint64_t number, int fd) {
 		std::unique_lock<std::shared_mutex> lock(mutex);
 		for (auto [at, end] = descriptors.equal_range(number); at != end; ++at) {
-			if (at->second == fd) {
+			if (at->second->fd == fd) {
 				descriptors.erase(at);
 				return;
 			}
 		}
 	}
 
-	long read(uint64_t number, uint64_t offset, char *buffer, size_t bytes) {
+	// A read that does not wait keeps the lock, so that an event loop is never the one to close a deleted file.
+	long read(uint64_t number, uint64_t offset, char *buffer, size_t bytes, bool wait) {
 		std::shared_lock<std::shared_mutex> lock(mutex);
 		auto at = descriptors.find(number);
-		return at == descriptors.end() ? HYPERKV_NOT_OPEN : readWithoutWaiting(at->second, buffer, bytes, offset);
+		if (at == descriptors.end()) {
+			return HYPERKV_NOT_OPEN;
+		}
+		if (wait) {
+			std::shared_ptr<Descriptor> held = at->second;
+			lock.unlock();
+			return pread(held->fd, buffer, bytes, offset);
+		}
+		Step step{};
+		size_t done = 0;
+		for (long got; done < bytes && (got = readInStep(step, at->second->fd, buffer + done, bytes - done, offset + done)) > 0;) {
+			done += got;
+		}
+		return step.started ? HYPERKV_STARTED : static_cast<long>(done);
 	}
 
 private:
 	std::shared_mutex mutex;
-	std::unordered_multimap<uint64_t, int> descriptors;
+	std::unordered_multimap<uint64_t, std::shared_ptr<Descriptor>> descriptors;
 };
 
 // blobFileNumber is 0 for a file of another kind.
@@ -83,7 +120,7 @@ class File : public rocksdb::FSRandomAccessFile {
 public:
 	File(const std::string &name, int fd, OpenBlobFiles &blobFiles) : name(name), fd(fd), blobNumber(blobFileNumber(name)), blobFiles(blobFiles) {
 		if (blobNumber != 0) {
-			blobFiles.add(blobNumber, fd);
+			blobFiles.add(blobNumber, descriptor);
 		}
 	}
 
@@ -91,13 +128,12 @@ public:
 		if (blobNumber != 0) {
 			blobFiles.remove(blobNumber, fd);
 		}
-		close(fd);
 	}
 
 	IOStatus Read(uint64_t offset, size_t n, const IOOptions &, rocksdb::Slice *result, char *scratch, IODebugContext *) const override {
 		size_t done = 0;
 		while (done < n) {
-			long got = cachedOnly ? readWithoutWaiting(fd, scratch + done, n - done, offset + done) : pread(fd, scratch + done, n - done, offset + done);
+			long got = cachedOnly ? readInStep(*cachedOnly, fd, scratch + done, n - done, offset + done) : pread(fd, scratch + done, n - done, offset + done);
 			if (got > 0) {
 				done += got;
 			} else if (got == 0) {
@@ -128,6 +164,7 @@ public:
 private:
 	const std::string name;
 	const int fd;
+	const std::shared_ptr<Descriptor> descriptor = std::make_shared<Descriptor>(fd);
 	const uint64_t blobNumber;
 	OpenBlobFiles &blobFiles;
 };
@@ -174,16 +211,18 @@ hyperkv_files *hyperkv_allow_cached_reads(rocksdb_options_t *options) {
 
 void hyperkv_close_files(hyperkv_files *files) { delete files; }
 
-long hyperkv_read_blob_file(hyperkv_files *files, uint64_t number, uint64_t offset, char *buffer, size_t bytes) {
-	return files->system->blobFiles.read(number, offset, buffer, bytes);
+long hyperkv_read_blob_file(hyperkv_files *files, uint64_t number, uint64_t offset, char *buffer, size_t bytes, int wait) {
+	return files->system->blobFiles.read(number, offset, buffer, bytes, wait);
 }
 
-hyperkv_value hyperkv_get_cached(rocksdb_t *db, const rocksdb_readoptions_t *options, const char *key, size_t key_bytes) {
+hyperkv_value hyperkv_get_cached(rocksdb_t *db, const rocksdb_readoptions_t *options, const char *key, size_t key_bytes, int wait) {
 	hyperkv_value value{};
 	char *failure = nullptr;
-	cachedOnly = true;
+	Step step{wait != 0, false};
+	cachedOnly = &step;
 	value.slice = rocksdb_get_pinned(db, options, key, key_bytes, &failure);
-	cachedOnly = false;
+	cachedOnly = nullptr;
+	value.started = step.started;
 	free(failure);
 	if (value.slice != nullptr) {
 		value.data = const_cast<char *>(rocksdb_pinnableslice_value(value.slice, &value.length));
@@ -197,8 +236,8 @@ hyperkv_files *hyperkv_allow_cached_reads(rocksdb_options_t *) { return nullptr;
 
 void hyperkv_close_files(hyperkv_files *) {}
 
-long hyperkv_read_blob_file(hyperkv_files *, uint64_t, uint64_t, char *, size_t) { return HYPERKV_NOT_OPEN; }
+long hyperkv_read_blob_file(hyperkv_files *, uint64_t, uint64_t, char *, size_t, int) { return HYPERKV_NOT_OPEN; }
 
-hyperkv_value hyperkv_get_cached(rocksdb_t *, const rocksdb_readoptions_t *, const char *, size_t) { return {}; }
+hyperkv_value hyperkv_get_cached(rocksdb_t *, const rocksdb_readoptions_t *, const char *, size_t, int) { return {}; }
 
 #endif

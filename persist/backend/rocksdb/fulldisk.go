@@ -82,6 +82,10 @@ func (d *deferredStore) GetCached(t backend.Table, k backend.Key, dst []byte) ([
 	return d.current.Load().GetCached(t, k, dst)
 }
 
+func (d *deferredStore) GetStep(t backend.Table, k backend.Key, dst []byte, wait bool) (record []byte, found, started bool) {
+	return d.current.Load().GetStep(t, k, dst, wait)
+}
+
 func (d *deferredStore) Iterate(t backend.Table, from backend.Key, visit func(backend.Key, []byte) bool) error {
 	for {
 		s := d.current.Load()

@@ -73,7 +73,7 @@ func (s *blobStore) readPastRocksDB(number uint64) (record []byte, found bool) {
 	if !located {
 		return nil, false
 	}
-	record, outcome := readBlob(s.dbOptions.files, at, number, []byte("head"))
+	record, outcome := readBlob(s.dbOptions.files, at, number, []byte("head"), false)
 	return bytes.TrimPrefix(record, []byte("head")), outcome == blobFound
 }
 
@@ -138,7 +138,7 @@ func TestLocatorFollowsMovedBlobs(t *testing.T) {
 	})
 	must(t, compactDB(s.db, 1))
 	testkit.Eventually(t, "the old file is closed", func() bool {
-		_, outcome := readBlob(s.dbOptions.files, before, 3, nil)
+		_, outcome := readBlob(s.dbOptions.files, before, 3, nil, false)
 		return outcome == blobAbsent
 	})
 	s.awaitLocated(0, count, 3, 0)
@@ -224,7 +224,7 @@ func TestDamagedBlobIsNotRead(t *testing.T) {
 	must(t, s.Flush())
 	s.awaitLocated(0, 10, 1, 0)
 	at, _ := s.locator.find(4)
-	if _, outcome := readBlob(s.dbOptions.files, at, 5, nil); outcome != blobAbsent {
+	if _, outcome := readBlob(s.dbOptions.files, at, 5, nil, false); outcome != blobAbsent {
 		t.Error("the blob of another number is read")
 	}
 	names, _ := filepath.Glob(filepath.Join(s.options.Dir, "*.blob"))

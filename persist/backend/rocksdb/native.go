@@ -45,15 +45,22 @@ func (f fileSystem) readsCached() bool { return f.handle != nil }
 func (f fileSystem) close() { C.hyperkv_close_files(f.handle) }
 
 // getCached appends the value of a key to dst, unless that would take a read from the disk, or the opening of a file. The key may
-// lie in the spare capacity of dst.
-func getCached(db database, o readOptions, key, dst []byte) (value []byte, found bool) {
-	pinned := C.hyperkv_get_cached(db.handle, o.handle, address(key), C.size_t(len(key)))
+// lie in the spare capacity of dst. wait and started are those of GetStep.
+func getCached(db database, o readOptions, key, dst []byte, wait bool) (value []byte, found, started bool) {
+	pinned := C.hyperkv_get_cached(db.handle, o.handle, address(key), C.size_t(len(key)), cBool(wait))
 	if pinned.slice == nil {
-		return dst, false
+		return dst, false, pinned.started != 0
 	}
 	value = append(dst, borrow(pinned.data, pinned.length)...)
 	C.rocksdb_pinnableslice_destroy(pinned.slice)
-	return value, true
+	return value, true, false
+}
+
+func cBool(b bool) C.int {
+	if b {
+		return 1
+	}
+	return 0
 }
 
 // logTo sends RocksDB's warnings to a logger, in place of its file LOG. A RocksDB that was built with assertions, as

@@ -27,6 +27,7 @@ typedef struct {
 	rocksdb_pinnableslice_t *slice;
 	char *data;
 	size_t length;
+	int started; // see backend.StepGetter
 } hyperkv_value;
 
 // A hyperkv_files is the file system of one database, and has to outlast it. It is NULL where reads cannot be told not to wait.
@@ -34,11 +35,12 @@ typedef struct hyperkv_files hyperkv_files;
 
 hyperkv_files *hyperkv_allow_cached_reads(rocksdb_options_t *options);
 void hyperkv_close_files(hyperkv_files *files);
-hyperkv_value hyperkv_get_cached(rocksdb_t *db, const rocksdb_readoptions_t *options, const char *key, size_t key_bytes);
+hyperkv_value hyperkv_get_cached(rocksdb_t *db, const rocksdb_readoptions_t *options, const char *key, size_t key_bytes, int wait);
 
-// hyperkv_read_blob_file is pread with RWF_NOWAIT, for a blob file that the database has open.
+// hyperkv_read_blob_file is pread for a blob file that the database has open. Without wait, it only starts a read from the disk.
 #define HYPERKV_NOT_OPEN -2
-long hyperkv_read_blob_file(hyperkv_files *files, uint64_t number, uint64_t offset, char *buffer, size_t bytes);
+#define HYPERKV_STARTED -3
+long hyperkv_read_blob_file(hyperkv_files *files, uint64_t number, uint64_t offset, char *buffer, size_t bytes, int wait);
 // hyperkv_list_blobs returns for each blob its key, the length of its blob index in one byte, and that index. The caller frees them.
 char *hyperkv_list_blobs(rocksdb_t *db, const char *first, const char *last, size_t key_bytes, size_t versions_max, size_t *length);
 

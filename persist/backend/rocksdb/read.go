@@ -18,24 +18,30 @@ func (s *store) Get(t backend.Table, k backend.Key, dst []byte) (record []byte, 
 
 // GetCached implements backend.CachedGetter.
 func (s *store) GetCached(t backend.Table, k backend.Key, dst []byte) (record []byte, found bool) {
-	record = dst
-	_ = s.guard.Do(func() error { // Get says that the store is closed
-		record, found = s.getCached(t, k, dst)
-		return nil
-	})
+	record, found, _ = s.GetStep(t, k, dst, false)
 	return record, found
 }
 
-func (s *store) getCached(t backend.Table, k backend.Key, dst []byte) (record []byte, found bool) {
+// GetStep implements backend.StepGetter.
+func (s *store) GetStep(t backend.Table, k backend.Key, dst []byte, wait bool) (record []byte, found, started bool) {
+	record = dst
+	_ = s.guard.Do(func() error { // Get says that the store is closed
+		record, found, started = s.getStep(t, k, dst, wait)
+		return nil
+	})
+	return record, found, started
+}
+
+func (s *store) getStep(t backend.Table, k backend.Key, dst []byte, wait bool) (record []byte, found, started bool) {
 	if t == backend.Values && k.Segment == 0 && s.dbOptions.files.readsCached() {
 		if at, located := s.locator.find(k.Number); located {
-			if record, outcome := readBlob(s.dbOptions.files, at, k.Number, dst); outcome != blobAbsent {
-				return record, outcome == blobFound
+			if record, outcome := readBlob(s.dbOptions.files, at, k.Number, dst, wait); outcome != blobAbsent {
+				return record, outcome == blobFound, outcome == blobStarted
 			}
 		}
 		s.locator.missed(k.Number)
 	}
-	return getCached(s.db, s.live.cached, appendKey(dst, t, k)[len(dst):], dst)
+	return getCached(s.db, s.live.cached, appendKey(dst, t, k)[len(dst):], dst, wait)
 }
 
 func (s *store) Iterate(t backend.Table, from backend.Key, visit func(backend.Key, []byte) bool) error {
