@@ -16,8 +16,10 @@ import (
 // A cluster is started processes that serve together, and whose CPU time counts together. Its zero value has
 // none yet. Owned by one goroutine.
 type cluster struct {
-	nodes  []*clusterNode
-	target Target
+	// allProcessors leaves the number of processors to the nodes.
+	allProcessors bool
+	nodes         []*clusterNode
+	target        Target
 	// generate puts load on the target.
 	generate func(context.Context, Target, Workload) (Result, error)
 }
@@ -25,9 +27,9 @@ type cluster struct {
 // A clusterNode keeps its ports and its directory from one life to the next.
 type clusterNode struct {
 	process
-	name           string
-	port, peerPort int
-	args           []string
+	name            string
+	port, peerPort  int
+	args, variables []string
 }
 
 const (
@@ -67,6 +69,9 @@ func (c *cluster) prepare(s Server, nodes int) error {
 			server: s, target: Target{Network: "tcp", Address: loopback(n.port)},
 			dir: dir, keep: true, output: &tail{}, patience: clusterTimeout,
 		}
+		if !c.allProcessors {
+			n.variables = []string{oneProcessor}
+		}
 		c.nodes = append(c.nodes, n)
 	}
 	c.target, c.generate = c.nodes[0].target, Run
@@ -82,12 +87,12 @@ func (c *cluster) remove() {
 	}
 }
 
-// oneProcessor is in the environment of every node.
+// oneProcessor is in the environment of every node, but with allProcessors.
 const oneProcessor = "GOMAXPROCS=1"
 
 // start starts a node, or starts it again, and waits until it answers PING.
 func (n *clusterNode) start(ctx context.Context) error {
-	err := n.spawn(n.args, oneProcessor)
+	err := n.spawn(n.args, n.variables...)
 	if err == nil {
 		err = n.greet(ctx, time.Now(), clusterTimeout)
 	}
@@ -169,6 +174,11 @@ func (c *cluster) measure(ctx context.Context, w Workload) (Result, error) {
 	if _, err := c.generate(ctx, c.target, warmup); err != nil {
 		return Result{}, err
 	}
+	return c.measureFromRest(ctx, w)
+}
+
+// measureFromRest is measure without a warm-up.
+func (c *cluster) measureFromRest(ctx context.Context, w Workload) (Result, error) {
 	c.rest(ctx)
 	from := c.snapshot()
 	result, err := c.generate(ctx, c.target, w)

@@ -10,6 +10,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"golang.org/x/sys/unix"
 )
 
 // processResident returns the resident bytes of a process. smaps_rollup is
@@ -110,3 +112,20 @@ func readMachineTimes() machineTimes {
 	}
 	return machineTimes{busy: at(1) + at(2) + at(3), stolen: at(8)}
 }
+
+// processDeviceBytes returns how much a process has read from block devices.
+func processDeviceBytes(pid int) (n int64, err error) {
+	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/io", pid))
+	if err == nil {
+		_, rest, _ := strings.Cut(string(text), "\nread_bytes:")
+		_, err = fmt.Sscan(rest, &n)
+	}
+	return n, err
+}
+
+// dropPages takes a part of a file out of the page cache, but for pages that are dirty or mapped.
+func dropPages(f *os.File, offset, length int64) {
+	_ = unix.Fadvise(int(f.Fd()), offset, length, unix.FADV_DONTNEED) // the bytes from the device tell
+}
+
+func disableReadahead(f *os.File) { _ = unix.Fadvise(int(f.Fd()), 0, 0, unix.FADV_RANDOM) }

@@ -4,6 +4,7 @@ package bench
 
 import (
 	"errors"
+	"os"
 	"time"
 )
 
@@ -24,3 +25,8 @@ func familyResident(int) (int64, error) { return 0, errNoProc }
 type machineTimes struct{ busy, stolen time.Duration }
 
 func readMachineTimes() machineTimes { return machineTimes{} }
+
+func processDeviceBytes(int) (int64, error) { return 0, errNoProc }
+
+func dropPages(*os.File, int64, int64) {}
+func disableReadahead(*os.File)        {}

@@ -77,11 +77,12 @@ func (s *Sweep) method() string {
 }
 
 func (s *Sweep) diskMethod(servers string) string {
-	return fmt.Sprintf("%s on %s.\nEach server had %s keys of about %d random bytes, %d MiB of memory, %d threads, its default log, and its files in the page cache.\n"+
+	return fmt.Sprintf("%s on %s.\nEach server had %s keys of about %d random bytes, %d MiB of memory, %d threads, and its default log.\n"+
+		"Its files were in the page cache, but for the part that a cold load dropped before each turn.\n"+
 		"The servers took turns with the same requests, from %d connections, in pipelines of 16 unless a load says otherwise.\n"+
 		"Reads had %d rounds of about %.3g s. Loading had a turn for each slice of the keys, which includes the flushes and compactions behind it.\n"+
 		"A ratio is the median over the rounds, with its quartiles. The control is a second %s against the first, and shows the noise.\n"+
-		"Memory is what is resident without mapped files.\n",
+		"Memory is what is resident without mapped files. Bytes read are those from the device, for each request.\n",
 		servers, s.Environment.Line(), numfmt.Thousands(float64(s.Keyspace)), diskValueBytes, s.MemoryBytes>>20, sweepShards, s.Connections,
 		s.Rounds, s.TurnSeconds*mainTurnFactor, s.Servers[s.ControlOf].Name)
 }
@@ -132,21 +133,21 @@ func (s *Sweep) tables(title string, commands []SweepLoad) []table {
 	}
 	mainPaths := table{title: "Main paths", header: slices.Concat(header, []string{"requests/s", "the rival's", "p99 ms", "the rival's"})}
 	if s.MemoryBytes > 0 {
-		mainPaths.title, mainPaths.header = "Loads", append(mainPaths.header, "memory MiB", "the rival's")
+		mainPaths.title, mainPaths.header = "Loads", append(mainPaths.header, "memory MiB", "the rival's", "bytes read", "the rival's")
 	}
 	for _, l := range s.Loads {
 		if !l.Main {
 			continue
 		}
-		figures := func(t SweepTurns) (rate, p99, memory string) {
-			return numfmt.Thousands(median(t.Rate)), numfmt.Millis(median(t.P99Micros)), fmt.Sprint(t.AnonymousBytes >> 20)
+		figures := func(t SweepTurns) (rate, p99, memory, read string) {
+			return numfmt.Thousands(median(t.Rate)), numfmt.Millis(median(t.P99Micros)), fmt.Sprint(t.AnonymousBytes >> 20), numfmt.Thousands(median(t.DeviceBytes))
 		}
-		rate, p99, memory := figures(l.Turns[0])
-		rivalRate, rivalP99, rivalMemory := "–", "–", "–"
+		rate, p99, memory, read := figures(l.Turns[0])
+		rivalRate, rivalP99, rivalMemory, rivalRead := "–", "–", "–", "–"
 		if c := cmp.Or(s.againstBest(l, false), s.againstBest(l, true)); c.median > 0 {
-			rivalRate, rivalP99, rivalMemory = figures(l.Turns[c.rival])
+			rivalRate, rivalP99, rivalMemory, rivalRead = figures(l.Turns[c.rival])
 		}
-		mainPaths.add(append(row(l), rate, rivalRate, p99, rivalP99, memory, rivalMemory)[:len(mainPaths.header)]...)
+		mainPaths.add(append(row(l), rate, rivalRate, p99, rivalP99, memory, rivalMemory, read, rivalRead)[:len(mainPaths.header)]...)
 	}
 	others := table{title: title, header: header}
 	for _, l := range commands {

@@ -69,6 +69,8 @@ type SweepTurns struct {
 	P999Micros []float64 `json:"p999_us,omitempty"`
 	// AnonymousBytes is the resident memory without mapped files after the last turn. Only RunDiskSweep measures it.
 	AnonymousBytes int64 `json:"anonymous_bytes,omitempty"`
+	// DeviceBytes is what the server has read from the disk, for each request. Only RunDiskSweep measures it.
+	DeviceBytes []float64 `json:"device_bytes_per_request,omitempty"`
 }
 
 const (
@@ -167,18 +169,14 @@ func (s *sweeper) use(ctx context.Context, settings loads.Server) error {
 	}
 	s.stop()
 	for i, server := range s.servers {
-		server.logPolicy, server.replicated = settings.Fsync, settings.Replica
-		if server.Brand == HyperKV {
-			server.Args = append([]string{"--worker-threads", strconv.Itoa(cmp.Or(settings.Shards, sweepShards))}, server.Args...)
-		}
-		p, err := start(ctx, server)
-		if err != nil {
+		r := &loadRunner{plan: s.plan}
+		s.running = append(s.running, r)
+		if err := r.start(ctx, server, settings); err != nil {
 			return err
 		}
-		p.target.Protocol = 2 // HELLO has the server accept each connection before the turn begins
-		s.running, s.sweep.Servers[i].Version = append(s.running, &loadRunner{process: p, plan: s.plan}), p.version
+		s.sweep.Servers[i].Version = r.process.version
 		if server.Brand == HyperKV {
-			info, err := s.running[i].ask(ctx, "INFO", "server")
+			info, err := r.ask(ctx, "INFO", "server")
 			if err != nil {
 				return err
 			}
@@ -204,8 +202,7 @@ func commitOf(info string) string {
 
 func (s *sweeper) stop() {
 	for _, r := range s.running {
-		r.conns.close()
-		r.process.kill()
+		r.stop()
 	}
 	s.running = nil
 }

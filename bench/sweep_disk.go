@@ -17,7 +17,7 @@ import (
 	"time"
 )
 
-// A disk sweep is a Sweep of servers that have ten times as much data as memory, and their files in the page cache. Each dataset
+// A disk sweep is a Sweep of servers that have ten times as much data as memory. Each dataset
 // is loaded into new servers, a slice of the keys in each turn, and then read. All its loads count as main paths.
 
 // A diskDataset is keys of about diskValueBytes each.
@@ -25,6 +25,10 @@ type diskDataset struct {
 	name, write string
 	valueBytes  int // of each __rand_data__
 	reads       []string
+	// connections and pipeline are those of the loading; 0 connections are the plan's.
+	connections, pipeline int
+	// coldPercents are the parts of the files that are out of the page cache in further loads.
+	coldPercents []int
 }
 
 const (
@@ -38,13 +42,15 @@ const (
 var diskBackends = []string{"rocksdb", "lmdb"}
 
 func diskDatasets() []diskDataset {
+	const set = "SET __key__ __rand_data__"
 	hash := "HSET __key__"
 	for field := range 16 {
 		hash += fmt.Sprintf(" f%x __rand_data__", field)
 	}
 	return []diskDataset{
-		{"strings", "SET __key__ __rand_data__", diskValueBytes, []string{"GET __key__"}},
-		{"hashes of 16", hash, diskValueBytes/16 - 2, []string{"HGET __key__ f7", "HGETALL __key__"}},
+		{"strings", set, diskValueBytes, []string{"GET __key__"}, 0, 16, []int{10, 50, 100}},
+		{"one client with pipelines of 200", set, diskValueBytes, nil, 1, 200, nil},
+		{"hashes of 16", hash, diskValueBytes/16 - 2, []string{"HGET __key__ f7", "HGETALL __key__"}, 0, 16, nil},
 	}
 }
 
@@ -53,6 +59,7 @@ type diskRead struct {
 	name, command string
 	pattern       Pattern
 	pipeline      int
+	coldPercent   int
 }
 
 // loadName is the name of a load of the dataset on a backend.
@@ -62,10 +69,15 @@ func (d diskDataset) loadName(backend, what string) string {
 
 func (d diskDataset) allReads(backend string) (all []diskRead) {
 	for _, command := range d.reads {
-		for _, pattern := range []Pattern{Uniform, Zipf} {
-			name := strings.Fields(command)[0]
-			all = append(all, diskRead{d.loadName(backend, name+" one by one, "+string(pattern)), command, pattern, 1},
-				diskRead{d.loadName(backend, name+", "+string(pattern)), command, pattern, 16})
+		name := strings.Fields(command)[0]
+		add := func(how string, pattern Pattern, coldPercent int) {
+			all = append(all, diskRead{d.loadName(backend, name+" one by one, "+how), command, pattern, 1, coldPercent},
+				diskRead{d.loadName(backend, name+", "+how), command, pattern, 16, coldPercent})
+		}
+		add(string(Uniform), Uniform, 0)
+		add(string(Zipf), Zipf, 0)
+		for _, percent := range d.coldPercents {
+			add(fmt.Sprint(percent, " % cold"), Uniform, percent)
 		}
 	}
 	return all
@@ -173,12 +185,15 @@ func (s *diskSweeper) takeTurns(name string, requests int64, rounds int, turn fu
 	l := SweepLoad{Name: name, Main: true, Requests: requests, Turns: make([]SweepTurns, len(s.fleet))}
 	for round := range rounds {
 		for _, p := range s.fleet.turns(round) {
+			before, _ := processDeviceBytes(p.pid) // a kernel that does not count them shows 0
 			result, err := turn(p, round)
 			if err != nil {
 				return err
 			}
 			server := slices.Index(s.fleet, p)
 			l.record(server, result)
+			after, _ := processDeviceBytes(p.pid)
+			l.Turns[server].DeviceBytes = append(l.Turns[server].DeviceBytes, fourDigits(float64(after-before)/float64(requests)))
 			if l.Turns[server].AnonymousBytes, err = processAnonymous(p.pid); err != nil {
 				return err
 			}
@@ -209,7 +224,7 @@ func (s *diskSweeper) load(ctx context.Context, name string, d diskDataset) erro
 	return s.takeTurns(name, int64(keys), int(s.plan.Keys/keys), func(p *process, round int) (Result, error) {
 		prefix := fmt.Sprintf("key:%0*d", keyBytes-len("key:")-digits, round)
 		before := takeSnapshot(p.pid)
-		result, err := measure(ctx, p, Workload{Name: name, Ops: []Op{op}, Connections: s.plan.Connections, Pipeline: 16, Requests: int64(keys),
+		result, err := measure(ctx, p, Workload{Name: name, Ops: []Op{op}, Connections: cmp.Or(d.connections, s.plan.Connections), Pipeline: d.pipeline, Requests: int64(keys),
 			Keys: Keys{Pattern: Sequential, Count: keys, Prefix: prefix, Size: keyBytes}, DataMin: d.valueBytes, DataMax: d.valueBytes, Seed: uint64(round) + 1})
 		if err == nil {
 			err = p.awaitIdle(ctx)
@@ -226,7 +241,7 @@ func (s *diskSweeper) read(ctx context.Context, r diskRead) error {
 	}
 	keys, _ := s.sliceKeys()
 	turn := func(p *process, requests int64, seed uint64) (Result, error) {
-		cacheFiles(p.dir)
+		cacheFiles(p.dir, r.coldPercent)
 		return measure(ctx, p, Workload{Name: r.name, Ops: []Op{op}, Connections: s.plan.Connections, Pipeline: r.pipeline, Requests: requests,
 			Keys: Keys{Pattern: r.pattern, Count: s.plan.Keys / keys * keys, Size: keyBytes}, Seed: seed})
 	}
@@ -260,18 +275,33 @@ func (p *process) awaitIdle(ctx context.Context) error {
 	return fmt.Errorf("%s is still busy %v after its last request", p.server.Name, controlTimeout)
 }
 
-// cacheFiles reads a server's tables, which a machine may drop from the page cache while other servers have their turns.
-func cacheFiles(dir string) {
-	buffer := make([]byte, 1<<20)
+// stripeBytes is the unit in which files are cached or dropped. The kernel drops only whole folios, of up to this size.
+const stripeBytes = 2 << 20
+
+// cacheFiles drops a part of a server's tables from the page cache, in even stripes. It reads the rest, which a machine may drop
+// while other servers have their turns.
+func cacheFiles(dir string, coldPercent int) {
+	buffer := make([]byte, stripeBytes)
+	var allBytes, coldBytes int64
 	_ = filepath.WalkDir(dir, func(path string, _ fs.DirEntry, _ error) error { // the server may delete any file meanwhile
 		if !slices.Contains([]string{".sst", ".blob", ".mdb"}, filepath.Ext(path)) {
 			return nil
 		}
-		if f, err := os.Open(path); err == nil {
-			for err == nil {
-				_, err = io.ReadFull(f, buffer)
+		f, err := os.Open(path)
+		if err != nil {
+			return nil
+		}
+		defer f.Close()
+		size, _ := f.Seek(0, io.SeekEnd)
+		disableReadahead(f)
+		for at := int64(0); at < size; at += stripeBytes {
+			length := min(stripeBytes, size-at)
+			if allBytes += length; 100*coldBytes < int64(coldPercent)*allBytes {
+				coldBytes += length
+				dropPages(f, at, stripeBytes)
+			} else {
+				_, _ = f.ReadAt(buffer, at)
 			}
-			_ = f.Close()
 		}
 		return nil
 	})

@@ -180,7 +180,7 @@ func TestEachLoadDoesItsWork(t *testing.T) {
 		}
 		r := &loadRunner{process: p, plan: plan}
 		defer r.conns.close()
-		for _, l := range slices.DeleteFunc(loads.All(), func(l loads.Load) bool { return l.Server.Replica }) {
+		for _, l := range slices.DeleteFunc(loads.All(), func(l loads.Load) bool { return l.Server.Replica || l.Server.Cluster }) {
 			err := r.begin(t.Context(), l)
 			changes, misses, requests := count("persistence", "rdb_changes_since_last_save"), count("stats", "keyspace_misses"), r.bounded(0)
 			if l.Kind == loads.UsesKeys {
@@ -200,5 +200,22 @@ func TestEachLoadDoesItsWork(t *testing.T) {
 				t.Errorf("%s on %s: %d requests have made %d changes, and missed %d keys", l.Name, server.Name, requests, changes, misses)
 			}
 		}
+	}
+}
+
+func TestSweepOfPartLoadReconnectsAndClusters(t *testing.T) {
+	plan := tinySweep(t)
+	plan.Peers = plan.Peers[:1]
+	s, err := RunSweep(t.Context(), plan, "GET at 1000 a|new connection|SET in a cluster")
+	if err != nil || len(s.Loads) != 3 {
+		t.Fatal(s, err)
+	}
+	for _, l := range s.Loads {
+		if s.againstPeer(l).median <= 0 {
+			t.Errorf("%s has no ratio: %+v", l.Name, l.Turns)
+		}
+	}
+	if rate := slices.Max(s.Loads[0].Turns[0].Rate); rate > 2000 {
+		t.Errorf("%g requests a second were sent, and 1000 were due", rate)
 	}
 }

@@ -5,13 +5,15 @@ import (
 	"context"
 	"reflect"
 	"slices"
+	"strconv"
 
 	"hyperkv/bench/internal/loads"
 )
 
 // A loadRunner puts the loads of a sweep on one server, and builds their datasets as seldom as it can. Owned by one goroutine.
 type loadRunner struct {
-	process *process
+	process *process // of a cluster, the first node
+	cluster *cluster // nil for a single server
 	plan    Plan
 
 	load  loads.Load
@@ -29,6 +31,44 @@ const (
 	// firstTurnSeed lies above the seeds of the warm-up. A turn that repeated earlier requests might change nothing.
 	firstTurnSeed = 1000
 )
+
+// start starts the server. stop is due after an error too.
+func (r *loadRunner) start(ctx context.Context, server Server, settings loads.Server) (err error) {
+	if settings.Cluster {
+		if r.cluster = (&cluster{allProcessors: true}); server.Brand == HyperKV {
+			err = r.cluster.startHyperKV(ctx, server)
+		} else {
+			err = r.cluster.startRedis(ctx, server, settings.Fsync, clusterNodes-1)
+		}
+		if err == nil {
+			r.process = &r.cluster.nodes[0].process
+		}
+		return err
+	}
+	server.logPolicy, server.replicated = settings.Fsync, settings.Replica
+	if server.Brand == HyperKV {
+		server.Args = append([]string{"--worker-threads", strconv.Itoa(cmp.Or(settings.Shards, sweepShards))}, server.Args...)
+	}
+	if r.process, err = start(ctx, server); err == nil {
+		r.process.target.Protocol = 2 // HELLO has the server accept each connection before the turn begins
+	}
+	return err
+}
+
+func (r *loadRunner) stop() {
+	r.conns.close()
+	if r.process.kill(); r.cluster != nil {
+		r.cluster.remove()
+	}
+}
+
+func (r *loadRunner) measure(ctx context.Context, w Workload) (Result, error) {
+	if r.cluster == nil {
+		return measure(ctx, r.process, w)
+	}
+	w.Connections = max(w.Connections, clusterNodes)
+	return r.cluster.measureFromRest(ctx, w)
+}
 
 // begin makes a load the one that turn runs.
 func (r *loadRunner) begin(ctx context.Context, l loads.Load) error {
@@ -86,7 +126,10 @@ func (r *loadRunner) build(ctx context.Context) error {
 			}
 			w := r.workload(Sequential, step.keys, step.items, op)
 			w.Connections, w.Pipeline, w.Requests = 1, 1+buildBytes/(len(command)+w.DataMax), int64(w.Keys.Count)
-			if _, err := measure(ctx, r.process, w); err != nil {
+			if r.cluster != nil { // the leaders take their keys at different speeds
+				w.Requests *= clusterNodes
+			}
+			if _, err := r.measure(ctx, w); err != nil {
 				return err
 			}
 		}
@@ -96,8 +139,8 @@ func (r *loadRunner) build(ctx context.Context) error {
 }
 
 func (r *loadRunner) workload(pattern Pattern, keys, items int, ops ...Op) Workload {
-	bytes := cmp.Or(r.load.Dataset.ValueBytes, valueBytes)
-	return Workload{Name: r.load.Name, Ops: ops, InOrder: len(ops) > 1, DataMin: bytes, DataMax: bytes,
+	bytes, spread := cmp.Or(r.load.Dataset.ValueBytes, valueBytes), r.load.Dataset.SpreadBytes
+	return Workload{Name: r.load.Name, Ops: ops, InOrder: len(ops) > 1, DataMin: bytes - spread, DataMax: bytes + spread,
 		Keys: Keys{Pattern: pattern, Count: uint64(keys) * uint64(items)}, ItemsPerKey: items}
 }
 
@@ -162,8 +205,11 @@ func (r *loadRunner) turn(ctx context.Context, requests int64, seed uint64) (Res
 	}
 	w, commands := r.workload(pattern, keys, items, r.ops...), len(r.ops)
 	w.Connections, w.Pipeline, w.Requests, w.Seed = l.Connections, l.Pipeline*commands, requests*int64(commands), seed
-	w.conns, w.waitsForReplica = &r.conns, l.Server.Replica
-	result, err := measure(ctx, r.process, w)
+	w.conns, w.waitsForReplica, w.Rate = &r.conns, l.Server.Replica, l.Rate
+	if l.Reconnects {
+		return measureReconnects(ctx, r.process, w)
+	}
+	result, err := r.measure(ctx, w)
 	result.Requests, result.Rate, result.ServerMicros = result.Requests/int64(commands), result.Rate/float64(commands), result.ServerMicros*float64(commands)
 	return result, err
 }

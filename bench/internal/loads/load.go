@@ -20,7 +20,11 @@ type Load struct {
 	Pipeline int
 	// Connections is 0 for the number that the sweep is given.
 	Connections int
-	Server      Server
+	// Rate is how many requests are due in a second; 0 for as many as the server takes.
+	Rate float64
+	// Reconnects gives each request a connection of its own.
+	Reconnects bool
+	Server     Server
 	// Main says that it is one of the main paths, which do not count towards the mean of all commands.
 	Main bool
 }
@@ -30,6 +34,8 @@ type Server struct {
 	Shards  int
 	Fsync   string // turns the AOF on
 	Replica bool
+	// Cluster is three copies of each key: three nodes with default settings, or three primaries with two replicas each.
+	Cluster bool
 }
 
 // A Kind says what a Load does to its Dataset, and so how often that has to be built.
@@ -53,6 +59,8 @@ type Dataset struct {
 	Name        string
 	Keys, Items int
 	ValueBytes  int // of __data__; 0 is 32
+	// SpreadBytes is by how much a value may be shorter or longer.
+	SpreadBytes int
 	// The commands that build it, in this order.
 	PerItem, PerKey, Once []string
 }
