@@ -87,6 +87,7 @@ go-test = GO="$(GO)" .ci/go-test -tags "$(strip $(LMDB_TAG) $(1))"
 # Tests wait much, so one package more runs than there are cores.
 test:
 	@HYPERKV_TEST_TIER=quick $(call go-test) -short -p $$(($$(getconf _NPROCESSORS_ONLN) + 1)) $(QUICK)
+	@HYPERKV_TEST_TIER=quick $(call go-test,poll_opt) -short ./netio
 	@$(if $(LMDB),,echo "NOT TESTED: persist/backend/lmdb, internal/liblmdb, and the cases of internal/systemtest/storage that need lmdb")
 
 # Whole clusters in one process, under the race detector. They mostly wait for elections, so more run at once than there are cores.
@@ -119,12 +120,14 @@ test-all:
 
 test-plain:
 	$(call go-test) $(PLAIN)
+	$(call go-test,poll_opt) ./netio
 
 test-others: test-race test-invariants test-backends test-storage test-limits test-arm64 test-fuzz
 
 # Left to itself, each process with the race detector sleeps for a second before it ends.
 test-race:
 	GORACE="atexit_sleep_ms=20 $$GORACE" $(call go-test) -short $(RACE)
+	$(call go-test,poll_opt) -short -race -gcflags=github.com/panjf2000/gnet/...=-d=checkptr=0 ./netio
 
 test-invariants:
 	$(call go-test,invariants) $(INVARIANTS)

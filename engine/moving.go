@@ -26,7 +26,7 @@ func (s *Session) Leave(to *Loop) bool {
 func (l *Loop) Arrive(s *Session, fd int) {
 	l.enter()
 	s.loop = l
-	s.info.fd.Store(int64(fd))
+	s.SetFD(fd)
 	l.sessions[s] = struct{}{}
 	l.ticks.add(s)
 	due := s.arriving
@@ -36,6 +36,9 @@ func (l *Loop) Arrive(s *Session, fd int) {
 	}
 	l.leave()
 }
+
+// SetFD notes that the connection has another descriptor.
+func (s *Session) SetFD(fd int) { s.info.fd.Store(int64(fd)) }
 
 // post has run called on the session's loop. Any goroutine may call it.
 func (s *Session) post(run func()) {

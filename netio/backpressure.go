@@ -9,7 +9,7 @@ package netio
 // PauseReading stops reading from the socket until ResumeReading or Close. Bytes that have already been received may
 // still be fed.
 func (c *Conn) PauseReading() {
-	if c.readingPaused || c.state != connOpen || c.gc == nil {
+	if c.readingPaused || c.state != connOpen || c.attachment() == nil {
 		return
 	}
 	if c.membership.joined {
@@ -26,11 +26,11 @@ func (c *Conn) PauseReading() {
 
 // ResumeReading undoes PauseReading.
 func (c *Conn) ResumeReading() {
-	if !c.readingPaused || c.state != connOpen || c.gc == nil {
+	if !c.readingPaused || c.state != connOpen || c.attachment() == nil {
 		return
 	}
 	c.readingPaused = false
-	if err := c.loop.poller.AddRead(attachmentOf(c.gc), false); err != nil {
+	if err := c.loop.poller.AddRead(c.attachment(), false); err != nil {
 		c.fail(err)
 	}
 }

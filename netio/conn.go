@@ -65,10 +65,11 @@ var connFollowers = [...][]connState{
 // looked after by the loop's slow list (slow.go), which polls while it is not empty.
 type Conn struct {
 	loop    *loop
-	home    *loop     // on which it was placed when it was new; immutable
-	gc      gnet.Conn // nil while it is arriving or gone, and after takeOver
-	session Session   // nil until Loop.Open accepted it, and after Session.Closed
-	records *records  // nil without TLS
+	home    *loop         // on which it was placed when it was new; immutable
+	gc      gnet.Conn     // nil while it is arriving, direct or gone, and after takeOver
+	direct  *directSocket // see direct.go
+	session Session       // nil until Loop.Open accepted it, and after Session.Closed
+	records *records      // nil without TLS
 
 	fd            int
 	slot          int // index in loop.conns
@@ -202,6 +203,7 @@ func (c *Conn) queue(p []byte) {
 		}
 	}
 	if len(p) > 0 {
+		c.enroll()
 		c.staged.add(p)
 		c.loop.watch(c)
 	}
@@ -302,7 +304,8 @@ func (c *Conn) CloseNow() {
 // closeSocket closes the descriptor, whoever has it.
 func (c *Conn) closeSocket() {
 	if c.gc == nil {
-		_ = unix.Close(c.fd)
+		c.unwatchDirect()
+		closeSocket(c.fd)
 		return
 	}
 	_ = c.loop.el.Close(c.gc) // calls OnClose
@@ -358,7 +361,7 @@ func (c *Conn) Unix() bool { return c.unix }
 
 // SetKeepAlive sets TCP keepalive for this connection; 0 turns it off.
 func (c *Conn) SetKeepAlive(seconds int) {
-	if c.unix || c.gc == nil {
+	if c.unix || c.attachment() == nil {
 		return
 	}
 	if err := setKeepAlive(c.fd, seconds); err != nil {

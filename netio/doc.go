@@ -35,7 +35,8 @@
 // connection leave by a duplicate of the socket (halfclose.go).
 //
 // gnet's build tag poll_opt, by which it finds a connection through a pointer instead of a map, may be used:
-// loop.closed keeps that pointer valid. The tag wins a few percent, and needs -gcflags=all=-d=checkptr=0 with -race.
+// loop.closed keeps that pointer valid. The tag wins a few percent, and spares short connections the way into gnet
+// (direct.go). It needs -gcflags=all=-d=checkptr=0 with -race.
 //
 // # Batching replies and input
 //

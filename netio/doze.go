@@ -33,8 +33,7 @@ type dozer struct {
 	events   dozeEvents
 	poll     func(poller uintptr) bool // of events
 	conns    map[uintptr]*Conn         // by eventKey; nil until the loop first dozes
-	buffer   []byte
-	ownReads uint64 // so far, without gnet
+	ownReads uint64                    // so far, without gnet
 
 	roused, asleep atomic.Bool
 	// vigils are reasons not to doze: gnet is about to give the loop tasks of its own.
@@ -132,7 +131,7 @@ func (r *dozeRun) Run(context.Context) error {
 	return nil
 }
 
-// learn lets a dozing loop find a connection by its events. gnet has just read from the connection.
+// learn lets a dozing loop find a connection by its events.
 func (d *dozer) learn(c *Conn) {
 	if c.eventKey == 0 && d.conns != nil {
 		c.eventKey = eventKey(c)

@@ -27,7 +27,7 @@ func (e *dozeEvents) poll(poller uintptr) bool {
 // eventKey is what gnet has given the kernel for a connection.
 func eventKey(c *Conn) uintptr {
 	if pollsByPointer {
-		return uintptr(unsafe.Pointer(attachmentOf(c.gc)))
+		return uintptr(unsafe.Pointer(c.attachment()))
 	}
 	return uintptr(c.fd)
 }
@@ -36,19 +36,25 @@ func eventKey(c *Conn) uintptr {
 func (l *loop) readDozing() bool {
 	d := &l.dozer
 	for _, event := range d.events.list[:d.events.count] {
-		c := d.conns[uintptr(uint64(uint32(event.Pad))<<32|uint64(uint32(event.Fd)))]
+		key := uintptr(uint64(uint32(event.Pad))<<32 | uint64(uint32(event.Fd)))
+		c := d.conns[key]
+		if c == nil && l.admitAccepted() {
+			c = d.conns[key]
+		}
+		if c != nil && c.direct != nil {
+			d.ownReads++
+			l.serveDirect(c)
+			continue
+		}
 		if event.Events != unix.EPOLLIN || c == nil || c.state != connOpen || c.gc == nil || c.readingPaused {
 			return false
 		}
-		if d.buffer == nil {
-			d.buffer = make([]byte, l.server.readBytes)
-		}
-		n, _, errno := syscall.RawSyscall(unix.SYS_READ, uintptr(c.fd), uintptr(unsafe.Pointer(&d.buffer[0])), uintptr(len(d.buffer)))
-		if errno != 0 || n == 0 {
+		data, _ := l.readSocket(c)
+		if len(data) == 0 {
 			return false
 		}
 		d.ownReads++
-		l.receive(c, d.buffer[:n])
+		l.receive(c, data)
 	}
 	return d.events.count > 0
 }

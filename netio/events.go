@@ -14,8 +14,14 @@ type events struct {
 }
 
 func (*events) OnOpen(gc gnet.Conn) ([]byte, gnet.Action) {
-	if t, ok := gc.Context().(*transit); ok {
+	t, ok := gc.Context().(*transit)
+	if !ok {
+		return nil, gnet.None
+	}
+	if t.arrived = true; !t.wasDirect {
 		t.c.loop.arrive(gc, t)
+	} else if !t.c.changeOver(gc) {
+		return nil, gnet.Close
 	}
 	return nil, gnet.None
 }
@@ -39,7 +45,7 @@ func (*events) OnTraffic(gc gnet.Conn) gnet.Action {
 	return gnet.None
 }
 
-// receive takes what was read from an open connection that gnet watches.
+// receive takes what was read from an open connection that gnet's poller watches.
 func (l *loop) receive(c *Conn, data []byte) {
 	if l.noteActivity(c) && l.give.Load() > 0 && l.move(c, data) {
 		return

@@ -100,3 +100,27 @@ func (s *Server) DozingReads() uint64 {
 	_ = s.Execute(0, func() { count <- s.loops[0].dozer.ownReads })
 	return <-count
 }
+
+// DirectReads is after how many reads a direct connection goes to gnet.
+const DirectReads = directReads
+
+// DirectConns is how many connections of the first loop are direct.
+func (s *Server) DirectConns() int {
+	count := make(chan int)
+	_ = s.Execute(0, func() {
+		n := 0
+		for _, c := range s.loops[0].conns {
+			if c.direct != nil {
+				n++
+			}
+		}
+		count <- n
+	})
+	return <-count
+}
+
+// Enroll begins to give a direct connection to gnet.
+func (c *Conn) Enroll() { c.enroll() }
+
+// AwaitEnrolled waits for the duplicates that are on their way.
+func (s *Server) AwaitEnrolled() { s.enrolling.Wait() }

@@ -135,7 +135,7 @@ func (s *Server) idlest() *loop {
 // move gives a connection, which has sent data, to another loop, and says whether it did.
 func (l *loop) move(c *Conn, data []byte) bool {
 	s := l.server
-	if c.membership.tag != 0 || c.readingPaused {
+	if c.membership.tag != 0 || c.readingPaused || c.direct != nil {
 		return false
 	}
 	if c.readsOnUnusedLoop < gatherReads && len(data) < gatherAtOnceBytes && l.index >= int(s.used.Load()) {

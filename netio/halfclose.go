@@ -57,7 +57,7 @@ func (c *Conn) takeOver() bool {
 
 // takeBackOutput moves what gnet has not sent to the front of what is staged.
 func (c *Conn) takeBackOutput() {
-	if c.gc.OutboundBuffered() == 0 {
+	if c.gc == nil || c.gc.OutboundBuffered() == 0 {
 		return
 	}
 	buffer := outboundBuffer(c.gc)

@@ -25,12 +25,14 @@ type loop struct {
 	readCommitter ReadCommitter
 
 	// conns are the open connections. Invariant: conns[i].slot == i.
-	conns []*Conn
+	conns    []*Conn
+	accepted acceptedConns
 
 	outbox      outbox
 	ring        ring
 	dozer       dozer
 	cooperative bool   // immutable
+	input       []byte // of readSocket
 	sealed      []byte // records that are about to leave
 	text        []byte // what records have said; made for the first connection that has some
 	gathering
@@ -54,7 +56,7 @@ type loop struct {
 	// poll_opt, finds a connection by a pointer that the kernel keeps for it; an
 	// event that was fetched before the connection was closed may still arrive in
 	// the same round, and must not find freed memory. A tick ends the round.
-	closed []gnet.Conn
+	closed []any
 
 	count       atomic.Int32  // connections given to this loop; counted up by acceptors
 	homeOf      atomic.Int32  // connections that were placed here when they were new, wherever they are now
@@ -248,6 +250,7 @@ func (l *loop) unlink(c *Conn) {
 
 // closeAll ends every connection: gracefully, or dropping what is unsent.
 func (l *loop) closeAll(now bool) {
+	l.admitAccepted()
 	l.runCollected()
 	for _, c := range l.conns {
 		if now {

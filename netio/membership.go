@@ -34,7 +34,7 @@ const (
 func (l *loop) noteRead(c *Conn, bytes int) {
 	r, m := &l.ring, &c.membership
 	// Of a unix socket many kernels do not tell an end that comes together with data.
-	if bytes >= bulkBytes || c.unix || c.relay != nil {
+	if bytes >= bulkBytes || c.unix || c.relay != nil || c.direct != nil {
 		m.reads = 0
 		return
 	}

@@ -52,7 +52,9 @@ type Server struct {
 	relaying      sync.RWMutex   // held for reading by Connect, and for writing to close stopAccepting
 	stopAccepting chan struct{}
 	stopOnce      sync.Once
-	openings      chan *transit // accepted, and not yet known to have arrived
+	openings      chan *transit  // accepted, and not yet known to have arrived
+	unadmitted    chan struct{}  // the same for direct connections
+	enrolling     sync.WaitGroup // direct connections on their way to gnet
 	handshakes    handshakes
 	collected     chan struct{} // closed when collect returned
 	stopTicks     chan struct{}
@@ -81,6 +83,7 @@ func Serve(ctx context.Context, backend Backend, o Options) (*Server, error) {
 		readBytes:     o.ReadBufferBytes,
 		stopAccepting: make(chan struct{}),
 		openings:      make(chan *transit, openingMax),
+		unadmitted:    make(chan struct{}, openingMax),
 		collected:     make(chan struct{}),
 		stopTicks:     make(chan struct{}),
 		done:          make(chan struct{}),
@@ -134,8 +137,12 @@ func Serve(ctx context.Context, backend Backend, o Options) (*Server, error) {
 	go s.tick()
 	go s.collect()
 	s.accepting.Add(len(lns))
-	for _, ln := range lns {
-		go (&acceptor{server: s, ln: ln, spare: -1}).run()
+	for i := range lns {
+		if run := s.directAcceptor(&lns[i]); run != nil {
+			go run()
+		} else {
+			go (&acceptor{server: s, ln: lns[i], spare: -1}).run()
+		}
 	}
 	return s, nil
 }
@@ -344,6 +351,7 @@ func (s *Server) shutdown(ctx context.Context) error {
 		}
 		time.Sleep(time.Millisecond)
 	}
+	s.enrolling.Wait()
 	close(s.stopTicks)
 	s.ticking.Wait()
 	for _, l := range s.loops {

@@ -32,6 +32,15 @@ func send(fd int, p []byte) (int, syscall.Errno) {
 	return int(n), 0
 }
 
+// receive reads from a non-blocking socket, without telling the scheduler.
+func receive(fd int, p []byte) (int, syscall.Errno) {
+	n, _, errno := syscall.RawSyscall6(unix.SYS_RECVFROM, uintptr(fd), uintptr(unsafe.Pointer(&p[0])), uintptr(len(p)), 0, 0, 0)
+	return max(int(n), 0), errno
+}
+
+// closeSocket does not tell the scheduler either, since no socket here lingers.
+func closeSocket(fd int) { _, _, _ = syscall.RawSyscall(unix.SYS_CLOSE, uintptr(fd), 0, 0) }
+
 // setKeepAlive sets what Redis sets: the first probe after seconds, three more a
 // third of that apart, then the connection is dead. 0 turns keepalive off.
 func setKeepAlive(fd, seconds int) error {

@@ -26,6 +26,18 @@ func send(fd int, p []byte) (int, syscall.Errno) {
 	return n, 0
 }
 
+// receive reads from a non-blocking socket.
+func receive(fd int, p []byte) (int, syscall.Errno) {
+	n, err := unix.Read(fd, p)
+	errno, _ := err.(syscall.Errno)
+	return max(n, 0), errno
+}
+
+func closeSocket(fd int) { _ = unix.Close(fd) }
+
+// directAcceptor is nil, because only Linux has direct connections.
+func (*Server) directAcceptor(*listener) (run func()) { return nil }
+
 // setKeepAlive turns keepalive on or off; the intervals are the system's.
 func setKeepAlive(fd, seconds int) error {
 	on := 0

@@ -12,11 +12,12 @@ import (
 // let go of. gnet takes its socket over on a goroutine of its own, and tells the loop first
 // and then whoever waits for the result.
 type transit struct {
-	c       *Conn
-	to      *loop
-	unread  []byte // what a client has sent and its session, which moves, has not seen
-	arrived bool   // written by the loop before there is a result, read after that
-	result  <-chan gnet.RegisteredResult
+	c         *Conn
+	to        *loop
+	unread    []byte // what a client has sent and its session, which moves, has not seen
+	arrived   bool   // written by the loop before there is a result, read after that
+	wasDirect bool   // the connection is open on its loop already: see direct.go
+	result    <-chan gnet.RegisteredResult
 }
 
 // begin sends the connection on its way. After an error it does not go, and nc is the caller's.
@@ -39,16 +40,21 @@ func (t *transit) wait() error {
 	return r.Err
 }
 
-// arrive takes up a connection that has come here.
-func (l *loop) arrive(gc gnet.Conn, t *transit) {
-	c := t.c
-	t.arrived = true
+// attach makes gc the connection's socket.
+func (c *Conn) attach(gc gnet.Conn) {
 	gc.SetContext(c)
-	// A program that embeds HyperKV may have gnet v2.10 or later, which would keep t, and its unread input, in a second context.
+	// A program that embeds HyperKV may have gnet v2.10 or later, which would keep the transit, and its unread input, in a second context.
 	if newer, ok := gc.(interface{ SetSafeContext(any) }); ok {
 		newer.SetSafeContext(c)
 	}
-	c.gc, c.fd, c.activeWindow = gc, gc.Fd(), l.window
+	c.gc, c.fd = gc, gc.Fd()
+}
+
+// arrive takes up a connection that has come here.
+func (l *loop) arrive(gc gnet.Conn, t *transit) {
+	c := t.c
+	c.attach(gc)
+	c.activeWindow = l.window
 	c.become(connOpen)
 	l.link(c)
 	l.busy = true

@@ -28,6 +28,10 @@ func TestLoopWaitsWithoutYielding(t *testing.T) {
 		})
 	}
 	c := dial(t, s)
+	for range netio.DirectReads {
+		ask(t, c, "x", "x")
+	}
+	testkit.Eventually(t, "gnet has the connection", func() bool { return s.DirectConns() == 0 })
 	for range 10 {
 		ask(t, c, "x", "x")
 		sleepsIn("waitAfterRead", "a read")

@@ -53,10 +53,14 @@ func (l *eventLoop) Open(c *netio.Conn) (netio.Session, error) {
 	if seconds := l.keepAlive.Load(); seconds != l.listenersKeepAlive && relay == nil {
 		c.SetKeepAlive(int(seconds))
 	}
+	var users []string
+	if certificate := c.Certificate(); certificate != nil {
+		users = tlsconfig.UsersOf(certificate, l.certificateUser())
+	}
 	session, err := l.Loop.Open(c, engine.ConnInfo{
 		RemoteAddr: c.RemoteAddr(), LocalAddr: c.LocalAddr(), FD: c.FD(), Unix: c.Unix(), TLS: c.TLS(),
 		Relayed: relay != nil, Near: relay != nil && relay.Near,
-		CertificateUsers: tlsconfig.UsersOf(c.Certificate(), l.certificateUser()),
+		CertificateUsers: users,
 	})
 	if err != nil {
 		return nil, refusal{err}
