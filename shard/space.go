@@ -21,6 +21,22 @@ func (c *Call) FlushAll(async bool) {
 	}
 }
 
+// quickFlushBytes is how much an event loop may flush by itself.
+const quickFlushBytes = 64 << 10
+
+// FlushIsQuick reports whether the databases from one number up to another are small on the call's shards.
+func (c *Call) FlushIsQuick(from, to int) bool {
+	var bytes int64
+	for _, s := range c.shards {
+		for _, db := range s.databases[from:to] {
+			if db != nil {
+				bytes += db.Bytes()
+			}
+		}
+	}
+	return bytes <= quickFlushBytes && c.set.disk.Load() == nil && !c.set.KeepsLedger() // which may have far more
+}
+
 func (s *Shard) flush(c *Call, database int, async bool) {
 	for l := range s.activeListeners {
 		l.beforeFlush(s, c, database)

@@ -161,9 +161,8 @@ func (a *Arena) Resize(ref Ref, n, m int) bool {
 // else can reach the arena.
 func (a *Arena) Close() {
 	for i := range a.slabs {
-		if s := a.slabs[i]; s.slots != 0 {
-			run := a.details[i].run
-			pages.release(s.base-headerBytes(s.slots), uintptr(run))
+		if s := &a.slabs[i]; s.slots != 0 {
+			s.release(&a.details[i])
 		}
 	}
 	for _, l := range a.large {
@@ -172,6 +171,16 @@ func (a *Arena) Close() {
 		}
 	}
 	*a = Arena{}
+}
+
+// idleBytesMax is how much an empty arena may keep for its next objects.
+const idleBytesMax = 8 << 10
+
+// Reset is Close, unless the arena is empty and small. A queue or a lock may empty its database thousands of times in a second.
+func (a *Arena) Reset() {
+	if a.stats.Objects > 0 || a.stats.Touched > idleBytesMax {
+		a.Close()
+	}
 }
 
 // A largeObject has pages of its own.

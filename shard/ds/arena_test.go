@@ -120,7 +120,7 @@ func TestArenaAgainstAModel(t *testing.T) {
 		a.Close()
 	}
 	// Long runs go back on another goroutine.
-	testkit.Eventually(t, "all address space is given back", func() bool { return MappedBytes() == mapped })
+	testkit.Eventually(t, "all address space is given back", func() bool { return MappedBytes() <= mapped })
 }
 
 // A wrong reference must stop the process, not read what is not the arena's.

@@ -3,6 +3,8 @@ package ds
 import (
 	"slices"
 	"time"
+
+	"hyperkv/internal/accounts"
 )
 
 // Touching fresh memory costs several times what it costs to copy a value there, because the
@@ -10,13 +12,13 @@ import (
 // the next ones for a moment: a value is often replaced by one of about its size.
 
 const (
-	// keptBytesMax bounds the memory that is kept; what has been longest gives way.
+	// keptBytesMax bounds the memory that is kept, and under a limit accounts.KeptPages does; what has been longest gives way.
 	keptBytesMax = 64 << 20
 	// keptFor is how long it is kept at least, and half of how long at most.
 	keptFor = 50 * time.Millisecond
 )
 
-// keptRuns are runs of freed large objects. Guarded by the lock of their pageSource.
+// keptRuns are runs of freed large objects and small slabs. Guarded by the lock of their pageSource.
 type keptRuns struct {
 	runs  []keptRun // that of the object freed last at the end
 	bytes uintptr   // of all of them
@@ -31,7 +33,7 @@ type keptRun struct{ addr, bytes, used uintptr }
 // in the first used bytes.
 func (p *pageSource) keep(addr, n, used uintptr) {
 	r := keptRun{addr, runBytes(n), used}
-	most := uintptr(WithinLimit(keptBytesMax, keptPerLimit))
+	most := uintptr(accounts.KeptPages.Each(residentMax.Load(), 1, 0, keptBytesMax))
 	if r.bytes > most {
 		p.release(addr, n)
 		return
@@ -111,14 +113,31 @@ func (p *pageSource) reuse(n, room uintptr) (addr, bytes uintptr, ok bool) {
 		p.mu.Unlock()
 		return 0, 0, false
 	}
+	r := k.take(at)
+	p.mu.Unlock()
+	needed := min(roundUp(n, pageBytes), r.used)
+	discardMemory(r.addr+needed, r.used-needed)
+	return r.addr, r.bytes, true
+}
+
+// reuseSlab returns the run that was kept last, if that is a slab's.
+func (p *pageSource) reuseSlab() (addr uintptr, ok bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	k := &p.kept
+	if last := len(k.runs) - 1; last >= 0 && k.runs[last].bytes == unitBytes && k.runs[last].used == pageBytes {
+		return k.take(last).addr, true
+	}
+	return 0, false
+}
+
+// take takes out one run. The caller holds the lock.
+func (k *keptRuns) take(at int) keptRun {
 	r := k.runs[at]
 	k.runs = slices.Delete(k.runs, at, at+1)
 	k.bytes -= r.bytes
 	if at < k.old {
 		k.old--
 	}
-	p.mu.Unlock()
-	needed := min(roundUp(n, pageBytes), r.used)
-	discardMemory(r.addr+needed, r.used-needed)
-	return r.addr, r.bytes, true
+	return r
 }

@@ -64,3 +64,24 @@ func TestKeptRuns(t *testing.T) {
 		t.Errorf("%d bytes of %d runs are kept for ever", p.kept.bytes, len(p.kept.runs))
 	}
 }
+
+func TestAHardlyUsedSlabServesTheNextArena(t *testing.T) {
+	reused := 0
+	for round := range 100 {
+		var first, next Arena
+		*(*uint64)(first.At(first.Alloc(16))) = 77
+		mark := first.slabs[1].base
+		first.Close()
+		ref := next.Alloc(4096) // whose map of free slots is shorter
+		if next.slabs[1].base-headerBytes(next.slabs[1].slots) == mark&^(pageBytes-1) && *(*uint64)(pointer(mark)) == 77 {
+			reused++
+		}
+		if summary, _ := next.slabs[1].header(); *summary != [4]uint64{1} || !next.Live(ref) {
+			t.Fatalf("round %d: the summary of a new slab is %x", round, *summary)
+		}
+		next.Close()
+	}
+	if reused < 50 { // a stall may let the page go
+		t.Errorf("%d of 100 arenas have got the page of the last", reused)
+	}
+}

@@ -5,12 +5,9 @@ import "sync/atomic"
 // residentMax is what the process is to stay within, 0 for no limit.
 var residentMax atomic.Int64
 
-// Under a limit, one slab and all kept runs are at most these parts of it. Every class of every
-// arena may have a slab's worth of free slots that no compaction gives back.
-const (
-	slabsPerLimit = 8192
-	keptPerLimit  = 128
-)
+// Under a limit, one slab is at most this part of it. Every class of every arena may have a slab's worth of free slots that no
+// compaction gives back.
+const slabsPerLimit = 8192
 
 // ExpectLimit says that the process is to stay within so many resident bytes; 0 is no limit.
 // Nothing is refused for it, but less memory is held that has no object.

@@ -202,7 +202,7 @@ func (a *Arena) newSlab(classNumber int) uint32 {
 		a.slabs, a.details = append(a.slabs, slab{}), append(a.details, slabDetail{})
 	}
 	s := &a.slabs[number]
-	*s = slab{base: pages.alloc(run, d) + headerBytes(slots), size: uint32(size), slots: slots}
+	*s = slab{base: allocSlab(run, d) + headerBytes(slots), size: uint32(size), slots: slots}
 	a.details[number] = slabDetail{class: uint8(classNumber), bin: binNone, run: uint32(run)}
 	a.stats.Mapped += int64(runBytes(run))
 	a.stats.Touched += int64(headerBytes(slots))
@@ -210,6 +210,7 @@ func (a *Arena) newSlab(classNumber int) uint32 {
 	a.classes[classNumber].capacity += uint64(slots)
 
 	summary, free := s.header()
+	clear(summary[:])
 	words := slots / 64
 	for i := range words {
 		free[i] = ^uint64(0)
@@ -224,13 +225,33 @@ func (a *Arena) newSlab(classNumber int) uint32 {
 	return number
 }
 
+// allocSlab returns the run of a new slab. Its contents are arbitrary.
+func allocSlab(run uintptr, d density) uintptr {
+	if run <= unitBytes && d == sparse {
+		if addr, ok := pages.reuseSlab(); ok {
+			return addr
+		}
+	}
+	return pages.alloc(run, d)
+}
+
+// release gives back the run of a slab. That of a hardly used one is kept for a moment, as for the next key after a flush.
+func (s *slab) release(d *slabDetail) {
+	header := headerBytes(s.slots)
+	if d.run <= unitBytes && header+uintptr(d.high)*uintptr(s.size) <= pageBytes {
+		pages.keep(s.base-header, unitBytes, pageBytes)
+		return
+	}
+	pages.release(s.base-header, uintptr(d.run))
+}
+
 func (a *Arena) releaseSlab(number uint32) {
 	s, d := &a.slabs[number], &a.details[number]
 	a.stats.Mapped -= int64(runBytes(uintptr(d.run)))
 	a.stats.Touched -= int64(headerBytes(s.slots)) + int64(d.high)*int64(s.size)
 	a.classes[d.class].slabs--
 	a.classes[d.class].capacity -= uint64(s.slots)
-	pages.release(s.base-headerBytes(s.slots), uintptr(d.run))
+	s.release(d)
 	if a.evacuating == number {
 		a.evacuating = 0
 	}

@@ -94,6 +94,7 @@ func (d *DB) leave(hash uint64, e Entry) {
 	invariant.Assert(found, "the index has no entry for a live record")
 	d.settle()
 	if d.crowd.count == 0 {
+		d.crowd.close()
 		d.crowd = nil
 	}
 }

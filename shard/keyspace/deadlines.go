@@ -348,7 +348,10 @@ func (t *deadlines) remove(at int64, ref ds.Ref) {
 	t.count--
 	switch {
 	case t.count == 0:
-		t.close()
+		t.free(f.below)
+		t.free(t.top[0].below)
+		t.arena.Reset()
+		*t = deadlines{arena: t.arena, members: t.members}
 	case last == 0:
 		t.free(f.below)
 		t.removeFence(p)

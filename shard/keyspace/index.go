@@ -565,7 +565,8 @@ const (
 func (x *index) reduce(s segment, records *ds.Arena) {
 	h := s.header()
 	if x.count == 0 {
-		x.close()
+		x.arena.Free(h.self, bucketBytes*(s.buckets()+1))
+		x.reset()
 		return
 	}
 	var room [itemsMax]item
@@ -591,9 +592,15 @@ func (x *index) reduce(s segment, records *ds.Arena) {
 
 func (x *index) close() {
 	x.arena.Close()
+	x.reset()
+}
+
+// reset empties the index.
+func (x *index) reset() {
+	x.arena.Reset()
 	ds.FreeWords(x.directory)
 	ds.FreeWords(x.former)
-	*x = index{secret: x.secret}
+	*x = index{arena: x.arena, secret: x.secret}
 }
 
 // move gives a segment another place in the arena.
