@@ -78,10 +78,12 @@ func (a *Applier) Apply(changes []Change, settled func()) (err error) {
 		settled()
 		return err
 	}
-	if m := &a.commands[0]; len(a.commands) == 1 && m.command.Is(travels) {
-		if a.e.goesFar(m.command, m.db, m.args) {
-			defer a.e.copyAhead(m.command, m.db, m.args).End()
-		}
+	var passages []shard.Passage
+	for i := range a.commands {
+		passages = a.e.appendPassage(passages, a.commands[i].command, a.commands[i].db, a.commands[i].args)
+	}
+	if passages = slices.DeleteFunc(passages, func(p shard.Passage) bool { return !a.e.Shards.IsLong(&p, !a.e.foreignOnly) }); len(passages) > 0 {
+		defer a.e.copyAhead(passages)()
 	}
 	run := func(call *shard.Call) {
 		failed := a.run(call)

@@ -60,6 +60,9 @@ type multi struct {
 	// level is the highest Engine.LevelOf of the commands.
 	level int
 
+	// passages are those of the commands that may copy a collection.
+	passages []shard.Passage
+
 	small     smallArgs
 	execution execution // from EXEC on
 }
@@ -154,6 +157,7 @@ func watch(c *shard.Call) error {
 // queue keeps a command for EXEC.
 func (m *multi) queue(s *Session, c *Command, args [][]byte) {
 	m.commands = append(m.commands, queued{command: c, args: m.small.keep(&s.input, args)})
+	m.passages = s.engine.appendPassage(m.passages, c, m.db, m.commands[len(m.commands)-1].args)
 	m.flags |= c.Flags
 	m.common &= c.Flags
 	if c.fullName == "select" {
@@ -175,7 +179,7 @@ func (m *multi) queue(s *Session, c *Command, args [][]byte) {
 
 // dropQueue frees the commands of a transaction that has failed.
 func (m *multi) dropQueue(s *Session) {
-	m.commands, m.bytes, m.room = nil, 0, 0
+	m.commands, m.passages, m.bytes, m.room = nil, nil, 0, 0
 	s.info.multi.Store(0)
 	s.info.multiBytes.Store(0)
 	s.memory.occupy(roomMulti, 0)
@@ -232,7 +236,10 @@ func multiExec(s *Session, c *Command, _ [][]byte) bool {
 		t.runLong(x.shards)
 		return true
 	}
-	if len(x.shards) == 0 || !long && !e.foreignOnly && e.Shards.EnterSoon(x.shards) {
+	entered := len(x.shards) == 0 || !long && !e.foreignOnly && e.Shards.EnterSoon(x.shards)
+	if entered && m.hasLongPassages(e) {
+		e.Shards.ExitAll(x.shards)
+	} else if entered {
 		w := &t.writer
 		*w = s.answer()
 		mark := len(w.Buf)
@@ -254,6 +261,9 @@ func multiExec(s *Session, c *Command, _ [][]byte) bool {
 	t.refuse = s.refuseExec
 	t.txn.Body = t.runExclusive
 	t.txn.Done = t.settle
+	if len(m.passages) > 0 {
+		t.copyBefore(m)
+	}
 	t.waitHere()
 	e.Shards.Submit(&t.txn)
 	return true

@@ -12,7 +12,7 @@ import (
 
 // A command that takes a large collection to another shard or database waits until most of it has
 // been copied there; see shard.Transfer. Its client waits, as it would for the command, and nobody
-// else does. Inside MULTI, and where a program replays commands, the command copies it all.
+// else does. For MULTI see multitransfer.go. In a script, the command copies it all.
 
 // transfers are those under way. Safe for concurrent use.
 type transfers struct {
@@ -48,21 +48,6 @@ func (e *Engine) EndTransfers() {
 
 // pausePoll is how often a command that is ready looks whether CLIENT PAUSE is over.
 const pausePoll = 5 * time.Millisecond
-
-// goesFar says that a command which travels may have to wait for a transfer.
-func (e *Engine) goesFar(c *Command, db int, args [][]byte) bool {
-	p, ok := c.Passage(db, args)
-	return ok && e.Shards.IsLong(&p, !e.foreignOnly)
-}
-
-// copyAhead copies what a command takes far. The caller ends the transfer, which is over, when the
-// command has run. It holds no turn.
-func (e *Engine) copyAhead(c *Command, db int, args [][]byte) *shard.Transfer {
-	p, _ := c.Passage(db, args)
-	t := e.Shards.NewTransfer(p)
-	t.Run(e.transfers.ending, e.giveWay())
-	return t
-}
 
 const (
 	// wayAfter is for how long a copy has a processor before others have it for as long, if there
