@@ -317,7 +317,10 @@ func zmscore(c *shard.Call) error {
 		return err
 	}
 	c.Reply.Array(len(c.Args) - 2)
-	for _, member := range c.Args[2:] {
+	for i, member := range c.Args[2:] {
+		if i > 0 && i%shard.MembersNear == 0 {
+			c.BringMembersNear(c.Key(), c.Args[2+i:], 1)
+		}
 		score, ok := 0.0, false
 		if key != nil {
 			score, ok = z.Score(member)

@@ -1,6 +1,7 @@
 package object
 
 import (
+	"cmp"
 	"encoding/binary"
 	"strconv"
 	"strings"
@@ -105,8 +106,29 @@ func (e Element) Compare(other Element) int {
 	if !e.isInt && !other.isInt {
 		return strings.Compare(e.text, other.text)
 	}
+	if e.isInt && other.isInt && e.n > 0 && other.n > 0 {
+		return compareDigits(uint64(e.n), uint64(other.n))
+	}
 	var a, b [20]byte
 	return compareBytes(e.Bytes(a[:]), other.Bytes(b[:]))
+}
+
+// compareDigits compares two positive integers of 63 bits as texts.
+func compareDigits(a, b uint64) int {
+	if a > b {
+		return -compareDigits(b, a)
+	}
+	// The smaller one gets zeros, up to the length of the other.
+	padded := a
+	for power := uint64(10); power <= b; power *= 10 {
+		if power > a {
+			padded *= 10
+		}
+	}
+	if padded > b {
+		return 1
+	}
+	return cmp.Compare(a, b)
 }
 
 func compareBytes(a, b []byte) int {

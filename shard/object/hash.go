@@ -41,6 +41,8 @@ var emptyDict [2 * TreeStateBytes]byte
 // PackHash packs fields and their values, which follow each other in pairs, as the
 // root of a new hash of the encoding of EmptyHash. ok is false when the hash will
 // not be a packed one, or a field stands there twice.
+//
+// Deprecated: Use AppendPackedHash.
 func PackHash(l *Limits, pairs [][]byte) (root []byte, ok bool) {
 	return AppendPackedHash(nil, l, pairs, 0)
 }

@@ -315,12 +315,35 @@ func (l *ListView) Push(texts [][]byte, front bool) {
 			bytes += len(text)
 			entries += ElementOf(text).entrySize()
 		}
-		l.expect(len(texts), bytes, entries)
+		if l.expect(len(texts), bytes, entries); l.packed && len(texts) > 1 {
+			l.putPacked(texts, entries, front)
+			return
+		}
 	}
 	for _, text := range texts {
 		l.put(ElementOf(text), front)
 	}
 	l.save()
+}
+
+// putPacked adds elements that are expected, with so many bytes of entries, and resizes the root once.
+func (l *ListView) putPacked(texts [][]byte, entries int, front bool) {
+	root := l.home.Root()
+	at := len(root)
+	if front {
+		at = listFirst(root[2:])
+	}
+	room := l.openRoot(at, 0, entries)
+	for i, text := range texts {
+		if front {
+			text = texts[len(texts)-1-i]
+		}
+		e := ElementOf(text)
+		size := e.entrySize()
+		e.putEntry(room[:size])
+		room = room[size:]
+	}
+	l.count(len(texts))
 }
 
 // end is the number that an element gets which is pushed.

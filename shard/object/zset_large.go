@@ -94,7 +94,7 @@ func (z *ZSetView) find(p *scoredPlace, text []byte) (ok bool) {
 		p.lone, p.bits = false, k.Lo
 		p.leaf.seekScored(k.Lo, text, e)
 		scored := z.byScore.prefetchedLeaf(p.leaf.Leaf())
-		if p.at, p.index, ok = searchScored(scored, k.Lo, e); ok {
+		if p.at, p.index, ok = findScored(scored, k.Lo, e); ok {
 			p.size = scoredLen(scored[p.at:])
 			return true
 		}
@@ -113,6 +113,29 @@ func (c *Cursor) seekScored(bits uint64, text []byte, e Element) {
 func (t *Tree) prefetchedLeaf(ref ds.Ref) []byte {
 	ds.Prefetch(t.arena.At(ref), leafHeader+orderedLeafMax)
 	return t.Leaf(ref)
+}
+
+// findScored is searchScored for a member that is wanted only if it is there. Among equal scores that saves comparing texts.
+func findScored(leaf []byte, bits uint64, e Element) (at, index int, found bool) {
+	var space [9]byte
+	wanted, tail := e.PackedSize(), e.borrowed()
+	if e.isInt || len(tail) == 0 {
+		tail = e.AppendPacked(space[:0])
+	}
+	// Neighbours differ most in the last byte of a text, and in the lowest of an integer.
+	probeAt, probe := wanted-1, tail[len(tail)-1]
+	if e.isInt && wanted > 1 {
+		probeAt, probe = 1, tail[1]
+	}
+	for ; at < len(leaf); index++ {
+		member := leaf[at+scoreBytes:]
+		size := packedLen(member)
+		if size == wanted && member[probeAt] == probe && scoredBits(leaf[at:]) == bits && e.PackedIs(member) {
+			return at, index, true
+		}
+		at += scoreBytes + size
+	}
+	return at, index, false
 }
 
 // searchScored returns the place and the number of the first item of a leaf that is not before a member with a score, and
