@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -110,6 +111,8 @@ func (s *server) terminate() {
 	s.signal(syscall.SIGTERM)
 }
 
+var namesFullDisk = regexp.MustCompile(`(?i)no space|no room|is full`)
+
 // kill also judges a process that has ended by itself.
 func (s *server) kill() {
 	w, p := s.world, s.process.Swap(nil)
@@ -117,10 +120,11 @@ func (s *server) kill() {
 		return
 	}
 	mayExit := (s.hadFullDisk || w.has("tight")) && w.has(exceptions[exitOnFullDisk].in) || s.hadFullDisk && w.has(exceptions[exitAtFirstStart].in)
-	if !p.Running() && !s.isStopping && !mayExit && !s.isRedis {
+	if !p.Running() && !s.isStopping && !s.isRedis {
 		text := strings.TrimSpace(p.Log())
+		mayExit = mayExit && namesFullDisk.MatchString(text[max(0, len(text)-4096):])
 		lastLine, locked := text[strings.LastIndex(text, "\n")+1:], exceptions[exitOnLock]
-		if !w.has(locked.in) || !strings.Contains(lastLine, locked.sentence) {
+		if !mayExit && (!w.has(locked.in) || !strings.Contains(lastLine, locked.sentence)) {
 			w.report(exited, "%v, %v: %s", s, p.State(), text[max(0, len(text)-300):])
 		}
 	}
