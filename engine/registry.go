@@ -1,10 +1,10 @@
 package engine
 
 import (
+	"cmp"
 	"maps"
 	"net"
 	"slices"
-	"sort"
 	"sync"
 	"sync/atomic"
 
@@ -135,14 +135,19 @@ func (r *registry) dropGone(ids []int64) []int64 {
 
 // Clients lists all clients by identifier; of a Session that is not the
 // caller's own, only what is safe for concurrent use may be asked.
-func (e *Engine) Clients() []*Session {
+func (e *Engine) Clients() []*Session { return e.ClientsAt("") }
+
+// ClientsAt is Clients without those that have another remote address. Any address fits the empty one.
+func (e *Engine) ClientsAt(address string) []*Session {
+	all := []*Session{}
 	e.clients.mu.Lock()
-	all := make([]*Session, 0, len(e.clients.sessions))
 	for _, s := range e.clients.sessions {
-		all = append(all, s)
+		if remote := s.info.conn.RemoteAddr; address == "" || remote == "" || remote == address {
+			all = append(all, s)
+		}
 	}
 	e.clients.mu.Unlock()
-	sort.Slice(all, func(i, j int) bool { return all[i].info.id < all[j].info.id })
+	slices.SortFunc(all, func(a, b *Session) int { return cmp.Compare(a.info.id, b.info.id) })
 	return all
 }
 

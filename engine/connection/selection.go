@@ -28,6 +28,8 @@ type selection struct {
 	ids        []int64
 	conditions []condition
 	skipMe     bool
+	// remote is that of the condition ADDR, so that other clients need not be described.
+	remote string
 }
 
 type condition struct {
@@ -72,6 +74,8 @@ func (s *selection) parse(c *engine.Context, from int, why purpose) error {
 				s.set(filter, func(p *peer) bool { return !others[p.info.ID] })
 			}
 			continue
+		case "ADDR":
+			s.address(c.Args[i])
 		case "SKIPME":
 			switch {
 			case resp.WordIs(c.Args[i], "YES"):
@@ -155,15 +159,18 @@ func (s *selection) set(filter string, holds func(p *peer) bool) {
 	s.conditions = append(s.conditions, condition{filter, holds})
 }
 
-// address is the filter of the old form of CLIENT KILL.
-func (s *selection) address(addr []byte) { s.set("ADDR", byText(addr, addrOf)) }
+// address is the filter ADDR, and that of the old form of CLIENT KILL.
+func (s *selection) address(addr []byte) {
+	s.remote = string(addr)
+	s.set("ADDR", byText(addr, addrOf))
+}
 
 // find takes down the clients that are meant. One that was killed a moment ago,
 // and whose loop has not yet closed it, is gone already.
 func (s *selection) find(c *engine.Context) []peer {
 	var sessions []*engine.Session
 	if s.ids == nil {
-		sessions = c.Engine.Clients()
+		sessions = c.Engine.ClientsAt(s.remote)
 	} else {
 		listed := make(map[int64]bool)
 		for _, id := range s.ids {
@@ -182,8 +189,8 @@ func (s *selection) find(c *engine.Context) []peer {
 		if self && s.skipMe || !self && session.Killed() {
 			continue
 		}
-		if p := peerOf(c, session); s.holds(&p) {
-			peers = append(peers, p)
+		if peers = append(peers, peerOf(c, session)); !s.holds(&peers[len(peers)-1]) {
+			peers = peers[:len(peers)-1]
 		}
 	}
 	return peers

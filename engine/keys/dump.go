@@ -236,16 +236,8 @@ func restore(c *shard.Call) error {
 	switch {
 	case b.Built():
 		c.DB.SetUsage(key, options.idle, options.frequency)
-		if plain := withoutAnnex(payload); plain != nil {
-			c.Effect(wordRestore, key, c.Int(deadline), plain, wordReplace, wordAbsTTL)
-			c.Effect(wordRestore, key, c.Int(deadline), bytes, wordReplace, wordAbsTTL)
-		} else if older := inOlderForm(payload); older != nil {
-			c.Effect(wordRestore, key, c.Int(deadline), older, wordReplace, wordAbsTTL)
-		} else if deadline != 0 && !options.absolute || len(b.Recounted) > 0 {
-			c.Effect(wordRestore, key, c.Int(deadline), bytes, wordReplace, wordAbsTTL)
-		}
-		for _, g := range b.Recounted { // a replay takes the payload as it is
-			c.Effect([]byte("XGROUP"), []byte("SETID"), key, g.Name, fmt.Appendf(nil, "%d-%d", g.Last.Ms, g.Last.Seq), []byte("ENTRIESREAD"), c.Int(g.Read))
+		if c.Recorded() {
+			recordRestore(c, b, payload, deadline, deadline != 0 && !options.absolute)
 		}
 		if replaces {
 			c.Event(shard.EventNew, "new", key)
@@ -261,4 +253,20 @@ func restore(c *shard.Call) error {
 		c.Event(shard.EventGeneric, "del", key)
 	}
 	return c.Reply.OK()
+}
+
+// recordRestore names the effects of a RESTORE that has built its value.
+func recordRestore(c *shard.Call, b *datatype.Builder, payload rdb.Payload, deadline int64, isRelative bool) {
+	key, bytes := c.Args[1], c.Args[3]
+	if plain := withoutAnnex(payload); plain != nil {
+		c.Effect(wordRestore, key, c.Int(deadline), plain, wordReplace, wordAbsTTL)
+		c.Effect(wordRestore, key, c.Int(deadline), bytes, wordReplace, wordAbsTTL)
+	} else if older := inOlderForm(payload); older != nil {
+		c.Effect(wordRestore, key, c.Int(deadline), older, wordReplace, wordAbsTTL)
+	} else if isRelative || len(b.Recounted) > 0 {
+		c.Effect(wordRestore, key, c.Int(deadline), bytes, wordReplace, wordAbsTTL)
+	}
+	for _, g := range b.Recounted { // a replay takes the payload as it is
+		c.Effect([]byte("XGROUP"), []byte("SETID"), key, g.Name, fmt.Appendf(nil, "%d-%d", g.Last.Ms, g.Last.Seq), []byte("ENTRIESREAD"), c.Int(g.Read))
+	}
 }

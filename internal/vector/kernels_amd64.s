@@ -51,6 +51,8 @@ TEXT ·onesCountBlocks(SB), NOSPLIT, $0-24
 
 // Of four vectors only the carries into the third digit are counted.
 fours:
+	PREFETCHT0 4096(SI) // the processor's own prefetching stops at the end of each page
+	PREFETCHT0 4160(SI)
 	VMOVDQU (SI), Y0
 	VMOVDQU 32(SI), Y1
 	VMOVDQU 64(SI), Y3
