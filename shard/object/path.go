@@ -23,10 +23,6 @@ type Path struct {
 	route   route // so far
 	target  uint64
 	span    span
-	// scores is the root of the tree by score, into which the path goes on, or 0. prefix is that of the member.
-	scores      ds.Ref
-	scoresDepth int8
-	prefix      uint64
 }
 
 // An End is one of a list's.
@@ -41,8 +37,6 @@ const (
 const (
 	// pathWorth is how many bytes an arena must have for its trees not to be near anyway.
 	pathWorth = 128 << 10
-	// scorePathWorth is the same for the tree by member of a sorted set, whose second descent costs more.
-	scorePathWorth = 512 << 10
 	// packedNearBytes is how much of a packed value is asked for at a time.
 	packedNearBytes = 1 << 10
 	lineBytes       = 64
@@ -57,10 +51,9 @@ type prefetching struct {
 type pathKind uint8
 
 const (
-	noPaths        pathKind = iota
-	byHash                  // to a member, in a tree that is ordered by memberHash
-	byHashAndScore          // and from there to the member in the first tree, of a sorted set
-	byEnd                   // to an end of a list
+	noPaths pathKind = iota
+	byHash           // to a member, in a tree that is ordered by memberHash
+	byEnd            // to an end of a list
 )
 
 // PathIn is the path to an end of a list, or with NoEnd where the paths to all members of a value begin. ok is
@@ -83,12 +76,7 @@ func PathIn(t Type, e Encoding, root []byte, nodes *ds.Arena, end End) (p Path, 
 		return p, false
 	}
 	ds.Prefetch(nodes.Slot(tree.root), 1)
-	p = Path{nodes: nodes, ref: tree.root, depth: int8(tree.depth), end: end, span: everyHash}
-	if paths.by == byHashAndScore && tree.bytes >= scorePathWorth {
-		tree.read(root)
-		p.scores, p.scoresDepth = tree.root, int8(tree.depth)
-	}
-	return p, true
+	return Path{nodes: nodes, ref: tree.root, depth: int8(tree.depth), end: end, span: everyHash}, true
 }
 
 // prefetchEnd asks for the memory on both sides of one end of a run of entries, which begins at first.
@@ -103,9 +91,7 @@ func prefetchEnd(run []byte, first int, end End) {
 
 // To is the path to a member that begins where p does.
 func (p Path) To(member []byte) Path {
-	if p.target = uint64(memberHash(member)); p.scores != 0 {
-		p.prefix = prefixOf(member)
-	}
+	p.target = uint64(memberHash(member))
 	return p
 }
 
@@ -126,8 +112,6 @@ func (p *Path) Advance() (more bool) {
 		return p.step()
 	case p.depth > 0:
 		return p.step()
-	case p.scores != 0:
-		p.prefetchScored()
 	case !p.touched:
 		leaf := leafBytes(p.nodes, nil, p.ref)
 		prefetchEnd(leaf, listFirst(leaf), p.end)
@@ -154,28 +138,13 @@ func (p *Path) step() (more bool) {
 	if p.touched = p.depth == 0 && p.end == NoEnd; p.touched {
 		p.route.note(p.nodes, p.target)
 		ds.Prefetch(p.nodes.At(p.ref), min(p.nodes.Room(p.ref), leafHeader+orderedLeafMax))
-		return p.scores != 0
+		return false
 	}
 	if p.touched = isAbsent(p.ref); p.touched {
 		return false
 	}
 	ds.Prefetch(p.nodes.At(p.ref), 1)
 	return true
-}
-
-// prefetchScored reads the member's score from the leaf that the path has reached, and asks for its leaf in the tree by score.
-func (p *Path) prefetchScored() {
-	leaf, ref := leafBytes(p.nodes, nil, p.ref), p.scores
-	at := searchMember(leaf, Key{Hi: p.target})
-	if p.scores = 0; at == len(leaf) || memberKey(leaf[at:]).Hi != p.target {
-		return
-	}
-	key := Key{memberKey(leaf[at:]).Lo, p.prefix}
-	for range p.scoresDepth {
-		all := node{p.nodes.Slot(ref)}.all()
-		ref = all[lastAtOrBefore(all, key)].child
-	}
-	ds.Prefetch(p.nodes.At(ref), leafHeader+orderedLeafMax)
 }
 
 // A span is the hashes below a node: from low to before high. They are spread

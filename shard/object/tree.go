@@ -318,7 +318,11 @@ func (c *Cursor) seek(key Key, first func(leaf ds.Ref) int) {
 	ref := t.root
 	for level := range t.depth {
 		all := t.node(ref).all()
-		low := lastAtOrBefore(all, key)
+		// Find the last entry that begins at or before key; the first one does.
+		low := 0
+		for n := len(all); n > 1; n -= n / 2 {
+			low += n / 2 &^ key.lessMask(all[low+n/2].key)
+		}
 		high := low
 		if first != nil && all[low].key == key {
 			low = 0
@@ -334,14 +338,6 @@ func (c *Cursor) seek(key Key, first func(leaf ds.Ref) int) {
 		c.path[level] = step{ref, low}
 		ref = all[low].child
 	}
-}
-
-// lastAtOrBefore finds the last entry that begins at or before key, or the first.
-func lastAtOrBefore(all []branch, key Key) (i int) {
-	for n := len(all); n > 1; n -= n / 2 {
-		i += n / 2 &^ key.lessMask(all[i+n/2].key)
-	}
-	return i
 }
 
 // leftmost is the first leaf below a child at the given level.
