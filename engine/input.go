@@ -83,6 +83,17 @@ func (in *sessionInput) keep(data []byte) {
 	in.publish()
 }
 
+// InputRoom returns the place in the buffer for the rest of a long argument, or nil. The caller may read into it, and then
+// feeds those bytes before any other call. They need no copy then.
+func (s *Session) InputRoom() []byte {
+	in := &s.input
+	have, need := len(in.buffer), in.parser.Need()
+	if have == 0 || need <= have || need > cap(in.buffer) || len(in.parsed) > 0 || in.large != nil || !s.running() || s.yielded || s.collected {
+		return nil
+	}
+	return in.buffer[have:need:need]
+}
+
 // headOf is how much of a long read probably ends the incomplete command in the buffer. It is 0 if there is no such command,
 // or if the read has little more.
 func (in *sessionInput) headOf(data []byte) int {

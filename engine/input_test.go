@@ -186,3 +186,29 @@ func TestLongReadsMayEndAnywhere(t *testing.T) {
 		p.expect(want.String())
 	}
 }
+
+func TestLongArgumentsMayBeReadIntoTheBuffer(t *testing.T) {
+	p, r := connect(t, newEngine(t, Options{}, onShards(2))), rand.New(rand.NewPCG(1, 2))
+	var requests []byte
+	var want strings.Builder
+	for i := range 40 {
+		value := strings.Repeat(fmt.Sprint(i, "-"), r.IntN(100_000))
+		requests = resp.AppendCommandString(requests, "MSET", "a", value, "b", value)
+		requests = resp.AppendCommandString(requests, []string{"GET", "LGET"}[i%2], "b")
+		fmt.Fprintf(&want, "+OK\r\n$%d\r\n%s\r\n", len(value), value)
+	}
+	total, inPlace := len(requests), 0
+	for len(requests) > 0 {
+		read := requests[:min(len(requests), 1+r.IntN(64<<10))]
+		if room := p.session.InputRoom(); room != nil {
+			read = room[:copy(room, read)]
+			inPlace += len(read)
+		}
+		p.session.Feed(read)
+		requests = requests[len(read):]
+		p.wait("the session to go on", func() bool { return p.session.suspended == notSuspended && !p.session.yielded })
+	}
+	if p.expect(want.String()); inPlace < total/2 {
+		t.Errorf("%d of %d bytes were read in place", inPlace, total)
+	}
+}

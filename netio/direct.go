@@ -34,8 +34,8 @@ type acceptedConns struct {
 	conns []*Conn
 }
 
-// A renumberedSession wants to know when its connection has another descriptor.
-type renumberedSession interface{ SetFD(fd int) }
+// A RenumberedSession wants to know when its connection has another descriptor.
+type RenumberedSession interface{ SetFD(fd int) }
 
 // placeDirect is step 1.
 func (s *Server) placeDirect(c *Conn) {
@@ -179,7 +179,7 @@ func (c *Conn) changeOver(gc gnet.Conn) bool {
 	c.unwatchDirect()
 	closeSocket(c.fd)
 	c.attach(gc)
-	if s, wants := c.session.(renumberedSession); wants {
+	if s, wants := c.session.(RenumberedSession); wants {
 		s.SetFD(c.fd)
 	}
 	return true

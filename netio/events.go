@@ -50,7 +50,9 @@ func (l *loop) receive(c *Conn, data []byte) {
 	if l.noteActivity(c) && l.give.Load() > 0 && l.move(c, data) {
 		return
 	}
-	l.read(c, data)
+	if l.read(c, data); len(data) >= bulkBytes {
+		l.readIntoSession(c)
+	}
 	if l.server.engine != Epoll {
 		l.noteRead(c, len(data))
 	}
@@ -59,6 +61,22 @@ func (l *loop) receive(c *Conn, data []byte) {
 	if l.server.crowded.Load() || l.cooperative && l.dozer.poller.Load() == nil {
 		if l.reads++; l.reads%readsPerTurn == 0 {
 			runtime.Gosched()
+		}
+	}
+}
+
+// A RoomySession has a place for the input that it expects next, or returns nil. Bytes that are fed from there are not copied.
+type RoomySession interface{ InputRoom() []byte }
+
+// readIntoSession reads the rest of a long argument, as far as it has come. The end of the input, or an error, is met again.
+func (l *loop) readIntoSession(c *Conn) {
+	s, isRoomy := c.session.(RoomySession)
+	if !isRoomy || c.state != connOpen || c.records != nil || c.readingPaused || c.membership.tag != 0 {
+		return
+	}
+	if room := s.InputRoom(); len(room) >= bulkBytes/2 {
+		if n, _ := receive(c.fd, room[:min(len(room), rawSendMax)]); n > 0 {
+			l.read(c, room[:n])
 		}
 	}
 }

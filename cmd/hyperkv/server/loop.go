@@ -96,7 +96,11 @@ func (l *eventLoop) Expect(inputs []netio.Input) {
 	l.PrefetchExpected()
 }
 
-var _ netio.Grouper = (*eventLoop)(nil)
+var (
+	_ netio.Grouper           = (*eventLoop)(nil)
+	_ netio.RoomySession      = (*engine.Session)(nil)
+	_ netio.RenumberedSession = (*engine.Session)(nil)
+)
 
 // Collect implements netio.Grouper.
 func (l *eventLoop) Collect(s netio.Session, data []byte) { s.(*engine.Session).Collect(data) }
