@@ -23,7 +23,7 @@ const (
 type Arena struct {
 	slabs   []slab       // by number; 0 is never used, so Ref 0 is free to mean nothing
 	details []slabDetail // beside slabs: what At does not need
-	classes []class      // nil until the first slot is wanted
+	classes []class      // up to the largest that was wanted
 	spare   uint32       // head of the list of unused slab numbers
 
 	large      []largeObject // by number

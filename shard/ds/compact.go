@@ -26,12 +26,12 @@ func (a *Arena) compact(budget int, move func(Ref), tight bool) (more bool) {
 		a.releaseWarm()
 		return false
 	}
-	for range classCount + 1 {
+	for range len(a.classes) + 1 {
 		if budget <= 0 {
 			return true
 		}
 		if a.evacuating == 0 && !a.chooseSparse(tight) {
-			a.nextClass = (a.nextClass + 1) % classCount
+			a.nextClass = (a.nextClass + 1) % len(a.classes)
 			continue
 		}
 		for budget > 0 && a.evacuating != 0 {

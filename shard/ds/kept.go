@@ -1,7 +1,9 @@
 package ds
 
 import (
+	"cmp"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"hyperkv/internal/accounts"
@@ -18,6 +20,11 @@ const (
 	keptFor = 50 * time.Millisecond
 )
 
+var keptLimit atomic.Int64
+
+// LimitKept gives the limit of which accounts.KeptPages is a share, also where ExpectLimit has none.
+func LimitKept(limit int64) { keptLimit.Store(limit) }
+
 // keptRuns are runs of freed large objects and small slabs. Guarded by the lock of their pageSource.
 type keptRuns struct {
 	runs  []keptRun // that of the object freed last at the end
@@ -33,7 +40,7 @@ type keptRun struct{ addr, bytes, used uintptr }
 // in the first used bytes.
 func (p *pageSource) keep(addr, n, used uintptr) {
 	r := keptRun{addr, runBytes(n), used}
-	most := uintptr(accounts.KeptPages.Each(residentMax.Load(), 1, 0, keptBytesMax))
+	most := uintptr(accounts.KeptPages.Each(cmp.Or(residentMax.Load(), keptLimit.Load()), 1, 0, keptBytesMax))
 	if r.bytes > most {
 		p.release(addr, n)
 		return

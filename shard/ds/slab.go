@@ -88,8 +88,8 @@ func (s *slab) header() (*[4]uint64, *[slotsMax / 64]uint64) {
 }
 
 func (a *Arena) allocSlot(number int) Ref {
-	if a.classes == nil {
-		a.classes = make([]class, classCount)
+	if number >= len(a.classes) {
+		a.classes = append(a.classes, make([]class, number+1-len(a.classes))...)
 	}
 	c := &a.classes[number]
 	if c.current == 0 {
