@@ -343,7 +343,7 @@ const upkeepEvery = 100 * time.Millisecond
 // upkeep samples rates and peaks until the engine is closed.
 func (e *Engine) upkeep() {
 	defer close(e.stopped)
-	ticker := time.NewTicker(upkeepEvery)
+	ticker := clock.NewTicker(upkeepEvery)
 	defer ticker.Stop()
 	var full fullLog
 	for {

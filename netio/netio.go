@@ -6,6 +6,8 @@ import (
 	"log/slog"
 	"math"
 	"time"
+
+	"hyperkv/internal/clock"
 )
 
 // Backend is what is served: it has one Loop for every event loop.
@@ -141,7 +143,7 @@ type machineClock struct{}
 func (machineClock) Now() time.Time { return time.Now() }
 
 func (machineClock) Ticks() (<-chan time.Time, func()) {
-	t := time.NewTicker(tickInterval)
+	t := clock.NewTicker(tickInterval)
 	return t.C, t.Stop
 }
 

@@ -47,7 +47,7 @@ func (s *Shard) keep() {
 	defer close(s.keeper.stopped)
 	timer := time.NewTimer(time.Hour)
 	defer timer.Stop()
-	tick := time.NewTicker(s.set.upkeepInterval)
+	tick := clock.NewTicker(s.set.upkeepInterval)
 	defer tick.Stop()
 	for {
 		if armed := s.expiry.armed.Load(); armed == never {

@@ -1,6 +1,10 @@
 package replication
 
-import "time"
+import (
+	"time"
+
+	"hyperkv/internal/clock"
+)
 
 // tick is the period of what is looked after by the clock.
 const tick = 100 * time.Millisecond
@@ -8,7 +12,7 @@ const tick = 100 * time.Millisecond
 // keepTime looks after what happens because time goes by.
 func (n *Node) keepTime() {
 	defer n.ended.Done()
-	t := time.NewTicker(tick)
+	t := clock.NewTicker(tick)
 	defer t.Stop()
 	for {
 		select {

@@ -18,6 +18,7 @@ import (
 	"hyperkv/engine"
 	"hyperkv/engine/internal/storage"
 	"hyperkv/internal/accounts"
+	"hyperkv/internal/clock"
 	"hyperkv/internal/config"
 	"hyperkv/internal/fileguard"
 	"hyperkv/internal/origin"
@@ -456,7 +457,7 @@ const failurePoll = 100 * time.Millisecond
 func (d *Data) watch() {
 	defer close(d.done)
 	defer d.engine.SetJournalLagging(false)
-	tick := time.NewTicker(failurePoll)
+	tick := clock.NewTicker(failurePoll)
 	defer tick.Stop()
 	for {
 		select {

@@ -11,6 +11,7 @@ import (
 
 	"hyperkv/engine"
 	"hyperkv/engine/snapshot"
+	"hyperkv/internal/clock"
 	"hyperkv/internal/diskspace"
 	"hyperkv/internal/origin"
 	"hyperkv/persist/datadir"
@@ -270,7 +271,7 @@ const schedulePeriod = time.Second
 // run is the saver's life.
 func (s *saver) run() {
 	defer close(s.stopped)
-	tick := time.NewTicker(schedulePeriod)
+	tick := clock.NewTicker(schedulePeriod)
 	defer tick.Stop()
 	for {
 		select {

@@ -176,7 +176,7 @@ var allowed = []struct {
 	{"internal/progress", []string{"internal/quantity"}},
 	{"internal/replace", nil},
 	{"internal/shell", nil},
-	{"internal/processors", nil},
+	{"internal/processors", []string{"internal/clock"}},
 	{"internal/openfiles", nil},
 	{"internal/freeport", nil},
 	{"internal/uring", nil},

@@ -5,6 +5,8 @@ import (
 	"runtime"
 	"sync/atomic"
 	"time"
+
+	"hyperkv/internal/clock"
 )
 
 // Governor follows the load with GOMAXPROCS. Its methods are safe for concurrent use.
@@ -29,7 +31,7 @@ type Governor struct {
 }
 
 const (
-	// A sample is taken every sampleBusy, and every sampleIdle while the load is below idleLoad.
+	// A sample is taken every sampleBusy, and about every sampleIdle while the load is below idleLoad.
 	sampleBusy = 20 * time.Millisecond
 	sampleIdle = 100 * time.Millisecond
 	idleLoad   = 0.05
@@ -137,7 +139,7 @@ func (g *Governor) run() {
 			g.use(procs, loops)
 		}
 		if load < idleLoad {
-			timer.Reset(sampleIdle)
+			timer.Reset(clock.UntilBeat())
 		} else {
 			timer.Reset(sampleBusy)
 		}

@@ -4,6 +4,8 @@ import (
 	"runtime/debug"
 	"runtime/metrics"
 	"time"
+
+	"hyperkv/internal/clock"
 )
 
 const (
@@ -20,7 +22,7 @@ const (
 // closed. work counts what the server has done, and collections how often its heap was
 // collected: a single command may leave a great deal.
 func releaseHeapWhenIdle(stop <-chan struct{}, work, collections func() uint64, release func()) {
-	tick := time.NewTicker(idleCheckEvery)
+	tick := clock.NewTicker(idleCheckEvery)
 	defer tick.Stop()
 	var last uint64
 	var released time.Time

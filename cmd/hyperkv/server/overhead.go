@@ -7,6 +7,7 @@ import (
 
 	"hyperkv/engine"
 	"hyperkv/internal/accounts"
+	"hyperkv/internal/clock"
 	"hyperkv/shard/ds"
 )
 
@@ -87,9 +88,10 @@ func (m *overheadMeter) confirm() int64 {
 // measureOverhead makes max_memory a limit on the whole process, where keys are evicted. It ends when stop
 // is closed.
 func measureOverhead(stop <-chan struct{}, e *engine.Engine) {
-	tick := time.NewTicker(overheadEvery)
+	tick := clock.NewTicker(overheadEvery)
 	defer tick.Stop()
 	defer ds.ExpectLimit(0)
+	defer ds.LimitKept(0)
 	meter := overheadMeter{accounted: e.AccountedBytes, now: time.Now}
 	meter.resident = func() int64 {
 		bytes, ok := accounts.AnonymousBytes()
@@ -113,6 +115,7 @@ func measureOverhead(stop <-chan struct{}, e *engine.Engine) {
 			limit = e.MaxMemory()
 		}
 		ds.ExpectLimit(limit)
+		ds.LimitKept(e.MaxMemory())
 		e.SetOverhead(meter.measure(limit))
 		select {
 		case <-stop:
