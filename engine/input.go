@@ -83,9 +83,9 @@ func (in *sessionInput) keep(data []byte) {
 	in.publish()
 }
 
-// InputRoom returns the place in the buffer for the rest of a long argument, or nil. The caller may read into it, and then
+// InputRoom returns the place in a session's buffer for the rest of a long argument, or nil. The caller may read into it, and then
 // feeds those bytes before any other call. They need no copy then.
-func (s *Session) InputRoom() []byte {
+func (l *Loop) InputRoom(s *Session) []byte {
 	in := &s.input
 	have, need := len(in.buffer), in.parser.Need()
 	if have == 0 || need <= have || need > cap(in.buffer) || len(in.parsed) > 0 || in.large != nil || !s.running() || s.yielded || s.collected {

@@ -200,7 +200,7 @@ func TestLongArgumentsMayBeReadIntoTheBuffer(t *testing.T) {
 	total, inPlace := len(requests), 0
 	for len(requests) > 0 {
 		read := requests[:min(len(requests), 1+r.IntN(64<<10))]
-		if room := p.session.InputRoom(); room != nil {
+		if room := p.session.loop.InputRoom(p.session); room != nil {
 			read = room[:copy(room, read)]
 			inPlace += len(read)
 		}

@@ -26,7 +26,7 @@ func (s *Session) Leave(to *Loop) bool {
 func (l *Loop) Arrive(s *Session, fd int) {
 	l.enter()
 	s.loop = l
-	s.SetFD(fd)
+	l.SetFD(s, fd)
 	l.sessions[s] = struct{}{}
 	l.ticks.add(s)
 	due := s.arriving
@@ -37,8 +37,8 @@ func (l *Loop) Arrive(s *Session, fd int) {
 	l.leave()
 }
 
-// SetFD notes that the connection has another descriptor.
-func (s *Session) SetFD(fd int) { s.info.fd.Store(int64(fd)) }
+// SetFD notes that a session's connection has another descriptor.
+func (l *Loop) SetFD(s *Session, fd int) { s.info.fd.Store(int64(fd)) }
 
 // post has run called on the session's loop. Any goroutine may call it.
 func (s *Session) post(run func()) {

@@ -34,8 +34,8 @@ type acceptedConns struct {
 	conns []*Conn
 }
 
-// A RenumberedSession wants to know when its connection has another descriptor.
-type RenumberedSession interface{ SetFD(fd int) }
+// A Renumberer is a Loop that wants to know when a connection has another descriptor.
+type Renumberer interface{ SetFD(s Session, fd int) }
 
 // placeDirect is step 1.
 func (s *Server) placeDirect(c *Conn) {
@@ -179,8 +179,8 @@ func (c *Conn) changeOver(gc gnet.Conn) bool {
 	c.unwatchDirect()
 	closeSocket(c.fd)
 	c.attach(gc)
-	if s, wants := c.session.(RenumberedSession); wants {
-		s.SetFD(c.fd)
+	if backend, wants := c.loop.backend.(Renumberer); wants {
+		backend.SetFD(c.session, c.fd)
 	}
 	return true
 }

@@ -65,16 +65,16 @@ func (l *loop) receive(c *Conn, data []byte) {
 	}
 }
 
-// A RoomySession has a place for the input that it expects next, or returns nil. Bytes that are fed from there are not copied.
-type RoomySession interface{ InputRoom() []byte }
+// A RoomGiver is a Loop that has a place for the next input of a session, or returns nil. Bytes that are fed from there are not copied.
+type RoomGiver interface{ InputRoom(s Session) []byte }
 
 // readIntoSession reads the rest of a long argument, as far as it has come. The end of the input, or an error, is met again.
 func (l *loop) readIntoSession(c *Conn) {
-	s, isRoomy := c.session.(RoomySession)
-	if !isRoomy || c.state != connOpen || c.records != nil || c.readingPaused || c.membership.tag != 0 {
+	backend, givesRoom := l.backend.(RoomGiver)
+	if !givesRoom || c.state != connOpen || c.records != nil || c.readingPaused || c.membership.tag != 0 {
 		return
 	}
-	if room := s.InputRoom(); len(room) >= bulkBytes/2 {
+	if room := backend.InputRoom(c.session); len(room) >= bulkBytes/2 {
 		if n, _ := receive(c.fd, room[:min(len(room), rawSendMax)]); n > 0 {
 			l.read(c, room[:n])
 		}

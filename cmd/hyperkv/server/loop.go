@@ -97,10 +97,16 @@ func (l *eventLoop) Expect(inputs []netio.Input) {
 }
 
 var (
-	_ netio.Grouper           = (*eventLoop)(nil)
-	_ netio.RoomySession      = (*engine.Session)(nil)
-	_ netio.RenumberedSession = (*engine.Session)(nil)
+	_ netio.Grouper    = (*eventLoop)(nil)
+	_ netio.RoomGiver  = (*eventLoop)(nil)
+	_ netio.Renumberer = (*eventLoop)(nil)
 )
+
+// InputRoom implements netio.RoomGiver.
+func (l *eventLoop) InputRoom(s netio.Session) []byte { return l.Loop.InputRoom(s.(*engine.Session)) }
+
+// SetFD implements netio.Renumberer.
+func (l *eventLoop) SetFD(s netio.Session, fd int) { l.Loop.SetFD(s.(*engine.Session), fd) }
 
 // Collect implements netio.Grouper.
 func (l *eventLoop) Collect(s netio.Session, data []byte) { s.(*engine.Session).Collect(data) }
