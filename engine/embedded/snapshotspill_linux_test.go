@@ -95,40 +95,68 @@ func liveHeapBytes() int64 {
 	return int64(stats.HeapAlloc)
 }
 
+// changeDuringSnapshot fills a server of one shard with keys, and calls change while its snapshot stands still.
+func changeDuringSnapshot(t *testing.T, dir string, keys int, create func(key string) []string, change func(l *lab)) {
+	t.Helper()
+	l := newLab(t, 1, epoch)
+	defer l.Close()
+	c := l.client(t)
+	for i := range keys {
+		must(t, c, create(strconv.Itoa(i))...)
+	}
+	want := l.dataset(t)
+	l.fill(t, dir)
+	var taken blocks
+	paused, resume, ended := make(chan struct{}), make(chan struct{}), make(chan error, 1)
+	go func() {
+		_, err := snapshot.Take(t.Context(), l.Engine, snapshot.Options{Native: true, Slice: -1, Pause: sync.OnceFunc(func() {
+			close(paused)
+			<-resume
+		})}, &taken)
+		ended <- err
+	}()
+	<-paused
+	change(l)
+	close(resume)
+	if err := <-ended; err != nil {
+		t.Fatal(err)
+	}
+	taken.requireDataset(t, 1, want)
+}
+
 // All keys are deleted while the snapshot stands still.
 func TestOldValuesWaitInTheSpool(t *testing.T) {
 	const keys, valueBytes = 3000, 10_000
+	set := func(key string) []string { return []string{"SET", key, key + strings.Repeat("v", valueBytes)} }
 	f := func(dir string, queuedBytesMax int64) {
 		t.Helper()
-		l := newLab(t, 1, epoch)
-		defer l.Close()
-		c := l.client(t)
-		for i := range keys {
-			must(t, c, "SET", strconv.Itoa(i), strconv.Itoa(i)+strings.Repeat("v", valueBytes))
-		}
-		want := l.dataset(t)
-		l.fill(t, dir)
-		var taken blocks
-		paused, resume, ended := make(chan struct{}), make(chan struct{}), make(chan error, 1)
-		go func() {
-			_, err := snapshot.Take(t.Context(), l.Engine, snapshot.Options{Native: true, Slice: -1, Pause: sync.OnceFunc(func() {
-				close(paused)
-				<-resume
-			})}, &taken)
-			ended <- err
-		}()
-		<-paused
-		before := liveHeapBytes()
-		for i := range keys {
-			must(t, c, "DEL", strconv.Itoa(i))
-		}
-		testkit.Eventually(t, "the old values to leave memory", func() bool { return liveHeapBytes()-before < queuedBytesMax })
-		close(resume)
-		if err := <-ended; err != nil {
-			t.Fatal(err)
-		}
-		taken.requireDataset(t, 1, want)
+		changeDuringSnapshot(t, dir, keys, set, func(l *lab) {
+			c, before := l.client(t), liveHeapBytes()
+			for i := range keys {
+				must(t, c, "DEL", strconv.Itoa(i))
+			}
+			testkit.Eventually(t, "the old values to leave memory", func() bool { return liveHeapBytes()-before < queuedBytesMax })
+		})
 	}
 	f(t.TempDir(), keys*valueBytes/2)
 	f(t.TempDir()+"/missing", 2*keys*valueBytes)
+}
+
+// One command makes the snapshot copy all lists, and no other goroutine gets the shard meanwhile.
+func TestOldValuesOfOneCommandAreSpilledAtOnce(t *testing.T) {
+	const keys, elements, elementBytes = 300, 10, 10_000
+	del := []string{"DEL"}
+	push := func(key string) []string {
+		del = append(del, key)
+		return append([]string{"RPUSH", key}, slices.Repeat([]string{strings.Repeat("e", elementBytes)}, elements)...)
+	}
+	changeDuringSnapshot(t, t.TempDir(), keys, push, func(l *lab) {
+		var before, after runtime.MemStats
+		runtime.ReadMemStats(&before)
+		must(t, l.client(t), del...)
+		runtime.ReadMemStats(&after)
+		if allocated := after.TotalAlloc - before.TotalAlloc; allocated > keys*elements*elementBytes/2 {
+			t.Errorf("DEL has allocated %d bytes", allocated)
+		}
+	})
 }

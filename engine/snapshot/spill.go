@@ -17,7 +17,8 @@ import (
 // A spill keeps a snapshot within max_memory. What has to wait for the sink, and finds no room in memory, waits in a spool:
 //
 //  1. The parts of a large value wait until the value is complete.
-//  2. Old values that queue behind a slow sink wait until the shard's cut has ended.
+//  2. Old values that queue behind a slow sink wait until the shard's cut has ended. A goroutine moves them to the spool.
+//  3. Changes can outrun that goroutine: one pipeline of pops may copy a hundred lists. Their shard then writes to the spool itself.
 //
 // What the spool refuses stays in memory, as without a limit. Safe for concurrent use.
 type spill struct {
@@ -25,6 +26,8 @@ type spill struct {
 	shards int64
 	// gatheredBytes are those of the large values that are being put together in memory.
 	gatheredBytes atomic.Int64
+	// queuedBytes is the memory of the blocks that changes have made, until the sink or the spool has them.
+	queuedBytes atomic.Int64
 	// sinking is held for each call of the sink, and exclusively while a PartSink has an open block.
 	sinking sync.RWMutex
 
@@ -154,9 +157,24 @@ func (o *outlet) writePieces(ctx context.Context, pieces []piece) error {
 	return cmp.Or(err, block.Close())
 }
 
-// queuesTooMuch reports whether the blocks that wait for run exceed the shard's part of the room.
+// queuesTooMuch reports whether the blocks that wait for run exceed half of the shard's part of the room.
 func (t *taker) queuesTooMuch() bool {
-	return t.spill != nil && t.spill.exceeds(int64(t.behind)*t.spill.shards)
+	return t.spill != nil && t.spill.exceeds(2*int64(t.behind)*t.spill.shards)
+}
+
+// overflow spills a block that a change has made if the room is taken, and reports whether it has. Otherwise the block takes room.
+func (t *taker) overflow(b *Block) bool {
+	s, bytes := t.spill, int64(cap(b.Bytes))
+	if s.exceeds(s.queuedBytes.Load()+bytes) && s.hasFile() {
+		if extent, err := s.file.Put(b.Bytes); err == nil {
+			t.overflowed = append(t.overflowed, piece{extent: extent, keys: b.Keys})
+			t.keepSpare(b.Bytes, t.roomMax)
+			return true
+		}
+	}
+	b.queuedBytes = bytes
+	s.queuedBytes.Add(bytes)
+	return false
 }
 
 // spillQueue moves blocks to the spool while run is held up. It has a goroutine of its own. If the spool fails, isSpilling stays set, so that
@@ -175,6 +193,9 @@ func (t *taker) spillQueue() {
 			p := piece{refused: b.Bytes, keys: b.Keys}
 			if works {
 				p = t.spill.put(b.Bytes, b.Keys)
+			}
+			if p.refused == nil {
+				t.spill.queuedBytes.Add(-b.queuedBytes)
 			}
 			t.spilled, blocks[i], works = append(t.spilled, p), Block{}, p.refused == nil
 		}

@@ -28,6 +28,8 @@ type Block struct {
 	AnnexesLeftOut bool
 
 	large *large // that is still to become Bytes
+	// queuedBytes is the block's part of spill.queuedBytes.
+	queuedBytes int64
 }
 
 // A Sink stores the blocks of a snapshot. Each shard's come from one goroutine, in an
@@ -244,6 +246,10 @@ type taker struct {
 	isSpilling bool
 	spiller    sync.WaitGroup
 	spilled    []piece
+	// overflowed are the blocks that were spilled under the turn.
+	overflowed []piece
+	// isScanning says that blocks come from TakeSlice, and not from changes.
+	isScanning bool
 }
 
 func newTaker(s *shard.Shard, limits *object.Limits, now int64, o *Options) *taker {
@@ -284,6 +290,9 @@ func (t *taker) Take(database int, e keyspace.Entry, v *shard.Collection) {
 	}
 	t.w.Key(e.Key(), e.Deadline())
 	t.w.Usage(t.usage(e))
+	if v != nil && !t.o.Compress { // a buffer that grew by appending would leave four times the value as garbage
+		t.w.Expect(min(e.ValueBytes(), largeBytes))
+	}
 	if !values.Write(t.w, e, v, t.limits, t.now, t.o.Native) {
 		t.w.Undo(start)
 		return
@@ -324,6 +333,9 @@ func (t *taker) end() {
 
 // add hands a block on.
 func (t *taker) add(b Block) {
+	if t.spill != nil && !t.isScanning && b.large == nil && t.overflow(&b) {
+		return
+	}
 	t.behind += len(b.Bytes)
 	if t.behind > behindBytesMax && len(t.ready) > 0 && !t.unbounded {
 		t.fail(ErrTooFar)
@@ -344,22 +356,27 @@ func (t *taker) fail(err error) {
 // recycle takes back blocks that were stored, and parts that were moved.
 func (t *taker) recycle(blocks []Block, parts []part) {
 	for i := range parts {
-		if p := parts[i].bytes; cap(p) <= rdb.RoomMax && len(t.spare) < spareMax {
-			t.spare = append(t.spare, p)
-		}
+		t.keepSpare(parts[i].bytes, rdb.RoomMax)
 		parts[i] = part{}
 	}
 	for i := range blocks {
-		if p := blocks[i].Bytes; t.o.Reuse && cap(p) <= t.roomMax && len(t.spare) < spareMax {
-			t.spare = append(t.spare, p)
+		if t.o.Reuse {
+			t.keepSpare(blocks[i].Bytes, t.roomMax)
 		}
 		blocks[i] = Block{}
+	}
+}
+
+func (t *taker) keepSpare(p []byte, bytesMax int) {
+	if cap(p) <= bytesMax && len(t.spare) < spareMax {
+		t.spare = append(t.spare, p)
 	}
 }
 
 // run takes slice after slice, and stores what was taken in between.
 func (t *taker) run(ctx context.Context, p *pace, view shard.ValueReader, out *outlet) (err error) {
 	store := func(b Block) error {
+		defer t.spill.queuedBytes.Add(-b.queuedBytes)
 		t.total += uint64(b.Keys)
 		return out.write(b)
 	}
@@ -379,10 +396,11 @@ func (t *taker) run(ctx context.Context, p *pace, view shard.ValueReader, out *o
 			if err != nil || ctx.Err() != nil {
 				t.shard.AbandonCut()
 			}
-			t.changed = len(t.ready)
+			t.changed, t.isScanning = len(t.ready), true
 			if more = t.shard.TakeSlice(int64(t.o.Slice)); !more {
 				t.end()
 			}
+			t.isScanning = false
 			if len(t.large) > 0 && t.large[0].written() {
 				t.cut(t.large[0])
 			}
@@ -411,6 +429,9 @@ func (t *taker) run(ctx context.Context, p *pace, view shard.ValueReader, out *o
 				err = store(blocks[i])
 				t.spill.gatheredBytes.Add(-int64(l.size))
 			}
+			if cap(blocks[i].Bytes) > t.roomMax { // it must not wait with the shard for the pace's turn
+				blocks[i] = Block{}
+			}
 		}
 		if isPaced {
 			p.end(start, turn)
@@ -426,7 +447,7 @@ func (t *taker) run(ctx context.Context, p *pace, view shard.ValueReader, out *o
 	}
 	err = cmp.Or(err, ctx.Err(), out.abandon())
 	if t.spiller.Wait(); err == nil {
-		err = t.spill.replay(ctx, t.spilled, store)
+		err = t.spill.replay(ctx, append(t.spilled, t.overflowed...), store)
 	}
 	return err
 }
