@@ -157,6 +157,34 @@ func (c *Conn) AwaitFrame() (beat bool, err error) {
 	return beat, err
 }
 
+// NextBytes returns the length that the next frame announces, after decompression. It belongs to the goroutine that receives.
+func (c *Conn) NextBytes() (int, error) {
+	length, end, err := c.peekUvarint(1)
+	if err != nil {
+		return 0, err
+	}
+	if kind, _ := c.in.Peek(1); kind[0] == kindCompressed && length > 0 {
+		length, _, err = c.peekUvarint(end) // with which an s2 block begins
+	}
+	return int(min(length, math.MaxInt32)), err
+}
+
+// peekUvarint waits for no byte behind the number that begins at an offset.
+func (c *Conn) peekUvarint(at int) (number uint64, end int, err error) {
+	for end = at + 1; ; end++ {
+		head, err := c.in.Peek(end)
+		if err != nil {
+			return 0, 0, err
+		}
+		switch number, n := binary.Uvarint(head[at:]); {
+		case n > 0:
+			return number, end, nil
+		case n < 0:
+			return 0, 0, errMalformed
+		}
+	}
+}
+
 func (b *Buffers) resetReceived(keptBytes int) {
 	for _, buffer := range []*[]byte{&b.received, &b.plain} {
 		if *buffer = (*buffer)[:0]; cap(*buffer) > keptBytes {

@@ -1,6 +1,7 @@
 package sitelink
 
 import (
+	"bufio"
 	"bytes"
 	"io"
 	"math"
@@ -28,6 +29,27 @@ func TestFramesTakeAboutTheirLength(t *testing.T) {
 		}
 		if most = max(most, length); err != nil || !bytes.Equal(frame, sent) || max(cap(b.received), cap(b.plain)) > most+most/10+64 {
 			t.Fatalf("%d of %d bytes, in buffers of %d and %d: %v", len(frame), length, cap(b.received), cap(b.plain), err)
+		}
+	}
+}
+
+// No byte behind a frame is awaited, or the last frame of a link would wait for the next beat.
+func TestNextBytesIsTheLengthAfterDecompression(t *testing.T) {
+	for _, length := range []int{0, 1, 200, compressMin, 5 << 20} {
+		near, far := net.Pipe()
+		go func() {
+			_, _ = (&Conn{raw: near}).Send(make([]byte, length)) // the receiver tells
+			near.Close()
+		}()
+		receiver := &Conn{in: bufio.NewReader(far)}
+		announced, err := receiver.NextBytes()
+		if frame, _, _, _ := receiver.Receive(); err != nil || announced != length || len(frame) != length {
+			t.Errorf("a frame of %d bytes announces %d, and has %d: %v", length, announced, len(frame), err)
+		}
+	}
+	for _, head := range []string{"", "\x00", "\x00\x80", "\x01\x05", "\x00" + strings.Repeat("\xff", 20), "\x01\x20" + strings.Repeat("\xff", 20)} {
+		if n, err := (&Conn{in: bufio.NewReader(strings.NewReader(head))}).NextBytes(); err == nil {
+			t.Errorf("%q announces %d bytes", head, n)
 		}
 	}
 }

@@ -11,5 +11,5 @@
 //
 // Start with Site in site.go. desk.go is the replicator of a shard, and link.go one connection. peers.go says which
 // sites count, when a site is left behind, and how it names its feature level. duplicate.go refuses a server because another
-// server has its site_id. transfers.go keeps the transfer of whole partitions within max_memory.
+// server has its site_id. longframes.go and transfers.go keep large and whole partitions within max_memory.
 package linking

@@ -194,15 +194,30 @@ func (l *link) takeChanges(partitions merging.PartitionSet) error {
 		if err := user.enter(l.ctx); err != nil {
 			return err
 		}
-		l.fitBuffers(partitions)
-		frame, err := d.site.receiveWith(l.conn, user.connBuffers())
-		if err == nil {
-			err = l.takeFrame(in, frame)
-		}
+		err := l.receiveFrame(in, l.fitBuffers(partitions), user.connBuffers())
 		user.leave()
 		user.follow(in.Transfers())
 		return err
 	})
+}
+
+// receiveFrame receives and takes the frame that has begun to arrive.
+func (l *link) receiveFrame(in *merging.Inlet, keptBytes int, buffers *sitelink.Buffers) error {
+	site := l.desk.site
+	bytes, err := l.conn.NextBytes()
+	if err != nil {
+		return describeEOF(err)
+	}
+	end, err := l.peer.incoming.admit(l.ctx, site.engine.MaxMemory(), bytes-keptBytes)
+	if err != nil {
+		return err
+	}
+	defer end()
+	frame, err := site.receiveWith(l.conn, buffers)
+	if err != nil {
+		return err
+	}
+	return l.takeFrame(in, frame)
 }
 
 // uncommittedBytesMax is how far a link runs ahead of its shard's commits. A leader holds uncommitted changes in memory.
@@ -344,7 +359,6 @@ const (
 
 func (l *link) pump(out *merging.Outlet, partitions merging.PartitionSet, woken <-chan struct{}) error {
 	var own []byte
-	l.fitBuffers(partitions)
 	user := laneUser{transfers: &l.desk.site.transfers, lane: l.desk.site.transfers.outgoing}
 	defer user.end()
 	for more := false; l.ctx.Err() == nil; {
@@ -354,16 +368,18 @@ func (l *link) pump(out *merging.Outlet, partitions merging.PartitionSet, woken 
 			case <-l.ctx.Done():
 			}
 		}
-		began, frame := time.Now(), &own
+		began, frame, keptBytes := time.Now(), &own, l.fitBuffers(partitions)
 		err := user.enter(l.ctx)
 		if user.buffers != nil {
 			frame = &user.buffers.frame
 		}
 		if err == nil {
-			more, err = l.giveFrame(out, frame, user.connBuffers())
+			more, err = l.giveFrame(out, frame, keptBytes, user.connBuffers())
 		}
 		frameBytes := len(*frame)
-		user.leave()
+		if user.leave(); cap(own) > keptBytes {
+			own = nil
+		}
 		user.follow(out.Transfers())
 		switch {
 		case err != nil:
@@ -373,22 +389,34 @@ func (l *link) pump(out *merging.Outlet, partitions merging.PartitionSet, woken 
 		case frameBytes > 0:
 			time.Sleep(time.Duration(min(1+frameBytes/gatherBytes, gatherTimesMax))*gatherEvery - time.Since(began))
 		}
-		if cap(own) > l.fitBuffers(partitions) {
-			own = nil
-		}
 	}
 	return nil
 }
 
-// giveFrame gathers the next frame in the memory of the last, and sends it unless it is empty.
-func (l *link) giveFrame(out *merging.Outlet, frame *[]byte, buffers *sitelink.Buffers) (more bool, err error) {
-	lease := l.desk.shard.Set().Lease(out.Needs())
-	ended := l.desk.do(func(*merging.Book) { *frame, more, err = out.Gather((*frame)[:0]) })
-	if lease.End(); ended != nil {
-		return false, ended
+// giveFrame gathers the next frame in the memory of the last, and sends it unless it is empty. If long frames crowd the way to the
+// peer, it only waits for one of those to leave.
+func (l *link) giveFrame(out *merging.Outlet, frame *[]byte, keptBytes int, buffers *sitelink.Buffers) (more bool, err error) {
+	long, maxMemory := &l.peer.outgoing, l.desk.site.engine.MaxMemory()
+	*frame = (*frame)[:0]
+	shrunk, end := long.crowded(maxMemory), func() {}
+	if shrunk == nil {
+		lease := l.desk.shard.Set().Lease(out.Needs())
+		ended := l.desk.do(func(*merging.Book) {
+			if shrunk = long.crowded(maxMemory); shrunk == nil { // many links may have waited for their turns
+				*frame, more, err = out.Gather(*frame)
+				end = long.add(len(*frame) - keptBytes)
+			}
+		})
+		if lease.End(); ended != nil {
+			return false, ended
+		}
+	}
+	if shrunk != nil {
+		return true, awaitClosed(l.ctx, shrunk)
 	}
 	if err == nil && len(*frame) > 0 {
 		err = l.send(*frame, buffers)
 	}
+	end()
 	return more, err
 }

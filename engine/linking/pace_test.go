@@ -15,16 +15,16 @@ import (
 	"hyperkv/internal/testkit"
 )
 
-// openSite starts site 1 or 2 of two, with one shard. committed is called at each commit.
-func openSite(t *testing.T, id int, ports [2]int, committed func(*engine.Engine)) *engine.Engine {
+// openSite starts site 1 or 2 of two, with so many shards. committed is called at each commit.
+func openSite(t *testing.T, id int, ports [2]int, shards int, committed func(*engine.Engine)) *engine.Engine {
 	must := func(err error) {
 		t.Helper()
 		if err != nil {
 			t.Fatal(err)
 		}
 	}
-	c, err := config.FromMap(map[string]string{"host": "127.0.0.1", "worker_threads": "1", "site_id": strconv.Itoa(id),
-		"site_port": strconv.Itoa(ports[id-1]), "site_peers": fmt.Sprintf("%d=127.0.0.1:%d", 3-id, ports[2-id])})
+	c, err := config.FromMap(map[string]string{"host": "127.0.0.1", "worker_threads": strconv.Itoa(shards), "max_memory": strconv.Itoa(testMaxMemory),
+		"site_id": strconv.Itoa(id), "site_port": strconv.Itoa(ports[id-1]), "site_peers": fmt.Sprintf("%d=127.0.0.1:%d", 3-id, ports[2-id])})
 	must(err)
 	e, err := engine.New(engine.Options{Config: c, Families: []engine.Family{texts.Family}})
 	must(err)
@@ -32,21 +32,22 @@ func openSite(t *testing.T, id int, ports [2]int, committed func(*engine.Engine)
 	s, err := Open(e, Options{})
 	must(err)
 	t.Cleanup(s.Close)
-	sh := e.Shards.Shards[0]
-	sh.Do(func() {
-		_, err = s.Begin(sh, merging.PartitionsOf(sh), func(context.Context) error {
-			committed(e)
-			return nil
+	for _, sh := range e.Shards.Shards {
+		sh.Do(func() {
+			_, err = s.Begin(sh, merging.PartitionsOf(sh), func(context.Context) error {
+				committed(e)
+				return nil
+			})
 		})
-	})
-	must(err)
+		must(err)
+	}
 	return e
 }
 
 func TestBacklogIsTakenNoFasterThanItIsCommitted(t *testing.T) {
 	const keys, valueBytes = 2000, 10_000
 	ports := [2]int{testkit.FreePort(t), testkit.FreePort(t)}
-	client, err := openSite(t, 1, ports, func(*engine.Engine) {}).NewClient()
+	client, err := openSite(t, 1, ports, 1, func(*engine.Engine) {}).NewClient()
 	for i := 0; i < keys && err == nil; i++ {
 		_, err = client.Do("SET", strconv.Itoa(i), strings.Repeat("v", valueBytes))
 	}
@@ -57,7 +58,7 @@ func TestBacklogIsTakenNoFasterThanItIsCommitted(t *testing.T) {
 
 	var mu sync.Mutex
 	var committed, mostAtOnce int64
-	openSite(t, 2, ports, func(e *engine.Engine) {
+	openSite(t, 2, ports, 1, func(e *engine.Engine) {
 		mu.Lock()
 		defer mu.Unlock()
 		var taken int64

@@ -58,7 +58,8 @@ type peer struct {
 	troubleStands time.Time
 	warnedOfClock time.Time
 
-	sent, received atomic.Int64 // bytes
+	sent, received     atomic.Int64 // bytes
+	outgoing, incoming longFrames
 	// lagMillis is how old its last change was when that arrived.
 	lagMillis atomic.Int64
 	// level is its feature level as a Book has stored it or another site has relayed it, or 0.

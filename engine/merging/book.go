@@ -134,6 +134,13 @@ func (b *Book) renewScratch() {
 	}
 }
 
+// trimScratch is renewScratch if large values have passed through the scratch memory.
+func (b *Book) trimScratch() {
+	if b.key.keptInAll > 4*keptBytes {
+		b.renewScratch()
+	}
+}
+
 // Open makes the Book of a shard, and makes it the shard's Scribe. Data that has no ledger yet becomes changes of
 // this site, which takes long.
 func Open(e *engine.Engine, s *shard.Shard, o Options) (*Book, error) {

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"hyperkv/engine/internal/datatype"
+	"hyperkv/internal/longcopy"
 	"hyperkv/shard/ledger"
 )
 
@@ -109,6 +110,9 @@ func (k *key) appendMembers(dst []byte, names [][]byte, seen ledger.Vector) []by
 			reissued = !p.Within(k.to.seen)
 		} else if name[0] == datatype.TagNode && k.to.needsContent(name, p, reissued) {
 			k.attachContent(name, p)
+		}
+		if len(dst) > frameBytesMax && cap(dst)-len(dst) < len(dst)/16 { // append would leave four times a long frame as garbage
+			dst = longcopy.Grow(dst, min(len(dst), bufferBytesMax))
 		}
 		dst, n = p.Append(ledger.AppendBytes(dst, name)), n+1
 	}

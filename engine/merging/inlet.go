@@ -173,6 +173,7 @@ func (in *Inlet) Take(frame []byte) (millis int64, err error) {
 		in.key, in.checked.key, in.checked.keys, in.checked.needs = keyMessage{}, keyMessage{}, nil, nil
 		b.renewScratch()
 	}
+	b.trimScratch()
 	return millis, err
 }
 

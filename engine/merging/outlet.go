@@ -268,6 +268,7 @@ func (o *Outlet) Gather(dst []byte) (frame []byte, more bool, err error) {
 		}
 		frame = o.say(frame, o.book.partitions[o.due[done]], o.peers[o.due[done]])
 	}
+	o.book.trimScratch()
 	o.sorted = max(o.sorted-done, o.fetched, 0)
 	if o.due = o.due[:copy(o.due, o.due[done:])]; len(frame) == empty {
 		frame = dst

@@ -17,9 +17,7 @@ type Peer struct {
 
 // Tick lets the links find what is to be said without a change of this site. It is called some times a second.
 func (b *Book) Tick(backlogBytes int) {
-	if b.key.keptInAll > 4*keptBytes {
-		b.renewScratch()
-	}
+	b.trimScratch()
 	b.followPolicy()
 	b.backlogBytes = backlogBytes
 	b.baselineBytesMax = b.baselineBound()
