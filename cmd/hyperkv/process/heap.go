@@ -1,6 +1,7 @@
 package process
 
 import (
+	"os"
 	"runtime"
 	"runtime/debug"
 	"runtime/metrics"
@@ -28,12 +29,19 @@ const (
 	heapMin = 4 << 20
 )
 
-// paceCollector sets when the Go heap is collected, anew after each collection until stop is called.
+// paceCollector sets when the Go heap is collected, anew after each collection until stop is called. Unless GOMEMLIMIT is set, that
+// includes the runtime's memory limit.
 func paceCollector(loops int, maxMemory *atomic.Int64) (stop func()) {
 	p := &pace{percent: gcPercent, loops: loops, maxMemory: maxMemory}
+	if os.Getenv("GOMEMLIMIT") == "" {
+		p.limiter = new(runtimeLimiter)
+	}
 	debug.SetGCPercent(gcPercent)
 	p.adjust()
-	return func() { p.stopped.Store(true) }
+	return func() {
+		p.stopped.Store(true)
+		p.limiter.stop()
+	}
 }
 
 // pace belongs to the goroutine that runs finalizers.
@@ -41,7 +49,8 @@ type pace struct {
 	percent   int
 	loops     int // that can run at the same time
 	maxMemory *atomic.Int64
-	stopped   atomic.Bool // set by any goroutine
+	stopped   atomic.Bool     // set by any goroutine
+	limiter   *runtimeLimiter // nil if the operator has set the limit
 }
 
 // collected is found dead by the next collection.
@@ -56,6 +65,7 @@ func (p *pace) adjust() {
 		p.percent = percent
 		debug.SetGCPercent(percent)
 	}
+	p.limiter.adjust(p.maxMemory.Load(), int64(live))
 	runtime.SetFinalizer(&collected{p}, func(c *collected) { c.pace.adjust() })
 }
 
