@@ -288,7 +288,16 @@ func (s *saver) dropAllBefore(m *snapshots.Manifest) error {
 	return s.d.dropLogBefore((*journal.Position)(m.Journal), s.d.journal.Load())
 }
 
-// makeRoom is for a BGREWRITEAOF on a full disk. It gives up the older snapshots, if the newest can be read.
+// rewriteIsOverdue reports whether the journal is longer than all kept snapshots need. Then the journal has filled the disk, and the
+// rewrite that found no room would have dropped older snapshots too. Otherwise they stay, since another program may free the disk.
+func (s *saver) rewriteIsOverdue() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	j := s.d.journal.Load()
+	return j != nil && s.warrantsRewrite(j.Bytes()/max(s.d.engine.Params.Int("snapshot_keep"), 1))
+}
+
+// makeRoom is for a BGREWRITEAOF or an overdue rewrite on a full disk. It gives up the older snapshots, if the newest can be read.
 func (s *saver) makeRoom() error {
 	dir := s.d.folder(datadir.Snapshots)
 	all, damaged, err := snapshots.List(disk.Reading{}, dir)

@@ -376,12 +376,17 @@ func (s *saver) due(now time.Time) (engine.SnapshotReason, bool) {
 
 // logHasGrown reports whether the log has reached the size for an automatic rewrite. It needs mu.
 func (s *saver) logHasGrown() bool {
-	params, j := s.d.engine.Params, s.d.journal.Load()
+	j := s.d.journal.Load()
+	return j != nil && s.warrantsRewrite(j.Bytes()-s.logSize)
+}
+
+// warrantsRewrite reports whether a log that has grown by so many bytes is rewritten automatically. It needs mu.
+func (s *saver) warrantsRewrite(grown int64) bool {
+	params := s.d.engine.Params
 	percent := params.Int("auto-aof-rewrite-percentage")
-	if j == nil || percent == 0 {
+	if percent == 0 {
 		return false
 	}
-	grown := j.Bytes() - s.logSize
 	replacement := s.now.LastBytes
 	if s.d.checkpointed() { // a checkpoint writes at most what is in memory
 		replacement = s.d.engine.Shards.Bytes()
@@ -541,7 +546,7 @@ func (s *saver) writeFor(ctx context.Context, why engine.SnapshotReason, begin b
 		return s.write(ctx, continuesLog)
 	}
 	m, dirty, err := s.supersedeLog(ctx)
-	if !diskspace.Exhausted(err) || why != engine.SnapshotRewrite || s.repair.unasked {
+	if !diskspace.Exhausted(err) || why != engine.SnapshotRewrite || s.repair.unasked && !s.rewriteIsOverdue() {
 		return m, dirty, err
 	}
 	if failed := s.makeRoom(); failed != nil {
