@@ -150,6 +150,7 @@ func (u *upkeep) post(s *Shard) {
 // RunOn implements Job: one slice.
 func (u *upkeep) RunOn(s *Shard) {
 	if u.rounds.Load() == upkeepRounds {
+		s.forgetBorrowed()
 		s.reviewEviction()
 		if u.rotate(&s.existing); s.observing&observeIndexer != 0 {
 			s.CallIndexer()
@@ -164,6 +165,16 @@ func (u *upkeep) RunOn(s *Shard) {
 	if u.rounds.Load() > 0 {
 		s.wakeKeeper()
 	}
+}
+
+// forgetBorrowed drops what the last commands have borrowed. One stale key would keep the whole buffer in which it lay, which may be
+// a long record of the AOF or a client's input, for as long as the shard is idle.
+func (s *Shard) forgetBorrowed() {
+	c, b := &s.call, &s.call.effects
+	s.notice, c.Args, c.collections = notice{}, nil, [collectionsMax]Collection{}
+	clear(b.list[len(b.list):cap(b.list)])
+	clear(b.args[len(b.args):cap(b.args)])
+	clear(b.kept.args[len(b.kept.args):cap(b.kept.args)])
 }
 
 // rotate makes the next few databases due. Times to live fall without any change, and memory that a snapshot
