@@ -117,7 +117,8 @@ func (p *diskPrefetch) prefetch(args [][]byte) outcome {
 		commands = l.scan(s, args, limit)
 	}
 	defer l.needs.Reset()
-	crowded := l.grows && e.Shards.Crowded() && e.writeRefusal(true) == nil
+	crowded := l.grows && e.Shards.Crowded() && e.writeRefusal(true) == nil ||
+		l.writes && e.Shards.CopiesTooManyPages() && e.writeRefusal(false) == nil
 	var cached *shard.CachedFetch
 	ready := e.closed.load()&(closedLoading|closedBusy) != 0 // the gate refuses the first
 	if !ready && !crowded {

@@ -90,7 +90,8 @@ func (c *Call) BeginCheckpoint(commits bool, sink func(shard int) CheckpointSink
 	for _, s := range c.shards {
 		invariant.Assert(s.disk.checkpoint == nil, "a checkpoint begins while another is taken")
 		p := &checkpoint{sink: sink(s.Index), freedBytes: s.disk.freedBytes}
-		s.disk.freedBytes, s.disk.copiedPages = 0, nil
+		s.disk.freedBytes = 0
+		s.forgetPageCopies()
 		s.disk.dropped = slices.DeleteFunc(s.disk.dropped, func(a Address) bool {
 			if mayChange(a.Number) {
 				p.sink.Drop(a)

@@ -119,8 +119,8 @@ type setDisk struct {
 	keyRules atomic.Pointer[evict.Rules]
 	// changedBound is that of BoundCheckpoints.
 	changedBound atomic.Int64
-	// pageBytes is that of CountPageCopies, or 0.
-	pageBytes atomic.Int64
+	// pageBytes is that of CountPageCopies, or 0. copiedBytes is the size of the copiedPages of all shards.
+	pageBytes, copiedBytes atomic.Int64
 	// cached is the Backend as a CachedReader, or nil.
 	cached CachedReader
 	// steps is the Backend as a StepReader, or nil.

@@ -39,6 +39,8 @@ const (
 	expiryBatchDefault    = 100
 	// expireRetryMillis is when to look again while expiry is switched off.
 	expireRetryMillis = 100
+	// expireCrowdedMillis is the same while expiry waits for a checkpoint.
+	expireCrowdedMillis = 10
 	// followerRetryMillis is the same for a shard that follows. With never, each new deadline would wake its keeper.
 	followerRetryMillis = 10_000
 )
@@ -83,6 +85,9 @@ func (s *Shard) expireSlice() (next int64) {
 	if !s.set.expiresActively() {
 		s.expiry.deferred.Store(true)
 		return now + expireRetryMillis
+	}
+	if s.set.CopiesTooManyPages() {
+		return now + expireCrowdedMillis
 	}
 	next = never
 	start := clock.Monotonic()

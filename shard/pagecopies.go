@@ -35,6 +35,13 @@ func pageOf(number uint64, recordBytes, pageBytes int64, isDirectory bool) page 
 // Under a memory limit, checkpoints then come often enough to bound those copies. Safe for concurrent use.
 func (set *Set) CountPageCopies(pageBytes int64) { set.disk.Load().pageBytes.Store(pageBytes) }
 
+// CopiesTooManyPages reports whether the next checkpoint has as many pages to copy as it has memory for. Then deletions and expiry
+// wait for it too, although they add no value. Safe for concurrent use.
+func (set *Set) CopiesTooManyPages() bool {
+	d, limit := set.disk.Load(), set.limit.Load().Bytes
+	return d != nil && limit > 0 && d.copiedBytes.Load() > accounts.PageCopies.Of(limit)
+}
+
 // notePageCopies is called before a key changes.
 func (s *Shard) notePageCopies(e keyspace.Entry, op op) {
 	t, pageBytes := tagOf(e), s.set.disk.Load().pageBytes.Load()
@@ -54,7 +61,16 @@ func (s *Shard) notePageCopies(e keyspace.Entry, op op) {
 	if _, isInt := e.Int(); !isInt && op != opDeadline { // the directory has integers and deadlines
 		d.copiedPages[pageOf(number, int64(e.ValueBytes())+valueRecordBytes, pageBytes, false)] = struct{}{}
 	}
-	// The copies are scaled, so that their bound weighs as much as the changed bytes at which writers wait.
-	copiedBytes := int64(len(d.copiedPages)-before) * pageBytes
-	d.changedBytes += copiedBytes * 2 * s.set.changedMax() / accounts.PageCopies.Of(limit)
+	if copiedBytes := int64(len(d.copiedPages)-before) * pageBytes; copiedBytes > 0 {
+		s.set.disk.Load().copiedBytes.Add(copiedBytes)
+		// The copies are scaled, so that their bound weighs as much as the changed bytes at which writers wait.
+		d.changedBytes += copiedBytes * 2 * s.set.changedMax() / accounts.PageCopies.Of(limit)
+	}
+}
+
+// forgetPageCopies is called when a checkpoint begins.
+func (s *Shard) forgetPageCopies() {
+	d := s.set.disk.Load()
+	d.copiedBytes.Add(-int64(len(s.disk.copiedPages)) * d.pageBytes.Load())
+	s.disk.copiedPages = nil
 }
