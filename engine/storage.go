@@ -38,8 +38,16 @@ func (e *Engine) SetStorageFull(full bool) {
 }
 
 // SetVolumeFull is SetStorageFull(true) for a backend that has reached the size which its disk allows.
-func (e *Engine) SetVolumeFull() {
-	e.growthRefused.Store(new(resp.Error("MISCONF The storage backend cannot be written: no space left on device, except for deletions: delete keys, or add space")))
+func (e *Engine) SetVolumeFull() { e.growthRefused.Store(new(errVolumeFull)) }
+
+const errVolumeFull resp.Error = "MISCONF The storage backend cannot be written: no space left on device, except for deletions: delete keys, or add space"
+
+// VolumeRefusal is the error of writes that need more room since SetVolumeFull, and otherwise nil.
+func (e *Engine) VolumeRefusal() error {
+	if refusal := e.growthRefused.Load(); refusal != nil && *refusal == errVolumeFull {
+		return errVolumeFull
+	}
+	return nil
 }
 
 // SetStorageOutage refuses writes from this moment on, until it is called with nil. A write that was let in after its

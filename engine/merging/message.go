@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"math"
+	"slices"
 
 	"hyperkv/engine"
 	"hyperkv/engine/internal/datatype"
@@ -148,8 +149,18 @@ func (m *keyMessage) check(of *message, databases int) error {
 	return nil
 }
 
-// admit refuses a key, which has passed check, if it has members of a type that the site's cluster may not write yet.
+// hasValues reports whether the key brings more than removals and deadlines.
+func (m *keyMessage) hasValues() bool {
+	return ledger.Any(m.head.Text.Writes, ledger.Holds) ||
+		slices.ContainsFunc(m.members, func(m member) bool { return ledger.Any(m.place.Writes, ledger.Holds) })
+}
+
+// admit refuses a key, which has passed check, if it has members of a type that the site's cluster may not write yet, or values
+// for which the disk has no room. The link then ends and loses nothing: the next link sends the key as it is by then.
 func (m *keyMessage) admit(e *engine.Engine) error {
+	if err := e.VolumeRefusal(); err != nil && m.hasValues() {
+		return err
+	}
 	for i := range m.members {
 		t := kindOf(m.members[i].name).Type()
 		if err := e.CheckLevel(t.Level); err != nil {
