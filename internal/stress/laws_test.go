@@ -116,7 +116,7 @@ var exceptions = []exception{
 	quotaBySlots:        {"", "tenant nodes hot|few", "tenants.md", "also if a hash tag puts all keys there"},
 	slowReplica:         {"", "replicated outage|disaster", "memory.md", "output for slow replicas"},
 	largeRecords:        {"", "aof 1MiB restart|outage", "memory.md", "for each shard, its largest record"},
-	largePartition:      {"", "sites hot|few|64 hot|list|set|zset|stream|carts outage|disaster|add-site", "memory.md", "a partition that is sent whole"},
+	largePartition:      {"", "sites hot|few hot|list|set|zset|stream|carts outage|disaster|add-site", "memory.md", "a partition that is sent whole"},
 	joinedWithOldData:   {"", "old-volume", "site-rejoin.md", "otherwise it stays whole"},
 	withoutFingerprints: {"", "old-volume kill|stop|upgrade list|set|zset|carts", "site-rejoin.md", "a collection that it deleted or emptied comes back"},
 
@@ -137,7 +137,6 @@ var knownFaults = []knownFault{
 	{"", "articles|embeddings", "Timeout limit was reached", "queries time out behind the backlog of a search index"},
 	{"", "indexed", "the index lacks documents", "a full server accepts documents that it cannot index, and then refuses queries"},
 	{delaysBystander, exceptions[largePartition].in, "", "a site merges a large partition in one step"},
-	{cannotDelete, "tight cluster-site", "", "a node takes the changes of another site until its disk has no room to delete"},
 	{costly, "backend set|zset|carts", "", "a look-up reads a whole collection from disk"},
 	{memoryExceeded, "backend few set|zset|carts", "", "a large collection is in memory several times while it is read from disk"},
 	{costly, "backend nodes|sites list|stream", "", "nodes and sites read a whole list or stream from disk"},

@@ -8,6 +8,8 @@ import "testing"
 var mendedStories = []string{
 	// Blocks that queue behind a snapshot.
 	"seed=55837 setup=three-sites policy=allkeys-lru shards=8 disk=advised limits=short-patience apps=loader,queue value=10KB fill=100% events=full-disk@2:0-5",
+	// Pops that make a snapshot copy lists faster than a goroutine spills them.
+	"seed=55837 setup=three-sites shards=8 apps=queue value=10KB fill=100%",
 	// Copies of large lists, while a snapshot is written and loaded.
 	"seed=1 shards=8 apps=queue value=100KB collections=few fill=100% events=snapshot@0:4-4,slow-disk@0:3-9 then=restart",
 	"seed=3 setup=cluster shards=8 apps=queue value=100KB collections=few fill=100% events=snapshot@0:4-4,kill@1:3-9 then=restart",
@@ -17,8 +19,10 @@ var mendedStories = []string{
 	"seed=195700 setup=cluster backend=lmdb shards=8 disk=tight apps=queue,products value=100KB collections=few tags=hot fill=400% events=add-node@0:3-9,kill@0:7-10",
 	// A large frame of another site that stays in memory.
 	"seed=542716 setup=two-sites shards=1 apps=queue value=1MiB collections=few fill=400% events=empty-volume@0:7-10",
-	// Buffers as large as a partition for each link.
+	// A frame as large as a partition on each link at once.
 	"seed=403020 setup=two-sites policy=allkeys-lfu shards=64 apps=queue value=10KB fill=100% events=cut@2:4-8,add-site@0:3-6",
+	// An AOF that fills the disk while no rewrite succeeds.
+	"seed=833038 disk=advised apps=leaderboard value=10KB collections=many events=snapshot@0:7-12,full-disk@0:3-7",
 	// All values of a bucket in one slice of a snapshot.
 	"seed=307950 policy=allkeys-random shards=8 apps=queue fill=100% events=kill@3:1-8",
 }

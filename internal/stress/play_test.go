@@ -10,7 +10,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 )
@@ -174,11 +173,6 @@ func (w *world) churn() bool {
 		}
 	}
 	w.history.Println("churn has written", written*size/mib, "MiB")
-	for _, s := range w.members() {
-		if w.has(exceptions[olderSnapshots].in) && strings.Contains(s.ask("INFO", "persistence").Text(), "aof_last_write_status:err") {
-			w.tell(s, "BGREWRITEAOF")
-		}
-	}
 	return w.recover()
 }
 
