@@ -32,7 +32,7 @@ const (
 // paceCollector sets when the Go heap is collected, anew after each collection until stop is called. Unless GOMEMLIMIT is set, that
 // includes the runtime's memory limit.
 func paceCollector(loops int, maxMemory *atomic.Int64) (stop func()) {
-	p := &pace{percent: gcPercent, loops: loops, maxMemory: maxMemory}
+	p := &pace{percent: gcPercent, loops: loops, maxMemory: maxMemory, trimCHeap: trimCHeap}
 	if os.Getenv("GOMEMLIMIT") == "" {
 		p.limiter = new(runtimeLimiter)
 	}
@@ -51,6 +51,9 @@ type pace struct {
 	maxMemory *atomic.Int64
 	stopped   atomic.Bool     // set by any goroutine
 	limiter   *runtimeLimiter // nil if the operator has set the limit
+	// trimCHeap follows each forced collection, by which the server gives memory back. forced counts those.
+	trimCHeap func()
+	forced    uint64
 }
 
 // collected is found dead by the next collection.
@@ -66,6 +69,10 @@ func (p *pace) adjust() {
 		debug.SetGCPercent(percent)
 	}
 	p.limiter.adjust(p.maxMemory.Load(), int64(live))
+	if forced := runtimeMetric("/gc/cycles/forced:gc-cycles", 0); forced != p.forced {
+		p.forced = forced
+		p.trimCHeap()
+	}
 	runtime.SetFinalizer(&collected{p}, func(c *collected) { c.pace.adjust() })
 }
 
@@ -100,11 +107,14 @@ func withoutHuge(percent int, live, huge, growth uint64) int {
 }
 
 // liveHeap is what the last collection has found in use.
-func liveHeap() uint64 {
-	sample := [1]metrics.Sample{{Name: "/gc/heap/live:bytes"}}
+func liveHeap() uint64 { return runtimeMetric("/gc/heap/live:bytes", gcGrowth) }
+
+// runtimeMetric returns unknown for a name that this runtime does not know.
+func runtimeMetric(name string, unknown uint64) uint64 {
+	sample := [1]metrics.Sample{{Name: name}}
 	metrics.Read(sample[:])
 	if sample[0].Value.Kind() != metrics.KindUint64 {
-		return gcGrowth // a name that this runtime does not know
+		return unknown
 	}
 	return sample[0].Value.Uint64()
 }

@@ -72,3 +72,15 @@ func TestHugeBuffersEarnNoGrowth(t *testing.T) {
 	f(40, 32, gcPercent)
 	f(5, 512, percentFor(5<<20, gcGrowth)) // the buffer is newer than the collection
 }
+
+func TestForcedCollectionTrimsTheCHeap(t *testing.T) {
+	defer debug.SetGCPercent(debug.SetGCPercent(100))
+	var trims atomic.Int64
+	p := &pace{maxMemory: new(atomic.Int64), trimCHeap: func() { trims.Add(1) }, forced: runtimeMetric("/gc/cycles/forced:gc-cycles", 0)}
+	defer p.stopped.Store(true)
+	if p.adjust(); trims.Load() != 0 {
+		t.Error("the heap is trimmed without a forced collection")
+	}
+	debug.FreeOSMemory()
+	testkit.Eventually(t, "the trim", func() bool { return trims.Load() == 1 })
+}

@@ -1,0 +1,5 @@
+//go:build !linux || !cgo
+
+package process
+
+func trimCHeap() {}
