@@ -5,6 +5,7 @@ import (
 	"io"
 	"strings"
 
+	"hyperkv/internal/diskspace"
 	"hyperkv/resp"
 	"hyperkv/shard"
 )
@@ -42,9 +43,16 @@ func (e *Engine) SetVolumeFull() { e.growthRefused.Store(new(errVolumeFull)) }
 
 const errVolumeFull resp.Error = "MISCONF The storage backend cannot be written: no space left on device, except for deletions: delete keys, or add space"
 
-// VolumeRefusal is the error of writes that need more room since SetVolumeFull, and otherwise nil.
-func (e *Engine) VolumeRefusal() error {
+// longUnitBytes is from which size on a unit may not fit into the room that a backend leaves on its disk.
+const longUnitBytes = 1 << 20
+
+// VolumeRefusal is why so many bytes of values are not to be added in one unit, nil as a rule. They would take the room that
+// deletions need: the log and the backend have them both for a while. The caller holds no turn.
+func (e *Engine) VolumeRefusal(bytes int) error {
 	if refusal := e.growthRefused.Load(); refusal != nil && *refusal == errVolumeFull {
+		return errVolumeFull
+	}
+	if dir := e.SpoolDir.Load(); bytes >= longUnitBytes && dir != nil && e.hasBackend() && diskspace.Free(*dir) < int64(bytes)*5/2 {
 		return errVolumeFull
 	}
 	return nil

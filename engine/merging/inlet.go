@@ -125,7 +125,7 @@ func (in *Inlet) Check(frame []byte) error {
 	if in.checked.keys = in.checked.keys[:0]; cap(in.checked.keys) > 4*batchMembers {
 		in.checked.keys = nil
 	}
-	set := in.book.engine.Shards
+	set, noRoom := in.book.engine.Shards, in.book.engine.VolumeRefusal(len(frame))
 	in.checked.needs.Reset()
 	in.checked.whole = in.checked.whole[:0]
 	for r.Word(); r.More(); {
@@ -140,6 +140,9 @@ func (in *Inlet) Check(frame []byte) error {
 			}
 			if err := key.admit(in.book.engine); err != nil {
 				return err
+			}
+			if noRoom != nil && key.hasValues() { // nothing is lost: the next link sends the key as it is by then
+				return noRoom
 			}
 			in.checked.keys = append(in.checked.keys, checkedKey{key.database, m.partition, shard.Hash(key.key)})
 			if in.book.mayReadDisk() {

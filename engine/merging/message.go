@@ -155,12 +155,8 @@ func (m *keyMessage) hasValues() bool {
 		slices.ContainsFunc(m.members, func(m member) bool { return ledger.Any(m.place.Writes, ledger.Holds) })
 }
 
-// admit refuses a key, which has passed check, if it has members of a type that the site's cluster may not write yet, or values
-// for which the disk has no room. The link then ends and loses nothing: the next link sends the key as it is by then.
+// admit refuses a key, which has passed check, if it has members of a type that the site's cluster may not write yet.
 func (m *keyMessage) admit(e *engine.Engine) error {
-	if err := e.VolumeRefusal(); err != nil && m.hasValues() {
-		return err
-	}
 	for i := range m.members {
 		t := kindOf(m.members[i].name).Type()
 		if err := e.CheckLevel(t.Level); err != nil {
