@@ -23,6 +23,8 @@ var mendedStories = []string{
 	"seed=403020 setup=two-sites policy=allkeys-lfu shards=64 apps=queue value=10KB fill=100% events=cut@2:4-8,add-site@0:3-6",
 	// An AOF that fills the disk while no rewrite succeeds.
 	"seed=833038 disk=advised apps=leaderboard value=10KB collections=many events=snapshot@0:7-12,full-disk@0:3-7",
+	// The memtable of a large batch, which glibc keeps.
+	"seed=965059 setup=two-sites backend=rocksdb shards=8 apps=loader tags=hot fill=100% events=pause-link@2:0-4",
 	// All values of a bucket in one slice of a snapshot.
 	"seed=307950 policy=allkeys-random shards=8 apps=queue fill=100% events=kill@3:1-8",
 }
