@@ -3,7 +3,6 @@ package engine
 import (
 	"bytes"
 	"slices"
-	"time"
 
 	"hyperkv/resp"
 	"hyperkv/shard"
@@ -75,22 +74,12 @@ const errEndsInPause resp.Error = "ERR the server is shutting down"
 
 // runLate runs a transaction that has passed the gate long ago.
 func (t *execution) runLate() {
-	e := t.session.engine
-	all, paused, err := e.Shards.NewExclusive(t.txn.Shards...), true, error(nil)
-	for paused {
-		all.Run(false, func(*shard.Call) {
-			if paused, err = e.RefusesChange(); !paused && err == nil {
-				t.runExclusive()
-			}
-		})
-		if paused {
-			select {
-			case <-e.transfers.ending:
-				paused, err = false, errEndsInPause
-			case <-time.After(pausePoll):
-			}
+	var err error = errEndsInPause
+	t.session.engine.runAfterCopy(t.txn.Shards, func(_ *shard.Call, refusal error) {
+		if err = refusal; err == nil {
+			t.runExclusive()
 		}
-	}
+	})
 	if err != nil {
 		var w resp.Writer
 		w.Error(t.session.refuseExec(resp.Error(err.Error())))

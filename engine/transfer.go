@@ -170,23 +170,28 @@ func (t *transfer) proceed() {
 func (t *transfer) run(e *Engine) (ran bool) {
 	t.ahead.Run(e.transfers.ending, e.giveWay())
 	defer t.ahead.End()
-	all := e.Shards.NewExclusive(t.txn.Shards...)
-	for {
-		paused := false
+	return e.runAfterCopy(t.txn.Shards, func(call *shard.Call, refusal error) {
+		w := resp.Writer{Proto: t.proto}
+		if refusal != nil {
+			w.Error(refusal)
+		} else {
+			runOn(call, t.command, part{args: t.args}, t.db, t.client, &w)
+		}
+		t.pending.reply = w.Buf
+	})
+}
+
+// runAfterCopy calls run under the turns of some shards, for a write that has passed the gate long ago. It waits for the end of a
+// pause, and tells run why changes are refused by now. It reports false if the server ends during the pause.
+func (e *Engine) runAfterCopy(shards []*shard.Shard, run func(call *shard.Call, refusal error)) (ran bool) {
+	for all := e.Shards.NewExclusive(shards...); ; {
 		all.Run(false, func(call *shard.Call) {
-			w := resp.Writer{Proto: t.proto}
-			var err error
-			if paused, err = e.RefusesChange(); paused {
-				return
+			paused, refusal := e.RefusesChange()
+			if ran = !paused; ran {
+				run(call, refusal)
 			}
-			if err != nil {
-				w.Error(err)
-			} else {
-				runOn(call, t.command, part{args: t.args}, t.db, t.client, &w)
-			}
-			t.pending.reply = w.Buf
 		})
-		if !paused {
+		if ran {
 			return true
 		}
 		select {

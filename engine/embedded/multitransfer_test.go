@@ -13,6 +13,7 @@ func TestTransactionCopiesAhead(t *testing.T) {
 	for meanwhile, want := range map[string]string{
 		"PING":                       "(integer) 20000",
 		"RPUSH list more":            "(integer) 20001",
+		"CONFIG SET maxmemory 1":     "(integer) 20000", // as if the copies had filled the memory
 		"DEL list":                   "no such key",
 		"SWAPDB 0 1":                 "no such key",
 		"SET watched 1":              "(nil)",
