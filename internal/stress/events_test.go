@@ -130,6 +130,7 @@ func (s *server) oldBackup() string { return s.disk + "-old" }
 
 func oldVolume(w *world, s *server) func() {
 	end := emptyVolume(w, s)
+	w.restoredSite = s.site.number
 	if err := w.tool("restore", s.oldBackup(), s.dataDir()); err != nil && !s.hadFullDisk {
 		w.report(toolFails, "%v", err)
 	}

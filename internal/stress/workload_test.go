@@ -97,7 +97,8 @@ func (l *workload) mayBeEvicted() bool { return l.world.mayHaveEvicted(l.hasTTLs
 // mayOutliveRemoval reports whether a restored site may have removed an outdated version of the item, or has forgotten which it had.
 func (l *workload) mayOutliveRemoval(it item) bool {
 	w := l.world
-	return it.added.sent < w.restedAt && (l.editsItems && w.has(exceptions[joinedWithOldData].in) || w.has(exceptions[withoutFingerprints].in))
+	return it.added.sent < w.restedAt && it.removed.site == w.restoredSite &&
+		(l.editsItems && w.has(exceptions[joinedWithOldData].in) || w.has(exceptions[withoutFingerprints].in))
 }
 
 // judge applies laws 1 and 2 to some items. The workers have ended.
