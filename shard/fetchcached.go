@@ -125,6 +125,8 @@ func (c *CachedFetcher) Find(set *Set, needs Needs) (f *CachedFetch, inMemory bo
 }
 
 // Lease is Begin for a caller that cannot wait. It returns nil unless all values are cached.
+//
+// Deprecated: Use Begin.
 func (c *CachedFetcher) Lease(set *Set, needs Needs, f *CachedFetch) *Lease {
 	l, pending := c.Begin(set, needs, f)
 	if pending != nil {

@@ -16,7 +16,17 @@ func contents(a *Arena, ref Ref, n int) []byte {
 // TestArenaAgainstAModel allocates, resizes, moves and frees at random; every
 // object keeps its bytes, and the counters agree with a walk.
 func TestArenaAgainstAModel(t *testing.T) {
-	mapped := MappedBytes()
+	mapped := int64(-1)
+	testkit.Eventually(t, "the runs that earlier tests have left to go back", func() bool {
+		pages.mu.Lock()
+		defer pages.mu.Unlock()
+		if pages.kept.aging {
+			return false
+		}
+		before := mapped
+		mapped = MappedBytes() // the last runs go back without the lock
+		return mapped == before
+	})
 	for seed := range testkit.Size[uint64](6, 1) {
 		r := rand.New(rand.NewPCG(seed, 1))
 		var a Arena
@@ -120,7 +130,7 @@ func TestArenaAgainstAModel(t *testing.T) {
 		a.Close()
 	}
 	// Long runs go back on another goroutine.
-	testkit.Eventually(t, "all address space is given back", func() bool { return MappedBytes() <= mapped })
+	testkit.Eventually(t, "all address space is given back", func() bool { return MappedBytes() == mapped })
 }
 
 // A wrong reference must stop the process, not read what is not the arena's.
