@@ -28,5 +28,10 @@ func readMachineTimes() machineTimes { return machineTimes{} }
 
 func processDeviceBytes(int) (int64, error) { return 0, errNoProc }
 
+type mappings struct{}
+
+func mappingsOf(int, string) mappings     { return mappings{} }
+func (mappings) pageOut(_, _ int64) error { return nil }
+
 func dropPages(*os.File, int64, int64) {}
 func disableReadahead(*os.File)        {}

@@ -241,7 +241,7 @@ func (s *diskSweeper) read(ctx context.Context, r diskRead) error {
 	}
 	keys, _ := s.sliceKeys()
 	turn := func(p *process, requests int64, seed uint64) (Result, error) {
-		cacheFiles(p.dir, r.coldPercent)
+		cacheFiles(p.pid, p.dir, r.coldPercent)
 		return measure(ctx, p, Workload{Name: r.name, Ops: []Op{op}, Connections: s.plan.Connections, Pipeline: r.pipeline, Requests: requests,
 			Keys: Keys{Pattern: r.pattern, Count: s.plan.Keys / keys * keys, Size: keyBytes}, Seed: seed})
 	}
@@ -280,7 +280,7 @@ const stripeBytes = 2 << 20
 
 // cacheFiles drops a part of a server's tables from the page cache, in even stripes. It reads the rest, which a machine may drop
 // while other servers have their turns.
-func cacheFiles(dir string, coldPercent int) {
+func cacheFiles(pid int, dir string, coldPercent int) {
 	buffer := make([]byte, stripeBytes)
 	var allBytes, coldBytes int64
 	_ = filepath.WalkDir(dir, func(path string, _ fs.DirEntry, _ error) error { // the server may delete any file meanwhile
@@ -294,10 +294,12 @@ func cacheFiles(dir string, coldPercent int) {
 		defer f.Close()
 		size, _ := f.Seek(0, io.SeekEnd)
 		disableReadahead(f)
+		mapped := mappingsOf(pid, path)
 		for at := int64(0); at < size; at += stripeBytes {
 			length := min(stripeBytes, size-at)
 			if allBytes += length; 100*coldBytes < int64(coldPercent)*allBytes {
 				coldBytes += length
+				_ = mapped.pageOut(at, length) // the bytes from the device tell
 				dropPages(f, at, stripeBytes)
 			} else {
 				_, _ = f.ReadAt(buffer, at)
