@@ -33,6 +33,7 @@ type toy struct {
 	left      func(l *toyLoop, s *toySession)
 	arrived   func(l *toyLoop, s *toySession)
 	created   func(l *toyLoop) // inside NewLoop
+	room      []byte           // for the input of all sessions
 
 	readsAtOnce bool // reads need no commit
 
@@ -105,6 +106,8 @@ func (l *toyLoop) Expect(inputs []netio.Input) {
 		}
 	}
 }
+
+func (l *toyLoop) InputRoom(netio.Session) []byte { return l.room }
 
 func (l *toyLoop) PrepareCommit() {}
 
