@@ -48,6 +48,7 @@ var lists = []*list{
 	}},
 	{"disk", 1, 1, []*entry{
 		{name: "large", weight: 2},
+		{name: "cold", needs: "backend", favours: "400%"},
 		{name: "advised", traits: "volume"},
 		{name: "tight", traits: "volume", needs: "backend", favours: "bulky"},
 	}},

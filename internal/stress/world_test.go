@@ -119,6 +119,8 @@ func (w *world) addServer(of *site) *server {
 	switch {
 	case w.has("tight"):
 		systemtest.MountSmallDisk(w.t, s.disk, itoa(tightDiskBytes))
+	case w.has("cold"):
+		w.watchers.Go(s.keepCold)
 	case w.has("advised"):
 		systemtest.MountSmallDisk(w.t, s.disk, fmt.Sprint(diskBytesMax(w.story, w.targetBytes())))
 	}
