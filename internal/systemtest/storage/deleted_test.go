@@ -175,7 +175,7 @@ func TestAServerDoesNotSaveIntoOtherData(t *testing.T) {
 	p := launch(t, "memory", dir, "--worker-threads", "2")
 	p.do("SET key kept")
 	exchange(t, dir, other)
-	p.awaitLog("has been replaced by another program")
+	p.awaitLog("other data has taken the place") // the journal may notice first, and alone would go on without a snapshot
 	p.await("GET key", "kept")
 	p.awaitMisconf("has been replaced")
 	if !maps.Equal(before, dataIn(t, dir)) {
