@@ -1,10 +1,12 @@
 package storage
 
 import (
+	"encoding/json"
 	"errors"
 	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -57,6 +59,19 @@ func fillTwoGenerations(t *testing.T, name, dir string, flags ...string) process
 	return p
 }
 
+// listsGenerations reports whether journal.json has all of these generations.
+func listsGenerations(t testing.TB, dir string, numbers ...int) bool {
+	t.Helper()
+	text, err := os.ReadFile(filepath.Join(dir, datadir.Journal, "journal.json"))
+	must(t, err)
+	var meta struct{ Generations []struct{ Number int } }
+	must(t, json.Unmarshal(text, &meta))
+	for _, generation := range meta.Generations {
+		numbers = slices.DeleteFunc(numbers, func(number int) bool { return number == generation.Number })
+	}
+	return len(numbers) == 0
+}
+
 // After each deletion the server saves its data anew, and a kill loses nothing from before or after.
 func TestDeletedFilesAreSavedAnew(t *testing.T) {
 	testkit.Slow(t)
@@ -79,7 +94,7 @@ func TestDeletedFilesAreSavedAnew(t *testing.T) {
 				testkit.Eventually(t, "the new snapshot or checkpoint", func() bool { return saves() > before })
 				p.await("INCRBY counter 1", "(integer) 16")
 				testkit.Eventually(t, "the end of the abandoned generation", func() bool { // which check would call damaged
-					return len(systemtest.Files(t, dir, "journal/00000[23]")) < 2
+					return len(systemtest.Files(t, dir, "journal/00000[23]")) < 2 && !listsGenerations(t, dir, 2, 3)
 				})
 				checkSays(t, dir, false, false, "another process uses it")
 				p.Kill()
