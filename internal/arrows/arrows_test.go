@@ -40,7 +40,7 @@ var allowed = []struct {
 		"cmd/hyperkv/doctor", "cmd/hyperkv/remote", "cmd/hyperkv/watch", "engine/server", "persist/journal", "persist/snapshot", "internal/client", "internal/slot", // for the console
 		"shard", "shard/object", "shard/ds", "resp", "internal/clock", "internal/config", "internal/diskspace", "internal/effect", "internal/processors", "internal/rdb", "internal/slot", "internal/tlsconfig", "internal/topology"}},
 	// The life of a process, which does not know the server that it runs.
-	{"cmd/hyperkv/process", []string{"internal/accounts", "internal/cgroup", "engine", "netio", "persist/backend", "persist/datadir", "shard/ds", "resp", "internal/config", "internal/longcopy", "internal/openfiles", "internal/processors", "internal/quantity", "internal/redisfiles", "internal/shell", "internal/tlsconfig"}},
+	{"cmd/hyperkv/process", []string{"internal/accounts", "internal/cgroup", "engine", "netio", "persist/backend", "persist/datadir", "shard/ds", "resp", "internal/config", "internal/longcopy", "internal/malloc", "internal/openfiles", "internal/processors", "internal/quantity", "internal/redisfiles", "internal/shell", "internal/tlsconfig"}},
 	// The tools for data do what a start does, and what a replica asks for.
 	{"cmd/hyperkv/datatools", []string{"cmd/hyperkv/remote", "engine", "engine/durable", "engine/replicated", "migrate", "internal/rdb", "internal/redisfiles", "engine/snapshot", "engine/tiering",
 		"engine/embedded", "resp", "internal/config",
@@ -167,6 +167,7 @@ var allowed = []struct {
 	{"internal/invariant", nil},
 	{"internal/glob", nil},
 	{"internal/longcopy", nil},
+	{"internal/malloc", nil},
 	{"internal/effect", []string{"internal/longcopy"}},
 	{"internal/slot", nil},
 	{"internal/scancursor", nil},

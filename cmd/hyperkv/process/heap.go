@@ -9,6 +9,7 @@ import (
 
 	"hyperkv/internal/accounts"
 	"hyperkv/internal/longcopy"
+	"hyperkv/internal/malloc"
 	"hyperkv/shard/ds"
 )
 
@@ -32,7 +33,7 @@ const (
 // paceCollector sets when the Go heap is collected, anew after each collection until stop is called. Unless GOMEMLIMIT is set, that
 // includes the runtime's memory limit.
 func paceCollector(loops int, maxMemory *atomic.Int64) (stop func()) {
-	p := &pace{percent: gcPercent, loops: loops, maxMemory: maxMemory, trimCHeap: trimCHeap}
+	p := &pace{percent: gcPercent, loops: loops, maxMemory: maxMemory, trimCHeap: malloc.Trim}
 	if os.Getenv("GOMEMLIMIT") == "" {
 		p.limiter = new(runtimeLimiter)
 	}

@@ -7,10 +7,8 @@ package process
 #ifdef __GLIBC__
 #include <malloc.h>
 static void bound_arenas(void) { mallopt(M_ARENA_MAX, 4); }
-static void trim_heap(void) { malloc_trim(0); }
 #else
 static void bound_arenas(void) {}
-static void trim_heap(void) {}
 #endif
 */
 import "C"
@@ -20,7 +18,3 @@ import "C"
 // runtime would end the process where a command should have answered OOM. The first threads of the runtime
 // already have as many arenas as are allowed here, so a later thread costs only its stack.
 func init() { C.bound_arenas() }
-
-// trimCHeap gives back the free pages of C libraries, such as the memtable of a large batch of RocksDB. By itself glibc returns only
-// the end of a heap.
-func trimCHeap() { C.trim_heap() }

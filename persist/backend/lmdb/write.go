@@ -12,6 +12,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"hyperkv/internal/malloc"
 	"hyperkv/persist/backend"
 )
 
@@ -30,7 +31,7 @@ func (s *store) Apply(b *backend.Batch) error {
 			return errors.New("write to lmdb: it is open for reading only")
 		}
 		if budget := s.options.MemoryBytes; budget > 0 && int64(b.Bytes()) > budget {
-			defer trimHeap()
+			defer malloc.Trim()
 		}
 		return s.verified(func() error { return s.applyOrReopen(b) })
 	})
