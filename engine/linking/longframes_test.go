@@ -2,9 +2,9 @@ package linking
 
 import (
 	"context"
-	"runtime"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -47,19 +47,34 @@ func TestLongFrameTravelsAlone(t *testing.T) {
 	})
 }
 
-func liveHeapBytes() int64 {
-	runtime.GC()
-	var stats runtime.MemStats
-	runtime.ReadMemStats(&stats)
-	return int64(stats.HeapAlloc)
+// state returns the counted bytes, and whether a link waits for them to fall.
+func (f *longFrames) state() (bytes int64, isAwaited bool) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.bytes, f.shrunk != nil
 }
 
-// Most shards have a backlog of large partitions, and each gathered frame waits for a slow commit.
-func TestLinksDoNotAllHoldLongFrames(t *testing.T) {
-	const shards, keys, valueBytes = 32, 48, 2 << 20
+// crowd counts a frame that never becomes overdue.
+func (f *longFrames) crowd() (end func()) {
+	f.mu.Lock()
+	f.bytes += testMaxMemory
+	f.mu.Unlock()
+	return func() {
+		wake := f.add(1)
+		f.mu.Lock()
+		f.bytes -= testMaxMemory
+		f.mu.Unlock()
+		wake()
+	}
+}
+
+func TestBothEndsOfALinkWaitForLongFrames(t *testing.T) {
+	const shards, keys, valueBytes = 8, 16, 2 << 20
 	ports := [2]int{testkit.FreePort(t), testkit.FreePort(t)}
-	sender := openSite(t, 1, ports, shards, func(*engine.Engine) { time.Sleep(50 * time.Millisecond) })
-	client, err := sender.NewClient()
+	sender := openSite(t, 1, ports, shards, func(*engine.Engine) {})
+	outgoing := &sender.peers.all[2].outgoing
+	endOutgoing := outgoing.crowd()
+	client, err := sender.engine.NewClient()
 	for i := 0; i < keys && err == nil; i++ {
 		_, err = client.Do("SET", strconv.Itoa(i), strings.Repeat("v", valueBytes))
 	}
@@ -68,12 +83,54 @@ func TestLinksDoNotAllHoldLongFrames(t *testing.T) {
 	}
 	client.Close()
 
-	before := liveHeapBytes()
 	receiver := openSite(t, 2, ports, shards, func(*engine.Engine) {})
-	testkit.Eventually(t, "the backlog to arrive", func() bool {
-		if grown := liveHeapBytes() - before; grown > keys*valueBytes/2 {
-			t.Fatalf("the heap has grown by %d MiB", grown>>20)
+	incoming := &receiver.peers.all[1].incoming
+	endIncoming := incoming.crowd()
+	awaitStandstill := func(f *longFrames, what string) {
+		t.Helper()
+		testkit.Eventually(t, what, func() bool {
+			_, isAwaited := f.state()
+			return isAwaited
+		})
+		if bytes := receiver.engine.Shards.Bytes(); bytes > valueBytes {
+			t.Fatalf("%d bytes have arrived in spite of %s", bytes, what)
 		}
-		return receiver.Shards.Bytes() > keys*valueBytes
+	}
+	awaitStandstill(outgoing, "the wait of a sender")
+	endOutgoing()
+	awaitStandstill(incoming, "the wait of a receiver")
+	endIncoming()
+	testkit.Eventually(t, "the backlog to arrive, and no frame to count", func() bool {
+		sent, _ := outgoing.state()
+		received, _ := incoming.state()
+		return receiver.engine.Shards.Bytes() > keys*valueBytes && sent == 0 && received == 0
 	})
+}
+
+func TestGatheredFrameCountsUntilItIsSent(t *testing.T) {
+	const valueBytes = 4 << 20
+	ports := [2]int{testkit.FreePort(t), testkit.FreePort(t)}
+	var outgoing atomic.Pointer[longFrames]
+	var counted atomic.Bool
+	sender := openSite(t, 1, ports, 1, func(*engine.Engine) {
+		if f := outgoing.Load(); f != nil {
+			if bytes, _ := f.state(); bytes > valueBytes/2 {
+				counted.Store(true)
+			}
+		}
+	})
+	outgoing.Store(&sender.peers.all[2].outgoing)
+	client, err := sender.engine.NewClient()
+	if err == nil {
+		defer client.Close()
+		_, err = client.Do("SET", "key", strings.Repeat("v", valueBytes))
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	receiver := openSite(t, 2, ports, 1, func(*engine.Engine) {})
+	testkit.Eventually(t, "the value to arrive", func() bool { return receiver.engine.Shards.Bytes() > valueBytes })
+	if !counted.Load() {
+		t.Error("the frame did not count while it waited for its commit")
+	}
 }

@@ -16,7 +16,7 @@ import (
 )
 
 // openSite starts site 1 or 2 of two, with so many shards. committed is called at each commit.
-func openSite(t *testing.T, id int, ports [2]int, shards int, committed func(*engine.Engine)) *engine.Engine {
+func openSite(t *testing.T, id int, ports [2]int, shards int, committed func(*engine.Engine)) *Site {
 	must := func(err error) {
 		t.Helper()
 		if err != nil {
@@ -41,13 +41,13 @@ func openSite(t *testing.T, id int, ports [2]int, shards int, committed func(*en
 		})
 		must(err)
 	}
-	return e
+	return s
 }
 
 func TestBacklogIsTakenNoFasterThanItIsCommitted(t *testing.T) {
 	const keys, valueBytes = 2000, 10_000
 	ports := [2]int{testkit.FreePort(t), testkit.FreePort(t)}
-	client, err := openSite(t, 1, ports, 1, func(*engine.Engine) {}).NewClient()
+	client, err := openSite(t, 1, ports, 1, func(*engine.Engine) {}).engine.NewClient()
 	for i := 0; i < keys && err == nil; i++ {
 		_, err = client.Do("SET", strconv.Itoa(i), strings.Repeat("v", valueBytes))
 	}
