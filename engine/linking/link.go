@@ -275,7 +275,14 @@ func (l *link) takeFrame(in *merging.Inlet, frame []byte) error {
 func (l *link) report(in *merging.Inlet) error {
 	var frame []byte
 	for more := true; more || pause(l.ctx, tickEvery); runtime.Gosched() {
-		err := l.desk.do(func(*merging.Book) { frame, more = in.Report(frame[:0]) })
+		asked := time.Now()
+		err := l.desk.do(func(*merging.Book) {
+			frame = frame[:0]
+			repeatFairly(time.Since(asked), func() bool {
+				frame, more = in.Report(frame)
+				return more && len(frame) == 0
+			})
+		})
 		if err == nil && len(frame) > 0 {
 			err = l.send(frame, nil)
 		}
@@ -400,10 +407,13 @@ func (l *link) giveFrame(out *merging.Outlet, frame *[]byte, keptBytes int, buff
 	*frame = (*frame)[:0]
 	shrunk, end := long.crowded(maxMemory), func() {}
 	if shrunk == nil {
-		lease := l.desk.shard.Set().Lease(out.Needs())
+		lease, asked := l.desk.shard.Set().Lease(out.Needs()), time.Now()
 		ended := l.desk.do(func(*merging.Book) {
 			if shrunk = long.crowded(maxMemory); shrunk == nil { // many links may have waited for their turns
-				*frame, more, err = out.Gather(*frame)
+				repeatFairly(time.Since(asked), func() bool {
+					*frame, more, err = out.Gather(*frame)
+					return more && len(*frame) == 0 && out.Needs() == nil
+				})
 				end = long.add(len(*frame) - keptBytes)
 			}
 		})
