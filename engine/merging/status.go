@@ -2,6 +2,7 @@ package merging
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 
 	"hyperkv/engine/internal/datatype"
@@ -18,7 +19,7 @@ type Status struct {
 	Bytes int64
 	// UnsettledBytes is what those entries occupy: the part of Bytes that settling frees.
 	UnsettledBytes int64
-	// Unsettled is how many partitions have changes that are not, and Awaited how many are being taken whole.
+	// Unsettled is how many partitions have changes that are not, and Awaited how many are to be taken whole.
 	Unsettled, Awaited int
 	// Retained is how many entries the last sweep has kept for sites that are left behind. They count in UnsettledBytes, but not in Keys.
 	Retained int
@@ -51,11 +52,21 @@ func (b *Book) Status() Status {
 		if !b.isCollected(p) {
 			s.Unsettled++
 		}
-		if p.awaited != nil {
+		if p.awaited != nil || b.expectsOffer(p) {
 			s.Awaited++
 		}
 	}
 	return s
+}
+
+// expectsOffer reports whether a site that is linked both ways has reported settled changes which the partition lacks. The offer
+// follows that site's search of its ledger, which may take long.
+func (b *Book) expectsOffer(p *partition) bool {
+	return slices.ContainsFunc(b.outlets, func(o *Outlet) bool {
+		to := o.peers[p.number]
+		return to != nil && !p.seen.Covers(to.floor) &&
+			slices.ContainsFunc(b.inlets, func(in *Inlet) bool { return in.site == o.site && in.partitions.Has(p.number) })
+	})
 }
 
 // Unconfirmed says of how many partitions another site has not reported to have all that this one has.
