@@ -23,6 +23,9 @@ func (w *world) agreement() error {
 	if !w.has("sites") {
 		return nil
 	}
+	if w.has(exceptions[blockingDigest].in) {
+		defer w.disturb()()
+	}
 	digests := map[int]int64{}
 	for _, s := range w.entrances() {
 		r := s.ask("CRDT.DIGEST")

@@ -101,6 +101,7 @@ const (
 	largePartition
 	joinedWithOldData
 	withoutFingerprints
+	blockingDigest
 )
 
 var exceptions = []exception{
@@ -119,6 +120,7 @@ var exceptions = []exception{
 	largePartition:      {"", "sites hot|few hot|list|set|zset|stream|carts outage|disaster|add-site", "memory.md", "a partition that is sent whole"},
 	joinedWithOldData:   {"", "old-volume", "site-rejoin.md", "otherwise it stays whole"},
 	withoutFingerprints: {"", "old-volume kill|stop|upgrade list|set|zset|carts", "site-rejoin.md", "a collection that it deleted or emptied comes back"},
+	blockingDigest:      {"", "sites backend", "storage.md", "CRDT.DIGEST blocks each shard"},
 
 	{deliveredTwice, "sites queue|workers", "sites.md", "both may return the same element"},
 	{deliveredTwice, "sites orders", "sites.md", "delivered at its origin site, and possibly at others"},
