@@ -70,8 +70,9 @@ func (w *world) checkApplications(s *server) error {
 
 // copiesAgree compares the nodes of a cluster in which each has a copy of everything.
 func (cluster *site) copiesAgree() error {
-	if len(cluster.servers) > 3 {
-		return nil
+	copies, err := numberIn(cluster.servers[0].ask("CLUSTER", "INFO").Text(), "cluster_replication_factor")
+	if err != nil || int64(len(cluster.servers)) > copies {
+		return err
 	}
 	first := cluster.servers[0].ask("DEBUG", "DIGEST")
 	return onEach(cluster.servers[1:], func(s *server) error {

@@ -30,7 +30,8 @@ func (w *world) tell(s *server, words ...string) {
 }
 
 func (r reply) isFinalRefusal() bool {
-	return strings.HasPrefix(r.Text(), "ERR") && !strings.Contains(r.Text(), "max number") && !strings.Contains(r.Text(), "no majority")
+	says := func(words string) bool { return strings.Contains(r.Text(), words) }
+	return strings.HasPrefix(r.Text(), "ERR") && !says("max number") && !says("no majority") && !says("first wait until")
 }
 
 func send(words ...string) func(*world, *server) func() {
