@@ -11,8 +11,10 @@ import (
 	"hyperkv/shard/object"
 )
 
-// A partition is isolated from a start, or from the end of its last link, until a peer reports that nothing has settled without
-// this site. Before the first change of a key in an isolated partition, the Book takes the key's baseline: a fingerprint of each
+// A partition is isolated from a start, or from the end of its last link, until it has caught up with a peer. That peer's floor is
+// not enough, because another peer may have settled more.
+//
+// Before the first change of a key in an isolated partition, the Book takes the key's baseline: a fingerprint of each
 // value. A transfer compares the other sites' settled values with the baseline, as a three-way merge does (rejoin.go).
 //
 // Baselines are neither logged nor sent. They take the memory that the roll of a link would.
@@ -156,15 +158,16 @@ func (b *Book) isolateUnlinked() {
 			unlinked = unlinked.Without(o.partitions)
 		}
 	}
+	b.caughtUp = b.caughtUp.Without(unlinked)
 	for number := range unlinked.All {
 		b.isolated.Add(number)
 	}
 }
 
-// endIsolation drops the baselines of the outlet's partitions that need no transfer from its peer.
+// endIsolation drops the baselines of the outlet's partitions that have caught up, and need no transfer from its peer.
 func (o *Outlet) endIsolation() {
 	b := o.book
-	for number := range b.isolated.And(o.partitions).All {
+	for number := range b.isolated.And(b.caughtUp).And(o.partitions).All {
 		if p := b.partitions[number]; p.awaited == nil && p.seen.Covers(o.peers[number].floor) {
 			b.isolated.Remove(number)
 			b.baselineBytes -= p.baselines.bytes

@@ -28,6 +28,8 @@ type Book struct {
 	// owned are the numbers of mine. Those that are isolated have baselines, of so many bytes together.
 	owned, isolated                 PartitionSet
 	baselineBytes, baselineBytesMax int
+	// caughtUp have had all that some peer had, at some moment since their links began.
+	caughtUp PartitionSet
 
 	// reader reads the data and changes the ledger, and runner runs the commands by which merges change the data.
 	reader, runner shard.Call

@@ -8,6 +8,7 @@ func (b *Book) noteCopy(site uint8, p *partition) {
 		b.copied[site] = new(PartitionSet)
 	}
 	b.copied[site].Add(p.number)
+	b.caughtUp.Add(p.number)
 }
 
 // HasCopyOf reports whether each partition has caught up with a site at least once since the Book was opened.

@@ -71,6 +71,7 @@ func (b *Book) NewInletAt(site, level int, partitions PartitionSet) *Inlet {
 func (in *Inlet) Close() {
 	b := in.book
 	b.inlets = slices.DeleteFunc(b.inlets, func(other *Inlet) bool { return other == in })
+	b.caughtUp = b.caughtUp.Without(in.partitions)
 	for _, p := range b.mine {
 		if p.awaited == in {
 			p.awaited = nil

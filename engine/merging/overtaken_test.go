@@ -49,3 +49,33 @@ func TestOvertakenTransferRevivesNothing(t *testing.T) {
 		}
 	}
 }
+
+// One peer has settled changes without a site. The site first reaches another peer, which has not.
+func TestBaselinesOutlastTheReportOfALaggingPeer(t *testing.T) {
+	for _, write := range []string{"SADD k a b", "HSET k f v", "RPUSH k v", "ZADD k 1 a"} {
+		t.Run(write, func(t *testing.T) {
+			w := newWorld(t, 1, 3, "k", "{k}l")
+			ahead, lagging, away := w.sites[0], w.sites[1], w.sites[2]
+			w.tells("1 " + write + "; settle")
+			for _, peer := range w.sites[:2] {
+				w.cut(peer, away)
+				w.cut(away, peer)
+			}
+			ahead.dropped[away] = true
+			ahead.do("SET", "{k}l", "missed")
+			for range 5 {
+				w.exchange(ahead, lagging)
+				ahead.advance(true)
+			}
+			delete(ahead.dropped, away)
+			away.do("DEL", "k")
+			w.carry(away, lagging, stepReport|stepHear)
+			away.tick()
+			w.exchange(ahead, away)
+			if w.end(); away.do("EXISTS", "k") != "0" {
+				w.fail("the deleted key is back")
+			}
+			w.close()
+		})
+	}
+}
