@@ -185,7 +185,7 @@ func (n *Node) noteDeposed(r *replica) {
 		l.rest = 0
 	default:
 		l.rest = min(max(2*l.rest, restMin), restMax)
-		n.log.Warn("the node has failed as a leader again, and takes no further leadership for a time", "time", l.rest.String())
+		n.log.Warn("the node has failed as a leader again, and takes no further leadership for a time", "duration", l.rest.String())
 	}
 	l.failedAt = time.Now()
 }

@@ -75,7 +75,7 @@ func (n *Node) adoptOffered() error {
 	n.logNewcomers(old, t)
 	n.logRules(old, t)
 	if old != nil && t.Level > old.Level {
-		n.log.Info("the cluster has raised its feature level: versions that do not know the level cannot run in it any more", "level", t.Level)
+		n.log.Info("the cluster has raised its feature level: versions that do not know the level cannot run in it any more", "feature_level", t.Level)
 	}
 	if copies := t.Copies(); copies < t.Rules.Replicas && (old == nil || old.Shortage() != t.Shortage()) {
 		n.log.Warn(t.Shortage() + ": " + t.ShortageRemedy())
