@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"crypto/sha1"
 	"flag"
 	"fmt"
 	"os"
@@ -14,6 +15,24 @@ import (
 )
 
 var queueLimit = flag.Int("queue-limit", 64<<20, "max_memory of the servers whose queues are eight times as large")
+
+// longDigest is DEBUG DIGEST of a dataset that takes longer to read than a reply is awaited otherwise.
+func (p process) longDigest() string {
+	p.t.Helper()
+	must(p.t, p.Send("DEBUG", "DIGEST"))
+	reply, err := p.Receive(5 * testkit.Patience)
+	if err != nil || len(reply.Text()) != 2*sha1.Size {
+		p.t.Fatal("DEBUG DIGEST: ", reply, err)
+	}
+	return reply.Text()
+}
+
+func (p process) expectLongDigest(want string) {
+	p.t.Helper()
+	if got := p.longDigest(); got != want {
+		p.t.Errorf("the digest is %s, want %s", got, want)
+	}
+}
 
 func TestQueueLargerThanMemory(t *testing.T) {
 	const bytes = 1000
@@ -50,7 +69,7 @@ func TestQueueLargerThanMemory(t *testing.T) {
 				p = begin("started after a kill", dir, "2")
 				during(p, "digested", func() {
 					p.expect(q.length, fmt.Sprint("(integer) ", end-1))
-					digest = p.ask("DEBUG DIGEST")
+					digest = p.longDigest()
 				})
 				during(p, "saved", func() { mustSay(t, "in snapshot", "backup", dir, backup) })
 
@@ -59,7 +78,7 @@ func TestQueueLargerThanMemory(t *testing.T) {
 					during(replica, "received by a replica", func() {
 						replica.do("REPLICAOF " + strings.Replace(p.Addr, ":", " ", 1))
 						replica.await("INFO replication", "master_link_status:up")
-						replica.expect("DEBUG DIGEST", digest)
+						replica.expectLongDigest(digest)
 					})
 				})
 				during(replica, "popped on the replica", func() {
@@ -77,7 +96,7 @@ func TestQueueLargerThanMemory(t *testing.T) {
 				dir = t.TempDir()
 				mustSay(t, "all checksums and contents are right", "restore", backup, dir)
 				p = begin("restored", dir, "3")
-				p.expect("DEBUG DIGEST", digest)
+				p.expectLongDigest(digest)
 			})
 		})
 	}
