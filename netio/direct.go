@@ -52,6 +52,7 @@ func (s *Server) placeDirect(c *Conn) {
 		l.waitAfterRead()
 		return nil
 	}}
+	s.publishTo(l)
 	l.accepted.mu.Lock()
 	defer l.accepted.mu.Unlock()
 	if err := l.poller.AddReadWrite(&c.direct.attachment, false); err != nil {

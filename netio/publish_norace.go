@@ -1,0 +1,5 @@
+//go:build !race
+
+package netio
+
+func (*Server) publishTo(*loop) {}
