@@ -136,12 +136,18 @@ func (w *world) checkCosts() bool {
 		next := 0
 		err := w.await(*patience/4, func() error {
 			const requests = 40
+			began := time.Now()
 			bytesBefore, cpuBefore := w.spent()
 			for range requests {
 				next += 7919
 				c.do(l.probe(next % len(l.items))...) // the checks have judged the replies
 			}
 			bytes, cpu := w.spent()
+			if cpu-cpuBefore > requests*cpuMax { // work in the background, as on a vector graph, goes on without requests too
+				time.Sleep(time.Since(began))
+				_, cpuLater := w.spent()
+				cpuBefore += cpuLater - cpu
+			}
 			if bytes, cpu = (bytes-bytesBefore)/requests, (cpu-cpuBefore)/requests; bytes > bytesMax || cpu > cpuMax {
 				return fmt.Errorf("%.40q reads %d KiB, and takes %v of CPU", l.probe(0), bytes/kib, cpu)
 			}
