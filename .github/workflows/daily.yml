@@ -16,7 +16,7 @@ jobs:
     # The scripts need root on Debian 12, and their tests make network namespaces and mount small disks.
     container:
       image: golang:1.26-bookworm
-      options: --privileged --init
+      options: --privileged --init --shm-size 2g # the storage tests write up to 1 GB to /dev/shm
     steps:
       - uses: actions/checkout@v4
         with:

@@ -60,20 +60,25 @@ func (c demotingClient) Do(args ...string) (resp.Value, error) {
 	return c.Client.Do(args...)
 }
 
+// playTranscripts plays the transcripts of some folders, with all values demoted before each command.
+func (s inside) playTranscripts(t *testing.T, name string, families ...string) {
+	target := demotingTarget{testkit.Address(name, "tcp", s.server.Addresses()[0]), &demoter{storage: s.server.Engine().Storage()}}
+	for _, family := range families {
+		t.Run(filepath.Base(filepath.Dir(family)), func(t *testing.T) {
+			files, _ := filepath.Glob(filepath.Join(family, "*.txt"))
+			for _, file := range files {
+				if filepath.Base(file) != "eviction.txt" { // nothing is evicted
+					testkit.RunTranscriptsAtOnce(t, file, target)
+				}
+			}
+		})
+	}
+}
+
 func TestTranscripts(t *testing.T) {
 	eachReal(t, func(t *testing.T, name string) {
 		s := start(t, name, "data_dir="+quickDir(t))
-		target := demotingTarget{testkit.Address(name, "tcp", s.server.Addresses()[0]), &demoter{storage: s.server.Engine().Storage()}}
-		for _, family := range testkit.TranscriptFolders(t, "../../../engine") {
-			t.Run(filepath.Base(filepath.Dir(family)), func(t *testing.T) {
-				files, _ := filepath.Glob(filepath.Join(family, "*.txt"))
-				for _, file := range files {
-					if filepath.Base(file) != "eviction.txt" { // nothing is evicted
-						testkit.RunTranscriptsAtOnce(t, file, target)
-					}
-				}
-			})
-		}
+		s.playTranscripts(t, name, testkit.TranscriptFolders(t, "../../../engine")...)
 		if loads := s.server.Engine().Shards.DiskStats().Loaded; loads < 1000 {
 			t.Errorf("only %d values were loaded", loads)
 		}
@@ -114,15 +119,17 @@ func (s inside) relay() string {
 	return ln.Addr().String()
 }
 
+// compareWith sends the same random commands to the server and to Redis, with all values demoted before each command.
+func (s inside) compareWith(redis *testkit.Server) {
+	report, err := difftest.Run(s.t.Context(), difftest.Config{Seed: testkit.Seed(s.t), Duration: *length,
+		Redis: difftest.Endpoint{Network: redis.Network, Addr: redis.Addr}, HyperKV: difftest.Endpoint{Network: "tcp", Addr: s.relay()}})
+	stats := s.server.Engine().Shards.DiskStats()
+	if s.t.Logf("%v; %+v", report, stats); err != nil || stats.Loaded == 0 {
+		s.t.Fatal(err)
+	}
+}
+
 func TestRandomCommandsAgainstRedis(t *testing.T) {
 	redis := testkit.StartRedis8(t)
-	eachReal(t, func(t *testing.T, name string) {
-		s := start(t, name, "data_dir="+quickDir(t))
-		report, err := difftest.Run(t.Context(), difftest.Config{Seed: testkit.Seed(t), Duration: *length,
-			Redis: difftest.Endpoint{Network: redis.Network, Addr: redis.Addr}, HyperKV: difftest.Endpoint{Network: "tcp", Addr: s.relay()}})
-		stats := s.server.Engine().Shards.DiskStats()
-		if t.Logf("%v; %+v", report, stats); err != nil || stats.Loaded == 0 {
-			t.Fatal(err)
-		}
-	})
+	eachReal(t, func(t *testing.T, name string) { start(t, name, "data_dir="+quickDir(t)).compareWith(redis) })
 }

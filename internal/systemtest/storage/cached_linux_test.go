@@ -27,6 +27,25 @@ func startCached(t *testing.T, name string, settings ...string) inside {
 	return s
 }
 
+// quickDir is on tmpfs, which refuses RWF_NOWAIT. So a part of the transcripts and of the random commands also runs on a disk.
+func TestRepliesFromCachedReads(t *testing.T) {
+	redis := testkit.StartRedis8(t)
+	eachReal(t, func(t *testing.T, name string) {
+		s := startCached(t, name)
+		s.do("FLUSHALL")
+		f := func(what string, run func()) {
+			t.Helper()
+			if s.during(cachedReads, run) == 0 {
+				t.Errorf("the event loop has read no value for the %s", what)
+			}
+		}
+		f("transcripts", func() {
+			s.playTranscripts(t, name, "../../../engine/strings/testdata", "../../../engine/hashes/testdata")
+		})
+		f("random commands", func() { s.compareWith(redis) })
+	})
+}
+
 func TestCachedValuesAreReadOnTheLoop(t *testing.T) {
 	eachReal(t, func(t *testing.T, name string) {
 		s := startCached(t, name, "worker_threads=1")
