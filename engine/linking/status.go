@@ -24,7 +24,7 @@ func (s *Site) Status() engine.SiteStatus {
 	status := engine.SiteStatus{Site: s.links.Site, Facts: []engine.Fact{
 		fact("partitions", "Partitions that this server leads.", partitions),
 		fact("partitions_unsettled", "Those of them with changes that are not settled.", sum.Unsettled),
-		fact("partitions_awaited", "Those that are being taken whole from another site.", sum.Awaited),
+		fact("partitions_awaited", "Those that have to be copied whole from another site.", sum.Awaited),
 		fact("ledger_keys", "Entries of the ledger that wait to be settled, of up to two for a key.", sum.Keys),
 		fact("ledger_bytes", "Memory of the ledger.", sum.Bytes),
 		fact("conflicts_total", "Writes to one string or member that had not seen each other.", sum.Conflicts),
