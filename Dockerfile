@@ -1,7 +1,7 @@
 # docker build -t hyperkv .
 # docker run -p 6379:6379 -e HYPERKV_AUTH_PASSWORD=... -v hyperkv:/data hyperkv
 #
-# docs/kubernetes.md describes the image.
+# docs/docker.md describes the image.
 
 FROM golang:1.26-bookworm AS build
 RUN apt-get update && apt-get install -y --no-install-recommends liblmdb-dev librocksdb-dev

@@ -12,7 +12,7 @@ STATIC_TAGS = $(if $(filter yes,$(STATIC)),netgo osusergo)
 static      = $(if $(STATIC_TAGS),-ldflags "-linkmode external -extldflags '-static $(1)'")
 
 # LMDB and ROCKSDB are the build tags of the storage backends, or empty for a backend that cannot be used here: see
-# docs/install.md. `make build ROCKSDB=` leaves RocksDB out. Each eval makes its script run once, at the first use.
+# docs/reference/building.md. `make build ROCKSDB=` leaves RocksDB out. Each eval makes its script run once, at the first use.
 LMDB    ?= $(eval LMDB := $(or $(filter lmdb_%,$(TAGS)),$(shell GO="$(GO)" deploy/find-backend lmdb $(call static))))$(LMDB)
 ROCKSDB ?= $(eval ROCKSDB := $(shell GO="$(GO)" deploy/find-backend rocksdb $(call static,-lbz2)))$(ROCKSDB)
 # The binding lmdb_system compiles without a module and without a library, so it stands in where LMDB is left out.
@@ -169,7 +169,7 @@ lint:
 api:
 	GO="$(GO)" .ci/api
 
-# Compares with the peers in REDIS8 and VALKEY9, or else on PATH, and writes the figures down. It needs a quiet machine for about two hours.
+# Compares with the peers in REDIS8 and VALKEY9, or else on PATH, and writes the figures down. It needs a quiet machine for two and a half hours.
 bench: export GOFLAGS += -buildvcs=auto
 bench: build
 	$(BIN) bench --sweep --test-time 50ms --out bench/RESULTS.md --raw bench/sweep.json
@@ -178,7 +178,7 @@ bench: build
 # The same for the storage backends, beside the Kvrocks in KVROCKS or on PATH. It needs about 8 GB of disk.
 bench-disk: export GOFLAGS += -buildvcs=auto
 bench-disk: build
-	$(BIN) bench --sweep --disk --test-time 100ms --out bench/DISK.md
+	$(BIN) bench --sweep --disk --test-time 100ms --out bench/DISK.md --raw bench/disk.json
 
 # Random stories of set-ups, applications and events: see docs/stress.md.
 .PHONY: stress
@@ -199,6 +199,11 @@ docs: build
 	$(BIN) docs commands > docs/commands.md
 	$(GO) test -tags $(LMDB_TAG) ./cmd/hyperkv -run '^TestCompatibilityPage$$' -count=1 -write
 	$(GO) test ./internal/accounts -count=1 -write
+
+# The manual as a searchable site in bin/site. It needs Debian's mkdocs-material.
+.PHONY: site
+site:
+	/usr/bin/python3 deploy/site/build.py bin/site
 
 clean:
 	rm -rf bin dist

@@ -4,7 +4,7 @@
 #   echo "HYPERKV_CLUSTER_PASSWORD=$(openssl rand -hex 16)" >>.env
 #   docker compose -f compose.cluster.yaml up --wait
 #
-# docs/kubernetes.md describes the image and this file.
+# docs/docker.md describes the image and this file.
 name: hyperkv-cluster
 
 # Any setting of docs/configuration.md can be added as HYPERKV_NAME.

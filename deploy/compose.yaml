@@ -3,7 +3,7 @@
 #   echo "HYPERKV_AUTH_PASSWORD=$(openssl rand -hex 16)" >>.env
 #   docker compose up --wait
 #
-# docs/kubernetes.md describes the image and both files.
+# docs/docker.md describes the image and both files.
 name: hyperkv
 
 services:

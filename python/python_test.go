@@ -66,10 +66,14 @@ func TestOneVersion(t *testing.T) {
 // Each program of the manual prints what its comments say.
 func TestManual(t *testing.T) {
 	t.Parallel()
-	page, err := os.ReadFile("../docs/python.md")
-	programs := regexp.MustCompile("(?ms)^```python\n(.*?)^```$").FindAllStringSubmatch(string(page), -1)
-	if len(programs) == 0 {
-		t.Fatalf("no programs: %v", err)
+	var programs [][]string
+	for _, name := range []string{"python.md", "reference/python.md", "custom-backend.md"} {
+		page, err := os.ReadFile("../docs/" + name)
+		found := regexp.MustCompile("(?ms)^```python\n(.*?)^```$").FindAllStringSubmatch(string(page), -1)
+		if len(found) == 0 {
+			t.Fatalf("no programs in %s: %v", name, err)
+		}
+		programs = append(programs, found...)
 	}
 	for _, program := range programs {
 		var want strings.Builder

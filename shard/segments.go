@@ -17,7 +17,7 @@ import (
 //	body of a string    its bytes; if it is parted its length, and segment n has its piece n-1
 //	of a collection     its root; if it has trees, what package object makes of them
 //
-// This is a format of files: see docs/storage.md before it changes.
+// This is a format of files: see docs/reference/storage.md before it changes.
 
 const (
 	// wholeBytesMax is up to which size a value is one segment.

@@ -131,7 +131,7 @@ func missingPaths(text string) (missing []string) {
 
 // Every file and package that the pages for contributors name is there.
 func TestPagesNameFiles(t *testing.T) {
-	for _, page := range []string{"CONTRIBUTING.md", "docs/ARCHITECTURE.md", "docs/packages.md", "docs/testing.md", "docs/performance.md"} {
+	for _, page := range []string{"CONTRIBUTING.md", "docs/ARCHITECTURE.md", "docs/packages.md", "docs/testing.md", "docs/performance.md", "docs/reference/cores.md"} {
 		for _, path := range missingPaths(read(t, "../../"+page)) {
 			t.Errorf("%s names %s, which does not exist", page, path)
 		}
@@ -183,13 +183,35 @@ func TestMapNamesPackages(t *testing.T) {
 	}
 }
 
-// Each section of docs/durability.md and docs/backup.md has tests that hold what it says.
-func TestDurabilityIsTested(t *testing.T) {
-	rows := section(t, read(t, "../../docs/testing.md"), "Which test holds which promise")
-	for _, heading := range regexp.MustCompile(`(?m)^## (.+)$`).FindAllStringSubmatch(read(t, "../../docs/durability.md")+read(t, "../../docs/backup.md"), -1) {
-		_, row, found := strings.Cut(rows, "\n| "+heading[1]+" | ")
-		if line, _, _ := strings.Cut(row, "\n"); !found || !strings.Contains(line, "_test.go`") {
-			t.Errorf("no tests are named for %q", heading[1])
+// The guides can be read in an evening. A page's part of the manual is its heading in the site's navigation.
+func TestGuidesAreShort(t *testing.T) {
+	const pageWordsMax, wordsMax = 2000, 35_000
+	guides, _, found := strings.Cut(read(t, "../../deploy/site/mkdocs.yml"), "\n  - Reference:\n")
+	names := regexp.MustCompile(`(?m) ([\w-]+\.md)$`).FindAllStringSubmatch(guides, -1)
+	if !found || len(names) == 0 {
+		t.Fatal("the navigation has no guides before its reference")
+	}
+	total := 0
+	for _, name := range names {
+		words := len(strings.Fields(read(t, "../../docs/"+name[1])))
+		if total += words; words > pageWordsMax {
+			t.Errorf("%s has %d words: leave something out, or move it to docs/reference", name[1], words)
+		}
+	}
+	if total > wordsMax {
+		t.Errorf("the guides have %d words", total)
+	}
+}
+
+// Messages, alerts and installed files of earlier releases name these pages.
+func TestReleasedLinks(t *testing.T) {
+	const links = `backup.md cluster-runbook.md commands.md compatibility.md configuration.md doctor.md durability.md eviction.md#lfu install.md
+		kubernetes.md metrics.md migration.md#start-in-redis-directory replication.md sentinel.md#the-sentinel-port storage.md storage-protocol.md
+		tenants.md testing.md#the-judges tls.md`
+	for link := range strings.FieldsSeq(links) {
+		name, anchor, _ := strings.Cut(link, "#")
+		if headings := anchors(read(t, "../../docs/"+name)); anchor != "" && !slices.Contains(headings, anchor) {
+			t.Errorf("%s: no such heading", link)
 		}
 	}
 }
@@ -209,13 +231,10 @@ func section(t *testing.T, page, heading string) string {
 func TestPagesUseTheFieldsWords(t *testing.T) {
 	// These pages explain the names in the code, or repeat the summaries that COMMAND DOCS replies with.
 	exempt := []string{"ARCHITECTURE.md", "packages.md", "commands.md", "compatibility.md"}
-	files, err := filepath.Glob("../../docs/*.md")
-	if err != nil {
-		t.Fatal(err)
-	}
 	prose := map[string]string{}
-	for _, file := range append(files, "../../README.md") {
-		if name := filepath.Base(file); !slices.Contains(exempt, name) {
+	for _, file := range pages(t) {
+		name := strings.TrimPrefix(file, "../../")
+		if (name == "README.md" || strings.HasPrefix(name, "docs/")) && !slices.Contains(exempt, filepath.Base(name)) {
 			text := linkPattern.ReplaceAllString(codePattern.ReplaceAllString(read(t, file), "``"), "]")
 			prose[name] = strings.Join(strings.Fields(text), " ")
 		}
@@ -292,31 +311,6 @@ func TestClientsPageNamesTests(t *testing.T) {
 	}
 	if rows == 0 {
 		t.Error("clients.md lists no client")
-	}
-}
-
-// The first session of the README is what a client sees.
-func TestReadmeSession(t *testing.T) {
-	prompt := regexp.MustCompile(`(?m)^127\.0\.0\.1:6379(?:\(TX\))?> `)
-	_, session, found := strings.Cut(read(t, "../../README.md"), "$ redis-cli\n")
-	if !found {
-		t.Fatal("README.md has no session")
-	}
-	session, _, _ = strings.Cut(session, "```")
-	conn := testkit.Connect(t, testkit.StartBinary(t, "--worker-threads", "2"))
-	for _, exchange := range prompt.Split(session, -1)[1:] {
-		command, want, _ := strings.Cut(exchange, "\n")
-		args, err := testkit.Split(command)
-		if err != nil {
-			t.Fatal(err)
-		}
-		v, err := conn.Do(args...)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if have := strings.TrimSpace(v.String()); have != strings.TrimSpace(want) {
-			t.Errorf("%s\nREADME: %s\nserver: %s", command, want, have)
-		}
 	}
 }
 

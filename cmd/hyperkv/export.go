@@ -35,7 +35,7 @@ Formats:
           version that can hold the data is used, so that older servers can load it
   valkey  an RDB file for Valkey 9 and later, which cannot load Redis' format for hash field TTLs
   resp    commands that recreate the data, for "redis-cli --pipe"
-  jsonl   one JSON object per key and line, described in docs/migration.md`,
+  jsonl   one JSON object per key and line, described in docs/reference/migration.md`,
 		Example: `  hyperkv export --from 127.0.0.1:6379 -o dump.rdb
   hyperkv export --from 127.0.0.1:6379 --format valkey -o dump.rdb
   hyperkv export dump.rdb --format resp | redis-cli --pipe

@@ -11,7 +11,7 @@ import (
 	"hyperkv/internal/quantity"
 )
 
-var write = flag.Bool("write", false, "rewrite the tables of docs/memory.md")
+var write = flag.Bool("write", false, "rewrite the tables of docs/reference/memory.md")
 
 func TestSharesAddUp(t *testing.T) {
 	const emptyServerBytes = 32 * mib
@@ -56,7 +56,7 @@ func (s *Share) size() string {
 }
 
 func TestManualHasTheTables(t *testing.T) {
-	const page = "../../docs/memory.md"
+	const page = "../../docs/reference/memory.md"
 	accounts := "| account | holds | counts towards | is reclaimed |\n|---|---|---|---|\n"
 	for _, row := range Table {
 		accounts += fmt.Sprintf("| `%s` | %s | %s | %s |\n", row.Name, row.Holds, row.Counts, row.Reclaimed)

@@ -130,7 +130,7 @@ print(server.client.incr("n"))
             self.assertEqual(done.stdout, want)
 
     def test_the_program_of_the_manual(self) -> None:
-        page = (pathlib.Path(__file__).parent / "../../docs/storage.md").read_text()
+        page = (pathlib.Path(__file__).parent / "../../docs/custom-backend.md").read_text()
         program = page.partition("```python\n")[2].partition("```")[0]
         place = folder(self)
         for want in "1\n", "2\n":

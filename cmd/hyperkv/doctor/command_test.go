@@ -124,7 +124,7 @@ func TestReportHasNoSecrets(t *testing.T) {
 // The page has a row for each check, and its user may do all that the doctor does.
 func TestPage(t *testing.T) {
 	t.Parallel()
-	page := read(t, "../../../docs/doctor.md")
+	page := read(t, "../../../docs/doctor.md") + read(t, "../../../docs/reference/doctor.md")
 	for _, c := range checks {
 		if !strings.Contains(page, "\n| `"+c.name+"` |") {
 			t.Errorf("no row for %s", c.name)

@@ -38,7 +38,7 @@ func checkVersions(_ context.Context, e *exam, f *findings) {
 		}
 		if compared++; p.server.version() != version {
 			f.add(Note, "The server is %s, and %s is %s.", version, p.name, p.server.version()).
-				advise("Outside of an upgrade or a migration, run the same version on both. docs/replication.md lists the replication formats by version.")
+				advise("Outside of an upgrade or a migration, run the same version on both. docs/reference/replication.md lists the replication formats by version.")
 		}
 	}
 	f.otherwise("The server is %s, like this program%s.", version, andPeers(compared))

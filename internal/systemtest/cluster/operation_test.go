@@ -121,10 +121,10 @@ func TestStatusAndMetrics(t *testing.T) {
 		if metric(page, `hyperkv_group_leader{group="0"}`) != 1 || metric(page, `hyperkv_group_batch_bytes_total{group="0"}`) < 30 {
 			s.Error(page)
 		}
-		manual, _ := os.ReadFile("../../../docs/cluster-runbook.md")
+		manual, _ := os.ReadFile("../../../docs/reference/cluster-operations.md")
 		for _, m := range regexp.MustCompile(`# TYPE (hyperkv_(?:group|cluster)_\w+)`).FindAllStringSubmatch(page, -1) {
 			if !strings.Contains(string(manual), "`"+m[1]+"`") {
-				s.Errorf("docs/cluster-runbook.md lacks %s", m[1])
+				s.Errorf("docs/reference/cluster-operations.md lacks %s", m[1])
 			}
 		}
 		s.operate(a, "transfer auto")

@@ -144,14 +144,14 @@ func (s story) allHear(subscribers []client, events ...string) {
 
 // manualNamesEachCommand fails if the Sentinel has a command of which the manual says nothing.
 func (s story) manualNamesEachCommand(sentinel client) {
-	_, manual, _ := strings.Cut(systemtest.Read(s, "../../../docs/sentinel.md"), "\n## The Sentinel port\n")
+	_, manual, _ := strings.Cut(systemtest.Read(s, "../../../docs/reference/sentinel.md"), "\n## Commands of the Sentinel port\n")
 	for _, name := range testkit.Must(s, sentinel, "COMMAND", "LIST").Elems {
 		command, subcommand, _ := strings.Cut(strings.ToUpper(name.Text()), "|")
 		if command == "ACL" || command == "COMMAND" { // missing as a whole
 			subcommand = ""
 		}
 		if !regexp.MustCompile(`\b` + command + `\b[^|]*\b` + subcommand + `\b`).MatchString(manual) {
-			s.Errorf("docs/sentinel.md does not name %s", name.Text())
+			s.Errorf("docs/reference/sentinel.md does not name %s", name.Text())
 		}
 	}
 }

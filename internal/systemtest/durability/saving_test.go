@@ -147,7 +147,7 @@ func TestReservedRoom(t *testing.T) {
 		}
 	}
 	const moments, heads = 16 << 10, 3 * 64
-	if room != 2*224<<10+moments+heads || !strings.Contains(systemtest.Read(t, "../../../docs/durability.md"), "takes 224 KiB per shard") {
+	if room != 2*224<<10+moments+heads || !strings.Contains(systemtest.Read(t, "../../../docs/reference/data-directory.md"), "takes 224 KiB per shard") {
 		t.Errorf("two shards take %s", quantity.Bytes(room))
 	}
 }

@@ -12,7 +12,7 @@ import (
 	"hyperkv/internal/testkit"
 )
 
-const migrationPage = "../../../docs/migration.md"
+const migrationPage, migrationReference = "../../../docs/migration.md", "../../../docs/reference/migration.md"
 
 // blocks are the fenced blocks of a page that are in a language.
 func blocks(page, language string) (all []string) {
@@ -22,7 +22,7 @@ func blocks(page, language string) (all []string) {
 	return all
 }
 
-// What docs/migration.md says to type does what it says.
+// What docs/migration.md and its reference say to type does what they say.
 func TestMigrationPage(t *testing.T) {
 	dir := t.TempDir()
 	redis := systemtest.StartRedisIn(t, dir, "--appendonly", "yes", "--repl-diskless-sync-delay", "0", "--save", "3600 1")
@@ -42,7 +42,7 @@ func TestMigrationPage(t *testing.T) {
 	systemtest.StartDurable(t, backup, "everysec", 2).Kill()
 	replace := strings.NewReplacer("/etc/redis/redis.conf", conf, "/var/lib/redis", dir, "/backup/of/hyperkv", backup,
 		"6379", port(redis), "7000", port(mine))
-	page := systemtest.Read(t, migrationPage)
+	page := systemtest.Read(t, migrationPage) + systemtest.Read(t, migrationReference)
 	compared := 0
 	for _, block := range blocks(page, "sh") {
 		fills := strings.Contains(block, "--to 127.0.0.1:7000") || strings.Contains(block, "REPLICAOF 127.0.0.1 6379")

@@ -25,8 +25,9 @@ func TestInstallBringsMonitoring(t *testing.T) {
 	}
 	install()
 	pages, _ := filepath.Glob(root + "/usr/share/doc/hyperkv/docs/*.md")
+	reference, _ := filepath.Glob(root + "/usr/share/doc/hyperkv/docs/reference/*.md")
 	var linked string
-	for _, page := range pages {
+	for _, page := range append(pages, reference...) {
 		text, _ := os.ReadFile(page)
 		for _, link := range regexp.MustCompile(`\]\(((?:\.\./)+(?:deploy|hyperkv)/[^)#]+)`).FindAllStringSubmatch(string(text), -1) {
 			if _, err := os.Stat(filepath.Join(filepath.Dir(page), link[1])); err != nil {

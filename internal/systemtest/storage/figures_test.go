@@ -22,7 +22,7 @@ import (
 	"hyperkv/resp"
 )
 
-// These are the figures of docs/storage.md. Each iteration is a round: run them with -benchtime 3x.
+// These are the figures of docs/performance.md. Each iteration is a round: run them with -benchtime 3x.
 
 var startKeys = flag.Int("start-keys", 20_000_000, "how many keys BenchmarkStart has")
 

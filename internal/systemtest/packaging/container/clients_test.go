@@ -80,7 +80,7 @@ func (c clients) pooled() step {
 }
 
 // clustered is its client for Redis Cluster, which goes to the addresses of the pods. It may still have that of a pod
-// that is gone, and does then what docs/kubernetes.md says. No other error is allowed.
+// that is gone, and does then what docs/reference/containers.md says. No other error is allowed.
 func (c clients) clustered() step {
 	r := redis.NewClusterClient(&redis.ClusterOptions{
 		Addrs: []string{serviceAddress}, Password: c.password, Dialer: c.dial, DialTimeout: 500 * time.Millisecond, DialerRetries: 1,

@@ -234,7 +234,7 @@ func TestComposeClusterKeepsItsData(t *testing.T) {
 			}
 		}
 	}
-	// settle waits until leadership has stopped moving, as docs/kubernetes.md has an operator do.
+	// settle waits until leadership has stopped moving, as docs/docker.md has an operator do.
 	settle := func() {
 		t.Helper()
 		said, err := p.running["node2"].exec("hyperkv", "cluster", "status", "--wait", "--timeout", patience.String())
