@@ -1,43 +1,18 @@
 package server
 
 import (
-	"bytes"
 	"os"
-	"strconv"
-	"sync/atomic"
 	"syscall"
 
 	"golang.org/x/sys/unix"
+
+	"hyperkv/internal/accounts"
 )
 
 const multiplexer = "epoll"
 
-// statm is a descriptor that stays open, because opening the file costs more than reading it.
-var statm atomic.Pointer[int]
-
 // residentBytes is how much memory of the machine the process occupies.
-func residentBytes() int64 {
-	if statm.Load() == nil {
-		file, err := syscall.Open("/proc/self/statm", syscall.O_RDONLY|syscall.O_CLOEXEC, 0)
-		if err != nil {
-			return 0
-		}
-		if !statm.CompareAndSwap(nil, &file) {
-			_ = syscall.Close(file)
-		}
-	}
-	var text [64]byte
-	n, _ := syscall.Pread(*statm.Load(), text[:], 0) // an error leaves no fields
-	fields := bytes.Fields(text[:max(n, 0)])
-	if len(fields) < 2 {
-		return 0
-	}
-	pages, err := strconv.ParseInt(string(fields[1]), 10, 64)
-	if err != nil {
-		return 0
-	}
-	return pages * int64(os.Getpagesize())
-}
+func residentBytes() int64 { return accounts.ResidentBytes() }
 
 // cpuSeconds is the CPU time of the process so far.
 func cpuSeconds() (user, system float64) {

@@ -2,9 +2,7 @@ package accounts
 
 import (
 	"cmp"
-	"os"
 	"slices"
-	"strconv"
 	"strings"
 
 	"hyperkv/internal/quantity"
@@ -35,16 +33,4 @@ func (b Balances) String() string {
 		texts = append(texts, Table[account].Name+" "+quantity.Bytes(b[account]))
 	}
 	return strings.Join(texts, ", ")
-}
-
-// AnonymousBytes is the memory of the process that the system cannot drop, where the system tells.
-func AnonymousBytes() (bytes int64, ok bool) {
-	text, err := os.ReadFile("/proc/self/statm")
-	fields := strings.Fields(string(text))
-	if err != nil || len(fields) < 3 {
-		return 0, false
-	}
-	resident, _ := strconv.ParseInt(fields[1], 10, 64)
-	ofFiles, _ := strconv.ParseInt(fields[2], 10, 64)
-	return (resident - ofFiles) * int64(os.Getpagesize()), resident > 0
 }
