@@ -76,7 +76,10 @@ func (h *hash) setPairs(pairs [][]byte, deadline int64) (created int64) {
 	if h.home == nil && len(pairs) > 2 && h.createPacked(pairs, deadline) {
 		return int64(len(pairs) / 2)
 	}
-	h.create()
+	isNew := h.home == nil
+	if h.create(); isNew && object.OutgrowsPackedHash(h.c.Limits(), pairs) && h.Fill(pairs, deadline) {
+		return int64(len(pairs) / 2)
+	}
 	for i := 0; i < len(pairs); i += 2 {
 		if i > 0 && i%(2*shard.MembersNear) == 0 {
 			h.c.BringMembersNear(h.c.Key(), pairs[i:], 2)
