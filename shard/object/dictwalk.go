@@ -107,14 +107,14 @@ func (d *dict) scan(cursor uint64, count int, visit func(member, value Element, 
 	}
 	last := uint32(0)
 	for visited := 0; c.valid(); visited++ {
-		it := c.item()
+		it, size := d.unpack(c.rest)
 		// Members with equal hashes have one cursor, and are visited together.
 		if visited >= count && it.hash != last {
 			return uint64(it.hash)
 		}
 		visit(it.member, it.value, it.deadline)
 		last = it.hash
-		c.next()
+		c.skip(size)
 	}
 	return 0
 }
@@ -156,9 +156,11 @@ func (c *dictCursor) item() dictItem {
 }
 
 // next moves to the next member.
-func (c *dictCursor) next() {
-	c.rest = c.rest[c.dict.itemLen(c.rest):]
-	if len(c.rest) == 0 {
+func (c *dictCursor) next() { c.skip(c.dict.itemLen(c.rest)) }
+
+// skip is next where the size of the current item is known.
+func (c *dictCursor) skip(size int) {
+	if c.rest = c.rest[size:]; len(c.rest) == 0 {
 		c.nextLeaf()
 	}
 }
