@@ -61,6 +61,7 @@ func (in *sessionInput) finishBuffered(head []byte) (taken int) {
 	}
 	if taken = len(head); len(in.buffer) <= taken {
 		taken, in.buffer = taken-len(in.buffer), in.buffer[:0]
+		in.returnBuffer()
 	}
 	if in.publish(); !s.running() {
 		s.replies.send()

@@ -14,7 +14,7 @@ import (
 // The buffer exists only while it is of use. Most bursts are read from the network's buffer and leave nothing behind; the
 // buffer is made when a command arrives in pieces, and has the size of that command as soon as enough is known about it. It
 // outlives the command a little, because the next one will often be like it, and goes when the client has been quiet for a
-// while.
+// while. A long buffer passes from client to client by way of the loop: see spareInput.
 type sessionInput struct {
 	session *Session
 
@@ -34,6 +34,8 @@ type sessionInput struct {
 	// peak is the most that the buffer has held since the last tick, and trusted the room that was made for bytes that have
 	// only been announced.
 	peak, trusted int
+	// returned is the room of the buffer that the session gave to the loop last.
+	returned int
 
 	backpressure backpressure
 }
@@ -117,6 +119,7 @@ func (in *sessionInput) consume(used int) {
 		in.buffer = in.buffer[used:]
 	}
 	in.distrust()
+	in.returnBuffer()
 }
 
 // keepParsed appends copies of commands whose arguments are borrowed.
@@ -218,21 +221,53 @@ func (in *sessionInput) makeRoom(n int) {
 		size = inputTinyRoom
 	}
 	if need := in.parser.Need(); need > 0 && in.session.suspended == notSuspended {
-		size = max(size, need+inputSlackBytes)
+		size = max(size, need+inputSlackBytes, min(have+inputSlackBytes, inputTrustBytes))
 	}
-	if size <= cap(in.buffer) || size <= have {
+	if size <= have {
 		return
+	}
+	l := in.session.loop
+	if size <= cap(in.buffer) {
+		if len(in.buffer) == 0 && in.takesSpare(size) {
+			in.buffer = l.spareInput.swap(in.buffer)
+		}
+		return
+	}
+	if len(in.buffer) > inputBytes && size <= inputTrustBytes { // argument after argument must not copy all before it
+		size = min(max(size, 2*len(in.buffer)), inputTrustBytes)
+	}
+	spare := in.takesSpare(size)
+	if spare {
+		size = cap(l.spareInput.buffer)
 	}
 	if size > 4*have {
 		// Little of it is here yet.
-		l := in.session.loop
 		if size > inputTrustBytes || l.trusted-in.trusted+size > loopTrustBytes {
 			return
 		}
 		l.trusted += size - in.trusted
 		in.trusted = size
 	}
-	in.buffer = longcopy.WithCapacity(in.buffer, size)
+	if spare {
+		in.buffer = append(l.spareInput.swap(nil), in.buffer...)
+	} else {
+		in.buffer = longcopy.WithCapacity(in.buffer, size)
+	}
+}
+
+// returnBuffer gives a long buffer that has become empty to the loop, in exchange for a spare one that is no longer.
+func (in *sessionInput) returnBuffer() {
+	spare, room := &in.session.loop.spareInput, cap(in.buffer)
+	if len(in.buffer) == 0 && room > inputBytes && room <= inputTrustBytes && room >= cap(spare.buffer) {
+		in.buffer, in.returned = spare.swap(in.buffer), room
+	}
+}
+
+// takesSpare reports whether the loop's spare buffer has room for a long command, and not so much more that the client would be
+// charged unduly.
+func (in *sessionInput) takesSpare(bytes int) bool {
+	room := cap(in.session.loop.spareInput.buffer)
+	return bytes > inputBytes && bytes <= room && room <= 2*max(bytes, in.returned)
 }
 
 // distrust stops counting the room that was made for announced bytes: the bytes have come, or the room is gone.

@@ -3,6 +3,7 @@ package engine
 import (
 	"bytes"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -65,14 +66,76 @@ func TestInputBuffer(t *testing.T) {
 	p.feed(request[:len(request)/2])
 	p.feed(request[len(request)/2:])
 	p.expect("+OK\r\n")
+	kept := func() int { return p.room() + cap(p.session.loop.spareInput.buffer) }
 	p.tick(0)
-	if p.room() < len(value) {
-		t.Errorf("%d bytes right after a large command", p.room())
+	if kept() < len(value) {
+		t.Errorf("%d bytes right after a large command", kept())
 	}
 	p.tick(0)
-	if p.room() != inputBytes {
-		t.Errorf("%d bytes a little later", p.room())
+	if kept() > inputBytes {
+		t.Errorf("%d bytes a little later", kept())
 	}
+}
+
+// feedInPieces feeds a request, and returns the buffers in which its pieces have waited.
+func (p *peer) feedInPieces(request string, pieceBytes int) map[*byte]bool {
+	buffers := map[*byte]bool{}
+	for piece := range slices.Chunk([]byte(request), pieceBytes) {
+		if p.feed(string(piece)); len(p.session.input.buffer) > 0 {
+			buffers[&p.session.input.buffer[0]] = true
+		}
+	}
+	return buffers
+}
+
+func TestClientsShareOneBufferForLongCommands(t *testing.T) {
+	l, wake := loopOf(newEngine(t, Options{}, onShards(1)))
+	t.Cleanup(l.Close)
+	buffers := map[*byte]bool{}
+	for i := range 20 {
+		p, value := connectTo(t, l, wake), strings.Repeat(string(rune('a'+i)), 100_000-1000*i)
+		maps.Copy(buffers, p.feedInPieces(string(resp.AppendCommandString(nil, "SET", "k", value)), 32<<10))
+		p.expect("+OK\r\n")
+		p.ask(fmt.Sprintf("$%d\r\n%s\r\n", len(value), value), "GET", "k")
+		p.tick(0)
+	}
+	if len(buffers) != 1 {
+		t.Errorf("%d buffers for commands that came one after the other", len(buffers))
+	}
+
+	// Two commands that arrive at the same time have a buffer each, and a short one does not pay for a long buffer.
+	first, second, short := connectTo(t, l, wake), connectTo(t, l, wake), connectTo(t, l, wake)
+	echo := func(letter string, bytes int) (request, reply string) {
+		value := strings.Repeat(letter, bytes)
+		return string(resp.AppendCommandString(nil, "ECHO", value)), fmt.Sprintf("$%d\r\n%s\r\n", bytes, value)
+	}
+	request, _ := echo("s", 20_000)
+	if short.feed(request[:10_000]); short.room() > 2*len(request) {
+		t.Errorf("%d bytes of room for a command of %d", short.room(), len(request))
+	}
+	firstRequest, firstReply := echo("x", 90_000)
+	secondRequest, secondReply := echo("y", 90_000)
+	for range 3 {
+		first.feed(firstRequest[:50_000])
+		second.feed(secondRequest[:50_000])
+		first.feed(firstRequest[50_000:] + firstRequest[:10])
+		second.feed(secondRequest[50_000:])
+		first.feed(firstRequest[10:])
+		first.expect(firstReply + firstReply)
+		second.expect(secondReply)
+	}
+}
+
+func TestManyArgumentsAreNotCopiedForEach(t *testing.T) {
+	p := connect(t, newEngine(t, Options{}, onShards(1)))
+	args := []string{"MSET"}
+	for i := range 90 {
+		args = append(args, fmt.Sprint(i), strings.Repeat("v", 10_000))
+	}
+	if buffers := p.feedInPieces(string(resp.AppendCommandString(nil, args...)), 16<<10); len(buffers) > 8 {
+		t.Errorf("%d buffers for one command", len(buffers))
+	}
+	p.expect("+OK\r\n")
 }
 
 // Many clients that announce much and send nothing cannot fill the memory.

@@ -3,6 +3,7 @@ package engine
 import (
 	"fmt"
 	"runtime"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -180,7 +181,9 @@ func TestQueuedCommandsCountAsMemory(t *testing.T) {
 	if queued < 15 || queued > 20 {
 		t.Errorf("%d commands of 1 MB were queued with a limit of 20 MB", queued)
 	}
+	set(t, e, "maxmemory", strconv.Itoa(queued*len(value))) // the refused command has left its room
 	other.ask(oom, "SET", "a", "1")
+	set(t, e, "maxmemory", "20000000")
 	aborted := func() {
 		t.Helper()
 		p.send("EXEC")

@@ -48,6 +48,7 @@ type Loop struct {
 	// batchesFree is how long the list is.
 	batchesFree int
 	spareLarge  largeCommands
+	spareInput  spareInput
 	coroutines  []*coroutine // free ones
 	script      *scriptTask  // for the next script, if there is one to be used again
 	spareMulti  *multi       // for the next MULTI, or nil
@@ -242,6 +243,7 @@ func (l *Loop) Tick(now time.Time) {
 	l.reviewClusterWaits()
 	l.publishClientBytes()
 	l.spareLarge.tick()
+	l.spareInput.tick()
 	l.deliveries.trim()
 	l.reader.Trim()
 	if cap(l.output) > outputKeepBytes && !l.sentLarge {
