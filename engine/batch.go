@@ -27,6 +27,7 @@ type batch struct {
 	keys     []int
 	hashes   []uint64
 	ran      int // how many commands have run
+	copying  copyState
 	nextFree *batch
 }
 
@@ -127,8 +128,13 @@ func (t *batch) runCrossing() {
 		return
 	}
 	t.call.Bind(t.txn.Shards[0].Set(), t.txn.Shards...)
-	for t.ran < len(t.commands) {
-		t.run(&t.call, len(t.commands)) // a transaction is not divided
+	t.runUpToCopy(&t.call)
+}
+
+// runUpToCopy runs the commands of a transaction, which only a copy divides.
+func (t *batch) runUpToCopy(call *shard.Call) {
+	for t.ran < len(t.commands) && t.copying != copyDue {
+		t.run(call, len(t.commands))
 	}
 }
 
@@ -164,7 +170,7 @@ func (t *batch) runStep(sh *shard.Shard) {
 const errClientKilled resp.Error = "ERR the connection is being closed"
 
 // failRest answers the commands that have not run with an error.
-func (t *batch) failRest(err resp.Error) {
+func (t *batch) failRest(err error) {
 	w := resp.Writer{Buf: t.reply}
 	for w.Error(err); t.ran < len(t.commands); t.ran++ {
 		t.replies[t.ran].start, t.replies[t.ran].end = len(t.reply), len(w.Buf)
@@ -173,7 +179,7 @@ func (t *batch) failRest(err resp.Error) {
 }
 
 // run runs commands from where it has stopped before, until somebody is to be
-// served first or all before end have run.
+// served first, a collection is to be copied ahead, or all before end have run.
 func (t *batch) run(call *shard.Call, end int) {
 	w := &t.writer
 	*w = resp.Writer{Buf: t.reply, Proto: t.proto}
@@ -192,6 +198,9 @@ func (t *batch) run(call *shard.Call, end int) {
 	at := clock.TakeStamp()
 	for t.ran < end {
 		i := t.ran
+		if t.commands[i].command.Is(travels) && t.stopsForCopy() {
+			break
+		}
 		t.replies[i].start = len(w.Buf)
 		at = t.commands[i].run(call, at)
 		t.replies[i].end = len(w.Buf)
@@ -210,8 +219,8 @@ func (l *Loop) takeBatch() *batch {
 		t = new(batch)
 		t.free = func() { l.giveBatch(t) }
 		t.txn.Body = t.runCrossing
-		t.txn.Done = func() { l.complete(&t.pending) }
-		t.chain.Next, t.chain.Step, t.chain.Done = t.nextShard, t.runStep, t.txn.Done
+		t.txn.Done = func() { t.finishOrCopy(l) }
+		t.chain.Next, t.chain.Step, t.chain.Done = t.nextShard, t.runStep, func() { l.complete(&t.pending) }
 		return t
 	}
 	l.batches, t.nextFree = t.nextFree, nil
@@ -242,7 +251,7 @@ func (l *Loop) giveBatch(t *batch) {
 	if cap(t.bytes) > batchKeepBytes {
 		t.bytes = nil
 	}
-	t.client, t.ran = shard.Client{}, 0
+	t.client, t.ran, t.copying = shard.Client{}, 0, noCopy
 	if cap(t.reply) > replyKeepBytes && cap(t.reply) <= outputBurstBytes {
 		largeReplies.Put(new(t.reply[:0]))
 	}

@@ -318,7 +318,7 @@ func (l *Loop) runExclusively(s *Session, first int) (next int) {
 
 // runEntries runs a group with a call that is bound to its shards, whose turns
 // are held. rest says that the group is now what must come behind somebody who
-// waits and is to be served first.
+// waits and is to be served first, or behind the copy of a large collection.
 func (l *Loop) runEntries(call *shard.Call, g *group) (rest bool) {
 	b, out := &l.burst, l.replies()
 	w := &b.writer
@@ -327,6 +327,10 @@ func (l *Loop) runEntries(call *shard.Call, g *group) (rest bool) {
 	now, owner := l.timeOfBurst(at), int32(-1)
 	for i := g.first; i >= 0; i = b.entries[i].next {
 		en := &b.entries[i]
+		if en.command.Is(travels) && en.needsCopyAhead(l.engine) {
+			g.first, rest = i, true
+			break
+		}
 		if en.owner != owner {
 			owner = en.owner
 			l.beginSession(call, en, now)

@@ -227,8 +227,7 @@ func (s *Session) run(c *Command, args [][]byte) outcome {
 		return l.runSessionCommand(s, c, args)
 	}
 	blocks := c.Is(Blocking) && (c.Waits == nil || c.Waits(args))
-	transfers := !blocks && s.engine.mayCopy(c, s.db, args)
-	if c.Start == nil && c.Script == nil && !c.Is(Compiles) && !blocks && !transfers {
+	if c.Start == nil && c.Script == nil && !c.Is(Compiles) && !blocks {
 		result := l.route(s, c, args)
 		if result == commandDone {
 			s.show(c, args)
@@ -250,8 +249,6 @@ func (s *Session) run(c *Command, args [][]byte) outcome {
 		startCompiling(s, c, args)
 	case blocks:
 		startBlocking(s, c, args, nil)
-	case transfers:
-		startTransfer(s, c, args)
 	}
 	return commandDone
 }
@@ -399,6 +396,9 @@ func (l *Loop) route(s *Session, c *Command, args [][]byte) outcome {
 		return commandDone
 	}
 	only := x.only(e)
+	if only >= 0 && c.Is(travels) && e.mayCopy(c, s.db, args) {
+		only = -1 // only a transaction can wait for a copy
+	}
 	switch {
 	case c.Is(Long) || only < 0 && c.Merge != MergeNone && (c.Scope == ScopeAll || len(x.keys) > crossKeysMax):
 		if c.Flags&DenyOOM != 0 && !shard.Affords(args) {

@@ -30,10 +30,13 @@ type postedStep struct {
 	any bool
 	// command is the command of their step, or nil if no later command may join them.
 	command *Command
+	// mayCopy reports whether one of them may leave its shards free while a collection is copied (transfer.go).
+	mayCopy bool
 }
 
 // add notes a posted command. nil stands for commands that no later command may join.
 func (p *postedStep) add(c *Command) {
+	p.mayCopy = p.any && p.mayCopy || c != nil && c.Is(travels)
 	if p.any && p.command != c {
 		c = nil
 	}
@@ -46,7 +49,7 @@ func (p *postedStep) holdsBack(s *Session, c *Command) bool { return p.any && p.
 func (p *postedStep) isAhead(s *Session, c *Command) bool {
 	p.any = !s.pipeline.empty()
 	// The mailbox of an only shard keeps the order by itself.
-	return p.any && len(s.engine.Shards.Shards) > 1 && !s.engine.sameStep(p.command, c)
+	return p.any && (p.mayCopy || len(s.engine.Shards.Shards) > 1 && !s.engine.sameStep(p.command, c))
 }
 
 // needsOrder reports whether the single-shard commands of some session in the burst are several steps on several shards.
@@ -79,15 +82,18 @@ func (l *Loop) needsOrder() bool {
 func (l *Loop) joinsCrossing(s *Session, c *Command, shards shardSet) bool {
 	b := &l.burst
 	first := b.entries[b.crossing.first].command
+	if b.entries[b.crossing.last].command.Is(travels) && !c.Is(travels) {
+		return false // see batch.runAfterCopy
+	}
 	return b.shardsOf(b.crossing.first).covers(shards) || l.engine.sameStep(first, c) ||
 		first.EachKey != nil && l.readsValidated(s, c)
 }
 
 // addLaterSteps extends a group of multi-shard commands that is about to be posted by the rest of the burst, unless all of
-// them are one step. It reports whether it has, and then shards includes the shards of the rest.
+// them are one step and none may wait for a copy. It reports whether it has, and then shards includes the shards of the rest.
 func (l *Loop) addLaterSteps(g *group, shards shardSet) bool {
 	b := &l.burst
-	oneStep := true
+	oneStep := !b.entries[b.crossing.last].command.Is(travels) // nothing may pass a command that waits for a copy
 	for i := g.first + 1; i < b.count && oneStep; i++ {
 		c := b.entries[i].command
 		oneStep = c == nil || l.engine.sameStep(b.entries[g.first].command, c)

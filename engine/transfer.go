@@ -6,13 +6,16 @@ import (
 	"time"
 
 	"hyperkv/internal/clock"
-	"hyperkv/resp"
 	"hyperkv/shard"
 )
 
 // A command that takes a large collection to another shard or database waits until most of it has
 // been copied there; see shard.Transfer. Its client waits, as it would for the command, and nobody
 // else does. For MULTI see multitransfer.go. In a script, the command copies it all.
+//
+//  1. Such a command joins the burst as one on several shards. Most values are short, and it runs there like any other.
+//  2. At a large collection the burst stops, and its rest is posted as one batch. The session's later commands wait for the batch.
+//  3. The batch stops there too, and frees its shards. A goroutine makes the copy, and continues the batch.
 
 // transfers are those under way. Safe for concurrent use.
 type transfers struct {
@@ -81,103 +84,65 @@ func (e *Engine) mayCopy(c *Command, db int, args [][]byte) bool {
 	return ok && e.Shards.NeedsCopy(&p)
 }
 
-// startTransfer starts a command that mayCopy. The pipeline is fenced, so the session's earlier commands have given the
-// collection its size.
-func startTransfer(s *Session, c *Command, args [][]byte) {
-	e := s.engine
-	if transferAtOnce(s, c, args) {
-		return
-	}
-	args = s.input.keepArgs(args)
-	p, _ := c.Passage(s.db, args)
-	t := &transfer{blocking: blocking{command: c}, loop: s.loop, client: &s.client, args: args, db: s.db, proto: s.proto}
-	t.ahead = e.Shards.NewTransfer(p)
-	t.txn.Shards, t.txn.Body, t.txn.Done = t.ahead.Shards(), t.decide, t.proceed
-	t.pending.refuse = func(err resp.Error) resp.Error {
-		t.end()
-		return err
-	}
-	t.suspend(s)
-	s.memory.engage(&t.pending, argsRoom(args))
-	e.Shards.Submit(&t.txn)
+// needsCopyAhead reports whether a command that travels has a large collection to copy. The turns of its shards are held.
+func (m *item) needsCopyAhead(e *Engine) bool {
+	p, ok := m.command.Passage(m.db, m.args)
+	return ok && e.Shards.NeedsCopy(&p) && e.Shards.IsLongNow(&p)
 }
 
-// transferAtOnce runs a command that mayCopy if its shards are free and its collection is not long, and reports whether it has.
-func transferAtOnce(s *Session, c *Command, args [][]byte) bool {
-	e, x := s.engine, &s.loop.crossing
-	if x.begin(e); e.foreignOnly || x.include(e, c, args) != nil {
-		return false
+// copyState is how far the next command of a batch is with its copy.
+type copyState uint8
+
+const (
+	noCopy   copyState = iota
+	copyDue            // the batch has stopped, and counts among the transfers that are running
+	copyMade           // the command runs now, and copies what is missing
+)
+
+// stopsForCopy reports whether the next command of the batch, which travels, is to wait for a copy.
+func (t *batch) stopsForCopy() bool {
+	e := t.session.engine
+	stops := t.copying == noCopy && t.commands[t.ran].needsCopyAhead(e) && e.transfers.begin()
+	if t.copying = noCopy; stops {
+		t.copying = copyDue
 	}
-	x.join()
-	if x.finish(e); !e.Shards.EnterSoon(x.shards) {
-		return false
-	}
-	if p, _ := c.Passage(s.db, args); e.Shards.IsLongNow(&p) {
-		e.Shards.ExitAll(x.shards)
-		return false
-	}
-	s.info.commands.Add(1)
-	x.runEntered(s, c, args, s.takeDrop())
-	return true
+	return stops
 }
 
-// A transfer is a command that waits for its shards, and then for its copy if the collection is long.
-type transfer struct {
-	blocking
-	loop   *Loop
-	txn    shard.Transaction
-	ahead  *shard.Transfer
-	copies bool          // the collection is copied ahead
-	client *shard.Client // the session's own, so that its invalidations follow the reply
-	args   [][]byte
-	db     int
-	proto  int
-}
-
-// decide looks at the collection with the turns of both shards, and runs the command at once if no copy is made ahead.
-func (t *transfer) decide() {
-	e := t.loop.engine
-	if t.pending.refused() {
-		return
-	}
-	if t.copies = t.ahead.Worthwhile() && e.transfers.begin(); t.copies {
-		return
-	}
-	var call shard.Call
-	call.Bind(e.Shards, t.txn.Shards...)
-	w := resp.Writer{Proto: t.proto}
-	runOn(&call, t.command, part{args: t.args}, t.db, t.client, &w)
-	t.pending.reply = w.Buf
-}
-
-// proceed follows decide.
-func (t *transfer) proceed() {
-	if !t.copies {
-		t.loop.complete(&t.pending)
+// finishOrCopy follows the transaction of a batch. If the server ends while nothing may be changed there is no reply, as for all
+// that a pause holds.
+func (t *batch) finishOrCopy(l *Loop) {
+	if t.copying != copyDue {
+		l.complete(&t.pending)
 		return
 	}
 	go func() {
-		e := t.loop.engine
-		defer e.transfers.running.Done()
-		if t.run(e) {
-			t.loop.complete(&t.pending)
+		for t.copying == copyDue {
+			if !t.runAfterCopy(l.engine) {
+				return
+			}
 		}
+		l.complete(&t.pending)
 	}()
 }
 
-// run runs the command when the copy is there. It is false if the server ends while nothing may be
-// changed: then there is no reply, as for all that a pause holds.
-func (t *transfer) run(e *Engine) (ran bool) {
-	t.ahead.Run(e.transfers.ending, e.giveWay())
-	defer t.ahead.End()
+// runAfterCopy makes the copy that is due, and runs the batch up to the next one. Only commands that travel follow one that does,
+// so a refusal of changes holds for all of them.
+func (t *batch) runAfterCopy(e *Engine) (ran bool) {
+	defer e.transfers.running.Done()
+	next := &t.commands[t.ran]
+	p, _ := next.command.Passage(next.db, next.args)
+	defer e.copyAhead([]shard.Passage{p})()
+	t.copying = copyMade
 	return e.runAfterCopy(t.txn.Shards, func(call *shard.Call, refusal error) {
-		w := resp.Writer{Proto: t.proto}
 		if refusal != nil {
-			w.Error(refusal)
-		} else {
-			runOn(call, t.command, part{args: t.args}, t.db, t.client, &w)
+			t.failRest(refusal)
+			return
 		}
-		t.pending.reply = w.Buf
+		if t.run(call, t.ran+1); t.session.Killed() { // whoever has killed the client counts on no further write
+			t.failRest(errClientKilled)
+		}
+		t.runUpToCopy(call)
 	})
 }
 
