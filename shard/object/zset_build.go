@@ -70,6 +70,9 @@ func (b *ZSetBuilder) Add(member Element, score float64) {
 
 func (b *ZSetBuilder) add(member Element, score float64, hash uint32) {
 	e := zsetEntry{bits: orderedBits(score), member: len(b.members), hash: hash}
+	if size := member.PackedSize(); size > cap(b.members)-len(b.members) {
+		b.members = longcopy.Grow(b.members, size+min(len(b.members), builderStepBytesMax))
+	}
 	b.members = member.AppendPacked(b.members)
 	b.longest = max(b.longest, member.Len())
 	b.entries, b.byHash = append(b.entries, e), false
@@ -77,6 +80,9 @@ func (b *ZSetBuilder) add(member Element, score float64, hash uint32) {
 		b.disorder = true
 	}
 }
+
+// builderStepBytesMax is up to which size the members' memory doubles. In steps of a quarter, each byte is copied four times.
+const builderStepBytesMax = 32 << 20
 
 // Reserve makes room for merging so many members into an empty builder, which saves growing step by step.
 func (b *ZSetBuilder) Reserve(members int) {
