@@ -42,3 +42,13 @@ func TestFillMakesTheHashThatSetMakes(t *testing.T) {
 		h.empty(t)
 	}
 }
+
+func TestAHashOfOneLongValueHasLittleOverhead(t *testing.T) {
+	h, l := &memberHome{}, DefaultLimits
+	h.encoding, h.root = Listpack, []byte{0}
+	hash := HashOf(h, &l, 0)
+	hash.Fill([][]byte{[]byte("field"), make([]byte, 100)}, 0)
+	if bytes := NodeBytes(Hash, h.encoding, h.root, h.Nodes()); bytes < 105 || bytes > 160 {
+		t.Errorf("%d bytes for 105", bytes)
+	}
+}

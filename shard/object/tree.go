@@ -384,7 +384,7 @@ func (c *Cursor) add(delta int) {
 // Append adds a leaf behind all others; key is not below any of theirs.
 func (t *Tree) Append(leaf ds.Ref, key Key, count int) {
 	if t.depth == 0 {
-		t.root = t.newNode(fanFirst)
+		t.root = t.newNode(1) // many trees never get a second leaf, such as that of a hash with one long value
 		t.depth = 1
 		n := t.node(t.root)
 		n.setCount(1)
