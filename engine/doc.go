@@ -57,7 +57,8 @@
 // Borrowing is documented where it happens. Arguments belong to the read buffer, entries to the arena, and replies to
 // the loop. Work that leaves the loop, for a mailbox or for MULTI, copies its arguments first. Only a command beyond 1
 // MB owns its arguments: they are received straight into their final memory (large.go, resp/collector.go), and whoever
-// keeps the command takes them over. input.go says how large an input buffer gets, and when it is given up.
+// keeps the command takes them over. input.go says how large an input buffer gets, and when it is given up. A loop keeps one
+// long buffer for all its clients (spareinput.go).
 //
 // What clients hold counts towards max_memory, beside the dataset. Each session publishes the size of its input, queued
 // commands, work that waits for a busy shard or for keys, unread replies and watches (memory.go, eviction.go).
