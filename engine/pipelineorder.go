@@ -82,11 +82,14 @@ func (l *Loop) needsOrder() bool {
 func (l *Loop) joinsCrossing(s *Session, c *Command, shards shardSet) bool {
 	b := &l.burst
 	first := b.entries[b.crossing.first].command
-	if b.entries[b.crossing.last].command.Is(travels) && !c.Is(travels) {
+	covered := b.shardsOf(b.crossing.first).covers(shards)
+	switch {
+	case c.Is(travels): // it may be on one shard of a cluster, where a write must not hold the turns of other groups
+		return covered
+	case b.entries[b.crossing.last].command.Is(travels):
 		return false // see batch.runAfterCopy
 	}
-	return b.shardsOf(b.crossing.first).covers(shards) || l.engine.sameStep(first, c) ||
-		first.EachKey != nil && l.readsValidated(s, c)
+	return covered || l.engine.sameStep(first, c) || first.EachKey != nil && l.readsValidated(s, c)
 }
 
 // addLaterSteps extends a group of multi-shard commands that is about to be posted by the rest of the burst, unless all of

@@ -111,3 +111,16 @@ func TestShortValuesTravelInOneTurn(t *testing.T) {
 		t.Errorf("%d turns for 100 commands", taken)
 	}
 }
+
+// In a cluster, a write must not run with the turns of other groups.
+func TestACopyHoldsOnlyItsOwnShards(t *testing.T) {
+	m := newMover(t, 64, "relaxed")
+	elsewhere := m.Shards.Of([]byte("{b}"), shard.Hash([]byte("{b}")))
+	testkit.Eventually(t, "the shard is free", elsewhere.Enter)
+	func() {
+		defer elsewhere.Exit()
+		m.session.Feed([]byte("COPY large a\r\nCOPY {b}1 {b}2\r\n"))
+		m.awaitCopy(t)
+	}()
+	m.finish(t, ":1 :0")
+}
