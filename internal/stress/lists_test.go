@@ -61,6 +61,7 @@ var lists = []*list{
 	{"apps", 1, 2, []*entry{
 		{name: "loader", traits: "string", start: newLoader},
 		{name: "sessions", traits: "string", start: newSessions},
+		{name: "publisher", traits: "string", start: newPublisher},
 		{name: "queue", traits: "list", start: newQueue, weight: 2},
 		{name: "workers", traits: "list", start: newWorkers},
 		{name: "orders", traits: "stream", start: newOrders},

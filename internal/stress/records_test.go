@@ -10,6 +10,8 @@ const checkedItemsMax = 20_000
 // records are the commands of an application that adds, removes and reads items by their names.
 type records struct {
 	add, remove, read func(id int) command
+	// prepare has the commands that precede add.
+	prepare []func(id int) command
 	// want is the reply to read. That for a missing item is null or the integer 0.
 	want func(id int) string
 }
@@ -26,7 +28,7 @@ func (r records) step(k *worker) error {
 	stored, _ := k.ownItems.LoadOrStore(k.server, new([]int))
 	own := stored.(*[]int)
 	if len(*own) == 0 || !k.wantsToRemove() {
-		added, err := k.add(k.batch(), r.add)
+		added, err := k.add(k.batch(), r.add, r.prepare...)
 		*own = append(*own, added...)
 		return err
 	}

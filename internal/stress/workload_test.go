@@ -221,12 +221,20 @@ func (k *worker) write(commands ...command) ([]reply, []write) {
 	return replies, writes
 }
 
-// add adds new items, and returns those that were acknowledged.
-func (k *worker) add(count int, add func(id int) command) (added []int, err error) {
+// add adds new items, and returns those that were acknowledged. In the pipeline, the commands of prepare precede each item's add.
+func (k *worker) add(count int, add func(id int) command, prepare ...func(id int) command) (added []int, err error) {
 	ids := k.newItems(count)
-	replies, writes := k.write(commandsFor(ids, add)...)
+	var commands []command
+	for _, id := range ids {
+		for _, step := range prepare {
+			commands = append(commands, step(id))
+		}
+		commands = append(commands, add(id))
+	}
+	replies, writes := k.write(commands...)
 	for i, id := range ids {
-		if k.noteAdded(id, writes[i]); replies[i].err == nil {
+		at := i*(len(prepare)+1) + len(prepare)
+		if k.noteAdded(id, writes[at]); replies[at].err == nil {
 			added = append(added, id)
 		}
 	}
