@@ -309,7 +309,7 @@ func (d *Data) countLoaded(bytes int) { d.engine.Loaded(d.read.Add(int64(bytes))
 func (d *Data) loadSnapshot(ctx context.Context, files disk.Disk) (Basis, error) {
 	dir := d.folder(datadir.Snapshots)
 	b, err := ChooseBasis(files, d.o.Config.DataDir, func(m *snapshots.Manifest) error {
-		began := time.Now()
+		began, readBefore := time.Now(), d.Read()
 		err := ReadSnapshotInParts(files, dir, m, func(index int) (func([]byte, int, int64) error, snapshots.LongVisitor) {
 			loader, last := snapshot.NewLoader(d.engine, index, shard.StoredRouter(m.Shards, m.ByPartition)), int64(0)
 			loader.Expect(int(m.Keys)/len(d.engine.Shards.Shards) + 1)
@@ -342,6 +342,7 @@ func (d *Data) loadSnapshot(ctx context.Context, files disk.Disk) (Basis, error)
 		if err != nil {
 			return err
 		}
+		d.countLoaded(int(readBefore + m.Bytes - d.Read())) // each part was counted up to the start of its last block
 		took := time.Since(began).Seconds()
 		d.log.Info("snapshot loaded", "number", m.Number, "keys", m.Keys, "bytes", m.Bytes, "seconds", took,
 			"keys_per_second", int(float64(m.Keys)/max(took, 1e-9)))

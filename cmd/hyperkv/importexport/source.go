@@ -10,7 +10,9 @@ import (
 
 	"hyperkv/internal/aof"
 	"hyperkv/internal/rdb"
+	"hyperkv/internal/shell"
 	"hyperkv/migrate"
+	"hyperkv/persist/archive"
 	"hyperkv/persist/datadir"
 )
 
@@ -26,6 +28,9 @@ func openSource(path string, r reporter) (migrate.Source, error) {
 	info, err := os.Stat(path)
 	if err != nil {
 		return nil, err
+	}
+	if archive.Folder(path).Holds() {
+		return nil, fmt.Errorf(`%s is an archive of backups: run "hyperkv restore %s DIR", and then name DIR`, path, shell.Quote(shell.Path(path)))
 	}
 	if datadir.OfNode(path) {
 		return &nodeSource{dir: path, r: r}, nil

@@ -1,6 +1,7 @@
 package migration
 
 import (
+	"crypto/rand"
 	"fmt"
 	"io/fs"
 	"maps"
@@ -87,4 +88,29 @@ func dataFiles(t *testing.T, dir string) map[string]string {
 		}
 	}
 	return all
+}
+
+// An archive is no source, and the refusal names the command that makes one of it.
+func TestImportOfArchive(t *testing.T) {
+	dir, archive, restored := t.TempDir(), filepath.Join(t.TempDir(), "archive"), filepath.Join(t.TempDir(), "restored")
+	s := systemtest.StartDurable(t, dir, "everysec", 1)
+	c := testkit.Connect(t, s)
+	random := make([]byte, 16<<10)
+	_, _ = rand.Read(random) // never fails
+	testkit.Expect(t, c, "OK", "SET", "page", string(random))
+	testkit.Expect(t, c, "OK", "SAVE")
+	systemtest.Succeeds(t, "backup", dir, "--to", archive)
+	for _, args := range [][]string{{"import", archive, "--to", s.Addr, "--flush"}, {"export", archive, "--format", "jsonl"}} {
+		if _, errs, failed := hyperkv(t, args...); !failed || !strings.Contains(errs, `run "hyperkv restore `+archive+` DIR"`) {
+			t.Errorf("%q: %s", args, errs)
+		}
+	}
+	systemtest.Succeeds(t, "restore", archive, restored)
+	// The snapshot is a single block, which counts among the bytes read.
+	if _, errs, failed := hyperkv(t, "import", restored, "--to", s.Addr, "--flush"); failed || !strings.Contains(errs, "KiB read") {
+		t.Error(errs)
+	}
+	if testkit.Must(t, c, "GET", "page").Text() != string(random) {
+		t.Error("the imported value differs")
+	}
 }
