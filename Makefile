@@ -29,7 +29,7 @@ SERIAL := shard/object shard/crdt shard/ledger persist/snapshot \
 	$(addprefix internal/,aof arrows cardinality glob lua/serial lua/stdlib quantity rdb replace slot topology vector xxh3)
 
 # All tests of these packages need processes, namespaces or other programs, so `make test` does not link them.
-SYSTEM := $(addprefix internal/systemtest/,chaos cluster limits migration packaging packaging/container process released replication sites) \
+SYSTEM := $(addprefix internal/systemtest/,chaos cluster guest limits migration packaging packaging/container process released replication sites) \
 	deploy/monitoring examples python
 # The tests of whole processes run in PLAIN, but for those of storage and limits. They take longest, so they start early.
 SYSTEMTEST = $(filter-out %/storage %/limits,$(shell $(GO) list -e ./internal/systemtest/...))
@@ -145,6 +145,12 @@ test-storage:
 # The table of what a server may run out of, in each mode.
 test-limits:
 	$(call go-test,$(ROCKSDB)) -timeout 40m ./internal/systemtest/limits
+
+# The package, the image and the chart under real systemd, Docker and Kubernetes, in virtual machines. It needs root, and the programs
+# that .ci/guest installs. `make test-guest GUEST="-run Docker -keep /var/tmp/guest"` runs one guest, and keeps what was built for it.
+.PHONY: test-guest
+test-guest:
+	$(GO) test -C internal/systemtest/guest -count=1 -timeout 0 -v -guest $(GUEST)
 
 # The NEON kernels, in an emulator.
 test-arm64:

@@ -12,6 +12,7 @@
 //	process               signals, sockets, memory and INFO of one server
 //	released              the transcripts, Python tests and examples of earlier releases
 //	packaging             each way to install; packaging/container has the image, manifests and chart
+//	guest                 the package, the image and the chart under real systemd, Docker and Kubernetes
 //	chaos                 clusters and sites under partitions, crashes and failing disks
 //
 // Tests of flags, help texts, exit codes and generated pages are in cmd/hyperkv, which uses these
