@@ -150,7 +150,7 @@ test-limits:
 # that .ci/guest installs. `make test-guest GUEST="-run Docker -keep /var/tmp/guest"` runs one guest, and keeps what was built for it.
 .PHONY: test-guest
 test-guest:
-	$(GO) test -C internal/systemtest/guest -count=1 -timeout 0 -v -guest $(GUEST)
+	$(GO) test -C internal/systemtest/guest -count=1 -parallel 3 -timeout 0 -v -guest $(GUEST)
 
 # The NEON kernels, in an emulator.
 test-arm64:
