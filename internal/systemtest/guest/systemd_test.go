@@ -170,7 +170,8 @@ func rebootGuest(t *testing.T, m *machine) {
 func resetDuringWrites(t *testing.T, m *machine) {
 	for i, backend := range backends {
 		t.Run(backend, func(t *testing.T) {
-			m.sh(t, "sysctl vm.dirty_writeback_centisecs=0 # only what a process syncs reaches the disk")
+			// Only what a process syncs reaches the disk. With an interval of 0, the kernel would write a new file at once.
+			m.sh(t, "sysctl vm.dirty_writeback_centisecs=360000")
 			m.sh(t, "for port in 6379 7001; do systemd-run --quiet redis-cli -c -p $port -r -1 -i 0.02 incr counter; done")
 			w := m.startWriter(t, fmt.Sprint("127.0.0.1:", 6400+i))
 			m.sh(t, fmt.Sprintf("redis-cli -p %d bgsave; echo control >~/unsynced", 6400+i))
