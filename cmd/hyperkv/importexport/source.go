@@ -29,14 +29,14 @@ func openSource(path string, r reporter) (migrate.Source, error) {
 	if err != nil {
 		return nil, err
 	}
-	if archive.Folder(path).Holds() {
-		return nil, fmt.Errorf(`%s is an archive of backups: run "hyperkv restore %s DIR", and then name DIR`, path, shell.Quote(shell.Path(path)))
-	}
 	if datadir.OfNode(path) {
 		return &nodeSource{dir: path, r: r}, nil
 	}
 	if info.IsDir() && datadir.HoldsData(path) {
 		return &datadirSource{path, r}, nil
+	}
+	if archive.Folder(path).Holds() && !IsDataset(path) {
+		return nil, fmt.Errorf(`%s is an archive of backups: run "hyperkv restore %s DIR", and then name DIR`, path, shell.Quote(shell.Path(path)))
 	}
 	if info.IsDir() || strings.HasSuffix(path, ".manifest") {
 		return openLog(path, true, r)

@@ -113,4 +113,9 @@ func TestImportOfArchive(t *testing.T) {
 	if testkit.Must(t, c, "GET", "page").Text() != string(random) {
 		t.Error("the imported value differs")
 	}
+	// A data directory that holds the catalog of an archive too is still a data directory.
+	if err := os.Rename(filepath.Join(archive, "catalog"), filepath.Join(restored, "catalog")); err != nil {
+		t.Fatal(err)
+	}
+	systemtest.Succeeds(t, "import", restored, "--to", s.Addr, "--flush")
 }
