@@ -175,11 +175,12 @@ lint:
 api:
 	GO="$(GO)" .ci/api
 
-# Compares with the peers in REDIS8 and VALKEY9, or else on PATH, and writes the figures down. It needs a quiet machine for two and a half hours.
+# Compares with the peers in REDIS8 and VALKEY9, or else on PATH, and writes the figures down. It needs a quiet machine for about two hours.
+# Both sweeps use one binary: built after the first has written its files, it would report a commit "with changes".
 bench: export GOFLAGS += -buildvcs=auto
 bench: build
 	$(BIN) bench --sweep --test-time 50ms --out bench/RESULTS.md --raw bench/sweep.json
-	$(MAKE) bench-disk
+	$(MAKE) --assume-old=build bench-disk
 
 # The same for the storage backends, beside the Kvrocks in KVROCKS or on PATH. It needs about 8 GB of disk.
 bench-disk: export GOFLAGS += -buildvcs=auto

@@ -1,6 +1,7 @@
 package bench
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -117,6 +118,7 @@ type process struct {
 	dir     string
 	keep    bool // stop leaves dir behind, for the next life
 	version string
+	commit  string        // of a HyperKV that knows it
 	startup time.Duration // from exec to the first PONG
 	// startupCPU is what that took of the cores; 0 if it cannot be read.
 	startupCPU time.Duration
@@ -248,7 +250,7 @@ func (p *process) greet(ctx context.Context, begin time.Time, timeout time.Durat
 			if _, err = c.Do("PING"); err == nil {
 				p.startup = time.Since(begin)
 				p.startupCPU, _ = processCPU(p.pid)
-				p.version = version(c, p.server.Brand)
+				p.identify(c)
 				return nil
 			}
 			var refused resp.Error
@@ -271,18 +273,28 @@ func (p *process) greet(ctx context.Context, begin time.Time, timeout time.Durat
 	}
 }
 
-// version asks a server who it is. What it does not say stays empty.
-func version(c *client.Conn, brand Brand) string {
+// identify asks a server who it is. What it does not say stays empty.
+func (p *process) identify(c *client.Conn) {
 	fields, err := infoFields(c, "server")
 	if err != nil {
+		return
+	}
+	p.version = cmp.Or(fields[string(p.server.Brand)+"_version"], fields["redis_version"])
+	if p.server.Brand == HyperKV {
+		p.commit = commitOf(fields)
+	}
+}
+
+// commitOf reads the fields of INFO server.
+func commitOf(fields map[string]string) string {
+	switch commit := fields["redis_git_sha1"]; {
+	case strings.Trim(commit, "0") == "":
 		return ""
+	case fields["redis_git_dirty"] == "1":
+		return commit + " with changes"
+	default:
+		return commit
 	}
-	for _, name := range []string{string(brand) + "_version", "redis_version"} {
-		if v := fields[name]; v != "" {
-			return v
-		}
-	}
-	return ""
 }
 
 // stop ends the process by its pid and removes what it left on disk, unless that is

@@ -9,7 +9,6 @@ import (
 	"regexp"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"hyperkv/bench/internal/loads"
@@ -46,6 +45,9 @@ type SweepServer struct {
 	// Commit is what a HyperKV was built from, if it knows.
 	Commit string `json:"commit,omitempty"`
 }
+
+// identify notes which build of the server is running.
+func (s *SweepServer) identify(p *process) { s.Version, s.Commit = p.version, p.commit }
 
 // A SweepLoad is what one load has measured.
 type SweepLoad struct {
@@ -174,30 +176,10 @@ func (s *sweeper) use(ctx context.Context, settings loads.Server) error {
 		if err := r.start(ctx, server, settings); err != nil {
 			return err
 		}
-		s.sweep.Servers[i].Version = r.process.version
-		if server.Brand == HyperKV {
-			info, err := r.ask(ctx, "INFO", "server")
-			if err != nil {
-				return err
-			}
-			s.sweep.Servers[i].Commit = commitOf(info)
-		}
+		s.sweep.Servers[i].identify(r.process)
 	}
 	s.settings = settings
 	return nil
-}
-
-// commitOf reads the reply to INFO server.
-func commitOf(info string) string {
-	_, rest, _ := strings.Cut(info, "redis_git_sha1:")
-	switch commit, _, _ := strings.Cut(rest, "\r"); {
-	case strings.Trim(commit, "0") == "":
-		return ""
-	case strings.Contains(info, "redis_git_dirty:1"):
-		return commit + " with changes"
-	default:
-		return commit
-	}
 }
 
 func (s *sweeper) stop() {

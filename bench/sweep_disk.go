@@ -167,7 +167,7 @@ func (s *diskSweeper) measureDataset(ctx context.Context, backend string, d disk
 		}
 	}()
 	for i, p := range s.fleet {
-		s.sweep.Servers[i].Version = p.version
+		s.sweep.Servers[i].identify(p)
 	}
 	if err := s.load(ctx, loading, d); err != nil {
 		return err

@@ -72,10 +72,11 @@ func TestSweepChartHasADotForEachComparedLoad(t *testing.T) {
 }
 
 func TestCommitOf(t *testing.T) {
-	for info, want := range map[string]string{"": "", "redis_git_sha1:00000000\r\n": "", "redis_git_sha1:0a1b2c30\r\nredis_git_dirty:0\r\n": "0a1b2c30",
-		"redis_git_sha1:0a1b2c30\r\nredis_git_dirty:1\r\n": "0a1b2c30 with changes"} {
-		if got := commitOf(info); got != want {
-			t.Errorf("%q: %q, want %q", info, got, want)
+	for _, c := range []struct{ commit, dirty, want string }{
+		{"", "", ""}, {"00000000", "", ""}, {"0a1b2c30", "0", "0a1b2c30"}, {"0a1b2c30", "1", "0a1b2c30 with changes"},
+	} {
+		if got := commitOf(map[string]string{"redis_git_sha1": c.commit, "redis_git_dirty": c.dirty}); got != c.want {
+			t.Errorf("%+v: got %q", c, got)
 		}
 	}
 }
