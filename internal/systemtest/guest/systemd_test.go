@@ -106,13 +106,13 @@ func freezeServer(t *testing.T, m *machine) {
 
 // A script that never ends does not hold up a stop, even where only a final snapshot could save the data.
 func stopDuringScript(t *testing.T, m *machine) {
-	configure(t, m, "script", 6390, "aof_enabled: false", "shutdown_timeout: 2")
+	configure(t, m, "script", 6390, "aof_enabled: false", "shutdown_timeout: 2", "busy_reply_threshold: 500ms")
 	m.sh(t, `systemctl start hyperkv@script
 		redis-cli -p 6390 set order paid
 		systemctl set-property --runtime hyperkv@script CPUQuota=10% # spares the emulator
-		redis-cli -p 6390 eval 'while true do end' 1 queue &
-		sleep 2
-		timeout 60 systemctl stop hyperkv@script`)
+		redis-cli -p 6390 eval 'while true do end' 1 queue &`)
+	m.await(t, "[[ $(redis-cli -p 6390 get queue) == BUSY* ]]")
+	m.sh(t, "timeout 60 systemctl stop hyperkv@script")
 	m.expect(t, "systemctl start hyperkv@script; redis-cli -p 6390 get order; systemctl stop hyperkv@script", "paid")
 }
 
