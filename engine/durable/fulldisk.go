@@ -291,10 +291,18 @@ func (s *saver) dropAllBefore(m *snapshots.Manifest) error {
 // rewriteIsOverdue reports whether the journal is longer than all kept snapshots need. Then the journal has filled the disk, and the
 // rewrite that found no room would have dropped older snapshots too. Otherwise they stay, since another program may free the disk.
 func (s *saver) rewriteIsOverdue() bool {
+	bytes, err := s.d.journalBytes()
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	j := s.d.journal.Load()
-	return j != nil && s.warrantsRewrite(j.Bytes()/max(s.d.engine.Params.Int("snapshot_keep"), 1))
+	return err == nil && s.warrantsRewrite(bytes/max(s.d.engine.Params.Int("snapshot_keep"), 1))
+}
+
+// journalBytes is the size of the journal, also of one that a start has found no room to open.
+func (d *Data) journalBytes() (int64, error) {
+	if j := d.journal.Load(); j != nil {
+		return j.Bytes(), nil
+	}
+	return journal.ClosedBytes(disk.Reading{}, d.folder(datadir.Journal))
 }
 
 // makeRoom is for a BGREWRITEAOF or an overdue rewrite on a full disk. It gives up the older snapshots, if the newest can be read.

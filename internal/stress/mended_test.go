@@ -23,6 +23,8 @@ var mendedStories = []string{
 	"seed=403020 setup=two-sites policy=allkeys-lfu shards=64 apps=queue value=10KB fill=100% events=cut@2:4-8,add-site@0:3-6",
 	// An AOF that fills the disk while no rewrite succeeds.
 	"seed=833038 disk=advised apps=leaderboard value=10KB collections=many events=snapshot@0:7-12,full-disk@0:3-7",
+	// The same under always, where the server exits, and the next start cannot open the AOF.
+	"seed=932438 setup=three-sites policy=allkeys-lrm persistence=always shards=8 disk=advised apps=products value=10B events=loss@0:4-5 then=churn",
 	// The memtable of a large batch, which glibc keeps.
 	"seed=965059 setup=two-sites backend=rocksdb shards=8 apps=loader tags=hot fill=100% events=pause-link@2:0-4",
 	// All values of a bucket in one slice of a snapshot.

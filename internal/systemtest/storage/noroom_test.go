@@ -270,22 +270,33 @@ func TestARewriteMakesRoom(t *testing.T) {
 func TestAnOverdueRewriteMakesRoom(t *testing.T) {
 	testkit.Slow(t)
 	t.Parallel()
-	disk := systemtest.SmallDisk(t, "16m")
-	dir := disk + "/data"
-	p := launch(t, "memory", dir, "--worker-threads", "1")
-	testkit.Load(t, p.Conn, 100, func(i int) []string { return []string{"SET", strconv.Itoa(i), noise(i)} })
-	p.do("SAVE", "FLUSHALL", "SET key kept", "SAVE")
-	takeAllRoom(t, disk)
-	p.overwriteUntilRefused(noise(0))
-	takeAllRoom(t, disk)
-	p.awaitLog("no snapshot or checkpoint could replace the AOF")
-	if _, err := os.Stat(dir + "/snapshots/snapshot-000001.json"); err != nil {
-		t.Fatal(err)
+	for _, restart := range []bool{false, true} {
+		t.Run(fmt.Sprint("restart=", restart), func(t *testing.T) {
+			t.Parallel()
+			disk := systemtest.SmallDisk(t, "32m")
+			dir := disk + "/data"
+			p := launch(t, "memory", dir, "--worker-threads", "1")
+			testkit.Load(t, p.Conn, 6<<20/noiseBytes, func(i int) []string { return []string{"SET", strconv.Itoa(i), noise(i)} })
+			p.do("SAVE", "FLUSHALL", "SET key kept", "SAVE")
+			takeAllRoom(t, disk)
+			p.overwriteUntilRefused(noise(0))
+			takeAllRoom(t, disk)
+			if restart { // as a server under always does, which exits on a full disk
+				p.Kill()
+				p = launch(t, "memory", dir, "--worker-threads", "1", "--aof-fsync-policy", "always")
+				p.awaitLog("there is no room to open the AOF")
+				takeAllRoom(t, disk)
+			}
+			p.awaitLog("no snapshot or checkpoint could replace the AOF")
+			if _, err := os.Stat(dir + "/snapshots/snapshot-000001.json"); err != nil {
+				t.Fatal(err)
+			}
+			testkit.Must(t, testkit.Connect(t, p.Server), "CONFIG", "SET", "auto-aof-rewrite-min-size", "1")
+			p.awaitWrite("SET after room")
+			p.Kill()
+			launch(t, "memory", dir, "--worker-threads", "1").expect("GET key", "kept")
+		})
 	}
-	testkit.Must(t, testkit.Connect(t, p.Server), "CONFIG", "SET", "auto-aof-rewrite-min-size", "1")
-	p.awaitWrite("SET after room")
-	p.Kill()
-	launch(t, "memory", dir, "--worker-threads", "1").expect("GET key", "kept")
 }
 
 func TestAReplicaOnAFullDiskIsBounded(t *testing.T) {
