@@ -146,8 +146,17 @@ func (s *Status) ReachesMajority() bool {
 	return t != nil && majorityUp(t.Groups[t.Meta()].Replicas, s.Health)
 }
 
-// Filled says which replica a node that has just joined is yet to get.
+// Filled says which replica a node that has just joined is yet to get, or why the node cannot tell yet: placement moves no replica
+// while a node seems down, or while the size of the data is unknown.
 func (s *Status) Filled() error {
+	for _, n := range s.Topology.Nodes {
+		if r := s.Reports[n.ID]; !r.Reachable && r.Trouble == "" {
+			return fmt.Errorf("the node has yet to hear from node %s", Name(n.ID))
+		}
+	}
+	if why := s.capacity().unknown; why != "" {
+		return errors.New(why)
+	}
 	for number, g := range s.Projected().Groups {
 		if why := s.Replica(s.Self.ID, number).Unready; why != "" && slices.Contains(g.Replicas, s.Self.ID) {
 			return fmt.Errorf("the node has yet to get its replica of group %s: %s", s.Topology.GroupName(number), why)
