@@ -75,6 +75,10 @@ char *hyperkv_library_version(void) { return strdup(rocksdb::GetRocksVersionAsSt
 
 void hyperkv_make_errors_resumable(rocksdb_options_t *options) {
 	options->rep.listeners.push_back(std::make_shared<ResumableErrors>());
+	// A flush that was requested before the error may still be queued. Since 8.6.6 RocksDB drops that request during DB::Resume,
+	// having left out Resume's own as a duplicate, and Resume waits for ever. No atomic flush is taken for a duplicate, and with
+	// one column family it writes the same files. Before 8.6.6, it is the atomic flush that hangs after an error.
+	options->rep.atomic_flush = ROCKSDB_MAJOR * 10000 + ROCKSDB_MINOR * 100 + ROCKSDB_PATCH >= 80606;
 }
 
 void hyperkv_log_to(rocksdb_options_t *options, uintptr_t log) { options->rep.info_log = std::make_shared<ServerLog>(log); }

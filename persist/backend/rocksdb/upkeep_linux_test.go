@@ -125,6 +125,7 @@ func TestWritesResumeAfterAnError(t *testing.T) {
 	flush := func(g *growing) error { return g.Flush() }
 	f("flush without files", unix.RLIMIT_NOFILE, func(*growing) uint64 { return 3 }, flush)
 	f("flush that is cut short", unix.RLIMIT_FSIZE, func(*growing) uint64 { return 100 }, flush)
+	f("flush with another queued", unix.RLIMIT_FSIZE, func(*growing) uint64 { return 100 }, flushWithAnotherQueued)
 	f("compaction without files", unix.RLIMIT_NOFILE, func(g *growing) uint64 {
 		must(t, g.Flush())
 		g.wantAll(g)
@@ -144,6 +145,48 @@ func TestWritesResumeAfterAnError(t *testing.T) {
 		// The store's own Flush would resume at once, with a new and shorter manifest.
 		return g.Backend.(*store).db.flushMemtables(true)
 	})
+}
+
+// flushWithAnotherQueued holds a flush back until the next memtable is full too. It returns the error of the write that has
+// waited for them, once RocksDB is idle.
+func flushWithAnotherQueued(g *growing) error {
+	release := leaseNextTables(g)
+	s, refusal := g.Backend.(*store), make(chan error, 1)
+	go func() {
+		batch := newWriteBatch()
+		defer batch.close()
+		batch.put(appendKey(nil, backend.State, backend.Key{}), make([]byte, 100_000))
+		var err error
+		for err == nil {
+			err = s.db.write(batch) // Apply would resume at once
+		}
+		refusal <- err
+	}()
+	testkit.Eventually(g.t, "two full memtables", func() bool { return s.property("num-immutable-mem-table") == 2 })
+	release()
+	err := <-refusal
+	testkit.Eventually(g.t, "the end of the flush", func() bool { return s.property("num-running-flushes") == 0 })
+	return err
+}
+
+// leaseNextTables makes the files that RocksDB may write next, with leases: until release, a flush waits to open its table.
+func leaseNextTables(g *growing) (release func()) {
+	var leased []*os.File
+	for number := range 40 {
+		file, err := os.OpenFile(filepath.Join(g.options.Dir, fmt.Sprintf("%06d.sst", number)), os.O_RDONLY|os.O_CREATE|os.O_EXCL, 0o600)
+		if os.IsExist(err) {
+			continue
+		}
+		must(g.t, err)
+		_, err = unix.FcntlInt(file.Fd(), unix.F_SETLEASE, unix.F_RDLCK)
+		must(g.t, err)
+		leased = append(leased, file)
+	}
+	return func() {
+		for _, file := range leased {
+			must(g.t, file.Close())
+		}
+	}
 }
 
 func TestOpenFilesStayWithinTheirShare(t *testing.T) {
