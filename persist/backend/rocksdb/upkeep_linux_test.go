@@ -5,6 +5,7 @@ package rocksdb
 import (
 	"bytes"
 	"crypto/rand"
+	"flag"
 	"fmt"
 	"os"
 	"os/signal"
@@ -94,6 +95,14 @@ func lowerLimit(t *testing.T, resource int, to uint64) (restore func()) {
 
 func TestWritesResumeAfterAnError(t *testing.T) {
 	testkit.Slow(t) // RocksDB sleeps for a second after a failure
+	if flag.Lookup("test.testlogfile").Value.String() != "" {
+		// go test has this process log the files that it opens, and a limit on the size of files would break that log.
+		t.Parallel()
+		program, err := os.Executable()
+		must(t, err)
+		run(t, nil, program, "-test.run=^"+t.Name()+"$", "-test.timeout=5m")
+		return
+	}
 	signal.Ignore(unix.SIGXFSZ)
 	f := func(cause string, resource int, limit func(g *growing) uint64, fail func(g *growing) error) {
 		t.Run(cause, func(t *testing.T) {
