@@ -38,7 +38,7 @@ SYSTEMTEST = $(filter-out %/storage %/limits,$(shell $(GO) list -e ./internal/sy
 QUICK      = $(filter-out $(SYSTEM:%=hyperkv/%) hyperkv/internal/clustertest,$(shell $(GO) list -e ./...))
 # A package whose tests all run with invariants or with a backend's tag does not run them without.
 PLAIN      = ./shard ./engine/embedded $(SYSTEMTEST) $(filter-out hyperkv/shard% hyperkv/engine% hyperkv/internal/systemtest%,$(shell $(GO) list -e ./...))
-RACE       = -race $(filter-out $(SERIAL:%=hyperkv/%) hyperkv/internal/systemtest%,$(shell $(GO) list -e ./engine/... ./shard/... ./netio/... ./persist/... ./cluster/... ./cmd/... ./internal/...))
+RACE       = -race $(filter-out $(SERIAL:%=hyperkv/%) hyperkv/internal/clustertest hyperkv/internal/systemtest%,$(shell $(GO) list -e ./engine/... ./shard/... ./netio/... ./persist/... ./cluster/... ./cmd/... ./internal/...))
 INVARIANTS = ./shard/... ./engine/...
 
 .PHONY: run cluster cluster-kill cluster-stop build profile test test-cluster test-processes test-python test-all test-plain test-others test-race test-invariants test-backends test-storage test-limits test-arm64 test-fuzz check lint api bench bench-disk fuzz docs clean
@@ -124,9 +124,11 @@ test-plain:
 
 test-others: test-race test-invariants test-backends test-storage test-limits test-arm64 test-fuzz
 
-# Left to itself, each process with the race detector sleeps for a second before it ends.
+# Left to itself, each process with the race detector sleeps for a second before it ends. Whole clusters run by themselves:
+# beside another package they stall for longer than their election timeout, and lose leaders that their tests rely on.
 test-race:
 	GORACE="atexit_sleep_ms=20 $$GORACE" $(call go-test) -short $(RACE)
+	$(call go-test) -short -race ./internal/clustertest
 	$(call go-test,poll_opt) -short -race -gcflags=github.com/panjf2000/gnet/...=-d=checkptr=0 ./netio
 
 test-invariants:
