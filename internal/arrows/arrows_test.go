@@ -195,7 +195,8 @@ var allowed = []struct {
 	{"internal/rdb", []string{"internal/longcopy", "internal/vector"}},
 	{"internal/vector", nil},
 	{"internal/search/knn", []string{"internal/prefetch", "internal/vector"}},
-	{"internal/search/text", nil},
+	{"internal/search/stem", nil},
+	{"internal/search/text", []string{"internal/search/stem"}},
 	{"internal/search/ranking", nil},
 	{"internal/search/searchtest", []string{"internal/testkit", "resp"}},
 	{"internal/search/schema", []string{"internal/search/knn", "internal/search/text", "resp"}},
@@ -232,7 +233,7 @@ var forTests = []string{"internal/testkit", "internal/difftest", "internal/famil
 var doors = map[string]string{
 	"github.com/panjf2000/gnet/v2":             "netio",
 	"github.com/cespare/xxhash/v2":             "shard/ds",
-	"github.com/blevesearch/snowballstem":      "internal/search/text",
+	"github.com/blevesearch/snowballstem":      "internal/search/stem",
 	"github.com/zeebo/xxh3":                    "internal/xxh3",
 	"github.com/VictoriaMetrics/metrics":       "netio/admin",
 	"github.com/knadh/koanf/v2":                "internal/config",

@@ -3,25 +3,7 @@ package text
 import (
 	"strings"
 
-	"github.com/blevesearch/snowballstem"
-	"github.com/blevesearch/snowballstem/arabic"
-	"github.com/blevesearch/snowballstem/danish"
-	"github.com/blevesearch/snowballstem/dutch"
-	"github.com/blevesearch/snowballstem/english"
-	"github.com/blevesearch/snowballstem/finnish"
-	"github.com/blevesearch/snowballstem/french"
-	"github.com/blevesearch/snowballstem/german"
-	"github.com/blevesearch/snowballstem/hungarian"
-	"github.com/blevesearch/snowballstem/irish"
-	"github.com/blevesearch/snowballstem/italian"
-	"github.com/blevesearch/snowballstem/norwegian"
-	"github.com/blevesearch/snowballstem/portuguese"
-	"github.com/blevesearch/snowballstem/romanian"
-	"github.com/blevesearch/snowballstem/russian"
-	"github.com/blevesearch/snowballstem/spanish"
-	"github.com/blevesearch/snowballstem/swedish"
-	"github.com/blevesearch/snowballstem/tamil"
-	"github.com/blevesearch/snowballstem/turkish"
+	"hyperkv/internal/search/stem"
 )
 
 // A Language chooses a Snowball stemmer. Its number is never stored.
@@ -33,16 +15,16 @@ const (
 	English
 )
 
-var languages = [...]struct {
+// languages is Unstemmed, and then stem.Languages, which begins with English.
+var languages = func() (table [1 + len(stem.Languages)]struct {
 	name string
-	stem func(*snowballstem.Env) bool
-}{
-	Unstemmed: {}, English: {"english", english.Stem},
-	{"arabic", arabic.Stem}, {"danish", danish.Stem}, {"dutch", dutch.Stem}, {"finnish", finnish.Stem}, {"french", french.Stem},
-	{"german", german.Stem}, {"hungarian", hungarian.Stem}, {"irish", irish.Stem}, {"italian", italian.Stem},
-	{"norwegian", norwegian.Stem}, {"portuguese", portuguese.Stem}, {"romanian", romanian.Stem}, {"russian", russian.Stem},
-	{"spanish", spanish.Stem}, {"swedish", swedish.Stem}, {"tamil", tamil.Stem}, {"turkish", turkish.Stem},
-}
+	stem func(word string) string
+}) {
+	for i, l := range stem.Languages {
+		table[1+i].name, table[1+i].stem = l.Name, l.Stem
+	}
+	return table
+}()
 
 // LanguageNamed returns the language of a name in any case.
 func LanguageNamed(name string) (_ Language, known bool) {
@@ -65,14 +47,7 @@ func (l Language) Stem(word string) (stem string) {
 	if l == Unstemmed || len(word) < stemmedBytesMin || len(word) > stemmedBytesMax {
 		return word
 	}
-	defer func() { // the stemmers index a word as if it were valid UTF-8 of their alphabet
-		if recover() != nil || stem == "" {
-			stem = word
-		}
-	}()
-	env := snowballstem.NewEnv(word)
-	languages[l].stem(env)
-	return env.Current()
+	return languages[l].stem(word)
 }
 
 // StopWords are words that are neither indexed nor searched for. Immutable.
