@@ -67,13 +67,15 @@ type importFlags struct {
 	replace, flush bool
 	singlePass     bool
 	read           importexport.ReadOptions
+	records        importexport.RecordOptions
+	prefix         string
 }
 
 func newImportCommand() *cobra.Command {
 	f := &importFlags{}
 	cmd := &cobra.Command{
 		Use:   "import [SOURCE...]",
-		Short: "Import Redis data into a running server or cluster",
+		Short: "Import Redis data, CSV, JSON or documents into a running server or cluster",
 		Long: `Import data into a running HyperKV or Redis.
 
 SOURCE is one of:
@@ -84,6 +86,14 @@ SOURCE is one of:
                       as a HyperKV configuration. Without --to, it only prints the settings
   a data directory    of a stopped HyperKV, or a backup. A cluster node gives the keys of its own
                       replicas; if it lacks slots, they are listed and the exit code is 3
+  CSV                 with a header: a hash for each row
+  JSON objects        as lines or in an array: a JSON document for each
+  a folder            of text, Markdown and JSON files: a key for each
+  -                   CSV or JSON objects from standard input
+
+CSV, JSON objects and documents may be gzipped. The key is the file's name and the column id, as in books:42;
+without such a column, the records are numbered. Two records with one key are an error. --index makes a
+search index that fits all records, and prints its FT.CREATE and a query.
 
 --from imports from a running server. If --from or --to names a cluster node, the whole cluster is used.
 
@@ -97,7 +107,8 @@ An AOF is replayed in this process, which needs memory for the keys that the AOF
 		Example: `  hyperkv import /var/lib/redis/dump.rdb --to 127.0.0.1:6379
   hyperkv import /var/lib/redis/appendonlydir --to 127.0.0.1:6379 --replace
   hyperkv import --from old-redis:6379 --to 127.0.0.1:6379
-  hyperkv import /etc/redis/redis.conf > hyperkv.yaml`,
+  hyperkv import /etc/redis/redis.conf > hyperkv.yaml
+  hyperkv import books.csv --to 127.0.0.1:6379 --id isbn --index books`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 0 && f.from == "" {
 				return usageError{cmd, errors.New("import what? Name a SOURCE or --from HOST:PORT")}
@@ -113,12 +124,17 @@ An AOF is replayed in this process, which needs memory for the keys that the AOF
 			ctx, stop := untilInterrupted(cmd)
 			defer stop()
 			to, err := f.server("--to", f.to, authVariable)
-			if err != nil {
+			if err != nil && cmd.Flags().Changed("key") && !cmd.Flags().Changed("cert") {
+				return fmt.Errorf("%w (--key is for TLS; --id names the column for the keys)", err)
+			} else if err != nil {
 				return err
+			}
+			if f.records.Stdin, f.records.Stdout = cmd.InOrStdin(), cmd.OutOrStdout(); cmd.Flags().Changed("prefix") {
+				f.records.Prefix = &f.prefix
 			}
 			return interrupted(ctx, importexport.Import(ctx, importexport.ImportOptions{
 				Paths: args, From: from, To: to, Replace: f.replace, Flush: f.flush, SinglePass: f.singlePass, ReadOptions: f.read,
-				Settings: cmd.OutOrStdout(), Messages: cmd.ErrOrStderr(),
+				Records: f.records, Settings: cmd.OutOrStdout(), Messages: cmd.ErrOrStderr(),
 			}))
 		},
 	}
@@ -130,8 +146,19 @@ An AOF is replayed in this process, which needs memory for the keys that the AOF
 	flags.BoolVar(&f.flush, "flush", false, "Delete all keys and function libraries at the destination first, after the whole source has been read.")
 	addReadFlags(flags, &f.read)
 	flags.BoolVar(&f.singlePass, "single-pass", false, "Write while reading, without checking the source first. Faster, and --from needs no temporary file, but an error leaves a partial import.")
+	f.addRecords(flags)
 	f.addFrom(flags)
 	return cmd
+}
+
+// addRecords adds the flags for CSV, JSON objects and folders of documents.
+func (f *importFlags) addRecords(flags *pflag.FlagSet) {
+	flags.StringVar(&f.records.Index, "index", "", "Make a search index of this `name` that fits the CSV, JSON objects or documents.")
+	flags.StringArrayVar(&f.records.ID, "id", nil, "The `column` that names each key; repeat it to join columns. '#' is the record's number. Default: id, else '#'; in a folder, the path.")
+	flags.StringVar(&f.prefix, "prefix", "", "Start of each key. Default: the file's name and a colon; for a pipe or several sources, the index's name.")
+	flags.StringVar(&f.records.Type, "type", "", "Type of the keys: hash or json. Default: json if the source has JSON, else hash.")
+	flags.StringVar(&f.records.Separator, "separator", "", "Separator of CSV: a character, or tab. Default: detected.")
+	flags.StringVar(&f.records.Encoding, "encoding", "", "Encoding of text without a byte order mark: utf-8 (the default) or windows-1252.")
 }
 
 // addFrom adds the flags of the server that has the data, which are named as those of the other with "from-".

@@ -149,3 +149,20 @@ func TestExportVersions(t *testing.T) {
 	f("VALKEY080", "\x16\x01h\x01\x01f\x01v\x88\x13\x00\x00\x00\x00\x00\x00", "REDIS0012")
 	f("REDIS0006", "\x00\x01k\x01v", "REDIS0010")
 }
+
+// From a file to a search result in two commands.
+func TestImportATable(t *testing.T) {
+	to := systemtest.StartWithDebug(t, 2)
+	path := filepath.Join(t.TempDir(), "books.csv")
+	if err := os.WriteFile(path, []byte("isbn;title\r\n0441478123;The Left Hand of Darkness\r\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if _, errs, failed := hyperkv(t, "import", path, "--to", to.Addr, "--key", "isbn"); !failed || !strings.Contains(errs, "--id names the column") {
+		t.Error(errs)
+	}
+	out, errs, failed := hyperkv(t, "import", path, "--to", to.Addr, "--id", "isbn", "--prefix", "", "--index", "books")
+	if failed || out != "FT.CREATE books ON HASH PREFIX 1 '' SCHEMA isbn TAG title TEXT\nFT.SEARCH books @title:Left\n" {
+		t.Errorf("%q %s", out, errs)
+	}
+	systemtest.Contains(t, testkit.Ask(t, testkit.Connect(t, to), "FT.SEARCH", "books", "darkness", "NOCONTENT"), `"0441478123"`)
+}

@@ -83,6 +83,7 @@ nav:
       - Coding:
           - JSON: reference/json.md
           - Search: reference/search.md
+          - Importing CSV and JSON: reference/import-files.md
           - BULKDEL: reference/bulk-delete.md
           - Python: reference/python.md
           - Storage protocol: storage-protocol.md

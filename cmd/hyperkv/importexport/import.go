@@ -20,9 +20,11 @@ type ImportOptions struct {
 	To migrate.Address
 	// Flush deletes the keys and libraries of To, once all sources have been read to their ends.
 	Replace, Flush bool
-	// SinglePass writes while it reads, without checking the sources first. Flush overrides it.
+	// SinglePass writes while it reads, without checking the sources first. Flush overrides it, and so do records.
 	SinglePass bool
 	ReadOptions
+	// Records concerns the paths that are CSV, JSON objects or folders of documents.
+	Records RecordOptions
 
 	Settings io.Writer // gets the settings of a redis.conf
 	Messages io.Writer
@@ -33,6 +35,7 @@ type ImportOptions struct {
 const importConnections = 4
 
 // Import loads what Redis or HyperKV have left on disk, or have at present, into a running server or cluster.
+// It also loads a user's own records; see RecordOptions.
 // With datatools.ErrPartial all was imported, and a source was a stopped node which lacks slots.
 func Import(ctx context.Context, o ImportOptions) error {
 	r := newReporter(o.Messages, "importing")
@@ -42,12 +45,19 @@ func Import(ctx context.Context, o ImportOptions) error {
 			fmt.Fprintln(o.Messages, "imported "+summary)
 		}
 	}()
-	sources, err := o.open(r)
-	if err != nil || len(sources) == 0 && o.From.Host == "" {
+	own, err := o.openRecords(ctx, r)
+	if err != nil {
+		return err
+	}
+	var sources []migrate.Source
+	if own != nil {
+		defer own.close()
+		sources, o.SinglePass = []migrate.Source{own}, false
+	} else if sources, err = o.open(r); err != nil || len(sources) == 0 && o.From.Host == "" {
 		return err
 	}
 	if o.To.Host == "" {
-		return errors.New("--to HOST:PORT is missing: where should the data go?")
+		return errNoDestination
 	}
 	if err := raiseStake(o.stake(), sources...); err != nil {
 		return fmt.Errorf("%w; nothing was deleted or written", err)
@@ -69,6 +79,12 @@ func Import(ctx context.Context, o ImportOptions) error {
 			return err
 		}
 		defer release()
+	}
+	needsIndex := false
+	if own != nil && own.index != nil {
+		if needsIndex, err = o.planIndex(ctx, own.index, r); err != nil {
+			return err
+		}
 	}
 	server, err := o.connect(ctx, to)
 	if err != nil {
@@ -93,6 +109,16 @@ func Import(ctx context.Context, o ImportOptions) error {
 	// Even after a preflight: a running Redis may have replaced its file since.
 	if err := o.reportUnsupported(r, err); err != nil {
 		return err
+	}
+	if needsIndex {
+		if err := createIndex(server, own.index); err != nil {
+			return err
+		}
+	}
+	if own != nil {
+		if err := o.summarize(own); err != nil {
+			return err
+		}
 	}
 	for _, left := range server.Left() {
 		if left.Index != "" {

@@ -19,8 +19,8 @@ import (
 	"hyperkv/migrate"
 )
 
-// records are as export writes them.
-const records = `{"library":"#!lua name=lib\nredis.register_function('f', function() return 1 end)"}
+// exportedRecords are as export writes them.
+const exportedRecords = `{"library":"#!lua name=lib\nredis.register_function('f', function() return 1 end)"}
 {"database":0,"key":"text","type":"string","expires_at":4000000000000,"value":"10 € \"\\\n\u0000😀�"}
 {"database":0,"key":"","type":"string","idle":7,"frequency":9,"value":""}
 {"database":9,"key":{"base64":"/wA="},"type":"string","value":{"base64":"/wA="}}
@@ -56,25 +56,25 @@ func TestJSONAsEditorsSaveIt(t *testing.T) {
 		return encoded
 	}
 	var indented bytes.Buffer
-	array := "[" + strings.ReplaceAll(strings.TrimSpace(records), "\n", ",\n") + "]"
+	array := "[" + strings.ReplaceAll(strings.TrimSpace(exportedRecords), "\n", ",\n") + "]"
 	if err := json.Indent(&indented, []byte(array), "", "\t"); err != nil {
 		t.Fatal(err)
 	}
 	for name, text := range map[string]string{
-		"as written": records, "with a mark and CRLF": "\ufeff" + strings.ReplaceAll(records, "\n", "\r\n"), "with CR": strings.ReplaceAll(records, "\n", "\r"),
-		"with blank lines": "\n \n" + strings.ReplaceAll(records, "\n", " \n\n"), "without the last line end": strings.TrimSpace(records),
-		"UTF-16": string(inUTF16(binary.LittleEndian, "\ufeff"+records)), "UTF-16 without a mark": string(inUTF16(binary.BigEndian, records)),
+		"as written": exportedRecords, "with a mark and CRLF": "\ufeff" + strings.ReplaceAll(exportedRecords, "\n", "\r\n"), "with CR": strings.ReplaceAll(exportedRecords, "\n", "\r"),
+		"with blank lines": "\n \n" + strings.ReplaceAll(exportedRecords, "\n", " \n\n"), "without the last line end": strings.TrimSpace(exportedRecords),
+		"UTF-16": string(inUTF16(binary.LittleEndian, "\ufeff"+exportedRecords)), "UTF-16 without a mark": string(inUTF16(binary.BigEndian, exportedRecords)),
 		"an indented array": indented.String(),
-		"other spellings":   strings.NewReplacer("4000000000000,", "4e12,", `"7",`, "7,", "1.5", `"1.5"`, `"list","v`, `"LIST","v`, "😀", `\ud83d\ude00`).Replace(records),
+		"other spellings":   strings.NewReplacer("4000000000000,", "4e12,", `"7",`, "7,", "1.5", `"1.5"`, `"list","v`, `"LIST","v`, "😀", `\ud83d\ude00`).Replace(exportedRecords),
 	} {
-		if got, err := exported(t, writeRecords(t, text), "jsonl"); got != records || err != nil {
+		if got, err := exported(t, writeRecords(t, text), "jsonl"); got != exportedRecords || err != nil {
 			t.Errorf("%s: %v\n%s", name, err, got)
 		}
 	}
 }
 
 func TestJSONReachesAServerAndAnRDBFile(t *testing.T) {
-	path := writeRecords(t, records+`{"key":"empty","type":"list","value":[]}{"key":"short","type":"stream","value":{"entries":[["1-1",["f","v"]]]}}`)
+	path := writeRecords(t, exportedRecords+`{"key":"empty","type":"list","value":[]}{"key":"short","type":"stream","value":{"entries":[["1-1",["f","v"]]]}}`)
 	s := familykit.Serve(t, nil, embedded.Families()...)
 	if err := Import(t.Context(), ImportOptions{Paths: []string{path}, To: migrate.Address{Host: s.Addr}, Messages: io.Discard}); err != nil {
 		t.Fatal(err)
@@ -94,7 +94,7 @@ func TestJSONReachesAServerAndAnRDBFile(t *testing.T) {
 		}
 	}
 	// An RDB file for Redis has no TTLs of members, and only one of idle time and frequency.
-	kept := slices.DeleteFunc(slices.Collect(strings.Lines(records)), func(line string) bool {
+	kept := slices.DeleteFunc(slices.Collect(strings.Lines(exportedRecords)), func(line string) bool {
 		return strings.Contains(line, "expiring set") || strings.Contains(line, "frequency")
 	})
 	file, err := exported(t, writeRecords(t, strings.Join(kept, "")), "rdb")
@@ -140,7 +140,7 @@ func TestWrongJSONNamesItsLineAndImportsNothing(t *testing.T) {
 }
 
 func FuzzJSONRecord(f *testing.F) {
-	for record := range strings.Lines(records) {
+	for record := range strings.Lines(exportedRecords) {
 		f.Add([]byte(record))
 	}
 	f.Fuzz(func(t *testing.T, record []byte) {

@@ -1,0 +1,142 @@
+package records
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// documentExtensions are those of the files that are read in a folder.
+var documentExtensions = []string{".txt", ".text", ".md", ".markdown", ".mdx", ".rst", ".json"}
+
+// walk visits the files below a folder in the order of their names, but for hidden ones. It follows links to files only.
+// The info is nil for a file that is no document.
+func walk(folder string, visit func(path string, info fs.FileInfo) error) error {
+	root := folder + string(filepath.Separator) // which follows a link
+	return filepath.WalkDir(root, func(path string, entry fs.DirEntry, err error) error {
+		switch {
+		case err != nil || path == root:
+			return err
+		case strings.HasPrefix(entry.Name(), ".") && entry.IsDir():
+			return fs.SkipDir
+		case strings.HasPrefix(entry.Name(), ".") || entry.IsDir():
+			return nil
+		case !slices.Contains(documentExtensions, extension(path)):
+			return visit(path, nil)
+		}
+		info, err := os.Stat(path)
+		if err != nil {
+			return err
+		} else if !info.Mode().IsRegular() {
+			return visit(path, nil)
+		}
+		return visit(path, info)
+	})
+}
+
+// HasDocuments reports whether a folder has a text, Markdown or JSON file.
+func HasDocuments(folder string) (found bool) {
+	_ = walk(folder, func(_ string, info fs.FileInfo) error { // Open reports an error
+		if found = info != nil; found {
+			return fs.SkipAll
+		}
+		return nil
+	})
+	return found
+}
+
+func (in *Input) measureFolder() error {
+	documents, others, firstOther := 0, 0, ""
+	err := walk(in.Name, func(path string, info fs.FileInfo) error {
+		if info == nil {
+			others, firstOther = others+1, cmp.Or(firstOther, path)
+		} else {
+			documents, in.Bytes, in.HasJSON = documents+1, in.Bytes+info.Size(), in.HasJSON || IsJSONName(path)
+		}
+		return nil
+	})
+	switch {
+	case err == nil && documents == 0:
+		return fmt.Errorf("%s has no documents, which are files named *%s: name CSV files and JSON lines themselves", in.Name, strings.Join(documentExtensions, ", *"))
+	case err == nil && others > 0:
+		in.options.Note("left out: files that are not text, Markdown or JSON: %d, such as %s", others, firstOther)
+	}
+	return err
+}
+
+func (in *Input) eachFile(visit func(*Record) error) error {
+	return walk(in.Name, func(path string, info fs.FileInfo) error {
+		if info == nil {
+			return nil
+		}
+		inside, err := filepath.Rel(in.Name, path)
+		if err != nil {
+			return err
+		}
+		record, err := in.readFile(path, filepath.ToSlash(inside))
+		if err != nil {
+			return err
+		}
+		record.Place, record.path = Place{File: path}, filepath.ToSlash(inside)
+		return visit(&record)
+	})
+}
+
+// textColumns are the fields of a text file.
+var textColumns = []string{"path", "title", "text"}
+
+func (in *Input) readFile(path, inside string) (Record, error) {
+	file, err := os.Open(path)
+	if err != nil {
+		return Record{}, err
+	}
+	defer file.Close()
+	text, err := in.decode(in.options.Count(file), path)
+	if err != nil {
+		return Record{}, err
+	}
+	if IsJSONName(path) {
+		return (&jsonReader{scanner: newScanner(text, path), note: in.options.Note}).onlyRecord()
+	}
+	content, err := io.ReadAll(io.LimitReader(text, recordBytesMax+1))
+	if err != nil {
+		return Record{}, fmt.Errorf("%s: %w", path, readError(err))
+	} else if len(content) > recordBytesMax {
+		return Record{}, fmt.Errorf("%s is longer than %d MiB", path, recordBytesMax>>20)
+	} else if err := checkText(content, Place{path, 1}); err != nil {
+		return Record{}, err
+	}
+	cells := []Field{{"path", strings.ToValidUTF8(inside, "\ufffd")}, {"title", title(path, content)}, {"text", string(content)}}
+	return Record{columns: textColumns, cells: slices.DeleteFunc(cells, func(f Field) bool { return f.Value == "" })}, nil
+}
+
+// onlyRecord reads a file that is one object.
+func (r *jsonReader) onlyRecord() (Record, error) {
+	if c, _ := r.mark(); c == '{' {
+		record, err := r.record()
+		if _, more := r.mark(); err != nil || !more {
+			return record, cmp.Or(err, r.err)
+		}
+	}
+	return Record{}, cmp.Or(r.err, r.place.Errorf("a JSON file in a folder must be one object: import a file of several records by its own name"))
+}
+
+// titlePattern finds the title in a front matter, or else a heading at the start of a text.
+var titlePattern = regexp.MustCompile(`\A(?:---\r?\n(?:[^\n]*\n){0,50}?title:[ \t]*["']?([^\r\n]*?)["']?[ \t]*\r?\n|(?:---\r?\n(?s:.*?)\n---)?\s*#+[ \t]+([^\r\n]*))`)
+
+// title returns the title of a text, or else the name of its file without the extension.
+func title(path string, content []byte) string {
+	const headBytes = 4 << 10
+	name := strings.TrimSuffix(filepath.Base(path), ".gz")
+	name = strings.TrimSuffix(name, filepath.Ext(name))
+	if match := titlePattern.FindSubmatch(content[:min(len(content), headBytes)]); match != nil {
+		name = cmp.Or(strings.TrimSpace(string(match[1])+string(match[2])), name)
+	}
+	return strings.ToValidUTF8(name, "\ufffd")
+}
