@@ -7,5 +7,5 @@
 // Finish. All that is kept is charged to a Meter, which ends the run when memory or time is used up.
 //
 // Start with Plan in plan.go, then read run.go. expression.go parses expressions, functions.go and time.go have their functions,
-// and reducers.go those of GROUPBY.
+// and reducers.go those of GROUPBY. parts.go divides a plan among nodes, and portion.go a result that does not fit in memory.
 package aggregate

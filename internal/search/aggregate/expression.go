@@ -26,6 +26,17 @@ type evaluation struct {
 	meter  Meter
 	// keptBytes is what the meter has been charged with.
 	keptBytes int
+	// isStrict is set for the FILTER of an index. As in Redis, a comparison with a missing field is then false, and any other use
+	// of the field but exists leaves the document out.
+	isStrict bool
+}
+
+// operand is for a value that is computed with.
+func (e *evaluation) operand(v Value) Value {
+	if e.isStrict && v.Kind == Missing {
+		fail("ERR a field is missing")
+	}
+	return v
 }
 
 // bytesPerWork is about how many bytes a function gets through in one unit of work.
@@ -91,7 +102,7 @@ func (c *Condition) Holds(values []Value, bytesMax int) (holds, isTooLong bool) 
 	left := workLeft(bytesMax / bytesPerWork)
 	defer func() { isTooLong = left < 0 }()
 	defer catch(new(error))
-	return c.expression(&evaluation{values: values, meter: &left}).IsTrue(), false
+	return c.expression(&evaluation{values: values, meter: &left, isStrict: true}).IsTrue(), false
 }
 
 // workLeft is the Meter of a Condition. Bounding the work bounds the memory too.
@@ -193,7 +204,7 @@ func divide(x, y float64) float64 {
 func arithmetic(compute func(x, y float64) float64) func(a, b expression) expression {
 	return func(a, b expression) expression {
 		return func(row *evaluation) Value {
-			x, y := a(row), b(row)
+			x, y := row.operand(a(row)), row.operand(b(row))
 			if x.IsAbsent() || y.IsAbsent() {
 				return null
 			}
@@ -217,7 +228,7 @@ func comparison(ifLess, ifEqual, ifGreater bool) func(a, b expression) expressio
 		return func(row *evaluation) Value {
 			x, y := a(row), b(row)
 			if x.IsAbsent() != y.IsAbsent() {
-				return truthOf(ifLess && ifGreater)
+				return truthOf(ifLess && ifGreater && !(row.isStrict && min(x.Kind, y.Kind) == Missing))
 			}
 			if x.Kind != y.Kind && (x.Kind == Number || y.Kind == Number) {
 				x, y = inOneKind(x, y)
@@ -387,7 +398,9 @@ func (p *expressionParser) call(name string) expression {
 	return func(row *evaluation) Value {
 		values := make([]Value, len(args))
 		for i, arg := range args {
-			values[i] = arg(row)
+			if values[i] = arg(row); name != "exists" {
+				row.operand(values[i])
+			}
 		}
 		return row.keep(f.compute(values))
 	}

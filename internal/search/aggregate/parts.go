@@ -18,10 +18,14 @@ import (
 
 // divider returns the position of the first step that needs all rows, or the number of steps.
 func (p *Plan) divider() int {
-	if at := slices.IndexFunc(p.steps, func(s *step) bool { return s.kind == groupStep || s.kind == sortStep || s.kind == limitStep }); at >= 0 {
+	if at := slices.IndexFunc(p.steps, (*step).needsAllRows); at >= 0 {
 		return at
 	}
 	return len(p.steps)
+}
+
+func (s *step) needsAllRows() bool {
+	return s.kind == groupStep || s.kind == sortStep || s.kind == limitStep
 }
 
 // Partial returns the part of a resolved plan that runs beside the documents. Run.Merge takes its result.

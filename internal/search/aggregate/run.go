@@ -44,10 +44,12 @@ type Meter interface {
 
 // A Run is one execution of a Plan. Owned by one goroutine.
 type Run struct {
-	meter  Meter
-	stages []stage
-	rows   []*Row
-	// total is how many rows have come to the last SORTBY or LIMIT.
+	meter   Meter
+	stages  []stage
+	limit   *limiting // see firstLimit
+	portion *portion  // nil unless BeginPortion has made the run
+	rows    []*Row
+	// total is how many rows have come to the last SORTBY or LIMIT, or -1 if a GROUPBY follows that.
 	total int
 }
 
@@ -60,19 +62,24 @@ type stage interface {
 // Begin starts a run of a resolved plan.
 func (p *Plan) Begin(meter Meter) *Run {
 	r := &Run{meter: meter, total: -1}
-	for _, s := range p.steps {
+	r.addStages(p.steps)
+	r.limit = r.firstLimit()
+	return r
+}
+
+func (r *Run) addStages(steps []*step) {
+	for _, s := range steps {
 		switch s.kind {
 		case applyStep, filterStep:
-			r.stages = append(r.stages, &computing{s, evaluation{meter: meter}})
+			r.stages = append(r.stages, &computing{s, evaluation{meter: r.meter}})
 		case groupStep:
-			r.stages = append(r.stages, &grouping{step: s, meter: meter, groups: map[string]*group{}})
+			r.stages = append(r.stages, &grouping{step: s, run: r, meter: r.meter, groups: map[string]*group{}})
 		case sortStep:
 			r.stages = append(r.stages, &sorting{step: s, run: r, best: ranking.New(s.offset+s.count, s.compare)})
 		case limitStep:
 			r.stages = append(r.stages, &limiting{step: s, run: r})
 		}
 	}
-	return r
 }
 
 // from returns the function that takes a row into the stage with a number.
@@ -92,6 +99,29 @@ func (r *Run) Push(row *Row) (err error) {
 	defer catch(&err)
 	r.from(0)(row)
 	return nil
+}
+
+// firstLimit returns the LIMIT that every row comes to, or nil.
+func (r *Run) firstLimit() *limiting {
+	for _, s := range r.stages {
+		if c, computes := s.(*computing); !computes || c.kind != applyStep {
+			l, _ := s.(*limiting)
+			return l
+		}
+	}
+	return nil
+}
+
+// IsFull reports whether further rows would only be counted, so that the caller need not load them: see PassOver.
+func (r *Run) IsFull() bool { return r.limit != nil && r.limit.seen-r.limit.offset >= r.limit.count }
+
+// PassOver counts rows that were not pushed because of IsFull or Wants.
+func (r *Run) PassOver(rows int) {
+	if r.portion != nil {
+		r.portion.seen += rows
+	} else if rows > 0 {
+		r.limit.seen += rows
+	}
 }
 
 // Finish returns the result, and how many rows there were before SORTBY or LIMIT cut them.
@@ -179,6 +209,7 @@ func (s *sorting) finish(next func(*Row)) {
 
 type grouping struct {
 	*step
+	run      *Run
 	meter    Meter
 	groups   map[string]*group
 	identity []byte
@@ -246,7 +277,7 @@ func (g *grouping) finish(next func(*Row)) {
 		}
 		rows = append(rows, group.row)
 	}
-	g.groups = nil
+	g.groups, g.run.total = nil, -1
 	slices.SortFunc(rows, func(a, b *Row) int { return strings.Compare(a.Key, b.Key) })
 	for _, row := range rows {
 		next(row)
