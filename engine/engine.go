@@ -65,6 +65,7 @@ type Engine struct {
 	_           cpu.CacheLinePad
 	pause       pause
 	journalWait journalWait
+	indexWait   indexWait
 	Slowlog     Slowlog
 	Monitors    monitors
 	Accounts    *Accounts
@@ -249,7 +250,7 @@ func New(o Options) (*Engine, error) {
 		EventClasses: e.events.classes,
 		Hooks: shard.Hooks{
 			Effects: o.Effects, Slow: e.slow, Measured: e.measured, Read: e.remember, Event: e.events.happened, FieldEvent: e.events.fieldsChanged,
-			OtherBytes:      e.otherBytes,
+			OtherBytes: e.otherBytes, IndexCaughtUp: e.indexWait.release,
 			WithinAllowance: clientWithinAllowance, PendingBytes: e.clients.pendingBytes.Load, MayEvict: e.mayEvict, Writes: table.Writes, Scattered: e.scattered,
 		},
 	})

@@ -60,9 +60,6 @@ func (e *Engine) AwaitJournal(ctx context.Context) {
 	}
 }
 
-// mayHold reports whether a single-key command has to leave the fast path.
-func (w *journalWait) mayHold(c *Command) bool { return c.Is(Write) && w.lagging.Load() }
-
 // holds reports whether a command has to wait. If so, the session is resumed when the lag ends.
 func (w *journalWait) holds(s *Session, c *Command, args [][]byte) bool {
 	if !w.lagging.Load() || !writesNow(s, c, args) {

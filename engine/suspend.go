@@ -49,6 +49,10 @@ const (
 	// waitJournal: the next command may write, and the AOF lags behind its disk. The session is listed in journalWait.sessions,
 	// and Engine.SetJournalLagging resumes it.
 	waitJournal
+
+	// waitIndex: the next command may write a key of a search index whose backlog is long. The session is listed in
+	// indexWait.sessions, and indexWait.release resumes it.
+	waitIndex
 )
 
 // suspend stops the session from running further commands. A session that is already suspended waits for the new reason
@@ -114,5 +118,8 @@ func (s *Session) cancelWait() {
 	}
 	if s.suspended == waitJournal {
 		s.engine.journalWait.withdraw(s)
+	}
+	if s.suspended == waitIndex {
+		s.engine.indexWait.withdraw(s)
 	}
 }

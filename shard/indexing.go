@@ -2,6 +2,7 @@ package shard
 
 import (
 	"sync/atomic"
+	"time"
 
 	"hyperkv/internal/accounts"
 	"hyperkv/internal/clock"
@@ -37,6 +38,8 @@ type indexing struct {
 	toldMoment, toldChanges int
 	// wanted says that the keeper is to run a slice, posted that one is in the mailbox or running.
 	wanted, posted atomic.Bool
+	// longBacklogs counts the indexes for which writers wait.
+	longBacklogs atomic.Int32
 }
 
 // SetIndexer is called once, before the set is used.
@@ -58,6 +61,40 @@ func (s *Shard) ObserveForIndexer(active bool) {
 func (s *Shard) CallIndexer() {
 	if x := &s.indexing; !x.wanted.Load() && !x.wanted.Swap(true) {
 		s.wakeKeeper()
+	}
+}
+
+// NoteIndexBacklog says that the backlog of one of the shard's indexes has become long, or has ceased to be. The keeper works a long
+// backlog off, and writers wait meanwhile. Owned by the turn.
+func (s *Shard) NoteIndexBacklog(isLong bool) {
+	change := int32(-1)
+	if isLong {
+		change = 1
+	}
+	s.indexing.longBacklogs.Add(change)
+	if s.set.indexBacklogs.Add(change); !isLong && s.set.hooks.IndexCaughtUp != nil {
+		s.set.hooks.IndexCaughtUp()
+	}
+}
+
+// HasIndexBacklog reports whether any index has a long backlog. Safe for concurrent use.
+func (set *Set) HasIndexBacklog() bool { return set.indexBacklogs.Load() > 0 }
+
+// A writer without a session looks at the indexes every indexPoll. It waits for indexPatience at most, since it may have a peer
+// to answer.
+const indexPoll, indexPatience = 200 * time.Microsecond, 250 * time.Millisecond
+
+// AwaitIndexes lets the indexes of some shards catch up with a writer that has no session, such as a replica's link. The caller
+// holds no turn.
+func (set *Set) AwaitIndexes(shards ...*Shard) {
+	if !set.HasIndexBacklog() {
+		return
+	}
+	end := clock.Monotonic() + int64(indexPatience)
+	for _, s := range shards {
+		for s.indexing.longBacklogs.Load() > 0 && clock.Monotonic() < end {
+			time.Sleep(indexPoll)
+		}
 	}
 }
 

@@ -108,6 +108,8 @@ type Hooks struct {
 	Slow func(c *Call, nanos int64)
 	// Measured receives a command for which Set.Measures is true.
 	Measured func(c *Call, nanos int64, replyBytes int)
+	// IndexCaughtUp is called when the backlog of an index is no longer long: see Shard.NoteIndexBacklog.
+	IndexCaughtUp func()
 	// Writes says whether the command with that identifier is a write.
 	Writes func(command int) bool
 	// Scattered says whether a node sends the command with that identifier to each group, and counts it itself.
@@ -153,6 +155,8 @@ type Set struct {
 
 	// epoch is incremented by whatever invalidates a Reader's values without changing the versions of their keys.
 	epoch atomic.Uint64
+	// indexBacklogs is the sum of the shards' indexing.longBacklogs.
+	indexBacklogs atomic.Int32
 	// EventClasses are those that Hooks.Event is told of, as their Bits. Others may change it.
 	EventClasses *atomic.Int64
 	// SlowNanos is the duration from which a command is reported to Hooks.Slow;

@@ -243,6 +243,7 @@ func (l *link) takeFrame(in *merging.Inlet, frame []byte) error {
 	}
 	set := d.shard.Set()
 	d.site.engine.AwaitJournal(l.reach)
+	set.AwaitIndexes(d.shard)
 	set.AwaitRoom()
 	if in.NeedsOwn() {
 		if ended := d.do(func(*merging.Book) { in.AddOwnNeeds() }); ended != nil {

@@ -71,6 +71,7 @@ func (s *state) write(l *lead, changes []engine.Change) error {
 	}
 	applier := s.engine.NewApplier()
 	for some := range slices.Chunk(changes, parcelKeys) {
+		s.engine.Shards.AwaitIndexes(s.shards...)
 		s.engine.Shards.AwaitRoom()
 		if err := s.asLeader(l, func(c *shard.Call) error { return applier.Repeat(c, some) }); err != nil {
 			return err

@@ -36,6 +36,9 @@ func (s *state) addedBytes(changes []engine.Change) int64 {
 
 // applyChanges applies a batch of originEffects or originIntake.
 func (s *state) applyChanges(changes []engine.Change, b *group.Batch) error {
+	if set := s.engine.Shards; set.HasIndexBacklog() && s.fresh(0) { // a copy that catches up serves no query
+		set.AwaitIndexes(s.shards...)
+	}
 	budget := s.batchBudget()
 	if budget == 0 {
 		return s.applyWhole(changes, b)

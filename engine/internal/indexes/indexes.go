@@ -14,10 +14,13 @@ type Definition = rdb.Index
 type Catalog interface {
 	// Definitions are ordered by database and name. The list is immutable.
 	Definitions() []Definition
-	// Define adds an index, in the place of one with its name. An index with the same Args goes on as it is, with the new aliases.
+	// Define adds an index, in the place of one with its name. An index with the same Args goes on as it is, with the new aliases,
+	// and one that only gains fields keeps its documents.
 	Define(Definition) error
 	// Remove drops the indexes that a function chooses.
 	Remove(chosen func(Definition) bool)
+	// IsBacklogged reports whether an index that covers a key has a long backlog. A nil key is any, and the database may be AllDatabases.
+	IsBacklogged(database int, key []byte) bool
 	// Totals waits for no shard.
 	Totals() Totals
 }

@@ -23,11 +23,23 @@ const (
 
 	// everything is a ticket that no document reaches.
 	everything = math.MaxUint64
+	// noFields is backlog.builtFields of a part that lacks whole documents.
+	noFields = -1
+
+	// The backlog of a part is long from its share of longBacklogWork on, and until half of that is left. Work is in bytes of text,
+	// of which about 50 are indexed in a microsecond, and each document adds documentWork.
+	longBacklogWork, longBacklogWorkMin, documentWork = 512 << 10, 16 << 10, 64
 )
 
 // backlog is how far a part is from having all keys as they are.
 type backlog struct {
 	walk walk
+	// builtFields is how many of the first fields all documents have while the walk is under way.
+	builtFields int
+	// writtenTicket is the last ticket that a write needs. Later ones are the walk's.
+	writtenTicket uint64
+	// isLong reports whether writers wait for the backlog.
+	isLong bool
 	// isStarved reports whether the oldest document of the backlog waits for memory, and awaitsRoom whether for eviction.
 	isStarved, awaitsRoom bool
 	isFetching            bool
@@ -74,20 +86,48 @@ func (p *part) hasWork() bool {
 	return (p.isBuilding() || !p.HasReached(everything)) && !p.isStarved && !p.awaitsRoom && !p.isFetching && clock.Monotonic() >= p.retryAt
 }
 
-// advance builds the part, and works off its backlog up to a ticket. It returns nil once that is done, errSliceOver at a reading of
-// the monotonic clock, errFetching, errMakingRoom, or the reply for a query that needs the backlog. With mayBlock it reads stubs
-// under the turn.
-func (x *indexer) advance(p *part, ticket uint64, end int64, mayBlock bool) (err error) {
+// reviewBacklog holds writers only for a backlog that is being worked off. One that lacks memory may need their deletions.
+func (x *indexer) reviewBacklog(p *part) {
+	most := max(longBacklogWork/len(x.shard.Set().Shards), longBacklogWorkMin)
+	if p.isLong {
+		most /= 2
+	}
+	x.noteBacklog(p, p.BacklogWork() > most && !p.isStarved && (p.retryAt == 0 || clock.Monotonic() >= p.retryAt+retryNanos))
+}
+
+func (x *indexer) noteBacklog(p *part, isLong bool) {
+	if p.isLong == isLong {
+		return
+	} else if p.isLong = isLong; isLong {
+		p.index.lineage.longBacklogs.Add(1)
+	} else {
+		p.index.lineage.longBacklogs.Add(-1)
+	}
+	x.shard.NoteIndexBacklog(isLong)
+}
+
+// A goal is what a caller needs of a part: the backlog up to a ticket, and so many of the first fields of all documents.
+type goal struct {
+	ticket uint64
+	fields int
+}
+
+// lacks reports whether the walk has to end before all documents have so many fields.
+func (p *part) lacks(fields int) bool { return fields > p.builtFields && p.isBuilding() }
+
+// advance works towards a goal. It returns nil once that is reached, errSliceOver at a reading of the monotonic clock, errFetching,
+// errMakingRoom, or the reply for a query that needs the backlog. With mayBlock it reads stubs under the turn.
+func (x *indexer) advance(p *part, g goal, end int64, mayBlock bool) (err error) {
 	defer x.charge(p)
 	for steps := 0; err == nil; steps++ {
 		switch {
-		case !p.isBuilding() && p.HasReached(ticket):
+		case !p.lacks(g.fields) && p.HasReached(g.ticket):
 			return nil
 		case steps > 0 && clock.Monotonic() > end:
 			return errSliceOver
 		case x.updating != nil && x.updating.HasUpdate():
-			x.resume(x.updating, 32)
-		case p.walk.isUnderWay && p.HasReached(p.walk.ticket):
+			x.resume(x.updating, 256)
+		case p.lacks(g.fields) && p.HasReached(p.walk.ticket) && (!p.isLong || p.BacklogLen() == 0):
 			x.walk(p)
 		default:
 			err = x.beginNext(p, mayBlock)
@@ -107,7 +147,7 @@ func (x *indexer) walk(p *part) {
 	for range 4 {
 		w.cursor, w.keys = x.shard.ScanStored(p.index.database, w.cursor, func(e keyspace.Entry) {
 			if w.seen++; p.index.isDocument(e) && p.Covers(e.Key()) && !w.failed[string(e.Key())] {
-				p.Enqueue(p.Admit(e.Key()))
+				p.Enqueue(p.Admit(e.Key()), 1) // no writer is to wait for a walk
 				w.ahead++
 			}
 		})
@@ -199,7 +239,7 @@ func (x *indexer) fetch(p *part, first []byte) error {
 			}
 		}
 		isFirstSlice = false
-		more = x.advance(p, ticket, clock.Monotonic()+sliceNanos, false) == errSliceOver && p.needsAnyOf(&b)
+		more = x.advance(p, goal{ticket, noFields}, clock.Monotonic()+sliceNanos, false) == errSliceOver && p.needsAnyOf(&b)
 		if p.isFetching = more; !more {
 			x.shard.CallIndexer()
 		}

@@ -45,6 +45,7 @@ type index struct {
 	database int
 	name     string
 	filter   *aggregate.Condition // nil for none
+	lineage  *lineage
 	// holders counts the catalog, the parts and the queries that use the vector indexes. The last one closes them.
 	holders atomic.Int32
 	queries atomic.Int64
@@ -53,7 +54,14 @@ type index struct {
 	gauges    []gauges // by shard
 }
 
-func (s *server) newIndex(database int, name string, definition *schema.Index) (*index, error) {
+// A lineage is shared by an index and those that FT.ALTER has made of it, which take over its parts.
+type lineage struct {
+	// longBacklogs counts the parts for which writers wait.
+	longBacklogs atomic.Int32
+}
+
+// newIndex is called while the catalog changes. old is the catalog's index with the name, or nil.
+func (s *server) newIndex(database int, name string, definition *schema.Index, old *index) (*index, error) {
 	x := &index{database: database, name: name, gauges: make([]gauges, len(s.engine.Shards.Shards))}
 	if definition.Filter != "" {
 		var err error
@@ -64,7 +72,11 @@ func (s *server) newIndex(database int, name string, definition *schema.Index) (
 	if _, err := newSources(definition, x.filter); err != nil {
 		return nil, err
 	}
-	x.Layout = inverted.NewLayout(definition)
+	if old != nil && definition.Extends(old.Index) {
+		x.Layout, x.lineage = old.Extend(definition), old.lineage
+	} else {
+		x.Layout, x.lineage = inverted.NewLayout(definition), new(lineage)
+	}
 	x.holders.Store(1)
 	return x, nil
 }
@@ -168,9 +180,22 @@ func (c *catalog) remove(at int) {
 	c.definitions, c.indexes = slices.Delete(c.definitions, at, at+1), slices.Delete(c.indexes, at, at+1)
 }
 
-func (c *catalog) has(x *index) bool {
-	at, exists := c.position(x.database, x.name)
-	return exists && c.indexes[at] == x
+func (c *catalog) has(x *index) bool { return c.named(x.database, x.name) == x }
+
+// named returns nil if there is no such index.
+func (c *catalog) named(database int, name string) *index {
+	if at, exists := c.position(database, name); exists {
+		return c.indexes[at]
+	}
+	return nil
+}
+
+// heirOf returns the index itself, or the one that FT.ALTER has made of it. It is nil if the index was dropped.
+func (c *catalog) heirOf(x *index) *index {
+	if heir := c.named(x.database, x.name); heir != nil && heir.lineage == x.lineage {
+		return heir
+	}
+	return nil
 }
 
 // change edits a copy of the catalog, and publishes the copy unless there is an error. The shards follow when they come to it.
@@ -212,11 +237,18 @@ func (s *server) Define(d indexes.Definition) error {
 		if err != nil {
 			return err
 		}
-		x, err := s.newIndex(d.Database, d.Name, definition)
+		x, err := s.newIndex(d.Database, d.Name, definition, c.named(d.Database, d.Name))
 		if err == nil {
 			c.put(x, d.Aliases)
 		}
 		return err
+	})
+}
+
+// IsBacklogged implements indexes.Catalog.
+func (s *server) IsBacklogged(database int, key []byte) bool {
+	return slices.ContainsFunc(s.catalog.Load().indexes, func(x *index) bool {
+		return x.lineage.longBacklogs.Load() > 0 && (database == x.database || database == indexes.AllDatabases) && (key == nil || x.Covers(key))
 	})
 }
 

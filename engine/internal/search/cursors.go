@@ -17,11 +17,12 @@ const (
 	cursorIdleMax      = 5 * time.Minute
 	cursorsPerIndexMax = 128
 
-	errNoCursor resp.Error = "Cursor not found"
+	errNoCursor   resp.Error = "Cursor not found"
+	errCursorBusy resp.Error = "ERR another client is reading the cursor"
 )
 
 // cursors are the results of FT.AGGREGATE that clients read in pages. A cursor has finished rows, so later writes do not change
-// it. Its memory counts as that of a query. Safe for concurrent use.
+// it, unless it keeps portions. Its memory counts as that of a query. Safe for concurrent use.
 type cursors struct {
 	mu   sync.Mutex // guards byID and the cursors in it
 	byID map[int64]*cursor
@@ -37,12 +38,14 @@ type cursor struct {
 	bytes    int64
 	idleMax  time.Duration
 	idle     *time.Timer
+	// isRunning reports whether the next portion is being computed.
+	isRunning bool
 }
 
 // begin answers with the first page, and keeps the other rows with the run's memory.
 func (all *cursors) begin(r *run, rows *result, pageRows int, idleMax time.Duration, w *resp.Writer) error {
 	w.Array(2)
-	if rows.reply(w, pageRows); len(rows.rows) == 0 {
+	if rows.reply(w, pageRows); rows.isEmpty() {
 		return w.Int(0)
 	}
 	all.mu.Lock()
@@ -143,12 +146,17 @@ func (all *cursors) read(by caller, args [][]byte, w *resp.Writer) error {
 	}
 	return all.with(by, args, func(id int64) error {
 		cursor := all.byID[id]
+		if cursor.isRunning {
+			return errCursorBusy
+		} else if len(cursor.rows) == 0 && cursor.remainder != nil {
+			return errNeedsPortion
+		}
 		if count > 0 {
 			cursor.pageRows = count
 		}
 		cursor.idle.Reset(cursor.idleMax)
 		w.Array(2)
-		if cursor.reply(w, cursor.pageRows); len(cursor.rows) == 0 {
+		if cursor.reply(w, cursor.pageRows); cursor.isEmpty() {
 			all.end(id)
 			id = 0
 		}

@@ -57,7 +57,7 @@ func create(c *shard.Call) error {
 			return errNoPermission
 		}
 		if err = checkName(name); err == nil {
-			x, err = serverOf(c.Set()).newIndex(by.database, name, definition)
+			x, err = serverOf(c.Set()).newIndex(by.database, name, definition, nil)
 		}
 		if err == nil {
 			all.put(x, nil)
@@ -66,7 +66,8 @@ func create(c *shard.Call) error {
 	})
 	if err == nil && definition.SkipInitialScan && !c.Set().Router.Clustered() { // nodes adopt a definition at different moments
 		for _, s := range c.Shards() {
-			indexerOf(s).partOf(x).walk = walk{}
+			p := indexerOf(s).partOf(x)
+			p.walk, p.hasSkippedKeys = walk{}, true
 		}
 	}
 	return err
@@ -86,7 +87,7 @@ func own(all *catalog, by *caller, name []byte) (int, error) {
 
 // FT.ALTER index [SKIPINITIALSCAN] SCHEMA ADD field [field ...]
 //
-// The existing keys are indexed again in any case, since forward records have a place for each field.
+// The index keeps its documents. They get the new fields by a walk over the keys, also with SKIPINITIALSCAN.
 func alter(c *shard.Call) error {
 	a := &schema.Args{Rest: schema.Strings(c.Args[2:])}
 	if a.Is("SKIPINITIALSCAN"); !a.Is("SCHEMA") {
@@ -106,7 +107,7 @@ func alter(c *shard.Call) error {
 		if err != nil {
 			return err
 		}
-		x, err := serverOf(c.Set()).newIndex(old.database, old.name, definition)
+		x, err := serverOf(c.Set()).newIndex(old.database, old.name, definition, old)
 		if err == nil {
 			all.put(x, all.definitions[at].Aliases)
 		}
@@ -142,7 +143,9 @@ func dropWith(c *shard.Call, deletesDocuments bool) error {
 	s, by := serverOf(c.Set()), callerOf(c)
 	all := s.catalog.Load()
 	at, err := own(all, by, c.Args[1])
-	if err != nil {
+	if err == errUnknownIndex {
+		return errNothingToDrop
+	} else if err != nil {
 		return err
 	}
 	x := all.indexes[at]

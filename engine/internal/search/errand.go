@@ -160,7 +160,7 @@ func (a *assignment) aggregate(q *aggregateRequest) {
 		return
 	}
 	pipeline := q.plan.Partial().Begin(q.run)
-	q.eachRow(f, func(row *aggregate.Row) { q.check(pipeline.Push(row)) })
+	q.feed(f, pipeline)
 	q.endLease()
 	q.leave()
 	var err error

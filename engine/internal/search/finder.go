@@ -19,6 +19,11 @@ type finder struct {
 	matchers []*inverted.Matcher // beside run.shards
 	reader   reader
 	vectors  []*vectorSearch // beside query.Vectors
+	// isFull, unless nil, reports whether further matches are only to be counted, in passedOver. It is not for KNN.
+	isFull func() bool
+	// wants, unless nil, says the same of one match.
+	wants      func(key []byte) bool
+	passedOver int
 }
 
 // A found names a document that has matched.
@@ -34,7 +39,7 @@ func (f *finder) foundOf(d *inverted.Match) found { return found{f.at, string(d.
 // newFinder returns when the parts of all shards have what was written before.
 func (r *run) newFinder(q *query.Query, scorer inverted.Scorer, keys map[string]bool) *finder {
 	r.index.queries.Add(1)
-	r.isCounted = true
+	r.isCounted, r.fields = true, q.FieldsRead(r.index.Index)
 	f := &finder{run: r, query: q, keys: keys, matchers: make([]*inverted.Matcher, len(r.shards))}
 	f.search = inverted.NewSearch(r.index.Layout, q.Root, scorer, r)
 	f.search.Distance = f.distanceInRange
@@ -88,11 +93,50 @@ func (f *finder) each(visit func(*inverted.Match)) {
 // eachMatch is each without KNN.
 func (f *finder) eachMatch(visit func(*inverted.Match)) {
 	for at := range f.shards {
-		f.on(at).Each(func(d *inverted.Match) {
+		m, seen := f.on(at), 0
+		m.Each(func(d *inverted.Match) {
+			switch d = f.visible(d); {
+			case d == nil:
+				return
+			case f.wants != nil && !f.wants(d.Key()):
+				f.passedOver++
+			case f.isFull == nil || !f.isFull():
+				visit(d)
+			case f.findsAll():
+				f.passedOver += max(f.parts[at].Len()-seen, 1)
+				m.Stop()
+			default:
+				f.passedOver++
+			}
+			seen++
+		})
+	}
+}
+
+// findsAll reports whether the query finds each document of the shard that the run is on, so that counting them takes no time.
+func (f *finder) findsAll() bool {
+	return f.query.Root.Kind == query.Everything && f.query.Nearest == nil && f.keys == nil && !f.mayHide
+}
+
+// firstMax bounds the page for which eachFirst uses the order of a field, since it finds the end of the page in one step.
+const firstMax = 10_000
+
+// eachFirst is each for a caller that keeps only the first n matches in the order of a numeric field. It may pass over others.
+func (f *finder) eachFirst(n, field int, descending bool, visit func(*inverted.Match)) {
+	for at := range f.shards {
+		m, seen := f.on(at), 0
+		visitVisible := func(d *inverted.Match) bool {
 			if d = f.visible(d); d != nil {
 				visit(d)
+				seen++
 			}
-		})
+			return d != nil
+		}
+		if documents := f.parts[at].Len(); !f.findsAll() || n > firstMax || f.index.Fields[field].NoIndex {
+			m.Each(func(d *inverted.Match) { visitVisible(d) })
+		} else if m.EachFirst(n, field, descending, visitVisible) {
+			f.passedOver += max(documents-seen, 0)
+		}
 	}
 }
 
@@ -192,12 +236,13 @@ func (f *finder) testCurrent(key []byte, earlier uint32) (d *inverted.Match) {
 	}
 }
 
-// valueBatch is for how many matches eachWithValue reads the values at a time.
-const valueBatch = fetchDocumentsMax
+// eachWithValue reads the values of valueBatchMin matches first, and then of twice as many each time, up to valueBatchMax.
+const valueBatchMin, valueBatchMax = 16, fetchDocumentsMax
 
 // eachWithValue is each with the document open in f.reader; see eachValue.
 func (f *finder) eachWithValue(visit func(*inverted.Match), after func()) {
-	var documents []found
+	documents := make([]found, 0, valueBatchMin)
+	size := valueBatchMin
 	flush := func() {
 		at := f.at
 		f.eachValue(documents, func(_ int, d *inverted.Match) { visit(d) }, after)
@@ -206,8 +251,9 @@ func (f *finder) eachWithValue(visit func(*inverted.Match), after func()) {
 		}
 	}
 	f.each(func(d *inverted.Match) {
-		if documents = append(documents, f.foundOf(d)); len(documents) == valueBatch {
+		if documents = append(documents, f.foundOf(d)); len(documents) == size {
 			flush()
+			size = min(2*size, valueBatchMax)
 		}
 	})
 	flush()

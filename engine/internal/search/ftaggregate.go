@@ -25,20 +25,22 @@ type aggregateRequest struct {
 func aggregation(r *run, args []string, w *resp.Writer) {
 	q := r.newAggregateRequest(args)
 	if r.gathering != nil {
-		q.reply(q.gatherRows(args), w)
+		q.reply(q.finish(q.gatherRows(args)), w)
 		return
 	}
+	if r.keepsPortions {
+		q.reply(q.portion(q.errandArgs(args), aggregate.Bookmark{}), w)
+		return
+	}
+	r.mayKeepPortions = q.pageRows > 0 && q.query.Nearest == nil && q.plan.HasPortions()
 	scorer := q.neededScorer()
 	pipeline := q.plan.Begin(r)
-	f, push := r.newFinder(q.query, scorer, nil), func(row *aggregate.Row) { r.check(pipeline.Push(row)) }
-	if q.query.Nearest == nil {
-		q.eachRow(f, push)
+	if f := r.newFinder(q.query, scorer, nil); q.query.Nearest == nil {
+		q.feed(f, pipeline)
 	} else {
-		q.eachNeighbor(f, push)
+		q.eachNeighbor(f, func(row *aggregate.Row) { r.check(pipeline.Push(row)) })
 	}
-	r.endLease()
-	r.leave()
-	q.reply(pipeline, w)
+	q.reply(q.finish(pipeline), w)
 }
 
 func (q *aggregateRequest) neededScorer() inverted.Scorer {
@@ -48,14 +50,19 @@ func (q *aggregateRequest) neededScorer() inverted.Scorer {
 	return inverted.Unscored
 }
 
-// reply ends a pipeline that has been given all rows.
-func (q *aggregateRequest) reply(pipeline *aggregate.Run, w *resp.Writer) {
-	r := q.run
+// finish ends a pipeline that has been given all rows.
+func (q *aggregateRequest) finish(pipeline *aggregate.Run) *result {
+	q.endLease()
+	q.leave()
 	rows, total, err := pipeline.Finish()
-	r.check(err)
-	result := &result{columns: q.plan.Columns, rows: rows, total: total}
+	q.check(err)
+	return &result{columns: q.plan.Columns, rows: rows, total: total}
+}
+
+func (q *aggregateRequest) reply(result *result, w *resp.Writer) {
+	r := q.run
 	if q.pageRows == 0 {
-		result.reply(w, len(rows))
+		result.reply(w, len(result.rows))
 		return
 	}
 	r.check(r.server.cursors.begin(r, result, q.pageRows, q.idleMax, w))
@@ -98,6 +105,13 @@ func (q *aggregateRequest) readCursor(a *schema.Args) {
 			return
 		}
 	}
+}
+
+// feed gives a pipeline the rows of a query without KNN, as far as it needs them.
+func (q *aggregateRequest) feed(f *finder, pipeline *aggregate.Run) {
+	f.isFull = pipeline.IsFull
+	q.eachRow(f, func(row *aggregate.Row) { q.check(pipeline.Push(row)) })
+	pipeline.PassOver(f.passedOver)
 }
 
 // eachRow loads the row of each document that the query finds. push may pause.
@@ -157,7 +171,11 @@ type result struct {
 	columns []string
 	rows    []*aggregate.Row
 	total   int
+	// remainder is nil if there are no other rows.
+	remainder *remainder
 }
+
+func (r *result) isEmpty() bool { return len(r.rows) == 0 && r.remainder == nil }
 
 // reply takes so many rows, or all that are left.
 func (r *result) reply(w *resp.Writer, count int) {

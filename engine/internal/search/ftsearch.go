@@ -209,19 +209,27 @@ func (q *searchRequest) compare(a, b *hit) (order int) {
 
 // rank returns the first documents in their order, and how many match in all.
 func (q *searchRequest) rank(f *finder, spare int) (hits []*hit, total int) {
-	if q.count == 0 {
+	if f.passedOver = 0; q.count == 0 {
+		if q.query.Nearest == nil {
+			f.isFull = func() bool { return true }
+		}
 		f.each(func(*inverted.Match) { total++ })
-		return nil, total
+		return nil, total + f.passedOver
 	}
-	best, probe := ranking.New(q.offset+q.count+spare, q.compare), new(hit)
+	wanted := q.offset + q.count + spare
+	best, probe := ranking.New(wanted, q.compare), new(hit)
 	var by column
 	if q.sortBy != "" {
 		by = q.newColumn(q.sortBy, true)
 	}
 	offer := func(d *inverted.Match) {
 		total++
+		probe.score = q.scoreOf(d)
+		if last, isFull := best.Last(); isFull && q.sortBy == "" && probe.score < last.score {
+			return // without a look at the document's record
+		}
 		key := d.Key()
-		probe.key, probe.score = unsafe.String(unsafe.SliceData(key), len(key)), q.scoreOf(d)
+		probe.key = unsafe.String(unsafe.SliceData(key), len(key))
 		if q.sortBy != "" {
 			probe.sortKey = q.valueOf(f, d, &by, false)
 		}
@@ -239,12 +247,16 @@ func (q *searchRequest) rank(f *finder, spare int) (hits []*hit, total int) {
 			probe = new(hit)
 		}
 	}
-	if q.sortBy != "" && by.needsValue() {
+	switch {
+	case q.sortBy != "" && by.needsValue():
 		f.eachWithValue(offer, nil)
-	} else {
+	case q.sortBy != "" && by.field >= 0 && q.index.Fields[by.field].Type == schema.Numeric && q.query.Nearest == nil:
+		f.eachFirst(wanted, by.field, q.descending, offer)
+	default:
 		f.each(offer)
 	}
 	f.leave()
+	total += f.passedOver
 	seen := map[string]bool{} // a key that is deleted and made again during the query may have been found twice
 	return slices.DeleteFunc(best.Sorted(), func(h *hit) bool {
 		isKnown := seen[h.key]

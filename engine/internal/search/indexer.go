@@ -18,8 +18,6 @@ const (
 	immediateBytesMax = 64 << 10
 	// immediateRecordBytesMax is the same bound for the record that has to go.
 	immediateRecordBytesMax = 4 << 10
-	// From a backlog of backlogDocumentsFree on, each unit that adds to it also works off a slice, so writers cannot outrun indexing.
-	backlogDocumentsFree = 512
 )
 
 // An indexer is the shard.Indexer: one shard's part of each index. Owned by the shard's turn, but for server and shard.
@@ -46,8 +44,6 @@ type indexer struct {
 	loadedBytes int
 	// unitEnd is when the unit's time for indexing is over; 0 until the unit has indexed something.
 	unitEnd int64
-	// crowded is a part whose backlog the unit has made too long.
-	crowded *part
 }
 
 // A part is an index on one shard. Owned by the shard's turn.
@@ -62,6 +58,8 @@ type part struct {
 	isClosed bool
 	// isProvisional marks a part that was begun inside a script. It may have keys of which an undo tells nobody.
 	isProvisional bool
+	// hasSkippedKeys marks a part that was begun with SKIPINITIALSCAN.
+	hasSkippedKeys bool
 
 	failures                   int64
 	lastFailure, lastFailedKey string
@@ -80,8 +78,8 @@ func (x *indexer) follow(inScript bool) {
 	}
 	old := map[*index]*part{}
 	for _, p := range x.parts {
-		if newest.has(p.index) && !p.isProvisional {
-			old[p.index] = p
+		if heir := newest.heirOf(p.index); heir != nil && !p.isProvisional {
+			old[heir] = p
 		} else {
 			x.retire(p)
 		}
@@ -89,13 +87,22 @@ func (x *indexer) follow(inScript bool) {
 	x.catalog, x.parts, x.byDatabase = newest, make([]*part, 0, len(newest.indexes)), nil
 	for _, index := range newest.indexes {
 		p := old[index]
-		if p == nil && index.hold() {
-			if p = x.newPart(index); inScript {
+		switch {
+		case p != nil && p.index == index:
+		case !index.hold(): // a still newer catalog lacks the index
+			if p != nil {
+				x.retire(p)
+			}
+			continue
+		default:
+			if p == nil {
+				p = x.newPart(index)
+			} else {
+				p = x.extend(p, index)
+			}
+			if inScript {
 				p.isProvisional, x.catalog = true, nil
 			}
-		}
-		if p == nil {
-			continue
 		}
 		x.parts = append(x.parts, p)
 		x.byDatabase = append(x.byDatabase, make([][]*part, index.database+1-len(x.byDatabase))...)
@@ -106,9 +113,33 @@ func (x *indexer) follow(inScript bool) {
 
 // newPart takes over a hold on the index.
 func (x *indexer) newPart(index *index) *part {
-	p := &part{Part: inverted.NewPart(index.Layout, x.shard.Index), index: index, emptyBytes: index.emptyBytes(x.shard.Index)}
-	p.sources, _ = newSources(index.Index, index.filter) // newIndex has checked them
-	p.walk.isUnderWay = true
+	return x.begin(&part{Part: inverted.NewPart(index.Layout, x.shard.Index), index: index, backlog: backlog{builtFields: noFields}})
+}
+
+// extend gives the documents of a part to the index that has more fields, and takes over a hold on that index. Queries on the old
+// fields need not wait for the new walk, unless that may also find further documents.
+func (x *indexer) extend(old *part, index *index) *part {
+	p := &part{Part: old.Part, index: index, chargedBytes: old.chargedBytes}
+	p.builtFields, p.writtenTicket, p.isLong = old.builtFields, old.writtenTicket, old.isLong
+	if !old.isBuilding() {
+		p.builtFields = len(old.Fields)
+	}
+	isNew := func(name string) bool { return index.Field(name) >= len(old.index.Fields) }
+	if old.hasSkippedKeys || index.filter != nil && slices.ContainsFunc(index.filter.Properties, isNew) {
+		p.builtFields = noFields
+	}
+	if old.isClosed = true; x.updating == old {
+		x.updating = p
+	}
+	p.Adopt(index.Layout)
+	old.index.release()
+	return x.begin(p)
+}
+
+// begin starts the walk of a part.
+func (x *indexer) begin(p *part) *part {
+	p.sources, _ = newSources(p.Index, p.index.filter) // newIndex has checked them
+	p.walk.isUnderWay, p.emptyBytes = true, p.index.emptyBytes(x.shard.Index)
 	x.charge(p)
 	x.shard.CallIndexer()
 	return p
@@ -119,7 +150,7 @@ func (x *indexer) retire(p *part) {
 	if p.isClosed = true; x.updating == p {
 		x.updating, x.sliced = nil, nil // the part keeps its update
 	}
-	if p.chargedBytes != 0 {
+	if x.noteBacklog(p, false); p.chargedBytes != 0 {
 		x.shard.AddIndexBytes(p.index.database, -p.chargedBytes)
 	}
 	x.retiring = append(x.retiring, p)
@@ -147,8 +178,9 @@ func (x *indexer) partOf(index *index) *part {
 	return nil
 }
 
-// charge tells the shard and the gauges how the size of a part has changed.
+// charge tells the shard and the gauges how the size of a part and of its backlog have changed.
 func (x *indexer) charge(p *part) {
+	x.reviewBacklog(p)
 	p.index.gauges[x.shard.Index].publish(p)
 	if bytes := p.emptyBytes + p.Bytes(); bytes != p.chargedBytes {
 		x.shard.AddIndexBytes(p.index.database, bytes-p.chargedBytes)
@@ -206,7 +238,7 @@ func (x *indexer) refresh(p *part, document uint32, e keyspace.Entry) {
 			return
 		}
 	}
-	x.enqueue(p, document)
+	x.enqueue(p, document, e)
 }
 
 // affords reports whether the system has memory for all that a document may add to an index.
@@ -214,17 +246,21 @@ func affords(u *inverted.Update) bool { return shard.AffordsBytes(32 * u.Bytes()
 
 func (x *indexer) remove(p *part, document uint32, isUrgent bool) {
 	if p.IsUpdating(document) || p.RecordBytes(document) > immediateRecordBytesMax || !isUrgent && !x.hasTime() {
-		x.enqueue(p, document)
+		x.enqueue(p, document, keyspace.Entry{})
 		return
 	}
 	x.update.Reset(p.Index)
 	_ = p.Apply(&x.update, document, true) // only adding fails
 }
 
-func (x *indexer) enqueue(p *part, document uint32) {
-	if p.Enqueue(document); p.BacklogLen() > backlogDocumentsFree {
-		x.crowded = p
+// enqueue counts the work of a document in bytes of text. Each byte of the old record may be a word that has to go.
+func (x *indexer) enqueue(p *part, document uint32, e keyspace.Entry) {
+	work := documentWork + p.RecordBytes(document)
+	if e.Exists() && !p.IsQueued(document) { // ValueBytes walks a large JSON document
+		work += e.ValueBytes()
 	}
+	p.Enqueue(document, work)
+	p.writtenTicket = p.Ticket()
 	x.shard.CallIndexer()
 }
 
@@ -258,19 +294,14 @@ func (x *indexer) Rebuild(database int) {
 }
 
 // EndUnit implements shard.Indexer.
-func (x *indexer) EndUnit() {
-	if p := x.crowded; p != nil && !p.isClosed {
-		_ = x.advance(p, p.Ticket(), clock.Monotonic()+sliceNanos, false) // the keeper meets the same obstacle
-	}
-	x.unitEnd, x.crowded = 0, nil
-}
+func (x *indexer) EndUnit() { x.unitEnd = 0 }
 
 // Work implements shard.Indexer.
 func (x *indexer) Work(end int64) (more bool) {
 	x.follow(false)
 	for len(x.retiring) > 0 {
 		last := len(x.retiring) - 1
-		if p := x.retiring[last]; !x.server.catalog.Load().has(p.index) || !p.Retire() {
+		if p := x.retiring[last]; x.server.catalog.Load().heirOf(p.index) == nil || !p.Retire() {
 			go p.close() // giving much memory back takes long
 			x.retiring = slices.Delete(x.retiring, last, last+1)
 		}
@@ -281,7 +312,7 @@ func (x *indexer) Work(end int64) (more bool) {
 	for range x.parts {
 		x.nextPart = (x.nextPart + 1) % len(x.parts)
 		p := x.parts[x.nextPart]
-		if x.advance(p, everything, end, false) == errSliceOver {
+		if x.advance(p, goal{everything, len(p.Fields)}, end, false) == errSliceOver {
 			return true
 		}
 		for more = true; more && clock.Monotonic() <= end; {
@@ -300,6 +331,7 @@ func (x *indexer) Close() {
 		x.server.Remove(func(indexes.Definition) bool { return true })
 	}
 	for _, p := range slices.Concat(x.parts, x.retiring) {
+		x.noteBacklog(p, false)
 		p.close()
 	}
 	x.parts, x.byDatabase, x.retiring = nil, nil, nil

@@ -31,7 +31,7 @@ func (r *run) takeCensus() (c census) {
 	var f *finder
 	for at := range r.shards {
 		p := r.enter(at)
-		_ = indexerOf(r.shards[at]).advance(p, 0, r.sliceEnd, false) // a small index is built at once; the keeper meets any obstacle too
+		_ = indexerOf(r.shards[at]).advance(p, goal{0, len(p.Fields)}, r.sliceEnd, false) // a small index is built at once; the keeper meets any obstacle too
 		if !p.isBuilding() {
 			if err := r.awaitBacklog(p); err == errLeavesLoop {
 				r.fail(err)

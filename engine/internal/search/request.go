@@ -155,6 +155,7 @@ func (q *request) newColumn(name string, mayBeNormalized bool) (c column) {
 		return c
 	}
 	if field >= 0 && mayBeNormalized && q.index.KeepsValue(field) {
+		q.needField(field)
 		c.field = field
 		return c
 	}

@@ -89,6 +89,8 @@ type run struct {
 	index  *index
 	shards []*shard.Shard
 
+	// fields is how many of the first fields of the index the run reads.
+	fields int
 	// holder is nil for a caller that holds all turns, or is on its loop.
 	holder *shard.Holder
 	// parts has the part of each shard that the run has been on. at is the position of the shard that it is on, or -1.
@@ -101,6 +103,8 @@ type run struct {
 
 	began, deadline, sliceEnd int64
 	work, pauses              int
+	// A run that mayKeepPortions, and runs out of memory, is followed by one that keepsPortions: see portions.go.
+	mayKeepPortions, keepsPortions bool
 	// isCounted reports whether the index has counted the run as a query.
 	isCounted bool
 	// bytes is the run's memory, of which the server has been told counted. bytesMax bounds that of its database.
@@ -127,7 +131,7 @@ var errLeavesLoop = errors.New("the query would have to wait on an event loop")
 
 // execute runs a query on the index with a name or an alias. missing is the error if there is none.
 func (s *server) execute(by *caller, name string, missing error, query func(*run)) error {
-	for began := clock.Monotonic(); ; {
+	for began, keepsPortions := clock.Monotonic(), false; ; {
 		all := s.catalog.Load()
 		at := all.find(by.database, name)
 		if at < 0 {
@@ -145,8 +149,11 @@ func (s *server) execute(by *caller, name string, missing error, query func(*run
 			continue
 		}
 		shards := by.shardsIn(s.engine.Shards)
-		r := &run{caller: by, server: s, index: x, shards: shards, parts: make([]*part, len(shards)), at: -1, began: began}
-		if err := r.attempt(query); err != errAgain {
+		r := &run{caller: by, server: s, index: x, shards: shards, parts: make([]*part, len(shards)), at: -1, began: began, fields: len(x.Fields),
+			keepsPortions: keepsPortions}
+		if err := r.attempt(query); err == errQueryMemory && r.mayKeepPortions {
+			keepsPortions = true
+		} else if err != errAgain {
 			return err
 		}
 	}
@@ -362,6 +369,19 @@ func (r *run) catchUp(at int) *part {
 	return p
 }
 
+// needField is for a query that turns out to read one more field of the index. It may leave the run on another shard.
+func (r *run) needField(field int) {
+	if field < r.fields {
+		return
+	}
+	r.fields = field + 1
+	for at, p := range r.parts {
+		if p != nil && !r.index.gauges[r.shards[at].Index].isBuilt.Load() {
+			r.catchUp(at)
+		}
+	}
+}
+
 // isCurrent reports, without a turn, that catchUp would have nothing to do. The unit of a write that was answered may still be under
 // way, but not on a shard whose turn is free.
 func (r *run) isCurrent(at int) bool {
@@ -372,15 +392,15 @@ func (r *run) isCurrent(at int) bool {
 // awaitBacklog works off the backlog of the shard that the run is on. The error is a reply.
 func (r *run) awaitBacklog(p *part) error {
 	x := indexerOf(r.shards[r.at])
-	for ticket := p.Ticket(); ; {
+	for ticket := p.writtenTicket; ; {
 		loaded := x.loadedBytes
-		err := x.advance(p, ticket, r.sliceEnd, r.call != nil)
+		err := x.advance(p, goal{ticket, r.fields}, r.sliceEnd, r.call != nil)
 		r.Charge(x.loadedBytes - loaded)
 		if err != errSliceOver && err != errFetching && err != errMakingRoom {
 			return err
 		}
 		switch late := r.isLate(); {
-		case late == errTimeout && p.isBuilding():
+		case late == errTimeout && p.lacks(r.fields):
 			return schema.Errorf("LOADING the index is being built, and has %.0f %% of the keys", 100*r.index.progress())
 		case late != nil:
 			return late

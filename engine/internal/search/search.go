@@ -33,7 +33,7 @@ var Family = engine.Family{Name: familyName, Attach: attach, Commands: slices.Co
 }, {
 	Name: "FT.ALTER", Arity: -5, Run: alter, Scope: engine.ScopeAll, Flags: defines | engine.DenyOOM, Databases: selected,
 	Shares:  engine.Always,
-	Summary: "Adds fields to an index, and builds it again.",
+	Summary: "Adds fields to an index.",
 	Since:   "1.0.0", Complexity: "O(1). The existing keys are indexed in the background",
 	Syntax: "index:string [SKIPINITIALSCAN] SCHEMA ADD field [field ...]",
 }, {
@@ -93,7 +93,7 @@ var Family = engine.Family{Name: familyName, Attach: attach, Commands: slices.Co
 	Summary: "Reads the result of FT.AGGREGATE in pages.",
 	Since:   "1.1.0", Complexity: "Depends on the subcommand",
 	Subcommands: []engine.Command{{
-		Name: "READ", Arity: -4, Session: cursorRead, InCluster: cursorInCluster, Flags: engine.Read | engine.NoScript, Databases: selected,
+		Name: "READ", Arity: -4, Start: startCursorRead, Session: cursorRead, InCluster: cursorInCluster, Flags: engine.Read | engine.NoScript, Databases: selected,
 		Tips:    []string{"nondeterministic_output"},
 		Summary: "Returns the next rows of a cursor.",
 		Since:   "1.1.0", Complexity: "O(N) with the number of rows", Syntax: "index:string cursor-id:integer [COUNT count]",
@@ -137,12 +137,14 @@ const commonSyntax = "[TIMEOUT milliseconds] [PARAMS count parameter(name value)
 // Clients compare some of these texts with Redis'.
 const (
 	errUnknownIndex resp.Error = "Unknown index name"
-	errIndexExists  resp.Error = "Index already exists"
-	errNoPermission resp.Error = "NOPERM User does not have the required permissions to query the index"
-	errTimeout      resp.Error = "Timeout limit was reached"
-	errShutdown     resp.Error = "ERR the server is shutting down"
-	errIndexMemory  resp.Error = "OOM the index lacks documents for which there is no memory: delete keys, or raise max_memory or the quota"
-	errQueryMemory  resp.Error = "OOM the query needs more memory than queries and cursors may have: narrow it, or load fewer fields"
+	// errNothingToDrop also has the words of Redis Stack and of Redis 8 for this case, which libraries pass over.
+	errNothingToDrop resp.Error = errUnknownIndex + " (Unknown Index name: no such index)"
+	errIndexExists   resp.Error = "Index already exists"
+	errNoPermission  resp.Error = "NOPERM User does not have the required permissions to query the index"
+	errTimeout       resp.Error = "Timeout limit was reached"
+	errShutdown      resp.Error = "ERR the server is shutting down"
+	errIndexMemory   resp.Error = "OOM the index lacks documents for which there is no memory: delete keys, or raise max_memory or the quota"
+	errQueryMemory   resp.Error = "OOM the query needs more memory than queries and cursors may have: narrow it, or load fewer fields"
 )
 
 // errNoSuchIndex has the words of Redis 8 and those of Redis Stack, since clients look for either.

@@ -13,6 +13,6 @@
 // Parameters, vectors, comparisons such as @n>=3, and ismissing need dialect 2. An unknown field is an error there, and matches
 // nothing in dialect 1.
 //
-// Start with Node in node.go, then read parse.go. scan.go has the tokens, fields.go what follows the name of a field, vector.go
-// KNN and VECTOR_RANGE, and explain.go prints a tree.
+// Start with Node in node.go, then read parse.go. scan.go has the tokens, words.go the conditions for their words, fields.go what
+// follows the name of a field, vector.go KNN and VECTOR_RANGE, and explain.go prints a tree.
 package query

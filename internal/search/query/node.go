@@ -151,6 +151,32 @@ type VectorClause struct {
 	ScansFilter bool
 }
 
+// FieldsRead returns how many of the first fields of an index have all that the query looks at.
+func (q *Query) FieldsRead(index *schema.Index) int {
+	n := q.Root.lastField(index)
+	if q.Nearest != nil {
+		n = max(n, q.Nearest.Field)
+	}
+	return n + 1
+}
+
+// lastField returns -1 for a condition that looks at no field.
+func (n *Node) lastField(index *schema.Index) int {
+	last := -1
+	switch n.Kind {
+	case Word:
+		for last = len(index.Fields) - 1; last >= 0 && (index.Fields[last].Type != schema.Text || !n.Searches(last)); {
+			last--
+		}
+	case Tags, NumericRange, GeoRadius, Missing, VectorRange:
+		last = n.Field
+	}
+	for _, child := range n.Children {
+		last = max(last, child.lastField(index))
+	}
+	return last
+}
+
 // Restrict adds a condition to the query.
 func (q *Query) Restrict(n *Node) {
 	q.Root = &Node{Kind: And, Children: []*Node{q.Root, n}, Weight: 1, Slop: AnySlop}

@@ -71,7 +71,11 @@ func Parse(index *schema.Index, queryText string, o Options) (q *Query, err erro
 	} else if p.token.kind != tokenEnd {
 		p.query.Root = p.expression()
 	}
-	if p.Dialect > 1 && p.take(tokenArrow) {
+	if p.token.kind == tokenArrow {
+		if p.Dialect == 1 {
+			p.failAt(p.token, "Syntax error: KNN needs DIALECT 2,")
+		}
+		p.advance()
 		p.nearest()
 	}
 	if p.expect(tokenEnd); p.query.Root == nil {
@@ -196,16 +200,16 @@ func (p *parser) condition() *Node {
 	case tokenQuoted:
 		return p.phrase(p.advance())
 	case tokenPattern:
-		return p.word(p.pattern(p.advance(), false))
+		return p.patternWord(p.advance())
 	case tokenParam:
-		return p.words(p.param(p.advance()))
+		return p.paramWords(p.param(p.advance()))
 	case tokenWord, tokenNumber:
 		if p.Dialect > 1 && strings.EqualFold(t.text, "ismissing") && p.scan(t.end).kind == '(' {
 			return p.missing()
 		}
-		parts := []*Node{p.exactWord(text.Lower(unescape(p.advance().text)), true)}
+		parts := []*Node{p.plainWord(p.advance())}
 		for p.Dialect == 1 && (p.token.kind == tokenWord || p.token.kind == tokenNumber) {
-			parts = append(parts, p.exactWord(text.Lower(unescape(p.advance().text)), true))
+			parts = append(parts, p.plainWord(p.advance()))
 		}
 		return p.join(And, parts)
 	}
@@ -226,53 +230,6 @@ func (p *parser) unary(kind Kind, ends string) *Node {
 		return nil
 	}
 	return p.node(kind, n)
-}
-
-func (p *parser) word(t Term) *Node {
-	n := p.node(Word)
-	n.Terms, n.Fields = []Term{t}, p.fields
-	return n
-}
-
-func (p *parser) exactWord(word string, isStemmed bool) *Node {
-	if !p.KeepsStopWords && p.index.StopWords.Has([]byte(word)) {
-		return nil
-	}
-	t := Term{Text: word}
-	if isStemmed && !p.Verbatim {
-		t.Stem = p.Language.Stem(word)
-	}
-	return p.word(t)
-}
-
-// words is the condition for the value of a parameter: all its words.
-func (p *parser) words(value string) *Node {
-	if value == "" {
-		return p.emptyText()
-	}
-	var parts []*Node
-	for _, word := range text.Words(value) {
-		parts = append(parts, p.exactWord(word, true))
-	}
-	return p.join(And, parts)
-}
-
-func (p *parser) phrase(t token) *Node {
-	if t.text == "" {
-		if p.Dialect == 1 {
-			p.failAt(t, "Syntax error")
-		}
-		return p.emptyText()
-	}
-	var parts []*Node
-	for _, word := range text.Words(t.text) {
-		parts = append(parts, p.exactWord(word, false))
-	}
-	n := p.join(And, parts)
-	if n != nil && n.Kind == And {
-		n.Slop, n.InOrder, n.IsPhrase = 0, true, true
-	}
-	return n
 }
 
 const errNotIndexEmpty = "Use `INDEXEMPTY` in field creation in order to index and query for empty strings"
@@ -316,8 +273,8 @@ func (p *parser) fuzzy() *Node {
 	if kind := p.token.kind; kind != tokenWord && kind != tokenNumber && kind != tokenParam {
 		p.syntaxError()
 	}
-	t := p.pattern(p.advance(), false)
-	if utf8.RuneCountInString(t.Text) > text.FuzzyRunesMax {
+	t := p.pattern(p.advance(), true)
+	if t.Text = text.Normalize(t.Text); utf8.RuneCountInString(t.Text) > text.FuzzyRunesMax {
 		p.fail("ERR a fuzzy word is limited to %d characters", text.FuzzyRunesMax)
 	}
 	t.Match, t.Edits, t.runes = Fuzzy, edits, []rune(t.Text)

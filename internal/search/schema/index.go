@@ -133,10 +133,16 @@ func (x *Index) WithFields(fields []string) (*Index, error) {
 		fields = slices.Concat([]string{fields[0], "AS"}, fields)
 	}
 	altered, err := Parse(slices.Concat(x.Args, fields))
-	if err == nil && (len(altered.Fields) == len(x.Fields) || !slices.Equal(altered.Fields[:len(x.Fields)], x.Fields)) {
+	if err == nil && !altered.Extends(x) {
 		err = Errorf("ERR the new fields cannot be told from the options of the last one")
 	}
 	return altered, err
+}
+
+// Extends reports whether the definition is another one with more fields.
+func (x *Index) Extends(old *Index) bool {
+	return len(x.Fields) > len(old.Fields) && slices.Equal(x.Fields[:len(old.Fields)], old.Fields) &&
+		len(x.Args) > len(old.Args) && slices.Equal(x.Args[:len(old.Args)], old.Args)
 }
 
 // Field returns the number of the field with a name, or -1.

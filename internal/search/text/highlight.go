@@ -22,23 +22,14 @@ type span struct{ begin, end, wanted int }
 
 // Apply returns the text with its marks. It reports false if the result would be longer than bytesMax.
 func (h *Highlighter) Apply(text string, bytesMax int) (string, bool) {
-	var words []span
-	var word []byte
-	for at := 0; at < len(text); {
-		begin, end := Next(text[at:])
-		w := span{begin: at + begin, end: at + end}
-		if word = AppendWord(word[:0], []byte(text[w.begin:w.end])); len(word) > 0 {
-			if h.Wanted(word) {
-				w.wanted = 1
-			}
-			words = append(words, w)
-		}
-		at = w.end
-	}
+	words := h.spans([]byte(text))
 	var out strings.Builder
 	mark := func(from, to int, some []span) {
-		for _, w := range some {
-			if w.wanted > 0 && out.Len() <= bytesMax {
+		for i := 0; i < len(some); i++ {
+			if w := some[i]; w.wanted > 0 && out.Len() <= bytesMax {
+				for ; i+1 < len(some) && some[i+1].wanted > 0 && some[i+1].begin == w.end; i++ {
+					w.end = some[i+1].end
+				}
 				for _, piece := range [...]string{text[from:w.begin], h.Open, text[w.begin:w.end], h.Close} {
 					out.WriteString(piece)
 				}
@@ -60,6 +51,34 @@ func (h *Highlighter) Apply(text string, bytesMax int) (string, bool) {
 		}
 	}
 	return out.String(), out.Len() <= bytesMax
+}
+
+// spans returns the words of a text. Each character of an unspaced run is a span, so no two spans overlap.
+func (h *Highlighter) spans(text []byte) (spans []span) {
+	var word []byte
+	wantedEnd := 0 // of the last word that is wanted
+	for s := Scan(text); ; {
+		w, exists := s.Next()
+		if !exists {
+			return spans
+		}
+		own := span{begin: w.Begin, end: w.End}
+		if w.Kind != Plain {
+			own.end = unspacedEnd(text, w.Begin)
+		}
+		for _, end := range slices.Compact([]int{own.end, w.End}) { // a single character of a query is a prefix, and fits the pair too
+			if word = AppendWord(word[:0], text[w.Begin:end]); len(word) > 0 && h.Wanted(word) {
+				wantedEnd = max(wantedEnd, end)
+				break
+			}
+		}
+		if own.end <= wantedEnd {
+			own.wanted = 1
+		}
+		if w.Kind != WholeRun && len(word) > 0 {
+			spans = append(spans, own)
+		}
+	}
 }
 
 // passages returns those with the most wanted words, the best first. A text without such words gives its beginning.

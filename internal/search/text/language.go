@@ -39,12 +39,20 @@ func LanguageNamed(name string) (_ Language, known bool) {
 // String returns the language's name in English.
 func (l Language) String() string { return languages[l].name }
 
-// Shorter words are not stemmed, as in Redis. Longer ones are no words of a language, and would take a stemmer long.
+// Shorter words of a document are not stemmed, as in Redis. Longer ones are no words of a language, and would take a stemmer long.
 const stemmedBytesMin, stemmedBytesMax = 4, 128
 
 // Stem returns the stem of a word in lower case, which may be the word itself.
-func (l Language) Stem(word string) (stem string) {
-	if l == Unstemmed || len(word) < stemmedBytesMin || len(word) > stemmedBytesMax {
+func (l Language) Stem(word string) string {
+	if len(word) < stemmedBytesMin {
+		return word
+	}
+	return l.QueryStem(word)
+}
+
+// QueryStem is Stem for a word of a query, which is stemmed however short it is: "dry" finds "dried".
+func (l Language) QueryStem(word string) string {
+	if l == Unstemmed || len(word) > stemmedBytesMax {
 		return word
 	}
 	return languages[l].stem(word)
@@ -64,7 +72,7 @@ var DefaultStopWords = NewStopWords(strings.Fields(
 func NewStopWords(words []string) StopWords {
 	s := StopWords{words: make(map[string]bool, len(words))}
 	for _, word := range words {
-		word = Lower(word)
+		word = Normalize(word)
 		s.words[word], s.bytesMax = true, max(s.bytesMax, len(word))
 	}
 	return s

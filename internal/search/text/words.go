@@ -3,9 +3,11 @@ package text
 import (
 	"unicode"
 	"unicode/utf8"
+
+	"golang.org/x/text/unicode/norm"
 )
 
-// separators has the bytes that end a word. Immutable.
+// separators has the ASCII bytes that end a word. Immutable.
 var separators = func() (table [256]bool) {
 	for c := range byte(utf8.RuneSelf) {
 		isAlphanumeric := '0' <= c && c <= '9' || 'a' <= c|0x20 && c|0x20 <= 'z'
@@ -14,35 +16,61 @@ var separators = func() (table [256]bool) {
 	return table
 }()
 
-// IsSeparator reports whether a byte ends a word.
+// IsSeparator reports whether a byte is an ASCII character that ends a word.
 func IsSeparator(c byte) bool { return separators[c] }
 
-// Next returns where the first word of a text begins and ends. Both are len(text) if the text has no word.
-func Next[T string | []byte](text T) (begin, end int) {
-	for begin < len(text) && separators[text[begin]] {
-		begin++
-	}
-	for end = begin; end < len(text) && !separators[text[end]]; end++ {
-		if text[end] == '\\' && end+1 < len(text) {
-			end++
-		}
-	}
-	return begin, end
-}
-
-// AppendWord appends a word as an index has it: in lower case, and without the backslashes that escape.
+// AppendWord appends a word as an index has it: normalized, and without the backslashes that escape.
 func AppendWord(dst, word []byte) []byte {
-	for len(word) > 0 {
-		if word[0] == '\\' {
-			if word = word[1:]; len(word) == 0 {
+	begin, bits := len(dst), byte(0)
+	for at := 0; at < len(word); at++ {
+		if word[at] == '\\' {
+			if at++; at == len(word) {
 				break
 			}
 		}
-		var size int
-		dst, size = appendLowerRune(dst, word)
-		word = word[size:]
+		dst, bits = append(dst, lowerASCII(word[at])), bits|word[at]
 	}
-	return dst
+	if bits < utf8.RuneSelf {
+		return dst
+	}
+	return normalized(dst, begin)
+}
+
+// Normalize returns a word or a pattern in the form in which words are compared: NFKC, in lower case, and without invisible
+// characters such as the soft hyphen.
+func Normalize(word string) string { return string(normalized([]byte(word), 0)) }
+
+// normalized is Normalize in place, for the bytes from a position on.
+func normalized(text []byte, begin int) []byte {
+	end := begin
+	for at := begin; at < len(text); {
+		r, size := utf8.DecodeRune(text[at:])
+		if size == 1 || !unicode.In(r, unicode.Cf, unicode.Variation_Selector) {
+			end += copy(text[end:], text[at:at+size])
+		}
+		at += size
+	}
+	text = AppendLower(text[:end], norm.NFKC.Bytes(text[begin:end]))
+	return append(text[:begin], text[end:]...)
+}
+
+// Escape returns the text of a query's word as a document would have to write it, with a backslash before each ASCII sign.
+func Escape(word string) []byte {
+	escaped := make([]byte, 0, len(word))
+	for _, c := range []byte(word) {
+		if separators[c] || c == '\\' {
+			escaped = append(escaped, '\\')
+		}
+		escaped = append(escaped, c)
+	}
+	return escaped
+}
+
+func lowerASCII(c byte) byte {
+	if 'A' <= c && c <= 'Z' {
+		return c + 'a' - 'A'
+	}
+	return c
 }
 
 // AppendLower appends a text in lower case.
@@ -62,10 +90,7 @@ func Lower(text string) string { return string(AppendLower(nil, []byte(text))) }
 func appendLowerRune(dst, text []byte) (_ []byte, size int) {
 	c := text[0]
 	if c < utf8.RuneSelf {
-		if 'A' <= c && c <= 'Z' {
-			c += 'a' - 'A'
-		}
-		return append(dst, c), 1
+		return append(dst, lowerASCII(c)), 1
 	}
 	switch r, size := utf8.DecodeRune(text); {
 	case size == 1:
@@ -75,16 +100,4 @@ func appendLowerRune(dst, text []byte) (_ []byte, size int) {
 	default:
 		return utf8.AppendRune(dst, unicode.ToLower(r)), size
 	}
-}
-
-// Words returns the words of a text as an index has them.
-func Words(text string) (words []string) {
-	for len(text) > 0 {
-		begin, end := Next(text)
-		if word := AppendWord(nil, []byte(text[begin:end])); len(word) > 0 {
-			words = append(words, string(word))
-		}
-		text = text[end:]
-	}
-	return words
 }

@@ -87,11 +87,7 @@ func (m *Matcher) estimate(c *condition) (n int) {
 			n = min(n+m.estimate(child), unbounded)
 		}
 	case query.Word, query.Tags:
-		for _, number := range m.terms[c.leaf] {
-			if m.search.pacer.Pause(5); p.termOf(number) != nil {
-				n += int(p.termOf(number).documents())
-			}
-		}
+		n = m.postings[c.leaf]
 	case query.NumericRange:
 		m.search.pacer.Pause(100)
 		n = p.values[c.Field].estimate(numberOrder(c.Least), numberOrder(c.Most))
@@ -108,12 +104,29 @@ func (m *Matcher) estimate(c *condition) (n int) {
 	return n
 }
 
-// testPairs is about how many pairs can be read in the time that one test takes.
-const testPairs = 16
+// tallyTestPairs is about how many pairs can be read in the time that the test of a candidate with its tallies takes.
+const tallyTestPairs = 16
+
+// testPairs is the same for the test of an average record.
+func (m *Matcher) testPairs() int {
+	words := int64(0)
+	for _, field := range m.search.termFields {
+		words += m.part.wordCounts[field]
+	}
+	return 4*tallyTestPairs + int(words)/max(m.part.indexed, 1)
+}
+
+// candidatePairs is how many pairs are worth reading to rule a candidate out.
+func (m *Matcher) candidatePairs() int {
+	if m.search.needsRecords {
+		return m.testPairs()
+	}
+	return tallyTestPairs
+}
 
 // candidates returns a set that has every document that matches a condition.
 func (m *Matcher) candidates(c *condition) *documentSet {
-	if m.estimate(c) >= min(unbounded, testPairs*m.part.indexed+1) {
+	if m.estimate(c) >= min(unbounded, m.candidatePairs()*m.part.indexed+1) {
 		return nil
 	}
 	set := new(documentSet)
@@ -137,13 +150,17 @@ func (m *Matcher) collect(c *condition, within, into *documentSet) {
 			m.collect(child, within, into)
 		}
 	case query.Word, query.Tags:
-		for _, number := range m.terms[c.leaf] {
-			m.scan(&p.postings, uint64(number), uint64(number), 1, add)
+		for _, u := range m.terms[c.leaf] {
+			m.eachPosting(u, 0, math.MaxUint32, within, func(postings []posting) {
+				for _, a := range postings {
+					into.add(a.document)
+				}
+			})
 		}
 	case query.NumericRange:
-		m.scan(&p.values[c.Field], numberOrder(c.Least), numberOrder(c.Most), 2, add)
+		m.scan(p.values[c.Field], numberOrder(c.Least), numberOrder(c.Most), 2, add)
 	case query.GeoRadius:
-		eachStrip(c.Node, func(least, most uint64) { m.scan(&p.values[c.Field], least, most, 2, add) })
+		eachStrip(c.Node, func(least, most uint64) { m.scan(p.values[c.Field], least, most, 2, add) })
 	case query.VectorRange:
 		for _, document := range m.ranges[c.Vector.Number] {
 			add(pair{low: document})
@@ -164,7 +181,7 @@ func (m *Matcher) collectCommon(c *condition, within, into *documentSet) {
 	}
 	slices.SortFunc(children, func(a, b estimated) int { return cmp.Compare(a.pairs, b.pairs) })
 	for i, e := range children {
-		if i > 0 && (e.pairs >= unbounded || e.pairs > testPairs*within.count) {
+		if i > 0 && (e.pairs >= unbounded || e.pairs > m.candidatePairs()*within.count) {
 			break
 		}
 		narrowed := new(documentSet)

@@ -24,7 +24,7 @@ func (s *Search) beginTest() {
 		s.longRecord = append(s.longRecord[:0], d.record...)
 		s.pacer.Charge(cap(s.longRecord) - had)
 		d.record = s.longRecord
-		d.record.columns(d.columns)
+		d.isParsed = false
 	}
 }
 
@@ -44,56 +44,52 @@ func (s *Search) addPositions(c *condition, positions ...int32) {
 	}
 }
 
-// noteTerms goes through the words and tags of a document once, and notes at each leaf what fits it. It returns the document's
-// length: its words, each with the weight of its field.
-func (m *Matcher) noteTerms(d *Match) (length float64) {
+// noteTerms goes through the words and tags of a record once, and notes at each leaf what fits it.
+func (m *Matcher) noteTerms(d *Match) {
 	s := m.search
 	for _, c := range s.touched {
-		c.isTouched, c.frequencies, c.positions = false, [2]float64{}, c.positions[:0]
+		s.ownTallies[c.leaf], c.positions = tally{}, c.positions[:0]
 	}
-	s.touched = s.touched[:0]
+	s.tallies, s.touched = s.ownTallies, s.touched[:0]
 	position := int32(0)
 	for _, field := range s.termFields {
-		f, column, words := &s.layout.Fields[field], d.columns[field], 0
-		for at := 0; at < len(column); {
+		column, words, step := d.column(field), int32(0), int32(1)
+		for at, spentAt := 0, 0; at < len(column); {
 			code := uint64(column[at])
 			if at++; code >= 0x80 {
 				code, at = uvarintAt(column, at-1)
 			}
-			if code == 0 {
+			if code == valueEndCode {
 				position += valueGap
-				continue
+			} else if code == sharedPositionCode {
+				step = 0
+			} else {
+				if number := uint32(code - firstTermCode); m.filter[number/64%filterWords]>>(number%64)&1 != 0 {
+					s.note(m.uses[number], field, position+words)
+				}
+				words, step = words+step, 1
 			}
-			if number := uint32(code - 1); m.filter[number/64%filterWords]>>(number%64)&1 != 0 {
-				s.note(m.uses[number], field, position+int32(words))
+			if at-spentAt > 256 {
+				s.spend(64)
+				spentAt = at
 			}
-			words++
-			s.spend(1)
 		}
-		if f.Type == schema.Text && words > 0 {
-			position, length = position+int32(words)+fieldGap, length+f.Weight*float64(words)
+		if s.layout.Fields[field].Type == schema.Text && words > 0 {
+			position += words + fieldGap
 		}
 	}
-	return length
 }
 
 func (s *Search) note(uses []use, field int, position int32) {
-	weight := s.layout.Fields[field].Weight
 	for _, u := range uses {
 		c := u.leaf
 		if !c.Searches(field) {
 			continue
 		}
-		if !c.isTouched {
-			c.isTouched, s.touched = true, append(s.touched, c)
+		if !s.tallies[c.leaf].isFound {
+			s.touched = append(s.touched, c)
 		}
-		if u.itself {
-			c.frequencies[0] += weight
-		}
-		if u.byStem {
-			c.frequencies[1] += weight
-		}
-		if c.needsPositions && c.Kind == query.Word {
+		if s.tallies[c.leaf].add(u, s.layout.weights[field]); c.needsPositions && c.Kind == query.Word {
 			s.addPositions(c, position)
 		}
 	}
@@ -116,23 +112,23 @@ func (s *Search) evaluate(c *condition, length float64) (matches bool, score flo
 		}
 		matches = true
 	case query.Word:
-		if matches = c.isTouched; matches {
+		if matches = s.tallies[c.leaf].isFound; matches {
 			score = s.wordScore(c, length)
 		}
 	case query.Tags:
-		return c.isTouched, 0
+		return s.tallies[c.leaf].isFound, 0
 	case query.NumericRange:
-		for column := d.columns[c.Field]; len(column) > 0 && !matches; column = column[numberBytes:] {
+		for column := d.column(c.Field); len(column) > 0 && !matches; column = column[numberBytes:] {
 			matches = c.Least <= floatAt(column) && floatAt(column) <= c.Most
 			s.spend(1)
 		}
 	case query.GeoRadius:
-		for column := d.columns[c.Field]; len(column) > 0 && !matches; column = column[pointBytes:] {
+		for column := d.column(c.Field); len(column) > 0 && !matches; column = column[pointBytes:] {
 			matches = c.Center.MetersTo(pointAt(column)) <= c.Meters
 			s.spend(10)
 		}
 	case query.Missing:
-		return d.columns[c.Field] == nil, 0
+		return d.column(c.Field) == nil, 0
 	case query.VectorRange:
 		distance, known := s.Distance(d, c.Vector)
 		return known && distance <= c.Vector.Radius, 0
@@ -161,7 +157,9 @@ func (s *Search) evaluateChildren(c *condition, length float64) (matches bool, s
 			break
 		}
 	}
-	if s.isLong {
+	if !c.needsPositions {
+		return matches, score
+	} else if s.isLong {
 		slices.SortFunc(c.positions, func(a, b int32) int { s.spend(1); return cmp.Compare(a, b) })
 	} else {
 		slices.Sort(c.positions)
@@ -215,7 +213,7 @@ const saturation, lengthShare = 1.2, 0.75
 
 // wordScore adds the score of the word itself to that of its stem, so that the very word ranks above its other forms.
 func (s *Search) wordScore(c *condition, length float64) (score float64) {
-	for class, frequency := range c.frequencies {
+	for class, frequency := range &s.tallies[c.leaf].frequencies {
 		switch weight := c.weights[class]; {
 		case frequency == 0:
 		case s.scorer == BM25Standard:
@@ -234,7 +232,7 @@ func (s *Search) wordScore(c *condition, length float64) (score float64) {
 func (s *Search) finishScore(score, length float64) float64 {
 	own := s.layout.Score
 	if column := s.layout.scoreColumn; column >= 0 {
-		own = floatAt(s.match.columns[column])
+		own = floatAt(s.match.column(column))
 	}
 	switch {
 	case s.scorer == Unscored:
@@ -254,12 +252,11 @@ func (s *Search) finishScore(score, length float64) float64 {
 // highestFrequency is the weighted frequency of the most frequent word of the document at hand.
 func (s *Search) highestFrequency() (highest float64) {
 	frequencies := map[uint64]float64{}
-	for _, field := range s.termFields {
-		f, column := &s.layout.Fields[field], s.match.columns[field]
-		for at := 0; at < len(column) && f.Type == schema.Text; {
+	for _, field := range s.layout.textFields {
+		for column, at := s.match.column(field), 0; at < len(column); {
 			var code uint64
-			if code, at = uvarintAt(column, at); code > 0 {
-				frequencies[code] += f.Weight
+			if code, at = uvarintAt(column, at); code >= firstTermCode {
+				frequencies[code] += s.layout.weights[field]
 				highest = max(highest, frequencies[code])
 				s.spend(3)
 			}

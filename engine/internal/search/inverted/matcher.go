@@ -2,10 +2,9 @@ package inverted
 
 import (
 	"bytes"
-	"encoding/binary"
+	"math"
 	"slices"
 
-	"hyperkv/internal/search/knn"
 	"hyperkv/internal/search/query"
 	"hyperkv/internal/search/schema"
 )
@@ -17,12 +16,16 @@ type Matcher struct {
 	// uses has the leaves that each term fits. filter has a bit for those terms, which spares most words of a document the map.
 	uses   map[uint32][]use
 	filter [filterWords]uint64
-	// terms has the terms of each leaf.
-	terms [][]uint32
+	// terms has the terms of each leaf, and postings the sum of their documents.
+	terms    [][]use
+	postings []int
 	// ranges has the candidates of each VectorRange, by the number of its clause.
 	ranges map[int][]uint32
-	// The part appends to these: the terms that are new, and the documents whose records were replaced.
+	// The part appends to these: the terms that are new, and the documents whose postings or records have changed.
 	newTerms, changed []uint32
+	// stale has the documents that have been in changed. Only their records tell whether they match.
+	stale     documentSet
+	isStopped bool
 }
 
 const filterWords = 32
@@ -30,15 +33,19 @@ const filterWords = 32
 // A use says that a term fits a leaf: as the word itself, by its stem, or both.
 type use struct {
 	leaf           *condition
+	term           uint32
 	itself, byStem bool
 }
 
 // useBytes is about what a Matcher keeps for a use.
-const useBytes = 64
+const useBytes = 80
 
 // On begins the search on a part: it finds the terms that the query asks for, and adds to the search's Statistics.
 func (s *Search) On(p *Part) *Matcher {
-	m := &Matcher{part: p, search: s, terms: make([][]uint32, len(s.leaves))}
+	m := &Matcher{part: p, search: s, terms: make([][]use, len(s.leaves)), postings: make([]int, len(s.leaves))}
+	if p.sliced != nil {
+		m.stale.add(p.sliced.document)
+	}
 	p.eachMatcher(func(*Matcher) {})
 	p.matchers = append(p.matchers, m)
 	for _, c := range s.leaves {
@@ -64,18 +71,23 @@ func (c *condition) space() int {
 func (m *Matcher) resolve(c *condition, wanted *query.Term) {
 	p := m.part
 	consider := func(found pair) { m.consider(c, wanted, found.low) }
-	byHash := func(t *tree, name string) {
-		hash := hashIn(c.space(), []byte(name))
-		m.scan(t, hash, hash, 20, consider)
+	byText := func(name string) {
+		m.search.pacer.Pause(30)
+		for t := p.firstInBucket(c.space(), []byte(name)); t != nil; t = p.nextInBucket(t) {
+			if string(t.text()) == name {
+				m.consider(c, wanted, t.number())
+			}
+		}
 	}
 	if wanted.Match != query.Exact {
 		least, most := leadOrder([]byte(wanted.Lead()))
 		m.scan(p.orderOf(c.space()), least, most, 10+len(wanted.Text), consider)
 		return
 	}
-	if byHash(&p.termsByHash, wanted.Text); wanted.Stem != "" {
-		if byHash(&p.termsByStem, wanted.Stem); wanted.Stem != wanted.Text {
-			byHash(&p.termsByHash, wanted.Stem)
+	if byText(wanted.Text); wanted.Stem != "" {
+		hash := hashIn(wordSpace, []byte(wanted.Stem))
+		if m.scan(&p.termsByStem, hash, hash, 20, consider); wanted.Stem != wanted.Text {
+			byText(wanted.Stem)
 		}
 	}
 }
@@ -106,7 +118,7 @@ func (m *Matcher) consider(c *condition, wanted *query.Term, number uint32) {
 	if !isDecided {
 		m.search.pacer.Fail(schema.Errorf("ERR the wildcard needs too many steps for the long word or tag that begins with %.32q", t.text()))
 	}
-	u := use{leaf: c, itself: fits}
+	u := use{leaf: c, term: number, itself: fits}
 	if wanted.Stem != "" {
 		stem := t.stem()
 		u.byStem = stem == wanted.Stem || !u.itself && string(t.text()) == wanted.Stem
@@ -118,7 +130,8 @@ func (m *Matcher) consider(c *condition, wanted *query.Term, number uint32) {
 	if m.uses == nil {
 		m.uses = map[uint32][]use{}
 	}
-	m.uses[number], m.terms[c.leaf] = append(m.uses[number], u), append(m.terms[c.leaf], number)
+	m.uses[number], m.terms[c.leaf] = append(m.uses[number], u), append(m.terms[c.leaf], u)
+	m.postings[c.leaf] += int(t.documents())
 	m.filter[number/64%filterWords] |= 1 << (number % 64)
 	frequencies := &m.search.Statistics.Frequencies[c.leaf]
 	if u.itself {
@@ -152,10 +165,10 @@ func (m *Matcher) takeNewTerms() {
 // EachTerm visits the text of each term that fits a leaf, borrowed.
 func (m *Matcher) EachTerm(visit func(text []byte)) {
 	for _, terms := range m.terms {
-		for _, number := range terms {
+		for _, u := range terms {
 			m.search.pacer.Pause(10)
-			if m.takeNewTerms(); m.part.termOf(number) != nil && m.uses[number] != nil {
-				visit(m.part.termOf(number).text())
+			if m.takeNewTerms(); m.part.termOf(u.term) != nil && m.uses[u.term] != nil {
+				visit(m.part.termOf(u.term).text())
 			}
 		}
 	}
@@ -171,37 +184,112 @@ func (m *Matcher) Propose(v *query.VectorClause, documents []uint32) {
 
 // Each visits the documents that match, in the order of their numbers. visit may pause, and must not use the Match after that.
 func (m *Matcher) Each(visit func(*Match)) {
-	pacer := m.search.pacer
 	m.takeNewTerms()
-	candidates := m.candidates(m.search.root)
-	for next := uint32(0); ; next++ {
+	m.eachOf(m.candidates(m.search.root), visit)
+}
+
+// Stop ends the Each that is under way.
+func (m *Matcher) Stop() { m.isStopped = true }
+
+// EachFirst is Each for a caller that wants only the first n matches in the order of a numeric field. It may leave out other
+// matches, and reports whether it has. visit reports whether the match counts.
+func (m *Matcher) EachFirst(n, field int, descending bool, visit func(*Match) bool) (hasLeftOut bool) {
+	numbers, least, most, first := m.part.values[field], uint64(0), uint64(math.MaxUint64), new(documentSet)
+	if bound := numbers.boundOf(n, descending); descending {
+		least = bound
+	} else {
+		most = bound
+	}
+	m.scan(numbers, least, most, 2, func(found pair) { first.add(found.low) })
+	visited := new(documentSet)
+	m.eachOf(first, func(d *Match) {
+		number, exists := d.Number(field) // the order goes by a document's first number, which need not be the one in the bounds
+		if visited.add(d.Document); visit(d) && exists && least <= numberOrder(number) && numberOrder(number) <= most {
+			n--
+		}
+	})
+	if n > 0 {
+		m.Each(func(d *Match) {
+			if !visited.has(d.Document) {
+				visit(d)
+			}
+		})
+	}
+	return n <= 0
+}
+
+// eachOf visits the candidates that match, and the documents that match after a change.
+func (m *Matcher) eachOf(candidates *documentSet, visit func(*Match)) {
+	w := m.newWindow(candidates)
+	m.isStopped = false
+	for next := uint32(0); !m.isStopped; {
 		for _, document := range m.changed {
-			if document >= next {
+			if m.stale.add(document); document >= next {
 				candidates.add(document)
 			}
 		}
 		m.changed = m.changed[:0]
 		var exists bool
 		if next, exists = candidates.from(next); !exists || next >= m.part.documents.end {
-			return
+			break
+		} else if w != nil && next >= w.end {
+			w.moveTo(next)
+			continue // for the changes meanwhile
 		}
-		work := 8 + m.search.size + len(m.part.recordOf(next))/4
-		if d := m.Test(next); d != nil {
+		d, work := m.testCandidate(w, next)
+		if d != nil {
 			visit(d)
 		}
-		pacer.Pause(work)
+		m.search.pacer.Pause(work)
+		next++
 	}
+	if w != nil {
+		w.close()
+	}
+}
+
+// testCandidate is Test, by the tallies of a window where that is possible. w may be nil.
+func (m *Matcher) testCandidate(w *window, document uint32) (d *Match, work int) {
+	s := m.search
+	if w != nil {
+		row := w.take(document)
+		length, isIndexed := m.part.lengthOf(document)
+		if !isIndexed {
+			return nil, 1
+		}
+		d, work = m.matchOf(document), 2+s.size
+		for _, field := range s.valueFields {
+			work += 4 + len(d.column(field))/4
+		}
+		if !m.stale.has(document) && work < shortTestWorkMax/4 {
+			s.tallies, s.isLong = row, false
+			matches, score := s.evaluate(s.root, length)
+			if !matches {
+				return nil, work
+			}
+			d.Score = s.finishScore(score, length)
+			return d, work
+		}
+	}
+	work = 8 + s.size + len(m.part.recordOf(document))/4
+	return m.Test(document), work
+}
+
+func (m *Matcher) matchOf(document uint32) *Match {
+	d := &m.search.match
+	d.Shard, d.Document, d.part, d.record, d.isParsed = m.part.shard, document, m.part, nil, false
+	return d
 }
 
 // Open returns the document with a number whether it matches or not, and nil if there is none. The Match is valid until the next
 // Open, Test, pause or change.
 func (m *Matcher) Open(document uint32) *Match {
-	r, d := m.part.recordOf(document), &m.search.match
+	r := m.part.recordOf(document)
 	if !r.has(isIndexed) {
 		return nil
 	}
-	d.Shard, d.Document, d.record = m.part.shard, document, r
-	r.columns(d.columns)
+	d := m.matchOf(document)
+	d.record = r
 	return d
 }
 
@@ -217,7 +305,8 @@ func (m *Matcher) Test(document uint32) *Match {
 			m.takeNewTerms()
 		}
 		s.beginTest()
-		length := m.noteTerms(d)
+		length, _ := m.part.lengthOf(document)
+		m.noteTerms(d)
 		matches, score := s.evaluate(s.root, length)
 		if matches {
 			d.Score = s.finishScore(score, length)
@@ -234,54 +323,4 @@ func (m *Matcher) Test(document uint32) *Match {
 		}
 		return d
 	}
-}
-
-// A Match is a document that matches, borrowed from its Part.
-type Match struct {
-	Shard    int
-	Document uint32
-	Score    float64
-
-	layout  *Layout
-	record  record
-	columns [][]byte
-}
-
-// Key is borrowed too.
-func (d *Match) Key() []byte { return d.record.key() }
-
-// Version differs between two records of one key if any indexed value does.
-func (d *Match) Version() uint64 { return d.record.hash() }
-
-// Payload is nil if the document has none.
-func (d *Match) Payload() []byte {
-	if d.layout.payloadColumn < 0 {
-		return nil
-	}
-	return d.columns[d.layout.payloadColumn]
-}
-
-// KeepsValue reports whether Number or SortKey have the first value of a field, so that the key's value need not be read.
-func (l *Layout) KeepsValue(field int) bool {
-	return l.Fields[field].Type == schema.Numeric || l.sortColumns[field] >= 0
-}
-
-// Number returns the first number of a numeric field.
-func (d *Match) Number(field int) (_ float64, exists bool) {
-	if d.columns[field] == nil {
-		return 0, false
-	}
-	return floatAt(d.columns[field]), true
-}
-
-// SortKey returns the first value of a sortable text or tag field, in lower case unless the field says otherwise. It is nil if
-// the document lacks the field.
-func (d *Match) SortKey(field int) []byte { return d.columns[d.layout.sortColumns[field]] }
-
-// AppendSlots appends the slots of the vectors of a field.
-func (d *Match) AppendSlots(slots []knn.Slot, field int) []knn.Slot {
-	for column := d.columns[field]; len(column) > 0; column = column[vectorBytes:] {
-		slots = append(slots, knn.Slot(binary.LittleEndian.Uint32(column)))
-	}
-	return slots
 }

@@ -2,53 +2,12 @@ package inverted
 
 import (
 	"encoding/binary"
+	"math"
 	"slices"
 
 	"hyperkv/internal/search/knn"
-	"hyperkv/internal/search/schema"
 	"hyperkv/shard/ds"
 )
-
-// A Layout is what all Parts of an index share. Immutable, but for the vector indexes, which are safe for concurrent use.
-type Layout struct {
-	*schema.Index
-	// Vectors has the vector index of each VECTOR field, and nil for the other fields.
-	Vectors []*knn.Index
-
-	columns int
-	// sortColumns has the column of each field's sort key, and scoreColumn and payloadColumn are those of the record. -1 is none.
-	sortColumns                []int
-	scoreColumn, payloadColumn int
-}
-
-// NewLayout makes the vector indexes of a definition. Close it after its Parts.
-func NewLayout(definition *schema.Index) *Layout {
-	l := &Layout{Index: definition, Vectors: make([]*knn.Index, len(definition.Fields)), columns: len(definition.Fields)}
-	column := func(isWanted bool) int {
-		if !isWanted {
-			return -1
-		}
-		l.columns++
-		return l.columns - 1
-	}
-	for number, f := range definition.Fields {
-		l.sortColumns = append(l.sortColumns, column(f.Sortable && (f.Type == schema.Text || f.Type == schema.Tag)))
-		if f.Type == schema.Vector {
-			l.Vectors[number] = knn.New(f.Vector)
-		}
-	}
-	l.scoreColumn, l.payloadColumn = column(l.ScoreField != ""), column(l.PayloadField != "")
-	return l
-}
-
-// Close gives the memory of the vector indexes back.
-func (l *Layout) Close() {
-	for _, vectors := range l.Vectors {
-		if vectors != nil {
-			vectors.Close()
-		}
-	}
-}
 
 // Owner returns the shard and the document of a knn.Candidate.
 func Owner(owner uint64) (shard int, document uint32) { return int(owner >> 32), uint32(owner) }
@@ -60,22 +19,30 @@ type Part struct {
 	arena ds.Arena
 
 	documents, terms table
+	// lengths has 0 for a document that is not indexed, and otherwise 1 + the bits of its length: its words, each with the weight of
+	// its field.
+	lengths    array[uint64]
+	dictionary dictionary
+	// blocks has the postings that the terms do not hold themselves.
+	blocks branches
 	// These trees have pairs of:
-	documentsByHash tree   // the hash of a key, and its document
-	termsByHash     tree   // the hash of a term's text, and the term
-	termsByStem     tree   // the hash of a stem, and a word that has the stem and differs from it
-	words           tree   // the first bytes of a word, and its term
-	postings        tree   // a term, and a document
-	backlog         tree   // a ticket, and a document that may differ from its key's value
-	values          []tree // by field: the first bytes of a tag and its term, or a number or point and its document
+	documentsByHash tree    // the hash of a key, and its document
+	termsByStem     tree    // the hash of a stem, and a word that has the stem and differs from it
+	words           tree    // the first bytes of a word, and its term
+	backlog         tree    // a ticket, and a document that may differ from its key's value
+	values          []*tree // by field: the first bytes of a tag and its term, or a number or point and its document
 	trees           []*tree
+
+	// postings counts each term once for each of its documents, and tailBytes the postings that lie in terms.
+	postings, tailBytes int64
 
 	indexed int
 	// wordCounts has the number of words in each field, over all documents.
 	wordCounts []int64
 	// vectorBytes is what the documents' slots in the vector indexes are charged.
 	vectorBytes int64
-	tickets     uint64
+	// tickets is the sum of the work of all documents that have joined the backlog. ticketTaken is that of the last one to leave it.
+	tickets, ticketTaken uint64
 	// sliced is the update that takes several slices, if one is under way.
 	sliced   *Update
 	matchers []*Matcher
@@ -85,15 +52,26 @@ type Part struct {
 
 // NewPart makes an empty Part for the shard with an index.
 func NewPart(l *Layout, shard int) *Part {
-	p := &Part{Layout: l, shard: shard, values: make([]tree, len(l.Fields)), wordCounts: make([]int64, len(l.Fields))}
-	p.trees = []*tree{&p.documents.free, &p.terms.free, &p.documentsByHash, &p.termsByHash, &p.termsByStem, &p.words, &p.postings, &p.backlog}
-	for i := range p.values {
-		p.trees = append(p.trees, &p.values[i])
+	p := &Part{shard: shard}
+	for _, t := range []*tree{&p.documents.free, &p.terms.free, &p.documentsByHash, &p.termsByStem, &p.words, &p.backlog} {
+		p.addTree(t)
 	}
-	for number, t := range p.trees {
-		t.arena, t.number = &p.arena, uint16(number)
-	}
+	p.Adopt(l)
 	return p
+}
+
+func (p *Part) addTree(t *tree) {
+	t.arena, t.number, p.trees = &p.arena, uint16(len(p.trees)), append(p.trees, t)
+}
+
+// Adopt gives the part a layout that extends its own. Each document lacks the new fields until its next update. No Matcher of the
+// old layout may go on.
+func (p *Part) Adopt(l *Layout) {
+	for p.Layout = l; len(p.values) < len(l.Fields); {
+		t := new(tree)
+		p.addTree(t)
+		p.values, p.wordCounts = append(p.values, t), append(p.wordCounts, 0)
+	}
 }
 
 // Counts are the size of a Part, or of several.
@@ -106,9 +84,9 @@ type Counts struct {
 func (p *Part) Count(c *Counts) {
 	c.Documents += int64(p.indexed)
 	c.Terms += int64(p.words.count)
-	c.Postings += int64(p.postings.count)
+	c.Postings += p.postings
 	c.Backlog += int64(p.backlog.count)
-	c.PostingBytes += int64(p.postings.leaves) * (leafBytes + branchBytes)
+	c.PostingBytes += int64(p.blocks.leaves)*(leafBytes+branchBytes) + p.tailBytes
 	c.VectorBytes += p.vectorBytes
 	c.Bytes += p.Bytes()
 	for _, n := range p.wordCounts {
@@ -118,11 +96,11 @@ func (p *Part) Count(c *Counts) {
 
 // Bytes is the memory of the part, with its share of the vector indexes.
 func (p *Part) Bytes() int64 {
-	leaves := 0
+	leaves := p.blocks.leaves
 	for _, t := range p.trees {
 		leaves += t.leaves
 	}
-	return p.arena.Bytes() + p.vectorBytes + int64(leaves)*branchBytes + 4*(int64(p.documents.end)+int64(p.terms.end))
+	return p.arena.Bytes() + p.vectorBytes + int64(leaves)*branchBytes + 12*int64(p.documents.end) + 4*(int64(p.terms.end)+int64(p.dictionary.buckets))
 }
 
 // Find returns the number of a key that is indexed or on the backlog.
@@ -151,10 +129,20 @@ func (p *Part) Admit(key []byte) (document uint32) {
 		return document
 	}
 	document = p.documents.take()
+	p.lengths.extend(document)
 	var space [keyAt + 64]byte
-	*p.documents.at(document) = p.store(appendRecordHead(space[:0], 0, document, 0, 0, key), nil)
+	*p.documents.at(document) = p.store(appendRecordHead(space[:0], 0, document, 0, 0, 0, key))
 	p.documentsByHash.insert(pair{hashIn(0, key), document})
 	return document
+}
+
+// Len returns how many documents are indexed.
+func (p *Part) Len() int { return p.indexed }
+
+// lengthOf takes a number below the end of the documents.
+func (p *Part) lengthOf(document uint32) (length float64, isIndexed bool) {
+	code := *p.lengths.at(document)
+	return math.Float64frombits(code - 1), code != 0
 }
 
 // Key returns the key of a document, borrowed until the part changes.
@@ -172,18 +160,21 @@ func (p *Part) EachKey(visit func(key []byte)) {
 // RecordBytes is about how long it takes to remove a document: each byte may be a posting.
 func (p *Part) RecordBytes(document uint32) int { return len(p.recordOf(document)) }
 
-// Enqueue puts a document on the backlog, where it keeps its ticket if it has one.
-func (p *Part) Enqueue(document uint32) {
+// Enqueue puts a document on the backlog, where it keeps its ticket if it has one. work is at least 1, and adds to BacklogWork.
+func (p *Part) Enqueue(document uint32, work int) {
 	if r := p.recordOf(document); !r.has(isQueued) {
 		r[flagsAt] |= isQueued
-		p.tickets++
+		p.tickets += uint64(work)
 		p.backlog.insert(pair{p.tickets, document})
 	}
 }
 
+// IsQueued reports whether a document is on the backlog.
+func (p *Part) IsQueued(document uint32) bool { return p.recordOf(document).has(isQueued) }
+
 // IsPending reports whether a document is on the backlog, or is being updated in slices.
 func (p *Part) IsPending(document uint32) bool {
-	return p.recordOf(document).has(isQueued) || p.IsUpdating(document)
+	return p.IsQueued(document) || p.IsUpdating(document)
 }
 
 // Ticket is that of the last document that has joined the backlog.
@@ -198,6 +189,14 @@ func (p *Part) HasReached(ticket uint64) bool {
 // BacklogLen is how many documents wait.
 func (p *Part) BacklogLen() int { return p.backlog.count }
 
+// BacklogWork is the work of the documents that wait, and of the one that is being updated.
+func (p *Part) BacklogWork() int {
+	if p.sliced != nil {
+		return int(p.tickets - p.sliced.ticketBefore)
+	}
+	return int(p.tickets - p.ticketTaken)
+}
+
 // Backlog yields the documents that wait, the oldest first. The part must not change meanwhile.
 func (p *Part) Backlog(yield func(document uint32) bool) {
 	for c := p.backlog.seek(pair{}); c.tree != nil && yield(c.low); c.next() {
@@ -207,17 +206,22 @@ func (p *Part) Backlog(yield func(document uint32) bool) {
 // Compact takes one step in giving back the memory of removed documents, and reports whether there is more to do.
 func (p *Part) Compact() (more bool) {
 	const objects = 32
+	p.lengths.trim(p.documents.end)
 	return p.documents.trim() || p.terms.trim() || p.arena.Compact(objects, p.relocate)
 }
 
 func (p *Part) relocate(ref ds.Ref) {
 	switch object := p.object(ref); objectKind(object[0]) {
 	case leafObject:
-		p.trees[p.postings.leafAt(ref).tree].relocate(ref)
+		p.trees[p.words.leafAt(ref).tree].relocate(ref)
 	case recordObject:
 		*p.documents.at(binary.LittleEndian.Uint32(object[numberAt:])) = p.arena.Relocate(ref, len(object))
 	case termObject:
-		*p.terms.at(binary.LittleEndian.Uint32(object[numberAt:])) = p.arena.Relocate(ref, len(object))
+		link, number := p.linkTo(object), term(object).number()
+		*link = p.arena.Relocate(ref, len(object))
+		*p.terms.at(number) = *link
+	case blockObject:
+		p.relocateBlock(ref)
 	}
 }
 
@@ -228,10 +232,10 @@ func (p *Part) Retire() (more bool) {
 		_ = p.Resume(64) // a document that fails is not indexed
 		return true
 	}
-	columns := make([][]byte, len(p.Fields))
+	columns := make([][]byte, len(p.stored))
 	for end := p.retired + 64; p.retired < end && p.vectorBytes > 0; p.retired++ {
-		p.recordOf(p.retired).columns(columns)
-		for field, column := range columns {
+		p.recordOf(p.retired).columns(p.Layout, columns)
+		for field, column := range columns[:len(p.Fields)] {
 			for ; p.Vectors[field] != nil && len(column) > 0; column = column[vectorBytes:] {
 				p.removeVector(field, column)
 			}
@@ -249,6 +253,8 @@ func (p *Part) removeVector(field int, entry []byte) {
 func (p *Part) Close() {
 	p.documents.close()
 	p.terms.close()
+	p.lengths.close()
+	p.dictionary.heads.close()
 	p.arena.Close()
 }
 

@@ -16,16 +16,18 @@ const (
 	leafObject objectKind = iota
 	recordObject
 	termObject
+	blockObject
 )
 
 // A record is the forward record of a document, borrowed from the arena.
 //
-//	kind 1 │ flags 1 │ number 4 │ hash of all values 8 │ hash of the texts 8 │ length, key │ column │ column │ …
+//	kind 1 │ flags 1 │ number 4 │ hash of all values 8 │ hash of the texts 8 │ columns 2 │ length, key │ column │ column │ …
 //
-// There is a column for each field, then one with the sort key of each sortable text or tag field, then the score and the payload
-// if the index has fields for them. A column is the uvarint 0 if the document lacks the field, and otherwise 1 + its length, and:
+// The columns are the score and the payload if the index has fields for them, and then one for each field, followed by one with its
+// sort key if it is a sortable text or tag field. A record that is older than a field ends before its column. A column is the
+// uvarint 0 if the document lacks the field, and otherwise 1 + its length, and:
 //
-//	TEXT     the uvarint 1 + term number for each word, and 0 between two values
+//	TEXT     a uvarint for each word: firstTermCode + its term's number, or one of the codes below
 //	TAG      the same for each tag
 //	NUMERIC  8 bytes for each number
 //	GEO      16 bytes for each point
@@ -35,7 +37,7 @@ const (
 type record []byte
 
 const (
-	flagsAt, numberAt, hashAt, textHashAt, keyAt = 1, 2, 6, 14, 22
+	flagsAt, numberAt, hashAt, textHashAt, columnsAt, keyAt = 1, 2, 6, 14, 22, 24
 
 	isIndexed = 1
 	isQueued  = 2
@@ -43,19 +45,30 @@ const (
 	numberBytes, pointBytes, vectorBytes = 8, 16, 12
 )
 
+// The codes in the column of a text field.
+const (
+	// valueEndCode stands between two values.
+	valueEndCode = iota
+	// sharedPositionCode stands before a word that has the position of the next one, and adds nothing to the length.
+	sharedPositionCode
+	firstTermCode
+)
+
 func (p *Part) object(ref ds.Ref) []byte {
 	return unsafe.Slice((*byte)(p.arena.At(ref)), p.arena.Room(ref))
 }
 
-// store copies an object into the arena. Its size is rounded up to its slot's, so that it can be freed without being read.
-func (p *Part) store(head, rest []byte) ds.Ref {
-	size := len(head) + len(rest)
+// alloc rounds the size of an object up to its slot's, so that the object can be freed without being read.
+func (p *Part) alloc(size int) ds.Ref {
 	if size <= ds.SlotBytesMax {
 		size = ds.SlotBytes(size)
 	}
-	ref := p.arena.Alloc(size)
-	to := p.object(ref)
-	copy(to[copy(to, head):], rest)
+	return p.arena.Alloc(size)
+}
+
+func (p *Part) store(r record) ds.Ref {
+	ref := p.alloc(len(r))
+	copy(p.object(ref), r)
 	return ref
 }
 
@@ -69,9 +82,10 @@ func (p *Part) recordOf(document uint32) record {
 	return nil
 }
 
-func appendRecordHead(dst []byte, flags byte, document uint32, hash, textHash uint64, key []byte) []byte {
+func appendRecordHead(dst []byte, flags byte, document uint32, hash, textHash uint64, columns int, key []byte) []byte {
 	dst = binary.LittleEndian.AppendUint32(append(dst, byte(recordObject), flags), document)
 	dst = binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint64(dst, hash), textHash)
+	dst = binary.LittleEndian.AppendUint16(dst, uint16(columns))
 	return append(binary.AppendUvarint(dst, uint64(len(key))), key...)
 }
 
@@ -84,21 +98,18 @@ func (r record) key() []byte {
 	return r[at : at+int(length)]
 }
 
-// columns fills a list with the record's first columns. A column that the document lacks is nil.
-func (r record) columns(into [][]byte) {
-	if !r.has(isIndexed) {
-		clear(into)
+// columns fills a list with all columns of a layout. A column that the document lacks is nil.
+func (r record) columns(l *Layout, into [][]byte) {
+	if clear(into); !r.has(isIndexed) {
 		return
 	}
 	length, at := uvarintAt(r, keyAt)
 	at += int(length)
-	for i := range into {
-		if length, at = uvarintAt(r, at); length == 0 {
-			into[i] = nil
-			continue
+	for _, column := range l.stored[:binary.LittleEndian.Uint16(r[columnsAt:])] {
+		if length, at = uvarintAt(r, at); length > 0 {
+			into[column] = r[at : at+int(length)-1]
+			at += int(length) - 1
 		}
-		into[i] = r[at : at+int(length)-1]
-		at += int(length) - 1
 	}
 }
 

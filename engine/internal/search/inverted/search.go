@@ -2,6 +2,7 @@ package inverted
 
 import (
 	"math"
+	"slices"
 	"sync/atomic"
 
 	"hyperkv/internal/search/query"
@@ -58,15 +59,20 @@ type Search struct {
 	root   *condition
 	// leaves are the conditions of the kinds Word and Tags.
 	leaves []*condition
-	// termFields are the fields that the leaves look at. A scorer needs all text fields, for the length of a document.
-	termFields []int
+	// termFields are the fields that the leaves look at, and valueFields those of the other conditions.
+	termFields, valueFields []int
+	// needsRecords reports whether postings say too little: about positions, or about the other words of a document.
+	needsRecords bool
 	// size is the number of conditions, and averageLength the weighted number of words of an average document.
 	size          int
 	averageLength float64
 	hasEnded      atomic.Bool
 
-	match   Match
-	touched []*condition
+	match Match
+	// tallies are those of the document at hand, by leaf: a row of a window, or else ownTallies, of which touched have been found.
+	tallies, ownTallies []tally
+	touched             []*condition
+	run                 [runPostingsMax]posting
 	// isLong reports whether the test of the document at hand may pause. The match then has longRecord, a copy of its record.
 	isLong, hasPaused bool
 	longRecord        record
@@ -84,36 +90,25 @@ type condition struct {
 	others []*query.Term
 	// needsPositions reports whether the condition or one above it has a slop or an order.
 	needsPositions bool
+	// postingFields are the text fields of a Word as postings count them, or nil for all.
+	postingFields *documentSet
 	// weights are the inverse document frequencies of a word and of its stem.
 	weights [2]float64
 
-	// Of the document at hand: the weighted frequencies of a word and of its stem, and the positions of what has matched.
-	isTouched   bool
-	frequencies [2]float64
-	positions   []int32
+	// positions are those of what has matched in the document at hand.
+	positions []int32
 }
 
 // NewSearch prepares a query. End has to follow.
 func NewSearch(l *Layout, root *query.Node, scorer Scorer, pacer Pacer) *Search {
 	s := &Search{layout: l, pacer: pacer, scorer: scorer}
-	s.match = Match{layout: l, columns: make([][]byte, l.columns)}
+	s.match = Match{layout: l, columns: make([][]byte, len(l.stored))}
 	s.root = s.prepare(root, false)
-	hasWords := false
-	isSearched := make([]bool, len(l.Fields))
-	for _, c := range s.leaves {
-		if c.Kind == query.Tags {
-			isSearched[c.Field] = true
-		}
-		hasWords = hasWords || c.Kind == query.Word
-	}
-	for field := range l.Fields {
-		if isSearched[field] || hasWords && l.Fields[field].Type == schema.Text {
-			s.termFields = append(s.termFields, field)
-		}
-	}
-	if !hasWords && scorer != Unscored {
+	if !slices.ContainsFunc(s.leaves, func(c *condition) bool { return c.Kind == query.Word }) && scorer != Unscored {
 		s.scorer = DocumentScore
 	}
+	s.chooseTermFields()
+	s.needsRecords, s.ownTallies = s.needsRecords || s.scorer == TFIDF, make([]tally, len(s.leaves))
 	s.Statistics = Statistics{Words: make([]int64, len(l.Fields)), Frequencies: make([][2]int64, len(s.leaves))}
 	return s
 }
@@ -124,10 +119,50 @@ func (s *Search) prepare(n *query.Node, needsPositions bool) *condition {
 		c.leaf, s.leaves = len(s.leaves), append(s.leaves, c)
 		s.divideTerms(c)
 	}
+	switch n.Kind {
+	case query.Word:
+		if s.needsRecords = s.needsRecords || c.needsPositions; n.Fields != nil {
+			c.postingFields = s.postingFieldsOf(n)
+		}
+	case query.NumericRange, query.GeoRadius:
+		s.valueFields = append(s.valueFields, n.Field)
+	}
 	for _, child := range n.Children {
 		c.children = append(c.children, s.prepare(child, c.needsPositions))
 	}
 	return c
+}
+
+func (s *Search) postingFieldsOf(n *query.Node) *documentSet {
+	set := new(documentSet)
+	for _, field := range n.Fields {
+		if s.layout.Fields[field].Type == schema.Text {
+			set.add(s.layout.postingFields[field])
+		}
+	}
+	return set
+}
+
+// chooseTermFields also takes the text fields between two searched ones if positions matter, since those count towards a slop.
+func (s *Search) chooseTermFields() {
+	isSearched, first, last := make([]bool, len(s.layout.Fields)), math.MaxInt, -1
+	for _, c := range s.leaves {
+		fields := c.Fields
+		if c.Kind == query.Tags {
+			isSearched[c.Field] = true
+			continue
+		} else if fields == nil {
+			fields = s.layout.textFields
+		}
+		for _, field := range fields {
+			isSearched[field], first, last = s.layout.Fields[field].Type == schema.Text || isSearched[field], min(first, field), max(last, field)
+		}
+	}
+	for field := range s.layout.Fields {
+		if isSearched[field] || s.needsRecords && first < field && field < last && s.layout.Fields[field].Type == schema.Text {
+			s.termFields = append(s.termFields, field)
+		}
+	}
 }
 
 // tagBytes is about what a query keeps for each tag of a list.

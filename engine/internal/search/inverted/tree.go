@@ -3,12 +3,11 @@ package inverted
 import (
 	"encoding/binary"
 	"math"
-	"slices"
 
 	"hyperkv/shard/ds"
 )
 
-// A pair is an item of a tree: a term, a hash or a value, and the number of a document or term.
+// A pair is an item of a tree: a hash, a value or a ticket, and the number of a document or term.
 type pair struct {
 	high uint64
 	low  uint32
@@ -22,34 +21,21 @@ func (p pair) less(q pair) bool { return p.high < q.high || p.high == q.high && 
 //	              └──► leaf: kind 1 │ length 1 │ tree 2 │ pair │ pair │ …
 //
 // A pair is coded by its difference from the pair before it. With the same high, that is the uvarint 2 × (low - last low).
-// Otherwise it is the uvarints 2 × low + 1 and high - last high. So most postings take one byte, and rare terms share a leaf.
+// Otherwise it is the uvarints 2 × low + 1 and high - last high. So documents with one value take a byte each.
 //
 // Invariant: no leaf is empty, and the first pair of a leaf is at least its branch's and below the next branch's.
 type tree struct {
+	branches
 	arena  *ds.Arena
 	number uint16
-	chunks [][]branch
-	leaves int
 	count  int
 }
-
-type branch struct {
-	high uint64
-	low  uint32
-	leaf ds.Ref
-}
-
-func (b *branch) first() pair { return pair{b.high, b.low} }
 
 const (
 	leafBytes     = 256
 	leafBodyBytes = leafBytes - 4
 	// pairBytesMax is the longest code of a pair.
 	pairBytesMax = binary.MaxVarintLen32 + binary.MaxVarintLen64
-	// chunkBranchesMax is the length at which a chunk is split.
-	chunkBranchesMax = 256
-	// branchBytes is what a branch is charged, with its chunk's spare room.
-	branchBytes = 24
 )
 
 type leaf struct {
@@ -97,34 +83,6 @@ func uvarintAt(b []byte, at int) (n uint64, _ int) {
 	}
 }
 
-// A spot is the position of a branch.
-type spot struct{ chunk, index int }
-
-func (t *tree) branchAt(s spot) *branch { return &t.chunks[s.chunk][s.index] }
-
-func (t *tree) after(s spot) (_ spot, exists bool) {
-	if s.index+1 < len(t.chunks[s.chunk]) {
-		return spot{s.chunk, s.index + 1}, true
-	}
-	return spot{s.chunk + 1, 0}, s.chunk+1 < len(t.chunks)
-}
-
-// spotOf returns the branch under which a pair belongs. The tree is not empty.
-func (t *tree) spotOf(p pair) (s spot) {
-	for n := len(t.chunks); n > 1; n -= n / 2 {
-		if !p.less(t.chunks[s.chunk+n/2][0].first()) {
-			s.chunk += n / 2
-		}
-	}
-	chunk := t.chunks[s.chunk]
-	for n := len(chunk); n > 1; n -= n / 2 {
-		if !p.less(chunk[s.index+n/2].first()) {
-			s.index += n / 2
-		}
-	}
-	return s
-}
-
 // locate finds the first pair of a leaf that is not below p. That pair lies from at up to end, behind the pair last. If there is
 // none, at and end are the leaf's length.
 func locate(body []byte, p pair) (last, found pair, at, end int) {
@@ -140,7 +98,8 @@ func locate(body []byte, p pair) (last, found pair, at, end int) {
 func (t *tree) insert(p pair) bool {
 	var space [leafBodyBytes + 2*pairBytesMax]byte
 	if t.count == 0 {
-		t.chunks, t.count = [][]branch{{t.newLeaf(p, appendPair(space[:0], pair{}, p))}}, 1
+		t.addLeaf(p, appendPair(space[:0], pair{}, p))
+		t.count = 1
 		return true
 	}
 	s := t.spotOf(p)
@@ -181,19 +140,14 @@ func (t *tree) split(s spot, body []byte, keep int) {
 	l := t.leafAt(t.branchAt(s).leaf)
 	l.length = uint8(copy(l.body[:], body[:at]))
 	var space [leafBodyBytes]byte
-	chunk := slices.Insert(t.chunks[s.chunk], s.index+1, t.newLeaf(first, append(appendPair(space[:0], pair{}, first), body[end:]...)))
-	if t.chunks[s.chunk] = chunk; len(chunk) == chunkBranchesMax {
-		t.chunks[s.chunk] = slices.Clone(chunk[:len(chunk)/2])
-		t.chunks = slices.Insert(t.chunks, s.chunk+1, slices.Clone(chunk[len(chunk)/2:]))
-	}
+	t.addLeaf(first, append(appendPair(space[:0], pair{}, first), body[end:]...))
 }
 
-func (t *tree) newLeaf(first pair, body []byte) branch {
+func (t *tree) addLeaf(first pair, body []byte) {
 	ref := t.arena.Alloc(leafBytes)
 	l := t.leafAt(ref)
 	l.kind, l.tree, l.length = leafObject, t.number, uint8(copy(l.body[:], body))
-	t.leaves++
-	return branch{first.high, first.low, ref}
+	t.add(first, ref)
 }
 
 // remove reports false if the tree lacks the pair.
@@ -214,7 +168,7 @@ func (t *tree) remove(p pair) bool {
 		at += copy(body[at:], body[behind:])
 	}
 	if l.length = uint8(at); at == 0 {
-		t.dropLeaf(s)
+		t.drop(t.arena, s)
 	} else if at < leafBodyBytes/3 && len(t.chunks[s.chunk]) > 1 {
 		t.merge(spot{s.chunk, min(s.index, len(t.chunks[s.chunk])-2)})
 	}
@@ -231,20 +185,7 @@ func (t *tree) merge(s spot) {
 	first, end := nextPair(next.pairs(), 0, pair{})
 	last, _, _, _ := locate(l.pairs(), first)
 	l.length = uint8(len(append(appendPair(l.pairs(), last, first), next.pairs()[end:]...)))
-	t.dropLeaf(nextSpot)
-}
-
-func (t *tree) dropLeaf(s spot) {
-	t.arena.Free(t.branchAt(s).leaf, leafBytes)
-	t.leaves--
-	switch chunk := slices.Delete(t.chunks[s.chunk], s.index, s.index+1); {
-	case len(chunk) == 0:
-		t.chunks = slices.Delete(t.chunks, s.chunk, s.chunk+1)
-	case len(chunk) < cap(chunk)/4:
-		t.chunks[s.chunk] = slices.Clone(chunk)
-	default:
-		t.chunks[s.chunk] = chunk
-	}
+	t.drop(t.arena, nextSpot)
 }
 
 // relocate gives a leaf another slot of the arena.
@@ -295,6 +236,31 @@ func (c *cursor) next() {
 func (t *tree) first() (_ pair, exists bool) {
 	c := t.seek(pair{})
 	return c.pair, c.tree != nil
+}
+
+// boundOf returns a high such that about the n lowest pairs, or the n highest, lie between it and that end of the tree.
+func (t *tree) boundOf(n int, isHighest bool) (high uint64) {
+	for i := 0; i < len(t.chunks) && n > 0; i++ {
+		chunk := t.chunks[fromEnd(i, len(t.chunks), isHighest)]
+		for j := 0; j < len(chunk) && n > 0; j++ {
+			var space [leafBodyBytes]uint64
+			highs, body := space[:0], t.leafAt(chunk[fromEnd(j, len(chunk), isHighest)].leaf).pairs()
+			for p, at := (pair{}), 0; at < len(body); highs = append(highs, p.high) {
+				p, at = nextPair(body, at, p)
+			}
+			high = highs[fromEnd(min(n, len(highs))-1, len(highs), isHighest)]
+			n -= len(highs)
+		}
+	}
+	return high
+}
+
+// fromEnd returns the index of an item that is counted from the start or from the end of a list.
+func fromEnd(i, length int, isReversed bool) int {
+	if isReversed {
+		return length - 1 - i
+	}
+	return i
 }
 
 // estimate returns about how many pairs have a high between two bounds, and 0 only if there is none.

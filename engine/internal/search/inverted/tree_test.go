@@ -22,7 +22,7 @@ func TestTreeAgreesWithAMap(t *testing.T) {
 			r, model := rand.New(rand.NewPCG(testkit.Seed(t), 0)), map[pair]bool{}
 			p := NewPart(NewLayout(new(schema.Index)), 0)
 			defer p.Close()
-			tree := &p.postings
+			tree := &p.words
 			check := func() {
 				t.Helper()
 				for p.Compact() {

@@ -14,17 +14,21 @@ import (
 
 // An Update brings one document in line with its key's value. It can stop after any word, tag or number:
 //
-//  1. Each value of the Document gets its entries in the trees, and its place in the new columns.
-//  2. The new record replaces the old one.
-//  3. The entries that only the old record had are removed.
+//  1. Each value of the Document gets its place in the new columns. A number gets its entry in a tree, and a word is counted.
+//  2. Each counted term gets its posting.
+//  3. The new record replaces the old one.
+//  4. The entries and postings that only the old record had are removed.
 //
 // The memory of an Update is used again for the next document.
 type Update struct {
 	Document
 
-	part     *Part
+	part *Part
+	// layout is the part's at the beginning.
+	layout   *Layout
 	document uint32
-	ticket   uint64
+	// ticket is the document's on the backlog, and ticketBefore that of the document before.
+	ticket, ticketBefore uint64
 	// removes reports whether the key is no document any more.
 	removes bool
 	// keepsTexts reports whether the texts are those of the old record, so that their columns are copied.
@@ -33,10 +37,18 @@ type Update struct {
 	isCommitted    bool
 	failure        error
 
-	// next is the value that step 1 takes up next, and rest what is left of the one before.
-	next int
-	rest []byte
-	// columns are the new ones. old are copies of the old ones, which step 3 consumes from the column with the number released on.
+	// next is the value that step 1 takes up next, and words or tags what is left of the one before.
+	next  int
+	words text.Scanner
+	tags  []byte
+	// wordCounts has the number of words in each field.
+	wordCounts []int
+	// occurrences are those of the new record, which step 2 posts up to unposted, and then those that step 4 has met in the old
+	// record. latest has the position of each term's last one.
+	occurrences []occurrence
+	unposted    int
+	latest      map[uint32]int32
+	// columns are the new ones. old are copies of the old ones, which step 4 consumes from the column with the number released on.
 	columns, old [][]byte
 	released     int
 	// entries are those of the new record, with the slots of the old vectors that it keeps.
@@ -48,21 +60,30 @@ type Update struct {
 	vector   []float32
 }
 
-// An entry is a posting, or a value of the field with a number, without its document.
+// An entry is a value of the field with a number, without its document.
 type entry struct {
 	field int
 	high  uint64
 }
 
-// postingField is the field of an entry that is a posting.
-const postingField = -1
+// An occurrence counts a term in one field.
+type occurrence struct {
+	term, count uint32
+	// earlier is the position of the term's occurrence before this one, or -1.
+	earlier int32
+	field   uint16
+	isOld   bool
+}
+
+// newTermSteps is what a new or dropped term costs, with its stem and its entries in the trees.
+const newTermSteps = 8
 
 // The memory that an Update keeps for the next document is bounded by these.
-const updateBytesKept, updateEntriesKept = 64 << 10, 1024
+const updateBytesKept, updateEntriesKept = 64 << 10, 1536
 
 // Reset makes the update that of a document without values.
 func (u *Update) Reset(index *schema.Index) {
-	if cap(u.bytes) > updateBytesKept || cap(u.oldBytes) > updateBytesKept || len(u.entries) > updateEntriesKept {
+	if cap(u.bytes) > updateBytesKept || cap(u.oldBytes) > updateBytesKept || len(u.entries)+len(u.latest) > updateEntriesKept {
 		*u = Update{}
 	}
 	u.Document = Document{Language: index.Language, Score: index.Score, values: u.values[:0], bytes: u.bytes[:0]}
@@ -84,7 +105,8 @@ func (p *Part) BeginNext(u *Update, removes bool) {
 	first, _ := p.backlog.first()
 	p.backlog.remove(first)
 	p.recordOf(first.low)[flagsAt] &^= isQueued
-	if u.ticket = first.high; u.begin(p, first.low, removes) {
+	u.ticket, u.ticketBefore, p.ticketTaken = first.high, p.ticketTaken, first.high
+	if u.begin(p, first.low, removes) {
 		p.sliced = u
 	}
 }
@@ -95,7 +117,7 @@ func (p *Part) IsUpdating(document uint32) bool {
 	return p.sliced != nil && p.sliced.document == document
 }
 
-// Resume takes so many steps of the update that BeginNext has begun, each of about a microsecond. The last step returns the error
+// Resume takes so many steps of the update that BeginNext has begun, each of about 100 ns. The last step returns the error
 // of Apply.
 func (p *Part) Resume(steps int) error {
 	u := p.sliced
@@ -115,20 +137,21 @@ func (u *Update) begin(p *Part, document uint32, removes bool) bool {
 	} else if u.hash, u.textHash = u.hashes(p.Index); old.has(isIndexed) && old.hash() == u.hash {
 		return false
 	}
-	u.part, u.document, u.removes, u.isCommitted = p, document, removes, false
+	u.part, u.layout, u.document, u.removes, u.isCommitted = p, p.Layout, document, removes, false
 	u.keepsTexts = !removes && old.has(isIndexed) && old.textHash() == u.textHash
-	u.next, u.rest, u.released = 0, nil, 0
-	u.columns, u.old = resized(u.columns, p.columns), resized(u.old, p.columns)
-	for len(u.spare) < p.columns {
+	u.next, u.words, u.tags, u.released, u.occurrences, u.unposted = 0, text.Scanner{}, nil, 0, u.occurrences[:0], 0
+	u.columns, u.old, u.wordCounts = zeroed(u.columns, len(p.stored)), zeroed(u.old, len(p.stored)), zeroed(u.wordCounts, len(p.Fields))
+	for len(u.spare) < len(p.stored) {
 		u.spare = append(u.spare, make([]byte, 0, 16))
 	}
 	if u.entries == nil {
-		u.entries = map[entry]struct{}{}
+		u.entries, u.latest = map[entry]struct{}{}, map[uint32]int32{}
 	}
 	clear(u.entries)
-	clear(u.columns)
+	clear(u.latest)
 	u.oldBytes = append(u.oldBytes[:0], old...)
-	record(u.oldBytes).columns(u.old)
+	record(u.oldBytes).columns(u.layout, u.old)
+	p.noteChange(document)
 	for field := range p.Fields {
 		if u.keepsTexts && p.Fields[field].Type == schema.Text {
 			u.columns[field], u.old[field] = u.old[field], nil
@@ -137,20 +160,38 @@ func (u *Update) begin(p *Part, document uint32, removes bool) bool {
 	return true
 }
 
-func resized(columns [][]byte, n int) [][]byte { return slices.Grow(columns[:0], n)[:n] }
+func zeroed[T any](list []T, n int) []T {
+	list = slices.Grow(list[:0], n)[:n]
+	clear(list)
+	return list
+}
+
+// noteChange tells the queries that a document's postings or its record change.
+func (p *Part) noteChange(document uint32) {
+	p.eachMatcher(func(m *Matcher) { m.changed = append(m.changed, document) })
+}
 
 // advance reports whether the update is done.
 func (u *Update) advance(steps int) bool {
-	for ; steps > 0; steps-- {
+	for terms := u.part.dictionary.terms; steps > 0; steps-- {
+		if now := u.part.dictionary.terms; now != terms {
+			terms, steps = now, steps-newTermSteps
+		}
 		switch {
-		case len(u.rest) > 0:
-			u.addTerm(u.values[u.next-1].field)
+		case !u.words.IsDone():
+			u.addWord(u.values[u.next-1].field)
+		case len(u.tags) > 0:
+			u.addTag(u.values[u.next-1].field)
 		case u.next < len(u.values):
 			u.next++
 			u.beginValue(u.values[u.next-1])
+		case !u.isCommitted && u.unposted < len(u.occurrences):
+			o := u.occurrences[u.unposted]
+			u.part.setPosting(u.part.termOf(o.term), posting{u.document, u.layout.postingFields[o.field], o.count})
+			u.unposted++
 		case !u.isCommitted:
 			u.commit()
-		case u.released == len(u.part.Fields):
+		case u.released == len(u.layout.Fields):
 			if u.failure != nil && !u.removes {
 				failure := u.failure
 				u.begin(u.part, u.document, true)
@@ -179,7 +220,7 @@ func (u *Update) grow(column int, content ...byte) {
 
 func (u *Update) beginValue(v value) {
 	p, f, content := u.part, &u.part.Fields[v.field], u.bytes[v.begin:v.end]
-	if column := p.sortColumns[v.field]; column >= 0 && u.columns[column] == nil {
+	if column := u.layout.sortColumns[v.field]; column >= 0 && u.columns[column] == nil {
 		sortKey := content
 		if !f.Unnormalized && !f.CaseSensitive && !(p.OnJSON && f.Type == schema.Tag) {
 			u.scratch = text.AppendLower(u.scratch[:0], content)
@@ -193,13 +234,18 @@ func (u *Update) beginValue(v value) {
 			return
 		}
 		if len(u.columns[v.field]) > 0 && f.Type == schema.Text {
-			u.grow(v.field, 0)
+			u.grow(v.field, valueEndCode)
 		}
 		if u.grow(v.field); f.NoIndex {
 			return
 		}
-		if u.rest = content; len(content) == 0 && f.IndexEmpty {
-			u.addPosting(v.field, nil)
+		switch {
+		case len(content) == 0 && f.IndexEmpty:
+			u.addTerm(v.field, nil)
+		case f.Type == schema.Text:
+			u.words = text.Scan(content)
+		default:
+			u.tags = content
 		}
 	case schema.Numeric, schema.Geo:
 		if u.grow(v.field, content...); !f.NoIndex {
@@ -220,50 +266,68 @@ func valueEntry(field int, t schema.Type, content []byte) entry {
 	return entry{field, pointOrder(bandOf(point.Latitude), point.Longitude)}
 }
 
-// addTerm takes the next word or tag of a value.
-func (u *Update) addTerm(field int) {
-	f := &u.part.Fields[field]
-	if f.Type == schema.Text {
-		begin, end := text.Next(u.rest)
-		u.scratch, u.rest = text.AppendWord(u.scratch[:0], u.rest[begin:end]), u.rest[end:]
-		if len(u.scratch) > 0 && !u.part.StopWords.Has(u.scratch) {
-			u.addPosting(field, u.scratch)
-		}
+// addWord takes the next word of a value.
+func (u *Update) addWord(field int) {
+	w, _ := u.words.Next()
+	u.scratch = text.AppendWord(u.scratch[:0], u.bytes[u.values[u.next-1].begin:][w.Begin:w.End])
+	if len(u.scratch) == 0 || u.layout.StopWords.Has(u.scratch) {
 		return
 	}
-	tag, isLast := u.rest, true
+	if w.Kind == text.WholeRun {
+		u.grow(field, sharedPositionCode)
+		u.wordCounts[field]--
+	}
+	u.addTerm(field, u.scratch)
+}
+
+// addTag takes the next tag of a value.
+func (u *Update) addTag(field int) {
+	f := &u.layout.Fields[field]
+	tag, isLast := u.tags, true
 	if at := bytes.IndexByte(tag, f.Separator); at >= 0 && f.Separator != 0 {
-		tag, u.rest, isLast = tag[:at], tag[at+1:], false
+		tag, u.tags, isLast = tag[:at], tag[at+1:], false
 	} else {
-		u.rest = nil
+		u.tags = nil
 	}
 	if tag = bytes.TrimSpace(tag); !f.CaseSensitive {
 		u.scratch = text.AppendLower(u.scratch[:0], tag)
 		tag = u.scratch
 	}
 	if len(tag) > 0 || f.IndexEmpty {
-		u.addPosting(field, tag)
+		u.addTerm(field, tag)
 	}
-	if !isLast && len(u.rest) == 0 && f.IndexEmpty {
-		u.addPosting(field, nil)
+	if !isLast && len(u.tags) == 0 && f.IndexEmpty {
+		u.addTerm(field, nil)
 	}
 }
 
-func (u *Update) addPosting(field int, name []byte) {
-	p, f := u.part, &u.part.Fields[field]
+// addTerm counts the document for the term at once, so that the term lasts until it has its posting. While the old record has the
+// term too, the document counts twice.
+func (u *Update) addTerm(field int, name []byte) {
+	p, f := u.part, &u.layout.Fields[field]
 	space, language := wordSpace, text.Unstemmed
 	if f.Type == schema.Tag {
 		space = 1 + field
-	} else if p.wordCounts[field]++; !f.NoStem {
+	} else if u.wordCounts[field]++; !f.NoStem {
 		language = u.Language
 	}
-	number := p.intern(space, language, name)
-	var code [binary.MaxVarintLen64]byte
-	u.grow(field, binary.AppendUvarint(code[:0], 1+uint64(number))...)
-	known := len(u.entries)
-	if u.entries[entry{postingField, uint64(number)}] = struct{}{}; len(u.entries) > known {
-		p.addPosting(number, u.document)
+	t := p.intern(space, language, name)
+	number := t.number()
+	u.columns[field] = binary.AppendUvarint(u.columns[field], firstTermCode+uint64(number))
+	u.spare[field] = u.columns[field]
+	latest, isKnown := u.latest[number]
+	if !isKnown {
+		p.countDocuments(t, 1)
+		latest = -1
+	} else if o := &u.occurrences[latest]; int(o.field) == field {
+		o.count++
+		return
 	}
+	u.addOccurrence(occurrence{term: number, count: 1, earlier: latest, field: uint16(field)})
+}
+
+func (u *Update) addOccurrence(o occurrence) {
+	u.latest[o.term], u.occurrences = int32(len(u.occurrences)), append(u.occurrences, o)
 }
 
 // addVector keeps the slot of a vector that has not changed, with its links.
@@ -285,9 +349,9 @@ func (u *Update) addVector(field int, content []byte) {
 	u.grow(field, binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint32(code[:0], uint32(slot)), hash)...)
 }
 
-// commit is step 2. A document that is removed keeps its number until finish, because its postings still name that number.
+// commit is step 3. A document that is removed keeps its number until finish, because its postings still name that number.
 func (u *Update) commit() {
-	p, old := u.part, u.part.recordOf(u.document)
+	p, l, old := u.part, u.layout, u.part.recordOf(u.document)
 	flags := old[flagsAt] & isQueued
 	if old.has(isIndexed) {
 		p.indexed--
@@ -295,25 +359,39 @@ func (u *Update) commit() {
 	if !u.removes {
 		flags |= isIndexed
 		p.indexed++
-		if p.scoreColumn >= 0 {
-			u.grow(p.scoreColumn, appendFloat(u.scratch[:0], u.Score)...)
+		if l.scoreColumn >= 0 {
+			u.grow(l.scoreColumn, appendFloat(u.scratch[:0], u.Score)...)
 		}
-		if p.payloadColumn >= 0 && u.Payload != nil {
-			u.grow(p.payloadColumn, u.Payload...)
+		if l.payloadColumn >= 0 && u.Payload != nil {
+			u.grow(l.payloadColumn, u.Payload...)
 		}
 	}
-	fresh := appendRecordHead(u.scratch[:0], flags, u.document, u.hash, u.textHash, old.key())
-	for i := 0; i < len(u.columns) && !u.removes; i++ {
-		if u.columns[i] == nil {
+	fresh := appendRecordHead(u.scratch[:0], flags, u.document, u.hash, u.textHash, len(l.stored), old.key())
+	for i := 0; i < len(l.stored) && !u.removes; i++ {
+		if column := u.columns[l.stored[i]]; column == nil {
 			fresh = append(fresh, 0)
 		} else {
-			fresh = append(binary.AppendUvarint(fresh, 1+uint64(len(u.columns[i]))), u.columns[i]...)
+			fresh = append(binary.AppendUvarint(fresh, 1+uint64(len(column))), column...)
 		}
 	}
 	p.free(p.documents.get(u.document))
-	*p.documents.at(u.document) = p.store(fresh, nil)
+	*p.documents.at(u.document) = p.store(fresh)
 	u.scratch, u.isCommitted = fresh, true
-	p.eachMatcher(func(m *Matcher) { m.changed = append(m.changed, u.document) })
+	u.commitLength()
+	p.noteChange(u.document)
+}
+
+func (u *Update) commitLength() {
+	p, length := u.part, 0.0
+	for _, field := range u.layout.textFields {
+		p.wordCounts[field] += int64(u.wordCounts[field])
+		length += u.layout.Fields[field].Weight * float64(u.wordCounts[field])
+	}
+	if u.removes {
+		*p.lengths.at(u.document) = 0
+	} else if !u.keepsTexts {
+		*p.lengths.at(u.document) = 1 + math.Float64bits(length)
+	}
 }
 
 // release takes the next entry of an old column, and removes it unless the new record has it too.
@@ -327,11 +405,13 @@ func (u *Update) release(field int) {
 	switch f.Type {
 	case schema.Text, schema.Tag:
 		var code uint64
-		if code, size = uvarintAt(column, 0); code > 0 && isOld(entry{postingField, code - 1}) {
-			p.removePosting(uint32(code-1), u.document)
-		}
-		if code > 0 && f.Type == schema.Text {
-			p.wordCounts[field]--
+		switch code, size = uvarintAt(column, 0); {
+		case code == sharedPositionCode:
+			p.wordCounts[field]++
+		case code >= firstTermCode:
+			if u.releaseTerm(field, uint32(code-firstTermCode)); f.Type == schema.Text {
+				p.wordCounts[field]--
+			}
 		}
 	case schema.Geo:
 		size = pointBytes
@@ -348,6 +428,29 @@ func (u *Update) release(field int) {
 	u.old[field] = column[size:]
 }
 
+// releaseTerm is release for a word or tag, which the column may have many times.
+func (u *Update) releaseTerm(field int, number uint32) {
+	p := u.part
+	latest, isKnown := u.latest[number]
+	if !isKnown {
+		latest = -1
+	}
+	switch {
+	case !isKnown || !u.occurrences[latest].isOld:
+		p.countDocuments(p.termOf(number), -1)
+	case int(u.occurrences[latest].field) == field:
+		return
+	}
+	u.addOccurrence(occurrence{term: number, earlier: latest, field: uint16(field), isOld: true})
+	for at := latest; at >= 0; at = u.occurrences[at].earlier {
+		if int(u.occurrences[at].field) == field {
+			return
+		}
+	}
+	p.setPosting(p.termOf(number), posting{document: u.document, field: u.layout.postingFields[field]})
+	p.dropIfUnused(number)
+}
+
 // finish frees the number of a document that is removed, unless its key has come back meanwhile.
 func (u *Update) finish() {
 	p := u.part
@@ -356,5 +459,5 @@ func (u *Update) finish() {
 		p.free(p.documents.get(u.document))
 		p.documents.release(u.document)
 	}
-	u.part = nil
+	u.part, u.layout = nil, nil
 }

@@ -11,12 +11,21 @@ import (
 	"hyperkv/internal/search/schema"
 )
 
-// A meter never pauses, and counts the work.
-type meter struct{ work int }
+// A meter counts the work. It pauses only if it has something to do meanwhile.
+type meter struct {
+	work      int
+	meanwhile func()
+}
 
-func (m *meter) Pause(work int) bool { m.work += work; return false }
-func (*meter) Fail(reply error)      { panic(reply) }
-func (*meter) Charge(int)            {}
+func (m *meter) Pause(work int) bool {
+	if m.work += work; m.meanwhile != nil {
+		m.meanwhile()
+	}
+	return m.meanwhile != nil
+}
+
+func (*meter) Fail(reply error) { panic(reply) }
+func (*meter) Charge(int)       {}
 
 type fixture struct {
 	*testing.T
@@ -25,7 +34,11 @@ type fixture struct {
 }
 
 func newFixture(t *testing.T) *fixture {
-	definition, err := schema.Parse(strings.Fields("SCHEMA body TEXT n NUMERIC v VECTOR FLAT 6 TYPE INT8 DIM 2 DISTANCE_METRIC L2"))
+	return newFixtureOf(t, "SCHEMA body TEXT n NUMERIC v VECTOR FLAT 6 TYPE INT8 DIM 2 DISTANCE_METRIC L2")
+}
+
+func newFixtureOf(t *testing.T, args string) *fixture {
+	definition, err := schema.Parse(strings.Fields(args))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -72,7 +85,7 @@ func TestLongDocumentIsOneVersionAfterEachStep(t *testing.T) {
 	}
 	f.set("k", version("old"), 1)
 	document, _ := f.Find([]byte("k"))
-	f.Enqueue(document)
+	f.Enqueue(document, 1)
 	f.BeginNext(f.fill(new(Update), version("new"), 2), false)
 	steps := 0
 	for ; f.HasUpdate(); steps++ {

@@ -1,0 +1,122 @@
+package search
+
+import (
+	"math"
+	"slices"
+
+	"hyperkv/engine"
+	"hyperkv/internal/search/aggregate"
+	"hyperkv/resp"
+)
+
+// A cursor whose result does not fit in the memory of queries holds one portion of the rows at a time: see aggregate/portion.go.
+
+// portionShare is which part of a query's memory a portion takes. A larger portion runs the query less often.
+const portionShare = 4
+
+const errNeedsPortion resp.Error = "ERR the cursor has to run its query again, which it cannot do inside MULTI"
+
+// A remainder is the rows of a result that are not computed yet. Immutable.
+type remainder struct {
+	args []string
+	from aggregate.Bookmark
+}
+
+// portion returns the rows behind a bookmark: at least one, unless none is left.
+func (q *aggregateRequest) portion(args []string, from aggregate.Bookmark) *result {
+	f := q.newFinder(q.query, q.neededScorer(), nil)
+	for {
+		pipeline := q.plan.BeginPortion(q.run, from, int(min(q.bytesMax/portionShare, math.MaxInt32)))
+		f.wants, f.passedOver = pipeline.Wants, 0
+		q.eachRow(f, func(row *aggregate.Row) { q.check(pipeline.Push(row)) })
+		pipeline.PassOver(f.passedOver)
+		result := q.finish(pipeline)
+		var hasRest bool
+		if from, hasRest = pipeline.Rest(); !hasRest {
+			return result
+		} else if len(result.rows) > 0 {
+			for _, arg := range args {
+				q.Charge(len(arg))
+			}
+			result.remainder = &remainder{args, from}
+			return result
+		}
+	}
+}
+
+// startCursorRead is FT.CURSOR READ outside MULTI, where the next portion can be computed.
+func startCursorRead(s *engine.Session, c *engine.Command, args [][]byte) bool {
+	server, by := serverOf(s.Engine().Shards), caller{session: s, account: s.Account(), database: s.DB(), command: c.Ruled().ID()}
+	if engine.QueryOnLoop(s, c, args, func(w *resp.Writer) bool {
+		err := server.cursors.read(by, args, w)
+		if err != nil && err != errNeedsPortion {
+			w.Error(err)
+		}
+		return err != errNeedsPortion
+	}) {
+		return true
+	}
+	own := make([][]byte, len(args))
+	for i, arg := range args {
+		own[i] = slices.Clone(arg)
+	}
+	engine.Query(s, c, args, func(w *resp.Writer) error {
+		for {
+			if err := server.cursors.read(by, own, w); err != errNeedsPortion {
+				return err
+			} else if err := server.nextPortion(by, own); err != nil {
+				return err
+			}
+		}
+	})
+	return true
+}
+
+// nextPortion runs the query of the cursor that a command names, if the cursor has used its portion up.
+func (s *server) nextPortion(by caller, args [][]byte) error {
+	all := &s.cursors
+	var id int64
+	var x *index
+	var rest *remainder
+	err := all.with(by, args, func(found int64) error {
+		if c := all.byID[found]; len(c.rows) == 0 && !c.isRunning {
+			id, x, rest, c.isRunning = found, c.index, c.remainder, true
+			c.idle.Stop()
+			s.queryBytes.add(by.database, -c.bytes)
+			c.bytes = 0
+		}
+		return nil
+	})
+	if x == nil {
+		return err
+	}
+	defer all.endRun(id)
+	s.engine.Shards.LongAhead()
+	return s.execute(&by, x.name, errNoCursor, func(r *run) {
+		if r.index != x {
+			r.fail(errNoCursor)
+		}
+		next := r.newAggregateRequest(rest.args).portion(rest.args, rest.from)
+		r.check(r.countBytes())
+		all.refill(id, next, r)
+	})
+}
+
+// refill gives a cursor its next portion, with the run's memory. The total stays that of the first portion.
+func (all *cursors) refill(id int64, next *result, r *run) {
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	if c := all.byID[id]; c != nil {
+		c.rows, c.remainder, c.bytes, r.counted = next.rows, next.remainder, r.counted, 0
+	}
+}
+
+// endRun leaves a cursor whose query has failed as it was, so that the read can be repeated.
+func (all *cursors) endRun(id int64) {
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	if c := all.byID[id]; c != nil {
+		c.isRunning = false
+		c.idle.Reset(c.idleMax)
+	}
+}

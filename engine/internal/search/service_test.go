@@ -1,0 +1,143 @@
+package search_test
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+
+	"hyperkv/internal/testkit"
+	"hyperkv/resp"
+)
+
+// These tests are about queries that go on, and stay cheap, while an index is fed, extended or read whole.
+
+func TestWritersCannotOutrunAnIndex(t *testing.T) {
+	const documents = 300
+	body := strings.Repeat(article(rand.New(rand.NewPCG(1, 1)))+" ", 150) // 50 KB
+	for name, commands := range map[string]func(key string) [][]string{
+		"plain":       func(key string) [][]string { return [][]string{{"HSET", key, "body", body}} },
+		"transaction": func(key string) [][]string { return [][]string{{"MULTI"}, {"HSET", key, "body", body}, {"EXEC"}} },
+		"script": func(key string) [][]string {
+			return [][]string{{"EVAL", "return redis.call('hset', ARGV[1], 'body', ARGV[2])", "0", key, body}}
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			c := serve(t, 2).Dial(t)
+			for i := range 3 {
+				do(t, c, fmt.Sprint("FT.CREATE ix", i, " SCHEMA body TEXT"))
+			}
+			var all [][]string
+			for i := range documents {
+				all = append(all, commands(strconv.Itoa(i))...)
+			}
+			fill(t, c, len(all), func(i int) []string { return all[i] })
+			if backlog := fact(t, c, "search", "search_backlog"); backlog > documents/2 {
+				t.Errorf("three indexes lack %d documents", backlog)
+			}
+			if found := count(t, c, "ix2", "*"); found != documents {
+				t.Errorf("%d documents were found", found)
+			}
+		})
+	}
+}
+
+// The memory limit stops the walk that FT.ALTER begins, so a query that needs the walk fails.
+func TestAddedFieldLeavesTheOldOnesInService(t *testing.T) {
+	const documents = 2000
+	c := serve(t, 2, "eviction_policy", "noeviction").Dial(t)
+	do(t, c, "FT.CREATE ix SCHEMA body TEXT SORTABLE v VECTOR HNSW 6 TYPE INT8 DIM 2 DISTANCE_METRIC L2")
+	fill(t, c, documents, func(i int) []string {
+		return []string{"HSET", strconv.Itoa(i), "body", fmt.Sprint("old word", i), "v", string([]byte{byte(i % 100), byte(i / 100)}), "n", strconv.Itoa(i), "note", "fresh"}
+	})
+	count(t, c, "ix", "*")
+	testkit.Eventually(t, "all links", func() bool { return fact(t, c, "search", "search_unlinked_vectors") == 0 })
+	says(t, c, "FT.SEARCH ix @n:[1 1] DIALECT 2", "Unknown")
+	for _, line := range []string{"MULTI", "FT.ALTER ix SCHEMA ADD n NUMERIC", "FT.ALTER ix SCHEMA ADD note TEXT SORTABLE", "CONFIG SET maxmemory 1", "EXEC"} {
+		do(t, c, line)
+	}
+	if found := count(t, c, "ix", "@body:old"); found != documents || fact(t, c, "search", "search_unlinked_vectors") != 0 {
+		t.Errorf("%d documents were found, or the graph is linked again", found)
+	}
+	says(t, c, `FT.SEARCH ix "*=>[KNN 1 @v $v]" PARAMS 2 v "\x07\x01" NOCONTENT DIALECT 2`, `"107"`)
+	says(t, c, "FT.SEARCH ix * SORTBY body DESC LIMIT 0 1 NOCONTENT", `"999"`)
+	for _, needsNew := range []string{"FT.SEARCH ix '@n:[1 1]'", "FT.SEARCH ix fresh", "FT.SEARCH ix * SORTBY n", "FT.AGGREGATE ix * GROUPBY 1 @note"} {
+		says(t, c, needsNew, "OOM the index lacks documents")
+	}
+	do(t, c, "CONFIG SET maxmemory 0")
+	if found := count(t, c, "ix", "fresh old @n:[1000 +inf]"); found != documents-1000 {
+		t.Errorf("%d documents were found by the new fields", found)
+	}
+	do(t, c, "FT.DROPINDEX ix")
+	testkit.Eventually(t, "the index to be gone", func() bool { return fact(t, c, "search", "search_used_memory_indexes") == 0 })
+}
+
+// The query for all documents uses the order of the field, and the range does not.
+func TestPageIsRightWithoutAllDocuments(t *testing.T) {
+	const documents = 3000
+	c := serve(t, 3).Dial(t)
+	do(t, c, "FT.CREATE ix ON JSON SCHEMA $.n[*] AS n NUMERIC $.id AS id NUMERIC")
+	r := rand.New(rand.NewPCG(testkit.Seed(t), 0))
+	fill(t, c, documents, func(i int) []string {
+		numbers := []string{"", strconv.Itoa(r.IntN(500)), fmt.Sprint(r.IntN(500), ",", -1-r.IntN(9), ",", 600+r.IntN(9))}[min(r.IntN(20), 1+i%40/39)]
+		return []string{"JSON.SET", strconv.Itoa(i), "$", fmt.Sprintf(`{"id":%d,"n":[%s]}`, i, numbers)}
+	})
+	for _, page := range []string{"n LIMIT 0 10", "n DESC LIMIT 5 200", "id DESC LIMIT 0 1", "n LIMIT 2900 100"} {
+		got, want := do(t, c, "FT.SEARCH ix * NOCONTENT SORTBY "+page), do(t, c, "FT.SEARCH ix '@id:[0 +inf]' NOCONTENT SORTBY "+page)
+		if got.String() != want.String() || got.Elems[0].Int != documents {
+			t.Errorf("%s:\n%.300s\nwant\n%.300s", page, got, want)
+		}
+	}
+	for query, total := range map[string]int64{"*": documents, "'@id:[100 +inf]'": documents - 100} {
+		if reply := do(t, c, "FT.AGGREGATE ix "+query+" LOAD * APPLY 1 AS one LIMIT 30 10"); reply.Elems[0].Int != total || len(reply.Elems) != 11 {
+			t.Errorf("%s: %.100s", query, reply)
+		}
+	}
+}
+
+func TestCursorReadsMoreThanQueriesMayHold(t *testing.T) {
+	const documents = 400 // 24 MB
+	c := serve(t, 3, "max_memory", "100mb").Dial(t)
+	do(t, c, "FT.CREATE ix SCHEMA n NUMERIC")
+	fill(t, c, documents, func(i int) []string {
+		return []string{"HSET", strconv.Itoa(i), "n", strconv.Itoa(i), "page", strings.Repeat("x", 60_000)}
+	})
+	says(t, c, "FT.AGGREGATE ix * LOAD *", "OOM the query")
+	for _, plan := range []struct {
+		steps               string
+		total, least, count int
+	}{
+		{"", documents, 0, documents}, {"FILTER @n>=10", documents - 10, 10, documents - 10}, {"LIMIT 0 100000", documents, 0, documents},
+		{"SORTBY 2 @n DESC LIMIT 90 300 APPLY @n+1000 AS n", documents, 1010, 300},
+	} {
+		var numbers []int
+		for reply := do(t, c, "FT.AGGREGATE ix * LOAD 2 n page "+plan.steps+" WITHCURSOR COUNT 7"); ; reply = do(t, c, "FT.CURSOR READ ix "+reply.Elems[1].Text()) {
+			if total := reply.Elems[0].Elems[0].Int; int(total) != plan.total {
+				t.Fatalf("%s: the total is %d", plan.steps, total)
+			}
+			if numbers = append(numbers, firstNumbers(reply.Elems[0].Elems[1:])...); reply.Elems[1].Int == 0 {
+				break
+			}
+		}
+		if slices.Reverse(numbers); !strings.HasPrefix(plan.steps, "SORTBY") {
+			slices.Sort(numbers)
+		}
+		if len(numbers) != plan.count || numbers[0] != plan.least || numbers[plan.count-1] != plan.least+plan.count-1 ||
+			!slices.IsSorted(numbers) || len(slices.Compact(numbers)) != plan.count {
+			t.Errorf("%s: %v", plan.steps, numbers)
+		}
+	}
+	if bytes := fact(t, c, "search", "search_used_memory_queries"); bytes != 0 {
+		t.Errorf("cursors still count with %d bytes", bytes)
+	}
+}
+
+func firstNumbers(rows []resp.Value) (numbers []int) {
+	for _, row := range rows {
+		n, _ := strconv.Atoi(row.Elems[1].Text())
+		numbers = append(numbers, n)
+	}
+	return numbers
+}

@@ -1,0 +1,170 @@
+package text
+
+import (
+	"unicode"
+	"unicode/utf8"
+)
+
+// A Word is a piece of a text, before AppendWord has normalized it.
+type Word struct {
+	Begin, End int
+	Kind       Kind
+}
+
+// A Kind says how a Word was cut out. A run of Chinese, Japanese or Korean characters gives one word for each character:
+//
+//	東京都 ─► 東京都 (WholeRun) │ 東京 (Pair) │ 京都 (Pair) │ 都 (RunEnd)
+//
+// So any two or more characters are a phrase of pairs, and any single character begins a word.
+type Kind uint8
+
+// The kinds.
+const (
+	Plain Kind = iota
+	Pair
+	RunEnd
+	// WholeRun is a run of 3 to wholeRunMax characters, for fuzzy words and wildcards. It shares its position with the first pair.
+	WholeRun
+)
+
+// wholeRunMax covers names and Korean words. Longer runs are clauses, each of which would be a new term.
+const wholeRunMax = 8
+
+// A Scanner yields the words of a text. The zero Scanner has none.
+type Scanner struct {
+	text []byte
+	at   int
+	// isInRun reports whether the run at hand has been considered for a WholeRun.
+	isInRun bool
+}
+
+// Scan begins at the start of a text, which the Scanner borrows.
+func Scan(text []byte) Scanner { return Scanner{text: text} }
+
+// IsDone reports whether Next has reached the end of the text.
+func (s *Scanner) IsDone() bool { return s.at == len(s.text) }
+
+// Next reports false at the end of the text.
+func (s *Scanner) Next() (_ Word, exists bool) {
+	for text := s.text; s.at < len(text); {
+		begin := s.at
+		if separators[text[begin]] {
+			s.at++
+			continue
+		}
+		switch class, size := classAt(text, begin); class {
+		case letter:
+			s.at = lettersEnd(text, begin)
+			return Word{begin, s.at, Plain}, true
+		case symbol:
+			s.at = marksEnd(text, begin+size)
+			return Word{begin, s.at, Plain}, true
+		case unspaced:
+			return s.nextOfRun(), true
+		default:
+			s.at += size
+		}
+	}
+	return Word{}, false
+}
+
+func (s *Scanner) nextOfRun() Word {
+	begin := s.at
+	if !s.isInRun {
+		s.isInRun = true
+		characters, end := 0, begin
+		for ; characters <= wholeRunMax && unspacedEnd(s.text, end) > end; characters++ {
+			end = unspacedEnd(s.text, end)
+		}
+		if characters > 2 && characters <= wholeRunMax {
+			return Word{begin, end, WholeRun}
+		}
+	}
+	s.at = unspacedEnd(s.text, begin)
+	if end := unspacedEnd(s.text, s.at); end > s.at {
+		return Word{begin, end, Pair}
+	}
+	s.isInRun = false
+	return Word{begin, s.at, RunEnd}
+}
+
+// A class is the role of a character in a text.
+type class uint8
+
+const (
+	separator class = iota
+	letter
+	// A mark belongs to the character before it: an accent, a soft hyphen, or the vowel of a decomposed Korean syllable.
+	mark
+	symbol
+	// unspaced characters are those of Chinese, Japanese and Korean.
+	unspaced
+)
+
+const zeroWidthSpace, prolongedSound, halfwidthProlongedSound = 0x200b, 0x30fc, 0xff70
+
+// classAt takes a byte that is not UTF-8 for a letter.
+func classAt(text []byte, at int) (_ class, size int) {
+	if separators[text[at]] {
+		return separator, 1
+	}
+	switch r, size := utf8.DecodeRune(text[at:]); {
+	case size == 1:
+		return letter, 1
+	case 0x1160 <= r && r <= 0x11ff, r == 0xff9e, r == 0xff9f: // Korean vowels and final consonants; halfwidth voicing marks
+		return mark, size
+	case r >= 0x1100 && (unicode.In(r, unicode.Han, unicode.Hiragana, unicode.Katakana, unicode.Hangul) || r == prolongedSound || r == halfwidthProlongedSound):
+		return unspaced, size
+	case unicode.IsLetter(r):
+		return letter, size
+	case r == zeroWidthSpace, unicode.In(r, unicode.P, unicode.Z, unicode.Cc):
+		return separator, size
+	case unicode.In(r, unicode.M, unicode.Cf):
+		return mark, size
+	case unicode.IsSymbol(r):
+		return symbol, size
+	default:
+		return letter, size
+	}
+}
+
+func lettersEnd(text []byte, at int) int {
+	for at < len(text) {
+		switch c := text[at]; {
+		case separators[c]:
+			return at
+		case c == '\\' && at+1 < len(text) && text[at+1] < utf8.RuneSelf:
+			at += 2
+		case c < utf8.RuneSelf:
+			at++
+		default:
+			class, size := classAt(text, at)
+			if class != letter && class != mark {
+				return at
+			}
+			at += size
+		}
+	}
+	return at
+}
+
+func marksEnd(text []byte, at int) int {
+	for at < len(text) {
+		class, size := classAt(text, at)
+		if class != mark {
+			break
+		}
+		at += size
+	}
+	return at
+}
+
+// unspacedEnd returns the end of the unspaced character at a position, with its marks, or the position if another stands there.
+func unspacedEnd(text []byte, at int) int {
+	if at < len(text) {
+		if class, size := classAt(text, at); class == unspaced {
+			return marksEnd(text, at+size)
+		}
+	}
+	return at
+}
