@@ -144,11 +144,16 @@ func (m *Matcher) eachPosting(u use, begin, end uint32, within *documentSet, vis
 		run, next, hasNext := m.part.runAt(t, from)
 		found, a, at := m.search.run[:0], posting{}, 0
 		for at < len(run) {
-			if a, at = nextPosting(run, at, a.document); a.document >= end {
+			if step, code := run[at], run[at+1]; step < 0x80 && code < nibbleMax<<4 && code&nibbleMax < nibbleMax { // most are so short
+				a, at = posting{a.document + uint32(step), uint32(code >> 4), uint32(code & nibbleMax)}, at+2
+			} else {
+				a, at = nextPosting(run, at, a.document)
+			}
+			if a.document >= end {
 				next, hasNext = a, true
 				break
 			}
-			if !a.precedes(from) && within.has(a.document) && (u.leaf.postingFields == nil || u.leaf.postingFields.has(a.field)) {
+			if within.has(a.document) && !a.precedes(from) && (u.leaf.postingFields == nil || u.leaf.postingFields.has(a.field)) {
 				found = append(found, a)
 			}
 		}
