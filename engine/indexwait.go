@@ -16,7 +16,7 @@ type indexWait struct {
 
 // holds reports whether a command has to wait. If so, the session is resumed when the backlog of any index has become short.
 func (w *indexWait) holds(s *Session, c *Command, args [][]byte) bool {
-	if !s.engine.Shards.HasIndexBacklog() || !writesNow(s, c, args) {
+	if !s.engine.Shards.HasIndexBacklog() || s.engine.closed.load()&closedLoading != 0 || !writesNow(s, c, args) {
 		return false
 	}
 	w.mu.Lock() // before the look at the indexes, so that no release is missed

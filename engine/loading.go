@@ -70,6 +70,7 @@ func (e *Engine) Loaded(bytes int64) {
 // EndLoading opens the server again.
 func (e *Engine) EndLoading() {
 	e.Shards.InheritExcess()
+	e.Shards.ExcuseIndexBacklogs(e.Shards.Shards...)
 	e.closed.set(closedLoading, false)
 }
 

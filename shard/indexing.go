@@ -40,6 +40,8 @@ type indexing struct {
 	wanted, posted atomic.Bool
 	// longBacklogs counts the indexes for which writers wait.
 	longBacklogs atomic.Int32
+	// loads counts the calls of ExcuseIndexBacklogs.
+	loads atomic.Int64
 }
 
 // SetIndexer is called once, before the set is used.
@@ -76,6 +78,20 @@ func (s *Shard) NoteIndexBacklog(isLong bool) {
 		s.set.hooks.IndexCaughtUp()
 	}
 }
+
+// ExcuseIndexBacklogs follows a load of data, which does not wait for indexes since no key is served meanwhile. Later writers do
+// not wait for all of what the load has left on some shards' backlogs. Safe for concurrent use.
+func (set *Set) ExcuseIndexBacklogs(shards ...*Shard) {
+	for _, s := range shards {
+		if s.indexing.longBacklogs.Load() > 0 {
+			s.indexing.loads.Add(1)
+			s.CallIndexer()
+		}
+	}
+}
+
+// IndexLoads changes with each ExcuseIndexBacklogs that concerns the shard.
+func (s *Shard) IndexLoads() int64 { return s.indexing.loads.Load() }
 
 // HasIndexBacklog reports whether any index has a long backlog. Safe for concurrent use.
 func (set *Set) HasIndexBacklog() bool { return set.indexBacklogs.Load() > 0 }

@@ -36,9 +36,7 @@ func (s *state) addedBytes(changes []engine.Change) int64 {
 
 // applyChanges applies a batch of originEffects or originIntake.
 func (s *state) applyChanges(changes []engine.Change, b *group.Batch) error {
-	if set := s.engine.Shards; set.HasIndexBacklog() && s.fresh(0) { // a copy that catches up serves no query
-		set.AwaitIndexes(s.shards...)
-	}
+	s.awaitIndexes()
 	budget := s.batchBudget()
 	if budget == 0 {
 		return s.applyWhole(changes, b)
@@ -64,6 +62,17 @@ func (s *state) applyChanges(changes []engine.Change, b *group.Batch) error {
 		return s.applyWhole(changes, b)
 	}
 	return s.applyInRuns(changes, runs, b)
+}
+
+// awaitIndexes paces a follower. A copy that catches up serves no query, and is wanted back soon.
+func (s *state) awaitIndexes() {
+	switch set := s.engine.Shards; {
+	case !set.HasIndexBacklog():
+	case s.fresh(0):
+		set.AwaitIndexes(s.shards...)
+	default:
+		set.ExcuseIndexBacklogs(s.shards...)
+	}
 }
 
 func (s *state) applyWhole(changes []engine.Change, b *group.Batch) error {

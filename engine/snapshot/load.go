@@ -50,6 +50,7 @@ func (l *Loader) Expect(keys int) { l.expected = keys }
 // says that it is not a block that was taken.
 func (l *Loader) Load(block []byte, keys int) (err error) {
 	l.e.Shards.AwaitRoom()
+	defer l.excuseIndexBacklogs()
 	there := 0
 	if l.owner != nil {
 		l.owner.Do(func() { there, err = l.load(block, l.owner) })
@@ -114,8 +115,17 @@ func (l *Loader) loadKey(body *rdb.Body, key *rdb.Key, s *shard.Shard) error {
 	return wrong(key, err)
 }
 
+func (l *Loader) excuseIndexBacklogs() {
+	if set := l.e.Shards; l.owner != nil {
+		set.ExcuseIndexBacklogs(l.owner)
+	} else {
+		set.ExcuseIndexBacklogs(set.Shards...)
+	}
+}
+
 // LoadFrom is Load for a block of so many bytes that is not in memory. It reads under the turn, so the block should be in a file.
 func (l *Loader) LoadFrom(ctx context.Context, block io.Reader, bytes int64, keys int) error {
+	defer l.excuseIndexBacklogs()
 	if l.e.Shards.AwaitRoom(); !shard.AffordsBytes(2 * int(bytes)) {
 		return resp.ErrNoMemory
 	}

@@ -25,10 +25,6 @@ const (
 	everything = math.MaxUint64
 	// noFields is backlog.builtFields of a part that lacks whole documents.
 	noFields = -1
-
-	// The backlog of a part is long from its share of longBacklogWork on, and until half of that is left. Work is in bytes of text,
-	// of which about 50 are indexed in a microsecond, and each document adds documentWork.
-	longBacklogWork, longBacklogWorkMin, documentWork = 512 << 10, 16 << 10, 64
 )
 
 // backlog is how far a part is from having all keys as they are.
@@ -38,8 +34,7 @@ type backlog struct {
 	builtFields int
 	// writtenTicket is the last ticket that a write needs. Later ones are the walk's.
 	writtenTicket uint64
-	// isLong reports whether writers wait for the backlog.
-	isLong bool
+	pacing        pacing
 	// isStarved reports whether the oldest document of the backlog waits for memory, and awaitsRoom whether for eviction.
 	isStarved, awaitsRoom bool
 	isFetching            bool
@@ -86,26 +81,6 @@ func (p *part) hasWork() bool {
 	return (p.isBuilding() || !p.HasReached(everything)) && !p.isStarved && !p.awaitsRoom && !p.isFetching && clock.Monotonic() >= p.retryAt
 }
 
-// reviewBacklog holds writers only for a backlog that is being worked off. One that lacks memory may need their deletions.
-func (x *indexer) reviewBacklog(p *part) {
-	most := max(longBacklogWork/len(x.shard.Set().Shards), longBacklogWorkMin)
-	if p.isLong {
-		most /= 2
-	}
-	x.noteBacklog(p, p.BacklogWork() > most && !p.isStarved && (p.retryAt == 0 || clock.Monotonic() >= p.retryAt+retryNanos))
-}
-
-func (x *indexer) noteBacklog(p *part, isLong bool) {
-	if p.isLong == isLong {
-		return
-	} else if p.isLong = isLong; isLong {
-		p.index.lineage.longBacklogs.Add(1)
-	} else {
-		p.index.lineage.longBacklogs.Add(-1)
-	}
-	x.shard.NoteIndexBacklog(isLong)
-}
-
 // A goal is what a caller needs of a part: the backlog up to a ticket, and so many of the first fields of all documents.
 type goal struct {
 	ticket uint64
@@ -127,7 +102,7 @@ func (x *indexer) advance(p *part, g goal, end int64, mayBlock bool) (err error)
 			return errSliceOver
 		case x.updating != nil && x.updating.HasUpdate():
 			x.resume(x.updating, 256)
-		case p.lacks(g.fields) && p.HasReached(p.walk.ticket) && (!p.isLong || p.BacklogLen() == 0):
+		case p.lacks(g.fields) && p.HasReached(p.walk.ticket) && (!p.pacing.isLong || p.BacklogLen() == 0):
 			x.walk(p)
 		default:
 			err = x.beginNext(p, mayBlock)

@@ -14,7 +14,7 @@
 // So every client reads its own writes. A document that matches throughout a query is found once, and each document of a reply is
 // one version that matches. Inside MULTI or a script, the same code runs with all turns, and never pauses.
 //
-// Start with search.go, the commands. catalog.go has the definitions, indexer.go and backlog.go keep the indexes up, and reader.go
-// reads values. run.go is the life of a query, finder.go its way through the shards, and nearest.go that through vectors. gather.go has the
+// Start with search.go, the commands. catalog.go has the definitions, indexer.go and backlog.go keep the indexes up, pacing.go
+// holds writers, and reader.go reads values. run.go is the life of a query, finder.go its way through the shards, and nearest.go that through vectors. gather.go has the
 // queries of a cluster, and cluster.go what else differs there.
 package search

@@ -120,7 +120,7 @@ func (x *indexer) newPart(index *index) *part {
 // fields need not wait for the new walk, unless that may also find further documents.
 func (x *indexer) extend(old *part, index *index) *part {
 	p := &part{Part: old.Part, index: index, chargedBytes: old.chargedBytes}
-	p.builtFields, p.writtenTicket, p.isLong = old.builtFields, old.writtenTicket, old.isLong
+	p.builtFields, p.writtenTicket, p.pacing = old.builtFields, old.writtenTicket, old.pacing
 	if !old.isBuilding() {
 		p.builtFields = len(old.Fields)
 	}

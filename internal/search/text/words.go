@@ -40,12 +40,15 @@ func AppendWord(dst, word []byte) []byte {
 // characters such as the soft hyphen.
 func Normalize(word string) string { return string(normalized([]byte(word), 0)) }
 
+// The soft hyphen is the only invisible character below invisibleMin.
+const softHyphen, invisibleMin = 0xad, 0x600
+
 // normalized is Normalize in place, for the bytes from a position on.
 func normalized(text []byte, begin int) []byte {
 	end := begin
 	for at := begin; at < len(text); {
 		r, size := utf8.DecodeRune(text[at:])
-		if size == 1 || !unicode.In(r, unicode.Cf, unicode.Variation_Selector) {
+		if size == 1 || r != softHyphen && (r < invisibleMin || !unicode.In(r, unicode.Cf, unicode.Variation_Selector)) {
 			end += copy(text[end:], text[at:at+size])
 		}
 		at += size
