@@ -138,7 +138,7 @@ func (o *RecordOptions) prefix(paths []string) (string, error) {
 		}
 	}
 	if o.Index == "" {
-		return "", errors.New("a pipe or several sources give no name to the keys: pass --prefix, such as --prefix book:")
+		return "", errors.New("a pipe or several sources give no name to the keys: pass --prefix, such as --prefix book: for book:1")
 	}
 	return o.Index + ":", nil
 }
