@@ -20,8 +20,10 @@ const (
 	FourthLevel = 4
 	// FifthLevel has JSON documents and search indexes.
 	FifthLevel = 5
+	// SixthLevel has the suggestions, synonyms and dictionaries of search.
+	SixthLevel = 6
 	// Level is the highest level that this version knows.
-	Level = FifthLevel
+	Level = SixthLevel
 )
 
 // A LevelError says that a cluster cannot go to a level, because some nodes run an older version.
