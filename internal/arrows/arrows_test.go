@@ -92,7 +92,7 @@ var allowed = []struct {
 	// Search: the commands and the upkeep of indexes, one shard's part of an index, and what others know of indexes.
 	{"engine/internal/search", []string{"engine", "engine/users", "engine/internal/indexes", "engine/internal/json/*", "engine/internal/search/inverted",
 		"shard", "shard/keyspace", "shard/object", "resp", "internal/..."}},
-	{"engine/internal/search/inverted", []string{"shard/ds", "internal/invariant", "internal/search/*"}},
+	{"engine/internal/search/inverted", []string{"shard/ds", "internal/invariant", "internal/prefetch", "internal/search/*"}},
 	{"engine/internal/indexes", []string{"internal/rdb", "shard"}},
 	{"engine/internal/keyless", []string{"engine", "engine/internal/indexes", "internal/rdb"}},
 	// What keys and snapshots share: values in the format of RDB files.

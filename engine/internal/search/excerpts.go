@@ -89,7 +89,7 @@ func (x *excerpts) apply(q *request, fields []aggregate.Property) {
 }
 
 // wordsIn returns the test for the words that a query searches for in a field.
-func wordsIn(q *request, field int) func(word []byte) bool {
+func wordsIn(q *request, field int) func(word []byte, kind text.Kind) bool {
 	var terms []*query.Term
 	q.query.Root.EachWord(func(n *query.Node) {
 		if n.Searches(field) {
@@ -100,12 +100,12 @@ func wordsIn(q *request, field int) func(word []byte) bool {
 	if q.index.Fields[field].NoStem {
 		language = text.Unstemmed
 	}
-	return func(word []byte) bool {
+	return func(word []byte, kind text.Kind) bool {
 		q.Pause(50 + len(terms))
 		stem := language.Stem(string(word))
 		return slices.ContainsFunc(terms, func(t *query.Term) bool {
 			fits, _ := t.Fits(word)
-			return fits || t.Stem == stem
+			return (fits || t.Stem == stem) && (kind != text.Token || t.SeesTokens())
 		})
 	}
 }

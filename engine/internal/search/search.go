@@ -137,8 +137,8 @@ const commonSyntax = "[TIMEOUT milliseconds] [PARAMS count parameter(name value)
 // Clients compare some of these texts with Redis'.
 const (
 	errUnknownIndex resp.Error = "Unknown index name"
-	// errNothingToDrop also has the words of Redis Stack and of Redis 8 for this case, which libraries pass over.
-	errNothingToDrop resp.Error = errUnknownIndex + " (Unknown Index name: no such index)"
+	// errNothingToDrop has a capital I, as in Redis Stack. Some libraries compare the whole text, and some look for it.
+	errNothingToDrop resp.Error = "Unknown Index name"
 	errIndexExists   resp.Error = "Index already exists"
 	errNoPermission  resp.Error = "NOPERM User does not have the required permissions to query the index"
 	errTimeout       resp.Error = "Timeout limit was reached"

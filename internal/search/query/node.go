@@ -109,6 +109,9 @@ func (t *Term) Fits(word []byte) (fits, isDecided bool) {
 	return text.WithinEdits(t.runes, word, t.Edits), true
 }
 
+// SeesTokens reports whether the term is also compared with each text.Token. Other terms were divided as a text is.
+func (t *Term) SeesTokens() bool { return t.Match == Wildcard || t.Match == Fuzzy }
+
 // Lead returns the bytes that every fitting word begins with.
 func (t *Term) Lead() string {
 	switch t.Match {

@@ -13,7 +13,7 @@ type word struct {
 	kind text.Kind
 }
 
-// wordsOf leaves out each text.WholeRun, which only patterns look for.
+// wordsOf leaves out each text.Token.
 func wordsOf(escaped []byte) (words []word) {
 	var scratch []byte
 	for s := text.Scan(escaped); ; {
@@ -21,7 +21,7 @@ func wordsOf(escaped []byte) (words []word) {
 		if !exists {
 			return words
 		}
-		if scratch = text.AppendWord(scratch[:0], escaped[w.Begin:w.End]); len(scratch) > 0 && w.Kind != text.WholeRun {
+		if scratch = text.AppendWord(scratch[:0], escaped[w.Begin:w.End]); len(scratch) > 0 && w.Kind != text.Token {
 			words = append(words, word{string(scratch), w.Kind})
 		}
 	}

@@ -165,7 +165,7 @@ func englishDerivations(w *word) {
 
 // applyFirst tries only the first rule whose suffix the word has.
 func applyFirst(w *word, region int, rules []rule) {
-	for i := range rules {
+	for i := 0; i < len(rules) && region < len(w.text); i++ {
 		if r := &rules[i]; w.ends(0, r.suffix) {
 			if r.inR2 {
 				region = w.r2

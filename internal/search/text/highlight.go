@@ -9,7 +9,7 @@ import (
 // A Highlighter marks the words of a text that a query has searched for, and cuts the text down to the passages around them.
 type Highlighter struct {
 	// Wanted reports whether the query has searched for a word, which is given as an index has it.
-	Wanted func(word []byte) bool
+	Wanted func(word []byte, kind Kind) bool
 	// Open and Close stand around each such word.
 	Open, Close string
 	// Passages is how many passages are kept, 0 for the whole text. Each has about PassageWords, and Separator behind it.
@@ -63,11 +63,11 @@ func (h *Highlighter) spans(text []byte) (spans []span) {
 			return spans
 		}
 		own := span{begin: w.Begin, end: w.End}
-		if w.Kind != Plain {
+		if w.Kind == Pair {
 			own.end = unspacedEnd(text, w.Begin)
 		}
 		for _, end := range slices.Compact([]int{own.end, w.End}) { // a single character of a query is a prefix, and fits the pair too
-			if word = AppendWord(word[:0], text[w.Begin:end]); len(word) > 0 && h.Wanted(word) {
+			if word = AppendWord(word[:0], text[w.Begin:end]); len(word) > 0 && h.Wanted(word, w.Kind) {
 				wantedEnd = max(wantedEnd, end)
 				break
 			}
@@ -75,7 +75,7 @@ func (h *Highlighter) spans(text []byte) (spans []span) {
 		if own.end <= wantedEnd {
 			own.wanted = 1
 		}
-		if w.Kind != WholeRun && len(word) > 0 {
+		if w.Kind != Token && len(word) > 0 {
 			spans = append(spans, own)
 		}
 	}

@@ -62,6 +62,12 @@ func (l Language) QueryStem(word string) string {
 type StopWords struct {
 	words    map[string]bool
 	bytesMax int
+	// filter has a bit for the ends and the length of each word, which spares most other words the map.
+	filter [16]uint64
+}
+
+func stopBit[T string | []byte](word T) uint {
+	return (uint(word[0])*37 + uint(word[len(word)-1])*5 + uint(len(word))*131) % (16 * 64)
 }
 
 // DefaultStopWords are those of an index that names none.
@@ -73,10 +79,14 @@ func NewStopWords(words []string) StopWords {
 	s := StopWords{words: make(map[string]bool, len(words))}
 	for _, word := range words {
 		word = Normalize(word)
-		s.words[word], s.bytesMax = true, max(s.bytesMax, len(word))
+		if s.words[word], s.bytesMax = true, max(s.bytesMax, len(word)); word != "" {
+			s.filter[stopBit(word)/64] |= 1 << (stopBit(word) % 64)
+		}
 	}
 	return s
 }
 
 // Has reports whether a word in lower case is a stop word.
-func (s StopWords) Has(word []byte) bool { return len(word) <= s.bytesMax && s.words[string(word)] }
+func (s *StopWords) Has(word []byte) bool {
+	return len(word) <= s.bytesMax && (len(word) == 0 || s.filter[stopBit(word)/64]>>(stopBit(word)%64)&1 != 0) && s.words[string(word)]
+}

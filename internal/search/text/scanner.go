@@ -13,7 +13,7 @@ type Word struct {
 
 // A Kind says how a Word was cut out. A run of Chinese, Japanese or Korean characters gives one word for each character:
 //
-//	東京都 ─► 東京都 (WholeRun) │ 東京 (Pair) │ 京都 (Pair) │ 都 (RunEnd)
+//	東京都 ─► 東京都 (Token) │ 東京 (Pair) │ 京都 (Pair) │ 都 (RunEnd)
 //
 // So any two or more characters are a phrase of pairs, and any single character begins a word.
 type Kind uint8
@@ -23,19 +23,17 @@ const (
 	Plain Kind = iota
 	Pair
 	RunEnd
-	// WholeRun is a run of 3 to wholeRunMax characters, for fuzzy words and wildcards. It shares its position with the first pair.
-	WholeRun
+	// A Token is all that lies between two ASCII separators, if that is not just one word. It is for fuzzy words and wildcards, which
+	// cannot be divided. It comes before its first word, and shares that word's position.
+	Token
 )
-
-// wholeRunMax covers names and Korean words. Longer runs are clauses, each of which would be a new term.
-const wholeRunMax = 8
 
 // A Scanner yields the words of a text. The zero Scanner has none.
 type Scanner struct {
 	text []byte
 	at   int
-	// isInRun reports whether the run at hand has been considered for a WholeRun.
-	isInRun bool
+	// tokenEnd is the end of the last Token.
+	tokenEnd int
 }
 
 // Scan begins at the start of a text, which the Scanner borrows.
@@ -46,46 +44,45 @@ func (s *Scanner) IsDone() bool { return s.at == len(s.text) }
 
 // Next reports false at the end of the text.
 func (s *Scanner) Next() (_ Word, exists bool) {
-	for text := s.text; s.at < len(text); {
-		begin := s.at
-		if separators[text[begin]] {
+	for text, tokenBegin := s.text, s.at; s.at < len(text); {
+		if separators[text[s.at]] {
 			s.at++
+			tokenBegin = s.at
 			continue
 		}
-		switch class, size := classAt(text, begin); class {
+		w := Word{Begin: s.at}
+		switch class, size := classAt(text, w.Begin); class {
 		case letter:
-			s.at = lettersEnd(text, begin)
-			return Word{begin, s.at, Plain}, true
+			s.at = lettersEnd(text, w.Begin)
+			w.End = s.at
 		case symbol:
-			s.at = marksEnd(text, begin+size)
-			return Word{begin, s.at, Plain}, true
+			s.at = marksEnd(text, w.Begin+size)
+			w.End = s.at
 		case unspaced:
-			return s.nextOfRun(), true
+			s.at = marksEnd(text, w.Begin+size)
+			if w.End, w.Kind = unspacedEnd(text, s.at), RunEnd; w.End > s.at {
+				w.Kind = Pair
+			}
 		default:
 			s.at += size
+			continue
 		}
+		if w.Begin < s.tokenEnd || w.Begin == tokenBegin && (w.End == len(text) || separators[text[w.End]]) {
+			return w, true
+		}
+		s.at, s.tokenEnd = w.Begin, tokenEnd(text, w.End)
+		return Word{tokenBegin, s.tokenEnd, Token}, true
 	}
 	return Word{}, false
 }
 
-func (s *Scanner) nextOfRun() Word {
-	begin := s.at
-	if !s.isInRun {
-		s.isInRun = true
-		characters, end := 0, begin
-		for ; characters <= wholeRunMax && unspacedEnd(s.text, end) > end; characters++ {
-			end = unspacedEnd(s.text, end)
-		}
-		if characters > 2 && characters <= wholeRunMax {
-			return Word{begin, end, WholeRun}
+func tokenEnd(text []byte, at int) int {
+	for ; at < len(text) && !separators[text[at]]; at++ {
+		if text[at] == '\\' && at+1 < len(text) {
+			at++
 		}
 	}
-	s.at = unspacedEnd(s.text, begin)
-	if end := unspacedEnd(s.text, s.at); end > s.at {
-		return Word{begin, end, Pair}
-	}
-	s.isInRun = false
-	return Word{begin, s.at, RunEnd}
+	return at
 }
 
 // A class is the role of a character in a text.

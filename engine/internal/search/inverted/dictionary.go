@@ -4,6 +4,7 @@ import (
 	"math/bits"
 	"unsafe"
 
+	"hyperkv/internal/prefetch"
 	"hyperkv/shard/ds"
 )
 
@@ -15,13 +16,15 @@ type dictionary struct {
 }
 
 // head returns the start of the chain for a hash. There is a bucket.
-func (d *dictionary) head(hash uint64) *ds.Ref {
-	mask := uint32(1)<<bits.Len32(d.buckets-1) - 1
-	bucket := uint32(hash) & mask
-	if bucket >= d.buckets {
+func (d *dictionary) head(hash uint64) *ds.Ref { return d.heads.at(bucketOf(uint32(hash), d.buckets)) }
+
+func bucketOf(hash, buckets uint32) uint32 {
+	mask := uint32(1)<<bits.Len32(buckets-1) - 1
+	bucket := hash & mask
+	if bucket >= buckets {
 		bucket &= mask >> 1
 	}
-	return d.heads.at(bucket)
+	return bucket
 }
 
 // parentOf returns the bucket from which a bucket above 0 is split.
@@ -36,15 +39,30 @@ func (p *Part) termAt(ref ds.Ref) term {
 	return p.object(ref)
 }
 
-// firstInBucket and nextInBucket go through some terms, among them all with a text. They return nil at the end.
-func (p *Part) firstInBucket(space int, name []byte) term {
+// firstInBucket and nextInBucket go through some terms, among them all with a hash. They return nil at the end.
+func (p *Part) firstInBucket(hash uint64) term {
 	if p.dictionary.buckets == 0 {
 		return nil
 	}
-	return p.termAt(*p.dictionary.head(hashIn(space, name)))
+	return p.termAt(*p.dictionary.head(hash))
 }
 
 func (p *Part) nextInBucket(t term) term { return p.termAt(*t.next()) }
+
+// prefetchBuckets asks the processor for the first term of some buckets, so that the cache misses overlap.
+func (p *Part) prefetchBuckets(hashes []uint64) {
+	if p.dictionary.buckets == 0 {
+		return
+	}
+	for _, hash := range hashes {
+		prefetch.Lines(unsafe.Pointer(p.dictionary.head(hash)), 1)
+	}
+	for _, hash := range hashes {
+		if ref := *p.dictionary.head(hash); ref != 0 {
+			prefetch.Lines(p.arena.At(ref), 2*textAt)
+		}
+	}
+}
 
 // follow returns the link of a chain that names an object, or with 0 the chain's end.
 func (p *Part) follow(link *ds.Ref, to ds.Ref) *ds.Ref {

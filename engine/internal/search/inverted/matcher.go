@@ -73,7 +73,7 @@ func (m *Matcher) resolve(c *condition, wanted *query.Term) {
 	consider := func(found pair) { m.consider(c, wanted, found.low) }
 	byText := func(name string) {
 		m.search.pacer.Pause(30)
-		for t := p.firstInBucket(c.space(), []byte(name)); t != nil; t = p.nextInBucket(t) {
+		for t := p.firstInBucket(hashIn(c.space(), []byte(name))); t != nil; t = p.nextInBucket(t) {
 			if string(t.text()) == name {
 				m.consider(c, wanted, t.number())
 			}
@@ -111,7 +111,7 @@ func (m *Matcher) scan(t *tree, least, most uint64, work int, visit func(pair)) 
 // consider notes a term of the dictionary if it fits a term of a leaf.
 func (m *Matcher) consider(c *condition, wanted *query.Term, number uint32) {
 	t := m.part.termOf(number)
-	if t == nil || t.space() != c.space() {
+	if t == nil || t.space() != c.space() || t.isToken() && !wanted.SeesTokens() {
 		return
 	}
 	fits, isDecided := wanted.Fits(t.text())

@@ -36,7 +36,8 @@ func TestPostingsAgreeWithAMap(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			f, r, model := newFixture(t), rand.New(rand.NewPCG(testkit.Seed(t), 0)), map[place]uint32{}
 			intern := func(n uint32) term {
-				return f.intern(wordSpace, text.Unstemmed, strconv.AppendUint(nil, uint64(n), 10))
+				name := strconv.AppendUint(nil, uint64(n), 10)
+				return f.intern(wordSpace, text.Unstemmed, name, hashIn(wordSpace, name))
 			}
 			set := func(at place, count uint32) {
 				number := intern(at.term).number()

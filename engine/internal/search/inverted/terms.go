@@ -23,6 +23,8 @@ const (
 	wordSpace = 0
 	// firstTailBytes is the room for the first posting of a new term.
 	firstTailBytes = 4
+	// tokenLanguage is the language of each text.Token, which has no stem.
+	tokenLanguage text.Language = math.MaxUint8
 )
 
 func (t term) language() text.Language { return text.Language(t[languageAt]) }
@@ -31,6 +33,8 @@ func (t term) documents() uint32       { return binary.LittleEndian.Uint32(t[doc
 func (t term) space() int              { return int(binary.LittleEndian.Uint16(t[spaceAt:])) }
 func (t term) lastDocument() uint32    { return binary.LittleEndian.Uint32(t[lastDocumentAt:]) }
 func (t term) hasBlocks() bool         { return t[hasBlocksAt] != 0 }
+
+func (t term) isToken() bool { return t.language() == tokenLanguage }
 
 func (t term) setHasBlocks(has bool) {
 	if t[hasBlocksAt] = 0; has {
@@ -77,7 +81,7 @@ func (p *Part) moveTerm(t term, to ds.Ref) {
 
 // stem is empty if the word is its own stem.
 func (t term) stem() string {
-	if t.language() == text.Unstemmed {
+	if t.language() == text.Unstemmed || t.isToken() {
 		return ""
 	}
 	word := string(t.text())
@@ -120,9 +124,9 @@ func (p *Part) orderOf(space int) *tree {
 	return p.values[space-1]
 }
 
-// intern returns a term, which it adds if need be. The caller counts a document for a new term at once.
-func (p *Part) intern(space int, language text.Language, name []byte) term {
-	for t := p.firstInBucket(space, name); t != nil; t = p.nextInBucket(t) {
+// intern returns a term, which it adds if need be. hash is hashIn of the name. The caller counts a document for a new term at once.
+func (p *Part) intern(space int, language text.Language, name []byte, hash uint64) term {
+	for t := p.firstInBucket(hash); t != nil; t = p.nextInBucket(t) {
 		if string(t.text()) == string(name) && t.language() == language && t.space() == space {
 			return t
 		}

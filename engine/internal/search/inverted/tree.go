@@ -3,6 +3,7 @@ package inverted
 import (
 	"encoding/binary"
 	"math"
+	"math/bits"
 
 	"hyperkv/shard/ds"
 )
@@ -65,11 +66,11 @@ func nextPair(body []byte, at int, last pair) (pair, int) {
 }
 
 func nextLongPair(body []byte, at int, last pair) (pair, int) {
-	code, at := uvarintAt(body, at)
+	code, at := longUvarintAt(body, at)
 	if code&1 == 0 {
 		return pair{last.high, last.low + uint32(code>>1)}, at
 	}
-	step, at := uvarintAt(body, at)
+	step, at := longUvarintAt(body, at)
 	return pair{last.high + step, uint32(code >> 1)}, at
 }
 
@@ -81,6 +82,22 @@ func uvarintAt(b []byte, at int) (n uint64, _ int) {
 			return n, at
 		}
 	}
+}
+
+// longUvarintAt is uvarintAt for numbers whose lengths the processor cannot predict. It reads 8 bytes at once if the capacity has them.
+func longUvarintAt(b []byte, at int) (n uint64, _ int) {
+	if at+8 > cap(b) {
+		return uvarintAt(b, at)
+	}
+	n = binary.LittleEndian.Uint64(b[at : at+8])
+	ends := ^n & 0x8080808080808080
+	if ends == 0 {
+		return uvarintAt(b, at)
+	}
+	n &= ends ^ (ends - 1)
+	n = n&0x007f007f007f007f | n&0x7f007f007f007f00>>1
+	n = n&0x00003fff00003fff | n&0x3fff00003fff0000>>2
+	return n&0x0fffffff | n&0x0fffffff00000000>>4, at + bits.TrailingZeros64(ends)/8 + 1
 }
 
 // locate finds the first pair of a leaf that is not below p. That pair lies from at up to end, behind the pair last. If there is

@@ -6,13 +6,15 @@ import (
 	"hash/maphash"
 	"math"
 	"slices"
+	"unsafe"
 
 	"hyperkv/internal/invariant"
+	"hyperkv/internal/prefetch"
 	"hyperkv/internal/search/schema"
 	"hyperkv/internal/search/text"
 )
 
-// An Update brings one document in line with its key's value. It can stop after any word, tag or number:
+// An Update brings one document in line with its key's value. It can stop after a few words, or any tag or number:
 //
 //  1. Each value of the Document gets its place in the new columns. A number gets its entry in a tree, and a word is counted.
 //  2. Each counted term gets its posting.
@@ -43,11 +45,9 @@ type Update struct {
 	tags  []byte
 	// wordCounts has the number of words in each field.
 	wordCounts []int
-	// occurrences are those of the new record, which step 2 posts up to unposted, and then those that step 4 has met in the old
-	// record. latest has the position of each term's last one.
-	occurrences []occurrence
+	// occurrences are those of the new record, which step 2 posts up to unposted, and then those that step 4 has met in the old record.
+	occurrences occurrences
 	unposted    int
-	latest      map[uint32]int32
 	// columns are the new ones. old are copies of the old ones, which step 4 consumes from the column with the number released on.
 	columns, old [][]byte
 	released     int
@@ -66,15 +66,6 @@ type entry struct {
 	high  uint64
 }
 
-// An occurrence counts a term in one field.
-type occurrence struct {
-	term, count uint32
-	// earlier is the position of the term's occurrence before this one, or -1.
-	earlier int32
-	field   uint16
-	isOld   bool
-}
-
 // newTermSteps is what a new or dropped term costs, with its stem and its entries in the trees.
 const newTermSteps = 8
 
@@ -83,7 +74,7 @@ const updateBytesKept, updateEntriesKept = 64 << 10, 1536
 
 // Reset makes the update that of a document without values.
 func (u *Update) Reset(index *schema.Index) {
-	if cap(u.bytes) > updateBytesKept || cap(u.oldBytes) > updateBytesKept || len(u.entries)+len(u.latest) > updateEntriesKept {
+	if cap(u.bytes) > updateBytesKept || cap(u.oldBytes) > updateBytesKept || len(u.entries)+len(u.occurrences.list) > updateEntriesKept {
 		*u = Update{}
 	}
 	u.Document = Document{Language: index.Language, Score: index.Score, values: u.values[:0], bytes: u.bytes[:0]}
@@ -139,16 +130,16 @@ func (u *Update) begin(p *Part, document uint32, removes bool) bool {
 	}
 	u.part, u.layout, u.document, u.removes, u.isCommitted = p, p.Layout, document, removes, false
 	u.keepsTexts = !removes && old.has(isIndexed) && old.textHash() == u.textHash
-	u.next, u.words, u.tags, u.released, u.occurrences, u.unposted = 0, text.Scanner{}, nil, 0, u.occurrences[:0], 0
+	u.next, u.words, u.tags, u.released, u.unposted = 0, text.Scanner{}, nil, 0, 0
 	u.columns, u.old, u.wordCounts = zeroed(u.columns, len(p.stored)), zeroed(u.old, len(p.stored)), zeroed(u.wordCounts, len(p.Fields))
 	for len(u.spare) < len(p.stored) {
 		u.spare = append(u.spare, make([]byte, 0, 16))
 	}
 	if u.entries == nil {
-		u.entries, u.latest = map[entry]struct{}{}, map[uint32]int32{}
+		u.entries = map[entry]struct{}{}
 	}
 	clear(u.entries)
-	clear(u.latest)
+	u.occurrences.reset()
 	u.oldBytes = append(u.oldBytes[:0], old...)
 	record(u.oldBytes).columns(u.layout, u.old)
 	p.noteChange(document)
@@ -175,18 +166,18 @@ func (p *Part) noteChange(document uint32) {
 func (u *Update) advance(steps int) bool {
 	for terms := u.part.dictionary.terms; steps > 0; steps-- {
 		if now := u.part.dictionary.terms; now != terms {
-			terms, steps = now, steps-newTermSteps
+			terms, steps = now, steps-newTermSteps*int(max(now, terms)-min(now, terms))
 		}
 		switch {
 		case !u.words.IsDone():
-			u.addWord(u.values[u.next-1].field)
+			steps -= u.addWords(u.values[u.next-1], min(steps, wordsAtOnce)) - 1
 		case len(u.tags) > 0:
 			u.addTag(u.values[u.next-1].field)
 		case u.next < len(u.values):
 			u.next++
 			u.beginValue(u.values[u.next-1])
-		case !u.isCommitted && u.unposted < len(u.occurrences):
-			o := u.occurrences[u.unposted]
+		case !u.isCommitted && u.unposted < len(u.occurrences.list):
+			o := u.occurrences.list[u.unposted]
 			u.part.setPosting(u.part.termOf(o.term), posting{u.document, u.layout.postingFields[o.field], o.count})
 			u.unposted++
 		case !u.isCommitted:
@@ -241,7 +232,7 @@ func (u *Update) beginValue(v value) {
 		}
 		switch {
 		case len(content) == 0 && f.IndexEmpty:
-			u.addTerm(v.field, nil)
+			u.addName(v.field, nil)
 		case f.Type == schema.Text:
 			u.words = text.Scan(content)
 		default:
@@ -266,18 +257,45 @@ func valueEntry(field int, t schema.Type, content []byte) entry {
 	return entry{field, pointOrder(bandOf(point.Latitude), point.Longitude)}
 }
 
-// addWord takes the next word of a value.
-func (u *Update) addWord(field int) {
-	w, _ := u.words.Next()
-	u.scratch = text.AppendWord(u.scratch[:0], u.bytes[u.values[u.next-1].begin:][w.Begin:w.End])
-	if len(u.scratch) == 0 || u.layout.StopWords.Has(u.scratch) {
-		return
+// wordsAtOnce is how many words are looked up together.
+const wordsAtOnce = 24
+
+// addWords takes up to n words of a value, and returns how many steps that was.
+func (u *Update) addWords(v value, n int) (steps int) {
+	const bytesPerStep = 16
+	var hashes [wordsAtOnce]uint64
+	var words [wordsAtOnce]text.Word // in scratch
+	count, content, scratch := 0, u.bytes[v.begin:v.end], u.scratch[:0]
+	for steps < n && !u.words.IsDone() {
+		w, _ := u.words.Next()
+		begin := len(scratch)
+		scratch, steps = text.AppendWord(scratch, content[w.Begin:w.End]), steps+1+(w.End-w.Begin)/bytesPerStep
+		if word := scratch[begin:]; len(word) > 0 && !u.layout.StopWords.Has(word) {
+			hashes[count], words[count] = hashIn(wordSpace, word), text.Word{Begin: begin, End: len(scratch), Kind: w.Kind}
+			count++
+		}
 	}
-	if w.Kind == text.WholeRun {
-		u.grow(field, sharedPositionCode)
-		u.wordCounts[field]--
+	u.scratch = scratch
+	u.part.prefetchBuckets(hashes[:count])
+	wordLanguage := u.languageOf(v.field)
+	for i, w := range words[:count] {
+		language := wordLanguage
+		if w.Kind == text.Token {
+			u.grow(v.field, sharedPositionCode)
+			language = tokenLanguage
+		} else {
+			u.wordCounts[v.field]++
+		}
+		u.addTerm(v.field, u.part.intern(wordSpace, language, scratch[w.Begin:w.End], hashes[i]))
 	}
-	u.addTerm(field, u.scratch)
+	return steps
+}
+
+func (u *Update) languageOf(field int) text.Language {
+	if f := &u.layout.Fields[field]; f.Type == schema.Tag || f.NoStem {
+		return text.Unstemmed
+	}
+	return u.Language
 }
 
 // addTag takes the next tag of a value.
@@ -294,40 +312,37 @@ func (u *Update) addTag(field int) {
 		tag = u.scratch
 	}
 	if len(tag) > 0 || f.IndexEmpty {
-		u.addTerm(field, tag)
+		u.addName(field, tag)
 	}
 	if !isLast && len(u.tags) == 0 && f.IndexEmpty {
-		u.addTerm(field, nil)
+		u.addName(field, nil)
 	}
+}
+
+// addName adds a tag, or the empty word.
+func (u *Update) addName(field int, name []byte) {
+	space := 1 + field
+	if u.layout.Fields[field].Type == schema.Text {
+		space = wordSpace
+		u.wordCounts[field]++
+	}
+	u.addTerm(field, u.part.intern(space, u.languageOf(field), name, hashIn(space, name)))
 }
 
 // addTerm counts the document for the term at once, so that the term lasts until it has its posting. While the old record has the
 // term too, the document counts twice.
-func (u *Update) addTerm(field int, name []byte) {
-	p, f := u.part, &u.layout.Fields[field]
-	space, language := wordSpace, text.Unstemmed
-	if f.Type == schema.Tag {
-		space = 1 + field
-	} else if u.wordCounts[field]++; !f.NoStem {
-		language = u.Language
-	}
-	t := p.intern(space, language, name)
-	number := t.number()
+func (u *Update) addTerm(field int, t term) {
+	p, number := u.part, t.number()
 	u.columns[field] = binary.AppendUvarint(u.columns[field], firstTermCode+uint64(number))
 	u.spare[field] = u.columns[field]
-	latest, isKnown := u.latest[number]
-	if !isKnown {
+	if latest := u.occurrences.latest(number); latest == nil {
 		p.countDocuments(t, 1)
-		latest = -1
-	} else if o := &u.occurrences[latest]; int(o.field) == field {
-		o.count++
+		prefetch.Lines(unsafe.Pointer(p.terms.at(number)), 1) // for step 2
+	} else if int(latest.field) == field {
+		latest.count++
 		return
 	}
-	u.addOccurrence(occurrence{term: number, count: 1, earlier: latest, field: uint16(field)})
-}
-
-func (u *Update) addOccurrence(o occurrence) {
-	u.latest[o.term], u.occurrences = int32(len(u.occurrences)), append(u.occurrences, o)
+	u.occurrences.add(occurrence{term: number, count: 1, field: uint16(field)})
 }
 
 // addVector keeps the slot of a vector that has not changed, with its links.
@@ -431,21 +446,15 @@ func (u *Update) release(field int) {
 // releaseTerm is release for a word or tag, which the column may have many times.
 func (u *Update) releaseTerm(field int, number uint32) {
 	p := u.part
-	latest, isKnown := u.latest[number]
-	if !isKnown {
-		latest = -1
-	}
-	switch {
-	case !isKnown || !u.occurrences[latest].isOld:
+	switch latest := u.occurrences.latest(number); {
+	case latest == nil || !latest.isOld:
 		p.countDocuments(p.termOf(number), -1)
-	case int(u.occurrences[latest].field) == field:
+	case int(latest.field) == field:
 		return
 	}
-	u.addOccurrence(occurrence{term: number, earlier: latest, field: uint16(field), isOld: true})
-	for at := latest; at >= 0; at = u.occurrences[at].earlier {
-		if int(u.occurrences[at].field) == field {
-			return
-		}
+	isKept := u.occurrences.has(number, field)
+	if u.occurrences.add(occurrence{term: number, field: uint16(field), isOld: true}); isKept {
+		return
 	}
 	p.setPosting(p.termOf(number), posting{document: u.document, field: u.layout.postingFields[field]})
 	p.dropIfUnused(number)
