@@ -223,6 +223,7 @@ func (d *Data) take() error {
 		return err
 	}
 	d.openHome()
+	indexes.KeepGraphs(d.engine.Shards, d.o.Config.DataDir)
 	d.engine.SpoolDir.Store(new(d.o.Config.DataDir))
 	if why := d.claim.Unguarded(); why != nil {
 		d.log.Warn("the file system has no locks: see to it that no other server uses this data directory", "data_dir", d.o.Config.DataDir, "err", why)

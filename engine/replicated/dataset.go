@@ -15,6 +15,7 @@ import (
 
 	"hyperkv/cluster/node"
 	"hyperkv/engine"
+	"hyperkv/engine/internal/indexes"
 	"hyperkv/engine/internal/storage"
 	"hyperkv/engine/linking"
 	"hyperkv/engine/proxy"
@@ -132,6 +133,7 @@ func (d *Dataset) Start(e *engine.Engine) (err error) {
 	}
 	d.engine, d.recorders = e, make([]recorder, d.shards)
 	e.SpoolDir.Store(new(d.files.dir))
+	indexes.KeepGraphs(e.Shards, d.o.Config.DataDir)
 	e.Shards.Router.SetLayout(&shard.Layout{Partitioned: !d.o.Params.Bool("cluster_allow_cross_slot")}) // until it has a topology
 	d.proxy = proxy.New(proxy.Options{Router: e.Shards.Router, Leader: d.target, TLS: d.o.ClientTLS, Source: d.o.Params.SourceAddress,
 		Patience: undecidedTimeouts * d.node.Timeout(), PatienceNow: func() time.Duration { return undecidedTimeouts * d.node.Timeout() },

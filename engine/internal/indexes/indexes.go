@@ -1,6 +1,7 @@
 package indexes
 
 import (
+	"path/filepath"
 	"slices"
 
 	"hyperkv/internal/rdb"
@@ -21,6 +22,8 @@ type Catalog interface {
 	Remove(chosen func(Definition) bool)
 	// IsBacklogged reports whether an index that covers a key has a long backlog. A nil key is any, and the database may be AllDatabases.
 	IsBacklogged(database int, key []byte) bool
+	// KeepGraphs has the graphs of vector indexes saved in a folder, and adopted from there, until the engine is closed.
+	KeepGraphs(dir string)
 	// Totals waits for no shard.
 	Totals() Totals
 }
@@ -40,6 +43,13 @@ func Of(set *shard.Set) Catalog {
 		return x.Catalog()
 	}
 	return nil
+}
+
+// KeepGraphs is for whoever has locked the data directory.
+func KeepGraphs(set *shard.Set, dataDir string) {
+	if c := Of(set); c != nil {
+		c.KeepGraphs(filepath.Join(dataDir, "graphs"))
+	}
 }
 
 // All returns the definitions of a server, also of one without search.

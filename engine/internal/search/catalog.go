@@ -25,6 +25,8 @@ type server struct {
 	// processors has a token for each query that computes. Queries take turns at it, a slice at a time.
 	processors chan struct{}
 	queryBytes queryBytes
+	// graphs is nil while the server has no data directory.
+	graphs atomic.Pointer[graphKeeper]
 }
 
 func attach(e *engine.Engine) any {
@@ -78,6 +80,7 @@ func (s *server) newIndex(database int, name string, definition *schema.Index, o
 		x.Layout, x.lineage = inverted.NewLayout(definition), new(lineage)
 	}
 	x.holders.Store(1)
+	s.graphs.Load().expect(x)
 	return x, nil
 }
 
@@ -208,6 +211,7 @@ func (s *server) change(edit func(*catalog) error) error {
 		return err
 	}
 	s.catalog.Store(next)
+	s.graphs.Load().notify()
 	for _, x := range old.indexes {
 		if !next.has(x) {
 			s.cursors.endAll(x)

@@ -328,6 +328,7 @@ func (x *indexer) Work(end int64) (more bool) {
 // Close implements shard.Indexer. The first shard also ends the catalog.
 func (x *indexer) Close() {
 	if x.shard.Index == 0 {
+		x.server.graphs.Swap(nil).end()
 		x.server.Remove(func(indexes.Definition) bool { return true })
 	}
 	for _, p := range slices.Concat(x.parts, x.retiring) {

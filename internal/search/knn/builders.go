@@ -73,10 +73,10 @@ func (x *Index) schedule() {
 	}
 }
 
-func (x *Index) needsLinking() bool { return !x.closed && x.Unlinked() > len(x.claimed) }
+func (x *Index) needsLinking() bool { return !x.closed && !x.isHeld && x.Unlinked() > len(x.claimed) }
 
 func (x *Index) needsMaintenance() bool {
-	return !x.closed && !x.maintaining && (x.canFree() || x.canSweep())
+	return !x.closed && !x.isHeld && !x.maintaining && (x.canFree() || x.canSweep())
 }
 
 func (x *Index) needsUnmapping() bool {

@@ -16,5 +16,5 @@
 // and is reused only when the searches that began before its retirement have ended.
 //
 // Start with Index in index.go, then search.go. quantize.go derives the bounds, link.go builds the graph, and sweep.go
-// takes removed slots out of it.
+// takes removed slots out of it. graphfile.go saves the graph, and adopt.go gives it back.
 package knn

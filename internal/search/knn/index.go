@@ -87,6 +87,7 @@ type Index struct {
 	generation atomic.Uint64
 
 	live, unlinked atomic.Int64 // slots; changed under mu
+	linkings       atomic.Int64
 
 	// building is shared by builders that link, and exclusive for a step of maintenance. Links change under committing or
 	// under the exclusive lock. Writers and searches take neither.
@@ -99,10 +100,11 @@ type Index struct {
 	mu             sync.Mutex
 	clock          uint64  // advances with each removal and grace period
 	oldest, newest *Search // the running searches
-	users          int     // searches and calls of Add that may touch the pages
+	users          int     // searches and other calls that may touch the pages
 	closed         bool
 	idle           sync.Cond // signals Wait
 
+	isHeld      bool   // see Hold
 	queued      bool   // for a builder
 	builders    int    // that are taking a step
 	maintaining bool   // a builder has taken a step of maintenance
@@ -150,6 +152,15 @@ func (x *Index) Len() int { return int(x.live.Load()) }
 
 // Unlinked returns the number of slots that wait for a builder, and that each search scans. It is 0 for FLAT.
 func (x *Index) Unlinked() int { return int(x.unlinked.Load()) }
+
+// SearchBytes estimates how much memory a search for the nearest vectors reads, with a beam of some breadth.
+func (x *Index) SearchBytes(breadth int) int64 {
+	slots := int64(x.Len())
+	if x.options.Graph && x.generation.Load()%2 == 0 {
+		slots = min(slots, x.unlinked.Load()+int64(breadth)*int64(max(x.options.M, scanFactor)))
+	}
+	return slots * int64(x.codeBytes+visitBytes)
+}
 
 // MappedBytes returns the size of the index's pages, an upper bound of the memory that they occupy.
 func (x *Index) MappedBytes() int64 { return x.slots.mapped.Load() + x.towers.mapped.Load() }
@@ -241,6 +252,22 @@ func (x *Index) Wait() {
 	for x.queued || x.builders > 0 {
 		x.idle.Wait()
 	}
+}
+
+// enter makes the caller a user of the pages until exit, and reports false if the index is closed.
+func (x *Index) enter() bool {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	if !x.closed {
+		x.users++
+	}
+	return !x.closed
+}
+
+func (x *Index) exit() {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	x.leave()
 }
 
 // leave ends a use of the pages. The caller holds mu.

@@ -27,14 +27,25 @@ func (b *builder) linkNext() {
 	defer x.mu.Unlock()
 	i := slices.Index(x.claimed, s)
 	x.claimed = slices.Delete(x.claimed, i, i+1)
+	if isDead {
+		x.clearUnlinked(s)
+		x.retire(s)
+		return
+	}
+	x.noteLinked(s)
+	x.linkings.Add(1)
+}
+
+// clearUnlinked and noteLinked are called with mu held.
+func (x *Index) clearUnlinked(s Slot) {
 	p, offset := x.slots.pageOf(uint32(s))
 	clearBit(p.unlinked, offset)
 	p.unlinkedCount.Add(-1)
 	x.unlinked.Add(-1)
-	if isDead {
-		x.retire(s)
-		return
-	}
+}
+
+func (x *Index) noteLinked(s Slot) {
+	x.clearUnlinked(s)
 	x.linked++
 	if x.header(s).removedAt.Load() != 0 {
 		x.removedLinked++
@@ -87,10 +98,7 @@ func (b *builder) link(s Slot) bool {
 		return false
 	}
 	if original != 0 {
-		head := &x.header(original).duplicate
-		h.role = roleDuplicate
-		h.duplicate.Store(head.Load())
-		head.Store(uint32(s))
+		x.chain(s, original)
 		return true
 	}
 	if !h.hasLevel {
@@ -111,6 +119,14 @@ func (b *builder) link(s Slot) bool {
 		x.entry.Store(uint32(s))
 	}
 	return true
+}
+
+// chain makes a slot a duplicate of a node.
+func (x *Index) chain(s, original Slot) {
+	h, head := x.header(s), &x.header(original).duplicate
+	h.role = roleDuplicate
+	h.duplicate.Store(head.Load())
+	head.Store(uint32(s))
 }
 
 // findCandidates fills b.candidates with the nodes near the probe on one level, and returns the nearest.

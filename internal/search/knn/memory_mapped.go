@@ -15,7 +15,9 @@ func mapMemory(bytes int) ([]byte, error) {
 	if err != nil {
 		return nil, fmt.Errorf("map %d bytes for a vector index: %w", bytes, err)
 	}
-	return unsafe.Slice((*byte)(p), bytes), nil
+	memory := unsafe.Slice((*byte)(p), bytes)
+	adviseHugePages(memory)
+	return memory, nil
 }
 
 func unmapMemory(memory []byte) {
