@@ -49,6 +49,10 @@ type rangeKey struct {
 // candidateBytes is about what a query keeps for a candidate, beside its key.
 const candidateBytes = 96
 
+// A KNN query without a filter that reads up to loopSearchBytesMax has its event loop for loopSearchNanos more. It would otherwise leave
+// the loop just before its end, and begin again.
+const loopSearchBytesMax, loopSearchNanos = 2 << 20, 3 * loopNanos
+
 // beginVectors begins the search of each clause, and gives the matchers the candidates of ranges.
 func (f *finder) beginVectors() {
 	f.leave()
@@ -57,6 +61,9 @@ func (f *finder) beginVectors() {
 		v.source, _ = newSource(f.index.Index, v.field.Identifier) // newIndex has checked it
 		v.Search = f.index.Vectors[clause.Field].Begin(v.field.Element.Decode(nil, clause.Vector), func() bool { return f.isLate() != nil })
 		f.vectors, f.ends = append(f.vectors, v), append(f.ends, v.End)
+	}
+	if c := f.query.Nearest; c != nil && f.isOnLoop && f.wantsAllVectors() && f.index.Vectors[c.Field].SearchBytes(max(c.K, c.EF)) <= loopSearchBytesMax {
+		f.sliceEnd += loopSearchNanos
 	}
 	for _, clause := range f.query.Vectors {
 		if clause != f.query.Nearest {

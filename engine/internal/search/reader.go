@@ -149,11 +149,16 @@ func (r *reader) eachArray(v packed.Value, f *schema.Field, mayNest bool, visit 
 	} else if v.Kind() != packed.Array {
 		return errJSONType(v, f)
 	}
+	if blob := v.Float32s(); f.Element == knn.Float32 && len(blob) == f.VectorBytes() {
+		return visit(blob)
+	}
 	r.scratch = r.scratch[:0]
 	for items := r.json.Children(v, 0); items.More(); {
 		switch _, element := items.Next(); {
 		case element.IsNumber() && r.json.Len(v) == f.Vector.Dim:
-			r.scratch, mayNest = f.Element.AppendNumber(r.scratch, element.Float()), false
+			if r.scratch, mayNest = f.Element.AppendNumber(r.scratch, element.Float()), false; f.Element == knn.Float32 {
+				r.scratch = items.TakeFloat32s(r.scratch)
+			}
 		case element.IsNumber():
 			return fmt.Errorf("the vector has %d elements instead of %d", r.json.Len(v), f.Vector.Dim)
 		case !mayNest:

@@ -168,6 +168,9 @@ func (d *Document) Children(v packed.Value, from int) Children {
 // More reports whether an item is left.
 func (c *Children) More() bool { return c.items.More() || c.next < c.end }
 
+// TakeFloat32s is packed.Items.TakeFloat32s, up to the end of the chunk at hand.
+func (c *Children) TakeFloat32s(dst []byte) []byte { return c.items.TakeFloat32s(dst) }
+
 // Next takes an item. The name is nil in an array.
 func (c *Children) Next() (name []byte, v packed.Value) {
 	if !c.items.More() {
