@@ -2,17 +2,16 @@ package engine
 
 import (
 	"slices"
-	"sync"
 
 	"hyperkv/engine/internal/indexes"
 )
 
 // indexWait makes a write wait before it runs, while an index that covers one of its keys is backlogged. So writes are accepted
 // only as fast as they can be indexed, and a query never finds much left to do. Reads and other writes go on. Safe for concurrent use.
-type indexWait struct {
-	mu       sync.Mutex // guards sessions
-	sessions map[*Session]struct{}
-}
+type indexWait struct{ waitingWriters }
+
+// makesNoDocuments has the groups of commands that store only other types than hashes and JSON. Immutable.
+var makesNoDocuments = []string{"string", "bitmap", "hyperloglog", "list", "set", "sorted-set", "geo", "stream"}
 
 // holds reports whether a command has to wait. If so, the session is resumed when the backlog of any index has become short.
 func (w *indexWait) holds(s *Session, c *Command, args [][]byte) bool {
@@ -24,10 +23,7 @@ func (w *indexWait) holds(s *Session, c *Command, args [][]byte) bool {
 	if !feedsBacklog(s, c, args) {
 		return false
 	}
-	if w.sessions == nil {
-		w.sessions = map[*Session]struct{}{}
-	}
-	w.sessions[s] = struct{}{}
+	w.add(s)
 	return true
 }
 
@@ -40,7 +36,7 @@ func feedsBacklog(s *Session, c *Command, args [][]byte) bool {
 		if c.fullName == "select" {
 			database = indexes.AllDatabases
 		}
-		if !c.Is(Write) && c.Script == nil {
+		if !c.Is(Write) && c.Script == nil || slices.Contains(makesNoDocuments, c.Group) {
 			return false
 		}
 		positions := keys.find(c, args)
@@ -55,23 +51,9 @@ func feedsBacklog(s *Session, c *Command, args [][]byte) bool {
 	return slices.ContainsFunc(s.multi.commands, func(q queued) bool { return feeds(q.command, q.args) })
 }
 
-// release is shard.Hooks.IndexCaughtUp. Each session looks again whether it has to wait.
+// release is shard.Hooks.IndexCaughtUp.
 func (w *indexWait) release() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	for s := range w.sessions {
-		s.post(func() {
-			if s.suspended == waitIndex {
-				s.resume()
-			}
-		})
-	}
-	w.sessions = nil
-}
-
-// withdraw forgets a session whose client is gone.
-func (w *indexWait) withdraw(s *Session) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	delete(w.sessions, s)
+	w.resumeAll(waitIndex)
 }

@@ -3,7 +3,6 @@ package engine
 import (
 	"context"
 	"slices"
-	"sync"
 	"sync/atomic"
 )
 
@@ -11,12 +10,9 @@ import (
 // and reads go on. Expiry and eviction wait too, because they write to the AOF. Safe for concurrent use.
 type journalWait struct {
 	lagging atomic.Bool
-	// delayed counts the commands that have waited.
-	delayed atomic.Uint64
-
-	mu       sync.Mutex // guards what follows, and changes of lagging
-	sessions map[*Session]struct{}
-	over     chan struct{} // closed when the lag ends
+	// The writers' mu also guards over, and changes of lagging.
+	waitingWriters
+	over chan struct{} // closed when the lag ends
 }
 
 // SetJournalLagging says whether writes have to wait for the AOF.
@@ -28,7 +24,7 @@ func (e *Engine) SetJournalLagging(lagging bool) {
 		return
 	}
 	if lagging {
-		w.sessions, w.over = map[*Session]struct{}{}, make(chan struct{})
+		w.over = make(chan struct{})
 		w.lagging.Store(true)
 		e.Shards.ExpiryHeld.Add(1)
 		return
@@ -36,14 +32,8 @@ func (e *Engine) SetJournalLagging(lagging bool) {
 	e.Shards.ExpiryHeld.Add(-1)
 	w.lagging.Store(false)
 	close(w.over)
-	for s := range w.sessions {
-		s.post(func() {
-			if s.suspended == waitJournal {
-				s.resume()
-			}
-		})
-	}
-	w.sessions, w.over = nil, nil
+	w.resumeAll(waitJournal)
+	w.over = nil
 }
 
 // AwaitJournal is for writers that have no session. It returns when the AOF does not lag, or when ctx ends. The caller holds no turn.
@@ -70,16 +60,8 @@ func (w *journalWait) holds(s *Session, c *Command, args [][]byte) bool {
 	if !w.lagging.Load() {
 		return false
 	}
-	w.sessions[s] = struct{}{}
-	w.delayed.Add(1)
+	w.add(s)
 	return true
-}
-
-// withdraw forgets a session whose client is gone.
-func (w *journalWait) withdraw(s *Session) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	delete(w.sessions, s)
 }
 
 // writesNow reports whether a command may change the dataset when it is dispatched. Inside MULTI only EXEC does.

@@ -55,7 +55,7 @@ func (e *Engine) WriteMetrics(w io.Writer) {
 	m.errors(stats.Errors)
 	m.databases(stats.Databases)
 	m.tenants(e.Tenants())
-	m.search(indexes.Of(e.Shards))
+	m.search(indexes.Of(e.Shards), e.indexWait.delayed.Load())
 	m.single("hyperkv_memory_max_bytes", "gauge", "The limit on memory, 0 for none.", float64(e.limits.maxMemory.Load()))
 	m.single("hyperkv_slowlog_length", "gauge", "Entries in the slow log.", float64(e.Slowlog.Len()))
 	m.keeping(e, &stats)
@@ -84,7 +84,7 @@ func (m metricsWriter) single(name, kind, help string, v float64) {
 	m.value(name, "", v)
 }
 
-func (m metricsWriter) search(catalog indexes.Catalog) {
+func (m metricsWriter) search(catalog indexes.Catalog, delayed uint64) {
 	if catalog == nil {
 		return
 	}
@@ -94,6 +94,7 @@ func (m metricsWriter) search(catalog indexes.Catalog) {
 	m.single("hyperkv_search_build_progress_ratio", "gauge", "The progress of the index that is farthest from being built.", t.Progress)
 	m.single("hyperkv_search_documents", "gauge", "Documents in all indexes.", float64(t.Documents))
 	m.single("hyperkv_search_backlog_documents", "gauge", "Documents that wait to be indexed.", float64(t.Backlog))
+	m.single("hyperkv_search_delayed_writes_total", "counter", "Times that a write has waited for the backlog of an index.", float64(delayed))
 	m.single("hyperkv_search_unlinked_vectors", "gauge", "Vectors that wait for their links in a graph, and that each query scans.", float64(t.UnlinkedVectors))
 	m.single("hyperkv_search_index_bytes", "gauge", "Memory of all indexes.", float64(t.Bytes))
 	m.single("hyperkv_search_query_bytes", "gauge", "Memory of running queries and of cursors.", float64(t.QueryBytes))

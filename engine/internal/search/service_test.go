@@ -44,6 +44,27 @@ func TestWritersCannotOutrunAnIndex(t *testing.T) {
 	}
 }
 
+func TestOtherTypesDoNotWaitForAnIndex(t *testing.T) {
+	s := serve(t, 1)
+	c, body := s.Dial(t), strings.Repeat(article(rand.New(rand.NewPCG(1, 1)))+" ", 150)
+	do(t, c, "FT.CREATE ix SCHEMA body TEXT")
+	all := [][]string{{"MULTI"}}
+	for i := range 200 {
+		all = append(all, []string{"HSET", strconv.Itoa(i), "body", body})
+	}
+	fill(t, c, len(all), func(i int) []string { return all[i] })
+	delays := func(commands ...[]string) string {
+		fill(t, c, len(commands), func(i int) []string { return commands[i] })
+		var metrics strings.Builder
+		s.Engine.WriteMetrics(&metrics)
+		_, rest, _ := strings.Cut(metrics.String(), "\nhyperkv_search_delayed_writes_total ")
+		return strings.Fields(rest)[0]
+	}
+	if n := delays([]string{"EXEC"}, []string{"SET", "s", "v"}, []string{"RPUSH", "l", "v"}, []string{"ZADD", "z", "1", "v"}); n != "0" {
+		t.Errorf("%s writes of other types have waited", n)
+	}
+}
+
 // One transaction stands in for a load, since neither can be paced.
 func TestWriterDoesNotWaitForAllThatALoadHasLeft(t *testing.T) {
 	const documents = 600
