@@ -71,14 +71,15 @@ func (body reading) inUnit(c *shard.Call) error {
 }
 
 func (body reading) on(s *server, by *caller, args []string, w *resp.Writer) error {
-	missing, mark := errNoSuchIndex(args[1]), w.Len()
-	if resp.WordIs([]byte(args[0]), "FT.INFO") {
-		missing = errUnknownIndex
-	}
-	return s.execute(by, args[1], missing, func(r *run) {
+	mark := w.Len()
+	err := s.execute(by, args[1], errUnknownIndex, func(r *run) {
 		w.Buf = w.Buf[:mark]
 		body(r, args[2:], w)
 	})
+	if err == errUnknownIndex && !resp.WordIs([]byte(args[0]), "FT.INFO") {
+		return errNoSuchIndex(args[1])
+	}
+	return err
 }
 
 // A run is one attempt at a query: its hold on an index, its turn, its time and its memory. It is the inverted.Pacer and the

@@ -62,12 +62,19 @@ func (l Language) QueryStem(word string) string {
 type StopWords struct {
 	words    map[string]bool
 	bytesMax int
-	// filter has a bit for the ends and the length of each word, which spares most other words the map.
-	filter [16]uint64
+	// short spares most words the map. It has 0 where no stop word belongs, the code of the only one that does, or else severalWords.
+	short *[256]uint64
 }
 
-func stopBit[T string | []byte](word T) uint {
-	return (uint(word[0])*37 + uint(word[len(word)-1])*5 + uint(len(word))*131) % (16 * 64)
+const shortBytesMax, severalWords = 7, 1
+
+// shortCode returns a word of up to shortBytesMax as a number above severalWords, and its place in StopWords.short.
+func shortCode(word []byte) (code uint64, place uint8) {
+	code = 2
+	for _, c := range word {
+		code = code<<8 | uint64(c)
+	}
+	return code, uint8(code * 0x9e3779b97f4a7c15 >> 56)
 }
 
 // DefaultStopWords are those of an index that names none.
@@ -76,11 +83,14 @@ var DefaultStopWords = NewStopWords(strings.Fields(
 
 // NewStopWords takes words in any case.
 func NewStopWords(words []string) StopWords {
-	s := StopWords{words: make(map[string]bool, len(words))}
+	s := StopWords{words: make(map[string]bool, len(words)), short: new([256]uint64)}
 	for _, word := range words {
 		word = Normalize(word)
-		if s.words[word], s.bytesMax = true, max(s.bytesMax, len(word)); word != "" {
-			s.filter[stopBit(word)/64] |= 1 << (stopBit(word) % 64)
+		s.words[word], s.bytesMax = true, max(s.bytesMax, len(word))
+		if code, place := shortCode([]byte(word)); s.short[place] == 0 && len(word) <= shortBytesMax {
+			s.short[place] = code
+		} else {
+			s.short[place] = severalWords
 		}
 	}
 	return s
@@ -88,5 +98,10 @@ func NewStopWords(words []string) StopWords {
 
 // Has reports whether a word in lower case is a stop word.
 func (s *StopWords) Has(word []byte) bool {
-	return len(word) <= s.bytesMax && (len(word) == 0 || s.filter[stopBit(word)/64]>>(stopBit(word)%64)&1 != 0) && s.words[string(word)]
+	if len(word) > s.bytesMax || s.short == nil {
+		return false
+	} else if code, place := shortCode(word); len(word) <= shortBytesMax && s.short[place] != severalWords {
+		return s.short[place] == code
+	}
+	return s.words[string(word)]
 }

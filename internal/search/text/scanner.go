@@ -51,6 +51,10 @@ func (s *Scanner) Next() (_ Word, exists bool) {
 			continue
 		}
 		w := Word{Begin: s.at}
+		if end := plainEnd(text, w.Begin); w.Begin == tokenBegin && end > w.Begin && (end == len(text) || separators[text[end]]) {
+			s.at = end
+			return Word{w.Begin, end, Plain}, true
+		}
 		switch class, size := classAt(text, w.Begin); class {
 		case letter:
 			s.at = lettersEnd(text, w.Begin)
@@ -75,6 +79,22 @@ func (s *Scanner) Next() (_ Word, exists bool) {
 	}
 	return Word{}, false
 }
+
+// plainEnd passes over ASCII letters and digits, of which most words consist.
+func plainEnd(text []byte, at int) int {
+	for at < len(text) && isPlain[text[at]] {
+		at++
+	}
+	return at
+}
+
+// isPlain is immutable.
+var isPlain = func() (table [256]bool) {
+	for c := range byte(utf8.RuneSelf) {
+		table[c] = !separators[c] && c != '\\'
+	}
+	return table
+}()
 
 func tokenEnd(text []byte, at int) int {
 	for ; at < len(text) && !separators[text[at]]; at++ {

@@ -2,6 +2,7 @@ package text
 
 import (
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 )
@@ -38,6 +39,20 @@ func TestTokens(t *testing.T) {
 	} {
 		if got := strings.Join(words(input, true), " "); got != want {
 			t.Errorf("%q: %q, want %q", input, got, want)
+		}
+	}
+}
+
+func TestStopWords(t *testing.T) {
+	var listed []string
+	for n := 0; n < 300; n += 3 {
+		listed = append(listed, strings.Repeat("\x00", n%9)+strconv.Itoa(n))
+	}
+	stop := NewStopWords(listed)
+	for n := range 300 * 9 {
+		word := strings.Repeat("\x00", n/300) + strconv.Itoa(n%300)
+		if stop.Has([]byte(word)) != slices.Contains(listed, word) {
+			t.Errorf("%q is taken wrongly", word)
 		}
 	}
 }

@@ -150,14 +150,9 @@ func (p *Part) blockOf(t term, a posting) (s spot, exists bool) {
 // setPosting adds or replaces a posting, or removes it if its count is 0. The term may move.
 func (p *Part) setPosting(t term, a posting) {
 	tail := t.tail()
-	isLast := a.count > 0 && (len(tail) == 0 || a.document > t.lastDocument())
-	if isLast {
-		var code [postingBytesMax]byte
-		if added := appendPosting(code[:0], t.lastDocument(), a); len(tail)+len(added) <= min(cap(tail), runBytesMax) {
-			t.noteTail(len(append(tail, added...)), a.document)
-			p.tailBytes += int64(len(added))
-			return
-		}
+	if a.count > 0 && (len(tail) == 0 || a.document > t.lastDocument()) {
+		p.appendLast(t, a)
+		return
 	}
 	var space, restSpace runSpace
 	if s, inBlock := p.blockOf(t, a); inBlock {
@@ -174,7 +169,23 @@ func (p *Part) setPosting(t term, a posting) {
 		tail = append(tail, p.blockAt(p.blocks.branchAt(s).leaf).run()...)
 		p.dropBlock(t, s)
 	}
-	p.setTail(t, tail)
+	p.setTail(t, tail, lastDocument(tail))
+}
+
+// appendLast is setPosting for a document behind all that the term has. It decodes nothing.
+func (p *Part) appendLast(t term, a posting) {
+	var code [postingBytesMax]byte
+	switch tail, added := t.tail(), appendPosting(code[:0], t.lastDocument(), a); {
+	case len(tail)+len(added) > runBytesMax:
+		p.addBlock(t, tail)
+		p.setTail(t, appendPosting(code[:0], 0, a), a.document)
+	case len(tail)+len(added) > cap(tail):
+		var space runSpace
+		p.setTail(t, append(append(space[:0], tail...), added...), a.document)
+	default:
+		t.noteTail(len(append(tail, added...)), a.document)
+		p.tailBytes += int64(len(added))
+	}
 }
 
 func (p *Part) changeBlock(t term, s spot, a posting) {

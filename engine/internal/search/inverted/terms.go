@@ -58,19 +58,19 @@ func (t term) noteTail(length int, lastDocument uint32) {
 	binary.LittleEndian.PutUint32(t[lastDocumentAt:], lastDocument)
 }
 
-// setTail moves the term if its room is too small, or far too large.
-func (p *Part) setTail(t term, tail []byte) {
+// setTail moves the term if its room is too small, or far too large. last is the tail's last document.
+func (p *Part) setTail(t term, tail []byte, last uint32) {
 	p.tailBytes += int64(len(tail) - len(t.tail()))
 	room := cap(t.tail())
 	if headBytes := len(t) - room; len(tail) > room || room > 4*len(tail)+32+headBytes/4 && !t.hasBlocks() {
-		ref := p.alloc(headBytes + min(len(tail)*3/2, runBytesMax))
+		ref := p.alloc(headBytes + min(len(tail)*3/2+firstTailBytes, runBytesMax))
 		old := p.terms.get(t.number())
 		copy(p.object(ref), t[:headBytes])
 		p.moveTerm(t, ref)
 		p.free(old)
 		t = p.object(ref)
 	}
-	t.noteTail(len(tail), lastDocument(tail))
+	t.noteTail(len(tail), last)
 	copy(t.tail(), tail)
 }
 
@@ -150,9 +150,15 @@ func (p *Part) intern(space int, language text.Language, name []byte, hash uint6
 // listTerm inserts a term into the trees of the dictionary, or removes it.
 func (p *Part) listTerm(t term, change func(*tree, pair) bool) {
 	lead, _ := leadOrder(t.text())
-	change(p.orderOf(t.space()), pair{lead, t.number()})
-	if stem := t.stem(); stem != "" {
-		change(&p.termsByStem, pair{hashIn(wordSpace, []byte(stem)), t.number()})
+	order, byLead := p.orderOf(t.space()), pair{lead, t.number()}
+	order.prefetch(byLead)
+	stem := t.stem()
+	byStem := pair{hashIn(wordSpace, []byte(stem)), t.number()}
+	if stem != "" {
+		p.termsByStem.prefetch(byStem)
+	}
+	if change(order, byLead); stem != "" {
+		change(&p.termsByStem, byStem)
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"math"
 	"math/bits"
 
+	"hyperkv/internal/prefetch"
 	"hyperkv/shard/ds"
 )
 
@@ -30,6 +31,8 @@ type tree struct {
 	arena  *ds.Arena
 	number uint16
 	count  int
+	// recent is where prefetch has looked, and may be stale.
+	recent spot
 }
 
 const (
@@ -111,6 +114,24 @@ func locate(body []byte, p pair) (last, found pair, at, end int) {
 	return last, last, at, at
 }
 
+// prefetch asks the processor for the leaf in which a pair belongs, and spares the next change of that pair the search.
+func (t *tree) prefetch(p pair) {
+	if t.count > 0 {
+		t.recent = t.spotOf(p)
+		prefetch.Lines(t.arena.Slot(t.branchAt(t.recent).leaf), leafBytes)
+	}
+}
+
+// spotNear is spotOf that first tries the recent spot.
+func (t *tree) spotNear(p pair) spot {
+	if s := t.recent; s.chunk < len(t.chunks) && s.index+1 < len(t.chunks[s.chunk]) {
+		if chunk := t.chunks[s.chunk]; !p.less(chunk[s.index].first()) && p.less(chunk[s.index+1].first()) {
+			return s
+		}
+	}
+	return t.spotOf(p)
+}
+
 // insert reports false if the tree has the pair already.
 func (t *tree) insert(p pair) bool {
 	var space [leafBodyBytes + 2*pairBytesMax]byte
@@ -119,7 +140,7 @@ func (t *tree) insert(p pair) bool {
 		t.count = 1
 		return true
 	}
-	s := t.spotOf(p)
+	s := t.spotNear(p)
 	b := t.branchAt(s)
 	l := t.leafAt(b.leaf)
 	last, next, at, end := locate(l.pairs(), p)
@@ -172,7 +193,7 @@ func (t *tree) remove(p pair) bool {
 	if t.count == 0 {
 		return false
 	}
-	s := t.spotOf(p)
+	s := t.spotNear(p)
 	l := t.leafAt(t.branchAt(s).leaf)
 	body := l.pairs()
 	last, found, at, end := locate(body, p)
