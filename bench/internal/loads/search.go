@@ -11,6 +11,10 @@ func searchLoads() (t table) {
 		`FT.SEARCH for a tag and a number = FT.SEARCH ix "@kind:{common} @number:[__int__ __int__]"`,
 		"FT.AGGREGATE ix word__int__ GROUPBY 1 @kind REDUCE COUNT 0", "FT.TAGVALS ix kind", "FT.EXPLAIN ix word__int__", "FT.EXPLAINCLI ix word__int__",
 		"FT.INFO ix", "FT._LIST", "FT.GET ix __key__", "FT.MGET ix __key__ __key__")
+	t.add(d, Reads, "FT.PROFILE ix SEARCH QUERY word__int__")
+	t.add(Dataset{Name: "indexed vectors", Keys: itemsInAll / 100, Items: 1, PerKey: []string{`HSET __key__ title "a title with word__int__" vector abcd`},
+		Once: []string{"FT.CREATE ix PREFIX 1 key: SCHEMA title TEXT vector VECTOR HNSW 6 TYPE UINT8 DIM 4 DISTANCE_METRIC L2", "FT.SEARCH ix * LIMIT 0 0 TIMEOUT 0"}},
+		Reads, "FT.HYBRID ix SEARCH word__int__ VSIM @vector abce")
 	t.add(d, Changes, "HSET __key__ title __data__")
 	t.add(d, UsesKeys, "FT.DEL ix __key__")
 

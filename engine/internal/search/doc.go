@@ -17,4 +17,5 @@
 // Start with search.go, the commands. catalog.go has the definitions, indexer.go and backlog.go keep the indexes up, pacing.go
 // holds writers, reader.go reads values, and graphs.go saves vector graphs. run.go is the life of a query, finder.go its way through the shards, and nearest.go that through vectors. gather.go has the
 // queries of a cluster, and cluster.go what else differs there.
+// fthybrid.go and ftprofile.go build on those queries.
 package search

@@ -72,7 +72,9 @@ func (a *assignment) run(r *run) {
 	if r.index.fingerprint() != a.fingerprint {
 		r.fail(errLacksIndex)
 	}
-	a.limit(r)
+	if a.limit(r); a.isProfiled && a.kind <= aggregateErrand {
+		r.beginProfile(a.proto, a.isLimited)
+	}
 	switch hasArgs := len(a.args) > 0; {
 	case a.kind == searchErrand && hasArgs:
 		a.search(r.newSearchRequest(a.args))
@@ -87,6 +89,9 @@ func (a *assignment) run(r *run) {
 		f.each(func(d *inverted.Match) { a.report.texts = append(a.report.texts, string(d.Key())) })
 	default:
 		r.fail(errMalformed)
+	}
+	if r.profile != nil {
+		a.report.texts = r.profile.texts()
 	}
 }
 
@@ -157,13 +162,15 @@ func (a *assignment) aggregate(q *aggregateRequest) {
 			a.report.rows = append(a.report.rows, row)
 			a.noteDistance(f, row.Key)
 		})
+		q.profile.note("Index", len(a.report.rows))
 		return
 	}
-	pipeline := q.plan.Partial().Begin(q.run)
+	pipeline := q.begin(q.plan.Partial(), "Index")
 	q.feed(f, pipeline)
 	q.endLease()
 	q.leave()
 	var err error
 	a.report.rows, a.report.total, err = pipeline.Finish()
 	q.check(err)
+	q.profile.notePipeline()
 }

@@ -38,9 +38,14 @@ func (f *finder) foundOf(d *inverted.Match) found { return found{f.at, string(d.
 
 // newFinder returns when the parts of all shards have what was written before.
 func (r *run) newFinder(q *query.Query, scorer inverted.Scorer, keys map[string]bool) *finder {
-	r.index.queries.Add(1)
+	if !r.isCounted { // FT.HYBRID has two finders
+		r.index.queries.Add(1)
+	}
 	r.isCounted, r.fields = true, q.FieldsRead(r.index.Index)
 	f := &finder{run: r, query: q, keys: keys, matchers: make([]*inverted.Matcher, len(r.shards))}
+	if r.profile != nil {
+		defer r.profile.prepare(f)()
+	}
 	f.search = inverted.NewSearch(r.index.Layout, q.Root, scorer, r)
 	f.search.Distance = f.distanceInRange
 	r.ends = append(r.ends, f.search.End)

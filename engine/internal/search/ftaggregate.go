@@ -24,6 +24,9 @@ type aggregateRequest struct {
 // FT.AGGREGATE index query [option ...] [step ...]
 func aggregation(r *run, args []string, w *resp.Writer) {
 	q := r.newAggregateRequest(args)
+	if r.profile != nil && q.pageRows > 0 {
+		r.fail(schema.Errorf("FT.PROFILE does not support cursor"))
+	}
 	if r.gathering != nil {
 		q.reply(q.finish(q.gatherRows(args)), w)
 		return
@@ -34,7 +37,7 @@ func aggregation(r *run, args []string, w *resp.Writer) {
 	}
 	r.mayKeepPortions = q.pageRows > 0 && q.query.Nearest == nil && q.plan.HasPortions()
 	scorer := q.neededScorer()
-	pipeline := q.plan.Begin(r)
+	pipeline := r.begin(q.plan, "Index")
 	if f := r.newFinder(q.query, scorer, nil); q.query.Nearest == nil {
 		q.feed(f, pipeline)
 	} else {
@@ -56,6 +59,7 @@ func (q *aggregateRequest) finish(pipeline *aggregate.Run) *result {
 	q.leave()
 	rows, total, err := pipeline.Finish()
 	q.check(err)
+	q.profile.notePipeline()
 	return &result{columns: q.plan.Columns, rows: rows, total: total}
 }
 
@@ -118,9 +122,13 @@ func (q *aggregateRequest) feed(f *finder, pipeline *aggregate.Run) {
 func (q *aggregateRequest) eachRow(f *finder, push func(*aggregate.Row)) {
 	plan := q.plan
 	columns, needsValues := make([]column, len(plan.Loads)), plan.LoadsAll
+	withArrays := q.hasArrays() && (q.assignment == nil || q.assignment.takesShown)
 	for i, load := range plan.Loads {
 		if columns[i].isScore = q.addsScores && load.Identifier == aggregate.ScoreProperty; !columns[i].isScore {
 			columns[i] = q.newColumn(load.Identifier, load.IsImplicit)
+		}
+		if withArrays && !columns[i].isScore && columns[i].field >= 0 { // the index has only the first value
+			columns[i] = q.newColumn(load.Identifier, false)
 		}
 		needsValues = needsValues || columns[i].needsValue()
 	}
@@ -130,9 +138,12 @@ func (q *aggregateRequest) eachRow(f *finder, push func(*aggregate.Row)) {
 		row = &aggregate.Row{Values: make([]aggregate.Value, plan.Width), Key: string(d.Key())}
 		bytes := 0
 		for i, load := range plan.Loads {
-			row.Values[load.Column] = q.valueOf(f, d, &columns[i], q.options.Dialect >= arrayDialect && !load.IsImplicit)
-			bytes += len(row.Values[load.Column].Text)
-			q.Charge(len(row.Values[load.Column].Text))
+			v := q.valueOf(f, d, &columns[i], withArrays || q.options.Dialect >= arrayDialect && !load.IsImplicit)
+			bytes += len(v.Text)
+			if q.Charge(len(v.Text)); withArrays && columns[i].needsValue() {
+				v = q.loadedFromArray(f, d, load, v)
+			}
+			row.Values[load.Column] = v
 		}
 		if plan.LoadsAll {
 			row.Rest = q.appendAll(f, nil, &root, func(name string) bool { return slices.Contains(plan.Columns, name) })
@@ -184,13 +195,7 @@ func (r *result) reply(w *resp.Writer, count int) {
 	defer clear(rows)
 	var properties []aggregate.Property
 	replyRow := func(i int) {
-		properties = properties[:0]
-		for column, name := range r.columns {
-			if v := rows[i].Values[column]; v.Kind != aggregate.Missing {
-				properties = append(properties, aggregate.Property{Name: name, Value: v})
-			}
-		}
-		properties = append(properties, rows[i].Rest...)
+		properties = rows[i].AppendProperties(properties[:0], r.columns)
 		replyProperties(w, properties)
 	}
 	if w.Proto >= 3 {

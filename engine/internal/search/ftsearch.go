@@ -60,13 +60,18 @@ const hitBytes = 160
 // FT.SEARCH index query [option ...]
 func search(r *run, args []string, w *resp.Writer) {
 	q := r.newSearchRequest(args)
-	if r.gathering != nil {
-		page, total := q.gatherPage(args)
-		q.reply(w, page, total)
-		return
-	}
-	page, total := q.find(r.newFinder(q.query, q.neededScorer(), q.keys))
+	page, total := q.page(args)
 	q.reply(w, page, total)
+}
+
+// page runs the request that was made from some arguments.
+func (q *searchRequest) page(args []string) (page []*hit, total int) {
+	if q.gathering == nil {
+		return q.find(q.newFinder(q.query, q.neededScorer(), q.keys))
+	}
+	page, total = q.gatherPage(args)
+	q.profile.note("Network", len(page))
+	return page, total
 }
 
 func (q *searchRequest) neededScorer() inverted.Scorer {
@@ -80,8 +85,12 @@ func (q *searchRequest) neededScorer() inverted.Scorer {
 func (q *searchRequest) find(f *finder) (page []*hit, total int) {
 	for spare := spareHits; ; spare *= 8 {
 		hits, total := q.rank(f, spare)
+		q.profile.note("Index", total)
 		ranked := len(hits)
 		page, lost := q.load(f, hits[min(q.offset, ranked):])
+		if !q.noContent {
+			q.profile.note("Loader", len(page))
+		}
 		if len(page) == q.count || ranked == total {
 			q.leave()
 			return page, total - lost

@@ -81,6 +81,9 @@ func (body reading) inCluster(s *engine.Session, c *engine.Command, args [][]byt
 // gather returns the reports of all nodes. The run holds no turn.
 func (r *run) gather(e errand) []*report {
 	e.database, e.index, e.fingerprint, e.bytesMax = r.database, r.index.name, r.index.fingerprint(), r.bytesMax
+	if e.takesShown = true; r.profile != nil {
+		e.isProfiled, e.isLimited, e.proto = true, r.profile.isLimited, r.profile.proto
+	}
 	for {
 		e.nanosLeft, e.statistics = r.nanosLeft(), r.gathering.statistics
 		reports := r.send(&e)
@@ -112,6 +115,7 @@ func (r *run) send(e *errand) (reports []*report) {
 		case p.failure != "":
 			r.fail(resp.Error(p.failure))
 		}
+		r.profile.noteNode(p.texts)
 		reports = append(reports, p)
 	}
 	return reports
@@ -253,7 +257,7 @@ func (q *aggregateRequest) gatherRows(args []string) *aggregate.Run {
 			q.fail(errMalformed)
 		}
 	}
-	pipeline := plan.Begin(q.run)
+	pipeline := q.begin(plan, "Network")
 	if q.query.Nearest == nil {
 		for _, p := range reports {
 			q.check(pipeline.Merge(p.rows, p.total))

@@ -295,7 +295,7 @@ func TestUserNeedsAllKeysOfAnIndex(t *testing.T) {
 		"~a:1* (+@all ~a:2*)": false, "(+get ~*)": false,
 	} {
 		do(t, admin, "ACL SETUSER u resetkeys clearselectors "+rules)
-		for _, line := range []string{"FT.SEARCH ix *", "FT.SEARCH name *", "FT.AGGREGATE ix *", "FT.INFO ix", "FT.TAGVALS ix tag", "FT.ALIASUPDATE name ix",
+		for _, line := range []string{"FT.SEARCH ix *", "FT.SEARCH name *", "FT.AGGREGATE ix *", "FT.PROFILE ix SEARCH QUERY *", "FT.INFO ix", "FT.TAGVALS ix tag", "FT.ALIASUPDATE name ix",
 			`EVAL "return redis.call('ft.search','ix','*')" 0`} {
 			words, _ := testkit.Split(line)
 			if got := testkit.Ask(t, c, words...); strings.Contains(got, "NOPERM") == isAllowed {

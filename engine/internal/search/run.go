@@ -110,6 +110,8 @@ type run struct {
 	isCounted bool
 	// bytes is the run's memory, of which the server has been told counted. bytesMax bounds that of its database.
 	bytes, counted, bytesMax int64
+	// profile is nil but for FT.PROFILE.
+	profile *profile
 	// ends are called when the run is over, without a turn.
 	ends []func()
 }

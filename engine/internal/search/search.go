@@ -130,7 +130,7 @@ var Family = engine.Family{Name: familyName, Attach: attach, Commands: slices.Co
 	InCluster: reading(explainLines).inCluster,
 	Summary:   "Returns how a query is understood, line by line.",
 	Since:     "1.0.0", Complexity: "O(N) with the length of the query", Syntax: "index:string query " + commonSyntax,
-}}, documentCommands, repeatables)}
+}}, documentCommands, hybridCommands, profileCommands, repeatables)}
 
 const commonSyntax = "[TIMEOUT milliseconds] [PARAMS count parameter(name value) [(name value) ...]] [DIALECT dialect:integer]"
 

@@ -142,6 +142,8 @@ func TestCursorReadsMoreThanQueriesMayHold(t *testing.T) {
 		return []string{"HSET", strconv.Itoa(i), "n", strconv.Itoa(i), "page", strings.Repeat("x", 60_000)}
 	})
 	says(t, c, "FT.AGGREGATE ix * LOAD *", "OOM the query")
+	do(t, c, "FT.ALTER ix SCHEMA ADD v VECTOR FLAT 6 TYPE UINT8 DIM 1 DISTANCE_METRIC L2")
+	says(t, c, "FT.HYBRID ix SEARCH * VSIM @v x COMBINE RRF 2 WINDOW 100000 LOAD *", "OOM the query")
 	for _, plan := range []struct {
 		steps               string
 		total, least, count int

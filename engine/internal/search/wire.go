@@ -41,9 +41,12 @@ type errand struct {
 	withContent bool
 	keys        []string
 
-	// Of a cursorErrand.
+	// Of a cursorErrand. proto is also that of a profile.
 	user  string
 	proto int
+
+	// An older node sends none of these. takesShown reports whether the sender can read an aggregate.Value with Shown.
+	takesShown, isProfiled, isLimited bool
 }
 
 // A report is the answer to an errand.
@@ -61,7 +64,7 @@ type report struct {
 	// distances has, with KNN, the exact distance of each hit or row.
 	distances []float64
 	census    census
-	// texts are tags, keys, or one reply in RESP.
+	// texts are tags, keys, one reply in RESP, or a node's ID and its profile.
 	texts []string
 }
 
@@ -165,7 +168,12 @@ func (e *errand) pass(w *wire) {
 	passFlag(w, &e.withContent)
 	passList(w, &e.keys, passText)
 	passText(w, &e.user)
-	passNumber(w, &e.proto)
+	if passNumber(w, &e.proto); w.reads && len(w.bytes) == 0 {
+		return
+	}
+	passFlag(w, &e.takesShown)
+	passFlag(w, &e.isProfiled)
+	passFlag(w, &e.isLimited)
 }
 
 func (p *report) pass(w *wire) {
@@ -236,8 +244,21 @@ const valueDepthMax = 64
 
 func passValue(w *wire, v *aggregate.Value) { passNested(w, v, valueDepthMax) }
 
+// shownFlag is added to the kind of a value that has Shown.
+const shownFlag = 0x40
+
 func passNested(w *wire, v *aggregate.Value, depthLeft int) {
-	switch passNumber(w, &v.Kind); {
+	kind := v.Kind
+	if v.Shown != nil {
+		kind |= shownFlag
+	}
+	if passNumber(w, &kind); kind&shownFlag != 0 {
+		passText(w, present(&v.Shown))
+	}
+	if w.reads {
+		v.Kind = kind &^ shownFlag
+	}
+	switch {
 	case v.Kind == aggregate.Number:
 		passFloat(w, &v.Number)
 		passText(w, &v.Text)

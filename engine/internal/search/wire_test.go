@@ -17,7 +17,7 @@ var someReport = report{
 	statistics: &inverted.Statistics{Documents: 3, Words: []int64{0, 9}, Frequencies: [][2]int64{{1, 2}}},
 	total:      7, distances: []float64{math.Inf(1)}, texts: []string{"", "\xff"}, census: census{failures: 2, obstacle: "OOM", progress: 0.5},
 	hits: []*hit{{found: found{key: "k"}, score: 1.5, payload: []byte{}, fields: []aggregate.Property{{Name: "n", Value: aggregate.StringOf("v")}}}, {}},
-	rows: []*aggregate.Row{{Key: "g", Values: []aggregate.Value{{}, {Kind: aggregate.List, List: []aggregate.Value{aggregate.NumberOf(-2), {Kind: aggregate.Null}}}}}},
+	rows: []*aggregate.Row{{Key: "g", Values: []aggregate.Value{{}, {Kind: aggregate.List, List: []aggregate.Value{aggregate.NumberOf(-2), {Kind: aggregate.Null, Shown: new("[null]")}}}}}},
 }
 
 func TestReportArrivesWholeOrNotAtAll(t *testing.T) {
@@ -29,6 +29,13 @@ func TestReportArrivesWholeOrNotAtAll(t *testing.T) {
 		if decode(message[:length], new(report)) == nil {
 			t.Errorf("%d of %d bytes pass for a report", length, len(message))
 		}
+	}
+}
+
+func TestErrandOfAnOlderNodeLacksItsLastFields(t *testing.T) {
+	message, got := encode(&errand{proto: 3, takesShown: true}), new(errand)
+	if err := decode(message[:len(message)-3], got); err != nil || got.proto != 3 || got.takesShown {
+		t.Errorf("%+v, %v", got, err)
 	}
 }
 

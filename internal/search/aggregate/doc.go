@@ -8,4 +8,5 @@
 //
 // Start with Plan in plan.go, then read run.go. expression.go parses expressions, functions.go and time.go have their functions,
 // and reducers.go those of GROUPBY. parts.go divides a plan among nodes, and portion.go a result that does not fit in memory.
+// measure.go times the steps.
 package aggregate

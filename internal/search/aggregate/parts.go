@@ -70,7 +70,9 @@ func (p *Plan) Merging() *Plan {
 func (r *Run) Merge(rows []*Row, total int) (err error) {
 	defer catch(&err)
 	var first stage
-	if len(r.stages) > 0 {
+	if len(r.measured) > 1 {
+		first = r.measured[1].stage
+	} else if len(r.stages) > 0 {
 		first = r.stages[0]
 	}
 	for _, row := range rows {

@@ -26,6 +26,8 @@ type Plan struct {
 	// Loads are the first columns of a row that is pushed. LoadsAll asks for all other fields of the document, too.
 	Loads    []Load
 	LoadsAll bool
+	// HasScores lets steps name ScoreProperty although it is neither given nor loaded.
+	HasScores bool
 	// Width is the number of columns of a row that is pushed.
 	Width int
 	// Columns are the names of the columns of a result.
@@ -112,6 +114,24 @@ func (p *Plan) Read(a *schema.Args) bool {
 	return true
 }
 
+// HasLoad reports whether a LOAD has been read.
+func (p *Plan) HasLoad() bool {
+	return slices.ContainsFunc(p.steps, func(s *step) bool { return s.kind == loadStep })
+}
+
+// LimitByDefault adds a LIMIT, unless a SORTBY or LIMIT cuts the rows of the result.
+func (p *Plan) LimitByDefault(count int) {
+	isCut := false
+	for _, s := range p.steps {
+		if s.needsAllRows() {
+			isCut = s.kind != groupStep
+		}
+	}
+	if !isCut {
+		p.steps = append(p.steps, &step{kind: limitStep, count: count})
+	}
+}
+
 // Resolve ends the plan. given are the properties that the query adds to each row. The error is a reply.
 func (p *Plan) Resolve(given []string, params map[string]string) (err error) {
 	defer catch(&err)
@@ -191,7 +211,8 @@ func (p *Plan) column(name string) int {
 	if column := slices.Index(p.Columns, name); column >= 0 {
 		return column
 	}
-	if p.isGrouped || p.index.Field(name) < 0 && name != KeyProperty && !p.LoadsAll {
+	isCommon := name == KeyProperty || name == ScoreProperty && p.HasScores
+	if p.isGrouped || p.index.Field(name) < 0 && !isCommon && !p.LoadsAll {
 		fail("Property `%.64s` not loaded nor in schema", name)
 	}
 	return p.load(name, name, !p.LoadsAll)

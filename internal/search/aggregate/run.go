@@ -34,6 +34,16 @@ func (r *Row) Bytes() int {
 	return n
 }
 
+// AppendProperties appends what a reply shows of the row, whose columns have some names.
+func (r *Row) AppendProperties(to []Property, columns []string) []Property {
+	for column, name := range columns {
+		if v := r.Values[column]; v.Kind != Missing {
+			to = append(to, Property{name, v})
+		}
+	}
+	return append(to, r.Rest...)
+}
+
 // A Meter bounds a Run. Its methods end the run by a panic, which passes through this package.
 type Meter interface {
 	// Charge counts memory that is kept, or given back if the number is negative.
@@ -49,6 +59,8 @@ type Run struct {
 	limit   *limiting // see firstLimit
 	portion *portion  // nil unless BeginPortion has made the run
 	rows    []*Row
+	// measured is nil, or has the stages: see Measure.
+	measured []*measuring
 	// total is how many rows have come to the last SORTBY or LIMIT, or -1 if a GROUPBY follows that.
 	total int
 }
@@ -117,6 +129,9 @@ func (r *Run) IsFull() bool { return r.limit != nil && r.limit.seen-r.limit.offs
 
 // PassOver counts rows that were not pushed because of IsFull or Wants.
 func (r *Run) PassOver(rows int) {
+	if r.measured != nil {
+		r.measured[0].Rows += rows
+	}
 	if r.portion != nil {
 		r.portion.seen += rows
 	} else if rows > 0 {

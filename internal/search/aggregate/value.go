@@ -31,6 +31,8 @@ type Value struct {
 	// Text is that of a String. A Number that was read from a document keeps its digits here.
 	Text string
 	List []Value
+	// Shown, unless nil, is what a reply has in place of the value: the JSON array whose first value this is.
+	Shown *string
 }
 
 // NumberOf returns a Number.
@@ -88,10 +90,15 @@ func FormatNumber(n float64) string {
 }
 
 // valueBytes is the size of a Value itself.
-const valueBytes = 56
+const valueBytes = 64
 
 // Bytes is about how much memory the value takes.
-func (v Value) Bytes() int { return valueBytes + len(v.Text) + bytesOf(v.List) }
+func (v Value) Bytes() int {
+	if v.Shown != nil {
+		return valueBytes + len(v.Text) + len(*v.Shown)
+	}
+	return valueBytes + len(v.Text) + bytesOf(v.List)
+}
 
 func bytesOf(values []Value) (n int) {
 	for i := range values {
@@ -102,10 +109,12 @@ func bytesOf(values []Value) (n int) {
 
 // Reply writes the value. A number is text, also in RESP3.
 func (v Value) Reply(w *resp.Writer) {
-	switch v.Kind {
-	case Missing, Null:
+	switch {
+	case v.Shown != nil:
+		w.BulkString(*v.Shown)
+	case v.IsAbsent():
 		w.Null()
-	case List:
+	case v.Kind == List:
 		w.Array(len(v.List))
 		for _, element := range v.List {
 			element.Reply(w)
@@ -137,6 +146,9 @@ func Compare(a, b Value, descending bool) (order int) {
 
 // appendIdentity appends bytes that are equal for equal values, and that no other value's begin with.
 func (v Value) appendIdentity(dst []byte) []byte {
+	if v.Shown != nil {
+		v = StringOf(*v.Shown)
+	}
 	dst = append(dst, byte(max(v.Kind, Null)))
 	switch v.Kind {
 	case Number:

@@ -72,7 +72,7 @@ func (e *explainer) node(n *Node) {
 	case Tags:
 		e.block("TAG:@"+name()+" {", func() {
 			for i := range n.Terms {
-				e.line("%s", n.Terms[i].explain())
+				e.line("%s", n.Terms[i].Explain())
 			}
 		}, "}")
 	case NumericRange:
@@ -96,7 +96,7 @@ func (e *explainer) word(n *Node) {
 		in = "@" + strings.Join(names, "|") + ":"
 	}
 	if t.Stem == "" {
-		e.line("%s%s", in, t.explain())
+		e.line("%s%s", in, t.Explain())
 		return
 	}
 	e.block(in+"UNION {", func() {
@@ -107,6 +107,7 @@ func (e *explainer) word(n *Node) {
 	}, "}")
 }
 
-func (t *Term) explain() string {
+// Explain returns a term as FT.EXPLAIN shows it.
+func (t *Term) Explain() string {
 	return fmt.Sprintf([...]string{Exact: "%s", Prefix: "PREFIX{%s*}", Suffix: "SUFFIX{*%s}", Infix: "INFIX{*%s*}", Wildcard: "WILDCARD{%s}", Fuzzy: "FUZZY{%s}"}[t.Match], t.Text)
 }
