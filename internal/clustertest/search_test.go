@@ -81,6 +81,7 @@ var (
 			"REDUCE QUANTILE 2 @year 0.3 REDUCE COUNT_DISTINCT 1 @year REDUCE TOLIST 1 @year REDUCE FIRST_VALUE 4 @__key BY @title DESC",
 		"FT.AGGREGATE books * | GROUPBY 1 @genre REDUCE STDDEV 1 @year AS s APPLY floor(@s*1000) AS s GROUPBY 0 REDUCE SUM 1 @s",
 		"FT.AGGREGATE books * | GROUPBY 0 REDUCE FIRST_VALUE 4 @year BY @__key DESC",
+		"FT.AGGREGATE books * | APPLY case(@year==1800,1,null) AS n GROUPBY 1 @genre REDUCE SUM 1 @n",
 		"FT.AGGREGATE books * | APPLY 7 AS n GROUPBY 0 REDUCE RANDOM_SAMPLE 2 @n 6",
 		"FT.AGGREGATE books *=>[KNN 12 @flat $v AS d] | LOAD 1 @year",
 		"FT.AGGREGATE books *=>[KNN 30 @flat $v] | GROUPBY 1 @genre REDUCE COUNT 0",

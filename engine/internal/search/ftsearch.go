@@ -352,8 +352,9 @@ func (q *searchRequest) fieldsOf(f *finder, d *inverted.Match, fields []returned
 		}
 	}
 	if q.returned == nil {
+		first := shown
 		shown = q.appendAll(f, shown, root, func(name string) bool {
-			return slices.ContainsFunc(fields, func(field returnedField) bool { return field.name == name })
+			return slices.ContainsFunc(first, func(p aggregate.Property) bool { return p.Name == name })
 		})
 		charge()
 	}

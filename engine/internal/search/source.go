@@ -22,6 +22,9 @@ type source struct {
 func newSource(definition *schema.Index, identifier string) (s source, err error) {
 	s.field = []byte(identifier)
 	if definition.OnJSON {
+		if len(identifier) > 1 && identifier[0] == '$' && identifier[1] != '.' && identifier[1] != '[' { // search, unlike JSON.GET, reads $a as $.a
+			s.field = []byte("$." + identifier[1:])
+		}
 		if s.path = new(jsonpath.Path); s.path.Parse(s.field) != nil {
 			return source{}, schema.Errorf("Invalid JSONPath '%.128s'", identifier)
 		}

@@ -27,7 +27,7 @@ type evaluation struct {
 	// keptBytes is what the meter has been charged with.
 	keptBytes int
 	// isStrict is set for the FILTER of an index. As in Redis, a comparison with a missing field is then false, and any other use
-	// of the field but exists leaves the document out.
+	// of the field but exists leaves the document out. Nor is a word less or greater than a number.
 	isStrict bool
 }
 
@@ -187,17 +187,9 @@ var operators = []operator{
 	{"+", 4, arithmetic(func(x, y float64) float64 { return x + y })},
 	{"-", 4, arithmetic(func(x, y float64) float64 { return x - y })},
 	{"*", 5, arithmetic(func(x, y float64) float64 { return x * y })},
-	{"/", 5, arithmetic(divide)},
+	{"/", 5, arithmetic(func(x, y float64) float64 { return x / y })},
 	{"%", 5, arithmetic(math.Mod)},
 	{"^", powerRank, arithmetic(math.Pow)},
-}
-
-// divide gives NaN for a division by zero, as Redis does.
-func divide(x, y float64) float64 {
-	if y == 0 {
-		return math.NaN()
-	}
-	return x / y
 }
 
 // arithmetic gives Null if an operand is absent.
@@ -227,11 +219,15 @@ func comparison(ifLess, ifEqual, ifGreater bool) func(a, b expression) expressio
 	return func(a, b expression) expression {
 		return func(row *evaluation) Value {
 			x, y := a(row), b(row)
-			if x.IsAbsent() != y.IsAbsent() {
-				return truthOf(ifLess && ifGreater && !(row.isStrict && min(x.Kind, y.Kind) == Missing))
+			if row.isStrict && min(x.Kind, y.Kind) == Missing {
+				return truthOf(false)
+			} else if x.IsAbsent() != y.IsAbsent() {
+				return truthOf(ifLess && ifGreater)
 			}
 			if x.Kind != y.Kind && (x.Kind == Number || y.Kind == Number) {
-				x, y = inOneKind(x, y)
+				if x, y = inOneKind(x, y); row.isStrict && x.Kind != Number {
+					return truthOf(ifLess && ifGreater)
+				}
 			}
 			order := Compare(x, y, false)
 			return truthOf(order < 0 && ifLess || order == 0 && ifEqual || order > 0 && ifGreater)

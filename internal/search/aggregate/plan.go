@@ -246,7 +246,9 @@ func (p *Plan) resolveSort(s *step) {
 			s.columns, s.descending = append(s.columns, column), append(s.descending, isDescending)
 		}
 	}
-	if s.count < 0 {
+	if s.count < 0 && len(s.columns) == 0 { // SORTBY 0 cuts nothing
+		s.count = math.MaxInt64 / 2
+	} else if s.count < 0 {
 		s.count = sortedRowsDefault
 	}
 }

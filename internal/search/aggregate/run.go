@@ -253,8 +253,10 @@ func (g *grouping) spread(row *Row) {
 	}
 	v := row.Values[g.columns[level]]
 	keys := v.List
-	if len(keys) == 0 {
+	if v.Kind != List {
 		keys = []Value{v}
+	} else if len(keys) == 0 {
+		keys = []Value{null}
 	}
 	for _, key := range keys {
 		key.Kind = max(key.Kind, Null)

@@ -213,6 +213,8 @@ func (p *parser) tags(field int) *Node {
 			tag := t.text
 			if t.isParam {
 				tag = p.param(t)
+			} else if t.kind == tokenWord && p.Dialect > 1 && strings.Contains(tag, "$") {
+				tag = p.withParams(t)
 			}
 			if tag = strings.TrimSpace(unescape(tag)); !f.CaseSensitive {
 				tag = text.Lower(tag)
@@ -228,6 +230,21 @@ func (p *parser) tags(field int) *Node {
 			return n
 		}
 	}
+}
+
+// withParams returns a tag of several words, with the values of those words that name a parameter.
+func (p *parser) withParams(t token) string {
+	var tag strings.Builder
+	for word := range strings.SplitAfterSeq(t.text, " ") {
+		bare := strings.TrimSuffix(word, " ")
+		name, isParam := strings.CutPrefix(bare, "$")
+		if _, isKnown := p.Params[name]; isParam && isKnown {
+			t.text = name
+			word = p.param(t) + word[len(bare):]
+		}
+		tag.WriteString(word)
+	}
+	return tag.String()
 }
 
 // scanTag returns the tag that begins at a position. The token ends at the | or } behind the tag.

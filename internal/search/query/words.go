@@ -1,6 +1,8 @@
 package query
 
 import (
+	"slices"
+
 	"hyperkv/internal/search/text"
 )
 
@@ -38,10 +40,15 @@ func (p *parser) exactWord(word string, isStemmed bool) *Node {
 		return nil
 	}
 	t := Term{Text: word}
-	if isStemmed && !p.Verbatim {
+	if isStemmed && !p.Verbatim && p.looksAtStems() {
 		t.Stem = p.Language.QueryStem(word)
 	}
 	return p.word(t)
+}
+
+// looksAtStems reports false if all fields of the words at hand are NOSTEM.
+func (p *parser) looksAtStems() bool {
+	return p.fields == nil || slices.ContainsFunc(p.fields, func(field int) bool { return !p.index.Fields[field].NoStem })
 }
 
 // allWords is the condition that a document has each word, and each unspaced run as a phrase. match is Exact, or says at which ends

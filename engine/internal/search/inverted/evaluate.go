@@ -11,7 +11,7 @@ import (
 
 // Between two values of one field lie valueGap words, and between two fields fieldGap. So no phrase reaches from one into the
 // other. Redis has no gap between fields.
-const valueGap, fieldGap = 100, 1
+const valueGap, fieldGap = 99, 1
 
 // shortTestWorkMax bounds the bytes of a record times the conditions of the query, for a test that does not pause.
 const shortTestWorkMax = 32 << 10
