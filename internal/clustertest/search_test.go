@@ -6,6 +6,8 @@ import (
 	"io"
 	"math"
 	"math/rand/v2"
+	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -184,7 +186,7 @@ func TestSearchAnswersAsOnASingleServer(t *testing.T) {
 				}
 
 				s.client(c).Expect("SET other 1;MULTI;FT.DROPINDEX books DD;EXEC", "OK; OK; QUEUED; [ERR in a cluster…]")
-				s.client(c).Expect("FT.DROPINDEX books DD;EXISTS other;FT.DROPINDEX books DD", "OK; 1; Unknown index name…")
+				s.client(c).Expect("FT.DROPINDEX books DD;EXISTS other;FT.DROPINDEX books DD", "OK; 1; Unknown Index name")
 				x.Expect("FT._LIST;"+createBooks+";"+count, "(empty array); OK; [0]")
 			})
 		})
@@ -229,7 +231,7 @@ func TestIndexesBelongToTheCluster(t *testing.T) {
 			tell(t, flags, func(s story) {
 				x, y := s.client(a), s.client(b)
 				level := func() int { return s.Status(a).Topology.Level }
-				if x.Expect("FT.CREATE i SCHEMA;FT.DROPINDEX i;FLUSHALL", "Fields…; Unknown index name…; OK"); level() >= topology.FifthLevel {
+				if x.Expect("FT.CREATE i SCHEMA;FT.DROPINDEX i;FLUSHALL", "Fields…; Unknown Index name; OK"); level() >= topology.FifthLevel {
 					s.Error("commands that made no index have raised the level")
 				}
 				if x.Expect("FT.CREATE i SCHEMA t TEXT;SELECT 2;FT.CREATE j PREFIX 1 j: SCHEMA t TEXT;HSET j:1 t word n 1", "OK; OK; OK; 2"); level() != topology.FifthLevel {
@@ -283,6 +285,46 @@ func TestSearchKeepsToItsLimitsInACluster(t *testing.T) {
 		testkit.Eventually(s, "the query to begin", func() bool { return !isOver() })
 		gone.Close()
 		testkit.Eventually(s, "the query to end with its client", isOver)
+	})
+}
+
+func TestCursorOfAClusterReadsMoreThanQueriesMayHold(t *testing.T) {
+	tell(t, "--max-memory 100mb", func(s story) {
+		const documents = 400 // 24 MB
+		conns := []*testkit.Conn{s.Dial(a), s.Dial(b)}
+		s.client(a).Expect("FT.CREATE ix SCHEMA n NUMERIC", "OK")
+		for i := range documents {
+			testkit.Must(s, conns[0], "HSET", fmt.Sprint(i), "n", fmt.Sprint(i), "page", strings.Repeat("x", 60_000))
+		}
+		s.client(a).Expect("FT.AGGREGATE ix * LOAD *", "OOM the query…")
+		for steps, want := range map[string]struct{ total, least, count int }{
+			"": {documents, 0, documents}, "FILTER @n>=10": {documents - 10, 10, documents - 10}, "SORTBY 2 @n ASC LIMIT 90 300": {documents, 90, 300},
+		} {
+			var numbers []int
+			command := strings.Fields("FT.AGGREGATE ix * LOAD 2 n page " + steps + " WITHCURSOR COUNT 7")
+			for i, id := 0, int64(-1); id != 0; i++ { // every other page comes through a node that lacks the cursor
+				reply := testkit.Must(s, conns[i%2], command...)
+				if total := int(reply.Elems[0].Elems[0].Int); total != want.total {
+					s.Fatalf("%s: the total is %d", steps, total)
+				}
+				for _, row := range reply.Elems[0].Elems[1:] {
+					n, _ := strconv.Atoi(row.Elems[1].Text())
+					numbers = append(numbers, n)
+				}
+				id, command = reply.Elems[1].Int, []string{"FT.CURSOR", "READ", "ix", reply.Elems[1].Text()}
+			}
+			if !strings.HasPrefix(steps, "SORTBY") {
+				slices.Sort(numbers)
+			}
+			for i, n := range numbers {
+				if n != want.least+i {
+					s.Fatalf("%s: row %d is %d", steps, i, n)
+				}
+			}
+			if len(numbers) != want.count {
+				s.Errorf("%s: %d rows", steps, len(numbers))
+			}
+		}
 	})
 }
 

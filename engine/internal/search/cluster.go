@@ -201,7 +201,7 @@ func (s *server) answerCursor(a *assignment) error {
 	case by.account == nil:
 		err = errNoCursor
 	case c.Name == "READ":
-		err = s.cursors.read(by, args, &w)
+		err = s.readCursor(by, args, &w)
 	default:
 		err = s.cursors.delete(by, args, &w)
 	}

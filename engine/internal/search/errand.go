@@ -165,6 +165,10 @@ func (a *assignment) aggregate(q *aggregateRequest) {
 		q.profile.note("Index", len(a.report.rows))
 		return
 	}
+	if a.portionBytes > 0 {
+		a.reportPortion(q, f)
+		return
+	}
 	pipeline := q.begin(q.plan.Partial(), "Index")
 	q.feed(f, pipeline)
 	q.endLease()

@@ -27,15 +27,15 @@ func aggregation(r *run, args []string, w *resp.Writer) {
 	if r.profile != nil && q.pageRows > 0 {
 		r.fail(schema.Errorf("FT.PROFILE does not support cursor"))
 	}
-	if r.gathering != nil {
-		q.reply(q.finish(q.gatherRows(args)), w)
-		return
-	}
 	if r.keepsPortions {
 		q.reply(q.portion(q.errandArgs(args), aggregate.Bookmark{}), w)
 		return
 	}
 	r.mayKeepPortions = q.pageRows > 0 && q.query.Nearest == nil && q.plan.HasPortions()
+	if r.gathering != nil {
+		q.reply(q.finish(q.gatherRows(args)), w)
+		return
+	}
 	scorer := q.neededScorer()
 	pipeline := r.begin(q.plan, "Index")
 	if f := r.newFinder(q.query, scorer, nil); q.query.Nearest == nil {

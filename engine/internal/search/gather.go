@@ -126,7 +126,7 @@ func (r *run) watch(ctx context.Context, cancel context.CancelCauseFunc, deadlin
 	time.AfterFunc(watchPoll, func() {
 		switch now := clock.Monotonic(); {
 		case ctx.Err() != nil:
-		case r.session.Killed():
+		case r.session != nil && r.session.Killed():
 			cancel(resp.Error("ERR " + errGivenUp.Error()))
 		case now-int64(reportGrace) > deadline || r.isAbandoned(now):
 			cancel(errTimeout)
@@ -252,11 +252,7 @@ func (q *aggregateRequest) gatherRows(args []string) *aggregate.Run {
 	if q.query.Nearest == nil {
 		plan = plan.Merging()
 	}
-	for _, p := range reports {
-		if slices.ContainsFunc(p.rows, func(row *aggregate.Row) bool { return len(row.Values) != plan.Width }) {
-			q.fail(errMalformed)
-		}
-	}
+	q.checkWidths(reports, plan)
 	pipeline := q.begin(plan, "Network")
 	if q.query.Nearest == nil {
 		for _, p := range reports {
@@ -269,6 +265,14 @@ func (q *aggregateRequest) gatherRows(args []string) *aggregate.Run {
 		q.check(pipeline.Push(row))
 	}
 	return pipeline
+}
+
+func (r *run) checkWidths(reports []*report, plan *aggregate.Plan) {
+	for _, p := range reports {
+		if slices.ContainsFunc(p.rows, func(row *aggregate.Row) bool { return len(row.Values) != plan.Width }) {
+			r.fail(errMalformed)
+		}
+	}
 }
 
 // gatherCensus is takeCensus for the whole cluster. Its progress is that of the slowest node.

@@ -20,16 +20,24 @@ const errNeedsPortion resp.Error = "ERR the cursor has to run its query again, w
 type remainder struct {
 	args []string
 	from aggregate.Bookmark
+	// bytesMax is that of the first portion's run, and gathering is nil outside a cluster. A read through another node has no session.
+	bytesMax  int64
+	gathering *gathering
 }
 
 // portion returns the rows behind a bookmark: at least one, unless none is left.
 func (q *aggregateRequest) portion(args []string, from aggregate.Bookmark) *result {
-	f := q.newFinder(q.query, q.neededScorer(), nil)
-	for {
-		pipeline := q.plan.BeginPortion(q.run, from, int(min(q.bytesMax/portionShare, math.MaxInt32)))
-		f.wants, f.passedOver = pipeline.Wants, 0
-		q.eachRow(f, func(row *aggregate.Row) { q.check(pipeline.Push(row)) })
-		pipeline.PassOver(f.passedOver)
+	var f *finder
+	if q.gathering == nil {
+		f = q.newFinder(q.query, q.neededScorer(), nil)
+	}
+	for bytes := int(min(q.bytesMax/portionShare, math.MaxInt32)); ; {
+		var pipeline *aggregate.Run
+		if f != nil {
+			pipeline = q.feedPortion(f, q.plan, from, bytes)
+		} else {
+			pipeline = q.gatherPortion(args, from, bytes)
+		}
 		result := q.finish(pipeline)
 		var hasRest bool
 		if from, hasRest = pipeline.Rest(); !hasRest {
@@ -38,10 +46,45 @@ func (q *aggregateRequest) portion(args []string, from aggregate.Bookmark) *resu
 			for _, arg := range args {
 				q.Charge(len(arg))
 			}
-			result.remainder = &remainder{args, from}
+			result.remainder = &remainder{args, from, q.bytesMax, q.gathering}
 			return result
 		}
 	}
+}
+
+func (q *aggregateRequest) feedPortion(f *finder, plan *aggregate.Plan, from aggregate.Bookmark, bytes int) *aggregate.Run {
+	pipeline := plan.BeginPortion(q.run, from, bytes)
+	f.wants, f.passedOver = pipeline.Wants, 0
+	q.eachRow(f, func(row *aggregate.Row) { q.check(pipeline.Push(row)) })
+	pipeline.PassOver(f.passedOver)
+	return pipeline
+}
+
+// gatherPortion is feedPortion for the whole cluster. An older node knows no portions, and sends all its rows if it can.
+func (q *aggregateRequest) gatherPortion(args []string, from aggregate.Bookmark, bytes int) *aggregate.Run {
+	nodes, before := 1, q.bytes
+	if t := q.gathering.node.Status().Topology; t != nil {
+		nodes = max(len(t.Nodes), 1)
+	}
+	reports, plan := q.gather(errand{kind: aggregateErrand, args: args, portionBytes: max(bytes/nodes, 1), from: from}), q.plan.Merging()
+	q.checkWidths(reports, plan)
+	q.Charge(int(before - q.bytes)) // the pipeline charges what it keeps of the reports
+	pipeline := plan.BeginPortion(q.run, from, bytes)
+	for _, p := range reports {
+		q.check(pipeline.MergePortion(p.rows, p.total, p.isCut))
+	}
+	return pipeline
+}
+
+// reportPortion is a node's part of gatherPortion.
+func (a *assignment) reportPortion(q *aggregateRequest, f *finder) {
+	if last := a.from.Last; !q.plan.HasPortions() || last != nil && len(last.Values) != q.plan.Width {
+		q.fail(errMalformed)
+	}
+	pipeline := q.feedPortion(f, q.plan.Partial(), a.from, a.portionBytes)
+	result := q.finish(pipeline)
+	a.report.rows, a.report.total = result.rows, result.total
+	_, a.report.isCut = pipeline.Rest()
 }
 
 // startCursorRead is FT.CURSOR READ outside MULTI, where the next portion can be computed.
@@ -60,16 +103,19 @@ func startCursorRead(s *engine.Session, c *engine.Command, args [][]byte) bool {
 	for i, arg := range args {
 		own[i] = slices.Clone(arg)
 	}
-	engine.Query(s, c, args, func(w *resp.Writer) error {
-		for {
-			if err := server.cursors.read(by, own, w); err != errNeedsPortion {
-				return err
-			} else if err := server.nextPortion(by, own); err != nil {
-				return err
-			}
-		}
-	})
+	engine.Query(s, c, args, func(w *resp.Writer) error { return server.readCursor(by, own, w) })
 	return true
+}
+
+// readCursor is cursors.read that computes the next portion if need be.
+func (s *server) readCursor(by caller, args [][]byte, w *resp.Writer) error {
+	for {
+		if err := s.cursors.read(by, args, w); err != errNeedsPortion {
+			return err
+		} else if err := s.nextPortion(by, args); err != nil {
+			return err
+		}
+	}
 }
 
 // nextPortion runs the query of the cursor that a command names, if the cursor has used its portion up.
@@ -91,11 +137,15 @@ func (s *server) nextPortion(by caller, args [][]byte) error {
 		return err
 	}
 	defer all.endRun(id)
+	if g := rest.gathering; g != nil {
+		by.gathering = &gathering{node: g.node, reading: g.reading}
+	}
 	s.engine.Shards.LongAhead()
 	return s.execute(&by, x.name, errNoCursor, func(r *run) {
 		if r.index != x {
 			r.fail(errNoCursor)
 		}
+		r.bytesMax = min(r.bytesMax, rest.bytesMax)
 		next := r.newAggregateRequest(rest.args).portion(rest.args, rest.from)
 		r.check(r.countBytes())
 		all.refill(id, next, r)

@@ -47,6 +47,9 @@ type errand struct {
 
 	// An older node sends none of these. takesShown reports whether the sender can read an aggregate.Value with Shown.
 	takesShown, isProfiled, isLimited bool
+	// An aggregateErrand with portionBytes wants so many bytes of the rows behind from.
+	portionBytes int
+	from         aggregate.Bookmark
 }
 
 // A report is the answer to an errand.
@@ -66,6 +69,8 @@ type report struct {
 	census    census
 	// texts are tags, keys, one reply in RESP, or a node's ID and its profile.
 	texts []string
+	// isCut reports whether a portion has left rows out. It is sent only if it is set.
+	isCut bool
 }
 
 // A wire writes a message or reads it, so that one function says what the message consists of. After a failure all reads as zero.
@@ -174,6 +179,10 @@ func (e *errand) pass(w *wire) {
 	passFlag(w, &e.takesShown)
 	passFlag(w, &e.isProfiled)
 	passFlag(w, &e.isLimited)
+	passNumber(w, &e.portionBytes)
+	if passNumber(w, &e.from.Passed); e.from.Passed > 0 {
+		passRow(w, &e.from.Last)
+	}
 }
 
 func (p *report) pass(w *wire) {
@@ -192,7 +201,9 @@ func (p *report) pass(w *wire) {
 	passText(w, &c.lastFailure)
 	passText(w, &c.lastFailedKey)
 	passText(w, &c.obstacle)
-	passFloat(w, &c.progress)
+	if passFloat(w, &c.progress); p.isCut || w.reads && len(w.bytes) > 0 {
+		passFlag(w, &p.isCut)
+	}
 }
 
 // sums are the numbers of a census that add up over nodes.

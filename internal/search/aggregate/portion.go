@@ -11,12 +11,14 @@ import (
 // A result that does not fit in memory is computed in portions. Each portion runs the query again, and keeps the first rows
 // behind those of the portion before, as many as fit. The order is that of SORTBY, or else that of the keys. So nothing but the last
 // row has to be remembered, and no document that stays as it is gets lost or repeated.
+//
+// In a cluster each node computes a portion of the Partial plan. Their merger ends at the first row behind which a node has left rows out.
 
 // A Bookmark says where a portion begins. The zero Bookmark is the start of the result. Immutable.
 type Bookmark struct {
-	// last has only the key and the columns of the order. passed counts the rows up to that one.
-	last   *Row
-	passed int
+	// Last has only the key and the columns of the order. Passed counts the rows up to that one.
+	Last   *Row
+	Passed int
 }
 
 // HasPortions reports whether the plan can be run in portions: all its steps work on single rows, but for one SORTBY or LIMIT.
@@ -33,8 +35,8 @@ func (p *Plan) BeginPortion(meter Meter, from Bookmark, bytesMax int) *Run {
 		order, after = p.steps[at], p.steps[at+1:]
 	}
 	r := &Run{meter: meter, total: -1}
-	r.portion = &portion{step: order, run: r, from: from, bytesLeft: bytesMax, best: ranking.New(order.offset+order.count-from.passed, order.compare)}
-	isCounted := from.last != nil || !slices.ContainsFunc(p.steps[:at], func(s *step) bool { return s.kind == filterStep })
+	r.portion = &portion{step: order, run: r, from: from, bytesLeft: bytesMax, best: ranking.New(order.offset+order.count-from.Passed, order.compare)}
+	isCounted := from.Last != nil || !slices.ContainsFunc(p.steps[:at], func(s *step) bool { return s.kind == filterStep })
 	r.portion.goesByKey = isCounted && len(order.columns) == 0
 	r.addStages(p.steps[:at])
 	r.stages = append(r.stages, r.portion)
@@ -54,10 +56,12 @@ type portion struct {
 	// isCut reports whether a row was dropped for want of memory. next is then where the next portion begins.
 	isCut bool
 	next  Bookmark
+	// end is the last row that a merger may have, or nil.
+	end *Row
 }
 
 func (p *portion) admits(row *Row) bool {
-	return (p.from.last == nil || p.compare(p.from.last, row) < 0) && p.best.Admits(row)
+	return (p.from.Last == nil || p.compare(p.from.Last, row) < 0) && p.best.Admits(row)
 }
 
 func (p *portion) charge(bytes int) {
@@ -80,18 +84,30 @@ func (p *portion) push(row *Row, _ func(*Row)) {
 func (p *portion) finish(next func(*Row)) {
 	p.run.total = p.seen
 	rows := p.best.Sorted()
-	if p.isCut {
+	for ; p.end != nil && len(rows) > 0 && p.compare(rows[len(rows)-1], p.end) > 0; rows = rows[:len(rows)-1] {
+		p.charge(-rows[len(rows)-1].Bytes())
+	}
+	if p.isCut = (p.isCut || p.end != nil) && len(rows) > 0 && p.from.Passed+len(rows) < p.offset+p.count; p.isCut {
 		last := rows[len(rows)-1]
-		p.next = Bookmark{&Row{Key: last.Key, Values: make([]Value, len(last.Values))}, p.from.passed + len(rows)}
+		p.next = Bookmark{&Row{Key: last.Key, Values: make([]Value, len(last.Values))}, p.from.Passed + len(rows)}
 		for _, column := range p.columns {
-			p.next.last.Values[column] = last.Values[column]
+			p.next.Last.Values[column] = last.Values[column]
 		}
 	}
 	for i, row := range rows {
-		if p.charge(-row.Bytes()); p.from.passed+i >= p.offset {
+		if p.charge(-row.Bytes()); p.from.Passed+i >= p.offset {
 			next(row)
 		}
 	}
+}
+
+// MergePortion is Merge for a node's portion. isCut reports whether the node has further rows.
+func (r *Run) MergePortion(rows []*Row, total int, isCut bool) error {
+	p := r.portion
+	if p.seen += total - len(rows); isCut && len(rows) > 0 && (p.end == nil || p.compare(rows[len(rows)-1], p.end) < 0) {
+		p.end = rows[len(rows)-1]
+	}
+	return r.Merge(rows, total)
 }
 
 // Wants reports false for the key of a document whose row a portion would only count, so that the caller need not load it.
