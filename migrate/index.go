@@ -6,7 +6,7 @@ import (
 	"hyperkv/internal/rdb"
 )
 
-// An IndexTarget is a Target that also takes the definitions of search indexes. A server that refuses a definition goes on without
+// An IndexTarget is a Target that also takes the definitions of search indexes and dictionaries. A server that refuses a definition goes on without
 // it, since all keys are there.
 type IndexTarget interface {
 	Target
@@ -42,22 +42,31 @@ func (t *RESP) Index(x rdb.Index) error {
 // Index implements IndexTarget.
 func (t *JSON) Index(x rdb.Index) error {
 	l := &t.line
-	list := func(name string, texts []string) {
-		l.plain(`,"` + name + `":[`)
-		for i, text := range texts {
+	list := func(head string, count int, item func(i int)) {
+		l.plain(head + "[")
+		for i := range count {
 			if i > 0 {
 				l.plain(",")
 			}
-			l.text([]byte(text))
+			item(i)
 		}
 		l.plain("]")
 	}
 	l.plain(`{"database":`)
 	l.number(int64(x.Database))
-	l.plain(`,"index":`)
-	l.text([]byte(x.Name))
-	list("arguments", x.Args)
-	list("aliases", x.Aliases)
+	if groups := x.Words.Groups(); x.IsDictionary() {
+		l.plain(`,"dictionary":`)
+		l.text([]byte(x.Name))
+		list(`,"words":`, len(groups), func(i int) { l.text(groups[i][0]) })
+	} else {
+		l.plain(`,"index":`)
+		l.text([]byte(x.Name))
+		list(`,"arguments":`, len(x.Args), func(i int) { l.text([]byte(x.Args[i])) })
+		list(`,"aliases":`, len(x.Aliases), func(i int) { l.text([]byte(x.Aliases[i])) })
+		if len(groups) > 0 {
+			list(`,"synonyms":`, len(groups), func(i int) { list("", len(groups[i]), func(j int) { l.text(groups[i][j]) }) })
+		}
+	}
 	l.plain("}\n")
 	return l.err
 }
@@ -81,15 +90,18 @@ func (s *Server) createIndex(x rdb.Index, replace bool) (refusal, err error) {
 		s.database = x.Database
 	}
 	commands := x.Commands()
+	if len(commands) == 0 { // a dictionary without words
+		return nil, nil
+	}
 	v, err := s.ask(commands[0]...)
 	if err == nil && replace && v.Err() != nil && libraryExists(v.Err()) { // in the same words
 		if _, err = s.ask([]byte("FT.DROPINDEX"), []byte(x.Name)); err == nil {
 			v, err = s.ask(commands[0]...)
 		}
 	}
-	for _, alias := range commands[1:] {
+	for _, command := range commands[1:] {
 		if err == nil && v.Err() == nil {
-			v, err = s.ask(alias...)
+			v, err = s.ask(command...)
 		}
 	}
 	return v.Err(), err
@@ -118,13 +130,14 @@ func (t *Cluster) Index(x rdb.Index) error {
 // indexesOnce passes over the indexes that another primary has had.
 type indexesOnce struct {
 	Target
-	seen map[string]bool // by name, since a Redis has them only in database 0
+	seen map[string]bool // by kind and name, since a Redis has them only in database 0
 }
 
 func (o indexesOnce) Index(x rdb.Index) error {
-	if o.seen[x.Name] {
+	key := fmt.Sprintf("%t %s", x.IsDictionary(), x.Name)
+	if o.seen[key] {
 		return nil
 	}
-	o.seen[x.Name] = true
+	o.seen[key] = true
 	return IndexTaker(o.Target)(x)
 }

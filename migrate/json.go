@@ -23,6 +23,7 @@ import (
 //	value       text │ [text, …] │ [member, …] │ [[member, score], …] │ [[field, value], …] │ object
 //
 // and one for each search index: {"database": number, "index": text, "arguments": [text, …], "aliases": [text, …]},
+// with "synonyms": [[group, word, …], …] if it has any, one for each dictionary: {"database": number, "dictionary": text, "words": [text, …]},
 // and one for each library: {"library": text}. A text is a string, or {"base64": string} if
 // it is not UTF-8. A score is a number, or "inf" or "-inf". A field that expires is [field,
 // value, expires_at], and such a member of a set [member, expires_at]. A stream is

@@ -8,7 +8,6 @@ import (
 	"net/url"
 	"path"
 	"slices"
-	"strconv"
 	"strings"
 
 	"hyperkv/engine"
@@ -27,7 +26,7 @@ const (
 	kindSetting = "setting/"
 	kindUser    = "user/"
 	kindLibrary = "library/"
-	kindIndex   = "index/" // see indexKey
+	kindIndex   = "index/" // see indexentries.go
 )
 
 // The two entries that CONFIG SET of the password changes, always in one topology. The user says who may log in. The setting is
@@ -48,25 +47,21 @@ func entriesOf(e *engine.Engine) entries {
 		}
 	}
 	for _, x := range indexes.All(e.Shards) {
-		all[indexKey(x)] = x.Record()
+		all.putIndex(x)
 	}
 	return all
 }
 
-// indexKey names the entry of a search index, whose value is the index's record.
-func indexKey(x rdb.Index) string {
-	return kindIndex + url.PathEscape(strconv.Itoa(x.Database)+":"+x.Name)
-}
-
 // keyless returns the libraries and indexes among the entries.
 func (all entries) keyless() (s keyless.State, err error) {
+	byIndex := all.byIndex()
 	for _, key := range slices.Sorted(maps.Keys(all)) {
 		switch {
 		case all[key] == nil:
 		case strings.HasPrefix(key, kindLibrary):
 			s.Libraries = append(s.Libraries, all[key])
-		case strings.HasPrefix(key, kindIndex):
-			x, err := rdb.ParseIndex(all[key])
+		case byIndex[key] != nil:
+			x, err := byIndex[key].appliedTo(rdb.Index{})
 			if err != nil {
 				return s, fmt.Errorf("the topology's %.128s: %w", key, err)
 			}
@@ -106,7 +101,7 @@ func (from entries) changesTo(to entries) entries {
 // write gives an engine some entries, and returns why it could not take each of the others.
 func (changes entries) write(e *engine.Engine) (refused map[string]error) {
 	refused = map[string]error{}
-	for _, kind := range []string{kindSetting, kindUser, kindLibrary, kindIndex} {
+	for _, kind := range []string{kindSetting, kindUser, kindLibrary} {
 		var failed []string
 		// The default user comes first, or the node would warn of tenants beside a default user that is about to be locked.
 		if value, changed := changes[keyDefaultUser]; changed && kind == kindUser && writeEntry(e, keyDefaultUser, value) != nil {
@@ -129,6 +124,7 @@ func (changes entries) write(e *engine.Engine) (refused map[string]error) {
 			}
 		}
 	}
+	changes.writeIndexes(e, refused)
 	return refused
 }
 
@@ -150,26 +146,10 @@ func writeEntry(e *engine.Engine, key string, value []byte) error {
 		e.Accounts.Remove([]string{name}, nil)
 	case kind == kindUser:
 		return e.Accounts.Define(name, string(value))
-	case kind == kindIndex:
-		return writeIndex(e, key, value)
 	case value == nil:
 		e.Scripting().RemoveLibrary(name)
 	default:
 		return e.Scripting().AddLibrary(value)
 	}
 	return nil
-}
-
-func writeIndex(e *engine.Engine, key string, record []byte) error {
-	if record == nil {
-		if catalog := indexes.Of(e.Shards); catalog != nil {
-			catalog.Remove(func(x rdb.Index) bool { return indexKey(x) == key })
-		}
-		return nil
-	}
-	x, err := rdb.ParseIndex(record)
-	if err != nil {
-		return err
-	}
-	return keyless.AddIndex(e, x)
 }

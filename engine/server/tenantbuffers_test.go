@@ -204,6 +204,24 @@ func TestDefinitionsOfIndexesKeepToTheQuota(t *testing.T) {
 	testkit.Eventually(t, "a write to be taken", func() bool { return shop.ask("SET k v") == "OK" })
 }
 
+func TestSynonymsAndDictionariesKeepToTheQuota(t *testing.T) {
+	var words strings.Builder
+	for i := range 200 {
+		fmt.Fprintf(&words, " %0250d", i)
+	}
+	for _, command := range []string{"FT.DICTADD d#", "FT.SYNUPDATE ix group#"} {
+		_, operator, shop := serveTenant(t)
+		shop.expect("FT.CREATE ix SCHEMA t TEXT", "OK")
+		if made := shop.untilOOM(100, command+words.String()); made < 4 || made > 30 {
+			t.Errorf("%s was taken %d times", command, made)
+		}
+		for _, line := range []string{"SELECT 1", "FLUSHDB"} {
+			operator.expect(line, "OK")
+		}
+		testkit.Eventually(t, "a write to be taken", func() bool { return shop.ask("SET k v") == "OK" })
+	}
+}
+
 func TestCursorsOfATenantShareItsAllowance(t *testing.T) {
 	_, _, shop := serveTenant(t)
 	shop.expect("FT.CREATE ix SCHEMA tag TAG", "OK")

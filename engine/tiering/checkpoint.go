@@ -110,9 +110,7 @@ func (s *Store) take(a Anchor) (state State, beside keyless.State) {
 		if beside = keyless.Of(e); e.Shards.Router.Clustered() {
 			beside.Indexes = nil // the topology has them
 		}
-		if len(beside.Indexes) > 0 {
-			state.Version = stateVersionIndexed
-		}
+		state.Version = stateVersionOf(beside)
 	})
 	for left := slices.Clone(e.Shards.Shards); len(left) > 0; runtime.Gosched() {
 		left = slices.DeleteFunc(left, func(sh *shard.Shard) bool {

@@ -44,8 +44,9 @@ type Place struct {
 	Groups json.RawMessage `json:"groups,omitempty"`
 }
 
-// A checkpoint with search indexes has a version of its own, so that a HyperKV without search refuses the checkpoint.
-const stateVersion, stateVersionIndexed = 1, 2
+// A checkpoint with search indexes has a version of its own, so that a HyperKV without search refuses the checkpoint. So has one with
+// synonyms or dictionaries.
+const stateVersion, stateVersionIndexed, stateVersionWithWords = 1, 2, 3
 
 var stateKey, librariesKey, indexesKey = backend.Key{Number: 0}, backend.Key{Number: 1}, backend.Key{Number: 2}
 
@@ -178,8 +179,8 @@ func ReadState(r backend.Reader) (*State, error) {
 		return nil, err
 	case !found:
 		return nil, errNoCheckpoint
-	case state.Version != stateVersion && state.Version != stateVersionIndexed:
-		return nil, fmt.Errorf("its checkpoint has version %d, and this HyperKV knows %d: start the HyperKV that wrote it", state.Version, stateVersionIndexed)
+	case state.Version < stateVersion || state.Version > stateVersionWithWords:
+		return nil, fmt.Errorf("its checkpoint has version %d, and this HyperKV knows %d: start the HyperKV that wrote it", state.Version, stateVersionWithWords)
 	}
 	return state, nil
 }

@@ -31,9 +31,20 @@ func (k *storedKeyless) put(to *sink, s keyless.State) {
 	}
 }
 
+// stateVersionOf returns the oldest version of a checkpoint that can have a state.
+func stateVersionOf(s keyless.State) int {
+	switch {
+	case slices.ContainsFunc(s.Indexes, func(x rdb.Index) bool { return x.Words.Len() > 0 }):
+		return stateVersionWithWords
+	case len(s.Indexes) > 0:
+		return stateVersionIndexed
+	}
+	return stateVersion
+}
+
 // readKeyless reads what belongs to the checkpoint of a state.
 func readKeyless(r backend.Reader, state *State) (s keyless.State, err error) {
-	if _, err = readJSON(r, librariesKey, &s.Libraries); err != nil || state.Version != stateVersionIndexed {
+	if _, err = readJSON(r, librariesKey, &s.Libraries); err != nil || state.Version < stateVersionIndexed {
 		return s, err
 	}
 	var records [][]byte

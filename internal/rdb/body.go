@@ -50,7 +50,7 @@ type Body struct {
 	// Aux is told what the file says of itself, and Function the source of a library.
 	Aux      func(name, value string) error
 	Function func(source []byte) error
-	// Index is told the definition of a search index.
+	// Index is told the definition of a search index, or of a dictionary.
 	Index func(Index) error
 	// Resize is told how many keys the database has that follows, and how many of them
 	// expire, so that room can be made. It is a hint of whoever has written the file.
@@ -123,7 +123,7 @@ func (b *Body) Next() (*Key, error) {
 				return nil, err
 			}
 			k.Frequency = int(n)
-		case opAux, opFunction, opFunctionOld, opResizeDB, opSlotInfo, opModuleAux, opForeign, opIndex:
+		case opAux, opFunction, opFunctionOld, opResizeDB, opSlotInfo, opModuleAux, opForeign, opIndex, opIndexWithWords:
 			if err := b.beside(op); err != nil {
 				return nil, err
 			}
@@ -202,6 +202,8 @@ func (b *Body) beside(op byte) error {
 		return b.Function(source)
 	case opIndex:
 		return b.showIndex(b.index())
+	case opIndexWithWords:
+		return b.showIndex(b.indexWithWords())
 	case opFunctionOld:
 		return b.skipOldFunction()
 	case opResizeDB:
@@ -228,6 +230,9 @@ func (b *Body) beside(op byte) error {
 		}
 		if moduleName(id) == redisIndexModule && b.Index != nil {
 			return b.redisIndexes(int(id & moduleVersionMax))
+		}
+		if moduleName(id) == redisDictionaryModule && id&moduleVersionMax == redisDictionaryVersion && b.Index != nil {
+			return b.redisDictionaries()
 		}
 		b.pass("data beside the keys of the module " + moduleName(id))
 		return b.skipModuleValues()

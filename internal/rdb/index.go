@@ -1,8 +1,11 @@
 package rdb
 
 import (
+	"bytes"
 	"fmt"
 	"slices"
+
+	"hyperkv/internal/search/lexicon"
 )
 
 // The definition of a search index stands beside keys, in one of two wrappings:
@@ -10,10 +13,16 @@ import (
 //	opIndex │ record             for HyperKV alone. A version without search refuses the opcode, and so cannot lose the index.
 //	opAux │ auxIndex │ record    for any reader. Redis skips an auxiliary field that it does not know.
 //
-//	record: name │ database │ count │ argument … │ count │ alias …
+//	record: name │ database │ count │ argument … │ count │ alias … │ words, if there are any
+//	words:  count │ number of a page, its bytes …
+//
+// A record with words follows opIndexWithWords instead of opIndex. A version without synonyms refuses it in both wrappings.
 const (
-	opIndex  = 210
-	auxIndex = "hyperkv-index"
+	opIndex, opIndexWithWords = 210, 211
+	auxIndex                  = "hyperkv-index"
+
+	// wordsPerCommand is how many words of a dictionary one FT.DICTADD has.
+	wordsPerCommand = 1000
 
 	// indexTextsMax bounds the arguments of a definition, and its aliases.
 	indexTextsMax = 1 << 20
@@ -22,39 +31,66 @@ const (
 // IndexMark is how a definition begins that Writer.Index has written.
 const IndexMark = "\xfa\x0d" + auxIndex
 
-// An Index is all that is stored of a search index. Immutable.
+// An Index is all that is stored of a search index, or of a dictionary for spelling. The two have names of their own. Immutable.
 type Index struct {
 	Database int
 	Name     string
-	// Args are those of FT.CREATE behind the name.
+	// Args are those of FT.CREATE behind the name. A dictionary has none.
 	Args    []string
 	Aliases []string
+	// Words has a pair for each group of synonyms and each of its words. Of a dictionary, it has the words as keys.
+	Words lexicon.Set
 }
 
+// IsDictionary reports whether the definition is that of a dictionary.
+func (x Index) IsDictionary() bool { return len(x.Args) == 0 }
+
 // Commands returns the commands that make the index in its database.
-func (x Index) Commands() [][][]byte {
+func (x Index) Commands() (commands [][][]byte) {
+	if x.IsDictionary() {
+		for pairs := range slices.Chunk(slices.Collect(x.Words.All()), wordsPerCommand) {
+			add := [][]byte{[]byte("FT.DICTADD"), []byte(x.Name)}
+			for _, word := range pairs {
+				add = append(add, word.Key)
+			}
+			commands = append(commands, add)
+		}
+		return commands
+	}
 	create := [][]byte{[]byte("FT.CREATE"), []byte(x.Name)}
 	for _, arg := range x.Args {
 		create = append(create, []byte(arg))
 	}
-	commands := [][][]byte{create}
+	commands = [][][]byte{create}
 	for _, alias := range x.Aliases {
 		commands = append(commands, [][]byte{[]byte("FT.ALIASUPDATE"), []byte(alias), []byte(x.Name)})
+	}
+	for _, group := range x.Words.Groups() {
+		update := [][]byte{[]byte("FT.SYNUPDATE"), []byte(x.Name), group[0]}
+		if option := []byte("SKIPINITIALSCAN"); bytes.EqualFold(group[1], option) { // or the word would read as the option
+			update = append(update, option)
+		}
+		commands = append(commands, append(update, group[1:]...))
 	}
 	return commands
 }
 
-// Equal reports whether two definitions are the same, with their aliases.
+// Equal reports whether two definitions are the same, with their aliases and words.
 func (x Index) Equal(other Index) bool {
-	return x.Database == other.Database && x.Name == other.Name && slices.Equal(x.Args, other.Args) && slices.Equal(x.Aliases, other.Aliases)
+	return x.Database == other.Database && x.Name == other.Name && slices.Equal(x.Args, other.Args) && slices.Equal(x.Aliases, other.Aliases) &&
+		x.Words.Equal(other.Words)
 }
 
 // String names the index in a message.
 func (x Index) String() string {
-	if x.Database == 0 {
-		return fmt.Sprintf("the search index %.64q", x.Name)
+	kind := "search index"
+	if x.IsDictionary() {
+		kind = "dictionary"
 	}
-	return fmt.Sprintf("the search index %.64q of database %d", x.Name, x.Database)
+	if x.Database == 0 {
+		return fmt.Sprintf("the %s %.64q", kind, x.Name)
+	}
+	return fmt.Sprintf("the %s %.64q of database %d", kind, x.Name, x.Database)
 }
 
 // Record returns the bytes that ParseIndex reads.
@@ -68,6 +104,13 @@ func (x Index) Record() []byte {
 			w.Text([]byte(text))
 		}
 	}
+	if pages, _ := x.Words.StoredSize(); pages > 0 {
+		w.Length(uint64(pages))
+	}
+	for number, page := range x.Words.Pages() {
+		w.Length(uint64(number))
+		w.Text(page)
+	}
 	return w.Take(nil)
 }
 
@@ -75,6 +118,9 @@ func (x Index) Record() []byte {
 func ParseIndex(record []byte) (Index, error) {
 	r := NewBytesReader(record)
 	x, err := r.index()
+	if err == nil && r.Offset() != int64(len(record)) {
+		x.Words, err = r.indexWords()
+	}
 	if err == nil && r.Offset() != int64(len(record)) {
 		err = corrupt("bytes behind the definition of %v", x)
 	}
@@ -114,6 +160,34 @@ func (r *Reader) indexTexts() (texts []string, err error) {
 	return texts, err
 }
 
+func (r *Reader) indexWithWords() (x Index, err error) {
+	if x, err = r.index(); err == nil {
+		x.Words, err = r.indexWords()
+	}
+	return x, err
+}
+
+func (r *Reader) indexWords() (words lexicon.Set, err error) {
+	count, err := r.Length()
+	if err == nil && (count == 0 || count > lexicon.PagesMax) {
+		return words, corrupt("%d pages of words at %d", count, r.Offset())
+	}
+	for ; err == nil && count > 0; count-- {
+		var number uint64
+		var page []byte
+		if number, err = r.Length(); err == nil {
+			page, err = r.Text()
+		}
+		if err != nil {
+			break
+		}
+		if words, err = words.WithPages(map[int][]byte{int(min(number, lexicon.PagesMax)): bytes.Clone(page)}); err != nil {
+			return words, corrupt("%v at %d", err, r.Offset())
+		}
+	}
+	return words, err
+}
+
 // showIndex gives a definition that was read without an error to Body.Index.
 func (b *Body) showIndex(x Index, err error) error {
 	if err != nil || b.Index == nil {
@@ -131,5 +205,9 @@ func (w *Writer) Index(x Index) {
 
 // NativeIndex writes a definition that no reader may pass over.
 func (w *Writer) NativeIndex(x Index) {
-	w.buf = append(append(w.buf, opIndex), x.Record()...)
+	op := byte(opIndex)
+	if x.Words.Len() > 0 {
+		op = opIndexWithWords
+	}
+	w.buf = append(append(w.buf, op), x.Record()...)
 }

@@ -3,6 +3,8 @@ package rdb
 import (
 	"slices"
 	"testing"
+
+	"hyperkv/internal/search/lexicon"
 )
 
 var someIndex = Index{Database: 3, Name: "\xff\x00", Args: []string{"PREFIX", "1", "", "SCHEMA", "12", "TEXT"}, Aliases: []string{"a"}}
@@ -24,7 +26,30 @@ func TestIndexStandsBesideKeys(t *testing.T) {
 	}
 }
 
+func withWords(x Index) Index {
+	x.Words, _ = x.Words.With([]lexicon.Pair{{Key: []byte("g"), Value: []byte("sea")}, {Key: []byte("h")}})
+	return x
+}
+
+func TestOnlyWordsChangeTheFormOfAnIndex(t *testing.T) {
+	w := NewPlainWriter(Version)
+	w.NativeIndex(someIndex)
+	if got := string(w.Take(nil)); got != "\xd2\x02\xff\x00\x03\x06\x06PREFIX\x011\x00\x06SCHEMA\x0212\x04TEXT\x01\x01a" {
+		t.Errorf("without words: %q", got)
+	}
+	index, dictionary := withWords(someIndex), withWords(Index{Name: "d"})
+	w.NativeIndex(index)
+	w.Index(index)
+	w.NativeIndex(dictionary)
+	var read []Index
+	b := Body{Reader: NewBytesReader(w.Take(nil)), Index: func(x Index) error { read = append(read, x); return nil }}
+	if k, err := b.Next(); k != nil || err != nil || !slices.EqualFunc(read, []Index{index, index, dictionary}, Index.Equal) || index.Equal(someIndex) {
+		t.Errorf("%v, %v, %#v", k, err, read)
+	}
+}
+
 func FuzzParseIndex(f *testing.F) {
+	f.Add(withWords(someIndex).Record())
 	f.Add(someIndex.Record())
 	f.Fuzz(func(t *testing.T, record []byte) {
 		x, err := ParseIndex(record)

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
+
+	"hyperkv/internal/search/lexicon"
 )
 
 // Redis' search module keeps its definitions in an auxiliary record before the keys. They are translated into arguments of FT.CREATE,
@@ -13,6 +15,7 @@ import (
 //	record   when it was written │ count │ index …
 //	index    name │ flags │ count │ field … │ rule │ stop words, by a flag │ synonyms, by a flag │ idle time │ count │ alias …
 //	field    name │ optional path, from 18 │ type │ options │ column for sorting │ what the type has
+//	synonyms count │ for each word: the word │ count │ group …
 //	rule     HASH or JSON │ count │ prefix … │ optional filter, and fields for language, score and payload │ score │ language │ INDEXALL, from 24
 const (
 	redisIndexModule = "ft_index0"
@@ -82,9 +85,9 @@ var (
 type redisIndexReader struct {
 	r       *Reader
 	version int
-	// args are those of the index at hand.
-	args        []string
-	hasSynonyms bool
+	// args and words are those of the index at hand.
+	args  []string
+	words []lexicon.Pair
 
 	isLost, hasEnded bool
 	err              error // of the Reader
@@ -104,8 +107,9 @@ func (b *Body) redisIndexes(version int) error {
 		case d.isLost:
 			b.pass(fmt.Sprintf("%v and the %d behind it, since its definition cannot be read", x, left-1))
 		default:
-			if d.hasSynonyms {
-				b.pass("the synonyms of " + x.String())
+			var err error
+			if x.Words, err = x.Words.With(d.words); err != nil {
+				b.pass(fmt.Sprintf("the synonyms of %v, since %v", x, err))
 			}
 			d.err = b.Index(x)
 		}
@@ -171,7 +175,7 @@ func (d *redisIndexReader) addCounted(word string, args []string) {
 func (d *redisIndexReader) index() Index {
 	x := Index{Name: d.text()}
 	flags := d.number()
-	d.args, d.hasSynonyms = []string{"SCHEMA"}, false
+	d.args, d.words = []string{"SCHEMA"}, nil
 	for left := d.number(); left > 0 && !d.isLost; left-- {
 		d.field()
 	}
@@ -182,9 +186,10 @@ func (d *redisIndexReader) index() Index {
 	}
 	if flags&redisHasSynonyms != 0 {
 		for left := d.number(); left > 0 && !d.isLost; left-- {
-			d.text()
-			d.texts()
-			d.hasSynonyms = true
+			word := []byte(d.text())
+			for _, group := range d.texts() {
+				d.words = append(d.words, lexicon.Pair{Key: []byte(group), Value: word})
+			}
 		}
 	}
 	idleMillis := d.number()

@@ -1,6 +1,7 @@
 package rdb
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -8,12 +9,16 @@ import (
 
 // redisRecord writes an auxiliary record of Redis' search module, and a key behind it.
 func redisRecord(version int, items ...any) []byte {
+	return moduleRecord(redisIndexModule, version, append([]any{redisBeforeKeys}, items...)...)
+}
+
+func moduleRecord(module string, version int, items ...any) []byte {
 	w := NewPlainWriter(Version)
-	id, _ := (&ModuleType{Name: redisIndexModule}).id()
+	id, _ := (&ModuleType{Name: module}).id()
 	w.Byte(opModuleAux)
 	w.Length(id | uint64(version))
 	m := ModuleWriter{w}
-	for _, item := range append([]any{1}, items...) {
+	for _, item := range items {
 		switch item := item.(type) {
 		case int:
 			m.Signed(int64(item))
@@ -35,6 +40,9 @@ func readRedisRecord(t *testing.T, record []byte) string {
 	var lines []string
 	b := Body{Reader: NewBytesReader(record), PassedOver: func(what string) { lines = append(lines, what) }, Index: func(x Index) error {
 		lines = append(lines, strings.Join(slices.Concat([]string{x.Name}, x.Args, x.Aliases), " "))
+		for _, group := range x.Words.Groups() {
+			lines = append(lines, fmt.Sprintf("%q", group))
+		}
 		return nil
 	}}
 	if k, err := b.Next(); err != nil || k == nil || string(k.Name) != "key" {
@@ -61,9 +69,9 @@ func TestRedisIndexes(t *testing.T) {
 			t.Errorf("version %d:\n%s\nwant\n%s", version, got, want)
 		}
 	}
-	f(`the synonyms of the search index "books"`+"\nbooks ON JSON PREFIX 1 book: FILTER @a LANGUAGE german STOPWORDS 1 the NOHL SCHEMA "+
+	f("books ON JSON PREFIX 1 book: FILTER @a LANGUAGE german STOPWORDS 1 the NOHL SCHEMA "+
 		"$.title AS title TEXT WEIGHT 2.5 NOSTEM SORTABLE UNF tags AS tags TAG CASESENSITIVE INDEXMISSING "+
-		"v AS v VECTOR HNSW 14 TYPE FLOAT16 DIM 3 DISTANCE_METRIC COSINE M 32 EF_CONSTRUCTION 100 EF_RUNTIME 20 EPSILON 0.5 shelf", 27, newestRedisIndex...)
+		"v AS v VECTOR HNSW 14 TYPE FLOAT16 DIM 3 DISTANCE_METRIC COSINE M 32 EF_CONSTRUCTION 100 EF_RUNTIME 20 EPSILON 0.5 shelf\n"+`["1" "sea"]`, 27, newestRedisIndex...)
 	f("old ON HASH SCHEMA n AS n NUMERIC", 17, 1, "old\x00", redisUsualFlags, 1, "n\x00", redisNumeric, 0, -1, "HASH\x00", 0, 0, 0, 0, 0, 1.0, 0, 0, 0)
 	f("flat ON HASH TEMPORARY 5 SCHEMA v AS v VECTOR FLAT 6 TYPE FLOAT64 DIM 2 DISTANCE_METRIC IP", 24, 1, "flat\x00", redisUsualFlags|redisIsTemporary, 1,
 		"v\x00", 0, redisVector, 0, -1, 16, redisFlat, 1, 2, 1, 0, 1024, 1024, "HASH\x00", 0, 0, 0, 0, 0, 1.0, 0, 0, 5000, 0)
@@ -83,7 +91,24 @@ func TestRedisIndexes(t *testing.T) {
 	}
 }
 
+var redisDictionaries = []any{2, 2, "empty\x00", 0, "slang\x00", 1, "Toque\x00", 1.0}
+
+func TestRedisDictionaries(t *testing.T) {
+	f := func(want string, items ...any) {
+		t.Helper()
+		if got := readRedisRecord(t, moduleRecord(redisDictionaryModule, 1, items...)); got != want {
+			t.Errorf("%v:\n%s\nwant\n%s", items, got, want)
+		}
+	}
+	f("", redisBeforeKeys)
+	f("slang\n"+`["Toque" ""]`, redisDictionaries...)
+	for at := range redisDictionaries {
+		f("dictionaries for spelling that cannot be read", redisDictionaries[:at]...)
+	}
+}
+
 func FuzzRedisIndexes(f *testing.F) {
+	f.Add(moduleRecord(redisDictionaryModule, 1, redisDictionaries...))
 	f.Add(redisRecord(27, newestRedisIndex...))
 	f.Fuzz(func(t *testing.T, record []byte) {
 		reading, skipping := Body{Reader: NewBytesReader(record), Index: func(Index) error { return nil }}, Body{Reader: NewBytesReader(record)}

@@ -14,7 +14,7 @@ var withoutLoad = map[string]string{
 	"it starts a job, which paces itself":           "BULKDEL MATCH, BULKDEL DRYRUN",
 	"it deploys code":                               "FUNCTION LOAD, FUNCTION DELETE, FUNCTION FLUSH, FUNCTION RESTORE",
 	"it changes the definition of an index": "FT.CREATE, FT.ALTER, FT.DROPINDEX, FT.DROP, FT.ALIASADD, FT.ALIASUPDATE, FT.ALIASDEL, " +
-		"FT._CREATEIFNX, FT._ALTERIFNX, FT._DROPINDEXIFX, FT._DROPIFX, FT._ALIASADDIFNX, FT._ALIASDELIFX",
+		"FT._CREATEIFNX, FT._ALTERIFNX, FT._DROPINDEXIFX, FT._DROPIFX, FT._ALIASADDIFNX, FT._ALIASDELIFX, FT.SYNUPDATE, FT.DICTADD, FT.DICTDEL",
 	"it needs a number from an earlier reply": "FT.CURSOR, FT.CURSOR READ, FT.CURSOR DEL",
 	"it is for debugging or amusement":        "PFDEBUG, OBJECT FREQ, LOLWUT",
 }

@@ -6,11 +6,12 @@ func searchLoads() (t table) {
 	d := Dataset{Name: "indexed hashes", Keys: itemsInAll / 10, Items: 1,
 		PerKey: []string{`HSET __key__ title "a title with word__int__" kind common number __int__`},
 		// The query returns when the index is built.
-		Once: []string{"FT.CREATE ix PREFIX 1 key: SCHEMA title TEXT kind TAG number NUMERIC", "FT.SEARCH ix * LIMIT 0 0 TIMEOUT 0"}}
+		Once: []string{"FT.CREATE ix PREFIX 1 key: SCHEMA title TEXT kind TAG number NUMERIC", "FT.SYNUPDATE ix 1 big large", "FT.DICTADD words one two",
+			"FT.SEARCH ix * LIMIT 0 0 TIMEOUT 0"}}
 	t.add(d, Reads, "FT.SEARCH for a word = FT.SEARCH ix word__int__",
 		`FT.SEARCH for a tag and a number = FT.SEARCH ix "@kind:{common} @number:[__int__ __int__]"`,
 		"FT.AGGREGATE ix word__int__ GROUPBY 1 @kind REDUCE COUNT 0", "FT.TAGVALS ix kind", "FT.EXPLAIN ix word__int__", "FT.EXPLAINCLI ix word__int__",
-		"FT.INFO ix", "FT._LIST", "FT.GET ix __key__", "FT.MGET ix __key__ __key__")
+		"FT.INFO ix", "FT._LIST", "FT.GET ix __key__", "FT.MGET ix __key__ __key__", "FT.SYNDUMP ix", "FT.DICTDUMP words", "FT.SPELLCHECK ix titel")
 	t.add(d, Reads, "FT.PROFILE ix SEARCH QUERY word__int__")
 	t.add(Dataset{Name: "indexed vectors", Keys: itemsInAll / 100, Items: 1, PerKey: []string{`HSET __key__ title "a title with word__int__" vector abcd`},
 		Once: []string{"FT.CREATE ix PREFIX 1 key: SCHEMA title TEXT vector VECTOR HNSW 6 TYPE UINT8 DIM 4 DISTANCE_METRIC L2", "FT.SEARCH ix * LIMIT 0 0 TIMEOUT 0"}},

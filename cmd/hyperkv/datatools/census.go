@@ -79,7 +79,7 @@ func (l *logCensus) Play(effects []journal.Effect, _ bool) error {
 // MayCreateKey reports whether an effect may put a key into a dataset that has none.
 func MayCreateKey(e journal.Effect) bool {
 	return e.Database < shard.LedgerFirst && !isNamed(e, "FLUSHALL", "FLUSHDB", "SWAPDB", "DEL", "UNLINK", "FUNCTION", "SCRIPT",
-		"FT.CREATE", "FT.ALTER", "FT.DROPINDEX", "FT.ALIASADD", "FT.ALIASUPDATE", "FT.ALIASDEL")
+		"FT.CREATE", "FT.ALTER", "FT.DROPINDEX", "FT.ALIASADD", "FT.ALIASUPDATE", "FT.ALIASDEL", "FT.SYNUPDATE", "FT.DICTADD", "FT.DICTDEL")
 }
 
 func isNamed(e journal.Effect, names ...string) bool {

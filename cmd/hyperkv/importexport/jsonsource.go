@@ -13,6 +13,7 @@ import (
 
 	"hyperkv/internal/config"
 	"hyperkv/internal/rdb"
+	"hyperkv/internal/search/lexicon"
 	"hyperkv/migrate"
 )
 
@@ -25,19 +26,22 @@ type jsonSource struct {
 	r     reporter
 }
 
-// A jsonRecord is a key, a library or a search index.
+// A jsonRecord is a key, a library, a search index or a dictionary.
 type jsonRecord struct {
-	Database  jsonInteger     `json:"database"`
-	Key       *jsonText       `json:"key"`
-	Type      string          `json:"type"`
-	ExpiresAt jsonDeadline    `json:"expires_at"`
-	Idle      *jsonInteger    `json:"idle"`
-	Frequency *jsonInteger    `json:"frequency"`
-	Value     json.RawMessage `json:"value"`
-	Library   *jsonText       `json:"library"`
-	Index     *jsonText       `json:"index"`
-	Arguments []jsonText      `json:"arguments"`
-	Aliases   []jsonText      `json:"aliases"`
+	Database   jsonInteger     `json:"database"`
+	Key        *jsonText       `json:"key"`
+	Type       string          `json:"type"`
+	ExpiresAt  jsonDeadline    `json:"expires_at"`
+	Idle       *jsonInteger    `json:"idle"`
+	Frequency  *jsonInteger    `json:"frequency"`
+	Value      json.RawMessage `json:"value"`
+	Library    *jsonText       `json:"library"`
+	Index      *jsonText       `json:"index"`
+	Arguments  []jsonText      `json:"arguments"`
+	Aliases    []jsonText      `json:"aliases"`
+	Synonyms   [][]jsonText    `json:"synonyms"`
+	Dictionary *jsonText       `json:"dictionary"`
+	Words      []jsonText      `json:"words"`
 }
 
 // jsonHeadBytes is how far firstMark looks.
@@ -139,7 +143,9 @@ func (e *valueEncoder) encodeRecord(text []byte) (hand func(migrate.Target) erro
 	switch err := decodeStrictly(text, &r); {
 	case err != nil:
 		return nil, err
-	case r.Index != nil || r.Arguments != nil || r.Aliases != nil:
+	case r.Dictionary != nil || r.Words != nil:
+		return r.handDictionary()
+	case r.Index != nil || r.Arguments != nil || r.Aliases != nil || r.Synonyms != nil:
 		return r.handIndex()
 	case r.Library != nil && r.Key == nil && r.Value == nil:
 		return func(t migrate.Target) error { return t.Library(*r.Library) }, nil
@@ -162,20 +168,43 @@ func (e *valueEncoder) encodeRecord(text []byte) (hand func(migrate.Target) erro
 }
 
 func (r *jsonRecord) handIndex() (func(migrate.Target) error, error) {
-	switch {
-	case r.Index == nil || len(r.Arguments) == 0 || r.Key != nil || r.Library != nil || r.Value != nil:
+	if r.Index == nil || len(r.Arguments) == 0 || r.Key != nil || r.Library != nil || r.Value != nil {
 		return nil, errors.New(`the record of a search index needs "index" and "arguments", and has no "key", "value" or "library"`)
-	case r.Database > databaseMax:
-		return nil, fmt.Errorf("there is no database %d", r.Database)
 	}
-	x := rdb.Index{Database: int(r.Database), Name: string(*r.Index)}
+	x := rdb.Index{Name: string(*r.Index)}
 	for _, arg := range r.Arguments {
 		x.Args = append(x.Args, string(arg))
 	}
 	for _, alias := range r.Aliases {
 		x.Aliases = append(x.Aliases, string(alias))
 	}
-	return func(t migrate.Target) error { return migrate.IndexTaker(t)(x) }, nil
+	var words []lexicon.Pair
+	for _, group := range r.Synonyms {
+		for i := 1; i < len(group); i++ {
+			words = append(words, lexicon.Pair{Key: group[0], Value: group[i]})
+		}
+	}
+	return r.handDefinition(x, words)
+}
+
+func (r *jsonRecord) handDictionary() (func(migrate.Target) error, error) {
+	if r.Dictionary == nil || len(r.Words) == 0 || r.Key != nil || r.Library != nil || r.Value != nil || r.Index != nil {
+		return nil, errors.New(`the record of a dictionary needs "dictionary" and "words", and has no "key", "value", "library" or "index"`)
+	}
+	var words []lexicon.Pair
+	for _, word := range r.Words {
+		words = append(words, lexicon.Pair{Key: word})
+	}
+	return r.handDefinition(rdb.Index{Name: string(*r.Dictionary)}, words)
+}
+
+func (r *jsonRecord) handDefinition(x rdb.Index, words []lexicon.Pair) (_ func(migrate.Target) error, err error) {
+	if r.Database > databaseMax {
+		return nil, fmt.Errorf("there is no database %d", r.Database)
+	}
+	x.Database = int(r.Database)
+	x.Words, err = x.Words.With(words)
+	return func(t migrate.Target) error { return migrate.IndexTaker(t)(x) }, err
 }
 
 // A lineCounter knows the lines of what has been read through it.

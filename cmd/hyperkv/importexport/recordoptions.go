@@ -200,7 +200,8 @@ func isDump(in *records.Input) bool {
 }
 
 // exportMembers are the names in a jsonRecord.
-var exportMembers = []string{"database", "key", "type", "expires_at", "idle", "frequency", "value", "library", "index", "arguments", "aliases"}
+var exportMembers = []string{"database", "key", "type", "expires_at", "idle", "frequency", "value", "library", "index", "arguments", "aliases",
+	"synonyms", "dictionary", "words"}
 
 // isExport reports whether the first object of an input has the members of a jsonRecord. If it only has no others, or there is no
 // such object, the answer is inDoubt.
@@ -226,6 +227,7 @@ func isExport(in *records.Input, inDoubt bool) bool {
 		has[name], hasOthers = true, hasOthers || !slices.Contains(exportMembers, name)
 		err = decoder.Decode(new(json.RawMessage))
 	}
-	isComplete := has["key"] && has["type"] && has["value"] || has["index"] && has["arguments"] || has["library"] && !hasOthers
+	isComplete := has["key"] && has["type"] && has["value"] || has["index"] && has["arguments"] ||
+		(has["library"] || has["database"] && has["dictionary"] && has["words"]) && !hasOthers
 	return isComplete || inDoubt && !hasOthers
 }

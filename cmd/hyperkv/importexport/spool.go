@@ -27,7 +27,7 @@ type spooled struct {
 	Key        rdb.Key
 	ValueBytes int
 	Library    []byte
-	Index      *rdb.Index
+	Index      []byte // its record
 }
 
 const spoolBufferBytes = 256 << 10
@@ -75,7 +75,7 @@ func (s *spool) Library(source []byte) error {
 
 // Index implements migrate.IndexTarget.
 func (s *spool) Index(x rdb.Index) error {
-	if err := s.encoder.Encode(&spooled{Index: &x}); err != nil {
+	if err := s.encoder.Encode(&spooled{Index: x.Record()}); err != nil {
 		return spoolError(err)
 	}
 	return migrate.IndexTaker(s.next)(x)
@@ -107,7 +107,10 @@ func (s *spool) Copy(ctx context.Context, t migrate.Target) error {
 			return spoolError(err)
 		}
 		if record.Index != nil {
-			err = migrate.IndexTaker(t)(*record.Index)
+			var x rdb.Index
+			if x, err = rdb.ParseIndex(record.Index); err == nil {
+				err = migrate.IndexTaker(t)(x)
+			}
 			continue
 		}
 		if record.ValueBytes < 0 {

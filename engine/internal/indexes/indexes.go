@@ -8,17 +8,17 @@ import (
 	"hyperkv/shard"
 )
 
-// A Definition is all that is stored of an index. Immutable.
+// A Definition is all that is stored of an index, or of a dictionary for spelling. Immutable.
 type Definition = rdb.Index
 
 // A Catalog has the definitions of one server. Its methods need no turn, and record no effect. Safe for concurrent use.
 type Catalog interface {
-	// Definitions are ordered by database and name. The list is immutable.
+	// Definitions has the indexes and then the dictionaries, each ordered by database and name. The list is immutable.
 	Definitions() []Definition
-	// Define adds an index, in the place of one with its name. An index with the same Args goes on as it is, with the new aliases,
-	// and one that only gains fields keeps its documents.
+	// Define adds an index, in the place of one with its name. An index with the same Args goes on as it is, with the new aliases
+	// and synonyms, and one that only gains fields keeps its documents. A dictionary without words is removed.
 	Define(Definition) error
-	// Remove drops the indexes that a function chooses.
+	// Remove drops the indexes and dictionaries that a function chooses.
 	Remove(chosen func(Definition) bool)
 	// IsBacklogged reports whether an index that covers a key has a long backlog. A nil key is any, and the database may be AllDatabases.
 	IsBacklogged(database int, key []byte) bool
@@ -67,7 +67,9 @@ func Replace(set *shard.Set, all []Definition) error {
 		return nil
 	}
 	catalog.Remove(func(old Definition) bool {
-		return !slices.ContainsFunc(all, func(d Definition) bool { return d.Database == old.Database && d.Name == old.Name })
+		return !slices.ContainsFunc(all, func(d Definition) bool {
+			return d.Database == old.Database && d.Name == old.Name && d.IsDictionary() == old.IsDictionary()
+		})
 	})
 	for _, d := range all {
 		if err := catalog.Define(d); err != nil {

@@ -11,6 +11,7 @@ import (
 	"hyperkv/engine/internal/indexes"
 	"hyperkv/engine/internal/search/inverted"
 	"hyperkv/internal/search/aggregate"
+	"hyperkv/internal/search/query"
 	"hyperkv/internal/search/schema"
 	"hyperkv/shard"
 )
@@ -60,6 +61,8 @@ type index struct {
 type lineage struct {
 	// longBacklogs counts the parts for which writers wait.
 	longBacklogs atomic.Int32
+	// synonyms is never nil. It is replaced while the catalog changes.
+	synonyms atomic.Pointer[query.Synonyms]
 }
 
 // newIndex is called while the catalog changes. old is the catalog's index with the name, or nil.
@@ -78,6 +81,7 @@ func (s *server) newIndex(database int, name string, definition *schema.Index, o
 		x.Layout, x.lineage = old.Extend(definition), old.lineage
 	} else {
 		x.Layout, x.lineage = inverted.NewLayout(definition), new(lineage)
+		x.lineage.synonyms.Store(new(query.Synonyms))
 	}
 	x.holders.Store(1)
 	s.graphs.Load().expect(x)
@@ -122,15 +126,23 @@ func (x *index) release() {
 	}
 }
 
-// A catalog is all indexes at one time, by database and name. Immutable once published.
+// A catalog is all indexes and dictionaries at one time, by database and name. Immutable once published.
 type catalog struct {
-	definitions []indexes.Definition
-	indexes     []*index // beside the definitions
+	definitions  []indexes.Definition
+	indexes      []*index // beside the definitions
+	dictionaries []indexes.Definition
+	// all is the definitions and then the dictionaries, and wordBytes the memory of their words, by database.
+	all       []indexes.Definition
+	wordBytes map[int]int64
 }
 
 // position returns where an index is or would be.
 func (c *catalog) position(database int, name string) (at int, exists bool) {
-	return slices.BinarySearchFunc(c.definitions, name, func(d indexes.Definition, name string) int {
+	return positionIn(c.definitions, database, name)
+}
+
+func positionIn(definitions []indexes.Definition, database int, name string) (at int, exists bool) {
+	return slices.BinarySearchFunc(definitions, name, func(d indexes.Definition, name string) int {
 		return cmp.Or(cmp.Compare(d.Database, database), cmp.Compare(d.Name, name))
 	})
 }
@@ -164,7 +176,8 @@ func (c *catalog) put(x *index, aliases []string) {
 	for _, alias := range aliases {
 		c.dropAlias(x.database, alias)
 	}
-	d := indexes.Definition{Database: x.database, Name: x.name, Args: x.Args, Aliases: slices.Sorted(slices.Values(aliases))}
+	d := indexes.Definition{Database: x.database, Name: x.name, Args: x.Args, Aliases: slices.Sorted(slices.Values(aliases)),
+		Words: x.lineage.synonyms.Load().ByGroup}
 	if at, exists := c.position(x.database, x.name); exists {
 		c.definitions[at], c.indexes[at] = d, x
 	} else {
@@ -206,10 +219,11 @@ func (s *server) change(edit func(*catalog) error) error {
 	s.changing.Lock()
 	defer s.changing.Unlock()
 	old := s.catalog.Load()
-	next := &catalog{slices.Clone(old.definitions), slices.Clone(old.indexes)}
-	if err := edit(next); err != nil || len(old.indexes)+len(next.indexes) == 0 {
+	next := &catalog{definitions: slices.Clone(old.definitions), indexes: slices.Clone(old.indexes), dictionaries: slices.Clone(old.dictionaries)}
+	if err := edit(next); err != nil || len(old.all)+len(next.indexes)+len(next.dictionaries) == 0 {
 		return err
 	}
+	next.all, next.wordBytes = slices.Concat(next.definitions, next.dictionaries), next.countWordBytes()
 	s.catalog.Store(next)
 	s.graphs.Load().notify()
 	for _, x := range old.indexes {
@@ -225,7 +239,7 @@ func (s *server) change(edit func(*catalog) error) error {
 }
 
 // Definitions implements indexes.Catalog.
-func (s *server) Definitions() []indexes.Definition { return s.catalog.Load().definitions }
+func (s *server) Definitions() []indexes.Definition { return s.catalog.Load().all }
 
 // Define implements indexes.Catalog.
 func (s *server) Define(d indexes.Definition) error {
@@ -233,19 +247,30 @@ func (s *server) Define(d indexes.Definition) error {
 		return schema.Errorf("ERR the index %.128s is of database %d, which this server lacks", d.Name, d.Database)
 	}
 	return s.change(func(c *catalog) error {
-		if at, exists := c.position(d.Database, d.Name); exists && slices.Equal(c.definitions[at].Args, d.Args) {
-			c.put(c.indexes[at], d.Aliases)
+		if d.IsDictionary() {
+			c.putDictionary(d.Database, d.Name, d.Words)
 			return nil
 		}
-		definition, err := schema.Parse(d.Args)
+		x, synonyms := c.named(d.Database, d.Name), new(query.Synonyms)
+		if x != nil {
+			synonyms = x.lineage.synonyms.Load()
+		}
+		synonyms, err := synonyms.Following(d.Words)
 		if err != nil {
 			return err
 		}
-		x, err := s.newIndex(d.Database, d.Name, definition, c.named(d.Database, d.Name))
-		if err == nil {
-			c.put(x, d.Aliases)
+		if x == nil || !slices.Equal(x.Args, d.Args) {
+			definition, err := schema.Parse(d.Args)
+			if err != nil {
+				return err
+			}
+			if x, err = s.newIndex(d.Database, d.Name, definition, x); err != nil {
+				return err
+			}
 		}
-		return err
+		x.lineage.synonyms.Store(synonyms)
+		c.put(x, d.Aliases)
+		return nil
 	})
 }
 
@@ -264,6 +289,7 @@ func (s *server) Remove(chosen func(indexes.Definition) bool) {
 				c.remove(at)
 			}
 		}
+		c.dictionaries = slices.DeleteFunc(c.dictionaries, chosen)
 		return nil
 	})
 }

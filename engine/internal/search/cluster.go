@@ -10,8 +10,11 @@ import (
 
 	"hyperkv/engine"
 	"hyperkv/engine/users"
+	"hyperkv/internal/search/lexicon"
 	"hyperkv/internal/search/schema"
+	"hyperkv/internal/search/text"
 	"hyperkv/internal/slot"
+	"hyperkv/internal/topology"
 	"hyperkv/resp"
 	"hyperkv/shard"
 )
@@ -24,19 +27,25 @@ const sharedBytesMax = 4 << 20
 
 // checkRoomInTopology refuses a command that may add to the definitions of a cluster beyond sharedBytesMax.
 func checkRoomInTopology(c *shard.Call) error {
+	added := 0
+	for _, arg := range c.Args {
+		added += len(arg) + 1
+	}
+	return checkRoomFor(c, added)
+}
+
+// checkRoomFor is checkRoomInTopology for a command that adds so many bytes.
+func checkRoomFor(c *shard.Call, added int) error {
 	if !c.Set().Router.Clustered() {
 		return nil
 	}
-	var own, others int
-	for _, arg := range c.Args {
-		own += len(arg) + 1
-	}
+	own, others := added, 0
 	for _, d := range serverOf(c.Set()).Definitions() {
 		bytes := &others
 		if d.Database == c.DB.Number {
 			bytes = &own
 		}
-		*bytes += 2*len(d.Name) + 64 // the name is also part of its entry's key
+		*bytes += 2*len(d.Name) + 64 + sharedBytesOf(d.Name, d.Words) // the name is also part of its entry's key
 		for _, text := range slices.Concat(d.Args, d.Aliases) {
 			*bytes += len(text) + 1
 		}
@@ -45,6 +54,21 @@ func checkRoomInTopology(c *shard.Call) error {
 		return schema.Errorf("ERR the definitions of a cluster's indexes are limited to %d bytes together, and to half in one database", sharedBytesMax)
 	}
 	return nil
+}
+
+// sharedBytesOf is what the words of a definition count in a topology. Each page is an entry, which every change of the topology goes
+// through. So a page counts more than it has, which keeps the entries few.
+func sharedBytesOf(name string, words lexicon.Set) int {
+	pages, bytes := words.StoredSize()
+	return bytes + pages*(3*len(name)+256)
+}
+
+// levelOfIndex is the Level of FT.CREATE. An older node would refuse a definition in Chinese.
+func levelOfIndex(_ *engine.Engine, args [][]byte) int {
+	if definition, err := schema.Parse(schema.Strings(args[2:])); err == nil && definition.Language == text.Chinese {
+		return topology.SixthLevel
+	}
+	return topology.FifthLevel
 }
 
 const (

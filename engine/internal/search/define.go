@@ -17,6 +17,14 @@ const indexesMax, aliasesMax = 1000, 64
 
 // define changes the catalog for a command that holds all turns, and records the command as it was sent.
 func define(c *shard.Call, edit func(*catalog, *caller) error) error {
+	if err := defineSilently(c, edit); err != nil {
+		return err
+	}
+	return c.Reply.OK()
+}
+
+// defineSilently is define without the reply.
+func defineSilently(c *shard.Call, edit func(*catalog, *caller) error) error {
 	if err := serverOf(c.Set()).change(func(all *catalog) error { return edit(all, callerOf(c)) }); err != nil {
 		return err
 	}
@@ -25,7 +33,7 @@ func define(c *shard.Call, edit func(*catalog, *caller) error) error {
 	}
 	c.Effect(c.Args...)
 	c.CountChanges(1)
-	return c.Reply.OK()
+	return nil
 }
 
 func checkName(name string) error {

@@ -18,4 +18,6 @@
 // holds writers, reader.go reads values, and graphs.go saves vector graphs. run.go is the life of a query, finder.go its way through the shards, and nearest.go that through vectors. gather.go has the
 // queries of a cluster, and cluster.go what else differs there.
 // fthybrid.go and ftprofile.go build on those queries.
+// synonyms.go and dictionaries.go have the definitions that are lists of words, and words.go what those share. spellcheck.go reads
+// the dictionaries.
 package search

@@ -82,6 +82,8 @@ func (a *assignment) run(r *run) {
 		a.aggregate(r.newAggregateRequest(a.args))
 	case a.kind == tagsErrand && hasArgs:
 		a.report.texts = slices.Collect(maps.Keys(r.tagsOf(a.args[0])))
+	case a.kind == spellingErrand && hasArgs:
+		a.report.spellings, a.report.total = r.newSpellCheck(a.args).lookInIndex()
 	case a.kind == censusErrand:
 		a.report.census = r.takeCensus()
 	case a.kind == keysErrand:

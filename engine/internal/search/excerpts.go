@@ -92,8 +92,8 @@ func (x *excerpts) apply(q *request, fields []aggregate.Property) {
 func wordsIn(q *request, field int) func(word []byte, kind text.Kind) bool {
 	var terms []*query.Term
 	q.query.Root.EachWord(func(n *query.Node) {
-		if n.Searches(field) {
-			terms = append(terms, &n.Terms[0])
+		for i := 0; i < len(n.Terms) && n.Searches(field); i++ {
+			terms = append(terms, &n.Terms[i])
 		}
 	})
 	language := q.options.Language

@@ -81,6 +81,7 @@ func (body reading) inCluster(s *engine.Session, c *engine.Command, args [][]byt
 // gather returns the reports of all nodes. The run holds no turn.
 func (r *run) gather(e errand) []*report {
 	e.database, e.index, e.fingerprint, e.bytesMax = r.database, r.index.name, r.index.fingerprint(), r.bytesMax
+	e.groups = r.groups
 	if e.takesShown = true; r.profile != nil {
 		e.isProfiled, e.isLimited, e.proto = true, r.profile.isLimited, r.profile.proto
 	}

@@ -33,6 +33,8 @@ type indexer struct {
 	retiring []*part
 	// nextPart is where Work goes on.
 	nextPart int
+	// wordBytes is what the shard counts for synonyms and dictionaries, by database. Immutable.
+	wordBytes map[int]int64
 
 	reader reader
 	update inverted.Update
@@ -76,6 +78,7 @@ func (x *indexer) follow(inScript bool) {
 	if newest == x.catalog {
 		return
 	}
+	x.chargeWords(newest)
 	old := map[*index]*part{}
 	for _, p := range x.parts {
 		if heir := newest.heirOf(p.index); heir != nil && !p.isProvisional {

@@ -29,7 +29,8 @@ type request struct {
 }
 
 func (r *run) newRequest(text string) request {
-	options := query.Options{Dialect: int(r.server.engine.Params.Int("search_default_dialect")), Language: r.index.Language, Slop: query.AnySlop}
+	options := query.Options{Dialect: int(r.server.engine.Params.Int("search_default_dialect")), Language: r.index.Language, Slop: query.AnySlop,
+		Synonyms: r.synonyms()}
 	return request{run: r, text: text, scorer: inverted.BM25Standard, options: options}
 }
 
@@ -77,7 +78,9 @@ func (q *request) readOption(a *schema.Args) {
 		if !a.Is("STRING") {
 			a.Fail(schema.Unsupported("another FORMAT than STRING"))
 		}
-	case a.Peek(0, "EXPLAINSCORE"), a.Peek(0, "EXPANDER"):
+	case a.Is("EXPANDER"):
+		q.readExpander(a)
+	case a.Peek(0, "EXPLAINSCORE"):
 		a.Fail(schema.Unsupported(strings.ToUpper(a.Text())))
 	default:
 		a.Fail(schema.Errorf("Unknown argument `%.64s`", a.Text()))
@@ -106,6 +109,7 @@ func (q *request) parse(a *schema.Args) {
 	var err error
 	q.query, err = query.Parse(q.index.Index, q.text, q.options)
 	q.check(err)
+	q.groups = append(q.groups, q.query.Groups...)
 }
 
 func (q *request) scoreOf(d *inverted.Match) float64 {

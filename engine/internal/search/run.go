@@ -112,6 +112,8 @@ type run struct {
 	bytes, counted, bytesMax int64
 	// profile is nil but for FT.PROFILE.
 	profile *profile
+	// groups are the synonyms that the run's queries use, for its errands.
+	groups [][]string
 	// ends are called when the run is over, without a turn.
 	ends []func()
 }

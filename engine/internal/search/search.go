@@ -5,7 +5,6 @@ import (
 
 	"hyperkv/engine"
 	"hyperkv/internal/search/schema"
-	"hyperkv/internal/topology"
 	"hyperkv/resp"
 )
 
@@ -24,7 +23,7 @@ var selected = engine.DatabaseSpec{Selected: true}
 // Family is the table of the commands of search. Since names the version of Redis' search module.
 var Family = engine.Family{Name: familyName, Attach: attach, Commands: slices.Concat([]engine.Command{{
 	Name: "FT.CREATE", Arity: -3, Run: create, Scope: engine.ScopeAll, Flags: defines | engine.DenyOOM, Databases: selected,
-	Shares: engine.Always, Level: engine.AtLevel(topology.FifthLevel),
+	Shares: engine.Always, Level: levelOfIndex,
 	Summary: "Makes an index of hashes or JSON documents.",
 	Since:   "1.0.0", Complexity: "O(1). The existing keys are indexed in the background",
 	Syntax: "index:string [ON data-type(HASH | JSON)] [PREFIX count prefix [prefix ...]] [FILTER filter] [LANGUAGE language] " +
@@ -130,7 +129,7 @@ var Family = engine.Family{Name: familyName, Attach: attach, Commands: slices.Co
 	InCluster: reading(explainLines).inCluster,
 	Summary:   "Returns how a query is understood, line by line.",
 	Since:     "1.0.0", Complexity: "O(N) with the length of the query", Syntax: "index:string query " + commonSyntax,
-}}, documentCommands, hybridCommands, profileCommands, repeatables)}
+}}, documentCommands, hybridCommands, profileCommands, synonymCommands, spellingCommands, repeatables)}
 
 const commonSyntax = "[TIMEOUT milliseconds] [PARAMS count parameter(name value) [(name value) ...]] [DIALECT dialect:integer]"
 

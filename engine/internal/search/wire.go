@@ -21,6 +21,7 @@ const (
 	tagsErrand
 	keysErrand
 	cursorErrand
+	spellingErrand
 )
 
 // An errand asks a node for its part of a command.
@@ -50,6 +51,8 @@ type errand struct {
 	// An aggregateErrand with portionBytes wants so many bytes of the rows behind from.
 	portionBytes int
 	from         aggregate.Bookmark
+	// groups are the synonyms that the query uses on the sender. So all nodes read the query alike, also while synonyms are added.
+	groups [][]string
 }
 
 // A report is the answer to an errand.
@@ -69,8 +72,9 @@ type report struct {
 	census    census
 	// texts are tags, keys, one reply in RESP, or a node's ID and its profile.
 	texts []string
-	// isCut reports whether a portion has left rows out. It is sent only if it is set.
-	isCut bool
+	// isCut reports whether a portion has left rows out. It and spellings are sent only if one is set.
+	isCut     bool
+	spellings []spelling
 }
 
 // A wire writes a message or reads it, so that one function says what the message consists of. After a failure all reads as zero.
@@ -183,6 +187,7 @@ func (e *errand) pass(w *wire) {
 	if passNumber(w, &e.from.Passed); e.from.Passed > 0 {
 		passRow(w, &e.from.Last)
 	}
+	passList(w, &e.groups, func(w *wire, group *[]string) { passList(w, group, passText) })
 }
 
 func (p *report) pass(w *wire) {
@@ -201,8 +206,9 @@ func (p *report) pass(w *wire) {
 	passText(w, &c.lastFailure)
 	passText(w, &c.lastFailedKey)
 	passText(w, &c.obstacle)
-	if passFloat(w, &c.progress); p.isCut || w.reads && len(w.bytes) > 0 {
+	if passFloat(w, &c.progress); p.isCut || p.spellings != nil || w.reads && len(w.bytes) > 0 {
 		passFlag(w, &p.isCut)
+		passList(w, &p.spellings, passSpelling)
 	}
 }
 

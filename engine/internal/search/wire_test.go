@@ -41,6 +41,7 @@ func TestErrandOfAnOlderNodeLacksItsLastFields(t *testing.T) {
 
 func FuzzReport(f *testing.F) {
 	f.Add(encode(&someReport))
+	f.Add(encode(&report{spellings: []spelling{{1, "word", 2, true}}}))
 	f.Fuzz(func(t *testing.T, message []byte) {
 		var first, second report
 		if decode(message, &first) == nil && (decode(encode(&first), &second) != nil || !bytes.Equal(encode(&first), encode(&second))) {
@@ -64,10 +65,11 @@ func FuzzErrand(f *testing.F) {
 	if err := s.Define(indexes.Definition{Name: "i", Args: []string{"SCHEMA", "t", "TEXT", "g", "TAG"}}); err != nil {
 		f.Fatal(err)
 	}
-	for kind, args := range [][]string{{"word"}, {"*", "GROUPBY", "1", "@g"}, nil, {"g"}, nil, {"FT.CURSOR", "READ", "i", "1"}} {
+	for kind, args := range [][]string{{"word"}, {"*", "GROUPBY", "1", "@g"}, nil, {"g"}, nil, {"FT.CURSOR", "READ", "i", "1"}, {"word"}} {
 		seed := errand{kind: errandKind(kind), index: "i", fingerprint: s.catalog.Load().indexes[0].fingerprint(), args: args, nanosLeft: never, bytesMax: 1 << 20, hits: 3, user: "default"}
 		f.Add(encode(&seed))
 		seed.statistics = &inverted.Statistics{Words: []int64{1, 0}, Frequencies: [][2]int64{{1, 1}}}
+		seed.groups = [][]string{{"g", "word", "term"}, nil}
 		f.Add(encode(&seed))
 	}
 	f.Fuzz(func(t *testing.T, message []byte) {

@@ -14,5 +14,5 @@
 // nothing in dialect 1.
 //
 // Start with Node in node.go, then read parse.go. scan.go has the tokens, words.go the conditions for their words, fields.go what
-// follows the name of a field, vector.go KNN and VECTOR_RANGE, and explain.go prints a tree.
+// follows the name of a field, vector.go KNN and VECTOR_RANGE, synonyms.go the expansion of words, and explain.go prints a tree.
 package query

@@ -62,13 +62,17 @@ func (e *explainer) node(n *Node) {
 			e.block("INTERSECT {", children, "}")
 		}
 	case Or:
-		e.block("UNION {", children, "}")
+		if n.Groups != nil {
+			e.expanded(n.Children[0], n.Groups)
+		} else {
+			e.block("UNION {", children, "}")
+		}
 	case Not:
 		e.block("NOT{", children, "}")
 	case Optional:
 		e.block("OPTIONAL{", children, "}")
 	case Word:
-		e.word(n)
+		e.word(n, nil)
 	case Tags:
 		e.block("TAG:@"+name()+" {", func() {
 			for i := range n.Terms {
@@ -86,7 +90,25 @@ func (e *explainer) node(n *Node) {
 	}
 }
 
-func (e *explainer) word(n *Node) {
+// expanded shows synonyms by the names of their groups, as Redis does.
+func (e *explainer) expanded(n *Node, groups []string) {
+	if n.Kind == Word {
+		e.word(n, groups)
+		return
+	}
+	e.block("UNION {", func() {
+		e.node(n)
+		e.groups("", groups)
+	}, "}")
+}
+
+func (e *explainer) groups(in string, names []string) {
+	for _, name := range names {
+		e.line("%s~%s(expanded)", in, name)
+	}
+}
+
+func (e *explainer) word(n *Node, groups []string) {
 	var names []string
 	for _, field := range n.Fields {
 		names = append(names, e.index.Fields[field].Name)
@@ -95,12 +117,15 @@ func (e *explainer) word(n *Node) {
 	if n.Fields != nil {
 		in = "@" + strings.Join(names, "|") + ":"
 	}
-	if t.Stem == "" {
+	if t.Stem == "" && groups == nil {
 		e.line("%s%s", in, t.Explain())
 		return
 	}
 	e.block(in+"UNION {", func() {
-		e.line("%s%s", in, t.Text)
+		e.line("%s%s", in, t.Explain())
+		if e.groups(in, groups); t.Stem == "" {
+			return
+		}
 		if e.line("%s+%s(expanded)", in, t.Stem); t.Stem != t.Text {
 			e.line("%s%s(expanded)", in, t.Stem)
 		}

@@ -16,6 +16,8 @@ type Query struct {
 	Nearest *VectorClause
 	// Vectors are Nearest and the clauses of all VectorRange nodes. Each has its position here as its Number.
 	Vectors []*VectorClause
+	// Groups has the groups of synonyms that the query uses, each with its name and then its words.
+	Groups [][]string
 }
 
 // A Kind says what a Node matches.
@@ -50,12 +52,14 @@ type Node struct {
 	InOrder bool
 	// IsPhrase marks an And that was written in quotes.
 	IsPhrase bool
+	// Groups marks an Or whose first child is a word of the query. The other children find the words of these groups of synonyms.
+	Groups []string
 
 	// Fields, of a Word, are the text fields in which it is searched; nil for all.
 	Fields []int
 	// Field is that of the other conditions.
 	Field int
-	// Terms has one term for a Word, and the alternatives for Tags.
+	// Terms has the alternatives for Tags. A Word has one term, unless it stands for synonyms.
 	Terms []Term
 	// Least and Most both belong to a NumericRange.
 	Least, Most float64

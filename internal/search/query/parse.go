@@ -26,8 +26,10 @@ type Options struct {
 	Dialect  int
 	Params   map[string]string
 	Language text.Language
-	// Verbatim turns stemming off, and KeepsStopWords the removal of stop words.
-	Verbatim, KeepsStopWords bool
+	// Verbatim turns stemming and synonyms off, NoStems only stemming, and KeepsStopWords the removal of stop words.
+	Verbatim, NoStems, KeepsStopWords bool
+	// Synonyms may be nil.
+	Synonyms *Synonyms
 	// Fields are the text fields in which words are searched; nil for all.
 	Fields []int
 	// Slop and InOrder apply to all words that stand side by side.
@@ -46,7 +48,9 @@ type parser struct {
 	fields  []int
 	inField bool
 
-	depth, nodes, patterns int
+	depth, nodes, patterns, synonyms int
+	// groups has the position of each group in Query.Groups.
+	groups map[string]int
 	// paramBytes is what parameters have put into the query so far.
 	paramBytes int
 }
@@ -277,11 +281,15 @@ func (p *parser) fuzzy() *Node {
 	if t.Text = text.Normalize(t.Text); utf8.RuneCountInString(t.Text) > text.FuzzyRunesMax {
 		p.fail("ERR a fuzzy word is limited to %d characters", text.FuzzyRunesMax)
 	}
-	t.Match, t.Edits, t.runes = Fuzzy, edits, []rune(t.Text)
 	for range edits {
 		p.expect('%')
 	}
-	return p.word(t)
+	return p.word(FuzzyTerm(t.Text, edits))
+}
+
+// FuzzyTerm takes a normalized word of at most text.FuzzyRunesMax characters.
+func FuzzyTerm(word string, edits int) Term {
+	return Term{Match: Fuzzy, Text: word, Edits: edits, runes: []rune(word)}
 }
 
 // paramBytesMax bounds what parameters put into one query, since a parameter may be named any number of times.

@@ -13,6 +13,8 @@ import (
 type word struct {
 	text string
 	kind text.Kind
+	// begin and end are its place in the token.
+	begin, end int
 }
 
 // wordsOf leaves out each text.Token.
@@ -24,7 +26,7 @@ func wordsOf(escaped []byte) (words []word) {
 			return words
 		}
 		if scratch = text.AppendWord(scratch[:0], escaped[w.Begin:w.End]); len(scratch) > 0 && w.Kind != text.Token {
-			words = append(words, word{string(scratch), w.Kind})
+			words = append(words, word{string(scratch), w.Kind, w.Begin, w.End})
 		}
 	}
 }
@@ -40,7 +42,7 @@ func (p *parser) exactWord(word string, isStemmed bool) *Node {
 		return nil
 	}
 	t := Term{Text: word}
-	if isStemmed && !p.Verbatim && p.looksAtStems() {
+	if isStemmed && !p.Verbatim && !p.NoStems && p.looksAtStems() {
 		t.Stem = p.Language.QueryStem(word)
 	}
 	return p.word(t)
@@ -69,6 +71,12 @@ func (p *parser) allWords(escaped []byte, match Match) *Node {
 		default:
 			parts = append(parts, p.exactWord(words[at].text, match == Exact))
 		}
+		if last := &parts[len(parts)-1]; match == Exact {
+			*last = p.withSynonyms(*last, escaped[words[begin].begin:words[at].end])
+		}
+	}
+	if len(parts) > 1 && match == Exact { // such as T恤
+		return p.withSynonyms(p.join(And, parts), escaped)
 	}
 	return p.join(And, parts)
 }

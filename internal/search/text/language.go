@@ -13,16 +13,19 @@ type Language uint8
 const (
 	Unstemmed Language = iota
 	English
+	// Chinese has the English stemmer, for its Latin words. The Scanner divides Chinese text in any language.
+	Chinese = Language(1 + len(stem.Languages))
 )
 
-// languages is Unstemmed, and then stem.Languages, which begins with English.
-var languages = func() (table [1 + len(stem.Languages)]struct {
+// languages is Unstemmed, then stem.Languages, which begins with English, and then Chinese.
+var languages = func() (table [2 + len(stem.Languages)]struct {
 	name string
 	stem func(word string) string
 }) {
 	for i, l := range stem.Languages {
 		table[1+i].name, table[1+i].stem = l.Name, l.Stem
 	}
+	table[Chinese].name, table[Chinese].stem = "chinese", table[English].stem
 	return table
 }()
 

@@ -17,6 +17,13 @@ func findsBook(t *testing.T, c *testkit.Conn) {
 	testkit.Expect(t, c, "1) (integer) 1\n2) \"book:1\"", "FT.SEARCH", "shelf", "whale @year:[1851 1851]", "NOCONTENT")
 }
 
+func findsBookByWords(t *testing.T, c *testkit.Conn) {
+	t.Helper()
+	findsBook(t, c)
+	testkit.Expect(t, c, "1) (integer) 1\n2) \"book:1\"", "FT.SEARCH", "books", "leviathan", "NOCONTENT")
+	testkit.Expect(t, c, `1) "Ahab"`+"\n"+`2) "\xff"`, "FT.DICTDUMP", "books")
+}
+
 func succeeds(t *testing.T, args ...string) (notes string) {
 	t.Helper()
 	_, notes, failed := hyperkv(t, args...)
@@ -30,12 +37,13 @@ func TestIndexesInExportsAndImports(t *testing.T) {
 	t.Parallel()
 	dir, files := t.TempDir(), t.TempDir()
 	from, to := systemtest.StartDurable(t, dir, "always", 2), systemtest.StartWithDebug(t, 3)
-	systemtest.DoLines(t, testkit.Connect(t, from), "SELECT 2", "HSET book:1 title whale year 1851", "FT.CREATE books SCHEMA title TEXT year NUMERIC", "FT.ALIASADD shelf books")
+	systemtest.DoLines(t, testkit.Connect(t, from), "SELECT 2", "HSET book:1 title whale year 1851", "FT.CREATE books SCHEMA title TEXT year NUMERIC", "FT.ALIASADD shelf books",
+		"FT.SYNUPDATE books g whale leviathan", "FT.DICTADD books Ahab \xff")
 	c := testkit.Connect(t, to)
 	systemtest.DoLines(t, c, "SELECT 2", "FT.CREATE books SCHEMA other TAG")
 	systemtest.Contains(t, succeeds(t, "import", "--from", from.Addr, "--to", to.Addr), `the search index "books" of database 2 was left out`)
 	succeeds(t, "import", "--from", from.Addr, "--to", to.Addr, "--replace")
-	findsBook(t, c)
+	findsBookByWords(t, c)
 
 	sources := []string{dir}
 	for _, format := range []string{"rdb", "resp", "jsonl"} {
@@ -48,7 +56,7 @@ func TestIndexesInExportsAndImports(t *testing.T) {
 	from.Kill()
 	for _, source := range sources {
 		succeeds(t, "import", source, "--to", to.Addr, "--flush")
-		findsBook(t, c)
+		findsBookByWords(t, c)
 	}
 
 	redis := systemtest.StartRedisIn(t, files)
@@ -57,7 +65,7 @@ func TestIndexesInExportsAndImports(t *testing.T) {
 	redis.Kill()
 	c = testkit.Connect(t, systemtest.StartDurable(t, files, "always", 2))
 	testkit.Must(t, c, "SELECT", "2")
-	findsBook(t, c)
+	findsBookByWords(t, c)
 }
 
 func TestIndexesInTheAOFOfARedis(t *testing.T) {
@@ -67,6 +75,7 @@ func TestIndexesInTheAOFOfARedis(t *testing.T) {
 		"_FT._CREATEIFNX flushed SCHEMA t TEXT", "FLUSHALL", "HSET book:1 title whale year 1851", "_FT._CREATEIFNX books SCHEMA title TEXT",
 		"FT._ALTERIFNX books SCHEMA ADD year NUMERIC", "_FT._ALIASADDIFNX shelf books", "FT._CREATEIFNX shapes SCHEMA s GEOSHAPE",
 		"HSET old:1 t whale", "FT._CREATEIFNX old PREFIX 1 old: SCHEMA t TEXT", "FT._DROPINDEXIFX old DD",
+		"_FT.SYNUPDATE books g whale leviathan", "FT.SYNUPDATE shapes g a b", "_FT.DICTADD books Ahab \xff gone", "FT.DICTDEL books gone",
 	} {
 		log = resp.AppendCommandString(log, strings.Fields(line)...)
 	}
@@ -83,7 +92,7 @@ func TestIndexesInTheAOFOfARedis(t *testing.T) {
 	started.Kill()
 	for _, s := range []*testkit.Server{imported, systemtest.StartDurable(t, dir, "always", 3)} {
 		c := testkit.Connect(t, s)
-		findsBook(t, c)
+		findsBookByWords(t, c)
 		testkit.Expect(t, c, `1) "books"`, "FT._LIST")
 		testkit.Expect(t, c, "(integer) 1", "DBSIZE")
 	}

@@ -14,7 +14,7 @@ func TestIndexesGoToReplicas(t *testing.T) {
 	t.Parallel()
 	primary, replica, redis := startNode(t, "hyperkv3"), startNode(t, "hyperkv2"), startNode(t, "redis")
 	indexes := func(n *node) string {
-		all := testkit.Ask(t, n.c, "FT._LIST")
+		all := testkit.Ask(t, n.c, "FT._LIST") + testkit.Ask(t, n.c, "FT.DICTDUMP", "early") + testkit.Ask(t, n.c, "FT.SEARCH", "early", "term", "NOCONTENT")
 		for _, name := range []string{"early", "late", "alias", "own"} {
 			all += "\n" + testkit.Ask(t, n.c, "FT.SEARCH", name, "word", "NOCONTENT")
 		}
@@ -36,9 +36,12 @@ func TestIndexesGoToReplicas(t *testing.T) {
 	}
 	systemtest.DoLines(t, primary.c, "HSET a:1 t word", "HSET b:1 t word", "FT.CREATE early PREFIX 1 a: SCHEMA t TEXT", "FT.ALIASADD alias early")
 	systemtest.DoLines(t, replica.c, "FT.CREATE own SCHEMA t TEXT", "FT.CREATE early PREFIX 1 b: SCHEMA t TEXT")
+	systemtest.DoLines(t, primary.c, "FT.SYNUPDATE early g term unit", "FT.DICTADD early first gone")
+	systemtest.DoLines(t, replica.c, "FT.DICTADD early own")
 	replica.follow(t, primary.Addr)
 	redis.follow(t, primary.Addr)
 	step("a:1")
+	step(`"second"1) (integer) 1`, "FT.SYNUPDATE alias g word", "FT.DICTADD early second", "FT.DICTDEL early gone")
 	step("b:2", "MULTI", "HSET b:2 t word", "FT.CREATE late PREFIX 1 b: SCHEMA t TEXT", "EXEC")
 	step("No such index late", "FT.DROPINDEX late DD")
 	step("a:2", "EVAL redis.call('FLUSHALL') 0", "HSET a:2 t word")

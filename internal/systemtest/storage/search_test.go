@@ -18,7 +18,7 @@ func indexesOf(c client) string {
 	var b strings.Builder
 	for database := range 3 {
 		c.do(fmt.Sprint("SELECT ", database))
-		fmt.Fprintln(&b, c.ask("FT._LIST"))
+		fmt.Fprintln(&b, c.ask("FT._LIST"), c.ask("FT.DICTDUMP books"), c.ask("FT.SYNDUMP books"), c.ask("FT.SEARCH books third NOCONTENT"))
 		for _, name := range []string{"books", "shelf", "documents", `"\xff\x00"`} {
 			fmt.Fprintln(&b, c.ask("FT.SEARCH "+name+" * NOCONTENT LIMIT 0 100"), c.ask("FT.SEARCH "+name+` "@year:[3 5]" NOCONTENT`))
 		}
@@ -40,11 +40,12 @@ const createBooks = "FT.CREATE books PREFIX 1 book: SCHEMA title TEXT"
 var definitionSteps = [][]string{
 	append(writeBooks(0), createBooks, "FT.ALIASADD shelf books", "FT.CREATE documents ON JSON SCHEMA $.year AS year NUMERIC"),
 	append(writeBooks(10), "FT.ALTER books SCHEMA ADD year NUMERIC", "SELECT 2", `FT.CREATE "\xff\x00" SCHEMA year NUMERIC`, "HSET other year 4", "SELECT 0"),
+	{"FT.SYNUPDATE shelf 3 title3 title23 third", "FT.SYNUPDATE books odd SKIPINITIALSCAN skipinitialscan", `FT.DICTADD books "\xff\x00" Word gone`, "FT.DICTDEL books gone"},
 	append([]string{`EVAL "redis.call('FLUSHALL')" 0`}, writeBooks(20)...),
 	{"FT.ALIASUPDATE shelf documents", "FT.DROPINDEX books DD"},
 	append(append([]string{"MULTI", "FLUSHDB", createBooks}, writeBooks(30)...), "EXEC"),
 	{"FLUSHALL"},
-	append(writeBooks(40), createBooks, "FT.ALIASADD shelf books"),
+	append(writeBooks(40), createBooks, "FT.ALIASADD shelf books", "FT.DICTADD books last"),
 }
 
 // A twin without a disk and without kills gets the same commands.
@@ -91,6 +92,7 @@ func TestIndexesSurviveConversionsBackupsAndReloads(t *testing.T) {
 	s.do(definitionSteps[0]...)
 	s.do("SAVE")
 	s.do(definitionSteps[1]...)
+	s.do(definitionSteps[2]...)
 	want := indexesOf(s.client)
 	same := func(c client, after string) {
 		t.Helper()

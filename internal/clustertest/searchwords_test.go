@@ -1,0 +1,69 @@
+package clustertest_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"hyperkv/internal/testkit"
+	"hyperkv/internal/topology"
+)
+
+func TestSynonymsAndDictionariesBelongToTheCluster(t *testing.T) {
+	tell(t, "", func(s story) {
+		x, y := s.client(a), s.client(b)
+		level := func() int { return s.Status(a).Topology.Level }
+		x.Expect("FT.CREATE i SCHEMA t TEXT;HSET 1 t boy;HSET 2 t child;HSET 3 t boy;HSET 4 t toy", "OK; 1; 1; 1; 1")
+		y.Expect("FT.SYNUPDATE none g boy;FT.DICTDEL d word;FT.SPELLCHECK i joy;FT.SPELLCHECK i toy",
+			"Unknown index name; 0; [[TERM joy [[0.5 boy] [0.25 toy]]]]; (empty array)")
+		if level() != topology.FifthLevel {
+			s.Errorf("commands that stored no word have raised the level to %d", level())
+		}
+		if x.Expect("FT.SYNUPDATE i g kid child boy", "OK"); level() != topology.SixthLevel {
+			s.Errorf("synonyms leave the level at %d", level())
+		}
+		y.Expect("FT.DICTADD i joys slang gone;FT.DICTDEL i gone;MULTI;FT.DICTADD d one;FT.SYNUPDATE i h toy game;EXEC", "3; 1; OK; QUEUED; QUEUED; [1 OK]")
+		hasAll := func(node int) {
+			s.client(node).Expect("FT.SEARCH i child NOCONTENT;FT.AGGREGATE i kid|game GROUPBY 0 REDUCE COUNT 0 AS n;FT.DICTDUMP i;FT.SYNDUMP i;"+
+				`FT.SPELLCHECK i "joy one" TERMS INCLUDE i TERMS EXCLUDE d`,
+				"[3 2 1 3]; [1 [n 4]]; [joys slang]; [boy [g] child [g] game [h] kid [g] toy [h]]; [[TERM joy [[0.5 boy] [0.25 toy] [0 joys]]]]")
+		}
+		hasAll(b)
+		hasAll(c)
+		s.Restart(a)
+		s.Settle()
+		hasAll(a)
+
+		// A command changes one page, however many words there are.
+		x = s.client(a)
+		testkit.Load(s, x.Conn, 300, func(i int) []string { return strings.Fields(fmt.Sprintf("FT.SYNUPDATE i g%d one%[1]d two%[1]d", i)) })
+		before := s.Status(a).Topology
+		x.Expect("FT.SYNUPDATE i last boy lad;FT.SEARCH i lad LIMIT 0 0", "OK; [2]")
+		if after := s.Status(a).Topology; len(after.EncodeOn(before)) > len(before.EncodeOn(before))/4 {
+			s.Errorf("the change has %d bytes", len(after.EncodeOn(before)))
+		}
+
+		long := []string{"FT.DICTADD", "long"}
+		for i := range 9000 {
+			long = append(long, fmt.Sprintf("%0250d", i))
+		}
+		if reply := testkit.Ask(s, x.Conn, long...); !strings.Contains(reply, "the definitions of a cluster") {
+			s.Errorf("a dictionary beyond the bound: %s", reply)
+		}
+
+		x.Expect("FT.DROPINDEX i;FT.CREATE i SCHEMA t TEXT;FT.SYNDUMP i;FT.DICTDUMP d;FLUSHALL;FT.DICTDUMP d", "OK; OK; (empty array); [one]; OK; (empty array)")
+		for key := range s.Status(a).Topology.Shared {
+			if strings.HasPrefix(key, "index/") {
+				s.Errorf("the topology keeps %s", key)
+			}
+		}
+	})
+}
+
+func TestIndexInChineseRaisesTheLevel(t *testing.T) {
+	tell(t, "", func(s story) {
+		if s.client(a).Expect("FT.CREATE i LANGUAGE chinese SCHEMA t TEXT", "OK"); s.Status(a).Topology.Level != topology.SixthLevel {
+			s.Errorf("the level is %d", s.Status(a).Topology.Level)
+		}
+	})
+}
