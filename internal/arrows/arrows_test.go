@@ -48,7 +48,7 @@ var allowed = []struct {
 	{"cmd/hyperkv/archiving", []string{"cmd/hyperkv/datatools", "persist/archive", "persist/journal", "persist/wal", "persist/snapshot", "persist/datadir", "persist/disk",
 		"internal/progress", "internal/quantity", "internal/shell"}},
 	{"cmd/hyperkv/importexport", []string{"cmd/hyperkv/datatools", "engine", "engine/durable", "engine/embedded", "engine/interchange", "engine/snapshot",
-		"migrate", "persist/archive", "persist/backend", "persist/datadir", "internal/shell", "internal/aof", "internal/config", "internal/fingerprint", "internal/json/jsonrdb", "internal/origin", "internal/progress", "internal/quantity", "internal/rdb", "internal/replace", "resp", "shard/object",
+		"migrate", "persist/archive", "persist/backend", "persist/datadir", "internal/shell", "internal/aof", "internal/config", "internal/fingerprint", "internal/json/jsonrdb", "internal/origin", "internal/progress", "internal/quantity", "internal/rdb", "internal/search/lexicon", "internal/replace", "resp", "shard/object",
 		"cmd/hyperkv/importexport/internal/*", "internal/client"}},
 	{"cmd/hyperkv/importexport/internal/records", []string{"internal/config", "internal/json/packed"}},
 	{"cmd/hyperkv/importexport/internal/autoindex", []string{"cmd/hyperkv/importexport/internal/records", "resp"}},

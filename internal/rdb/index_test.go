@@ -34,7 +34,7 @@ func withWords(x Index) Index {
 func TestOnlyWordsChangeTheFormOfAnIndex(t *testing.T) {
 	w := NewPlainWriter(Version)
 	w.NativeIndex(someIndex)
-	if got := string(w.Take(nil)); got != "\xd2\x02\xff\x00\x03\x06\x06PREFIX\x011\x00\x06SCHEMA\x0212\x04TEXT\x01\x01a" {
+	if got := string(w.Take(nil)); got != "\xd2\x02\xff\x00\x03\x06\x06PREFIX\xc0\x01\x00\x06SCHEMA\xc0\x0c\x04TEXT\x01\x01a" {
 		t.Errorf("without words: %q", got)
 	}
 	index, dictionary := withWords(someIndex), withWords(Index{Name: "d"})

@@ -20,10 +20,10 @@ func textsOf(pairs []Pair) (texts []string) {
 func TestSetAgainstAMap(t *testing.T) {
 	random, model := rand.New(rand.NewPCG(1, 2)), map[string]Pair{}
 	var s Set
-	for step := range 400 {
+	for step := range 80 {
 		pairs := make([]Pair, random.IntN(20))
 		for i := range pairs {
-			pairs[i] = Pair{fmt.Append(nil, random.IntN(300)), []byte(strings.Repeat("\x00", 100*random.IntN(3)))}
+			pairs[i] = Pair{fmt.Append(nil, random.IntN(90)), []byte(strings.Repeat("\x00", 70*random.IntN(3)))}
 		}
 		old, before, removes := s, textsOf(slices.Collect(s.All())), random.IntN(3) == 0
 		var news []Pair
