@@ -215,10 +215,15 @@ func (in *Intake) addShared(database int, args [][]byte) {
 	in.shared.Commands, in.shared.Databases = append(in.shared.Commands, command), append(in.shared.Databases, database)
 }
 
+// sharedCommandsMax bounds one change of an Intake, which has to be done in the time of one change of the topology. An index may
+// bring thousands of groups of synonyms.
+const sharedCommandsMax = 500
+
 // share insists, as these commands can be repeated.
 func (in *Intake) share(ctx context.Context) error {
 	for len(in.shared.Commands) > 0 {
-		change := &engine.SharedChange{Commands: in.shared.Commands, Databases: in.shared.Databases, FromPrimary: true}
+		n := min(len(in.shared.Commands), sharedCommandsMax)
+		change := &engine.SharedChange{Commands: in.shared.Commands[:n], Databases: in.shared.Databases[:n], FromPrimary: true}
 		if in.d.shareAndWait(ctx, change) != nil {
 			if !node.Pause(ctx, intakeRetry, nil) {
 				return ctx.Err()
@@ -234,8 +239,9 @@ func (in *Intake) share(ctx context.Context) error {
 				in.leftOut = append(in.leftOut, fmt.Errorf("%.64q: %s", args[:min(2, len(args))], why))
 			}
 		}
-		in.shared = engine.SharedChange{}
+		in.shared.Commands, in.shared.Databases = in.shared.Commands[n:], in.shared.Databases[n:]
 	}
+	in.shared = engine.SharedChange{}
 	return nil
 }
 

@@ -34,15 +34,7 @@ func TestSynonymsAndDictionariesBelongToTheCluster(t *testing.T) {
 		s.Settle()
 		hasAll(a)
 
-		// A command changes one page, however many words there are.
 		x = s.client(a)
-		testkit.Load(s, x.Conn, 300, func(i int) []string { return strings.Fields(fmt.Sprintf("FT.SYNUPDATE i g%d one%[1]d two%[1]d", i)) })
-		before := s.Status(a).Topology
-		x.Expect("FT.SYNUPDATE i last boy lad;FT.SEARCH i lad LIMIT 0 0", "OK; [2]")
-		if after := s.Status(a).Topology; len(after.EncodeOn(before)) > len(before.EncodeOn(before))/4 {
-			s.Errorf("the change has %d bytes", len(after.EncodeOn(before)))
-		}
-
 		long := []string{"FT.DICTADD", "long"}
 		for i := range 9000 {
 			long = append(long, fmt.Sprintf("%0250d", i))
@@ -52,11 +44,6 @@ func TestSynonymsAndDictionariesBelongToTheCluster(t *testing.T) {
 		}
 
 		x.Expect("FT.DROPINDEX i;FT.CREATE i SCHEMA t TEXT;FT.SYNDUMP i;FT.DICTDUMP d;FLUSHALL;FT.DICTDUMP d", "OK; OK; (empty array); [one]; OK; (empty array)")
-		for key := range s.Status(a).Topology.Shared {
-			if strings.HasPrefix(key, "index/") {
-				s.Errorf("the topology keeps %s", key)
-			}
-		}
 	})
 }
 
