@@ -53,6 +53,9 @@ func synonymUpdate(c *shard.Call) error {
 		pairs := make([]lexicon.Pair, len(words))
 		for i, word := range words {
 			pairs[i] = lexicon.Pair{Key: group, Value: []byte(text.Normalize(string(word)))}
+			if err := checkWords(by, [][]byte{pairs[i].Value}); err != nil { // an export has this form
+				return err
+			}
 		}
 		x := all.indexes[at]
 		byGroup, err := grown(c, x.name, all.definitions[at].Words, pairs)

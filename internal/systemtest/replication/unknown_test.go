@@ -23,7 +23,8 @@ func TestTransactionWithACommandThatTheReplicaLacks(t *testing.T) {
 				testkit.Expect(t, replica, `"`+order+`"`, "GET", "order")
 			}
 			for _, other := range []string{
-				"JSON.SET cart $ []", "json.arrappend cart $ 1", "FT.CREATE tags SCHEMA tag TAG", "SADDEX s EX 1000 MEMBERS 1 a",
+				"JSON.SET cart $ []", "json.arrappend cart $ 1", "FT.CREATE tags SCHEMA tag TAG", "FT.SYNUPDATE tags g a b", "FT.DICTADD d a", "FT.DICTDEL d a",
+				"SADDEX s EX 1000 MEMBERS 1 a",
 				"SPERSIST s MEMBERS 1 a", "HSETEX h EX 1000 FIELDS 2 f v g w", "HGETDEL h FIELDS 1 f", "XADD x IDMP p 1 * f v", "CL.THROTTLE rate 5 5 60",
 			} {
 				order := strings.Fields(other)[0]
