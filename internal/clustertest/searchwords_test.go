@@ -35,6 +35,11 @@ func TestSynonymsAndDictionariesBelongToTheCluster(t *testing.T) {
 		hasAll(a)
 
 		x = s.client(a)
+		x.Expect("FT.ALTER i SCHEMA ADD v VECTOR FLAT 6 TYPE UINT8 DIM 1 DISTANCE_METRIC L2", "OK")
+		if reply := testkit.Must(s, x.Conn, strings.Fields("FT.HYBRID i SEARCH kid VSIM @v x")...); reply.Elems[1].Int != 3 {
+			s.Errorf("FT.HYBRID: %v", reply)
+		}
+
 		long := []string{"FT.DICTADD", "long"}
 		for i := range 9000 {
 			long = append(long, fmt.Sprintf("%0250d", i))
