@@ -34,7 +34,7 @@ func TestReportArrivesWholeOrNotAtAll(t *testing.T) {
 
 func TestErrandOfAnOlderNodeLacksItsLastFields(t *testing.T) {
 	message, got := encode(&errand{proto: 3, takesShown: true}), new(errand)
-	if err := decode(message[:len(message)-5], got); err != nil || got.proto != 3 || got.takesShown {
+	if err := decode(message[:len(message)-6], got); err != nil || got.proto != 3 || got.takesShown {
 		t.Errorf("%+v, %v", got, err)
 	}
 }
