@@ -15,6 +15,7 @@ type exportFlags struct {
 	serverFlags
 	from, format, out string
 	withoutJSON       bool
+	withoutModules    bool
 	read              importexport.ReadOptions
 }
 
@@ -53,12 +54,13 @@ Formats:
 	flags.StringVar(&f.format, "format", "rdb", "Output format: rdb, valkey, resp or jsonl.")
 	flags.StringVarP(&f.out, "output", "o", "", "Output file. It appears only when it is complete. Default: standard output.")
 	flags.BoolVar(&f.withoutJSON, "without-json", false, "Leave out JSON documents, which a server without the JSON module cannot load.")
+	flags.BoolVar(&f.withoutModules, "without-modules", false, "Leave out JSON documents and suggestion dictionaries, which a server without modules cannot load.")
 	addReadFlags(flags, &f.read)
 	return cmd
 }
 
 func (f *exportFlags) run(ctx context.Context, cmd *cobra.Command, args []string) error {
-	o := importexport.ExportOptions{ReadOptions: f.read, Format: f.format, Output: f.out, WithoutJSON: f.withoutJSON,
+	o := importexport.ExportOptions{ReadOptions: f.read, Format: f.format, Output: f.out, WithoutJSON: f.withoutJSON, WithoutModules: f.withoutModules,
 		Stdout: cmd.OutOrStdout(), Messages: cmd.ErrOrStderr()}
 	switch server := f.from != "" || f.named() || f.check() != nil; {
 	case len(args) == 0 && !server:

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"hyperkv/internal/slot"
+	"hyperkv/internal/topology"
 	"hyperkv/shard"
 	"hyperkv/shard/keyspace"
 	"hyperkv/shard/ledger"
@@ -18,8 +19,8 @@ import (
 type digest struct {
 	seen ledger.Vector
 	sum  uint64
-	// documents is the part of the sum that documents have.
-	documents uint64
+	// gated are the parts of the sum that the types of each gate have.
+	gated [gateCount]uint64
 	// published counts up with each; 0 says that there is none.
 	published uint64
 	// changes is that of the partition at the time.
@@ -32,7 +33,7 @@ type digest struct {
 type peerDigest struct {
 	seen ledger.Vector
 	sum  uint64
-	// isFull says that the sum includes documents.
+	// isFull says that the sum includes all types that both sites know.
 	isFull bool
 	// published is that of this site's digest when the two were last compared.
 	published uint64
@@ -42,7 +43,8 @@ type peerDigest struct {
 type audit struct {
 	walk *dataWalk // nil between two
 	// changes are those of the partitions when it began.
-	changes, sums, documents [slot.Partitions]uint64
+	changes, sums [slot.Partitions]uint64
+	gated         [slot.Partitions][gateCount]uint64
 	// cold are the keys that it has met on disk, of which ReadAudited has read the first so many.
 	cold []coldKey
 	read int
@@ -50,9 +52,21 @@ type audit struct {
 
 // add adds the sum of a key with a type.
 func (a *audit) add(partition int, t object.Type, sum uint64) {
-	if a.sums[partition] += sum; t == object.JSON {
-		a.documents[partition] += sum
+	a.sums[partition] += sum
+	if level := levelOf(t); level >= documentLevel {
+		a.gated[partition][level-documentLevel] += sum
 	}
+}
+
+// sumAt is the sum of the keys that a site with a feature level can have.
+func (d *digest) sumAt(level int) uint64 {
+	sum := d.sum
+	for i, part := range d.gated {
+		if documentLevel+i > level {
+			sum -= part
+		}
+	}
+	return sum
 }
 
 // Of a large value, only so many members or bytes count, so that no key holds the turn for long: of a collection with
@@ -79,7 +93,7 @@ func (b *Book) Audit(needs *shard.Needs) (more bool) {
 	if a.walk == nil {
 		a.walk = new(dataWalk)
 		for _, p := range b.mine {
-			a.changes[p.number], a.sums[p.number], a.documents[p.number] = p.changes, 0, 0
+			a.changes[p.number], a.sums[p.number], a.gated[p.number] = p.changes, 0, [gateCount]uint64{}
 		}
 	}
 	if len(a.cold) > 0 {
@@ -108,7 +122,7 @@ func (b *Book) Audit(needs *shard.Needs) (more bool) {
 			continue
 		}
 		if !repeats && d.last.changes == p.changes && d.last.sum == sum && (d.changes != p.changes || d.sum != sum) {
-			d.seen, d.sum, d.documents, d.changes = append(d.seen[:0], p.seen...), sum, a.documents[p.number], p.changes
+			d.seen, d.sum, d.gated, d.changes = append(d.seen[:0], p.seen...), sum, a.gated[p.number], p.changes
 			d.published++
 		}
 		d.last.changes, d.last.sum = p.changes, sum
@@ -189,11 +203,11 @@ func (in *Inlet) compare() {
 			continue
 		}
 		theirs.published = mine.published // it is compared again when either is another
-		sum := mine.sum
-		if !theirs.isFull {
-			sum -= mine.documents
+		level := topology.FirstLevel
+		if theirs.isFull {
+			level = in.level
 		}
-		if in.digests[number] = theirs; theirs.sum == sum || theirs.isFull && b.levels.withheld.Has(number) {
+		if in.digests[number] = theirs; theirs.sum == mine.sumAt(level) || b.levels.withholds(number, level) {
 			continue
 		}
 		b.counts.Divergences++

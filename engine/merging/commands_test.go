@@ -26,7 +26,7 @@ func TestAllCommandsOfTranscriptsMerge(t *testing.T) {
 		return sum
 	}
 	table, ran := w.sites[0].engine.Table, 0
-	for _, words := range testkit.TranscriptCommands(t, append(testkit.TranscriptFolders(t, ".."), "../internal/json/testdata")...) {
+	for _, words := range testkit.TranscriptCommands(t, append(testkit.TranscriptFolders(t, ".."), "../internal/json/testdata", "../internal/suggest/testdata")...) {
 		args := make([][]byte, len(words))
 		for i, word := range words {
 			args[i] = []byte(word)

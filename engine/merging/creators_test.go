@@ -23,7 +23,7 @@ var creators = strings.Split(`SET k 1,SETNX k 1,SETEX k 100 1,PSETEX k 100000 1,
 	`ZADD k 1 a,ZINCRBY k 1 a,ZUNIONSTORE k 1 {k}zset,ZINTERSTORE k 1 {k}zset,ZDIFFSTORE k 1 {k}zset,ZRANGESTORE k {k}zset 0 -1,`+
 	`GEOADD k 13 52 a,GEOSEARCHSTORE k {k}places FROMMEMBER a BYRADIUS 1 km,GEORADIUS {k}places 13 52 1 km STORE k,GEORADIUSBYMEMBER {k}places a 1 km STORE k,`+
 	`XADD k 6 f b,XGROUP CREATE k g 0 MKSTREAM,`+
-	`JSON.SET k $ [1],JSON.MSET k $ 1,JSON.MERGE k $ {},`+
+	`JSON.SET k $ [1],JSON.MSET k $ 1,JSON.MERGE k $ {},FT.SUGADD k a 1 INCR,`+
 	`RENAME {k}set k,RENAMENX {k}list k,COPY {k}zset k,MOVE k 0,RESTORE k 0 PAYLOAD,RESTORE-ASKING k 0 PAYLOAD`, ",")
 
 // noCreators may need memory, but only for a key that exists.

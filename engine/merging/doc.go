@@ -46,7 +46,7 @@
 // type declares its members and those commands in datatype.Members. Only XADD has a special case for merges: it can
 // insert an entry before the last. A SET that conflicts with nothing needs no join (direct.go).
 //
-// A JSON document merges by path (document.go), and is kept from sites that cannot read it (levels.go).
+// A JSON document merges by path (document.go). Each type is kept from the sites that cannot read it (levels.go).
 //
 // What the data cannot show becomes a change of the merging site, so the ledger hides nothing (merge.go). When sites
 // have given a key different types, the content of the losing type is removed. A key that has expired elsewhere, but

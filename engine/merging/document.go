@@ -43,11 +43,6 @@ var nameRoot = []byte{datatype.TagNode}
 func isRoot(name []byte) bool  { return len(name) == 1 && name[0] == datatype.TagNode }
 func isInner(name []byte) bool { return len(name) > 1 && name[0] == datatype.TagNode }
 
-// isOfDocument reports whether a member is a node or the mark of a reissue.
-func isOfDocument(name []byte) bool {
-	return name[0] == datatype.TagNode || name[0] == datatype.TagReissue
-}
-
 // isContainer reports whether the text of a node is that of an array or object.
 func isContainer(text []byte) bool { return len(text) > 0 && (text[0] == '{' || text[0] == '[') }
 

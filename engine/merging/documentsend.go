@@ -18,8 +18,10 @@ import (
 // A recipient is the site for which keys are being gathered.
 type recipient struct {
 	seen ledger.Vector
-	// whole says that the site is sent whole partitions, and isOlder that it cannot read documents.
-	whole, isOlder bool
+	// whole says that the site is sent whole partitions.
+	whole bool
+	// level is the feature level that it has named.
+	level int
 }
 
 // needsContent reports whether the recipient may lack the content of a node. reissued says that the document's reissue is new to it.

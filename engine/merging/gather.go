@@ -12,7 +12,7 @@ import (
 
 // appendNews appends what a site that has seen a vector lacks of the head and the members that are named.
 func (k *key) appendNews(dst []byte, names []named, seen ledger.Vector) []byte {
-	if first := names[:min(len(names), 2)]; !k.to.isOlder && slices.ContainsFunc(first, isReissue) { // which follows only the head
+	if first := names[:min(len(names), 2)]; k.to.level >= documentLevel && slices.ContainsFunc(first, isReissue) { // which follows only the head
 		return k.appendWhole(dst)
 	}
 	h := &k.head
@@ -100,7 +100,7 @@ func (k *key) appendMembers(dst []byte, names [][]byte, seen ledger.Vector) []by
 	dst = append(dst, make([]byte, countBytes)...)
 	reissued := false
 	for _, name := range names {
-		if k.loadMember(name, p); seen != nil && p.Within(seen) || k.to.isOlder && isOfDocument(name) {
+		if k.loadMember(name, p); seen != nil && p.Within(seen) || k.to.cannotRead(name) {
 			continue
 		}
 		if p.Fill(k.shown(name), k.partition.horizon.Settled, kindOf(name).Rule); p.IsZero() {

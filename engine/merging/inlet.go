@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 
 	"hyperkv/internal/slot"
+	"hyperkv/internal/topology"
 	"hyperkv/resp"
 	"hyperkv/shard"
 	"hyperkv/shard/ledger"
@@ -17,8 +18,8 @@ type Inlet struct {
 	book       *Book
 	site       uint8
 	partitions PartitionSet
-	// isOlder says that the other site cannot have documents.
-	isOlder bool
+	// level is the feature level that the other site has named.
+	level int
 	// beganMillis is when the link was made. Earlier changes are its backlog.
 	beganMillis int64
 	// reported is up to which news of each partition it has reported.
@@ -56,13 +57,13 @@ type checkedKey struct {
 
 // NewInlet is NewInletAt for a site that can read all data types.
 func (b *Book) NewInlet(site int, partitions PartitionSet) *Inlet {
-	return b.NewInletAt(site, documentLevel, partitions)
+	return b.NewInletAt(site, topology.Level, partitions)
 }
 
 // NewInletAt makes one for some of the Book's partitions, and a site that has named a feature level. Its first Report begins the link.
 func (b *Book) NewInletAt(site, level int, partitions PartitionSet) *Inlet {
 	in := &Inlet{book: b, site: uint8(site), partitions: partitions, beganMillis: b.engine.NowMillis(), digests: map[int]peerDigest{}}
-	b.inlets, in.isOlder = append(b.inlets, in), level < documentLevel
+	b.inlets, in.level = append(b.inlets, in), level
 	b.noteLevel(site, level, partitions)
 	return in
 }
@@ -330,7 +331,7 @@ func (in *Inlet) takeWhole(r *ledger.Reader, p *partition, token uint64) error {
 			b.open(n.database, n.key, p).rewrite()
 		}
 	}
-	x := meeting{Meeting: in.meet(p), whole: true, healing: healing, fromOlder: in.isOlder}
+	x := meeting{Meeting: in.meet(p), whole: true, healing: healing, level: in.level}
 	x.rejoin = rejoinOf(x.Mine, m.horizon.Settled)
 	var lacking keyMessage
 	for more := true; more; {

@@ -15,39 +15,98 @@ import (
 	"hyperkv/shard/object"
 )
 
-// A site below documentLevel, an older site, ends a link at the first node of a document, which would stop all other keys too.
+// A site below the Level of a type, an older site, ends a link at the first member of that type, which would stop all other keys
+// too. So each level from documentLevel on has a gate, for the types that came with the level.
 //
 //  1. Each link says which feature level its other end has named. The Book stores that, so that a restart or a failover need not
 //     hear it again. Until then a third site may say what the level is.
-//  2. Clients cannot write documents until every peer has named documentLevel. Documents may exist all the same: a server may have
+//  2. Clients cannot write a type until every peer has named its level. Values may exist all the same: a server may have
 //     had them before it became a site, and an older site may join later.
-//  3. An older site is sent all but the nodes of documents, and digests without documents. Its vectors then claim documents that
+//  3. An older site is sent all but the members of the type, and digests without the type. Its vectors then claim values that
 //     it lacks, and it passes these vectors on to third sites. So a link with an older site marks its partitions as withheld.
-//  4. When no peer is older any more, each document of a withheld partition is reissued: it gets a tombstone named nameReissue.
-//     Whoever has not seen that is sent all of the document, and takes it if it has none. Until then step 2 goes on, so that no edit
-//     arrives before its document.
+//  4. When no peer is older any more, each value of a withheld partition is reissued. A document gets a tombstone named nameReissue.
+//     Whoever has not seen that is sent all of the document, and takes it if it has none. Any other value is written again. Until then
+//     step 2 goes on, so that no edit arrives before its value.
 
-const documentLevel = topology.FifthLevel
+const (
+	documentLevel = topology.FifthLevel
+	gateCount     = topology.Level - documentLevel + 1
+)
 
 var nameReissue = []byte{datatype.TagReissue}
+
+// levelOf is the level that a site needs for a type. A site with this version's level is refused nothing.
+func levelOf(t object.Type) int {
+	if t == object.None {
+		return topology.FirstLevel
+	}
+	return min(datatype.Of(t).Level, topology.Level)
+}
+
+// cannotRead reports whether a member is of a type that is above the recipient's level. The head has no name.
+func (to *recipient) cannotRead(member []byte) bool {
+	return to.level < topology.Level && len(member) > 0 && kindOf(member).Type().Level > to.level
+}
 
 // levels are what a Book knows of other sites' feature levels.
 type levels struct {
 	// named has the level that each site has named last, 0 if it has named none.
-	named    [math.MaxUint8 + 1]uint8
+	named [math.MaxUint8 + 1]uint8
+	peers []int
+	// Invariant: a partition that a gate withholds is withheld by the higher gates too.
+	gates [gateCount]gate
+}
+
+// A gate is the state of one level.
+type gate struct {
 	withheld PartitionSet
-	peers    []int
-	// peerRefusal is why the peers keep clients from writing documents, nil if they do not.
+	// peerRefusal is why the peers keep clients from writing the level's types, nil if they do not.
 	peerRefusal error
 	reissue     *dataWalk // nil unless step 4 is under way
 }
 
+// each yields the gates with their levels, from the lowest.
+func (l *levels) each(yield func(level int, g *gate) bool) {
+	for i := range l.gates {
+		if !yield(documentLevel+i, &l.gates[i]) {
+			return
+		}
+	}
+}
+
+// withholds reports whether sites may lack values of a partition whose types are within a level.
+func (l *levels) withholds(partition, level int) bool {
+	return level >= documentLevel && l.gates[min(level, topology.Level)-documentLevel].withheld.Has(partition)
+}
+
+// withhold notes that a partition was exchanged with a site of a level.
+func (l *levels) withhold(partition, siteLevel int) (changed bool) {
+	for level, g := range l.each {
+		if siteLevel < level && !g.withheld.Has(partition) {
+			g.withheld.Add(partition)
+			changed = true
+		}
+	}
+	return changed
+}
+
+// withheldAbove is the level below the lowest gate that withholds a partition, 0 if none does.
+func (l *levels) withheldAbove(partition int) byte {
+	for level, g := range l.each {
+		if g.withheld.Has(partition) {
+			return byte(level - 1)
+		}
+	}
+	return 0
+}
+
 // Levels are stored in the partitionsTable, under keys that move with their partitions:
 //
-//	1 if the partition is withheld, or 0 │ (site │ level) …
+//	withheldAbove │ (site │ level) …
 //
 // Such a key exists for each withheld partition, for the first of a Book, and for each levelsEvery-th. So a Book finds one also after
-// the partitions were divided anew. Older releases keep the keys without reading them.
+// the partitions were divided anew. Releases below documentLevel keep the keys without reading them. Those at documentLevel write 1
+// for a withheld partition, and read any other number but 0 as 1.
 const levelsEvery = 32
 
 func (b *Book) openLevels(p *partition) *key {
@@ -62,7 +121,7 @@ func (b *Book) loadLevels(p *partition) {
 		return
 	}
 	if stored[0] != 0 {
-		l.withheld.Add(p.number)
+		l.withhold(p.number, int(stored[0]))
 	}
 	for pair := range slices.Chunk(stored[1:], 2) {
 		l.named[pair[0]] = min(cmp.Or(l.named[pair[0]], pair[1]), pair[1])
@@ -78,9 +137,7 @@ func (b *Book) storeLevels() {
 	}
 	for i, p := range b.mine {
 		k := b.openLevels(p)
-		if stored[0] = 0; b.levels.withheld.Has(p.number) {
-			stored[0] = 1
-		}
+		stored[0] = b.levels.withheldAbove(p.number)
 		switch e := b.reader.DBAt(partitionsTable).Held(k.name); {
 		case stored[0] == 0 && i > 0 && p.number%levelsEvery != 0:
 			k.drop(partitionsTable - shard.LedgerFirst)
@@ -94,11 +151,9 @@ func (b *Book) storeLevels() {
 func (b *Book) noteLevel(site, level int, partitions PartitionSet) {
 	l := &b.levels
 	changed := l.named[site] != uint8(level)
-	if l.named[site] = uint8(level); level < documentLevel {
-		for number := range partitions.Without(l.withheld).All {
-			l.withheld.Add(number)
-			changed = true
-		}
+	l.named[site] = uint8(level)
+	for number := range partitions.All {
+		changed = l.withhold(number, level) || changed
 	}
 	if changed {
 		b.storeLevels()
@@ -123,67 +178,98 @@ func (b *Book) SetPeers(sites []int) {
 }
 
 func (b *Book) reviewLevels() {
-	if b.levels.peerRefusal = b.findPeerRefusal(); b.levels.peerRefusal != nil {
-		b.levels.reissue = nil
+	for level, g := range b.levels.each {
+		if g.peerRefusal = b.findPeerRefusal(level); g.peerRefusal != nil {
+			g.reissue = nil
+		}
 	}
 }
 
-func (b *Book) findPeerRefusal() error {
-	if len(b.mine) == 0 { // it has no links, and no documents are written here
+func (b *Book) findPeerRefusal(level int) error {
+	if len(b.mine) == 0 { // it has no links, and no values are written here
 		return nil
 	}
 	for _, o := range b.outlets {
-		if o.isOlder {
-			return errOlderSite(int(o.site))
+		if o.level < level {
+			return errOlderSite(level, int(o.site))
 		}
 	}
 	for _, site := range b.levels.peers {
-		switch level := b.levels.named[site]; {
-		case level == 0:
-			return resp.Error(fmt.Sprintf("ERR JSON writes wait until site %d has connected and named its feature level", site))
-		case level < documentLevel:
-			return errOlderSite(site)
+		switch named := int(b.levels.named[site]); {
+		case named == 0:
+			return resp.Error(fmt.Sprintf("ERR %s wait until site %d has connected and named its feature level", writesOf(level), site))
+		case named < level:
+			return errOlderSite(level, site)
 		}
 	}
 	return nil
 }
 
-func errOlderSite(site int) error {
-	return resp.Error(fmt.Sprintf("ERR JSON writes need feature level %d at every site: upgrade site %d, or release the hold on its level", documentLevel, site))
+// writesOf is what refusals call the writes of a level's types.
+func writesOf(level int) string {
+	if level == documentLevel {
+		return "JSON writes"
+	}
+	return "writes of this data type"
 }
 
-const errReissuing resp.Error = "ERR JSON writes wait until the documents have been queued for an upgraded site"
+func errOlderSite(level, site int) error {
+	return resp.Error(fmt.Sprintf("ERR %s need feature level %d at every site: upgrade site %d, or release the hold on its level", writesOf(level), level, site))
+}
 
-// DocumentRefusal is step 2: it returns the reply to a client that is about to write a document, nil if the client may.
-func (b *Book) DocumentRefusal() error {
-	if b.levels.peerRefusal == nil && !b.levels.withheld.IsEmpty() {
+const (
+	errReissuing       resp.Error = "ERR JSON writes wait until the documents have been queued for an upgraded site"
+	errReissuingValues resp.Error = "ERR writes of this data type wait until its keys have been queued for an upgraded site"
+)
+
+// DocumentRefusal is LevelRefusal for a document.
+func (b *Book) DocumentRefusal() error { return b.LevelRefusal(documentLevel) }
+
+// LevelRefusal is step 2: it returns the reply to a client that is about to write a value of a type with the level, nil if the client may.
+func (b *Book) LevelRefusal(level int) error {
+	if level < documentLevel {
+		return nil
+	}
+	switch g := &b.levels.gates[min(level, topology.Level)-documentLevel]; {
+	case g.peerRefusal != nil || g.withheld.IsEmpty():
+		return g.peerRefusal
+	case level == documentLevel:
 		return errReissuing
 	}
-	return b.levels.peerRefusal
+	return errReissuingValues
 }
 
 // Reissue takes a step of step 4 if that is due, and says whether there is more.
 func (b *Book) Reissue() (more bool) {
-	l := &b.levels
-	if l.peerRefusal != nil || l.withheld.IsEmpty() {
-		return false
-	}
-	if l.reissue == nil {
-		l.reissue = new(dataWalk)
-	}
-	if l.reissue.step(b, func(p *partition, database int, name []byte) {
-		if k := b.open(database, name, p); l.withheld.Has(p.number) && typeOf(k.shallowEntry()) == object.JSON {
-			k.place.Reset()
-			k.place.Set(ledger.Write{Dot: k.ownDot(nameReissue), State: ledger.Gone})
-			k.storeMember(nameReissue, &k.place)
-			k.unmark()
+	for level, g := range b.levels.each {
+		if g.peerRefusal != nil || g.withheld.IsEmpty() {
+			continue
 		}
-	}) {
-		return true
+		if g.reissue == nil {
+			g.reissue = new(dataWalk)
+		}
+		if g.reissue.step(b, func(p *partition, database int, name []byte) {
+			if k := b.open(database, name, p); g.withheld.Has(p.number) && levelOf(typeOf(k.shallowEntry())) == level {
+				k.reissue()
+			}
+		}) {
+			return true
+		}
+		g.withheld, g.reissue = PartitionSet{}, nil
+		b.storeLevels()
 	}
-	l.withheld, l.reissue = PartitionSet{}, nil
-	b.storeLevels()
 	return false
+}
+
+func (k *key) reissue() {
+	if typeOf(k.shallowEntry()) == object.JSON {
+		k.place.Reset()
+		k.place.Set(ledger.Write{Dot: k.ownDot(nameReissue), State: ledger.Gone})
+		k.storeMember(nameReissue, &k.place)
+	} else {
+		k.rewrite()
+	}
+	k.unmark()
 }
 
 // missesReissued reports whether a message reissues a document that this site has neither got nor removed.

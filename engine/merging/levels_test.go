@@ -6,7 +6,9 @@ import (
 	"strings"
 	"testing"
 
+	"hyperkv/internal/topology"
 	"hyperkv/shard"
+	"hyperkv/shard/object"
 )
 
 // newWorldOfLevels has sites that know no levels but those which their links tell. The sites that are named are older.
@@ -33,8 +35,10 @@ func (s *site) convert(commands ...string) {
 
 // upgrade starts an older site anew, without the levels that only today's code stores.
 func (s *site) upgrade() {
-	if slices.ContainsFunc(s.keys, func(key string) bool { return s.ask("TYPE", key) == "ReJSON-RL" }) {
-		s.fail("the older site %d was sent a document", s.number)
+	for _, key := range s.keys {
+		if t := s.ask("TYPE", key); levelOf(object.TypeNamed([]byte(t))) > max(s.olderLevel, topology.FirstLevel) {
+			s.fail("the older site %d was sent a value of the type %s", s.number, t)
+		}
 	}
 	for i := range s.records {
 		s.records[i] = slices.DeleteFunc(s.records[i], func(e shard.Effect) bool {

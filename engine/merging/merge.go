@@ -19,8 +19,8 @@ type meeting struct {
 	cleared bool
 	// rescues says that the other site has let the key expire, whose life this one has made longer.
 	rescues bool
-	// fromOlder says that the other site cannot have documents.
-	fromOlder bool
+	// level is the feature level of the other site, if the keys come whole.
+	level int
 	// rejoin is zero unless the partition is taken whole.
 	rejoin
 }
@@ -46,8 +46,8 @@ func (k *key) mergeWhole(in *keyMessage, x meeting) {
 	h := k.loadHead()
 	lacks := in.key == nil
 	switch {
-	case x.fromOlder && typeOf(k.entry()) == object.JSON && !in.showsValue():
-		x.whole = false // the other site lacks the document because it was never sent it
+	case levelOf(typeOf(k.shallowEntry())) > x.level && !in.showsValue():
+		x.whole = false // the other site lacks the value because it was never sent it
 	case x.healing && lacks && k.entry().Exists() && h.Within(x.Theirs) && len(k.notedNames(nil)) == 0:
 		// Nobody knows whether it is lost there or has stayed here, and to keep it does less harm.
 		k.log.Error("a key that another site lacks is sent to it", "database", k.database, "key", shortName(k.name))

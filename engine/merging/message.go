@@ -21,8 +21,8 @@ import (
 //	changes   seen │ 0, or 1 │ horizon │ key … │ 0      the horizon if it has risen since the last
 //	whole     the same, with all keys of the partition
 //	offer     seen │ horizon                            the receiver lacks what is settled here
-//	digest    seen │ sum 8                              of all keys but documents
-//	full      the same, of all keys                     unless documents are withheld: see levels.go
+//	digest    seen │ sum 8                              of the keys whose types every release knows
+//	full      the same, of all types that both sites know    unless some are withheld: see levels.go
 //	key       1, or 2 if it has all members │ database │ name │ head │ how many │ (name │ place) …
 //
 // From an Inlet:

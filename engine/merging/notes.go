@@ -192,7 +192,7 @@ func (n *note) keep(write func([]byte) []byte) []byte {
 
 // Member implements object.MemberObserver.
 func (n *note) Member(m *object.MemberChange) {
-	at, kind := len(n.bytes), &datatype.Of(n.was).Members.Kinds[0]
+	at, kind := len(n.bytes), &datatype.Of(n.was).Members.Kinds[m.Kind]
 	n.bytes = m.Member.Append(append(n.bytes, kind.Tag))
 	noted := memberNote{name: n.bytes[at:], fate: m.Fate}
 	if m.Fate == object.Goes {

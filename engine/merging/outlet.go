@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"hyperkv/internal/slot"
+	"hyperkv/internal/topology"
 	"hyperkv/shard"
 	"hyperkv/shard/ledger"
 )
@@ -16,8 +17,8 @@ type Outlet struct {
 	site       uint8
 	partitions PartitionSet
 	wake       func()
-	// isOlder says that the other site cannot read documents.
-	isOlder bool
+	// level is the feature level that the other site has named.
+	level int
 	// token is that of the Book at the other end, once heard says that it has reported.
 	token uint64
 	heard bool
@@ -106,7 +107,7 @@ var (
 
 // NewOutlet is NewOutletAt for a site that can read all data types.
 func (b *Book) NewOutlet(site int, partitions PartitionSet, wake func()) *Outlet {
-	return b.NewOutletAt(site, documentLevel, partitions, wake)
+	return b.NewOutletAt(site, topology.Level, partitions, wake)
 }
 
 // NewOutletAt makes one for some of the Book's partitions, and a site that has named a feature level. wake says that Gather may have
@@ -120,7 +121,7 @@ func (b *Book) NewOutletAt(site, level int, partitions PartitionSet, wake func()
 		o.peers[number], to.seen, to.floor = to, to.room[0][:0], to.room[1][:0]
 	}
 	o.backlogBytes = b.backlogBytesFor(partitions)
-	b.outlets, o.isOlder = append(b.outlets, o), level < documentLevel
+	b.outlets, o.level = append(b.outlets, o), level
 	b.noteLevel(site, level, partitions)
 	return o
 }
@@ -358,12 +359,12 @@ func (o *Outlet) say(dst []byte, p *partition, to *peer) []byte {
 
 func (o *Outlet) appendDigest(dst []byte, p *partition, to *peer) []byte {
 	if d := &p.digest; to.digests != d.published {
-		kind, sum := byte(kindFullDigest), d.sum
-		if o.book.levels.withheld.Has(p.number) {
-			kind, sum = kindDigest, d.sum-d.documents
+		kind, level := byte(kindFullDigest), min(o.level, topology.Level)
+		if level < documentLevel || o.book.levels.withholds(p.number, level) {
+			kind, level = kindDigest, topology.FirstLevel
 		}
 		dst = d.seen.Append(binary.AppendUvarint(append(dst, kind), uint64(p.number)))
-		dst, to.digests = binary.LittleEndian.AppendUint64(dst, sum), d.published
+		dst, to.digests = binary.LittleEndian.AppendUint64(dst, d.sumAt(level)), d.published
 	}
 	return dst
 }
@@ -375,7 +376,7 @@ func (o *Outlet) appendKeys(dst []byte, p *partition, to *peer) []byte {
 	if to != nil {
 		seen, fresh, to.merges = to.seen, to.merges == p.merges, p.merges
 	}
-	o.book.key.to = recipient{seen: seen, whole: to == nil, isOlder: o.isOlder}
+	o.book.key.to = recipient{seen: seen, whole: to == nil, level: o.level}
 	names := o.changed.take(o.names[:0], p.number, seen)
 	if o.names = names; cap(names) > batchMembers {
 		o.names = nil
@@ -388,7 +389,7 @@ func (o *Outlet) appendKeys(dst []byte, p *partition, to *peer) []byte {
 		switch first := &names[0]; {
 		case to == nil:
 			dst = o.book.open(first.database, first.key, p).appendWhole(dst)
-		case fresh && !slices.ContainsFunc(names[:n], func(n named) bool { return len(n.sent) == 0 }):
+		case fresh && !slices.ContainsFunc(names[:n], func(n named) bool { return len(n.sent) == 0 || o.book.key.to.cannotRead(n.member) }):
 			dst = appendSent(dst, names[:n])
 		default:
 			dst = o.book.open(first.database, first.key, p).appendNews(dst, names[:n], seen)

@@ -236,7 +236,7 @@ func (k *key) recordMember(m memberNote, counts bool) {
 	switch {
 	case m.fate == object.Goes:
 		k.set(p, ledger.Write{Dot: k.dot(), State: ledger.Gone, Deadline: k.expiryOf(m)})
-	case counts:
+	case counts && kind.Counter:
 		k.add(p, m.was, k.shown(m.name), ledger.Latest)
 	case !kind.Approximate:
 		k.set(p, ledger.Write{Dot: k.dot(), State: ledger.Shown})

@@ -57,6 +57,8 @@ const (
 
 // A world is sites with real engines, whose links, logs and clocks a test has in its hands.
 type world struct {
+	olderLevel int // of older sites; 0 is the first level
+
 	t      testing.TB
 	random *rand.Rand
 	keys   []string
@@ -91,7 +93,7 @@ type site struct {
 	lives   uint64
 	// firstRelease makes the site merge as the first release did, from its next start on.
 	firstRelease bool
-	// isOlder makes the site's links those of a release without documents.
+	// isOlder makes the site's links those of a release with the world's olderLevel.
 	isOlder bool
 
 	mu      sync.Mutex
@@ -327,6 +329,8 @@ func (s *site) show(key string) (shown string) {
 		shown = sorted(1, "SMEMBERS", key)
 	case "hash":
 		shown = sorted(2, "HGETALL", key)
+	case "trietype0":
+		shown = s.showSuggestions(key)
 	case "zset":
 		shown = s.ask("ZRANGE", key, "0", "-1", "WITHSCORES")
 	case "list":
@@ -362,7 +366,7 @@ func (w *world) connect(from, to *site) []*link {
 	var links []*link
 	level := topology.Level
 	if from.isOlder || to.isOlder {
-		level = topology.FirstLevel
+		level = max(w.olderLevel, topology.FirstLevel)
 	}
 	for _, a := range from.books {
 		for _, b := range to.books {

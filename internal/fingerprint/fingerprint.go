@@ -8,6 +8,7 @@ import (
 	"hyperkv/internal/json/jsonrdb"
 	"hyperkv/internal/json/packed"
 	"hyperkv/internal/rdb"
+	"hyperkv/internal/search/trierdb"
 	"hyperkv/internal/xxh3"
 )
 
@@ -123,7 +124,7 @@ func (s *summer) StreamPending(p rdb.StreamPending) error {
 	return s.add('p', nil, s.group, consumer, p.ID.Ms, p.ID.Seq, uint64(p.Count))
 }
 
-// Module reads a JSON document, which has several formats, as a whole. Any other value counts item by item.
+// Module reads a JSON document, which has several formats, as a whole, and suggestions in any order. Any other value counts item by item.
 func (s *summer) Module(m *rdb.ModuleReader) error {
 	if m.Type == jsonrdb.RedisModule || m.Type == jsonrdb.PiecesModule {
 		document, err := jsonrdb.Read(nil, m)
@@ -132,6 +133,12 @@ func (s *summer) Module(m *rdb.ModuleReader) error {
 		}
 		s.addJSON(packed.Of(document))
 		return nil
+	}
+	if m.Type == trierdb.Module {
+		return trierdb.Read(m, func(one trierdb.Suggestion) {
+			text := OfString(one.Text)
+			_ = s.add('a', one.Payload, text[0], text[1], uint64(math.Float32bits(one.Score)))
+		})
 	}
 	for item, ok := m.Next(); ok; item, ok = m.Next() {
 		s.position++

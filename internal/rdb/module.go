@@ -59,6 +59,16 @@ func RegisterModule(t *ModuleType) error {
 	return nil
 }
 
+// ModuleNamed returns the registered type with a name in any case, or nil.
+func ModuleNamed(name string) *ModuleType {
+	for _, t := range moduleTypes {
+		if strings.EqualFold(t.Name, name) {
+			return t
+		}
+	}
+	return nil
+}
+
 // id is the identifier of version 0; ok is false if the name has none.
 func (t *ModuleType) id() (id uint64, ok bool) {
 	for i := range len(t.Name) {

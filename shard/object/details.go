@@ -34,6 +34,7 @@ type MemberChange struct {
 	Value    Element // of a field
 	Score    float64 // in a sorted set
 	Deadline int64   // in Unix milliseconds, 0 for none
+	Kind     int     // which of its kinds of members, from 0, for a type that has several
 }
 
 // change says that a field is about to be set.

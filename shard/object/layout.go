@@ -126,6 +126,12 @@ func init() {
 			return packed.Of(h.Root()).Nodes()
 		},
 	})
+	Declare(Suggestions, Layout{ // package engine/internal/suggest has the format
+		Name:         "trietype0",
+		TreeEncoding: Raw, Trees: 2, SnapshotTrees: 1, // items, blocks
+		Len:    func(h Home, _ *Limits, _ int64) int { return LoadTree(h.Nodes(), h.Root()).count },
+		leaves: [treesMax]leafKind{opaqueLeaves, summaryLeaves},
+	})
 }
 
 // Declare adds a row to the table of layouts, and panics if the row is incomplete or its number or name is taken. It

@@ -28,6 +28,7 @@ const (
 	listLeaves                     // they may have a gap before their entries
 	groupLeaves                    // they begin with the states of trees
 	consumerLeaves                 // and so do these
+	summaryLeaves                  // they describe the elements of another tree, and count those
 )
 
 // A leafLayout describes the leaves of one kind.
@@ -43,6 +44,7 @@ type leafLayout struct {
 var leafLayouts = [...]leafLayout{
 	groupLeaves:    {inner: []leafKind{opaqueLeaves, consumerLeaves}, indexKey: numberKey, bytesMin: groupNameAt},
 	consumerLeaves: {inner: []leafKind{opaqueLeaves}, bytesMin: consumerNameAt},
+	summaryLeaves:  {},
 }
 
 // innerTreesMax bounds the inner trees of a leaf.

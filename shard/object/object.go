@@ -13,6 +13,7 @@ const (
 	Hash
 	Stream
 	JSON
+	Suggestions
 )
 
 // String returns the name that TYPE answers.
@@ -33,7 +34,7 @@ type Encoding uint8
 const (
 	Int    Encoding = iota // a string that is a 64-bit integer, stored as one
 	Embstr                 // a string of at most EmbstrBytesMax bytes
-	Raw                    // any other string, or a packed JSON document
+	Raw                    // any other string, a packed JSON document, or a value of a later type in trees
 	Listpack
 	Quicklist
 	Intset

@@ -334,6 +334,8 @@ func (k leafKind) allows(leaf []byte, elements int) bool {
 			return false
 		}
 		return plainSize(leaf) > 0 || listFirst(leaf) >= listLeafHeader && listFirst(leaf)+elements <= len(leaf)
+	case k == summaryLeaves:
+		return len(leaf) > 0
 	case k.nests():
 		return elements == 1 && len(leaf) >= leafLayouts[k].bytesMin
 	}

@@ -90,7 +90,7 @@ func (d Dataset) Scaled(factor float64) Dataset {
 func All() []Load {
 	return slices.Concat(mainPaths(), stringLoads().of("strings"), bitmapLoads().of("bitmaps"), hyperLogLogLoads().of("HyperLogLogs"),
 		hashLoads().of("hashes"), listLoads().of("lists"), setLoads().of("sets"), sortedSetLoads().of("sorted sets"), geoLoads().of("geo"),
-		streamLoads().of("streams"), jsonLoads().of("JSON"), searchLoads().of("search"),
+		streamLoads().of("streams"), jsonLoads().of("JSON"), searchLoads().of("search"), suggestionLoads().of("suggestions"),
 		keyLoads().of("keys"), serverLoads().of("server"))
 }
 

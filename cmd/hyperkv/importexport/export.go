@@ -26,6 +26,8 @@ type ExportOptions struct {
 	Output string // path of the file that is written; empty for Stdout
 	// WithoutJSON leaves out JSON documents, for a server that lacks them.
 	WithoutJSON bool
+	// WithoutModules leaves out the values of all types that Redis has as modules.
+	WithoutModules bool
 
 	Stdout, Messages io.Writer
 }
@@ -57,13 +59,19 @@ func Export(ctx context.Context, o ExportOptions) error {
 	}
 	err := writeWhole(o.Output, o.Stdout, func(out io.Writer) error {
 		indexes := &spotter{Writer: out, mark: []byte(rdb.IndexMark)}
-		documents := &spotter{Writer: indexes, mark: documentMark}
-		err := o.reportUnsupported(r, o.export(ctx, source, documents, r))
+		spotters, first := map[*moduleKind]*spotter{}, indexes
+		for _, kind := range moduleKinds {
+			first = &spotter{Writer: first, mark: kind.mark()}
+			spotters[kind] = first
+		}
+		err := o.reportUnsupported(r, o.export(ctx, source, first, r))
 		if err == nil && indexes.spotted {
 			r.note("the data has search indexes, which only HyperKV reads from this file: Redis and Valkey leave them out; --format resp has their FT.CREATE commands")
 		}
-		if err == nil && documents.spotted && !o.WithoutJSON {
-			r.note("the data has JSON documents, which Redis and Valkey load only with their JSON module; --without-json leaves them out")
+		for _, kind := range moduleKinds {
+			if err == nil && spotters[kind].spotted && !o.leavesOut(kind) {
+				r.note("the data has %s, which %s; %s leaves them out", kind.values, kind.loadedBy, kind.flag)
+			}
 		}
 		return err
 	})
@@ -74,7 +82,8 @@ func Export(ctx context.Context, o ExportOptions) error {
 }
 
 func (o *ExportOptions) export(ctx context.Context, source migrate.Source, out io.Writer, r reporter) error {
-	if s, ok := source.(rdbWriter); ok && o.Format == "rdb" && !o.WithoutJSON {
+	filters := o.WithoutJSON || o.WithoutModules
+	if s, ok := source.(rdbWriter); ok && o.Format == "rdb" && !filters {
 		file := &headerWriter{Writer: out}
 		err := s.writeRDB(ctx, file)
 		if err == nil && rdb.OnlyForRedis(file.header) {
@@ -96,15 +105,17 @@ func (o *ExportOptions) export(ctx context.Context, source migrate.Source, out i
 		return fmt.Errorf("the format %q is unknown", o.Format)
 	}
 	t = r.count(r.withoutAnnexes(t))
-	documentless := &documentlessTarget{Target: t}
-	if o.WithoutJSON {
-		t = documentless
+	leftOut := map[*moduleKind]int{}
+	if filters {
+		t = &modulelessTarget{Target: t, options: o, leftOut: leftOut}
 	}
 	if err := source.Copy(ctx, t); err != nil {
 		return err
 	}
-	if documentless.leftOut > 0 {
-		r.leftOut(fmt.Sprintf("%d JSON documents", documentless.leftOut))
+	for _, kind := range moduleKinds {
+		if leftOut[kind] > 0 {
+			r.leftOut(fmt.Sprintf("%d %s", leftOut[kind], kind.values))
+		}
 	}
 	return t.End()
 }

@@ -10,5 +10,5 @@ import (
 func (t *annexlessTarget) Index(x rdb.Index) error    { return migrate.IndexTaker(t.Target)(x) }
 func (t *countedTarget) Index(x rdb.Index) error      { return migrate.IndexTaker(t.Target)(x) }
 func (t *databaseCheck) Index(x rdb.Index) error      { return migrate.IndexTaker(t.Target)(x) }
-func (t *documentlessTarget) Index(x rdb.Index) error { return migrate.IndexTaker(t.Target)(x) }
+func (t *modulelessTarget) Index(x rdb.Index) error { return migrate.IndexTaker(t.Target)(x) }
 func (t measuredTarget) Index(x rdb.Index) error      { return migrate.IndexTaker(t.Target)(x) }

@@ -38,7 +38,7 @@ func (v *jsonModule) write(w *rdb.Writer, t rdb.ModuleType) error {
 		case "signed":
 			err = writeItem(item.value, m.Signed)
 		case "double":
-			err = writeItem(item.value, m.Double)
+			err = writeItem(item.value, func(f jsonScore) { m.Double(float64(f)) })
 		default:
 			err = fmt.Errorf("the tag %.32q is none of text, unsigned, signed, double", item.tag)
 		}

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 
-	"hyperkv/internal/json/jsonrdb"
 	"hyperkv/internal/rdb"
 	"hyperkv/shard/object"
 )
@@ -39,13 +38,13 @@ func (e *valueEncoder) encodeValue(kind string, text []byte) (form rdb.Type, raw
 		if form, err = rdb.TypeStream3, decodeStrictly(text, &stream); err == nil {
 			err = stream.write(e.w.Stream())
 		}
-	case "rejson-rl":
-		var document jsonModule
-		if form, err = rdb.TypeModule2, decodeStrictly(text, &document); err == nil {
-			err = document.write(e.w, *jsonrdb.RedisModule)
-		}
 	default:
-		err = fmt.Errorf("the type %.32q is none of string, list, set, zset, hash, stream, ReJSON-RL", kind)
+		var value jsonModule
+		if module := rdb.ModuleNamed(kind); module == nil {
+			err = fmt.Errorf("the type %.32q is none of string, list, set, zset, hash, stream, ReJSON-RL, trietype0", kind)
+		} else if form, err = rdb.TypeModule2, decodeStrictly(text, &value); err == nil {
+			err = value.write(e.w, *module)
+		}
 	}
 	if err != nil {
 		return 0, nil, err

@@ -11,7 +11,6 @@ import (
 	"hyperkv/internal/json/packed"
 	"hyperkv/internal/rdb"
 	"hyperkv/internal/topology"
-	"hyperkv/shard"
 	"hyperkv/shard/ledger"
 	"hyperkv/shard/object"
 )
@@ -29,7 +28,7 @@ func init() {
 		Level: topology.FifthLevel, Family: &json.Family,
 		Save: saveDocument, Loader: func(b *Builder) Loader { return &documentLoader{b: b} }, Digest: digestOfDocument,
 		Members: Members{
-			Name: "json", Get: getRoot, Each: eachRoot, Apply: applyRoot, Refusal: refuseDocument,
+			Name: "json", Get: getRoot, Each: eachRoot, Apply: applyRoot,
 			Kinds: []MemberKind{
 				{Tag: TagNode, Name: "value", Rule: ledger.Latest, Counter: true, ValidBytes: isNodeText, Canonical: canonicalNode},
 				{Tag: TagReissue, Name: "reissue", Rule: ledger.Latest,
@@ -178,17 +177,4 @@ func applyRoot(k *Merger, changes []Change) {
 			k.Run(wordJSONDel)
 		}
 	}
-}
-
-// A documentGate is the shard.Scribe of a site, which knows whether all other sites can read documents.
-type documentGate interface {
-	// DocumentRefusal returns the reply to a client that is about to write a document, nil if the client may.
-	DocumentRefusal() error
-}
-
-func refuseDocument(scribe shard.Scribe) error {
-	if gate, ok := scribe.(documentGate); ok {
-		return gate.DocumentRefusal()
-	}
-	return nil
 }

@@ -32,12 +32,20 @@ func admit(c *shard.Call, level int) error {
 	return nil
 }
 
+// A levelGate is the shard.Scribe of a site, which knows the levels of the other sites.
+type levelGate interface {
+	// LevelRefusal returns the reply to a client that is about to write a value of a type with the level, nil if the client may.
+	LevelRefusal(level int) error
+}
+
 // admit is for a command that is about to write a value of the type, which a site may refuse as well.
 func (t *Type) admit(c *shard.Call) error {
-	if t.Members.Refusal != nil && c.Set().Scribed() && c.Client != nil && c.Client.Session != nil {
+	if t.Level > firstLevel && c.Set().Scribed() && c.Client != nil && c.Client.Session != nil {
 		for _, s := range c.Shards() {
-			if err := t.Members.Refusal(s.Scribe()); err != nil {
-				return err
+			if gate, ok := s.Scribe().(levelGate); ok {
+				if err := gate.LevelRefusal(t.Level); err != nil {
+					return err
+				}
 			}
 		}
 	}

@@ -1,7 +1,6 @@
 package datatype
 
 import (
-	"hyperkv/shard"
 	"hyperkv/shard/ledger"
 	"hyperkv/shard/object"
 )
@@ -21,7 +20,7 @@ import (
 type Members struct {
 	// Name is the answer of CRDT.TYPE.
 	Name string
-	// Kinds are the kinds of members that a value has. object.MemberObserver.Member reports members of the first.
+	// Kinds are the kinds of members that a value has. object.MemberChange.Kind is an index into them.
 	Kinds []MemberKind
 	// Positioned reports whether members are named by positions, which the SiteKey keeps beside the value.
 	Positioned bool
@@ -32,8 +31,6 @@ type Members struct {
 	// Apply makes the changes, which are in the order of their names. The key is of this type, or does not exist. For
 	// a string the one change has no name, and the deadline of the key.
 	Apply func(k *Merger, changes []Change)
-	// Refusal, if set, asks the Scribe of a site whether a client may write or restore a value of the type. An error is the reply.
-	Refusal func(shard.Scribe) error
 }
 
 // A MemberKind is one kind of members of a type.

@@ -12,15 +12,19 @@ import (
 
 // CommandName returns the name under which the command table has a command of a primary or of an AOF.
 func CommandName(name []byte) []byte {
-	if len(name) > 0 && name[0] == '_' && IsCommand(name[1:]) {
+	if len(name) > 0 && name[0] == '_' && hasPrefix(name[1:], "FT.") {
 		return name[1:]
 	}
 	return name
 }
 
-// IsCommand reports whether a name is one of search.
+// IsCommand reports whether a name is one of search. Those on suggestions do not count: they work on keys, as other commands do.
 func IsCommand(name []byte) bool {
-	return len(name) > 3 && name[2] == '.' && bytes.EqualFold(name[:2], []byte("FT"))
+	return hasPrefix(name, "FT.") && !hasPrefix(name, "FT.SUG")
+}
+
+func hasPrefix(name []byte, prefix string) bool {
+	return len(name) > len(prefix) && bytes.EqualFold(name[:len(prefix)], []byte(prefix))
 }
 
 // IsDrop reports whether a command drops an index. Unlike the other commands on definitions, it may change keys.

@@ -6,6 +6,7 @@ import {$, checkbox, element, select} from './dom.js';
 import {bytesField, fileField, scoreField, ttlField, valueField} from './editor.js';
 
 // types has, for each type, what its length counts, its columns, and the labels of a new element's name and value.
+// The elements of a type without those labels cannot be edited.
 export const types = {
   string: {noun: 'byte', added: ['', 'Value']},
   hash: {noun: 'field', columns: ['Field', 'Value'], added: ['Field', 'Value']},
@@ -14,6 +15,7 @@ export const types = {
   zset: {noun: 'member', columns: ['Member', 'Score'], added: ['Member', 'Score']},
   stream: {noun: 'entry', columns: ['ID', 'Fields'], added: ['Field', 'Value']},
   'ReJSON-RL': {label: 'JSON', noun: 'byte', added: ['', 'Document']},
+  trietype0: {label: 'suggestions', noun: 'suggestion', columns: ['Best suggestions', 'Payload']},
 };
 
 export const isDocument = key => key.type === 'ReJSON-RL';
@@ -105,7 +107,8 @@ export function addElement(key) {
 }
 
 export function createKey(database) {
-  const name = bytesField('Name'), type = select('Type', Object.fromEntries(Object.keys(types).map(t => [t, types[t].label || t]))), first = element('div');
+  const editable = Object.keys(types).filter(t => types[t].added);
+  const name = bytesField('Name'), type = select('Type', Object.fromEntries(editable.map(t => [t, types[t].label || t]))), first = element('div');
   type.onchange = () => first.replaceChildren(elementFields(type.value));
   type.onchange();
   openDialog(`New key in database ${database}`, [name, element('label', 'bar', element('span', 'label', 'Type'), type), first], 'Create', async () => {

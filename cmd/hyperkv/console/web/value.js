@@ -96,7 +96,7 @@ const stringSource = key => key.rows[0][0].bytes === key.length ? null : sourceO
 function keyActions(key) {
   const problem = Object.assign(element('p', 'caution'), {hidden: true}), page = key.rows?.[0]?.[0];
   const own = isDocument(key) ? [page && button('Edit', () => changeValue(key, [page]), 'primary')] :
-    key.type !== 'string' ? [types[key.type] && button(`Add ${types[key.type].noun}`, () => addElement(key), 'primary')] : [
+    key.type !== 'string' ? [types[key.type]?.added && button(`Add ${types[key.type].noun}`, () => addElement(key), 'primary')] : [
     Object.assign(button('Edit', () => changeValue(key, [page]), 'primary'), page && !stringSource(key) ? {} : {disabled: true, title: 'Strings of up to 512 KiB can be edited here.'}),
     page && downloadButton([key.name], cellBytes(page), stringSource(key), problem), button('Upload', () => uploadString(key))];
   return [element('div', 'bar actions', ...own, button('Set TTL', () => setTTL(key)), button('Rename', () => renameKey(key)), button('Reload', () => reopen(key)),
@@ -110,9 +110,9 @@ function streamTabs(key) {
 }
 
 function memberSearch(key) {
-  if (!['hash', 'set', 'zset'].includes(key.type)) return null;
-  const noun = types[key.type].noun;
-  const input = Object.assign(textInput(`Search ${noun}s`), {id: 'member-search', type: 'search', className: 'grow', value: key.sought, placeholder: `A ${noun}, a word or a pattern`});
+  if (!['hash', 'set', 'zset', 'trietype0'].includes(key.type)) return null;
+  const noun = types[key.type].noun, placeholder = key.type === 'trietype0' ? 'A prefix' : `A ${noun}, a word or a pattern`;
+  const input = Object.assign(textInput(`Search ${noun}s`), {id: 'member-search', type: 'search', className: 'grow', value: key.sought, placeholder});
   const count = key.unordered ? 'too large to sort' : key.sought.trim() && key.matches !== undefined ? `${key.matches.toLocaleString('en')} found` : '';
   const onsubmit = event => {
     event.preventDefault();
@@ -128,7 +128,7 @@ function valuePage(key) {
   if (isDocument(key)) return viewer(cellBytes(key.rows[0][0]), 0, null);
   if (key.type === 'string') return viewer(cellBytes(key.rows[0][0]), Number(key.cursors.at(-1)), stringSource(key));
   if (!key.rows) return element('p', 'empty', key.sought.trim() ? `No ${key.cursors.length > 1 ? 'more ' : ''}${types[key.type].noun}s match.` : 'This page is empty.');
-  const expiring = key.type === 'hash' || key.type === 'set', withTTLs = key.rows.some(row => row[0].ttlMillis);
+  const expiring = key.type === 'hash' || key.type === 'set', withTTLs = key.rows.some(row => row[0].ttlMillis), editable = types[key.type].added;
   const fields = row => row.slice(1).map((cell, i) => (i % 2 ? ': ' : i ? ', ' : '') + cellPreview(cell)).join('');
   const tableRow = row => {
     const texts = key.type === 'stream' ? [cellPreview(row[0]), fields(row)] : row.map((cell, i) => cellPreview(cell, i === 0)), whole = row.every(cell => cell.digest);
@@ -136,9 +136,9 @@ function valuePage(key) {
       withTTLs && element('td', 'number ttl', row[0].ttlMillis ? duration(row[0].ttlMillis) : 'none'),
       element('td', 'number row-actions',
         button('View', () => viewRow(key, row)),
-        key.type !== 'stream' && Object.assign(button('Edit', () => changeValue(key, row)), disabledUnless(whole)),
+        editable && key.type !== 'stream' && Object.assign(button('Edit', () => changeValue(key, row)), disabledUnless(whole)),
         expiring && Object.assign(button('TTL', () => setRowTTL(key, row)), disabledUnless(row[0].digest)),
-        Object.assign(button('Remove', () => removeRow(key, row), 'danger'), disabledUnless(row[0].digest))));
+        editable && Object.assign(button('Remove', () => removeRow(key, row), 'danger'), disabledUnless(row[0].digest))));
   };
   const head = element('tr', '', ...types[key.type].columns.map(name => element('th', '', name)), withTTLs && element('th', 'number', 'TTL'), element('th'));
   return element('table', `rows of-${key.type}`, element('thead', '', head), element('tbody', '', ...key.rows.map(tableRow)));

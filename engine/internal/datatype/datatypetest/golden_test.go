@@ -22,7 +22,7 @@ var recordFrom = flag.String("record-from", "", "write "+goldenFile+" from the r
 func goldenLines(c client) (lines []string) {
 	sum := func(payload string) string { return fmt.Sprintf("%d %x", len(payload), sha256.Sum256([]byte(payload))) }
 	eachSample(func(s *sample, key string) {
-		if s.of == toyType || s.of == object.JSON {
+		if s.of >= object.JSON {
 			return
 		}
 		c.run(key, s.build)

@@ -24,6 +24,7 @@ func TestEveryLevelCanBeReached(t *testing.T) {
 func TestClusterRefusesTypeAboveItsLevel(t *testing.T) {
 	testkit.Slow(t)
 	single, cluster := startSites(t, startCluster)
+	single.awaitLevels()
 	single.must("TOY.SET", "toy", "1", "one") // whose arrival raises the cluster's level
 	testkit.AwaitReply(t, cluster, "1=one", "TOY.ALL", "toy")
 	single.must("FUTURE.SET", "k", "1", "one")

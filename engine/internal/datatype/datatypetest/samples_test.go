@@ -53,6 +53,8 @@ var (
 	readDocument         = []string{"JSON.GET $ .n .list", "JSON.GET $ $.map.m1 $.map.m2 $.map.new"}
 	readInOrder          = []string{"JSON.GET $"} // sites may differ in the order of members
 	changeDocument       = []string{"JSON.NUMINCRBY $ .n 2.5", "JSON.DEL $ .map.m1", "JSON.SET $ .map.new [7]", "JSON.ARRINSERT $ .list 1 true", "JSON.DEL $ $.floats"}
+	readSuggestions      = []string{`FT.SUGGET $ "" MAX 9999 WITHSCORES WITHPAYLOADS`, "FT.SUGGET $ s MAX 2", "FT.SUGGET $ s19 FUZZY"}
+	changeSuggestions    = []string{"FT.SUGADD $ s0 7777.5 INCR", "FT.SUGDEL $ s1", "FT.SUGADD $ New 3 PAYLOAD p", "FT.SUGADD $ s2 -1 PAYLOAD other"}
 	readToys, changeToys = []string{"TOY.ALL $"}, []string{"TOY.SET $ 0 other", "TOY.DEL $ 1", "TOY.SET $ 77777 new"}
 )
 
@@ -93,6 +95,11 @@ var samples = []sample{
 	{name: "large-document", of: object.JSON, encoding: "raw", read: readDocument, readLocal: readInOrder, change: changeDocument,
 		build: slices.Concat([]string{`JSON.SET $ . '{"n":1,"list":[],"map":{},"floats":[` + strings.Repeat("0.1,", many) + `0.5]}'`},
 			repeat(many, `JSON.SET $ .map.m# '["`+padding+`",#]'`), repeat(many, `JSON.ARRAPPEND $ .list '"#`+padding+padding+`"'`))},
+
+	{name: "small-suggestions", of: object.Suggestions, encoding: "raw", read: readSuggestions, change: changeSuggestions,
+		build: []string{"FT.SUGADD $ s0 0.1", `FT.SUGADD $ s1 inf PAYLOAD "\xff\x00"`, "FT.SUGADD $ Sé 2", "PEXPIREAT $" + far}},
+	{name: "large-suggestions", of: object.Suggestions, encoding: "raw", read: readSuggestions, change: changeSuggestions,
+		build: repeat(many, "FT.SUGADD $ s# # PAYLOAD #"+padding)},
 
 	{name: "small-toy", of: toyType, encoding: "raw", build: []string{"TOY.SET $ 1 one", "TOY.SET $ 0 \"\\xff\\x00\"", "TOY.SET $ 2 22", "PEXPIREAT $" + far},
 		read: readToys, change: changeToys},

@@ -54,6 +54,7 @@ func TestSuite(t *testing.T) {
 	t.Run("documents at sites", testDocumentsAtSites)
 	t.Run("replica", testReplica)
 	t.Run("export of documents", testExportOfDocuments)
+	t.Run("export of suggestions", testExportOfSuggestions)
 	t.Run("export", testExport)
 	t.Run("census", testCensus)
 }
@@ -397,6 +398,40 @@ func testExportOfDocuments(t *testing.T) {
 			want = "(nil)"
 		}
 		testkit.Expect(t, to, want, "JSON.GET", "document")
+		testkit.Expect(t, to, `"1"`, "GET", "text")
+		to.stop()
+	}
+}
+
+func testExportOfSuggestions(t *testing.T) {
+	from := start(t)
+	from.must("SET", "text", "1")
+	from.must("FT.SUGADD", "words", "Word", "inf", "PAYLOAD", "\xff")
+	for _, c := range []struct {
+		options importexport.ExportOptions
+		note    string
+	}{
+		{importexport.ExportOptions{Format: "rdb"}, "--without-modules"},
+		{importexport.ExportOptions{Format: "resp", WithoutJSON: true}, "--without-modules"},
+		{importexport.ExportOptions{Format: "jsonl"}, ""},
+		{importexport.ExportOptions{Format: "rdb", WithoutModules: true}, "left out: 1 suggestion dictionaries"},
+	} {
+		var messages strings.Builder
+		o, to, want := c.options, start(t), "1) \"Word\"\n2) \"inf\"\n3) \"\\xff\""
+		o.From, o.Output, o.Messages = migrate.Address{Host: from.address()}, filepath.Join(t.TempDir(), "export."+o.Format), &messages
+		err := importexport.Export(t.Context(), o)
+		if err == nil {
+			err = importexport.Import(t.Context(), importexport.ImportOptions{
+				Paths: []string{o.Output}, To: migrate.Address{Host: to.address()}, Settings: io.Discard, Messages: io.Discard,
+			})
+		}
+		if err != nil || !strings.Contains(messages.String(), c.note) {
+			t.Fatalf("%+v: %v, %s", c, err, &messages)
+		}
+		if o.WithoutModules {
+			want = "(empty array)"
+		}
+		testkit.Expect(t, to, want, "FT.SUGGET", "words", "w", "WITHSCORES", "WITHPAYLOADS")
 		testkit.Expect(t, to, `"1"`, "GET", "text")
 		to.stop()
 	}

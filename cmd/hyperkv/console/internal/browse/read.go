@@ -61,7 +61,7 @@ type Key struct {
 	Version Version `json:"version"`
 
 	// Rows are, by type: string [page]; hash [field, value]; list [index, element]; set [member]; zset [member, score];
-	// stream [ID, field, value, …]; JSON document [text].
+	// stream [ID, field, value, …]; JSON document [text]; suggestions [text, payload].
 	Rows [][]Cell `json:"rows"`
 	// Next is the cursor of the next page, empty after the last page.
 	Next string `json:"next"`
@@ -129,6 +129,8 @@ var kinds = map[string]struct {
 	"set":    {"SCARD", (*reader).memberRows},
 	"zset":   {"ZCARD", (*reader).sortedSetPage},
 	"stream": {"XLEN", (*reader).streamPage},
+
+	suggestionsType: {"FT.SUGLEN", (*reader).suggestionsPage},
 }
 
 // Read describes a key. A value that the user may not read is a Problem of the answer, not an error.

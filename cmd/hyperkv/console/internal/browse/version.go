@@ -59,6 +59,8 @@ func (l leader) valueDigest(key, kind string, length int64) string {
 		return l.orderedDigest("ZRANGE", key, "0", itoa(length), "WITHSCORES")
 	case "stream":
 		return l.streamDigest(key, max(length, 1))
+	case suggestionsType:
+		return l.orderedDigest("FT.SUGGET", key, "", "MAX", itoa(max(length, 1)), "WITHSCORES", "WITHPAYLOADS")
 	case documentType:
 		return l.orderedDigest("JSON.GET", key)
 	}
