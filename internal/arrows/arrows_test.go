@@ -58,7 +58,7 @@ var allowed = []struct {
 	// The console and top are clients: they know no engine.
 	{"cmd/hyperkv/watch", []string{"internal/client", "internal/quantity", "internal/topology", "resp"}},
 	{"cmd/hyperkv/console", []string{"cmd/hyperkv/console/internal/browse", "cmd/hyperkv/console/internal/decoding", "cmd/hyperkv/watch", "internal/client", "internal/quantity", "internal/topology", "resp"}},
-	{"cmd/hyperkv/console/internal/browse", []string{"internal/client", "internal/quantity", "internal/slot", "internal/topology", "resp"}},
+	{"cmd/hyperkv/console/internal/browse", []string{"internal/client", "internal/quantity", "internal/search/knn", "internal/slot", "internal/topology", "resp"}},
 	{"cmd/hyperkv/console/internal/decoding", []string{"internal/quantity"}},
 	{"cmd/hyperkv/top", []string{"cmd/hyperkv/watch"}},
 	{"cmd/hyperkv/internal/cli", []string{"cmd/hyperkv/remote", "cmd/hyperkv/watch", "engine", "internal/client", "resp"}},

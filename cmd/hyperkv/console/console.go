@@ -82,7 +82,7 @@ type failure struct {
 const (
 	// requestBytesMax bounds a request, and so a command line.
 	requestBytesMax = 256 << 10
-	// editBytesMax bounds the request of an edit, which has up to two values in base64.
+	// editBytesMax bounds the request of an edit, which has up to two values in base64, and of a query with its vectors.
 	editBytesMax = 2 << 20
 )
 
@@ -180,7 +180,9 @@ var actions = map[string]action{
 	"groups":   handle(requestBytesMax, withClient(browse.ReadGroups)),
 	"bulk":     handle(requestBytesMax, withClient(browse.BulkDelete)),
 	"indexes":  handle(requestBytesMax, withClient(browse.ListIndexes)),
-	"query":    handle(requestBytesMax, withClient(browse.Query)),
+	"query":    handle(editBytesMax, withClient(browse.Query)),
+	"rows":     handle(editBytesMax, withClient(browse.Aggregate)),
+	"vector":   handle(requestBytesMax, withClient(browse.ReadVector)),
 	"upload":   transfer(handle(uploadRequestBytesMax, withClient(browse.Upload))),
 	"download": transfer(handle(editBytesMax, withClient(browse.Fetch))),
 	"decode":   transfer(handle(editBytesMax, withClient(decodeValue))),

@@ -21,8 +21,8 @@ var (
 )
 
 // moduleOrder lists each module of the page after those that it imports.
-var moduleOrder = []string{"dom", "bytes", "typed", "api", "panels", "charts", "dashboard", "dialog", "editor", "viewer", "edits", "groups", "value",
-	"bulkdelete", "browser", "indexes", "channels", "reports", "command", "main"}
+var moduleOrder = []string{"dom", "bytes", "typed", "api", "panels", "charts", "dashboard", "dialog", "editor", "tree", "viewer", "edits", "groups", "value",
+	"bulkdelete", "browser", "results", "indexes", "channels", "reports", "command", "main"}
 
 // moduleSyntax matches the import lines and the export keywords of a module.
 var moduleSyntax = regexp.MustCompile(`(?m)^(import .*\n|export )`)

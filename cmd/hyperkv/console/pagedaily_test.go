@@ -82,6 +82,33 @@ func pageOfDocuments(t *testing.T, b *browser, c *testkit.Conn) {
 	b.accept("Save")
 	b.sees("#key .viewer", "9007199254740995")
 	equal(t, "the document", testkit.Must(t, c, "JSON.GET", "profile").Text(), `{"id":9007199254740995}`)
+
+	// A document folds. What is unfolded is JSON, and all of it is text.
+	testkit.Must(t, c, "JSON.SET", "nested", "$", fmt.Sprintf(`{"order":%s,%q:["]\"\\",{}],"v":[1,2.50]}`, order, markup))
+	stored := testkit.Must(t, c, "JSON.GET", "nested").Text()
+	compact := func(text string) string { return strings.Join(strings.Fields(text), "") }
+	b.openKey("nested")
+	equal(t, "the tree", compact(b.value("document.querySelector('.tree').innerText")), compact(stored))
+	b.value("document.querySelectorAll('.tree .fold')[2].click()")
+	b.sees(".tree", `"customer": {},`)
+	b.photographBoth("folded")
+	b.click(".viewer button", "Fold all")
+	b.sees(".tree", `"order": {},`)
+	b.click(".viewer button", "Unfold all")
+	b.sees(".tree", "Ada Lovelace")
+	equal(t, "the download", compact(b.download(".actions button", "nested.json")), compact(stored))
+
+	// A large document is uploaded with a BOM, and drawn in part.
+	b.click(".actions button", "Upload")
+	b.chooseFile("\ufeff[" + strings.Repeat(order+",", 30_000) + "18446744073709551615]")
+	b.accept("Upload")
+	b.sees(".tree", "[\n  {\n    \"id\": 9007199254740993,\n")
+	const last = "[...document.querySelectorAll('.tree .more')].at(-1)"
+	b.await(last+".ariaLabel", "29,801 more")
+	b.photographBoth("large-document")
+	b.value(last + ".click()")
+	b.await(last+".ariaLabel", "29,601 more")
+	equal(t, "the large download", b.download(".actions button", "nested.json"), testkit.Must(t, c, "JSON.GET", "nested").Text())
 }
 
 func pageOfStreams(t *testing.T, b *browser, c *testkit.Conn) {

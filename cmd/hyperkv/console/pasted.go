@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
 	"regexp"
 	"slices"
 	"strconv"
@@ -65,10 +64,12 @@ func (s *session) isCommand(name string) bool {
 func splitText(q pastedText, isCommand func(name string) bool) (commands pastedCommands, err error) {
 	database, copiedSession := strconv.Itoa(q.Database), false
 	inTransaction, databaseAtMulti := q.Multi == nil || *q.Multi, database
-	for i, line := range lineBreak.Split(strings.TrimPrefix(q.Text, "\ufeff"), -1) {
-		refuse := func(why error) (pastedCommands, error) {
-			return pastedCommands{}, refusal{http.StatusBadRequest, fmt.Sprintf("Nothing has run. Line %d %v.", i+1, why)}
-		}
+	lines := lineBreak.Split(strings.TrimPrefix(q.Text, "\ufeff"), -1)
+	if err := joinContinued(lines, isCommand); err != nil {
+		return pastedCommands{}, err
+	}
+	for i, line := range lines {
+		refuse := func(why error) (pastedCommands, error) { return pastedCommands{}, refuseLine(i, why) }
 		line = strings.Trim(line, " \t")
 		if prompt := pastedPrompt.FindStringSubmatch(line); prompt != nil {
 			if named := cmp.Or(prompt[1], prompt[3], "0"); prompt[1]+prompt[2] != "" && named != database {

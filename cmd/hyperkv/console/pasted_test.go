@@ -26,6 +26,20 @@ func TestSplitCommands(t *testing.T) {
 	f(3, "FT.DROPINDEX a dd\nSELECT 4\nFT.DROP b", "FT.DROPINDEX a dd|SELECT 4|FT.DROP b[FT.DROPINDEX in db3 FT.DROP in db4]")
 	f(3, "FT.DROPINDEX a\nFT.DROP b KEEPDOCS", "FT.DROPINDEX a|FT.DROP b KEEPDOCS[]")
 
+	// Indented lines.
+	f(0, "FT.CREATE i ON HASH\r\n  # why\n\n  SCHEMA\n\ta TEXT\n  b TAG\nGET a", "FT.CREATE i ON HASH SCHEMA a TEXT b TAG|GET a[]")
+	f(0, "  FT.DROPINDEX i\n    DD\n  GET a", "FT.DROPINDEX i DD|GET a[FT.DROPINDEX in db0]")
+	f(0, "HSET k\n  a 1\n  get 2", "HSET k a 1 get 2[]")
+	f(0, "SORT l\n  'GET' #", "SORT l 'GET' #[]")
+	f(0, "GET a\n    GET b\n    GET c", "GET a|GET b|GET c[]")
+	f(0, "MULTI\n  GET a\n  GET b\nEXEC", "MULTI|GET a|GET b|EXEC[]")
+	f(0, "DEL old\n  GET keep", "Line 2 is indented, but begins with the command GET")
+	f(0, "DEL old\n  older\n  GET keep", "Line 3 is indented")
+	f(0, "  SET k v\n  EX 10", "Line 2 begins with no command")
+	f(0, "SET k \"two\n  lines\"", "Line 1 has quotes that do not match")
+	f(0, "db0> SET k v\n  EX 10", "Line 2 has no prompt")
+	f(0, "db0> RPUSH l a\n  \"b\"", "Line 2 may continue the command")
+
 	// Copied sessions.
 	f(9, "db9> GET a\n\"FLUSHALL\"\ndb9> SELECT 2\nOK\ndb2> MULTI\ndb2(TX)> MGET a\n1) (nil)\ndb2>", "GET a|SELECT 2|MULTI|MGET a[]")
 	f(0, "db0(TX)> DEL a\nQUEUED\ndb0(TX)> DISCARD", "Line 1 has the prompt of a transaction")

@@ -7,7 +7,9 @@ import (
 	"strings"
 	"sync"
 
+	"hyperkv/cmd/hyperkv/console/internal/browse"
 	"hyperkv/cmd/hyperkv/watch"
+	"hyperkv/resp"
 )
 
 const (
@@ -31,6 +33,8 @@ type commandLine struct {
 type commandAnswer struct {
 	watch.Answer
 	State watch.PromptState `json:"state"`
+	// Table has the reply of FT.AGGREGATE once more.
+	Table *browse.Table `json:"table,omitempty"`
 }
 
 // A tabPrompt is the command line of one tab. The prompt is owned by the request that has set running.
@@ -69,8 +73,14 @@ func (s *session) run(_ context.Context, q commandLine) (commandAnswer, error) {
 	} else if fresh {
 		state.Database = s.databases()[0]
 	}
+	var table *browse.Table
+	p.prompt.Replied = func(name string, reply resp.Value) {
+		if name == "FT.AGGREGATE" && len(reply.Elems) > 1 && reply.Elems[0].Kind == resp.KindInt { // a cursor has another shape
+			table = browse.TableOf(reply)
+		}
+	}
 	answer := p.prompt.RunIn(state, q.Line, q.Confirmed)
-	return commandAnswer{answer, p.prompt.State()}, nil
+	return commandAnswer{answer, p.prompt.State(), table}, nil
 }
 
 // isOneCommand is false for text of which a second command would become arguments of the first, or which a NUL byte would cut short.

@@ -134,7 +134,7 @@ func TestPageOfSearch(t *testing.T) {
 	b.sees("#index-list", "1 failure")
 	b.sees("#index-definition", "Keys book:* · 3 fields")
 	b.sees("#query-count", "45 documents")
-	b.sees(".of-documents", "v: vector of 8 B")
+	b.sees(".of-documents", "[1, 0]")
 	b.photograph("search")
 
 	// The pages are those of the query that was submitted.
@@ -154,7 +154,7 @@ func TestPageOfSearch(t *testing.T) {
 	// A key opens in the database of its index, whichever the Browser was showing.
 	b.fill("#query-text", "odd")
 	b.press("Enter")
-	b.sees(".of-documents", "title: odd "+markup)
+	b.sees(".of-documents", "odd "+markup)
 	b.resize(375, 740)
 	b.fitsPhone("search")
 	b.resize(1360, 900)
@@ -169,7 +169,7 @@ func TestPageOfSearch(t *testing.T) {
 	b.sees("#key h2", "book:undated")
 	b.turnTo("Search")
 	b.click("#index-list button", "orders")
-	b.sees(".of-documents", "id: 9007199254740993")
+	b.sees(".of-documents", "9007199254740993")
 
 	// A build is followed until it ends. The test changes the answer, since no build is certain to be seen.
 	b.value("indexView.list.indexes.at(-1).progress = 0.259, drawIndexes(), window.building = document.getElementById('index-list').innerText")

@@ -18,6 +18,8 @@ import (
 type Prompt struct {
 	// Wait is how long a command may block, or listen.
 	Wait time.Duration
+	// Replied, if not nil, gets each command's name in capitals, and its reply, which is valid during the call.
+	Replied func(name string, reply resp.Value)
 
 	dial     Dialer
 	conn     *client.Conn
@@ -126,7 +128,9 @@ func (p *Prompt) run(line string, confirmed bool) Answer {
 	if err != nil {
 		return p.giveUp(err)
 	}
-	err = v.Err()
+	if err = v.Err(); p.Replied != nil {
+		p.Replied(name, v)
+	}
 	if v.Kind == resp.KindBulk && among(reporting) {
 		out.report(v.Text())
 	} else {

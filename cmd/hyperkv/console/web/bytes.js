@@ -92,7 +92,7 @@ export function hexDump(bytes, offset, width) {
 
 const jsonIndentsMax = 20;
 
-const escapeInvisible = json => json.replace(new RegExp(`(?!\\n)${invisible.source}`, 'gu'),
+export const escapeInvisible = json => json.replace(new RegExp(`(?!\\n)${invisible.source}`, 'gu'),
   c => c.split('').map(half => `\\u${half.charCodeAt(0).toString(16).padStart(4, '0')}`).join(''));
 
 // visibleJSON is for a page that the server has indented.

@@ -1,6 +1,7 @@
 // The command line, with history, completion and help.
 import {post, usableDatabase} from './api.js';
 import {$, button, counted, element, keptInTab, pages} from './dom.js';
+import {aggregateTable, rowCount} from './results.js';
 
 const outputsMax = 2000;
 const historyMax = 200;
@@ -20,7 +21,7 @@ let running = null;
 let catalog = [], catalogProblem = '', catalogLoaded = null;
 
 function clearOutput() {
-  for (const pre of $('output').querySelectorAll('pre')) pre.remove();
+  $('output').replaceChildren($('output').firstElementChild);
 }
 
 function printOutput(className, text) {
@@ -107,7 +108,11 @@ async function runLine(line, confirmed, own) {
     .catch(error => ({failed: true, lines: [error.answered ? error.message : `${error.message} The command may have run.`]}));
   waiting.remove();
   if (running !== own) return false;
-  printOutput(answer.failed ? 'failed' : answer.confirm ? 'confirm' : 'reply', (answer.lines || []).join('\n'));
+  const reply = printOutput(answer.failed ? 'failed' : answer.confirm ? 'confirm' : 'reply', (answer.lines || []).join('\n'));
+  if (answer.table?.columns.length) {
+    $('output').append(element('div', 'table', ...aggregateTable(answer.table), element('details', '', element('summary', 'note', `${rowCount(answer.table)} · as text`), reply)));
+    $('output').scrollTop = $('output').scrollHeight;
+  }
   if (answer.state) showPrompt(answer.state);
   return !answer.failed && !answer.confirm;
 }

@@ -57,7 +57,7 @@ export function renameKey(key) {
   });
 }
 
-export function uploadString(key) {
+export function uploadValue(key) {
   const file = fileField('File');
   editSeenKey(key, 'Replace this value with a file', [file, element('p', 'note', 'Up to 16 MiB. The TTL is kept.')], 'Upload',
     async () => ({action: 'replace', value: btoa(await file.read())}));

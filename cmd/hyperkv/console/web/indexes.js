@@ -1,8 +1,9 @@
 // The Search page: the indexes of a database, and queries in one of them.
 import {post, profile, usableDatabase} from './api.js';
 import {browseKey} from './browser.js';
-import {cellBytes, cellPreview} from './bytes.js';
+import {cellBytes, cellPreview, escaped} from './bytes.js';
 import {$, amount, button, counted, element, keptInTab, pages, redraw, say} from './dom.js';
+import {aggregateTable, matchTable, rowCount} from './results.js';
 import {typeBadge} from './value.js';
 
 // indexView is what the page shows: the database, the name of the chosen index in base64, the last browse.Indexes, and the
@@ -42,13 +43,20 @@ function definitionView(database, index, {prefixes, prefixCount, filter, fields,
     element('td', '', field.type), element('td', 'data', cellPreview(field.options)));
   const schema = element('details', '', element('summary', '', `${keys} · ${counted(fields.length, 'field')}`),
     headedTable('fields', {Field: '', From: 'minor', Type: '', Options: ''}, fields.map(fieldRow)));
-  schema.open = $('index').querySelector('details')?.open ?? true;
+  schema.open = $('index').querySelector('details')?.open ?? false;
   const failure = lastError ? [element('p', 'caution', `Last indexing error: ${cellPreview(lastError)} `, keyLink(database, lastErrorKey, 'quiet'))] : [];
   for (const p of failure) p.id = 'index-failure';
   return [element('div', 'bar title', element('h2', '', cellPreview(index.name, true))), schema, ...failure];
 }
 
 const chosenIndex = () => indexView.list.indexes.find(index => (index.name.data ?? '') === indexView.name);
+
+function showQueryKind() {
+  const aggregates = $('query-kind').value === 'aggregate';
+  $('query-steps').hidden = !aggregates;
+  $('query-sort').hidden = $('query-descending').parentNode.hidden = aggregates;
+  $('query-descending').disabled = !$('query-sort').value;
+}
 
 function drawIndexes() {
   const {database, name, list: {indexes, count, definition}} = indexView;
@@ -61,7 +69,7 @@ function drawIndexes() {
   redraw($('index-definition'), [name, definition], () => definitionView(database, chosenIndex(), definition));
   const sortable = definition.fields.filter(field => field.type !== 'VECTOR' && field.type !== 'GEO').map(field => field.name);
   redraw($('query-sort'), sortable, () => [new Option('Best match first', ''), ...sortable.map(cell => new Option(`By ${cellPreview(cell, true)}`, cell.data))]);
-  $('query-sort').onchange();
+  showQueryKind();
 }
 
 // loadIndexes runs the first query of an index that has just been chosen.
@@ -81,6 +89,7 @@ async function loadIndexes() {
 function clearIndex() {
   $('index').hidden = true;
   $('query').reset();
+  showQueryKind();
   for (const id of ['index-definition', 'query-sort', 'query-results', 'query-count', 'query-problem']) $(id).replaceChildren();
 }
 
@@ -93,27 +102,40 @@ function viewIndex(database, name) {
   loadIndexes();
 }
 
-function matchRow({database, onJSON}, match) {
-  const isVector = name => !onJSON && indexView.list.definition?.fields.some(field => field.type === 'VECTOR' && field.identifier.data === name.data);
-  const line = ([name, value]) => element('p', '', element('b', '', `${cellPreview(name, true)}: `),
-    isVector(name) ? element('i', '', `vector of ${amount(value.bytes, 'bytes')}`) : cellPreview(value));
-  const more = match.fieldCount - match.fields.length;
-  return element('tr', '', element('td', 'data', keyLink(database, match.key)),
-    element('td', 'data', ...match.fields.map(line), more > 0 && element('p', 'note', counted(more, 'more field'))));
+// similarCount is how many documents "Find similar" asks for: one page.
+const similarCount = 20;
+
+// findSimilar writes the query into the form, where the user can add a filter.
+async function findSimilar(match, field) {
+  const shown = indexView, request = {database: shown.database, index: shown.name, key: match.key.data, field: field.name.data};
+  const before = shown.request, vector = await post('vector', request).catch(error => error);
+  if (indexView !== shown || shown.request !== before) return;
+  if (vector instanceof Error) return say($('query-problem'), vector.message);
+  const name = escaped(cellBytes(field.name), '\\').replace(/[^\w\P{ASCII}]/gu, '\\$&');
+  const isTaken = shown.list.definition?.fields.some(other => cellBytes(other.name) === 'distance');
+  $('query').reset();
+  $('query-text').value = `*=>[KNN ${similarCount} @${name} $vector${isTaken ? '' : ' AS distance'}]`;
+  $('query-parameters').value = `vector ${vector}`;
+  showQueryKind();
+  submitQuery();
 }
 
 // runQuery turns the pages of the query that was submitted, whatever the form says by now.
 async function runQuery(request) {
-  const shown = indexView;
+  const shown = indexView, aggregates = request.steps !== null;
   shown.request = request;
   say($('query-count'), 'Searching…');
-  const {matches, total, offset, problem} = await post('query', request).catch(error => ({problem: error.message}));
+  const answer = await post(aggregates ? 'rows' : 'query', request).catch(error => ({problem: error.message}));
   if (indexView !== shown || shown.request !== request) return;
+  const {matches, total, offset, problem, rows} = answer, fields = shown.list.definition?.fields ?? [];
   say($('query-problem'), problem);
-  say($('query-count'), matches ? counted(total, 'document') : '');
-  $('query-results').replaceChildren();
+  say($('query-count'), rows ? rowCount(answer) : matches ? counted(total, 'document') : '');
+  $('query-results').replaceChildren(...rows ? aggregateTable(answer) :
+    matches?.length ? matchTable(request, matches, fields, key => keyLink(request.database, key), findSimilar) : []);
+  // The form goes to the top of the window if it is above it, or leaves the results less than half of it.
+  const {top, bottom} = $('query').getBoundingClientRect();
+  if (top < 0 || bottom > innerHeight / 2) $('query').scrollIntoView();
   if (!matches) return;
-  if (matches.length) $('query-results').append(headedTable('documents', {Key: '', Value: ''}, matches.map(match => matchRow(request, match))));
   const turn = (label, page, disabled) => Object.assign(button(label, () => runQuery({...request, page})), {disabled});
   const last = offset + matches.length >= total;
   if (!offset && last) return;
@@ -125,6 +147,7 @@ function submitQuery() {
   runQuery({
     database: indexView.database, index: indexView.name, onJSON: chosenIndex().onJSON, query: $('query-text').value, parameters: $('query-parameters').value,
     dialect: Number($('query-dialect').value), sortBy: $('query-sort').value || null, descending: $('query-descending').checked, page: 0,
+    steps: $('query-kind').value === 'aggregate' ? $('query-steps').value : null,
   });
 }
 
@@ -132,7 +155,13 @@ $('query').onsubmit = event => {
   event.preventDefault();
   submitQuery();
 };
-$('query-sort').onchange = () => { $('query-descending').disabled = !$('query-sort').value; };
+$('query-sort').onchange = $('query-kind').onchange = showQueryKind;
+// These fields take several lines, because vectors and steps are copied that way.
+$('query-parameters').onkeydown = $('query-steps').onkeydown = event => {
+  if (event.key !== 'Enter' || event.shiftKey || event.isComposing) return;
+  event.preventDefault();
+  $('query').requestSubmit();
+};
 $('index-database').onchange = () => viewIndex(Number($('index-database').value), null);
 
 pages.indexes = {

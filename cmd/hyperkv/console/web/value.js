@@ -4,10 +4,10 @@ import {cellBytes, cellPreview, printedName} from './bytes.js';
 import {openDialog} from './dialog.js';
 import {$, amount, button, counted, duration, element, textInput} from './dom.js';
 import {transferBytesMax} from './editor.js';
-import {addElement, changeValue, databaseBadge, deleteKey, isDocument, removeRow, renameKey, setRowTTL, setTTL, types, uploadString} from './edits.js';
+import {addElement, changeValue, databaseBadge, deleteKey, isDocument, removeRow, renameKey, setRowTTL, setTTL, types, uploadValue} from './edits.js';
 import {groupsView} from './groups.js';
 import {namesMeant, readSearch} from './typed.js';
-import {downloadButton, viewer} from './viewer.js';
+import {downloadButton, largeDocumentViewer, viewer} from './viewer.js';
 
 // opened is the key that is shown: its database, its name, the cursors of the pages up to the one that is shown, the text
 // that is searched for in it, and the choice in its consumer groups if those are shown.
@@ -92,13 +92,14 @@ function mergeState(merge) {
 // sourceOf is the browse.FetchRequest for a value that the page has not loaded whole.
 const sourceOf = (key, bytes, name = '') => ({database: key.database, key: btoa(key.name), type: key.type, name, bytes, version: key.version});
 const stringSource = key => key.rows[0][0].bytes === key.length ? null : sourceOf(key, key.length);
+const documentSource = key => key.rows[0][0].digest ? null : sourceOf(key, key.length);
 
 function keyActions(key) {
   const problem = Object.assign(element('p', 'caution'), {hidden: true}), page = key.rows?.[0]?.[0];
-  const own = isDocument(key) ? [page && button('Edit', () => changeValue(key, [page]), 'primary')] :
-    key.type !== 'string' ? [types[key.type]?.added && button(`Add ${types[key.type].noun}`, () => addElement(key), 'primary')] : [
-    Object.assign(button('Edit', () => changeValue(key, [page]), 'primary'), page && !stringSource(key) ? {} : {disabled: true, title: 'Strings of up to 512 KiB can be edited here.'}),
-    page && downloadButton([key.name], cellBytes(page), stringSource(key), problem), button('Upload', () => uploadString(key))];
+  const source = page && (isDocument(key) ? documentSource(key) : key.type === 'string' && stringSource(key));
+  const own = key.type !== 'string' && !isDocument(key) ? [types[key.type]?.added && button(`Add ${types[key.type].noun}`, () => addElement(key), 'primary')] : [
+    Object.assign(button('Edit', () => changeValue(key, [page]), 'primary'), page && !source ? {} : {disabled: true, title: 'Values of up to 512 KiB can be edited here.'}),
+    page && downloadButton([key.name], cellBytes(page), source, problem, isDocument(key) ? 'json' : 'bin'), button('Upload', () => uploadValue(key))];
   return [element('div', 'bar actions', ...own, button('Set TTL', () => setTTL(key)), button('Rename', () => renameKey(key)), button('Reload', () => reopen(key)),
     button('Delete', () => deleteKey(key), 'danger')), problem];
 }
@@ -125,7 +126,7 @@ const disabledUnless = whole => whole ? {} : {disabled: true, title: 'This needs
 
 function valuePage(key) {
   if (key.problem) return element('p', 'caution', key.problem);
-  if (isDocument(key)) return viewer(cellBytes(key.rows[0][0]), 0, null);
+  if (isDocument(key)) return documentSource(key) ? largeDocumentViewer(documentSource(key)) : viewer(cellBytes(key.rows[0][0]), 0, null, true);
   if (key.type === 'string') return viewer(cellBytes(key.rows[0][0]), Number(key.cursors.at(-1)), stringSource(key));
   if (!key.rows) return element('p', 'empty', key.sought.trim() ? `No ${key.cursors.length > 1 ? 'more ' : ''}${types[key.type].noun}s match.` : 'This page is empty.');
   const expiring = key.type === 'hash' || key.type === 'set', withTTLs = key.rows.some(row => row[0].ttlMillis), editable = types[key.type].added;

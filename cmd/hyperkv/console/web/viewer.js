@@ -2,12 +2,13 @@
 import {post} from './api.js';
 import {byteArray, escaped, hexDump, indentedJSON, plainText, readable, visibleJSON} from './bytes.js';
 import {amount, button, element, say} from './dom.js';
+import {drawTree} from './tree.js';
 
 const hexPageBytes = 4096;
 
 // viewer shows bytes, which begin at an offset of a value. If they are not the whole value, source is the value's
-// browse.FetchRequest.
-export function viewer(bytes, offset = 0, source = null) {
+// browse.FetchRequest. A JSON document folds.
+export function viewer(bytes, offset = 0, source = null, folds = false) {
   const json = source ? null : indentedJSON(bytes), text = element('pre', 'content'), pager = element('div', 'bar'), problem = element('p', 'caution');
   let chosen;
   const showHex = from => {
@@ -42,6 +43,7 @@ export function viewer(bytes, offset = 0, source = null) {
     say(problem, '');
     if (format === 'Hex') showHex(0);
     else if (format === 'Text') text.textContent = readable(bytes);
+    else if (format === 'JSON' && folds) drawTree(json, text, pager);
     else if (format === 'JSON' && !source) text.textContent = json;
     else {
       text.textContent = 'Decoding…';
@@ -56,6 +58,14 @@ export function viewer(bytes, offset = 0, source = null) {
   return element('div', 'viewer', element('div', 'formats', ...tabs), problem, text, pager);
 }
 
+// largeDocumentViewer loads a document that the key's page has not brought along.
+export function largeDocumentViewer(source) {
+  const text = element('pre', 'content', 'Loading…'), bar = element('div', 'bar');
+  post('download', source).then(data => drawTree(new TextDecoder().decode(byteArray(atob(data))), text, bar))
+    .catch(error => text.replaceWith(element('p', 'caution', error.message)));
+  return element('div', 'viewer', text, bar);
+}
+
 function guessFormat(bytes, json) {
   if (bytes.startsWith('\x1f\x8b')) return 'gzip';
   if (/^[[{]/.test(json)) return 'JSON';
@@ -63,24 +73,25 @@ function guessFormat(bytes, json) {
 }
 
 // download saves bytes, or else the value of a source, in a file that is named after the parts.
-async function download(nameParts, bytes, source, showProgress) {
+async function download(nameParts, bytes, source, extension, showProgress) {
   const pieces = source ? [] : [byteArray(bytes)];
   for (let offset = 0; source && offset < source.bytes; offset += pieces.at(-1).length) {
     showProgress(offset / source.bytes);
     pieces.push(byteArray(atob(await post('download', {...source, offset}))));
+    if (source.type !== 'string') break; // only a string comes in pieces
   }
   const href = URL.createObjectURL(new Blob(pieces, {type: 'application/octet-stream'}));
   const name = nameParts.map(part => escaped(part.slice(0, 80))).join('-').replace(/[^\p{L}\p{N}_.-]+/gu, '_');
-  Object.assign(element('a'), {href, download: `${name.replace(/^[._]+/, '') || 'value'}.bin`}).click();
+  Object.assign(element('a'), {href, download: `${name.replace(/^[._]+/, '') || 'value'}.${extension}`}).click();
   setTimeout(() => URL.revokeObjectURL(href), 60000);
 }
 
 // downloadButton shows the progress on itself, and a failure in the element problem.
-export function downloadButton(nameParts, bytes, source, problem) {
+export function downloadButton(nameParts, bytes, source, problem, extension = 'bin') {
   const self = button('Download', async () => {
     self.disabled = true;
     say(problem, '');
-    await download(nameParts, bytes, source, share => { self.textContent = `${Math.floor(100 * share)}%`; }).catch(error => say(problem, error.message));
+    await download(nameParts, bytes, source, extension, share => { self.textContent = `${Math.floor(100 * share)}%`; }).catch(error => say(problem, error.message));
     Object.assign(self, {disabled: false, textContent: 'Download'});
   });
   return self;

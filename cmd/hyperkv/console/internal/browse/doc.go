@@ -7,7 +7,9 @@
 //	Edit         one change, which fails with ErrConflict if the value is no longer the one that the user has seen
 //	BulkDelete   counts the keys of a pattern, and then deletes them
 //	ListIndexes  the search indexes of a database, and the fields of one
-//	Query        one page of the documents that match a query, with the beginning of each value
+//	Query        one page of the documents that match a query, with the beginning of each value and its matching words
+//	Aggregate    the rows of FT.AGGREGATE
+//	ReadVector   a document's vector, as numbers that a query takes
 //
 // The package keeps nothing between requests: the browser holds the cursors and adds up the slices. Names and values are
 // arbitrary bytes, which JSON carries as base64. In a cluster, every command goes to the leader of its shard.

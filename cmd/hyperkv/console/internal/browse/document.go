@@ -2,9 +2,14 @@ package browse
 
 import (
 	"bytes"
+	"encoding/binary"
 	"encoding/json"
+	"errors"
 	"fmt"
+	"slices"
+	"unicode/utf16"
 
+	"hyperkv/internal/quantity"
 	"hyperkv/resp"
 )
 
@@ -12,21 +17,31 @@ import (
 // JavaScript would round large integers.
 const documentType = "ReJSON-RL"
 
-// documentPage shows a whole document. A document is not read if it is certainly too large.
-func (r *reader) documentPage() error {
-	errLarge := fmt.Errorf("the document has more than %d KiB of text; read parts of it with JSON.GET", ValueBytesMax>>10)
-	if r.Bytes != nil && *r.Bytes > comparedBytesMax {
-		return errLarge
+// documentMemoryMax is the memory above which a document is taken to have more text than TransferBytesMax, and is not read.
+const documentMemoryMax = 8 * TransferBytesMax
+
+var errLargeDocument = fmt.Errorf("the document is too large (the limit is %s of text); read parts of it with JSON.GET", quantity.Bytes(TransferBytesMax))
+
+func (l leader) documentText(key string) (resp.Value, error) {
+	v, err := l.do("JSON.GET", key)
+	if errors.Is(err, errLongReply) {
+		err = errLargeDocument
 	}
-	v, err := r.do("JSON.GET", r.name)
+	return v, err
+}
+
+// documentPage shows a whole document. Above ValueBytesMax its Cell is cut, and the page gets the text by Fetch.
+func (r *reader) documentPage() error {
+	if r.Bytes != nil && *r.Bytes > documentMemoryMax {
+		return errLargeDocument
+	}
+	v, err := r.documentText(r.name)
 	if r.Length = int64(len(v.Str)); err != nil {
 		return err
-	} else if r.Length > ValueBytesMax {
-		return errLarge
 	}
 	text := r.cell(v.Str)
 	var indented bytes.Buffer
-	if json.Indent(&indented, v.Str, "", "  ") == nil && indented.Len() <= ValueBytesMax {
+	if r.Length <= ValueBytesMax && json.Indent(&indented, v.Str, "", "  ") == nil && indented.Len() <= ValueBytesMax {
 		text.Data, text.Bytes = indented.Bytes(), int64(indented.Len()) // the Digest stays that of the server's text
 	}
 	r.Rows = [][]Cell{{text}}
@@ -36,7 +51,7 @@ func (r *reader) documentPage() error {
 // editDocument makes a document, or replaces the one that the user has seen.
 func (l leader) editDocument(q *EditRequest) error {
 	key := string(q.Key)
-	command := []string{"JSON.SET", key, "$", string(q.Value)}
+	command := []string{"JSON.SET", key, "$", withoutBOM(q.Value)}
 	if q.Action == "create" {
 		v, err := l.do(append(command, "NX")...)
 		if err == nil && v.Null {
@@ -52,4 +67,21 @@ func (l leader) editDocument(q *EditRequest) error {
 	}}
 	_, err := l.transact(key, func(l leader) ([][]string, error) { return l.prepare(q, p) })
 	return err
+}
+
+// withoutBOM returns the text of a file that may begin with a byte order mark, in UTF-8. Damaged UTF-16 stays as it is, and
+// the server refuses it.
+func withoutBOM(file []byte) string {
+	for mark, order := range map[string]binary.ByteOrder{"\xff\xfe": binary.LittleEndian, "\xfe\xff": binary.BigEndian} {
+		if rest, marked := bytes.CutPrefix(file, []byte(mark)); marked && len(rest)%2 == 0 {
+			units := make([]uint16, len(rest)/2)
+			for i := range units {
+				units[i] = order.Uint16(rest[2*i:])
+			}
+			if runes := utf16.Decode(units); slices.Equal(utf16.Encode(runes), units) {
+				return string(runes)
+			}
+		}
+	}
+	return string(bytes.TrimPrefix(file, []byte("\ufeff")))
 }

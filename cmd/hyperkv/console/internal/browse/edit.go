@@ -15,7 +15,7 @@ type EditRequest struct {
 	Database int
 	Key      []byte
 	// Action is "create", "expire", "rename" or "delete" for the key, or "add", "change", "expire-element" or "remove" for an
-	// element. A string has "change", and "replace" for a value that the user has seen only in part.
+	// element. A string or a document has "change", and "replace" for a value that the user has seen only in part.
 	Action string
 	Type   string
 	// Name is the field of a hash or a stream entry, the index in a list, the member of a sorted set, or the ID of a

@@ -52,6 +52,8 @@ func (l leader) keyCommand(q *EditRequest) (command []string, errIfZero, err err
 		return []string{"DEL", key}, nil, nil
 	case q.Action == "replace" && q.Type == "string":
 		return []string{"SET", key, string(q.Value), "KEEPTTL"}, nil, nil
+	case q.Action == "replace" && q.Type == documentType:
+		return []string{"JSON.SET", key, "$", withoutBOM(q.Value)}, nil, nil
 	case q.Action == "expire" && q.Seconds == 0:
 		return []string{"PERSIST", key}, nil, nil
 	case q.Action == "expire":

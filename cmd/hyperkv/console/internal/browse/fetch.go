@@ -20,7 +20,7 @@ var (
 	errFetchChanged = errors.New("another client has changed this value since it was loaded: reload the key")
 )
 
-// A FetchRequest asks for the bytes of a string, of the value of a hash field, or of a list element.
+// A FetchRequest asks for the bytes of a string or a document, of the value of a hash field, or of a list element.
 type FetchRequest struct {
 	Database int
 	Key      []byte
@@ -34,7 +34,7 @@ type FetchRequest struct {
 	Offset int64
 }
 
-// Fetch returns an element, or the next piece of a string. The last piece fails if the string has changed, so a caller
+// Fetch returns an element, a document as it is now, or the next piece of a string. The last piece fails if the string has changed, so a caller
 // never puts pieces of two values together.
 func Fetch(c *Client, q FetchRequest) ([]byte, error) { return fetch(c, q, pieceBytes) }
 
@@ -59,6 +59,9 @@ func fetch(c *Client, q FetchRequest, bytesMax int64) ([]byte, error) {
 		v, err = l.do("GETRANGE", key, itoa(q.Offset), itoa(q.Offset+bytesMax-1))
 	case q.Bytes > TransferBytesMax:
 		err = errTooLong
+	case q.Type == documentType:
+		v, err = l.documentText(key)
+		expected = int64(len(v.Str))
 	case q.Type == "hash":
 		v, err = l.do("HGET", key, string(q.Name))
 	case q.Type == "list":

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"hyperkv/internal/search/knn"
 	"hyperkv/resp"
 )
 
@@ -108,6 +109,40 @@ func (c *Client) search(args ...string) (resp.Value, error) {
 	}
 	conn.SetPatience(searchPatience)
 	return c.Local(args...)
+}
+
+// An indexSchema is what queries need to know of an index.
+type indexSchema struct {
+	onJSON bool
+	fields []schemaField
+}
+
+// A schemaField has an element and dimensions if its kind is VECTOR.
+type schemaField struct {
+	name, identifier, kind string
+	element                knn.Element
+	dimensions             int
+}
+
+var elements = map[string]knn.Element{"FLOAT32": knn.Float32, "FLOAT64": knn.Float64, "FLOAT16": knn.Float16, "BFLOAT16": knn.BFloat16,
+	"INT8": knn.Int8, "UINT8": knn.Uint8}
+
+func (c *Client) schemaOf(index string) (indexSchema, error) {
+	info, err := c.search("FT.INFO", index)
+	s := indexSchema{onJSON: indexOf(info).OnJSON}
+	for _, f := range Field(info, "attributes").Elems {
+		s.fields = append(s.fields, schemaField{Field(f, "attribute").Text(), Field(f, "identifier").Text(), Field(f, "type").Text(),
+			elements[Field(f, "data_type").Text()], int(Field(f, "dim").Int)})
+	}
+	return s, err
+}
+
+// vectorField returns nil if the index has no vector field of that name.
+func (s indexSchema) vectorField(name string) *schemaField {
+	if i := slices.IndexFunc(s.fields, func(f schemaField) bool { return f.name == name && f.kind == "VECTOR" }); i >= 0 {
+		return &s.fields[i]
+	}
+	return nil
 }
 
 func indexOf(info resp.Value) Index {

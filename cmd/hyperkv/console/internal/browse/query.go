@@ -2,7 +2,6 @@ package browse
 
 import (
 	"bytes"
-	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -26,8 +25,10 @@ type QueryRequest struct {
 	OnJSON bool
 	// Query is empty for all documents.
 	Query string
-	// Parameters are names and values, quoted as on the command line, so that a vector can be written with escapes.
+	// Parameters are names and values, quoted as on the command line. See vectors.go for the forms of a vector.
 	Parameters string
+	// Steps are those of FT.AGGREGATE, quoted likewise. Only Aggregate reads them, and it reads no SortBy or Page.
+	Steps string
 	// Dialect is 1 or 2. Later dialects read queries as 2 does.
 	Dialect int
 	// SortBy is nil for the order of the scores or distances.
@@ -43,7 +44,7 @@ type Matches struct {
 	Total   int64   `json:"total"`
 	Offset  int64   `json:"offset"`
 	Matches []Match `json:"matches"`
-	// Problem says why the matches have no fields.
+	// Problem says why the matches have no fields, or no marks.
 	Problem string `json:"problem,omitempty"`
 }
 
@@ -54,60 +55,83 @@ type Match struct {
 	Fields [][2]Cell `json:"fields"`
 	// FieldCount includes the fields that are not listed.
 	FieldCount int `json:"fieldCount"`
+	// Indexed are the values of the index's fields, in the order of the schema.
+	Indexed []Excerpt `json:"indexed"`
 }
 
 // Query runs FT.SEARCH. The error of a wrong query is the server's.
 func Query(c *Client, q QueryRequest) (*Matches, error) {
 	page := &Matches{Offset: int64(q.Page) * matchesMax, Matches: []Match{}}
-	args, err := q.command(page.Offset)
-	if err = cmp.Or(err, c.use(q.Database)); err != nil {
+	p, err := c.prepareQuery(&q)
+	if err != nil {
 		return nil, err
+	}
+	args := p.command("FT.SEARCH", "LIMIT", itoa(page.Offset), itoa(matchesMax))
+	if q.SortBy != nil {
+		if args = append(args, "SORTBY", string(*q.SortBy)); q.Descending {
+			args = append(args, "DESC")
+		}
 	}
 	v, err := c.search(args...)
 	step := 2
 	if errors.Is(err, errLongReply) || err != nil && strings.HasPrefix(err.Error(), "OOM") {
-		page.Problem, step = "Only the keys are shown: "+err.Error(), 1
+		page.Problem, step = "Only the keys and the indexed fields that fit are shown: "+err.Error(), 1
 		v, err = c.search(append(args, "NOCONTENT")...)
 	}
 	if err != nil {
 		return nil, err
 	}
 	page.Total = at(v, 0).Int
+	var keys []string
 	for i := 1; i < len(v.Elems); i += step {
-		m := Match{Key: cut(v.Elems[i].Str, nameBytesMax), Fields: [][2]Cell{}}
+		keys = append(keys, v.Elems[i].Text())
+		m := Match{Key: cut(v.Elems[i].Str, nameBytesMax), Fields: [][2]Cell{}, Indexed: []Excerpt{}}
 		if step == 2 {
 			m.addFields(&q, at(v, i+1).Elems)
 		}
 		page.Matches = append(page.Matches, m)
 	}
+	if err := c.addExcerpts(p, keys, page.Matches); err != nil && page.Problem == "" {
+		page.Problem = "Matching words are not marked: " + err.Error()
+	}
 	return page, nil
 }
 
-func (q *QueryRequest) command(offset int64) ([]string, error) {
-	parameters, ok := resp.SplitArgs([]byte(q.Parameters), nil)
-	switch {
-	case !ok:
-		return nil, fmt.Errorf("%w: the quotes of the parameters do not match", ErrRequest)
-	case q.Dialect != 1 && q.Dialect != 2:
+// A preparedQuery is what FT.SEARCH and FT.AGGREGATE have in common.
+type preparedQuery struct {
+	index, text string
+	dialect     int
+	parameters  []string
+	schema      indexSchema
+}
+
+func (c *Client) prepareQuery(q *QueryRequest) (*preparedQuery, error) {
+	if q.Dialect != 1 && q.Dialect != 2 {
 		return nil, fmt.Errorf("%w: the dialect is 1 or 2", ErrRequest)
 	}
-	text := q.Query // not trimmed, because it may end in an escaped space
-	if strings.TrimSpace(text) == "" {
-		text = "*"
+	if err := c.use(q.Database); err != nil {
+		return nil, err
 	}
-	args := []string{"FT.SEARCH", string(q.Index), text, "LIMIT", itoa(offset), itoa(matchesMax), "DIALECT", strconv.Itoa(q.Dialect)}
-	if q.SortBy != nil {
-		if args = append(args, "SORTBY", string(*q.SortBy)); q.Descending {
-			args = append(args, "DESC")
+	p := &preparedQuery{index: string(q.Index), text: q.Query, dialect: q.Dialect} // not trimmed, because it may end in an escaped space
+	if strings.TrimSpace(p.text) == "" {
+		p.text = "*"
+	}
+	if c.Allows("FT.INFO", p.index) {
+		var err error
+		p.schema, err = c.schemaOf(p.index)
+		if _, refused := errors.AsType[resp.Error](err); err != nil && !refused { // after a refusal, the query has its own error
+			return nil, err
 		}
 	}
-	if len(parameters) > 0 {
-		args = append(args, "PARAMS", strconv.Itoa(len(parameters)))
+	return p, p.readParameters(q.Parameters)
+}
+
+func (p *preparedQuery) command(name string, options ...string) []string {
+	args := []string{name, p.index, p.text, "DIALECT", strconv.Itoa(p.dialect)}
+	if len(p.parameters) > 0 {
+		args = append(append(args, "PARAMS", strconv.Itoa(len(p.parameters))), p.parameters...)
 	}
-	for _, word := range parameters {
-		args = append(args, string(word))
-	}
-	return args, nil
+	return append(args, options...)
 }
 
 func (m *Match) addFields(q *QueryRequest, pairs []resp.Value) {
