@@ -73,6 +73,11 @@ func TestResultsForReader(t *testing.T) {
 		equal(t, "the table", textOf(&table), "topic n last |nature 2 1993 |food 1 1992 |travel 1 1991 ")
 		table = ask[browse.Table](v, "rows", ofBooks(object{"index": index, "query": "@year:[1990 1990]", "steps": "LOAD 1 @embedding"}))
 		equal(t, "a vector in a table", textOf(&table), "embedding |[1, 0] ")
+
+		large := `["` + strings.Repeat("x", 600<<10) + `",18446744073709551615]`
+		testkit.Must(t, c, "JSON.SET", "large", "$", large)
+		equal(t, "a large document", string(ask[[]byte](v, "download", object{"key": []byte("large"), "type": "ReJSON-RL", "bytes": v.key("large", "").Length})), large)
+		has(t, v.edit("large", "ReJSON-RL replace", "", "1", ""), "403 ")
 	}
 	t.Run("single server", func(t *testing.T) {
 		s, c, _ := loggedIn(t, "--worker-threads", "3")
@@ -195,7 +200,7 @@ func TestPageOfResults(t *testing.T) {
 	b.photographBoth("aggregate")
 
 	b.click("#index-list button", "notes")
-	b.await(columns, "Key,text,city,$.v,id,by,tags")
+	b.await(columns, "Key,text,city,tags,$.v,id,by")
 	b.sees(".results tbody", "9007199254740993")
 	b.click(".results button", "Find similar")
 	b.await(columns, "Key,distance,text")
