@@ -41,7 +41,8 @@ func joinContinued(lines []string, isCommand func(name string) bool) error {
 		if end := strings.IndexAny(text, " \t"); end >= 0 {
 			next.name = text[:end]
 		}
-		if copiedSession = copiedSession || pastedPrompt.MatchString(text); len(groups) > 0 && next.indent > 0 {
+		copiedSession = copiedSession || text != ">" && pastedPrompt.MatchString(text) // XREADGROUP has > for an ID
+		if len(groups) > 0 && next.indent > 0 {
 			last := &groups[len(groups)-1]
 			if copiedSession && text[0] == '"' && next.indent > last.indent {
 				return refuseLine(i, errors.New("may continue the command before it, or be a reply. Remove the prompts and the replies"))

@@ -30,6 +30,7 @@ func TestSplitCommands(t *testing.T) {
 	f(0, "FT.CREATE i ON HASH\r\n  # why\n\n  SCHEMA\n\ta TEXT\n  b TAG\nGET a", "FT.CREATE i ON HASH SCHEMA a TEXT b TAG|GET a[]")
 	f(0, "  FT.DROPINDEX i\n    DD\n  GET a", "FT.DROPINDEX i DD|GET a[FT.DROPINDEX in db0]")
 	f(0, "HSET k\n  a 1\n  get 2", "HSET k a 1 get 2[]")
+	f(0, "XREADGROUP GROUP g c STREAMS s\n  >", "XREADGROUP GROUP g c STREAMS s >[]")
 	f(0, "SORT l\n  'GET' #", "SORT l 'GET' #[]")
 	f(0, "GET a\n    GET b\n    GET c", "GET a|GET b|GET c[]")
 	f(0, "MULTI\n  GET a\n  GET b\nEXEC", "MULTI|GET a|GET b|EXEC[]")

@@ -112,7 +112,8 @@ async function findSimilar(match, field) {
   if (indexView !== shown || shown.request !== before) return;
   if (vector instanceof Error) return say($('query-problem'), vector.message);
   const name = escaped(cellBytes(field.name), '\\').replace(/[^\w\P{ASCII}]/gu, '\\$&');
-  const isTaken = shown.list.definition?.fields.some(other => cellBytes(other.name) === 'distance');
+  const stored = /\bAS distance\b/i.test(before.query) ? [] : match.fields.map(([other]) => other);
+  const isTaken = [...stored, ...(shown.list.definition?.fields ?? []).map(other => other.name)].some(other => cellBytes(other) === 'distance');
   $('query').reset();
   $('query-text').value = `*=>[KNN ${similarCount} @${name} $vector${isTaken ? '' : ' AS distance'}]`;
   $('query-parameters').value = `vector ${vector}`;
