@@ -16,11 +16,15 @@ func (r records) indexed(l *workload, on, schema string) application {
 		return command{"FT.SEARCH", l.name, "@id:[" + itoa(id) + " " + itoa(id) + "]", "NOCONTENT"}
 	}
 	// createdAt has, by site, an item that stands for the index: an index is acknowledged, lost and flushed like a key.
-	var createdAt sync.Map
+	// synonymsAt is the same for a group of synonyms.
+	var createdAt, synonymsAt sync.Map
 	step := func(k *worker) error {
 		if _, exists := createdAt.Load(k.server.site); !exists || k.rand.IntN(50) == 0 { // another instance starts
 			if replies, writes := k.write(create); replies[0].err == nil {
 				createdAt.Store(k.server.site, item{added: writes[0]})
+				if replies, writes := k.write(command{"FT.SYNUPDATE", l.name, "cars", "car", "automobile"}); replies[0].err == nil {
+					synonymsAt.Store(k.server.site, item{added: writes[0]})
+				}
 			}
 		}
 		return r.step(k)
@@ -29,6 +33,11 @@ func (r records) indexed(l *workload, on, schema string) application {
 		ids, found, err := r.check(l, c)
 		if err != nil || c.server.isRedis {
 			return err
+		}
+		if group, exists := synonymsAt.Load(cmp.Or(c.server.site, l.world.entrances()[0].site)); exists && !l.world.has("sites empty-volume") {
+			if words := c.do("FT.SYNDUMP", l.name); words.err == nil && len(words.Elems) == 0 && l.world.fateOf(group.(item)) == present {
+				l.world.report(vanished, "the synonyms of %s at %v", l.name, c.server)
+			}
 		}
 		for some := range slices.Chunk(ids, len(ids)/200+1) {
 			id := some[0]

@@ -135,11 +135,6 @@ type knownFault struct {
 }
 
 var knownFaults = []knownFault{
-	{delaysBystander, "articles|embeddings", "", "writers outrun a search index, and queries wait for its backlog"},
-	{"", "articles|embeddings", "Timeout limit was reached", "queries time out behind the backlog of a search index"},
-	{"", "indexed", "the index lacks documents", "a full server accepts documents that it cannot index, and then refuses queries"},
-	{memoryExceeded, "indexed replica !backend 100%|400%", "", "a replica indexes the documents that its full primary has accepted and could not index"},
-	{staysDown, "indexed backend restart", "the index is being built", "a start rebuilds each index from disk, and refuses queries until then"},
 	{delaysBystander, exceptions[largePartition].in, "", "a site merges a large partition in one step"},
 	{costly, "backend set|zset|carts", "", "a look-up reads a whole collection from disk"},
 	{memoryExceeded, "backend few set|zset|carts", "", "a large collection is in memory several times while it is read from disk"},

@@ -74,6 +74,7 @@ var lists = []*list{
 		{name: "articles", traits: "hash indexed", start: newArticles},
 		{name: "embeddings", traits: "hash indexed", start: newEmbeddings},
 		{name: "products", traits: "ReJSON-RL indexed", start: newProducts, needs: "!redis-replica"},
+		{name: "autocomplete", traits: "trietype0", start: newAutocomplete, needs: "!redis-replica", weight: 0.5},
 	}},
 	{"value", 1, 1, []*entry{
 		{name: "1KB", number: 1000},

@@ -2,7 +2,11 @@
 
 package stress
 
-import "slices"
+import (
+	"slices"
+
+	"hyperkv/resp"
+)
 
 // checkedItemsMax bounds the time of a check.
 const checkedItemsMax = 20_000
@@ -12,7 +16,7 @@ type records struct {
 	add, remove, read func(id int) command
 	// prepare has the commands that precede add.
 	prepare []func(id int) command
-	// want is the reply to read. That for a missing item is null or the integer 0.
+	// want is the reply to read. It may come as the only element of an array. That for a missing item is null, the integer 0 or an empty array.
 	want func(id int) string
 }
 
@@ -56,7 +60,11 @@ func (r records) check(l *workload, c *connection) (ids []int, found map[int]boo
 			if got.err != nil {
 				return nil, nil, got.err
 			}
-			if found[id] = !got.Null && got.Text() != "0"; found[id] && got.Text() != r.want(id) {
+			isEmpty := got.Kind == resp.KindArray && len(got.Elems) == 0
+			if len(got.Elems) == 1 {
+				got.Value = got.Elems[0]
+			}
+			if found[id] = !got.Null && !isEmpty && got.Text() != "0"; found[id] && got.Text() != r.want(id) {
 				l.world.report(damaged, "%.60q at %v is %.60q", r.read(id), c.server, got.Text())
 			}
 		}
