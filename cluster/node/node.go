@@ -50,8 +50,8 @@ type Options struct {
 	Usage func() topology.Usage
 	// ShardBytes, if set, returns those of the node's Report. It must not block.
 	ShardBytes func() []int64
-	// MasterSubscribers, if set, returns that of the node's Report. It must not block.
-	MasterSubscribers func() bool
+	// MasterSubscribers and Indexing, if set, return those of the node's Report. They must not block.
+	MasterSubscribers, Indexing func() bool
 	// ReachClientPort, if set, connects to a member's port for clients, as forwarding does.
 	ReachClientPort func(ctx context.Context, id string) (port int, err error)
 	// Probe, if set, returns an address at which a node answers a stranger, or "".

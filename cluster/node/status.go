@@ -87,6 +87,7 @@ func (n *Node) report() topology.Report {
 			report.ShardBytes = n.o.ShardBytes()
 		}
 		report.MasterSubscribers = n.o.MasterSubscribers != nil && n.o.MasterSubscribers()
+		report.Indexing = n.o.Indexing != nil && n.o.Indexing()
 	}
 	for log := range n.byLog {
 		r := n.byLog[log].running.Load()

@@ -2,9 +2,11 @@ package replicated
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"hyperkv/cluster/node"
+	"hyperkv/engine/internal/indexes"
 	"hyperkv/internal/topology"
 )
 
@@ -15,6 +17,13 @@ const (
 	lonePatience    = time.Second
 	stalledPatience = 20 * time.Second
 )
+
+var errIndexing = errors.New("the node is building its search indexes")
+
+func (d *Dataset) isIndexing() bool {
+	catalog := indexes.Of(d.engine.Shards)
+	return catalog != nil && catalog.Totals().IsFilling
+}
 
 // AwaitCaughtUp returns nil once a node that has just started is Ready, so that the next node may be restarted. It waits for as
 // long as the node's replicas make progress, but not for nodes that are down, which may be started only after this one. Then it
@@ -27,7 +36,7 @@ func (d *Dataset) AwaitCaughtUp(ctx context.Context) error {
 			return nil
 		}
 		s, patience := d.Status(), lonePatience+d.node.Timeout()
-		if progress.advances(s) || d.node.Restoring() {
+		if progress.advances(s) || d.node.Restoring() || err == errIndexing {
 			progressed = time.Now()
 		}
 		if s.ReachesMajority() {

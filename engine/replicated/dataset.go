@@ -9,6 +9,7 @@ import (
 	"log/slog"
 	"net"
 	"net/netip"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -206,6 +207,9 @@ func (d *Dataset) Ready() error {
 			if err := s.Filled(); err != nil {
 				return err
 			}
+		}
+		if s.Reports[s.Self.ID].Indexing && !slices.Contains(s.Leaders[:s.Topology.Meta()], s.Self.ID) { // a leader has to serve
+			return errIndexing
 		}
 		d.caughtUp.Store(true)
 	}

@@ -45,6 +45,7 @@ func (d *Dataset) nodeOptions(card topology.Card) node.Options {
 		Memory:            d.memory,
 		Usage:             d.usage,
 		MasterSubscribers: func() bool { return d.engine.HasMasterSubscribers() },
+		Indexing:          d.isIndexing,
 		ShardBytes:        d.shardBytes,
 		Probe:             d.probe,
 		Confirmed:         func() { d.engine.ReviewLogins() },

@@ -328,6 +328,31 @@ func TestCursorOfAClusterReadsMoreThanQueriesMayHold(t *testing.T) {
 	})
 }
 
+func TestRestartedNodeBuildsItsIndexesBeforeItLeads(t *testing.T) {
+	tell(t, "", func(s story) {
+		var body strings.Builder
+		for i := range 6000 {
+			fmt.Fprint(&body, "w", i, " ")
+		}
+		x := s.client(a)
+		for i := range 10 {
+			x.Expect(fmt.Sprint("FT.CREATE ix", i, " SCHEMA body TEXT"), "OK")
+		}
+		for i := range 100 {
+			testkit.Must(s, x.Conn, "HSET", fmt.Sprint(i), "body", body.String())
+		}
+		s.client(c).Expect("SAVE", "OK")
+		s.Stop(c)
+		s.Restart(c)
+		s.Await(c, "a leadership", func(status *topology.Status) bool {
+			return status.Topology != nil && slices.Contains(status.Leaders[:status.Topology.Meta()], status.Self.ID)
+		})
+		if info := testkit.Must(s, s.Dial(c), "INFO", "search").Text(); !strings.Contains(info, "search_total_num_docs_in_indexes:1000\r") {
+			s.Errorf("the node leads with:\n%s", info)
+		}
+	})
+}
+
 // A node has its definitions before the keys of its checkpoint.
 func TestNodeIndexesTheKeysOfItsBackend(t *testing.T) {
 	testkit.Slow(t)

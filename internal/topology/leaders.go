@@ -51,7 +51,7 @@ func (s *Status) successor(number int, leaders []string, weights balance) string
 	g, leader := &s.Topology.Groups[number], s.Leaders[number]
 	cost := func(id string) int {
 		r := s.Reports[id]
-		rests := r.Links != nil && r.Links.Resting && id != leader
+		rests := (r.Links != nil && r.Links.Resting || r.Indexing) && id != leader
 		cost := flagsOf(r.Stopping, r.ClockOff)*(isolationMax+1) + min(max(s.Isolation(id), 0), isolationMax) // the worst first
 		cost = (cost*8 + flagsOf(s.Topology.Node(id).Draining, id != g.Pinned, rests)) * costOfBadLeader
 		if number == s.Topology.Meta() || id == leader && s.Topology.moves(number) { // a Move begins again under a new leader

@@ -189,6 +189,32 @@ func TestLeadsAreBalancedBySlots(t *testing.T) {
 	}
 }
 
+func TestNodeThatBuildsIndexesLeadsOnlyIfItMust(t *testing.T) {
+	s := upgraded(6, 3, 3)
+	govern(t, s)
+	a, b, c := s.Topology.Nodes[0].ID, s.Topology.Nodes[1].ID, s.Topology.Nodes[2].ID
+	leadsAfter := func(change func(r *topology.Report), nodes ...string) int {
+		for _, id := range nodes {
+			r := s.Reports[id]
+			change(&r)
+			s.Reports[id] = r
+		}
+		for range s.Leaders {
+			for _, transfer := range s.Transfers() {
+				s.Leaders[transfer.Group] = transfer.To
+			}
+		}
+		return len(s.Led(a))
+	}
+	leadsAfter(func(r *topology.Report) { r.Stopping = true }, a)
+	if n := leadsAfter(func(r *topology.Report) { r.Stopping, r.Indexing = false, true }, a); n != 0 {
+		t.Errorf("it leads %d groups for balance", n)
+	}
+	if n := leadsAfter(func(r *topology.Report) { r.Stopping = true }, b, c); n < 6 {
+		t.Errorf("it leads %d groups while the others stop", n)
+	}
+}
+
 func TestReplicasAreBalancedBySlots(t *testing.T) {
 	s := upgraded(16, 1, 4)
 	c := s.Topology

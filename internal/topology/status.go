@@ -46,6 +46,8 @@ type Report struct {
 	ForClients ClientCard `json:"for_clients,omitzero"`
 	// MasterSubscribers reports whether the node has subscribers, and has been the master for clients of Sentinel.
 	MasterSubscribers bool `json:"master_subscribers,omitempty"`
+	// Indexing reports whether a query at the node would have to wait for a search index that is being built.
+	Indexing bool `json:"indexing,omitempty"`
 	// Links is nil if the node has not been heard lately, or has an older version.
 	Links *Links `json:"links,omitempty"`
 
@@ -255,7 +257,7 @@ func (s *Status) Settled() bool {
 	}
 	for number, g := range t.Groups {
 		behind := func(id string) bool {
-			return !s.Ready(id, number) || s.Reports[id].Epoch != t.Epoch || slices.ContainsFunc(g.Replicas, s.Reports[id].Links.Misses)
+			return !s.Ready(id, number) || s.Reports[id].Epoch != t.Epoch || s.Reports[id].Indexing || slices.ContainsFunc(g.Replicas, s.Reports[id].Links.Misses)
 		}
 		if len(g.Retiring) > 0 || slices.ContainsFunc(g.Replicas, behind) {
 			return false

@@ -35,6 +35,8 @@ type Totals struct {
 	Progress                            float64
 	Documents, Backlog, UnlinkedVectors int64
 	Bytes, QueryBytes                   int64
+	// IsFilling reports whether an index is working off a build, or what a load has left. One that waits for memory or the disk is not.
+	IsFilling bool
 }
 
 // Of returns nil for a server without the commands of search.

@@ -17,6 +17,9 @@ type gauges struct {
 	isBuilt    atomic.Bool
 	// isCurrent reports whether the part has all that was written, too.
 	isCurrent atomic.Bool
+	// isFilling is that of indexes.Totals, as of so many loads of the shard.
+	isFilling atomic.Bool
+	loads     atomic.Int64
 	_         cpu.CacheLinePad
 }
 
@@ -33,6 +36,8 @@ func (g *gauges) publish(p *part) {
 	g.seen.Store(int64(seen))
 	g.keys.Store(int64(p.walk.keys))
 	g.isBuilt.Store(!p.isBuilding())
+	g.isFilling.Store((p.isBuilding() || p.pacing.excused > 0) && !p.isStalled())
+	g.loads.Store(p.pacing.loads)
 	g.isCurrent.Store(!p.isBuilding() && p.HasReached(everything) && !p.isProvisional)
 }
 
@@ -70,6 +75,7 @@ func (s *server) Totals() indexes.Totals {
 		for i := range x.gauges {
 			g := &x.gauges[i]
 			t.Documents, t.Backlog, t.Bytes = t.Documents+g.documents.Load(), t.Backlog+g.backlog.Load(), t.Bytes+g.bytes.Load()
+			t.IsFilling = t.IsFilling || g.loads.Load() != s.engine.Shards.Shards[i].IndexLoads() || g.isFilling.Load()
 		}
 	}
 	return t

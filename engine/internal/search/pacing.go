@@ -29,8 +29,12 @@ func (x *indexer) reviewBacklog(p *part) {
 	if c.isLong {
 		most /= 2
 	}
-	isUnreadable := p.retryAt != 0 && clock.Monotonic() < p.retryAt+retryNanos
-	x.noteBacklog(p, work-c.excused > most && !p.isStarved && !isUnreadable)
+	x.noteBacklog(p, work-c.excused > most && !p.isStalled())
+}
+
+// isStalled reports whether the backlog waits for memory, or for a value that cannot be read.
+func (p *part) isStalled() bool {
+	return p.isStarved || p.retryAt != 0 && clock.Monotonic() < p.retryAt+retryNanos
 }
 
 func (x *indexer) noteBacklog(p *part, isLong bool) {

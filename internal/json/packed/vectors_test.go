@@ -12,7 +12,7 @@ func TestTakeFloat32sAgreesWithFloat(t *testing.T) {
 	repeated := func(number string) string { return strings.Repeat(number+",", UntaggedMin) + number }
 	for _, elements := range []string{
 		repeated("0.10000000149011612"), repeated("1.2345678e-20"), repeated("0.12345678901234566"),
-		`0,63,64,-7,2.5,-0.001,1e300,18446744073709551615,1.2345678e-20,0.10000000149011612`, `1,2.5,"x",3`, `[1],2`,
+		`0,63,64,-7,2.5,-0.001,1e300,18446744073709551615,1.2345678e-20,0.10000000149011612`, `1,2.5,"x",3`, `0,-0.0123456789,28147497.6710655,-1234.56789012,0.5,1,1,1,1,1,1,1`, `[1],2`,
 	} {
 		array := Of(parse(t, "["+elements+"]", Exact))
 		var want []byte
