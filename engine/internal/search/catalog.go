@@ -227,8 +227,10 @@ func (s *server) change(edit func(*catalog) error) error {
 	s.catalog.Store(next)
 	s.graphs.Load().notify()
 	for _, x := range old.indexes {
-		if !next.has(x) {
+		if next.heirOf(x) == nil {
 			s.cursors.endAll(x)
+		}
+		if !next.has(x) {
 			x.release()
 		}
 	}

@@ -55,6 +55,8 @@ func (all *cursors) begin(r *run, rows *result, pageRows int, idleMax time.Durat
 	}
 	if err := r.countBytes(); err != nil {
 		return err
+	} else if r.counted > all.roomLocked(r) && (r.mayKeepPortions || len(all.byID) > 0) {
+		return errQueryMemory
 	} else if all.byID == nil {
 		all.byID = map[int64]*cursor{}
 	}
@@ -72,10 +74,28 @@ func (all *cursors) begin(r *run, rows *result, pageRows int, idleMax time.Durat
 	return w.Int(id)
 }
 
+// room is how much memory a further cursor of a run may keep. Cursors leave a quarter of the memory of queries to those that run, so
+// that forgotten ones stop no search. Only a lone cursor that cannot keep portions may take all.
+func (all *cursors) room(r *run) int64 {
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	return all.roomLocked(r)
+}
+
+func (all *cursors) roomLocked(r *run) int64 {
+	ofServer, ofDatabase := r.server.memoryMax()/4*3, r.bytesMax/4*3
+	for _, c := range all.byID {
+		if ofServer -= c.bytes; c.index.database == r.database {
+			ofDatabase -= c.bytes
+		}
+	}
+	return min(ofServer, ofDatabase)
+}
+
 // of counts the cursors of an index. It and end are called with mu held.
 func (all *cursors) of(x *index) (n int) {
 	for _, c := range all.byID {
-		if c.index == x {
+		if c.index.lineage == x.lineage {
 			n++
 		}
 	}
@@ -95,7 +115,7 @@ func (all *cursors) endAll(x *index) {
 	all.mu.Lock()
 	defer all.mu.Unlock()
 	for id, c := range all.byID {
-		if c.index == x {
+		if c.index.lineage == x.lineage {
 			all.end(id)
 		}
 	}

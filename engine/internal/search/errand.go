@@ -114,17 +114,24 @@ func (r *run) nanosLeft() int64 {
 // place, or else ends the errand, which then reports the node's own.
 func (r *run) shareStatistics(s *inverted.Search) {
 	switch a := r.assignment; {
-	case a == nil || a.isOnly || !s.NeedsStatistics():
+	case !s.NeedsStatistics():
+	case a == nil:
+		r.keepStatistics(&s.Statistics)
+	case a.isOnly && a.portionBytes == 0:
 	case a.statistics == nil:
 		a.report.statistics = &s.Statistics
 		r.fail(errNeedsStatistics)
 	case !haveOneShape(a.statistics, &s.Statistics):
 		r.fail(errMalformed)
 	default:
-		s.Statistics.Documents = a.statistics.Documents
-		copy(s.Statistics.Words, a.statistics.Words)
-		copy(s.Statistics.Frequencies, a.statistics.Frequencies)
+		copyStatistics(&s.Statistics, a.statistics)
 	}
+}
+
+func copyStatistics(to, from *inverted.Statistics) {
+	to.Documents = from.Documents
+	copy(to.Words, from.Words)
+	copy(to.Frequencies, from.Frequencies)
 }
 
 func haveOneShape(a, b *inverted.Statistics) bool {

@@ -86,7 +86,7 @@ func (r *run) gather(e errand) []*report {
 		e.isProfiled, e.isLimited, e.proto = true, r.profile.isLimited, r.profile.proto
 	}
 	for {
-		e.nanosLeft, e.statistics = r.nanosLeft(), r.gathering.statistics
+		e.nanosLeft, e.statistics = r.nanosLeft(), cmp.Or(r.statistics, r.gathering.statistics)
 		reports := r.send(&e)
 		if !slices.ContainsFunc(reports, func(p *report) bool { return p.statistics != nil }) {
 			return reports

@@ -1,18 +1,20 @@
 package search
 
 import (
+	"cmp"
 	"math"
 	"slices"
 
 	"hyperkv/engine"
+	"hyperkv/engine/internal/search/inverted"
 	"hyperkv/internal/search/aggregate"
 	"hyperkv/resp"
 )
 
 // A cursor whose result does not fit in the memory of queries holds one portion of the rows at a time: see aggregate/portion.go.
 
-// portionShare is which part of a query's memory a portion takes. A larger portion runs the query less often.
-const portionShare = 4
+// portionShare is which part of the room for cursors a portion takes. A larger portion runs the query less often.
+const portionShare = 3
 
 const errNeedsPortion resp.Error = "ERR the cursor has to run its query again, which it cannot do inside MULTI"
 
@@ -20,6 +22,8 @@ const errNeedsPortion resp.Error = "ERR the cursor has to run its query again, w
 type remainder struct {
 	args []string
 	from aggregate.Bookmark
+	// statistics stay the same for all portions, or else any write would change all scores, and so the order. They are nil without scores.
+	statistics *inverted.Statistics
 	// bytesMax is that of the first portion's run, and gathering is nil outside a cluster. A read through another node has no session.
 	bytesMax  int64
 	gathering *gathering
@@ -31,7 +35,7 @@ func (q *aggregateRequest) portion(args []string, from aggregate.Bookmark) *resu
 	if q.gathering == nil {
 		f = q.newFinder(q.query, q.neededScorer(), nil)
 	}
-	for bytes := int(min(q.bytesMax/portionShare, math.MaxInt32)); ; {
+	for bytes := int(min(max(q.server.cursors.room(q.run)/portionShare, 1), math.MaxInt32)); ; {
 		var pipeline *aggregate.Run
 		if f != nil {
 			pipeline = q.feedPortion(f, q.plan, from, bytes)
@@ -46,9 +50,20 @@ func (q *aggregateRequest) portion(args []string, from aggregate.Bookmark) *resu
 			for _, arg := range args {
 				q.Charge(len(arg))
 			}
-			result.remainder = &remainder{args, from, q.bytesMax, q.gathering}
+			result.remainder = &remainder{args, from, q.statistics, q.bytesMax, q.gathering}
 			return result
 		}
+	}
+}
+
+// keepStatistics notes the statistics of a first portion, and gives them to a later one.
+func (r *run) keepStatistics(own *inverted.Statistics) {
+	switch {
+	case !r.keepsPortions:
+	case r.statistics == nil:
+		r.statistics = &inverted.Statistics{Documents: own.Documents, Words: slices.Clone(own.Words), Frequencies: slices.Clone(own.Frequencies)}
+	default:
+		copyStatistics(own, r.statistics)
 	}
 }
 
@@ -68,6 +83,7 @@ func (q *aggregateRequest) gatherPortion(args []string, from aggregate.Bookmark,
 	}
 	reports, plan := q.gather(errand{kind: aggregateErrand, args: args, portionBytes: max(bytes/nodes, 1), from: from}), q.plan.Merging()
 	q.checkWidths(reports, plan)
+	q.statistics = cmp.Or(q.statistics, q.gathering.statistics)
 	q.Charge(int(before - q.bytes)) // the pipeline charges what it keeps of the reports
 	pipeline := plan.BeginPortion(q.run, from, bytes)
 	for _, p := range reports {
@@ -142,10 +158,14 @@ func (s *server) nextPortion(by caller, args [][]byte) error {
 	}
 	s.engine.Shards.LongAhead()
 	return s.execute(&by, x.name, errNoCursor, func(r *run) {
-		if r.index != x {
+		if r.index.lineage != x.lineage {
 			r.fail(errNoCursor)
 		}
-		r.bytesMax = min(r.bytesMax, rest.bytesMax)
+		if r.keepsPortions, r.bytesMax = true, min(r.bytesMax, rest.bytesMax); rest.statistics != nil {
+			r.statistics = new(*rest.statistics)
+			r.statistics.Words = make([]int64, len(r.index.Fields)) // FT.ALTER may have added some
+			copy(r.statistics.Words, rest.statistics.Words)
+		}
 		next := r.newAggregateRequest(rest.args).portion(rest.args, rest.from)
 		r.check(r.countBytes())
 		all.refill(id, next, r)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"hyperkv/engine"
+	"hyperkv/engine/internal/search/inverted"
 	"hyperkv/engine/users"
 	"hyperkv/internal/accounts"
 	"hyperkv/internal/clock"
@@ -106,6 +107,8 @@ type run struct {
 	work, pauses              int
 	// A run that mayKeepPortions, and runs out of memory, is followed by one that keepsPortions: see portions.go.
 	mayKeepPortions, keepsPortions bool
+	// statistics, unless nil, are those of a cursor's first portion.
+	statistics *inverted.Statistics
 	// isCounted reports whether the index has counted the run as a query.
 	isCounted bool
 	// bytes is the run's memory, of which the server has been told counted. bytesMax bounds that of its database.

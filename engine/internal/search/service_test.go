@@ -173,6 +173,44 @@ func TestCursorReadsMoreThanQueriesMayHold(t *testing.T) {
 	}
 }
 
+func TestCursorByScoreOutlastsWritesAndNewFields(t *testing.T) {
+	const documents = 400
+	c := serve(t, 3, "max_memory", "100mb").Dial(t)
+	do(t, c, "FT.CREATE ix SCHEMA body TEXT")
+	fill(t, c, documents, func(i int) []string {
+		return []string{"HSET", strconv.Itoa(i), "n", strconv.Itoa(i), "body", "word" + strings.Repeat(" other", i%7), "page", strings.Repeat("x", 60_000)}
+	})
+	var numbers []int
+	for reply := do(t, c, "FT.AGGREGATE ix word ADDSCORES LOAD 2 n page SORTBY 2 @__score DESC LIMIT 0 1000 WITHCURSOR COUNT 20"); ; {
+		for _, row := range reply.Elems[0].Elems[1:] {
+			at := slices.IndexFunc(row.Elems, func(name resp.Value) bool { return name.Text() == "n" })
+			n, _ := strconv.Atoi(row.Elems[at+1].Text())
+			numbers = append(numbers, n)
+		}
+		if reply.Elems[1].Int == 0 || len(numbers) > documents {
+			break
+		}
+		do(t, c, fmt.Sprint("HSET new", len(numbers), " body unrelated"))
+		do(t, c, fmt.Sprint("FT.ALTER ix SCHEMA ADD f", len(numbers), " TEXT"))
+		reply = do(t, c, "FT.CURSOR READ ix "+reply.Elems[1].Text())
+	}
+	if slices.Sort(numbers); len(numbers) != documents || len(slices.Compact(numbers)) != documents {
+		t.Errorf("the rows are %v", numbers)
+	}
+}
+
+func TestForgottenCursorsStopNoSearch(t *testing.T) {
+	c := serve(t, 2, "max_memory", "100mb").Dial(t)
+	do(t, c, "FT.CREATE ix SCHEMA n NUMERIC")
+	fill(t, c, 400, func(i int) []string { return []string{"HSET", strconv.Itoa(i), "page", strings.Repeat("x", 60_000)} })
+	for i := range 20 {
+		if reply := testkit.Ask(t, c, "FT.AGGREGATE", "ix", "*", "LOAD", "*", "WITHCURSOR", "COUNT", "1"); i < 8 && strings.Contains(reply, "OOM") {
+			t.Errorf("cursor %d is refused", i)
+		}
+	}
+	do(t, c, "FT.SEARCH ix *")
+}
+
 func firstNumbers(rows []resp.Value) (numbers []int) {
 	for _, row := range rows {
 		n, _ := strconv.Atoi(row.Elems[1].Text())
