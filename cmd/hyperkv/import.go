@@ -158,7 +158,8 @@ func (f *importFlags) addRecords(flags *pflag.FlagSet) {
 	flags.StringVar(&f.prefix, "prefix", "", "Start of each key. Default: the file's name and a colon; for a pipe or several sources, the index's name.")
 	flags.StringVar(&f.records.Type, "type", "", "Type of the keys: hash or json. Default: json if the source has JSON, else hash.")
 	flags.StringVar(&f.records.Separator, "separator", "", "Separator of CSV: a character, or tab. Default: detected.")
-	flags.StringVar(&f.records.Encoding, "encoding", "", "Encoding of text without a byte order mark: utf-8 (the default) or windows-1252.")
+	flags.StringVar(&f.records.Quoting, "quoting", "", "Quotes in CSV: csv if they enclose cells, none if they are plain text. Default: csv, unless in doubt.")
+	flags.StringVar(&f.records.Encoding, "encoding", "", "Encoding of files that are not valid UTF-8 or UTF-16: windows-1252.")
 }
 
 // addFrom adds the flags of the server that has the data, which are named as those of the other with "from-".

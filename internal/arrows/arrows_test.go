@@ -51,7 +51,7 @@ var allowed = []struct {
 		"migrate", "persist/archive", "persist/backend", "persist/datadir", "internal/shell", "internal/aof", "internal/config", "internal/fingerprint", "internal/json/jsonrdb", "internal/search/trierdb", "internal/origin", "internal/progress", "internal/quantity", "internal/rdb", "internal/search/lexicon", "internal/replace", "resp", "shard/object",
 		"cmd/hyperkv/importexport/internal/*", "internal/client"}},
 	{"cmd/hyperkv/importexport/internal/records", []string{"internal/config", "internal/json/packed"}},
-	{"cmd/hyperkv/importexport/internal/autoindex", []string{"cmd/hyperkv/importexport/internal/records", "resp"}},
+	{"cmd/hyperkv/importexport/internal/autoindex", []string{"cmd/hyperkv/importexport/internal/records", "internal/search/text", "resp"}},
 	{"cmd/hyperkv/clustertools", []string{"internal/client", "internal/nodeprobe", "internal/quantity", "internal/shell", "internal/slot", "internal/topology", "resp"}},
 	{"cmd/hyperkv/doctor", []string{"internal/cgroup", "cmd/hyperkv/process", "cmd/hyperkv/remote", "cluster/node", "engine", "engine/embedded", "engine/replicated", "persist/backend", "persist/datadir", "persist/disk",
 		"resp", "internal/client", "internal/config", "internal/openfiles", "internal/quantity", "internal/shell", "internal/topology"}},

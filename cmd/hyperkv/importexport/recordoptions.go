@@ -32,16 +32,18 @@ type RecordOptions struct {
 	Type string
 	// Separator is a character or "tab". Encoding is "utf-8" or "windows-1252".
 	Separator, Encoding string
+	// Quoting is "csv" or "none".
+	Quoting string
 
 	Stdin  io.Reader // is the path "-"
 	Stdout io.Writer // gets the FT.CREATE and an example query
 }
 
 func (o *RecordOptions) given() bool {
-	return len(o.ID) > 0 || o.Prefix != nil || o.Index != "" || o.Type != "" || o.Separator != "" || o.Encoding != ""
+	return len(o.ID) > 0 || o.Prefix != nil || o.Index != "" || o.Type != "" || o.Separator != "" || o.Encoding != "" || o.Quoting != ""
 }
 
-const recordFlags = "--id, --prefix, --index, --type, --separator and --encoding are for CSV, JSON objects and folders of documents"
+const recordFlags = "--id, --prefix, --index, --type, --separator, --quoting and --encoding are for CSV, JSON objects and folders of documents"
 
 var errNoDestination = errors.New("--to HOST:PORT is missing: where should the data go?")
 
@@ -105,6 +107,15 @@ func (o *RecordOptions) reading(r reporter) (records.Options, error) {
 		how.Separator = separator[0]
 	case separator != "":
 		return how, fmt.Errorf("--separator %q must be tab, or one ASCII character that is no quote or line break", separator)
+	}
+	switch strings.ToLower(o.Quoting) {
+	case "":
+	case "csv":
+		how.Quoting = records.QuotingCSV
+	case "none":
+		how.Quoting = records.QuotingNone
+	default:
+		return how, fmt.Errorf("--quoting %q is neither csv nor none", o.Quoting)
 	}
 	switch strings.ReplaceAll(strings.ToLower(o.Encoding), "-", "") {
 	case "", "utf8", "utf16":

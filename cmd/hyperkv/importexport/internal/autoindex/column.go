@@ -1,6 +1,7 @@
 package autoindex
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"regexp"
@@ -12,9 +13,10 @@ import (
 )
 
 const (
-	// Values with spaces are categories, and so tags, if they repeat, are at most categoriesMax, and none is longer than categoryBytesMax.
+	// Values of several words are categories, and so tags, if they repeat, are at most categoriesMax, and none is longer than categoryWidthMax.
 	categoriesMax    = 256
-	categoryBytesMax = 40
+	categoryWidthMax = 40
+	exampleBytesMax  = 40
 	// A value of more than tagBytesMax is text, also without a space.
 	tagBytesMax   = 256
 	dimensionsMax = 32768
@@ -41,9 +43,10 @@ type column struct {
 	// bytesMax is the most that one record adds to an index.
 	bytesMax int
 
-	longest                   int
-	hasSpace, hasDecimalComma bool
-	distinct                  map[string]bool
+	// longest is in bytes, and widest as a shape counts.
+	longest, widest                         int
+	hasWords, hasUndivided, hasDecimalComma bool
+	distinct                                map[string]bool
 	// word and tag are examples for a query.
 	word, tag string
 }
@@ -105,16 +108,17 @@ func (c *column) addText(text string) {
 		c.points++
 	}
 	c.longest = max(c.longest, len(text))
-	c.hasSpace = c.hasSpace || strings.ContainsFunc(strings.TrimSpace(text), unicode.IsSpace)
+	s := shapeOf(text)
+	c.widest, c.hasWords, c.hasUndivided = max(c.widest, s.width), c.hasWords || s.hasWords, c.hasUndivided || s.isUndivided
 	c.hasDecimalComma = c.hasDecimalComma || len(text) <= tagBytesMax && strings.Contains(text, ",") && decimalCommaPattern.MatchString(text)
-	if len(text) <= categoryBytesMax && len(c.distinct) <= categoriesMax {
+	if s.width <= categoryWidthMax && len(c.distinct) <= categoriesMax {
 		c.distinct[text] = true
 	}
-	if c.tag == "" && len(text) <= categoryBytesMax && !strings.ContainsFunc(text, func(r rune) bool { return !unicode.In(r, unicode.Letter, unicode.Digit) }) {
+	if c.tag == "" && len(text) <= exampleBytesMax && !strings.ContainsFunc(text, func(r rune) bool { return !unicode.In(r, unicode.Letter, unicode.Digit) }) {
 		c.tag = text
 	}
 	if c.word == "" {
-		c.word = exampleWord(text)
+		c.word = cmp.Or(s.firstPair, exampleWord(text))
 	}
 }
 
@@ -122,7 +126,7 @@ func (c *column) addText(text string) {
 func exampleWord(text string) string {
 	for word := range strings.FieldsSeq(text) {
 		word = strings.Trim(word, ".,:;!?")
-		if len(word) >= 4 && len(word) <= categoryBytesMax && !strings.ContainsFunc(word, func(r rune) bool { return !unicode.IsLetter(r) }) &&
+		if len(word) >= 4 && len(word) <= exampleBytesMax && !strings.ContainsFunc(word, func(r rune) bool { return !unicode.IsLetter(r) }) &&
 			!isOneOf(word, "into such that their then there these they this will with") {
 			return word
 		}
@@ -185,7 +189,9 @@ func (c *column) field(onJSON bool) (f field, remark string) {
 	case c.points == scalars && !latitudeFirst.MatchString(c.label):
 		f.kind, remark = geo, "is indexed as GEO, which reads a place as longitude,latitude"
 	case booleans == 0 && c.points < texts && c.isProse():
-		f.kind = text
+		if f.kind = text; c.hasUndivided {
+			remark = "has Thai, Lao, Khmer or Burmese text, which search divides only at spaces and punctuation: find a word inside it with *word*"
+		}
 	default:
 		if f.kind = tag; c.hasDecimalComma && !onJSON {
 			f.separator = "|"
@@ -199,12 +205,12 @@ func (c *column) field(onJSON bool) (f field, remark string) {
 
 // isProse reports whether the strings are for full-text search, and not categories or identifiers.
 func (c *column) isProse() bool {
-	isCategory := c.longest <= categoryBytesMax && len(c.distinct) <= categoriesMax && 2*len(c.distinct) <= c.kinds[records.String]
+	isCategory := c.widest <= categoryWidthMax && len(c.distinct) <= categoriesMax && 2*len(c.distinct) <= c.kinds[records.String]
 	switch {
 	case isOneOf(c.label, "title name text body content description summary"):
 		return true
 	case isOneOf(c.label, "id _id path url tags"):
 		return false
 	}
-	return c.longest > tagBytesMax || c.hasSpace && !isCategory
+	return c.longest > tagBytesMax || c.hasWords && !isCategory
 }

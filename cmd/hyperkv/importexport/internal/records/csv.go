@@ -11,6 +11,20 @@ import (
 	"strings"
 )
 
+// Quoting says what a quote at the start of a cell means.
+type Quoting uint8
+
+const (
+	// QuotingUnknown is QuotingCSV, with an error or a note where the file may be meant otherwise.
+	QuotingUnknown Quoting = iota
+	// QuotingCSV takes the quote to enclose the cell, as in RFC 4180.
+	QuotingCSV
+	// QuotingNone takes the quote as text, as database dumps mean it.
+	QuotingNone
+)
+
+const quotingHint = "If the file's quotes are plain text, as in a database dump, pass --quoting none"
+
 // A csvReader splits a text into rows. Unlike encoding/csv, it bounds a row, takes CR as a line end, and keeps the line breaks of
 // a quoted cell as they are.
 type csvReader struct {
@@ -18,6 +32,9 @@ type csvReader struct {
 	separator byte
 	cell      []byte
 	cells     []string
+	quoting   Quoting
+	// hasQuoted reports whether a cell of the last row was in quotes.
+	hasQuoted bool
 }
 
 // row returns the next row that is not blank, or io.EOF. The cells are valid until the next call.
@@ -45,7 +62,7 @@ func (r *csvReader) line(start Place) (more bool, err error) {
 		closing // just behind a quote that ends the cell, unless another quote follows
 		closed
 	)
-	r.cells, r.cell = r.cells[:0], r.cell[:0]
+	r.cells, r.cell, r.hasQuoted = r.cells[:0], r.cell[:0], false
 	state, cellStart := leading, start
 	for size := 0; size <= recordBytesMax; size++ {
 		c, ok := r.next()
@@ -53,7 +70,7 @@ func (r *csvReader) line(start Place) (more bool, err error) {
 		case r.err != nil:
 			return false, r.err
 		case state == quoted && !ok:
-			return false, cellStart.Errorf("the quote that opens cell %d is never closed", len(r.cells)+1)
+			return false, cellStart.Errorf("the quote that opens cell %d is never closed. %s", len(r.cells)+1, quotingHint)
 		case state == quoted && c == '"':
 			state = closing
 		case state == quoted, state == closing && c == '"':
@@ -71,23 +88,47 @@ func (r *csvReader) line(start Place) (more bool, err error) {
 		case state >= closing && c == ' ':
 			state = closed
 		case state >= closing:
-			return false, cellStart.Errorf(`cell %d goes on behind its closing quote: a quote inside quotes is written as ""`, len(r.cells)+1)
-		case state == leading && c == '"':
-			state, r.cell = quoted, r.cell[:0]
+			return false, cellStart.Errorf(`cell %d goes on behind its closing quote: a quote inside quotes is written as "". %s`, len(r.cells)+1, quotingHint)
+		case state == leading && c == '"' && r.quoting != QuotingNone:
+			state, r.cell, r.hasQuoted = quoted, r.cell[:0], true
 		default:
 			if r.cell = append(r.cell, c); c != ' ' {
 				state = plain
 			}
 		}
 	}
-	return false, start.Errorf("the row is longer than %d MiB: is a quote not closed?", recordBytesMax>>20)
+	if state == quoted {
+		return false, start.Errorf("the row is longer than %d MiB: is a quote not closed? %s", recordBytesMax>>20, quotingHint)
+	}
+	return false, start.Errorf("the row is longer than %d MiB", recordBytesMax>>20)
+}
+
+// doubtQuotes looks at a row with a quoted cell, whose quotes may be plain text. Two such quotes merge all rows between them.
+// A tab inside quotes is rare, and so an error. Other separators are common there, and get a note. The note is "" without a doubt.
+func (r *csvReader) doubtQuotes(start Place, columns int) (note string, err error) {
+	if r.separator == '\t' {
+		if at := slices.IndexFunc(r.cells, func(cell string) bool { return strings.Contains(cell, "\t") }); at >= 0 {
+			return "", start.Errorf("the quotes of cell %d enclose a tab, and may merge cells or rows. %s. If they do enclose one value, pass --quoting csv", at+1, quotingHint)
+		}
+		return "the quotes around a cell are removed, here and below", nil
+	}
+	if !slices.ContainsFunc(r.cells, func(cell string) bool { return strings.ContainsAny(cell, "\r\n") }) {
+		return "", nil
+	}
+	separator := string(rune(r.separator))
+	for line := range strings.FieldsFuncSeq(strings.Join(r.cells, separator), func(c rune) bool { return c == '\r' || c == '\n' }) {
+		if strings.Count(line, separator)+1 < columns {
+			return "", nil
+		}
+	}
+	return "quotes join several lines into one row, although each line could be a row: check that no closing quote is missing", nil
 }
 
 // separatorLine is Excel's way to name the separator.
 var separatorLine = regexp.MustCompile(`^(?i)"?sep=([\t -~])"?[,;\t]*[\r\n]`)
 
 func (in *Input) eachRow(text *bufio.Reader, visit func(*Record) error) (err error) {
-	r := &csvReader{scanner: newScanner(text, in.Name), separator: in.options.Separator}
+	r := &csvReader{scanner: newScanner(text, in.Name), separator: in.options.Separator, quoting: in.options.Quoting}
 	sample, err := text.Peek(sampleBytes)
 	if err != nil && err != io.EOF {
 		return Place{in.Name, 1 + bytes.Count(sample, []byte("\n"))}.Errorf("%w", readError(err))
@@ -98,16 +139,24 @@ func (in *Input) eachRow(text *bufio.Reader, visit func(*Record) error) (err err
 			r.next()
 		}
 	} else if r.separator == 0 {
-		if r.separator, err = detectSeparator(sample, in.Name); err != nil {
+		if r.separator, err = detectSeparator(sample, in.Name, r.quoting); err != nil {
 			return err
 		}
 	}
 	h, err := in.readHeader(r)
-	for err == nil {
+	for isNoted := false; err == nil; {
 		record := Record{columns: h.named}
 		var cells []string
 		if cells, record.Place, err = r.row(); err != nil {
 			break
+		}
+		if r.hasQuoted && r.quoting == QuotingUnknown {
+			if note, err := r.doubtQuotes(record.Place, len(h.names)); err != nil {
+				return err
+			} else if note != "" && !isNoted {
+				in.options.Note("%s: %s. %s", record.Place, note, quotingHint)
+				isNoted = true
+			}
 		}
 		if record.cells, err = h.fields(cells, record.Place); err != nil {
 			return err
@@ -123,12 +172,12 @@ func (in *Input) eachRow(text *bufio.Reader, visit func(*Record) error) (err err
 }
 
 // detectSeparator returns the separator that splits the header. Of several, it is the one that splits the rows alike.
-func detectSeparator(sample []byte, name string) (byte, error) {
+func detectSeparator(sample []byte, name string, quoting Quoting) (byte, error) {
 	var fitting []byte
 	var header Place
 	widest, widthMax, ofRows := byte(0), 1, byte(0)
 	for _, separator := range []byte(",;\t|") {
-		r := &csvReader{scanner: newScanner(bufio.NewReader(bytes.NewReader(sample)), name), separator: separator}
+		r := &csvReader{scanner: newScanner(bufio.NewReader(bytes.NewReader(sample)), name), separator: separator, quoting: quoting}
 		var widths []int
 		cells, start, err := r.row()
 		for first := start; err == nil; cells, _, err = r.row() {
@@ -158,6 +207,7 @@ func detectSeparator(sample []byte, name string) (byte, error) {
 // A header has the names of the columns.
 type header struct {
 	line      int
+	quoting   Quoting
 	separator byte
 	// names has "" for a column without a name, and ends at the last name. named has only the names.
 	names, named []string
@@ -168,7 +218,7 @@ func (in *Input) readHeader(r *csvReader) (h header, err error) {
 	if err != nil {
 		return h, err
 	}
-	h.line, h.separator = start.Line, r.separator
+	h.line, h.separator, h.quoting = start.Line, r.separator, r.quoting
 	for _, cell := range cells {
 		h.names = append(h.names, strings.Trim(strings.TrimSpace(cell), "\ufeff"))
 	}
@@ -196,6 +246,8 @@ func (h *header) fields(cells []string, row Place) ([]Field, error) {
 		hint := "put quotes around a value that contains " + strconv.QuoteRune(rune(h.separator)) + ", and remove any title above the header"
 		if len(cells) < len(h.names) {
 			hint = "an empty cell needs its separator too"
+		} else if h.quoting == QuotingNone {
+			hint = "with --quoting none, no value can contain the separator"
 		}
 		return nil, row.Errorf("the row has %d cells, but the header in line %d names %d columns: %s", len(cells), h.line, len(h.names), hint)
 	}

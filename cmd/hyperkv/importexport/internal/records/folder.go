@@ -2,6 +2,8 @@ package records
 
 import (
 	"cmp"
+	"context"
+	"errors"
 	"fmt"
 	"io"
 	"io/fs"
@@ -31,7 +33,9 @@ func walk(folder string, visit func(path string, info fs.FileInfo) error) error 
 			return visit(path, nil)
 		}
 		info, err := os.Stat(path)
-		if err != nil {
+		if errors.Is(err, fs.ErrNotExist) && entry.Type() == fs.ModeSymlink {
+			return fmt.Errorf("%s is a link to a file that does not exist: correct or remove the link", path)
+		} else if err != nil {
 			return err
 		} else if !info.Mode().IsRegular() {
 			return visit(path, nil)
@@ -40,15 +44,19 @@ func walk(folder string, visit func(path string, info fs.FileInfo) error) error 
 	})
 }
 
-// HasDocuments reports whether a folder has a text, Markdown or JSON file.
+// HasDocuments reports whether a folder has a text, Markdown or JSON file. An error below the folder may hide one, and counts
+// too, so that Open reports it.
 func HasDocuments(folder string) (found bool) {
-	_ = walk(folder, func(_ string, info fs.FileInfo) error { // Open reports an error
+	if _, err := os.ReadDir(folder); err != nil {
+		return false
+	}
+	err := walk(folder, func(_ string, info fs.FileInfo) error {
 		if found = info != nil; found {
 			return fs.SkipAll
 		}
 		return nil
 	})
-	return found
+	return found || err != nil
 }
 
 func (in *Input) measureFolder() error {
@@ -70,7 +78,7 @@ func (in *Input) measureFolder() error {
 	return err
 }
 
-func (in *Input) eachFile(visit func(*Record) error) error {
+func (in *Input) eachFile(ctx context.Context, visit func(*Record) error) error {
 	return walk(in.Name, func(path string, info fs.FileInfo) error {
 		if info == nil {
 			return nil
@@ -79,7 +87,7 @@ func (in *Input) eachFile(visit func(*Record) error) error {
 		if err != nil {
 			return err
 		}
-		record, err := in.readFile(path, filepath.ToSlash(inside))
+		record, err := in.readFile(ctx, path, filepath.ToSlash(inside))
 		if err != nil {
 			return err
 		}
@@ -91,13 +99,17 @@ func (in *Input) eachFile(visit func(*Record) error) error {
 // textColumns are the fields of a text file.
 var textColumns = []string{"path", "title", "text"}
 
-func (in *Input) readFile(path, inside string) (Record, error) {
+func (in *Input) readFile(ctx context.Context, path, inside string) (Record, error) {
 	file, err := os.Open(path)
 	if err != nil {
 		return Record{}, err
 	}
 	defer file.Close()
-	text, err := in.decode(in.options.Count(file), path)
+	isWindows1252, err := in.needsWindows1252(ctx, file, path)
+	if err != nil {
+		return Record{}, err
+	}
+	text, err := decode(in.options.Count(file), path, isWindows1252)
 	if err != nil {
 		return Record{}, err
 	}
@@ -127,16 +139,33 @@ func (r *jsonReader) onlyRecord() (Record, error) {
 	return Record{}, cmp.Or(r.err, r.place.Errorf("a JSON file in a folder must be one object: import a file of several records by its own name"))
 }
 
-// titlePattern finds the title in a front matter, or else a heading at the start of a text.
-var titlePattern = regexp.MustCompile(`\A(?:---\r?\n(?:[^\n]*\n){0,50}?title:[ \t]*["']?([^\r\n]*?)["']?[ \t]*\r?\n|(?:---\r?\n(?s:.*?)\n---)?\s*#+[ \t]+([^\r\n]*))`)
+var (
+	frontMatterPattern = regexp.MustCompile(`\A---[ \t]*\r?\n((?s:.*?))(?:(?m:^---[ \t\r]*$)|\z)`)
+	// titlePattern finds a title of one line in a front matter: in double quotes, in single quotes, or without.
+	titlePattern   = regexp.MustCompile(`(?m)^title:[ \t]*(?:"(.*)"|'(.*)'|([^\s>|].*?))[ \t\r]*$`)
+	headingPattern = regexp.MustCompile(`\A\s*#+[ \t]+([^\r\n]*?)(?:[ \t]+#+)?[ \t]*(?:[\r\n]|\z)`)
+	unescapeQuoted = strings.NewReplacer(`\"`, `"`, `\\`, `\`)
+)
+
+// writtenTitle returns the title in a front matter, or else the heading at the start of a text, or "".
+func writtenTitle(text string) string {
+	if front := frontMatterPattern.FindStringSubmatch(text); front != nil {
+		if m := titlePattern.FindStringSubmatch(front[1]); m != nil && m[1]+m[2]+m[3] != "" {
+			return unescapeQuoted.Replace(m[1]) + strings.ReplaceAll(m[2], "''", "'") + m[3]
+		}
+		text = text[len(front[0]):]
+	}
+	if m := headingPattern.FindStringSubmatch(text); m != nil {
+		return m[1]
+	}
+	return ""
+}
 
 // title returns the title of a text, or else the name of its file without the extension.
 func title(path string, content []byte) string {
 	const headBytes = 4 << 10
 	name := strings.TrimSuffix(filepath.Base(path), ".gz")
 	name = strings.TrimSuffix(name, filepath.Ext(name))
-	if match := titlePattern.FindSubmatch(content[:min(len(content), headBytes)]); match != nil {
-		name = cmp.Or(strings.TrimSpace(string(match[1])+string(match[2])), name)
-	}
+	name = cmp.Or(strings.TrimSpace(writtenTitle(string(content[:min(len(content), headBytes)]))), name)
 	return strings.ToValidUTF8(name, "\ufffd")
 }

@@ -19,7 +19,8 @@ const StandardInput = "-"
 // Options say how inputs are read.
 type Options struct {
 	Separator byte // of CSV; 0 to detect it
-	// Windows1252 is the encoding of a file without a byte order mark, in place of UTF-8.
+	Quoting   Quoting
+	// Windows1252 is the encoding of a file that is neither UTF-8 nor UTF-16.
 	Windows1252 bool
 	Stdin       io.Reader
 	// Count wraps each reading of a file, for a progress meter.
@@ -37,8 +38,9 @@ type Input struct {
 	// HasJSON reports whether the input has JSON objects.
 	HasJSON bool
 
-	options Options
-	file    *os.File // nil for a folder
+	options       Options
+	file          *os.File // nil for a folder
+	isWindows1252 bool
 }
 
 // Open opens a path. A pipe is copied to a temporary file, so that it can be read more than once. Close the input when done.
@@ -57,7 +59,7 @@ func (in *Input) open(ctx context.Context) error {
 		if err := in.spool(ctx, in.options.Stdin); err != nil {
 			return err
 		}
-		return in.detect()
+		return in.detect(ctx)
 	}
 	file, err := os.Open(in.Name)
 	if err != nil {
@@ -66,7 +68,7 @@ func (in *Input) open(ctx context.Context) error {
 	info, err := file.Stat()
 	if err == nil && info.Mode().IsRegular() {
 		in.file, in.Bytes = file, info.Size()
-		return in.detect()
+		return in.detect(ctx)
 	}
 	defer file.Close()
 	if err != nil {
@@ -76,7 +78,7 @@ func (in *Input) open(ctx context.Context) error {
 	} else if err := in.spool(ctx, file); err != nil {
 		return err
 	}
-	return in.detect()
+	return in.detect(ctx)
 }
 
 func (in *Input) spool(ctx context.Context, pipe io.Reader) error {
@@ -124,11 +126,11 @@ func (in *Input) Text() (*bufio.Reader, error) {
 	if in.file == nil {
 		return bufio.NewReader(strings.NewReader("")), nil
 	}
-	return in.decode(io.NewSectionReader(in.file, 0, in.Bytes), in.Name)
+	return decode(io.NewSectionReader(in.file, 0, in.Bytes), in.Name, in.isWindows1252)
 }
 
-// detect tells JSON from CSV.
-func (in *Input) detect() error {
+// detect tells JSON from CSV, and finds the encoding.
+func (in *Input) detect(ctx context.Context) error {
 	text, err := in.Text()
 	if err != nil {
 		return err
@@ -139,7 +141,8 @@ func (in *Input) detect() error {
 	}
 	head = bytes.TrimSpace(head)
 	in.HasJSON = IsJSONName(in.Name) || !IsCSVName(in.Name) && len(head) > 0 && (head[0] == '{' || head[0] == '[')
-	return nil
+	in.isWindows1252, err = in.needsWindows1252(ctx, in.file, in.Name)
+	return err
 }
 
 // Each shows all records to visit, and returns the first error of either.
@@ -151,18 +154,18 @@ func (in *Input) Each(ctx context.Context, visit func(*Record) error) error {
 		}
 		return visit(r)
 	}
-	err := in.each(counted)
+	err := in.each(ctx, counted)
 	if err == nil && count == 0 {
 		return errors.New(in.Name + " has no records")
 	}
 	return err
 }
 
-func (in *Input) each(visit func(*Record) error) error {
+func (in *Input) each(ctx context.Context, visit func(*Record) error) error {
 	if in.file == nil {
-		return in.eachFile(visit)
+		return in.eachFile(ctx, visit)
 	}
-	text, err := in.decode(in.options.Count(io.NewSectionReader(in.file, 0, in.Bytes)), in.Name)
+	text, err := decode(in.options.Count(io.NewSectionReader(in.file, 0, in.Bytes)), in.Name, in.isWindows1252)
 	if err != nil {
 		return err
 	}

@@ -77,7 +77,7 @@ func (r *Record) keyPart(column string) (text string, err error) {
 		} else if !slices.Contains(r.columns, column) {
 			return "", fmt.Errorf("there is no column %.64q for the key: --id takes one of %s", column, list(r.columns))
 		}
-	} else if value := member(r.object, column); value == nil {
+	} else if value := unwrap(member(r.object, column)); value == nil {
 		return "", fmt.Errorf("the record has no member %.64q for the key: it has %s", column, list(r.names()))
 	} else if value.Kind() >= Array {
 		return "", fmt.Errorf("the key member %.64q is an array or an object: name a string or a number with --id, such as --id outer.inner", column)
@@ -88,6 +88,27 @@ func (r *Record) keyPart(column string) (text string, err error) {
 		return "", fmt.Errorf("the key column %.64q is empty: fill it, or choose another with --id", column)
 	}
 	return text, nil
+}
+
+// mongoTypes are the wrappers of MongoDB's Extended JSON that have one string or number.
+var mongoTypes = []string{"$oid", "$uuid", "$numberInt", "$numberLong", "$numberDouble", "$numberDecimal", "$date"}
+
+// unwrap returns the content of a value such as {"$oid": "…"}, and any other value or nil as it is.
+func unwrap(value JSON) JSON {
+	if value == nil {
+		return nil
+	}
+	inner, count := value, 0
+	for name, item := range value.Items() {
+		if count++; count > 1 {
+			return value
+		} else if slices.Contains(mongoTypes, name) {
+			inner = unwrap(item)
+		} else if name == "$binary" && member(item, "base64") != nil {
+			inner = member(item, "base64")
+		}
+	}
+	return inner
 }
 
 // member returns the member with a name, or else the one that the name leads to through dots, or nil.
