@@ -76,35 +76,23 @@ func Query(s *Session, c *Command, args [][]byte, work func(w *resp.Writer) erro
 	})
 }
 
-const (
-	// A session's queries may have its loop for loopQueryNanosMax in a row. A gap of loopQueryGapNanos ends the row.
-	loopQueryNanosMax = 1_000_000
-	loopQueryGapNanos = 20_000
-)
+// Once a session's queries have had its loop for loopQueryNanosMax in a row, the session yields.
+const loopQueryNanosMax = 1_000_000
 
-// loopQueries is how long a session's last queries have run on its loop, and when the last one ended.
-type loopQueries struct {
-	nanos int64
-	end   clock.Stamp
-}
+func (s *Session) hasQueriedLong() bool { return s.loopQueryNanos > loopQueryNanosMax }
 
 // QueryOnLoop tries a command on the loop, which saves a short one the cost of another goroutine. try must not wait, and reports
 // whether it has written the reply. If QueryOnLoop reports false, Query has to follow.
 func QueryOnLoop(s *Session, c *Command, args [][]byte, try func(w *resp.Writer) (isAnswered bool)) bool {
-	q, start := &s.loopQueries, clock.TakeStamp()
-	if start.Since(q.end) > loopQueryGapNanos {
-		q.nanos = 0
-	}
-	w := s.answer()
+	start, w := clock.TakeStamp(), s.answer()
 	mark := w.Len()
-	if s.engine.foreignOnly || q.nanos > loopQueryNanosMax || !try(&w) {
-		q.nanos = 0
+	if s.engine.foreignOnly || !try(&w) {
 		return false
 	}
-	q.end = clock.TakeStamp()
-	q.nanos += q.end.Since(start)
+	nanos := clock.TakeStamp().Since(start)
+	s.loopQueryNanos += nanos
 	s.info.commands.Add(1)
-	s.countParts(c, args, w.Buf[mark:], q.end.Since(start))
+	s.countParts(c, args, w.Buf[mark:], nanos)
 	s.answered(&w, mark, s.takeDrop())
 	return true
 }

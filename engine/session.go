@@ -85,7 +85,8 @@ type Session struct {
 	tracking   trackingClient
 	tenancy    tenancy
 
-	loopQueries loopQueries
+	// loopQueryNanos is how long queries have had the loop in this call of process.
+	loopQueryNanos int64
 
 	ticks  tickEntry
 	memory sessionMemory

@@ -211,6 +211,23 @@ func TestForgottenCursorsStopNoSearch(t *testing.T) {
 	do(t, c, "FT.SEARCH ix *")
 }
 
+func TestPipelineOfQueriesIsAnsweredInOrder(t *testing.T) {
+	const queries = 500 // which take the loop many times as long as one client may have it
+	c := serve(t, 2).Dial(t)
+	do(t, c, "FT.CREATE ix SCHEMA n NUMERIC")
+	fill(t, c, queries, func(i int) []string { return []string{"HSET", strconv.Itoa(i), "n", strconv.Itoa(i)} })
+	for i := range queries {
+		if err := c.Send("FT.SEARCH", "ix", fmt.Sprintf("@n:[0 %d]", i), "LIMIT", "0", "0"); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for i := range queries {
+		if reply, err := c.Receive(testkit.Patience); err != nil || int(reply.Elems[0].Int) != i+1 {
+			t.Fatalf("query %d: %v, %v", i, reply, err)
+		}
+	}
+}
+
 func firstNumbers(rows []resp.Value) (numbers []int) {
 	for _, row := range rows {
 		n, _ := strconv.Atoi(row.Elems[1].Text())
