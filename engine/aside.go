@@ -79,8 +79,6 @@ func Query(s *Session, c *Command, args [][]byte, work func(w *resp.Writer) erro
 // Once a session's queries have had its loop for loopQueryNanosMax in a row, the session yields.
 const loopQueryNanosMax = 1_000_000
 
-func (s *Session) hasQueriedLong() bool { return s.loopQueryNanos > loopQueryNanosMax }
-
 // QueryOnLoop tries a command on the loop, which saves a short one the cost of another goroutine. try must not wait, and reports
 // whether it has written the reply. If QueryOnLoop reports false, Query has to follow.
 func QueryOnLoop(s *Session, c *Command, args [][]byte, try func(w *resp.Writer) (isAnswered bool)) bool {

@@ -150,7 +150,7 @@ func (s *Session) process(data []byte) (used int) {
 		if !more && !s.input.beginLarge(len(data)-requests.used) {
 			break
 		}
-		if more && (sentBytes >= outputBurstBytes || s.hasQueriedLong()) && s.running() {
+		if more && (sentBytes >= outputBurstBytes || s.loopQueryNanos > loopQueryNanosMax) && s.running() {
 			l.yield(s)
 			break
 		}
@@ -213,7 +213,7 @@ func (s *Session) execute(args [][]byte) (taken bool) {
 // endsBurstEarly reports whether the session has to be looked at before its next command: because commands that answer
 // outside the burst have made much output, posted much work or run long, or because the burst may store more than there is room for.
 func (l *Loop) endsBurstEarly(s *Session) bool {
-	return len(l.output) >= outputSendBytes || s.input.hasMuchUnderWay() || s.hasQueriedLong() || s.disk.growth.checkDue && l.burst.count > 0
+	return len(l.output) >= outputSendBytes || s.input.hasMuchUnderWay() || s.loopQueryNanos > loopQueryNanosMax || s.disk.growth.checkDue && l.burst.count > 0
 }
 
 // noteActive notes that the client has just sent something.
