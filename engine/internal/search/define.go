@@ -151,9 +151,7 @@ func dropWith(c *shard.Call, deletesDocuments bool) error {
 	s, by := serverOf(c.Set()), callerOf(c)
 	all := s.catalog.Load()
 	at, err := own(all, by, c.Args[1])
-	if err == errUnknownIndex {
-		return errNothingToDrop
-	} else if err != nil {
+	if err != nil {
 		return err
 	}
 	x := all.indexes[at]
