@@ -192,13 +192,23 @@ func (s *Shard) indexBytes(database int) int64 {
 // RoomForIndexes reports whether the indexes of a database may take more memory now, and if not, whether eviction or demotion is
 // making room. A server that has to keep all values in memory, such as a replica, always has room. Owned by the turn.
 func (s *Shard) RoomForIndexes(database int) (hasRoom, makesRoom bool) {
+	return s.roomForIndexes(database, accounts.IndexGrace)
+}
+
+// RoomForAcceptedDocuments is RoomForIndexes for the documents of writes or of a start. Nobody can refuse those any more, so
+// a quota gives way further than for a new index.
+func (s *Shard) RoomForAcceptedDocuments(database int) (hasRoom, makesRoom bool) {
+	return s.roomForIndexes(database, accounts.AcceptedIndexes)
+}
+
+func (s *Shard) roomForIndexes(database int, overQuota *accounts.Share) (hasRoom, makesRoom bool) {
 	set, follows := s.set, s.role.follows.Load()
 	if !set.mayEvict() {
 		return true, false
 	}
 	s.measure() // a query inside a unit indexes many documents before the unit ends
 	for _, q := range set.quotasOf(database) {
-		if used, limit := q.Usage(); used > limit+accounts.IndexGrace.Of(limit) && !follows && set.mayDeleteKeys() && set.IsQuotaExhausted(database) {
+		if used, limit := q.Usage(); used-limit > overQuota.Of(limit) && !follows && set.mayDeleteKeys() && set.IsQuotaExhausted(database) {
 			return false, false
 		}
 	}

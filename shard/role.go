@@ -108,3 +108,6 @@ func (set *Set) usedByLeader() int64 {
 	}
 	return max(accounts.CountedByLeader(h.byShare, fullest), kept)
 }
+
+// Follows reports whether the shard is a follower's copy in a cluster. Safe for concurrent use.
+func (s *Shard) Follows() bool { return s.role.follows.Load() }

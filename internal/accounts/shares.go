@@ -77,6 +77,8 @@ var (
 	LeaderReserve = share(Values, 10, 0, 0, never, "free memory below which a leader keeps to the share of its slots")
 
 	IndexGrace = share(Indexes, 16, 0, 0, always, "indexing of the writes that were accepted before the limit")
+	// AcceptedIndexes is wide because a transaction is accepted whole, and because an index grows with the number of shards.
+	AcceptedIndexes = share(Indexes, 2, 0, 0, never, "as a part of a tenant's quota: how far the index of accepted documents may exceed that")
 
 	RetainedMetadata = share(Metadata, 32, 0, 0, never, "metadata that a site retains for an absent peer, however full it is")
 	MetadataRoom     = share(Metadata, 2, 0, 0, never, "usage up to which a site retains more, and a tenant's metadata may exceed its quota")

@@ -30,6 +30,8 @@ const (
 // backlog is how far a part is from having all keys as they are.
 type backlog struct {
 	walk walk
+	// isRestored reports whether the walk comes from a start or a follower's copy, and not from a client's command.
+	isRestored bool
 	// builtFields is how many of the first fields all documents have while the walk is under way.
 	builtFields int
 	// writtenTicket is the last ticket that a write needs. Later ones are the walk's.
@@ -152,7 +154,7 @@ func (x *indexer) beginNext(p *part, mayBlock bool) error {
 		p.BeginNext(u, true)
 		return nil
 	}
-	hasRoom, makesRoom := x.shard.RoomForIndexes(p.index.database)
+	hasRoom, makesRoom := x.roomFor(p)
 	p.isStarved = !hasRoom && !makesRoom
 	if p.awaitsRoom = !hasRoom && makesRoom && !mayBlock; p.awaitsRoom { // a unit cannot wait for the keepers
 		return errMakingRoom
@@ -173,6 +175,13 @@ func (x *indexer) beginNext(p *part, mayBlock bool) error {
 	p.noteFailure(key, wrong)
 	p.BeginNext(u, wrong != nil)
 	return nil
+}
+
+func (x *indexer) roomFor(p *part) (hasRoom, makesRoom bool) {
+	if p.isBuilding() && !p.isRestored {
+		return x.shard.RoomForIndexes(p.index.database)
+	}
+	return x.shard.RoomForAcceptedDocuments(p.index.database)
 }
 
 // inMemory loads a stub while the shard waits.

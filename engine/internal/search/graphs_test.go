@@ -3,6 +3,7 @@ package search_test
 import (
 	"bytes"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"log/slog"
 	"math/rand/v2"
@@ -76,5 +77,14 @@ func TestStartAdoptsTheSavedGraph(t *testing.T) {
 	}
 	if left := files(); len(left) != 1 || left[0] != foreign {
 		t.Errorf("the files are %q", left)
+	}
+
+	if err := errors.Join(os.RemoveAll(filepath.Dir(foreign)), os.WriteFile(filepath.Dir(foreign), nil, 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	if log := session("2", func(kv *embedded.KV) {
+		do(t, kv, "FT.CREATE ix SCHEMA v VECTOR HNSW 8 TYPE FLOAT32 DIM 4 DISTANCE_METRIC L2 EF_CONSTRUCTION 20")
+	}); strings.Count(log, "is not saved") != 1 {
+		t.Errorf("a graph that cannot be saved is not reported once:\n%s", log)
 	}
 }

@@ -142,6 +142,8 @@ func (x *indexer) extend(old *part, index *index) *part {
 // begin starts the walk of a part.
 func (x *indexer) begin(p *part) *part {
 	p.sources, _ = newSources(p.Index, p.index.filter) // newIndex has checked them
+	_, isLoading := x.server.engine.Loading()
+	p.isRestored = isLoading || x.shard.Follows()
 	p.walk.isUnderWay, p.emptyBytes = true, p.index.emptyBytes(x.shard.Index)
 	x.charge(p)
 	x.shard.CallIndexer()

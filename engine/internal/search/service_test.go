@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"hyperkv/engine/embedded"
 	"hyperkv/internal/testkit"
 	"hyperkv/resp"
 )
@@ -78,6 +79,46 @@ func TestWriterDoesNotWaitForAllThatALoadHasLeft(t *testing.T) {
 	do(t, c, "HSET late body word")
 	if backlog := fact(t, c, "search", "search_backlog"); backlog < documents {
 		t.Errorf("the write has waited until %d documents were left", backlog)
+	}
+}
+
+func TestAcceptedDocumentsAreIndexedAboveAQuota(t *testing.T) {
+	const quota, batch = 4 << 20, 1500
+	dir, r := t.TempDir(), rand.New(rand.NewPCG(1, 1))
+	open := func(shards string) *embedded.KV {
+		settings := map[string]string{"data_dir": dir, "worker_threads": shards, "search_timeout": "0", "eviction_policy": "noeviction",
+			"database_limits": fmt.Sprint("db=0 maxmemory=", quota)}
+		kv, err := embedded.OpenContext(t.Context(), embedded.Options{Settings: settings})
+		if err != nil {
+			t.Fatal(err)
+		}
+		return kv
+	}
+	kv, documents := open("2"), 0
+	do(t, kv, "FT.CREATE ix SCHEMA body TEXT")
+	for fact(t, kv, "memory", "used_memory_dataset") < quota {
+		script := []string{"EVAL", "for i = 2, #ARGV do redis.call('hset', ARGV[1] + i, 'body', ARGV[i]) end", "0", strconv.Itoa(documents)}
+		for range batch {
+			script = append(script, article(r))
+		}
+		testkit.Must(t, kv, script...)
+		documents += batch
+		says(t, kv, "FT.SEARCH ix * LIMIT 0 0", strconv.Itoa(documents))
+	}
+	if used := fact(t, kv, "memory", "used_memory_dataset"); used < quota*9/8 {
+		t.Fatalf("the last script has ended at %d bytes, which is too near the quota for this test", used)
+	}
+	if err := kv.Close(); err != nil {
+		t.Fatal(err)
+	}
+
+	kv = open("8")
+	defer kv.Close()
+	says(t, kv, "FT.SEARCH ix * LIMIT 0 0", strconv.Itoa(documents))
+	do(t, kv, fmt.Sprintf("CONFIG SET database_limits 'db=0 maxmemory=%d'", fact(t, kv, "memory", "used_memory_dataset")*11/10))
+	do(t, kv, "FT.CREATE new SCHEMA body TEXT")
+	if _, err := kv.Do("FT.SEARCH", "new", "*"); err == nil || !strings.HasPrefix(err.Error(), "OOM the index lacks documents") {
+		t.Errorf("a new index has passed the quota: %v", err)
 	}
 }
 
