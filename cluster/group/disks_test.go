@@ -166,6 +166,15 @@ func TestLeaderWithHungDiskIsReplaced(t *testing.T) {
 	})
 }
 
+func TestLeaderWhoseDiskHangsInACompactionIsReplaced(t *testing.T) {
+	simulateThree(t, setup{}, func(w *world, a, b, c *machine) {
+		a.onDisk("drop", taking(time.Minute))
+		w.must(a.replica().Snapshot(w.t.Context()))
+		w.write(w.leader(b, c), "second")
+		w.awaitStop(a, "a write to the log has not ended")
+	})
+}
+
 func TestFollowerWithFullDisk(t *testing.T) {
 	simulateThree(t, setup{}, func(w *world, a, b, c *machine) {
 		c.kill()

@@ -137,9 +137,9 @@ func (p *proposer) compact() {
 	for _, o := range p.offers.Range {
 		index = min(index, o.(*offer).at.index)
 	}
-	_ = p.stopFor(p.o.Log.DropBefore(index, p.o.SnapshotBytes/4))
+	p.storage.dropBefore(index, p.o.SnapshotBytes/4)
 	if p.o.SpareBytes != nil {
-		_ = p.stopFor(p.o.Log.DropBefore(p.neededFrom(index), p.o.SpareBytes(p.snapshotBytes.Load())))
+		p.storage.dropBefore(p.neededFrom(index), p.o.SpareBytes(p.snapshotBytes.Load()))
 	}
 }
 

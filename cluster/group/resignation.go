@@ -65,7 +65,7 @@ func (a *applier) logResignation() {
 // causeOfLoss names the first cause that fits. A slow disk also delays ticks, and any stall also silences the followers.
 func (c *contacts) causeOfLoss() string {
 	r := c.in.Replica
-	if took := recentStall(r.storage.writingSince.Load(), &r.stalls.disk, r.timeout); took >= r.timeout/2 {
+	if took := recentStall(r.storage.busySince(), &r.stalls.disk, r.timeout); took >= r.timeout/2 {
 		return fmt.Sprintf("a write to the Raft log has taken %v: the disk is too slow for an election timeout of %v", took, r.timeout)
 	}
 	if took := recentStall(r.stalls.tickedAt.Load(), &r.stalls.process, r.timeout); took >= r.timeout {

@@ -32,8 +32,9 @@ type storage struct {
 	ballot  ballot
 	recent  recent
 
-	writingSince atomic.Pointer[time.Time] // nil between writes
-	lastRecord   atomic.Pointer[byte]      // the beginning of the last one that Raft has brought
+	// writingSince is of Raft's writes, and droppingSince of the proposer's. Each is nil between two.
+	writingSince, droppingSince atomic.Pointer[time.Time]
+	lastRecord                  atomic.Pointer[byte] // the beginning of the last one that Raft has brought
 }
 
 func openStorage(r *Replica) (*storage, error) {
@@ -54,16 +55,23 @@ func openStorage(r *Replica) (*storage, error) {
 	return s, s.StoreLog(&raft.Log{Index: 1, Term: 1, Type: raft.LogConfiguration, Data: raft.EncodeConfiguration(configurationOf(members))})
 }
 
-// write watches over a change of the log.
-func (s *storage) write(change func() error) error {
+func (s *storage) write(change func() error) error { return s.watch(&s.writingSince, change) }
+
+// dropBefore is Log.DropBefore. It is watched too, since the proposer gives Raft nothing to write meanwhile.
+func (s *storage) dropBefore(index uint64, spareBytes int64) {
+	_ = s.watch(&s.droppingSince, func() error { return s.log.DropBefore(index, spareBytes) }) // an error stops the replica
+}
+
+// watch watches over a change of the log.
+func (s *storage) watch(since *atomic.Pointer[time.Time], change func() error) error {
 	r := s.replica
 	if r.ctx.Err() != nil {
 		return r.Err()
 	}
 	began := time.Now()
-	s.writingSince.Store(&began)
+	since.Store(&began)
 	defer r.stalls.wrote(began, r.timeout)
-	defer s.writingSince.Store(nil)
+	defer since.Store(nil)
 	defer watchdog.Start(writeHung, func() { r.stop(errHungDisk) }).Stop()
 	return r.stopFor(change())
 }
@@ -76,8 +84,17 @@ func (r *Replica) stopFor(err error) error {
 	return err
 }
 
+// busySince is when the oldest change of the log has begun that is under way, nil if there is none.
+func (s *storage) busySince() *time.Time {
+	writing, dropping := s.writingSince.Load(), s.droppingSince.Load()
+	if writing == nil || dropping != nil && dropping.Before(*writing) {
+		return dropping
+	}
+	return writing
+}
+
 func (s *storage) slow() bool {
-	since := s.writingSince.Load()
+	since := s.busySince()
 	return since != nil && time.Since(*since) > writeSlow
 }
 

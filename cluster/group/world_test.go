@@ -61,7 +61,7 @@ type machine struct {
 	timeout     time.Duration           // of its next process; 0 for the default
 	kept        checkpoint              // of the first group
 	process     atomic.Pointer[process] // the last one
-	// before is called ahead of "append", "vote" and "snapshot", and may delay them or make them fail.
+	// before is called ahead of "append", "vote", "drop" and "snapshot", and may delay them or make them fail.
 	before atomic.Pointer[func(op string) error]
 	// diskOps is how many more operations the disk carries out.
 	diskOps atomic.Int64
@@ -231,6 +231,10 @@ func (l watchedLog) do(op string, f func() error) error {
 
 func (l watchedLog) Append(index uint64, entries ...[]byte) error {
 	return l.do("append", func() error { return l.Log.Append(index, entries...) })
+}
+
+func (l watchedLog) DropBefore(index uint64, spareBytes int64) error {
+	return l.do("drop", func() error { return l.Log.DropBefore(index, spareBytes) })
 }
 
 func (l watchedLog) SetVote(vote []byte) error {
