@@ -34,6 +34,9 @@ type follower struct {
 	applied  uint64
 	ready    bool // to lead
 	asking   bool // a goroutine brings it the questions
+
+	toAnnounce uint64 // the index of the last Replica.AnnounceCommit
+	announcing bool   // a goroutine brings it that
 }
 
 func (c *contacts) leads() bool {

@@ -44,6 +44,9 @@ type Options struct {
 	Confirmed func()
 	// ForClients, if set, returns what the node announces to clients at present. It must not block.
 	ForClients func() topology.ClientCard
+	// ClientCards are those of the other members, by ID, as KeepClientCards was given them last. Both are optional.
+	ClientCards     map[string]topology.ClientCard
+	KeepClientCards func(map[string]topology.ClientCard)
 	// Memory, if set, returns the DataBytes and MaxBytes of the node's Report. It must not block.
 	Memory func() (dataBytes, maxBytes int64)
 	// Usage, if set, returns that of the node's Report. It must not block.
@@ -122,6 +125,7 @@ func New(o Options) *Node {
 	n.groups = group.NewNode(group.NodeOptions{ID: n.id, Network: n.network, Timeout: o.Rules.ElectionTimeout(), Logger: o.Logger})
 	n.contacts.byID, n.messages.handlers, n.meta.node = map[string]*contact{}, map[string]Handler{}, n
 	n.offered.Store(o.Known)
+	n.recallClientCards()
 	n.waiting.Store(new("looking for other nodes"))
 	Answer(n, "hello", n.answerHello)
 	Answer(n, "join", n.answerJoin)

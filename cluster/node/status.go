@@ -103,7 +103,7 @@ func (n *Node) report() topology.Report {
 	return report
 }
 
-// ClientCard is what a node has last announced to clients; it is empty for a node that has not been heard yet.
+// ClientCard is what a node has last announced to clients; it is empty for a node that has never been heard.
 func (n *Node) ClientCard(id string) topology.ClientCard {
 	if id == n.id {
 		return n.ownClientCard()

@@ -18,6 +18,7 @@ const steerEvery = 200 * time.Millisecond
 
 // steer adopts topologies, and has the groups that the node leads follow them.
 func (n *Node) steer() {
+	clientCards := n.o.ClientCards
 	for wasCalm := true; Tick(n.ctx, steerEvery, n.wake); {
 		if err := n.adoptOffered(); err != nil {
 			n.host.Fail(err)
@@ -44,6 +45,7 @@ func (n *Node) steer() {
 		if t != nil {
 			n.noteTimeouts(t)
 			n.reviewLinks(t)
+			clientCards = n.keepClientCards(t, clientCards)
 		}
 		if !calm || !wasCalm { // a node may be gone, or a replica about to be ready
 			n.tellAll()

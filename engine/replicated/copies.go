@@ -2,6 +2,10 @@ package replicated
 
 import (
 	"context"
+	"errors"
+	"maps"
+	"slices"
+	"sync"
 	"time"
 
 	"hyperkv/cluster/group"
@@ -14,34 +18,72 @@ import (
 // a leader counts its good followers.
 const copiesEvery = 20 * time.Millisecond
 
-// answerProgress tells how far the node's replicas are, and with synced makes that durable.
-func (d *Dataset) answerProgress(_ context.Context, synced bool) (topology.Report, error) {
+// A progressQuestion asks a node how far its replicas are.
+type progressQuestion struct {
+	// Goals has, by log number, what each group's leader had committed when it was first asked. The answer waits for them,
+	// for copiesEvery at most.
+	Goals map[int]uint64 `json:"goals,omitempty"`
+	// Synced has the node make durable what it reports.
+	Synced bool `json:"synced,omitempty"`
+}
+
+// answerProgress is for nodes of 0.5.0 and before, which have no goals.
+func (d *Dataset) answerProgress(ctx context.Context, synced bool) (topology.Report, error) {
+	return d.answerProgressTowards(ctx, progressQuestion{Synced: synced})
+}
+
+func (d *Dataset) answerProgressTowards(ctx context.Context, q progressQuestion) (topology.Report, error) {
+	ctx, cancel := context.WithTimeout(ctx, copiesEvery)
+	defer cancel()
+	if t := d.node.Topology(); t != nil {
+		for number := range t.Meta() {
+			r, goal := d.node.Replica(number), q.Goals[t.LogOf(number)]
+			if r != nil && goal == 0 {
+				r.AnnounceCommit()
+			} else if r != nil {
+				_ = r.AwaitApplied(ctx, goal) // the report tells
+			}
+		}
+	}
 	report := d.node.Report()
-	if synced {
+	if q.Synced {
 		return report, d.files.sync()
 	}
 	return report, nil
 }
 
-// Replicated implements engine.Cluster.
+// Replicated implements engine.Cluster. It first asks the leaders for the goals, and then all nodes.
 func (d *Dataset) Replicated(ctx context.Context, synced bool, tell func(copies int)) {
-	goals := map[int]uint64{} // by group, what its leader had committed when it was first asked
+	q := progressQuestion{Goals: map[int]uint64{}}
 	for ok := true; ok; ok = node.Pause(ctx, copiesEvery, nil) {
-		s := d.progress(ctx, synced)
-		if s.Topology == nil {
+		s := d.Status()
+		t := s.Topology
+		if t == nil {
 			continue
 		}
-		least := s.Topology.Rules.Replicas
-		for group, leader := range s.Leaders[:s.Topology.Meta()] {
-			if s.Topology.Idle(group) {
+		var groups []int
+		var leaders []string
+		for number, leader := range s.Leaders[:t.Meta()] {
+			if t.Idle(number) {
 				continue
 			}
-			if r := s.Replica(leader, group); goals[group] == 0 && r.LeadingMillis != 0 {
-				goals[group] = r.Committed
+			if groups = append(groups, number); q.Goals[t.LogOf(number)] == 0 && !slices.Contains(leaders, leader) {
+				leaders = append(leaders, leader)
 			}
-			copies := 0
-			for id := range s.Reports {
-				if goals[group] != 0 && s.Replica(id, group).Applied >= goals[group] {
+		}
+		q.Synced = false
+		led := d.progress(ctx, s, leaders, q)
+		for _, number := range groups {
+			if r := led.Replica(s.Leaders[number], number); q.Goals[t.LogOf(number)] == 0 && r.LeadingMillis != 0 {
+				q.Goals[t.LogOf(number)] = r.Committed
+			}
+		}
+		q.Synced = synced
+		all, least := d.progress(ctx, s, slices.Collect(maps.Keys(s.Reports)), q), t.Rules.Replicas
+		for _, number := range groups {
+			goal, copies := q.Goals[t.LogOf(number)], 0
+			for id := range all.Reports {
+				if goal != 0 && all.Replica(id, number).Applied >= goal {
 					copies++
 				}
 			}
@@ -51,18 +93,29 @@ func (d *Dataset) Replicated(ctx context.Context, synced bool, tell func(copies 
 	}
 }
 
-// progress is the status with new reports, and empty ones of nodes that give none.
-func (d *Dataset) progress(ctx context.Context, synced bool) *topology.Status {
-	s := d.Status()
-	for id, old := range s.Reports {
-		if s.Reports[id] = (topology.Report{}); old.Reachable {
-			ctx, cancel := context.WithTimeout(ctx, undecidedTimeouts*d.node.Timeout())
-			report, _ := node.Ask[topology.Report](ctx, d.node, id, "progress", synced)
-			s.Reports[id] = s.Topology.ByPosition(report)
-			cancel()
+// progress is a status that has only the new reports of some nodes, as far as those give any.
+func (d *Dataset) progress(ctx context.Context, s *topology.Status, nodes []string, q progressQuestion) *topology.Status {
+	ctx, cancel := context.WithTimeout(ctx, undecidedTimeouts*d.node.Timeout())
+	defer cancel()
+	reports := make([]topology.Report, len(nodes))
+	var asking sync.WaitGroup
+	for i, id := range nodes {
+		if !s.Reports[id].Reachable {
+			continue
 		}
+		asking.Go(func() {
+			var err error
+			if reports[i], err = node.Ask[topology.Report](ctx, d.node, id, "progress towards", q); errors.Is(err, errors.ErrUnsupported) {
+				reports[i], _ = node.Ask[topology.Report](ctx, d.node, id, "progress", q.Synced)
+			}
+		})
 	}
-	return s
+	asking.Wait()
+	found := &topology.Status{Reports: map[string]topology.Report{}}
+	for i, id := range nodes {
+		found.Reports[id] = s.Topology.ByPosition(reports[i])
+	}
+	return found
 }
 
 // goodFollowers is engine.Terms.GoodFollowers: the voters that have answered the leader within min-replicas-max-lag.

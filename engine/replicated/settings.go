@@ -51,6 +51,8 @@ func (d *Dataset) nodeOptions(card topology.Card) node.Options {
 		Confirmed:         func() { d.engine.ReviewLogins() },
 		CutOff:            func() { d.engine.InvalidateCaches() },
 		ReachClientPort:   d.reachClientPort,
+		ClientCards:       d.files.readClientCards(),
+		KeepClientCards:   d.keepClientCards,
 		ForClients: func() topology.ClientCard {
 			return topology.ClientCard{
 				AvailabilityZone: p.String("availability-zone"),

@@ -3,6 +3,8 @@ package clustertest_test
 import (
 	"fmt"
 	"net"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -204,6 +206,22 @@ func TestSubscribersAreCountedAfterAFailover(t *testing.T) {
 	cluster.Isolate(a)
 	awaitWords(t, late, "2", "PUBLISH both x")
 	awaitWords(t, late, "both 1", "PUBSUB NUMSUB both")
+}
+
+func TestRestartedNodeRemembersASentinelThatIsDown(t *testing.T) {
+	t.Parallel()
+	cluster := startForSentinel(t)
+	host, _, _ := net.SplitHostPort(cluster.Address(c))
+	testkit.Eventually(t, "a to have saved the port of c", func() bool {
+		cards, _ := os.ReadFile(filepath.Join(cluster.Dir(testkit.NodeName(a)), "cluster", "client-cards.json"))
+		return strings.Count(string(cards), sentinelPort+"}") == 2
+	})
+	cluster.Kill(c)
+	cluster.Restart(a)
+	listed := wordsOf(testkit.Must(t, testkit.ConnectTo(t, "tcp", sentinelAddress(cluster, a)), "SENTINEL", "SENTINELS", "mymaster"))
+	if !strings.Contains(listed, "ip "+host+" port "+sentinelPort) || !strings.Contains(listed, "s_down") {
+		t.Errorf("the Sentinels are %s", listed)
+	}
 }
 
 // wordsOf is the elements of a reply, with blanks between them.
