@@ -71,6 +71,8 @@ type ReplicaWishes struct {
 	Continue, Named bool
 	History         string
 	Position        int64
+	// Cursor says where it is in the stream of a cluster.
+	Cursor string
 }
 
 // A Replica is a session that is sent the dataset.
@@ -138,6 +140,8 @@ type ReplicationState struct {
 	LongestBufferBytes int64
 	// DownCause is why a replica has no link, in one line; "" if it has one, or if its first attempt has not ended.
 	DownCause string
+	// OfCluster reports whether a replica follows a whole cluster.
+	OfCluster bool
 }
 
 // ReplicaState is one of the server's replicas.

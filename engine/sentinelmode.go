@@ -282,7 +282,8 @@ func (e *Engine) ShownRole() (state ReplicationState, byRaft bool) {
 		card := status.Reports[n.ID].ForClients.Over(n.Card)
 		return card.Host, card.ClientPort(false)
 	}
-	state.Position = int64(status.Replica(status.Self.ID, 0).Applied)
+	// The followers of the cluster's stream are no replicas for WAIT or for reads.
+	state.Position, state.Replicas = int64(status.Replica(status.Self.ID, 0).Applied), nil
 	switch leader, self, _ := e.cluster.Leader(0); {
 	case leader == nil || status.Topology == nil:
 		state.Replica, state.Host, state.Link, state.LinkPosition = true, "?", "connect", -1

@@ -136,9 +136,9 @@ func (c *Call) ScribeOf(key []byte) Scribe {
 	return c.shardOf(key, c.hashOf(key)).ledger.scribe
 }
 
-// spares says that the shard must not remove a key by itself, because the ledger would not know of that.
+// spares says that the shard must not remove a key by itself, because the ledger or a follower of the cluster would not know of that.
 func (s *Shard) spares(key []byte) bool {
-	return s.ledger.scribe != nil && !s.ledger.scribe.Covers(key)
+	return s.ledger.scribe != nil && !s.ledger.scribe.Covers(key) || s.role.unserved != nil && s.role.unserved(key)
 }
 
 // scribeListener tells the Scribe, the change recorder of a site. It is active while the shard has one.

@@ -198,7 +198,7 @@ func (s *Shard) weighFor(c *claim, db *keyspace.DB) weight {
 func (s *Shard) prepareSurvey(chooser *evict.Chooser, l *Limit, demotes bool) {
 	chooser.SparePending(s.cutIsBehind(l))
 	switch {
-	case !demotes && (!s.role.strays || s.ledger.scribe == nil) && !s.ledgerCrowds():
+	case !demotes && (!s.role.strays || s.ledger.scribe == nil) && s.role.unserved == nil && !s.ledgerCrowds():
 		chooser.Spared = nil
 	case chooser.Spared != nil:
 	case demotes:

@@ -14,6 +14,8 @@ type role struct {
 	weight atomic.Int64
 	// strays says that it may have keys of slots that are not its own, which are on their way.
 	strays bool
+	// unserved, unless nil, reports whether a key is one that the shard must neither expire nor evict.
+	unserved func(key []byte) bool
 }
 
 // routeBySlot makes the set that of a cluster which has not said yet who leads what.
@@ -38,6 +40,9 @@ func (s *Shard) SetWeight(weight int) { s.role.weight.Store(int64(weight)) }
 
 // HideStrays says whether there may be keys of other shards' slots, which no walk shows then. Owned by the turn.
 func (s *Shard) HideStrays(on bool) { s.role.strays = on }
+
+// SpareUnserved has the shard neither expire nor evict the keys that a function chooses; nil for none. Owned by the turn.
+func (s *Shard) SpareUnserved(unserved func(key []byte) bool) { s.role.unserved = unserved }
 
 // hides says that a key is a stray for a call. The primary sees all that it has put there.
 func (s *Shard) hides(c *Call, key []byte) bool {

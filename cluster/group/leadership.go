@@ -33,6 +33,8 @@ type Leadership struct {
 	spare  []byte // for the effects of the next batch
 	// inParts are the numbers of the batches of RecordParts, ascending. Those that were taken may be missing.
 	inParts []uint64
+	// heldBehind has the number of each Hold's last batch, ascending.
+	heldBehind []uint64
 
 	queuedBytes     atomic.Int64
 	recorded, taken atomic.Uint64 // numbers of batches
@@ -135,7 +137,7 @@ func (l *Leadership) closeBatch() uint64 {
 func (l *Leadership) nextRecord() (record []byte, more bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if len(l.queue) == 0 || l.flying == flyingMax || l.flying > 0 && l.open && len(l.queue) == 1 && len(l.queue[0].effects) < batchBytes {
+	if len(l.queue) == 0 || l.isHeld() || l.flying == flyingMax || l.flying > 0 && l.open && len(l.queue) == 1 && len(l.queue[0].effects) < batchBytes {
 		l.flushed.Store(len(l.queue) > 0)
 		return nil, len(l.queue) > 0
 	}

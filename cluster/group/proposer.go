@@ -137,6 +137,12 @@ func (p *proposer) compact() {
 	for _, o := range p.offers.Range {
 		index = min(index, o.(*offer).at.index)
 	}
+	if p.o.Needed != nil {
+		if needed, bytesMax := p.o.Needed(); bytesMax > 0 && needed < index {
+			p.storage.dropBefore(index, max(bytesMax, p.o.SnapshotBytes/4))
+			index = needed
+		}
+	}
 	p.storage.dropBefore(index, p.o.SnapshotBytes/4)
 	if p.o.SpareBytes != nil {
 		p.storage.dropBefore(p.neededFrom(index), p.o.SpareBytes(p.snapshotBytes.Load()))

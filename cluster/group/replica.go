@@ -35,6 +35,8 @@ type Options struct {
 	SnapshotAfter func(lastBytes int64) int64
 	// SpareBytes, if set, says how much of the log before a snapshot of lastBytes stays while no follower needs it.
 	SpareBytes func(lastBytes int64) int64
+	// Needed, if set, says from which entry on the log stays for a Reader, as far as that takes at most bytesMax before a snapshot.
+	Needed func() (index uint64, bytesMax int64)
 	// BaseTimeout is the same for all replicas of the group, and none uses a shorter timeout; default NodeOptions.Timeout.
 	// Leases and heartbeats go by BaseTimeout, so they are right for a follower with any timeout.
 	BaseTimeout time.Duration

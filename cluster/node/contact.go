@@ -71,6 +71,8 @@ type contact struct {
 	turnedAway    time.Time
 	turnedAwayFor string
 
+	stream heardStream
+
 	missedClientPort int       // that the last probe has not reached; 0 for none
 	brokenSince      time.Time // see findLinks; zero while the link works both ways
 }
@@ -142,6 +144,7 @@ func (n *Node) hear(h hello) {
 	c := n.contacts.of(id)
 	if h.Token != c.hello.Token || h.Sequence > c.hello.Sequence {
 		c.hello, c.heard = h, time.Now()
+		c.stream.hear(&h)
 	}
 	if t == nil && (h.Cluster != "" || len(n.met()) >= n.o.Rules.Replicas) {
 		n.contacts.company = true

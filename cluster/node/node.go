@@ -55,6 +55,11 @@ type Options struct {
 	ShardBytes func() []int64
 	// MasterSubscribers and Indexing, if set, return those of the node's Report. They must not block.
 	MasterSubscribers, Indexing func() bool
+	// Stream, if set, returns that of the node's Report, and StreamBytes how much of its log a group keeps for streams. They must not block.
+	Stream      func() *topology.Stream
+	StreamBytes func() int64
+	// Primary, if set, returns that of the node's Report. It must not block.
+	Primary func() string
 	// ReachClientPort, if set, connects to a member's port for clients, as forwarding does.
 	ReachClientPort func(ctx context.Context, id string) (port int, err error)
 	// Probe, if set, returns an address at which a node answers a stranger, or "".

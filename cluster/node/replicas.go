@@ -132,6 +132,9 @@ func (n *Node) place(t *topology.Topology, number int) error {
 		o.State, o.Lax, o.SnapshotBytes = n.host.State(number), n.o.Lax, n.o.SnapshotBytes
 		o.SnapshotAfter, o.SpareBytes = n.o.SnapshotAfter, n.o.SpareBytes
 		o.Lasting, _ = o.State.(group.Lasting)
+		if log := t.LogOf(number); n.o.StreamBytes != nil {
+			o.Needed = func() (uint64, int64) { return n.neededByStreams(log) }
+		}
 	}
 	recovers := g.Recovered.Node == n.id
 	if recovers && !g.Recovered.Empty {

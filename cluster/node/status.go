@@ -88,6 +88,9 @@ func (n *Node) report() topology.Report {
 		}
 		report.MasterSubscribers = n.o.MasterSubscribers != nil && n.o.MasterSubscribers()
 		report.Indexing = n.o.Indexing != nil && n.o.Indexing()
+		if report.Stream = n.ownStream(); n.o.Primary != nil {
+			report.Primary = n.o.Primary()
+		}
 	}
 	for log := range n.byLog {
 		r := n.byLog[log].running.Load()

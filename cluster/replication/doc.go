@@ -20,7 +20,7 @@
 // Start with Node in node.go; then feed.go, merge.go, replica.go and snapshot.go for what a
 // primary does; link.go, stream.go and report.go for what a
 // replica does; divergence.go for a replica that cannot apply a write; historyposition.go for how a history outlives a restart, and drain.go for
-// how a primary stops.
+// how a primary stops. collector.go and clusternotes.go have what differs for the stream of a cluster.
 //
 // # One stream from many shards
 //

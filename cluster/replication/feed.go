@@ -53,6 +53,7 @@ type Feed struct {
 	// that behind the last question for acknowledgements.
 	changed, asked int64
 	told           told
+	place          clusterPlace
 	// discardedEnd is, by dialect, the position behind the backlog's last transaction that a replica may discard.
 	discardedEnd [Native + 1]int64
 	// readers are woken when there is more; grown says that there is a new block since then.
@@ -296,7 +297,7 @@ func (f *Feed) begin(history string, position int64, database int) {
 	f.lockMerged()
 	f.history, f.old, f.oldEnd = history, noHistory, -1
 	f.position, f.changed, f.asked, f.database = position, position, 0, database
-	f.first, f.last = nil, nil
+	f.first, f.last, f.place = nil, nil, clusterPlace{}
 	f.open()
 	f.mu.Unlock()
 }

@@ -50,6 +50,9 @@ func (l *link) introduce(settings Settings) error {
 		about = append(about, []string{"ip-address", host})
 	}
 	about = append(about, []string{"capa", "eof", "capa", "psync2", "capa", "hyperkv"}, []string{"version", valkeyVersion})
+	if cursor := l.node.feed.clusterPlace().cursor; cursor != "" {
+		about = append(about, []string{"hyperkv-cursor", cursor})
+	}
 	for _, words := range about {
 		reply, err := l.command(append([]string{"REPLCONF"}, words...)...)
 		if err != nil {
@@ -104,13 +107,13 @@ func (l *link) ask() (*fullSync, error) {
 		if err != nil || position < 0 {
 			return nil, fmt.Errorf("PSYNC was answered with %q", reply)
 		}
-		if repairs {
+		if l.greeted(words[3:]); repairs {
 			l.countRepair()
 		}
 		return &fullSync{history: words[1], position: position}, nil
 	case words[0] == "+CONTINUE" && !none:
 		l.node.log.Info("the primary goes on where this server is", "primary", address(l.host, l.port), "position", position)
-		if len(words) > 1 && len(words[1]) == len(noHistory) && words[1] != history {
+		if l.greeted(words[min(2, len(words)):]); len(words) > 1 && len(words[1]) == len(noHistory) && words[1] != history {
 			f.mu.Lock()
 			f.rename(words[1])
 			f.mu.Unlock()

@@ -9,6 +9,8 @@ type HistoryPosition struct {
 	Position int64
 	Database int   // that the stream has selected there; -1 when nobody knows
 	Changed  int64 // the position behind the last thing that has changed anything
+	// Cursor is that of a cluster's stream, if the dataset is exactly there.
+	Cursor string
 }
 
 // HistoryPosition is that of the dataset. It is not ok if nobody else can have that history.
@@ -18,7 +20,7 @@ func (n *Node) HistoryPosition() (p HistoryPosition, ok bool) {
 	f := n.feed
 	f.lockMerged()
 	defer f.mu.Unlock()
-	return HistoryPosition{f.history, f.position, f.database, f.changed}, f.last != nil
+	return HistoryPosition{f.history, f.position, f.database, f.changed, f.place.cursor}, f.last != nil
 }
 
 // ContinueHistory goes on from the position of the dataset that a server has begun with. It
@@ -31,6 +33,7 @@ func (n *Node) ContinueHistory(p HistoryPosition, leads bool) {
 	n.o.Host.Exclusive(func() {
 		f.begin(p.History, p.Position, p.Database)
 		if !leads {
+			f.setClusterPlace(clusterPlace{p.Cursor != "", p.Cursor})
 			return
 		}
 		f.mu.Lock()

@@ -50,6 +50,9 @@ type link struct {
 	// failover says that the primary is to become one by this.
 	failover bool
 	repairs  repairs
+	// ofCluster says that the primary is a node, and sends the stream of its cluster.
+	ofCluster bool
+	users     clusterUsers
 
 	conn     net.Conn
 	buf      []byte // buf[at:] has arrived and was not looked at
@@ -215,6 +218,7 @@ func (l *link) once(ctx context.Context, a *attempt) (err error) {
 			return err
 		}
 	}
+	l.node.feed.setClusterPlace(clusterPlace{l.ofCluster, l.node.feed.clusterPlace().cursor})
 	l.reach(l.node.feed.end())
 	l.set(linkConnected)
 	a.upSince = time.Now()

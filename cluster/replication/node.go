@@ -41,6 +41,7 @@ type Node struct {
 	// deliverer is the Host, if that is one, and delivered up to where it has done the stream.
 	deliverer Deliverer
 	delivered atomic.Int64
+	collector collector
 
 	// changes of the role are made one after the other, by a goroutine of their own.
 	tasks  chan func()
@@ -95,6 +96,9 @@ func New(o Options) *Node {
 	}
 	n.ctx, n.cancel = context.WithCancel(context.Background())
 	n.deliverer, _ = o.Host.(Deliverer)
+	if _, collects := o.Host.(CollectorHost); collects {
+		n.collector.usersKey = newUsersKey()
+	}
 	n.ended.Add(3)
 	go n.work()
 	go n.keepTime()
@@ -247,7 +251,7 @@ func (n *Node) lead() {
 		if f.rename(newHistory()); diverged { // other servers have other data at the same offsets
 			f.old, f.oldEnd = noHistory, -1
 		}
-		f.relayed = false
+		f.relayed, f.place = false, clusterPlace{}
 		on := f.last != nil
 		f.mu.Unlock()
 		f.on.Store(on)
@@ -294,15 +298,29 @@ func (n *Node) Serve(link Link, w Wishes) (*Replica, error) {
 		n.feed.served.Or(1 << w.Reads)
 	}
 	r := newReplica(n, link, w)
+	host, collects := n.o.Host.(CollectorHost)
+	if collects {
+		r.state = returning
+	}
 	n.mu.Lock()
 	n.replicas = append(n.replicas, r)
 	n.mu.Unlock()
-	if w.Continue {
+	if collects {
+		go n.admit(host, r)
+	} else {
+		n.decide(r)
+	}
+	return r, nil
+}
+
+// decide lets a replica go on where it was, or else wait for a snapshot.
+func (n *Node) decide(r *Replica) {
+	if w := r.wishes; w.Continue {
 		if n.resume(r) {
 			n.partialSyncs.Add(1)
 			n.log.Info("a replica goes on where it was", "replica", r.name(), "position", w.Position)
 			n.countGood()
-			return r, nil
+			return
 		}
 		r.begin(waiting, "")
 		n.refusedPartial.Add(1)
@@ -313,7 +331,6 @@ func (n *Node) Serve(link Link, w Wishes) (*Replica, error) {
 	case n.kick <- struct{}{}:
 	default:
 	}
-	return r, nil
 }
 
 // resume lets a replica go on where it was, if that is possible.
@@ -326,7 +343,7 @@ func (n *Node) resume(r *Replica) bool {
 	}
 	words := "+CONTINUE\r\n"
 	if r.wishes.PSYNC2 {
-		words = "+CONTINUE " + f.history + "\r\n"
+		words = "+CONTINUE " + f.history + n.greeting(r.wishes) + "\r\n"
 	}
 	if ok {
 		r.cursor = at

@@ -27,6 +27,10 @@ type Wishes struct {
 	Continue, Named bool
 	History         string
 	Position        int64
+
+	// Cursor and MayListUsers are for a CollectorHost: see clusternotes.go.
+	Cursor       string
+	MayListUsers bool
 }
 
 // The states of a replica.

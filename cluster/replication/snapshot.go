@@ -229,7 +229,7 @@ func (s *snapshot) cut() {
 		}
 	}
 	f.mu.Unlock()
-	if untold && more {
+	if n.collector.usersSent.Store(0); untold && more {
 		n.log.Warn("fields of hashes expire, and a replica does not say whether it knows that: it is told behind the snapshot, "+
 			"which a Redis before 7.4 reports as an error, and then fields stay there until they expire here", "replica", s.replicas[0].name())
 		f.tell(n.o.Host.EachDeadline)
@@ -237,7 +237,7 @@ func (s *snapshot) cut() {
 	for _, r := range s.replicas {
 		words := ""
 		if r.wishes.Named {
-			words = fmt.Sprintf("+FULLRESYNC %s %d\r\n", s.history, s.position)
+			words = fmt.Sprintf("+FULLRESYNC %s %d%s\r\n", s.history, s.position, n.greeting(r.wishes))
 		}
 		r.begin(copying, words)
 		r.wake()

@@ -33,6 +33,8 @@ type stream struct {
 	// skipped is how many bytes at link.at belong to a transaction whose EXEC has not arrived.
 	skipped int
 	asked   bool // by a GETACK that is not answered yet
+	// cursor is that of a cluster's stream at parsed, and wholeCursor that at whole.
+	cursor, wholeCursor string
 }
 
 // A unitMark is the position in link.buf behind a unit, and the database that is selected there.
@@ -46,7 +48,7 @@ var streamLimits = resp.Limits{BulkBytesMax: math.MaxInt32, ArgsMax: math.MaxInt
 
 // follow does what the primary does until the connection breaks.
 func (l *link) follow(ctx context.Context) error {
-	s := stream{link: l}
+	s := stream{link: l, wholeCursor: l.node.feed.clusterPlace().cursor}
 	for {
 		from := l.at
 		err := s.takeAll()
@@ -79,9 +81,13 @@ func (s *stream) takeAll() error {
 		return err
 	}
 	s.relayed, s.whole, s.parsed = l.at, l.at, l.at
-	s.open, s.database = false, l.database
+	s.open, s.database, s.cursor = false, l.database, s.wholeCursor
+	cursorBefore := s.cursor
 	err := s.parse()
 	s.applyBatch()
+	if s.wholeCursor != cursorBefore && l.node.deliverer == nil { // a Deliverer may not have done what it has taken
+		l.node.feed.setClusterPlace(clusterPlace{l.ofCluster, s.wholeCursor})
+	}
 	s.skipped = s.parsed - s.whole
 	return err
 }
@@ -118,7 +124,7 @@ func (s *stream) parse() (err error) {
 		if s.open {
 			continue
 		}
-		s.whole, l.database = s.parsed, s.database
+		s.whole, l.database, s.wholeCursor = s.parsed, s.database, s.cursor
 		if len(s.effects) > s.wholeEffects() {
 			s.ends, s.marks = append(s.ends, len(s.effects)), append(s.marks, unitMark{s.whole, s.database})
 		}
@@ -155,6 +161,14 @@ func (s *stream) take(args [][]byte) error {
 	case resp.WordIs(name, "EXEC"):
 		s.open = false
 	case resp.WordIs(name, "PING"):
+		n, isNote := noteOf(args)
+		if isNote {
+			s.cursor = n.Cursor
+		}
+		if isNote && n.MarkMillis != 0 && l.ofCluster && !s.open {
+			s.applyBatch()
+			l.passMark(n)
+		}
 	case resp.WordIs(name, "SCRIPT"): // the primary's script cache is no data
 	case resp.WordIs(name, "CLUSTER") && (len(args) < 2 || !resp.WordIs(args[1], "FLUSHSLOT")): // nor is the state of its slots
 	case resp.WordIs(name, "REPLCONF"):
@@ -167,7 +181,7 @@ func (s *stream) take(args [][]byte) error {
 			l.acknowledge()
 		}
 	default:
-		s.effects = append(s.effects, Effect{Database: s.database, Args: args})
+		s.effects, s.cursor = append(s.effects, Effect{Database: s.database, Args: args}), ""
 	}
 	return nil
 }

@@ -408,6 +408,13 @@ func (d *Data) commit(commit func(*journal.Journal) (journal.Ticket, error)) Tic
 	return Ticket(t)
 }
 
+// NoteMark is journal.Journal.NoteMark, if there is a journal.
+func (d *Data) NoteMark(millis int64, users []byte) {
+	if j := d.journal.Load(); j != nil {
+		j.NoteMark(millis, users)
+	}
+}
+
 // PrepareCommit is for one who can wait a moment: it does what the next Commit would give a ticket for, if that is
 // likely to be quick. Any goroutine may call it.
 func (d *Data) PrepareCommit() {

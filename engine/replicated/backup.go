@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/binary"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
@@ -27,8 +28,8 @@ import (
 //
 //	stage │ the number of the backup 8 │ bytes
 const (
-	stageReady = iota
-	stageHeld
+	stageReady     = iota
+	stageHeld      // with the positions of the groups, if the backup is for a stream
 	stageConfirmed // with a byte if there are hashes whose fields expire
 	stageBlock
 
@@ -69,17 +70,25 @@ type backup struct {
 	arrived chan struct{}             // a leader, at the next barrier
 	open    [stageBlock]chan struct{} // closed when all have
 	fields  atomic.Bool
-	writing sync.Mutex
+	// forStream is nil unless followers go on from the backup. positions has a group.Position by group number then.
+	forStream streamBeginning
+	positions sync.Map
+	writing   sync.Mutex
 }
 
+// A streamBeginning calls meet, which leads the leaders to their cut, and then BackupOptions.Begin.
+type streamBeginning func(b *backup, t *topology.Topology, meet func() bool) error
+
 // Backup writes the keys, libraries and indexes that the whole cluster had at one moment during the call.
-func (d *Dataset) Backup(ctx context.Context, o BackupOptions) error {
+func (d *Dataset) Backup(ctx context.Context, o BackupOptions) error { return d.backupFor(ctx, o, nil) }
+
+func (d *Dataset) backupFor(ctx context.Context, o BackupOptions, forStream streamBeginning) error {
 	patience := backupPatience
 	if o.Partial {
 		patience = max(patience, partialTimeouts*d.node.Timeout())
 	}
 	for end := time.Now().Add(patience); ; {
-		b := &backup{Dataset: d, BackupOptions: o, number: rand.Uint64(), arrived: make(chan struct{})}
+		b := &backup{Dataset: d, BackupOptions: o, number: rand.Uint64(), arrived: make(chan struct{}), forStream: forStream}
 		if begun, err := b.take(ctx); begun || time.Now().After(end) || !node.Pause(ctx, backupRetry, nil) {
 			return err
 		}
@@ -156,6 +165,7 @@ func (b *backup) take(ctx context.Context) (begun bool, err error) {
 	// One after the other and in one order, so that two backups cannot wait for each other.
 	for _, id := range slices.Sorted(maps.Keys(leads)) {
 		wish := backupPart{For: b.node.ID(), Number: b.number, Epoch: t.Epoch, Groups: leads[id], Native: b.Native, Ledger: b.Ledger, Fields: b.Fields}
+		wish.Positions = b.forStream != nil
 		parts.Go(func() {
 			if _, err := node.Ask[struct{}](b.attempt, b.node, id, kind, wish); err != nil {
 				fail(err)
@@ -163,8 +173,17 @@ func (b *backup) take(ctx context.Context) (begun bool, err error) {
 		})
 		b.await(1)
 	}
-	if begun = b.pass(stageReady, len(leads)) && b.pass(stageHeld, len(leads)); begun {
+	meet := func() bool { return b.pass(stageReady, len(leads)) && b.pass(stageHeld, len(leads)) }
+	if b.forStream != nil {
+		if err := b.forStream(b, t, meet); err != nil {
+			fail(err)
+		} else {
+			begun = true
+		}
+	} else if begun = meet(); begun {
 		b.Begin(b.fields.Load())
+	}
+	if begun {
 		if err := b.write(append(salvaged.gaps.auxFields(), beside.Block(b.Native)...)); err != nil {
 			fail(err)
 		}
@@ -220,7 +239,17 @@ func (d *Dataset) answerStage(ctx context.Context, _ string, message []byte) ([]
 	if stage == stageBlock {
 		return nil, b.write(bytes)
 	}
-	b.fields.CompareAndSwap(false, len(bytes) > 0)
+	if stage == stageHeld && len(bytes) > 0 {
+		var at positions
+		if json.Unmarshal(bytes, &at) != nil {
+			return nil, errMalformed
+		}
+		for number, p := range at {
+			b.positions.Store(number, p)
+		}
+	} else {
+		b.fields.CompareAndSwap(false, len(bytes) > 0)
+	}
 	select {
 	case b.arrived <- struct{}{}:
 	case <-b.attempt.Done():

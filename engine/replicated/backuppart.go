@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/binary"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
@@ -25,6 +26,8 @@ type backupPart struct {
 	Native bool     `json:"native"`
 	Ledger bool     `json:"ledger,omitempty"`
 	Fields rdb.Type `json:"fields"`
+	// Positions asks for those of the groups at the cut.
+	Positions bool `json:"positions,omitempty"`
 }
 
 // A partTaker takes it, and is its snapshot.Sink. Only Write is safe for concurrent use.
@@ -94,9 +97,17 @@ func (p *partTaker) hold(c *shard.Call) error {
 			p.fields = []byte{1}
 		}
 	}
+	var text []byte
+	if p.Positions {
+		at := positions{}
+		for i, l := range p.leads {
+			at[p.Groups[i]] = l.Cut()
+		}
+		text, _ = json.Marshal(at) // numbers cannot fail
+	}
 	ctx, cancel := context.WithTimeout(p.asked, p.node.Timeout())
 	defer cancel()
-	if err := p.tell(ctx, stageHeld, nil); err != nil {
+	if err := p.tell(ctx, stageHeld, text); err != nil {
 		return fmt.Errorf("not all leaders have held their shards at once: %w", err)
 	}
 	return nil

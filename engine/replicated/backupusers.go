@@ -6,6 +6,7 @@ import (
 	"io"
 	"io/fs"
 	"maps"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -35,12 +36,22 @@ func UsersBlock(dataDir string) (block []byte, err error) {
 	} else if err != nil {
 		return nil, fmt.Errorf("read the cluster's users: %w", err)
 	}
-	for _, key := range slices.Sorted(maps.Keys(t.Shared)) {
+	return entries(t.Shared).usersBlock(), nil
+}
+
+func (all entries) usersBlock() (block []byte) {
+	for _, key := range slices.Sorted(maps.Keys(all)) {
 		if strings.HasPrefix(key, kindUser) {
-			block = append(block, rdb.AuxField(auxSharedPrefix+key, string(t.Shared[key]))...)
+			block = append(block, rdb.AuxField(auxSharedPrefix+key, string(all[key]))...)
 		}
 	}
-	return block, nil
+	return block
+}
+
+// UsersPath is where a data directory has the UsersBlock that belongs to one of its snapshots. The backups of a cluster's follower are
+// restored with such a file, since their users may be newer than their snapshot.
+func UsersPath(dataDir string, snapshot uint64) string {
+	return filepath.Join(dataDir, datadir.Snapshots, fmt.Sprintf("users-%06d.rdb", snapshot))
 }
 
 // HoldsUsers reports whether a cluster that is bootstrapped from a data directory gets users from the directory.
@@ -55,10 +66,10 @@ func usersOfBackup(dataDir string) (entries, error) {
 	all, _, err := snapshots.List(disk.OS{}, folder)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
-	} else if len(all) == 0 || all[0].Shards != 1 || all[0].Journal != nil {
+	} else if len(all) == 0 {
 		return nil, nil
 	}
-	err = snapshots.Read(disk.OS{}, folder, &all[0], 0, func(block []byte, keys int, _ int64) error {
+	read := func(block []byte, keys int, _ int64) error {
 		body := rdb.Body{Reader: rdb.NewBytesReader(block), Aux: func(name, value string) error {
 			if strings.HasPrefix(name, auxSharedPrefix+kindUser) {
 				users[strings.TrimPrefix(name, auxSharedPrefix)] = append([]byte(nil), value...)
@@ -69,7 +80,17 @@ func usersOfBackup(dataDir string) (entries, error) {
 			return err
 		}
 		return io.EOF
-	})
+	}
+	switch block, failed := os.ReadFile(UsersPath(dataDir, all[0].Number)); {
+	case failed == nil:
+		err = read(block, 0, 0)
+	case !errors.Is(failed, fs.ErrNotExist):
+		return nil, failed
+	case all[0].Shards != 1 || all[0].Journal != nil:
+		return nil, nil
+	default:
+		err = snapshots.Read(disk.OS{}, folder, &all[0], 0, read)
+	}
 	if errors.Is(err, io.EOF) {
 		err = nil
 	}

@@ -62,6 +62,9 @@ type Dataset struct {
 	states    []*state   // by group, also for groups that a reshard may add; there once topology is
 	recorders []recorder // by shard
 	backups   sync.Map   // *backup by number, while this node takes it
+	holds     sync.Map   // *markHold by number, while this node holds its proposals for a mark
+	streamer  atomic.Pointer[Streamer]
+	primary   atomic.Pointer[string] // see SetPrimary
 	logBudget logBudget
 	takesIn   atomic.Bool // from BeginIntake to EndIntake
 	tookIn    atomic.Bool // likewise, once the cluster has agreed
@@ -150,6 +153,7 @@ func (d *Dataset) Start(e *engine.Engine) (err error) {
 	node.Answer(d.node, "backup", d.answerBackup)
 	d.answerPartialBackups()
 	d.answerErrands()
+	d.answerCollectors()
 	node.Answer(d.node, "holdings", d.answerHoldings)
 	node.Answer(d.node, "slot bytes", d.answerSlotBytes)
 	node.Answer(d.node, "progress", d.answerProgress)
@@ -168,6 +172,7 @@ func (d *Dataset) Start(e *engine.Engine) (err error) {
 	d.running.Go(d.tendIntake)
 	d.running.Go(d.watchFiles)
 	d.running.Go(d.watchSurplus)
+	d.running.Go(d.watchStreams)
 	if d.files.brings {
 		d.running.Go(d.inherit)
 	}

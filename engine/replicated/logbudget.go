@@ -56,6 +56,14 @@ func (b *logBudget) snapshotAfter(lastBytes int64) int64 {
 	return max(least, lastBytes/100*cmp.Or(b.percent.Load(), 100), 1)
 }
 
+// streamBytesMax is how much a node keeps of all its logs for followers of the cluster.
+const streamBytesMax = 1 << 30
+
+// streamBytes is node.Options.StreamBytes.
+func (b *logBudget) streamBytes() int64 {
+	return min(streamBytesMax, b.diskBytes.Load()) / b.groups.Load()
+}
+
 // spareBytes is node.Options.SpareBytes. The spare entries save a follower that was briefly away from fetching the snapshot.
 func (b *logBudget) spareBytes(lastBytes int64) int64 {
 	if b.crowdsDisk() {

@@ -83,7 +83,10 @@ func (s *state) resume() {
 	if l := s.lead.Load(); l != nil {
 		terms.Lead, terms.GoodFollowers = l, func() int { return s.goodFollowers(l) }
 	}
-	s.exclusive(func(*shard.Call) { s.shards[0].HideStrays(terms.Moving) })
+	s.exclusive(func(*shard.Call) {
+		s.shards[0].HideStrays(terms.Moving)
+		s.spareUnserved()
+	})
 	s.tenure = s.engine.BeginTenure(terms)
 }
 
@@ -150,8 +153,21 @@ func (s *state) setLead(l *lead) {
 			s.recorders[sh.Index].lead = l
 			sh.SetLeading(l != nil)
 		}
+		s.spareUnserved()
 		s.renewScribes()
 	})
+}
+
+// spareUnserved keeps the leader of a followed cluster from expiring and evicting keys that are on their way: the stream could not
+// tell those deletions from the ones of the move. It needs mu and the turns.
+func (s *state) spareUnserved() {
+	t, own, sealed := s.topology.Load(), s.shards[0], s.fence.Sealed
+	own.SpareUnserved(nil)
+	if len(s.shards) == 1 && (t.Epoch < s.fence.Epoch || t.FollowedSince() != "" && (sealed != nil || moves(t, s.group))) {
+		own.SpareUnserved(func(key []byte) bool {
+			return s.engine.Shards.Of(key, 0) != own || sealed != nil && sealed.Has(slot.Of(key))
+		})
+	}
 }
 
 // Apply implements group.State.
@@ -226,6 +242,7 @@ func (s *state) setFence(l *lead, f fence) error {
 	s.suspend()
 	err := s.asLeader(l, func(*shard.Call) error {
 		s.fence = f
+		s.spareUnserved()
 		l.Record(originFences, 0, append(line, '\n'))
 		return nil
 	})

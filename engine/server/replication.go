@@ -184,6 +184,9 @@ func role(c *engine.Context) error {
 // replicaHostMax is how long the name may be that a replica gives itself.
 const replicaHostMax = 255
 
+// cursorBytesMax is more than the cursor of any cluster takes.
+const cursorBytesMax = 4 << 10
+
 // REPLCONF option value [option value ...]
 //
 // What tells how far a replica has come is not answered.
@@ -238,6 +241,8 @@ func replConf(c *engine.Context) error {
 				}
 				wishes.WithoutKeys = true
 			}
+		case resp.WordIs(option, "HYPERKV-CURSOR") && len(value) <= cursorBytesMax:
+			wishes.Cursor = string(value)
 		case resp.WordIs(option, "VERSION"):
 			major, _, _ := strings.Cut(string(value), ".")
 			wishes.Version, _ = strconv.Atoi(major)
@@ -500,6 +505,9 @@ func (r *report) replicaOf(s *engine.ReplicationState) {
 	r.int("slave_priority", priority)
 	r.bool("slave_read_only", p.Bool("replica-read-only"))
 	r.bool("replica_announced", p.Bool("replica-announced"))
+	if s.OfCluster {
+		r.bool("master_is_cluster", true)
+	}
 	if s.FailedWrites > 0 { // a sound replica has exactly the fields of Redis
 		r.bool("replica_diverged", true)
 		r.uint("replica_failed_writes", s.FailedWrites)

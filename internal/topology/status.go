@@ -48,6 +48,10 @@ type Report struct {
 	MasterSubscribers bool `json:"master_subscribers,omitempty"`
 	// Indexing reports whether a query at the node would have to wait for a search index that is being built.
 	Indexing bool `json:"indexing,omitempty"`
+	// Stream is nil unless the node collects one.
+	Stream *Stream `json:"stream,omitempty"`
+	// Primary is the address of the server that the node follows by REPLICAOF, while it has a link.
+	Primary string `json:"primary,omitempty"`
 	// Links is nil if the node has not been heard lately, or has an older version.
 	Links *Links `json:"links,omitempty"`
 

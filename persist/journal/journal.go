@@ -132,6 +132,7 @@ type Journal struct {
 	passBegan atomic.Int64 // when the last sync pass began, on the clock that since reads
 
 	times       timekeeper
+	marks       chan waitingMark
 	endedMillis atomic.Int64 // see End
 
 	stop chan struct{}

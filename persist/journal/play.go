@@ -148,7 +148,7 @@ func prepare(o Options, begin bool) (j *Journal, m *meta, err error) {
 		return nil, nil, fmt.Errorf("a journal of %d shards", o.Shards)
 	}
 	j = &Journal{o: o, logDisk: sharedFolderSyncs{Disk: o.Disk}, opened: time.Now(), unwritten: newLogSet(o.Shards), unsynced: newLogSet(o.Shards),
-		stop: make(chan struct{}), done: make(chan struct{})}
+		stop: make(chan struct{}), done: make(chan struct{}), marks: make(chan waitingMark, marksWaitingMax)}
 	j.policy.Store(int32(o.Policy))
 	if begin {
 		if err := o.Disk.MakeDir(o.Dir); err != nil {

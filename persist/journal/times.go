@@ -30,6 +30,9 @@ type Time struct {
 	Opened bool `json:",omitempty"`
 	// File is the number of the file that has it.
 	File int
+	// Mark says that Millis is the time of a cluster, and Users is the digest of its users if those are known: see marks.go.
+	Mark  bool   `json:",omitempty"`
+	Users string `json:",omitempty"`
 }
 
 // Same says that two are one observation.
@@ -77,6 +80,10 @@ type timekeeper struct {
 	number int
 	size   int64
 	failed bool // and it was logged
+
+	// users are those of the last mark, and usersName is that of their last file.
+	users                  []byte
+	usersDigest, usersName string
 }
 
 // now is where the journal is.
@@ -110,12 +117,19 @@ func (j *Journal) beginTimes() {
 
 // keepTimes notes a time at the beginning of each second.
 func (j *Journal) keepTimes() {
-	for {
+	untilSecond := func() time.Duration { return time.Until(time.Now().Truncate(time.Second).Add(time.Second)) }
+	for second := time.NewTimer(untilSecond()); ; {
 		select {
 		case <-j.stop:
+			for len(j.marks) > 0 {
+				j.noteMark(<-j.marks)
+			}
 			return
-		case <-time.After(time.Until(time.Now().Truncate(time.Second).Add(time.Second))):
+		case m := <-j.marks:
+			j.noteMark(m)
+		case <-second.C:
 			j.noteTime(new(j.now()))
+			second.Reset(untilSecond())
 		}
 	}
 }
@@ -135,6 +149,7 @@ func (j *Journal) noteTime(t *Time) {
 	}
 	for i, number := range files {
 		if k.number = max(k.number, number); number < needed && (len(holds) == 0 || i < len(files)-1) {
+			j.removeUsers(number, names)
 			_ = j.o.Disk.Remove(filepath.Join(j.o.Dir, followersFolder, timesName(number)))
 		}
 	}
@@ -173,6 +188,9 @@ func (j *Journal) writeTime(t Time) (err error) {
 		k.file, k.number = f, k.number+1
 	}
 	t.File = k.number
+	if err := j.writeUsers(t); err != nil {
+		return err
+	}
 	text, err := json.Marshal(t)
 	if err != nil {
 		return err
@@ -203,13 +221,18 @@ func Times(d disk.Disk, dir string, fromFile int) (times []Time, err error) {
 	return times, err
 }
 
-// LastTime is the last of them, the zero Time if there is none.
-func LastTime(d disk.Disk, dir string) (Time, error) {
+// LastTime is the last of them that is no mark, the zero Time if there is none.
+func LastTime(d disk.Disk, dir string) (Time, error) { return lastTime(d, dir, false) }
+
+// LastMark is LastTime for marks.
+func LastMark(d disk.Disk, dir string) (Time, error) { return lastTime(d, dir, true) }
+
+func lastTime(d disk.Disk, dir string, isMark bool) (Time, error) {
 	files, err := listTimes(d, dir)
 	for _, number := range slices.Backward(files) {
 		if times, err := readTimes(d, dir, number, nil); err != nil {
 			return Time{}, err
-		} else if len(times) > 0 {
+		} else if times = slices.DeleteFunc(times, func(t Time) bool { return t.Mark != isMark }); len(times) > 0 {
 			return times[len(times)-1], nil
 		}
 	}

@@ -26,6 +26,8 @@ type change struct {
 	BeforeMillis int64    `json:"before"`
 	Millis       int64    `json:"at"`
 	Next         []uint64 `json:"next"`
+	// Users is the name of the part that has those of a cluster, in this entry or an earlier one: see marks.go.
+	Users string `json:"users,omitempty"`
 }
 
 func aboutOf(e *archive.Entry) (a about, err error) {
@@ -42,6 +44,8 @@ type resume struct {
 	// At is where the chain ends, and Checksums are those of the records before it; none before the first increment.
 	At        journal.Position `json:"at"`
 	Checksums []uint32         `json:"checksums,omitempty"`
+	// Users is that of the last change.
+	Users string `json:"users,omitempty"`
 	// Files stands for the names, sizes and times of a directory without a server; then nothing else is set.
 	Files string `json:"files,omitempty"`
 }

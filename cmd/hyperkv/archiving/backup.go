@@ -74,6 +74,8 @@ type run struct {
 	// dataset is the ID of the source's data.
 	dataset string
 	partial bool // the run has added a partial backup
+	// followsMarks says that the source is the follower of a cluster: see marks.go.
+	followsMarks bool
 }
 
 // Backup adds to an archive all that was done before the call, and removes the chains that need
@@ -139,7 +141,15 @@ func (r *run) add(ctx context.Context) (err error) {
 	}
 	var now journal.Time
 	if err == nil && server != nil && server.Logged {
-		now, err = r.awaitTime(ctx)
+		r.followsMarks = server.FollowsCluster || server.IsDown && r.resume.Seen.Mark
+		if r.follows() && r.followsMarks != r.resume.Seen.Mark {
+			r.broken = "the server has begun or ceased to follow a cluster"
+		}
+		if now, err = r.awaitTime(ctx); err == nil && r.followsMarks && now.Millis == 0 {
+			err = errNoMark
+		}
+	} else if err == nil && server != nil && server.FollowsCluster {
+		r.say("note: without the AOF, the snapshot of a cluster's follower may have a write and lack an earlier one of another shard group")
 	}
 	increments := 0
 	if c := r.last(); c != nil {

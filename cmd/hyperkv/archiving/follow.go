@@ -40,7 +40,7 @@ func (r *run) hold(from journal.Position, seen journal.Time) error {
 // zero Time if it notes none.
 func (r *run) awaitTime(ctx context.Context) (now journal.Time, err error) {
 	began := time.Now()
-	before, err := journal.LastTime(disk.Reading{}, r.journalDir())
+	before, err := r.lastTime()
 	if err != nil {
 		return now, err
 	}
@@ -59,8 +59,8 @@ func (r *run) awaitTime(ctx context.Context) (now journal.Time, err error) {
 		return now, err
 	}
 	for time.Since(began) < timePatience {
-		now, err = journal.LastTime(disk.Reading{}, r.journalDir())
-		if err != nil || now.Millis > began.UnixMilli() && !now.Opened && !now.Same(before) {
+		now, err = r.lastTime()
+		if err != nil || (now.Mark || now.Millis > began.UnixMilli()) && !now.Opened && !now.Same(before) {
 			return now, err
 		}
 		select {
@@ -69,7 +69,9 @@ func (r *run) awaitTime(ctx context.Context) (now journal.Time, err error) {
 		case <-time.After(timePoll):
 		}
 	}
-	r.say("note: the server notes no times, so it gives snapshots only: it is an older version, or its log says why")
+	if !r.followsMarks {
+		r.say("note: the server notes no times, so it gives snapshots only: it is an older version, or its log says why")
+	}
 	return journal.Time{}, nil
 }
 
@@ -84,6 +86,7 @@ func (r *run) unread() ([]journal.Time, error) {
 	if err != nil {
 		return nil, fmt.Errorf("read the times of the log: %w", err)
 	}
+	times = slices.DeleteFunc(times, func(t journal.Time) bool { return t.Mark != seen.Mark })
 	at := slices.IndexFunc(times, seen.Same)
 	if at < 0 {
 		r.broken = "the log does not go on from the last backup: it was dropped, has lost its end, or is that of another directory"
@@ -136,7 +139,7 @@ func (r *run) copyIncrements(ctx context.Context) error {
 func (r *run) copyIncrement(ctx context.Context, times []journal.Time) (whole bool, err error) {
 	w := r.editor.Increment(ctx)
 	defer w.Close()
-	next := resume{Seen: times[len(times)-1], At: r.resume.At, Checksums: r.resume.Checksums}
+	next := resume{Seen: times[len(times)-1], At: r.resume.At, Checksums: r.resume.Checksums, Users: r.resume.Users}
 	if end := next.Seen.Position; end.Covers(next.At) && !next.At.Covers(end) && next.Seen.Millis >= w.Chain().ToMillis() {
 		if next.At, next.Checksums, err = r.copyLogs(w, end); errors.Is(err, errOtherRecord) {
 			r.broken = err.Error()
@@ -154,9 +157,18 @@ func (r *run) copyIncrement(ctx context.Context, times []journal.Time) (whole bo
 		if !t.Covers(at) || t.Millis < c.ToMillis() || !next.At.Covers(t.Position) { // before the snapshot, or behind what was read
 			continue
 		}
-		unchanged := at.Covers(t.Position)
+		found := change{BeforeMillis: c.ToMillis(), Millis: t.Millis, Next: t.Next, Users: usersOf(t)}
+		unchanged := at.Covers(t.Position) && found.Users == next.Users
+		if found.Users != next.Users {
+			if err := r.copyUsers(w, t); err != nil {
+				return false, err
+			}
+			if next.Users == "" { // no second is restored without the first mark
+				found.BeforeMillis = 0
+			}
+		}
 		if !unchanged {
-			a.Changes, at = append(a.Changes, change{BeforeMillis: c.ToMillis(), Millis: t.Millis, Next: t.Next}), t.Position
+			a.Changes, at, next.Users = append(a.Changes, found), t.Position, found.Users
 		}
 		c.Reach(t.Millis, unchanged)
 	}

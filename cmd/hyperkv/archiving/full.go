@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/sha256"
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -38,6 +39,17 @@ func (r *run) copySnapshot(ctx context.Context, server *datatools.Server, before
 	defer s.Close()
 	at := (*journal.Position)(s.Journal)
 	logged := before.Millis != 0 && at != nil && at.Covers(before.Position)
+	began := s.Created
+	if r.followsMarks {
+		if !logged {
+			return errors.New("the follower has begun a new log meanwhile, as for a full synchronization: take the backup again")
+		}
+		mark, err := r.awaitMarkBehind(ctx, before, *at)
+		if err != nil {
+			return err
+		}
+		began = mark.Millis
+	}
 	// The old chain gets the seconds up to the new one; the log stays held for that.
 	if err := r.copyIncrements(ctx); err != nil {
 		return err
@@ -52,10 +64,12 @@ func (r *run) copySnapshot(ctx context.Context, server *datatools.Server, before
 		source = sourcePartial
 	case server.Cluster:
 		source = sourceCluster
+	case r.followsMarks:
+		source, next = sourceFollower, resume{Seen: before, At: *at}
 	case logged:
 		source, next = "snapshot and log", resume{Seen: before, At: *at}
 	}
-	w := r.beginChain(ctx, source, s.Created)
+	w := r.beginChain(ctx, source, began)
 	defer w.Close()
 	w.Chain().Empty, w.Chain().Keys = !s.HasKeys, presenceOf(s.HasKeys)
 	w.Chain().MissingSlots, w.Chain().UnconfirmedSlots = s.Gaps.Missing, s.Gaps.Unconfirmed

@@ -118,21 +118,21 @@ func chainAt(chains []archive.Chain, millis int64) (*archive.Chain, error) {
 	return nil, errors.New(text)
 }
 
-// positionAt is where the logs were at the first moment that a chain has of the second that begins at
-// a time, and how many entries reach there. It is nil if that is the moment of the full backup.
-func positionAt(entries []archive.Entry, millis int64) (next []uint64, count int, err error) {
+// changeAt is where the logs were at the first moment that a chain has of the second that begins at
+// a time, and how many entries reach there. It is the zero change if that is the moment of the full backup.
+func changeAt(entries []archive.Entry, millis int64) (last change, count int, err error) {
 	count = 1
 	for i := range entries {
 		a, err := aboutOf(&entries[i])
 		if err != nil {
-			return nil, 0, err
+			return last, 0, err
 		}
 		for _, c := range a.Changes {
 			if c.BeforeMillis >= millis {
-				return next, count, nil
+				return last, count, nil
 			}
-			next, count = c.Next, i+1
+			last, count = c, i+1
 		}
 	}
-	return next, count, nil
+	return last, count, nil
 }

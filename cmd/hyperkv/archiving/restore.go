@@ -78,7 +78,7 @@ func (p *Place) warnOfPartial(all []archive.Chain, partial *archive.Chain) {
 // unpack writes what a chain has of the second that begins at a time into an empty folder, durably.
 func (p *Place) unpack(ctx context.Context, a *archive.Archive, chain *archive.Chain, millis int64, to string) error {
 	needed := *chain
-	if millis <= chain.FromMillis() { // so that no damage of an increment is in its way
+	if millis <= chain.FromMillis() && chain.Source != sourceFollower { // so that no damage of an increment is in its way
 		needed.Last = chain.First
 	}
 	entries, err := a.Entries(ctx, &needed)
@@ -89,9 +89,13 @@ func (p *Place) unpack(ctx context.Context, a *archive.Archive, chain *archive.C
 	if err != nil {
 		return err
 	}
-	next, count, err := positionAt(entries, millis)
+	last, count, err := changeAt(entries, millis)
 	if err != nil {
 		return err
+	}
+	next, users := last.Next, restoredUsers{part: last.Users}
+	if chain.Source == sourceFollower && next == nil {
+		return errors.New("it was interrupted before it had a state of the cluster: the next backup completes it, and --backup chooses an earlier one")
 	}
 	entries = entries[:count]
 	m := full.Snapshot
@@ -110,6 +114,9 @@ func (p *Place) unpack(ctx context.Context, a *archive.Archive, chain *archive.C
 		if content = p.Meter.Reader(content); entry == 0 {
 			return writeFile(to, part.Name, content)
 		}
+		if isUsers, err := users.take(part, content); isUsers {
+			return err
+		}
 		log, err := strconv.ParseUint(part.Name, 10, 16)
 		if err != nil {
 			return fmt.Errorf("%q is no log", part.Name)
@@ -125,6 +132,13 @@ func (p *Place) unpack(ctx context.Context, a *archive.Archive, chain *archive.C
 			return err
 		}
 		m.Journal = (*snapshots.Position)(&at)
+	}
+	if users.part == usersPart+unknownUsers {
+		p.say("warning: backup %d has none of the cluster's users, because the follower's masteruser may not run ACL LIST", chain.Number)
+	} else if len(users.block) > 0 {
+		if err := datatools.RestoreUsers(to, m.Number, users.block); err != nil {
+			return err
+		}
 	}
 	return m.Write(disk.OS{}, filepath.Join(to, datadir.Snapshots))
 }

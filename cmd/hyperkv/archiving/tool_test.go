@@ -227,7 +227,8 @@ func TestPositionAt(t *testing.T) {
 	}
 	entries := []archive.Entry{entry(), entry(change{1500, 2001, []uint64{2}}, change{5000, 6003, []uint64{6}}), entry(change{6003, 6500, []uint64{7}})}
 	for at, want := range map[int64]string{1: "[] 1", 2: "[2] 2", 5: "[2] 2", 6: "[6] 2", 7: "[7] 3"} {
-		if next, count, err := positionAt(entries, at*1000); err != nil || fmt.Sprint(next, " ", count) != want {
+		last, count, err := changeAt(entries, at*1000)
+		if next := last.Next; err != nil || fmt.Sprint(next, " ", count) != want {
 			t.Errorf("%d: %v %d %v, want %s", at, next, count, err, want)
 		}
 	}

@@ -81,6 +81,7 @@ func describe(out io.Writer, s *topology.Status) error {
 	if m := t.Move; m != nil {
 		fmt.Fprintf(w, "slots %v are moving from shard %d to %d\n", m.Slots, m.From, m.To)
 	}
+	describeFollowers(w, s)
 	fmt.Fprintln(w, "\nNODE\tADDRESS\tZONE\tSTATE\tFOR\tLEADS\tREPLICAS\tVERSION\tLEVEL")
 	for _, n := range t.Nodes {
 		r := s.Reports[n.ID]

@@ -114,6 +114,11 @@ func RestoreWith(out io.Writer, meter *progress.Meter, dir string, force bool, w
 	return nil
 }
 
+// RestoreUsers gives a snapshot of a data directory the users of a cluster, durably.
+func RestoreUsers(dir string, snapshot uint64, users []byte) error {
+	return disk.Replace(disk.OS{}, replicated.UsersPath(dir, snapshot), users)
+}
+
 // A restoreTarget is the directory that is to be made of a backup.
 type restoreTarget struct {
 	dir     string

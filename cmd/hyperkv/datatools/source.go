@@ -46,6 +46,8 @@ type Server struct {
 	Cluster, Logged bool
 	// HasKeys says that a server which is Logged has keys.
 	HasKeys bool
+	// FollowsCluster says that it is the replica of a whole cluster. One whose link IsDown may not know that after a crash.
+	FollowsCluster, IsDown bool
 }
 
 // Take takes the directory, or else returns the server that uses it. For a Partial backup of a stopped node it does
@@ -96,14 +98,15 @@ func (s *Source) ask(ctx context.Context, holder *datadir.Holder) (*Server, erro
 	}
 	defer conn.Close()
 	for {
-		info, err := remote.Ask(conn, "INFO", "cluster", "persistence", "keyspace")
+		info, err := remote.Ask(conn, "INFO", "cluster", "persistence", "keyspace", "replication")
 		if err != nil {
 			return nil, err
 		}
 		has := func(field string) bool { return strings.Contains(info.Text(), "\r\n"+field+"\r\n") }
 		if cluster := has("cluster_enabled:1"); cluster || !has("loading:1") {
 			logged := !cluster && has("aof_enabled:1")
-			return &Server{holder: holder, Cluster: cluster, Logged: logged, HasKeys: logged && strings.Contains(info.Text(), ":keys=")}, nil
+			return &Server{holder: holder, Cluster: cluster, Logged: logged, HasKeys: logged && strings.Contains(info.Text(), ":keys="),
+				FollowsCluster: !cluster && has("master_is_cluster:1"), IsDown: has("master_link_status:down")}, nil
 		}
 		select {
 		case <-ctx.Done():

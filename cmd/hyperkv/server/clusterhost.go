@@ -79,11 +79,19 @@ func (h *clusterHost) WithFields() bool { return h.fields }
 // Linked implements replication.Host.
 func (h *clusterHost) Linked(remote, local string, end func()) (over func()) {
 	h.primary = remote
-	return replicationHost{h.r}.Linked(remote, local, end)
+	h.data.SetPrimary(followerAddress(remote))
+	unlink := replicationHost{h.r}.Linked(remote, local, end)
+	return func() {
+		h.data.SetPrimary("")
+		unlink()
+	}
 }
 
 // Load implements replication.Host. It replaces the keys in the slots of the primary.
 func (h *clusterHost) Load(ctx context.Context, file io.Reader, _ int64) error {
+	if err := h.data.RefuseFollower(ctx, followerAddress(h.primary)); err != nil {
+		return err
+	}
 	p := h.r.engine.Params
 	slots, err := migrate.SlotsOf(ctx, migrate.Address{Host: h.primary, User: p.String("masteruser"), Password: p.String("masterauth"), TLS: h.tls()})
 	if err != nil {
@@ -154,7 +162,7 @@ func (*clusterHost) Sync() bool                  { return false }
 func (*clusterHost) SetPrimary(string, int) {}
 func (*clusterHost) SetStale(bool)          {}
 
-// These are for replicas that follow a stream, which nodeReplicator refuses.
+// These are for replicas that follow a stream, which streamHost serves.
 func (*clusterHost) Exclusive(f func())                        { f() }
 func (*clusterHost) Record(bool)                               {}
 func (*clusterHost) Undivided(bool)                            {}

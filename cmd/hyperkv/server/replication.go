@@ -143,11 +143,21 @@ func (r *replicator) Serve(s *engine.Session, w engine.ReplicaWishes) (engine.Re
 
 // serveSubset is Serve with a replication.Wishes.Subset.
 func (r *replicator) serveSubset(s *engine.Session, w engine.ReplicaWishes, subset string) (engine.Replica, error) {
-	replica, err := r.node.Serve(s, replication.Wishes{
+	wishes := wishesOf(w)
+	wishes.Subset = subset
+	return serve(r.node, s, wishes)
+}
+
+func wishesOf(w engine.ReplicaWishes) replication.Wishes {
+	return replication.Wishes{
 		Host: w.Host, Port: w.Port, EOF: w.EOF, PSYNC2: w.PSYNC2, Reads: dialectOf(&w),
-		SnapshotOnly: w.SnapshotOnly, WithoutKeys: w.WithoutKeys, Subset: subset,
-		Continue: w.Continue, Named: w.Named, History: w.History, Position: w.Position,
-	})
+		SnapshotOnly: w.SnapshotOnly, WithoutKeys: w.WithoutKeys,
+		Continue: w.Continue, Named: w.Named, History: w.History, Position: w.Position, Cursor: w.Cursor,
+	}
+}
+
+func serve(node *replication.Node, s *engine.Session, w replication.Wishes) (engine.Replica, error) {
+	replica, err := node.Serve(s, w)
 	if err != nil {
 		return nil, resp.Error(err.Error())
 	}
@@ -202,8 +212,9 @@ func (r *replicator) ResetStats() { r.node.ResetStats() }
 func (r *replicator) NewHistory() { r.node.NewHistory() }
 
 // State implements engine.Replication.
-func (r *replicator) State() engine.ReplicationState {
-	s := r.node.State()
+func (r *replicator) State() engine.ReplicationState { return stateOf(r.node.State()) }
+
+func stateOf(s replication.State) engine.ReplicationState {
 	state := engine.ReplicationState{
 		Replica: s.Host != "", Host: s.Host, Port: s.Port, Link: s.Link, LastHeard: s.LastHeard, DownSince: s.DownSince,
 		LinkPosition: s.LinkPosition, SyncTotal: s.SyncTotal, SyncRead: s.SyncRead, Failover: s.Failover,
@@ -211,7 +222,7 @@ func (r *replicator) State() engine.ReplicationState {
 		Backlog: s.Backlog, BacklogFirst: s.BacklogFirst, BacklogLength: s.BacklogLength, LongestBufferBytes: s.LongestBufferBytes,
 		FullSyncs: s.FullSyncs, PartialSyncs: s.PartialSyncs, RefusedPartial: s.RefusedPartial,
 		BytesIn: s.BytesIn, BytesOut: s.BytesOut, BufferBytes: s.BufferBytes, LeftOut: s.LeftOut,
-		FailedWrites: s.Divergence.Writes, FailedCause: s.Divergence.Cause, DownCause: s.DownCause,
+		FailedWrites: s.Divergence.Writes, FailedCause: s.Divergence.Cause, DownCause: s.DownCause, OfCluster: s.OfCluster,
 	}
 	for _, replica := range s.Replicas {
 		state.Replicas = append(state.Replicas, engine.ReplicaState(replica))

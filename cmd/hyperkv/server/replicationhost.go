@@ -22,6 +22,7 @@ type replicationHost struct{ r *replicator }
 var (
 	_ replication.Host         = replicationHost{}
 	_ replication.DiskHost     = replicationHost{}
+	_ replication.MarkHost     = replicationHost{}
 	_ replication.BatchApplier = replicationHost{}
 )
 
@@ -149,6 +150,9 @@ func (h replicationHost) ApplyBatch(effects []replication.Effect, ends []int, pr
 func (h replicationHost) Commit() {
 	h.r.data.Commit(false) // what is to be done about an error is done there
 }
+
+// NoteMark implements replication.MarkHost.
+func (h replicationHost) NoteMark(millis int64, users []byte) { h.r.data.NoteMark(millis, users) }
 
 // AwaitRoom implements replication.DiskHost.
 func (h replicationHost) AwaitRoom(ctx context.Context, appliedBytes int) error {

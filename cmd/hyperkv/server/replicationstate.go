@@ -33,6 +33,8 @@ type savedState struct {
 	// Files stands for all files in which the data is: their names, lengths, and when they
 	// were changed last.
 	Files string `json:"files"`
+	// Cursor is that of a cluster's follower.
+	Cursor string `json:"cursor,omitempty"`
 }
 
 const (
@@ -125,7 +127,7 @@ func (r *replicator) continueHistory(s *savedState) {
 		return
 	}
 	_, _, follows := configuredPrimary(r.engine.Params)
-	r.node.ContinueHistory(replication.HistoryPosition{History: s.History, Position: s.Position, Database: s.Database}, !follows)
+	r.node.ContinueHistory(replication.HistoryPosition{History: s.History, Position: s.Position, Database: s.Database, Cursor: s.Cursor}, !follows)
 	if now, ok := r.node.HistoryPosition(); ok {
 		r.data.SetMarked(now) // what is on disk is what there is
 	}
@@ -167,7 +169,7 @@ func saveState(dir string, p replication.HistoryPosition) error {
 	if err != nil {
 		return err
 	}
-	text, err := json.Marshal(savedState{savedStateVersion, p.History, p.Position, p.Database, files})
+	text, err := json.Marshal(savedState{savedStateVersion, p.History, p.Position, p.Database, files, p.Cursor})
 	if err != nil {
 		return err
 	}

@@ -1,0 +1,80 @@
+package archiving
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+	"time"
+
+	"hyperkv/persist/archive"
+	"hyperkv/persist/disk"
+	"hyperkv/persist/journal"
+)
+
+// The chain of a cluster's follower has only the times that are marks, since the follower has a state of the whole cluster at no
+// other. Its snapshot lies between two marks, so the chain begins with the mark behind it, and is restored only with its first increment.
+// Whenever the cluster's users have changed, an increment has them as a part.
+const (
+	sourceFollower = "follower of a cluster"
+	usersPart      = "users-"
+	// unknownUsers is in the place of a digest if the follower may not know them.
+	unknownUsers = "unknown"
+)
+
+var errNoMark = errors.New(`the follower has got no mark from its cluster, so it has no state that the cluster has had: ` +
+	`see master_link_status in its INFO, and "hyperkv cluster status"`)
+
+// lastTime is the last of the kind that the run follows.
+func (r *run) lastTime() (journal.Time, error) {
+	if r.followsMarks {
+		return journal.LastMark(disk.Reading{}, r.journalDir())
+	}
+	return journal.LastTime(disk.Reading{}, r.journalDir())
+}
+
+// awaitMarkBehind returns a mark behind another one that has all records before a position.
+func (r *run) awaitMarkBehind(ctx context.Context, other journal.Time, at journal.Position) (journal.Time, error) {
+	for began := time.Now(); time.Since(began) < timePatience && ctx.Err() == nil; time.Sleep(timePoll) {
+		if t, err := r.lastTime(); err != nil || t.Covers(at) && !t.Same(other) {
+			return t, err
+		}
+	}
+	return journal.Time{}, cmp.Or(ctx.Err(), errNoMark)
+}
+
+// usersOf returns the name of the part with the users of a time, "" unless that is a mark.
+func usersOf(t journal.Time) string {
+	if !t.Mark {
+		return ""
+	}
+	return usersPart + cmp.Or(t.Users, unknownUsers)
+}
+
+func (r *run) copyUsers(w *archive.Writer, t journal.Time) error {
+	if w.Begin(usersOf(t)); t.Users == "" {
+		return nil
+	}
+	block, err := journal.UsersAt(disk.Reading{}, r.journalDir(), t)
+	if err != nil {
+		return fmt.Errorf("read the cluster's users: %w", err)
+	}
+	_, err = w.Write(block)
+	return err
+}
+
+// restoredUsers picks the users of one change from the parts of a chain.
+type restoredUsers struct {
+	part  string
+	block []byte
+}
+
+// take reports whether a part is one of users.
+func (u *restoredUsers) take(part archive.Part, content io.Reader) (is bool, err error) {
+	if part.Name == u.part {
+		u.block, err = io.ReadAll(content)
+	}
+	return strings.HasPrefix(part.Name, usersPart), err
+}
