@@ -442,6 +442,9 @@ func (s *saver) take(ctx context.Context, why engine.SnapshotReason, begin bool)
 		err = s.checkpoint(begin)
 	} else if err == nil {
 		m, dirty, err = s.writeFor(ctx, why, begin)
+		if err == nil && s.d.startsFromBackend() && s.d.journal.Load() == nil && s.d.backend.Failed() == nil {
+			_ = s.checkpoint(false) // a start does not load the snapshot. The backend tells of its own failure, and the snapshot is good
+		}
 	}
 	if err == nil {
 		s.noteSaved()

@@ -38,6 +38,16 @@ func mustSay(t testing.TB, want string, args ...string) {
 	}
 }
 
+func TestSaveSurvivesAKillWithoutTheLog(t *testing.T) {
+	eachReal(t, func(t *testing.T, name string) {
+		dir, flags := t.TempDir(), []string{"--appendonly", "no", "--storage-checkpoint-interval", "3600"}
+		p := launch(t, name, dir, flags...)
+		p.do("SET saved 1", "SAVE")
+		p.Kill()
+		launch(t, name, dir, flags...).expect("GET saved", `"1"`)
+	})
+}
+
 // Each transaction counts on all shards, and rewrites a value. After a kill all counters are the same, and have what
 // was acknowledged and at most one more.
 func TestKilledAtAnyMoment(t *testing.T) {
