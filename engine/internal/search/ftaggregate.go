@@ -141,7 +141,7 @@ func (q *aggregateRequest) eachRow(f *finder, push func(*aggregate.Row)) {
 			v := q.valueOf(f, d, &columns[i], withArrays || q.options.Dialect >= arrayDialect && !load.IsImplicit)
 			bytes += len(v.Text)
 			if q.Charge(len(v.Text)); withArrays && columns[i].needsValue() {
-				v = q.loadedFromArray(f, d, load, v)
+				v = q.loadedFromArray(f, d, load, &columns[i], v)
 			}
 			row.Values[load.Column] = v
 		}

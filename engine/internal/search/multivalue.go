@@ -22,14 +22,17 @@ func (q *request) withFirstValue(v aggregate.Value) aggregate.Value {
 	return v
 }
 
-// loadedFromArray is withFirstValue for FT.AGGREGATE. A step that names a sortable field gets a single value as the index has it.
-func (q *request) loadedFromArray(f *finder, d *inverted.Match, load aggregate.Load, array aggregate.Value) aggregate.Value {
+// loadedFromArray is withFirstValue for FT.AGGREGATE. A step that names a field which LOAD has not named gets a single value bare, as
+// in earlier dialects and in 0.5.0: that of a sortable field as the index has it.
+func (q *request) loadedFromArray(f *finder, d *inverted.Match, load aggregate.Load, from *column, array aggregate.Value) aggregate.Value {
 	first, isOnly := firstValueOf(array)
-	q.work += 50 + len(first.Text)/4
-	if field := q.index.Field(load.Identifier); isOnly && load.IsImplicit && field >= 0 && q.index.Fields[field].Sortable && q.index.KeepsValue(field) {
-		return q.valueOf(f, d, &column{field: field}, false)
+	if q.work += 50 + len(first.Text)/4; !isOnly || !load.IsImplicit {
+		return first
 	}
-	return first
+	if field := q.index.Field(load.Identifier); field >= 0 && q.index.Fields[field].Sortable && q.index.KeepsValue(field) {
+		from = &column{field: field}
+	}
+	return q.valueOf(f, d, from, false)
 }
 
 // firstValueOf returns the first value of an array, or of the array that it begins with, to be shown as the whole array. An object
