@@ -16,6 +16,8 @@
 // Start with State in state.go and Leadership in leadership.go, which are what a user sees; then record.go,
 // applier.go and proposer.go. What leaves is in transport.go, what arrives in receive.go.
 //
+// reader.go gives the taken batches to somebody who is no replica, and hold.go makes one cut through several groups.
+//
 // # What hashicorp/raft does
 //
 // hashicorp/raft elects, replicates and changes members, and does nothing else. Applying, snapshots, leases and the

@@ -260,6 +260,24 @@ groups:
           description: >-
             "hyperkv cluster status" says which shards wait, and which node or how much max_memory to add.
 
+      - alert: HyperKVClusterFollowerBehind
+        expr: hyperkv_cluster_follower_lag_seconds > 60
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "A server that follows the cluster through {{ $labels.instance }} is {{ $value }} s behind, or gone"
+          description: >-
+            Its backups lack the newest seconds. "hyperkv cluster status" names the follower, whose server log has the cause.
+
+      - alert: HyperKVClusterImporting
+        expr: hyperkv_cluster_imports > 0
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} sees a node that follows a primary"
+          description: >-
+            No keys expire and no slots move meanwhile. After the cutover, send REPLICAOF NO ONE to the node that "hyperkv cluster status" names.
+
       - alert: HyperKVTwoClusters
         expr: hyperkv_cluster_rival_nodes > 0
         for: 1m

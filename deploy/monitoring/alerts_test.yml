@@ -240,6 +240,12 @@ tests:
       # HyperKVClusterOutOfRoom
       - {series: 'hyperkv_cluster_unplaced_replicas{job="hyperkv",instance="bad"}', values: 0x49 1x10}
       - {series: 'hyperkv_cluster_unplaced_replicas{job="hyperkv",instance="good"}', values: 0x58 1x1}
+      # HyperKVClusterFollowerBehind
+      - {series: 'hyperkv_cluster_follower_lag_seconds{job="hyperkv",instance="bad"}', values: 1x49 90x10}
+      - {series: 'hyperkv_cluster_follower_lag_seconds{job="hyperkv",instance="good"}', values: 2x58 90x1}
+      # HyperKVClusterImporting
+      - {series: 'hyperkv_cluster_imports{job="hyperkv",instance="bad"}', values: 0x19 1x40}
+      - {series: 'hyperkv_cluster_imports{job="hyperkv",instance="good"}', values: 0x49 1x10}
       # HyperKVTwoClusters
       - {series: 'hyperkv_cluster_rival_nodes{job="hyperkv",instance="bad"}', values: 0x49 1x10}
       - {series: 'hyperkv_cluster_rival_nodes{job="hyperkv",instance="good"}', values: 0x60}
@@ -269,6 +275,14 @@ tests:
         exp_samples:
           - {labels: '{instance="bad"}', value: 1}
       - expr: count by (instance) (ALERTS{alertname="HyperKVClusterOutOfRoom",alertstate="firing"})
+        eval_time: 1h
+        exp_samples:
+          - {labels: '{instance="bad"}', value: 1}
+      - expr: count by (instance) (ALERTS{alertname="HyperKVClusterFollowerBehind",alertstate="firing"})
+        eval_time: 1h
+        exp_samples:
+          - {labels: '{instance="bad"}', value: 1}
+      - expr: count by (instance) (ALERTS{alertname="HyperKVClusterImporting",alertstate="firing"})
         eval_time: 1h
         exp_samples:
           - {labels: '{instance="bad"}', value: 1}

@@ -106,6 +106,7 @@ nav:
           - Replicas: reference/replication.md
           - Cluster behaviour: reference/cluster.md
           - Cluster operations: reference/cluster-operations.md
+          - Following a cluster: reference/cluster-stream.md
           - Sentinel protocol: reference/sentinel.md
           - Sites: reference/sites.md
           - A site that joins: reference/site-rejoin.md

@@ -42,6 +42,12 @@
 // A group without a leader is salvaged from one replica, whose log is replayed in a scratch engine (salvagecopy.go):
 // by a partial backup on a running node (backuppartial.go), or from the files of a stopped node (salvage.go).
 //
+// # Followers of the cluster
+//
+// The node that a server follows is its collector (streamer.go). It reads the committed batches of all groups (streampull.go), and merges
+// them (stream.go), with the libraries and indexes of the topology (streamdefinitions.go), a cursor from which any node can go on
+// (streamcursor.go), and a mark for each second (streammark.go).
+//
 // # Storage backends
 //
 // A node's checkpoint waits for no majority, so a group without a majority keeps no other group from making room in

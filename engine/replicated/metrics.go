@@ -71,6 +71,16 @@ func (d *Dataset) WriteMetrics(w io.Writer) {
 	single("copies", "Ready replicas of the shard that has the fewest.", uint64(s.ReadyCopies()))
 	single("replication_factor", "Replicas that each shard is to have.", uint64(s.ReplicationFactor(d.o.Config.ReplicationFactor)))
 	single("unplaced_replicas", "Replicas for which no node has room, and one for a reshard that waits for room.", uint64(len(s.Waits())))
+	followers, lagMillis, imports := 0, int64(0), 0
+	if own.Stream != nil {
+		followers, lagMillis = len(own.Stream.Followers), own.Stream.LongestLagMillis()
+	}
+	if s.Topology != nil {
+		imports = len(s.ImportLines())
+	}
+	single("followers", "Servers that follow the cluster through this node.", uint64(followers))
+	single("follower_lag_seconds", "The age of the last mark that all of them have acknowledged. It grows on while the stream waits for one that has gone.", uint64(lagMillis/1000))
+	single("imports", "Nodes that follow a primary by REPLICAOF.", uint64(imports))
 	single("clock_off", "Whether the clock of this node differs from most others.", count(own.ClockOff))
 	single("isolation", "Running members with which this node has a broken link, in either direction.", uint64(s.Isolation(s.Self.ID)))
 	single("rival_nodes", "Nodes in touch with this one that belong to another cluster of the same name.", uint64(len(s.Rivals)))

@@ -324,6 +324,9 @@ func (d *Dataset) reportStream() *topology.Stream {
 	} else if len(followers) == 0 {
 		return nil
 	}
+	if len(followers) == 0 {
+		report.AloneMillis = time.Since(x.followedAt).Milliseconds()
+	}
 	for _, f := range followers {
 		shown := topology.Follower{Address: f.Address, Online: f.Online, Diverged: f.Diverged, SinceMillis: report.NowMillis - time.Since(f.Since).Milliseconds()}
 		if count := x.marksUpTo(f.Offset); count > 0 && f.Online {

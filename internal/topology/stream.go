@@ -12,6 +12,8 @@ type Stream struct {
 	Followers []Follower `json:"followers,omitempty"`
 	// Needed has, by log number, the index from which on each replica keeps its log. A group that is missing keeps all.
 	Needed map[int]uint64 `json:"needed,omitempty"`
+	// AloneMillis is for how long it has had no follower.
+	AloneMillis int64 `json:"alone_ms,omitempty"`
 	// NowMillis is the node's Unix time at the report.
 	NowMillis int64 `json:"now_ms"`
 }
@@ -35,6 +37,14 @@ func (s *Stream) LagMillis(f Follower) int64 {
 		return max(s.NowMillis-f.SinceMillis, 0)
 	}
 	return max(s.NowMillis-f.MarkMillis, 0)
+}
+
+// LongestLagMillis is that of the slowest follower, or for how long the stream has had none.
+func (s *Stream) LongestLagMillis() (lag int64) {
+	for _, f := range s.Followers {
+		lag = max(lag, s.LagMillis(f))
+	}
+	return max(lag, s.AloneMillis)
 }
 
 // keyFollowed is an entry of Shared, because older nodes keep the entries that they do not know.
@@ -61,18 +71,18 @@ func (s *Stream) Has(address string) bool {
 	return s != nil && slices.ContainsFunc(s.Followers, func(f Follower) bool { return f.Address == address })
 }
 
-// FollowerLines describe the followers of the nodes that are in reach.
-func (s *Status) FollowerLines() (lines []string) {
+// FollowerLines describe the followers of the nodes that are in reach. lagMillis is the longest lag among them.
+func (s *Status) FollowerLines() (lines []string, lagMillis int64) {
 	for _, n := range s.Topology.Nodes {
 		r := s.Reports[n.ID]
 		if r.Stream == nil || !r.Reachable {
 			continue
 		}
-		if len(r.Stream.Followers) == 0 {
-			lines = append(lines, fmt.Sprintf("node %s has lost its follower, and keeps the stream for it", Name(n.ID)))
+		if lagMillis = max(lagMillis, r.Stream.LongestLagMillis()); len(r.Stream.Followers) == 0 {
+			lines = append(lines, fmt.Sprintf("node %s has had no follower for %v, and keeps the stream for one that returns", Name(n.ID), seconds(r.Stream.AloneMillis)))
 		}
 		for _, f := range r.Stream.Followers {
-			how := fmt.Sprintf("%v behind", (time.Duration(r.Stream.LagMillis(f)) * time.Millisecond).Round(time.Second))
+			how := fmt.Sprintf("%v behind", seconds(r.Stream.LagMillis(f)))
 			if f.Diverged {
 				how += ", and could not apply some writes"
 			} else if !f.Online {
@@ -81,7 +91,11 @@ func (s *Status) FollowerLines() (lines []string) {
 			lines = append(lines, fmt.Sprintf("%s follows the cluster through node %s: %s", f.Address, Name(n.ID), how))
 		}
 	}
-	return lines
+	return lines, lagMillis
+}
+
+func seconds(millis int64) time.Duration {
+	return (time.Duration(millis) * time.Millisecond).Round(time.Second)
 }
 
 // ImportLines describe the nodes that write the data of another server into the cluster.

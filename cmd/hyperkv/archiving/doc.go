@@ -15,5 +15,5 @@
 // Each chain names its dataset (dataset.go), and retention keeps to the dataset of the last chain. It protects
 // the last chain with keys (presence.go).
 //
-// Start with Backup in backup.go, then follow.go; what an entry says is in about.go.
+// Start with Backup in backup.go, then follow.go; what an entry says is in about.go, and what differs for a cluster in marks.go.
 package archiving

@@ -75,7 +75,8 @@ func (t *Tool) awaitOwnFollowers(ctx context.Context) ([]string, error) {
 
 // describeFollowers has a line for each follower of the cluster, and for each import.
 func describeFollowers(w io.Writer, s *topology.Status) {
-	for _, line := range slices.Concat(s.FollowerLines(), s.ImportLines()) {
+	followers, _ := s.FollowerLines()
+	for _, line := range append(followers, s.ImportLines()...) {
 		fmt.Fprintln(w, line)
 	}
 }

@@ -113,6 +113,7 @@ func checkCluster(e *exam, f *findings) (seen []string) {
 	}
 	checkCrossSlot(e, f)
 	checkPlacement(s, f)
+	checkStreams(s, f)
 	if e.settings != nil && e.settings.Text("cluster_securing") != "no" {
 		f.add(Warning, "cluster_securing is set, so other nodes can do without the password or TLS.").advise("Once all nodes have them, restart each without cluster_securing.")
 	}
@@ -179,6 +180,22 @@ func checkPlacement(s *topology.Status, f *findings) {
 	}
 	for _, risk := range s.Risks() {
 		f.add(Warning, "%s", sentence(risk.What)).advise("%s", sentence(risk.Remedy))
+	}
+}
+
+// followerLagMillisMax is far more than the second between two marks.
+const followerLagMillisMax = 30_000
+
+// checkStreams reports the servers that follow the cluster, and those that it follows.
+func checkStreams(s *topology.Status, f *findings) {
+	if lines, lagMillis := s.FollowerLines(); lagMillis > followerLagMillisMax {
+		f.add(Warning, "A follower of the cluster lags or is gone, and so are its backups: %s.", strings.Join(lines, "; ")).
+			advise("See the follower's server log. It needs a full synchronization once the Raft logs do not reach back far enough.")
+	} else if lines != nil {
+		f.add(Note, "The cluster is followed: %s.", strings.Join(lines, "; ")).advise("Before you cut over to a follower, stop the writers and run \"hyperkv cluster stream wait\".")
+	}
+	for _, line := range s.ImportLines() {
+		f.add(Note, "An import is running: %s.", line).advise("End it after the cutover.")
 	}
 }
 
