@@ -62,6 +62,8 @@ type Streamer struct {
 	// passed begins with the last mark that all followers have acknowledged. It is empty without a stream.
 	passed     []passedMark
 	followedAt time.Time // when the stream has last had a follower
+	// isLeaving says that the node shuts down, so that passed outlasts the stream.
+	isLeaving bool
 }
 
 type passedMark struct {
@@ -257,9 +259,19 @@ func (x *Streamer) start(s *stream) {
 		}
 		x.passedMu.Lock()
 		defer x.passedMu.Unlock()
-		x.passed = nil
+		if !x.isLeaving {
+			x.passed = nil
+		}
 		x.current.Store(nil)
 	}()
+}
+
+// Leave comes before the last Stop. The node goes on reporting what its followers need, since the other nodes would otherwise compact
+// their logs before it is back.
+func (x *Streamer) Leave() {
+	x.passedMu.Lock()
+	defer x.passedMu.Unlock()
+	x.isLeaving = true
 }
 
 // Stop returns when the sink is given nothing more.

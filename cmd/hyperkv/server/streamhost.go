@@ -43,6 +43,7 @@ func startStream(data *replicated.Dataset, o replication.Options) *streamHost {
 }
 
 func (h *streamHost) close() {
+	h.streamer.Leave()
 	h.node.Close()
 	h.streamer.Stop()
 }
