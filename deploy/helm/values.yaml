@@ -83,6 +83,18 @@ persistence:
   # Empty means the default StorageClass.
   storageClass: ""
 
+# Point-in-time recovery. A further pod follows the first one, and copies its AOF to S3 each minute.
+# It has the resources and the volume size of the other pods, and must hold all data.
+backup:
+  # s3://BUCKET/PREFIX. Empty means no such pod.
+  to: ""
+  # A Secret whose keys become environment variables: AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY, and AWS_REGION or AWS_ENDPOINT_URL.
+  existingSecret: ""
+  # How far back you can restore. Empty deletes no backup.
+  keep: 7d
+  # More flags of "hyperkv backup", such as --s3-instance-role.
+  extraArgs: []
+
 # An init container that makes podSecurityContext's user the owner of the data volume, for storage that ignores fsGroup,
 # such as hostPath. It runs as root, so the pods meet the Pod Security Standard "baseline" instead of "restricted".
 volumePermissions:

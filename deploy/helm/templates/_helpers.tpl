@@ -13,6 +13,11 @@ must also render when the values that an older chart lacks are missing.
 {{- .Values.fullnameOverride | default (ternary .Release.Name (printf "%s-%s" $application .Release.Name) (hasPrefix $application .Release.Name)) | replace "." "-" | trunc 52 | trimSuffix "-" -}}
 {{- end }}
 
+{{/* The StatefulSet of the follower, and the label "app" of its pod, by which no Service or disruption budget selects it. */}}
+{{- define "hyperkv.backupName" -}}
+{{- include "hyperkv.name" . | trunc 44 | trimSuffix "-" }}-backup
+{{- end }}
+
 {{- define "hyperkv.labels" -}}
 app: {{ include "hyperkv.name" . }}
 app.kubernetes.io/name: {{ include "hyperkv.application" . | quote }}
@@ -103,7 +108,20 @@ app.kubernetes.io/instance: {{ .Release.Name | quote }}
 {{ if $config }}{{ toYaml $config }}{{ end }}
 {{- end }}
 
-{{/* What the server and the pod of "helm test" have in common. */}}
+{{/* The follower's configuration file: that of a node, without what makes it a part of a cluster or a site, and with an AOF. */}}
+{{- define "hyperkv.followerConfig" -}}
+{{- $name := include "hyperkv.name" . }}
+{{- $config := dict "replicaof" (printf "%s-0.%s-headless 6379" $name $name) "masterauth_file" "/etc/hyperkv-secret/auth-password"
+      "tls_replication" (not (empty (.Values.tls).existingSecret)) }}
+{{- range $setting, $value := include "hyperkv.config" . | fromYaml }}
+  {{- if not (or (hasKey $config $setting) (regexMatch "^(cluster_|node_|sentinel_|site_|master)|^(enable_clustering|tls_cluster|replication_factor|aof_enabled|shutdown_delay)$" $setting)) }}
+    {{- $_ := set $config $setting $value }}
+  {{- end }}
+{{- end }}
+{{- toYaml $config }}
+{{- end }}
+
+{{/* What the server, the follower and the pod of "helm test" have in common. */}}
 {{- define "hyperkv.pod" -}}
 automountServiceAccountToken: {{ (.Values.serviceAccount).automountToken | default false }}
 {{- with include "hyperkv.serviceAccount" . }}
@@ -191,4 +209,48 @@ volumeMounts:
   {{- with .Values.extraVolumeMounts }}
   {{- toYaml . | nindent 2 }}
   {{- end }}
+{{- end }}
+
+{{/* What the two containers of the follower's pod have in common. */}}
+{{- define "hyperkv.followerContainer" -}}
+{{ include "hyperkv.container" . }}
+  - {name: data, mountPath: /data}
+env:
+  - {name: HYPERKV_CONFIG, value: /etc/hyperkv/follower.yaml}
+  {{- with .Values.extraEnv }}
+  {{- toYaml . | nindent 2 }}
+  {{- end }}
+terminationMessagePolicy: FallbackToLogsOnError
+{{- end }}
+
+{{- define "hyperkv.probes" -}}
+startupProbe:
+  httpGet: {path: /startupz, port: metrics}
+  periodSeconds: 2
+  timeoutSeconds: 5
+  failureThreshold: 900
+readinessProbe:
+  httpGet: {path: /readyz, port: metrics}
+  periodSeconds: 2
+  timeoutSeconds: 5
+  failureThreshold: 3
+livenessProbe:
+  httpGet: {path: /livez, port: metrics}
+  periodSeconds: 10
+  timeoutSeconds: 5
+  failureThreshold: 6
+{{- end }}
+
+{{- define "hyperkv.claims" -}}
+volumeClaimTemplates:
+  - metadata:
+      name: data
+    spec:
+      accessModes: [ReadWriteOnce]
+      {{- with .Values.persistence.storageClass }}
+      storageClassName: {{ quote . }}
+      {{- end }}
+      resources:
+        requests:
+          storage: {{ .Values.persistence.size | quote }}
 {{- end }}

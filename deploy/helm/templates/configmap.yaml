@@ -7,3 +7,7 @@ metadata:
 data:
   hyperkv.yaml: |
     {{- include "hyperkv.config" . | nindent 4 }}
+  {{- if (.Values.backup).to }}
+  follower.yaml: |
+    {{- include "hyperkv.followerConfig" . | nindent 4 }}
+  {{- end }}

@@ -22,6 +22,11 @@ spec:
         - podSelector:
             matchLabels:
               app: {{ $name }}-test
+        {{- if (.Values.backup).to }}
+        - podSelector:
+            matchLabels:
+              app: {{ include "hyperkv.backupName" . }}
+        {{- end }}
       ports:
         - {protocol: TCP, port: 6379}
     {{- range $value, $port := dict "clientsFrom" 6379 "adminFrom" 8080 }}
@@ -39,4 +44,25 @@ spec:
     {{- with $policy.extraIngress }}
     {{- toYaml . | nindent 4 }}
     {{- end }}
+{{- if (.Values.backup).to }}
+---
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: {{ include "hyperkv.backupName" . }}
+  labels:
+    {{- include "hyperkv.labels" . | nindent 4 }}
+spec:
+  podSelector:
+    matchLabels:
+      app: {{ include "hyperkv.backupName" . }}
+  policyTypes: [Ingress]
+  {{- with dig "adminFrom" (list (dict "podSelector" dict)) $policy }}
+  ingress:
+    - from:
+        {{- toYaml . | nindent 8 }}
+      ports:
+        - {protocol: TCP, port: 8080}
+  {{- end }}
+{{- end }}
 {{- end }}

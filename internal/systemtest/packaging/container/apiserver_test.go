@@ -111,6 +111,7 @@ config: {max_memory: 1073741824, cluster_proxy: no}
 terminationGracePeriodSeconds: 120
 resources: {limits: {cpu: 4}}
 persistence: {size: 1Ti, storageClass: fast}
+backup: {to: "s3://bucket/hyperkv", existingSecret: s3, keep: 36h, extraArgs: [--keep-last, "3"]}
 service: {type: LoadBalancer, annotations: {a: b}}
 serviceAccount: {create: true, name: backup, annotations: {a: b}, automountToken: true}
 serviceMonitor: {enabled: true, labels: {release: prometheus}, interval: 1m30s, scrapeTimeout: 5s,

@@ -149,17 +149,28 @@ func (k *kubernetes) create(name, address string) {
 	})
 }
 
-// run starts the container of a pod.
+// run starts the first container of a pod.
 func (k *kubernetes) run(name, address string, template podTemplate) *container {
 	k.t.Helper()
-	c, user := template.Spec.Containers[0], template.Spec.SecurityContext
+	return k.runContainer(name, k.network.addHost(address), template, template.Spec.Containers[0])
+}
+
+// runContainer starts any container of a pod that has its address already. Containers share only claimed volumes.
+func (k *kubernetes) runContainer(name, address string, template podTemplate, c podContainer) *container {
+	k.t.Helper()
+	user := template.Spec.SecurityContext
 	spec := containerSpec{
-		address: k.network.addHost(address), user: fmt.Sprint(user.RunAsUser, ":", user.RunAsGroup), args: c.Args, niceness: podNiceness,
+		address: address, user: fmt.Sprint(user.RunAsUser, ":", user.RunAsGroup), args: c.Args, niceness: podNiceness,
 		readOnly: c.SecurityContext.ReadOnlyRootFilesystem, mounts: []mount{k.dns.resolver()},
 	}
 	fields := map[string]string{
 		"metadata.name": name, "metadata.namespace": namespace, "status.podIP": address,
 		"metadata.labels['topology.kubernetes.io/zone']": "zone-of-" + name,
+	}
+	for _, from := range c.EnvFrom {
+		for key, value := range k.secret(from.SecretRef.Name) {
+			spec.env = append(spec.env, key+"="+string(value))
+		}
 	}
 	var references []string
 	for _, e := range c.Env {

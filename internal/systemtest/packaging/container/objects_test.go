@@ -116,7 +116,8 @@ type podContainer struct {
 		Name, Value string
 		ValueFrom   struct{ FieldRef struct{ FieldPath string } }
 	}
-	Ports []struct {
+	EnvFrom []struct{ SecretRef struct{ Name string } }
+	Ports   []struct {
 		Name          string
 		ContainerPort int
 	}
