@@ -20,6 +20,12 @@ func (w *world) agreement() error {
 			return errors.Join(err, fmt.Errorf("the primary is at %d, and the replica says %q", sent, info))
 		}
 	}
+	if w.has("followed") {
+		if info := w.servers[3].ask("INFO", "replication").Text(); !strings.Contains(info, "master_link_status:up") {
+			return fmt.Errorf("the follower says %q", info)
+		}
+		return w.tool("cluster", "stream", "wait", "--host", w.servers[0].host, "--port", clientPort)
+	}
 	if !w.has("sites") {
 		return nil
 	}

@@ -13,6 +13,7 @@ import (
 )
 
 // Under an outage a server need not answer. A story has at most one disaster, since two would destroy a majority.
+// A followed cluster keeps its collector, and never gets room for more data than its follower has.
 var events = []*entry{
 	{name: "kill", traits: "outage", begin: keepDown, weight: 2},
 	{name: "stop", traits: "outage", begin: stop, weight: 2},
@@ -23,23 +24,23 @@ var events = []*entry{
 	{name: "full-disk", traits: "outage", needs: "volume memory|tight", begin: fullDisk, weight: 2},
 	{name: "empty-volume", traits: "disaster", needs: "links !disaster", begin: emptyVolume},
 	{name: "old-volume", traits: "disaster", needs: "sites !nodes !disaster", begin: oldVolume},
-	{name: "loss", traits: "disaster outage", needs: "nodes|three-sites !disaster", begin: loss},
+	{name: "loss", traits: "disaster outage", needs: "nodes|three-sites !disaster !followed", begin: loss},
 
 	{name: "snapshot", begin: send("BGSAVE")},
 	{name: "backup", begin: backup},
 	{name: "flush", begin: flush, weight: 0.5},
 	{name: "alter-index", needs: "indexed", begin: alterIndex},
 	{name: "new-index", needs: "hash", begin: send("FT.CREATE", "everything", "SCHEMA", "id", "TAG")},
-	{name: "upgrade", traits: "outage", needs: "!rocksdb !autocomplete", begin: upgrade, weight: 0.5},
+	{name: "upgrade", traits: "outage", needs: "!rocksdb !autocomplete !followed", begin: upgrade, weight: 0.5},
 	{name: "add-site", needs: "sites", begin: addSite},
 	{name: "pause-link", traits: "outage", needs: "sites", begin: pauseLink},
-	{name: "add-node", needs: "nodes", begin: addNode},
+	{name: "add-node", needs: "nodes !followed", begin: addNode},
 	{name: "drain", needs: "nodes", begin: drain},
 	{name: "transfer", needs: "nodes", begin: transfer},
 	{name: "reshard", needs: "slots !1", begin: reshard},
-	{name: "fewer-copies", needs: "nodes !disaster", begin: fewerCopies, weight: 0.5},
+	{name: "fewer-copies", needs: "nodes !disaster !followed", begin: fewerCopies, weight: 0.5},
 	{name: "failover", needs: "replica !outage !disaster", begin: failover, weight: 3},
-	{name: "follow", needs: "nodes !sites", begin: follow, favours: "loss"},
+	{name: "follow", needs: "nodes !sites !followed", begin: follow, favours: "loss"},
 }
 
 func keepDown(_ *world, s *server) func() {

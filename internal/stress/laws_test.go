@@ -115,7 +115,7 @@ var exceptions = []exception{
 	olderSnapshots:      {"", "advised aof memory !nodes", "reference/durability.md", "deletes the older ones with their AOF"},
 	fullCopy:            {"", "tight links", "reference/storage.md", "replicas and followers still apply all writes"},
 	quotaBySlots:        {"", "tenant nodes hot|few", "reference/tenants.md", "also if a hash tag puts all keys there"},
-	slowReplica:         {"", "replicated outage|disaster", "reference/memory.md", "output for slow replicas"},
+	slowReplica:         {"", "replicated|followed outage|disaster", "reference/memory.md", "output for slow replicas"},
 	largeRecords:        {"", "aof 1MiB restart|outage", "reference/memory.md", "for each shard, its largest record"},
 	largePartition:      {"", "sites hot|few hot|list|set|zset|stream|carts outage|disaster|add-site", "reference/memory.md", "a partition that is sent whole"},
 	joinedWithOldData:   {"", "old-volume", "reference/site-rejoin.md", "otherwise it stays whole"},

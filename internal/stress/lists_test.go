@@ -23,6 +23,7 @@ var lists = []*list{
 		{name: "redis-replica", traits: "replicated links", weight: 0.5},
 		{name: "cluster", traits: "nodes slots links", weight: 3},
 		{name: "cross-slot", traits: "nodes links"},
+		{name: "cluster-follower", traits: "nodes slots links followed", favours: "reshard"},
 		{name: "two-sites", traits: "sites links", favours: "empty-volume add-site"},
 		{name: "three-sites", traits: "sites links", weight: 2, favours: "empty-volume old-volume loss firewall"},
 		{name: "cluster-site", traits: "nodes slots sites links"},

@@ -76,7 +76,7 @@ func TestWrongStoriesAreRefused(t *testing.T) {
 		"apps=queue setup=single,cluster":  "only one setup",
 		"apps=queue events=kill":           "event@server:begin-end",
 		"apps=queue events=kill@0:5-4":     "event@server:begin-end",
-		"apps=queue events=add-node@0:1-2": "add-node needs nodes",
+		"apps=queue events=add-node@0:1-2": "add-node needs nodes !followed",
 	} {
 		if _, err := parseStory(text); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: %v", text, err)

@@ -86,6 +86,9 @@ func (w *world) build() {
 			replica.program = testkit.NamedProgram(w.t, "REDIS8")
 		}
 	}
+	if w.has("followed") { // it has the dataset of the first site, and is none of its nodes
+		w.addServer(&site{number: first.number}).primary = first.servers[0]
+	}
 	if w.has("sites") {
 		w.addSite()
 	}
