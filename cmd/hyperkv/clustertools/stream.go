@@ -22,13 +22,18 @@ func (t *Tool) AwaitFollowers(ctx context.Context) error {
 	}
 	var followers []string
 	for _, n := range s.Topology.Nodes {
-		if stream := s.Reports[n.ID].Stream; stream == nil || len(stream.Followers) == 0 {
-			continue
-		}
-		collector := t
+		collector, report := t, s.Reports[n.ID]
 		if n.ID != s.Self.ID {
 			collector = &Tool{Dial: func(string) (*client.Conn, error) { return t.Dial(n.ClientAddress(t.TLS)) }}
 			defer collector.Close()
+		}
+		if report.Reachable { // a follower may have come or gone since that report
+			if own, err := collector.status(); err == nil {
+				report = own.Reports[n.ID]
+			}
+		}
+		if report.Stream == nil || len(report.Stream.Followers) == 0 {
+			continue
 		}
 		own, err := collector.awaitOwnFollowers(ctx)
 		if err != nil {

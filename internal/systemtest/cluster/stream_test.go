@@ -150,6 +150,16 @@ func TestStreamOutlastsAStoppedCollector(t *testing.T) {
 	})
 }
 
+// Node a hears of the followers of other nodes only once a second.
+func TestStreamWaitKnowsAFollowerThatHasJustCome(t *testing.T) {
+	tell(t, 3, followedFlags+"--cluster-shards 1", func(s story) {
+		server := systemtest.StartWithDebug(s, 1)
+		for _, collector := range []int{b, c, b, c} {
+			s.follow(server, collector).catchUp()
+		}
+	})
+}
+
 func TestStreamIsRefusedWithAnOlderNode(t *testing.T) {
 	t.Parallel()
 	s := story{t, testkit.NewCluster(t, 3, strings.Fields(followedFlags)...)}
