@@ -296,6 +296,41 @@ func TestEachRestoredSecondIsAStateOfTheCluster(t *testing.T) {
 	shop.Awaits("AUTH shop secret;GET "+ringKey(steps.Load())+";FCALL seven 0;FT._LIST;EXISTS after", "OK; "+step+"; 7; [books]; 0")
 }
 
+// The collector reaches one leader long before the other, so only their holds make one state of their positions.
+func TestMarkIsAStateOfTheClusterThoughALeaderIsAskedLate(t *testing.T) {
+	testkit.Slow(t)
+	t.Parallel()
+	cluster := clustertest.Start(t, nodes, map[string]string{"cluster_shards": "2", "cluster_proxy": "all", "repl_diskless_sync_delay": "0"})
+	operator := client{TB: t, Conn: cluster.Dial(a)}
+	operator.Transfer(a, 0)
+	operator.Transfer(b, 1)
+	steps, stopRing := startRing(t, cluster, a)
+	testkit.Eventually(t, "a whole ring", func() bool { return steps.Load() > ringKeys })
+	f := startFollower(t, cluster, nodes, c, nil)
+	f.awaitLink()
+	f.backUp()
+	began := time.Now().Unix() + 1
+	for time.Now().Unix() < began+6 {
+		cluster.Cut(c, b)
+		time.Sleep(100 * time.Millisecond)
+		cluster.Heal()
+		time.Sleep(20 * time.Millisecond)
+	}
+	stopRing()
+	f.catchUp(a)
+	f.backUp()
+	restored := 0
+	for second := began; second < began+6; second++ {
+		if dir := f.restore(second); dir != "" {
+			ringStep(t, dir)
+			restored++
+		}
+	}
+	if restored == 0 {
+		t.Error("no second has a mark")
+	}
+}
+
 func TestFollowerHasTheDefinitionsOfItsCluster(t *testing.T) {
 	t.Parallel()
 	cluster := clustertest.Start(t, nodes, map[string]string{"cluster_allow_cross_slot": "yes", "cluster_proxy": "all", "repl_diskless_sync_delay": "0"})
