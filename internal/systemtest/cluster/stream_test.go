@@ -223,7 +223,7 @@ func TestStreamRunbook(t *testing.T) {
 		testkit.Expect(s, systemtest.StartRestored(s, archive, 1), `1) "after"`, "KEYS", "*")
 		for ; ; second = second.Add(-time.Second) { // on a busy machine, a second may have no mark
 			out, code := systemtest.Run(s, command("restore", "2026-03-02T09:00:42Z", second.UTC().Format(time.RFC3339))...)
-			if s.Log(out); code == 0 {
+			if code == 0 {
 				break
 			} else if second.Before(written) {
 				s.Fatal(out, list)
