@@ -7,11 +7,10 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/cespare/xxhash/v2"
-
 	"hyperkv/cluster/group"
 	"hyperkv/internal/slot"
 	"hyperkv/internal/topology"
+	"hyperkv/internal/xxh3"
 )
 
 // positions are by group.
@@ -34,7 +33,7 @@ type groupCursor struct {
 
 // streamSource changes whenever the logs of a cluster cease to continue those of earlier cursors.
 func streamSource(t *topology.Topology) uint64 {
-	return xxhash.Sum64String(strings.Join(append(t.Lineage(), t.ID, t.FollowedSince()), " "))
+	return xxh3.Hash([]byte(strings.Join(append(t.Lineage(), t.ID, t.FollowedSince()), " ")))
 }
 
 // passFence reports whether the stream may pass a fence of a group now, and does so. Slots that have arrived in a group are

@@ -2,12 +2,11 @@ package replicated
 
 import (
 	"bytes"
+	"hash/fnv"
 	"maps"
 	"net/url"
 	"slices"
 	"strings"
-
-	"github.com/cespare/xxhash/v2"
 
 	"hyperkv/engine"
 	"hyperkv/internal/rdb"
@@ -26,7 +25,7 @@ func isDefinition(key string) bool {
 }
 
 func definitionsOf(shared entries) (*definitions, error) {
-	all, sum := &definitions{libraries: map[string][]byte{}, indexes: map[string]rdb.Index{}}, xxhash.New()
+	all, sum := &definitions{libraries: map[string][]byte{}, indexes: map[string]rdb.Index{}}, fnv.New64a()
 	for _, key := range slices.Sorted(maps.Keys(shared)) {
 		if !isDefinition(key) || shared[key] == nil {
 			continue
