@@ -13,6 +13,9 @@ var corrections = map[string][]correction{
 	"8aeb63b": {
 		// The refusal broke programs of 0.4.0, which took the items of a bytearray.
 		{"python/tests/test_commands.py", `(TypeError, "list or a set", (bytearray(b"ab"), None, "orset")),`, ""},
+		// Chinese is no unknown language any more.
+		{"engine/internal/search/testdata/definitions.txt", "LANGUAGE chinese", "LANGUAGE klingon"},
+		{"engine/internal/search/testdata/definitions.txt", "`chinese`", "`klingon`"},
 	},
 	"55302a5": {
 		// These replies list what the server has, and would be wrong without JSON and search.

@@ -8,6 +8,7 @@ import (
 	"syscall"
 	"testing"
 
+	"hyperkv/internal/accounts"
 	"hyperkv/internal/systemtest"
 	"hyperkv/internal/testkit"
 )
@@ -51,7 +52,11 @@ func TestCacheKeepsItsKeysAfterStalledReplicas(t *testing.T) {
 			testkit.Load(t, primary, pages, func(i int) []string { return []string{"SET", strconv.Itoa(i), page} })
 			signal(end)
 			testkit.Eventually(t, "the buffer to be given back to the system", func() bool {
-				return number("mem_clients_slaves") == 0 && number("used_memory_rss") < 100<<20
+				anonymous := 0 // used_memory_rss also has the pages of the program's file, as many as the page cache happens to map
+				for _, account := range accounts.Table {
+					anonymous += number("mem_account_" + account.Name)
+				}
+				return number("mem_clients_slaves") == 0 && anonymous < limit*11/10
 			})
 			if left := testkit.Must(t, primary, "DBSIZE").Int; left < pagesMin {
 				t.Errorf("%d keys are left, want at least %d", left, pagesMin)
