@@ -18,7 +18,7 @@ type CollectorHost interface {
 	Admit(ctx context.Context, w Wishes) error
 	// ResumeAt has the stream go on from a replica's cursor, behind a call of begin. An error that wraps ErrUnavailable has the replica
 	// ask again; after any other it gets a snapshot.
-	ResumeAt(cursor string, begin func()) error
+	ResumeAt(ctx context.Context, cursor string, begin func()) error
 }
 
 // collector is the part of a Node with a CollectorHost. Safe for concurrent use.
@@ -57,9 +57,12 @@ const (
 func (n *Node) admit(host CollectorHost, r *Replica) {
 	n.collector.admitting.Lock()
 	defer n.collector.admitting.Unlock()
+	if n.ctx.Err() != nil {
+		return // Close ends the replica
+	}
 	err := host.Admit(n.ctx, r.wishes)
 	if w := r.wishes; err == nil && w.Continue && w.Cursor != "" && len(w.History) == len(noHistory) && w.Position >= 0 && n.needsCursor(r) {
-		err = host.ResumeAt(w.Cursor, func() {
+		err = host.ResumeAt(n.ctx, w.Cursor, func() {
 			n.ContinueHistory(HistoryPosition{History: w.History, Position: w.Position, Database: -1}, true)
 		})
 		if err != nil && !errors.Is(err, ErrUnavailable) {

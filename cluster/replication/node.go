@@ -113,6 +113,8 @@ func (n *Node) Feed() *Feed { return n.feed }
 func (n *Node) Close() {
 	n.cancel()
 	n.ended.Wait()
+	n.collector.admitting.Lock() // no stream begins behind Close
+	defer n.collector.admitting.Unlock()
 	if n.link != nil {
 		n.link.stop()
 	}

@@ -219,14 +219,14 @@ func (x *Streamer) join(b *backup, take func() (*moment, error)) error {
 }
 
 // Resume begins the stream anew at the cursor of a follower, behind a call of begin. After an error it has changed nothing.
-func (x *Streamer) Resume(text string, begin func()) error {
+func (x *Streamer) Resume(ctx context.Context, text string, begin func()) error {
 	c, err := decodeCursor(text)
 	if err != nil {
 		return err
 	}
 	x.lifecycle.Lock()
 	defer x.lifecycle.Unlock()
-	if err := x.node.Change(x.ctx, func(*topology.Topology) error { return nil }); err != nil { // the cursor may know a newer topology
+	if err := x.node.Change(ctx, func(*topology.Topology) error { return nil }); err != nil { // the cursor may know a newer topology
 		return fmt.Errorf("%w: %w", ErrStreamUndecided, err)
 	}
 	t := x.node.Topology()

@@ -35,7 +35,6 @@ func allBut(honoured string) func(string) bool {
 }
 
 const (
-	noStream    = "no replica follows a cluster by PSYNC"
 	noSentinel  = "Raft elects the leaders, and no Sentinel does"
 	checkpoints = "checkpoints take the place of these snapshots; see storage_checkpoint_interval, and save for snapshots by the clock"
 )
@@ -56,9 +55,6 @@ var exceptions = []exception{
 	{"import_mode", atSite, anyValue, "every site expires keys by itself, and the other sites would not wait"},
 	{"replica_priority", inCluster, anyValue, noSentinel},
 	{"replica_announced", inCluster, anyValue, noSentinel},
-	{"repl_backlog_size", inCluster, anyValue, noStream},
-	{"repl_backlog_ttl", inCluster, anyValue, noStream},
-	{"repl_ping_replica_period", inCluster, anyValue, noStream},
 
 	{"snapshot_enabled", withBackend, allBut("no"), checkpoints},
 	{"snapshot_interval", withBackend, allBut("0"), checkpoints},

@@ -51,7 +51,8 @@ var declared = []struct {
 		set_max_listpack_value zset_max_listpack_entries zset_max_listpack_value stream_node_max_entries stream_node_max_bytes
 		stream_idmp_duration stream_idmp_maxsize
 		hll_sparse_max_bytes lazyfree_lazy_server_del
-		repl_timeout repl_diskless_sync repl_diskless_sync_delay repl_diskless_sync_max_replicas`},
+		repl_timeout repl_diskless_sync repl_diskless_sync_delay repl_diskless_sync_max_replicas
+		repl_backlog_size repl_backlog_ttl repl_ping_replica_period`},
 	// A replica leaves expiry and eviction to its primary, and asks for no replicas of its own.
 	{acts, acts, acts, idle, `
 		ttl_check_interval max_keys_per_ttl_check lazyfree_lazy_expire min_replicas_to_write min_replicas_max_lag
@@ -61,8 +62,7 @@ var declared = []struct {
 	{qualified, acts, qualified, acts, `database_limits`},
 
 	{ignored, acts, acts, acts, `
-		aof_enabled=no aof_staging snapshot_keep=5 snapshot_compression stop_writes_on_bgsave_error
-		repl_backlog_size=2mb repl_backlog_ttl=5 repl_ping_replica_period=5`},
+		aof_enabled=no aof_staging snapshot_keep=5 snapshot_compression stop_writes_on_bgsave_error`},
 	{ignored, ignored, acts, idle, `import_mode=yes`},
 	{qualified, acts, ignored, acts, `snapshot_enabled`},
 	{acts, acts, ignored, acts, `snapshot_interval=60`},

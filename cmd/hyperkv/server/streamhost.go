@@ -63,8 +63,8 @@ func followerAddress(remote string) string {
 }
 
 // ResumeAt implements replication.CollectorHost.
-func (h *streamHost) ResumeAt(cursor string, begin func()) error {
-	err := h.streamer.Resume(cursor, begin)
+func (h *streamHost) ResumeAt(ctx context.Context, cursor string, begin func()) error {
+	err := h.streamer.Resume(ctx, cursor, begin)
 	if errors.Is(err, replicated.ErrStreamUndecided) {
 		return fmt.Errorf("%w: %w", replication.ErrUnavailable, err)
 	}
