@@ -95,6 +95,9 @@ type Command struct {
 	Member, MemberStep int
 	// End is the same hint for a command that works at one end of a list.
 	End shard.End
+	// Portion, if set, says which part of a large collection on disk the command needs. Its handler opens the collection with the
+	// same Portion. Without one, the whole value is loaded.
+	Portion *shard.Portion
 	// Deep, if set, says that a Shallow command needs values with these arguments.
 	Deep func(args [][]byte) bool
 	// ValueBytes, if set, returns about how large the value of the command's only key may become with these arguments.
@@ -376,6 +379,8 @@ type Family struct {
 	Name     string
 	Group    string
 	Commands []Command
+	// Portion is that of the commands that have none of their own.
+	Portion *shard.Portion
 	// Attach, if set, makes what the family keeps for one server; its commands
 	// find it with Engine.State.
 	Attach func(e *Engine) any

@@ -247,10 +247,19 @@ func (k *keyFinder) addNeeds(needs *shard.Needs, set *shard.Set, c *Command, dat
 	if c.Is(Shallow) && (c.Deep == nil || !c.Deep(args)) {
 		return
 	}
-	for _, at := range k.find(c, args) {
-		needs.Add(set, database, args[at])
+	positions, portion := k.find(c, args), c.Portion
+	if c.Script != nil || portion != nil && len(positions) > portionKeysMax {
+		portion = shard.OfQueues
+	} else if portion != nil && portion.All != nil && portion.All(args) {
+		portion = nil
+	}
+	for _, at := range positions {
+		needs.AddPortion(set, database, args[at], portion, args)
 	}
 }
+
+// portionKeysMax bounds the keys of a command whose Portion is prefetched, because each need has a copy of the arguments.
+const portionKeysMax = 16
 
 // find returns the positions of a command's keys, which last until the next call.
 func (k *keyFinder) find(c *Command, args [][]byte) []int {

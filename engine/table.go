@@ -54,6 +54,9 @@ func NewTable(families ...Family) (*Table, error) {
 func (t *Table) add(family *Family, c, parent *Command) error {
 	c.family = family.Name
 	c.parent = parent
+	if c.Portion == nil {
+		c.Portion = family.Portion
+	}
 	c.fullName = strings.ToLower(c.Name)
 	if c.Group == "" {
 		c.Group = family.Group

@@ -11,7 +11,7 @@ import (
 // A collection whose members expire is demoted like any other, however soon the first of them does: any number of
 // collections may be about to. Its stub keeps that first deadline. When the deadline has passed:
 //
-//  1. The keeper meets the stub, and has it fetched on another goroutine, with the next few stubs that are due.
+//  1. The keeper meets the stub, or a paged value, and has it fetched whole on another goroutine, with the next few stubs that are due.
 //  2. That goroutine removes the members while its lease keeps the values in memory. The keeper could not be left to do so:
 //     among equal deadlines a loaded value may come behind all stubs. The next fetch waits for room, like any writer.
 //  3. A value that cannot be read comes up again later, so that it holds up no other.
@@ -32,12 +32,12 @@ func (s *Shard) fetchDueMembers(number int, db *keyspace.DB, now int64) {
 	limit := s.set.limit.Load().Bytes
 	left := accounts.ExpiringLoad.Of(limit) / int64(len(s.set.Shards)) // unless the first value is larger
 	add := func(e keyspace.Entry) {
-		due, left = append(due, Need{number, bytes.Clone(e.Key()), e.Hash()}), left-int64(e.ValueBytes())
+		due, left = append(due, Need{Database: number, Key: bytes.Clone(e.Key()), Hash: e.Hash()}), left-wholeBytes(e)
 	}
 	first := db.NextMemberDue(now)
 	add(first)
 	db.EachMemberDue(now, func(e keyspace.Entry) {
-		if e.IsStub() && e != first && (limit == 0 || int64(e.ValueBytes()) <= left) {
+		if OnDisk(e) && e != first && (limit == 0 || wholeBytes(e) <= left) {
 			add(e)
 		}
 	})
@@ -59,8 +59,13 @@ func (s *Shard) loadDueMembers(due []Need) {
 	}
 	s.Do(func() {
 		now := s.set.Now()
-		s.eachStub(due, func(_ int, e keyspace.Entry) {
-			if at := e.MemberDeadline(); at != 0 && at <= now {
+		s.eachNeeded(due, func(_ int, e keyspace.Entry) {
+			if at := e.MemberDeadline(); at == 0 || at > now {
+				return
+			}
+			if g := pagingOf(e); g != nil {
+				g.unreadable = true
+			} else if e.IsStub() {
 				e.DB().PostponeMembers(e, now+memberRetryMillis)
 			}
 		})
@@ -120,17 +125,19 @@ func (s *Shard) demoteExpired(due []Need) {
 func (s *Shard) dueInMemory(n Need, now int64) keyspace.Entry {
 	if db := s.database(n.Database); db != nil {
 		e := db.Find(n.Hash, n.Key)
-		if e.Exists() && !e.IsStub() && e.MemberDeadline() != 0 && e.MemberDeadline() <= now && !s.spares(n.Key) {
+		if e.Exists() && !OnDisk(e) && e.MemberDeadline() != 0 && e.MemberDeadline() <= now && !s.spares(n.Key) {
 			return e
 		}
 	}
 	return keyspace.Entry{}
 }
 
-// showIfReadable shows the collection of a stub, which is read while the shard waits. The Backend reports a failure.
-func (s *Shard) showIfReadable(bench *Bench, stub keyspace.Entry, visit func(*Collection)) {
+// showIfReadable shows a collection that is OnDisk, which is read while the shard waits. The Backend reports a failure.
+func (s *Shard) showIfReadable(bench *Bench, e keyspace.Entry, visit func(*Collection)) {
+	d := s.set.disk.Load()
 	s.disk.counts.readUnderTurn.Add(1)
-	if value, err := s.set.disk.Load().ReadValue(tagOf(stub).address()); err == nil {
-		_ = bench.Show(new(StubOf(stub)), value, func(_ keyspace.Entry, v *Collection) { visit(v) })
+	stub := s.set.stubOf(e, d.written.Load())
+	if value, err := d.ReadValue(stub.Address); err == nil {
+		_ = bench.Show(&stub, value, func(_ keyspace.Entry, v *Collection) { visit(v) })
 	}
 }

@@ -111,7 +111,13 @@ func (d DB) collection(s *Shard, hash uint64, key []byte, e keyspace.Entry) *Col
 // Open finds the collection of the given type under a key that is read: it counts
 // a hit or a miss and notes the access. It is nil when there is no such key.
 func (d DB) Open(key []byte, t object.Type) (*Collection, error) {
-	s, hash, e := d.find(key)
+	return d.OpenPortion(key, t, OfQueues)
+}
+
+// OpenPortion is Open for a command that needs only a Portion of the collection, which is of that type,
+// OfQueues or nil.
+func (d DB) OpenPortion(key []byte, t object.Type, p *Portion) (*Collection, error) {
+	s, hash, e := d.findPortion(key, p)
 	if !e.Exists() {
 		d.lookupsOn(s).misses++
 		d.call.EventIn(d.Number, EventMiss, "keymiss", key)
@@ -122,13 +128,22 @@ func (d DB) Open(key []byte, t object.Type) (*Collection, error) {
 	if _, err := typed(e, t); err != nil {
 		return nil, err
 	}
-	return d.collection(s, hash, key, e), nil
+	v := d.collection(s, hash, key, e)
+	if v.paging != nil {
+		v.selectPortion(p)
+	}
+	return v, nil
 }
 
 // OpenForWrite is Open for a key that is about to be changed: the hit statistics
 // are left alone.
 func (d DB) OpenForWrite(key []byte, t object.Type) (*Collection, error) {
-	s, hash, e := d.find(key)
+	return d.OpenPortionForWrite(key, t, OfQueues)
+}
+
+// OpenPortionForWrite is to OpenForWrite what OpenPortion is to Open. The command changes nothing outside the Portion.
+func (d DB) OpenPortionForWrite(key []byte, t object.Type, p *Portion) (*Collection, error) {
+	s, hash, e := d.findPortion(key, p)
 	if !e.Exists() {
 		return nil, nil
 	}
@@ -136,7 +151,11 @@ func (d DB) OpenForWrite(key []byte, t object.Type) (*Collection, error) {
 	if _, err := typed(e, t); err != nil {
 		return nil, err
 	}
-	return d.collection(s, hash, key, e), nil
+	v := d.collection(s, hash, key, e)
+	if v.paging != nil {
+		v.selectPortion(p)
+	}
+	return v, nil
 }
 
 // OpenEntry is the collection that an entry of this database, found by another

@@ -22,8 +22,9 @@ type cut struct {
 	large []*cutLarge   // values that are being taken, one after the other
 	named map[cutName]*cutLarge
 
-	withheld int64 // about how many bytes of large values it has whose keys were evicted
-	evicted  int64 // bytes of other values that eviction has made it take since the last slice
+	written  uint64 // setDisk.written when it began, and so before the snapshot's View was opened
+	withheld int64  // about how many bytes of large values it has whose keys were evicted
+	evicted  int64  // bytes of other values that eviction has made it take since the last slice
 }
 
 // cutDatabase is a database as it was called when the cut began. It may be called
@@ -74,6 +75,9 @@ func (c *Call) beginCut(taker func(shard int) Taker, withLedger bool) {
 	for _, s := range c.shards {
 		invariant.Assert(s.cut == nil, "a cut begins while another is taken")
 		s.cut = &cut{taker: taker(s.Index), named: make(map[cutName]*cutLarge)}
+		if s.disk != nil {
+			s.cut.written = s.set.disk.Load().written.Load()
+		}
 		for number, db := range s.AllDatabases {
 			if db.Len() > 0 && (withLedger || number < LedgerFirst) {
 				db.BeginCut()
@@ -166,12 +170,8 @@ func (s *Shard) take(number int, e keyspace.Entry) {
 	if !e.DB().Take(e) {
 		return
 	}
-	if e.IsStub() {
-		s.cut.taker.TakeStub(number, s.set.stubOf(e))
-		return
-	}
-	if g := pagingOf(e); g != nil {
-		s.cut.taker.TakeStub(number, pagedStubOf(e, g))
+	if OnDisk(e) {
+		s.cut.taker.TakeStub(number, s.set.stubOf(e, s.cut.written))
 		return
 	}
 	if e.IsString() {
@@ -201,7 +201,9 @@ func (c *cut) needs(s *Shard, number int, e keyspace.Entry) bool {
 func (s *Shard) collectionOf(number int, e keyspace.Entry) Collection {
 	key := e.Key()
 	hash := Hash(key)
-	return Collection{Value: e.DB().Value(hash, e), shard: s, database: number, hash: hash, key: key, paging: pagingOf(e)}
+	v := Collection{Value: e.DB().Value(hash, e), shard: s, database: number, hash: hash, key: key}
+	v.attachPaging()
+	return v
 }
 
 // snapshotListener is the copy-on-write of a cut: it takes what is about to change, or keeps it if it is large. It is

@@ -37,7 +37,7 @@ const cutFrees = 64
 
 // isLarge says that a value is to be taken over several slices.
 func (s *Shard) isLarge(number int, e keyspace.Entry) bool {
-	if e.IsStub() || pagingOf(e) != nil {
+	if OnDisk(e) {
 		return false
 	}
 	if e.IsString() {

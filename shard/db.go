@@ -23,6 +23,11 @@ func (d DB) Shallow() DB { return DB{d.call, d.Number, true} }
 
 // find returns the live entry of key without any side effect but expiry and loading.
 func (d DB) find(key []byte) (s *Shard, hash uint64, e keyspace.Entry) {
+	return d.findPortion(key, nil)
+}
+
+// findPortion is find for one who may not need the whole value. The Portion may be nil.
+func (d DB) findPortion(key []byte, p *Portion) (s *Shard, hash uint64, e keyspace.Entry) {
 	hash = d.call.hashOf(key)
 	s = d.call.shardOf(key, hash)
 	db := s.database(d.Number)
@@ -35,7 +40,7 @@ func (d DB) find(key []byte) (s *Shard, hash uint64, e keyspace.Entry) {
 			s.expireFound(d.call, d.Number, hash, e)
 			e = keyspace.Entry{}
 		} else if s.disk != nil && !d.shallow {
-			e = s.use(d.Number, hash, e)
+			e = s.use(d.Number, hash, e, p, d.call.Now)
 		}
 	}
 	return s, hash, e
@@ -79,8 +84,8 @@ func (d DB) Held(key []byte) keyspace.Entry {
 		return keyspace.Entry{}
 	}
 	e := db.Find(hash, key)
-	if e.Exists() && e.IsStub() && !d.shallow {
-		return s.loadNow(d.Number, hash, e)
+	if e.Exists() && s.disk != nil && !d.shallow {
+		return s.ready(d.Number, hash, e, nil, 0)
 	}
 	return e
 }
@@ -262,7 +267,7 @@ func (d DB) EachWithMembers(visit func(*Collection)) {
 	for _, s := range d.call.shards {
 		if db := s.database(d.Number); db != nil {
 			db.EachWithMembers(func(e keyspace.Entry) {
-				if e.IsStub() {
+				if OnDisk(e) {
 					s.showIfReadable(&bench, e, visit)
 					return
 				}

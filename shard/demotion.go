@@ -8,6 +8,7 @@ import (
 	"hyperkv/internal/accounts"
 	"hyperkv/shard/evict"
 	"hyperkv/shard/keyspace"
+	"hyperkv/shard/object"
 )
 
 // With a Backend no key is evicted to make room for values. The same policies choose values that the backend has, and those are
@@ -49,6 +50,9 @@ func (s *Shard) demote(database int, hash uint64, e keyspace.Entry) {
 	}
 	db := e.DB()
 	before, valueBytes := db.Bytes(), wholeBytes(e)
+	if p := diskOf(db).partsOf(tagOf(e)); p != nil && p.paging != nil && !s.undoes() {
+		*p.marks = object.Marks{} // the leafCache may refer to the paging for long
+	}
 	diskOf(db).forgetParts(tagOf(e))
 	db.PutExpiringStub(hash, e.Key(), e.Type(), int(valueBytes), e.Deadline(), e.MemberDeadline(), e.Access())
 	s.disk.moved -= before - db.Bytes()

@@ -300,6 +300,9 @@ func (backendListener) beforeChange(s *Shard, n *notice) {
 	if s.cut != nil && pagingOf(e) != nil { // while the value has its parts, which it may be about to lose
 		s.takeForCut(e)
 	}
+	if s.ledger.scribe != nil { // which reads what a key loses, and this cluster has paged it before it became a site
+		s.completeIfPaged(n.database, n.hash, e)
+	}
 	t, stored := tagOf(e), diskOf(n.db)
 	p, creates := stored.partsOf(t), n.op.creates(n.entry.Exists())
 	if n.op != opDeadline && (p == nil || n.op == opDelete || n.op == opExpire || creates) {
@@ -426,7 +429,12 @@ type diskCounts struct {
 	stubs, keys, volatile          atomic.Int64
 	demoted, loaded, readUnderTurn atomic.Uint64
 	pagedOut, leafReads            atomic.Uint64
+	// hasPaged says that a value in memory may have absent leaves.
+	hasPaged atomic.Bool
 }
+
+// allInMemory reports whether no value has to be fetched, whichever is needed.
+func (c *diskCounts) allInMemory() bool { return c.stubs.Load() == 0 && !c.hasPaged.Load() }
 
 // DiskStats say how values come and go.
 type DiskStats struct {
@@ -434,7 +442,7 @@ type DiskStats struct {
 	Stubs, UnwrittenBytes int64
 	// ReadUnderTurn are those of the Loaded and of the LeafReads for which a shard has waited.
 	Demoted, Loaded, ReadUnderTurn uint64
-	// PagedOut counts leaves of lists and streams that have left memory, and LeafReads those that commands have read since.
+	// PagedOut counts leaves of lists and streams that have left memory, and LeafReads the absent leaves of any type that were read one by one.
 	PagedOut, LeafReads uint64
 }
 

@@ -151,8 +151,9 @@
 // (oversize.go, leasegate.go). The audit of a site reads only the beginning of a value, and loads nothing (preview.go).
 // A collection whose members expire is fetched when the first is due (coldmembers.go).
 //
-// A large list or stream is paged: only its nodes and its ends stay in memory (paging.go). Its other leaves are read
-// under the turn (pager.go), from a cache that reads ahead (leafcache.go).
+// A large collection is paged: its nodes are in memory, and only some of its leaves (paging.go). A command names the leaves of
+// a hash, set or sorted set that it needs, or gets the whole value (portion.go, fetchleaves.go). Any other leaf is read under
+// the turn (pager.go), from a cache that reads ahead in lists and streams (leafcache.go).
 //
 // # Active-active replication
 //

@@ -22,19 +22,28 @@ type Need struct {
 	Database int
 	Key      []byte
 	Hash     uint64
+	// portion is nil if the whole value is needed. args are those for its Select.
+	portion *Portion
+	args    [][]byte
 }
 
 // Needs are some, by the numbers of their shards.
 type Needs [][]Need
 
 // Add adds one, whose key is borrowed.
-func (n *Needs) Add(set *Set, database int, key []byte) {
+func (n *Needs) Add(set *Set, database int, key []byte) { n.AddPortion(set, database, key, nil, nil) }
+
+// AddPortion is Add for a command with a Portion, which may be nil. The command's arguments are borrowed too.
+func (n *Needs) AddPortion(set *Set, database int, key []byte, p *Portion, args [][]byte) {
+	if p == nil || p.Select == nil {
+		args = nil
+	}
 	if *n == nil {
 		*n = make(Needs, len(set.Shards))
 	}
 	hash := Hash(key)
 	at := &(*n)[set.Router.IndexOf(key, hash)]
-	*at = append(*at, Need{database, key, hash})
+	*at = append(*at, Need{database, key, hash, p, args})
 }
 
 // Reset forgets all, and keeps the memory unless there were very many.
@@ -44,19 +53,31 @@ func (n Needs) Reset() {
 	}
 }
 
+// clonedArgBytesMax is how much of an argument Clone keeps. A longer one is a value, or a member whose leaf is not prefetched.
+const clonedArgBytesMax = 16 << 10
+
 // Clone borrows nothing.
 func (n Needs) Clone() Needs {
-	count, keyBytes := 0, 0
+	count, argCount, textBytes := 0, 0, 0
 	for _, some := range n {
 		for i := range some {
-			count, keyBytes = count+1, keyBytes+len(some[i].Key)
+			count, argCount, textBytes = count+1, argCount+len(some[i].args), textBytes+len(some[i].Key)
+			for _, arg := range some[i].args {
+				textBytes += min(len(arg), clonedArgBytesMax)
+			}
 		}
 	}
-	all, needs, keys := make(Needs, len(n)), make([]Need, 0, count), make([]byte, 0, keyBytes)
+	all, needs, args, texts := make(Needs, len(n)), make([]Need, 0, count), make([][]byte, 0, argCount), make([]byte, 0, textBytes)
+	clone := func(text []byte) []byte {
+		texts = append(texts, text...)
+		return texts[len(texts)-len(text):]
+	}
 	for i, some := range n {
 		for _, need := range some {
-			keys = append(keys, need.Key...)
-			need.Key = keys[len(keys)-len(need.Key):]
+			for _, arg := range need.args {
+				args = append(args, clone(arg[:min(len(arg), clonedArgBytesMax)]))
+			}
+			need.Key, need.args = clone(need.Key), args[len(args)-len(need.args):]
 			needs = append(needs, need)
 		}
 		all[i] = slices.Clip(needs[len(needs)-len(some):])
@@ -69,28 +90,19 @@ func (n Needs) Clone() Needs {
 func (set *Set) InMemory(needs Needs) bool {
 	for i, some := range needs {
 		s := set.Shards[i]
-		if len(some) == 0 || s.disk.counts.stubs.Load() == 0 {
+		if len(some) == 0 || s.disk.counts.allInMemory() {
 			continue
 		}
 		if !set.EnterSoon(set.Shards[i : i+1]) {
 			return false
 		}
 		found := false
-		s.eachStub(some, func(int, keyspace.Entry) { found = true })
+		s.eachNeeded(some, func(need int, e keyspace.Entry) { found = found || s.lacks(&some[need], e) })
 		if s.Exit(); found {
 			return false
 		}
 	}
 	return true
-}
-
-// eachStub visits the needs whose values are on disk, by their indexes.
-func (s *Shard) eachStub(needs []Need, visit func(need int, stub keyspace.Entry)) {
-	s.eachNeeded(needs, func(need int, e keyspace.Entry) {
-		if e.IsStub() {
-			visit(need, e)
-		}
-	})
 }
 
 // eachNeeded visits the needs whose keys exist, by their indexes.
@@ -169,9 +181,9 @@ func (d *setDisk) readValue(at Address, paged object.Type) (Segments, error) {
 	return d.ReadValue(at)
 }
 
-// pagedType is read.paged for a stub.
-func (set *Set) pagedType(stub keyspace.Entry) object.Type {
-	if set.loadsPaged(stub) {
+// pagedType is read.paged for a stub, and a command with a Portion.
+func (set *Set) pagedType(stub keyspace.Entry, p *Portion, now int64) object.Type {
+	if set.loadsPaged(stub, p, now) {
 		return stub.Type()
 	}
 	return object.None
@@ -200,6 +212,8 @@ type leasePart struct {
 	residentBytes            int64
 	// guests go back to disk in the end.
 	guests []Need
+	// mayBePaged says that leaves may have to be fetched for a need.
+	mayBePaged bool
 }
 
 // ErrTooMuch says that the values do not fit into memory together.
@@ -216,6 +230,25 @@ func (set *Set) Fetch(needs Needs, mustFit bool) (*Lease, error) {
 func (set *Set) FetchTogether(needs Needs) (*Lease, error) { return set.fetch(needs, true, true) }
 
 func (set *Set) fetch(needs Needs, mustFit, divisible bool) (*Lease, error) {
+	for { // each time with fewer needs that have a Portion
+		l, err := set.fetchValues(needs, mustFit, divisible)
+		if l == nil {
+			return nil, err
+		}
+		switch outcome := l.fetchLeaves(set.limit.Load().Bytes); {
+		case outcome == leavesWidened:
+			l.End()
+		case outcome == leavesTooLarge && divisible:
+			l.End()
+			return nil, ErrTooMuch
+		default:
+			return l, nil
+		}
+	}
+}
+
+// fetchValues is fetch without the leaves of Portions.
+func (set *Set) fetchValues(needs Needs, mustFit, divisible bool) (*Lease, error) {
 	l, limit := set.beginLease(needs), set.limit.Load().Bytes
 	if mustFit && l.tooMuch(limit) || divisible && limit > 0 && l.residentBytes > accounts.LeasedValues.Of(limit) {
 		l.End()
@@ -323,21 +356,15 @@ func (s *Shard) visit(f func()) {
 
 // begin is beginLease for one shard.
 func (p *leasePart) begin() {
-	d, shortBytesMax := p.shard.disk, p.shard.set.disk.Load().requestedBytesMax
+	d, set := p.shard.disk, p.shard.set
+	shortBytesMax, now := set.disk.Load().requestedBytesMax, set.Now()
 	p.pin()
 	mine, resident := map[*read]bool{}, map[uint64]bool{}
-	p.shard.eachNeeded(p.needs, func(need int, e keyspace.Entry) {
-		if !e.IsStub() {
-			if hash, bytes := p.needs[need].Hash, int64(e.ValueBytes()); bytes >= pinnedBytesMin && !resident[hash] {
-				resident[hash], p.residentBytes = true, p.residentBytes+bytes
-				d.setPinnedBytes(hash, bytes)
-			}
-			return
-		}
+	join := func(e keyspace.Entry, paged object.Type) {
 		at := tagOf(e).address()
 		r := d.reads[at.Number]
-		if r == nil {
-			r = &read{Address: at, short: !at.Parted && e.ValueBytes() < shortBytesMax, paged: p.shard.set.pagedType(e)}
+		if r == nil || r.paged != object.None && paged == object.None {
+			r = &read{Address: at, short: !at.Parted && e.ValueBytes() < shortBytesMax, paged: paged}
 			d.reads[at.Number] = r
 		}
 		if !mine[r] {
@@ -345,7 +372,29 @@ func (p *leasePart) begin() {
 			mine[r], p.reads = true, append(p.reads, r)
 			p.valueBytes, p.largestBytes = p.valueBytes+bytes, max(p.largestBytes, bytes)
 		}
+	}
+	var pagedStubs []keyspace.Entry // these come last, since another need may be for the whole value
+	p.shard.eachNeeded(p.needs, func(need int, e keyspace.Entry) {
+		n := &p.needs[need]
+		p.mayBePaged = p.mayBePaged || len(n.args) > 0 && tagOf(e)&tagParted != 0
+		switch {
+		case !e.IsStub():
+			if bytes := int64(e.ValueBytes()); bytes >= pinnedBytesMin && !resident[n.Hash] {
+				resident[n.Hash], p.residentBytes = true, p.residentBytes+bytes
+				d.setPinnedBytes(n.Hash, bytes)
+			}
+			if pagingOf(e) != nil && !set.accepts(n.portion, e, now) {
+				join(e, object.None)
+			}
+		case set.loadsPaged(e, n.portion, now):
+			pagedStubs = append(pagedStubs, e)
+		default:
+			join(e, object.None)
+		}
 	})
+	for _, e := range pagedStubs {
+		join(e, e.Type())
+	}
 }
 
 func (l *Lease) readAll() {
@@ -370,8 +419,8 @@ func (l *Lease) readAll() {
 	waiting.Wait()
 }
 
-// load gives the stubs what was read. A read counts only while its key has that number, and none can get old
-// otherwise: the key has been pinned since before it began.
+// load gives the stubs and paged values what was read. A read counts only while its key has that number, and none can get old
+// otherwise: the key has been pinned since before it began, so neither the value nor a leaf of it has left memory.
 func (p *leasePart) load() {
 	s := p.shard
 	s.call.MakeRoom()
@@ -381,7 +430,7 @@ func (p *leasePart) load() {
 			values[r.Number] = r.value
 		}
 	}
-	s.eachStub(p.needs, func(need int, e keyspace.Entry) {
+	s.eachNeeded(p.needs, func(need int, e keyspace.Entry) {
 		if value, was := values[tagOf(e).address().Number]; was {
 			p.loadValue(p.needs[need], e, value)
 		}
@@ -389,8 +438,19 @@ func (p *leasePart) load() {
 	p.forgetReads()
 }
 
-func (p *leasePart) loadValue(n Need, stub keyspace.Entry, value Segments) {
-	if e, err := p.shard.load(n.Database, n.Hash, stub, value); err == nil && !p.shard.admit(e) {
+// loadValue does nothing if another lease or a command has been quicker. The nodes of a paged value are always admitted: they
+// are small, and cost many reads.
+func (p *leasePart) loadValue(n Need, e keyspace.Entry, value Segments) {
+	s := p.shard
+	var err error
+	if e.IsStub() {
+		e, err = s.load(n.Database, n.Hash, e, value)
+	} else if g := pagingOf(e); g != nil && !value.paged && !s.set.mayOutgrow(e) {
+		err = CatchReadFailure(func() error { s.complete(n.Database, n.Hash, e, g, value); return nil })
+	} else {
+		return
+	}
+	if err == nil && !value.paged && !s.admit(e) {
 		p.guests = append(p.guests, n)
 	}
 }
@@ -508,7 +568,7 @@ func (f readFailure) Error() string {
 	return fmt.Sprintf("the value of %.64q cannot be read from the storage backend: %v", f.key, f.err)
 }
 
-// readNow reads the value of a stub while the shard waits; paged is as in a read.
+// readNow reads the stored value of a key while the shard waits; paged is as in a read.
 func (s *Shard) readNow(stub keyspace.Entry, paged object.Type) Segments {
 	s.disk.counts.readUnderTurn.Add(1)
 	value, err := s.set.disk.Load().readValue(tagOf(stub).address(), paged)
@@ -518,8 +578,8 @@ func (s *Shard) readNow(stub keyspace.Entry, paged object.Type) Segments {
 	return value
 }
 
-func (s *Shard) loadNow(database int, hash uint64, stub keyspace.Entry) keyspace.Entry {
-	e, err := s.load(database, hash, stub, s.readNow(stub, s.set.pagedType(stub)))
+func (s *Shard) loadNow(database int, hash uint64, stub keyspace.Entry, paged object.Type) keyspace.Entry {
+	e, err := s.load(database, hash, stub, s.readNow(stub, paged))
 	if err != nil {
 		panic(readFailure{stub.Key(), err})
 	}
@@ -565,13 +625,11 @@ func (d DB) HoldsInMemory(key, value []byte) bool {
 func (d DB) EachValue(s *Shard, visit func(e keyspace.Entry, v *Collection)) {
 	var bench Bench
 	defer bench.Close()
-	d.call.pagedReads.walks = true
-	defer func() { d.call.pagedReads.walks = false }()
 	d.EachOf(s, func(e keyspace.Entry) {
 		var err error
-		if !e.IsStub() {
+		if !OnDisk(e) {
 			visit(e, d.OpenCollection(e.Key(), e))
-		} else if stub := s.set.stubOf(e); stub.Paged {
+		} else if stub := s.set.stubOf(e, s.set.disk.Load().written.Load()); stub.Paged {
 			s.disk.counts.readUnderTurn.Add(1)
 			err = bench.ShowPaged(&stub, s.set.disk.Load().segments, visit)
 		} else {

@@ -85,7 +85,7 @@ func (c *CachedFetcher) Find(set *Set, needs Needs) (f *CachedFetch, inMemory bo
 	}
 	for i, some := range needs {
 		s := set.Shards[i]
-		if len(some) == 0 || s.disk.counts.stubs.Load() == 0 {
+		if len(some) == 0 || s.disk.counts.allInMemory() {
 			continue
 		}
 		fits := false
@@ -95,6 +95,7 @@ func (c *CachedFetcher) Find(set *Set, needs Needs) (f *CachedFetch, inMemory bo
 		if fits {
 			s.eachNeeded(some, func(need int, e keyspace.Entry) {
 				if !e.IsStub() {
+					fits = fits && !s.lacks(&some[need], e)
 					residentBytes += int64(e.ValueBytes())
 					return
 				}

@@ -247,12 +247,12 @@ func (s *Shard) ScanStored(database int, cursor uint64, visit func(keyspace.Entr
 	return 0, 0
 }
 
-// OpenStored opens the collection of an entry for reading. A stub is loaded while the shard waits, and the error is the IOERR
+// OpenStored opens the collection of an entry for reading. What is OnDisk is loaded while the shard waits, and the error is the IOERR
 // reply. Owned by the turn.
 func (s *Shard) OpenStored(database int, e keyspace.Entry) (Collection, error) {
-	if e.IsStub() {
+	if OnDisk(e) {
 		stub := e
-		if err := CatchReadFailure(func() error { e = s.loadNow(database, stub.Hash(), stub); return nil }); err != nil {
+		if err := CatchReadFailure(func() error { e = s.ready(database, stub.Hash(), stub, nil, 0); return nil }); err != nil {
 			return Collection{}, resp.Error("IOERR " + readFailure{stub.Key(), err}.Error())
 		}
 	}
@@ -278,7 +278,7 @@ func (s *Shard) Hides(e keyspace.Entry, now int64) bool {
 }
 
 // FetchInBackground has the values of some of the shard's keys loaded on another goroutine. use then runs under the turn, again
-// and again until it returns false, and the values stay in memory meanwhile. A value that cannot be read stays a stub. Nothing
+// and again until it returns false, and the values stay in memory meanwhile. A value that cannot be read stays OnDisk. Nothing
 // happens if the set is being closed. Owned by the turn.
 func (s *Shard) FetchInBackground(some []Need, use func() (more bool)) {
 	s.set.disk.Load().background.start(func() {

@@ -83,7 +83,7 @@ func (c *leafCache) read(g *paging, segment uint32) (leaf *cachedLeaf, readsAhea
 	if missed = missed || leaf.err != nil; missed { // a read ahead may have failed long ago
 		leaf.fill()
 	}
-	if c.counts != nil {
+	if g.singleReads++; c.counts != nil {
 		if c.counts.leafReads.Add(1); missed || waited {
 			c.counts.readUnderTurn.Add(1)
 		}
@@ -95,6 +95,16 @@ func (c *leafCache) read(g *paging, segment uint32) (leaf *cachedLeaf, readsAhea
 	leaf.used, leaf.bytes = true, int64(cap(leaf.segment))
 	c.link(leaf)
 	return leaf, missed || leaf.beginsBatch, nil
+}
+
+// add enters a segment that a lease has fetched, unless it is there.
+func (c *leafCache) add(key leafKey, segment []byte) {
+	if c.leaves[key] == nil {
+		leaf := c.newLeaf(key)
+		leaf.segment = append(leaf.segment[:0], segment...)
+		leaf.used, leaf.bytes = true, int64(cap(leaf.segment))
+		c.link(leaf)
+	}
 }
 
 // newLeaf enters a leaf, which is then to be linked.
@@ -124,13 +134,13 @@ func (c *leafCache) used(key leafKey) bool {
 
 // readAhead has another goroutine read a batch: the first of some segments that are not there yet.
 func (c *leafCache) readAhead(g *paging, segments []uint32) {
-	batchLeaves := int(max(readAheadBytes/2/g.leafBytes, 1))
+	batchLeaves := int(max(readAheadBytes/2/g.leafBytes(), 1))
 	batch := make([]*cachedLeaf, 0, min(batchLeaves, len(segments)))
 	for _, segment := range segments[:min(len(segments), 2*batchLeaves)] {
 		if key := (leafKey{g, segment}); c.leaves[key] == nil && len(batch) < batchLeaves {
 			leaf := c.newLeaf(key)
 			leaf.reading.Lock()
-			leaf.bytes, leaf.beginsBatch = g.leafBytes, len(batch) == 0
+			leaf.bytes, leaf.beginsBatch = g.leafBytes(), len(batch) == 0
 			c.link(leaf)
 			batch = append(batch, leaf)
 		}
@@ -213,14 +223,17 @@ func (c *leafCache) endCommand() {
 func (s *Shard) reviewLeaves() {
 	c := &s.disk.leaves
 	c.bytesMax = min(accounts.LeafCaches.Of(s.set.limit.Load().Bytes)/int64(len(s.set.Shards)), leafCacheBytesMax)
-	if c.leaves == nil {
+	if !s.disk.counts.hasPaged.Load() {
 		return
 	}
 	c.endCommand() // of one who has used a value outside a command
 	for _, db := range s.AllDatabases {
-		if diskOf(db).absentBytes() > 0 {
-			return
+		for _, g := range diskOf(db).pageable {
+			if g.marks.Absent() > 0 {
+				return
+			}
 		}
 	}
+	s.disk.counts.hasPaged.Store(false)
 	*c = leafCache{bytesMax: c.bytesMax, counts: c.counts}
 }

@@ -26,7 +26,14 @@ func (s *Shard) expireDueMembers(number int, db *keyspace.DB, now, start int64) 
 		if !e.Exists() || s.spares(e.Key()) {
 			return false, e.Exists()
 		}
-		if e.IsStub() {
+		if g := pagingOf(e); g != nil && g.unreadable { // only a stub can be put off
+			if !s.isStored(number, e) {
+				return false, true
+			}
+			s.demote(number, e.Hash(), e)
+			continue
+		}
+		if OnDisk(e) {
 			s.fetchDueMembers(number, db, now)
 			return false, true
 		}

@@ -6,7 +6,7 @@ import (
 	"hyperkv/shard/keyspace"
 )
 
-// With a Backend a value is loaded whole, so one that is a large part of the limit needs rules of its own:
+// With a Backend a value may have to be loaded whole, so one that is a large part of the limit needs rules of its own:
 //
 //  1. Such values are fetched one at a time, and room is made before each is read.
 //  2. The one that was used last is "in use", and is not demoted until it has been idle for a second or another is
@@ -14,7 +14,7 @@ import (
 //  3. No write is refused for the memory that the value in use takes.
 //  4. Any value can be loaded, or it could never be trimmed. But clients cannot grow one beyond half of the limit.
 //
-// Lists and streams escape these rules where they are paged; see paging.go.
+// Of a paged value, rules 1 to 3 count what is in memory. A queue on a single server escapes rule 4; see paging.go.
 
 const (
 	// idleReviews is after how many reviews of the keeper without a use a value is no longer in use.
@@ -33,12 +33,12 @@ type valueInUse struct {
 	idleReviews int
 }
 
-// use returns the entry of a key whose value a command needs, with the value in memory.
-func (s *Shard) use(database int, hash uint64, e keyspace.Entry) keyspace.Entry {
-	if e.IsStub() {
-		e = s.loadNow(database, hash, e)
+// use returns the entry of a key whose value a command needs, with the value ready.
+func (s *Shard) use(database int, hash uint64, e keyspace.Entry, p *Portion, now int64) keyspace.Entry {
+	if !e.IsStub() && tagOf(e)&tagParted == 0 {
+		return e
 	}
-	if tagOf(e)&tagParted == 0 {
+	if e = s.ready(database, hash, e, p, now); tagOf(e)&tagParted == 0 {
 		return e
 	}
 	if bytes := int64(e.ValueBytes()); isBulky(bytes, s.set.limit.Load().Bytes) {
@@ -177,9 +177,9 @@ func (c *Call) CheckGrowth(key []byte) error {
 	if !e.Exists() || e.IsString() || e.Deadline() != 0 && e.Deadline() <= c.Now {
 		return nil
 	}
-	bytes := e.ValueBytes()
+	bytes := WholeBytes(e)
 	refusal := errOversize
-	if c.set.mayPage(e) {
+	if c.set.mayOutgrow(e) {
 		bytes, refusal = unpageableBytes(e), errOversizePaged
 	}
 	for _, arg := range c.Args {

@@ -10,7 +10,8 @@ import (
 // to leaf find them there, because the next are read ahead.
 //
 // What a command reads for its reply, or in order to change it, is pinned in the cache until the command ends. So a read
-// fails before the first change or not at all. The same bytes are bounded, so that no reply is larger than memory.
+// fails before the first change or not at all. Of a value that may outgrow memory the same bytes are bounded, so that no reply
+// is larger than memory.
 
 const (
 	// pagedLeavesMin is how many leaves a command may read whatever their size.
@@ -48,8 +49,6 @@ func (c *Call) ReadShort() {
 type pagedReads struct {
 	bytes  int64
 	leaves int
-	// walks says that the command goes through whole databases, and keeps none of their values.
-	walks bool
 }
 
 // mayRefuseReads reports whether the running command can be refused. What a primary or a log brings cannot. The call may
@@ -85,7 +84,7 @@ func (p *pager) Segment(number uint32, use object.LeafUse) (segment []byte, read
 		p.Fail(err)
 	}
 	c := p.call
-	if use == object.LeafScanned || leaf.pinned || c == nil || c.pagedReads.walks {
+	if use == object.LeafScanned || leaf.pinned || c == nil {
 		return leaf.segment, readsAhead
 	}
 	if use == object.LeafRead {
@@ -111,7 +110,7 @@ func (p *pager) Charge(bytes int) {
 }
 
 func (p *pager) Spent() bool {
-	if p.call == nil || p.call.pagedReads.leaves < pagedLeavesMin {
+	if p.call == nil || p.call.pagedReads.leaves < pagedLeavesMin || !p.call.set.mayOutgrow(p.Entry()) {
 		return false
 	}
 	if limit := p.call.set.limit.Load().Bytes; limit > 0 {

@@ -2,8 +2,8 @@ package shard
 
 import (
 	"bytes"
+	"encoding/binary"
 	"maps"
-	"slices"
 
 	"hyperkv/internal/accounts"
 	"hyperkv/resp"
@@ -11,20 +11,21 @@ import (
 	"hyperkv/shard/object"
 )
 
-// A list or stream that isWorthPaging can be paged: its nodes and its ends stay in memory, and the leaves between are only on disk
-// (shard/object/paged.go). So it may be larger than the limit. This file decides when leaves go, and pager.go reads them.
+// A collection that is stored in segments can be paged: its nodes are in memory, and some or all of its leaves are only on disk
+// (shard/object/paged.go). This file decides when leaves go, pager.go reads them, and portion.go says who may meet such a value.
 //
-//  1. Such a list or stream gets a paging when a checkpoint takes it, or when it is loaded.
-//  2. After each checkpoint its stored leaves are paged out, if it exceeds half of the limit, if memory is nearly full,
-//     or if it has absent leaves already. Until then it is like any other value.
-//  3. A paged value that is idle is demoted like any other. Its stub is loaded without the leaves, and so is that of a
-//     value which step 2 would page at once.
-//  4. A snapshot copies what memory has of a paged value, and reads the rest from its View.
+//  1. A stub is loaded without its leaves for a command that has a Portion. A hash, set or sorted set then keeps the leaves that
+//     commands use, until it is demoted like any other value.
+//  2. A queue, which is a list or stream, keeps only its ends. If it isWorthPaging, its stored leaves are paged out after each
+//     checkpoint: if it exceeds half of the limit, if memory is nearly full, or if it has absent leaves already. Otherwise
+//     it is like any other value, and its stub is loaded whole.
+//  3. A snapshot copies what the backend lacks of a paged value, and reads the rest from its View.
 //
 // A paged value keeps its number for as long as it has absent leaves. So whatever gives the value another key has to page
 // all leaves in first.
 //
-// Cluster nodes and sites page nothing: they move and merge whole values.
+// Only a queue on a single server may outgrow memory. Every other value can be made whole at any time, as cluster nodes need
+// to move slots. Sites page nothing: they merge whole values.
 
 // A SegmentReader is a Backend, or a View of it, that can read one segment of a value. Safe for concurrent use.
 type SegmentReader interface {
@@ -39,18 +40,21 @@ type paging struct {
 	marks  *object.Marks
 	from   SegmentReader
 	cache  *leafCache
-	// leafBytes is about how large an absent leaf is.
-	leafBytes int64
+	// singleReads counts the leaves that were read one by one, and selections the commands that have selected leaves.
+	singleReads, selections int
 	// due says that leaves may have been stored or paged in since the last were paged out.
 	due bool
+	// unreadable says that the value could not be made whole when members were due.
+	unreadable bool
 }
 
-// pagedFlag is set in the size that the stub and the directory have of a value with absent leaves. That size is an
+// pagedFlag is set in the size that the stub and the directory have of a value with absent leaves. That size may be an
 // estimate, so it cannot tell whether the value may be loaded whole. The exact size of a value with trees is even.
 const pagedFlag = 1
 
-// nodeParts is the part of a paged value that its nodes take at most, unless its leaves are nearly empty.
-const nodeParts = 64
+// nodeParts is the part of a queue that its nodes take at most, unless its leaves are nearly empty. orderedNodeParts is the same
+// for the other types, whose leaves are smaller.
+const nodeParts, orderedNodeParts = 64, 8
 
 // Pages reports whether lists and streams may be larger than memory. Safe for concurrent use.
 func (set *Set) Pages() bool {
@@ -59,10 +63,15 @@ func (set *Set) Pages() bool {
 }
 
 func (set *Set) mayPage(e keyspace.Entry) bool {
-	return object.Pageable(e.Type()) && !mustStay(e) && set.Pages()
+	return object.Pageable(e.Type()) && !mustStay(e) && set.disk.Load().segments != nil && !set.mergesValues()
 }
 
-// pageableBytes is the size beyond which a value is worth paging under any limit. Otherwise each push to one of many queues that
+// mayOutgrow reports whether a value may be larger than memory, and so is never made whole unless a command insists.
+func (set *Set) mayOutgrow(e keyspace.Entry) bool {
+	return object.IsQueue(e.Type()) && !mustStay(e) && set.Pages()
+}
+
+// pageableBytes is the size beyond which a queue is worth paging under any limit. Otherwise each push to one of many queues that
 // fill memory together could load a sixteenth of the limit. Smaller lists are often read whole, which is faster without paging.
 const pageableBytes = 4 << 20
 
@@ -76,21 +85,30 @@ func (set *Set) shouldPage(valueBytes, comingBytes int64) bool {
 	return isWorthPaging(valueBytes, limit) && (valueBytes > accounts.CommandValues.Of(limit) || set.Used()+comingBytes > limit-accounts.Admission.Of(limit))
 }
 
-// loadsPaged reports whether a stub is to be loaded without its leaves.
-func (set *Set) loadsPaged(stub keyspace.Entry) bool {
-	if tagOf(stub)&tagParted == 0 || !set.mayPage(stub) {
+// loadsPaged reports whether a stub is to be loaded without its leaves, for a command with a Portion.
+func (set *Set) loadsPaged(stub keyspace.Entry, p *Portion, now int64) bool {
+	if tagOf(stub)&tagParted == 0 || !set.accepts(p, stub, now) {
 		return false
+	}
+	if !object.IsQueue(stub.Type()) {
+		return set.limit.Load().Bytes > 0 // without a limit a value is loaded only once
 	}
 	size := int64(stub.ValueBytes())
 	return size&pagedFlag != 0 || set.shouldPage(size, size)
 }
 
-// bytesToLoad is about how much memory the value of a stub is going to take.
-func bytesToLoad(stub keyspace.Entry, paged bool) int64 {
-	if paged {
-		return int64(stub.ValueBytes())/nodeParts + wholeBytesMax
+// bytesToLoad is about how much more memory a value that is OnDisk is going to take, whole or without its leaves.
+func bytesToLoad(e keyspace.Entry, paged bool) int64 {
+	switch bytes := int64(e.ValueBytes()); {
+	case !e.IsStub():
+		return wholeBytes(e) - bytes
+	case !paged:
+		return bytes
+	case object.IsQueue(e.Type()):
+		return bytes/nodeParts + wholeBytesMax
+	default:
+		return bytes / orderedNodeParts
 	}
-	return int64(stub.ValueBytes())
 }
 
 // pagingOf returns that of a value in memory that has absent leaves, and otherwise nil.
@@ -105,12 +123,15 @@ func pagingOf(e keyspace.Entry) *paging {
 	return nil
 }
 
-func (g *paging) absentBytes() int64 { return int64(g.marks.Absent()) * g.leafBytes }
+// leafBytes is about how large an absent leaf is.
+func (g *paging) leafBytes() int64 {
+	return max(g.marks.AbsentBytes()/int64(max(g.marks.Absent(), 1)), 1)
+}
 
 // wholeBytes is keyspace.Entry.ValueBytes with the leaves that are absent.
 func wholeBytes(e keyspace.Entry) int64 {
 	if g := pagingOf(e); g != nil {
-		return (int64(e.ValueBytes()) + g.absentBytes()) | pagedFlag
+		return (int64(e.ValueBytes()) + g.marks.AbsentBytes()) | pagedFlag
 	}
 	return int64(e.ValueBytes())
 }
@@ -135,28 +156,28 @@ func unpageableBytes(e keyspace.Entry) int {
 // absentBytes is about how much of the database's values in memory is only on disk.
 func (d *diskDatabase) absentBytes() (n int64) {
 	for _, g := range d.pageable {
-		n += g.absentBytes()
+		n += g.marks.AbsentBytes()
 	}
 	return n
 }
 
-// notePageable is step 1, for a parted collection. storedBytes is its whole size.
+// notePageable gives a parted collection a paging, if it needs one. storedBytes is its whole size.
 func (s *Shard) notePageable(e keyspace.Entry, number uint64, p *parts) {
 	if p.paging == nil {
-		if !s.set.mayPage(e) || p.marks.Absent() == 0 && !isWorthPaging(p.storedBytes, s.set.limit.Load().Bytes) {
+		if p.marks.Absent() == 0 && !(s.set.pagesOut(e) && isWorthPaging(p.storedBytes, s.set.limit.Load().Bytes)) {
 			return
 		}
 		p.paging = &paging{key: bytes.Clone(e.Key()), number: number, marks: p.marks, from: s.set.disk.Load().segments, cache: &s.disk.leaves}
-		p.paging.estimateLeaves(p.storedBytes - int64(e.ValueBytes()))
+		p.marks.SetAbsentBytes(p.storedBytes - int64(e.ValueBytes()))
 		diskOf(e.DB()).setParts(number, p)
 	}
-	p.paging.due = true
+	if p.paging.due = s.set.pagesOut(e); p.marks.Absent() > 0 {
+		s.disk.counts.hasPaged.Store(true)
+	}
 }
 
-// estimateLeaves is told about how large all absent leaves are together.
-func (g *paging) estimateLeaves(absentBytes int64) {
-	g.leafBytes = max(absentBytes/int64(max(g.marks.Absent(), 1)), 1)
-}
+// pagesOut reports whether step 2 is for a value of this kind.
+func (set *Set) pagesOut(e keyspace.Entry) bool { return object.IsQueue(e.Type()) && set.mayPage(e) }
 
 // pageOutLeaves is how many leaves one slice looks at, which takes about 0.1 ms.
 const pageOutLeaves = 8192
@@ -165,10 +186,13 @@ const pageOutLeaves = 8192
 func (s *Shard) pageOut() {
 	var due []*paging
 	s.Do(func() {
-		for _, db := range s.AllDatabases {
-			due = slices.AppendSeq(due, maps.Values(diskOf(db).pageable))
+		for number := range s.existing.all {
+			for _, g := range diskOf(s.databases[number]).pageable {
+				if g.due {
+					due = append(due, g)
+				}
+			}
 		}
-		due = slices.DeleteFunc(due, func(g *paging) bool { return !g.due })
 	})
 	for _, g := range due {
 		for rank, more := 0, true; more; more = rank != 0 {
@@ -202,13 +226,12 @@ func (s *Shard) pageOutSlice(g *paging, rank int) (next int) {
 		}
 	}
 	g.cache.endCommand() // of a loader, so that nothing is pinned
-	v, before, absentBytes := db.Value(0, e), db.Bytes(), g.absentBytes()
-	next = g.marks.PageOut(&v, past, rank, pageOutLeaves, func(segment uint32, bytes int) {
-		absentBytes += int64(bytes)
+	v, before := db.Value(0, e), db.Bytes()
+	s.disk.counts.hasPaged.Store(true)
+	next = g.marks.PageOut(&v, past, rank, pageOutLeaves, func(segment uint32, _ int) {
 		g.cache.forget(leafKey{g, segment}) // what was read when the segment was last absent is out of date
 		s.disk.counts.pagedOut.Add(1)
 	})
-	g.estimateLeaves(absentBytes)
 	g.due = next != 0
 	s.disk.moved -= before - db.Bytes()
 	s.touch(database)
@@ -218,6 +241,9 @@ func (s *Shard) pageOutSlice(g *paging, rank int) (next int) {
 
 func (s *Shard) shouldPageOut(g *paging, e keyspace.Entry) bool {
 	if diskOf(e.DB()).parts[g.number].takenBy > s.set.disk.Load().written.Load() || s.transferOf(e.DB(), g.key) != nil {
+		return false
+	}
+	if !s.set.pagesOut(e) || !s.set.mayOutgrow(e) && s.disk.pinned[e.Hash()] > 0 { // a lease may be reading it whole
 		return false
 	}
 	if g.marks.Absent() > 0 {
@@ -236,14 +262,9 @@ func (v *Collection) pageInAll() {
 		panic(refusedRead{errNeedsWhole})
 	}
 	s.takeIfDue(e)
-	s.takeForCut(e) // while it is paged: a Past must not share leaves that may be undone
-	if s.undoes() {
-		s.keepPaging(e)
-		s.keepKey(e.DB(), v.hash, v.key, e)
-	}
+	s.takeForCut(e)
 	g.due = true
-	s.touch(v.database)
-	g.marks.PageInAll(v.Type(), v)
+	s.pageIn(v.database, v.hash, e, func() { g.marks.PageInAll(v.Type(), v) })
 }
 
 // A keptPaging is a pageable value that a script has touched.
@@ -269,27 +290,42 @@ func (s *Shard) undoPagings() {
 	}
 }
 
-// pagedStubOf is step 4.
-func pagedStubOf(e keyspace.Entry, g *paging) Stub {
-	stub, v := StubOf(e), e.DB().Value(0, e)
-	rest := g.marks.Resident(v.Type(), &v)
-	head := append([]byte{byte(e.Encoding()), 0}, rest[0]...) // no member of a pageable type expires
+// stubOf is StubOf for a value that is OnDisk, and for one who is going to read all of it from a backend or view that has the
+// checkpoints up to a number. That is step 3.
+func (set *Set) stubOf(e keyspace.Entry, written uint64) Stub {
+	stub, g := StubOf(e), pagingOf(e)
+	if g == nil {
+		stub.Paged = stub.Parted && set.mayOutgrow(e) && (stub.WasPaged() || isWorthPaging(int64(stub.Bytes), set.limit.Load().Bytes))
+		return stub
+	}
+	v := e.DB().Value(0, e)
+	var rest map[uint32][]byte
+	if stub.Paged = set.mayOutgrow(e); stub.Paged {
+		rest = g.marks.Resident(v.Type(), &v)
+	} else {
+		rest = g.marks.Overlay(v.Type(), &v, diskOf(e.DB()).parts[g.number].takenBy <= written)
+	}
+	head := append(binary.AppendUvarint([]byte{byte(e.Encoding())}, uint64(e.MemberDeadline())), rest[0]...)
 	delete(rest, 0)
-	stub.Bytes, stub.Paged, stub.resident = int(wholeBytes(e)), true, &Segments{Head: head, Rest: rest}
+	stub.Bytes, stub.resident = int(wholeBytes(e)), &Segments{Head: head, Rest: rest}
 	return stub
 }
 
-// stubOf is StubOf for one who is going to read all of the value.
-func (set *Set) stubOf(e keyspace.Entry) Stub {
-	stub := StubOf(e)
-	stub.Paged = stub.Parted && set.mayPage(e) && (stub.WasPaged() || isWorthPaging(int64(stub.Bytes), set.limit.Load().Bytes))
-	return stub
+// over returns the segments of an object.Marks.Overlay together with those that it takes from the stored value.
+func (overlay *Segments) over(stored Segments) Segments {
+	whole := Segments{Head: overlay.Head, Rest: maps.Clone(overlay.Rest)}
+	for number, segment := range whole.Rest {
+		if segment == nil {
+			whole.Rest[number] = stored.Rest[number]
+		}
+	}
+	return whole
 }
 
-// WasPaged reports whether the value had absent leaves when it was stored, and so may be larger than memory.
-func (s *Stub) WasPaged() bool { return s.Parted && object.Pageable(s.Type) && s.Bytes&pagedFlag != 0 }
+// WasPaged reports whether a queue had absent leaves when it was stored, and so may be larger than memory.
+func (s *Stub) WasPaged() bool { return s.Parted && object.IsQueue(s.Type) && s.Bytes&pagedFlag != 0 }
 
-// readPaged reads a list or stream without the leaves between its ends.
+// readPaged reads a collection without its leaves, but for the ends of a queue.
 func readPaged(from SegmentReader, number uint64, t object.Type) (value Segments, err error) {
 	if value.Head, err = from.ReadSegment(number, 0, nil); err != nil {
 		return value, err

@@ -45,8 +45,13 @@ func ParsePop(args [][]byte, first, second string) (r PopRequest, err error) {
 // OpenFirst is OpenForWrite for the first of several keys that is there. One of another type
 // before it is an error.
 func (d DB) OpenFirst(keys [][]byte, t object.Type) (*Collection, error) {
+	return d.OpenFirstPortion(keys, t, OfQueues)
+}
+
+// OpenFirstPortion is OpenFirst with OpenPortionForWrite.
+func (d DB) OpenFirstPortion(keys [][]byte, t object.Type, p *Portion) (*Collection, error) {
 	for _, key := range keys {
-		if v, err := d.OpenForWrite(key, t); v != nil || err != nil {
+		if v, err := d.OpenPortionForWrite(key, t, p); v != nil || err != nil {
 			return v, err
 		}
 	}

@@ -199,7 +199,7 @@ type Stub struct {
 	Bytes    int
 	// Paged says that the value is to be shown by Bench.ShowPaged, because it may be larger than memory.
 	Paged bool
-	// resident is nil, or what memory had of a value that is not a stub, but has absent leaves.
+	// resident is nil, or what the backend lacks of a value that is not a stub, but has absent leaves.
 	resident *Segments
 }
 
@@ -213,6 +213,9 @@ type Bench struct{ db *keyspace.DB }
 
 // Show shows a key with its value, borrowed; v is nil for a string.
 func (b *Bench) Show(stub *Stub, value Segments, visit func(e keyspace.Entry, v *Collection)) error {
+	if stub.resident != nil {
+		value = stub.resident.over(value)
+	}
 	return b.show(stub, value, nil, visit)
 }
 
@@ -229,7 +232,7 @@ func (b *Bench) show(stub *Stub, value Segments, from SegmentReader, visit func(
 		visit(e, nil)
 	case p != nil && from != nil:
 		g := &paging{key: stub.Name, number: stub.Number, marks: p.marks, from: from, cache: new(leafCache)}
-		g.estimateLeaves(int64(stub.Bytes - e.ValueBytes()))
+		p.marks.SetAbsentBytes(int64(stub.Bytes - e.ValueBytes()))
 		err = CatchReadFailure(func() error {
 			visit(e, &Collection{Value: b.db.Value(hash, e), hash: hash, key: stub.Name, paging: g})
 			return nil

@@ -12,28 +12,44 @@ type ValueSize struct {
 // ValueSizes returns the size of each needed value, by the hash of its key. Of keys with one hash, as in different
 // databases, the largest value counts. ValueSizes reads no value. The caller holds no turn.
 func (set *Set) ValueSizes(needs Needs) map[uint64]ValueSize {
-	sizes := map[uint64]ValueSize{}
+	sizes, now := map[uint64]ValueSize{}, set.Now()
 	for i, some := range needs {
 		if len(some) == 0 {
 			continue
 		}
 		s := set.Shards[i]
 		s.visit(func() {
-			for _, n := range some {
-				if db := s.database(n.Database); db != nil {
-					if size := set.valueSize(db.Find(n.Hash, n.Key)); size.Bytes > sizes[n.Hash].Bytes {
-						sizes[n.Hash] = size
-					}
+			selected := map[uint64]int64{}
+			s.eachNeeded(some, func(need int, e keyspace.Entry) {
+				n := &some[need]
+				size, isPart := set.valueSize(e, n.portion, now)
+				if isPart {
+					selected[n.Hash] += int64(len(n.args)) * selectedBytes
+					size.Bytes = min(size.Bytes+selected[n.Hash], wholeBytes(e))
 				}
-			}
+				if size.Bytes > sizes[n.Hash].Bytes {
+					sizes[n.Hash] = size
+				}
+			})
 		})
 	}
 	return sizes
 }
 
-func (set *Set) valueSize(e keyspace.Entry) ValueSize {
-	if !e.Exists() {
-		return ValueSize{}
+// selectedBytes is what the leaves of a Portion count for, with each argument of the command.
+const selectedBytes = 4 << 10
+
+// valueSize reports isPart if the size is without the leaves that the Portion is going to select.
+func (set *Set) valueSize(e keyspace.Entry, p *Portion, now int64) (size ValueSize, isPart bool) {
+	if p != nil && p.Ranged {
+		p = nil
 	}
-	return ValueSize{bytesToLoad(e, e.IsStub() && set.loadsPaged(e)), e.IsStub()}
+	if e.IsStub() {
+		isPart = set.loadsPaged(e, p, now)
+		return ValueSize{bytesToLoad(e, isPart), true}, isPart
+	}
+	if pagingOf(e) != nil && set.accepts(p, e, now) {
+		return ValueSize{int64(e.ValueBytes()), false}, true
+	}
+	return ValueSize{wholeBytes(e), OnDisk(e)}, false
 }

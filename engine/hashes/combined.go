@@ -7,14 +7,14 @@ import (
 
 // combined are the commands that take or set values and deadlines in one step.
 var combined = []engine.Command{{
-	Name: "HGETDEL", Arity: -5, Run: hgetdel,
+	Name: "HGETDEL", Arity: -5, Run: hgetdel, Portion: listChanged,
 	Member: 4, MemberStep: 1,
 	Flags: engine.Write | engine.Fast, Keys: engine.OneKey("RW access delete"),
 	Summary: "Returns the values of fields and removes the fields, and the hash with the last one.",
 	Since:   "8.0.0", Complexity: eachField,
 	Syntax: "key (FIELDS numfields:integer field [field ...])",
 }, {
-	Name: "HGETEX", Arity: -5, Run: hgetex,
+	Name: "HGETEX", Arity: -5, Run: hgetex, Portion: listChanged,
 	Member: 6, MemberStep: 1,
 	Flags: engine.Write | engine.Fast, Keys: engine.OneKey("RW access update"),
 	Summary: "Returns the values of fields and changes when the fields expire.",
@@ -22,7 +22,7 @@ var combined = []engine.Command{{
 	Syntax: "key expiration[EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT unix-time-milliseconds | PERSIST] " +
 		"(FIELDS numfields:integer field [field ...])",
 }, {
-	Name: "HSETEX", Arity: -6, Run: hsetex,
+	Name: "HSETEX", Arity: -6, Run: hsetex, Portion: listedPairsChanged,
 	Member: 6, MemberStep: 2,
 	Flags: engine.Write | engine.DenyOOM | engine.Fast, Keys: engine.OneKey("RW update"),
 	Summary: "Sets fields of a hash and when they expire, if a condition allows it.",
@@ -34,7 +34,7 @@ var combined = []engine.Command{{
 
 // HGETDEL key FIELDS numfields field [field ...]
 func hgetdel(c *shard.Call) error {
-	h, err := openForWrite(c)
+	h, err := openForWrite(c, listChanged)
 	if err != nil {
 		return err
 	}
@@ -56,7 +56,7 @@ func hgetdel(c *shard.Call) error {
 
 // HGETEX key [EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT unix-time-milliseconds | PERSIST] FIELDS numfields field [field ...]
 func hgetex(c *shard.Call) error {
-	h, err := openForWrite(c)
+	h, err := openForWrite(c, listChanged)
 	if err != nil {
 		return err
 	}
@@ -115,7 +115,7 @@ func hsetex(c *shard.Call) error {
 	if err != nil {
 		return err
 	}
-	h, err := openForWrite(c)
+	h, err := openForWrite(c, listedPairsChanged)
 	if err != nil {
 		return err
 	}

@@ -10,63 +10,63 @@ import (
 const eachField = "O(N) where N is the number of specified fields"
 
 var deadlines = []engine.Command{{
-	Name: "HEXPIRE", Arity: -6, Run: hexpire,
+	Name: "HEXPIRE", Arity: -6, Run: hexpire, Portion: listChanged,
 	Member: 5, MemberStep: 1,
 	Flags: engine.Write | engine.Fast, Keys: engine.OneKey("RW update"),
 	Summary: "Lets fields of a hash expire in a number of seconds.",
 	Since:   "7.4.0", Complexity: eachField,
 	Syntax: "key seconds condition[NX | XX | GT | LT] (FIELDS numfields:integer field [field ...])",
 }, {
-	Name: "HPEXPIRE", Arity: -6, Run: hpexpire,
+	Name: "HPEXPIRE", Arity: -6, Run: hpexpire, Portion: listChanged,
 	Member: 5, MemberStep: 1,
 	Flags: engine.Write | engine.Fast, Keys: engine.OneKey("RW update"),
 	Summary: "Lets fields of a hash expire in a number of milliseconds.",
 	Since:   "7.4.0", Complexity: eachField,
 	Syntax: "key milliseconds condition[NX | XX | GT | LT] (FIELDS numfields:integer field [field ...])",
 }, {
-	Name: "HEXPIREAT", Arity: -6, Run: hexpireat,
+	Name: "HEXPIREAT", Arity: -6, Run: hexpireat, Portion: listChanged,
 	Member: 5, MemberStep: 1,
 	Flags: engine.Write | engine.Fast, Keys: engine.OneKey("RW update"),
 	Summary: "Lets fields of a hash expire at a Unix time in seconds.",
 	Since:   "7.4.0", Complexity: eachField,
 	Syntax: "key unix-time-seconds condition[NX | XX | GT | LT] (FIELDS numfields:integer field [field ...])",
 }, {
-	Name: "HPEXPIREAT", Arity: -6, Run: hpexpireat,
+	Name: "HPEXPIREAT", Arity: -6, Run: hpexpireat, Portion: listChanged,
 	Member: 5, MemberStep: 1,
 	Flags: engine.Write | engine.Fast, Keys: engine.OneKey("RW update"),
 	Summary: "Lets fields of a hash expire at a Unix time in milliseconds.",
 	Since:   "7.4.0", Complexity: eachField,
 	Syntax: "key unix-time-milliseconds condition[NX | XX | GT | LT] (FIELDS numfields:integer field [field ...])",
 }, {
-	Name: "HTTL", Arity: -5, Run: httl,
+	Name: "HTTL", Arity: -5, Run: httl, Portion: listRead,
 	Member: 4, MemberStep: 1,
 	Flags: engine.Read | engine.Fast, Keys: engine.OneKey("RO access"), Tips: []string{"nondeterministic_output"},
 	Summary: "Answers in how many seconds fields expire; -1 is never, -2 is no such field.",
 	Since:   "7.4.0", Complexity: eachField,
 	Syntax: "key (FIELDS numfields:integer field [field ...])",
 }, {
-	Name: "HPTTL", Arity: -5, Run: hpttl,
+	Name: "HPTTL", Arity: -5, Run: hpttl, Portion: listRead,
 	Member: 4, MemberStep: 1,
 	Flags: engine.Read | engine.Fast, Keys: engine.OneKey("RO access"), Tips: []string{"nondeterministic_output"},
 	Summary: "Answers in how many milliseconds fields expire; -1 is never, -2 is no such field.",
 	Since:   "7.4.0", Complexity: eachField,
 	Syntax: "key (FIELDS numfields:integer field [field ...])",
 }, {
-	Name: "HEXPIRETIME", Arity: -5, Run: hexpiretime,
+	Name: "HEXPIRETIME", Arity: -5, Run: hexpiretime, Portion: listRead,
 	Member: 4, MemberStep: 1,
 	Flags: engine.Read | engine.Fast, Keys: engine.OneKey("RO access"),
 	Summary: "Answers the Unix times in seconds at which fields expire; -1 is never, -2 is no such field.",
 	Since:   "7.4.0", Complexity: eachField,
 	Syntax: "key (FIELDS numfields:integer field [field ...])",
 }, {
-	Name: "HPEXPIRETIME", Arity: -5, Run: hpexpiretime,
+	Name: "HPEXPIRETIME", Arity: -5, Run: hpexpiretime, Portion: listRead,
 	Member: 4, MemberStep: 1,
 	Flags: engine.Read | engine.Fast, Keys: engine.OneKey("RO access"),
 	Summary: "Answers the Unix times in milliseconds at which fields expire; -1 is never, -2 is no such field.",
 	Since:   "7.4.0", Complexity: eachField,
 	Syntax: "key (FIELDS numfields:integer field [field ...])",
 }, {
-	Name: "HPERSIST", Arity: -5, Run: hpersist,
+	Name: "HPERSIST", Arity: -5, Run: hpersist, Portion: listChanged,
 	Member: 4, MemberStep: 1,
 	Flags: engine.Write | engine.Fast, Keys: engine.OneKey("RW update"),
 	Summary: "Lets fields of a hash stay for good.",
@@ -110,7 +110,7 @@ func hpexpireat(c *shard.Call) error { return expire(c, shard.AtMillis, "hpexpir
 // expire is the body of HEXPIRE and its kin. A deadline that is not in the future
 // removes the field. As in Redis, what the key holds is looked at first.
 func expire(c *shard.Call, form shard.DeadlineOption, command string) error {
-	h, err := openForWrite(c)
+	h, err := openForWrite(c, listChanged)
 	if err != nil {
 		return err
 	}
@@ -145,7 +145,7 @@ func hexpiretime(c *shard.Call) error { return replyDeadlines(c, shard.AtSeconds
 func hpexpiretime(c *shard.Call) error { return replyDeadlines(c, shard.AtMillis) }
 
 func replyDeadlines(c *shard.Call, form shard.DeadlineOption) error {
-	h, err := open(c)
+	h, err := open(c, listRead)
 	if err != nil {
 		return err
 	}
@@ -158,7 +158,7 @@ func replyDeadlines(c *shard.Call, form shard.DeadlineOption) error {
 
 // HPERSIST key FIELDS numfields field [field ...]
 func hpersist(c *shard.Call) error {
-	h, err := openForWrite(c)
+	h, err := openForWrite(c, listChanged)
 	if err != nil {
 		return err
 	}

@@ -16,17 +16,17 @@ type hash struct {
 	gone [][]byte
 }
 
-// open finds the hash that a command reads.
-func open(c *shard.Call) (h hash, err error) {
-	v, err := c.DB.Open(c.Key(), object.Hash)
+// open finds the hash that a command reads. p is the Portion of the command's row.
+func open(c *shard.Call, p *shard.Portion) (h hash, err error) {
+	v, err := c.DB.OpenPortion(c.Key(), object.Hash, p)
 	h.c = c
 	h.use(v)
 	return h, err
 }
 
 // openForWrite finds the hash that a command may change.
-func openForWrite(c *shard.Call) (h hash, err error) {
-	v, err := c.DB.OpenForWrite(c.Key(), object.Hash)
+func openForWrite(c *shard.Call, p *shard.Portion) (h hash, err error) {
+	v, err := c.DB.OpenPortionForWrite(c.Key(), object.Hash, p)
 	h.c = c
 	h.use(v)
 	return h, err

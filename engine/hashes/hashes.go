@@ -14,7 +14,7 @@ import (
 var Family = engine.Family{Name: "hash", Commands: slices.Concat(basics, deadlines, combined)}
 
 var basics = []engine.Command{{
-	Name: "HSET", Arity: -4, Run: hset,
+	Name: "HSET", Arity: -4, Run: hset, Portion: pairsChanged,
 	Member: 2, MemberStep: 2,
 	Flags: engine.Write | engine.DenyOOM | engine.Fast, Keys: engine.OneKey("RW update"),
 	Summary: "Sets fields of a hash to values, and makes the hash if there is none.",
@@ -24,13 +24,13 @@ var basics = []engine.Command{{
 	Syntax:  "key data(field value) [(field value) ...]",
 	History: []string{"4.0.0: Accepts multiple `field` and `value` arguments."},
 }, {
-	Name: "HSETNX", Arity: 4, Run: hsetnx,
+	Name: "HSETNX", Arity: 4, Run: hsetnx, Portion: pairsChanged,
 	Member: 2,
 	Flags:  engine.Write | engine.DenyOOM | engine.Fast, Keys: engine.OneKey("RW insert"),
 	Summary: "Sets a field of a hash if it is not there.",
 	Since:   "2.0.0", Complexity: "O(1)", Syntax: "key field value",
 }, {
-	Name: "HMSET", Arity: -4, Run: hmset,
+	Name: "HMSET", Arity: -4, Run: hmset, Portion: pairsChanged,
 	Member: 2, MemberStep: 2,
 	Flags: engine.Write | engine.DenyOOM | engine.Fast, Keys: engine.OneKey("RW update"),
 	Summary: "Sets fields of a hash to values.",
@@ -38,13 +38,13 @@ var basics = []engine.Command{{
 	Syntax:     "key data(field value) [(field value) ...]",
 	Deprecated: "4.0.0", Replacement: "`HSET` with multiple field-value pairs",
 }, {
-	Name: "HGET", Arity: 3, Run: hget,
+	Name: "HGET", Arity: 3, Run: hget, Portion: fieldsRead,
 	Member: 2,
 	Flags:  engine.Read | engine.Fast, Keys: engine.OneKey("RO access"),
 	Summary: "Returns the value of a field.",
 	Since:   "2.0.0", Complexity: "O(1)", Syntax: "key field",
 }, {
-	Name: "HMGET", Arity: -3, Run: hmget,
+	Name: "HMGET", Arity: -3, Run: hmget, Portion: fieldsRead,
 	Member: 2, MemberStep: 1,
 	Flags: engine.Read | engine.Fast, Keys: engine.OneKey("RO access"),
 	Summary: "Returns the values of several fields.",
@@ -66,24 +66,24 @@ var basics = []engine.Command{{
 	Summary: "Returns all values of a hash.",
 	Since:   "2.0.0", Complexity: "O(N) where N is the size of the hash.", Syntax: "key",
 }, {
-	Name: "HLEN", Arity: 2, Run: hlen,
+	Name: "HLEN", Arity: 2, Run: hlen, Portion: length,
 	Flags: engine.Read | engine.Fast, Keys: engine.OneKey("RO"),
 	Summary: "Returns how many fields a hash has.",
 	Since:   "2.0.0", Complexity: "O(1)", Syntax: "key",
 }, {
-	Name: "HSTRLEN", Arity: 3, Run: hstrlen,
+	Name: "HSTRLEN", Arity: 3, Run: hstrlen, Portion: fieldsRead,
 	Member: 2,
 	Flags:  engine.Read | engine.Fast, Keys: engine.OneKey("RO"),
 	Summary: "Returns the length of the value of a field.",
 	Since:   "3.2.0", Complexity: "O(1)", Syntax: "key field",
 }, {
-	Name: "HEXISTS", Arity: 3, Run: hexists,
+	Name: "HEXISTS", Arity: 3, Run: hexists, Portion: fieldsRead,
 	Member: 2,
 	Flags:  engine.Read | engine.Fast, Keys: engine.OneKey("RO"),
 	Summary: "Tells whether a hash has a field.",
 	Since:   "2.0.0", Complexity: "O(1)", Syntax: "key field",
 }, {
-	Name: "HDEL", Arity: -3, Run: hdel,
+	Name: "HDEL", Arity: -3, Run: hdel, Portion: fieldsChanged,
 	Member: 2, MemberStep: 1,
 	Flags: engine.Write | engine.Fast, Keys: engine.OneKey("RW delete"),
 	Summary: "Removes fields from a hash, and the hash with the last one.",
@@ -91,25 +91,25 @@ var basics = []engine.Command{{
 	Syntax:  "key field [field ...]",
 	History: []string{"2.4.0: Accepts multiple `field` arguments."},
 }, {
-	Name: "HINCRBY", Arity: 4, Run: hincrby,
+	Name: "HINCRBY", Arity: 4, Run: hincrby, Portion: pairsChanged,
 	Member: 2,
 	Flags:  engine.Write | engine.DenyOOM | engine.Fast, Keys: engine.OneKey("RW access update"),
 	Summary: "Adds to the integer in a field; an absent field counts as 0.",
 	Since:   "2.0.0", Complexity: "O(1)", Syntax: "key field increment",
 }, {
-	Name: "HINCRBYFLOAT", Arity: 4, Run: hincrbyfloat,
+	Name: "HINCRBYFLOAT", Arity: 4, Run: hincrbyfloat, Portion: pairsChanged,
 	Member: 2,
 	Flags:  engine.Write | engine.DenyOOM | engine.Fast, Keys: engine.OneKey("RW access update"),
 	Summary: "Adds to the number in a field; an absent field counts as 0.",
 	Since:   "2.6.0", Complexity: "O(1)", Syntax: "key field increment:double",
 }, {
-	Name: "HRANDFIELD", Arity: -2, Run: hrandfield,
+	Name: "HRANDFIELD", Arity: -2, Run: hrandfield, Portion: drawn,
 	Flags: engine.Read, Keys: engine.OneKey("RO access"), Tips: []string{"nondeterministic_output"},
 	Summary: "Returns fields of a hash that are chosen at random.",
 	Since:   "6.2.0", Complexity: "O(N) where N is the number of fields returned",
 	Syntax: "key options[count [WITHVALUES]]",
 }, {
-	Name: "HSCAN", Arity: -3, Run: hscan,
+	Name: "HSCAN", Arity: -3, Run: hscan, Portion: scanned,
 	Flags: engine.Read, Keys: engine.OneKey("RO access"), Tips: []string{"nondeterministic_output"},
 	Summary: "Returns the fields of a hash with their values, a few with each call.",
 	Since:   "2.8.0",
@@ -145,7 +145,7 @@ func setAll(c *shard.Call, name string) (created int64, err error) {
 	if len(c.Args)%2 != 0 {
 		return 0, resp.WrongArity(name)
 	}
-	h, err := openForWrite(c)
+	h, err := openForWrite(c, pairsChanged)
 	if err != nil {
 		return 0, err
 	}
@@ -158,7 +158,7 @@ func setAll(c *shard.Call, name string) (created int64, err error) {
 // HSETNX key field value
 func hsetnx(c *shard.Call) error {
 	key, field, value := c.Key(), c.Args[2], c.Args[3]
-	h, err := openForWrite(c)
+	h, err := openForWrite(c, pairsChanged)
 	if err != nil {
 		return err
 	}
@@ -175,7 +175,7 @@ func hsetnx(c *shard.Call) error {
 
 // HGET key field
 func hget(c *shard.Call) error {
-	h, err := open(c)
+	h, err := open(c, fieldsRead)
 	if err != nil {
 		return err
 	}
@@ -189,7 +189,7 @@ func hget(c *shard.Call) error {
 
 // HMGET key field [field ...]
 func hmget(c *shard.Call) error {
-	h, err := open(c)
+	h, err := open(c, fieldsRead)
 	if err != nil {
 		return err
 	}
@@ -218,7 +218,7 @@ func (h *hash) replyValue(field []byte) bool {
 
 // HGETALL key
 func hgetall(c *shard.Call) error {
-	h, err := open(c)
+	h, err := open(c, nil)
 	if err != nil {
 		return err
 	}
@@ -242,7 +242,7 @@ func hkeys(c *shard.Call) error { return replyAll(c, true, false) }
 func hvals(c *shard.Call) error { return replyAll(c, false, true) }
 
 func replyAll(c *shard.Call, fields, values bool) error {
-	h, err := open(c)
+	h, err := open(c, nil)
 	if err != nil {
 		return err
 	}
@@ -256,7 +256,7 @@ func replyAll(c *shard.Call, fields, values bool) error {
 
 // HLEN key
 func hlen(c *shard.Call) error {
-	h, err := open(c)
+	h, err := open(c, length)
 	if err != nil {
 		return err
 	}
@@ -268,7 +268,7 @@ func hlen(c *shard.Call) error {
 
 // HSTRLEN key field
 func hstrlen(c *shard.Call) error {
-	h, err := open(c)
+	h, err := open(c, fieldsRead)
 	if err != nil {
 		return err
 	}
@@ -280,7 +280,7 @@ func hstrlen(c *shard.Call) error {
 
 // HEXISTS key field
 func hexists(c *shard.Call) error {
-	h, err := open(c)
+	h, err := open(c, fieldsRead)
 	if err != nil {
 		return err
 	}
@@ -296,7 +296,7 @@ func hexists(c *shard.Call) error {
 //
 // A field whose time has come counts, if it is still there, as in Redis.
 func hdel(c *shard.Call) error {
-	h, err := openForWrite(c)
+	h, err := openForWrite(c, fieldsChanged)
 	if err != nil {
 		return err
 	}
@@ -327,7 +327,7 @@ func hincrby(c *shard.Call) error {
 	if !ok {
 		return resp.ErrNotInteger
 	}
-	h, err := openForWrite(c)
+	h, err := openForWrite(c, pairsChanged)
 	if err != nil {
 		return err
 	}
@@ -364,7 +364,7 @@ func hincrbyfloat(c *shard.Call) error {
 	} else if err != nil {
 		return err
 	}
-	h, err := openForWrite(c)
+	h, err := openForWrite(c, pairsChanged)
 	if err != nil {
 		return err
 	}
@@ -402,7 +402,7 @@ func hscan(c *shard.Call) error {
 	if !ok {
 		return resp.ErrInvalidCursor
 	}
-	h, err := open(c)
+	h, err := open(c, scanned)
 	if err != nil {
 		return err
 	}

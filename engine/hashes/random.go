@@ -12,7 +12,7 @@ func hrandfield(c *shard.Call) error {
 	if err != nil {
 		return err
 	}
-	h, err := open(c)
+	h, err := open(c, drawn)
 	if err != nil {
 		return err
 	}

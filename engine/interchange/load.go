@@ -144,7 +144,7 @@ func (l *loading) rawValue(f *rdb.File) (raw []byte, short bool, err error) {
 	return raw, true, err
 }
 
-// shortBytes is the longest value that is copied into a batch. Where lists and streams are paged, it is no more than a writer
+// shortBytes is the longest value that is copied into a batch. Where lists and streams may outgrow memory, it is no more than a writer
 // may add before it looks for room.
 func (l *loading) shortBytes() int {
 	if most := l.e.Shards.UncheckedBytesMax(); most > 0 && l.e.Shards.Pages() {

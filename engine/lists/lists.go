@@ -8,7 +8,7 @@ import (
 )
 
 // Family is the table of the commands on lists.
-var Family = engine.Family{Name: "list", Commands: []engine.Command{{
+var Family = engine.Family{Name: "list", Portion: shard.OfQueues, Commands: []engine.Command{{
 	Name: "LPUSH", Arity: -3, Run: lpush,
 	Flags: engine.Write | engine.DenyOOM | engine.Fast, Keys: engine.OneKey("RW insert"),
 	End:     shard.Front,
@@ -48,7 +48,8 @@ var Family = engine.Family{Name: "list", Commands: []engine.Command{{
 	Since:   "1.0.0", Complexity: "O(log(N)) where N is the length of the list.", Syntax: "key index",
 }, {
 	Name: "LRANGE", Arity: 4, Run: lrange,
-	Flags: engine.Read, Keys: engine.OneKey("RO access"),
+	Portion: &shard.Portion{All: func(args [][]byte) bool { return string(args[2]) == "0" && string(args[3]) == "-1" }},
+	Flags:   engine.Read, Keys: engine.OneKey("RO access"),
 	Summary: "Returns the elements between two places of a list, both included.",
 	Since:   "1.0.0",
 	Complexity: "O(log(N)+M) where N is the length of the list and M is the number of elements in the " +

@@ -60,7 +60,7 @@ func (s *state) sample(c *shard.Call, w *walk) []byte {
 		var keys [][]byte
 		w.cursor = c.DBAt(database).Scan(s.shards[w.shard], w.cursor, func(e keyspace.Entry) { keys = append(keys, bytes.Clone(e.Key())) })
 		for _, key := range keys {
-			if e := c.DBAt(database).Shallow().Peek(key); e.Exists() && e.IsStub() {
+			if e := c.DBAt(database).Shallow().Peek(key); e.Exists() && shard.OnDisk(e) {
 				continue // the disk would take the time of many others
 			}
 			if size, _, _ := resp.ReadValue(sum.ask("memory", "usage", key)); size.Int <= auditValueBytes {

@@ -244,7 +244,7 @@ func (x *departure) fetch(keys []place) (lease *shard.Lease, count int) {
 			database, key := keys[count].database, []byte(keys[count].key)
 			if e := c.DBAt(database).Shallow().Held(key); e.Exists() {
 				needs.Add(set, database, key)
-				room -= e.ValueBytes()
+				room -= shard.WholeBytes(e)
 			}
 		}
 		return nil

@@ -56,6 +56,9 @@
 // committed (backend.go, cluster/group/bookmark.go). A batch whose values do not fit into memory together is applied in
 // runs, and its group has no bookmark meanwhile (heavybatch.go).
 //
+// Large collections are paged as on a single server, but none may outgrow memory. So snapshots and slot migrations still read
+// whole values, and an audit leaves paged ones out.
+//
 // # A cluster that is a site
 //
 // A group's log says whether the group has a ledger, the CRDT metadata of active-active replication. The leader records

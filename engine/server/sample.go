@@ -206,7 +206,7 @@ func sampledBytes(e keyspace.Entry) int {
 	if e.IsStub() {
 		return e.MemoryBytes() + e.ValueBytes()
 	}
-	return e.MemoryBytes()
+	return e.MemoryBytes() + shard.WholeBytes(e) - e.ValueBytes()
 }
 
 func (k *census) write(w *resp.Writer, cursor uint64) error {

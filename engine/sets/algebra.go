@@ -90,7 +90,7 @@ type combination struct {
 // removed when they are first met, which may move others, and afterwards all stay in place.
 func combine(c *shard.Call, op operation, keys [][]byte) (combination, error) {
 	for _, key := range keys {
-		if _, _, err := open(c, key); err != nil {
+		if _, _, err := open(c, key, nil); err != nil {
 			return combination{}, err
 		}
 	}

@@ -120,7 +120,7 @@ type expiringSet struct {
 // openExpiring finds the set whose members a command may let expire.
 func openExpiring(c *shard.Call) (s expiringSet, err error) {
 	s.c = c
-	s.SetView, s.home, err = openForWrite(c, c.Key())
+	s.SetView, s.home, err = openForWrite(c, c.Key(), nil)
 	return s, err
 }
 
@@ -349,7 +349,7 @@ func expire(c *shard.Call, form shard.DeadlineOption, command string) error {
 // SEXPIRETIME key MEMBERS nummembers member [member ...]
 // SPEXPIRETIME key MEMBERS nummembers member [member ...]
 func replyDeadlines(c *shard.Call, form shard.DeadlineOption) error {
-	s, ok, err := open(c, c.Key())
+	s, ok, err := open(c, c.Key(), nil)
 	if err != nil {
 		return err
 	}

@@ -9,7 +9,7 @@ import (
 )
 
 var picking = []engine.Command{{
-	Name: "SPOP", Arity: -2, Run: spop,
+	Name: "SPOP", Arity: -2, Run: spop, Portion: drawn,
 	Flags: engine.Write | engine.Fast, Keys: engine.OneKey("RW access delete"),
 	Tips:       []string{"nondeterministic_output"},
 	Summary:    "Removes and returns members of a set that chance chooses, and the set with its last member.",
@@ -17,7 +17,7 @@ var picking = []engine.Command{{
 	Complexity: "Without the count argument O(1), otherwise O(N) where N is the value of the passed count.",
 	Syntax:     "key [count]", History: []string{"3.2.0: Added the `count` argument."},
 }, {
-	Name: "SRANDMEMBER", Arity: -2, Run: srandmember,
+	Name: "SRANDMEMBER", Arity: -2, Run: srandmember, Portion: drawn,
 	Flags: engine.Read, Keys: engine.OneKey("RO access"),
 	Tips:       []string{"nondeterministic_output"},
 	Summary:    "Returns members of a set that chance chooses.",
@@ -45,7 +45,7 @@ func spop(c *shard.Call) error {
 		count = n
 	}
 	key := c.Args[1]
-	s, v, err := openForWrite(c, key)
+	s, v, err := openForWrite(c, key, drawn)
 	if err != nil {
 		return err
 	}
@@ -73,7 +73,9 @@ func spop(c *shard.Call) error {
 	}
 	if count == 1 {
 		var gone []byte
-		s.TakeAt(random.Below(c, size), func(e object.Element) {
+		rank := random.Below(c, size)
+		selectRanks(c, v, &s, rank)
+		s.TakeAt(rank, func(e object.Element) {
 			e.Reply(c.Reply)
 			gone = c.Word(e.Append)
 		})
@@ -82,6 +84,7 @@ func spop(c *shard.Call) error {
 		return nil
 	}
 	ranks := random.Ranks(c, int(count), size)
+	selectRanks(c, v, &s, ranks...)
 	// The members are answered, and copied for the effect, before they go.
 	gone := make([]byte, 0, 16*len(ranks))
 	ends := make([]int, 0, len(ranks))
@@ -95,6 +98,19 @@ func spop(c *shard.Call) error {
 	c.Event(shard.EventSet, "spop", key)
 	effectRemoved(c, key, gone, ends)
 	return nil
+}
+
+// selectRanks prepares a paged set for the removal of the members that chance has chosen.
+func selectRanks(c *shard.Call, v *shard.Collection, s *object.SetView, ranks ...int) {
+	if !v.IsPaged() {
+		return
+	}
+	v.Select(func(leaves *object.Selector) {
+		for _, rank := range ranks {
+			leaves.Remove(rank, rank)
+		}
+	})
+	*s = object.SetOf(v, c.Limits(), c.Now)
 }
 
 // removedMax is how many members one SREM removes that stands for a SPOP.
@@ -124,7 +140,7 @@ func srandmember(c *shard.Call) error {
 	if err != nil {
 		return err
 	}
-	s, ok, err := open(c, c.Args[1])
+	s, ok, err := open(c, c.Args[1], drawn)
 	switch {
 	case err != nil:
 		return err

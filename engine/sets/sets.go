@@ -12,7 +12,7 @@ import (
 
 // Family is the table of the commands on sets.
 var Family = engine.Family{Name: "set", Commands: slices.Concat([]engine.Command{{
-	Name: "SADD", Arity: -3, Run: sadd,
+	Name: "SADD", Arity: -3, Run: sadd, Portion: membersChanged,
 	Member: 2, MemberStep: 1,
 	Flags: engine.Write | engine.DenyOOM | engine.Fast, Keys: engine.OneKey("RW insert"),
 	Summary: "Adds members to a set, which is created if it does not exist.",
@@ -21,27 +21,27 @@ var Family = engine.Family{Name: "set", Commands: slices.Concat([]engine.Command
 		"with multiple arguments.",
 	Syntax: "key member [member ...]", History: []string{"2.4.0: Accepts multiple `member` arguments."},
 }, {
-	Name: "SREM", Arity: -3, Run: srem,
+	Name: "SREM", Arity: -3, Run: srem, Portion: membersChanged,
 	Member: 2, MemberStep: 1,
 	Flags: engine.Write | engine.Fast, Keys: engine.OneKey("RW delete"),
 	Summary: "Removes members from a set, and the set with its last member.",
 	Since:   "1.0.0", Complexity: "O(N) where N is the number of members to be removed.",
 	Syntax: "key member [member ...]", History: []string{"2.4.0: Accepts multiple `member` arguments."},
 }, {
-	Name: "SISMEMBER", Arity: 3, Run: sismember,
+	Name: "SISMEMBER", Arity: 3, Run: sismember, Portion: membersRead,
 	Member: 2,
 	Flags:  engine.Read | engine.Fast, Keys: engine.OneKey("RO"),
 	Summary: "Tells whether a member belongs to a set.",
 	Since:   "1.0.0", Complexity: "O(1)", Syntax: "key member",
 }, {
-	Name: "SMISMEMBER", Arity: -3, Run: smismember,
+	Name: "SMISMEMBER", Arity: -3, Run: smismember, Portion: membersRead,
 	Member: 2, MemberStep: 1,
 	Flags: engine.Read | engine.Fast, Keys: engine.OneKey("RO access"),
 	Summary: "Tells which of several members belong to a set.",
 	Since:   "6.2.0", Complexity: "O(N) where N is the number of elements being checked for membership",
 	Syntax: "key member [member ...]",
 }, {
-	Name: "SCARD", Arity: 2, Run: scard,
+	Name: "SCARD", Arity: 2, Run: scard, Portion: length,
 	Flags: engine.Read | engine.Fast, Keys: engine.OneKey("RO"),
 	Summary: "Returns the number of members of a set.",
 	Since:   "1.0.0", Complexity: "O(1)", Syntax: "key",
@@ -52,7 +52,7 @@ var Family = engine.Family{Name: "set", Commands: slices.Concat([]engine.Command
 	Summary: "Returns all members of a set.",
 	Since:   "1.0.0", Complexity: "O(N) where N is the set cardinality.", Syntax: "key",
 }, {
-	Name: "SMOVE", Arity: 4, Run: smove,
+	Name: "SMOVE", Arity: 4, Run: smove, Portion: moved,
 	Flags: engine.Write | engine.Fast,
 	Keys: []engine.KeySpec{
 		{Access: "RW access delete", First: 1, Step: 1},
@@ -61,7 +61,7 @@ var Family = engine.Family{Name: "set", Commands: slices.Concat([]engine.Command
 	Summary: "Moves a member from one set to another.",
 	Since:   "1.0.0", Complexity: "O(1)", Syntax: "source destination member",
 }, {
-	Name: "SSCAN", Arity: -3, Run: sscan,
+	Name: "SSCAN", Arity: -3, Run: sscan, Portion: scanned,
 	Flags: engine.Read, Keys: engine.OneKey("RO access"),
 	Tips:    []string{"nondeterministic_output"},
 	Summary: "Returns the members of a set, some with each call.",
@@ -71,9 +71,19 @@ var Family = engine.Family{Name: "set", Commands: slices.Concat([]engine.Command
 	Syntax: "key cursor [MATCH pattern] [COUNT count]",
 }}, picking, algebra, deadlines)}
 
-// open is the set that a command reads; ok is false when there is none.
-func open(c *shard.Call, key []byte) (s object.SetView, ok bool, err error) {
-	v, err := c.DB.Open(key, object.Set)
+// The portions of a paged set that commands need.
+var (
+	length         = shard.Length(object.Set)
+	membersRead    = shard.MembersRead(object.Set, 2)
+	membersChanged = shard.MembersChanged(object.Set, 2, 1)
+	moved          = shard.MembersChanged(object.Set, 3, 1)
+	scanned        = shard.Scanned(object.Set)
+	drawn          = shard.Drawn(object.Set)
+)
+
+// open is the set that a command reads; ok is false when there is none. p is the Portion of the command's row.
+func open(c *shard.Call, key []byte, p *shard.Portion) (s object.SetView, ok bool, err error) {
+	v, err := c.DB.OpenPortion(key, object.Set, p)
 	if v == nil || c.DB.ExpireDueMembers(v) {
 		return s, false, err
 	}
@@ -83,8 +93,8 @@ func open(c *shard.Call, key []byte) (s object.SetView, ok bool, err error) {
 
 // openForWrite is the set that a command is about to change. v is nil when there
 // is none. While expiry is held there may be one whose members have all expired.
-func openForWrite(c *shard.Call, key []byte) (s object.SetView, v *shard.Collection, err error) {
-	v, err = c.DB.OpenForWrite(key, object.Set)
+func openForWrite(c *shard.Call, key []byte, p *shard.Portion) (s object.SetView, v *shard.Collection, err error) {
+	v, err = c.DB.OpenPortionForWrite(key, object.Set, p)
 	if v == nil || c.DB.ExpireDueMembers(v) {
 		return s, nil, err
 	}
@@ -115,7 +125,7 @@ func dropEmpty(c *shard.Call, v *shard.Collection, s *object.SetView) {
 // SADD key member [member ...]
 func sadd(c *shard.Call) error {
 	key, members := c.Args[1], c.Args[2:]
-	s, v, err := openForWrite(c, key)
+	s, v, err := openForWrite(c, key, membersChanged)
 	if err != nil {
 		return err
 	}
@@ -142,7 +152,7 @@ func sadd(c *shard.Call) error {
 // SREM key member [member ...]
 func srem(c *shard.Call) error {
 	key := c.Args[1]
-	s, v, err := openForWrite(c, key)
+	s, v, err := openForWrite(c, key, membersChanged)
 	if v == nil {
 		return orInt(c, err, 0)
 	}
@@ -170,7 +180,7 @@ func orInt(c *shard.Call, err error, n int64) error {
 
 // SISMEMBER key member
 func sismember(c *shard.Call) error {
-	s, ok, err := open(c, c.Args[1])
+	s, ok, err := open(c, c.Args[1], membersRead)
 	if !ok {
 		return orInt(c, err, 0)
 	}
@@ -186,7 +196,7 @@ func oneIf(yes bool) int64 {
 
 // SMISMEMBER key member [member ...]
 func smismember(c *shard.Call) error {
-	s, ok, err := open(c, c.Args[1])
+	s, ok, err := open(c, c.Args[1], membersRead)
 	if err != nil {
 		return err
 	}
@@ -200,7 +210,7 @@ func smismember(c *shard.Call) error {
 
 // SCARD key
 func scard(c *shard.Call) error {
-	s, ok, err := open(c, c.Args[1])
+	s, ok, err := open(c, c.Args[1], length)
 	if !ok {
 		return orInt(c, err, 0)
 	}
@@ -209,7 +219,7 @@ func scard(c *shard.Call) error {
 
 // SMEMBERS key
 func smembers(c *shard.Call) error {
-	s, ok, err := open(c, c.Args[1])
+	s, ok, err := open(c, c.Args[1], nil)
 	if err != nil {
 		return err
 	}
@@ -226,14 +236,14 @@ func smembers(c *shard.Call) error {
 // A member that expires is moved without its deadline, as SADD adds it.
 func smove(c *shard.Call) error {
 	from, to, member := c.Args[1], c.Args[2], c.Args[3]
-	source, v, err := openForWrite(c, from)
+	source, v, err := openForWrite(c, from, moved)
 	if v == nil {
 		return orInt(c, err, 0) // whatever the destination is
 	}
 	if bytes.Equal(from, to) {
 		return c.Reply.Int(oneIf(source.Has(member)))
 	}
-	destination, there, err := openForWrite(c, to)
+	destination, there, err := openForWrite(c, to, moved)
 	if err != nil {
 		return err
 	}
@@ -264,7 +274,7 @@ func sscan(c *shard.Call) error {
 	if !ok {
 		return resp.ErrInvalidCursor
 	}
-	s, ok, err := open(c, c.Args[1])
+	s, ok, err := open(c, c.Args[1], scanned)
 	if err != nil {
 		return err
 	}

@@ -146,7 +146,7 @@ func (l *Loader) LoadFrom(ctx context.Context, block io.Reader, bytes int64, key
 	return counted(there, keys)
 }
 
-// LoadLong is Load for a block of so many bytes that is read in parts, where the engine's shards page lists and streams.
+// LoadLong is Load for a block of so many bytes that is read in parts, where the engine's lists and streams may outgrow memory.
 // Those need not fit into memory.
 func (l *Loader) LoadLong(ctx context.Context, block io.Reader, bytes int64, keys int) error {
 	there, err := each(l.body(rdb.NewBodyReader(cancellable{ctx, block})), func(body *rdb.Body, key *rdb.Key) error {

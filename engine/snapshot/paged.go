@@ -13,7 +13,7 @@ import (
 	"hyperkv/shard/keyspace"
 )
 
-// A paged list or stream may be larger than memory, and takes long to write. The cut takes it as a stub, which is written
+// On a single server, a paged list or stream may be larger than memory, and takes long to write. The cut takes it as a stub, which is written
 // when all shards have ended their cuts. So nothing else waits for the sink meanwhile, and no shard keeps old values.
 
 // A PartSink takes the block of a paged or spilled value in parts. Any other Sink gets the block whole.

@@ -9,7 +9,7 @@ import (
 	"hyperkv/shard/keyspace"
 )
 
-// Of a key whose value is on disk, a cut takes the stub. The value is read later and without the turn, from a view of
+// Of a key whose value is on disk, whole or in part, a cut takes the stub. The value is read later and without the turn, from a view of
 // the backend that was opened at the cut.
 
 // A stub is one that was taken.

@@ -10,7 +10,12 @@ import (
 )
 
 // Family is the table of all commands of this package.
-var Family = engine.Family{Name: "stream", Commands: append(append(entries, groups...), info)}
+var Family = engine.Family{Name: "stream", Portion: shard.OfQueues, Commands: append(append(entries, groups...), info)}
+
+// between is the Portion of a command that reads all entries if it has these two IDs and no COUNT.
+func between(first, last string) *shard.Portion {
+	return &shard.Portion{All: func(args [][]byte) bool { return len(args) == 4 && string(args[2]) == first && string(args[3]) == last }}
+}
 
 var entries = []engine.Command{{
 	Name: "XADD", Arity: -5, Run: xadd, Level: xaddLevel,
@@ -34,7 +39,7 @@ var entries = []engine.Command{{
 	Summary: "Answers how many entries a stream has.",
 	Since:   "5.0.0", Complexity: "O(1)", Syntax: "key",
 }, {
-	Name: "XRANGE", Arity: -4, Run: xrange,
+	Name: "XRANGE", Arity: -4, Run: xrange, Portion: between("-", "+"),
 	Keys: engine.OneKey("RO access"), Flags: engine.Read,
 	Summary: "Answers the entries between two IDs.",
 	Since:   "5.0.0",
@@ -42,7 +47,7 @@ var entries = []engine.Command{{
 		"first 10 elements with COUNT), you can consider it O(1).",
 	Syntax: "key start:string end:string [COUNT count]", History: []string{"6.2.0: Added exclusive ranges."},
 }, {
-	Name: "XREVRANGE", Arity: -4, Run: xrevrange,
+	Name: "XREVRANGE", Arity: -4, Run: xrevrange, Portion: between("+", "-"),
 	Keys: engine.OneKey("RO access"), Flags: engine.Read,
 	Summary: "Answers the entries between two IDs, from the last to the first.",
 	Since:   "5.0.0",

@@ -324,7 +324,7 @@ func (s *Store) Status() engine.StorageStatus {
 		fact("loads_total", "Values that have come into it.", int64(values.Loaded)),
 		fact("cached_reads_total", "Values that an event loop has read from the page cache, without waiting.", s.counts.cachedReads.Load()),
 		fact("paged_out_total", "Leaves of large lists and streams that have left memory.", int64(values.PagedOut)),
-		fact("leaf_reads_total", "Such leaves that commands have read from disk.", int64(values.LeafReads)),
+		fact("leaf_reads_total", "Leaves of large collections that were read from disk one by one.", int64(values.LeafReads)),
 		fact("blocking_reads_total", "Values and leaves that were read while their shard had to wait.", int64(values.ReadUnderTurn)),
 		fact("read_failures_total", "Reads that have failed.", s.counts.readFailures.Load()),
 	}}

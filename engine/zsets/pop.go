@@ -8,19 +8,19 @@ import (
 )
 
 var pops = []engine.Command{{
-	Name: "ZPOPMIN", Arity: -2, Run: zpopmin,
+	Name: "ZPOPMIN", Arity: -2, Run: zpopmin, Portion: lowest.popped,
 	Flags: engine.Write | engine.Fast, Keys: engine.OneKey("RW access delete"),
 	Summary: "Removes and returns the members with the lowest scores.",
 	Since:   "5.0.0", Complexity: "O(log(N)*M) with N being the number of elements in the sorted set, and M being the number of elements popped.",
 	Syntax: "key [count]",
 }, {
-	Name: "ZPOPMAX", Arity: -2, Run: zpopmax,
+	Name: "ZPOPMAX", Arity: -2, Run: zpopmax, Portion: highest.popped,
 	Flags: engine.Write | engine.Fast, Keys: engine.OneKey("RW access delete"),
 	Summary: "Removes and returns the members with the highest scores.",
 	Since:   "5.0.0", Complexity: "O(log(N)*M) with N being the number of elements in the sorted set, and M being the number of elements popped.",
 	Syntax: "key [count]",
 }, {
-	Name: "ZMPOP", Arity: -4, Run: zmpop,
+	Name: "ZMPOP", Arity: -4, Run: zmpop, Portion: manyPopped,
 	Flags: engine.Write, Keys: engine.CountedKeys(1, "RW access delete"),
 	Summary: "Removes and returns members of the first sorted set that is there.",
 	Since:   "7.0.0",
@@ -28,21 +28,21 @@ var pops = []engine.Command{{
 		"and M being the number of elements popped.",
 	Syntax: "numkeys key [key ...] where(MIN | MAX) [COUNT count]",
 }, {
-	Name: "BZPOPMIN", Arity: -3, Run: bzpopmin,
+	Name: "BZPOPMIN", Arity: -3, Run: bzpopmin, Portion: lowest.awaited,
 	Flags: engine.Write | engine.Fast | engine.Blocking, Keys: engine.KeyRange(1, -2, 1, "RW access delete"),
 	Summary: "Removes and returns the member with the lowest score of the first sorted set that is there, or waits for one.",
 	Since:   "5.0.0", Complexity: "O(log(N)) with N being the number of elements in the sorted set.",
 	Syntax:  "key [key ...] timeout:double",
 	History: []string{"6.0.0: `timeout` is interpreted as a double instead of an integer."},
 }, {
-	Name: "BZPOPMAX", Arity: -3, Run: bzpopmax,
+	Name: "BZPOPMAX", Arity: -3, Run: bzpopmax, Portion: highest.awaited,
 	Flags: engine.Write | engine.Fast | engine.Blocking, Keys: engine.KeyRange(1, -2, 1, "RW access delete"),
 	Summary: "Removes and returns the member with the highest score of the first sorted set that is there, or waits for one.",
 	Since:   "5.0.0", Complexity: "O(log(N)) with N being the number of elements in the sorted set.",
 	Syntax:  "key [key ...] timeout:double",
 	History: []string{"6.0.0: `timeout` is interpreted as a double instead of an integer."},
 }, {
-	Name: "BZMPOP", Arity: -5, Run: bzmpop,
+	Name: "BZMPOP", Arity: -5, Run: bzmpop, Portion: manyAwaited,
 	Flags: engine.Write | engine.Blocking, Keys: engine.CountedKeys(2, "RW access delete"),
 	Summary: "Removes and returns members of the first sorted set that is there, or waits for one.",
 	Since:   "7.0.0",
@@ -61,11 +61,13 @@ type end struct {
 	max   bool
 	event string
 	word  []byte // the command that takes from there
+	// popped is the Portion of that command, and awaited that of the one that blocks.
+	popped, awaited *shard.Portion
 }
 
 var (
-	lowest  = end{false, "zpopmin", wordPopMin}
-	highest = end{true, "zpopmax", wordPopMax}
+	lowest  = end{false, "zpopmin", wordPopMin, endPopped(false, true), endPopped(false, false)}
+	highest = end{true, "zpopmax", wordPopMax, endPopped(true, true), endPopped(true, false)}
 )
 
 // take answers count pairs of a sorted set, of which at least as many are there,
@@ -100,7 +102,7 @@ func pop(c *shard.Call, from end) error {
 	default:
 		return resp.ErrSyntax
 	}
-	z, key, err := openForWrite(c, c.Key())
+	z, key, err := openForWrite(c, c.Key(), from.popped)
 	if err != nil {
 		return err
 	}
@@ -150,7 +152,7 @@ func zmpop(c *shard.Call) error {
 	if err != nil {
 		return err
 	}
-	key, err := c.DB.OpenFirst(r.Keys, object.ZSet)
+	key, err := c.DB.OpenFirstPortion(r.Keys, object.ZSet, manyPopped)
 	switch {
 	case err != nil:
 		return err
@@ -173,7 +175,7 @@ func popOrWait(c *shard.Call, from end) error {
 		return err
 	}
 	keys := c.Args[1:last]
-	key, err := c.DB.OpenFirst(keys, object.ZSet)
+	key, err := c.DB.OpenFirstPortion(keys, object.ZSet, from.awaited)
 	switch {
 	case err != nil:
 		return err
@@ -201,7 +203,7 @@ func bzmpop(c *shard.Call) error {
 	if err != nil {
 		return err
 	}
-	key, err := c.DB.OpenFirst(r.Keys, object.ZSet)
+	key, err := c.DB.OpenFirstPortion(r.Keys, object.ZSet, manyAwaited)
 	switch {
 	case err != nil:
 		return err

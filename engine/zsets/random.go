@@ -9,7 +9,7 @@ import (
 )
 
 var samples = []engine.Command{{
-	Name: "ZRANDMEMBER", Arity: -2, Run: zrandmember,
+	Name: "ZRANDMEMBER", Arity: -2, Run: zrandmember, Portion: drawn,
 	Flags: engine.Read, Keys: engine.OneKey("RO access"),
 	Summary: "Returns members of a sorted set that are chosen at random.",
 	Since:   "6.2.0", Complexity: "O(N) where N is the number of members returned",
@@ -33,7 +33,7 @@ func zrandmember(c *shard.Call) error {
 	if err != nil {
 		return err
 	}
-	z, key, err := open(c, c.Key())
+	z, key, err := open(c, c.Key(), drawn)
 	switch {
 	case err != nil:
 		return err
@@ -85,7 +85,7 @@ func zscan(c *shard.Call) error {
 	if !ok {
 		return resp.ErrInvalidCursor
 	}
-	z, key, err := open(c, c.Key())
+	z, key, err := open(c, c.Key(), nil)
 	if err != nil {
 		return err
 	}

@@ -16,17 +16,17 @@ const (
 )
 
 var ranges = []engine.Command{{
-	Name: "ZCOUNT", Arity: 4, Run: zcount,
+	Name: "ZCOUNT", Arity: 4, Run: zcount, Portion: counted[byScore],
 	Flags: engine.Read | engine.Fast, Keys: engine.OneKey("RO access"),
 	Summary: "Returns how many members have scores within a range.",
 	Since:   "2.0.0", Complexity: complexityCount, Syntax: "key min:double max:double",
 }, {
-	Name: "ZLEXCOUNT", Arity: 4, Run: zlexcount,
+	Name: "ZLEXCOUNT", Arity: 4, Run: zlexcount, Portion: counted[byText],
 	Flags: engine.Read | engine.Fast, Keys: engine.OneKey("RO access"),
 	Summary: "Returns how many members lie between two texts, all scores being equal.",
 	Since:   "2.8.9", Complexity: complexityCount, Syntax: "key min:string max:string",
 }, {
-	Name: "ZRANGE", Arity: -4, Run: zrange,
+	Name: "ZRANGE", Arity: -4, Run: zrange, Portion: anyRange,
 	Flags: engine.Read, Keys: engine.OneKey("RO access"),
 	Summary: "Returns the members within a range of ranks, scores or texts.",
 	Since:   "1.2.0", Complexity: complexityRange,
@@ -40,7 +40,7 @@ var ranges = []engine.Command{{
 	Since:   "6.2.0", Complexity: "O(log(N)+M) with N being the number of elements in the sorted set and M the number of elements stored into the destination key.",
 	Syntax: "dst:key src:key min:string max:string sortby[BYSCORE | BYLEX] [REV] [LIMIT offset count]",
 }, {
-	Name: "ZRANGEBYSCORE", Arity: -4, Run: zrangebyscore,
+	Name: "ZRANGEBYSCORE", Arity: -4, Run: zrangebyscore, Portion: forward[byScore],
 	Flags: engine.Read, Keys: engine.OneKey("RO access"),
 	Summary: "Returns the members with scores within a range.",
 	Since:   "1.0.5", Complexity: complexityLimit,
@@ -48,7 +48,7 @@ var ranges = []engine.Command{{
 	History:    []string{"2.0.0: Added the `WITHSCORES` modifier."},
 	Deprecated: "6.2.0", Replacement: "`ZRANGE` with the `BYSCORE` argument",
 }, {
-	Name: "ZREVRANGEBYSCORE", Arity: -4, Run: zrevrangebyscore,
+	Name: "ZREVRANGEBYSCORE", Arity: -4, Run: zrevrangebyscore, Portion: backward[byScore],
 	Flags: engine.Read, Keys: engine.OneKey("RO access"),
 	Summary: "Returns the members with scores within a range, the highest first.",
 	Since:   "2.2.0", Complexity: complexityLimit,
@@ -56,38 +56,38 @@ var ranges = []engine.Command{{
 	History:    []string{"2.1.6: `min` and `max` can be exclusive."},
 	Deprecated: "6.2.0", Replacement: "`ZRANGE` with the `REV` and `BYSCORE` arguments",
 }, {
-	Name: "ZRANGEBYLEX", Arity: -4, Run: zrangebylex,
+	Name: "ZRANGEBYLEX", Arity: -4, Run: zrangebylex, Portion: forward[byText],
 	Flags: engine.Read, Keys: engine.OneKey("RO access"),
 	Summary: "Returns the members between two texts, all scores being equal.",
 	Since:   "2.8.9", Complexity: complexityLimit,
 	Syntax:     "key min:string max:string [LIMIT offset count]",
 	Deprecated: "6.2.0", Replacement: "`ZRANGE` with the `BYLEX` argument",
 }, {
-	Name: "ZREVRANGEBYLEX", Arity: -4, Run: zrevrangebylex,
+	Name: "ZREVRANGEBYLEX", Arity: -4, Run: zrevrangebylex, Portion: backward[byText],
 	Flags: engine.Read, Keys: engine.OneKey("RO access"),
 	Summary: "Returns the members between two texts in reverse, all scores being equal.",
 	Since:   "2.8.9", Complexity: complexityLimit,
 	Syntax:     "key max:string min:string [LIMIT offset count]",
 	Deprecated: "6.2.0", Replacement: "`ZRANGE` with the `REV` and `BYLEX` arguments",
 }, {
-	Name: "ZREVRANGE", Arity: -4, Run: zrevrange,
+	Name: "ZREVRANGE", Arity: -4, Run: zrevrange, Portion: backward[byRank],
 	Flags: engine.Read, Keys: engine.OneKey("RO access"),
 	Summary: "Returns the members within a range of ranks, counted from the highest score.",
 	Since:   "1.2.0", Complexity: complexityRange,
 	Syntax:     "key start:integer stop:integer [WITHSCORES]",
 	Deprecated: "6.2.0", Replacement: "`ZRANGE` with the `REV` argument",
 }, {
-	Name: "ZREMRANGEBYRANK", Arity: 4, Run: zremrangebyrank,
+	Name: "ZREMRANGEBYRANK", Arity: 4, Run: zremrangebyrank, Portion: cut[byRank],
 	Flags: engine.Write, Keys: engine.OneKey("RW delete"),
 	Summary: "Removes the members within a range of ranks.",
 	Since:   "2.0.0", Complexity: complexityRemove, Syntax: "key start:integer stop:integer",
 }, {
-	Name: "ZREMRANGEBYSCORE", Arity: 4, Run: zremrangebyscore,
+	Name: "ZREMRANGEBYSCORE", Arity: 4, Run: zremrangebyscore, Portion: cut[byScore],
 	Flags: engine.Write, Keys: engine.OneKey("RW delete"),
 	Summary: "Removes the members with scores within a range.",
 	Since:   "1.2.0", Complexity: complexityRemove, Syntax: "key min:double max:double",
 }, {
-	Name: "ZREMRANGEBYLEX", Arity: 4, Run: zremrangebylex,
+	Name: "ZREMRANGEBYLEX", Arity: 4, Run: zremrangebylex, Portion: cut[byText],
 	Flags: engine.Write, Keys: engine.OneKey("RW delete"),
 	Summary: "Removes the members between two texts, all scores being equal.",
 	Since:   "2.8.9", Complexity: complexityRemove, Syntax: "key min:string max:string",
@@ -172,9 +172,9 @@ func (s *selection) in(z *object.ZSetView) (from, to int) {
 }
 
 // ends makes a selection of two ends that are the last arguments.
-func ends(c *shard.Call, kind by) (s selection, err error) {
+func ends(args [][]byte, kind by) (s selection, err error) {
 	s = selection{by: kind, count: -1}
-	return s, s.parse(c.Args[2], c.Args[3])
+	return s, s.parse(args[2], args[3])
 }
 
 // ZCOUNT key min max
@@ -184,11 +184,11 @@ func zcount(c *shard.Call) error { return count(c, byScore) }
 func zlexcount(c *shard.Call) error { return count(c, byText) }
 
 func count(c *shard.Call, kind by) error {
-	s, err := ends(c, kind)
+	s, err := ends(c.Args, kind)
 	if err != nil {
 		return err
 	}
-	z, key, err := open(c, c.Key())
+	z, key, err := open(c, c.Key(), counted[kind])
 	if err != nil {
 		return err
 	}
@@ -205,7 +205,7 @@ func zrange(c *shard.Call) error {
 	if err != nil {
 		return err
 	}
-	return s.reply(c)
+	return s.reply(c, anyRange)
 }
 
 // ZRANGESTORE dst src min max [BYSCORE | BYLEX] [REV] [LIMIT offset count]
@@ -214,7 +214,7 @@ func zrangestore(c *shard.Call) error {
 	if err != nil {
 		return err
 	}
-	z, key, err := open(c, c.Args[2])
+	z, key, err := open(c, c.Args[2], nil)
 	if err != nil {
 		return err
 	}
@@ -251,7 +251,10 @@ func rangeBy(c *shard.Call, s selection) error {
 	if err != nil {
 		return err
 	}
-	return s.reply(c)
+	if s.reverse {
+		return s.reply(c, backward[s.by])
+	}
+	return s.reply(c, forward[s.by])
 }
 
 // parseSelection reads two ends and the options behind them. free says that
@@ -291,8 +294,8 @@ func parseSelection(args [][]byte, free bool, s selection, stored bool) (selecti
 }
 
 // reply answers the selected members of the first key.
-func (s *selection) reply(c *shard.Call) error {
-	z, key, err := open(c, c.Key())
+func (s *selection) reply(c *shard.Call, p *shard.Portion) error {
+	z, key, err := open(c, c.Key(), p)
 	if err != nil {
 		return err
 	}
@@ -322,11 +325,11 @@ func zremrangebyscore(c *shard.Call) error { return remove(c, byScore, "zremrang
 func zremrangebylex(c *shard.Call) error { return remove(c, byText, "zremrangebylex") }
 
 func remove(c *shard.Call, kind by, event string) error {
-	s, err := ends(c, kind)
+	s, err := ends(c.Args, kind)
 	if err != nil {
 		return err
 	}
-	z, key, err := openForWrite(c, c.Key())
+	z, key, err := openForWrite(c, c.Key(), cut[kind])
 	if err != nil {
 		return err
 	}

@@ -10,9 +10,9 @@ import (
 	"hyperkv/shard/object"
 )
 
-// open finds the sorted set under a key that is read; key is nil when there is none.
-func open(c *shard.Call, name []byte) (z object.ZSetView, key *shard.Collection, err error) {
-	key, err = c.DB.Open(name, object.ZSet)
+// open finds the sorted set under a key that is read; key is nil when there is none. p is the Portion of the command's row.
+func open(c *shard.Call, name []byte, p *shard.Portion) (z object.ZSetView, key *shard.Collection, err error) {
+	key, err = c.DB.OpenPortion(name, object.ZSet, p)
 	if key != nil {
 		z = object.ZSetOf(key, c.Limits())
 	}
@@ -20,8 +20,8 @@ func open(c *shard.Call, name []byte) (z object.ZSetView, key *shard.Collection,
 }
 
 // openForWrite is open for a key that is about to be changed.
-func openForWrite(c *shard.Call, name []byte) (z object.ZSetView, key *shard.Collection, err error) {
-	key, err = c.DB.OpenForWrite(name, object.ZSet)
+func openForWrite(c *shard.Call, name []byte, p *shard.Portion) (z object.ZSetView, key *shard.Collection, err error) {
+	key, err = c.DB.OpenPortionForWrite(name, object.ZSet, p)
 	if key != nil {
 		z = object.ZSetOf(key, c.Limits())
 	}

@@ -20,7 +20,7 @@ var Family = engine.Family{
 }
 
 var members = []engine.Command{{
-	Name: "ZADD", Arity: -4, Run: zadd,
+	Name: "ZADD", Arity: -4, Run: zadd, Portion: pairsAdded,
 	Member: 3, MemberStep: 2,
 	Flags: engine.Write | engine.DenyOOM | engine.Fast, Keys: engine.OneKey("RW update"),
 	Summary: "Adds members to a sorted set, or changes the scores of those that are there.",
@@ -32,14 +32,14 @@ var members = []engine.Command{{
 		"6.2.0: Added the `GT` and `LT` options.",
 	},
 }, {
-	Name: "ZINCRBY", Arity: 4, Run: zincrby,
+	Name: "ZINCRBY", Arity: 4, Run: zincrby, Portion: incremented,
 	Member: 3,
 	Flags:  engine.Write | engine.DenyOOM | engine.Fast, Keys: engine.OneKey("RW access update"),
 	Summary: "Adds to the score of a member; one that is absent counts as 0.",
 	Since:   "1.2.0", Complexity: "O(log(N)) where N is the number of elements in the sorted set.",
 	Syntax: "key increment:integer member",
 }, {
-	Name: "ZREM", Arity: -3, Run: zrem,
+	Name: "ZREM", Arity: -3, Run: zrem, Portion: membersChanged,
 	Member: 2, MemberStep: 1,
 	Flags: engine.Write | engine.Fast, Keys: engine.OneKey("RW delete"),
 	Summary: "Removes members from a sorted set.",
@@ -47,25 +47,25 @@ var members = []engine.Command{{
 	Syntax:  "key member [member ...]",
 	History: []string{"2.4.0: Accepts multiple elements."},
 }, {
-	Name: "ZCARD", Arity: 2, Run: zcard,
+	Name: "ZCARD", Arity: 2, Run: zcard, Portion: length,
 	Flags: engine.Read | engine.Fast, Keys: engine.OneKey("RO"),
 	Summary: "Returns how many members a sorted set has.",
 	Since:   "1.2.0", Complexity: "O(1)", Syntax: "key",
 }, {
-	Name: "ZSCORE", Arity: 3, Run: zscore,
+	Name: "ZSCORE", Arity: 3, Run: zscore, Portion: membersRead,
 	Member: 2,
 	Flags:  engine.Read | engine.Fast, Keys: engine.OneKey("RO access"),
 	Summary: "Returns the score of a member.",
 	Since:   "1.2.0", Complexity: "O(log(N)) where N is the number of elements in the sorted set.", Syntax: "key member",
 }, {
-	Name: "ZMSCORE", Arity: -3, Run: zmscore,
+	Name: "ZMSCORE", Arity: -3, Run: zmscore, Portion: membersRead,
 	Member: 2, MemberStep: 1,
 	Flags: engine.Read | engine.Fast, Keys: engine.OneKey("RO access"),
 	Summary: "Returns the scores of several members.",
 	Since:   "6.2.0", Complexity: "O(N) where N is the number of members being requested.",
 	Syntax: "key member [member ...]",
 }, {
-	Name: "ZRANK", Arity: -3, Run: zrank,
+	Name: "ZRANK", Arity: -3, Run: zrank, Portion: ranked,
 	Member: 2,
 	Flags:  engine.Read | engine.Fast, Keys: engine.OneKey("RO access"),
 	Summary: "Returns how many members come before a member.",
@@ -73,7 +73,7 @@ var members = []engine.Command{{
 	Syntax:  "key member [WITHSCORE]",
 	History: []string{"7.2.0: Added the optional `WITHSCORE` argument."},
 }, {
-	Name: "ZREVRANK", Arity: -3, Run: zrevrank,
+	Name: "ZREVRANK", Arity: -3, Run: zrevrank, Portion: ranked,
 	Member: 2,
 	Flags:  engine.Read | engine.Fast, Keys: engine.OneKey("RO access"),
 	Summary: "Returns how many members come behind a member.",
@@ -155,7 +155,7 @@ func zadd(c *shard.Call) error {
 	if err != nil {
 		return err
 	}
-	return a.run(c)
+	return a.run(c, pairsAdded)
 }
 
 // ZINCRBY key increment member
@@ -166,11 +166,11 @@ func zincrby(c *shard.Call) error {
 		return err
 	}
 	a := addition{incr: true, pairs: c.Args[2:], scores: scores}
-	return a.run(c)
+	return a.run(c, incremented)
 }
 
-func (a *addition) run(c *shard.Call) error {
-	z, key, err := openForWrite(c, c.Key())
+func (a *addition) run(c *shard.Call, p *shard.Portion) error {
+	z, key, err := openForWrite(c, c.Key(), p)
 	if err != nil {
 		return err
 	}
@@ -265,7 +265,7 @@ func (a *addition) increment(c *shard.Call, z object.ZSetView, key *shard.Collec
 
 // ZREM key member [member ...]
 func zrem(c *shard.Call) error {
-	z, key, err := openForWrite(c, c.Key())
+	z, key, err := openForWrite(c, c.Key(), membersChanged)
 	if err != nil {
 		return err
 	}
@@ -286,7 +286,7 @@ func zrem(c *shard.Call) error {
 
 // ZCARD key
 func zcard(c *shard.Call) error {
-	z, key, err := open(c, c.Key())
+	z, key, err := open(c, c.Key(), length)
 	if err != nil {
 		return err
 	}
@@ -298,7 +298,7 @@ func zcard(c *shard.Call) error {
 
 // ZSCORE key member
 func zscore(c *shard.Call) error {
-	z, key, err := open(c, c.Key())
+	z, key, err := open(c, c.Key(), membersRead)
 	if err != nil {
 		return err
 	}
@@ -312,7 +312,7 @@ func zscore(c *shard.Call) error {
 
 // ZMSCORE key member [member ...]
 func zmscore(c *shard.Call) error {
-	z, key, err := open(c, c.Key())
+	z, key, err := open(c, c.Key(), membersRead)
 	if err != nil {
 		return err
 	}
@@ -348,7 +348,7 @@ func rank(c *shard.Call, reverse bool) error {
 	case withScore && !resp.WordIs(c.Args[3], "WITHSCORE"):
 		return resp.ErrSyntax
 	}
-	z, key, err := open(c, c.Key())
+	z, key, err := open(c, c.Key(), ranked)
 	if err != nil {
 		return err
 	}

@@ -70,7 +70,7 @@ var (
 	LeasedValues  = share(Values, 4, 0, 0, never, "values that are loaded for waiting commands")
 	CommandValues = share(Values, 2, 0, 0, never, "values that one command loads, and the largest value that a backend lets grow")
 	BulkyValue    = share(Values, 16, 0, 0, never, "size above which values are loaded one at a time")
-	PagedRead     = share(Values, 16, 0, 0, never, "what one command reads of a paged list or stream")
+	PagedRead     = share(Values, 16, 0, 0, never, "what one command reads of a paged list or stream, and the leaves that are prefetched for one client")
 	ExpiringLoad  = share(Values, 64, 0, 0, never, "values that are loaded at once because members expire")
 	RaftBatch     = share(Values, 16, 0, 0, never, "values that a follower loads at once")
 	// With LeaderReserve, the other leaders have room to write while the reports of nodes are on their way.
@@ -104,7 +104,7 @@ var (
 	KeptPages      = share(Buffers, 128, 0, 16*mib, refusing, "pages of freed values, which wait a tenth of a second for the next value")
 	BackendBuffers = share(Buffers, 8, 16*mib, 512*mib, never, "a backend's caches and write buffers")
 	PageCopies     = share(Buffers, 8, 16*mib, 0, never, "pages that LMDB copies in a checkpoint")
-	LeafCaches     = share(Buffers, 64, 0, 0, never, "cached parts of paged lists and streams")
+	LeafCaches     = share(Buffers, 64, 0, 0, never, "cached leaves of paged collections")
 	CatchUp        = share(Buffers, 4, 0, 0, never, "reserve while a node or site with a backend catches up")
 	LogSegments    = share(Buffers, 8, 0, 0, never, "AOF segments that a start holds")
 	SnapshotBlocks = share(Buffers, 256, mib/2, 0, refusing, "one block of a snapshot for each shard")

@@ -138,9 +138,8 @@ var knownFaults = []knownFault{
 	{delaysBystander, "indexed restart|restore|kill|stop|upgrade", "FT.SEARCH", "a start builds each index anew, and queries wait for that unless other nodes lead"},
 	{staysDown, "indexed backend restart", "the index is being built", "a start builds each index from disk, and refuses queries until then"},
 	{delaysBystander, exceptions[largePartition].in, "", "a site merges a large partition in one step"},
-	{costly, "backend set|zset|carts", "", "a look-up reads a whole collection from disk"},
 	{memoryExceeded, "backend few set|zset|carts", "", "a large collection is in memory several times while it is read from disk"},
-	{costly, "backend nodes|sites list|stream", "", "nodes and sites read a whole list or stream from disk"},
+	{costly, "backend sites list|stream|set|zset|carts", "", "a site reads a whole collection from disk"},
 }
 
 // knownCause returns "" for a finding that no known fault explains.

@@ -389,7 +389,7 @@ func (d *dict) removeItem(it *dictItem) {
 // removeAt takes out the members at the given places in the order of hashes,
 // which ascend: one by one if they are few, otherwise in one passage over the leaves.
 func (d *dict) removeAt(places []int) {
-	if len(places) < d.len()/passageShare {
+	if len(places) < d.len()/passageShare || d.members.paged() {
 		for i := len(places) - 1; i >= 0; i-- {
 			c, at := d.place(places[i])
 			d.cut(&c, at)

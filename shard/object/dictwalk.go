@@ -101,9 +101,9 @@ func (d *dict) scan(cursor uint64, count int, visit func(member, value Element, 
 	if cursor > 1<<32-1 {
 		return 0
 	}
-	c := d.first()
-	if cursor != 0 {
-		c.seek(uint32(cursor))
+	c := dictCursor{dict: d}
+	if d.members.depth > 0 {
+		c.jump(uint32(cursor))
 	}
 	last := uint32(0)
 	for visited := 0; c.valid(); visited++ {
@@ -187,6 +187,11 @@ func (c *dictCursor) seek(hash uint32) {
 	if c.nextLeaf(); !c.valid() || c.hash() >= hash {
 		return
 	}
+	c.jump(hash)
+}
+
+// jump is seek from the top of the tree, which is not empty.
+func (c *dictCursor) jump(hash uint32) {
 	d := c.dict
 	c.leaf = d.members.Seek(Key{Hi: uint64(hash)}, func(ds.Ref) int { return 1 })
 	c.rest = d.members.Leaf(c.leaf.Leaf())

@@ -67,7 +67,7 @@
 //
 // A collection that leaves memory is stored as it is there: its root, and each of its nodes and
 // leaves as a segment. So all layouts above are formats on disk, too. stored.go tells what that
-// means for who changes one. A list or stream may stay in memory without most of its leaves: paged.go.
+// means for who changes one. A large one may be in memory without most of its leaves: paged.go.
 //
 // # While others read it
 //

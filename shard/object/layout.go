@@ -39,7 +39,11 @@ type Layout struct {
 
 	leaves   [treesMax]leafKind // of each tree
 	prefetch prefetching
-	pageable bool // leaves of tree 0 may be absent; see paged.go
+	// pagedTrees is how many of the trees, from the first on, may have absent leaves; see paged.go.
+	pagedTrees int
+	// queue reports whether a paged value keeps its two ends in memory, and every view of it can work with absent leaves.
+	// The commands of other types name their leaves beforehand, to a Selector.
+	queue bool
 	// lenInHeader reports whether Len is the first 8 bytes of the header, and not the count of tree 0.
 	lenInHeader bool
 }
@@ -82,7 +86,7 @@ func init() {
 		Name: "list", Packed: []Encoding{Listpack},
 		TreeEncoding: Quicklist, Trees: 1, SnapshotTrees: 1,
 		Len:    func(h Home, l *Limits, _ int64) int { v := ListOf(h, l); return v.Len() },
-		leaves: [treesMax]leafKind{listLeaves}, prefetch: prefetching{by: byEnd}, pageable: true,
+		leaves: [treesMax]leafKind{listLeaves}, prefetch: prefetching{by: byEnd}, pagedTrees: 1, queue: true,
 	})
 	Declare(Set, Layout{
 		Name: "set", Packed: []Encoding{Intset, Listpack},
@@ -91,13 +95,13 @@ func init() {
 		Expiry: &MemberExpiry{
 			Expire: expireSetMembers, Remove: removeSetMember, Command: []byte("SREM"), Event: "sexpired", EventClass: 's',
 		},
-		prefetch: prefetching{by: byHash},
+		prefetch: prefetching{by: byHash}, pagedTrees: 1,
 	})
 	Declare(ZSet, Layout{
 		Name: "zset", Packed: []Encoding{Listpack},
 		TreeEncoding: Skiplist, Trees: 2, SnapshotTrees: 1, // by score, by member
 		Len:      func(h Home, l *Limits, _ int64) int { v := ZSetOf(h, l); return v.Len() },
-		prefetch: prefetching{by: byHash, tree: 1},
+		prefetch: prefetching{by: byHash, tree: 1}, pagedTrees: 2,
 	})
 	Declare(Hash, Layout{
 		Name: "hash", Packed: []Encoding{Listpack, ListpackEx},
@@ -106,14 +110,14 @@ func init() {
 		Expiry: &MemberExpiry{
 			Expire: expireFields, Remove: removeField, Command: []byte("HDEL"), Event: "hexpired", EventClass: 'h',
 		},
-		prefetch: prefetching{by: byHash},
+		prefetch: prefetching{by: byHash}, pagedTrees: 1,
 	})
 	Declare(Stream, Layout{
 		Name:         "stream",
 		TreeEncoding: StreamTree, Trees: 2, SnapshotTrees: 2, // entries, groups
 		HeaderBytes: streamRootBytes - streamLastAt,
 		Len:         func(h Home, l *Limits, _ int64) int { v := StreamOf(h, l); return v.Len() },
-		leaves:      [treesMax]leafKind{opaqueLeaves, groupLeaves}, pageable: true,
+		leaves:      [treesMax]leafKind{opaqueLeaves, groupLeaves}, pagedTrees: 1, queue: true,
 	})
 	Declare(JSON, Layout{ // package engine/internal/json/document has the format
 		Name: "ReJSON-RL", Packed: []Encoding{Raw},

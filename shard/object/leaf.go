@@ -28,6 +28,9 @@ func leafBytes(arena *ds.Arena, hold *audience, ref ds.Ref) []byte {
 	}
 	var at unsafe.Pointer
 	if ds.IsLarge(ref) {
+		if isAbsent(ref) {
+			return hold.absent(ref)
+		}
 		at = arena.At(ref)
 	} else {
 		at = arena.Slot(ref)

@@ -9,12 +9,21 @@ type Loose struct {
 	root     []byte
 	nodes    *ds.Arena
 	deadline int64
+	reading  *Hold // nil until readingHold
 }
 
 // Begin makes it the home of a collection with the given root, whose nodes are in an arena. It
 // may have been that of another, which has a key by now or was released.
 func (h *Loose) Begin(nodes *ds.Arena, e Encoding, root []byte) {
 	*h = Loose{encoding: e, root: append(h.root[:0], root...), nodes: nodes}
+}
+
+// readingHold is for the trees of a Loose that is part of a PagedHome.
+func (h *Loose) readingHold() *Hold {
+	if h.reading == nil {
+		h.reading = new(Hold)
+	}
+	return h.reading
 }
 
 // looseBytesKept is the longest root whose memory Reset keeps.

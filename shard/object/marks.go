@@ -32,8 +32,9 @@ type Marks struct {
 	last   uint32      // none above it was given
 	unused []numberRun // below it
 
-	absent int        // leaves; see pageout.go
-	undo   *marksUndo // nil unless absent leaves may come back
+	absent      int // leaves; see pageout.go
+	absentBytes int64
+	undo        *marksUndo // nil unless absent leaves may come back
 }
 
 // A mark is what is known of a node or leaf that is stored.

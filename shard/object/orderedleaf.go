@@ -191,17 +191,17 @@ func (t *Tree) mergeSmall(c *Cursor) {
 }
 
 // mergeable is the cursor's leaf and the neighbour that it is to be merged with, if little
-// is left of it and there is such a neighbour.
+// is left of it and there is such a neighbour in memory.
 func (t *Tree) mergeable(c *Cursor) (left, right Cursor, ok bool) {
 	size := len(t.Leaf(c.Leaf()))
 	if size >= orderedLeafLow {
 		return left, right, false
 	}
-	if right = *c; right.Next() && size+len(t.Leaf(right.Leaf())) <= orderedLeafMerged {
+	if right = *c; right.Next() && !isAbsent(right.Leaf()) && size+len(t.Leaf(right.Leaf())) <= orderedLeafMerged {
 		return *c, right, true
 	}
 	left, right = *c, *c
-	ok = left.Prev() && size+len(t.Leaf(left.Leaf())) <= orderedLeafMerged
+	ok = left.Prev() && !isAbsent(left.Leaf()) && size+len(t.Leaf(left.Leaf())) <= orderedLeafMerged
 	return left, right, ok
 }
 

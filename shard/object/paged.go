@@ -5,7 +5,7 @@ import (
 	"hyperkv/shard/ds"
 )
 
-// A list or stream that is stored in segments can be paged: leaves of its first tree are then absent from memory. The
+// A collection that is stored in segments can be paged, if its Layout says so: leaves are then absent from memory. The
 // entry of the node has the number of the leaf's segment in the place of a ds.Ref, so an absent leaf costs nothing else.
 //
 //	root ──► node ──► leaf, #17, #18, #19, leaf      in memory
@@ -13,12 +13,15 @@ import (
 //	                         17   18   19            segments on disk
 //
 // Counts and keys stay in the nodes. So lengths, ranks and IDs are found without the disk, and leaves that are trimmed
-// away are never read.
+// away are never read. A queue, which is a list or stream, works with absent leaves like this:
 //
 //	read     Cursor.leaf gets the bytes from the home's Pager, and leaves the tree as it is
 //	change   Cursor.pageIn makes the leaf resident first
 //	fail     a Pager panics if it cannot read. So a command pins the leaves that it needs before its first change
 //	leave    Marks.PageOut makes leaves absent that have not changed since they were stored (pageout.go)
+//
+// Of a hash, set or sorted set, Tree.Leaf reads an absent leaf, and a Selector pages in those that are about to change
+// (selector.go). Leaves that were paged in stay until the whole value leaves memory.
 //
 // Invariant: the backend has the segment of each absent leaf, and no checkpoint writes that segment while the leaf is
 // absent. A collection with absent leaves has Marks, has no Twin, and gets no new Past.
@@ -37,7 +40,10 @@ func absentLeaf(segment uint32) ds.Ref { return absentFlag | ds.Ref(segment) }
 func segmentOf(absent ds.Ref) uint32 { return uint32(absent &^ absentFlag) }
 
 // Pageable reports whether the values of a type can have absent leaves.
-func Pageable(t Type) bool { return layouts[t%typesMax].pageable }
+func Pageable(t Type) bool { return layouts[t%typesMax].pagedTrees > 0 }
+
+// IsQueue reports whether a type is Pageable, and needs no Selector.
+func IsQueue(t Type) bool { return layouts[t%typesMax].queue }
 
 // A LeafUse says what a command does with an absent leaf.
 type LeafUse uint8
@@ -79,7 +85,34 @@ type PagedHome interface {
 func pagerOf(h Home) Pager { return h.(PagedHome).Pager() }
 
 // Paged says that the collection of this Hold has absent leaves. Its views pin leaves only then.
-func (h *Hold) Paged() { h.paged = true }
+func (h *Hold) Paged() { h.paged, h.index.paged = true, true }
+
+// pagedHold gives the Hold of a PagedHome its Pager. The Hold may be nil, and stays so for any other home.
+func pagedHold(h Home, hold *Hold) *Hold {
+	home, ok := h.(PagedHome)
+	if !ok {
+		return hold
+	}
+	if hold == nil {
+		hold = h.(interface{ readingHold() *Hold }).readingHold()
+	}
+	hold.pager, hold.index.pager = home.Pager(), home.Pager()
+	return hold
+}
+
+// absent returns the bytes of an absent leaf of a hash, set or sorted set, which must not be changed.
+func (h *audience) absent(ref ds.Ref) []byte {
+	number := segmentOf(ref)
+	segment, _ := h.pager.Segment(number, LeafNeeded)
+	room, body, err := openSegment(segment, number, part{}.kind())
+	if err == nil {
+		_, err = leafSpare(number, opaqueLeaves, room, body, 1)
+	}
+	if err != nil {
+		h.pager.Fail(err)
+	}
+	return body
+}
 
 func (t *Tree) paged() bool { return t.hold != nil && t.hold.paged }
 
@@ -162,26 +195,31 @@ func (c *Cursor) install(p Pager, m *Marks, kind leafKind) (bytes int) {
 	parent := c.path[t.depth-1].node
 	t.arena.Keep(parent, nodeBytes(t.node(parent).count()))
 	c.branch().child = ref
-	m.pageIn(segment, ref, part{leaves: kind})
+	m.pageIn(segment, ref, part{leaves: kind}, t.arena.Occupied(ref))
 	return len(body)
 }
 
 // PageInAll makes all leaves of a collection resident. That is no change of the collection, and may end at any leaf.
 func (m *Marks) PageInAll(t Type, h PagedHome) {
-	tree, p := LoadTree(h.Nodes(), h.Root()), h.Pager()
-	for c := tree.First(); m.absent > 0 && c.Valid(); c.Next() {
-		if isAbsent(c.Leaf()) {
-			bytes := c.install(p, m, leavesOf(t, 0))
-			tree.Save(h.Root())
-			p.Charge(bytes)
+	for i := range layouts[t].pagedTrees {
+		state := h.Root()[i*TreeStateBytes:]
+		tree, p := LoadTree(h.Nodes(), state), h.Pager()
+		for c := tree.First(); m.absent > 0 && c.Valid(); c.Next() {
+			if isAbsent(c.Leaf()) {
+				bytes := c.install(p, m, leavesOf(t, i))
+				tree.Save(state)
+				p.Charge(bytes)
+			}
 		}
 	}
 }
 
 // ScanAbsent reads each absent leaf of a collection, to find out whether that can be done.
 func ScanAbsent(t Type, h PagedHome) {
-	tree := LoadTree(h.Nodes(), h.Root())
-	for c := tree.First(); c.Valid(); c.Next() {
-		c.pin(h, leavesOf(t, 0), LeafScanned)
+	for i := range layouts[t].pagedTrees {
+		tree := LoadTree(h.Nodes(), h.Root()[i*TreeStateBytes:])
+		for c := tree.First(); c.Valid(); c.Next() {
+			c.pin(h, leavesOf(t, i), LeafScanned)
+		}
 	}
 }

@@ -12,6 +12,17 @@ import (
 // Absent is how many leaves of the collection are only on disk.
 func (m *Marks) Absent() int { return m.absent }
 
+// AbsentBytes is how much memory the absent leaves would take. It is an estimate once some have gone unread.
+func (m *Marks) AbsentBytes() int64 {
+	if m.absent == 0 {
+		return 0
+	}
+	return max(m.absentBytes, int64(m.absent))
+}
+
+// SetAbsentBytes follows LoadPaged, which cannot know that.
+func (m *Marks) SetAbsentBytes(bytes int64) { m.absentBytes = bytes }
+
 const (
 	// endBytes is about how much stays resident at each end of a tree, where pushes and pops would soon need it again.
 	endBytes = 32 << 10
@@ -36,11 +47,12 @@ func (m *Marks) PageOut(h reading, past *Past, rank, budget int, left func(segme
 	for rank -= offset; rank < end && budget > 0; budget-- {
 		b := c.branch()
 		if known, stored := m.residentMark(b.child); stored && !known.changed && known.segment <= absentSegmentMax {
-			left(known.segment, t.arena.Occupied(b.child))
+			bytes := t.arena.Occupied(b.child)
+			left(known.segment, bytes)
 			delete(m.stored, b.child)
 			t.FreeLeaf(b.child)
 			b.child = absentLeaf(known.segment)
-			m.absent++
+			m.absent, m.absentBytes = m.absent+1, m.AbsentBytes()+int64(bytes)
 			budget -= pageOutWork
 		}
 		rank += int(b.count)
@@ -75,9 +87,9 @@ func (t *Tree) endElements(by int) (elements int) {
 }
 
 // pageIn notes that an absent leaf is at a place now, and like its segment.
-func (m *Marks) pageIn(segment uint32, ref ds.Ref, p part) {
+func (m *Marks) pageIn(segment uint32, ref ds.Ref, p part, bytes int) {
 	m.stored[ref] = mark{segment: segment, part: p}
-	if m.endAbsence(segment); m.undo != nil {
+	if m.endAbsence(segment, int64(bytes)); m.undo != nil {
 		m.undo.pagedIn = append(m.undo.pagedIn, ref)
 	}
 }
@@ -85,11 +97,11 @@ func (m *Marks) pageIn(segment uint32, ref ds.Ref, p part) {
 // dropAbsent notes that an absent leaf has gone.
 func (m *Marks) dropAbsent(segment uint32) {
 	m.gone = append(m.gone, segment)
-	m.endAbsence(segment)
+	m.endAbsence(segment, m.absentBytes/int64(max(m.absent, 1)))
 }
 
-func (m *Marks) endAbsence(segment uint32) {
-	if m.absent--; m.undo != nil {
+func (m *Marks) endAbsence(segment uint32, bytes int64) {
+	if m.absent, m.absentBytes = m.absent-1, m.absentBytes-bytes; m.undo != nil {
 		m.undo.wereAbsent = append(m.undo.wereAbsent, segment)
 	}
 }
@@ -97,9 +109,10 @@ func (m *Marks) endAbsence(segment uint32) {
 // A marksUndo is what Marks have to take back when their collection is undone. A resident leaf that comes back needs
 // nothing: it is stored anew. But the segment of an absent leaf is all that there is of the leaf.
 type marksUndo struct {
-	gone       int      // how many segments had gone before
-	wereAbsent []uint32 // segments of leaves that have been paged in or have gone
-	pagedIn    []ds.Ref
+	gone        int      // how many segments had gone before
+	wereAbsent  []uint32 // segments of leaves that have been paged in or have gone
+	pagedIn     []ds.Ref
+	absentBytes int64
 }
 
 // BeginUndo says that what follows may be undone, until Undo or EndUndo. It reports false if that was said before.
@@ -107,7 +120,7 @@ func (m *Marks) BeginUndo() (begun bool) {
 	if m.undo != nil {
 		return false
 	}
-	m.undo = &marksUndo{gone: len(m.gone)}
+	m.undo = &marksUndo{gone: len(m.gone), absentBytes: m.absentBytes}
 	return true
 }
 
@@ -128,7 +141,7 @@ func (m *Marks) Undo() {
 		}
 	}
 	m.gone = m.gone[:u.gone+len(slices.DeleteFunc(m.gone[u.gone:], isBack))]
-	m.absent, m.undo = m.absent+len(u.wereAbsent), nil
+	m.absent, m.absentBytes, m.undo = m.absent+len(u.wereAbsent), u.absentBytes, nil
 }
 
 // Resident returns copies of all that memory has of a collection, as segments for LoadPaged. Absent leaves have their
@@ -136,6 +149,26 @@ func (m *Marks) Undo() {
 func (m *Marks) Resident(t Type, h reading) map[uint32][]byte {
 	segments := map[uint32][]byte{}
 	w := segmentWriter{arena: h.Nodes(), last: m.last, put: func(segment uint32, bytes []byte) { segments[segment] = slices.Clone(bytes) }}
+	w.writeHead(t, h)
+	return segments
+}
+
+// Overlay is Resident for one who is going to read the stored value too, and to Load both together. A segment is nil where the
+// stored one is to be taken. isCurrent says that this reader finds all that Store has told, and not only the absent leaves.
+func (m *Marks) Overlay(t Type, h reading, isCurrent bool) map[uint32][]byte {
+	segments := map[uint32][]byte{}
+	w := segmentWriter{arena: h.Nodes(), last: m.last, put: func(segment uint32, bytes []byte) { segments[segment] = slices.Clone(bytes) }}
+	w.stored = func(ref ds.Ref) (segment uint32, ok bool) {
+		if isAbsent(ref) {
+			segment, ok = segmentOf(ref), true
+		} else if known, stored := m.stored[ref]; stored && isCurrent {
+			segment, ok = known.segment, !known.changed && known.height == 0 && !known.leaves.nests()
+		}
+		if ok {
+			segments[segment] = nil
+		}
+		return segment, ok
+	}
 	w.writeHead(t, h)
 	return segments
 }

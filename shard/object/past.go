@@ -55,8 +55,9 @@ type audience struct {
 	marks    *Marks
 	followed bool // there is a twin, or there are marks: one question for the paths that have neither
 	reader   bool
-	undo     bool // the arena may be undone
-	paged    bool // some leaves are absent
+	undo     bool  // the arena may be undone
+	paged    bool  // some leaves are absent
+	pager    Pager // of those, for Tree.Leaf in a hash, set or sorted set
 }
 
 // tell says who follows the changes of all trees.
@@ -96,6 +97,7 @@ func (h *Hold) Keep(p *Past) { h.past = p }
 func (h *audience) leaf(arena *ds.Arena, ref ds.Ref) ds.Ref {
 	p := h.past
 	if !h.reader {
+		invariant.Assert(!isAbsent(ref), "a change meets a leaf that was not paged in")
 		if h.undo {
 			keepLeaf(arena, ref)
 		}

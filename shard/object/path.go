@@ -135,12 +135,12 @@ func (p *Path) step() (more bool) {
 	p.ref = all[i].child
 	p.depth--
 	p.level++
+	if p.touched = isAbsent(p.ref); p.touched {
+		return false
+	}
 	if p.touched = p.depth == 0 && p.end == NoEnd; p.touched {
 		p.route.note(p.nodes, p.target)
 		ds.Prefetch(p.nodes.At(p.ref), min(p.nodes.Room(p.ref), leafHeader+orderedLeafMax))
-		return false
-	}
-	if p.touched = isAbsent(p.ref); p.touched {
 		return false
 	}
 	ds.Prefetch(p.nodes.At(p.ref), 1)

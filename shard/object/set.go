@@ -416,7 +416,7 @@ func (s *SetView) ranked(rank int) int {
 
 // EachAt visits the members of the given ranks, which ascend.
 func (s *SetView) EachAt(ranks []int, visit func(e Element)) {
-	if s.home.Encoding() == Intset || len(ranks) < s.Len()/eachAtShare {
+	if s.home.Encoding() == Intset || len(ranks) < s.Len()/eachAtShare || s.dict.members.paged() {
 		for _, rank := range ranks {
 			visit(s.At(rank))
 		}

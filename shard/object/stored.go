@@ -66,6 +66,8 @@ type segmentWriter struct {
 	marks *Marks
 	put   func(segment uint32, bytes []byte)
 	last  uint32 // the last number that was given, without marks
+	// stored, if set, returns the segment of a leaf that is not to be written.
+	stored func(ref ds.Ref) (segment uint32, ok bool)
 }
 
 // writeHead writes the root, and what it leads to that has no segment.
@@ -93,6 +95,11 @@ func (w *segmentWriter) top(state []byte, leaves leafKind) uint32 {
 
 // segment is the number of the segment of a node or leaf, which is written if there is none.
 func (w *segmentWriter) segment(ref ds.Ref, p part) (number uint32) {
+	if w.stored != nil {
+		if number, ok := w.stored(ref); ok {
+			return number
+		}
+	}
 	if isAbsent(ref) {
 		invariant.Assert(w.put != nil && (w.marks == nil || w.marks.absent > 0), "absent leaves are stored without their Marks")
 		return segmentOf(ref)

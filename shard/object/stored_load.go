@@ -39,15 +39,18 @@ func Load(t Type, e Encoding, segments map[uint32][]byte, to *ds.Arena) (root []
 	return l.loadMarked(t, e)
 }
 
-// LoadPaged is Load for a Pageable type. Leaves of the first tree whose segments are not given are absent.
+// LoadPaged is Load for a Pageable type. Leaves of its paged trees whose segments are not given are absent.
 func LoadPaged(t Type, e Encoding, segments map[uint32][]byte, to *ds.Arena) (root []byte, m *Marks, err error) {
-	l := loader{arena: to, left: maps.Clone(segments), made: make([]loaded, 0, len(segments)), pages: Pageable(t)}
+	l := loader{arena: to, left: maps.Clone(segments), made: make([]loaded, 0, len(segments)), pagedTrees: layouts[t%typesMax].pagedTrees}
 	return l.loadMarked(t, e)
 }
 
-// ReadForPaging reads the segments that LoadPaged needs beside the head: all but the leaves of the first tree between its
-// two ends.
+// ReadForPaging reads the segments that LoadPaged needs beside the head: all but the leaves of the paged trees, and of a
+// queue the leaves at its two ends.
 func ReadForPaging(t Type, e Encoding, head []byte, read func(segment uint32) ([]byte, error)) (map[uint32][]byte, error) {
+	if !IsQueue(t) {
+		return readForPaging(t, e, head, 0, read)
+	}
 	return readForPaging(t, e, head, endBytes, read)
 }
 
@@ -55,7 +58,7 @@ func readForPaging(t Type, e Encoding, head []byte, eachEndBytes int, read func(
 	var scratch ds.Arena
 	defer scratch.Close()
 	segments := map[uint32][]byte{}
-	l := loader{arena: &scratch, left: map[uint32][]byte{headNumber: head}, pages: Pageable(t)}
+	l := loader{arena: &scratch, left: map[uint32][]byte{headNumber: head}, pagedTrees: layouts[t%typesMax].pagedTrees}
 	l.read = func(number uint32) (segment []byte, err error) {
 		if _, twice := segments[number]; twice || number == headNumber {
 			return nil, damaged(number, "is referred to twice")
@@ -99,9 +102,9 @@ type loader struct {
 
 	// read, if set, is asked for the segments that are not in left.
 	read func(segment uint32) ([]byte, error)
-	// pages says that leaves of the tree at work may be absent, and absent has the segments of those that are, in order.
-	pages  bool
-	absent []uint32
+	// pagedTrees is how many trees, from that at work on, may have absent leaves. absent has their segments, in order.
+	pagedTrees int
+	absent     []uint32
 }
 
 // A loaded is a node or leaf that a loader has made.
@@ -177,7 +180,7 @@ func (l *loader) head(t Type, e Encoding) (root []byte, err error) {
 		if err := l.tree(headNumber, root[i*TreeStateBytes:], leavesOf(t, i)); err != nil {
 			return nil, err
 		}
-		l.pages = false // only the first tree is paged
+		l.pagedTrees--
 	}
 	return root, nil
 }
@@ -280,7 +283,7 @@ func readBranch(p []byte) (b branch, child uint32, size int) {
 // child loads what an entry of a node leads to.
 func (l *loader) child(t *Tree, number uint32, p part, b *branch) (ds.Ref, error) {
 	if p.height == 0 {
-		if _, given := l.left[number]; l.pages && !given && number <= absentSegmentMax {
+		if _, given := l.left[number]; l.pagedTrees > 0 && !given && number <= absentSegmentMax {
 			l.absent = append(l.absent, number)
 			return absentLeaf(number), nil
 		}

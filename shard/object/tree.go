@@ -117,6 +117,9 @@ func loadTrees(h Home, root []byte, elements, index *Tree) {
 	elements.arena, index.arena = nodes, nodes
 	elements.read(root)
 	index.read(root[TreeStateBytes:])
+	if hold == nil || hold.paged {
+		hold = pagedHold(h, hold)
+	}
 	if hold != nil {
 		elements.hold, index.hold = &hold.audience, &hold.index
 	}

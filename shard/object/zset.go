@@ -201,7 +201,7 @@ func (z *ZSetView) RemoveRange(from, to int) {
 	case !z.large():
 		at := z.packedAt(from)
 		z.cutPacked(at, pairsLen(z.home.Root()[at:], count), count)
-	case count < z.Len()/reindexShare:
+	case count < z.Len()/reindexShare, z.byScore.paged():
 		z.removeFew(from, count)
 	default:
 		z.removeMany(from, to+1)

@@ -92,7 +92,9 @@ func (z *ZSetView) find(p *scoredPlace, text []byte) (ok bool) {
 			return false
 		}
 		p.lone, p.bits = false, k.Lo
-		p.leaf.seekScored(k.Lo, text, e)
+		if p.leaf.seekScored(k.Lo, text, e); z.byScore.changesPaged() && isAbsent(p.leaf.Leaf()) {
+			continue // the score of another member with the same hash
+		}
 		scored := z.byScore.prefetchedLeaf(p.leaf.Leaf())
 		if p.at, p.index, ok = findScored(scored, k.Lo, e); ok {
 			p.size = scoredLen(scored[p.at:])
@@ -103,15 +105,24 @@ func (z *ZSetView) find(p *scoredPlace, text []byte) (ok bool) {
 
 // seekScored moves the cursor to the leaf of a member with a score in the tree by score, which is not empty.
 func (c *Cursor) seekScored(bits uint64, text []byte, e Element) {
-	c.seek(Key{bits, prefixOf(text)}, func(leaf ds.Ref) int {
-		first, _ := Unpack(c.tree.Leaf(leaf)[scoreBytes:])
-		return first.Compare(e)
-	})
+	if c.tree.changesPaged() {
+		c.seekAmongResident(Key{bits, prefixOf(text)}, e)
+		return
+	}
+	c.seek(Key{bits, prefixOf(text)}, func(leaf ds.Ref) int { return compareFirst(c.tree.Leaf(leaf), e) })
+}
+
+// compareFirst compares the first member of a leaf by score with another.
+func compareFirst(leaf []byte, e Element) int {
+	first, _ := Unpack(leaf[scoreBytes:])
+	return first.Compare(e)
 }
 
 // prefetchedLeaf is Leaf for a search, which would otherwise wait for one cache line after the other.
 func (t *Tree) prefetchedLeaf(ref ds.Ref) []byte {
-	ds.Prefetch(t.arena.At(ref), leafHeader+orderedLeafMax)
+	if !isAbsent(ref) {
+		ds.Prefetch(t.arena.At(ref), leafHeader+orderedLeafMax)
+	}
 	return t.Leaf(ref)
 }
 

@@ -73,7 +73,7 @@ func (b *Builder) BuildInSteps(r *rdb.Reader, to Target, before func(*shard.Call
 	return err
 }
 
-// stepIsOver is told by the Loader of an object.Pageable type how many bytes it has added. If it reports true, the Loader
+// stepIsOver is told by the Loader of a type that object.IsQueue how many bytes it has added. If it reports true, the Loader
 // calls nextStep, and goes on in the home that it gets.
 func (b *Builder) stepIsOver(bytes int) bool {
 	s := &b.steps

@@ -161,7 +161,7 @@ func (x *indexer) beginNext(p *part, mayBlock bool) error {
 	} else if p.isStarved {
 		return errIndexMemory
 	}
-	if e.IsStub() && !mayBlock {
+	if shard.OnDisk(e) && !mayBlock {
 		return x.fetch(p, key)
 	}
 	e, err := x.inMemory(p, e)
@@ -186,10 +186,10 @@ func (x *indexer) roomFor(p *part) (hasRoom, makesRoom bool) {
 
 // inMemory loads a stub while the shard waits.
 func (x *indexer) inMemory(p *part, e keyspace.Entry) (keyspace.Entry, error) {
-	if !e.IsStub() {
+	if !shard.OnDisk(e) {
 		return e, nil
 	}
-	x.loadedBytes += e.ValueBytes()
+	x.loadedBytes += shard.WholeBytes(e)
 	v, err := x.shard.OpenStored(p.index.database, e)
 	if err != nil {
 		return e, err
@@ -218,7 +218,7 @@ func (x *indexer) fetch(p *part, first []byte) error {
 			return false
 		}
 		if key := b.needs[0].Key; isFirstSlice {
-			if e := x.shard.Stored(p.index.database, key); e.Exists() && e.IsStub() {
+			if e := x.shard.Stored(p.index.database, key); e.Exists() && shard.OnDisk(e) {
 				p.unreadable, p.retryAt = key, clock.Monotonic()+retryNanos
 			}
 		}
@@ -246,8 +246,8 @@ type batch struct {
 
 // add reports whether the batch takes further keys.
 func (b *batch) add(s *shard.Shard, database int, key []byte) bool {
-	if e := s.Stored(database, key); e.Exists() && e.IsStub() {
-		b.needs, b.bytes = append(b.needs, shard.Need{Database: database, Key: slices.Clone(key), Hash: shard.Hash(key)}), b.bytes+e.ValueBytes()
+	if e := s.Stored(database, key); e.Exists() && shard.OnDisk(e) {
+		b.needs, b.bytes = append(b.needs, shard.Need{Database: database, Key: slices.Clone(key), Hash: shard.Hash(key)}), b.bytes+shard.WholeBytes(e)
 	}
 	b.keys++
 	return b.keys < fetchDocumentsMax && b.bytes < fetchBytesMax

@@ -217,8 +217,8 @@ func (r *run) documentKeys(at int) (keys [][]byte) {
 			return true
 		} else if document, found := p.Find(key); found && !p.IsPending(document) {
 			return false
-		} else if e.IsStub() {
-			r.Charge(e.ValueBytes())
+		} else if shard.OnDisk(e) {
+			r.Charge(shard.WholeBytes(e))
 		}
 		x := indexerOf(s)
 		e, err := x.inMemory(p, e)

@@ -234,7 +234,7 @@ func (x *indexer) hasTime() bool {
 }
 
 func (x *indexer) refresh(p *part, document uint32, e keyspace.Entry) {
-	if !e.IsStub() && !p.IsPending(document) && p.RecordBytes(document) <= immediateRecordBytesMax && x.hasTime() {
+	if !shard.OnDisk(e) && !p.IsPending(document) && p.RecordBytes(document) <= immediateRecordBytesMax && x.hasTime() {
 		u := &x.update
 		wrong := x.read(p, e, u, immediateBytesMax)
 		if wrong != errTooLong && u.Work(p.Index) <= immediateStepsMax && affords(u) {
@@ -262,7 +262,7 @@ func (x *indexer) remove(p *part, document uint32, isUrgent bool) {
 func (x *indexer) enqueue(p *part, document uint32, e keyspace.Entry) {
 	work := documentWork + p.RecordBytes(document)
 	if e.Exists() && !p.IsQueued(document) { // ValueBytes walks a large JSON document
-		work += e.ValueBytes()
+		work += shard.WholeBytes(e)
 	}
 	p.Enqueue(document, work)
 	p.writtenTicket = p.Ticket()

@@ -146,7 +146,7 @@ func (f *finder) measure(d *inverted.Match, clause *query.VectorClause, mayBlock
 // exactDistance reads the vectors that the key of a match has now. Without mayBlock, a value on disk has none.
 func (f *finder) exactDistance(d *inverted.Match, clause *query.VectorClause, mayBlock bool) (distance float64, exists bool) {
 	v, e := f.vectors[clause.Number], f.shards[f.at].Stored(f.database, d.Key())
-	if !f.index.isDocument(e) || e.IsStub() && !mayBlock {
+	if !f.index.isDocument(e) || shard.OnDisk(e) && !mayBlock {
 		return 0, false
 	}
 	f.openValue(&v.reader, e)

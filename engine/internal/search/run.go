@@ -437,8 +437,8 @@ func (r *run) fetch(b *batch) {
 // openValue opens a document of the shard that the run is on. A value that is read from disk inside a unit stays in memory until
 // the unit ends, and so counts as the query's.
 func (r *run) openValue(into *reader, e keyspace.Entry) {
-	if r.call != nil && e.IsStub() {
-		r.Charge(e.ValueBytes())
+	if r.call != nil && shard.OnDisk(e) {
+		r.Charge(shard.WholeBytes(e))
 	}
 	r.check(into.open(r.shards[r.at], r.index, e, r.now))
 }
