@@ -199,6 +199,8 @@ type Lease struct {
 	valueBytes, largestBytes, bytes int64
 	// residentBytes is the size of the values that were in memory already.
 	residentBytes int64
+	// absentBytes is the part of valueBytes that completes paged values in memory.
+	absentBytes int64
 }
 
 // A leasePart is that of one shard, and the job that ends it.
@@ -208,8 +210,8 @@ type leasePart struct {
 	needs []Need
 	reads []*read
 	// valueBytes is the size of all the values that are read, and largestBytes that of the largest.
-	valueBytes, largestBytes int64
-	residentBytes            int64
+	valueBytes, largestBytes   int64
+	residentBytes, absentBytes int64
 	// guests go back to disk in the end.
 	guests []Need
 	// mayBePaged says that leaves may have to be fetched for a need.
@@ -250,7 +252,7 @@ func (set *Set) fetch(needs Needs, mustFit, divisible bool) (*Lease, error) {
 // fetchValues is fetch without the leaves of Portions.
 func (set *Set) fetchValues(needs Needs, mustFit, divisible bool) (*Lease, error) {
 	l, limit := set.beginLease(needs), set.limit.Load().Bytes
-	if mustFit && l.tooMuch(limit) || divisible && limit > 0 && l.residentBytes > accounts.LeasedValues.Of(limit) {
+	if mustFit && l.tooMuch(limit) && (divisible || !l.completesValuesInUse(limit)) || divisible && limit > 0 && l.residentBytes > accounts.LeasedValues.Of(limit) {
 		l.End()
 		return nil, ErrTooMuch
 	}
@@ -289,7 +291,7 @@ func (set *Set) beginLease(needs Needs) *Lease {
 			p.shard.visit(p.begin)
 			l.parts, l.values = append(l.parts, p), l.values+len(p.reads)
 			l.valueBytes, l.largestBytes = l.valueBytes+p.valueBytes, max(l.largestBytes, p.largestBytes)
-			l.residentBytes += p.residentBytes
+			l.residentBytes, l.absentBytes = l.residentBytes+p.residentBytes, l.absentBytes+p.absentBytes
 		}
 	}
 	return l
@@ -299,6 +301,12 @@ func (set *Set) beginLease(needs Needs) *Lease {
 // so is a little beside it: otherwise nothing could be moved out of a queue that is full.
 func (l *Lease) tooMuch(limit int64) bool {
 	return l.valueBytes > accounts.CommandValues.Of(limit) && isBulky(l.valueBytes-l.largestBytes, limit)
+}
+
+// completesValuesInUse says that the values are only tooMuch with the leaves of those that are paged, and that the limit has room
+// for all. Values that commands have used count as in memory, whether they are whole or not.
+func (l *Lease) completesValuesInUse(limit int64) bool {
+	return l.valueBytes-l.absentBytes <= accounts.CommandValues.Of(limit) && l.residentBytes+l.valueBytes <= limit
 }
 
 func (l *Lease) requestPass(limit int64) (pass *gatePass, granted bool) {
@@ -371,6 +379,9 @@ func (p *leasePart) begin() {
 			bytes := bytesToLoad(e, r.paged != object.None)
 			mine[r], p.reads = true, append(p.reads, r)
 			p.valueBytes, p.largestBytes = p.valueBytes+bytes, max(p.largestBytes, bytes)
+			if !e.IsStub() {
+				p.absentBytes += bytes
+			}
 		}
 	}
 	var pagedStubs []keyspace.Entry // these come last, since another need may be for the whole value

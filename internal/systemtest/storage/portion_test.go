@@ -169,6 +169,21 @@ func TestPagedHashKeepsItsSizeLimit(t *testing.T) {
 	s.expect("HVALS h", large)
 }
 
+func TestPagedValuesInUseCanBeCombined(t *testing.T) {
+	t.Parallel()
+	_, name := pretend()
+	s := start(t, name, "data_dir="+quickDir(t), "appendonly=no", roomyLimit)
+	const members, memberBytes = 600, 128 << 10 // 75 MiB for each set
+	for _, key := range []string{"a", "b", "c", "d"} {
+		testkit.Load(t, s.Conn, members, func(i int) []string { return []string{"SADD", key, member(i) + strings.Repeat("x", memberBytes)} })
+		s.do("DEBUG DEMOTE")
+	}
+	s.expect("SINTERCARD 2 a b", "do not fit")
+	s.do("SCARD a", "SCARD b", "SCARD c", "SCARD d")
+	s.expect("SINTERCARD 4 a b c d", "do not fit")
+	s.expect("SINTERCARD 2 a b", fmt.Sprint(members))
+}
+
 func TestMembersOfAPagedValueExpire(t *testing.T) {
 	s, _, disk := startKeyed(t)
 	s.do("DEBUG SET-ACTIVE-EXPIRE 0", "HSET small f v g w", "HPEXPIRE h 2000 FIELDS 1 "+member(1), "SPEXPIRE s 2000 MEMBERS 1 "+member(1))
