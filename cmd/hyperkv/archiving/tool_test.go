@@ -225,7 +225,7 @@ func TestPositionAt(t *testing.T) {
 		text, _ := json.Marshal(about{Changes: changes})
 		return archive.Entry{About: text}
 	}
-	entries := []archive.Entry{entry(), entry(change{1500, 2001, []uint64{2}}, change{5000, 6003, []uint64{6}}), entry(change{6003, 6500, []uint64{7}})}
+	entries := []archive.Entry{entry(), entry(change{1500, 2001, []uint64{2}, ""}, change{5000, 6003, []uint64{6}, ""}), entry(change{6003, 6500, []uint64{7}, ""})}
 	for at, want := range map[int64]string{1: "[] 1", 2: "[2] 2", 5: "[2] 2", 6: "[6] 2", 7: "[7] 3"} {
 		last, count, err := changeAt(entries, at*1000)
 		if next := last.Next; err != nil || fmt.Sprint(next, " ", count) != want {
