@@ -53,6 +53,8 @@ type link struct {
 	// ofCluster says that the primary is a node, and sends the stream of its cluster.
 	ofCluster bool
 	users     clusterUsers
+	// behindSnapshot says that nothing of the stream has arrived since a snapshot.
+	behindSnapshot bool
 
 	conn     net.Conn
 	buf      []byte // buf[at:] has arrived and was not looked at
@@ -221,7 +223,7 @@ func (l *link) once(ctx context.Context, a *attempt) (err error) {
 	l.node.feed.setClusterPlace(clusterPlace{l.ofCluster, l.node.feed.clusterPlace().cursor})
 	l.reach(l.node.feed.end())
 	l.set(linkConnected)
-	a.upSince = time.Now()
+	l.behindSnapshot, a.upSince = a.full, time.Now()
 	stop := l.report()
 	defer func() {
 		conn.Close() // nobody who writes to it is waited for

@@ -190,6 +190,20 @@ func TestFollow(t *testing.T) {
 	}
 }
 
+func TestKeepalivesBehindASnapshotAreNotCounted(t *testing.T) {
+	stream := commands("SET a b")
+	p := startScripted(t, func([]string) []byte {
+		return fmt.Appendf(nil, "+FULLRESYNC %s 1000\r\n$%d\r\n%s\n\n%s", historyA, len(snapshotOf(0)), snapshotOf(0), stream)
+	})
+	n, _ := newToyNode(t, nil)
+	n.Follow("127.0.0.1", p.port(), func() {})
+	want := int64(1000 + len(stream))
+	testkit.Eventually(t, "the write is done", func() bool { return n.State().Position >= want })
+	if got := n.State().Position; got != want {
+		t.Errorf("the position is %d, want %d", got, want)
+	}
+}
+
 // theLink is the node's link.
 func theLink(n *Node) *link {
 	l := make(chan *link)

@@ -50,6 +50,7 @@ var streamLimits = resp.Limits{BulkBytesMax: math.MaxInt32, ArgsMax: math.MaxInt
 func (l *link) follow(ctx context.Context) error {
 	s := stream{link: l, wholeCursor: l.node.feed.clusterPlace().cursor}
 	for {
+		l.skipKeepalives()
 		from := l.at
 		err := s.takeAll()
 		l.node.o.Host.Commit()
@@ -70,6 +71,16 @@ func (l *link) follow(ctx context.Context) error {
 		}
 		if err := l.fill(s.skipped + s.parser.Need()); err != nil {
 			return err
+		}
+	}
+}
+
+// skipKeepalives drops the line ends between a snapshot and the stream, which Redis does not count in its offset. Redis can send one
+// if FLUSHALL ends its child just after the last byte of the snapshot.
+func (l *link) skipKeepalives() {
+	for l.behindSnapshot && l.at < len(l.buf) {
+		if l.behindSnapshot = l.buf[l.at] == '\n'; l.behindSnapshot {
+			l.at++
 		}
 	}
 }
