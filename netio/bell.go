@@ -5,6 +5,8 @@ import (
 	"syscall"
 
 	"golang.org/x/sys/unix"
+
+	"hyperkv/internal/rawconn"
 )
 
 // A bell is a pair of sockets, one of which gnet watches: when it is rung, gnet calls back in its next round of
@@ -39,7 +41,7 @@ var bellStroke = []byte{0}
 // strike goes on trying while the kernel lacks memory: connections wait for it.
 func (b *bell) strike() {
 	for !b.rung {
-		_, errno := send(b.fd, bellStroke)
+		_, errno := rawconn.Send(b.fd, bellStroke)
 		b.rung = errno != unix.EINTR && errno != unix.ENOMEM && errno != unix.ENOBUFS
 	}
 }

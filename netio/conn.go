@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"hyperkv/internal/invariant"
+	"hyperkv/internal/rawconn"
 )
 
 // connState is where a connection is in its life, and what may be done with it there.
@@ -173,7 +174,7 @@ func (c *Conn) transmit(p []byte) {
 		c.maybeUnsent = false
 	}
 	for {
-		n, errno := send(c.fd, p)
+		n, errno := rawconn.Send(c.fd, p)
 		if n == len(p) {
 			return
 		}

@@ -8,6 +8,8 @@ import (
 	"github.com/panjf2000/gnet/v2"
 	"github.com/panjf2000/gnet/v2/pkg/netpoll"
 	"golang.org/x/sys/unix"
+
+	"hyperkv/internal/rawconn"
 )
 
 // To give gnet a socket takes a duplicate and three changes of goroutine, which cost as much as all else that a connection
@@ -117,7 +119,7 @@ func (l *loop) readSocket(c *Conn) ([]byte, unix.Errno) {
 	if l.input == nil {
 		l.input = make([]byte, l.server.readBytes)
 	}
-	n, errno := receive(c.fd, l.input)
+	n, errno := rawconn.Receive(c.fd, l.input)
 	return l.input[:n], errno
 }
 

@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"github.com/panjf2000/gnet/v2"
+
+	"hyperkv/internal/rawconn"
 )
 
 // events receives gnet's callbacks, all of them on the loop of their connection. Its context is a
@@ -75,7 +77,7 @@ func (l *loop) readIntoSession(c *Conn) {
 		return
 	}
 	if room := backend.InputRoom(c.session); len(room) >= bulkBytes/2 {
-		if n, _ := receive(c.fd, room[:min(len(room), rawSendMax)]); n > 0 {
+		if n, _ := rawconn.Receive(c.fd, room[:min(len(room), rawconn.BytesMax)]); n > 0 {
 			l.read(c, room[:n])
 		}
 	}

@@ -6,6 +6,8 @@ import (
 	"os"
 
 	"golang.org/x/sys/unix"
+
+	"hyperkv/internal/rawconn"
 )
 
 // A client that has closed its sending side may still read, but gnet closes a socket when it reads
@@ -73,7 +75,7 @@ func (c *Conn) takeBackOutput() {
 // sendStaged gives the kernel as much as it takes, and reports whether that was anything.
 func (c *Conn) sendStaged() (moved bool) {
 	for c.staged.bytes > 0 {
-		switch n, errno := send(c.fd, c.staged.front()); errno {
+		switch n, errno := rawconn.Send(c.fd, c.staged.front()); errno {
 		case 0:
 			c.staged.discard(n)
 			moved = true

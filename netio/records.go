@@ -29,7 +29,7 @@ type records struct {
 
 const (
 	// sealBytes is how much is sealed before it is given to the kernel: with what TLS adds
-	// it is just below rawSendMax.
+	// it is just below rawconn.BytesMax.
 	sealBytes = 3 << 14
 	// recordBytes is the most that one record brings.
 	recordBytes = 1 << 14

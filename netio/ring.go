@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"hyperkv/internal/rawconn"
 	"hyperkv/internal/uring"
 )
 
@@ -206,7 +207,7 @@ func (r *ring) sendTogether(replies []outboxReply, bytes []byte) {
 		reply := &replies[i]
 		if c := reply.c; c.membership.batch != r.batch {
 			c.membership.batch = r.batch
-			if reply.together = c.state == connOpen && c.records == nil && !c.maybeUnsent && reply.end-from <= rawSendMax; reply.together {
+			if reply.together = c.state == connOpen && c.records == nil && !c.maybeUnsent && reply.end-from <= rawconn.BytesMax; reply.together {
 				r.sends = append(r.sends, uring.Send{FD: c.fd, Bytes: bytes[from:reply.end]})
 			}
 		}

@@ -3,35 +3,10 @@
 package netio
 
 import (
-	"errors"
 	"os"
-	"syscall"
 
 	"golang.org/x/sys/unix"
 )
-
-// rawSendMax bounds the replies that ring.go sends together. Only Linux has io_uring, so here the value has no effect.
-const rawSendMax = 64 << 10
-
-// send writes p to a non-blocking socket.
-func send(fd int, p []byte) (int, syscall.Errno) {
-	n, err := unix.Write(fd, p)
-	if err != nil {
-		var errno syscall.Errno
-		if !errors.As(err, &errno) {
-			errno = syscall.EIO
-		}
-		return 0, errno
-	}
-	return n, 0
-}
-
-// receive reads from a non-blocking socket.
-func receive(fd int, p []byte) (int, syscall.Errno) {
-	n, err := unix.Read(fd, p)
-	errno, _ := err.(syscall.Errno)
-	return max(n, 0), errno
-}
 
 func closeSocket(fd int) { _ = unix.Close(fd) }
 

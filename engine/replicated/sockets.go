@@ -8,6 +8,7 @@ import (
 	"net"
 
 	"hyperkv/internal/config"
+	"hyperkv/internal/rawconn"
 )
 
 // listen opens the port for other nodes.
@@ -30,11 +31,11 @@ func (d *Dataset) listen() error {
 			return fmt.Errorf("cluster_port: %w", err)
 		case ln == nil:
 		case d.secure && tlsOptional:
-			d.listeners = append(d.listeners, optionalTLSListener{ln, secure})
+			d.listeners = append(d.listeners, optionalTLSListener{rawconn.Listener{Listener: ln}, secure})
 		case d.secure:
-			d.listeners = append(d.listeners, tls.NewListener(ln, secure))
+			d.listeners = append(d.listeners, tls.NewListener(rawconn.Listener{Listener: ln}, secure))
 		default:
-			d.listeners = append(d.listeners, ln)
+			d.listeners = append(d.listeners, rawconn.Listener{Listener: ln})
 		}
 	}
 	return nil
@@ -67,12 +68,33 @@ func (d *Dataset) serverTLS(*tls.ClientHelloInfo) (*tls.Config, error) {
 
 // dial is node.Options.Dial.
 func (d *Dataset) dial(ctx context.Context, address string) (net.Conn, error) {
-	dialer := &net.Dialer{LocalAddr: d.o.Params.SourceAddress()}
 	if d.secure {
-		conn, err := (&tls.Dialer{NetDialer: dialer, Config: d.o.ClientTLS()}).DialContext(ctx, "tcp", address)
+		conn, err := d.dialTLS(ctx, address)
 		if _, optional := d.o.Config.Securing(); !optional || !knowsNoTLS(err) {
 			return conn, err
 		}
 	}
-	return dialer.DialContext(ctx, "tcp", address)
+	return d.dialTCP(ctx, address)
+}
+
+func (d *Dataset) dialTCP(ctx context.Context, address string) (net.Conn, error) {
+	conn, err := (&net.Dialer{LocalAddr: d.o.Params.SourceAddress()}).DialContext(ctx, "tcp", address)
+	return rawconn.Wrap(conn), err
+}
+
+func (d *Dataset) dialTLS(ctx context.Context, address string) (net.Conn, error) {
+	conn, err := d.dialTCP(ctx, address)
+	if err != nil {
+		return nil, err
+	}
+	c := d.o.ClientTLS().Clone()
+	if c.ServerName == "" {
+		c.ServerName, _, _ = net.SplitHostPort(address) // which was dialled
+	}
+	secure := tls.Client(conn, c)
+	if err := secure.HandshakeContext(ctx); err != nil {
+		_ = conn.Close()
+		return nil, err
+	}
+	return secure, nil
 }

@@ -69,7 +69,7 @@ var allowed = []struct {
 	{"engine/server", []string{"engine/internal/builtin", "engine/internal/indexes", "engine/internal/clusternode", "engine/internal/proxynote", "engine/internal/datatype", "engine/users", "engine/connection", "engine/keys", "engine/snapshot", "engine", "shard", "shard/evict", "shard/keyspace", "shard/object", "resp", "internal/..."}},
 	{"engine/embedded", []string{"engine/internal/bulkdel", "engine/internal/search", "engine/internal/datatype", "engine/*", "engine", "resp", "internal/..."}},
 	// Where the engine meets what keeps its data.
-	{"engine/tiering", []string{"internal/accounts", "internal/rdb", "engine/internal/keyless", "engine", "persist/backend", "persist/journal", "internal/diskspace", "internal/shell", "shard", "shard/keyspace", "shard/object"}},
+	{"engine/tiering", []string{"internal/clock", "internal/accounts", "internal/rdb", "engine/internal/keyless", "engine", "persist/backend", "persist/journal", "internal/diskspace", "internal/shell", "shard", "shard/keyspace", "shard/object"}},
 	{"engine/internal/storage", []string{"engine", "engine/tiering", "persist/backend", "persist/datadir", "persist/disk", "persist/snapshot", "resp", "internal/shell"}},
 	{"engine/internal/redisload", []string{"engine", "engine/interchange", "internal/..."}},
 	{"engine/durable", []string{"engine/internal/indexes", "engine/internal/keyless", "engine", "engine/internal/redisload", "engine/internal/storage", "engine/snapshot", "engine/tiering", "persist/backend", "persist/journal", "persist/snapshot", "persist/datadir", "persist/disk",
@@ -167,6 +167,7 @@ var allowed = []struct {
 	{"internal/diskspace", nil},
 	{"internal/spool", nil},
 	{"internal/watchdog", nil},
+	{"internal/rawconn", nil},
 	{"internal/clock", nil},
 	{"internal/invariant", nil},
 	{"internal/glob", nil},
