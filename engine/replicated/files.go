@@ -97,6 +97,7 @@ func openFiles(c *config.Config, snapshotBytes int64, log *slog.Logger) (f *file
 	if err == nil {
 		f.store, err = raftlog.Open(raftlog.Options{
 			Disk: f.disk, Dir: f.path(logFolder), Identity: f.identity.Number, Boot: disk.Boot(f.dir), Log: log,
+			Staged: c.AOFStaging != "no", StagingForced: c.AOFStaging == "yes",
 			SegmentBytes: int(min(max(min(snapshotBytes, diskspace.Free(f.dir)/logDiskParts)/4, segmentBytesMin), segmentBytesMax)),
 		})
 	}

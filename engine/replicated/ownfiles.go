@@ -11,6 +11,7 @@ import (
 	"hyperkv/cluster/node"
 	"hyperkv/internal/fileguard"
 	"hyperkv/persist/datadir"
+	"hyperkv/persist/raftlog"
 )
 
 // A node saves nothing anew when another program changes its files: the other replicas have its data. If other data has taken
@@ -24,7 +25,7 @@ var raftFileName = regexp.MustCompile(`^(wal-\d+-(\d+\.log|spare-\d+)|group-\d+\
 
 func isNodeFile(path string) bool {
 	name := strings.TrimSuffix(filepath.Base(path), ".tmp")
-	return name == identityFile || name == topologyFile || name == changesFile || name == memberFile || raftFileName.MatchString(name)
+	return name == identityFile || name == topologyFile || name == changesFile || name == memberFile || name == raftlog.StagingFile || raftFileName.MatchString(name)
 }
 
 func (f *files) newGuard() *fileguard.Guard {
@@ -38,7 +39,7 @@ func (f *files) newGuard() *fileguard.Guard {
 
 // watchFiles runs until the node stops.
 func (d *Dataset) watchFiles() {
-	for node.Pause(d.ctx, scanEvery, nil) {
+	for node.Tick(d.ctx, scanEvery, nil) {
 		found := d.files.disk.Scan()
 		if found.Foreign != nil {
 			host{d}.Fail(found.Foreign)

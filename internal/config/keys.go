@@ -211,7 +211,7 @@ func ownKeys() []Key {
 			Meaning: "When the AOF is fsynced: before each reply (`always`), every second (`everysec`), or only now and then (`no`). Only a power loss can lose acknowledged writes; a process crash cannot."},
 		{Name: "aof_staging", Section: secPersist, Default: "auto", Immutable: true, syntax: choice{words: []string{"auto", "yes", "no"}},
 			field:   func(c *Config) any { return &c.AOFStaging },
-			Meaning: "Copy writes to a small memory-mapped file per shard, so that they survive a process crash without a system call. `auto` enables this on ext4, XFS, btrfs and tmpfs. `no` is equally safe and slower, but a frozen file system cannot then pause the whole process."},
+			Meaning: "Copy writes to a small memory-mapped file per shard, or per node of a cluster, so that they survive a process crash without a system call. `auto` enables this on ext4, XFS, btrfs and tmpfs. `no` is equally safe and slower, but a frozen file system cannot then pause the whole process."},
 		{Name: "snapshot_enabled", Section: secPersist, Default: "yes", syntax: yesNo{},
 			field:   func(c *Config) any { return &c.SnapshotEnabled },
 			Meaning: "Write snapshots to data_dir/snapshots every snapshot_interval, and when the AOF has grown by auto_aof_rewrite_percentage. `save`, SAVE and BGSAVE work regardless."},

@@ -41,7 +41,6 @@ const (
 
 var exceptions = []exception{
 	{"aof_enabled", inCluster, anyValue, "a node always keeps its Raft log; aof_fsync_policy says when that is synced"},
-	{"aof_staging", inCluster, anyValue, "the shards of a node share one Raft log, which needs no staging files"},
 	{"snapshot_enabled", inCluster, nil, "a group still takes the snapshots that shorten its Raft log"},
 	{"snapshot_keep", inCluster, allBut("1"), "a group keeps one snapshot, and the other nodes have theirs"},
 	{"snapshot_compression", inCluster, allBut("no"), "the snapshots of groups are not compressed"},

@@ -62,11 +62,11 @@ var declared = []struct {
 	{qualified, acts, qualified, acts, `database_limits`},
 
 	{ignored, acts, acts, acts, `
-		aof_enabled=no aof_staging snapshot_keep=5 snapshot_compression stop_writes_on_bgsave_error`},
+		aof_enabled=no snapshot_keep=5 snapshot_compression stop_writes_on_bgsave_error`},
 	{ignored, ignored, acts, idle, `import_mode=yes`},
 	{qualified, acts, ignored, acts, `snapshot_enabled`},
 	{acts, acts, ignored, acts, `snapshot_interval=60`},
-	{acts, acts, acts, acts, `auto_aof_rewrite_min_size=1mb`},
+	{acts, acts, acts, acts, `auto_aof_rewrite_min_size=1mb aof_staging`},
 	{ignored, acts, acts, acts, `auto_aof_rewrite_percentage`},
 	{idle, idle, acts, idle, `storage_checkpoint_interval storage_max_disk storage_socket storage_timeout storage_when_full`},
 

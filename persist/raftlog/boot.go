@@ -15,19 +15,28 @@ import (
 //
 //	LSN closed      all was synced
 //	LSN open BOOT   nothing is lost if Options.Boot is still the same
+//	LSN staged BOOT the same, if the staging file is there too
 //	(no file)       a sync has failed, or the store is new
+//
+// Release 0.5.0 reads no staging file here, and rightly takes "staged" for a loss of power.
 const (
-	bootFile     = "boot"
-	bootClosed   = "closed"
-	bootPrefix   = "open "
-	bootBytesMax = 1 << 10
+	bootFile         = "boot"
+	bootClosed       = "closed"
+	bootPrefix       = "open "
+	bootStagedPrefix = "staged "
+	bootBytesMax     = 1 << 10
 )
+
+// StagingFile is the name of the staging file. Release 0.5.0 would replay one of the usual name, and then not find its entries.
+const StagingFile = "staged-entries"
 
 // An ending is what is known of how the store was left.
 type ending struct {
 	begun   bool
 	intact  bool   // nothing that was written is lost
 	durable uint64 // an LSN that the log has reached
+	// unstaged says that the last process had no staging file, so that any is older than the end of the log.
+	unstaged bool
 }
 
 func (s *Store) readBoot() (ending, error) {
@@ -37,7 +46,13 @@ func (s *Store) readBoot() (ending, error) {
 	}
 	lsn, how, _ := strings.Cut(string(text), " ")
 	durable, bad := strconv.ParseUint(lsn, 10, 64)
-	return ending{true, bad == nil && (how == bootClosed || s.o.Boot != "" && how == bootPrefix+s.o.Boot), durable}, err
+	wasKilled := s.o.Boot != "" && (how == bootPrefix+s.o.Boot || how == bootStagedPrefix+s.o.Boot && s.hasStagingFile())
+	return ending{true, bad == nil && (how == bootClosed || wasKilled), durable, how == bootClosed || strings.HasPrefix(how, bootPrefix)}, err
+}
+
+func (s *Store) hasStagingFile() bool {
+	start, err := disk.ReadStart(s.o.Disk, s.path(StagingFile), 1)
+	return err == nil && len(start) > 0
 }
 
 func (s *Store) writeBoot(how string) error {

@@ -9,6 +9,8 @@
 // and of two records for one index the later counts. So a cut is a record, and a record may be written
 // again at any time: that is how a quiet group lets go of an old segment.
 //
+// With Options.Staged, an append is a copy into the mapped staging file of the wal.Log, and needs no system call.
+//
 // Start with Log in log.go. The format is in record.go. boot.go tells a killed process, which has forgotten nothing,
 // from a loss of power, by the boot ID of the machine.
 package raftlog

@@ -21,6 +21,9 @@ func OpenReader(o Options) (*Reader, error) {
 	options := wal.Options{
 		Disk: o.Disk, Dir: o.Dir, Identity: o.Identity, Begun: left.begun, Durable: left.durable, Found: func(p wal.Place) { at = p },
 	}
+	if !left.unstaged {
+		options.StagingName = StagingFile
+	}
 	_, err = wal.Check(options, func(record wal.Record) error {
 		if r.groups[record.Group] == nil {
 			r.groups[record.Group] = &replayed{log: s.Log(record.Group), places: map[uint64]wal.Place{}}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"io/fs"
 	"log/slog"
 	"path/filepath"
 	"runtime"
@@ -26,6 +27,9 @@ type Options struct {
 	Boot         string
 	SegmentBytes int          // default 64 MiB, at most 1 GiB
 	Log          *slog.Logger // is told which files are removed; nil: discard
+	// Staged has changes go to a staging file, which saves their system calls, where the file system is known to suit that, or with
+	// StagingForced wherever it can: see wal.Log.Stage.
+	Staged, StagingForced bool
 }
 
 const (
@@ -78,12 +82,17 @@ func (s *Store) recover() error {
 	if err != nil {
 		return err
 	}
+	if left.unstaged {
+		if err := s.o.Disk.Remove(s.path(StagingFile)); err != nil && !errors.Is(err, fs.ErrNotExist) { // wal.Open syncs the folder
+			return err
+		}
+	}
 	var at wal.Place
 	groups := map[uint16]*replayed{}
 	var found wal.Recovery
 	s.wal, found, err = wal.Open(wal.Options{
 		Disk: s.o.Disk, Dir: s.o.Dir, Identity: s.o.Identity, SegmentBytes: s.o.SegmentBytes, Begun: left.begun, Durable: left.durable,
-		Found: func(p wal.Place) { at = p },
+		Found: func(p wal.Place) { at = p }, StagingName: StagingFile,
 	}, false, func(r wal.Record) error {
 		if groups[r.Group] == nil {
 			groups[r.Group] = &replayed{log: s.Log(r.Group), places: map[uint64]wal.Place{}}
@@ -109,6 +118,13 @@ func (s *Store) recover() error {
 	}
 	if err := s.sync(); err != nil {
 		return err
+	}
+	if s.o.Staged {
+		err := s.wal.Stage(s.o.StagingForced)
+		if err == nil {
+			return s.writeBoot(bootStagedPrefix + s.o.Boot)
+		}
+		s.o.Log.Info("the Raft log has no staging file, so writes cost more system calls: see aof_staging", "reason", err)
 	}
 	return s.writeBoot(bootPrefix + s.o.Boot)
 }
@@ -155,7 +171,11 @@ func (s *Store) change(f func()) error {
 		return err
 	}
 	f()
+	lsn := s.wal.Appended()
 	s.mu.Unlock()
+	if s.wal.Kept() >= lsn {
+		return nil
+	}
 	runtime.Gosched() // other groups may be about to write
 	return s.fail(s.wal.Write())
 }

@@ -32,6 +32,8 @@ type Options struct {
 	// StagedBytes is how much of the staging file is used between two calls of Write; default and at most all of it.
 	// It also bounds the buffers that the log keeps for itself.
 	StagedBytes int
+	// StagingName, unless it is empty, replaces the usual name of the staging file.
+	StagingName string
 	// First is the LSN that a log which is not there begins with; default 1.
 	First uint64
 	// Begun says that the log was opened before: so its first segment is durable, and damaged
@@ -47,7 +49,7 @@ type Options struct {
 	// as CopyRecent returns them. Those that follow on what the log holds belong to it: they
 	// are replayed, and Open adds them.
 	Copies []byte
-	// Found, unless it is nil, is told the Place of each record of the segments before that is replayed.
+	// Found, unless it is nil, is told the Place of each record of the segments and the staging file before that is replayed.
 	Found func(Place)
 	// AsRepaired lets Check go on behind damage with the staged records and copies that continue there, as a repair
 	// does. Check still returns the damage.
@@ -663,7 +665,7 @@ func (l *Log) UnwrittenBytes() int64 { return max(0, l.unstagedBytes.Load()-l.wr
 // AppendFileNames appends the names of the files that hold the log's records: its staging file, and then its segments.
 func (l *Log) AppendFileNames(names []string) []string {
 	if l.Staged() {
-		names = append(names, stagingName(l.o.Shard))
+		names = append(names, filepath.Base(l.o.stagingPath()))
 	}
 	l.writing.Lock()
 	defer l.writing.Unlock()

@@ -237,7 +237,7 @@ func (s *scan) run(replay func(Record) error) error {
 			if size == 0 {
 				break
 			}
-			if s.o.Found != nil {
+			if s.compareStaged(r); s.o.Found != nil {
 				s.o.Found(Place{LSN: r.LSN, Bytes: uint32(size), offset: uint32(s.offset)})
 			}
 			if err := s.record(r, replay); err != nil {
@@ -412,6 +412,9 @@ func (s *scan) ends(i int, at int64, rest []byte, reason string, certain bool) e
 func (s *scan) open() (*Log, error) {
 	next := s.expected - uint64(len(s.restored)) // of what the segments hold
 	l := &Log{o: s.o, next: next, marked: s.found.Durable, length: int(s.o.shortest())}
+	if s.o.Found != nil && s.found.Staged > 0 {
+		l.reader.staged = s.staged
+	}
 	l.o.Copies, l.o.Found = nil, nil
 	if err := s.sweep(); err != nil {
 		return nil, err

@@ -1,6 +1,7 @@
 package wal
 
 import (
+	"bytes"
 	"fmt"
 	"io"
 	"sort"
@@ -13,8 +14,11 @@ import (
 type Place struct {
 	LSN    uint64
 	Bytes  uint32 // that the record occupies
-	offset uint32 // in its segment
+	offset uint32 // in its segment, or stagedOffset
 }
+
+// stagedOffset marks a record that was found in the staging file, and is read from memory.
+const stagedOffset = 0
 
 // AppendPlaced is Append for one who will Read the record again.
 func (l *Log) AppendPlaced(kind Kind, group uint16, parts ...[]byte) Place {
@@ -51,7 +55,7 @@ func OpenReader(o Options) (*Reader, error) {
 		return nil, err
 	}
 	s.close()
-	return &Reader{disk: s.o.Disk, segments: s.segments}, nil
+	return &Reader{disk: s.o.Disk, segments: s.segments, reader: segmentReader{staged: s.staged}}, nil
 }
 
 // Read is Log.Read.
@@ -64,6 +68,10 @@ func (r *Reader) Close() { r.reader.release() }
 
 // record reads a record from the segment at path, which is "" if there is none for it.
 func (r *segmentReader) record(d disk.Disk, path string, at Place) (Record, error) {
+	if record, found := findStaged(r.staged, at.LSN); found && at.offset == stagedOffset {
+		record.Payload = bytes.Clone(record.Payload)
+		return record, nil
+	}
 	if path == "" {
 		return Record{}, fmt.Errorf("read the log: record %d has been dropped", at.LSN)
 	}
@@ -103,6 +111,8 @@ func (l *Log) SecondSegment() uint64 {
 
 // segmentReader keeps the segment open that was read last. Safe for concurrent use.
 type segmentReader struct {
+	staged []Record // immutable
+
 	mu   sync.Mutex
 	path string
 	file disk.File

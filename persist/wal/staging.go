@@ -51,7 +51,9 @@ const (
 
 func stagingName(shard int) string { return fmt.Sprintf("%s%04d", stagingPrefix, shard) }
 
-func (o *Options) stagingPath() string { return filepath.Join(o.Dir, stagingName(o.Shard)) }
+func (o *Options) stagingPath() string {
+	return filepath.Join(o.Dir, cmp.Or(o.StagingName, stagingName(o.Shard)))
+}
 
 // IsStaging reports whether a name is that of the staging file of any log.
 func IsStaging(name string) bool {
@@ -183,6 +185,22 @@ func readStaging(o *Options) (records []Record, exists bool, err error) {
 	return records, true, nil
 }
 
+// findStaged looks up an LSN in the result of readStaging.
+func findStaged(staged []Record, lsn uint64) (r Record, found bool) {
+	if len(staged) == 0 || lsn-staged[0].LSN >= uint64(len(staged)) {
+		return r, false
+	}
+	return staged[lsn-staged[0].LSN], true
+}
+
+// compareStaged drops the staged records if a segment has another record in the place of one: a release that does not know the file has
+// continued the log.
+func (s *scan) compareStaged(r Record) {
+	if own, found := findStaged(s.staged, r.LSN); found && (own.Kind != r.Kind || own.Group != r.Group || !bytes.Equal(own.Payload, r.Payload)) {
+		s.staged = nil
+	}
+}
+
 // takeStaged takes the staged records that continue the log. After a power loss they may lie beyond its end.
 func (s *scan) takeStaged(replay func(Record) error) error {
 	for _, r := range s.staged {
@@ -191,6 +209,9 @@ func (s *scan) takeStaged(replay func(Record) error) error {
 		}
 		if r.LSN != s.expected {
 			continue
+		}
+		if s.o.Found != nil {
+			s.o.Found(Place{LSN: r.LSN, Bytes: uint32(recordBytes(len(r.Payload))), offset: stagedOffset})
 		}
 		if err := s.record(r, replay); err != nil {
 			return fmt.Errorf("replay record %d of %s: %w", r.LSN, s.o.stagingPath(), err)
