@@ -23,6 +23,9 @@ type claim struct {
 	shared bool // it is for settings, users, libraries or scripts, and not for keys
 }
 
+// A waiterCounter is a Guarantor that fits its batches to the number of clients that wait.
+type waiterCounter interface{ NoteWaiter() }
+
 // heldKeepBytes is the largest buffer that a session keeps for its next replies.
 const heldKeepBytes = 4 << 10
 
@@ -32,6 +35,9 @@ func (h *heldReplies) any() bool { return len(h.claims) > 0 }
 func (h *heldReplies) claim(by Guarantor, level ReadLevel, shared bool) {
 	ticket := by.Ticket(level)
 	if _, kept := by.Outcome(ticket); !kept {
+		if counter, counts := by.(waiterCounter); counts && !h.any() {
+			counter.NoteWaiter()
+		}
 		h.claims = append(h.claims, claim{by, ticket, len(h.bytes), shared})
 	}
 }

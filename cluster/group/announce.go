@@ -11,6 +11,7 @@ func (r *Replica) AnnounceCommit() {
 	if c == nil {
 		return
 	}
+	c.hurry()
 	index := r.committed.Load()
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -114,6 +114,7 @@ func (a *applier) applyOpening(c claim) error {
 		return nil
 	}
 	a.own = &Leadership{replica: a.Replica, contacts: contacts, claim: c, opening: a.referee.index, clockMillis: a.referee.clockMillis}
+	a.own.waiters.gathering = &a.node.gathering
 	a.leadership.Store(a.own)
 	a.claim.CompareAndSwap(wanted, nil)
 	a.loading.Store(false)

@@ -23,11 +23,15 @@ type contacts struct {
 	asked, confirmed atomic.Uint64
 	backlogged       atomic.Bool // see reviewBacklog
 
-	mu        sync.Mutex
-	followers map[string]*follower
+	mu           sync.Mutex
+	followers    map[string]*follower
+	hurriedUntil time.Time // see hurry
 }
 
 type follower struct {
+	remote *remote
+	deferral
+
 	sent     time.Time // when the newest request left that it has accepted
 	question uint64    // the newest that it has answered
 	matched  mark
@@ -47,7 +51,7 @@ func (c *contacts) leads() bool {
 // follower is called under the lock.
 func (c *contacts) follower(id string) *follower {
 	if c.followers[id] == nil {
-		c.followers[id] = &follower{}
+		c.followers[id] = &follower{remote: c.in.node.remote(NodeOf(id))}
 	}
 	return c.followers[id]
 }
@@ -85,14 +89,19 @@ func (c *contacts) append(to string, q *request) (answer, error) {
 	if f.question = max(f.question, question); q.end() > f.matched.index {
 		f.matched = q.last()
 	}
-	c.count()
+	now := time.Now()
+	if len(q.entries) > 0 {
+		f.acceptedAt = now
+		f.remote.noteLatency(now.Sub(sent))
+	}
+	c.count(now)
 	c.in.progressed.raise()
 	return a, nil
 }
 
 // count finds what a majority of the voters has accepted. It is called under the lock.
-func (c *contacts) count() {
-	self := follower{sent: time.Now(), question: c.asked.Load()}
+func (c *contacts) count(now time.Time) {
+	self := follower{sent: now, question: c.asked.Load()}
 	members, voters := c.in.latestMembers(), make([]*follower, 0, 8)
 	c.reviewBacklog(members, self.sent)
 	for _, m := range members {
@@ -132,7 +141,7 @@ func (c *contacts) ask() uint64 {
 			go c.bringQuestions(m.ID, f)
 		}
 	}
-	c.count() // for a leader that is the only voter
+	c.count(time.Now()) // for a leader that is the only voter
 	return question
 }
 

@@ -16,6 +16,8 @@
 // Start with State in state.go and Leadership in leadership.go, which are what a user sees; then record.go,
 // applier.go and proposer.go. What leaves is in transport.go, what arrives in receive.go.
 //
+// An entry and a request cost much more than their bytes. gathering.go makes entries fuller, and deferral.go requests.
+//
 // reader.go gives the taken batches to somebody who is no replica, and hold.go makes one cut through several groups.
 //
 // # What hashicorp/raft does
@@ -30,8 +32,8 @@
 // instead (bookmark.go).
 //
 // All requests pass transport.go and receive.go, which hold the guards that the library lacks. Those guards rest on the
-// behaviour of v1.7.3, and so does the pace of heartbeats in proposer.go. Read the three files before you upgrade the
-// library.
+// behaviour of v1.7.3, and so do the pace of heartbeats in proposer.go, the timer in election.go and the longer requests of
+// deferral.go. Read the five files before you upgrade the library.
 //
 // # Replicas that may have forgotten
 //

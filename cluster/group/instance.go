@@ -27,6 +27,7 @@ type instance struct {
 	receiving   latch                     // held from checking a request until Raft has answered it
 	invitedTo   atomic.Uint64             // the term for which its leader has let it stand
 	followedAt  atomic.Pointer[time.Time] // when it may last have given a lease
+	outranked   signal                    // a candidate with an older log has asked for a pre-vote
 	roleChanged chan raft.Observation
 
 	contacts atomic.Pointer[contacts] // of the last term that it has led

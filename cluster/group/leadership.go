@@ -35,6 +35,7 @@ type Leadership struct {
 	inParts []uint64
 	// heldBehind has the number of each Hold's last batch, ascending.
 	heldBehind []uint64
+	waiters    waiters
 
 	queuedBytes     atomic.Int64
 	recorded, taken atomic.Uint64 // numbers of batches
@@ -55,6 +56,7 @@ func (l *Leadership) Record(origin uint8, clockMillis int64, effects []byte) Tic
 	if last := len(l.queue) - 1; !l.open || l.queue[last].origin != origin || len(l.queue[last].effects)+len(effects) > batchBytes {
 		l.queue = append(l.queue, piece{opening: l.opening, number: l.recorded.Add(1), origin: origin, effects: l.spare})
 		l.open, l.spare = true, nil
+		l.waiters.opened()
 	}
 	b := &l.queue[len(l.queue)-1]
 	b.effects, b.clockMillis = longcopy.Append(b.effects, effects), max(b.clockMillis, clockMillis)
@@ -137,7 +139,8 @@ func (l *Leadership) closeBatch() uint64 {
 func (l *Leadership) nextRecord() (record []byte, more bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if len(l.queue) == 0 || l.isHeld() || l.flying == flyingMax || l.flying > 0 && l.open && len(l.queue) == 1 && len(l.queue[0].effects) < batchBytes {
+	hasRoom := l.open && len(l.queue) == 1 && len(l.queue[0].effects) < batchBytes
+	if len(l.queue) == 0 || l.isHeld() || l.flying == flyingMax || hasRoom && (l.flying > 0 || l.waiters.delays(l.replica.wakeProposer)) {
 		l.flushed.Store(len(l.queue) > 0)
 		return nil, len(l.queue) > 0
 	}
@@ -160,6 +163,7 @@ func (l *Leadership) nextRecord() (record []byte, more bool) {
 		l.spare = p.effects[:0]
 	}
 	l.flying++
+	l.waiters.proposed()
 	l.queuedBytes.Add(-int64(len(p.effects)))
 	return p.encode(), len(l.queue) > 0
 }
@@ -169,12 +173,15 @@ func (l *Leadership) dropQueue() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.queue, l.open, l.spare = nil, false, nil
+	l.waiters.proposed()
+	l.waiters.landed()
 }
 
 // landed says that a piece was committed.
 func (l *Leadership) landed() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	l.waiters.landed()
 	if l.flying--; len(l.queue) > 0 {
 		l.replica.wakeProposer.ring()
 	}

@@ -13,7 +13,7 @@ func (r *Replica) HasMajority() bool {
 	c := l.contacts
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.count()
+	c.count(time.Now())
 	end := c.leaseEnd.Load()
 	return end != nil && time.Now().Before(*end) && c.leads()
 }

@@ -32,8 +32,9 @@ type NodeOptions struct {
 type Node struct {
 	o           NodeOptions
 	replicas    sync.Map     // *Replica by the number of its group
-	underWay    sync.Map     // *atomic.Int64 by node: bytes of calls that have not returned
+	remotes     sync.Map     // *remote by node
 	recentBytes atomic.Int64 // see recent.nodeBytes
+	gathering   gathering
 	// One replica at a time takes a snapshot, and one is rebuilt.
 	snapshotting, rebuilding latch
 }
@@ -53,14 +54,6 @@ const ticksPerTimeout = 3
 func (r *Replica) untilTick() time.Duration {
 	every := r.baseTimeout / ticksPerTimeout
 	return every - time.Duration(time.Now().UnixNano())%every
-}
-
-func (n *Node) bytesUnderWay(to string) *atomic.Int64 {
-	bytes, known := n.underWay.Load(to)
-	if !known {
-		bytes, _ = n.underWay.LoadOrStore(to, new(atomic.Int64))
-	}
-	return bytes.(*atomic.Int64)
 }
 
 // Handle answers a request of another node, and keeps its bytes.

@@ -10,7 +10,8 @@ const stuckTimeouts = 2
 type proposer struct {
 	*instance
 	proposals
-	compacted uint64 // the index of the snapshot behind which the log was dropped
+	compacted uint64        // the index of the snapshot behind which the log was dropped
+	patience  time.Duration // with a silent leader; 0 unless Raft's timer rests (election.go)
 }
 
 // proposals are those of one term.
@@ -27,9 +28,10 @@ func (p *proposer) run() {
 		select {
 		case <-p.wakeProposer:
 		case <-p.roleChanged:
+			p.watchLeader()
 			p.announceRole()
 		case <-tick.C:
-			tick.Reset(p.untilTick())
+			tick.Reset(min(p.watchLeader(), p.untilTick()))
 			p.stalls.tick(p.timeout)
 			p.skipHeartbeatPause()
 			p.compact()

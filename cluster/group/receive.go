@@ -134,6 +134,9 @@ func (in *instance) receiveVote(header raft.RPCHeader, q *request) (answer, erro
 		}
 	}
 	if q.kind == kindPreVote {
+		if q.at.before(in.storage.last()) {
+			in.outranked.raise()
+		}
 		resp, err := pass[raft.RequestPreVoteResponse](in, &raft.RequestPreVoteRequest{
 			RPCHeader: header, Term: q.term, LastLogIndex: q.at.index, LastLogTerm: q.at.term,
 		})

@@ -186,6 +186,9 @@ func (s *storage) StoreLogs(entries []*raft.Log) error {
 	// A replica that has forgotten entries must still know whom to ask for them.
 	sync := !lax || slices.ContainsFunc(entries, func(e *raft.Log) bool { return e.Type == raft.LogConfiguration })
 	s.recent.put(entries[0].Index, entries)
+	if c := s.replica.leaderContacts(); c != nil {
+		defer c.noteStored(entries)
+	}
 	return s.write(func() error {
 		if err := s.log.Append(entries[0].Index, encoded...); err != nil || !sync {
 			return err

@@ -36,6 +36,7 @@ func (r *Replica) Transfer(ctx context.Context, to string) error {
 }
 
 func (r *Replica) transfer(ctx context.Context, c *contacts, to string) error {
+	c.hurry()
 	committed := r.committed.Load()
 	if err := c.await(ctx, dataTimeouts, func() bool { return c.of(to).applied >= committed }); err != nil {
 		return err
@@ -45,6 +46,7 @@ func (r *Replica) transfer(ctx context.Context, c *contacts, to string) error {
 	}
 	defer r.wakeProposer.ring()
 	defer r.transferring.Store(false)
+	c.hurry()
 	r.wakeApplier.ring()
 	err := c.await(ctx, 1, func() bool {
 		l := r.leadership.Load()

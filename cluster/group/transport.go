@@ -42,7 +42,7 @@ func (in *instance) call(ctx context.Context, to string, q *request) (answer, er
 		size = partBytes
 	}
 	if q.kind == kindFetch || len(q.entries) > 0 {
-		underWay := in.node.bytesUnderWay(to)
+		underWay := &in.node.remote(to).underWay
 		defer underWay.Add(-int64(size))
 		patience = dataTimeouts*in.timeout + time.Duration(underWay.Add(int64(size)))*timePerByte
 	}
@@ -62,6 +62,7 @@ func (c *contacts) insist(to string, q *request) (answer, error) {
 		if err == nil {
 			return a, nil
 		}
+		c.hurry() // a deferred follower may be needed now
 		for failed := time.Now(); !c.of(to).sent.After(failed); {
 			if !pause(c.in.ctx, c.in.timeout/retriesPerTimeout) || !c.leads() || roleIn(c.in.latestMembers(), to) == Absent {
 				return a, err
@@ -79,12 +80,19 @@ type transport struct{ *instance }
 
 func (t transport) AppendEntries(id raft.ServerID, _ raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
 	q := &request{kind: kindAppend, term: args.Term, at: mark{args.PrevLogEntry, args.PrevLogTerm}, entries: args.Entries}
-	send := (*contacts).insist
-	if q.end() == 0 {
+	c, send := t.contactsOf(args.Term), (*contacts).insist
+	switch {
+	case q.end() == 0:
 		send = (*contacts).append
 		pause(t.ctx, t.untilTick())
+	case len(q.entries) > 0:
+		c.deferEntries(string(id), q)
+		args.Entries = q.entries
+	case c.of(string(id)).hasJustAccepted(q.at): // Raft was woken for entries that the last request has taken along
+		*resp = raft.AppendEntriesResponse{Term: args.Term, Success: true, LastLog: q.at.index}
+		return nil
 	}
-	a, err := send(t.contactsOf(args.Term), string(id), q)
+	a, err := send(c, string(id), q)
 	*resp = raft.AppendEntriesResponse{Term: a.term, Success: a.yes, LastLog: a.last.index, NoRetryBackoff: q.at.index > 0}
 	return err
 }
@@ -96,7 +104,7 @@ func (t transport) InstallSnapshot(id raft.ServerID, _ raft.ServerAddress, args 
 }
 
 func (t transport) RequestPreVote(id raft.ServerID, _ raft.ServerAddress, args *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse) error {
-	a, err := t.canvass(id, &request{kind: kindPreVote, term: args.Term, at: mark{args.LastLogIndex, args.LastLogTerm}})
+	a, err := t.canvassAgain(id, &request{kind: kindPreVote, term: args.Term, at: mark{args.LastLogIndex, args.LastLogTerm}})
 	*resp = raft.RequestPreVoteResponse{Term: a.term, Granted: a.yes}
 	return err
 }

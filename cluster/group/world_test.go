@@ -136,7 +136,7 @@ func (m *machine) tryStart() error {
 	w := m.w
 	m.before.Store(nil)
 	m.diskOps.Store(1 << 60)
-	store, err := raftlog.Open(raftlog.Options{Disk: m.disk, Dir: "raft", Boot: fmt.Sprint(m.boots), SegmentBytes: 4 << 10})
+	store, err := raftlog.Open(raftlog.Options{Disk: m.disk, Dir: "raft", Boot: fmt.Sprint(m.boots), SegmentBytes: 4 << 10, Staged: m.id != "b", StagingForced: true})
 	if err != nil {
 		return err
 	}
