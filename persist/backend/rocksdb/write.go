@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 	"syscall"
 	"time"
 
@@ -51,16 +52,8 @@ func (s *store) apply(b *backend.Batch) error {
 	}
 	s.batch.clear()
 	w := writer{store: s, batch: s.batch, divided: map[number]bool{}}
-	// A memtable inserts a key far faster behind the one before it, so each table's changes go in a row.
-	for table := range backend.Table(backend.Tables) {
-		for _, c := range b.Changes() {
-			if c.Table != table {
-				continue
-			}
-			if err := w.add(c); err != nil {
-				return err
-			}
-		}
+	if err := w.addSorted(b.Changes()); err != nil {
+		return err
 	}
 	w.batch.put(progressKey, binary.BigEndian.AppendUint64([]byte(s.opening), b.Sequence))
 	if err := s.resuming(func() error { return s.db.write(w.batch) }); err != nil {
@@ -133,6 +126,36 @@ type number struct {
 // markKey is the key that says that the number is divided.
 func (n number) markKey() []byte {
 	return binary.BigEndian.AppendUint64([]byte{dividedPrefix, byte(n.table)}, n.number)
+}
+
+// addSorted adds changes by table and number, because a memtable inserts a key far faster near the one before it. The changes of one
+// number keep their order.
+func (w *writer) addSorted(changes []backend.Change) error {
+	type position struct {
+		number uint64
+		index  int
+	}
+	order := make([]position, 0, len(changes)/2+1) // a key has a record in the directory, and a value
+	for table := range backend.Table(backend.Tables) {
+		order = order[:0]
+		for i, c := range changes {
+			if c.Table == table {
+				order = append(order, position{c.Key.Number, i})
+			}
+		}
+		slices.SortFunc(order, func(a, b position) int {
+			if a.number == b.number {
+				return a.index - b.index
+			}
+			return cmp.Compare(a.number, b.number)
+		})
+		for _, at := range order {
+			if err := w.add(changes[at.index]); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
 }
 
 func (w *writer) add(c backend.Change) error {
