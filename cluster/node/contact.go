@@ -174,9 +174,10 @@ func (n *Node) push(h *hello, t *topology.Topology) {
 
 // keepInTouch says hello to a node while it is a member, and once more to tell it that it is none.
 func (n *Node) keepInTouch(id string, bell <-chan struct{}) {
-	for n.Topology().Node(id) != nil && Pause(n.ctx, helloGap, nil) {
+	for last := time.Now(); n.Topology().Node(id) != nil && Pause(n.ctx, helloGap-time.Since(last), nil); {
 		n.sayHello(id)
-		Pause(n.ctx, helloEvery, bell)
+		last = time.Now()
+		Tick(n.ctx, helloEvery, bell)
 	}
 	n.sayHello(id)
 }

@@ -165,7 +165,7 @@ const backendPoll = 100 * time.Millisecond
 
 // watchBackend refuses the writes of clients while the backend cannot be written. Those of leaders wait for room.
 func (d *Dataset) watchBackend(e *engine.Engine) {
-	for refused := resp.Error(""); node.Pause(d.ctx, backendPoll, nil) && d.failure.Load() == nil; {
+	for refused := resp.Error(""); node.Tick(d.ctx, backendPoll, nil) && d.failure.Load() == nil; {
 		if why := d.backend.Refusal(); why != refused {
 			refused = why
 			e.RefuseWrites(why)

@@ -115,7 +115,7 @@ func (h host) shareMemory(t *topology.Topology) {
 }
 
 // surplusEvery is how often the shards learn what the other nodes have reported.
-const surplusEvery = 250 * time.Millisecond
+const surplusEvery = 200 * time.Millisecond
 
 // watchSurplus runs until the dataset is closed.
 func (d *Dataset) watchSurplus() {

@@ -20,7 +20,7 @@ const (
 
 // schedule runs until the dataset is closed.
 func (s *saver) schedule() {
-	for node.Pause(s.ctx, schedulePeriod, nil) {
+	for node.Tick(s.ctx, schedulePeriod, nil) {
 		if s.reviewLogBudget(); s.topology.Load() != nil && s.due() {
 			_, _ = s.request(engine.SnapshotSave, false) // INFO has the outcome, and the groups log their errors
 		}

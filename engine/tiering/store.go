@@ -12,6 +12,7 @@ import (
 
 	"hyperkv/engine"
 	"hyperkv/internal/accounts"
+	"hyperkv/internal/clock"
 	"hyperkv/persist/backend"
 	"hyperkv/shard"
 )
@@ -166,7 +167,7 @@ const (
 )
 
 func (s *Store) run(stop <-chan struct{}) {
-	tick := time.NewTicker(tickEvery)
+	tick := clock.NewTicker(tickEvery)
 	defer tick.Stop()
 	defer s.cache.releaseBallast()
 	for {

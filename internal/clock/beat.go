@@ -3,10 +3,11 @@ package clock
 import "time"
 
 // To wake an idle process costs far more than any of its periodic jobs. So they share one beat, and wake it together.
+// The beat follows the time of day, as the heartbeats of a cluster do.
 const beat = 100 * time.Millisecond
 
 // UntilBeat is the time to the next beat that is at least half a beat away.
-func UntilBeat() time.Duration { return untilBeat(time.Duration(Monotonic())) }
+func UntilBeat() time.Duration { return untilBeat(time.Duration(time.Now().UnixNano())) }
 
 func untilBeat(now time.Duration) time.Duration { return beat + beat/2 - (now+beat/2)%beat }
 
