@@ -61,8 +61,10 @@ func newClusterCommand() *cobra.Command {
 	stream := &cobra.Command{Use: "stream", Short: "Work with the servers that follow the cluster by REPLICAOF", Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() }}
 	cmd.AddCommand(stream)
-	clusterCommand(stream, "wait", "Wait until each follower has all writes that the cluster has acknowledged so far", cobra.NoArgs,
-		func(ctx context.Context, t *clustertools.Tool, _ []string) error { return t.AwaitFollowers(ctx) })
+	clusterCommand(stream, "wait [IP:PORT...]", "Wait until these followers, or all that are connected, have all writes that the cluster has acknowledged so far", cobra.ArbitraryArgs,
+		func(ctx context.Context, t *clustertools.Tool, args []string) error {
+			return t.AwaitFollowers(ctx, args...)
+		})
 	move := clusterCommand(cmd, "move SLOTS... --to SHARD", "Move hash slots, such as 100-199, to another shard", cobra.MinimumNArgs(1),
 		func(ctx context.Context, t *clustertools.Tool, args []string) error {
 			var ranges []slot.Range

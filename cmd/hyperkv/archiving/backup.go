@@ -139,6 +139,9 @@ func (r *run) add(ctx context.Context) (err error) {
 	if lock != nil {
 		defer lock.Release()
 	}
+	if err == nil && server != nil {
+		server, err = r.awaitFirstSync(ctx, server)
+	}
 	var now journal.Time
 	if err == nil && server != nil && server.Logged {
 		r.followsMarks = server.FollowsCluster || server.IsDown && r.resume.Seen.Mark
@@ -177,6 +180,17 @@ func (r *run) add(ctx context.Context) (err error) {
 		r.markSource()
 	}
 	return err
+}
+
+// awaitFirstSync keeps the archive from saying that the dataset was empty, when a replica has merely not got it yet.
+func (r *run) awaitFirstSync(ctx context.Context, server *datatools.Server) (_ *datatools.Server, err error) {
+	for began := time.Now(); err == nil && server.AwaitsFirstSync; server, err = r.Source.Server(ctx) {
+		if time.Since(began) > timePatience {
+			return nil, errors.New("the replica has no data, because it has not synchronized with its primary yet: see master_link_status in its INFO")
+		}
+		time.Sleep(10 * timePoll)
+	}
+	return server, err
 }
 
 // last is the last chain, nil if there is none.

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"time"
 
@@ -43,6 +44,17 @@ func (r *run) awaitMarkBehind(ctx context.Context, other journal.Time, at journa
 		}
 	}
 	return journal.Time{}, cmp.Or(ctx.Err(), errNoMark)
+}
+
+// warnOfUnmarked names the last chain with marks, if a later chain of its dataset is restored that has none.
+func (p *Place) warnOfUnmarked(all []archive.Chain, restored *archive.Chain) {
+	for _, c := range slices.Backward(all) {
+		if restored.Source != sourceFollower && c.Source == sourceFollower && c.Dataset == restored.Dataset && c.Number < restored.Number {
+			p.say("warning: backup %d was taken while the server did not follow its cluster, and has none of the cluster's users or passwords. "+
+				"--backup %d restores the cluster with them, as of %s", restored.Number, c.Number, second(c.ToMillis()))
+			return
+		}
+	}
 }
 
 // usersOf returns the name of the part with the users of a time, "" unless that is a mark.

@@ -47,6 +47,7 @@ func (p *Place) Restore(ctx context.Context, choice Choice, dir string, force bo
 		p.say("warning: the archive has several datasets. Backup %d, of dataset %s, is restored; --backup %d restores dataset %s",
 			chain.Number, shortID(chain.Dataset), other.Number, shortID(other.Dataset))
 	}
+	p.warnOfUnmarked(a.Chains, chain)
 	dataset := chain.Dataset
 	if chain.Partial() {
 		dataset = "" // so that the backups of the restored server displace none of the cluster's

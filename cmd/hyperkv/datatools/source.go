@@ -48,6 +48,8 @@ type Server struct {
 	HasKeys bool
 	// FollowsCluster says that it is the replica of a whole cluster. One whose link IsDown may not know that after a crash.
 	FollowsCluster, IsDown bool
+	// AwaitsFirstSync says that it is a replica without keys whose link has never been up.
+	AwaitsFirstSync bool
 }
 
 // Take takes the directory, or else returns the server that uses it. For a Partial backup of a stopped node it does
@@ -104,9 +106,10 @@ func (s *Source) ask(ctx context.Context, holder *datadir.Holder) (*Server, erro
 		}
 		has := func(field string) bool { return strings.Contains(info.Text(), "\r\n"+field+"\r\n") }
 		if cluster := has("cluster_enabled:1"); cluster || !has("loading:1") {
-			logged := !cluster && has("aof_enabled:1")
-			return &Server{holder: holder, Cluster: cluster, Logged: logged, HasKeys: logged && strings.Contains(info.Text(), ":keys="),
-				FollowsCluster: !cluster && has("master_is_cluster:1"), IsDown: has("master_link_status:down")}, nil
+			logged, hasKeys := !cluster && has("aof_enabled:1"), strings.Contains(info.Text(), ":keys=")
+			return &Server{holder: holder, Cluster: cluster, Logged: logged, HasKeys: logged && hasKeys,
+				FollowsCluster: !cluster && has("master_is_cluster:1"), IsDown: has("master_link_status:down"),
+				AwaitsFirstSync: !cluster && has("master_link_down_since_seconds:-1") && !hasKeys}, nil
 		}
 		select {
 		case <-ctx.Done():
