@@ -139,7 +139,7 @@ func TestStoreLogsFailsThenOverwritten(t *testing.T) {
 	simulateThree(t, setup{}, func(w *world, a, b, c *machine) {
 		justAfterASync()
 		last := a.status().Last
-		a.diskOps.Store(1) // it is written, and not synced
+		a.syncsFail.Store(true) // it is written, and not synced
 		r := a.list().write("failed")
 		w.write(w.leader(b, c), "second")
 		w.expect(r, group.Lost, 0)

@@ -64,8 +64,9 @@ type machine struct {
 	// before is called ahead of "append", "vote", "drop" and "snapshot", and may delay them or make them fail.
 	before atomic.Pointer[func(op string) error]
 	// diskOps is how many more operations the disk carries out.
-	diskOps atomic.Int64
-	log     serverLog
+	diskOps   atomic.Int64
+	syncsFail atomic.Bool
+	log       serverLog
 }
 
 type process struct {
@@ -120,8 +121,8 @@ func (w *world) end() {
 
 var errDisk = errors.New("the disk has failed")
 
-func (m *machine) diskFault(string, string) error {
-	if m.diskOps.Add(-1) < 0 {
+func (m *machine) diskFault(op, _ string) error {
+	if m.diskOps.Add(-1) < 0 || op == "sync" && m.syncsFail.Load() {
 		return errDisk
 	}
 	return nil
@@ -136,6 +137,7 @@ func (m *machine) tryStart() error {
 	w := m.w
 	m.before.Store(nil)
 	m.diskOps.Store(1 << 60)
+	m.syncsFail.Store(false)
 	store, err := raftlog.Open(raftlog.Options{Disk: m.disk, Dir: "raft", Boot: fmt.Sprint(m.boots), SegmentBytes: 4 << 10, Staged: m.id != "b", StagingForced: true})
 	if err != nil {
 		return err
