@@ -70,7 +70,17 @@ func (c *cluster) expectLevel(level int) {
 // while the versions differ. The ballast of the run makes each version write snapshots that the other one loads.
 func TestRollingUpgradeAndBackUnderWrites(t *testing.T) {
 	t.Parallel()
+	upgradeAndRollBack(t, releasedSetup(t), topology.FirstLevel)
+}
+
+func TestRollingUpgradeOfTheLastReleaseAndBackUnderWrites(t *testing.T) {
+	t.Parallel()
 	s := releasedSetup(t)
+	s.program = testkit.LastReleaseBinary(t)
+	upgradeAndRollBack(t, s, topology.FifthLevel)
+}
+
+func upgradeAndRollBack(t *testing.T, s setup, oldLevel int) {
 	r := startRun(t, s, cmp.Or(*firstSeed, rand.Uint64N(1e9)))
 	rollAll := func(program string, level int) {
 		nodes := r.others()
@@ -92,7 +102,7 @@ func TestRollingUpgradeAndBackUnderWrites(t *testing.T) {
 		r.expectLevel(topology.FirstLevel)
 	}
 	rollAll(serverPath(t), topology.Level)
-	rollAll(s.program, topology.FirstLevel)
+	rollAll(s.program, oldLevel)
 	r.finish()
 	for _, n := range r.members {
 		if strings.Contains(n.log(), "cannot follow the cluster") {
