@@ -36,7 +36,7 @@ var allowed = []struct {
 	{"cmd/hyperkv", []string{"cmd/hyperkv/*", "cmd/hyperkv/internal/cli", "bench", "migrate", "engine", "engine/embedded", "engine/server", "persist/backend", "persist/backend/*", "persist/archive", "persist/archive/s3", "internal/progress", "internal/client", "internal/config", "internal/shell", "internal/slot", "internal/tlsconfig"}},
 	// Where the engine, the disk, the sockets and other servers meet.
 	{"cmd/hyperkv/server", []string{"internal/accounts", "cmd/hyperkv/console", "cmd/hyperkv/internal/sentinel", "engine", "engine/durable", "engine/embedded", "engine/interchange", "engine/linking", "engine/merging", "engine/replicated", "engine/snapshot",
-		"persist/datadir", "persist/disk", "netio", "netio/admin", "migrate", "cluster/replication",
+		"persist/datadir", "persist/disk", "persist/journal", "netio", "netio/admin", "migrate", "cluster/replication",
 		"cmd/hyperkv/doctor", "cmd/hyperkv/remote", "cmd/hyperkv/watch", "engine/server", "persist/journal", "persist/snapshot", "internal/client", "internal/slot", // for the console
 		"shard", "shard/object", "shard/ds", "resp", "internal/clock", "internal/config", "internal/diskspace", "internal/effect", "internal/processors", "internal/rdb", "internal/slot", "internal/tlsconfig", "internal/topology"}},
 	// The life of a process, which does not know the server that it runs.

@@ -16,6 +16,9 @@ import (
 // followersFolder has the holds and the times, in a journal's folder. Nothing that a start needs is there.
 const followersFolder = "followers"
 
+// FollowersFolder is the folder of a journal that has holds and times, and no data.
+const FollowersFolder = followersFolder
+
 // A Hold is a file by which another process follows a journal. While there is one, the journal
 // notes times (see Time), and does not drop what the follower has yet to read. Both are bounded:
 // the journal removes a hold that asks for more.

@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"path/filepath"
 	"time"
@@ -14,6 +15,7 @@ import (
 	"hyperkv/cluster/replication"
 	"hyperkv/persist/datadir"
 	"hyperkv/persist/disk"
+	"hyperkv/persist/journal"
 )
 
 // A savedState is the state of replication that survives a restart. A clean stop leaves it in
@@ -33,6 +35,8 @@ type savedState struct {
 	// Files stands for all files in which the data is: their names, lengths, and when they
 	// were changed last.
 	Files string `json:"files"`
+	// Data is Files without the folder of backups, which write their holds while no server runs too. 0.5.0 knows only Files.
+	Data string `json:"data,omitempty"`
 	// Cursor is that of a cluster's follower.
 	Cursor string `json:"cursor,omitempty"`
 }
@@ -44,27 +48,33 @@ const (
 	historyLength      = 40
 )
 
-// fingerprint stands for the files of the data in a directory.
-func fingerprint(dir string) (string, error) {
-	sum := sha256.New()
+// fingerprint returns savedState.Files and savedState.Data for a directory.
+func fingerprint(dir string) (files, data string, _ error) {
+	sum, dataSum, backups := sha256.New(), sha256.New(), filepath.Join(dir, datadir.Journal, journal.FollowersFolder)
 	for _, folder := range []string{datadir.Journal, datadir.Snapshots} {
 		err := filepath.WalkDir(filepath.Join(dir, folder), func(path string, e fs.DirEntry, err error) error {
 			if err != nil || e.IsDir() {
 				return err
 			}
 			info, err := e.Info()
-			if err != nil {
+			if errors.Is(err, fs.ErrNotExist) { // as a hold that is being replaced
+				return nil
+			} else if err != nil {
 				return err
 			}
+			var to io.Writer = sum
+			if filepath.Dir(path) != backups {
+				to = io.MultiWriter(sum, dataSum)
+			}
 			name, err := filepath.Rel(dir, path)
-			fmt.Fprintf(sum, "%q %d %d\n", name, info.Size(), info.ModTime().UnixNano())
+			fmt.Fprintf(to, "%q %d %d\n", name, info.Size(), info.ModTime().UnixNano())
 			return err
 		})
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return "", err
+			return "", "", err
 		}
 	}
-	return hex.EncodeToString(sum.Sum(nil)), nil
+	return hex.EncodeToString(sum.Sum(nil)), hex.EncodeToString(dataSum.Sum(nil)), nil
 }
 
 // takeSavedState takes what the last stop has left out of a data directory, before anything
@@ -90,8 +100,8 @@ func takeSavedState(d disk.Disk, dir string) (*savedState, error) {
 		s.Position < 0 || s.Database < -1 {
 		return nil, fmt.Errorf("%s: it says %+v", name, *s)
 	}
-	now, err := fingerprint(dir)
-	if err == nil && now != s.Files {
+	files, data, err := fingerprint(dir)
+	if err == nil && files != s.Files && data != s.Data {
 		err = fmt.Errorf("%s: the data was changed since the server has stopped", name)
 	}
 	if err != nil {
@@ -165,11 +175,11 @@ func (r *replicator) closeLog() error {
 
 // saveState writes what takeSavedState reads.
 func saveState(dir string, p replication.HistoryPosition) error {
-	files, err := fingerprint(dir)
+	files, data, err := fingerprint(dir)
 	if err != nil {
 		return err
 	}
-	text, err := json.Marshal(savedState{savedStateVersion, p.History, p.Position, p.Database, files, p.Cursor})
+	text, err := json.Marshal(savedState{savedStateVersion, p.History, p.Position, p.Database, files, data, p.Cursor})
 	if err != nil {
 		return err
 	}

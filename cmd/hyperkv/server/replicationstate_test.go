@@ -1,11 +1,13 @@
 package server
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 
+	"hyperkv/cluster/replication"
 	"hyperkv/persist/disk"
 )
 
@@ -17,7 +19,7 @@ func TestSavedState(t *testing.T) {
 	if s, err := takeSavedState(disk.OS{}, dir); s != nil || err != nil {
 		t.Errorf("in an empty directory: %v %v", s, err)
 	}
-	now, err := fingerprint(dir)
+	now, _, err := fingerprint(dir)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -41,6 +43,20 @@ func TestSavedState(t *testing.T) {
 		}
 		if _, err := os.Stat(name); err == nil {
 			t.Errorf("%.200q is still there", text)
+		}
+	}
+}
+
+func TestSavedStateOutlastsTheHoldOfABackup(t *testing.T) {
+	for written, want := range map[string]bool{"journal/followers/hold": true, "journal/000001/segment": false, "snapshots/file": false} {
+		dir := t.TempDir()
+		path := filepath.Join(dir, written)
+		saved := saveState(dir, replication.HistoryPosition{History: strings.Repeat("ab", 20)})
+		if err := errors.Join(saved, os.MkdirAll(filepath.Dir(path), 0o700), os.WriteFile(path, nil, 0o600)); err != nil {
+			t.Fatal(err)
+		}
+		if s, err := takeSavedState(disk.OS{}, dir); (s != nil) != want {
+			t.Errorf("after a write of %s: %+v %v", written, s, err)
 		}
 	}
 }
