@@ -53,8 +53,8 @@ type Options struct {
 	Usage func() topology.Usage
 	// ShardBytes, if set, returns those of the node's Report. It must not block.
 	ShardBytes func() []int64
-	// MasterSubscribers and Indexing, if set, return those of the node's Report. They must not block.
-	MasterSubscribers, Indexing func() bool
+	// MasterSubscribers, Indexing and BackendFails, if set, return those of the node's Report. They must not block.
+	MasterSubscribers, Indexing, BackendFails func() bool
 	// Stream, if set, returns that of the node's Report, and StreamBytes how much of its log a group keeps for streams. They must not block.
 	Stream      func() *topology.Stream
 	StreamBytes func() int64

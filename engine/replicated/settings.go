@@ -49,6 +49,7 @@ func (d *Dataset) nodeOptions(card topology.Card) node.Options {
 		Usage:             d.usage,
 		MasterSubscribers: func() bool { return d.engine.HasMasterSubscribers() },
 		Indexing:          d.isIndexing,
+		BackendFails:      func() bool { return d.backend.Failed() != nil },
 		ShardBytes:        d.shardBytes,
 		Probe:             d.probe,
 		Confirmed:         func() { d.engine.ReviewLogins() },

@@ -48,6 +48,8 @@ type Report struct {
 	MasterSubscribers bool `json:"master_subscribers,omitempty"`
 	// Indexing reports whether a query at the node would have to wait for a search index that is being built.
 	Indexing bool `json:"indexing,omitempty"`
+	// BackendFails reports whether the node refuses all writes, because its storage backend cannot be written.
+	BackendFails bool `json:"backend_fails,omitempty"`
 	// Stream is nil unless the node collects one.
 	Stream *Stream `json:"stream,omitempty"`
 	// Primary is the address of the server that the node follows by REPLICAOF, while it has a link.

@@ -141,6 +141,8 @@ func nodeState(n *topology.Node, r *topology.Report) string {
 		state = "stopping"
 	case r.ClockOff:
 		state = "CLOCK OFF"
+	case r.BackendFails:
+		state = "BACKEND FAILS"
 	}
 	if n.Leaving {
 		state += ", leaving"

@@ -76,6 +76,8 @@ func nodeState(n *topology.Node, r topology.Report) Cell {
 		return toned("down", Bad)
 	case r.ClockOff:
 		return toned("clock skew", Bad)
+	case r.BackendFails:
+		return toned("backend fails", Bad)
 	case r.Stopping:
 		return toned("stopping", Warn)
 	case n.Leaving:

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"hyperkv/internal/testkit"
+	"hyperkv/internal/topology"
 	"hyperkv/persist/datadir"
 )
 
@@ -69,5 +70,35 @@ func TestANodeStartsFromItsCheckpoint(t *testing.T) {
 			t.Error("an empty backend was not filled")
 		}
 		again("--storage-backend", "memory")
+	})
+}
+
+func TestANodeWhoseBackendFailsGivesUpItsLeaderships(t *testing.T) {
+	t.Parallel()
+	eachReal(t, func(t *testing.T, name string) {
+		c := testkit.NewCluster(t, 3, "--storage-backend", name, "--storage-checkpoint-interval", "200ms", "--cluster-election-timeout", "1000")
+		dir := filepath.Join(c.Dir(2), datadir.Cluster)
+		if err := os.MkdirAll(dir, 0o700); err != nil {
+			t.Fatal(err)
+		}
+		small := mountSmallDisk(t, dir)
+		for node := range 3 {
+			c.Start(t, node)
+		}
+		defer c.Kill(t, 2) // before its disk goes
+		full, err := c.Settle(t).Topology.Find("c")
+		if err != nil {
+			t.Fatal(err)
+		}
+		leads := func(s *topology.Status) bool { return len(s.Led(full.ID)) > 0 }
+		c.Await(t, "a leadership of the node", leads)
+		first, free := client{c.Dial(t, 0), t}, small.fill()
+		for i := range 100 {
+			first.ask("SETRANGE big" + strconv.Itoa(i) + " 30000 x") // some may be refused
+		}
+		c.Await(t, "the leaderships to move", func(s *topology.Status) bool { return !leads(s) })
+		first.fill("k", 100)
+		free()
+		c.Await(t, "the leaderships to return", leads)
 	})
 }
