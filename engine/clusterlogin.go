@@ -75,6 +75,9 @@ func (cs *clusterSession) checkProvisionalLogin(c *Command, args [][]byte) outco
 	case !s.authenticated && !cs.engine.Accounts.Free():
 		return cs.reject(c, resp.ErrNoAuth)
 	case freshness != topology.Unconfirmed:
+		if c.fullName == "replconf" { // a replica takes any error for an unknown option, and would go on without its port or capabilities
+			s.CloseAfterReply()
+		}
 		return cs.reject(c, cs.engine.whyUsersAreUnknown())
 	case cs.shares(c, args):
 		_, err := cluster.Sharing()

@@ -20,6 +20,7 @@ import (
 type note struct {
 	Cursor     string `json:"cursor,omitempty"`
 	MarkMillis int64  `json:"mark,omitempty"`
+	Cluster    string `json:"cluster,omitempty"` // the ID, in a mark
 	UsersEpoch uint64 `json:"users_epoch,omitempty"`
 	// Users is left out unless they have changed, or a replica has come.
 	Users []byte `json:"users,omitempty"`
@@ -44,7 +45,7 @@ func noteOf(ping [][]byte) (n note, is bool) {
 		return n, false
 	}
 	text, is := bytes.CutPrefix(ping[1], []byte(notePrefix))
-	return n, is && json.Unmarshal(text, &n) == nil && len(n.Cursor) <= cursorBytesMax
+	return n, is && json.Unmarshal(text, &n) == nil && max(len(n.Cursor), len(n.Cluster)) <= cursorBytesMax
 }
 
 // usersCipher returns nil unless the text is a key.
@@ -62,7 +63,7 @@ func usersCipher(hexKey string) cipher.AEAD {
 type MarkHost interface {
 	// NoteMark says that all that was applied is a state which the cluster has had at a Unix time. users is immutable, and nil
 	// if the replica may not know them.
-	NoteMark(millis int64, users []byte)
+	NoteMark(cluster string, millis int64, users []byte)
 }
 
 // clusterUsers is what a link knows of the users of its cluster. Owned by the link's goroutine.
@@ -92,9 +93,9 @@ func (l *link) passMark(n note) {
 	switch {
 	case !keepsMarks, l.node.Divergence().Diverged():
 	case u.cipher == nil:
-		host.NoteMark(n.MarkMillis, nil)
+		host.NoteMark(n.Cluster, n.MarkMillis, nil)
 	case u.epoch == n.UsersEpoch:
-		host.NoteMark(n.MarkMillis, u.block)
+		host.NoteMark(n.Cluster, n.MarkMillis, u.block)
 	}
 }
 

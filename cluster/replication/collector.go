@@ -114,9 +114,10 @@ func (n *Node) RecordWithCursor(effects []Effect, cursor string) {
 	n.feed.Flush()
 }
 
-// RecordMark adds a mark, and returns the position behind it. users are the same for all marks with one epoch, which is not 0.
-func (n *Node) RecordMark(cursor string, millis int64, users []byte, usersEpoch uint64) (position int64) {
-	mark := note{Cursor: cursor, MarkMillis: millis, UsersEpoch: usersEpoch}
+// RecordMark adds a mark of the cluster with an ID, and returns the position behind it. users are the same for all marks
+// with one epoch, which is not 0.
+func (n *Node) RecordMark(cluster, cursor string, millis int64, users []byte, usersEpoch uint64) (position int64) {
+	mark := note{Cluster: cluster, Cursor: cursor, MarkMillis: millis, UsersEpoch: usersEpoch}
 	if n.collector.usersSent.Swap(usersEpoch) != usersEpoch && n.feed.served.Load()&(1<<Native) != 0 {
 		mark.Users = usersCipher(n.collector.usersKey).Seal(nil, nil, users, nil)
 	}

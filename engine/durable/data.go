@@ -409,9 +409,9 @@ func (d *Data) commit(commit func(*journal.Journal) (journal.Ticket, error)) Tic
 }
 
 // NoteMark is journal.Journal.NoteMark, if there is a journal.
-func (d *Data) NoteMark(millis int64, users []byte) {
+func (d *Data) NoteMark(cluster string, millis int64, users []byte) {
 	if j := d.journal.Load(); j != nil {
-		j.NoteMark(millis, users)
+		j.NoteMark(cluster, millis, users)
 	}
 }
 

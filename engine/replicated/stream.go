@@ -251,6 +251,6 @@ func (s *stream) passMoment(m *moment) {
 	if s.mu.Unlock(); m.reached != nil {
 		m.reached()
 	}
-	offset := s.sink.Mark(StreamMark{Cursor: s.cursor.encode(), Millis: m.millis, Users: s.users, UsersEpoch: s.usersEpoch})
+	offset := s.sink.Mark(StreamMark{Cluster: m.topology.ID, Cursor: s.cursor.encode(), Millis: m.millis, Users: s.users, UsersEpoch: s.usersEpoch})
 	s.notePassed(m.topology, &s.cursor, offset, m.millis)
 }

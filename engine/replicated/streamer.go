@@ -34,8 +34,9 @@ type StreamSink interface {
 
 // A StreamMark says that all effects before it make a state that the cluster has had at a time.
 type StreamMark struct {
-	Cursor string
-	Millis int64
+	Cluster string // its ID
+	Cursor  string
+	Millis  int64
 	// Users is the UsersBlock of that time. It is the same for all marks with one UsersEpoch.
 	Users      []byte
 	UsersEpoch uint64

@@ -37,7 +37,7 @@ var allowed = []struct {
 	// Where the engine, the disk, the sockets and other servers meet.
 	{"cmd/hyperkv/server", []string{"internal/accounts", "cmd/hyperkv/console", "cmd/hyperkv/internal/sentinel", "engine", "engine/durable", "engine/embedded", "engine/interchange", "engine/linking", "engine/merging", "engine/replicated", "engine/snapshot",
 		"persist/datadir", "persist/disk", "persist/journal", "netio", "netio/admin", "migrate", "cluster/replication",
-		"cmd/hyperkv/doctor", "cmd/hyperkv/remote", "cmd/hyperkv/watch", "engine/server", "persist/journal", "persist/snapshot", "internal/client", "internal/slot", // for the console
+		"cmd/hyperkv/doctor", "cmd/hyperkv/remote", "cmd/hyperkv/watch", "engine/server", "persist/snapshot", "internal/client", "internal/slot", // for the console
 		"shard", "shard/object", "shard/ds", "resp", "internal/clock", "internal/config", "internal/diskspace", "internal/effect", "internal/processors", "internal/rdb", "internal/slot", "internal/tlsconfig", "internal/topology"}},
 	// The life of a process, which does not know the server that it runs.
 	{"cmd/hyperkv/process", []string{"internal/accounts", "internal/cgroup", "engine", "netio", "persist/backend", "persist/datadir", "shard/ds", "resp", "internal/config", "internal/longcopy", "internal/malloc", "internal/openfiles", "internal/processors", "internal/quantity", "internal/redisfiles", "internal/shell", "internal/tlsconfig"}},

@@ -99,7 +99,7 @@ func TestHoldEnds(t *testing.T) {
 		if err := errors.Join(j.Sync(), j.DropBefore(at), j.Close()); err != nil {
 			t.Fatal(err)
 		}
-		left, _ := os.ReadDir(filepath.Join(dir, followersFolder))
+		left, _ := os.ReadDir(filepath.Join(dir, FollowersFolder))
 		if err := Tail(disk.Reading{}, dir, at, 0, 1, 1, func(uint64, wal.Raw) error { return nil }); !errors.Is(err, wal.ErrNoRecord) || len(left) > 0 {
 			t.Errorf("%+v: %v, %v", h, err, left)
 		}

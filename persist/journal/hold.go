@@ -13,11 +13,8 @@ import (
 	"hyperkv/persist/disk"
 )
 
-// followersFolder has the holds and the times, in a journal's folder. Nothing that a start needs is there.
-const followersFolder = "followers"
-
-// FollowersFolder is the folder of a journal that has holds and times, and no data.
-const FollowersFolder = followersFolder
+// FollowersFolder has the holds and the times, in a journal's folder. Nothing that a start needs is there.
+const FollowersFolder = "followers"
 
 // A Hold is a file by which another process follows a journal. While there is one, the journal
 // notes times (see Time), and does not drop what the follower has yet to read. Both are bounded:
@@ -35,14 +32,14 @@ type Hold struct {
 }
 
 func holdPath(dir, follower string) string {
-	return filepath.Join(dir, followersFolder, "hold-"+follower+".json")
+	return filepath.Join(dir, FollowersFolder, "hold-"+follower+".json")
 }
 
 // Write makes it the hold of a follower on the journal in a folder.
 func (h Hold) Write(d disk.Disk, dir, follower string) error {
 	text, err := json.Marshal(h)
 	if err == nil {
-		err = d.MakeDir(filepath.Join(dir, followersFolder))
+		err = d.MakeDir(filepath.Join(dir, FollowersFolder))
 	}
 	if err == nil {
 		err = disk.Replace(d, holdPath(dir, follower), append(text, '\n'))
@@ -66,7 +63,7 @@ const holdBytesMax = 1 << 20
 
 // holds are those in force, and names all files beside them.
 func (j *Journal) holds() (holds []Hold, names []string) {
-	folder := filepath.Join(j.o.Dir, followersFolder)
+	folder := filepath.Join(j.o.Dir, FollowersFolder)
 	names, _ = j.o.Disk.List(folder) // as a rule it is not there
 	for _, name := range names {
 		if !strings.HasPrefix(name, "hold-") || !strings.HasSuffix(name, ".json") {

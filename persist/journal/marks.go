@@ -23,11 +23,11 @@ type waitingMark struct {
 	users []byte
 }
 
-// NoteMark says that all records so far make the state of a cluster at a Unix time. Nothing is recorded meanwhile. users is
+// NoteMark says that all records so far make the state of the cluster with an ID at a Unix time. Nothing is recorded meanwhile. users is
 // immutable, and nil if they are not known.
-func (j *Journal) NoteMark(millis int64, users []byte) {
+func (j *Journal) NoteMark(cluster string, millis int64, users []byte) {
 	t := j.now()
-	t.Millis, t.Mark = millis, true
+	t.Millis, t.Mark, t.Cluster = millis, true, cluster
 	select {
 	case j.marks <- waitingMark{t, users}:
 	default: // which costs a backup that second
@@ -56,7 +56,7 @@ func (j *Journal) writeUsers(t Time) error {
 	if t.Users == "" || name == k.usersName {
 		return nil
 	}
-	err := disk.Replace(j.o.Disk, filepath.Join(j.o.Dir, followersFolder, name), k.users)
+	err := disk.Replace(j.o.Disk, filepath.Join(j.o.Dir, FollowersFolder, name), k.users)
 	if err == nil {
 		k.usersName = name
 	}
@@ -67,12 +67,12 @@ func (j *Journal) writeUsers(t Time) error {
 func (j *Journal) removeUsers(file int, names []string) {
 	for _, name := range names {
 		if strings.HasPrefix(name, usersPrefix(file)) {
-			_ = j.o.Disk.Remove(filepath.Join(j.o.Dir, followersFolder, name)) // it is tried again with the file of times
+			_ = j.o.Disk.Remove(filepath.Join(j.o.Dir, FollowersFolder, name)) // it is tried again with the file of times
 		}
 	}
 }
 
 // UsersAt returns the users of a mark that has some.
 func UsersAt(d disk.Disk, dir string, t Time) ([]byte, error) {
-	return disk.ReadStart(d, filepath.Join(dir, followersFolder, filepath.Base(usersPrefix(t.File)+t.Users)), usersBytesMax)
+	return disk.ReadStart(d, filepath.Join(dir, FollowersFolder, filepath.Base(usersPrefix(t.File)+t.Users)), usersBytesMax)
 }

@@ -9,7 +9,7 @@ import (
 // HoldsData reports whether a file or folder, at any depth of a journal's folder, has a name that only the journal's owner
 // may write. Followers write beside those.
 func HoldsData(name string) bool {
-	return Owns(name) && name != followersFolder || wal.IsSegment(name) || name == momentsName || IsTransient(name)
+	return Owns(name) && name != FollowersFolder || wal.IsSegment(name) || name == momentsName || IsTransient(name)
 }
 
 // IsTransient reports whether a name is that of a file which only an open or killed journal has.

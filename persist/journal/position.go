@@ -164,7 +164,7 @@ func isReplayed(name string) bool {
 // Owns reports whether an entry of a journal's folder has one of the names that a journal uses.
 func Owns(name string) bool {
 	number, err := strconv.Atoi(name)
-	return err == nil && name == (generation{Number: number}).folder() || name == metaName || name == metaName+".tmp" || name == followersFolder
+	return err == nil && name == (generation{Number: number}).folder() || name == metaName || name == metaName+".tmp" || name == FollowersFolder
 }
 
 // After is the position behind everything that there is of a journal which is not

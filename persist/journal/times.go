@@ -31,8 +31,9 @@ type Time struct {
 	// File is the number of the file that has it.
 	File int
 	// Mark says that Millis is the time of a cluster, and Users is the digest of its users if those are known: see marks.go.
-	Mark  bool   `json:",omitempty"`
-	Users string `json:",omitempty"`
+	Mark    bool   `json:",omitempty"`
+	Users   string `json:",omitempty"`
+	Cluster string `json:",omitempty"` // its ID
 }
 
 // Same says that two are one observation.
@@ -150,7 +151,7 @@ func (j *Journal) noteTime(t *Time) {
 	for i, number := range files {
 		if k.number = max(k.number, number); number < needed && (len(holds) == 0 || i < len(files)-1) {
 			j.removeUsers(number, names)
-			_ = j.o.Disk.Remove(filepath.Join(j.o.Dir, followersFolder, timesName(number)))
+			_ = j.o.Disk.Remove(filepath.Join(j.o.Dir, FollowersFolder, timesName(number)))
 		}
 	}
 	if len(holds) == 0 {
@@ -160,7 +161,7 @@ func (j *Journal) noteTime(t *Time) {
 	if k.opened != nil {
 		// It is durable before any record that takes the place of one that was lost.
 		if err = j.writeTime(*k.opened); err == nil {
-			err = errors.Join(k.file.Sync(), j.o.Disk.SyncDir(filepath.Join(j.o.Dir, followersFolder)))
+			err = errors.Join(k.file.Sync(), j.o.Disk.SyncDir(filepath.Join(j.o.Dir, FollowersFolder)))
 			k.opened = nil
 		}
 	}
@@ -181,7 +182,7 @@ func (j *Journal) noteTime(t *Time) {
 func (j *Journal) writeTime(t Time) (err error) {
 	k := &j.times
 	if k.file == nil {
-		f, err := j.o.Disk.Create(filepath.Join(j.o.Dir, followersFolder, timesName(k.number+1)))
+		f, err := j.o.Disk.Create(filepath.Join(j.o.Dir, FollowersFolder, timesName(k.number+1)))
 		if err != nil {
 			return err
 		}
@@ -240,7 +241,7 @@ func lastTime(d disk.Disk, dir string, isMark bool) (Time, error) {
 }
 
 func listTimes(d disk.Disk, dir string) ([]int, error) {
-	names, err := d.List(filepath.Join(dir, followersFolder))
+	names, err := d.List(filepath.Join(dir, FollowersFolder))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}
@@ -249,7 +250,7 @@ func listTimes(d disk.Disk, dir string) ([]int, error) {
 
 // readTimes adds those of a file.
 func readTimes(d disk.Disk, dir string, number int, times []Time) ([]Time, error) {
-	text, err := disk.ReadStart(d, filepath.Join(dir, followersFolder, timesName(number)), timesFileBytesMax)
+	text, err := disk.ReadStart(d, filepath.Join(dir, FollowersFolder, timesName(number)), timesFileBytesMax)
 	if errors.Is(err, fs.ErrNotExist) { // dropped meanwhile
 		return nil, nil
 	} else if err != nil {

@@ -168,7 +168,10 @@ func (r *run) add(ctx context.Context) (err error) {
 	if r.dataset, err = r.identify(ctx, server != nil); err != nil {
 		return err
 	}
+	r.dataset = cmp.Or(now.Cluster, r.dataset) // a follower has the dataset of its cluster
 	switch {
+	case server == nil && !r.Full && r.hasStoppedAtMark():
+		r.sayDone("the follower is not running", 0)
 	case server == nil:
 		err = r.copyDirectory(ctx)
 	case now.Millis == 0 || r.broken != "" || !r.follows() || r.fullIsDue():

@@ -6,13 +6,16 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"path/filepath"
 	"slices"
 	"strings"
 	"time"
 
 	"hyperkv/persist/archive"
+	"hyperkv/persist/datadir"
 	"hyperkv/persist/disk"
 	"hyperkv/persist/journal"
+	"hyperkv/persist/wal"
 )
 
 // The chain of a cluster's follower has only the times that are marks, since the follower has a state of the whole cluster at no
@@ -44,6 +47,56 @@ func (r *run) awaitMarkBehind(ctx context.Context, other journal.Time, at journa
 		}
 	}
 	return journal.Time{}, cmp.Or(ctx.Err(), errNoMark)
+}
+
+// hasStoppedAtMark reports whether the last chain has all that a stopped follower has. A copy of its directory would only lack the
+// users, and claim a later time.
+func (r *run) hasStoppedAtMark() bool {
+	if !r.follows() || r.broken != "" || !r.resume.Seen.Mark {
+		return false
+	}
+	end, err := journal.LastTime(disk.Reading{}, r.journalDir())
+	if err != nil || !end.Covers(r.resume.At) {
+		return false
+	}
+	var units journal.UnitReader
+	for log, first := range r.resume.At.Next {
+		err := journal.Tail(disk.Reading{}, r.journalDir(), end.Position, log, first, end.Next[log]-1, func(_ uint64, raw wal.Raw) error {
+			if effects, err := units.Effects(raw); len(effects) == 0 {
+				return err
+			}
+			return errOtherRecord
+		})
+		if err != nil {
+			return false
+		}
+	}
+	return true
+}
+
+// resyncPoll is how often a schedule looks for a full synchronization.
+const resyncPoll = time.Second
+
+// awaitResync calls found once a follower has a mark that does not continue an earlier one, unless ctx ends before. No second from
+// there on can be restored until a backup begins a new chain.
+func awaitResync(ctx context.Context, dir string, earlier journal.Time, found func()) {
+	for earlier.Mark {
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(resyncPoll):
+		}
+		if now := lastMarkIn(dir); now.Mark && !now.Covers(earlier.Position) {
+			found()
+			return
+		}
+	}
+}
+
+// lastMarkIn returns the zero Time unless a data directory has a mark that can be read.
+func lastMarkIn(dir string) journal.Time {
+	mark, _ := journal.LastMark(disk.Reading{}, filepath.Join(dir, datadir.Journal))
+	return mark
 }
 
 // warnOfUnmarked names the last chain with marks, if a later chain of its dataset is restored that has none.

@@ -98,17 +98,27 @@ func (p *Place) Repeat(ctx context.Context, o Options, schedule Schedule, compla
 		return err
 	}
 	o.scheduled = true
-	for last := (time.Time{}); ; {
-		if schedule.wait(ctx, last); ctx.Err() != nil {
+	for last, mark := (time.Time{}), lastMarkIn(o.Source.Dir); ; {
+		waiting, endWait := context.WithCancel(ctx)
+		go awaitResync(waiting, o.Source.Dir, mark, endWait)
+		schedule.wait(waiting, last)
+		began := time.Now()
+		if waiting.Err() == nil { // or the backup is an extra one
+			last = began
+		}
+		if endWait(); ctx.Err() != nil {
 			return nil
 		}
-		last = time.Now()
+		mark = lastMarkIn(o.Source.Dir)
 		err := p.Backup(ctx, o)
+		if !mark.Mark { // marks are noted from the first backup on
+			mark = lastMarkIn(o.Source.Dir)
+		}
 		p.Meter.Rest()
 		if err == nil || errors.Is(err, datatools.ErrPartial) {
 			o.Full = false
 		} else if ctx.Err() == nil {
-			fmt.Fprintf(complaints, "hyperkv: the backup of %s has failed: %v\n", second(last.UnixMilli()), err)
+			fmt.Fprintf(complaints, "hyperkv: the backup of %s has failed: %v\n", second(began.UnixMilli()), err)
 		}
 	}
 }

@@ -152,7 +152,9 @@ func (h replicationHost) Commit() {
 }
 
 // NoteMark implements replication.MarkHost.
-func (h replicationHost) NoteMark(millis int64, users []byte) { h.r.data.NoteMark(millis, users) }
+func (h replicationHost) NoteMark(cluster string, millis int64, users []byte) {
+	h.r.data.NoteMark(cluster, millis, users)
+}
 
 // AwaitRoom implements replication.DiskHost.
 func (h replicationHost) AwaitRoom(ctx context.Context, appliedBytes int) error {

@@ -112,7 +112,7 @@ func (h *streamHost) Add(effects []engine.Change, cursor string) {
 
 // Mark implements replicated.StreamSink.
 func (h *streamHost) Mark(m replicated.StreamMark) int64 {
-	return h.node.RecordMark(m.Cursor, m.Millis, m.Users, m.UsersEpoch)
+	return h.node.RecordMark(m.Cluster, m.Cursor, m.Millis, m.Users, m.UsersEpoch)
 }
 
 // End implements replicated.StreamSink.
