@@ -238,6 +238,23 @@ func TestFollowerGoesOnThroughMovesFailoversAndRestarts(t *testing.T) {
 	second.expectFullSyncs(1)
 }
 
+// A follower expires no key itself, so it keeps each key whose deletion the stream has taken for one of a move.
+func TestFollowerLosesTheKeysThatExpireDuringMoves(t *testing.T) {
+	testkit.Slow(t)
+	t.Parallel()
+	cluster := clustertest.Start(t, nodes, streamSettings)
+	f := startFollower(t, cluster, nodes, c, nil)
+	f.awaitLink()
+	operator := client{TB: t, Conn: cluster.Dial(a)}
+	testkit.Must(t, operator.Conn, "EVAL", "for i = 1, 3000 do redis.call('SET', KEYS[1] .. i, i, 'PX', i) end", "1", "{bar}") // slot 5061
+	for target := 1; operator.Ask("DBSIZE") != "0"; target = 1 - target {
+		operate(t, cluster, fmt.Sprint("move 5061-5061 --to ", target), "")
+	}
+	f.catchUp(a)
+	f.Expect("DBSIZE", "0")
+	f.expectFullSyncs(1)
+}
+
 func TestEachRestoredSecondIsAStateOfTheCluster(t *testing.T) {
 	testkit.Slow(t)
 	t.Parallel()
