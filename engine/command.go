@@ -205,6 +205,8 @@ type Command struct {
 	grownKey int
 	// storesFromKeys is what the function of that name reports.
 	storesFromKeys bool
+	// overwrites says that the command is not Shallow, and has keys that it only overwrites. Its handler uses shard.DB.Shallow for those.
+	overwrites bool
 	// usesDatabase is what usesSelectedDatabase reports, and metered what isMetered reports.
 	usesDatabase, metered bool
 	// permission is what a user needs for that key.
@@ -284,6 +286,9 @@ func KeyRange(first, last, step int, access string) []KeySpec {
 func CountedKeys(position int, access string) []KeySpec {
 	return []KeySpec{{Access: access, First: position, Counted: true, KeyNum: 0, FirstKey: 1, Step: 1}}
 }
+
+// isOverwritten reports whether the command replaces the values of the keys without reading them.
+func (k KeySpec) isOverwritten() bool { return strings.HasPrefix(k.Access, "OW") }
 
 // positions appends where the keys of args are. It tolerates any arguments.
 func (k *KeySpec) positions(args [][]byte, to []int) []int {

@@ -247,7 +247,7 @@ func (k *keyFinder) addNeeds(needs *shard.Needs, set *shard.Set, c *Command, dat
 	if c.Is(Shallow) && (c.Deep == nil || !c.Deep(args)) {
 		return
 	}
-	positions, portion := k.find(c, args), c.Portion
+	positions, portion := k.findRead(c, args), c.Portion
 	if c.Script != nil || portion != nil && len(positions) > portionKeysMax {
 		portion = shard.OfQueues
 	} else if portion != nil && portion.All != nil && portion.All(args) {
@@ -267,6 +267,20 @@ func (k *keyFinder) find(c *Command, args [][]byte) []int {
 		*k = append(*k, c.simpleKey)
 	} else {
 		*k, _ = c.appendKeyPositions(*k, args) // the command says what is wrong
+	}
+	return *k
+}
+
+// findRead is find without the keys that the command only overwrites.
+func (k *keyFinder) findRead(c *Command, args [][]byte) []int {
+	if !c.overwrites {
+		return k.find(c, args)
+	}
+	*k = (*k)[:0]
+	for i := range c.Keys {
+		if spec := &c.Keys[i]; !spec.isOverwritten() {
+			*k = spec.positions(args, *k)
+		}
 	}
 	return *k
 }

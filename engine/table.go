@@ -3,6 +3,7 @@ package engine
 import (
 	"encoding/binary"
 	"fmt"
+	"slices"
 	"sort"
 	"strings"
 
@@ -82,6 +83,7 @@ func (t *Table) add(family *Family, c, parent *Command) error {
 		c.Flags |= checksArgs
 	}
 	c.grownKey, c.storesFromKeys = grownKeyOf(c), storesFromKeys(c)
+	c.overwrites = !c.Is(Shallow) && slices.ContainsFunc(c.Keys, KeySpec.isOverwritten)
 	if len(c.Keys) == 1 && c.Find == nil && c.Run != nil {
 		k := c.Keys[0]
 		if k.Keyword == "" && !k.Counted && k.Last == 0 {

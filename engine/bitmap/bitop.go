@@ -90,8 +90,8 @@ func bitop(c *shard.Call) error {
 		}
 		size = max(size, e.StringLen())
 	}
-	e := c.DB.LookupWrite(to)
-	if !e.Exists() || !e.IsString() || size > e.StringLen() {
+	e := c.DB.Shallow().LookupWrite(to)
+	if !e.Exists() || e.IsStub() || !e.IsString() || size > e.StringLen() {
 		if err := c.Reserve(size); err != nil {
 			return err
 		}
@@ -106,7 +106,7 @@ func bitop(c *shard.Call) error {
 	c.DB.BeforeOverwrite(to, object.String)
 	switch {
 	case !e.Exists():
-	case e.Type() != object.String:
+	case e.IsStub() || e.Type() != object.String:
 		e = c.DB.SetBytes(to, nil, 0)
 	case e.Deadline() != 0:
 		e = c.DB.SetDeadline(to, e, 0)

@@ -512,7 +512,7 @@ func (s *search) reply(c *shard.Call, found []ranked) {
 // there are none the key goes.
 func (s *search) keep(c *shard.Call, found []ranked, event string) error {
 	if len(found) == 0 {
-		if e := c.DB.LookupWrite(s.store); e.Exists() {
+		if e := c.DB.Shallow().LookupWrite(s.store); e.Exists() {
 			c.DB.Delete(s.store, e)
 			c.Event(shard.EventGeneric, "del", s.store)
 		}

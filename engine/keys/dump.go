@@ -198,7 +198,7 @@ func restore(c *shard.Call) error {
 	if err != nil {
 		return err
 	}
-	was, replaces := typeIfExists(c.DB.LookupWrite(key))
+	was, replaces := typeIfExists(c.DB.Shallow().LookupWrite(key))
 	if replaces && !options.replace {
 		return resp.ErrBusyKey
 	}
@@ -232,7 +232,7 @@ func restore(c *shard.Call) error {
 	if err != nil {
 		return refused(payload, err)
 	}
-	e := c.DB.Peek(key)
+	e := c.DB.Shallow().Peek(key)
 	switch {
 	case b.Built():
 		c.DB.SetUsage(key, options.idle, options.frequency)

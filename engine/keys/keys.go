@@ -180,10 +180,10 @@ func renameTo(c *shard.Call, replace bool) (renamed bool, err error) {
 	if bytes.Equal(key, newKey) {
 		return false, nil
 	}
-	if !replace && c.DB.LookupWrite(newKey).Exists() {
+	if !replace && c.DB.Shallow().LookupWrite(newKey).Exists() {
 		return false, nil
 	}
-	was, replaces := typeIfExists(c.DB.Peek(newKey))
+	was, replaces := typeIfExists(c.DB.Shallow().Peek(newKey))
 	if longer := len(newKey) - len(key); longer > 0 && !replaces {
 		if err := c.CheckNewName(longer); err != nil {
 			return false, err
@@ -237,7 +237,7 @@ func copyKey(c *shard.Call) error {
 	if !c.DB.Lookup(source).Exists() {
 		return c.Reply.Int(0)
 	}
-	was, replaces := typeIfExists(to.LookupWrite(destination))
+	was, replaces := typeIfExists(to.Shallow().LookupWrite(destination))
 	if replaces && !replace {
 		return c.Reply.Int(0)
 	}
@@ -267,7 +267,7 @@ func move(c *shard.Call) error {
 		return resp.ErrSameObject
 	}
 	to := c.DBAt(number)
-	if !c.DB.LookupWrite(key).Exists() || to.LookupWrite(key).Exists() {
+	if !c.DB.LookupWrite(key).Exists() || to.Shallow().LookupWrite(key).Exists() {
 		return c.Reply.Int(0)
 	}
 	if err := relocate(c, c.DB, key, to, key); err != nil {

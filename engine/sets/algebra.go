@@ -195,7 +195,7 @@ func stored(c *shard.Call, op operation, event string) error {
 	result := object.NewSetResult(c.Limits(), &all.merge)
 	all.each(result.Add)
 	if result.Len() == 0 {
-		if e := c.DB.LookupWrite(to); e.Exists() {
+		if e := c.DB.Shallow().LookupWrite(to); e.Exists() {
 			c.DB.Delete(to, e)
 			c.Event(shard.EventGeneric, "del", to)
 		}

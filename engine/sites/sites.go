@@ -68,7 +68,7 @@ func set(c *shard.Call) error {
 	switch counter := resp.WordIs(kind, "COUNTER"); {
 	case resp.WordIs(kind, "ORSET"):
 		encoding, root, others := object.NewSet(c.Limits(), values)
-		c.DB.LookupWrite(key) // which may have expired
+		c.DB.Shallow().LookupWrite(key) // which may have expired
 		s := object.SetOf(c.DB.Create(key, object.Set, encoding, root, 0), c.Limits(), c.Now)
 		s.Expect(len(values))
 		for _, member := range others {
@@ -83,7 +83,7 @@ func set(c *shard.Call) error {
 		if _, ok := resp.ParseInt(values[0]); counter && !ok {
 			return resp.ErrNotInteger
 		}
-		c.DB.LookupWrite(key)
+		c.DB.Shallow().LookupWrite(key)
 		c.DB.BeforeOverwrite(key, object.String)
 		c.DB.Set(key, values[0], 0)
 		c.Effect(wordSet, key, values[0])

@@ -322,7 +322,7 @@ func (s *sorter) store(to []byte) error {
 		return err
 	}
 	if len(result) == 0 {
-		if e := c.DB.LookupWrite(to); e.Exists() {
+		if e := c.DB.Shallow().LookupWrite(to); e.Exists() {
 			c.DB.Delete(to, e)
 			c.Event(shard.EventGeneric, "del", to)
 		}

@@ -348,7 +348,7 @@ func recordResult(c *shard.Call, result *object.ZSetBuilder) {
 func store(c *shard.Call, result *object.ZSetBuilder, event string) error {
 	key := c.Key()
 	if result.Len() == 0 {
-		if e := c.DB.LookupWrite(key); e.Exists() {
+		if e := c.DB.Shallow().LookupWrite(key); e.Exists() {
 			c.DB.Delete(key, e)
 			c.Event(shard.EventGeneric, "del", key)
 		}

@@ -70,6 +70,58 @@ func TestWhatNeedsNoValueReadsNone(t *testing.T) {
 	s.read("k", 0, 2)
 }
 
+// A server without a backend shows what each command has to leave, also after a restart.
+func TestOverwrittenValuesAreNotRead(t *testing.T) {
+	t.Parallel()
+	_, name := pretend()
+	dir := "data_dir=" + quickDir(t)
+	s, plain := start(t, name, dir, withinSmallLimit), start(t, "memory")
+	both := func(commands ...string) {
+		t.Helper()
+		for _, command := range commands {
+			if got, want := s.ask(command), plain.ask(command); got != want {
+				t.Fatalf("%.60s: %s, want %s", command, got, want)
+			}
+		}
+	}
+	large := "for i = 1, 3000 do redis.call('HSET', KEYS[1], i, string.rep('v', 70)) end"
+	destinations := map[string]string{"string": "SETRANGE %s 5000 old", "small": "HSETEX %s PXAT 9999999999999 FIELDS 1 f v", "paged": `EVAL "` + large + `" 1 %s`}
+	both("RPUSH source a b")
+	commands := []string{
+		"RENAME text %s", "RENAME long %s", "RENAME set %s", "RENAMENX text %s", "COPY set %s", "COPY set %s REPLACE", "COPY long %s REPLACE",
+		"RESTORE %s 0 PAYLOAD", "RESTORE %s 0 PAYLOAD REPLACE", "RESTORE %s 1 PAYLOAD REPLACE ABSTTL", "BITOP OR %s text long", "BITOP OR %s none",
+		"SUNIONSTORE %s set", "SINTERSTORE %s none", "ZUNIONSTORE %s 1 places", "ZDIFFSTORE %s 1 none", "ZRANGESTORE %s places 0 -1", "ZRANGESTORE %s places 5 9",
+		"SORT set STORE %s", "SORT none STORE %s", "GEOSEARCHSTORE %s places FROMLONLAT 13 38 BYRADIUS 1 km", "GEORADIUS places 0 0 1 km STORE %s",
+	}
+	payload := `"`
+	for _, b := range []byte(testkit.Must(t, plain, "DUMP", "source").Text()) {
+		payload += fmt.Sprintf(`\x%02x`, b)
+	}
+	for kind, create := range destinations {
+		for i := range commands {
+			both(fmt.Sprintf(create, fmt.Sprint(kind, i)))
+		}
+		s.do("DEBUG DEMOTE")
+		for i, command := range commands {
+			key := fmt.Sprint(kind, i)
+			both("SET text t", "SET long "+strings.Repeat("l", 70_000), "DEL set places", "SADD set 1 2", "GEOADD places 13 38 here")
+			if kind == "paged" && i%2 == 0 {
+				both("HGET " + key + " 7") // which leaves its index and a leaf in memory
+			}
+			command = strings.Replace(fmt.Sprintf(command, key), "PAYLOAD", payload+`"`, 1)
+			if n := s.during(loads, func() { both(command) }); n != 0 {
+				t.Errorf("%s: %d loads", command, n)
+			}
+		}
+	}
+	both("DEBUG DIGEST")
+	if err := s.stop(); err != nil {
+		t.Fatal(err)
+	}
+	s = start(t, name, dir, withinSmallLimit)
+	both("DEBUG DIGEST")
+}
+
 func TestDeclaredKeysAreLoadedBefore(t *testing.T) {
 	_, name := pretend()
 	s := start(t, name)
