@@ -145,7 +145,7 @@ func (l *link) set(s linkState) {
 	n := l.node
 	n.mu.Lock()
 	if n.primary.host == l.host && n.primary.port == l.port {
-		n.primary.state = s
+		n.primary.state, n.primary.ofCluster = s, l.ofCluster
 		n.primary.heard = time.Now()
 	}
 	n.mu.Unlock()

@@ -135,6 +135,17 @@ func commands(lines ...string) []byte {
 	return b
 }
 
+// A backup that met the keys of a first snapshot before the link was up would take them for a single server's.
+func TestFollowerKnowsOfItsClusterBeforeItHasTheSnapshot(t *testing.T) {
+	p := startScripted(t, func([]string) []byte { return fmt.Appendf(nil, "+FULLRESYNC %s 1000 %s -\r\n", historyA, clusterWord) })
+	n, _ := newToyNode(t, toySettings{})
+	n.Follow("127.0.0.1", p.port(), func() {})
+	testkit.Eventually(t, "the synchronization to begin", func() bool { return n.State().Link == "sync" })
+	if !n.State().OfCluster {
+		t.Error("the primary is not known as a cluster")
+	}
+}
+
 // What a primary sends is done, in whichever pieces it comes, and passed on byte for byte.
 func TestFollow(t *testing.T) {
 	stream := commands("SET a b", "SELECT 3", "PING", "DEL x y", "MULTI", "SET m 1", "SELECT 4", "SET n 2", "EXEC", "SET o 3",

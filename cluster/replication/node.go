@@ -79,6 +79,8 @@ type primary struct {
 	cause string    // why the last attempt has failed, as an infoLine
 	heard time.Time
 	sync  syncProgress
+	// ofCluster is that of the link. The feed learns it only when a snapshot is loaded already.
+	ofCluster bool
 }
 
 // tasksMax is how many changes of role may be asked for at a time.

@@ -33,7 +33,7 @@ type State struct {
 	LongestBufferBytes int64
 	// DownCause is why the last attempt to link has failed; "" while the link is up, and before the first failure.
 	DownCause string
-	// OfCluster reports whether the dataset of a replica has come from a node, as the stream of its cluster.
+	// OfCluster reports whether the dataset of a replica has come or is coming from a node, as the stream of its cluster.
 	OfCluster bool
 }
 
@@ -64,7 +64,7 @@ func (n *Node) State() State {
 	f := n.feed
 	f.lockMerged()
 	s.History, s.OldHistory, s.Position, s.OldPosition = f.history, f.old, f.position, f.oldEnd
-	if s.OfCluster = f.place.ofCluster; f.last != nil {
+	if s.OfCluster = f.place.ofCluster || p.ofCluster; f.last != nil {
 		s.Backlog, s.BacklogFirst, s.BacklogLength = true, f.first.start+1, f.position-f.first.start
 	}
 	f.mu.Unlock()
