@@ -99,7 +99,7 @@ func clusterCommand(parent *cobra.Command, use, short string, args cobra.Positio
 		defer stop()
 		ctx, cancel := context.WithTimeout(ctx, timeout)
 		defer cancel()
-		t := &clustertools.Tool{Out: cmd.OutOrStdout(), TLS: server.TLS != nil, Flags: flags.words(), Dial: func(other string) (*client.Conn, error) {
+		t := &clustertools.Tool{Out: cmd.OutOrStdout(), Err: cmd.ErrOrStderr(), TLS: server.TLS != nil, Flags: flags.words(), Dial: func(other string) (*client.Conn, error) {
 			if other != "" {
 				server.Network, server.Address = "tcp", other
 			}

@@ -17,12 +17,20 @@ import (
 	"hyperkv/internal/topology"
 )
 
+// silentWait is how long a node may take to start before Status mentions its errors.
+const silentWait = 2 * time.Second
+
 // Status describes the cluster in tables, or as JSON. With wait it does that once the cluster has settled. It is an
 // error if some slots have no leader.
 func (t *Tool) Status(ctx context.Context, asJSON, wait bool) error {
 	s, err := t.status()
 	var w waiting
-	for wait && (err != nil || w.unsettled(s) != nil) && ctx.Err() == nil {
+	for told, began := "", time.Now(); wait && (err != nil || w.unsettled(s) != nil) && ctx.Err() == nil; {
+		// Even a refused password may be right once a starting node has its users.
+		if err != nil && t.Err != nil && err.Error() != told && time.Since(began) > silentWait {
+			told = err.Error()
+			fmt.Fprintln(t.Err, "waiting for the node:", told)
+		}
 		time.Sleep(pollEvery)
 		t.Close()
 		t.conn = nil

@@ -28,6 +28,8 @@ type Tool struct {
 	Dial func(address string) (*client.Conn, error)
 	TLS  bool // is spoken there
 	Out  io.Writer
+	// Err, if set, is told why the node cannot be asked, while Status waits for it.
+	Err io.Writer
 	// Flags reach the node. The commands that messages suggest repeat them.
 	Flags []string
 	// Force has Drain, Remove and Move go ahead even if nodes run out of memory.

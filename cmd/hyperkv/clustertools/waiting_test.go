@@ -1,10 +1,16 @@
 package clustertools
 
 import (
+	"context"
+	"io"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
+	"hyperkv/internal/client"
 	"hyperkv/internal/topology"
+	"hyperkv/resp"
 )
 
 // settledAt is the status of node a, which leads all groups, when it has just heard all nodes.
@@ -19,6 +25,18 @@ func settledAt(millis int64) *topology.Status {
 			Replicas: []topology.Replica{{Group: 0, Committed: 9, Applied: 9}, {Group: 1, Committed: 2, Applied: 2}}}
 	}
 	return s
+}
+
+func TestWaitSaysOnceWhyTheNodeCannotBeAsked(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var told strings.Builder
+		tool := Tool{Out: io.Discard, Err: &told, Dial: func(string) (*client.Conn, error) { return nil, resp.ErrWrongPass }}
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		if err := tool.Status(ctx, false, true); err == nil || strings.Count(told.String(), "WRONGPASS") != 1 {
+			t.Errorf("%v, after %q", err, &told)
+		}
+	})
 }
 
 func TestWaitBelievesOnlyNewReports(t *testing.T) {
