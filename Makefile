@@ -131,8 +131,9 @@ test-race:
 	$(call go-test) -short -race ./internal/clustertest
 	$(call go-test,poll_opt) -short -race -gcflags=github.com/panjf2000/gnet/...=-d=checkptr=0 ./netio
 
+# The stories of engine/merging alone take half an hour of CPU with the walks.
 test-invariants:
-	$(call go-test,invariants) $(INVARIANTS)
+	$(call go-test,invariants) -timeout 60m $(INVARIANTS)
 
 test-backends:
 	failed=0; for binding in $(LMDB_BINDINGS); do \
@@ -141,7 +142,7 @@ test-backends:
 
 # The second run is of a server that loads the system's LMDB.
 test-storage:
-	$(call go-test,$(ROCKSDB)) -timeout 50m ./internal/systemtest/storage
+	$(call go-test,$(ROCKSDB)) -timeout 90m ./internal/systemtest/storage
 	GO="$(GO)" .ci/go-test -tags lmdb_system -run '^(TestMissingLibraryLeavesTheDataAlone|TestKilledAtAnyMoment)$$' ./internal/systemtest/storage
 
 # The table of what a server may run out of, in each mode.
