@@ -215,9 +215,10 @@ func (q *workQueue) finish(node, consumers int) {
 	q.Logf("%d jobs", q.pushed)
 }
 
-// Each of 20 rounds transfers all five groups, and moves the slot of a list.
+// Each of 20 rounds transfers all five groups, and moves the slot of a list. A round moves all consumers at once, which can keep a
+// process that lacks CPU busy for seconds. A leader that is lost for that rightly closes connections, so the election timeout is long.
 func TestBlockedClientsAcrossTransfersAndMoves(t *testing.T) {
-	tell(t, "--cluster-shards 5", func(s story) {
+	tell(t, "--cluster-shards 5 --cluster-election-timeout 5000", func(s story) {
 		const lists = 20
 		consumers, moves := testkit.Size(1000, 100), testkit.Size(20, 3)
 		q := &workQueue{story: s}
