@@ -294,13 +294,15 @@ func (s *Shard) undoPagings() {
 // checkpoints up to a number. That is step 3.
 func (set *Set) stubOf(e keyspace.Entry, written uint64) Stub {
 	stub, g := StubOf(e), pagingOf(e)
+	isPagedQueue := set.mayOutgrow(e) || object.IsQueue(e.Type()) && set.mayPage(e)
 	if g == nil {
-		stub.Paged = stub.Parted && set.mayOutgrow(e) && (stub.WasPaged() || isWorthPaging(int64(stub.Bytes), set.limit.Load().Bytes))
+		stub.Paged = stub.Parted && isPagedQueue && (stub.WasPaged() || isWorthPaging(int64(stub.Bytes), set.limit.Load().Bytes))
 		return stub
 	}
 	v := e.DB().Value(0, e)
 	var rest map[uint32][]byte
-	if stub.Paged = set.mayOutgrow(e); stub.Paged {
+	// Resident copies all leaves that are in memory. So a queue that fits into memory is read whole unless most of it is absent.
+	if stub.Paged = set.mayOutgrow(e) || isPagedQueue && g.marks.AbsentBytes() > int64(e.ValueBytes()); stub.Paged {
 		rest = g.marks.Resident(v.Type(), &v)
 	} else {
 		rest = g.marks.Overlay(v.Type(), &v, diskOf(e.DB()).parts[g.number].takenBy <= written)

@@ -197,7 +197,7 @@ type Stub struct {
 	Deadline int64
 	Access   uint32
 	Bytes    int
-	// Paged says that the value is to be shown by Bench.ShowPaged, because it may be larger than memory.
+	// Paged says that the value is to be shown by Bench.ShowPaged, because it is a large part of memory or more.
 	Paged bool
 	// resident is nil, or what the backend lacks of a value that is not a stub, but has absent leaves.
 	resident *Segments

@@ -31,7 +31,8 @@ const (
 	stageReady     = iota
 	stageHeld      // with the positions of the groups, if the backup is for a stream
 	stageConfirmed // with a byte if there are hashes whose fields expire
-	stageBlock
+	stageBlock     // a block, or the last part of one
+	stageBlockPart // another part of a block, if the leader was told that it may send parts
 
 	stageHeaderBytes = 9
 )
@@ -73,7 +74,11 @@ type backup struct {
 	// forStream is nil unless followers go on from the backup. positions has a group.Position by group number then.
 	forStream streamBeginning
 	positions sync.Map
-	writing   sync.Mutex
+
+	writing sync.Mutex
+	// partsFrom is the leader that is in the middle of a block, "" if none is. blockEnd is closed at that block's end. Guarded by writing.
+	partsFrom string
+	blockEnd  chan struct{}
 }
 
 // A streamBeginning calls meet, which leads the leaders to their cut, and then BackupOptions.Begin.
@@ -165,7 +170,7 @@ func (b *backup) take(ctx context.Context) (begun bool, err error) {
 	// One after the other and in one order, so that two backups cannot wait for each other.
 	for _, id := range slices.Sorted(maps.Keys(leads)) {
 		wish := backupPart{For: b.node.ID(), Number: b.number, Epoch: t.Epoch, Groups: leads[id], Native: b.Native, Ledger: b.Ledger, Fields: b.Fields}
-		wish.Positions = b.forStream != nil
+		wish.Positions, wish.Parts = b.forStream != nil, true
 		parts.Go(func() {
 			if _, err := node.Ask[struct{}](b.attempt, b.node, id, kind, wish); err != nil {
 				fail(err)
@@ -218,17 +223,37 @@ func (b *backup) pass(stage, count int) bool {
 	return b.await(count)
 }
 
-func (b *backup) write(piece []byte) error {
+func (b *backup) write(block []byte) error { return b.writePart("", block, false) }
+
+// writePart writes a part of a leader's block. While more of the block is to come, other leaders wait.
+func (b *backup) writePart(from string, part []byte, more bool) error {
 	b.writing.Lock()
 	defer b.writing.Unlock()
+	for b.partsFrom != "" && b.partsFrom != from && b.attempt.Err() == nil {
+		end := b.blockEnd
+		b.writing.Unlock()
+		select {
+		case <-end:
+		case <-b.attempt.Done():
+		}
+		b.writing.Lock()
+	}
 	if err := context.Cause(b.attempt); err != nil {
 		return err
 	}
-	return b.Write(piece)
+	if more && b.partsFrom == "" {
+		b.partsFrom, b.blockEnd = from, make(chan struct{})
+	} else if !more && b.partsFrom != "" {
+		b.partsFrom = ""
+		if close(b.blockEnd); len(part) == 0 {
+			return nil
+		}
+	}
+	return b.Write(part)
 }
 
-func (d *Dataset) answerStage(ctx context.Context, _ string, message []byte) ([]byte, error) {
-	if len(message) < stageHeaderBytes || message[0] > stageBlock {
+func (d *Dataset) answerStage(ctx context.Context, from string, message []byte) ([]byte, error) {
+	if len(message) < stageHeaderBytes || message[0] > stageBlockPart {
 		return nil, errMalformed
 	}
 	found, there := d.backups.Load(binary.LittleEndian.Uint64(message[1:]))
@@ -236,8 +261,8 @@ func (d *Dataset) answerStage(ctx context.Context, _ string, message []byte) ([]
 		return nil, errors.New("the backup was given up")
 	}
 	b, stage, bytes := found.(*backup), message[0], message[stageHeaderBytes:]
-	if stage == stageBlock {
-		return nil, b.write(bytes)
+	if stage >= stageBlock {
+		return nil, b.writePart(from, bytes, stage == stageBlockPart)
 	}
 	if stage == stageHeld && len(bytes) > 0 {
 		var at positions

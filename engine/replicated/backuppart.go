@@ -7,11 +7,14 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"slices"
+	"sync"
 
 	"hyperkv/cluster/group"
 	"hyperkv/cluster/node"
 	"hyperkv/engine/snapshot"
+	"hyperkv/internal/longcopy"
 	"hyperkv/internal/rdb"
 	"hyperkv/internal/topology"
 	"hyperkv/shard"
@@ -28,6 +31,8 @@ type backupPart struct {
 	Fields rdb.Type `json:"fields"`
 	// Positions asks for those of the groups at the cut.
 	Positions bool `json:"positions,omitempty"`
+	// Parts allows stageBlockPart, which 0.5.0 and older do not know.
+	Parts bool `json:"parts,omitempty"`
 }
 
 // A partTaker takes it, and is its snapshot.Sink. Only Write is safe for concurrent use.
@@ -72,7 +77,11 @@ func (d *Dataset) answerBackup(ctx context.Context, wish backupPart) (none struc
 	if err != nil {
 		cancel() // so Store only abandons the cut
 	}
-	_, failed := cut.Store(ctx, p)
+	var sink snapshot.Sink = p
+	if wish.Parts && p.moving == nil { // the keys of moving slots are picked out of whole blocks
+		sink = &partSender{partTaker: p}
+	}
+	_, failed := cut.Store(ctx, sink)
 	return none, cmp.Or(err, failed)
 }
 
@@ -130,6 +139,47 @@ func (p *partTaker) Write(index int, b snapshot.Block) (err error) {
 		}
 	}
 	return p.tell(p.asked, stageBlock, b.Bytes)
+}
+
+// A partSender is the snapshot.PartSink of a partTaker. It sends a long block in parts, so that neither node has a further copy of
+// the block in memory. Safe for concurrent use.
+type partSender struct {
+	*partTaker
+	// sending is held for each block, and exclusively for one that is sent in parts.
+	sending sync.RWMutex
+}
+
+func (s *partSender) Write(index int, b snapshot.Block) error {
+	if len(b.Bytes) <= longcopy.ChunkBytes {
+		s.sending.RLock()
+		defer s.sending.RUnlock()
+		return s.partTaker.Write(index, b)
+	}
+	block := s.OpenParts(index)
+	_, err := block.Write(b.Bytes)
+	return cmp.Or(err, block.Close())
+}
+
+func (s *partSender) OpenParts(int) io.WriteCloser {
+	s.sending.Lock()
+	return sentBlock{s}
+}
+
+// A sentBlock holds the lock of its partSender until Close.
+type sentBlock struct{ by *partSender }
+
+func (b sentBlock) Write(bytes []byte) (int, error) {
+	for part := range slices.Chunk(bytes, longcopy.ChunkBytes) {
+		if err := b.by.tell(b.by.asked, stageBlockPart, part); err != nil {
+			return 0, err
+		}
+	}
+	return len(bytes), nil
+}
+
+func (b sentBlock) Close() error {
+	defer b.by.sending.Unlock()
+	return b.by.tell(b.by.asked, stageBlock, nil)
 }
 
 func (p *partTaker) tell(ctx context.Context, stage byte, bytes []byte) error {

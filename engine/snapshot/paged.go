@@ -13,10 +13,10 @@ import (
 	"hyperkv/shard/keyspace"
 )
 
-// On a single server, a paged list or stream may be larger than memory, and takes long to write. The cut takes it as a stub, which is written
+// A paged list or stream is a large part of memory, on a single server even larger, and takes long to write. The cut takes it as a stub, which is written
 // when all shards have ended their cuts. So nothing else waits for the sink meanwhile, and no shard keeps old values.
 
-// A PartSink takes the block of a paged or spilled value in parts. Any other Sink gets the block whole.
+// A PartSink takes the block of a paged or spilled value in parts. Any other Sink but a StreamingSink gets the block whole.
 type PartSink interface {
 	Sink
 	// OpenParts begins a block of one key. Until it is closed, the sink is given nothing else, by any shard. The sink may keep
@@ -53,6 +53,8 @@ func (t *taker) writePaged(ctx context.Context, bench *shard.Bench, from shard.S
 		out := parts.OpenParts(t.shard.Index)
 		err = t.encodePaged(ctx, bench, from, s, out)
 		err = cmp.Or(err, out.Close())
+	} else if streaming, can := sink.(StreamingSink); can && t.o.Unreadable == nil {
+		err = t.streamPaged(ctx, bench, from, s, streaming)
 	} else {
 		var whole bytes.Buffer
 		if !shard.AffordsBytes(2 * s.Bytes) {
@@ -67,6 +69,26 @@ func (t *taker) writePaged(ctx context.Context, bench *shard.Bench, from shard.S
 		return nil
 	}
 	t.total++
+	return err
+}
+
+var errLengthChanged = errors.New("a value has another length at its second reading")
+
+// streamPaged encodes a value twice, because the sink needs the length of the block first.
+func (t *taker) streamPaged(ctx context.Context, bench *shard.Bench, from shard.SegmentReader, s *stub, sink StreamingSink) error {
+	left := 0
+	if err := t.encodePaged(ctx, bench, from, s, PartWriter(func(part []byte) error { left += len(part); return nil })); err != nil {
+		return err
+	}
+	out := sink.Open(t.shard.Index, left)
+	err := t.encodePaged(ctx, bench, from, s, PartWriter(func(part []byte) error {
+		left -= len(part)
+		_, err := out.Write(part)
+		return err
+	}))
+	if err = cmp.Or(err, out.Close()); err == nil && left != 0 { // as after a change of the eviction policy, whose data the block has
+		return errLengthChanged
+	}
 	return err
 }
 

@@ -29,6 +29,10 @@ var mendedStories = []string{
 	"seed=965059 setup=two-sites backend=rocksdb shards=8 apps=loader tags=hot fill=100% events=pause-link@2:0-4",
 	// All values of a bucket in one slice of a snapshot.
 	"seed=307950 policy=allkeys-random shards=8 apps=queue fill=100% events=kill@3:1-8",
+	// Copies of large sets on their way to the node that takes a backup.
+	"seed=36831 setup=cross-slot policy=allkeys-lru shards=8 apps=presence collections=few fill=100% events=flush@1:5-12 then=restore",
+	// A Raft snapshot that reads large lists whole from disk.
+	"seed=485335 setup=cross-slot backend=rocksdb shards=8 apps=queue value=1MiB collections=few fill=400% events=snapshot@0:9-9,snapshot@1:11-11",
 }
 
 func TestMendedStoriesCanBeRead(t *testing.T) {
