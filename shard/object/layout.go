@@ -32,6 +32,8 @@ type Layout struct {
 	SnapshotTrees int
 	// HeaderBytes is the length of the root behind the states of the trees.
 	HeaderBytes int
+	// HeaderGrows reports whether the header may be longer than HeaderBytes.
+	HeaderGrows bool
 	// Len returns the number of elements of a collection at a time, in Unix milliseconds.
 	Len func(h Home, limits *Limits, now int64) int
 	// Expiry is nil for a type whose members have no deadlines.
@@ -50,6 +52,12 @@ type Layout struct {
 
 func (l *Layout) headerLen(root []byte) int {
 	return int(binary.LittleEndian.Uint64(root[l.Trees*TreeStateBytes:]))
+}
+
+// fitsRoot reports whether a value with trees can have a root of a length.
+func (l *Layout) fitsRoot(length int) bool {
+	least := l.Trees*TreeStateBytes + l.HeaderBytes
+	return length == least || length > least && l.HeaderGrows
 }
 
 // A MemberExpiry says how members of one type are removed when their deadlines pass.

@@ -210,7 +210,7 @@ func (l *loader) storedRoot(t Type, e Encoding) (root []byte, err error) {
 	}
 	count := treesOf(t, e)
 	root, ok := bytes.CutPrefix(body, []byte{storedVersion, byte(t), byte(e)})
-	if !ok || t.Layout() == nil || count == 0 || len(root) != count*TreeStateBytes+layouts[t].HeaderBytes {
+	if !ok || t.Layout() == nil || count == 0 || !layouts[t].fitsRoot(len(root)) {
 		return nil, damaged(headNumber, fmt.Sprintf("is not the head of a %v with the encoding %v", t, e))
 	}
 	return root, nil

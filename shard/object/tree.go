@@ -21,7 +21,7 @@ import (
 // A key is where the first leaf below it begins. Elements are found by key or by
 // rank, both in a few steps whatever the number, and no step is longer than one leaf.
 //
-// Trees are stored node by node, so fanMax and levelsMax may grow but not shrink: see stored.go.
+// Trees are stored node by node, so levelsMax may grow but not shrink: see stored.go. Stored Blocks depend on fanMax as it is.
 //
 // A Tree is a value: what its state in the record says, plus the arena. A change
 // is stored back with Save. Owned by the shard's turn.
