@@ -259,7 +259,7 @@ func (k *key) keepLateGroups(text *change) {
 	if latest == 0 || k.ignoresLateWrites {
 		return
 	}
-	if is, _ := k.latestType(text); is != object.None || !k.lastRemovalIsExpiry(latest) {
+	if is, _ := k.latestForm(text, true); is.id != object.None || !k.lastRemovalIsExpiry(latest) {
 		return
 	}
 	at, found := slices.BinarySearchFunc(k.changes, nameLastID, compareChange)

@@ -246,7 +246,7 @@ func (k *key) recordMember(m memberNote, counts bool) {
 	k.storeMember(m.name, p)
 	var sent []byte
 	// The elements of a list may not be in their places yet, and what is sent of a document depends on the peer.
-	if len(k.outlets) > 0 && !kind.Type().Members.Positioned && !isRoot(m.name) {
+	if len(k.outlets) > 0 && !kind.Type().Members.Positioned && !isRoot(m.name) && !kind.Large {
 		if shown := k.shown(m.name); k.sendable(shown) {
 			p.Fill(shown, k.partition.horizon.Settled, kind.Rule)
 			k.buffer = p.Append(k.buffer[:0])

@@ -24,6 +24,10 @@ type Members struct {
 	Kinds []MemberKind
 	// Positioned reports whether members are named by positions, which the SiteKey keeps beside the value.
 	Positioned bool
+	// ShapeID, if set, says that values merge only if they have the same shape, such as the same dimensions. Another shape counts as
+	// another type. Behind its tag, the name of each member begins with the ID. The name of the first kind ends there: that member is the
+	// shape itself, it is Monotonic, and each write notes it. The other members go with their shape.
+	ShapeID func(v Value) ShapeID
 	// Get returns one member of the collection, by its whole name. The bytes are from k.Room.
 	Get func(k *Merger, v Value, name []byte) ledger.Value
 	// Each shows all members of the collection to Visitor.Visit.
@@ -32,6 +36,9 @@ type Members struct {
 	// a string the one change has no name, and the deadline of the key.
 	Apply func(k *Merger, changes []Change)
 }
+
+// A ShapeID tells the shapes of one type apart.
+type ShapeID [8]byte
 
 // A MemberKind is one kind of members of a type.
 type MemberKind struct {
@@ -51,6 +58,8 @@ type MemberKind struct {
 	Auxiliary bool
 	// Monotonic reports whether commands can only raise the member's bytes. To lower them, a merge rebuilds the key.
 	Monotonic bool
+	// Large reports whether Get takes long, so that it is not called at each write.
+	Large bool
 	// ValidName and ValidBytes, if set, check a member from another site. The name is without the tag.
 	ValidName, ValidBytes func([]byte) bool
 	// Canonical, if set, returns merged bytes in the form in which Get returns them.

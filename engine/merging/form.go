@@ -1,0 +1,100 @@
+package merging
+
+import (
+	"slices"
+
+	"hyperkv/engine/internal/datatype"
+	"hyperkv/shard/ledger"
+	"hyperkv/shard/object"
+)
+
+// A form is what the members of one value have in common: the type, and for some types a shape (datatype.Members.ShapeID). Members of
+// different forms cannot stand in one value, so a merge decides between them.
+type form struct {
+	id    object.Type
+	shape datatype.ShapeID
+}
+
+func formOf(member []byte) form {
+	t := kindOf(member).Type()
+	if t.Members.ShapeID == nil {
+		return form{id: t.ID}
+	}
+	return form{t.ID, datatype.ShapeID(member[1:])}
+}
+
+// shownForm is the form of the data, which has a type.
+func (k *key) shownForm(id object.Type) form {
+	if id > object.String {
+		if shapeID := datatype.Of(id).Members.ShapeID; shapeID != nil {
+			v, _ := k.value(id)
+			return form{id, shapeID(v)}
+		}
+	}
+	return form{id: id}
+}
+
+// decide returns the type that the key is to have. If sites have given it several forms, that is the one with the latest
+// change of which anything is left, and this site removes the rest. complete says that the data has no members but
+// those that there are changes of.
+func (k *key) decide(text *change, was object.Type, complete bool) object.Type {
+	is, conflict := k.latestForm(text, complete)
+	if !complete {
+		if shown := k.shownForm(was); is.id != object.None && (conflict || is != shown) || k.lowersMonotonic(was) {
+			k.extend(true, func(*change) {})
+			is, conflict = k.latestForm(text, true)
+		} else {
+			is = shown
+		}
+	}
+	if conflict {
+		k.counts.TypeConflicts++
+	}
+	if text.is.Exists && is.id != object.String {
+		k.head.Text.Set(ledger.Write{Dot: k.ownDot(nil), State: ledger.Gone})
+		text.is, text.touched = ledger.Value{}, true
+	}
+	for i := range k.changes { // also groups of a stream that is gone
+		if c := &k.changes[i]; c.is.Exists && formOf(c.name) != is {
+			c.place.Set(ledger.Write{Dot: k.ownDot(c.name), State: ledger.Gone})
+			c.is, c.touched = ledger.Value{}, true
+		}
+	}
+	return is.id
+}
+
+func (k *key) latestForm(text *change, complete bool) (f form, conflict bool) {
+	var latest ledger.Dot
+	meet := func(other form, p *ledger.Place) {
+		conflict = conflict || f.id != object.None && f != other
+		if f.id == object.None {
+			f = other
+		}
+		for d := range p.Dots {
+			if d.Later(latest) {
+				f, latest = other, d
+			}
+		}
+	}
+	if text.is.Exists {
+		meet(form{id: object.String}, &k.head.Text)
+	}
+	for i := range k.changes {
+		if c := &k.changes[i]; c.is.Exists && !kindOf(c.name).Auxiliary && !(complete && k.lacksShape(c.name)) {
+			meet(formOf(c.name), &c.place)
+		}
+	}
+	return f, conflict
+}
+
+// lacksShape reports whether a member needs a shape that is not among the changes, or that goes.
+func (k *key) lacksShape(member []byte) bool {
+	members := &kindOf(member).Type().Members
+	if members.ShapeID == nil {
+		return false
+	}
+	name := [1 + len(datatype.ShapeID{})]byte(member)
+	name[0] = members.Kinds[0].Tag
+	at, found := slices.BinarySearchFunc(k.changes, name[:], compareChange)
+	return !found || !k.changes[at].is.Exists
+}
